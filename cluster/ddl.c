@@ -379,6 +379,23 @@ catalog_epoch(const struct cl_catalog *c)
 	return p && p->n_slots ? p->slots[0].epoch : 1;
 }
 
+struct str
+cl_ddl_lagging(struct cl_ddl *d, uint32_t level)
+{
+	const struct cl_object *o;
+	struct buf b;
+	size_t at = 0;
+
+	buf_init(&b, d->arena);
+	while ((o = cl_each(d->catalog, CL_MEMBER, &at))) {
+		cl_ddl_require(d, CL_MEMBER, o->id);
+		if (o->u.member.level < level)
+			buf_printf(&b, "%s\"%.*s\"", b.len ? ", " : "",
+			    STR_FMT(o->u.member.alias));
+	}
+	return buf_view(&b);
+}
+
 /* Members whose build is too old, or how to go on without any. */
 static struct err *
 level_error(struct cl_ddl *d, uint32_t need, uint32_t level)
@@ -386,20 +403,13 @@ level_error(struct cl_ddl *d, uint32_t need, uint32_t level)
 	struct err *e = ERR(d->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 	    "this needs feature level %u, and the cluster is at level %u", need,
 	    level);
-	const struct cl_object *o;
-	struct buf b;
-	size_t at = 0;
+	struct str old = cl_ddl_lagging(d, need);
 
-	buf_init(&b, d->arena);
-	while ((o = cl_each(d->catalog, CL_MEMBER, &at)))
-		if (o->u.member.level < need)
-			buf_printf(&b, "%s\"%.*s\"", b.len ? ", " : "",
-			    STR_FMT(o->u.member.alias));
-	if (!b.len)
+	if (!old.len)
 		return err_hint(
 		    e, "Use ALTER CLUSTER SET FEATURE LEVEL %u.", need);
 	return err_hint(
-	    err_detail(e, "Nodes of older builds: %s.", buf_cstr(&b)),
+	    err_detail(e, "Nodes of older builds: %.*s.", STR_FMT(old)),
 	    "Upgrade these, and use ALTER CLUSTER SET FEATURE LEVEL %u.", need);
 }
 

@@ -50,6 +50,9 @@ struct cl_catalog *cl_ddl_outcome(struct cl_ddl *d);
 /* Sends copies to where members and settings want them, with this change's own
  * (cl_placement_follow). False: nothing moves because of it. */
 bool cl_ddl_follow(struct cl_ddl *d);
+/* The names of members whose builds lack that feature level, for a message; in
+ * the change's arena. The change rests on all members staying as they are. */
+struct str cl_ddl_lagging(struct cl_ddl *d, uint32_t level);
 /* 55000 unless the cluster's feature level is that at least. */
 struct err *cl_ddl_need(struct cl_ddl *d, uint32_t level);
 /* Members come or go with this change: who hands out slots by the members as

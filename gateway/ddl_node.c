@@ -33,20 +33,17 @@ gw_ddl_cluster(
 static struct err *
 check_members(struct gw_change *ch, uint32_t level)
 {
-	const struct cl_object *o;
-	size_t at = 0;
+	struct str old = cl_ddl_lagging(ch->ddl, level);
 
-	while ((o = cl_each(ch->catalog, CL_MEMBER, &at))) {
-		if (o->u.member.level < level)
-			return err_hint(
-			    ERR(ch->arena,
-				ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-				"node \"%.*s\" supports feature level %u only",
-				STR_FMT(o->u.member.alias), o->u.member.level),
-			    "Upgrade it first, or remove it.");
-		cl_ddl_require(ch->ddl, CL_MEMBER, o->id);
-	}
-	return NULL;
+	if (!old.len)
+		return NULL;
+	return err_hint(
+	    err_detail(ERR(ch->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+			   "not all nodes support feature level %u", level),
+		"Nodes of older builds: %.*s.", STR_FMT(old)),
+	    "Upgrade or remove them; column \"level\" of SHOW CLUSTER says "
+	    "when "
+	    "the cluster has heard of it.");
 }
 
 static struct err *

@@ -31,8 +31,9 @@
 #include "storage/unique.h"
 #include "storage/witness.h"
 
-#define STOP_CHECK_US   20000u
-#define VOTERS_CHECK_US 200000u
+#define STOP_CHECK_US    20000u
+#define REFRESH_AGAIN_US 1000000u
+#define VOTERS_CHECK_US  200000u
 
 /*   STARTING ---> SERVING ---> DRAINING ---> STOPPED
  *      |  |                       ^
@@ -266,16 +267,20 @@ voters_fiber(void *arg)
 	st_background_end(n);
 }
 
+/* Until it is done: others go by what the catalog says of this member. */
 static void
 refresh_fiber(void *arg)
 {
 	struct st_node *n = TAKE(struct st_node, arg, ST_NODE_MAGIC);
 	struct arena *a = arena_new(n->arena, "refresh");
-	struct err *e = st_member_refresh(n, a);
+	struct err *e;
 
-	if (e)
+	while (n->state <= ST_NODE_SERVING && (e = st_member_refresh(n, a))) {
 		LOG(n->world, LOG_WARN, "node", "refresh_failed", "why=\"%s\"",
 		    e->message);
+		arena_reset(a);
+		st_rest_until(n, world_mono_us(n->world) + REFRESH_AGAIN_US);
+	}
 	arena_free(a);
 	st_background_end(n);
 }

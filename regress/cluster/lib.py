@@ -223,7 +223,7 @@ class Cluster:
                "listen": "127.0.0.1:%d" % free_ports(1)}
         drop = tuple("--%s=" % o for o in
                      ("dir", "listen", "join", "alias", "http-listen",
-                      "pid-file"))
+                      "pid-file", "zone"))
         argv = [a for a in like.argv if not a.startswith(drop)]
         argv += ["--%s=%s" % kv for kv in new.items()] + list(more)
         return Process(os.path.join(self.dir, "node-%d.pid" % number), argv)

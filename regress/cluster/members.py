@@ -74,12 +74,16 @@ def nodes_come_and_go_and_nobody_notices():
     check(status != 0 and "removed from the cluster" in said, status, said)
 
 
-def error(sql):
+def refusal(sql):
     try:
         cluster.query(sql)
     except psycopg2.Error as e:
-        return e.pgcode
+        return e
     return None
+
+
+def error(sql):
+    return getattr(refusal(sql), "pgcode", None)
 
 
 @claim
@@ -221,19 +225,31 @@ def a_dead_node_is_replaced():
     load.verify_copies()
 
 
+def restart(node, option, value):
+    """Until the cluster has heard of that: a node tells it once it serves."""
+    column = {"zone": 3, "feature-level": 4}[option]
+    node.terminate()
+    node.argv = [a for a in node.argv if not a.startswith("--" + option)]
+    node.argv.append("--%s=%s" % (option, value))
+    node.start()
+    wait_for(lambda: (node.option("listen"), value, "up") in
+             [(r[2], r[column], r[5]) for r in cluster.query("show cluster")],
+             60, "%s has %s %s" % (node.name, option, value))
+
+
 @claim
 def builds_of_two_levels_work_together():
-    cluster.query("alter cluster set feature level 1")
+    wait_for(lambda: not error("alter cluster set feature level 1"), 60,
+             "nothing is left of earlier moves")
     load = Workload(cluster, timeout=PATIENT)
     for old in (True, False):
-        for node in cluster.nodes:
-            node.terminate()
-            node.argv = [a for a in node.argv if "feature-level" not in a]
-            node.argv += ["--feature-level=1"] if old else []
-            node.start()
+        for i, node in enumerate(cluster.nodes):
+            if not old:
+                e = refusal("alter cluster set feature level 2")
+                equal((e.pgcode, e.diag.message_detail.count("skai")),
+                      ("55000", len(cluster.nodes) - i), "who lags is named")
+            restart(node, "feature-level", 1 if old else 2)
             load.wait_all_writers()
-            if not old and node is not cluster.nodes[-1]:
-                equal(error("alter cluster set feature level 2"), "55000")
         # Tables are made and used; nothing moves at that level.
         cluster.query("create table at_level_1_%s (id int primary key)" % old)
         equal(error("alter table at_level_1_%s set (replication = 1)" % old),
@@ -252,7 +268,7 @@ def builds_of_two_levels_work_together():
     # An older build is told why it cannot take part.
     node = cluster.nodes[0]
     node.terminate()
-    status, said = node.run("--feature-level=1")
+    status, said = node.run(replace={"--feature-level": 1})
     check(status != 0 and "is at feature level 2" in said, status, said)
     node.start()
 
@@ -260,8 +276,7 @@ def builds_of_two_levels_work_together():
 @claim
 def the_loss_of_a_zone_loses_nothing():
     for node, zone in zip(cluster.nodes, "abc"):
-        node.terminate()
-        node.start("--zone=" + zone)
+        restart(node, "zone", zone)
         cluster.wait_works()
     second = [join("--zone=" + zone) for zone in "abc"]
     still()

@@ -135,6 +135,7 @@ st_conf_defaults(struct st_conf *c)
 	    .tombstone_age_us = 60000000u,
 	    .txn_abort_after_us = 60000000u,
 	    .txn_retention_us = 24 * 3600000000u,
+	    .decision_age_us = 60000000u,
 	    .sweep_interval_us = 5000000u,
 	    .lock_memory = 256u << 20,
 	    .part_small = 32u << 10,

@@ -15,7 +15,8 @@
 #include "storage/txns.h"
 #include "storage/witness.h"
 
-#define RING_MIN 8u
+#define RING_MIN        8u
+#define FORGET_GRAIN_MS 1000u
 
 uint64_t
 st_group_lane(struct st_gid gid)
@@ -643,7 +644,8 @@ st_group_txns(struct st_group *g)
 {
 	const struct st_conf *c = &g->node->conf;
 	struct st_txns_conf conf = {.locks = &g->locks,
-	    .retention = CL_STAMP_OF_MS(c->txn_retention_us / 1000),
+	    .retention = CL_STAMP_OF_MS(c->decision_age_us / 1000),
+	    .grain = CL_STAMP_OF_MS(FORGET_GRAIN_MS),
 	    .small = c->part_small,
 	    .memory = &g->node->lock_memory};
 

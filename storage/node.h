@@ -55,7 +55,8 @@ struct st_conf {
 	uint64_t retry_window_us;
 	uint64_t tombstone_age_us;
 	uint64_t txn_abort_after_us; /* then an undecided transaction is none */
-	uint64_t txn_retention_us;   /* at least so long a decision is kept */
+	uint64_t txn_retention_us;   /* of outcomes that clients may ask for */
+	uint64_t decision_age_us;    /* at least so long a decision is kept */
 	uint64_t sweep_interval_us;  /* pause between housekeeping rounds */
 	uint64_t lock_memory;        /* of prepared parts, at most */
 	uint32_t part_small;         /* bytes: rows of a larger part are read

@@ -430,7 +430,7 @@ is_sound(struct st_node *n, const struct state *s)
 	struct st_locks locks;
 	uint64_t memory = 0;
 	struct st_txns_conf conf = {
-	    .locks = &locks, .retention = 1, .memory = &memory};
+	    .locks = &locks, .retention = 1, .grain = 1, .memory = &memory};
 	struct st_txns *t = st_txns_new(a, &conf);
 	bool ok = true;
 

@@ -395,32 +395,27 @@ all_told(const struct st_decision *d)
 	return true;
 }
 
-/* Decisions that everybody knows may be forgotten one day; the others are told
- * again. */
-static void
-sweep_decisions(struct st_group *g, struct arena *a)
+/* Decisions that everybody knows may be forgotten; the others are told again.
+ * `txns` has room for SETTLED_MAX. True: there may be more of them. */
+static bool
+sweep_decisions(struct st_group *g, struct st_txn *txns)
 {
-	struct st_txn *txns = NEW_N(a, struct st_txn, SETTLED_MAX), id;
 	struct st_entry e = {.kind = ST_ENTRY_SETTLED, .txns = txns};
 	uint64_t now = world_mono_us(g->node->world);
 	struct st_decision *d = NULL;
 	uint32_t told = 0;
+	struct st_txn id;
 
-	while ((d = st_txns_unsettled(g->txns, d, &id))) {
+	while (e.n_txns < SETTLED_MAX &&
+	       (d = st_txns_unsettled(g->txns, d, &id))) {
 		if (!st_txns_is_applied(g->txns, d->index))
 			continue;
-		if (!all_told(d)) {
-			if (now - d->told_us >= SWEEP_AGE_US &&
-			    told < TELLS_MAX)
-				told += tell_all(g, &id, d);
-			continue;
-		}
-		txns[e.n_txns++] = id;
-		if (e.n_txns == SETTLED_MAX)
-			break;
+		if (all_told(d))
+			txns[e.n_txns++] = id;
+		else if (now - d->told_us >= SWEEP_AGE_US && told < TELLS_MAX)
+			told += tell_all(g, &id, d);
 	}
-	if (e.n_txns)
-		(void)st_propose_entry(g, &e);
+	return e.n_txns && st_propose_entry(g, &e) && e.n_txns == SETTLED_MAX;
 }
 
 /* An idle group's entry, by whose stamp things are forgotten. */
@@ -440,6 +435,7 @@ st_settle_sweep(struct st_node *n)
 	struct arena *a = arena_new(n->arena, "settle");
 	struct st_group **all =
 	    NEW_N(a, struct st_group *, map_count(n->groups) + 1);
+	struct st_txn *txns = NEW_N(a, struct st_txn, SETTLED_MAX);
 	size_t count = 0, at = 0;
 	void *v;
 
@@ -451,8 +447,9 @@ st_settle_sweep(struct st_node *n)
 
 		if (g->txns && g->state == ST_GROUP_LEADING)
 			ask_old(g, SWEEP_AGE_US);
-		if (g->txns && g->state == ST_GROUP_LEADING)
-			sweep_decisions(g, a);
+		while (g->txns && g->state == ST_GROUP_LEADING &&
+		       sweep_decisions(g, txns))
+			continue;
 		if (g->txns && g->state == ST_GROUP_LEADING)
 			sweep_old(g);
 	}

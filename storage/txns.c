@@ -654,6 +654,8 @@ void
 st_txns_take(struct st_txns *t, struct arena *a, struct st_gid gid,
     const struct st_entry *e, struct st_effect *out)
 {
+	cl_stamp passed = e->stamp - e->stamp % t->conf.grain;
+
 	memset(out, 0, sizeof *out);
 	t->taken = e->index;
 	switch (e->kind) {
@@ -674,8 +676,8 @@ st_txns_take(struct st_txns *t, struct arena *a, struct st_gid gid,
 		break;
 	}
 	/* What members must agree on goes by stamps of entries. */
-	if (t->next && t->next < e->stamp)
-		forget_resolved(t, a, gid, e->stamp, out);
+	if (t->next && t->next < passed)
+		forget_resolved(t, a, gid, passed, out);
 	forget_decisions(t, a, gid, e->stamp, out);
 }
 
@@ -757,7 +759,7 @@ st_txns_abandon(struct st_txns *t)
 cl_stamp
 st_txns_next_forget(const struct st_txns *t)
 {
-	cl_stamp next = t->next ? t->next + 1 : 0;
+	cl_stamp next = t->next ? t->next + t->conf.grain : 0;
 
 	LIST_FOREACH(at, &t->decisions)
 	{

@@ -58,8 +58,10 @@ struct st_tx {
 struct st_txns_conf {
 	struct st_locks *locks;
 	cl_stamp retention; /* of decisions */
-	size_t small;       /* rows of a larger part do not stay in memory */
-	uint64_t *memory;   /* what all parts take, of several of these */
+	cl_stamp grain;   /* resolved ids go when stamps pass a multiple of it:
+			   * that takes a look at all of them */
+	size_t small;     /* rows of a larger part do not stay in memory */
+	uint64_t *memory; /* what all parts take, of several of these */
 };
 struct st_txns *st_txns_new(
     struct arena *parent, const struct st_txns_conf *conf);

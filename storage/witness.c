@@ -180,9 +180,7 @@ has_decision(struct st_node *n, const struct st_entry *e)
 
 	return (x && x->decision &&
 		   st_txns_is_applied(g->txns, x->decision->index)) ||
-	       (g && is_past(g,
-			 txn->stamp +
-			     CL_STAMP_OF_MS(n->conf.txn_retention_us / 1000)));
+	       (g && is_past(g, e->deadline));
 }
 
 /* Has the group carried out its part of the transaction here? */

@@ -250,8 +250,8 @@ boot_node(void *arg, struct world *w)
 		c.part_small = c.resolve_bytes = 1;
 	if (n->fleet->conf.txn_abort_after_us)
 		c.txn_abort_after_us = n->fleet->conf.txn_abort_after_us;
-	if (n->fleet->conf.txn_retention_us)
-		c.txn_retention_us = n->fleet->conf.txn_retention_us;
+	if (n->fleet->conf.decision_age_us)
+		c.decision_age_us = n->fleet->conf.decision_age_us;
 	if (n->fleet->conf.scrub_us)
 		c.scrub_interval_us = n->fleet->conf.scrub_us;
 	if (n->fleet->conf.resync_rate)

@@ -31,7 +31,7 @@ struct fleet_conf {
 	bool transactions; /* there are some over several groups */
 	uint32_t staged;   /* bits: gateways that send them in stages */
 	uint64_t txn_abort_after_us; /* 0 = as usual */
-	uint64_t txn_retention_us;   /* 0 = as usual */
+	uint64_t decision_age_us;    /* 0 = as usual */
 	uint64_t scrub_us;           /* 0 = as usual */
 	uint64_t resync_rate;        /* 0 = as usual */
 };

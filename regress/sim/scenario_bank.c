@@ -647,7 +647,7 @@ shape(struct fleet_conf *f)
 	if (f->sweep_interval_us % 3)
 		f->txn_abort_after_us = 2 * SECOND + f->sweep_interval_us;
 	if (f->sweep_interval_us % 2)
-		f->txn_retention_us = 3 * SECOND;
+		f->decision_age_us = 3 * SECOND;
 }
 
 /* Some gateways send transactions in stages, others in one message. */

@@ -577,6 +577,7 @@ growing_old(struct rig *r)
 {
 	const struct cl_table *t;
 	struct cl_table outcomes;
+	uint64_t rows, bytes;
 
 	nr.conf.txn_retention_us = 60 * SECOND;
 	nr_node(&nr);
@@ -584,14 +585,16 @@ growing_old(struct rig *r)
 	outcomes = *t;
 	outcomes.id = CL_TABLE_OUTCOMES;
 	CHECK(NR_DO(&nr, .table = t, .id = 1, .v = "row") == CL_APPLIED);
-	CHECK(
-	    NR_DO(&nr, .table = &outcomes, .id = 1, .v = "old") == CL_APPLIED);
+	/* More in each slot than one entry deletes. */
+	for (int64_t id = -1500 * SLOTS; id <= 1; id++)
+		MUST(NR_DO(&nr, .table = &outcomes, .id = id, .v = "old",
+			 .answered = nr.sequence) == CL_APPLIED);
 	rig_sleep(r, 40 * SECOND);
 	CHECK(NR_DO(&nr, .table = &outcomes, .id = 2, .v = "young") ==
 	      CL_APPLIED);
 	CHECK_STR(nr_get(&nr, &outcomes, 1), "old");
-	rig_sleep(r, 40 * SECOND);
-	CHECK(nr_get(&nr, &outcomes, 1) == NULL);
+	rig_sleep(r, 27 * SECOND);
+	CHECK(nr_counts(&nr, outcomes.id, &rows, &bytes) && rows == 1);
 	CHECK_STR(nr_get(&nr, &outcomes, 2), "young");
 	CHECK_STR(nr_get(&nr, t, 1), "row");
 	nr_node_stop(&nr);
@@ -603,7 +606,46 @@ outcomes_are_kept_as_long_as_configured(void)
 	on_node(growing_old);
 }
 
-CU_MAIN("commit", {"a_commit_is_all_or_nothing", a_commit_is_all_or_nothing},
+/* More in one group than one entry settles, between two sweeps. */
+static void
+many_decided(struct rig *r)
+{
+	const struct cl_table *t;
+	const struct st_txns *decided;
+	int64_t ids[2];
+
+	nr.conf.sweep_interval_us = 100 * SECOND;
+	nr_node(&nr);
+	t = nr_table(&nr, "t");
+	pick_ids(t, ids, 2);
+	for (int i = 0; i < 3000; i++) {
+		struct cl_commit m = commit_of(t,
+		    (struct row[]){{ids[0], "a", 0, 0}, {ids[1], "b", 0, 0}},
+		    2);
+		struct cl_proposed out;
+
+		m.answered = m.sequence;
+		MUST(commit(&m, &out) == CL_APPLIED);
+		rig_sleep(r, MS);
+	}
+	decided = group_of(t, ids[0])->txns;
+	CHECK(st_txns_n_unsettled(decided) == 3000);
+	rig_sleep(r, 100 * SECOND);
+	CHECK(list_empty(st_txns_decisions(decided)));
+	CHECK(!st_txns_next_forget(group_of(t, ids[1])->txns));
+	nr_node_stop(&nr);
+}
+
+static void
+one_sweep_forgets_all_that_was_carried_out(void)
+{
+	on_node(many_decided);
+}
+
+CU_MAIN("commit",
+    {"one_sweep_forgets_all_that_was_carried_out",
+	one_sweep_forgets_all_that_was_carried_out},
+    {"a_commit_is_all_or_nothing", a_commit_is_all_or_nothing},
     {"a_commit_is_one_entry_per_group_and_two_flushes",
 	a_commit_is_one_entry_per_group_and_two_flushes},
     {"a_message_whose_parts_do_not_fit_is_malformed",

@@ -16,8 +16,11 @@ static struct st_txns *txns;
 static uint64_t applied; /* index */
 static cl_stamp stamp;
 static uint64_t memory;
-static const struct st_txns_conf conf = {
-    .locks = &locks, .retention = RETENTION, .small = SMALL, .memory = &memory};
+static const struct st_txns_conf conf = {.locks = &locks,
+    .retention = RETENTION,
+    .grain = 1,
+    .small = SMALL,
+    .memory = &memory};
 
 static const struct st_gid here = {1, 7, 1};
 static const struct st_gid others[] = {{1, 8, 1}, {1, 9, 1}};

@@ -158,8 +158,8 @@ try_utility(struct gw_session *s, struct gw_portal *p)
 {
 	struct err *e = gw_utility(s, p);
 
-	if (!e)
-		return NULL;
+	if (!e || p->spent)
+		return e;
 	TRY(gw_session_missing(
 	    s, p->arena, e, cl_catalog_version(p->plan->catalog)));
 	gw_portal_drop_inner(p);

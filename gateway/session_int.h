@@ -90,7 +90,9 @@ struct gw_portal {
 	bool done;
 	bool idle;       /* done, without any row */
 	const char *tag; /* when done */
-	bool committed;  /* it has, what its block had written before */
+	bool spent; /* it has used up what a second run would need: its block,
+		     * the data of a COPY, rows of a cursor */
+	bool committed; /* it has, what its block had written before */
 	/* Outside of blocks: others were faster than all of it, since then. */
 	uint64_t contended_us;
 	uint64_t end_us; /* of all tries; 0: there was none yet */

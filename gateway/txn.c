@@ -579,6 +579,7 @@ finish(
 		    "there is no transaction in progress");
 	if (s->txn == GW_TXN_IDLE)
 		return NULL;
+	p->spent = true;
 	if (commit)
 		e = gw_session_keep_rows(s, p, false);
 	if (commit && !e)

@@ -266,6 +266,7 @@ copy_from(
 	p->source = gw_txn_source(s, p, true);
 	TRY(sql_insert_begin(
 	    a, &p->env, c.table, c.ids, c.n, p->source, &c.ins));
+	p->spent = true;
 	wire_copy_in(&s->out, 0, c.n);
 	gw_session_flush(s);
 	while (!done)
@@ -397,6 +398,7 @@ copy_out(struct gw_session *s, struct gw_portal *p, const struct sql_copy *copy,
 	for (uint32_t i = 0; i < n; i++)
 		names[i] = in->plan->columns[i].name;
 	TRY(gw_copy_options(p->arena, copy, names, n, &o));
+	p->spent = true;
 	wire_copy_out(&s->out, 0, n);
 	if (o.header)
 		put_header(s, in, &o);

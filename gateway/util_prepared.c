@@ -316,6 +316,7 @@ fetch(struct gw_session *s, struct gw_portal *p)
 		    "Scrollable cursors are not supported yet.");
 	TRY(open_cursor(s, p, c, f->cursor));
 	c->refs++;
+	p->spent = true;
 	p->inner = c;
 	p->inner_limited = f->count != SQL_FETCH_ALL;
 	p->inner_left = (uint64_t)f->count;

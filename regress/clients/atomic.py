@@ -272,4 +272,16 @@ def new_columns_of_a_block_are_its_own_until_commit():
           [[b"7", None], [b"x", b"1"], [None, None]])
 
 
+@claim
+def a_copy_whose_table_is_made_anew_fails_and_is_not_begun_again():
+    c = fresh("atom_anew")
+    c.query("rollback")
+    c.send(w.message("Q", w.string("copy atom_anew from stdin")))
+    c.until("G")
+    fresh("atom_anew").close()
+    c.send(w.message("d", b"t\t1\tv\n"), w.message("c"))
+    equal(w.types(c.until("GZ")), "EZ")
+    equal(count("atom_anew"), 0)
+
+
 main()

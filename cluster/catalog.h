@@ -124,6 +124,12 @@ struct cl_placement {
 	/* While it moves because somebody asked for that: what it wanted
 	 * before, without id and slots. NULL: nothing can be called off. */
 	const struct cl_placement *former;
+	/* It moves, and does not wait for new owners that are down: they get a
+	 * vote without a copy. */
+	bool finalized;
+	/* Its last table is gone, and none comes any more: it stays where it is
+	 * until it is removed (storage/retire.h). */
+	bool retired;
 };
 
 struct cl_role {
@@ -463,7 +469,7 @@ void cl_placement_assign(
     struct arena *a, const struct cl_catalog *c, struct cl_placement *p);
 /* Lets slots move, or turn, that have other members, or are on their way to
  * others, than the placement wants by the members and settings of `c`; one
- * without tables wants what the cluster does. False: there is none, or they
+ * without tables is retired. False: there is none, or they
  * have to wait: while a table leaves its groups they keep their members, and
  * one slot lists CL_COPIES_MAX at most, old and new. */
 bool cl_placement_follow(
@@ -478,6 +484,12 @@ void cl_placement_send(struct arena *a, const struct cl_catalog *c,
 /* It wants again what it did before it was sent away (p->former is there). */
 void cl_placement_call_back(
     struct arena *a, const struct cl_catalog *c, struct cl_placement *p);
+/* Of one that moves: it cannot be called back any more. */
+void cl_placement_finalize(struct cl_placement *p);
+/* Was there a placement of that id, which has been removed? */
+bool cl_placement_gone(const struct cl_catalog *c, uint32_t id);
+/* That, or it is about to be. */
+bool cl_placement_retired(const struct cl_catalog *c, uint32_t id);
 /* How many tables are in a placement, or on their way there. */
 uint32_t cl_placement_tables(const struct cl_catalog *c, uint32_t placement);
 /* Its groups are to go on with a table of others. */
@@ -488,6 +500,8 @@ void cl_placement_arrive(struct cl_placement *p);
 void cl_placement_settle(struct arena *a, struct cl_placement *p);
 /* Is it listed: has it a copy, or is it to get one? */
 bool cl_slot_has(const struct cl_slot_map *s, uint32_t member);
+/* In any of its slots. */
+bool cl_placement_has(const struct cl_placement *p, uint32_t member);
 /* Who had copies when the slot's move began, and who is to have them; all, when
  * it does not move. `out` has room for CL_COPIES_MAX; returns how many. */
 uint32_t cl_slot_from(const struct cl_slot_map *s, uint32_t *out);

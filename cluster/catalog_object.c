@@ -209,18 +209,29 @@ read_member(struct reader *r, struct cl_object *o)
 		r->c.bad = true; /* a lower format says it */
 }
 
-/* Format 2: some slot moves, or it waits for its table. Format 3: that can be
+/* Format 2: some slot moves, or it has flags. Format 3: a move can be
  * called off. */
 #define PLACEMENT_FORMAT_MOVES  2u
 #define PLACEMENT_FORMAT_FORMER 3u
 #define PLACEMENT_WAITS         1u
+#define PLACEMENT_FINALIZED     2u
+#define PLACEMENT_RETIRED       4u
+#define PLACEMENT_FLAGS         7u
+
+static uint32_t
+placement_flags(const struct cl_placement *p)
+{
+	return (p->waits ? PLACEMENT_WAITS : 0) |
+	       (p->finalized ? PLACEMENT_FINALIZED : 0) |
+	       (p->retired ? PLACEMENT_RETIRED : 0);
+}
 
 static unsigned
 placement_format(const struct cl_object *o)
 {
 	const struct cl_placement *p = &o->u.placement;
 
-	if (!p->waits && !cl_placement_moves(p))
+	if (!placement_flags(p) && !cl_placement_moves(p))
 		return OBJECT_FORMAT;
 	return p->former ? PLACEMENT_FORMAT_FORMER : PLACEMENT_FORMAT_MOVES;
 }
@@ -303,7 +314,7 @@ put_placement(struct buf *b, const struct cl_object *o)
 	for (uint32_t i = 0; i < p->n_slots; i++)
 		put_slot(b, &p->slots[i], format);
 	if (format >= PLACEMENT_FORMAT_MOVES)
-		buf_varint(b, p->waits ? PLACEMENT_WAITS : 0);
+		buf_varint(b, placement_flags(p));
 	if (p->former)
 		put_wish(b, p->former);
 }
@@ -322,8 +333,13 @@ read_placement(struct reader *r, struct cl_object *o)
 	for (uint32_t i = 0; i < p->n_slots && cur_ok(&r->c); i++)
 		read_slot(r, &slots[i]);
 	p->slots = slots;
-	if (r->format >= PLACEMENT_FORMAT_MOVES)
-		p->waits = read_flags(r, PLACEMENT_WAITS);
+	if (r->format >= PLACEMENT_FORMAT_MOVES) {
+		uint32_t flags = read_flags(r, PLACEMENT_FLAGS);
+
+		p->waits = flags & PLACEMENT_WAITS;
+		p->finalized = flags & PLACEMENT_FINALIZED;
+		p->retired = flags & PLACEMENT_RETIRED;
+	}
 	if (r->format >= PLACEMENT_FORMAT_FORMER) {
 		former = NEW(r->arena, struct cl_placement);
 		read_wish(r, former);

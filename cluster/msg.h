@@ -30,7 +30,9 @@
 #define CL_EXPR_MAX      (1u << 20)
 #define CL_OBJECTS_MAX   4096u
 #define CL_CONDS_MAX     65536u
-#define CL_PARTS_MAX     4096u /* groups of one transaction */
+#define CL_BATCH_MAX     512u       /* requests */
+#define CL_BATCH_BYTES   (3u << 20) /* of all requests in one */
+#define CL_PARTS_MAX     4096u      /* groups of one transaction */
 #define CL_WRITES_MAX    65536u
 #define CL_POINTS_MAX    65536u
 #define CL_RANGES_MAX    256u /* of one scan */

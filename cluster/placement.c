@@ -187,6 +187,15 @@ cl_slot_has(const struct cl_slot_map *s, uint32_t member)
 	return false;
 }
 
+bool
+cl_placement_has(const struct cl_placement *p, uint32_t member)
+{
+	for (uint32_t i = 0; i < p->n_slots; i++)
+		if (cl_slot_has(&p->slots[i], member))
+			return true;
+	return false;
+}
+
 uint32_t
 cl_slot_from(const struct cl_slot_map *s, uint32_t *out)
 {
@@ -324,16 +333,29 @@ set_wish(struct cl_placement *p, const struct cl_placement *want)
 	p->pins = want->pins;
 }
 
-/* Nobody wants anything of a placement whose last table was dropped. Its groups
- * may still know how transactions ended, and are spread as any. */
+/* Sequences and outcomes of transactions are in the default one. */
 static bool
-let_go(struct cl_placement *p)
+is_unused(const struct cl_catalog *c, const struct cl_placement *p)
 {
-	if (p->kind == CL_PLACE_CLUSTER && !p->former)
-		return false;
-	set_wish(p, &(struct cl_placement){.kind = CL_PLACE_CLUSTER});
-	p->former = NULL;
-	return true;
+	return p->id != CL_PLACEMENT_DEFAULT && !p->waits &&
+	       !cl_placement_tables(c, p->id);
+}
+
+bool
+cl_placement_gone(const struct cl_catalog *c, uint32_t id)
+{
+	const struct cl_object *counter = cl_find(c, CL_COUNTER, 0);
+
+	return counter && id < counter->u.counter.next_placement &&
+	       !cl_catalog_placement(c, id);
+}
+
+bool
+cl_placement_retired(const struct cl_catalog *c, uint32_t id)
+{
+	const struct cl_placement *p = cl_catalog_placement(c, id);
+
+	return p ? p->retired : cl_placement_gone(c, id);
 }
 
 bool
@@ -342,14 +364,18 @@ cl_placement_follow(
 {
 	struct cl_placement want;
 	struct cl_slot_map *slots;
-	bool moves;
+	bool moves = false;
 
 	/* Voters of the catalog are chosen by its leader. */
 	if (p->id == CL_PLACEMENT_CATALOG || !p->n_slots)
 		return false;
-	if (is_left(c, p->id))
+	if (p->retired || is_left(c, p->id))
 		return false;
-	moves = !cl_placement_tables(c, p->id) && !p->waits && let_go(p);
+	if (is_unused(c, p)) {
+		p->retired = true;
+		p->former = NULL;
+		return true;
+	}
 	want = *p;
 	cl_placement_assign(a, c, &want);
 	ASSERT(want.n_slots == p->n_slots);
@@ -357,6 +383,7 @@ cl_placement_follow(
 	for (uint32_t i = 0; i < p->n_slots; i++)
 		moves |= move_slot(&slots[i], &want.slots[i]);
 	p->slots = slots;
+	p->finalized &= !moves;
 	return moves;
 }
 
@@ -377,6 +404,7 @@ cl_placement_send(struct arena *a, const struct cl_catalog *c,
 	set_wish(former, p);
 	set_wish(p, want);
 	p->former = former;
+	p->finalized = false;
 	(void)cl_placement_follow(a, c, p);
 	forget_former(p);
 }
@@ -389,6 +417,14 @@ cl_placement_call_back(
 	set_wish(p, p->former);
 	p->former = NULL;
 	(void)cl_placement_follow(a, c, p);
+}
+
+void
+cl_placement_finalize(struct cl_placement *p)
+{
+	ASSERT(cl_placement_moves(p));
+	p->finalized = true;
+	p->former = NULL;
 }
 
 bool
@@ -413,6 +449,7 @@ cl_placement_settle(struct arena *a, struct cl_placement *p)
 	}
 	p->slots = slots;
 	p->former = NULL;
+	p->finalized = false;
 }
 
 void

@@ -53,6 +53,19 @@ group_of(struct sharing *sh, const struct gw_route *to)
 	return g;
 }
 
+/* The groups of a table that was dropped may be gone, too. */
+static struct err *
+unplaced(
+    struct sharing *sh, const struct cl_catalog *now, const struct cl_table *t)
+{
+	if (!cl_placement_gone(now, t->placement))
+		return gw_stmt_unreached(sh->stmt, sh->arena,
+		    "The catalog knows no group for a row.");
+	return ERR(sh->arena, ERRCODE_UNDEFINED_TABLE,
+	    "table \"%.*s\" was dropped since the transaction wrote to it",
+	    STR_FMT(t->name));
+}
+
 static void
 share_ev(void *arg, const struct gw_change *c)
 {
@@ -68,8 +81,7 @@ share_ev(void *arg, const struct gw_change *c)
 	/* Where it lies now; of a dropped one, which nodes will say, where it
 	 * lay. */
 	if (!gw_route_row(now, t ? t : c->table->t, c->key, &to)) {
-		sh->err = gw_stmt_unreached(sh->stmt, sh->arena,
-		    "The catalog knows no group for a row.");
+		sh->err = unplaced(sh, now, c->table->t);
 		return;
 	}
 	g = group_of(sh, &to);
@@ -167,19 +179,32 @@ part_of(struct arena *a, const struct group *g, struct gw_fence *fence,
 	return NULL;
 }
 
-/* The first part's group locks its keys before the others prepare theirs. If
- * that is where the parents are, whoever looks for children behind a lock on a
- * parent never waits for one that waits for the same lock. */
-static void
-parents_first(struct gw_commit *c)
+/* How well the part's group would do as the one that decides. All rows of the
+ * transaction stay locked while that has no majority: so one with most copies.
+ * And it locks its keys before the others prepare theirs: if that is where the
+ * parents are, whoever looks for children behind a lock on a parent never waits
+ * for one that waits for the same lock. */
+static uint32_t
+fitness(const struct cl_catalog *c, const struct gw_commit_part *p)
 {
-	size_t i = 0;
-	struct gw_commit_part part;
+	const struct cl_placement *at =
+	    cl_catalog_placement(c, p->msg.placement);
+	uint32_t members[CL_COPIES_MAX];
 
-	while (i < c->n && !c->parts[i].relies)
-		i++;
-	if (i == c->n || i == 0)
-		return;
+	return (at ? cl_slot_to(&at->slots[p->msg.slot], members) : 0) * 2 +
+	       p->relies;
+}
+
+/* The first part's group decides. */
+static void
+choose_coordinator(struct gw_commit *c, const struct cl_catalog *now)
+{
+	struct gw_commit_part part;
+	size_t i = 0;
+
+	for (size_t k = 1; k < c->n; k++)
+		if (fitness(now, &c->parts[k]) > fitness(now, &c->parts[i]))
+			i = k;
 	part = c->parts[i];
 	memmove(&c->parts[1], &c->parts[0], i * sizeof part);
 	c->parts[0] = part;
@@ -206,7 +231,7 @@ gw_commit_parts(struct gw_stmt *s, struct arena *parent,
 		writes += out->parts[out->n].msg.n_writes -
 			  out->parts[out->n].n_touched;
 	}
-	parents_first(out);
+	choose_coordinator(out, gw_catalog_now(s->worker->catalog));
 	/* What was only relied on matters to nobody. */
 	if (!writes)
 		out->n = 0;

@@ -2,6 +2,8 @@
 #include "gateway/ddl_alter.h"
 #include "gateway/ddl_int.h"
 
+#include "gateway/access.h"
+#include "gateway/transition.h"
 #include "gateway/worker.h"
 
 /* For so long a table is waited for that goes to groups of its own. */
@@ -73,7 +75,7 @@ static bool
 is_open_to(const struct cl_object *p, const struct cl_placement *want)
 {
 	return p->id != CL_PLACEMENT_CATALOG && !p->u.placement.waits &&
-	       !p->u.placement.former &&
+	       !p->u.placement.former && !p->u.placement.retired &&
 	       cl_placement_same_wish(&p->u.placement, want);
 }
 
@@ -130,21 +132,40 @@ placement_of(const struct gw_change *ch, const struct cl_table *t)
 	    ch->catalog, CL_PLACEMENT, t->goes_to ? t->goes_to : t->placement);
 }
 
+/* Asks the nodes. */
+static struct gw_transition
+transition_of(struct gw_change *ch, const struct cl_table *t)
+{
+	struct gw_group_facts groups;
+
+	gw_facts_groups(
+	    ch->stmt->worker, ch->own, gw_facts_deadline(ch->stmt), &groups);
+	return gw_transition_of(
+	    ch->own, ch->catalog, &placement_of(ch, t)->u.placement, &groups);
+}
+
+static struct err *
+with_progress(struct err *e, const struct gw_transition *how)
+{
+	return err_detail(e, "%u of %u slots have moved%s%.*s.", how->done,
+	    how->slots,
+	    how->incomplete.len ? "; copies are incomplete on " : "",
+	    STR_FMT(how->incomplete));
+}
+
 static struct err *
 is_moving(struct gw_change *ch, const struct cl_table *t)
 {
-	const char *hint =
-	    placement_of(ch, t)->u.placement.former
-		? "Column \"transition\" of SHOW TABLES says when that is "
-		  "over; ALTER TABLE ... CANCEL MOVE calls it off."
-		: "Column \"transition\" of SHOW TABLES says when that is "
-		  "over.";
+	struct gw_transition how = transition_of(ch, t);
+	struct err *e = ERR(ch->arena, ERRCODE_OBJECT_IN_USE,
+	    "table \"%.*s\" is still moving to where it was sent last",
+	    STR_FMT(t->name));
 
-	return err_hint(ERR(ch->arena, ERRCODE_OBJECT_IN_USE,
-			    "table \"%.*s\" is still moving to where it was "
-			    "sent last",
-			    STR_FMT(t->name)),
-	    "%s", hint);
+	return err_hint(with_progress(e, &how),
+	    "It is in skaidb.transitions until that is over%s.",
+	    placement_of(ch, t)->u.placement.former
+		? "; ALTER TABLE ... CANCEL MOVE calls it off"
+		: "");
 }
 
 /* Nothing else is in the groups of its placement: sequences are in those of the
@@ -270,6 +291,54 @@ call_back(struct gw_altering *x, void *arg)
 }
 
 const struct gw_alter_op gw_alter_cancel_move = {.change = call_back};
+
+/* Tables that share groups move together. */
+static struct err *
+must_own_all(struct gw_change *ch, uint32_t placement)
+{
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(ch->catalog, CL_TABLE, &at)))
+		if (o->u.table.placement == placement)
+			TRY(gw_must_own(ch->stmt, ch->arena, o->u.table.owner,
+			    "table", o->u.table.name));
+	return NULL;
+}
+
+/* Nothing rests on what the nodes say here: no leader takes a step after which
+ * its group would lack a majority of complete copies (storage/move.c). */
+static struct err *
+finalize(struct gw_altering *x, void *arg)
+{
+	struct gw_change *ch = x->ch;
+	struct cl_object o = *placement_of(ch, x->table);
+	struct cl_placement *p = &o.u.placement;
+	struct gw_transition how;
+
+	(void)arg;
+	if (p->finalized || !cl_placement_moves(p))
+		return NULL;
+	TRY(must_own_all(ch, p->id));
+	how = transition_of(ch, x->table);
+	if (how.minorities || p->waits)
+		return err_hint(
+		    with_progress(
+			ERR(ch->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+			    "too few of the new copies of table \"%.*s\" are "
+			    "complete",
+			    STR_FMT(x->table->name)),
+			&how),
+		    "Each slot needs a majority. Wait, start nodes that are "
+		    "down, or "
+		    "use ALTER TABLE ... CANCEL MOVE.");
+	cl_placement_finalize(p);
+	cl_ddl_replace(ch->ddl, &o);
+	ch->nothing = false;
+	return NULL;
+}
+
+const struct gw_alter_op gw_alter_finalize = {.change = finalize};
 
 void
 gw_place_wait(struct gw_stmt *s, uint32_t table)

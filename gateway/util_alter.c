@@ -345,27 +345,20 @@ fixed_option(struct altering *x, const struct sql_option *o)
 	    "Make a new table, and fill it with INSERT ... SELECT.");
 }
 
-/* placement_finalized = true: nothing is left to be done by hand, but to wait.
- */
 static struct err *
-finalize(struct altering *x, const struct sql_option *o)
+finalize(struct altering *x, const struct sql_option *o, bool alone)
 {
-	const struct cl_placement *p =
-	    cl_catalog_placement(x->p->env.catalog, x->t->placement);
 	bool on;
 
 	TRY(sql_option_bool(x->a, o, &on));
 	if (!on)
 		return gw_option_error(
 		    x->a, o, "placement_finalized can only be set to true");
-	if (!x->t->goes_to && !(p && cl_placement_moves(p)))
-		return NULL;
-	return err_hint(ERR(x->a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-			    "some rows of table \"%.*s\" have yet to move",
-			    STR_FMT(x->t->name)),
-	    "skaidb.transitions tells how far it is, and for which node it "
-	    "waits: start that one, remove it, or call the move off (ALTER "
-	    "TABLE ... CANCEL MOVE).");
+	if (!alone)
+		return gw_option_error(
+		    x->a, o, "placement_finalized must be set by itself");
+	add(x, &gw_alter_finalize, NULL);
+	return NULL;
 }
 
 static bool
@@ -388,7 +381,8 @@ set_options(struct altering *x, const struct sql_alter_cmd *cmd)
 		if (!o->space && strcmp(o->name, "distribute_by") == 0)
 			return fixed_option(x, o);
 		if (!o->space && strcmp(o->name, "placement_finalized") == 0)
-			TRY(finalize(x, o));
+			TRY(finalize(
+			    x, o, cmd->options.n == 1 && x->stmt->n_cmds == 1));
 		else
 			TRY(gw_table_option(x->a, o, place));
 	}

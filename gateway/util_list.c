@@ -164,7 +164,8 @@ table_row(struct gw_portal *p, const struct cl_table *t,
 			v[7] = number(counts[i].rows);
 			v[8] = number(counts[i].bytes);
 		}
-	v[9] = val_bool(t->goes_to || cl_placement_moves(pl));
+	v[9] =
+	    val_bool(t->goes_to || (cl_placement_moves(pl) && !pl->finalized));
 }
 
 static struct err *

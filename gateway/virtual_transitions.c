@@ -1,7 +1,7 @@
 /* skaidb.transitions: tables whose rows are on their way to other nodes. */
 #include "gateway/counts.h"
-#include "gateway/facts.h"
 #include "gateway/source_int.h"
+#include "gateway/transition.h"
 #include "gateway/virtual_int.h"
 
 /* Only ever appended. */
@@ -16,7 +16,8 @@ enum {
 	WAITS_FOR,
 	ROWS,
 	BYTES,
-	ETA
+	ETA,
+	INCOMPLETE
 };
 
 static const struct sql_virtual_column columns[] = {
@@ -31,6 +32,7 @@ static const struct sql_virtual_column columns[] = {
     [ROWS] = {"rows", EX_INT8},
     [BYTES] = {"bytes", EX_INT8},
     [ETA] = {"eta_seconds", EX_INT8},
+    [INCOMPLETE] = {"incomplete", EX_TEXT},
 };
 
 /* What is asked once for all tables. */
@@ -55,36 +57,27 @@ eta(const struct known *k, const struct cl_object *placement, uint64_t slots,
 	    (k->now_ms - begun) * (slots - done) / done / 1000);
 }
 
-/* A slot that nobody tells of is not done. */
+static struct val
+text_or_null(struct str s)
+{
+	return s.len ? val_str(EX_TEXT, s) : val_null(EX_TEXT);
+}
+
 static void
 count_slots(struct val *v, struct arena *a, const struct known *k,
     const struct cl_placement *p)
 {
-	uint64_t slots = 0, done = 0, missing = 0;
-	const struct cl_object *absent = NULL;
+	struct gw_transition t = gw_transition_of(a, k->catalog, p, &k->groups);
 
-	for (uint32_t i = 0; i < p->n_slots; i++) {
-		const struct gw_group_fact *f =
-		    gw_facts_group(&k->groups, p->id, (uint16_t)i);
-
-		if (!p->slots[i].to)
-			continue;
-		slots++;
-		done += f && !f->info.moves;
-		missing += f ? f->info.lacks : 0;
-		if (f && f->info.waits_for)
-			absent =
-			    cl_find(k->catalog, CL_MEMBER, f->info.waits_for);
-	}
-	v[SLOTS] = gw_virtual_number(slots);
-	v[SLOTS_DONE] = gw_virtual_number(done);
-	v[COPIES_MISSING] = gw_virtual_number(missing);
-	v[WAITS_FOR] =
-	    absent ? val_str(EX_TEXT, arena_str(a, absent->u.member.alias))
-		   : val_null(EX_TEXT);
-	v[ETA] = absent ? val_null(EX_INT8)
-			: eta(k, cl_find(k->catalog, CL_PLACEMENT, p->id),
-			      slots, done);
+	v[SLOTS] = gw_virtual_number(t.slots);
+	v[SLOTS_DONE] = gw_virtual_number(t.done);
+	v[COPIES_MISSING] = gw_virtual_number(t.missing);
+	v[WAITS_FOR] = text_or_null(t.waits_for);
+	v[INCOMPLETE] = text_or_null(t.incomplete);
+	v[ETA] = t.waits_for.len
+		     ? val_null(EX_INT8)
+		     : eta(k, cl_find(k->catalog, CL_PLACEMENT, p->id), t.slots,
+			   t.done);
 }
 
 static void
@@ -116,8 +109,9 @@ add_table(struct sql_virtual_rows *out, struct arena *a, const struct known *k,
 	v[SCHEMA] = val_str(EX_TEXT,
 	    arena_str(a, cl_find(c, CL_SCHEMA, t->schema)->u.schema.name));
 	v[NAME] = val_str(EX_TEXT, arena_str(a, t->name));
-	v[PHASE] = val_str(
-	    EX_TEXT, t->goes_to ? STR("leaves its groups") : STR("moves"));
+	v[PHASE] = val_str(EX_TEXT, t->goes_to     ? STR("leaves its groups")
+				    : p->finalized ? STR("finalized")
+						   : STR("moves"));
 	count_slots(v, a, k, p);
 	count_rows(v, k, t->id);
 }

@@ -17,9 +17,8 @@ has_copies(const struct cl_catalog *c, uint32_t member)
 	size_t at = 0;
 
 	while ((o = cl_each(c, CL_PLACEMENT, &at)))
-		for (uint32_t i = 0; i < o->u.placement.n_slots; i++)
-			if (cl_slot_has(&o->u.placement.slots[i], member))
-				return true;
+		if (cl_placement_has(&o->u.placement, member))
+			return true;
 	return false;
 }
 

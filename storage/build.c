@@ -76,15 +76,13 @@ progress_of(
 static bool
 look(struct serving *s)
 {
-	const struct cl_placement *p =
-	    cl_catalog_placement(s->node->catalog.snap, s->table->placement);
+	uint32_t slots = cl_catalog_cluster(s->node->catalog.snap)->slots;
 	struct arena *a = arena_new(s->arena, "look");
-	enum st_index_state *states =
-	    NEW_N(a, enum st_index_state, p->n_slots + 1);
+	enum st_index_state *states = NEW_N(a, enum st_index_state, slots);
 	bool done = true;
 
-	st_fill_states(s->node, s->arena, s->def->id, states, p->n_slots,
-	    &s->out->failure);
+	st_fill_states(
+	    s->node, s->arena, s->def->id, states, slots, &s->out->failure);
 	for (uint32_t i = 0; i < s->m->n_slots; i++) {
 		struct cl_slot_progress *o = &s->out->slots[i];
 		const struct st_group *g = st_group_find(

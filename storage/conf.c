@@ -101,8 +101,11 @@ const struct conf_item st_conf_items[] = {
 	"Log kept for members that are behind; a member behind more is copied "
 	"anew."},
     {"storage.resync_rate", CONF_BYTES, "32MB", 1 << 10, 1ll << 40, "SIZE",
-	"Rows per second that this node fetches to make its copies equal to "
-	"the others' again."},
+	"Bytes of rows per second that this node fetches to make its copies "
+	"equal to the others' again."},
+    {"storage.move_rate", CONF_BYTES, "32MB", 1 << 10, 1ll << 40, "SIZE",
+	"Bytes of rows per second that this node fetches of slots that move to "
+	"it."},
     {"storage.scrub_interval", CONF_DURATION, "1h", 0, 366ll * 86400 * 1000000,
 	"TIME",
 	"How often the copies of each group are compared; 0: only by REPAIR "
@@ -148,6 +151,7 @@ st_conf_defaults(struct st_conf *c)
 	    .beat_us = 100000u,
 	    .log_retention = 64u << 20,
 	    .resync_rate = 32u << 20,
+	    .move_rate = 32u << 20,
 	    .resync_page = 1u << 20,
 	    .scrub_interval_us = 3600000000u};
 }
@@ -196,6 +200,7 @@ st_conf_read(const struct conf *c, struct st_conf *out)
 	out->beat_us = (uint64_t)conf_int(c, "storage.heartbeat");
 	out->log_retention = (uint64_t)conf_int(c, "storage.log_retention");
 	out->resync_rate = (uint64_t)conf_int(c, "storage.resync_rate");
+	out->move_rate = (uint64_t)conf_int(c, "storage.move_rate");
 	out->scrub_interval_us =
 	    (uint64_t)conf_int(c, "storage.scrub_interval");
 }

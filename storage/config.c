@@ -45,6 +45,17 @@ st_config_votes(const struct st_group *g)
 }
 
 bool
+st_config_comes(const struct st_group *g, uint32_t member)
+{
+	const struct cl_slot_map *s = slot_of(g);
+
+	for (unsigned i = 0; s && i < s->n; i++)
+		if (s->members[i] == member)
+			return (s->to & ~s->from) >> i & 1;
+	return false;
+}
+
+bool
 st_config_may_lead(const struct st_group *g)
 {
 	struct st_members m;

@@ -26,6 +26,8 @@ void st_config_applied(struct st_group *g, const struct st_entry *e);
  * the newest entry takes out, until that is committed: nobody else may have a
  * log long enough (Ongaro 4.2.2). */
 bool st_config_votes(const struct st_group *g);
+/* Does the slot move to that member, by the catalog? */
+bool st_config_comes(const struct st_group *g, uint32_t member);
 bool st_config_may_lead(const struct st_group *g);
 /* It is the only one: it needs nobody's vote. */
 bool st_config_alone(const struct st_group *g);

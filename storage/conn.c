@@ -357,6 +357,17 @@ start_request(struct st_conn *c, const struct cl_frame *f)
 	fiber_spawn(n->world, "request", FIBER_STACK_NODE, request_fiber, r);
 }
 
+void
+st_request_unpack(struct st_request *r, const struct cl_request *one)
+{
+	struct cl_frame f = r->frame;
+
+	f.request = one->id;
+	f.kind = one->kind;
+	f.body = one->body;
+	start_request(r->conn, &f);
+}
+
 static void
 frame_ev(void *owner, struct str bytes)
 {

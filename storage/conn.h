@@ -30,6 +30,8 @@ void st_conn_accept_ev(void *owner, struct net_conn *c);
 /* Encodes and sends an answer; dropped when the connection is gone. */
 void st_reply(struct st_request *r, enum cl_msg_kind kind, const void *msg);
 void st_reply_err(struct st_request *r, const struct err *e);
+/* Starts one of the requests that came in `r`, a BATCH. */
+void st_request_unpack(struct st_request *r, const struct cl_request *one);
 /* The member at the other end; 0: it is none. */
 uint32_t st_request_member(const struct st_request *r);
 /* The request was malformed: logs it and closes the connection. */

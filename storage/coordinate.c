@@ -213,15 +213,17 @@ is_for_sender(enum cl_refusal why)
 
 /* ---- one try ---- */
 
-/* Nothing of it will be: by an entry, and the participants are told. */
-static void
+/* Nothing of it will be: by an entry, and the participants are told. False:
+ * this member may lead no more. */
+static bool
 give_up(struct commit *c)
 {
 	struct st_group *g = c->o.p.group;
 
-	if (st_decide_abort(g, &c->o.p.ballot, &c->o.txn, c->o.deadline))
-		st_settle_tell_abort(
-		    c->node, &c->o.txn, c->o.deadline, c->gids, c->n);
+	if (!st_decide_abort(g, &c->o.p.ballot, &c->o.txn, c->o.deadline))
+		return false;
+	st_settle_tell_abort(c->node, &c->o.txn, c->o.deadline, c->gids, c->n);
+	return true;
 }
 
 /* A false condition of a participant, if there is one: its rows are the
@@ -282,7 +284,9 @@ refuse(struct commit *c, enum cl_refusal why)
 static enum try_end
 undecided(struct commit *c, enum cl_refusal why)
 {
-	give_up(c);
+	/* LEFT speaks of all sends: another leader may have committed one. */
+	if (!give_up(c) && why == CL_REFUSE_LEFT && !mutate("left_by_deposed"))
+		why = CL_REFUSE_LEADER;
 	c->o.p.out->n_rows = 0;
 	return why && why != CL_REFUSE_BUSY ? refuse(c, why) : TRY_AGAIN;
 }

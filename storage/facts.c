@@ -130,7 +130,7 @@ st_facts_member(struct st_node *n, struct arena *a, struct cl_member_info *out)
 /* ---- groups ---- */
 
 static struct cl_group_info
-info_of(const struct st_group *g)
+info_of(const struct st_group *g, struct arena *a)
 {
 	struct cl_group_info i = {.placement = g->gid.placement,
 	    .slot = g->gid.slot,
@@ -141,7 +141,7 @@ info_of(const struct st_group *g)
 	    .applied = g->applied,
 	    .least = g->committed};
 
-	i.moves = st_move_progress(g, &i.lacks, &i.waits_for);
+	st_move_progress(g, a, &i);
 	for (uint32_t k = 0; k < g->n_peers; k++) {
 		const struct st_progress *p = &g->peers[k];
 
@@ -187,7 +187,7 @@ st_facts_groups(struct st_node *n, struct arena *a,
 	    .groups = NEW_N(a, struct cl_group_info, PAGE_GROUPS)};
 	for (; g && out->n_groups < PAGE_GROUPS;
 	     g = st_facts_led(n, g->gid.placement, g->gid.slot + 1u))
-		out->groups[out->n_groups++] = info_of(g);
+		out->groups[out->n_groups++] = info_of(g, a);
 	if (!g)
 		return;
 	out->more = 1;

@@ -480,6 +480,24 @@ st_group_step_down(struct st_group *g)
 	st_group_move(g, ST_GROUP_FOLLOWING);
 }
 
+bool
+st_group_end(struct st_group *g)
+{
+	if (g->ended || g->state == ST_GROUP_CLOSED)
+		return true;
+	st_group_step_down(g);
+	if (!st_group_loaded(g) || g->applying || g->flushed < g->last ||
+	    g->resync.running)
+		return false;
+	g->ended = g->resync.deaf = true;
+	g->holds++;
+	g->node->log.bytes -= g->log_bytes;
+	g->log_bytes = 0;
+	st_txns_free(g->txns);
+	g->txns = NULL;
+	return true;
+}
+
 /* ---- copies that are replaced ---- */
 
 void

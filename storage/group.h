@@ -128,6 +128,7 @@ struct st_group {
 	uint32_t offers;  /* in vain, since it handed over last */
 	bool born;        /* it has state of its own here, be it empty */
 	bool incomplete;  /* a resync is under way: rows are not the group's */
+	bool ended;       /* its placement is gone: st_group_end */
 	bool released;    /* who owns the promise says it leads no more */
 	uint32_t elsewhere;       /* who leads, as a voter said that refused */
 	uint64_t again_us;        /* no campaign before, whoever asks */
@@ -271,6 +272,10 @@ bool st_group_complete(const struct st_group *g);
 /* A leader, or who was about to be one, is none any more. Its proposers are
  * told that they do not know. */
 void st_group_step_down(struct st_group *g);
+/* It is no more: nothing is applied, written or led from now on. False: it is
+ * still at work; again later. The struct stays, for fibers that wait with it.
+ */
+bool st_group_end(struct st_group *g);
 
 /* The schema version that the group's newest entry knows of; 0 = none. */
 uint32_t st_group_schema(const struct st_group *g, uint32_t table);

@@ -152,6 +152,13 @@ st_key_tombstone(struct buf *b, struct st_gid g, cl_stamp s, struct str key)
 }
 
 void
+st_key_purged(struct buf *b, struct st_gid g)
+{
+	buf_u8(b, 'Z');
+	buf_be32(b, g.placement);
+}
+
+void
 st_key_pass(struct buf *b, struct st_gid g)
 {
 	buf_u8(b, 'R');

@@ -20,6 +20,7 @@
  *     Y group transaction part (4) -> a prepared part: its entry
  *     T group stamp (8) row key  -> nothing: a tombstone to drop one day
  *     R group                    -> the copy is incomplete: how far (pass.h)
+ *     Z placement (4)            -> its groups were purged here (purge.c)
  *     C table (4) slot (2)       -> rows, bytes and digest (books.h)
  *     X index (4) slot (2)       -> how far the index is filled in (index.h)
  *   KV_INDEX as in cluster/README.md: local indexes (index.h)
@@ -30,6 +31,9 @@
 #include "base/buf.h"
 #include "base/world.h"
 #include "cluster/stamp.h"
+
+/* The letters of all records that a group has. */
+#define ST_GROUP_RECORDS "DEGMPRSTVY"
 
 struct st_gid {
 	uint32_t placement;
@@ -79,6 +83,7 @@ void st_key_schema(struct buf *b, struct st_gid g, uint32_t table);
 /* `key` empty: the prefix of all with that stamp. */
 void st_key_tombstone(
     struct buf *b, struct st_gid g, cl_stamp s, struct str key);
+void st_key_purged(struct buf *b, struct st_gid g);
 void st_key_pass(struct buf *b, struct st_gid g);
 void st_key_decision(struct buf *b, struct st_gid g, const struct st_txn *t);
 void st_key_resolved(struct buf *b, struct st_gid g, const struct st_txn *t);

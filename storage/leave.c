@@ -68,13 +68,11 @@ static void
 open_groups(struct leaving *x, uint64_t catalog, uint64_t deadline_us)
 {
 	const struct cl_leave *m = x->m;
-	struct st_gid *gids = NEW_N(x->arena, struct st_gid, m->n_slots + 1);
+	struct st_gid *gids =
+	    st_rounds_gids(x->arena, x->table->placement, m->slots, m->n_slots);
 
 	x->who = NEW_N(x->arena, struct st_refusal, m->n_slots + 1);
 	x->groups = NEW_N(x->arena, struct st_group *, m->n_slots + 1);
-	for (uint32_t i = 0; i < m->n_slots; i++)
-		gids[i] = (struct st_gid){
-		    x->table->placement, m->slots[i].slot, m->slots[i].epoch};
 	st_groups_lead(x->node, gids, m->n_slots, catalog, deadline_us, x->who);
 	for (uint32_t i = 0; i < m->n_slots; i++)
 		if (!x->who[i].why)

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "base/log.h"
+#include "base/mutate.h"
 #include "storage/apply.h"
 #include "storage/catalog.h"
 #include "storage/config.h"
@@ -19,7 +20,7 @@ struct piece {
 struct load {
 	struct arena *arena;
 	struct st_gid gid;
-	struct str record, promise, pass, members;
+	struct str record, promise, pass, members, purged;
 	struct piece *sessions, *schemas, *entries;
 	struct piece *txns[3]; /* decisions, resolved ones, parts */
 	uint64_t first;        /* index of the oldest entry kept; 0 = none */
@@ -104,6 +105,7 @@ load_job(struct kv *kv, void *arg)
 	if (l->record.len)
 		st_group_record_get(l->record, &r);
 	l->promise = load_record(kv, l, st_key_promise);
+	l->purged = load_record(kv, l, st_key_purged);
 	l->pass = load_record(kv, l, st_key_pass);
 	l->members = load_record(kv, l, st_key_members);
 	load_meta(kv, l, 'S', &l->sessions);
@@ -255,6 +257,8 @@ load_group(struct st_group *g, struct arena *a)
 
 	engine_run(
 	    g->node->engine, st_group_lane(g->gid), ENGINE_READ, load_job, &l);
+	if (l.purged.len && !mutate("vote_in_purged_group"))
+		return ERR(a, ERRCODE_UNDEFINED_OBJECT, "the group is no more");
 	if (l.record.len && !st_group_record_get(l.record, &r))
 		return ERR(a, ERRCODE_DATA_CORRUPTED,
 		    "the state record of slot %u is malformed", g->gid.slot);
@@ -290,9 +294,10 @@ st_group_load(struct st_group *g)
 		if (g->incomplete)
 			st_resync_resume(g);
 	} else {
-		LOG(g->node->world, LOG_ERROR, "group", "damaged",
-		    "placement=%u slot=%u error=\"%s\"", g->gid.placement,
-		    g->gid.slot, e->message);
+		if (!err_is(e, ERRCODE_UNDEFINED_OBJECT))
+			LOG(g->node->world, LOG_ERROR, "group", "damaged",
+			    "placement=%u slot=%u error=\"%s\"",
+			    g->gid.placement, g->gid.slot, e->message);
 		g->node->log.bytes -= g->log_bytes;
 		arena_free(g->arena);
 		g->arena = NULL;

@@ -30,7 +30,8 @@ wanted(const struct st_group *g, struct st_members *out)
 	if (g->gid.placement == CL_PLACEMENT_CATALOG)
 		return st_config_voters(g, out);
 	memset(out, 0, sizeof *out);
-	if (!p || g->gid.slot >= p->n_slots || !p->slots[g->gid.slot].to)
+	if (!p || p->retired || g->gid.slot >= p->n_slots ||
+	    !p->slots[g->gid.slot].to)
 		return false;
 	out->n = cl_slot_to(&p->slots[g->gid.slot], out->ids);
 	return true;
@@ -138,12 +139,26 @@ change(
 		metric_inc(M_NODE_MEMBER_CHANGES);
 }
 
+/* One that is down gets its vote all the same when the move was finalized: to
+ * the group it is a member that is behind. */
+static bool
+comes_unready(const struct st_group *g, uint32_t member)
+{
+	const struct cl_placement *p =
+	    cl_catalog_placement(g->node->catalog.snap, g->gid.placement);
+	struct st_members next = members_of(g);
+
+	next.ids[next.n++] = member;
+	return p && p->finalized && !st_link_alive(g->node, member) &&
+	       is_healthy(g, &next);
+}
+
 static void
 add(struct st_group *g, uint32_t member, const struct st_members *want)
 {
 	struct st_members next = members_of(g);
 
-	if (!st_replicate_learner(g, member)) {
+	if (!st_replicate_learner(g, member) && !comes_unready(g, member)) {
 		wait_a_little(g);
 		return;
 	}
@@ -180,6 +195,25 @@ next_leader(const struct st_group *g, const struct st_members *want)
 	return 0;
 }
 
+/* Has it a vote, and a copy? Who is new here has to show that. */
+static bool
+is_complete(const struct st_group *g, uint32_t member)
+{
+	return st_group_rank(g, member) < g->n_members &&
+	       (!st_config_comes(g, member) ||
+		   st_replicate_keeps_up(g, member) ||
+		   mutate("settled_without_copy"));
+}
+
+static bool
+all_complete(const struct st_group *g, const struct st_members *m)
+{
+	for (uint32_t i = 0; i < m->n; i++)
+		if (!is_complete(g, m->ids[i]))
+			return false;
+	return true;
+}
+
 /* What comes next for a group on its way to `want`. As many copies as are
  * wanted, or as there were, are there at any moment. */
 struct next {
@@ -204,8 +238,11 @@ next_of(const struct st_group *g, const struct st_members *want)
 		if (st_link_alive(g->node, want->ids[i]))
 			there.ids[there.n++] = want->ids[i];
 	if (missing && (!extra || now.n <= want->n)) {
-		missing = first_without(g, &there, &now);
-		return (struct next){missing ? NEXT_ADD : NEXT_WAIT, missing};
+		uint32_t comes = first_without(g, &there, &now);
+
+		if (!comes && comes_unready(g, missing))
+			comes = missing;
+		return (struct next){comes ? NEXT_ADD : NEXT_WAIT, comes};
 	}
 	if (extra && extra != g->node->id.member)
 		return (struct next){NEXT_TAKE_OUT, extra};
@@ -216,7 +253,8 @@ next_of(const struct st_group *g, const struct st_members *want)
 	if (extra || (leader && leader != g->node->id.member &&
 			 g->offered != g->node->catalog.slots_version))
 		return (struct next){NEXT_LEADER, leader};
-	return (struct next){NEXT_NOTHING, 0};
+	return (struct next){
+	    all_complete(g, want) ? NEXT_NOTHING : NEXT_WAIT, 0};
 }
 
 /* False when none is left to do here now. */
@@ -353,22 +391,25 @@ state_of(const struct st_group *g)
 		   : CL_SLOT_DONE;
 }
 
-bool
-st_move_progress(const struct st_group *g, uint32_t *lacks, uint32_t *waits_for)
+void
+st_move_progress(
+    const struct st_group *g, struct arena *a, struct cl_group_info *out)
 {
 	struct st_members want;
+	struct buf complete;
 
-	*lacks = *waits_for = 0;
+	buf_init(&complete, a);
+	for (uint32_t i = 0; i < g->n_members; i++)
+		if (is_complete(g, g->members[i]))
+			buf_le32(&complete, g->members[i]);
+	out->complete = buf_view(&complete);
 	if (g->gid.placement == CL_PLACEMENT_CATALOG || !wanted(g, &want))
-		return false;
-	for (uint32_t i = 0; i < want.n; i++) {
-		if (st_group_rank(g, want.ids[i]) < g->n_members)
-			continue;
-		++*lacks;
-		if (!st_link_alive(g->node, want.ids[i]))
-			*waits_for = want.ids[i];
-	}
-	return state_of(g) == CL_SLOT_UNDER_WAY;
+		return;
+	for (uint32_t i = 0; i < want.n; i++)
+		if (!is_complete(g, want.ids[i]) &&
+		    !st_link_alive(g->node, want.ids[i]))
+			out->waits_for = want.ids[i];
+	out->moves = state_of(g) == CL_SLOT_UNDER_WAY;
 }
 
 static void
@@ -423,18 +464,19 @@ st_move_serve(struct st_node *n, struct arena *a, const void *msg,
 	uint64_t lead_until =
 	    m->wait_us && m->wait_us < WAIT_US ? until : deadline_us;
 	struct st_refusal *who = NEW_N(a, struct st_refusal, m->n_slots + 1);
-	struct st_gid *gids = NEW_N(a, struct st_gid, m->n_slots + 1);
+	struct st_gid *gids =
+	    st_rounds_gids(a, m->placement, m->slots, m->n_slots);
 
 	st_rounds_unknown(a, m->slots, m->n_slots, out);
-	for (uint32_t i = 0; i < m->n_slots; i++)
-		gids[i] = (struct st_gid){
-		    m->placement, m->slots[i].slot, m->slots[i].epoch};
 	/* By an older catalog nothing might seem to be wanted. */
 	if (!st_catalog_wait(n, catalog, deadline_us))
 		return;
 	st_groups_lead(n, gids, m->n_slots, catalog, lead_until, who);
-	while (!look(n, m, who, out) && n->state == ST_NODE_SERVING)
-		if (cond_wait(&n->moved, until) != WAKE_EVENT)
+	/* Nobody tells when a member has caught up. */
+	while (!look(n, m, who, out) && n->state == ST_NODE_SERVING &&
+	       world_mono_us(n->world) < until)
+		if (cond_wait(&n->moved, world_mono_us(n->world) + LOOK_US) ==
+		    WAKE_CANCEL)
 			break;
 }
 
@@ -520,6 +562,7 @@ next_moving(const struct cl_catalog *c, uint32_t after)
 
 	while ((o = cl_each(c, CL_PLACEMENT, &at)))
 		if (o->id > after && !o->u.placement.waits &&
+		    !o->u.placement.retired &&
 		    cl_placement_moves(&o->u.placement))
 			return o->id;
 	return 0;

@@ -19,10 +19,10 @@ void st_move_voters(struct st_node *n);
 /* Now and then: groups that another member is to lead, by the catalog, are
  * handed to it once it has been there for a while; one after the other. */
 void st_move_leads(struct st_node *n);
-/* How far a group that is led here is on its way; false: it is there, or stays.
- * *lacks: members to come; *waits_for: one of these that is not there, or 0. */
-bool st_move_progress(
-    const struct st_group *g, uint32_t *lacks, uint32_t *waits_for);
+/* How far a group that is led here is on its way: fills `moves`, `complete` (in
+ * `a`) and `waits_for`. */
+void st_move_progress(
+    const struct st_group *g, struct arena *a, struct cl_group_info *out);
 
 /* MOVE: sets groups led here going, and waits a little until they are there. */
 void st_move_serve(struct st_node *n, struct arena *a, const void *msg,

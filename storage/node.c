@@ -25,6 +25,7 @@
 #include "storage/peer.h"
 #include "storage/rebuild.h"
 #include "storage/resync.h"
+#include "storage/retire.h"
 #include "storage/rowlocks.h"
 #include "storage/scrub.h"
 #include "storage/sweep.h"
@@ -317,6 +318,7 @@ start_fiber(void *arg)
 		st_build_start(n);
 		st_move_start(n);
 		st_leave_start(n);
+		st_retire_start(n);
 		st_balance_start(n);
 		st_mirrored_start(n);
 		st_background(n, "refresh", refresh_fiber);

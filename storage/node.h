@@ -72,6 +72,7 @@ struct st_conf {
 	uint64_t beat_us;           /* between heartbeats: link.h */
 	uint64_t log_retention;     /* bytes of log kept for members behind */
 	uint64_t resync_rate;       /* bytes per second that a node fetches */
+	uint64_t move_rate;         /* the same of slots that move here */
 	uint32_t resync_page;       /* bytes of rows at once */
 	uint64_t scrub_interval_us; /* 0 = never by itself */
 

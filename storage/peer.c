@@ -30,6 +30,14 @@ struct call {
 	struct st_reply_msg *out;
 };
 
+/* On the stack of the fiber whose request is the first. */
+struct batch {
+	struct arena *arena;
+	struct cl_batch msg;
+	uint32_t cap;
+	size_t bytes;
+};
+
 struct peer {
 	uint32_t magic;
 	enum peer_state state;
@@ -44,6 +52,7 @@ struct peer {
 	struct cond changed;
 	uint64_t heard_us; /* when the last frame came */
 	struct list calls;
+	struct batch *batch; /* that is being gathered, or NULL */
 	uint8_t own_nonce[CL_NONCE];
 	uint8_t nonce[CL_NONCE];
 	char why_text[256]; /* it closed */
@@ -76,6 +85,7 @@ ended(struct peer *p, const char *why)
 	p->why_text[len] = 0;
 	memcpy(p->why_code, ERRCODE_CONNECTION_FAILURE, 6);
 	p->net = NULL;
+	p->batch = NULL;
 	p->state = PEER_CLOSED;
 	fail_calls(p);
 	cond_broadcast(&p->changed);
@@ -303,6 +313,54 @@ is_urgent(enum cl_msg_kind kind)
 	       kind == CL_MSG_CANVASS;
 }
 
+/* ---- batches ---- */
+
+/* False: there is no room for it. */
+static bool
+batch_add(
+    struct batch *b, uint64_t request, enum cl_msg_kind kind, const void *msg)
+{
+	size_t size = cl_msg_size(kind, msg);
+	struct buf body;
+
+	if (b->msg.n_requests == CL_BATCH_MAX ||
+	    b->bytes + size > CL_BATCH_BYTES)
+		return false;
+	buf_init(&body, b->arena);
+	buf_reserve(&body, size);
+	cl_msg_encode(&body, kind, msg);
+	b->bytes += size;
+	b->msg.requests = arena_more(b->arena, b->msg.requests,
+	    b->msg.n_requests, &b->cap, sizeof *b->msg.requests);
+	b->msg.requests[b->msg.n_requests++] =
+	    (struct cl_request){request, (uint16_t)kind, buf_view(&body)};
+	return true;
+}
+
+/* A transaction asks all its groups at once, each in a fiber: what those that
+ * are ready to run have for this peer goes in one frame. */
+static void
+send_batched(struct peer *p, const struct call *c, enum cl_msg_kind kind,
+    const void *msg)
+{
+	struct batch b = {.arena = c->arena};
+
+	if (p->batch && batch_add(p->batch, c->request, kind, msg))
+		return;
+	p->batch = &b;
+	fiber_yield(p->node->world);
+	if (p->batch == &b)
+		p->batch = NULL;
+	if (c->answered)
+		return; /* the connection has ended, for all of them */
+	if (!b.msg.n_requests || !batch_add(&b, c->request, kind, msg))
+		send(p, c->arena, c->request, kind, msg);
+	if (b.msg.n_requests)
+		send(p, c->arena, 0, CL_MSG_BATCH, &b.msg);
+}
+
+/* ---- calls ---- */
+
 /* `member`: who must answer there; 0: anybody. */
 static struct err *
 call_at(struct st_node *n, struct arena *a, struct str addr, uint32_t member,
@@ -327,7 +385,10 @@ call_at(struct st_node *n, struct arena *a, struct str addr, uint32_t member,
 	cond_init(&c.done, n->world);
 	c.request = ++n->next_request;
 	list_push(&p->calls, &c.link);
-	send(p, a, c.request, kind, msg);
+	if (kind == CL_MSG_PREPARE || kind == CL_MSG_RESOLVE)
+		send_batched(p, &c, kind, msg);
+	else
+		send(p, a, c.request, kind, msg);
 	while (!c.answered) {
 		if (cond_wait(&c.done, deadline_us) == WAKE_EVENT)
 			continue;

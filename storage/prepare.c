@@ -84,6 +84,17 @@ late(enum cl_refusal why)
 		   : why;
 }
 
+/* Not for a group that will not be there to say how it ended (retire.h). */
+static enum cl_refusal
+may_prepare(const struct prepare *x)
+{
+	if (cl_placement_retired(
+		x->p.node->catalog.snap, x->txn.gid.placement) &&
+	    !mutate("prepared_for_retired"))
+		return CL_REFUSE_BUSY;
+	return st_prop_now(&x->p);
+}
+
 static struct st_pending *
 append(struct prepare *x, cl_stamp stamp)
 {
@@ -162,7 +173,7 @@ run_locked(struct prepare *x)
 		return;
 	}
 	for (;;) {
-		enum cl_refusal why = st_prop_now(p);
+		enum cl_refusal why = may_prepare(x);
 
 		if (!why && is_known(x))
 			return;
@@ -184,7 +195,7 @@ static void
 run(struct prepare *x)
 {
 	struct st_prop *p = &x->p;
-	enum cl_refusal why = st_prop_now(p);
+	enum cl_refusal why = may_prepare(x);
 
 	if (!why)
 		why = late(st_prop_deadline(p, st_now(p->node)));

@@ -148,6 +148,18 @@ check_objects(struct arena *a, const struct cl_propose *m)
 
 /* ---- may it be proposed here and now? ---- */
 
+/* LEFT speaks of all sends of an operation. An entry that is only appended may
+ * be that of a leader whom others have replaced, and who knows nothing of them.
+ */
+static enum cl_refusal
+refuse_closed(const struct st_group *g, uint32_t table)
+{
+	return st_group_applied_schema(g, table) >= ST_SCHEMA_CLOSED ||
+		       mutate("left_by_append")
+		   ? CL_REFUSE_LEFT
+		   : CL_REFUSE_CATALOG;
+}
+
 /* The table's rows must belong to this group. */
 static enum cl_refusal
 check_table(const struct st_prop *p, uint32_t table)
@@ -160,11 +172,15 @@ check_table(const struct st_prop *p, uint32_t table)
 		return table == CL_TABLE_OBJECTS || table == CL_TABLE_NAMES
 			   ? CL_REFUSE_NONE
 			   : CL_REFUSE_CATALOG;
-	if (cl_catalog_rows_of(c, table, &placement))
-		return st_group_schema(p->group, table) >= ST_SCHEMA_CLOSED
-			   ? CL_REFUSE_LEFT
-		       : placement == p->m->placement ? CL_REFUSE_NONE
-						      : CL_REFUSE_CATALOG;
+	if (cl_catalog_rows_of(c, table, &placement)) {
+		if ((mutate("closed_by_apply")
+			    ? st_group_applied_schema(p->group, table)
+			    : st_group_schema(p->group, table)) >=
+		    ST_SCHEMA_CLOSED)
+			return refuse_closed(p->group, table);
+		return placement == p->m->placement ? CL_REFUSE_NONE
+						    : CL_REFUSE_CATALOG;
+	}
 	counter = cl_find(c, CL_COUNTER, 0);
 	return counter && table < counter->u.counter.next_id
 		   ? CL_REFUSE_DROPPED

@@ -262,7 +262,8 @@ replace_placements(struct st_node *n, struct arena *a, struct cl_ddl *d)
 			    .kind = CL_PLACE_CLUSTER,
 			    .n_slots = p->n_slots,
 			    .slots = p->slots,
-			    .waits = p->waits};
+			    .waits = p->waits,
+			    .retired = p->retired};
 		cl_ddl_replace(d, &own);
 	}
 }

@@ -1,6 +1,7 @@
 #include "storage/reclaim.h"
 
 #include "base/log.h"
+#include "base/mutate.h"
 #include "cluster/key.h"
 #include "storage/catalog.h"
 #include "storage/link.h"
@@ -61,7 +62,8 @@ elsewhere(const struct st_node *n, const struct cl_catalog *c,
 		return NULL;
 	p = cl_catalog_placement(c, placement);
 	if (!p || x->slot >= p->n_slots ||
-	    st_catalog_has_copy(n, &p->slots[x->slot]))
+	    (st_catalog_has_copy(n, &p->slots[x->slot]) &&
+		!(p->slots[x->slot].to && mutate("reclaimed_while_moving"))))
 		return NULL;
 	*gid = (struct st_gid){p->id, x->slot, p->slots[x->slot].epoch};
 	return &p->slots[x->slot];
@@ -94,7 +96,8 @@ reclaim(struct st_node *n, const struct cl_slot_map *s, struct st_gid gid,
 	struct st_emptied gone = {.rows = 0};
 	struct st_group *g = group_of(n, gid);
 	uint32_t ask = whom_to_ask(n, s);
-	bool ok = g && !s->to && ask && st_resync_empty(g, ask, &gone);
+	bool ok = g && (!s->to || mutate("reclaimed_while_moving")) && ask &&
+		  st_resync_empty(g, ask, &gone);
 
 	out->rows += gone.rows;
 	out->bytes += gone.bytes;

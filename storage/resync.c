@@ -148,13 +148,15 @@ ask(struct pull *p, struct arena *a, struct cl_resync_get *m)
 
 /* Keeps to the rate, which all groups of this node share. */
 static void
-throttle(struct st_node *n, size_t bytes)
+throttle(const struct st_group *g, size_t bytes)
 {
+	struct st_node *n = g->node;
+	uint64_t rate = st_config_comes(g, n->id.member) ? n->conf.move_rate
+							 : n->conf.resync_rate;
 	uint64_t now = world_mono_us(n->world);
 	uint64_t until = n->resync_free_us > now ? n->resync_free_us : now;
 
-	n->resync_free_us =
-	    until + (uint64_t)bytes * 1000000 / (n->conf.resync_rate + 1);
+	n->resync_free_us = until + (uint64_t)bytes * 1000000 / (rate + 1);
 	while (n->state <= ST_NODE_SERVING && world_mono_us(n->world) < until)
 		cond_wait(&n->wakeup, until);
 }
@@ -715,7 +717,7 @@ note_page(struct pull *p, const struct cl_resync_page *page)
 	r->bytes += bytes;
 	metric_add(M_NODE_RESYNC_ROWS, page->n_rows);
 	metric_add(M_NODE_RESYNC_BYTES, bytes);
-	throttle(p->node, bytes);
+	throttle(p->group, bytes);
 }
 
 /* How long to wait for something: others may have to do until then. */
@@ -1118,7 +1120,8 @@ st_resync_empty(struct st_group *g, uint32_t ask, struct st_emptied *out)
 	}
 	/* It may have come back meanwhile. */
 	note_away(g, !st_catalog_is_member(n, g->gid));
-	ok = ok && g->resync.away && remove_rows(&p, out);
+	ok = ok && (g->resync.away || mutate("reclaimed_while_moving")) &&
+	     remove_rows(&p, out);
 	note_away(g, !st_catalog_is_member(n, g->gid));
 	g->resync.running = false;
 	if (g->incomplete && !g->resync.away)

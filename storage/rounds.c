@@ -120,8 +120,20 @@ ask_round(struct st_rounds *r, uint64_t wait_us)
 static bool
 is_over(const struct st_rounds *r)
 {
-	return !st_leads_catalog(r->node) || !r->wanted(r) ||
+	return !st_leads_catalog(r->node) || (r->wanted && !r->wanted(r)) ||
 	       r->node->catalog.slots_version != r->slots_version;
+}
+
+struct st_gid *
+st_rounds_gids(struct arena *a, uint32_t placement,
+    const struct cl_slot_ref *slots, uint32_t n)
+{
+	struct st_gid *gids = NEW_N(a, struct st_gid, n + 1);
+
+	for (uint32_t i = 0; i < n; i++)
+		gids[i] =
+		    (struct st_gid){placement, slots[i].slot, slots[i].epoch};
+	return gids;
 }
 
 void

@@ -20,7 +20,7 @@ struct st_rounds {
 	struct arena *arena;
 	const struct cl_placement *placement; /* of a pinned catalog */
 	void *arg;
-	/* Is it still to be done? */
+	/* Is it still to be done? NULL: it is. */
 	bool (*wanted)(const struct st_rounds *r);
 	/* Nothing begins before the leaders of all slots have answered. */
 	bool together;
@@ -53,6 +53,9 @@ enum st_rounds_end st_rounds_run(struct st_rounds *r);
 /* What a member says to such a question. */
 typedef void st_slots_serve(struct st_node *n, struct arena *a, const void *msg,
     uint64_t catalog, uint64_t deadline_us, struct cl_progress *out);
+/* The groups of these slots, in `a`. */
+struct st_gid *st_rounds_gids(struct arena *a, uint32_t placement,
+    const struct cl_slot_ref *slots, uint32_t n);
 /* Of all these slots nothing is known yet. */
 void st_rounds_unknown(struct arena *a, const struct cl_slot_ref *slots,
     uint32_t n, struct cl_progress *out);

@@ -20,6 +20,7 @@
 #include "storage/reach.h"
 #include "storage/read.h"
 #include "storage/reclaim.h"
+#include "storage/retire.h"
 #include "storage/rounds.h"
 #include "storage/rowlocks.h"
 #include "storage/scrub.h"
@@ -299,6 +300,24 @@ member(struct st_request *r, uint32_t *id)
 }
 
 static struct err *
+serve_batch(struct st_request *r, void *msg)
+{
+	const struct cl_batch *m = msg;
+	uint32_t from;
+
+	TRY(member(r, &from));
+	metric_inc(M_NODE_BATCHES);
+	metric_add(M_NODE_BATCHED, m->n_requests);
+	for (uint32_t i = 0; i < m->n_requests; i++) {
+		if (m->requests[i].kind == CL_MSG_BATCH)
+			return ERR(r->arena, ERRCODE_PROTOCOL_VIOLATION,
+			    "a batch within a batch");
+		st_request_unpack(r, &m->requests[i]);
+	}
+	return NULL;
+}
+
+static struct err *
 serve_vote(struct st_request *r, void *msg)
 {
 	struct cl_voted out;
@@ -429,6 +448,12 @@ static struct err *
 serve_leave(struct st_request *r, void *msg)
 {
 	return serve_slots(r, msg, st_leave_serve);
+}
+
+static struct err *
+serve_retire(struct st_request *r, void *msg)
+{
+	return serve_slots(r, msg, st_retire_serve);
 }
 
 static struct err *
@@ -588,6 +613,8 @@ static const struct {
     {CL_MSG_INDEX_BUILD, serve_index_build},
     {CL_MSG_MOVE, serve_move},
     {CL_MSG_LEAVE, serve_leave},
+    {CL_MSG_RETIRE, serve_retire},
+    {CL_MSG_BATCH, serve_batch},
     {CL_MSG_COMMIT, serve_commit},
     {CL_MSG_PREPARE, serve_prepare},
     {CL_MSG_RESOLVE, serve_resolve},

@@ -57,27 +57,39 @@ resolve(struct ask *q, uint8_t outcome)
 	st_resolve_serve(q->node, &m, 0, &out);
 }
 
+static enum cl_decision
+outcome_of(struct ask *q)
+{
+	struct st_node *n = q->node;
+	const struct cl_told *told;
+	struct st_reached r;
+
+	/* Only a cluster that was built of a witness has such a part. */
+	if (cl_placement_gone(n->catalog.snap, q->txn.gid.placement))
+		return CL_ABORT;
+	if (!st_reach(n, q->arena, q->txn.gid, CL_MSG_OUTCOME_GET, &q->m,
+		world_mono_us(n->world) + CALL_US, &r) ||
+	    r.kind != CL_MSG_OUTCOME)
+		return CL_UNDECIDED;
+	told = r.msg;
+	return told->reason ? CL_UNDECIDED : (enum cl_decision)told->outcome;
+}
+
 static void
 ask_fiber(void *arg)
 {
 	struct ask *q = arg;
 	struct st_node *n = q->node;
-	uint64_t until = world_mono_us(n->world) + CALL_US;
-	const struct cl_told *told;
-	struct st_reached r;
+	enum cl_decision outcome = outcome_of(q);
 	struct st_group *g;
 
 	metric_inc(M_NODE_TXN_ASKED);
-	if (st_reach(n, q->arena, q->txn.gid, CL_MSG_OUTCOME_GET, &q->m, until,
-		&r) &&
-	    r.kind == CL_MSG_OUTCOME) {
-		told = r.msg;
-		if (!told->reason && is_prepared(q) &&
-		    (told->outcome == CL_COMMIT || told->outcome == CL_ABORT)) {
-			if (q->guards && told->outcome == CL_ABORT)
-				metric_inc(M_NODE_FK_STALE);
-			resolve(q, told->outcome);
-		}
+	/* For a retired group no decision is kept. */
+	if ((outcome == CL_COMMIT || outcome == CL_ABORT) && is_prepared(q) &&
+	    !cl_placement_retired(n->catalog.snap, q->gid.placement)) {
+		if (q->guards && outcome == CL_ABORT)
+			metric_inc(M_NODE_FK_STALE);
+		resolve(q, (uint8_t)outcome);
 	}
 	g = st_group_find(n, q->gid.placement, q->gid.slot);
 	if (g && g->txns)
@@ -194,8 +206,9 @@ tell_fiber(void *arg)
 	struct st_decision *d;
 	struct st_reached r;
 	bool done =
-	    st_reach(n, t->arena, t->to, CL_MSG_RESOLVE, &t->m, until, &r) &&
-	    r.kind == CL_MSG_RESOLVED && !r.why;
+	    cl_placement_gone(n->catalog.snap, t->to.placement) ||
+	    (st_reach(n, t->arena, t->to, CL_MSG_RESOLVE, &t->m, until, &r) &&
+		r.kind == CL_MSG_RESOLVED && !r.why);
 
 	d = t->number == UINT32_MAX ? NULL : decision_of(n, &t->txn);
 	if (d && t->number < d->n_participants) {

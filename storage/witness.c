@@ -94,6 +94,7 @@ st_placement_alone(struct arena *a, struct cl_placement *p, uint32_t member)
 		    .epoch = p->slots[i].epoch, .n = 1, .members = {member}};
 	p->slots = slots;
 	p->former = NULL; /* nothing moves */
+	p->finalized = false;
 }
 
 struct cl_catalog *
@@ -148,6 +149,15 @@ group_of(struct st_node *n, struct st_gid gid)
 	return g && st_group_loaded(g) ? g : NULL;
 }
 
+/* Nothing comes of it any more. That it went has raised a doubt, which lasts
+ * until all that had to do with it is applied. */
+static bool
+is_gone(struct st_node *n, struct st_gid gid)
+{
+	return cl_placement_gone(n->catalog.snap, gid.placement) &&
+	       st_witness_has_catalog(n);
+}
+
 /* Are all parts of the transaction applied that participant i of it has? */
 static bool
 has_parts(struct st_node *n, const struct st_entry *e, uint32_t i)
@@ -157,6 +167,8 @@ has_parts(struct st_node *n, const struct st_entry *e, uint32_t i)
 	const struct st_group *g = group_of(n, e->participants[i]);
 	const struct st_tx *x;
 
+	if (is_gone(n, e->participants[i]))
+		return true;
 	if (!g || is_past(g, e->deadline))
 		return g;
 	x = g->txns ? st_txns_find(g->txns, &e->txn) : NULL;
@@ -180,7 +192,7 @@ has_decision(struct st_node *n, const struct st_entry *e)
 
 	return (x && x->decision &&
 		   st_txns_is_applied(g->txns, x->decision->index)) ||
-	       (g && is_past(g, e->deadline));
+	       (g && is_past(g, e->deadline)) || is_gone(n, txn->gid);
 }
 
 /* Has the group carried out its part of the transaction here? */
@@ -191,7 +203,7 @@ has_resolved(struct st_node *n, struct st_gid gid, const struct st_txn *txn)
 	const struct st_tx *x =
 	    g && g->txns ? st_txns_find(g->txns, txn) : NULL;
 
-	return g && (!x || list_empty(&x->parts));
+	return (g && (!x || list_empty(&x->parts))) || is_gone(n, gid);
 }
 
 /* Are all parts of the transactions carried out here? If not, their decisions
@@ -214,6 +226,30 @@ are_settled(const struct st_group *g, const struct st_entry *e)
 
 /* ---- logs and the catalog ---- */
 
+bool
+st_witness_has_catalog(struct st_node *n)
+{
+	const struct st_group *own = st_group_find(n, CL_PLACEMENT_CATALOG, 0);
+
+	return own &&
+	       own->catalog_version >= cl_catalog_version(n->catalog.snap);
+}
+
+/* The decisions of its groups go with it, and others may be behind here. */
+static bool
+removes_placement(const struct st_entry *e)
+{
+	enum cl_kind kind;
+	uint32_t id;
+
+	for (uint32_t i = 0; i < e->n_writes; i++)
+		if (e->writes[i].kind == CL_WRITE_DELETE &&
+		    cl_object_key_read(e->writes[i].key, &kind, &id) &&
+		    kind == CL_PLACEMENT)
+			return true;
+	return false;
+}
+
 /* Is it so by the catalog that the group's table is about to leave it, or has?
  */
 static bool
@@ -229,11 +265,9 @@ is_in_catalog(const struct st_group *g, const struct st_entry *e)
 {
 	const struct cl_catalog *c = g->node->catalog.snap;
 	const struct cl_object *counter = cl_find(c, CL_COUNTER, 0);
-	const struct st_group *own =
-	    st_group_find(g->node, CL_PLACEMENT_CATALOG, 0);
 	const struct cl_table *t;
 
-	if (!own || own->catalog_version < cl_catalog_version(c) || !counter)
+	if (!st_witness_has_catalog(g->node) || !counter)
 		return false;
 	for (uint32_t i = 0; i < e->n_leaves; i++) {
 		t = cl_catalog_table(c, e->leaves[i].table);
@@ -258,6 +292,8 @@ splits(const struct st_group *g, const struct st_entry *e)
 {
 	struct st_node *n = g->node;
 
+	if (g->gid.placement == CL_PLACEMENT_CATALOG && removes_placement(e))
+		return true;
 	if (e->kind == ST_ENTRY_SCHEMA || e->kind == ST_ENTRY_LEAVE)
 		return !is_in_catalog(g, e);
 	/* What it settles may be in the entries right before it: they come
@@ -293,9 +329,12 @@ st_witness_may_apply(struct st_group *g, uint64_t upto)
 	struct st_node *n = g->node;
 
 	for (uint64_t i = g->applied + 1; i <= upto && n->mirrored.holds; i++) {
-		if (!splits(g, &st_group_pending(g, i)->entry))
+		const struct st_entry *e = &st_group_pending(g, i)->entry;
+
+		if (!splits(g, e))
 			continue;
-		if (waits_too_long(g, i) && !n->mirrored.writing)
+		if ((waits_too_long(g, i) || removes_placement(e)) &&
+		    !n->mirrored.writing)
 			st_mirrored_doubt_soon(n);
 		if (!list_linked(&g->held))
 			list_push(&n->held, &g->held);

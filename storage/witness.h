@@ -33,6 +33,8 @@ void st_placement_alone(
 
 /* Is there one? */
 bool st_witness_is_there(const struct cl_catalog *c);
+/* Has its own copy of the catalog all that it has heard of? */
+bool st_witness_has_catalog(struct st_node *n);
 
 /* At a witness: entries up to which index, at most `upto`, may be applied? If
  * not all, the group is looked at again once others have applied more. */

@@ -26,7 +26,7 @@ static struct cl_group_index indexes[] = {{1, 2, 3, 5, 4}};
 static struct cl_group_ballot ballots[] = {{1, 2, 3, 4, 5, 6}};
 static struct cl_member_seen seen[] = {{2, 3, 4, 5, 6, 7}};
 static struct cl_group_info group_infos[] = {
-    {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 1, 11, 12}};
+    {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 1, {"\x0b\0\0\0", 4}, 12}};
 static struct cl_table_digest digest_list[] = {{16384, 5, 0x0102030405060708}};
 
 static const struct cl_hello hello = {.cluster = {"0123456789abcdef", 16},
@@ -243,6 +243,11 @@ static const struct cl_index_build index_build = {
     .index = 16385, .wait_us = 2, .slots = slots, .n_slots = 2};
 static const struct cl_progress progress_msg = {
     .slots = slots_progress, .n_slots = 2, .failure = {"why", 3}};
+static const struct cl_retire retire_msg = {
+    .placement = 16385, .slots = slots, .n_slots = 1};
+static struct cl_request requests[] = {{1, CL_MSG_RESOLVE, {"r", 1}}};
+static const struct cl_batch batch_msg = {
+    .requests = requests, .n_requests = 1};
 static const struct cl_move move_msg = {
     .placement = 16385, .wait_us = 2, .slots = slots, .n_slots = 2};
 static const struct cl_leave leave_msg = {
@@ -506,10 +511,12 @@ static const struct sample {
 	"01 02000000 0300 01 "
 	"01000000 0200 03000000 0400000000000000 0500000000000000 "
 	"0600000000000000 0700000000000000 0800000000000000 "
-	"0900000000000000 0a000000 01 0b000000 0c000000"},
+	"0900000000000000 0a000000 01 040b000000 0c000000"},
     {CL_MSG_LEAD, &lead_msg,
 	"01000000 0200 03000000 0400000000000000 05000000"},
     {CL_MSG_CANVASS, &canvass_msg, "04766f7465"},
+    {CL_MSG_RETIRE, &retire_msg, "01400000 01 0201 03000000"},
+    {CL_MSG_BATCH, &batch_msg, "01 0100000000000000 4800 0172"},
     {CL_MSG_MOVE, &move_msg,
 	"01400000 0200000000000000 02 "
 	"0201 03000000 "

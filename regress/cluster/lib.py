@@ -297,6 +297,14 @@ class Cluster:
         finally:
             c.close()
 
+    def refusal(self, sql):
+        """The error of a statement, or None."""
+        try:
+            self.query(sql)
+        except psycopg2.Error as e:
+            return e
+        return None
+
     def wait_voters(self, n):
         """Until so many nodes have a vote about the catalog: members get one
         after they joined, one by one."""

@@ -4,6 +4,7 @@ copies, one that is removed gives up its own first, and ends."""
 import os
 import shutil
 import tempfile
+import time
 
 import psycopg2
 
@@ -74,16 +75,8 @@ def nodes_come_and_go_and_nobody_notices():
     check(status != 0 and "removed from the cluster" in said, status, said)
 
 
-def refusal(sql):
-    try:
-        cluster.query(sql)
-    except psycopg2.Error as e:
-        return e
-    return None
-
-
 def error(sql):
-    return getattr(refusal(sql), "pgcode", None)
+    return getattr(cluster.refusal(sql), "pgcode", None)
 
 
 @claim
@@ -185,6 +178,32 @@ def what_has_moved_away_is_reclaimed():
     cluster.query("drop table big")
 
 
+@claim
+def a_move_keeps_to_its_rate_and_goes_on_after_a_kill():
+    def progress():
+        return cluster.query("select slots_done, slots from skaidb.transitions "
+                             "where name = 'slow'")
+    (here, there), node = sorted(cluster.members())[:2], cluster.nodes[1]
+    cluster.query("create table slow (id int primary key, v text) "
+                  "with (nodes = '%d')" % here)
+    # Out of groups that it shares, so that no log has its rows.
+    cluster.query("create table stays (id int) with (nodes = '%d')" % here)
+    cluster.query("insert into slow select g, repeat('x', 1000) "
+                  "from generate_series(1, 5000) g")
+    node.terminate()
+    node.start("--storage-move-rate=100kB")
+    begun = time.monotonic()
+    cluster.query("alter table slow set (nodes = '%d')" % there)
+    wait_for(lambda: any(done >= 25 for done, _ in progress()), 60,
+             "a tenth has moved")
+    check(time.monotonic() - begun > 3, "500 kB came too soon")
+    node.kill()
+    node.start()
+    still()
+    equal(cluster.query("select count(*) from slow"), [(5000,)])
+    cluster.query("drop table slow, stays")
+
+
 def leading():
     return {r[0]: r[7] for r in cluster.query("show cluster")}
 
@@ -213,8 +232,13 @@ def a_dead_node_is_replaced():
     load.wait_more(100)
     dead = cluster.nodes[0]
     number = min(cluster.members())
+    cluster.query("create table lost (id int primary key) "
+                  "with (replication = 1)")
+    cluster.query("insert into lost select g from generate_series(1, 500) g")
     dead.kill()
     shutil.rmtree(dead.option("dir"))
+    # Its groups never answer again, and go all the same.
+    cluster.query("drop table lost")
     cluster.query("alter cluster remove node '%d'" % number)
     gone(dead, number)
     join()
@@ -245,7 +269,7 @@ def builds_of_two_levels_work_together():
     for old in (True, False):
         for i, node in enumerate(cluster.nodes):
             if not old:
-                e = refusal("alter cluster set feature level 2")
+                e = cluster.refusal("alter cluster set feature level 2")
                 equal((e.pgcode, e.diag.message_detail.count("skai")),
                       ("55000", len(cluster.nodes) - i), "who lags is named")
             restart(node, "feature-level", 1 if old else 2)

@@ -55,6 +55,19 @@ def alter(statement):
     wait_for(accepted, 60, statement)
 
 
+def catalog_leader():
+    """It drives all moves."""
+    found = wait_for(lambda: cluster.query(
+        "select leader from skaidb.groups where placement = 0")[0][0], 60,
+                     "somebody leads the catalog")
+    return cluster.nodes[found - 1]
+
+
+def transition(table):
+    return cluster.query("select phase, incomplete from skaidb.transitions "
+                         "where name = %s", (table,))
+
+
 def move(statement):
     alter(statement)
     settled()
@@ -93,13 +106,14 @@ def a_table_moves_alone_and_nobody_notices():
 
 
 @claim
-def a_move_goes_on_without_a_node_that_is_killed():
+def a_move_goes_on_when_its_driver_is_killed():
     load = Workload(cluster, timeout=PATIENT)
     load.wait_more(100)
+    driver = catalog_leader()
     alter("alter cluster set (replication = 5)")
-    cluster.nodes[0].kill()  # it may lead the catalog, and with it the move
+    driver.kill()
     load.wait_all_writers()
-    cluster.nodes[0].start()
+    driver.start()
     settled()
     cluster.nodes[1].kill()
     alter("alter table load set (nodes = ['skai3', 'skai4', 'skai5'])")
@@ -176,7 +190,8 @@ def a_table_sent_to_a_dead_node_is_called_back_and_goes_elsewhere():
         cluster.query("alter table counter set (nodes = ['skai5'])")
         check(False, "it was sent elsewhere meanwhile")
     except errors.ObjectInUse as e:
-        check("CANCEL MOVE" in e.diag.message_hint, e)
+        check("CANCEL MOVE" in e.diag.message_hint and
+              "of 256 slots have moved" in e.diag.message_detail, e)
     cluster.query("alter table counter cancel move")
     wait_for(lambda: wanted("counter") == (3, None), 5, "as before")
     try:
@@ -206,6 +221,67 @@ def a_table_sent_to_a_dead_node_is_called_back_and_goes_elsewhere():
     load.stop()
     load.only()
     load.verify()
+
+
+@claim
+def a_move_is_finalized_without_an_owner_that_is_down():
+    finalize = "alter table fin set (placement_finalized = true)"
+    cluster.query("create table fin (id int primary key) "
+                  "with (nodes = ['skai1'])")
+    cluster.query("insert into fin select g from generate_series(1, 1000) g")
+    for node in cluster.nodes[2:4]:
+        node.kill()
+    alter("alter table fin set (nodes = ['skai2', 'skai3', 'skai4'])")
+    e = cluster.refusal(finalize)
+    check(e.pgcode == "55000" and "skai3, skai4" in e.diag.message_detail, e)
+    cluster.nodes[2].start()
+    wait_for(lambda: not cluster.refusal(finalize), 60, "a majority is there")
+    wait_for(lambda: transition("fin") == [("finalized", "skai4")] and
+             not tables()["fin"][1], 60, "one is listed as incomplete")
+    equal(cluster.query("reclaim table fin")[0][3], 0, "rows reclaimed")
+    cluster.query("insert into fin values (0)")
+    cluster.nodes[3].start()
+    wait_for(lambda: not transition("fin"), 60, "it has its copy")
+    wait_for(lambda: cluster.query("reclaim table fin")[0][3], 60,
+             "the old copy goes")
+    cluster.same_copies(["fin"])
+    equal(cluster.query("select count(*) from fin"), [(1001,)])
+    cluster.query("drop table fin")
+
+
+@claim
+def pins_shrink_without_a_copy_being_made():
+    def copies_made():
+        return sum("area=resync" in x for n in cluster.nodes[:2]
+                   for x in cluster.log_lines(n.name + ".log"))
+    cluster.query("create table less (id int primary key) "
+                  "with (nodes = 'skai1,skai2,skai3')")
+    cluster.query("insert into less select g from generate_series(1, 1000) g")
+    cluster.same_copies(["less"], times=0)
+    cluster.nodes[2].kill()
+    had = copies_made()
+    move("alter table less set (nodes = 'skai1,skai2')")
+    equal((tables()["less"][0], copies_made()), (2, had))
+    equal(cluster.query("select count(*) from less"), [(1000,)])
+    cluster.nodes[2].start()
+    cluster.query("drop table less")
+
+
+@claim
+def a_group_with_most_copies_decides():
+    """Or the rows of the other table would be locked while one node is down."""
+    cluster.query("create table frail (id int primary key) "
+                  "with (replication = 1)")
+    cluster.query("create table sturdy (id int primary key)")
+    c = cluster.connect()
+    cur = c.cursor()
+    cur.execute("set skaidb.trace = on")
+    cur.execute("insert into frail values (1); insert into sturdy values (2)")
+    slot = cluster.query("select skaidb.placement_of('sturdy', 2)")[0][0]["slot"]
+    check(any("commit by" in n and "slot %d:" % slot in n for n in c.notices),
+          slot, c.notices)
+    c.close()
+    cluster.query("drop table frail, sturdy")
 
 
 @claim

@@ -98,16 +98,17 @@ def a_large_statement_is_few_rounds():
     at once, and is flushed at once."""
     def cost():
         everybody = range(GATEWAYS + NODES)
-        return (metric("skaidb_net_frames_out_total", everybody),
+        return (of_nodes("batches_total"), of_nodes("batched_requests_total"),
                 metric("skaidb_net_writes_total", everybody) -
                 2 * of_nodes("heartbeats_total"),
                 of_nodes("flushes_total"))
     cluster.query("create table many (id int primary key)")
-    cluster.query("insert into many values (0)")
+    cluster.query("select count(*) from many")  # all groups have a leader
     was = cost()
     cluster.query("insert into many select g from generate_series(1, 10000) g")
-    frames, writes, flushes = (x - y for x, y in zip(cost(), was))
-    check(frames > 400, "only", frames, "frames")
+    frames, asked, writes, flushes = (x - y for x, y in zip(cost(), was))
+    check(asked > 100 and frames <= 2 * 2 * (NODES - 1), asked, "groups in",
+          frames, "frames")
     check(writes < 200, writes, "writes")
     check(flushes < 100, flushes, "flushes")
     cluster.query("drop table many")

@@ -92,7 +92,8 @@ check(struct watch *w, struct st_node *witness)
 		    st_group_find(witness, k->gid.placement, k->gid.slot);
 		uint64_t applied = g ? g->applied : 0;
 
-		if (applied < k->committed)
+		if (applied < k->committed &&
+		    !cl_placement_gone(witness->catalog.snap, k->gid.placement))
 			run_fail(w->run,
 			    "the witness says that it has everything, and of "
 			    "slot %u of placement %u it has entries up to "
@@ -220,4 +221,14 @@ mirrored_watch(struct run *r)
 	w->run = r;
 	w->looks = NEW_N(sim_arena(r->sim), struct look, LOOKS);
 	sim_net_tap(r->sim, tap_ev, w);
+}
+
+const struct st_node *
+mirrored_whole(const struct run *r)
+{
+	const struct fleet_node *f = &r->fleet->nodes[0];
+
+	return f->ready && f->node->mirrored.whole && f->node->mirrored.upto
+		   ? f->node
+		   : NULL;
 }

@@ -8,5 +8,7 @@
 
 /* For the whole run; the first node is the witness. */
 void mirrored_watch(struct run *r);
+/* The witness, when a cluster can be built of it; or NULL. */
+const struct st_node *mirrored_whole(const struct run *r);
 
 #endif

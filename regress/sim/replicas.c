@@ -264,9 +264,50 @@ state_differs(const struct fleet *f, const struct view *v, struct arena *a,
 static const char *
 moves_still(struct arena *a, const struct cl_object *o)
 {
+	if (!o->deleted && o->u.placement.retired)
+		return arena_printf(a, "placement %u is still there", o->id);
 	return !o->deleted && cl_placement_moves(&o->u.placement)
 		   ? arena_printf(a, "placement %u still moves", o->id)
 		   : NULL;
+}
+
+struct leavings {
+	const struct view *view;
+	enum kv_file file;
+	uint32_t placement; /* that is no more; 0: none was found */
+};
+
+static bool
+find_leavings(void *arg, struct str key, struct str val)
+{
+	struct leavings *l = arg;
+	struct cur c = cur_of(key);
+	struct st_gid gid;
+
+	(void)val;
+	if (l->file == KV_META && !strchr(ST_GROUP_RECORDS, cur_u8(&c)))
+		return true;
+	if (st_gid_get(&c, &gid) &&
+	    !object_find(l->view, CL_PLACEMENT, gid.placement))
+		l->placement = gid.placement;
+	return !l->placement;
+}
+
+static const char *
+groups_left(const struct fleet *f, const struct view *v, struct arena *a)
+{
+	for (uint32_t i = 0; i < f->conf.nodes * 2; i++) {
+		struct leavings l = {
+		    .view = v, .file = i % 2 ? KV_LOG : KV_META};
+
+		engine_mem_each(f->nodes[i / 2].disk.disk, l.file, STR(""),
+		    find_leavings, &l);
+		if (l.placement)
+			return arena_printf(a,
+			    "node-%u keeps groups of placement %u", i / 2 + 1,
+			    l.placement);
+	}
+	return NULL;
 }
 
 static const char *
@@ -633,6 +674,8 @@ replicas_differ(const struct fleet *f, struct arena *a)
 			if (!why)
 				why = states_differ(f, &v, a, &v.objects[i]);
 		}
+	if (!why)
+		why = groups_left(f, &v, a);
 	return why ? why : indexes_wrong(f, &v, a);
 }
 

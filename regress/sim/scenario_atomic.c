@@ -6,6 +6,7 @@
 #include <inttypes.h>
 
 #include "base/map.h"
+#include "regress/sim/mirrored.h"
 #include "regress/sim/scenarios.h"
 
 #define SECOND     1000000ull
@@ -27,6 +28,8 @@ struct txn {
 struct atomic {
 	struct map *by_id;
 	struct txn *last; /* some that was acknowledged */
+	bool passing;     /* they write to table x, too, which comes and goes */
+	bool rebuilt;     /* from a witness, which may lack the last ones */
 };
 
 static struct atomic *
@@ -65,6 +68,14 @@ atomic_setup(struct client *c)
 			return;
 }
 
+static void
+expect_fair(struct client *c, const struct sim_pg_result *r)
+{
+	if (strcmp(r->sqlstate, "23505") != 0 &&
+	    !(atomic_of(c->run)->passing && strcmp(r->sqlstate, "42P01") == 0))
+		client_expect_fair(c, r);
+}
+
 /* One statement of a transaction on the connection that it began on; false when
  * that is gone, or it failed. */
 static bool
@@ -76,15 +87,15 @@ step(struct client *c, uint64_t connection, const char *sql)
 	if (!c->pg || c->connects != connection ||
 	    !client_query(c, &r, &started, "%s", sql))
 		return false;
-	if (strcmp(r.sqlstate, "23505") != 0)
-		client_expect_fair(c, &r);
+	expect_fair(c, &r);
 	return r.status == SIM_PG_OK;
 }
 
 static bool
 write_rows(struct client *c, const struct txn *t, uint64_t connection)
 {
-	for (const char *table = "lr"; *table; table++)
+	for (const char *table = atomic_of(c->run)->passing ? "xlr" : "lr";
+	     *table; table++)
 		if (!step(c, connection,
 			arena_printf(c->arena,
 			    "INSERT INTO %c VALUES (%u, %" PRIu64 ")", *table,
@@ -131,8 +142,7 @@ commit(struct client *c, uint64_t connection)
 	if (!c->pg || c->connects != connection ||
 	    !client_query(c, &r, &started, "COMMIT"))
 		return NOT_APPLIED;
-	if (strcmp(r.sqlstate, "23505") != 0)
-		client_expect_fair(c, &r);
+	expect_fair(c, &r);
 	if (r.status == SIM_PG_OK)
 		return APPLIED;
 	return r.status == SIM_PG_ERROR ? NOT_APPLIED : UNKNOWN;
@@ -184,7 +194,7 @@ look(struct client *c)
 			*table, t->partition, t->id))
 			return;
 		client_expect_fair(c, &r);
-		if (r.status != SIM_PG_OK)
+		if (r.status != SIM_PG_OK || atomic_of(c->run)->rebuilt)
 			return;
 		if (!str_number(sim_pg_value(&r, 0, 0), &n) || n != 1)
 			run_fail(c->run,
@@ -249,7 +259,7 @@ check_one(struct client *c, const struct txn *t)
 	if (t->there[0] != t->there[1])
 		run_fail(
 		    c->run, "half of transaction %" PRIu64 " is there", t->id);
-	if (t->end == APPLIED && !t->there[0])
+	if (t->end == APPLIED && !t->there[0] && !atomic_of(c->run)->rebuilt)
 		run_fail(c->run,
 		    "transaction %" PRIu64 " was acknowledged and is gone",
 		    t->id);
@@ -348,5 +358,125 @@ const struct scenario scenario_atomic = {
     .setup = atomic_setup,
     .work = atomic_work,
     .check = atomic_check,
+    .apart = true,
+};
+
+/* ---- while tables move ---- */
+
+static void
+move_work(struct client *c)
+{
+	static const char *const what[] = {"TABLE r", "TABLE a", "TABLE m"};
+
+	if (c->index == 1)
+		move_somewhere(c, what, 3);
+	else
+		atomic_work(c);
+}
+
+static void
+move_check(struct client *c)
+{
+	if (move_ends(c))
+		atomic_check(c);
+}
+
+const struct scenario scenario_atomic_move = {
+    .name = "atomic_move",
+    .claim = "the same, while some of its tables move",
+    .clients = 5,
+    .faults_not = CHAOS_APART | CHAOS_DISK_LOSS,
+    .think_us = 40000,
+    .setup = atomic_setup,
+    .work = move_work,
+    .check = move_check,
+    .apart = true,
+};
+
+/* ---- while the group that decides goes with its table ---- */
+
+static void
+retire_shape(struct fleet_conf *f)
+{
+	f->transactions = true;
+	f->witness = f->sweep_interval_us % 3 == 0;
+	f->nodes = 4 + f->witness;
+	f->slots = f->slots > 8 ? 8 : f->slots;
+}
+
+/* The two halves lie in two groups. */
+static void
+retire_setup(struct client *c)
+{
+	struct sim_pg_result r;
+
+	atomic_of(c->run)->passing = true;
+	if (client_insist(c, &r,
+		"CREATE TABLE IF NOT EXISTS r (p int, id bigint, PRIMARY KEY "
+		"(p, id)) WITH (distribute_by = (p), replication = 1)"))
+		atomic_setup(c);
+}
+
+/* With most copies its groups decide. */
+static void
+come_and_go(struct client *c)
+{
+	struct sim_pg_result r;
+	uint64_t started;
+
+	if (client_query(c, &r, &started,
+		"CREATE TABLE IF NOT EXISTS x (p int, id bigint, PRIMARY KEY "
+		"(p, id)) WITH (distribute_by = (p), replication = %u)",
+		(unsigned)rng_between(&c->rng, 4, 9)))
+		expect_fair(c, &r);
+	client_sleep(c, rng_exp(&c->rng, 4 * SECOND));
+	if (client_query(c, &r, &started, "DROP TABLE x"))
+		expect_fair(c, &r);
+}
+
+static void
+retire_work(struct client *c)
+{
+	struct atomic *a = atomic_of(c->run);
+
+	if (!a->rebuilt && mirrored_whole(c->run) &&
+	    !rng_below(&c->rng, 1000)) {
+		a->rebuilt = true;
+		fleet_rebuild(c->run->fleet);
+	}
+	if (c->index == 1)
+		come_and_go(c);
+	else
+		atomic_work(c);
+}
+
+static void
+retire_check(struct client *c)
+{
+	bool witness =
+	    c->run->fleet->conf.witness && !atomic_of(c->run)->rebuilt;
+	uint64_t until = run_now(c->run) + 120 * SECOND;
+
+	while (witness && !mirrored_whole(c->run)) {
+		if (run_now(c->run) > until) {
+			run_fail(c->run, "the witness stays in doubt");
+			return;
+		}
+		client_sleep(c, SECOND);
+	}
+	atomic_check(c);
+}
+
+const struct scenario scenario_retire = {
+    .name = "retire",
+    .claim = "the same, when the groups that decide go with a dropped table",
+    .clients = 5,
+    .faults_not = CHAOS_APART | CHAOS_DISK_LOSS,
+    .think_us = 40000,
+    .replication = 3,
+    .shape = retire_shape,
+    .setup = retire_setup,
+    .work = retire_work,
+    .check = retire_check,
     .apart = true,
 };

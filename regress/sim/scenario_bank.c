@@ -795,17 +795,6 @@ enum moment {
 	MOMENTS
 };
 
-/* The witness, when it can be built from; or NULL. */
-static const struct st_node *
-whole_witness(struct client *c)
-{
-	const struct fleet_node *f = &c->run->fleet->nodes[0];
-
-	return f->ready && f->node->mirrored.whole && f->node->mirrored.upto
-		   ? f->node
-		   : NULL;
-}
-
 /* In the fiber of a client. */
 static void
 stand_still(struct client *c)
@@ -823,7 +812,7 @@ static void
 lose_all(struct client *c)
 {
 	struct bank *b = bank_of(c->run);
-	const struct st_node *n = whole_witness(c);
+	const struct st_node *n = mirrored_whole(c->run);
 	uint64_t until = sim_now(c->run->sim) + 2 * SECOND, now;
 	enum moment m;
 	cl_stamp said;
@@ -834,7 +823,7 @@ lose_all(struct client *c)
 	said = n->mirrored.upto;
 	if (m == MOMENT_LATE)
 		stand_still(c);
-	while (!(n = whole_witness(c)) ||
+	while (!(n = mirrored_whole(c->run)) ||
 	       (m == MOMENT_SAID && n->mirrored.upto == said)) {
 		if (sim_now(c->run->sim) >= until)
 			return;

@@ -658,7 +658,8 @@ const struct scenario *const scenarios[] = {&durable, &counter, &race, &reg,
     &scenario_family, &scenario_pages, &scenario_serial, &scenario_staged,
     &scenario_staged_takeover, &scenario_unique, &scenario_truncate,
     &scenario_move, &scenario_bank_move, &scenario_bank_wide,
-    &scenario_bank_witness, &scenario_bank_witness_move, NULL};
+    &scenario_bank_witness, &scenario_bank_witness_move, &scenario_atomic_move,
+    &scenario_retire, &scenario_replace, &scenario_finalize, NULL};
 
 const struct scenario *
 scenario_named(const char *name)

@@ -11,6 +11,7 @@
 	    CHAOS_GATEWAY_CLOCK | CHAOS_WILD_DRIFT)
 
 extern const struct scenario scenario_atomic;
+extern const struct scenario scenario_atomic_move;
 extern const struct scenario scenario_bank;
 extern const struct scenario scenario_bank_move;
 extern const struct scenario scenario_bank_takeover;
@@ -23,6 +24,7 @@ extern const struct scenario scenario_ddl_race;
 extern const struct scenario scenario_failover;
 extern const struct scenario scenario_sequence;
 extern const struct scenario scenario_family;
+extern const struct scenario scenario_finalize;
 extern const struct scenario scenario_gateway_clocks;
 extern const struct scenario scenario_index;
 extern const struct scenario scenario_late;
@@ -30,7 +32,9 @@ extern const struct scenario scenario_lease;
 extern const struct scenario scenario_move;
 extern const struct scenario scenario_pages;
 extern const struct scenario scenario_reinsert;
+extern const struct scenario scenario_replace;
 extern const struct scenario scenario_resync;
+extern const struct scenario scenario_retire;
 extern const struct scenario scenario_serial;
 extern const struct scenario scenario_staged;
 extern const struct scenario scenario_staged_takeover;

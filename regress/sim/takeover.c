@@ -37,6 +37,7 @@ static const struct step steps[] = {
     {GROUPS, CL_MSG_RESYNC_PAGE, false, "sends a page"},
     {TRANSACTIONS, CL_MSG_PREPARE, false, "asks to prepare"},
     {TRANSACTIONS, CL_MSG_PROPOSED, false, "answers that it has prepared"},
+    {TRANSACTIONS, CL_MSG_BATCH, false, "asks several groups at once"},
     {TRANSACTIONS, CL_MSG_RESOLVE, false, "tells an outcome"},
     {TRANSACTIONS, CL_MSG_RESOLVED, false, "has resolved"},
     {TRANSACTIONS, CL_MSG_OUTCOME_GET, false, "asks for an outcome"},

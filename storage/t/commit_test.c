@@ -7,6 +7,8 @@
 #include "base/metrics.h"
 #include "regress/lib/cu.h"
 #include "storage/decide.h"
+#include "storage/elect.h"
+#include "storage/load.h"
 #include "storage/prepare.h"
 #include "storage/reach.h"
 #include "storage/settle.h"
@@ -569,6 +571,125 @@ prepared_parts_and_their_locks_outlive_a_crash(void)
 	nr_stop(&nr);
 }
 
+/* ---- tables that leave ---- */
+
+static void
+depose(void *group)
+{
+	st_group_step_down(group);
+}
+
+/* Who hears that the table has left runs its statement again: only a leader
+ * that knows what became of all earlier sends may say so. */
+static void
+leaving(struct rig *r)
+{
+	struct st_entry close = {
+	    .kind = ST_ENTRY_SCHEMA, .version = ST_SCHEMA_CLOSED};
+	const struct cl_table *t;
+	struct st_pending *closed;
+	struct cl_proposed out;
+	struct cl_commit m;
+	struct row rows[2];
+	int64_t ids[2];
+
+	nr_node(&nr);
+	t = nr_table(&nr, "t");
+	pick_ids(t, ids, 2);
+	for (int i = 0; i < 2; i++) {
+		rows[i] = (struct row){.id = ids[i], .v = "a"};
+		CHECK(NR_DO(&nr, .table = t, .id = ids[i], .v = "") ==
+		      CL_APPLIED);
+	}
+	close.table = t->id;
+	closed = st_propose_begin(group_of(t, ids[1]), &close);
+	m = commit_of(t, &rows[1], 1);
+	CHECK(commit(&m, &out) == CL_REFUSED && out.reason != CL_REFUSE_LEFT);
+	MUST(closed && st_pending_wait(closed) == ST_APPLIED);
+	CHECK(commit(&m, &out) == CL_REFUSED && out.reason == CL_REFUSE_LEFT);
+	/* A coordinator hears it from a participant. */
+	m = commit_of(t, rows, 2);
+	CHECK(commit(&m, &out) == CL_REFUSED && out.reason == CL_REFUSE_LEFT);
+	fiber_spawn(
+	    r->world, "depose", FIBER_STACK_NODE, depose, group_of(t, ids[0]));
+	CHECK(commit(&m, &out) == CL_REFUSED && out.reason == CL_REFUSE_LEADER);
+	nr_node_stop(&nr);
+}
+
+static void
+that_a_table_has_left_is_said_by_who_knows(void)
+{
+	on_node(leaving);
+}
+
+/* ---- placements that are retired ---- */
+
+#define RETIRED (CL_PLACEMENT_DEFAULT + 1)
+
+static struct st_gid retired_gid = {.placement = RETIRED, .epoch = 1};
+
+static void
+before_retiring(struct rig *r)
+{
+	const struct cl_table *t;
+	struct cl_prepare m, late;
+	struct cl_proposed out;
+	struct st_refusal why;
+	struct st_group *g;
+	uint32_t dropped;
+	int64_t ids[3];
+
+	nr_node(&nr);
+	t = nr_table(&nr, "t");
+	dropped = nr_table(&nr, "dropped")->id;
+	nr_table_left(&nr, dropped);
+	pick_ids(t, ids, 3);
+	m = prepare_of(t, ids, "kept");
+	retired_gid.slot = m.txn_slot;
+	g = st_group_lead(nr.node, retired_gid, 0, WORLD_FOREVER, &why);
+	MUST(g != NULL);
+	m.txn_placement = RETIRED;
+	m.round = g->ballot.round;
+	m.member = g->ballot.member;
+	m.deadline += CL_STAMP_OF_MS(50000);
+	CHECK(prepare(&m, &out) == CL_APPLIED);
+	nr_drop_table(&nr, dropped);
+	rig_sleep(r, 30 * SECOND);
+	CHECK(!cl_placement_gone(nr.node->catalog.snap, RETIRED));
+	late = prepare_of(t, ids + 1, "late");
+	late.txn_placement = RETIRED;
+	CHECK(prepare(&late, &out) == CL_REFUSED);
+	resolve(&m, CL_COMMIT);
+	rig_sleep(r, 30 * SECOND);
+	CHECK(cl_placement_gone(nr.node->catalog.snap, RETIRED));
+	CHECK_STR(nr_get(&nr, t, ids[0]), "kept");
+	engine_sync(nr.node->engine);
+}
+
+/* As a process would that has yet to hear that it is gone. */
+static void
+after_retiring(struct rig *r)
+{
+	struct st_group *g;
+
+	(void)r;
+	nr_node(&nr);
+	g = st_group_make(nr.node, retired_gid);
+	st_group_load(g);
+	CHECK(!st_group_loaded(g));
+	nr_node_stop(&nr);
+}
+
+static void
+a_group_stays_until_no_part_needs_it_and_is_gone_for_good(void)
+{
+	nr_start(&nr, RIG_MEM, SLOTS);
+	rig_run(&nr.r, before_retiring);
+	rig_crash(&nr.r, 1);
+	rig_run(&nr.r, after_retiring);
+	nr_stop(&nr);
+}
+
 /* ---- what became of them ---- */
 
 /* Rows that say how a transaction ended; as old ones of other tables stay. */
@@ -659,5 +780,9 @@ CU_MAIN("commit",
 	a_reader_waits_and_a_younger_transaction_does_not},
     {"prepared_parts_and_their_locks_outlive_a_crash",
 	prepared_parts_and_their_locks_outlive_a_crash},
+    {"that_a_table_has_left_is_said_by_who_knows",
+	that_a_table_has_left_is_said_by_who_knows},
+    {"a_group_stays_until_no_part_needs_it_and_is_gone_for_good",
+	a_group_stays_until_no_part_needs_it_and_is_gone_for_good},
     {"outcomes_are_kept_as_long_as_configured",
 	outcomes_are_kept_as_long_as_configured})

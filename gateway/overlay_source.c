@@ -610,6 +610,7 @@ static const struct sql_source_ops overlay_ops = {
     .scan_next = overlay_scan_next,
     .scan_close = overlay_scan_close,
     .scan_count = overlay_scan_count,
+    .changes = gw_scan_changes,
     .write = gw_overlay_write,
     .hidden_key = overlay_hidden_key,
     .reach = overlay_reach,

@@ -305,15 +305,15 @@ sum_changes(struct looking *l, uint64_t *sum)
 
 	*sum = 0;
 	while (map_next(l->gaps, &at, &key, &v)) {
-		const struct cl_table *t;
+		struct sql_scan_req all = {.table = NULL};
 		uint64_t n;
 		uint32_t id;
 
 		memcpy(&id, key.p, sizeof id);
-		t = cl_catalog_table(l->catalog, id);
-		if (!t)
+		all.table = cl_catalog_table(l->catalog, id);
+		if (!all.table)
 			continue; /* which the look finds out */
-		TRY(gw_scan_changes(l->src, l->arena, t, &n));
+		TRY(gw_scan_changes(l->src, l->arena, &all, &n));
 		*sum += n;
 	}
 	return NULL;

@@ -163,6 +163,7 @@ static const struct sql_source_ops reads_ops = {
     .scan_next = reads_scan_next,
     .scan_close = reads_scan_close,
     .scan_count = reads_scan_count,
+    .changes = gw_scan_changes,
     .write = reads_write,
     .hidden_key = reads_hidden_key,
     .check = reads_check,

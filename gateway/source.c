@@ -201,6 +201,7 @@ static const struct sql_source_ops source_ops = {
     .scan_next = gw_scan_next,
     .scan_close = gw_scan_close,
     .scan_count = gw_scan_count,
+    .changes = gw_scan_changes,
     .write = gw_source_write,
     .hidden_key = source_hidden_key,
     .check = source_check,
@@ -212,6 +213,7 @@ gw_source_new(struct arena *a, struct gw_stmt *s)
 	struct gw_source *src = NEW(a, struct gw_source);
 
 	src->base.ops = &source_ops;
+	src->base.lags = s->consistency == CL_ONE;
 	src->magic = GW_SOURCE_MAGIC;
 	src->arena = a;
 	src->stmt = s;

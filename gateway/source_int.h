@@ -70,10 +70,8 @@ struct err *gw_scan_count(struct sql_source *s, struct arena *a,
 /* As gw_scan_count: the sum of the rows' cl_row_digest. */
 struct err *gw_scan_digest(struct sql_source *s, struct arena *a,
     const struct sql_scan_req *what, uint64_t *digest);
-/* Another number when something was, or may have been, written to the table
- * since it was asked last. */
 struct err *gw_scan_changes(struct sql_source *s, struct arena *a,
-    const struct cl_table *t, uint64_t *changes);
+    const struct sql_scan_req *what, uint64_t *changes);
 struct err *gw_source_write(struct sql_source *s, struct arena *a,
     struct sql_write *w, size_t n, bool last);
 

@@ -1099,10 +1099,12 @@ gw_scan_digest(struct sql_source *s, struct arena *a,
 }
 
 struct err *
-gw_scan_changes(struct sql_source *s, struct arena *a, const struct cl_table *t,
-    uint64_t *changes)
+gw_scan_changes(struct sql_source *s, struct arena *a,
+    const struct sql_scan_req *what, uint64_t *changes)
 {
-	struct sql_scan_req what = {.table = t};
+	struct sql_scan_req where = {.table = what->table,
+	    .places = what->places,
+	    .n_places = what->n_places};
 
-	return count(s, a, &what, CHANGES, changes);
+	return count(s, a, &where, CHANGES, changes);
 }

@@ -129,6 +129,11 @@ struct sql_source_ops {
 	/* How many rows match (count_only). */
 	struct err *(*scan_count)(struct sql_source *s, struct arena *a,
 	    const struct sql_scan_req *what, uint64_t *count);
+	/* Another number than the last time if others have, or may have,
+	 * written to the table in these places since. Not if the source lags.
+	 */
+	struct err *(*changes)(struct sql_source *s, struct arena *a,
+	    const struct sql_scan_req *what, uint64_t *changes);
 	/* Carries out the writes; each gets its result. `last`: when all are
 	 * done, so is the statement; every statement that writes says so once,
 	 * if need be with no writes left. An error means that some may have
@@ -154,6 +159,8 @@ struct sql_source {
 	/* The statement is applied bit by bit: what is `whole`, with the next
 	 * call that is `last`, of which there may be several. */
 	bool bit_by_bit;
+	bool
+	    lags; /* copies answer that may be behind, each by its own amount */
 };
 
 #endif

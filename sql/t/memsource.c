@@ -274,6 +274,15 @@ mem_scan_count(struct sql_source *s, struct arena *a,
 	return NULL;
 }
 
+static struct err *
+mem_changes(struct sql_source *s, struct arena *a,
+    const struct sql_scan_req *what, uint64_t *changes)
+{
+	(void)a;
+	*changes = table_of(mem_of(s), what->table->id)->changes;
+	return NULL;
+}
+
 static void
 insert_at(
     struct memsource *m, struct mem_table *t, size_t i, const struct mem_row *r)
@@ -426,6 +435,7 @@ static const struct sql_source_ops mem_ops = {
     .scan_next = mem_scan_next,
     .scan_close = mem_scan_close,
     .scan_count = mem_scan_count,
+    .changes = mem_changes,
     .write = mem_write,
     .hidden_key = mem_hidden_key,
     .reach = mem_reach,

@@ -14,6 +14,7 @@
 #define SQL_MEMORY_DEFAULT (256u << 20)
 #define SQL_POINTS_MAX     65536u /* keys of one statement */
 #define SQL_RANGES_MAX     1024u  /* ranges of one scan */
+#define SQL_AMONG_BYTES    65536u /* of the ranges of one call */
 #define SQL_GET_BATCH      256u   /* keys per call of the source */
 #define SQL_PLACES_MAX     64u    /* partitions that are told apart */
 #define SQL_WRITE_BATCH    1000u  /* rows per call of the source */
@@ -53,7 +54,7 @@ struct sql_exec {
 /* A line of EXPLAIN under a node: "Filter: (a > 1)". */
 struct sql_prop {
 	const char *name;
-	const char *text;
+	const char *text; /* NULL: not shown */
 	struct sql_prop *next;
 };
 
@@ -119,6 +120,14 @@ struct expr *sql_join_and(
     struct sql_exec *x, struct expr *const *es, uint32_t n);
 
 /* ---- plan_index.c ---- */
+/* Some values of a unique or global index are looked for, and rows lie on
+ * several nodes: who has them is told by entries. */
+struct sql_probe {
+	const struct cl_table *entries;
+	struct str *values; /* how their keys begin; in order, each once */
+	uint32_t n_values;
+	struct expr *where; /* what else rows with an entry have, or NULL */
+};
 /* How to reach the rows of a table. */
 struct sql_key; /* plan_int.h */
 struct sql_reach {
@@ -135,15 +144,16 @@ struct sql_reach {
 	uint32_t n_pinned;        /* leading key columns of one value each */
 	struct expr **index_cond; /* for EXPLAIN */
 	uint32_t n_index_cond;
-	/* One value of a unique or global index is looked for, and rows lie on
-	 * several nodes: who has it is told by entries whose keys begin so.
-	 * Instead of ranges. */
-	const struct cl_table *entries;
-	struct str value;
-	struct expr *where; /* what else rows with an entry have, or NULL */
+	const struct sql_probe *probe; /* tried before the ranges; or NULL */
 };
 /* For qsort, of struct str. */
 int sql_by_bytes(const void *x, const void *y);
+/* Sorts them, and keeps each once; how many that is. */
+uint32_t sql_distinct_keys(struct str *keys, size_t n);
+/* Where the base row of ctx, with this primary key, stands in the index of a
+ * probe. Not of open tables. */
+struct err *sql_key_of_row(const struct sql_key *k, const struct ex_ctx *ctx,
+    struct str pk, struct str *out);
 /* Marks the conditions that the access alone satisfies as taken. */
 struct err *sql_plan_access(struct sql_exec *x, const struct sql_query *q,
     const struct sql_rel *r, struct sql_conj *conjs, uint32_t n,
@@ -159,6 +169,22 @@ struct err *sql_tell_reach(struct sql_exec *x, const struct sql_rel *r,
     const struct sql_conj *conjs, uint32_t n);
 /* The comparison a call is: "=", "<", ...; NULL for other functions. */
 const char *sql_op_name(const struct ex_func *f);
+
+/* ---- exec_probe.c ---- */
+enum sql_probed {
+	SQL_PROBE_SURE, /* otherwise the answer is of no use */
+	SQL_PROBE_MANY,
+	SQL_PROBE_WRITTEN
+};
+struct sql_owners {
+	struct str keys[SQL_GET_BATCH]; /* in order; in the run's arena */
+	uint32_t n;
+};
+/* Which rows have the values, and how many do. */
+struct err *sql_probe_owners(struct sql_exec *x, struct arena *a,
+    const struct sql_probe *p, struct sql_owners *out, enum sql_probed *how);
+struct err *sql_probe_count(struct sql_exec *x, struct arena *a,
+    const struct sql_probe *p, uint64_t *count, enum sql_probed *how);
 
 /* ---- exec_scan.c ---- */
 /* Rows of a table at their positions of `flat` (the base row). Takes the

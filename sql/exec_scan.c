@@ -2,7 +2,6 @@
 #include <stdlib.h>
 
 #include "base/mutate.h"
-#include "cluster/key.h"
 #include "expr/table.h"
 #include "sql/exec_int.h"
 
@@ -21,7 +20,8 @@ struct scan {
 	struct expr
 	    *whole; /* all conditions, if rows are looked for by entries */
 	bool probed;
-	struct sql_prop *asked; /* EXPLAIN VERBOSE: how many places */
+	struct sql_prop *probing; /* EXPLAIN: for how many values */
+	struct sql_prop *asked;   /* EXPLAIN VERBOSE: how many places */
 	/* a batch of points */
 	struct sql_row *rows;
 	bool *found;
@@ -97,8 +97,6 @@ points_next(struct scan *s, bool *more)
 
 /* ---- ranges ---- */
 
-#define AMONG_BYTES (64u << 10)
-
 /* The next ranges that one scan can do, which are in order and apart. */
 static void
 take_ranges(struct scan *s)
@@ -109,7 +107,7 @@ take_ranges(struct scan *s)
 	uint32_t at = s->req.reverse ? left - 1 : s->next;
 	size_t bytes = r[at].start.len + r[at].end.len;
 
-	for (; n < left && n < CL_RANGES_MAX && bytes < AMONG_BYTES; n++) {
+	for (; n < left && n < CL_RANGES_MAX && bytes < SQL_AMONG_BYTES; n++) {
 		uint32_t lo = s->req.reverse ? at - 1 : at + n - 1;
 
 		if (!r[lo].end.len || str_cmp(r[lo].end, r[lo + 1].start) > 0)
@@ -175,64 +173,12 @@ place(struct scan *s)
 /* Between two looks a value may go from one row to another. */
 #define PROBE_TRIES 3
 
-/* Primary keys of rows. */
-struct owners {
-	struct str keys[SQL_GET_BATCH];
-	uint32_t n;
-	bool more; /* than there is room for */
-};
-
-/* The entries of the value lie together. */
-static void
-entries_wanted(struct scan *s, struct arena *a, struct sql_scan_req *out)
-{
-	const struct sql_reach *r = &s->access;
-	uint32_t *last = NEW(a, uint32_t);
-
-	*last = r->entries->n_columns; /* ids are places */
-	*out = (struct sql_scan_req){.table = r->entries,
-	    .columns = last,
-	    .n_columns = 1,
-	    .start = r->value,
-	    .end = cl_key_after_prefix(a, r->value),
-	    .places = &r->value,
-	    .n_places = 1,
-	    .ordered = true};
-}
-
-/* Who has the value, in order. */
-static struct err *
-find_owners(struct scan *s, struct owners *out)
-{
-	struct sql_exec *x = s->node.x;
-	struct arena *a = s->node.scratch;
-	struct sql_scan_req what;
-	struct sql_scan *sc;
-	struct err *e;
-	bool more;
-
-	out->n = 0;
-	entries_wanted(s, a, &what);
-	what.limit = SQL_GET_BATCH + 1;
-	TRY(x->src->ops->scan_open(x->src, a, &what, &sc));
-	for (;;) {
-		struct sql_row entry;
-
-		e = x->src->ops->scan_next(sc, a, &entry, &more);
-		out->more = !e && more && out->n == SQL_GET_BATCH;
-		if (e || !more || out->more)
-			break;
-		out->keys[out->n++] = arena_str(x->arena, entry.vals[0].u.s);
-	}
-	x->src->ops->scan_close(sc);
-	return e;
-}
-
-/* Has every row the value for which it was named, and an entry at all? */
+/* Has every row one of the values, and an entry at all? */
 static struct err *
 still_own(struct scan *s, bool *all)
 {
 	struct sql_exec *x = s->node.x;
+	const struct sql_probe *p = s->access.probe;
 	struct expr *cond =
 	    sql_join_and(x, s->access.index_cond, s->access.n_index_cond);
 
@@ -247,31 +193,50 @@ still_own(struct scan *s, bool *all)
 		s->cur = s->rows[i];
 		ctx = sql_ctx(x, s->node.scratch, place(s), s->width);
 		TRY(ex_test(&ctx, cond, all));
-		if (*all && s->access.where && !mutate("predicate_kept"))
-			TRY(ex_test(&ctx, s->access.where, all));
+		if (*all && p->where && !mutate("predicate_kept"))
+			TRY(ex_test(&ctx, p->where, all));
 	}
 	return NULL;
 }
 
-/* Two reads instead of a question to all nodes. If values move all the
- * time, or rows are many, it is that question after all. */
-static struct err *
-probe(struct scan *s)
+static int
+by_order(const void *x, const void *y)
 {
-	struct sql_scan_req by_index = s->req;
+	return str_cmp(((const struct sql_row *)x)->order,
+	    ((const struct sql_row *)y)->order);
+}
+
+/* As the index has them: by the values that they have now. All were found. */
+static struct err *
+sort_owners(struct scan *s)
+{
+	for (uint32_t i = 0; i < s->n_rows; i++) {
+		struct ex_ctx ctx;
+
+		s->cur = s->rows[i];
+		ctx = sql_ctx(s->node.x, s->node.scratch, place(s), s->width);
+		TRY(sql_key_of_row(
+		    s->access.key, &ctx, s->cur.key, &s->rows[i].order));
+	}
+	qsort(s->rows, s->n_rows, sizeof *s->rows, by_order);
+	return NULL;
+}
+
+/* The rows that entries name, as one batch of points. */
+static struct err *
+fetch_owners(struct scan *s, enum sql_probed *how)
+{
+	struct sql_exec *x = s->node.x;
+	struct sql_owners *owners = NEW(x->arena, struct sql_owners);
 	struct sql_reach *r = &s->access;
-	struct owners *owners = NEW(s->node.x->arena, struct owners);
 	bool sure = false;
 
-	s->probed = true;
-	s->req.index = NULL;
-	s->req.filter = NULL;
 	for (int i = 0; i < PROBE_TRIES && !sure; i++) {
 		arena_reset(s->node.scratch);
-		TRY(find_owners(s, owners));
-		if (owners->more)
-			break;
-		r->points = true;
+		TRY(sql_probe_owners(
+		    x, s->node.scratch, r->probe, owners, how));
+		if (*how != SQL_PROBE_SURE)
+			return NULL;
 		r->keys = owners->keys;
 		r->n_keys = owners->n;
 		s->next = s->at = s->n_rows = 0;
@@ -279,14 +244,45 @@ probe(struct scan *s)
 			TRY(points_fetch(s));
 		TRY(still_own(s, &sure));
 	}
-	if (sure) {
-		s->residual = s->whole;
+	*how = sure ? SQL_PROBE_SURE : SQL_PROBE_WRITTEN;
+	return NULL;
+}
+
+/* For EXPLAIN ANALYZE. */
+static void
+say_given_up(struct scan *s, enum sql_probed how)
+{
+	if (s->probing)
+		sql_node_prop(&s->node, "Probe Given Up",
+		    how == SQL_PROBE_MANY ? "too many rows"
+					  : "concurrent writes");
+}
+
+/* Entries and then rows, instead of a question to all nodes. If values move, or
+ * rows are many, it is that question after all. */
+static struct err *
+probe(struct scan *s)
+{
+	struct sql_scan_req by_index = s->req;
+	enum sql_probed how;
+
+	s->probed = true;
+	/* Rows that other conditions reject must not be locked, or waited for.
+	 */
+	if (s->req.filter || s->residual)
+		s->req.lock = SQL_ROW_FREE;
+	s->req.index = NULL;
+	s->req.filter = NULL;
+	TRY(fetch_owners(s, &how));
+	if (how != SQL_PROBE_SURE) {
+		say_given_up(s, how);
+		s->req = by_index;
+		s->next = 0;
 		return NULL;
 	}
-	s->req = by_index;
-	r->points = false;
-	s->next = 0;
-	return NULL;
+	s->access.points = true;
+	s->residual = s->whole;
+	return s->req.ordered && s->n_rows > 1 ? sort_owners(s) : NULL;
 }
 
 /* ---- the node ---- */
@@ -300,7 +296,7 @@ scan_next(struct sql_node *n, struct val **row)
 	*row = NULL;
 	if (s->access.empty)
 		return NULL;
-	if (s->access.entries && !s->probed)
+	if (s->access.probe && !s->probed)
 		TRY(probe(s));
 	for (;;) {
 		struct val *vals;
@@ -404,23 +400,30 @@ set_title(struct scan *s)
 		    a, "Seq Scan on %.*s%s", STR_FMT(t->name), alias);
 }
 
-/* What a query costs the cluster, whatever its size. */
+/* What a query costs the cluster, whatever its size. `rows`: they are read, not
+ * just counted. */
 static void
-say_asked(struct scan *s)
+say_asked(struct scan *s, bool rows)
 {
+	struct arena *a = s->node.x->arena;
 	const struct sql_reach *r = &s->access;
 	uint32_t n = r->n_places || !r->points ? r->n_places : r->n_keys;
+	const char *then = "";
 
+	if (r->probe)
+		n = r->probe->n_values;
+	if (s->probing)
+		s->probing->text = r->probe ? arena_printf(a, "%u value%s", n,
+						  n > 1 ? "s" : "")
+					    : NULL;
 	if (!s->asked)
 		return;
-	if (r->entries)
-		s->asked->text =
-		    "1 place, then those of the rows that it names";
-	else if (!n)
-		s->asked->text = "all places";
-	else
-		s->asked->text = arena_printf(
-		    s->node.x->arena, "%u place%s", n, n > 1 ? "s" : "");
+	if (r->probe && rows)
+		then = n > 1 ? ", then those of the rows that they name"
+			     : ", then those of the rows that it names";
+	s->asked->text =
+	    n ? arena_printf(a, "%u place%s%s", n, n > 1 ? "s" : "", then)
+	      : "all places";
 }
 
 static void
@@ -444,9 +447,10 @@ explain(struct scan *s, const struct sql_query *q, struct expr *filter)
 	if (filter)
 		sql_node_prop(&s->node, "Filter",
 		    sql_expr_text(x->arena, q, filter, false));
+	s->probing = sql_node_prop(&s->node, "Probe", NULL);
 	if (x->plan->verbose)
 		s->asked = sql_node_prop(&s->node, "Asked", NULL);
-	say_asked(s);
+	say_asked(s, true);
 }
 
 static struct expr *
@@ -481,7 +485,7 @@ set_filters(struct scan *s, const struct sql_query *q, struct sql_conj *mine,
 		else
 			keep[n_keep++] = mine[i].e;
 	}
-	if (s->access.entries)
+	if (s->access.probe)
 		s->whole = all_of(x, mine, n);
 	filter = sql_join_and(x, push, n_push);
 	if (filter && !ex_can_travel(filter)) {
@@ -586,60 +590,60 @@ struct count {
 };
 
 static struct err *
+count_rows(struct scan *s, struct arena *a, uint64_t *total)
+{
+	struct sql_exec *x = s->node.x;
+	enum sql_probed how;
+
+	if (s->access.probe) { /* a row has one entry */
+		TRY(sql_probe_count(x, a, s->access.probe, total, &how));
+		if (how == SQL_PROBE_SURE)
+			return NULL;
+		say_given_up(s, how);
+	}
+	*total = 0;
+	while (!s->access.empty && s->next < s->access.n_ranges) {
+		uint64_t part = 0;
+
+		arena_reset(a);
+		take_ranges(s);
+		s->req.count_only = true;
+		TRY(x->src->ops->scan_count(x->src, a, &s->req, &part));
+		*total += part;
+	}
+	return NULL;
+}
+
+static struct err *
 count_next(struct sql_node *n, struct val **row)
 {
 	struct count *c = (struct count *)(void *)n;
-	struct scan *s = c->scan;
-	uint64_t total = 0;
+	uint64_t total;
 
 	*row = NULL;
 	if (c->done)
 		return NULL;
 	c->done = true;
-	while (!s->access.empty && s->next < s->access.n_ranges) {
-		uint64_t part = 0;
-
-		arena_reset(n->scratch);
-		take_ranges(s);
-		s->req.count_only = true;
-		TRY(n->x->src->ops->scan_count(
-		    n->x->src, n->scratch, &s->req, &part));
-		total += part;
-	}
+	TRY(count_rows(c->scan, n->scratch, &total));
 	c->result = val_int(EX_INT8, (int64_t)total);
 	*row = &c->result;
 	return NULL;
-}
-
-/* A row has one entry. */
-static void
-count_entries(struct scan *s)
-{
-	struct sql_reach *r = &s->access;
-
-	entries_wanted(s, s->node.x->arena, &s->req);
-	r->ranges = NEW(s->node.x->arena, struct cl_key_range);
-	*r->ranges = (struct cl_key_range){s->req.start, s->req.end};
-	r->n_ranges = r->n_places = 1;
-	r->entries = NULL;
 }
 
 struct sql_node *
 sql_count_node(struct sql_node *scan)
 {
 	struct scan *s = scan_of(scan);
-	const struct cl_table *entries = s->access.entries;
 	struct count *c;
 
 	if (s->residual || s->access.points)
 		return NULL;
-	if (entries && !s->req.filter)
-		count_entries(s);
-	else if (entries && entries->index->unique)
-		return NULL; /* one row at most */
-	else
-		s->access.entries = NULL; /* they may be many */
-	say_asked(s);
+	if (s->access.probe && s->req.filter) {
+		if (s->access.index->unique)
+			return NULL;    /* one row for a value at most */
+		s->access.probe = NULL; /* they may be many */
+	}
+	say_asked(s, false);
 	c = sql_node_new(scan->x, sizeof *c, "Aggregate", count_next);
 	c->scan = s;
 	c->node.left = scan;

@@ -37,6 +37,8 @@ show(struct buf *b, const struct sql_node *n, int depth, bool analyze)
 			    (unsigned long long)n->rows);
 		buf_u8(b, '\n');
 		for (const struct sql_prop *p = n->props; p; p = p->next) {
+			if (!p->text)
+				continue;
 			indent(b, depth, false);
 			buf_printf(b, "%s: %s\n", p->name, p->text);
 		}

@@ -58,6 +58,18 @@ sql_by_bytes(const void *x, const void *y)
 	return str_cmp(*(const struct str *)x, *(const struct str *)y);
 }
 
+uint32_t
+sql_distinct_keys(struct str *keys, size_t n)
+{
+	uint32_t kept = 0;
+
+	qsort(keys, n, sizeof *keys, sql_by_bytes);
+	for (size_t i = 0; i < n; i++)
+		if (kept == 0 || !str_eq(keys[kept - 1], keys[i]))
+			keys[kept++] = keys[i];
+	return kept;
+}
+
 /* Appends the i-th column of the key. */
 static void
 put_column(
@@ -69,17 +81,24 @@ put_column(
 		ex_key_put(b, CL_TAG_NONE, CL_KEY_ASC, *v);
 }
 
-/* Combination i of the values of the first n columns, encoded. */
+/* Combination i of the values of the first n columns. */
+static void
+combine(const struct sql_key *k, uint32_t n, uint64_t i, struct val *vals)
+{
+	for (uint32_t c = n; c-- > 0;) {
+		vals[c] = k->cols[c].eq[i % k->cols[c].n_eq];
+		i /= k->cols[c].n_eq;
+	}
+}
+
+/* The same, encoded. */
 static struct str
 combination(struct sql_key *k, uint32_t n, uint64_t i)
 {
 	struct val vals[CL_KEY_COLUMNS_MAX];
 	struct buf b;
 
-	for (uint32_t c = n; c-- > 0;) {
-		vals[c] = k->cols[c].eq[i % k->cols[c].n_eq];
-		i /= k->cols[c].n_eq;
-	}
+	combine(k, n, i, vals);
 	buf_init(&b, k->x->arena);
 	if (!k->index)
 		ex_table_key_prefix(&b, k->t, vals, n);
@@ -93,16 +112,10 @@ static struct str *
 combinations(struct sql_key *k, uint32_t n, uint64_t count, uint32_t *n_out)
 {
 	struct str *keys = NEW_N(k->x->arena, struct str, count + 1);
-	uint32_t kept = 0;
 
 	for (uint64_t i = 0; i < count; i++)
 		keys[i] = combination(k, n, i);
-	if (count)
-		qsort(keys, count, sizeof *keys, sql_by_bytes);
-	for (uint64_t i = 0; i < count; i++)
-		if (kept == 0 || !str_eq(keys[kept - 1], keys[i]))
-			keys[kept++] = keys[i];
-	*n_out = kept;
+	*n_out = sql_distinct_keys(keys, count);
 	return keys;
 }
 
@@ -227,31 +240,100 @@ is_spread(const struct cl_catalog *c)
 	return cl_each(c, CL_MEMBER, &at) && cl_each(c, CL_MEMBER, &at);
 }
 
-/* Beside the ranges, unless all rows are in one place. Not for several values:
- * a row that goes from one to the other between two looks would be missed, or
- * seen twice. In open tables a value may be there in several ways; NULLs have
- * no entries. */
-static void
-find_entries(struct sql_key *k, struct sql_reach *out)
+/* How the keys of combination i's entries begin. */
+static struct str
+entry_prefix(const struct sql_key *k, uint64_t i)
 {
-	const struct cl_table *entries = k->index ? k->index->entries : NULL;
-	struct val key[CL_INDEX_COLUMNS_MAX];
+	const struct cl_table *entries = k->index->entries;
+	struct val vals[CL_INDEX_COLUMNS_MAX], key[CL_INDEX_COLUMNS_MAX];
 	struct buf b;
-	uint64_t count;
 
-	if (!entries || k->t->open || out->n_places == 1 ||
-	    pinned(k, 1, &count) != k->n || !is_spread(k->x->env->catalog))
-		return;
-	for (uint32_t c = 0; c < k->n; c++) {
-		key[c] = k->cols[entries->pkey[c] - 1].eq[0];
-		if (key[c].null)
-			return;
-	}
+	combine(k, k->n, i, vals);
+	for (uint32_t c = 0; c < k->n; c++)
+		key[c] = vals[entries->pkey[c] - 1];
 	buf_init(&b, k->x->arena);
 	ex_table_key_prefix(&b, entries, key, k->n);
-	out->entries = entries;
-	out->value = buf_view(&b);
-	out->where = k->where;
+	return buf_view(&b);
+}
+
+/* NULLs have no entries. Those of a column of several types may be wrong:
+ * whoever changes a row reads it as text, and gives back the entry of that. */
+static bool
+entries_tell(const struct sql_key_col *c)
+{
+	return !c->eq[0].null && !(c->col && c->col->flags & CL_COL_MIXED);
+}
+
+/* Of ranges that are one value of all columns each. */
+static bool
+may_probe(const struct sql_key *k, const struct sql_reach *r)
+{
+	uint32_t n = r->n_ranges;
+	size_t bytes = 0;
+
+	if (!k->index || !k->index->entries || !is_spread(k->x->env->catalog))
+		return false;
+	for (uint32_t c = 0; c < k->n; c++)
+		if (!entries_tell(&k->cols[c]))
+			return false;
+	/* The rows' own places are no more. (An open table has one for each way
+	 * to write a tenant.) */
+	if (r->n_places && (r->n_places <= n || k->t->open))
+		return false;
+	/* One copy may have lost a row's old entry while another lacks its new
+	 * one. */
+	if (n > 1 && k->x->src && k->x->src->lags)
+		return false;
+	for (uint32_t i = 0; i < n; i++)
+		bytes += r->ranges[i].start.len + r->ranges[i].end.len;
+	return n <= SQL_PLACES_MAX && bytes <= SQL_AMONG_BYTES;
+}
+
+static const struct sql_probe *
+make_probe(const struct sql_key *k, uint64_t count)
+{
+	struct arena *a = k->x->arena;
+	struct sql_probe *p = NEW(a, struct sql_probe);
+
+	p->entries = k->index->entries;
+	p->values = NEW_N(a, struct str, count);
+	for (uint64_t i = 0; i < count; i++)
+		p->values[i] = entry_prefix(k, i);
+	p->n_values = sql_distinct_keys(p->values, count);
+	p->where = k->where;
+	return p;
+}
+
+/* A condition refers to the column, so the base row has it. */
+static struct val
+column_of_row(const struct sql_key *k, uint32_t id, const struct val *row)
+{
+	for (uint32_t i = 0; i < k->rel->n_cols; i++)
+		if (k->rel->cols[i].id == id && k->rel->cols[i].pos)
+			return row[k->rel->cols[i].pos - 1];
+	UNREACHABLE();
+}
+
+struct err *
+sql_key_of_row(const struct sql_key *k, const struct ex_ctx *ctx, struct str pk,
+    struct str *out)
+{
+	struct buf b;
+
+	ASSERT(k->index && !k->t->open);
+	buf_init(&b, ctx->arena);
+	for (uint32_t i = 0; i < k->n; i++) {
+		struct val v;
+
+		if (k->cols[i].col)
+			v = column_of_row(k, k->cols[i].col->id, ctx->row);
+		else
+			TRY(ex_eval(ctx, k->cols[i].tree, &v));
+		put_column(k, &b, i, &v);
+	}
+	buf_str(&b, pk);
+	*out = buf_view(&b);
+	return NULL;
 }
 
 void
@@ -275,5 +357,6 @@ sql_key_reach(struct sql_key *k, struct sql_reach *out)
 	}
 	n = pinned(k, SQL_RANGES_MAX, &count);
 	make_ranges(k, n, count, out);
-	find_entries(k, out);
+	if (n == k->n && may_probe(k, out))
+		out->probe = make_probe(k, count);
 }

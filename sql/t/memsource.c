@@ -152,8 +152,11 @@ mem_get(struct sql_source *s, struct arena *a, const struct sql_scan_req *what,
     const struct str *keys, size_t n, struct sql_row *rows, bool *found)
 {
 	struct memsource *m = mem_of(s);
-	struct mem_table *t = table_of(m, what->table->id);
+	struct mem_table *t;
 
+	if (m->before_read)
+		m->before_read(m, m->before_arg);
+	t = table_of(m, what->table->id);
 	m->keys_got += n;
 	for (size_t i = 0; i < n; i++) {
 		const struct mem_row *r = find(t, keys[i]);
@@ -232,6 +235,8 @@ mem_scan_next(
     struct sql_scan *sc, struct arena *a, struct sql_row *row, bool *more)
 {
 	*more = false;
+	if (sc->m->before_read)
+		sc->m->before_read(sc->m, sc->m->before_arg);
 	for (;;) {
 		const struct mem_row *r = next_row(sc);
 		struct ex_ctx ctx = {.arena = a, .env = &ex_env_default};

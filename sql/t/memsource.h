@@ -48,6 +48,8 @@ struct memsource {
 	/* Runs once before the next write, with this set to NULL: a racing
 	 * writer. */
 	void (*before_write)(struct memsource *m, void *arg);
+	/* Runs before each get, and each row of a scan. */
+	void (*before_read)(struct memsource *m, void *arg);
 	void *before_arg;
 	struct err *fail_check; /* what check says; NULL: fine */
 };

@@ -392,7 +392,7 @@ a_value_with_entries_is_two_reads_where_nodes_are_several(void)
 	CHECK_STR(run(&f, "SELECT id FROM u WHERE m IN ('m7', 'm8', 'x') AND n "
 			  "= 2"),
 	    "|8\nSELECT 1\n");
-	CHECK(f.mem.scans == 1 && f.mem.places == 0 && f.mem.keys_got == 0);
+	CHECK(f.mem.scans == 1 && f.mem.places == 3 && f.mem.keys_got == 2);
 	CHECK_STR(
 	    run(&f, "SELECT count(*) FROM u WHERE m = 'x'"), "|0\nSELECT 1\n");
 	CHECK(f.mem.counts == 1 && f.mem.scans + f.mem.keys_got == 0);
@@ -419,6 +419,9 @@ explain_verbose_says_how_many_places_are_asked(void)
 	    {"* FROM k WHERE v = 7", "all places"},
 	    {"* FROM t WHERE n = 1",
 		"1 place, then those of the rows that it names"},
+	    {"* FROM t WHERE n IN (1, 2)",
+		"2 places, then those of the rows that they name"},
+	    {"count(*) FROM t WHERE n IN (1, 2)", "2 places"},
 	    {"* FROM t WHERE n > 1", "all places"},
 	    {"count(*) FROM t WHERE n = 1", "1 place"},
 	    {"count(*) FROM t WHERE n = 1 AND id > 3", "all places"}};

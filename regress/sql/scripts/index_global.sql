@@ -10,7 +10,8 @@ create unique index visits_at_id on visits (at, id) with (global = true);
 show indexes;
 
 -- By value, in any order, with what is asked beside it.
-explain (costs off) select id from visits where page = 'p3' order by id;
+-- (One node needs no probe, so its EXPLAIN is in regress/cluster/probes.py.)
+explain (costs off) select id from visits where page > 'p3' order by page, id;
 select id from visits where page = 'p3' order by id;
 select id from visits where page in ('p1', 'p6', 'none') and at > 60 order by id desc;
 select count(*) from visits where page = 'none';
@@ -58,7 +59,7 @@ select id from visits where page in ('many', 'new') order by id limit 1;
 
 -- Expressions, parts of tables, several columns, rows that lie by tenant.
 create global index on visits (lower(page), at) where at is not null;
-explain (costs off) select id from visits where lower(page) = 'p5' and at = 5;
+explain (costs off) select id from visits where lower(page) = 'p5' and at > 5;
 select id from visits where lower(page) = 'p5' and at = 5;
 create table orders (tenant int, id int, sku text, primary key (tenant, id))
     with (distribute_by = 'tenant');
@@ -72,6 +73,44 @@ create table o (primary key (id));
 insert into o (id, v) values (1, 'x'), (2, '5'), (3, 5);
 create global index on o (v);
 select id from o where v = 'x';
+
+-- Lists of values.
+create table l (id int primary key, a int, b text, u int unique);
+create global index on l (a desc, b);
+insert into l select i, i % 5, 'b' || i % 2, 100 - i from generate_series(1, 20) i;
+select id from l where u in (99, null, 97, 99, 98.0, 96.5, 0) order by u;
+select count(*) from l where u in (99, null, 97, 99, 0);
+select id from l where u in (null, null);
+select * from l where a in (1, 3) and b in ('b0', 'b1') order by a desc, b, id limit 5;
+select * from l where a in (1, 3) and b in ('b0', 'b1') order by a, b desc, id desc limit 3;
+prepare some_of (int, int, int) as select id from l where u in ($1, $2, $3) order by u desc;
+execute some_of(90, null, 91);
+begin isolation level serializable;
+update l set a = a + 1 where a in (1, 2, 3) and b = 'b0';
+delete from l where u in (98, 97) and id = 2;
+insert into l values (21, 2, 'b0', 98);
+select id, a from l where a in (1, 2, 3) and b = 'b0' order by a desc, id for update;
+select count(*) from l where a in (1, 2, 3) and b = 'b0';
+execute some_of(97, 98, 99);
+commit;
+select id, a from l where a in (1, 2, 3) and b = 'b0' order by id;
+begin atomic partition (tenant = 3);
+select id from orders where tenant = 3 and sku in ('s1', 's2') order by id;
+commit;
+drop table l;
+
+-- Open tables: equal numbers, and then a column of several types.
+insert into o (id, n) values (4, 1.0), (5, 1.00);
+create global index on o (n);
+insert into o (id, n) values (6, 2.5), (7, 2.0);
+select id from o where n = 1 order by id;
+update o set n = 2.0 where n in (2.50, 3, null);
+delete from o where id = 5;
+select id from o where n in (1, 2) order by id;
+select count(*) from o where n = 2;
+insert into o (id, n) values (8, 'x');
+delete from o where id = 6;
+select id from o where n in ('2.0', 'x') order by id;
 
 -- An entry has the row's key, too, and must not be too long.
 create table long (id bytea primary key, v text);

@@ -1,0 +1,114 @@
+#!/usr/bin/python3
+"""Probes of global indexes: which groups are asked, as the trace says, and what
+they find while others write."""
+import collections
+import re
+import threading
+import time
+
+from lib import Cluster, main
+from claims import check, claim, equal, wait_for
+
+cluster = None
+
+
+def before():
+    global cluster
+    if cluster is None:
+        cluster = Cluster(nodes=3, gateways=1)
+        cluster.wait_works()
+        cluster.query("create table t (id int primary key, n int, x int)")
+        cluster.query("create global index on t (n)")
+        cluster.query("insert into t select i, 1000 + i, i from "
+                      "generate_series(1, 100) i")
+
+
+def scanned(where):
+    """The requests to scan: (node, "slot 7" or "3 slots") each."""
+    c = cluster.connect()
+    c.cursor().execute("set skaidb.trace = on")
+    c.cursor().execute("select id from t where " + where)
+    c.close()
+    return re.findall(r"(?i)trace: scan.* node (\d+) (slot \d+|\d+ slots)",
+                      "".join(c.notices))
+
+
+def asks_only_theirs(values):
+    groups = collections.defaultdict(set)
+    for v in values:
+        asked = scanned("n = %d" % v)
+        if len(asked) != 1 or not asked[0][1].startswith("slot"):
+            return False
+        groups[asked[0][0]].add(asked[0][1])
+    want = [(node, "%d slots" % len(s) if len(s) > 1 else s.pop())
+            for node, s in groups.items()]
+    # For entries; before and after, whether any were written.
+    return sorted(scanned("n in %s" % (values,))) == sorted(3 * want)
+
+
+@claim
+def a_list_asks_the_groups_of_its_values_together():
+    for values in (1001, 1002), (1003, 5), tuple(range(1010, 1018)):
+        wait_for(lambda: asks_only_theirs(values), 20, "just these are asked")
+
+
+@claim
+def explain_says_what_is_a_probe():
+    def plan(where, first=""):
+        return str(cluster.query(first + "explain select * from t where " + where))
+
+    check("Probe: 1 value" in plan("n = 1"), "=")
+    check("Probe: 2 values" in plan("n in (1, 2, 2, null)"), "IN")
+    check("Probe" not in plan("n > 1"), "a range")
+    check("Probe" not in plan("n in (1, 2)", "set consistency one; "), "ONE")
+
+
+@claim
+def a_row_that_goes_between_listed_values_is_found_once():
+    until = time.monotonic() + 5
+    moves = []
+
+    def move():
+        cur = cluster.connect().cursor()
+        while time.monotonic() < until:
+            cur.execute("update t set n = n % 4 + 1 where id = 0")
+            moves.append(cur.rowcount)
+
+    cluster.query("insert into t values (0, 1)")
+    mover = threading.Thread(target=move)
+    mover.start()
+    cur = cluster.connect().cursor()
+    while mover.is_alive():
+        for what, want in ("id", 0), ("count(*)", 1):
+            cur.execute("select %s from t where n in (1, 2, 3, 4)" % what)
+            equal(cur.fetchall(), [(want,)])
+    check(sum(moves) > 1, "the row did not move")
+
+
+@claim
+def a_change_locks_no_row_that_its_conditions_reject():
+    cur = cluster.connect().cursor()
+    cur.execute("begin")
+    cur.execute("update t set x = 0 where n in (1050, 1051) and x = 50")
+    cur.execute("update t set x = 0 where n = 1052 and x = 50")
+    equal(cluster.query("select id from t where n in (1050, 1051, 1052) "
+                        "order by id for update skip locked"), [(51,), (52,)])
+    cur.execute("rollback")
+
+
+@claim
+def serializable_relies_on_values_that_nobody_had():
+    cur = cluster.connect().cursor()
+    cur.execute("begin isolation level serializable")
+    cur.execute("select id from t where n in (500, 501)")
+    cluster.query("insert into t values (501, 501)")
+    cur.execute("insert into t values (600, 600)")
+    try:
+        cur.execute("commit")
+    except cur.connection.Error as e:
+        equal(e.pgcode, "40001")
+    else:
+        check(False, "it was committed")
+
+
+main(before)

@@ -247,6 +247,22 @@ look_pair(struct client *c)
 		run_fail(c->run, "%u rows have a value that one has", r.n_rows);
 }
 
+/* Whichever has which, a list of both values finds each row once. */
+static void
+look_both(struct client *c)
+{
+	struct sim_pg_result r;
+	uint64_t started;
+
+	if (client_query(c, &r, &started, "SELECT k FROM u WHERE a IN (%d, %d)",
+		PAIR, PAIR + 1) &&
+	    r.status == SIM_PG_OK &&
+	    (r.n_rows != 2 ||
+		str_eq(sim_pg_value(&r, 0, 0), sim_pg_value(&r, 1, 0))))
+		run_fail(c->run,
+		    "the values of a pair find %u rows, not its two", r.n_rows);
+}
+
 static void
 change(struct client *c)
 {
@@ -356,6 +372,8 @@ work(struct client *c)
 		swap_pair(c);
 	else if (rng_below(&c->rng, 10) == 0)
 		look_pair(c);
+	else if (rng_below(&c->rng, 10) == 0)
+		look_both(c);
 	else
 		change(c);
 }

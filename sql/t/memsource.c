@@ -152,8 +152,11 @@ mem_get(struct sql_source *s, struct arena *a, const struct sql_scan_req *what,
     const struct str *keys, size_t n, struct sql_row *rows, bool *found)
 {
 	struct memsource *m = mem_of(s);
-	struct mem_table *t = table_of(m, what->table->id);
+	struct mem_table *t;
 
+	if (m->before_read)
+		m->before_read(m, m->before_arg);
+	t = table_of(m, what->table->id);
 	m->keys_got += n;
 	for (size_t i = 0; i < n; i++) {
 		const struct mem_row *r = find(t, keys[i]);
@@ -232,6 +235,8 @@ mem_scan_next(
     struct sql_scan *sc, struct arena *a, struct sql_row *row, bool *more)
 {
 	*more = false;
+	if (sc->m->before_read)
+		sc->m->before_read(sc->m, sc->m->before_arg);
 	for (;;) {
 		const struct mem_row *r = next_row(sc);
 		struct ex_ctx ctx = {.arena = a, .env = &ex_env_default};
@@ -271,6 +276,15 @@ mem_scan_count(struct sql_source *s, struct arena *a,
 	mem_of(s)->scans--;
 	for (*count = 0; more; *count += more)
 		TRY(mem_scan_next(sc, a, &row, &more));
+	return NULL;
+}
+
+static struct err *
+mem_changes(struct sql_source *s, struct arena *a,
+    const struct sql_scan_req *what, uint64_t *changes)
+{
+	(void)a;
+	*changes = table_of(mem_of(s), what->table->id)->changes;
 	return NULL;
 }
 
@@ -426,6 +440,7 @@ static const struct sql_source_ops mem_ops = {
     .scan_next = mem_scan_next,
     .scan_close = mem_scan_close,
     .scan_count = mem_scan_count,
+    .changes = mem_changes,
     .write = mem_write,
     .hidden_key = mem_hidden_key,
     .reach = mem_reach,

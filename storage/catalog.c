@@ -9,6 +9,7 @@
 #include "storage/join.h"
 #include "storage/link.h"
 #include "storage/mirrored.h"
+#include "storage/retire.h"
 #include "storage/witness.h"
 
 #define PAGE_BYTES  (2u << 20)
@@ -94,11 +95,24 @@ newest_of(const struct cl_catalog *c, enum cl_kind kind)
 	return max;
 }
 
+static uint32_t
+placements_gone(const struct cl_catalog *c)
+{
+	const struct cl_object *counter = cl_find(c, CL_COUNTER, 0);
+	uint32_t gone = counter ? counter->u.counter.next_placement : 0;
+	size_t at = 0;
+
+	while (cl_each(c, CL_PLACEMENT, &at))
+		gone--;
+	return gone;
+}
+
 /* Takes over the reference. */
 static void
 set(struct st_node *n, struct cl_catalog *c)
 {
 	const struct cl_object *own;
+	bool removed = placements_gone(c) != placements_gone(n->catalog.snap);
 	uint64_t slots, members;
 
 	ASSERT(cl_catalog_version(c) >= cl_catalog_version(n->catalog.snap));
@@ -115,8 +129,11 @@ set(struct st_node *n, struct cl_catalog *c)
 		st_config_follow(n);
 	n->catalog.slots_version = slots;
 	n->catalog.members_version = members;
+	/* Whoever waits for an entry of theirs would wait for ever. */
+	if (removed)
+		(void)st_retire_groups(n);
 	if (n->witness)
-		st_mirrored_catalog(n);
+		st_mirrored_catalog(n, removed);
 	LOG(n->world, LOG_TRACE, "catalog", "version", "version=%" PRIu64,
 	    cl_catalog_version(c));
 	cond_broadcast(&n->catalog.changed);

@@ -117,35 +117,29 @@ forget_doubt(struct st_node *n)
  * table has come to groups of its own, that groups are needed no more, and that
  * an index has all rows. */
 void
-st_mirrored_catalog(struct st_node *n)
+st_mirrored_catalog(struct st_node *n, bool removed)
 {
 	struct st_mirrored *m = &n->mirrored;
 	uint64_t indexed = m->indexed;
 	const struct cl_object *o;
-	const struct cl_object *counter =
-	    cl_find(n->catalog.snap, CL_COUNTER, 0);
-	uint32_t gone = counter ? counter->u.counter.next_placement : 0;
 	uint32_t continued = 0;
 	size_t at = 0;
 
-	while ((o = cl_each(n->catalog.snap, CL_PLACEMENT, &at))) {
-		gone--;
+	while ((o = cl_each(n->catalog.snap, CL_PLACEMENT, &at)))
 		continued +=
 		    !o->u.placement.waits && o->u.placement.n_slots &&
 		    o->u.placement.slots[0].epoch == CL_EPOCH_CONTINUED;
-	}
 	at = 0;
 	while ((o = cl_each(n->catalog.snap, CL_INDEX, &at)))
 		if (o->u.index.state == CL_INDEX_PUBLIC && o->u.index.version &&
 		    o->version > indexed)
 			indexed = o->version;
 	/* The first one is that of this node's own disk. */
-	if (m->has_catalog && (continued > m->continued || gone > m->gone ||
-				  indexed > m->indexed))
+	if (m->has_catalog &&
+	    (removed || continued > m->continued || indexed > m->indexed))
 		st_mirrored_doubt_soon(n);
 	m->has_catalog = true;
 	m->continued = continued;
-	m->gone = gone;
 	m->indexed = indexed;
 }
 

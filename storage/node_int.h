@@ -91,7 +91,6 @@ struct st_mirrored {
 	uint32_t writing; /* doubts on their way to disk */
 	bool has_catalog;
 	uint32_t continued; /* placements that went on with tables */
-	uint32_t gone;      /* that were removed */
 	uint64_t indexed;   /* when an index was complete, last */
 };
 

@@ -204,21 +204,22 @@ def a_move_keeps_to_its_rate_and_goes_on_after_a_kill():
     cluster.query("drop table slow, stays")
 
 
-def leading():
-    return {r[0]: r[7] for r in cluster.query("show cluster")}
+def leading(number):
+    """Of the default placement: others go with their tables."""
+    return cluster.query("select count(*) from skaidb.groups where "
+                         "placement = 1 and leader = %s", (number,))[0][0]
 
 
 @claim
 def who_returns_leads_its_share_again():
     load = Workload(cluster, timeout=PATIENT)
     load.wait_more(100)
-    before = leading()
-    node, number = cluster.nodes[0], min(before)
+    node, number = cluster.nodes[0], min(cluster.members())
+    share = 256 // len(cluster.nodes)
     node.kill()
     load.wait_all_writers()
     node.start()
-    wait_for(lambda: (leading()[number] or 0) >= before[number] - 5, 90,
-             "it leads as before")
+    wait_for(lambda: leading(number) >= share - 5, 90, "it leads its share")
     load.wait_all_writers()
     load.outage("it was away and returned")
     load.stop()

@@ -129,6 +129,12 @@ create table k (a int, unique (a) with (global = true));
 -- No value is there once only.
 alter table visits add constraint u unique using index visits_page;
 create table refers (page text references visits (page));
+
+-- Entries move with their table.
+alter table visits set (nodes = ['skai1']);
+insert into visits values (-1, 'p3', -1, 'n');
+select id from visits where page = 'p3' order by id limit 2;
+delete from visits where id = -1;
 drop index visits_page;
 select id from visits where page = 'p3' order by id limit 2;
 drop table visits, orders, o, long;

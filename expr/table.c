@@ -233,6 +233,24 @@ present(struct arena *a, const struct cl_table *t, const struct cl_column *c,
 	return err_hint(e, "Retry the statement.");
 }
 
+struct err *
+ex_table_present(struct arena *a, const struct cl_table *t, const uint32_t *ids,
+    uint32_t n, struct val *stored, struct val **out)
+{
+	*out = stored;
+	for (uint32_t i = 0; i < n; i++) {
+		const struct cl_column *c =
+		    ids ? cl_table_column_id(t, ids[i]) : &t->columns[i];
+
+		if (stored[i].null || stored[i].type == c->type)
+			continue;
+		if (*out == stored)
+			*out = arena_dup(a, stored, n * sizeof *stored);
+		TRY(present(a, t, c, &(*out)[i]));
+	}
+	return NULL;
+}
+
 /* The next position at or (cyclically) after `hint` that wants `id`; n when
  * none does.  Both sides usually rise, so this is one step. */
 static uint32_t

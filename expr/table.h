@@ -40,5 +40,9 @@ struct err *ex_table_read(struct arena *a, const struct cl_table *t,
 struct err *ex_table_read_stored(struct arena *a, const struct cl_table *t,
     struct str pk, struct str value, const uint32_t *ids, uint32_t n,
     struct val *vals);
+/* What ex_table_read makes of such values; ids NULL: they are by position in
+ * t->columns. *out is `stored` itself where that changes nothing. */
+struct err *ex_table_present(struct arena *a, const struct cl_table *t,
+    const uint32_t *ids, uint32_t n, struct val *stored, struct val **out);
 
 #endif

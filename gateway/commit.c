@@ -227,7 +227,8 @@ duplicate(struct arena *a, const struct sql_env *env, const struct gw_change *c)
 
 	for (uint32_t i = 0; i < t->n_columns; i++)
 		ids[i] = t->columns[i].id;
-	TRY(ex_table_read(a, t, c->key, c->value, ids, t->n_columns, vals));
+	TRY(ex_table_read_stored(
+	    a, t, c->key, c->value, ids, t->n_columns, vals));
 	return t->index ? sql_unique_error(a, env, t, vals)
 			: sql_duplicate_error(a, env, t, vals);
 }

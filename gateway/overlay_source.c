@@ -454,6 +454,16 @@ append_next(
 	return *more ? NULL : own_next(sc, a, row, more);
 }
 
+static struct val *
+copy_values(struct arena *a, const struct val *vals, uint32_t n)
+{
+	struct val *out = NEW_N(a, struct val, n + 1);
+
+	for (uint32_t i = 0; i < n; i++)
+		out[i] = val_copy(a, vals[i]);
+	return out;
+}
+
 static void
 give_held(struct sql_scan *sc, struct arena *a, struct sql_row *row)
 {
@@ -462,9 +472,9 @@ give_held(struct sql_scan *sc, struct arena *a, struct sql_row *row)
 	row->key = arena_str(a, sc->held.key);
 	row->order = arena_str(a, sc->held.order);
 	row->stamp = sc->held.stamp;
-	row->vals = NEW_N(a, struct val, n + 1);
-	for (uint32_t i = 0; i < n; i++)
-		row->vals[i] = val_copy(a, sc->held.vals[i]);
+	row->vals = row->stored = copy_values(a, sc->held.vals, n);
+	if (sc->held.stored != sc->held.vals)
+		row->stored = copy_values(a, sc->held.stored, n);
 	sc->has_held = false;
 }
 

@@ -87,6 +87,24 @@ row_types(struct gw_source *src, struct arena *a,
 	return NULL;
 }
 
+static struct err *
+row_values(struct gw_source *src, struct arena *a, const struct gw_row_in *in,
+    struct sql_row *out)
+{
+	const struct sql_scan_req *what = in->what;
+	const struct cl_table *t = what->table;
+	uint32_t n = what->n_columns;
+
+	out->vals = out->stored = NEW_N(a, struct val, n + 1);
+	if (!t->open)
+		return ex_table_read(
+		    a, t, in->key, in->value, what->columns, n, out->vals);
+	TRY(ex_table_read_stored(
+	    a, t, in->key, in->value, what->columns, n, out->stored));
+	TRY(ex_table_present(a, t, what->columns, n, out->stored, &out->vals));
+	return row_types(src, a, what, out->vals);
+}
+
 struct err *
 gw_source_row(struct gw_source *src, struct arena *a,
     const struct gw_row_in *in, struct sql_row *out, bool *found)
@@ -105,10 +123,7 @@ gw_source_row(struct gw_source *src, struct arena *a,
 		return NULL;
 	out->key = in->key;
 	out->stamp = head.stamp;
-	out->vals = NEW_N(a, struct val, what->n_columns + 1);
-	TRY(ex_table_read(a, what->table, in->key, in->value, what->columns,
-	    what->n_columns, out->vals));
-	TRY(row_types(src, a, what, out->vals));
+	TRY(row_values(src, a, in, out));
 	*found = true;
 	if (!in->filter)
 		return NULL;

@@ -142,6 +142,7 @@ struct sql_query {
 struct sql_set_col {
 	uint32_t index; /* in table->columns */
 	struct expr *expr;
+	bool itself; /* v = v, v = excluded.v: the value keeps its type */
 };
 
 enum sql_conflict_do { SQL_DO_ERROR, SQL_DO_NOTHING, SQL_DO_UPDATE };

@@ -272,6 +272,9 @@ sql_bind_set(
 				    "\"%s\"",
 				    a->column);
 		TRY(set_value(c, t, s->index, a->expr, &s->expr));
+		s->itself = a->expr->kind == SQL_E_COLUMN &&
+			    s->expr->node == EX_COLUMN &&
+			    s->expr->u.col % t->n_columns == s->index;
 		ch->key_set = ch->key_set || cl_table_in_key(t, col->id);
 		ch->n_set++;
 	}

@@ -137,6 +137,33 @@ sql_duplicate_error(struct arena *a, const struct sql_env *env,
 /* ---- whole rows ---- */
 
 struct err *
+sql_row_shown(struct arena *a, const struct cl_table *t, struct val *stored,
+    struct val **out)
+{
+	*out = stored;
+	return t->open ? ex_table_present(a, t, NULL, t->n_columns, stored, out)
+		       : NULL;
+}
+
+struct err *
+sql_apply_set(const struct ex_ctx *ctx, const struct sql_change *ch,
+    struct expr *const *set, struct sql_edit *v)
+{
+	uint32_t n = ch->table->n_columns;
+
+	v->next = arena_dup(ctx->arena, v->old, n * sizeof *v->next);
+	for (uint32_t i = 0; i < ch->n_set; i++) {
+		const struct sql_set_col *s = &ch->set[i];
+
+		if (!s->itself)
+			TRY(ex_eval(ctx, set[i], &v->next[s->index]));
+		else if (s->expr->u.col >= n)
+			v->next[s->index] = v->given[s->index];
+	}
+	return NULL;
+}
+
+struct err *
 sql_row_key(struct sql_exec *x, const struct cl_table *t,
     const struct val *vals, struct arena *a, struct str *out)
 {
@@ -263,15 +290,17 @@ sql_returning_init(
 }
 
 struct err *
-sql_keep_returning(struct sql_exec *x, struct sql_returning *r, uint32_t width,
-    struct arena *scratch, const struct val *row)
+sql_keep_returning(struct sql_exec *x, struct sql_returning *r,
+    const struct cl_table *t, struct arena *scratch, struct val *row)
 {
-	struct ex_ctx ctx = sql_ctx(x, scratch, row, width);
+	struct ex_ctx ctx;
 	struct sql_kept *kept = &r->kept;
 	struct val *vals;
 
 	if (r->n == 0)
 		return NULL;
+	TRY(sql_row_shown(scratch, t, row, &row));
+	ctx = sql_ctx(x, scratch, row, t->n_columns);
 	vals = NEW_N(scratch, struct val, r->n);
 	TRY(sql_eval_all(&ctx, r->es, r->n, vals));
 	kept->rows = arena_more(

@@ -12,18 +12,20 @@ update_row(struct sql_batch *b, struct sql_edit *v, bool *wanted)
 	uint32_t n = ch->table->n_columns;
 	struct val *base = NEW_N(b->arena, struct val, 2 * n + 1);
 	struct ex_ctx ctx = sql_ctx(x, b->arena, base, 2 * n);
+	struct val *old, *given;
 
 	*wanted = true;
-	memcpy(base, v->old, n * sizeof *base);
-	memcpy(base + n, v->given, n * sizeof *base);
-	v->next = arena_dup(b->arena, v->old, n * sizeof *base);
+	TRY(sql_row_shown(b->arena, ch->table, v->old, &old));
+	TRY(sql_row_shown(b->arena, ch->table, v->given, &given));
+	memcpy(base, old, n * sizeof *base);
+	memcpy(base + n, given, n * sizeof *base);
+	v->next = v->old;
 	v->next_key = v->key;
 	if (b->where)
 		TRY(ex_test(&ctx, b->where, wanted));
 	if (!*wanted)
 		return NULL;
-	for (uint32_t i = 0; i < ch->n_set; i++)
-		TRY(ex_eval(&ctx, b->set[i], &v->next[ch->set[i].index]));
+	TRY(sql_apply_set(&ctx, ch, b->set, v));
 	TRY(sql_check_not_null(x, ch->table, v->next));
 	if (ch->key_set)
 		TRY(sql_row_key(x, ch->table, v->next, b->arena, &v->next_key));

@@ -32,8 +32,8 @@ keep_returning(struct sql_batch *b)
 		if (!b->rows[i].done)
 			continue;
 		b->done++;
-		TRY(sql_keep_returning(b->x, &b->returning, b->table->n_columns,
-		    b->arena, b->rows[i].next));
+		TRY(sql_keep_returning(
+		    b->x, &b->returning, b->table, b->arena, b->rows[i].next));
 	}
 	return NULL;
 }

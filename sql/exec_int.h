@@ -203,6 +203,8 @@ bool sql_is_scan(const struct sql_node *n);
 struct sql_node *sql_count_node(struct sql_node *scan);
 /* Key and stamp of the row returned last. */
 const struct sql_row *sql_scan_row(const struct sql_node *n);
+/* A copy of it as a base row, with values as they are stored. */
+struct val *sql_scan_stored(const struct sql_node *n, struct arena *a);
 /* The index that it reads by; NULL: the primary key. */
 const struct cl_index *sql_scan_index(const struct sql_node *n);
 
@@ -267,7 +269,14 @@ struct sql_returning {
 void sql_returning_init(
     struct sql_returning *r, struct sql_exec *x, const struct sql_change *ch);
 struct err *sql_keep_returning(struct sql_exec *x, struct sql_returning *r,
-    uint32_t width, struct arena *scratch, const struct val *row);
+    const struct cl_table *t, struct arena *scratch, struct val *row);
+/* A row by table column, as it is stored, as expressions see it. */
+struct err *sql_row_shown(struct arena *a, const struct cl_table *t,
+    struct val *stored, struct val **out);
+/* Makes v->next of v->old by SET, folded; ctx has the base row as shown. */
+struct sql_edit;
+struct err *sql_apply_set(const struct ex_ctx *ctx, const struct sql_change *ch,
+    struct expr *const *set, struct sql_edit *v);
 /* 54000 above row_size_max, naming the largest column. */
 struct err *sql_check_size(struct sql_exec *x, const struct cl_table *t,
     const struct val *vals, struct arena *scratch, size_t *estimate);
@@ -296,7 +305,8 @@ struct err *sql_lost_race(struct arena *a);
 struct err *sql_twice_error(struct arena *a);
 
 /* ---- exec_write.c ---- */
-/* A row on its way from what it was to what it is to be. */
+/* A row on its way from what it was to what it is to be. Values are as they are
+ * stored: see sql_row_shown. */
 struct sql_edit {
 	struct str key;   /* where it is, or where it was looked for */
 	cl_stamp stamp;   /* of `old` */

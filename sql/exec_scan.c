@@ -50,6 +50,19 @@ sql_scan_row(const struct sql_node *n)
 	return &scan_of(n)->cur;
 }
 
+struct val *
+sql_scan_stored(const struct sql_node *n, struct arena *a)
+{
+	const struct scan *s = scan_of(n);
+	struct val *row = NEW_N(a, struct val, s->width + 1);
+
+	for (uint32_t i = 0; i < s->width; i++)
+		row[i] = val_null(s->flat[i].type);
+	for (uint32_t i = 0; i < s->req.n_columns; i++)
+		row[s->pos[i]] = val_copy(a, s->cur.stored[i]);
+	return row;
+}
+
 /* ---- points ---- */
 
 static struct err *

@@ -26,21 +26,30 @@ struct update {
 
 /* ---- one row ---- */
 
+/* For expressions over the row as it was. */
+static struct err *
+old_ctx(struct update *u, const struct sql_edit *v, struct ex_ctx *out)
+{
+	struct val *row;
+
+	TRY(sql_row_shown(u->arena, u->table, v->old, &row));
+	*out = sql_ctx(u->node.x, u->arena, row, u->table->n_columns);
+	return NULL;
+}
+
 /* The row to be, and its key. */
 static struct err *
 set_row(struct update *u, struct sql_edit *v)
 {
 	struct sql_exec *x = u->node.x;
 	const struct sql_change *ch = u->ch;
-	uint32_t n = u->table->n_columns;
-	struct ex_ctx ctx = sql_ctx(x, u->arena, v->old, n);
+	struct ex_ctx ctx;
 	size_t size;
 
 	if (u->is_delete)
 		return NULL;
-	v->next = arena_dup(u->arena, v->old, n * sizeof *v->next);
-	for (uint32_t i = 0; i < ch->n_set; i++)
-		TRY(ex_eval(&ctx, u->set[i], &v->next[ch->set[i].index]));
+	TRY(old_ctx(u, v, &ctx));
+	TRY(sql_apply_set(&ctx, ch, u->set, v));
 	TRY(sql_check_not_null(x, u->table, v->next));
 	TRY(sql_check_size(x, u->table, v->next, u->arena, &size));
 	v->next_key = v->key;
@@ -63,12 +72,13 @@ judge_again(struct update *u, struct sql_edit **es, uint32_t *n)
 	TRY(sql_read_edits(x, u->table, u->arena, es, *n, &how));
 	for (uint32_t i = 0; i < *n; i++) {
 		struct sql_edit *v = es[i];
-		struct ex_ctx ctx =
-		    sql_ctx(x, u->arena, v->old, u->table->n_columns);
+		struct ex_ctx ctx;
 		bool match = v->old != NULL;
 
-		if (match && u->where)
+		if (match && u->where) {
+			TRY(old_ctx(u, v, &ctx));
 			TRY(ex_test(&ctx, u->where, &match));
+		}
 		if (!match)
 			continue;
 		TRY(set_row(u, v));
@@ -89,9 +99,8 @@ keep_returning(struct update *u)
 		if (!v->done)
 			continue;
 		u->done++;
-		TRY(sql_keep_returning(u->node.x, &u->returning,
-		    u->table->n_columns, u->arena,
-		    u->is_delete ? v->old : v->next));
+		TRY(sql_keep_returning(u->node.x, &u->returning, u->table,
+		    u->arena, u->is_delete ? v->old : v->next));
 	}
 	return NULL;
 }
@@ -130,7 +139,7 @@ flush(struct update *u, bool last)
 }
 
 static struct err *
-add(struct update *u, const struct val *row)
+add(struct update *u)
 {
 	const struct sql_row *at = sql_scan_row(u->node.left);
 	struct sql_edit *v;
@@ -139,7 +148,7 @@ add(struct update *u, const struct val *row)
 	v = &u->rows[u->n++];
 	*v = (struct sql_edit){.key = arena_str(u->arena, at->key),
 	    .stamp = at->stamp,
-	    .old = sql_row_copy(u->arena, row, u->table->n_columns)};
+	    .old = sql_scan_stored(u->node.left, u->arena)};
 	if (u->reads_first)
 		return sql_work_check(u->node.x);
 	if (u->n == SQL_WRITE_BATCH || arena_bytes(u->arena) > SQL_WRITE_BYTES)
@@ -158,7 +167,7 @@ run(struct update *u)
 		TRY(sql_pull(u->node.left, &row));
 		if (!row)
 			return flush(u, true);
-		TRY(add(u, row));
+		TRY(add(u));
 	}
 }
 

@@ -56,7 +56,7 @@ sql_read_edits(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 		for (uint32_t c = 0; c < t->n_columns; c++)
 			es[i]->old[c] = val_null(t->columns[c].type);
 		for (uint32_t c = 0; c < req.n_columns; c++)
-			es[i]->old[at[c]] = rows[i].vals[c];
+			es[i]->old[at[c]] = rows[i].stored[c];
 	}
 	return NULL;
 }

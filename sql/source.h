@@ -14,7 +14,10 @@ struct sql_row {
 	struct str key;   /* primary-key bytes */
 	struct str order; /* of a scan: the key that it goes by */
 	cl_stamp stamp;
-	struct val *vals;
+	struct val *vals; /* of the columns' types */
+	/* Of the types that they were written with, which keys and entries are
+	 * made of. Only in open tables may that be another array than vals. */
+	struct val *stored;
 };
 
 /* In a transaction block, get can lock the rows that it reads. Of two that are

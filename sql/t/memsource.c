@@ -142,9 +142,12 @@ read_row(struct arena *a, const struct sql_scan_req *what,
 	/* Copies, so that a row kept too long shows. */
 	row->key = arena_str(a, r->key);
 	row->stamp = r->stamp;
-	row->vals = NEW_N(a, struct val, what->n_columns + 1);
-	return ex_table_read(a, what->table, row->key, arena_str(a, r->value),
-	    what->columns, what->n_columns, row->vals);
+	row->stored = NEW_N(a, struct val, what->n_columns + 1);
+	TRY(ex_table_read_stored(a, what->table, row->key,
+	    arena_str(a, r->value), what->columns, what->n_columns,
+	    row->stored));
+	return ex_table_present(a, what->table, what->columns, what->n_columns,
+	    row->stored, &row->vals);
 }
 
 static struct err *

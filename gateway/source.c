@@ -62,29 +62,50 @@ gw_source_fresh(
 	return gw_source_stale(src, a);
 }
 
-/* An open table's column has taken a value of another type since the statement
- * was planned: the catalog that says so exists, and is worth a short wait. */
+/* An open table has taken another column or type since the statement was
+ * planned: the catalog that says so exists, and is worth a short wait. */
 #define NEWS_US 1000000u
 static struct err *
-row_types(struct gw_source *src, struct arena *a,
-    const struct sql_scan_req *what, const struct val *vals)
+outgrown(struct gw_source *src, struct arena *a)
 {
 	struct gw_worker *w = src->stmt->worker;
 
-	for (uint32_t i = 0; what->table->open && i < what->n_columns; i++) {
+	gw_catalog_refresh(w->catalog);
+	(void)gw_catalog_wait(w->catalog,
+	    cl_catalog_version(src->stmt->catalog) + 1,
+	    world_mono_us(w->world) + NEWS_US);
+	return gw_source_stale(src, a);
+}
+
+static bool
+types_known(const struct sql_scan_req *what, const struct val *vals)
+{
+	for (uint32_t i = 0; i < what->n_columns; i++) {
 		const struct cl_column *c =
 		    cl_table_column_id(what->table, what->columns[i]);
 
-		if (vals[i].null || vals[i].type == c->type ||
-		    c->flags & CL_COL_MIXED)
-			continue;
-		gw_catalog_refresh(w->catalog);
-		(void)gw_catalog_wait(w->catalog,
-		    cl_catalog_version(src->stmt->catalog) + 1,
-		    world_mono_us(w->world) + NEWS_US);
-		return gw_source_stale(src, a);
+		if (!vals[i].null && vals[i].type != c->type &&
+		    !(c->flags & CL_COL_MIXED))
+			return false;
 	}
-	return NULL;
+	return true;
+}
+
+static bool
+columns_known(const struct cl_table *t, struct str value)
+{
+	struct cl_row_cur it;
+	struct cl_row_col col;
+
+	if (!cl_row_open(value, &it))
+		return false;
+	while (cl_row_next(&it, &col)) {
+		const struct cl_column *c = cl_table_column_id(t, col.id);
+
+		if (!c || c->flags & CL_COL_HIDDEN)
+			return false;
+	}
+	return true;
 }
 
 static struct err *
@@ -94,6 +115,7 @@ row_values(struct gw_source *src, struct arena *a, const struct gw_row_in *in,
 	const struct sql_scan_req *what = in->what;
 	const struct cl_table *t = what->table;
 	uint32_t n = what->n_columns;
+	struct err *e;
 
 	out->vals = out->stored = NEW_N(a, struct val, n + 1);
 	if (!t->open)
@@ -101,8 +123,13 @@ row_values(struct gw_source *src, struct arena *a, const struct gw_row_in *in,
 		    a, t, in->key, in->value, what->columns, n, out->vals);
 	TRY(ex_table_read_stored(
 	    a, t, in->key, in->value, what->columns, n, out->stored));
-	TRY(ex_table_present(a, t, what->columns, n, out->stored, &out->vals));
-	return row_types(src, a, what, out->vals);
+	if (what->rewrites &&
+	    !(types_known(what, out->stored) && columns_known(t, in->value)))
+		return outgrown(src, a);
+	e = ex_table_present(a, t, what->columns, n, out->stored, &out->vals);
+	if (e && !err_is(e, ERRCODE_SERIALIZATION_FAILURE))
+		return e;
+	return e || !types_known(what, out->vals) ? outgrown(src, a) : NULL;
 }
 
 struct err *

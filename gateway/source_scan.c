@@ -158,7 +158,8 @@ scan_flags(const struct sql_scan *sc)
 
 	if (sc->what->count_only && !sc->local_filter)
 		return (uint8_t)(CL_SCAN_COUNT | CL_SCAN_SOME | of[sc->tally]);
-	flags |= CL_SCAN_SOME;
+	if (!(sc->what->rewrites && sc->what->table->open))
+		flags |= CL_SCAN_SOME;
 	if (sc->what->ordered)
 		flags |= CL_SCAN_ORDERED;
 	if (sc->what->reverse)

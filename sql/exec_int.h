@@ -198,6 +198,8 @@ bool sql_scan_order(struct sql_node *n, const struct sql_query *q);
 void sql_scan_limit(struct sql_node *n, uint64_t limit);
 /* The rows are going to be changed: those read by key are locked by it. */
 void sql_scan_lock(struct sql_node *n, enum sql_row_lock lock);
+/* And written back, so that nothing of them may be missed. */
+void sql_scan_rewrites(struct sql_node *n);
 bool sql_is_scan(const struct sql_node *n);
 /* A node that counts the rows of this scan; NULL when it has to see them. */
 struct sql_node *sql_count_node(struct sql_node *scan);

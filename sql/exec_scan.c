@@ -585,6 +585,12 @@ sql_scan_lock(struct sql_node *n, enum sql_row_lock lock)
 }
 
 void
+sql_scan_rewrites(struct sql_node *n)
+{
+	scan_of(n)->req.rewrites = true;
+}
+
+void
 sql_scan_limit(struct sql_node *n, uint64_t limit)
 {
 	struct scan *s = scan_of(n);

@@ -225,6 +225,8 @@ sql_update_node(struct sql_exec *x, const struct sql_change *ch, bool is_delete,
 	    null_row(x, ch->table), &u->node.left));
 	sql_scan_lock(
 	    u->node.left, is_delete ? SQL_ROW_UPDATE : SQL_ROW_NO_KEY_UPDATE);
+	if (!is_delete)
+		sql_scan_rewrites(u->node.left);
 	index = sql_scan_index(u->node.left);
 	u->reads_first = ch->key_set || (index && sql_index_is_set(index, ch));
 	u->arena = arena_new(u->reads_first ? x->work : x->arena, "batch");

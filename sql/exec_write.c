@@ -20,6 +20,7 @@ whole_row_req(struct arena *a, const struct cl_table *t,
 	*req = (struct sql_scan_req){.table = t,
 	    .columns = ids,
 	    .fresh = true,
+	    .rewrites = true,
 	    .lock = how->lock,
 	    .lock_wait = how->lock_wait,
 	    .always = how->always};

@@ -69,6 +69,9 @@ struct sql_scan_req {
 	bool relies; /* so it is, and COMMIT asks whether they are still the
 		      * same */
 	bool stays;  /* get: and COMMIT asks whether they are still there */
+	/* The rows are going to be written back. One with a column or a type
+	 * that an open `table` does not have yet is an error (40001). */
+	bool rewrites;
 };
 
 /* All that a statement may reach of a table: primary keys, and ranges of them.

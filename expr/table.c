@@ -200,6 +200,17 @@ malformed(struct arena *a, const struct cl_table *t)
 	return e;
 }
 
+struct err *
+ex_table_as_text(struct arena *a, struct val *v)
+{
+	struct ex_ctx ctx = {.arena = a};
+
+	if (!v->null && v->type != EX_TEXT)
+		TRY(ex_cast_text(&ctx, *v, &v->u.s));
+	v->type = EX_TEXT;
+	return NULL;
+}
+
 /* The value as the column promises it.  A column seen with several types is
  * text.  Another type in a column said to have one means that the catalog is
  * behind what writers know; a value that has no form in the column's type is
@@ -212,17 +223,15 @@ present(struct arena *a, const struct cl_table *t, const struct cl_column *c,
 	uint32_t type = c->flags & CL_COL_MIXED || c->type == EX_UNKNOWN
 			    ? EX_TEXT
 			    : c->type;
-	struct ex_ctx ctx = {.arena = a};
 	struct val stored = *v;
-	struct str text;
 	struct err *e;
 
 	if (v->null || v->type == type) {
 		v->type = type;
 		return NULL;
 	}
-	TRY(ex_cast_text(&ctx, stored, &text));
-	if (!ex_in(a, &ex_env_default, type, -1, text, v))
+	TRY(ex_table_as_text(a, v));
+	if (!ex_in(a, &ex_env_default, type, -1, v->u.s, v))
 		return NULL;
 	e = ERR(a, ERRCODE_SERIALIZATION_FAILURE,
 	    "column \"%.*s\" holds a value of type %s, which is newer than "

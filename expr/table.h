@@ -44,5 +44,7 @@ struct err *ex_table_read_stored(struct arena *a, const struct cl_table *t,
  * t->columns. *out is `stored` itself where that changes nothing. */
 struct err *ex_table_present(struct arena *a, const struct cl_table *t,
     const uint32_t *ids, uint32_t n, struct val *stored, struct val **out);
+/* Makes of a stored value what a column of several types shows. */
+struct err *ex_table_as_text(struct arena *a, struct val *v);
 
 #endif

@@ -666,6 +666,10 @@ scan_fresh(struct sql_scan *sc)
 	const struct cl_index *index = sc->what->index, *now;
 
 	TRY(gw_source_fresh(sc->src, sc->arena, sc->what->table));
+	/* A value has another type than the filter takes it for. That of a
+	 * COMMIT's second look is older than the catalog that it goes with. */
+	if (sc->what->table->open && sc->what->filter)
+		return gw_source_stale(sc->src, sc->arena);
 	if (!index)
 		return NULL;
 	now = cl_catalog_index(

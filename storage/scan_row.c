@@ -36,6 +36,25 @@ mono_clock(void *arg)
 	return (int64_t)world_mono_us(n->world);
 }
 
+/* Whether a column of an open table is read as text is for the filter to say: a
+ * block knows of its own new types before the catalog does. */
+static struct err *
+filter_values(
+    struct st_scan *s, struct str pk, struct str value, struct val *vals)
+{
+	const struct st_scan_wanted *w = &s->wanted;
+
+	if (!s->table->open)
+		return ex_table_read(
+		    s->row, s->table, pk, value, w->ids, w->n, vals);
+	TRY(ex_table_read_stored(
+	    s->row, s->table, pk, value, w->ids, w->n, vals));
+	for (uint32_t i = 0; i < w->n; i++)
+		if (w->types[i] == EX_TEXT)
+			TRY(ex_table_as_text(s->row, &vals[i]));
+	return NULL;
+}
+
 static struct err *
 passes(struct st_scan *s, struct str pk, struct str value, bool *yes)
 {
@@ -51,8 +70,7 @@ passes(struct st_scan *s, struct str pk, struct str value, bool *yes)
 	env.arg = s->node;
 	ctx.env = &env;
 	vals = NEW_N(s->row, struct val, s->wanted.n + 1);
-	TRY(ex_table_read(
-	    s->row, s->table, pk, value, s->wanted.ids, s->wanted.n, vals));
+	TRY(filter_values(s, pk, value, vals));
 	for (uint32_t i = 0; i < s->wanted.n; i++)
 		if (s->wanted.types[i] && !vals[i].null &&
 		    vals[i].type != s->wanted.types[i]) {

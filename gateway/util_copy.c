@@ -1,4 +1,5 @@
 /* COPY table FROM STDIN, COPY table or (query) TO STDOUT. */
+#include "gateway/access.h"
 #include "gateway/copy_options.h"
 #include "gateway/session_int.h"
 
@@ -97,12 +98,13 @@ field_value(struct copy_from *c, uint32_t i, const struct wire_copy_field *f,
     struct val *out)
 {
 	const struct cl_column *col = c->cols[i];
-	const struct ex_type *t = ex_type(col->type);
+	uint32_t type = col->type == EX_UNKNOWN ? EX_TEXT : col->type;
+	const struct ex_type *t = ex_type(type);
 	size_t bad;
 
 	c->column = col;
 	c->text = f->bytes;
-	*out = val_null(col->type);
+	*out = val_null(type);
 	if (f->null)
 		return NULL;
 	if (!str_utf8(f->bytes, &bad))
@@ -110,7 +112,7 @@ field_value(struct copy_from *c, uint32_t i, const struct wire_copy_field *f,
 		    "invalid byte sequence for encoding \"UTF8\": 0x%02x",
 		    (uint8_t)f->bytes.p[bad]);
 	/* Input would cut what is too long. */
-	TRY(ex_in(c->line, &c->p->ex, col->type, -1, f->bytes, out));
+	TRY(ex_in(c->line, &c->p->ex, type, -1, f->bytes, out));
 	if (c->table->open || col->typmod < 0 || !t->apply_typmod)
 		return NULL;
 	return t->apply_typmod(c->line, *out, col->typmod, false, out);
@@ -247,6 +249,24 @@ copy_columns(struct copy_from *c)
 	return gw_copy_options(c->p->arena, c->copy, names, c->n, &c->opts);
 }
 
+/* Key columns of an open table that nobody has written yet become text. */
+static struct err *
+register_keys(struct copy_from *c)
+{
+	struct arena *a = c->p->arena;
+	struct sql_new_column *keys = NEW_N(a, struct sql_new_column, c->n + 1);
+	struct sql_prepared pr = {.new_columns = keys};
+
+	for (uint32_t i = 0; i < c->n; i++)
+		if (c->cols[i]->type == EX_UNKNOWN)
+			keys[pr.n_new++] = (struct sql_new_column){c->table->id,
+			    arena_cstr(a, c->cols[i]->name), EX_TEXT};
+	if (!pr.n_new)
+		return NULL;
+	TRY(gw_may_use(&c->p->stmt, a, c->table));
+	return gw_txn_columns_add(c->s, c->p, &pr);
+}
+
 static struct err *
 copy_from(
     struct gw_session *s, struct gw_portal *p, const struct sql_copy *copy)
@@ -261,6 +281,7 @@ copy_from(
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "COPY FROM ... WHERE is not supported yet");
 	TRY(copy_columns(&c));
+	TRY(register_keys(&c));
 	c.in = wire_copy_in_new(a, &c.opts, c.n);
 	c.line = arena_new(a, "copy line");
 	p->source = gw_txn_source(s, p, true);

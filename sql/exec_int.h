@@ -154,6 +154,10 @@ uint32_t sql_distinct_keys(struct str *keys, size_t n);
  * probe. Not of open tables. */
 struct err *sql_key_of_row(const struct sql_key *k, const struct ex_ctx *ctx,
     struct str pk, struct str *out);
+/* Of open tables: has the base row, as stored, one of the probe's values? These
+ * may be more than the conditions accept. */
+bool sql_probe_has(
+    const struct sql_reach *r, struct arena *a, const struct val *row);
 /* Marks the conditions that the access alone satisfies as taken. */
 struct err *sql_plan_access(struct sql_exec *x, const struct sql_query *q,
     const struct sql_rel *r, struct sql_conj *conjs, uint32_t n,

@@ -205,7 +205,11 @@ still_own(struct scan *s, bool *all)
 			break;
 		s->cur = s->rows[i];
 		ctx = sql_ctx(x, s->node.scratch, place(s), s->width);
-		TRY(ex_test(&ctx, cond, all));
+		if (s->req.table->open)
+			*all = sql_probe_has(&s->access, ctx.arena,
+			    sql_scan_stored(&s->node, ctx.arena));
+		else
+			TRY(ex_test(&ctx, cond, all));
 		if (*all && p->where && !mutate("predicate_kept"))
 			TRY(ex_test(&ctx, p->where, all));
 	}

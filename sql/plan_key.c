@@ -240,28 +240,28 @@ is_spread(const struct cl_catalog *c)
 	return cl_each(c, CL_MEMBER, &at) && cl_each(c, CL_MEMBER, &at);
 }
 
-/* How the keys of combination i's entries begin. */
+/* How the keys of these values' entries begin. */
 static struct str
-entry_prefix(const struct sql_key *k, uint64_t i)
+entry_prefix(const struct sql_key *k, struct arena *a, const struct val *vals)
 {
 	const struct cl_table *entries = k->index->entries;
-	struct val vals[CL_INDEX_COLUMNS_MAX], key[CL_INDEX_COLUMNS_MAX];
+	struct val key[CL_INDEX_COLUMNS_MAX];
 	struct buf b;
 
-	combine(k, k->n, i, vals);
 	for (uint32_t c = 0; c < k->n; c++)
 		key[c] = vals[entries->pkey[c] - 1];
-	buf_init(&b, k->x->arena);
+	buf_init(&b, a);
 	ex_table_key_prefix(&b, entries, key, k->n);
 	return buf_view(&b);
 }
 
-/* NULLs have no entries. Those of a column of several types may be wrong:
- * whoever changes a row reads it as text, and gives back the entry of that. */
+/* NULLs have no entries. In a primary key's column of several types numbers are
+ * equal that are not as text, which is how a probe tests its rows. */
 static bool
-entries_tell(const struct sql_key_col *c)
+entries_tell(const struct sql_key *k, const struct sql_key_col *c)
 {
-	return !c->eq[0].null && !(c->col && c->col->flags & CL_COL_MIXED);
+	return !c->eq[0].null && !(c->col && c->col->flags & CL_COL_MIXED &&
+				     cl_table_in_key(k->t, c->col->id));
 }
 
 /* Of ranges that are one value of all columns each. */
@@ -274,7 +274,7 @@ may_probe(const struct sql_key *k, const struct sql_reach *r)
 	if (!k->index || !k->index->entries || !is_spread(k->x->env->catalog))
 		return false;
 	for (uint32_t c = 0; c < k->n; c++)
-		if (!entries_tell(&k->cols[c]))
+		if (!entries_tell(k, &k->cols[c]))
 			return false;
 	/* The rows' own places are no more. (An open table has one for each way
 	 * to write a tenant.) */
@@ -297,8 +297,12 @@ make_probe(const struct sql_key *k, uint64_t count)
 
 	p->entries = k->index->entries;
 	p->values = NEW_N(a, struct str, count);
-	for (uint64_t i = 0; i < count; i++)
-		p->values[i] = entry_prefix(k, i);
+	for (uint64_t i = 0; i < count; i++) {
+		struct val vals[CL_INDEX_COLUMNS_MAX];
+
+		combine(k, k->n, i, vals);
+		p->values[i] = entry_prefix(k, a, vals);
+	}
 	p->n_values = sql_distinct_keys(p->values, count);
 	p->where = k->where;
 	return p;
@@ -312,6 +316,21 @@ column_of_row(const struct sql_key *k, uint32_t id, const struct val *row)
 		if (k->rel->cols[i].id == id && k->rel->cols[i].pos)
 			return row[k->rel->cols[i].pos - 1];
 	UNREACHABLE();
+}
+
+bool
+sql_probe_has(const struct sql_reach *r, struct arena *a, const struct val *row)
+{
+	const struct sql_key *k = r->key;
+	struct val vals[CL_INDEX_COLUMNS_MAX];
+	struct str value;
+
+	ASSERT(r->probe && k->t->open);
+	for (uint32_t i = 0; i < k->n; i++)
+		vals[i] = column_of_row(k, k->cols[i].col->id, row);
+	value = entry_prefix(k, a, vals);
+	return bsearch(&value, r->probe->values, r->probe->n_values,
+		   sizeof value, sql_by_bytes) != NULL;
 }
 
 struct err *

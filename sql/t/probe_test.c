@@ -202,7 +202,7 @@ open_setup(struct fixture *f, bool indexed)
 }
 
 static void
-open_columns_of_one_type_are_probed(void)
+open_columns_are_probed(void)
 {
 	static const char *const conds[] = {"n = 1", "n = 1.0", "n IN (1.5, 2)",
 	    "d = 1", "d IN (1.500, 2)", "s = '1'", "s IN ('a', 'b')", "v = '1'",
@@ -218,8 +218,7 @@ open_columns_of_one_type_are_probed(void)
 		    f.arena, "SELECT count(*) FROM o WHERE %s", conds[i]);
 
 		CHECK_STR(run(&f, rows), run(&plain, rows));
-		CHECK((f.mem.keys_got && probed(&f, f.mem.places)) ==
-		      (conds[i][0] != 'v'));
+		CHECK(f.mem.keys_got && probed(&f, f.mem.places));
 		CHECK_STR(run(&f, count), run(&plain, count));
 	}
 	fixture_fini(&plain);
@@ -232,5 +231,4 @@ CU_MAIN("probe",
 	beyond_its_bounds_the_index_is_scanned},
     {"a_row_that_goes_to_another_listed_value_is_there_once",
 	a_row_that_goes_to_another_listed_value_is_there_once},
-    {"open_columns_of_one_type_are_probed",
-	open_columns_of_one_type_are_probed})
+    {"open_columns_are_probed", open_columns_are_probed})

@@ -9,6 +9,7 @@ struct statement {
 	const struct gw_alteration *list;
 	uint32_t n;
 	enum phase phase;
+	bool late; /* whose turn it is to begin, to wait, or to undo */
 };
 
 typedef struct err *step(struct gw_altering *x, void *arg);
@@ -18,9 +19,9 @@ step_of(const struct statement *st, const struct gw_alter_op *op)
 {
 	switch (st->phase) {
 	case LOOK:
-		return op->begin ? NULL : op->change;
+		return op->begin ? op->look : op->change;
 	case BEGIN:
-		return op->begin;
+		return op->late == st->late ? op->begin : NULL;
 	case CHANGE:
 		return op->change;
 	}
@@ -84,7 +85,7 @@ static struct err *
 wait_all(struct gw_stmt *s, struct arena *a, const struct statement *st)
 {
 	for (uint32_t i = 0; i < st->n; i++)
-		if (st->list[i].op->wait)
+		if (st->list[i].op->wait && st->list[i].op->late == st->late)
 			TRY(st->list[i].op->wait(s, a, st->list[i].arg));
 	return NULL;
 }
@@ -94,8 +95,25 @@ static void
 undo_all(struct gw_stmt *s, struct arena *a, const struct statement *st)
 {
 	for (uint32_t i = 0; i < st->n; i++)
-		if (st->list[i].op->undo)
+		if (st->list[i].op->undo && st->list[i].op->late == st->late)
 			(void)!st->list[i].op->undo(s, a, st->list[i].arg);
+}
+
+/* The late ones, and then the change. They rest on the others, and are taken
+ * back before these. */
+static struct err *
+finish(struct gw_stmt *s, struct arena *a, struct statement st)
+{
+	struct err *e;
+
+	st.late = true;
+	TRY(run_phase(s, a, &st, BEGIN));
+	e = wait_all(s, a, &st);
+	if (!e)
+		e = run_phase(s, a, &st, CHANGE);
+	if (e)
+		undo_all(s, a, &st);
+	return e;
 }
 
 struct err *
@@ -113,7 +131,7 @@ gw_ddl_alter_table(struct gw_stmt *s, struct arena *a, uint32_t table,
 	}
 	e = wait_all(s, a, &st);
 	if (!e)
-		e = run_phase(s, a, &st, CHANGE);
+		e = finish(s, a, st);
 	if (e)
 		undo_all(s, a, &st);
 	else

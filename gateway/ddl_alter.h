@@ -40,9 +40,13 @@ extern const struct gw_alter_op gw_alter_drop_unique;
 struct gw_add_foreign {
 	struct gw_foreign_def def;
 	const struct sql_env *env;
-	uint32_t id, index; /* once begun */
+	const struct gw_add_unique *key; /* gw_alter_add_foreign_late */
+	uint32_t id, index;              /* once begun */
 };
 extern const struct gw_alter_op gw_alter_add_foreign;
+/* The same onto a key that the statement adds: writers find parents only by an
+ * index that is filled in. */
+extern const struct gw_alter_op gw_alter_add_foreign_late;
 
 /* VALIDATE CONSTRAINT. */
 struct gw_validate {

@@ -362,11 +362,11 @@ gw_foreign_add(struct gw_change *ch, struct cl_table *t,
 
 /* It holds for all writers before the rows that are there are looked at. */
 static struct err *
-begin_add(struct gw_altering *x, void *arg)
+begin_with(struct gw_altering *x, struct gw_add_foreign *add,
+    const struct gw_made *made)
 {
-	struct gw_add_foreign *add = arg;
 	struct gw_foreign_def def = add->def;
-	struct gw_foreign_make m = {&def, NULL, map_new(x->ch->own),
+	struct gw_foreign_make m = {&def, made, map_new(x->ch->own),
 	    map_new(x->ch->own), CL_INDEX_BUILDING};
 	struct cl_foreign f;
 
@@ -380,6 +380,12 @@ begin_add(struct gw_altering *x, void *arg)
 	add->id = f.id;
 	add->index = f.index;
 	return NULL;
+}
+
+static struct err *
+begin_add(struct gw_altering *x, void *arg)
+{
+	return begin_with(x, arg, NULL);
 }
 
 static struct err *
@@ -463,6 +469,44 @@ end_add(struct gw_altering *x, void *arg)
 
 const struct gw_alter_op gw_alter_add_foreign = {
     .begin = begin_add, .wait = wait_add, .undo = undo_add, .change = end_add};
+
+/* As if its key were there. */
+static struct err *
+look_late(struct gw_altering *x, void *arg)
+{
+	struct gw_add_foreign add = *(struct gw_add_foreign *)arg;
+	struct gw_unique_def def = add.key->def;
+	struct cl_index key;
+
+	def.name = STR_NONE;
+	TRY(gw_unique_index(x->ch, x->table, &def, NULL, &key));
+	key.name = add.key->def.name;
+	key.state = CL_INDEX_PUBLIC;
+	return begin_with(x, &add, &(struct gw_made){&key, 1});
+}
+
+/* Onto the new key, also if there is a like one: that may be about to go. */
+static struct err *
+begin_late(struct gw_altering *x, void *arg)
+{
+	struct gw_add_foreign *add = arg;
+	const struct cl_index *ready =
+	    cl_catalog_index(x->ch->catalog, add->key->index);
+	struct cl_index key;
+
+	if (!ready)
+		return gone(x);
+	key = *ready;
+	cl_ddl_require(x->ch->ddl, CL_INDEX, key.id);
+	return begin_with(x, add, &(struct gw_made){&key, 1});
+}
+
+const struct gw_alter_op gw_alter_add_foreign_late = {.look = look_late,
+    .begin = begin_late,
+    .wait = wait_add,
+    .undo = undo_add,
+    .change = end_add,
+    .late = true};
 
 static struct err *
 wait_validate(struct gw_stmt *s, struct arena *a, void *arg)

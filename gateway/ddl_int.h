@@ -84,11 +84,14 @@ struct gw_altering {
 /* Each may be NULL. The argument is that of the alteration; what one phase
  * leaves there the next finds. */
 struct gw_alter_op {
+	/* Refuses what it can before anything is begun; nothing of it stays. */
+	struct err *(*look)(struct gw_altering *x, void *arg);
 	struct err *(*begin)(struct gw_altering *x, void *arg);
 	struct err *(*wait)(struct gw_stmt *s, struct arena *a, void *arg);
 	struct err *(*undo)(struct gw_stmt *s, struct arena *a, void *arg);
 	struct err *(*change)(struct gw_altering *x, void *arg);
 	bool first; /* makes room for others: what is dropped */
+	bool late;  /* begins when what the others have begun is ready */
 };
 
 /* Sequences and foreign keys that go with what is dropped; and what refers to

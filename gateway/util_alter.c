@@ -235,6 +235,42 @@ add_foreign(struct altering *x, const struct sql_alter_cmd *cmd)
 	return NULL;
 }
 
+static bool
+refers_to(const struct gw_foreign_def *f, const struct gw_unique_def *key)
+{
+	uint32_t same = 0;
+
+	if (!f->n_refs)
+		return key->primary;
+	for (uint32_t i = 0; i < f->n_refs; i++)
+		for (uint32_t k = 0; k < key->n_columns; k++)
+			same += str_eq(f->refs[i], key->columns[k]);
+	return same == f->n_refs && same == key->n_columns;
+}
+
+/* A foreign key may refer to a key that the statement adds, wherever that is
+ * written. */
+static void
+find_added_key(const struct altering *x, struct gw_alteration *foreign)
+{
+	struct gw_add_foreign *f = foreign->arg;
+
+	for (uint32_t i = 0; f->def.parent == x->t->id && i < x->n; i++) {
+		const struct gw_add_unique *u = x->list[i].arg;
+
+		if (x->list[i].op != &gw_alter_add_unique ||
+		    !refers_to(&f->def, &u->def))
+			continue;
+		if (!f->def.n_refs) {
+			f->def.refs = u->def.columns;
+			f->def.n_refs = u->def.n_columns;
+		}
+		f->key = u;
+		foreign->op = &gw_alter_add_foreign_late;
+		return;
+	}
+}
+
 typedef struct err *binder(struct altering *x, const struct sql_alter_cmd *cmd);
 
 /* By kind of constraint. */
@@ -506,6 +542,9 @@ gw_util_alter(struct gw_session *s, struct gw_portal *p)
 			return unsupported(&x, name_of(cmd), cmd->position);
 		TRY(commands[cmd->kind].bind(&x, cmd));
 	}
+	for (uint32_t i = 0; i < x.n; i++)
+		if (x.list[i].op == &gw_alter_add_foreign)
+			find_added_key(&x, &x.list[i]);
 	if (x.n)
 		TRY(gw_ddl_alter_table(&p->stmt, x.a, x.t->id, x.list, x.n));
 	if (x.cascaded)

@@ -253,3 +253,31 @@ select count(*) from nc join np on nc.a = np.a where np.id = 100000 + 2 * (3001 
 delete from nc;
 delete from np;
 drop table nc, np;
+
+-- Onto a key that the same statement adds: both, or neither.
+create table own (a int, b int, c text);
+insert into own values (1, 1, 'x'), (2, 3, 'x');
+alter table own add unique (a), add foreign key (b) references own (a);
+alter table own add unique (c), add foreign key (c) references own (c);
+alter table own add unique (a, c), add foreign key (b) references own (a);
+begin;
+insert into own values (9, 9, 'x');
+alter table own add unique (a), add foreign key (c) references own (a);
+rollback;
+insert into own values (1, 7, 'y');
+delete from own where b in (3, 7);
+alter table own add unique (a), add foreign key (b) references own (a);
+insert into own values (1, 1);
+insert into own values (2, 3);
+alter table own drop constraint own_a_key;
+alter table own drop constraint own_b_fkey;
+alter table own drop constraint own_a_key, add constraint own_a_key unique (a),
+    add foreign key (b) references own (a);
+alter table own drop constraint own_a_key cascade;
+alter table own add foreign key (b, c) references own on delete cascade,
+    add foreign key (c, b) references own (c, a), add primary key (a, c);
+insert into own values (2, 1, 'x');
+insert into own values (3, 1, 'y');
+delete from own where a = 1;
+select * from own;
+drop table own;

@@ -60,6 +60,11 @@ ex_table_key(struct arena *a, const struct cl_table *t, const struct val *pk,
 	for (uint32_t i = 0; i < t->n_pkey; i++) {
 		if (pk[i].null)
 			return key_null_error(a, t, pkey_column(t, i));
+		if (t->open && !ex_type(pk[i].type)->key_enc)
+			return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+			    "a value of type %s has no order and cannot be in "
+			    "a primary key",
+			    ex_type(pk[i].type)->sql_name);
 		put_key_column(out, t, i, pk[i]);
 	}
 	if (out->len - before > CL_KEY_MAX) {

@@ -9,7 +9,7 @@
 
 /* Primary-key bytes (no table prefix) of `pk` values, one per key column in key
  * order, already of the column types (declared) or of any type (open). 23502
- * on NULL; 54000 above CL_KEY_MAX. */
+ * on NULL; 0A000 for a type without order; 54000 above CL_KEY_MAX. */
 struct err *ex_table_key(struct arena *a, const struct cl_table *t,
     const struct val *pk, struct buf *out);
 /* Bytes of the first n key columns only: bounds of a prefix range. */

@@ -60,6 +60,11 @@ ex_table_key(struct arena *a, const struct cl_table *t, const struct val *pk,
 	for (uint32_t i = 0; i < t->n_pkey; i++) {
 		if (pk[i].null)
 			return key_null_error(a, t, pkey_column(t, i));
+		if (t->open && !ex_type(pk[i].type)->key_enc)
+			return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+			    "a value of type %s has no order and cannot be in "
+			    "a primary key",
+			    ex_type(pk[i].type)->sql_name);
 		put_key_column(out, t, i, pk[i]);
 	}
 	if (out->len - before > CL_KEY_MAX) {
@@ -200,6 +205,17 @@ malformed(struct arena *a, const struct cl_table *t)
 	return e;
 }
 
+struct err *
+ex_table_as_text(struct arena *a, struct val *v)
+{
+	struct ex_ctx ctx = {.arena = a};
+
+	if (!v->null && v->type != EX_TEXT)
+		TRY(ex_cast_text(&ctx, *v, &v->u.s));
+	v->type = EX_TEXT;
+	return NULL;
+}
+
 /* The value as the column promises it.  A column seen with several types is
  * text.  Another type in a column said to have one means that the catalog is
  * behind what writers know; a value that has no form in the column's type is
@@ -212,17 +228,15 @@ present(struct arena *a, const struct cl_table *t, const struct cl_column *c,
 	uint32_t type = c->flags & CL_COL_MIXED || c->type == EX_UNKNOWN
 			    ? EX_TEXT
 			    : c->type;
-	struct ex_ctx ctx = {.arena = a};
 	struct val stored = *v;
-	struct str text;
 	struct err *e;
 
 	if (v->null || v->type == type) {
 		v->type = type;
 		return NULL;
 	}
-	TRY(ex_cast_text(&ctx, stored, &text));
-	if (!ex_in(a, &ex_env_default, type, -1, text, v))
+	TRY(ex_table_as_text(a, v));
+	if (!ex_in(a, &ex_env_default, type, -1, v->u.s, v))
 		return NULL;
 	e = ERR(a, ERRCODE_SERIALIZATION_FAILURE,
 	    "column \"%.*s\" holds a value of type %s, which is newer than "
@@ -231,6 +245,24 @@ present(struct arena *a, const struct cl_table *t, const struct cl_column *c,
 	e->table = arena_cstr(a, t->name);
 	e->column = arena_cstr(a, c->name);
 	return err_hint(e, "Retry the statement.");
+}
+
+struct err *
+ex_table_present(struct arena *a, const struct cl_table *t, const uint32_t *ids,
+    uint32_t n, struct val *stored, struct val **out)
+{
+	*out = stored;
+	for (uint32_t i = 0; i < n; i++) {
+		const struct cl_column *c =
+		    ids ? cl_table_column_id(t, ids[i]) : &t->columns[i];
+
+		if (stored[i].null || stored[i].type == c->type)
+			continue;
+		if (*out == stored)
+			*out = arena_dup(a, stored, n * sizeof *stored);
+		TRY(present(a, t, c, &(*out)[i]));
+	}
+	return NULL;
 }
 
 /* The next position at or (cyclically) after `hint` that wants `id`; n when

@@ -9,7 +9,7 @@
 
 /* Primary-key bytes (no table prefix) of `pk` values, one per key column in key
  * order, already of the column types (declared) or of any type (open). 23502
- * on NULL; 54000 above CL_KEY_MAX. */
+ * on NULL; 0A000 for a type without order; 54000 above CL_KEY_MAX. */
 struct err *ex_table_key(struct arena *a, const struct cl_table *t,
     const struct val *pk, struct buf *out);
 /* Bytes of the first n key columns only: bounds of a prefix range. */
@@ -40,5 +40,11 @@ struct err *ex_table_read(struct arena *a, const struct cl_table *t,
 struct err *ex_table_read_stored(struct arena *a, const struct cl_table *t,
     struct str pk, struct str value, const uint32_t *ids, uint32_t n,
     struct val *vals);
+/* What ex_table_read makes of such values; ids NULL: they are by position in
+ * t->columns. *out is `stored` itself where that changes nothing. */
+struct err *ex_table_present(struct arena *a, const struct cl_table *t,
+    const uint32_t *ids, uint32_t n, struct val *stored, struct val **out);
+/* Makes of a stored value what a column of several types shows. */
+struct err *ex_table_as_text(struct arena *a, struct val *v);
 
 #endif

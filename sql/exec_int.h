@@ -154,6 +154,10 @@ uint32_t sql_distinct_keys(struct str *keys, size_t n);
  * probe. Not of open tables. */
 struct err *sql_key_of_row(const struct sql_key *k, const struct ex_ctx *ctx,
     struct str pk, struct str *out);
+/* Of open tables: has the base row, as stored, one of the probe's values? These
+ * may be more than the conditions accept. */
+bool sql_probe_has(
+    const struct sql_reach *r, struct arena *a, const struct val *row);
 /* Marks the conditions that the access alone satisfies as taken. */
 struct err *sql_plan_access(struct sql_exec *x, const struct sql_query *q,
     const struct sql_rel *r, struct sql_conj *conjs, uint32_t n,
@@ -198,11 +202,15 @@ bool sql_scan_order(struct sql_node *n, const struct sql_query *q);
 void sql_scan_limit(struct sql_node *n, uint64_t limit);
 /* The rows are going to be changed: those read by key are locked by it. */
 void sql_scan_lock(struct sql_node *n, enum sql_row_lock lock);
+/* And written back, so that nothing of them may be missed. */
+void sql_scan_rewrites(struct sql_node *n);
 bool sql_is_scan(const struct sql_node *n);
 /* A node that counts the rows of this scan; NULL when it has to see them. */
 struct sql_node *sql_count_node(struct sql_node *scan);
 /* Key and stamp of the row returned last. */
 const struct sql_row *sql_scan_row(const struct sql_node *n);
+/* A copy of it as a base row, with values as they are stored. */
+struct val *sql_scan_stored(const struct sql_node *n, struct arena *a);
 /* The index that it reads by; NULL: the primary key. */
 const struct cl_index *sql_scan_index(const struct sql_node *n);
 
@@ -267,7 +275,14 @@ struct sql_returning {
 void sql_returning_init(
     struct sql_returning *r, struct sql_exec *x, const struct sql_change *ch);
 struct err *sql_keep_returning(struct sql_exec *x, struct sql_returning *r,
-    uint32_t width, struct arena *scratch, const struct val *row);
+    const struct cl_table *t, struct arena *scratch, struct val *row);
+/* A row by table column, as it is stored, as expressions see it. */
+struct err *sql_row_shown(struct arena *a, const struct cl_table *t,
+    struct val *stored, struct val **out);
+/* Makes v->next of v->old by SET, folded; ctx has the base row as shown. */
+struct sql_edit;
+struct err *sql_apply_set(const struct ex_ctx *ctx, const struct sql_change *ch,
+    struct expr *const *set, struct sql_edit *v);
 /* 54000 above row_size_max, naming the largest column. */
 struct err *sql_check_size(struct sql_exec *x, const struct cl_table *t,
     const struct val *vals, struct arena *scratch, size_t *estimate);
@@ -296,7 +311,8 @@ struct err *sql_lost_race(struct arena *a);
 struct err *sql_twice_error(struct arena *a);
 
 /* ---- exec_write.c ---- */
-/* A row on its way from what it was to what it is to be. */
+/* A row on its way from what it was to what it is to be. Values are as they are
+ * stored: see sql_row_shown. */
 struct sql_edit {
 	struct str key;   /* where it is, or where it was looked for */
 	cl_stamp stamp;   /* of `old` */

@@ -50,6 +50,19 @@ sql_scan_row(const struct sql_node *n)
 	return &scan_of(n)->cur;
 }
 
+struct val *
+sql_scan_stored(const struct sql_node *n, struct arena *a)
+{
+	const struct scan *s = scan_of(n);
+	struct val *row = NEW_N(a, struct val, s->width + 1);
+
+	for (uint32_t i = 0; i < s->width; i++)
+		row[i] = val_null(s->flat[i].type);
+	for (uint32_t i = 0; i < s->req.n_columns; i++)
+		row[s->pos[i]] = val_copy(a, s->cur.stored[i]);
+	return row;
+}
+
 /* ---- points ---- */
 
 static struct err *
@@ -192,7 +205,11 @@ still_own(struct scan *s, bool *all)
 			break;
 		s->cur = s->rows[i];
 		ctx = sql_ctx(x, s->node.scratch, place(s), s->width);
-		TRY(ex_test(&ctx, cond, all));
+		if (s->req.table->open)
+			*all = sql_probe_has(&s->access, ctx.arena,
+			    sql_scan_stored(&s->node, ctx.arena));
+		else
+			TRY(ex_test(&ctx, cond, all));
 		if (*all && p->where && !mutate("predicate_kept"))
 			TRY(ex_test(&ctx, p->where, all));
 	}
@@ -569,6 +586,12 @@ sql_scan_lock(struct sql_node *n, enum sql_row_lock lock)
 	/* Rows that a range finds are locked when they are written. */
 	scan_of(n)->req.lock = lock;
 	scan_of(n)->req.lock_wait = SQL_ROW_THERE;
+}
+
+void
+sql_scan_rewrites(struct sql_node *n)
+{
+	scan_of(n)->req.rewrites = true;
 }
 
 void

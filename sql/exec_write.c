@@ -20,6 +20,7 @@ whole_row_req(struct arena *a, const struct cl_table *t,
 	*req = (struct sql_scan_req){.table = t,
 	    .columns = ids,
 	    .fresh = true,
+	    .rewrites = true,
 	    .lock = how->lock,
 	    .lock_wait = how->lock_wait,
 	    .always = how->always};
@@ -56,7 +57,7 @@ sql_read_edits(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 		for (uint32_t c = 0; c < t->n_columns; c++)
 			es[i]->old[c] = val_null(t->columns[c].type);
 		for (uint32_t c = 0; c < req.n_columns; c++)
-			es[i]->old[at[c]] = rows[i].vals[c];
+			es[i]->old[at[c]] = rows[i].stored[c];
 	}
 	return NULL;
 }

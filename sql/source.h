@@ -14,7 +14,10 @@ struct sql_row {
 	struct str key;   /* primary-key bytes */
 	struct str order; /* of a scan: the key that it goes by */
 	cl_stamp stamp;
-	struct val *vals;
+	struct val *vals; /* of the columns' types */
+	/* Of the types that they were written with, which keys and entries are
+	 * made of. Only in open tables may that be another array than vals. */
+	struct val *stored;
 };
 
 /* In a transaction block, get can lock the rows that it reads. Of two that are
@@ -66,6 +69,9 @@ struct sql_scan_req {
 	bool relies; /* so it is, and COMMIT asks whether they are still the
 		      * same */
 	bool stays;  /* get: and COMMIT asks whether they are still there */
+	/* The rows are going to be written back. One with a column or a type
+	 * that an open `table` does not have yet is an error (40001). */
+	bool rewrites;
 };
 
 /* All that a statement may reach of a table: primary keys, and ranges of them.

@@ -127,8 +127,8 @@ struct cl_placement {
 	/* It moves, and does not wait for new owners that are down: they get a
 	 * vote without a copy. */
 	bool finalized;
-	/* Its last table is gone, and none comes any more: it stays where it is
-	 * until it is removed (storage/retire.h). */
+	/* Its last table is gone, and none comes any more (storage/retire.h).
+	 */
 	bool retired;
 };
 

@@ -341,6 +341,20 @@ is_unused(const struct cl_catalog *c, const struct cl_placement *p)
 	       !cl_placement_tables(c, p->id);
 }
 
+/* One that is being removed. Only for that a retired placement moves: it may
+ * have to stay for long. */
+static bool
+keeps_member(const struct cl_catalog *c, const struct cl_placement *p)
+{
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(c, CL_MEMBER, &at)))
+		if (o->u.member.leaves && cl_placement_has(p, o->id))
+			return true;
+	return false;
+}
+
 bool
 cl_placement_gone(const struct cl_catalog *c, uint32_t id)
 {
@@ -369,9 +383,10 @@ cl_placement_follow(
 	/* Voters of the catalog are chosen by its leader. */
 	if (p->id == CL_PLACEMENT_CATALOG || !p->n_slots)
 		return false;
-	if (p->retired || is_left(c, p->id))
+	if (is_left(c, p->id) || (p->retired && !keeps_member(c, p)))
 		return false;
-	if (is_unused(c, p)) {
+	if (!p->retired && is_unused(c, p)) {
+		set_wish(p, &(struct cl_placement){.kind = CL_PLACE_CLUSTER});
 		p->retired = true;
 		p->former = NULL;
 		return true;

@@ -41,9 +41,7 @@ check_members(struct gw_change *ch, uint32_t level)
 	    err_detail(ERR(ch->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 			   "not all nodes support feature level %u", level),
 		"Nodes of older builds: %.*s.", STR_FMT(old)),
-	    "Upgrade or remove them; column \"level\" of SHOW CLUSTER says "
-	    "when "
-	    "the cluster has heard of it.");
+	    "Upgrade or remove them, and wait until SHOW CLUSTER says so.");
 }
 
 static struct err *

@@ -70,12 +70,14 @@ placement_wanted(struct gw_change *ch, const struct gw_placing *how,
 }
 
 /* May new tables that want this come there? Not where they would be called back
- * with the table that is on its way. */
+ * with the table that is on its way, or keep it from being sent elsewhere. */
 static bool
 is_open_to(const struct cl_object *p, const struct cl_placement *want)
 {
 	return p->id != CL_PLACEMENT_CATALOG && !p->u.placement.waits &&
-	       !p->u.placement.former && !p->u.placement.retired &&
+	       !p->u.placement.former &&
+	       (!p->u.placement.finalized || p->id == CL_PLACEMENT_DEFAULT) &&
+	       !p->u.placement.retired &&
 	       cl_placement_same_wish(&p->u.placement, want);
 }
 

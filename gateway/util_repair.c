@@ -60,7 +60,7 @@ list_groups(struct repair *r)
 	while ((o = cl_each(c, CL_PLACEMENT, &at))) {
 		const struct cl_placement *p = &o->u.placement;
 
-		for (uint32_t i = 0; i < p->n_slots; i++)
+		for (uint32_t i = 0; i < p->n_slots && !p->retired; i++)
 			r->groups[r->n_groups++] = (struct group){
 			    {p->id, (uint16_t)i, p->slots[i].epoch, 0},
 			    &p->slots[i], false};

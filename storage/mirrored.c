@@ -364,6 +364,8 @@ is_whole(const struct st_group *g)
 		return !g->mark;
 	if (g->applied < g->mark || (g->incomplete && !g->resync.away))
 		return false;
+	if (cl_placement_retired(g->node->catalog.snap, g->gid.placement))
+		return true; /* its parts are of no table */
 	parts = g->txns ? st_txns_parts(g->txns) : NULL;
 	return !parts || list_empty(parts) ||
 	       LIST_ENTRY(parts->next, struct st_part, link)->e.index > g->mark;

@@ -30,8 +30,7 @@ wanted(const struct st_group *g, struct st_members *out)
 	if (g->gid.placement == CL_PLACEMENT_CATALOG)
 		return st_config_voters(g, out);
 	memset(out, 0, sizeof *out);
-	if (!p || p->retired || g->gid.slot >= p->n_slots ||
-	    !p->slots[g->gid.slot].to)
+	if (!p || g->gid.slot >= p->n_slots || !p->slots[g->gid.slot].to)
 		return false;
 	out->n = cl_slot_to(&p->slots[g->gid.slot], out->ids);
 	return true;
@@ -139,17 +138,24 @@ change(
 		metric_inc(M_NODE_MEMBER_CHANGES);
 }
 
+static bool
+is_finalized(const struct st_group *g)
+{
+	const struct cl_placement *p =
+	    cl_catalog_placement(g->node->catalog.snap, g->gid.placement);
+
+	return p && p->finalized;
+}
+
 /* One that is down gets its vote all the same when the move was finalized: to
  * the group it is a member that is behind. */
 static bool
 comes_unready(const struct st_group *g, uint32_t member)
 {
-	const struct cl_placement *p =
-	    cl_catalog_placement(g->node->catalog.snap, g->gid.placement);
 	struct st_members next = members_of(g);
 
 	next.ids[next.n++] = member;
-	return p && p->finalized && !st_link_alive(g->node, member) &&
+	return is_finalized(g) && !st_link_alive(g->node, member) &&
 	       is_healthy(g, &next);
 }
 
@@ -195,12 +201,13 @@ next_leader(const struct st_group *g, const struct st_members *want)
 	return 0;
 }
 
-/* Has it a vote, and a copy? Who is new here has to show that. */
+/* Has it a vote, and a copy? Who may have got the one without the other has to
+ * show that. */
 static bool
 is_complete(const struct st_group *g, uint32_t member)
 {
 	return st_group_rank(g, member) < g->n_members &&
-	       (!st_config_comes(g, member) ||
+	       (!(st_config_comes(g, member) || is_finalized(g)) ||
 		   st_replicate_keeps_up(g, member) ||
 		   mutate("settled_without_copy"));
 }
@@ -562,7 +569,6 @@ next_moving(const struct cl_catalog *c, uint32_t after)
 
 	while ((o = cl_each(c, CL_PLACEMENT, &at)))
 		if (o->id > after && !o->u.placement.waits &&
-		    !o->u.placement.retired &&
 		    cl_placement_moves(&o->u.placement))
 			return o->id;
 	return 0;

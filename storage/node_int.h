@@ -57,7 +57,7 @@ struct st_log {
 
 struct st_catalog_state {
 	struct cl_catalog *snap; /* never NULL once started */
-	uint64_t slots_version;  /* highest version of a placement */
+	uint64_t slots_version;  /* highest of a placement; it may fall */
 	uint64_t members_version;
 	struct cond changed;
 	struct str addrs; /* of the catalog's members, by comma: kept */
@@ -136,6 +136,7 @@ struct st_node {
 	struct cond moved;       /* one of them ended */
 	bool hands_over;         /* groups to others, one by one: move.c */
 	uint64_t resync_free_us; /* when the next page may be fetched */
+	uint64_t move_free_us;   /* the same of slots that move here */
 	struct list sources;     /* source.c */
 	bool witness;            /* by the catalog: witness.h */
 	struct list held;        /* groups there that wait for others */

@@ -146,17 +146,18 @@ ask(struct pull *p, struct arena *a, struct cl_resync_get *m)
 	return page;
 }
 
-/* Keeps to the rate, which all groups of this node share. */
+/* Keeps to the rate that all moves to this node share, or all other copies. */
 static void
 throttle(const struct st_group *g, size_t bytes)
 {
 	struct st_node *n = g->node;
-	uint64_t rate = st_config_comes(g, n->id.member) ? n->conf.move_rate
-							 : n->conf.resync_rate;
+	bool moves = st_config_comes(g, n->id.member);
+	uint64_t rate = moves ? n->conf.move_rate : n->conf.resync_rate;
+	uint64_t *free_us = moves ? &n->move_free_us : &n->resync_free_us;
 	uint64_t now = world_mono_us(n->world);
-	uint64_t until = n->resync_free_us > now ? n->resync_free_us : now;
+	uint64_t until = *free_us > now ? *free_us : now;
 
-	n->resync_free_us = until + (uint64_t)bytes * 1000000 / (rate + 1);
+	*free_us = until + (uint64_t)bytes * 1000000 / (rate + 1);
 	while (n->state <= ST_NODE_SERVING && world_mono_us(n->world) < until)
 		cond_wait(&n->wakeup, until);
 }

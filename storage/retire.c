@@ -168,8 +168,7 @@ remove_retired(struct st_node *n, uint32_t first)
 	st_rest_until(n, world_mono_us(n->world) + n->conf.sweep_interval_us);
 	if (st_leads_catalog(n) && all_know(n, a, c) && nobody_needs(n, a) &&
 	    st_propose_ddl(n, a, d))
-		LOG(n->world, LOG_INFO, "retire", "removed", "placement=%u",
-		    first);
+		LOG(n->world, LOG_INFO, "retire", "removed", "first=%u", first);
 	arena_free(a);
 }
 

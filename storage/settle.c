@@ -64,7 +64,7 @@ outcome_of(struct ask *q)
 	const struct cl_told *told;
 	struct st_reached r;
 
-	/* Only a cluster that was built of a witness has such a part. */
+	/* Only in a cluster that was built of a witness is such a part open. */
 	if (cl_placement_gone(n->catalog.snap, q->txn.gid.placement))
 		return CL_ABORT;
 	if (!st_reach(n, q->arena, q->txn.gid, CL_MSG_OUTCOME_GET, &q->m,
@@ -84,7 +84,7 @@ ask_fiber(void *arg)
 	struct st_group *g;
 
 	metric_inc(M_NODE_TXN_ASKED);
-	/* For a retired group no decision is kept. */
+	/* A retired group may be gone by now, and the decision with it. */
 	if ((outcome == CL_COMMIT || outcome == CL_ABORT) && is_prepared(q) &&
 	    !cl_placement_retired(n->catalog.snap, q->gid.placement)) {
 		if (q->guards && outcome == CL_ABORT)

@@ -87,7 +87,7 @@ decided(struct st_group *g, const struct st_ballot *b, const struct st_txn *txn,
 
 	if (!st_decide_abort(g, b, txn, deadline))
 		return NULL;
-	x = st_txns_find(g->txns, txn);
+	x = g->txns ? st_txns_find(g->txns, txn) : NULL;
 	if (x)
 		d = x->decision;
 	if (d && d->outcome == CL_ABORT)

@@ -8,7 +8,7 @@ import random
 import psycopg2
 
 from lib import LONG, Cluster, main
-from claims import claim, equal
+from claims import claim, equal, wait_for
 
 cluster = None
 
@@ -187,7 +187,8 @@ def overtaken(sql, by):
     cur.execute(by)
     with concurrent.futures.ThreadPoolExecutor() as pool:
         late = pool.submit(answer, other, sql)
-        concurrent.futures.wait([late], timeout=0.3)
+        wait_for(lambda: cluster.query("select 1 from skaidb.transactions "
+                                       "where waiting > 0"), 30, "it waits")
         cur.execute("commit")
         equal(late.result(), 1, sql)
     return cur

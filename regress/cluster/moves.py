@@ -19,6 +19,8 @@ def before():
     if cluster is None:
         cluster = Cluster(nodes=5, gateways=2, options=("--replication", "3"))
         cluster.wait_voters(5)
+    wait_for(lambda: all(m[1] == "up" for m in cluster.members().values()), 60,
+             "all members are up")
     cluster.wait_works()
 
 
@@ -240,13 +242,16 @@ def a_move_is_finalized_without_an_owner_that_is_down():
              not tables()["fin"][1], 60, "one is listed as incomplete")
     equal(cluster.query("reclaim table fin")[0][3], 0, "rows reclaimed")
     cluster.query("insert into fin values (0)")
+    # It stays alone, so that it could be sent elsewhere.
+    cluster.query("create table beside (id int) with (nodes = '2,3,4')")
+    equal(transition("beside"), [])
     cluster.nodes[3].start()
     wait_for(lambda: not transition("fin"), 60, "it has its copy")
     wait_for(lambda: cluster.query("reclaim table fin")[0][3], 60,
              "the old copy goes")
     cluster.same_copies(["fin"])
     equal(cluster.query("select count(*) from fin"), [(1001,)])
-    cluster.query("drop table fin")
+    cluster.query("drop table fin, beside")
 
 
 @claim

@@ -2,8 +2,8 @@
 """Probes of global indexes: which groups are asked, as the trace says, and what
 they find while others write."""
 import collections
+import concurrent.futures
 import re
-import threading
 import time
 
 from lib import Cluster, main
@@ -75,13 +75,14 @@ def a_row_that_goes_between_listed_values_is_found_once():
             moves.append(cur.rowcount)
 
     cluster.query("insert into t values (0, 1)")
-    mover = threading.Thread(target=move)
-    mover.start()
     cur = cluster.connect().cursor()
-    while mover.is_alive():
-        for what, want in ("id", 0), ("count(*)", 1):
-            cur.execute("select %s from t where n in (1, 2, 3, 4)" % what)
-            equal(cur.fetchall(), [(want,)])
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        mover = pool.submit(move)
+        while not mover.done():
+            for what, want in ("id", 0), ("count(*)", 1):
+                cur.execute("select %s from t where n in (1, 2, 3, 4)" % what)
+                equal(cur.fetchall(), [(want,)])
+    mover.result()
     check(sum(moves) > 1, "the row did not move")
 
 

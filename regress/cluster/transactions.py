@@ -107,7 +107,7 @@ def a_large_statement_is_few_rounds():
     was = cost()
     cluster.query("insert into many select g from generate_series(1, 10000) g")
     frames, asked, writes, flushes = (x - y for x, y in zip(cost(), was))
-    check(asked > 100 and frames <= 2 * 2 * (NODES - 1), asked, "groups in",
+    check(asked > 100 and asked > 10 * frames, asked, "groups in",
           frames, "frames")
     check(writes < 200, writes, "writes")
     check(flushes < 100, flushes, "flushes")

@@ -101,6 +101,12 @@ struct err *sql_exec_new(struct arena *a, const struct sql_env *env,
     struct sql_source *src, struct sql_exec **out);
 void sql_exec_close(struct sql_exec *x);
 
+/* ---- plan_cond.c ---- */
+/* WHERE or ON (NULL: none), folded, for a row that it has found and that others
+ * have changed since. */
+struct expr *sql_retest(
+    struct sql_exec *x, const struct sql_query *q, struct expr *e);
+
 /* ---- plan.c ---- */
 /* Conditions joined by AND; `taken` ones are somebody's already. */
 struct sql_conj {

@@ -247,7 +247,7 @@ add_joins(struct lock *l, const struct sql_join_node *j)
 	if (j->kind == SQL_FROM_INNER)
 		add_joins(l, j->right);
 	l->joins[l->n_joins++] =
-	    (struct joined){j, j->on ? sql_fold(l->node.x, j->on) : NULL};
+	    (struct joined){j, sql_retest(l->node.x, l->q, j->on)};
 }
 
 struct sql_node *
@@ -266,7 +266,7 @@ sql_lock_node(struct sql_exec *x, const struct sql_query *q,
 			l->tables[l->n_tables++] = lock_rel(x, q->rels[i]);
 	l->joins = NEW_N(x->arena, struct joined, q->n_rels);
 	add_joins(l, q->from);
-	l->where = q->where ? sql_fold(x, q->where) : NULL;
+	l->where = sql_retest(x, q, q->where);
 	l->outs = NEW_N(x->arena, struct expr *, q->n_outs + 1);
 	for (uint32_t i = 0; i < q->n_outs; i++)
 		l->outs[i] = sql_fold(x, q->outs[i].expr);

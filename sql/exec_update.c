@@ -9,7 +9,7 @@ struct update {
 	const struct sql_change *ch;
 	const struct cl_table *table;
 	bool is_delete;
-	struct expr *where;
+	struct expr *where; /* made when a row is first judged again */
 	struct expr **set;
 	struct arena *arena; /* of the batch */
 	struct sql_edit *rows;
@@ -69,6 +69,8 @@ judge_again(struct update *u, struct sql_edit **es, uint32_t *n)
 	struct sql_exec *x = u->node.x;
 	uint32_t left = 0;
 
+	if (!u->where)
+		u->where = sql_retest(x, u->ch->query, u->ch->query->where);
 	TRY(sql_read_edits(x, u->table, u->arena, es, *n, &how));
 	for (uint32_t i = 0; i < *n; i++) {
 		struct sql_edit *v = es[i];
@@ -212,10 +214,9 @@ sql_update_node(struct sql_exec *x, const struct sql_change *ch, bool is_delete,
 	u->table = ch->table;
 	u->is_delete = is_delete;
 	u->node.changed = &u->done;
-	if (ch->query->where) {
-		u->where = sql_fold(x, ch->query->where);
-		sql_split_and(x, ch->query, u->where, &conjs);
-	}
+	if (ch->query->where)
+		sql_split_and(
+		    x, ch->query, sql_fold(x, ch->query->where), &conjs);
 	sql_returning_init(&u->returning, x, ch);
 	u->set = NEW_N(x->arena, struct expr *, ch->n_set + 1);
 	for (uint32_t i = 0; i < ch->n_set; i++)

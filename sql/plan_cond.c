@@ -274,3 +274,49 @@ sql_key_note(struct sql_key *k, struct sql_conj *conj)
 	if (!note_in(k, conj) && !note_null(k, conj) && !note_bool(k, conj))
 		note_call(k, conj);
 }
+
+/* ---- rows that are judged again ---- */
+
+/* The column that e holds equal to constants, by = or IN; or NULL. */
+static struct expr *
+equated(const struct expr *e)
+{
+	const char *op = e->node == EX_CALL ? sql_op_name(e->u.func) : NULL;
+	uint32_t at;
+
+	if (e->node != EX_IN && !(op && strcmp(op, "=") == 0))
+		return NULL;
+	at = op && e->args[0]->node == EX_CONST;
+	for (uint32_t i = 0; i < e->n_args; i++)
+		if (e->args[i]->node != (i == at ? EX_COLUMN : EX_CONST))
+			return NULL;
+	return e->args[at];
+}
+
+/* In a key of several types 9 finds 9.0, which it does not equal as text. A
+ * row's key never changes, so all that is left to ask is whether an outer join
+ * has dropped the row since. */
+struct expr *
+sql_retest(struct sql_exec *x, const struct sql_query *q, struct expr *e)
+{
+	struct sql_conjs conjs = {0};
+	struct expr **es;
+
+	if (!e)
+		return NULL;
+	sql_split_and(x, q, sql_fold(x, e), &conjs);
+	es = NEW_N(x->arena, struct expr *, conjs.n);
+	for (uint32_t i = 0; i < conjs.n; i++) {
+		struct expr *c = equated(conjs.items[i].e);
+		const struct sql_rel_col *col;
+		const struct sql_rel *r;
+
+		es[i] = conjs.items[i].e;
+		if (c && sql_query_column(q, c->u.col, &r, &col) &&
+		    col->mixed && r->kind == SQL_REL_TABLE &&
+		    cl_table_in_key(r->table, col->id))
+			es[i] = ex_op(x->arena, EX_IS_NOT_NULL, EX_BOOL,
+			    arena_dup(x->arena, &c, sizeof c), 1);
+	}
+	return sql_join_and(x, es, conjs.n);
+}

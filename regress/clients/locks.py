@@ -609,4 +609,25 @@ def children_do_not_go_ahead_of_a_parent_that_stays():
     equal(one(b, "select count(*) from lck_kids"), 3000)
 
 
+@claim
+def who_has_waited_for_a_key_of_several_types_still_finds_it():
+    if os.environ.get("CLIENTS_ORACLE"):
+        return
+    a, b = connect(), alone()
+    run(b, "drop table if exists lck_mixed",
+        "create table lck_mixed (primary key (id))",
+        "insert into lck_mixed (id, n) values (9.0, 0)",
+        "insert into lck_mixed (id, n) values ('x', 0)")
+    for sql, want in (
+            (update("lck_mixed", 9) + " returning n", [(2,)]),
+            ("select n from lck_mixed where 9 = id for update", [(3,)]),
+            ("delete from lck_mixed where id = 9 and n = 3 returning n", []),
+            ("delete from lck_mixed where id in (8, 9) returning n", [(5,)])):
+        run(a, update("lck_mixed", 9))
+        later = Later(b, sql)
+        check(later.waits(), sql)
+        a.commit()
+        equal((later.end(), later.rows), (None, want), sql)
+
+
 main()

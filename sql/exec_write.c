@@ -88,7 +88,9 @@ struct writing {
 	/* What may take a key or a value comes after who gives it up or keeps
 	 * it. */
 	struct gathered first, then;
-	struct map *claims; /* what ON CONFLICT's rows touch in this call */
+	/* What ON CONFLICT's rows touch in this call; of others, the values
+	 * that they take while an index is being built. */
+	struct map *claims;
 };
 
 static bool
@@ -145,6 +147,8 @@ claim(struct writing *wr, const struct cl_table *t, struct str key)
 {
 	struct buf b;
 
+	if (!wr->claims)
+		wr->claims = map_new(wr->arena);
 	buf_init(&b, wr->arena);
 	buf_be32(&b, t->id);
 	buf_str(&b, key);
@@ -161,16 +165,22 @@ static bool
 meets_other(
     struct writing *wr, const struct sql_edit *e, const struct sql_writes *ws)
 {
-	bool alone;
+	bool alone = claim(wr, wr->table, e->key);
 
-	if (!wr->claims)
-		wr->claims = map_new(wr->arena);
-	alone = claim(wr, wr->table, e->key);
 	if (moves(e))
 		alone &= claim(wr, wr->table, e->next_key);
 	for (uint32_t i = 0; i < ws->n; i++)
 		alone &= claim(wr, ws->items[i].table, ws->items[i].key);
 	return !alone;
+}
+
+/* A row that a build has not reached takes the entry of the value that it keeps
+ * only if that is free. When a row before it in this call has taken it, reading
+ * again would not help: it goes without, and the build finds the duplicate. */
+static bool
+goes_without(struct writing *wr, const struct sql_write *w)
+{
+	return !claim(wr, w->table, w->key) && w->looked;
 }
 
 static struct err *
@@ -191,6 +201,8 @@ add_edit(
 		struct sql_write *w = &ws.items[i];
 		bool takes = w->kind == SQL_INSERT;
 
+		if (takes && was->held && !e->on && goes_without(wr, w))
+			continue;
 		w->looked |= takes && !e->old && e->on &&
 			     sql_is_arbiter(e->on, w->table->index);
 		add(wr, takes ? &wr->then : &wr->first, e, w);

@@ -6,6 +6,7 @@ import threading
 
 from lib import Cluster, free_ports, main
 from claims import check, claim, equal, wait_for
+from sessions import Later
 
 import psycopg2
 
@@ -198,6 +199,31 @@ def what_a_dead_gateway_left_is_seen_until_it_is_given_up():
     wait_for(lambda: metric("skaidb_cluster_fk_guard_waits_total",
                             [0]) > waits, 20, "waits are counted")
     cluster.gateways[1].start()
+
+
+@claim
+def duplicates_can_be_changed_while_a_unique_index_is_built():
+    cluster.query("create table twins (id int primary key, u int, n int)")
+    cluster.query("insert into twins values (1, 5, 0), (2, 5, 0)")
+    holder, c = cluster.connect(), cluster.connect()
+    # The build cannot touch rows that are locked.
+    holder.cursor().execute("begin; select * from twins for update")
+    build = Later(cluster.connect(1), "create unique index twin on twins (u)")
+    cur = c.cursor()
+
+    def begun():
+        cur.execute("show indexes")
+        return "twin" in [row[0] for row in cur.fetchall()]
+    wait_for(begun, 10, "the index is being built")
+    cur.execute("set statement_timeout = '5s'")
+    cur.execute("begin atomic")
+    try:
+        cur.execute("update twins set n = 1")
+        equal(cur.rowcount, 2)
+    finally:
+        c.close()
+        holder.close()
+    equal(build.end().pgcode, "23505")
 
 
 main(before)

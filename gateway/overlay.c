@@ -450,9 +450,8 @@ gw_overlay_count(
 	return hi > lo ? hi - lo : 0;
 }
 
-/* An INSERT that was deleted again asks nothing. */
-static bool
-matters(const struct gw_change *c)
+bool
+gw_change_matters(const struct gw_change *c)
 {
 	return !c->idle ||
 	       (c->cond != GW_IF_ABSENT && c->cond != GW_IF_STILL_ABSENT);
@@ -465,7 +464,7 @@ each(const struct gw_overlay_node *n,
 	if (!n)
 		return;
 	each(n->left, fn, arg);
-	if (matters(n->change))
+	if (gw_change_matters(n->change))
 		fn(arg, n->change);
 	each(n->right, fn, arg);
 }

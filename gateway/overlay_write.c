@@ -363,9 +363,11 @@ gw_overlay_stays(struct gw_overlay_source *os, struct arena *a,
 	struct writing wr = {.os = os, .arena = a};
 	struct gw_change c = {
 	    .key = row->key, .cond = GW_IF_PRESENT, .idle = true};
+	const struct gw_change *old =
+	    gw_overlay_any(os->overlay, t->id, row->key);
 
 	/* What is asked of it already is as much. */
-	if (gw_overlay_any(os->overlay, t->id, row->key))
+	if (old && gw_change_matters(old))
 		return NULL;
 	TRY(table_of(&wr, t, &c.table));
 	return gw_overlay_put(os->overlay, &c);

@@ -284,4 +284,23 @@ def a_copy_whose_table_is_made_anew_fails_and_is_not_begun_again():
     equal(count("atom_anew"), 0)
 
 
+def run(c, *statements):
+    for sql in statements:
+        equal(w.error(c.query(sql)), {}, sql)
+
+
+@claim
+def a_parent_is_relied_on_whose_key_the_transaction_has_had_itself():
+    a, b = w.Conn(), w.Conn()
+    run(a, "drop table if exists had_child, had",
+        "create table had (id int primary key)",
+        "create table had_child (id int references had)",
+        "begin atomic", "insert into had values (1)", "delete from had")
+    run(b, "insert into had values (1)")
+    run(a, "insert into had_child values (1)")
+    run(b, "delete from had")
+    equal(w.error(a.query("commit")).get("C"), "40001")
+    equal(count("had_child"), 0)
+
+
 main()

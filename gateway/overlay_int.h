@@ -28,10 +28,11 @@ struct gw_overlay_source *gw_overlay_source_of(struct sql_source *s);
 /* The table's part of the partition; NULL in a transaction without one. */
 struct err *gw_overlay_pinned(struct gw_overlay_source *os, struct arena *a,
     const struct cl_table *t, const struct gw_pinned **out);
-/* COMMIT is to ask whether the row still has this stamp. `locked`: nobody else
- * who locked it so may have been there meanwhile. */
+/* COMMIT is to ask whether the row still has this stamp. Nobody whom `lock`
+ * keeps out may have been there meanwhile. */
 struct err *gw_overlay_rely(struct gw_overlay_source *os, struct arena *a,
-    const struct cl_table *t, const struct sql_row *row, bool locked);
+    const struct cl_table *t, const struct sql_row *row,
+    enum sql_row_lock lock);
 /* COMMIT is to ask whether the row is still there. */
 struct err *gw_overlay_stays(struct gw_overlay_source *os, struct arena *a,
     const struct cl_table *t, const struct sql_row *row);

@@ -104,8 +104,8 @@ get_below(const struct getting *g)
 		if (found[i] && relies(g))
 			TRY(gw_overlay_rely(g->os, g->arena, g->what->table,
 			    &rows[i],
-			    g->os->src.stmt->locks &&
-				g->what->lock >= SQL_ROW_NO_KEY_UPDATE));
+			    g->os->src.stmt->locks ? g->what->lock
+						   : SQL_ROW_FREE));
 		if (found[i] && g->what->stays)
 			TRY(gw_overlay_stays(
 			    g->os, g->arena, g->what->table, &rows[i]));

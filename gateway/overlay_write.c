@@ -230,6 +230,21 @@ next_change(
 	UNREACHABLE();
 }
 
+/* A row that was read FOR UPDATE or SHARE has to be as it was then, not as it
+ * was when it is written: its lock may have been lost in between. */
+static void
+as_when_locked(
+    const struct writing *wr, const struct sql_write *w, struct gw_change *c)
+{
+	const struct gw_change *read =
+	    gw_overlay_any(wr->os->overlay, w->table->id, w->key);
+
+	if (!read || !read->guarded)
+		return;
+	c->cond = GW_IF_STAMP;
+	c->stamp = read->stamp;
+}
+
 static struct err *
 too_much(const struct writing *wr)
 {
@@ -263,6 +278,8 @@ write_one(struct writing *wr, struct sql_write *w)
 			   ? gw_reads_changed(wr->arena)
 			   : NULL;
 	}
+	if (!old && os->rules.applied == GW_AT_COMMIT)
+		as_when_locked(wr, w, &c);
 	TRY(table_of(wr, w->table, &c.table));
 	TRY(gw_source_encode(&os->src, wr->arena, w, &c.value));
 	TRY(gw_overlay_put(os->overlay, &c));
@@ -334,21 +351,23 @@ keep(struct gw_overlay_source *os, struct arena *a, struct sql_write *w,
 
 struct err *
 gw_overlay_rely(struct gw_overlay_source *os, struct arena *a,
-    const struct cl_table *t, const struct sql_row *row, bool locked)
+    const struct cl_table *t, const struct sql_row *row, enum sql_row_lock lock)
 {
 	struct writing wr = {.os = os, .arena = a};
 	struct gw_change c = {.key = row->key,
 	    .cond = GW_IF_STAMP,
 	    .stamp = row->stamp,
 	    .idle = true,
-	    .locked = locked};
+	    .guarded = lock >= SQL_ROW_SHARE,
+	    .locked = lock >= SQL_ROW_NO_KEY_UPDATE};
 	const struct gw_change *old =
 	    gw_overlay_any(os->overlay, t->id, row->key);
 
 	/* Nobody may have been there since it was locked, also if it is asked
 	 * for less now. */
-	if (old && old->locked) {
-		c.locked = true;
+	if (old && old->guarded) {
+		c.guarded = true;
+		c.locked |= old->locked;
 		c.stamp = old->stamp;
 	}
 

@@ -7,6 +7,7 @@ import threading
 
 from lib import GONE, LONG, Cluster, Workload, main
 from claims import check, claim, equal, wait_for
+from sessions import Later
 
 import psycopg2
 
@@ -227,6 +228,26 @@ def each_node_has_every_row():
 
 def after():
     cluster.revive()
+
+
+@claim
+def a_lock_that_is_lost_with_its_node_loses_no_update():
+    cluster.query("create table locked (id int primary key, n int)")
+    cluster.query("insert into locked values (0, 0), (1, 0)")
+    holders = cluster.connect(), cluster.connect()
+    for i, lock in enumerate(("update", "share")):
+        holders[i].cursor().execute(
+            "begin; select n from locked where id = %d for %s" % (i, lock))
+    for node in cluster.nodes:
+        node.kill()
+    for node in cluster.nodes:
+        node.start()
+    cluster.wait_works()
+    cluster.query("update locked set n = n + 10", gateway=1)
+    for i, c in enumerate(holders):
+        e = Later(c, "update locked set n = 1 where id = %d; commit" % i).end()
+        equal(e and e.pgcode, "40001")
+    equal(cluster.query("select n from locked"), [(10,), (10,)])
 
 
 main(before, after)

@@ -75,7 +75,9 @@ dispatch(struct gw_session *s, uint8_t type, struct str body)
 	}
 }
 
-/* What a statement writes it must have read exactly. */
+/* What a statement writes it must have read exactly. Utilities read only to
+ * write, or to vouch for a constraint: their queries have portals of their own.
+ */
 static enum cl_consistency
 consistency_of(const struct gw_derived *d, const struct gw_portal *p)
 {
@@ -83,7 +85,7 @@ consistency_of(const struct gw_derived *d, const struct gw_portal *p)
 
 	if (strcmp(d->consistency, "all") == 0)
 		return CL_ALL;
-	if (strcmp(d->consistency, "one") == 0 && !pr->writes)
+	if (strcmp(d->consistency, "one") == 0 && !pr->writes && !pr->utility)
 		return CL_ONE;
 	return CL_QUORUM;
 }

@@ -120,6 +120,7 @@ def a_leader_and_a_gateway_that_slept_read_nothing_stale():
 
 @claim
 def without_a_majority_nothing_is_acknowledged():
+    cluster.query("create table seems_empty (id int primary key)")
     load = Workload(cluster, timeout="1s")
     load.wait_more(100)
     for node in cluster.nodes[1:]:
@@ -133,6 +134,8 @@ def without_a_majority_nothing_is_acknowledged():
     equal(load.acked(), have, "acknowledged without a majority")
     # The copy that is left can be read by who asks for it.
     check(len(cluster.rows("counter", "one")) == 5, "ONE does not read")
+    check(cluster.refusal("set consistency one; set statement_timeout = '2s'; "
+                          "truncate seems_empty"), "TRUNCATE trusts one copy")
     for node in cluster.nodes[1:]:
         node.start()
     load.wait_all_writers()

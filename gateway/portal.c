@@ -469,6 +469,7 @@ gw_portal_run(
 	if (!p->st->stmt || p->done)
 		return NULL;
 	e = partly(p, run(s, p, max_rows, more));
+	p->failed = e != NULL;
 	if (!e && p->idle && wants_none(p->st->stmt) && locks &&
 	    locks == s->locks)
 		gw_rowlocks_back(locks, before);

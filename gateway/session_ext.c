@@ -219,11 +219,11 @@ do_describe(struct gw_session *s, struct str body)
 }
 
 /* A portal that came to its end: what gives rows has no more, anything else is
- * not done twice. */
+ * not done twice, and neither is what has failed. */
 static struct err *
 run_again(struct gw_session *s, struct gw_portal *p, struct str name)
 {
-	if (p->plan->columns) {
+	if (p->plan->columns && !p->failed) {
 		wire_command_complete(&s->out, gw_portal_tag(p, 0));
 		return NULL;
 	}
@@ -245,7 +245,7 @@ do_execute(struct gw_session *s, struct str body)
 		return NULL;
 	}
 	TRY(gw_txn_allow(s, s->msg_arena, p->st->stmt));
-	if (p->done)
+	if (p->done || p->failed)
 		return run_again(s, p, m.portal);
 	TRY(gw_txn_pipeline(s, p->st->stmt));
 	TRY(gw_portal_run(s, p, m.max_rows, &more));

@@ -88,6 +88,7 @@ struct gw_portal {
 	bool untold;   /* of a simple query: columns come before the rows */
 	bool opened;
 	bool done;
+	bool failed;     /* it cannot be run any more */
 	bool idle;       /* done, without any row */
 	const char *tag; /* when done */
 	bool spent; /* it has used up what a second run would need: its block,

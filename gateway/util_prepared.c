@@ -290,13 +290,14 @@ open_cursor(struct gw_session *s, struct gw_portal *p, struct gw_portal *c,
 {
 	struct err *e;
 
-	if (!c->plan || !c->plan->columns ||
+	if (!c->plan || !c->plan->columns || c->failed ||
 	    c->st->stmt->kind == SQL_STMT_FETCH)
 		return ERR(p->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 		    "portal \"%s\" cannot be run", name);
 	if (c->opened)
 		return NULL;
 	e = gw_portal_open(s, c);
+	c->failed = e != NULL;
 	return e ? err_copy(p->arena, e) : NULL;
 }
 

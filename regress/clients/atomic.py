@@ -303,4 +303,15 @@ def a_parent_is_relied_on_whose_key_the_transaction_has_had_itself():
     equal(count("had_child"), 0)
 
 
+@claim
+def a_portal_that_has_failed_does_not_succeed_the_second_time():
+    c = fresh("atom_failed", 1)
+    run(c, "declare k cursor with hold for select 1 / (id - 1) "
+        "from atom_failed where tenant = 't'")
+    for sql, code in ("delete from atom_failed", "25000"), ("commit", "22012"):
+        c.send(once(sql), w.SYNC, w.execute(), w.SYNC)
+        equal(w.error(c.until_ready()).get("C"), code)
+        equal(w.error(c.until_ready()).get("C"), "55000")
+
+
 main()

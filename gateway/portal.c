@@ -401,6 +401,8 @@ static struct err *
 run(struct gw_session *s, struct gw_portal *p, uint64_t max_rows, bool *more)
 {
 	struct gw_txn_mark before = gw_txn_mark(s);
+	/* FETCH may have taken rows of it, which would come once more. */
+	bool resumed = p->opened;
 
 	p->end_us = 0;
 	for (unsigned tries = 0;; tries++) {
@@ -419,7 +421,7 @@ run(struct gw_session *s, struct gw_portal *p, uint64_t max_rows, bool *more)
 			gw_txn_cut(s, &before);
 		if (!e)
 			return NULL;
-		if (!may_retry(s, p, tries)) {
+		if (resumed || !may_retry(s, p, tries)) {
 			struct err *late =
 			    p->stmt.again ? gw_stmt_check(&p->stmt, p->arena)
 					  : NULL;

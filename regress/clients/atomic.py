@@ -314,4 +314,14 @@ def a_portal_that_has_failed_does_not_succeed_the_second_time():
         equal(w.error(c.until_ready()).get("C"), "55000")
 
 
+@claim
+def a_cursor_whose_table_is_made_anew_does_not_begin_again():
+    c = fresh("atom_cursor", 4)
+    run(c, "rollback", "begin", "declare k cursor for select id "
+        "from atom_cursor order by id for update", "fetch 2 from k")
+    fresh("atom_cursor", 4).close()
+    c.send(w.execute("k"), w.SYNC)
+    check([b"1"] not in w.rows(c.until_ready()), "a row came twice")
+
+
 main()

@@ -89,6 +89,9 @@ renew_plan(struct gw_session *s, struct gw_portal *p)
 	struct gw_plan *old = p->plan;
 
 	TRY(gw_statement_plan(s, p->st, p->arena));
+	/* Formats were bound to the columns that it had. */
+	if (!p->st->no_params && p->st->plan->columns)
+		TRY(gw_plan_check_columns(p->arena, old, p->st->plan));
 	p->plan = gw_plan_ref(p->st->plan);
 	p->stmt.catalog = p->plan->catalog;
 	gw_plan_unref(old);

@@ -226,6 +226,9 @@ void gw_statement_unref(struct gw_statement *st);
  * nothing for an empty query. */
 struct err *gw_statement_plan(
     struct gw_session *s, struct gw_statement *st, struct arena *a);
+/* 0A000 unless rows of `now` can be sent as those of `told`. */
+struct err *gw_plan_check_columns(
+    struct arena *a, const struct gw_plan *told, const struct gw_plan *now);
 /* e said, by a catalog of that version, that something does not exist: NULL
  * when there is a newer one, so that it is worth another try; else the error to
  * give, which is e unless the catalog could not be asked. */

@@ -227,6 +227,13 @@ same_columns(const struct sql_prepared *x, const struct sql_prepared *y)
 	return true;
 }
 
+static struct err *
+other_columns(struct arena *a)
+{
+	return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+	    "cached plan must not change result type");
+}
+
 /* Another one: names may mean other tables. */
 static uint64_t
 names_version(const struct gw_session *s)
@@ -241,6 +248,25 @@ is_current(struct gw_session *s, const struct gw_plan *p)
 	       p->columns_version == s->columns.version &&
 	       cl_catalog_version(p->catalog) ==
 		   gw_catalog_version(s->w->catalog);
+}
+
+/* The name in FETCH or EXECUTE may stand for another query by the next time. */
+static bool
+borrows_columns(const struct gw_statement *st)
+{
+	return !st->no_params && (st->stmt->kind == SQL_STMT_FETCH ||
+				     st->stmt->kind == SQL_STMT_EXECUTE);
+}
+
+struct err *
+gw_plan_check_columns(
+    struct arena *a, const struct gw_plan *told, const struct gw_plan *now)
+{
+	bool same = told->n_columns == now->n_columns;
+
+	for (uint32_t i = 0; same && i < now->n_columns; i++)
+		same = told->columns[i].type == now->columns[i].type;
+	return same ? NULL : other_columns(a);
 }
 
 static void
@@ -275,7 +301,7 @@ plan_now(struct gw_session *s, struct gw_statement *st, struct arena *a)
 	struct sql_env env;
 	struct err *e;
 
-	if (!st->stmt || is_current(s, st->plan))
+	if (!st->stmt || (is_current(s, st->plan) && !borrows_columns(st)))
 		return NULL;
 	p = plan_new(s);
 	gw_session_env(s, p->catalog, &ex, path, &env);
@@ -285,8 +311,7 @@ plan_now(struct gw_session *s, struct gw_statement *st, struct arena *a)
 	/* Who sent a simple query has not been told of columns yet. */
 	if (!e && st->plan && !st->no_params &&
 	    !same_columns(st->plan->prepared, p->prepared))
-		e = ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "cached plan must not change result type");
+		e = other_columns(a);
 	if (e) {
 		e = err_copy(a, e);
 		gw_plan_unref(p);

@@ -123,6 +123,7 @@ execute(struct gw_session *s, struct gw_portal *p)
 	if (st->plan->prepared->utility)
 		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "EXECUTE of %s is not supported", sql_tag(st->stmt));
+	TRY(gw_plan_check_columns(p->arena, p->plan, st->plan));
 	p->inner = gw_portal_new(s, st);
 	p->owns_inner = true;
 	TRY(execute_params(p, ex, p->inner));

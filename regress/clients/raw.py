@@ -509,4 +509,20 @@ def an_unknown_database_or_role_is_refused_by_name():
         equal(w.fields(got[at:])["C"], code)
 
 
+@claim
+def a_prepared_fetch_has_the_columns_of_the_cursor_of_its_time():
+    for make, use, drop in (("declare k cursor for", "fetch k", "close k"),
+                            ("prepare k as", "execute k", "deallocate k")):
+        c = w.Conn()
+        c.query("begin; %s select 'a', 'b', 'c', 'd', 'e', 'f'" % make)
+        c.send(w.parse(use, "s"), w.bind(portal="early", name="s"), w.SYNC)
+        equal(w.error(c.until_ready()), {})
+        c.query("%s; %s select 1" % (drop, make))
+        c.send(w.bind(name="s"), w.execute(), w.SYNC)
+        equal(w.rows(c.until_ready()), [[b"1"]])
+        if not os.environ.get("CLIENTS_ORACLE"):
+            c.send(w.execute("early"), w.SYNC)
+            equal(w.error(c.until_ready()).get("C"), "0A000")
+
+
 main()

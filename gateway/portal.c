@@ -138,6 +138,29 @@ register_columns(struct gw_session *s, struct gw_portal *p)
 	return NULL;
 }
 
+/* A column may have another type than when a parameter for it was described, or
+ * bound: the value is then read as if it had been sent as text. */
+static struct err *
+fit_params(struct gw_portal *p)
+{
+	const struct sql_prepared *pr = p->plan->prepared;
+
+	for (uint32_t i = 0; i < p->n_params && i < pr->n_params; i++) {
+		struct val *v = &p->params[i];
+		struct buf text;
+
+		if (v->null)
+			*v = val_null(pr->params[i]);
+		if (v->type == pr->params[i])
+			continue;
+		buf_init(&text, p->arena);
+		ex_out(&text, &p->ex, *v);
+		TRY(ex_in(
+		    p->arena, &p->ex, pr->params[i], -1, buf_view(&text), v));
+	}
+	return NULL;
+}
+
 static struct err *
 check_read_only(struct gw_session *s, struct gw_portal *p)
 {
@@ -199,6 +222,7 @@ gw_portal_open(struct gw_session *s, struct gw_portal *p)
 	TRY(register_columns(s, p));
 	pr = p->plan->prepared;
 	gw_session_env(s, p->plan->catalog, &p->ex, p->path, &p->env);
+	TRY(fit_params(p));
 	p->opened = true;
 	if (pr->utility)
 		return run_utility(s, p);

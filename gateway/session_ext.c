@@ -43,6 +43,18 @@ check_name_free(struct gw_session *s, struct str name)
 	return NULL;
 }
 
+static void
+note_told(struct gw_statement *st)
+{
+	const struct sql_prepared *pr = st->plan ? st->plan->prepared : NULL;
+
+	if (!pr || !pr->n_params)
+		return;
+	if (!st->told)
+		st->told = NEW_N(st->arena, uint32_t, pr->n_params);
+	memcpy(st->told, pr->params, pr->n_params * sizeof *st->told);
+}
+
 static struct err *
 parse_into(
     struct gw_session *s, struct gw_statement *st, const struct wire_parse *m)
@@ -62,7 +74,9 @@ parse_into(
 	st->n_given = m->n_types;
 	if (st->stmt)
 		TRY(gw_txn_allow(s, s->msg_arena, st->stmt));
-	return gw_statement_plan(s, st, s->msg_arena);
+	TRY(gw_statement_plan(s, st, s->msg_arena));
+	note_told(st);
+	return NULL;
 }
 
 static struct err *
@@ -105,6 +119,8 @@ bind_param(
 		return NULL;
 	}
 	if (wire_format_of(m->formats, m->n_formats, i)) {
+		if (p->st->told)
+			type = p->st->told[i];
 		e = ex_recv(p->arena, type, -1, v->bytes, &p->params[i]);
 		if (err_is(e, ERRCODE_INVALID_BINARY_REPRESENTATION))
 			e->message = arena_printf(p->arena,
@@ -211,6 +227,7 @@ do_describe(struct gw_session *s, struct str body)
 	if (st->stmt)
 		TRY(gw_txn_allow(s, s->msg_arena, st->stmt));
 	TRY(gw_statement_plan(s, st, s->msg_arena));
+	note_told(st);
 	wire_parameter_description(&s->out,
 	    st->stmt ? st->plan->prepared->params : NULL,
 	    st->stmt ? st->plan->prepared->n_params : 0);

@@ -46,6 +46,8 @@ struct gw_statement {
 	const struct sql_stmt *stmt; /* NULL: an empty query */
 	uint32_t *given;             /* parameter types the client named */
 	uint32_t n_given;
+	/* Those that it may have been told of: a later plan may want others. */
+	uint32_t *told;
 	struct gw_plan *plan; /* NULL before the first gw_statement_plan */
 	bool by_sql;          /* PREPARE, not Parse */
 	bool no_params;       /* of a simple query */

@@ -324,4 +324,13 @@ def a_cursor_whose_table_is_made_anew_does_not_begin_again():
     check([b"1"] not in w.rows(c.until_ready()), "a row came twice")
 
 
+@claim
+def a_parameter_follows_a_column_that_gets_another_type():
+    c = w.Conn()
+    run(c, "drop table if exists turns", "create table turns (primary key (id))",
+        "insert into turns (id, n) values (1, 1)")
+    c.send(once("update turns set n = 'x' where n = $1", ["1"]), w.SYNC)
+    equal(w.tags(c.until_ready()), ["UPDATE 1"])
+
+
 main()

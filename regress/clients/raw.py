@@ -525,4 +525,17 @@ def a_prepared_fetch_has_the_columns_of_the_cursor_of_its_time():
             equal(w.error(c.until_ready()).get("C"), "0A000")
 
 
+@claim
+def a_binary_parameter_keeps_its_meaning_when_its_table_is_made_anew():
+    c = w.Conn()
+    c.query("drop table if exists retyped; create table retyped (n int)")
+    c.send(w.parse("insert into retyped values ($1)", "s"), w.SYNC)
+    c.until_ready()
+    c.query("drop table retyped; create table retyped (n real)")
+    c.send(w.bind([struct.pack("!i", 7)], name="s", formats=[1]), w.execute(),
+           w.SYNC)
+    equal(w.error(c.until_ready()), {})
+    equal(w.rows(c.query("select n from retyped")), [[b"7"]])
+
+
 main()

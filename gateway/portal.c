@@ -80,6 +80,13 @@ gw_session_drop_newer(
 	drop_named(s, keep, n, true);
 }
 
+/* Of EXECUTE, the portal of what it runs. */
+static struct gw_portal *
+doer(struct gw_portal *p)
+{
+	return p->owns_inner ? p->inner : p;
+}
+
 /* ---- starting ---- */
 
 /* Takes over the statement's newest plan. */
@@ -324,7 +331,7 @@ gw_portal_tag(const struct gw_portal *p, uint64_t n)
 static void
 finish(struct gw_portal *p, uint64_t n)
 {
-	struct gw_portal *at = p->owns_inner ? p->inner : p;
+	struct gw_portal *at = doer(p);
 
 	if (at->cursor) {
 		p->idle = !sql_rows(at->cursor);
@@ -412,16 +419,30 @@ static bool
 may_retry(struct gw_session *s, struct gw_portal *p, unsigned tries)
 {
 	uint64_t now = world_mono_us(s->world);
+	struct gw_portal *at = doer(p);
 
-	if (!p->plan || !(p->stmt.stale || p->stmt.again) || p->stmt.applied ||
-	    p->sent || p->plan->prepared->utility)
+	if (!at->plan || !(at->stmt.stale || at->stmt.again) ||
+	    at->stmt.applied || p->sent || at->plan->prepared->utility)
 		return false;
-	if (!p->stmt.again)
+	if (!at->stmt.again)
 		return tries < 8;
 	if (!p->contended_us)
 		p->contended_us = now;
 	return now - p->contended_us < s->w->conf->statement_timeout_us &&
-	       gw_stmt_backoff(&p->stmt, tries + 1);
+	       gw_stmt_backoff(&at->stmt, tries + 1);
+}
+
+static void
+rewind_portal(struct gw_session *s, struct gw_portal *p)
+{
+	p->end_us = p->stmt.end_us;
+	catch_up(s, doer(p));
+	s->stmt = &p->stmt;
+	gw_portal_drop_inner(p);
+	if (p->cursor)
+		sql_close(p->cursor);
+	p->cursor = NULL;
+	p->opened = false;
 }
 
 static struct err *
@@ -431,7 +452,7 @@ run(struct gw_session *s, struct gw_portal *p, uint64_t max_rows, bool *more)
 	/* FETCH may have taken rows of it, which would come once more. */
 	bool resumed = p->opened;
 
-	p->end_us = 0;
+	p->end_us = doer(p)->end_us = 0;
 	for (unsigned tries = 0;; tries++) {
 		struct err *e = NULL;
 
@@ -440,7 +461,7 @@ run(struct gw_session *s, struct gw_portal *p, uint64_t max_rows, bool *more)
 		else
 			gw_session_begin(s, p);
 		/* EXECUTE: what it runs has a deadline of its own. */
-		if (!e && p->owns_inner)
+		if (resumed && p->owns_inner)
 			gw_session_begin(s, p->inner);
 		if (!e)
 			e = run_rows(s, p, max_rows, more);
@@ -449,26 +470,21 @@ run(struct gw_session *s, struct gw_portal *p, uint64_t max_rows, bool *more)
 		if (!e)
 			return NULL;
 		if (resumed || !may_retry(s, p, tries)) {
+			struct gw_stmt *stmt = &doer(p)->stmt;
 			struct err *late =
-			    p->stmt.again ? gw_stmt_check(&p->stmt, p->arena)
-					  : NULL;
+			    stmt->again ? gw_stmt_check(stmt, p->arena) : NULL;
 
 			return late ? late : e;
 		}
-		p->end_us = p->stmt.end_us;
-		catch_up(s, p);
-		if (p->cursor)
-			sql_close(p->cursor);
-		p->cursor = NULL;
-		p->opened = false;
+		rewind_portal(s, p);
 	}
 }
 
 /* Whoever asked for a statement to be applied bit by bit wants to know. */
 static struct err *
-partly(const struct gw_portal *p, struct err *e)
+partly(struct gw_portal *p, struct err *e)
 {
-	const struct gw_portal *at = p->owns_inner ? p->inner : p;
+	const struct gw_portal *at = doer(p);
 
 	return e && !e->detail && at->stmt.applied
 		   ? err_detail(e, "What the statement had written before is "

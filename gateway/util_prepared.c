@@ -126,6 +126,9 @@ execute(struct gw_session *s, struct gw_portal *p)
 	TRY(gw_plan_check_columns(p->arena, p->plan, st->plan));
 	p->inner = gw_portal_new(s, st);
 	p->owns_inner = true;
+	/* This may not be the first try. */
+	p->inner->contended_us = p->contended_us;
+	p->inner->end_us = p->end_us;
 	TRY(execute_params(p, ex, p->inner));
 	return gw_portal_open(s, p->inner);
 }

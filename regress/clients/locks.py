@@ -630,4 +630,19 @@ def who_has_waited_for_a_key_of_several_types_still_finds_it():
         equal((later.end(), later.rows), (None, want), sql)
 
 
+@claim
+def execute_runs_again_when_its_table_changes_while_it_waits():
+    if os.environ.get("CLIENTS_ORACLE"):
+        return
+    watch, a, b = table("lck_exec"), connect(), alone()
+    run(a, "select * from lck_exec for update")
+    run(b, "prepare u as update lck_exec set n = n + 1")
+    later = Later(b, "execute u")
+    check(later.waits())
+    run(watch, "create index on lck_exec (n)")
+    a.rollback()
+    equal(later.end(), None)
+    equal(one(watch, "select sum(n) from lck_exec"), 4)
+
+
 main()

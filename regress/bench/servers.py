@@ -53,10 +53,11 @@ def wait_answers(port, alive):
 
 class Cost:
     """What a server used since its start: processor seconds by kind of process;
-    frames between its processes, their bytes, flushes (None: not known)."""
+    frames between its processes, their bytes, flushes, entries of logs (None: not
+    known)."""
 
-    def __init__(self, cpu, frames, sent, flushes):
-        self.cpu = cpu
+    def __init__(self, cpu, frames, sent, flushes, entries=None):
+        self.cpu, self.entries = cpu, entries
         self.frames, self.sent, self.flushes = frames, sent, flushes
 
     def since(self, before):
@@ -65,7 +66,8 @@ class Cost:
         return Cost({k: v - before.cpu.get(k, 0) for k, v in self.cpu.items()},
                     less(self.frames, before.frames),
                     less(self.sent, before.sent),
-                    less(self.flushes, before.flushes))
+                    less(self.flushes, before.flushes),
+                    less(self.entries, before.entries))
 
 
 class Server:
@@ -302,7 +304,8 @@ class Skaidb(Server):
         m = self.metrics()
         return Cost(self.cpu(), m["skaidb_net_frames_out_total"],
                     m["skaidb_net_bytes_out_total"],
-                    m["skaidb_engine_flushes_total"])
+                    m["skaidb_engine_flushes_total"],
+                    m["skaidb_node_entries_total"])
 
     def close(self):
         self.cluster.__exit__(None)

@@ -115,6 +115,10 @@ gw_session_begin(struct gw_session *s, struct gw_portal *p)
 		s->trace = gw_trace_new(s->arena, s->world);
 	p->stmt.trace = d->trace ? s->trace : NULL;
 	s->stmt = &p->stmt;
+	/* Where its rows come from has the locks and the deadline of an earlier
+	 * statement. */
+	if (p->inner)
+		gw_session_begin(s, p->inner);
 }
 
 void

@@ -130,7 +130,9 @@ execute(struct gw_session *s, struct gw_portal *p)
 	p->inner->contended_us = p->contended_us;
 	p->inner->end_us = p->end_us;
 	TRY(execute_params(p, ex, p->inner));
-	return gw_portal_open(s, p->inner);
+	TRY(gw_portal_open(s, p->inner));
+	p->kept = p->inner->kept;
+	return NULL;
 }
 
 static struct err *

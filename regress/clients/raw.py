@@ -538,4 +538,18 @@ def a_binary_parameter_keeps_its_meaning_when_its_table_is_made_anew():
     equal(w.rows(c.query("select n from retyped")), [[b"7"]])
 
 
+@claim
+def a_portal_of_execute_goes_on_after_a_definition():
+    c = w.Conn()
+    table(c, "goes_on", 3)
+    c.query("drop table if exists between_them")
+    c.query("begin; prepare e as select * from goes_on order by id for update")
+    c.send(w.parse("execute e"), w.bind(portal="p"), w.execute("p", 1), w.SYNC)
+    equal(len(w.rows(c.until_ready())), 1)
+    c.query("create table between_them (n int)")
+    c.query("update goes_on set t = 'later'; drop table between_them")
+    equal(w.rows(c.query("fetch all from p")),
+          [[b"1", b"row 1"], [b"2", b"row 2"]])
+
+
 main()

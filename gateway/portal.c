@@ -80,6 +80,13 @@ gw_session_drop_newer(
 	drop_named(s, keep, n, true);
 }
 
+/* Of EXECUTE, the portal of what it runs. */
+static struct gw_portal *
+doer(struct gw_portal *p)
+{
+	return p->owns_inner ? p->inner : p;
+}
+
 /* ---- starting ---- */
 
 /* Takes over the statement's newest plan. */
@@ -89,6 +96,9 @@ renew_plan(struct gw_session *s, struct gw_portal *p)
 	struct gw_plan *old = p->plan;
 
 	TRY(gw_statement_plan(s, p->st, p->arena));
+	/* Formats were bound to the columns that it had. */
+	if (!p->st->no_params && p->st->plan->columns)
+		TRY(gw_plan_check_columns(p->arena, old, p->st->plan));
 	p->plan = gw_plan_ref(p->st->plan);
 	p->stmt.catalog = p->plan->catalog;
 	gw_plan_unref(old);
@@ -131,6 +141,29 @@ register_columns(struct gw_session *s, struct gw_portal *p)
 			(void)gw_ddl_register(
 			    &p->stmt, p->arena, pr->new_columns, pr->n_new);
 		TRY(e);
+	}
+	return NULL;
+}
+
+/* A column may have another type than when a parameter for it was described, or
+ * bound: the value is then read as if it had been sent as text. */
+static struct err *
+fit_params(struct gw_portal *p)
+{
+	const struct sql_prepared *pr = p->plan->prepared;
+
+	for (uint32_t i = 0; i < p->n_params && i < pr->n_params; i++) {
+		struct val *v = &p->params[i];
+		struct buf text;
+
+		if (v->null)
+			*v = val_null(pr->params[i]);
+		if (v->type == pr->params[i])
+			continue;
+		buf_init(&text, p->arena);
+		ex_out(&text, &p->ex, *v);
+		TRY(ex_in(
+		    p->arena, &p->ex, pr->params[i], -1, buf_view(&text), v));
 	}
 	return NULL;
 }
@@ -196,6 +229,7 @@ gw_portal_open(struct gw_session *s, struct gw_portal *p)
 	TRY(register_columns(s, p));
 	pr = p->plan->prepared;
 	gw_session_env(s, p->plan->catalog, &p->ex, p->path, &p->env);
+	TRY(fit_params(p));
 	p->opened = true;
 	if (pr->utility)
 		return run_utility(s, p);
@@ -297,7 +331,7 @@ gw_portal_tag(const struct gw_portal *p, uint64_t n)
 static void
 finish(struct gw_portal *p, uint64_t n)
 {
-	struct gw_portal *at = p->owns_inner ? p->inner : p;
+	struct gw_portal *at = doer(p);
 
 	if (at->cursor) {
 		p->idle = !sql_rows(at->cursor);
@@ -385,24 +419,40 @@ static bool
 may_retry(struct gw_session *s, struct gw_portal *p, unsigned tries)
 {
 	uint64_t now = world_mono_us(s->world);
+	struct gw_portal *at = doer(p);
 
-	if (!p->plan || !(p->stmt.stale || p->stmt.again) || p->stmt.applied ||
-	    p->sent || p->plan->prepared->utility)
+	if (!at->plan || !(at->stmt.stale || at->stmt.again) ||
+	    at->stmt.applied || p->sent || at->plan->prepared->utility)
 		return false;
-	if (!p->stmt.again)
+	if (!at->stmt.again)
 		return tries < 8;
 	if (!p->contended_us)
 		p->contended_us = now;
 	return now - p->contended_us < s->w->conf->statement_timeout_us &&
-	       gw_stmt_backoff(&p->stmt, tries + 1);
+	       gw_stmt_backoff(&at->stmt, tries + 1);
+}
+
+static void
+rewind_portal(struct gw_session *s, struct gw_portal *p)
+{
+	p->end_us = p->stmt.end_us;
+	catch_up(s, doer(p));
+	s->stmt = &p->stmt;
+	gw_portal_drop_inner(p);
+	if (p->cursor)
+		sql_close(p->cursor);
+	p->cursor = NULL;
+	p->opened = false;
 }
 
 static struct err *
 run(struct gw_session *s, struct gw_portal *p, uint64_t max_rows, bool *more)
 {
 	struct gw_txn_mark before = gw_txn_mark(s);
+	/* FETCH may have taken rows of it, which would come once more. */
+	bool resumed = p->opened;
 
-	p->end_us = 0;
+	p->end_us = doer(p)->end_us = 0;
 	for (unsigned tries = 0;; tries++) {
 		struct err *e = NULL;
 
@@ -410,36 +460,28 @@ run(struct gw_session *s, struct gw_portal *p, uint64_t max_rows, bool *more)
 			e = gw_portal_open(s, p);
 		else
 			gw_session_begin(s, p);
-		/* EXECUTE: what it runs has a deadline of its own. */
-		if (!e && p->owns_inner)
-			gw_session_begin(s, p->inner);
 		if (!e)
 			e = run_rows(s, p, max_rows, more);
 		if (e)
 			gw_txn_cut(s, &before);
 		if (!e)
 			return NULL;
-		if (!may_retry(s, p, tries)) {
+		if (resumed || !may_retry(s, p, tries)) {
+			struct gw_stmt *stmt = &doer(p)->stmt;
 			struct err *late =
-			    p->stmt.again ? gw_stmt_check(&p->stmt, p->arena)
-					  : NULL;
+			    stmt->again ? gw_stmt_check(stmt, p->arena) : NULL;
 
 			return late ? late : e;
 		}
-		p->end_us = p->stmt.end_us;
-		catch_up(s, p);
-		if (p->cursor)
-			sql_close(p->cursor);
-		p->cursor = NULL;
-		p->opened = false;
+		rewind_portal(s, p);
 	}
 }
 
 /* Whoever asked for a statement to be applied bit by bit wants to know. */
 static struct err *
-partly(const struct gw_portal *p, struct err *e)
+partly(struct gw_portal *p, struct err *e)
 {
-	const struct gw_portal *at = p->owns_inner ? p->inner : p;
+	const struct gw_portal *at = doer(p);
 
 	return e && !e->detail && at->stmt.applied
 		   ? err_detail(e, "What the statement had written before is "
@@ -469,6 +511,7 @@ gw_portal_run(
 	if (!p->st->stmt || p->done)
 		return NULL;
 	e = partly(p, run(s, p, max_rows, more));
+	p->failed = e != NULL;
 	if (!e && p->idle && wants_none(p->st->stmt) && locks &&
 	    locks == s->locks)
 		gw_rowlocks_back(locks, before);

@@ -46,6 +46,8 @@ struct gw_statement {
 	const struct sql_stmt *stmt; /* NULL: an empty query */
 	uint32_t *given;             /* parameter types the client named */
 	uint32_t n_given;
+	/* Those that it may have been told of: a later plan may want others. */
+	uint32_t *told;
 	struct gw_plan *plan; /* NULL before the first gw_statement_plan */
 	bool by_sql;          /* PREPARE, not Parse */
 	bool no_params;       /* of a simple query */
@@ -88,6 +90,7 @@ struct gw_portal {
 	bool untold;   /* of a simple query: columns come before the rows */
 	bool opened;
 	bool done;
+	bool failed;     /* it cannot be run any more */
 	bool idle;       /* done, without any row */
 	const char *tag; /* when done */
 	bool spent; /* it has used up what a second run would need: its block,
@@ -225,6 +228,9 @@ void gw_statement_unref(struct gw_statement *st);
  * nothing for an empty query. */
 struct err *gw_statement_plan(
     struct gw_session *s, struct gw_statement *st, struct arena *a);
+/* 0A000 unless rows of `now` can be sent as those of `told`. */
+struct err *gw_plan_check_columns(
+    struct arena *a, const struct gw_plan *told, const struct gw_plan *now);
 /* e said, by a catalog of that version, that something does not exist: NULL
  * when there is a newer one, so that it is worth another try; else the error to
  * give, which is e unless the catalog could not be asked. */

@@ -123,10 +123,16 @@ execute(struct gw_session *s, struct gw_portal *p)
 	if (st->plan->prepared->utility)
 		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "EXECUTE of %s is not supported", sql_tag(st->stmt));
+	TRY(gw_plan_check_columns(p->arena, p->plan, st->plan));
 	p->inner = gw_portal_new(s, st);
 	p->owns_inner = true;
+	/* This may not be the first try. */
+	p->inner->contended_us = p->contended_us;
+	p->inner->end_us = p->end_us;
 	TRY(execute_params(p, ex, p->inner));
-	return gw_portal_open(s, p->inner);
+	TRY(gw_portal_open(s, p->inner));
+	p->kept = p->inner->kept;
+	return NULL;
 }
 
 static struct err *
@@ -290,13 +296,14 @@ open_cursor(struct gw_session *s, struct gw_portal *p, struct gw_portal *c,
 {
 	struct err *e;
 
-	if (!c->plan || !c->plan->columns ||
+	if (!c->plan || !c->plan->columns || c->failed ||
 	    c->st->stmt->kind == SQL_STMT_FETCH)
 		return ERR(p->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 		    "portal \"%s\" cannot be run", name);
 	if (c->opened)
 		return NULL;
 	e = gw_portal_open(s, c);
+	c->failed = e != NULL;
 	return e ? err_copy(p->arena, e) : NULL;
 }
 

@@ -284,4 +284,53 @@ def a_copy_whose_table_is_made_anew_fails_and_is_not_begun_again():
     equal(count("atom_anew"), 0)
 
 
+def run(c, *statements):
+    for sql in statements:
+        equal(w.error(c.query(sql)), {}, sql)
+
+
+@claim
+def a_parent_is_relied_on_whose_key_the_transaction_has_had_itself():
+    a, b = w.Conn(), w.Conn()
+    run(a, "drop table if exists had_child, had",
+        "create table had (id int primary key)",
+        "create table had_child (id int references had)",
+        "begin atomic", "insert into had values (1)", "delete from had")
+    run(b, "insert into had values (1)")
+    run(a, "insert into had_child values (1)")
+    run(b, "delete from had")
+    equal(w.error(a.query("commit")).get("C"), "40001")
+    equal(count("had_child"), 0)
+
+
+@claim
+def a_portal_that_has_failed_does_not_succeed_the_second_time():
+    c = fresh("atom_failed", 1)
+    run(c, "declare k cursor with hold for select 1 / (id - 1) "
+        "from atom_failed where tenant = 't'")
+    for sql, code in ("delete from atom_failed", "25000"), ("commit", "22012"):
+        c.send(once(sql), w.SYNC, w.execute(), w.SYNC)
+        equal(w.error(c.until_ready()).get("C"), code)
+        equal(w.error(c.until_ready()).get("C"), "55000")
+
+
+@claim
+def a_cursor_whose_table_is_made_anew_does_not_begin_again():
+    c = fresh("atom_cursor", 4)
+    run(c, "rollback", "begin", "declare k cursor for select id "
+        "from atom_cursor order by id for update", "fetch 2 from k")
+    fresh("atom_cursor", 4).close()
+    c.send(w.execute("k"), w.SYNC)
+    check([b"1"] not in w.rows(c.until_ready()), "a row came twice")
+
+
+@claim
+def a_parameter_follows_a_column_that_gets_another_type():
+    c = w.Conn()
+    run(c, "drop table if exists turns", "create table turns (primary key (id))",
+        "insert into turns (id, n) values (1, 1)")
+    c.send(once("update turns set n = 'x' where n = $1", ["1"]), w.SYNC)
+    equal(w.tags(c.until_ready()), ["UPDATE 1"])
+
+
 main()

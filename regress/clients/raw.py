@@ -509,4 +509,47 @@ def an_unknown_database_or_role_is_refused_by_name():
         equal(w.fields(got[at:])["C"], code)
 
 
+@claim
+def a_prepared_fetch_has_the_columns_of_the_cursor_of_its_time():
+    for make, use, drop in (("declare k cursor for", "fetch k", "close k"),
+                            ("prepare k as", "execute k", "deallocate k")):
+        c = w.Conn()
+        c.query("begin; %s select 'a', 'b', 'c', 'd', 'e', 'f'" % make)
+        c.send(w.parse(use, "s"), w.bind(portal="early", name="s"), w.SYNC)
+        equal(w.error(c.until_ready()), {})
+        c.query("%s; %s select 1" % (drop, make))
+        c.send(w.bind(name="s"), w.execute(), w.SYNC)
+        equal(w.rows(c.until_ready()), [[b"1"]])
+        if not os.environ.get("CLIENTS_ORACLE"):
+            c.send(w.execute("early"), w.SYNC)
+            equal(w.error(c.until_ready()).get("C"), "0A000")
+
+
+@claim
+def a_binary_parameter_keeps_its_meaning_when_its_table_is_made_anew():
+    c = w.Conn()
+    c.query("drop table if exists retyped; create table retyped (n int)")
+    c.send(w.parse("insert into retyped values ($1)", "s"), w.SYNC)
+    c.until_ready()
+    c.query("drop table retyped; create table retyped (n real)")
+    c.send(w.bind([struct.pack("!i", 7)], name="s", formats=[1]), w.execute(),
+           w.SYNC)
+    equal(w.error(c.until_ready()), {})
+    equal(w.rows(c.query("select n from retyped")), [[b"7"]])
+
+
+@claim
+def a_portal_of_execute_goes_on_after_a_definition():
+    c = w.Conn()
+    table(c, "goes_on", 3)
+    c.query("drop table if exists between_them")
+    c.query("begin; prepare e as select * from goes_on order by id for update")
+    c.send(w.parse("execute e"), w.bind(portal="p"), w.execute("p", 1), w.SYNC)
+    equal(len(w.rows(c.until_ready())), 1)
+    c.query("create table between_them (n int)")
+    c.query("update goes_on set t = 'later'; drop table between_them")
+    equal(w.rows(c.query("fetch all from p")),
+          [[b"1", b"row 1"], [b"2", b"row 2"]])
+
+
 main()

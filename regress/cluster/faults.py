@@ -7,6 +7,7 @@ import threading
 
 from lib import GONE, LONG, Cluster, Workload, main
 from claims import check, claim, equal, wait_for
+from sessions import Later
 
 import psycopg2
 
@@ -119,6 +120,7 @@ def a_leader_and_a_gateway_that_slept_read_nothing_stale():
 
 @claim
 def without_a_majority_nothing_is_acknowledged():
+    cluster.query("create table seems_empty (id int primary key)")
     load = Workload(cluster, timeout="1s")
     load.wait_more(100)
     for node in cluster.nodes[1:]:
@@ -132,6 +134,8 @@ def without_a_majority_nothing_is_acknowledged():
     equal(load.acked(), have, "acknowledged without a majority")
     # The copy that is left can be read by who asks for it.
     check(len(cluster.rows("counter", "one")) == 5, "ONE does not read")
+    check(cluster.refusal("set consistency one; set statement_timeout = '2s'; "
+                          "truncate seems_empty"), "TRUNCATE trusts one copy")
     for node in cluster.nodes[1:]:
         node.start()
     load.wait_all_writers()
@@ -227,6 +231,26 @@ def each_node_has_every_row():
 
 def after():
     cluster.revive()
+
+
+@claim
+def a_lock_that_is_lost_with_its_node_loses_no_update():
+    cluster.query("create table locked (id int primary key, n int)")
+    cluster.query("insert into locked values (0, 0), (1, 0)")
+    holders = cluster.connect(), cluster.connect()
+    for i, lock in enumerate(("update", "share")):
+        holders[i].cursor().execute(
+            "begin; select n from locked where id = %d for %s" % (i, lock))
+    for node in cluster.nodes:
+        node.kill()
+    for node in cluster.nodes:
+        node.start()
+    cluster.wait_works()
+    cluster.query("update locked set n = n + 10", gateway=1)
+    for i, c in enumerate(holders):
+        e = Later(c, "update locked set n = 1 where id = %d; commit" % i).end()
+        equal(e and e.pgcode, "40001")
+    equal(cluster.query("select n from locked"), [(10,), (10,)])
 
 
 main(before, after)

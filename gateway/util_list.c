@@ -185,7 +185,8 @@ list_tables(struct gw_session *s, struct gw_portal *p)
 		gw_session_notice(s, e);
 	}
 	while ((o = cl_each(p->env.catalog, CL_TABLE, &at)))
-		if (o->u.table.database == s->database)
+		if (o->u.table.database == s->database &&
+		    o->u.table.placement != CL_PLACEMENT_NOWHERE)
 			table_row(p, &o->u.table, counts, n);
 	return NULL;
 }

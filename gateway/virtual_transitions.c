@@ -100,7 +100,8 @@ add_table(struct sql_virtual_rows *out, struct arena *a, const struct known *k,
 	    cl_catalog_placement(c, t->goes_to ? t->goes_to : t->placement);
 	struct val *v;
 
-	if (!t->goes_to && !cl_placement_moves(p))
+	if (t->placement == CL_PLACEMENT_NOWHERE ||
+	    (!t->goes_to && !cl_placement_moves(p)))
 		return;
 	v = sql_virtual_add(out);
 	v[DATABASE] = val_str(EX_TEXT,

@@ -91,6 +91,8 @@ def a_witness_shows_what_the_cluster_has():
     equal(refused("insert into shown values (0, 'x')"), "25006")
     equal(refused("create table x (id int)"), "25006")
     equal(refused("select * from apart"), "0A000")
+    equal([r for r in ask("show tables") if r[0] == "apart"], [])
+    equal(ask("select * from skaidb.transitions"), [])
     equal(cluster.members()[4][1], "witness")
     for sql, code in (
             ("alter table apart set (witness = true)", "0A000"),

@@ -312,6 +312,24 @@ proposal_send(struct run *r, struct gw_proposal *p)
 		gw_call_begin(p->peer, p->call, kind_of(p), msg);
 }
 
+/* One of those that it names in the placement; 0: none. */
+static uint32_t
+table_in(
+    const struct cl_catalog *c, const struct cl_propose *m, uint32_t placement)
+{
+	for (uint32_t i = 0; i < m->n_writes + m->n_conds; i++) {
+		struct cur key =
+		    cur_of(i < m->n_writes ? m->writes[i].key
+					   : m->conds[i - m->n_writes].key);
+		const struct cl_object *o =
+		    cl_find(c, CL_TABLE, cur_be32(&key));
+
+		if (o && o->u.table.placement == placement)
+			return o->id;
+	}
+	return 0;
+}
+
 /* Has one of its groups no majority? */
 static bool
 is_away(const struct run *r, const struct gw_proposal *p)
@@ -324,8 +342,10 @@ is_away(const struct run *r, const struct gw_proposal *p)
 
 	do
 		if (gw_route_slot(now, placement, slot, &to) &&
-		    gw_stmt_away(r->stmt, &to, 0))
+		    gw_stmt_away(r->stmt, &to, 0)) {
+			r->stmt->away.table = table_in(now, &p->msg, placement);
 			return true;
+		}
 	while (p->errand && p->errand->group &&
 	       p->errand->group(p->errand, i++, &placement, &slot));
 	return false;

@@ -152,7 +152,8 @@ def who_asks_for_a_table_without_its_node_need_not_wait():
                   "with (nodes = ['skai2'])")
     cluster.nodes[1].kill()
     for sql in ("select * from gone where id = 1", "select count(*) from gone",
-                "insert into gone values (1)"):
+                "insert into gone values (1)",
+                "insert into gone values (1), (2)"):
         try:
             cluster.query("set statement_timeout = '10s'; " + sql)
             check(False, "it is down")
@@ -160,7 +161,8 @@ def who_asks_for_a_table_without_its_node_need_not_wait():
             check('"gone"' in str(e) and "skai2" in e.diag.message_detail, e)
     cluster.nodes[1].start()
     cluster.wait_works()
-    cluster.query("insert into gone values (1)")
+    wait_for(lambda: not cluster.refusal("insert into gone values (1)"), 60,
+             "it is back")
     cluster.query("drop table gone")
 
 

@@ -70,12 +70,15 @@ placement_wanted(struct gw_change *ch, const struct gw_placing *how,
 }
 
 /* May new tables that want this come there? Not where they would be called back
- * with the table that is on its way. */
+ * with the table that is on its way; nor while it moves to pins, of which one
+ * may be lost: only a table that is alone can turn then. */
 static bool
 is_open_to(const struct cl_object *p, const struct cl_placement *want)
 {
 	return p->id != CL_PLACEMENT_CATALOG && !p->u.placement.waits &&
 	       !p->u.placement.former && !p->u.placement.retired &&
+	       !(p->u.placement.n_pins &&
+		   cl_placement_moves(&p->u.placement)) &&
 	       cl_placement_same_wish(&p->u.placement, want);
 }
 

@@ -227,7 +227,10 @@ call_back_body(struct bench *b)
 	CHECK(is_pinned(p, 2) && cl_placement_moves(p) && !p->former);
 	e = alter(b, t, cancel, NULL);
 	CHECK(e && err_is(e, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE));
-	/* On its way back it may turn. */
+	/* On its way back it may turn, whoever comes to stay there. */
+	def.place.nodes = &first;
+	CHECK(!create(b, &def, STR("z")));
+	CHECK(!send_to(b, table_named(b, STR("z"))->id, other));
 	CHECK(!send_to(b, t, STR("skai1")));
 	/* Where it was it cannot stay now. */
 	CHECK(!gw_ddl_remove_node(&b->stmt, b->arena, first));

@@ -105,19 +105,22 @@ gw_counts(struct gw_stmt *s, struct arena *a, struct gw_table_count **counts,
 {
 	struct sums sums = {.arena = a};
 	const struct cl_object *o;
-	uint32_t *heard, n_heard = 0;
+	uint32_t *heard, n_heard = 0, members = 0;
 	size_t at = 0;
 
 	*missing = 0;
 	while (cl_each(s->catalog, CL_MEMBER, &at))
-		n_heard++;
-	heard = NEW_N(a, uint32_t, n_heard + 1);
-	at = n_heard = 0;
+		members++;
+	heard = NEW_N(a, uint32_t, members + 1);
+	at = 0;
 	while ((o = cl_each(s->catalog, CL_MEMBER, &at))) {
 		struct gw_peer *peer =
 		    gw_peers_member(s->worker->peers, s->catalog, o->id);
 
 		TRY(gw_stmt_check(s, a));
+		/* No slot lists a witness, but for its own gateways. */
+		if (o->u.member.witness && members > 1)
+			continue;
 		if (peer && ask(s, &sums, peer))
 			heard[n_heard++] = o->id;
 		else

@@ -84,6 +84,10 @@ def a_witness_shows_what_the_cluster_has():
     cluster.query("delete from shown where id > 10")
     shows("select count(*) from shown", [(10,)])
     equal(ask("select id from shown where v = 'v7'"), [(7,)])
+    for query in ask, cluster.query:
+        wait_for(lambda: ("shown", 10) in
+                 [(r[0], r[7]) for r in query("show tables")], 30,
+                 "each row is counted once")
     equal(ask("show in_hot_standby"), [("on",)])
     wait_for(lambda: ask(
         "select pg_last_xact_replay_timestamp() > now() - interval '5 s'") ==

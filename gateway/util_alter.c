@@ -436,8 +436,8 @@ set_options(struct altering *x, const struct sql_alter_cmd *cmd)
 static struct err *
 reset_options(struct altering *x, const struct sql_alter_cmd *cmd)
 {
-	const struct cl_placement *now =
-	    cl_catalog_placement(x->p->env.catalog, x->t->placement);
+	const struct cl_placement *now = cl_catalog_placement(
+	    x->p->env.catalog, x->t->goes_to ? x->t->goes_to : x->t->placement);
 	enum cl_placement_kind kind = now ? now->kind : CL_PLACE_CLUSTER;
 	bool away = false;
 

@@ -150,6 +150,7 @@ def what_waits_for_a_dead_node_holds_up_no_other_table():
 def who_asks_for_a_table_without_its_node_need_not_wait():
     cluster.query("create table gone (id int primary key) "
                   "with (nodes = ['skai2'])")
+    cluster.query("create table stuck (id int) with (nodes = ['skai2'])")
     cluster.nodes[1].kill()
     for sql in ("select * from gone where id = 1", "select count(*) from gone",
                 "insert into gone values (1)",
@@ -159,6 +160,11 @@ def who_asks_for_a_table_without_its_node_need_not_wait():
             check(False, "it is down")
         except errors.CannotConnectNow as e:
             check('"gone"' in str(e) and "skai2" in e.diag.message_detail, e)
+    # Nor can one leave these groups; what it was told last is its option.
+    cluster.query("alter table stuck set (replication = 2)")
+    e = cluster.refusal("alter table stuck reset (replication)")
+    check(e and e.pgcode == "55006", e)
+    cluster.query("drop table stuck")
     cluster.nodes[1].start()
     cluster.wait_works()
     wait_for(lambda: not cluster.refusal("insert into gone values (1)"), 60,

@@ -46,28 +46,59 @@ check_members(struct gw_change *ch, uint32_t level)
 	    "the cluster has heard of it.");
 }
 
+/* A placement has no name: one of its tables stands for it. */
+static const char *
+name_placement(struct gw_change *ch, uint32_t id)
+{
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(ch->catalog, CL_TABLE, &at)))
+		if (o->u.table.placement == id || o->u.table.goes_to == id)
+			return arena_printf(ch->own,
+			    "the move of table \"%.*s\"",
+			    STR_FMT(o->u.table.name));
+	return id == CL_PLACEMENT_DEFAULT
+		   ? "a move of copies"
+		   : "the removal of a dropped table's groups";
+}
+
+static struct err *
+needs_level(struct gw_change *ch, const struct cl_object *o)
+{
+	const char *what, *hint = "Drop it.";
+	uint32_t parent;
+	struct str name;
+
+	(void)cl_object_name(o, &parent, &name);
+	what = arena_printf(
+	    ch->own, "%s \"%.*s\"", cl_kind_name(o->kind), STR_FMT(name));
+	if (o->kind == CL_CLUSTER) {
+		what = "auto_join = off";
+		hint = "Use ALTER CLUSTER SET (auto_join = on).";
+	} else if (o->kind == CL_MEMBER) {
+		hint = o->u.member.leaves ? "Wait until it is removed."
+					  : "It is a witness: remove it.";
+	} else if (o->kind == CL_PLACEMENT) {
+		what = name_placement(ch, o->id);
+		hint = "Wait until that is over; start nodes that are down.";
+	}
+	return err_hint(
+	    ERR(ch->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+		"%s needs feature level %u", what, cl_object_level(o)),
+	    "%s", hint);
+}
+
 static struct err *
 check_objects(struct gw_change *ch, uint32_t level)
 {
 	for (enum cl_kind k = CL_COUNTER; k <= CL_KIND_MAX; k++) {
 		const struct cl_object *o;
-		uint32_t parent;
-		struct str name;
 		size_t at = 0;
 
-		while ((o = cl_each(ch->catalog, k, &at))) {
-			if (cl_object_level(o) <= level)
-				continue;
-			(void)cl_object_name(o, &parent, &name);
-			return err_hint(
-			    ERR(ch->arena,
-				ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-				"%s \"%.*s\" needs feature level %u",
-				cl_kind_name(k), STR_FMT(name),
-				cl_object_level(o)),
-			    "Wait until nothing moves, drop global indexes, "
-			    "and undo ALTER CLUSTER SET (auto_join = off).");
-		}
+		while ((o = cl_each(ch->catalog, k, &at)))
+			if (cl_object_level(o) > level)
+				return needs_level(ch, o);
 	}
 	return NULL;
 }

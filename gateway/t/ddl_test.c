@@ -218,6 +218,9 @@ call_back_body(struct bench *b)
 	e = send_to(b, t, STR("skai1"));
 	MUST(e && err_is(e, ERRCODE_OBJECT_IN_USE));
 	CHECK(strstr(e->hint, "CANCEL MOVE") != NULL);
+	e = gw_ddl_level(&b->stmt, b->arena, 1);
+	MUST(e);
+	CHECK_STR(e->message, "the move of table \"x\" needs feature level 2");
 	/* Who comes to stay there is not called back with it. */
 	def.place.nodes = &other;
 	CHECK(!create(b, &def, STR("y")));

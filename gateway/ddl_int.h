@@ -22,6 +22,7 @@ struct err *gw_change_run(struct gw_stmt *s, struct arena *a,
 /* By id or alias; NULL: there is none. */
 const struct cl_object *gw_member_find(
     const struct cl_catalog *c, struct str ref);
+struct err *gw_member_unknown(struct gw_change *ch, struct str ref);
 struct err *gw_member_leaves(
     struct gw_change *ch, const struct cl_object *member); /* 55006 */
 /* The placement for tables that ask for that, which is made if there is none.

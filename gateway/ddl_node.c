@@ -129,6 +129,14 @@ gw_ddl_level(struct gw_stmt *s, struct arena *a, uint32_t level)
 /* ---- members ---- */
 
 struct err *
+gw_member_unknown(struct gw_change *ch, struct str ref)
+{
+	return err_hint(ERR(ch->arena, ERRCODE_UNDEFINED_OBJECT,
+			    "node \"%.*s\" does not exist", STR_FMT(ref)),
+	    "SHOW CLUSTER lists the nodes' aliases and ids.");
+}
+
+struct err *
 gw_member_leaves(struct gw_change *ch, const struct cl_object *member)
 {
 	return ERR(ch->arena, ERRCODE_OBJECT_IN_USE,
@@ -139,9 +147,7 @@ static struct err *
 find(struct gw_change *ch, struct str ref, const struct cl_object **out)
 {
 	*out = gw_member_find(ch->catalog, ref);
-	return *out ? NULL
-		    : ERR(ch->arena, ERRCODE_UNDEFINED_OBJECT,
-			  "node \"%.*s\" does not exist", STR_FMT(ref));
+	return *out ? NULL : gw_member_unknown(ch, ref);
 }
 
 static bool

@@ -33,9 +33,7 @@ pins_wanted(struct gw_change *ch, const struct gw_placing *how,
 		    gw_member_find(ch->catalog, how->nodes[i]);
 
 		if (!m)
-			return ERR(ch->arena, ERRCODE_UNDEFINED_OBJECT,
-			    "node \"%.*s\" does not exist",
-			    STR_FMT(how->nodes[i]));
+			return gw_member_unknown(ch, how->nodes[i]);
 		if (m->u.member.leaves)
 			return gw_member_leaves(ch, m);
 		if (m->u.member.witness)

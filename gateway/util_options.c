@@ -123,8 +123,9 @@ gw_table_option(
 	if (o->space || (!nodes && strcmp(o->name, "replication") != 0))
 		return gw_option_unknown(a, o);
 	if (place->replication || place->n_nodes)
-		return gw_option_error(
-		    a, o, "replication and nodes exclude each other");
+		return err_hint(gw_option_error(a, o,
+				    "replication and nodes exclude each other"),
+		    "Give one of them, once: each node named has a copy.");
 	return nodes ? read_nodes(a, o, place)
 		     : gw_option_replication(a, o, &place->replication);
 }

@@ -137,11 +137,12 @@ sql_find_virtual(
 static struct err *
 is_virtual(struct arena *a, const struct sql_name *n)
 {
+	struct err *e = ERR(a, ERRCODE_WRONG_OBJECT_TYPE,
+	    "\"%s%s%s\" is a system view and can only be read by queries",
+	    n->schema ? n->schema : "", n->schema ? "." : "", n->name);
+
 	return err_at(
-	    ERR(a, ERRCODE_WRONG_OBJECT_TYPE,
-		"\"%s%s%s\" is a system view and can only be read by "
-		"queries",
-		n->schema ? n->schema : "", n->schema ? "." : "", n->name),
+	    err_hint(e, "It stores no rows that could be changed or placed."),
 	    n->position);
 }
 

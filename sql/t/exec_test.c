@@ -496,20 +496,24 @@ virtual_tables_are_read_like_others(void)
 		"ERROR 42703 8 column \"mass\" does not exist\n"},
 	    {"INSERT INTO sky.planets (name) VALUES ('pluto')",
 		"ERROR 42809 13 \"sky.planets\" is a system view and can only "
-		"be read by queries\n"},
+		"be read by queries\n"
+		"HINT It stores no rows that could be changed or placed.\n"},
 	    {"UPDATE sky.planets SET moons = 1",
 		"ERROR 42809 8 \"sky.planets\" is a system view and can only "
-		"be read by queries\n"},
+		"be read by queries\n"
+		"HINT It stores no rows that could be changed or placed.\n"},
 	    {"DELETE FROM sky.planets",
 		"ERROR 42809 13 \"sky.planets\" is a system view and can only "
-		"be read by queries\n"},
+		"be read by queries\n"
+		"HINT It stores no rows that could be changed or placed.\n"},
 	    {"SELECT count(__planets__.name) FROM __planets__",
 		"|4\nSELECT 1\n"},
 	    {"WITH __planets__ AS (SELECT 1 AS one) SELECT * FROM __planets__",
 		"|1\nSELECT 1\n"},
 	    {"DELETE FROM __planets__",
 		"ERROR 42809 13 \"__planets__\" is a system view and can only "
-		"be read by queries\n"},
+		"be read by queries\n"
+		"HINT It stores no rows that could be changed or placed.\n"},
 	    {"INSERT INTO t SELECT moons + 5 FROM sky.planets WHERE moons = 2",
 		"INSERT 0 1\n"},
 	};

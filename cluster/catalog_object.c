@@ -915,6 +915,9 @@ cl_object_level(const struct cl_object *o)
 {
 	const struct kind *k = kind_of(o->kind);
 
+	/* A flag without a format of its own. */
+	if (o->kind == CL_TABLE && o->u.table.unmirrored)
+		return 2;
 	return k && k->format_2 && format_of(k, o) >= k->format_2 ? 2 : 1;
 }
 

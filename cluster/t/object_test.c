@@ -284,6 +284,9 @@ fields_come_back_where_they_were(void)
 	CHECK(t->owner == 10 && str_eq(t->name, STR("t")));
 	CHECK(
 	    t->open && !t->unmirrored && t->version == 7 && t->placement == 1);
+	CHECK(cl_object_level(&back) == 1);
+	back.u.table.unmirrored = true;
+	CHECK(cl_object_level(&back) == 2);
 	CHECK(str_eq(t->pkey_name, STR("t_pkey")));
 	MUST(t->n_columns == 2 && t->n_pkey == 1);
 	CHECK(t->columns[0].typmod == -1 && t->columns[1].typmod == 655366);

@@ -44,28 +44,59 @@ check_members(struct gw_change *ch, uint32_t level)
 	    "Upgrade or remove them, and wait until SHOW CLUSTER says so.");
 }
 
+/* A placement has no name: one of its tables stands for it. */
+static const char *
+name_placement(struct gw_change *ch, uint32_t id)
+{
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(ch->catalog, CL_TABLE, &at)))
+		if (o->u.table.placement == id || o->u.table.goes_to == id)
+			return arena_printf(ch->own,
+			    "the move of table \"%.*s\"",
+			    STR_FMT(o->u.table.name));
+	return id == CL_PLACEMENT_DEFAULT
+		   ? "a move of copies"
+		   : "the removal of a dropped table's groups";
+}
+
+static struct err *
+needs_level(struct gw_change *ch, const struct cl_object *o)
+{
+	const char *what, *hint = "Drop it.";
+	uint32_t parent;
+	struct str name;
+
+	(void)cl_object_name(o, &parent, &name);
+	what = arena_printf(
+	    ch->own, "%s \"%.*s\"", cl_kind_name(o->kind), STR_FMT(name));
+	if (o->kind == CL_CLUSTER) {
+		what = "auto_join = off";
+		hint = "Use ALTER CLUSTER SET (auto_join = on).";
+	} else if (o->kind == CL_MEMBER) {
+		hint = o->u.member.leaves ? "Wait until it is removed."
+					  : "It is a witness: remove it.";
+	} else if (o->kind == CL_PLACEMENT) {
+		what = name_placement(ch, o->id);
+		hint = "Wait until that is over; start nodes that are down.";
+	}
+	return err_hint(
+	    ERR(ch->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+		"%s needs feature level %u", what, cl_object_level(o)),
+	    "%s", hint);
+}
+
 static struct err *
 check_objects(struct gw_change *ch, uint32_t level)
 {
 	for (enum cl_kind k = CL_COUNTER; k <= CL_KIND_MAX; k++) {
 		const struct cl_object *o;
-		uint32_t parent;
-		struct str name;
 		size_t at = 0;
 
-		while ((o = cl_each(ch->catalog, k, &at))) {
-			if (cl_object_level(o) <= level)
-				continue;
-			(void)cl_object_name(o, &parent, &name);
-			return err_hint(
-			    ERR(ch->arena,
-				ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-				"%s \"%.*s\" needs feature level %u",
-				cl_kind_name(k), STR_FMT(name),
-				cl_object_level(o)),
-			    "Wait until nothing moves, drop global indexes, "
-			    "and undo ALTER CLUSTER SET (auto_join = off).");
-		}
+		while ((o = cl_each(ch->catalog, k, &at)))
+			if (cl_object_level(o) > level)
+				return needs_level(ch, o);
 	}
 	return NULL;
 }
@@ -96,6 +127,14 @@ gw_ddl_level(struct gw_stmt *s, struct arena *a, uint32_t level)
 /* ---- members ---- */
 
 struct err *
+gw_member_unknown(struct gw_change *ch, struct str ref)
+{
+	return err_hint(ERR(ch->arena, ERRCODE_UNDEFINED_OBJECT,
+			    "node \"%.*s\" does not exist", STR_FMT(ref)),
+	    "SHOW CLUSTER lists the nodes' aliases and ids.");
+}
+
+struct err *
 gw_member_leaves(struct gw_change *ch, const struct cl_object *member)
 {
 	return ERR(ch->arena, ERRCODE_OBJECT_IN_USE,
@@ -106,9 +145,7 @@ static struct err *
 find(struct gw_change *ch, struct str ref, const struct cl_object **out)
 {
 	*out = gw_member_find(ch->catalog, ref);
-	return *out ? NULL
-		    : ERR(ch->arena, ERRCODE_UNDEFINED_OBJECT,
-			  "node \"%.*s\" does not exist", STR_FMT(ref));
+	return *out ? NULL : gw_member_unknown(ch, ref);
 }
 
 static bool

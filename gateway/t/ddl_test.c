@@ -218,6 +218,9 @@ call_back_body(struct bench *b)
 	e = send_to(b, t, STR("skai1"));
 	MUST(e && err_is(e, ERRCODE_OBJECT_IN_USE));
 	CHECK(strstr(e->hint, "CANCEL MOVE") != NULL);
+	e = gw_ddl_level(&b->stmt, b->arena, 1);
+	MUST(e);
+	CHECK_STR(e->message, "the move of table \"x\" needs feature level 2");
 	/* Who comes to stay there is not called back with it. */
 	def.place.nodes = &other;
 	CHECK(!create(b, &def, STR("y")));
@@ -227,7 +230,10 @@ call_back_body(struct bench *b)
 	CHECK(is_pinned(p, 2) && cl_placement_moves(p) && !p->former);
 	e = alter(b, t, cancel, NULL);
 	CHECK(e && err_is(e, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE));
-	/* On its way back it may turn. */
+	/* On its way back it may turn, whoever comes to stay there. */
+	def.place.nodes = &first;
+	CHECK(!create(b, &def, STR("z")));
+	CHECK(!send_to(b, table_named(b, STR("z"))->id, other));
 	CHECK(!send_to(b, t, STR("skai1")));
 	/* Where it was it cannot stay now. */
 	CHECK(!gw_ddl_remove_node(&b->stmt, b->arena, first));

@@ -626,17 +626,21 @@ follow_voters(struct st_node *n, struct arena *a)
 	struct cl_catalog *c = st_catalog_pin(n, a);
 	const struct cl_placement *p =
 	    cl_catalog_placement(c, CL_PLACEMENT_CATALOG);
+	const struct st_group *g = st_group_exactly(n, st_catalog_gid);
+	uint32_t count = p ? p->slots[0].n : 0, first = 0;
 	struct err *e = ERR(
 	    a, ERRCODE_CONNECTION_FAILURE, "no voter of the catalog is known");
 
-	for (uint32_t i = 0; p && i < p->slots[0].n && !stopping(n); i++) {
-		struct teller t = {.member = p->slots[0].members[i]};
+	/* Who is taken out hears that from the leader, by no entry. */
+	for (uint32_t i = 0; g && i < count; i++)
+		if (p->slots[0].members[i] == g->leader)
+			first = i;
+	for (uint32_t i = 0; e && i < count && !stopping(n); i++) {
+		struct teller t = {
+		    .member = p->slots[0].members[(first + i) % count]};
 
-		if (t.member == n->id.member)
-			continue;
-		e = fetch_changes(n, a, &t, POLL_US);
-		if (!e)
-			return NULL;
+		if (t.member != n->id.member)
+			e = fetch_changes(n, a, &t, POLL_US);
 	}
 	return e;
 }
@@ -646,6 +650,7 @@ static struct err *
 follow_once(struct st_node *n, struct arena *a)
 {
 	const struct st_group *g = st_group_find(n, CL_PLACEMENT_CATALOG, 0);
+	uint64_t version = cl_catalog_version(n->catalog.snap);
 	struct err *e;
 	struct teller t = {.member = 0};
 	struct str list;
@@ -661,6 +666,10 @@ follow_once(struct st_node *n, struct arena *a)
 	list = addresses(n, a);
 	while (e && (t.addr = str_next_item(&list)).len && !stopping(n))
 		e = fetch_changes(n, a, &t, POLL_US);
+	/* Who had no news may be cut off, or a voter no more. */
+	if (!e && version == cl_catalog_version(n->catalog.snap) &&
+	    !stopping(n))
+		e = st_catalog_fresh(n, a, true);
 	return e;
 }
 

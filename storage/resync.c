@@ -83,8 +83,12 @@ whom_to_ask(struct pull *p)
 	struct st_group *g = p->group;
 	struct st_resync *r = &g->resync;
 	uint32_t self = p->node->id.member, n = g->n_members;
-	uint32_t known = r->hint ? r->hint : g->leader;
+	uint32_t known = st_group_follows(g);
 
+	/* Who has left the group long ago gives hints of that time. */
+	if (!known || known == r->refused ||
+	    !st_catalog_is_member(p->node, g->gid))
+		known = r->hint ? r->hint : g->leader;
 	r->hint = 0;
 	if (known && known != self && known != r->refused &&
 	    st_link_alive(p->node, known))

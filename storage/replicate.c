@@ -17,6 +17,8 @@
 #define PAUSE_MAX_US 1000000u
 /* Entries that a member which keeps up may lack. */
 #define NEAR 64u
+/* Bytes of a log that is sent from its beginning to where its slot moves. */
+#define WHOLE_LOG_MAX 4096u
 
 /* ---- who gets what ---- */
 
@@ -554,6 +556,17 @@ finish_head(struct frame *f, struct st_progress *p, struct cl_append_head *h)
 		mark(p);
 }
 
+/* Who comes with nothing fetches a copy, which keeps to its rate, also where
+ * the log is still whole. */
+static bool
+is_too_much(const struct st_progress *p)
+{
+	return p->learner && !p->witness && p->next == 1 &&
+	       p->group->applied > 1 &&
+	       p->group->gid.placement != CL_PLACEMENT_CATALOG &&
+	       p->group->log_bytes > WHOLE_LOG_MAX;
+}
+
 static void
 add_group(struct frame *f, struct st_progress *p)
 {
@@ -566,7 +579,9 @@ add_group(struct frame *f, struct st_progress *p)
 	head_of(p, &h);
 	/* The entry before the first to send is gone, too, unless it is the
 	 * newest applied one, whose ballot is known. */
-	if (g->trimmed && p->next <= g->trimmed + 1 && p->next <= g->applied) {
+	if ((g->trimmed && p->next <= g->trimmed + 1 &&
+		p->next <= g->applied) ||
+	    is_too_much(p)) {
 		h.behind = 1;
 		h.prev = g->trimmed;
 		finish_head(f, p, &h);

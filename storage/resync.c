@@ -18,6 +18,7 @@
 #include "storage/pass.h"
 #include "storage/peer.h"
 #include "storage/slice.h"
+#include "storage/throttle.h"
 #include "storage/txns.h"
 
 /* Groups at once; the others wait for their turn. */
@@ -115,7 +116,8 @@ ask(struct pull *p, struct arena *a, struct cl_resync_get *m)
 	m->placement = g->gid.placement;
 	m->slot = g->gid.slot;
 	m->epoch = g->gid.epoch;
-	m->bytes = n->conf.resync_page;
+	m->bytes = m->what == CL_RESYNC_ROWS ? st_throttle_page(g)
+					     : n->conf.resync_page;
 	/* Whoever asks does not lead; others need not wait for the lease. */
 	m->round = 0;
 	if (g->promise.member == n->id.member &&
@@ -148,22 +150,6 @@ ask(struct pull *p, struct arena *a, struct cl_resync_get *m)
 		n, reply.catalog, world_mono_us(n->world) + CATALOG_US))
 		return NULL;
 	return page;
-}
-
-/* Keeps to the rate that all moves to this node share, or all other copies. */
-static void
-throttle(const struct st_group *g, size_t bytes)
-{
-	struct st_node *n = g->node;
-	bool moves = st_config_comes(g, n->id.member);
-	uint64_t rate = moves ? n->conf.move_rate : n->conf.resync_rate;
-	uint64_t *free_us = moves ? &n->move_free_us : &n->resync_free_us;
-	uint64_t now = world_mono_us(n->world);
-	uint64_t until = *free_us > now ? *free_us : now;
-
-	*free_us = until + (uint64_t)bytes * 1000000 / (rate + 1);
-	while (n->state <= ST_NODE_SERVING && world_mono_us(n->world) < until)
-		cond_wait(&n->wakeup, until);
 }
 
 static bool
@@ -722,7 +708,7 @@ note_page(struct pull *p, const struct cl_resync_page *page)
 	r->bytes += bytes;
 	metric_add(M_NODE_RESYNC_ROWS, page->n_rows);
 	metric_add(M_NODE_RESYNC_BYTES, bytes);
-	throttle(p->group, bytes);
+	st_throttle(p->group, bytes);
 }
 
 /* How long to wait for something: others may have to do until then. */

@@ -186,8 +186,6 @@ def a_move_keeps_to_its_rate_and_goes_on_after_a_kill():
     (here, there), node = sorted(cluster.members())[:2], cluster.nodes[1]
     cluster.query("create table slow (id int primary key, v text) "
                   "with (nodes = '%d')" % here)
-    # Out of groups that it shares, so that no log has its rows.
-    cluster.query("create table stays (id int) with (nodes = '%d')" % here)
     cluster.query("insert into slow select g, repeat('x', 1000) "
                   "from generate_series(1, 5000) g")
     node.terminate()
@@ -201,7 +199,7 @@ def a_move_keeps_to_its_rate_and_goes_on_after_a_kill():
     node.start()
     still()
     equal(cluster.query("select count(*) from slow"), [(5000,)])
-    cluster.query("drop table slow, stays")
+    cluster.query("drop table slow")
 
 
 def leading(number):

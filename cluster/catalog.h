@@ -506,6 +506,10 @@ bool cl_placement_has(const struct cl_placement *p, uint32_t member);
  * it does not move. `out` has room for CL_COPIES_MAX; returns how many. */
 uint32_t cl_slot_from(const struct cl_slot_map *s, uint32_t *out);
 uint32_t cl_slot_to(const struct cl_slot_map *s, uint32_t *out);
+/* Does a count of rows go by the member's copy of that slot? Not by one that a
+ * move is still making. */
+bool cl_placement_counts(
+    const struct cl_placement *p, uint32_t slot, uint32_t member);
 /* Who leads the slot, as far as the catalog can tell. While it moves that is
  * one who had a copy before: others may have none yet, or one of long ago, and
  * would only wait. */

@@ -208,6 +208,19 @@ cl_slot_to(const struct cl_slot_map *s, uint32_t *out)
 	return listed(s, s->to, out);
 }
 
+bool
+cl_placement_counts(
+    const struct cl_placement *p, uint32_t slot, uint32_t member)
+{
+	const struct cl_slot_map *s = &p->slots[slot];
+	uint32_t whole[CL_COPIES_MAX],
+	    n = listed(s, p->finalized ? s->to : s->from, whole);
+
+	while (n && whole[n - 1] != member)
+		n--;
+	return n > 0;
+}
+
 uint32_t
 cl_slot_leader(const struct cl_slot_map *s)
 {

@@ -6,6 +6,9 @@
 
 /* A node that is only started again is there sooner. */
 #define AWAY_US 3000000u
+/* Whether old or new owners vote in a group that moves only its own log says:
+ * so many rounds in vain, which take about as long, say it too. */
+#define MOVING_ROUNDS 45u
 
 static bool
 is_away(const struct gw_stmt *s, uint32_t member)
@@ -17,22 +20,34 @@ is_away(const struct gw_stmt *s, uint32_t member)
 	return !p || gw_peer_away_us(p, s->begun_us) >= AWAY_US;
 }
 
-bool
-gw_stmt_away(struct gw_stmt *s, const struct gw_route *to, uint32_t table)
+/* Are too many of these away? */
+static bool
+lacks_majority(struct gw_stmt *s, const uint32_t *members, uint32_t n,
+    struct gw_away *away)
 {
-	struct gw_away away = {
-	    .table = table, .placement = to->placement, .of = to->n};
+	away->n = 0;
+	away->of = n;
+	for (uint32_t i = 0; i < n; i++)
+		if (is_away(s, members[i]))
+			away->members[away->n++] = members[i];
+	/* Any copy will do then. */
+	return s->consistency == CL_ONE ? away->n == n : away->n * 2 >= n;
+}
+
+bool
+gw_stmt_away(struct gw_stmt *s, const struct gw_route *to, uint32_t table,
+    unsigned rounds)
+{
+	struct gw_away away = {.table = table, .placement = to->placement};
 	const struct cl_placement *p = cl_catalog_placement(
 	    gw_catalog_now(s->worker->catalog), to->placement);
+	const struct cl_slot_map *slot = p ? &p->slots[to->slot] : NULL;
+	uint32_t members[CL_COPIES_MAX];
 
-	/* Who votes in a group that moves only its own log says. */
-	if (!p || !to->n || p->slots[to->slot].to)
+	if (!slot || (slot->to && rounds < MOVING_ROUNDS))
 		return false;
-	for (uint32_t i = 0; i < to->n && i < CL_COPIES_MAX; i++)
-		if (is_away(s, to->members[i]))
-			away.members[away.n++] = to->members[i];
-	/* Any copy will do then. */
-	if (s->consistency == CL_ONE ? away.n < to->n : away.n * 2 < to->n)
+	if (!lacks_majority(s, members, cl_slot_from(slot, members), &away) &&
+	    !lacks_majority(s, members, cl_slot_to(slot, members), &away))
 		return false;
 	s->away = away;
 	return true;

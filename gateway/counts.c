@@ -69,7 +69,8 @@ gw_counts_once(const struct cl_placement *p, const uint32_t *heard,
 
 		for (unsigned i = 0; i < p->slots[s].n; i++)
 			copies +=
-			    is_heard(heard, n_heard, p->slots[s].members[i]);
+			    is_heard(heard, n_heard, p->slots[s].members[i]) &&
+			    cl_placement_counts(p, s, p->slots[s].members[i]);
 		slots += copies > before;
 	}
 	if (copies == slots)

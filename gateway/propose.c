@@ -342,7 +342,7 @@ is_away(const struct run *r, const struct gw_proposal *p)
 
 	do
 		if (gw_route_slot(now, placement, slot, &to) &&
-		    gw_stmt_away(r->stmt, &to, 0)) {
+		    gw_stmt_away(r->stmt, &to, 0, p->aim.rounds)) {
 			r->stmt->away.table = table_in(now, &p->msg, placement);
 			return true;
 		}

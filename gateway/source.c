@@ -49,6 +49,18 @@ gw_source_dropped(
 }
 
 struct err *
+gw_source_there(
+    struct gw_source *src, struct arena *a, const struct cl_table *t)
+{
+	const struct cl_catalog *now =
+	    gw_catalog_now(src->stmt->worker->catalog);
+
+	return cl_placement_gone(now, gw_route_placement(now, t))
+		   ? gw_source_dropped(src, a, t)
+		   : NULL;
+}
+
+struct err *
 gw_source_fresh(
     struct gw_source *src, struct arena *a, const struct cl_table *t)
 {

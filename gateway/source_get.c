@@ -420,7 +420,8 @@ get_away(struct get *g)
 	for (size_t i = 0; i < g->n; i++)
 		if (!g->wants[i].done &&
 		    gw_route_row(now, g->what->table, g->keys[i], &to) &&
-		    gw_stmt_away(s, &to, g->what->table->id))
+		    gw_stmt_away(
+			s, &to, g->what->table->id, g->wants[i].aim.rounds))
 			return true;
 	return false;
 }
@@ -433,6 +434,7 @@ get_pause(struct get *g)
 	struct gw_stmt *stmt = g->src->stmt;
 	unsigned pace = 1;
 
+	TRY(gw_source_there(g->src, g->arena, g->what->table));
 	for (size_t i = 0; i < g->n; i++) {
 		const struct want *want = &g->wants[i];
 

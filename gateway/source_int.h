@@ -34,6 +34,9 @@ struct err *gw_source_stale(struct gw_source *src, struct arena *a);
 /* Nodes say that the table is dropped: 42P01, or 40001 when it was replaced. */
 struct err *gw_source_dropped(
     struct gw_source *src, struct arena *a, const struct cl_table *t);
+/* The same if its groups are gone, so that no node would say so; else NULL. */
+struct err *gw_source_there(
+    struct gw_source *src, struct arena *a, const struct cl_table *t);
 /* As gw_source_stale when the catalog has another state of the
  * table by now than the statement was planned with. */
 struct err *gw_source_fresh(

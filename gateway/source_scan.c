@@ -517,7 +517,8 @@ feed_away(const struct feed *st)
 
 	for (uint32_t i = 0; i < st->msg.n_slots; i++)
 		if (scan_route(sc, st->msg.slots[i].slot, &to) &&
-		    gw_stmt_away(sc->src->stmt, &to, sc->what->table->id))
+		    gw_stmt_away(sc->src->stmt, &to, sc->what->table->id,
+			sc->whom[to.slot].aim.rounds))
 			return true;
 	return false;
 }
@@ -705,6 +706,8 @@ feed_poll(struct feed *st)
 	if (!st->call_arena || st->call.state != GW_CALL_DONE)
 		return NULL;
 	feed_trace(st);
+	TRY(gw_source_there(
+	    st->scan->src, st->scan->arena, st->scan->what->table));
 	if (st->call.result == GW_FAILED)
 		return feed_failed(st);
 	if (st->call.result == GW_OK && st->call.reply_kind != CL_MSG_PAGE) {
@@ -920,6 +923,7 @@ scan_new(struct gw_source *src, struct arena *a,
 		sc->filter = buf_view(&filter);
 		sc->local_filter = sc->filter.len > CL_EXPR_MAX / 2;
 	}
+	TRY(gw_source_there(src, a, what->table));
 	if (!p)
 		return gw_stmt_unreached(src->stmt, a,
 		    "The catalog has no placement of the table yet.");

@@ -107,8 +107,10 @@ struct err *gw_stmt_unreached(
  * none. */
 const char *gw_stmt_at_node(struct arena *a, uint32_t member, const char *why);
 /* Before a pause: have most nodes of the group been away for a while? Then
- * gw_stmt_unreached names them, and there is nothing to wait for. */
-bool gw_stmt_away(struct gw_stmt *s, const struct gw_route *to, uint32_t table);
+ * gw_stmt_unreached names them, and there is nothing to wait for. `rounds`: how
+ * often all of them were asked in vain. */
+bool gw_stmt_away(struct gw_stmt *s, const struct gw_route *to, uint32_t table,
+    unsigned rounds);
 struct err *gw_stmt_away_error(struct gw_stmt *s, struct arena *a);
 /* Waits before try number n (from 1) of something refused: false, at once, at
  * the deadline or when cancelled. */

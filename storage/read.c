@@ -187,7 +187,7 @@ is_copy(const struct counts_job *j, uint32_t table, uint16_t slot)
 		return true; /* being purged */
 	p = cl_catalog_placement(j->catalog, id);
 	return p && slot < p->n_slots &&
-	       (j->witness || cl_slot_has(&p->slots[slot], j->member));
+	       (j->witness || cl_placement_counts(p, slot, j->member));
 }
 
 static void

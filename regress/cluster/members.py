@@ -195,6 +195,7 @@ def a_move_keeps_to_its_rate_and_goes_on_after_a_kill():
     wait_for(lambda: any(done >= 25 for done, _ in progress()), 60,
              "a tenth has moved")
     check(time.monotonic() - begun > 3, "500 kB came too soon")
+    equal(cluster.query("select rows from skaidb.transitions"), [(5000,)])
     node.kill()
     node.start()
     still()

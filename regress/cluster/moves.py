@@ -175,6 +175,43 @@ def who_asks_for_a_table_without_its_node_need_not_wait():
 
 
 @claim
+def nor_when_the_table_was_sent_away_from_there_too_late():
+    cluster.query("create table late (id int primary key) with (nodes = '4')")
+    cluster.nodes[3].kill()
+    alter("alter table late set (nodes = '1')")
+    for sql in "select count(*) from late", "insert into late values (1)":
+        e = cluster.refusal(sql)
+        check(e.pgcode == "57P03" and "Down: skai4" in str(e), e)
+    cluster.nodes[3].start()
+    cluster.query("drop table late")
+
+
+@claim
+def who_outlives_a_table_and_its_groups_is_told_that_it_was_dropped():
+    cluster.query("create table brief (id int primary key) with (nodes = '1,4')")
+    placement = cluster.query(
+        "select skaidb.placement_of('brief', 1)")[0][0]["placement"]
+    late = {"begin; insert into brief values (1)": "commit",
+            "begin; declare c cursor for select * from brief": "fetch c",
+            "begin; declare c cursor for select * from brief where id = 2":
+            "fetch c"}
+    curs = [cluster.connect().cursor() for _ in late]
+    for cur, sql in zip(curs, late):
+        cur.execute(sql)
+    cluster.query("drop table brief")
+    wait_for(lambda: not cluster.query(
+        "select 1 from skaidb.groups where placement = %s", (placement,)), 60,
+             "its groups are gone")
+    for cur, sql in zip(curs, late.values()):
+        try:
+            cur.execute(sql)
+            check(sql != "commit", "a dropped table took rows")
+        except errors.UndefinedTable:
+            pass
+        cur.connection.close()
+
+
+@claim
 def copies_leave_a_node_that_is_down():
     cluster.query("create table leaves (id int primary key)")
     cluster.query("insert into leaves select g from generate_series(1, 50) g")

@@ -2,6 +2,8 @@
  * joining (storage/join.c). */
 #include "gateway/ddl_int.h"
 
+#include "gateway/facts.h"
+
 static struct err *
 decide_cluster(struct gw_change *ch, void *arg)
 {
@@ -101,6 +103,31 @@ check_objects(struct gw_change *ch, uint32_t level)
 	return NULL;
 }
 
+/* Moves are over when a majority has their entries. The others have to read
+ * these, too. */
+static struct err *
+check_logs(struct gw_change *ch)
+{
+	struct gw_group_facts groups;
+
+	gw_facts_groups(
+	    ch->stmt->worker, ch->own, gw_facts_deadline(ch->stmt), &groups);
+	for (uint32_t i = 0; i < groups.n; i++) {
+		const struct cl_object *m = cl_find(
+		    ch->catalog, CL_MEMBER, groups.items[i].info.unmoved);
+
+		if (m)
+			return err_hint(
+			    ERR(ch->arena,
+				ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+				"logs that node \"%.*s\" has yet to apply need "
+				"feature level %u",
+				STR_FMT(m->u.member.alias), CL_LEVEL_MOVES),
+			    "Let it catch up, with the newer build.");
+	}
+	return NULL;
+}
+
 static struct err *
 decide_level(struct gw_change *ch, void *arg)
 {
@@ -113,6 +140,8 @@ decide_level(struct gw_change *ch, void *arg)
 		    CL_FEATURE_LEVEL);
 	TRY(check_members(ch, *level));
 	TRY(check_objects(ch, *level));
+	if (*level < CL_LEVEL_MOVES && *level < o.u.cluster.level)
+		TRY(check_logs(ch));
 	o.u.cluster.level = *level;
 	cl_ddl_replace(ch->ddl, &o);
 	return NULL;

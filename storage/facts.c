@@ -129,6 +129,16 @@ st_facts_member(struct st_node *n, struct arena *a, struct cl_member_info *out)
 
 /* ---- groups ---- */
 
+/* Has its log ever changed its members, or let a table go? */
+static bool
+has_moved(const struct st_group *g)
+{
+	for (uint32_t i = 0; i < g->n_schemas; i++)
+		if (g->schemas[i].version == ST_SCHEMA_LEFT)
+			return true;
+	return g->changed_to.n > 0;
+}
+
 static struct cl_group_info
 info_of(const struct st_group *g, struct arena *a)
 {
@@ -148,6 +158,8 @@ info_of(const struct st_group *g, struct arena *a)
 		if (p->witness)
 			continue;
 		i.incomplete += p->resyncing;
+		if (p->applied < g->moved_at && has_moved(g))
+			i.unmoved = p->member;
 		if (g->committed - lag_of(p) < i.least)
 			i.least = g->committed - lag_of(p);
 		raise_to(&i.lag_us, lag_us_of(p));

@@ -207,6 +207,8 @@ add_pending(struct st_group *g, struct st_pending *p, bool write)
 	g->last_ballot = e->ballot;
 	g->last_stamp = e->stamp;
 	g->born = true;
+	if (e->kind == ST_ENTRY_MEMBERS || e->kind == ST_ENTRY_LEAVE)
+		g->moved_at = e->index;
 	g->log_bytes += p->bytes.len;
 	g->node->log.bytes += p->bytes.len;
 	g->n_schemas_ahead += is_of_schemas(e);
@@ -537,7 +539,7 @@ st_group_reset(struct st_group *g, const struct st_group_record *r)
 	ASSERT(r->applied >= g->applied && g->state == ST_GROUP_FOLLOWING);
 	drop_pending(g);
 	g->last = g->flushed = g->committed = g->applied = r->applied;
-	g->durable = g->trimmed = g->matched = r->applied;
+	g->durable = g->trimmed = g->matched = g->moved_at = r->applied;
 	g->last_ballot = g->applied_ballot = r->ballot;
 	g->last_stamp = g->applied_stamp = r->stamp;
 	g->floor = r->floor;

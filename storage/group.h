@@ -123,7 +123,9 @@ struct st_group {
 	uint32_t members[CL_COPIES_MAX];
 	uint32_t n_members;
 	struct st_members changed_to;
-	bool moving;      /* its members are being changed from here */
+	uint64_t
+	    moved_at; /* no later entry changes members, or lets tables go */
+	bool moving;  /* its members are being changed from here */
 	uint64_t offered; /* slots' version by which another was to lead */
 	uint32_t offers;  /* in vain, since it handed over last */
 	bool born;        /* it has state of its own here, be it empty */

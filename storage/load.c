@@ -235,7 +235,7 @@ static void
 take_record(struct st_group *g, const struct st_group_record *r)
 {
 	g->last = g->committed = g->applied = g->durable = r->applied;
-	g->matched = r->applied;
+	g->matched = g->moved_at = r->applied;
 	g->last_ballot = g->applied_ballot = r->ballot;
 	g->last_stamp = g->applied_stamp = r->stamp;
 	g->floor = r->floor;

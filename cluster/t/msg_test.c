@@ -26,7 +26,7 @@ static struct cl_group_index indexes[] = {{1, 2, 3, 5, 4}};
 static struct cl_group_ballot ballots[] = {{1, 2, 3, 4, 5, 6}};
 static struct cl_member_seen seen[] = {{2, 3, 4, 5, 6, 7}};
 static struct cl_group_info group_infos[] = {
-    {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 1, {"\x0b\0\0\0", 4}, 12}};
+    {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 1, {"\x0b\0\0\0", 4}, 12, 13}};
 static struct cl_table_digest digest_list[] = {{16384, 5, 0x0102030405060708}};
 
 static const struct cl_hello hello = {.cluster = {"0123456789abcdef", 16},
@@ -511,7 +511,7 @@ static const struct sample {
 	"01 02000000 0300 01 "
 	"01000000 0200 03000000 0400000000000000 0500000000000000 "
 	"0600000000000000 0700000000000000 0800000000000000 "
-	"0900000000000000 0a000000 01 040b000000 0c000000"},
+	"0900000000000000 0a000000 01 040b000000 0c000000 0d000000"},
     {CL_MSG_LEAD, &lead_msg,
 	"01000000 0200 03000000 0400000000000000 05000000"},
     {CL_MSG_CANVASS, &canvass_msg, "04766f7465"},

@@ -264,7 +264,19 @@ def restart(node, option, value):
 @claim
 def builds_of_two_levels_work_together():
     wait_for(lambda: not error("alter cluster set feature level 1"), 60,
-             "nothing is left of earlier moves")
+             "groups of dropped tables are gone")
+    cluster.query("alter cluster set feature level 2")
+    # A table goes to groups of its own while a member is away.
+    cluster.query("create table missed (id int primary key)")
+    cluster.nodes[0].kill()
+    cluster.query("alter table missed set (replication = 3)")
+    wait_for(lambda: "has yet to apply" in str(
+        cluster.refusal("alter cluster set feature level 1")), 60,
+             "the logs are in the way")
+    cluster.nodes[0].start()
+    wait_for(lambda: not error("alter cluster set feature level 1"), 60,
+             "it has caught up")
+    cluster.query("drop table missed")
     load = Workload(cluster, timeout=PATIENT)
     for old in (True, False):
         for i, node in enumerate(cluster.nodes):

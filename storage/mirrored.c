@@ -225,7 +225,8 @@ list_groups(struct asking *q)
 	while ((o = cl_each(q->catalog, CL_PLACEMENT, &at))) {
 		const struct cl_placement *p = &o->u.placement;
 
-		for (uint32_t i = 0; i < p->n_slots && !p->waits; i++) {
+		for (uint32_t i = 0; i < p->n_slots && !p->waits && !p->retired;
+		     i++) {
 			struct st_gid gid = {
 			    o->id, (uint16_t)i, p->slots[i].epoch};
 
@@ -364,8 +365,6 @@ is_whole(const struct st_group *g)
 		return !g->mark;
 	if (g->applied < g->mark || (g->incomplete && !g->resync.away))
 		return false;
-	if (cl_placement_retired(g->node->catalog.snap, g->gid.placement))
-		return true; /* its parts are of no table */
 	parts = g->txns ? st_txns_parts(g->txns) : NULL;
 	return !parts || list_empty(parts) ||
 	       LIST_ENTRY(parts->next, struct st_part, link)->e.index > g->mark;

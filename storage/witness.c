@@ -149,6 +149,14 @@ group_of(struct st_node *n, struct st_gid gid)
 	return g && st_group_loaded(g) ? g : NULL;
 }
 
+/* Its parts are of no table. */
+static bool
+is_retired(struct st_node *n, struct st_gid gid)
+{
+	return cl_placement_retired(n->catalog.snap, gid.placement) &&
+	       st_witness_has_catalog(n);
+}
+
 /* Nothing comes of it any more. That it went has raised a doubt, which lasts
  * until all that had to do with it is applied. */
 static bool
@@ -167,7 +175,7 @@ has_parts(struct st_node *n, const struct st_entry *e, uint32_t i)
 	const struct st_group *g = group_of(n, e->participants[i]);
 	const struct st_tx *x;
 
-	if (is_gone(n, e->participants[i]))
+	if (is_retired(n, e->participants[i]))
 		return true;
 	if (!g || is_past(g, e->deadline))
 		return g;
@@ -203,7 +211,7 @@ has_resolved(struct st_node *n, struct st_gid gid, const struct st_txn *txn)
 	const struct st_tx *x =
 	    g && g->txns ? st_txns_find(g->txns, txn) : NULL;
 
-	return (g && (!x || list_empty(&x->parts))) || is_gone(n, gid);
+	return (g && (!x || list_empty(&x->parts))) || is_retired(n, gid);
 }
 
 /* Are all parts of the transactions carried out here? If not, their decisions

@@ -93,7 +93,8 @@ check(struct watch *w, struct st_node *witness)
 		uint64_t applied = g ? g->applied : 0;
 
 		if (applied < k->committed &&
-		    !cl_placement_gone(witness->catalog.snap, k->gid.placement))
+		    !cl_placement_retired(
+			witness->catalog.snap, k->gid.placement))
 			run_fail(w->run,
 			    "the witness says that it has everything, and of "
 			    "slot %u of placement %u it has entries up to "

@@ -236,7 +236,8 @@ check_schemas(const struct st_prop *p)
 		if (!t)
 			return CL_REFUSE_DROPPED;
 		if (c->arg != t->version ||
-		    c->arg < st_group_schema(p->group, t->id))
+		    (c->arg < st_group_schema(p->group, t->id) &&
+			!mutate("closed_by_apply")))
 			return CL_REFUSE_CATALOG;
 	}
 	return CL_REFUSE_NONE;

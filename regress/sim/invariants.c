@@ -6,7 +6,7 @@
 
 #include "base/err.h"
 #include "base/map.h"
-#include "storage/entry.h"
+#include "storage/group.h"
 
 /* An entry as whoever applied it first saw it. */
 struct first {
@@ -42,6 +42,7 @@ struct group {
 	size_t n_tops, cap_tops;
 	struct copy *copies;
 	struct map *ops;
+	struct map *closed; /* by table: the index at which it was */
 };
 
 /* A transaction over several groups, as entries of any of them tell of it. */
@@ -106,6 +107,7 @@ group_of(struct invariants *v, struct st_gid gid)
 	g = NEW(v->arena, struct group);
 	g->gid = gid;
 	g->ops = map_new(v->arena);
+	g->closed = map_new(v->arena);
 	map_put(v->groups, buf_view(&b), g);
 	v->counts.groups++;
 	return g;
@@ -287,6 +289,27 @@ check_txn(struct invariants *v, const struct inv_event *e,
 	}
 }
 
+/* I5: a table's rows are one group's at a time. Whoever still goes by the slot
+ * map of before is refused. */
+static void
+check_scope(struct invariants *v, struct group *g, const struct inv_event *e,
+    const struct st_entry *entry)
+{
+	if (entry->kind == ST_ENTRY_SCHEMA &&
+	    entry->version == ST_SCHEMA_CLOSED)
+		map_put(g->closed, MAP_KEY(&entry->table),
+		    arena_dup(v->arena, &e->index, sizeof e->index));
+	for (uint32_t i = 0; i < entry->n_writes; i++) {
+		struct cur key = cur_of(entry->writes[i].key);
+		uint32_t table = cur_be32(&key);
+		const uint64_t *closed = map_get(g->closed, MAP_KEY(&table));
+
+		if (closed && *closed < e->index)
+			complain(v, e, "it writes table %u, which was closed",
+			    table);
+	}
+}
+
 static void
 check_first(struct invariants *v, struct group *g, const struct inv_event *e,
     struct first *f)
@@ -315,6 +338,7 @@ check_first(struct invariants *v, struct group *g, const struct inv_event *e,
 		    show(v, &entry.ballot), show(v, &before->ballot));
 	if (before && before->stamp >= entry.stamp)
 		complain(v, e, "its stamp is not above that before");
+	check_scope(v, g, e, &entry);
 	if (entry.kind == ST_ENTRY_PROPOSAL || entry.with_op)
 		check_op(v, g, e, &entry.op);
 	if (st_entry_of_txn(entry.kind) && entry.kind != ST_ENTRY_SETTLED)

@@ -430,7 +430,8 @@ cl_member_named(struct str alias)
 {
 	uint64_t id;
 
-	return alias.len && alias.len <= CL_ALIAS_MAX && !str_u64(alias, &id);
+	return alias.len && alias.len <= CL_ALIAS_MAX && !str_u64(alias, &id) &&
+	       !memchr(alias.p, ',', alias.len);
 }
 
 const struct cl_object *

@@ -373,8 +373,8 @@ size_t cl_catalog_changes(const struct cl_catalog *c, uint64_t since,
 
 const struct cl_object *cl_find(
     const struct cl_catalog *c, enum cl_kind kind, uint32_t id);
-/* May a member have this alias? One that is a number would be taken for an id.
- */
+/* May a member have this alias? One that is a number would be taken for an id,
+ * one with a comma for a list. */
 bool cl_member_named(struct str alias);
 /* By name within a parent (0 for cluster-wide kinds: role, database, member
  * (alias); database for schema; schema for table). */

@@ -155,6 +155,8 @@ bind_into(struct gw_session *s, struct gw_portal *p, const struct wire_bind *m)
 		    "statement \"%.*s\" requires %u",
 		    m->n_params, STR_FMT(m->statement), want);
 	p->ex = gw_settings_derived(s->settings)->ex;
+	p->ex.relation_id = gw_session_relation_id;
+	p->ex.arg = s;
 	p->params = NEW_N(p->arena, struct val, want + 1);
 	p->n_params = want;
 	for (uint32_t i = 0; i < want; i++)

@@ -407,6 +407,18 @@ names_witness(const struct sql_alter_cmd *cmd)
 }
 
 static struct err *
+add_place(struct altering *x, struct gw_placing *place)
+{
+	for (uint32_t i = 0; i < x->n; i++)
+		if (x->list[i].op == &gw_alter_place)
+			return ERR(x->a, ERRCODE_INVALID_PARAMETER_VALUE,
+			    "the placement of table \"%.*s\" is changed twice",
+			    STR_FMT(x->t->name));
+	add(x, &gw_alter_place, place);
+	return NULL;
+}
+
+static struct err *
 set_options(struct altering *x, const struct sql_alter_cmd *cmd)
 {
 	struct gw_placing *place = NEW(x->a, struct gw_placing);
@@ -428,7 +440,7 @@ set_options(struct altering *x, const struct sql_alter_cmd *cmd)
 		    "is created",
 		    STR_FMT(x->t->name));
 	if (place->replication || place->n_nodes)
-		add(x, &gw_alter_place, place);
+		TRY(add_place(x, place));
 	return NULL;
 }
 

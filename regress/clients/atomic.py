@@ -76,6 +76,14 @@ def an_error_leaves_it_open_in_either_protocol():
 
 
 @claim
+def a_sequence_may_be_named_by_a_parameter():
+    c = w.Conn()
+    c.query("drop sequence if exists named; create sequence named")
+    c.send(once("select nextval($1)", ["named"]), w.SYNC)
+    equal(w.rows(c.until_ready()), [[b"1"]])
+
+
+@claim
 def the_partition_may_be_a_parameter():
     c = fresh("atom_p")
     c.query("rollback")

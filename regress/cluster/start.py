@@ -200,6 +200,22 @@ def reset_forgets():
 
 
 @claim
+def a_cluster_is_placed_and_starts_again_without_a_removed_node():
+    up("--nodes", "3")
+    for sql in ("create table cold (primary key (id)) with (replication = 1)",
+                "create table hot (primary key (k)) with (nodes = ['skai2'])",
+                "alter table cold set (replication = 2)",
+                "alter table hot set (nodes = ['skai3'])",
+                "alter cluster remove node 'skai2'"):
+        query(sql)
+    wait_for(lambda: len(query("show cluster")) == 2, 60, "it is removed")
+    start("--stop")
+    said = up("--nodes", "3")
+    check("node-2 was removed" in said, said)
+    equal(query("select count(*) from hot"), [(0,)])
+
+
+@claim
 def wrong_options_are_named():
     for options in (["--nodes", "many"], ["--port"], ["--bogus"],
                     ["--replication", "3"], ["--gateways", "0"],

@@ -25,6 +25,8 @@ alter cluster add node 'nonsense';
 alter cluster remove node 'nobody';
 alter node 'nobody' set name 'x';
 alter node 'skai1' set name '7';
+alter node 'skai1' set name 'a,b';
+alter table t set (replication = 2), set (nodes = '1');
 alter table t cancel move;
 alter table nope cancel move;
 alter table if exists nope cancel move;

@@ -84,6 +84,9 @@ const struct conf_item st_conf_items[] = {
     {"storage.lock_memory", CONF_BYTES, "256MB", 1 << 20, 1ll << 40, "SIZE",
 	"Memory for the keys of transactions that are being committed, about "
 	"100 bytes and the key for each row; beyond, more are refused."},
+    {"storage.row_locks_max", CONF_INT, "10000", 0, 1000000, "N",
+	"Rows that one transaction may lock at this node; beyond, others do "
+	"not wait for it, and it fails if they come first."},
     {"storage.requests_max", CONF_INT, "1024", 1, 65536, "N",
 	"Requests under way per connection; beyond, it is not read from."},
     {"storage.connections_max", CONF_INT, "1024", 1, 65536, "N",
@@ -141,6 +144,7 @@ st_conf_defaults(struct st_conf *c)
 	    .decision_age_us = 60000000u,
 	    .sweep_interval_us = 5000000u,
 	    .lock_memory = 256u << 20,
+	    .row_locks_max = 10000,
 	    .part_small = 32u << 10,
 	    .resolve_bytes = 1u << 20,
 	    .held_entries = 8192,
@@ -193,6 +197,7 @@ st_conf_read(const struct conf *c, struct st_conf *out)
 	out->sweep_interval_us =
 	    (uint64_t)conf_int(c, "storage.sweep_interval");
 	out->lock_memory = (uint64_t)conf_int(c, "storage.lock_memory");
+	out->row_locks_max = (uint32_t)conf_int(c, "storage.row_locks_max");
 	out->requests_max = (uint32_t)conf_int(c, "storage.requests_max");
 	out->connections_max = (uint32_t)conf_int(c, "storage.connections_max");
 	out->drain_us = (uint64_t)conf_int(c, "storage.drain");

@@ -225,7 +225,7 @@ held_new(struct st_node *n, struct st_holder *h, const struct cl_lock *m)
 
 		if (st_locks_has(&n->rowlocks->locks, &h->by, key, lock))
 			continue;
-		if (h->n + k >= ST_SESSION_ROWS_MAX && !is_outcome(key))
+		if (h->n + k >= n->conf.row_locks_max && !is_outcome(key))
 			break;
 		wants[k].lock = lock;
 		wants[k++].key = arena_str(h->arena, key);

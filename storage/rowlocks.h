@@ -13,10 +13,8 @@
 
 /* A session that is not heard of for so long is gone. */
 #define ST_SESSION_GONE_US 15000000u
-/* Further rows of a session are read without being locked, but for that which
- * says that its transaction lives. */
-#define ST_SESSION_ROWS_MAX 10000u
-/* Who leads a group since less than this has yet to hear of such rows again. */
+/* Who leads a group since less than this has yet to hear again of the rows
+ * whose locks say that a transaction lives. */
 #define ST_SESSION_HEARD_US 10000000u
 
 void st_rowlocks_open(struct st_node *n);

@@ -41,7 +41,7 @@ struct gw_change {
 	 * GW_IF_PRESENT, GW_IF_NEVER_THERE) relied on. Readers do not see it.
 	 */
 	bool idle;
-	bool guarded; /* idle, and locked against all who would change it */
+	bool guarded; /* idle, and no later stamp will do instead */
 	/* Idle, and locked against all others who lock it so: it gets a new
 	 * stamp, by which one of them who was let in by mistake is found out.
 	 */

@@ -103,9 +103,7 @@ get_below(const struct getting *g)
 		g->found[g->at[i]] = found[i];
 		if (found[i] && relies(g))
 			TRY(gw_overlay_rely(g->os, g->arena, g->what->table,
-			    &rows[i],
-			    g->os->src.stmt->locks ? g->what->lock
-						   : SQL_ROW_FREE));
+			    &rows[i], g->what->lock));
 		if (found[i] && g->what->stays)
 			TRY(gw_overlay_stays(
 			    g->os, g->arena, g->what->table, &rows[i]));

@@ -359,7 +359,7 @@ gw_overlay_rely(struct gw_overlay_source *os, struct arena *a,
 	    .stamp = row->stamp,
 	    .idle = true,
 	    .guarded = lock >= SQL_ROW_SHARE,
-	    .locked = lock >= SQL_ROW_NO_KEY_UPDATE};
+	    .locked = os->src.stmt->locks && lock >= SQL_ROW_NO_KEY_UPDATE};
 	const struct gw_change *old =
 	    gw_overlay_any(os->overlay, t->id, row->key);
 

@@ -230,19 +230,34 @@ next_change(
 	UNREACHABLE();
 }
 
-/* A row that was read FOR UPDATE or SHARE has to be as it was then, not as it
- * was when it is written: its lock may have been lost in between. */
-static void
-as_when_locked(
-    const struct writing *wr, const struct sql_write *w, struct gw_change *c)
+static bool
+asks_for_row(const struct gw_change *c)
 {
-	const struct gw_change *read =
-	    gw_overlay_any(wr->os->overlay, w->table->id, w->key);
+	return c->cond == GW_IF_STAMP || c->cond == GW_IF_PRESENT;
+}
 
-	if (!read || !read->guarded)
+/* c takes the place of an idle change, if there is one. What was done since
+ * rests on that, and its lock may have been lost: so c has to ask as much. */
+static void
+keep_asking(const struct gw_overlay *o, struct gw_change *c)
+{
+	const struct gw_change *old =
+	    gw_overlay_any(o, c->table->t->id, c->key);
+
+	if (!old || !old->idle || !gw_change_matters(old))
 		return;
-	c->cond = GW_IF_STAMP;
-	c->stamp = read->stamp;
+	c->locked |= c->idle && old->locked;
+	if (c->cond != GW_IF_ANY && asks_for_row(c) != asks_for_row(old)) {
+		/* There and not there: COMMIT finds no row with this stamp. */
+		c->cond = GW_IF_STAMP;
+		c->stamp = 0;
+		c->guarded = c->idle;
+	} else if (old->guarded ||
+		   (c->cond == GW_IF_ANY && !asks_for_row(old))) {
+		c->cond = old->cond;
+		c->stamp = old->stamp;
+		c->guarded = c->idle && old->guarded;
+	}
 }
 
 static struct err *
@@ -278,9 +293,9 @@ write_one(struct writing *wr, struct sql_write *w)
 			   ? gw_reads_changed(wr->arena)
 			   : NULL;
 	}
-	if (!old && os->rules.applied == GW_AT_COMMIT)
-		as_when_locked(wr, w, &c);
 	TRY(table_of(wr, w->table, &c.table));
+	if (!old)
+		keep_asking(os->overlay, &c);
 	TRY(gw_source_encode(&os->src, wr->arena, w, &c.value));
 	TRY(gw_overlay_put(os->overlay, &c));
 	if (!os->rules.bytes_max ||
@@ -360,18 +375,9 @@ gw_overlay_rely(struct gw_overlay_source *os, struct arena *a,
 	    .idle = true,
 	    .guarded = lock >= SQL_ROW_SHARE,
 	    .locked = os->src.stmt->locks && lock >= SQL_ROW_NO_KEY_UPDATE};
-	const struct gw_change *old =
-	    gw_overlay_any(os->overlay, t->id, row->key);
-
-	/* Nobody may have been there since it was locked, also if it is asked
-	 * for less now. */
-	if (old && old->guarded) {
-		c.guarded = true;
-		c.locked |= old->locked;
-		c.stamp = old->stamp;
-	}
 
 	TRY(table_of(&wr, t, &c.table));
+	keep_asking(os->overlay, &c);
 	return gw_overlay_put(os->overlay, &c);
 }
 
@@ -386,9 +392,10 @@ gw_overlay_stays(struct gw_overlay_source *os, struct arena *a,
 	    gw_overlay_any(os->overlay, t->id, row->key);
 
 	/* What is asked of it already is as much. */
-	if (old && gw_change_matters(old))
+	if (old && (!old->idle || asks_for_row(old)))
 		return NULL;
 	TRY(table_of(&wr, t, &c.table));
+	keep_asking(os->overlay, &c);
 	return gw_overlay_put(os->overlay, &c);
 }
 

@@ -113,7 +113,8 @@ size_t gw_overlay_count(
  * rows and asks for others' children has none to go through. */
 void gw_overlay_rows(struct gw_overlay_view v, uint32_t table,
     void (*fn)(void *arg, const struct gw_change *c), void *arg);
-/* Has COMMIT to do with it? An INSERT that was deleted again asks nothing. */
+/* Has COMMIT to do with it? An INSERT that was deleted again asks nothing,
+ * unless other writes went with it. */
 bool gw_change_matters(const struct gw_change *c);
 /* Each change that COMMIT has to do with, by table and key: idle ones are those
  * that are relied on. */

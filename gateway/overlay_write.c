@@ -223,6 +223,10 @@ next_change(
 		c->idle = w->kind == SQL_DELETE &&
 			  (old->cond == GW_IF_ABSENT ||
 			      old->cond == GW_IF_STILL_ABSENT);
+		/* If others have made the row meanwhile, the entries and the
+		 * children that go with it are theirs. */
+		if (c->idle && w->tied)
+			c->cond = GW_IF_NEVER_THERE;
 		return true;
 	case SQL_UPSERT:
 		return true;
@@ -293,6 +297,10 @@ write_one(struct writing *wr, struct sql_write *w)
 			   ? gw_reads_changed(wr->arena)
 			   : NULL;
 	}
+	/* Its INSERT has seen that the key was free. */
+	if (c.idle && os->rules.reads)
+		TRY(gw_reads_row(
+		    os->rules.reads, wr->arena, w->table, w->key, 0));
 	TRY(table_of(wr, w->table, &c.table));
 	if (!old)
 		keep_asking(os->overlay, &c);

@@ -124,7 +124,9 @@ note_up(struct sql_exec *x, struct arena *a, struct sql_tie *t,
 	case SQL_REFERS:
 		break;
 	}
-	if (e->old && refers_alike(t->k, e->old, e->next))
+	/* Under another key it is a new child to who looks for children. */
+	if (e->old && str_eq(e->key, e->next_key) &&
+	    refers_alike(t->k, e->old, e->next))
 		return NULL;
 	TRY(sql_foreign_of_child(a, t->k, e->next, &key));
 	if (map_get(t->needed, key))

@@ -9,12 +9,18 @@
 
 #define DEADLINE_MS 10000u
 
+enum purpose {
+	CLAIM,
+	CONFIRM, /* changes nothing: are both rows there, at one time? */
+	PEEK     /* the same, without the row: who has its value? */
+};
+
 /* What one transaction is about: the first rows that are left. */
 struct asking {
 	struct st_claims *c;
 	struct st_claim **of;
 	uint32_t n;
-	bool only; /* changes nothing: are both rows there, at one time? */
+	enum purpose to;
 	struct cl_commit m;
 };
 
@@ -55,13 +61,14 @@ add_entries(struct asking *x, uint16_t slot)
 
 		if (k->slot != slot)
 			continue;
-		if (x->only) {
+		if (x->to == CONFIRM) {
 			add_cond(&x->m, CL_COND_STAMP, k->entry_key, k->taken);
 			continue;
 		}
 		if (!mutate("unique_claim_unconditioned"))
 			add_cond(&x->m, CL_COND_ABSENT, k->entry_key, 0);
-		add_write(&x->m, CL_WRITE_PUT, k->entry_key, k->entry);
+		if (x->to == CLAIM)
+			add_write(&x->m, CL_WRITE_PUT, k->entry_key, k->entry);
 	}
 }
 
@@ -76,11 +83,11 @@ add_rows(struct asking *x)
 	buf_be32(&id, t->id);
 	begin_part(x, x->c->gid.slot);
 	add_cond(&x->m, CL_COND_SCHEMA, buf_view(&id), t->version);
-	for (uint32_t i = 0; i < x->n; i++) {
+	for (uint32_t i = 0; i < x->n && x->to != PEEK; i++) {
 		const struct st_claim *k = x->of[i];
 
 		add_cond(&x->m, CL_COND_STAMP, k->key, k->stamp);
-		if (!x->only && !mutate("unique_untouched"))
+		if (x->to == CLAIM && !mutate("unique_untouched"))
 			add_write(&x->m, CL_WRITE_TOUCH, k->key, STR_NONE);
 	}
 }
@@ -173,7 +180,7 @@ look(struct asking *x, const struct cl_proposed *out)
 static enum st_claimed
 confirm(struct st_claims *c, struct st_claim *k)
 {
-	struct asking x = {.c = c, .of = &k, .n = 1, .only = true};
+	struct asking x = {.c = c, .of = &k, .n = 1, .to = CONFIRM};
 	struct cl_proposed out;
 
 	switch (ask(&x, &out)) {
@@ -197,15 +204,30 @@ take_left(struct asking *x, uint32_t most)
 			x->of[x->n++] = &c->list[i];
 }
 
+/* A row that is locked or changed all the time is never had as it was read. But
+ * its writers have given it its entry. */
+static void
+peek_first(struct st_claims *c)
+{
+	struct asking x = {.c = c, .to = PEEK};
+	struct cl_proposed out;
+
+	take_left(&x, 1);
+	if (ask(&x, &out) == CL_FALSE)
+		(void)look(&x, &out);
+}
+
 /* Which row it is that stands in the way is found by halving. */
 enum st_claimed
 st_claim_all(struct st_claims *c)
 {
 	uint32_t most = c->n;
 
+	if (c->again)
+		peek_first(c);
 	for (;;) {
 		struct asking x = {.c = c};
-		struct cl_proposed out;
+		struct cl_proposed out = {0};
 
 		take_left(&x, most);
 		if (!x.n)
@@ -224,7 +246,10 @@ st_claim_all(struct st_claims *c)
 			most = x.n / 2;
 			break;
 		default:
-			return ST_CLAIM_LATER;
+			if (out.reason != CL_REFUSE_LOCKED || x.n == 1)
+				return ST_CLAIM_LATER;
+			most = x.n / 2;
+			break;
 		}
 	}
 }

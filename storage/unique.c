@@ -25,6 +25,7 @@ struct walk {
 			  * known */
 	bool clear;      /* they went */
 	struct buf upto; /* the last row that is done, its whole key */
+	bool again;      /* the next one was tried in vain */
 	struct str why;
 	uint8_t session[16];
 	uint64_t sequence;
@@ -255,6 +256,7 @@ take(struct st_node *n, struct walk *w, struct batch *b)
 	enum st_claimed got = c->n ? st_claim_all(c) : ST_CLAIMED;
 	const struct st_claim *left = first_left(c, w);
 
+	w->again = left != NULL;
 	switch (got) {
 	case ST_CLAIMED:
 		if (b->upto.len) {
@@ -294,6 +296,7 @@ one_batch(struct st_node *n, struct walk *w)
 	c->def = cl_catalog_index(c->catalog, w->index);
 	c->table = c->def ? cl_catalog_table(c->catalog, c->def->table) : NULL;
 	c->gid = w->gid;
+	c->again = w->again;
 	memcpy(c->session, w->session, sizeof c->session);
 	c->sequence = &w->sequence;
 	c->list = NEW_N(s->arena, struct st_claim, ST_CLAIMS_MAX);

@@ -32,6 +32,7 @@ struct st_claims {
 	uint64_t *sequence;
 	struct st_claim *list; /* by key */
 	uint32_t n;
+	bool again; /* the batch before ended at the first one */
 };
 
 enum st_claimed {

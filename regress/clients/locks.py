@@ -645,4 +645,29 @@ def execute_runs_again_when_its_table_changes_while_it_waits():
     equal(one(watch, "select sum(n) from lck_exec"), 4)
 
 
+@claim
+def a_unique_index_is_built_over_a_row_that_is_always_locked():
+    watch, over = table("lck_hot", 1000), threading.Event()
+
+    def write(c):
+        while not over.is_set():
+            try:
+                run(c, update("lck_hot", 700))
+                time.sleep(0.03)
+                c.commit()
+            except errors.SerializationFailure:
+                c.rollback()
+
+    writers = [threading.Thread(target=write, args=(connect(),))
+               for _ in range(4)]
+    for t in writers:
+        t.start()
+    try:
+        equal(Later(watch, "create unique index on lck_hot (n, id)").end(), None)
+    finally:
+        over.set()
+        for t in writers:
+            t.join()
+
+
 main()

@@ -464,7 +464,7 @@ reset_options(struct altering *x, const struct sql_alter_cmd *cmd)
 		    (strcmp(o->name, "nodes") == 0 && kind == CL_PLACE_PINS);
 	}
 	if (away)
-		add(x, &gw_alter_place, NEW(x->a, struct gw_placing));
+		TRY(add_place(x, NEW(x->a, struct gw_placing)));
 	return NULL;
 }
 

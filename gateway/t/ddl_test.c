@@ -233,7 +233,8 @@ call_back_body(struct bench *b)
 	/* On its way back it may turn, whoever comes to stay there. */
 	def.place.nodes = &first;
 	CHECK(!create(b, &def, STR("z")));
-	CHECK(!send_to(b, table_named(b, STR("z"))->id, other));
+	CHECK(
+	    !send_to(b, id_of(b, CL_TABLE, CL_SCHEMA_PUBLIC, STR("z")), other));
 	CHECK(!send_to(b, t, STR("skai1")));
 	/* Where it was it cannot stay now. */
 	CHECK(!gw_ddl_remove_node(&b->stmt, b->arena, first));

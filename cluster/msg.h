@@ -14,7 +14,7 @@
 #include "cluster/stamp.h"
 #include "cluster/token.h"
 
-#define CL_FORMAT        2
+#define CL_FORMAT        3
 #define CL_FRAME_HEADER  40
 #define CL_FRAME_TRAILER 8
 #define CL_FEATURE_LEVEL 2

@@ -34,6 +34,16 @@ gw_portal_free(struct gw_portal *p)
 }
 
 void
+gw_portal_add_inner(struct gw_portal *p, struct gw_statement *st)
+{
+	p->inner = gw_portal_new(p->session, st);
+	p->owns_inner = true;
+	/* This may not be the first try. */
+	p->inner->contended_us = p->contended_us;
+	p->inner->end_us = p->end_us;
+}
+
+void
 gw_portal_drop_inner(struct gw_portal *p)
 {
 	gw_portal_free(p->inner);
@@ -80,7 +90,7 @@ gw_session_drop_newer(
 	drop_named(s, keep, n, true);
 }
 
-/* Of EXECUTE, the portal of what it runs. */
+/* Of EXECUTE and COPY TO, the portal of what it runs. */
 static struct gw_portal *
 doer(struct gw_portal *p)
 {

@@ -81,8 +81,8 @@ struct gw_portal {
 	/* Where rows come from: one of these, or none. */
 	struct sql_cursor *cursor;
 	struct gw_rows *rows;
-	struct gw_portal *inner; /* EXECUTE: its own; FETCH: the cursor's */
-	bool owns_inner;         /* EXECUTE */
+	struct gw_portal *inner; /* its own, or (FETCH) the cursor's */
+	bool owns_inner;         /* EXECUTE, COPY TO */
 	bool inner_limited;      /* FETCH: at most inner_left more rows */
 	uint64_t inner_left;
 	size_t row_at;
@@ -285,6 +285,9 @@ struct gw_portal *gw_portal_new(struct gw_session *s, struct gw_statement *st);
 void gw_portal_free(struct gw_portal *p);
 /* The same for the inner one, if there is one. */
 void gw_portal_drop_inner(struct gw_portal *p);
+/* Gives p an inner portal of its own, not yet open. When that fails so that st
+ * would be run again, p is. */
+void gw_portal_add_inner(struct gw_portal *p, struct gw_statement *st);
 /* Runs for at most max_rows rows (0: all), writing DataRows; *more when it
  * stopped at the limit. */
 struct err *gw_portal_run(

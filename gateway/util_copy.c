@@ -322,10 +322,22 @@ put_header(
 	put_line(s, o, f, n);
 }
 
+/* As late as can be: until then the query may be run again. */
+static void
+put_start(
+    struct gw_session *s, struct gw_portal *p, const struct wire_copy_opts *o)
+{
+	p->spent = true;
+	wire_copy_out(&s->out, 0, p->inner->plan->n_columns);
+	if (o->header)
+		put_header(s, p->inner, o);
+}
+
 static struct err *
-put_rows(struct gw_session *s, struct gw_portal *in,
+put_rows(struct gw_session *s, struct gw_portal *p,
     const struct wire_copy_opts *o, uint64_t *count)
 {
+	struct gw_portal *in = p->inner;
 	struct arena *row = arena_new(in->arena, "copy row");
 	uint32_t n = in->plan->n_columns;
 
@@ -335,6 +347,8 @@ put_rows(struct gw_session *s, struct gw_portal *in,
 
 		arena_reset(row);
 		TRY(gw_portal_next(in, row, &vals));
+		if (!*count)
+			put_start(s, p, o);
 		if (!vals)
 			return NULL;
 		f = NEW_N(row, struct wire_copy_field, n + 1);
@@ -405,9 +419,9 @@ query_of(
 }
 
 static struct err *
-copy_out(struct gw_session *s, struct gw_portal *p, const struct sql_copy *copy,
-    struct gw_portal *in)
+copy_out(struct gw_session *s, struct gw_portal *p, const struct sql_copy *copy)
 {
+	struct gw_portal *in = p->inner;
 	struct wire_copy_opts o;
 	const char **names;
 	uint64_t count;
@@ -419,11 +433,7 @@ copy_out(struct gw_session *s, struct gw_portal *p, const struct sql_copy *copy,
 	for (uint32_t i = 0; i < n; i++)
 		names[i] = in->plan->columns[i].name;
 	TRY(gw_copy_options(p->arena, copy, names, n, &o));
-	p->spent = true;
-	wire_copy_out(&s->out, 0, n);
-	if (o.header)
-		put_header(s, in, &o);
-	TRY(put_rows(s, in, &o, &count));
+	TRY(put_rows(s, p, &o, &count));
 	wire_copy_done(&s->out);
 	p->tag = arena_printf(p->arena, "COPY %llu", (unsigned long long)count);
 	return NULL;
@@ -433,7 +443,6 @@ static struct err *
 copy_to(struct gw_session *s, struct gw_portal *p, const struct sql_copy *copy)
 {
 	struct gw_statement *st = gw_statement_new(s);
-	struct gw_portal *in = NULL;
 	struct err *e = query_of(p, copy, st);
 
 	if (!e)
@@ -442,12 +451,14 @@ copy_to(struct gw_session *s, struct gw_portal *p, const struct sql_copy *copy)
 		e = ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "COPY query must have a RETURNING clause");
 	if (!e) {
-		in = gw_portal_new(s, st);
-		e = copy_out(s, p, copy, in);
+		gw_portal_add_inner(p, st);
+		e = copy_out(s, p, copy);
 	}
 	if (e)
 		e = err_copy(p->arena, e);
-	gw_portal_free(in);
+	/* Otherwise it has failed, and knows whether another try would help. */
+	if (p->spent)
+		gw_portal_drop_inner(p);
 	gw_statement_unref(st);
 	return e;
 }

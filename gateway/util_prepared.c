@@ -124,11 +124,7 @@ execute(struct gw_session *s, struct gw_portal *p)
 		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "EXECUTE of %s is not supported", sql_tag(st->stmt));
 	TRY(gw_plan_check_columns(p->arena, p->plan, st->plan));
-	p->inner = gw_portal_new(s, st);
-	p->owns_inner = true;
-	/* This may not be the first try. */
-	p->inner->contended_us = p->contended_us;
-	p->inner->end_us = p->end_us;
+	gw_portal_add_inner(p, st);
 	TRY(execute_params(p, ex, p->inner));
 	TRY(gw_portal_open(s, p->inner));
 	p->kept = p->inner->kept;

@@ -631,18 +631,24 @@ def who_has_waited_for_a_key_of_several_types_still_finds_it():
 
 
 @claim
-def execute_runs_again_when_its_table_changes_while_it_waits():
+def a_change_runs_again_for_a_new_index_whatever_it_is_wrapped_in():
     if os.environ.get("CLIENTS_ORACLE"):
         return
-    watch, a, b = table("lck_exec"), connect(), alone()
-    run(a, "select * from lck_exec for update")
-    run(b, "prepare u as update lck_exec set n = n + 1")
-    later = Later(b, "execute u")
-    check(later.waits())
-    run(watch, "create index on lck_exec (n)")
-    a.rollback()
-    equal(later.end(), None)
-    equal(one(watch, "select sum(n) from lck_exec"), 4)
+    change = "update lck_exec set n = n + 1 returning n"
+    for sql, rows in (
+            (change, [(1,)] * 4), ("execute u", [(1,)] * 4),
+            ("copy (%s) to stdout (header)" % change, ["n"] + ["1"] * 4)):
+        for session in alone, connect:
+            watch, a, b = table("lck_exec"), connect(), session()
+            run(a, "select * from lck_exec for update")
+            run(b, "prepare u as " + change)
+            later = Later(b, sql)
+            check(later.waits(), sql)
+            run(watch, "create index on lck_exec (n)")
+            a.rollback()
+            equal((later.end(), later.rows), (None, rows), sql)
+            b.commit()
+            equal(one(watch, "select sum(n) from lck_exec"), 4, sql)
 
 
 @claim

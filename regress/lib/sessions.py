@@ -1,4 +1,5 @@
 """Several sessions of one test, by psycopg2: who has to wait for whom."""
+import io
 import threading
 
 import psycopg2
@@ -39,8 +40,13 @@ class Later:
     def run(self):
         try:
             q = self.c.cursor()
-            q.execute(self.sql)
-            self.rows = q.fetchall() if q.description else None
+            if " to stdout" in self.sql:
+                out = io.StringIO()
+                q.copy_expert(self.sql, out)
+                self.rows = out.getvalue().splitlines()
+            else:
+                q.execute(self.sql)
+                self.rows = q.fetchall() if q.description else None
         except psycopg2.Error as e:
             self.error = e
 

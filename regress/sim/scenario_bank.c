@@ -48,6 +48,7 @@ struct bank {
 	size_t n_seen, cap_seen;
 	/* What was under way between may be lost: a witness had it or not. */
 	uint64_t lost_from, lost_to;
+	uint64_t opened_ms; /* all accounts were there, by a right clock */
 };
 
 static struct bank *
@@ -807,7 +808,7 @@ stand_still(struct client *c)
 }
 
 /* What the witness says that it has must be there, by its clock, which is
- * right. */
+ * right. Not before it has the accounts: all checks take them for granted. */
 static void
 lose_all(struct client *c)
 {
@@ -817,7 +818,8 @@ lose_all(struct client *c)
 	enum moment m;
 	cl_stamp said;
 
-	if (b->lost_to || !n || rng_below(&c->rng, 100))
+	if (b->lost_to || !n || rng_below(&c->rng, 100) ||
+	    CL_STAMP_MS(n->mirrored.upto) <= b->opened_ms)
 		return;
 	m = (enum moment)rng_below(&c->rng, MOMENTS);
 	said = n->mirrored.upto;
@@ -841,6 +843,7 @@ witness_setup(struct client *c)
 {
 	mirrored_watch(c->run);
 	setup(c);
+	bank_of(c->run)->opened_ms = sim_wall_us(c->run->sim) / 1000;
 }
 
 static void

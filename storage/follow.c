@@ -34,6 +34,9 @@ answer(struct part *p, enum cl_append_result result, uint64_t last)
 	p->ack->member = g->promise.member;
 	p->ack->incarnation = g->promise.incarnation;
 	p->ack->applied = g->applied;
+	p->ack->applied_round = g->applied_ballot.round;
+	p->ack->applied_member = g->applied_ballot.member;
+	p->ack->applied_incarnation = g->applied_ballot.incarnation;
 }
 
 /* The ballot of an entry that is here and not known to be committed. */

@@ -357,6 +357,14 @@ st_pending_wait(struct st_pending *p)
 
 /* ---- the way of an entry ---- */
 
+bool
+st_group_is_pending(const struct st_group *g, const struct st_place *at)
+{
+	return at->index > g->applied && at->index <= g->last &&
+	       st_ballot_cmp(&st_group_pending(g, at->index)->entry.ballot,
+		   &at->ballot) == 0;
+}
+
 static void
 observe_applied(struct st_group *g, const struct st_pending *p)
 {

@@ -252,6 +252,9 @@ void st_group_cut(struct st_group *g, uint64_t from);
 enum st_fate st_pending_wait(struct st_pending *p);
 /* One that is in the log and not applied. */
 struct st_pending *st_group_pending(const struct st_group *g, uint64_t index);
+/* Is that very entry among those not yet applied? Then all before it are the
+ * same, too (Raft 5.3). */
+bool st_group_is_pending(const struct st_group *g, const struct st_place *at);
 
 /* The log pipeline says: entries up to `index` are flushed here. */
 void st_group_flushed(struct st_group *g, uint64_t index);

@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "base/metrics.h"
+#include "base/mutate.h"
 #include "storage/elect.h"
 #include "storage/peer.h"
 
@@ -647,6 +648,19 @@ on_resync(
 }
 
 void
+st_replicate_learn(struct st_group *g, const struct cl_append_ack *a)
+{
+	struct st_place at = {
+	    {a->applied_round, a->applied_member, a->applied_incarnation},
+	    a->applied};
+
+	if (at.index <= g->committed || at.index > g->last)
+		return;
+	if (st_group_is_pending(g, &at) || mutate("answer_of_another_log"))
+		commit_to(g, at.index);
+}
+
+void
 st_replicate_resync(struct st_group *g, uint32_t member, uint64_t index)
 {
 	struct st_progress *p = st_replicate_peer(g, member);
@@ -702,10 +716,7 @@ take_ack(
 		break;
 	case CL_APPEND_RESYNC:
 		on_resync(g, p, a);
-		/* What it has applied was committed, even if this leader has
-		 * not learnt that yet. */
-		if (a->applied > g->committed && a->applied <= g->last)
-			commit_to(g, a->applied);
+		st_replicate_learn(g, a);
 		/* It took what was sent: more of it. Else with the next
 		 * beat. */
 		if (a->last < part->upto || p->next > g->last)

@@ -47,6 +47,10 @@ bool st_replicate_most(
 /* The member is given the group's state as of an index: entries behind it are
  * kept for it, and it does not count until it says that it is complete. */
 void st_replicate_resync(struct st_group *g, uint32_t member, uint64_t index);
+/* What such a member has applied is committed, even if this leader has not
+ * learnt that yet. Nothing comes of it if the entry here is another one: the
+ * copy may be of a successor. */
+void st_replicate_learn(struct st_group *g, const struct cl_append_ack *a);
 /* Asks those whose copy is incomplete how far they are. */
 void st_replicate_nudge(struct st_link *l);
 

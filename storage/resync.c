@@ -439,6 +439,17 @@ is_sound(struct st_node *n, const struct state *s)
 	return ok;
 }
 
+/* As if its last entry had been sent here (Raft 7): no earlier leader may put
+ * entries behind it. */
+static void
+promise_state(struct st_group *g, const struct state *s)
+{
+	if (st_ballot_cmp(&s->record.ballot, &g->promise) > 0 &&
+	    !mutate("state_unpromised"))
+		st_group_promise(g, &s->record.ballot);
+	st_log_promised(g);
+}
+
 static bool
 adopt(struct pull *p, struct state *s)
 {
@@ -447,6 +458,7 @@ adopt(struct pull *p, struct state *s)
 	struct err *e;
 	bool ok;
 
+	promise_state(g, s);
 	st_group_hold(g);
 	/* What is on its way to disk must not come after. */
 	while (g->flushed < g->last)
@@ -466,6 +478,7 @@ adopt(struct pull *p, struct state *s)
 		    (struct st_place){s->record.ballot, s->record.applied};
 		e = adopt_memory(g, s);
 		ASSERT(!e); /* is_sound */
+		ASSERT(st_ballot_cmp(&g->last_ballot, &g->promise) <= 0);
 		st_config_load(g);
 		observe_reset(g);
 		LOG(p->node->world, LOG_INFO, "resync", "begun",
@@ -868,15 +881,6 @@ finish(struct pull *p, struct finish *f)
 	return ok;
 }
 
-/* Is that entry in this log, and so all before it (Raft 5.3)? */
-static bool
-is_here(const struct st_group *g, const struct st_place *at)
-{
-	return at->index > g->applied && at->index <= g->last &&
-	       st_ballot_cmp(&st_group_pending(g, at->index)->entry.ballot,
-		   &at->ballot) == 0;
-}
-
 /* Committed, also when the one who leads now has yet to find that out: it may
  * need this very copy for it. An earlier leader may have left other entries
  * here. */
@@ -886,7 +890,7 @@ st_resync_given(struct st_group *g, const struct st_place *at)
 	uint64_t upto = at->index < g->last ? at->index : g->last;
 
 	if (upto <= g->committed ||
-	    (!is_here(g, at) && !mutate("page_of_another_log")))
+	    (!st_group_is_pending(g, at) && !mutate("page_of_another_log")))
 		return;
 	g->committed = upto;
 	st_group_committed(g);

@@ -21,7 +21,8 @@ static struct cl_group_at elsewhere[] = {{1, 2, 3, 4}, {1, 5, 6, 0}};
 static struct cl_append_head heads[] = {
     {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 1, 2}};
 static struct cl_append_entry entries[] = {{{"ee", 2}}, {{NULL, 0}}};
-static struct cl_append_ack acks[] = {{CL_APPEND_GAP, 1, 2, 3, 4, 5, 6}};
+static struct cl_append_ack acks[] = {
+    {CL_APPEND_GAP, 1, 2, 3, 4, 5, 6, 7, 8, 9}};
 static struct cl_group_index indexes[] = {{1, 2, 3, 5, 4}};
 static struct cl_group_ballot ballots[] = {{1, 2, 3, 4, 5, 6}};
 static struct cl_member_seen seen[] = {{2, 3, 4, 5, 6, 7}};
@@ -471,7 +472,8 @@ static const struct sample {
     {CL_MSG_APPENDED, &appended,
 	"01 "
 	"02 0100000000000000 02000000 03000000 "
-	"0400000000000000 0500000000000000 0600000000000000"},
+	"0400000000000000 0500000000000000 0600000000000000 "
+	"0700000000000000 08000000 09000000"},
     {CL_MSG_BEAT, &beat,
 	"01000000 0200000000000000 0900000000000000 "
 	"08000000 0300000000000000 01 01000000 0200 03000000 "

@@ -13,6 +13,7 @@
 #include "storage/group.h"
 #include "storage/link.h"
 #include "storage/peer.h"
+#include "storage/replicate.h"
 #include "storage/resync.h"
 #include "storage/t/node_rig.h"
 
@@ -131,15 +132,14 @@ joining(struct rig *r)
 	nr_node_stop(&nr);
 }
 
-/* With an entry that nobody is left to take. */
-static void
-left_alone(struct rig *r)
+/* A group that is led here, with an entry that nobody is left to take. */
+static struct st_group *
+lead_alone(struct rig *r)
 {
 	const struct st_entry e = {
 	    .kind = ST_ENTRY_EMPTY, .stamp = UINT64_MAX / 2};
 	struct second a;
 	struct st_group *g;
-	uint64_t began;
 
 	nr_node(&nr);
 	start_second(&a, "second", true);
@@ -149,6 +149,15 @@ left_alone(struct rig *r)
 	CHECK(g->n_members == 2 && g->state == ST_GROUP_LEADING);
 	stop_second(&a);
 	st_pending_unref(st_group_append(g, &e));
+	return g;
+}
+
+static void
+left_alone(struct rig *r)
+{
+	uint64_t began;
+
+	(void)lead_alone(r);
 	began = world_mono_us(r->world);
 	nr_node_stop(&nr);
 	CHECK(world_mono_us(r->world) - began < nr.conf.drain_us / 2);
@@ -614,6 +623,40 @@ a_commit_index_counts_in_its_own_ballot_only(void)
 	on_cluster(elected_again);
 }
 
+static void
+told_applied(struct st_group *g, uint64_t index, uint64_t round)
+{
+	st_replicate_learn(
+	    g, &(struct cl_append_ack){.applied = index,
+		   .applied_round = round,
+		   .applied_member = g->ballot.member,
+		   .applied_incarnation = g->ballot.incarnation});
+}
+
+/* A successor may have committed an entry of its own at that index, or one of a
+ * predecessor. */
+static void
+told_by_a_copy(struct rig *r)
+{
+	struct st_group *g = lead_alone(r);
+	uint64_t committed = g->committed, round = g->ballot.round;
+
+	MUST(committed < g->last);
+	told_applied(g, g->last, round + 1);
+	told_applied(g, g->last, round - 1);
+	told_applied(g, g->last + 1, round);
+	CHECK(g->committed == committed);
+	told_applied(g, g->last, round);
+	CHECK(g->committed == g->last);
+	nr_node_stop(&nr);
+}
+
+static void
+a_leader_believes_a_copy_only_of_the_same_entry(void)
+{
+	on_cluster(told_by_a_copy);
+}
+
 /* A third member stands with a log that is too short, and tells that the
  * second one has promised it its vote. */
 static void
@@ -886,6 +929,8 @@ CU_MAIN("cluster",
 	a_newcomer_is_not_sent_the_same_entry_over_and_over},
     {"a_commit_index_counts_in_its_own_ballot_only",
 	a_commit_index_counts_in_its_own_ballot_only},
+    {"a_leader_believes_a_copy_only_of_the_same_entry",
+	a_leader_believes_a_copy_only_of_the_same_entry},
     {"a_leader_that_voted_for_another_is_not_waited_for",
 	a_leader_that_voted_for_another_is_not_waited_for},
     {"who_misbehaves_loses_only_its_connection",

@@ -214,7 +214,24 @@ const struct scenario scenario_move = {
 
 /* ---- a member is lost, and replaced ---- */
 
-/* Those at whose address another one has joined. False: there is none. */
+/* Has a later member joined at its address? The fleet knows; a gateway may hear
+ * of that only a moment later. */
+static bool
+is_lost(struct client *c, struct str id, struct str addr)
+{
+	const struct fleet *f = c->run->fleet;
+
+	for (uint32_t i = 0; i < f->conf.nodes; i++) {
+		const struct fleet_node *n = &f->nodes[i];
+
+		if (n->ready && str_eq(addr, str_c(n->addr)))
+			return !str_eq(id, str_c(arena_printf(c->arena, "%u",
+					       st_node_member(n->node))));
+	}
+	return false;
+}
+
+/* One of them. False: there is none. */
 static bool
 remove_lost(struct client *c)
 {
@@ -223,15 +240,14 @@ remove_lost(struct client *c)
 
 	if (!client_query(c, &r, &started, "SHOW CLUSTER") || !r.n_rows)
 		return true;
-	for (uint32_t i = 0; i < r.n_rows; i++)
-		for (uint32_t k = i + 1; k < r.n_rows; k++) {
-			if (!str_eq(
-				sim_pg_value(&r, i, 2), sim_pg_value(&r, k, 2)))
-				continue;
-			COMMAND(c, "ALTER CLUSTER REMOVE NODE '%.*s'",
-			    STR_FMT(sim_pg_value(&r, i, 0)));
-			return true;
-		}
+	for (uint32_t i = 0; i < r.n_rows; i++) {
+		struct str id = sim_pg_value(&r, i, 0);
+
+		if (!is_lost(c, id, sim_pg_value(&r, i, 2)))
+			continue;
+		COMMAND(c, "ALTER CLUSTER REMOVE NODE '%.*s'", STR_FMT(id));
+		return true;
+	}
 	return false;
 }
 

@@ -102,8 +102,11 @@ st_replicate_keep(struct st_group *g, const uint32_t *listed, uint32_t n)
 
 		for (uint32_t k = 0; k < n; k++)
 			stays |= listed[k] == p->member;
-		if (!stays)
-			drop_peer(g, i);
+		if (stays)
+			continue;
+		drop_peer(g, i);
+		/* Tombstones may have waited for it alone. */
+		st_replicate_applied_here(g);
 	}
 }
 

@@ -17,6 +17,8 @@
 #define REPAIR_S 90u
 #define ROWS     1500 /* of the table that is written all over */
 
+#define DAMAGES_MAX 3 /* of the check at the end */
+
 struct resync {
 	bool damaging;    /* in this run */
 	uint64_t damages; /* so far */
@@ -223,6 +225,28 @@ repair(struct client *c, struct repaired *sum)
 	return false;
 }
 
+/* One row of one copy. A REPAIR that its gateway has given up goes on at the
+ * nodes, and may come first: then it takes another row to try this one. */
+static void
+check_damage_is_found(struct client *c)
+{
+	struct repaired out;
+	uint64_t found;
+	int tries = DAMAGES_MAX;
+
+	do {
+		found = metric_total(M_NODE_SCRUB_DIFFERENCES);
+		if (!damage(c) || !repair(c, &out))
+			return;
+		found = metric_total(M_NODE_SCRUB_DIFFERENCES) - found;
+	} while (found > out.different && --tries);
+	if (out.different != 1 || !out.rows)
+		run_fail(c->run,
+		    "a damaged row, and %" PRIu64 " copies differ, %" PRIu64
+		    " rows were moved",
+		    out.different, out.rows);
+}
+
 static void
 check(struct client *c)
 {
@@ -233,12 +257,7 @@ check(struct client *c)
 		return;
 	if (!x->damages && metric_total(M_NODE_SCRUB_DIFFERENCES))
 		run_fail(c->run, "copies differ though nothing was damaged");
-	/* Now for sure: one row of one copy. */
-	if (damage(c) && repair(c, &out) && (out.different != 1 || !out.rows))
-		run_fail(c->run,
-		    "a damaged row, and %" PRIu64 " copies differ, %" PRIu64
-		    " rows were moved",
-		    out.different, out.rows);
+	check_damage_is_found(c);
 	rows_check(c, STEP_US, KEYS);
 }
 

@@ -62,20 +62,23 @@ has_prev(const struct st_group *g, const struct cl_append_head *h)
 }
 
 /* Entries of an older leader that the present one does not have go; they may
- * still be on their way to disk. */
+ * still be on their way to disk. False when the log is another by then: a
+ * second frame may have replaced them, and acknowledged what it brought. */
 static bool
 cut_from(struct part *p, uint64_t index)
 {
 	struct st_group *g = p->group;
+	const struct st_place old = {*ballot_at(g, index), index};
 
 	while (g->flushed < g->last) {
 		cond_wait_hard(&g->changed);
 		if (st_ballot_cmp(&g->promise, &p->ballot) != 0 ||
 		    g->resync.deaf || index <= g->committed)
 			return false;
+		if (!st_group_is_pending(g, &old) && !mutate("cut_unlooked"))
+			return false;
 	}
-	if (index <= g->last)
-		st_group_cut(g, index);
+	st_group_cut(g, index);
 	return true;
 }
 
@@ -94,11 +97,8 @@ take_entry(
 		if (st_ballot_cmp(ballot_at(g, index), &e.ballot) == 0)
 			return NULL;
 		*ok = cut_from(p, index);
-		/* A wait: all may be different, and the leader sends again. */
-		if (!*ok || g->last + 1 != index) {
-			*ok = false;
-			return NULL;
-		}
+		if (!*ok)
+			return NULL; /* the leader sends again */
 	}
 	return st_group_take(g, a, bytes);
 }

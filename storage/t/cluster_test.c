@@ -576,27 +576,36 @@ given_page(const struct cl_group_index *c, uint64_t round, uint32_t incarnation)
 	CHECK(g->committed == 0);
 }
 
-/* The second member led in round 10, lost the lead, and is elected again in
- * round 12 with another entry at the same index: this member, which has the one
- * of round 10, hears of the commit before it is sent anything. */
-static void
-elected_again(struct rig *r)
+/* Both have all slots of a table, which nobody has led yet, and the second one
+ * is gone. Returns the incarnation that it had. */
+static uint32_t
+second_is_gone(uint32_t *placement)
 {
 	struct second s;
-	struct cl_group_index c = {.epoch = 1, .round = 10, .index = 2};
-	struct cl_appended out;
-	struct cl_append m;
 	uint32_t incarnation;
 
 	nr.conf.replication = 2;
 	nr_node(&nr);
 	start_second(&s, "second", true);
 	MUST(s.ready);
-	c.placement = nr_table(&nr, "t")->placement;
+	*placement = nr_table(&nr, "t")->placement;
 	settle(&s);
 	incarnation = s.node->id.incarnation;
 	stop_second(&s);
-	m = entries_of(r->arena, &c, incarnation);
+	return incarnation;
+}
+
+/* The second member led in round 10, lost the lead, and is elected again in
+ * round 12 with another entry at the same index: this member, which has the one
+ * of round 10, hears of the commit before it is sent anything. */
+static void
+elected_again(struct rig *r)
+{
+	struct cl_group_index c = {.epoch = 1, .round = 10, .index = 2};
+	uint32_t incarnation = second_is_gone(&c.placement);
+	struct cl_append m = entries_of(r->arena, &c, incarnation);
+	struct cl_appended out;
+
 	MUST(!st_append_serve(
 	    nr.node, r->arena, 2, &m, st_node_catalog_version(nr.node), &out));
 	CHECK(out.acks[0].result == CL_APPEND_OK && out.acks[0].last == 2);
@@ -621,6 +630,77 @@ static void
 a_commit_index_counts_in_its_own_ballot_only(void)
 {
 	on_cluster(elected_again);
+}
+
+/* ---- frames that are served side by side ---- */
+
+#define RIVALS 3
+#define KINDS  4 /* of frames: of two leaders, with one entry or both */
+
+struct rival {
+	struct cl_append m;
+	struct cl_appended out;
+	bool served;
+};
+
+static void
+rival_fiber(void *arg)
+{
+	struct rival *x = arg;
+
+	MUST(!st_append_serve(nr.node, nr.r.arena, 2, &x->m,
+	    st_node_catalog_version(nr.node), &x->out));
+	x->served = true;
+}
+
+/* The digits of `kinds` say which frames; all begin before any is flushed. */
+static void
+serve_rivals(struct cl_group_index c, uint32_t incarnation, unsigned kinds)
+{
+	const struct st_group *g = st_group_find(nr.node, c.placement, c.slot);
+	struct rival all[RIVALS] = {{.served = false}};
+	uint64_t first = c.round;
+
+	for (int i = 0; i < RIVALS; i++, kinds /= KINDS) {
+		c.round = first + kinds % 2;
+		all[i].m = entries_of(nr.r.arena, &c, incarnation);
+		all[i].m.n_entries = all[i].m.groups->count = 1 + kinds / 2 % 2;
+		fiber_spawn(nr.r.world, "rival", FIBER_STACK_NODE, rival_fiber,
+		    &all[i]);
+	}
+	for (int i = 0; i < RIVALS; i++) {
+		for (int k = 0; k < 5000 && !all[i].served; k++)
+			rig_sleep(&nr.r, 1000);
+		MUST(all[i].served);
+	}
+	for (int i = 0; i < RIVALS; i++) {
+		const struct cl_append_ack *a = all[i].out.acks;
+		struct st_place at = {g->promise, a->last};
+
+		if (a->result == CL_APPEND_OK && a->round == g->promise.round)
+			CHECK(st_group_is_pending(g, &at));
+	}
+}
+
+static void
+rival_frames(struct rig *r)
+{
+	struct cl_group_index c = {.epoch = 1, .round = 10};
+	uint32_t incarnation = second_is_gone(&c.placement);
+	enum cl_refusal why;
+
+	(void)r;
+	MUST(st_group_open(
+	    nr.node, (struct st_gid){c.placement, 0, 1}, 0, soon(), &why));
+	for (unsigned i = 0; i < KINDS * KINDS * KINDS; i++, c.round += 2)
+		serve_rivals(c, incarnation, i);
+	nr_node_stop(&nr);
+}
+
+static void
+what_a_leader_was_acknowledged_stays_whatever_frames_meet(void)
+{
+	on_cluster(rival_frames);
 }
 
 static void
@@ -929,6 +1009,8 @@ CU_MAIN("cluster",
 	a_newcomer_is_not_sent_the_same_entry_over_and_over},
     {"a_commit_index_counts_in_its_own_ballot_only",
 	a_commit_index_counts_in_its_own_ballot_only},
+    {"what_a_leader_was_acknowledged_stays_whatever_frames_meet",
+	what_a_leader_was_acknowledged_stays_whatever_frames_meet},
     {"a_leader_believes_a_copy_only_of_the_same_entry",
 	a_leader_believes_a_copy_only_of_the_same_entry},
     {"a_leader_that_voted_for_another_is_not_waited_for",

@@ -102,7 +102,6 @@ struct st_resync {
 	bool running;
 	bool away; /* incomplete, and not to be completed here: not counted */
 	struct st_place place; /* begun: nothing above it was acknowledged */
-	struct st_place given; /* the last entry that a page came with */
 	uint64_t behind;       /* the leader has no entries up to here */
 	uint32_t asked;   /* how many members, to ask another one each time */
 	uint32_t hint;    /* who leads, as another member said; 0: nobody did */

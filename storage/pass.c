@@ -2,7 +2,7 @@
 
 #include "base/mutate.h"
 
-#define FORMAT 1
+#define FORMAT 2
 
 void
 st_pass_put(struct buf *b, const struct st_pass *p)
@@ -15,16 +15,19 @@ st_pass_put(struct buf *b, const struct st_pass *p)
 		buf_lenstr(b, p->ranges[i].upto);
 		buf_varint(b, p->ranges[i].index);
 	}
+	st_ballot_put(b, &p->given.ballot);
+	buf_le64(b, p->given.index);
 }
 
 bool
 st_pass_get(struct str bytes, struct st_pass *p)
 {
 	struct cur c = cur_of(bytes);
+	uint8_t format = cur_u8(&c);
 	uint64_t n;
 
 	memset(p, 0, sizeof *p);
-	if (cur_u8(&c) != FORMAT)
+	if (format < 1 || format > FORMAT)
 		return false;
 	p->ballot = st_ballot_get(&c);
 	p->begun = cur_le64(&c);
@@ -36,6 +39,10 @@ st_pass_get(struct str bytes, struct st_pass *p)
 		p->ranges[i].index = cur_varint(&c);
 	}
 	p->n = (uint32_t)n;
+	if (format >= 2) {
+		p->given.ballot = st_ballot_get(&c);
+		p->given.index = cur_le64(&c);
+	}
 	return cur_done(&c);
 }
 
@@ -85,11 +92,13 @@ merge(struct st_pass *p, uint64_t applied)
 
 bool
 st_pass_add(
-    struct st_pass *p, struct str upto, uint64_t index, uint64_t applied)
+    struct st_pass *p, struct str upto, struct st_place at, uint64_t applied)
 {
 	merge(p, applied);
 	if (p->n == ST_RANGES_MAX)
 		return false;
-	p->ranges[p->n++] = (struct st_range){upto, index};
+	p->ranges[p->n++] = (struct st_range){upto, at.index};
+	if (at.index > p->given.index)
+		p->given = at;
 	return true;
 }

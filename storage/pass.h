@@ -6,7 +6,7 @@
 #ifndef STORAGE_PASS_H
 #define STORAGE_PASS_H
 
-#include "storage/ids.h"
+#include "storage/raft.h"
 
 #define ST_RANGES_MAX 64u
 /* Above every row key: the end of the last range. */
@@ -17,13 +17,16 @@ struct st_range {
 	uint64_t index;  /* of its content; 0: below what is applied here */
 };
 
-/* Format 1: format, ballot, index, count (varint), each: key (text), index
- * (varint). */
+/* Format 2: format, ballot, index, count (varint), each: key (text), index
+ * (varint); then ballot and index of `given`, which format 1 lacks. */
 struct st_pass {
 	struct st_ballot ballot; /* of the entry up to which */
 	uint64_t begun;          /* the state was that it began with */
 	uint32_t n;
 	struct st_range ranges[ST_RANGES_MAX];
+	/* The last entry that a page came with: nobody else who is alive may
+	 * know that it is committed. */
+	struct st_place given;
 };
 void st_pass_put(struct buf *b, const struct st_pass *p);
 /* Keys are views into the bytes. */
@@ -36,9 +39,9 @@ bool st_pass_takes(const struct st_pass *p, struct str key, uint64_t index);
 struct str st_pass_end(const struct st_pass *p);
 /* Highest index of a range that is told apart; 0: none. */
 uint64_t st_pass_index(const struct st_pass *p);
-/* The next range; what is below `applied` is told apart no more. False: too
- * many are above it. */
+/* The next range, as of entry `at`; what is below `applied` is told apart no
+ * more. False: too many are above it. */
 bool st_pass_add(
-    struct st_pass *p, struct str upto, uint64_t index, uint64_t applied);
+    struct st_pass *p, struct str upto, struct st_place at, uint64_t applied);
 
 #endif

@@ -645,6 +645,9 @@ install_job(struct kv *kv, void *arg)
 {
 	struct install *x = arg;
 	uint64_t applied = read_applied(kv, x->arena, x->gid);
+	const struct st_place at = {
+	    {x->page->round, x->page->member, x->page->incarnation},
+	    x->page->index};
 	struct st_pass pass;
 	struct buf key, value;
 	struct str upto;
@@ -652,12 +655,12 @@ install_job(struct kv *kv, void *arg)
 	x->result = INSTALL_OLD;
 	if (!read_pass(kv, x->arena, x->gid, &pass) ||
 	    !str_eq(st_pass_end(&pass), x->after) ||
-	    (applied > x->page->index && !mutate("resync_page_any_index"))) {
+	    (applied > at.index && !mutate("resync_page_any_index"))) {
 		kv_abort(kv);
 		return;
 	}
 	upto = x->page->done ? ST_PASS_END : x->page->upto;
-	if (!st_pass_add(&pass, upto, x->page->index, applied)) {
+	if (!st_pass_add(&pass, upto, at, applied)) {
 		x->result = INSTALL_CROWDED;
 		kv_abort(kv);
 		return;
@@ -712,9 +715,6 @@ note_page(struct pull *p, const struct cl_resync_page *page)
 	struct st_resync *r = &p->group->resync;
 	size_t bytes = 0;
 
-	if (page->index > r->given.index)
-		r->given = (struct st_place){.index = page->index,
-		    .ballot = {page->round, page->member, page->incarnation}};
 	for (uint32_t i = 0; i < page->n_rows; i++)
 		bytes += page->rows[i].key.len + page->rows[i].value.len;
 	r->rows += page->n_rows;
@@ -735,10 +735,12 @@ turn_us(const struct st_node *n, uint64_t alone)
  * nothing comes others have their turn: this member may have been taken out of
  * the group. */
 static enum going
-wait_applied(struct st_group *g, uint64_t index)
+wait_applied(struct st_group *g, const struct st_pass *pass, uint64_t index)
 {
 	uint64_t before = g->applied;
 
+	if (!mutate("given_forgotten"))
+		st_resync_given(g, &pass->given);
 	cond_wait(&g->changed,
 	    world_mono_us(g->node->world) + turn_us(g->node, REACH_US));
 	return g->applied > before || g->applied >= index ? GOING_ON
@@ -761,12 +763,13 @@ install(struct pull *p, struct install *x)
 	return GOING_ON;
 }
 
-/* One page behind `after`. Nothing is applied from before it is asked for until
- * it is installed, so that it is not too old when it comes. */
+/* The next page. Nothing is applied from before it is asked for until it is
+ * installed, so that it is not too old when it comes. */
 static enum going
-take_page(struct pull *p, struct st_scratch *s, struct str after)
+take_page(struct pull *p, struct st_scratch *s, const struct st_pass *pass)
 {
 	struct st_group *g = p->group;
+	struct str after = st_pass_end(pass);
 	struct cl_resync_get m = {.what = CL_RESYNC_ROWS, .after = after};
 	struct install x = {.arena = s->arena,
 	    .gid = g->gid,
@@ -781,7 +784,7 @@ take_page(struct pull *p, struct st_scratch *s, struct str after)
 	/* Time for entries to come between, which is seldom in so short a
 	 * while. */
 	if (mutate("resync_page_any_index"))
-		(void)wait_applied(g, 0);
+		(void)wait_applied(g, pass, 0);
 	if (x.page)
 		going = install(p, &x);
 	if (!mutate("resync_page_any_index"))
@@ -791,7 +794,7 @@ take_page(struct pull *p, struct st_scratch *s, struct str after)
 	if (x.result == INSTALL_OK)
 		note_page(p, x.page);
 	else if (x.result == INSTALL_CROWDED)
-		return wait_applied(g, g->applied + 1);
+		return wait_applied(g, pass, g->applied + 1);
 	else
 		return GOING_AGAIN;
 	return GOING_ON;
@@ -908,10 +911,9 @@ take_rows(struct pull *p)
 	    p->node->engine, st_group_lane(g->gid), ENGINE_READ, look_job, &f);
 	ASSERT(f.there);
 	if (!str_eq(st_pass_end(&f.pass), ST_PASS_END)) {
-		going = take_page(p, s, st_pass_end(&f.pass));
+		going = take_page(p, s, &f.pass);
 	} else if (g->applied < st_pass_index(&f.pass)) {
-		st_resync_given(g, &g->resync.given);
-		going = wait_applied(g, st_pass_index(&f.pass));
+		going = wait_applied(g, &f.pass, st_pass_index(&f.pass));
 	} else if (finish(p, &f)) {
 		going = GOING_DONE;
 	}

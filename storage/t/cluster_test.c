@@ -12,7 +12,9 @@
 #include "storage/follow.h"
 #include "storage/group.h"
 #include "storage/link.h"
+#include "storage/pass.h"
 #include "storage/peer.h"
+#include "storage/record.h"
 #include "storage/replicate.h"
 #include "storage/resync.h"
 #include "storage/t/node_rig.h"
@@ -52,7 +54,7 @@ failed_ev(void *arg, const struct err *e)
 }
 
 static void
-start_second(struct second *s, const char *name, bool right_key)
+spawn_second(struct second *s, const char *name, bool right_key)
 {
 	struct st_events ev = {ready_ev, failed_ev, stopped_ev, s};
 	struct err *e;
@@ -68,6 +70,12 @@ start_second(struct second *s, const char *name, bool right_key)
 		s->conf.key = str_of(s->key, sizeof s->key);
 	e = st_node_start(nr.r.world, nr.r.arena, &s->conf, &ev, &s->node);
 	MUST(e == NULL);
+}
+
+static void
+start_second(struct second *s, const char *name, bool right_key)
+{
+	spawn_second(s, name, right_key);
 	for (int i = 0; i < 5000 && !s->ready && !s->failed; i++)
 		rig_sleep(&nr.r, 1000);
 }
@@ -632,6 +640,57 @@ a_commit_index_counts_in_its_own_ballot_only(void)
 	on_cluster(elected_again);
 }
 
+/* What a crash leaves of a copy that has all pages, as of its log's last entry,
+ * and has not heard that this is committed. */
+static void
+leave_pass(struct st_gid gid, struct st_place last)
+{
+	struct st_pass pass = {.n = 0};
+	struct buf key, value;
+
+	MUST(st_pass_add(&pass, ST_PASS_END, last, 0));
+	buf_init(&key, nr.r.arena);
+	buf_init(&value, nr.r.arena);
+	st_key_pass(&key, gid);
+	st_pass_put(&value, &pass);
+	MUST(st_record_put(nr.node, buf_view(&key), buf_view(&value)) ==
+	     ENGINE_OK);
+}
+
+/* Nobody leads the group, and nobody could commit without this copy. */
+static void
+restarted_with_pages(struct rig *r)
+{
+	struct cl_group_index c = {.epoch = 1, .round = 10};
+	uint32_t incarnation = second_is_gone(&c.placement);
+	struct cl_append m = entries_of(r->arena, &c, incarnation);
+	struct st_gid gid = {c.placement, c.slot, c.epoch};
+	struct cl_appended out;
+	enum cl_refusal why;
+	struct st_group *g;
+	struct second s;
+
+	MUST(!st_append_serve(
+	    nr.node, r->arena, 2, &m, st_node_catalog_version(nr.node), &out));
+	leave_pass(gid, st_group_log(st_group_exactly(nr.node, gid)));
+	nr_node_stop(&nr);
+	spawn_second(&s, "second", true);
+	nr_node(&nr);
+	g = st_group_open(nr.node, gid, 0, soon(), &why);
+	MUST(g != NULL);
+	for (int i = 0; i < 10000 && g->incomplete; i++)
+		rig_sleep(r, 1000);
+	CHECK(!g->incomplete && g->applied >= 2);
+	stop_second(&s);
+	nr_node_stop(&nr);
+}
+
+static void
+a_copy_knows_after_a_restart_what_its_pages_had_applied(void)
+{
+	on_cluster(restarted_with_pages);
+}
+
 /* ---- frames that are served side by side ---- */
 
 #define RIVALS 3
@@ -1009,6 +1068,8 @@ CU_MAIN("cluster",
 	a_newcomer_is_not_sent_the_same_entry_over_and_over},
     {"a_commit_index_counts_in_its_own_ballot_only",
 	a_commit_index_counts_in_its_own_ballot_only},
+    {"a_copy_knows_after_a_restart_what_its_pages_had_applied",
+	a_copy_knows_after_a_restart_what_its_pages_had_applied},
     {"what_a_leader_was_acknowledged_stays_whatever_frames_meet",
 	what_a_leader_was_acknowledged_stays_whatever_frames_meet},
     {"a_leader_believes_a_copy_only_of_the_same_entry",

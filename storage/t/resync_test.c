@@ -12,6 +12,8 @@
 #include "storage/scrub.h"
 #include "storage/t/rig.h"
 
+#define AT(i) ((struct st_place){{(i) / 10, 1, 1}, (i)})
+
 static const struct st_gid gid = {1, 2, 3};
 
 /* ---- records ---- */
@@ -19,13 +21,19 @@ static const struct st_gid gid = {1, 2, 3};
 static void
 a_pass_is_what_it_was(void)
 {
-	static const uint8_t golden[] = {1, 6, 0, 0, 0, 0, 0, 0, 0, 7, 0, 0, 0,
-	    8, 0, 0, 0, 5, 0, 0, 0, 0, 0, 0, 0, 2, 1, 'b', 0, 2, 'c', 'd', 9};
+	static const uint8_t golden[] = {2, 6, 0, 0, 0, 0, 0, 0, 0, 7, 0, 0, 0,
+	    8, 0, 0, 0, 5, 0, 0, 0, 0, 0, 0, 0, 2, 1, 'b', 0, 2, 'c', 'd', 9,
+	    10, 0, 0, 0, 0, 0, 0, 0, 3, 0, 0, 0, 4, 0, 0, 0, 9, 0, 0, 0, 0, 0,
+	    0, 0};
+	static const uint8_t format_1[] = {1, 6, 0, 0, 0, 0, 0, 0, 0, 7, 0, 0,
+	    0, 8, 0, 0, 0, 5, 0, 0, 0, 0, 0, 0, 0, 2, 1, 'b', 0, 2, 'c', 'd',
+	    9};
 	struct arena *a = arena_new(NULL, "pass");
 	struct st_pass p = {.ballot = {6, 7, 8},
 	    .begun = 5,
 	    .n = 2,
-	    .ranges = {{STR("b"), 0}, {STR("cd"), 9}}};
+	    .ranges = {{STR("b"), 0}, {STR("cd"), 9}},
+	    .given = {{10, 3, 4}, 9}};
 	struct st_pass out;
 	struct buf b;
 
@@ -36,8 +44,11 @@ a_pass_is_what_it_was(void)
 	CHECK(out.begun == 5 && out.ballot.incarnation == 8 && out.n == 2 &&
 	      out.ranges[1].index == 9);
 	CHECK(str_eq(st_pass_end(&out), STR("cd")));
+	CHECK(out.given.ballot.round == 10 && out.given.index == 9);
 	for (size_t n = 0; n < b.len; n++)
 		CHECK(!st_pass_get(str_of(b.p, n), &out));
+	CHECK(st_pass_get(str_of(format_1, sizeof format_1), &out));
+	CHECK(out.n == 2 && out.given.index == 0);
 	buf_init(&b, a);
 	st_key_pass(&b, gid);
 	CHECK(str_eq(buf_view(&b), STR("R\0\0\0\1\0\2\0\0\0\3")));
@@ -70,22 +81,34 @@ an_entry_changes_only_what_no_page_has(void)
 	struct st_pass p = {.begun = 10};
 
 	CHECK(!st_pass_takes(&p, STR("a"), 11)); /* still to come */
-	CHECK(st_pass_add(&p, STR("b"), 12, 10));
+	CHECK(st_pass_add(&p, STR("b"), AT(12), 10));
 	CHECK(!st_pass_takes(&p, STR("a"), 12)); /* the page has it */
 	CHECK(st_pass_takes(&p, STR("a"), 13));
 	CHECK(st_pass_takes(&p, STR("b"), 13));
 	CHECK(!st_pass_takes(&p, STR("ba"), 13));
-	CHECK(st_pass_add(&p, STR("d"), 15, 11));
+	CHECK(st_pass_add(&p, STR("d"), AT(15), 11));
 	CHECK(st_pass_takes(&p, STR("b"), 13) &&
 	      !st_pass_takes(&p, STR("c"), 15));
 	CHECK(st_pass_index(&p) == 15);
 	/* All that is applied is one range. */
-	CHECK(st_pass_add(&p, ST_PASS_END, 20, 15));
+	CHECK(st_pass_add(&p, ST_PASS_END, AT(20), 15));
 	CHECK(p.n == 2 && p.ranges[0].index == 0);
 	CHECK(str_eq(p.ranges[0].upto, STR("d")));
 	CHECK(st_pass_takes(&p, STR("c"), 16) &&
 	      !st_pass_takes(&p, STR("x"), 20));
 	CHECK(str_cmp(ST_PASS_END, STR("\377\377\377\376\377\377")) > 0);
+}
+
+/* A later leader may have applied less than the one before. */
+static void
+the_last_entry_of_any_page_is_kept(void)
+{
+	struct st_pass p = {.begun = 10};
+
+	CHECK(st_pass_add(&p, STR("a"), AT(12), 10));
+	CHECK(st_pass_add(&p, STR("b"), AT(25), 10));
+	CHECK(st_pass_add(&p, STR("c"), AT(19), 10));
+	CHECK(p.given.index == 25 && p.given.ballot.round == 2);
 }
 
 static void
@@ -96,10 +119,10 @@ too_many_pages_ahead_have_to_wait(void)
 
 	for (uint32_t i = 0; i <= ST_RANGES_MAX; i++) {
 		snprintf(keys[i], sizeof keys[i], "k%03u", i);
-		CHECK(st_pass_add(&p, str_c(keys[i]), 10 + i, 1) ==
+		CHECK(st_pass_add(&p, str_c(keys[i]), AT(10 + i), 1) ==
 		      (i < ST_RANGES_MAX));
 	}
-	CHECK(st_pass_add(&p, STR("l"), 100, 12));
+	CHECK(st_pass_add(&p, STR("l"), AT(100), 12));
 	CHECK(st_pass_end(&p).len == 1);
 }
 
@@ -328,6 +351,7 @@ CU_MAIN("resync",
     {"a_count_is_what_it_was", a_count_is_what_it_was},
     {"an_entry_changes_only_what_no_page_has",
 	an_entry_changes_only_what_no_page_has},
+    {"the_last_entry_of_any_page_is_kept", the_last_entry_of_any_page_is_kept},
     {"too_many_pages_ahead_have_to_wait", too_many_pages_ahead_have_to_wait},
     {"the_minority_is_odd", the_minority_is_odd},
     {"counters_and_digests_are_those_of_the_rows",

@@ -7,6 +7,8 @@
 #include "storage/catalog.h"
 #include "storage/config.h"
 #include "storage/elect.h"
+#include "storage/join.h"
+#include "storage/lease.h"
 #include "storage/link.h"
 #include "storage/propose.h"
 #include "storage/replicate.h"
@@ -295,16 +297,33 @@ step(struct st_group *g)
 	return false;
 }
 
+/* A question may be old, and so may this node's catalog: an earlier leader may
+ * have said "done" of a later wish, which nobody asks about again. */
+static bool
+knows_the_wish(struct st_node *n)
+{
+	struct arena *a = arena_new(n->arena, "wish");
+	bool knows =
+	    mutate("moved_by_old_wish") || !st_catalog_fresh(n, a, true);
+
+	arena_free(a);
+	return knows;
+}
+
 static void
 mover(void *arg)
 {
 	struct st_group *g = TAKE(struct st_group, arg, ST_GROUP_MAGIC);
 	struct st_node *n = g->node;
 	struct st_ballot ballot = g->ballot;
+	bool more = st_group_leads(g, &ballot) && knows_the_wish(n);
 
-	while (n->state == ST_NODE_SERVING && st_group_leads(g, &ballot) &&
-	       step(g))
-		continue;
+	/* It is set going again as soon as it ends. */
+	if (!more)
+		wait_a_little(g);
+	while (
+	    more && n->state == ST_NODE_SERVING && st_group_leads(g, &ballot))
+		more = step(g);
 	g->moving = false;
 	n->n_moves--;
 	cond_broadcast(&n->moved);
@@ -435,13 +454,21 @@ set_going(struct st_group *g)
 	fiber_spawn(n->world, "move", FIBER_STACK_NODE, mover, g);
 }
 
+/* The groups that were found to be done, and in which ballots. */
+struct arrived {
+	struct st_group **groups;
+	struct st_ballot *ballots;
+	size_t n;
+};
+
 /* True when there is nothing to wait for. */
 static bool
 look(struct st_node *n, const struct cl_move *m, const struct st_refusal *who,
-    struct cl_progress *out)
+    struct arrived *there, struct cl_progress *out)
 {
 	bool done = true;
 
+	there->n = 0;
 	for (uint32_t i = 0; i < m->n_slots; i++) {
 		struct cl_slot_progress *p = &out->slots[i];
 		struct st_group *g = st_group_find(n, m->placement, p->slot);
@@ -455,9 +482,28 @@ look(struct st_node *n, const struct cl_move *m, const struct st_refusal *who,
 		}
 		set_going(g);
 		p->state = (uint8_t)state_of(g);
-		done &= p->state == CL_SLOT_DONE;
+		if (p->state != CL_SLOT_DONE) {
+			done = false;
+			continue;
+		}
+		there->groups[there->n] = g;
+		there->ballots[there->n++] = g->ballot;
 	}
 	return done;
+}
+
+/* A leader that others have replaced does not know the members. */
+static void
+confirm_done(
+    struct st_node *n, const struct arrived *there, struct cl_progress *out)
+{
+	if (mutate("done_by_deposed") ||
+	    st_groups_confirm(there->groups, there->ballots, there->n,
+		world_mono_us(n->world) + WAIT_US))
+		return;
+	for (uint32_t i = 0; i < out->n_slots; i++)
+		if (out->slots[i].state == CL_SLOT_DONE)
+			out->slots[i].state = CL_SLOT_UNDER_WAY;
 }
 
 void
@@ -473,6 +519,9 @@ st_move_serve(struct st_node *n, struct arena *a, const void *msg,
 	struct st_refusal *who = NEW_N(a, struct st_refusal, m->n_slots + 1);
 	struct st_gid *gids =
 	    st_rounds_gids(a, m->placement, m->slots, m->n_slots);
+	struct arrived there = {
+	    .groups = NEW_N(a, struct st_group *, m->n_slots + 1),
+	    .ballots = NEW_N(a, struct st_ballot, m->n_slots + 1)};
 
 	st_rounds_unknown(a, m->slots, m->n_slots, out);
 	/* By an older catalog nothing might seem to be wanted. */
@@ -480,11 +529,12 @@ st_move_serve(struct st_node *n, struct arena *a, const void *msg,
 		return;
 	st_groups_lead(n, gids, m->n_slots, catalog, lead_until, who);
 	/* Nobody tells when a member has caught up. */
-	while (!look(n, m, who, out) && n->state == ST_NODE_SERVING &&
+	while (!look(n, m, who, &there, out) && n->state == ST_NODE_SERVING &&
 	       world_mono_us(n->world) < until)
 		if (cond_wait(&n->moved, world_mono_us(n->world) + LOOK_US) ==
 		    WAKE_CANCEL)
 			break;
+	confirm_done(n, &there, out);
 }
 
 /* ---- at the leader of the catalog ---- */

@@ -6,12 +6,14 @@
 #include "cluster/handshake.h"
 #include "cluster/row.h"
 #include "regress/lib/cu.h"
+#include "storage/catalog.h"
 #include "storage/conn.h"
 #include "storage/elect.h"
 #include "storage/entry.h"
 #include "storage/follow.h"
 #include "storage/group.h"
 #include "storage/link.h"
+#include "storage/move.h"
 #include "storage/pass.h"
 #include "storage/peer.h"
 #include "storage/record.h"
@@ -431,6 +433,96 @@ static void
 a_leader_says_false_only_while_a_majority_follows(void)
 {
 	on_cluster(alone);
+}
+
+/* ---- moves, at a leader that cannot tell whether it is one ---- */
+
+static enum cl_slot_state
+asked_to_move(const struct st_group *g)
+{
+	struct cl_slot_ref slot = {g->gid.slot, g->gid.epoch};
+	struct cl_move m = {.placement = g->gid.placement,
+	    .wait_us = 200000,
+	    .slots = &slot,
+	    .n_slots = 1};
+	struct cl_progress out;
+
+	st_move_serve(nr.node, nr.r.arena, &m, 0, soon(), &out);
+	return out.slots[0].state;
+}
+
+/* Of two copies the other is gone, and with it the catalog's majority. */
+static struct st_group *
+lead_slot_alone(void)
+{
+	struct st_gid gid = {.epoch = 1};
+	struct st_refusal who;
+	struct st_group *g;
+	struct second s;
+
+	nr.conf.replication = 2;
+	nr.conf.leader_lease_us = 0;
+	nr_node(&nr);
+	start_second(&s, "second", true);
+	MUST(s.ready);
+	gid.placement = nr_table(&nr, "t")->placement;
+	settle(&s);
+	while (!(g = st_group_lead(nr.node, gid, 0, soon(), &who)))
+		MUST(++gid.slot < SLOTS);
+	CHECK(asked_to_move(g) == CL_SLOT_DONE);
+	stop_second(&s);
+	return g;
+}
+
+static void
+done_alone(struct rig *r)
+{
+	(void)r;
+	CHECK(asked_to_move(lead_slot_alone()) != CL_SLOT_DONE);
+	nr_node_stop(&nr);
+}
+
+static void
+a_leader_says_done_only_while_a_majority_follows(void)
+{
+	on_cluster(done_alone);
+}
+
+/* The last that this node has heard is that it is to have the only copy. */
+static void
+wish_for_one_copy(struct st_gid gid)
+{
+	const struct cl_catalog *c = nr.node->catalog.snap;
+	struct cl_object o = *cl_find(c, CL_PLACEMENT, gid.placement);
+	struct cl_slot_map *slots =
+	    arena_dup(nr.r.arena, o.u.placement.slots, SLOTS * sizeof *slots);
+	struct cl_object_change change;
+
+	slots[gid.slot] = (struct cl_slot_map){
+	    .epoch = gid.epoch, .n = 2, .members = {1, 2}, .from = 3, .to = 1};
+	o.u.placement.slots = slots;
+	o.version = cl_catalog_version(c) + 1;
+	cl_change_of(nr.r.arena, &o, &change);
+	MUST(!st_catalog_adopt(
+	    nr.node, nr.r.arena, o.version, false, &change, 1));
+}
+
+static void
+old_wish(struct rig *r)
+{
+	struct st_group *g = lead_slot_alone();
+
+	(void)r;
+	wish_for_one_copy(g->gid);
+	CHECK(asked_to_move(g) != CL_SLOT_DONE);
+	CHECK(g->n_members == 2);
+	nr_node_stop(&nr);
+}
+
+static void
+members_change_by_no_wish_that_may_be_taken_back(void)
+{
+	on_cluster(old_wish);
 }
 
 /* The quickest of some answers: a busy machine may delay one of them. */
@@ -1062,6 +1154,10 @@ CU_MAIN("cluster",
 	members_tell_of_each_other_and_of_groups},
     {"a_leader_says_false_only_while_a_majority_follows",
 	a_leader_says_false_only_while_a_majority_follows},
+    {"a_leader_says_done_only_while_a_majority_follows",
+	a_leader_says_done_only_while_a_majority_follows},
+    {"members_change_by_no_wish_that_may_be_taken_back",
+	members_change_by_no_wish_that_may_be_taken_back},
     {"a_member_that_hears_no_majority_keeps_nobody_waiting",
 	a_member_that_hears_no_majority_keeps_nobody_waiting},
     {"a_newcomer_is_not_sent_the_same_entry_over_and_over",

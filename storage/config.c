@@ -165,7 +165,7 @@ st_config_follow(struct st_node *n)
 
 		if (!st_group_is_leader(g))
 			continue;
-		/* The catalog's learners are listed nowhere. */
+		/* The catalog's learners are listed nowhere (move.c). */
 		if (s && g->gid.placement != CL_PLACEMENT_CATALOG)
 			st_replicate_keep(g, s->members, s->n);
 		st_witness_feed(g);

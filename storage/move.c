@@ -334,9 +334,13 @@ void
 st_move_voters(struct st_node *n)
 {
 	struct st_group *g = st_group_find(n, CL_PLACEMENT_CATALOG, 0);
+	struct st_members want;
 
-	if (g && g->state == ST_GROUP_LEADING)
-		(void)step(g);
+	if (!g || g->state != ST_GROUP_LEADING || !wanted(g, &want))
+		return;
+	/* A learner that has died would keep the log from being cut. */
+	st_replicate_keep(g, want.ids, want.n);
+	(void)step(g);
 }
 
 /* ---- leaders ---- */

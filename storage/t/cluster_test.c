@@ -525,6 +525,26 @@ members_change_by_no_wish_that_may_be_taken_back(void)
 	on_cluster(old_wish);
 }
 
+static void
+learner_gone(struct rig *r)
+{
+	struct st_group *g;
+
+	nr_node(&nr);
+	g = st_group_find(nr.node, CL_PLACEMENT_CATALOG, 0);
+	CHECK(!st_replicate_learner(g, 2) && st_replicate_peer(g, 2));
+	for (int i = 0; i < 5000 && st_replicate_peer(g, 2); i++)
+		rig_sleep(r, 1000);
+	CHECK(!st_replicate_peer(g, 2));
+	nr_node_stop(&nr);
+}
+
+static void
+the_catalog_does_not_wait_for_a_learner_that_is_gone(void)
+{
+	on_cluster(learner_gone);
+}
+
 /* The quickest of some answers: a busy machine may delay one of them. */
 static uint64_t
 refusal_takes_us(struct st_gid gid)
@@ -1158,6 +1178,8 @@ CU_MAIN("cluster",
 	a_leader_says_done_only_while_a_majority_follows},
     {"members_change_by_no_wish_that_may_be_taken_back",
 	members_change_by_no_wish_that_may_be_taken_back},
+    {"the_catalog_does_not_wait_for_a_learner_that_is_gone",
+	the_catalog_does_not_wait_for_a_learner_that_is_gone},
     {"a_member_that_hears_no_majority_keeps_nobody_waiting",
 	a_member_that_hears_no_majority_keeps_nobody_waiting},
     {"a_newcomer_is_not_sent_the_same_entry_over_and_over",

@@ -18,6 +18,12 @@ st_rowlocks_open(struct st_node *n)
 	n->rowlocks = r;
 }
 
+uint32_t
+st_rowlocks_count(const struct st_node *n)
+{
+	return n->rowlocks->locks.n_reqs;
+}
+
 /* ---- sessions ---- */
 
 static struct list *
@@ -498,7 +504,7 @@ st_rowlocks_pass(struct st_node *n, struct arena *a, struct st_row_pass *p,
 {
 	struct st_lock_want *wants;
 
-	if (!n->rowlocks->locks.n_reqs)
+	if (!st_rowlocks_count(n))
 		return true;
 	wants =
 	    NEW_N(a, struct st_lock_want, (size_t)m->n_conds + m->n_writes + 1);

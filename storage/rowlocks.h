@@ -28,6 +28,8 @@ struct err *st_lock_serve(struct st_node *n, struct arena *a,
 void st_unlock_serve(struct st_node *n, const struct cl_unlock *m);
 /* Ends those whose gateway is not heard of any more. */
 void st_rowlocks_forget(struct st_node *n);
+/* Requests that have rows, or wait for them. */
+uint32_t st_rowlocks_count(const struct st_node *n);
 /* WAITS_GET. */
 void st_waits_serve(
     struct st_node *n, const struct cl_waits_get *m, struct cl_waits *out);

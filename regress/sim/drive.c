@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "regress/sim/replicas.h"
+#include "regress/sim/rest.h"
 
 #define SECOND 1000000ull
 #define POLL   50000ull
@@ -566,13 +567,26 @@ heal(struct run *r)
 /* ---- the end ---- */
 
 static bool
-is_equal(const struct run *r)
+finds_nothing(const struct run *r,
+    const char *(*look)(const struct fleet *f, struct arena *a))
 {
-	struct arena *a = arena_new(sim_arena(r->sim), "replicas");
-	bool equal = !replicas_differ(r->fleet, a);
+	struct arena *a = arena_new(sim_arena(r->sim), "look");
+	bool nothing = !look(r->fleet, a);
 
 	arena_free(a);
-	return equal;
+	return nothing;
+}
+
+static bool
+is_at_rest(const struct run *r)
+{
+	return finds_nothing(r, rest_left);
+}
+
+static bool
+is_equal(const struct run *r)
+{
+	return finds_nothing(r, replicas_differ);
 }
 
 /* Those that are old enough, by a clock that was set right. */
@@ -599,6 +613,11 @@ settle(struct run *r)
 	    SWEEPS * (r->fleet->conf.sweep_interval_us + SWEEP_US);
 
 	enter(r, RUN_SETTLE);
+	if (!run_until(r, is_at_rest, REST_US)) {
+		run_fail(r, "transactions are left lying: %s",
+		    rest_left(r->fleet, sim_arena(r->sim)));
+		return;
+	}
 	if (!run_until(r, is_equal, EQUAL_US)) {
 		run_fail(r, "copies differ at the end: %s",
 		    replicas_differ(r->fleet, sim_arena(r->sim)));

@@ -214,7 +214,8 @@ take_version(void *arg, struct str key, struct str val)
 	return !has_rows(d->view, table) || take_row(arg, key, val);
 }
 
-/* What of a group is not rows: kept results, schema versions. */
+/* What of a group is not rows: decisions, resolved ids, members, kept results,
+ * schema versions, prepared parts. */
 static void
 digest_state(struct digest *d, const struct fleet_node *n, struct arena *a,
     struct st_gid gid)
@@ -222,7 +223,8 @@ digest_state(struct digest *d, const struct fleet_node *n, struct arena *a,
 	static const struct {
 		char letter;
 		bool (*take)(void *arg, struct str key, struct str val);
-	} kinds[] = {{'S', take_row}, {'V', take_version}};
+	} kinds[] = {{'D', take_row}, {'E', take_row}, {'M', take_row},
+	    {'S', take_row}, {'V', take_version}, {'Y', take_row}};
 
 	for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
 		struct buf prefix;
@@ -252,8 +254,8 @@ state_differs(const struct fleet *f, const struct view *v, struct arena *a,
 		digest_state(first ? &d : &d0, n, a, gid);
 		if (first && (d.rows != d0.rows || d.hash != d0.hash))
 			return arena_printf(a,
-			    "placement %u, slot %u: results and schema "
-			    "versions of node-%u and node-%u differ",
+			    "placement %u, slot %u: what node-%u and node-%u "
+			    "keep beside rows differs",
 			    gid.placement, gid.slot, first->index + 1,
 			    n->index + 1);
 		first = first ? first : n;

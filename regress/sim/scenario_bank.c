@@ -11,15 +11,13 @@
 #include "base/map.h"
 #include "regress/sim/bank.h"
 #include "regress/sim/mirrored.h"
+#include "regress/sim/rest.h"
 #include "regress/sim/scenarios.h"
-#include "storage/catalog.h"
 #include "storage/group.h"
-#include "storage/txns.h"
 
 #define SECOND   1000000ull
 #define BALANCE  1000
 #define CLAIM_US (SECOND / 2)
-#define REST_US  (90 * SECOND)
 
 /* A read of an account, or a transfer, at its place in the account's order. */
 struct seen {
@@ -515,96 +513,6 @@ check_reads(struct audit *a, uint32_t account)
 	check_order(r, s, n);
 }
 
-/* ---- nothing is left ---- */
-
-struct rest {
-	struct st_node *node; /* NULL: it is down */
-	uint64_t parts, open;
-};
-
-/* What a node keeps of groups that it is no member of any more nobody asks for;
- * and one that was asked for nothing since its process began, as when all
- * tables have left it, settles its decisions once it is. */
-static bool
-is_served(const struct rest *r, struct str key)
-{
-	struct cur c = cur_of(str_skip(key, 1));
-	const struct st_group *g;
-	struct st_gid gid;
-
-	if (!r->node || !st_gid_get(&c, &gid))
-		return true;
-	g = st_group_find(r->node, gid.placement, gid.slot);
-	return st_catalog_is_member(r->node, gid) &&
-	       (key.p[0] == 'Y' || (g && g->state != ST_GROUP_CLOSED));
-}
-
-static bool
-rest_ev(void *arg, struct str key, struct str val)
-{
-	struct rest *r = arg;
-
-	if (!is_served(r, key))
-		return key.p[0] <= 'Y';
-	/* A decision: format, index, stamp, outcome, deadline, settled. */
-	if (key.p[0] == 'D' && val.len > 26)
-		r->open += val.p[17] == CL_COMMIT && val.p[26] == 0;
-	r->parts += key.p[0] == 'Y';
-	return key.p[0] <= 'Y';
-}
-
-static uint64_t
-locks_of(const struct st_node *n)
-{
-	uint64_t locks = 0;
-	size_t at = 0;
-	void *v;
-
-	while (n && map_next(n->groups, &at, NULL, &v)) {
-		const struct st_group *g = v;
-
-		if (g->arena)
-			locks += g->locks.n_reqs;
-	}
-	return locks;
-}
-
-/* Parts and open decisions on any disk, locks of any process; "" = none. */
-static const char *
-what_is_left(struct client *c)
-{
-	const struct fleet *f = c->run->fleet;
-	struct rest r = {0};
-	uint64_t locks = 0;
-
-	for (uint32_t i = 0; i < f->conf.nodes; i++) {
-		r.node = f->nodes[i].node;
-		engine_mem_each(
-		    f->nodes[i].disk.disk, KV_META, STR("D"), rest_ev, &r);
-		locks += locks_of(f->nodes[i].node);
-	}
-	if (!r.parts && !r.open && !locks)
-		return "";
-	return arena_printf(c->arena,
-	    "%" PRIu64 " prepared parts, %" PRIu64 " open decisions, %" PRIu64
-	    " locks",
-	    r.parts, r.open, locks);
-}
-
-static void
-check_rest(struct client *c)
-{
-	uint64_t until = sim_now(c->run->sim) + REST_US;
-	const char *left = what_is_left(c);
-
-	while (*left && sim_now(c->run->sim) < until) {
-		client_sleep(c, SECOND / 4);
-		left = what_is_left(c);
-	}
-	if (*left)
-		run_fail(c->run, "transactions are left lying: %s", left);
-}
-
 static bool
 audit(struct client *c)
 {
@@ -630,9 +538,13 @@ audit(struct client *c)
 static void
 check(struct client *c)
 {
+	uint64_t until = sim_now(c->run->sim) + REST_US;
+
 	if (!audit(c))
 		return;
-	check_rest(c);
+	while (
+	    sim_now(c->run->sim) < until && rest_left(c->run->fleet, c->arena))
+		client_sleep(c, SECOND / 4);
 	/* What is late must not come after the last word. */
 	client_sleep(c, 5 * SECOND);
 	(void)audit(c);
@@ -746,6 +658,39 @@ const struct scenario scenario_bank_move = {
     .setup = setup,
     .work = move_work,
     .check = move_check,
+    .apart = true,
+};
+
+static void
+replace_work(struct client *c)
+{
+	if (c->index == 1)
+		replace_somebody(c);
+	else
+		work(c);
+}
+
+static void
+replace_check(struct client *c)
+{
+	if (replace_ends(c))
+		check(c);
+}
+
+/* Decisions and prepared parts go to the member that takes a lost one's place.
+ */
+const struct scenario scenario_bank_replace = {
+    .name = "bank_replace",
+    .claim = "transfers are whole while a lost member is replaced",
+    .clients = 6,
+    .faults = CHAOS_DISK_LOSS,
+    .faults_not = CHAOS_APART,
+    .think_us = 20000,
+    .replication = 3,
+    .shape = shape_staged,
+    .setup = setup,
+    .work = replace_work,
+    .check = replace_check,
     .apart = true,
 };
 

@@ -252,32 +252,44 @@ remove_lost(struct client *c)
 }
 
 /* Never fewer than three copies: one may be lost. */
-static void
-replace_work(struct client *c)
+void
+replace_somebody(struct client *c)
 {
-	if (c->index != 1) {
-		takeover_work(c);
-		return;
-	}
 	client_sleep(c, rng_exp(&c->rng, 2 * SECOND));
 	if (c->run->phase == RUN_WORK && !remove_lost(c))
 		COMMAND(c, "ALTER CLUSTER SET (replication = %u)",
 		    (unsigned)rng_between(&c->rng, 3, 5));
 }
 
-static void
-replace_check(struct client *c)
+bool
+replace_ends(struct client *c)
 {
 	uint64_t until = run_now(c->run) + MOVE_S * SECOND;
 
 	while (remove_lost(c)) {
 		if (run_now(c->run) > until) {
 			run_fail(c->run, "a lost member is never removed");
-			return;
+			return false;
 		}
 		client_sleep(c, SECOND);
 	}
-	check(c);
+	return move_ends(c);
+}
+
+static void
+replace_work(struct client *c)
+{
+	if (c->index == 1)
+		replace_somebody(c);
+	else
+		takeover_work(c);
+}
+
+static void
+replace_check(struct client *c)
+{
+	if (replace_ends(c))
+		takeover_check(c);
 }
 
 const struct scenario scenario_replace = {

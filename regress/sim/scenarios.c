@@ -659,7 +659,8 @@ const struct scenario *const scenarios[] = {&durable, &counter, &race, &reg,
     &scenario_staged_takeover, &scenario_unique, &scenario_truncate,
     &scenario_move, &scenario_bank_move, &scenario_bank_wide,
     &scenario_bank_witness, &scenario_bank_witness_move, &scenario_atomic_move,
-    &scenario_retire, &scenario_replace, &scenario_finalize, NULL};
+    &scenario_retire, &scenario_replace, &scenario_finalize,
+    &scenario_bank_replace, NULL};
 
 const struct scenario *
 scenario_named(const char *name)

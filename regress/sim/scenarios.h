@@ -14,6 +14,7 @@ extern const struct scenario scenario_atomic;
 extern const struct scenario scenario_atomic_move;
 extern const struct scenario scenario_bank;
 extern const struct scenario scenario_bank_move;
+extern const struct scenario scenario_bank_replace;
 extern const struct scenario scenario_bank_takeover;
 extern const struct scenario scenario_bank_wide;
 extern const struct scenario scenario_bank_witness;
@@ -48,6 +49,9 @@ extern const struct scenario scenario_unique;
  */
 void move_somewhere(struct client *c, const char *const *what, uint32_t n);
 bool move_ends(struct client *c);
+/* The same where members are lost: they are removed, and others take over. */
+void replace_somebody(struct client *c);
+bool replace_ends(struct client *c);
 
 /* The load of scenario_takeover.c: rows in a table t, and counters. */
 void takeover_setup(struct client *c);

@@ -6,20 +6,18 @@
 #include "base/str.h"
 
 static const char *chosen;
-static bool is_set;
 
 void
 mutate_set(const char *rules)
 {
 	chosen = rules;
-	is_set = true;
 }
 
 bool
 mutate(const char *rule)
 {
 	struct str want = str_c(rule);
-	const char *p = is_set ? chosen : getenv("SKAIDB_MUTATE");
+	const char *p = chosen ? chosen : getenv("SKAIDB_MUTATE");
 
 	while (p && *p) {
 		size_t n = strcspn(p, ",");

@@ -10,7 +10,7 @@
 #ifdef MUTATIONS
 /* True when the rule is named in SKAIDB_MUTATE (comma list) or was set. */
 bool mutate(const char *rule);
-/* Replaces what SKAIDB_MUTATE says; NULL = nothing is broken. The list must
+/* Replaces what SKAIDB_MUTATE says; NULL = that counts again. The list must
  * outlive its use. Not thread-safe: before threads start. */
 void mutate_set(const char *rules);
 #else

@@ -14,7 +14,7 @@
 #include "cluster/stamp.h"
 #include "cluster/token.h"
 
-#define CL_FORMAT        3
+#define CL_FORMAT        4
 #define CL_FRAME_HEADER  40
 #define CL_FRAME_TRAILER 8
 #define CL_FEATURE_LEVEL 2
@@ -35,7 +35,7 @@
 #define CL_PARTS_MAX     4096u      /* groups of one transaction */
 #define CL_WRITES_MAX    65536u
 #define CL_POINTS_MAX    65536u
-#define CL_RANGES_MAX    256u /* of one scan */
+#define CL_RANGES_MAX    1024u /* of one scan */
 #define CL_PROJECT_MAX   1664u
 #define CL_PAGE_ROWS_MAX 65536u
 

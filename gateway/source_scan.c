@@ -8,6 +8,7 @@
 
 #include "base/fiber.h"
 #include "base/metrics.h"
+#include "base/mutate.h"
 #include "cluster/key.h"
 #include "cluster/row.h"
 #include "expr/table.h"
@@ -30,7 +31,7 @@ struct feed {
 	struct cl_scan_among among;
 	struct buf resume;
 	bool resumed;    /* pages came: ask for more with the resume key */
-	struct buf last; /* row key of the last row that came */
+	struct buf last; /* key of the row that came and is furthest ahead */
 	struct page cur, ahead;
 	struct gw_call call;
 	struct arena *call_arena; /* with a call under way */
@@ -307,16 +308,21 @@ key_next(struct arena *a, struct str key)
 /* What an unordered feed, which goes slot by slot, has left: the slot of its
  * last row from there on, and the slots after it. */
 static void
-share_rest_by_slot(struct feed *st, uint16_t at, struct str last)
+share_rest_by_slot(struct feed *st, uint16_t at)
 {
 	struct sql_scan *sc = st->scan;
+	struct str last = row_pk(sc, buf_view(&st->last));
 	size_t first;
 	uint32_t i = 0;
 
 	while (i < st->msg.n_slots && st->msg.slots[i].slot != at)
 		i++;
 	ASSERT(i < st->msg.n_slots);
-	share_slot(sc, sc->n, at, key_next(sc->arena, last), st->msg.end);
+	share_slot(sc, sc->n, at,
+	    sc->what->index ? st->msg.start : key_next(sc->arena, last),
+	    st->msg.end);
+	if (sc->what->index)
+		sc->feeds[sc->n - 1]->msg.after = arena_str(sc->arena, last);
 	first = sc->n;
 	for (i++; i < st->msg.n_slots; i++)
 		share_slot(sc, first, st->msg.slots[i].slot, st->msg.start,
@@ -336,11 +342,11 @@ feed_reroute(struct feed *st)
 	st->count = 0;
 	if (st->last.len) {
 		ASSERT(row_key_sound(sc, buf_view(&st->last), &slot));
-		last = row_order(sc, buf_view(&st->last));
 		if (!sc->what->ordered) {
-			share_rest_by_slot(st, slot, last);
+			share_rest_by_slot(st, slot);
 			return;
 		}
+		last = row_order(sc, buf_view(&st->last));
 		if (sc->what->reverse)
 			end = arena_str(sc->arena, last);
 		else
@@ -348,6 +354,9 @@ feed_reroute(struct feed *st)
 	}
 	for (uint32_t i = 0; i < st->msg.n_slots; i++)
 		share_slot(sc, first, st->msg.slots[i].slot, start, end);
+	/* Who has that has one slot. */
+	if (st->msg.after.len)
+		sc->feeds[first]->msg.after = st->msg.after;
 }
 
 /* ---- pages ---- */
@@ -619,6 +628,24 @@ page_check(const struct feed *st, struct arena *a, const struct cl_page *in)
 	return NULL;
 }
 
+/* Of a page with rows. Unordered, it has those of its last slot up to some
+ * primary key, in whatever order. */
+static struct str
+page_furthest(const struct sql_scan *sc, const struct cl_page *in)
+{
+	struct str best = in->rows[in->n_rows - 1].key;
+	struct str slot = str_of(best.p, CL_KEY_PREFIX);
+
+	if (sc->what->ordered || !sc->what->index ||
+	    mutate("resumed_by_last_entry"))
+		return best;
+	for (uint32_t i = in->n_rows;
+	     i-- > 0 && str_has_prefix(in->rows[i].key, slot);)
+		if (str_cmp(row_pk(sc, in->rows[i].key), row_pk(sc, best)) > 0)
+			best = in->rows[i].key;
+	return best;
+}
+
 static struct err *
 feed_take(struct feed *st, const struct cl_page *in)
 {
@@ -635,8 +662,8 @@ feed_take(struct feed *st, const struct cl_page *in)
 	st->done = in->done;
 	st->resumed = true;
 	buf_set(&st->resume, in->resume);
-	if (in->n_rows)
-		buf_set(&st->last, in->rows[in->n_rows - 1].key);
+	if (in->n_rows && !in->done)
+		buf_set(&st->last, page_furthest(st->scan, in));
 	if (!in->n_rows)
 		page_drop(&page);
 	else if (st->cur.arena)

@@ -12,12 +12,12 @@
 #include "sql/unique.h"
 
 #define SQL_MEMORY_DEFAULT (256u << 20)
-#define SQL_POINTS_MAX     65536u /* keys of one statement */
-#define SQL_RANGES_MAX     1024u  /* ranges of one scan */
-#define SQL_AMONG_BYTES    65536u /* of the ranges of one call */
-#define SQL_GET_BATCH      256u   /* keys per call of the source */
-#define SQL_PLACES_MAX     64u    /* partitions that are told apart */
-#define SQL_WRITE_BATCH    1000u  /* rows per call of the source */
+#define SQL_POINTS_MAX     65536u        /* keys of one statement */
+#define SQL_RANGES_MAX     CL_RANGES_MAX /* ranges of one scan */
+#define SQL_AMONG_BYTES    (1u << 20)    /* of the ranges of one call */
+#define SQL_GET_BATCH      256u          /* keys per call of the source */
+#define SQL_PLACES_MAX     64u           /* partitions that are told apart */
+#define SQL_WRITE_BATCH    1000u         /* rows per call of the source */
 #define SQL_WRITE_BYTES    (1u << 20)
 #define SQL_INSERT_BATCH   50000u /* the same of INSERT and COPY */
 #define SQL_INSERT_BYTES   (8u << 20)

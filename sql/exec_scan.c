@@ -122,11 +122,12 @@ take_ranges(struct scan *s)
 
 	for (; n < left && n < CL_RANGES_MAX && bytes < SQL_AMONG_BYTES; n++) {
 		uint32_t lo = s->req.reverse ? at - 1 : at + n - 1;
+		uint32_t added = s->req.reverse ? lo : lo + 1;
 
 		if (!r[lo].end.len || str_cmp(r[lo].end, r[lo + 1].start) > 0)
 			break;
 		at -= s->req.reverse;
-		bytes += r[lo].start.len + r[lo].end.len;
+		bytes += r[added].start.len + r[added].end.len;
 	}
 	s->next += n;
 	s->req.start = r[at].start;

@@ -180,18 +180,31 @@ take(struct sql_reach *out, struct sql_conj *conj, bool loose)
 }
 
 static void
-take_pinned(struct sql_key *k, uint32_t n, struct sql_reach *out)
+take_pinned(struct sql_key *k, uint32_t n, bool loose, struct sql_reach *out)
 {
 	for (uint32_t i = 0; i < n; i++)
-		take(out, k->cols[i].eq_conj, k->cols[i].eq_loose);
+		take(out, k->cols[i].eq_conj, loose || k->cols[i].eq_loose);
 }
 
-static void
+static bool
+fit_one_scan(const struct sql_reach *r)
+{
+	size_t bytes = 0;
+
+	for (uint32_t i = 0; i < r->n_ranges; i++)
+		bytes += r->ranges[i].start.len + r->ranges[i].end.len;
+	return bytes < SQL_AMONG_BYTES;
+}
+
+/* False when they are wider than the conditions. Those of an index are read by
+ * one scan, since a row may go from one of them to another meanwhile. */
+static bool
 make_ranges(
     struct sql_key *k, uint32_t n, uint64_t count, struct sql_reach *out)
 {
 	struct str *prefixes = combinations(k, n, count, &out->n_ranges);
 	uint32_t kept = 0;
+	bool loose;
 
 	out->n_pinned = sql_key_pinned(k);
 	out->ranges =
@@ -203,13 +216,19 @@ make_ranges(
 			out->ranges[kept++] = r;
 	}
 	out->n_ranges = kept;
-	take_pinned(k, n, out);
+	loose = k->index && !fit_one_scan(out);
+	if (loose) {
+		out->ranges[0].end = out->ranges[kept - 1].end;
+		out->n_ranges = 1;
+	}
+	take_pinned(k, n, loose, out);
 	if (n < k->n) {
-		take(out, k->cols[n].lo_conj, false);
-		take(out, k->cols[n].hi_conj, false);
+		take(out, k->cols[n].lo_conj, loose);
+		take(out, k->cols[n].hi_conj, loose);
 	}
 	for (uint32_t i = 0; i < k->n_implied; i++)
 		k->implied[i]->taken = true;
+	return !loose;
 }
 
 void
@@ -269,7 +288,6 @@ static bool
 may_probe(const struct sql_key *k, const struct sql_reach *r)
 {
 	uint32_t n = r->n_ranges;
-	size_t bytes = 0;
 
 	if (!k->index || !k->index->entries || !is_spread(k->x->env->catalog))
 		return false;
@@ -284,9 +302,7 @@ may_probe(const struct sql_key *k, const struct sql_reach *r)
 	 * one. */
 	if (n > 1 && k->x->src && k->x->src->lags)
 		return false;
-	for (uint32_t i = 0; i < n; i++)
-		bytes += r->ranges[i].start.len + r->ranges[i].end.len;
-	return n <= SQL_PLACES_MAX && bytes <= SQL_AMONG_BYTES;
+	return n <= SQL_PLACES_MAX;
 }
 
 static const struct sql_probe *
@@ -371,11 +387,10 @@ sql_key_reach(struct sql_key *k, struct sql_reach *out)
 		pinned(k, SQL_POINTS_MAX, &count);
 		out->points = true;
 		out->keys = combinations(k, k->n, count, &out->n_keys);
-		take_pinned(k, k->n, out);
+		take_pinned(k, k->n, false, out);
 		return;
 	}
 	n = pinned(k, SQL_RANGES_MAX, &count);
-	make_ranges(k, n, count, out);
-	if (n == k->n && may_probe(k, out))
+	if (make_ranges(k, n, count, out) && n == k->n && may_probe(k, out))
 		out->probe = make_probe(k, count);
 }

@@ -15,11 +15,10 @@
 #define PAGE_BYTES_MIN     1024u
 #define PAGE_BYTES_MAX     (768u << 10) /* and one row: still one frame */
 #define SLICE_ROWS         1000u
-#define SLICE_US           10000u
 /* A page that finds nothing ends after this, so that its sender can look up. */
 #define PAGE_ROWS     200000u
 #define PAGE_US       200000u
-#define RESUME_FORMAT 1
+#define RESUME_FORMAT 2
 /* How long a request waits for an index that is being filled in here. */
 #define INDEX_US 1000000u
 
@@ -35,10 +34,13 @@ read_resume(struct st_scan *s, struct str resume)
 	struct cur c = cur_of(resume);
 	unsigned format;
 
+	s->at.key = s->m->after;
+	s->at.begun = s->at.key.len > 0;
 	if (!resume.len)
 		return NULL;
 	format = cur_u8(&c);
 	s->at.begun = cur_u8(&c) != 0;
+	s->at.by_rows = cur_u8(&c) != 0;
 	s->at.returned = cur_varint(&c);
 	s->at.slot = (uint32_t)cur_varint(&c);
 	s->at.key = cur_bytes(&c, c.left);
@@ -56,6 +58,7 @@ write_resume(struct st_scan *s, struct cl_page *out)
 	buf_init(&b, s->arena);
 	buf_u8(&b, RESUME_FORMAT);
 	buf_u8(&b, s->at.begun);
+	buf_u8(&b, s->at.by_rows);
 	buf_varint(&b, s->at.returned);
 	buf_varint(&b, s->at.slot);
 	buf_str(&b, s->at.key);
@@ -218,7 +221,7 @@ run_slices(struct st_scan *s, bool *finished)
 
 	do {
 		sl.before = *s;
-		sl.until_us = world_mono_us(n->world) + SLICE_US;
+		sl.until_us = world_mono_us(n->world) + ST_SCAN_SLICE_US;
 		sl.rows_max = SLICE_ROWS;
 		engine_run(n->engine, ENGINE_LANE_ANY, ENGINE_READ,
 		    st_scan_slice, &sl);
@@ -386,6 +389,9 @@ scan(const struct st_scan_ask *ask, uint32_t index, struct cl_page *out)
 		    m->placement, m->slots[i].slot, m->slots[i].epoch};
 	if (m->consistency > CL_ALL)
 		return malformed(a, "unknown consistency");
+	if (index && (m->flags & CL_SCAN_REVERSE) &&
+	    !(m->flags & CL_SCAN_ORDERED))
+		return malformed(a, "backwards, in no order");
 	TRY(read_resume(s, ask->resume));
 	TRY(read_ranges(s, ask));
 	if (!m->n_slots) {

@@ -1,5 +1,6 @@
 /* The inside of scans: scan.c (pages), scan_walk.c (slices over the slots'
- * ranges), scan_row.c (what becomes of a row). */
+ * ranges), scan_keys.c (an index' rows by primary key), scan_row.c (what
+ * becomes of a row). */
 #ifndef STORAGE_SCAN_INT_H
 #define STORAGE_SCAN_INT_H
 
@@ -12,7 +13,10 @@ struct st_scan_position {
 	uint64_t returned; /* rows, over all pages: for the limit */
 	uint32_t slot;     /* index in the list of slots */
 	bool begun;        /* key is the last one seen, in that slot */
-	struct str key;    /* without its prefix */
+	bool by_rows;      /* there the index is of no use (scan_keys.c) */
+	/* Without its prefix: of the index when that gives the order, else a
+	 * primary key. */
+	struct str key;
 };
 
 struct st_scan_wanted {
@@ -55,6 +59,14 @@ struct st_scan {
 void st_scan_take(
     struct st_scan *s, struct kv *kv, struct str key, struct str value);
 
+/* The same for a row, given with its key, that may not be in the index' ranges.
+ */
+void st_scan_take_if(struct st_scan *s, const struct ex_index *keys,
+    struct str key, struct str value);
+/* How long the columns of an entry are; false, with s->err: it is malformed. */
+bool st_scan_columns(
+    struct st_scan *s, struct str key, struct str value, size_t *columns);
+
 struct st_scan_slice {
 	struct st_scan *scan;
 	struct arena *arena;   /* of bounds and ranges: child of the job's */
@@ -63,8 +75,36 @@ struct st_scan_slice {
 	uint64_t until_us;
 	uint64_t rows_max;
 };
+#define ST_SCAN_SLICE_US 10000u
 bool st_scan_page_ends(const struct st_scan *s);
 /* A job, with the slice as argument; begins by undoing an earlier attempt. */
 void st_scan_slice(struct kv *kv, void *arg);
+
+/* One slot's range, with a cursor on its next row. */
+struct st_scan_range {
+	struct kv_cur *cur;
+	uint32_t slot; /* index */
+	struct str lo, hi;
+	struct str key, value;
+	struct buf spare; /* room for a key */
+	bool live;
+	uint64_t rows; /* of the table in that slot; UINT64_MAX: not known */
+};
+/* Opens it on the first key of the slot, behind `from` unless that is NULL;
+ * `taken`: this slot had that very key. The caller closes the cursor. */
+void st_scan_range_open(struct kv *kv, struct st_scan_slice *sl,
+    struct st_scan_range *r, const struct str *from, bool taken);
+void st_scan_range_next(struct st_scan *s, struct st_scan_range *r);
+/* Forwards, to the first key at or above that one, which has its prefix. */
+void st_scan_range_seek(
+    struct st_scan *s, struct st_scan_range *r, struct str key);
+/* After so many rows: is the page, or the slice, over? */
+bool st_scan_slice_ends(const struct st_scan_slice *sl, uint64_t looked);
+/* All up to that key, which has its prefix, is done. */
+void st_scan_stand_at(struct st_scan *s, uint32_t slot, struct str key);
+
+/* Goes on in the slot where an unordered scan by an index stands; true when
+ * that slot is done. */
+bool st_scan_by_keys(struct kv *kv, struct st_scan_slice *sl);
 
 #endif

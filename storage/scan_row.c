@@ -159,6 +159,16 @@ take_row(struct st_scan *s, struct str key, struct str pk, struct str value)
 		s->full = true;
 }
 
+bool
+st_scan_columns(
+    struct st_scan *s, struct str key, struct str value, size_t *columns)
+{
+	if (st_index_value_get(key, value, columns))
+		return true;
+	s->err = malformed(s, "an index entry");
+	return false;
+}
+
 /* The row of an entry, as of the same moment. */
 static void
 take_entry(struct st_scan *s, struct kv *kv, struct str key, struct str value)
@@ -169,11 +179,9 @@ take_entry(struct st_scan *s, struct kv *kv, struct str key, struct str value)
 	struct buf b;
 	size_t columns;
 
-	if (!cl_key_split(key, &index, &slot, &rest) ||
-	    !st_index_value_get(key, value, &columns)) {
-		s->err = malformed(s, "an index entry");
+	if (!st_scan_columns(s, key, value, &columns) ||
+	    !cl_key_split(key, &index, &slot, &rest))
 		return;
-	}
 	buf_init(&b, s->row);
 	cl_key_prefix(&b, s->m->table, slot);
 	buf_str(&b, str_skip(rest, columns));
@@ -193,4 +201,42 @@ st_scan_take(struct st_scan *s, struct kv *kv, struct str key, struct str value)
 		take_entry(s, kv, key, value);
 	else
 		take_row(s, key, str_skip(key, CL_KEY_PREFIX), value);
+}
+
+static bool
+is_in_ranges(const struct st_scan *s, struct str key)
+{
+	return str_cmp(key, s->m->start) >= 0 &&
+	       (!s->m->end.len || str_cmp(key, s->m->end) < 0) &&
+	       cl_ranges_have(s->among, s->n_among, key);
+}
+
+void
+st_scan_take_if(struct st_scan *s, const struct ex_index *keys, struct str key,
+    struct str value)
+{
+	struct cl_row_head h;
+	struct buf entry;
+	struct str pk;
+	struct err *e;
+	uint32_t table;
+	uint16_t slot;
+	bool in;
+
+	s->scanned++;
+	if (!cl_key_split(key, &table, &slot, &pk) || !cl_row_head(value, &h)) {
+		s->err = malformed(s, "a row");
+		return;
+	}
+	if (h.flags & CL_ROW_TOMBSTONE)
+		return;
+	arena_reset(s->row);
+	buf_init(&entry, s->row);
+	cl_key_prefix(&entry, s->index->id, slot);
+	e = ex_index_row_key(s->row, keys, pk, value, &entry, &in);
+	if (e)
+		s->err = err_copy(s->job, e);
+	else if (in &&
+		 is_in_ranges(s, str_skip(buf_view(&entry), CL_KEY_PREFIX)))
+		take_row(s, buf_view(&entry), pk, value);
 }

@@ -14,16 +14,6 @@ st_scan_page_ends(const struct st_scan *s)
 
 /* ---- the slots' ranges ---- */
 
-/* One slot's range, with a cursor on its next row. */
-struct range {
-	struct kv_cur *cur;
-	uint32_t slot; /* index */
-	struct str lo, hi;
-	struct str key, value;
-	struct buf spare; /* room for a key */
-	bool live;
-};
-
 static enum kv_file
 file_of(const struct st_scan *s)
 {
@@ -78,8 +68,8 @@ just_after(struct st_scan *s, struct str key)
 /* Bounds of what is left of a slot; `from` (may be NULL) is the last key seen,
  * `taken` whether this slot had it. */
 static void
-set_bounds(
-    struct st_scan *s, struct range *r, const struct str *from, bool taken)
+set_bounds(struct st_scan *s, struct st_scan_range *r, const struct str *from,
+    bool taken)
 {
 	struct str seen;
 
@@ -104,7 +94,7 @@ set_bounds(
 }
 
 static void
-check_bounds(const struct st_scan *s, struct range *r)
+check_bounds(const struct st_scan *s, struct st_scan_range *r)
 {
 	if (!r->live)
 		return;
@@ -115,7 +105,7 @@ check_bounds(const struct st_scan *s, struct range *r)
 /* On to the next key that is wanted: what lies between two ranges is not looked
  * at, and ranges without a key cost nothing. */
 static void
-skip_gaps(struct st_scan *s, struct range *r)
+skip_gaps(struct st_scan *s, struct st_scan_range *r)
 {
 	bool reverse = s->m->flags & CL_SCAN_REVERSE;
 
@@ -138,26 +128,46 @@ skip_gaps(struct st_scan *s, struct range *r)
 	}
 }
 
-/* Where all rows are gone the engine passes by each deleted key, those of the
- * slots behind it too, to find that there is none. */
-static bool
-has_rows(struct st_scan *s, struct kv *kv, uint32_t slot)
+static uint64_t
+rows_of(struct st_scan *s, struct kv *kv, uint32_t slot)
 {
-	struct st_count n = {.rows = 0};
+	struct st_count n;
 	struct buf key;
 	struct str v;
 
 	buf_init(&key, s->row);
 	st_key_count(&key, s->m->table, s->m->slots[slot].slot);
-	return kv_get(kv, KV_META, buf_view(&key), &v) &&
-	       (!st_count_get(v, &n) || n.rows > 0);
+	if (!kv_get(kv, KV_META, buf_view(&key), &v))
+		return 0;
+	if (!st_count_get(v, &n))
+		return UINT64_MAX;
+	return n.rows > 0 ? (uint64_t)n.rows : 0;
 }
 
-static void
-range_first(struct st_scan *s, struct kv *kv, struct range *r)
+void
+st_scan_range_seek(struct st_scan *s, struct st_scan_range *r, struct str key)
 {
+	r->live = kv_seek(r->cur, key, &r->key, &r->value);
+	check_bounds(s, r);
+	skip_gaps(s, r);
+}
+
+void
+st_scan_range_open(struct kv *kv, struct st_scan_slice *sl,
+    struct st_scan_range *r, const struct str *from, bool taken)
+{
+	struct st_scan *s = sl->scan;
+
+	r->cur = kv_open(kv, file_of(s));
+	set_bounds(s, r, from, taken);
+	buf_init(&r->spare, sl->arena);
+	r->lo = arena_str(sl->arena, r->lo);
+	r->hi = arena_str(sl->arena, r->hi);
+	r->rows = rows_of(s, kv, r->slot);
 	r->live = false;
-	if (!has_rows(s, kv, r->slot))
+	/* Where all rows are gone the engine passes by each deleted key, those
+	 * of the slots behind it too, to find that there is none. */
+	if (!r->rows)
 		return;
 	r->live = s->m->flags & CL_SCAN_REVERSE
 		      ? kv_seek_before(r->cur, r->hi, &r->key, &r->value)
@@ -166,8 +176,8 @@ range_first(struct st_scan *s, struct kv *kv, struct range *r)
 	skip_gaps(s, r);
 }
 
-static void
-range_next(struct st_scan *s, struct range *r)
+void
+st_scan_range_next(struct st_scan *s, struct st_scan_range *r)
 {
 	if (!(s->m->flags & CL_SCAN_REVERSE)) {
 		r->live = kv_next(r->cur, &r->key, &r->value);
@@ -184,21 +194,76 @@ range_next(struct st_scan *s, struct range *r)
 
 /* ---- slices ---- */
 
-static bool
-slice_ends(const struct st_scan_slice *sl, uint64_t looked)
+bool
+st_scan_slice_ends(const struct st_scan_slice *sl, uint64_t looked)
 {
-	if (looked >= sl->rows_max)
+	if (st_scan_page_ends(sl->scan) || looked >= sl->rows_max)
 		return true;
 	return looked % 64 == 63 &&
 	       world_mono_us(sl->scan->node->world) >= sl->until_us;
 }
 
-static void
-stand_at(struct st_scan *s, uint32_t slot, struct str key)
+void
+st_scan_stand_at(struct st_scan *s, uint32_t slot, struct str key)
 {
 	s->at.slot = slot;
 	s->at.begun = true;
 	s->at.key = arena_str(s->job, str_skip(key, CL_KEY_PREFIX));
+}
+
+/* Back to where it stood. */
+static void
+take_back(struct st_scan *s, const struct st_scan *before)
+{
+	struct cl_row *rows = s->rows; /* may have grown and moved */
+	uint32_t cap = s->cap_rows;
+
+	*s = *before;
+	s->rows = rows;
+	s->cap_rows = cap;
+}
+
+/* In the order of the file's keys; true when the slot is done. */
+static bool
+walk_slot(struct kv *kv, struct st_scan_slice *sl, uint64_t *looked)
+{
+	struct st_scan *s = sl->scan;
+	struct st_scan_range r = {.slot = s->at.slot};
+
+	for (st_scan_range_open(
+		 kv, sl, &r, s->at.begun ? &s->at.key : NULL, true);
+	     r.live; st_scan_range_next(s, &r)) {
+		st_scan_take(s, kv, r.key, r.value);
+		if (st_scan_slice_ends(sl, ++*looked)) {
+			st_scan_stand_at(s, r.slot, r.key);
+			break;
+		}
+	}
+	kv_close(r.cur);
+	return !r.live;
+}
+
+/* A row keeps its place in an index only for one engine transaction. So a slot
+ * is walked in that order at once, or else by primary keys (S29). */
+static bool
+walk_index(struct kv *kv, struct st_scan_slice *sl, uint64_t *looked)
+{
+	struct st_scan *s = sl->scan;
+
+	if (mutate("index_walked_in_pages"))
+		return walk_slot(kv, sl, looked);
+	if (!s->at.begun) {
+		const struct st_scan before = *s;
+		uint64_t own = 0;
+		bool done = walk_slot(kv, sl, &own);
+
+		*looked += own;
+		if (done || s->end || s->err || s->mismatch)
+			return done;
+		take_back(s, &before);
+	}
+	*looked = sl->rows_max; /* that is work enough for one slice */
+	return st_scan_by_keys(kv, sl);
 }
 
 /* Slot by slot, in the order they were asked for. */
@@ -208,34 +273,18 @@ slice_by_slot(struct kv *kv, struct st_scan_slice *sl)
 	struct st_scan *s = sl->scan;
 	uint64_t looked = 0;
 
-	for (uint32_t i = s->at.slot; i < s->m->n_slots; i++) {
-		bool resumed = s->at.begun && i == s->at.slot;
-		struct range r = {.slot = i};
-
-		if (!is_ready(s, kv, i))
+	while (s->at.slot < s->m->n_slots) {
+		if (!is_ready(s, kv, s->at.slot) ||
+		    !(s->index ? walk_index : walk_slot)(kv, sl, &looked) ||
+		    kv_failed(kv))
 			return;
-		r.cur = kv_open(kv, file_of(s));
-		set_bounds(s, &r, resumed ? &s->at.key : NULL, true);
-		buf_init(&r.spare, sl->arena);
-		r.lo = arena_str(sl->arena, r.lo);
-		r.hi = arena_str(sl->arena, r.hi);
-		for (range_first(s, kv, &r); r.live; range_next(s, &r)) {
-			st_scan_take(s, kv, r.key, r.value);
-			looked++;
-			if (st_scan_page_ends(s) || slice_ends(sl, looked)) {
-				stand_at(s, i, r.key);
-				kv_close(r.cur);
-				return;
-			}
-		}
-		kv_close(r.cur);
-		if (kv_failed(kv))
-			return;
-		s->at.slot = i + 1;
-		s->at.begun = false;
+		s->at.slot++;
+		s->at.begun = s->at.by_rows = false;
 		/* Many ranges take their time, also when they are empty. */
-		if (s->n_among && i + 1 < s->m->n_slots &&
-		    world_mono_us(s->node->world) >= sl->until_us)
+		if (s->at.slot < s->m->n_slots &&
+		    (looked >= sl->rows_max ||
+			((s->n_among || (s->index && looked)) &&
+			    world_mono_us(s->node->world) >= sl->until_us)))
 			return;
 	}
 	sl->finished = true;
@@ -243,8 +292,8 @@ slice_by_slot(struct kv *kv, struct st_scan_slice *sl)
 
 /* Heap order: the next row by primary key, then slot. */
 static bool
-range_before(
-    const struct st_scan *s, const struct range *a, const struct range *b)
+range_before(const struct st_scan *s, const struct st_scan_range *a,
+    const struct st_scan_range *b)
 {
 	int r = str_cmp(
 	    str_skip(a->key, CL_KEY_PREFIX), str_skip(b->key, CL_KEY_PREFIX));
@@ -255,11 +304,12 @@ range_before(
 }
 
 static void
-sift_down(const struct st_scan *s, struct range **heap, uint32_t n, uint32_t at)
+sift_down(const struct st_scan *s, struct st_scan_range **heap, uint32_t n,
+    uint32_t at)
 {
 	for (;;) {
 		uint32_t kid = at * 2 + 1;
-		struct range *r = heap[at];
+		struct st_scan_range *r = heap[at];
 
 		if (kid >= n)
 			return;
@@ -274,26 +324,23 @@ sift_down(const struct st_scan *s, struct range **heap, uint32_t n, uint32_t at)
 }
 
 static uint32_t
-open_ranges(struct kv *kv, struct st_scan_slice *sl, struct range **heap)
+open_ranges(
+    struct kv *kv, struct st_scan_slice *sl, struct st_scan_range **heap)
 {
 	struct st_scan *s = sl->scan;
 	bool reverse = s->m->flags & CL_SCAN_REVERSE;
 	uint32_t n = 0;
 
 	for (uint32_t i = 0; i < s->m->n_slots && !kv_failed(kv); i++) {
-		struct range *r = NEW(sl->arena, struct range);
+		struct st_scan_range *r = NEW(sl->arena, struct st_scan_range);
 		/* Of equal keys the slots before the present one had theirs. */
 		bool taken = reverse ? i >= s->at.slot : i <= s->at.slot;
 
 		if (!is_ready(s, kv, i))
 			return 0;
 		r->slot = i;
-		r->cur = kv_open(kv, file_of(s));
-		set_bounds(s, r, s->at.begun ? &s->at.key : NULL, taken);
-		buf_init(&r->spare, sl->arena);
-		r->lo = arena_str(sl->arena, r->lo);
-		r->hi = arena_str(sl->arena, r->hi);
-		range_first(s, kv, r);
+		st_scan_range_open(
+		    kv, sl, r, s->at.begun ? &s->at.key : NULL, taken);
 		if (r->live)
 			heap[n++] = r;
 		else
@@ -308,21 +355,23 @@ static void
 slice_ordered(struct kv *kv, struct st_scan_slice *sl)
 {
 	struct st_scan *s = sl->scan;
-	struct range **heap =
-	    NEW_N(sl->arena, struct range *, s->m->n_slots + 1);
+	struct st_scan_range **heap =
+	    NEW_N(sl->arena, struct st_scan_range *, s->m->n_slots + 1);
 	uint32_t n = open_ranges(kv, sl, heap);
 	uint64_t looked = 0;
 
+	/* The first rows by an index are of one moment, however slow it is. */
+	if (s->index && !s->at.begun)
+		sl->until_us = WORLD_FOREVER;
 	while (n && !kv_failed(kv)) {
-		struct range *r = heap[0];
+		struct st_scan_range *r = heap[0];
 
 		st_scan_take(s, kv, r->key, r->value);
-		looked++;
-		if (st_scan_page_ends(s) || slice_ends(sl, looked)) {
-			stand_at(s, r->slot, r->key);
+		if (st_scan_slice_ends(sl, ++looked)) {
+			st_scan_stand_at(s, r->slot, r->key);
 			return;
 		}
-		range_next(s, r);
+		st_scan_range_next(s, r);
 		if (!r->live)
 			heap[0] = heap[--n];
 		if (n)
@@ -336,12 +385,8 @@ st_scan_slice(struct kv *kv, void *arg)
 {
 	struct st_scan_slice *sl = arg;
 	struct st_scan *s = sl->scan;
-	struct cl_row *rows = s->rows; /* may have grown and moved */
-	uint32_t cap = s->cap_rows;
 
-	*s = sl->before;
-	s->rows = rows;
-	s->cap_rows = cap;
+	take_back(s, &sl->before);
 	sl->finished = false;
 	arena_reset(sl->arena);
 	arena_reset(s->row);

@@ -24,9 +24,9 @@ frame_has_its_vector(void)
 {
 	struct buf b = sample();
 
-	GOLDEN(&b, "34000000 1400 03 01 0807060504030201 0900000000000000"
+	GOLDEN(&b, "34000000 1400 04 01 0807060504030201 0900000000000000"
 		   "0a00000000000000 1817161514131211 626f6479"
-		   "51ad839e9f68964a");
+		   "12899d6f654d9f24");
 }
 
 static void
@@ -79,7 +79,7 @@ another_format_is_named(void)
 	MUST(e != NULL);
 	CHECK(err_is(e, ERRCODE_PROTOCOL_VIOLATION));
 	CHECK_STR(
-	    e->message, "frame of format 1, this program speaks format 3");
+	    e->message, "frame of format 1, this program speaks format 4");
 }
 
 static void

@@ -123,7 +123,8 @@ static const struct cl_scan scan = {.consistency = CL_ONE,
     .columns = columns,
     .n_columns = 2,
     .limit = 10,
-    .bytes = 65536};
+    .bytes = 65536,
+    .after = {"k", 1}};
 static const struct cl_page page = {.reason = 0,
     .elsewhere = elsewhere,
     .n_elsewhere = 1,
@@ -438,7 +439,7 @@ static const struct sample {
 	"0201 03000000 "
 	"0400 08070605 00400000 0161 0162 09 0166 02 "
 	"01000000 "
-	"07000000 0a00000000000000 00000100"},
+	"07000000 0a00000000000000 00000100 016b"},
     {CL_MSG_PAGE, &page,
 	"00 01 "
 	"01000000 0200 03000000 04000000 "

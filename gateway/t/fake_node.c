@@ -671,6 +671,7 @@ on_scan_by(struct fake_conn *c, const struct cl_frame *f,
 	if (n->page_rows && page.n_rows > n->page_rows)
 		page.n_rows = n->page_rows;
 	page.rows = s.rows + from;
+	fake_scan_page(&s, page.rows, page.n_rows);
 	at = from + page.n_rows;
 	page.done = at >= s.n;
 	if (!page.done)

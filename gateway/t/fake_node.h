@@ -111,6 +111,8 @@ struct fake_scan {
 };
 void fake_scan_slot(struct fake_scan *s, uint16_t slot);
 void fake_scan_order(struct fake_scan *s);
+/* Within a page, the rows of a slot come as the index has them. */
+void fake_scan_page(const struct fake_scan *s, struct cl_row *rows, uint32_t n);
 /* Breaks all connections of a node; it goes on listening. */
 void fake_node_break(struct fake_node *n);
 /* As killed: connections are refused. And started again. */

@@ -86,7 +86,6 @@ void
 fake_scan_slot(struct fake_scan *s, uint16_t slot)
 {
 	const struct fake_store *store = s->store;
-	uint32_t first = s->n;
 
 	for (size_t i = 0; i < store->n_rows; i++) {
 		const struct fake_row *row = &store->rows[i];
@@ -96,6 +95,8 @@ fake_scan_slot(struct fake_scan *s, uint16_t slot)
 
 		if (!cl_key_split(row->key, &table, &at, &pk) ||
 		    table != s->m->table || at != slot ||
+		    (slot == s->m->slots[0].slot &&
+			str_cmp(pk, s->m->after) <= 0) ||
 		    !scan_key(s, row, slot, &key, &order) ||
 		    str_cmp(order, s->m->start) < 0 ||
 		    (s->m->end.len && str_cmp(order, s->m->end) >= 0) ||
@@ -103,9 +104,6 @@ fake_scan_slot(struct fake_scan *s, uint16_t slot)
 			continue;
 		s->rows[s->n++] = (struct cl_row){key, row->value};
 	}
-	/* A slot's rows come in the order that is walked. */
-	if (s->index)
-		qsort(s->rows + first, s->n - first, sizeof *s->rows, by_pk);
 }
 
 void
@@ -120,5 +118,19 @@ fake_scan_order(struct fake_scan *s)
 
 		s->rows[i] = s->rows[s->n - 1 - i];
 		s->rows[s->n - 1 - i] = r;
+	}
+}
+
+void
+fake_scan_page(const struct fake_scan *s, struct cl_row *rows, uint32_t n)
+{
+	if (!s->index || (s->m->flags & CL_SCAN_ORDERED))
+		return;
+	for (uint32_t from = 0, to = 0; from < n; from = to) {
+		struct str slot = str_of(rows[from].key.p, CL_KEY_PREFIX);
+
+		while (to < n && str_has_prefix(rows[to].key, slot))
+			to++;
+		qsort(rows + from, to - from, sizeof *rows, by_pk);
 	}
 }

@@ -615,10 +615,15 @@ index_trouble_body(struct bench *b)
 	bench_stmt(b, 5000000);
 	req.index = index_on_v(b, t);
 	CHECK(scan_with_trouble(b, &req, &sum) == 200 && sum == 19900);
-	bench_stmt(b, 5000000);
-	move_slots(b, 1);
 	req.ordered = false;
-	CHECK(scan_with_trouble(b, &req, &sum) == 200 && sum == 19900);
+	/* Pages end anywhere in a slot. */
+	for (uint32_t rows = 2; rows < 10; rows++) {
+		for (uint32_t i = 0; i < b->store.n_nodes; i++)
+			b->store.nodes[i]->page_rows = rows;
+		bench_stmt(b, 5000000);
+		move_slots(b, 1);
+		CHECK(scan_with_trouble(b, &req, &sum) == 200 && sum == 19900);
+	}
 	/* It is being filled in: asked again after a pause. */
 	bench_stmt(b, 5000000);
 	b->store.nodes[1]->reason = CL_REFUSE_INDEX;

@@ -676,4 +676,51 @@ def a_unique_index_is_built_over_a_row_that_is_always_locked():
             t.join()
 
 
+# ---- rows that move in an index while it is scanned ----
+
+def long_rows(name):
+    """Without a primary key they lie together, and take many pages."""
+    c = connect()
+    c.autocommit = True
+    run(c, "drop table if exists %s" % name,
+        "create table %s (id int, x int, s text, n int, pad text)" % name,
+        "create index on %s (x)" % name, "create index on %s (s)" % name,
+        "insert into %s select g, g, lpad(g::text, 600, '0'), 0, "
+        "repeat('x', 3000) from generate_series(1, 1000) g" % name)
+    return c
+
+
+def move_ends(c, name):
+    """The first row goes to the end, the last one to the beginning."""
+    run(c, "update %s set x = 1001 - x, s = lpad((1001 - x)::text, 600, '0') "
+        "where x in (1, 1000)" % name)
+
+
+@claim
+def a_row_that_moves_in_an_index_is_read_once():
+    other = long_rows("lck_moves")
+    values = range(1, 1001)
+    for where in ("x > 0", "x in (%s)" % ",".join(map(str, values)),
+                  "s in (%s)" % ",".join("'%0600d'" % v for v in values)):
+        a = connect()
+        q = a.cursor("moving")
+        q.execute("select id, pad from lck_moves where " + where)
+        rows = q.fetchmany(5)
+        move_ends(other, "lck_moves")
+        equal(sorted(r[0] for r in rows + q.fetchall()), list(values), where[:9])
+        a.close()
+
+
+@claim
+def a_row_that_moves_in_an_index_is_changed_once():
+    watch, a, b = long_rows("lck_moved"), connect(), connect()
+    move_ends(b, "lck_moved")
+    later = Later(a, "update lck_moved set n = n + 1 where x > 0")
+    check(later.waits(), "the rows were not locked")
+    b.commit()
+    equal(later.end(), None)
+    a.commit()
+    equal(one(watch, "select count(*) from lck_moved where n = 1"), 1000)
+
+
 main()

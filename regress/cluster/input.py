@@ -470,7 +470,7 @@ def garbage_at_the_nodes_port_ends_only_that_connection():
     node_ends(b"\xff" * 4096)
 
 
-FORMAT = 3  # of frames between programs
+FORMAT = 4  # of frames between programs
 
 
 def frame(size=None, kind=1, fmt=FORMAT, flags=0, body=b""):

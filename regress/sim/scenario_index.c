@@ -1,8 +1,8 @@
 /* Indexes are made and dropped while rows change, leaders change and copies are
  * left behind: a scan by an index finds rows that nobody touches, each once and
- * in order, whenever it is asked, and in the end what a scan of the table
- * finds.  That entries are those of the rows, on every disk, is checked where
- * copies are compared (replicas.c).
+ * in order, whenever it is asked; in no order, rows that move once each, too;
+ * and in the end what a scan of the table finds.  That entries are those of the
+ * rows, on every disk, is checked where copies are compared (replicas.c).
  *
  * What asks for a scan by an index, and makes one, runs in a gateway: an
  * errand, which dies with its process. */
@@ -21,6 +21,7 @@
 #define KEYS     24
 #define ROWS     600u
 #define STILL    3u      /* every third row is never touched: n = k */
+#define GOES     2u      /* of three, the one that may be deleted */
 #define MOVING   100000u /* n of the others, at least */
 #define PATIENCE (20 * SECOND)
 #define TIMEOUT  (10 * SECOND)
@@ -31,7 +32,8 @@ enum errand_kind {
 	ERRAND_CREATE,
 	ERRAND_DROP,
 	ERRAND_STILL,
-	ERRAND_EACH, /* the same rows, each by a range of its own */
+	ERRAND_EACH,   /* the same rows, each by a range of its own */
+	ERRAND_MOVING, /* in no order */
 	ERRAND_ALL
 };
 
@@ -44,6 +46,7 @@ struct errand {
 	bool none;         /* there is no such index, or it is not public */
 	uint64_t n, wrong; /* rows; out of order, twice or not theirs */
 	char why[160];
+	bool met[ROWS];
 };
 
 static const struct cl_table *
@@ -126,11 +129,26 @@ take_row(struct errand *x, const struct sql_row *row, int64_t *last)
 	x->n++;
 }
 
+/* Counts those that are always there. */
+static void
+take_moving(struct errand *x, const struct sql_row *row)
+{
+	uint64_t k = (uint64_t)row->vals[0].u.i;
+
+	if (k >= ROWS || k % STILL == 0 || x->met[k]) {
+		x->wrong++;
+		return;
+	}
+	x->met[k] = true;
+	x->n += k % STILL != GOES;
+}
+
 static struct err *
 scan(struct errand *x, struct gw_stmt *s, struct arena *a,
     const struct sql_scan_req *req)
 {
 	struct sql_source *src = gw_source_new(a, s);
+	struct world *w = s->worker->world;
 	struct sql_scan *sc;
 	int64_t last[2] = {0, 0};
 	bool more = true;
@@ -144,8 +162,13 @@ scan(struct errand *x, struct gw_stmt *s, struct arena *a,
 			src->ops->scan_close(sc);
 			return e;
 		}
-		if (more)
+		if (more && req->ordered)
 			take_row(x, &row, last);
+		else if (more)
+			take_moving(x, &row);
+		/* Time for rows to move, and for leaders to change. */
+		if (!req->ordered)
+			(void)fiber_sleep(w, world_mono_us(w) + SECOND / 500);
 	}
 	src->ops->scan_close(sc);
 	x->ok = true;
@@ -187,7 +210,7 @@ scan_index(struct errand *x, struct gw_stmt *s, struct arena *a)
 	    .index = index,
 	    .columns = columns,
 	    .n_columns = 2,
-	    .ordered = true};
+	    .ordered = x->kind != ERRAND_MOVING};
 	struct err *e;
 
 	x->none = !index || index->state != CL_INDEX_PUBLIC;
@@ -197,6 +220,8 @@ scan_index(struct errand *x, struct gw_stmt *s, struct arena *a)
 		req.end = key_of(a, MOVING);
 	else if (x->kind == ERRAND_EACH)
 		name_each(a, &req);
+	else if (x->kind == ERRAND_MOVING)
+		req.start = key_of(a, MOVING);
 	e = scan(x, s, a, &req);
 	if (e)
 		snprintf(x->why, sizeof x->why, "%s (%s)", e->message,
@@ -303,12 +328,13 @@ static void
 look(struct client *c)
 {
 	const struct errand *x =
-	    run_errand(c, rng_below(&c->rng, 2) ? ERRAND_STILL : ERRAND_EACH);
+	    run_errand(c, (enum errand_kind)rng_between(
+			      &c->rng, ERRAND_STILL, ERRAND_MOVING));
 
 	if (x->ok && (x->n != n_still() || x->wrong))
 		run_fail(c->run,
 		    "a scan by the index gave %" PRIu64 " rows of %" PRIu64
-		    " that nobody touches, %" PRIu64 " of them wrong",
+		    " that are always there, %" PRIu64 " of them wrong",
 		    x->n, n_still(), x->wrong);
 }
 
@@ -335,8 +361,8 @@ move(struct client *c)
 
 	switch (rng_below(&c->rng, 6)) {
 	case 0:
-		sql = arena_printf(
-		    c->arena, "DELETE FROM u WHERE k = %" PRIu64, k);
+		sql = arena_printf(c->arena, "DELETE FROM u WHERE k = %" PRIu64,
+		    k - k % STILL + GOES);
 		break;
 	case 1:
 		sql = arena_printf(c->arena,

@@ -315,6 +315,78 @@ a_scan_by_an_index_is_in_its_order(void)
 	on_node(ordered);
 }
 
+/* ---- rows that move while they are looked for ---- */
+
+#define CROWD 6000 /* rows outside of the ranges: the index is worth a walk */
+
+/* Rows 0 to IDS have so many values, all even. */
+static int64_t n_values;
+
+/* One that was met goes to the end, and some others to the beginning. */
+static void
+shuffle(const struct nr_scan *s, uint32_t rows)
+{
+	put(s->ids[rows - 1], "some text", 2 * (n_values - 1));
+	for (int i = 0; i < 5; i++)
+		put(rand() % IDS, "some text", 0);
+}
+
+static void
+check_met_once(struct nr_scan *s)
+{
+	int met[IDS] = {0};
+
+	for (int i = 0; i < IDS; i++)
+		put(i, "some text", 2 * ((i * 7) % n_values));
+	s->end = bound(2 * n_values);
+	s->bytes = 1;
+	s->between = shuffle;
+	MUST(nr_scan(&nr, s) == IDS && s->pages > SLOTS);
+	for (int i = 0; i < IDS; i++)
+		MUST(ids[i] < IDS && !met[ids[i]]++);
+	s->flags = CL_SCAN_COUNT;
+	CHECK(nr_scan(&nr, s) == 0 && s->count == IDS);
+}
+
+static void
+check_shapes(uint32_t index)
+{
+	static const int64_t shapes[] = {1, 3, 50, IDS};
+	struct cl_key_range *among =
+	    NEW_N(nr.r.arena, struct cl_key_range, IDS);
+
+	for (int64_t i = 0; i < IDS; i++)
+		among[i] =
+		    (struct cl_key_range){bound(2 * i), bound(2 * i + 1)};
+	for (size_t i = 0; i < 2 * sizeof shapes / sizeof *shapes; i++) {
+		struct nr_scan s = by(index, 0);
+
+		n_values = shapes[i / 2];
+		s.among = among;
+		s.n_among = i % 2 ? (uint32_t)n_values : 0;
+		check_met_once(&s);
+	}
+}
+
+static void
+moving(void)
+{
+	struct cl_index x = on_n(false);
+	uint32_t index = nr_index(&nr, &x);
+
+	CHECK(nr_index_built(&nr, index) == CL_INDEX_PUBLIC);
+	check_shapes(index);
+	for (int i = IDS; i < IDS + CROWD; i++)
+		put(i, "x", 2 * IDS + i);
+	check_shapes(index);
+}
+
+static void
+a_row_that_moves_in_the_index_is_met_once(void)
+{
+	on_node(moving);
+}
+
 static struct str
 encoded(struct expr *e)
 {
@@ -794,6 +866,8 @@ both_engines_keep_indexes(void)
 CU_MAIN("index", {"an_entry_is_what_it_was", an_entry_is_what_it_was},
     {"a_record_is_what_it_was", a_record_is_what_it_was},
     {"a_scan_by_an_index_is_in_its_order", a_scan_by_an_index_is_in_its_order},
+    {"a_row_that_moves_in_the_index_is_met_once",
+	a_row_that_moves_in_the_index_is_met_once},
     {"an_index_may_be_partial_and_of_expressions",
 	an_index_may_be_partial_and_of_expressions},
     {"entries_are_always_those_of_the_rows",

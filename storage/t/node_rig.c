@@ -451,6 +451,8 @@ nr_scan(struct node_rig *nr, struct nr_scan *s)
 			return rows;
 		MUST(p.resume.len > 0);
 		resume = p.resume;
+		if (s->between)
+			s->between(s, rows);
 	}
 }
 

@@ -90,6 +90,7 @@ struct nr_scan {
 	uint32_t bytes;
 	const uint32_t *columns;
 	uint32_t n_columns;
+	void (*between)(const struct nr_scan *s, uint32_t rows); /* two pages */
 	/* Out. */
 	int64_t *ids;
 	uint32_t max;

@@ -49,7 +49,10 @@ overlay_reach(
 	const struct gw_pinned *p;
 
 	TRY(gw_overlay_pinned(os, a, what->table, &p));
-	return p ? gw_pins_reach(os->rules.pins, a, p, what) : NULL;
+	if (p)
+		TRY(gw_pins_reach(os->rules.pins, a, p, what));
+	return os->below->ops->reach ? os->below->ops->reach(os->below, a, what)
+				     : NULL;
 }
 
 /* ---- rows ---- */

@@ -15,6 +15,9 @@
 #define RANGE_ROWS 100u
 /* So often others may write to the same tables while it looks. */
 #define LOOKS_MAX 10u
+/* How long the catalog's leader is waited for, with rows locked: longer than it
+ * takes to elect one. */
+#define CONFIRM_US 3000000u
 
 struct gw_reads *
 gw_reads_new(struct arena *parent, uint32_t max)
@@ -26,6 +29,7 @@ gw_reads_new(struct arena *parent, uint32_t max)
 	r->refs = 1;
 	r->max = max;
 	r->by_key = map_new(a);
+	r->shapes = map_new(a);
 	list_init(&r->rows);
 	list_init(&r->ranges);
 	return r;
@@ -134,6 +138,22 @@ gw_reads_range(struct gw_reads *r, const struct sql_scan_req *what)
 	return x;
 }
 
+/* Functions fail in many ways, and get more; the cluster in these classes of
+ * SQLSTATE. */
+bool
+gw_reads_filter_failed(const struct sql_scan_req *what, const struct err *e)
+{
+	static const char *const trouble[] = {
+	    "08", "40", "42", "53", "55", "57", "58", "XX"};
+
+	if (!e || !what->filter)
+		return false;
+	for (size_t i = 0; i < sizeof trouble / sizeof *trouble; i++)
+		if (strncmp(e->sqlstate, trouble[i], 2) == 0)
+			return false;
+	return true;
+}
+
 /* ---- looking again ---- */
 
 struct looking {
@@ -207,6 +227,38 @@ first_rows(struct looking *l, struct arena *a, const struct sql_scan_req *what,
 	return e;
 }
 
+/* The rows that came, once more. If the filter fails now, it is on a row that
+ * was not so then. */
+static struct err *
+same_rows(struct looking *l, struct arena *a, const struct gw_read_range *r,
+    struct sql_scan_req what)
+{
+	uint64_t digest = 0;
+	struct err *e = NULL;
+
+	if (r->whole) {
+		e = gw_scan_digest(l->src, a, &what, &digest);
+	} else if (r->n) {
+		what.ordered = true;
+		what.limit = r->n;
+		e = first_rows(l, a, &what, &digest);
+	}
+	l->same = !e && digest == r->digest;
+	return gw_reads_filter_failed(&what, e) ? NULL : e;
+}
+
+/* There is still a row that the filter fails on. */
+static struct err *
+same_failure(
+    struct looking *l, struct arena *a, const struct sql_scan_req *what)
+{
+	uint64_t digest;
+	struct err *e = gw_scan_digest(l->src, a, what, &digest);
+
+	l->same = gw_reads_filter_failed(what, e);
+	return l->same ? NULL : e;
+}
+
 static struct err *
 look_at_range(struct looking *l, struct arena *a, const struct gw_read_range *r)
 {
@@ -223,10 +275,9 @@ look_at_range(struct looking *l, struct arena *a, const struct gw_read_range *r)
 	    .n_places = r->n_places,
 	    .reverse = r->reverse};
 	struct expr *filter = NULL;
-	uint64_t digest = 0;
 
 	/* Opened, and nothing was taken from it. */
-	if (!r->whole && !r->n)
+	if (!r->whole && !r->n && !r->failed)
 		return NULL;
 	l->same = what.table && what.table->version == r->version &&
 		  (what.index || !r->index);
@@ -235,15 +286,8 @@ look_at_range(struct looking *l, struct arena *a, const struct gw_read_range *r)
 	if (r->filter.len)
 		TRY(ex_decode(a, r->filter, &filter));
 	what.filter = filter;
-	if (r->whole) {
-		TRY(gw_scan_digest(l->src, a, &what, &digest));
-	} else {
-		what.ordered = true;
-		what.limit = r->n;
-		TRY(first_rows(l, a, &what, &digest));
-	}
-	l->same = digest == r->digest;
-	return NULL;
+	TRY(same_rows(l, a, r, what));
+	return l->same && r->failed ? same_failure(l, a, &what) : NULL;
 }
 
 static struct err *
@@ -269,6 +313,68 @@ static void
 unref_catalog_ev(void *arg)
 {
 	cl_catalog_unref(arg);
+}
+
+static void
+take_catalog(struct looking *l)
+{
+	l->catalog = cl_catalog_ref(gw_catalog_now(l->stmt->worker->catalog));
+	arena_cleanup(l->arena, unref_catalog_ev, l->catalog);
+	l->stmt->catalog = l->catalog;
+}
+
+/* ---- the columns of open tables ---- */
+
+/* One that has the columns of all rows that were written, or prepared, so far.
+ */
+static struct err *
+take_newest_catalog(struct looking *l)
+{
+	struct gw_worker *w = l->stmt->worker;
+	uint64_t until = world_mono_us(w->world) + CONFIRM_US;
+
+	if (until > l->stmt->deadline_us)
+		until = l->stmt->deadline_us;
+	if (!mutate("shapes_unconfirmed") &&
+	    !gw_catalog_confirm(w->catalog, until))
+		return gw_stmt_unreached(l->stmt, l->arena,
+		    "The catalog does not answer whether an open table has new "
+		    "columns.");
+	take_catalog(l);
+	return NULL;
+}
+
+/* Of a table with more than `max` rows it is not found out: the next try is
+ * bound with the new columns, and need not ask. */
+static struct err *
+look_at_shape(struct looking *l, const struct gw_read_shape *x, uint32_t max)
+{
+	const struct cl_table *now = cl_catalog_table(l->catalog, x->table);
+	struct sql_scan_req news;
+
+	l->same = now != NULL;
+	if (!l->same)
+		return NULL;
+	news = gw_shape_news(x, l->arena, now);
+	if (!news.n_columns)
+		return NULL;
+	news.limit = (uint64_t)max + 1;
+	map_put(l->gaps, MAP_KEY(&x->table), l);
+	return gw_shape_fits(x, l->src, l->arena, &news, &l->same);
+}
+
+static struct err *
+look_at_shapes(struct looking *l, const struct gw_reads *r)
+{
+	struct str key;
+	size_t at = 0;
+	void *shape;
+
+	if (map_count(r->shapes))
+		TRY(take_newest_catalog(l));
+	while (l->same && map_next(r->shapes, &at, &key, &shape))
+		TRY(look_at_shape(l, shape, r->max));
+	return NULL;
 }
 
 /* ---- what was not there ---- */
@@ -328,7 +434,9 @@ look_once(struct looking *l, const struct gw_reads *r)
 
 	while (at != &r->rows && l->same)
 		TRY(look_at_rows(l, r, &at));
-	return l->same ? look_at_ranges(l, r) : NULL;
+	if (l->same)
+		TRY(look_at_ranges(l, r));
+	return l->same ? look_at_shapes(l, r) : NULL;
 }
 
 static struct err *
@@ -336,12 +444,16 @@ look_until_steady(struct looking *l, const struct gw_reads *r)
 {
 	note_gaps(l, r);
 	for (unsigned n = 1; n <= LOOKS_MAX; n++) {
+		size_t watched = map_count(l->gaps);
 		uint64_t before, after;
 
 		TRY(sum_changes(l, &before));
 		TRY(look_once(l, r));
 		if (!l->same)
 			return NULL;
+		/* One more table has to keep still, from the beginning. */
+		if (map_count(l->gaps) > watched)
+			continue;
 		TRY(sum_changes(l, &after));
 		if (before == after || mutate("looks_unsteady"))
 			return NULL;
@@ -356,15 +468,11 @@ static struct err *
 look_at_all(struct gw_reads *r, struct gw_stmt *s, struct arena *a, bool *same)
 {
 	const struct cl_catalog *planned = s->catalog;
-	struct looking l = {.stmt = s,
-	    .arena = a,
-	    .src = gw_source_new(a, s),
-	    .catalog = cl_catalog_ref(gw_catalog_now(s->worker->catalog)),
-	    .same = true};
+	struct looking l = {
+	    .stmt = s, .arena = a, .src = gw_source_new(a, s), .same = true};
 	struct err *e;
 
-	arena_cleanup(a, unref_catalog_ev, l.catalog);
-	s->catalog = l.catalog;
+	take_catalog(&l);
 	e = look_until_steady(&l, r);
 	s->catalog = planned;
 	*same = !e && (l.same || mutate("reads_not_verified"));
@@ -389,6 +497,12 @@ gw_reads_bytes(const struct gw_reads *r)
 	return rows * ROW_BYTES;
 }
 
+static bool
+only_rows(const struct gw_reads *r)
+{
+	return !r->n_ranges && !map_count(r->shapes);
+}
+
 struct err *
 gw_reads_verify(struct gw_reads *r, struct gw_stmt *s, struct arena *a)
 {
@@ -398,7 +512,7 @@ gw_reads_verify(struct gw_reads *r, struct gw_stmt *s, struct arena *a)
 	bool same;
 
 	/* One row was read at one moment. */
-	if (r->n_rows <= 1 && !r->n_ranges)
+	if (only_rows(r) && r->n_rows <= 1)
 		return NULL;
 	s->as_role = 0;
 	s->consistency = CL_QUORUM;
@@ -459,7 +573,7 @@ gw_reads_rely(struct gw_reads *r, struct gw_stmt *s, struct arena *a,
     struct gw_overlay *o, bool *look)
 {
 	r->stmt = s;
-	*look = r->n_ranges || r->n_rows > RELY_MAX;
+	*look = !only_rows(r) || r->n_rows > RELY_MAX;
 	if (*look)
 		return NULL;
 	LIST_FOREACH(at, &r->rows)

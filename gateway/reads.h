@@ -1,7 +1,8 @@
 /* What a transaction has read, for the isolation levels above READ COMMITTED
  * (doc/replication.md, "Serializable"): COMMIT goes through only if all of it
  * is as it was.  Rows read by key are remembered one by one, also those that
- * were not there; scans by what was asked and a digest of what came.
+ * were not there; scans by what was asked and a digest of what came; of
+ * open tables also which columns and types they were known to have.
  *
  * It grows until the transaction ends: what was rolled back to a savepoint has
  * been seen all the same. */
@@ -37,10 +38,10 @@ struct err *gw_reads_row(struct gw_reads *r, struct arena *a,
 
 /* The 40001 for a row that is not as it was read. */
 struct err *gw_reads_changed(struct arena *a);
-/* Before COMMIT of what is in the overlay. If it was not much, and no scan, it
- * becomes conditions of that, and *look is false; otherwise it has to be looked
- * at again when all is prepared (gw_reads_look). 40001 when a row was written
- * as another one than it was read as. */
+/* Before COMMIT of what is in the overlay. If it was not much, no scan and
+ * no open table, it becomes conditions of that, and *look is false; otherwise
+ * it has to be looked at again when all is prepared (gw_reads_look). 40001 when
+ * a row was written as another one than it was read as. */
 struct err *gw_reads_rely(struct gw_reads *r, struct gw_stmt *s,
     struct arena *a, struct gw_overlay *o, bool *look);
 /* For gw_transact.look_again, after that: fine when all is as it was. */

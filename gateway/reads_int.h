@@ -1,5 +1,5 @@
 /* The inside of what a transaction has read: reads.c (looking again),
- * reads_source.c (remembering). */
+ * reads_source.c (remembering), reads_open.c (the columns of open tables). */
 #ifndef GATEWAY_READS_INT_H
 #define GATEWAY_READS_INT_H
 
@@ -33,6 +33,14 @@ struct gw_read_range {
 	uint64_t n;
 	bool whole;
 	uint64_t digest;
+	bool failed; /* its filter, on a row behind these */
+};
+
+/* The columns of an open table, as all statements that read it knew them. */
+struct gw_read_shape {
+	uint32_t table;
+	uint32_t n;
+	uint32_t *types; /* by column id, below n */
 };
 
 struct gw_reads {
@@ -44,10 +52,25 @@ struct gw_reads {
 	bool full;
 	struct map *by_key;
 	struct list rows, ranges;
+	struct map *shapes; /* by table */
 };
 
 /* NULL when there is no room for it. */
 struct gw_read_range *gw_reads_range(
     struct gw_reads *r, const struct sql_scan_req *what);
+/* Is it what the scan's filter made of a row, and not trouble of the cluster's?
+ * e may be NULL. */
+bool gw_reads_filter_failed(
+    const struct sql_scan_req *what, const struct err *e);
+
+/* A statement was bound with this open table, and is about to read it. */
+void gw_reads_shape(struct gw_reads *r, const struct cl_table *t);
+/* A scan of the columns that are new since, or have a new type; there may be
+ * none. */
+struct sql_scan_req gw_shape_news(
+    const struct gw_read_shape *x, struct arena *a, const struct cl_table *now);
+/* *fits: that scan ends before its limit, and no row has what is new. */
+struct err *gw_shape_fits(const struct gw_read_shape *x, struct sql_source *src,
+    struct arena *a, const struct sql_scan_req *news, bool *fits);
 
 #endif

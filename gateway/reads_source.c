@@ -89,17 +89,20 @@ reads_scan_next(
 {
 	struct gw_read_range *r = sc->range;
 	uint64_t limit = sc->req.limit;
+	struct err *e = sc->rs->below->ops->scan_next(sc->below, a, row, more);
 
-	TRY(sc->rs->below->ops->scan_next(sc->below, a, row, more));
 	if (!r)
-		return NULL;
-	if (*more) {
+		return e;
+	if (e) {
+		/* That tells of a row, too, and the transaction may go on. */
+		r->failed = gw_reads_filter_failed(&sc->req, e);
+	} else if (*more) {
 		r->n++;
 		r->digest += cl_row_digest(row->key, 0, row->stamp);
 	} else {
 		r->whole = !limit || r->n < limit;
 	}
-	return NULL;
+	return e;
 }
 
 /* How many there are, and which, has to be of one scan: so rows come here. */
@@ -130,6 +133,17 @@ reads_scan_count(struct sql_source *s, struct arena *a,
 }
 
 /* ---- the rest ---- */
+
+/* Also of a table of which the plan then asks for nothing. */
+static struct err *
+reads_reach(
+    struct sql_source *s, struct arena *a, const struct sql_bounds *what)
+{
+	(void)a;
+	if (what->table->open)
+		gw_reads_shape(reads_source_of(s)->reads, what->table);
+	return NULL;
+}
 
 static struct err *
 reads_write(struct sql_source *s, struct arena *a, struct sql_write *w,
@@ -166,6 +180,7 @@ static const struct sql_source_ops reads_ops = {
     .changes = gw_scan_changes,
     .write = reads_write,
     .hidden_key = reads_hidden_key,
+    .reach = reads_reach,
     .check = reads_check,
 };
 

@@ -2,6 +2,7 @@
 """SERIALIZABLE and REPEATABLE READ: what commits is equal to some order of the
 transactions, one after the other. Who would break that gets 40001, at COMMIT or
 before; PostgreSQL keeps these claims, too."""
+import io
 import os
 import sys
 import threading
@@ -36,6 +37,8 @@ def table(name, columns, rows):
 
 def run(c, sql, *args):
     q = c.cursor()
+    if sql.endswith(" to stdout"):
+        return q.copy_expert(sql, io.StringIO())
     q.execute(sql, args)
     return q.fetchall() if q.description else None
 
@@ -87,6 +90,15 @@ RANGES = [
     "select id from ser_range where id >= 100 order by id desc",
     "select count(*) from ser_range",
     "select 1 where not exists (select from ser_range where room = 7)",
+    "select count(*) from ser_range where room in (7, 8)",
+    "select id from ser_range where room = 7 for update skip locked",
+    "select from ser_range a left join ser_range b on b.room = a.room + 6",
+    "update ser_range set room = 0 where room = 7",
+    "delete from ser_range where room = 7",
+    "insert into ser_range select -id, 0 from ser_range where room = 7",
+    "copy ser_range to stdout",
+    "declare c cursor for select from ser_range where room = 7; fetch 1 from c",
+    "savepoint s; select from ser_range where room = 7; rollback to s",
 ]
 
 
@@ -115,6 +127,67 @@ def what_is_not_there_is_read_too():
     first = commits(a, "insert into ser_none values (2, 0)")
     second = commits(b, "insert into ser_none values (1, 0)")
     equal([first, second], [True, False])
+
+
+# Conditions that cannot be computed of a row with n = 0, each in another way.
+FAILING = ["10 / n > 1", "2147483647 - n + 1 > 0", "ln(n) > 0",
+           "length(repeat('x', (1 - n) * 2000000000)) = 0"]
+
+
+@claim
+def a_new_row_that_an_old_condition_fails_on_is_a_change():
+    watch = table("ser_fail", "id int primary key, n int", [(1, 1)])
+    for cond in FAILING:
+        for form in "id from ser_fail where %s", "id from ser_fail where %s limit 1":
+            for writes in (), ("update ser_fail set n = 1 where id = 1",):
+                a = connect()
+                run(a, "select " + form % cond)
+                run(watch, "insert into ser_fail values (0, 0)")
+                commits(a, *writes)  # or 40001, and no other error
+                run(watch, "delete from ser_fail where id = 0")
+
+
+def fails(c, sql):
+    """The transaction goes on, and has learnt something of the rows."""
+    run(c, "savepoint s")
+    try:
+        run(c, sql)
+        check(False, "no error:", sql)
+    except (psycopg2.DataError, psycopg2.IntegrityError):
+        run(c, "rollback to s")
+
+
+@claim
+def a_row_that_made_a_statement_fail_was_read():
+    watch = table("ser_told", "id int primary key, n int", [(1, 0), (2, 0)])
+    for sql in ("select id from ser_told where 1 / (n + id - %d) = 9",
+                "select count(*) from ser_told where 1 / (n + id - %d) = 9",
+                "select 1 / n from ser_told where id = %d"):
+        a, b = connect(), connect()
+        fails(a, sql % 1)
+        fails(b, sql % 2)
+        ends = [commits(a, "update ser_told set n = 5 where id = 2"),
+                commits(b, "update ser_told set n = 5 where id = 1")]
+        equal((sql, ends), (sql, [True, False]))
+        run(watch, "update ser_told set n = 0")
+
+
+@claim
+def who_has_met_a_row_by_on_conflict_has_read_it():
+    for sql in ("insert into ser_met values (%d, 9) on conflict do nothing",
+                "insert into ser_met values (9, %d) on conflict (u) do nothing",
+                "insert into ser_met values (%d, 9) on conflict (id) "
+                "do update set u = 9 where false"):
+        table("ser_met", "id int primary key, u int unique", [(1, 1), (2, 2)])
+        a = connect()
+        run(a, "savepoint s")
+        run(a, sql % 1)
+        run(a, "rollback to s")
+        b = connect()
+        run(b, "select from ser_met where id = 2")
+        run(b, "delete from ser_met where id = 1")
+        ends = [commits(b), commits(a, "delete from ser_met where id = 2")]
+        equal((sql, ends), (sql, [True, False]))
 
 
 @claim

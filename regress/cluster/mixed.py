@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Open tables whose columns have several types: random changes against a model
-(SEED=n: that run alone), and writers that have not heard of a type yet."""
+(SEED=n: that run alone), writers that have not heard of a type yet, and
+serializable readers that have not."""
 import concurrent.futures
 import os
 import random
@@ -234,6 +235,84 @@ def serializable_fails_on_a_type_that_its_filter_cannot_judge():
     other.execute("insert into o (id, v) values (4, 'x')")
     answer(session(), "select from nowhere")
     equal(answer(cur, "commit"), "40001")
+
+
+def serializable_pair(*statements):
+    """Two blocks, at two gateways, over a new table s."""
+    a, b = session(0), session(1)
+    a.execute("drop table if exists s")
+    a.execute("create table s (primary key (id))")
+    for sql in statements:
+        a.execute(sql)
+    for cur in a, b:
+        answer(cur, "select from nowhere")
+        cur.execute("begin isolation level serializable")
+    return a, b
+
+
+def ends(cur, *statements):
+    """Says "commit", or the SQLSTATE of why not."""
+    for sql in statements + ("commit",):
+        got = answer(cur, sql)
+        if isinstance(got, str):
+            cur.execute("rollback")
+            return got
+    return "commit"
+
+
+ROW = "insert into s (id, v) values (0, 0)"
+TEXTS = "insert into s (id, v) values ('a', 'a')"
+# What is there; a read of {0} that finds nothing, by what the catalog knows; a
+# write of {0} that the read would have found.
+UNFORESEEN = [([ROW], read, "insert into s (id, x) values ({0}, {0})") for read in (
+    "select count(*) from s where x = {0}",
+    "select id from s where x in ({0}, 9) limit 1",
+    "select id from s where x = {0} or v = 9",
+    "select id from s where x is not null",
+    "select 1 where exists (select from s where x = {0})",
+    "select from s a join s b on b.x = a.v + {0}",
+    "update s set v = 1 where x = {0}",
+    "delete from s where x = {0}",
+    "declare c cursor for select from s where x = {0}; fetch c")] + [
+    ([], "select * from s where id = {0}", "insert into s (id) values ({0})"),
+    ([ROW], "select from s where id = {0}",
+     "insert into s (id) values ('{0}'::text)"),
+    ([TEXTS], "select from s where id = '{0}'", "insert into s (id) values ({0})"),
+] + [([ROW, "create %s index on s (v)" % kind], "select id from s where v = {0}",
+      "insert into s (id, v) values ({0}, '{0}'::text)")
+     for kind in ("", "unique", "global")]
+
+
+@claim
+def what_the_catalog_did_not_know_of_is_read_too():
+    for there, read, write in UNFORESEEN:
+        a, b = serializable_pair(*there)
+        a.execute(read.format(1))
+        b.execute(read.format(2))
+        a.execute(write.format(2))
+        b.execute(write.format(1))
+        equal([ends(a), ends(b)], ["commit", "40001"], read)
+
+
+@claim
+def so_it_is_by_who_brings_no_column_or_writes_nothing():
+    for last in "insert into s (id) values (2)", "select v from s where id = 0":
+        a, b = serializable_pair(ROW)
+        a.execute("select from s where x = 1")
+        equal(ends(b, "update s set v = 1, x = 1"), "commit")
+        equal(ends(a, last), "40001", last)
+
+
+@claim
+def columns_that_no_other_row_has_are_in_nobodys_way():
+    a, b = serializable_pair(ROW)
+    b.execute("rollback")
+    a.execute("select from s where x = 1 or y = 1")
+    equal(answer(b, "insert into s (id, y) values (0, 1)"), "23505")
+    a.execute("savepoint p; insert into s (id, z) values (1, 1)")
+    a.execute("select from s where z = 1; rollback to p")
+    equal(ends(a, "insert into s (id, x, v) values (1.5, 1, 'new')",
+               "select from s where x = 1"), "commit")
 
 
 main(before)

@@ -84,6 +84,10 @@ def a_witness_shows_what_the_cluster_has():
     cluster.query("delete from shown where id > 10")
     shows("select count(*) from shown", [(10,)])
     equal(ask("select id from shown where v = 'v7'"), [(7,)])
+    cluster.query("create table loose (primary key (id))")
+    cluster.query("insert into loose (id) values (1)")
+    shows("set transaction isolation level serializable; "
+          "select id from loose where id = 1", [(1,)])
     for query in ask, cluster.query:
         wait_for(lambda: ("shown", 10) in
                  [(r[0], r[7]) for r in query("show tables")], 30,

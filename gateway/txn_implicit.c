@@ -66,6 +66,8 @@ is_enough(const struct gw_session *s, const struct sql_stmt *stmt)
 	case SQL_STMT_EXPLAIN:
 	case SQL_STMT_COPY:
 		return false;
+	case SQL_STMT_DECLARE:
+		return !stmt->u.declare.hold; /* or it is refused */
 	default:
 		return true;
 	}

@@ -325,6 +325,35 @@ def a_copy_is_held_to_it_too():
 
 
 @claim
+def so_is_a_cursor_that_is_held_outside_of_blocks():
+    watch = table("ser_held", "id int primary key, n int", [(1, 50), (2, 50)])
+    over = threading.Event()
+
+    def move():
+        while not over.is_set():
+            run(watch, "update ser_held set n = n + 3 - 2 * id")
+
+    c = connect()
+    c.autocommit = True
+    run(c, "set default_transaction_isolation = serializable")
+    rows = " union all ".join("select n from ser_held where id = %d" % i
+                              for i in [1] * 10 + [2] * 10)
+    mover = threading.Thread(target=move)
+    mover.start()
+    try:
+        for _ in range(30):
+            try:
+                run(c, "declare held cursor with hold for " + rows)
+            except errors.SerializationFailure:
+                continue
+            equal(sum(n for n, in run(c, "fetch all from held")), 1000)
+            run(c, "close held")
+    finally:
+        over.set()
+        mover.join()
+
+
+@claim
 def rows_that_are_written_are_no_burden():
     """More of them than reads are remembered."""
     table("ser_bulk", "id int primary key, n int", [])

@@ -24,6 +24,18 @@ cl_key_mark(struct buf *b, enum cl_tag t, struct cl_key_order o)
 	buf_u8(b, (uint8_t)(MARK_VALUE + (o.desc ? CL_TAG_MAX - t : t)));
 }
 
+void
+cl_key_untagged(struct buf *b, struct str column)
+{
+	ASSERT(column.len > 0);
+	/* NULL is a marker alone, and has no tag. */
+	if (column.len > 1) {
+		cl_key_mark(b, CL_TAG_NONE, CL_KEY_ASC);
+		column = str_skip(column, 1);
+	}
+	buf_str(b, column);
+}
+
 /* Bytes of a body, complemented when descending. */
 void
 cl_key_body(struct buf *b, bool desc, const uint8_t *p, size_t n)

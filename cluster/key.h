@@ -64,6 +64,9 @@ void cl_key_bytes(
 void cl_key_int128(struct buf *b, enum cl_tag t, struct cl_key_order o,
     int64_t hi, uint64_t lo);
 
+/* Appends an ascending column that is encoded already, without its type tag. */
+void cl_key_untagged(struct buf *b, struct str column);
+
 /* numeric: value = sign * 0.d1d2d3... * 10^exp, digits '0'..'9' without
  * leading or trailing zeros. */
 enum cl_num_class { CL_NUM_NEG_INF, CL_NUM_FINITE, CL_NUM_POS_INF, CL_NUM_NAN };

@@ -1,4 +1,4 @@
-/* Frames and messages between gateways and nodes.  Format 2:
+/* Frames and messages between gateways and nodes.  Format 4:
  *
  *   length 4 | kind 2 | format 1 | flags 1 | request 8 | catalog 8 | slots 8 |
  *   stamp 8 | body | checksum 8 (XXH3 of all before it)

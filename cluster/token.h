@@ -9,7 +9,7 @@
 #define CL_VNODES    256
 
 /* XXH3 (seed 0) of the encoded placement key: the primary key columns or their
- * distribute_by prefix, without table id and slot. */
+ * distribute_by prefix, without table id, slot and type tags. */
 uint64_t cl_token(struct str placement_key);
 /* Top bits; slots is a power of two up to CL_SLOTS_MAX. */
 uint16_t cl_slot(uint64_t token, uint32_t slots);

@@ -104,34 +104,50 @@ get_key_column(struct cur *c, struct arena *a, const struct cl_table *t,
 	return true;
 }
 
-struct str
-ex_table_placement_key(const struct cl_table *t, struct str pk)
+/* How many leading key columns decide the slot. */
+static uint32_t
+placing(const struct cl_table *t)
 {
-	uint32_t n = t->n_distribute;
-	struct cur c = cur_of(pk);
-	struct arena *scratch;
-	bool ok = true;
-
 	/* A hidden key is (block, row): a block's rows stay together. */
 	if (t->n_pkey > 0 && pkey_column(t, 0)->flags & CL_COL_HIDDEN)
-		n = 1;
-	if (n == 0 || n >= t->n_pkey)
-		return pk;
-	scratch = arena_new(NULL, "placement key");
-	for (uint32_t i = 0; ok && i < n; i++) {
+		return 1;
+	return cl_table_placing(t);
+}
+
+struct str
+ex_table_placement_key(struct arena *a, const struct cl_table *t, struct str pk)
+{
+	uint32_t n = placing(t);
+	struct cur c = cur_of(pk);
+	struct buf out;
+
+	buf_init(&out, a);
+	for (uint32_t i = 0; i < n; i++) {
+		struct str from = str_skip(pk, pk.len - c.left);
 		struct val v;
 
-		ok = get_key_column(&c, scratch, t, i, &v);
+		/* Malformed bytes belong nowhere; any slot is as good as
+		 * another. */
+		if (!get_key_column(&c, a, t, i, &v))
+			return pk;
+		cl_key_untagged(&out, str_of(from.p, from.len - c.left));
 	}
-	arena_free(scratch);
-	/* Malformed bytes belong nowhere; any slot is as good as another. */
-	return ok ? str_of(pk.p, pk.len - c.left) : pk;
+	return buf_view(&out);
 }
 
 uint16_t
 ex_table_slot(const struct cl_table *t, uint32_t slots, struct str pk)
 {
-	return cl_slot(cl_token(ex_table_placement_key(t, pk)), slots);
+	struct arena *scratch;
+	uint64_t token;
+
+	/* Most keys are their own placement key, and need not be read. */
+	if (!t->open && placing(t) == t->n_pkey)
+		return cl_slot(cl_token(pk), slots);
+	scratch = arena_new(NULL, "placement key");
+	token = cl_token(ex_table_placement_key(scratch, t, pk));
+	arena_free(scratch);
+	return cl_slot(token, slots);
 }
 
 void

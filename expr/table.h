@@ -16,8 +16,10 @@ struct err *ex_table_key(struct arena *a, const struct cl_table *t,
 void ex_table_key_prefix(struct buf *out, const struct cl_table *t,
     const struct val *pk, uint32_t n);
 /* The part of a primary key that decides its slot (distribute_by prefix, or
- * all of it; the random block of a hidden key). */
-struct str ex_table_placement_key(const struct cl_table *t, struct str pk);
+ * all of it; the random block of a hidden key), as a declared table has it:
+ * without type tags. That part alone will do for pk. In `a`, or in pk. */
+struct str ex_table_placement_key(
+    struct arena *a, const struct cl_table *t, struct str pk);
 uint16_t ex_table_slot(const struct cl_table *t, uint32_t slots, struct str pk);
 /* The whole row key: prefix and pk. */
 void ex_table_row_key(

@@ -6,7 +6,7 @@
 #include "base/err.h"
 #include "base/str.h"
 
-#define ST_DATA_VERSION "skaidb data format 2\n"
+#define ST_DATA_VERSION "skaidb data format 3\n"
 
 /* Creates the directory, 0700, unless it is there. One that has entries but is
  * no data directory is refused. */

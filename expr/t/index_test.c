@@ -352,8 +352,8 @@ an_entry_lies_with_its_row_if_it_can(void)
 	CHECK_STR(entry_text(a, &table, &index, vals),
 	    "40810740780001 Key (name, id)=(x, 7)");
 	MUST(!ex_index_entry(a, opened(a, &table, &index), vals, pk, &entry));
-	CHECK(str_eq(ex_table_placement_key(index.entries, entry.key),
-	    ex_table_placement_key(&table, pk)));
+	CHECK(str_eq(ex_table_placement_key(a, index.entries, entry.key),
+	    ex_table_placement_key(a, &table, pk)));
 	arena_free(a);
 }
 

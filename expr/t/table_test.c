@@ -192,9 +192,9 @@ the_placement_key_is_the_distribute_by_prefix(void)
 	struct str kz = key_of(a, &two, z), p;
 	struct buf prefix;
 
-	p = ex_table_placement_key(&two, kx);
-	CHECK(str_eq(p, ex_table_placement_key(&two, ky)));
-	CHECK(!str_eq(p, ex_table_placement_key(&two, kz)));
+	p = ex_table_placement_key(a, &two, kx);
+	CHECK(str_eq(p, ex_table_placement_key(a, &two, ky)));
+	CHECK(!str_eq(p, ex_table_placement_key(a, &two, kz)));
 	CHECK(ex_table_slot(&two, 256, kx) == ex_table_slot(&two, 256, ky));
 	buf_init(&prefix, a);
 	ex_table_key_prefix(&prefix, &two, x, 1);
@@ -211,8 +211,87 @@ the_placement_key_of_a_hidden_key_is_its_block(void)
 	struct str kx = key_of(a, &hidden, x), ky = key_of(a, &hidden, y);
 
 	CHECK(!str_eq(kx, ky));
-	CHECK(str_eq(ex_table_placement_key(&hidden, kx),
-	    ex_table_placement_key(&hidden, ky)));
+	CHECK(str_eq(ex_table_placement_key(a, &hidden, kx),
+	    ex_table_placement_key(a, &hidden, ky)));
+	arena_free(a);
+}
+
+/* Of both kinds, by the whole key and by its first column. */
+static void
+check_placed_alike(struct arena *a, struct val v)
+{
+	struct cl_column cols[] = {
+	    COL(1, "a", v.type, 0), COL(2, "b", EX_INT8, 0)};
+	struct val pk[] = {v, val_int(EX_INT8, 7)};
+
+	for (uint32_t n = 0; n < 2; n++) {
+		struct cl_table declared = {.n_columns = 2,
+		    .columns = cols,
+		    .n_pkey = 2,
+		    .pkey = two_key,
+		    .n_distribute = n};
+		struct cl_table open = declared;
+		struct buf plain, tagged, want;
+
+		open.open = true;
+		buf_init(&plain, a);
+		buf_init(&tagged, a);
+		buf_init(&want, a);
+		ex_table_key_prefix(&plain, &declared, pk, 2);
+		ex_table_key_prefix(&tagged, &open, pk, 2);
+		ex_table_key_prefix(&want, &declared, pk, n ? n : 2);
+		CHECK(!str_eq(buf_view(&plain), buf_view(&tagged)));
+		CHECK(str_eq(buf_view(&want),
+		    ex_table_placement_key(a, &open, buf_view(&tagged))));
+		CHECK(ex_table_slot(&open, 4096, buf_view(&tagged)) ==
+		      ex_table_slot(&declared, 4096, buf_view(&plain)));
+	}
+}
+
+static void
+a_value_places_rows_alike_in_open_and_declared_tables(void)
+{
+	static const struct {
+		uint32_t type;
+		const char *text;
+	} values[] = {{EX_BOOL, "t"}, {EX_INT2, "0"}, {EX_INT8, "-70000"},
+	    {EX_FLOAT4, "0.1"}, {EX_FLOAT8, "-0"}, {EX_NUMERIC, "1.50"},
+	    {EX_TEXT, ""}, {EX_VARCHAR, "ann"}, {EX_BPCHAR, "ann "},
+	    {EX_BYTEA, "\\x4600"},
+	    {EX_UUID, "a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11"},
+	    {EX_DATE, "2024-05-06"}, {EX_TIME, "12:00"},
+	    {EX_TIMESTAMP, "2024-05-06 12:00"},
+	    {EX_TIMESTAMPTZ, "2024-05-06 12:00+02"}, {EX_INTERVAL, "1 month"},
+	    {EX_JSONB, "{\"a\": [1, \"x\"]}"}};
+	struct arena *a = arena_new(NULL, "test");
+
+	for (size_t i = 0; i < sizeof values / sizeof *values; i++) {
+		struct val v;
+
+		MUST(!ex_in(a, &ex_env_default, values[i].type, -1,
+		    str_c(values[i].text), &v));
+		check_placed_alike(a, v);
+	}
+	/* Entries of a unique index may have one. */
+	check_placed_alike(a, val_null(EX_TEXT));
+	arena_free(a);
+}
+
+/* Rows on disk lie where these say. */
+static void
+placement_keys_have_their_vectors(void)
+{
+	struct arena *a = arena_new(NULL, "test");
+	struct val ann = text("ann"), seven = val_int(EX_INT8, 7);
+	struct val one = val_int(EX_INT8, 1), one_point_0 = num(a, "1.0");
+	const struct cl_table *t = &open_table;
+
+	CHECK(ex_table_slot(t, 256, key_of(a, t, &ann)) == 29);
+	CHECK(ex_table_slot(t, 256, key_of(a, t, &seven)) == 208);
+	CHECK(str_eq(ex_table_placement_key(a, t, key_of(a, t, &one)),
+	    STR("\x40\x81\x01")));
+	CHECK(str_eq(ex_table_placement_key(a, t, key_of(a, t, &one_point_0)),
+	    STR("\x40\x40\x81\x01\x0b\x00")));
 	arena_free(a);
 }
 
@@ -294,6 +373,9 @@ CU_MAIN("table",
 	the_placement_key_is_the_distribute_by_prefix},
     {"the_placement_key_of_a_hidden_key_is_its_block",
 	the_placement_key_of_a_hidden_key_is_its_block},
+    {"a_value_places_rows_alike_in_open_and_declared_tables",
+	a_value_places_rows_alike_in_open_and_declared_tables},
+    {"placement_keys_have_their_vectors", placement_keys_have_their_vectors},
     {"open_tables_keep_types_and_show_mixed_columns_as_text",
 	open_tables_keep_types_and_show_mixed_columns_as_text},
     {"malformed_bytes_are_reported_as_corruption",

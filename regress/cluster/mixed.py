@@ -315,4 +315,23 @@ def columns_that_no_other_row_has_are_in_nobodys_way():
                "select from s where x = 1"), "commit")
 
 
+@claim
+def a_tenant_commits_in_one_round_over_open_and_declared_tables():
+    cur = session()
+    for name, columns in ("td", "t text, id int, u int,"), ("tn", ""):
+        cur.execute("create table %s (%s primary key (t, id)) with "
+                    "(distribute_by = (t))" % (name, columns))
+    cur.execute("insert into tn (t, id, u) values ('nobody', 0, 0)")
+    cur.execute("create unique index on tn (u, t)")
+    for tenant in "ann", "bob", "cy":
+        cur.execute("begin atomic partition (t = %s)", (tenant,))
+        for name in "td", "tn":
+            cur.execute("insert into " + name + " (t, id, u) values (%s, 1, 1)",
+                        (tenant,))
+        cur.execute("set local skaidb.trace = on")
+        del cur.connection.notices[:]
+        cur.execute("commit")
+        equal({n.split()[2] for n in cur.connection.notices}, {"propose"})
+
+
 main(before)

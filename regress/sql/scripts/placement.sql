@@ -35,3 +35,23 @@ create table wrong (a int, b int, c int, primary key (a, b, c)) with (distribute
 alter table pair set (distribute_by = 'a');
 alter table pair reset (distribute_by);
 select (skaidb.placement_of('pair', 1, 2)::jsonb) = (skaidb.placement_of('list', 1, 2)::jsonb) as as_before;
+
+-- an open table's rows lie with those of declared ones, whatever the type
+create table loose (primary key (a, id)) with (distribute_by = (a));
+create table loose_whole (primary key (a));
+create table loose_pair (primary key (a, b, c)) with (distribute_by = (a, b));
+create table of_numeric (a numeric primary key);
+create table of_float (a float8 primary key);
+create table of_date (a date primary key);
+create table of_uuid (a uuid primary key);
+select bool_and(skaidb.placement_of('loose', g)::text = skaidb.placement_of('whole', g)::text) as integers,
+  bool_and(skaidb.placement_of('loose_whole', g)::text = skaidb.placement_of('whole', g)::text) as whole_keys,
+  bool_and(skaidb.placement_of('loose_pair', g, -g)::text = skaidb.placement_of('pair', g, -g)::text) as pairs,
+  bool_and(skaidb.placement_of('loose', 't' || g)::text = skaidb.placement_of('part', 't' || g)::text) as texts,
+  bool_and(skaidb.placement_of('loose', g + 0.5)::text = skaidb.placement_of('of_numeric', g + 0.5)::text) as numerics,
+  bool_and(skaidb.placement_of('loose', g::float8)::text = skaidb.placement_of('of_float', g)::text) as floats,
+  bool_and(skaidb.placement_of('loose', date '2024-01-01' + g)::text = skaidb.placement_of('of_date', date '2024-01-01' + g)::text) as dates,
+  bool_and(skaidb.placement_of('loose', md5(g::text)::uuid)::text = skaidb.placement_of('of_uuid', md5(g::text)::uuid)::text) as uuids
+  from generate_series(1, 20) g;
+-- 1 and 1.0 are two prefixes all the same
+select skaidb.placement_of('loose', 1)::text <> skaidb.placement_of('loose', 1.0)::text as apart;

@@ -23,11 +23,10 @@ bool
 st_pass_get(struct str bytes, struct st_pass *p)
 {
 	struct cur c = cur_of(bytes);
-	uint8_t format = cur_u8(&c);
 	uint64_t n;
 
 	memset(p, 0, sizeof *p);
-	if (format < 1 || format > FORMAT)
+	if (cur_u8(&c) != FORMAT)
 		return false;
 	p->ballot = st_ballot_get(&c);
 	p->begun = cur_le64(&c);
@@ -39,10 +38,8 @@ st_pass_get(struct str bytes, struct st_pass *p)
 		p->ranges[i].index = cur_varint(&c);
 	}
 	p->n = (uint32_t)n;
-	if (format >= 2) {
-		p->given.ballot = st_ballot_get(&c);
-		p->given.index = cur_le64(&c);
-	}
+	p->given.ballot = st_ballot_get(&c);
+	p->given.index = cur_le64(&c);
 	return cur_done(&c);
 }
 

@@ -18,7 +18,7 @@ struct st_range {
 };
 
 /* Format 2: format, ballot, index, count (varint), each: key (text), index
- * (varint); then ballot and index of `given`, which format 1 lacks. */
+ * (varint); then ballot and index of `given`. */
 struct st_pass {
 	struct st_ballot ballot; /* of the entry up to which */
 	uint64_t begun;          /* the state was that it began with */

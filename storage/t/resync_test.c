@@ -25,9 +25,6 @@ a_pass_is_what_it_was(void)
 	    8, 0, 0, 0, 5, 0, 0, 0, 0, 0, 0, 0, 2, 1, 'b', 0, 2, 'c', 'd', 9,
 	    10, 0, 0, 0, 0, 0, 0, 0, 3, 0, 0, 0, 4, 0, 0, 0, 9, 0, 0, 0, 0, 0,
 	    0, 0};
-	static const uint8_t format_1[] = {1, 6, 0, 0, 0, 0, 0, 0, 0, 7, 0, 0,
-	    0, 8, 0, 0, 0, 5, 0, 0, 0, 0, 0, 0, 0, 2, 1, 'b', 0, 2, 'c', 'd',
-	    9};
 	struct arena *a = arena_new(NULL, "pass");
 	struct st_pass p = {.ballot = {6, 7, 8},
 	    .begun = 5,
@@ -47,8 +44,6 @@ a_pass_is_what_it_was(void)
 	CHECK(out.given.ballot.round == 10 && out.given.index == 9);
 	for (size_t n = 0; n < b.len; n++)
 		CHECK(!st_pass_get(str_of(b.p, n), &out));
-	CHECK(st_pass_get(str_of(format_1, sizeof format_1), &out));
-	CHECK(out.n == 2 && out.given.index == 0);
 	buf_init(&b, a);
 	st_key_pass(&b, gid);
 	CHECK(str_eq(buf_view(&b), STR("R\0\0\0\1\0\2\0\0\0\3")));

@@ -1,7 +1,7 @@
 /*
  * One transaction over two groups, decided by a third: prepared in both, decided
  * once, told to both.  Whoever leads, however late a message comes, and whatever
- * is forgotten in the end, it is applied in both or in none.
+ * is forgotten in the end, it is applied in both or in none, as its client is told.
  *
  * Each rule has a name here and is in force unless the model is made with -D and
  * that name; README.md says what each stands for.
@@ -18,7 +18,8 @@
 #define LATEST 2 /* when the world ends */
 #endif
 
-mtype = { undecided, commit, abort, forgotten }; /* what is decided */
+/* What is decided; one that is forgotten looks as if it never was. */
+mtype = { undecided, commit, abort };
 
 typedef group {
 	bit prepared;
@@ -40,7 +41,9 @@ bit changed;     /* ... and that alone has what it writes itself locked */
 byte yes;        /* groups that said they are prepared */
 bit told_commit; /* messages that were sent */
 bit told_abort;
-bit success;     /* the client was told */
+bit result;      /* of the operation: kept for longer than it may be sent */
+bit success;     /* the client was told ... */
+bit retry;       /* ... or that surely nothing was applied */
 
 #define HAS(set, i) ((set) & (1 << (i)))
 
@@ -110,7 +113,7 @@ inline ask(i)
 			told_abort = 1
 #endif
 		:: decision == commit -> told_commit = 1
-		:: decision == abort || decision == forgotten -> told_abort = 1
+		:: decision == abort -> told_abort = 1
 		:: else
 		fi
 	}
@@ -129,13 +132,33 @@ inline append(what)
 	fi
 }
 
+#ifdef COMMITS_LATE
+#define IN_TIME true
+#else
+#define IN_TIME (clock <= DEADLINE)
+#endif
+#ifdef NO_RESULT
+#define WAS_DONE (decision == commit)
+#else
+#define WAS_DONE result
+#endif
+/* COMMIT comes when all are prepared: at any time, and again and again, since
+ * answers get lost. */
 inline decide()
 {
 	d_step {
-		BEGAN_IT && yes == BOTH && clock <= DEADLINE &&
-		    decision == undecided && length == 0 ->
-		assert(!changed);
-		append(commit)
+		yes == BOTH && length == 0 ->
+		if
+		:: WAS_DONE -> success = 1
+		:: !WAS_DONE && decision == abort ->
+			printf("the client is told to retry\n");
+			retry = 1
+		:: !WAS_DONE && decision == undecided && BEGAN_IT && IN_TIME ->
+			assert(!changed);
+			append(commit)
+		:: else -> append(abort)
+		fi;
+		check()
 	}
 }
 
@@ -148,7 +171,7 @@ inline give_up()
 }
 
 #ifdef SECOND_DECISION
-#define COUNTS (decision != forgotten)
+#define COUNTS true
 #else
 #define COUNTS (decision == undecided)
 #endif
@@ -161,7 +184,7 @@ inline apply()
 			printf("%e is decided\n", log[0]);
 			decision = log[0];
 			if
-			:: decision == commit -> told_commit = 1; success = 1
+			:: decision == commit -> told_commit = 1; result = 1
 			:: else -> told_abort = 1
 			fi
 		:: else
@@ -208,11 +231,7 @@ inline forget()
 		(decision == commit && ALL_KNOW) ||
 		    (decision == abort && IS_OVER) ->
 		printf("the decision is forgotten\n");
-#ifdef ABORT_DROPPED
-		decision = (decision == abort -> undecided : forgotten)
-#else
-		decision = forgotten
-#endif
+		decision = undecided
 	}
 }
 
@@ -220,7 +239,8 @@ inline check()
 {
 	assert(g[0].applied <= 1 && g[1].applied <= 1);
 	assert(!((g[0].applied || g[1].applied) && (g[0].gave_up || g[1].gave_up)));
-	assert(!(success && (g[0].gave_up || g[1].gave_up)))
+	assert(!(success && (g[0].gave_up || g[1].gave_up)));
+	assert(!(retry && (g[0].applied || g[1].applied)))
 }
 
 #define STEPS(i)                                                               \

@@ -7,22 +7,29 @@ import java.sql.SQLException;
 import java.sql.Statement;
 
 /** Runs transactions for outcomes.py by way of pgjdbc: each line of input is one, its
- * statements parted by tabs. Says for each its id, how far it came, and the error. */
+ * form and its statements parted by tabs. Says for each its id, how far it came, and the error. */
 public class Outcomes {
 	static String id, step;
 
-	static void run(Connection c, String[] statements) throws SQLException {
+	static void run(Connection c, String[] words) throws SQLException {
+		boolean atomic = words[0].equals("atomic");
+		c.setAutoCommit(atomic);
 		try (Statement s = c.createStatement()) {
 			step = "begin";
+			if (atomic)
+				s.execute("begin atomic");
 			try (ResultSet r = s.executeQuery("select skaidb.txn_id()")) {
 				r.next();
 				id = r.getString(1);
 			}
 			step = "run";
-			for (String sql : statements)
-				s.execute(sql);
+			for (int i = 1; i < words.length; i++)
+				s.execute(words[i]);
 			step = "commit";
-			c.commit();
+			if (atomic)
+				s.execute("commit");
+			else
+				c.commit();
 			step = "done";
 		}
 	}
@@ -37,10 +44,8 @@ public class Outcomes {
 			id = "-";
 			step = "connect";
 			try {
-				if (c == null || c.isClosed()) {
+				if (c == null || c.isClosed())
 					c = DriverManager.getConnection(a[0]);
-					c.setAutoCommit(false);
-				}
 				run(c, line.split("\t"));
 			} catch (SQLException e) {
 				code = String.valueOf(e.getSQLState());

@@ -1,5 +1,5 @@
 // Runs transactions for outcomes.py by way of node-postgres: each line of input is
-// one, its statements parted by tabs. Says for each its id, how far it came, and
+// one, its form and its statements parted by tabs. Says for each its id, how far it came, and
 // the error. Arguments: the ports of the gateways.
 'use strict';
 const { createRequire } = require('module');
@@ -24,11 +24,11 @@ async function connect() {
 	return c;
 }
 
-async function run(statements, now) {
+async function run([form, ...statements], now) {
 	client = client || await connect();
 	const c = client;
 	now.step = 'begin';
-	await c.query('begin');
+	await c.query(form === 'atomic' ? 'begin atomic' : 'begin');
 	now.id = (await c.query('select skaidb.txn_id() as id')).rows[0].id;
 	now.step = 'run';
 	for (const sql of statements)

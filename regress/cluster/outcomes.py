@@ -54,6 +54,9 @@ class Txn:
                      "on conflict do nothing" % (c, c)],
         }[kind] + ["insert into done values ('%s', %d, %d, %d)"
                    % ((name,) + self.move)]
+        self.form = random.choice(("plain", "plain", "atomic"))
+        if self.form == "atomic":
+            self.statements.insert(0, "set local skaidb.validate_writes = on")
         self.id, self.committed = "-", False
 
     def told(self, txn_id, step, code):
@@ -67,8 +70,8 @@ class Txn:
 
 
 class Client(threading.Thread):
-    """Runs transactions one after the other. `ask` takes the statements, parted
-    by tabs, and says the id, how far it came, and the SQLSTATE."""
+    """Runs transactions one after the other. `ask` takes the form and the statements,
+    parted by tabs, and says the id, how far it came, and the SQLSTATE."""
 
     def __init__(self, name, ask):
         super().__init__(daemon=True)
@@ -80,7 +83,7 @@ class Client(threading.Thread):
         try:
             while not self.over:
                 t = Txn("%s-%d" % (self.name, len(self.txns)))
-                said = self.ask("\t".join(t.statements))
+                said = self.ask("\t".join([t.form] + t.statements))
                 self.txns.append(t.told(*said))
                 self.n_done += t.committed is True
                 self.codes[said[1:]] = self.codes.get(said[1:], 0) + 1
@@ -109,15 +112,21 @@ class Psycopg:
         if not self.c:
             self.turn += 1
             self.c = self.cluster.connect(self.turn % 2)
-            self.c.autocommit = False
+        form, *statements = line.split("\t")
+        self.c.autocommit = form == "atomic"
         q = self.c.cursor()
         now[1] = "begin"
+        if self.c.autocommit:
+            q.execute("begin atomic")
         q.execute("select skaidb.txn_id()")
         now[0], now[1] = q.fetchone()[0], "run"
-        for sql in line.split("\t"):
+        for sql in statements:
             q.execute(sql)
         now[1] = "commit"
-        self.c.commit()
+        if self.c.autocommit:
+            q.execute("commit")
+        else:
+            self.c.commit()
         now[1] = "done"
 
 
@@ -185,6 +194,9 @@ class Load:
         wait_for(all_have, seconds, "every client goes on (%s)" % [
             (c.name, c.n_done, c.codes) for c in self.clients])
 
+    def left_in_doubt(self):
+        return any(t.committed is None for c in self.clients for t in c.txns)
+
     def stop(self):
         for c in self.clients:
             c.over = True
@@ -249,7 +261,7 @@ def what_clients_are_told_is_what_became_of_their_transactions():
                     load.wait_more(2)
                 p.start()
                 load.wait_more(2)
-            for p in cluster.nodes + cluster.gateways[:1]:
+            for p in cluster.nodes + cluster.gateways:
                 p.pause()
                 time.sleep(random.uniform(0.5, 3))  # over a lease, or not
                 p.resume()
@@ -259,6 +271,13 @@ def what_clients_are_told_is_what_became_of_their_transactions():
             for p in cluster.nodes:
                 p.start()
         load.wait_more()
+
+        def strike():
+            cluster.gateways[0].kill()
+            cluster.gateways[0].start()
+            load.wait_more(1)
+        wait_for(lambda: load.left_in_doubt() or strike(), 300,
+                 "a COMMIT loses its answer")
         txns = load.stop()
         cluster.wait_works()
         verify_outcomes(cluster, txns)
@@ -266,6 +285,8 @@ def what_clients_are_told_is_what_became_of_their_transactions():
         cluster.same_copies(("account", "customer", "purchase", "item", "done"))
         count = {k: sum(t.committed is k for t in txns)
                  for k in (True, False, None)}
+        check(any(t.committed and t.form == "atomic" for t in txns),
+              "no BEGIN ATOMIC was committed")
         print("   %d committed, %d not, %d unknown; %s" % (
             count[True], count[False], count[None],
             {c.name: c.codes for c in load.clients}))

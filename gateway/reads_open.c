@@ -15,7 +15,7 @@
 static uint32_t
 type_of(const struct cl_column *c)
 {
-	if (!c || c->flags & (CL_COL_HIDDEN | CL_COL_DROPPED))
+	if (c->flags & (CL_COL_HIDDEN | CL_COL_DROPPED))
 		return NO_TYPE;
 	return c->flags & CL_COL_MIXED ? ANY_TYPE : c->type;
 }
@@ -44,9 +44,11 @@ gw_reads_shape(struct gw_reads *r, const struct cl_table *t)
 			x->types[id] = ANY_TYPE;
 		map_put(r->shapes, MAP_KEY(&t->id), x);
 	}
-	for (uint32_t id = 0; id < x->n; id++)
-		x->types[id] =
-		    narrower(x->types[id], type_of(cl_table_column_id(t, id)));
+	for (uint32_t id = 0; id < x->n; id++) {
+		const struct cl_column *c = cl_table_column_id(t, id);
+
+		x->types[id] = narrower(x->types[id], c ? type_of(c) : NO_TYPE);
+	}
 }
 
 static bool

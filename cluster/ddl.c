@@ -325,6 +325,12 @@ counter(struct cl_ddl *d)
 	return &d->counter;
 }
 
+void
+cl_ddl_in_turn(struct cl_ddl *d)
+{
+	(void)counter(d);
+}
+
 static uint32_t
 take_ids(struct cl_ddl *d, uint32_t *next, uint32_t n, const char *what)
 {

@@ -41,6 +41,10 @@ void cl_ddl_replace(struct cl_ddl *d, const struct cl_object *o);
 void cl_ddl_drop(struct cl_ddl *d, enum cl_kind kind, uint32_t id);
 /* The object must still be the one the snapshot holds. */
 void cl_ddl_require(struct cl_ddl *d, enum cl_kind kind, uint32_t id);
+/* Of the changes that say this, only one is applied to a snapshot. So they may
+ * rest on what no condition could name: that nothing refers to an index, that a
+ * table has no other ones. */
+void cl_ddl_in_turn(struct cl_ddl *d);
 /* Whether something of the schema has this name after what the change has done
  * so far: a table, a sequence or an index. */
 bool cl_ddl_named(struct cl_ddl *d, uint32_t schema, struct str name);

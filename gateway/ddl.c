@@ -17,6 +17,8 @@ change_propose(struct gw_change *ch, bool *again)
 	struct err *e;
 
 	*again = false;
+	if (!ch->apart)
+		cl_ddl_in_turn(ch->ddl);
 	e = cl_ddl_propose(ch->ddl, &p.msg);
 	if (e)
 		return err_copy(ch->arena, e);

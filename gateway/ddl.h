@@ -1,8 +1,7 @@
 /* Catalog changes.  Each is decided against the newest catalog, proposed as one
- * entry with everything it looked at as conditions (cluster/ddl.h), decided
- * anew when another change came first, and done only once this worker's own
- * catalog shows it.  All wait, in the session's fiber, within the statement's
- * deadline; errors live in `a`. */
+ * entry in its turn (cl_ddl_in_turn), decided anew when another change came
+ * first, and done only once this worker's own catalog shows it.  All wait, in
+ * the session's fiber, within the statement's deadline; errors live in `a`. */
 #ifndef GATEWAY_DDL_H
 #define GATEWAY_DDL_H
 

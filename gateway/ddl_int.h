@@ -14,6 +14,9 @@ struct gw_change {
 	struct cl_catalog *catalog;
 	struct cl_ddl *ddl;
 	bool nothing; /* there is nothing to change */
+	/* It rests on nothing but the objects that it replaces, and no other
+	 * change on what it does to them: it need not take its turn. */
+	bool apart;
 };
 
 struct err *gw_change_run(struct gw_stmt *s, struct arena *a,

@@ -120,7 +120,7 @@ decide_register(struct gw_change *ch, void *arg)
 {
 	const struct registration *r = arg;
 
-	ch->nothing = true;
+	ch->nothing = ch->apart = true;
 	for (uint32_t i = 0; i < r->n; i++) {
 		const struct cl_object *o =
 		    cl_find(ch->catalog, CL_TABLE, r->columns[i].table);

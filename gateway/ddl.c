@@ -112,6 +112,12 @@ gw_change_run(struct gw_stmt *s, struct arena *a,
 	}
 }
 
+void
+gw_change_see(struct gw_change *ch)
+{
+	ch->catalog = cl_ddl_outcome(ch->ddl);
+}
+
 /* ---- dropping ---- */
 
 static struct err *

@@ -6,10 +6,17 @@
 
 #include "gateway/ddl.h"
 
+/* The names of a constraint that is added: it may have another one while what
+ * the statement drops is still there. */
+struct gw_added_name {
+	struct str begun, wanted;
+};
+
 /* ADD UNIQUE, and ADD PRIMARY KEY of a table without one. */
 struct gw_add_unique {
 	struct gw_unique_def def;
 	/* Once begun. */
+	struct gw_added_name name;
 	uint32_t table, index;
 	uint32_t n_nullable; /* columns that could be NULL before */
 	uint32_t nullable[CL_KEY_COLUMNS_MAX];
@@ -35,13 +42,19 @@ struct gw_drop_unique {
 	struct err **notice; /* what went by that */
 };
 extern const struct gw_alter_op gw_alter_drop_unique;
+/* Does one of these drop the index? */
+bool gw_alter_drops(
+    const struct gw_alteration *list, uint32_t n, const struct cl_index *i);
+struct err *gw_no_constraint(
+    struct arena *a, const struct cl_table *t, struct str name); /* 42704 */
 
 /* ADD FOREIGN KEY. Its rows are looked at before it ends, unless NOT VALID. */
 struct gw_add_foreign {
 	struct gw_foreign_def def;
 	const struct sql_env *env;
-	const struct gw_add_unique *key; /* gw_alter_add_foreign_late */
-	uint32_t id, index;              /* once begun */
+	/* Once begun. */
+	struct gw_added_name name;
+	uint32_t id, index;
 };
 extern const struct gw_alter_op gw_alter_add_foreign;
 /* The same onto a key that the statement adds: writers find parents only by an
@@ -51,6 +64,7 @@ extern const struct gw_alter_op gw_alter_add_foreign_late;
 /* VALIDATE CONSTRAINT. */
 struct gw_validate {
 	uint32_t id;
+	struct str name; /* for messages */
 	const struct sql_env *env;
 };
 extern const struct gw_alter_op gw_alter_validate;
@@ -58,6 +72,8 @@ extern const struct gw_alter_op gw_alter_validate;
 /* DROP CONSTRAINT of a foreign key. */
 struct gw_drop_foreign {
 	uint32_t id;
+	struct str name; /* for messages */
+	bool if_exists;
 };
 extern const struct gw_alter_op gw_alter_drop_foreign;
 

@@ -43,6 +43,12 @@ same_set(const uint32_t *x, uint32_t n, const uint32_t *y, uint32_t n_y)
 	       sql_foreign_fits(y, n, x, n);
 }
 
+static bool
+stays(const struct making *x, const struct cl_index *i)
+{
+	return !gw_alter_drops(x->m->list, x->m->n, i);
+}
+
 /* May a foreign key refer to the index? */
 static bool
 is_key(const struct cl_index *i, const struct making *x)
@@ -56,31 +62,18 @@ is_key(const struct cl_index *i, const struct making *x)
 	return same_set(x->refs, x->def->n_refs, ids, i->n_columns);
 }
 
-static void
-refer_to(struct making *x, const struct cl_index *i)
-{
-	x->f->key = i->id;
-	cl_ddl_require(x->ch->ddl, CL_INDEX, i->id);
-}
-
 static struct err *
 find_key(struct making *x)
 {
 	const struct cl_table *p = x->parent;
-	const struct gw_made *made = x->m->made;
 	const struct cl_index *i;
 	size_t at = 0;
 
 	if (same_set(x->refs, x->def->n_refs, p->pkey, p->n_pkey))
 		return NULL;
-	for (uint32_t k = 0; made && p == x->t && k < made->n; k++)
-		if (is_key(&made->items[k], x)) {
-			x->f->key = made->items[k].id;
-			return NULL;
-		}
 	while ((i = cl_index_each(x->ch->catalog, p->id, &at)))
-		if (is_key(i, x)) {
-			refer_to(x, i);
+		if (is_key(i, x) && stays(x, i)) {
+			x->f->key = i->id;
 			return NULL;
 		}
 	return ERR(x->ch->arena, ERRCODE_INVALID_FOREIGN_KEY,
@@ -97,7 +90,6 @@ find_refs(struct making *x)
 	struct arena *a = x->ch->arena;
 	struct cl_primary key;
 
-	/* That of a table which is being made has no index. */
 	if (!cl_table_primary(x->ch->catalog, p, &key) && !d->n_refs)
 		return ERR(a, ERRCODE_UNDEFINED_OBJECT,
 		    "there is no primary key for referenced table \"%.*s\"",
@@ -108,8 +100,7 @@ find_refs(struct making *x)
 		    "key disagree");
 	if (!d->n_refs) {
 		memcpy(x->refs, key.columns, key.n * sizeof *x->refs);
-		if (key.index)
-			refer_to(x, key.index);
+		x->f->key = key.index ? key.index->id : 0;
 		return NULL;
 	}
 	TRY(find_columns(x, p, d->refs, d->n_refs, x->refs));
@@ -170,63 +161,16 @@ find_set(struct making *x)
 	return NULL;
 }
 
-/* ---- names ---- */
-
-static bool
-is_constraint(struct making *x, struct str name)
-{
-	const struct cl_catalog *c = x->ch->catalog;
-	const struct gw_made *made = x->m->made;
-	const struct cl_index *i;
-	size_t at = 0;
-
-	if (cl_find_name(c, CL_FOREIGN, x->t->id, name) ||
-	    map_get(x->m->own, name) ||
-	    (cl_table_has_key(x->t) && str_eq(x->t->pkey_name, name)))
-		return true;
-	for (uint32_t k = 0; made && k < made->n; k++)
-		if (str_eq(made->items[k].name, name))
-			return true;
-	while ((i = cl_index_each(c, x->t->id, &at)))
-		if (i->constraint && str_eq(i->name, name))
-			return true;
-	return false;
-}
-
-/* One that is made up is unlike those of the whole schema. */
-static void
-note_names(struct making *x)
-{
-	const struct cl_object *o;
-	size_t at = 0;
-
-	while ((o = cl_each(x->ch->catalog, CL_FOREIGN, &at))) {
-		const struct cl_table *t =
-		    cl_catalog_table(x->ch->catalog, o->u.foreign.table);
-
-		if (t && t->schema == x->t->schema)
-			map_put(x->m->taken, o->u.foreign.name, x);
-	}
-}
-
 static struct err *
 choose_name(struct making *x)
 {
-	struct str name = x->def->name;
+	const struct gw_foreign_def *d = x->def;
 
-	if (name.len && is_constraint(x, name))
-		return ERR(x->ch->arena, ERRCODE_DUPLICATE_OBJECT,
-		    "constraint \"%.*s\" for relation \"%.*s\" already exists",
-		    STR_FMT(name), STR_FMT(x->t->name));
-	note_names(x);
-	if (!name.len)
-		name = gw_relation_name(x->ch, x->t->schema, x->t->name,
-		    gw_columns_name(
-			x->ch->own, x->def->columns, x->def->n_columns),
-		    "fkey", x->m->taken);
-	map_put(x->m->taken, name, x);
-	map_put(x->m->own, name, x);
-	x->f->name = name;
+	x->f->name = d->name;
+	if (d->name.len)
+		return gw_constraint_name_free(x->ch, x->t, d->name);
+	x->f->name = gw_constraint_name(x->ch, x->t,
+	    gw_columns_name(x->ch->own, d->columns, d->n_columns), "fkey");
 	return NULL;
 }
 
@@ -248,18 +192,14 @@ finds(const struct making *x, const struct cl_index *i)
 static bool
 is_found(const struct making *x)
 {
-	const struct gw_made *made = x->m->made;
 	const struct cl_index *i;
 	size_t at = 0;
 
 	if (sql_foreign_fits(
 		x->columns, x->def->n_columns, x->t->pkey, x->t->n_pkey))
 		return true;
-	for (uint32_t k = 0; made && k < made->n; k++)
-		if (finds(x, &made->items[k]))
-			return true;
 	while ((i = cl_index_each(x->ch->catalog, x->t->id, &at)))
-		if (finds(x, i))
+		if (finds(x, i) && stays(x, i))
 			return true;
 	return false;
 }
@@ -345,10 +285,10 @@ gw_foreign_add(struct gw_change *ch, struct cl_table *t,
 	    .n_set = def->n_set,
 	    .set = x.set,
 	    .validated = m->state == CL_INDEX_PUBLIC};
+	TRY(choose_name(&x));
 	TRY(find_columns(&x, t, def->columns, def->n_columns, x.columns));
 	TRY(find_set(&x));
 	TRY(find_refs(&x));
-	TRY(choose_name(&x));
 	TRY(check_types(&x));
 	make_index(&x);
 	tell_parent(&x);
@@ -362,30 +302,29 @@ gw_foreign_add(struct gw_change *ch, struct cl_table *t,
 
 /* It holds for all writers before the rows that are there are looked at. */
 static struct err *
-begin_with(struct gw_altering *x, struct gw_add_foreign *add,
-    const struct gw_made *made)
+begin_add(struct gw_altering *x, void *arg)
 {
+	struct gw_add_foreign *add = arg;
 	struct gw_foreign_def def = add->def;
-	struct gw_foreign_make m = {&def, made, map_new(x->ch->own),
-	    map_new(x->ch->own), CL_INDEX_BUILDING};
+	struct gw_foreign_make m = {&def,
+	    x->trial ? CL_INDEX_PUBLIC : CL_INDEX_BUILDING, x->list, x->n};
 	struct cl_foreign f;
 
-	/* The name may be that of one which this statement drops. */
-	if (x->n > 1 && def.name.len &&
-	    cl_find_name(x->ch->catalog, CL_FOREIGN, x->table->id, def.name))
-		def.name = STR_NONE;
+	def.name = gw_name_for_now(x, def.name);
 	x->table->version++;
 	x->changed = true;
 	TRY(gw_foreign_add(x->ch, x->table, &m, &f));
+	gw_name_note(x, &add->name, f.name);
 	add->id = f.id;
 	add->index = f.index;
 	return NULL;
 }
 
 static struct err *
-begin_add(struct gw_altering *x, void *arg)
+gone(struct arena *a)
 {
-	return begin_with(x, arg, NULL);
+	return ERR(a, ERRCODE_UNDEFINED_OBJECT,
+	    "the constraint was dropped while the statement ran");
 }
 
 static struct err *
@@ -397,11 +336,10 @@ validate(
 	const struct cl_object *o = cl_find(c, CL_FOREIGN, id);
 	uint32_t role = s->as_role;
 	struct sql_foreign *k;
-	struct err *e = NULL;
+	struct err *e;
 
 	s->as_role = 0;
-	if (o)
-		e = sql_foreign_open(a, env->ex, c, &o->u.foreign, &k);
+	e = o ? sql_foreign_open(a, env->ex, c, &o->u.foreign, &k) : gone(a);
 	if (o && !e)
 		e = sql_foreign_validate(a, env, k, gw_source_new(a, s));
 	s->as_role = role;
@@ -442,10 +380,12 @@ undo_add(struct gw_stmt *s, struct arena *a, void *arg)
 }
 
 static struct err *
-gone(struct gw_altering *x)
+rename_to(struct gw_altering *x, struct cl_foreign *f, struct str name)
 {
-	return ERR(x->ch->arena, ERRCODE_UNDEFINED_OBJECT,
-	    "the constraint was dropped while the statement ran");
+	if (!str_eq(name, f->name))
+		TRY(gw_constraint_name_free(x->ch, x->table, name));
+	f->name = name;
+	return NULL;
 }
 
 static struct err *
@@ -457,11 +397,11 @@ end_add(struct gw_altering *x, void *arg)
 	struct cl_object o;
 
 	if (!old)
-		return gone(x);
+		return gone(x->ch->arena);
 	o = *old;
 	o.u.foreign.validated = !add->def.not_valid;
-	if (add->def.name.len)
-		o.u.foreign.name = add->def.name;
+	TRY(rename_to(x, &o.u.foreign,
+	    gw_name_at_last(x, &add->name, add->def.name, o.u.foreign.name)));
 	cl_ddl_replace(x->ch->ddl, &o);
 	x->ch->nothing = false;
 	return NULL;
@@ -470,39 +410,7 @@ end_add(struct gw_altering *x, void *arg)
 const struct gw_alter_op gw_alter_add_foreign = {
     .begin = begin_add, .wait = wait_add, .undo = undo_add, .change = end_add};
 
-/* As if its key were there. */
-static struct err *
-look_late(struct gw_altering *x, void *arg)
-{
-	struct gw_add_foreign add = *(struct gw_add_foreign *)arg;
-	struct gw_unique_def def = add.key->def;
-	struct cl_index key;
-
-	def.name = STR_NONE;
-	TRY(gw_unique_index(x->ch, x->table, &def, NULL, &key));
-	key.name = add.key->def.name;
-	key.state = CL_INDEX_PUBLIC;
-	return begin_with(x, &add, &(struct gw_made){&key, 1});
-}
-
-/* Onto the new key, also if there is a like one: that may be about to go. */
-static struct err *
-begin_late(struct gw_altering *x, void *arg)
-{
-	struct gw_add_foreign *add = arg;
-	const struct cl_index *ready =
-	    cl_catalog_index(x->ch->catalog, add->key->index);
-	struct cl_index key;
-
-	if (!ready)
-		return gone(x);
-	key = *ready;
-	cl_ddl_require(x->ch->ddl, CL_INDEX, key.id);
-	return begin_with(x, add, &(struct gw_made){&key, 1});
-}
-
-const struct gw_alter_op gw_alter_add_foreign_late = {.look = look_late,
-    .begin = begin_late,
+const struct gw_alter_op gw_alter_add_foreign_late = {.begin = begin_add,
     .wait = wait_add,
     .undo = undo_add,
     .change = end_add,
@@ -525,7 +433,7 @@ end_validate(struct gw_altering *x, void *arg)
 	struct cl_object o;
 
 	if (!old)
-		return gone(x);
+		return gw_no_constraint(x->ch->arena, x->table, v->name);
 	if (old->u.foreign.validated)
 		return NULL;
 	o = *old;
@@ -545,7 +453,9 @@ drop_foreign(struct gw_altering *x, void *arg)
 	const struct cl_object *o = cl_find(x->ch->catalog, CL_FOREIGN, d->id);
 
 	if (!o)
-		return gone(x);
+		return d->if_exists
+			   ? NULL
+			   : gw_no_constraint(x->ch->arena, x->table, d->name);
 	if (cl_catalog_index(x->ch->catalog, o->u.foreign.index))
 		cl_ddl_drop(x->ch->ddl, CL_INDEX, o->u.foreign.index);
 	cl_ddl_drop(x->ch->ddl, CL_FOREIGN, d->id);
@@ -562,16 +472,11 @@ rename_foreign(struct gw_altering *x, void *arg)
 	const struct gw_rename_foreign *r = arg;
 	const struct cl_object *old =
 	    cl_find(x->ch->catalog, CL_FOREIGN, r->id);
-	struct gw_foreign_make m = {.own = map_new(x->ch->own)};
-	struct making y = {.ch = x->ch, .t = x->table, .m = &m};
 	struct cl_object o;
 
 	if (!old)
-		return gone(x);
-	if (is_constraint(&y, r->name))
-		return ERR(x->ch->arena, ERRCODE_DUPLICATE_OBJECT,
-		    "constraint \"%.*s\" for relation \"%.*s\" already exists",
-		    STR_FMT(r->name), STR_FMT(x->table->name));
+		return gone(x->ch->arena);
+	TRY(gw_constraint_name_free(x->ch, x->table, r->name));
 	o = *old;
 	o.u.foreign.name = r->name;
 	cl_ddl_replace(x->ch->ddl, &o);

@@ -47,6 +47,58 @@ gw_taken_error(struct gw_change *ch, struct str name)
 	    "relation \"%.*s\" already exists", STR_FMT(name));
 }
 
+struct str
+gw_constraint_name(struct gw_change *ch, const struct cl_table *t,
+    struct str columns, const char *label)
+{
+	struct map *taken = map_new(ch->own);
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(ch->catalog, CL_FOREIGN, &at))) {
+		const struct cl_table *child =
+		    cl_catalog_table(ch->catalog, o->u.foreign.table);
+
+		if (child && child->schema == t->schema)
+			map_put(taken, o->u.foreign.name, ch);
+	}
+	return gw_relation_name(ch, t->schema, t->name, columns, label, taken);
+}
+
+bool
+gw_is_constraint(
+    struct gw_change *ch, const struct cl_table *t, struct str name)
+{
+	const struct cl_index *i;
+	size_t at = 0;
+
+	while ((i = cl_index_each(ch->catalog, t->id, &at)))
+		if (i->constraint && str_eq(i->name, name))
+			return true;
+	return cl_find_name(ch->catalog, CL_FOREIGN, t->id, name) ||
+	       (cl_table_has_key(t) && str_eq(t->pkey_name, name));
+}
+
+struct err *
+gw_constraint_name_free(
+    struct gw_change *ch, const struct cl_table *t, struct str name)
+{
+	if (!gw_is_constraint(ch, t, name))
+		return NULL;
+	return ERR(ch->arena, ERRCODE_DUPLICATE_OBJECT,
+	    "constraint \"%.*s\" for relation \"%.*s\" already exists",
+	    STR_FMT(name), STR_FMT(t->name));
+}
+
+struct err *
+gw_key_name_free(
+    struct gw_change *ch, const struct cl_table *t, struct str name)
+{
+	return gw_name_taken(ch, t->schema, name)
+		   ? gw_taken_error(ch, name)
+		   : gw_constraint_name_free(ch, t, name);
+}
+
 /* ---- CREATE ---- */
 
 struct create {
@@ -249,13 +301,17 @@ decide_rename(struct gw_change *ch, void *arg)
 {
 	const struct rename *r = arg;
 	const struct cl_object *old = cl_find(ch->catalog, CL_INDEX, r->id);
+	const struct cl_table *t =
+	    old ? cl_catalog_table(ch->catalog, old->u.index.table) : NULL;
 	struct cl_object o;
 
-	if (!old)
+	if (!t)
 		return ERR(ch->arena, ERRCODE_UNDEFINED_TABLE,
 		    "the index was dropped while the statement ran");
 	if (gw_name_taken(ch, old->u.index.schema, r->name))
 		return gw_taken_error(ch, r->name);
+	if (old->u.index.constraint)
+		TRY(gw_constraint_name_free(ch, t, r->name));
 	o = *old;
 	o.u.index.name = r->name;
 	cl_ddl_replace(ch->ddl, &o);

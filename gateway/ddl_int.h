@@ -21,6 +21,8 @@ struct gw_change {
 
 struct err *gw_change_run(struct gw_stmt *s, struct arena *a,
     struct err *(*decide)(struct gw_change *ch, void *arg), void *arg);
+/* From here on ch->catalog shows what the change has done so far. */
+void gw_change_see(struct gw_change *ch);
 
 /* By id or alias; NULL: there is none. */
 const struct cl_object *gw_member_find(
@@ -54,6 +56,17 @@ struct str gw_relation_name(struct gw_change *ch, uint32_t schema,
 /* The columns' names in one, as a label for the above. */
 struct str gw_columns_name(
     struct arena *a, const struct str *names, uint32_t n);
+/* The same for a constraint: it is unlike the schema's foreign keys, too. */
+struct str gw_constraint_name(struct gw_change *ch, const struct cl_table *t,
+    struct str columns, const char *label);
+/* Has the table a constraint of that name, of any kind? */
+bool gw_is_constraint(
+    struct gw_change *ch, const struct cl_table *t, struct str name);
+struct err *gw_constraint_name_free(struct gw_change *ch,
+    const struct cl_table *t, struct str name); /* 42710 */
+/* That of a key is a relation's as well: 42P07, 42710. */
+struct err *gw_key_name_free(
+    struct gw_change *ch, const struct cl_table *t, struct str name);
 /* An index' id is followed by that of its constraint, of one that may have
  * one. */
 #define GW_INDEX_IDS(x) ((x)->unique ? 2u : 1u)
@@ -64,10 +77,9 @@ void gw_index_add(struct gw_change *ch, struct cl_table *t, struct cl_index *x);
 struct err *gw_index_wait(struct gw_stmt *s, struct arena *a, uint32_t id);
 /* If it is still there; also a constraint's. */
 struct err *gw_index_drop(struct gw_stmt *s, struct arena *a, uint32_t id);
-/* What UNIQUE makes of a table: columns, name (`taken` as above), state. */
+/* What UNIQUE makes of a table: columns, name, state. */
 struct err *gw_unique_index(struct gw_change *ch, const struct cl_table *t,
-    const struct gw_unique_def *def, const struct map *taken,
-    struct cl_index *out);
+    const struct gw_unique_def *def, struct cl_index *out);
 /* The table's indexes go with it. */
 void gw_drop_indexes(struct gw_change *ch, uint32_t table);
 /* ---- ALTER TABLE ----
@@ -76,20 +88,20 @@ void gw_drop_indexes(struct gw_change *ch, uint32_t table);
  * fails. */
 
 /* One try of a change. Who changes something else than the table says so by
- * ch->nothing = false. */
+ * ch->nothing = false. Each sub-command sees what those before it have done. */
 struct gw_altering {
 	struct gw_change *ch;
-	struct cl_table *table; /* as it is to be */
-	bool changed;           /* the table */
-	uint32_t n;             /* sub-commands */
-	uint32_t no_key;        /* the index of a primary key that goes */
-	bool has_key;           /* this statement makes one */
+	struct cl_table *table;           /* as it is to be */
+	bool changed;                     /* the table */
+	const struct gw_alteration *list; /* all sub-commands */
+	uint32_t n;
+	/* Of the whole statement at once, to refuse what can be before anything
+	 * is begun. Nothing of it stays, and indexes need not be filled in. */
+	bool trial;
 };
 /* Each may be NULL. The argument is that of the alteration; what one phase
  * leaves there the next finds. */
 struct gw_alter_op {
-	/* Refuses what it can before anything is begun; nothing of it stays. */
-	struct err *(*look)(struct gw_altering *x, void *arg);
 	struct err *(*begin)(struct gw_altering *x, void *arg);
 	struct err *(*wait)(struct gw_stmt *s, struct arena *a, void *arg);
 	struct err *(*undo)(struct gw_stmt *s, struct arena *a, void *arg);
@@ -97,24 +109,28 @@ struct gw_alter_op {
 	bool first; /* makes room for others: what is dropped */
 	bool late;  /* begins when what the others have begun is ready */
 };
+/* A constraint that is added: the name to begin it under (empty: one is to be
+ * made up), that it has got this one, and the one that it is to end with. */
+struct gw_added_name;
+struct str gw_name_for_now(const struct gw_altering *x, struct str given);
+void gw_name_note(
+    const struct gw_altering *x, struct gw_added_name *n, struct str name);
+struct str gw_name_at_last(const struct gw_altering *x,
+    const struct gw_added_name *n, struct str given, struct str now);
 
 /* Sequences and foreign keys that go with what is dropped; and what refers to
  * it from elsewhere: 2BP01 unless that may go, too. */
 struct err *gw_drop_dependents(struct gw_change *ch, const struct gw_drop *d);
 
 /* What a foreign key is to be, in `t` as it is to be: looks for the key that it
- * refers to, and chooses a name that is not in `taken`. `made`: indexes that
- * this change makes. With an index of its own if none finds children. */
-struct gw_made {
-	struct cl_index *items;
-	uint32_t n;
-};
+ * refers to, and chooses a name. With an index of its own if none finds
+ * children. */
 struct gw_foreign_make {
 	const struct gw_foreign_def *def;
-	const struct gw_made *made;
-	struct map *taken; /* what no name is made up as */
-	struct map *own;   /* names that the statement has given the table */
 	enum cl_index_state state; /* of an index that it makes */
+	/* Of its ALTER TABLE: it rests on nothing that these drop. */
+	const struct gw_alteration *list;
+	uint32_t n;
 };
 struct err *gw_foreign_add(struct gw_change *ch, struct cl_table *t,
     const struct gw_foreign_make *m, struct cl_foreign *out);

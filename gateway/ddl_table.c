@@ -112,32 +112,31 @@ name_key(struct gw_change *ch, const struct gw_table_def *def,
 
 /* There is no row yet that an index would lack. */
 static struct err *
-table_uniques(struct gw_change *ch, const struct gw_table_def *def,
-    struct cl_table *t, const struct map *taken, struct gw_made *made)
+table_uniques(
+    struct gw_change *ch, const struct gw_table_def *def, struct cl_table *t)
 {
-	made->items = NEW_N(ch->own, struct cl_index, def->n_uniques + 1);
 	for (uint32_t i = 0; i < def->n_uniques; i++) {
-		struct cl_index *x = &made->items[made->n++];
+		struct cl_index x;
 
-		TRY(gw_unique_index(ch, t, &def->uniques[i], taken, x));
-		x->state = CL_INDEX_PUBLIC;
-		gw_index_add(ch, t, x);
+		gw_change_see(ch);
+		TRY(gw_unique_index(ch, t, &def->uniques[i], &x));
+		x.state = CL_INDEX_PUBLIC;
+		gw_index_add(ch, t, &x);
 	}
 	return NULL;
 }
 
 /* There are no rows either that would have to be looked at. */
 static struct err *
-table_foreigns(struct gw_change *ch, const struct gw_table_def *def,
-    struct cl_table *t, const struct gw_made *made)
+table_foreigns(
+    struct gw_change *ch, const struct gw_table_def *def, struct cl_table *t)
 {
-	struct map *taken = map_new(ch->own), *own = map_new(ch->own);
-
 	for (uint32_t i = 0; i < def->n_foreigns; i++) {
 		struct gw_foreign_make m = {
-		    &def->foreigns[i], made, taken, own, CL_INDEX_PUBLIC};
+		    .def = &def->foreigns[i], .state = CL_INDEX_PUBLIC};
 		struct cl_foreign f;
 
+		gw_change_see(ch);
 		TRY(gw_foreign_add(ch, t, &m, &f));
 	}
 	return NULL;
@@ -169,7 +168,6 @@ table_make(struct gw_change *ch, const struct gw_table_def *def,
 	struct cl_object o = {.kind = CL_TABLE};
 	struct map *taken = map_new(ch->own);
 	struct cl_table *t = &o.u.table;
-	struct gw_made made = {0};
 
 	TRY(table_check(ch, def));
 	cl_ddl_require(ch->ddl, CL_SCHEMA, def->schema);
@@ -186,8 +184,8 @@ table_make(struct gw_change *ch, const struct gw_table_def *def,
 	TRY(name_key(ch, def, t, taken));
 	TRY(table_sequences(ch, def, t, taken));
 	cl_ddl_create(ch->ddl, &o);
-	TRY(table_uniques(ch, def, t, taken, &made));
-	return table_foreigns(ch, def, t, &made);
+	TRY(table_uniques(ch, def, t));
+	return table_foreigns(ch, def, t);
 }
 
 static struct err *

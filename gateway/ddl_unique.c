@@ -7,19 +7,17 @@
 
 static struct err *
 choose_name(struct gw_change *ch, const struct cl_table *t,
-    const struct gw_unique_def *def, const struct map *taken, struct str *out)
+    const struct gw_unique_def *def, struct str *out)
 {
 	*out = def->name;
-	if (!def->name.len && def->primary)
-		*out = gw_relation_name(
-		    ch, t->schema, t->name, STR_NONE, "pkey", taken);
-	else if (!def->name.len)
-		*out = gw_relation_name(ch, t->schema, t->name,
+	if (def->name.len)
+		return gw_key_name_free(ch, t, def->name);
+	if (def->primary)
+		*out = gw_constraint_name(ch, t, STR_NONE, "pkey");
+	else
+		*out = gw_constraint_name(ch, t,
 		    gw_columns_name(ch->own, def->columns, def->n_columns),
-		    "key", taken);
-	else if (gw_name_taken(ch, t->schema, def->name) ||
-		 (taken && map_get(taken, def->name)))
-		return gw_taken_error(ch, def->name);
+		    "key");
 	return NULL;
 }
 
@@ -38,8 +36,7 @@ no_column(struct arena *a, const struct cl_table *t,
 
 struct err *
 gw_unique_index(struct gw_change *ch, const struct cl_table *t,
-    const struct gw_unique_def *def, const struct map *taken,
-    struct cl_index *out)
+    const struct gw_unique_def *def, struct cl_index *out)
 {
 	struct cl_index_column *columns =
 	    NEW_N(ch->own, struct cl_index_column, def->n_columns + 1);
@@ -58,7 +55,7 @@ gw_unique_index(struct gw_change *ch, const struct cl_table *t,
 		columns[i].column = c->id;
 		columns[i].type = c->type;
 	}
-	return choose_name(ch, t, def, taken, &out->name);
+	return choose_name(ch, t, def, &out->name);
 }
 
 /* ---- primary keys ----
@@ -130,15 +127,14 @@ decide_nullable(struct gw_change *ch, void *arg)
 	return NULL;
 }
 
-/* There is no other, but for one that this statement drops; and no column has
- * become nullable since: another statement may have taken back what it did. */
+/* There is no other, and no column has become nullable since: another statement
+ * may have taken back what it did. */
 static struct err *
 make_primary(struct gw_altering *x, struct cl_index *index)
 {
 	struct cl_primary old;
 
-	if (x->has_key || (cl_table_primary(x->ch->catalog, x->table, &old) &&
-			      (!old.index || old.index->id != x->no_key)))
+	if (cl_table_primary(x->ch->catalog, x->table, &old))
 		return gw_second_key(x->ch->arena, x->table);
 	for (uint32_t i = 0; i < index->n_columns; i++)
 		if (!(cl_table_column_id(x->table, index->columns[i].column)
@@ -146,23 +142,11 @@ make_primary(struct gw_altering *x, struct cl_index *index)
 			CL_COL_NOT_NULL))
 			return ERR(x->ch->arena, ERRCODE_SERIALIZATION_FAILURE,
 			    "the table was changed while the statement ran");
-	index->primary = x->has_key = true;
+	index->primary = true;
 	return NULL;
 }
 
 /* ---- ADD UNIQUE ---- */
-
-/* The name is that of a constraint which this statement may be about to drop:
- * it is known at the end. */
-static bool
-may_get_free(const struct gw_altering *x, struct str name)
-{
-	const struct cl_object *o =
-	    cl_find_relation(x->ch->catalog, x->table->schema, name);
-
-	return x->n > 1 && o && o->kind == CL_INDEX && o->u.index.constraint &&
-	       o->u.index.table == x->table->id;
-}
 
 static struct err *
 begin_add(struct gw_altering *x, void *arg)
@@ -171,10 +155,12 @@ begin_add(struct gw_altering *x, void *arg)
 	struct gw_unique_def def = add->def;
 	struct cl_index index;
 
-	if (def.name.len && may_get_free(x, def.name))
-		def.name = STR_NONE;
+	def.name = gw_name_for_now(x, def.name);
 	TRY(gw_place_check(x->ch, x->table));
-	TRY(gw_unique_index(x->ch, x->table, &def, NULL, &index));
+	TRY(gw_unique_index(x->ch, x->table, &def, &index));
+	gw_name_note(x, &add->name, index.name);
+	if (x->trial)
+		index.state = CL_INDEX_PUBLIC;
 	if (def.primary)
 		refuse_nulls(x, add);
 	add->table = x->table->id;
@@ -204,10 +190,8 @@ undo_add(struct gw_stmt *s, struct arena *a, void *arg)
 static struct err *
 rename_to(struct gw_altering *x, struct cl_object *o, struct str name)
 {
-	if (str_eq(name, o->u.index.name))
-		return NULL;
-	if (gw_name_taken(x->ch, x->table->schema, name))
-		return gw_taken_error(x->ch, name);
+	if (!str_eq(name, o->u.index.name))
+		TRY(gw_key_name_free(x->ch, x->table, name));
 	o->u.index.name = name;
 	return NULL;
 }
@@ -230,8 +214,8 @@ end_add(struct gw_altering *x, void *arg)
 	if (!old)
 		return gone(x);
 	o = *old;
-	if (add->def.name.len)
-		TRY(rename_to(x, &o, add->def.name));
+	TRY(rename_to(x, &o,
+	    gw_name_at_last(x, &add->name, add->def.name, o.u.index.name)));
 	if (add->def.primary)
 		TRY(make_primary(x, &o.u.index));
 	cl_ddl_replace(x->ch->ddl, &o);
@@ -257,6 +241,7 @@ use_index(struct gw_altering *x, void *arg)
 	o = *old;
 	o.u.index.constraint = true;
 	TRY(rename_to(x, &o, use->name));
+	TRY(gw_constraint_name_free(x->ch, x->table, use->name));
 	if (use->primary)
 		TRY(make_primary(x, &o.u.index));
 	cl_ddl_replace(x->ch->ddl, &o);
@@ -267,6 +252,14 @@ use_index(struct gw_altering *x, void *arg)
 const struct gw_alter_op gw_alter_use_index = {.change = use_index};
 
 /* ---- DROP CONSTRAINT ---- */
+
+struct err *
+gw_no_constraint(struct arena *a, const struct cl_table *t, struct str name)
+{
+	return ERR(a, ERRCODE_UNDEFINED_OBJECT,
+	    "constraint \"%.*s\" of relation \"%.*s\" does not exist",
+	    STR_FMT(name), STR_FMT(t->name));
+}
 
 static struct err *
 drop_unique(struct gw_altering *x, void *arg)
@@ -285,21 +278,30 @@ drop_unique(struct gw_altering *x, void *arg)
 		    .constraints = true,
 		    .notice = d->notice};
 
-		x->no_key = d->index;
 		TRY(gw_drop_dependents(x->ch, &drop));
 		cl_ddl_drop(x->ch->ddl, CL_INDEX, d->index);
 		x->ch->nothing = false;
 		return NULL;
 	}
-	if (d->if_exists)
-		return NULL;
-	return ERR(x->ch->arena, ERRCODE_UNDEFINED_OBJECT,
-	    "constraint \"%.*s\" of relation \"%.*s\" does not exist",
-	    STR_FMT(d->name), STR_FMT(x->table->name));
+	return d->if_exists ? NULL
+			    : gw_no_constraint(x->ch->arena, x->table, d->name);
 }
 
 const struct gw_alter_op gw_alter_drop_unique = {
     .change = drop_unique, .first = true};
+
+bool
+gw_alter_drops(
+    const struct gw_alteration *list, uint32_t n, const struct cl_index *i)
+{
+	for (uint32_t k = 0; i && k < n; k++) {
+		const struct gw_drop_unique *d = list[k].arg;
+
+		if (list[k].op == &gw_alter_drop_unique && d->index == i->id)
+			return true;
+	}
+	return false;
+}
 
 /* ---- RENAME CONSTRAINT ---- */
 
@@ -308,8 +310,7 @@ rename_key(struct gw_altering *x, void *arg)
 {
 	const struct gw_rename_key *r = arg;
 
-	if (gw_name_taken(x->ch, x->table->schema, r->name))
-		return gw_taken_error(x->ch, r->name);
+	TRY(gw_key_name_free(x->ch, x->table, r->name));
 	x->table->pkey_name = r->name;
 	x->changed = true;
 	return NULL;

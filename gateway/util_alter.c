@@ -168,26 +168,13 @@ add_unique(struct altering *x, const struct sql_alter_cmd *cmd)
 	return NULL;
 }
 
-/* Does the statement drop the constraint before? */
-static bool
-drops(const struct altering *x, const struct cl_index *i)
-{
-	for (uint32_t k = 0; i && k < x->n; k++) {
-		const struct gw_drop_unique *d = x->list[k].arg;
-
-		if (x->list[k].op == &gw_alter_drop_unique && d->index == i->id)
-			return true;
-	}
-	return false;
-}
-
 static struct err *
 add_key(struct altering *x, const struct sql_alter_cmd *cmd)
 {
 	struct cl_primary old;
 
 	if (cl_table_primary(x->p->env.catalog, x->t, &old) &&
-	    !drops(x, old.index))
+	    !gw_alter_drops(x->list, x->n, old.index))
 		return gw_second_key(x->a, x->t);
 	return add_unique(x, cmd);
 }
@@ -199,36 +186,11 @@ find_foreign(const struct altering *x, const char *name)
 	    x->p->env.catalog, CL_FOREIGN, x->t->id, str_c(name));
 }
 
-/* Is the name another constraint's when this one gets it? Those that are
- * dropped go first, wherever that is written. */
-static bool
-is_taken(const struct altering *x, const struct sql_alter_cmd *cmd)
-{
-	const struct sql_alter_cmd *all = x->stmt->cmds;
-	const char *name = cmd->constraint->name;
-	bool there =
-	    find_foreign(x, name) || find_unique(x, name) ||
-	    (cl_table_has_key(x->t) && str_eq(x->t->pkey_name, str_c(name)));
-
-	for (uint32_t i = 0; there && i < x->stmt->n_cmds; i++)
-		there = all[i].kind != SQL_ALTER_DROP_CONSTRAINT ||
-			strcmp(all[i].name, name) != 0;
-	for (; !there && all < cmd; all++)
-		there = all->kind == SQL_ALTER_ADD_CONSTRAINT &&
-			all->constraint->name &&
-			strcmp(all->constraint->name, name) == 0;
-	return there;
-}
-
 static struct err *
 add_foreign(struct altering *x, const struct sql_alter_cmd *cmd)
 {
 	struct gw_add_foreign *f = NEW(x->a, struct gw_add_foreign);
 
-	if (cmd->constraint->name && is_taken(x, cmd))
-		return ERR(x->a, ERRCODE_DUPLICATE_OBJECT,
-		    "constraint \"%s\" for relation \"%.*s\" already exists",
-		    cmd->constraint->name, STR_FMT(x->t->name));
 	TRY(gw_foreign_read(x->p, cmd->constraint, NULL, NULL, &f->def));
 	f->env = &x->p->env;
 	add(x, &gw_alter_add_foreign, f);
@@ -265,7 +227,6 @@ find_added_key(const struct altering *x, struct gw_alteration *foreign)
 			f->def.refs = u->def.columns;
 			f->def.n_refs = u->def.n_columns;
 		}
-		f->key = u;
 		foreign->op = &gw_alter_add_foreign_late;
 		return;
 	}
@@ -330,10 +291,8 @@ validate_constraint(struct altering *x, const struct sql_alter_cmd *cmd)
 		    "key or check constraint",
 		    cmd->name, STR_FMT(x->t->name));
 	if (!o)
-		return ERR(x->a, ERRCODE_UNDEFINED_OBJECT,
-		    "constraint \"%s\" of relation \"%.*s\" does not exist",
-		    cmd->name, STR_FMT(x->t->name));
-	*v = (struct gw_validate){o->id, &x->p->env};
+		return gw_no_constraint(x->a, x->t, str_c(cmd->name));
+	*v = (struct gw_validate){o->id, o->u.foreign.name, &x->p->env};
 	add(x, &gw_alter_validate, v);
 	return NULL;
 }
@@ -347,7 +306,8 @@ drop_constraint(struct altering *x, const struct sql_alter_cmd *cmd)
 	struct gw_drop_foreign *f = NEW(x->a, struct gw_drop_foreign);
 
 	if (o) {
-		f->id = o->id;
+		*f = (struct gw_drop_foreign){
+		    o->id, o->u.foreign.name, cmd->if_exists};
 		add(x, &gw_alter_drop_foreign, f);
 		return NULL;
 	}
@@ -360,9 +320,7 @@ drop_constraint(struct altering *x, const struct sql_alter_cmd *cmd)
 		return NULL;
 	}
 	if (!cmd->if_exists)
-		return ERR(x->a, ERRCODE_UNDEFINED_OBJECT,
-		    "constraint \"%s\" of relation \"%.*s\" does not exist",
-		    cmd->name, STR_FMT(x->t->name));
+		return gw_no_constraint(x->a, x->t, str_c(cmd->name));
 	gw_util_notice(x->p, ERRCODE_SUCCESSFUL_COMPLETION,
 	    "constraint \"%s\" of relation \"%.*s\" does not exist, skipping",
 	    cmd->name, STR_FMT(x->t->name));

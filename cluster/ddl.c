@@ -215,6 +215,15 @@ cl_ddl_drop(struct cl_ddl *d, enum cl_kind kind, uint32_t id)
 	delete_name(d, old);
 }
 
+const struct cl_object *
+cl_ddl_find(struct cl_ddl *d, enum cl_kind kind, uint32_t id)
+{
+	struct str key = object_key(d, kind, id);
+
+	return map_get(d->writes, key) ? map_get(d->objects, key)
+				       : cl_find(d->catalog, kind, id);
+}
+
 bool
 cl_ddl_named(struct cl_ddl *d, uint32_t schema, struct str name)
 {

@@ -45,6 +45,9 @@ void cl_ddl_require(struct cl_ddl *d, enum cl_kind kind, uint32_t id);
  * rest on what no condition could name: that nothing refers to an index, that a
  * table has no other ones. */
 void cl_ddl_in_turn(struct cl_ddl *d);
+/* The object after what the change has done so far; NULL: there is none. */
+const struct cl_object *cl_ddl_find(
+    struct cl_ddl *d, enum cl_kind kind, uint32_t id);
 /* Whether something of the schema has this name after what the change has done
  * so far: a table, a sequence or an index. */
 bool cl_ddl_named(struct cl_ddl *d, uint32_t schema, struct str name);

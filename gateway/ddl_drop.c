@@ -168,7 +168,7 @@ free_foreign(struct going *g, const struct cl_foreign *f)
 			    index ? "index" : "table",
 			    STR_FMT(index ? key->name : parent->name));
 	}
-	cl_ddl_drop(g->ch->ddl, CL_FOREIGN, f->id);
+	gw_foreign_drop(g->ch, f->id);
 }
 
 static const char *

@@ -177,7 +177,7 @@ choose_name(struct making *x)
 /* ---- the index by which children are found ---- */
 
 static bool
-finds(const struct making *x, const struct cl_index *i)
+finds(const struct cl_foreign *f, const struct cl_index *i)
 {
 	uint32_t ids[CL_INDEX_COLUMNS_MAX];
 
@@ -185,8 +185,13 @@ finds(const struct making *x, const struct cl_index *i)
 		return false;
 	for (uint32_t k = 0; k < i->n_columns; k++)
 		ids[k] = i->columns[k].column;
-	return sql_foreign_fits(
-	    x->columns, x->def->n_columns, ids, i->n_columns);
+	return sql_foreign_fits(f->columns, f->n_columns, ids, i->n_columns);
+}
+
+static bool
+key_finds(const struct cl_foreign *f, const struct cl_table *t)
+{
+	return sql_foreign_fits(f->columns, f->n_columns, t->pkey, t->n_pkey);
 }
 
 static bool
@@ -195,11 +200,10 @@ is_found(const struct making *x)
 	const struct cl_index *i;
 	size_t at = 0;
 
-	if (sql_foreign_fits(
-		x->columns, x->def->n_columns, x->t->pkey, x->t->n_pkey))
+	if (key_finds(x->f, x->t))
 		return true;
 	while ((i = cl_index_each(x->ch->catalog, x->t->id, &at)))
-		if (finds(x, i) && stays(x, i))
+		if (finds(x->f, i) && stays(x, i))
 			return true;
 	return false;
 }
@@ -223,6 +227,42 @@ make_index(struct making *x)
 	    gw_columns_name(x->ch->own, x->def->columns, n), "fkey_idx", NULL);
 	gw_index_add(x->ch, x->t, &i);
 	x->f->index = i.id;
+}
+
+/* Another foreign key may have got no index because this one was there. */
+static bool
+hand_over(struct gw_change *ch, const struct cl_index *i)
+{
+	const struct cl_table *t = cl_catalog_table(ch->catalog, i->table);
+	const struct cl_foreign *f;
+	size_t at = 0;
+
+	while ((f = cl_foreign_of(ch->catalog, i->table, &at))) {
+		const struct cl_object *o =
+		    cl_ddl_find(ch->ddl, CL_FOREIGN, f->id);
+		struct cl_object heir;
+
+		if (!o || !finds(f, i) || key_finds(f, t) ||
+		    cl_ddl_find(ch->ddl, CL_INDEX, o->u.foreign.index))
+			continue;
+		heir = *o;
+		heir.u.foreign.index = i->id;
+		cl_ddl_replace(ch->ddl, &heir);
+		return true;
+	}
+	return false;
+}
+
+void
+gw_foreign_drop(struct gw_change *ch, uint32_t id)
+{
+	const struct cl_object *f = cl_ddl_find(ch->ddl, CL_FOREIGN, id), *i;
+
+	ASSERT(f);
+	i = cl_ddl_find(ch->ddl, CL_INDEX, f->u.foreign.index);
+	cl_ddl_drop(ch->ddl, CL_FOREIGN, id);
+	if (i && !hand_over(ch, &i->u.index))
+		cl_ddl_drop(ch->ddl, CL_INDEX, i->id);
 }
 
 /* ---- all of it ---- */
@@ -366,9 +406,7 @@ decide_undo(struct gw_change *ch, void *arg)
 
 	ch->nothing = !cl_find(ch->catalog, CL_FOREIGN, add->id);
 	if (!ch->nothing)
-		cl_ddl_drop(ch->ddl, CL_FOREIGN, add->id);
-	if (!ch->nothing && cl_catalog_index(ch->catalog, add->index))
-		cl_ddl_drop(ch->ddl, CL_INDEX, add->index);
+		gw_foreign_drop(ch, add->id);
 	return NULL;
 }
 
@@ -450,15 +488,12 @@ static struct err *
 drop_foreign(struct gw_altering *x, void *arg)
 {
 	const struct gw_drop_foreign *d = arg;
-	const struct cl_object *o = cl_find(x->ch->catalog, CL_FOREIGN, d->id);
 
-	if (!o)
+	if (!cl_find(x->ch->catalog, CL_FOREIGN, d->id))
 		return d->if_exists
 			   ? NULL
 			   : gw_no_constraint(x->ch->arena, x->table, d->name);
-	if (cl_catalog_index(x->ch->catalog, o->u.foreign.index))
-		cl_ddl_drop(x->ch->ddl, CL_INDEX, o->u.foreign.index);
-	cl_ddl_drop(x->ch->ddl, CL_FOREIGN, d->id);
+	gw_foreign_drop(x->ch, d->id);
 	x->ch->nothing = false;
 	return NULL;
 }

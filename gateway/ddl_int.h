@@ -134,5 +134,7 @@ struct gw_foreign_make {
 };
 struct err *gw_foreign_add(struct gw_change *ch, struct cl_table *t,
     const struct gw_foreign_make *m, struct cl_foreign *out);
+/* With its index, unless another one has use for that. */
+void gw_foreign_drop(struct gw_change *ch, uint32_t id);
 
 #endif

@@ -193,7 +193,9 @@ struct err *gw_ddl_create_index(struct gw_stmt *s, struct arena *a,
 struct err *gw_ddl_rename_index(
     struct gw_stmt *s, struct arena *a, uint32_t id, struct str name);
 
-/* ALTER TABLE: sub-commands (ddl_alter.h), of which all happen or none. */
+/* ALTER TABLE: sub-commands (ddl_alter.h), of which all happen or none, also
+ * when it is cancelled. Where that cannot be had, the error says what may stay.
+ */
 struct gw_alter_op;
 struct gw_alteration {
 	const struct gw_alter_op *op;

@@ -1,6 +1,13 @@
 /* ALTER TABLE: the frame of its sub-commands. */
 #include "gateway/ddl_alter.h"
+
+#include "base/fiber.h"
 #include "gateway/ddl_int.h"
+#include "gateway/worker.h"
+
+/* How long a change of the catalog may outlast the statement's time, so that
+ * this ends with all or nothing. */
+#define GRACE_US 5000000u
 
 /* ---- names of what is added ---- */
 
@@ -46,8 +53,9 @@ struct statement {
 	uint32_t table;
 	const struct gw_alteration *list;
 	uint32_t n;
-	unsigned steps; /* of the change that is under way */
-	bool late;      /* whose turn it is to wait, or to undo */
+	struct str name; /* of the table */
+	unsigned steps;  /* of the change that is under way */
+	unsigned begun;  /* steps whose change was, or may have been, made */
 };
 
 typedef struct err *action(struct gw_altering *x, void *arg);
@@ -90,6 +98,7 @@ decide(struct gw_change *ch, void *arg)
 		    "the table was dropped while the statement ran");
 	o = *old;
 	x.table = &o.u.table;
+	st->name = arena_str(ch->arena, x.table->name);
 	ch->nothing = true;
 	for (unsigned step = DROP; step <= END; step <<= 1)
 		if (st->steps & step)
@@ -100,17 +109,142 @@ decide(struct gw_change *ch, void *arg)
 	return NULL;
 }
 
-static struct err *
-run_phase(
-    struct gw_stmt *s, struct arena *a, struct statement *st, unsigned steps)
+static bool
+is_unknown(const struct err *e)
 {
-	bool any = steps & END;
-
-	st->steps = steps;
-	for (uint32_t i = 0; i < st->n; i++)
-		any |= action_of(st->list[i].op, steps) != NULL;
-	return any ? gw_change_run(s, a, decide, st) : NULL;
+	return e && err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN);
 }
+
+/* ---- statements that take time ---- */
+
+static uint64_t
+grace_until(const struct gw_stmt *s)
+{
+	return world_mono_us(s->worker->world) + GRACE_US;
+}
+
+/* Time runs out between changes: in the middle of one, nobody would know what
+ * there is to take back. */
+static struct err *
+change(struct gw_stmt *s, struct arena *a, struct statement *st, unsigned steps)
+{
+	uint64_t end = s->end_us;
+	struct err *e;
+
+	TRY(gw_stmt_check(s, a));
+	st->steps = steps;
+	gw_stmt_end_by(s, end > grace_until(s) ? end : grace_until(s));
+	e = gw_change_run(s, a, decide, st);
+	gw_stmt_end_by(s, end);
+	return e;
+}
+
+static struct err *
+begin_all(
+    struct gw_stmt *s, struct arena *a, struct statement *st, unsigned step)
+{
+	struct err *e;
+	bool any = false;
+
+	for (uint32_t i = 0; i < st->n; i++)
+		any |= action_of(st->list[i].op, step) != NULL;
+	e = any ? change(s, a, st, step) : NULL;
+	if (!e || is_unknown(e))
+		st->begun |= step;
+	return e;
+}
+
+static struct err *
+wait_all(
+    struct gw_stmt *s, struct arena *a, const struct statement *st, bool late)
+{
+	for (uint32_t i = 0; i < st->n; i++)
+		if (st->list[i].op->wait && st->list[i].op->late == late)
+			TRY(st->list[i].op->wait(s, a, st->list[i].arg));
+	return NULL;
+}
+
+static struct err *
+carry_out(struct gw_stmt *s, struct arena *a, struct statement *st)
+{
+	TRY(change(s, a, st, TRIAL));
+	TRY(begin_all(s, a, st, BEGIN));
+	/* The rows that are looked at next are those of everybody. */
+	TRY(gw_stmt_settle(s, a));
+	TRY(wait_all(s, a, st, false));
+	TRY(begin_all(s, a, st, BEGIN_LATE));
+	TRY(wait_all(s, a, st, true));
+	return change(s, a, st, DROP | END);
+}
+
+/* ---- taking back ---- */
+
+struct undoing {
+	struct gw_stmt stmt;
+	struct arena *arena;
+	const struct statement *st;
+	struct err *cause;
+	struct buf stays, drops; /* for its DETAIL and HINT */
+};
+
+/* Nothing is touched when the outcome is unknown: the statement may be
+ * complete, or the ids that it meant to take may be those of others. An undo is
+ * proposed also when it finds nothing to do, which an old snapshot may say. */
+static void
+undo_step(struct undoing *u, unsigned step)
+{
+	for (uint32_t i = 0; u->st->begun & step && i < u->st->n; i++) {
+		const struct gw_alteration *one = &u->st->list[i];
+		struct err *e = u->cause;
+		struct str name;
+
+		if (!action_of(one->op, step))
+			continue;
+		if (!is_unknown(e))
+			e = gw_change_run(
+			    &u->stmt, u->arena, one->op->undo, one->arg);
+		if (!e)
+			continue;
+		name = one->op->begun(one->arg);
+		buf_printf(&u->stays,
+		    "%sConstraint \"%.*s\" was begun and may be in force: %s.",
+		    u->stays.len ? "\n" : "", STR_FMT(name), e->message);
+		buf_printf(&u->drops, "%sDROP CONSTRAINT IF EXISTS %.*s",
+		    u->drops.len ? ", " : "", STR_FMT(name));
+	}
+}
+
+/* It has time of its own, and only another cancel ends it. The late ones rest
+ * on the others, and go before these. */
+static struct err *
+undo_all(struct gw_stmt *s, struct arena *a, const struct statement *st,
+    struct err *e)
+{
+	struct undoing u = {.stmt = *s, .arena = a, .st = st, .cause = e};
+	bool cancelled = fiber_cancelled(fiber_self());
+
+	buf_init(&u.stays, a);
+	buf_init(&u.drops, a);
+	buf_str(&u.stays, str_c(e->detail));
+	u.stmt.cancel = NULL;
+	u.stmt.settle = NULL;
+	gw_stmt_end_by(&u.stmt, cancelled || s->end_us < grace_until(s)
+				    ? grace_until(s)
+				    : s->end_us);
+	fiber_uncancel(fiber_self());
+	undo_step(&u, BEGIN_LATE);
+	undo_step(&u, BEGIN);
+	if (cancelled)
+		fiber_cancel(fiber_self());
+	if (!u.drops.len)
+		return e;
+	s->remains = true;
+	return err_hint(err_detail(e, "%s", buf_cstr(&u.stays)),
+	    "ALTER TABLE %.*s %s removes what was begun.", STR_FMT(st->name),
+	    buf_cstr(&u.drops));
+}
+
+/* ---- the statement ---- */
 
 static bool
 takes_time(const struct statement *st)
@@ -121,60 +255,17 @@ takes_time(const struct statement *st)
 	return false;
 }
 
-static struct err *
-wait_all(struct gw_stmt *s, struct arena *a, const struct statement *st)
-{
-	for (uint32_t i = 0; i < st->n; i++)
-		if (st->list[i].op->wait && st->list[i].op->late == st->late)
-			TRY(st->list[i].op->wait(s, a, st->list[i].arg));
-	return NULL;
-}
-
-/* Who was cancelled can take nothing back: the error says what stays. */
-static void
-undo_all(struct gw_stmt *s, struct arena *a, const struct statement *st)
-{
-	for (uint32_t i = 0; i < st->n; i++)
-		if (st->list[i].op->undo && st->list[i].op->late == st->late)
-			(void)!st->list[i].op->undo(s, a, st->list[i].arg);
-}
-
-/* The late ones, and then the change. They rest on the others, and are taken
- * back before these. */
-static struct err *
-finish(struct gw_stmt *s, struct arena *a, struct statement st)
-{
-	struct err *e;
-
-	st.late = true;
-	TRY(run_phase(s, a, &st, BEGIN_LATE));
-	e = wait_all(s, a, &st);
-	if (!e)
-		e = run_phase(s, a, &st, DROP | END);
-	if (e)
-		undo_all(s, a, &st);
-	return e;
-}
-
 struct err *
 gw_ddl_alter_table(struct gw_stmt *s, struct arena *a, uint32_t table,
     const struct gw_alteration *list, uint32_t n)
 {
-	struct statement st = {.table = table, .list = list, .n = n};
-	struct err *e;
+	struct statement st = {
+	    .table = table, .list = list, .n = n, .steps = DROP | END};
+	struct err *e = takes_time(&st) ? carry_out(s, a, &st)
+					: gw_change_run(s, a, decide, &st);
 
-	if (takes_time(&st)) {
-		TRY(run_phase(s, a, &st, TRIAL));
-		TRY(run_phase(s, a, &st, BEGIN));
-		/* The rows that are looked at next are those of everybody. */
-		TRY(gw_stmt_settle(s, a));
-	}
-	e = wait_all(s, a, &st);
-	if (!e)
-		e = finish(s, a, st);
 	if (e)
-		undo_all(s, a, &st);
-	else
-		gw_place_wait(s, table);
-	return e;
+		return undo_all(s, a, &st, e);
+	gw_place_wait(s, table);
+	return NULL;
 }

@@ -17,7 +17,7 @@ struct gw_add_unique {
 	struct gw_unique_def def;
 	/* Once begun. */
 	struct gw_added_name name;
-	uint32_t table, index;
+	uint32_t schema, table, index;
 	uint32_t n_nullable; /* columns that could be NULL before */
 	uint32_t nullable[CL_KEY_COLUMNS_MAX];
 };

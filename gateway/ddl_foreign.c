@@ -400,21 +400,19 @@ wait_add(struct gw_stmt *s, struct arena *a, void *arg)
 }
 
 static struct err *
-decide_undo(struct gw_change *ch, void *arg)
+undo_add(struct gw_change *ch, void *arg)
 {
 	const struct gw_add_foreign *add = arg;
 
-	ch->nothing = !cl_find(ch->catalog, CL_FOREIGN, add->id);
-	if (!ch->nothing)
+	if (cl_find(ch->catalog, CL_FOREIGN, add->id))
 		gw_foreign_drop(ch, add->id);
 	return NULL;
 }
 
-static struct err *
-undo_add(struct gw_stmt *s, struct arena *a, void *arg)
+static struct str
+begun(const void *arg)
 {
-	gw_stmt_progress(s);
-	return gw_change_run(s, a, decide_undo, arg);
+	return ((const struct gw_add_foreign *)arg)->name.begun;
 }
 
 static struct err *
@@ -445,12 +443,16 @@ end_add(struct gw_altering *x, void *arg)
 	return NULL;
 }
 
-const struct gw_alter_op gw_alter_add_foreign = {
-    .begin = begin_add, .wait = wait_add, .undo = undo_add, .change = end_add};
+const struct gw_alter_op gw_alter_add_foreign = {.begin = begin_add,
+    .wait = wait_add,
+    .undo = undo_add,
+    .begun = begun,
+    .change = end_add};
 
 const struct gw_alter_op gw_alter_add_foreign_late = {.begin = begin_add,
     .wait = wait_add,
     .undo = undo_add,
+    .begun = begun,
     .change = end_add,
     .late = true};
 

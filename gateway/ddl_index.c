@@ -192,45 +192,6 @@ failure_error(struct arena *a, const struct cl_index *x)
 	    e, "%.*s", STR_FMT(str_skip(text, (size_t)(line - text.p) + 1)));
 }
 
-/* What a client may do about an index that stays. */
-static const char *
-removal(struct gw_stmt *s, struct arena *a, const struct cl_index *x)
-{
-	const struct cl_table *t =
-	    cl_catalog_table(gw_catalog_now(s->worker->catalog), x->table);
-
-	if (!x->constraint || !t)
-		return arena_printf(
-		    a, "DROP INDEX %.*s removes it.", STR_FMT(x->name));
-	return arena_printf(a,
-	    "ALTER TABLE %.*s DROP CONSTRAINT %.*s removes it.",
-	    STR_FMT(t->name), STR_FMT(x->name));
-}
-
-/* A row has no key in it: it goes, and the statement fails for that. */
-static struct err *
-give_up(struct gw_stmt *s, struct arena *a, const struct cl_index *x)
-{
-	const char *hint = removal(s, a, x);
-	struct str name = arena_str(a, x->name);
-	struct err *e = failure_error(a, x);
-
-	gw_stmt_progress(s);
-	if (!gw_index_drop(s, a, x->id))
-		return e;
-	err_detail(e, "Index \"%.*s\" is invalid.", STR_FMT(name));
-	return err_hint(e, "%s", hint);
-}
-
-/* It stays, as it would without a client that waits. */
-static struct err *
-unfinished(
-    struct gw_stmt *s, struct arena *a, struct err *e, const struct cl_index *x)
-{
-	err_detail(e, "Index \"%.*s\" is still being built.", STR_FMT(x->name));
-	return err_hint(e, "%s", removal(s, a, x));
-}
-
 #define SLICE_US 500000u
 
 /* The members are at work for as long as the catalog is heard of: that they
@@ -257,16 +218,13 @@ gw_index_wait(struct gw_stmt *s, struct arena *a, uint32_t id)
 		uint64_t version = gw_catalog_version(c);
 		const struct cl_index *x =
 		    cl_catalog_index(gw_catalog_now(c), id);
-		struct err *e;
 
 		if (x && x->state == CL_INDEX_PUBLIC)
 			return NULL;
 		if (x && x->state == CL_INDEX_FAILED)
-			return give_up(s, a, x);
+			return failure_error(a, x);
 		/* The first wait may end before its own change is seen. */
-		e = gw_stmt_check(s, a);
-		if (e)
-			return x ? unfinished(s, a, e, x) : e;
+		TRY(gw_stmt_check(s, a));
 		if (!x && gw_catalog_confirm(c, s->deadline_us) &&
 		    !cl_catalog_index(gw_catalog_now(c), id))
 			return ERR(a, ERRCODE_UNDEFINED_OBJECT,
@@ -275,18 +233,43 @@ gw_index_wait(struct gw_stmt *s, struct arena *a, uint32_t id)
 	}
 }
 
+/* One in which a row has no key goes. Others stay, as they would without a
+ * client that waits. */
+static struct err *
+give_up(struct gw_stmt *s, struct arena *a, struct err *e, uint32_t id)
+{
+	const struct cl_index *x =
+	    cl_catalog_index(gw_catalog_now(s->worker->catalog), id);
+	struct str name = x ? arena_str(a, x->name) : STR_NONE;
+	struct gw_drop d = {.kind = CL_INDEX,
+	    .ids = &id,
+	    .names = &name,
+	    .n = 1,
+	    .if_exists = true};
+	bool failed = x && x->state == CL_INDEX_FAILED;
+
+	gw_stmt_progress(s);
+	if (!x || (failed && !gw_ddl_drop(s, a, &d)))
+		return e;
+	err_detail(e, "Index \"%.*s\" is %s.", STR_FMT(name),
+	    failed ? "invalid" : "still being built");
+	return err_hint(e, "DROP INDEX %.*s removes it.", STR_FMT(name));
+}
+
 struct err *
 gw_ddl_create_index(struct gw_stmt *s, struct arena *a,
     const struct gw_index_def *def, bool *created)
 {
 	struct create c = {.def = def};
+	struct err *e;
 
 	*created = false;
 	TRY(gw_change_run(s, a, decide_create, &c));
 	if (!c.id)
 		return NULL;
 	*created = true;
-	return gw_index_wait(s, a, c.id);
+	e = gw_index_wait(s, a, c.id);
+	return e ? give_up(s, a, e, c.id) : NULL;
 }
 
 /* ---- RENAME, DROP ---- */
@@ -325,20 +308,6 @@ gw_ddl_rename_index(
 	struct rename r = {id, name};
 
 	return gw_change_run(s, a, decide_rename, &r);
-}
-
-struct err *
-gw_index_drop(struct gw_stmt *s, struct arena *a, uint32_t id)
-{
-	struct str none = STR_NONE;
-	struct gw_drop d = {.kind = CL_INDEX,
-	    .ids = &id,
-	    .names = &none,
-	    .n = 1,
-	    .if_exists = true,
-	    .constraints = true};
-
-	return gw_ddl_drop(s, a, &d);
 }
 
 void

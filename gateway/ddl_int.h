@@ -73,15 +73,15 @@ struct err *gw_key_name_free(
 /* A new index of t, which is changed so that its writers know the index; id,
  * schema, table and version are filled in. */
 void gw_index_add(struct gw_change *ch, struct cl_table *t, struct cl_index *x);
-/* Until the members have filled it in. When that failed it is gone. */
+/* Until the members have filled it in. When that failed, with what a row gave.
+ */
 struct err *gw_index_wait(struct gw_stmt *s, struct arena *a, uint32_t id);
-/* If it is still there; also a constraint's. */
-struct err *gw_index_drop(struct gw_stmt *s, struct arena *a, uint32_t id);
 /* What UNIQUE makes of a table: columns, name, state. */
 struct err *gw_unique_index(struct gw_change *ch, const struct cl_table *t,
     const struct gw_unique_def *def, struct cl_index *out);
 /* The table's indexes go with it. */
 void gw_drop_indexes(struct gw_change *ch, uint32_t table);
+
 /* ---- ALTER TABLE ----
  * A statement is one change of the catalog.  What takes time, as filling in an
  * index does, is begun in a change before that and taken back when anything
@@ -104,7 +104,9 @@ struct gw_altering {
 struct gw_alter_op {
 	struct err *(*begin)(struct gw_altering *x, void *arg);
 	struct err *(*wait)(struct gw_stmt *s, struct arena *a, void *arg);
-	struct err *(*undo)(struct gw_stmt *s, struct arena *a, void *arg);
+	/* With begin: a change that takes it back, and what it is called. */
+	struct err *(*undo)(struct gw_change *ch, void *arg);
+	struct str (*begun)(const void *arg);
 	struct err *(*change)(struct gw_altering *x, void *arg);
 	bool first; /* makes room for others: what is dropped */
 	bool late;  /* begins when what the others have begun is ready */

@@ -101,20 +101,14 @@ among(const uint32_t *ids, uint32_t n, uint32_t id)
 }
 
 /* But for those of the key that another statement has made meanwhile. */
-static struct err *
-decide_nullable(struct gw_change *ch, void *arg)
+static void
+allow_nulls(struct gw_change *ch, const struct gw_add_unique *add,
+    const struct cl_object *old)
 {
-	const struct gw_add_unique *add = arg;
-	const struct cl_object *old =
-	    cl_find(ch->catalog, CL_TABLE, add->table);
+	struct cl_object o = *old;
 	struct cl_column *columns;
 	struct cl_primary key;
-	struct cl_object o;
 
-	ch->nothing = !old;
-	if (!old)
-		return NULL;
-	o = *old;
 	(void)cl_table_primary(ch->catalog, &old->u.table, &key);
 	columns = arena_dup(
 	    ch->own, o.u.table.columns, o.u.table.n_columns * sizeof *columns);
@@ -124,7 +118,6 @@ decide_nullable(struct gw_change *ch, void *arg)
 			columns[k].flags &= ~CL_COL_NOT_NULL;
 	o.u.table.columns = columns;
 	cl_ddl_replace(ch->ddl, &o);
-	return NULL;
 }
 
 /* There is no other, and no column has become nullable since: another statement
@@ -163,6 +156,7 @@ begin_add(struct gw_altering *x, void *arg)
 		index.state = CL_INDEX_PUBLIC;
 	if (def.primary)
 		refuse_nulls(x, add);
+	add->schema = x->table->schema;
 	add->table = x->table->id;
 	x->table->version++;
 	x->changed = true;
@@ -177,14 +171,35 @@ wait_add(struct gw_stmt *s, struct arena *a, void *arg)
 	return gw_index_wait(s, a, ((struct gw_add_unique *)arg)->index);
 }
 
+/* Others may refer to it by now. TRUNCATE gives it another id, and then nothing
+ * tells it from one that others have made under its name. */
 static struct err *
-undo_add(struct gw_stmt *s, struct arena *a, void *arg)
+undo_add(struct gw_change *ch, void *arg)
 {
 	const struct gw_add_unique *add = arg;
+	const struct cl_object *t = cl_find(ch->catalog, CL_TABLE, add->table);
+	const struct gw_drop drop = {.kind = CL_INDEX,
+	    .ids = &add->index,
+	    .names = &add->name.begun,
+	    .n = 1,
+	    .constraints = true};
 
-	TRY(gw_index_drop(s, a, add->index));
-	return add->n_nullable ? gw_change_run(s, a, decide_nullable, arg)
-			       : NULL;
+	if (!t && gw_name_taken(ch, add->schema, add->name.begun))
+		return ERR(ch->arena, ERRCODE_UNDEFINED_TABLE,
+		    "the table was truncated or made anew");
+	if (cl_catalog_index(ch->catalog, add->index)) {
+		TRY(gw_drop_dependents(ch, &drop));
+		cl_ddl_drop(ch->ddl, CL_INDEX, add->index);
+	}
+	if (t && add->n_nullable)
+		allow_nulls(ch, add, t);
+	return NULL;
+}
+
+static struct str
+begun(const void *arg)
+{
+	return ((const struct gw_add_unique *)arg)->name.begun;
 }
 
 static struct err *
@@ -223,8 +238,11 @@ end_add(struct gw_altering *x, void *arg)
 	return NULL;
 }
 
-const struct gw_alter_op gw_alter_add_unique = {
-    .begin = begin_add, .wait = wait_add, .undo = undo_add, .change = end_add};
+const struct gw_alter_op gw_alter_add_unique = {.begin = begin_add,
+    .wait = wait_add,
+    .undo = undo_add,
+    .begun = begun,
+    .change = end_add};
 
 /* ---- ADD UNIQUE USING INDEX ---- */
 

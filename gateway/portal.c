@@ -201,7 +201,7 @@ try_utility(struct gw_session *s, struct gw_portal *p)
 {
 	struct err *e = gw_utility(s, p);
 
-	if (!e || p->spent)
+	if (!e || p->spent || p->stmt.remains)
 		return e;
 	TRY(gw_session_missing(
 	    s, p->arena, e, cl_catalog_version(p->plan->catalog)));

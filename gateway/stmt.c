@@ -36,7 +36,7 @@ gw_stmt_begin(struct gw_stmt *s, struct gw_worker *w, struct gw_ops *ops,
 	s->settle = NULL;
 	s->alone = false;
 	s->away.n = 0;
-	s->stale = s->again = false;
+	s->stale = s->again = s->remains = false;
 	s->applied = 0;
 	/* A block belongs to one statement, so that its rows meet. */
 	ops->block_used = GW_HIDDEN_BLOCK;

@@ -68,10 +68,12 @@ struct gw_stmt {
 	uint64_t yield_us;   /* when long computing lets others run again */
 
 	/* Out. */
-	bool stale; /* ended because the catalog moved on: prepare it again
-		     * if nothing was applied */
-	bool again; /* ended because others changed its rows, with nothing
-		     * applied: run it again */
+	bool stale;   /* ended because the catalog moved on: prepare it again
+		       * if nothing was applied */
+	bool again;   /* ended because others changed its rows, with nothing
+		       * applied: run it again */
+	bool remains; /* failed, and has left definitions behind: it is not to
+		       * be run again */
 	uint64_t applied; /* rows surely written so far */
 };
 

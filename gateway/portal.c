@@ -182,17 +182,15 @@ static struct err *
 check_read_only(struct gw_session *s, struct gw_portal *p)
 {
 	const struct sql_prepared *pr = p->plan->prepared;
-	const char *verb = pr->locks ? pr->locks : sql_tag(p->st->stmt);
 	const struct gw_derived *d = gw_settings_derived(s->settings);
 	bool read_only =
 	    s->txn == GW_TXN_IDLE ? d->default_read_only : d->read_only;
 
-	if (!read_only ||
-	    !(pr->writes || pr->locks || gw_utility_writes(p->st->stmt)))
+	if (!read_only || !(pr->verb || gw_utility_writes(p->st->stmt)))
 		return NULL;
 	return ERR(p->arena, ERRCODE_READ_ONLY_SQL_TRANSACTION,
 	    "cannot execute %s in a read-only transaction",
-	    strcmp(verb, "INSERT 0") == 0 ? "INSERT" : verb);
+	    pr->verb ? pr->verb : sql_tag(p->st->stmt));
 }
 
 /* Utilities look names up themselves, before they change anything. */
@@ -500,10 +498,14 @@ partly(struct gw_portal *p, struct err *e)
 }
 
 /* Has it, when it changed nothing, only looked at rows that it did not want?
- * Others lock what they do not change, too. */
+ * Others lock what they do not change, too, and so does FOR UPDATE in it. */
 static bool
-wants_none(const struct sql_stmt *stmt)
+wants_none(const struct gw_portal *p)
 {
+	const struct sql_stmt *stmt = p->st->stmt;
+
+	if (p->plan->prepared->locks)
+		return false;
 	return stmt->kind == SQL_STMT_UPDATE || stmt->kind == SQL_STMT_DELETE ||
 	       (stmt->kind == SQL_STMT_INSERT &&
 		   stmt->u.insert->conflict.action != SQL_CONFLICT_UPDATE);
@@ -522,8 +524,7 @@ gw_portal_run(
 		return NULL;
 	e = partly(p, run(s, p, max_rows, more));
 	p->failed = e != NULL;
-	if (!e && p->idle && wants_none(p->st->stmt) && locks &&
-	    locks == s->locks)
+	if (!e && p->idle && wants_none(p) && locks && locks == s->locks)
 		gw_rowlocks_back(locks, before);
 	gw_session_end(s);
 	return e;

@@ -214,6 +214,7 @@ struct sql_bind {
 	struct sql_sub *subs;
 	uint32_t n_new, new_cap;
 	struct sql_new_column *new_columns;
+	const char *locks; /* "FOR UPDATE": the first that is about a table */
 };
 
 struct sql_scope {

@@ -96,6 +96,8 @@ lock_rel(struct sql_bind *b, const struct sql_query *q,
 
 	if (r->cte || (!table && r->kind != SQL_REL_QUERY))
 		return at ? no_rows_of_its_own(b, r, name, at->position) : NULL;
+	if (table && !b->locks)
+		b->locks = name;
 	if (table)
 		lock_table(r, l);
 	else

@@ -111,7 +111,6 @@ describe_plan(struct arena *a, struct sql_prepared *p)
 {
 	const struct sql_plan *plan = p->plan;
 
-	p->writes = plan->change != NULL && (!plan->explain || plan->analyze);
 	p->returns_rows =
 	    plan->explain || plan->query || plan->change->n_returning > 0;
 	if (plan->explain) {
@@ -148,6 +147,21 @@ check_given(struct arena *a, const uint32_t *given, uint32_t n)
 	return NULL;
 }
 
+static void
+note_effects(const struct sql_bind *b, const struct sql_stmt *inner,
+    struct sql_prepared *p)
+{
+	if (p->plan->explain && !p->plan->analyze)
+		return;
+	p->writes = p->plan->change != NULL;
+	p->locks = b->locks != NULL;
+	if (p->writes)
+		p->verb =
+		    inner->kind == SQL_STMT_INSERT ? "INSERT" : sql_tag(inner);
+	else if (p->locks)
+		p->verb = arena_printf(b->arena, "SELECT %s", b->locks);
+}
+
 static struct err *
 prepare_query(
     struct sql_bind *b, const struct sql_stmt *inner, struct sql_prepared *p)
@@ -163,6 +177,7 @@ prepare_query(
 	p->plan->subs = b->subs;
 	p->n_new = b->n_new;
 	p->new_columns = b->new_columns;
+	note_effects(b, inner, p);
 	describe_plan(b->arena, p);
 	return NULL;
 }
@@ -319,9 +334,6 @@ sql_prepare(struct arena *a, const struct sql_env *env,
 		return prepare_utility(&b, inner, p);
 	}
 	p->plan = NEW(a, struct sql_plan);
-	if (stmt->kind == SQL_STMT_SELECT && stmt->u.select->n_locking)
-		p->locks = arena_printf(a, "SELECT %s",
-		    sql_lock_name(stmt->u.select->locking[0].strength));
 	if (inner != stmt) {
 		p->plan->explain = true;
 		TRY(explain_options(a, &stmt->u.explain.options, p->plan));

@@ -70,8 +70,10 @@ struct sql_prepared {
 	struct sql_column_out
 	    *columns; /* 0 columns and !returns_rows: NoData */
 	bool returns_rows;
-	bool writes;       /* refused in a read-only transaction */
-	const char *locks; /* so is this: "SELECT FOR UPDATE"; or NULL */
+	bool writes;
+	bool locks; /* FOR UPDATE or its like, of any query in it */
+	/* Either is refused in a read-only transaction, by this name. */
+	const char *verb;
 	/* Open tables: env->catalog has to have them before sql_open, for which
 	 * the statement is prepared again. */
 	uint32_t n_new;

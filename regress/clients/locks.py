@@ -132,6 +132,22 @@ def a_cursor_locks_what_it_gives():
     free("lck_cursor", 1, 2, 3, 4)
 
 
+@claim
+def what_was_asked_for_stays_locked_though_nothing_is_changed():
+    table("lck_asked")
+    table("lck_idle")
+    row = "select id%s from lck_asked where id = 1 for update"
+    for sql in ("insert into lck_idle " + row % "" + " on conflict do nothing",
+                "delete from lck_idle where id in (%s)" % (row % " + 9"),
+                "update lck_idle set n = 1 where id = (%s)" % (row % " + 9"),
+                "with r as (%s) delete from lck_idle where id in (select * from r)"
+                % (row % " + 9")):
+        a = connect()
+        run(a, sql)
+        taken("lck_asked", 1)
+        a.rollback()
+
+
 # ---- statements outside of blocks ----
 
 def alone(*settings):

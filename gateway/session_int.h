@@ -261,8 +261,9 @@ struct err *gw_session_mirrored(void *arg, struct arena *a, int64_t *upto_us);
 
 /* ---- txn_status.c ---- */
 struct err *gw_session_txn_id(void *arg, struct arena *a, uint8_t id[16]);
-/* What the transaction had written went back: its name is still to be known. */
-struct err *gw_txn_name_keep(struct gw_session *s, struct arena *a);
+/* COMMIT is next: the outcome joins the writes only now, when nothing that is
+ * undone can take it along any more. */
+struct err *gw_txn_name_whole(struct gw_session *s, struct arena *a);
 /* Only a first part is committed next; and that was done. */
 struct err *gw_txn_name_part(struct gw_session *s, struct arena *a);
 struct err *gw_txn_name_again(

@@ -463,7 +463,6 @@ to_savepoint(
 	gw_txn_columns_cut(s, sp->columns);
 	gw_rowlocks_back(s->locks, sp->locks);
 	gw_settings_back(s->settings, sp->settings);
-	TRY(gw_txn_name_keep(s, p->arena));
 	if (s->txn_stays && !sp->stays)
 		gw_session_warn(s, p->arena, ERRCODE_WARNING, STAYS);
 	s->txn = GW_TXN_BLOCK;
@@ -582,6 +581,8 @@ finish(
 	p->spent = true;
 	if (commit)
 		e = gw_session_keep_rows(s, p, false);
+	if (commit && !e)
+		e = gw_txn_name_whole(s, p->arena);
 	if (commit && !e)
 		e = commit_writes(s, p, &open);
 	if (e && open && s->atomic)

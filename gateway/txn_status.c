@@ -1,8 +1,8 @@
 /* skaidb.txn_id() and skaidb.txn_status(): what became of a transaction whose
  * COMMIT was not answered.
  *
- * A transaction that asks for its id writes one more row, under that id, into a
- * table that only these functions know: it is there if and only if the
+ * A transaction that asks for its id commits one more row, under that id, into
+ * a table that only these functions know: it is there if and only if the
  * transaction was applied.  Its key is locked meanwhile, so that others see it
  * is under way.  Who asks later and finds neither row nor lock puts a row there
  * that says "aborted": a COMMIT that is still on its way then finds its key
@@ -168,20 +168,14 @@ gw_session_txn_id(void *arg, struct arena *a, uint8_t id[16])
 		TRY(lock_row(s, s->stmt, a));
 		s->txn_named = GW_TXN_NAMED;
 	}
-	TRY(gw_txn_name_keep(s, a));
 	memcpy(id, s->txn_id, sizeof s->txn_id);
 	return NULL;
 }
 
 struct err *
-gw_txn_name_keep(struct gw_session *s, struct arena *a)
+gw_txn_name_whole(struct gw_session *s, struct arena *a)
 {
-	struct str key;
-
 	if (s->txn_named == GW_TXN_UNNAMED)
-		return NULL;
-	TRY(key_of(a, s->txn_id, &key));
-	if (gw_overlay_get(s->overlay, outcomes.id, key))
 		return NULL;
 	return write_row(s, a, s->txn_named == GW_TXN_NAMED, val_bool(true));
 }
@@ -200,7 +194,6 @@ gw_txn_name_again(struct gw_session *s, struct gw_stmt *stmt, struct arena *a)
 	if (s->txn_named == GW_TXN_UNNAMED)
 		return NULL;
 	s->txn_named = GW_TXN_NAMED_PART;
-	TRY(gw_txn_name_keep(s, a));
 	return lock_row(s, stmt, a);
 }
 

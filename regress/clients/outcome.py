@@ -87,6 +87,23 @@ def an_id_is_that_of_the_whole_block():
 
 
 @claim
+def an_id_outlives_the_statement_that_asked_for_it():
+    for how in "begin atomic", "begin; savepoint s":
+        c = psycopg2.connect("")
+        c.autocommit = True
+        q = c.cursor()
+        q.execute(how)
+        try:
+            q.execute("select skaidb.txn_id()::text::int")
+        except psycopg2.DataError as e:
+            txn = e.diag.message_primary.split('"')[1]
+        if "savepoint" in how:
+            q.execute("rollback to s")
+        q.execute("commit")
+        equal(status(txn), "committed")
+
+
+@claim
 def what_a_definition_committed_is_a_part():
     for end, then in ("commit", "committed"), ("rollback", "unknown"):
         c, q, txn = begun()

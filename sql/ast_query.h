@@ -154,6 +154,7 @@ struct sql_index_elem {
 	const struct sql_name *collation; /* or NULL */
 	const struct sql_name *opclass;   /* or NULL */
 	bool desc;
+	bool directed; /* ASC or DESC is said */
 	enum sql_sort_nulls nulls;
 	int position;
 };

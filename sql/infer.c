@@ -43,6 +43,12 @@ bind_target(
 	    .kind = SQL_E_COLUMN, .position = x->oc->target_position};
 	struct err *e;
 
+	if (el->directed || el->nulls != SQL_NULLS_DEFAULT)
+		return err_at(
+		    ERR(x->b->arena, ERRCODE_INVALID_COLUMN_REFERENCE,
+			"%s is not allowed in ON CONFLICT clause",
+			el->directed ? "ASC/DESC" : "NULLS FIRST/LAST"),
+		    x->oc->target_position);
 	column.u.column.parts = name;
 	column.u.column.n = 1;
 	TRY(bind(x, el->column ? &column : el->expr, "index expression", out));

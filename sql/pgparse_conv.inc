@@ -419,6 +419,7 @@ index_elem(struct conv *c, const IndexElem *x, struct sql_index_elem *out)
 	out->collation = name_ptr(c, x->collation, -1);
 	out->opclass = name_ptr(c, x->opclass, -1);
 	out->desc = x->ordering == SORTBY_DESC;
+	out->directed = x->ordering != SORTBY_DEFAULT;
 	out->nulls = x->nulls_ordering == SORTBY_NULLS_FIRST ? SQL_NULLS_FIRST
 		     : x->nulls_ordering == SORTBY_NULLS_LAST
 			 ? SQL_NULLS_LAST

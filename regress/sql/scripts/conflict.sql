@@ -48,3 +48,9 @@ select count(*), min(n), max(n) from many;
 insert into many select i / 2, i from generate_series(400, 3000) i on conflict (id) do update set n = excluded.n;
 insert into many select i, i from generate_series(0, 2999) i on conflict (id) do update set n = many.n + 1;
 select count(*), sum(n) from many;
+
+-- a target has no order
+insert into many values (1, 1) on conflict (id desc) do nothing;
+insert into many values (1, 1) on conflict (id asc) do nothing;
+insert into many values (1, 1) on conflict (id nulls first) do nothing;
+insert into many values (1, 1) on conflict (id, (n + 1) nulls last) do nothing;

@@ -107,7 +107,8 @@ struct gw_portal {
 struct gw_savepoint {
 	struct list link;
 	char name[64];
-	bool stays; /* gw_session.txn_stays, when it was set */
+	bool stays;     /* gw_session.txn_stays, when it was set */
+	bool read_only; /* the transaction, then */
 	struct gw_overlay_mark mark;
 	const struct gw_setting_was *settings;
 	uint64_t portals; /* gw_session.portals_made, when it was set */

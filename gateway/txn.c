@@ -431,6 +431,7 @@ savepoint(struct gw_session *s, struct gw_portal *p, const char *name)
 	/* The grammar cuts identifiers to 63 bytes. */
 	snprintf(sp->name, sizeof sp->name, "%s", name);
 	sp->stays = s->txn_stays;
+	sp->read_only = gw_settings_derived(s->settings)->read_only;
 	sp->mark = gw_overlay_mark(s->overlay);
 	sp->settings = gw_settings_mark(s->settings);
 	sp->portals = s->portals_made;
@@ -438,6 +439,17 @@ savepoint(struct gw_session *s, struct gw_portal *p, const char *name)
 	sp->columns = s->columns.n;
 	list_push(&s->savepoints, &sp->link);
 	s->n_savepoints++;
+	return NULL;
+}
+
+/* Other settings stay; READ ONLY was said of the part that ends here. */
+static struct err *
+release(struct gw_session *s, struct gw_portal *p, struct gw_savepoint *sp)
+{
+	if (gw_settings_derived(s->settings)->read_only && !sp->read_only)
+		TRY(gw_setting_set(s->settings, p->arena,
+		    "transaction_read_only", "off", GW_SET_LOCAL));
+	drop_savepoints_from(s, &sp->link);
 	return NULL;
 }
 
@@ -453,10 +465,8 @@ to_savepoint(
 	if (!sp)
 		return ERR(p->arena, ERRCODE_INVALID_SAVEPOINT_SPECIFICATION,
 		    "savepoint \"%s\" does not exist", name);
-	if (!rollback) {
-		drop_savepoints_from(s, &sp->link);
-		return NULL;
-	}
+	if (!rollback)
+		return release(s, p, sp);
 	drop_savepoints_from(s, sp->link.next);
 	gw_session_drop_newer(s, p, sp->portals);
 	gw_overlay_cut(s->overlay, sp->mark);

@@ -114,6 +114,16 @@ get_below(const struct getting *g)
 	return NULL;
 }
 
+/* `now` is the key's change. */
+static bool
+is_touched(const struct gw_overlay_source *os, uint32_t table, struct str key,
+    const struct gw_change *now)
+{
+	const struct gw_change *then = gw_overlay_find(os->view, table, key);
+
+	return (now ? now->seq : 0) != (then ? then->seq : 0);
+}
+
 static struct err *
 overlay_get(struct sql_source *s, struct arena *a,
     const struct sql_scan_req *what, const struct str *keys, size_t n,
@@ -142,6 +152,9 @@ overlay_get(struct sql_source *s, struct arena *a,
 		if (p && what->fresh)
 			TRY(gw_pins_row(os->rules.pins, a, p, keys[i]));
 		if (p && !str_has_prefix(keys[i], p->prefix))
+			continue;
+		if (what->untouched &&
+		    is_touched(os, what->table->id, keys[i], c))
 			continue;
 		if (c) {
 			TRY(change_row(os, a, what, c, &rows[i], &found[i]));

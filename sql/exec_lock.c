@@ -5,7 +5,8 @@
  * has the key and the stamp of every row of a table to be locked.  Where others
  * changed one of these first, the new one takes its place in the base row, and
  * joins, WHERE and outputs are computed again with it: those of other tables
- * stay as they were read, or locked. */
+ * stay as they were read, or locked.  What the transaction itself has changed
+ * since, between two FETCHes, is passed over, as in PostgreSQL. */
 #include "base/map.h"
 #include "sql/exec_int.h"
 
@@ -232,6 +233,7 @@ lock_rel(struct sql_exec *x, const struct sql_rel *r)
 		.columns = ids,
 		.n_columns = r->n_used,
 		.fresh = true,
+		.untouched = true,
 		.lock = r->lock,
 		.lock_wait = r->lock_wait,
 		.relies = true}};

@@ -60,8 +60,11 @@ struct sql_scan_req {
 	uint64_t limit;            /* 0 = none; a promise not to want more */
 	bool ordered;              /* by key */
 	bool reverse;
-	bool count_only;        /* rows have no values; one row per match is not
-				 * sent: see scan_count */
+	bool count_only; /* rows have no values; one row per match is not
+			  * sent: see scan_count */
+	/* get, fresh: one that the transaction has written since the statement
+	 * began is not found. */
+	bool untouched;
 	bool fresh;             /* with what the statement itself has written */
 	enum sql_row_lock lock; /* get */
 	enum sql_row_wait lock_wait;

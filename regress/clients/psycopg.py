@@ -168,22 +168,22 @@ def statement_timeout_ends_a_statement():
 def alter_table_that_runs_out_of_time_has_done_nothing():
     c, cur = session()
     cur.execute("create table late_p (id int primary key)")
-    cur.execute("create table late_c (id int, p int)")
+    cur.execute("create table late_c (id int primary key)")
     cur.execute("insert into late_p select g from generate_series(1, 300) g")
-    cur.execute("insert into late_c select id, id from late_p")
+    cur.execute("insert into late_c select id from late_p")
     for ms in (3 ** i for i in range(10)):
         try:
             session(options="-c statement_timeout=%d" % ms)[1].execute(
-                "alter table late_c add primary key (id), "
-                "add foreign key (p) references late_p on delete cascade")
+                "alter table late_c add foreign key (id) references late_p "
+                "on delete cascade")
             return
         except errors.QueryCanceled:
             pass
         cur.execute("begin")
-        cur.execute("insert into late_c values (null, -1), (1, 1)")
+        cur.execute("insert into late_c values (-1)")
         cur.execute("delete from late_p where id = 1")
         cur.execute("select count(*) from late_c")
-        equal(cur.fetchone(), (302,))
+        equal(cur.fetchone(), (301,))
         cur.execute("rollback")
     check(False, "never done")
 

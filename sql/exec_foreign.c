@@ -137,7 +137,7 @@ note_up(struct sql_exec *x, struct arena *a, struct sql_tie *t,
 	need = &t->needs[t->n++];
 	*need = (struct sql_need){key,
 	    sql_row_copy(kept, e->next, t->k->child->n_columns),
-	    x->family->seq++};
+	    x->family->n_needs++};
 	return sql_work_check(x);
 }
 
@@ -247,6 +247,12 @@ sql_ties_let_alone(
 	return n && (deletes || sql_ties_up_only(ties));
 }
 
+bool
+sql_ties_noted(const struct sql_exec *x)
+{
+	return x->family->n_needs || x->family->n_gone;
+}
+
 void
 sql_ties_forget(struct sql_exec *x)
 {
@@ -260,5 +266,6 @@ sql_ties_forget(struct sql_exec *x)
 	}
 	f->gone = f->left = NULL;
 	f->moving = NULL;
+	f->n_needs = 0;
 	f->n_gone = f->cap_gone = f->at = f->n_left = f->cap_left = 0;
 }

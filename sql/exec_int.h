@@ -378,7 +378,9 @@ bool sql_ties_let_alone(
 /* An edit that was written, or will be; `a` is for the moment. */
 struct err *sql_ties_note(struct sql_exec *x, struct arena *a,
     const struct sql_ties *ties, const struct sql_edit *e);
-/* All that was looked at is to be looked at again. */
+/* Has the statement written anything that is yet to be looked at? */
+bool sql_ties_noted(const struct sql_exec *x);
+/* Only when none of the edits that were noted waits to be applied. */
 void sql_ties_forget(struct sql_exec *x);
 
 /* ---- exec_ties_end.c ---- */

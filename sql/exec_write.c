@@ -332,27 +332,40 @@ note_done(struct writing *wr, struct sql_edit *const *es, uint32_t n)
 	return NULL;
 }
 
-/* Parents can be looked for before the last rows are written, which saves a
- * look at these: that keys are taken is then told by the commit. */
+/* Writes what has been added; *taken: the source took it. With foreign keys it
+ * takes all or nothing. */
 static struct err *
-end_with_parents(struct writing *wr, struct sql_edit *const *given,
-    struct sql_edit **es, uint32_t *n)
+write_tied(struct writing *wr, struct sql_edit **es, uint32_t *n, bool last,
+    bool *taken)
 {
-	uint32_t count = *n;
-	struct err *e = note_done(wr, es, *n);
 	struct gathered all;
+
+	TRY(write_all(wr, last, &all));
+	*taken = true;
+	for (uint32_t i = 0; i < all.n; i++)
+		*taken = *taken && all.w[i].result == SQL_WRITE_DONE;
+	return settle(wr, &all, es, n);
+}
+
+/* Parents are looked for before the rows are written, which saves a look at
+ * these: that keys are taken is then told by the commit. */
+static struct err *
+parents_first(struct writing *wr, struct sql_edit **es, uint32_t *n)
+{
+	struct err *e = note_done(wr, es, *n);
+	bool taken;
 
 	if (!e)
 		e = sql_ties_end(wr->x);
-	/* A duplicate is to be told first. */
-	TRY(write_all(wr, !e, &all));
-	TRY(settle(wr, &all, es, n));
-	if (!*n)
+	if (e && !err_is(e, ERRCODE_FOREIGN_KEY_VIOLATION))
 		return e;
-	/* Those that are left may be none to write when they are looked at
-	 * again. */
+	/* A duplicate is to be told first. */
+	TRY(write_tied(wr, es, n, !e, &taken));
+	if (taken)
+		return e;
+	/* The rows are judged again, and may have other parents then. */
 	sql_ties_forget(wr->x);
-	return e ? note_done(wr, given, count) : NULL;
+	return NULL;
 }
 
 /* All has been written, and is applied. What is done alone may find that it
@@ -376,20 +389,17 @@ apply(struct writing *wr, struct sql_edit *const *given, uint32_t count,
 }
 
 static struct err *
-write_tied(struct writing *wr, struct sql_edit **es, uint32_t *n, bool last)
+rows_first(struct writing *wr, struct sql_edit **es, uint32_t *n, bool last)
 {
 	struct sql_edit **given = NEW_N(wr->arena, struct sql_edit *, *n + 1);
 	uint32_t count = *n;
-	struct gathered all;
+	bool taken;
 
 	if (count)
 		memcpy(given, es, count * sizeof *given);
-	if (last && sql_ties_up_only(wr->ties))
-		return end_with_parents(wr, given, es, n);
-	TRY(write_all(wr, false, &all));
-	TRY(settle(wr, &all, es, n));
+	TRY(write_tied(wr, es, n, false, &taken));
 	TRY(note_done(wr, given, count));
-	if (!last || *n)
+	if (!last || !taken)
 		return NULL;
 	TRY(sql_ties_end(wr->x));
 	return apply(wr, given, count, es, n);
@@ -407,10 +417,15 @@ sql_write_edits(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 	wr.unique = c->unique;
 	wr.ties = c->ties;
 	TRY(add_edits(&wr, es, *n));
-	for (uint32_t i = 0; i < *n; i++)
+	/* Rows that wait for others are yet to come; of those that are alone,
+	 * each round is a transaction. */
+	for (uint32_t i = 0; i < *n && !x->alone; i++)
 		last = last && es[i]->done;
+	/* What parents_first may have to forget must be about its own rows. */
+	if (wr.ties && last && sql_ties_up_only(wr.ties) && !sql_ties_noted(x))
+		return parents_first(&wr, es, n);
 	if (wr.ties)
-		return write_tied(&wr, es, n, last);
+		return rows_first(&wr, es, n, last);
 	TRY(write_all(&wr, last, &all));
 	return settle(&wr, &all, es, n);
 }
@@ -422,9 +437,11 @@ sql_write_alone(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 	struct err *e;
 
 	TRY(sql_cascade_ahead(x, t, es, *n));
+	ASSERT(!sql_ties_noted(x));
 	x->alone = true;
 	e = sql_write_edits(x, t, a, es, n, true);
 	x->alone = false;
+	/* All that was written has been applied, or given up. */
 	sql_ties_forget(x);
 	return e;
 }

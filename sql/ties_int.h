@@ -40,7 +40,7 @@ struct sql_family {
 	struct map *moving; /* of rows that are updated: places in gone + 1 */
 	struct sql_gone *left; /* that must have no children in the end */
 	uint32_t n_left, cap_left;
-	uint64_t seq;
+	uint64_t n_needs; /* of all ties */
 };
 
 struct sql_ties {

@@ -54,7 +54,7 @@ database(void)
 	if (!f.arena) {
 		fixture_init(&f);
 		ASSERT(!strstr(fixture_run(&f, tables), "ERROR"));
-		fixture_refer(&f, "v", "t_a", "t");
+		fixture_refer(&f, "v", "t_a", "t", CL_NO_ACTION);
 	}
 	return &f;
 }

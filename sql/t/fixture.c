@@ -249,30 +249,37 @@ fixture_table(struct fixture *f, const char *name)
 	return o->id;
 }
 
-void
-fixture_refer(struct fixture *f, const char *child, const char *column,
-    const char *parent)
+const struct cl_foreign *
+fixture_refer(struct fixture *f, const char *child, const char *columns,
+    const char *parent, enum cl_action action)
 {
 	struct cl_object o = {.kind = CL_FOREIGN, .id = f->next_id++};
 	const struct cl_table *t =
 	    cl_catalog_table(f->catalog, fixture_table(f, child));
 	const struct cl_table *to =
 	    cl_catalog_table(f->catalog, fixture_table(f, parent));
-	uint32_t *columns = NEW_N(f->arena, uint32_t, 2);
+	uint32_t *ids = NEW_N(f->arena, uint32_t, to->n_pkey);
+	const char *at = columns;
 
-	MUST(to->n_pkey == 1);
-	columns[0] = cl_table_column(t, str_c(column))->id;
-	columns[1] = to->pkey[0];
+	for (uint32_t i = 0; i < to->n_pkey; i++) {
+		size_t len = strcspn(at, ",");
+
+		ids[i] = cl_table_column(t, str_of(at, len))->id;
+		at += len + 1;
+	}
 	o.u.foreign = (struct cl_foreign){.id = o.id,
 	    .table = t->id,
-	    .name = str_c(arena_printf(f->arena, "%s_%s_fkey", child, column)),
+	    .name = str_c(arena_printf(f->arena, "%s_%s_fkey", child, columns)),
 	    .parent = to->id,
-	    .n_columns = 1,
-	    .columns = columns,
-	    .refs = columns + 1,
+	    .n_columns = to->n_pkey,
+	    .columns = ids,
+	    .refs = arena_dup(f->arena, to->pkey, to->n_pkey * sizeof *ids),
+	    .on_delete = action,
+	    .on_update = action,
 	    .validated = true};
 	o.version = f->version + 1;
 	apply(f, &o);
+	return &cl_find(f->catalog, CL_FOREIGN, o.id)->u.foreign;
 }
 
 /* ---- running ---- */

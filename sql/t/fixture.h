@@ -34,9 +34,10 @@ const char *fixture_params(struct fixture *f, const char *sql);
 /* As "a:int4,b:text": the result columns; or the error. */
 const char *fixture_columns(struct fixture *f, const char *sql);
 uint32_t fixture_table(struct fixture *f, const char *name);
-/* A foreign key: a column of the child to the parent's primary key, which is
- * one column. */
-void fixture_refer(struct fixture *f, const char *child, const char *column,
-    const char *parent);
+/* A foreign key from columns of the child, "a" or "a,b", to the parent's
+ * primary key, with one action for UPDATE and DELETE. Rows that are there are
+ * not looked at. */
+const struct cl_foreign *fixture_refer(struct fixture *f, const char *child,
+    const char *columns, const char *parent, enum cl_action action);
 
 #endif

@@ -49,6 +49,16 @@ delete from p where id in (1, 3);
 select * from c order by id;
 reset skaidb.statement_atomicity;
 
+-- Rows of ON CONFLICT that meet each other are written in rounds: each is checked.
+set skaidb.statement_atomicity = off;
+insert into c values (20, 9), (20, 9) on conflict do nothing;
+insert into c values (20, 9), (20, 9), (21, null) on conflict do nothing;
+insert into c values (22, null), (22, 9), (23, 9) on conflict do nothing;
+insert into c values (24, null), (24, 9), (25, null) on conflict do nothing;
+insert into c values (26, 9), (26, 9) on conflict (id) do update set pid = null;
+select * from c order by id;
+reset skaidb.statement_atomicity;
+
 -- Not there yet.
 create table x (id int references p deferrable);
 create table x (id int references p initially deferred);

@@ -1,0 +1,109 @@
+/* Foreign keys, where it takes another writer at the right moment, or a limit;
+ * what they do otherwise is in regress/sql. */
+#include "regress/lib/cu.h"
+#include "sql/exec_int.h"
+#include "sql/t/fixture.h"
+
+/* Parents 1 and 2, children of the first, and somebody else who runs a text
+ * before the n-th call of the source. */
+struct family {
+	struct fixture f;
+	const struct cl_foreign *key;
+	const char *text;
+	uint32_t calls;
+};
+
+static void
+family_init(struct family *m, uint32_t children, enum cl_action action)
+{
+	struct fixture *f = &m->f;
+
+	fixture_init(f);
+	fixture_run(f, "CREATE TABLE p (id int PRIMARY KEY);"
+		       "CREATE TABLE c (id int PRIMARY KEY, p int, n int);"
+		       "INSERT INTO p VALUES (1), (2)");
+	fixture_run(f,
+	    arena_printf(f->arena,
+		"INSERT INTO c SELECT g, 1, 0 FROM generate_series(1, %u) g",
+		children));
+	m->key = fixture_refer(f, "c", "p", "p", action);
+	f->mem.before_arg = m;
+}
+
+static void
+other_runs(struct family *m)
+{
+	CHECK(strstr(fixture_run(&m->f, m->text), "ERROR") == NULL);
+}
+
+static void
+before_write(struct memsource *mem, void *arg)
+{
+	struct family *m = arg;
+
+	if (--m->calls)
+		mem->before_write = before_write;
+	else
+		other_runs(m);
+}
+
+static bool
+says(const char *got, const char *start)
+{
+	return str_has_prefix(str_c(got), str_c(start));
+}
+
+/* ---- races ---- */
+
+/* Two batches, of which `lost` is judged again. */
+static void
+update_loses(uint32_t lost, uint32_t orphan)
+{
+	struct family m;
+
+	family_init(&m, SQL_WRITE_BATCH + 2, CL_NO_ACTION);
+	m.text = arena_printf(m.f.arena, "UPDATE c SET n = 1 WHERE id = %u",
+	    SQL_WRITE_BATCH + lost - 1);
+	m.calls = lost;
+	m.f.mem.before_write = before_write;
+	CHECK(says(
+	    fixture_run(&m.f,
+		arena_printf(m.f.arena,
+		    "UPDATE c SET p = CASE id WHEN %u THEN 9 ELSE 2 END", orphan)),
+	    "ERROR 23503"));
+	CHECK(m.calls == 0);
+	fixture_fini(&m.f);
+}
+
+static void
+an_orphan_is_found_whichever_batch_is_judged_again(void)
+{
+	for (uint32_t lost = 1; lost <= 2; lost++) {
+		update_loses(lost, 1);
+		update_loses(lost, SQL_WRITE_BATCH + 2);
+	}
+}
+
+static void
+a_row_that_is_judged_again_needs_only_its_new_parent(void)
+{
+	for (uint32_t rows = 1; rows < 2 * SQL_WRITE_BATCH;
+	     rows += SQL_WRITE_BATCH) {
+		struct family m;
+
+		family_init(&m, rows, CL_NO_ACTION);
+		fixture_run(&m.f, arena_printf(m.f.arena,
+				      "UPDATE c SET n = 7 WHERE id = %u", rows));
+		m.text = "UPDATE c SET n = 0 WHERE n = 7";
+		m.calls = 1 + rows / SQL_WRITE_BATCH;
+		m.f.mem.before_write = before_write;
+		CHECK(says(fixture_run(&m.f, "UPDATE c SET p = 2 + n"), "UPDATE"));
+		fixture_fini(&m.f);
+	}
+}
+
+CU_MAIN("foreign",
+    {"an_orphan_is_found_whichever_batch_is_judged_again",
+	an_orphan_is_found_whichever_batch_is_judged_again},
+    {"a_row_that_is_judged_again_needs_only_its_new_parent",
+	a_row_that_is_judged_again_needs_only_its_new_parent})

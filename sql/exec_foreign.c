@@ -175,24 +175,14 @@ stays_same(struct arena *a, const struct sql_foreign *k, const struct val *x,
 	return true;
 }
 
-struct str
-sql_moving_name(struct arena *a, const struct sql_tie *t, struct str key)
-{
-	struct buf b;
-
-	buf_init(&b, a);
-	buf_be32(&b, t->k->f->id);
-	buf_str(&b, key);
-	return buf_view(&b);
-}
-
+/* *noted: a key of this row has been. */
 static struct err *
 note_down(struct sql_exec *x, struct arena *a, struct sql_tie *t,
-    const struct sql_edit *e)
+    const struct sql_edit *e, bool *noted)
 {
 	struct sql_family *f = x->family;
 	struct str was, is = STR_NONE;
-	struct sql_gone *g;
+	struct sql_gone g = {.tie = t, .same_row = *noted};
 
 	if (!e->old)
 		return NULL;
@@ -202,20 +192,14 @@ note_down(struct sql_exec *x, struct arena *a, struct sql_tie *t,
 	if (!was.len ||
 	    (str_eq(was, is) && stays_same(a, t->k, e->old, e->next)))
 		return NULL;
-	f->gone =
-	    arena_more(f->arena, f->gone, f->n_gone, &f->cap_gone, sizeof *g);
-	g = &f->gone[f->n_gone++];
-	*g = (struct sql_gone){.tie = t,
-	    .key = arena_str(f->arena, was),
-	    .was = referred(f->arena, t->k, e->old)};
+	g.key = arena_str(f->arena, was);
+	g.was = referred(f->arena, t->k, e->old);
 	if (e->next) {
-		g->next = referred(f->arena, t->k, e->next);
-		g->to = arena_str(f->arena, is);
-		if (!f->moving)
-			f->moving = map_new(f->arena);
-		map_put(f->moving, sql_moving_name(f->arena, t, was),
-		    (void *)(uintptr_t)f->n_gone);
+		g.next = referred(f->arena, t->k, e->next);
+		g.to = arena_str(f->arena, is);
 	}
+	sql_gone_add(f, &g);
+	*noted = true;
 	return sql_work_check(x);
 }
 
@@ -223,10 +207,12 @@ struct err *
 sql_ties_note(struct sql_exec *x, struct arena *a, const struct sql_ties *ties,
     const struct sql_edit *e)
 {
+	bool noted = false;
+
 	for (uint32_t i = 0; i < ties->n_up; i++)
 		TRY(note_up(x, a, ties->up[i], e));
 	for (uint32_t i = 0; i < ties->n_down; i++)
-		TRY(note_down(x, a, ties->down[i], e));
+		TRY(note_down(x, a, ties->down[i], e, &noted));
 	return NULL;
 }
 
@@ -250,7 +236,7 @@ sql_ties_let_alone(
 bool
 sql_ties_noted(const struct sql_exec *x)
 {
-	return x->family->n_needs || x->family->n_gone;
+	return x->family->n_needs || x->family->any_gone;
 }
 
 void
@@ -259,13 +245,10 @@ sql_ties_forget(struct sql_exec *x)
 	struct sql_family *f = x->family;
 
 	arena_reset(f->arena);
+	*f = (struct sql_family){.ties = f->ties, .arena = f->arena};
 	for (struct sql_tie *t = f->ties; t; t = t->next) {
 		t->needs = NULL;
-		t->n = t->cap = 0;
+		t->n = t->cap = t->round = 0;
 		t->needed = map_new(f->arena);
 	}
-	f->gone = f->left = NULL;
-	f->moving = NULL;
-	f->n_needs = 0;
-	f->n_gone = f->cap_gone = f->at = f->n_left = f->cap_left = 0;
 }

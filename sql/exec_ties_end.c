@@ -6,7 +6,6 @@
  * is committed is the source's to see to: it relies on parents that were found
  * (sql_scan_req.stays), and looks for children again once it has locked the
  * keys that go. */
-#include "base/map.h"
 #include "sql/ties_int.h"
 
 /* ---- parents ---- */
@@ -63,7 +62,7 @@ is_needed(struct sql_exec *x, const struct sql_foreign *k, struct arena *a,
 	struct sql_children_req req = {.keys = key, .n_keys = 1, .fresh = true};
 
 	*needed = true;
-	return x->family->n_gone ? find_child(x, k, a, &req, needed) : NULL;
+	return x->family->any_gone ? find_child(x, k, a, &req, needed) : NULL;
 }
 
 /* Of the next needs, as many as are looked for at once: the first that is not
@@ -130,82 +129,6 @@ check_needs(struct sql_exec *x)
 }
 
 /* ---- children ---- */
-
-/* Whose old key the row of the i-th one has now, if children still refer to it.
- */
-#define NOWHERE UINT32_MAX
-static uint32_t
-moves_onto(const struct sql_family *f, struct arena *a, uint32_t i)
-{
-	const struct sql_gone *g = &f->gone[i];
-	void *at = g->to.len
-		       ? map_get(f->moving, sql_moving_name(a, g->tie, g->to))
-		       : NULL;
-	uint32_t next = at ? (uint32_t)(uintptr_t)at - 1 : NOWHERE;
-
-	return next == NOWHERE || next == i || f->gone[next].taken ? NOWHERE
-								   : next;
-}
-
-/* Keys of one foreign key that are looked after together. */
-struct alike {
-	struct arena *arena;
-	struct sql_gone items[CL_RANGES_MAX];
-	uint32_t n;
-};
-
-/* Can it go with the first one? Both are updated, or neither; and none moves
- * onto another. */
-static bool
-is_alike(struct sql_family *f, struct alike *all, uint32_t i)
-{
-	const struct sql_gone *g = &f->gone[i], *first = &all->items[0];
-
-	if (g->taken ||
-	    (all->n && (g->tie != first->tie || !g->next != !first->next)))
-		return false;
-	arena_reset(all->arena);
-	return !g->next || moves_onto(f, all->arena, i) == NOWHERE;
-}
-
-/* Takes the next one that was not taken yet, and others like it, as many as fit
- * one search. */
-static void
-take_alike(struct sql_family *f, struct alike *out)
-{
-	uint32_t took[CL_RANGES_MAX];
-	size_t bytes = 0;
-
-	out->n = 0;
-	for (uint32_t i = f->at; i < f->n_gone && out->n < CL_RANGES_MAX; i++) {
-		const struct sql_gone *g = &f->gone[i];
-
-		/* Two foreign keys of one child see each other's work: row by
-		 * row, then. */
-		if (out->n && g->tie != out->items[0].tie &&
-		    g->tie->k->child == out->items[0].tie->k->child)
-			break;
-		if (!is_alike(f, out, i))
-			continue;
-		bytes += g->key.len;
-		if (out->n && bytes > SQL_WRITE_BYTES / 16)
-			break;
-		took[out->n] = i;
-		out->items[out->n++] = *g;
-	}
-	for (uint32_t i = 0; i < out->n; i++)
-		f->gone[took[i]].taken = true;
-}
-
-struct str *
-sql_gone_keys(struct arena *a, const struct sql_gone *g, uint32_t n)
-{
-	struct str *keys = NEW_N(a, struct str, n + 1);
-
-	for (uint32_t i = 0; i < n; i++)
-		keys[i] = g[i].key;
-	return keys;
-}
 
 /* Those keys that no other row of the parent has taken. */
 static struct err *
@@ -300,39 +223,6 @@ follow(struct sql_exec *x, const struct sql_gone *g, uint32_t n)
 	UNREACHABLE();
 }
 
-/* Keys of rows that are updated: each after the one that it moves onto, or its
- * children would be taken for those of that row. */
-static struct err *
-follow_moves(struct sql_exec *x, uint32_t first)
-{
-	struct sql_family *f = x->family;
-	const struct sql_foreign *k = f->gone[first].tie->k;
-	struct arena *a = arena_new(x->arena, "keys that move");
-	uint32_t *chain = NULL, n = 0, cap = 0, i = first;
-	struct err *e = NULL;
-
-	do {
-		chain = arena_more(a, chain, n, &cap, sizeof *chain);
-		chain[n++] = i;
-		i = moves_onto(f, a, i);
-	} while (i != NOWHERE && i != first);
-	if (i == first && k->f->on_update != CL_NO_ACTION &&
-	    k->f->on_update != CL_RESTRICT)
-		e = err_hint(
-		    ERR(x->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-			"rows cannot exchange keys that table \"%.*s\" follows",
-			STR_FMT(k->child->name)),
-		    "Give one of them another key in between.");
-	while (n-- > 0 && !e) {
-		struct sql_gone g = f->gone[chain[n]];
-
-		f->gone[chain[n]].taken = true;
-		e = follow(x, &g, 1);
-	}
-	arena_free(a);
-	return e;
-}
-
 /* No key that went may have children in the end. Looking changes nothing, so
  * those of one foreign key go together, whatever is between them. */
 static struct err *
@@ -362,24 +252,19 @@ struct err *
 sql_ties_end(struct sql_exec *x)
 {
 	struct sql_family *f = x->family;
-	struct alike *g;
+	struct sql_alike *g;
 
 	if (!f)
 		return NULL;
-	g = NEW(f->arena, struct alike);
-	g->arena = arena_new(f->arena, "names");
-	/* Children that go may be parents: the list grows, and moves. */
-	while (f->at < f->n_gone) {
-		arena_reset(g->arena);
-		if (f->gone[f->at].taken) {
-			f->at++;
-		} else if (f->gone[f->at].next &&
-			   moves_onto(f, g->arena, f->at) != NOWHERE) {
-			TRY(follow_moves(x, f->at));
-		} else {
-			take_alike(f, g);
-			TRY(follow(x, g->items, g->n));
-		}
+	g = NEW(f->arena, struct sql_alike);
+	/* Children that change may be parents. Where foreign keys form a
+	 * circle that need not end: then time or memory does. */
+	for (;;) {
+		TRY(sql_gone_take(x, g));
+		if (!g->n)
+			break;
+		TRY(follow(x, g->items, g->n));
+		TRY(sql_tick(x));
 	}
 	TRY(check_left(x));
 	return check_needs(x);

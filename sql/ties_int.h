@@ -1,4 +1,5 @@
-/* What exec_foreign.c, exec_ties_end.c and exec_cascade.c share. */
+/* What exec_foreign.c, exec_gone.c, exec_ties_end.c and exec_cascade.c share.
+ */
 #ifndef SQL_TIES_INT_H
 #define SQL_TIES_INT_H
 
@@ -18,6 +19,7 @@ struct sql_tie {
 	uint32_t n, cap;
 	struct map *needed;
 	struct sql_indexes indexes; /* of the child */
+	uint32_t round;             /* the last with a key of its own */
 	struct sql_tie *next;
 };
 
@@ -28,16 +30,22 @@ struct sql_gone {
 	const struct val *was;  /* its values, by pair, ... */
 	const struct val *next; /* ... and, of an UPDATE, those to be */
 	struct str to;          /* the key of the UPDATE's row now */
-	bool taken;             /* it has been looked after */
+	struct sql_gone *later; /* in its list */
+	bool same_row;          /* in a step: as the one before it */
+};
+
+struct sql_gone_list {
+	struct sql_gone *first, *last;
 };
 
 /* All that the statement has noted. */
 struct sql_family {
 	struct sql_tie *ties;
 	struct arena *arena; /* of what is noted */
-	struct sql_gone *gone;
-	uint32_t n_gone, cap_gone, at;
-	struct map *moving; /* of rows that are updated: places in gone + 1 */
+	/* Keys that went: in the last step, and before (exec_gone.c). */
+	struct sql_gone_list step, *rounds;
+	uint32_t round, n_rounds, cap_rounds;
+	bool any_gone;
 	struct sql_gone *left; /* that must have no children in the end */
 	uint32_t n_left, cap_left;
 	uint64_t n_needs; /* of all ties */
@@ -59,12 +67,19 @@ sql_acts(const struct cl_foreign *f)
 	return f->on_delete != CL_NO_ACTION && f->on_delete != CL_RESTRICT;
 }
 
-/* ---- exec_ties_end.c ---- */
+/* ---- exec_gone.c ---- */
+/* Keys of one foreign key that are looked after together. */
+struct sql_alike {
+	struct sql_gone items[CL_RANGES_MAX];
+	uint32_t n;
+};
+/* A key that goes in the step that is being written. */
+void sql_gone_add(struct sql_family *f, const struct sql_gone *g);
+/* Ends that step, and takes the keys whose turn it is; none: all had theirs.
+ * 0A000 for rows that exchange keys which children are to follow. */
+struct err *sql_gone_take(struct sql_exec *x, struct sql_alike *out);
 struct str *sql_gone_keys(
     struct arena *a, const struct sql_gone *g, uint32_t n);
-/* What an entry of sql_family.moving is called. */
-struct str sql_moving_name(
-    struct arena *a, const struct sql_tie *t, struct str key);
 
 /* ---- exec_cascade.c ---- */
 /* Does to the children of keys that were taken together what the foreign key

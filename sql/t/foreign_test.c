@@ -22,10 +22,10 @@ family_init(struct family *m, uint32_t children, enum cl_action action)
 	fixture_run(f, "CREATE TABLE p (id int PRIMARY KEY);"
 		       "CREATE TABLE c (id int PRIMARY KEY, p int, n int);"
 		       "INSERT INTO p VALUES (1), (2)");
-	fixture_run(f,
-	    arena_printf(f->arena,
-		"INSERT INTO c SELECT g, 1, 0 FROM generate_series(1, %u) g",
-		children));
+	fixture_run(
+	    f, arena_printf(f->arena,
+		   "INSERT INTO c SELECT g, 1, 0 FROM generate_series(1, %u) g",
+		   children));
 	m->key = fixture_refer(f, "c", "p", "p", action);
 	f->mem.before_arg = m;
 }
@@ -66,10 +66,10 @@ update_loses(uint32_t lost, uint32_t orphan)
 	    SQL_WRITE_BATCH + lost - 1);
 	m.calls = lost;
 	m.f.mem.before_write = before_write;
-	CHECK(says(
-	    fixture_run(&m.f,
-		arena_printf(m.f.arena,
-		    "UPDATE c SET p = CASE id WHEN %u THEN 9 ELSE 2 END", orphan)),
+	CHECK(says(fixture_run(&m.f,
+		       arena_printf(m.f.arena,
+			   "UPDATE c SET p = CASE id WHEN %u THEN 9 ELSE 2 END",
+			   orphan)),
 	    "ERROR 23503"));
 	CHECK(m.calls == 0);
 	fixture_fini(&m.f);
@@ -92,18 +92,50 @@ a_row_that_is_judged_again_needs_only_its_new_parent(void)
 		struct family m;
 
 		family_init(&m, rows, CL_NO_ACTION);
-		fixture_run(&m.f, arena_printf(m.f.arena,
-				      "UPDATE c SET n = 7 WHERE id = %u", rows));
+		fixture_run(
+		    &m.f, arena_printf(m.f.arena,
+			      "UPDATE c SET n = 7 WHERE id = %u", rows));
 		m.text = "UPDATE c SET n = 0 WHERE n = 7";
 		m.calls = 1 + rows / SQL_WRITE_BATCH;
 		m.f.mem.before_write = before_write;
-		CHECK(says(fixture_run(&m.f, "UPDATE c SET p = 2 + n"), "UPDATE"));
+		CHECK(says(
+		    fixture_run(&m.f, "UPDATE c SET p = 2 + n"), "UPDATE"));
 		fixture_fini(&m.f);
 	}
+}
+
+/* ---- limits ---- */
+
+/* A row that is its own child each time that it has followed itself. */
+static const char *
+endless_cascade(struct fixture *f)
+{
+	fixture_run(f, "CREATE TABLE t (a int, b int, PRIMARY KEY (a, b));"
+		       "INSERT INTO t VALUES (1, 2)");
+	fixture_refer(f, "t", "b,a", "t", CL_CASCADE);
+	return fixture_run(f, "UPDATE t SET a = b, b = a");
+}
+
+static void
+an_endless_cascade_ends_with_time_or_memory(void)
+{
+	struct fixture f;
+
+	fixture_init(&f);
+	f.mem.fail_check = ERR(f.arena, ERRCODE_QUERY_CANCELED, "too late");
+	CHECK(says(endless_cascade(&f), "ERROR 57014"));
+	fixture_fini(&f);
+
+	fixture_init(&f);
+	f.env.memory_max = 1u << 20;
+	CHECK(says(endless_cascade(&f), "ERROR 53200"));
+	fixture_fini(&f);
 }
 
 CU_MAIN("foreign",
     {"an_orphan_is_found_whichever_batch_is_judged_again",
 	an_orphan_is_found_whichever_batch_is_judged_again},
     {"a_row_that_is_judged_again_needs_only_its_new_parent",
-	a_row_that_is_judged_again_needs_only_its_new_parent})
+	a_row_that_is_judged_again_needs_only_its_new_parent},
+    {"an_endless_cascade_ends_with_time_or_memory",
+	an_endless_cascade_ends_with_time_or_memory})

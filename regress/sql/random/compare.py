@@ -13,12 +13,15 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)),
                                 "..", "..", "lib"))
 from claims import check, claim, main  # noqa: E402
 
+import cascades  # noqa: E402
 import statements  # noqa: E402
 from differences import allowed, sqlstate  # noqa: E402
 from servers import Postgres, Server  # noqa: E402
+from statements import Script  # noqa: E402
 
 LONG = os.environ.get("SKAIDB_LONG") == "1"
-FIXED = 60
+# Who writes scripts, and how many seeds of each are always tried.
+FIXED = {statements: 60, cascades: 20}
 FRESH_SECONDS = 600
 SHRINK_SECONDS = 30
 FAILURES_MAX = 5  # of one claim: what comes after them is seldom new
@@ -34,28 +37,31 @@ def compare(script):
     """The first difference that is not allowed, or None."""
     seen["scripts"] += 1
     for server in (POSTGRES, SKAIDB):
-        server.begin([t.name for t in statements.TABLES])
-    for at, statement in enumerate(script):
+        server.begin([*cascades.TABLES, *(t.name for t in statements.TABLES)])
+    for at, statement in enumerate(script.statements):
         theirs, ours = (comparable(statement, server.run(statement))
                         for server in (POSTGRES, SKAIDB))
         seen["statements"] += 1
         seen["errors"] += theirs.error is not None
         if theirs == ours:
             continue
+        so_far = script._replace(statements=script.statements[:at + 1])
         if not allowed(statement, theirs, ours):
-            return Difference(script[:at + 1], theirs, ours)
+            return Difference(so_far, theirs, ours)
         if bool(theirs.error) != bool(ours.error):
             seen["ended early"] += 1
-            return broken(script[:at + 1])
+            return broken(so_far)
     return None
 
 
 def broken(script):
     """The first constraint that skaidb did not keep, or None."""
-    for query in statements.BROKEN:
+    for query in script.broken:
         ours = SKAIDB.run(query)
         if ours.rows:
-            return Difference(script + [query], ours._replace(rows=[]), ours)
+            return Difference(
+                script._replace(statements=script.statements + [query]),
+                ours._replace(rows=[]), ours)
     return None
 
 
@@ -74,12 +80,12 @@ def comparable(statement, answer):
 def smaller(difference):
     """Leaves out statements for as long as the rest differs."""
     until = time.monotonic() + SHRINK_SECONDS
-    size = len(difference.script) // 2
+    size = len(difference.script.statements) // 2
     while size:
         at = 0
-        while at < len(difference.script) and time.monotonic() < until:
-            script = difference.script
-            less = compare(script[:at] + script[at + size:])
+        while at < len(difference.script.statements) and time.monotonic() < until:
+            all_of, checks = difference.script
+            less = compare(Script(all_of[:at] + all_of[at + size:], checks))
             if less and kind(less) == kind(difference):
                 difference = less
             else:
@@ -99,7 +105,7 @@ def told(answer, other):
 
 def show(difference):
     script, theirs, ours = difference
-    print(";\n".join(script) + ";")
+    print(";\n".join(script.statements) + ";")
     print("--   PostgreSQL:", told(theirs, ours))
     print("--   skaidb:", told(ours, theirs))
 
@@ -117,14 +123,20 @@ def agrees(name, script):
 
 
 def check_seeds(seeds):
+    """Of pairs: who writes the script, and its seed."""
     failed = []
-    for seed in seeds:
-        if not agrees("seed %d" % seed, statements.script(seed)):
+    for writer, seed in seeds:
+        if not agrees("seed %d of %s" % (seed, writer.__name__),
+                      writer.script(seed)):
             failed.append(seed)
         if len(failed) == FAILURES_MAX:
             break
     print("so far", ", ".join("%d %s" % (n, what) for what, n in seen.items()))
     check(not failed, "seeds that differ:", *failed)
+
+
+def of_all(seeds):
+    return ((writer, seed) for seed in seeds for writer in FIXED)
 
 
 def found():
@@ -133,7 +145,8 @@ def found():
     with open(os.path.join(here, "found.sql"), encoding="utf-8") as f:
         for part in f.read().split("\n\n")[1:]:
             title, script = part.split("\n", 1)
-            yield title, script.strip().rstrip(";").split(";\n")
+            yield title, Script(script.strip().rstrip(";").split(";\n"),
+                                statements.BROKEN)
 
 
 @claim
@@ -143,7 +156,8 @@ def what_differed_once_agrees():
 
 @claim
 def fixed_seeds_agree():
-    check_seeds(range(1, FIXED + 1))
+    check_seeds((writer, seed) for writer, n in FIXED.items()
+                for seed in range(1, n + 1))
 
 
 def fresh_seeds_agree():
@@ -151,7 +165,7 @@ def fresh_seeds_agree():
     print("fresh seeds from %d on" % first)
     end = time.monotonic() + FRESH_SECONDS
     check_seeds(itertools.takewhile(lambda _: time.monotonic() < end,
-                                    itertools.count(first)))
+                                    of_all(itertools.count(first))))
 
 
 # What no seed has shown yet is for who looks for it, not for who changed
@@ -161,6 +175,6 @@ if LONG:
 
 if __name__ == "__main__":
     if len(sys.argv) > 1:
-        check_seeds(int(seed) for seed in sys.argv[1:])
+        check_seeds(of_all(map(int, sys.argv[1:])))
     else:
         main()

@@ -8,6 +8,8 @@ import pgwire
 # transaction is open, as every answer ends with it.
 Answer = namedtuple("Answer", "tags columns rows error state")
 
+AT_ONCE = re.compile(r"(update \w+ set \w+ = \w+)( [-+] \d+) /\* at once \*/")
+
 
 def answer(messages):
     error = pgwire.error(messages)
@@ -47,7 +49,8 @@ class Server:
 
 class Postgres(Server):
     """Plays what only skaidb has: BEGIN ATOMIC, whose errors leave the transaction
-    open, is BEGIN with a savepoint before each statement."""
+    open, is BEGIN with a savepoint before each statement; and keys that move onto
+    each other's places "at once" go there by way of free ones."""
 
     atomic = False
 
@@ -57,6 +60,9 @@ class Postgres(Server):
 
     def run(self, statement):
         statement = re.sub(r" with \(distribute_by.*\)", "", statement)
+        moves = AT_ONCE.fullmatch(statement)
+        if moves:
+            return self.run_by_detour(*moves.groups())
         if statement == "begin atomic":
             self.atomic = True
             statement = "begin"
@@ -65,6 +71,10 @@ class Postgres(Server):
         elif self.atomic:
             return self.run_in_atomic(statement)
         return super().run(statement)
+
+    def run_by_detour(self, update, by):
+        got = super().run(update + " + 100")
+        return got if got.error else super().run(update + " - 100" + by)
 
     def run_in_atomic(self, statement):
         self.conn.query("savepoint before")

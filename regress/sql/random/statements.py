@@ -18,6 +18,8 @@ SETTINGS = ("set default_transaction_isolation = 'serializable'",
 BLOCKS = ("begin", "begin atomic", "begin isolation level serializable")
 ACTIONS = ("no action", "restrict", "cascade", "set null", "set default")
 
+# broken: queries that find a row only if a constraint is broken.
+Script = namedtuple("Script", "statements broken")
 # Values of a column: integers from low to high, or texts, or booleans.
 Column = namedtuple("Column", "name type low high", defaults=(0, 5))
 # A table's first columns, as many as its key has, are its primary key.
@@ -68,7 +70,6 @@ def family(r):
         yield "create unique index sum on child ((a + n))"
 
 
-# Queries that find a row only if a constraint is broken.
 BROKEN = (
     "select a from parent where a is not null group by a having count(*) > 1",
     "select b, n from parent where b is not null and n is not null"
@@ -343,4 +344,5 @@ def script(seed):
             statements.append(f"select * from {r.choice(tables).name}")
         if r.random() < .04:
             statements.extend(prepared(r, writer))
-    return statements + ["commit"] + [f"select * from {t.name}" for t in tables]
+    statements += ["commit"] + [f"select * from {t.name}" for t in tables]
+    return Script(statements, BROKEN)

@@ -215,6 +215,30 @@ update mv set id = id - 101 where id = 102;
 select id, r from mc order by id;
 drop table mc, mv;
 
+-- A key that changes twice in one statement, the second time to one that was given up.
+create table usr (id int primary key);
+create table pair (a int references usr on update cascade, b int references usr on update cascade, primary key (a, b));
+create table msg (id int primary key, a int, b int, foreign key (a, b) references pair on update cascade);
+insert into usr values (2), (1), (0);
+insert into pair values (2, 1), (2, 0), (1, 2);
+insert into msg values (1, 2, 1), (2, 2, 0), (3, 1, 2);
+update usr set id = id + 1;
+select * from msg order by id;
+update usr set id = id + 100;
+select * from msg order by id;
+drop table msg, pair, usr;
+-- And one that comes back to where it has been.
+create table usr (id int primary key, x int, y int, unique (x, y));
+create table pair (a int default 2 references usr on update cascade, b int default 1 references usr on update cascade, primary key (a, b),
+    foreign key (a, b) references usr (x, y) on update set default);
+create table msg (id int primary key, a int, b int, foreign key (a, b) references pair on update cascade);
+insert into usr values (1, 2, 2), (7, 1, 1), (8, 2, 1);
+insert into pair values (1, 1);
+insert into msg values (1, 1, 1);
+update usr set id = 2, x = 9 where id = 1;
+select * from msg;
+drop table msg, pair, usr;
+
 -- Nobody refers to a NULL, not even where NULLs are not distinct.
 create table np (id int primary key, k int unique nulls not distinct);
 create table nc (id int primary key, k int references np (k) on delete cascade on update cascade);

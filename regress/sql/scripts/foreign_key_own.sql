@@ -81,3 +81,25 @@ select count(*) from mc where r = id;
 update mv set id = 3 - id where id < 3;
 select count(*) from mc where r = id;
 drop table mc, mv;
+-- Each stays with its parent, also where the key reaches it on several paths.
+create table tenant (id int primary key, name text, unique (name, id));
+create table project (t int references tenant on update cascade, id int, primary key (t, id));
+create table task (was int primary key, t int references tenant on update cascade, name text, project int,
+    foreign key (t, project) references project on update cascade,
+    foreign key (name, t) references tenant (name, id) on update cascade);
+insert into tenant select i, 'n' || i % 2 from generate_series(1, 5) i;
+insert into project select id, 1 from tenant;
+insert into task select id, id, name, 1 from tenant;
+update tenant set id = id + 1;
+select was, t from task order by was;
+update tenant set id = id - 2;
+select was, t from task order by was;
+drop table task, project, tenant;
+-- Rows may exchange keys that nobody follows.
+create table mv (id int primary key);
+create table mc (id int primary key, r int references mv on update set null, s int references mv);
+insert into mv values (1), (2), (3);
+insert into mc select id, id, id from mv;
+update mv set id = 3 - id where id < 3;
+select * from mc order by id;
+drop table mc, mv;

@@ -7,9 +7,9 @@
  * It happens in steps: the statement's own rows, then the children of each
  * batch of keys.  A step changes a row once, and all its rows at the same time.
  * That is made an order by rounds: a row that takes its children to the key of
- * another one comes a round after it.  What a round brings about belongs to that round, so
- * that the key is free in all tables, by whichever paths they have it, before
- * others move in. */
+ * another one comes a round after it.  What a round brings about belongs to
+ * that round, so that the key is free in all tables, by whichever paths they
+ * have it, before others move in. */
 #include "base/map.h"
 #include "sql/ties_int.h"
 

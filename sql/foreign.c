@@ -350,73 +350,110 @@ sql_children_close(struct sql_children *c)
 /* ---- all children ---- */
 
 #define VALIDATE_BATCH 1000u
+#define VALIDATE_TRIES 100 /* of a child that others keep changing */
 
+/* Children and parents are read one after the other while others write, so a
+ * parent that is missing may have taken its child along meanwhile. An orphan is
+ * a child that is the same before and after its parent was missed. */
 struct orphans {
 	const struct sql_foreign *k;
 	struct sql_source *src;
 	struct sql_children children; /* a scan of all */
+	struct sql_row *suspects;     /* whose parent has not been seen */
+	uint32_t n;
 };
 
-/* The next batch of children: their rows, and the keys that they refer to. */
-static struct err *
-next_batch(struct orphans *o, struct arena *a, struct str *keys,
-    struct val **rows, uint32_t *n, bool *more)
+static void
+suspect(struct orphans *o, struct arena *a, struct sql_row row)
 {
-	*n = 0;
+	spread(a, &o->children, &row);
+	if (sql_foreign_refers(o->k, row.vals) != SQL_REFERS_NOT)
+		o->suspects[o->n++] = row;
+}
+
+static struct err *
+next_batch(struct orphans *o, struct arena *a, bool *more)
+{
 	*more = true;
-	while (*n < VALIDATE_BATCH) {
+	while (*more && o->n < VALIDATE_BATCH) {
 		struct sql_row row;
 
 		TRY(o->src->ops->scan_next(o->children.scan, a, &row, more));
-		if (!*more)
-			return NULL;
-		spread(a, &o->children, &row);
-		if (sql_foreign_refers(o->k, row.vals) == SQL_REFERS_NOT)
-			continue;
-		rows[*n] = row.vals;
-		TRY(sql_foreign_of_child(a, o->k, row.vals, &keys[(*n)++]));
+		if (*more)
+			suspect(o, a, row);
 	}
 	return NULL;
 }
 
-/* NULL: each has a parent. */
+/* Those that have one are suspects no more. */
 static struct err *
-first_orphan(struct orphans *o, struct arena *a, const struct str *keys,
-    struct val **rows, uint32_t n, const struct val **out)
+look_at_parents(struct orphans *o, struct arena *a)
 {
 	struct sql_scan_req what = {.table = o->k->key};
-	struct str *wanted = NEW_N(a, struct str, n + 1);
-	struct sql_row *parents = NEW_N(a, struct sql_row, n + 1);
-	bool *found = NEW_N(a, bool, n + 1);
-	uint32_t k = 0;
+	struct str *keys = NEW_N(a, struct str, o->n);
+	struct str *wanted = NEW_N(a, struct str, o->n);
+	struct sql_row *parents = NEW_N(a, struct sql_row, o->n);
+	bool *found = NEW_N(a, bool, o->n);
+	uint32_t n = o->n, k = 0;
 
-	for (uint32_t i = 0; i < n; i++)
+	for (uint32_t i = 0; i < n; i++) {
+		TRY(sql_foreign_of_child(
+		    a, o->k, o->suspects[i].vals, &keys[i]));
 		if (keys[i].len)
 			wanted[k++] = keys[i];
+	}
 	if (k)
 		TRY(o->src->ops->get(
 		    o->src, a, &what, wanted, k, parents, found));
-	k = 0;
-	for (uint32_t i = 0; i < n && !*out; i++)
+	o->n = k = 0;
+	for (uint32_t i = 0; i < n; i++)
 		if (!keys[i].len || !found[k++])
-			*out = rows[i];
+			o->suspects[o->n++] = o->suspects[i];
+	return NULL;
+}
+
+/* The first that has not changed is an orphan. The others are suspects as they
+ * are now: who changes other columns does not look for the parent. */
+static struct err *
+look_again(struct orphans *o, struct arena *a, const struct val **orphan)
+{
+	struct str *keys = NEW_N(a, struct str, o->n + 1);
+	struct sql_row *rows = NEW_N(a, struct sql_row, o->n + 1);
+	bool *found = NEW_N(a, bool, o->n + 1);
+	uint32_t n = o->n;
+
+	if (!n)
+		return NULL;
+	for (uint32_t i = 0; i < n; i++)
+		keys[i] = o->suspects[i].key;
+	TRY(o->src->ops->get(
+	    o->src, a, &o->children.what, keys, n, rows, found));
+	o->n = 0;
+	for (uint32_t i = 0; i < n && !*orphan; i++)
+		if (found[i] && rows[i].stamp == o->suspects[i].stamp)
+			*orphan = o->suspects[i].vals;
+		else if (found[i])
+			suspect(o, a, rows[i]);
 	return NULL;
 }
 
 static struct err *
 find_orphan(struct orphans *o, struct arena *a, const struct val **out)
 {
-	struct str *keys = NEW_N(a, struct str, VALIDATE_BATCH);
-	struct val **rows = NEW_N(a, struct val *, VALIDATE_BATCH);
 	struct arena *batch = arena_new(a, "batch");
 	bool more = true;
-	uint32_t n;
 
+	o->suspects = NEW_N(a, struct sql_row, VALIDATE_BATCH);
 	while (more && !*out) {
 		arena_reset(batch);
-		TRY(next_batch(o, batch, keys, rows, &n, &more));
-		TRY(first_orphan(o, batch, keys, rows, n, out));
-		TRY(o->src->ops->check(o->src, a));
+		TRY(next_batch(o, batch, &more));
+		for (int tries = 0; o->n && !*out; tries++) {
+			if (tries == VALIDATE_TRIES)
+				return sql_lost_race(a);
+			TRY(look_at_parents(o, batch));
+			TRY(look_again(o, batch, out));
+			TRY(o->src->ops->check(o->src, a));
+		}
 	}
 	return NULL;
 }

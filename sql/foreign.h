@@ -78,7 +78,8 @@ struct err *sql_children_next(
     struct sql_children *c, struct arena *a, struct sql_row *row, bool *more);
 void sql_children_close(struct sql_children *c);
 
-/* Looks at all children; 23503 for the first that has no parent. */
+/* Looks at all children while others write; 23503 for the first that had no
+ * parent at some moment. */
 struct err *sql_foreign_validate(struct arena *a, const struct sql_env *env,
     const struct sql_foreign *k, struct sql_source *src);
 

@@ -47,6 +47,17 @@ before_write(struct memsource *mem, void *arg)
 		other_runs(m);
 }
 
+static void
+before_read(struct memsource *mem, void *arg)
+{
+	struct family *m = arg;
+
+	if (--m->calls)
+		return;
+	mem->before_read = NULL;
+	other_runs(m);
+}
+
 static bool
 says(const char *got, const char *start)
 {
@@ -104,6 +115,49 @@ a_row_that_is_judged_again_needs_only_its_new_parent(void)
 	}
 }
 
+/* With the text run before each of its reads in turn. */
+static void
+validate_meets(const char *text, bool orphan)
+{
+	bool ran = true;
+
+	for (uint32_t call = 1; ran; call++) {
+		struct sql_foreign *k;
+		struct family m;
+		struct err *e;
+
+		family_init(&m, 2, CL_CASCADE);
+		if (orphan) {
+			fixture_run(
+			    &m.f, "CREATE TABLE q (id int PRIMARY KEY)");
+			m.key = fixture_refer(&m.f, "c", "p", "q", CL_CASCADE);
+		}
+		MUST(!sql_foreign_open(
+		    m.f.arena, &m.f.ex, m.f.catalog, m.key, &k));
+		m.text = text;
+		m.calls = call;
+		m.f.mem.before_read = before_read;
+		e = sql_foreign_validate(
+		    m.f.arena, &m.f.env, k, &m.f.mem.source);
+		CHECK(orphan ? e && err_is(e, ERRCODE_FOREIGN_KEY_VIOLATION)
+			     : !e);
+		ran = m.calls == 0;
+		fixture_fini(&m.f);
+	}
+}
+
+static void
+validate_finds_orphans_and_no_others_whoever_writes(void)
+{
+	validate_meets("DELETE FROM p WHERE id = 1", false);
+	validate_meets("UPDATE p SET id = 3 WHERE id = 1", false);
+	validate_meets("UPDATE c SET p = NULL; DELETE FROM p", false);
+	validate_meets(
+	    "UPDATE c SET id = -id, p = 2; DELETE FROM p WHERE id = 1", false);
+	validate_meets("UPDATE c SET n = 1", true);
+	validate_meets("DELETE FROM c WHERE id = 1", true);
+}
+
 /* ---- limits ---- */
 
 /* A row that is its own child each time that it has followed itself. */
@@ -137,5 +191,7 @@ CU_MAIN("foreign",
 	an_orphan_is_found_whichever_batch_is_judged_again},
     {"a_row_that_is_judged_again_needs_only_its_new_parent",
 	a_row_that_is_judged_again_needs_only_its_new_parent},
+    {"validate_finds_orphans_and_no_others_whoever_writes",
+	validate_finds_orphans_and_no_others_whoever_writes},
     {"an_endless_cascade_ends_with_time_or_memory",
 	an_endless_cascade_ends_with_time_or_memory})

@@ -55,6 +55,16 @@ overlay_reach(
 				     : NULL;
 }
 
+/* The partition that a read has to stay in; NULL: none. */
+static struct err *
+confined(struct gw_overlay_source *os, struct arena *a,
+    const struct sql_scan_req *what, const struct gw_pinned **out)
+{
+	*out = NULL;
+	return what->anywhere ? NULL
+			      : gw_overlay_pinned(os, a, what->table, out);
+}
+
 /* ---- rows ---- */
 
 /* The row that a change leaves behind, if any and if it passes the filter. */
@@ -142,7 +152,7 @@ overlay_get(struct sql_source *s, struct arena *a,
 	const struct gw_pinned *p;
 
 	TRY(gw_may_use(os->src.stmt, a, what->table));
-	TRY(gw_overlay_pinned(os, a, what->table, &p));
+	TRY(confined(os, a, what, &p));
 	for (size_t i = 0; i < n; i++) {
 		const struct gw_change *c =
 		    gw_overlay_find(view, what->table->id, keys[i]);
@@ -401,7 +411,7 @@ overlay_scan_open(struct sql_source *s, struct arena *a,
 	sc->arena = own;
 	sc->what = what;
 	sc->view = what->fresh ? gw_overlay_now(os->overlay) : os->view;
-	e = gw_overlay_pinned(os, a, what->table, &p);
+	e = confined(os, a, what, &p);
 	if (!e && what->index)
 		e = index_begin(sc, a, p);
 	else if (!e && p && !pin_ranges(sc, p))
@@ -599,7 +609,7 @@ overlay_scan_count(struct sql_source *s, struct arena *a,
 	struct err *e;
 
 	*count = 0;
-	TRY(gw_overlay_pinned(os, a, what->table, &p));
+	TRY(confined(os, a, what, &p));
 	if (nodes_count(os, what, p))
 		return os->below->ops->scan_count(os->below, a, what, count);
 	req.count_only = req.ordered = req.reverse = false;

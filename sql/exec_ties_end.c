@@ -17,6 +17,7 @@ look_up(struct sql_exec *x, const struct sql_foreign *k, struct arena *a,
 {
 	struct sql_scan_req what = {.table = k->key,
 	    .fresh = true,
+	    .anywhere = true,
 	    .stays = stays,
 	    .lock = stays ? SQL_ROW_KEY_SHARE : SQL_ROW_FREE};
 	struct sql_row *rows = NEW_N(a, struct sql_row, n + 1);
@@ -32,6 +33,7 @@ find_child(struct sql_exec *x, const struct sql_foreign *k, struct arena *a,
 {
 	struct sql_scan_req lock = {.table = k->child,
 	    .fresh = true,
+	    .anywhere = true,
 	    .lock = SQL_ROW_KEY_SHARE,
 	    .relies = true};
 	struct sql_row row, now;

@@ -278,8 +278,10 @@ sql_children_open(const struct sql_foreign *k, struct sql_source *src,
 	*out = c;
 	c->k = k;
 	c->src = src;
-	c->what = (struct sql_scan_req){
-	    .table = k->child, .index = k->index, .fresh = req->fresh};
+	c->what = (struct sql_scan_req){.table = k->child,
+	    .index = k->index,
+	    .fresh = req->fresh,
+	    .anywhere = true};
 	if (k->order)
 		TRY(make_ranges(a, c, req, &any));
 	if (!any)

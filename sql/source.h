@@ -72,6 +72,9 @@ struct sql_scan_req {
 	bool relies; /* so it is, and COMMIT asks whether they are still the
 		      * same */
 	bool stays;  /* get: and COMMIT asks whether they are still there */
+	/* It is for a foreign key, which holds among all rows: also those that
+	 * the statement itself may not reach. */
+	bool anywhere;
 	/* The rows are going to be written back. One with a column or a type
 	 * that an open `table` does not have yet is an error (40001). */
 	bool rewrites;

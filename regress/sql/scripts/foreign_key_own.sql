@@ -27,11 +27,37 @@ insert into tc values (1, 2, 7);
 delete from tp where t = 1 and id = 1;
 commit;
 select * from tc;
-create table far (t int, id int, pid int references p, primary key (t, id)) with (distribute_by = (t));
+create table codes (id int primary key, code text unique);
+insert into codes values (1, 'a');
+create table far (t int, id int, pid int references codes, code text references codes (code), primary key (t, id)) with (distribute_by = (t));
 begin atomic partition (t = 1);
-insert into far values (1, 1, 1);
-insert into far values (1, 1, null);
+insert into far values (1, 1, 1, null), (1, 2, null, 'a');
+insert into far values (1, 3, 2, null);
+insert into far values (1, 3, null, 'b');
+select * from codes;
 commit;
+select * from far order by id;
+delete from codes;
+-- Children elsewhere are seen, however they are found, and cannot be changed.
+insert into tp values (1, 11), (1, 12), (1, 13), (1, 14), (1, 15);
+create table by_index (t int, id int, pt int, pid int, primary key (t, id), foreign key (pt, pid) references tp on update cascade) with (distribute_by = (t));
+create table by_key (t int, pt int, primary key (t, pt), foreign key (pt, t) references tp on delete restrict) with (distribute_by = (t));
+create table unplaced (id int primary key, pt int, pid int, foreign key (pt, pid) references tp on delete cascade);
+insert into by_index values (2, 1, 1, 11);
+insert into by_key values (12, 1);
+insert into unplaced values (1, 1, 13);
+begin atomic partition (t = 1);
+delete from tp where t = 1 and id = 11;
+update tp set id = 21 where t = 1 and id = 11;
+delete from tp where t = 1 and id = 12;
+delete from tp where t = 1 and id = 13;
+delete from tp where t = 1 and id = 14;
+insert into by_index values (1, 1, 2, 1);
+insert into by_index values (1, 2, 2, 2);
+commit;
+select * from tp order by t, id;
+select * from by_index order by t;
+drop table by_index, by_key, unplaced;
 
 -- Copies are compared and mended as they are: only VALIDATE finds an orphan.
 create table late (id int primary key, pid int);
@@ -68,7 +94,7 @@ alter table far add constraint far_p_fk foreign key (pid) references p (id) defe
 create table x (id int references p not deferrable initially immediate);
 create table o (primary key (id));
 create table y (id int references o);
-drop table x, far, tc, tp, c, p, o;
+drop table x, far, codes, tc, tp, c, p, o;
 -- keys that move onto each other's, in one statement: PostgreSQL depends on the order
 create table mv (id int primary key);
 insert into mv select i from generate_series(1, 40) i;

@@ -384,6 +384,8 @@ struct err *sql_assign_new(struct sql_bind *b, const struct cl_table *t,
 /* 428C9 with the detail that names the column. */
 struct err *sql_always_error(struct arena *a, const struct cl_column *col,
     const char *fmt, ...) __attribute__((format(printf, 3, 4)));
+/* That, unless a change may give the column another value than its default. */
+struct err *sql_may_set(struct arena *a, const struct cl_column *col);
 /* v as a value of another type, by a cast; false: that has none, or there is no
  * such cast. */
 bool sql_cast(struct arena *a, const struct ex_env *ex, struct val v,

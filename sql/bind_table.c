@@ -201,6 +201,16 @@ sql_always_error(
 	    STR_FMT(col->name));
 }
 
+struct err *
+sql_may_set(struct arena *a, const struct cl_column *col)
+{
+	if (!(col->flags & CL_COL_ALWAYS))
+		return NULL;
+	return sql_always_error(a, col,
+	    "column \"%.*s\" can only be updated to DEFAULT",
+	    STR_FMT(col->name));
+}
+
 static struct err *
 no_such_column(struct sql_bind *b, const struct cl_table *t, const char *name,
     int position)
@@ -224,10 +234,7 @@ set_value(struct sql_ectx *c, const struct cl_table *t, uint32_t index,
 			    b->arena, val_null(t->columns[index].type));
 		return NULL;
 	}
-	if (t->columns[index].flags & CL_COL_ALWAYS)
-		return sql_always_error(b->arena, &t->columns[index],
-		    "column \"%.*s\" can only be updated to DEFAULT",
-		    STR_FMT(t->columns[index].name));
+	TRY(sql_may_set(b->arena, &t->columns[index]));
 	TRY(sql_bind_expr(c, e, out));
 	return sql_assign(b, t, index, *out, out);
 }

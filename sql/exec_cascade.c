@@ -15,6 +15,21 @@ is_set(const struct cl_foreign *f, uint32_t id, bool update)
 	return false;
 }
 
+/* What no UPDATE may do to the child, no action may: whether there are children
+ * or not, as in PostgreSQL. */
+static struct err *
+may_act(struct arena *a, const struct sql_foreign *k, bool update)
+{
+	enum cl_action what = update ? k->f->on_update : k->f->on_delete;
+
+	if (what == CL_SET_DEFAULT || (what == CL_CASCADE && !update))
+		return NULL;
+	for (uint32_t i = 0; i < k->f->n_columns; i++)
+		if (is_set(k->f, k->f->columns[i], update))
+			TRY(sql_may_set(a, &k->child->columns[k->at[i]]));
+	return NULL;
+}
+
 /* A value of the parent, assigned to the child's column. */
 static struct err *
 assigned(struct sql_exec *x, struct arena *a, const struct sql_foreign *k,
@@ -205,6 +220,7 @@ sql_cascade(struct sql_exec *x, const struct sql_gone *g, uint32_t n)
 {
 	bool again = true;
 
+	TRY(may_act(x->arena, g->tie->k, g->next != NULL));
 	for (int tries = 0; again; tries++) {
 		if (tries == SQL_RETRY_MAX)
 			return sql_lost_race(x->arena);
@@ -332,6 +348,8 @@ parents_ahead(struct sql_exec *x, struct sql_tie *t, struct page *p,
 		e = sql_foreign_of_parent(a, t->k, es[i]->old, &keys[k]);
 		k += !e && keys[k].len > 0;
 	}
+	if (k && !e)
+		e = may_act(a, t->k, false);
 	for (uint32_t at = 0, most; at < k && !e; at += most) {
 		most = sql_children_most(&keys[at], k - at);
 		e = keys_ahead(x, t, p, &parents[at], &keys[at], most);

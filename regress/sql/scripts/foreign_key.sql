@@ -239,6 +239,28 @@ update usr set id = 2, x = 9 where id = 1;
 select * from msg;
 drop table msg, pair, usr;
 
+-- An action gives a column that is GENERATED ALWAYS nothing but its default.
+create table p (a int, b int, primary key (a, b));
+insert into p values (1, 1), (2, 1), (9, 9);
+create table c (a int generated always as identity, b int, foreign key (a, b) references p on update cascade on delete cascade);
+insert into c (b) values (1);
+update p set a = 3 where a = 1;
+update p set b = 8 where a = 9;
+delete from p where a = 1;
+insert into p values (1, 1);
+drop table c;
+create table c (a int generated always as identity, b int, foreign key (a, b) references p on update set null on delete set null);
+insert into c (b) values (1);
+update p set a = 3 where a = 1;
+delete from p where a = 1;
+drop table c;
+create table c (a int generated always as identity, b int default 1, foreign key (a, b) references p on update set default on delete set null (b));
+insert into c (b) values (1);
+update p set a = 3 where a = 1;
+delete from p where a = 2;
+select * from c;
+drop table c, p;
+
 -- Nobody refers to a NULL, not even where NULLs are not distinct.
 create table np (id int primary key, k int unique nulls not distinct);
 create table nc (id int primary key, k int references np (k) on delete cascade on update cascade);

@@ -161,6 +161,18 @@ cl_catalog_unref(struct cl_catalog *c)
 	arena_free(c->arena);
 }
 
+static void
+unref_ev(void *arg)
+{
+	cl_catalog_unref(arg);
+}
+
+void
+cl_catalog_keep(struct cl_catalog *c, struct arena *a)
+{
+	arena_cleanup(a, unref_ev, c);
+}
+
 uint64_t
 cl_catalog_version(const struct cl_catalog *c)
 {

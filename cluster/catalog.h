@@ -355,6 +355,8 @@ struct cl_catalog;
 struct cl_catalog *cl_catalog_new(void);
 struct cl_catalog *cl_catalog_ref(struct cl_catalog *c);
 void cl_catalog_unref(struct cl_catalog *c);
+/* Gives `a` a reference that the caller has: the snapshot lives as long. */
+void cl_catalog_keep(struct cl_catalog *c, struct arena *a);
 uint64_t cl_catalog_version(const struct cl_catalog *c);
 /* Deletions up to this version may be forgotten: who has an older snapshot
  * needs a whole one instead of cl_catalog_changes.  A snapshot made from an

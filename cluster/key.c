@@ -341,6 +341,17 @@ cl_key_split(struct str key, uint32_t *table, uint16_t *slot, struct str *rest)
 }
 
 struct str
+cl_key_after(struct arena *a, struct str key)
+{
+	struct buf b;
+
+	buf_init(&b, a);
+	buf_str(&b, key);
+	buf_u8(&b, 0);
+	return buf_view(&b);
+}
+
+struct str
 cl_key_after_prefix(struct arena *a, struct str prefix)
 {
 	char *p;

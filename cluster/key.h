@@ -102,6 +102,8 @@ bool cl_key_read_num(
 void cl_key_prefix(struct buf *b, uint32_t table, uint16_t slot);
 bool cl_key_split(
     struct str key, uint32_t *table, uint16_t *slot, struct str *rest);
+/* The smallest key above this one. */
+struct str cl_key_after(struct arena *a, struct str key);
 /* The smallest key above every key that starts with `prefix`; empty when there
  * is none (all 0xff). */
 struct str cl_key_after_prefix(struct arena *a, struct str prefix);

@@ -37,12 +37,6 @@ change_propose(struct gw_change *ch, bool *again)
 	return NULL;
 }
 
-static void
-unref_cleanup(void *arg)
-{
-	cl_catalog_unref(arg);
-}
-
 static uint64_t
 news_until(const struct gw_stmt *s)
 {
@@ -92,7 +86,7 @@ gw_change_run(struct gw_stmt *s, struct arena *a,
 		struct err *e;
 
 		ch.own = arena_new(a, "catalog change");
-		arena_cleanup(ch.own, unref_cleanup, held);
+		cl_catalog_keep(held, ch.own);
 		ch.ddl = cl_ddl_new(ch.own, held);
 		e = decide(&ch, arg);
 		/* A proposal is refused if the snapshot is old. What is told or

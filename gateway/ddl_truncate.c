@@ -448,12 +448,6 @@ tell_once(struct telling *x, const uint32_t *ids, uint32_t n, bool *again)
 	return NULL;
 }
 
-static void
-unref_ev(void *arg)
-{
-	cl_catalog_unref(arg);
-}
-
 static struct err *
 tell_groups(struct gw_stmt *s, struct arena *a, const uint32_t *ids, uint32_t n)
 {
@@ -466,7 +460,7 @@ tell_groups(struct gw_stmt *s, struct arena *a, const uint32_t *ids, uint32_t n)
 		struct telling x = {
 		    .stmt = s, .arena = arena_new(a, "news"), .catalog = held};
 
-		arena_cleanup(x.arena, unref_ev, held);
+		cl_catalog_keep(held, x.arena);
 		x.tables = NEW_N(x.arena, const struct cl_table *, n + 1);
 		e = tell_once(&x, ids, n, &again);
 		if (e)

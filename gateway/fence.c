@@ -30,12 +30,6 @@ struct gw_fence {
 	uint32_t n, cap;
 };
 
-static void
-unref_ev(void *arg)
-{
-	cl_catalog_unref(arg);
-}
-
 struct gw_fence *
 gw_fence_new(struct gw_stmt *s, struct arena *a, const struct ex_env *ex,
     struct gw_overlay_view v)
@@ -47,7 +41,7 @@ gw_fence_new(struct gw_stmt *s, struct arena *a, const struct ex_env *ex,
 	f->arena = a;
 	f->view = v;
 	f->catalog = cl_catalog_ref(gw_catalog_now(s->worker->catalog));
-	arena_cleanup(a, unref_ev, f->catalog);
+	cl_catalog_keep(f->catalog, a);
 	f->tables = map_new(a);
 	return f;
 }

@@ -88,12 +88,6 @@ gw_overlay_table(const struct gw_overlay *o, uint32_t id)
 	return t;
 }
 
-static void
-unref_ev(void *arg)
-{
-	cl_catalog_unref(arg);
-}
-
 const struct gw_overlay_table *
 gw_overlay_add_table(
     struct gw_overlay *o, const struct cl_table *t, struct cl_catalog *held)
@@ -102,7 +96,7 @@ gw_overlay_add_table(
 
 	mine->t = t;
 	mine->held = cl_catalog_ref(held);
-	arena_cleanup(o->arena, unref_ev, held);
+	cl_catalog_keep(held, o->arena);
 	mine->next = o->tables;
 	o->tables = mine;
 	return mine;

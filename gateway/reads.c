@@ -310,16 +310,10 @@ look_at_ranges(struct looking *l, const struct gw_reads *r)
 }
 
 static void
-unref_catalog_ev(void *arg)
-{
-	cl_catalog_unref(arg);
-}
-
-static void
 take_catalog(struct looking *l)
 {
 	l->catalog = cl_catalog_ref(gw_catalog_now(l->stmt->worker->catalog));
-	arena_cleanup(l->arena, unref_catalog_ev, l->catalog);
+	cl_catalog_keep(l->catalog, l->arena);
 	l->stmt->catalog = l->catalog;
 }
 

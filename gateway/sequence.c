@@ -304,12 +304,6 @@ note_why(struct seq *q, const struct err *e)
 
 /* ---- the fiber that draws ---- */
 
-static void
-unref_ev(void *arg)
-{
-	cl_catalog_unref(arg);
-}
-
 /* One try with a statement of its own; *tries in a row without success. */
 static void
 draw_once(struct seq *q, unsigned *tries)
@@ -321,7 +315,7 @@ draw_once(struct seq *q, unsigned *tries)
 	bool again = false;
 	struct err *e;
 
-	arena_cleanup(a, unref_ev, held);
+	cl_catalog_keep(held, a);
 	gw_stmt_begin(&s, w, &q->ops, held, TRY_US);
 	e = draw_try(q, &s, a, &again);
 	note_why(q, e);

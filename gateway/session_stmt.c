@@ -269,12 +269,6 @@ gw_plan_check_columns(
 	return same ? NULL : other_columns(a);
 }
 
-static void
-unref_ev(void *arg)
-{
-	cl_catalog_unref(arg);
-}
-
 /* Plans of prepared statements end with the session's arena: nobody unrefs
  * them. */
 static struct gw_plan *
@@ -286,7 +280,7 @@ plan_new(struct gw_session *s)
 	p->arena = a;
 	p->refs = 1;
 	p->catalog = cl_catalog_ref(gw_txn_catalog(s));
-	arena_cleanup(a, unref_ev, p->catalog);
+	cl_catalog_keep(p->catalog, a);
 	p->names_version = names_version(s);
 	p->columns_version = s->columns.version;
 	return p;

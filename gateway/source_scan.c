@@ -293,18 +293,6 @@ feed_moved(const struct feed *st)
 	return false;
 }
 
-/* The smallest key above `key`. */
-static struct str
-key_next(struct arena *a, struct str key)
-{
-	struct buf b;
-
-	buf_init(&b, a);
-	buf_str(&b, key);
-	buf_u8(&b, 0);
-	return buf_view(&b);
-}
-
 /* What an unordered feed, which goes slot by slot, has left: the slot of its
  * last row from there on, and the slots after it. */
 static void
@@ -319,7 +307,7 @@ share_rest_by_slot(struct feed *st, uint16_t at)
 		i++;
 	ASSERT(i < st->msg.n_slots);
 	share_slot(sc, sc->n, at,
-	    sc->what->index ? st->msg.start : key_next(sc->arena, last),
+	    sc->what->index ? st->msg.start : cl_key_after(sc->arena, last),
 	    st->msg.end);
 	if (sc->what->index)
 		sc->feeds[sc->n - 1]->msg.after = arena_str(sc->arena, last);
@@ -350,7 +338,7 @@ feed_reroute(struct feed *st)
 		if (sc->what->reverse)
 			end = arena_str(sc->arena, last);
 		else
-			start = key_next(sc->arena, last);
+			start = cl_key_after(sc->arena, last);
 	}
 	for (uint32_t i = 0; i < st->msg.n_slots; i++)
 		share_slot(sc, first, st->msg.slots[i].slot, start, end);

@@ -8,12 +8,6 @@
 #include "gateway/session_int.h"
 
 static void
-unref_cleanup(void *arg)
-{
-	cl_catalog_unref(arg);
-}
-
-static void
 forget(struct gw_txn_columns *c)
 {
 	if (c->own)
@@ -35,7 +29,7 @@ gw_txn_catalog(struct gw_session *s)
 	forget(c);
 	c->own = arena_new(gw_overlay_arena(s->overlay), "new columns");
 	c->with = gw_ddl_with_columns(now, c->items, c->n);
-	arena_cleanup(c->own, unref_cleanup, c->with);
+	cl_catalog_keep(c->with, c->own);
 	return c->with;
 }
 

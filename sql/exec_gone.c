@@ -181,7 +181,7 @@ joins(struct taking *t, const struct sql_gone *g)
 
 	t->bytes += g->key.len;
 	if (all->n &&
-	    (all->n == CL_RANGES_MAX || t->bytes > SQL_WRITE_BYTES / 16 ||
+	    (all->n == CL_RANGES_MAX || t->bytes > SQL_CHILDREN_BYTES ||
 		!g->next != !all->items[0].next || map_get(t->keys, g->key) ||
 		(g->to.len && map_get(t->keys, g->to))))
 		return false;

@@ -258,6 +258,8 @@ sql_ties_end(struct sql_exec *x)
 
 	if (!f)
 		return NULL;
+	if (!f->any_gone)
+		return check_needs(x);
 	g = NEW(f->arena, struct sql_alike);
 	/* Children that change may be parents. Where foreign keys form a
 	 * circle that need not end: then time or memory does. */

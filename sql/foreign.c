@@ -254,15 +254,13 @@ ask_columns(struct arena *a, struct sql_children *c, bool whole)
 	}
 }
 
-#define KEYS_BYTES (64u << 10)
-
 uint32_t
 sql_children_most(const struct str *keys, uint32_t n)
 {
 	size_t bytes = 0;
 	uint32_t i = 0;
 
-	while (i < n && i < CL_RANGES_MAX && bytes < KEYS_BYTES)
+	while (i < n && i < CL_RANGES_MAX && bytes < SQL_CHILDREN_BYTES)
 		bytes += keys[i++].len;
 	return i;
 }

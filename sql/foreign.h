@@ -68,6 +68,7 @@ struct sql_children_req {
 	bool whole;      /* all columns are wanted, else those of the key */
 	bool fresh;      /* with what the statement itself has written */
 };
+#define SQL_CHILDREN_BYTES (64u << 10) /* of the keys of one search */
 /* How many of n keys one search can be about. */
 uint32_t sql_children_most(const struct str *keys, uint32_t n);
 struct err *sql_children_open(const struct sql_foreign *k,

@@ -16,12 +16,6 @@
 #define WAIT_MAX_US 30000000u
 
 static void
-unref_ev(void *arg)
-{
-	cl_catalog_unref(arg);
-}
-
-static void
 drop_ev(void *arg)
 {
 	struct st_catalog_state *c = arg;
@@ -38,18 +32,12 @@ st_catalog_init(struct st_node *n)
 	arena_cleanup(n->arena, drop_ev, &n->catalog);
 }
 
-void
-st_catalog_keep(struct cl_catalog *c, struct arena *a)
-{
-	arena_cleanup(a, unref_ev, c);
-}
-
 struct cl_catalog *
 st_catalog_pin(struct st_node *n, struct arena *a)
 {
 	struct cl_catalog *c = cl_catalog_ref(n->catalog.snap);
 
-	st_catalog_keep(c, a);
+	cl_catalog_keep(c, a);
 	return c;
 }
 
@@ -78,7 +66,7 @@ st_catalog_of(struct st_group *g, struct arena *a)
 	if (!n)
 		return c;
 	c = cl_catalog_apply(c, cl_catalog_version(c), gone, n);
-	st_catalog_keep(c, a);
+	cl_catalog_keep(c, a);
 	return c;
 }
 

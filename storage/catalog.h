@@ -12,8 +12,6 @@ void st_catalog_init(struct st_node *n);
 
 /* The present snapshot, kept alive until `a` is freed. */
 struct cl_catalog *st_catalog_pin(struct st_node *n, struct arena *a);
-/* Gives `a` the reference: the snapshot lives as long. */
-void st_catalog_keep(struct cl_catalog *c, struct arena *a);
 /* The same as the group's log has it: tables that have left the group are not
  * its any more, though the catalog has yet to say so (leave.h). What is here of
  * them is another group's beginning. */

@@ -73,14 +73,10 @@ skip_value(struct st_scan *s, struct st_scan_range *r, const struct lowest *l,
 	arena_reset(s->row);
 	buf_init(&to, s->row);
 	buf_str(&to, buf_view(&r->spare));
-	if (all) {
-		st_scan_range_seek(
-		    s, r, cl_key_after_prefix(s->row, buf_view(&to)));
-		return;
-	}
-	buf_str(&to, l->after);
-	buf_u8(&to, 0);
-	st_scan_range_seek(s, r, buf_view(&to));
+	if (!all)
+		buf_str(&to, l->after);
+	st_scan_range_seek(s, r,
+	    (all ? cl_key_after_prefix : cl_key_after)(s->row, buf_view(&to)));
 }
 
 /* False: there are too many entries, or one is malformed. A seek costs many

@@ -53,18 +53,6 @@ is_ready(struct st_scan *s, struct kv *kv, uint32_t slot)
 	return r.state == ST_INDEX_WHOLE;
 }
 
-/* The smallest key above `key`. */
-static struct str
-just_after(struct st_scan *s, struct str key)
-{
-	struct buf b;
-
-	buf_init(&b, s->row);
-	buf_str(&b, key);
-	buf_u8(&b, 0);
-	return buf_view(&b);
-}
-
 /* Bounds of what is left of a slot; `from` (may be NULL) is the last key seen,
  * `taken` whether this slot had it. */
 static void
@@ -82,12 +70,12 @@ set_bounds(struct st_scan *s, struct st_scan_range *r, const struct str *from,
 	seen = range_key(s, r->slot, *from);
 	if (s->m->flags & CL_SCAN_REVERSE) {
 		if (!taken)
-			seen = just_after(s, seen);
+			seen = cl_key_after(s->row, seen);
 		if (str_cmp(seen, r->hi) < 0)
 			r->hi = seen;
 	} else {
 		if (taken)
-			seen = just_after(s, seen);
+			seen = cl_key_after(s->row, seen);
 		if (str_cmp(seen, r->lo) > 0)
 			r->lo = seen;
 	}
@@ -262,7 +250,7 @@ walk_index(struct kv *kv, struct st_scan_slice *sl, uint64_t *looked)
 			return done;
 		take_back(s, &before);
 	}
-	*looked = sl->rows_max; /* that is work enough for one slice */
+	*looked = UINT64_MAX; /* that is work enough for one slice */
 	return st_scan_by_keys(kv, sl);
 }
 

@@ -127,7 +127,7 @@ st_witness_alone(struct st_node *n, struct arena *a)
 		list[count++] = x;
 	}
 	c = cl_catalog_apply(c, cl_catalog_version(c), list, count);
-	st_catalog_keep(c, a);
+	cl_catalog_keep(c, a);
 	return c;
 }
 

@@ -77,12 +77,6 @@ bench_copies(uint32_t nodes, uint32_t copies, void (*tune)(struct bench *b),
 	(void)rmdir(dir);
 }
 
-static void
-unref_ev(void *arg)
-{
-	cl_catalog_unref(arg);
-}
-
 void
 bench_stmt(struct bench *b, uint64_t timeout_us)
 {
@@ -90,7 +84,7 @@ bench_stmt(struct bench *b, uint64_t timeout_us)
 	    cl_catalog_ref(gw_catalog_now(b->worker->catalog));
 
 	/* As long as the test: what it found in it stays good. */
-	arena_cleanup(b->arena, unref_ev, held);
+	cl_catalog_keep(held, b->arena);
 	b->stmt = (struct gw_stmt){.row_max = b->conf.row_size_max};
 	gw_stmt_begin(&b->stmt, b->worker, &b->ops, held, timeout_us);
 }

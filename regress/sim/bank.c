@@ -255,12 +255,6 @@ transfer(struct job *j)
 	}
 }
 
-static void
-unref_ev(void *arg)
-{
-	cl_catalog_unref(arg);
-}
-
 static struct gw_ops *
 ops_of(struct job *j, struct sessions *s)
 {
@@ -292,7 +286,7 @@ job_fiber(void *arg)
 	j->begun = true;
 	j->t->outcome = BANK_REFUSED;
 	j->arena = arena_new(w->world->arena, "transfer");
-	arena_cleanup(j->arena, unref_ev, held);
+	cl_catalog_keep(held, j->arena);
 	j->stmt.row_max = w->conf->row_size_max;
 	gw_stmt_begin(&j->stmt, w, ops_of(j, s->sessions), held, TIMEOUT_US);
 	j->source = gw_source_new(j->arena, &j->stmt);

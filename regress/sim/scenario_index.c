@@ -229,12 +229,6 @@ scan_index(struct errand *x, struct gw_stmt *s, struct arena *a)
 }
 
 static void
-unref_ev(void *arg)
-{
-	cl_catalog_unref(arg);
-}
-
-static void
 errand_fiber(void *arg)
 {
 	struct errand *x = arg;
@@ -244,7 +238,7 @@ errand_fiber(void *arg)
 	struct gw_stmt s = {.row_max = 1u << 20};
 	struct gw_ops ops;
 
-	arena_cleanup(a, unref_ev, c);
+	cl_catalog_keep(c, a);
 	gw_ops_init(&ops, w);
 	gw_stmt_begin(&s, w, &ops, c, TIMEOUT);
 	if (x->kind <= ERRAND_DROP)

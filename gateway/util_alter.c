@@ -168,17 +168,6 @@ add_unique(struct altering *x, const struct sql_alter_cmd *cmd)
 	return NULL;
 }
 
-static struct err *
-add_key(struct altering *x, const struct sql_alter_cmd *cmd)
-{
-	struct cl_primary old;
-
-	if (cl_table_primary(x->p->env.catalog, x->t, &old) &&
-	    !gw_alter_drops(x->list, x->n, old.index))
-		return gw_second_key(x->a, x->t);
-	return add_unique(x, cmd);
-}
-
 static const struct cl_object *
 find_foreign(const struct altering *x, const char *name)
 {
@@ -240,7 +229,7 @@ static const struct {
 	binder *bind; /* NULL: not there yet */
 } constraints[] = {
     [SQL_CON_CHECK] = {"ADD CHECK", NULL},
-    [SQL_CON_PRIMARY_KEY] = {"ADD PRIMARY KEY", add_key},
+    [SQL_CON_PRIMARY_KEY] = {"ADD PRIMARY KEY", add_unique},
     [SQL_CON_UNIQUE] = {"ADD UNIQUE", add_unique},
     [SQL_CON_FOREIGN_KEY] = {"ADD FOREIGN KEY", add_foreign},
     [SQL_CON_EXCLUDE] = {"ADD EXCLUDE", NULL},

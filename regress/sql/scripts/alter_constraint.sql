@@ -84,3 +84,14 @@ alter table c add primary key (id), add primary key (a);
 rollback;
 select * from p;
 drop table c, p;
+
+-- A primary key is replaced, in whichever order that is written.
+create table rk (a int, b int);
+alter table rk add primary key (a);
+alter table rk add primary key (b);
+alter table rk add primary key (b), drop constraint rk_pkey;
+insert into rk values (1, 1), (1, 2);
+insert into rk values (2, 2);
+alter table rk drop constraint rk_pkey, add primary key (b, a);
+insert into rk values (2, 2);
+drop table rk;

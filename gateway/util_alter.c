@@ -133,8 +133,14 @@ use_index(struct altering *x, const struct sql_constraint *c)
 	      : ERR(x->a, ERRCODE_UNDEFINED_OBJECT,
 		    "index \"%s\" does not exist", c->using_index);
 	use->primary = c->kind == SQL_CON_PRIMARY_KEY;
-	if (!e && use->primary)
+	if (!e && use->primary) {
+		struct cl_primary old;
+
 		e = check_not_null(x, &o->u.index);
+		/* Either is an error; this one is PostgreSQL's, too. */
+		if (e && cl_table_primary(x->p->env.catalog, x->t, &old))
+			return gw_second_key(x->a, x->t);
+	}
 	if (e)
 		return err_at(e, c->position);
 	use->index = o->id;

@@ -1,6 +1,7 @@
 /* Portals: a bound statement and how far its result has been sent. */
 #include "gateway/access.h"
 #include "gateway/ddl.h"
+#include "gateway/reads.h"
 #include "gateway/rowlocks.h"
 #include "gateway/session_int.h"
 
@@ -517,12 +518,15 @@ gw_portal_run(
 {
 	struct gw_rowlocks *locks = s->locks;
 	uint32_t before = locks ? gw_rowlocks_savepoint(locks) : 0;
+	uint32_t scans = gw_reads_scans(s->reads);
 	struct err *e;
 
 	*more = false;
 	if (!p->st->stmt || p->done)
 		return NULL;
 	e = partly(p, run(s, p, max_rows, more));
+	if (e && gw_reads_scans(s->reads) > scans)
+		e = gw_reads_blame(s->reads, &p->stmt, p->arena, e);
 	p->failed = e != NULL;
 	if (!e && p->idle && wants_none(p) && locks && locks == s->locks)
 		gw_rowlocks_back(locks, before);

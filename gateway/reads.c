@@ -1,6 +1,7 @@
 #include "gateway/reads_int.h"
 
 #include "base/mutate.h"
+#include "cluster/key.h"
 #include "cluster/row.h"
 #include "gateway/source_int.h"
 #include "gateway/staged.h"
@@ -125,6 +126,7 @@ gw_reads_range(struct gw_reads *r, const struct sql_scan_req *what)
 	for (uint32_t i = 0; i < what->n_places; i++)
 		x->places[i] = arena_str(r->arena, what->places[i]);
 	x->reverse = what->reverse;
+	buf_init(&x->last, r->arena);
 	if (what->filter) {
 		buf_init(&filter, r->arena);
 		ex_encode(&filter, what->filter);
@@ -201,32 +203,6 @@ look_at_rows(struct looking *l, const struct gw_reads *r, struct list **at)
 	return e;
 }
 
-/* The first rows in order, as many as came. */
-static struct err *
-first_rows(struct looking *l, struct arena *a, const struct sql_scan_req *what,
-    uint64_t *digest)
-{
-	const struct sql_source_ops *ops = l->src->ops;
-	struct arena *row_arena = arena_new(a, "row");
-	struct sql_scan *sc;
-	struct err *e;
-	bool more = true;
-
-	TRY(ops->scan_open(l->src, a, what, &sc));
-	do {
-		struct sql_row row;
-
-		arena_reset(row_arena);
-		e = ops->scan_next(sc, row_arena, &row, &more);
-		if (!e && more)
-			*digest += cl_row_digest(row.key, 0, row.stamp);
-	} while (!e && more);
-	if (e)
-		e = err_copy(a, e);
-	ops->scan_close(sc);
-	return e;
-}
-
 /* The rows that came, once more. If the filter fails now, it is on a row that
  * was not so then. */
 static struct err *
@@ -236,27 +212,29 @@ same_rows(struct looking *l, struct arena *a, const struct gw_read_range *r,
 	uint64_t digest = 0;
 	struct err *e = NULL;
 
-	if (r->whole) {
+	if (!r->whole && r->reverse)
+		what.start = buf_view(&r->last);
+	else if (!r->whole)
+		what.end = cl_key_after(a, buf_view(&r->last));
+	if (r->whole || r->n)
 		e = gw_scan_digest(l->src, a, &what, &digest);
-	} else if (r->n) {
-		what.ordered = true;
-		what.limit = r->n;
-		e = first_rows(l, a, &what, &digest);
-	}
 	l->same = !e && digest == r->digest;
 	return gw_reads_filter_failed(&what, e) ? NULL : e;
 }
 
-/* There is still a row that the filter fails on. */
+/* The filter still fails as it did: its message may tell of a row's values. */
 static struct err *
-same_failure(
-    struct looking *l, struct arena *a, const struct sql_scan_req *what)
+same_failure(struct looking *l, struct arena *a, const struct gw_read_range *r,
+    const struct sql_scan_req *what)
 {
 	uint64_t digest;
 	struct err *e = gw_scan_digest(l->src, a, what, &digest);
 
-	l->same = gw_reads_filter_failed(what, e);
-	return l->same ? NULL : e;
+	if (e && !gw_reads_filter_failed(what, e))
+		return e;
+	l->same = e && err_is(e, r->failed->sqlstate) &&
+		  strcmp(e->message, r->failed->message) == 0;
+	return NULL;
 }
 
 static struct err *
@@ -287,7 +265,7 @@ look_at_range(struct looking *l, struct arena *a, const struct gw_read_range *r)
 		TRY(ex_decode(a, r->filter, &filter));
 	what.filter = filter;
 	TRY(same_rows(l, a, r, what));
-	return l->same && r->failed ? same_failure(l, a, &what) : NULL;
+	return l->same && r->failed ? same_failure(l, a, r, &what) : NULL;
 }
 
 static struct err *
@@ -514,6 +492,28 @@ gw_reads_verify(struct gw_reads *r, struct gw_stmt *s, struct arena *a)
 	s->as_role = role;
 	s->consistency = consistency;
 	return e || same ? e : gw_reads_changed(a);
+}
+
+uint32_t
+gw_reads_scans(const struct gw_reads *r)
+{
+	return r ? r->n_ranges : 0;
+}
+
+struct err *
+gw_reads_blame(
+    struct gw_reads *r, struct gw_stmt *s, struct arena *a, struct err *e)
+{
+	struct err *changed;
+
+	/* Violations of cardinality and of constraints. */
+	if (r->full || (strncmp(e->sqlstate, "21", 2) != 0 &&
+			   strncmp(e->sqlstate, "23", 2) != 0))
+		return e;
+	changed = gw_reads_verify(r, s, a);
+	return changed && err_is(changed, ERRCODE_SERIALIZATION_FAILURE)
+		   ? changed
+		   : e;
 }
 
 /* ---- as conditions ---- */

@@ -52,5 +52,13 @@ size_t gw_reads_bytes(const struct gw_reads *r);
  * was so at one moment then, that at which this began. */
 struct err *gw_reads_verify(
     struct gw_reads *r, struct gw_stmt *s, struct arena *a);
+/* How many scans there were so far; r may be NULL. */
+uint32_t gw_reads_scans(const struct gw_reads *r);
+/* For a statement that has scanned, and failed with `e`. Without a snapshot it
+ * may have met a row twice, or rows that never were there together: if `e`
+ * could come of that, and something has changed, the answer is 40001; else `e`.
+ */
+struct err *gw_reads_blame(
+    struct gw_reads *r, struct gw_stmt *s, struct arena *a, struct err *e);
 
 #endif

@@ -29,11 +29,12 @@ struct gw_read_range {
 	uint32_t n_places;
 	struct str filter; /* encoded */
 	bool reverse;
-	/* Rows so far. Not whole: these are the first ones in order. */
+	/* Rows so far. Not whole: these are all in order up to `last`. */
 	uint64_t n;
 	bool whole;
 	uint64_t digest;
-	bool failed; /* its filter, on a row behind these */
+	struct buf last;
+	const struct err *failed; /* its filter, on a row behind these */
 };
 
 /* The columns of an open table, as all statements that read it knew them. */

@@ -95,10 +95,13 @@ reads_scan_next(
 		return e;
 	if (e) {
 		/* That tells of a row, too, and the transaction may go on. */
-		r->failed = gw_reads_filter_failed(&sc->req, e);
+		if (gw_reads_filter_failed(&sc->req, e))
+			r->failed = err_copy(sc->rs->reads->arena, e);
 	} else if (*more) {
 		r->n++;
 		r->digest += cl_row_digest(row->key, 0, row->stamp);
+		r->last.len = 0;
+		buf_str(&r->last, row->order);
 	} else {
 		r->whole = !limit || r->n < limit;
 	}

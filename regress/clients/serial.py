@@ -13,6 +13,7 @@ from psycopg2 import errors, extensions
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)),
                                 "..", "lib"))
 from claims import check, claim, equal, main  # noqa: E402
+from sessions import Later  # noqa: E402
 
 SERIALIZABLE = extensions.ISOLATION_LEVEL_SERIALIZABLE
 REPEATABLE_READ = extensions.ISOLATION_LEVEL_REPEATABLE_READ
@@ -170,6 +171,49 @@ def a_row_that_made_a_statement_fail_was_read():
                 commits(b, "update ser_told set n = 5 where id = 1")]
         equal((sql, ends), (sql, [True, False]))
         run(watch, "update ser_told set n = 0")
+
+
+@claim
+def what_an_error_said_of_a_row_was_read():
+    for now in "def", "99999999999", "1":
+        watch = table("ser_said", "id int primary key, s text", [(1, "abc")])
+        table("ser_said2", "id int primary key", [])
+        a, b = connect(), connect()
+        fails(a, "select id from ser_said where s::int = 1")
+        run(a, "insert into ser_said2 values (1)")
+        check(commits(b, "select id from ser_said2",
+                      "update ser_said set s = '%s'" % now))
+        check(not commits(a), "it saw abc, and came after", now)
+        watch.close()
+
+
+@claim
+def a_failure_deep_in_a_table_is_no_change():
+    watch = table("ser_deep", "id int primary key, n int, pad text", [])
+    run(watch, "insert into ser_deep select g, g - 900, repeat('x', 3000) "
+        "from generate_series(1, 1200) g")
+    for _ in range(10):
+        a = connect()
+        fails(a, "select * from ser_deep where 1 / n < 9")
+        check(commits(a))
+        a.close()
+
+
+@claim
+def a_row_that_moves_in_an_index_is_no_duplicate():
+    watch = table("ser_from", "id int, x int, pad text", [])
+    table("ser_to", "id int primary key, pad text", [])
+    run(watch, "create index on ser_from (x)")
+    run(watch, "insert into ser_from select g, g, repeat('x', 3000) "
+        "from generate_series(1, 2000) g")
+    a = connect()
+    later = Later(a, "insert into ser_to select id, pad from ser_from where x > 0 "
+                  "and (id <> 2 or pg_sleep(1) is not null)")
+    check(later.waits(), "the scan is over")
+    run(watch, "update ser_from set x = 9999 where x = 1")
+    e = later.end()
+    check(e is None or isinstance(e, errors.SerializationFailure), repr(e))
+    a.close()
 
 
 @claim

@@ -244,4 +244,8 @@ struct gw_role_change {
 struct err *gw_ddl_alter_role(
     struct gw_stmt *s, struct arena *a, const struct gw_role_change *change);
 
+/* For rows of no table: hands out the slots of the cluster's own placement,
+ * unless a table has done so. It is no definition to the statement's block. */
+struct err *gw_ddl_default_slots(const struct gw_stmt *s, struct arena *a);
+
 #endif

@@ -123,6 +123,34 @@ gw_place_default(struct gw_change *ch)
 	return NULL;
 }
 
+static bool
+default_has_slots(const struct cl_catalog *c)
+{
+	const struct cl_placement *p =
+	    cl_catalog_placement(c, CL_PLACEMENT_DEFAULT);
+
+	return p && p->n_slots;
+}
+
+static struct err *
+decide_default(struct gw_change *ch, void *arg)
+{
+	(void)arg;
+	ch->nothing = default_has_slots(ch->catalog);
+	return ch->nothing ? NULL : gw_place_default(ch);
+}
+
+struct err *
+gw_ddl_default_slots(const struct gw_stmt *s, struct arena *a)
+{
+	struct gw_stmt own = *s;
+
+	if (default_has_slots(gw_catalog_now(s->worker->catalog)))
+		return NULL;
+	own.settle = NULL;
+	return gw_change_run(&own, a, decide_default, NULL);
+}
+
 /* ---- moves ---- */
 
 /* The table's own one that is to come, or the one that it is in. */

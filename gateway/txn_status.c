@@ -12,6 +12,7 @@
  * no value then, and gets one with the rest: if that never comes, nobody can
  * say that all of it was committed, nor that nothing was. */
 #include "expr/table.h"
+#include "gateway/ddl.h"
 #include "gateway/overlay.h"
 #include "gateway/rowlocks.h"
 #include "gateway/session_int.h"
@@ -164,6 +165,7 @@ gw_session_txn_id(void *arg, struct arena *a, uint8_t id[16])
 		return ERR(a, ERRCODE_NO_ACTIVE_SQL_TRANSACTION,
 		    "skaidb.txn_id() can only be used in transaction blocks");
 	if (s->txn_named == GW_TXN_UNNAMED) {
+		TRY(gw_ddl_default_slots(s->stmt, a));
 		new_id(s, s->txn_id);
 		TRY(lock_row(s, s->stmt, a));
 		s->txn_named = GW_TXN_NAMED;
@@ -274,12 +276,20 @@ gw_session_txn_status(
 {
 	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
 	uint64_t now = world_wall_us(s->world) / 1000, begun = ms_of(id);
+	bool standby = gw_settings_derived(s->settings)->standby;
+	struct gw_route to;
 	struct gw_stmt own;
 	struct gw_ops ops;
 	struct err *e;
 
 	*out = "unknown";
 	if (!s->stmt || begun > now + 60000)
+		return NULL;
+	/* Before the first id there may be no place for outcomes. */
+	if (!standby)
+		TRY(gw_ddl_default_slots(s->stmt, a));
+	else if (!gw_route_slot(
+		     gw_catalog_now(s->w->catalog), outcomes.placement, 0, &to))
 		return NULL;
 	/* A session of its own: the one that asks may be in that transaction.
 	 */
@@ -289,10 +299,7 @@ gw_session_txn_status(
 	own.as_role = 0;
 	own.consistency = CL_QUORUM;
 	own.locks = gw_rowlocks_new(s->w, &ops);
-	e = status(&own, a, id,
-	    begun + RETENTION_MS < now ||
-		gw_settings_derived(s->settings)->standby,
-	    out);
+	e = status(&own, a, id, begun + RETENTION_MS < now || standby, out);
 	gw_rowlocks_end(own.locks);
 	return e;
 }

@@ -12,6 +12,7 @@ from claims import check, claim, equal, main, wait_for
 
 import psycopg2
 
+NOBODY = "00000000-0000-7000-8000-000000000000"  # no transaction's id
 place = port = None
 
 
@@ -82,6 +83,24 @@ def a_dead_node_is_started_beside_others_that_said_much():
     up("--nodes", "3")
     equal(query("select count(*) from skaidb.groups where leader is null"),
           [(0,)])
+
+
+@claim
+def outcomes_need_no_table_with_the_default_placement():
+    for first in "begin; select skaidb.txn_id(); end", "select skaidb.txn_status('%s')" % NOBODY:
+        start("--stop")
+        up("--reset")
+        c = psycopg2.connect(host="127.0.0.1", port=port, user="postgres",
+                             options="-c statement_timeout=20s")
+        c.autocommit = True
+        q = c.cursor()
+        q.execute("create table own (id int primary key) with (nodes = ['skai1'])")
+        q.execute(first)
+        q.execute("begin; insert into own values (1); select skaidb.txn_id()")
+        ask_status = "select skaidb.txn_status('%s')" % q.fetchone()
+        q.execute("commit")
+        equal(query(ask_status), [("committed",)])
+        c.close()
 
 
 @claim

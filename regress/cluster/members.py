@@ -317,6 +317,9 @@ def the_loss_of_a_zone_loses_nothing():
         cluster.wait_works()
     second = [join("--zone=" + zone) for zone in "abc"]
     still()
+    wait_for(lambda: not cluster.query(
+        "select 1 from skaidb.groups where members not like '%,%'"), 60,
+             "groups of the dropped table with one copy are gone")
     zones = {str(r[0]): r[3] for r in cluster.query("show cluster")}
     for (members,) in cluster.query(
             "select members from skaidb.groups where placement > 0"):

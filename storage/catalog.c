@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "base/log.h"
+#include "base/mutate.h"
 #include "cluster/key.h"
 #include "storage/config.h"
 #include "storage/fill.h"
@@ -157,6 +158,23 @@ void
 st_catalog_learn(struct st_node *n)
 {
 	n->catalog.holds = true;
+}
+
+bool
+st_catalog_takes_part(struct st_node *n)
+{
+	const struct cl_placement *p =
+	    cl_catalog_placement(n->catalog.snap, CL_PLACEMENT_CATALOG);
+	const struct st_group *g = st_group_find(n, CL_PLACEMENT_CATALOG, 0);
+
+	if (!n->catalog.holds)
+		return false;
+	if (!p || !p->n_slots || !g || !st_group_loaded(g) || n->id.rebuilds ||
+	    mutate("former_voter_believed"))
+		return true;
+	/* Of the snapshot and the log the newer one knows. */
+	return g->last >= cl_catalog_version(n->catalog.snap) ||
+	       cl_slot_has(&p->slots[0], n->id.member);
 }
 
 static void
@@ -436,7 +454,8 @@ st_catalog_addrs(struct st_node *n, struct arena *a)
 	const struct cl_placement *p =
 	    cl_catalog_placement(n->catalog.snap, CL_PLACEMENT_CATALOG);
 	const struct st_group *g = st_group_find(n, CL_PLACEMENT_CATALOG, 0);
-	uint32_t leader = g && st_group_loaded(g) ? g->leader : 0;
+	uint32_t leader =
+	    g && st_group_loaded(g) && st_catalog_takes_part(n) ? g->leader : 0;
 	struct buf b;
 
 	buf_init(&b, a);

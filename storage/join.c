@@ -111,10 +111,11 @@ propose(struct st_node *n, struct arena *a, struct cl_propose *m,
 	st_propose_own(n, a, m);
 	do {
 		struct str list = addresses(n, a), addr;
+		bool own = st_catalog_takes_part(n);
 
-		if (n->catalog.holds && propose_to(n, a, STR(""), m, out))
+		if (own && propose_to(n, a, STR(""), m, out))
 			return NULL;
-		if (n->catalog.holds && out->leader &&
+		if (own && out->leader &&
 		    (addr = st_link_addr(n, out->leader)).len &&
 		    propose_to(n, a, addr, m, out))
 			return NULL;
@@ -390,7 +391,7 @@ check_join(struct st_node *n, struct arena *a, const struct cl_join *m)
 	struct st_refusal why = {CL_REFUSE_LEADER, 0};
 	struct err *e;
 
-	if (!n->catalog.holds ||
+	if (!st_catalog_takes_part(n) ||
 	    !st_group_lead(n, st_catalog_gid, 0,
 		world_mono_us(n->world) + FRESH_US, &why)) {
 		struct str list = st_catalog_addrs(n, a), addr;
@@ -570,7 +571,7 @@ leads_catalog(struct st_node *n, uint64_t deadline_us, struct st_refusal *why)
 	struct st_ballot ballot;
 
 	*why = (struct st_refusal){CL_REFUSE_LEADER, 0};
-	if (!n->catalog.holds)
+	if (!st_catalog_takes_part(n))
 		return false;
 	g = st_group_lead(n, st_catalog_gid, 0, deadline_us, why);
 	if (!g)

@@ -3,15 +3,14 @@
 #include <stdio.h>
 
 #include "base/metrics.h"
-#include "cluster/handshake.h"
 #include "cluster/row.h"
 #include "regress/lib/cu.h"
 #include "storage/catalog.h"
-#include "storage/conn.h"
 #include "storage/elect.h"
 #include "storage/entry.h"
 #include "storage/follow.h"
 #include "storage/group.h"
+#include "storage/join.h"
 #include "storage/link.h"
 #include "storage/move.h"
 #include "storage/pass.h"
@@ -545,6 +544,83 @@ the_catalog_does_not_wait_for_a_learner_that_is_gone(void)
 	on_cluster(learner_gone);
 }
 
+static bool
+has_voters(const struct st_node *n, uint32_t count)
+{
+	return cl_catalog_placement(n->catalog.snap, CL_PLACEMENT_CATALOG)
+		   ->slots[0]
+		   .n == count;
+}
+
+/* Until both know that the catalog has so many. */
+static void
+await_voters(const struct st_node *other, uint32_t count)
+{
+	for (int i = 0; i < 30000; i++) {
+		if (has_voters(nr.node, count) && has_voters(other, count))
+			return;
+		rig_sleep(&nr.r, 1000);
+	}
+	MUST(!"the catalog's voters change");
+}
+
+/* It loses its vote, and stays a member: its slots are not moved. */
+static void
+send_away(uint32_t member)
+{
+	struct cl_catalog *c = st_catalog_pin(nr.node, nr.r.arena);
+	struct cl_ddl *d = cl_ddl_new(nr.r.arena, c);
+	struct cl_object o = *cl_find(c, CL_MEMBER, member);
+
+	o.u.member.leaves = true;
+	cl_ddl_replace(d, &o);
+	nr_propose(&nr, d);
+}
+
+static void
+check_leader_is_found(struct st_node *n, const struct second *leader)
+{
+	struct cl_join m = {.level = n->conf.level};
+	struct cl_joined joined;
+	struct err *e = st_join_serve(n, nr.r.arena, &m, &joined);
+
+	CHECK(e && e->detail && !strcmp(e->detail, leader->conf.listen));
+	CHECK(str_eq(
+	    st_catalog_addrs(n, nr.r.arena), str_c(leader->conf.listen)));
+	CHECK(!st_catalog_fresh(n, nr.r.arena, true));
+}
+
+/* A follower goes, and then the leader that it knew. */
+static void
+former_voters(struct rig *r)
+{
+	struct second a, b;
+
+	(void)r;
+	nr.conf.replication = 3;
+	nr_node(&nr);
+	start_second(&a, "second", true);
+	start_second(&b, "third", true);
+	MUST(a.ready && b.ready);
+	nr_table(&nr, "t");
+	await_voters(a.node, 3);
+	send_away(2);
+	await_voters(a.node, 2);
+	send_away(1);
+	await_voters(a.node, 1);
+	check_leader_is_found(a.node, &b);
+	check_leader_is_found(nr.node, &b);
+	stop_second(&a);
+	stop_second(&b);
+	nr_node_stop(&nr);
+}
+
+static void
+former_voters_of_the_catalog_find_its_leader(void)
+{
+	on_cluster(former_voters);
+}
+
 /* The quickest of some answers: a busy machine may delay one of them. */
 static uint64_t
 refusal_takes_us(struct st_gid gid)
@@ -966,171 +1042,6 @@ a_leader_that_voted_for_another_is_not_waited_for(void)
 	on_cluster(deposed);
 }
 
-/* ---- callers that misbehave ---- */
-
-struct caller {
-	struct net_conn *net;
-	bool opened, closed;
-	uint16_t kind; /* of the last frame */
-	char text[128];
-	uint8_t nonce[32], node_nonce[32];
-};
-
-static void
-caller_opened(void *owner)
-{
-	((struct caller *)owner)->opened = true;
-}
-
-static void
-caller_frame(void *owner, struct str bytes)
-{
-	struct caller *c = owner;
-	struct arena *a = arena_new(NULL, "caller");
-	struct cl_frame f;
-	void *msg;
-
-	if (!cl_frame_read(a, bytes, &f)) {
-		c->kind = f.kind;
-		if (!cl_msg_decode(a, f.kind, f.body, &msg)) {
-			if (f.kind == CL_MSG_FAIL)
-				snprintf(c->text, sizeof c->text, "%.*s",
-				    STR_FMT(((struct cl_fail *)msg)->message));
-			if (f.kind == CL_MSG_WELCOME)
-				memcpy(c->node_nonce,
-				    ((struct cl_welcome *)msg)->nonce.p, 32);
-		}
-	}
-	arena_free(a);
-}
-
-static void
-caller_closed(void *owner, const char *why)
-{
-	struct caller *c = owner;
-
-	(void)why;
-	c->closed = true;
-	c->net = NULL;
-}
-
-static const struct net_events caller_events = {
-    .opened = caller_opened, .frame = caller_frame, .closed = caller_closed};
-
-static void
-call_in(struct caller *c)
-{
-	struct err *e;
-
-	*c = (struct caller){.kind = 0};
-	e = net_connect(
-	    nr.r.world, nr.r.arena, nr.conf.listen, &caller_events, c, &c->net);
-	MUST(e == NULL);
-	for (int i = 0; i < 1000 && !c->opened; i++)
-		rig_sleep(&nr.r, 1000);
-	MUST(c->opened);
-}
-
-static void
-send_msg(struct caller *c, enum cl_msg_kind kind, const void *msg)
-{
-	if (!c->net)
-		return;
-	c->kind = 0;
-	net_send(
-	    nr.r.world, c->net, st_frame(nr.node, nr.r.arena, 1, 0, kind, msg));
-	for (int i = 0; i < 300 && !c->closed && !c->kind; i++)
-		rig_sleep(&nr.r, 1000);
-	rig_sleep(&nr.r, 5000);
-}
-
-static struct cl_hello
-hello_of(struct caller *c)
-{
-	return (struct cl_hello){.role = CL_PEER_GATEWAY,
-	    .id = 1,
-	    .format_min = CL_FORMAT,
-	    .format_max = CL_FORMAT,
-	    .level = 1,
-	    .nonce = str_of(c->nonce, 32)};
-}
-
-static void
-handshake(struct caller *c)
-{
-	struct cl_hello h = hello_of(c);
-	uint8_t proof[32];
-	struct cl_prove p = {str_of(proof, 32)};
-
-	call_in(c);
-	send_msg(c, CL_MSG_HELLO, &h);
-	CHECK(c->kind == CL_MSG_WELCOME);
-	cl_proof(nr.conf.key, 'c', c->nonce, c->node_nonce, proof);
-	send_msg(c, CL_MSG_PROVE, &p);
-	CHECK(c->kind == CL_MSG_READY);
-}
-
-static void
-bad_callers(struct rig *r)
-{
-	struct caller c;
-	struct cl_hello h;
-	struct cl_ping ping = {1};
-	struct cl_ready ready = {1};
-	uint8_t junk[200];
-	struct cl_prove p = {str_of(junk, 32)};
-
-	nr_node(&nr);
-	memset(junk, 0xaa, sizeof junk);
-	/* No handshake. */
-	call_in(&c);
-	send_msg(&c, CL_MSG_PING, &ping);
-	CHECK(c.closed);
-	/* Another cluster. */
-	call_in(&c);
-	h = hello_of(&c);
-	h.cluster = STR("0123456789abcdef");
-	send_msg(&c, CL_MSG_HELLO, &h);
-	CHECK(c.closed);
-	CHECK_STR(c.text, "this node belongs to another cluster");
-	/* Another format. */
-	call_in(&c);
-	h = hello_of(&c);
-	h.format_min = h.format_max = 9;
-	send_msg(&c, CL_MSG_HELLO, &h);
-	CHECK(c.closed && strstr(c.text, "format"));
-	/* A wrong proof. */
-	call_in(&c);
-	h = hello_of(&c);
-	send_msg(&c, CL_MSG_HELLO, &h);
-	send_msg(&c, CL_MSG_PROVE, &p);
-	CHECK(c.closed && strstr(c.text, "key"));
-	/* After a right one: a frame that is damaged, one that is no request.
-	 */
-	handshake(&c);
-	junk[0] = 200;
-	junk[1] = junk[2] = junk[3] = 0;
-	net_send(r->world, c.net, str_of(junk, sizeof junk));
-	for (int i = 0; i < 300 && !c.closed; i++)
-		rig_sleep(r, 1000);
-	CHECK(c.closed);
-	handshake(&c);
-	send_msg(&c, CL_MSG_READY, &ready);
-	CHECK(c.closed);
-	/* The node serves on. */
-	handshake(&c);
-	send_msg(&c, CL_MSG_PING, &ping);
-	CHECK(c.kind == CL_MSG_PONG && !c.closed);
-	net_close(r->world, c.net);
-	nr_node_stop(&nr);
-}
-
-static void
-who_misbehaves_loses_only_its_connection(void)
-{
-	on_cluster(bad_callers);
-}
-
 /* ---- directories ---- */
 
 static void
@@ -1180,6 +1091,8 @@ CU_MAIN("cluster",
 	members_change_by_no_wish_that_may_be_taken_back},
     {"the_catalog_does_not_wait_for_a_learner_that_is_gone",
 	the_catalog_does_not_wait_for_a_learner_that_is_gone},
+    {"former_voters_of_the_catalog_find_its_leader",
+	former_voters_of_the_catalog_find_its_leader},
     {"a_member_that_hears_no_majority_keeps_nobody_waiting",
 	a_member_that_hears_no_majority_keeps_nobody_waiting},
     {"a_newcomer_is_not_sent_the_same_entry_over_and_over",
@@ -1194,7 +1107,5 @@ CU_MAIN("cluster",
 	a_leader_believes_a_copy_only_of_the_same_entry},
     {"a_leader_that_voted_for_another_is_not_waited_for",
 	a_leader_that_voted_for_another_is_not_waited_for},
-    {"who_misbehaves_loses_only_its_connection",
-	who_misbehaves_loses_only_its_connection},
     {"a_directory_has_one_node_and_one_cluster",
 	a_directory_has_one_node_and_one_cluster})

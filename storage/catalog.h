@@ -35,9 +35,9 @@ void st_catalog_applied(struct st_node *n, struct st_group *g, uint64_t upto);
 void st_catalog_learn(struct st_node *n);
 /* In the start fiber: finds out whether it has one. */
 void st_catalog_held(struct st_node *n);
-/* Has it one that may lead, or know who does? A voter that is taken out gets no
- * more entries, perhaps not even the one that says so: its copy names the
- * leader of that time for ever. */
+/* Has this node a copy of the catalog group that may lead, or know who does? A
+ * voter that is taken out gets no more entries, perhaps not even the one that
+ * says so: its copy names the leader of that time for ever. */
 bool st_catalog_takes_part(struct st_node *n);
 /* Objects from a page of another node. */
 struct err *st_catalog_adopt(struct st_node *n, struct arena *a,

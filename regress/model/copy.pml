@@ -2,7 +2,8 @@
  * A copy that is made anew, between leaders of different ballots (doc/replication.md,
  * "Copies made anew").  It takes the state of whichever leader it reaches, and leader
  * and copy tell each other what is committed without a majority being asked.  Still
- * no two members commit different entries at one index.
+ * no two members commit different entries at one index.  And a voter to whom no entries
+ * can be sent any more can take the state instead: the leader may have nobody else.
  *
  * Each rule has a name here and is in force unless the model is made with -D and
  * that name; README.md says what each stands for.
@@ -153,10 +154,44 @@ inline learn(i, k)
 	}
 }
 
+/* ---- a voter that is behind ---- */
+
+#ifdef UP_TO_DATE
+#define KEEPS(j, i, k)                                                         \
+	(TOP(j) > m[i].log[k] || (TOP(j) == m[i].log[k] && m[j].last > k))
+#endif
+#ifdef BY_LENGTH
+#define KEEPS(j, i, k) (m[j].last > k)
+#endif
+#ifdef ANY_STATE
+#define KEEPS(j, i, k) false
+#endif
+#if !defined(KEEPS)
+#define KEEPS(j, i, k) (m[j].last > k && SAME(i, j, k))
+#endif
+/* The leader may be deposed, and may have cut its log up to k. */
+inline replace(i, j, k)
+{
+	d_step {
+		m[i].leads && k <= m[i].committed && k >= m[j].committed &&
+		    !m[j].leads ->
+		if
+		:: KEEPS(j, i, k) -> assert(HAS(j, i, k))
+		:: else ->
+			printf("%d adopts the state of %d at %d\n", j, i, k);
+			follow(j, m[i].log[k]);
+			overwrite(j, i, 1, k);
+			commit(j, k)
+		fi
+	}
+}
+
 #define AT(i, j, l, k)                                                         \
 	:: send(i, j, k)                                                       \
 	:: send(i, l, k)                                                       \
 	:: send(i, LEARNER, k)                                                 \
+	:: replace(i, j, k)                                                    \
+	:: replace(i, l, k)                                                    \
 	:: adopt(i, k)                                                         \
 	:: page(i, k)                                                          \
 	:: learn(i, k)

@@ -1,17 +1,19 @@
 #include "gateway/t/bench_world.h"
 
-#include <stdio.h>
-#include <stdlib.h>
-#include <unistd.h>
-
-#include "base/world_real.h"
 #include "expr/table.h"
 #include "gateway/ddl.h"
 #include "regress/lib/cu.h"
+#include "regress/sim/world_sim.h"
+
+/* Of virtual time: no test needs it all. */
+#define PATIENCE_US 1000000000u
 
 struct run {
 	struct bench bench;
+	struct fake_shape shape;
+	void (*tune)(struct bench *b);
 	void (*body)(struct bench *b);
+	bool over;
 };
 
 static void
@@ -37,7 +39,33 @@ run_fiber(void *arg)
 	bench_stmt(b, 5000000);
 	r->body(b);
 	gw_worker_stop(b->worker);
-	world_real_stop(b->world);
+	r->over = true;
+}
+
+static void
+boot(void *arg, struct world *w)
+{
+	struct run *r = arg;
+	struct bench *b = &r->bench;
+
+	b->world = w;
+	b->arena = arena_new(w->arena, "bench");
+	fake_store_init(&b->store, w, &r->shape);
+	gw_conf_defaults(&b->conf);
+	b->conf.seeds = b->store.nodes[0]->addr;
+	b->conf.peer.key = b->store.secret;
+	if (r->tune)
+		r->tune(b);
+	b->worker = gw_worker_new(w, &b->conf, 0, 1);
+	fiber_spawn(w, "test", FIBER_STACK_GATEWAY, run_fiber, r);
+}
+
+static void
+gone(void *arg)
+{
+	struct run *r = arg;
+
+	cl_catalog_unref(r->bench.store.catalog);
 }
 
 void
@@ -51,30 +79,18 @@ void
 bench_copies(uint32_t nodes, uint32_t copies, void (*tune)(struct bench *b),
     void (*body)(struct bench *b))
 {
-	struct run r = {.body = body};
-	struct bench *b = &r.bench;
-	char dir[] = "/tmp/skaidb-gw-XXXXXX";
-	struct fake_shape shape = {dir, nodes, copies};
+	struct run r = {.shape = {nodes, copies}, .tune = tune, .body = body};
+	const struct sim_host_opts host = {
+	    .name = FAKE_HOST, .boot = boot, .gone = gone, .arg = &r};
+	/* Always one seed: with some, a send is under way when a test's
+	 * deadline comes, and then "unknown" is as right as the refusal it
+	 * waits for. */
+	struct sim *sim = sim_new(1);
 
-	MUST(mkdtemp(dir) != NULL);
-	b->world = world_real_new("test", NULL);
-	b->arena = arena_new(b->world->arena, "bench");
-	fake_store_init(&b->store, b->world, &shape);
-	gw_conf_defaults(&b->conf);
-	b->conf.seeds = b->store.nodes[0]->addr;
-	b->conf.peer.key = b->store.secret;
-	if (tune)
-		tune(b);
-	b->worker = gw_worker_new(b->world, &b->conf, 0, 1);
-	fiber_spawn(b->world, "test", FIBER_STACK_GATEWAY, run_fiber, &r);
-	world_real_run(b->world);
-	for (uint32_t i = 0; i < b->store.n_nodes; i++) {
-		if (b->store.nodes[i]->listener)
-			net_unlisten(b->world, b->store.nodes[i]->listener);
-	}
-	cl_catalog_unref(b->store.catalog);
-	world_real_free(b->world);
-	(void)rmdir(dir);
+	sim_boot(sim_host_new(sim, &host));
+	sim_run(sim, PATIENCE_US, &r.over);
+	CHECK(r.over);
+	sim_free(sim);
 }
 
 void

@@ -1,5 +1,6 @@
-/* Runs a test's body in a fiber of a real world, with fake nodes and a worker
- * that follows their catalog. */
+/* Runs a test's body in a fiber, with fake nodes and a worker that follows
+ * their catalog. Time is virtual: what a deadline meets does not depend on how
+ * busy the machine is. */
 #ifndef GATEWAY_T_BENCH_WORLD_H
 #define GATEWAY_T_BENCH_WORLD_H
 

@@ -1,7 +1,6 @@
 #include <stdio.h>
 
 #include "base/mutate.h"
-#include "base/world_real.h"
 #include "expr/table.h"
 #include "gateway/commit.h"
 #include "gateway/overlay_source.h"

@@ -192,12 +192,11 @@ static void
 boot(void *arg, struct world *w)
 {
 	struct rig *r = arg;
-	struct fake_shape shape = {"", 1, 1};
+	struct fake_shape shape = {1, 1};
 	struct stream *server;
 
 	r->world = w;
 	r->arena = arena_new(w->arena, "test");
-	/* The host is named as its node's address begins. */
 	fake_store_init(&r->store, w, &shape);
 	gw_conf_defaults(&r->conf);
 	r->conf.seeds = r->store.nodes[0]->addr;
@@ -222,9 +221,9 @@ in_rig(void (*body)(struct rig *r))
 {
 	struct rig r = {.sim = sim_new(1), .body = body};
 
-	sim_boot(sim_host_new(
-	    r.sim, &(struct sim_host_opts){
-		       .name = "unix", .boot = boot, .gone = gone, .arg = &r}));
+	sim_boot(sim_host_new(r.sim,
+	    &(struct sim_host_opts){
+		.name = FAKE_HOST, .boot = boot, .gone = gone, .arg = &r}));
 	sim_run(r.sim, PATIENCE_US, &r.over);
 	CHECK(r.over);
 	sim_free(r.sim);

@@ -1019,13 +1019,13 @@ fake_node_start(struct fake_node *n)
 }
 
 static struct fake_node *
-node_new(struct fake_store *s, const char *dir, uint32_t member)
+node_new(struct fake_store *s, uint32_t member)
 {
 	struct fake_node *n = NEW(s->arena, struct fake_node);
 
 	n->store = s;
 	n->member = member;
-	n->addr = arena_printf(s->arena, "unix:%s/node-%u", dir, member);
+	n->addr = arena_printf(s->arena, FAKE_HOST ":%u", member);
 	list_init(&n->conns);
 	fake_node_start(n);
 	s->nodes[s->n_nodes++] = n;
@@ -1070,11 +1070,11 @@ fake_store_init(
 	s->results = map_new(s->arena);
 	s->txns = map_new(s->arena);
 	s->stamp = CL_STAMP_OF_MS(world_wall_us(w) / 1000);
-	how.addr = str_c(node_new(s, shape->dir, 1)->addr);
+	how.addr = str_c(node_new(s, 1)->addr);
 	cl_catalog_bootstrap(s->arena, &how, &p);
 	store_apply(s, &p);
 	for (uint32_t i = 2; i <= shape->nodes; i++)
-		store_grow(s, node_new(s, shape->dir, i));
+		store_grow(s, node_new(s, i));
 }
 
 void

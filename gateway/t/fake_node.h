@@ -80,9 +80,9 @@ struct fake_node {
 };
 
 /* A cluster of n nodes with FAKE_SLOTS slots in so many copies, formed as a
- * real one is. `dir` is where their sockets are. */
+ * real one is. They listen on the simulated host FAKE_HOST. */
+#define FAKE_HOST "fake"
 struct fake_shape {
-	const char *dir;
 	uint32_t nodes, copies;
 };
 void fake_store_init(

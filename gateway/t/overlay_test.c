@@ -1,6 +1,5 @@
 #include <stdio.h>
 
-#include "base/world_real.h"
 #include "expr/func.h"
 #include "expr/table.h"
 #include "gateway/commit.h"

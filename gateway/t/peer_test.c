@@ -6,6 +6,7 @@
 #include "gateway/peer_int.h"
 #include "gateway/t/bench_world.h"
 #include "regress/lib/cu.h"
+#include "regress/sim/world_sim.h"
 
 #define SECOND 1000000u
 
@@ -301,14 +302,15 @@ a_silent_node_opens_the_breaker_until_it_answers_a_ping(void)
 	bench_run(2, impatient, silent_body);
 }
 
+/* It has something to do, and does not get to it. */
 static void
-compute_ev(void *arg)
+compute_fiber(void *arg)
 {
 	struct bench *b = arg;
+	struct sim_host *host = sim_host_of(b->world);
 
-	for (uint64_t end = world_mono_us(b->world) + 400000;
-	     world_mono_us(b->world) < end;)
-		;
+	sim_pause(host, sim_now(sim_host_sim(host)) + 400000);
+	sleep_us(b, 1);
 }
 
 /* The request, or its answer, was under way while nobody looked. */
@@ -319,10 +321,10 @@ away_body(struct bench *b)
 	const char *why = NULL;
 
 	CHECK(ask(b, 2, SECOND, &why) == GW_OK);
-	world_post(b->world, compute_ev, b);
+	fiber_spawn(b->world, "compute", FIBER_STACK_GATEWAY, compute_fiber, b);
 	CHECK(ask(b, 2, SECOND, &why) == GW_OK);
 	/* The same while it connects. */
-	world_post(b->world, compute_ev, b);
+	fiber_spawn(b->world, "compute", FIBER_STACK_GATEWAY, compute_fiber, b);
 	CHECK(ask(b, 3, SECOND, &why) == GW_OK);
 	CHECK(metric_total(M_GW_LINKS_BROKEN) == broken);
 }

@@ -1,7 +1,6 @@
 #include <stdio.h>
 
 #include "base/mutate.h"
-#include "base/world_real.h"
 #include "expr/func.h"
 #include "expr/table.h"
 #include "gateway/t/bench_world.h"

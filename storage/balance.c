@@ -78,5 +78,5 @@ balance_fiber(void *arg)
 void
 st_balance_start(struct st_node *n)
 {
-	st_background(n, "balance", balance_fiber);
+	st_background(n, "balance", balance_fiber, n);
 }

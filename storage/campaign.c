@@ -217,8 +217,7 @@ ask_all(struct st_group *g, const struct st_ballot *b, bool canvass)
 		*k = (struct asker){c, g->members[i]};
 		c->asked++;
 		c->refs++;
-		n->n_fibers++;
-		fiber_spawn(n->world, "vote", FIBER_STACK_NODE, ask_fiber, k);
+		st_background(n, "vote", ask_fiber, k);
 	}
 	return c;
 }

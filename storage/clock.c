@@ -110,7 +110,7 @@ st_clock_start(struct st_node *n)
 	engine_run(n->engine, ST_LANE_META, ENGINE_READ, read_bound, &j);
 	cl_clock_init(&n->clock.c, j.bound);
 	wait_for_bound(n);
-	st_background(n, "clock", keep_ahead);
+	st_background(n, "clock", keep_ahead, n);
 }
 
 void

@@ -378,7 +378,7 @@ void
 st_fill_start(struct st_node *n)
 {
 	n->fill.wanted = true;
-	st_background(n, "fill", filler);
+	st_background(n, "fill", filler, n);
 }
 
 /* ---- anew ---- */

@@ -443,6 +443,7 @@ apply_fiber(void *arg)
 	}
 	g->applying = false;
 	cond_broadcast(&g->changed);
+	st_background_end(g->node);
 }
 
 void
@@ -451,7 +452,7 @@ st_group_committed(struct st_group *g)
 	if (g->applying || g->applied >= may_apply(g))
 		return;
 	g->applying = true;
-	fiber_spawn(g->node->world, "apply", FIBER_STACK_NODE, apply_fiber, g);
+	st_background(g->node, "apply", apply_fiber, g);
 }
 
 void

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "base/log.h"
+#include "base/mutate.h"
 #include "cluster/ddl.h"
 #include "cluster/row.h"
 #include "storage/catalog.h"
@@ -580,6 +581,44 @@ leads_catalog(struct st_node *n, uint64_t deadline_us, struct st_refusal *why)
 	return st_group_confirm(g, &ballot, deadline_us);
 }
 
+/* Who does not lead the catalog names who does. */
+static struct err *
+fetch_by_way_of(struct st_node *n, struct arena *a, struct str addr)
+{
+	struct teller t = {.addr = addr};
+	struct err *e = fetch_changes(n, a, &t, 0);
+
+	if (!e || !err_is(e, ERRCODE_CANNOT_CONNECT_NOW) || !e->detail)
+		return e;
+	t.addr = str_c(e->detail);
+	return fetch_changes(n, a, &t, 0);
+}
+
+/* Each in turn. One that is silent takes all the time there is, so the next
+ * call begins behind it. `e` is the error if nobody is asked. */
+static struct err *
+ask_around(
+    struct st_node *n, struct arena *a, uint64_t deadline_us, struct err *e)
+{
+	struct str list = addresses(n, a), addr;
+	uint32_t first = n->catalog.passed_over;
+
+	for (uint32_t i = 0; (addr = str_next_item(&list)).len; i++) {
+		if (i < first)
+			continue;
+		if (stopping(n) || world_mono_us(n->world) >= deadline_us) {
+			if (!mutate("silent_asked_first"))
+				n->catalog.passed_over = i;
+			return e;
+		}
+		e = fetch_by_way_of(n, a, addr);
+		if (!e)
+			return NULL;
+	}
+	n->catalog.passed_over = 0;
+	return e;
+}
+
 struct err *
 st_catalog_fresh(struct st_node *n, struct arena *a, bool may_ask)
 {
@@ -588,7 +627,6 @@ st_catalog_fresh(struct st_node *n, struct arena *a, bool may_ask)
 	    "this node cannot tell what the catalog is now");
 	struct st_refusal why;
 	struct teller t = {.member = 0};
-	struct str list;
 
 	if (leads_catalog(n, until, &why))
 		return NULL;
@@ -600,23 +638,7 @@ st_catalog_fresh(struct st_node *n, struct arena *a, bool may_ask)
 		return t.addr.len ? err_detail(e, "%.*s", STR_FMT(t.addr)) : e;
 	if (t.addr.len && !fetch_changes(n, a, &t, 0))
 		return NULL;
-	list = addresses(n, a);
-	t.member = 0;
-	while ((t.addr = str_next_item(&list)).len && !stopping(n) &&
-	       world_mono_us(n->world) < until) {
-		struct err *failed = fetch_changes(n, a, &t, 0);
-
-		/* Who does not lead it names who does. */
-		if (failed && err_is(failed, ERRCODE_CANNOT_CONNECT_NOW) &&
-		    failed->detail) {
-			t.addr = str_c(failed->detail);
-			failed = fetch_changes(n, a, &t, 0);
-		}
-		if (!failed)
-			return NULL;
-		e = failed;
-	}
-	return e;
+	return ask_around(n, a, until, e);
 }
 
 /* Those that have the catalog's log, not who else may live at their addresses
@@ -708,7 +730,7 @@ void
 st_follow_start(struct st_node *n)
 {
 	n->catalog.addrs = st_addrs_load(n);
-	st_background(n, "catalog follow", follow);
+	st_background(n, "catalog follow", follow, n);
 }
 
 /* ---- the own object; its name is ALTER NODE's ---- */

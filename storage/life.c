@@ -169,8 +169,7 @@ st_life_met(
 	buf_init(&b, a);
 	st_life_put(&b, incarnation, life);
 	k->record = buf_view(&b);
-	n->n_fibers++;
-	fiber_spawn(n->world, "life", FIBER_STACK_NODE, keep_fiber, k);
+	st_background(n, "life", keep_fiber, k);
 }
 
 void

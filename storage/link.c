@@ -382,9 +382,7 @@ st_links_leave(struct st_node *n)
 
 		if (!l->running || !st_link_alive(n, l->member))
 			continue;
-		n->n_fibers++;
-		fiber_spawn(
-		    n->world, "leave", FIBER_STACK_NODE, leave_fiber, l);
+		st_background(n, "leave", leave_fiber, l);
 	}
 	while (n->n_fibers > before && world_mono_us(n->world) < until)
 		fiber_sleep(n->world, world_mono_us(n->world) + LEAVE_CHECK_US);
@@ -536,10 +534,8 @@ start_link(struct st_link *l)
 	if (l->running)
 		return;
 	l->running = true;
-	n->n_fibers += 2;
-	fiber_spawn(n->world, "beat", FIBER_STACK_NODE, beat_fiber, l);
-	fiber_spawn(
-	    n->world, "sender", FIBER_STACK_NODE, st_replicate_sender, l);
+	st_background(n, "beat", beat_fiber, l);
+	st_background(n, "sender", st_replicate_sender, l);
 }
 
 /* New members get a link; leaders that nobody hears are looked after. */
@@ -576,7 +572,7 @@ links_fiber(void *arg)
 void
 st_links_start(struct st_node *n)
 {
-	st_background(n, "links", links_fiber);
+	st_background(n, "links", links_fiber, n);
 }
 
 void

@@ -307,7 +307,7 @@ log_fiber(void *arg)
 void
 st_log_start(struct st_node *n)
 {
-	st_background(n, "log", log_fiber);
+	st_background(n, "log", log_fiber, n);
 }
 
 void

@@ -81,7 +81,7 @@ st_mirrored_doubt_soon(struct st_node *n)
 	if (n->mirrored.writing)
 		return; /* this one, too */
 	n->mirrored.writing++;
-	st_background(n, "doubt", doubt_fiber);
+	st_background(n, "doubt", doubt_fiber, n);
 }
 
 struct clear {
@@ -476,5 +476,5 @@ void
 st_mirrored_start(struct st_node *n)
 {
 	if (n->witness)
-		st_background(n, "mirrored", look_fiber);
+		st_background(n, "mirrored", look_fiber, n);
 }

@@ -404,7 +404,7 @@ st_move_leads(struct st_node *n)
 	if (n->hands_over || !next_to_hand_over(n))
 		return;
 	n->hands_over = true;
-	st_background(n, "leads", leads_fiber);
+	st_background(n, "leads", leads_fiber, n);
 }
 
 /* ---- a question of the catalog's leader ---- */
@@ -454,8 +454,7 @@ set_going(struct st_group *g)
 		return;
 	g->moving = true;
 	n->n_moves++;
-	n->n_fibers++;
-	fiber_spawn(n->world, "move", FIBER_STACK_NODE, mover, g);
+	st_background(n, "move", mover, g);
 }
 
 /* The groups that were found to be done, and in which ballots. */

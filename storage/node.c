@@ -114,10 +114,11 @@ st_mono_of(const struct st_node *n, cl_stamp deadline)
 }
 
 void
-st_background(struct st_node *n, const char *name, void (*fn)(void *n))
+st_background(
+    struct st_node *n, const char *name, void (*fn)(void *arg), void *arg)
 {
 	n->n_fibers++;
-	fiber_spawn(n->world, name, FIBER_STACK_NODE, fn, n);
+	fiber_spawn(n->world, name, FIBER_STACK_NODE, fn, arg);
 }
 
 void
@@ -321,8 +322,8 @@ start_fiber(void *arg)
 		st_retire_start(n);
 		st_balance_start(n);
 		st_mirrored_start(n);
-		st_background(n, "refresh", refresh_fiber);
-		st_background(n, "voters", voters_fiber);
+		st_background(n, "refresh", refresh_fiber, n);
+		st_background(n, "voters", voters_fiber, n);
 		LOG(n->world, LOG_INFO, "node", "serving",
 		    "member=%u catalog=%" PRIu64, n->id.member,
 		    cl_catalog_version(n->catalog.snap));
@@ -427,7 +428,7 @@ st_node_start(struct world *w, struct arena *a, const struct st_conf *conf,
 		engine_close(n->engine);
 		goto failed;
 	}
-	st_background(n, "start", start_fiber);
+	st_background(n, "start", start_fiber, n);
 	*out = n;
 	return NULL;
 failed:

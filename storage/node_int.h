@@ -60,6 +60,8 @@ struct st_catalog_state {
 	uint64_t slots_version;  /* highest of a placement; it may fall */
 	uint64_t members_version;
 	struct cond changed;
+	/* How many of those who may know the catalog are not asked for now. */
+	uint32_t passed_over;
 	struct str addrs; /* of the catalog's members, by comma: kept */
 	bool followed;    /* what was the newest after the start is known */
 	bool holds;       /* a copy of the catalog group is here */
@@ -158,9 +160,11 @@ struct st_scratch {
 struct st_scratch *st_scratch_new(struct st_node *n, const char *name);
 void st_scratch_free(struct st_scratch *s);
 
-/* A fiber that ends when the node stops: fn(n) calls st_background_end last,
- * and looks at n->state after each wait. */
-void st_background(struct st_node *n, const char *name, void (*fn)(void *n));
+/* A fiber that the node waits for before it closes its engine, as every one
+ * must be that is no request and that no other waits for. fn(arg) looks at
+ * n->state after each wait, and calls st_background_end last. */
+void st_background(
+    struct st_node *n, const char *name, void (*fn)(void *arg), void *arg);
 void st_background_end(struct st_node *n);
 /* In such a fiber: until then, or until the node is to stop. */
 void st_rest_until(struct st_node *n, uint64_t until_us);

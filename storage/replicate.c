@@ -861,8 +861,7 @@ send_frame(struct st_link *l)
 	metric_inc(M_NODE_APPENDS);
 	metric_add(M_NODE_APPENDED_ENTRIES, f->msg.n_entries);
 	l->frames++;
-	n->n_fibers++;
-	fiber_spawn(n->world, "append", FIBER_STACK_NODE, call_fiber, f);
+	st_background(n, "append", call_fiber, f);
 }
 
 void

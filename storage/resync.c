@@ -394,15 +394,27 @@ observe_reset(const struct st_group *g)
 				.index = g->applied});
 }
 
+/* Has this copy acknowledged entries that follow that committed one? Those of a
+ * log that differs from it are never committed (Raft 7). */
+static bool
+goes_on_from(const struct st_group *g, const struct st_place *at)
+{
+	struct st_place known = st_group_acknowledged(g);
+
+	if (mutate("state_up_to_date"))
+		return !st_log_covers(*at, known);
+	return known.index > at->index && !mutate("state_of_any_log") &&
+	       (at->index == g->applied || st_group_is_pending(g, at));
+}
+
 /* Nothing of it may take back what this log has acknowledged, or applied. */
 static bool
 may_adopt(const struct st_group *g, const struct state *s)
 {
 	struct st_place there = {s->record.ballot, s->record.applied};
 
-	return g->state == ST_GROUP_FOLLOWING && s->record.applied &&
-	       s->record.applied >= g->applied &&
-	       st_log_covers(there, st_group_acknowledged(g));
+	return g->state == ST_GROUP_FOLLOWING && there.index &&
+	       there.index >= g->applied && !goes_on_from(g, &there);
 }
 
 static bool
@@ -1015,7 +1027,7 @@ enqueue(struct st_group *g)
 	if (n->n_resyncs == RESYNCS_MAX)
 		return;
 	n->n_resyncs++;
-	st_background(n, "resync", worker);
+	st_background(n, "resync", worker, n);
 }
 
 void
@@ -1180,5 +1192,5 @@ start_fiber(void *arg)
 void
 st_resync_start(struct st_node *n)
 {
-	st_background(n, "resync start", start_fiber);
+	st_background(n, "resync start", start_fiber, n);
 }

@@ -254,6 +254,5 @@ st_rounds_start(
 	struct driver *d = NEW(n->arena, struct driver);
 
 	*d = (struct driver){n, w};
-	n->n_fibers++;
-	fiber_spawn(n->world, name, FIBER_STACK_NODE, drive, d);
+	st_background(n, name, drive, d);
 }

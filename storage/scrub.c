@@ -433,9 +433,7 @@ ask_all(struct scrub *s, uint64_t index, bool deep)
 		    .deep = deep};
 		k->answered = false;
 		s->running++;
-		s->node->n_fibers++;
-		fiber_spawn(
-		    s->node->world, "digest", FIBER_STACK_NODE, ask_fiber, k);
+		st_background(s->node, "digest", ask_fiber, k);
 	}
 	while (s->running)
 		cond_wait_hard(&s->ended);
@@ -645,7 +643,7 @@ void
 st_scrub_start(struct st_node *n)
 {
 	if (n->conf.scrub_interval_us)
-		st_background(n, "scrub", scrub_fiber);
+		st_background(n, "scrub", scrub_fiber, n);
 }
 
 /* ---- REPAIR CLUSTER ---- */

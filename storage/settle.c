@@ -126,8 +126,7 @@ ask(struct st_group *g, const struct st_part *p)
 	    .member = e->coordinator.member,
 	    .incarnation = e->coordinator.incarnation,
 	    .deadline = e->deadline};
-	n->n_fibers++;
-	fiber_spawn(n->world, "ask outcome", FIBER_STACK_NODE, ask_fiber, q);
+	st_background(n, "ask outcome", ask_fiber, q);
 }
 
 /* In a build with mutations: decided by the clock of whoever waits. */
@@ -237,8 +236,7 @@ tell(struct st_node *n, const struct st_txn *txn, uint8_t outcome,
 		.txn_member = txn->member,
 		.outcome = outcome,
 		.deadline = deadline}};
-	n->n_fibers++;
-	fiber_spawn(n->world, "tell outcome", FIBER_STACK_NODE, tell_fiber, t);
+	st_background(n, "tell outcome", tell_fiber, t);
 }
 
 static uint32_t

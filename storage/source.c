@@ -1,6 +1,7 @@
 #include "storage/source.h"
 
 #include "base/metrics.h"
+#include "base/mutate.h"
 #include "cluster/key.h"
 #include "storage/apply.h"
 #include "storage/catalog.h"
@@ -290,8 +291,9 @@ still_leads(const struct giving *x)
 	       st_ballot_cmp(&x->group->ballot, &x->ballot) == 0;
 }
 
-/* The learner has applied, or has in its log, entries up to `applied`: no page
- * may be older. */
+/* The learner has applied, or has in its log, entries up to `applied`: a page
+ * that is older is of no use to it. A state may be: its log may be a deposed
+ * leader's, and without it this member may commit nothing more. */
 static bool
 reach(struct giving *x)
 {
@@ -300,8 +302,12 @@ reach(struct giving *x)
 
 	while (still_leads(x) && g->applied < x->m->applied &&
 	       g->applied < g->last)
-		if (cond_wait(&g->changed, until) != WAKE_EVENT)
-			return false;
+		if (cond_wait(&g->changed, until) != WAKE_EVENT) {
+			if (x->m->what == CL_RESYNC_ROWS ||
+			    mutate("state_waited_for"))
+				return false;
+			break;
+		}
 	return still_leads(x);
 }
 

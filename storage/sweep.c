@@ -272,5 +272,5 @@ sweeper(void *arg)
 void
 st_sweep_start(struct st_node *n)
 {
-	st_background(n, "sweep", sweeper);
+	st_background(n, "sweep", sweeper, n);
 }

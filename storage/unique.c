@@ -409,5 +409,5 @@ filler(void *arg)
 void
 st_unique_start(struct st_node *n)
 {
-	st_background(n, "unique", filler);
+	st_background(n, "unique", filler, n);
 }

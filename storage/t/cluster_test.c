@@ -1,108 +1,22 @@
 /* Nodes that talk to each other over sockets, in the real world: joining,
  * following the catalog, requests in frames, and what is refused. */
 #include <stdio.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
 
 #include "base/metrics.h"
 #include "cluster/row.h"
 #include "regress/lib/cu.h"
 #include "storage/catalog.h"
 #include "storage/elect.h"
-#include "storage/entry.h"
-#include "storage/follow.h"
 #include "storage/group.h"
 #include "storage/join.h"
 #include "storage/link.h"
 #include "storage/move.h"
-#include "storage/pass.h"
 #include "storage/peer.h"
-#include "storage/record.h"
 #include "storage/replicate.h"
-#include "storage/resync.h"
-#include "storage/t/node_rig.h"
-
-#define SLOTS 8
-
-static struct node_rig nr;
-
-/* A second node in the same world, with a directory of its own. */
-struct second {
-	struct st_conf conf;
-	struct st_node *node;
-	bool ready, stopped, failed;
-	char why[256];
-	uint8_t key[32];
-};
-
-static void
-ready_ev(void *arg)
-{
-	((struct second *)arg)->ready = true;
-}
-
-static void
-stopped_ev(void *arg)
-{
-	((struct second *)arg)->stopped = true;
-}
-
-static void
-failed_ev(void *arg, const struct err *e)
-{
-	struct second *s = arg;
-
-	s->failed = true;
-	snprintf(s->why, sizeof s->why, "%s", e->message);
-}
-
-static void
-spawn_second(struct second *s, const char *name, bool right_key)
-{
-	struct st_events ev = {ready_ev, failed_ev, stopped_ev, s};
-	struct err *e;
-
-	*s = (struct second){.conf = nr.conf};
-	s->conf.dir = arena_printf(nr.r.arena, "%s/%s", nr.r.dir, name);
-	s->conf.listen =
-	    arena_printf(nr.r.arena, "unix:%s/%s.sock", nr.r.dir, name);
-	s->conf.init_if_empty = false;
-	s->conf.join = nr.conf.listen;
-	s->conf.alias = name;
-	if (!right_key)
-		s->conf.key = str_of(s->key, sizeof s->key);
-	e = st_node_start(nr.r.world, nr.r.arena, &s->conf, &ev, &s->node);
-	MUST(e == NULL);
-}
-
-static void
-start_second(struct second *s, const char *name, bool right_key)
-{
-	spawn_second(s, name, right_key);
-	for (int i = 0; i < 5000 && !s->ready && !s->failed; i++)
-		rig_sleep(&nr.r, 1000);
-}
-
-static void
-stop_second(struct second *s)
-{
-	st_node_stop(s->node);
-	for (int i = 0; i < 5000 && !s->stopped; i++)
-		rig_sleep(&nr.r, 1000);
-	CHECK(s->stopped);
-}
-
-static uint64_t
-soon(void)
-{
-	return world_mono_us(nr.r.world) + 5000000;
-}
-
-static void
-on_cluster(void (*fn)(struct rig *r))
-{
-	nr_start(&nr, RIG_WT, SLOTS);
-	rig_run(&nr.r, fn);
-	nr_stop(&nr);
-}
+#include "storage/t/cluster_rig.h"
 
 static void
 joining(struct rig *r)
@@ -139,26 +53,6 @@ joining(struct rig *r)
 		stop_second(&again);
 	}
 	nr_node_stop(&nr);
-}
-
-/* A group that is led here, with an entry that nobody is left to take. */
-static struct st_group *
-lead_alone(struct rig *r)
-{
-	const struct st_entry e = {
-	    .kind = ST_ENTRY_EMPTY, .stamp = UINT64_MAX / 2};
-	struct second a;
-	struct st_group *g;
-
-	nr_node(&nr);
-	start_second(&a, "second", true);
-	g = st_group_find(nr.node, CL_PLACEMENT_CATALOG, 0);
-	for (int i = 0; i < 5000 && g->n_members < 2; i++)
-		rig_sleep(r, 1000);
-	CHECK(g->n_members == 2 && g->state == ST_GROUP_LEADING);
-	stop_second(&a);
-	st_pending_unref(st_group_append(g, &e));
-	return g;
 }
 
 static void
@@ -281,18 +175,6 @@ requests_in_frames_are_served(void)
 
 /* ---- what members tell of themselves ---- */
 
-static const struct cl_member_info *
-member_info(struct second *s)
-{
-	struct cl_member_get get = {0};
-	struct st_reply_msg reply;
-
-	MUST(!st_peer_call(s->node, nr.r.arena, str_c(nr.conf.listen),
-	    CL_MSG_MEMBER_GET, &get, soon(), &reply));
-	MUST(reply.kind == CL_MSG_MEMBER_INFO);
-	return reply.msg;
-}
-
 static const struct cl_groups *
 led_groups(struct second *s, uint32_t placement, uint16_t slot)
 {
@@ -303,25 +185,6 @@ led_groups(struct second *s, uint32_t placement, uint16_t slot)
 	    CL_MSG_GROUPS_GET, &get, soon(), &reply));
 	MUST(reply.kind == CL_MSG_GROUPS);
 	return reply.msg;
-}
-
-/* Both hold the catalog, and nothing is under way: each can stop for itself. */
-static void
-settle(struct second *s)
-{
-	const struct cl_placement *p;
-
-	for (int i = 0; i < 10000; i++) {
-		p = cl_catalog_placement(nr.node->catalog.snap, 0);
-		if (p->slots[0].n == 2 && st_groups_idle(nr.node) &&
-		    !member_info(s)->others[0].lag)
-			break;
-		rig_sleep(&nr.r, 1000);
-	}
-	CHECK(p->slots[0].n == 2);
-	CHECK(st_groups_idle(nr.node));
-	CHECK(!member_info(s)->others[0].lag);
-	CHECK(!member_info(s)->others[0].lag_us);
 }
 
 static bool
@@ -621,6 +484,54 @@ former_voters_of_the_catalog_find_its_leader(void)
 	on_cluster(former_voters);
 }
 
+/* As a process that is stopped by a signal: it is called, and never answers. */
+static int
+listen_in_silence(const char *addr)
+{
+	struct sockaddr_un at = {.sun_family = AF_UNIX};
+	int fd = socket(AF_UNIX, SOCK_STREAM, 0);
+
+	snprintf(at.sun_path, sizeof at.sun_path, "%s", strchr(addr, ':') + 1);
+	(void)unlink(at.sun_path);
+	MUST(!bind(fd, (struct sockaddr *)&at, sizeof at) && !listen(fd, 128));
+	return fd;
+}
+
+/* The first of three voters, whom a node without a vote asks first. */
+static void
+silent_voter(struct rig *r)
+{
+	struct second a, b, c;
+	int fd, told = 0;
+
+	nr.conf.replication = 3;
+	nr_node(&nr);
+	start_second(&a, "second", true);
+	start_second(&b, "third", true);
+	start_second(&c, "fourth", true);
+	MUST(a.ready && b.ready && c.ready);
+	await_voters(c.node, 4);
+	send_away(4);
+	await_voters(c.node, 3);
+	nr_node_stop(&nr);
+	fd = listen_in_silence(nr.conf.listen);
+	/* The first try may find the old connection closed, and go on at once.
+	 */
+	for (int i = 0; i < 6 && told < 2; i++)
+		told += !st_catalog_fresh(c.node, r->arena, true);
+	CHECK(told == 2);
+	close(fd);
+	stop_second(&c);
+	stop_second(&b);
+	stop_second(&a);
+}
+
+static void
+a_silent_voter_does_not_hide_the_catalog(void)
+{
+	on_cluster(silent_voter);
+}
+
 /* The quickest of some answers: a busy machine may delay one of them. */
 static uint64_t
 refusal_takes_us(struct st_gid gid)
@@ -704,344 +615,6 @@ a_newcomer_is_not_sent_the_same_entry_over_and_over(void)
 	on_cluster(newcomer);
 }
 
-/* ---- what a leader says of its commit index ---- */
-
-/* Both members' group, that nobody has led yet, as the second one, which is
- * gone, would lead it: two entries of its term. */
-static struct cl_append
-entries_of(
-    struct arena *a, const struct cl_group_index *c, uint32_t incarnation)
-{
-	struct cl_append m = {.n_groups = 1, .n_entries = 2};
-
-	m.groups = NEW(a, struct cl_append_head);
-	*m.groups = (struct cl_append_head){.placement = c->placement,
-	    .slot = c->slot,
-	    .epoch = c->epoch,
-	    .round = c->round,
-	    .member = 2,
-	    .incarnation = incarnation,
-	    .count = 2};
-	m.entries = NEW_N(a, struct cl_append_entry, 2);
-	for (uint32_t i = 0; i < 2; i++) {
-		struct st_entry e = {.kind = ST_ENTRY_EMPTY,
-		    .ballot = {c->round, 2, incarnation},
-		    .index = i + 1,
-		    .stamp = i + 1};
-		struct buf b;
-
-		buf_init(&b, a);
-		st_entry_encode(&b, &e);
-		m.entries[i].bytes = buf_view(&b);
-	}
-	return m;
-}
-
-static uint64_t
-committed_after_beat(struct cl_group_index *c, uint32_t incarnation)
-{
-	struct cl_beat m = {
-	    .incarnation = incarnation, .commits = c, .n_commits = 1};
-	struct cl_beaten out;
-
-	MUST(!st_beat_serve(nr.node, nr.r.arena, 2, &m, &out));
-	MUST(out.n_applied == 1);
-	return st_group_find(nr.node, c->placement, c->slot)->committed;
-}
-
-static uint64_t
-applied_soon(const struct cl_group_index *c)
-{
-	const struct st_group *g =
-	    st_group_find(nr.node, c->placement, c->slot);
-
-	for (int i = 0; i < 5000 && g->applied < g->committed; i++)
-		rig_sleep(&nr.r, 1000);
-	return g->applied;
-}
-
-/* Another member had applied the entry at that index of that round, which is
- * not the one here. */
-static void
-given_page(const struct cl_group_index *c, uint64_t round, uint32_t incarnation)
-{
-	struct st_group *g = st_group_find(nr.node, c->placement, c->slot);
-	struct st_place at = {{round, 2, incarnation}, c->index};
-
-	st_resync_given(g, &at);
-	CHECK(g->committed == 0);
-}
-
-/* Both have all slots of a table, which nobody has led yet, and the second one
- * is gone. Returns the incarnation that it had. */
-static uint32_t
-second_is_gone(uint32_t *placement)
-{
-	struct second s;
-	uint32_t incarnation;
-
-	nr.conf.replication = 2;
-	nr_node(&nr);
-	start_second(&s, "second", true);
-	MUST(s.ready);
-	*placement = nr_table(&nr, "t")->placement;
-	settle(&s);
-	incarnation = s.node->id.incarnation;
-	stop_second(&s);
-	return incarnation;
-}
-
-/* The second member led in round 10, lost the lead, and is elected again in
- * round 12 with another entry at the same index: this member, which has the one
- * of round 10, hears of the commit before it is sent anything. */
-static void
-elected_again(struct rig *r)
-{
-	struct cl_group_index c = {.epoch = 1, .round = 10, .index = 2};
-	uint32_t incarnation = second_is_gone(&c.placement);
-	struct cl_append m = entries_of(r->arena, &c, incarnation);
-	struct cl_appended out;
-
-	MUST(!st_append_serve(
-	    nr.node, r->arena, 2, &m, st_node_catalog_version(nr.node), &out));
-	CHECK(out.acks[0].result == CL_APPEND_OK && out.acks[0].last == 2);
-	given_page(&c, 12, incarnation);
-	c.round = 12;
-	CHECK(committed_after_beat(&c, incarnation) == 0);
-	c.round = 10;
-	CHECK(committed_after_beat(&c, incarnation) == 2);
-	CHECK(applied_soon(&c) == 2);
-	/* And an append of a term before that, however late, changes
-	 * nothing. */
-	c.round = 9;
-	m = entries_of(r->arena, &c, incarnation);
-	MUST(!st_append_serve(
-	    nr.node, r->arena, 2, &m, st_node_catalog_version(nr.node), &out));
-	CHECK(out.acks[0].result == CL_APPEND_BALLOT);
-	CHECK(out.acks[0].round == 10 && out.acks[0].applied == 2);
-	nr_node_stop(&nr);
-}
-
-static void
-a_commit_index_counts_in_its_own_ballot_only(void)
-{
-	on_cluster(elected_again);
-}
-
-/* What a crash leaves of a copy that has all pages, as of its log's last entry,
- * and has not heard that this is committed. */
-static void
-leave_pass(struct st_gid gid, struct st_place last)
-{
-	struct st_pass pass = {.n = 0};
-	struct buf key, value;
-
-	MUST(st_pass_add(&pass, ST_PASS_END, last, 0));
-	buf_init(&key, nr.r.arena);
-	buf_init(&value, nr.r.arena);
-	st_key_pass(&key, gid);
-	st_pass_put(&value, &pass);
-	MUST(st_record_put(nr.node, buf_view(&key), buf_view(&value)) ==
-	     ENGINE_OK);
-}
-
-/* Nobody leads the group, and nobody could commit without this copy. */
-static void
-restarted_with_pages(struct rig *r)
-{
-	struct cl_group_index c = {.epoch = 1, .round = 10};
-	uint32_t incarnation = second_is_gone(&c.placement);
-	struct cl_append m = entries_of(r->arena, &c, incarnation);
-	struct st_gid gid = {c.placement, c.slot, c.epoch};
-	struct cl_appended out;
-	enum cl_refusal why;
-	struct st_group *g;
-	struct second s;
-
-	MUST(!st_append_serve(
-	    nr.node, r->arena, 2, &m, st_node_catalog_version(nr.node), &out));
-	leave_pass(gid, st_group_log(st_group_exactly(nr.node, gid)));
-	nr_node_stop(&nr);
-	spawn_second(&s, "second", true);
-	nr_node(&nr);
-	g = st_group_open(nr.node, gid, 0, soon(), &why);
-	MUST(g != NULL);
-	for (int i = 0; i < 10000 && g->incomplete; i++)
-		rig_sleep(r, 1000);
-	CHECK(!g->incomplete && g->applied >= 2);
-	stop_second(&s);
-	nr_node_stop(&nr);
-}
-
-static void
-a_copy_knows_after_a_restart_what_its_pages_had_applied(void)
-{
-	on_cluster(restarted_with_pages);
-}
-
-/* ---- frames that are served side by side ---- */
-
-#define RIVALS 3
-#define KINDS  4 /* of frames: of two leaders, with one entry or both */
-
-struct rival {
-	struct cl_append m;
-	struct cl_appended out;
-	bool served;
-};
-
-static void
-rival_fiber(void *arg)
-{
-	struct rival *x = arg;
-
-	MUST(!st_append_serve(nr.node, nr.r.arena, 2, &x->m,
-	    st_node_catalog_version(nr.node), &x->out));
-	x->served = true;
-}
-
-/* The digits of `kinds` say which frames; all begin before any is flushed. */
-static void
-serve_rivals(struct cl_group_index c, uint32_t incarnation, unsigned kinds)
-{
-	const struct st_group *g = st_group_find(nr.node, c.placement, c.slot);
-	struct rival all[RIVALS] = {{.served = false}};
-	uint64_t first = c.round;
-
-	for (int i = 0; i < RIVALS; i++, kinds /= KINDS) {
-		c.round = first + kinds % 2;
-		all[i].m = entries_of(nr.r.arena, &c, incarnation);
-		all[i].m.n_entries = all[i].m.groups->count = 1 + kinds / 2 % 2;
-		fiber_spawn(nr.r.world, "rival", FIBER_STACK_NODE, rival_fiber,
-		    &all[i]);
-	}
-	for (int i = 0; i < RIVALS; i++) {
-		for (int k = 0; k < 5000 && !all[i].served; k++)
-			rig_sleep(&nr.r, 1000);
-		MUST(all[i].served);
-	}
-	for (int i = 0; i < RIVALS; i++) {
-		const struct cl_append_ack *a = all[i].out.acks;
-		struct st_place at = {g->promise, a->last};
-
-		if (a->result == CL_APPEND_OK && a->round == g->promise.round)
-			CHECK(st_group_is_pending(g, &at));
-	}
-}
-
-static void
-rival_frames(struct rig *r)
-{
-	struct cl_group_index c = {.epoch = 1, .round = 10};
-	uint32_t incarnation = second_is_gone(&c.placement);
-	enum cl_refusal why;
-
-	(void)r;
-	MUST(st_group_open(
-	    nr.node, (struct st_gid){c.placement, 0, 1}, 0, soon(), &why));
-	for (unsigned i = 0; i < KINDS * KINDS * KINDS; i++, c.round += 2)
-		serve_rivals(c, incarnation, i);
-	nr_node_stop(&nr);
-}
-
-static void
-what_a_leader_was_acknowledged_stays_whatever_frames_meet(void)
-{
-	on_cluster(rival_frames);
-}
-
-static void
-told_applied(struct st_group *g, uint64_t index, uint64_t round)
-{
-	st_replicate_learn(
-	    g, &(struct cl_append_ack){.applied = index,
-		   .applied_round = round,
-		   .applied_member = g->ballot.member,
-		   .applied_incarnation = g->ballot.incarnation});
-}
-
-/* A successor may have committed an entry of its own at that index, or one of a
- * predecessor. */
-static void
-told_by_a_copy(struct rig *r)
-{
-	struct st_group *g = lead_alone(r);
-	uint64_t committed = g->committed, round = g->ballot.round;
-
-	MUST(committed < g->last);
-	told_applied(g, g->last, round + 1);
-	told_applied(g, g->last, round - 1);
-	told_applied(g, g->last + 1, round);
-	CHECK(g->committed == committed);
-	told_applied(g, g->last, round);
-	CHECK(g->committed == g->last);
-	nr_node_stop(&nr);
-}
-
-static void
-a_leader_believes_a_copy_only_of_the_same_entry(void)
-{
-	on_cluster(told_by_a_copy);
-}
-
-/* A third member stands with a log that is too short, and tells that the
- * second one has promised it its vote. */
-static void
-stand_as_third(const struct cl_group_index *c)
-{
-	struct cl_promise promise = {.by = 2, .round = 50, .member = 3};
-	struct cl_vote m = {.placement = c->placement,
-	    .slot = c->slot,
-	    .epoch = c->epoch,
-	    .round = 50,
-	    .member = 3,
-	    .promises = &promise,
-	    .n_promises = 1};
-	struct cl_voted out;
-
-	MUST(!st_vote_serve(nr.node, nr.r.arena, 3, &m, false, &out));
-	CHECK(!out.granted);
-}
-
-/* This member has the longest log, and is the only one who can lead: it must
- * not wait for the one that led before, alive as that is. */
-static void
-deposed(struct rig *r)
-{
-	struct second s;
-	struct cl_group_index c = {.epoch = 1, .round = 10};
-	struct cl_appended out;
-	struct cl_append m;
-	struct st_group *g;
-
-	nr.conf.replication = 2;
-	nr_node(&nr);
-	start_second(&s, "second", true);
-	MUST(s.ready);
-	c.placement = nr_table(&nr, "t")->placement;
-	m = entries_of(r->arena, &c, s.node->id.incarnation);
-	MUST(!st_append_serve(
-	    nr.node, r->arena, 2, &m, st_node_catalog_version(nr.node), &out));
-	CHECK(out.acks[0].result == CL_APPEND_OK);
-	g = st_group_find(nr.node, c.placement, c.slot);
-	CHECK(g->leader == 2);
-	stand_as_third(&c);
-	CHECK(g->leader == 0);
-	/* Nor must it follow that one because of a frame that comes late. */
-	MUST(!st_append_serve(
-	    nr.node, r->arena, 2, &m, st_node_catalog_version(nr.node), &out));
-	CHECK(out.acks[0].result == CL_APPEND_BALLOT && g->leader == 0);
-	settle(&s);
-	stop_second(&s);
-	nr_node_stop(&nr);
-}
-
-static void
-a_leader_that_voted_for_another_is_not_waited_for(void)
-{
-	on_cluster(deposed);
-}
-
 /* ---- directories ---- */
 
 static void
@@ -1093,19 +666,11 @@ CU_MAIN("cluster",
 	the_catalog_does_not_wait_for_a_learner_that_is_gone},
     {"former_voters_of_the_catalog_find_its_leader",
 	former_voters_of_the_catalog_find_its_leader},
+    {"a_silent_voter_does_not_hide_the_catalog",
+	a_silent_voter_does_not_hide_the_catalog},
     {"a_member_that_hears_no_majority_keeps_nobody_waiting",
 	a_member_that_hears_no_majority_keeps_nobody_waiting},
     {"a_newcomer_is_not_sent_the_same_entry_over_and_over",
 	a_newcomer_is_not_sent_the_same_entry_over_and_over},
-    {"a_commit_index_counts_in_its_own_ballot_only",
-	a_commit_index_counts_in_its_own_ballot_only},
-    {"a_copy_knows_after_a_restart_what_its_pages_had_applied",
-	a_copy_knows_after_a_restart_what_its_pages_had_applied},
-    {"what_a_leader_was_acknowledged_stays_whatever_frames_meet",
-	what_a_leader_was_acknowledged_stays_whatever_frames_meet},
-    {"a_leader_believes_a_copy_only_of_the_same_entry",
-	a_leader_believes_a_copy_only_of_the_same_entry},
-    {"a_leader_that_voted_for_another_is_not_waited_for",
-	a_leader_that_voted_for_another_is_not_waited_for},
     {"a_directory_has_one_node_and_one_cluster",
 	a_directory_has_one_node_and_one_cluster})

@@ -1,0 +1,129 @@
+#include "storage/t/cluster_rig.h"
+
+#include <stdio.h>
+
+#include "regress/lib/cu.h"
+#include "storage/entry.h"
+#include "storage/peer.h"
+
+struct node_rig nr;
+
+static void
+ready_ev(void *arg)
+{
+	((struct second *)arg)->ready = true;
+}
+
+static void
+stopped_ev(void *arg)
+{
+	((struct second *)arg)->stopped = true;
+}
+
+static void
+failed_ev(void *arg, const struct err *e)
+{
+	struct second *s = arg;
+
+	s->failed = true;
+	snprintf(s->why, sizeof s->why, "%s", e->message);
+}
+
+void
+spawn_second(struct second *s, const char *name, bool right_key)
+{
+	struct st_events ev = {ready_ev, failed_ev, stopped_ev, s};
+	struct err *e;
+
+	*s = (struct second){.conf = nr.conf};
+	s->conf.dir = arena_printf(nr.r.arena, "%s/%s", nr.r.dir, name);
+	s->conf.listen =
+	    arena_printf(nr.r.arena, "unix:%s/%s.sock", nr.r.dir, name);
+	s->conf.init_if_empty = false;
+	s->conf.join = nr.conf.listen;
+	s->conf.alias = name;
+	if (!right_key)
+		s->conf.key = str_of(s->key, sizeof s->key);
+	e = st_node_start(nr.r.world, nr.r.arena, &s->conf, &ev, &s->node);
+	MUST(e == NULL);
+}
+
+void
+start_second(struct second *s, const char *name, bool right_key)
+{
+	spawn_second(s, name, right_key);
+	for (int i = 0; i < 5000 && !s->ready && !s->failed; i++)
+		rig_sleep(&nr.r, 1000);
+}
+
+void
+stop_second(struct second *s)
+{
+	st_node_stop(s->node);
+	for (int i = 0; i < 5000 && !s->stopped; i++)
+		rig_sleep(&nr.r, 1000);
+	CHECK(s->stopped);
+}
+
+uint64_t
+soon(void)
+{
+	return world_mono_us(nr.r.world) + 5000000;
+}
+
+void
+on_cluster(void (*fn)(struct rig *r))
+{
+	nr_start(&nr, RIG_WT, SLOTS);
+	rig_run(&nr.r, fn);
+	nr_stop(&nr);
+}
+
+struct st_group *
+lead_alone(struct rig *r)
+{
+	const struct st_entry e = {
+	    .kind = ST_ENTRY_EMPTY, .stamp = UINT64_MAX / 2};
+	struct second a;
+	struct st_group *g;
+
+	nr_node(&nr);
+	start_second(&a, "second", true);
+	g = st_group_find(nr.node, CL_PLACEMENT_CATALOG, 0);
+	for (int i = 0; i < 5000 && g->n_members < 2; i++)
+		rig_sleep(r, 1000);
+	CHECK(g->n_members == 2 && g->state == ST_GROUP_LEADING);
+	stop_second(&a);
+	st_pending_unref(st_group_append(g, &e));
+	return g;
+}
+
+const struct cl_member_info *
+member_info(struct second *s)
+{
+	struct cl_member_get get = {0};
+	struct st_reply_msg reply;
+
+	MUST(!st_peer_call(s->node, nr.r.arena, str_c(nr.conf.listen),
+	    CL_MSG_MEMBER_GET, &get, soon(), &reply));
+	MUST(reply.kind == CL_MSG_MEMBER_INFO);
+	return reply.msg;
+}
+
+void
+settle(struct second *s)
+{
+	const struct cl_placement *p;
+
+	for (int i = 0; i < 10000; i++) {
+		p = cl_catalog_placement(nr.node->catalog.snap, 0);
+		if (p->slots[0].n == 2 && st_groups_idle(nr.node) &&
+		    !member_info(s)->others[0].lag)
+			break;
+		rig_sleep(&nr.r, 1000);
+	}
+	CHECK(p->slots[0].n == 2);
+	CHECK(st_groups_idle(nr.node));
+	CHECK(!member_info(s)->others[0].lag);
+	CHECK(!member_info(s)->others[0].lag_us);
+}

@@ -1,0 +1,575 @@
+/* What a member makes of the entries, commit indexes and states of leaders that
+ * come and go. Frames of those who are gone are made by hand. */
+#include "storage/follow.h"
+
+#include "regress/lib/cu.h"
+#include "storage/elect.h"
+#include "storage/entry.h"
+#include "storage/link.h"
+#include "storage/log.h"
+#include "storage/pass.h"
+#include "storage/record.h"
+#include "storage/replicate.h"
+#include "storage/resync.h"
+#include "storage/t/cluster_rig.h"
+
+/* Both have all slots of a table, which nobody has led yet. */
+static struct st_gid
+both_members(struct second *s)
+{
+	struct st_gid gid = {.epoch = 1};
+
+	nr.conf.replication = 2;
+	nr_node(&nr);
+	start_second(s, "second", true);
+	MUST(s->ready);
+	gid.placement = nr_table(&nr, "t")->placement;
+	settle(s);
+	return gid;
+}
+
+/* ---- what a leader says of its commit index ---- */
+
+/* Both members' group, that nobody has led yet, as the second one, which is
+ * gone, would lead it: two entries of its term. */
+static struct cl_append
+entries_of(
+    struct arena *a, const struct cl_group_index *c, uint32_t incarnation)
+{
+	struct cl_append m = {.n_groups = 1, .n_entries = 2};
+
+	m.groups = NEW(a, struct cl_append_head);
+	*m.groups = (struct cl_append_head){.placement = c->placement,
+	    .slot = c->slot,
+	    .epoch = c->epoch,
+	    .round = c->round,
+	    .member = 2,
+	    .incarnation = incarnation,
+	    .count = 2};
+	m.entries = NEW_N(a, struct cl_append_entry, 2);
+	for (uint32_t i = 0; i < 2; i++) {
+		struct st_entry e = {.kind = ST_ENTRY_EMPTY,
+		    .ballot = {c->round, 2, incarnation},
+		    .index = i + 1,
+		    .stamp = i + 1};
+		struct buf b;
+
+		buf_init(&b, a);
+		st_entry_encode(&b, &e);
+		m.entries[i].bytes = buf_view(&b);
+	}
+	return m;
+}
+
+static uint64_t
+committed_after_beat(struct cl_group_index *c, uint32_t incarnation)
+{
+	struct cl_beat m = {
+	    .incarnation = incarnation, .commits = c, .n_commits = 1};
+	struct cl_beaten out;
+
+	MUST(!st_beat_serve(nr.node, nr.r.arena, 2, &m, &out));
+	MUST(out.n_applied == 1);
+	return st_group_find(nr.node, c->placement, c->slot)->committed;
+}
+
+static uint64_t
+applied_soon(const struct cl_group_index *c)
+{
+	const struct st_group *g =
+	    st_group_find(nr.node, c->placement, c->slot);
+
+	for (int i = 0; i < 5000 && g->applied < g->committed; i++)
+		rig_sleep(&nr.r, 1000);
+	return g->applied;
+}
+
+/* Another member had applied the entry at that index of that round, which is
+ * not the one here. */
+static void
+given_page(const struct cl_group_index *c, uint64_t round, uint32_t incarnation)
+{
+	struct st_group *g = st_group_find(nr.node, c->placement, c->slot);
+	struct st_place at = {{round, 2, incarnation}, c->index};
+
+	st_resync_given(g, &at);
+	CHECK(g->committed == 0);
+}
+
+/* As both_members, and then the second one is gone. Returns the incarnation
+ * that it had. */
+static uint32_t
+second_is_gone(uint32_t *placement)
+{
+	struct second s;
+	uint32_t incarnation;
+
+	*placement = both_members(&s).placement;
+	incarnation = s.node->id.incarnation;
+	stop_second(&s);
+	return incarnation;
+}
+
+/* The second member led in round 10, lost the lead, and is elected again in
+ * round 12 with another entry at the same index: this member, which has the one
+ * of round 10, hears of the commit before it is sent anything. */
+static void
+elected_again(struct rig *r)
+{
+	struct cl_group_index c = {.epoch = 1, .round = 10, .index = 2};
+	uint32_t incarnation = second_is_gone(&c.placement);
+	struct cl_append m = entries_of(r->arena, &c, incarnation);
+	struct cl_appended out;
+
+	MUST(!st_append_serve(
+	    nr.node, r->arena, 2, &m, st_node_catalog_version(nr.node), &out));
+	CHECK(out.acks[0].result == CL_APPEND_OK && out.acks[0].last == 2);
+	given_page(&c, 12, incarnation);
+	c.round = 12;
+	CHECK(committed_after_beat(&c, incarnation) == 0);
+	c.round = 10;
+	CHECK(committed_after_beat(&c, incarnation) == 2);
+	CHECK(applied_soon(&c) == 2);
+	/* And an append of a term before that, however late, changes
+	 * nothing. */
+	c.round = 9;
+	m = entries_of(r->arena, &c, incarnation);
+	MUST(!st_append_serve(
+	    nr.node, r->arena, 2, &m, st_node_catalog_version(nr.node), &out));
+	CHECK(out.acks[0].result == CL_APPEND_BALLOT);
+	CHECK(out.acks[0].round == 10 && out.acks[0].applied == 2);
+	nr_node_stop(&nr);
+}
+
+static void
+a_commit_index_counts_in_its_own_ballot_only(void)
+{
+	on_cluster(elected_again);
+}
+
+/* What a crash leaves of a copy that has all pages, as of its log's last entry,
+ * and has not heard that this is committed. */
+static void
+leave_pass(struct st_gid gid, struct st_place last)
+{
+	struct st_pass pass = {.n = 0};
+	struct buf key, value;
+
+	MUST(st_pass_add(&pass, ST_PASS_END, last, 0));
+	buf_init(&key, nr.r.arena);
+	buf_init(&value, nr.r.arena);
+	st_key_pass(&key, gid);
+	st_pass_put(&value, &pass);
+	MUST(st_record_put(nr.node, buf_view(&key), buf_view(&value)) ==
+	     ENGINE_OK);
+}
+
+/* Nobody leads the group, and nobody could commit without this copy. */
+static void
+restarted_with_pages(struct rig *r)
+{
+	struct cl_group_index c = {.epoch = 1, .round = 10};
+	uint32_t incarnation = second_is_gone(&c.placement);
+	struct cl_append m = entries_of(r->arena, &c, incarnation);
+	struct st_gid gid = {c.placement, c.slot, c.epoch};
+	struct cl_appended out;
+	enum cl_refusal why;
+	struct st_group *g;
+	struct second s;
+
+	MUST(!st_append_serve(
+	    nr.node, r->arena, 2, &m, st_node_catalog_version(nr.node), &out));
+	leave_pass(gid, st_group_log(st_group_exactly(nr.node, gid)));
+	nr_node_stop(&nr);
+	spawn_second(&s, "second", true);
+	nr_node(&nr);
+	g = st_group_open(nr.node, gid, 0, soon(), &why);
+	MUST(g != NULL);
+	for (int i = 0; i < 10000 && g->incomplete; i++)
+		rig_sleep(r, 1000);
+	CHECK(!g->incomplete && g->applied >= 2);
+	stop_second(&s);
+	nr_node_stop(&nr);
+}
+
+static void
+a_copy_knows_after_a_restart_what_its_pages_had_applied(void)
+{
+	on_cluster(restarted_with_pages);
+}
+
+/* ---- frames that are served side by side ---- */
+
+#define RIVALS 3
+#define KINDS  4 /* of frames: of two leaders, with one entry or both */
+
+struct rival {
+	struct cl_append m;
+	struct cl_appended out;
+	bool served;
+};
+
+static void
+rival_fiber(void *arg)
+{
+	struct rival *x = arg;
+
+	MUST(!st_append_serve(nr.node, nr.r.arena, 2, &x->m,
+	    st_node_catalog_version(nr.node), &x->out));
+	x->served = true;
+}
+
+/* The digits of `kinds` say which frames; all begin before any is flushed. */
+static void
+serve_rivals(struct cl_group_index c, uint32_t incarnation, unsigned kinds)
+{
+	const struct st_group *g = st_group_find(nr.node, c.placement, c.slot);
+	struct rival all[RIVALS] = {{.served = false}};
+	uint64_t first = c.round;
+
+	for (int i = 0; i < RIVALS; i++, kinds /= KINDS) {
+		c.round = first + kinds % 2;
+		all[i].m = entries_of(nr.r.arena, &c, incarnation);
+		all[i].m.n_entries = all[i].m.groups->count = 1 + kinds / 2 % 2;
+		fiber_spawn(nr.r.world, "rival", FIBER_STACK_NODE, rival_fiber,
+		    &all[i]);
+	}
+	for (int i = 0; i < RIVALS; i++) {
+		for (int k = 0; k < 5000 && !all[i].served; k++)
+			rig_sleep(&nr.r, 1000);
+		MUST(all[i].served);
+	}
+	for (int i = 0; i < RIVALS; i++) {
+		const struct cl_append_ack *a = all[i].out.acks;
+		struct st_place at = {g->promise, a->last};
+
+		if (a->result == CL_APPEND_OK && a->round == g->promise.round)
+			CHECK(st_group_is_pending(g, &at));
+	}
+}
+
+static void
+rival_frames(struct rig *r)
+{
+	struct cl_group_index c = {.epoch = 1, .round = 10};
+	uint32_t incarnation = second_is_gone(&c.placement);
+	enum cl_refusal why;
+
+	(void)r;
+	MUST(st_group_open(
+	    nr.node, (struct st_gid){c.placement, 0, 1}, 0, soon(), &why));
+	for (unsigned i = 0; i < KINDS * KINDS * KINDS; i++, c.round += 2)
+		serve_rivals(c, incarnation, i);
+	nr_node_stop(&nr);
+}
+
+static void
+what_a_leader_was_acknowledged_stays_whatever_frames_meet(void)
+{
+	on_cluster(rival_frames);
+}
+
+static void
+told_applied(struct st_group *g, uint64_t index, uint64_t round)
+{
+	st_replicate_learn(
+	    g, &(struct cl_append_ack){.applied = index,
+		   .applied_round = round,
+		   .applied_member = g->ballot.member,
+		   .applied_incarnation = g->ballot.incarnation});
+}
+
+/* A successor may have committed an entry of its own at that index, or one of a
+ * predecessor. */
+static void
+told_by_a_copy(struct rig *r)
+{
+	struct st_group *g = lead_alone(r);
+	uint64_t committed = g->committed, round = g->ballot.round;
+
+	MUST(committed < g->last);
+	told_applied(g, g->last, round + 1);
+	told_applied(g, g->last, round - 1);
+	told_applied(g, g->last + 1, round);
+	CHECK(g->committed == committed);
+	told_applied(g, g->last, round);
+	CHECK(g->committed == g->last);
+	nr_node_stop(&nr);
+}
+
+static void
+a_leader_believes_a_copy_only_of_the_same_entry(void)
+{
+	on_cluster(told_by_a_copy);
+}
+
+/* A third member stands with a log that is too short, and tells that the
+ * second one has promised it its vote. */
+static void
+stand_as_third(const struct cl_group_index *c)
+{
+	struct cl_promise promise = {.by = 2, .round = 50, .member = 3};
+	struct cl_vote m = {.placement = c->placement,
+	    .slot = c->slot,
+	    .epoch = c->epoch,
+	    .round = 50,
+	    .member = 3,
+	    .promises = &promise,
+	    .n_promises = 1};
+	struct cl_voted out;
+
+	MUST(!st_vote_serve(nr.node, nr.r.arena, 3, &m, false, &out));
+	CHECK(!out.granted);
+}
+
+/* This member has the longest log, and is the only one who can lead: it must
+ * not wait for the one that led before, alive as that is. */
+static void
+deposed(struct rig *r)
+{
+	struct second s;
+	struct cl_group_index c = {.epoch = 1, .round = 10};
+	struct cl_appended out;
+	struct cl_append m;
+	struct st_group *g;
+
+	nr.conf.replication = 2;
+	nr_node(&nr);
+	start_second(&s, "second", true);
+	MUST(s.ready);
+	c.placement = nr_table(&nr, "t")->placement;
+	m = entries_of(r->arena, &c, s.node->id.incarnation);
+	MUST(!st_append_serve(
+	    nr.node, r->arena, 2, &m, st_node_catalog_version(nr.node), &out));
+	CHECK(out.acks[0].result == CL_APPEND_OK);
+	g = st_group_find(nr.node, c.placement, c.slot);
+	CHECK(g->leader == 2);
+	stand_as_third(&c);
+	CHECK(g->leader == 0);
+	/* Nor must it follow that one because of a frame that comes late. */
+	MUST(!st_append_serve(
+	    nr.node, r->arena, 2, &m, st_node_catalog_version(nr.node), &out));
+	CHECK(out.acks[0].result == CL_APPEND_BALLOT && g->leader == 0);
+	settle(&s);
+	stop_second(&s);
+	nr_node_stop(&nr);
+}
+
+static void
+a_leader_that_voted_for_another_is_not_waited_for(void)
+{
+	on_cluster(deposed);
+}
+
+/* ---- logs that differ below the oldest entry of the leader's ---- */
+
+#define GONE      3 /* the member that led in all those rounds */
+#define LOG_MAX   8
+#define COMMITTED 3
+
+/* Logs, by the rounds of their entries. What is committed in this one was so in
+ * round 14, which is figure 8 of Raft. */
+static const uint8_t leader_log[LOG_MAX + 1] = {8, 10, 10, 14, 14, 14};
+static const uint8_t stale_logs[SLOTS][LOG_MAX + 1] = {
+    {8},
+    {8, 8, 8},
+    {8, 8, 8, 8, 8},
+    {8, 8, 8, 8, 8, 8, 8, 8},
+    {8, 12},
+    {8, 12, 12},
+    {8, 10, 12, 12, 12},
+    {8, 12, 12, 12, 12, 12, 12, 12},
+};
+
+/* The node is sent that log, and applies and cuts what is committed. */
+static struct st_group *
+given_log(struct st_node *n, struct st_gid gid, const uint8_t *rounds,
+    uint64_t committed)
+{
+	struct cl_append_entry entries[LOG_MAX];
+	struct cl_append_head h = {.placement = gid.placement,
+	    .slot = gid.slot,
+	    .epoch = gid.epoch,
+	    .member = GONE,
+	    .commit = committed,
+	    .keep = committed};
+	struct cl_append m = {.groups = &h, .n_groups = 1, .entries = entries};
+	struct cl_appended out;
+	struct st_group *g;
+
+	for (; rounds[h.count]; m.n_entries = ++h.count) {
+		struct st_entry e = {.kind = ST_ENTRY_EMPTY,
+		    .ballot = {rounds[h.count], GONE, 0},
+		    .index = h.count + 1,
+		    .stamp = h.count + 1};
+		struct buf b;
+
+		buf_init(&b, nr.r.arena);
+		st_entry_encode(&b, &e);
+		entries[h.count].bytes = buf_view(&b);
+		h.round = e.ballot.round;
+	}
+	MUST(!st_append_serve(
+	    n, nr.r.arena, GONE, &m, st_node_catalog_version(nr.node), &out));
+	MUST(out.acks[0].result == CL_APPEND_OK);
+	g = st_group_exactly(n, gid);
+	for (int i = 0; i < 30000 && g->trimmed + 1 < committed; i++) {
+		st_log_trim_all(n);
+		rig_sleep(&nr.r, 1000);
+	}
+	MUST(g->trimmed + 1 >= committed);
+	return g;
+}
+
+/* Who stands waits for the first entry of its term, however long that takes. */
+static void
+stand_fiber(void *arg)
+{
+	const struct st_group *g = arg;
+	struct st_refusal why;
+
+	while (nr.node->state == ST_NODE_SERVING &&
+	       !st_group_lead(nr.node, g->gid, 0, soon(), &why))
+		rig_sleep(&nr.r, 1000);
+	st_background_end(nr.node);
+}
+
+/* The first node gets to lead, which it cannot without the other's copy. */
+static bool
+gets_to_lead(struct st_gid gid, const struct st_group *other)
+{
+	struct st_group *g = st_group_exactly(nr.node, gid);
+
+	st_background(nr.node, "stand", stand_fiber, g);
+	for (int i = 0; i < 15000; i++) {
+		if (g->state == ST_GROUP_LEADING && st_group_complete(other))
+			return true;
+		rig_sleep(&nr.r, 1000);
+	}
+	return false;
+}
+
+static void
+stale_tails(struct rig *r)
+{
+	struct second s;
+	struct st_gid gid = both_members(&s);
+	struct st_group *stale[SLOTS];
+
+	(void)r;
+	for (gid.slot = 0; gid.slot < SLOTS; gid.slot++) {
+		given_log(nr.node, gid, leader_log, COMMITTED);
+		stale[gid.slot] =
+		    given_log(s.node, gid, stale_logs[gid.slot], 0);
+	}
+	for (gid.slot = 0; gid.slot < SLOTS; gid.slot++)
+		if (!gets_to_lead(gid, stale[gid.slot]))
+			break;
+	CHECK(gid.slot == SLOTS);
+	stop_second(&s);
+	nr_node_stop(&nr);
+}
+
+static void
+a_log_that_differs_gives_way_to_a_state(void)
+{
+	on_cluster(stale_tails);
+}
+
+/* Its rows are damaged, its log is not: the member that is gone may have told a
+ * client of all that is in it. */
+static void
+sound_tail(struct rig *r)
+{
+	struct second s;
+	struct st_gid gid = both_members(&s);
+	struct st_group *g;
+	uint64_t acknowledged;
+
+	(void)r;
+	given_log(nr.node, gid, leader_log, COMMITTED);
+	g = given_log(s.node, gid, leader_log, 1);
+	acknowledged = g->last;
+	st_resync_damaged(g);
+	CHECK(gets_to_lead(gid, g));
+	CHECK(g->resync.place.index >= acknowledged);
+	stop_second(&s);
+	nr_node_stop(&nr);
+}
+
+static void
+no_state_takes_back_entries_that_follow_it(void)
+{
+	on_cluster(sound_tail);
+}
+
+/* ---- a stop ---- */
+
+#define MOMENTS 20
+
+static uint64_t moment_us; /* of the stop */
+
+static uint64_t
+slow_but_for_records(void *arg, enum engine_mem_step step, uint64_t lane)
+{
+	(void)arg;
+	return step == ENGINE_MEM_FLUSH || lane == ST_LANE_META ? 100 : 50000;
+}
+
+/* As the fiber that follows the catalog, or one that installs a page. */
+static void
+release_fiber(void *arg)
+{
+	struct st_group *g = arg;
+
+	while (nr.node->state == ST_NODE_SERVING)
+		rig_sleep(&nr.r, 100);
+	rig_sleep(&nr.r, moment_us);
+	st_group_release(g);
+	st_background_end(nr.node);
+}
+
+static void
+applied_late(struct rig *r)
+{
+	struct st_gid gid = {.epoch = 1};
+	struct st_group *g;
+
+	r->hooks.delay_us = slow_but_for_records;
+	nr_node(&nr);
+	gid.placement = nr_table(&nr, "t")->placement;
+	g = given_log(nr.node, gid, leader_log, 0);
+	st_group_hold(g);
+	st_resync_given(g, &(struct st_place){g->last_ballot, g->last});
+	MUST(g->applied < g->committed);
+	st_background(nr.node, "release", release_fiber, g);
+	nr_node_stop(&nr);
+	CHECK(!g->applying);
+}
+
+static void
+the_engine_stays_open_for_what_is_applied_at_any_moment_of_a_stop(void)
+{
+	for (int i = 0; i < MOMENTS; i++) {
+		moment_us = (uint64_t)1 << i;
+		nr_run(&nr, SLOTS, applied_late);
+	}
+}
+
+CU_MAIN("follow",
+    {"the_engine_stays_open_for_what_is_applied_at_any_moment_of_a_stop",
+	the_engine_stays_open_for_what_is_applied_at_any_moment_of_a_stop},
+    {"a_commit_index_counts_in_its_own_ballot_only",
+	a_commit_index_counts_in_its_own_ballot_only},
+    {"a_copy_knows_after_a_restart_what_its_pages_had_applied",
+	a_copy_knows_after_a_restart_what_its_pages_had_applied},
+    {"what_a_leader_was_acknowledged_stays_whatever_frames_meet",
+	what_a_leader_was_acknowledged_stays_whatever_frames_meet},
+    {"a_leader_believes_a_copy_only_of_the_same_entry",
+	a_leader_believes_a_copy_only_of_the_same_entry},
+    {"a_leader_that_voted_for_another_is_not_waited_for",
+	a_leader_that_voted_for_another_is_not_waited_for},
+    {"a_log_that_differs_gives_way_to_a_state",
+	a_log_that_differs_gives_way_to_a_state},
+    {"no_state_takes_back_entries_that_follow_it",
+	no_state_takes_back_entries_that_follow_it})

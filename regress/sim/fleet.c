@@ -167,7 +167,7 @@ failed_ev(void *arg, const struct err *e)
 	sim_trace(n->fleet->sim, sim_host_name(n->host), "did not start: %s",
 	    e->message);
 	/* Then whoever looks after it empties its directory. */
-	if (strstr(e->message, "removed from the cluster"))
+	if (strstr(e->message, "was removed"))
 		n->wipe = true;
 	/* It is one no more: it died when that was done. */
 	if (strstr(e->message, "not the data directory of a witness"))

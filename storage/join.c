@@ -600,22 +600,23 @@ static struct err *
 ask_around(
     struct st_node *n, struct arena *a, uint64_t deadline_us, struct err *e)
 {
-	struct str list = addresses(n, a), addr;
-	uint32_t first = n->catalog.passed_over;
+	struct str list = addresses(n, a), addr, *all = NULL;
+	uint32_t first = n->catalog.asked_first, count = 0, cap = 0;
 
-	for (uint32_t i = 0; (addr = str_next_item(&list)).len; i++) {
-		if (i < first)
-			continue;
-		if (stopping(n) || world_mono_us(n->world) >= deadline_us) {
-			if (!mutate("silent_asked_first"))
-				n->catalog.passed_over = i;
-			return e;
-		}
-		e = fetch_by_way_of(n, a, addr);
-		if (!e)
-			return NULL;
+	while ((addr = str_next_item(&list)).len) {
+		all = arena_more(a, all, count, &cap, sizeof *all);
+		all[count++] = addr;
 	}
-	n->catalog.passed_over = 0;
+	for (uint32_t i = 0; e && i < count && !stopping(n); i++) {
+		uint32_t at = (first + i) % count;
+
+		if (world_mono_us(n->world) >= deadline_us) {
+			if (!mutate("silent_asked_first"))
+				n->catalog.asked_first = at;
+			break;
+		}
+		e = fetch_by_way_of(n, a, all[at]);
+	}
 	return e;
 }
 

@@ -60,8 +60,8 @@ struct st_catalog_state {
 	uint64_t slots_version;  /* highest of a placement; it may fall */
 	uint64_t members_version;
 	struct cond changed;
-	/* How many of those who may know the catalog are not asked for now. */
-	uint32_t passed_over;
+	/* Of those who may know the catalog, by their order. */
+	uint32_t asked_first;
 	struct str addrs; /* of the catalog's members, by comma: kept */
 	bool followed;    /* what was the newest after the start is known */
 	bool holds;       /* a copy of the catalog group is here */

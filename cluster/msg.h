@@ -170,7 +170,7 @@ enum cl_lock_mode {
 };
 
 /* Instead of leave.wait_us: has the group that goes on begun at the receiver?
- */
+ * FAILED: no, and it never will. */
 #define CL_LEAVE_BEGUN UINT64_MAX
 
 /* How far a slot is with what the leader of the catalog's group wants of it. */

@@ -190,15 +190,37 @@ let_go(struct leaving *x, const bool *clear)
 /* ---- has the new group begun? ----
  *
  * It begins with the entry, on members whose copy was whole then.  A majority
- * of them has to have that on disk before anybody opens it. */
+ * of them has to have that on disk before anybody opens it, if a majority still
+ * can.  A member is DONE when it has, and has FAILED when it is past the entry
+ * without. */
 
 struct begun_job {
 	struct arena *arena; /* a root */
-	uint32_t placement;
+	const struct cl_table *table;
 	const struct cl_slot_ref *slots;
 	uint32_t n;
-	bool *begun;
+	struct cl_slot_progress *out;
 };
+
+static enum cl_slot_state
+read_begun(struct kv *kv, const struct begun_job *j, struct st_gid old)
+{
+	struct buf key;
+	struct cur version;
+	struct str v;
+
+	buf_init(&key, j->arena);
+	st_key_group(&key, st_leave_gid(old, j->table->goes_to));
+	if (kv_get(kv, KV_META, buf_view(&key), &v))
+		return CL_SLOT_DONE;
+	key.len = 0;
+	st_key_schema(&key, old, j->table->id);
+	if (!kv_get(kv, KV_META, buf_view(&key), &v))
+		return CL_SLOT_UNDER_WAY;
+	version = cur_of(v);
+	return cur_le32(&version) == ST_SCHEMA_LEFT ? CL_SLOT_FAILED
+						    : CL_SLOT_UNDER_WAY;
+}
 
 static void
 begun_job(struct kv *kv, void *arg)
@@ -206,22 +228,19 @@ begun_job(struct kv *kv, void *arg)
 	struct begun_job *j = arg;
 
 	for (uint32_t i = 0; i < j->n; i++) {
-		struct st_gid old = {.slot = j->slots[i].slot};
-		struct buf key;
-		struct str v;
+		struct st_gid old = {
+		    j->table->placement, j->slots[i].slot, j->slots[i].epoch};
 
-		buf_init(&key, j->arena);
-		st_key_group(&key, st_leave_gid(old, j->placement));
-		j->begun[i] = kv_get(kv, KV_META, buf_view(&key), &v);
+		j->out[i].state = (uint8_t)read_begun(kv, j, old);
 	}
 }
 
 static void
 begun_here(const struct leaving *x, const struct cl_slot_ref *slots, uint32_t n,
-    bool *begun)
+    struct cl_slot_progress *out)
 {
 	struct st_scratch *s = st_scratch_new(x->node, "begun");
-	struct begun_job j = {s->arena, x->table->goes_to, slots, n, begun};
+	struct begun_job j = {s->arena, x->table, slots, n, out};
 
 	engine_run(
 	    x->node->engine, ENGINE_LANE_ANY, ENGINE_READ, begun_job, &j);
@@ -229,37 +248,48 @@ begun_here(const struct leaving *x, const struct cl_slot_ref *slots, uint32_t n,
 	st_scratch_free(s);
 }
 
+/* One that is down is waited for, unless it is being removed. */
 static void
-begun_there(const struct leaving *x, uint32_t member, struct cl_slot_ref *slots,
-    uint32_t n, bool *begun)
+begun_there(const struct leaving *x, const struct cl_member *member,
+    struct cl_slot_ref *slots, uint32_t n, struct cl_slot_progress *out)
 {
 	struct st_node *node = x->node;
 	struct cl_leave m = {.table = x->table->id,
 	    .wait_us = CL_LEAVE_BEGUN,
 	    .slots = slots,
 	    .n_slots = n};
+	bool alive = st_link_alive(node, member->id);
 	struct st_reply_msg reply;
-	const struct cl_progress *out;
+	const struct cl_progress *told;
 
-	if (!st_link_alive(node, member) ||
-	    st_member_call(node, x->arena, member, CL_MSG_LEAVE, &m,
+	for (uint32_t i = 0; i < n; i++)
+		out[i].state = !alive && member->leaves ? CL_SLOT_FAILED
+							: CL_SLOT_UNDER_WAY;
+	if (!alive ||
+	    st_member_call(node, x->arena, member->id, CL_MSG_LEAVE, &m,
 		world_mono_us(node->world) + FOLLOW_US, &reply) ||
 	    reply.kind != CL_MSG_PROGRESS)
 		return;
-	out = reply.msg;
-	for (uint32_t i = 0; i < n && out->n_slots == n; i++)
-		begun[i] = out->slots[i].state == CL_SLOT_DONE;
+	told = reply.msg;
+	for (uint32_t i = 0; i < n && told->n_slots == n; i++)
+		out[i].state = told->slots[i].state;
 }
+
+/* Members of one slot. */
+struct begun {
+	uint32_t have, never;
+};
 
 /* Of all slots that have let go here: asks one member after the other. */
 static void
-count_begun(const struct leaving *x, uint32_t *counts)
+count_begun(const struct leaving *x, struct begun *counts)
 {
 	const struct cl_leave *m = x->m;
 	struct cl_slot_ref *slots =
 	    NEW_N(x->arena, struct cl_slot_ref, m->n_slots + 1);
 	uint32_t *at = NEW_N(x->arena, uint32_t, m->n_slots + 1);
-	bool *begun = NEW_N(x->arena, bool, m->n_slots + 1);
+	struct cl_slot_progress *told =
+	    NEW_N(x->arena, struct cl_slot_progress, m->n_slots + 1);
 	const struct cl_catalog *c = st_catalog_pin(x->node, x->arena);
 	const struct cl_object *o;
 	size_t next = 0;
@@ -274,35 +304,37 @@ count_begun(const struct leaving *x, uint32_t *counts)
 			    !has_come_to(x, g, ST_SCHEMA_LEFT, true) ||
 			    st_group_rank(g, o->id) == g->n_members)
 				continue;
-			begun[n] = false;
 			at[n] = i;
 			slots[n++] = m->slots[i];
 		}
 		if (n && o->id == x->node->id.member)
-			begun_here(x, slots, n, begun);
+			begun_here(x, slots, n, told);
 		else if (n)
-			begun_there(x, o->id, slots, n, begun);
-		for (uint32_t i = 0; i < n; i++)
-			counts[at[i]] += begun[i];
+			begun_there(x, &o->u.member, slots, n, told);
+		for (uint32_t i = 0; i < n; i++) {
+			counts[at[i]].have += told[i].state == CL_SLOT_DONE;
+			counts[at[i]].never += told[i].state == CL_SLOT_FAILED;
+		}
 	}
 }
 
-static void
-tell_begun(struct leaving *x, struct cl_progress *out)
+/* Where no majority can begin, one member is enough: only such a one can lead
+ * the new group, which commits nothing until it has given others their copies.
+ */
+static bool
+are_enough(const struct begun *b, uint32_t members)
 {
-	bool *begun = NEW_N(x->arena, bool, x->m->n_slots + 1);
-
-	begun_here(x, x->m->slots, x->m->n_slots, begun);
-	for (uint32_t i = 0; i < x->m->n_slots; i++)
-		out->slots[i].state =
-		    begun[i] ? CL_SLOT_DONE : CL_SLOT_UNDER_WAY;
+	if (b->have * 2 > members || (b->have && mutate("left_by_few")))
+		return true;
+	return b->have && b->never * 2 >= members &&
+	       !mutate("left_by_majority_only");
 }
 
 static void
 tell_left(struct leaving *x, struct cl_progress *out)
 {
 	uint64_t until = world_mono_us(x->node->world) + FOLLOW_US;
-	uint32_t *counts = NEW_N(x->arena, uint32_t, x->m->n_slots + 1);
+	struct begun *counts = NEW_N(x->arena, struct begun, x->m->n_slots + 1);
 
 	for (uint32_t i = 0; i < x->m->n_slots; i++)
 		if (is_leading(x->groups[i]) &&
@@ -318,8 +350,7 @@ tell_left(struct leaving *x, struct cl_progress *out)
 		p->leader = x->who[i].leader;
 		if (!is_leading(g))
 			continue;
-		p->state = counts[i] * 2 > g->n_members ||
-				   (counts[i] && mutate("left_by_few"))
+		p->state = are_enough(&counts[i], g->n_members)
 			       ? CL_SLOT_DONE
 			       : CL_SLOT_UNDER_WAY;
 	}
@@ -337,7 +368,7 @@ st_leave_serve(struct st_node *n, struct arena *a, const void *msg,
 	if (!find(&x, catalog, deadline_us))
 		return;
 	if (m->wait_us == CL_LEAVE_BEGUN) {
-		tell_begun(&x, out);
+		begun_here(&x, m->slots, m->n_slots, out->slots);
 		return;
 	}
 	open_groups(&x, catalog, deadline_us);

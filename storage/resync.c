@@ -407,7 +407,7 @@ goes_on_from(const struct st_group *g, const struct st_place *at)
 	       (at->index == g->applied || st_group_is_pending(g, at));
 }
 
-/* Nothing of it may take back what this log has acknowledged, or applied. */
+/* It may take back nothing that is applied here, or may still be committed. */
 static bool
 may_adopt(const struct st_group *g, const struct state *s)
 {
@@ -534,7 +534,7 @@ take_state(struct pull *p)
 		st_scratch_free(scratch);
 		return GOING_AGAIN;
 	}
-	/* Meanwhile the log does not grow, or no state would ever cover it. */
+	/* Meanwhile the log does not grow, or it would always be ahead. */
 	g->resync.deaf = true;
 	ok = fetch_state(p, &s) && is_sound(p->node, &s);
 	if (mutate("resync_rows_only")) {

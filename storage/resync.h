@@ -29,10 +29,11 @@ void st_resync_damaged(struct st_group *g);
 /* The group was loaded, and is incomplete. */
 void st_resync_resume(struct st_group *g);
 /* In a fiber, for a group that the catalog gives to others: takes over the
- * state of its leader, so that it is sure that the group has all that this copy
- * has, and removes the rows.  What is left is an incomplete copy, as of a
- * member that is about to come: it remembers what it acknowledged, and can be
- * voted by none. `ask` is a member of the group. False: not now. */
+ * state of its leader, so that it is sure that the group has all of this copy
+ * that can be committed, and removes the rows.  What is left is an incomplete
+ * copy, as of a member that is about to come: it remembers how far the log
+ * went, and can be voted by none. `ask` is a member of the group. False: not
+ * now. */
 struct st_emptied {
 	uint64_t rows, bytes;
 };

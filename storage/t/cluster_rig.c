@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "regress/lib/cu.h"
+#include "storage/catalog.h"
 #include "storage/entry.h"
 #include "storage/peer.h"
 
@@ -126,4 +127,16 @@ settle(struct second *s)
 	CHECK(st_groups_idle(nr.node));
 	CHECK(!member_info(s)->others[0].lag);
 	CHECK(!member_info(s)->others[0].lag_us);
+}
+
+void
+send_away(uint32_t member)
+{
+	struct cl_catalog *c = st_catalog_pin(nr.node, nr.r.arena);
+	struct cl_ddl *d = cl_ddl_new(nr.r.arena, c);
+	struct cl_object o = *cl_find(c, CL_MEMBER, member);
+
+	o.u.member.leaves = true;
+	cl_ddl_replace(d, &o);
+	nr_propose(&nr, d);
 }

@@ -35,6 +35,9 @@ const struct cl_member_info *member_info(struct second *s);
 /* Until both hold the catalog, and nothing is under way: each can stop for
  * itself. */
 void settle(struct second *s);
+/* It is to be removed: it loses its vote in the catalog, and stays a member
+ * while it has slots, which are not moved. */
+void send_away(uint32_t member);
 /* Starts the first node. Returns a group that it leads, with an entry that
  * nobody is left to take. */
 struct st_group *lead_alone(struct rig *r);

@@ -427,19 +427,6 @@ await_voters(const struct st_node *other, uint32_t count)
 	MUST(!"the catalog's voters change");
 }
 
-/* It loses its vote, and stays a member: its slots are not moved. */
-static void
-send_away(uint32_t member)
-{
-	struct cl_catalog *c = st_catalog_pin(nr.node, nr.r.arena);
-	struct cl_ddl *d = cl_ddl_new(nr.r.arena, c);
-	struct cl_object o = *cl_find(c, CL_MEMBER, member);
-
-	o.u.member.leaves = true;
-	cl_ddl_replace(d, &o);
-	nr_propose(&nr, d);
-}
-
 static void
 check_leader_is_found(struct st_node *n, const struct second *leader)
 {
@@ -497,12 +484,18 @@ listen_in_silence(const char *addr)
 	return fd;
 }
 
+static bool
+leads_catalog(const struct second *s)
+{
+	return !st_catalog_fresh(s->node, nr.r.arena, false);
+}
+
 /* The first of three voters, whom a node without a vote asks first. */
 static void
 silent_voter(struct rig *r)
 {
 	struct second a, b, c;
-	int fd, told = 0;
+	int fd, failed = 0;
 
 	nr.conf.replication = 3;
 	nr_node(&nr);
@@ -510,16 +503,19 @@ silent_voter(struct rig *r)
 	start_second(&b, "third", true);
 	start_second(&c, "fourth", true);
 	MUST(a.ready && b.ready && c.ready);
+	nr_table(&nr, "t");
 	await_voters(c.node, 4);
 	send_away(4);
 	await_voters(c.node, 3);
 	nr_node_stop(&nr);
 	fd = listen_in_silence(nr.conf.listen);
-	/* The first try may find the old connection closed, and go on at once.
-	 */
-	for (int i = 0; i < 6 && told < 2; i++)
-		told += !st_catalog_fresh(c.node, r->arena, true);
-	CHECK(told == 2);
+	for (int i = 0; i < 30000 && !leads_catalog(&a) && !leads_catalog(&b);
+	     i++)
+		rig_sleep(r, 1000);
+	/* One try finds out; another may meet an election. */
+	for (int i = 0; i < 20 && failed <= 2; i++)
+		failed += st_catalog_fresh(c.node, r->arena, true) != NULL;
+	CHECK(failed <= 2);
 	close(fd);
 	stop_second(&c);
 	stop_second(&b);

@@ -1,0 +1,175 @@
+/* A table leaves a group of three, of which only the leader applies the entry
+ * that says so in time. */
+#include "storage/leave.h"
+
+#include "regress/lib/cu.h"
+#include "storage/catalog.h"
+#include "storage/elect.h"
+#include "storage/link.h"
+#include "storage/resync.h"
+#include "storage/t/cluster_rig.h"
+
+#define AWAIT(cond)                                                            \
+	do {                                                                   \
+		for (int i_ = 0; i_ < 30000 && !(cond); i_++)                  \
+			rig_sleep(&nr.r, 1000);                                \
+		CHECK(cond);                                                   \
+	} while (0)
+
+struct scene {
+	struct second second, third;
+	uint32_t table;
+	struct st_gid old, next;
+};
+
+static const struct cl_table *
+table_now(const struct scene *x)
+{
+	return cl_catalog_table(nr.node->catalog.snap, x->table);
+}
+
+static struct st_group *
+group_at(struct st_node *n, struct st_gid gid)
+{
+	enum cl_refusal why;
+	struct st_group *g = st_group_open(
+	    n, gid, st_node_catalog_version(nr.node), soon(), &why);
+
+	MUST(g != NULL);
+	return g;
+}
+
+static bool
+leads(struct st_gid gid)
+{
+	struct st_refusal why;
+
+	return st_group_lead(nr.node, gid, 0, soon(), &why) != NULL;
+}
+
+static void
+send_table(struct scene *x)
+{
+	struct cl_catalog *c = st_catalog_pin(nr.node, nr.r.arena);
+	struct cl_ddl *d = cl_ddl_new(nr.r.arena, c);
+	struct cl_object t = *cl_find(c, CL_TABLE, x->table);
+	struct cl_object p = *cl_find(c, CL_PLACEMENT, x->old.placement);
+
+	p.id = p.u.placement.id = t.u.table.goes_to =
+	    cl_ddl_placement_ids(d, 1);
+	cl_placement_continue(nr.r.arena, &p.u.placement);
+	cl_ddl_create(d, &p);
+	cl_ddl_replace(d, &t);
+	nr_propose(&nr, d);
+	x->next = st_leave_gid(x->old, p.id);
+}
+
+/* What the leader would tell the catalog's. */
+static bool
+is_done(const struct scene *x)
+{
+	struct cl_slot_ref slot = {.slot = x->old.slot, .epoch = x->old.epoch};
+	struct cl_leave m = {.table = x->table, .slots = &slot, .n_slots = 1};
+	struct cl_progress out;
+
+	st_leave_serve(nr.node, nr.r.arena, &m, 0, soon(), &out);
+	return !table_now(x)->goes_to || out.slots[0].state == CL_SLOT_DONE;
+}
+
+/* Its copy is made anew, from a state that is past the entry. */
+static void
+skip_leave(const struct scene *x, const struct second *s)
+{
+	struct st_group *g = group_at(s->node, x->old);
+
+	st_resync_damaged(g);
+	AWAIT(st_group_left(g, x->table));
+	st_group_release(g);
+	AWAIT(st_group_complete(g));
+}
+
+/* The second member will never begin the new group; the third still may. */
+static void
+begin_scene(struct scene *x)
+{
+	const struct cl_placement *p;
+	struct st_group *g;
+
+	nr.conf.replication = 3;
+	nr_node(&nr);
+	start_second(&x->second, "second", true);
+	start_second(&x->third, "third", true);
+	MUST(x->second.ready && x->third.ready);
+	x->table = nr_table(&nr, "t")->id;
+	p = cl_catalog_placement(
+	    nr.node->catalog.snap, table_now(x)->placement);
+	x->old = (struct st_gid){p->id, 0, 1};
+	while (p->slots[x->old.slot].members[0] != 1)
+		x->old.slot++;
+	AWAIT(leads(x->old));
+	g = group_at(nr.node, x->old);
+	st_group_hold(group_at(x->second.node, x->old));
+	st_group_hold(group_at(x->third.node, x->old));
+	send_table(x);
+	AWAIT(st_group_left(g, x->table));
+	skip_leave(x, &x->second);
+	CHECK(!is_done(x));
+}
+
+static void
+end_scene(struct scene *x)
+{
+	AWAIT(!table_now(x)->goes_to);
+	if (!table_now(x)->goes_to) {
+		AWAIT(leads(x->next));
+		AWAIT(st_group_complete(group_at(x->second.node, x->next)));
+	}
+	if (!x->third.stopped)
+		stop_second(&x->third);
+	stop_second(&x->second);
+	nr_node_stop(&nr);
+}
+
+static void
+both_skip(struct rig *r)
+{
+	struct scene x;
+
+	(void)r;
+	begin_scene(&x);
+	skip_leave(&x, &x.third);
+	end_scene(&x);
+}
+
+static void
+a_table_leaves_though_most_copies_are_made_anew_meanwhile(void)
+{
+	on_cluster(both_skip);
+}
+
+static void
+third_is_down(struct rig *r)
+{
+	struct scene x;
+
+	(void)r;
+	begin_scene(&x);
+	AWAIT(st_group_find(nr.node, CL_PLACEMENT_CATALOG, 0)->n_members == 3);
+	stop_second(&x.third);
+	AWAIT(!st_link_alive(nr.node, 3));
+	CHECK(!is_done(&x));
+	send_away(3);
+	end_scene(&x);
+}
+
+static void
+who_is_down_and_may_yet_begin_is_waited_for_until_it_is_removed(void)
+{
+	on_cluster(third_is_down);
+}
+
+CU_MAIN("leave",
+    {"a_table_leaves_though_most_copies_are_made_anew_meanwhile",
+	a_table_leaves_though_most_copies_are_made_anew_meanwhile},
+    {"who_is_down_and_may_yet_begin_is_waited_for_until_it_is_removed",
+	who_is_down_and_may_yet_begin_is_waited_for_until_it_is_removed})

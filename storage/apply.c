@@ -415,7 +415,7 @@ collect_leave(struct st_group *g, struct job *j, const struct st_entry *e,
 	/* A copy that is not whole, or comes too late, is made by the others.
 	 */
 	j->begins =
-	    !g->incomplete && (!other || other->state == ST_GROUP_CLOSED);
+	    st_group_complete(g) && (!other || other->state == ST_GROUP_CLOSED);
 }
 
 static bool

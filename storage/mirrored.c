@@ -153,6 +153,9 @@ state_of(struct st_node *n, const struct st_group *g)
 		return CL_TOLD_UNKNOWN;
 	if (g->state == ST_GROUP_LEADING)
 		return CL_TOLD_COMMITTED;
+	/* It has rows from its beginning, be they on one member only. */
+	if (g->gid.epoch == CL_EPOCH_CONTINUED && !mutate("continued_is_empty"))
+		return CL_TOLD_UNKNOWN;
 	return !g->born && st_catalog_is_member(n, g->gid) ? CL_TOLD_EMPTY
 							   : CL_TOLD_UNKNOWN;
 }

@@ -6,6 +6,7 @@
 #include "storage/catalog.h"
 #include "storage/elect.h"
 #include "storage/link.h"
+#include "storage/mirrored.h"
 #include "storage/resync.h"
 #include "storage/t/cluster_rig.h"
 
@@ -116,11 +117,26 @@ begin_scene(struct scene *x)
 	CHECK(!is_done(x));
 }
 
+/* A majority of such answers would let a witness do without the rows. */
+static bool
+says_it_is_empty(struct st_node *n, struct st_gid gid)
+{
+	struct cl_group_at at = {
+	    .placement = gid.placement, .slot = gid.slot, .epoch = gid.epoch};
+	struct cl_committed_get m = {.groups = &at, .n_groups = 1};
+	struct cl_committed out;
+
+	(void)group_at(n, gid);
+	st_committed_serve(n, nr.r.arena, &m, soon(), &out);
+	return out.groups[0].state == CL_TOLD_EMPTY;
+}
+
 static void
 end_scene(struct scene *x)
 {
 	AWAIT(!table_now(x)->goes_to);
 	if (!table_now(x)->goes_to) {
+		CHECK(!says_it_is_empty(x->second.node, x->next));
 		AWAIT(leads(x->next));
 		AWAIT(st_group_complete(group_at(x->second.node, x->next)));
 	}
@@ -148,6 +164,34 @@ a_table_leaves_though_most_copies_are_made_anew_meanwhile(void)
 }
 
 static void
+third_is_damaged(struct rig *r)
+{
+	struct scene x;
+	struct st_group *g;
+
+	(void)r;
+	begin_scene(&x);
+	g = group_at(x.third.node, x.old);
+	AWAIT(g->committed >= group_at(nr.node, x.old)->applied);
+	/* It is found out, and applies the entry before its resync has a turn.
+	 */
+	g->resync.damaged = true;
+	st_group_release(g);
+	AWAIT(st_group_left(g, x.table));
+	st_resync_want(g, 0);
+	AWAIT(!table_now(&x)->goes_to);
+	CHECK(!st_group_complete(group_at(x.third.node, x.next)) ||
+	      group_at(x.third.node, x.next)->resync.place.index);
+	end_scene(&x);
+}
+
+static void
+a_damaged_copy_does_not_begin_the_new_group(void)
+{
+	on_cluster(third_is_damaged);
+}
+
+static void
 third_is_down(struct rig *r)
 {
 	struct scene x;
@@ -169,6 +213,8 @@ who_is_down_and_may_yet_begin_is_waited_for_until_it_is_removed(void)
 }
 
 CU_MAIN("leave",
+    {"a_damaged_copy_does_not_begin_the_new_group",
+	a_damaged_copy_does_not_begin_the_new_group},
     {"a_table_leaves_though_most_copies_are_made_anew_meanwhile",
 	a_table_leaves_though_most_copies_are_made_anew_meanwhile},
     {"who_is_down_and_may_yet_begin_is_waited_for_until_it_is_removed",

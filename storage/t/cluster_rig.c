@@ -1,7 +1,5 @@
 #include "storage/t/cluster_rig.h"
 
-#include <stdio.h>
-
 #include "regress/lib/cu.h"
 #include "storage/catalog.h"
 #include "storage/entry.h"
@@ -9,31 +7,10 @@
 
 struct node_rig nr;
 
-static void
-ready_ev(void *arg)
-{
-	((struct second *)arg)->ready = true;
-}
-
-static void
-stopped_ev(void *arg)
-{
-	((struct second *)arg)->stopped = true;
-}
-
-static void
-failed_ev(void *arg, const struct err *e)
-{
-	struct second *s = arg;
-
-	s->failed = true;
-	snprintf(s->why, sizeof s->why, "%s", e->message);
-}
-
 void
 spawn_second(struct second *s, const char *name, bool right_key)
 {
-	struct st_events ev = {ready_ev, failed_ev, stopped_ev, s};
+	struct st_events ev = nr_events(&s->told);
 	struct err *e;
 
 	*s = (struct second){.conf = nr.conf};
@@ -53,7 +30,7 @@ void
 start_second(struct second *s, const char *name, bool right_key)
 {
 	spawn_second(s, name, right_key);
-	for (int i = 0; i < 5000 && !s->ready && !s->failed; i++)
+	for (int i = 0; i < 5000 && !s->told.ready && !s->told.failed; i++)
 		rig_sleep(&nr.r, 1000);
 }
 
@@ -61,9 +38,9 @@ void
 stop_second(struct second *s)
 {
 	st_node_stop(s->node);
-	for (int i = 0; i < 5000 && !s->stopped; i++)
+	for (int i = 0; i < 5000 && !s->told.stopped; i++)
 		rig_sleep(&nr.r, 1000);
-	CHECK(s->stopped);
+	CHECK(s->told.stopped);
 }
 
 uint64_t

@@ -14,8 +14,7 @@ extern struct node_rig nr;
 struct second {
 	struct st_conf conf;
 	struct st_node *node;
-	bool ready, stopped, failed;
-	char why[256];
+	struct nr_news told;
 	uint8_t key[32];
 };
 

@@ -26,7 +26,7 @@ joining(struct rig *r)
 
 	nr_node(&nr);
 	start_second(&a, "second", true);
-	CHECK(a.ready);
+	CHECK(a.told.ready);
 	CHECK(st_node_member(a.node) == 2);
 	o = cl_find(a.node->catalog.snap, CL_MEMBER, 2);
 	MUST(o != NULL);
@@ -41,7 +41,7 @@ joining(struct rig *r)
 	      st_node_catalog_version(nr.node));
 	/* The alias is taken, whatever the way to the leader. */
 	start_second(&b, "second2", true);
-	CHECK(b.ready && st_node_member(b.node) == 3);
+	CHECK(b.told.ready && st_node_member(b.node) == 3);
 	stop_second(&b);
 	stop_second(&a);
 	/* It comes back as who it was. */
@@ -49,7 +49,7 @@ joining(struct rig *r)
 		struct second again;
 
 		start_second(&again, "second", true);
-		CHECK(again.ready && st_node_member(again.node) == 2);
+		CHECK(again.told.ready && st_node_member(again.node) == 2);
 		stop_second(&again);
 	}
 	nr_node_stop(&nr);
@@ -86,7 +86,7 @@ wrong_key(struct rig *r)
 	(void)r;
 	nr_node(&nr);
 	start_second(&a, "second", false);
-	CHECK(!a.ready);
+	CHECK(!a.told.ready);
 	stop_second(&a);
 	nr_node_stop(&nr);
 }
@@ -118,7 +118,7 @@ remote(struct rig *r)
 
 	nr_node(&nr);
 	start_second(&s, "second", true);
-	MUST(s.ready);
+	MUST(s.told.ready);
 	/* All slots of this table went to both members; those of the first
 	 * are asked for here. */
 	t = nr_table(&nr, "t");
@@ -225,7 +225,7 @@ facts(struct rig *r)
 	nr.conf.replication = 2;
 	nr_node(&nr);
 	start_second(&s, "second", true);
-	MUST(s.ready);
+	MUST(s.told.ready);
 	t = nr_table(&nr, "t");
 	write_here(t, 10);
 	m = member_info(&s);
@@ -275,7 +275,7 @@ alone(struct rig *r)
 	nr.conf.leader_lease_us = 0;
 	nr_node(&nr);
 	start_second(&s, "second", true);
-	MUST(s.ready);
+	MUST(s.told.ready);
 	op.table = nr_table(&nr, "t");
 	pl = cl_catalog_placement(nr.node->catalog.snap, op.table->placement);
 	do
@@ -326,7 +326,7 @@ lead_slot_alone(void)
 	nr.conf.leader_lease_us = 0;
 	nr_node(&nr);
 	start_second(&s, "second", true);
-	MUST(s.ready);
+	MUST(s.told.ready);
 	gid.placement = nr_table(&nr, "t")->placement;
 	settle(&s);
 	while (!(g = st_group_lead(nr.node, gid, 0, soon(), &who)))
@@ -451,7 +451,7 @@ former_voters(struct rig *r)
 	nr_node(&nr);
 	start_second(&a, "second", true);
 	start_second(&b, "third", true);
-	MUST(a.ready && b.ready);
+	MUST(a.told.ready && b.told.ready);
 	nr_table(&nr, "t");
 	await_voters(a.node, 3);
 	send_away(2);
@@ -502,7 +502,7 @@ silent_voter(struct rig *r)
 	start_second(&a, "second", true);
 	start_second(&b, "third", true);
 	start_second(&c, "fourth", true);
-	MUST(a.ready && b.ready && c.ready);
+	MUST(a.told.ready && b.told.ready && c.told.ready);
 	nr_table(&nr, "t");
 	await_voters(c.node, 4);
 	send_away(4);
@@ -557,7 +557,7 @@ cut_off(struct rig *r)
 	nr.conf.replication = 2;
 	nr_node(&nr);
 	start_second(&s, "second", true);
-	MUST(s.ready);
+	MUST(s.told.ready);
 	t = nr_table(&nr, "t");
 	pl = cl_catalog_placement(nr.node->catalog.snap, t->placement);
 	write_here(t, 10);
@@ -594,7 +594,7 @@ newcomer(struct rig *r)
 	nr_table(&nr, "t");
 	nr_table(&nr, "u");
 	start_second(&s, "second", true);
-	MUST(s.ready);
+	MUST(s.told.ready);
 	/* Beats go both ways. */
 	for (int i = 0; i < 5000 && metric_total(M_NODE_BEATS) < beats + 20;
 	     i++)
@@ -631,7 +631,8 @@ second_start(struct rig *r)
 	nr.conf.init = true;
 	nr.conf.init_if_empty = false;
 	nr_node(&nr);
-	CHECK(nr.failed && strstr(nr.why, "belongs to a cluster already"));
+	CHECK(nr.told.failed &&
+	      strstr(nr.told.why, "belongs to a cluster already"));
 	/* A failed start is stopped like a good one. */
 	nr_node_stop(&nr);
 }

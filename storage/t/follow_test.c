@@ -1,5 +1,6 @@
 /* What a member makes of the entries, commit indexes and states of leaders that
- * come and go. Frames of those who are gone are made by hand. */
+ * come and go, also while it stops. Frames of those who are gone are made by
+ * hand. */
 #include "storage/follow.h"
 
 #include "regress/lib/cu.h"
@@ -22,7 +23,7 @@ both_members(struct second *s)
 	nr.conf.replication = 2;
 	nr_node(&nr);
 	start_second(s, "second", true);
-	MUST(s->ready);
+	MUST(s->told.ready);
 	gid.placement = nr_table(&nr, "t")->placement;
 	settle(s);
 	return gid;
@@ -336,7 +337,7 @@ deposed(struct rig *r)
 	nr.conf.replication = 2;
 	nr_node(&nr);
 	start_second(&s, "second", true);
-	MUST(s.ready);
+	MUST(s.told.ready);
 	c.placement = nr_table(&nr, "t")->placement;
 	m = entries_of(r->arena, &c, s.node->id.incarnation);
 	MUST(!st_append_serve(

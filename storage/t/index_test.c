@@ -176,7 +176,7 @@ first(struct rig *r)
 {
 	(void)r;
 	nr_node(&nr);
-	MUST(nr.ready);
+	MUST(nr.told.ready);
 	table = nr_table(&nr, "t");
 	body();
 }
@@ -195,7 +195,7 @@ again(struct rig *r)
 {
 	(void)r;
 	nr_node(&nr);
-	MUST(nr.ready);
+	MUST(nr.told.ready);
 	body();
 }
 

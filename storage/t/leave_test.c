@@ -100,7 +100,7 @@ begin_scene(struct scene *x)
 	nr_node(&nr);
 	start_second(&x->second, "second", true);
 	start_second(&x->third, "third", true);
-	MUST(x->second.ready && x->third.ready);
+	MUST(x->second.told.ready && x->third.told.ready);
 	x->table = nr_table(&nr, "t")->id;
 	p = cl_catalog_placement(
 	    nr.node->catalog.snap, table_now(x)->placement);
@@ -140,7 +140,7 @@ end_scene(struct scene *x)
 		AWAIT(leads(x->next));
 		AWAIT(st_group_complete(group_at(x->second.node, x->next)));
 	}
-	if (!x->third.stopped)
+	if (!x->third.told.stopped)
 		stop_second(&x->third);
 	stop_second(&x->second);
 	nr_node_stop(&nr);

@@ -17,22 +17,28 @@ nr_of(struct rig *r)
 static void
 ready_ev(void *arg)
 {
-	((struct node_rig *)arg)->ready = true;
+	((struct nr_news *)arg)->ready = true;
 }
 
 static void
 stopped_ev(void *arg)
 {
-	((struct node_rig *)arg)->stopped = true;
+	((struct nr_news *)arg)->stopped = true;
 }
 
 static void
 failed_ev(void *arg, const struct err *e)
 {
-	struct node_rig *nr = arg;
+	struct nr_news *told = arg;
 
-	nr->failed = true;
-	snprintf(nr->why, sizeof nr->why, "%s", e->message);
+	told->failed = true;
+	snprintf(told->why, sizeof told->why, "%s", e->message);
+}
+
+struct st_events
+nr_events(struct nr_news *told)
+{
+	return (struct st_events){ready_ev, failed_ev, stopped_ev, told};
 }
 
 void
@@ -40,7 +46,7 @@ nr_start(struct node_rig *nr, enum rig_kind kind, uint32_t slots)
 {
 	static const uint8_t key[32] = "a key for tests";
 
-	*nr = (struct node_rig){.ready = false};
+	*nr = (struct node_rig){.node = NULL};
 	rig_start(&nr->r, kind);
 	st_conf_defaults(&nr->conf);
 	nr->conf.dir = kind == RIG_MEM ? "mem" : nr->r.dir;
@@ -78,17 +84,17 @@ nr_node(struct node_rig *nr)
 	uint64_t until = world_mono_us(w) + PATIENCE_US;
 	struct err *e;
 
-	nr->ready = nr->failed = nr->stopped = false;
-	nr->events = (struct st_events){ready_ev, failed_ev, stopped_ev, nr};
+	nr->told = (struct nr_news){.ready = false};
+	nr->events = nr_events(&nr->told);
 	e = st_node_start(w, nr->r.arena, &nr->conf, &nr->events, &nr->node);
 	if (e) {
-		nr->failed = true;
-		snprintf(nr->why, sizeof nr->why, "%s", e->message);
+		nr->told.failed = true;
+		snprintf(nr->told.why, sizeof nr->told.why, "%s", e->message);
 		return;
 	}
-	while (!nr->ready && !nr->failed && world_mono_us(w) < until)
+	while (!nr->told.ready && !nr->told.failed && world_mono_us(w) < until)
 		rig_sleep(&nr->r, 1000);
-	MUST(nr->ready || nr->failed);
+	MUST(nr->told.ready || nr->told.failed);
 }
 
 void
@@ -97,9 +103,9 @@ nr_node_stop(struct node_rig *nr)
 	uint64_t until = world_mono_us(nr->r.world) + PATIENCE_US;
 
 	st_node_stop(nr->node);
-	while (!nr->stopped && world_mono_us(nr->r.world) < until)
+	while (!nr->told.stopped && world_mono_us(nr->r.world) < until)
 		rig_sleep(&nr->r, 1000);
-	MUST(nr->stopped);
+	MUST(nr->told.stopped);
 }
 
 /* ---- tables ---- */

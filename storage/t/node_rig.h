@@ -10,13 +10,20 @@
 #include "storage/read.h"
 #include "storage/t/rig.h"
 
+/* What a node has told of itself. */
+struct nr_news {
+	bool ready, stopped, failed;
+	char why[256];
+};
+/* Events that are noted there. */
+struct st_events nr_events(struct nr_news *told);
+
 struct node_rig {
 	struct rig r;
 	struct st_conf conf;
 	struct st_node *node;
 	struct st_events events;
-	bool ready, stopped, failed;
-	char why[256];
+	struct nr_news told;
 	uint64_t sequence;
 	uint8_t session[16];
 };

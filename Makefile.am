@@ -55,7 +55,7 @@ list-checks:
 # Every header compiles alone.
 check-headers: $(BUILT_SOURCES)
 	@cd $(srcdir) && ls base/*.h cluster/*.h expr/*.h wire/*.h sql/*.h \
-	  storage/*.h gateway/*.h */t/*.h regress/*/*.h | \
+	  storage/*.h gateway/*.h */*/*.h | \
 	xargs -P 2 -I HEADER sh -c 'echo "#include \"HEADER\"" | \
 	  $(CC) -I$(abs_top_builddir) $(AM_CPPFLAGS) $(CPPFLAGS) \
 	    $(JANSSON_CFLAGS) $(WIREDTIGER_CFLAGS) $(AM_CFLAGS) \

@@ -6,8 +6,8 @@
 #include "base/program.h"
 #include "base/world_real.h"
 #include "gateway/server.h"
-#include "storage/datadir.h"
-#include "storage/engine_wt.h"
+#include "storage/engine/datadir.h"
+#include "storage/engine/engine_wt.h"
 #include "storage/node.h"
 
 static const struct conf_item items[] = {

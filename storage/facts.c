@@ -1,11 +1,11 @@
 #include "storage/facts.h"
 
 #include "base/metrics.h"
-#include "storage/catalog.h"
-#include "storage/group.h"
-#include "storage/link.h"
-#include "storage/move.h"
-#include "storage/read.h"
+#include "storage/placement/move.h"
+#include "storage/raft/catalog.h"
+#include "storage/raft/group.h"
+#include "storage/raft/link.h"
+#include "storage/read/read.h"
 
 #define PAGE_GROUPS 1024u
 

@@ -5,8 +5,8 @@
 #define STORAGE_FACTS_H
 
 #include "cluster/msg.h"
-#include "storage/locks.h"
-#include "storage/node_int.h"
+#include "storage/runtime/node_int.h"
+#include "storage/state/locks.h"
 
 /* The other members, by id, as this one sees them. */
 void st_facts_others(const struct st_node *n, struct arena *a,

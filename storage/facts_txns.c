@@ -3,9 +3,9 @@
 #include "base/metrics.h"
 #include "cluster/key.h"
 #include "storage/facts.h"
-#include "storage/group.h"
-#include "storage/rowlocks_int.h"
-#include "storage/txns.h"
+#include "storage/raft/group.h"
+#include "storage/state/txns.h"
+#include "storage/txn/rowlocks_int.h"
 
 /* Of one group, and of all blocks: beyond, some are left out. A page has room
  * for at least two of these. */

@@ -3,8 +3,8 @@
 #include "base/http.h"
 #include "base/program.h"
 #include "base/world_real.h"
-#include "storage/datadir.h"
-#include "storage/engine_wt.h"
+#include "storage/engine/datadir.h"
+#include "storage/engine/engine_wt.h"
 #include "storage/node.h"
 
 struct storage {

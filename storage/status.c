@@ -6,10 +6,10 @@
 #include "base/fiber.h"
 #include "base/metrics.h"
 #include "storage/facts.h"
-#include "storage/group.h"
-#include "storage/join.h"
-#include "storage/link.h"
-#include "storage/node_int.h"
+#include "storage/member/join.h"
+#include "storage/raft/group.h"
+#include "storage/raft/link.h"
+#include "storage/runtime/node_int.h"
 
 #define TABLES_SHOWN 1000u
 

@@ -2,17 +2,17 @@
 
 #include "base/log.h"
 #include "cluster/key.h"
-#include "storage/catalog.h"
-#include "storage/elect.h"
-#include "storage/expire.h"
-#include "storage/log.h"
-#include "storage/move.h"
-#include "storage/propose.h"
-#include "storage/purge.h"
-#include "storage/rowlocks.h"
-#include "storage/settle.h"
-#include "storage/txns.h"
-#include "storage/witness.h"
+#include "storage/member/witness.h"
+#include "storage/placement/move.h"
+#include "storage/placement/purge.h"
+#include "storage/raft/catalog.h"
+#include "storage/raft/elect.h"
+#include "storage/raft/log.h"
+#include "storage/state/txns.h"
+#include "storage/txn/expire.h"
+#include "storage/txn/propose.h"
+#include "storage/txn/rowlocks.h"
+#include "storage/txn/settle.h"
 
 #define SLICE_ROWS   1000u
 #define LEAD_WAIT_US 5000000u

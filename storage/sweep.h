@@ -4,7 +4,7 @@
 #ifndef STORAGE_SWEEP_H
 #define STORAGE_SWEEP_H
 
-#include "storage/node_int.h"
+#include "storage/runtime/node_int.h"
 
 void st_sweep_start(struct st_node *n);
 /* One round, in a fiber. */

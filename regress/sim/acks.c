@@ -1,7 +1,7 @@
 #include "regress/sim/acks.h"
 
 #include "cluster/msg.h"
-#include "storage/pass.h"
+#include "storage/state/pass.h"
 
 #define WATCHED_MAX 256
 

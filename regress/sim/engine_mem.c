@@ -4,7 +4,7 @@
 
 #include "base/map.h"
 #include "regress/sim/mem_map.h"
-#include "storage/kv.h"
+#include "storage/engine/kv.h"
 
 #define ENGINE_MAGIC 0x454e4d4du
 

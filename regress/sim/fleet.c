@@ -7,10 +7,10 @@
 #include "gateway/worker.h"
 #include "regress/sim/invariants.h"
 #include "regress/sim/tunnel.h"
-#include "storage/config.h"
-#include "storage/lease.h"
-#include "storage/link.h"
 #include "storage/node.h"
+#include "storage/raft/config.h"
+#include "storage/raft/lease.h"
+#include "storage/raft/link.h"
 
 #define NODE_PORT    7433
 #define GATEWAY_PORT 5433

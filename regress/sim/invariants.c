@@ -6,7 +6,7 @@
 
 #include "base/err.h"
 #include "base/map.h"
-#include "storage/group.h"
+#include "storage/raft/group.h"
 
 /* An entry as whoever applied it first saw it. */
 struct first {

@@ -15,7 +15,7 @@
 #ifndef REGRESS_SIM_INVARIANTS_H
 #define REGRESS_SIM_INVARIANTS_H
 
-#include "storage/ids.h"
+#include "storage/state/ids.h"
 
 struct invariants;
 

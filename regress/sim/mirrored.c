@@ -2,8 +2,8 @@
 
 #include <inttypes.h>
 
-#include "storage/group.h"
-#include "storage/txns.h"
+#include "storage/raft/group.h"
+#include "storage/state/txns.h"
 
 /* Between two looks, and how many are remembered: some seconds. */
 #define LOOK_US    10000u

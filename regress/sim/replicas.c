@@ -7,8 +7,8 @@
 #include "cluster/key.h"
 #include "cluster/row.h"
 #include "expr/table.h"
-#include "storage/index.h"
 #include "storage/node.h"
+#include "storage/rows/index.h"
 
 /* ---- the catalog, as the disks have it ---- */
 

@@ -2,9 +2,9 @@
 
 #include <inttypes.h>
 
-#include "storage/catalog.h"
-#include "storage/group.h"
-#include "storage/rowlocks.h"
+#include "storage/raft/catalog.h"
+#include "storage/raft/group.h"
+#include "storage/txn/rowlocks.h"
 
 struct rest {
 	struct st_node *node; /* NULL: it is down */

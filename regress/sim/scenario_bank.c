@@ -13,7 +13,7 @@
 #include "regress/sim/mirrored.h"
 #include "regress/sim/rest.h"
 #include "regress/sim/scenarios.h"
-#include "storage/group.h"
+#include "storage/raft/group.h"
 
 #define SECOND   1000000ull
 #define BALANCE  1000

@@ -1,9 +1,9 @@
 #include "storage/t/cluster_rig.h"
 
 #include "regress/lib/cu.h"
-#include "storage/catalog.h"
-#include "storage/entry.h"
-#include "storage/peer.h"
+#include "storage/raft/catalog.h"
+#include "storage/runtime/peer.h"
+#include "storage/state/entry.h"
 
 struct node_rig nr;
 

@@ -3,7 +3,7 @@
 #ifndef STORAGE_T_CLUSTER_RIG_H
 #define STORAGE_T_CLUSTER_RIG_H
 
-#include "storage/group.h"
+#include "storage/raft/group.h"
 #include "storage/t/node_rig.h"
 
 #define SLOTS 8

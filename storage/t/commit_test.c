@@ -1,19 +1,19 @@
 /* Transactions over several groups at one node: what the coordinator answers,
  * what participants take and refuse, who waits, and what a crash leaves. */
-#include "storage/coordinate.h"
+#include "storage/txn/coordinate.h"
 
 #include <stdio.h>
 
 #include "base/metrics.h"
 #include "regress/lib/cu.h"
-#include "storage/decide.h"
-#include "storage/elect.h"
-#include "storage/load.h"
-#include "storage/prepare.h"
-#include "storage/reach.h"
-#include "storage/settle.h"
+#include "storage/raft/elect.h"
+#include "storage/raft/load.h"
+#include "storage/state/txns.h"
 #include "storage/t/node_rig.h"
-#include "storage/txns.h"
+#include "storage/txn/decide.h"
+#include "storage/txn/prepare.h"
+#include "storage/txn/reach.h"
+#include "storage/txn/settle.h"
 
 #define SLOTS  8
 #define MS     1000u

@@ -3,7 +3,7 @@
 
 #include "cluster/handshake.h"
 #include "regress/lib/cu.h"
-#include "storage/conn.h"
+#include "storage/runtime/conn.h"
 #include "storage/t/node_rig.h"
 
 #define SLOTS 8

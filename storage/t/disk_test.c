@@ -8,11 +8,11 @@
 #include <unistd.h>
 
 #include "regress/lib/cu.h"
-#include "storage/datadir.h"
-#include "storage/engine_wt.h"
-#include "storage/identity.h"
+#include "storage/engine/datadir.h"
+#include "storage/engine/engine_wt.h"
+#include "storage/engine/wal_check.h"
+#include "storage/runtime/identity.h"
 #include "storage/t/rig.h"
-#include "storage/wal_check.h"
 
 static struct arena *arena;
 static char dir[64];

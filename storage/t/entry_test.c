@@ -1,5 +1,5 @@
 /* Log entries: golden vectors, round trips, damaged bytes. */
-#include "storage/entry.h"
+#include "storage/state/entry.h"
 
 #include <stdio.h>
 

@@ -1,17 +1,17 @@
 /* What a member makes of the entries, commit indexes and states of leaders that
  * come and go, also while it stops. Frames of those who are gone are made by
  * hand. */
-#include "storage/follow.h"
+#include "storage/raft/follow.h"
 
 #include "regress/lib/cu.h"
-#include "storage/elect.h"
-#include "storage/entry.h"
-#include "storage/link.h"
-#include "storage/log.h"
-#include "storage/pass.h"
-#include "storage/record.h"
-#include "storage/replicate.h"
-#include "storage/resync.h"
+#include "storage/raft/elect.h"
+#include "storage/raft/link.h"
+#include "storage/raft/log.h"
+#include "storage/raft/replicate.h"
+#include "storage/repair/resync.h"
+#include "storage/runtime/record.h"
+#include "storage/state/entry.h"
+#include "storage/state/pass.h"
 #include "storage/t/cluster_rig.h"
 
 /* Both have all slots of a table, which nobody has led yet. */

@@ -1,9 +1,9 @@
 /* What decides in a group: pure functions. */
-#include "storage/group.h"
+#include "storage/raft/group.h"
 
 #include "regress/lib/cu.h"
-#include "storage/apply.h"
-#include "storage/life.h"
+#include "storage/raft/apply.h"
+#include "storage/runtime/life.h"
 
 /* Counted the slow way: how many reached it? */
 static void

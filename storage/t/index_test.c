@@ -1,6 +1,6 @@
 /* Local indexes of one node: entries are always those of its rows, a scan by an
  * index finds what a scan finds, and building survives whatever happens. */
-#include "storage/index.h"
+#include "storage/rows/index.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,9 +9,9 @@
 #include "cluster/row.h"
 #include "expr/func.h"
 #include "regress/lib/cu.h"
-#include "storage/catalog.h"
-#include "storage/fill.h"
-#include "storage/scrub.h"
+#include "storage/index/fill.h"
+#include "storage/raft/catalog.h"
+#include "storage/repair/scrub.h"
 #include "storage/t/node_rig.h"
 
 #define SLOTS 4

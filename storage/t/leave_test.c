@@ -1,13 +1,13 @@
 /* A table leaves a group of three, of which only the leader applies the entry
  * that says so in time. */
-#include "storage/leave.h"
+#include "storage/placement/leave.h"
 
 #include "regress/lib/cu.h"
-#include "storage/catalog.h"
-#include "storage/elect.h"
-#include "storage/link.h"
-#include "storage/mirrored.h"
-#include "storage/resync.h"
+#include "storage/member/mirrored.h"
+#include "storage/raft/catalog.h"
+#include "storage/raft/elect.h"
+#include "storage/raft/link.h"
+#include "storage/repair/resync.h"
 #include "storage/t/cluster_rig.h"
 
 #define AWAIT(cond)                                                            \

@@ -1,7 +1,7 @@
 /* How often members look whether another is there, and how long that may be
  * silent. */
 #include "regress/lib/cu.h"
-#include "storage/link.h"
+#include "storage/raft/link.h"
 #include "storage/t/node_rig.h"
 
 #define MS   1000u

@@ -1,5 +1,5 @@
 /* Key locks: order, sharing, and a random walk against a slow model. */
-#include "storage/locks.h"
+#include "storage/state/locks.h"
 
 #include <stdlib.h>
 

@@ -4,7 +4,7 @@
 
 #include "cluster/row.h"
 #include "regress/lib/cu.h"
-#include "storage/catalog.h"
+#include "storage/raft/catalog.h"
 
 #define PATIENCE_US 60000000u
 

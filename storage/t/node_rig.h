@@ -5,10 +5,10 @@
 
 #include "cluster/ddl.h"
 #include "expr/table.h"
-#include "storage/node_int.h"
-#include "storage/propose.h"
-#include "storage/read.h"
+#include "storage/read/read.h"
+#include "storage/runtime/node_int.h"
 #include "storage/t/rig.h"
+#include "storage/txn/propose.h"
 
 /* What a node has told of itself. */
 struct nr_news {

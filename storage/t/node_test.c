@@ -4,8 +4,8 @@
 #include <stdlib.h>
 
 #include "regress/lib/cu.h"
-#include "storage/group.h"
-#include "storage/results.h"
+#include "storage/raft/group.h"
+#include "storage/state/results.h"
 #include "storage/sweep.h"
 #include "storage/t/node_rig.h"
 

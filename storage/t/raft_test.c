@@ -1,5 +1,5 @@
 /* Votes and leases: pure functions. */
-#include "storage/raft.h"
+#include "storage/state/raft.h"
 
 #include "regress/lib/cu.h"
 

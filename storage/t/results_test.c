@@ -1,5 +1,5 @@
 /* Kept results: repeated sends, watermarks, forgetting, persistence. */
-#include "storage/results.h"
+#include "storage/state/results.h"
 
 #include "regress/lib/cu.h"
 

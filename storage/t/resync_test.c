@@ -1,15 +1,15 @@
 /* What copies are compared by, and how far a resync has come. */
-#include "storage/pass.h"
-#include "storage/slice.h"
+#include "storage/rows/slice.h"
+#include "storage/state/pass.h"
 
 #include <stdlib.h>
 
 #include "base/mutate.h"
 #include "cluster/row.h"
 #include "regress/lib/cu.h"
-#include "storage/apply.h"
-#include "storage/books.h"
-#include "storage/scrub.h"
+#include "storage/raft/apply.h"
+#include "storage/repair/scrub.h"
+#include "storage/rows/books.h"
 #include "storage/t/rig.h"
 
 #define AT(i) ((struct st_place){{(i) / 10, 1, 1}, (i)})

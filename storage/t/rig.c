@@ -8,7 +8,7 @@
 #include "base/log.h"
 #include "base/world_real.h"
 #include "regress/lib/cu.h"
-#include "storage/engine_wt.h"
+#include "storage/engine/engine_wt.h"
 
 static struct rig *
 rig_of(struct world *w)

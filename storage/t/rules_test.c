@@ -5,9 +5,9 @@
 #include "base/metrics.h"
 #include "cluster/row.h"
 #include "regress/lib/cu.h"
-#include "storage/apply.h"
-#include "storage/clock.h"
-#include "storage/link.h"
+#include "storage/raft/apply.h"
+#include "storage/raft/link.h"
+#include "storage/runtime/clock.h"
 #include "storage/t/node_rig.h"
 
 #define SLOTS 2

@@ -1,15 +1,15 @@
 /* Transactions that a gateway drives in stages, at one node: parts of any
  * group, several of one, large ones; who commits them, and who does not. */
-#include "storage/staged.h"
+#include "storage/txn/staged.h"
 
 #include "base/metrics.h"
 #include "regress/lib/cu.h"
 #include "storage/facts.h"
-#include "storage/operation.h"
-#include "storage/prepare.h"
-#include "storage/reach.h"
+#include "storage/state/txns.h"
 #include "storage/t/node_rig.h"
-#include "storage/txns.h"
+#include "storage/txn/operation.h"
+#include "storage/txn/prepare.h"
+#include "storage/txn/reach.h"
 
 #define SLOTS  8
 #define MS     1000u

@@ -1,6 +1,6 @@
 /* What a group knows of transactions: what each entry does, in whatever order
  * they come, and what is kept and forgotten. */
-#include "storage/txns.h"
+#include "storage/state/txns.h"
 
 #include "base/map.h"
 #include "base/mutate.h"

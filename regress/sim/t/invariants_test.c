@@ -1,7 +1,7 @@
 #include "regress/sim/invariants.h"
 
 #include "regress/lib/cu.h"
-#include "storage/entry.h"
+#include "storage/state/entry.h"
 
 /* Three members of one group, told of by hand. */
 struct rig {

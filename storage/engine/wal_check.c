@@ -1,0 +1,298 @@
+#include "storage/engine/wal_check.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/buf.h"
+
+/* A record starts at a multiple of 128: length (itself a multiple of 128),
+ * checksum over the record with the checksum field zero, flags, content. */
+#define ALIGN      128u
+#define LOG_PREFIX "WiredTigerLog."
+#define RECORD_MAX (1u << 30)
+#define PAGE       4096u /* the least that the system writes */
+/* The engine's note of where its metadata is, and so the last checkpoint. */
+#define NOTE     "WiredTiger.turtle"
+#define NOTE_MAX 65536
+
+uint32_t
+st_wal_crc32c(uint32_t crc, const void *p, size_t n)
+{
+	static const uint32_t nibble[16] = {0x00000000, 0x105ec76f, 0x20bd8ede,
+	    0x30e349b1, 0x417b1dbc, 0x5125dad3, 0x61c69362, 0x7198540d,
+	    0x82f63b78, 0x92a8fc17, 0xa24bb5a6, 0xb21572c9, 0xc38d26c4,
+	    0xd3d3e1ab, 0xe330a81a, 0xf36e6f75};
+	const uint8_t *b = p;
+
+	crc = ~crc;
+	for (size_t i = 0; i < n; i++) {
+		crc ^= b[i];
+		crc = nibble[crc & 15] ^ (crc >> 4);
+		crc = nibble[crc & 15] ^ (crc >> 4);
+	}
+	return ~crc;
+}
+
+struct log_file {
+	char *name;
+	char *path;
+};
+
+struct check {
+	struct arena *arena;
+	/* The first place that does not hold a valid record. */
+	const struct log_file *bad_file;
+	uint64_t bad_at;
+	/* What follows was not flushed, and counts for nothing. */
+	bool over;
+};
+
+static bool
+is_zero(const uint8_t *p, size_t n)
+{
+	for (size_t i = 0; i < n; i++)
+		if (p[i])
+			return false;
+	return true;
+}
+
+/* Length of the valid record at p, 0 if there is none. */
+static uint32_t
+record_at(const uint8_t *p, size_t left)
+{
+	static const uint8_t no_crc[4];
+	uint32_t len, crc, got;
+
+	if (left < ALIGN)
+		return 0;
+	memcpy(&len, p, 4);
+	memcpy(&crc, p + 4, 4);
+	len = le32toh(len);
+	if (len < ALIGN || len % ALIGN || len > left || len > RECORD_MAX)
+		return 0;
+	got = st_wal_crc32c(0, p, 4);
+	got = st_wal_crc32c(got, no_crc, 4);
+	got = st_wal_crc32c(got, p + 8, len - 8);
+	return got == le32toh(crc) ? len : 0;
+}
+
+static struct err *
+damaged(const struct check *c, const struct log_file *f, uint64_t at)
+{
+	struct err *e = ERR(c->arena, ERRCODE_DATA_CORRUPTED,
+	    "the log of the data directory is damaged in file \"%s\" at byte "
+	    "%llu",
+	    c->bad_file->name, (unsigned long long)c->bad_at);
+
+	err_detail(e,
+	    "A valid record follows in file \"%s\" at byte %llu; opening it "
+	    "would drop that and all later ones.",
+	    f->name, (unsigned long long)at);
+	return err_hint(e,
+	    "Check the disk. Keep the directory, and let this node join with "
+	    "an empty one.");
+}
+
+/* Until a flush, pages reach the disk in any order: one may be missing that has
+ * whole records behind it. Since the log is only appended to, a missing page is
+ * zeros, from where the record at p + at begins, or goes on. */
+static bool
+is_torn(const uint8_t *p, size_t at, size_t size)
+{
+	size_t page = (at + PAGE - 1) / PAGE * PAGE;
+	uint32_t len;
+
+	if (is_zero(p + at, ALIGN))
+		return true;
+	memcpy(&len, p + at, 4);
+	len = le32toh(len);
+	/* Its length is damaged, too: nothing tells how far it went. */
+	if (len % ALIGN || len > size - at)
+		return false;
+	for (; page < at + len; page += PAGE)
+		if (is_zero(p + page, size - page < PAGE ? size - page : PAGE))
+			return true;
+	return false;
+}
+
+/* The engine begins a file while it flushes the one before, but answers no
+ * flush until that is done: so `unflushed`, there may be some in the last two
+ * files. */
+static struct err *
+check_bytes(struct check *c, const struct log_file *f, bool unflushed,
+    const uint8_t *p, size_t size)
+{
+	size_t at = 0;
+
+	while (at + ALIGN <= size) {
+		uint32_t len = record_at(p + at, size - at);
+
+		if (len && c->bad_file)
+			return damaged(c, f, at);
+		if (!len && !c->bad_file) {
+			/* Files are made longer than what they will have. */
+			if (is_zero(p + at, size - at))
+				return NULL;
+			c->over = unflushed && is_torn(p, at, size);
+			if (c->over)
+				return NULL;
+			c->bad_file = f;
+			c->bad_at = at;
+		}
+		at += len ? len : ALIGN;
+	}
+	return NULL;
+}
+
+static struct err *
+io_error(struct arena *a, const char *what, const char *path)
+{
+	return ERR(a, ERRCODE_IO_ERROR, "could not %s \"%s\": %s", what, path,
+	    strerror(errno));
+}
+
+static struct err *
+check_file(struct check *c, const struct log_file *f, bool unflushed)
+{
+	struct arena *scratch = arena_new(NULL, "log check");
+	FILE *in = fopen(f->path, "rb");
+	struct err *e = NULL;
+	struct buf b;
+	size_t n;
+
+	buf_init(&b, scratch);
+	if (!in) {
+		arena_free(scratch);
+		return io_error(c->arena, "open", f->path);
+	}
+	do {
+		n = fread(buf_reserve(&b, 1u << 20), 1, 1u << 20, in);
+		b.len += n;
+	} while (n > 0);
+	if (ferror(in))
+		e = io_error(c->arena, "read", f->path);
+	fclose(in);
+	if (!e)
+		e = check_bytes(c, f, unflushed, b.p, b.len);
+	arena_free(scratch);
+	return e;
+}
+
+static int
+by_name(const void *x, const void *y)
+{
+	const struct log_file *a = x, *b = y;
+
+	return strcmp(a->name, b->name);
+}
+
+static struct err *
+list_files(struct arena *a, const char *dir, struct log_file **files, size_t *n)
+{
+	DIR *d = opendir(dir);
+	const struct dirent *ent;
+	size_t cap = 0;
+
+	*files = NULL;
+	*n = 0;
+	if (!d)
+		return io_error(a, "read directory", dir);
+	while ((ent = readdir(d))) {
+		if (strncmp(ent->d_name, LOG_PREFIX, strlen(LOG_PREFIX)) != 0)
+			continue;
+		if (*n == cap) {
+			size_t more = cap ? cap * 2 : 16;
+
+			*files = arena_grow(a, *files, cap * sizeof **files,
+			    more * sizeof **files);
+			cap = more;
+		}
+		(*files)[(*n)++] =
+		    (struct log_file){arena_strdup(a, ent->d_name),
+			arena_printf(a, "%s/%s", dir, ent->d_name)};
+	}
+	closedir(d);
+	if (*n)
+		qsort(*files, *n, sizeof **files, by_name);
+	return NULL;
+}
+
+/* The number of the first log file that the last checkpoint needs; 0 when there
+ * was none. The engine flushes the log up to there first, and removes only the
+ * files before it. */
+static struct err *
+first_needed(struct arena *a, const char *dir, uint32_t *number)
+{
+	static const char key[] = "checkpoint_lsn=(";
+	const char *path = arena_printf(a, "%s/%s", dir, NOTE);
+	char *text = arena_alloc(a, NOTE_MAX);
+	FILE *f = fopen(path, "rb");
+	unsigned long v = 0;
+	const char *at;
+	size_t n;
+
+	*number = 0;
+	if (!f)
+		return errno == ENOENT ? NULL : io_error(a, "open", path);
+	n = fread(text, 1, NOTE_MAX - 1, f);
+	text[n] = 0;
+	fclose(f);
+	at = strstr(text, key);
+	if (at)
+		v = strtoul(at + strlen(key), NULL, 10);
+	*number = v < UINT32_MAX ? (uint32_t)v : 0;
+	return NULL;
+}
+
+static struct err *
+missing(struct arena *a, uint32_t number)
+{
+	return err_hint(
+	    err_detail(ERR(a, ERRCODE_DATA_CORRUPTED,
+			   "the log of the data directory is incomplete: file "
+			   "\"" LOG_PREFIX "%010u\" is missing",
+			   number),
+		"Opening it would drop what was written since the last "
+		"checkpoint."),
+	    "Put the file back. If it is lost, keep the directory, and let "
+	    "this node join with an empty one.");
+}
+
+/* The engine takes no logs for an empty one, and cuts it at a gap. */
+static struct err *
+check_all_there(
+    struct arena *a, const char *dir, const struct log_file *files, size_t n)
+{
+	uint32_t first, next;
+
+	TRY(first_needed(a, dir, &first));
+	if (!first)
+		return NULL;
+	next = first;
+	for (size_t i = 0; i < n; i++) {
+		const char *digits = files[i].name + strlen(LOG_PREFIX);
+		unsigned long number = strtoul(digits, NULL, 10);
+
+		if (number > next)
+			return missing(a, next);
+		next += number == next;
+	}
+	return next > first ? NULL : missing(a, first);
+}
+
+struct err *
+st_wal_check(struct arena *a, const char *dir)
+{
+	struct check c = {.arena = a};
+	struct log_file *files;
+	size_t n;
+
+	TRY(list_files(a, dir, &files, &n));
+	TRY(check_all_there(a, dir, files, n));
+	for (size_t i = 0; i < n && !c.over; i++)
+		TRY(check_file(&c, &files[i], i + 2 >= n));
+	return NULL;
+}

@@ -1,0 +1,248 @@
+#include "storage/index/build.h"
+
+#include "base/log.h"
+#include "cluster/ddl.h"
+#include "storage/index/fill.h"
+#include "storage/index/unique.h"
+#include "storage/placement/rounds.h"
+#include "storage/raft/catalog.h"
+#include "storage/raft/elect.h"
+#include "storage/runtime/clock.h"
+#include "storage/runtime/peer.h"
+#include "storage/txn/propose.h"
+
+#define CALL_US 8000000u
+#define WAIT_US 1000000u /* for a slot to be filled in, per question */
+
+/* ---- at the leader of slots ---- */
+
+struct serving {
+	struct st_node *node;
+	struct arena *arena;
+	const struct cl_index_build *m;
+	const struct cl_index *def;
+	const struct cl_table *table;
+	struct st_refusal *who; /* by slot asked for */
+	struct cl_progress *out;
+};
+
+/* The group is to know the version of the table that brought the index. All are
+ * appended before any is waited for. */
+static void
+append_schemas(struct serving *s)
+{
+	struct st_pending **all =
+	    NEW_N(s->arena, struct st_pending *, s->m->n_slots + 1);
+	const struct st_entry e = {.kind = ST_ENTRY_SCHEMA,
+	    .table = s->table->id,
+	    .version = s->table->version};
+
+	for (uint32_t i = 0; i < s->m->n_slots; i++) {
+		struct st_group *g = st_group_find(
+		    s->node, s->table->placement, s->m->slots[i].slot);
+
+		if (!s->who[i].why && g->state == ST_GROUP_LEADING &&
+		    st_group_schema(g, e.table) < s->def->version)
+			all[i] = st_propose_begin(g, &e);
+	}
+	for (uint32_t i = 0; i < s->m->n_slots; i++)
+		if (all[i])
+			st_pending_wait(all[i]);
+}
+
+/* Of a slot led here, whose local entries have come to `local`. */
+static enum cl_slot_state
+progress_of(
+    struct serving *s, const struct st_group *g, enum st_index_state local)
+{
+	enum st_index_state values = ST_INDEX_WHOLE;
+	struct str why = STR_NONE;
+
+	if (s->def->entries && s->def->state == CL_INDEX_BUILDING)
+		values = st_unique_ask(s->node, s->def, g->gid, &why);
+	if (values == ST_INDEX_FAILED)
+		s->out->failure = arena_str(s->arena, why);
+	if (values == ST_INDEX_FAILED || local == ST_INDEX_FAILED)
+		return CL_SLOT_FAILED;
+	return values == ST_INDEX_WHOLE && local == ST_INDEX_WHOLE &&
+		       st_group_applied_schema(g, s->table->id) >=
+			   s->def->version
+		   ? CL_SLOT_DONE
+		   : CL_SLOT_UNDER_WAY;
+}
+
+/* What the records of this member say; true when there is nothing to wait for.
+ */
+static bool
+look(struct serving *s)
+{
+	uint32_t slots = cl_catalog_cluster(s->node->catalog.snap)->slots;
+	struct arena *a = arena_new(s->arena, "look");
+	enum st_index_state *states = NEW_N(a, enum st_index_state, slots);
+	bool done = true;
+
+	st_fill_states(
+	    s->node, s->arena, s->def->id, states, slots, &s->out->failure);
+	for (uint32_t i = 0; i < s->m->n_slots; i++) {
+		struct cl_slot_progress *o = &s->out->slots[i];
+		const struct st_group *g = st_group_find(
+		    s->node, s->table->placement, s->m->slots[i].slot);
+
+		*o = (struct cl_slot_progress){
+		    .slot = s->m->slots[i].slot, .state = CL_SLOT_UNDER_WAY};
+		if (s->who[i].why || g->state != ST_GROUP_LEADING) {
+			o->state = CL_SLOT_ELSEWHERE;
+			o->leader = s->who[i].leader;
+		} else {
+			o->state = (uint8_t)progress_of(s, g, states[o->slot]);
+			done &= o->state != CL_SLOT_UNDER_WAY;
+		}
+	}
+	if (s->out->failure.len > CL_TEXT_MAX)
+		s->out->failure.len = CL_TEXT_MAX;
+	arena_free(a);
+	return done;
+}
+
+/* Are the slots those of the table's placement? */
+static bool
+find(struct serving *s, uint64_t catalog, uint64_t deadline_us)
+{
+	const struct cl_catalog *c;
+	const struct cl_placement *p;
+
+	if (!st_catalog_wait(s->node, catalog, deadline_us))
+		return false;
+	c = st_catalog_pin(s->node, s->arena);
+	s->def = cl_catalog_index(c, s->m->index);
+	s->table = s->def ? cl_catalog_table(c, s->def->table) : NULL;
+	p = s->table ? cl_catalog_placement(c, s->table->placement) : NULL;
+	for (uint32_t i = 0; p && i < s->m->n_slots; i++)
+		if (s->m->slots[i].slot >= p->n_slots)
+			return false;
+	return p != NULL;
+}
+
+void
+st_build_serve(struct st_node *n, struct arena *a, const void *msg,
+    uint64_t catalog, uint64_t deadline_us, struct cl_progress *out)
+{
+	const struct cl_index_build *m = msg;
+	struct serving s = {.node = n, .arena = a, .m = m, .out = out};
+	struct st_gid *gids = NEW_N(a, struct st_gid, m->n_slots + 1);
+	uint64_t until = world_mono_us(n->world) +
+			 (m->wait_us < WAIT_US ? m->wait_us : WAIT_US);
+
+	st_rounds_unknown(a, m->slots, m->n_slots, out);
+	if (!find(&s, catalog, deadline_us))
+		return;
+	for (uint32_t i = 0; i < m->n_slots; i++)
+		gids[i] = (struct st_gid){
+		    s.table->placement, m->slots[i].slot, m->slots[i].epoch};
+	s.who = NEW_N(a, struct st_refusal, m->n_slots + 1);
+	st_groups_lead(n, gids, m->n_slots, catalog, deadline_us, s.who);
+	append_schemas(&s);
+	while (
+	    !look(&s) && n->state == ST_NODE_SERVING && st_fill_wait(n, until))
+		continue;
+}
+
+/* ---- at the leader of the catalog ---- */
+
+struct build {
+	uint32_t index;
+	struct str failure; /* a row has no key */
+};
+
+static bool
+is_building(const struct st_rounds *r)
+{
+	const struct build *b = r->arg;
+	const struct cl_index *def =
+	    cl_catalog_index(r->node->catalog.snap, b->index);
+
+	return def && def->state == CL_INDEX_BUILDING;
+}
+
+static const struct cl_progress *
+ask(struct st_rounds *r, struct arena *a, const struct st_question *q)
+{
+	struct build *b = r->arg;
+	struct cl_index_build m = {.index = b->index,
+	    .wait_us = q->wait_us,
+	    .slots = q->slots,
+	    .n_slots = q->n};
+	const struct cl_progress *p =
+	    st_rounds_ask(r, a, q, CL_MSG_INDEX_BUILD, &m, st_build_serve);
+
+	if (p && p->failure.len)
+		b->failure = arena_str(r->arena, p->failure);
+	return p;
+}
+
+/* What the index has become. If somebody changed it meanwhile nothing is done:
+ * the next round sees that. */
+static void
+propose_end(struct st_rounds *r)
+{
+	const struct build *b = r->arg;
+	struct st_node *n = r->node;
+	struct cl_ddl *d = cl_ddl_new(r->arena, st_catalog_pin(n, r->arena));
+	const struct cl_object *now =
+	    cl_find(n->catalog.snap, CL_INDEX, b->index);
+	struct cl_object o;
+
+	if (!now || now->u.index.state != CL_INDEX_BUILDING)
+		return;
+	o = *now;
+	o.u.index.state = r->failed ? CL_INDEX_FAILED : CL_INDEX_PUBLIC;
+	if (r->failed)
+		o.u.index.failure =
+		    b->failure.len ? b->failure : STR("22000 a row has no key");
+	cl_ddl_replace(d, &o);
+	if (!st_propose_ddl(n, r->arena, d))
+		return;
+	LOG(n->world, LOG_INFO, "index", r->failed ? "failed" : "public",
+	    "index=%u", b->index);
+}
+
+static void
+build_index(struct st_node *n, uint32_t id)
+{
+	struct arena *a = arena_new(n->arena, "build");
+	const struct cl_catalog *c = st_catalog_pin(n, a);
+	const struct cl_index *def = cl_catalog_index(c, id);
+	const struct cl_table *t = cl_catalog_table(c, def->table);
+	struct build b = {.index = id};
+	struct st_rounds r = {.node = n,
+	    .arena = a,
+	    .placement = t ? cl_catalog_placement(c, t->placement) : NULL,
+	    .arg = &b,
+	    .wanted = is_building,
+	    .ask = ask};
+
+	if (r.placement && r.placement->n_slots &&
+	    st_rounds_run(&r) != ST_ROUNDS_OVER)
+		propose_end(&r);
+	arena_free(a);
+}
+
+static uint32_t
+next_building(const struct cl_catalog *c, uint32_t after)
+{
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(c, CL_INDEX, &at)))
+		if (o->id > after && o->u.index.state == CL_INDEX_BUILDING)
+			return o->id;
+	return 0;
+}
+
+void
+st_build_start(struct st_node *n)
+{
+	static const struct st_rounds_work work = {next_building, build_index};
+
+	st_rounds_start(n, "build", &work);
+}

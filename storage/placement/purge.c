@@ -1,0 +1,196 @@
+#include "storage/placement/purge.h"
+
+#include "base/metrics.h"
+#include "storage/placement/retire.h"
+#include "storage/raft/catalog.h"
+
+#define SLICE_ROWS  1000u
+#define PURGE_EVERY 4u /* sweeps */
+
+/* What is kept under ids of one kind of thing, in one file. */
+struct leavings {
+	enum kv_file file;
+	char letter; /* of the keys; 0: they begin with the id */
+	bool (*is_dropped)(const struct cl_catalog *c, uint32_t id);
+	char record; /* of KV_META, kept per thing and slot: goes with it; or 0
+		      */
+	char mark;   /* of KV_META, left in its place; or 0 */
+};
+
+struct purge {
+	struct arena *arena; /* a root */
+	const struct cl_catalog *catalog;
+	const struct leavings *what;
+	struct str from;
+	struct str next; /* where to go on */
+	bool done;
+	uint32_t removed;
+};
+
+/* One that this node has yet to hear of is not in its catalog either. */
+static bool
+was_made(const struct cl_catalog *c, uint32_t id)
+{
+	const struct cl_object *counter = cl_find(c, CL_COUNTER, 0);
+
+	return counter && id >= CL_ID_FIRST && id < counter->u.counter.next_id;
+}
+
+static bool
+table_dropped(const struct cl_catalog *c, uint32_t id)
+{
+	uint32_t placement;
+
+	return was_made(c, id) && !cl_catalog_rows_of(c, id, &placement);
+}
+
+/* One that failed is kept up to date no more, and read by nobody. */
+static bool
+index_dropped(const struct cl_catalog *c, uint32_t id)
+{
+	const struct cl_index *x = cl_catalog_index(c, id);
+
+	return was_made(c, id) && (!x || x->state == CL_INDEX_FAILED ||
+				      !cl_catalog_table(c, x->table));
+}
+
+static const struct leavings leavings[] = {
+    {KV_ROWS, 0, table_dropped, 'C', 0},
+    {KV_INDEX, 0, index_dropped, 'X', 0},
+    /* Of an index without entries. */
+    {KV_META, 'X', index_dropped, 0, 0},
+};
+
+static struct str
+id_prefix(struct arena *a, char letter, uint32_t id)
+{
+	struct buf b;
+
+	buf_init(&b, a);
+	if (letter)
+		buf_u8(&b, (uint8_t)letter);
+	buf_be32(&b, id);
+	return buf_view(&b);
+}
+
+/* The id that a key begins with; false behind the last such key. */
+static bool
+id_of(const struct leavings *what, struct str k, uint32_t *id)
+{
+	struct cur c = cur_of(k);
+
+	if (what->letter && cur_u8(&c) != (uint8_t)what->letter)
+		return false;
+	*id = cur_be32(&c);
+	return cur_ok(&c);
+}
+
+/* One slice: either skips what exists, or removes some of what does not. */
+static void
+purge_job(struct kv *kv, void *arg)
+{
+	struct purge *p = arg;
+	const struct leavings *what = p->what;
+	struct kv_cur *c = kv_open(kv, what->file);
+	struct str k, v;
+	bool more = kv_seek(c, p->from, &k, &v);
+	uint32_t looked = 0, last = 0, id = 0;
+
+	p->removed = 0;
+	p->done = false;
+	while (more && looked++ < SLICE_ROWS) {
+		if (!id_of(what, k, &id) || id == UINT32_MAX) {
+			more = false;
+			break;
+		}
+		if (!what->is_dropped(p->catalog, id)) {
+			p->next = id_prefix(p->arena, what->letter, id + 1);
+			more = kv_seek(c, p->next, &k, &v);
+			continue;
+		}
+		p->next = arena_str(p->arena, k);
+		kv_del(kv, what->file, p->next);
+		if (what->record && id != last)
+			kv_del_range(kv, KV_META,
+			    id_prefix(p->arena, what->record, id),
+			    id_prefix(p->arena, what->record, id + 1));
+		if (what->mark && id != last)
+			kv_put(kv, KV_META, id_prefix(p->arena, what->mark, id),
+			    STR("1"));
+		last = id;
+		p->removed++;
+		more = kv_next(c, &k, &v);
+	}
+	p->done = !more;
+	kv_close(c);
+}
+
+static void
+purge_kind(
+    struct st_node *n, const struct cl_catalog *c, const struct leavings *what)
+{
+	struct arena *a = arena_new(n->arena, "purge");
+	struct str from = id_prefix(a, what->letter, 1);
+	bool done = false;
+
+	while (!done && n->state == ST_NODE_SERVING) {
+		struct st_scratch *s = st_scratch_new(n, "purge");
+		struct purge p = {.arena = s->arena,
+		    .catalog = c,
+		    .what = what,
+		    .from = from};
+
+		/* It makes room, but needs some first: with a full disk it
+		 * waits for the next round. */
+		done = engine_run(n->engine, ST_LANE_META, ENGINE_WRITE,
+			   purge_job, &p) != ENGINE_OK ||
+		       p.done;
+		metric_add(M_NODE_PURGED, p.removed);
+		if (!done)
+			from = arena_str(a, p.next);
+		st_scratch_free(s);
+	}
+	arena_free(a);
+}
+
+/* Promises go, too. The mark keeps a process that starts with an older catalog
+ * from voting there as if it had never given any (load.c). */
+static void
+purge_groups(struct st_node *n, const struct cl_catalog *c)
+{
+	struct leavings what = {
+	    .file = KV_LOG, .is_dropped = cl_placement_gone, .mark = 'Z'};
+
+	purge_kind(n, c, &what);
+	what.file = KV_META;
+	for (const char *letter = ST_GROUP_RECORDS; *letter; letter++) {
+		what.letter = *letter;
+		purge_kind(n, c, &what);
+	}
+}
+
+static void
+purge_dropped(struct st_node *n, struct arena *a)
+{
+	const struct cl_catalog *c = st_catalog_pin(n, a);
+
+	if (st_retire_groups(n))
+		purge_groups(n, c);
+	for (size_t i = 0; i < sizeof leavings / sizeof *leavings; i++)
+		purge_kind(n, c, &leavings[i]);
+}
+
+/* After a change, and now and then: a member that is behind, or a part that was
+ * prepared before the table went, may still bring rows of it. To look costs one
+ * step for each thing that is there. */
+void
+st_purge(struct st_node *n, struct arena *a)
+{
+	uint64_t version = cl_catalog_version(n->catalog.snap);
+
+	if (n->purge_version == version && ++n->purge_skipped < PURGE_EVERY)
+		return;
+	n->purge_version = version;
+	n->purge_skipped = 0;
+	purge_dropped(n, a);
+}

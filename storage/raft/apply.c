@@ -1,0 +1,694 @@
+#include "storage/raft/apply.h"
+
+#include "base/log.h"
+#include "base/metrics.h"
+#include "base/mutate.h"
+#include "cluster/row.h"
+#include "storage/index/fill.h"
+#include "storage/placement/leave.h"
+#include "storage/raft/catalog.h"
+#include "storage/raft/config.h"
+#include "storage/rows/books.h"
+#include "storage/rows/slice.h"
+#include "storage/state/pass.h"
+#include "storage/state/txns.h"
+
+#define RECORD_FORMAT 2
+#define BATCH_BYTES   (1u << 20)
+#define BATCH_ENTRIES 512u
+#define FULL_PAUSE_US 100000u
+/* What is no more than this is a light job: a row or two, as most are. */
+#define LIGHT_WRITES 4u
+#define LIGHT_BYTES  8192u
+
+void
+st_group_record_put(struct buf *b, const struct st_group_record *r)
+{
+	buf_u8(b, RECORD_FORMAT);
+	st_ballot_put(b, &r->ballot);
+	buf_le64(b, r->applied);
+	buf_le64(b, r->stamp);
+	buf_le64(b, r->floor);
+	buf_le64(b, r->catalog_version);
+}
+
+bool
+st_group_record_get(struct str bytes, struct st_group_record *r)
+{
+	struct cur c = cur_of(bytes);
+
+	memset(r, 0, sizeof *r);
+	if (cur_u8(&c) != RECORD_FORMAT)
+		return false;
+	r->ballot = st_ballot_get(&c);
+	r->applied = cur_le64(&c);
+	r->stamp = cur_le64(&c);
+	r->floor = cur_le64(&c);
+	r->catalog_version = cur_le64(&c);
+	return cur_done(&c);
+}
+
+/* ---- the job: runs on an engine thread, over what was prepared ---- */
+
+/* An entry, or a part of what it does. */
+struct step {
+	const struct st_entry *e;
+	struct str record; /* its writes are those of the Prepare there */
+};
+
+struct job {
+	struct arena *arena; /* a root: the job's while it runs */
+	struct st_gid gid;
+	const struct cl_catalog *catalog; /* pinned; says which indexes */
+	struct step *steps;
+	uint32_t n_steps, cap_steps;
+	uint32_t n_entries;
+	struct st_meta_op *ops; /* sessions, schemas, transactions */
+	uint32_t n_ops, cap_ops;
+	struct str record_key, record;
+	const struct st_entry *leave; /* the last in its job; or NULL */
+	bool begins; /* the group that the tables go to, unless it has */
+	/* The table that was looked up last, and whether it has left. */
+	uint32_t table;
+	bool left;
+	cl_stamp floor;
+	bool with_rows, with_record;
+	bool incomplete; /* the copy: some rows are not to be changed */
+	bool keeps;      /* tombstones, whatever entries say (a mutation) */
+	size_t bytes;    /* of the entries, and the rows they change */
+	uint32_t n_changes;
+	uint64_t dropped; /* tombstones; filled by the job */
+};
+
+/* The row is another group's by now. This copy is behind: it has yet to come to
+ * the entry that says so, and the other group has a copy here that does not
+ * rest on this one (leave.h). */
+static bool
+has_left(struct job *j, struct str key)
+{
+	struct cur c = cur_of(key);
+	uint32_t table = cur_be32(&c), placement;
+
+	if (table != j->table) {
+		j->table = table;
+		j->left = st_slice_owner(j->catalog, table, &placement) ==
+			      ST_OWNER_KNOWN &&
+			  placement != j->gid.placement &&
+			  !mutate("late_entries_written");
+	}
+	return j->left;
+}
+
+static void
+apply_writes(struct job *j, struct st_books *b, const struct st_pass *p,
+    const struct st_entry *e)
+{
+	if (e->op.outcome != CL_APPLIED)
+		return;
+	for (uint32_t i = 0; i < e->n_writes && !kv_failed(b->kv); i++) {
+		const struct cl_write *w = &e->writes[i];
+
+		if ((p && !st_pass_takes(p, w->key, e->index)) ||
+		    has_left(j, w->key))
+			continue;
+		if (w->kind == CL_WRITE_DELETE)
+			st_books_delete(b, w->key, e->stamp);
+		else if (w->kind == CL_WRITE_TOUCH)
+			st_books_touch(b, w->key, e->stamp);
+		else if (w->kind == CL_WRITE_PUT)
+			st_books_put(b, w->key, w->value);
+	}
+}
+
+static void
+apply_forget(struct job *j, struct st_books *b, const struct st_pass *p,
+    const struct st_entry *e)
+{
+	for (uint32_t i = 0; i < e->n_forget && !kv_failed(b->kv); i++) {
+		const struct st_forget *f = &e->forget[i];
+		struct cl_row_head h;
+		struct str row;
+		struct buf k;
+
+		if ((p && !st_pass_takes(p, f->key, e->index)) ||
+		    has_left(j, f->key))
+			continue;
+		buf_init(&k, j->arena);
+		st_key_tombstone(&k, j->gid, f->stamp, f->key);
+		kv_del(b->kv, KV_META, buf_view(&k));
+		if (!kv_get(b->kv, KV_ROWS, f->key, &row) ||
+		    !cl_row_head(row, &h) || h.stamp != f->stamp ||
+		    !(h.flags & CL_ROW_TOMBSTONE))
+			continue;
+		st_books_drop(b, f->key);
+		j->dropped++;
+	}
+}
+
+/* How far this copy's resync has come, as of the jobs before this one; NULL:
+ * the copy is complete. */
+static const struct st_pass *
+read_pass(struct kv *kv, struct job *j)
+{
+	struct st_pass *p;
+	struct buf key;
+	struct str v;
+
+	if (!j->incomplete)
+		return NULL;
+	buf_init(&key, j->arena);
+	st_key_pass(&key, j->gid);
+	if (!kv_get(kv, KV_META, buf_view(&key), &v))
+		return NULL;
+	p = NEW(j->arena, struct st_pass);
+	/* It was read before, when the group was loaded. */
+	return st_pass_get(arena_str(j->arena, v), p) ? p : NULL;
+}
+
+/* The rows of a large part are not kept in memory. They are on disk since its
+ * Prepare was applied, by a job before this one. */
+static const struct st_entry *
+read_part(struct kv *kv, struct job *j, const struct step *s)
+{
+	struct st_entry *w = NEW(j->arena, struct st_entry), prepared;
+	struct str record;
+	struct err *e;
+
+	*w = *s->e;
+	if (!kv_get(kv, KV_META, s->record, &record)) {
+		ASSERT(kv_failed(kv));
+		return w;
+	}
+	e = st_entry_decode(j->arena, arena_str(j->arena, record), &prepared);
+	ASSERT(!e);
+	for (uint32_t i = 0; i < prepared.n_writes; i++)
+		if (prepared.writes[i].kind == CL_WRITE_PUT)
+			cl_row_set_stamp(
+			    (uint8_t *)(uintptr_t)prepared.writes[i].value.p,
+			    w->stamp);
+	w->writes = prepared.writes;
+	w->n_writes = prepared.n_writes;
+	return w;
+}
+
+static void
+apply_rows(struct kv *kv, struct job *j)
+{
+	const struct st_pass *p = read_pass(kv, j);
+	struct st_books b;
+
+	st_books_open(&b, kv, j->arena, j->catalog, j->gid);
+	for (uint32_t i = 0; i < j->n_steps; i++) {
+		const struct step *s = &j->steps[i];
+		const struct st_entry *e =
+		    s->record.len ? read_part(kv, j, s) : s->e;
+
+		if (e->kind == ST_ENTRY_PROPOSAL)
+			apply_writes(j, &b, p, e);
+		else if (e->kind == ST_ENTRY_FORGET && !j->keeps)
+			apply_forget(j, &b, p, e);
+	}
+	st_books_close(&b);
+}
+
+/* Tombstones go along, to be dropped by the group that has the rows. */
+static void
+take_stones(struct kv *kv, struct job *j)
+{
+	struct st_gid to = st_leave_gid(j->gid, j->leave->goes_to);
+	struct kv_cur *c = kv_open(kv, KV_META);
+	struct buf prefix, moved;
+	struct str k, v;
+	bool more;
+
+	buf_init(&prefix, j->arena);
+	buf_u8(&prefix, 'T');
+	st_gid_put(&prefix, j->gid);
+	more = kv_seek(c, buf_view(&prefix), &k, &v);
+	while (more && str_has_prefix(k, buf_view(&prefix)) && !kv_failed(kv)) {
+		struct cur at = cur_of(str_skip(k, prefix.len));
+		cl_stamp stamp = cur_be64(&at);
+		struct cur row = at;
+		struct str row_key = cur_bytes(&row, row.left);
+		struct cur head = cur_of(row_key);
+		uint32_t table = cur_be32(&head);
+
+		for (uint32_t i = 0; i < j->leave->n_leaves; i++) {
+			if (j->leave->leaves[i].table != table)
+				continue;
+			buf_init(&moved, j->arena);
+			st_key_tombstone(
+			    &moved, to, stamp, cur_bytes(&at, at.left));
+			if (!has_left(j, row_key))
+				kv_put(kv, KV_META, buf_view(&moved), STR_NONE);
+			kv_del(kv, KV_META, arena_str(j->arena, k));
+			break;
+		}
+		more = kv_next(c, &k, &v);
+	}
+	kv_close(c);
+}
+
+static bool
+put_once(struct kv *kv, struct str key, const struct buf *value)
+{
+	struct str v;
+
+	if (kv_get(kv, KV_META, key, &v))
+		return false;
+	kv_put(kv, KV_META, key, buf_view(value));
+	return true;
+}
+
+/* The tables' rows are all here, in the state in which every member has them at
+ * this entry: with that the other group begins. */
+static void
+begin_other(struct kv *kv, struct job *j)
+{
+	const struct st_entry *e = j->leave;
+	const struct st_group_record begin = {
+	    .applied = 1, .stamp = e->stamp, .floor = j->floor};
+	struct st_gid gid = st_leave_gid(j->gid, e->goes_to);
+	struct buf key, value;
+
+	buf_init(&key, j->arena);
+	buf_be32(&key, e->leaves[0].table);
+	if (has_left(j, buf_view(&key))) {
+		j->begins = false;
+		return;
+	}
+	for (uint32_t i = 0; i < e->n_leaves; i++) {
+		buf_init(&key, j->arena);
+		st_key_schema(&key, gid, e->leaves[i].table);
+		buf_init(&value, j->arena);
+		buf_le32(&value, e->leaves[i].version);
+		put_once(kv, buf_view(&key), &value);
+	}
+	buf_init(&key, j->arena);
+	st_key_group(&key, gid);
+	buf_init(&value, j->arena);
+	st_group_record_put(&value, &begin);
+	j->begins = put_once(kv, buf_view(&key), &value);
+}
+
+static void
+apply_job(struct kv *kv, void *arg)
+{
+	struct job *j = arg;
+
+	j->dropped = 0;
+	j->table = 0;
+	if (j->with_rows)
+		apply_rows(kv, j);
+	if (!j->with_record)
+		return;
+	if (j->leave)
+		take_stones(kv, j);
+	if (j->begins)
+		begin_other(kv, j);
+	for (uint32_t i = 0; i < j->n_ops; i++)
+		if (j->ops[i].del)
+			kv_del(kv, KV_META, j->ops[i].key);
+		else
+			kv_put(kv, KV_META, j->ops[i].key, j->ops[i].value);
+	kv_put(kv, KV_META, j->record_key, j->record);
+}
+
+/* ---- preparing it, on the loop ---- */
+
+static struct st_meta_op *
+add_op(struct job *j)
+{
+	if (j->n_ops == j->cap_ops) {
+		uint32_t cap = j->cap_ops ? j->cap_ops * 2 : 8;
+
+		j->ops = arena_grow(j->arena, j->ops,
+		    j->cap_ops * sizeof *j->ops, cap * sizeof *j->ops);
+		j->cap_ops = cap;
+	}
+	j->ops[j->n_ops] = (struct st_meta_op){.del = false};
+	return &j->ops[j->n_ops++];
+}
+
+static void
+collect_sessions(struct st_group *g, struct job *j)
+{
+	uint8_t session[16];
+	struct buf record, key;
+	bool gone;
+
+	buf_init(&record, j->arena);
+	while (st_results_take(g->results, session, &gone, &record)) {
+		struct st_meta_op *op = add_op(j);
+
+		buf_init(&key, j->arena);
+		st_key_session(&key, g->gid, session);
+		op->key = buf_view(&key);
+		op->value = buf_view(&record);
+		op->del = gone;
+		buf_init(&record, j->arena);
+	}
+}
+
+static void
+put_schema(struct job *j, struct st_gid gid, const struct st_schema *s)
+{
+	struct st_meta_op *op = add_op(j);
+	struct buf key, value;
+
+	buf_init(&key, j->arena);
+	st_key_schema(&key, gid, s->table);
+	buf_init(&value, j->arena);
+	buf_le32(&value, s->version);
+	op->key = buf_view(&key);
+	op->value = buf_view(&value);
+}
+
+static void
+collect_schema(struct st_group *g, struct job *j, const struct st_entry *e)
+{
+	struct buf key;
+
+	/* What has left does not come back, whoever wanted to close it once
+	 * more. */
+	if (st_group_left(g, e->table))
+		return;
+	put_schema(j, g->gid, &(struct st_schema){e->table, e->version});
+	for (uint32_t i = 0; i < g->n_schemas; i++) {
+		if (!st_group_schema_is_over(g, g->schemas[i].table, e->table))
+			continue;
+		buf_init(&key, j->arena);
+		st_key_schema(&key, g->gid, g->schemas[i].table);
+		*add_op(j) =
+		    (struct st_meta_op){.key = buf_view(&key), .del = true};
+	}
+}
+
+static void
+collect_members(struct st_group *g, struct job *j, const struct st_entry *e)
+{
+	struct st_meta_op *op = add_op(j);
+	struct buf key, value;
+
+	buf_init(&key, j->arena);
+	st_key_members(&key, g->gid);
+	buf_init(&value, j->arena);
+	st_members_put(&value, e->members);
+	op->key = buf_view(&key);
+	op->value = buf_view(&value);
+}
+
+static void
+collect_leave(struct st_group *g, struct job *j, const struct st_entry *e,
+    const struct st_group_record *r)
+{
+	const struct st_group *other =
+	    st_group_find(g->node, e->goes_to, g->gid.slot);
+
+	for (uint32_t i = 0; i < e->n_leaves; i++) {
+		struct st_schema left = {e->leaves[i].table, ST_SCHEMA_LEFT};
+
+		put_schema(j, g->gid, &left);
+	}
+	j->leave = e;
+	j->floor = r->floor;
+	/* A copy that is not whole, or comes too late, is made by the others.
+	 */
+	j->begins =
+	    st_group_complete(g) && (!other || other->state == ST_GROUP_CLOSED);
+}
+
+static bool
+changes_catalog(const struct st_group *g, const struct st_entry *e)
+{
+	uint32_t table;
+	uint16_t slot;
+	struct str rest;
+
+	if (g->gid.placement != CL_PLACEMENT_CATALOG ||
+	    e->kind != ST_ENTRY_PROPOSAL || e->op.outcome != CL_APPLIED)
+		return false;
+	for (uint32_t i = 0; i < e->n_writes; i++)
+		if (cl_key_split(e->writes[i].key, &table, &slot, &rest) &&
+		    table == CL_TABLE_OBJECTS)
+			return true;
+	return false;
+}
+
+static void
+add_step(struct job *j, const struct st_entry *e, struct str record)
+{
+	if (j->n_steps == j->cap_steps) {
+		uint32_t cap = j->cap_steps ? j->cap_steps * 2 : 8;
+
+		j->steps = arena_grow(j->arena, j->steps,
+		    j->cap_steps * sizeof *j->steps, cap * sizeof *j->steps);
+		j->cap_steps = cap;
+	}
+	j->steps[j->n_steps++] = (struct step){e, record};
+}
+
+/* What the engine is to do for an entry of a transaction: what a proposal with
+ * the same writes would be; nothing of the entry itself. */
+static void
+add_writes(struct job *j, const struct st_entry *e, const struct st_effect *f)
+{
+	for (uint32_t i = 0; i < f->n_rows; i++) {
+		const struct st_effect_rows *r = &f->rows[i];
+		struct st_entry *w = NEW(j->arena, struct st_entry);
+
+		w->kind = ST_ENTRY_PROPOSAL;
+		w->index = e->index;
+		w->stamp = e->stamp;
+		w->op.outcome = CL_APPLIED;
+		w->writes = r->writes;
+		w->n_writes = r->n_writes;
+		j->bytes += r->bytes;
+		j->n_changes += r->n_writes;
+		add_step(j, w, r->record);
+	}
+	j->n_changes += f->n_ops;
+}
+
+/* Only in groups that have seen a transaction over several. *results is the
+ * entry for the results. */
+static void
+take_txn(struct st_group *g, struct job *j, const struct st_entry *e,
+    const struct st_entry **results)
+{
+	struct st_effect f;
+	struct st_entry *bare;
+
+	st_txns_take(st_group_txns(g), j->arena, g->gid, e, &f);
+	for (uint32_t i = 0; i < f.n_ops; i++)
+		*add_op(j) = f.ops[i];
+	if (!st_entry_of_txn(e->kind)) {
+		add_step(j, e, STR_NONE);
+		return;
+	}
+	if (e->with_op && !f.counts) {
+		bare = NEW(j->arena, struct st_entry);
+		*bare = *e;
+		bare->with_op = false;
+		*results = bare;
+	}
+	add_writes(j, e, &f);
+}
+
+/* What the group will be once the entry is applied. Only the apply fiber
+ * changes these, and nobody reads them as applied before g->applied moves. */
+static void
+take_entry(struct st_group *g, struct job *j, const struct st_entry *e,
+    struct st_group_record *r)
+{
+	const struct st_entry *results = e;
+
+	ASSERT(e->index == r->applied + 1);
+	ASSERT(e->stamp > r->stamp || mutate("stamp_below_group"));
+	r->applied = e->index;
+	r->ballot = e->ballot;
+	r->stamp = e->stamp;
+	if (e->kind == ST_ENTRY_FORGET && e->floor > r->floor)
+		r->floor = e->floor;
+	if (changes_catalog(g, e))
+		r->catalog_version = e->index;
+	if (e->kind == ST_ENTRY_SCHEMA)
+		collect_schema(g, j, e);
+	if (e->kind == ST_ENTRY_MEMBERS)
+		collect_members(g, j, e);
+	if (e->kind == ST_ENTRY_LEAVE)
+		collect_leave(g, j, e, r);
+	if (g->txns || st_entry_of_txn(e->kind))
+		take_txn(g, j, e, &results);
+	else
+		add_step(j, e, STR_NONE);
+	if (!mutate("result_not_kept"))
+		st_results_apply(g->results, results);
+	j->n_entries++;
+}
+
+static void
+prepare(
+    struct st_group *g, struct job *j, uint64_t upto, struct st_group_record *r)
+{
+	struct buf key, record;
+
+	j->gid = g->gid;
+	j->incomplete = g->incomplete;
+	j->keeps = mutate("tombstones_apart") && !st_group_is_leader(g);
+	for (uint64_t i = g->applied + 1; i <= upto; i++) {
+		const struct st_pending *p = st_group_pending(g, i);
+
+		if (j->n_entries == BATCH_ENTRIES ||
+		    (j->bytes && j->bytes + p->bytes.len > BATCH_BYTES))
+			break;
+		j->bytes += p->bytes.len;
+		if (!st_entry_of_txn(p->entry.kind))
+			j->n_changes += p->entry.n_writes + p->entry.n_forget;
+		take_entry(g, j, &p->entry, r);
+		if (j->leave)
+			break;
+	}
+	ASSERT(j->n_entries > 0);
+	collect_sessions(g, j);
+	buf_init(&key, j->arena);
+	st_key_group(&key, g->gid);
+	j->record_key = buf_view(&key);
+	buf_init(&record, j->arena);
+	st_group_record_put(&record, r);
+	j->record = buf_view(&record);
+}
+
+static enum engine_result
+submit(struct st_node *n, struct job *j)
+{
+	uint64_t lane = st_group_lane(j->gid);
+
+	if (!j->leave && j->n_changes <= LIGHT_WRITES &&
+	    j->bytes <= LIGHT_BYTES)
+		return engine_run_light(n->engine, lane, apply_job, j);
+	return engine_run(n->engine, lane, ENGINE_WRITE, apply_job, j);
+}
+
+static bool
+run(struct st_group *g, struct job *j, bool rows, bool record)
+{
+	struct st_node *n = g->node;
+
+	j->with_rows = rows;
+	j->with_record = record;
+	for (;;) {
+		/* The newest each time: jobs that were handed in meanwhile know
+		 * no more than this one (index.h). */
+		j->catalog = st_catalog_pin(n, j->arena);
+		if (submit(n, j) != ENGINE_FULL)
+			return true;
+		if (n->state >= ST_NODE_STOPPED)
+			return false;
+		fiber_sleep(n->world, world_mono_us(n->world) + FULL_PAUSE_US);
+	}
+}
+
+/* A fill-in may have waited for it. */
+static void
+take_schema(struct st_group *g, const struct st_entry *e)
+{
+	if (st_group_left(g, e->table))
+		return;
+	st_group_set_schema(g, e->table, e->version);
+	st_group_forget_schemas(g, e->table);
+	st_fill_wake(g->node);
+}
+
+static void
+take_leave(struct st_group *g, const struct st_entry *e)
+{
+	for (uint32_t i = 0; i < e->n_leaves; i++)
+		st_group_set_schema(g, e->leaves[i].table, ST_SCHEMA_LEFT);
+}
+
+/* The rows of a large part are not in memory: they may be of any table. */
+static void
+count_writes(struct st_group *g, const struct step *s)
+{
+	uint32_t table;
+	uint16_t slot;
+	struct str rest;
+
+	for (uint32_t i = 0; s->record.len && i < ST_GROUP_WRITES; i++)
+		g->writes[i]++;
+	for (uint32_t i = 0; i < s->e->n_writes; i++)
+		if (cl_key_split(s->e->writes[i].key, &table, &slot, &rest))
+			g->writes[table % ST_GROUP_WRITES]++;
+}
+
+/* As if the group that takes over the tables had applied a first entry. */
+static void
+observe_begun(struct st_group *g, const struct st_entry *e)
+{
+	const struct st_observer *o = g->node->conf.observer;
+	const struct st_entry first = {
+	    .kind = ST_ENTRY_EMPTY, .index = 1, .stamp = e->stamp};
+	struct arena *a;
+	struct buf b;
+
+	if (!o || !o->applied)
+		return;
+	a = arena_new(g->arena, "begun");
+	buf_init(&b, a);
+	st_entry_encode(&b, &first);
+	o->applied(o->arg, &(struct st_observed){.member = g->node->id.member,
+			       .placement = e->goes_to,
+			       .slot = g->gid.slot,
+			       .epoch = CL_EPOCH_CONTINUED,
+			       .index = 1,
+			       .entry = buf_view(&b)});
+	arena_free(a);
+}
+
+uint64_t
+st_apply(struct st_group *g, uint64_t upto)
+{
+	struct st_scratch *s = st_scratch_new(g->node, "apply");
+	struct job j = {.arena = s->arena};
+	struct st_group_record r = {.ballot = g->applied_ballot,
+	    .applied = g->applied,
+	    .stamp = g->applied_stamp,
+	    .floor = g->floor,
+	    .catalog_version = g->catalog_version};
+	bool ok;
+
+	ASSERT(upto > g->applied);
+	prepare(g, &j, upto, &r);
+	if (mutate("apply_index_apart"))
+		ok = run(g, &j, true, false) && run(g, &j, false, true);
+	else
+		ok = run(g, &j, true, true);
+	if (ok) {
+		for (uint32_t i = 0; i < j.n_steps; i++) {
+			count_writes(g, &j.steps[i]);
+			if (j.steps[i].e->kind == ST_ENTRY_SCHEMA)
+				take_schema(g, j.steps[i].e);
+			if (j.steps[i].e->kind == ST_ENTRY_LEAVE)
+				take_leave(g, j.steps[i].e);
+			st_config_applied(g, j.steps[i].e);
+		}
+		/* Others count on it, and no log brings it back. */
+		if (j.leave) {
+			engine_sync(g->node->engine);
+			LOG(g->node->world, LOG_TRACE, "group", "left",
+			    "placement=%u slot=%u to=%u begins=%d",
+			    g->gid.placement, g->gid.slot, j.leave->goes_to,
+			    j.begins);
+		}
+		if (j.begins)
+			observe_begun(g, j.leave);
+		g->applied_stamp = r.stamp;
+		g->floor = r.floor;
+		g->catalog_version = r.catalog_version;
+		metric_add(M_NODE_APPLIED, j.n_entries);
+		metric_add(M_NODE_TOMBSTONES_DROPPED, j.dropped);
+	}
+	st_scratch_free(s);
+	return ok ? r.applied : g->applied;
+}

@@ -1,0 +1,244 @@
+#include "storage/raft/config.h"
+
+#include "base/log.h"
+#include "cluster/ddl.h"
+#include "storage/member/witness.h"
+#include "storage/raft/catalog.h"
+#include "storage/raft/link.h"
+#include "storage/raft/replicate.h"
+#include "storage/txn/propose.h"
+
+const struct st_gid st_catalog_gid = {CL_PLACEMENT_CATALOG, 0, 1};
+
+/* NULL: this node knows of none. */
+static const struct cl_slot_map *
+slot_of(const struct st_group *g)
+{
+	const struct cl_placement *p =
+	    cl_catalog_placement(g->node->catalog.snap, g->gid.placement);
+
+	return p && g->gid.slot < p->n_slots ? &p->slots[g->gid.slot] : NULL;
+}
+
+/* Without a change of its own it is as it was before the slot moved. */
+static struct st_members
+members_at_first(const struct st_group *g)
+{
+	const struct st_node *n = g->node;
+	const struct cl_slot_map *s = slot_of(g);
+	struct st_members m = g->changed_to;
+
+	if (n->id.rebuilds && g->gid.placement == CL_PLACEMENT_CATALOG)
+		return (struct st_members){1, {n->id.member}};
+	if (!m.n && s)
+		m.n = cl_slot_from(s, m.ids);
+	/* Before there is a catalog to say so, the founder holds it. */
+	if (!m.n && !s && n->id.founder)
+		m = (struct st_members){1, {n->id.member}};
+	return m;
+}
+
+bool
+st_config_votes(const struct st_group *g)
+{
+	return st_group_rank(g, g->node->id.member) < g->n_members;
+}
+
+bool
+st_config_comes(const struct st_group *g, uint32_t member)
+{
+	const struct cl_slot_map *s = slot_of(g);
+
+	for (unsigned i = 0; s && i < s->n; i++)
+		if (s->members[i] == member)
+			return (s->to & ~s->from) >> i & 1;
+	return false;
+}
+
+bool
+st_config_may_lead(const struct st_group *g)
+{
+	struct st_members m;
+
+	if (st_config_votes(g))
+		return true;
+	m = members_at_first(g);
+	return g->applied < g->last && st_members_has(&m, g->node->id.member);
+}
+
+bool
+st_config_alone(const struct st_group *g)
+{
+	return g->n_members == 1 && st_config_votes(g);
+}
+
+/* The new voters of the catalog's group, when the entry changes them. */
+static bool
+read_voters(struct arena *a, const struct st_entry *e, struct st_members *out)
+{
+	if (e->kind != ST_ENTRY_PROPOSAL || e->op.outcome != CL_APPLIED)
+		return false;
+	for (uint32_t i = 0; i < e->n_writes; i++) {
+		const struct cl_write *w = &e->writes[i];
+		struct cl_object o;
+		enum cl_kind kind;
+		uint32_t id;
+
+		if (w->kind != CL_WRITE_PUT ||
+		    !cl_object_key_read(w->key, &kind, &id) ||
+		    kind != CL_PLACEMENT || id != CL_PLACEMENT_CATALOG)
+			continue;
+		/* What does not decode was refused before it was appended. */
+		if (cl_object_row_read(a, w->key, w->value, &o) ||
+		    o.u.placement.n_slots != 1)
+			return false;
+		out->n = cl_slot_to(&o.u.placement.slots[0], out->ids);
+		return true;
+	}
+	return false;
+}
+
+static bool
+read_change(struct st_group *g, const struct st_entry *e, struct st_members *m)
+{
+	struct arena *a;
+	bool changes;
+
+	if (e->kind == ST_ENTRY_MEMBERS)
+		*m = *e->members;
+	if (g->gid.placement != CL_PLACEMENT_CATALOG)
+		return e->kind == ST_ENTRY_MEMBERS;
+	a = arena_new(g->node->arena, "config");
+	changes = read_voters(a, e, m);
+	arena_free(a);
+	return changes;
+}
+
+void
+st_config_appended(struct st_group *g, const struct st_entry *e)
+{
+	struct st_members m;
+
+	if (!read_change(g, e, &m))
+		return;
+	g->n_members = m.n;
+	memcpy(g->members, m.ids, m.n * sizeof *m.ids);
+	if (g->gid.placement == CL_PLACEMENT_CATALOG)
+		LOG(g->node->world, LOG_INFO, "catalog", "voters",
+		    "n=%u newest=%u", m.n, m.ids[m.n - 1]);
+	else
+		LOG(g->node->world, LOG_TRACE, "group", "members",
+		    "placement=%u slot=%u n=%u first=%u", g->gid.placement,
+		    g->gid.slot, m.n, m.ids[0]);
+	if (st_group_is_leader(g))
+		st_replicate_members(g);
+	cond_broadcast(&g->changed);
+}
+
+void
+st_config_applied(struct st_group *g, const struct st_entry *e)
+{
+	if (e->kind == ST_ENTRY_MEMBERS)
+		g->changed_to = *e->members;
+}
+
+void
+st_config_load(struct st_group *g)
+{
+	struct st_members m = members_at_first(g);
+
+	g->n_members = m.n;
+	memcpy(g->members, m.ids, sizeof m.ids);
+	for (uint64_t i = g->applied + 1; i <= g->last; i++)
+		st_config_appended(g, &st_group_pending(g, i)->entry);
+}
+
+void
+st_config_follow(struct st_node *n)
+{
+	size_t at = 0;
+	void *v;
+
+	while (map_next(n->groups, &at, NULL, &v)) {
+		struct st_group *g = TAKE(struct st_group, v, ST_GROUP_MAGIC);
+		const struct cl_slot_map *s = slot_of(g);
+
+		if (!st_group_is_leader(g))
+			continue;
+		/* The catalog's learners are listed nowhere (move.c). */
+		if (s && g->gid.placement != CL_PLACEMENT_CATALOG)
+			st_replicate_keep(g, s->members, s->n);
+		st_witness_feed(g);
+	}
+}
+
+/* ---- voters of the catalog ---- */
+
+static bool
+stays(const struct st_node *n, uint32_t member)
+{
+	const struct cl_object *o = cl_find(n->catalog.snap, CL_MEMBER, member);
+
+	return o && cl_member_stays(&o->u.member);
+}
+
+static void
+add_voter(struct st_members *m, uint32_t member)
+{
+	if (m->n < ST_CATALOG_VOTERS_MAX && !st_members_has(m, member))
+		m->ids[m->n++] = member;
+}
+
+static bool
+has_members(const struct st_group *g, const struct cl_slot_map *s)
+{
+	for (uint32_t i = 0; i < g->n_members; i++)
+		if (!cl_slot_has(s, g->members[i]))
+			return false;
+	return s->n == g->n_members;
+}
+
+bool
+st_config_voters(const struct st_group *g, struct st_members *out)
+{
+	struct st_node *n = g->node;
+	const struct cl_placement *p =
+	    cl_catalog_placement(n->catalog.snap, CL_PLACEMENT_CATALOG);
+	const struct cl_object *o;
+	size_t at = 0;
+
+	memset(out, 0, sizeof *out);
+	/* The change before must be applied. And a leader that stood still may
+	 * hear of a newer catalog before it hears of who made that. */
+	if (!p || !has_members(g, &p->slots[0]) || g->applied < g->last)
+		return false;
+	if (stays(n, n->id.member))
+		add_voter(out, n->id.member);
+	for (uint32_t i = 0; i < g->n_members; i++)
+		if (stays(n, g->members[i]))
+			add_voter(out, g->members[i]);
+	while ((o = cl_each(n->catalog.snap, CL_MEMBER, &at)))
+		if (cl_member_stays(&o->u.member) && st_link_alive(n, o->id))
+			add_voter(out, o->id);
+	return out->n > 0;
+}
+
+void
+st_config_propose(struct st_node *n, const struct st_members *next)
+{
+	struct arena *a = arena_new(n->arena, "voters");
+	struct cl_catalog *c = st_catalog_pin(n, a);
+	struct cl_object o = *cl_find(c, CL_PLACEMENT, CL_PLACEMENT_CATALOG);
+	struct cl_slot_map slot = o.u.placement.slots[0];
+	uint32_t *pins = arena_dup(a, next->ids, next->n * sizeof *pins);
+	struct cl_ddl *d = cl_ddl_new(a, c);
+
+	slot.n = (uint8_t)next->n;
+	memcpy(slot.members, next->ids, next->n * sizeof *next->ids);
+	cl_placement_pin(&o.u.placement, pins, next->n);
+	o.u.placement.slots = &slot;
+	cl_ddl_require(d, CL_CLUSTER, 0); /* who is chosen stays a member */
+	cl_ddl_replace(d, &o);
+	(void)st_propose_ddl(n, a, d);
+	arena_free(a);
+}

@@ -1,0 +1,362 @@
+#include "storage/raft/elect.h"
+
+#include "base/mutate.h"
+#include "storage/raft/catalog.h"
+#include "storage/raft/config.h"
+#include "storage/raft/lease.h"
+#include "storage/raft/link.h"
+#include "storage/raft/load.h"
+#include "storage/runtime/clock.h"
+
+/* How long a request waits for a catalog that its sender has seen. */
+#define CATALOG_WAIT_US 1000000u
+/* Who is not first in the order gives those before it this long each. */
+#define RANK_US 150000u
+/* A request waits no longer than this for a leader: its sender has others to
+ * ask. */
+#define LEAD_WAIT_US 2000000u
+/* How often to look whether a majority is there again. */
+#define ALIVE_CHECK_US 50000u
+/* Between two campaigns; half of it is random. */
+#define AGAIN_US 60000u
+
+/* ---- opening ---- */
+
+/* Waits for a newer catalog; false when it did not come in time. */
+static bool
+newer_catalog(struct st_node *n, uint64_t catalog, uint64_t deadline_us)
+{
+	uint64_t until = world_mono_us(n->world) + CATALOG_WAIT_US;
+
+	if (cl_catalog_version(n->catalog.snap) >= catalog)
+		return false;
+	return st_catalog_wait(
+	    n, catalog, until < deadline_us ? until : deadline_us);
+}
+
+static bool
+may_serve(const struct st_node *n, struct st_gid gid, enum cl_refusal *why)
+{
+	if (n->state == ST_NODE_SERVING)
+		return true;
+	if (n->state == ST_NODE_STARTING) {
+		*why = CL_REFUSE_LEADER;
+		return gid.placement == CL_PLACEMENT_CATALOG;
+	}
+	*why = CL_REFUSE_STOPPING;
+	return false;
+}
+
+struct st_group *
+st_group_open(struct st_node *n, struct st_gid gid, uint64_t catalog,
+    uint64_t deadline_us, enum cl_refusal *why)
+{
+	struct st_group *g;
+
+	*why = CL_REFUSE_EPOCH;
+	while (!st_catalog_is_member(n, gid))
+		if (!newer_catalog(n, catalog, deadline_us))
+			return NULL;
+	g = st_group_make(n, gid);
+	while (g->state == ST_GROUP_LOADING)
+		if (cond_wait(&g->changed, deadline_us) != WAKE_EVENT)
+			break;
+	if (g->state == ST_GROUP_CLOSED)
+		st_group_load(g);
+	*why = CL_REFUSE_LEADER;
+	return st_group_loaded(g) ? g : NULL;
+}
+
+/* ---- who asks for it ---- */
+
+/* Members before this one that would lead. */
+static uint32_t
+alive_before(struct st_group *g)
+{
+	uint32_t alive = 0;
+
+	for (uint32_t i = 0; i < g->n_members; i++) {
+		if (g->members[i] == g->node->id.member)
+			break;
+		alive += st_link_leads(g->node, g->members[i]);
+	}
+	return alive;
+}
+
+/* The first of them, to name. */
+static uint32_t
+first_alive(struct st_group *g)
+{
+	for (uint32_t i = 0; i < g->n_members; i++)
+		if (g->members[i] == g->node->id.member ||
+		    st_link_leads(g->node, g->members[i]))
+			return g->members[i];
+	return 0;
+}
+
+bool
+st_group_turn(struct st_group *g)
+{
+	if (!st_group_complete(g))
+		return false;
+	if (g->leader)
+		return g->leader == g->node->id.member ||
+		       !st_link_leads(g->node, g->leader);
+	return alive_before(g) == 0;
+}
+
+/* One that was restarted leads in no ballot of before. */
+static bool
+known_leader(struct st_group *g)
+{
+	struct st_node *n = g->node;
+
+	return g->leader && g->leader != n->id.member &&
+	       st_link_leads(n, g->leader) &&
+	       st_link_get(n, g->leader)->incarnation <= g->promise.incarnation;
+}
+
+uint32_t
+st_group_follows(struct st_group *g)
+{
+	if (st_group_is_leader(g))
+		return g->node->id.member;
+	return known_leader(g) ? g->leader : 0;
+}
+
+/* Votes of those that are not heard of are not waited for: a campaign without a
+ * chance would only raise the ballot, and end the office of who leads the
+ * others once they are back. */
+static bool
+majority_alive(struct st_group *g)
+{
+	uint32_t alive = st_config_votes(g);
+
+	for (uint32_t i = 0; i < g->n_members; i++)
+		alive += g->members[i] != g->node->id.member &&
+			 st_link_alive(g->node, g->members[i]);
+	return alive * 2 > g->n_members;
+}
+
+bool
+st_group_headless(struct st_group *g)
+{
+	return g->state == ST_GROUP_FOLLOWING && g->born &&
+	       st_group_complete(g) && !known_leader(g) &&
+	       st_config_may_lead(g) && majority_alive(g);
+}
+
+/* Until when this member is bound: by a lease, or by its own restart. */
+static uint64_t
+bound_until(struct st_group *g)
+{
+	struct st_node *n = g->node;
+	uint64_t at = 0;
+
+	if (!mutate("lease_self_vote") && !g->released)
+		at = st_lease_given(n, &g->promise);
+	if (!st_config_alone(g) && n->vote_after_us > at)
+		at = n->vote_after_us;
+	return at;
+}
+
+/* Until when it may not stand: that, and its rank. */
+static uint64_t
+not_before(struct st_group *g, uint64_t asked_us)
+{
+	uint64_t at = bound_until(g);
+	uint64_t rank = asked_us + alive_before(g) * RANK_US;
+
+	if (alive_before(g) && rank > at)
+		at = rank;
+	return at;
+}
+
+/* Its copy, its place in the group and its clock let it lead. */
+static bool
+is_eligible(struct st_group *g)
+{
+	return st_clock_may_stamp(g->node, g->last_stamp) &&
+	       st_group_complete(g) && !g->resync.deaf && st_config_may_lead(g);
+}
+
+bool
+st_group_may_stand(struct st_group *g)
+{
+	return g->state == ST_GROUP_FOLLOWING && is_eligible(g) &&
+	       bound_until(g) <= world_mono_us(g->node->world);
+}
+
+static uint64_t
+random_pause(struct st_node *n)
+{
+	return world_mono_us(n->world) + AGAIN_US / 2 +
+	       world_random_below(n->world, AGAIN_US);
+}
+
+/* Waits, or campaigns; true when it is worth another look. */
+static bool
+stand(struct st_group *g, uint64_t asked_us, uint64_t until)
+{
+	struct st_node *n = g->node;
+	uint64_t now = world_mono_us(n->world), at = not_before(g, asked_us);
+
+	if (g->again_us > at)
+		at = g->again_us;
+	if (at <= now && !majority_alive(g))
+		at = now + ALIVE_CHECK_US;
+	if (at <= now) {
+		st_group_campaign(g);
+		g->again_us = random_pause(n);
+		return true;
+	}
+	if (at > until)
+		return false;
+	cond_wait(&g->changed, at);
+	return !fiber_cancelled(fiber_self());
+}
+
+static struct st_group *
+refuse(struct st_refusal *out, enum cl_refusal why, uint32_t leader)
+{
+	*out = (struct st_refusal){why, leader};
+	return NULL;
+}
+
+struct st_group *
+st_group_lead(struct st_node *n, struct st_gid gid, uint64_t catalog,
+    uint64_t deadline_us, struct st_refusal *out)
+{
+	uint64_t asked = world_mono_us(n->world);
+	uint64_t until = asked + LEAD_WAIT_US;
+
+	*out = (struct st_refusal){CL_REFUSE_NONE, 0};
+	if (deadline_us < until)
+		until = deadline_us;
+	for (;;) {
+		enum cl_refusal why;
+		struct st_group *g;
+
+		if (!may_serve(n, gid, &why))
+			return refuse(out, why, 0);
+		g = st_group_open(n, gid, catalog, until, &why);
+		if (!g)
+			return refuse(out, why, 0);
+		if (!may_serve(n, gid, &why))
+			return refuse(out, why, 0);
+		if (g->state == ST_GROUP_LEADING &&
+		    g->closed_until_us > world_mono_us(n->world)) {
+			cond_wait(&g->changed, g->closed_until_us);
+			if (fiber_cancelled(fiber_self()))
+				return refuse(out, CL_REFUSE_LEADER, 0);
+			continue;
+		}
+		if (g->state == ST_GROUP_LEADING && st_group_heard(g))
+			return g;
+		if (known_leader(g))
+			return refuse(out, CL_REFUSE_LEADER, g->leader);
+		/* It could only wait: the others are asked. */
+		if (!st_group_heard(g))
+			return refuse(out, CL_REFUSE_LEADER, 0);
+		if (!is_eligible(g))
+			return refuse(out, CL_REFUSE_LEADER, 0);
+		if (world_mono_us(n->world) >= until)
+			return refuse(out, CL_REFUSE_LEADER, 0);
+		if (g->state != ST_GROUP_FOLLOWING) {
+			if (cond_wait(&g->changed, until) == WAKE_CANCEL)
+				return refuse(out, CL_REFUSE_LEADER, 0);
+			continue;
+		}
+		if (!stand(g, asked, until))
+			return refuse(out, CL_REFUSE_LEADER, first_alive(g));
+		/* This member was out of the group for long, perhaps, and is
+		 * not told by itself. It counts once: who says it may be wrong.
+		 */
+		if (g->state == ST_GROUP_FOLLOWING && g->elsewhere) {
+			uint32_t leader = g->elsewhere;
+
+			g->elsewhere = 0;
+			return refuse(out, CL_REFUSE_LEADER, leader);
+		}
+	}
+}
+
+/* Fibers that open groups side by side, and what they need. */
+#define OPENERS_MAX 64u
+
+struct openers {
+	struct st_node *node;
+	const struct st_gid *gids;
+	struct st_refusal *who;
+	size_t count, next;
+	uint64_t catalog, deadline_us;
+	uint32_t running;
+	struct cond ended;
+};
+
+static bool
+leads_now(struct st_node *n, struct st_gid gid)
+{
+	const struct st_group *g = st_group_find(n, gid.placement, gid.slot);
+
+	return g && g->state == ST_GROUP_LEADING && g->gid.epoch == gid.epoch &&
+	       st_group_heard(g) && n->state <= ST_NODE_SERVING;
+}
+
+static void
+opener(void *arg)
+{
+	struct openers *o = arg;
+
+	while (o->next < o->count) {
+		size_t i = o->next++;
+
+		if (!leads_now(o->node, o->gids[i]))
+			st_group_lead(o->node, o->gids[i], o->catalog,
+			    o->deadline_us, &o->who[i]);
+	}
+	o->running--;
+	cond_signal(&o->ended);
+}
+
+bool
+st_groups_lead(struct st_node *n, const struct st_gid *gids, size_t count,
+    uint64_t catalog, uint64_t deadline_us, struct st_refusal *who)
+{
+	struct openers o = {.node = n,
+	    .gids = gids,
+	    .who = who,
+	    .count = count,
+	    .catalog = catalog,
+	    .deadline_us = deadline_us};
+	size_t closed = 0;
+	bool all = true;
+
+	cond_init(&o.ended, n->world);
+	for (size_t i = 0; i < count; i++) {
+		who[i] = (struct st_refusal){CL_REFUSE_NONE, 0};
+		closed += !leads_now(n, gids[i]);
+	}
+	if (!closed)
+		return true;
+	for (size_t i = 0; closed > 1 && i < closed && i < OPENERS_MAX; i++) {
+		o.running++;
+		fiber_spawn(
+		    n->world, "open group", FIBER_STACK_NODE, opener, &o);
+	}
+	if (closed == 1) {
+		o.running = 1;
+		opener(&o);
+	}
+	while (o.running)
+		cond_wait_hard(&o.ended);
+	/* One may have been lost while another was opened. */
+	for (size_t i = 0; i < count; i++) {
+		if (leads_now(n, gids[i]))
+			continue;
+		all = false;
+		if (!who[i].why)
+			who[i].why = CL_REFUSE_LEADER;
+	}
+	return all;
+}

@@ -1,0 +1,60 @@
+/* The leader's side of the log: entries go to the other members, pipelined, in
+ * frames shared by all groups led here; their answers move the commit index
+ * (CONSENSUS 1). */
+#ifndef STORAGE_RAFT_REPLICATE_H
+#define STORAGE_RAFT_REPLICATE_H
+
+#include "storage/raft/group.h"
+#include "storage/raft/link.h"
+
+/* The group was elected: nothing is known of the others. */
+void st_replicate_start(struct st_group *g);
+/* It is no leader any more. */
+void st_replicate_stop(struct st_group *g);
+/* Voters changed. Who is none any more gets no more entries. */
+void st_replicate_members(struct st_group *g);
+/* Learners that are not listed get no more entries. */
+void st_replicate_keep(struct st_group *g, const uint32_t *listed, uint32_t n);
+/* Those, and no others, are witnesses. */
+void st_replicate_witnesses(
+    struct st_group *g, const uint32_t *ids, uint32_t n);
+/* Sends entries to one that has no vote yet; true once it keeps up. */
+bool st_replicate_learner(struct st_group *g, uint32_t member);
+/* It is there, has a whole copy, and lacks little of the log: a majority that
+ * needs it waits for no more than its next answer. This member does. */
+bool st_replicate_keeps_up(const struct st_group *g, uint32_t member);
+/* There is something to send to all of them. */
+void st_replicate_wake(struct st_group *g);
+/* Own or others' logs grew: moves the commit index. */
+void st_replicate_matched(struct st_group *g);
+struct st_progress *st_replicate_peer(struct st_group *g, uint32_t member);
+/* Its vote was an acknowledgement of the ballot. */
+void st_replicate_voted(struct st_group *g, uint32_t member, uint64_t when_us);
+/* This member, which leads, has applied more; the others may have before it. */
+void st_replicate_applied_here(struct st_group *g);
+/* What a member has applied, as it says in an answer. */
+void st_replicate_applied(
+    struct st_group *g, struct st_progress *p, uint64_t applied);
+/* It says that it has applied less than it had: it is told again. */
+void st_replicate_lags(struct st_group *g, uint32_t member, uint64_t applied);
+/* In a fiber: until every member has applied up to `index`. */
+bool st_replicate_all(struct st_group *g, uint64_t index, uint64_t deadline_us);
+/* The same for those that are there. True when a majority has, by the deadline.
+ */
+bool st_replicate_most(
+    struct st_group *g, uint64_t index, uint64_t deadline_us);
+
+/* The member is given the group's state as of an index: entries behind it are
+ * kept for it, and it does not count until it says that it is complete. */
+void st_replicate_resync(struct st_group *g, uint32_t member, uint64_t index);
+/* What such a member has applied is committed, even if this leader has not
+ * learnt that yet. Nothing comes of it if the entry here is another one: the
+ * copy may be of a successor. */
+void st_replicate_learn(struct st_group *g, const struct cl_append_ack *a);
+/* Asks those whose copy is incomplete how far they are. */
+void st_replicate_nudge(struct st_link *l);
+
+/* A fiber per link. */
+void st_replicate_sender(void *link);
+
+#endif

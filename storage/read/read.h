@@ -1,0 +1,49 @@
+/* Reads by key and scans: applied rows of groups that this node leads, checked
+ * again after the read (CONSENSUS 4). */
+#ifndef STORAGE_READ_READ_H
+#define STORAGE_READ_READ_H
+
+#include "storage/raft/elect.h"
+#include "storage/raft/group.h"
+#include "storage/raft/serving.h"
+
+struct st_read_ask {
+	struct st_node *node;
+	struct arena *arena; /* of the request: the rows', too */
+	const struct cl_read *m;
+	uint64_t catalog;
+	uint64_t deadline_us;
+	const struct st_reader *as; /* may be NULL */
+};
+/* In a fiber. Rows come in the order of the points; when they would not fit one
+ * frame only the first ones come, and the sender asks for the rest. */
+struct err *st_read(const struct st_read_ask *ask, struct cl_rows *out);
+
+/* The groups of the points, in `a`; fails when a key is of another slot. */
+struct err *st_read_groups(struct arena *a, const struct cl_point *points,
+    uint32_t n, const struct st_gid **out);
+
+/* A page is asked for. `resume` is empty for the first one. */
+struct st_scan_ask {
+	struct st_node *node;
+	struct arena *arena; /* of the request: the page's, too */
+	const struct cl_scan *m;
+	struct str resume;
+	/* What is not in one of these is left out; none: nothing is. */
+	const struct cl_key_range *among;
+	uint32_t n_among;
+	uint64_t catalog;
+	uint64_t deadline_us;
+	const struct st_reader *as; /* may be NULL */
+};
+struct err *st_scan(const struct st_scan_ask *ask, struct cl_page *out);
+/* The same by an index: bounds, ranges, order and resume key are of its keys.
+ */
+struct err *st_scan_index(
+    const struct st_scan_ask *ask, uint32_t index, struct cl_page *out);
+
+/* COUNTS_GET: what the counters of this member say. */
+struct err *st_counts(
+    struct st_node *n, struct arena *a, uint32_t table, struct cl_counts *out);
+
+#endif

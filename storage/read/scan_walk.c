@@ -1,0 +1,385 @@
+/* Slices: short engine transactions, each of which seeks to where the one
+ * before it ended. */
+#include "storage/read/scan_int.h"
+
+#include "base/mutate.h"
+#include "cluster/key.h"
+#include "storage/rows/books.h"
+
+bool
+st_scan_page_ends(const struct st_scan *s)
+{
+	return s->end || s->full || s->err || s->mismatch || s->unready;
+}
+
+/* ---- the slots' ranges ---- */
+
+static enum kv_file
+file_of(const struct st_scan *s)
+{
+	return s->index ? KV_INDEX : KV_ROWS;
+}
+
+static struct str
+range_key(struct st_scan *s, uint32_t slot, struct str rest)
+{
+	struct buf b;
+
+	buf_init(&b, s->row);
+	cl_key_prefix(
+	    &b, s->index ? s->index->id : s->m->table, s->m->slots[slot].slot);
+	buf_str(&b, rest);
+	return buf_view(&b);
+}
+
+/* Is the index filled in here, in that slot, as of this transaction? An answer
+ * may not lack rows. */
+static bool
+is_ready(struct st_scan *s, struct kv *kv, uint32_t slot)
+{
+	struct st_index_record r;
+
+	if (!s->index || mutate("index_served_incomplete"))
+		return true;
+	st_index_read(kv, s->row, s->index->id, s->m->slots[slot].slot, &r);
+	if (r.state == ST_INDEX_FAILED)
+		s->err = err_hint(
+		    ERR(s->job, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+			"index \"%.*s\" cannot be used: %.*s",
+			STR_FMT(s->index->name), STR_FMT(r.text)),
+		    "Drop the index and create it again.");
+	else if (r.state != ST_INDEX_WHOLE)
+		s->unready = true;
+	return r.state == ST_INDEX_WHOLE;
+}
+
+/* Bounds of what is left of a slot; `from` (may be NULL) is the last key seen,
+ * `taken` whether this slot had it. */
+static void
+set_bounds(struct st_scan *s, struct st_scan_range *r, const struct str *from,
+    bool taken)
+{
+	struct str seen;
+
+	r->lo = range_key(s, r->slot, s->m->start);
+	r->hi = s->m->end.len ? range_key(s, r->slot, s->m->end)
+			      : cl_key_after_prefix(
+				    s->row, range_key(s, r->slot, STR_NONE));
+	if (!from)
+		return;
+	seen = range_key(s, r->slot, *from);
+	if (s->m->flags & CL_SCAN_REVERSE) {
+		if (!taken)
+			seen = cl_key_after(s->row, seen);
+		if (str_cmp(seen, r->hi) < 0)
+			r->hi = seen;
+	} else {
+		if (taken)
+			seen = cl_key_after(s->row, seen);
+		if (str_cmp(seen, r->lo) > 0)
+			r->lo = seen;
+	}
+}
+
+static void
+check_bounds(const struct st_scan *s, struct st_scan_range *r)
+{
+	if (!r->live)
+		return;
+	r->live = s->m->flags & CL_SCAN_REVERSE ? str_cmp(r->key, r->lo) >= 0
+						: str_cmp(r->key, r->hi) < 0;
+}
+
+/* On to the next key that is wanted: what lies between two ranges is not looked
+ * at, and ranges without a key cost nothing. */
+static void
+skip_gaps(struct st_scan *s, struct st_scan_range *r)
+{
+	bool reverse = s->m->flags & CL_SCAN_REVERSE;
+
+	while (s->n_among && r->live) {
+		struct str rest = str_skip(r->key, CL_KEY_PREFIX);
+		uint32_t i = cl_ranges_at(s->among, s->n_among, rest);
+
+		if (i < s->n_among && str_cmp(s->among[i].start, rest) <= 0)
+			return;
+		r->live = reverse ? i > 0 : i < s->n_among;
+		if (r->live && reverse)
+			r->live = kv_seek_before(r->cur,
+			    range_key(s, r->slot, s->among[i - 1].end), &r->key,
+			    &r->value);
+		else if (r->live)
+			r->live = kv_seek(r->cur,
+			    range_key(s, r->slot, s->among[i].start), &r->key,
+			    &r->value);
+		check_bounds(s, r);
+	}
+}
+
+static uint64_t
+rows_of(struct st_scan *s, struct kv *kv, uint32_t slot)
+{
+	struct st_count n;
+	struct buf key;
+	struct str v;
+
+	buf_init(&key, s->row);
+	st_key_count(&key, s->m->table, s->m->slots[slot].slot);
+	if (!kv_get(kv, KV_META, buf_view(&key), &v))
+		return 0;
+	if (!st_count_get(v, &n))
+		return UINT64_MAX;
+	return n.rows > 0 ? (uint64_t)n.rows : 0;
+}
+
+void
+st_scan_range_seek(struct st_scan *s, struct st_scan_range *r, struct str key)
+{
+	r->live = kv_seek(r->cur, key, &r->key, &r->value);
+	check_bounds(s, r);
+	skip_gaps(s, r);
+}
+
+void
+st_scan_range_open(struct kv *kv, struct st_scan_slice *sl,
+    struct st_scan_range *r, const struct str *from, bool taken)
+{
+	struct st_scan *s = sl->scan;
+
+	r->cur = kv_open(kv, file_of(s));
+	set_bounds(s, r, from, taken);
+	buf_init(&r->spare, sl->arena);
+	r->lo = arena_str(sl->arena, r->lo);
+	r->hi = arena_str(sl->arena, r->hi);
+	r->rows = rows_of(s, kv, r->slot);
+	r->live = false;
+	/* Where all rows are gone the engine passes by each deleted key, those
+	 * of the slots behind it too, to find that there is none. */
+	if (!r->rows)
+		return;
+	r->live = s->m->flags & CL_SCAN_REVERSE
+		      ? kv_seek_before(r->cur, r->hi, &r->key, &r->value)
+		      : kv_seek(r->cur, r->lo, &r->key, &r->value);
+	check_bounds(s, r);
+	skip_gaps(s, r);
+}
+
+void
+st_scan_range_next(struct st_scan *s, struct st_scan_range *r)
+{
+	if (!(s->m->flags & CL_SCAN_REVERSE)) {
+		r->live = kv_next(r->cur, &r->key, &r->value);
+	} else {
+		/* The cursor's own key does not survive its move. */
+		r->spare.len = 0;
+		buf_str(&r->spare, r->key);
+		r->live = kv_seek_before(
+		    r->cur, buf_view(&r->spare), &r->key, &r->value);
+	}
+	check_bounds(s, r);
+	skip_gaps(s, r);
+}
+
+/* ---- slices ---- */
+
+bool
+st_scan_slice_ends(const struct st_scan_slice *sl, uint64_t looked)
+{
+	if (st_scan_page_ends(sl->scan) || looked >= sl->rows_max)
+		return true;
+	return looked % 64 == 63 &&
+	       world_mono_us(sl->scan->node->world) >= sl->until_us;
+}
+
+void
+st_scan_stand_at(struct st_scan *s, uint32_t slot, struct str key)
+{
+	s->at.slot = slot;
+	s->at.begun = true;
+	s->at.key = arena_str(s->job, str_skip(key, CL_KEY_PREFIX));
+}
+
+/* Back to where it stood. */
+static void
+take_back(struct st_scan *s, const struct st_scan *before)
+{
+	struct cl_row *rows = s->rows; /* may have grown and moved */
+	uint32_t cap = s->cap_rows;
+
+	*s = *before;
+	s->rows = rows;
+	s->cap_rows = cap;
+}
+
+/* In the order of the file's keys; true when the slot is done. */
+static bool
+walk_slot(struct kv *kv, struct st_scan_slice *sl, uint64_t *looked)
+{
+	struct st_scan *s = sl->scan;
+	struct st_scan_range r = {.slot = s->at.slot};
+
+	for (st_scan_range_open(
+		 kv, sl, &r, s->at.begun ? &s->at.key : NULL, true);
+	     r.live; st_scan_range_next(s, &r)) {
+		st_scan_take(s, kv, r.key, r.value);
+		if (st_scan_slice_ends(sl, ++*looked)) {
+			st_scan_stand_at(s, r.slot, r.key);
+			break;
+		}
+	}
+	kv_close(r.cur);
+	return !r.live;
+}
+
+/* A row keeps its place in an index only for one engine transaction. So a slot
+ * is walked in that order at once, or else by primary keys (S29). */
+static bool
+walk_index(struct kv *kv, struct st_scan_slice *sl, uint64_t *looked)
+{
+	struct st_scan *s = sl->scan;
+
+	if (mutate("index_walked_in_pages"))
+		return walk_slot(kv, sl, looked);
+	if (!s->at.begun) {
+		const struct st_scan before = *s;
+		uint64_t own = 0;
+		bool done = walk_slot(kv, sl, &own);
+
+		*looked += own;
+		if (done || s->end || s->err || s->mismatch)
+			return done;
+		take_back(s, &before);
+	}
+	*looked = UINT64_MAX; /* that is work enough for one slice */
+	return st_scan_by_keys(kv, sl);
+}
+
+/* Slot by slot, in the order they were asked for. */
+static void
+slice_by_slot(struct kv *kv, struct st_scan_slice *sl)
+{
+	struct st_scan *s = sl->scan;
+	uint64_t looked = 0;
+
+	while (s->at.slot < s->m->n_slots) {
+		if (!is_ready(s, kv, s->at.slot) ||
+		    !(s->index ? walk_index : walk_slot)(kv, sl, &looked) ||
+		    kv_failed(kv))
+			return;
+		s->at.slot++;
+		s->at.begun = s->at.by_rows = false;
+		/* Many ranges take their time, also when they are empty. */
+		if (s->at.slot < s->m->n_slots &&
+		    (looked >= sl->rows_max ||
+			((s->n_among || (s->index && looked)) &&
+			    world_mono_us(s->node->world) >= sl->until_us)))
+			return;
+	}
+	sl->finished = true;
+}
+
+/* Heap order: the next row by primary key, then slot. */
+static bool
+range_before(const struct st_scan *s, const struct st_scan_range *a,
+    const struct st_scan_range *b)
+{
+	int r = str_cmp(
+	    str_skip(a->key, CL_KEY_PREFIX), str_skip(b->key, CL_KEY_PREFIX));
+
+	if (r == 0)
+		r = a->slot < b->slot ? -1 : 1;
+	return s->m->flags & CL_SCAN_REVERSE ? r > 0 : r < 0;
+}
+
+static void
+sift_down(const struct st_scan *s, struct st_scan_range **heap, uint32_t n,
+    uint32_t at)
+{
+	for (;;) {
+		uint32_t kid = at * 2 + 1;
+		struct st_scan_range *r = heap[at];
+
+		if (kid >= n)
+			return;
+		if (kid + 1 < n && range_before(s, heap[kid + 1], heap[kid]))
+			kid++;
+		if (!range_before(s, heap[kid], r))
+			return;
+		heap[at] = heap[kid];
+		heap[kid] = r;
+		at = kid;
+	}
+}
+
+static uint32_t
+open_ranges(
+    struct kv *kv, struct st_scan_slice *sl, struct st_scan_range **heap)
+{
+	struct st_scan *s = sl->scan;
+	bool reverse = s->m->flags & CL_SCAN_REVERSE;
+	uint32_t n = 0;
+
+	for (uint32_t i = 0; i < s->m->n_slots && !kv_failed(kv); i++) {
+		struct st_scan_range *r = NEW(sl->arena, struct st_scan_range);
+		/* Of equal keys the slots before the present one had theirs. */
+		bool taken = reverse ? i >= s->at.slot : i <= s->at.slot;
+
+		if (!is_ready(s, kv, i))
+			return 0;
+		r->slot = i;
+		st_scan_range_open(
+		    kv, sl, r, s->at.begun ? &s->at.key : NULL, taken);
+		if (r->live)
+			heap[n++] = r;
+		else
+			kv_close(r->cur);
+	}
+	for (uint32_t i = n / 2; i-- > 0;)
+		sift_down(s, heap, n, i);
+	return n;
+}
+
+static void
+slice_ordered(struct kv *kv, struct st_scan_slice *sl)
+{
+	struct st_scan *s = sl->scan;
+	struct st_scan_range **heap =
+	    NEW_N(sl->arena, struct st_scan_range *, s->m->n_slots + 1);
+	uint32_t n = open_ranges(kv, sl, heap);
+	uint64_t looked = 0;
+
+	/* The first rows by an index are of one moment, however slow it is. */
+	if (s->index && !s->at.begun)
+		sl->until_us = WORLD_FOREVER;
+	while (n && !kv_failed(kv)) {
+		struct st_scan_range *r = heap[0];
+
+		st_scan_take(s, kv, r->key, r->value);
+		if (st_scan_slice_ends(sl, ++looked)) {
+			st_scan_stand_at(s, r->slot, r->key);
+			return;
+		}
+		st_scan_range_next(s, r);
+		if (!r->live)
+			heap[0] = heap[--n];
+		if (n)
+			sift_down(s, heap, n, 0);
+	}
+	sl->finished = !kv_failed(kv) && !st_scan_page_ends(s);
+}
+
+void
+st_scan_slice(struct kv *kv, void *arg)
+{
+	struct st_scan_slice *sl = arg;
+	struct st_scan *s = sl->scan;
+
+	take_back(s, &sl->before);
+	sl->finished = false;
+	arena_reset(sl->arena);
+	arena_reset(s->row);
+	if (s->m->flags & CL_SCAN_ORDERED)
+		slice_ordered(kv, sl);
+	else
+		slice_by_slot(kv, sl);
+}

@@ -1,0 +1,225 @@
+#include "storage/runtime/clock.h"
+
+#include <inttypes.h>
+
+#include "base/log.h"
+#include "base/metrics.h"
+#include "base/mutate.h"
+#include "storage/raft/link.h"
+
+#define START_PAUSE_US 20000u
+/* What a member's clock showed counts for so long; by then clocks that run
+ * apart as far as leases allow differ by less than the skew. */
+#define HEARD_US 5000000u
+/* Between two complaints about the stamps of others. */
+#define WARN_EVERY_US 60000000u
+
+struct bound_job {
+	cl_stamp bound;
+};
+
+static void
+read_bound(struct kv *kv, void *arg)
+{
+	struct bound_job *j = arg;
+	struct str v;
+
+	j->bound = 0;
+	if (kv_get(kv, KV_META, STR("B"), &v)) {
+		struct cur c = cur_of(v);
+
+		j->bound = cur_le64(&c);
+	}
+}
+
+static void
+write_bound(struct kv *kv, void *arg)
+{
+	const struct bound_job *j = arg;
+	uint8_t b[8];
+
+	for (int i = 0; i < 8; i++)
+		b[i] = (uint8_t)(j->bound >> (8 * i));
+	kv_put(kv, KV_META, STR("B"), str_of(b, sizeof b));
+}
+
+static void
+flush_bound(struct st_node *n, cl_stamp bound)
+{
+	struct bound_job j = {bound};
+
+	/* A full disk must not stop the clock for ever: the guard lets go when
+	 * there is space again. */
+	while (engine_run(n->engine, ST_LANE_META, ENGINE_WRITE, write_bound,
+		   &j) == ENGINE_FULL)
+		fiber_sleep(n->world, world_mono_us(n->world) + 100000);
+	if (!mutate("clock_bound_unflushed"))
+		engine_sync(n->engine);
+	cl_clock_flushed(&n->clock.c, bound);
+	cond_broadcast(&n->clock.flushed);
+}
+
+/* Not before a stamp is wanted: by then the others were heard, if there are
+ * any, and a clock that is wrong at the start has left no bound behind. */
+static void
+keep_ahead(void *arg)
+{
+	struct st_node *n = TAKE(struct st_node, arg, ST_NODE_MAGIC);
+
+	for (;;) {
+		cl_stamp bound;
+
+		cond_wait_hard(&n->clock.want);
+		if (n->state >= ST_NODE_STOPPED)
+			break;
+		bound = cl_clock_want_bound(&n->clock.c, st_wall_ms(n));
+		if (bound)
+			flush_bound(n, bound);
+	}
+	st_background_end(n);
+}
+
+/* After a crash the bound lies ahead of the clock: stamps below it may have
+ * been issued, and those above it would run too far ahead, so time must pass.
+ */
+static void
+wait_for_bound(struct st_node *n)
+{
+	uint64_t wall_ms = st_wall_ms(n), ms;
+	bool crash;
+
+	if (cl_clock_why(&n->clock.c, wall_ms, 0) != CL_CLOCK_SKEW)
+		return;
+	ms = CL_STAMP_MS(n->clock.c.last) - wall_ms - CL_MAX_CLOCK_SKEW_MS;
+	crash = ms <= CL_STAMP_AHEAD_MS;
+	LOG(n->world, crash ? LOG_INFO : LOG_WARN, "clock", "start_waits",
+	    "seconds=%" PRIu64 " why=\"%s\"", ms / 1000 + 1,
+	    crash ? "it was not stopped cleanly"
+		  : "this machine's clock was ahead when the node ran last, or "
+		    "is behind now");
+	while (n->state == ST_NODE_STARTING &&
+	       cl_clock_why(&n->clock.c, st_wall_ms(n), 0) == CL_CLOCK_SKEW)
+		fiber_sleep(n->world, world_mono_us(n->world) + START_PAUSE_US);
+}
+
+void
+st_clock_start(struct st_node *n)
+{
+	struct bound_job j = {0};
+
+	engine_run(n->engine, ST_LANE_META, ENGINE_READ, read_bound, &j);
+	cl_clock_init(&n->clock.c, j.bound);
+	wait_for_bound(n);
+	st_background(n, "clock", keep_ahead, n);
+}
+
+void
+st_clock_stop(struct st_node *n)
+{
+	struct bound_job j = {n->clock.c.last};
+
+	if (j.bound)
+		engine_run(
+		    n->engine, ST_LANE_META, ENGINE_WRITE, write_bound, &j);
+}
+
+cl_stamp
+st_clock_next(struct st_node *n, cl_stamp floor, enum cl_clock_state *why)
+{
+	uint64_t wall_ms = st_wall_ms(n);
+	cl_stamp s;
+
+	if (mutate("stamp_below_group"))
+		floor = 0;
+	if (st_clock_is_wrong(n)) {
+		/* Nor is a bound set by such a clock: the next start would wait
+		 * for it. */
+		*why = CL_CLOCK_SKEW;
+		return 0;
+	}
+	*why = cl_clock_why(&n->clock.c, wall_ms, floor);
+	s = *why == CL_CLOCK_OK ? cl_clock_next(&n->clock.c, wall_ms, floor)
+				: 0;
+	if (*why == CL_CLOCK_BOUND || cl_clock_want_bound(&n->clock.c, wall_ms))
+		cond_signal(&n->clock.want);
+	return s;
+}
+
+void
+st_clock_wait(struct st_node *n)
+{
+	cond_signal(&n->clock.want);
+	cond_wait(&n->clock.flushed, world_mono_us(n->world) + 100000);
+}
+
+static struct cl_clock_votes
+votes(const struct st_node *n)
+{
+	struct cl_clock_votes v = {0};
+	uint64_t now = world_mono_us(n->world);
+	cl_stamp own = st_now(n);
+
+	LIST_FOREACH(at, &n->links)
+	{
+		const struct st_link *l = LIST_ENTRY(at, struct st_link, link);
+
+		if (l->clock.told_us && now - l->clock.told_us < HEARD_US)
+			cl_clock_vote(&v, &l->clock, own, now);
+	}
+	return v;
+}
+
+bool
+st_clock_is_wrong(const struct st_node *n)
+{
+	struct cl_clock_votes v = votes(n);
+
+	return cl_clock_outvoted(&v) && !mutate("clock_unwatched");
+}
+
+bool
+st_clock_may_stamp(const struct st_node *n, cl_stamp floor)
+{
+	return !st_clock_is_wrong(n) &&
+	       cl_clock_why(&n->clock.c, st_wall_ms(n), floor) != CL_CLOCK_SKEW;
+}
+
+bool
+st_clock_watch(struct st_node *n)
+{
+	bool wrong = st_clock_is_wrong(n);
+	struct cl_clock_votes v = votes(n);
+
+	if (wrong == n->clock.wrong)
+		return wrong;
+	n->clock.wrong = wrong;
+	metric_set(M_NODE_CLOCK_WRONG, wrong);
+	if (wrong)
+		LOG(n->world, LOG_WARN, "clock", "wrong",
+		    "ahead_ms=%" PRId64
+		    " why=\"most other members' clocks differ from this "
+		    "node's: it leads nothing until that is over\"",
+		    -v.nearest_ms);
+	else
+		LOG(n->world, LOG_INFO, "clock", "contradicted_no_more",
+		    "heard=%u", v.heard);
+	return wrong;
+}
+
+void
+st_clock_observe(struct st_node *n, cl_stamp s)
+{
+	uint64_t now = world_mono_us(n->world);
+
+	/* Most frames of a busy node say nothing new, and to ask whether its
+	 * clock is wrong is to ask about each member.  What a wrong clock takes
+	 * for near would stay when it is right. */
+	if (s <= n->clock.c.last || st_clock_is_wrong(n) ||
+	    cl_clock_observe(&n->clock.c, s, st_wall_ms(n)) ||
+	    now < n->clock.warn_after_us)
+		return;
+	n->clock.warn_after_us = now + WARN_EVERY_US;
+	LOG(n->world, LOG_WARN, "clock", "stamp_ahead",
+	    "stamp_ms=%" PRIu64 " wall_ms=%" PRIu64, CL_STAMP_MS(s),
+	    st_wall_ms(n));
+}

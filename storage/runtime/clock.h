@@ -1,0 +1,33 @@
+/* Stamps of a node: cl_clock with its bound flushed ahead (CONSENSUS 2), so
+ * that a restart never repeats one. */
+#ifndef STORAGE_RUNTIME_CLOCK_H
+#define STORAGE_RUNTIME_CLOCK_H
+
+#include "storage/runtime/node_int.h"
+
+/* In the start fiber: reads the bound from disk, waits until the clock may
+ * issue stamps above it (up to CL_STAMP_AHEAD_MS after a crash), starts the
+ * fiber that flushes new ones. */
+void st_clock_start(struct st_node *n);
+/* No stamp is issued any more: the last one becomes the bound, so that the next
+ * start need not wait. To be flushed by the caller. */
+void st_clock_stop(struct st_node *n);
+/* The next stamp above `floor`; 0 with *why = CL_CLOCK_BOUND: wait, then try
+ * again; CL_CLOCK_SKEW: refuse. */
+cl_stamp st_clock_next(
+    struct st_node *n, cl_stamp floor, enum cl_clock_state *why);
+/* In a fiber: until a new bound is on disk (or the node stops). */
+void st_clock_wait(struct st_node *n);
+/* Do most of the members that were heard of lately contradict this node's clock
+ * (st_now)? Then it issues no stamps: entries of groups would have them for
+ * good. Only a matter of service; nothing that is promised rests on it. */
+bool st_clock_is_wrong(const struct st_node *n);
+/* Could one be issued above `floor`, once its bound is on disk? */
+bool st_clock_may_stamp(const struct st_node *n, cl_stamp floor);
+/* Is it wrong? Told in the log when it changes, and to the other members by
+ * heartbeats. */
+bool st_clock_watch(struct st_node *n);
+/* Another's stamp from a frame. */
+void st_clock_observe(struct st_node *n, cl_stamp s);
+
+#endif

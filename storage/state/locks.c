@@ -1,0 +1,558 @@
+#include "storage/state/locks.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include <xxhash.h>
+
+#define BUCKETS_MIN 16u
+#define LOOK_MAX    100000u /* wants, by who lists them */
+
+static struct list *
+new_buckets(struct arena *a, uint32_t n)
+{
+	struct list *b = NEW_N(a, struct list, n);
+
+	for (uint32_t i = 0; i < n; i++)
+		list_init(&b[i]);
+	return b;
+}
+
+void
+st_locks_init(struct st_locks *l, struct arena *a)
+{
+	*l = (struct st_locks){.arena = a, .n_buckets = BUCKETS_MIN};
+	l->buckets = new_buckets(a, l->n_buckets);
+	list_init(&l->waiting);
+}
+
+static struct list *
+bucket_of(const struct st_locks *l, uint64_t hash)
+{
+	return &l->buckets[hash & (l->n_buckets - 1)];
+}
+
+/* Keeps the order of arrival within each new bucket, since an old one is walked
+ * front to back and never merged with another. */
+static void
+grow(struct st_locks *l)
+{
+	struct list *old = l->buckets;
+	uint32_t n = l->n_buckets;
+	struct list *at;
+
+	l->n_buckets = n * 2;
+	l->buckets = new_buckets(l->arena, l->n_buckets);
+	for (uint32_t i = 0; i < n; i++)
+		while ((at = list_pop(&old[i]))) {
+			struct st_lock_want *w =
+			    LIST_ENTRY(at, struct st_lock_want, link);
+
+			list_push(bucket_of(l, w->hash), &w->link);
+		}
+}
+
+static int
+by_key(const void *x, const void *y)
+{
+	const struct st_lock_want *a = x, *b = y;
+
+	return str_cmp(a->key, b->key);
+}
+
+void
+st_lock_req_init(
+    struct st_lock_req *req, struct st_lock_want *wants, uint32_t n)
+{
+	uint32_t kept = 0;
+
+	if (n > 1)
+		qsort(wants, n, sizeof *wants, by_key);
+	for (uint32_t i = 0; i < n; i++) {
+		if (kept && str_eq(wants[kept - 1].key, wants[i].key)) {
+			if (wants[kept - 1].lock < wants[i].lock)
+				wants[kept - 1].lock = wants[i].lock;
+			wants[kept - 1].writes |= wants[i].writes;
+			continue;
+		}
+		wants[kept] = wants[i];
+		wants[kept].hash =
+		    XXH3_64bits(wants[i].key.p, wants[i].key.len);
+		wants[kept].blocked = false;
+		wants[kept].link = (struct list){NULL, NULL};
+		wants[kept].req = req;
+		kept++;
+	}
+	req->wants = wants;
+	req->n = kept;
+	req->n_blocked = 0;
+	req->queued = false;
+	req->wait = (struct list){NULL, NULL};
+}
+
+static bool
+same_key(const struct st_lock_want *a, const struct st_lock_want *b)
+{
+	return a->hash == b->hash && str_eq(a->key, b->key);
+}
+
+static bool
+has_session(const struct st_lock_owner *o)
+{
+	static const uint8_t unknown[sizeof o->session];
+
+	return memcmp(o->session, unknown, sizeof unknown) != 0;
+}
+
+bool
+st_lock_same_owner(const struct st_lock_owner *a, const struct st_lock_owner *b)
+{
+	if (!a || !b)
+		return false;
+	if (has_session(a) && has_session(b))
+		return memcmp(a->session, b->session, sizeof a->session) == 0;
+	return a->age && a->age == b->age;
+}
+
+static bool
+same_txn(const struct st_lock_req *a, const struct st_lock_req *b)
+{
+	return (a->txn.stamp && st_txn_eq(&a->txn, &b->txn)) ||
+	       st_lock_same_owner(a->by, b->by);
+}
+
+static bool
+conflict(const struct st_lock_want *a, const struct st_lock_want *b)
+{
+	return same_key(a, b) && cl_row_lock_excludes(a->lock, b->lock) &&
+	       !same_txn(a->req, b->req);
+}
+
+/* The first that stands before w and conflicts with it; w itself may be in the
+ * queue or not. */
+static const struct st_lock_want *
+blocker_of(const struct list *bucket, const struct st_lock_want *w)
+{
+	LIST_FOREACH(at, bucket)
+	{
+		const struct st_lock_want *x =
+		    LIST_ENTRY(at, struct st_lock_want, link);
+
+		if (x == w)
+			break;
+		if (conflict(x, w))
+			return x;
+	}
+	return NULL;
+}
+
+static bool
+conflicts_with_earlier(const struct list *bucket, const struct st_lock_want *w)
+{
+	return blocker_of(bucket, w) != NULL;
+}
+
+/* What w goes before: nobody, or, if its owner has a lock on the key or nobody
+ * has one that conflicts, the first that waits for it. If the owner waits for
+ * it already, it is behind that: the same request, sent again, would otherwise
+ * wait for those who wait for the first copy. */
+static struct list *
+place_of(struct list *bucket, const struct st_lock_want *w)
+{
+	struct list *waits = NULL;
+	bool has = false, fits = true;
+
+	if (!w->req->by)
+		return bucket;
+	LIST_FOREACH(at, bucket)
+	{
+		const struct st_lock_want *x =
+		    LIST_ENTRY(at, struct st_lock_want, link);
+
+		if (!same_key(x, w))
+			continue;
+		if (x->blocked && !waits)
+			waits = at;
+		fits = fits && (x->blocked || !conflict(x, w));
+		if (!st_lock_same_owner(x->req->by, w->req->by))
+			continue;
+		if (x->blocked && x->lock >= w->lock)
+			return at->next;
+		has |= !x->blocked;
+	}
+	return (has || fits) && waits ? waits : bucket;
+}
+
+/* It is queued now. */
+static void
+count(struct st_locks *l, struct st_lock_req *req)
+{
+	l->n_wants += req->n;
+	l->n_reqs++;
+	if (req->n_blocked)
+		list_push(&l->waiting, &req->wait);
+}
+
+bool
+st_locks_acquire(struct st_locks *l, struct st_lock_req *req)
+{
+	ASSERT(!req->queued);
+	while (l->n_wants + req->n > l->n_buckets * 2)
+		grow(l);
+	req->queued = true;
+	req->n_blocked = 0;
+	for (uint32_t i = 0; i < req->n; i++) {
+		struct st_lock_want *w = &req->wants[i];
+		struct list *bucket = bucket_of(l, w->hash);
+
+		/* Pushing to the end before one is inserting there. */
+		list_push(place_of(bucket, w), &w->link);
+		w->blocked = conflicts_with_earlier(bucket, w);
+		req->n_blocked += w->blocked;
+	}
+	count(l, req);
+	return req->n_blocked == 0;
+}
+
+/* A transaction does not wait for who waits and is in no transaction: through
+ * that one it might wait for an older transaction. */
+static bool
+is_passed(const struct st_lock_want *x)
+{
+	return !x->req->age && x->req->n_blocked;
+}
+
+/* What the transaction has of the key already, if that is as much. */
+static struct st_lock_want *
+own_place(const struct list *bucket, const struct st_lock_want *w)
+{
+	LIST_FOREACH(at, bucket)
+	{
+		struct st_lock_want *x =
+		    LIST_ENTRY(at, struct st_lock_want, link);
+
+		if (same_key(x, w) && same_txn(x->req, w->req) && !x->blocked &&
+		    x->lock >= w->lock)
+			return x;
+	}
+	return NULL;
+}
+
+/* Would the request wait, and is there a transaction before it that is not
+ * younger? */
+static bool
+must_die(struct st_locks *l, struct st_lock_req *req)
+{
+	bool waits = false, older = false;
+
+	for (uint32_t i = 0; i < req->n; i++) {
+		struct st_lock_want *w = &req->wants[i];
+		const struct list *bucket = bucket_of(l, w->hash);
+
+		w->blocked = false;
+		if (own_place(bucket, w))
+			continue;
+		LIST_FOREACH(at, bucket)
+		{
+			const struct st_lock_want *x =
+			    LIST_ENTRY(at, struct st_lock_want, link);
+
+			if (!same_key(x, w) || is_passed(x) ||
+			    same_txn(x->req, w->req))
+				continue;
+			w->blocked |= conflict(x, w);
+			older |= x->req->age && x->req->age <= req->age;
+		}
+		waits |= w->blocked;
+	}
+	return waits && older;
+}
+
+/* Puts the want behind all but those that are passed over. Behind the first of
+ * those nobody is granted exclusively, and no transaction waits. What the
+ * transaction has already, it has once more. */
+static void
+push_passing(struct st_locks *l, struct st_lock_want *w)
+{
+	struct list *bucket = bucket_of(l, w->hash), passed, *at;
+	struct st_lock_want *own = own_place(bucket, w);
+
+	if (own) {
+		w->blocked = false;
+		list_push(own->link.next, &w->link);
+		return;
+	}
+	list_init(&passed);
+	LIST_FOREACH_SAFE(p, bucket)
+	{
+		struct st_lock_want *x =
+		    LIST_ENTRY(p, struct st_lock_want, link);
+
+		if (!same_key(x, w) || !is_passed(x))
+			continue;
+		list_del(p);
+		list_push(&passed, p);
+	}
+	w->blocked = conflicts_with_earlier(bucket, w);
+	w->req->n_blocked += w->blocked;
+	list_push(bucket, &w->link);
+	while ((at = list_pop(&passed))) {
+		struct st_lock_want *x =
+		    LIST_ENTRY(at, struct st_lock_want, link);
+
+		if (!x->blocked && conflict(x, w)) {
+			x->blocked = true;
+			x->req->n_blocked++;
+		}
+		list_push(bucket, at);
+	}
+}
+
+enum st_locked
+st_locks_acquire_aged(struct st_locks *l, struct st_lock_req *req)
+{
+	ASSERT(!req->queued && req->age);
+	while (l->n_wants + req->n > l->n_buckets * 2)
+		grow(l);
+	req->n_blocked = 0;
+	if (must_die(l, req))
+		return ST_LOCKS_BUSY;
+	req->queued = true;
+	for (uint32_t i = 0; i < req->n; i++)
+		push_passing(l, &req->wants[i]);
+	count(l, req);
+	return req->n_blocked ? ST_LOCKS_WAITS : ST_LOCKS_GRANTED;
+}
+
+void
+st_locks_hand_over(
+    struct st_locks *l, struct st_lock_req *from, struct st_lock_req *to)
+{
+	(void)l;
+	ASSERT(from->queued && !from->n_blocked && !to->queued);
+	ASSERT(from->n == to->n);
+	for (uint32_t i = 0; i < from->n; i++) {
+		ASSERT(same_key(&from->wants[i], &to->wants[i]));
+		to->wants[i].blocked = false;
+		list_push(&from->wants[i].link, &to->wants[i].link);
+		list_del(&from->wants[i].link);
+	}
+	from->queued = false;
+	to->queued = true;
+	to->n_blocked = 0;
+}
+
+struct st_lock_req *
+st_locks_prepared(struct st_locks *l, struct str key)
+{
+	struct st_lock_want want = {
+	    .key = key, .hash = XXH3_64bits(key.p, key.len)};
+	const struct list *bucket = bucket_of(l, want.hash);
+
+	LIST_FOREACH(at, bucket)
+	{
+		struct st_lock_want *x =
+		    LIST_ENTRY(at, struct st_lock_want, link);
+
+		if (x->req->prepared && x->writes && same_key(x, &want))
+			return x->req;
+	}
+	return NULL;
+}
+
+/* Who stands before somebody in a queue: one, or several transactions. */
+struct ahead {
+	const struct st_lock_req *one;
+	bool more;
+};
+
+static void
+add_ahead(struct ahead *a, const struct st_lock_req *req)
+{
+	if (!a->one)
+		a->one = req;
+	else if (!same_txn(a->one, req))
+		a->more = true;
+}
+
+static bool
+in_the_way(const struct ahead *a, const struct st_lock_req *req)
+{
+	return a->one && (a->more || !same_txn(a->one, req));
+}
+
+/* Walks the queue of one key and frees who no longer has a conflict ahead. */
+static void
+unblock(struct list *bucket, const struct st_lock_want *gone)
+{
+	struct ahead ahead[CL_ROW_UPDATE + 1] = {{NULL, false}}; /* by lock */
+
+	LIST_FOREACH(at, bucket)
+	{
+		struct st_lock_want *w =
+		    LIST_ENTRY(at, struct st_lock_want, link);
+		bool blocked = false;
+
+		if (!same_key(w, gone))
+			continue;
+		for (int i = 0; i <= CL_ROW_UPDATE; i++)
+			blocked |= cl_row_lock_excludes(
+				       w->lock, (enum cl_row_lock)i) &&
+				   in_the_way(&ahead[i], w->req);
+		add_ahead(&ahead[w->lock], w->req);
+		if (!w->blocked || blocked)
+			continue;
+		w->blocked = false;
+		ASSERT(w->req->n_blocked > 0);
+		if (--w->req->n_blocked == 0) {
+			list_del(&w->req->wait);
+			w->req->granted(w->req);
+		}
+	}
+}
+
+void
+st_locks_release(struct st_locks *l, struct st_lock_req *req)
+{
+	if (!req->queued)
+		return;
+	req->queued = false;
+	list_del(&req->wait);
+	for (uint32_t i = 0; i < req->n; i++)
+		list_del(&req->wants[i].link);
+	for (uint32_t i = 0; i < req->n; i++)
+		unblock(bucket_of(l, req->wants[i].hash), &req->wants[i]);
+	l->n_wants -= req->n;
+	l->n_reqs--;
+}
+
+bool
+st_locks_has(struct st_locks *l, const struct st_lock_owner *by, struct str key,
+    enum cl_row_lock lock)
+{
+	struct st_lock_want want = {
+	    .key = key, .hash = XXH3_64bits(key.p, key.len)};
+	const struct list *bucket = bucket_of(l, want.hash);
+
+	LIST_FOREACH(at, bucket)
+	{
+		const struct st_lock_want *x =
+		    LIST_ENTRY(at, struct st_lock_want, link);
+
+		if (same_key(x, &want) && !x->blocked && x->lock >= lock &&
+		    st_lock_same_owner(x->req->by, by))
+			return true;
+	}
+	return false;
+}
+
+const struct st_lock_req *
+st_locks_ahead(const struct st_locks *l, const struct st_lock_req *req)
+{
+	for (uint32_t i = 0; i < req->n; i++) {
+		const struct st_lock_want *w = &req->wants[i], *x;
+
+		x = w->blocked ? blocker_of(bucket_of(l, w->hash), w) : NULL;
+		if (x)
+			return x->req;
+	}
+	return NULL;
+}
+
+const struct st_lock_owner *
+st_locks_blocker(struct st_locks *l, const struct st_lock_req *req)
+{
+	for (uint32_t i = 0; i < req->n; i++) {
+		const struct st_lock_want *w = &req->wants[i], *x;
+
+		x = w->blocked ? blocker_of(bucket_of(l, w->hash), w) : NULL;
+		if (x && x->req->by)
+			return x->req->by;
+	}
+	return NULL;
+}
+
+bool
+st_locks_free(struct st_locks *l, const struct st_lock_owner *by,
+    struct str key, enum cl_row_lock lock)
+{
+	struct st_lock_req req = {.by = by};
+	struct st_lock_want want = {.key = key,
+	    .hash = XXH3_64bits(key.p, key.len),
+	    .lock = lock,
+	    .req = &req};
+
+	LIST_FOREACH(at, bucket_of(l, want.hash))
+	{
+		const struct st_lock_want *x =
+		    LIST_ENTRY(at, struct st_lock_want, link);
+
+		if (!x->blocked && conflict(x, &want))
+			return false;
+	}
+	return true;
+}
+
+/* ---- what there is ---- */
+
+static void
+add_holder(struct st_locked_key *k, const struct st_lock_want *w)
+{
+	uint64_t age = w->req->by ? w->req->by->age : w->req->age;
+
+	if (w->lock >= CL_ROW_NO_KEY_UPDATE)
+		k->exclusive++;
+	else
+		k->shared++;
+	if (age && (!k->age || age < k->age))
+		k->age = age;
+}
+
+/* All who want the key of `first`; false: somebody before it does, too. */
+static bool
+locked_key(const struct list *bucket, const struct st_lock_want *first,
+    struct st_locked_key *k)
+{
+	bool seen = false;
+
+	*k = (struct st_locked_key){.key = first->key};
+	LIST_FOREACH(at, bucket)
+	{
+		const struct st_lock_want *w =
+		    LIST_ENTRY(at, struct st_lock_want, link);
+
+		if (!same_key(w, first))
+			continue;
+		if (w == first)
+			seen = true;
+		else if (!seen)
+			return false;
+		if (w->blocked)
+			k->waiting++;
+		else
+			add_holder(k, w);
+	}
+	return true;
+}
+
+uint32_t
+st_locks_list(const struct st_locks *l, struct str prefix,
+    struct st_locked_key *out, uint32_t max)
+{
+	uint32_t n = 0, looked = 0;
+
+	for (uint32_t i = 0; i < l->n_buckets && looked < LOOK_MAX; i++)
+		LIST_FOREACH(at, &l->buckets[i])
+		{
+			const struct st_lock_want *w =
+			    LIST_ENTRY(at, struct st_lock_want, link);
+
+			if (n == max)
+				return n;
+			looked++;
+			if (str_has_prefix(w->key, prefix) &&
+			    locked_key(&l->buckets[i], w, &out[n]))
+				n++;
+		}
+	return n;
+}

@@ -1,0 +1,128 @@
+/* Locks on keys of one group: a pure structure, no fiber and no clock.
+ *
+ * A request takes all its keys at once, in one place of the queue of each;
+ * queues are first come, first served, requests that do not exclude each other
+ * (cl_row_lock_excludes) do not wait for each other.  Since all places are
+ * taken in one step there is no deadlock among requests.
+ *
+ * Requests of transactions have an age, and places in several groups, so that
+ * they could wait for each other in a circle.  One waits only for younger ones
+ * (wait-die, CONSENSUS 5), and never for a request without an age that waits
+ * itself: it goes in front of that one.  Several requests of one transaction
+ * are not in each other's way.
+ *
+ * Requests may have an owner (row locks of sessions, rowlocks.h).  Those of one
+ * owner are not in each other's way, and who has a lock on a key, or waits for
+ * it longer, goes before others who wait for it. So does who need not wait: as
+ * in PostgreSQL, a waiter is in nobody's way.
+ *
+ * The structure holds no memory of its own but its hash table: a request's
+ * wants are the caller's and stay until st_locks_release. */
+#ifndef STORAGE_STATE_LOCKS_H
+#define STORAGE_STATE_LOCKS_H
+
+#include "base/arena.h"
+#include "base/list.h"
+#include "cluster/msg.h"
+#include "storage/state/ids.h"
+
+struct st_lock_req;
+
+/* A session and its transaction's age, by which it is known where the session
+ * is not: ages are nearly unique. */
+struct st_lock_owner {
+	uint8_t session[16]; /* all zero: not known */
+	uint64_t age;        /* 0: not known */
+};
+
+struct st_lock_want {
+	struct str key;
+	/* Rows have all four; keys of a group the first, for conditions, which
+	 * is shared, and the last, for writes. */
+	enum cl_row_lock lock;
+	bool writes; /* prepared: readers of the key wait for it */
+	/* The structure's own. */
+	bool blocked;
+	uint64_t hash;
+	struct list link;
+	struct st_lock_req *req;
+};
+
+struct st_lock_req {
+	struct st_lock_want *wants;
+	uint32_t n;
+	uint32_t n_blocked; /* 0 = granted */
+	bool queued;
+	struct list wait;  /* st_locks.waiting */
+	bool prepared;     /* held by the log: readers wait for it too */
+	uint64_t age;      /* of its transaction, the older the less; 0: none */
+	struct st_txn txn; /* which one; stamp 0: none, or it has no other */
+	const struct st_lock_owner *by; /* NULL: nobody's */
+	/* Called by st_locks_release of another when this one is granted. */
+	void (*granted)(struct st_lock_req *req);
+	void *owner;
+};
+
+struct st_locks {
+	struct arena *arena;
+	struct list *buckets;
+	uint32_t n_buckets; /* a power of two */
+	uint32_t n_wants;
+	uint32_t n_reqs;
+	struct list waiting; /* requests that are not granted (st_lock_req.wait)
+			      */
+};
+
+void st_locks_init(struct st_locks *l, struct arena *a);
+
+/* Sorts wants by key and merges equal keys (the stronger lock wins); n may
+ * shrink. */
+void st_lock_req_init(
+    struct st_lock_req *req, struct st_lock_want *wants, uint32_t n);
+/* Queues the request; true when it is granted at once. */
+bool st_locks_acquire(struct st_locks *l, struct st_lock_req *req);
+/* The same for a transaction's; ST_LOCKS_BUSY: it would have to wait for one
+ * that is not younger, and is not queued; st_lock_want.blocked says for which
+ * keys. */
+enum st_locked {
+	ST_LOCKS_GRANTED,
+	ST_LOCKS_WAITS,
+	ST_LOCKS_BUSY,
+	ST_LOCKS_HELD /* a session has a row of it (propose_int.h) */
+};
+enum st_locked st_locks_acquire_aged(
+    struct st_locks *l, struct st_lock_req *req);
+/* `to` takes the places of `from`, which is granted and wants the same. */
+void st_locks_hand_over(
+    struct st_locks *l, struct st_lock_req *from, struct st_lock_req *to);
+/* Whose prepared write is on the key; NULL: none. */
+struct st_lock_req *st_locks_prepared(struct st_locks *l, struct str key);
+bool st_lock_same_owner(
+    const struct st_lock_owner *a, const struct st_lock_owner *b);
+/* Has the owner the key, with that lock or a stronger one? */
+bool st_locks_has(struct st_locks *l, const struct st_lock_owner *by,
+    struct str key, enum cl_row_lock lock);
+/* Would the owner get it at once? */
+bool st_locks_free(struct st_locks *l, const struct st_lock_owner *by,
+    struct str key, enum cl_row_lock lock);
+/* A request that the waiting one waits for; NULL: it does not wait. */
+const struct st_lock_req *st_locks_ahead(
+    const struct st_locks *l, const struct st_lock_req *req);
+/* The keys that begin with `prefix`, up to `max`, each once: how many requests
+ * have it, and wait for it. It does not look for long: of a hundred thousand
+ * wants some are left out. */
+struct st_locked_key {
+	struct str key;                      /* as long as the lock */
+	uint32_t shared, exclusive, waiting; /* exclusive: to change it */
+	uint64_t age; /* of the oldest that has it; 0: not known */
+};
+uint32_t st_locks_list(const struct st_locks *l, struct str prefix,
+    struct st_locked_key *out, uint32_t max);
+/* An owner that the waiting request waits for; NULL: none is known. */
+const struct st_lock_owner *st_locks_blocker(
+    struct st_locks *l, const struct st_lock_req *req);
+/* Gives up what the request holds, or its place in the queues, and grants
+ * those behind it. Nothing happens when it is not queued. */
+void st_locks_release(struct st_locks *l, struct st_lock_req *req);
+
+#endif

@@ -1,0 +1,153 @@
+#include "storage/state/part.h"
+
+#include "cluster/key.h"
+
+/* Nobody waits for a part to be granted its locks. */
+static void
+granted_ev(struct st_lock_req *req)
+{
+	(void)req;
+}
+
+static size_t
+key_bytes(const struct st_entry *e)
+{
+	size_t bytes = 0;
+
+	for (uint32_t i = 0; i < e->n_shared; i++)
+		bytes += e->shared[i].len;
+	for (uint32_t i = 0; i < e->n_writes; i++)
+		bytes += e->writes[i].key.len;
+	return bytes;
+}
+
+/* The key, as long as the part: `*room` is memory for it, or NULL when the
+ * entry stays. */
+static struct str
+lasting(char **room, struct str key)
+{
+	char *at = *room;
+
+	if (!at)
+		return key;
+	memcpy(at, key.p, key.len);
+	*room += key.len;
+	return str_of(at, key.len);
+}
+
+static void
+make_wants(struct st_part *p)
+{
+	const struct st_entry *e = &p->e;
+	size_t count = (size_t)e->n_shared + e->n_writes, keys = key_bytes(e);
+	struct st_lock_want *wants =
+	    NEW_N(p->arena, struct st_lock_want, count + 1);
+	char *room = p->large ? arena_alloc_raw(p->arena, keys + 1) : NULL;
+	uint32_t n = 0;
+
+	p->memory = count * sizeof *wants + (p->large ? keys : p->size);
+
+	for (uint32_t i = 0; i < e->n_shared; i++)
+		wants[n++].key = lasting(&room, e->shared[i]);
+	for (uint32_t i = 0; i < e->n_writes; i++) {
+		wants[n].lock = CL_ROW_UPDATE;
+		wants[n].writes = e->writes[i].kind != CL_WRITE_LOCK;
+		wants[n++].key = lasting(&room, e->writes[i].key);
+	}
+	st_lock_req_init(&p->locks, wants, n);
+	p->locks.granted = granted_ev;
+	p->locks.prepared = true;
+	p->locks.age = e->age;
+	p->locks.txn = e->txn;
+	p->locks.owner = p;
+}
+
+struct st_part *
+st_part_new(struct arena *parent, const struct st_entry *e, size_t small)
+{
+	struct arena *a = arena_new(parent, "prepared part");
+	struct st_part *p = NEW(a, struct st_part);
+	struct err *err;
+	struct buf b;
+
+	p->arena = a;
+	p->rows = arena_new(a, "prepared rows");
+	buf_init(&b, p->rows);
+	st_entry_encode(&b, e);
+	p->bytes = buf_view(&b);
+	p->size = b.len;
+	p->large = p->size > small;
+	err = st_entry_decode(p->rows, p->bytes, &p->e);
+	ASSERT(!err);
+	make_wants(p);
+	return p;
+}
+
+void
+st_part_written(struct st_part *p)
+{
+	if (!p->rows || !p->large)
+		return;
+	p->e.shared = NULL;
+	p->e.writes = NULL;
+	p->e.n_shared = p->e.n_writes = 0;
+	p->bytes = STR_NONE;
+	arena_free(p->rows);
+	p->rows = NULL;
+}
+
+/* The first of its keys, which are sorted, that is not below. */
+static uint32_t
+first_from(const struct st_lock_req *r, struct str from)
+{
+	uint32_t lo = 0, hi = r->n;
+
+	while (lo < hi) {
+		uint32_t mid = lo + (hi - lo) / 2;
+
+		if (str_cmp(r->wants[mid].key, from) < 0)
+			lo = mid + 1;
+		else
+			hi = mid;
+	}
+	return lo;
+}
+
+bool
+st_part_writes(const struct st_part *p, struct str from, struct str to)
+{
+	const struct st_lock_req *r = &p->locks;
+
+	for (uint32_t i = first_from(r, from); i < r->n; i++) {
+		if (to.len && str_cmp(r->wants[i].key, to) >= 0)
+			return false;
+		if (r->wants[i].writes)
+			return true;
+	}
+	return false;
+}
+
+bool
+st_part_guards(const struct st_part *p, const struct cl_catalog *c)
+{
+	uint32_t last = 0;
+
+	for (uint32_t i = 0; i < p->locks.n; i++) {
+		const struct st_lock_want *w = &p->locks.wants[i];
+		uint32_t table;
+		uint16_t slot;
+		struct str pk;
+
+		if (w->writes)
+			continue;
+		/* Only for a parent that is about to go. */
+		if (w->lock == CL_ROW_UPDATE)
+			return true;
+		if (!cl_key_split(w->key, &table, &slot, &pk) || table == last)
+			continue;
+		if (cl_is_referred(c, table))
+			return true;
+		last = table;
+	}
+	return false;
+}

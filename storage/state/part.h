@@ -1,0 +1,42 @@
+/* A part of a transaction that is prepared here (CONSENSUS 5): its entry, and
+ * the locks that it holds at the leader.
+ *
+ * Its record on disk has its rows, too.  Those of a large part are only there
+ * once that is written, and only its keys stay in memory: a transaction may be
+ * larger than what a node can spare.  No fiber, no clock. */
+#ifndef STORAGE_STATE_PART_H
+#define STORAGE_STATE_PART_H
+
+#include "base/list.h"
+#include "cluster/catalog.h"
+#include "storage/state/entry.h"
+#include "storage/state/locks.h"
+
+struct st_part {
+	struct list link; /* of all, in the order of their entries */
+	struct list mate; /* of its transaction, in the same order */
+	struct arena *arena;
+	struct st_entry e;  /* the Prepare; no lists without `rows` */
+	struct arena *rows; /* of these; NULL: they are in the record only */
+	struct str bytes;   /* the record; as `rows` */
+	size_t size;        /* of the record */
+	bool large;         /* its rows do not stay in memory */
+	size_t memory;      /* what it takes when that is written, about */
+	uint64_t gone;      /* the entry by which it is resolved; 0: none */
+	uint64_t since_us;  /* by the caller: when somebody waited first */
+	struct st_lock_req locks;
+};
+
+/* A copy of its own of the entry, large if that has more than `small` bytes;
+ * locks are wanted, not taken. */
+struct st_part *st_part_new(
+    struct arena *parent, const struct st_entry *e, size_t small);
+/* Its record is on disk. */
+void st_part_written(struct st_part *p);
+/* Does it keep a key locked that a foreign key refers to, and that it does not
+ * write? */
+bool st_part_guards(const struct st_part *p, const struct cl_catalog *c);
+/* Does it write a key in [from, to)? `to` empty: no bound. */
+bool st_part_writes(const struct st_part *p, struct str from, struct str to);
+
+#endif

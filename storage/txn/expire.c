@@ -1,0 +1,125 @@
+#include "storage/txn/expire.h"
+
+#include "cluster/key.h"
+#include "cluster/row.h"
+#include "storage/raft/group.h"
+#include "storage/txn/propose.h"
+
+#define SLICE_ROWS 1000u
+
+struct old {
+	struct arena *arena; /* a root */
+	struct str prefix, from;
+	cl_stamp before;
+	struct cl_cond *conds; /* that they are still the same */
+	uint32_t n, cap;
+};
+
+/* Runs on an engine thread. Ids begin with the time: behind a young row there
+ * are none that could not wait for it. */
+static void
+old_job(struct kv *kv, void *arg)
+{
+	struct old *o = arg;
+	struct kv_cur *c = kv_open(kv, KV_ROWS);
+	struct str k, v;
+	bool more = kv_seek(c, o->from, &k, &v);
+
+	for (o->n = 0; more && o->n < SLICE_ROWS; more = kv_next(c, &k, &v)) {
+		struct cl_row_head h;
+
+		if (!str_has_prefix(k, o->prefix))
+			break;
+		if (!cl_row_head(v, &h) || (h.flags & CL_ROW_TOMBSTONE))
+			continue;
+		if (h.stamp >= o->before)
+			break;
+		o->conds = arena_more(
+		    o->arena, o->conds, o->n, &o->cap, sizeof *o->conds);
+		o->conds[o->n++] = (struct cl_cond){
+		    CL_COND_STAMP, arena_str(o->arena, k), h.stamp};
+	}
+	kv_close(c);
+}
+
+static bool
+delete_old(struct st_group *g, const struct old *o)
+{
+	struct cl_propose m = {.placement = g->gid.placement,
+	    .slot = g->gid.slot,
+	    .epoch = g->gid.epoch,
+	    .conds = o->conds,
+	    .n_conds = o->n,
+	    .writes = NEW_N(o->arena, struct cl_write, o->n),
+	    .n_writes = o->n};
+	struct cl_proposed out;
+
+	for (uint32_t i = 0; i < o->n; i++)
+		m.writes[i] = (struct cl_write){
+		    CL_WRITE_DELETE, o->conds[i].key, STR_NONE};
+	st_propose_own(g->node, o->arena, &m);
+	return !st_propose(g->node, o->arena, &m, 0, &out) &&
+	       out.outcome == CL_APPLIED;
+}
+
+/* What fails is tried again by the next sweep. */
+static void
+expire_group(struct st_group *g, struct arena *a, cl_stamp before)
+{
+	struct buf prefix;
+	struct str from;
+
+	buf_init(&prefix, a);
+	cl_key_prefix(&prefix, CL_TABLE_OUTCOMES, g->gid.slot);
+	from = buf_view(&prefix);
+	while (from.len) {
+		struct st_scratch *s = st_scratch_new(g->node, "outcomes");
+		struct old o = {.arena = s->arena,
+		    .prefix = buf_view(&prefix),
+		    .from = from,
+		    .before = before};
+
+		engine_run(
+		    g->node->engine, ENGINE_LANE_ANY, ENGINE_READ, old_job, &o);
+		from = o.n && delete_old(g, &o) && o.n == SLICE_ROWS
+			   ? arena_str(a, o.conds[o.n - 1].key)
+			   : STR_NONE;
+		st_scratch_free(s);
+	}
+}
+
+/* The first slot from *arg on that has any; CL_SLOTS_MAX: none has. */
+static void
+next_slot_job(struct kv *kv, void *arg)
+{
+	uint16_t *slot = arg;
+	uint8_t from[] = {
+	    0, 0, 0, CL_TABLE_OUTCOMES, (uint8_t)(*slot >> 8), (uint8_t)*slot};
+	struct kv_cur *c = kv_open(kv, KV_ROWS);
+	struct str k, v, rest;
+	uint32_t table;
+
+	if (!kv_seek(c, str_of(from, sizeof from), &k, &v) ||
+	    !cl_key_split(k, &table, slot, &rest) || table != CL_TABLE_OUTCOMES)
+		*slot = CL_SLOTS_MAX;
+	kv_close(c);
+}
+
+void
+st_expire(struct st_node *n, struct arena *a)
+{
+	cl_stamp age = CL_STAMP_OF_MS(n->conf.txn_retention_us / 1000);
+	cl_stamp now = st_now(n);
+
+	for (uint16_t slot = 0; now > age; slot++) {
+		struct st_group *g;
+
+		engine_run(n->engine, ENGINE_LANE_ANY, ENGINE_READ,
+		    next_slot_job, &slot);
+		if (slot >= CL_SLOTS_MAX || n->state != ST_NODE_SERVING)
+			return;
+		g = st_group_find(n, CL_PLACEMENT_DEFAULT, slot);
+		if (g && g->state == ST_GROUP_LEADING)
+			expire_group(g, a, now - age);
+	}
+}

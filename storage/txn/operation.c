@@ -1,0 +1,283 @@
+#include "storage/txn/operation.h"
+
+#include "base/metrics.h"
+#include "base/mutate.h"
+#include "storage/runtime/clock.h"
+#include "storage/state/txns.h"
+#include "storage/txn/propose.h"
+#include "storage/txn/settle.h"
+
+#define RESULT_WAIT_US 1000u
+#define MUTANT_WAIT_US 40000u
+
+enum cl_refusal
+st_txn_new(
+    struct st_group *g, cl_stamp latest, struct st_txn *txn, cl_stamp *deadline)
+{
+	struct st_node *n = g->node;
+	enum cl_clock_state why;
+	cl_stamp stamp;
+
+	while (!(stamp = st_clock_next(n, g->last_stamp, &why))) {
+		if (why == CL_CLOCK_SKEW)
+			return CL_REFUSE_CLOCK;
+		st_clock_wait(n);
+		if (n->state > ST_NODE_SERVING)
+			return CL_REFUSE_STOPPING;
+	}
+	*txn = (struct st_txn){g->gid, stamp, n->id.member};
+	*deadline = stamp + CL_STAMP_OF_MS(n->conf.txn_abort_after_us / 1000);
+	if (*deadline > latest)
+		*deadline = latest;
+	metric_inc(M_NODE_TXNS);
+	return CL_REFUSE_NONE;
+}
+
+/* ---- once at a time ---- */
+
+/* The same operation, from an earlier send. */
+static bool
+is_running(const struct st_operation *o)
+{
+	LIST_FOREACH(at, &o->p.group->operations)
+	{
+		const struct st_operation *x =
+		    LIST_ENTRY(at, struct st_operation, link);
+
+		if (x->p.m->sequence == o->p.m->sequence &&
+		    str_eq(x->p.m->session, o->p.m->session))
+			return true;
+	}
+	return false;
+}
+
+/* Until the earlier send is over. */
+static bool
+wait_for_other(struct st_operation *o)
+{
+	if (cond_wait(&o->p.group->settled, o->p.deadline_us) == WAKE_EVENT)
+		return true;
+	st_prop_refuse(&o->p, CL_REFUSE_DEADLINE);
+	return false;
+}
+
+static bool
+may_run(struct st_operation *o)
+{
+	bool again = true;
+
+	while (again || is_running(o)) {
+		enum cl_refusal why = st_prop_now(&o->p);
+
+		if (!is_running(o) && st_prop_done(&o->p, &why))
+			return false;
+		if (why == CL_REFUSE_LEFT && is_running(o))
+			why = CL_REFUSE_CATALOG;
+		if (!why)
+			why = st_prop_deadline(&o->p, st_now(o->p.node));
+		if (!why && o->p.group->n_proposals >= ST_PROPOSALS_MAX)
+			why = CL_REFUSE_BUSY;
+		if (why) {
+			st_prop_refuse(&o->p, why);
+			return false;
+		}
+		if (is_running(o)) {
+			again = true;
+			if (!wait_for_other(o))
+				return false;
+			continue;
+		}
+		if (st_prop_result(&o->p, &again))
+			return false;
+		if (again)
+			fiber_sleep(o->p.node->world,
+			    world_mono_us(o->p.node->world) + RESULT_WAIT_US);
+	}
+	return true;
+}
+
+bool
+st_operation_begin(struct st_operation *o)
+{
+	if (!may_run(o))
+		return false;
+	list_push(&o->p.group->operations, &o->link);
+	o->p.group->n_proposals++;
+	return true;
+}
+
+void
+st_operation_end(struct st_operation *o)
+{
+	o->p.group->n_proposals--;
+	list_del(&o->link);
+	cond_broadcast(&o->p.group->settled);
+}
+
+/* An earlier send's result, right before the append. One that the session has
+ * no need of any more does not stop what runs. */
+static enum st_result_state
+look_up(const struct st_operation *o)
+{
+	struct st_result r;
+
+	return st_results_find(o->p.group->results,
+	    (const uint8_t *)o->p.m->session.p, o->p.m->sequence, &r);
+}
+
+bool
+st_operation_known(struct st_operation *o)
+{
+	bool again;
+
+	return look_up(o) == ST_RESULT_KEPT && st_prop_result(&o->p, &again);
+}
+
+/* ---- the decision ---- */
+
+/* Stamps of the entry are within all deadlines. */
+static bool
+in_time(const struct st_operation *o, cl_stamp stamp)
+{
+	return stamp <= o->deadline && stamp <= o->p.m->deadline;
+}
+
+static struct st_pending *
+append(struct st_operation *o, enum cl_outcome outcome, cl_stamp stamp)
+{
+	const struct cl_propose *m = o->p.m;
+	struct st_group *g = o->p.group;
+	bool commit = outcome == CL_APPLIED;
+	struct st_entry e = {.kind = ST_ENTRY_DECIDE,
+	    .stamp = stamp,
+	    .txn = o->txn,
+	    .outcome = commit ? CL_COMMIT : CL_ABORT,
+	    .deadline = o->deadline,
+	    .with_op = true};
+	struct st_pending *pending;
+
+	memcpy(e.op.session, m->session.p, sizeof e.op.session);
+	e.op.sequence = m->sequence;
+	e.op.answered = m->answered;
+	e.op.outcome = (uint8_t)outcome;
+	if (commit) {
+		e.participants = o->participants;
+		e.parts = o->parts;
+		e.n_participants = o->n_participants;
+		e.writes = m->writes;
+		e.n_writes = mutate("own_writes_apart") ? 0 : m->n_writes;
+	}
+	pending = st_group_append(g, &e);
+	if (!mutate("result_not_kept"))
+		st_results_begin(g->results, &e.op, pending->entry.index,
+		    pending->entry.stamp);
+	return pending;
+}
+
+/* In a build with mutations: what the Decide entry should have brought. */
+static void
+write_apart(struct st_operation *o)
+{
+	struct st_node *n = o->p.node;
+	struct cl_propose own = *o->p.m;
+	struct st_entry e = {.kind = ST_ENTRY_PROPOSAL,
+	    .writes = own.writes,
+	    .n_writes = own.n_writes};
+
+	/* Time for something to come between. */
+	fiber_sleep(n->world, world_mono_us(n->world) + MUTANT_WAIT_US);
+	st_propose_own(n, o->p.arena, &own);
+	memcpy(e.op.session, own.session.p, sizeof e.op.session);
+	e.op.sequence = 1;
+	e.op.outcome = CL_APPLIED;
+	(void)st_propose_entry(o->p.group, &e);
+}
+
+static bool
+is_decided(const struct st_operation *o)
+{
+	const struct st_group *g = o->p.group;
+	const struct st_tx *x = g->txns ? st_txns_find(g->txns, &o->txn) : NULL;
+
+	return x && x->decision && !mutate("txn_second_decide");
+}
+
+/* Everything that may have changed. NONE with *stamp 0: it waited; look
+ * again. */
+static enum cl_refusal
+look(struct st_operation *o, cl_stamp *stamp)
+{
+	enum cl_refusal why;
+
+	*stamp = 0;
+	if (mutate("decide_any_ballot") &&
+	    o->p.group->state == ST_GROUP_LEADING)
+		o->p.ballot = o->p.group->ballot;
+	why = st_prop_now(&o->p);
+	if (why)
+		return why;
+	switch (look_up(o)) {
+	case ST_RESULT_PENDING:
+		fiber_sleep(o->p.node->world,
+		    world_mono_us(o->p.node->world) + RESULT_WAIT_US);
+		return CL_REFUSE_NONE;
+	case ST_RESULT_KEPT:
+	case ST_RESULT_CROWDED:
+		return CL_REFUSE_BUSY;
+	case ST_RESULT_NONE:
+	case ST_RESULT_ANSWERED:
+		break;
+	}
+	if (is_decided(o))
+		return CL_REFUSE_BUSY;
+	why = st_prop_stamp(&o->p, stamp);
+	if (!why && *stamp && !st_prop_schemas(&o->p, stamp))
+		*stamp = 0;
+	if (!why && *stamp && !in_time(o, *stamp))
+		why = CL_REFUSE_DEADLINE;
+	return why;
+}
+
+enum cl_refusal
+st_operation_decide(struct st_operation *o, enum cl_outcome outcome,
+    struct st_pending **pending)
+{
+	enum cl_refusal why;
+	cl_stamp stamp;
+
+	*pending = NULL;
+	do
+		why = look(o, &stamp);
+	while (!why && !stamp);
+	if (!why)
+		*pending = append(o, outcome, stamp);
+	return why;
+}
+
+void
+st_operation_wait(
+    struct st_operation *o, enum cl_outcome outcome, struct st_pending *pending)
+{
+	struct cl_proposed *out = o->p.out;
+
+	out->stamp = pending->entry.stamp;
+	out->index = pending->entry.index;
+	if (outcome == CL_APPLIED && mutate("resolve_before_decide"))
+		st_settle_tell(o->p.group, &o->txn);
+	if (st_pending_wait(pending) != ST_APPLIED) {
+		/* Another leads now, and its log says what became of it. */
+		out->outcome = CL_UNKNOWN;
+		out->leader = o->p.group->leader;
+		out->n_rows = 0;
+		metric_inc(M_NODE_UNKNOWN);
+		return;
+	}
+	out->outcome = (uint8_t)outcome;
+	metric_inc(
+	    outcome == CL_APPLIED ? M_NODE_TXN_COMMITTED : M_NODE_TXN_ABORTED);
+	if (outcome != CL_APPLIED)
+		return;
+	if (mutate("own_writes_apart"))
+		write_apart(o);
+	st_settle_tell(o->p.group, &o->txn);
+}

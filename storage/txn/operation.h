@@ -1,0 +1,46 @@
+/* An operation that ends by a Decide entry, at the group that decides
+ * (CONSENSUS 5): what a COMMIT and a TXN_COMMIT have in common.  A leader runs
+ * each once at a time, and what an earlier send came to is its answer. */
+#ifndef STORAGE_TXN_OPERATION_H
+#define STORAGE_TXN_OPERATION_H
+
+#include "storage/txn/propose_int.h"
+
+struct st_operation {
+	struct list link; /* group.operations */
+	/* Its ids and deadline; conditions and writes are those that come with
+	 * the Decide entry. */
+	struct st_prop p;
+
+	/* The transaction that is to carry it out. */
+	struct st_txn txn;
+	cl_stamp deadline;
+	const struct st_gid *participants;
+	const uint32_t *parts; /* how many each has; NULL: one */
+	uint32_t n_participants;
+};
+
+/* In a fiber, at the leader: an id that nobody else gets, and a deadline by its
+ * stamp, not after `latest`. */
+enum cl_refusal st_txn_new(struct st_group *g, cl_stamp latest,
+    struct st_txn *txn, cl_stamp *deadline);
+
+/* In a fiber. True: it may run, until st_operation_end. False: it is answered.
+ */
+bool st_operation_begin(struct st_operation *o);
+void st_operation_end(struct st_operation *o);
+/* Has an earlier send a result by now? Then it is answered. */
+bool st_operation_known(struct st_operation *o);
+
+/* In a fiber: appends Decide{commit} (CL_APPLIED) or Decide{abort} (CL_FALSE),
+ * with that as the result; nothing waits between the last look at everything
+ * and the append. A refusal: it did not; BUSY: there is a decision, or a result
+ * of the operation. */
+enum cl_refusal st_operation_decide(struct st_operation *o,
+    enum cl_outcome outcome, struct st_pending **pending);
+/* In a fiber: until that is applied, or not known; answers, and tells the
+ * participants of a commit. */
+void st_operation_wait(struct st_operation *o, enum cl_outcome outcome,
+    struct st_pending *pending);
+
+#endif

@@ -1,0 +1,543 @@
+#include "storage/txn/rowlocks.h"
+
+#include "base/metrics.h"
+#include "storage/facts.h"
+#include "storage/raft/serving.h"
+#include "storage/read/read.h"
+#include "storage/txn/deadlock.h"
+#include "storage/txn/rowlocks_int.h"
+
+void
+st_rowlocks_open(struct st_node *n)
+{
+	struct st_rowlocks *r = NEW(n->arena, struct st_rowlocks);
+
+	st_locks_init(&r->locks, n->arena);
+	for (size_t i = 0; i < ST_HOLDER_LISTS; i++)
+		list_init(&r->holders[i]);
+	n->rowlocks = r;
+}
+
+uint32_t
+st_rowlocks_count(const struct st_node *n)
+{
+	return n->rowlocks->locks.n_reqs;
+}
+
+/* ---- sessions ---- */
+
+static struct list *
+list_of(struct st_node *n, const uint8_t *session)
+{
+	return &n->rowlocks->holders[session[0] % ST_HOLDER_LISTS];
+}
+
+struct st_holder *
+st_holder_find(struct st_node *n, const uint8_t *session)
+{
+	LIST_FOREACH(at, list_of(n, session))
+	{
+		struct st_holder *h = LIST_ENTRY(at, struct st_holder, link);
+
+		if (!h->over &&
+		    memcmp(h->by.session, session, sizeof h->by.session) == 0)
+			return h;
+	}
+	return NULL;
+}
+
+const struct st_lock_req *
+st_holder_waits(const struct st_holder *h)
+{
+	LIST_FOREACH(at, &h->held)
+	{
+		const struct st_held *x = LIST_ENTRY(at, struct st_held, link);
+
+		if (x->req.n_blocked)
+			return &x->req;
+	}
+	return NULL;
+}
+
+/* Its request, if that still waits, learns of it. */
+static void
+let_go(struct st_node *n, struct st_holder *h, struct st_held *x)
+{
+	if (x->over)
+		return;
+	x->over = true;
+	h->n -= x->req.n;
+	list_del(&x->link);
+	if (x->req.n_blocked)
+		cond_signal(x->req.owner);
+	st_locks_release(&n->rowlocks->locks, &x->req);
+}
+
+/* All that was locked at the savepoint, or later. */
+static void
+let_go_since(struct st_node *n, struct st_holder *h, uint32_t savepoint)
+{
+	LIST_FOREACH_SAFE(at, &h->held)
+	{
+		struct st_held *x = LIST_ENTRY(at, struct st_held, link);
+
+		if (x->savepoint >= savepoint)
+			let_go(n, h, x);
+	}
+}
+
+/* Its requests under way end it, if there are any. */
+static void
+holder_end(struct st_node *n, struct st_holder *h)
+{
+	let_go_since(n, h, 0);
+	h->over = true;
+	if (h->running)
+		return;
+	list_del(&h->link);
+	arena_free(h->arena);
+}
+
+/* The session's, for this transaction; what it had in an earlier one goes.
+ * NULL: it has a later one by now. */
+static struct st_holder *
+holder_of(struct st_node *n, const struct cl_lock *m)
+{
+	const uint8_t *session = (const uint8_t *)m->session.p;
+	struct st_holder *h = st_holder_find(n, session);
+	struct arena *a;
+
+	if (h && h->by.age > m->age)
+		return NULL;
+	if (h && h->by.age < m->age) {
+		holder_end(n, h);
+		h = NULL;
+	}
+	if (!h) {
+		a = arena_new(n->arena, "row locks");
+		h = NEW(a, struct st_holder);
+		h->arena = a;
+		memcpy(h->by.session, session, sizeof h->by.session);
+		h->by.age = m->age;
+		list_init(&h->held);
+		list_push(list_of(n, session), &h->link);
+	}
+	h->until_us = world_mono_us(n->world) + ST_SESSION_GONE_US;
+	return h;
+}
+
+void
+st_rowlocks_forget(struct st_node *n)
+{
+	uint64_t now = world_mono_us(n->world);
+
+	for (size_t i = 0; i < ST_HOLDER_LISTS; i++)
+		LIST_FOREACH_SAFE(at, &n->rowlocks->holders[i])
+		{
+			struct st_holder *h =
+			    LIST_ENTRY(at, struct st_holder, link);
+
+			if (h->until_us < now && !h->running)
+				holder_end(n, h);
+		}
+}
+
+/* ---- waiting for locks ---- */
+
+static void
+granted_ev(struct st_lock_req *req)
+{
+	cond_signal(req->owner);
+}
+
+/* Until it is granted: CL_REFUSE_NONE, or why it is not. A session's (x) looks
+ * for a circle now and then. */
+static enum cl_refusal
+look_and_wait(struct st_node *n, struct st_lock_req *req, struct cond *granted,
+    uint64_t until_us, const struct st_held *x)
+{
+	while (req->n_blocked && !(x && x->over)) {
+		uint64_t look = world_mono_us(n->world) + ST_DEADLOCK_LOOK_US;
+		bool last = look >= until_us;
+		enum wake w = cond_wait(granted, last ? until_us : look);
+
+		if (w == WAKE_CANCEL)
+			return CL_REFUSE_LOCKED;
+		if (w != WAKE_DEADLINE)
+			continue;
+		/* Also who waits for a moment only, again and again. */
+		st_rowlocks_forget(n);
+		if (last)
+			return req->n_blocked ? CL_REFUSE_LOCKED
+					      : CL_REFUSE_NONE;
+		if (x && req->n_blocked && st_deadlock(n, req))
+			return CL_REFUSE_DEADLOCK;
+	}
+	return CL_REFUSE_NONE;
+}
+
+static enum cl_refusal
+wait_granted(struct st_node *n, struct st_lock_req *req, struct cond *granted,
+    uint64_t until_us, const struct st_held *x)
+{
+	uint64_t begun = world_mono_us(n->world);
+	enum cl_refusal why;
+
+	metric_inc(M_NODE_ROW_LOCK_WAITS);
+	st_facts_wait(n, req);
+	why = look_and_wait(n, req, granted, until_us, x);
+	metric_time(M_NODE_ROW_LOCK_WAIT_TIME, world_mono_us(n->world) - begun);
+	return why;
+}
+
+/* ---- LOCK ---- */
+
+/* A row by which others see what became of a transaction. */
+static bool
+is_outcome(struct str key)
+{
+	struct cur c = cur_of(key);
+
+	return cur_be32(&c) == CL_TABLE_OUTCOMES;
+}
+
+/* Its lock may have been lost with who led before: its gateway asks for it
+ * again, and waits for it; who only looks does not. */
+static bool
+may_live(struct st_node *n, const struct cl_lock *m)
+{
+	const struct cl_point *p = m->points;
+	const struct st_group *g;
+
+	if (m->mode != CL_LOCK_WAIT || m->wait_us || !m->n_points ||
+	    !is_outcome(p->key))
+		return false;
+	g = st_group_find(n, p->placement, p->slot);
+	return g && world_mono_us(n->world) < g->led_us + ST_SESSION_HEARD_US;
+}
+
+/* Those of the points that the session does not have yet. */
+static struct st_held *
+held_new(struct st_node *n, struct st_holder *h, const struct cl_lock *m)
+{
+	struct st_held *x = NEW(h->arena, struct st_held);
+	struct st_lock_want *wants =
+	    NEW_N(h->arena, struct st_lock_want, m->n_points + 1);
+	enum cl_row_lock lock = (enum cl_row_lock)m->strength;
+	uint32_t k = 0;
+
+	for (uint32_t i = 0; i < m->n_points; i++) {
+		struct str key = m->points[i].key;
+
+		if (st_locks_has(&n->rowlocks->locks, &h->by, key, lock))
+			continue;
+		if (h->n + k >= n->conf.row_locks_max && !is_outcome(key))
+			break;
+		wants[k].lock = lock;
+		wants[k++].key = arena_str(h->arena, key);
+	}
+	st_lock_req_init(&x->req, wants, k);
+	x->req.by = &h->by;
+	x->req.granted = granted_ev;
+	x->savepoint = m->savepoint;
+	h->n += x->req.n;
+	list_push(&h->held, &x->link);
+	return x;
+}
+
+static enum cl_refusal
+take(struct st_node *n, struct st_holder *h, struct st_held *x,
+    uint64_t until_us)
+{
+	enum cl_refusal why = CL_REFUSE_NONE;
+	struct cond granted;
+
+	cond_init(&granted, n->world);
+	x->req.owner = &granted;
+	if (!st_locks_acquire(&n->rowlocks->locks, &x->req))
+		why = wait_granted(n, &x->req, &granted, until_us, x);
+	if (x->over)
+		return CL_REFUSE_LOCKED;
+	if (why)
+		let_go(n, h, x);
+	return why;
+}
+
+/* Writers that passed before the locks were taken are let finish, so that what
+ * is read next is what they leave. */
+static bool
+let_finish(struct st_node *n, struct arena *a, const struct cl_lock *m,
+    uint64_t until_us)
+{
+	for (uint32_t i = 0; i < m->n_points; i++) {
+		const struct cl_point *p = &m->points[i];
+		struct st_group *g = st_group_find(n, p->placement, p->slot);
+		struct st_lock_want *want = NEW(a, struct st_lock_want);
+		struct st_lock_req req = {0};
+		struct cond granted;
+		bool got;
+
+		/* A prepared write is waited for by the read. */
+		if (!g || !st_group_loaded(g) ||
+		    st_locks_prepared(&g->locks, p->key))
+			continue;
+		cond_init(&granted, n->world);
+		want->key = p->key;
+		st_lock_req_init(&req, want, 1);
+		req.granted = granted_ev;
+		req.owner = &granted;
+		got = st_locks_acquire(&g->locks, &req);
+		while (!got && req.n_blocked &&
+		       !st_locks_prepared(&g->locks, p->key) &&
+		       cond_wait(&granted, until_us) == WAKE_EVENT)
+			;
+		got =
+		    req.n_blocked == 0 || st_locks_prepared(&g->locks, p->key);
+		st_locks_release(&g->locks, &req);
+		if (!got)
+			return false;
+	}
+	return true;
+}
+
+static struct err *
+lock_and_read(struct st_node *n, struct arena *a, struct st_holder *h,
+    const struct cl_lock *m, uint64_t catalog, uint64_t deadline_us,
+    struct cl_rows *out)
+{
+	struct cl_read read = {.consistency = CL_QUORUM,
+	    .points = m->points,
+	    .n_points = m->n_points};
+	struct st_read_ask ask = {n, a, &read, catalog, deadline_us, NULL};
+	struct st_held *x = held_new(n, h, m);
+	uint64_t until_us = world_mono_us(n->world) + m->wait_us;
+	struct err *e = NULL;
+
+	if (until_us > deadline_us || until_us < m->wait_us)
+		until_us = deadline_us;
+	out->reason = (uint8_t)take(n, h, x, until_us);
+	if (out->reason)
+		return NULL;
+	if (!let_finish(n, a, m, deadline_us))
+		out->reason = CL_REFUSE_LOCKED;
+	else
+		e = st_read(&ask, out);
+	if (e || out->reason)
+		let_go(n, h, x);
+	return e;
+}
+
+static struct err *
+only_read(struct st_node *n, struct arena *a, const struct cl_lock *m,
+    uint64_t catalog, uint64_t deadline_us, struct cl_rows *out)
+{
+	struct cl_read read = {.consistency = CL_QUORUM,
+	    .points = m->points,
+	    .n_points = m->n_points};
+	struct st_read_ask ask = {n, a, &read, catalog, deadline_us, NULL};
+
+	return st_read(&ask, out);
+}
+
+/* Which of the rows are there. Those that did not fit may be. */
+static struct err *
+look(struct st_node *n, struct arena *a, const struct cl_lock *m,
+    uint64_t catalog, uint64_t deadline_us, bool *wanted, struct cl_rows *out)
+{
+	TRY(only_read(n, a, m, catalog, deadline_us, out));
+	for (uint32_t i = 0; i < m->n_points; i++)
+		wanted[i] = i >= out->n_rows || out->rows[i].value.len;
+	return NULL;
+}
+
+/* Only some of the rows: the others are answered as absent. */
+static struct err *
+some_rows(struct st_node *n, struct arena *a, struct st_holder *h,
+    const struct cl_lock *m, uint64_t catalog, uint64_t deadline_us,
+    const bool *wanted, struct cl_rows *out)
+{
+	struct cl_row *rows = NEW_N(a, struct cl_row, m->n_points + 1);
+	struct cl_lock some = *m;
+	uint32_t k = 0, n_rows = 0;
+
+	some.points = NEW_N(a, struct cl_point, m->n_points + 1);
+	some.n_points = 0;
+	for (uint32_t i = 0; i < m->n_points; i++)
+		if (wanted[i])
+			some.points[some.n_points++] = m->points[i];
+	memset(out, 0, sizeof *out);
+	TRY(h ? lock_and_read(n, a, h, &some, catalog, deadline_us, out)
+	      : only_read(n, a, &some, catalog, deadline_us, out));
+	if (out->reason)
+		return NULL;
+	for (uint32_t i = 0; i < m->n_points; i++, n_rows++) {
+		/* What did not fit is asked for again. */
+		if (wanted[i] && k == out->n_rows)
+			break;
+		rows[i] = wanted[i]
+			      ? out->rows[k++]
+			      : (struct cl_row){m->points[i].key, STR_NONE};
+	}
+	out->rows = rows;
+	out->n_rows = n_rows;
+	return NULL;
+}
+
+/* h: who asks; NULL: nothing is locked. */
+static struct err *
+serve(struct st_node *n, struct arena *a, struct st_holder *h,
+    const struct cl_lock *m, uint64_t catalog, uint64_t deadline_us,
+    struct cl_rows *out)
+{
+	bool *wanted = NEW_N(a, bool, m->n_points + 1);
+	struct st_lock_owner by = {.age = m->age};
+
+	if (m->mode == CL_LOCK_THERE) {
+		TRY(look(n, a, m, catalog, deadline_us, wanted, out));
+		if (out->reason)
+			return NULL;
+	}
+	if (h &&
+	    ((m->savepoint && m->savepoint <= h->back) || may_live(n, m))) {
+		out->reason = CL_REFUSE_LOCKED;
+		return NULL;
+	}
+	if (m->mode == CL_LOCK_WAIT)
+		return lock_and_read(n, a, h, m, catalog, deadline_us, out);
+	memcpy(by.session, m->session.p, sizeof by.session);
+	for (uint32_t i = 0; m->mode != CL_LOCK_THERE && i < m->n_points; i++)
+		wanted[i] = st_locks_free(&n->rowlocks->locks, &by,
+		    m->points[i].key, (enum cl_row_lock)m->strength);
+	return some_rows(n, a, h, m, catalog, deadline_us, wanted, out);
+}
+
+struct err *
+st_lock_serve(struct st_node *n, struct arena *a, const struct cl_lock *m,
+    uint64_t catalog, uint64_t deadline_us, struct cl_rows *out)
+{
+	struct st_serving on = {.node = n,
+	    .arena = a,
+	    .consistency = CL_QUORUM,
+	    .n = m->n_points,
+	    .deadline_us = deadline_us};
+	struct st_holder *h;
+	struct err *e;
+
+	memset(out, 0, sizeof *out);
+	if (m->session.len != 16 || !m->age || m->mode > CL_LOCK_PEEK ||
+	    m->strength > CL_ROW_UPDATE)
+		return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
+		    "malformed request for row locks");
+	TRY(st_read_groups(a, m->points, m->n_points, &on.gids));
+	/* Who leads a group has its locks. */
+	if (!st_serving_begin(&on, catalog)) {
+		out->reason = (uint8_t)on.why;
+		out->elsewhere = on.elsewhere;
+		out->n_elsewhere = on.n_elsewhere;
+		return NULL;
+	}
+	if (m->mode == CL_LOCK_PEEK)
+		return serve(n, a, NULL, m, catalog, deadline_us, out);
+	h = holder_of(n, m);
+	if (!h) {
+		out->reason = CL_REFUSE_LOCKED;
+		return NULL;
+	}
+	h->running++;
+	e = serve(n, a, h, m, catalog, deadline_us, out);
+	h->running--;
+	if (h->over || (!h->n && !h->running))
+		holder_end(n, h);
+	return e;
+}
+
+void
+st_unlock_serve(struct st_node *n, const struct cl_unlock *m)
+{
+	struct st_holder *h =
+	    m->session.len == 16
+		? st_holder_find(n, (const uint8_t *)m->session.p)
+		: NULL;
+
+	if (!h || h->by.age != m->age)
+		return;
+	if (m->savepoint > h->back)
+		h->back = m->savepoint;
+	let_go_since(n, h, m->savepoint);
+	if (!h->n)
+		holder_end(n, h);
+}
+
+/* ---- writers ---- */
+
+/* What is put under a key that is there leaves that as it is; unique values
+ * have rows of their own, which are made and deleted. */
+static enum cl_row_lock
+lock_of(const struct cl_write *w)
+{
+	return w->kind == CL_WRITE_PUT || w->kind == CL_WRITE_TOUCH
+		   ? CL_ROW_NO_KEY_UPDATE
+		   : CL_ROW_UPDATE;
+}
+
+/* The rows that it writes, and the parents of such. */
+static uint32_t
+wants_of(const struct cl_propose *m, struct st_lock_want *wants)
+{
+	uint32_t n = 0;
+
+	for (uint32_t i = 0; i < m->n_conds; i++)
+		if (m->conds[i].kind == CL_COND_PRESENT) {
+			wants[n].lock = CL_ROW_KEY_SHARE;
+			wants[n++].key = m->conds[i].key;
+		}
+	for (uint32_t i = 0; i < m->n_writes; i++) {
+		wants[n].lock = lock_of(&m->writes[i]);
+		wants[n++].key = m->writes[i].key;
+	}
+	return n;
+}
+
+bool
+st_rowlocks_pass(struct st_node *n, struct arena *a, struct st_row_pass *p,
+    const struct cl_propose *m, uint64_t deadline_us)
+{
+	struct st_lock_want *wants;
+
+	if (!st_rowlocks_count(n))
+		return true;
+	wants =
+	    NEW_N(a, struct st_lock_want, (size_t)m->n_conds + m->n_writes + 1);
+	st_lock_req_init(&p->req, wants, wants_of(m, wants));
+	cond_init(&p->granted, n->world);
+	p->req.by = &p->by;
+	p->req.granted = granted_ev;
+	p->req.owner = &p->granted;
+	if (st_locks_acquire(&n->rowlocks->locks, &p->req))
+		return true;
+	if (!wait_granted(n, &p->req, &p->granted, deadline_us, NULL))
+		return true;
+	for (uint32_t i = p->req.n; i-- > 0;)
+		if (p->req.wants[i].blocked) {
+			p->held = p->req.wants[i].key;
+			p->needs = p->req.wants[i].lock;
+		}
+	st_locks_release(&n->rowlocks->locks, &p->req);
+	return false;
+}
+
+void
+st_rowlocks_leave(struct st_node *n, struct st_row_pass *p, bool ended)
+{
+	struct st_holder *h = ended ? st_holder_find(n, p->by.session) : NULL;
+	bool has = false;
+
+	if (!p->req.queued)
+		return;
+	st_locks_release(&n->rowlocks->locks, &p->req);
+	for (uint32_t i = 0; h && i < p->req.n && !has; i++)
+		has = st_locks_has(&n->rowlocks->locks, &h->by,
+		    p->req.wants[i].key, CL_ROW_NO_KEY_UPDATE);
+	if (has)
+		holder_end(n, h);
+}

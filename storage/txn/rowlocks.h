@@ -1,0 +1,53 @@
+/* Row locks of transaction blocks (CONSENSUS 5, "session locks"): in the memory
+ * of whoever leads a row's group, kept as long as the session is heard of, and
+ * lost with the leader.  They only order writers, as PostgreSQL's do; that no
+ * change is lost rests on the conditions that COMMIT carries.
+ *
+ * Every writer passes here before it locks keys in the group
+ * (st_rowlocks_pass), but only while there are such locks at all. */
+#ifndef STORAGE_TXN_ROWLOCKS_H
+#define STORAGE_TXN_ROWLOCKS_H
+
+#include "storage/runtime/node_int.h"
+#include "storage/state/locks.h"
+
+/* A session that is not heard of for so long is gone. */
+#define ST_SESSION_GONE_US 15000000u
+/* Who leads a group since less than this has yet to hear again of the rows
+ * whose locks say that a transaction lives. */
+#define ST_SESSION_HEARD_US 10000000u
+
+void st_rowlocks_open(struct st_node *n);
+
+/* LOCK: in a fiber; st_read's contract for the answer, and CL_REFUSE_LOCKED or
+ * CL_REFUSE_DEADLOCK when the rows are not to be had. */
+struct err *st_lock_serve(struct st_node *n, struct arena *a,
+    const struct cl_lock *m, uint64_t catalog, uint64_t deadline_us,
+    struct cl_rows *out);
+/* UNLOCK: the session's transaction is over, or is back at a savepoint. */
+void st_unlock_serve(struct st_node *n, const struct cl_unlock *m);
+/* Ends those whose gateway is not heard of any more. */
+void st_rowlocks_forget(struct st_node *n);
+/* Requests that have rows, or wait for them. */
+uint32_t st_rowlocks_count(const struct st_node *n);
+/* WAITS_GET. */
+void st_waits_serve(
+    struct st_node *n, const struct cl_waits_get *m, struct cl_waits *out);
+
+/* A writer's way past row locks of others: has the keys that it writes, or
+ * refers to, as if it was a session, until st_rowlocks_leave. All zero at
+ * first. */
+struct st_row_pass {
+	struct str held;        /* a key that was not to be had, ... */
+	enum cl_row_lock needs; /* ... so locked */
+	struct st_lock_owner by;
+	struct st_lock_req req;
+	struct cond granted;
+};
+/* In a fiber: false at the deadline. Keys live until st_rowlocks_leave. */
+bool st_rowlocks_pass(struct st_node *n, struct arena *a, struct st_row_pass *p,
+    const struct cl_propose *m, uint64_t deadline_us);
+/* `ended`: it was the COMMIT of what the session has locked, if anything. */
+void st_rowlocks_leave(struct st_node *n, struct st_row_pass *p, bool ended);
+
+#endif

@@ -5,8 +5,8 @@
 #define GATEWAY_SERVER_H
 
 #include "base/conf.h"
-#include "gateway/facts.h"
-#include "gateway/worker.h"
+#include "gateway/sysview/facts.h"
+#include "gateway/worker/worker.h"
 
 struct gw_server_conf {
 	struct gw_conf worker;

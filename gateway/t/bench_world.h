@@ -4,9 +4,9 @@
 #ifndef GATEWAY_T_BENCH_WORLD_H
 #define GATEWAY_T_BENCH_WORLD_H
 
-#include "gateway/source.h"
+#include "gateway/kv/source.h"
 #include "gateway/t/fake_node.h"
-#include "gateway/worker.h"
+#include "gateway/worker/worker.h"
 
 struct bench {
 	struct world *world;

@@ -2,9 +2,9 @@
 
 #include "base/mutate.h"
 #include "expr/table.h"
-#include "gateway/commit.h"
-#include "gateway/overlay_source.h"
 #include "gateway/t/bench_world.h"
+#include "gateway/txn/commit.h"
+#include "gateway/txn/overlay_source.h"
 #include "regress/lib/cu.h"
 
 /* A transaction over one row, or over those of one group. */

@@ -4,9 +4,9 @@
 
 #include "base/buf.h"
 #include "base/stream.h"
-#include "gateway/session.h"
+#include "gateway/session/session.h"
 #include "gateway/t/fake_node.h"
-#include "gateway/worker.h"
+#include "gateway/worker/worker.h"
 #include "regress/lib/cu.h"
 #include "regress/sim/world_sim.h"
 

@@ -1,4 +1,4 @@
-#include "gateway/counts.h"
+#include "gateway/sysview/counts.h"
 
 #include "regress/lib/cu.h"
 

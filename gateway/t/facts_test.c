@@ -1,8 +1,8 @@
-#include "gateway/facts.h"
+#include "gateway/sysview/facts.h"
 
 #include "expr/func.h"
+#include "gateway/sysview/virtual.h"
 #include "gateway/t/bench_world.h"
-#include "gateway/virtual.h"
 #include "regress/lib/cu.h"
 #include "sql/sql.h"
 

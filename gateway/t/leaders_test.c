@@ -1,5 +1,5 @@
 /* Who leads, and one request's way through a group. */
-#include "gateway/leaders.h"
+#include "gateway/worker/leaders.h"
 
 #include "regress/lib/cu.h"
 

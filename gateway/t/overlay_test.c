@@ -2,10 +2,10 @@
 
 #include "expr/func.h"
 #include "expr/table.h"
-#include "gateway/commit.h"
-#include "gateway/overlay_source.h"
-#include "gateway/source.h"
+#include "gateway/kv/source.h"
 #include "gateway/t/bench_world.h"
+#include "gateway/txn/commit.h"
+#include "gateway/txn/overlay_source.h"
 #include "regress/lib/cu.h"
 
 static uint64_t seed;

@@ -1,10 +1,10 @@
-#include "gateway/peer.h"
+#include "gateway/worker/peer.h"
 
 #include "base/metrics.h"
-#include "gateway/clock.h"
-#include "gateway/facts.h"
-#include "gateway/peer_int.h"
+#include "gateway/sysview/facts.h"
 #include "gateway/t/bench_world.h"
+#include "gateway/worker/clock.h"
+#include "gateway/worker/peer_int.h"
 #include "regress/lib/cu.h"
 #include "regress/sim/world_sim.h"
 

@@ -1,7 +1,7 @@
 /* The decisions about a proposal, against all short histories.  The model knows
  * what really happened to each send; the step function must never say what may
  * be untrue. */
-#include "gateway/propose.h"
+#include "gateway/kv/propose.h"
 
 #include "base/mutate.h"
 #include "regress/lib/cu.h"

@@ -1,9 +1,9 @@
 /* What a serializable transaction has read, and whether it is still so. */
-#include "gateway/reads.h"
+#include "gateway/txn/reads.h"
 
 #include "expr/func.h"
-#include "gateway/overlay_source.h"
 #include "gateway/t/bench_world.h"
+#include "gateway/txn/overlay_source.h"
 #include "regress/lib/cu.h"
 
 #define ROWS 20

@@ -1,4 +1,4 @@
-#include "gateway/route.h"
+#include "gateway/worker/route.h"
 
 #include "cluster/ddl.h"
 #include "regress/lib/cu.h"

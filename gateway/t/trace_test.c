@@ -1,5 +1,5 @@
 /* skaidb.trace: a line for each request to a node. */
-#include "gateway/trace.h"
+#include "gateway/kv/trace.h"
 
 #include "gateway/t/bench_world.h"
 #include "regress/lib/cu.h"

@@ -1,6 +1,6 @@
 /* A write set of several groups, sent to nodes that lose answers, refuse, and
  * lead or not. */
-#include "gateway/transact.h"
+#include "gateway/kv/transact.h"
 
 #include "expr/table.h"
 #include "gateway/t/bench_world.h"

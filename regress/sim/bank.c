@@ -3,10 +3,10 @@
 #include <inttypes.h>
 
 #include "expr/table.h"
-#include "gateway/catalog.h"
-#include "gateway/source.h"
-#include "gateway/transact.h"
-#include "gateway/worker.h"
+#include "gateway/kv/source.h"
+#include "gateway/kv/transact.h"
+#include "gateway/worker/catalog.h"
+#include "gateway/worker/worker.h"
 
 #define TIMEOUT_US 15000000u
 #define POLL_US    2000u

@@ -4,7 +4,7 @@
 #include "base/mutate.h"
 #include "base/stream.h"
 #include "cluster/msg.h"
-#include "gateway/worker.h"
+#include "gateway/worker/worker.h"
 #include "regress/sim/invariants.h"
 #include "regress/sim/tunnel.h"
 #include "storage/node.h"

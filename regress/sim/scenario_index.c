@@ -9,9 +9,9 @@
 #include <inttypes.h>
 
 #include "cluster/ddl.h"
-#include "gateway/propose.h"
-#include "gateway/source.h"
-#include "gateway/worker.h"
+#include "gateway/kv/propose.h"
+#include "gateway/kv/source.h"
+#include "gateway/worker/worker.h"
 #include "regress/sim/rows.h"
 #include "regress/sim/scenarios.h"
 #include "regress/sim/sim_int.h"

@@ -1,0 +1,64 @@
+/* TRUNCATE.  Outside of transaction blocks it is a change of the catalog
+ * (ddl_truncate.c).  In a block that would stay when the block is rolled back:
+ * there the rows are deleted, and sequences set, as part of what COMMIT
+ * applies. */
+#include "gateway/ddl/ddl.h"
+#include "gateway/sequence/sequence.h"
+#include "gateway/session/session_int.h"
+
+static struct err *
+restart_sequences(
+    struct gw_session *s, struct gw_portal *p, const struct cl_table *t)
+{
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(p->env.catalog, CL_SEQUENCE, &at))) {
+		const struct cl_sequence *q = &o->u.sequence;
+
+		if (q->table != t->id)
+			continue;
+		gw_session_sequence_forget(s, q->id);
+		TRY(gw_sequence_own_begin(&p->stmt, p->arena, s->overlay, q,
+		    (struct gw_seq_value){q->start, false}));
+	}
+	return NULL;
+}
+
+/* The write set is what bounds it. */
+static struct err *
+delete_rows(struct gw_session *s, struct gw_portal *p, const struct cl_table *t)
+{
+	struct arena *a = arena_new(p->arena, "truncate");
+	struct err *e =
+	    sql_delete_all(a, &p->env, t, gw_txn_source(s, p, true));
+
+	if (e)
+		e = err_copy(p->arena, e);
+	arena_free(a);
+	if (!e || !err_is(e, ERRCODE_PROGRAM_LIMIT_EXCEEDED))
+		return e;
+	return err_hint(
+	    e, "TRUNCATE outside of a transaction block has no such limit.");
+}
+
+struct err *
+gw_util_truncate(struct gw_session *s, struct gw_portal *p)
+{
+	const struct sql_truncate *st = &p->st->stmt->u.truncate;
+	const struct gw_truncate t = {.tables = &st->tables,
+	    .env = &p->env,
+	    .cascade = st->cascade,
+	    .restart = st->restart};
+	struct gw_truncated list;
+
+	if (s->txn == GW_TXN_IDLE)
+		return gw_ddl_truncate(&p->stmt, p->arena, &t);
+	TRY(gw_truncate_list(&p->stmt, p->arena, p->env.catalog, &t, &list));
+	for (uint32_t i = 0; i < list.n; i++) {
+		TRY(delete_rows(s, p, list.tables[i]));
+		if (t.restart)
+			TRY(restart_sequences(s, p, list.tables[i]));
+	}
+	return NULL;
+}

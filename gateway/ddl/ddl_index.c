@@ -1,0 +1,321 @@
+/* Indexes: making them, which takes until every member has filled its own in,
+ * and changing their names. */
+#include "gateway/ddl/ddl_int.h"
+#include "gateway/worker/worker.h"
+
+/* ---- names ---- */
+
+/* As long as a name may be. */
+struct str
+gw_columns_name(struct arena *a, const struct str *parts, uint32_t n)
+{
+	struct buf b;
+
+	buf_init(&b, a);
+	for (uint32_t i = 0; i < n && b.len < GW_NAME_MAX; i++) {
+		buf_str(&b, i ? STR("_") : STR(""));
+		buf_str(&b, parts[i]);
+	}
+	return buf_view(&b);
+}
+
+/* A primary key has a name, too, though no object of its own. */
+static bool
+is_key_name(const struct cl_catalog *c, uint32_t schema, struct str name)
+{
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(c, CL_TABLE, &at)))
+		if (o->u.table.schema == schema &&
+		    str_eq(o->u.table.pkey_name, name))
+			return true;
+	return false;
+}
+
+bool
+gw_name_taken(struct gw_change *ch, uint32_t schema, struct str name)
+{
+	return cl_ddl_named(ch->ddl, schema, name) ||
+	       is_key_name(ch->catalog, schema, name);
+}
+
+struct err *
+gw_taken_error(struct gw_change *ch, struct str name)
+{
+	return ERR(ch->arena, ERRCODE_DUPLICATE_TABLE,
+	    "relation \"%.*s\" already exists", STR_FMT(name));
+}
+
+struct str
+gw_constraint_name(struct gw_change *ch, const struct cl_table *t,
+    struct str columns, const char *label)
+{
+	struct map *taken = map_new(ch->own);
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(ch->catalog, CL_FOREIGN, &at))) {
+		const struct cl_table *child =
+		    cl_catalog_table(ch->catalog, o->u.foreign.table);
+
+		if (child && child->schema == t->schema)
+			map_put(taken, o->u.foreign.name, ch);
+	}
+	return gw_relation_name(ch, t->schema, t->name, columns, label, taken);
+}
+
+bool
+gw_is_constraint(
+    struct gw_change *ch, const struct cl_table *t, struct str name)
+{
+	const struct cl_index *i;
+	size_t at = 0;
+
+	while ((i = cl_index_each(ch->catalog, t->id, &at)))
+		if (i->constraint && str_eq(i->name, name))
+			return true;
+	return cl_find_name(ch->catalog, CL_FOREIGN, t->id, name) ||
+	       (cl_table_has_key(t) && str_eq(t->pkey_name, name));
+}
+
+struct err *
+gw_constraint_name_free(
+    struct gw_change *ch, const struct cl_table *t, struct str name)
+{
+	if (!gw_is_constraint(ch, t, name))
+		return NULL;
+	return ERR(ch->arena, ERRCODE_DUPLICATE_OBJECT,
+	    "constraint \"%.*s\" for relation \"%.*s\" already exists",
+	    STR_FMT(name), STR_FMT(t->name));
+}
+
+struct err *
+gw_key_name_free(
+    struct gw_change *ch, const struct cl_table *t, struct str name)
+{
+	return gw_name_taken(ch, t->schema, name)
+		   ? gw_taken_error(ch, name)
+		   : gw_constraint_name_free(ch, t, name);
+}
+
+/* ---- CREATE ---- */
+
+struct create {
+	const struct gw_index_def *def;
+	uint32_t id; /* of the index that was made; 0: none */
+};
+
+void
+gw_index_add(struct gw_change *ch, struct cl_table *t, struct cl_index *x)
+{
+	struct cl_object o = {.kind = CL_INDEX};
+
+	x->id = cl_ddl_ids(ch->ddl, GW_INDEX_IDS(x));
+	x->schema = t->schema;
+	x->table = t->id;
+	/* Of one that is made with its table every writer knows. */
+	x->version = x->state == CL_INDEX_PUBLIC ? 0 : t->version;
+	o.id = x->id;
+	o.u.index = *x;
+	cl_ddl_create(ch->ddl, &o);
+}
+
+/* From its new version on, writers of the table know the index. */
+static void
+make(struct gw_change *ch, const struct cl_object *table,
+    const struct gw_index_def *def, struct create *c)
+{
+	struct cl_object t = *table;
+	struct cl_index x = *def->index;
+
+	t.u.table.version++;
+	cl_ddl_replace(ch->ddl, &t);
+	x.state = CL_INDEX_BUILDING;
+	x.name = def->name;
+	if (!def->name.len)
+		x.name = gw_relation_name(ch, t.u.table.schema, t.u.table.name,
+		    gw_columns_name(ch->own, def->parts, x.n_columns), "idx",
+		    NULL);
+	gw_index_add(ch, &t.u.table, &x);
+	c->id = x.id;
+}
+
+static struct err *
+decide_create(struct gw_change *ch, void *arg)
+{
+	struct create *c = arg;
+	const struct gw_index_def *def = c->def;
+	const struct cl_object *t =
+	    cl_find(ch->catalog, CL_TABLE, def->index->table);
+
+	c->id = 0;
+	if (!t)
+		return ERR(ch->arena, ERRCODE_UNDEFINED_TABLE,
+		    "the table was dropped while the statement ran");
+	if (def->name.len && gw_name_taken(ch, t->u.table.schema, def->name)) {
+		ch->nothing = def->if_not_exists;
+		return ch->nothing ? NULL : gw_taken_error(ch, def->name);
+	}
+	if (cl_index_has_entries(def->index))
+		TRY(gw_place_check(ch, &t->u.table));
+	make(ch, t, def, c);
+	return NULL;
+}
+
+/* ---- waiting until it is built ---- */
+
+/* "22012 division by zero": what a member met in a row; a second line is the
+ * detail. */
+static struct err *
+failure_error(struct arena *a, const struct cl_index *x)
+{
+	struct str text = x->failure;
+	bool coded = text.len > 6 && text.p[5] == ' ';
+	char state[6] = ERRCODE_DATA_EXCEPTION;
+	const char *line;
+	struct err *e;
+
+	for (size_t i = 0; coded && i < 5; i++)
+		coded = (text.p[i] >= '0' && text.p[i] <= '9') ||
+			(text.p[i] >= 'A' && text.p[i] <= 'Z');
+	if (coded) {
+		memcpy(state, text.p, 5);
+		text = str_skip(text, 6);
+	}
+	line = memchr(text.p, '\n', text.len);
+	if (!line)
+		return ERR(a, arena_strdup(a, state), "%.*s", STR_FMT(text));
+	e = ERR(
+	    a, arena_strdup(a, state), "%.*s", (int)(line - text.p), text.p);
+	return err_detail(
+	    e, "%.*s", STR_FMT(str_skip(text, (size_t)(line - text.p) + 1)));
+}
+
+#define SLICE_US 500000u
+
+/* The members are at work for as long as the catalog is heard of: that they
+ * have nothing to show yet does not end the statement. */
+static void
+wait_news(struct gw_stmt *s, uint64_t version)
+{
+	struct gw_catalog *c = s->worker->catalog;
+	uint64_t until = world_mono_us(s->worker->world) + SLICE_US;
+
+	if (until > s->deadline_us)
+		until = s->deadline_us;
+	(void)gw_catalog_wait(c, version + 1, until);
+	if (gw_catalog_age_us(c) < s->worker->conf->statement_timeout_us)
+		gw_stmt_progress(s);
+}
+
+struct err *
+gw_index_wait(struct gw_stmt *s, struct arena *a, uint32_t id)
+{
+	struct gw_catalog *c = s->worker->catalog;
+
+	for (;;) {
+		uint64_t version = gw_catalog_version(c);
+		const struct cl_index *x =
+		    cl_catalog_index(gw_catalog_now(c), id);
+
+		if (x && x->state == CL_INDEX_PUBLIC)
+			return NULL;
+		if (x && x->state == CL_INDEX_FAILED)
+			return failure_error(a, x);
+		/* The first wait may end before its own change is seen. */
+		TRY(gw_stmt_check(s, a));
+		if (!x && gw_catalog_confirm(c, s->deadline_us) &&
+		    !cl_catalog_index(gw_catalog_now(c), id))
+			return ERR(a, ERRCODE_UNDEFINED_OBJECT,
+			    "the index was dropped while it was being built");
+		wait_news(s, version);
+	}
+}
+
+/* One in which a row has no key goes. Others stay, as they would without a
+ * client that waits. */
+static struct err *
+give_up(struct gw_stmt *s, struct arena *a, struct err *e, uint32_t id)
+{
+	const struct cl_index *x =
+	    cl_catalog_index(gw_catalog_now(s->worker->catalog), id);
+	struct str name = x ? arena_str(a, x->name) : STR_NONE;
+	struct gw_drop d = {.kind = CL_INDEX,
+	    .ids = &id,
+	    .names = &name,
+	    .n = 1,
+	    .if_exists = true};
+	bool failed = x && x->state == CL_INDEX_FAILED;
+
+	gw_stmt_progress(s);
+	if (!x || (failed && !gw_ddl_drop(s, a, &d)))
+		return e;
+	err_detail(e, "Index \"%.*s\" is %s.", STR_FMT(name),
+	    failed ? "invalid" : "still being built");
+	return err_hint(e, "DROP INDEX %.*s removes it.", STR_FMT(name));
+}
+
+struct err *
+gw_ddl_create_index(struct gw_stmt *s, struct arena *a,
+    const struct gw_index_def *def, bool *created)
+{
+	struct create c = {.def = def};
+	struct err *e;
+
+	*created = false;
+	TRY(gw_change_run(s, a, decide_create, &c));
+	if (!c.id)
+		return NULL;
+	*created = true;
+	e = gw_index_wait(s, a, c.id);
+	return e ? give_up(s, a, e, c.id) : NULL;
+}
+
+/* ---- RENAME, DROP ---- */
+
+struct rename {
+	uint32_t id;
+	struct str name;
+};
+
+static struct err *
+decide_rename(struct gw_change *ch, void *arg)
+{
+	const struct rename *r = arg;
+	const struct cl_object *old = cl_find(ch->catalog, CL_INDEX, r->id);
+	const struct cl_table *t =
+	    old ? cl_catalog_table(ch->catalog, old->u.index.table) : NULL;
+	struct cl_object o;
+
+	if (!t)
+		return ERR(ch->arena, ERRCODE_UNDEFINED_TABLE,
+		    "the index was dropped while the statement ran");
+	if (gw_name_taken(ch, old->u.index.schema, r->name))
+		return gw_taken_error(ch, r->name);
+	if (old->u.index.constraint)
+		TRY(gw_constraint_name_free(ch, t, r->name));
+	o = *old;
+	o.u.index.name = r->name;
+	cl_ddl_replace(ch->ddl, &o);
+	return NULL;
+}
+
+struct err *
+gw_ddl_rename_index(
+    struct gw_stmt *s, struct arena *a, uint32_t id, struct str name)
+{
+	struct rename r = {id, name};
+
+	return gw_change_run(s, a, decide_rename, &r);
+}
+
+void
+gw_drop_indexes(struct gw_change *ch, uint32_t table)
+{
+	const struct cl_index *x;
+	size_t at = 0;
+
+	while ((x = cl_index_each(ch->catalog, table, &at)))
+		cl_ddl_drop(ch->ddl, CL_INDEX, x->id);
+}

@@ -1,0 +1,250 @@
+/* Tables: creating them. */
+#include "gateway/ddl/ddl_int.h"
+#include "gateway/worker/worker.h"
+
+/* ---- CREATE TABLE ---- */
+
+struct table_create {
+	const struct gw_table_def *def;
+	bool created;
+};
+
+static struct err *
+table_name_free(struct gw_change *ch, struct table_create *c, bool *is_free)
+{
+	const struct gw_table_def *def = c->def;
+
+	*is_free = !cl_find_relation(ch->catalog, def->schema, def->name);
+	if (*is_free || def->if_not_exists)
+		return NULL;
+	return ERR(ch->arena, ERRCODE_DUPLICATE_TABLE,
+	    "relation \"%.*s\" already exists", STR_FMT(def->name));
+}
+
+static const struct cl_column hidden_columns[] = {
+    {.id = 1,
+	.name = {"__block", 7},
+	.type = EX_INT8,
+	.typmod = -1,
+	.flags = CL_COL_NOT_NULL | CL_COL_HIDDEN},
+    {.id = 2,
+	.name = {"__row", 5},
+	.type = EX_INT4,
+	.typmod = -1,
+	.flags = CL_COL_NOT_NULL | CL_COL_HIDDEN}};
+static const uint32_t hidden_key[] = {1, 2};
+
+/* Columns and key, the hidden ones first where there is no key. */
+static void
+table_columns(
+    struct gw_change *ch, const struct gw_table_def *def, struct cl_table *t)
+{
+	uint32_t hidden = def->n_pkey ? 0 : 2;
+	struct cl_column *cols =
+	    NEW_N(ch->own, struct cl_column, def->n_columns + hidden);
+
+	for (uint32_t i = 0; i < hidden; i++)
+		cols[i] = hidden_columns[i];
+	for (uint32_t i = 0; i < def->n_columns; i++) {
+		cols[hidden + i] = def->columns[i];
+		cols[hidden + i].id = hidden + i + 1;
+	}
+	t->columns = cols;
+	t->n_columns = def->n_columns + hidden;
+	t->next_column = t->n_columns + 1;
+	t->pkey = hidden ? hidden_key : def->pkey;
+	t->n_pkey = hidden ? 2 : def->n_pkey;
+	t->n_distribute = hidden ? 0 : def->n_distribute;
+}
+
+/* Sequences of columns, whose ids follow the table's. */
+static struct err *
+table_sequences(struct gw_change *ch, const struct gw_table_def *def,
+    struct cl_table *t, const struct map *taken)
+{
+	/* table_columns has just made them. */
+	struct cl_column *cols =
+	    arena_dup(ch->own, t->columns, t->n_columns * sizeof *cols);
+	uint32_t hidden = t->n_columns - def->n_columns;
+
+	t->columns = cols;
+	for (uint32_t i = 0; i < def->n_sequences; i++) {
+		const struct gw_column_sequence *s = &def->sequences[i];
+		struct cl_column *col = &cols[hidden + s->column];
+		struct cl_object o = {
+		    .kind = CL_SEQUENCE, .id = t->id + GW_TABLE_IDS + i};
+
+		if (!i)
+			TRY(gw_place_default(ch));
+		o.u.sequence = s->def;
+		o.u.sequence.id = o.id;
+		o.u.sequence.schema = t->schema;
+		o.u.sequence.owner = t->owner;
+		o.u.sequence.table = t->id;
+		o.u.sequence.column = col->id;
+		o.u.sequence.name = gw_relation_name(
+		    ch, t->schema, t->name, col->name, "seq", taken);
+		col->default_sql = str_c(sql_default_sequence(ch->own, o.id));
+		cl_ddl_create(ch->ddl, &o);
+	}
+	return NULL;
+}
+
+/* The key's name, and `taken`: that and the table's. */
+static struct err *
+name_key(struct gw_change *ch, const struct gw_table_def *def,
+    struct cl_table *t, struct map *taken)
+{
+	struct str name = def->name;
+
+	map_put(taken, name, t);
+	t->pkey_name = def->pkey_name;
+	if (t->pkey_name.len && (str_eq(t->pkey_name, name) ||
+				    gw_name_taken(ch, t->schema, t->pkey_name)))
+		return gw_taken_error(ch, t->pkey_name);
+	if (!t->pkey_name.len && def->n_pkey)
+		t->pkey_name = str_c(arena_printf(ch->own, "%.*s_pkey",
+		    name.len > 58 ? 58 : (int)name.len, name.p));
+	if (t->pkey_name.len)
+		map_put(taken, t->pkey_name, t);
+	return NULL;
+}
+
+/* There is no row yet that an index would lack. */
+static struct err *
+table_uniques(
+    struct gw_change *ch, const struct gw_table_def *def, struct cl_table *t)
+{
+	for (uint32_t i = 0; i < def->n_uniques; i++) {
+		struct cl_index x;
+
+		gw_change_see(ch);
+		TRY(gw_unique_index(ch, t, &def->uniques[i], &x));
+		x.state = CL_INDEX_PUBLIC;
+		gw_index_add(ch, t, &x);
+	}
+	return NULL;
+}
+
+/* There are no rows either that would have to be looked at. */
+static struct err *
+table_foreigns(
+    struct gw_change *ch, const struct gw_table_def *def, struct cl_table *t)
+{
+	for (uint32_t i = 0; i < def->n_foreigns; i++) {
+		struct gw_foreign_make m = {
+		    .def = &def->foreigns[i], .state = CL_INDEX_PUBLIC};
+		struct cl_foreign f;
+
+		gw_change_see(ch);
+		TRY(gw_foreign_add(ch, t, &m, &f));
+	}
+	return NULL;
+}
+
+static struct err *
+table_check(struct gw_change *ch, const struct gw_table_def *def)
+{
+	if (def->n_columns + 2 > CL_COLUMNS_MAX)
+		return ERR(ch->arena, ERRCODE_TOO_MANY_COLUMNS,
+		    "tables can have at most %d columns", CL_COLUMNS_MAX - 2);
+	if (def->n_pkey > CL_KEY_COLUMNS_MAX)
+		return ERR(ch->arena, ERRCODE_TOO_MANY_COLUMNS,
+		    "cannot use more than %d columns in a primary key",
+		    CL_KEY_COLUMNS_MAX);
+	for (uint32_t i = 0; i < def->n_uses; i++) {
+		if (!cl_catalog_sequence(ch->catalog, def->uses[i]))
+			return ERR(ch->arena, ERRCODE_UNDEFINED_TABLE,
+			    "a sequence that a default draws from was dropped");
+		cl_ddl_require(ch->ddl, CL_SEQUENCE, def->uses[i]);
+	}
+	return NULL;
+}
+
+static struct err *
+table_make(struct gw_change *ch, const struct gw_table_def *def,
+    const struct cl_schema *schema)
+{
+	struct cl_object o = {.kind = CL_TABLE};
+	struct map *taken = map_new(ch->own);
+	struct cl_table *t = &o.u.table;
+
+	TRY(table_check(ch, def));
+	cl_ddl_require(ch->ddl, CL_SCHEMA, def->schema);
+	TRY(gw_place(ch, &def->place, &t->placement));
+	t->id = o.id = cl_ddl_ids(ch->ddl, GW_TABLE_IDS + def->n_sequences);
+	t->database = schema->database;
+	t->schema = def->schema;
+	t->owner = def->owner;
+	t->name = def->name;
+	t->open = def->open;
+	t->unmirrored = def->place.unmirrored;
+	t->version = 1;
+	table_columns(ch, def, t);
+	TRY(name_key(ch, def, t, taken));
+	TRY(table_sequences(ch, def, t, taken));
+	cl_ddl_create(ch->ddl, &o);
+	TRY(table_uniques(ch, def, t));
+	return table_foreigns(ch, def, t);
+}
+
+static struct err *
+decide_create_table(struct gw_change *ch, void *arg)
+{
+	struct table_create *c = arg;
+	const struct cl_object *schema =
+	    cl_find(ch->catalog, CL_SCHEMA, c->def->schema);
+	bool is_free;
+
+	c->created = false;
+	if (!schema)
+		return ERR(ch->arena, ERRCODE_INVALID_SCHEMA_NAME,
+		    "the schema was dropped");
+	TRY(table_name_free(ch, c, &is_free));
+	ch->nothing = !is_free;
+	if (ch->nothing)
+		return NULL;
+	TRY(table_make(ch, c->def, &schema->u.schema));
+	c->created = true;
+	return NULL;
+}
+
+/* Slots are handed out with a placement's first table, over the members of that
+ * moment: when these were too few, its tables have fewer copies than asked
+ * for. */
+static void
+warn_few_copies(
+    struct gw_stmt *s, struct arena *a, const struct gw_table_def *def)
+{
+	const struct cl_catalog *now = gw_catalog_now(s->worker->catalog);
+	const struct cl_object *o =
+	    cl_find_name(now, CL_TABLE, def->schema, def->name);
+	const struct cl_placement *p =
+	    o ? cl_catalog_placement(now, o->u.table.placement) : NULL;
+	uint32_t wanted = cl_catalog_cluster(now)->replication;
+	struct err *e;
+
+	if (!p || p->kind != CL_PLACE_CLUSTER || !p->n_slots ||
+	    p->slots[0].n >= wanted || !s->ops->notice)
+		return;
+	e = err_detail(
+	    ERR(a, ERRCODE_WARNING,
+		"table \"%.*s\" has copies on %u nodes instead of %u",
+		STR_FMT(def->name), p->slots[0].n, wanted),
+	    "The cluster had no more members when its first table was made.");
+	e->severity = ERR_WARNING;
+	s->ops->notice(s->ops->notice_arg, e);
+}
+
+struct err *
+gw_ddl_create_table(struct gw_stmt *s, struct arena *a,
+    const struct gw_table_def *def, bool *created)
+{
+	struct table_create c = {.def = def};
+	struct err *e = gw_change_run(s, a, decide_create_table, &c);
+
+	*created = c.created && !e;
+	if (*created)
+		warn_few_copies(s, a, def);
+	return e;
+}

@@ -1,0 +1,275 @@
+#include "gateway/kv/source_int.h"
+
+#include "cluster/row.h"
+#include "expr/table.h"
+#include "gateway/kv/staged.h"
+#include "gateway/worker/worker.h"
+
+struct gw_source *
+gw_source_of(struct sql_source *s)
+{
+	return TAKE(struct gw_source, CONTAINER(s, struct gw_source, base),
+	    GW_SOURCE_MAGIC);
+}
+
+struct err *
+gw_source_failure(struct arena *a, const struct cl_fail *f)
+{
+	const char *state = f->sqlstate.len == 5 ? arena_cstr(a, f->sqlstate)
+						 : ERRCODE_INTERNAL_ERROR;
+	struct err *e = ERR(a, state, "%.*s", STR_FMT(f->message));
+
+	if (f->detail.len)
+		e = err_detail(e, "%.*s", STR_FMT(f->detail));
+	return f->hint.len ? err_hint(e, "%.*s", STR_FMT(f->hint)) : e;
+}
+
+struct err *
+gw_source_stale(struct gw_source *src, struct arena *a)
+{
+	src->stmt->stale = true;
+	return err_hint(ERR(a, ERRCODE_SERIALIZATION_FAILURE,
+			    "the table was changed while the statement ran"),
+	    "Run the statement again.");
+}
+
+struct err *
+gw_source_dropped(
+    struct gw_source *src, struct arena *a, const struct cl_table *t)
+{
+	struct gw_stmt *stmt = src->stmt;
+
+	/* The node knows more than this gateway. */
+	(void)gw_catalog_confirm(stmt->worker->catalog, stmt->deadline_us);
+	if (cl_table_replaced(gw_catalog_now(stmt->worker->catalog), t))
+		return gw_source_stale(src, a);
+	stmt->stale = true;
+	return ERR(a, ERRCODE_UNDEFINED_TABLE,
+	    "the table was dropped while the statement ran");
+}
+
+struct err *
+gw_source_there(
+    struct gw_source *src, struct arena *a, const struct cl_table *t)
+{
+	const struct cl_catalog *now =
+	    gw_catalog_now(src->stmt->worker->catalog);
+
+	return cl_placement_gone(now, gw_route_placement(now, t))
+		   ? gw_source_dropped(src, a, t)
+		   : NULL;
+}
+
+struct err *
+gw_source_fresh(
+    struct gw_source *src, struct arena *a, const struct cl_table *t)
+{
+	const struct cl_object *now = cl_find(
+	    gw_catalog_now(src->stmt->worker->catalog), CL_TABLE, t->id);
+	const struct cl_object *then =
+	    cl_find(src->stmt->catalog, CL_TABLE, t->id);
+
+	if (now && then && now->version == then->version)
+		return NULL;
+	return gw_source_stale(src, a);
+}
+
+/* An open table has taken another column or type since the statement was
+ * planned: the catalog that says so exists, and is worth a short wait. */
+#define NEWS_US 1000000u
+static struct err *
+outgrown(struct gw_source *src, struct arena *a)
+{
+	struct gw_worker *w = src->stmt->worker;
+
+	gw_catalog_refresh(w->catalog);
+	(void)gw_catalog_wait(w->catalog,
+	    cl_catalog_version(src->stmt->catalog) + 1,
+	    world_mono_us(w->world) + NEWS_US);
+	return gw_source_stale(src, a);
+}
+
+static bool
+types_known(const struct sql_scan_req *what, const struct val *vals)
+{
+	for (uint32_t i = 0; i < what->n_columns; i++) {
+		const struct cl_column *c =
+		    cl_table_column_id(what->table, what->columns[i]);
+
+		if (!vals[i].null && vals[i].type != c->type &&
+		    !(c->flags & CL_COL_MIXED))
+			return false;
+	}
+	return true;
+}
+
+static bool
+columns_known(const struct cl_table *t, struct str value)
+{
+	struct cl_row_cur it;
+	struct cl_row_col col;
+
+	if (!cl_row_open(value, &it))
+		return false;
+	while (cl_row_next(&it, &col)) {
+		const struct cl_column *c = cl_table_column_id(t, col.id);
+
+		if (!c || c->flags & CL_COL_HIDDEN)
+			return false;
+	}
+	return true;
+}
+
+static struct err *
+row_values(struct gw_source *src, struct arena *a, const struct gw_row_in *in,
+    struct sql_row *out)
+{
+	const struct sql_scan_req *what = in->what;
+	const struct cl_table *t = what->table;
+	uint32_t n = what->n_columns;
+	struct err *e;
+
+	out->vals = out->stored = NEW_N(a, struct val, n + 1);
+	if (!t->open)
+		return ex_table_read(
+		    a, t, in->key, in->value, what->columns, n, out->vals);
+	TRY(ex_table_read_stored(
+	    a, t, in->key, in->value, what->columns, n, out->stored));
+	if (what->rewrites &&
+	    !(types_known(what, out->stored) && columns_known(t, in->value)))
+		return outgrown(src, a);
+	e = ex_table_present(a, t, what->columns, n, out->stored, &out->vals);
+	if (e && !err_is(e, ERRCODE_SERIALIZATION_FAILURE))
+		return e;
+	return e || !types_known(what, out->vals) ? outgrown(src, a) : NULL;
+}
+
+struct err *
+gw_source_row(struct gw_source *src, struct arena *a,
+    const struct gw_row_in *in, struct sql_row *out, bool *found)
+{
+	const struct sql_scan_req *what = in->what;
+	struct cl_row_head head;
+	struct ex_ctx ctx = {.arena = a, .env = &ex_env_default};
+
+	*found = false;
+	if (!in->value.len)
+		return NULL;
+	if (!cl_row_head(in->value, &head))
+		return ERR(a, ERRCODE_DATA_CORRUPTED,
+		    "a node sent a row of an unknown format");
+	if (head.flags & CL_ROW_TOMBSTONE)
+		return NULL;
+	out->key = in->key;
+	out->stamp = head.stamp;
+	TRY(row_values(src, a, in, out));
+	*found = true;
+	if (!in->filter)
+		return NULL;
+	ctx.row = out->vals;
+	ctx.n_row = what->n_columns;
+	return ex_test(&ctx, in->filter, found);
+}
+
+void
+gw_source_call(struct gw_stmt *s, struct gw_peer *peer, struct gw_call *call,
+    uint16_t kind, const void *msg)
+{
+	const struct gw_staged *t = s->within;
+	struct cl_read_within *m;
+	struct buf read;
+
+	if (!t) {
+		gw_call_begin(peer, call, kind, msg);
+		return;
+	}
+	buf_init(&read, call->arena);
+	cl_msg_encode(&read, (enum cl_msg_kind)kind, msg);
+	m = NEW(call->arena, struct cl_read_within);
+	*m = (struct cl_read_within){.txn_placement = t->id.decides.placement,
+	    .txn_slot = t->id.decides.slot,
+	    .txn_epoch = t->id.decides.epoch,
+	    .txn_stamp = t->id.opened.stamp,
+	    .txn_member = t->id.opened.member,
+	    .age = t->age,
+	    .kind = kind,
+	    .read = buf_view(&read)};
+	gw_call_begin(peer, call, CL_MSG_READ_WITHIN, m);
+}
+
+struct err *
+gw_source_older(struct arena *a)
+{
+	return ERR(a, ERRCODE_LOCK_NOT_AVAILABLE,
+	    "an older transaction is changing a row");
+}
+
+bool
+gw_source_elsewhere(enum cl_refusal reason)
+{
+	return reason == CL_REFUSE_LEADER || reason == CL_REFUSE_EPOCH ||
+	       reason == CL_REFUSE_STOPPING;
+}
+
+bool
+gw_source_hint(const struct cl_group_at *list, uint32_t n,
+    const struct gw_route *group, uint32_t *leader)
+{
+	*leader = 0;
+	for (uint32_t i = 0; i < n; i++) {
+		if (list[i].placement != group->placement ||
+		    list[i].slot != group->slot)
+			continue;
+		if (list[i].epoch == group->epoch)
+			*leader = list[i].leader;
+		return true;
+	}
+	return false;
+}
+
+static void
+source_hidden_key(struct sql_source *s, const struct cl_table *t,
+    uint64_t *block, uint32_t *counter)
+{
+	struct gw_source *src = gw_source_of(s);
+	struct gw_ops *ops = src->stmt->ops;
+
+	(void)t;
+	if (ops->block_used >= GW_HIDDEN_BLOCK) {
+		ops->block = world_random_u64(src->stmt->worker->world);
+		ops->block_used = 0;
+	}
+	*block = ops->block;
+	*counter = ops->block_used++;
+}
+
+static struct err *
+source_check(struct sql_source *s, struct arena *a)
+{
+	return gw_stmt_breathe(gw_source_of(s)->stmt, a);
+}
+
+static const struct sql_source_ops source_ops = {
+    .get = gw_source_get,
+    .scan_open = gw_scan_open,
+    .scan_next = gw_scan_next,
+    .scan_close = gw_scan_close,
+    .scan_count = gw_scan_count,
+    .changes = gw_scan_changes,
+    .write = gw_source_write,
+    .hidden_key = source_hidden_key,
+    .check = source_check,
+};
+
+struct sql_source *
+gw_source_new(struct arena *a, struct gw_stmt *s)
+{
+	struct gw_source *src = NEW(a, struct gw_source);
+
+	src->base.ops = &source_ops;
+	src->base.lags = s->consistency == CL_ONE;
+	src->magic = GW_SOURCE_MAGIC;
+	src->arena = a;
+	src->stmt = s;
+	return &src->base;
+}

@@ -1,0 +1,600 @@
+/* Rows by their keys: each is asked of the node that is thought to lead its
+ * group, until all have answered. Rows that are locked are locked in the order
+ * of their keys. */
+#include "gateway/kv/source_int.h"
+#include "gateway/worker/access.h"
+
+#include "base/metrics.h"
+#include "expr/table.h"
+#include "gateway/kv/propose.h"
+#include "gateway/kv/rowlocks.h"
+#include "gateway/kv/trace.h"
+#include "gateway/worker/worker.h"
+
+#include <stdlib.h>
+
+/* One READ to one node. */
+struct batch {
+	struct gw_peer *peer;
+	uint32_t member;
+	struct cl_read msg;
+	struct cl_lock lock; /* sent in its place, when rows are locked */
+	size_t *keys;        /* whose keys the points are */
+	struct gw_call call;
+	uint64_t sent_us;
+	uint64_t wait_us; /* then others are asked; 0: there are none */
+};
+
+/* How far a key is. */
+struct want {
+	struct gw_aim aim;
+	bool done;
+	bool paused; /* not in the next round */
+};
+
+/* How long a row is waited for while others are had. */
+#define TRY_US 5000u
+
+struct get {
+	struct gw_source *src;
+	struct arena *arena; /* of the results */
+	const struct sql_scan_req *what;
+	const struct str *keys;
+	size_t n;
+	struct sql_row *rows;
+	bool *found;
+
+	struct gw_rowlocks *locks; /* NULL: rows are only read */
+	bool tries;                /* to get all at once: it waits for nobody */
+	uint64_t lock_until_us;    /* by lock_timeout */
+	struct want *wants;
+	size_t left;
+	struct cond wake;
+	struct batch **batches;
+	uint32_t n_batches, cap_batches;
+	const char *why; /* the last thing that went wrong */
+};
+
+static struct batch *
+get_batch(struct get *g, struct arena *a, struct gw_peer *peer)
+{
+	uint32_t max = g->src->stmt->worker->conf->read_points;
+	struct batch *b;
+
+	for (size_t i = g->n_batches; i-- > 0;) {
+		b = g->batches[i];
+		if (b->peer == peer && b->msg.n_points < max)
+			return b;
+	}
+	g->batches = arena_more(a, g->batches, g->n_batches, &g->cap_batches,
+	    sizeof(struct batch *));
+	b = NEW(a, struct batch);
+	if (max > g->left)
+		max = (uint32_t)g->left;
+	b->peer = peer;
+	b->msg.consistency = (uint8_t)g->src->stmt->consistency;
+	b->msg.points = NEW_N(a, struct cl_point, max);
+	b->keys = NEW_N(a, size_t, max);
+	g->batches[g->n_batches++] = b;
+	return b;
+}
+
+static void
+get_why(struct get *g, uint32_t member, const char *why)
+{
+	if (why)
+		g->why = gw_stmt_at_node(g->arena, member, why);
+}
+
+/* The member whose turn it is for key i, passing over those that are known to
+ * be away; NULL, and the key pauses, when none is left. */
+static struct gw_peer *
+get_aim(struct get *g, size_t i, const struct gw_route *to)
+{
+	struct gw_worker *w = g->src->stmt->worker;
+	const struct cl_catalog *now = gw_catalog_now(w->catalog);
+	struct want *want = &g->wants[i];
+
+	do {
+		uint32_t member = gw_aim_at(&want->aim, w->leaders, to);
+		struct gw_peer *peer = gw_peers_member(w->peers, now, member);
+
+		if (peer && !(to->n > 1 && gw_peer_lost(peer, CL_MSG_READ)))
+			return peer;
+		get_why(g, member,
+		    peer ? gw_peer_why(peer) : "is not in the catalog");
+	} while (gw_aim_missed(&want->aim, w->leaders, to, true));
+	want->paused = true;
+	return NULL;
+}
+
+static void
+batch_wait(const struct get *g, struct batch *b, const struct gw_aim *aim)
+{
+	uint64_t us = g->src->stmt->worker->conf->answer_us
+		      << (aim->rounds < 3 ? aim->rounds : 3);
+
+	if (us > b->wait_us)
+		b->wait_us = us;
+}
+
+/* Puts key i into the batch of the node that serves it. */
+static void
+get_route(struct get *g, struct arena *a, size_t i)
+{
+	struct gw_peer *peer;
+	struct gw_route to;
+	struct batch *b;
+	struct buf key;
+
+	if (!gw_route_row(gw_catalog_now(g->src->stmt->worker->catalog),
+		g->what->table, g->keys[i], &to)) {
+		g->why = "The catalog knows no node for the slot.";
+		g->wants[i].aim.rounds++;
+		g->wants[i].paused = true;
+		return;
+	}
+	peer = get_aim(g, i, &to);
+	if (!peer)
+		return;
+	b = get_batch(g, a, peer);
+	b->member = g->wants[i].aim.asked;
+	/* A lock may take its time. */
+	if (to.n > 1 && !g->locks)
+		batch_wait(g, b, &g->wants[i].aim);
+	buf_init(&key, a);
+	ex_table_row_key(&key, g->what->table, to.slot, g->keys[i]);
+	b->keys[b->msg.n_points] = i;
+	b->msg.points[b->msg.n_points++] =
+	    (struct cl_point){to.placement, to.slot, to.epoch, buf_view(&key)};
+}
+
+/* The group of the batch's k-th key by now. */
+static bool
+batch_group(
+    const struct get *g, const struct batch *b, uint32_t k, struct gw_route *to)
+{
+	return gw_route_slot(gw_catalog_now(g->src->stmt->worker->catalog),
+	    b->msg.points[k].placement, b->msg.points[k].slot, to);
+}
+
+/* A node may answer only the first points, when rows are large. */
+static struct err *
+get_take(struct get *g, const struct batch *b, const struct cl_rows *in)
+{
+	struct gw_leaders *l = g->src->stmt->worker->leaders;
+
+	if (in->n_rows > b->msg.n_points)
+		return ERR(g->arena, ERRCODE_PROTOCOL_VIOLATION,
+		    "a node sent more rows than were asked for");
+	for (uint32_t r = 0; r < in->n_rows; r++) {
+		size_t i = b->keys[r];
+		struct gw_route to;
+		struct gw_row_in row = {
+		    g->what, g->keys[i], in->rows[r].value, g->what->filter};
+
+		TRY(gw_source_row(
+		    g->src, g->arena, &row, &g->rows[i], &g->found[i]));
+		if (batch_group(g, b, r, &to))
+			gw_aim_served(&g->wants[i].aim, l, &to);
+		if (g->locks && g->what->lock_wait != SQL_ROW_PEEK &&
+		    (g->found[i] || g->what->lock_wait != SQL_ROW_THERE))
+			gw_rowlocks_have(g->locks, g->what->table->id,
+			    g->keys[i], g->what->lock);
+		g->wants[i].done = true;
+		g->left--;
+	}
+	return NULL;
+}
+
+/* The refusal says that the batch's k-th group is led elsewhere. */
+static bool
+batch_listed(const struct get *g, const struct batch *b, uint32_t k)
+{
+	const struct cl_rows *in = b->call.reply;
+	struct gw_route to;
+	uint32_t hint;
+
+	return b->call.result == GW_OK && batch_group(g, b, k, &to) &&
+	       gw_source_hint(in->elsewhere, in->n_elsewhere, &to, &hint);
+}
+
+/* The node did not serve the k-th key: where that one goes next. `listed`: its
+ * refusal names groups of this batch. */
+static void
+get_missed(struct get *g, const struct batch *b, uint32_t k, bool listed)
+{
+	struct gw_leaders *l = g->src->stmt->worker->leaders;
+	const struct cl_rows *in = b->call.reply;
+	struct want *want = &g->wants[b->keys[k]];
+	struct gw_route to;
+	uint32_t hint;
+
+	want->paused = true;
+	if (!batch_group(g, b, k, &to))
+		want->aim.rounds++;
+	else if (b->call.result != GW_OK)
+		want->paused = !gw_aim_missed(
+		    &want->aim, l, &to, gw_peer_lost(b->peer, CL_MSG_READ));
+	else if (!gw_source_elsewhere((enum cl_refusal)in->reason))
+		gw_aim_wait(&want->aim);
+	else if (gw_source_hint(in->elsewhere, in->n_elsewhere, &to, &hint) ||
+		 !listed)
+		want->paused = !gw_aim_refused(&want->aim, l, &to, hint);
+	else
+		/* Others in the request are led elsewhere, this one is not. */
+		want->paused = false;
+}
+
+static void
+get_missed_all(struct get *g, const struct batch *b)
+{
+	bool listed = false;
+
+	for (uint32_t k = 0; k < b->msg.n_points && !listed; k++)
+		listed = batch_listed(g, b, k);
+	for (uint32_t k = 0; k < b->msg.n_points; k++)
+		get_missed(g, b, k, listed);
+}
+
+static void
+get_trace(const struct get *g, const struct batch *b)
+{
+	uint16_t slot = b->msg.points[0].slot;
+	struct gw_span span = {.call = &b->call,
+	    .begun_us = b->sent_us,
+	    .node = b->member,
+	    .placement = b->msg.points[0].placement,
+	    .slot = slot,
+	    .n_slots = 1};
+
+	if (!g->src->stmt->trace)
+		return;
+	for (uint32_t i = 1; i < b->msg.n_points; i++)
+		span.n_slots +=
+		    b->msg.points[i].slot != b->msg.points[i - 1].slot;
+	gw_trace_add(g->src->stmt->trace, &span);
+}
+
+static uint64_t
+batch_deadline(const struct get *g, const struct batch *b)
+{
+	uint64_t deadline = g->src->stmt->deadline_us;
+
+	return b->wait_us && b->sent_us + b->wait_us < deadline
+		   ? b->sent_us + b->wait_us
+		   : deadline;
+}
+
+/* Others have locked one of the rows, until the wait was over: NULL when it may
+ * go on. The holder is alive, be it idle: waiting for it is progress. */
+static struct err *
+get_locked(struct get *g, enum cl_refusal why)
+{
+	struct gw_stmt *stmt = g->src->stmt;
+	struct str table = g->what->table->name;
+
+	if (why == CL_REFUSE_DEADLOCK)
+		return err_hint(ERR(g->arena, ERRCODE_DEADLOCK_DETECTED,
+				    "deadlock detected"),
+		    "Others of the circle go on. Run the transaction again.");
+	if (g->what->lock_wait == SQL_ROW_NOWAIT || g->tries)
+		return ERR(g->arena, ERRCODE_LOCK_NOT_AVAILABLE,
+		    "could not obtain lock on row in relation \"%.*s\"",
+		    STR_FMT(table));
+	if (world_mono_us(stmt->worker->world) >= g->lock_until_us)
+		return ERR(g->arena, ERRCODE_LOCK_NOT_AVAILABLE,
+		    "canceling statement due to lock timeout");
+	gw_stmt_progress(stmt);
+	return NULL;
+}
+
+static struct err *
+get_answer(struct get *g, struct batch *b)
+{
+	struct gw_stmt *stmt = g->src->stmt;
+	enum gw_result r = gw_call_wait(&b->call, batch_deadline(g, b));
+	const struct cl_rows *in = b->call.reply;
+
+	get_trace(g, b);
+	if (r == GW_FAILED)
+		return gw_source_failure(g->arena, b->call.failure);
+	if (r == GW_OK && b->call.reply_kind != CL_MSG_ROWS) {
+		get_why(g, b->member, "answered with another kind");
+		b->call.result = GW_UNKNOWN;
+	} else if (r != GW_OK) {
+		/* A slow answer at the deadline is a statement timeout. */
+		if (world_mono_us(stmt->worker->world) < stmt->deadline_us)
+			get_why(g, b->member, b->call.why);
+	} else if (in->reason == CL_REFUSE_DROPPED) {
+		return gw_source_dropped(g->src, g->arena, g->what->table);
+	} else if (in->reason == CL_REFUSE_OLDER) {
+		return gw_source_older(g->arena);
+	} else if (in->reason == CL_REFUSE_LOCKED ||
+		   in->reason == CL_REFUSE_DEADLOCK) {
+		/* All of the batch again, at once. */
+		return get_locked(g, (enum cl_refusal)in->reason);
+	} else if (in->reason) {
+		metric_inc(M_GW_REFUSED);
+		get_why(
+		    g, b->member, gw_refusal_text((enum cl_refusal)in->reason));
+	} else if (in->n_rows) {
+		return get_take(g, b, in);
+	} else {
+		get_why(g, b->member, "sent none of the rows");
+	}
+	get_missed_all(g, b);
+	return NULL;
+}
+
+/* Who has the row may be idle for long. That somebody waits is no failure of
+ * the cluster: the node says so before the gateway would take it for one. */
+static uint64_t
+lock_wait_us(const struct get *g, uint64_t now)
+{
+	const struct gw_stmt *s = g->src->stmt;
+	uint64_t until = g->lock_until_us;
+
+	if (g->what->lock_wait == SQL_ROW_NOWAIT)
+		return 0;
+	if (g->tries)
+		return TRY_US;
+	if (s->deadline_us < s->end_us && s->deadline_us > now) {
+		uint64_t soon = now + (s->deadline_us - now) / 2;
+
+		until = soon < until ? soon : until;
+	}
+	return until > now ? until - now : 0;
+}
+
+static const uint8_t lock_modes[] = {
+    [SQL_ROW_WAIT] = CL_LOCK_WAIT,
+    [SQL_ROW_SKIP] = CL_LOCK_SKIP,
+    [SQL_ROW_NOWAIT] = CL_LOCK_WAIT,
+    [SQL_ROW_THERE] = CL_LOCK_THERE,
+    [SQL_ROW_PEEK] = CL_LOCK_PEEK,
+};
+
+static void
+batch_send(struct get *g, struct batch *b)
+{
+	const struct gw_ops *ops = g->src->stmt->ops;
+
+	/* Values point into the reply. */
+	b->call.arena = g->arena;
+	b->call.wake = &g->wake;
+	b->sent_us = world_mono_us(g->src->stmt->worker->world);
+	if (!g->locks) {
+		gw_source_call(
+		    g->src->stmt, b->peer, &b->call, CL_MSG_READ, &b->msg);
+		return;
+	}
+	b->lock = (struct cl_lock){
+	    .session = str_of(ops->session, sizeof ops->session),
+	    .age = gw_rowlocks_age(g->locks),
+	    .mode = lock_modes[g->what->lock_wait],
+	    .strength = (uint8_t)(g->what->lock - SQL_ROW_KEY_SHARE),
+	    .wait_us = lock_wait_us(g, b->sent_us),
+	    .savepoint = gw_rowlocks_savepoint_now(g->locks),
+	    .points = b->msg.points,
+	    .n_points = b->msg.n_points};
+	if (g->what->lock_wait != SQL_ROW_PEEK)
+		gw_rowlocks_at(g->locks, b->member);
+	gw_call_begin(b->peer, &b->call, CL_MSG_LOCK, &b->lock);
+}
+
+/* Asks for everything still missing that does not pause, once. */
+static struct err *
+get_round(struct get *g, struct arena *a)
+{
+	struct err *e = NULL;
+
+	g->batches = NULL;
+	g->n_batches = g->cap_batches = 0;
+	for (size_t i = 0; i < g->n; i++) {
+		if (!g->wants[i].done && !g->wants[i].paused)
+			get_route(g, a, i);
+	}
+	for (size_t i = 0; i < g->n_batches; i++)
+		batch_send(g, g->batches[i]);
+	/* All of them, also after an error: they lie in the round's arena. */
+	for (size_t i = 0; i < g->n_batches; i++) {
+		struct batch *b = g->batches[i];
+
+		if (e)
+			gw_call_abandon(&b->call, NULL);
+		else
+			e = get_answer(g, b);
+	}
+	return e;
+}
+
+/* Waits for a group that has no majority? */
+static bool
+get_away(struct get *g)
+{
+	struct gw_stmt *s = g->src->stmt;
+	const struct cl_catalog *now = gw_catalog_now(s->worker->catalog);
+	struct gw_route to;
+
+	for (size_t i = 0; i < g->n; i++)
+		if (!g->wants[i].done &&
+		    gw_route_row(now, g->what->table, g->keys[i], &to) &&
+		    gw_stmt_away(
+			s, &to, g->what->table->id, g->wants[i].aim.rounds))
+			return true;
+	return false;
+}
+
+/* Before the next round: NULL when it may begin. At once, as long as there is a
+ * key that another node may serve. */
+static struct err *
+get_pause(struct get *g)
+{
+	struct gw_stmt *stmt = g->src->stmt;
+	unsigned pace = 1;
+
+	TRY(gw_source_there(g->src, g->arena, g->what->table));
+	for (size_t i = 0; i < g->n; i++) {
+		const struct want *want = &g->wants[i];
+
+		if (want->done)
+			continue;
+		if (!want->paused)
+			return gw_stmt_check(stmt, g->arena);
+		if (gw_aim_pace(&want->aim) > pace)
+			pace = gw_aim_pace(&want->aim);
+	}
+	for (size_t i = 0; i < g->n; i++)
+		g->wants[i].paused = false;
+	if (!get_away(g) && gw_stmt_backoff(stmt, pace) &&
+	    world_mono_us(stmt->worker->world) < stmt->deadline_us)
+		return gw_stmt_check(stmt, g->arena);
+	if (g->why)
+		return gw_stmt_unreached(stmt, g->arena, g->why);
+	return gw_stmt_check(stmt, g->arena);
+}
+
+/* What is only about to be written is left to the write. */
+static struct gw_rowlocks *
+locks_of(struct gw_stmt *s, const struct sql_scan_req *what)
+{
+	if (!what->lock)
+		return NULL;
+	return what->relies || what->always ? gw_rowlocks_of(s) : s->locks;
+}
+
+static void
+get_begin(struct get *g)
+{
+	struct gw_stmt *stmt = g->src->stmt;
+	struct world *w = stmt->worker->world;
+	bool any = stmt->consistency == CL_ONE;
+	uint32_t spread = any ? (uint32_t)world_random_below(w, 1u << 16) : 0;
+
+	g->lock_until_us = stmt->lock_timeout_us
+			       ? world_mono_us(w) + stmt->lock_timeout_us
+			       : WORLD_FOREVER;
+	memset(g->found, 0, g->n * sizeof *g->found);
+	g->wants = NEW_N(g->arena, struct want, g->n + 1);
+	for (size_t i = 0; any && i < g->n; i++)
+		g->wants[i].aim = (struct gw_aim){.any = any, .spread = spread};
+	cond_init(&g->wake, w);
+}
+
+static struct err *
+get_all(struct get *g)
+{
+	struct err *e = NULL;
+
+	get_begin(g);
+	while (g->left && !e) {
+		struct arena *round = arena_new(g->arena, "read");
+
+		e = get_round(g, round);
+		arena_free(round);
+		if (!e && g->left)
+			e = get_pause(g);
+	}
+	return e;
+}
+
+/* The next `n` from `at` on; *held: somebody has one of them, and none is
+ * locked. */
+static struct err *
+get_part(const struct get *all, size_t at, size_t n, bool *held)
+{
+	struct gw_rowlocks *locks = all->locks;
+	uint32_t before = gw_rowlocks_savepoint(locks);
+	struct get g = *all;
+	struct err *e;
+
+	g.keys += at;
+	g.rows += at;
+	g.found += at;
+	g.n = g.left = n;
+	g.tries = n > 1;
+	e = get_all(&g);
+	*held = g.tries && e && err_is(e, ERRCODE_LOCK_NOT_AVAILABLE);
+	if (!*held)
+		return e;
+	gw_rowlocks_back(locks, before);
+	return NULL;
+}
+
+struct placed {
+	struct str key;
+	size_t at;
+};
+
+static int
+by_key(const void *x, const void *y)
+{
+	return str_cmp(
+	    ((const struct placed *)x)->key, ((const struct placed *)y)->key);
+}
+
+/* Rows come from the nodes in any order, which must not be that of locks. */
+static struct get
+sorted(const struct get *g, struct placed *order)
+{
+	struct str *keys = NEW_N(g->arena, struct str, g->n);
+	struct get s = *g;
+
+	for (size_t i = 0; i < g->n; i++)
+		order[i] = (struct placed){g->keys[i], i};
+	qsort(order, g->n, sizeof *order, by_key);
+	for (size_t i = 0; i < g->n; i++)
+		keys[i] = order[i].key;
+	s.keys = keys;
+	s.rows = NEW_N(g->arena, struct sql_row, g->n);
+	s.found = NEW_N(g->arena, bool, g->n);
+	return s;
+}
+
+/* Whoever waits for a row has those before it by key, and none behind it: so
+ * there is no circle among statements that want the same rows. All are tried at
+ * once; if somebody has one, it is found by halves. */
+static struct err *
+get_in_order(const struct get *all)
+{
+	struct placed *order = NEW_N(all->arena, struct placed, all->n);
+	struct get g = sorted(all, order);
+	size_t some = g.n;
+
+	for (size_t at = 0; at < g.n;) {
+		bool held;
+
+		if (some > g.n - at)
+			some = g.n - at;
+		TRY(get_part(&g, at, some, &held));
+		if (held) {
+			some /= 2;
+			continue;
+		}
+		at += some;
+		some = g.n - at;
+	}
+	for (size_t i = 0; i < g.n; i++) {
+		all->rows[order[i].at] = g.rows[i];
+		all->found[order[i].at] = g.found[i];
+	}
+	return NULL;
+}
+
+struct err *
+gw_source_get(struct sql_source *s, struct arena *a,
+    const struct sql_scan_req *what, const struct str *keys, size_t n,
+    struct sql_row *rows, bool *found)
+{
+	struct gw_source *src = gw_source_of(s);
+	struct get g = {src, a, what, keys, n, rows, found, .left = n};
+
+	TRY(gw_may_use(src->stmt, a, what->table));
+	g.locks = locks_of(src->stmt, what);
+	return g.locks && n > 1 &&
+		       (what->lock_wait == SQL_ROW_WAIT ||
+			   what->lock_wait == SQL_ROW_THERE)
+		   ? get_in_order(&g)
+		   : get_all(&g);
+}

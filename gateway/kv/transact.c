@@ -1,0 +1,336 @@
+#include "gateway/kv/transact.h"
+
+#include "base/mutate.h"
+#include "gateway/kv/rowlocks.h"
+#include "gateway/kv/staged.h"
+#include "gateway/worker/worker.h"
+
+cl_stamp
+gw_transact_age(const struct gw_stmt *s)
+{
+	const struct gw_worker *w = s->worker;
+
+	/* Of the same age as another, each would give way to the other. */
+	return gw_clock_now(gw_peers_clock(w->peers), world_mono_us(w->world)) +
+	       world_random_below(w->world, 1u << 16);
+}
+
+/* ---- how large it is ---- */
+
+struct size {
+	uint64_t conds, writes;
+	size_t bytes;   /* of a message, a little more than it takes */
+	size_t largest; /* of a part */
+};
+
+static struct size
+size_of(const struct gw_transact *c)
+{
+	struct size all = {.bytes = 256};
+
+	for (uint32_t i = 0; i < c->n_parts; i++) {
+		const struct gw_transact_part *p = &c->parts[i];
+		size_t bytes = 128;
+
+		for (uint32_t k = 0; k < p->n_conds; k++)
+			bytes += p->conds[k].key.len + 16;
+		for (uint32_t k = 0; k < p->n_writes; k++)
+			bytes +=
+			    p->writes[k].key.len + p->writes[k].value.len + 16;
+		all.conds += p->n_conds;
+		all.writes += p->n_writes;
+		all.bytes += bytes;
+		if (bytes > all.largest)
+			all.largest = bytes;
+	}
+	return all;
+}
+
+/* In one message, and each part in one entry. */
+static bool
+fits(const struct gw_stmt *s, const struct gw_transact *c)
+{
+	struct size size = size_of(c);
+
+	return c->n_parts <= CL_PARTS_MAX && size.conds <= CL_CONDS_MAX &&
+	       size.writes <= CL_WRITES_MAX && size.largest <= CL_PART_MAX &&
+	       size.bytes <= CL_BODY_MAX &&
+	       size.bytes <= s->worker->conf->transact_bytes;
+}
+
+/* ---- one group ---- */
+
+static void
+end_as(struct gw_transact *c, const struct gw_proposal *p)
+{
+	c->outcome = p->outcome;
+	c->answer = p->answer;
+	c->err = p->err;
+	c->held = gw_proposal_held(p);
+}
+
+static void
+run_one(struct gw_stmt *s, struct arena *a, struct gw_transact *c)
+{
+	const struct gw_transact_part *part = &c->parts[0];
+	struct gw_proposal p = {.msg = {.placement = part->placement,
+				    .slot = part->slot,
+				    .conds = part->conds,
+				    .n_conds = part->n_conds,
+				    .writes = part->writes,
+				    .n_writes = part->n_writes},
+	    .unknown_sqlstate = c->unknown_sqlstate};
+
+	gw_propose_run(s, a, &p, 1);
+	end_as(c, &p);
+}
+
+/* ---- one message ---- */
+
+struct commit {
+	struct gw_errand errand;
+	struct cl_commit m;
+};
+
+static const void *
+message_ev(struct gw_errand *e, const struct cl_propose *p,
+    const struct cl_catalog *now)
+{
+	struct cl_commit *m = &CONTAINER(e, struct commit, errand)->m;
+	struct gw_route to;
+
+	m->session = p->session;
+	m->sequence = p->sequence;
+	m->send = p->send;
+	m->deadline = p->deadline;
+	m->answered = p->answered;
+	for (uint32_t i = 0; i < m->n_parts; i++) {
+		struct cl_part_head *h = &m->parts[i];
+
+		if (!gw_route_slot(now, h->placement, h->slot, &to))
+			return NULL;
+		h->epoch = to.epoch;
+	}
+	return m;
+}
+
+static bool
+is_elsewhere(const struct cl_catalog *now, struct str key, uint32_t placement)
+{
+	struct cur k = cur_of(key);
+	const struct cl_table *t = cl_catalog_table(now, cur_be32(&k));
+
+	return t && t->placement != placement;
+}
+
+static bool
+commit_moved(struct gw_errand *e, const struct cl_catalog *now)
+{
+	const struct cl_commit *m = &CONTAINER(e, struct commit, errand)->m;
+	const struct cl_cond *c = m->conds;
+	const struct cl_write *w = m->writes;
+
+	for (uint32_t i = 0; i < m->n_parts; i++) {
+		const struct cl_part_head *h = &m->parts[i];
+
+		for (uint32_t k = 0; k < h->conds; k++)
+			if (is_elsewhere(now, (c++)->key, h->placement))
+				return true;
+		for (uint32_t k = 0; k < h->writes; k++)
+			if (is_elsewhere(now, (w++)->key, h->placement))
+				return true;
+	}
+	return false;
+}
+
+static bool
+commit_group(
+    struct gw_errand *e, uint32_t i, uint32_t *placement, uint16_t *slot)
+{
+	const struct cl_commit *m = &CONTAINER(e, struct commit, errand)->m;
+
+	if (i >= m->n_parts)
+		return false;
+	*placement = m->parts[i].placement;
+	*slot = m->parts[i].slot;
+	return true;
+}
+
+static void
+make_message(struct arena *a, const struct gw_transact *c, struct cl_commit *m)
+{
+	struct size size = size_of(c);
+
+	m->parts = NEW_N(a, struct cl_part_head, c->n_parts);
+	m->n_parts = c->n_parts;
+	m->conds = NEW_N(a, struct cl_cond, size.conds + 1);
+	m->writes = NEW_N(a, struct cl_write, size.writes + 1);
+	for (uint32_t i = 0; i < c->n_parts; i++) {
+		const struct gw_transact_part *p = &c->parts[i];
+
+		m->parts[i] = (struct cl_part_head){
+		    p->placement, p->slot, 0, p->n_conds, p->n_writes};
+		for (uint32_t k = 0; k < p->n_conds; k++)
+			m->conds[m->n_conds++] = p->conds[k];
+		for (uint32_t k = 0; k < p->n_writes; k++)
+			m->writes[m->n_writes++] = p->writes[k];
+	}
+}
+
+static void
+run_several(struct gw_stmt *s, struct arena *a, struct gw_transact *c)
+{
+	struct commit x = {.errand = {.kind = CL_MSG_COMMIT,
+			       .what = "transaction",
+			       .message = message_ev,
+			       .moved = commit_moved,
+			       .group = commit_group},
+	    .m = {.age = c->age ? c->age : gw_transact_age(s)}};
+	struct gw_proposal p = {
+	    .errand = &x.errand, .unknown_sqlstate = c->unknown_sqlstate};
+
+	make_message(a, c, &x.m);
+	p.msg.placement = c->parts[0].placement;
+	p.msg.slot = c->parts[0].slot;
+	p.msg.conds = x.m.conds;
+	p.msg.n_conds = x.m.n_conds;
+	gw_propose_run(s, a, &p, 1);
+	end_as(c, &p);
+}
+
+/* ---- in stages ---- */
+
+static enum gw_action
+action_of(const struct gw_staged *t, enum gw_staged_end end)
+{
+	switch (end) {
+	case GW_STAGED_DONE:
+		return GW_END_APPLIED;
+	case GW_STAGED_FALSE:
+		return GW_END_FALSE;
+	case GW_STAGED_LOST:
+		return GW_END_LOST;
+	case GW_STAGED_AGAIN:
+	case GW_STAGED_FAILED:
+		break;
+	}
+	return t->stmt->stale ? GW_END_STALE : GW_END_FAILED;
+}
+
+/* Those of the group that decides come first, if it has any. */
+static enum gw_staged_end
+lock_first(struct gw_staged *t, const struct gw_transact *c)
+{
+	const struct gw_transact_part *own = &c->parts[0], *p = c->first;
+	uint32_t skip = mutate("own_group_unlocked") &&
+			p->placement == own->placement && p->slot == own->slot;
+
+	return gw_staged_prepare(t, p + skip, c->n_first - skip);
+}
+
+/* With the first keys locked, is the rest still what it should be? */
+static enum gw_staged_end
+run_first(struct gw_staged *t, const struct gw_transact *c)
+{
+	enum gw_staged_end end;
+
+	if (!c->n_first)
+		return GW_STAGED_DONE;
+	if (mutate("children_read_first")) {
+		end = gw_staged_look(t, &c->look);
+		return end == GW_STAGED_DONE
+			   ? gw_staged_prepare(t, c->first, c->n_first)
+			   : end;
+	}
+	end = lock_first(t, c);
+	if (end != GW_STAGED_DONE)
+		return end;
+	end = gw_staged_look(t, &c->look);
+	if (end != GW_STAGED_DONE)
+		gw_staged_abort(t);
+	return end;
+}
+
+static enum gw_staged_end
+look_again(struct gw_staged *t, const struct gw_transact *c)
+{
+	enum gw_staged_end end = c->look_again.look
+				     ? gw_staged_look(t, &c->look_again)
+				     : GW_STAGED_DONE;
+
+	if (end != GW_STAGED_DONE)
+		gw_staged_abort(t);
+	return end;
+}
+
+/* What it has read is looked at when nobody else can change what it writes:
+ * whoever reads that, and writes what it has read, finds it there. Once others
+ * were in the way they have often changed it: then it is looked at before, too,
+ * so as not to lock rows for nothing. */
+static enum gw_staged_end
+prepare_all(struct gw_staged *t, const struct gw_transact *c)
+{
+	bool only_early = mutate("looked_before_prepared");
+	enum gw_staged_end end =
+	    only_early || t->tries ? look_again(t, c) : GW_STAGED_DONE;
+
+	if (end == GW_STAGED_DONE)
+		end = gw_staged_prepare(t, c->parts, c->n_parts);
+	if (end == GW_STAGED_DONE && !only_early)
+		end = look_again(t, c);
+	return end;
+}
+
+static void
+run_staged(struct gw_stmt *s, struct arena *a, struct gw_transact *c)
+{
+	struct gw_staged t = {.stmt = s,
+	    .arena = a,
+	    .age = c->age,
+	    .bytes = size_of(c).bytes + c->looks_at,
+	    .unknown_sqlstate = c->unknown_sqlstate};
+	enum gw_staged_end end;
+
+	do {
+		end =
+		    gw_staged_open(&t, c->parts[0].placement, c->parts[0].slot);
+		if (end == GW_STAGED_DONE)
+			end = run_first(&t, c);
+		if (end == GW_STAGED_DONE)
+			end = prepare_all(&t, c);
+		if (end == GW_STAGED_DONE)
+			end = gw_staged_commit(&t);
+	} while (end == GW_STAGED_AGAIN && gw_staged_again(&t));
+	c->outcome = action_of(&t, end);
+	c->answer = t.answer;
+	c->err = t.err;
+	c->held = t.held;
+}
+
+/* Nothing was done, since a session has one of the rows. Nodes know whose locks
+ * the statement has by the age of its transaction. */
+static bool
+await_row(struct gw_stmt *s, struct arena *a, struct gw_transact *c)
+{
+	c->err = gw_rowlocks_await(s, a, c->held);
+	if (s->locks)
+		c->age = gw_rowlocks_age(s->locks);
+	return !c->err;
+}
+
+void
+gw_transact_run(struct gw_stmt *s, struct arena *a, struct gw_transact *c)
+{
+	ASSERT(c->n_parts);
+	do {
+		c->answer = NULL;
+		c->err = NULL;
+		c->held = NULL;
+		if (c->n_first || c->look_again.look || !fits(s, c))
+			run_staged(s, a, c);
+		else if (c->n_parts == 1)
+			run_one(s, a, c);
+		else
+			run_several(s, a, c);
+	} while (c->held && await_row(s, a, c));
+}

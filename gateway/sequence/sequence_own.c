@@ -1,0 +1,95 @@
+/* Sequences that a block has set anew: where such a one stands is a row of the
+ * block's write set, from which the block draws.  COMMIT applies it with the
+ * rest, and ROLLBACK [TO] drops it.  The row is locked meanwhile, so that who
+ * else wants a value waits for the block. */
+#include "expr/table.h"
+#include "gateway/kv/source.h"
+#include "gateway/sequence/sequence_int.h"
+#include "gateway/txn/overlay.h"
+#include "gateway/worker/worker.h"
+
+static struct err *
+put(struct arena *a, struct gw_overlay *o, const struct gw_seq_row *r,
+    struct gw_seq_value v)
+{
+	struct gw_change c = {.table = gw_overlay_table(o, r->table.id),
+	    .key = r->key,
+	    .cond = GW_IF_ANY};
+	struct val vals[GW_SEQ_COLUMNS];
+	struct buf value;
+
+	gw_sequence_vals(r, v, vals);
+	buf_init(&value, a);
+	TRY(ex_table_row(a, &r->table, vals, SIZE_MAX, &value));
+	c.value = buf_view(&value);
+	return gw_overlay_put(o, &c);
+}
+
+struct err *
+gw_sequence_own_begin(struct gw_stmt *s, struct arena *a, struct gw_overlay *o,
+    const struct cl_sequence *q, struct gw_seq_value to)
+{
+	struct gw_stmt own = *s;
+	struct sql_source *src = gw_source_new(a, &own);
+	struct gw_seq_row r;
+	struct sql_scan_req req = {.table = &r.table, .lock = SQL_ROW_UPDATE};
+	struct sql_row row = {0};
+	struct cl_table *t;
+	bool found;
+
+	own.as_role = 0;
+	TRY(gw_sequence_row(a, q, &r));
+	TRY(src->ops->get(src, a, &req, &r.key, 1, &row, &found));
+	if (!gw_overlay_table(o, q->id)) {
+		t = arena_dup(gw_overlay_arena(o), &r.table, sizeof r.table);
+		t->name = arena_str(gw_overlay_arena(o), q->name);
+		gw_overlay_add_table(o, t, gw_catalog_now(s->worker->catalog));
+	}
+	return put(a, o, &r, to);
+}
+
+/* Where the block has it; *own false: it has not set it. */
+static struct err *
+value_of(struct arena *a, struct gw_overlay *o, const struct gw_seq_row *r,
+    struct gw_seq_value *v, bool *own)
+{
+	const struct gw_change *c =
+	    o ? gw_overlay_get(o, r->table.id, r->key) : NULL;
+	struct val vals[GW_SEQ_COLUMNS];
+
+	*own = c != NULL;
+	if (!c)
+		return NULL;
+	TRY(ex_table_read(a, &r->table, c->key, c->value, gw_seq_columns,
+	    GW_SEQ_COLUMNS, vals));
+	*v = gw_sequence_value(vals);
+	return NULL;
+}
+
+struct err *
+gw_sequence_own_set(struct arena *a, struct gw_overlay *o,
+    const struct cl_sequence *q, struct gw_seq_value to, bool *own)
+{
+	struct gw_seq_value before;
+	struct gw_seq_row r;
+
+	TRY(gw_sequence_row(a, q, &r));
+	TRY(value_of(a, o, &r, &before, own));
+	return *own ? put(a, o, &r, to) : NULL;
+}
+
+struct err *
+gw_sequence_own_draw(struct arena *a, struct gw_overlay *o,
+    const struct cl_sequence *q, uint64_t want, struct gw_draw *out, bool *own)
+{
+	struct gw_seq_value v;
+	struct gw_seq_row r;
+
+	TRY(gw_sequence_row(a, q, &r));
+	TRY(value_of(a, o, &r, &v, own));
+	if (!*own)
+		return NULL;
+	if (!gw_sequence_take(q, &v, want, out))
+		return gw_sequence_limit(a, q);
+	return put(a, o, &r, v);
+}

@@ -1,0 +1,535 @@
+/* Portals: a bound statement and how far its result has been sent. */
+#include "gateway/ddl/ddl.h"
+#include "gateway/kv/rowlocks.h"
+#include "gateway/session/session_int.h"
+#include "gateway/txn/reads.h"
+#include "gateway/worker/access.h"
+
+struct gw_portal *
+gw_portal_new(struct gw_session *s, struct gw_statement *st)
+{
+	struct arena *a = arena_new(s->arena, "portal");
+	struct gw_portal *p = NEW(a, struct gw_portal);
+
+	p->arena = a;
+	p->refs = 1;
+	p->number = ++s->portals_made;
+	p->session = s;
+	p->st = st;
+	st->refs++;
+	p->plan = gw_plan_ref(st->plan);
+	return p;
+}
+
+void
+gw_portal_free(struct gw_portal *p)
+{
+	if (!p || --p->refs)
+		return;
+	if (p->cursor)
+		sql_close(p->cursor);
+	gw_portal_drop_inner(p);
+	gw_plan_unref(p->plan);
+	gw_statement_unref(p->st);
+	arena_free(p->arena);
+}
+
+void
+gw_portal_add_inner(struct gw_portal *p, struct gw_statement *st)
+{
+	p->inner = gw_portal_new(p->session, st);
+	p->owns_inner = true;
+	/* This may not be the first try. */
+	p->inner->contended_us = p->contended_us;
+	p->inner->end_us = p->end_us;
+}
+
+void
+gw_portal_drop_inner(struct gw_portal *p)
+{
+	gw_portal_free(p->inner);
+	p->inner = NULL;
+	p->owns_inner = false;
+}
+
+/* Closes the portals with a name that were made after the first n of the
+ * session, but for `keep`; held ones only if `held`. */
+static void
+drop_named(
+    struct gw_session *s, const struct gw_portal *keep, uint64_t n, bool held)
+{
+	struct str name;
+	void *value;
+	size_t at = 0;
+
+	while (map_next(s->portals, &at, &name, &value)) {
+		struct gw_portal *p = value;
+
+		if (p == keep || p->number <= n || (p->hold && !held))
+			continue;
+		map_del(s->portals, name);
+		gw_portal_free(p);
+		at = 0;
+	}
+}
+
+void
+gw_session_drop_portals(
+    struct gw_session *s, const struct gw_portal *keep, bool all)
+{
+	drop_named(s, keep, 0, all);
+	if (s->unnamed_portal != keep) {
+		gw_portal_free(s->unnamed_portal);
+		s->unnamed_portal = NULL;
+	}
+}
+
+void
+gw_session_drop_newer(
+    struct gw_session *s, const struct gw_portal *keep, uint64_t n)
+{
+	drop_named(s, keep, n, true);
+}
+
+/* Of EXECUTE and COPY TO, the portal of what it runs. */
+static struct gw_portal *
+doer(struct gw_portal *p)
+{
+	return p->owns_inner ? p->inner : p;
+}
+
+/* ---- starting ---- */
+
+/* Takes over the statement's newest plan. */
+static struct err *
+renew_plan(struct gw_session *s, struct gw_portal *p)
+{
+	struct gw_plan *old = p->plan;
+
+	TRY(gw_statement_plan(s, p->st, p->arena));
+	/* Formats were bound to the columns that it had. */
+	if (!p->st->no_params && p->st->plan->columns)
+		TRY(gw_plan_check_columns(p->arena, old, p->st->plan));
+	p->plan = gw_plan_ref(p->st->plan);
+	p->stmt.catalog = p->plan->catalog;
+	gw_plan_unref(old);
+	return NULL;
+}
+
+static struct err *
+may_register(struct gw_session *s, struct gw_portal *p, uint32_t table)
+{
+	const struct cl_table *t = cl_catalog_table(p->plan->catalog, table);
+	struct gw_pinned *pinned;
+
+	TRY(gw_may_use(&p->stmt, p->arena, t));
+	if (!s->pins)
+		return NULL;
+	gw_session_env(s, p->plan->catalog, &p->ex, p->path, &p->env);
+	return gw_pins_table(s->pins, p->arena, &p->env, t, &pinned);
+}
+
+/* Columns that a write to an open table brings along are known before the write
+ * is done; the statement is then bound anew. */
+static struct err *
+register_columns(struct gw_session *s, struct gw_portal *p)
+{
+	for (int tries = 0; p->plan->prepared->n_new; tries++) {
+		const struct sql_prepared *pr = p->plan->prepared;
+		struct err *e;
+
+		if (tries == 8)
+			return ERR(p->arena, ERRCODE_SERIALIZATION_FAILURE,
+			    "columns of the table are being changed by "
+			    "others");
+		for (uint32_t i = 0; i < pr->n_new; i++)
+			TRY(may_register(s, p, pr->new_columns[i].table));
+		TRY(gw_txn_columns_add(s, p, pr));
+		e = renew_plan(s, p);
+		/* Its client was told of other columns: next time it will be
+		 * told of these. */
+		if (e)
+			(void)gw_ddl_register(
+			    &p->stmt, p->arena, pr->new_columns, pr->n_new);
+		TRY(e);
+	}
+	return NULL;
+}
+
+/* A column may have another type than when a parameter for it was described, or
+ * bound: the value is then read as if it had been sent as text. */
+static struct err *
+fit_params(struct gw_portal *p)
+{
+	const struct sql_prepared *pr = p->plan->prepared;
+
+	for (uint32_t i = 0; i < p->n_params && i < pr->n_params; i++) {
+		struct val *v = &p->params[i];
+		struct buf text;
+
+		if (v->null)
+			*v = val_null(pr->params[i]);
+		if (v->type == pr->params[i])
+			continue;
+		buf_init(&text, p->arena);
+		ex_out(&text, &p->ex, *v);
+		TRY(ex_in(
+		    p->arena, &p->ex, pr->params[i], -1, buf_view(&text), v));
+	}
+	return NULL;
+}
+
+static struct err *
+check_read_only(struct gw_session *s, struct gw_portal *p)
+{
+	const struct sql_prepared *pr = p->plan->prepared;
+	const struct gw_derived *d = gw_settings_derived(s->settings);
+	bool read_only =
+	    s->txn == GW_TXN_IDLE ? d->default_read_only : d->read_only;
+
+	if (!read_only || !(pr->verb || gw_utility_writes(p->st->stmt)))
+		return NULL;
+	return ERR(p->arena, ERRCODE_READ_ONLY_SQL_TRANSACTION,
+	    "cannot execute %s in a read-only transaction",
+	    pr->verb ? pr->verb : sql_tag(p->st->stmt));
+}
+
+/* Utilities look names up themselves, before they change anything. */
+static struct err *
+try_utility(struct gw_session *s, struct gw_portal *p)
+{
+	struct err *e = gw_utility(s, p);
+
+	if (!e || p->spent || p->stmt.remains)
+		return e;
+	TRY(gw_session_missing(
+	    s, p->arena, e, cl_catalog_version(p->plan->catalog)));
+	gw_portal_drop_inner(p);
+	TRY(renew_plan(s, p));
+	gw_session_env(s, p->plan->catalog, &p->ex, p->path, &p->env);
+	return gw_utility(s, p);
+}
+
+static struct err *
+run_utility(struct gw_session *s, struct gw_portal *p)
+{
+	struct err *e;
+
+	gw_txn_definition(s, p);
+	e = try_utility(s, p);
+	if (e && p->committed && !e->detail)
+		err_detail(e, "What the transaction had written before is "
+			      "committed.");
+	return e;
+}
+
+struct err *
+gw_portal_open(struct gw_session *s, struct gw_portal *p)
+{
+	const struct sql_prepared *pr;
+
+	TRY(renew_plan(s, p));
+	TRY(check_read_only(s, p));
+	TRY(gw_txn_may_run(s, p->arena, p->st->stmt));
+	gw_session_begin(s, p);
+	/* Whoever has lost a race locks its rows, as a block does. */
+	if (p->contended_us)
+		(void)gw_rowlocks_of(&p->stmt);
+	TRY(register_columns(s, p));
+	pr = p->plan->prepared;
+	gw_session_env(s, p->plan->catalog, &p->ex, p->path, &p->env);
+	TRY(fit_params(p));
+	p->opened = true;
+	if (pr->utility)
+		return run_utility(s, p);
+	p->source = gw_txn_source(s, p, pr->writes);
+	return sql_open(p->arena, &p->env, pr, p->params, p->n_params,
+	    p->source, &p->cursor);
+}
+
+/* ---- sending ---- */
+
+static struct err *
+put_value(struct gw_session *s, struct gw_portal *p, struct arena *row,
+    struct val v, uint16_t format)
+{
+	size_t at;
+
+	if (v.null) {
+		wire_field_null(&s->out);
+		return NULL;
+	}
+	if (format && !(ex_type(v.type) && ex_type(v.type)->send))
+		return ERR(row, ERRCODE_UNDEFINED_FUNCTION,
+		    "no binary output function available for type %s",
+		    ex_type_format(row, v.type, -1));
+	at = wire_field_begin(&s->out);
+	if (format)
+		ex_send(&s->out, v);
+	else
+		ex_out(&s->out, &p->ex, v);
+	wire_field_end(&s->out, at);
+	return NULL;
+}
+
+static struct err *
+send_row(struct gw_session *s, struct gw_portal *p, struct arena *row,
+    const struct val *vals)
+{
+	uint32_t n = p->plan->n_columns;
+	size_t start = s->out.len, at = wire_begin(&s->out, 'D');
+
+	buf_be16(&s->out, (uint16_t)n);
+	for (uint32_t i = 0; i < n; i++) {
+		struct err *e = put_value(s, p, row, vals[i],
+		    wire_format_of(p->formats, p->n_formats, i));
+
+		if (e) {
+			s->out.len = start;
+			return e;
+		}
+	}
+	wire_end(&s->out, at);
+	p->sent++;
+	return gw_session_push(s, row);
+}
+
+static struct err *
+inner_next(struct gw_portal *p, struct arena *row, struct val **vals)
+{
+	if (p->inner_limited && !p->inner_left)
+		return NULL;
+	TRY(gw_portal_next(p->inner, row, vals));
+	if (*vals && p->inner_limited)
+		p->inner_left--;
+	return NULL;
+}
+
+struct err *
+gw_portal_next(struct gw_portal *p, struct arena *row, struct val **vals)
+{
+	*vals = NULL;
+	if (p->done)
+		return NULL;
+	if (p->inner)
+		return inner_next(p, row, vals);
+	if (p->cursor)
+		return sql_next(p->cursor, row, vals);
+	if (p->rows && p->row_at < p->rows->n)
+		*vals = p->rows->rows[p->row_at++];
+	return NULL;
+}
+
+const char *
+gw_portal_tag(const struct gw_portal *p, uint64_t n)
+{
+	const struct sql_prepared *pr = p->plan->prepared;
+	const struct sql_stmt *stmt = p->st->stmt;
+	bool counts = !pr->utility && stmt->kind != SQL_STMT_EXPLAIN;
+
+	if (p->owns_inner)
+		return gw_portal_tag(p->inner, n);
+	if (!counts && !p->inner)
+		return p->tag ? p->tag : sql_tag(stmt);
+	return arena_printf(p->arena, "%s %llu",
+	    p->inner ? sql_tag(stmt) : pr->tag, (unsigned long long)n);
+}
+
+/* n: rows sent by the run that came to the end, which is what a client is told
+ * when there are rows to send. */
+static void
+finish(struct gw_portal *p, uint64_t n)
+{
+	struct gw_portal *at = doer(p);
+
+	if (at->cursor) {
+		p->idle = !sql_rows(at->cursor);
+		if (!p->plan->columns)
+			n = sql_rows(at->cursor);
+		sql_close(at->cursor);
+		at->cursor = NULL;
+	}
+	at->done = p->done = true;
+	p->tag = gw_portal_tag(p, n);
+}
+
+/* As late as can be: until then the statement may be planned anew. */
+static void
+tell_columns(struct gw_session *s, struct gw_portal *p)
+{
+	if (p->untold && p->plan->columns)
+		gw_session_describe_rows(s, p->plan, NULL, 0);
+	p->untold = false;
+}
+
+/* Of a FETCH, or of who asks for some rows at a time: no others are locked. */
+static void
+ask(struct gw_portal *p, uint64_t rows)
+{
+	for (; p->inner; p = p->inner)
+		if (p->inner_limited && (!rows || p->inner_left < rows))
+			rows = p->inner_left;
+	if (p->cursor)
+		sql_ask(p->cursor, rows);
+}
+
+static struct err *
+run_rows(
+    struct gw_session *s, struct gw_portal *p, uint64_t max_rows, bool *more)
+{
+	struct arena *row = arena_new(p->arena, "row");
+	struct err *e = NULL;
+
+	ask(p, max_rows);
+	for (uint64_t n = 0;; n++) {
+		struct val *vals;
+
+		if (max_rows && n == max_rows) {
+			*more = true;
+			break;
+		}
+		arena_reset(row);
+		TRY_TO(out, e, gw_portal_next(p, row, &vals));
+		tell_columns(s, p);
+		if (!vals) {
+			finish(p, n);
+			break;
+		}
+		TRY_TO(out, e, send_row(s, p, row, vals));
+	}
+out:
+	if (e)
+		e = err_copy(p->arena, e);
+	arena_free(row);
+	return e;
+}
+
+/* How long news are waited for before a statement is planned anew. */
+#define NEWS_US 3000000u
+
+/* A node that refused what the statement was planned with may know more than
+ * this gateway does. */
+static void
+catch_up(struct gw_session *s, const struct gw_portal *p)
+{
+	struct gw_catalog *c = s->w->catalog;
+	uint64_t until = world_mono_us(s->world) + NEWS_US;
+
+	if (p->stmt.stale &&
+	    gw_catalog_version(c) == cl_catalog_version(p->plan->catalog))
+		(void)gw_catalog_confirm(c,
+		    until < p->stmt.deadline_us ? until : p->stmt.deadline_us);
+}
+
+/* Most statements that fail because the catalog moved, or others changed their
+ * rows, have applied nothing: they are bound again and run from the start,
+ * which the client cannot tell from having sent them a little later. */
+static bool
+may_retry(struct gw_session *s, struct gw_portal *p, unsigned tries)
+{
+	uint64_t now = world_mono_us(s->world);
+	struct gw_portal *at = doer(p);
+
+	if (!at->plan || !(at->stmt.stale || at->stmt.again) ||
+	    at->stmt.applied || p->sent || at->plan->prepared->utility)
+		return false;
+	if (!at->stmt.again)
+		return tries < 8;
+	if (!p->contended_us)
+		p->contended_us = now;
+	return now - p->contended_us < s->w->conf->statement_timeout_us &&
+	       gw_stmt_backoff(&at->stmt, tries + 1);
+}
+
+static void
+rewind_portal(struct gw_session *s, struct gw_portal *p)
+{
+	p->end_us = p->stmt.end_us;
+	catch_up(s, doer(p));
+	s->stmt = &p->stmt;
+	gw_portal_drop_inner(p);
+	if (p->cursor)
+		sql_close(p->cursor);
+	p->cursor = NULL;
+	p->opened = false;
+}
+
+static struct err *
+run(struct gw_session *s, struct gw_portal *p, uint64_t max_rows, bool *more)
+{
+	struct gw_txn_mark before = gw_txn_mark(s);
+	/* FETCH may have taken rows of it, which would come once more. */
+	bool resumed = p->opened;
+
+	p->end_us = doer(p)->end_us = 0;
+	for (unsigned tries = 0;; tries++) {
+		struct err *e = NULL;
+
+		if (!p->opened)
+			e = gw_portal_open(s, p);
+		else
+			gw_session_begin(s, p);
+		if (!e)
+			e = run_rows(s, p, max_rows, more);
+		if (e)
+			gw_txn_cut(s, &before);
+		if (!e)
+			return NULL;
+		if (resumed || !may_retry(s, p, tries)) {
+			struct gw_stmt *stmt = &doer(p)->stmt;
+			struct err *late =
+			    stmt->again ? gw_stmt_check(stmt, p->arena) : NULL;
+
+			return late ? late : e;
+		}
+		rewind_portal(s, p);
+	}
+}
+
+/* Whoever asked for a statement to be applied bit by bit wants to know. */
+static struct err *
+partly(struct gw_portal *p, struct err *e)
+{
+	const struct gw_portal *at = doer(p);
+
+	return e && !e->detail && at->stmt.applied
+		   ? err_detail(e, "What the statement had written before is "
+				   "applied.")
+		   : e;
+}
+
+/* Has it, when it changed nothing, only looked at rows that it did not want?
+ * Others lock what they do not change, too, and so does FOR UPDATE in it. */
+static bool
+wants_none(const struct gw_portal *p)
+{
+	const struct sql_stmt *stmt = p->st->stmt;
+
+	if (p->plan->prepared->locks)
+		return false;
+	return stmt->kind == SQL_STMT_UPDATE || stmt->kind == SQL_STMT_DELETE ||
+	       (stmt->kind == SQL_STMT_INSERT &&
+		   stmt->u.insert->conflict.action != SQL_CONFLICT_UPDATE);
+}
+
+struct err *
+gw_portal_run(
+    struct gw_session *s, struct gw_portal *p, uint64_t max_rows, bool *more)
+{
+	struct gw_rowlocks *locks = s->locks;
+	uint32_t before = locks ? gw_rowlocks_savepoint(locks) : 0;
+	uint32_t scans = gw_reads_scans(s->reads);
+	struct err *e;
+
+	*more = false;
+	if (!p->st->stmt || p->done)
+		return NULL;
+	e = partly(p, run(s, p, max_rows, more));
+	if (e && gw_reads_scans(s->reads) > scans)
+		e = gw_reads_blame(s->reads, &p->stmt, p->arena, e);
+	p->failed = e != NULL;
+	if (!e && p->idle && wants_none(p) && locks && locks == s->locks)
+		gw_rowlocks_back(locks, before);
+	gw_session_end(s);
+	return e;
+}

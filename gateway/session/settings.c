@@ -1,0 +1,515 @@
+#include "gateway/session/settings_int.h"
+
+#include <strings.h>
+
+#include "base/buf.h"
+#include "base/conf.h"
+#include "base/map.h"
+
+/* A text that is written over in place while it fits, so that a session that
+ * sets the same parameter a million times does not grow. */
+struct slot_text {
+	char *p;
+	size_t cap;
+};
+
+struct value {
+	struct slot_text now;
+	struct slot_text reset;    /* what RESET goes back to */
+	struct slot_text before;   /* at the start of the transaction */
+	struct slot_text kept;     /* what COMMIT leaves: without SET LOCAL */
+	struct slot_text reported; /* last told to the client */
+	bool changed_in_txn;
+	uint64_t noted; /* the mark since which there is a gw_setting_was */
+};
+
+/* What a value was before it first changed after a mark. */
+struct gw_setting_was {
+	const struct gw_setting_was *older;
+	struct value *value;
+	const char *now, *kept;
+};
+
+struct gw_settings {
+	struct arena *arena;
+	struct value *values; /* by place in gw_setting_table */
+	struct map *custom;   /* "a.b" -> struct value *, lower case names */
+	bool in_txn;
+	struct arena *notes; /* since the first mark; NULL: there is none */
+	const struct gw_setting_was *newest;
+	uint64_t marks;
+	struct gw_derived derived;
+	struct slot_text path; /* that derived.path_version is of */
+};
+
+static void
+put(struct gw_settings *s, struct slot_text *t, const char *text)
+{
+	size_t n = strlen(text) + 1;
+
+	if (n > t->cap) {
+		t->cap = n < 32 ? 32 : n * 2;
+		t->p = arena_alloc(s->arena, t->cap);
+	}
+	memmove(t->p, text, n);
+}
+
+static size_t
+find(const char *name)
+{
+	for (size_t i = 0; i < gw_setting_count; i++)
+		if (strcasecmp(gw_setting_table[i].name, name) == 0)
+			return i;
+	return SIZE_MAX;
+}
+
+static const char *
+now(const struct gw_settings *s, const char *name)
+{
+	size_t i = find(name);
+
+	ASSERT(i != SIZE_MAX);
+	return s->values[i].now.p;
+}
+
+static bool
+on(const struct gw_settings *s, const char *name)
+{
+	return strcmp(now(s, name), "on") == 0;
+}
+
+static enum err_severity
+min_messages(const char *text)
+{
+	if (strcmp(text, "error") == 0)
+		return ERR_ERROR;
+	return strcmp(text, "warning") == 0 ? ERR_WARNING : ERR_NOTICE;
+}
+
+static enum ex_intervalstyle
+intervalstyle(const char *text)
+{
+	if (strcmp(text, "postgres_verbose") == 0)
+		return EX_IV_VERBOSE;
+	if (strcmp(text, "sql_standard") == 0)
+		return EX_IV_SQL;
+	return strcmp(text, "iso_8601") == 0 ? EX_IV_ISO : EX_IV_POSTGRES;
+}
+
+static size_t
+bytes(const struct gw_settings *s, const char *name)
+{
+	int64_t n = 0;
+
+	(void)conf_parse_bytes(str_c(now(s, name)), &n);
+	return (size_t)n;
+}
+
+static bool
+is_serializable(const char *level)
+{
+	return strcmp(level, "serializable") == 0 ||
+	       strcmp(level, "repeatable read") == 0;
+}
+
+static void
+derive(struct gw_settings *s)
+{
+	struct gw_derived *d = &s->derived;
+	int64_t digits = 1;
+
+	d->ex = ex_env_default;
+	gw_datestyle_parse(
+	    now(s, "DateStyle"), &d->ex.datestyle, &d->ex.dateorder);
+	d->ex.intervalstyle = intervalstyle(now(s, "IntervalStyle"));
+	d->ex.timezone = now(s, "TimeZone");
+	str_i64(str_c(now(s, "extra_float_digits")), &digits);
+	d->ex.extra_float_digits = (int)digits;
+	d->ex.bytea_escape = strcmp(now(s, "bytea_output"), "escape") == 0;
+	d->statement_timeout_us =
+	    (uint64_t)gw_setting_ms(now(s, "statement_timeout")) * 1000;
+	d->lock_timeout_us =
+	    (uint64_t)gw_setting_ms(now(s, "lock_timeout")) * 1000;
+	d->idle_in_txn_timeout_us =
+	    (uint64_t)gw_setting_ms(
+		now(s, "idle_in_transaction_session_timeout")) *
+	    1000;
+	d->min_messages = min_messages(now(s, "client_min_messages"));
+	d->standby = on(s, "in_hot_standby");
+	d->default_read_only =
+	    d->standby || on(s, "default_transaction_read_only");
+	d->read_only = d->standby || on(s, "transaction_read_only");
+	d->serializable = is_serializable(now(s, "transaction_isolation"));
+	d->default_serializable =
+	    is_serializable(now(s, "default_transaction_isolation"));
+	d->search_path = now(s, "search_path");
+	if (!s->path.p || strcmp(s->path.p, d->search_path) != 0) {
+		put(s, &s->path, d->search_path);
+		d->path_version++;
+	}
+	d->consistency = now(s, "skaidb.consistency");
+	d->trace = on(s, "skaidb.trace");
+	d->validate_writes = now(s, "skaidb.validate_writes");
+	d->transaction_bytes = bytes(s, "transaction_size_limit");
+	d->statement_bytes = bytes(s, "statement_size_limit");
+	d->statement_atomicity = on(s, "skaidb.statement_atomicity");
+}
+
+struct gw_settings *
+gw_settings_new(struct arena *a, const struct gw_settings_facts *facts)
+{
+	struct gw_settings *s = NEW(a, struct gw_settings);
+	const char *role = arena_cstr(a, facts->role);
+
+	s->arena = a;
+	s->custom = map_new(a);
+	s->values = NEW_N(a, struct value, gw_setting_count);
+	for (size_t i = 0; i < gw_setting_count; i++) {
+		const struct setting *d = &gw_setting_table[i];
+		const char *v = d->dflt;
+
+		if (strcmp(d->name, "session_authorization") == 0)
+			v = role;
+		else if (strcmp(d->name, "is_superuser") == 0)
+			v = facts->superuser ? "on" : "off";
+		else if (strcmp(d->name, "in_hot_standby") == 0 ||
+			 strcmp(d->name, "transaction_read_only") == 0)
+			v = facts->standby ? "on" : "off";
+		put(s, &s->values[i].now, v);
+		put(s, &s->values[i].reset, v);
+	}
+	derive(s);
+	return s;
+}
+
+const struct gw_derived *
+gw_settings_derived(const struct gw_settings *s)
+{
+	return &s->derived;
+}
+
+static void
+note(struct gw_settings *s, struct value *v)
+{
+	struct gw_setting_was *w;
+
+	if (!s->notes || v->noted == s->marks)
+		return;
+	w = NEW(s->notes, struct gw_setting_was);
+	w->older = s->newest;
+	w->value = v;
+	w->now = arena_strdup(s->notes, v->now.p);
+	w->kept = arena_strdup(s->notes, v->kept.p);
+	s->newest = w;
+	v->noted = s->marks;
+}
+
+static void
+change(struct gw_settings *s, struct value *v, const char *text, bool local)
+{
+	if (s->in_txn && !v->changed_in_txn) {
+		put(s, &v->before, v->now.p);
+		put(s, &v->kept, v->now.p);
+		v->changed_in_txn = true;
+	}
+	if (s->in_txn)
+		note(s, v);
+	put(s, &v->now, text);
+	if (!local)
+		put(s, &v->kept, text);
+}
+
+static struct str
+lower_case(struct arena *a, const char *name)
+{
+	char *lower = arena_strdup(a, name);
+
+	for (char *p = lower; *p; p++)
+		if (*p >= 'A' && *p <= 'Z')
+			*p = (char)(*p + 32);
+	return str_c(lower);
+}
+
+/* Names with a dot that the table lacks are free for applications to use. */
+static struct err *
+set_custom(struct gw_settings *s, struct arena *a, const char *name,
+    const char *value, bool local)
+{
+	struct str key = lower_case(a, name);
+	struct value *v = map_get(s->custom, key);
+
+	if (!strchr(name, '.'))
+		return ERR(a, ERRCODE_UNDEFINED_OBJECT,
+		    "unrecognized configuration parameter \"%s\"", name);
+	if (strncasecmp(name, "skaidb.", 7) == 0)
+		return ERR(a, ERRCODE_UNDEFINED_OBJECT,
+		    "unrecognized configuration parameter \"%s\"", name);
+	if (map_count(s->custom) >= 1000 && !v)
+		return ERR(a, ERRCODE_CONFIGURATION_LIMIT_EXCEEDED,
+		    "too many custom parameters in one session");
+	if (!v) {
+		v = NEW(s->arena, struct value);
+		put(s, &v->now, "");
+		put(s, &v->reset, "");
+		map_put(s->custom, key, v);
+	}
+	change(s, v, value ? value : v->reset.p, local);
+	return NULL;
+}
+
+struct err *
+gw_setting_set(struct gw_settings *s, struct arena *a, const char *name,
+    const char *value, enum gw_set_scope scope)
+{
+	size_t i = find(name);
+	const struct setting *d;
+	const char *text;
+
+	if (i == SIZE_MAX)
+		return set_custom(s, a, name, value, scope == GW_SET_LOCAL);
+	d = &gw_setting_table[i];
+	if (d->flags & SETTING_READONLY)
+		return ERR(a, ERRCODE_CANT_CHANGE_RUNTIME_PARAM,
+		    "parameter \"%s\" cannot be changed", d->name);
+	if (value)
+		TRY((d->check ? d->check : gw_setting_check)(
+		    a, d, value, s->values[i].now.p, &text));
+	else
+		text = s->values[i].reset.p;
+	change(s, &s->values[i], text, scope == GW_SET_LOCAL);
+	if (scope == GW_SET_DEFAULT)
+		put(s, &s->values[i].reset, text);
+	derive(s);
+	return NULL;
+}
+
+const char *
+gw_setting_get(const struct gw_settings *s, const char *name)
+{
+	size_t i = find(name);
+	const struct value *v;
+	struct arena *a;
+
+	if (i != SIZE_MAX)
+		return s->values[i].now.p;
+	a = arena_new(NULL, "setting name");
+	v = map_get(s->custom, lower_case(a, name));
+	arena_free(a);
+	return v ? v->now.p : NULL;
+}
+
+const char *
+gw_setting_name(const struct gw_settings *s, const char *name)
+{
+	size_t i = find(name);
+
+	(void)s;
+	return i == SIZE_MAX ? NULL : gw_setting_table[i].name;
+}
+
+bool
+gw_setting_at(const struct gw_settings *s, size_t i, const char **name,
+    const char **value, const char **help)
+{
+	if (i >= gw_setting_count)
+		return false;
+	*name = gw_setting_table[i].name;
+	*value = s->values[i].now.p;
+	*help = gw_setting_table[i].help;
+	return true;
+}
+
+void
+gw_settings_reset_all(struct gw_settings *s)
+{
+	struct str name;
+	void *value;
+	size_t at = 0;
+
+	for (size_t i = 0; i < gw_setting_count; i++) {
+		const struct setting *d = &gw_setting_table[i];
+
+		/* A running transaction keeps its own properties. */
+		if (!(d->flags & SETTING_READONLY) &&
+		    strncmp(d->name, "transaction_", 12) != 0)
+			change(s, &s->values[i], s->values[i].reset.p, false);
+	}
+	while (map_next(s->custom, &at, &name, &value)) {
+		struct value *v = value;
+
+		change(s, v, v->reset.p, false);
+	}
+	derive(s);
+}
+
+/* ---- transactions ---- */
+
+void
+gw_settings_txn_begin(struct gw_settings *s)
+{
+	s->in_txn = true;
+}
+
+static void
+end_value(struct gw_settings *s, struct value *v, bool committed)
+{
+	if (v->changed_in_txn)
+		put(s, &v->now, committed ? v->kept.p : v->before.p);
+	v->changed_in_txn = false;
+}
+
+void
+gw_settings_txn_end(struct gw_settings *s, bool committed)
+{
+	struct str name;
+	void *value;
+	size_t at = 0;
+
+	s->in_txn = false;
+	gw_settings_unmark(s);
+	for (size_t i = 0; i < gw_setting_count; i++)
+		end_value(s, &s->values[i], committed);
+	while (map_next(s->custom, &at, &name, &value))
+		end_value(s, value, committed);
+	derive(s);
+}
+
+const struct gw_setting_was *
+gw_settings_mark(struct gw_settings *s)
+{
+	if (!s->notes)
+		s->notes = arena_new(s->arena, "settings before savepoints");
+	s->marks++;
+	return s->newest;
+}
+
+void
+gw_settings_back(struct gw_settings *s, const struct gw_setting_was *mark)
+{
+	for (; s->newest != mark; s->newest = s->newest->older) {
+		struct value *v = s->newest->value;
+
+		put(s, &v->now, s->newest->now);
+		put(s, &v->kept, s->newest->kept);
+	}
+	s->marks++;
+	derive(s);
+}
+
+void
+gw_settings_unmark(struct gw_settings *s)
+{
+	if (s->notes)
+		arena_free(s->notes);
+	s->notes = NULL;
+	s->newest = NULL;
+}
+
+void
+gw_settings_report(struct gw_settings *s,
+    void (*send)(void *arg, const char *name, const char *value), void *arg)
+{
+	for (size_t i = 0; i < gw_setting_count; i++) {
+		struct value *v = &s->values[i];
+
+		if (!(gw_setting_table[i].flags & SETTING_REPORT))
+			continue;
+		if (v->reported.p && strcmp(v->reported.p, v->now.p) == 0)
+			continue;
+		send(arg, gw_setting_table[i].name, v->now.p);
+		put(s, &v->reported, v->now.p);
+	}
+}
+
+/* One value of SET as text. */
+static struct err *
+arg_text(struct arena *a, const struct sql_expr *e, const char **out)
+{
+	switch (e->kind) {
+	case SQL_E_STRING:
+	case SQL_E_NUMERIC:
+		*out = e->u.text;
+		return NULL;
+	case SQL_E_INT:
+		*out = arena_printf(a, "%lld", (long long)e->u.integer);
+		return NULL;
+	case SQL_E_BOOL:
+		*out = e->u.boolean ? "true" : "false";
+		return NULL;
+	case SQL_E_CAST: { /* SET TIME ZONE INTERVAL '...' */
+		struct val v;
+		struct buf b;
+		int64_t minutes;
+
+		TRY(ex_in(a, &ex_env_default, EX_INTERVAL, -1,
+		    str_c(e->args[0]->u.text), &v));
+		if (v.u.iv.days || v.u.iv.months)
+			return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+			    "interval time zone must not include months or "
+			    "days");
+		minutes = v.u.iv.us / 60000000;
+		buf_init(&b, a);
+		buf_printf(&b, "%c%02d:%02d", minutes < 0 ? '-' : '+',
+		    (int)(minutes < 0 ? -minutes : minutes) / 60,
+		    (int)(minutes < 0 ? -minutes : minutes) % 60);
+		*out = buf_cstr(&b);
+		return NULL;
+	}
+	default:
+		return ERR(a, ERRCODE_SYNTAX_ERROR,
+		    "a parameter takes constants only");
+	}
+}
+
+/* In a list, a name that is no plain identifier keeps its quotes. */
+static void
+put_list_item(struct buf *b, const char *text)
+{
+	bool plain = *text && !(*text >= '0' && *text <= '9');
+
+	for (const char *p = text; *p && plain; p++)
+		plain = (*p >= 'a' && *p <= 'z') || (*p >= '0' && *p <= '9') ||
+			*p == '_';
+	if (plain) {
+		buf_str(b, str_c(text));
+		return;
+	}
+	buf_u8(b, '"');
+	for (const char *p = text; *p; p++) {
+		if (*p == '"')
+			buf_u8(b, '"');
+		buf_u8(b, (uint8_t)*p);
+	}
+	buf_u8(b, '"');
+}
+
+struct err *
+gw_setting_text(struct arena *a, const char *name, const struct sql_exprs *args,
+    const char **out)
+{
+	size_t i = find(name);
+	const struct setting *d = i == SIZE_MAX ? NULL : &gw_setting_table[i];
+	bool list = d && (d->flags & SETTING_LIST);
+	struct buf b;
+
+	ASSERT(args->n > 0);
+	if (args->n > 1 && !list)
+		return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+		    "SET %s takes only one argument", name);
+	if (!list || strcmp(d->name, "search_path") != 0)
+		if (args->n == 1)
+			return arg_text(a, args->items[0], out);
+	buf_init(&b, a);
+	for (uint32_t k = 0; k < args->n; k++) {
+		const char *text;
+
+		TRY(arg_text(a, args->items[k], &text));
+		buf_str(&b, k ? STR(", ") : STR(""));
+		if (strcmp(d->name, "search_path") == 0)
+			put_list_item(&b, text);
+		else
+			buf_str(&b, str_c(text));
+	}
+	*out = buf_cstr(&b);
+	return NULL;
+}

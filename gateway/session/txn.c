@@ -1,0 +1,639 @@
+/* Transactions as a client sees them.
+ *
+ * A block keeps what its statements write in an overlay until COMMIT, which
+ * applies all of it or nothing.  In a plain block an error ends everything but
+ * ROLLBACK, as in PostgreSQL; in BEGIN ATOMIC it leaves the block as it was,
+ * and open.  Outside of blocks each statement is a transaction by itself. */
+#include "gateway/kv/rowlocks.h"
+#include "gateway/session/session_int.h"
+#include "gateway/txn/commit.h"
+
+#include <stdio.h>
+
+static struct err *
+refused(struct gw_portal *p, const char *what)
+{
+	return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+	    "%s is not supported yet", what);
+}
+
+/* Others need not wait for ROLLBACK: what the block has locked since its last
+ * savepoint is of no use any more, whatever comes. */
+static void
+unlock_failed(struct gw_session *s)
+{
+	if (s->n_savepoints) {
+		gw_rowlocks_back(s->locks,
+		    LIST_ENTRY(s->savepoints.prev, struct gw_savepoint, link)
+			->locks);
+		return;
+	}
+	gw_rowlocks_end(s->locks);
+	s->locks = NULL;
+}
+
+void
+gw_txn_failed(struct gw_session *s)
+{
+	if (s->txn != GW_TXN_BLOCK || s->atomic)
+		return;
+	s->txn = GW_TXN_FAILED;
+	unlock_failed(s);
+}
+
+static bool
+ends_block(const struct sql_stmt *stmt)
+{
+	if (stmt->kind != SQL_STMT_TRANSACTION)
+		return false;
+	return stmt->u.txn.kind == SQL_TXN_COMMIT ||
+	       stmt->u.txn.kind == SQL_TXN_ROLLBACK ||
+	       stmt->u.txn.kind == SQL_TXN_ROLLBACK_TO;
+}
+
+struct err *
+gw_txn_allow(struct gw_session *s, struct arena *a, const struct sql_stmt *stmt)
+{
+	if (s->txn != GW_TXN_FAILED || ends_block(stmt))
+		return NULL;
+	return ERR(a, ERRCODE_IN_FAILED_SQL_TRANSACTION,
+	    "current transaction is aborted, commands ignored until end of "
+	    "transaction block");
+}
+
+/* ---- what is kept until COMMIT ---- */
+
+static const char *const properties[] = {
+    "isolation", "read_only", "deferrable"};
+#define N_PROPERTIES (sizeof properties / sizeof *properties)
+
+/* What a transaction is like: one after AND CHAIN is as the one before it. */
+struct kind {
+	bool atomic;
+	const struct gw_pins *pins; /* NULL: none */
+	const char *properties[N_PROPERTIES];
+};
+
+static void
+keep_writes(struct gw_session *s, const struct kind *k)
+{
+	s->overlay = gw_overlay_new(
+	    s->txn_arena, world_random_u64(s->world), &s->w->conf->spill);
+	s->pins = k->pins ? gw_pins_copy(gw_overlay_arena(s->overlay), k->pins)
+			  : NULL;
+	s->atomic = k->atomic;
+	s->txn_named = GW_TXN_UNNAMED;
+	s->queried = false;
+	s->locks = gw_rowlocks_new(s->w, &s->ops);
+}
+
+/* A held cursor goes on reading what was committed; after ROLLBACK nothing
+ * that was opened in the transaction stays. */
+static void
+end_writes(struct gw_session *s, bool committed)
+{
+	struct str name;
+	void *value;
+	size_t at = 0;
+
+	if (!s->overlay)
+		return;
+	while (map_next(s->portals, &at, &name, &value)) {
+		struct gw_portal *p = value;
+
+		p->hold = p->hold && (committed || !p->kept);
+		p->kept = false;
+	}
+	gw_txn_columns_end(s);
+	gw_overlay_unref(s->overlay);
+	gw_reads_unref(s->reads);
+	gw_rowlocks_end(s->locks);
+	s->overlay = NULL;
+	s->reads = NULL;
+	s->locks = NULL;
+	s->pins = NULL;
+	s->atomic = false;
+}
+
+/* "plain": not in the ATOMIC forms, where the last writer wins. */
+static bool
+validates(const struct gw_session *s, const struct gw_derived *d)
+{
+	if (d->serializable)
+		return true;
+	if (strcmp(d->validate_writes, "plain") == 0)
+		return !s->atomic;
+	return strcmp(d->validate_writes, "on") == 0;
+}
+
+/* Of a statement outside of blocks that writes. */
+static struct sql_source *
+own_transaction(
+    struct gw_session *s, struct gw_portal *p, const struct gw_derived *d)
+{
+	struct gw_overlay_rules rules = {.applied = d->statement_atomicity
+							? GW_AT_ITS_END
+							: GW_BATCH_BY_BATCH,
+	    .validate = true,
+	    /* What cannot go bit by bit is one transaction of any size. */
+	    .bytes_max = d->statement_atomicity ? d->statement_bytes : 0,
+	    .bytes_name = "statement_size_limit"};
+
+	return gw_overlay_source_new(p->arena, &p->stmt,
+	    gw_overlay_new(
+		p->arena, world_random_u64(s->world), &s->w->conf->spill),
+	    &rules, &p->env);
+}
+
+struct sql_source *
+gw_txn_source(struct gw_session *s, struct gw_portal *p, bool writes)
+{
+	const struct gw_derived *d = gw_settings_derived(s->settings);
+	struct gw_overlay_rules rules = {.applied = GW_AT_COMMIT,
+	    .pins = s->pins,
+	    .validate = validates(s, d),
+	    .bytes_max = s->atomic ? d->transaction_bytes : d->statement_bytes,
+	    .bytes_name =
+		s->atomic ? "transaction_size_limit" : "statement_size_limit"};
+
+	if (!s->overlay)
+		return writes ? own_transaction(s, p, d)
+			      : gw_source_new(p->arena, &p->stmt);
+	s->queried = true;
+	if (d->serializable && !s->reads)
+		s->reads = gw_reads_new(s->txn_arena, s->w->conf->reads_max);
+	rules.reads = s->reads;
+	/* What any copy says may be behind, and would not be there at COMMIT.
+	 */
+	if (s->reads && p->stmt.consistency == CL_ONE)
+		p->stmt.consistency = CL_QUORUM;
+	p->kept = true;
+	return gw_overlay_source_new(
+	    p->arena, &p->stmt, s->overlay, &rules, &p->env);
+}
+
+/* Rows are part of a transaction, and so is TRUNCATE in one; definitions are
+ * not. */
+static bool
+defines(const struct sql_stmt *stmt)
+{
+	return stmt->kind != SQL_STMT_COPY && stmt->kind != SQL_STMT_TRUNCATE &&
+	       gw_utility_writes(stmt);
+}
+
+const char *
+gw_txn_runs_alone(const struct sql_stmt *stmt)
+{
+	switch (stmt->kind) {
+	case SQL_STMT_CREATE_DATABASE:
+	case SQL_STMT_REPAIR_CLUSTER:
+	case SQL_STMT_RECLAIM:
+		return sql_tag(stmt);
+	case SQL_STMT_CREATE_INDEX:
+		return stmt->u.create_index->concurrently
+			   ? "CREATE INDEX CONCURRENTLY"
+			   : NULL;
+	case SQL_STMT_DROP:
+		if (stmt->u.drop.object == SQL_OBJ_DATABASE)
+			return sql_tag(stmt);
+		return stmt->u.drop.concurrently ? "DROP INDEX CONCURRENTLY"
+						 : NULL;
+	case SQL_STMT_VACUUM:
+		return stmt->u.vacuum.analyze_only ? NULL : "VACUUM";
+	case SQL_STMT_DISCARD:
+		return stmt->u.discard == SQL_DISCARD_ALL ? "DISCARD ALL"
+							  : NULL;
+	default:
+		return NULL;
+	}
+}
+
+struct err *
+gw_txn_may_run(
+    struct gw_session *s, struct arena *a, const struct sql_stmt *stmt)
+{
+	const char *alone =
+	    s->txn == GW_TXN_IDLE ? NULL : gw_txn_runs_alone(stmt);
+	bool changes = stmt->kind == SQL_STMT_USE ||
+		       stmt->kind == SQL_STMT_TRUNCATE || defines(stmt);
+
+	if (alone)
+		return ERR(a, ERRCODE_ACTIVE_SQL_TRANSACTION,
+		    "%s cannot run inside a transaction block", alone);
+	if (!s->atomic || !changes)
+		return NULL;
+	return ERR(a, ERRCODE_ACTIVE_SQL_TRANSACTION,
+	    "%s cannot run inside BEGIN ATOMIC", sql_tag(stmt));
+}
+
+struct gw_txn_mark
+gw_txn_mark(struct gw_session *s)
+{
+	struct gw_txn_mark m = {.overlay = s->overlay};
+
+	if (!s->overlay)
+		return m;
+	if (!s->n_savepoints)
+		gw_overlay_tidy(s->overlay);
+	m.mark = gw_overlay_mark(s->overlay);
+	m.columns = s->columns.n;
+	return m;
+}
+
+void
+gw_txn_cut(struct gw_session *s, const struct gw_txn_mark *m)
+{
+	/* The statement may have been the end of it. */
+	if (!m->overlay || m->overlay != s->overlay)
+		return;
+	gw_overlay_cut(s->overlay, m->mark);
+	gw_txn_columns_cut(s, m->columns);
+}
+
+/* More was read than can be looked at again. */
+static struct err *
+read_too_much(struct gw_session *s, struct gw_portal *p, bool writes)
+{
+	if (writes)
+		return err_hint(
+		    ERR(p->arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
+			"the transaction has read too much to be serializable"),
+		    "Nothing was applied. Read less, or run it as READ "
+		    "COMMITTED.");
+	gw_session_warn(s, p->arena, ERRCODE_WARNING,
+	    "the transaction has read too much for one snapshot: others may "
+	    "have changed rows between its statements");
+	return NULL;
+}
+
+/* *open: nothing was done, and the transaction may go on. */
+static struct err *
+commit_writes(struct gw_session *s, struct gw_portal *p, bool *open)
+{
+	struct gw_reads *reads = s->reads;
+	struct arena *a = p->arena;
+	struct gw_commit c;
+	bool look = false, full = reads && gw_reads_full(reads);
+
+	*open = true;
+	if (!s->overlay)
+		return NULL;
+	TRY(gw_txn_columns_commit(s, p));
+	p->stmt.locks = s->locks;
+	if (reads && !full) {
+		*open = false;
+		TRY(gw_reads_rely(reads, &p->stmt, a, s->overlay, &look));
+		*open = true;
+	}
+	do {
+		TRY(gw_commit_parts(
+		    &p->stmt, a, &p->env, gw_overlay_now(s->overlay), &c));
+		*open = !reads;
+		if (full)
+			TRY(read_too_much(s, p, c.n > 0));
+		else if (reads && !c.n)
+			return gw_reads_verify(reads, &p->stmt, a);
+		c.reads = look ? reads : NULL;
+		TRY(gw_commit_run(&p->stmt, a, &c, open));
+	} while (c.moved);
+	return NULL;
+}
+
+/* ---- changes of definitions in a plain block ---- */
+
+/* Savepoints stay as names; what was written before them is committed. */
+static void
+begin_anew(struct gw_session *s)
+{
+	gw_txn_columns_end(s);
+	gw_overlay_unref(s->overlay);
+	gw_reads_unref(s->reads);
+	gw_rowlocks_end(s->locks);
+	s->reads = NULL;
+	s->overlay = gw_overlay_new(
+	    s->txn_arena, world_random_u64(s->world), &s->w->conf->spill);
+	s->locks = gw_rowlocks_new(s->w, &s->ops);
+	for (struct list *n = s->savepoints.next; n != &s->savepoints;
+	     n = n->next) {
+		struct gw_savepoint *sp =
+		    LIST_ENTRY(n, struct gw_savepoint, link);
+
+		sp->mark = gw_overlay_mark(s->overlay);
+		sp->locks = gw_rowlocks_savepoint(s->locks);
+		sp->columns = 0;
+	}
+}
+
+static void
+tell_that_it_stays(struct gw_session *s, struct gw_portal *p)
+{
+	struct err *e = ERR(p->arena, ERRCODE_SUCCESSFUL_COMPLETION,
+	    "%s is not part of the transaction", sql_tag(p->st->stmt));
+
+	err_detail(e, "It takes effect at once, and so does what the "
+		      "transaction has written before it.");
+	e->severity = ERR_NOTICE;
+	gw_session_notice(s, e);
+}
+
+/* The statement has passed all checks, and goes to the catalog next. */
+static struct err *
+settle(struct gw_stmt *stmt, struct arena *a)
+{
+	struct gw_portal *p = CONTAINER(stmt, struct gw_portal, stmt);
+	struct gw_session *s = p->session;
+	bool open, wrote = gw_overlay_bytes(s->overlay) > 0;
+	/* Cursors go on, and do not show what was written after them. */
+	struct err *e = gw_session_keep_rows(s, p, true);
+
+	if (!e)
+		e = gw_txn_name_part(s, p->arena);
+	if (!e)
+		e = commit_writes(s, p, &open);
+	if (e)
+		return err_copy(a, e);
+	begin_anew(s);
+	stmt->locks = s->locks;
+	p->committed = wrote;
+	if (!s->txn_stays && !s->implicit) {
+		s->txn_stays = true;
+		tell_that_it_stays(s, p);
+	}
+	return gw_txn_name_again(s, stmt, a);
+}
+
+void
+gw_txn_definition(struct gw_session *s, struct gw_portal *p)
+{
+	if (s->txn == GW_TXN_IDLE || !defines(p->st->stmt))
+		return;
+	ASSERT(!s->atomic); /* gw_txn_may_run */
+	p->stmt.settle = settle;
+}
+
+/* ---- savepoints ---- */
+
+#define STAYS                                                                  \
+	"changes of definitions, and what was written before them, are not "   \
+	"rolled back"
+
+static void
+drop_savepoints_from(struct gw_session *s, struct list *from)
+{
+	while (from != &s->savepoints) {
+		struct list *next = from->next;
+
+		list_del(from);
+		list_push(&s->free_savepoints, from);
+		s->n_savepoints--;
+		from = next;
+	}
+	if (!s->n_savepoints)
+		gw_settings_unmark(s->settings);
+}
+
+static struct gw_savepoint *
+find_savepoint(struct gw_session *s, const char *name)
+{
+	for (struct list *n = s->savepoints.prev; n != &s->savepoints;
+	     n = n->prev) {
+		struct gw_savepoint *sp =
+		    LIST_ENTRY(n, struct gw_savepoint, link);
+
+		if (strcmp(sp->name, name) == 0)
+			return sp;
+	}
+	return NULL;
+}
+
+static struct err *
+need_block(struct gw_session *s, struct gw_portal *p, const char *verb)
+{
+	if (s->txn != GW_TXN_IDLE && !s->implicit)
+		return NULL;
+	return ERR(p->arena, ERRCODE_NO_ACTIVE_SQL_TRANSACTION,
+	    "%s can only be used in transaction blocks", verb);
+}
+
+static struct err *
+savepoint(struct gw_session *s, struct gw_portal *p, const char *name)
+{
+	struct gw_savepoint *sp;
+	struct list *n;
+
+	TRY(need_block(s, p, "SAVEPOINT"));
+	if (s->n_savepoints >= GW_SAVEPOINTS_MAX)
+		return ERR(p->arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
+		    "too many savepoints in one transaction");
+	n = list_pop(&s->free_savepoints);
+	sp = n ? LIST_ENTRY(n, struct gw_savepoint, link)
+	       : NEW(s->arena, struct gw_savepoint);
+	/* The grammar cuts identifiers to 63 bytes. */
+	snprintf(sp->name, sizeof sp->name, "%s", name);
+	sp->stays = s->txn_stays;
+	sp->read_only = gw_settings_derived(s->settings)->read_only;
+	sp->mark = gw_overlay_mark(s->overlay);
+	sp->settings = gw_settings_mark(s->settings);
+	sp->portals = s->portals_made;
+	sp->locks = gw_rowlocks_savepoint(s->locks);
+	sp->columns = s->columns.n;
+	list_push(&s->savepoints, &sp->link);
+	s->n_savepoints++;
+	return NULL;
+}
+
+/* Other settings stay; READ ONLY was said of the part that ends here. */
+static struct err *
+release(struct gw_session *s, struct gw_portal *p, struct gw_savepoint *sp)
+{
+	if (gw_settings_derived(s->settings)->read_only && !sp->read_only)
+		TRY(gw_setting_set(s->settings, p->arena,
+		    "transaction_read_only", "off", GW_SET_LOCAL));
+	drop_savepoints_from(s, &sp->link);
+	return NULL;
+}
+
+static struct err *
+to_savepoint(
+    struct gw_session *s, struct gw_portal *p, const char *name, bool rollback)
+{
+	struct gw_savepoint *sp;
+
+	TRY(need_block(
+	    s, p, rollback ? "ROLLBACK TO SAVEPOINT" : "RELEASE SAVEPOINT"));
+	sp = find_savepoint(s, name);
+	if (!sp)
+		return ERR(p->arena, ERRCODE_INVALID_SAVEPOINT_SPECIFICATION,
+		    "savepoint \"%s\" does not exist", name);
+	if (!rollback)
+		return release(s, p, sp);
+	drop_savepoints_from(s, sp->link.next);
+	gw_session_drop_newer(s, p, sp->portals);
+	gw_overlay_cut(s->overlay, sp->mark);
+	gw_txn_columns_cut(s, sp->columns);
+	gw_rowlocks_back(s->locks, sp->locks);
+	gw_settings_back(s->settings, sp->settings);
+	if (s->txn_stays && !sp->stays)
+		gw_session_warn(s, p->arena, ERRCODE_WARNING, STAYS);
+	s->txn = GW_TXN_BLOCK;
+	return NULL;
+}
+
+/* ---- blocks ---- */
+
+/* A transaction that is under way does not become another kind of one. */
+static struct err *
+check_atomic(
+    struct gw_session *s, struct gw_portal *p, const struct sql_transaction *t)
+{
+	if (!t->atomic || s->txn == GW_TXN_IDLE)
+		return NULL;
+	return ERR(p->arena, ERRCODE_ACTIVE_SQL_TRANSACTION,
+	    "BEGIN ATOMIC cannot run inside a transaction block");
+}
+
+/* As the settings have them now, or (`whose` is "default_") for new ones. */
+static void
+read_properties(
+    struct gw_session *s, struct arena *a, const char *whose, struct kind *k)
+{
+	for (size_t i = 0; i < N_PROPERTIES; i++)
+		k->properties[i] =
+		    arena_strdup(a, gw_setting_get(s->settings,
+					arena_printf(a, "%stransaction_%s",
+					    whose, properties[i])));
+}
+
+static struct err *
+start(struct gw_session *s, struct gw_portal *p, const struct kind *k)
+{
+	keep_writes(s, k);
+	gw_settings_txn_begin(s->settings);
+	s->txn = GW_TXN_BLOCK;
+	s->txn_start_us = p->ex.statement_us;
+	s->txn_stays = false;
+	for (size_t i = 0; i < N_PROPERTIES; i++)
+		TRY(gw_setting_set(s->settings, p->arena,
+		    arena_printf(p->arena, "transaction_%s", properties[i]),
+		    k->properties[i], GW_SET_LOCAL));
+	return NULL;
+}
+
+static struct err *
+begin(
+    struct gw_session *s, struct gw_portal *p, const struct sql_transaction *t)
+{
+	const struct sql_txn_modes *m = &t->modes;
+	struct kind k = {0};
+
+	TRY(check_atomic(s, p, t));
+	if (s->implicit) {
+		/* What the string did before is part of it. */
+		TRY(gw_txn_modes(s, p->arena, m));
+		s->implicit = false;
+		return NULL;
+	}
+	if (s->txn != GW_TXN_IDLE) {
+		gw_session_warn(s, p->arena, ERRCODE_ACTIVE_SQL_TRANSACTION,
+		    "there is already a transaction in progress");
+		TRY(gw_txn_modes(s, p->arena, m));
+		return NULL;
+	}
+	k.atomic = t->atomic;
+	if (t->n_pins)
+		TRY(gw_pins_new(
+		    p->arena, &p->env, p->plan->prepared, p->params, &k.pins));
+	read_properties(s, p->arena, "default_", &k);
+	TRY(start(s, p, &k));
+	TRY(gw_txn_modes(s, p->arena, m));
+	return NULL;
+}
+
+/* Portals that a client opened end with the transaction; the one that runs this
+ * very statement frees itself. */
+static void
+end_block(struct gw_session *s, const struct gw_portal *p, bool committed)
+{
+	end_writes(s, committed);
+	gw_session_drop_portals(s, p, false);
+	drop_savepoints_from(s, s->savepoints.next);
+	gw_settings_txn_end(s->settings, committed);
+	s->txn = GW_TXN_IDLE;
+	s->implicit = false;
+}
+
+static struct err *
+check_chain(
+    struct gw_session *s, struct gw_portal *p, const struct sql_transaction *t)
+{
+	if (!t->chain)
+		return NULL;
+	return need_block(s, p,
+	    t->kind == SQL_TXN_COMMIT ? "COMMIT AND CHAIN"
+				      : "ROLLBACK AND CHAIN");
+}
+
+static struct err *
+finish(
+    struct gw_session *s, struct gw_portal *p, const struct sql_transaction *t)
+{
+	bool commit = t->kind == SQL_TXN_COMMIT && s->txn != GW_TXN_FAILED;
+	bool failed = s->txn == GW_TXN_FAILED, open = true;
+	struct kind k = {.atomic = s->atomic};
+	struct err *e = NULL;
+
+	TRY(check_chain(s, p, t));
+	if (s->txn == GW_TXN_IDLE || s->implicit)
+		gw_session_warn(s, p->arena, ERRCODE_NO_ACTIVE_SQL_TRANSACTION,
+		    "there is no transaction in progress");
+	if (s->txn == GW_TXN_IDLE)
+		return NULL;
+	p->spent = true;
+	if (commit)
+		e = gw_session_keep_rows(s, p, false);
+	if (commit && !e)
+		e = gw_txn_name_whole(s, p->arena);
+	if (commit && !e)
+		e = commit_writes(s, p, &open);
+	if (e && open && s->atomic)
+		return e;
+	if (!commit && s->txn_stays)
+		gw_session_warn(s, p->arena, ERRCODE_WARNING, STAYS);
+	if (failed && t->kind == SQL_TXN_COMMIT)
+		p->tag = arena_strdup(p->arena, "ROLLBACK");
+	if (t->chain) {
+		k.pins = s->pins ? gw_pins_copy(p->arena, s->pins) : NULL;
+		read_properties(s, p->arena, "", &k);
+	}
+	end_block(s, p, commit && !e);
+	TRY(e);
+	return t->chain ? start(s, p, &k) : NULL;
+}
+
+struct err *
+gw_txn_statement(struct gw_session *s, struct gw_portal *p)
+{
+	const struct sql_transaction *t = &p->st->stmt->u.txn;
+
+	switch (t->kind) {
+	case SQL_TXN_BEGIN:
+	case SQL_TXN_START:
+		return begin(s, p, t);
+	case SQL_TXN_COMMIT:
+	case SQL_TXN_ROLLBACK:
+		return finish(s, p, t);
+	case SQL_TXN_SAVEPOINT:
+		return savepoint(s, p, t->name);
+	case SQL_TXN_RELEASE:
+		return to_savepoint(s, p, t->name, false);
+	case SQL_TXN_ROLLBACK_TO:
+		return to_savepoint(s, p, t->name, true);
+	case SQL_TXN_PREPARE:
+		return refused(p, "PREPARE TRANSACTION");
+	case SQL_TXN_COMMIT_PREPARED:
+		return refused(p, "COMMIT PREPARED");
+	case SQL_TXN_ROLLBACK_PREPARED:
+		return refused(p, "ROLLBACK PREPARED");
+	}
+	UNREACHABLE();
+}

@@ -1,0 +1,23 @@
+/* The relations about the cluster, each with its columns and its source. */
+#ifndef GATEWAY_SYSVIEW_VIRTUAL_INT_H
+#define GATEWAY_SYSVIEW_VIRTUAL_INT_H
+
+#include "gateway/sysview/virtual.h"
+
+#define GW_COLUMNS(a) (a), (uint32_t)(sizeof(a) / sizeof *(a))
+
+extern const struct sql_virtual gw_virtual_groups;
+extern const struct sql_virtual gw_virtual_transactions;
+extern const struct sql_virtual gw_virtual_transitions;
+extern const struct sql_virtual gw_virtual_txnlog;
+
+/* __fkref__CHILD__CONSTRAINT, found where the child is; NULL: no such foreign
+ * key. */
+const struct sql_virtual *gw_virtual_fkref(
+    struct arena *a, const struct sql_env *env, const struct sql_name *name);
+
+struct val gw_virtual_number(uint64_t n);
+/* How long ago that stamp was, in milliseconds; NULL for none. */
+struct val gw_virtual_age(const struct gw_stmt *s, cl_stamp since);
+
+#endif

@@ -1,0 +1,582 @@
+#include "gateway/txn/commit.h"
+
+#include "base/map.h"
+#include "base/mutate.h"
+#include "expr/table.h"
+#include "gateway/kv/rowlocks.h"
+#include "gateway/kv/source.h"
+#include "gateway/kv/transact.h"
+#include "gateway/txn/fence.h"
+#include "gateway/worker/route.h"
+#include "gateway/worker/worker.h"
+#include "sql/unique.h"
+
+#include <stdlib.h>
+
+/* ---- sharing out ---- */
+
+/* A part while it is gathered. */
+struct group {
+	uint32_t placement;
+	uint16_t slot;
+	const struct gw_change **changes;
+	uint32_t n, cap;
+	uint32_t n_tables; /* changes come by table */
+};
+
+struct sharing {
+	struct gw_stmt *stmt;
+	struct arena *arena;
+	struct map *by_key;
+	struct group **groups;
+	uint32_t n, cap;
+	struct err *err;
+};
+
+static struct group *
+group_of(struct sharing *sh, const struct gw_route *to)
+{
+	struct {
+		uint32_t placement, slot;
+	} key = {to->placement, to->slot};
+	struct group *g = map_get(sh->by_key, MAP_KEY(&key));
+
+	if (g)
+		return g;
+	g = NEW(sh->arena, struct group);
+	g->placement = to->placement;
+	g->slot = to->slot;
+	map_put(sh->by_key, MAP_KEY(&key), g);
+	sh->groups = arena_more(
+	    sh->arena, sh->groups, sh->n, &sh->cap, sizeof *sh->groups);
+	sh->groups[sh->n++] = g;
+	return g;
+}
+
+/* The groups of a table that was dropped may be gone, too. */
+static struct err *
+unplaced(
+    struct sharing *sh, const struct cl_catalog *now, const struct cl_table *t)
+{
+	if (!cl_placement_gone(now, t->placement))
+		return gw_stmt_unreached(sh->stmt, sh->arena,
+		    "The catalog knows no group for a row.");
+	return ERR(sh->arena, ERRCODE_UNDEFINED_TABLE,
+	    "table \"%.*s\" was dropped since the transaction wrote to it",
+	    STR_FMT(t->name));
+}
+
+static void
+share_ev(void *arg, const struct gw_change *c)
+{
+	struct sharing *sh = arg;
+	const struct cl_catalog *now =
+	    gw_catalog_now(sh->stmt->worker->catalog);
+	const struct cl_table *t = cl_catalog_table(now, c->table->t->id);
+	struct gw_route to;
+	struct group *g;
+
+	if (sh->err)
+		return;
+	/* Where it lies now; of a dropped one, which nodes will say, where it
+	 * lay. */
+	if (!gw_route_row(now, t ? t : c->table->t, c->key, &to)) {
+		sh->err = unplaced(sh, now, c->table->t);
+		return;
+	}
+	g = group_of(sh, &to);
+	g->changes = arena_more(
+	    sh->arena, g->changes, g->n, &g->cap, sizeof *g->changes);
+	g->n_tables += !g->n || g->changes[g->n - 1]->table != c->table;
+	g->changes[g->n++] = c;
+}
+
+static struct str
+row_key(struct arena *a, const struct group *g, const struct gw_change *c)
+{
+	struct buf b;
+
+	buf_init(&b, a);
+	ex_table_row_key(&b, c->table->t, g->slot, c->key);
+	return buf_view(&b);
+}
+
+static void
+part_schemas(struct arena *a, const struct group *g, struct gw_commit_part *p)
+{
+	for (uint32_t i = 0; i < g->n; i++) {
+		const struct gw_overlay_table *t = g->changes[i]->table;
+		struct buf b;
+
+		/* A table that is not in the catalog has no version. */
+		if (!t->t->version || (i && g->changes[i - 1]->table == t))
+			continue;
+		buf_init(&b, a);
+		buf_be32(&b, t->t->id);
+		p->tables[p->msg.n_conds] = t;
+		p->msg.conds[p->msg.n_conds++] = (struct cl_cond){
+		    CL_COND_SCHEMA, buf_view(&b), t->t->version};
+	}
+	p->n_schemas = p->msg.n_conds;
+}
+
+static void
+part_change(struct gw_commit_part *p, const struct gw_change *c, struct str key)
+{
+	struct cl_propose *m = &p->msg;
+	enum cl_cond_kind kind = c->cond == GW_IF_STAMP     ? CL_COND_STAMP
+				 : c->cond == GW_IF_PRESENT ? CL_COND_PRESENT
+							    : CL_COND_ABSENT;
+	bool asks = c->cond != GW_IF_ANY;
+
+	if (c->cond == GW_IF_ABSENT && mutate("insert_condition_forgotten"))
+		asks = false;
+	if (c->cond == GW_IF_STAMP && mutate("stamp_condition_forgotten"))
+		asks = false;
+	if (c->cond == GW_IF_PRESENT && mutate("parent_lock_forgotten"))
+		asks = false;
+	p->relies |= c->cond == GW_IF_PRESENT;
+	if (asks) {
+		p->asked[m->n_conds - p->n_schemas] = c;
+		m->conds[m->n_conds++] =
+		    (struct cl_cond){(uint8_t)kind, key, c->stamp};
+	}
+	if (c->idle && !c->locked)
+		return;
+	if (c->idle) {
+		p->n_touched++;
+		m->writes[m->n_writes++] =
+		    (struct cl_write){CL_WRITE_TOUCH, key, STR_NONE};
+		return;
+	}
+	m->writes[m->n_writes++] = (struct cl_write){
+	    c->value.len ? CL_WRITE_PUT : CL_WRITE_DELETE, key, c->value};
+}
+
+static struct err *
+part_of(struct arena *a, const struct group *g, struct gw_fence *fence,
+    struct gw_commit_part *p)
+{
+	p->msg.placement = g->placement;
+	p->msg.slot = g->slot;
+	p->msg.conds = NEW_N(a, struct cl_cond, (size_t)g->n + g->n_tables);
+	p->msg.writes = NEW_N(a, struct cl_write, g->n);
+	p->asked = NEW_N(a, const struct gw_change *, g->n);
+	p->tables = NEW_N(a, const struct gw_overlay_table *, g->n_tables);
+	part_schemas(a, g, p);
+	for (uint32_t i = 0; i < g->n; i++) {
+		struct str key = row_key(a, g, g->changes[i]);
+		bool fenced;
+
+		part_change(p, g->changes[i], key);
+		TRY(gw_fence_add(fence, g->changes[i], &fenced));
+		if (fenced && !p->fenced)
+			p->fenced = NEW_N(a, struct cl_write, g->n);
+		if (fenced)
+			p->fenced[p->n_fenced++] =
+			    (struct cl_write){CL_WRITE_LOCK, key, STR_NONE};
+	}
+	return NULL;
+}
+
+/* How well the part's group would do as the one that decides. All rows of the
+ * transaction stay locked while that has no majority: so one with most copies.
+ * And it locks its keys before the others prepare theirs: if that is where the
+ * parents are, whoever looks for children behind a lock on a parent never waits
+ * for one that waits for the same lock. */
+static uint32_t
+fitness(const struct cl_catalog *c, const struct gw_commit_part *p)
+{
+	const struct cl_placement *at =
+	    cl_catalog_placement(c, p->msg.placement);
+	uint32_t members[CL_COPIES_MAX];
+
+	return (at ? cl_slot_to(&at->slots[p->msg.slot], members) : 0) * 2 +
+	       p->relies;
+}
+
+/* The first part's group decides. */
+static void
+choose_coordinator(struct gw_commit *c, const struct cl_catalog *now)
+{
+	struct gw_commit_part part;
+	size_t i = 0;
+
+	for (size_t k = 1; k < c->n; k++)
+		if (fitness(now, &c->parts[k]) > fitness(now, &c->parts[i]))
+			i = k;
+	part = c->parts[i];
+	memmove(&c->parts[1], &c->parts[0], i * sizeof part);
+	c->parts[0] = part;
+}
+
+struct err *
+gw_commit_parts(struct gw_stmt *s, struct arena *parent,
+    const struct sql_env *env, struct gw_overlay_view v, struct gw_commit *out)
+{
+	struct arena *a = arena_new(parent, "commit");
+	struct sharing sh = {.stmt = s, .arena = a, .by_key = map_new(a)};
+	uint32_t writes = 0;
+
+	*out = (struct gw_commit){.env = env};
+	/* It grows with the write set. */
+	arena_spill(a, &s->worker->conf->spill);
+	gw_overlay_each(v, share_ev, &sh);
+	TRY(sh.err);
+	out->parts = NEW_N(a, struct gw_commit_part, sh.n + 1);
+	out->fence = gw_fence_new(s, a, env->ex, v);
+	for (; out->n < sh.n; out->n++) {
+		TRY(part_of(
+		    a, sh.groups[out->n], out->fence, &out->parts[out->n]));
+		writes += out->parts[out->n].msg.n_writes -
+			  out->parts[out->n].n_touched;
+	}
+	choose_coordinator(out, gw_catalog_now(s->worker->catalog));
+	/* What was only relied on matters to nobody. */
+	if (!writes)
+		out->n = 0;
+	return NULL;
+}
+
+/* ---- what came of it ---- */
+
+#define NOTHING_HINT "Nothing was applied; run the transaction again."
+
+/* The key columns of the row that an INSERT would have made. */
+static struct err *
+duplicate(struct arena *a, const struct sql_env *env, const struct gw_change *c)
+{
+	const struct cl_table *t = c->table->t;
+	struct val *vals = NEW_N(a, struct val, t->n_columns + 1);
+	uint32_t *ids = NEW_N(a, uint32_t, t->n_columns + 1);
+
+	for (uint32_t i = 0; i < t->n_columns; i++)
+		ids[i] = t->columns[i].id;
+	TRY(ex_table_read_stored(
+	    a, t, c->key, c->value, ids, t->n_columns, vals));
+	return t->index ? sql_unique_error(a, env, t, vals)
+			: sql_duplicate_error(a, env, t, vals);
+}
+
+/* Rows come in the order of the conditions; *row: the next one of them. */
+static const struct gw_change *
+first_taken(const struct gw_commit_part *p, const struct cl_proposed *answer,
+    uint32_t *row)
+{
+	for (uint32_t i = p->n_schemas;
+	     i < p->msg.n_conds && *row < answer->n_rows; i++) {
+		if (!str_eq(p->msg.conds[i].key, answer->rows[*row].key))
+			continue;
+		if (p->asked[i - p->n_schemas]->cond == GW_IF_ABSENT)
+			return p->asked[i - p->n_schemas];
+		++*row;
+	}
+	return NULL;
+}
+
+/* Changes with a condition of one kind, in the order in which they were made.
+ */
+struct asked {
+	const struct gw_change **items;
+	size_t n;
+};
+
+static int
+by_seq(const void *a, const void *b)
+{
+	const struct gw_change *const *x = a, *const *y = b;
+
+	return (*x)->seq < (*y)->seq ? -1 : (*x)->seq > (*y)->seq;
+}
+
+static struct asked
+asked_of(
+    struct arena *a, const struct gw_commit *commit, enum gw_change_cond cond)
+{
+	struct asked in = {0};
+	size_t n = 1;
+
+	for (size_t i = 0; i < commit->n; i++)
+		n += commit->parts[i].msg.n_conds - commit->parts[i].n_schemas;
+	in.items = NEW_N(a, const struct gw_change *, n);
+	for (size_t i = 0; i < commit->n; i++) {
+		const struct gw_commit_part *p = &commit->parts[i];
+
+		for (uint32_t k = 0; k < p->msg.n_conds - p->n_schemas; k++)
+			if (p->asked[k]->cond == cond)
+				in.items[in.n++] = p->asked[k];
+	}
+	qsort(in.items, in.n, sizeof *in.items, by_seq);
+	return in;
+}
+
+/* The first of n changes of one table whose condition is false now. */
+static const struct gw_change *
+first_of_table(struct gw_stmt *s, struct arena *a,
+    const struct gw_change *const *c, size_t n)
+{
+	struct sql_source *src = gw_source_new(a, s);
+	struct sql_scan_req what = {.table = c[0]->table->t};
+	struct sql_row *rows = NEW_N(a, struct sql_row, n);
+	struct str *keys = NEW_N(a, struct str, n);
+	bool *found = NEW_N(a, bool, n);
+
+	for (size_t i = 0; i < n; i++)
+		keys[i] = c[i]->key;
+	/* That they are not to be had now is not the error to give. */
+	if (src->ops->get(src, a, &what, keys, n, rows, found))
+		return NULL;
+	for (size_t i = 0; i < n; i++)
+		if (c[i]->cond == GW_IF_STAMP
+			? !found[i] || rows[i].stamp != c[i]->stamp
+			: found[i])
+			return c[i];
+	return NULL;
+}
+
+/* Of all before `end`, which may be NULL. */
+static const struct gw_change *
+first_false(struct gw_stmt *s, struct arena *a, const struct asked *in,
+    const struct gw_change *end)
+{
+	const struct gw_change *first = NULL;
+
+	for (size_t i = 0, next; i < in->n && !first; i = next) {
+		for (next = i + 1; next < in->n; next++)
+			if (in->items[next]->table != in->items[i]->table)
+				break;
+		if (in->items[i] == end)
+			break;
+		first = first_of_table(s, a, &in->items[i], next - i);
+	}
+	return first;
+}
+
+/* The INSERT whose key is taken, or NULL. An answer names those of one group at
+ * most, and none when it is the kept one of an earlier send; a client expects
+ * the first that it made. Where rows were changed by others, or came where ON
+ * CONFLICT had found none, nothing is called taken: it may be so by such a row.
+ */
+static const struct gw_change *
+taken(struct gw_stmt *s, struct arena *a, const struct gw_commit *commit,
+    const struct cl_proposed *answer)
+{
+	const struct gw_change *named = NULL, *first;
+	struct asked rows = asked_of(a, commit, GW_IF_STAMP);
+	struct asked gaps = asked_of(a, commit, GW_IF_STILL_ABSENT);
+	struct asked inserts = asked_of(a, commit, GW_IF_ABSENT);
+	uint32_t row = 0;
+
+	for (size_t i = 0; i < commit->n && !named && answer->n_rows; i++)
+		named = first_taken(&commit->parts[i], answer, &row);
+	if ((answer->n_rows && !named) || first_false(s, a, &rows, NULL) ||
+	    first_false(s, a, &gaps, NULL))
+		return NULL;
+	first = first_false(s, a, &inserts, named);
+	return first ? first : named;
+}
+
+static struct err *
+end_false(struct gw_stmt *s, struct arena *a, const struct gw_commit *commit,
+    const struct cl_proposed *answer)
+{
+	const struct gw_change *c = taken(s, a, commit, answer);
+
+	return c ? err_hint(duplicate(a, commit->env, c), NOTHING_HINT)
+		 : gw_reads_changed(a);
+}
+
+struct err *
+gw_commit_retry(struct arena *a, const char *why, const char *detail)
+{
+	struct err *e =
+	    ERR(a, ERRCODE_SERIALIZATION_FAILURE, "could not commit: %s", why);
+
+	if (detail)
+		err_detail(e, "%s", detail);
+	return err_hint(e, NOTHING_HINT);
+}
+
+/* Something else is in the place of what nodes call a dropped table: the
+ * transaction may run again, with that. */
+static bool
+is_replaced(struct gw_stmt *s, const struct gw_commit *c)
+{
+	struct gw_catalog *catalog = s->worker->catalog;
+	bool replaced = false;
+
+	/* The nodes know more than this gateway. */
+	(void)gw_catalog_confirm(catalog, s->deadline_us);
+	for (size_t i = 0; i < c->n; i++)
+		for (uint32_t k = 0; k < c->parts[i].n_schemas; k++) {
+			const struct cl_table *t = c->parts[i].tables[k]->t;
+			const struct cl_catalog *now = gw_catalog_now(catalog);
+
+			if (cl_catalog_table(now, t->id))
+				continue;
+			if (!cl_table_replaced(now, t))
+				return false;
+			replaced = true;
+		}
+	return replaced;
+}
+
+/* Surely not applied. What only the user can mend keeps its name, and so does
+ * what the user asked for. */
+static struct err *
+end_failed(struct gw_stmt *s, struct arena *a, const struct gw_commit *c,
+    const struct err *e)
+{
+	if (err_is(e, ERRCODE_CANNOT_CONNECT_NOW))
+		return gw_commit_retry(a, e->message, e->detail);
+	if (err_is(e, ERRCODE_SERIALIZATION_FAILURE) ||
+	    (err_is(e, ERRCODE_UNDEFINED_TABLE) && is_replaced(s, c)))
+		return gw_commit_retry(a,
+		    "a table was changed since the transaction wrote to it",
+		    NULL);
+	return err_hint(err_copy(a, e), "%s",
+	    err_is(e, ERRCODE_LOCK_NOT_AVAILABLE) ? NOTHING_HINT
+						  : "Nothing was applied.");
+}
+
+static struct err *
+end_lost(struct arena *a, const struct err *e)
+{
+	struct err *out = ERR(a, ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN,
+	    "the outcome of COMMIT is unknown");
+
+	if (e->detail)
+		err_detail(out, "%s", e->detail);
+	return err_hint(out,
+	    "All of the transaction may have been applied, or nothing: look "
+	    "before running it again.");
+}
+
+/* ---- carrying it out ---- */
+
+/* Row locks of the transaction are known by its age. */
+static struct gw_transact
+transact_of(const struct gw_stmt *s, struct arena *a, const struct gw_commit *c,
+    const char *unknown_sqlstate)
+{
+	struct gw_transact_part *parts =
+	    NEW_N(a, struct gw_transact_part, c->n);
+	struct gw_transact_part *first =
+	    NEW_N(a, struct gw_transact_part, c->n);
+	uint32_t n_first = 0;
+
+	for (size_t i = 0; i < c->n; i++) {
+		const struct gw_commit_part *p = &c->parts[i];
+		const struct cl_propose *m = &p->msg;
+
+		parts[i] = (struct gw_transact_part){m->placement, m->slot,
+		    m->conds, m->n_conds, m->writes, m->n_writes};
+		if (p->n_fenced)
+			first[n_first++] =
+			    (struct gw_transact_part){.placement = m->placement,
+				.slot = m->slot,
+				.writes = p->fenced,
+				.n_writes = p->n_fenced};
+	}
+	return (struct gw_transact){.parts = parts,
+	    .n_parts = (uint32_t)c->n,
+	    .first = first,
+	    .n_first = n_first,
+	    .look = {gw_fence_look, c->fence},
+	    .look_again = {c->reads ? gw_reads_look : NULL, c->reads},
+	    .looks_at = (c->reads ? gw_reads_bytes(c->reads) : 0) +
+			(n_first ? gw_fence_bytes(c->fence) : 0),
+	    .age = s->locks ? gw_rowlocks_age(s->locks) : 0,
+	    .unknown_sqlstate = unknown_sqlstate};
+}
+
+static void
+carry_out(struct gw_stmt *s, struct arena *a, const struct gw_commit *c,
+    struct gw_transact *t)
+{
+	gw_transact_run(s, a, t);
+	for (size_t i = 0; t->outcome == GW_END_APPLIED && i < c->n; i++)
+		s->applied += c->parts[i].msg.n_writes;
+}
+
+/* Nothing was applied, and nothing is wrong with it: the tables are what they
+ * were, in other groups. */
+static bool
+has_moved(struct gw_stmt *s, struct gw_commit *c, const struct gw_transact *t)
+{
+	const struct cl_catalog *now = gw_catalog_now(s->worker->catalog);
+
+	c->moved = false;
+	if (t->outcome != GW_END_STALE ||
+	    world_mono_us(s->worker->world) >= s->deadline_us)
+		return false;
+	for (size_t i = 0; i < c->n; i++) {
+		const struct gw_commit_part *p = &c->parts[i];
+
+		for (uint32_t k = 0; k < p->n_schemas; k++) {
+			const struct cl_table *x =
+			    cl_catalog_table(now, p->tables[k]->t->id);
+
+			if (!x || x->version != p->tables[k]->t->version)
+				return false;
+			c->moved |= x->placement != p->msg.placement;
+		}
+	}
+	if (c->moved)
+		s->stale = false;
+	return c->moved;
+}
+
+struct err *
+gw_commit_run(
+    struct gw_stmt *s, struct arena *a, struct gw_commit *c, bool *open)
+{
+	struct gw_transact t;
+
+	*open = true;
+	if (c->n == 0)
+		return NULL;
+	*open = false;
+	t = transact_of(s, a, c, ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN);
+	carry_out(s, a, c, &t);
+	if (has_moved(s, c, &t))
+		return NULL;
+	switch (t.outcome) {
+	case GW_END_APPLIED:
+		return NULL;
+	case GW_END_FALSE:
+		return end_false(s, a, c, t.answer);
+	case GW_END_STALE:
+	case GW_END_FAILED:
+		return end_failed(s, a, c, t.err);
+	case GW_END_LOST:
+		return end_lost(a, t.err);
+	case GW_DO_SEND:
+	case GW_DO_PAUSE:
+		break;
+	}
+	UNREACHABLE();
+}
+
+struct err *
+gw_commit_statement(
+    struct gw_stmt *s, struct arena *a, struct gw_commit *c, bool *lost)
+{
+	const struct gw_change *dup;
+	struct gw_transact t;
+
+	*lost = false;
+	if (c->n == 0)
+		return NULL;
+	t = transact_of(s, a, c, NULL);
+	carry_out(s, a, c, &t);
+	if (t.outcome == GW_END_APPLIED || has_moved(s, c, &t))
+		return NULL;
+	if (t.outcome == GW_END_STALE && is_replaced(s, c))
+		return gw_reads_changed(a); /* it is bound again */
+	if (t.outcome != GW_END_FALSE)
+		return err_copy(a, t.err);
+	dup = taken(s, a, c, t.answer);
+	*lost = !dup;
+	return dup ? duplicate(a, c->env, dup) : NULL;
+}

@@ -1,0 +1,62 @@
+/* COMMIT of a transaction's write set. */
+#ifndef GATEWAY_TXN_COMMIT_H
+#define GATEWAY_TXN_COMMIT_H
+
+#include "gateway/kv/propose.h"
+#include "gateway/txn/overlay.h"
+#include "gateway/txn/reads.h"
+#include "sql/sql.h"
+
+/* What one group is to do: its conditions and writes, by placement and slot. */
+struct gw_commit_part {
+	struct cl_propose msg; /* placement, slot, conds, writes */
+	/* Of the row conditions, in their order; those of schemas come first.
+	 */
+	const struct gw_change **asked;
+	/* Those name these tables. */
+	const struct gw_overlay_table **tables;
+	uint32_t n_schemas;
+	/* Keys that go and that foreign keys refer to: locked first. */
+	struct cl_write *fenced;
+	uint32_t n_fenced;
+	bool relies;        /* on rows that have to be there */
+	uint32_t n_touched; /* of the writes: rows that stay as they are */
+};
+struct gw_commit {
+	const struct sql_env *env;
+	struct gw_commit_part *parts; /* of one group each */
+	size_t n;
+	struct gw_fence *fence;
+	/* By the caller: what is to be looked at again; or NULL. */
+	struct gw_reads *reads;
+	/* After it was run without an error: nothing was applied, for a table
+	 * is in other groups by now. The parts are to be made anew. */
+	bool moved;
+};
+
+/* Shares the write set out over the groups that the newest catalog names, in
+ * `a`. 57P03 when it knows none for a row. */
+struct err *gw_commit_parts(struct gw_stmt *s, struct arena *a,
+    const struct sql_env *env, struct gw_overlay_view v, struct gw_commit *out);
+
+/* 40001: surely nothing was applied, and another try is worth it. detail may be
+ * NULL. */
+struct err *gw_commit_retry(
+    struct arena *a, const char *why, const char *detail);
+
+/* Carries the parts out, all or nothing, whatever their size. *open: nothing
+ * was sent, and the transaction may go on. Errors: 23505 or 40001 when a
+ * condition is false, 40001 when it surely was not applied for want of a
+ * leader, or for other transactions; 08007 when nobody knows. */
+struct err *gw_commit_run(
+    struct gw_stmt *s, struct arena *a, struct gw_commit *c, bool *open);
+
+/* The same for a statement that is a transaction by itself. *lost: nothing was
+ * applied, since a row is not what the statement saw; it may look again. Errors
+ * are those of a statement: 23505, 40003 when nobody knows, 57P03. */
+struct err *gw_commit_statement(
+    struct gw_stmt *s, struct arena *a, struct gw_commit *c, bool *lost);
+#define GW_BIT_BY_BIT_HINT                                                     \
+	"SET skaidb.statement_atomicity = off applies a statement bit by bit."
+
+#endif

@@ -1,0 +1,198 @@
+#include "gateway/txn/fence.h"
+
+#include "base/map.h"
+#include "base/mutate.h"
+#include "expr/table.h"
+#include "gateway/kv/source.h"
+#include "gateway/worker/worker.h"
+#include "sql/foreign.h"
+
+/* The foreign keys that refer to rows of one table. */
+struct fenced_table {
+	uint32_t n;
+	struct sql_foreign **keys;
+};
+
+/* A key that goes, and one of those that may refer to it. */
+struct item {
+	const struct sql_foreign *k;
+	struct str key;
+};
+
+struct gw_fence {
+	struct gw_stmt *stmt;
+	const struct ex_env *ex;
+	struct arena *arena;
+	struct gw_overlay_view view;
+	struct cl_catalog *catalog;
+	struct map *tables;
+	struct item *items;
+	uint32_t n, cap;
+};
+
+struct gw_fence *
+gw_fence_new(struct gw_stmt *s, struct arena *a, const struct ex_env *ex,
+    struct gw_overlay_view v)
+{
+	struct gw_fence *f = NEW(a, struct gw_fence);
+
+	f->stmt = s;
+	f->ex = ex;
+	f->arena = a;
+	f->view = v;
+	f->catalog = cl_catalog_ref(gw_catalog_now(s->worker->catalog));
+	cl_catalog_keep(f->catalog, a);
+	f->tables = map_new(a);
+	return f;
+}
+
+/* ---- what goes ---- */
+
+static struct err *
+table_of(struct gw_fence *f, uint32_t id, const struct fenced_table **out)
+{
+	struct fenced_table *t = map_get(f->tables, MAP_KEY(&id));
+	const struct cl_object *o;
+	uint32_t n = 0;
+	size_t at = 0;
+
+	*out = t;
+	if (t)
+		return NULL;
+	t = NEW(f->arena, struct fenced_table);
+	map_put(f->tables, MAP_KEY(&id), t);
+	*out = t;
+	while (cl_each(f->catalog, CL_FOREIGN, &at))
+		n++;
+	t->keys = NEW_N(f->arena, struct sql_foreign *, n + 1);
+	at = 0;
+	while ((o = cl_each(f->catalog, CL_FOREIGN, &at))) {
+		const struct cl_foreign *k = &o->u.foreign;
+
+		if ((k->key ? k->key : k->parent) == id)
+			TRY(sql_foreign_open(
+			    f->arena, f->ex, f->catalog, k, &t->keys[t->n++]));
+	}
+	return NULL;
+}
+
+static void
+add(struct gw_fence *f, const struct sql_foreign *k, struct str key)
+{
+	f->items =
+	    arena_more(f->arena, f->items, f->n, &f->cap, sizeof *f->items);
+	f->items[f->n++] = (struct item){k, key};
+}
+
+struct err *
+gw_fence_add(struct gw_fence *f, const struct gw_change *c, bool *fenced)
+{
+	const struct fenced_table *t;
+
+	*fenced = false;
+	if (c->idle || c->value.len)
+		return NULL;
+	TRY(table_of(f, c->table->t->id, &t));
+	for (uint32_t i = 0; i < t->n; i++)
+		add(f, t->keys[i], c->key);
+	*fenced = t->n > 0;
+	return NULL;
+}
+
+/* A search of an index, in milliseconds, against a megabyte in a second. */
+#define LOOK_BYTES 4096u
+
+size_t
+gw_fence_bytes(const struct gw_fence *f)
+{
+	return (size_t)f->n * LOOK_BYTES;
+}
+
+/* ---- looking ---- */
+
+/* Does the child, which refers to a key that goes, still refer to it when the
+ * write set is done with it? That it is changed there may have another reason
+ * than this key: it may have come between the looks for two of its parents. */
+static struct err *
+refers(const struct gw_fence *f, const struct sql_foreign *k, struct arena *a,
+    const struct sql_row *child, bool *still)
+{
+	const struct gw_change *c =
+	    gw_overlay_find(f->view, k->child->id, child->key);
+	struct val *row, vals[CL_KEY_COLUMNS_MAX];
+	struct str was, is;
+
+	*still = !c;
+	if (!c || !c->value.len)
+		return NULL;
+	TRY(ex_table_read(a, c->table->t, child->key, c->value, k->f->columns,
+	    k->f->n_columns, vals));
+	row = NEW_N(a, struct val, k->child->n_columns + 1);
+	for (uint32_t i = 0; i < k->f->n_columns; i++)
+		row[k->at[i]] = vals[i];
+	TRY(sql_foreign_of_child(a, k, child->vals, &was));
+	TRY(sql_foreign_of_child(a, k, row, &is));
+	*still = str_eq(was, is);
+	return NULL;
+}
+
+/* Children that the write set leaves with one of the keys. */
+static struct err *
+others(const struct gw_fence *f, const struct sql_foreign *k, struct arena *a,
+    const struct sql_children_req *req, bool *found)
+{
+	struct sql_source *src = gw_source_new(a, f->stmt);
+	struct arena *row_arena = arena_new(a, "row");
+	struct sql_children *c = NULL;
+	struct err *e = sql_children_open(k, src, a, req, &c);
+	bool more = true;
+
+	while (!e && more && !*found) {
+		struct sql_row row;
+
+		arena_reset(row_arena);
+		e = sql_children_next(c, row_arena, &row, &more);
+		if (!e && more)
+			e = refers(f, k, row_arena, &row, found);
+	}
+	sql_children_close(c);
+	return e;
+}
+
+/* All keys that go and that one foreign key is about, from item `first` on. */
+static struct err *
+look_for(const struct gw_fence *f, uint32_t first, struct arena *a, bool *found)
+{
+	const struct sql_foreign *k = f->items[first].k;
+	struct str *keys = NEW_N(a, struct str, f->n - first);
+	uint32_t n = 0;
+
+	for (uint32_t i = first; i < f->n; i++)
+		if (f->items[i].k == k)
+			keys[n++] = f->items[i].key;
+	for (uint32_t at = 0; at < n && !*found;) {
+		struct sql_children_req req = {.keys = &keys[at],
+		    .n_keys = sql_children_most(&keys[at], n - at)};
+
+		TRY(others(f, k, a, &req, found));
+		at += req.n_keys;
+	}
+	return NULL;
+}
+
+struct err *
+gw_fence_look(void *fence, struct arena *a, bool *fine)
+{
+	struct gw_fence *f = fence;
+	struct map *looked = map_new(a);
+	bool found = false;
+
+	for (uint32_t i = 0; i < f->n && !found; i++) {
+		if (map_get(looked, MAP_KEY(&f->items[i].k)))
+			continue;
+		map_put(looked, MAP_KEY(&f->items[i].k), f);
+		TRY(look_for(f, i, a, &found));
+	}
+	*fine = !found;
+	return NULL;
+}

@@ -1,0 +1,27 @@
+/* What COMMIT sees to when rows go that foreign keys refer to.  The statement
+ * has looked for their children, but more may have come since.  So their keys
+ * are locked first: whoever commits a child has a shared lock on its parent's
+ * key meanwhile, and finds it gone afterwards.  Then, with nobody else on the
+ * way, it is looked again, for children of which the write set knows nothing.
+ */
+#ifndef GATEWAY_TXN_FENCE_H
+#define GATEWAY_TXN_FENCE_H
+
+#include "expr/type.h"
+#include "gateway/kv/staged.h"
+#include "gateway/txn/overlay.h"
+
+struct gw_fence;
+
+/* Of one write set, in `a`. */
+struct gw_fence *gw_fence_new(struct gw_stmt *s, struct arena *a,
+    const struct ex_env *ex, struct gw_overlay_view v);
+/* *fenced: the change takes away what others may refer to. */
+struct err *gw_fence_add(
+    struct gw_fence *f, const struct gw_change *c, bool *fenced);
+/* What looking for all these children takes, as if it was so many bytes. */
+size_t gw_fence_bytes(const struct gw_fence *f);
+/* For gw_transact.look: fine when there are no such children. */
+struct err *gw_fence_look(void *fence, struct arena *a, bool *fine);
+
+#endif

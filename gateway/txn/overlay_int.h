@@ -1,0 +1,42 @@
+/* The inside of the overlay's table source: overlay_source.c (reads),
+ * overlay_write.c (writes, and the COMMIT of a statement by itself). */
+#ifndef GATEWAY_TXN_OVERLAY_INT_H
+#define GATEWAY_TXN_OVERLAY_INT_H
+
+#include "gateway/kv/source_int.h"
+#include "gateway/txn/overlay_source.h"
+
+struct gw_overlay_source {
+	struct gw_source src; /* first: what serves any source serves it */
+	struct sql_source *cluster;
+	struct sql_source *below; /* the same, remembering what is read */
+	struct gw_overlay *overlay;
+	struct gw_overlay_view view; /* when the statement began */
+	struct gw_overlay_rules rules;
+	const struct sql_env *env;
+	struct gw_pinned *pinned; /* of tables met so far */
+	bool wrote; /* in an earlier call, what is not committed yet */
+};
+
+static inline bool
+gw_change_deletes(const struct gw_change *c)
+{
+	return c->value.len == 0;
+}
+
+struct gw_overlay_source *gw_overlay_source_of(struct sql_source *s);
+/* The table's part of the partition; NULL in a transaction without one. */
+struct err *gw_overlay_pinned(struct gw_overlay_source *os, struct arena *a,
+    const struct cl_table *t, const struct gw_pinned **out);
+/* COMMIT is to ask whether the row still has this stamp. Nobody whom `lock`
+ * keeps out may have been there meanwhile. */
+struct err *gw_overlay_rely(struct gw_overlay_source *os, struct arena *a,
+    const struct cl_table *t, const struct sql_row *row,
+    enum sql_row_lock lock);
+/* COMMIT is to ask whether the row is still there. */
+struct err *gw_overlay_stays(struct gw_overlay_source *os, struct arena *a,
+    const struct cl_table *t, const struct sql_row *row);
+struct err *gw_overlay_write(struct sql_source *s, struct arena *a,
+    struct sql_write *w, size_t n, bool last);
+
+#endif

@@ -1,0 +1,682 @@
+#include "gateway/txn/overlay_source.h"
+#include "cluster/key.h"
+
+#include "expr/index.h"
+#include "gateway/txn/overlay_int.h"
+#include "gateway/worker/access.h"
+#include "gateway/worker/worker.h"
+
+#include <stdlib.h>
+
+struct gw_overlay_source *
+gw_overlay_source_of(struct sql_source *s)
+{
+	return CONTAINER(gw_source_of(s), struct gw_overlay_source, src);
+}
+
+/* ---- the partition ---- */
+
+struct err *
+gw_overlay_pinned(struct gw_overlay_source *os, struct arena *a,
+    const struct cl_table *t, const struct gw_pinned **out)
+{
+	struct gw_pinned *p = os->pinned;
+	struct err *e;
+
+	*out = NULL;
+	/* Values of unique indexes go with rows, but may lie elsewhere. */
+	if (!os->rules.pins || t->index)
+		return NULL;
+	while (p && p->t != t)
+		p = p->next;
+	if (!p) {
+		e = gw_pins_table(
+		    os->rules.pins, os->src.arena, os->env, t, &p);
+		if (e)
+			return err_copy(a, e);
+		p->next = os->pinned;
+		os->pinned = p;
+	}
+	*out = p;
+	return NULL;
+}
+
+static struct err *
+overlay_reach(
+    struct sql_source *s, struct arena *a, const struct sql_bounds *what)
+{
+	struct gw_overlay_source *os = gw_overlay_source_of(s);
+	const struct gw_pinned *p;
+
+	TRY(gw_overlay_pinned(os, a, what->table, &p));
+	if (p)
+		TRY(gw_pins_reach(os->rules.pins, a, p, what));
+	return os->below->ops->reach ? os->below->ops->reach(os->below, a, what)
+				     : NULL;
+}
+
+/* The partition that a read has to stay in; NULL: none. */
+static struct err *
+confined(struct gw_overlay_source *os, struct arena *a,
+    const struct sql_scan_req *what, const struct gw_pinned **out)
+{
+	*out = NULL;
+	return what->anywhere ? NULL
+			      : gw_overlay_pinned(os, a, what->table, out);
+}
+
+/* ---- rows ---- */
+
+/* The row that a change leaves behind, if any and if it passes the filter. */
+static struct err *
+change_row(struct gw_overlay_source *os, struct arena *a,
+    const struct sql_scan_req *what, const struct gw_change *c,
+    struct sql_row *row, bool *found)
+{
+	struct gw_row_in in = {what, c->key, c->value, what->filter};
+
+	TRY(gw_source_row(&os->src, a, &in, row, found));
+	row->stamp = c->seq;
+	return NULL;
+}
+
+/* ---- by key ---- */
+
+struct getting {
+	struct gw_overlay_source *os;
+	struct arena *arena;
+	const struct sql_scan_req *what;
+	struct str *keys; /* what the overlay does not have */
+	size_t *at;
+	size_t n;
+	struct sql_row *rows;
+	bool *found;
+};
+
+static bool
+relies(const struct getting *g)
+{
+	return g->what->relies && g->os->rules.applied == GW_AT_COMMIT &&
+	       g->os->rules.validate;
+}
+
+static struct err *
+get_below(const struct getting *g)
+{
+	struct sql_source *below = g->os->below;
+	struct sql_row *rows = NEW_N(g->arena, struct sql_row, g->n + 1);
+	bool *found = NEW_N(g->arena, bool, g->n + 1);
+
+	if (!g->n)
+		return NULL;
+	TRY(below->ops->get(
+	    below, g->arena, g->what, g->keys, g->n, rows, found));
+	for (size_t i = 0; i < g->n; i++) {
+		g->rows[g->at[i]] = rows[i];
+		g->found[g->at[i]] = found[i];
+		if (found[i] && relies(g))
+			TRY(gw_overlay_rely(g->os, g->arena, g->what->table,
+			    &rows[i], g->what->lock));
+		if (found[i] && g->what->stays)
+			TRY(gw_overlay_stays(
+			    g->os, g->arena, g->what->table, &rows[i]));
+	}
+	return NULL;
+}
+
+/* `now` is the key's change. */
+static bool
+is_touched(const struct gw_overlay_source *os, uint32_t table, struct str key,
+    const struct gw_change *now)
+{
+	const struct gw_change *then = gw_overlay_find(os->view, table, key);
+
+	return (now ? now->seq : 0) != (then ? then->seq : 0);
+}
+
+static struct err *
+overlay_get(struct sql_source *s, struct arena *a,
+    const struct sql_scan_req *what, const struct str *keys, size_t n,
+    struct sql_row *rows, bool *found)
+{
+	struct gw_overlay_source *os = gw_overlay_source_of(s);
+	struct gw_overlay_view view =
+	    what->fresh ? gw_overlay_now(os->overlay) : os->view;
+	struct getting g = {.os = os,
+	    .arena = a,
+	    .what = what,
+	    .keys = NEW_N(a, struct str, n + 1),
+	    .at = NEW_N(a, size_t, n + 1),
+	    .rows = rows,
+	    .found = found};
+	const struct gw_pinned *p;
+
+	TRY(gw_may_use(os->src.stmt, a, what->table));
+	TRY(confined(os, a, what, &p));
+	for (size_t i = 0; i < n; i++) {
+		const struct gw_change *c =
+		    gw_overlay_find(view, what->table->id, keys[i]);
+
+		found[i] = false;
+		/* Who is to be written has to be within. */
+		if (p && what->fresh)
+			TRY(gw_pins_row(os->rules.pins, a, p, keys[i]));
+		if (p && !str_has_prefix(keys[i], p->prefix))
+			continue;
+		if (what->untouched &&
+		    is_touched(os, what->table->id, keys[i], c))
+			continue;
+		if (c) {
+			TRY(change_row(os, a, what, c, &rows[i], &found[i]));
+			continue;
+		}
+		g.keys[g.n] = keys[i];
+		g.at[g.n++] = i;
+	}
+	return get_below(&g);
+}
+
+/* ---- scans ---- */
+
+struct own {
+	struct str order;
+	const struct gw_change *change;
+};
+
+/* Rows of the cluster that the overlay has not touched, merged with those that
+ * it has. */
+struct sql_scan {
+	struct gw_overlay_source *os;
+	struct arena *arena;
+	const struct sql_scan_req *what;
+	struct gw_overlay_view view;
+	struct sql_scan_req req; /* what the cluster is asked for */
+	struct sql_scan *below;  /* NULL: it is not asked */
+	bool through;            /* the overlay has nothing here */
+	bool below_done;
+	struct arena *held_arena; /* of the row that waits for its turn */
+	struct sql_row held;
+	bool has_held;
+	/* The overlay's next row, and where it stands; by an index all of them,
+	 * in order. */
+	const struct gw_change *next;
+	struct str next_order;
+	struct own *own;
+	uint32_t n_own, own_at;
+	struct str prefix; /* of the pinned partition, where the range may be
+			    * more */
+	uint64_t emitted;
+};
+
+static bool
+in_range(const struct sql_scan *sc, struct str key)
+{
+	const struct sql_scan_req *what = sc->what;
+
+	return str_cmp(key, what->start) >= 0 &&
+	       (!what->end.len || str_cmp(key, what->end) < 0);
+}
+
+/* The next change after `c` (NULL: the first) that leaves a row. */
+static const struct gw_change *
+change_after(const struct sql_scan *sc, const struct gw_change *c)
+{
+	const struct sql_scan_req *what = sc->what;
+	uint32_t t = what->table->id;
+	struct gw_overlay_view v = sc->view;
+
+	do {
+		if (what->reverse)
+			c = gw_overlay_below(v, t, c ? c->key : what->end);
+		else
+			c = gw_overlay_from(
+			    v, t, c ? c->key : what->start, c != NULL);
+		if (c && !in_range(sc, c->key))
+			c = NULL;
+	} while (c && (gw_change_deletes(c) ||
+			  !cl_ranges_have(what->among, what->n_among, c->key)));
+	return c;
+}
+
+static void
+next_own(struct sql_scan *sc)
+{
+	if (!sc->what->index) {
+		sc->next = change_after(sc, sc->next);
+		sc->next_order = sc->next ? sc->next->key : STR_NONE;
+		return;
+	}
+	sc->next = NULL;
+	if (sc->own_at == sc->n_own)
+		return;
+	sc->next = sc->own[sc->own_at].change;
+	sc->next_order = sc->own[sc->own_at++].order;
+}
+
+/* Each key that the overlay has may hide a row that the cluster gives. */
+static uint64_t
+below_limit(uint64_t limit, size_t hidden)
+{
+	uint64_t more;
+
+	if (!limit || __builtin_add_overflow(limit, hidden, &more))
+		return 0;
+	return more;
+}
+
+static struct err *
+scan_begin(struct sql_scan *sc, struct arena *a)
+{
+	struct gw_overlay_source *os = sc->os;
+	const struct sql_scan_req *what = sc->what;
+	size_t mine =
+	    gw_overlay_count(sc->view, what->table->id, what->start, what->end);
+
+	sc->through = mine == 0;
+	sc->req = *what;
+	if (!sc->through) {
+		sc->req.limit = below_limit(what->limit, mine);
+		sc->req.count_only = false;
+		next_own(sc);
+		sc->held_arena = arena_new(sc->arena, "row");
+	}
+	return os->below->ops->scan_open(os->below, a, &sc->req, &sc->below);
+}
+
+static int
+by_order(const void *a, const void *b)
+{
+	const struct own *x = a, *y = b;
+
+	return str_cmp(x->order, y->order);
+}
+
+struct gathering {
+	struct sql_scan *sc;
+	struct ex_index *index;
+	uint32_t cap;
+	struct err *err;
+};
+
+static void
+gather_ev(void *arg, const struct gw_change *c)
+{
+	struct gathering *g = arg;
+	struct sql_scan *sc = g->sc;
+	const struct sql_scan_req *what = sc->what;
+	struct buf key;
+	bool in;
+
+	if (!g->index && !g->err)
+		g->err = ex_index_open(
+		    sc->arena, what->table, what->index, &g->index);
+	buf_init(&key, sc->arena);
+	if (!g->err)
+		g->err = ex_index_row_key(
+		    sc->arena, g->index, c->key, c->value, &key, &in);
+	if (g->err || !in || !in_range(sc, buf_view(&key)) ||
+	    !cl_ranges_have(what->among, what->n_among, buf_view(&key)))
+		return;
+	sc->own =
+	    arena_more(sc->arena, sc->own, sc->n_own, &g->cap, sizeof *sc->own);
+	sc->own[sc->n_own++] = (struct own){buf_view(&key), c};
+}
+
+/* The transaction's rows that the index has in the range. */
+static struct err *
+gather_own(struct sql_scan *sc)
+{
+	const struct sql_scan_req *what = sc->what;
+	struct gathering g = {.sc = sc};
+
+	gw_overlay_rows(sc->view, what->table->id, gather_ev, &g);
+	if (g.err || !sc->n_own)
+		return g.err;
+	qsort(sc->own, sc->n_own, sizeof *sc->own, by_order);
+	for (uint32_t i = 0; what->reverse && i < sc->n_own / 2; i++) {
+		struct own x = sc->own[i];
+
+		sc->own[i] = sc->own[sc->n_own - 1 - i];
+		sc->own[sc->n_own - 1 - i] = x;
+	}
+	return NULL;
+}
+
+/* By a secondary index: its keys do not say whose partition a row is of. */
+static struct err *
+index_begin(struct sql_scan *sc, struct arena *a, const struct gw_pinned *p)
+{
+	struct gw_overlay_source *os = sc->os;
+	size_t touched =
+	    gw_overlay_count(sc->view, sc->what->table->id, STR_NONE, STR_NONE);
+
+	TRY(gather_own(sc));
+	next_own(sc);
+	sc->req = *sc->what;
+	sc->through = !p && !touched;
+	if (!sc->through) {
+		sc->prefix = p ? p->prefix : STR_NONE;
+		sc->req.limit = p ? 0 : below_limit(sc->what->limit, touched);
+		sc->held_arena = arena_new(sc->arena, "row");
+	}
+	return os->below->ops->scan_open(os->below, a, &sc->req, &sc->below);
+}
+
+static void
+overlay_scan_close(struct sql_scan *sc)
+{
+	if (sc->below)
+		sc->os->below->ops->scan_close(sc->below);
+	arena_free(sc->arena);
+}
+
+/* Of several ranges by primary key, those in the pinned partition: the others
+ * are for equal values of another type (pin.h). False: there is none. */
+static bool
+pin_ranges(struct sql_scan *sc, const struct gw_pinned *p)
+{
+	struct sql_scan_req *what =
+	    arena_dup(sc->arena, sc->what, sizeof *what);
+	struct cl_key_range *among =
+	    NEW_N(sc->arena, struct cl_key_range, what->n_among + 1);
+	uint32_t n = 0;
+
+	if (!what->n_among)
+		return str_has_prefix(what->start, p->prefix);
+	for (uint32_t i = 0; i < what->n_among; i++)
+		if (str_has_prefix(what->among[i].start, p->prefix))
+			among[n++] = what->among[i];
+	if (!n)
+		return false;
+	what->start = among[0].start;
+	what->end = among[n - 1].end;
+	what->among = among;
+	what->n_among = n;
+	sc->what = what;
+	return true;
+}
+
+static struct err *
+overlay_scan_open(struct sql_source *s, struct arena *a,
+    const struct sql_scan_req *what, struct sql_scan **out)
+{
+	struct gw_overlay_source *os = gw_overlay_source_of(s);
+	struct arena *own = arena_new(a, "overlay scan");
+	struct sql_scan *sc = NEW(own, struct sql_scan);
+	const struct gw_pinned *p;
+	struct err *e;
+
+	*out = NULL;
+	sc->os = os;
+	sc->arena = own;
+	sc->what = what;
+	sc->view = what->fresh ? gw_overlay_now(os->overlay) : os->view;
+	e = confined(os, a, what, &p);
+	if (!e && what->index)
+		e = index_begin(sc, a, p);
+	else if (!e && p && !pin_ranges(sc, p))
+		sc->through = sc->below_done = true;
+	else if (!e)
+		e = scan_begin(sc, a);
+	if (e) {
+		overlay_scan_close(sc);
+		return e;
+	}
+	*out = sc;
+	return NULL;
+}
+
+static struct err *
+below_next(
+    struct sql_scan *sc, struct arena *a, struct sql_row *row, bool *more)
+{
+	const struct sql_source_ops *ops = sc->os->below->ops;
+
+	*more = false;
+	if (sc->below_done)
+		return NULL;
+	TRY(ops->scan_next(sc->below, a, row, more));
+	sc->below_done = !*more;
+	return NULL;
+}
+
+/* Whether a row of the cluster's is not to be seen. */
+static bool
+hidden(const struct sql_scan *sc, struct str key)
+{
+	return !str_has_prefix(key, sc->prefix) ||
+	       gw_overlay_find(sc->view, sc->what->table->id, key);
+}
+
+/* The cluster's next row that is to be seen. */
+static struct err *
+untouched(struct sql_scan *sc, struct arena *a, struct sql_row *row, bool *more)
+{
+	do {
+		TRY(below_next(sc, a, row, more));
+	} while (*more && hidden(sc, row->key));
+	return NULL;
+}
+
+static struct err *
+own_next(struct sql_scan *sc, struct arena *a, struct sql_row *row, bool *more)
+{
+	*more = false;
+	while (sc->next && !*more) {
+		TRY(change_row(sc->os, a, sc->what, sc->next, row, more));
+		next_own(sc);
+	}
+	return NULL;
+}
+
+/* In any order: the cluster's first. */
+static struct err *
+append_next(
+    struct sql_scan *sc, struct arena *a, struct sql_row *row, bool *more)
+{
+	TRY(untouched(sc, a, row, more));
+	return *more ? NULL : own_next(sc, a, row, more);
+}
+
+static struct val *
+copy_values(struct arena *a, const struct val *vals, uint32_t n)
+{
+	struct val *out = NEW_N(a, struct val, n + 1);
+
+	for (uint32_t i = 0; i < n; i++)
+		out[i] = val_copy(a, vals[i]);
+	return out;
+}
+
+static void
+give_held(struct sql_scan *sc, struct arena *a, struct sql_row *row)
+{
+	uint32_t n = sc->what->n_columns;
+
+	row->key = arena_str(a, sc->held.key);
+	row->order = arena_str(a, sc->held.order);
+	row->stamp = sc->held.stamp;
+	row->vals = row->stored = copy_values(a, sc->held.vals, n);
+	if (sc->held.stored != sc->held.vals)
+		row->stored = copy_values(a, sc->held.stored, n);
+	sc->has_held = false;
+}
+
+/* By key. A change that the filter then rejects only costs its turn. */
+static struct err *
+merge_next(
+    struct sql_scan *sc, struct arena *a, struct sql_row *row, bool *more)
+{
+	for (;;) {
+		const struct gw_change *c = sc->next;
+		int r;
+
+		if (!sc->has_held) {
+			arena_reset(sc->held_arena);
+			TRY(untouched(
+			    sc, sc->held_arena, &sc->held, &sc->has_held));
+		}
+		*more = sc->has_held;
+		if (!c && !sc->has_held)
+			return NULL;
+		r = !c              ? -1
+		    : !sc->has_held ? 1
+				    : str_cmp(sc->held.order, sc->next_order);
+		if (c && sc->has_held && sc->what->reverse)
+			r = -r;
+		if (r < 0) {
+			give_held(sc, a, row);
+			return NULL;
+		}
+		next_own(sc);
+		TRY(change_row(sc->os, a, sc->what, c, row, more));
+		if (*more)
+			return NULL;
+	}
+}
+
+static struct err *
+overlay_scan_next(
+    struct sql_scan *sc, struct arena *a, struct sql_row *row, bool *more)
+{
+	uint64_t limit = sc->what->limit;
+	struct err *e;
+
+	if (sc->through)
+		return below_next(sc, a, row, more);
+	*more = false;
+	if (limit && sc->emitted >= limit)
+		return NULL;
+	if (sc->what->ordered && (sc->next || sc->has_held))
+		e = merge_next(sc, a, row, more);
+	else
+		e = append_next(sc, a, row, more);
+	if (e)
+		return err_copy(a, e);
+	sc->emitted += *more;
+	return NULL;
+}
+
+/* ---- counting ---- */
+
+static struct err *
+count_rows(struct sql_scan *sc, struct arena *a, uint64_t *count)
+{
+	struct arena *row_arena = arena_new(a, "row");
+	struct err *e = NULL;
+
+	for (;;) {
+		struct sql_row row;
+		bool more;
+
+		arena_reset(row_arena);
+		TRY_TO(out, e, overlay_scan_next(sc, row_arena, &row, &more));
+		if (!more)
+			break;
+		++*count;
+		TRY_TO(out, e, gw_stmt_breathe(sc->os->src.stmt, a));
+	}
+out:
+	if (e)
+		e = err_copy(a, e);
+	arena_free(row_arena);
+	return e;
+}
+
+/* Nodes may count when there is nothing to leave out, or to add. */
+static bool
+nodes_count(const struct gw_overlay_source *os, const struct sql_scan_req *what,
+    const struct gw_pinned *p)
+{
+	uint32_t t = what->table->id;
+
+	if (what->index)
+		return !p && !gw_overlay_count(os->view, t, STR_NONE, STR_NONE);
+	return !gw_overlay_count(os->view, t, what->start, what->end) &&
+	       (!p ||
+		   (!what->n_among && str_has_prefix(what->start, p->prefix)));
+}
+
+/* Otherwise rows come here, and are counted here. */
+static struct err *
+overlay_scan_count(struct sql_source *s, struct arena *a,
+    const struct sql_scan_req *what, uint64_t *count)
+{
+	struct gw_overlay_source *os = gw_overlay_source_of(s);
+	struct sql_scan_req req = *what;
+	const struct gw_pinned *p;
+	struct sql_scan *sc;
+	struct err *e;
+
+	*count = 0;
+	TRY(confined(os, a, what, &p));
+	if (nodes_count(os, what, p))
+		return os->below->ops->scan_count(os->below, a, what, count);
+	req.count_only = req.ordered = req.reverse = false;
+	TRY(overlay_scan_open(s, a, &req, &sc));
+	e = count_rows(sc, a, count);
+	overlay_scan_close(sc);
+	return e;
+}
+
+/* ---- the rest ---- */
+
+static void
+overlay_hidden_key(struct sql_source *s, const struct cl_table *t,
+    uint64_t *block, uint32_t *counter)
+{
+	struct sql_source *below = gw_overlay_source_of(s)->below;
+
+	below->ops->hidden_key(below, t, block, counter);
+}
+
+static struct err *
+overlay_check(struct sql_source *s, struct arena *a)
+{
+	struct sql_source *below = gw_overlay_source_of(s)->below;
+
+	return below->ops->check(below, a);
+}
+
+static const struct sql_source_ops overlay_ops = {
+    .get = overlay_get,
+    .scan_open = overlay_scan_open,
+    .scan_next = overlay_scan_next,
+    .scan_close = overlay_scan_close,
+    .scan_count = overlay_scan_count,
+    .changes = gw_scan_changes,
+    .write = gw_overlay_write,
+    .hidden_key = overlay_hidden_key,
+    .reach = overlay_reach,
+    .check = overlay_check,
+};
+
+static void
+unref_ev(void *arg)
+{
+	gw_overlay_unref(arg);
+}
+
+struct sql_source *
+gw_overlay_source_new(struct arena *a, struct gw_stmt *s, struct gw_overlay *o,
+    const struct gw_overlay_rules *rules, const struct sql_env *env)
+{
+	struct gw_overlay_source *os = NEW(a, struct gw_overlay_source);
+
+	os->below = os->cluster = gw_source_new(a, s);
+	if (rules->reads)
+		os->below = gw_reads_source(a, os->below, rules->reads);
+	os->src = *gw_source_of(os->below);
+	os->src.base.ops = &overlay_ops;
+	os->src.base.bit_by_bit = rules->applied == GW_BATCH_BY_BATCH;
+	os->overlay = o;
+	os->view = gw_overlay_now(o);
+	os->rules = *rules;
+	os->env = env;
+	/* A statement's own one is in `a`, too. */
+	if (rules->applied == GW_AT_COMMIT) {
+		gw_overlay_ref(o);
+		arena_cleanup(a, unref_ev, o);
+	}
+	return &os->src.base;
+}

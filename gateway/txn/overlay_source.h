@@ -1,0 +1,39 @@
+/* The table source (sql/source.h) of a statement in a transaction that keeps
+ * its writes: reads show the cluster's rows with the transaction's own writes
+ * laid over them, and writes go nowhere but into the overlay. */
+#ifndef GATEWAY_TXN_OVERLAY_SOURCE_H
+#define GATEWAY_TXN_OVERLAY_SOURCE_H
+
+#include "gateway/txn/overlay.h"
+#include "gateway/txn/pin.h"
+#include "gateway/txn/reads.h"
+#include "gateway/worker/stmt.h"
+
+/* When what is written is applied. */
+enum gw_applied {
+	GW_AT_COMMIT,     /* of the block that the statement is in */
+	GW_AT_ITS_END,    /* the statement is a transaction by itself */
+	GW_BATCH_BY_BATCH /* it is applied bit by bit, as far as it gets */
+};
+
+/* As the transaction has it when the statement begins. */
+struct gw_overlay_rules {
+	enum gw_applied applied;
+	const struct gw_pins *pins; /* NULL: rows of any partition */
+	bool validate; /* UPDATE and DELETE: COMMIT asks for the stamp read */
+	/* What is read is remembered there, and a row that others have changed
+	 * meanwhile ends the transaction. NULL: as READ COMMITTED. */
+	struct gw_reads *reads;
+	size_t bytes_max;       /* 0: none */
+	const char *bytes_name; /* the setting that says so */
+};
+
+/* In `a`; it holds a reference to the overlay of a block (one of the
+ * statement's own has `a` as its parent), and reads the state in which it is
+ * now: what the statement itself writes is not seen by its reads. `env` and `s`
+ * outlive it. */
+struct sql_source *gw_overlay_source_new(struct arena *a, struct gw_stmt *s,
+    struct gw_overlay *o, const struct gw_overlay_rules *rules,
+    const struct sql_env *env);
+
+#endif

@@ -1,0 +1,522 @@
+/* Writes of a transaction go into its overlay.  A statement that is a
+ * transaction by itself is committed with its last write. */
+#include "base/mutate.h"
+#include "gateway/kv/rowlocks.h"
+#include "gateway/txn/commit.h"
+#include "gateway/txn/overlay_int.h"
+#include "gateway/worker/access.h"
+#include "gateway/worker/worker.h"
+
+/* ---- writes ---- */
+
+/* One call's worth. */
+struct writing {
+	struct gw_overlay_source *os;
+	struct arena *arena;
+	struct sql_write *w;
+	size_t n;
+	bool last;
+	bool *taken;   /* inserts whose key the cluster has */
+	bool *changed; /* rows that others changed before they were locked */
+};
+
+static const struct gw_change *
+change_now(const struct writing *wr, const struct sql_write *w)
+{
+	return gw_overlay_get(wr->os->overlay, w->table->id, w->key);
+}
+
+static enum sql_row_lock
+lock_for(const struct sql_write *w)
+{
+	return w->kind == SQL_UPDATE && w->key_stays ? SQL_ROW_NO_KEY_UPDATE
+						     : SQL_ROW_UPDATE;
+}
+
+/* Can both be looked at in one request? */
+static bool
+is_alike(const struct sql_write *x, const struct sql_write *y)
+{
+	return x->table == y->table && lock_for(x) == lock_for(y);
+}
+
+/* An INSERT finds out whether its key is taken; rows that are changed get their
+ * locks. What the transaction has touched it has looked at, but it may need a
+ * stronger lock now. */
+static bool
+must_look(const struct writing *wr, const struct sql_write *w)
+{
+	const struct gw_rowlocks *locks = wr->os->src.stmt->locks;
+	bool touched = change_now(wr, w) != NULL;
+	enum sql_row_lock has =
+	    locks ? gw_rowlocks_has(locks, w->table->id, w->key) : SQL_ROW_FREE;
+
+	if (w->kind == SQL_INSERT && !touched)
+		/* A random key of 64 bits is not looked for: COMMIT does that.
+		 */
+		return cl_table_has_key(w->table) &&
+		       (!w->looked || (locks && has < SQL_ROW_NO_KEY_UPDATE));
+	if (!locks)
+		return false;
+	return has < lock_for(w) && (has || !touched);
+}
+
+static bool
+any(const bool *found, size_t n)
+{
+	while (n-- > 0)
+		if (found[n])
+			return true;
+	return false;
+}
+
+/* Those from w[from] on that are of its table and want its lock, as the cluster
+ * has them, locked in a block. What is written is not remembered as read: it
+ * has conditions of its own. A key that is taken stays as it is, so that this
+ * has to. */
+static struct err *
+look_below(struct writing *wr, size_t from)
+{
+	struct sql_source *cluster = wr->os->cluster;
+	struct gw_reads *reads = wr->os->rules.reads;
+	struct sql_scan_req what = {
+	    .table = wr->w[from].table, .lock = lock_for(&wr->w[from])};
+	struct str *keys = NEW_N(wr->arena, struct str, wr->n - from);
+	size_t *at = NEW_N(wr->arena, size_t, wr->n - from);
+	struct sql_row *rows = NEW_N(wr->arena, struct sql_row, wr->n - from);
+	bool *found = NEW_N(wr->arena, bool, wr->n - from);
+	size_t n = 0;
+
+	for (size_t i = from; i < wr->n; i++) {
+		if (!is_alike(&wr->w[i], &wr->w[from]) ||
+		    !must_look(wr, &wr->w[i]))
+			continue;
+		keys[n] = wr->w[i].key;
+		at[n++] = i;
+	}
+	if (!n)
+		return NULL;
+	TRY(cluster->ops->get(cluster, wr->arena, &what, keys, n, rows, found));
+	/* Whoever has locked a row may be about to give its key up. */
+	if (what.lock == SQL_ROW_UPDATE && any(found, n) &&
+	    !wr->os->src.stmt->locks && gw_rowlocks_of(wr->os->src.stmt))
+		TRY(cluster->ops->get(
+		    cluster, wr->arena, &what, keys, n, rows, found));
+	for (size_t i = 0; i < n; i++) {
+		const struct sql_write *w = &wr->w[at[i]];
+
+		if (change_now(wr, w))
+			continue;
+		if (w->kind == SQL_INSERT)
+			wr->taken[at[i]] = found[i];
+		else if (w->stamp)
+			wr->changed[at[i]] =
+			    !found[i] || rows[i].stamp != w->stamp;
+		if (wr->taken[at[i]] && reads)
+			TRY(gw_reads_row(
+			    reads, wr->arena, w->table, w->key, rows[i].stamp));
+	}
+	return NULL;
+}
+
+/* Rows first, then their values: who asked for one after the other would meet
+ * others half way. */
+static struct err *
+look_all(struct writing *wr)
+{
+	const struct sql_write **kinds =
+	    NEW_N(wr->arena, const struct sql_write *, wr->n + 1);
+	size_t n = 0;
+
+	for (size_t i = 0; i < wr->n; i++) {
+		size_t k = 0;
+
+		while (k < n && !is_alike(kinds[k], &wr->w[i]))
+			k++;
+		if (k < n)
+			continue;
+		kinds[n++] = &wr->w[i];
+		TRY(look_below(wr, i));
+	}
+	return NULL;
+}
+
+static bool
+has_changes(struct gw_overlay *o, uint32_t table)
+{
+	return gw_overlay_count(gw_overlay_now(o), table, STR_NONE, STR_NONE) >
+	       0;
+}
+
+/* The transaction's entry of the table, with a catalog that stays. */
+static struct err *
+table_of(struct writing *wr, const struct cl_table *t,
+    const struct gw_overlay_table **out)
+{
+	struct gw_stmt *stmt = wr->os->src.stmt;
+	struct cl_catalog *now = gw_catalog_now(stmt->worker->catalog);
+	const struct cl_table *newest = cl_catalog_table(now, t->id);
+
+	*out = gw_overlay_table(wr->os->overlay, t->id);
+	if (*out && (*out)->t->version != t->version &&
+	    !has_changes(wr->os->overlay, t->id))
+		*out = NULL; /* what it wrote was cut */
+	if (*out && (*out)->t->version != t->version)
+		return err_hint(
+		    ERR(wr->arena, ERRCODE_SERIALIZATION_FAILURE,
+			"table \"%.*s\" was changed since the transaction "
+			"wrote to it",
+			STR_FMT(t->name)),
+		    "Roll back, and run the transaction again.");
+	if (*out)
+		return NULL;
+	if (!newest || newest->version != t->version)
+		return gw_source_fresh(&wr->os->src, wr->arena, t);
+	*out = gw_overlay_add_table(wr->os->overlay, newest, now);
+	return NULL;
+}
+
+/* What w makes of a key that the transaction has not touched. False: nothing,
+ * since the key is taken. */
+static bool
+first_change(
+    const struct writing *wr, const struct sql_write *w, struct gw_change *c)
+{
+	switch (w->kind) {
+	case SQL_INSERT:
+		/* An upsert is an update that found nothing: the last writer
+		 * wins, unless something goes with the row. */
+		if (!w->upsert || wr->os->rules.validate ||
+		    (w->tied && !mutate("upsert_unconditioned")))
+			c->cond = w->looked ? GW_IF_STILL_ABSENT : GW_IF_ABSENT;
+		return !wr->taken[w - wr->w];
+	case SQL_UPDATE:
+	case SQL_DELETE:
+		/* A value that goes with its row follows the row's fate. */
+		if (w->stamp && (wr->os->rules.validate || w->tied)) {
+			c->cond = GW_IF_STAMP;
+			c->stamp = w->stamp;
+		}
+		return true;
+	case SQL_UPSERT:
+		return true;
+	}
+	UNREACHABLE();
+}
+
+/* What w makes of a change that is there already: what the cluster's row must
+ * be stays as it was. False: nothing, as in first_change. */
+static bool
+next_change(
+    const struct sql_write *w, const struct gw_change *old, struct gw_change *c)
+{
+	c->cond = old->cond;
+	c->stamp = old->stamp;
+	switch (w->kind) {
+	case SQL_INSERT:
+		return gw_change_deletes(old);
+	case SQL_UPDATE:
+	case SQL_DELETE:
+		if (w->stamp &&
+		    (gw_change_deletes(old) || old->seq != w->stamp))
+			return false;
+		c->idle = w->kind == SQL_DELETE &&
+			  (old->cond == GW_IF_ABSENT ||
+			      old->cond == GW_IF_STILL_ABSENT);
+		/* If others have made the row meanwhile, the entries and the
+		 * children that go with it are theirs. */
+		if (c->idle && w->tied)
+			c->cond = GW_IF_NEVER_THERE;
+		return true;
+	case SQL_UPSERT:
+		return true;
+	}
+	UNREACHABLE();
+}
+
+static bool
+asks_for_row(const struct gw_change *c)
+{
+	return c->cond == GW_IF_STAMP || c->cond == GW_IF_PRESENT;
+}
+
+/* c takes the place of an idle change, if there is one. What was done since
+ * rests on that, and its lock may have been lost: so c has to ask as much. */
+static void
+keep_asking(const struct gw_overlay *o, struct gw_change *c)
+{
+	const struct gw_change *old =
+	    gw_overlay_any(o, c->table->t->id, c->key);
+
+	if (!old || !old->idle || !gw_change_matters(old))
+		return;
+	c->locked |= c->idle && old->locked;
+	if (c->cond != GW_IF_ANY && asks_for_row(c) != asks_for_row(old)) {
+		/* There and not there: COMMIT finds no row with this stamp. */
+		c->cond = GW_IF_STAMP;
+		c->stamp = 0;
+		c->guarded = c->idle;
+	} else if (old->guarded ||
+		   (c->cond == GW_IF_ANY && !asks_for_row(old))) {
+		c->cond = old->cond;
+		c->stamp = old->stamp;
+		c->guarded = c->idle && old->guarded;
+	}
+}
+
+static struct err *
+too_much(const struct writing *wr)
+{
+	const struct gw_overlay_rules *rules = &wr->os->rules;
+	struct err *e = ERR(wr->arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
+	    "the %s's writes exceed %s",
+	    rules->applied == GW_AT_COMMIT ? "transaction" : "statement",
+	    rules->bytes_name);
+
+	return err_hint(e, "%s",
+	    rules->applied == GW_AT_COMMIT
+		? "The statement was not done; the transaction has what it had "
+		  "before."
+		: GW_BIT_BY_BIT_HINT);
+}
+
+static struct err *
+write_one(struct writing *wr, struct sql_write *w)
+{
+	struct gw_overlay_source *os = wr->os;
+	const struct gw_change *old = change_now(wr, w);
+	struct gw_change c = {.key = w->key};
+	bool fits = old ? next_change(w, old, &c)
+			: !wr->changed[w - wr->w] && first_change(wr, w, &c);
+
+	w->result = SQL_WRITE_DONE;
+	if (!fits) {
+		w->result = w->kind == SQL_INSERT ? SQL_WRITE_EXISTS
+						  : SQL_WRITE_CHANGED;
+		return w->kind != SQL_INSERT && os->rules.reads
+			   ? gw_reads_changed(wr->arena)
+			   : NULL;
+	}
+	/* Its INSERT has seen that the key was free. */
+	if (c.idle && os->rules.reads)
+		TRY(gw_reads_row(
+		    os->rules.reads, wr->arena, w->table, w->key, 0));
+	TRY(table_of(wr, w->table, &c.table));
+	if (!old)
+		keep_asking(os->overlay, &c);
+	TRY(gw_source_encode(&os->src, wr->arena, w, &c.value));
+	TRY(gw_overlay_put(os->overlay, &c));
+	if (!os->rules.bytes_max ||
+	    gw_overlay_bytes(os->overlay) <= os->rules.bytes_max)
+		return NULL;
+	return too_much(wr);
+}
+
+/* All rows are looked at before the first one is kept. */
+static struct err *
+write_check(struct writing *wr)
+{
+	const struct gw_overlay_rules *rules = &wr->os->rules;
+
+	TRY(gw_stmt_check(wr->os->src.stmt, wr->arena));
+	for (size_t i = 0; i < wr->n; i++) {
+		const struct sql_write *w = &wr->w[i];
+		const struct gw_pinned *p;
+
+		TRY(gw_may_use(wr->os->src.stmt, wr->arena, w->table));
+		TRY(gw_overlay_pinned(wr->os, wr->arena, w->table, &p));
+		if (p)
+			TRY(gw_pins_row(rules->pins, wr->arena, p, w->key));
+	}
+	/* What is committed right after is told by that, unless it is to be
+	 * locked before. With the commit of a locked row all locks go, which a
+	 * statement that is applied bit by bit has for its parents. */
+	return rules->applied == GW_AT_COMMIT || !wr->last ||
+		       (wr->os->src.stmt->locks && !wr->os->src.base.bit_by_bit)
+		   ? look_all(wr)
+		   : NULL;
+}
+
+/* A key may be taken by the very row that others changed: all is judged again.
+ */
+static void
+judge_again(struct sql_write *w, size_t n)
+{
+	bool changed = false;
+
+	for (size_t i = 0; i < n; i++)
+		changed |= w[i].result == SQL_WRITE_CHANGED;
+	for (size_t i = 0; i < n && changed; i++)
+		if (w[i].result == SQL_WRITE_EXISTS)
+			w[i].result = SQL_WRITE_CHANGED;
+}
+
+static struct err *
+keep(struct gw_overlay_source *os, struct arena *a, struct sql_write *w,
+    size_t n, bool last)
+{
+	struct arena *own = arena_new(a, "writing");
+	struct writing wr = {
+	    .os = os, .arena = own, .w = w, .n = n, .last = last};
+	struct err *e;
+
+	wr.taken = NEW_N(own, bool, n + 1);
+	wr.changed = NEW_N(own, bool, n + 1);
+	e = write_check(&wr);
+	for (size_t i = 0; i < n && !e; i++)
+		e = write_one(&wr, &w[i]);
+	judge_again(w, n);
+	if (e)
+		e = err_copy(a, e);
+	arena_free(own);
+	return e;
+}
+
+struct err *
+gw_overlay_rely(struct gw_overlay_source *os, struct arena *a,
+    const struct cl_table *t, const struct sql_row *row, enum sql_row_lock lock)
+{
+	struct writing wr = {.os = os, .arena = a};
+	struct gw_change c = {.key = row->key,
+	    .cond = GW_IF_STAMP,
+	    .stamp = row->stamp,
+	    .idle = true,
+	    .guarded = lock >= SQL_ROW_SHARE,
+	    .locked = os->src.stmt->locks && lock >= SQL_ROW_NO_KEY_UPDATE};
+
+	TRY(table_of(&wr, t, &c.table));
+	keep_asking(os->overlay, &c);
+	return gw_overlay_put(os->overlay, &c);
+}
+
+struct err *
+gw_overlay_stays(struct gw_overlay_source *os, struct arena *a,
+    const struct cl_table *t, const struct sql_row *row)
+{
+	struct writing wr = {.os = os, .arena = a};
+	struct gw_change c = {
+	    .key = row->key, .cond = GW_IF_PRESENT, .idle = true};
+	const struct gw_change *old =
+	    gw_overlay_any(os->overlay, t->id, row->key);
+
+	/* What is asked of it already is as much. */
+	if (old && (!old->idle || asks_for_row(old)))
+		return NULL;
+	TRY(table_of(&wr, t, &c.table));
+	keep_asking(os->overlay, &c);
+	return gw_overlay_put(os->overlay, &c);
+}
+
+/* ---- a statement by itself ---- */
+
+/* Nothing of it was applied. What it wrote in earlier calls cannot be judged
+ * again here: it has to run once more as a whole. */
+static struct err *
+lost_race(struct gw_overlay_source *os, struct arena *a, struct sql_write *w,
+    size_t n)
+{
+	for (size_t i = 0; i < n; i++)
+		w[i].result = SQL_WRITE_CHANGED;
+	if (!os->wrote)
+		return NULL;
+	os->src.stmt->again = true;
+	return err_hint(ERR(a, ERRCODE_SERIALIZATION_FAILURE,
+			    "could not serialize access due to concurrent "
+			    "update"),
+	    "Nothing was applied; the statement may be retried.");
+}
+
+static bool
+all_done(const struct sql_write *w, size_t n)
+{
+	for (size_t i = 0; i < n; i++)
+		if (w[i].result != SQL_WRITE_DONE)
+			return false;
+	return true;
+}
+
+/* Applies what is in the overlay, which is empty then. */
+static struct err *
+apply(struct gw_overlay_source *os, struct arena *a, struct sql_write *w,
+    size_t n)
+{
+	static const struct gw_overlay_mark nothing;
+	struct arena *own = arena_new(a, "commit");
+	struct gw_commit c;
+	bool lost = false;
+	struct err *e;
+
+	do {
+		e = gw_commit_parts(os->src.stmt, own, os->env,
+		    gw_overlay_now(os->overlay), &c);
+		if (!e)
+			e = gw_commit_statement(os->src.stmt, own, &c, &lost);
+	} while (!e && c.moved);
+	gw_overlay_cut(os->overlay, nothing);
+	gw_overlay_tidy(os->overlay);
+	if (e)
+		e = err_copy(a, e);
+	arena_free(own);
+	if (!e && lost)
+		e = lost_race(os, a, w, n);
+	os->wrote = false;
+	return e;
+}
+
+static bool
+is_whole(const struct sql_write *w, size_t n)
+{
+	for (size_t i = 0; i < n; i++)
+		if (w[i].whole)
+			return true;
+	return false;
+}
+
+static bool
+is_tied(const struct sql_write *w, size_t n)
+{
+	for (size_t i = 0; i < n; i++)
+		if (w[i].tied)
+			return true;
+	return false;
+}
+
+/* Keeps the writes; when some of those that are tied could not be, none. */
+static struct err *
+keep_tied(struct gw_overlay_source *os, struct arena *a, struct sql_write *w,
+    size_t n, bool last)
+{
+	struct gw_overlay_mark before = gw_overlay_mark(os->overlay);
+
+	TRY(keep(os, a, w, n, last));
+	if (all_done(w, n))
+		return NULL;
+	gw_overlay_cut(os->overlay, before);
+	for (size_t i = 0; i < n; i++)
+		if (w[i].result == SQL_WRITE_DONE)
+			w[i].result = SQL_WRITE_CHANGED;
+	return NULL;
+}
+
+struct err *
+gw_overlay_write(struct sql_source *s, struct arena *a, struct sql_write *w,
+    size_t n, bool last)
+{
+	struct gw_overlay_source *os = gw_overlay_source_of(s);
+	enum gw_applied applied;
+	bool tied = is_tied(w, n);
+
+	if (os->rules.applied == GW_BATCH_BY_BATCH && is_whole(w, n))
+		os->rules.applied = GW_AT_ITS_END;
+	applied = os->rules.applied;
+	if (applied == GW_BATCH_BY_BATCH && !tied)
+		return os->below->ops->write(os->below, a, w, n, last);
+	last = last || applied == GW_BATCH_BY_BATCH;
+	TRY((tied ? keep_tied : keep)(os, a, w, n, last));
+	if (applied == GW_AT_COMMIT || !all_done(w, n))
+		return NULL;
+	if (last)
+		return apply(os, a, w, n);
+	os->wrote = os->wrote || n;
+	return NULL;
+}

@@ -1,0 +1,576 @@
+#include "gateway/txn/reads_int.h"
+
+#include "base/mutate.h"
+#include "cluster/key.h"
+#include "cluster/row.h"
+#include "gateway/kv/source_int.h"
+#include "gateway/kv/staged.h"
+#include "gateway/worker/worker.h"
+
+/* So many rows at most become conditions of COMMIT, which locks them. */
+#define RELY_MAX 1000u
+/* Rows that are read again at once: whole ones come, of any size. */
+#define BATCH 64u
+/* What a look costs, about: of a row, and of a scan at least. */
+#define ROW_BYTES  100u
+#define RANGE_ROWS 100u
+/* So often others may write to the same tables while it looks. */
+#define LOOKS_MAX 10u
+/* How long the catalog's leader is waited for, with rows locked: longer than it
+ * takes to elect one. */
+#define CONFIRM_US 3000000u
+
+struct gw_reads *
+gw_reads_new(struct arena *parent, uint32_t max)
+{
+	struct arena *a = arena_new(parent, "reads");
+	struct gw_reads *r = NEW(a, struct gw_reads);
+
+	r->arena = a;
+	r->refs = 1;
+	r->max = max;
+	r->by_key = map_new(a);
+	r->shapes = map_new(a);
+	list_init(&r->rows);
+	list_init(&r->ranges);
+	return r;
+}
+
+void
+gw_reads_ref(struct gw_reads *r)
+{
+	r->refs++;
+}
+
+void
+gw_reads_unref(struct gw_reads *r)
+{
+	if (!r)
+		return;
+	ASSERT(r->refs > 0);
+	if (--r->refs == 0)
+		arena_free(r->arena);
+}
+
+bool
+gw_reads_full(const struct gw_reads *r)
+{
+	return r->full;
+}
+
+/* ---- remembering ---- */
+
+struct err *
+gw_reads_changed(struct arena *a)
+{
+	return err_hint(
+	    ERR(a, ERRCODE_SERIALIZATION_FAILURE,
+		"could not serialize access due to concurrent update"),
+	    "Nothing was applied; run the transaction again.");
+}
+
+static bool
+has_room(struct gw_reads *r)
+{
+	r->full = r->full || r->n_rows + r->n_ranges >= r->max;
+	return !r->full;
+}
+
+struct err *
+gw_reads_row(struct gw_reads *r, struct arena *a, const struct cl_table *t,
+    struct str key, cl_stamp stamp)
+{
+	struct gw_read_row *row;
+	struct buf name;
+
+	buf_init(&name, a);
+	buf_be32(&name, t->id);
+	buf_str(&name, key);
+	row = map_get(r->by_key, buf_view(&name));
+	if (row)
+		return row->stamp == stamp ? NULL : gw_reads_changed(a);
+	if (!has_room(r))
+		return NULL;
+	row = NEW(r->arena, struct gw_read_row);
+	row->table = t->id;
+	row->key = arena_str(r->arena, key);
+	row->stamp = stamp;
+	list_push(&r->rows, &row->link);
+	map_put(r->by_key, buf_view(&name), row);
+	r->n_rows++;
+	return NULL;
+}
+
+struct gw_read_range *
+gw_reads_range(struct gw_reads *r, const struct sql_scan_req *what)
+{
+	struct gw_read_range *x;
+	struct buf filter;
+
+	if (!has_room(r))
+		return NULL;
+	x = NEW(r->arena, struct gw_read_range);
+	x->table = what->table->id;
+	x->version = what->table->version;
+	x->index = what->index ? what->index->id : 0;
+	x->start = arena_str(r->arena, what->start);
+	x->end = arena_str(r->arena, what->end);
+	x->among = NEW_N(r->arena, struct cl_key_range, what->n_among + 1);
+	x->n_among = what->n_among;
+	for (uint32_t i = 0; i < what->n_among; i++)
+		x->among[i] = (struct cl_key_range){
+		    arena_str(r->arena, what->among[i].start),
+		    arena_str(r->arena, what->among[i].end)};
+	x->places = NEW_N(r->arena, struct str, what->n_places + 1);
+	x->n_places = what->n_places;
+	for (uint32_t i = 0; i < what->n_places; i++)
+		x->places[i] = arena_str(r->arena, what->places[i]);
+	x->reverse = what->reverse;
+	buf_init(&x->last, r->arena);
+	if (what->filter) {
+		buf_init(&filter, r->arena);
+		ex_encode(&filter, what->filter);
+		x->filter = buf_view(&filter);
+		x->columns = arena_dup(r->arena, what->columns,
+		    what->n_columns * sizeof *what->columns);
+		x->n_columns = what->n_columns;
+	}
+	list_push(&r->ranges, &x->link);
+	r->n_ranges++;
+	return x;
+}
+
+/* Functions fail in many ways, and get more; the cluster in these classes of
+ * SQLSTATE. */
+bool
+gw_reads_filter_failed(const struct sql_scan_req *what, const struct err *e)
+{
+	static const char *const trouble[] = {
+	    "08", "40", "42", "53", "55", "57", "58", "XX"};
+
+	if (!e || !what->filter)
+		return false;
+	for (size_t i = 0; i < sizeof trouble / sizeof *trouble; i++)
+		if (strncmp(e->sqlstate, trouble[i], 2) == 0)
+			return false;
+	return true;
+}
+
+/* ---- looking again ---- */
+
+struct looking {
+	struct gw_stmt *stmt;
+	struct arena *arena;
+	struct sql_source *src;
+	struct cl_catalog *catalog;
+	struct map *gaps; /* tables where something was not there */
+	bool same;
+};
+
+/* Rows of one table, from *at on; leaves it at the first one of another. */
+static struct err *
+look_at_rows(struct looking *l, const struct gw_reads *r, struct list **at)
+{
+	const struct gw_read_row *first =
+	    LIST_ENTRY(*at, struct gw_read_row, link);
+	struct sql_scan_req what = {
+	    .table = cl_catalog_table(l->catalog, first->table)};
+	struct arena *a = arena_new(l->arena, "rows");
+	struct str *keys = NEW_N(a, struct str, BATCH);
+	cl_stamp *stamps = NEW_N(a, cl_stamp, BATCH);
+	struct sql_row *rows = NEW_N(a, struct sql_row, BATCH);
+	bool *found = NEW_N(a, bool, BATCH);
+	struct err *e = NULL;
+	size_t n = 0;
+
+	for (; *at != &r->rows && n < BATCH; *at = (*at)->next, n++) {
+		const struct gw_read_row *row =
+		    LIST_ENTRY(*at, struct gw_read_row, link);
+
+		if (row->table != first->table)
+			break;
+		keys[n] = row->key;
+		stamps[n] = row->stamp;
+	}
+	l->same = what.table != NULL;
+	if (l->same)
+		e = l->src->ops->get(l->src, a, &what, keys, n, rows, found);
+	for (size_t i = 0; l->same && !e && i < n; i++)
+		l->same = (found[i] ? rows[i].stamp : 0) == stamps[i];
+	if (e)
+		e = err_copy(l->arena, e);
+	arena_free(a);
+	return e;
+}
+
+/* The rows that came, once more. If the filter fails now, it is on a row that
+ * was not so then. */
+static struct err *
+same_rows(struct looking *l, struct arena *a, const struct gw_read_range *r,
+    struct sql_scan_req what)
+{
+	uint64_t digest = 0;
+	struct err *e = NULL;
+
+	if (!r->whole && r->reverse)
+		what.start = buf_view(&r->last);
+	else if (!r->whole)
+		what.end = cl_key_after(a, buf_view(&r->last));
+	if (r->whole || r->n)
+		e = gw_scan_digest(l->src, a, &what, &digest);
+	l->same = !e && digest == r->digest;
+	return gw_reads_filter_failed(&what, e) ? NULL : e;
+}
+
+/* The filter still fails as it did: its message may tell of a row's values. */
+static struct err *
+same_failure(struct looking *l, struct arena *a, const struct gw_read_range *r,
+    const struct sql_scan_req *what)
+{
+	uint64_t digest;
+	struct err *e = gw_scan_digest(l->src, a, what, &digest);
+
+	if (e && !gw_reads_filter_failed(what, e))
+		return e;
+	l->same = e && err_is(e, r->failed->sqlstate) &&
+		  strcmp(e->message, r->failed->message) == 0;
+	return NULL;
+}
+
+static struct err *
+look_at_range(struct looking *l, struct arena *a, const struct gw_read_range *r)
+{
+	struct sql_scan_req what = {
+	    .table = cl_catalog_table(l->catalog, r->table),
+	    .index = r->index ? cl_catalog_index(l->catalog, r->index) : NULL,
+	    .columns = r->columns,
+	    .n_columns = r->n_columns,
+	    .start = r->start,
+	    .end = r->end,
+	    .among = r->among,
+	    .n_among = r->n_among,
+	    .places = r->places,
+	    .n_places = r->n_places,
+	    .reverse = r->reverse};
+	struct expr *filter = NULL;
+
+	/* Opened, and nothing was taken from it. */
+	if (!r->whole && !r->n && !r->failed)
+		return NULL;
+	l->same = what.table && what.table->version == r->version &&
+		  (what.index || !r->index);
+	if (!l->same)
+		return NULL;
+	if (r->filter.len)
+		TRY(ex_decode(a, r->filter, &filter));
+	what.filter = filter;
+	TRY(same_rows(l, a, r, what));
+	return l->same && r->failed ? same_failure(l, a, r, &what) : NULL;
+}
+
+static struct err *
+look_at_ranges(struct looking *l, const struct gw_reads *r)
+{
+	LIST_FOREACH(at, &r->ranges)
+	{
+		struct arena *a = arena_new(l->arena, "range");
+		struct err *e = look_at_range(
+		    l, a, LIST_ENTRY(at, struct gw_read_range, link));
+
+		if (e)
+			e = err_copy(l->arena, e);
+		arena_free(a);
+		if (e || !l->same)
+			return e;
+		gw_stmt_progress(l->stmt);
+	}
+	return NULL;
+}
+
+static void
+take_catalog(struct looking *l)
+{
+	l->catalog = cl_catalog_ref(gw_catalog_now(l->stmt->worker->catalog));
+	cl_catalog_keep(l->catalog, l->arena);
+	l->stmt->catalog = l->catalog;
+}
+
+/* ---- the columns of open tables ---- */
+
+/* One that has the columns of all rows that were written, or prepared, so far.
+ */
+static struct err *
+take_newest_catalog(struct looking *l)
+{
+	struct gw_worker *w = l->stmt->worker;
+	uint64_t until = world_mono_us(w->world) + CONFIRM_US;
+
+	if (until > l->stmt->deadline_us)
+		until = l->stmt->deadline_us;
+	if (!mutate("shapes_unconfirmed") &&
+	    !gw_catalog_confirm(w->catalog, until))
+		return gw_stmt_unreached(l->stmt, l->arena,
+		    "The catalog does not answer whether an open table has new "
+		    "columns.");
+	take_catalog(l);
+	return NULL;
+}
+
+/* Of a table with more than `max` rows it is not found out: the next try is
+ * bound with the new columns, and need not ask. */
+static struct err *
+look_at_shape(struct looking *l, const struct gw_read_shape *x, uint32_t max)
+{
+	const struct cl_table *now = cl_catalog_table(l->catalog, x->table);
+	struct sql_scan_req news;
+
+	l->same = now != NULL;
+	if (!l->same)
+		return NULL;
+	news = gw_shape_news(x, l->arena, now);
+	if (!news.n_columns)
+		return NULL;
+	news.limit = (uint64_t)max + 1;
+	map_put(l->gaps, MAP_KEY(&x->table), l);
+	return gw_shape_fits(x, l->src, l->arena, &news, &l->same);
+}
+
+static struct err *
+look_at_shapes(struct looking *l, const struct gw_reads *r)
+{
+	struct str key;
+	size_t at = 0;
+	void *shape;
+
+	if (map_count(r->shapes))
+		TRY(take_newest_catalog(l));
+	while (l->same && map_next(r->shapes, &at, &key, &shape))
+		TRY(look_at_shape(l, shape, r->max));
+	return NULL;
+}
+
+/* ---- what was not there ---- */
+
+/* That something is not there tells nobody whether it was for a moment: so
+ * while all is looked at, nothing may be written to such tables. */
+static void
+note_gaps(struct looking *l, const struct gw_reads *r)
+{
+	l->gaps = map_new(l->arena);
+	LIST_FOREACH(at, &r->rows)
+	{
+		const struct gw_read_row *x =
+		    LIST_ENTRY(at, struct gw_read_row, link);
+
+		if (!x->stamp)
+			map_put(l->gaps, MAP_KEY(&x->table), l);
+	}
+	LIST_FOREACH(at, &r->ranges)
+	{
+		const struct gw_read_range *x =
+		    LIST_ENTRY(at, struct gw_read_range, link);
+
+		map_put(l->gaps, MAP_KEY(&x->table), l);
+	}
+}
+
+static struct err *
+sum_changes(struct looking *l, uint64_t *sum)
+{
+	struct str key;
+	size_t at = 0;
+	void *v;
+
+	*sum = 0;
+	while (map_next(l->gaps, &at, &key, &v)) {
+		struct sql_scan_req all = {.table = NULL};
+		uint64_t n;
+		uint32_t id;
+
+		memcpy(&id, key.p, sizeof id);
+		all.table = cl_catalog_table(l->catalog, id);
+		if (!all.table)
+			continue; /* which the look finds out */
+		TRY(gw_scan_changes(l->src, l->arena, &all, &n));
+		*sum += n;
+	}
+	return NULL;
+}
+
+/* ---- all of it ---- */
+
+static struct err *
+look_once(struct looking *l, const struct gw_reads *r)
+{
+	struct list *at = r->rows.next;
+
+	while (at != &r->rows && l->same)
+		TRY(look_at_rows(l, r, &at));
+	if (l->same)
+		TRY(look_at_ranges(l, r));
+	return l->same ? look_at_shapes(l, r) : NULL;
+}
+
+static struct err *
+look_until_steady(struct looking *l, const struct gw_reads *r)
+{
+	note_gaps(l, r);
+	for (unsigned n = 1; n <= LOOKS_MAX; n++) {
+		size_t watched = map_count(l->gaps);
+		uint64_t before, after;
+
+		TRY(sum_changes(l, &before));
+		TRY(look_once(l, r));
+		if (!l->same)
+			return NULL;
+		/* One more table has to keep still, from the beginning. */
+		if (map_count(l->gaps) > watched)
+			continue;
+		TRY(sum_changes(l, &after));
+		if (before == after || mutate("looks_unsteady"))
+			return NULL;
+		if (!gw_stmt_backoff(l->stmt, 1))
+			break;
+	}
+	l->same = false;
+	return NULL;
+}
+
+static struct err *
+look_at_all(struct gw_reads *r, struct gw_stmt *s, struct arena *a, bool *same)
+{
+	const struct cl_catalog *planned = s->catalog;
+	struct looking l = {
+	    .stmt = s, .arena = a, .src = gw_source_new(a, s), .same = true};
+	struct err *e;
+
+	take_catalog(&l);
+	e = look_until_steady(&l, r);
+	s->catalog = planned;
+	*same = !e && (l.same || mutate("reads_not_verified"));
+	return e;
+}
+
+struct err *
+gw_reads_look(void *reads, struct arena *a, bool *fine)
+{
+	struct gw_reads *r = reads;
+
+	return look_at_all(r, r->stmt, a, fine);
+}
+
+size_t
+gw_reads_bytes(const struct gw_reads *r)
+{
+	size_t rows = r->n_rows;
+
+	LIST_FOREACH(at, &r->ranges)
+	rows += LIST_ENTRY(at, struct gw_read_range, link)->n + RANGE_ROWS;
+	return rows * ROW_BYTES;
+}
+
+static bool
+only_rows(const struct gw_reads *r)
+{
+	return !r->n_ranges && !map_count(r->shapes);
+}
+
+struct err *
+gw_reads_verify(struct gw_reads *r, struct gw_stmt *s, struct arena *a)
+{
+	enum cl_consistency consistency = s->consistency;
+	uint32_t role = s->as_role;
+	struct err *e;
+	bool same;
+
+	/* One row was read at one moment. */
+	if (only_rows(r) && r->n_rows <= 1)
+		return NULL;
+	s->as_role = 0;
+	s->consistency = CL_QUORUM;
+	e = look_at_all(r, s, a, &same);
+	s->as_role = role;
+	s->consistency = consistency;
+	return e || same ? e : gw_reads_changed(a);
+}
+
+uint32_t
+gw_reads_scans(const struct gw_reads *r)
+{
+	return r ? r->n_ranges : 0;
+}
+
+struct err *
+gw_reads_blame(
+    struct gw_reads *r, struct gw_stmt *s, struct arena *a, struct err *e)
+{
+	struct err *changed;
+
+	/* Violations of cardinality and of constraints. */
+	if (r->full || (strncmp(e->sqlstate, "21", 2) != 0 &&
+			   strncmp(e->sqlstate, "23", 2) != 0))
+		return e;
+	changed = gw_reads_verify(r, s, a);
+	return changed && err_is(changed, ERRCODE_SERIALIZATION_FAILURE)
+		   ? changed
+		   : e;
+}
+
+/* ---- as conditions ---- */
+
+/* What COMMIT does with a key has to say, too, that it is as it was read.
+ * False: it asks for something else already. */
+static bool
+add_condition(struct gw_change *c, cl_stamp stamp)
+{
+	switch (c->cond) {
+	case GW_IF_ANY:
+	case GW_IF_PRESENT:
+		c->cond = stamp ? GW_IF_STAMP : GW_IF_NEVER_THERE;
+		c->stamp = stamp;
+		return true;
+	case GW_IF_ABSENT:
+	case GW_IF_STILL_ABSENT:
+		if (c->idle)
+			c->cond = GW_IF_NEVER_THERE;
+		return !stamp;
+	case GW_IF_NEVER_THERE:
+		return !stamp;
+	case GW_IF_STAMP:
+		return c->stamp == stamp;
+	}
+	UNREACHABLE();
+}
+
+static struct err *
+rely_on(struct gw_stmt *s, struct arena *a, struct gw_overlay *o,
+    const struct gw_read_row *row)
+{
+	const struct gw_change *old = gw_overlay_any(o, row->table, row->key);
+	struct gw_change c = {.key = row->key, .idle = true};
+	struct cl_catalog *now = gw_catalog_now(s->worker->catalog);
+	const struct cl_table *t = cl_catalog_table(now, row->table);
+
+	if (old)
+		c = *old;
+	else
+		c.table = gw_overlay_table(o, row->table);
+	if (!c.table && t)
+		c.table = gw_overlay_add_table(o, t, now);
+	if (!c.table || !add_condition(&c, row->stamp))
+		return gw_reads_changed(a);
+	return gw_overlay_put(o, &c);
+}
+
+struct err *
+gw_reads_rely(struct gw_reads *r, struct gw_stmt *s, struct arena *a,
+    struct gw_overlay *o, bool *look)
+{
+	r->stmt = s;
+	*look = !only_rows(r) || r->n_rows > RELY_MAX;
+	if (*look)
+		return NULL;
+	LIST_FOREACH(at, &r->rows)
+	TRY(rely_on(s, a, o, LIST_ENTRY(at, struct gw_read_row, link)));
+	return NULL;
+}

@@ -1,0 +1,77 @@
+/* The inside of what a transaction has read: reads.c (looking again),
+ * reads_source.c (remembering), reads_open.c (the columns of open tables). */
+#ifndef GATEWAY_TXN_READS_INT_H
+#define GATEWAY_TXN_READS_INT_H
+
+#include "base/list.h"
+#include "base/map.h"
+#include "gateway/txn/reads.h"
+
+/* A row that was read by key. */
+struct gw_read_row {
+	struct list link;
+	uint32_t table;
+	struct str key;
+	cl_stamp stamp; /* 0: it was not there */
+};
+
+/* A scan, and what came of it. */
+struct gw_read_range {
+	struct list link;
+	uint32_t table, index; /* index 0: by primary key */
+	uint64_t version;      /* of the table */
+	uint32_t *columns;     /* that the filter looks at */
+	uint32_t n_columns;
+	struct str start, end;
+	struct cl_key_range *among;
+	uint32_t n_among;
+	struct str *places;
+	uint32_t n_places;
+	struct str filter; /* encoded */
+	bool reverse;
+	/* Rows so far. Not whole: these are all in order up to `last`. */
+	uint64_t n;
+	bool whole;
+	uint64_t digest;
+	struct buf last;
+	const struct err *failed; /* its filter, on a row behind these */
+};
+
+/* The columns of an open table, as all statements that read it knew them. */
+struct gw_read_shape {
+	uint32_t table;
+	uint32_t n;
+	uint32_t *types; /* by column id, below n */
+};
+
+struct gw_reads {
+	struct arena *arena;
+	unsigned refs;
+	struct gw_stmt *stmt; /* that commits it */
+	uint32_t max;
+	uint32_t n_rows, n_ranges;
+	bool full;
+	struct map *by_key;
+	struct list rows, ranges;
+	struct map *shapes; /* by table */
+};
+
+/* NULL when there is no room for it. */
+struct gw_read_range *gw_reads_range(
+    struct gw_reads *r, const struct sql_scan_req *what);
+/* Is it what the scan's filter made of a row, and not trouble of the cluster's?
+ * e may be NULL. */
+bool gw_reads_filter_failed(
+    const struct sql_scan_req *what, const struct err *e);
+
+/* A statement was bound with this open table, and is about to read it. */
+void gw_reads_shape(struct gw_reads *r, const struct cl_table *t);
+/* A scan of the columns that are new since, or have a new type; there may be
+ * none. */
+struct sql_scan_req gw_shape_news(
+    const struct gw_read_shape *x, struct arena *a, const struct cl_table *now);
+/* *fits: that scan ends before its limit, and no row has what is new. */
+struct err *gw_shape_fits(const struct gw_read_shape *x, struct sql_source *src,
+    struct arena *a, const struct sql_scan_req *news, bool *fits);
+
+#endif

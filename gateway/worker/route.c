@@ -1,0 +1,39 @@
+#include "gateway/worker/route.h"
+
+#include "expr/table.h"
+
+bool
+gw_route_slot(const struct cl_catalog *c, uint32_t placement, uint16_t slot,
+    struct gw_route *out)
+{
+	const struct cl_placement *p = cl_catalog_placement(c, placement);
+
+	if (!p || slot >= p->n_slots || !p->slots[slot].n)
+		return false;
+	*out = (struct gw_route){.placement = placement,
+	    .slot = slot,
+	    .epoch = p->slots[slot].epoch,
+	    .leader = cl_slot_leader(&p->slots[slot]),
+	    .members = p->slots[slot].members,
+	    .n = p->slots[slot].n,
+	    .n_slots = p->n_slots};
+	return true;
+}
+
+uint32_t
+gw_route_placement(const struct cl_catalog *c, const struct cl_table *t)
+{
+	const struct cl_table *now = cl_catalog_table(c, t->id);
+
+	return now ? now->placement : t->placement;
+}
+
+bool
+gw_route_row(const struct cl_catalog *c, const struct cl_table *t,
+    struct str pk, struct gw_route *out)
+{
+	const struct cl_cluster *cluster = cl_catalog_cluster(c);
+
+	return cluster && gw_route_slot(c, gw_route_placement(c, t),
+			      ex_table_slot(t, cluster->slots, pk), out);
+}

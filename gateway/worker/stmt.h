@@ -1,0 +1,123 @@
+/* What a running statement carries through the cluster side: its deadlines,
+ * its cancel flag, its catalog, and the client session's operation ids. */
+#ifndef GATEWAY_WORKER_STMT_H
+#define GATEWAY_WORKER_STMT_H
+
+#include "base/err.h"
+#include "cluster/catalog.h"
+#include "cluster/msg.h"
+
+struct gw_route;
+struct gw_rowlocks;
+struct gw_staged;
+struct gw_trace;
+struct gw_worker;
+
+/* Of one client session; gw_ops_init gives it its never reused id. */
+struct gw_ops {
+	uint8_t session[16];
+	uint64_t sequence; /* the last one used */
+	cl_stamp age;      /* of the last block: each has another one */
+	/* Of the statement that runs outside of blocks, once it needs them. */
+	struct gw_rowlocks *locks;
+	/* Hidden keys: a random block, for up to GW_HIDDEN_BLOCK rows of one
+	 * statement. */
+	uint64_t block;
+	uint32_t block_used;
+	void (*notice)(void *arg, struct err *e); /* NULL: nobody listens */
+	void *notice_arg;
+};
+#define GW_HIDDEN_BLOCK 1000u
+
+/* Of a group that has no majority. */
+struct gw_away {
+	uint32_t table; /* 0: not known */
+	uint32_t placement;
+	uint32_t members[CL_COPIES_MAX];
+	uint32_t n, of; /* away, of so many; 0: there is no such group */
+};
+
+struct gw_stmt {
+	struct gw_worker *worker;
+	struct gw_ops *ops;
+	/* What it was planned against; held by the caller until its end. */
+	const struct cl_catalog *catalog;
+	/* Monotonic. Until when the cluster must have done what it was asked
+	 * last: never WORLD_FOREVER, never after end_us. */
+	uint64_t deadline_us;
+	uint64_t begun_us;
+	uint64_t end_us; /* of the whole statement; WORLD_FOREVER: no limit */
+	const bool *cancel; /* set by who cancels (who also cancels the
+			     * fiber); may be NULL */
+	size_t row_max;     /* row_size_max */
+	uint32_t as_role;   /* whose rights count; 0: no check (superusers,
+			     * internal work) */
+
+	struct gw_rowlocks *locks; /* NULL: rows are not locked (yet) */
+	bool alone; /* in no block: gw_rowlocks_of gives it some */
+	uint64_t lock_timeout_us;        /* 0: none */
+	enum cl_consistency consistency; /* of its reads */
+	struct gw_trace *trace;          /* NULL: nobody wants to know */
+	/* Reads are of this transaction, which has prepared: its own writes are
+	 * not seen, and 55P03 says that an older one is in the way. Or NULL. */
+	const struct gw_staged *within;
+	/* For gw_stmt_settle; NULL: there is nothing to settle. */
+	struct err *(*settle)(struct gw_stmt *s, struct arena *a);
+
+	struct gw_away away; /* why it was given up */
+	uint64_t yield_us;   /* when long computing lets others run again */
+
+	/* Out. */
+	bool stale;   /* ended because the catalog moved on: prepare it again
+		       * if nothing was applied */
+	bool again;   /* ended because others changed its rows, with nothing
+		       * applied: run it again */
+	bool remains; /* failed, and has left definitions behind: it is not to
+		       * be run again */
+	uint64_t applied; /* rows surely written so far */
+};
+
+void gw_ops_init(struct gw_ops *ops, struct gw_worker *w);
+/* Fills everything but row_max and cancel (reads are CL_QUORUM, without a
+ * trace), and starts a new hidden-key block. `timeout_us` bounds the whole
+ * statement, 0 = not at all. */
+void gw_stmt_begin(struct gw_stmt *s, struct gw_worker *w, struct gw_ops *ops,
+    const struct cl_catalog *catalog, uint64_t timeout_us);
+/* The whole statement ends at that time, which is before its own. */
+void gw_stmt_end_by(struct gw_stmt *s, uint64_t end_us);
+/* The statement has got ahead: rows were written, a page came, the client took
+ * or sent something. What comes next has all the time again that the gateway
+ * allows, within the statement's own. */
+void gw_stmt_progress(struct gw_stmt *s);
+
+/* Before the first thing that takes effect at once, though the statement is
+ * part of a transaction: applies what that has written so far. An error says
+ * that the statement ends, with nothing done. */
+struct err *gw_stmt_settle(struct gw_stmt *s, struct arena *a);
+
+/* 57014 once it was cancelled or its deadline has passed, else NULL. */
+struct err *gw_stmt_check(struct gw_stmt *s, struct arena *a);
+/* The same, for long loops: also lets the worker's other fibers and sockets
+ * have a turn when it is time. */
+struct err *gw_stmt_breathe(struct gw_stmt *s, struct arena *a);
+bool gw_stmt_cancelled(const struct gw_stmt *s);
+/* 57P03 saying why the group or node could not be reached in time; 57014 when
+ * the user cancelled, or that time was statement_timeout. */
+struct err *gw_stmt_unreached(
+    struct gw_stmt *s, struct arena *a, const char *why);
+/* What went wrong at a node, as a sentence for a DETAIL, in `a`. Member 0: at
+ * none. */
+const char *gw_stmt_at_node(struct arena *a, uint32_t member, const char *why);
+/* Before a pause: have most nodes of the group been away for a while? Then
+ * gw_stmt_unreached names them, and there is nothing to wait for. `rounds`: how
+ * often all of them were asked in vain. */
+bool gw_stmt_away(struct gw_stmt *s, const struct gw_route *to, uint32_t table,
+    unsigned rounds);
+struct err *gw_stmt_away_error(struct gw_stmt *s, struct arena *a);
+/* Waits before try number n (from 1) of something refused: false, at once, at
+ * the deadline or when cancelled. */
+bool gw_stmt_backoff(struct gw_stmt *s, unsigned n);
+/* When try n+1 may start, for who waits by itself. */
+uint64_t gw_stmt_retry_at(struct gw_stmt *s, unsigned n);
+
+#endif

@@ -10,7 +10,7 @@
 #include "base/world_real.h"
 #include "expr/datetime.h"
 #include "expr/regex.h"
-#include "sql/parse.h"
+#include "sql/parse/parse.h"
 
 #define SERVER_MAGIC  0x73727672u
 #define LISTENERS_MAX 16

@@ -1,5 +1,5 @@
 /* Expressions that stand alone, and rows that come without a statement. */
-#include "sql/exec_int.h"
+#include "sql/exec/exec_int.h"
 
 struct err *
 sql_eval_alone(struct arena *a, const struct sql_env *env,

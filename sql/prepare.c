@@ -1,5 +1,5 @@
 /* Statements from tree to cursor: binding, result columns, running. */
-#include "sql/exec_int.h"
+#include "sql/exec/exec_int.h"
 
 /* ---- prepare ---- */
 

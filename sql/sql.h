@@ -9,7 +9,7 @@
 #ifndef SQL_SQL_H
 #define SQL_SQL_H
 
-#include "sql/ast.h"
+#include "sql/ast/ast.h"
 #include "sql/source.h"
 #include "sql/virtual.h"
 

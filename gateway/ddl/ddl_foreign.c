@@ -4,7 +4,7 @@
 #include "gateway/ddl/ddl_int.h"
 #include "gateway/kv/source.h"
 #include "gateway/worker/worker.h"
-#include "sql/foreign.h"
+#include "sql/constraint/foreign.h"
 
 struct making {
 	struct gw_change *ch;

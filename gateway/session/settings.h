@@ -9,7 +9,7 @@
 
 #include "base/err.h"
 #include "expr/type.h"
-#include "sql/ast.h"
+#include "sql/ast/ast.h"
 
 struct gw_settings;
 

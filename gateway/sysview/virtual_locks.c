@@ -8,8 +8,8 @@
 #include "gateway/sysview/pages.h"
 #include "gateway/sysview/virtual_int.h"
 #include "gateway/worker/access.h"
-#include "sql/foreign.h"
-#include "sql/lex.h"
+#include "sql/constraint/foreign.h"
+#include "sql/parse/lex.h"
 
 #define PREFIX "__fkref__"
 

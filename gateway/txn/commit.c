@@ -9,7 +9,7 @@
 #include "gateway/txn/fence.h"
 #include "gateway/worker/route.h"
 #include "gateway/worker/worker.h"
-#include "sql/unique.h"
+#include "sql/constraint/unique.h"
 
 #include <stdlib.h>
 

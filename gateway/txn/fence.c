@@ -5,7 +5,7 @@
 #include "expr/table.h"
 #include "gateway/kv/source.h"
 #include "gateway/worker/worker.h"
-#include "sql/foreign.h"
+#include "sql/constraint/foreign.h"
 
 /* The foreign keys that refer to rows of one table. */
 struct fenced_table {

@@ -2,7 +2,7 @@
  * names and types against a fixed database, and a plan. What parses has texts
  * and positions inside what was given, and its expressions parse to themselves;
  * what binds says of which types its parameters and results are. */
-#include "sql/parse.h"
+#include "sql/parse/parse.h"
 #include "sql/t/fixture.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -1,7 +1,7 @@
 /* Foreign keys, where it takes another writer at the right moment, or a limit;
  * what they do otherwise is in regress/sql. */
 #include "regress/lib/cu.h"
-#include "sql/exec_int.h"
+#include "sql/exec/exec_int.h"
 #include "sql/t/fixture.h"
 
 /* Parents 1 and 2, children of the first, and somebody else who runs a text

@@ -1,7 +1,7 @@
 /* Which unique keys ON CONFLICT infers; the answers are a PostgreSQL 15's
  * (EXPLAIN's "Conflict Arbiter Indexes"). */
 #include "regress/lib/cu.h"
-#include "sql/bind_int.h"
+#include "sql/bind/bind_int.h"
 #include "sql/t/fixture.h"
 
 static void

@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "regress/lib/cu.h"
-#include "sql/parse.h"
+#include "sql/parse/parse.h"
 #include "sql/sql.h"
 
 static struct arena *arena; /* of the running test's texts */

@@ -1,4 +1,4 @@
-#include "sql/lex.h"
+#include "sql/parse/lex.h"
 #include "sql/t/parse_case.h"
 
 /* ---- the lexer ---- */

@@ -1,6 +1,6 @@
 /* Entries of unique indexes: what a change of a row does to them, and that
  * values stay unique by it. */
-#include "sql/unique.h"
+#include "sql/constraint/unique.h"
 
 #include "expr/table.h"
 #include "regress/lib/cu.h"

@@ -1,0 +1,570 @@
+#include "sql/constraint/foreign.h"
+
+#include <stdlib.h>
+
+#include "base/map.h"
+#include "cluster/key.h"
+#include "expr/index.h"
+#include "expr/table.h"
+#include "sql/exec/exec_int.h"
+
+/* ---- opening ---- */
+
+static bool
+place_of(const struct cl_table *t, uint32_t id, uint32_t *at)
+{
+	for (uint32_t i = 0; i < t->n_columns; i++)
+		if (t->columns[i].id == id) {
+			*at = i;
+			return true;
+		}
+	return false;
+}
+
+static bool
+places(struct arena *a, const struct cl_table *t, const uint32_t *ids,
+    uint32_t n, const uint32_t **out)
+{
+	uint32_t *at = NEW_N(a, uint32_t, n + 1);
+
+	*out = at;
+	for (uint32_t i = 0; i < n; i++)
+		if (!place_of(t, ids[i], &at[i]))
+			return false;
+	return true;
+}
+
+/* Where the i-th column of a key is among the pairs; n: nowhere. */
+static uint32_t
+pair_of(const uint32_t *ids, uint32_t n, uint32_t id)
+{
+	uint32_t i = 0;
+
+	while (i < n && ids[i] != id)
+		i++;
+	return i;
+}
+
+static bool
+key_pairs(struct arena *a, struct sql_foreign *k)
+{
+	const struct cl_table *t = k->key;
+	uint32_t *pair = NEW_N(a, uint32_t, t->n_pkey + 1);
+	uint32_t n = k->f->n_columns;
+
+	k->pair = pair;
+	for (uint32_t i = 0; i < t->n_pkey; i++) {
+		/* The columns of entries are the index', numbered from 1. */
+		uint32_t id = t->index
+				  ? t->index->columns[t->pkey[i] - 1].column
+				  : t->pkey[i];
+
+		pair[i] = pair_of(k->f->refs, n, id);
+		if (pair[i] == n)
+			return false;
+	}
+	return t->n_pkey == n;
+}
+
+bool
+sql_foreign_fits(
+    const uint32_t *columns, uint32_t n, const uint32_t *ids, uint32_t n_ids)
+{
+	if (n_ids < n)
+		return false;
+	for (uint32_t i = 0; i < n; i++)
+		if (pair_of(ids, n, columns[i]) == n)
+			return false;
+	return true;
+}
+
+static bool
+index_fits(const struct sql_foreign *k, const struct cl_index *x, uint32_t *ids)
+{
+	if (x->state != CL_INDEX_PUBLIC || x->where.len)
+		return false;
+	for (uint32_t i = 0; i < x->n_columns; i++)
+		ids[i] = x->columns[i].column;
+	return sql_foreign_fits(
+	    k->f->columns, k->f->n_columns, ids, x->n_columns);
+}
+
+/* By what children are found: by nothing, where many values of theirs refer to
+ * one key. */
+static void
+choose_order(struct arena *a, const struct cl_catalog *c, struct sql_foreign *k)
+{
+	uint32_t n = k->f->n_columns, ids[CL_INDEX_COLUMNS_MAX];
+	const uint32_t *by = NULL;
+	const struct cl_index *x;
+	uint32_t *order;
+	size_t at = 0;
+
+	for (uint32_t i = 0; i < n; i++)
+		if (sql_foreign_types(k->child->columns[k->at[i]].type,
+			k->parent->columns[k->ref_at[i]].type) ==
+		    SQL_MANY_TO_ONE)
+			return;
+	if (sql_foreign_fits(
+		k->f->columns, n, k->child->pkey, k->child->n_pkey))
+		by = k->child->pkey;
+	while (!by && (x = cl_index_each(c, k->child->id, &at))) {
+		if (!index_fits(k, x, ids))
+			continue;
+		by = ids;
+		k->index = x;
+	}
+	if (!by)
+		return;
+	order = NEW_N(a, uint32_t, n);
+	for (uint32_t i = 0; i < n; i++)
+		order[i] = pair_of(k->f->columns, n, by[i]);
+	k->order = order;
+}
+
+struct err *
+sql_foreign_open(struct arena *a, const struct ex_env *ex,
+    const struct cl_catalog *c, const struct cl_foreign *f,
+    struct sql_foreign **out)
+{
+	struct sql_foreign *k = NEW(a, struct sql_foreign);
+
+	*out = k;
+	k->f = f;
+	k->ex = ex;
+	k->child = cl_catalog_table(c, f->table);
+	k->parent = cl_catalog_table(c, f->parent);
+	k->key = f->key ? cl_catalog_table(c, f->key) : k->parent;
+	if (!k->child || !k->parent || !k->key ||
+	    !places(a, k->child, f->columns, f->n_columns, &k->at) ||
+	    !places(a, k->parent, f->refs, f->n_columns, &k->ref_at) ||
+	    !key_pairs(a, k))
+		return ERR(a, ERRCODE_DATA_CORRUPTED,
+		    "foreign key \"%.*s\" does not fit its tables",
+		    STR_FMT(f->name));
+	choose_order(a, c, k);
+	return NULL;
+}
+
+bool
+sql_foreign_needs(
+    const struct cl_catalog *c, const struct cl_table *t, uint32_t column)
+{
+	const struct cl_foreign *f;
+	size_t at = 0;
+
+	while ((f = cl_foreign_of(c, t->id, &at)))
+		if (pair_of(f->columns, f->n_columns, column) < f->n_columns)
+			return true;
+	at = 0;
+	while ((f = cl_foreign_to(c, t->id, &at)))
+		if (pair_of(f->refs, f->n_columns, column) < f->n_columns)
+			return true;
+	return false;
+}
+
+/* ---- children ---- */
+
+struct sql_children {
+	const struct sql_foreign *k;
+	struct sql_source *src;
+	struct map *wanted; /* keys, where all children are looked at */
+	struct sql_scan_req what;
+	uint32_t *places;      /* of the columns asked for */
+	struct sql_scan *scan; /* NULL: there can be none */
+	struct arena *scratch; /* of a row that may refer to another key */
+};
+
+/* Where those stand that refer to the key. False: nowhere. */
+static bool
+make_range(struct arena *a, const struct sql_foreign *k, struct val *vals,
+    struct cl_key_range *out)
+{
+	struct val pk[CL_KEY_COLUMNS_MAX];
+	uint32_t n = k->f->n_columns;
+	struct buf b;
+
+	for (uint32_t i = 0; i < n; i++)
+		/* NULLS NOT DISTINCT have a key, to which nobody refers. */
+		if (vals[i].null || !sql_foreign_as_child(a, k, i, &vals[i]))
+			return false;
+	buf_init(&b, a);
+	for (uint32_t i = 0; i < n; i++) {
+		pk[i] = vals[k->order[i]];
+		if (k->index)
+			ex_index_put(&b, k->child, k->index, i, pk[i]);
+	}
+	if (!k->index)
+		ex_table_key_prefix(&b, k->child, pk, n);
+	out->start = buf_view(&b);
+	out->end = cl_key_after_prefix(a, out->start);
+	return true;
+}
+
+static int
+by_start(const void *x, const void *y)
+{
+	return str_cmp(((const struct cl_key_range *)x)->start,
+	    ((const struct cl_key_range *)y)->start);
+}
+
+/* False: no child can refer to any of the keys. */
+static struct err *
+make_ranges(struct arena *a, struct sql_children *c,
+    const struct sql_children_req *req, bool *any)
+{
+	struct cl_key_range *r = NEW_N(a, struct cl_key_range, req->n_keys);
+	struct val vals[CL_KEY_COLUMNS_MAX];
+	uint32_t n = 0, kept = 0;
+
+	for (uint32_t i = 0; i < req->n_keys; i++) {
+		TRY(sql_foreign_values(a, c->k, req->keys[i], vals));
+		n += make_range(a, c->k, vals, &r[n]);
+	}
+	*any = n > 0;
+	if (!n)
+		return NULL;
+	qsort(r, n, sizeof *r, by_start);
+	for (uint32_t i = 1; i < n; i++)
+		if (!str_eq(r[i].start, r[kept].start))
+			r[++kept] = r[i];
+	c->what.start = r[0].start;
+	c->what.end = r[kept].end;
+	c->what.among = r;
+	c->what.n_among = kept ? kept + 1 : 0;
+	return NULL;
+}
+
+static void
+ask_columns(struct arena *a, struct sql_children *c, bool whole)
+{
+	const struct cl_table *t = c->k->child;
+	uint32_t *ids = NEW_N(a, uint32_t, t->n_columns + 1);
+
+	c->places = NEW_N(a, uint32_t, t->n_columns + 1);
+	c->what.columns = ids;
+	for (uint32_t i = 0; i < t->n_columns; i++) {
+		uint32_t id = t->columns[i].id, n = c->k->f->n_columns;
+
+		if (whole ? !sql_column_visible(&t->columns[i])
+			  : pair_of(c->k->f->columns, n, id) == n)
+			continue;
+		c->places[c->what.n_columns] = i;
+		ids[c->what.n_columns++] = id;
+	}
+}
+
+uint32_t
+sql_children_most(const struct str *keys, uint32_t n)
+{
+	size_t bytes = 0;
+	uint32_t i = 0;
+
+	while (i < n && i < CL_RANGES_MAX && bytes < SQL_CHILDREN_BYTES)
+		bytes += keys[i++].len;
+	return i;
+}
+
+struct err *
+sql_children_open(const struct sql_foreign *k, struct sql_source *src,
+    struct arena *a, const struct sql_children_req *req,
+    struct sql_children **out)
+{
+	struct sql_children *c = NEW(a, struct sql_children);
+	bool any = true;
+
+	*out = c;
+	c->k = k;
+	c->src = src;
+	c->what = (struct sql_scan_req){.table = k->child,
+	    .index = k->index,
+	    .fresh = req->fresh,
+	    .anywhere = true};
+	if (k->order)
+		TRY(make_ranges(a, c, req, &any));
+	if (!any)
+		return NULL;
+	c->wanted = map_new(a);
+	for (uint32_t i = 0; !k->order && i < req->n_keys; i++)
+		map_put(c->wanted, req->keys[i], c);
+	ask_columns(a, c, req->whole);
+	c->scratch = arena_new(a, "row");
+	return src->ops->scan_open(src, a, &c->what, &c->scan);
+}
+
+static void
+spread(struct arena *a, const struct sql_children *c, struct sql_row *row)
+{
+	const struct cl_table *t = c->k->child;
+	struct val *vals = NEW_N(a, struct val, t->n_columns + 1);
+
+	for (uint32_t i = 0; i < t->n_columns; i++)
+		vals[i] = val_null(t->columns[i].type);
+	for (uint32_t i = 0; i < c->what.n_columns; i++)
+		vals[c->places[i]] = row->vals[i];
+	row->vals = vals;
+}
+
+/* The next row of all that refers to one of the keys. */
+static struct err *
+next_of_all(
+    struct sql_children *c, struct arena *a, struct sql_row *row, bool *more)
+{
+	struct str key = STR_NONE;
+
+	while (!key.len || !map_get(c->wanted, key)) {
+		arena_reset(c->scratch);
+		TRY(c->src->ops->scan_next(c->scan, c->scratch, row, more));
+		if (!*more)
+			return NULL;
+		spread(c->scratch, c, row);
+		TRY(sql_foreign_of_child(c->scratch, c->k, row->vals, &key));
+	}
+	row->key = arena_str(a, row->key);
+	row->vals = sql_row_copy(a, row->vals, c->k->child->n_columns);
+	return NULL;
+}
+
+struct err *
+sql_children_next(
+    struct sql_children *c, struct arena *a, struct sql_row *row, bool *more)
+{
+	*more = false;
+	if (!c->scan)
+		return NULL;
+	if (!c->k->order)
+		return next_of_all(c, a, row, more);
+	TRY(c->src->ops->scan_next(c->scan, a, row, more));
+	if (*more)
+		spread(a, c, row);
+	return NULL;
+}
+
+void
+sql_children_close(struct sql_children *c)
+{
+	if (c && c->scan)
+		c->src->ops->scan_close(c->scan);
+}
+
+/* ---- all children ---- */
+
+#define VALIDATE_BATCH 1000u
+#define VALIDATE_TRIES 100 /* of a child that others keep changing */
+
+/* Children and parents are read one after the other while others write, so a
+ * parent that is missing may have taken its child along meanwhile. An orphan is
+ * a child that is the same before and after its parent was missed. */
+struct orphans {
+	const struct sql_foreign *k;
+	struct sql_source *src;
+	struct sql_children children; /* a scan of all */
+	struct sql_row *suspects;     /* whose parent has not been seen */
+	uint32_t n;
+};
+
+static void
+suspect(struct orphans *o, struct arena *a, struct sql_row row)
+{
+	spread(a, &o->children, &row);
+	if (sql_foreign_refers(o->k, row.vals) != SQL_REFERS_NOT)
+		o->suspects[o->n++] = row;
+}
+
+static struct err *
+next_batch(struct orphans *o, struct arena *a, bool *more)
+{
+	*more = true;
+	while (*more && o->n < VALIDATE_BATCH) {
+		struct sql_row row;
+
+		TRY(o->src->ops->scan_next(o->children.scan, a, &row, more));
+		if (*more)
+			suspect(o, a, row);
+	}
+	return NULL;
+}
+
+/* Those that have one are suspects no more. */
+static struct err *
+look_at_parents(struct orphans *o, struct arena *a)
+{
+	struct sql_scan_req what = {.table = o->k->key};
+	struct str *keys = NEW_N(a, struct str, o->n);
+	struct str *wanted = NEW_N(a, struct str, o->n);
+	struct sql_row *parents = NEW_N(a, struct sql_row, o->n);
+	bool *found = NEW_N(a, bool, o->n);
+	uint32_t n = o->n, k = 0;
+
+	for (uint32_t i = 0; i < n; i++) {
+		TRY(sql_foreign_of_child(
+		    a, o->k, o->suspects[i].vals, &keys[i]));
+		if (keys[i].len)
+			wanted[k++] = keys[i];
+	}
+	if (k)
+		TRY(o->src->ops->get(
+		    o->src, a, &what, wanted, k, parents, found));
+	o->n = k = 0;
+	for (uint32_t i = 0; i < n; i++)
+		if (!keys[i].len || !found[k++])
+			o->suspects[o->n++] = o->suspects[i];
+	return NULL;
+}
+
+/* The first that has not changed is an orphan. The others are suspects as they
+ * are now: who changes other columns does not look for the parent. */
+static struct err *
+look_again(struct orphans *o, struct arena *a, const struct val **orphan)
+{
+	struct str *keys = NEW_N(a, struct str, o->n + 1);
+	struct sql_row *rows = NEW_N(a, struct sql_row, o->n + 1);
+	bool *found = NEW_N(a, bool, o->n + 1);
+	uint32_t n = o->n;
+
+	if (!n)
+		return NULL;
+	for (uint32_t i = 0; i < n; i++)
+		keys[i] = o->suspects[i].key;
+	TRY(o->src->ops->get(
+	    o->src, a, &o->children.what, keys, n, rows, found));
+	o->n = 0;
+	for (uint32_t i = 0; i < n && !*orphan; i++)
+		if (found[i] && rows[i].stamp == o->suspects[i].stamp)
+			*orphan = o->suspects[i].vals;
+		else if (found[i])
+			suspect(o, a, rows[i]);
+	return NULL;
+}
+
+static struct err *
+find_orphan(struct orphans *o, struct arena *a, const struct val **out)
+{
+	struct arena *batch = arena_new(a, "batch");
+	bool more = true;
+
+	o->suspects = NEW_N(a, struct sql_row, VALIDATE_BATCH);
+	while (more && !*out) {
+		arena_reset(batch);
+		TRY(next_batch(o, batch, &more));
+		for (int tries = 0; o->n && !*out; tries++) {
+			if (tries == VALIDATE_TRIES)
+				return sql_lost_race(a);
+			TRY(look_at_parents(o, batch));
+			TRY(look_again(o, batch, out));
+			TRY(o->src->ops->check(o->src, a));
+		}
+	}
+	return NULL;
+}
+
+struct err *
+sql_foreign_validate(struct arena *a, const struct sql_env *env,
+    const struct sql_foreign *k, struct sql_source *src)
+{
+	struct arena *own = arena_new(a, "children");
+	struct orphans o = {.k = k, .src = src, .children = {.k = k}};
+	const struct val *row = NULL;
+	struct err *e;
+
+	o.children.what = (struct sql_scan_req){.table = k->child};
+	ask_columns(own, &o.children, false);
+	e = src->ops->scan_open(src, own, &o.children.what, &o.children.scan);
+	if (!e) {
+		e = find_orphan(&o, own, &row);
+		src->ops->scan_close(o.children.scan);
+	}
+	if (row)
+		e = sql_orphan_error(a, env, k, row);
+	if (e)
+		e = err_copy(a, e);
+	arena_free(own);
+	return e;
+}
+
+/* ---- errors ---- */
+
+/* "(a, b)=(1, 2)": by pair. */
+static const char *
+key_text(struct arena *a, const struct ex_env *ex, const struct cl_table *t,
+    const uint32_t *at, const struct val *vals, uint32_t n)
+{
+	struct buf b;
+
+	buf_init(&b, a);
+	buf_str(&b, STR("("));
+	for (uint32_t i = 0; i < n; i++) {
+		buf_str(&b, i ? STR(", ") : STR(""));
+		buf_str(&b, t->columns[at[i]].name);
+	}
+	buf_str(&b, STR(")=("));
+	for (uint32_t i = 0; i < n; i++) {
+		buf_str(&b, i ? STR(", ") : STR(""));
+		ex_out(&b, ex, vals[i]);
+	}
+	buf_str(&b, STR(")"));
+	return buf_cstr(&b);
+}
+
+struct err *
+sql_foreign_key_text(struct arena *a, const struct ex_env *ex,
+    const struct sql_foreign *k, struct str key, const char **out)
+{
+	struct val vals[CL_KEY_COLUMNS_MAX];
+
+	TRY(sql_foreign_values(a, k, key, vals));
+	*out = key_text(a, ex, k->parent, k->ref_at, vals, k->f->n_columns);
+	return NULL;
+}
+
+static struct err *
+name_it(struct err *e, const struct sql_env *env, const struct sql_foreign *k)
+{
+	const struct cl_object *schema =
+	    cl_find(env->catalog, CL_SCHEMA, k->child->schema);
+
+	if (schema)
+		e->schema = arena_cstr(e->arena, schema->u.schema.name);
+	e->table = arena_cstr(e->arena, k->child->name);
+	e->constraint = arena_cstr(e->arena, k->f->name);
+	return e;
+}
+
+struct err *
+sql_orphan_error(struct arena *a, const struct sql_env *env,
+    const struct sql_foreign *k, const struct val *row)
+{
+	struct err *e = ERR(a, ERRCODE_FOREIGN_KEY_VIOLATION,
+	    "insert or update on table \"%.*s\" violates foreign key "
+	    "constraint \"%.*s\"",
+	    STR_FMT(k->child->name), STR_FMT(k->f->name));
+	struct val vals[CL_KEY_COLUMNS_MAX];
+
+	for (uint32_t i = 0; i < k->f->n_columns; i++)
+		vals[i] = row[k->at[i]];
+	if (sql_foreign_refers(k, row) == SQL_REFERS_IN_PART)
+		err_detail(e, "MATCH FULL does not allow mixing of null and "
+			      "nonnull key values.");
+	else
+		err_detail(e, "Key %s is not present in table \"%.*s\".",
+		    key_text(
+			a, env->ex, k->child, k->at, vals, k->f->n_columns),
+		    STR_FMT(k->parent->name));
+	return name_it(e, env, k);
+}
+
+struct err *
+sql_referenced_error(struct arena *a, const struct sql_env *env,
+    const struct sql_foreign *k, const struct val *vals)
+{
+	struct err *e = ERR(a, ERRCODE_FOREIGN_KEY_VIOLATION,
+	    "update or delete on table \"%.*s\" violates foreign key "
+	    "constraint \"%.*s\" on table \"%.*s\"",
+	    STR_FMT(k->parent->name), STR_FMT(k->f->name),
+	    STR_FMT(k->child->name));
+
+	err_detail(e, "Key %s is still referenced from table \"%.*s\".",
+	    key_text(a, env->ex, k->parent, k->ref_at, vals, k->f->n_columns),
+	    STR_FMT(k->child->name));
+	return name_it(e, env, k);
+}

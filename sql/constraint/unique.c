@@ -1,0 +1,262 @@
+#include "sql/constraint/unique.h"
+
+#include "base/mutate.h"
+#include "expr/index.h"
+#include "sql/bind/bind_int.h"
+
+struct sql_unique {
+	uint32_t n;
+	const struct cl_table **entries;
+	struct ex_index **items;
+};
+
+/* The next one that is kept: one that failed is to be dropped. */
+static const struct cl_index *
+next_unique(const struct cl_catalog *c, uint32_t table, size_t *at)
+{
+	const struct cl_index *x;
+
+	while ((x = cl_index_each(c, table, at)) != NULL)
+		if (x->entries)
+			return x;
+	return NULL;
+}
+
+struct err *
+sql_unique_open(struct arena *a, const struct cl_catalog *c,
+    const struct cl_table *t, struct sql_unique **out)
+{
+	const struct cl_index *x;
+	struct sql_unique *u;
+	uint32_t n = 0;
+	size_t at = 0;
+
+	*out = NULL;
+	while (next_unique(c, t->id, &at))
+		n++;
+	if (!n)
+		return NULL;
+	u = NEW(a, struct sql_unique);
+	u->entries = NEW_N(a, const struct cl_table *, n);
+	u->items = NEW_N(a, struct ex_index *, n);
+	at = 0;
+	while ((x = next_unique(c, t->id, &at)) != NULL) {
+		u->entries[u->n] = x->entries;
+		TRY(ex_index_open(a, t, x, &u->items[u->n++]));
+	}
+	*out = u;
+	return NULL;
+}
+
+bool
+sql_unique_needs(
+    const struct cl_catalog *c, const struct cl_table *t, uint32_t column)
+{
+	const struct cl_index *x;
+	size_t at = 0;
+
+	while ((x = next_unique(c, t->id, &at)) != NULL) {
+		for (uint32_t i = 0; i < x->n_columns; i++)
+			if (x->columns[i].column == column)
+				return true;
+		for (uint32_t i = 0; i < x->n_inputs; i++)
+			if (x->inputs[i] == column)
+				return true;
+	}
+	return false;
+}
+
+/* ---- writes ---- */
+
+static void
+add(struct arena *a, struct sql_writes *out, enum sql_write_kind kind,
+    const struct cl_table *entries, const struct ex_entry *e)
+{
+	out->items =
+	    arena_more(a, out->items, out->n, &out->cap, sizeof *out->items);
+	out->items[out->n++] = (struct sql_write){.kind = kind,
+	    .table = entries,
+	    .key = e->key,
+	    .vals = kind == SQL_DELETE ? NULL : e->vals};
+}
+
+/* The row has no entry to give back or to keep. Its own value is no news: when
+ * another row has that, it is for the build to say so. */
+static void
+add_unheld(struct arena *a, struct sql_writes *out,
+    const struct cl_table *entries, struct ex_entry *taken, enum sql_held held)
+{
+	if (held == SQL_HELD_BY_NONE) {
+		add(a, out, SQL_INSERT, entries, taken);
+		/* If it is there by now, somebody was faster. */
+		out->items[out->n - 1].looked = true;
+	}
+	taken->in = false;
+}
+
+static struct err *
+entry_of(const struct sql_unique *u, uint32_t i, struct arena *a,
+    const struct sql_unique_row *row, struct ex_entry *out)
+{
+	*out = (struct ex_entry){.in = false};
+	return row->vals
+		   ? ex_index_entry(a, u->items[i], row->vals, row->key, out)
+		   : NULL;
+}
+
+struct err *
+sql_unique_writes(const struct sql_unique *u, struct arena *a,
+    const struct sql_unique_row *was, const struct sql_unique_row *is,
+    struct sql_writes *out)
+{
+	bool moves = was->vals && is->vals && !str_eq(was->key, is->key);
+	struct ex_entry *taken = NEW_N(a, struct ex_entry, u->n);
+
+	for (uint32_t i = 0; i < u->n; i++) {
+		enum sql_held held = was->held ? was->held[i] : SQL_HELD;
+		struct ex_entry old;
+		bool same;
+
+		TRY(entry_of(u, i, a, was, &old));
+		TRY(entry_of(u, i, a, is, &taken[i]));
+		same = old.in && taken[i].in && str_eq(old.key, taken[i].key);
+		if (old.in && held != SQL_HELD) {
+			if (same && !moves)
+				add_unheld(
+				    a, out, u->entries[i], &taken[i], held);
+			continue;
+		}
+		if (same && moves)
+			add(a, out, SQL_UPSERT, u->entries[i], &taken[i]);
+		else if (old.in && !same)
+			add(a, out, SQL_DELETE, u->entries[i], &old);
+		taken[i].in = taken[i].in && !same;
+	}
+	/* An entry that names its row is nobody else's: if it is there, the row
+	 * has changed meanwhile, and its own condition says so. */
+	for (uint32_t i = 0; i < u->n; i++)
+		if (taken[i].in)
+			add(a, out,
+			    u->entries[i]->index->global ? SQL_UPSERT
+							 : SQL_INSERT,
+			    u->entries[i], &taken[i]);
+	return NULL;
+}
+
+/* ---- conflicts ---- */
+
+struct err *
+sql_unique_error(struct arena *a, const struct sql_env *env,
+    const struct cl_table *entries, const struct val *vals)
+{
+	struct str name = entries->index->name;
+	const struct cl_object *schema =
+	    cl_find(env->catalog, CL_SCHEMA, entries->schema);
+	struct err *e = ERR(a, ERRCODE_UNIQUE_VIOLATION,
+	    "duplicate key value violates unique constraint \"%.*s\"",
+	    STR_FMT(name));
+	struct buf b;
+
+	buf_init(&b, a);
+	ex_entry_text(&b, env->ex, entries, vals);
+	if (schema)
+		e->schema = arena_cstr(a, schema->u.schema.name);
+	e->table = arena_cstr(a, entries->name);
+	e->constraint = arena_cstr(a, name);
+	return err_detail(e, "%s already exists.", buf_cstr(&b));
+}
+
+bool
+sql_is_arbiter(const struct sql_arbiters *on, const struct cl_index *x)
+{
+	for (uint32_t i = 0; i < on->n; i++)
+		if (on->indexes[i]->id == x->id)
+			return true;
+	return on->all && x->unique;
+}
+
+/* In the i-th index, of rows that have met none yet. */
+static struct err *
+owners_in(const struct sql_unique *u, uint32_t i, struct sql_source *src,
+    struct arena *a, const struct sql_unique_row *rows, uint32_t n,
+    const struct sql_scan_req *how, struct str *owners)
+{
+	uint32_t column =
+	    u->entries[i]->n_columns; /* the last: ids are places */
+	struct sql_scan_req what = {.table = u->entries[i],
+	    .columns = &column,
+	    .n_columns = 1,
+	    .fresh = true,
+	    .lock = how->lock,
+	    .lock_wait = how->lock_wait,
+	    .always = how->always};
+	struct str *keys = NEW_N(a, struct str, n + 1);
+	uint32_t *at = NEW_N(a, uint32_t, n + 1), k = 0;
+	struct sql_row *got = NEW_N(a, struct sql_row, n + 1);
+	bool *found = NEW_N(a, bool, n + 1);
+
+	for (uint32_t r = 0; r < n; r++) {
+		struct ex_entry e;
+
+		TRY(entry_of(u, i, a, &rows[r], &e));
+		if (!e.in || owners[r].len)
+			continue;
+		keys[k] = e.key;
+		at[k++] = r;
+	}
+	if (k)
+		TRY(src->ops->get(src, a, &what, keys, k, got, found));
+	for (uint32_t r = 0; r < k; r++)
+		if (found[r])
+			owners[at[r]] = got[r].vals[0].u.s;
+	return NULL;
+}
+
+struct err *
+sql_unique_owners(const struct sql_unique *u, struct sql_source *src,
+    struct arena *a, const struct sql_arbiters *on,
+    const struct sql_unique_row *rows, uint32_t n,
+    const struct sql_scan_req *how, struct str *owners)
+{
+	memset(owners, 0, n * sizeof *owners);
+	for (uint32_t i = 0; u && i < u->n; i++)
+		if (sql_is_arbiter(on, u->entries[i]->index))
+			TRY(owners_in(u, i, src, a, rows, n, how, owners));
+	return NULL;
+}
+
+/* Another row may have the value that a row should have an entry for. */
+static bool
+may_be_others(const struct sql_unique *u, uint32_t i)
+{
+	const struct cl_index *x = u->entries[i]->index;
+
+	return x->unique && x->state == CL_INDEX_BUILDING &&
+	       !mutate("unique_build_unlooked");
+}
+
+struct err *
+sql_unique_held(const struct sql_unique *u, struct sql_source *src,
+    struct arena *a, struct sql_unique_row *rows, uint32_t n)
+{
+	static const struct sql_scan_req unlocked = {.lock = SQL_ROW_FREE};
+	struct str *owners = NULL;
+	enum sql_held *held = NULL;
+
+	for (uint32_t i = 0; i < u->n; i++) {
+		if (!may_be_others(u, i))
+			continue;
+		if (!held)
+			held = NEW_N(a, enum sql_held, (size_t)n * u->n + 1);
+		owners = NEW_N(a, struct str, n + 1);
+		TRY(owners_in(u, i, src, a, rows, n, &unlocked, owners));
+		for (uint32_t r = 0; r < n; r++)
+			held[r * u->n + i] = !owners[r].len ? SQL_HELD_BY_NONE
+					     : str_eq(owners[r], rows[r].key)
+						 ? SQL_HELD
+						 : SQL_HELD_BY_OTHER;
+	}
+	for (uint32_t r = 0; held && r < n; r++)
+		rows[r].held = held + (size_t)r * u->n;
+	return NULL;
+}

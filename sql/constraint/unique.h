@@ -1,0 +1,78 @@
+/* UNIQUE, as whoever writes rows needs it.  Beside the entries that members
+ * derive, a unique index has one row per value in a table of its own
+ * (cl_index.entries), written with the row that has the value, in one
+ * transaction.  That no two rows have it then is what INSERT is anyway: the key
+ * must be absent.
+ *
+ *   TRY(sql_unique_open(a, catalog, table, &u));
+ *   TRY(sql_unique_writes(u, a, &was, &is, &writes));
+ *   ... to the source, together with the write of the row ...
+ *   a write with SQL_WRITE_EXISTS: sql_unique_error, or a row to settle with
+ *
+ * It rests on the row's own condition: what is given back, or passed on, is the
+ * value that the row has as long as it has the stamp that was read.
+ *
+ * While an index is being built a row may not have its entry yet, and another
+ * row with the same value may have one.  Then whoever changes the row looks,
+ * after it has read the row (sql_unique_held), gives back only what is the
+ * row's, and leaves it with an entry.  A row that gets its entry from the build
+ * gets a new stamp with it, so that what was seen holds as long as the row's
+ * condition. */
+#ifndef SQL_CONSTRAINT_UNIQUE_H
+#define SQL_CONSTRAINT_UNIQUE_H
+
+#include "sql/sql.h"
+
+/* The unique indexes of a table; read-only. */
+struct sql_unique;
+
+/* Lives in `a`; table and catalog must outlive it. *out NULL: there are none.
+ * Fails as ex_index_open. */
+struct err *sql_unique_open(struct arena *a, const struct cl_catalog *c,
+    const struct cl_table *t, struct sql_unique **out);
+
+/* Does a unique index look at the column? Then whoever deletes a row reads it.
+ */
+bool sql_unique_needs(
+    const struct cl_catalog *c, const struct cl_table *t, uint32_t column);
+
+/* Who has the entry of a row's value. */
+enum sql_held { SQL_HELD, SQL_HELD_BY_NONE, SQL_HELD_BY_OTHER };
+
+/* A row, by table column, and its primary key; vals NULL: there is none. */
+struct sql_unique_row {
+	const struct val *vals;
+	struct str key;
+	const enum sql_held *held; /* by index; NULL: it has all its entries */
+};
+/* Sets `held` of rows that were read before, if an index is being built. */
+struct err *sql_unique_held(const struct sql_unique *u, struct sql_source *src,
+    struct arena *a, struct sql_unique_row *rows, uint32_t n);
+
+struct sql_writes {
+	struct sql_write *items;
+	uint32_t n, cap;
+};
+/* Appends what happens to entries when `was` becomes `is`; nothing for an index
+ * in which both have the same one. First what is given back (SQL_DELETE with
+ * stamp 0: whatever it has) or passed on to another primary key (SQL_UPSERT),
+ * then what must be free (SQL_INSERT), or is by itself in a global index. The
+ * row has been found to have keys in all indexes. Everything lives in `a`. */
+struct err *sql_unique_writes(const struct sql_unique *u, struct arena *a,
+    const struct sql_unique_row *was, const struct sql_unique_row *is,
+    struct sql_writes *out);
+
+struct sql_arbiters;
+bool sql_is_arbiter(const struct sql_arbiters *on, const struct cl_index *x);
+/* Which rows of the table have a value, in one of these indexes, that a row to
+ * be inserted has: by primary key, empty where there is none. As the statement
+ * itself sees it. Of `how`, only what it says of locks counts. */
+struct err *sql_unique_owners(const struct sql_unique *u,
+    struct sql_source *src, struct arena *a, const struct sql_arbiters *on,
+    const struct sql_unique_row *rows, uint32_t n,
+    const struct sql_scan_req *how, struct str *owners);
+
+/* 23505 for an entry that another row has: table and values as in the write. */
+struct err *sql_unique_error(struct arena *a, const struct sql_env *env,
+    const struct cl_table *entries, const struct val *vals);
+#endif

@@ -1,0 +1,139 @@
+/* ON CONFLICT: the rows that proposed ones meet, and what becomes of these. */
+#include "base/map.h"
+#include "sql/exec/exec_int.h"
+
+/* DO UPDATE: what becomes of the row that is there; *wanted false when WHERE
+ * says no. */
+static struct err *
+update_row(struct sql_batch *b, struct sql_edit *v, bool *wanted)
+{
+	struct sql_exec *x = b->x;
+	const struct sql_change *ch = b->ch;
+	uint32_t n = ch->table->n_columns;
+	struct val *base = NEW_N(b->arena, struct val, 2 * n + 1);
+	struct ex_ctx ctx = sql_ctx(x, b->arena, base, 2 * n);
+	struct val *old, *given;
+
+	*wanted = true;
+	TRY(sql_row_shown(b->arena, ch->table, v->old, &old));
+	TRY(sql_row_shown(b->arena, ch->table, v->given, &given));
+	memcpy(base, old, n * sizeof *base);
+	memcpy(base + n, given, n * sizeof *base);
+	v->next = v->old;
+	v->next_key = v->key;
+	if (b->where)
+		TRY(ex_test(&ctx, b->where, wanted));
+	if (!*wanted)
+		return NULL;
+	TRY(sql_apply_set(&ctx, ch, b->set, v));
+	TRY(sql_check_not_null(x, ch->table, v->next));
+	if (ch->key_set)
+		TRY(sql_row_key(x, ch->table, v->next, b->arena, &v->next_key));
+	return sql_check_indexes(
+	    x, &b->indexes, ch->table, v->next, v->next_key);
+}
+
+/* How conflicts are looked for: rows that will be updated are locked, ... */
+static const struct sql_scan_req to_update = {.lock = SQL_ROW_NO_KEY_UPDATE};
+/* ... those that make an INSERT do nothing are not; ... */
+static const struct sql_scan_req to_see = {.lock = SQL_ROW_FREE};
+/* ... but whoever has one locked may be about to give its key up. Then it is no
+ * conflict: the INSERT waits, and finds out. */
+static const struct sql_scan_req to_stay = {
+    .lock = SQL_ROW_KEY_SHARE, .lock_wait = SQL_ROW_PEEK, .always = true};
+
+/* Rows that the proposed ones meet, by the keys that ON CONFLICT is about. */
+static struct err *
+find_met(struct sql_batch *b, struct sql_edit **es, uint32_t n,
+    const struct sql_scan_req *how)
+{
+	const struct sql_arbiters *on = &b->ch->arbiters;
+	struct sql_unique_row *rows = NEW_N(b->arena, struct sql_unique_row, n);
+	struct sql_edit **met = NEW_N(b->arena, struct sql_edit *, n + 1);
+	struct str *owners = NEW_N(b->arena, struct str, n + 1);
+	const struct sql_unique *u;
+	uint32_t k = 0;
+
+	for (uint32_t i = 0; i < n; i++) {
+		es[i]->old = NULL;
+		es[i]->key = es[i]->next_key = es[i]->given_key;
+		es[i]->next = es[i]->given;
+	}
+	if (on->all || on->pkey)
+		TRY(sql_read_edits(b->x, b->table, b->arena, es, n, how));
+	TRY(sql_unique_of(b->x, b->table, &u));
+	for (uint32_t i = 0; i < n; i++)
+		rows[i] = (struct sql_unique_row){
+		    .vals = es[i]->old ? NULL : es[i]->given,
+		    .key = es[i]->key};
+	TRY(sql_unique_owners(
+	    u, b->x->src, b->arena, on, rows, n, how, owners));
+	for (uint32_t i = 0; i < n; i++) {
+		if (!owners[i].len)
+			continue;
+		es[i]->key = owners[i];
+		/* For DO NOTHING it is enough that there is one. */
+		es[i]->old = es[i]->given;
+		if (es[i]->upsert)
+			met[k++] = es[i];
+	}
+	return sql_read_edits(b->x, b->table, b->arena, met, k, how);
+}
+
+static struct err *
+find_conflicts(struct sql_batch *b, struct sql_edit **es, uint32_t n)
+{
+	struct sql_edit **met = NEW_N(b->arena, struct sql_edit *, n + 1);
+	uint32_t k = 0;
+
+	if (b->ch->conflict == SQL_DO_UPDATE)
+		return find_met(b, es, n, &to_update);
+	TRY(find_met(b, es, n, &to_see));
+	for (uint32_t i = 0; i < n; i++)
+		if (es[i]->old)
+			met[k++] = es[i];
+	return k ? find_met(b, met, k, &to_stay) : NULL;
+}
+
+struct err *
+sql_conflicts_met(struct sql_batch *b, struct sql_edit *const *es, uint32_t n)
+{
+	for (uint32_t i = 0; i < n; i++) {
+		if (!es[i]->done || !es[i]->upsert)
+			continue;
+		map_put(b->touched, es[i]->next_key, b);
+		TRY(sql_work_check(b->x));
+	}
+	return NULL;
+}
+
+struct err *
+sql_conflicts(struct sql_batch *b, struct sql_edit **es, uint32_t *n)
+{
+	struct map *changing = map_new(b->arena);
+	uint32_t left = 0;
+
+	if (!*n)
+		return NULL;
+	TRY(find_conflicts(b, es, *n));
+	for (uint32_t i = 0; i < *n; i++) {
+		struct sql_edit *v = es[i];
+		bool wanted = !v->old;
+
+		if (v->old && v->upsert) {
+			if (map_get(b->touched, v->key))
+				return sql_twice_error(b->x->arena);
+			TRY(update_row(b, v, &wanted));
+			/* What WHERE says counts once the row before has
+			 * changed it: for that it waits. */
+			wanted |= map_get(changing, v->key) != NULL;
+		}
+		if (!wanted)
+			continue;
+		if (v->upsert)
+			map_put(changing, v->key, v);
+		es[left++] = v;
+	}
+	*n = left;
+	return NULL;
+}

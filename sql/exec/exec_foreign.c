@@ -1,0 +1,254 @@
+/* Foreign keys, as a statement that changes rows sees to them.  What its rows
+ * need, and whom they leave without a parent, is noted here as they are
+ * written, and looked at when it has written all: exec_ties_end.c. */
+#include "base/map.h"
+#include "expr/table.h"
+#include "sql/exec/ties_int.h"
+
+/* ---- a table's ---- */
+
+static struct err *
+tie_of(struct sql_exec *x, const struct cl_foreign *f, struct sql_tie **out)
+{
+	struct sql_tie *t;
+
+	if (!x->family) {
+		x->family = NEW(x->arena, struct sql_family);
+		x->family->arena = arena_new(x->work, "foreign keys");
+	}
+	for (t = x->family->ties; t && t->k->f != f; t = t->next)
+		;
+	*out = t;
+	if (t)
+		return NULL;
+	t = NEW(x->arena, struct sql_tie);
+	TRY(sql_foreign_open(x->arena, x->env->ex, x->env->catalog, f, &t->k));
+	t->needed = map_new(x->family->arena);
+	t->next = x->family->ties;
+	x->family->ties = t;
+	*out = t;
+	return NULL;
+}
+
+/* Whoever has NO ACTION or RESTRICT may refer to rows that other parts of the
+ * statement would have deleted; and what the statement has yet to look at in
+ * its own table must be as it was when it began. */
+static bool
+only_others_act(const struct sql_exec *x, uint32_t table)
+{
+	struct map *seen = map_new(x->arena);
+	uint32_t *ids = NULL, n = 0, cap = 0;
+	const struct cl_foreign *f;
+
+	for (uint32_t i = 0; i <= n; i++) {
+		size_t at = 0;
+
+		while ((f = cl_foreign_to(
+			    x->env->catalog, i ? ids[i - 1] : table, &at))) {
+			if (!sql_acts(f) || f->table == table)
+				return false;
+			if (f->on_delete != CL_CASCADE ||
+			    map_get(seen, MAP_KEY(&f->table)))
+				continue;
+			map_put(seen, MAP_KEY(&f->table), seen);
+			ids = arena_more(x->arena, ids, n, &cap, sizeof *ids);
+			ids[n++] = f->table;
+		}
+	}
+	return true;
+}
+
+struct err *
+sql_ties_open(
+    struct sql_exec *x, const struct cl_table *t, struct sql_ties **out)
+{
+	const struct cl_catalog *c = x->env->catalog;
+	const struct cl_foreign *f;
+	uint32_t up = 0, down = 0;
+	struct sql_ties *ties;
+	size_t at = 0;
+
+	*out = NULL;
+	while (cl_foreign_of(c, t->id, &at))
+		up++;
+	at = 0;
+	while (cl_foreign_to(c, t->id, &at))
+		down++;
+	if (!up && !down)
+		return NULL;
+	ties = NEW(x->arena, struct sql_ties);
+	ties->up = NEW_N(x->arena, struct sql_tie *, up + 1);
+	ties->down = NEW_N(x->arena, struct sql_tie *, down + 1);
+	at = 0;
+	while ((f = cl_foreign_of(c, t->id, &at)))
+		TRY(tie_of(x, f, &ties->up[ties->n_up++]));
+	at = 0;
+	while ((f = cl_foreign_to(c, t->id, &at)))
+		TRY(tie_of(x, f, &ties->down[ties->n_down++]));
+	ties->apart = x->src->bit_by_bit && only_others_act(x, t->id);
+	*out = ties;
+	return NULL;
+}
+
+/* ---- noting ---- */
+
+/* Do both rows of the child refer to the same key? */
+static bool
+refers_alike(
+    const struct sql_foreign *k, const struct val *x, const struct val *y)
+{
+	for (uint32_t i = 0; i < k->f->n_columns; i++) {
+		const struct val *v = &x[k->at[i]], *w = &y[k->at[i]];
+
+		if (v->null || w->null || ex_type(v->type)->cmp(*v, *w) != 0)
+			return false;
+	}
+	return true;
+}
+
+static struct err *
+note_up(struct sql_exec *x, struct arena *a, struct sql_tie *t,
+    const struct sql_edit *e)
+{
+	struct arena *kept = x->family->arena;
+	struct sql_need *need;
+	struct str key;
+
+	if (!e->next)
+		return NULL;
+	switch (sql_foreign_refers(t->k, e->next)) {
+	case SQL_REFERS_NOT:
+		return NULL;
+	case SQL_REFERS_IN_PART:
+		return sql_orphan_error(x->arena, x->env, t->k, e->next);
+	case SQL_REFERS:
+		break;
+	}
+	/* Under another key it is a new child to who looks for children. */
+	if (e->old && str_eq(e->key, e->next_key) &&
+	    refers_alike(t->k, e->old, e->next))
+		return NULL;
+	TRY(sql_foreign_of_child(a, t->k, e->next, &key));
+	if (map_get(t->needed, key))
+		return NULL;
+	key = arena_str(kept, key);
+	map_put(t->needed, key, t);
+	t->needs = arena_more(kept, t->needs, t->n, &t->cap, sizeof *t->needs);
+	need = &t->needs[t->n++];
+	*need = (struct sql_need){key,
+	    sql_row_copy(kept, e->next, t->k->child->n_columns),
+	    x->family->n_needs++};
+	return sql_work_check(x);
+}
+
+/* The values of a parent's row that are referred to, by pair. */
+static struct val *
+referred(struct arena *a, const struct sql_foreign *k, const struct val *row)
+{
+	struct val *vals = NEW_N(a, struct val, k->f->n_columns);
+
+	for (uint32_t i = 0; i < k->f->n_columns; i++)
+		vals[i] = val_copy(a, row[k->ref_at[i]]);
+	return vals;
+}
+
+/* Is each value the same to the last digit?  1.0 and 1.00 are one key, and yet
+ * two values, of which children have the one that their parent has. */
+static bool
+stays_same(struct arena *a, const struct sql_foreign *k, const struct val *x,
+    const struct val *y)
+{
+	for (uint32_t i = 0; i < k->f->n_columns; i++) {
+		const struct val *v = &x[k->ref_at[i]], *w = &y[k->ref_at[i]];
+		const struct ex_type *t = ex_type(v->type);
+		struct buf was, is;
+
+		if (t->key_exact)
+			continue;
+		buf_init(&was, a);
+		buf_init(&is, a);
+		t->row_enc(&was, *v);
+		t->row_enc(&is, *w);
+		if (!str_eq(buf_view(&was), buf_view(&is)))
+			return false;
+	}
+	return true;
+}
+
+/* *noted: a key of this row has been. */
+static struct err *
+note_down(struct sql_exec *x, struct arena *a, struct sql_tie *t,
+    const struct sql_edit *e, bool *noted)
+{
+	struct sql_family *f = x->family;
+	struct str was, is = STR_NONE;
+	struct sql_gone g = {.tie = t, .same_row = *noted};
+
+	if (!e->old)
+		return NULL;
+	TRY(sql_foreign_of_parent(a, t->k, e->old, &was));
+	if (e->next)
+		TRY(sql_foreign_of_parent(a, t->k, e->next, &is));
+	if (!was.len ||
+	    (str_eq(was, is) && stays_same(a, t->k, e->old, e->next)))
+		return NULL;
+	g.key = arena_str(f->arena, was);
+	g.was = referred(f->arena, t->k, e->old);
+	if (e->next) {
+		g.next = referred(f->arena, t->k, e->next);
+		g.to = arena_str(f->arena, is);
+	}
+	sql_gone_add(f, &g);
+	*noted = true;
+	return sql_work_check(x);
+}
+
+struct err *
+sql_ties_note(struct sql_exec *x, struct arena *a, const struct sql_ties *ties,
+    const struct sql_edit *e)
+{
+	bool noted = false;
+
+	for (uint32_t i = 0; i < ties->n_up; i++)
+		TRY(note_up(x, a, ties->up[i], e));
+	for (uint32_t i = 0; i < ties->n_down; i++)
+		TRY(note_down(x, a, ties->down[i], e, &noted));
+	return NULL;
+}
+
+bool
+sql_ties_up_only(const struct sql_ties *ties)
+{
+	return !ties->n_down;
+}
+
+bool
+sql_ties_let_alone(
+    const struct sql_ties *ties, struct sql_edit *const *es, uint32_t n)
+{
+	bool deletes = ties->apart;
+
+	for (uint32_t i = 0; i < n && deletes; i++)
+		deletes = !es[i]->next;
+	return n && (deletes || sql_ties_up_only(ties));
+}
+
+bool
+sql_ties_noted(const struct sql_exec *x)
+{
+	return x->family->n_needs || x->family->any_gone;
+}
+
+void
+sql_ties_forget(struct sql_exec *x)
+{
+	struct sql_family *f = x->family;
+
+	arena_reset(f->arena);
+	*f = (struct sql_family){.ties = f->ties, .arena = f->arena};
+	for (struct sql_tie *t = f->ties; t; t = t->next) {
+		t->needs = NULL;
+		t->n = t->cap = t->round = 0;
+		t->needed = map_new(f->arena);
+	}
+}

@@ -1,0 +1,237 @@
+/* Keys that went, and in which order their children are looked after.
+ *
+ * Children know their parent by its key only, and within a statement a key may
+ * change hands, and a row its key several times.  So each foreign key is told
+ * what happened to its parents in the order in which it happened.
+ *
+ * It happens in steps: the statement's own rows, then the children of each
+ * batch of keys.  A step changes a row once, and all its rows at the same time.
+ * That is made an order by rounds: a row that takes its children to the key of
+ * another one comes a round after it.  What a round brings about belongs to
+ * that round, so that the key is free in all tables, by whichever paths they
+ * have it, before others move in. */
+#include "base/map.h"
+#include "sql/exec/ties_int.h"
+
+static void
+append(struct sql_gone_list *l, struct sql_gone *g)
+{
+	g->later = NULL;
+	*(l->first ? &l->last->later : &l->first) = g;
+	l->last = g;
+}
+
+void
+sql_gone_add(struct sql_family *f, const struct sql_gone *g)
+{
+	append(&f->step, arena_dup(f->arena, g, sizeof *g));
+	f->any_gone = true;
+}
+
+struct str *
+sql_gone_keys(struct arena *a, const struct sql_gone *g, uint32_t n)
+{
+	struct str *keys = NEW_N(a, struct str, n + 1);
+
+	for (uint32_t i = 0; i < n; i++)
+		keys[i] = g[i].key;
+	return keys;
+}
+
+/* ---- a step gets its rounds ---- */
+
+/* A row of the step. */
+struct mover {
+	struct sql_gone *at; /* its next key to be looked at; NULL: none */
+	struct mover *waiter, *next;
+	enum { UNSEEN, WAITING, PLACED } state;
+	uint32_t after; /* rounds that it comes after the step's first */
+};
+
+struct step {
+	struct mover *movers;
+	struct map *givers; /* by name_of the keys that children follow */
+	struct buf name;
+	uint32_t round; /* its first */
+};
+
+static struct str
+name_of(struct step *s, const struct sql_tie *t, struct str key)
+{
+	s->name.len = 0;
+	buf_be32(&s->name, t->k->f->id);
+	buf_str(&s->name, key);
+	return buf_view(&s->name);
+}
+
+static bool
+is_followed(const struct sql_gone *g)
+{
+	return g->next && g->tie->k->f->on_update == CL_CASCADE &&
+	       !str_eq(g->key, g->to);
+}
+
+static void
+step_init(struct step *s, struct arena *a, const struct sql_family *f)
+{
+	struct mover **tail = &s->movers, *m = NULL;
+
+	*s = (struct step){.givers = map_new(a), .round = f->round};
+	buf_init(&s->name, a);
+	for (struct sql_gone *g = f->step.first; g; g = g->later) {
+		if (!m || !g->same_row) {
+			m = *tail = NEW(a, struct mover);
+			m->at = g;
+			tail = &m->next;
+		}
+		if (is_followed(g))
+			map_put(s->givers, name_of(s, g->tie, g->key), m);
+		/* It passes nothing that happened to its table before. */
+		if (s->round < g->tie->round)
+			s->round = g->tie->round;
+	}
+}
+
+static struct err *
+exchange_error(struct arena *a, const struct sql_foreign *k)
+{
+	return err_hint(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+			    "rows cannot exchange keys that table \"%.*s\" "
+			    "follows",
+			    STR_FMT(k->child->name)),
+	    "Give one of them another key in between.");
+}
+
+/* Puts a row behind those whose keys it takes, and these behind theirs. */
+static struct err *
+place(struct sql_exec *x, struct step *s, struct mover *m)
+{
+	while (m) {
+		const struct sql_gone *g = m->at;
+		struct mover *giver = NULL;
+
+		m->state = g ? WAITING : PLACED;
+		if (!g) {
+			m = m->waiter;
+			continue;
+		}
+		if (is_followed(g))
+			giver = map_get(s->givers, name_of(s, g->tie, g->to));
+		if (giver && giver->state == WAITING)
+			return exchange_error(x->arena, g->tie->k);
+		if (giver && giver->state == UNSEEN) {
+			giver->waiter = m;
+			m = giver;
+			continue;
+		}
+		if (giver && m->after <= giver->after)
+			m->after = giver->after + 1;
+		m->at = g->later && g->later->same_row ? g->later : NULL;
+	}
+	return NULL;
+}
+
+static void
+enqueue(struct sql_family *f, struct sql_gone *g, uint32_t round)
+{
+	while (f->n_rounds <= round) {
+		f->rounds = arena_more(f->arena, f->rounds, f->n_rounds,
+		    &f->cap_rounds, sizeof *f->rounds);
+		f->rounds[f->n_rounds++] = (struct sql_gone_list){0};
+	}
+	append(&f->rounds[round], g);
+	if (g->tie->round < round)
+		g->tie->round = round;
+}
+
+static struct err *
+end_step(struct sql_exec *x, struct arena *a)
+{
+	struct sql_family *f = x->family;
+	struct step s;
+
+	step_init(&s, a, f);
+	for (struct mover *m = s.movers; m; m = m->next) {
+		if (m->state == UNSEEN)
+			TRY(place(x, &s, m));
+		do {
+			struct sql_gone *g = f->step.first;
+
+			f->step.first = g->later;
+			enqueue(f, g, s.round + m->after);
+		} while (f->step.first && f->step.first->same_row);
+	}
+	return sql_work_check(x);
+}
+
+/* ---- the next ones ---- */
+
+/* One search, and what it is about. */
+struct taking {
+	struct sql_alike *all;
+	struct map *keys; /* that are given up, or taken */
+	size_t bytes;
+};
+
+/* Adds a key, if it fits the search and has nothing to do with the others. */
+static bool
+joins(struct taking *t, const struct sql_gone *g)
+{
+	struct sql_alike *all = t->all;
+
+	t->bytes += g->key.len;
+	if (all->n &&
+	    (all->n == CL_RANGES_MAX || t->bytes > SQL_CHILDREN_BYTES ||
+		!g->next != !all->items[0].next || map_get(t->keys, g->key) ||
+		(g->to.len && map_get(t->keys, g->to))))
+		return false;
+	map_put(t->keys, g->key, all);
+	if (g->to.len)
+		map_put(t->keys, g->to, all);
+	all->items[all->n++] = *g;
+	return true;
+}
+
+/* The first of a round, and the next ones of its foreign key. These pass those
+ * of others; but two foreign keys of one child see each other's work. */
+static void
+take_alike(struct sql_gone_list *l, struct arena *a, struct sql_alike *out)
+{
+	struct taking t = {.all = out, .keys = map_new(a)};
+	const struct sql_tie *tie = l->first->tie;
+	struct sql_gone **at = &l->first, *passed = NULL;
+
+	while (*at) {
+		struct sql_gone *g = *at;
+
+		if (g->tie->k->child != tie->k->child) {
+			passed = g;
+			at = &g->later;
+		} else if (g->tie == tie && joins(&t, g)) {
+			*at = g->later;
+		} else {
+			return;
+		}
+	}
+	l->last = passed;
+}
+
+struct err *
+sql_gone_take(struct sql_exec *x, struct sql_alike *out)
+{
+	struct sql_family *f = x->family;
+	struct arena *a;
+	struct err *e;
+
+	out->n = 0;
+	if (!f->any_gone)
+		return NULL;
+	a = arena_new(f->arena, "keys that go");
+	e = end_step(x, a);
+	while (f->round < f->n_rounds && !f->rounds[f->round].first)
+		f->round++;
+	if (!e && f->round < f->n_rounds)
+		take_alike(&f->rounds[f->round], a, out);
+	arena_free(a);
+	return e;
+}

@@ -1,0 +1,276 @@
+/* SELECT ... FOR UPDATE: rows are locked as they are given out, above the sort
+ * and below the limit, so that nothing is locked that nobody gets.
+ *
+ * Each row brings as its last outputs the base row that it was made of, which
+ * has the key and the stamp of every row of a table to be locked.  Where others
+ * changed one of these first, the new one takes its place in the base row, and
+ * joins, WHERE and outputs are computed again with it: those of other tables
+ * stay as they were read, or locked.  What the transaction itself has changed
+ * since, between two FETCHes, is passed over, as in PostgreSQL. */
+#include "base/map.h"
+#include "sql/exec/exec_int.h"
+
+/* A table whose rows are locked. */
+struct locked {
+	const struct sql_rel *rel;
+	struct sql_scan_req req;
+	const uint32_t *pos; /* of each column in the base row */
+};
+
+/* A join that may have to be judged again. */
+struct joined {
+	const struct sql_join_node *node;
+	struct expr *on; /* folded; or NULL */
+};
+
+struct lock_row {
+	struct val *vals; /* NULL: nobody gets it */
+	bool changed;
+};
+
+struct lock {
+	struct sql_node node;
+	const struct sql_query *q;
+	uint32_t n_tables, n_joins;
+	struct locked *tables;
+	struct joined *joins; /* the lower ones first */
+	struct expr *where;
+	struct expr **outs;
+	struct arena *arena; /* of the batch */
+	struct lock_row *rows;
+	uint32_t n, at;
+	uint64_t
+	    wanted; /* rows that are still to be given out; 0: any number */
+	bool over;
+};
+
+/* ---- locking ---- */
+
+static struct val *
+base_of(const struct lock *l, const struct lock_row *r)
+{
+	return &r->vals[l->q->n_outs - l->q->width];
+}
+
+/* Puts the table's row as it is now into r, unless it was made of that. */
+static void
+take_over(const struct lock *l, const struct locked *t,
+    const struct sql_row *now, struct lock_row *r)
+{
+	struct val *base = base_of(l, r), *stamp = &base[t->rel->lock_pos + 1];
+
+	if (now->stamp == (cl_stamp)stamp->u.i)
+		return;
+	for (uint32_t i = 0; i < t->req.n_columns; i++)
+		base[t->pos[i]] = now->vals[i];
+	stamp->u.i = (int64_t)now->stamp;
+	r->changed = true;
+}
+
+/* A row of the table may be in many of the batch. */
+static struct err *
+lock_table(struct lock *l, const struct locked *t)
+{
+	struct sql_source *src = l->node.x->src;
+	struct sql_row *now = NEW_N(l->arena, struct sql_row, l->n + 1);
+	struct str *keys = NEW_N(l->arena, struct str, l->n + 1);
+	bool *found = NEW_N(l->arena, bool, l->n + 1);
+	size_t *which = NEW_N(l->arena, size_t, l->n + 1), n = 0;
+	struct map *seen = map_new(l->arena);
+
+	for (uint32_t i = 0; i < l->n; i++) {
+		const struct sql_row *before;
+		struct str key;
+
+		if (!l->rows[i].vals)
+			continue;
+		key = base_of(l, &l->rows[i])[t->rel->lock_pos].u.s;
+		before = map_get(seen, key);
+		which[i] = before ? (size_t)(before - now) : n;
+		if (before)
+			continue;
+		map_put(seen, key, &now[n]);
+		keys[n++] = key;
+	}
+	if (n)
+		TRY(src->ops->get(src, l->arena, &t->req, keys, n, now, found));
+	for (uint32_t i = 0; i < l->n; i++) {
+		if (l->rows[i].vals && !found[which[i]])
+			l->rows[i].vals = NULL;
+		if (l->rows[i].vals)
+			take_over(l, t, &now[which[i]], &l->rows[i]);
+	}
+	return NULL;
+}
+
+/* ---- judging again ---- */
+
+static void
+make_null(const struct sql_join_node *j, struct val *base)
+{
+	if (j->kind != SQL_FROM_REL) {
+		make_null(j->left, base);
+		make_null(j->right, base);
+		return;
+	}
+	for (uint32_t i = 0; i < j->rel->n_used; i++) {
+		const struct sql_rel_col *c = &j->rel->cols[j->rel->used[i]];
+
+		base[c->pos - 1] = val_null(c->type);
+	}
+}
+
+static struct err *
+still_matches(
+    struct lock *l, const struct ex_ctx *ctx, struct val *base, bool *match)
+{
+	*match = true;
+	for (uint32_t i = 0; i < l->n_joins; i++) {
+		const struct joined *j = &l->joins[i];
+
+		if (j->on)
+			TRY(ex_test(ctx, j->on, match));
+		if (*match)
+			continue;
+		if (j->node->kind != SQL_FROM_LEFT)
+			return NULL;
+		make_null(j->node->right, base);
+		*match = true;
+	}
+	return l->where ? ex_test(ctx, l->where, match) : NULL;
+}
+
+/* vals become NULL when the row is not wanted any more. */
+static struct err *
+compute_again(struct lock *l, struct lock_row *r)
+{
+	struct val *base = base_of(l, r);
+	struct ex_ctx ctx = sql_ctx(l->node.x, l->arena, base, l->q->width);
+	bool match;
+
+	TRY(still_matches(l, &ctx, base, &match));
+	r->vals = match ? NEW_N(l->arena, struct val, l->q->n_outs) : NULL;
+	return match ? sql_eval_all(&ctx, l->outs, l->q->n_outs, r->vals)
+		     : NULL;
+}
+
+/* ---- batches ---- */
+
+static struct err *
+pull_batch(struct lock *l)
+{
+	uint64_t asked = l->node.x->asked;
+	uint32_t most = SQL_GET_BATCH;
+
+	if (l->wanted && l->wanted < most)
+		most = (uint32_t)l->wanted;
+	if (asked && asked < most)
+		most = (uint32_t)asked;
+	arena_reset(l->arena);
+	l->rows = NEW_N(l->arena, struct lock_row, most);
+	l->n = l->at = 0;
+	while (l->n < most) {
+		struct val *row;
+
+		TRY(sql_pull(l->node.left, &row));
+		l->over = !row;
+		if (!row)
+			return NULL;
+		l->rows[l->n++].vals =
+		    sql_row_copy(l->arena, row, l->q->n_outs);
+	}
+	return NULL;
+}
+
+static struct err *
+lock_batch(struct lock *l)
+{
+	for (uint32_t i = 0; i < l->n_tables; i++)
+		TRY(lock_table(l, &l->tables[i]));
+	for (uint32_t i = 0; i < l->n; i++)
+		if (l->rows[i].vals && l->rows[i].changed)
+			TRY(compute_again(l, &l->rows[i]));
+	return NULL;
+}
+
+static struct err *
+lock_next(struct sql_node *n, struct val **row)
+{
+	struct lock *l = (struct lock *)(void *)n;
+
+	*row = NULL;
+	while (!*row) {
+		if (l->at < l->n) {
+			*row = l->rows[l->at++].vals;
+			continue;
+		}
+		if (l->over)
+			return NULL;
+		TRY(pull_batch(l));
+		TRY(lock_batch(l));
+	}
+	/* A batch has no more rows than are wanted. */
+	if (l->wanted && --l->wanted == 0)
+		l->over = true;
+	return NULL;
+}
+
+/* ---- making one ---- */
+
+static struct locked
+lock_rel(struct sql_exec *x, const struct sql_rel *r)
+{
+	uint32_t *ids = NEW_N(x->arena, uint32_t, r->n_used + 1);
+	uint32_t *pos = NEW_N(x->arena, uint32_t, r->n_used + 1);
+
+	for (uint32_t i = 0; i < r->n_used; i++) {
+		ids[i] = r->cols[r->used[i]].id;
+		pos[i] = r->cols[r->used[i]].pos - 1;
+	}
+	return (struct locked){.rel = r,
+	    .pos = pos,
+	    .req = {.table = r->table,
+		.columns = ids,
+		.n_columns = r->n_used,
+		.fresh = true,
+		.untouched = true,
+		.lock = r->lock,
+		.lock_wait = r->lock_wait,
+		.relies = true}};
+}
+
+/* On the side that an outer join may leave out nothing is locked. */
+static void
+add_joins(struct lock *l, const struct sql_join_node *j)
+{
+	if (j->kind == SQL_FROM_REL)
+		return;
+	add_joins(l, j->left);
+	if (j->kind == SQL_FROM_INNER)
+		add_joins(l, j->right);
+	l->joins[l->n_joins++] =
+	    (struct joined){j, sql_retest(l->node.x, l->q, j->on)};
+}
+
+struct sql_node *
+sql_lock_node(struct sql_exec *x, const struct sql_query *q,
+    struct sql_node *child, uint64_t wanted)
+{
+	struct lock *l = sql_node_new(x, sizeof *l, "LockRows", lock_next);
+
+	l->node.left = child;
+	l->q = q;
+	l->arena = arena_new(x->arena, "locked rows");
+	l->wanted = wanted;
+	l->tables = NEW_N(x->arena, struct locked, q->n_rels);
+	for (uint32_t i = 0; i < q->n_rels; i++)
+		if (q->rels[i]->lock)
+			l->tables[l->n_tables++] = lock_rel(x, q->rels[i]);
+	l->joins = NEW_N(x->arena, struct joined, q->n_rels);
+	add_joins(l, q->from);
+	l->where = sql_retest(x, q, q->where);
+	l->outs = NEW_N(x->arena, struct expr *, q->n_outs + 1);
+	for (uint32_t i = 0; i < q->n_outs; i++)
+		l->outs[i] = sql_fold(x, q->outs[i].expr);
+	return &l->node;
+}

@@ -1,0 +1,675 @@
+/* Rows of a table: by keys, or by one or more ranges of keys. */
+#include <stdlib.h>
+
+#include "base/mutate.h"
+#include "expr/table.h"
+#include "sql/exec/exec_int.h"
+
+struct scan {
+	struct sql_node node;
+	const struct sql_rel *rel;
+	struct sql_scan_req req;
+	struct sql_reach access;
+	struct expr *residual; /* what the source does not test; or NULL */
+	struct val *flat;      /* the base row */
+	uint32_t width;
+	uint32_t *pos; /* of each column asked for */
+	bool identity; /* they are the base row, in order */
+	uint32_t next; /* key or range */
+	struct sql_scan *open;
+	struct expr
+	    *whole; /* all conditions, if rows are looked for by entries */
+	bool probed;
+	struct sql_prop *probing; /* EXPLAIN: for how many values */
+	struct sql_prop *asked;   /* EXPLAIN VERBOSE: how many places */
+	/* a batch of points */
+	struct sql_row *rows;
+	bool *found;
+	uint32_t n_rows, at;
+	struct sql_row cur;
+};
+
+static struct err *scan_next(struct sql_node *n, struct val **row);
+
+static struct scan *
+scan_of(const struct sql_node *n)
+{
+	ASSERT(sql_is_scan(n));
+	return (struct scan *)(uintptr_t)n;
+}
+
+bool
+sql_is_scan(const struct sql_node *n)
+{
+	return n->next == scan_next;
+}
+
+const struct sql_row *
+sql_scan_row(const struct sql_node *n)
+{
+	return &scan_of(n)->cur;
+}
+
+struct val *
+sql_scan_stored(const struct sql_node *n, struct arena *a)
+{
+	const struct scan *s = scan_of(n);
+	struct val *row = NEW_N(a, struct val, s->width + 1);
+
+	for (uint32_t i = 0; i < s->width; i++)
+		row[i] = val_null(s->flat[i].type);
+	for (uint32_t i = 0; i < s->req.n_columns; i++)
+		row[s->pos[i]] = val_copy(a, s->cur.stored[i]);
+	return row;
+}
+
+/* ---- points ---- */
+
+static struct err *
+points_fetch(struct scan *s)
+{
+	struct sql_exec *x = s->node.x;
+	struct arena *a = s->node.scratch;
+	uint32_t left = s->access.n_keys - s->next, n = left;
+	const struct str *keys;
+
+	if (n > SQL_GET_BATCH)
+		n = SQL_GET_BATCH;
+	arena_reset(a);
+	/* Keys stand in key order; backwards they are taken from the end. */
+	keys = &s->access.keys[s->req.reverse ? left - n : s->next];
+	s->rows = NEW_N(a, struct sql_row, n);
+	s->found = NEW_N(a, bool, n);
+	s->n_rows = n;
+	s->at = 0;
+	s->next += n;
+	return x->src->ops->get(x->src, a, &s->req, keys, n, s->rows, s->found);
+}
+
+static struct err *
+points_next(struct scan *s, bool *more)
+{
+	for (;;) {
+		uint32_t i;
+
+		if (s->at == s->n_rows) {
+			*more = s->next < s->access.n_keys;
+			if (!*more)
+				return NULL;
+			TRY(points_fetch(s));
+		}
+		i = s->req.reverse ? s->n_rows - 1 - s->at : s->at;
+		s->at++;
+		if (!s->found[i])
+			continue;
+		s->cur = s->rows[i];
+		*more = true;
+		return NULL;
+	}
+}
+
+/* ---- ranges ---- */
+
+/* The next ranges that one scan can do, which are in order and apart. */
+static void
+take_ranges(struct scan *s)
+{
+	const struct cl_key_range *r = s->access.ranges;
+	uint32_t left = s->access.n_ranges - s->next, n = 1;
+	/* Backwards they are taken from the end. */
+	uint32_t at = s->req.reverse ? left - 1 : s->next;
+	size_t bytes = r[at].start.len + r[at].end.len;
+
+	for (; n < left && n < CL_RANGES_MAX && bytes < SQL_AMONG_BYTES; n++) {
+		uint32_t lo = s->req.reverse ? at - 1 : at + n - 1;
+		uint32_t added = s->req.reverse ? lo : lo + 1;
+
+		if (!r[lo].end.len || str_cmp(r[lo].end, r[lo + 1].start) > 0)
+			break;
+		at -= s->req.reverse;
+		bytes += r[added].start.len + r[added].end.len;
+	}
+	s->next += n;
+	s->req.start = r[at].start;
+	s->req.end = r[at + n - 1].end;
+	s->req.among = &r[at];
+	s->req.n_among = n > 1 ? n : 0;
+}
+
+static struct err *
+range_open(struct scan *s)
+{
+	struct sql_exec *x = s->node.x;
+
+	take_ranges(s);
+	return x->src->ops->scan_open(x->src, x->arena, &s->req, &s->open);
+}
+
+static struct err *
+ranges_next(struct scan *s, bool *more)
+{
+	const struct sql_source_ops *ops = s->node.x->src->ops;
+
+	for (;;) {
+		if (!s->open) {
+			*more = s->next < s->access.n_ranges;
+			if (!*more)
+				return NULL;
+			TRY(range_open(s));
+		}
+		arena_reset(s->node.scratch);
+		TRY(ops->scan_next(s->open, s->node.scratch, &s->cur, more));
+		if (*more)
+			return NULL;
+		ops->scan_close(s->open);
+		s->open = NULL;
+	}
+}
+
+static struct val *
+place(struct scan *s)
+{
+	if (s->identity)
+		return s->cur.vals;
+	for (uint32_t i = 0; i < s->req.n_columns; i++)
+		s->flat[s->pos[i]] = s->cur.vals[i];
+	if (s->rel->lock) {
+		struct val *id = &s->flat[s->rel->lock_pos];
+
+		id[0] = val_str(EX_BYTEA, s->cur.key);
+		id[1] = val_int(EX_INT8, (int64_t)s->cur.stamp);
+	}
+	return s->flat;
+}
+
+/* ---- by entries ---- */
+
+/* Between two looks a value may go from one row to another. */
+#define PROBE_TRIES 3
+
+/* Has every row one of the values, and an entry at all? */
+static struct err *
+still_own(struct scan *s, bool *all)
+{
+	struct sql_exec *x = s->node.x;
+	const struct sql_probe *p = s->access.probe;
+	struct expr *cond =
+	    sql_join_and(x, s->access.index_cond, s->access.n_index_cond);
+
+	*all = true;
+	for (uint32_t i = 0; i < s->n_rows && *all && !mutate("probed_once");
+	     i++) {
+		struct ex_ctx ctx;
+
+		*all = s->found[i];
+		if (!*all)
+			break;
+		s->cur = s->rows[i];
+		ctx = sql_ctx(x, s->node.scratch, place(s), s->width);
+		if (s->req.table->open)
+			*all = sql_probe_has(&s->access, ctx.arena,
+			    sql_scan_stored(&s->node, ctx.arena));
+		else
+			TRY(ex_test(&ctx, cond, all));
+		if (*all && p->where && !mutate("predicate_kept"))
+			TRY(ex_test(&ctx, p->where, all));
+	}
+	return NULL;
+}
+
+static int
+by_order(const void *x, const void *y)
+{
+	return str_cmp(((const struct sql_row *)x)->order,
+	    ((const struct sql_row *)y)->order);
+}
+
+/* As the index has them: by the values that they have now. All were found. */
+static struct err *
+sort_owners(struct scan *s)
+{
+	for (uint32_t i = 0; i < s->n_rows; i++) {
+		struct ex_ctx ctx;
+
+		s->cur = s->rows[i];
+		ctx = sql_ctx(s->node.x, s->node.scratch, place(s), s->width);
+		TRY(sql_key_of_row(
+		    s->access.key, &ctx, s->cur.key, &s->rows[i].order));
+	}
+	qsort(s->rows, s->n_rows, sizeof *s->rows, by_order);
+	return NULL;
+}
+
+/* The rows that entries name, as one batch of points. */
+static struct err *
+fetch_owners(struct scan *s, enum sql_probed *how)
+{
+	struct sql_exec *x = s->node.x;
+	struct sql_owners *owners = NEW(x->arena, struct sql_owners);
+	struct sql_reach *r = &s->access;
+	bool sure = false;
+
+	for (int i = 0; i < PROBE_TRIES && !sure; i++) {
+		arena_reset(s->node.scratch);
+		TRY(sql_probe_owners(
+		    x, s->node.scratch, r->probe, owners, how));
+		if (*how != SQL_PROBE_SURE)
+			return NULL;
+		r->keys = owners->keys;
+		r->n_keys = owners->n;
+		s->next = s->at = s->n_rows = 0;
+		if (r->n_keys)
+			TRY(points_fetch(s));
+		TRY(still_own(s, &sure));
+	}
+	*how = sure ? SQL_PROBE_SURE : SQL_PROBE_WRITTEN;
+	return NULL;
+}
+
+/* For EXPLAIN ANALYZE. */
+static void
+say_given_up(struct scan *s, enum sql_probed how)
+{
+	if (s->probing)
+		sql_node_prop(&s->node, "Probe Given Up",
+		    how == SQL_PROBE_MANY ? "too many rows"
+					  : "concurrent writes");
+}
+
+/* Entries and then rows, instead of a question to all nodes. If values move, or
+ * rows are many, it is that question after all. */
+static struct err *
+probe(struct scan *s)
+{
+	struct sql_scan_req by_index = s->req;
+	enum sql_probed how;
+
+	s->probed = true;
+	/* Rows that other conditions reject must not be locked, or waited for.
+	 */
+	if (s->req.filter || s->residual)
+		s->req.lock = SQL_ROW_FREE;
+	s->req.index = NULL;
+	s->req.filter = NULL;
+	TRY(fetch_owners(s, &how));
+	if (how != SQL_PROBE_SURE) {
+		say_given_up(s, how);
+		s->req = by_index;
+		s->next = 0;
+		return NULL;
+	}
+	s->access.points = true;
+	s->residual = s->whole;
+	return s->req.ordered && s->n_rows > 1 ? sort_owners(s) : NULL;
+}
+
+/* ---- the node ---- */
+
+static struct err *
+scan_next(struct sql_node *n, struct val **row)
+{
+	struct scan *s = scan_of(n);
+	bool more = false, pass = true;
+
+	*row = NULL;
+	if (s->access.empty)
+		return NULL;
+	if (s->access.probe && !s->probed)
+		TRY(probe(s));
+	for (;;) {
+		struct val *vals;
+
+		TRY(sql_tick(n->x));
+		TRY(s->access.points ? points_next(s, &more)
+				     : ranges_next(s, &more));
+		if (!more)
+			return NULL;
+		vals = place(s);
+		if (s->residual) {
+			struct ex_ctx ctx =
+			    sql_ctx(n->x, n->scratch, vals, s->width);
+
+			TRY(ex_test(&ctx, s->residual, &pass));
+		}
+		if (!pass)
+			continue;
+		/* A row without columns still is a row. */
+		*row = vals ? vals : s->flat;
+		return NULL;
+	}
+}
+
+static void
+scan_close(struct sql_node *n)
+{
+	struct scan *s = scan_of(n);
+
+	if (s->open)
+		n->x->src->ops->scan_close(s->open);
+	s->open = NULL;
+}
+
+/* ---- making one ---- */
+
+static struct err *
+localise_node(struct expr *e, void *arg, struct expr **out)
+{
+	const struct scan *s = arg;
+
+	*out = NULL;
+	if (e->node != EX_COLUMN)
+		return NULL;
+	*out = arena_dup(s->node.x->arena, e, sizeof *e);
+	for (uint32_t i = 0; i < s->req.n_columns; i++)
+		if (s->pos[i] == e->u.col)
+			(*out)->u.col = i;
+	return NULL;
+}
+
+/* e over the columns asked for instead of the base row. */
+static struct expr *
+localise(struct scan *s, struct expr *e)
+{
+	struct sql_rewrite how = {.before = localise_node, .arg = s};
+	struct err *r = sql_expr_rewrite(s->node.x->arena, e, &how, &e);
+
+	ASSERT(!r); /* nothing in it can fail */
+	return e;
+}
+
+static void
+set_columns(struct scan *s, bool alone)
+{
+	struct arena *a = s->node.x->arena;
+	const struct sql_rel *r = s->rel;
+	uint32_t *ids = NEW_N(a, uint32_t, r->n_used + 1);
+
+	s->pos = NEW_N(a, uint32_t, r->n_used + 1);
+	s->identity = alone && s->width == r->n_used;
+	for (uint32_t i = 0; i < r->n_used; i++) {
+		ids[i] = r->cols[r->used[i]].id;
+		s->pos[i] = r->cols[r->used[i]].pos - 1;
+		s->identity = s->identity && s->pos[i] == i;
+	}
+	s->req.columns = ids;
+	s->req.n_columns = r->n_used;
+}
+
+static void
+set_title(struct scan *s)
+{
+	struct arena *a = s->node.x->arena;
+	const struct cl_table *t = s->rel->table;
+	const char *alias =
+	    s->rel->aliased ? arena_printf(a, " %s", s->rel->name) : "";
+	struct str key = s->access.index ? s->access.index->name : t->pkey_name;
+	bool keyed = s->access.index || s->access.points || s->req.ordered ||
+		     s->access.n_index_cond > 0;
+
+	if (s->access.empty)
+		s->node.title = "Result";
+	else if (keyed && key.len)
+		s->node.title =
+		    arena_printf(a, "Index Scan %susing %.*s on %.*s%s",
+			s->req.reverse ? "Backward " : "", STR_FMT(key),
+			STR_FMT(t->name), alias);
+	else
+		s->node.title = arena_printf(
+		    a, "Seq Scan on %.*s%s", STR_FMT(t->name), alias);
+}
+
+/* What a query costs the cluster, whatever its size. `rows`: they are read, not
+ * just counted. */
+static void
+say_asked(struct scan *s, bool rows)
+{
+	struct arena *a = s->node.x->arena;
+	const struct sql_reach *r = &s->access;
+	uint32_t n = r->n_places || !r->points ? r->n_places : r->n_keys;
+	const char *then = "";
+
+	if (r->probe)
+		n = r->probe->n_values;
+	if (s->probing)
+		s->probing->text = r->probe ? arena_printf(a, "%u value%s", n,
+						  n > 1 ? "s" : "")
+					    : NULL;
+	if (!s->asked)
+		return;
+	if (r->probe && rows)
+		then = n > 1 ? ", then those of the rows that they name"
+			     : ", then those of the rows that it names";
+	s->asked->text =
+	    n ? arena_printf(a, "%u place%s%s", n, n > 1 ? "s" : "", then)
+	      : "all places";
+}
+
+static void
+explain(struct scan *s, const struct sql_query *q, struct expr *filter)
+{
+	struct sql_exec *x = s->node.x;
+
+	set_title(s);
+	if (!x->plan->explain)
+		return;
+	if (s->access.empty) {
+		sql_node_prop(&s->node, "One-Time Filter", "false");
+		return;
+	}
+	if (s->access.n_index_cond)
+		sql_node_prop(&s->node, "Index Cond",
+		    sql_expr_text(x->arena, q,
+			sql_join_and(
+			    x, s->access.index_cond, s->access.n_index_cond),
+			false));
+	if (filter)
+		sql_node_prop(&s->node, "Filter",
+		    sql_expr_text(x->arena, q, filter, false));
+	s->probing = sql_node_prop(&s->node, "Probe", NULL);
+	if (x->plan->verbose)
+		s->asked = sql_node_prop(&s->node, "Asked", NULL);
+	say_asked(s, true);
+}
+
+static struct expr *
+all_of(struct sql_exec *x, const struct sql_conj *mine, uint32_t n)
+{
+	struct expr **all = NEW_N(x->arena, struct expr *, n + 1);
+
+	for (uint32_t i = 0; i < n; i++)
+		all[i] = mine[i].e;
+	return sql_join_and(x, all, n);
+}
+
+/* The conditions that the access leaves over: the source tests those that can
+ * travel, unless it is asked for single keys. */
+static void
+set_filters(struct scan *s, const struct sql_query *q, struct sql_conj *mine,
+    uint32_t n)
+{
+	struct sql_exec *x = s->node.x;
+	struct expr **push = NEW_N(x->arena, struct expr *, n + 1);
+	struct expr **keep = NEW_N(x->arena, struct expr *, n + 1);
+	struct expr **all = NEW_N(x->arena, struct expr *, n + 1);
+	uint32_t n_push = 0, n_keep = 0, n_all = 0;
+	struct expr *filter;
+
+	for (uint32_t i = 0; i < n; i++) {
+		if (mine[i].taken)
+			continue;
+		all[n_all++] = mine[i].e;
+		if (!s->access.points && ex_can_travel(mine[i].e))
+			push[n_push++] = localise(s, mine[i].e);
+		else
+			keep[n_keep++] = mine[i].e;
+	}
+	if (s->access.probe)
+		s->whole = all_of(x, mine, n);
+	filter = sql_join_and(x, push, n_push);
+	if (filter && !ex_can_travel(filter)) {
+		/* Each can, all together are too much. */
+		filter = NULL;
+		memcpy(keep, all, n_all * sizeof *all);
+		n_keep = n_all;
+	}
+	s->req.filter = filter;
+	s->residual = sql_join_and(x, keep, n_keep);
+	explain(s, q, sql_join_and(x, all, n_all));
+}
+
+static uint64_t
+rel_mask(const struct sql_query *q, const struct sql_rel *r)
+{
+	for (uint32_t i = 0; i < q->n_rels; i++)
+		if (q->rels[i] == r)
+			return UINT64_C(1) << i;
+	UNREACHABLE();
+}
+
+struct err *
+sql_scan_node(struct sql_exec *x, const struct sql_query *q, struct sql_rel *r,
+    struct sql_conjs *conjs, struct val *flat, struct sql_node **out)
+{
+	struct scan *s = sql_node_new(x, sizeof *s, "Seq Scan", scan_next);
+	struct sql_conj *mine = NEW_N(x->arena, struct sql_conj, conjs->n + 1);
+	uint64_t mask = rel_mask(q, r);
+	uint32_t n = 0;
+
+	s->node.close = scan_close;
+	s->rel = r;
+	s->flat = flat;
+	s->width = q->width;
+	s->req.table = r->table;
+	set_columns(s, q->n_rels == 1);
+	for (uint32_t i = 0; i < conjs->n; i++)
+		if (!conjs->items[i].taken && !(conjs->items[i].rels & ~mask)) {
+			mine[n++] = conjs->items[i];
+			conjs->items[i].taken = true;
+		}
+	TRY(sql_tell_reach(x, r, mine, n));
+	TRY(sql_plan_access(x, q, r, mine, n, &s->access));
+	s->req.index = s->access.index;
+	s->req.places = s->access.places;
+	s->req.n_places = s->access.n_places;
+	set_filters(s, q, mine, n);
+	*out = &s->node;
+	return NULL;
+}
+
+/* ---- what the planner asks of it ---- */
+
+bool
+sql_scan_order(struct sql_node *n, const struct sql_query *q)
+{
+	struct scan *s = scan_of(n);
+	bool reverse;
+
+	if (s->access.empty || (s->access.points && s->access.n_keys <= 1))
+		return true;
+	if (!sql_key_order(s->access.key, s->access.n_pinned, q, &reverse) ||
+	    (s->access.points && reverse))
+		return false;
+	s->req.ordered = true;
+	s->req.reverse = reverse;
+	set_title(s);
+	return true;
+}
+
+const struct cl_index *
+sql_scan_index(const struct sql_node *n)
+{
+	return scan_of(n)->access.index;
+}
+
+void
+sql_scan_lock(struct sql_node *n, enum sql_row_lock lock)
+{
+	/* Rows that a range finds are locked when they are written. */
+	scan_of(n)->req.lock = lock;
+	scan_of(n)->req.lock_wait = SQL_ROW_THERE;
+}
+
+void
+sql_scan_rewrites(struct sql_node *n)
+{
+	scan_of(n)->req.rewrites = true;
+}
+
+void
+sql_scan_limit(struct sql_node *n, uint64_t limit)
+{
+	struct scan *s = scan_of(n);
+
+	if (!s->residual && !s->access.points)
+		s->req.limit = limit;
+}
+
+/* ---- counting ---- */
+
+struct count {
+	struct sql_node node;
+	struct scan *scan;
+	struct val result;
+	bool done;
+};
+
+static struct err *
+count_rows(struct scan *s, struct arena *a, uint64_t *total)
+{
+	struct sql_exec *x = s->node.x;
+	enum sql_probed how;
+
+	if (s->access.probe) { /* a row has one entry */
+		TRY(sql_probe_count(x, a, s->access.probe, total, &how));
+		if (how == SQL_PROBE_SURE)
+			return NULL;
+		say_given_up(s, how);
+	}
+	*total = 0;
+	while (!s->access.empty && s->next < s->access.n_ranges) {
+		uint64_t part = 0;
+
+		arena_reset(a);
+		take_ranges(s);
+		s->req.count_only = true;
+		TRY(x->src->ops->scan_count(x->src, a, &s->req, &part));
+		*total += part;
+	}
+	return NULL;
+}
+
+static struct err *
+count_next(struct sql_node *n, struct val **row)
+{
+	struct count *c = (struct count *)(void *)n;
+	uint64_t total;
+
+	*row = NULL;
+	if (c->done)
+		return NULL;
+	c->done = true;
+	TRY(count_rows(c->scan, n->scratch, &total));
+	c->result = val_int(EX_INT8, (int64_t)total);
+	*row = &c->result;
+	return NULL;
+}
+
+struct sql_node *
+sql_count_node(struct sql_node *scan)
+{
+	struct scan *s = scan_of(scan);
+	struct count *c;
+
+	if (s->residual || s->access.points)
+		return NULL;
+	if (s->access.probe && s->req.filter) {
+		if (s->access.index->unique)
+			return NULL;    /* one row for a value at most */
+		s->access.probe = NULL; /* they may be many */
+	}
+	say_asked(s, false);
+	c = sql_node_new(scan->x, sizeof *c, "Aggregate", count_next);
+	c->scan = s;
+	c->node.left = scan;
+	return &c->node;
+}

@@ -1,0 +1,275 @@
+/* Foreign keys, when a statement has written all its rows, as PostgreSQL's
+ * triggers do: cascades first, whose rows may bring more to look at, then keys
+ * that must not have children any more, then parents.
+ *
+ * All of it is as the transaction sees its tables.  That it is still so when it
+ * is committed is the source's to see to: it relies on parents that were found
+ * (sql_scan_req.stays), and looks for children again once it has locked the
+ * keys that go. */
+#include "sql/exec/ties_int.h"
+
+/* ---- parents ---- */
+
+/* Which of the keys are there, and stay until COMMIT. */
+static struct err *
+look_up(struct sql_exec *x, const struct sql_foreign *k, struct arena *a,
+    const struct str *keys, uint32_t n, bool stays, bool *found)
+{
+	struct sql_scan_req what = {.table = k->key,
+	    .fresh = true,
+	    .anywhere = true,
+	    .stays = stays,
+	    .lock = stays ? SQL_ROW_KEY_SHARE : SQL_ROW_FREE};
+	struct sql_row *rows = NEW_N(a, struct sql_row, n + 1);
+
+	return x->src->ops->get(x->src, a, &what, keys, n, rows, found);
+}
+
+/* A child of one of the keys, if there is one: one that others are changing is
+ * waited for. */
+static struct err *
+find_child(struct sql_exec *x, const struct sql_foreign *k, struct arena *a,
+    const struct sql_children_req *req, bool *found)
+{
+	struct sql_scan_req lock = {.table = k->child,
+	    .fresh = true,
+	    .anywhere = true,
+	    .lock = SQL_ROW_KEY_SHARE,
+	    .relies = true};
+	struct sql_row row, now;
+	bool more = true;
+
+	for (*found = false; more && !*found;) {
+		struct sql_children *c = NULL;
+		struct err *e = sql_children_open(k, x->src, a, req, &c);
+
+		if (!e)
+			e = sql_children_next(c, a, &row, &more);
+		sql_children_close(c);
+		if (!e && more)
+			e = x->src->ops->get(
+			    x->src, a, &lock, &row.key, 1, &now, found);
+		*found = *found && now.stamp == row.stamp;
+		TRY(e);
+		TRY(sql_tick(x));
+	}
+	return NULL;
+}
+
+/* Another foreign key may have taken the children away since. */
+static struct err *
+is_needed(struct sql_exec *x, const struct sql_foreign *k, struct arena *a,
+    const struct str *key, bool *needed)
+{
+	struct sql_children_req req = {.keys = key, .n_keys = 1, .fresh = true};
+
+	*needed = true;
+	return x->family->any_gone ? find_child(x, k, a, &req, needed) : NULL;
+}
+
+/* Of the next needs, as many as are looked for at once: the first that is not
+ * met.  Nobody meets one without a key, and those behind it do not matter. */
+static struct err *
+first_of_batch(struct sql_exec *x, const struct sql_tie *t, struct arena *a,
+    uint32_t from, const struct sql_need **out)
+{
+	const struct sql_need *needs = &t->needs[from];
+	struct str *keys = NEW_N(a, struct str, SQL_GET_BATCH);
+	bool *found = NEW_N(a, bool, SQL_GET_BATCH);
+	uint32_t n = 0, left = t->n - from;
+
+	for (; n < left && n < SQL_GET_BATCH && needs[n].key.len; n++)
+		keys[n] = needs[n].key;
+	if (n)
+		TRY(look_up(x, t->k, a, keys, n, true, found));
+	for (uint32_t i = 0; i < n && !*out; i++) {
+		bool needed = false;
+
+		if (!found[i])
+			TRY(is_needed(x, t->k, a, &keys[i], &needed));
+		if (needed)
+			*out = &needs[i];
+	}
+	if (!*out && n < left && !needs[n].key.len)
+		*out = &needs[n];
+	return NULL;
+}
+
+/* Of all of the foreign key; NULL: all are met. */
+static struct err *
+first_unmet(struct sql_exec *x, struct sql_tie *t, const struct sql_need **out)
+{
+	struct arena *a = arena_new(x->arena, "parents");
+	struct err *e = NULL;
+
+	*out = NULL;
+	for (uint32_t from = 0; from < t->n && !*out && !e;
+	     from += SQL_GET_BATCH)
+		e = first_of_batch(x, t, a, from, out);
+	if (e)
+		e = err_copy(x->arena, e);
+	arena_free(a);
+	return e;
+}
+
+static struct err *
+check_needs(struct sql_exec *x)
+{
+	const struct sql_foreign *k = NULL;
+	const struct sql_need *first = NULL;
+
+	for (struct sql_tie *t = x->family->ties; t; t = t->next) {
+		const struct sql_need *unmet;
+
+		TRY(first_unmet(x, t, &unmet));
+		if (unmet && (!first || unmet->seq < first->seq)) {
+			first = unmet;
+			k = t->k;
+		}
+	}
+	return first ? sql_orphan_error(x->arena, x->env, k, first->row) : NULL;
+}
+
+/* ---- children ---- */
+
+/* Those keys that no other row of the parent has taken. */
+static struct err *
+still_gone(struct sql_exec *x, const struct sql_foreign *k, struct arena *a,
+    struct sql_children_req *req)
+{
+	struct str *keys = NEW_N(a, struct str, req->n_keys);
+	bool *there = NEW_N(a, bool, req->n_keys);
+	uint32_t n = 0;
+
+	TRY(look_up(x, k, a, req->keys, req->n_keys, false, there));
+	for (uint32_t i = 0; i < req->n_keys; i++)
+		if (!there[i])
+			keys[n++] = req->keys[i];
+	req->keys = keys;
+	req->n_keys = n;
+	return NULL;
+}
+
+/* Has one of the keys, which are of one foreign key, children? */
+static struct err *
+find_left(struct sql_exec *x, const struct sql_gone *g, uint32_t n,
+    bool at_once, bool *left)
+{
+	const struct sql_foreign *k = g->tie->k;
+	struct arena *a = arena_new(x->arena, "children");
+	struct sql_children_req req = {
+	    .keys = sql_gone_keys(a, g, n), .n_keys = n, .fresh = true};
+	struct err *e = at_once ? NULL : still_gone(x, k, a, &req);
+
+	*left = false;
+	if (!e && req.n_keys)
+		e = find_child(x, k, a, &req, left);
+	if (e)
+		e = err_copy(x->arena, e);
+	arena_free(a);
+	return e;
+}
+
+/* 23503 for the first of the keys that has some. */
+static struct err *
+refuse_first(
+    struct sql_exec *x, const struct sql_gone *g, uint32_t n, bool at_once)
+{
+	for (uint32_t i = 0; i < n; i++) {
+		bool left;
+
+		TRY(find_left(x, &g[i], 1, at_once, &left));
+		if (left)
+			return sql_referenced_error(
+			    x->arena, x->env, g[i].tie->k, g[i].was);
+	}
+	return NULL;
+}
+
+/* ---- the end of the statement ---- */
+
+/* No child may be left in the end. */
+static void
+note_left(struct sql_exec *x, const struct sql_gone *g)
+{
+	struct sql_family *f = x->family;
+
+	f->left = arena_more(
+	    f->arena, f->left, f->n_left, &f->cap_left, sizeof *f->left);
+	f->left[f->n_left++] = *g;
+}
+
+/* Keys that were taken together. */
+static struct err *
+follow(struct sql_exec *x, const struct sql_gone *g, uint32_t n)
+{
+	const struct cl_foreign *k = g->tie->k->f;
+	enum cl_action what = g->next ? k->on_update : k->on_delete;
+	bool left;
+
+	/* A default may be the very key that goes. */
+	for (uint32_t i = 0; i < n; i++)
+		if (what == CL_NO_ACTION || what == CL_SET_DEFAULT)
+			note_left(x, &g[i]);
+	switch (what) {
+	case CL_NO_ACTION:
+		return NULL;
+	case CL_RESTRICT:
+		TRY(find_left(x, g, n, true, &left));
+		return left ? refuse_first(x, g, n, true) : NULL;
+	case CL_SET_DEFAULT:
+	case CL_CASCADE:
+	case CL_SET_NULL:
+		return sql_cascade(x, g, n);
+	}
+	UNREACHABLE();
+}
+
+/* No key that went may have children in the end. Looking changes nothing, so
+ * those of one foreign key go together, whatever is between them. */
+static struct err *
+check_left(struct sql_exec *x)
+{
+	struct sql_family *f = x->family;
+	struct sql_gone *g = NEW_N(f->arena, struct sql_gone, f->n_left + 1);
+	bool left = false;
+
+	for (struct sql_tie *t = f->ties; t && !left; t = t->next) {
+		struct str *keys;
+		uint32_t n = 0;
+
+		for (uint32_t i = 0; i < f->n_left; i++)
+			if (f->left[i].tie == t)
+				g[n++] = f->left[i];
+		keys = sql_gone_keys(f->arena, g, n);
+		for (uint32_t at = 0, most; at < n && !left; at += most) {
+			most = sql_children_most(&keys[at], n - at);
+			TRY(find_left(x, &g[at], most, false, &left));
+		}
+	}
+	return left ? refuse_first(x, f->left, f->n_left, false) : NULL;
+}
+
+struct err *
+sql_ties_end(struct sql_exec *x)
+{
+	struct sql_family *f = x->family;
+	struct sql_alike *g;
+
+	if (!f)
+		return NULL;
+	if (!f->any_gone)
+		return check_needs(x);
+	g = NEW(f->arena, struct sql_alike);
+	/* Children that change may be parents. Where foreign keys form a
+	 * circle that need not end: then time or memory does. */
+	for (;;) {
+		TRY(sql_gone_take(x, g));
+		if (!g->n)
+			break;
+		TRY(follow(x, g->items, g->n));
+		TRY(sql_tick(x));
+	}
+	TRY(check_left(x));
+	return check_needs(x);
+}

@@ -1,0 +1,90 @@
+/* What exec_foreign.c, exec_gone.c, exec_ties_end.c and exec_cascade.c share.
+ */
+#ifndef SQL_EXEC_TIES_INT_H
+#define SQL_EXEC_TIES_INT_H
+
+#include "sql/exec/exec_int.h"
+
+/* A key that rows of the child need. */
+struct sql_need {
+	struct str key;
+	const struct val *row; /* the first of them */
+	uint64_t seq;
+};
+
+/* A foreign key that the statement has met, from either side. */
+struct sql_tie {
+	struct sql_foreign *k;
+	struct sql_need *needs;
+	uint32_t n, cap;
+	struct map *needed;
+	struct sql_indexes indexes; /* of the child */
+	uint32_t round;             /* the last with a key of its own */
+	struct sql_tie *next;
+};
+
+/* A key that no row of the parent has any more. */
+struct sql_gone {
+	struct sql_tie *tie;
+	struct str key;
+	const struct val *was;  /* its values, by pair, ... */
+	const struct val *next; /* ... and, of an UPDATE, those to be */
+	struct str to;          /* the key of the UPDATE's row now */
+	struct sql_gone *later; /* in its list */
+	bool same_row;          /* in a step: as the one before it */
+};
+
+struct sql_gone_list {
+	struct sql_gone *first, *last;
+};
+
+/* All that the statement has noted. */
+struct sql_family {
+	struct sql_tie *ties;
+	struct arena *arena; /* of what is noted */
+	/* Keys that went: in the last step, and before (exec_gone.c). */
+	struct sql_gone_list step, *rounds;
+	uint32_t round, n_rounds, cap_rounds;
+	bool any_gone;
+	struct sql_gone *left; /* that must have no children in the end */
+	uint32_t n_left, cap_left;
+	uint64_t n_needs; /* of all ties */
+};
+
+struct sql_ties {
+	struct sql_tie **up, **down; /* to parents; from children */
+	uint32_t n_up, n_down;
+	/* Bit by bit: all foreign keys that refer to the table, and to what
+	 * goes with its rows, do something about a DELETE, and nothing to other
+	 * rows of the table. */
+	bool apart;
+};
+
+/* Is anything done to children when their parent is deleted? */
+static inline bool
+sql_acts(const struct cl_foreign *f)
+{
+	return f->on_delete != CL_NO_ACTION && f->on_delete != CL_RESTRICT;
+}
+
+/* ---- exec_gone.c ---- */
+/* Keys of one foreign key that are looked after together. */
+struct sql_alike {
+	struct sql_gone items[CL_RANGES_MAX];
+	uint32_t n;
+};
+/* A key that goes in the step that is being written. */
+void sql_gone_add(struct sql_family *f, const struct sql_gone *g);
+/* Ends that step, and takes the keys whose turn it is; none: all had theirs.
+ * 0A000 for rows that exchange keys which children are to follow. */
+struct err *sql_gone_take(struct sql_exec *x, struct sql_alike *out);
+struct str *sql_gone_keys(
+    struct arena *a, const struct sql_gone *g, uint32_t n);
+
+/* ---- exec_cascade.c ---- */
+/* Does to the children of keys that were taken together what the foreign key
+ * says. */
+struct err *sql_cascade(
+    struct sql_exec *x, const struct sql_gone *g, uint32_t n);
+
+#endif

@@ -1,0 +1,396 @@
+/* From what is known of a key's columns to bytes: all columns of a primary key
+ * pinned by = or IN are points; a pinned prefix, with or without a range on the
+ * next column, is one or more ranges. */
+#include <stdlib.h>
+
+#include "expr/index.h"
+#include "expr/table.h"
+#include "sql/plan/plan_int.h"
+
+/* How many leading columns are pinned, and in how many combinations. */
+static uint32_t
+pinned(const struct sql_key *k, uint64_t max, uint64_t *count)
+{
+	uint32_t n = 0;
+
+	*count = 1;
+	while (n < k->n && k->cols[n].has_eq && *count * k->cols[n].n_eq <= max)
+		*count *= k->cols[n++].n_eq;
+	return n;
+}
+
+static bool
+is_points(const struct sql_key *k)
+{
+	uint64_t count;
+
+	return !k->index && k->n > 0 &&
+	       pinned(k, SQL_POINTS_MAX, &count) == k->n;
+}
+
+uint32_t
+sql_key_rank(const struct sql_key *k)
+{
+	const struct sql_key_col *next;
+	uint64_t count;
+	uint32_t n;
+
+	if (k->empty || is_points(k))
+		return UINT32_MAX;
+	n = pinned(k, SQL_RANGES_MAX, &count);
+	next = n < k->n ? &k->cols[n] : NULL;
+	return 4 * n + (next && (next->has_lo || next->has_hi) ? 2 : 0) +
+	       (k->index && k->index->where.len ? 1 : 0);
+}
+
+uint32_t
+sql_key_pinned(const struct sql_key *k)
+{
+	uint64_t count;
+	uint32_t n = pinned(k, SQL_RANGES_MAX, &count);
+
+	return count == 1 ? n : 0;
+}
+
+int
+sql_by_bytes(const void *x, const void *y)
+{
+	return str_cmp(*(const struct str *)x, *(const struct str *)y);
+}
+
+uint32_t
+sql_distinct_keys(struct str *keys, size_t n)
+{
+	uint32_t kept = 0;
+
+	qsort(keys, n, sizeof *keys, sql_by_bytes);
+	for (size_t i = 0; i < n; i++)
+		if (kept == 0 || !str_eq(keys[kept - 1], keys[i]))
+			keys[kept++] = keys[i];
+	return kept;
+}
+
+/* Appends the i-th column of the key. */
+static void
+put_column(
+    const struct sql_key *k, struct buf *b, uint32_t i, const struct val *v)
+{
+	if (k->index)
+		ex_index_put(b, k->t, k->index, i, *v);
+	else
+		ex_key_put(b, CL_TAG_NONE, CL_KEY_ASC, *v);
+}
+
+/* Combination i of the values of the first n columns. */
+static void
+combine(const struct sql_key *k, uint32_t n, uint64_t i, struct val *vals)
+{
+	for (uint32_t c = n; c-- > 0;) {
+		vals[c] = k->cols[c].eq[i % k->cols[c].n_eq];
+		i /= k->cols[c].n_eq;
+	}
+}
+
+/* The same, encoded. */
+static struct str
+combination(struct sql_key *k, uint32_t n, uint64_t i)
+{
+	struct val vals[CL_KEY_COLUMNS_MAX];
+	struct buf b;
+
+	combine(k, n, i, vals);
+	buf_init(&b, k->x->arena);
+	if (!k->index)
+		ex_table_key_prefix(&b, k->t, vals, n);
+	for (uint32_t c = 0; k->index && c < n; c++)
+		put_column(k, &b, c, &vals[c]);
+	return buf_view(&b);
+}
+
+/* All combinations, in key order, each once. */
+static struct str *
+combinations(struct sql_key *k, uint32_t n, uint64_t count, uint32_t *n_out)
+{
+	struct str *keys = NEW_N(k->x->arena, struct str, count + 1);
+
+	for (uint64_t i = 0; i < count; i++)
+		keys[i] = combination(k, n, i);
+	*n_out = sql_distinct_keys(keys, count);
+	return keys;
+}
+
+/* `prefix`, then v for column i; `after`: above all keys that begin so. */
+static struct str
+with_column(
+    struct sql_key *k, struct str prefix, uint32_t i, struct val v, bool after)
+{
+	struct buf b;
+
+	buf_init(&b, k->x->arena);
+	buf_str(&b, prefix);
+	put_column(k, &b, i, &v);
+	return after ? cl_key_after_prefix(k->x->arena, buf_view(&b))
+		     : buf_view(&b);
+}
+
+/* A comparison is never true of NULL, wherever NULLs stand. */
+static void
+without_nulls(
+    struct sql_key *k, struct str prefix, uint32_t i, struct cl_key_range *r)
+{
+	struct val null = val_null(k->cols[i].type);
+
+	if (!k->cols[i].nullable)
+		return;
+	if (k->cols[i].order.nulls_first)
+		r->start = with_column(k, prefix, i, null, true);
+	else
+		r->end = with_column(k, prefix, i, null, false);
+}
+
+static struct cl_key_range
+range_of(struct sql_key *k, struct str prefix, uint32_t i)
+{
+	struct cl_key_range r = {prefix,
+	    prefix.len ? cl_key_after_prefix(k->x->arena, prefix) : STR_NONE};
+	const struct sql_key_col *c = i < k->n ? &k->cols[i] : NULL;
+
+	if (!c || (!c->has_lo && !c->has_hi))
+		return r;
+	without_nulls(k, prefix, i, &r);
+	/* What is below in SQL's order is behind in a descending key. */
+	if (c->has_lo && !c->order.desc)
+		r.start = with_column(k, prefix, i, c->lo, !c->lo_incl);
+	if (c->has_hi && !c->order.desc)
+		r.end = with_column(k, prefix, i, c->hi, c->hi_incl);
+	if (c->has_hi && c->order.desc)
+		r.start = with_column(k, prefix, i, c->hi, !c->hi_incl);
+	if (c->has_lo && c->order.desc)
+		r.end = with_column(k, prefix, i, c->lo, c->lo_incl);
+	return r;
+}
+
+static void
+take(struct sql_reach *out, struct sql_conj *conj, bool loose)
+{
+	if (!conj || conj->taken)
+		return;
+	conj->taken = !loose;
+	out->index_cond[out->n_index_cond++] = conj->e;
+}
+
+static void
+take_pinned(struct sql_key *k, uint32_t n, bool loose, struct sql_reach *out)
+{
+	for (uint32_t i = 0; i < n; i++)
+		take(out, k->cols[i].eq_conj, loose || k->cols[i].eq_loose);
+}
+
+static bool
+fit_one_scan(const struct sql_reach *r)
+{
+	size_t bytes = 0;
+
+	for (uint32_t i = 0; i < r->n_ranges; i++)
+		bytes += r->ranges[i].start.len + r->ranges[i].end.len;
+	return bytes < SQL_AMONG_BYTES;
+}
+
+/* False when they are wider than the conditions. Those of an index are read by
+ * one scan, since a row may go from one of them to another meanwhile. */
+static bool
+make_ranges(
+    struct sql_key *k, uint32_t n, uint64_t count, struct sql_reach *out)
+{
+	struct str *prefixes = combinations(k, n, count, &out->n_ranges);
+	uint32_t kept = 0;
+	bool loose;
+
+	out->n_pinned = sql_key_pinned(k);
+	out->ranges =
+	    NEW_N(k->x->arena, struct cl_key_range, out->n_ranges + 1);
+	for (uint32_t i = 0; i < out->n_ranges; i++) {
+		struct cl_key_range r = range_of(k, prefixes[i], n);
+
+		if (r.end.len == 0 || str_cmp(r.start, r.end) < 0)
+			out->ranges[kept++] = r;
+	}
+	out->n_ranges = kept;
+	loose = k->index && !fit_one_scan(out);
+	if (loose) {
+		out->ranges[0].end = out->ranges[kept - 1].end;
+		out->n_ranges = 1;
+	}
+	take_pinned(k, n, loose, out);
+	if (n < k->n) {
+		take(out, k->cols[n].lo_conj, loose);
+		take(out, k->cols[n].hi_conj, loose);
+	}
+	for (uint32_t i = 0; i < k->n_implied; i++)
+		k->implied[i]->taken = true;
+	return !loose;
+}
+
+void
+sql_key_places(struct sql_key *k, struct sql_reach *out)
+{
+	uint32_t n = k->t->n_distribute;
+	uint64_t count = 1;
+
+	ASSERT(!k->index);
+	for (uint32_t i = 0; i < n; i++) {
+		if (!k->cols[i].has_eq ||
+		    count * k->cols[i].n_eq > SQL_PLACES_MAX)
+			return;
+		count *= k->cols[i].n_eq;
+	}
+	if (n)
+		out->places = combinations(k, n, count, &out->n_places);
+}
+
+/* ---- entries of unique and global indexes ---- */
+
+/* One node has all rows, and needs to ask nobody. */
+static bool
+is_spread(const struct cl_catalog *c)
+{
+	size_t at = 0;
+
+	return cl_each(c, CL_MEMBER, &at) && cl_each(c, CL_MEMBER, &at);
+}
+
+/* How the keys of these values' entries begin. */
+static struct str
+entry_prefix(const struct sql_key *k, struct arena *a, const struct val *vals)
+{
+	const struct cl_table *entries = k->index->entries;
+	struct val key[CL_INDEX_COLUMNS_MAX];
+	struct buf b;
+
+	for (uint32_t c = 0; c < k->n; c++)
+		key[c] = vals[entries->pkey[c] - 1];
+	buf_init(&b, a);
+	ex_table_key_prefix(&b, entries, key, k->n);
+	return buf_view(&b);
+}
+
+/* NULLs have no entries. In a primary key's column of several types numbers are
+ * equal that are not as text, which is how a probe tests its rows. */
+static bool
+entries_tell(const struct sql_key *k, const struct sql_key_col *c)
+{
+	return !c->eq[0].null && !(c->col && c->col->flags & CL_COL_MIXED &&
+				     cl_table_in_key(k->t, c->col->id));
+}
+
+/* Of ranges that are one value of all columns each. */
+static bool
+may_probe(const struct sql_key *k, const struct sql_reach *r)
+{
+	uint32_t n = r->n_ranges;
+
+	if (!k->index || !k->index->entries || !is_spread(k->x->env->catalog))
+		return false;
+	for (uint32_t c = 0; c < k->n; c++)
+		if (!entries_tell(k, &k->cols[c]))
+			return false;
+	/* The rows' own places are no more. (An open table has one for each way
+	 * to write a tenant.) */
+	if (r->n_places && (r->n_places <= n || k->t->open))
+		return false;
+	/* One copy may have lost a row's old entry while another lacks its new
+	 * one. */
+	if (n > 1 && k->x->src && k->x->src->lags)
+		return false;
+	return n <= SQL_PLACES_MAX;
+}
+
+static const struct sql_probe *
+make_probe(const struct sql_key *k, uint64_t count)
+{
+	struct arena *a = k->x->arena;
+	struct sql_probe *p = NEW(a, struct sql_probe);
+
+	p->entries = k->index->entries;
+	p->values = NEW_N(a, struct str, count);
+	for (uint64_t i = 0; i < count; i++) {
+		struct val vals[CL_INDEX_COLUMNS_MAX];
+
+		combine(k, k->n, i, vals);
+		p->values[i] = entry_prefix(k, a, vals);
+	}
+	p->n_values = sql_distinct_keys(p->values, count);
+	p->where = k->where;
+	return p;
+}
+
+/* A condition refers to the column, so the base row has it. */
+static struct val
+column_of_row(const struct sql_key *k, uint32_t id, const struct val *row)
+{
+	for (uint32_t i = 0; i < k->rel->n_cols; i++)
+		if (k->rel->cols[i].id == id && k->rel->cols[i].pos)
+			return row[k->rel->cols[i].pos - 1];
+	UNREACHABLE();
+}
+
+bool
+sql_probe_has(const struct sql_reach *r, struct arena *a, const struct val *row)
+{
+	const struct sql_key *k = r->key;
+	struct val vals[CL_INDEX_COLUMNS_MAX];
+	struct str value;
+
+	ASSERT(r->probe && k->t->open);
+	for (uint32_t i = 0; i < k->n; i++)
+		vals[i] = column_of_row(k, k->cols[i].col->id, row);
+	value = entry_prefix(k, a, vals);
+	return bsearch(&value, r->probe->values, r->probe->n_values,
+		   sizeof value, sql_by_bytes) != NULL;
+}
+
+struct err *
+sql_key_of_row(const struct sql_key *k, const struct ex_ctx *ctx, struct str pk,
+    struct str *out)
+{
+	struct buf b;
+
+	ASSERT(k->index && !k->t->open);
+	buf_init(&b, ctx->arena);
+	for (uint32_t i = 0; i < k->n; i++) {
+		struct val v;
+
+		if (k->cols[i].col)
+			v = column_of_row(k, k->cols[i].col->id, ctx->row);
+		else
+			TRY(ex_eval(ctx, k->cols[i].tree, &v));
+		put_column(k, &b, i, &v);
+	}
+	buf_str(&b, pk);
+	*out = buf_view(&b);
+	return NULL;
+}
+
+void
+sql_key_reach(struct sql_key *k, struct sql_reach *out)
+{
+	uint64_t count;
+	uint32_t n;
+
+	out->key = k;
+	out->index = k->index;
+	if (k->empty) {
+		out->empty = true;
+		return;
+	}
+	if (is_points(k)) {
+		pinned(k, SQL_POINTS_MAX, &count);
+		out->points = true;
+		out->keys = combinations(k, k->n, count, &out->n_keys);
+		take_pinned(k, k->n, false, out);
+		return;
+	}
+	n = pinned(k, SQL_RANGES_MAX, &count);
+	if (make_ranges(k, n, count, out) && n == k->n && may_probe(k, out))
+		out->probe = make_probe(k, count);
+}

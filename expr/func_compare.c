@@ -1,6 +1,6 @@
 /* Comparisons.  Each kind of value has one comparison; six operators are made
  * from it. */
-#include "expr/datetime.h"
+#include "expr/datetime/datetime.h"
 #include "expr/func_int.h"
 
 static int

@@ -3,7 +3,7 @@
 
 #include <ctype.h>
 
-#include "expr/datetime.h"
+#include "expr/datetime/datetime.h"
 #include "expr/type_impl.h"
 
 const struct ex_env ex_env_default = {

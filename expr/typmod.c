@@ -1,6 +1,6 @@
 /* Type modifiers: what (10,2) means to a type, and how it is written out. */
-#include "expr/interval_text.h"
-#include "expr/numeric.h"
+#include "expr/datetime/interval_text.h"
+#include "expr/numeric/numeric.h"
 #include "expr/type_impl.h"
 
 #define LENGTH_MAX 10485760 /* of varchar(n) and char(n) */

@@ -8,8 +8,8 @@
 #include "base/log.h"
 #include "base/stream.h"
 #include "base/world_real.h"
-#include "expr/datetime.h"
-#include "expr/regex.h"
+#include "expr/datetime/datetime.h"
+#include "expr/text/regex.h"
 #include "sql/parse/parse.h"
 
 #define SERVER_MAGIC  0x73727672u

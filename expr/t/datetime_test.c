@@ -1,4 +1,4 @@
-#include "expr/datetime.h"
+#include "expr/datetime/datetime.h"
 #include "regress/lib/cu.h"
 
 /* As extract() of PostgreSQL 15 has them; years here are astronomical. */

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "expr/datetime.h"
+#include "expr/datetime/datetime.h"
 #include "regress/lib/cu.h"
 
 static bool

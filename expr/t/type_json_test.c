@@ -1,4 +1,4 @@
-#include "expr/json_lex.h"
+#include "expr/json/json_lex.h"
 #include "expr/t/type_case.h"
 #include "regress/lib/cu.h"
 

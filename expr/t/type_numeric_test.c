@@ -1,6 +1,6 @@
 #include <stdlib.h>
 
-#include "expr/numeric.h"
+#include "expr/numeric/numeric.h"
 #include "expr/t/type_case.h"
 #include "regress/lib/cu.h"
 

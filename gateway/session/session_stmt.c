@@ -1,5 +1,5 @@
 /* Prepared statements: parsed once, bound again whenever the catalog moved. */
-#include "expr/datetime.h"
+#include "expr/datetime/datetime.h"
 #include "gateway/session/session_int.h"
 #include "gateway/sysview/virtual.h"
 

@@ -4,7 +4,7 @@
 
 #include "base/buf.h"
 #include "base/conf.h"
-#include "expr/datetime.h"
+#include "expr/datetime/datetime.h"
 
 static struct err *
 invalid(struct arena *a, const struct setting *d, const char *text)

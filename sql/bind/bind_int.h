@@ -314,6 +314,9 @@ struct err *sql_expr_rewrite(struct arena *a, struct expr *e,
 /* ---- bind_select.c, bind_group.c, bind_order.c ---- */
 struct err *sql_bind_select(struct sql_bind *b, struct sql_scope *outer,
     const struct sql_select *s, struct sql_query **out);
+/* ORDER BY and LIMIT of VALUES or of a set operation, whose outs are bound. */
+struct err *sql_bind_tail(
+    struct sql_ectx *c, const struct sql_select *s, struct sql_query *q);
 /* 54011 when a list of things to compute is longer than SQL_COLUMNS_OUT_MAX:
  * each is compared with all others. */
 struct err *sql_check_targets(struct sql_bind *b, uint32_t n);
@@ -327,6 +330,9 @@ struct err *sql_bind_order(
     struct sql_ectx *c, struct sql_query *q, const struct sql_orders *order);
 struct err *sql_bind_sub(struct sql_ectx *c, const struct sql_expr *e,
     struct expr *left, struct expr **out);
+/* ---- bind_setop.c ---- */
+struct err *sql_bind_setop(struct sql_bind *b, struct sql_scope *outer,
+    const struct sql_select *s, struct sql_query *q);
 /* ---- pull_up.c ---- */
 /* Subqueries of FROM become part of q, which is bound, or take over conditions
  * of it. */

@@ -1,4 +1,4 @@
-/* SELECT, VALUES and UNION. */
+/* SELECT and VALUES. */
 #include "sql/bind/bind_int.h"
 
 /* ---- targets ---- */
@@ -133,6 +133,15 @@ check_outs(struct sql_bind *b, const struct sql_query *q)
 	return NULL;
 }
 
+struct err *
+sql_bind_tail(
+    struct sql_ectx *c, const struct sql_select *s, struct sql_query *q)
+{
+	TRY(sql_bind_order(c, q, &s->order));
+	TRY(bind_limit(c->b, s, q));
+	return check_outs(c->b, q);
+}
+
 static struct err *
 bind_where(struct sql_ectx *c, const struct sql_expr *e, struct expr **out)
 {
@@ -246,67 +255,7 @@ bind_values(struct sql_bind *b, struct sql_scope *outer,
 	}
 	own.query = q;
 	c.scope = &own;
-	TRY(sql_bind_order(&c, q, &s->order));
-	TRY(bind_limit(b, s, q));
-	return check_outs(b, q);
-}
-
-/* ---- UNION ---- */
-
-static struct err *
-bind_branch(struct sql_bind *b, struct sql_scope *outer,
-    const struct sql_select *s, struct sql_query **out)
-{
-	b->keep_unknown = true;
-	return sql_bind_select(b, outer, s, out);
-}
-
-static struct err *
-union_outs(struct sql_bind *b, struct sql_query *q)
-{
-	uint32_t n = q->left->n_visible, type;
-
-	q->n_outs = q->n_visible = q->width = n;
-	q->outs = NEW_N(b->arena, struct sql_out, n + 1);
-	for (uint32_t i = 0; i < n; i++) {
-		struct expr *pair[2] = {
-		    q->left->outs[i].expr, q->right->outs[i].expr};
-
-		TRY(sql_common(b, pair, 2, "UNION", &type));
-		q->left->outs[i].expr = pair[0];
-		q->right->outs[i].expr = pair[1];
-		q->outs[i].name = q->left->outs[i].name;
-		q->outs[i].expr = ex_column(b->arena, i, type,
-		    pair[0]->typmod == pair[1]->typmod ? pair[0]->typmod : -1);
-	}
-	return NULL;
-}
-
-static struct err *
-bind_union(struct sql_bind *b, struct sql_scope *outer,
-    const struct sql_select *s, struct sql_query *q)
-{
-	struct sql_scope scope = {.query = q};
-	struct sql_ectx c = {.b = b, .scope = &scope, .clause = "ORDER BY"};
-
-	if (s->kind != SQL_SELECT_UNION)
-		return sql_unsupported_at(b->arena, 0,
-		    s->kind == SQL_SELECT_EXCEPT ? "EXCEPT queries"
-						 : "INTERSECT queries");
-	TRY(sql_bind_locking(b, s, q));
-	TRY(bind_branch(b, outer, s->left, &q->left));
-	TRY(bind_branch(b, outer, s->right, &q->right));
-	if (q->left->n_visible != q->right->n_visible)
-		return err_at(ERR(b->arena, ERRCODE_SYNTAX_ERROR,
-				  "each UNION query must have the same number "
-				  "of columns"),
-		    q->right->n_visible ? q->right->outs[0].position : 0);
-	TRY(union_outs(b, q));
-	q->all = s->all;
-	q->distinct = !s->all;
-	TRY(sql_bind_order(&c, q, &s->order));
-	TRY(bind_limit(b, s, q));
-	return check_outs(b, q);
+	return sql_bind_tail(&c, s, q);
 }
 
 /* ---- every kind ---- */
@@ -325,7 +274,7 @@ bind_kind(struct sql_bind *b, struct sql_scope *outer,
 	case SQL_SELECT_VALUES:
 		return bind_values(b, outer, s, q);
 	default:
-		return bind_union(b, outer, s, q);
+		return sql_bind_setop(b, outer, s, q);
 	}
 }
 

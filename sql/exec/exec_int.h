@@ -118,12 +118,20 @@ struct sql_conjs {
 	struct sql_conj *items;
 	uint32_t n, cap;
 };
-struct err *sql_plan_query(
+/* FROM and WHERE of a plain query: a node that returns its base rows. */
+struct err *sql_plan_from(
+    struct sql_exec *x, const struct sql_query *q, struct sql_node **out);
+/* The rows of a set operation, before DISTINCT, ORDER BY and LIMIT. */
+struct err *sql_plan_setop(
     struct sql_exec *x, const struct sql_query *q, struct sql_node **out);
 void sql_split_and(struct sql_exec *x, const struct sql_query *q,
     struct expr *e, struct sql_conjs *out);
 struct expr *sql_join_and(
     struct sql_exec *x, struct expr *const *es, uint32_t n);
+
+/* ---- plan_query.c ---- */
+struct err *sql_plan_query(
+    struct sql_exec *x, const struct sql_query *q, struct sql_node **out);
 
 /* ---- plan_index.c ---- */
 /* Some values of a unique or global index are looked for, and rows lie on

@@ -330,6 +330,9 @@ struct err *cl_object_row_read(
 /* The feature level from which on builds read the object as it is now. */
 #define CL_LEVEL_MOVES                                                         \
 	2u /* slots, tables and members that move; global indexes */
+/* The types, functions, expression nodes, catalog kinds and messages that the
+ * builds of level 2 lack (level.h). */
+#define CL_LEVEL_QUERY 3u
 uint32_t cl_object_level(const struct cl_object *o);
 
 /* What a CATALOG message carries (msg.h): the body is the encoding, empty for a

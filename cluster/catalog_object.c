@@ -3,6 +3,7 @@
  * functions that mirror each other field by field. */
 #include "cluster/catalog.h"
 #include "cluster/key.h"
+#include "cluster/level.h"
 #include "cluster/msg.h"
 #include "cluster/row.h"
 
@@ -910,11 +911,39 @@ format_of(const struct kind *k, const struct cl_object *o)
 	return k->format ? k->format(o) : OBJECT_FORMAT;
 }
 
+/* Whether builds of feature level 2 lack the object's kind, its format or
+ * something that it uses. */
+static bool
+needs_query_level(const struct kind *k, const struct cl_object *o)
+{
+	/* The highest format of each kind that those builds read. */
+	static const uint8_t known[CL_KIND_MAX + 1] = {[CL_COUNTER] = 1,
+	    [CL_CLUSTER] = 2,
+	    [CL_MEMBER] = 2,
+	    [CL_PLACEMENT] = 3,
+	    [CL_ROLE] = 1,
+	    [CL_DATABASE] = 1,
+	    [CL_SCHEMA] = 1,
+	    [CL_TABLE] = 2,
+	    [CL_INDEX] = 4,
+	    [CL_SEQUENCE] = 1,
+	    [CL_FOREIGN] = 1};
+
+	if (format_of(k, o) > known[o->kind])
+		return true;
+	if (o->kind == CL_TABLE)
+		return cl_table_level(&o->u.table) > CL_LEVEL_MOVES;
+	return o->kind == CL_INDEX &&
+	       cl_index_level(&o->u.index) > CL_LEVEL_MOVES;
+}
+
 uint32_t
 cl_object_level(const struct cl_object *o)
 {
 	const struct kind *k = kind_of(o->kind);
 
+	if (k && needs_query_level(k, o))
+		return CL_LEVEL_QUERY;
 	/* A flag without a format of its own. */
 	if (o->kind == CL_TABLE && o->u.table.unmirrored)
 		return 2;

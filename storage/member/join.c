@@ -744,6 +744,24 @@ is_current(const struct st_node *n, const struct cl_member *m)
 	       m->level == n->conf.level;
 }
 
+/* A cluster of one node has no rolling upgrade to wait for: its feature level
+ * follows the node's build, unless the operator has set a lower one. */
+static void
+raise_level_alone(struct cl_ddl *d, const struct cl_catalog *c,
+    const struct cl_member *own, uint32_t level)
+{
+	struct cl_object cluster = *cl_find(c, CL_CLUSTER, 0);
+	size_t at = 0;
+
+	(void)cl_each(c, CL_MEMBER, &at);
+	if (cl_each(c, CL_MEMBER, &at) || level <= own->level ||
+	    cluster.u.cluster.level != own->level)
+		return;
+	cl_ddl_in_turn(d); /* conflicts with a node that joins */
+	cluster.u.cluster.level = level;
+	cl_ddl_replace(d, &cluster);
+}
+
 struct err *
 st_member_refresh(struct st_node *n, struct arena *a)
 {
@@ -772,6 +790,7 @@ st_member_refresh(struct st_node *n, struct arena *a)
 		d = cl_ddl_new(a, c);
 		cl_ddl_require(d, CL_CLUSTER, 0);
 		cl_ddl_replace(d, &o);
+		raise_level_alone(d, c, &own->u.member, n->conf.level);
 		TRY(cl_ddl_propose(d, &p));
 		TRY(propose(n, a, &p, &done));
 		if (done.outcome == CL_APPLIED)

@@ -1,0 +1,20 @@
+/* What builds of an earlier feature level understand.  The lists behind these
+ * functions describe released builds and never change, so every type, function
+ * and expression node that is added later needs CL_LEVEL_QUERY without being
+ * listed anywhere. */
+#ifndef CLUSTER_LEVEL_H
+#define CLUSTER_LEVEL_H
+
+#include "cluster/catalog.h"
+
+/* The lowest feature level whose builds know the type with this OID. */
+uint32_t cl_type_level(uint32_t type);
+/* The lowest feature level whose builds can decode an expression that
+ * ex_encode wrote.  Safe on any bytes; empty bytes are no expression. */
+uint32_t cl_expr_level(struct str tree);
+/* The highest level among the column types of a table, and among the column
+ * types and expressions of an index. */
+uint32_t cl_table_level(const struct cl_table *t);
+uint32_t cl_index_level(const struct cl_index *x);
+
+#endif

@@ -1,28 +1,54 @@
 /* Casts: the matrix, conversions through text, and coercion of trees. */
 #include "expr/cast_int.h"
 
-#include "expr/expr_int.h"
+#include "expr/func_int.h"
 #include "expr/resolve_int.h"
 
-struct cast {
-	uint32_t from, to;
-	enum ex_coercion least;
-	uint32_t func;
-};
 #define CAST(from, to, least, func) {from, to, least, func},
-static const struct cast casts[] = {
+static const struct ex_cast core[] = {
 #include "expr/cast.def"
 };
 #undef CAST
-#define N_CASTS (sizeof casts / sizeof *casts)
 
-static const struct cast *
-find_cast(uint32_t from, uint32_t to)
+/* The core casts and those of all areas, by open addressing: written before
+ * main, then only read. */
+#define SLOTS 1024u
+
+static const struct ex_cast *casts[SLOTS];
+
+/* The slot that holds the cast, or the empty one where it belongs. */
+static const struct ex_cast **
+slot_of(uint32_t from, uint32_t to)
 {
-	for (size_t i = 0; i < N_CASTS; i++)
-		if (casts[i].from == from && casts[i].to == to)
-			return &casts[i];
-	return NULL;
+	uint32_t i = ((from * 8191u + to) * 2654435761u) >> 22;
+
+	while (casts[i] && (casts[i]->from != from || casts[i]->to != to))
+		i = (i + 1) % SLOTS;
+	return &casts[i];
+}
+
+static void
+add_casts(const struct ex_cast *more, size_t n, size_t *total)
+{
+	*total += n;
+	ASSERT(*total < SLOTS / 2);
+	for (size_t i = 0; i < n; i++) {
+		const struct ex_cast **slot = slot_of(more[i].from, more[i].to);
+
+		ASSERT(!*slot);
+		*slot = &more[i];
+	}
+}
+
+__attribute__((constructor)) static void
+index_casts(void)
+{
+	const struct ex_funcs *area;
+	size_t total = 0;
+
+	add_casts(core, sizeof core / sizeof *core, &total);
+	for (size_t i = 0; (area = ex_area_at(i)) != NULL; i++)
+		add_casts(area->casts, area->n_casts, &total);
 }
 
 static bool
@@ -79,12 +105,12 @@ bool
 ex_find_cast(
     uint32_t from, uint32_t to, enum ex_coercion c, const struct ex_func **func)
 {
-	const struct cast *k;
+	const struct ex_cast *k;
 
 	*func = NULL;
 	if (from == to)
 		return true;
-	k = find_cast(from, to);
+	k = *slot_of(from, to);
 	if (!k)
 		return find_io(from, to, c, func);
 	if (c < k->least)

@@ -183,6 +183,8 @@ get_payload(struct decoder *d, struct expr *e)
 			return unknown(d, "function", v);
 		if (e->u.func && e->u.func->volatility != EX_IMMUTABLE)
 			return malformed(d, "function is not immutable");
+		if (e->u.func && e->u.func->wants_call)
+			e->site = ex_site_new(d->arena);
 		return get_count(d, e);
 	default:
 		return get_count(d, e);

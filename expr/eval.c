@@ -181,7 +181,18 @@ step_call(const struct ex_ctx *ctx, struct frame *f, struct want *w)
 		for (uint32_t i = 0; i < e->n_args; i++)
 			if (f->args[i].null)
 				return NULL;
-	TRY(fn->fn(ctx, f->args, e->n_args, f->out));
+	if (fn->set)
+		return ERR(ctx->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "set-valued function called in context that cannot "
+		    "accept a set");
+	if (fn->wants_call) {
+		struct ex_ctx inner = *ctx;
+
+		inner.call = e;
+		TRY(fn->fn(&inner, f->args, e->n_args, f->out));
+	} else {
+		TRY(fn->fn(ctx, f->args, e->n_args, f->out));
+	}
 	f->out->type = e->type;
 	return NULL;
 }

@@ -40,6 +40,7 @@ ex_call(
 
 	ASSERT(n == 0 || args);
 	e->u.func = f;
+	e->shape = f->columns.n > 1 ? &f->columns : NULL;
 	e->args = args;
 	e->n_args = n;
 	return e;
@@ -169,6 +170,8 @@ check_call(const struct expr *e)
 	const struct ex_func *f = e->u.func;
 	uint32_t least = (uint32_t)(f->n_args - f->n_opt);
 
+	if (f->set)
+		return "calls a set-returning function";
 	if (f->variadic && least > 0)
 		least--;
 	if (e->n_args < least || (!f->variadic && e->n_args > f->n_args))
@@ -279,6 +282,8 @@ ex_check_node(const struct expr *e)
 		return check_compare(e, 1, UINT32_MAX, true);
 	case EX_TYPMOD:
 		return check_typmod(e);
+	default:
+		break;
 	}
 	return "unknown kind of node";
 }

@@ -36,10 +36,12 @@ enum ex_node { /* numbers travel */
 	EX_NULLIF = 19,
 	EX_TYPMOD = 20, /* args[0] coerced to typmod; explicit_cast */
 	EX_GREATEST = 21,
-	EX_LEAST = 22
+	EX_LEAST = 22,
+	EX_CALL_VARIADIC = 23 /* a call whose last argument is spread */
 };
 
 struct ex_func;
+struct ex_site;
 
 struct expr {
 	enum ex_node node;
@@ -55,6 +57,10 @@ struct expr {
 	} u;
 	uint32_t n_args;
 	struct expr **args;
+	/* The fields of an EX_RECORD (or of the elements of an array of them),
+	 * where the binder knows them; else NULL. */
+	const struct ex_shape *shape;
+	struct ex_site *site; /* state of a call site; set by ex_fold */
 };
 
 struct ex_ctx {
@@ -64,6 +70,9 @@ struct ex_ctx {
 	uint32_t n_row;
 	const struct val *params;
 	uint32_t n_params;
+	/* The call being run, for set-returning functions and those with
+	 * `wants_call`. */
+	const struct expr *call;
 };
 
 /* A call whose work may grow with the square of its arguments asks now and

@@ -5,6 +5,13 @@
 #include "expr/expr.h"
 #include "expr/func.h"
 
+/* What a node keeps from one evaluation to the next. */
+struct ex_site {
+	struct arena *arena; /* lives as long as the tree */
+	void *state;
+};
+struct ex_site *ex_site_new(struct arena *a);
+
 /* NULL when e (its args given, not looked into) is well-typed: what eval may
  * rely on; else what is wrong with it. */
 const char *ex_check_node(const struct expr *e);

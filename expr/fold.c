@@ -15,6 +15,7 @@ constant(const struct ex_ctx *ctx, const struct expr *e, struct val v)
 	struct expr *c = ex_const(ctx->arena, v);
 
 	c->typmod = e->typmod;
+	c->shape = e->shape;
 	c->position = e->position;
 	return c;
 }
@@ -70,7 +71,12 @@ simplify(const struct ex_ctx *ctx, struct expr *e)
 		return e;
 	if (e->node == EX_AND || e->node == EX_OR)
 		e = fold_logic(ctx, e);
-	if (e->node == EX_CALL && e->u.func->volatility == EX_VOLATILE)
+	if (e->node == EX_CALL && e->u.func->wants_call) {
+		e = arena_dup(ctx->arena, e, sizeof *e);
+		e->site = ex_site_new(ctx->arena);
+	}
+	if (e->node == EX_CALL &&
+	    (e->u.func->volatility == EX_VOLATILE || e->u.func->set))
 		return e;
 	return e->n_args == 0 && e->node != EX_CALL ? e
 	       : all_const(e)                       ? try_eval(ctx, e)

@@ -2,31 +2,21 @@
 #include "expr/func_int.h"
 #include "expr/resolve_int.h"
 
+#define AREA(name) &ex_funcs_##name,
 static const struct ex_funcs *const areas[] = {
-    &ex_funcs_int,
-    &ex_funcs_float,
-    &ex_funcs_numeric,
-    &ex_funcs_compare,
-    &ex_funcs_text,
-    &ex_funcs_match,
-    &ex_funcs_format,
-    &ex_funcs_bytea,
-    &ex_funcs_datetime,
-    &ex_funcs_extract,
-    &ex_funcs_tochar_num,
-    &ex_funcs_tochar_time,
-    &ex_funcs_totime,
-    &ex_funcs_json,
-    &ex_funcs_json_make,
-    &ex_funcs_cast,
-    &ex_funcs_misc,
-    &ex_funcs_system,
-    &ex_funcs_sequence,
+#include "expr/areas.def"
 };
+#undef AREA
 #define N_AREAS (sizeof areas / sizeof *areas)
 
+const struct ex_funcs *
+ex_area_at(size_t n)
+{
+	return n < N_AREAS ? areas[n] : NULL;
+}
+
 /* Hash chains over the tables: written once before main, then only read. */
-#define FUNCS_MAX 2048
+#define FUNCS_MAX 8192
 #define BUCKETS   1024u
 
 static const struct ex_func *all[FUNCS_MAX];
@@ -58,6 +48,7 @@ index_one(const struct ex_func *f)
 	ASSERT(n_all < FUNCS_MAX - 1);
 	ASSERT(!ex_func(f->id));
 	ASSERT(f->n_args <= EX_ARGS_MAX && f->n_opt <= f->n_args);
+	ASSERT(!f->fn != !f->set);
 	all[n_all++] = f;
 	next_id[n_all - 1] = by_id[hi];
 	by_id[hi] = n_all;
@@ -220,4 +211,26 @@ ex_work_check(const struct ex_ctx *ctx, struct ex_work *w, const char *what)
 		return NULL;
 	return ERR(ctx->arena, ERRCODE_STATEMENT_TOO_COMPLEX,
 	    "%s failed: it takes too many steps", what);
+}
+
+struct ex_site *
+ex_site_new(struct arena *a)
+{
+	struct ex_site *site = NEW(a, struct ex_site);
+
+	site->arena = a;
+	return site;
+}
+
+void *
+ex_site_state(const struct ex_ctx *ctx, size_t size, struct arena **arena)
+{
+	struct ex_site *site = ctx->call ? ctx->call->site : NULL;
+
+	*arena = site ? site->arena : ctx->arena;
+	if (!site)
+		return arena_alloc(ctx->arena, size);
+	if (!site->state)
+		site->state = arena_alloc(site->arena, size);
+	return site->state;
 }

@@ -12,20 +12,47 @@ enum ex_volatility { EX_IMMUTABLE, EX_STABLE, EX_VOLATILE };
  * becomes text. */
 #define EX_ANY 2276u
 
+/* A set-returning function; set.h drives it. */
+struct ex_set {
+	/* Starts a call. The arguments and what is allocated in ctx->arena stay
+	 * valid until close. */
+	struct err *(*open)(const struct ex_ctx *ctx, const struct val *args,
+	    uint32_t n, void **state);
+	/* Writes one row or sets *done. `out` has one value for each output
+	 * column (one without columns), each NULL and typed on entry.
+	 * ctx->arena lasts for this row only. */
+	struct err *(*next)(
+	    const struct ex_ctx *ctx, void *state, struct val *out, bool *done);
+	/* Called once after a successful open; may be NULL. */
+	void (*close)(void *state);
+};
+
 struct ex_func {
 	uint32_t id;      /* travels; never reused: pg_proc's OID where
 			   * PostgreSQL has the function, else from 1000000 */
 	const char *name; /* lower case */
 	uint32_t ret;
 	uint8_t n_args;
-	bool variadic; /* the last argument may repeat */
-	bool strict;   /* NULL in, NULL out: fn never sees one */
+	/* The last argument may repeat. The array of a call with VARIADIC is
+	 * spread, so the body always sees single values. */
+	bool variadic;
+	bool strict; /* NULL in, NULL out (or no rows): fn never sees one */
 	enum ex_volatility volatility;
 	uint32_t args[EX_ARGS_MAX];
-	/* *out comes in as NULL of type ret; the type is set again after. */
+	/* *out comes in as NULL of the call's result type; the type is set
+	 * again after. Every argument, NULL or not, carries its type. */
 	struct err *(*fn)(const struct ex_ctx *ctx, const struct val *args,
 	    uint32_t n, struct val *out);
-	uint8_t n_opt; /* trailing arguments that a call may leave out */
+	uint8_t n_opt;   /* trailing arguments that a call may leave out */
+	bool wants_call; /* the body reads ctx->call or uses ex_site_state */
+	const struct ex_set *set; /* instead of fn */
+	/* Output columns. With one, `ret` is its type and only the name counts;
+	 * with several, `ret` is EX_RECORD. */
+	struct ex_shape columns;
+	const char *const *names; /* n_args argument names, or NULL */
+	/* The text forms of the n_opt defaults (a NULL entry is SQL NULL). The
+	 * binder fills them in. Without them the body gets fewer arguments. */
+	const char *const *defaults;
 };
 
 const struct ex_func *ex_func(uint32_t id);
@@ -63,6 +90,11 @@ struct ex_op {
 const struct ex_op *ex_op_at(size_t n);
 
 enum ex_coercion { EX_IMPLICIT, EX_ASSIGNMENT, EX_EXPLICIT };
+struct ex_cast {
+	uint32_t from, to;
+	enum ex_coercion least; /* the weakest context that applies it */
+	uint32_t func;          /* 0: the bytes stay the same */
+};
 /* Whether and how `from` becomes `to`: *func NULL when the bytes stay the same
  * (binary compatible). False: no such cast in that context. */
 bool ex_find_cast(uint32_t from, uint32_t to, enum ex_coercion c,

@@ -5,71 +5,117 @@
 
 #include "expr/expr_int.h"
 
-/* One area's table. */
+/* An area is what one file adds: functions, and optionally operators, casts and
+ * types.  Each area has a line in areas.def.  A file with tables named funcs,
+ * ops, casts and types ends with
+ *
+ *   EX_AREA(ex_funcs_inet, EX_WITH(ops), EX_WITH(casts), EX_WITH(types));
+ *
+ * The array type of each type that names one (`array`) is added with it. */
 struct ex_funcs {
 	const struct ex_func *p;
 	size_t n;
+	const struct ex_op *ops;
+	size_t n_ops;
+	const struct ex_cast *casts;
+	size_t n_casts;
+	const struct ex_type *const *types;
+	size_t n_types;
 };
-#define EX_FUNCS(name)                                                         \
-	const struct ex_funcs name = {funcs, sizeof funcs / sizeof *funcs}
+#define EX_WITH(table) .table = table, .n_##table = sizeof table / sizeof *table
+#define EX_AREA(name, ...)                                                     \
+	const struct ex_funcs name = {                                         \
+	    .p = funcs, .n = sizeof funcs / sizeof *funcs, __VA_ARGS__}
+#define EX_FUNCS(name) EX_AREA(name, .ops = NULL)
 
-extern const struct ex_funcs ex_funcs_bytea;
-extern const struct ex_funcs ex_funcs_cast;
-extern const struct ex_funcs ex_funcs_compare;
-extern const struct ex_funcs ex_funcs_datetime;
-extern const struct ex_funcs ex_funcs_extract;
-extern const struct ex_funcs ex_funcs_float;
-extern const struct ex_funcs ex_funcs_format;
-extern const struct ex_funcs ex_funcs_int;
-extern const struct ex_funcs ex_funcs_json;
-extern const struct ex_funcs ex_funcs_json_make;
-extern const struct ex_funcs ex_funcs_match;
-extern const struct ex_funcs ex_funcs_misc;
-extern const struct ex_funcs ex_funcs_numeric;
-extern const struct ex_funcs ex_funcs_sequence;
-extern const struct ex_funcs ex_funcs_system;
-extern const struct ex_funcs ex_funcs_text;
-extern const struct ex_funcs ex_funcs_tochar_num;
-extern const struct ex_funcs ex_funcs_tochar_time;
-extern const struct ex_funcs ex_funcs_totime;
+#define AREA(name) extern const struct ex_funcs ex_funcs_##name;
+#include "expr/areas.def"
+#undef AREA
+/* The n-th area; NULL past the end. */
+const struct ex_funcs *ex_area_at(size_t n);
 
 #define EX_N_ARGS(...)                                                         \
 	((uint8_t)(sizeof((uint32_t[]){0, ##__VA_ARGS__}) / sizeof(uint32_t) - \
 		   1))
+/* The start of a table line that names its other fields itself:
+ *
+ *   {FN_HEAD(3305, "jsonb_set", EX_JSONB, EX_JSONB, EX_TEXT_ARRAY, EX_JSONB,
+ *       EX_BOOL), .fn = jsonb_set, .strict = true,
+ *       FN_NAMES("jsonb_in", "path", "replacement", "create_if_missing"),
+ *       FN_DEFAULTS("true")}
+ */
+#define FN_HEAD(id_, name_, ret_, ...)                                         \
+	.id = id_, .name = name_, .ret = ret_,                                 \
+	.n_args = EX_N_ARGS(__VA_ARGS__), .args = {__VA_ARGS__}
+#define FN_NAMES(...)                                                          \
+	.names = (const char *const[])                                         \
+	{                                                                      \
+		__VA_ARGS__                                                    \
+	}
+#define FN_DEFAULTS(...)                                                       \
+	.defaults = (const char *const[]){__VA_ARGS__},                        \
+	.n_opt = sizeof((const char *[]){__VA_ARGS__}) / sizeof(char *)
+/* FN_COLUMNS({"key", EX_TEXT, -1}, {"value", EX_JSON, -1}) */
+#define FN_COLUMNS(...)                                                        \
+	.columns = {sizeof((struct ex_field[]){__VA_ARGS__}) /                 \
+			sizeof(struct ex_field),                               \
+	    (const struct ex_field[]){__VA_ARGS__}}
+
 /* Table lines: id, name, body, result, arguments. Strict and immutable, */
 #define FN(id, name, body, ret, ...)                                           \
 	{                                                                      \
-		id, name, ret, EX_N_ARGS(__VA_ARGS__), false, true,            \
-		    EX_IMMUTABLE, {__VA_ARGS__}, body, 0                       \
+		FN_HEAD(id, name, ret, ##__VA_ARGS__), .fn = body,             \
+						       .strict = true          \
 	}
 /* stable, volatile, */
 #define FN_STABLE(id, name, body, ret, ...)                                    \
 	{                                                                      \
-		id, name, ret, EX_N_ARGS(__VA_ARGS__), false, true, EX_STABLE, \
-		    {__VA_ARGS__}, body, 0                                     \
+		FN_HEAD(id, name, ret, ##__VA_ARGS__),                         \
+		    .fn = body, .strict = true, .volatility = EX_STABLE        \
 	}
 #define FN_VOLATILE(id, name, body, ret, ...)                                  \
 	{                                                                      \
-		id, name, ret, EX_N_ARGS(__VA_ARGS__), false, true,            \
-		    EX_VOLATILE, {__VA_ARGS__}, body, 0                        \
+		FN_HEAD(id, name, ret, ##__VA_ARGS__),                         \
+		    .fn = body, .strict = true, .volatility = EX_VOLATILE      \
 	}
 /* called on NULLs too with the last argument repeated, */
 #define FN_VARIADIC(id, name, body, vol, ret, ...)                             \
 	{                                                                      \
-		id, name, ret, EX_N_ARGS(__VA_ARGS__), true, false, vol,       \
-		    {__VA_ARGS__}, body, 0                                     \
+		FN_HEAD(id, name, ret, ##__VA_ARGS__),                         \
+		    .fn = body, .variadic = true, .volatility = vol            \
 	}
 /* called on NULLs too, and with the last n_opt arguments optional. */
 #define FN_NULLS(id, name, body, vol, ret, ...)                                \
 	{                                                                      \
-		id, name, ret, EX_N_ARGS(__VA_ARGS__), false, false, vol,      \
-		    {__VA_ARGS__}, body, 0                                     \
+		FN_HEAD(id, name, ret, ##__VA_ARGS__), .fn = body,             \
+						       .volatility = vol       \
 	}
-#define FN_OPT(id, name, body, n_opt, ret, ...)                                \
+#define FN_OPT(id, name, body, opt, ret, ...)                                  \
 	{                                                                      \
-		id, name, ret, EX_N_ARGS(__VA_ARGS__), false, true,            \
-		    EX_IMMUTABLE, {__VA_ARGS__}, body, n_opt                   \
+		FN_HEAD(id, name, ret, ##__VA_ARGS__),                         \
+		    .fn = body, .strict = true, .n_opt = opt                   \
 	}
+/* A strict, immutable set-returning function. */
+#define FN_SET(id, name, set_, ret, ...)                                       \
+	{                                                                      \
+		FN_HEAD(id, name, ret, ##__VA_ARGS__), .set = set_,            \
+						       .strict = true          \
+	}
+
+/* The heads of a set-returning function's open and next. */
+#define SET_OPEN(fname)                                                        \
+	static struct err *fname(const struct ex_ctx *ctx,                     \
+	    const struct val *args, uint32_t n, void **state)
+#define SET_NEXT(fname)                                                        \
+	static struct err *fname(const struct ex_ctx *ctx, void *state,        \
+	    struct val *out, bool *done)
+
+/* For a function with `wants_call`: `size` bytes that belong to this call site
+ * and keep their contents from row to row; zeroed at the first use. *arena is
+ * where to allocate what they point to. A call that was neither folded nor
+ * decoded gets new bytes each time. */
+void *ex_site_state(
+    const struct ex_ctx *ctx, size_t size, struct arena **arena);
 
 /* The head of every body. */
 #define BODY(fname)                                                            \

@@ -1,21 +1,37 @@
-#include "expr/func.h"
+#include "expr/func_int.h"
 #include "expr/resolve_int.h"
 
 #define OP(name, left, right, func) {name, left, right, func},
-static const struct ex_op ops[] = {
+static const struct ex_op core[] = {
 #include "expr/op.def"
 };
 #undef OP
-#define N_OPS (sizeof ops / sizeof *ops)
 
-/* First of each name: the table is ordered by name but for a few at its end,
- * so chains by the name's first byte keep lookups short. */
-static uint16_t first_op[256], next_op[N_OPS];
+/* The core operators and those of all areas, chained by the first byte of the
+ * name: written before main, then only read. */
+#define OPS_MAX 2048
+
+static struct ex_op ops[OPS_MAX];
+static size_t n_ops;
+static uint16_t first_op[256], next_op[OPS_MAX];
+
+static void
+add_ops(const struct ex_op *more, size_t n)
+{
+	ASSERT(n_ops + n <= OPS_MAX);
+	for (size_t i = 0; i < n; i++)
+		ops[n_ops++] = more[i];
+}
 
 __attribute__((constructor)) static void
 index_ops(void)
 {
-	for (size_t i = N_OPS; i-- > 0;) {
+	const struct ex_funcs *area;
+
+	add_ops(core, sizeof core / sizeof *core);
+	for (size_t i = 0; (area = ex_area_at(i)) != NULL; i++)
+		add_ops(area->ops, area->n_ops);
+	for (size_t i = n_ops; i-- > 0;) {
 		uint8_t c = (uint8_t)ops[i].name[0];
 
 		next_op[i] = first_op[c];
@@ -26,7 +42,7 @@ index_ops(void)
 const struct ex_op *
 ex_op_at(size_t n)
 {
-	return n < N_OPS ? &ops[n] : NULL;
+	return n < n_ops ? &ops[n] : NULL;
 }
 
 static uint32_t

@@ -4,6 +4,7 @@
 #include <ctype.h>
 
 #include "expr/datetime/datetime.h"
+#include "expr/func_int.h"
 #include "expr/type_impl.h"
 
 const struct ex_env ex_env_default = {
@@ -13,7 +14,7 @@ const struct ex_env ex_env_default = {
 
 /* ---- registry ---- */
 
-static const struct ex_type *const types[] = {
+static const struct ex_type *const core[] = {
     &ex_type_def_bool,
     &ex_type_def_bytea,
     &ex_type_def_char,
@@ -41,7 +42,35 @@ static const struct ex_type *const types[] = {
     &ex_type_def_uuid,
     &ex_type_def_jsonb,
 };
-#define TYPES (sizeof(types) / sizeof(types[0]))
+
+/* The core types and those of all areas: written before main, then only read.
+ */
+#define TYPES_MAX 255
+#define OID_END   8192u /* built-in types have smaller OIDs */
+
+static const struct ex_type *types[TYPES_MAX];
+static uint8_t n_types;
+static uint8_t by_oid[OID_END]; /* index + 1 */
+
+static void
+add_type(const struct ex_type *t)
+{
+	ASSERT(n_types < TYPES_MAX && t->oid < OID_END && !by_oid[t->oid]);
+	types[n_types++] = t;
+	by_oid[t->oid] = n_types;
+}
+
+__attribute__((constructor)) static void
+index_types(void)
+{
+	const struct ex_funcs *area;
+
+	for (size_t i = 0; i < sizeof core / sizeof *core; i++)
+		add_type(core[i]);
+	for (size_t i = 0; (area = ex_area_at(i)) != NULL; i++)
+		for (size_t j = 0; j < area->n_types; j++)
+			add_type(area->types[j]);
+}
 
 /* SQL spellings beyond pg_type.typname and format_type's. */
 static const struct {
@@ -61,32 +90,19 @@ static const struct {
 const struct ex_type *
 ex_type_at(size_t n)
 {
-	return n < TYPES ? types[n] : NULL;
+	return n < n_types ? types[n] : NULL;
 }
 
 const struct ex_type *
 ex_type(uint32_t oid)
 {
-	/* By OID: the table is in rising order. */
-	size_t lo = 0, hi = TYPES;
-
-	while (lo < hi) {
-		size_t mid = (lo + hi) / 2;
-
-		if (types[mid]->oid == oid)
-			return types[mid];
-		if (types[mid]->oid < oid)
-			lo = mid + 1;
-		else
-			hi = mid;
-	}
-	return NULL;
+	return oid < OID_END && by_oid[oid] ? types[by_oid[oid] - 1] : NULL;
 }
 
 const struct ex_type *
 ex_type_by_name(struct str name)
 {
-	for (size_t i = 0; i < TYPES; i++)
+	for (size_t i = 0; i < n_types; i++)
 		if (types[i] != &ex_type_def_char &&
 		    (str_eq(name, str_c(types[i]->name)) ||
 			str_eq(name, str_c(types[i]->sql_name))))
@@ -119,7 +135,13 @@ ex_type_of_tag(enum cl_tag tag)
 	    [CL_TAG_JSONB] = EX_JSONB,
 	};
 
-	return (size_t)tag < sizeof(of) / sizeof(of[0]) ? of[tag] : 0;
+	if ((size_t)tag < sizeof(of) / sizeof(of[0]))
+		return of[tag];
+	/* A later tag stands for the first type that has it. */
+	for (size_t i = 0; i < n_types; i++)
+		if (types[i]->tag == tag)
+			return types[i]->oid;
+	return 0;
 }
 
 /* ---- wrappers ---- */

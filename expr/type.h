@@ -81,6 +81,17 @@ struct ex_env {
 /* UTC, ISO MDY, postgres intervals: what is used where there is no session. */
 extern const struct ex_env ex_env_default;
 
+/* The fields of a record, or the output columns of a function. */
+struct ex_field {
+	const char *name;
+	uint32_t type;
+	int32_t typmod;
+};
+struct ex_shape {
+	uint32_t n;
+	const struct ex_field *fields;
+};
+
 /* Type categories decide implicit casts and preferred types, as in pg_type. */
 struct ex_type {
 	uint32_t oid;
@@ -120,6 +131,13 @@ struct ex_type {
 	/* Row column bytes; row_dec false on malformed bytes. */
 	void (*row_enc)(struct buf *b, struct val v);
 	bool (*row_dec)(struct arena *a, struct str bytes, struct val *v);
+	/* The value is in u.i, u.d or u.iv and points to no bytes. */
+	bool by_value;
+	/* For a type with modifiers that typmod.c does not know: (args...) as a
+	 * typmod, and the type's name with a typmod that is not negative. */
+	struct err *(*typmod_in)(
+	    struct arena *a, const int32_t *args, size_t n, int32_t *out);
+	char *(*typmod_out)(struct arena *a, int32_t typmod);
 };
 
 /* NULL for an unknown OID. */

@@ -116,6 +116,8 @@ ex_typmod_in(struct arena *a, const struct ex_type *t, const int32_t *args,
 	*out = -1;
 	if (!n)
 		return NULL;
+	if (t->typmod_in)
+		return t->typmod_in(a, args, n, out);
 	switch (t->oid) {
 	case EX_VARCHAR:
 		return length_typmod(a, "varchar", args, n, out);
@@ -145,6 +147,8 @@ ex_type_format(struct arena *a, uint32_t oid, int32_t typmod)
 		return arena_strdup(a, "???");
 	if (typmod < 0)
 		return arena_strdup(a, t->sql_name);
+	if (t->typmod_out)
+		return t->typmod_out(a, typmod);
 	switch (oid) {
 	case EX_VARCHAR:
 	case EX_BPCHAR:

@@ -1,4 +1,4 @@
-#include "expr/val.h"
+#include "expr/type.h"
 
 static bool
 has_bytes(uint32_t type)
@@ -19,8 +19,10 @@ has_bytes(uint32_t type)
 	case EX_INTERVAL:
 	case EX_VOID:
 		return false;
-	default:
+	case EX_TEXT:
 		return true;
+	default:
+		return !ex_type(type) || !ex_type(type)->by_value;
 	}
 }
 

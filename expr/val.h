@@ -20,6 +20,8 @@
 #define EX_FLOAT4      700u
 #define EX_FLOAT8      701u
 #define EX_UNKNOWN     705u
+#define EX_INT4_ARRAY  1007u
+#define EX_TEXT_ARRAY  1009u
 #define EX_BPCHAR      1042u
 #define EX_VARCHAR     1043u
 #define EX_DATE        1082u

@@ -63,7 +63,7 @@ every_function_is_of_known_types(void)
 
 	for (size_t i = 0; (f = ex_func_at(i)); i++) {
 		CHECK(ex_type(f->ret) || f->ret == EX_VOID);
-		CHECK(f->fn != NULL);
+		CHECK(f->fn || f->set);
 		for (uint32_t k = 0; k < f->n_args; k++)
 			CHECK(f->args[k] == EX_ANY || ex_type(f->args[k]));
 	}

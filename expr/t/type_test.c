@@ -16,7 +16,7 @@ oids_and_names_find_their_types(void)
 		CHECK(t->in && t->out && t->recv && t->send);
 		CHECK(!t->key_enc || (t->cmp && t->key_dec));
 	}
-	CHECK(n == 26);
+	CHECK(n >= 26);
 	CHECK(!ex_type(9999));
 	CHECK(!ex_type_by_name(STR("timetz")));
 	CHECK(ex_type_by_name(STR("int"))->oid == EX_INT4);

@@ -214,12 +214,15 @@ bind_func(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 
 	if (r && n == 1 && ex_func_is_cast(name, types[0], &type))
 		return sql_coerce(b, args[0], type, -1, EX_EXPLICIT, out);
-	if (r && str_eq(name, STR("generate_series")))
-		return sql_unsupported_at(b->arena, e->position,
-		    "set-returning functions outside FROM");
 	if (r)
 		return err_at(r, e->position);
 	TRY(not_an_agg(c, e));
+	if (f->set && !c->sets)
+		return err_at(
+		    ERR(b->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+			"set-returning functions are not allowed in %s",
+			c->clause),
+		    e->position);
 	return call_func(b, f, args, n, e->position, out);
 }
 

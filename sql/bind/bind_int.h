@@ -231,6 +231,7 @@ struct sql_ectx {
 	struct sql_scope *scope; /* NULL: no columns at all */
 	const char *clause;      /* "WHERE", for messages */
 	bool aggs;               /* aggregates are allowed */
+	bool sets;               /* set-returning functions are allowed */
 	/* Column references are errors: message and SQLSTATE, or NULL. */
 	const char *no_columns;
 	const char *no_columns_state;

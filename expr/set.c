@@ -1,0 +1,129 @@
+/* The caller's side of the protocol of set-returning functions. */
+#include "expr/set.h"
+
+#include "expr/expr_int.h"
+
+struct ex_rows {
+	struct ex_ctx ctx;
+	const struct expr *e;
+	const struct ex_set *set; /* NULL: one row, `single` */
+	void *state;
+	bool opened, done;
+	struct val single;
+	uint32_t n_columns;
+	struct val *columns;
+};
+
+bool
+ex_is_set(const struct expr *e)
+{
+	return (e->node == EX_CALL || e->node == EX_CALL_VARIADIC) &&
+	       e->u.func->set;
+}
+
+static struct err *
+open_set(struct ex_rows *r)
+{
+	const struct expr *e = r->e;
+	struct arena *a = r->ctx.arena;
+	struct val *args = NEW_N(a, struct val, e->n_args + 1);
+	uint32_t n = e->n_args;
+
+	for (uint32_t i = 0; i < n; i++) {
+		TRY(ex_eval(&r->ctx, e->args[i], &args[i]));
+		args[i] = val_copy(a, args[i]);
+	}
+	for (uint32_t i = 0; i < n && e->u.func->strict; i++)
+		r->done |= args[i].null;
+	if (r->done)
+		return NULL;
+	r->ctx.call = e;
+	TRY(r->set->open(&r->ctx, args, n, &r->state));
+	r->opened = true;
+	return NULL;
+}
+
+struct err *
+ex_rows_open(
+    const struct ex_ctx *ctx, const struct expr *e, struct ex_rows **out)
+{
+	struct ex_rows *r = NEW(ctx->arena, struct ex_rows);
+
+	*out = r;
+	r->ctx = *ctx;
+	r->e = e;
+	if (!ex_is_set(e)) {
+		TRY(ex_eval(ctx, e, &r->single));
+		r->single = val_copy(ctx->arena, r->single);
+		return NULL;
+	}
+	r->set = e->u.func->set;
+	r->n_columns = e->u.func->columns.n > 1 ? e->u.func->columns.n : 1;
+	r->columns = NEW_N(ctx->arena, struct val, r->n_columns);
+	return open_set(r);
+}
+
+/* Fills r->columns with the next row. */
+static struct err *
+step(struct ex_rows *r, struct arena *a, bool *done)
+{
+	struct ex_ctx ctx = r->ctx;
+	bool several = r->n_columns > 1;
+
+	*done = r->done;
+	if (r->done)
+		return NULL;
+	ctx.arena = a;
+	for (uint32_t i = 0; i < r->n_columns; i++)
+		r->columns[i] = val_null(
+		    several ? r->e->shape->fields[i].type : r->e->type);
+	TRY(r->set->next(&ctx, r->state, r->columns, &r->done));
+	for (uint32_t i = 0; i < r->n_columns; i++)
+		r->columns[i].type =
+		    several ? r->e->shape->fields[i].type : r->e->type;
+	*done = r->done;
+	return NULL;
+}
+
+struct err *
+ex_rows_next(struct ex_rows *r, struct arena *a, struct val *out, bool *done)
+{
+	if (!r->set) {
+		*done = r->done;
+		r->done = true;
+		*out = r->single;
+		return NULL;
+	}
+	TRY(step(r, a, done));
+	if (*done)
+		return NULL;
+	if (r->n_columns > 1)
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "composite values are not supported");
+	*out = r->columns[0];
+	return NULL;
+}
+
+struct err *
+ex_rows_next_columns(struct ex_rows *r, struct arena *a,
+    const struct ex_shape *shape, struct val *columns, bool *done)
+{
+	if (r->n_columns <= 1)
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "composite values are not supported");
+	ASSERT(shape->n == r->n_columns);
+	TRY(step(r, a, done));
+	memcpy(columns, r->columns, shape->n * sizeof *columns);
+	return NULL;
+}
+
+void
+ex_rows_close(struct ex_rows *r)
+{
+	if (!r || !r->opened)
+		return;
+	r->opened = false;
+	r->done = true;
+	if (r->set->close)
+		r->set->close(r->state);
+}

@@ -198,6 +198,14 @@ BODY(int_cast)
 	return give(ctx, args[0].u.i, false, out);
 }
 
+BODY(int2_oid)
+{
+	UNUSED(ctx);
+	UNUSED(n);
+	ex_set_int(out, (uint32_t)args[0].u.i);
+	return NULL;
+}
+
 static uint64_t
 magnitude(int64_t v)
 {
@@ -296,7 +304,7 @@ static const struct ex_func funcs[] = {
     FN(481, "int8", int_cast, EX_INT8, EX_INT4),
     FN(1287, "oid", int_cast, EX_OID, EX_INT8),
     FN(1288, "int8", int_cast, EX_INT8, EX_OID),
-    FN(1000103, "oid", int_cast, EX_OID, EX_INT2),
+    FN(1000103, "oid", int2_oid, EX_OID, EX_INT2),
     FN(5044, "gcd", int_gcd, EX_INT4, EX_INT4, EX_INT4),
     FN(5045, "gcd", int_gcd, EX_INT8, EX_INT8, EX_INT8),
     FN(5046, "lcm", int_lcm, EX_INT4, EX_INT4, EX_INT4),

@@ -78,20 +78,27 @@ extern const char *const dt_day_name[7];    /* "Sunday" */
 int64_t dt_round(int64_t us, int p);
 
 /* ---- zones ----
- * A zone is a fixed offset or an IANA zone read through ICU.  IANA zones come
- * from a cache of this thread; a struct dt_zone is good until the thread has
- * looked up DT_ZONE_CACHE others: use it within one evaluation. */
-#define DT_ZONE_CACHE 64
+ * A zone is a fixed offset, a zone of the system's tzdata or a POSIX rule.  The
+ * last two come from a cache of this thread; a struct dt_zone is valid until
+ * the thread has looked up DT_ZONE_CACHE others, so use it within one
+ * evaluation. */
+#define DT_ZONE_CACHE  64
+#define DT_ABBREV_SIZE 16
 struct dt_zone {
 	int32_t offset; /* when iana is NULL */
 	struct dt_iana *iana;
-	char abbrev[8]; /* fixed zones with a name of their own */
+	/* Set for an abbreviation.  With iana, the offset is the one that the
+	 * abbreviation had in that zone at the time. */
+	char abbrev[8];
 };
 /* IANA names in any case, abbreviations ("EST", "cest"), POSIX forms
  * ("UTC+3": three hours WEST). 22023 'time zone "x" not recognized'. */
 struct err *dt_zone_find(struct arena *a, struct str name, struct dt_zone *out);
-/* As SET TimeZone reads it: a bare number ("+02", "-3.5") is hours EAST. */
-struct err *dt_zone_set(struct arena *a, struct str name, struct dt_zone *out);
+/* Checks a value of the TimeZone setting and returns its canonical form, which
+ * SHOW prints and ex_env holds.  A number ("-3.5") and "INTERVAL '...'" count
+ * EAST of Greenwich. */
+struct err *dt_zone_setting(
+    struct arena *a, const char *text, const char **out);
 struct dt_zone dt_zone_fixed(int32_t seconds_east);
 /* The session's; UTC if env's name is not known. */
 struct dt_zone dt_zone_env(const struct ex_env *env);
@@ -100,11 +107,13 @@ int32_t dt_zone_offset(const struct dt_zone *z, int64_t utc_us, bool *dst);
 /* Local to UTC: in the gap of spring the offset before holds, in the overlap
  * of autumn the one after. */
 int64_t dt_to_utc(const struct dt_zone *z, int64_t local_us);
+/* The offset that dt_to_utc applies. */
+int32_t dt_zone_local_offset(const struct dt_zone *z, int64_t local_us);
 int64_t dt_to_local(const struct dt_zone *z, int64_t utc_us);
-/* "CET", or "+03" where there is no name. At least 16 bytes. */
+/* "CET", or "+03" where there is no name. `out` has DT_ABBREV_SIZE bytes. */
 void dt_zone_abbrev(const struct dt_zone *z, int64_t utc_us, char *out);
-/* Canonical spelling ("Europe/Paris"), for SHOW; false when unknown. */
-bool dt_zone_canonical(struct arena *a, struct str name, struct str *out);
+/* Whether the offset is the same at all times. */
+bool dt_zone_is_fixed(const struct dt_zone *z);
 /* Closes this thread's cached zones; before the thread ends. */
 void dt_zones_fini(void);
 

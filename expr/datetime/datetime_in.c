@@ -447,7 +447,7 @@ take_word(struct reader *r, const struct dt_field *f,
 
 	*got = 0;
 	if (ab) {
-		r->zone = dt_zone_fixed(ab->minutes * 60);
+		r->zone = dt_zone_of_abbrev(ab);
 		*got = HAVE_ZONE;
 		return DT_OK;
 	}
@@ -653,8 +653,8 @@ finish(struct reader *r, struct dt_parsed *out)
 			 : (r->have & HAVE_DATE) != HAVE_DATE)
 		return DT_BAD;
 	/* A named zone's offset depends on the date. */
-	if (r->time_only && (r->have & HAVE_ZONE) && r->zone.iana &&
-	    (r->have & HAVE_DATE) != HAVE_DATE)
+	if (r->time_only && (r->have & HAVE_ZONE) && !r->zone.abbrev[0] &&
+	    !dt_zone_is_fixed(&r->zone) && (r->have & HAVE_DATE) != HAVE_DATE)
 		return DT_BAD;
 	out->tm = r->tm;
 	out->has_zone = (r->have & HAVE_ZONE) != 0;

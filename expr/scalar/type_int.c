@@ -1,6 +1,7 @@
 /* int2, int4, int8 and oid; regclass, an oid that is written as a name. */
 #include <ctype.h>
 
+#include "expr/scalar/oid.h"
 #include "expr/type_impl.h"
 
 struct width {
@@ -210,17 +211,44 @@ int4_send(struct buf *b, struct val v)
 	buf_be32(b, (uint32_t)v.u.i);
 }
 
+bool
+ex_is_oid_type(uint32_t type)
+{
+	return type == EX_OID || type == EX_REGCLASS;
+}
+
+bool
+ex_relabel_keeps_order(uint32_t from, uint32_t to)
+{
+	return ex_is_oid_type(from) == ex_is_oid_type(to);
+}
+
+struct val
+ex_relabel(struct val v, uint32_t type)
+{
+	if (!v.null && !ex_relabel_keeps_order(v.type, type))
+		v.u.i = type == EX_INT4 ? (int64_t)(int32_t)v.u.i
+					: (int64_t)(uint32_t)v.u.i;
+	v.type = type;
+	return v;
+}
+
 /* ---- rows and keys: one form for all widths ---- */
 
+/* Checks the range of a stored number.  Earlier releases stored the result of
+ * a cast between int4 and oid without wrapping it, so it is wrapped here. */
 static bool
-in_range(uint32_t type, int64_t v)
+accept_stored(struct val *v)
 {
-	const struct width *w = type == EX_INT2   ? &w2
-				: type == EX_INT4 ? &w4
-				: type == EX_INT8 ? &w8
-						  : &wo;
+	int64_t i = v->u.i;
 
-	return v >= w->min && v <= w->max;
+	if (v->type == EX_INT8)
+		return true;
+	if (v->type == EX_INT2)
+		return i >= w2.min && i <= w2.max;
+	v->u.i =
+	    v->type == EX_INT4 ? (int64_t)(int32_t)i : (int64_t)(uint32_t)i;
+	return i >= INT32_MIN && i <= UINT32_MAX;
 }
 
 static void
@@ -236,14 +264,14 @@ int_row_dec(struct arena *a, struct str bytes, struct val *v)
 
 	(void)a;
 	v->u.i = ex_unzigzag(cur_varint(&c));
-	return cur_done(&c) && in_range(v->type, v->u.i);
+	return cur_done(&c) && accept_stored(v);
 }
 
 static bool
 int_key_dec(
     struct cur *c, struct cl_key_order o, struct arena *a, struct val *v)
 {
-	return ex_key_dec_int(c, o, a, v) && in_range(v->type, v->u.i);
+	return ex_key_dec_int(c, o, a, v) && accept_stored(v);
 }
 
 #define INT_COMMON                                                             \

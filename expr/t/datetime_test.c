@@ -129,24 +129,25 @@ names_are_found_in_any_case_and_others_refused(void)
 	struct arena *a = arena_new(NULL, "test");
 	struct dt_zone z;
 	struct err *e;
-	struct str s;
+	const char *s;
 
-	CHECK(dt_zone_canonical(a, STR("america/new_york"), &s));
-	CHECK(str_eq(s, STR("America/New_York")));
+	MUST(!dt_zone_setting(a, "america/new_york", &s));
+	CHECK_STR(s, "America/New_York");
 	e = dt_zone_find(a, STR("Mars/Olympus"), &z);
 	MUST(e != NULL);
 	CHECK_STR(e->sqlstate, "22023");
 	CHECK_STR(e->message, "time zone \"Mars/Olympus\" not recognized");
-	/* ICU's own three-letter zones are not zones here. */
 	CHECK(dt_zone_find(a, STR("AGT"), &z) != NULL);
 	z = zone(a, "est");
 	CHECK(dt_zone_offset(&z, 0, NULL) == -5 * 3600);
 	/* POSIX counts westwards, SET TimeZone eastwards. */
 	z = zone(a, "UTC+3");
 	CHECK(dt_zone_offset(&z, 0, NULL) == -3 * 3600);
-	MUST(!dt_zone_set(a, STR("+3.5"), &z));
+	MUST(!dt_zone_setting(a, "+3.5", &s));
+	CHECK_STR(s, "<+03:30>-03:30");
+	z = zone(a, s);
 	CHECK(dt_zone_offset(&z, 0, NULL) == 12600);
-	MUST(!dt_zone_set(a, STR("<+02>-02"), &z));
+	z = zone(a, "<+02>-02");
 	CHECK(dt_zone_offset(&z, 0, NULL) == 7200);
 	arena_free(a);
 	dt_zones_fini();

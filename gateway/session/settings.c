@@ -436,25 +436,9 @@ arg_text(struct arena *a, const struct sql_expr *e, const char **out)
 	case SQL_E_BOOL:
 		*out = e->u.boolean ? "true" : "false";
 		return NULL;
-	case SQL_E_CAST: { /* SET TIME ZONE INTERVAL '...' */
-		struct val v;
-		struct buf b;
-		int64_t minutes;
-
-		TRY(ex_in(a, &ex_env_default, EX_INTERVAL, -1,
-		    str_c(e->args[0]->u.text), &v));
-		if (v.u.iv.days || v.u.iv.months)
-			return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
-			    "interval time zone must not include months or "
-			    "days");
-		minutes = v.u.iv.us / 60000000;
-		buf_init(&b, a);
-		buf_printf(&b, "%c%02d:%02d", minutes < 0 ? '-' : '+',
-		    (int)(minutes < 0 ? -minutes : minutes) / 60,
-		    (int)(minutes < 0 ? -minutes : minutes) % 60);
-		*out = buf_cstr(&b);
+	case SQL_E_CAST: /* SET TIME ZONE INTERVAL '...' */
+		*out = arena_printf(a, "INTERVAL '%s'", e->args[0]->u.text);
 		return NULL;
-	}
 	default:
 		return ERR(a, ERRCODE_SYNTAX_ERROR,
 		    "a parameter takes constants only");

@@ -262,18 +262,9 @@ static struct err *
 check_timezone(struct arena *a, const struct setting *d, const char *text,
     const char *old, const char **out)
 {
-	struct dt_zone zone;
-	struct str name;
-
+	(void)d;
 	(void)old;
-	if (dt_zone_canonical(a, str_c(text), &name)) {
-		*out = arena_cstr(a, name);
-		return NULL;
-	}
-	if (dt_zone_set(a, str_c(text), &zone))
-		return invalid(a, d, text);
-	*out = arena_strdup(a, text);
-	return NULL;
+	return dt_zone_setting(a, text, out);
 }
 
 /* Only UTF8 is spoken; its spellings are many. */

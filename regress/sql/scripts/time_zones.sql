@@ -1,0 +1,32 @@
+-- The TimeZone setting, POSIX zones and abbreviations.
+set time zone 5.5;
+show timezone;
+select timestamptz '2024-01-01 00:00+00';
+set time zone -3;
+select timestamptz '2024-01-01 00:00+00', timestamptz '2024-01-01 00:00';
+set time zone interval '-08:30' hour to minute;
+show timezone;
+select timestamptz '2024-01-01 00:00+00';
+set timezone = '+02:00';
+select timestamptz '2024-01-01 00:00+00';
+set timezone = 'cet-1cest,M3.5.0,M10.5.0/3';
+show timezone;
+select timestamptz '2024-03-31 00:59+00', timestamptz '2024-03-31 01:00+00';
+set time zone 200;
+set time zone 'interval ''1 day''';
+set time zone 'Europe/../UTC';
+set time zone 'zone.tab';
+set time zone 'Europe';
+set time zone 'africa/cairo';
+show timezone;
+select timestamptz '2023-07-01 12:00+00';
+set time zone 'America/New_York';
+set datestyle = 'Postgres, MDY';
+select timestamptz '1944-01-01 12:00+00', timestamptz '1800-01-01 12:00+00',
+    timestamptz '2500-07-01 12:00+00';
+set datestyle = 'ISO';
+set time zone 'UTC';
+select timestamptz '2012-01-01 12:00 MSK', timestamptz '2020-01-01 12:00 MSK';
+select timestamptz '2012-01-01 12:00+00' at time zone 'MSK';
+select timestamp '2024-07-01 12:00' at time zone 'AAA5BBB';
+select timestamp '2024-07-01 12:00' at time zone 'Mars/Olympus';

@@ -3,6 +3,7 @@
 
 #include "expr/func_int.h"
 #include "expr/resolve_int.h"
+#include "expr/scalar/oid.h"
 
 #define CAST(from, to, least, func) {from, to, least, func},
 static const struct ex_cast core[] = {
@@ -151,7 +152,7 @@ retyped(const struct coercion *k, const struct expr *e)
 	r->type = k->type;
 	r->typmod = -1;
 	if (r->node == EX_CONST)
-		r->u.con.type = k->type;
+		r->u.con = ex_relabel(r->u.con, k->type);
 	return r;
 }
 

@@ -8,6 +8,7 @@
 #include "expr/expr.h"
 
 #include "expr/expr_int.h"
+#include "expr/scalar/oid.h"
 
 #define STACK_LOCAL 1024 /* about ten frames */
 #define STACK_MORE  8192
@@ -379,8 +380,7 @@ step_typmod(const struct ex_ctx *ctx, struct frame *f, struct want *w)
 		ask(f, &f->args[0], w);
 		return NULL;
 	}
-	v = f->args[0];
-	v.type = e->type;
+	v = ex_relabel(f->args[0], e->type);
 	*f->out = v;
 	if (v.null || e->typmod < 0 || !t || !t->apply_typmod)
 		return NULL;

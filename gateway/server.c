@@ -10,6 +10,7 @@
 #include "base/world_real.h"
 #include "expr/datetime/datetime.h"
 #include "expr/text/regex.h"
+#include "gateway/worker/stats.h"
 #include "sql/parse/parse.h"
 
 #define SERVER_MAGIC  0x73727672u
@@ -42,6 +43,7 @@ struct gw_server {
 	struct gw_server_conf conf;
 	struct gw_worker *control;
 	struct gw_probe *probe;
+	struct gw_write_counts *writes; /* shared by the workers */
 	struct seat *seats;
 	uint32_t next; /* whose turn it is */
 	struct stream_listener *listeners[LISTENERS_MAX];
@@ -281,6 +283,7 @@ seat_start(struct gw_server *s, uint32_t i)
 	seat->world = world_real_new(name, NULL);
 	seat->worker =
 	    gw_worker_new(seat->world, &s->conf.worker, i, s->conf.threads);
+	gw_stats_share(seat->worker->stats, s->writes);
 	seat->worker->forward_cancel = forward_cancel;
 	seat->worker->forward_arg = seat;
 	seat->worker->drained = worker_drained;
@@ -355,6 +358,7 @@ gw_server_start(struct world *w, struct arena *a,
 	s->control = gw_worker_new(w, &s->conf.worker, 0, 1);
 	s->control->settings = conf->settings;
 	s->probe = gw_probe_start(s->control, !s->conf.with_node);
+	s->writes = gw_write_counts_new(w->arena);
 	s->seats = NEW_N(w->arena, struct seat, conf->threads);
 	look_at_directory(s);
 	/* A taken port is found before there are threads to end. */

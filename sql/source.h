@@ -164,6 +164,9 @@ struct sql_source_ops {
 	/* 57014 when the statement was cancelled or its deadline passed; the
 	 * executor asks now and then in long loops. */
 	struct err *(*check)(struct sql_source *s, struct arena *a);
+	/* Estimates how many rows a table has, usually without a round trip.
+	 * May be NULL. */
+	uint64_t (*table_rows)(struct sql_source *s, const struct cl_table *t);
 };
 
 struct sql_source {
@@ -173,6 +176,9 @@ struct sql_source {
 	bool bit_by_bit;
 	bool
 	    lags; /* copies answer that may be behind, each by its own amount */
+	bool ignores_reach; /* calling `reach` would have no effect */
+	/* Counts the read requests sent to nodes so far. May be NULL. */
+	uint64_t *round_trips;
 };
 
 #endif

@@ -1,8 +1,9 @@
-/* VACUUM and ANALYZE: the engine takes away what is dead by itself, and no plan
- * looks at statistics.  So there is nothing to do but to say what is wrong with
- * the statement; tools send it as a matter of course. */
+/* VACUUM and ANALYZE. The engine reclaims space by itself, so both only check
+ * the statement and expire the planner's cached row counts. */
 #include "gateway/session/session_int.h"
 #include "gateway/worker/access.h"
+#include "gateway/worker/stats.h"
+#include "gateway/worker/worker.h"
 
 static struct err *
 check_options(struct gw_portal *p, const struct sql_vacuum *v)
@@ -57,12 +58,14 @@ gw_util_vacuum(struct gw_session *s, struct gw_portal *p)
 {
 	const struct sql_vacuum *v = &p->st->stmt->u.vacuum;
 	const char *verb = v->analyze_only ? "analyze" : "vacuum";
+	const struct cl_object *o;
+	size_t at = 0;
 
-	(void)s;
 	TRY(check_options(p, v));
+	while (!v->tables.n && (o = cl_each(p->env.catalog, CL_TABLE, &at)))
+		gw_stats_expire(s->w->stats, o->id);
 	for (uint32_t i = 0; i < v->tables.n; i++) {
 		const char *name = v->tables.items[i].name;
-		const struct cl_object *o;
 
 		TRY(gw_util_find(p, &v->tables.items[i], false, &o));
 		if (o->kind != CL_TABLE)
@@ -75,6 +78,8 @@ gw_util_vacuum(struct gw_session *s, struct gw_portal *p)
 			    arena_printf(p->arena,
 				"only table or database owner can %s it",
 				verb));
+		else
+			gw_stats_expire(s->w->stats, o->id);
 	}
 	return NULL;
 }

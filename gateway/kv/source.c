@@ -3,6 +3,7 @@
 #include "cluster/row.h"
 #include "expr/table.h"
 #include "gateway/kv/staged.h"
+#include "gateway/worker/stats.h"
 #include "gateway/worker/worker.h"
 
 struct gw_source *
@@ -249,6 +250,12 @@ source_check(struct sql_source *s, struct arena *a)
 	return gw_stmt_breathe(gw_source_of(s)->stmt, a);
 }
 
+uint64_t
+gw_source_table_rows(struct sql_source *s, const struct cl_table *t)
+{
+	return gw_stats_rows(gw_source_of(s)->stmt, t);
+}
+
 static const struct sql_source_ops source_ops = {
     .get = gw_source_get,
     .scan_open = gw_scan_open,
@@ -259,6 +266,7 @@ static const struct sql_source_ops source_ops = {
     .write = gw_source_write,
     .hidden_key = source_hidden_key,
     .check = source_check,
+    .table_rows = gw_source_table_rows,
 };
 
 struct sql_source *
@@ -268,6 +276,7 @@ gw_source_new(struct arena *a, struct gw_stmt *s)
 
 	src->base.ops = &source_ops;
 	src->base.lags = s->consistency == CL_ONE;
+	src->base.round_trips = &src->round_trips;
 	src->magic = GW_SOURCE_MAGIC;
 	src->arena = a;
 	src->stmt = s;

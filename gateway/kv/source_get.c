@@ -363,6 +363,7 @@ batch_send(struct get *g, struct batch *b)
 	/* Values point into the reply. */
 	b->call.arena = g->arena;
 	b->call.wake = &g->wake;
+	++*g->src->base.round_trips;
 	b->sent_us = world_mono_us(g->src->stmt->worker->world);
 	if (!g->locks) {
 		gw_source_call(

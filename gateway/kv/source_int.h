@@ -15,6 +15,7 @@ struct gw_source {
 	uint32_t magic;
 	struct arena *arena;
 	struct gw_stmt *stmt;
+	uint64_t round_trips; /* use it through base.round_trips */
 };
 
 struct gw_source *gw_source_of(struct sql_source *s);
@@ -75,6 +76,7 @@ struct err *gw_scan_digest(struct sql_source *s, struct arena *a,
     const struct sql_scan_req *what, uint64_t *digest);
 struct err *gw_scan_changes(struct sql_source *s, struct arena *a,
     const struct sql_scan_req *what, uint64_t *changes);
+uint64_t gw_source_table_rows(struct sql_source *s, const struct cl_table *t);
 struct err *gw_source_write(struct sql_source *s, struct arena *a,
     struct sql_write *w, size_t n, bool last);
 

@@ -413,6 +413,7 @@ feed_ask(struct feed *st)
 				    : "the catalog knows no node for the slot";
 		return;
 	}
+	++*sc->src->base.round_trips;
 	feed_begin(st, peer);
 }
 

@@ -10,6 +10,7 @@
 #include "gateway/kv/propose.h"
 #include "gateway/kv/rowlocks.h"
 #include "gateway/worker/route.h"
+#include "gateway/worker/stats.h"
 #include "gateway/worker/worker.h"
 
 /* One proposal's worth of rows of one group. */
@@ -278,8 +279,11 @@ part_result(struct writing *wr, struct part *p, const struct gw_proposal *done)
 	p->n = 0;
 	if (done->outcome != GW_END_APPLIED)
 		return done->err;
-	for (uint32_t i = 0; i < n; i++)
+	for (uint32_t i = 0; i < n; i++) {
 		p->rows[i]->result = SQL_WRITE_DONE;
+		gw_stats_wrote(
+		    wr->src->stmt->worker->stats, p->rows[i]->table->id, 1);
+	}
 	wr->src->stmt->applied += n;
 	gw_stmt_progress(wr->src->stmt);
 	return NULL;

@@ -8,6 +8,7 @@
 #include "gateway/kv/transact.h"
 #include "gateway/txn/fence.h"
 #include "gateway/worker/route.h"
+#include "gateway/worker/stats.h"
 #include "gateway/worker/worker.h"
 #include "sql/constraint/unique.h"
 
@@ -495,8 +496,16 @@ carry_out(struct gw_stmt *s, struct arena *a, const struct gw_commit *c,
     struct gw_transact *t)
 {
 	gw_transact_run(s, a, t);
-	for (size_t i = 0; t->outcome == GW_END_APPLIED && i < c->n; i++)
-		s->applied += c->parts[i].msg.n_writes;
+	for (size_t i = 0; t->outcome == GW_END_APPLIED && i < c->n; i++) {
+		const struct cl_propose *m = &c->parts[i].msg;
+
+		s->applied += m->n_writes;
+		for (uint32_t k = 0; k < m->n_writes; k++) {
+			struct cur key = cur_of(m->writes[k].key);
+
+			gw_stats_wrote(s->worker->stats, cur_be32(&key), 1);
+		}
+	}
 }
 
 /* Nothing was applied, and nothing is wrong with it: the tables are what they

@@ -638,6 +638,15 @@ overlay_check(struct sql_source *s, struct arena *a)
 	return below->ops->check(below, a);
 }
 
+/* Each uncommitted write counts as a new row. */
+static uint64_t
+overlay_table_rows(struct sql_source *s, const struct cl_table *t)
+{
+	return gw_source_table_rows(s, t) +
+	       gw_overlay_count(
+		   gw_overlay_source_of(s)->view, t->id, STR_NONE, STR_NONE);
+}
+
 static const struct sql_source_ops overlay_ops = {
     .get = overlay_get,
     .scan_open = overlay_scan_open,
@@ -649,6 +658,7 @@ static const struct sql_source_ops overlay_ops = {
     .hidden_key = overlay_hidden_key,
     .reach = overlay_reach,
     .check = overlay_check,
+    .table_rows = overlay_table_rows,
 };
 
 static void
@@ -669,6 +679,7 @@ gw_overlay_source_new(struct arena *a, struct gw_stmt *s, struct gw_overlay *o,
 	os->src = *gw_source_of(os->below);
 	os->src.base.ops = &overlay_ops;
 	os->src.base.bit_by_bit = rules->applied == GW_BATCH_BY_BATCH;
+	os->src.base.ignores_reach = !rules->pins && !rules->reads;
 	os->overlay = o;
 	os->view = gw_overlay_now(o);
 	os->rules = *rules;

@@ -7,6 +7,7 @@
 #include "cluster/handshake.h"
 #include "gateway/sequence/sequence.h"
 #include "gateway/session/session.h"
+#include "gateway/worker/stats.h"
 
 #define WORKER_MAGIC 0x776f726bu
 /* A source silent for longer: the worker is not ready. */
@@ -68,6 +69,7 @@ gw_worker_new(
 	k->peers = gw_peers_new(w, &conf->peer);
 	k->leaders = gw_leaders_new(w->arena);
 	k->catalog = gw_catalog_start(w, k->peers, k->leaders, conf->seeds);
+	k->stats = gw_stats_new(w->arena);
 	k->sequences = gw_sequences_new(k);
 	return k;
 }

@@ -43,6 +43,7 @@ struct gw_worker {
 	struct gw_leaders *leaders;
 	struct gw_catalog *catalog;
 	struct gw_sequences *sequences;
+	struct gw_stats *stats;
 	uint32_t index, count; /* which of how many */
 	uint32_t n_pids;       /* handed out so far */
 	struct list cancels;   /* struct gw_cancel */

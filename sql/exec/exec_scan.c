@@ -5,6 +5,9 @@
 #include "expr/table.h"
 #include "sql/exec/exec_int.h"
 
+/* Keys per call of the source: one batch of a lookup join. */
+#define POINTS_BATCH 1024u
+
 struct scan {
 	struct sql_node node;
 	const struct sql_rel *rel;
@@ -73,8 +76,8 @@ points_fetch(struct scan *s)
 	uint32_t left = s->access.n_keys - s->next, n = left;
 	const struct str *keys;
 
-	if (n > SQL_GET_BATCH)
-		n = SQL_GET_BATCH;
+	if (n > POINTS_BATCH)
+		n = POINTS_BATCH;
 	arena_reset(a);
 	/* Keys stand in key order; backwards they are taken from the end. */
 	keys = &s->access.keys[s->req.reverse ? left - n : s->next];
@@ -498,7 +501,8 @@ set_filters(struct scan *s, const struct sql_query *q, struct sql_conj *mine,
 		if (mine[i].taken)
 			continue;
 		all[n_all++] = mine[i].e;
-		if (!s->access.points && ex_can_travel(mine[i].e))
+		if (!s->access.points && !x->env->no_pushdown &&
+		    ex_can_travel(mine[i].e))
 			push[n_push++] = localise(s, mine[i].e);
 		else
 			keep[n_keep++] = mine[i].e;
@@ -660,7 +664,7 @@ sql_count_node(struct sql_node *scan)
 	struct scan *s = scan_of(scan);
 	struct count *c;
 
-	if (s->residual || s->access.points)
+	if (s->residual || s->access.points || scan->x->env->no_pushdown)
 		return NULL;
 	if (s->access.probe && s->req.filter) {
 		if (s->access.index->unique)

@@ -54,8 +54,10 @@ key_col(const struct sql_key *k, const struct expr *e)
 
 	for (uint32_t i = 0; i < k->n; i++)
 		if (sql_key_is(k, &k->cols[i], e) ||
-		    (inner && sql_key_is(k, &k->cols[i], inner)))
+		    (inner && sql_key_is(k, &k->cols[i], inner))) {
+			k->cols[i].eq_expr = e;
 			return &k->cols[i];
+		}
 	return NULL;
 }
 
@@ -273,6 +275,22 @@ sql_key_note(struct sql_key *k, struct sql_conj *conj)
 	}
 	if (!note_in(k, conj) && !note_null(k, conj) && !note_bool(k, conj))
 		note_call(k, conj);
+}
+
+void
+sql_key_note_lookup(struct sql_key *k, const struct sql_lookup *lookup)
+{
+	uint32_t n = lookup->n_values;
+
+	for (uint32_t i = 0; i < lookup->n_exprs; i++) {
+		struct sql_key_col *c = key_col(k, lookup->exprs[i]);
+
+		if (!c || c->has_eq)
+			continue;
+		c->has_eq = true;
+		c->n_eq = n;
+		n = 1;
+	}
 }
 
 /* ---- rows that are judged again ---- */

@@ -221,9 +221,38 @@ is_better(const struct sql_key *k, const struct sql_key *best,
 
 	if (mine != other || mine == UINT32_MAX)
 		return mine > other;
-	if ((!best->index && !q->limit) || (mine == 0 && n_conjs > 0))
+	if (!q || (!best->index && !q->limit) || (mine == 0 && n_conjs > 0))
 		return false;
 	return is_sorted_by(k, q) && !is_sorted_by(best, q);
+}
+
+static struct sql_key *
+with_conditions(struct sql_key *k, const struct sql_choice *c)
+{
+	for (uint32_t i = 0; i < c->n; i++)
+		sql_key_note(k, &c->conjs[i]);
+	if (c->lookup)
+		sql_key_note_lookup(k, c->lookup);
+	return k;
+}
+
+void
+sql_choose_key(struct sql_exec *x, struct sql_choice *c)
+{
+	const struct cl_index *index;
+	size_t at = 0;
+
+	c->best = c->pkey = with_conditions(key_of_table(x, c->rel), c);
+	while (
+	    sql_key_rank(c->best) != UINT32_MAX &&
+	    (index = cl_index_each(x->env->catalog, c->rel->table->id, &at))) {
+		struct sql_key *k =
+		    key_of_index(x, c->rel, index, c->conjs, c->n);
+
+		if (k &&
+		    is_better(with_conditions(k, c), c->best, c->query, c->n))
+			c->best = k;
+	}
 }
 
 struct err *
@@ -231,25 +260,13 @@ sql_plan_access(struct sql_exec *x, const struct sql_query *q,
     const struct sql_rel *r, struct sql_conj *conjs, uint32_t n,
     struct sql_reach *out)
 {
-	struct sql_key *by_table = key_of_table(x, r), *best = by_table, *k;
-	const struct cl_index *index;
-	size_t at = 0;
+	struct sql_choice c = {.query = q, .rel = r, .conjs = conjs, .n = n};
 
 	memset(out, 0, sizeof *out);
 	out->index_cond = NEW_N(x->arena, struct expr *, n + 1);
-	for (uint32_t i = 0; i < n; i++)
-		sql_key_note(best, &conjs[i]);
-	while ((index = cl_index_each(x->env->catalog, r->table->id, &at))) {
-		k = key_of_index(x, r, index, conjs, n);
-		if (!k)
-			continue;
-		for (uint32_t i = 0; i < n; i++)
-			sql_key_note(k, &conjs[i]);
-		if (is_better(k, best, q, n))
-			best = k;
-	}
-	sql_key_places(by_table, out);
-	sql_key_reach(best, out);
+	sql_choose_key(x, &c);
+	sql_key_places(c.pkey, out);
+	sql_key_reach(c.best, out);
 	return NULL;
 }
 
@@ -262,7 +279,7 @@ sql_tell_reach(struct sql_exec *x, const struct sql_rel *r,
 	struct sql_conj *own;
 	struct sql_key *k;
 
-	if (!x->src || !x->src->ops->reach)
+	if (!x->src || !x->src->ops->reach || x->src->ignores_reach)
 		return NULL;
 	/* Conditions get marked, and these are the access's. */
 	own = arena_dup(x->arena, conjs, (n + 1) * sizeof *own);

@@ -6,7 +6,7 @@
 #ifndef SQL_PLAN_PLAN_INT_H
 #define SQL_PLAN_PLAN_INT_H
 
-#include "sql/exec/exec_int.h"
+#include "sql/plan/estimate.h"
 
 /* A column of a key and what is known of it. */
 struct sql_key_col {
@@ -20,6 +20,7 @@ struct sql_key_col {
 	struct val *eq; /* NULL is one: IS NULL */
 	uint32_t n_eq;
 	struct sql_conj *eq_conj;
+	const struct expr *eq_expr; /* the column as the query names it */
 	bool eq_loose; /* finds more than it should: remains a filter */
 	bool has_lo, has_hi, lo_incl, hi_incl;
 	struct val lo, hi;
@@ -39,6 +40,24 @@ struct sql_key {
 	struct sql_conj **implied; /* that a partial index answers alone */
 	uint32_t n_implied;
 };
+
+/* ---- plan_index.c ---- */
+/* The choice of a key to read a table by. */
+struct sql_choice {
+	const struct sql_query *query; /* for its order; may be NULL */
+	const struct sql_rel *rel;
+	struct sql_conj *conjs;
+	uint32_t n;
+	const struct sql_lookup *lookup; /* for estimates only; may be NULL */
+	struct sql_key *pkey, *best;     /* out */
+};
+void sql_choose_key(struct sql_exec *x, struct sql_choice *c);
+
+/* ---- estimate.c ---- */
+/* Estimates the rows within the key's bounds, and the cost of reading them at
+ * the nodes. `pkey` tells the partitions. */
+void sql_key_estimate(const struct sql_key *k, const struct sql_key *pkey,
+    struct sql_estimate *out);
 
 /* ---- plan_fit.c ---- */
 enum sql_fit {
@@ -61,6 +80,8 @@ uint32_t sql_probes(struct sql_exec *x, const struct cl_column *col,
 /* ---- plan_cond.c ---- */
 /* What a condition says of a key. */
 void sql_key_note(struct sql_key *k, struct sql_conj *conj);
+/* Marks the columns that a lookup will pin, without values. */
+void sql_key_note_lookup(struct sql_key *k, const struct sql_lookup *lookup);
 /* Whether e is that column of the key. */
 bool sql_key_is(
     const struct sql_key *k, const struct sql_key_col *c, const struct expr *e);

@@ -240,7 +240,7 @@ sql_key_places(struct sql_key *k, struct sql_reach *out)
 	ASSERT(!k->index);
 	for (uint32_t i = 0; i < n; i++) {
 		if (!k->cols[i].has_eq ||
-		    count * k->cols[i].n_eq > SQL_PLACES_MAX)
+		    count * k->cols[i].n_eq > SQL_RANGES_MAX)
 			return;
 		count *= k->cols[i].n_eq;
 	}

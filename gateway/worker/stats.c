@@ -1,0 +1,195 @@
+#include "gateway/worker/stats.h"
+
+#include <stdatomic.h>
+
+#include "gateway/worker/route.h"
+#include "gateway/worker/worker.h"
+
+/* Both tables are indexed by table id modulo their size. A collision only
+ * causes another fetch. */
+#define ENTRIES 1024u
+/* How long planning waits for the nodes. */
+#define WAIT_US 250000u
+/* A small table can grow tenfold through another gateway in little time, so the
+ * lifetime of a count grows with the count. */
+#define AGE_MIN_US     1000000u
+#define AGE_MAX_US     60000000u
+#define AGE_PER_ROW_US 100u
+/* A count expires after this many writes plus a fraction of the count. */
+#define WRITES_MIN     20u
+#define WRITES_DIVISOR 4u
+#define WRITES_EXPIRE  (UINT64_C(1) << 48)
+/* The estimate for a table that no node has reported on. */
+#define ROWS_UNKNOWN 1000u
+
+struct gw_write_counts {
+	_Atomic uint64_t rows[ENTRIES];
+};
+
+struct entry {
+	uint32_t table;
+	uint64_t rows;
+	uint64_t written; /* the write counter when the count was fetched */
+	uint64_t fetched_us;
+};
+
+struct gw_stats {
+	struct gw_write_counts *writes;
+	struct entry entries[ENTRIES];
+};
+
+/* A request for one member's count. */
+struct request {
+	uint32_t member;
+	uint32_t slots; /* that the member has replicas of */
+	struct gw_call call;
+};
+
+struct gw_write_counts *
+gw_write_counts_new(struct arena *a)
+{
+	return NEW(a, struct gw_write_counts);
+}
+
+struct gw_stats *
+gw_stats_new(struct arena *a)
+{
+	struct gw_stats *st = NEW(a, struct gw_stats);
+
+	st->writes = gw_write_counts_new(a);
+	return st;
+}
+
+void
+gw_stats_share(struct gw_stats *st, struct gw_write_counts *shared)
+{
+	st->writes = shared;
+}
+
+void
+gw_stats_wrote(struct gw_stats *st, uint32_t table, uint64_t n)
+{
+	atomic_fetch_add_explicit(
+	    &st->writes->rows[table % ENTRIES], n, memory_order_relaxed);
+}
+
+void
+gw_stats_expire(struct gw_stats *st, uint32_t table)
+{
+	gw_stats_wrote(st, table, WRITES_EXPIRE);
+}
+
+/* Lists the members that have replicas in the placement. */
+static struct request *
+list_members(struct arena *a, const struct cl_placement *p, uint32_t *n)
+{
+	struct request *list = NULL;
+	uint32_t cap = 0;
+
+	*n = 0;
+	for (uint32_t slot = 0; slot < p->n_slots; slot++)
+		for (unsigned i = 0; i < p->slots[slot].n; i++) {
+			uint32_t member = p->slots[slot].members[i], at = 0;
+
+			if (!cl_placement_counts(p, slot, member))
+				continue;
+			while (at < *n && list[at].member != member)
+				at++;
+			if (at == *n)
+				list = arena_more(
+				    a, list, (*n)++, &cap, sizeof *list);
+			list[at].member = member;
+			list[at].slots++;
+		}
+	return list;
+}
+
+static bool
+reply_rows(struct request *r, uint64_t deadline_us, uint64_t *rows)
+{
+	const struct cl_counts *in;
+
+	if (r->call.state == GW_CALL_NEW ||
+	    gw_call_wait(&r->call, deadline_us) != GW_OK ||
+	    r->call.reply_kind != CL_MSG_COUNTS)
+		return false;
+	in = r->call.reply;
+	*rows = in->n_tables ? in->tables[0].rows % WRITES_EXPIRE : 0;
+	return true;
+}
+
+/* Scales what the members that answer hold to the whole placement. A follower
+ * may be behind, so the result is at least the largest single count. */
+static bool
+fetch(
+    struct gw_stmt *s, struct arena *a, const struct cl_table *t, uint64_t *out)
+{
+	struct gw_worker *w = s->worker;
+	const struct cl_catalog *now = gw_catalog_now(w->catalog);
+	const struct cl_placement *p =
+	    cl_catalog_placement(now, gw_route_placement(now, t));
+	struct cl_counts_get msg = {.table = t->id};
+	uint64_t deadline_us = world_mono_us(w->world) + WAIT_US;
+	uint64_t sum = 0, most = 0, replicas = 0, rows;
+	uint32_t n = 0, n_slots = p ? p->n_slots : 0;
+	struct request *list = p ? list_members(a, p, &n) : NULL;
+	struct cond wake;
+
+	cond_init(&wake, w->world);
+	if (deadline_us > s->deadline_us)
+		deadline_us = s->deadline_us;
+	for (uint32_t i = 0; i < n; i++) {
+		struct gw_peer *peer =
+		    gw_peers_member(w->peers, now, list[i].member);
+
+		list[i].call = (struct gw_call){.arena = a, .wake = &wake};
+		if (peer && !gw_peer_lost(peer, CL_MSG_COUNTS_GET))
+			gw_call_begin(
+			    peer, &list[i].call, CL_MSG_COUNTS_GET, &msg);
+	}
+	for (uint32_t i = 0; i < n; i++) {
+		if (!reply_rows(&list[i], deadline_us, &rows))
+			continue;
+		sum += rows;
+		replicas += list[i].slots;
+		most = rows > most ? rows : most;
+	}
+	if (!replicas)
+		return false;
+	rows = (uint64_t)((double)sum * n_slots / (double)replicas);
+	*out = rows > most ? rows : most;
+	return true;
+}
+
+static bool
+is_fresh(const struct entry *e, uint64_t written, uint64_t now_us)
+{
+	uint64_t age_us = AGE_MIN_US + e->rows * AGE_PER_ROW_US;
+
+	return written - e->written <= WRITES_MIN + e->rows / WRITES_DIVISOR &&
+	       now_us - e->fetched_us <
+		   (age_us < AGE_MAX_US ? age_us : AGE_MAX_US);
+}
+
+uint64_t
+gw_stats_rows(struct gw_stmt *s, const struct cl_table *t)
+{
+	struct gw_worker *w = s->worker;
+	struct entry *e = &w->stats->entries[t->id % ENTRIES];
+	uint64_t now_us = world_mono_us(w->world), rows;
+	uint64_t written = atomic_load_explicit(
+	    &w->stats->writes->rows[t->id % ENTRIES], memory_order_relaxed);
+	struct arena *a;
+
+	if (e->table == t->id && is_fresh(e, written, now_us))
+		return e->rows;
+	/* Other sessions use the old count while this one waits, and after it
+	 * has waited in vain. */
+	rows = e->table == t->id ? e->rows : ROWS_UNKNOWN;
+	*e = (struct entry){t->id, rows, written, now_us};
+	a = arena_new(w->world->arena, "row counts");
+	if (fetch(s, a, t, &rows) && e->table == t->id)
+		e->rows = rows;
+	arena_free(a);
+	return rows;
+}

@@ -1,0 +1,60 @@
+/* Estimates of what reading one table returns and costs.
+ *
+ * They rest on the table's row count, its keys, indexes and foreign keys, and
+ * fixed selectivities; there are no histograms. No function here changes its
+ * arguments or reads rows. Each may yield to refresh a cached row count. */
+#ifndef SQL_PLAN_ESTIMATE_H
+#define SQL_PLAN_ESTIMATE_H
+
+#include "sql/exec/exec_int.h"
+
+/* Costs are in units of one row that a sequential scan reads at a node. */
+#define SQL_COST_ROW_SENT   2.0   /* sending a row to the gateway */
+#define SQL_COST_SEEK       4.0   /* positioning a cursor at a node */
+#define SQL_COST_POINT      10.0  /* reading a row by its key */
+#define SQL_COST_ROUND_TRIP 400.0 /* one request to a node, and its reply */
+
+enum sql_access_kind {
+	SQL_ACCESS_NONE,       /* the conditions are never true */
+	SQL_ACCESS_POINTS,     /* by primary keys, or by a unique index */
+	SQL_ACCESS_PARTITIONS, /* by ranges within known partitions */
+	SQL_ACCESS_RANGES,     /* by ranges, from every node */
+	SQL_ACCESS_FULL        /* the whole table, from every node */
+};
+
+struct sql_estimate {
+	double table_rows; /* at least 1 */
+	double rows;       /* that satisfy all conditions; at least 1 */
+	double cost;
+	enum sql_access_kind access;
+};
+
+/* Estimates a scan of table r under n folded conditions, which refer to no
+ * other relation. Conditions that are marked as taken are ignored. */
+void sql_estimate_scan(struct sql_exec *x, const struct sql_query *q,
+    const struct sql_rel *r, const struct sql_conj *conjs, uint32_t n,
+    struct sql_estimate *out);
+
+/* Values that are not known yet: each of the expressions over the table will be
+ * compared for equality, with n_values combinations of values in all. */
+struct sql_lookup {
+	struct expr *const *exprs;
+	uint32_t n_exprs;
+	uint32_t n_values;
+};
+/* Estimates one batch of a lookup join: the scan with `lookup` added. */
+void sql_estimate_lookup(struct sql_exec *x, const struct sql_rel *r,
+    const struct sql_conj *conjs, uint32_t n, const struct sql_lookup *lookup,
+    struct sql_estimate *out);
+
+/* Returns the estimated number of rows of a table, at least 1. */
+double sql_table_rows(struct sql_exec *x, const struct cl_table *t);
+/* Returns the estimated number of distinct values of e in table r, at least 1.
+ */
+double sql_distinct_values(
+    struct sql_exec *x, const struct sql_rel *r, const struct expr *e);
+/* Returns the fraction of the rows of table r that satisfy a condition. */
+double sql_selectivity(
+    struct sql_exec *x, const struct sql_rel *r, const struct expr *cond);
+
+#endif

@@ -152,7 +152,7 @@ page_size(void)
 }
 
 char *
-coro_stack_map(size_t size)
+coro_stack_try(size_t size)
 {
 	size_t page = page_size();
 	char *p;
@@ -160,13 +160,27 @@ coro_stack_map(size_t size)
 	ASSERT(size % page == 0);
 	p = mmap(NULL, page + size, PROT_READ | PROT_WRITE,
 	    MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE | MAP_STACK, -1, 0);
-	if (p == MAP_FAILED || mprotect(p, page, PROT_NONE) != 0) {
+	if (p == MAP_FAILED)
+		return NULL;
+	if (mprotect(p, page, PROT_NONE) != 0) {
+		ASSERT(munmap(p, page + size) == 0);
+		return NULL;
+	}
+	tell_mapped(p + page, size);
+	return p + page;
+}
+
+char *
+coro_stack_map(size_t size)
+{
+	char *low = coro_stack_try(size);
+
+	if (!low) {
 		fprintf(stderr, "out of memory mapping a stack of %zu bytes\n",
 		    size);
 		abort();
 	}
-	tell_mapped(p + page, size);
-	return p + page;
+	return low;
 }
 
 void

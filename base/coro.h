@@ -1,5 +1,5 @@
 /* Coroutines: a stack of its own and the switch to and from it.  The scheduler
- * (sched.c, fiber.c) is built on these; nobody else uses them. */
+ * (sched.c, fiber.c) and stack.c are built on these. */
 #ifndef BASE_CORO_H
 #define BASE_CORO_H
 
@@ -29,6 +29,8 @@ struct coro {
 /* `size` bytes of stack above a guard page, mapped lazily; ends the process
  * when the system has no more. */
 char *coro_stack_map(size_t size);
+/* As coro_stack_map, but returns NULL when the system has no more. */
+char *coro_stack_try(size_t size);
 void coro_stack_unmap(char *low, size_t size);
 /* How many bytes of it were ever touched, to the page. */
 size_t coro_stack_touched(char *low, size_t size);

@@ -42,7 +42,8 @@ void wire_copy_in_end(struct wire_copy_in *in);
 /* The next line's fields, in `line` (reset by the caller between lines) or in
  * what was fed: good until the next line or feed. *n is the number of
  * fields. *have false: more input is needed, or at the end, none
- * is left. 22P04 on malformed lines. A lone \. line ends the data. */
+ * is left. 22P04 on malformed lines. Lines end with LF, CR or CR LF, all in the
+ * same way as the first. \. at the end of a line ends the data. */
 struct err *wire_copy_in_next(struct wire_copy_in *in, struct arena *line,
     struct wire_copy_field **fields, uint32_t *n, bool *have);
 /* Where it is, for errors: how many lines have been read, those within quotes

@@ -1,5 +1,8 @@
 #include "wire/copy.h"
 
+/* The first line end of a file decides what all of them must be. */
+enum line_end { END_UNKNOWN, END_LF, END_CR, END_CRLF };
+
 struct wire_copy_in {
 	struct arena *arena;
 	const struct wire_copy_opts *o;
@@ -9,6 +12,8 @@ struct wire_copy_in {
 	size_t at;      /* start of the line being looked for */
 	size_t scanned; /* from `at`: bytes already searched for its end */
 	bool in_quote;  /* state of the CSV search at `scanned` */
+	enum line_end line_end;
+	bool in_line; /* `line` counts the line at `at` already */
 	bool ended;
 	bool finished; /* \. seen, or the end passed */
 	bool header_pending;
@@ -47,6 +52,8 @@ wire_copy_in_feed(struct wire_copy_in *in, struct str piece)
 {
 	size_t left = in->buf.len - in->at;
 
+	if (in->finished)
+		return;
 	/* Move the rest to a fresh buffer once most of this one is eaten, so
 	 * that the buffer stays as small as its largest line. */
 	if (in->at > 65536 && left < in->at) {
@@ -80,64 +87,152 @@ wire_copy_in_raw(const struct wire_copy_in *in)
 	return in->raw;
 }
 
-/* The next byte from i on that can matter to the search for a line's end: most
- * bytes cannot, and memchr is fast. */
-static size_t
-next_special(
-    const struct wire_copy_in *in, const uint8_t *p, size_t i, size_t n)
-{
-	char mark = in->o->csv ? in->o->quote : '\\';
-	const uint8_t *end, *at;
+/* What the search for the end of a line has found. */
+struct found {
+	enum {
+		FOUND_NOTHING, /* the byte is data */
+		FOUND_SHORT,   /* more input is needed to decide */
+		FOUND_LINE,
+		FOUND_MARKER /* the end-of-data marker */
+	} what;
+	size_t skip; /* bytes that belong to it, after the first */
+};
 
-	if (in->in_quote)
-		return i;
-	end = memchr(p + i, '\n', n - i);
-	if (end)
-		n = (size_t)(end - p);
-	at = memchr(p + i, mark, n - i);
-	return at ? (size_t)(at - p) : n;
+static struct err *
+stray_line_end(const struct wire_copy_in *in, struct arena *a, char c)
+{
+	const char *what = c == '\r' ? "carriage return" : "newline";
+	struct err *e = ERR(a, ERRCODE_BAD_COPY_FILE_FORMAT,
+	    "%s %s found in data", in->o->csv ? "unquoted" : "literal", what);
+
+	if (in->o->csv)
+		return err_hint(
+		    e, "Use quoted CSV field to represent %s.", what);
+	return err_hint(
+	    e, "Use \"\\%c\" to represent %s.", c == '\r' ? 'r' : 'n', what);
 }
 
-/* Offset of the newline that ends the line, or SIZE_MAX. */
-static size_t
-find_line_end(struct wire_copy_in *in)
+/* `rest` begins with CR or LF, outside of quotes. */
+static struct err *
+at_line_end(
+    struct wire_copy_in *in, struct arena *a, struct str rest, struct found *f)
 {
-	size_t n = in->buf.len - in->at, i = in->scanned;
-	const struct wire_copy_opts *o = in->o;
-	const uint8_t *p;
+	enum line_end seen = END_LF;
 
-	/* Without any data yet there is no place to point to. */
-	if (!n)
-		return SIZE_MAX;
-	p = in->buf.p + in->at;
-	for (; i < n; i++) {
-		char c;
+	if (rest.p[0] == '\r') {
+		bool look =
+		    in->line_end == END_UNKNOWN || in->line_end == END_CRLF;
 
-		i = next_special(in, p, i, n);
-		if (i == n)
-			break;
-		c = (char)p[i];
-		if (o->csv && in->in_quote && o->escape != o->quote &&
-		    c == o->escape) {
-			/* Its partner may not have come yet. */
-			if (i + 1 == n)
-				break;
-			i++;
-		} else if (o->csv && c == o->quote) {
-			in->in_quote = !in->in_quote;
-		} else if (!o->csv && c == '\\') {
-			if (i + 1 == n)
-				break;
-			i++;
-		} else if (c == '\n' && in->in_quote) {
-			in->line++;
-		} else if (c == '\n') {
-			in->scanned = 0;
-			return i;
+		if (look && rest.len == 1 && !in->ended) {
+			f->what = FOUND_SHORT;
+			return NULL;
 		}
+		seen = look && rest.len > 1 && rest.p[1] == '\n' ? END_CRLF
+								 : END_CR;
 	}
-	in->scanned = i;
-	return SIZE_MAX;
+	if (in->line_end != END_UNKNOWN && in->line_end != seen)
+		return stray_line_end(in, a, rest.p[0]);
+	in->line_end = seen;
+	*f = (struct found){FOUND_LINE, seen == END_CRLF};
+	return NULL;
+}
+
+/* `rest` begins with a backslash: anywhere in text, first on its line in CSV.
+ * Followed by a period and a line end, it ends the data. */
+static struct err *
+at_backslash(
+    struct wire_copy_in *in, struct arena *a, struct str rest, struct found *f)
+{
+	static const struct str ends[] = {[END_UNKNOWN] = {"", 0},
+	    [END_LF] = {"\n", 1},
+	    [END_CR] = {"\r", 1},
+	    [END_CRLF] = {"\r\n", 2}};
+	struct str end = ends[in->line_end], after;
+	bool period = rest.len > 1 && rest.p[1] == '.', line_end;
+
+	if (!in->ended &&
+	    rest.len < (period ? 3u + (in->line_end == END_CRLF) : 2u)) {
+		f->what = FOUND_SHORT;
+		return NULL;
+	}
+	if (!period) {
+		f->skip = !in->o->csv && rest.len > 1;
+		return NULL;
+	}
+	after = str_of(rest.p + 2, rest.len - 2);
+	line_end = after.len && (after.p[0] == '\r' || after.p[0] == '\n');
+	if (!after.len || (line_end && str_has_prefix(after, end))) {
+		f->what = FOUND_MARKER;
+		return NULL;
+	}
+	if (in->o->csv && (!line_end || in->line_end == END_CRLF))
+		return NULL;
+	return ERR(a, ERRCODE_BAD_COPY_FILE_FORMAT, "end-of-copy marker %s",
+	    line_end ? "does not match previous newline style" : "corrupt");
+}
+
+/* `rest` begins inside the quotes of a CSV field. */
+static void
+in_quotes(struct wire_copy_in *in, struct str rest, struct found *f)
+{
+	const struct wire_copy_opts *o = in->o;
+	char c = rest.p[0];
+
+	if (c == o->escape && o->escape != o->quote) {
+		if (rest.len == 1 && !in->ended)
+			f->what = FOUND_SHORT;
+		f->skip = rest.len > 1 &&
+			  (rest.p[1] == o->quote || rest.p[1] == o->escape);
+	} else if (c == o->quote) {
+		in->in_quote = false;
+	} else if (c == (in->line_end == END_LF ? '\n' : '\r')) {
+		in->line++;
+	}
+}
+
+/* The offset of the next byte that can matter outside of quotes. */
+static size_t
+next_special(const struct wire_copy_in *in, struct str data, size_t i)
+{
+	char mark = in->o->csv ? in->o->quote : '\\';
+
+	if (!i && data.p[0] == '\\')
+		return 0;
+	while (i < data.len && data.p[i] != mark && data.p[i] != '\n' &&
+	       data.p[i] != '\r')
+		i++;
+	return i;
+}
+
+/* Advances in->scanned to the end of the line that `data` begins with, or as
+ * far as can be decided. */
+static struct err *
+find_line_end(
+    struct wire_copy_in *in, struct arena *a, struct str data, struct found *f)
+{
+	while (in->scanned < data.len) {
+		struct str rest;
+
+		if (!in->in_quote)
+			in->scanned = next_special(in, data, in->scanned);
+		rest = str_of(data.p + in->scanned, data.len - in->scanned);
+		if (!rest.len)
+			break;
+		*f = (struct found){FOUND_NOTHING, 0};
+		if (in->in_quote)
+			in_quotes(in, rest, f);
+		else if (rest.p[0] == '\r' || rest.p[0] == '\n')
+			TRY(at_line_end(in, a, rest, f));
+		else if (in->o->csv && rest.p[0] == in->o->quote)
+			in->in_quote = true;
+		else
+			TRY(at_backslash(in, a, rest, f));
+		if (f->what != FOUND_NOTHING)
+			return NULL;
+		in->scanned += 1 + f->skip;
+	}
+	f->what = FOUND_SHORT;
+	return NULL;
 }
 
 /* The next raw line without its end; *have as wire_copy_in_next. */
@@ -145,30 +240,31 @@ static struct err *
 take_line(
     struct wire_copy_in *in, struct arena *a, struct str *line, bool *have)
 {
-	size_t n = in->buf.len - in->at, end;
+	size_t n = in->buf.len - in->at;
+	struct str data = n ? str_of(in->buf.p + in->at, n) : STR("");
+	struct found f;
 
 	*have = false;
-	end = find_line_end(in);
-	if (end == SIZE_MAX && n > WIRE_COPY_LINE_MAX)
+	in->raw = STR_NONE;
+	in->line += !in->in_line;
+	in->in_line = true;
+	TRY(find_line_end(in, a, data, &f));
+	if (in->scanned > WIRE_COPY_LINE_MAX)
 		return ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
 		    "COPY line %llu is longer than %u bytes",
-		    (unsigned long long)in->line + 1, WIRE_COPY_LINE_MAX);
-	if (end == SIZE_MAX && !in->ended)
+		    (unsigned long long)in->line, WIRE_COPY_LINE_MAX);
+	if (f.what == FOUND_SHORT && !in->ended)
 		return NULL;
-	if (end == SIZE_MAX && n == 0) {
-		in->finished = true;
+	in->finished = f.what != FOUND_LINE;
+	if (in->finished && !in->scanned)
 		return NULL;
-	}
-	in->line++;
-	*line = in->raw = str_of(in->buf.p + in->at, end == SIZE_MAX ? n : end);
-	if (end == SIZE_MAX && in->in_quote)
+	*line = in->raw = str_of(data.p, in->scanned);
+	if (in->in_quote)
 		return ERR(a, ERRCODE_BAD_COPY_FILE_FORMAT,
 		    "unterminated CSV quoted field");
-	in->at += end == SIZE_MAX ? n : end + 1;
+	in->at += in->finished ? n : in->scanned + 1 + f.skip;
 	in->scanned = 0;
-	in->in_quote = false;
-	if (line->len && line->p[line->len - 1] == '\r')
-		line->len--;
+	in->in_line = false;
 	*have = true;
 	return NULL;
 }
@@ -361,11 +457,6 @@ wire_copy_in_next(struct wire_copy_in *in, struct arena *line,
 		in->header_pending = false;
 		if (in->o->header_match)
 			break;
-	}
-	if (str_eq(raw, STR("\\."))) {
-		in->finished = true;
-		*have = false;
-		return NULL;
 	}
 	if (in->o->csv)
 		csv_fields(in->o, in->n_columns, raw, &f);

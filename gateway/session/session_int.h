@@ -137,6 +137,13 @@ struct gw_session {
 	/* What blocks keep. Portals refer to it, and are younger: when all goes
 	 * at once, they go first. */
 	struct arena *txn_arena;
+	/* The message being received; its body is in msg_arena. */
+	struct {
+		bool open; /* the header is consumed, the body is incomplete */
+		uint8_t type;
+		size_t len;
+		struct buf body;
+	} in;
 	struct buf out;
 	bool broken;      /* the connection is gone */
 	bool out_of_step; /* nothing more can be read: it ends, answered */
@@ -190,7 +197,8 @@ struct gw_session {
 /* ---- session_io.c ---- */
 enum gw_read { GW_READ_OK, GW_READ_GONE, GW_READ_IDLE, GW_READ_STOP };
 /* The next message in s->msg_arena. An *err means a protocol violation that
- * ends the session. */
+ * ends the session. After GW_READ_IDLE or GW_READ_STOP in the middle of a
+ * message, the next call continues with that message. */
 enum gw_read gw_session_read(struct gw_session *s, uint64_t deadline_us,
     uint8_t *type, struct str *body, struct err **e);
 /* The packet without type that opens a connection. */

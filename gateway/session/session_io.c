@@ -30,26 +30,38 @@ peek(struct gw_session *s, size_t need, uint64_t deadline_us, struct str *data)
 	return status(s, stream_peek(s->stream, need, deadline_us, data));
 }
 
-/* n bytes into the message arena, memory growing only as they come. */
-static enum gw_read
-take(struct gw_session *s, size_t n, uint64_t deadline_us, struct str *out)
+/* Begins a body of n bytes in the message arena. */
+static void
+begin_body(struct gw_session *s, uint8_t type, size_t n)
 {
-	struct buf b;
-
-	buf_init(&b, s->msg_arena);
+	s->in.open = true;
+	s->in.type = type;
+	s->in.len = n;
+	buf_init(&s->in.body, s->msg_arena);
 	if (n <= STEP)
-		buf_reserve(&b, n + 1);
-	while (b.len < n) {
-		size_t k = n - b.len < STEP ? n - b.len : STEP;
+		buf_reserve(&s->in.body, n + 1);
+}
+
+/* Reads the rest of the body; memory grows only as bytes arrive. If a cancel or
+ * the deadline interrupts it, the next call continues at the same byte. */
+static enum gw_read
+take_body(struct gw_session *s, uint64_t deadline_us, struct str *out)
+{
+	struct buf *b = &s->in.body;
+
+	ASSERT(s->in.open);
+	while (b->len < s->in.len) {
+		size_t left = s->in.len - b->len, k = left < STEP ? left : STEP;
 		struct str data;
 		enum gw_read r = peek(s, k, deadline_us, &data);
 
 		if (r != GW_READ_OK)
 			return r;
-		buf_put(&b, data.p, k);
+		buf_put(b, data.p, k);
 		stream_consume(s->stream, k);
 	}
-	*out = buf_view(&b);
+	s->in.open = false;
+	*out = buf_view(b);
 	return GW_READ_OK;
 }
 
@@ -66,6 +78,7 @@ gw_session_sync_next(struct gw_session *s, bool *yes)
 {
 	uint8_t type = WIRE_CLOSE;
 
+	ASSERT(!s->in.open);
 	*yes = false;
 	for (size_t at = 0; type == WIRE_CLOSE && at < LOOK_MAX;) {
 		struct str data;
@@ -74,9 +87,13 @@ gw_session_sync_next(struct gw_session *s, bool *yes)
 		if (r == GW_READ_GONE)
 			return ERR(s->msg_arena, ERRCODE_CONNECTION_FAILURE,
 			    "unexpected EOF on client connection");
-		if (r != GW_READ_OK)
+		if (r != GW_READ_OK) {
+			/* The cancel ends this statement and no later one. */
+			if (!gw_worker_stopping(s->w))
+				fiber_uncancel(s->fiber);
 			return ERR(s->msg_arena, ERRCODE_QUERY_CANCELED,
 			    "canceling statement due to user request");
+		}
 		type = (uint8_t)data.p[at];
 		at += 1 + (size_t)be32(data.p + at + 1);
 	}
@@ -103,7 +120,8 @@ gw_session_read_packet(struct gw_session *s, uint64_t deadline_us,
 		return GW_READ_OK;
 	}
 	stream_consume(s->stream, 4);
-	return take(s, len - 4, deadline_us, body);
+	begin_body(s, 0, len - 4);
+	return take_body(s, deadline_us, body);
 }
 
 enum gw_read
@@ -115,6 +133,10 @@ gw_session_read(struct gw_session *s, uint64_t deadline_us, uint8_t *type,
 	uint32_t len, max;
 
 	*e = NULL;
+	if (s->in.open) {
+		*type = s->in.type;
+		return take_body(s, deadline_us, body);
+	}
 	arena_reset(s->msg_arena);
 	r = peek(s, 5, deadline_us, &data);
 	if (r != GW_READ_OK)
@@ -131,9 +153,8 @@ gw_session_read(struct gw_session *s, uint64_t deadline_us, uint8_t *type,
 	if (*e)
 		return GW_READ_OK;
 	stream_consume(s->stream, 5);
-	/* Once a message has begun it must come whole: a client that stalls
-	 * inside one holds only its own session. */
-	return take(s, len - 4, WORLD_FOREVER, body);
+	begin_body(s, *type, len - 4);
+	return take_body(s, deadline_us, body);
 }
 
 static void

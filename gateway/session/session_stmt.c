@@ -157,9 +157,10 @@ sleep_for(void *arg, double seconds)
 	/* A statement ends long before a billion seconds. */
 	if (seconds > 0)
 		until += (uint64_t)((seconds < 1e9 ? seconds : 1e9) * 1e6);
-	if (until > s->stmt->deadline_us)
-		until = s->stmt->deadline_us;
+	if (until > s->stmt->end_us)
+		until = s->stmt->end_us;
 	fiber_sleep(s->world, until);
+	gw_stmt_progress(s->stmt);
 	return gw_stmt_check(s->stmt, s->msg_arena);
 }
 

@@ -506,6 +506,8 @@ gw_overlay_write(struct sql_source *s, struct arena *a, struct sql_write *w,
 	enum gw_applied applied;
 	bool tied = is_tied(w, n);
 
+	/* The time spent computing these rows was no wait on a node. */
+	gw_stmt_progress(os->src.stmt);
 	if (os->rules.applied == GW_BATCH_BY_BATCH && is_whole(w, n))
 		os->rules.applied = GW_AT_ITS_END;
 	applied = os->rules.applied;

@@ -102,7 +102,7 @@ late_error(const struct gw_stmt *s, struct arena *a)
 		return ERR(a, ERRCODE_QUERY_CANCELED,
 		    "canceling statement due to statement timeout");
 	return ERR(a, ERRCODE_QUERY_CANCELED,
-	    "canceling statement: it did not get ahead for %u seconds",
+	    "canceling statement: it made no progress for %u seconds",
 	    (unsigned)(us / 1000000));
 }
 
@@ -125,6 +125,7 @@ gw_stmt_breathe(struct gw_stmt *s, struct arena *a)
 		fiber_yield(w);
 		s->yield_us = world_mono_us(w) + TURN_US;
 	}
+	gw_stmt_progress(s);
 	return gw_stmt_check(s, a);
 }
 

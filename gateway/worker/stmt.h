@@ -97,8 +97,8 @@ struct err *gw_stmt_settle(struct gw_stmt *s, struct arena *a);
 
 /* 57014 once it was cancelled or its deadline has passed, else NULL. */
 struct err *gw_stmt_check(struct gw_stmt *s, struct arena *a);
-/* The same, for long loops: also lets the worker's other fibers and sockets
- * have a turn when it is time. */
+/* For long computations, which count as progress: 57014 only after a cancel or
+ * statement_timeout. It may yield to the worker's other fibers. */
 struct err *gw_stmt_breathe(struct gw_stmt *s, struct arena *a);
 bool gw_stmt_cancelled(const struct gw_stmt *s);
 /* 57P03 saying why the group or node could not be reached in time; 57014 when

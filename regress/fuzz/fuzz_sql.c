@@ -2,6 +2,8 @@
  * names and types against a fixed database, and a plan. What parses has texts
  * and positions inside what was given, and its expressions parse to themselves;
  * what binds says of which types its parameters and results are. */
+#include "base/coro.h"
+#include "base/fiber.h"
 #include "sql/parse/parse.h"
 #include "sql/t/fixture.h"
 
@@ -126,11 +128,46 @@ check_stmt(struct arena *a, const struct sql_stmt *s, struct str text)
 		round_trip(a, s->u.select->targets.items[i].expr);
 }
 
-int
-LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+/* ---- deep texts ---- */
+
+#define REPEAT_MARK  '\001'
+#define REPEATS      20000u
+#define REPEATED_MAX 24u
+
+/* A short piece between two marks stands for many copies of itself. Mutations
+ * of small inputs thus reach deep trees, on error paths too. */
+static struct str
+expand(struct arena *a, struct str text)
+{
+	struct str rest = text;
+	struct buf b;
+
+	buf_init(&b, a);
+	for (int pieces = 0; pieces < 2 && rest.len; pieces++) {
+		const char *end = rest.p + rest.len, *close = NULL;
+		const char *open = memchr(rest.p, REPEAT_MARK, rest.len);
+
+		if (open)
+			close = memchr(
+			    open + 1, REPEAT_MARK, (size_t)(end - open - 1));
+		if (!close || (size_t)(close - open) > REPEATED_MAX)
+			break;
+		buf_put(&b, rest.p, (size_t)(open - rest.p));
+		for (unsigned i = 0; i < REPEATS; i++)
+			buf_put(&b, open + 1, (size_t)(close - open - 1));
+		rest = str_of(close + 1, (size_t)(end - close - 1));
+	}
+	if (rest.p == text.p)
+		return text;
+	buf_str(&b, rest);
+	return buf_view(&b);
+}
+
+static void
+run_input(void *arg)
 {
 	struct arena *a = arena_new(NULL, "fuzz");
-	struct str text = str_of(data, size);
+	struct str text = expand(a, *(const struct str *)arg);
 	struct sql_stmt *s;
 	struct err *e;
 	size_t n;
@@ -141,5 +178,19 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	for (size_t i = 0; !e && i < n; i++)
 		check_stmt(a, &s[i], text);
 	arena_free(a);
+}
+
+/* Every input runs on a stack as small as that of a session. */
+int
+LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	static struct coro session;
+	struct str text = str_of(data, size);
+
+	if (!session.low)
+		coro_init(&session, coro_stack_map(FIBER_STACK_GATEWAY),
+		    FIBER_STACK_GATEWAY);
+	coro_set(&session, run_input, &text);
+	coro_enter(&session);
 	return 0;
 }

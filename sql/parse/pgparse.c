@@ -11,6 +11,7 @@
  * task on a list of our own, so that a tree as deep as the limit takes no more
  * C stack (a gateway's fibers have little) than a flat one. */
 #include "sql/parse/pgparse.h"
+#include "base/stack.h"
 #include "sql/parse/lex.h"
 #include "sql/parse/parse.h"
 #include "sql/sql.h"
@@ -222,19 +223,88 @@ convert_all(struct conv *c, const List *raw, struct sql_stmt **stmts, size_t *n)
 	return NULL;
 }
 
+/* ---- the library's stack ----
+ *
+ * Some grammar actions and error reports walk a subtree by recursion, without a
+ * limit. The library therefore runs on a stack that is sized for the deepest
+ * tree that the text could yield. */
+
+/* Several times what the library's recursive functions take for one level. */
+#define LEVEL_BYTES 256u
+/* The grammar's own stack limits nesting in parentheses to this depth. */
+#define GRAMMAR_DEPTH 10000u
+/* A text of up to this many bytes is parsed on the caller's stack. */
+#define SHALLOW_TEXT 256u
+
+/* An upper bound for the depth of the raw tree. Each level of a chain takes an
+ * operator or a keyword. The count includes those in strings and comments, so
+ * it does not depend on reading the text as the library does. */
+static size_t
+depth_bound(struct str sql)
+{
+	size_t levels = sql.len < GRAMMAR_DEPTH ? sql.len : GRAMMAR_DEPTH;
+	bool in_word = false;
+
+	for (size_t i = 0; i < sql.len; i++) {
+		char c = sql.p[i];
+		bool letter = (c | 0x20) >= 'a' && (c | 0x20) <= 'z';
+
+		if (letter)
+			levels += !in_word;
+		else if (c > ')' ? c != ',' && (c < '0' || c > '9')
+				 : c > ' ' && c < '\'')
+			levels++;
+		in_word = letter;
+	}
+	return levels;
+}
+
+struct raw_call {
+	const char *sql;
+	PgQueryInternalParsetreeAndError result;
+};
+
+static void
+call_library(void *arg)
+{
+	struct raw_call *call = arg;
+
+	call->result = pg_query_raw_parse(call->sql);
+}
+
+/* Returns false if there is no memory for the stack. */
+static bool
+parse_raw(const char *sql, PgQueryInternalParsetreeAndError *out)
+{
+	struct raw_call call = {.sql = sql};
+	struct str text = str_c(sql);
+	bool ran = true;
+
+	if (text.len <= SHALLOW_TEXT)
+		call_library(&call);
+	else
+		ran = stack_call(
+		    STACK_KEPT_BYTES / 16 + LEVEL_BYTES * depth_bound(text),
+		    call_library, &call);
+	*out = call.result;
+	return ran;
+}
+
 struct err *
 sql_pg_parse(struct arena *a, struct sql_pg_input *in, struct sql_stmt **stmts,
     size_t *n)
 {
 	struct conv c = {.arena = a, .in = in};
 	MemoryContext ctx = pg_query_enter_memory_context();
-	PgQueryInternalParsetreeAndError r = pg_query_raw_parse(in->sql);
+	PgQueryInternalParsetreeAndError r;
 	struct err *e;
 
 	*stmts = NULL;
 	*n = 0;
 	c.scratch = arena_new(a, "parse");
-	if (r.error) {
+	if (!parse_raw(in->sql, &r)) {
+		e = ERR(a, TOO_COMPLEX, "stack depth limit exceeded");
+	} else if (r.error) {
 		e = syntax_error(a, in, r.error);
 		pg_query_free_error(r.error);
 	} else {

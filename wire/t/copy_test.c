@@ -82,6 +82,53 @@ csv_format_reads_quotes_and_newlines_however_cut(void)
 }
 
 static void
+check_refused(bool csv, struct str text, const char *message)
+{
+	for (size_t step = 1; step <= text.len; step++) {
+		struct arena *a = arena_new(NULL, "test");
+		struct wire_copy_opts o;
+		struct err *e;
+
+		wire_copy_defaults(&o, csv);
+		rows(a, &o, text, step, &e);
+		CHECK(err_is(e, ERRCODE_BAD_COPY_FILE_FORMAT));
+		CHECK_STR(e ? e->message : "", message);
+		arena_free(a);
+	}
+}
+
+static void
+lines_end_with_lf_cr_or_both(void)
+{
+	check_rows(false, STR("1\ta\r2\tb\r"), "1|a;2|b;");
+	check_rows(false, STR("1\ta\r2\tb"), "1|a;2|b;");
+	check_rows(false, STR("1\ta\r\\.\r3\tc\r"), "1|a;");
+	check_rows(false, STR("1\ta\r\n\\.\r\n3\tc"), "1|a;");
+	check_rows(false, STR("1\ta\\\r\n2\tb\n"), "1|a\r;2|b;");
+	check_rows(true, STR("1,a\r2,\"b\r\nc\"\r"), "1|a;2|b\r\nc;");
+	check_rows(true, STR("1,\"a\r\"\n\\.x,b\n"), "1|a\r;\\.x|b;");
+}
+
+static void
+mixed_line_ends_are_refused(void)
+{
+	const char *cr = "literal carriage return found in data";
+	const char *lf = "literal newline found in data";
+
+	check_refused(false, STR("1\ta\n2\tb\r\n"), cr);
+	check_refused(false, STR("1\ta\r\n2\tb\r3\tc\r\n"), cr);
+	check_refused(false, STR("1\ta\r\n2\tb\n"), lf);
+	check_refused(false, STR("1\ta\r2\tb\r\n"), lf);
+	check_refused(
+	    true, STR("1,a\n2,b\r"), "unquoted carriage return found in data");
+	check_refused(
+	    true, STR("1,a\r2,b\n"), "unquoted newline found in data");
+	check_refused(false, STR("1\ta\r\\.\n"),
+	    "end-of-copy marker does not match previous newline style");
+	check_refused(false, STR("1\ta\\.b\n"), "end-of-copy marker corrupt");
+}
+
+static void
 csv_with_an_open_quote_is_refused(void)
 {
 	struct arena *a = arena_new(NULL, "test");
@@ -125,5 +172,7 @@ CU_MAIN("wire/copy",
 	text_format_reads_escapes_and_nulls_however_cut},
     {"csv_format_reads_quotes_and_newlines_however_cut",
 	csv_format_reads_quotes_and_newlines_however_cut},
+    {"lines_end_with_lf_cr_or_both", lines_end_with_lf_cr_or_both},
+    {"mixed_line_ends_are_refused", mixed_line_ends_are_refused},
     {"csv_with_an_open_quote_is_refused", csv_with_an_open_quote_is_refused},
     {"what_is_written_reads_back", what_is_written_reads_back})

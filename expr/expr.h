@@ -73,6 +73,8 @@ struct ex_ctx {
 	/* The call being run, for set-returning functions and those with
 	 * `wants_call`. */
 	const struct expr *call;
+	/* The executor that runs subqueries; NULL where none may run. */
+	void *executor;
 };
 
 /* A call whose work may grow with the square of its arguments asks now and

@@ -34,6 +34,23 @@ enum sql_from_kind {
 
 enum sql_join { SQL_JOIN_INNER, SQL_JOIN_LEFT, SQL_JOIN_RIGHT, SQL_JOIN_FULL };
 
+/* A column definition list: f() AS (name type, ...). */
+struct sql_field_def {
+	const char *name;
+	const struct sql_typename *type;
+	int position;
+};
+
+struct sql_field_defs {
+	struct sql_field_def *items;
+	uint32_t n;
+};
+
+struct sql_from_call {
+	struct sql_expr *call; /* or any expression with the syntax of one */
+	struct sql_field_defs defs;
+};
+
 struct sql_from {
 	enum sql_from_kind kind;
 	int position;
@@ -46,7 +63,10 @@ struct sql_from {
 		} table;
 		struct sql_select *subquery;
 		struct {
-			struct sql_expr *call; /* or a value function */
+			struct sql_from_call *calls; /* several in ROWS FROM */
+			uint32_t n_calls;
+			bool rows_from;
+			struct sql_field_defs defs; /* after the alias */
 			bool ordinality;
 		} function;
 		struct {
@@ -62,16 +82,38 @@ struct sql_from {
 	} u;
 };
 
+/* SEARCH DEPTH FIRST or BREADTH FIRST BY columns SET sequence. */
+struct sql_search {
+	const char **columns;
+	uint32_t n_columns;
+	bool breadth_first;
+	const char *sequence;
+	int position;
+};
+
+/* CYCLE columns SET mark TO value DEFAULT otherwise USING path. */
+struct sql_cycle {
+	const char **columns;
+	uint32_t n_columns;
+	const char *mark, *path;
+	struct sql_expr *value, *otherwise;
+	int position;
+};
+
 struct sql_cte {
 	const char *name;
 	int position;
 	const char **columns;
 	uint32_t n_columns;
 	struct sql_stmt *query; /* SELECT, INSERT, UPDATE or DELETE */
+	bool materialized;
+	struct sql_search *search; /* or NULL */
+	struct sql_cycle *cycle;   /* or NULL */
 };
 
 struct sql_with {
 	bool recursive;
+	int position;
 	struct sql_cte *items;
 	uint32_t n;
 };

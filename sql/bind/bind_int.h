@@ -10,6 +10,7 @@
 #define SQL_BIND_BIND_INT_H
 
 #include "expr/func.h"
+#include "sql/bind/from.h"
 #include "sql/sql.h"
 
 /* How deep queries may stand in each other: each level takes stack. */
@@ -21,61 +22,6 @@
 #define SQL_AGG_COL 0x40000000u
 
 struct sql_query;
-
-enum sql_rel_kind {
-	SQL_REL_TABLE,
-	SQL_REL_VIRTUAL,
-	SQL_REL_QUERY,
-	SQL_REL_SERIES /* generate_series() */
-};
-
-struct sql_rel_col {
-	const char *name;
-	uint32_t type;
-	int32_t typmod;
-	uint32_t id;  /* column id, in tables */
-	uint32_t pos; /* 1 + position in the base row; 0 = not asked for */
-	bool merged;  /* USING: only visible with the relation's name */
-	bool mixed;   /* open table: values of several types, read as text */
-};
-
-struct sql_rel {
-	enum sql_rel_kind kind;
-	const char *name;   /* what it is called here */
-	const char *schema; /* may qualify the name; NULL when aliased */
-	bool aliased;
-	const struct cl_table *table;
-	const struct sql_virtual *virtual;
-	struct sql_query *query;
-	struct expr *series[3]; /* start, stop, step or NULL */
-	uint32_t n_cols;
-	struct sql_rel_col *cols;
-	uint32_t n_used; /* columns asked for, in order of asking */
-	uint32_t *used;  /* their indexes in cols */
-	uint32_t used_cap;
-	bool cte; /* a query by a name that WITH gave it, or part of one */
-	/* FOR UPDATE and its like: the row's key and stamp are at lock_pos of
-	 * the base row, and after it. */
-	enum sql_row_lock lock;
-	enum sql_row_wait lock_wait;
-	uint32_t lock_pos;
-};
-
-/* A column of JOIN ... USING: one name for two. */
-struct sql_merged {
-	const char *name;
-	struct expr *expr;
-};
-
-enum sql_join_kind { SQL_FROM_REL, SQL_FROM_INNER, SQL_FROM_LEFT };
-
-/* The tree of joins. */
-struct sql_join_node {
-	enum sql_join_kind kind;
-	struct sql_rel *rel;
-	struct sql_join_node *left, *right;
-	struct expr *on; /* over the base row; NULL: none */
-};
 
 struct sql_agg_call {
 	const struct ex_agg *agg;
@@ -101,19 +47,12 @@ struct sql_sort_key {
 	int position;
 };
 
-/* A query inside an expression that does not depend on the row: it runs once,
- * when the statement starts, and its value becomes parameter `param`. */
-enum sql_sub_kind { SQL_SUB_SCALAR, SQL_SUB_EXISTS, SQL_SUB_IN };
-struct sql_sub {
-	enum sql_sub_kind kind;
-	struct sql_query *query;
-	uint32_t param;
-};
-
 struct sql_query {
 	enum sql_select_kind kind; /* PLAIN, VALUES, UNION */
 	uint32_t n_rels;
 	struct sql_rel **rels;
+	struct sql_items items;
+	struct sql_setop *setop;
 	struct sql_join_node *from; /* NULL: one row without columns */
 	uint32_t width;             /* of the base row */
 	struct expr *where;
@@ -183,6 +122,7 @@ struct sql_plan {
 	uint32_t n_params;
 	uint32_t n_subs; /* their parameters follow the client's */
 	struct sql_sub *subs;
+	struct sql_nested nested;
 	bool explain;
 	bool analyze;
 	bool costs;
@@ -195,19 +135,13 @@ struct sql_param {
 	uint32_t type; /* 0: not known yet */
 };
 
-/* WITH: the queries that a name in FROM may mean, innermost first. */
-struct sql_ctes {
-	const struct sql_ctes *up;
-	const struct sql_cte *items;
-	uint32_t n; /* of a list being defined: those before this one */
-};
-
 struct sql_bind {
 	struct arena *arena;
 	const struct sql_env *env;
 	uint32_t n_params;
 	struct sql_param *params;
 	int query_depth;
+	struct sql_nesting nest;
 	const struct sql_ctes *ctes;
 	bool keep_unknown; /* of the next query bound: a branch of UNION */
 	uint32_t n_subs, subs_cap;
@@ -215,14 +149,6 @@ struct sql_bind {
 	uint32_t n_new, new_cap;
 	struct sql_new_column *new_columns;
 	const char *locks; /* "FOR UPDATE": the first that is about a table */
-};
-
-struct sql_scope {
-	struct sql_scope *outer;
-	struct sql_query *query; /* whose rels are seen */
-	uint32_t n_merged;
-	struct sql_merged *merged;
-	uint32_t first; /* rels before this one are not seen (JOIN ... ON) */
 };
 
 /* Where an expression stands. */

@@ -162,6 +162,11 @@ sql_with_open(struct sql_bind *b, const struct sql_with *with)
 	if (with->recursive)
 		return sql_unsupported_at(b->arena, with->items[0].position,
 		    "recursive WITH queries");
+	for (uint32_t i = 0; i < with->n; i++)
+		if (with->items[i].query->kind != SQL_STMT_SELECT)
+			return sql_unsupported_at(b->arena,
+			    with->items[i].position,
+			    "data-modifying statements in WITH");
 	c = NEW(b->arena, struct sql_ctes);
 	*c = (struct sql_ctes){b->ctes, with->items, with->n};
 	b->ctes = c;
@@ -236,7 +241,7 @@ static struct err *
 bind_series(struct sql_bind *b, struct sql_scope *s, const struct sql_from *f,
     struct sql_join_node **out)
 {
-	const struct sql_expr *call = f->u.function.call;
+	const struct sql_expr *call = f->u.function.calls[0].call;
 	struct sql_ectx c = {.b = b,
 	    .clause = "functions in FROM",
 	    .no_columns = "references to other tables in functions in FROM "
@@ -245,6 +250,9 @@ bind_series(struct sql_bind *b, struct sql_scope *s, const struct sql_from *f,
 	struct sql_rel *r = NEW(b->arena, struct sql_rel);
 	struct expr *args[3];
 
+	if (f->u.function.rows_from || f->u.function.defs.n)
+		return sql_unsupported_at(b->arena, f->position,
+		    "ROWS FROM and column definition lists");
 	if (f->u.function.ordinality)
 		return sql_unsupported_at(
 		    b->arena, f->position, "WITH ORDINALITY clauses");

@@ -119,6 +119,8 @@ find_bare(struct sql_ectx *c, const struct sql_scope *s, const char *name,
 			return ambiguous(c->b->arena, name, position);
 		*out = sql_rel_expr(c->b, q, r, col, position);
 	}
+	for (const struct sql_scope *o = s->outer; o; o = o->outer)
+		open = open && !sql_scope_has(o, name);
 	if (!*out && open)
 		*out = unseen(c->b->arena, position);
 	return NULL;

@@ -47,8 +47,12 @@ struct sql_exec {
 	uint32_t ahead; /* levels of sql_cascade_ahead */
 	uint64_t asked; /* see sql_ask */
 	uint32_t ticks;
-	bool explain;           /* plan only: subqueries do not run */
-	struct sql_node *nodes; /* all, newest first, for closing */
+	bool explain;            /* plan only: subqueries do not run */
+	struct sql_exec *parent; /* of a nested run (nested.h) */
+	const struct sql_boundary
+	    *boundary;             /* whose slots this run has fixed */
+	struct sql_states *states; /* of subqueries and WITH queries */
+	struct sql_node *nodes;    /* all, newest first, for closing */
 };
 
 /* A line of EXPLAIN under a node: "Filter: (a > 1)". */
@@ -64,6 +68,10 @@ struct sql_node {
 	struct sql_exec *x;
 	struct arena *scratch; /* of the row returned last */
 	struct sql_node *left, *right;
+	/* For EXPLAIN: further children, chained by `sibling`. */
+	struct sql_node *more, *sibling;
+	uint64_t loops, round_trips;
+	bool sorted; /* the base rows come in the order of ORDER BY */
 	struct sql_node *older; /* in x->nodes */
 	const char *title;
 	struct sql_prop *props;

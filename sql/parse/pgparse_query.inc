@@ -65,20 +65,43 @@ from_join(struct conv *c, const JoinExpr *j, struct sql_from *f)
 	alias(c, j->alias, &f->alias);
 }
 
+static struct sql_field_defs
+field_defs(struct conv *c, const List *list)
+{
+	struct sql_field_defs defs = {
+	    NEW_N(c->arena, struct sql_field_def, (size_t)list_length(list)), 0};
+	const ListCell *lc;
+
+	foreach (lc, list) {
+		const ColumnDef *d = lfirst_node(ColumnDef, lc);
+
+		defs.items[defs.n++] = (struct sql_field_def){dup(c, d->colname),
+		    type_of(c, d->typeName), at(c, d->location)};
+	}
+	return defs;
+}
+
 static void
 from_function(struct conv *c, const RangeFunction *r, struct sql_from *f)
 {
-	const List *one = linitial_node(List, r->functions);
+	const ListCell *lc;
 
 	f->kind = SQL_FROM_FUNCTION;
 	f->lateral = r->lateral;
 	f->u.function.ordinality = r->ordinality;
-	defer_expr(c, linitial(one), &f->u.function.call);
+	f->u.function.rows_from = r->is_rowsfrom;
+	f->u.function.defs = field_defs(c, r->coldeflist);
+	f->u.function.calls = NEW_N(
+	    c->arena, struct sql_from_call, (size_t)list_length(r->functions));
+	foreach (lc, r->functions) {
+		const List *pair = lfirst_node(List, lc);
+		struct sql_from_call *call =
+		    &f->u.function.calls[f->u.function.n_calls++];
+
+		defer_expr(c, linitial(pair), &call->call);
+		call->defs = field_defs(c, lsecond(pair));
+	}
 	alias(c, r->alias, &f->alias);
-	if (r->is_rowsfrom)
-		refuse(c, -1, "ROWS FROM");
-	if (r->coldeflist || lsecond(one))
-		refuse(c, -1, "column definition lists of functions");
 }
 
 static void
@@ -122,6 +145,32 @@ convert_from(struct conv *c, const Node *n, struct sql_from **out)
 	}
 }
 
+static struct sql_search *
+cte_search(struct conv *c, const CTESearchClause *x)
+{
+	struct sql_search *s = NEW(c->arena, struct sql_search);
+
+	s->columns = strings(c, x->search_col_list, &s->n_columns);
+	s->breadth_first = x->search_breadth_first;
+	s->sequence = dup(c, x->search_seq_column);
+	s->position = at(c, x->location);
+	return s;
+}
+
+static struct sql_cycle *
+cte_cycle(struct conv *c, const CTECycleClause *x)
+{
+	struct sql_cycle *s = NEW(c->arena, struct sql_cycle);
+
+	s->columns = strings(c, x->cycle_col_list, &s->n_columns);
+	s->mark = dup(c, x->cycle_mark_column);
+	s->path = dup(c, x->cycle_path_column);
+	defer_expr(c, x->cycle_mark_value, &s->value);
+	defer_expr(c, x->cycle_mark_default, &s->otherwise);
+	s->position = at(c, x->location);
+	return s;
+}
+
 static void
 cte(struct conv *c, const CommonTableExpr *x, struct sql_cte *out)
 {
@@ -130,9 +179,10 @@ cte(struct conv *c, const CommonTableExpr *x, struct sql_cte *out)
 	out->columns = strings(c, x->aliascolnames, &out->n_columns);
 	out->query = NEW(c->arena, struct sql_stmt);
 	if (x->search_clause)
-		refuse(c, x->search_clause->location, "SEARCH in WITH");
+		out->search = cte_search(c, x->search_clause);
 	if (x->cycle_clause)
-		refuse(c, x->cycle_clause->location, "CYCLE in WITH");
+		out->cycle = cte_cycle(c, x->cycle_clause);
+	out->materialized = x->ctematerialized == CTEMaterializeAlways;
 	defer(c, TASK_STMT, x->ctequery, out->query);
 }
 
@@ -146,6 +196,7 @@ with(struct conv *c, const WithClause *w)
 		return NULL;
 	out = NEW(c->arena, struct sql_with);
 	out->recursive = w->recursive;
+	out->position = at(c, w->location);
 	out->items =
 	    NEW_N(c->arena, struct sql_cte, (size_t)list_length(w->ctes));
 	foreach (lc, w->ctes)

@@ -32,6 +32,8 @@ struct sql_env {
 	size_t row_max;    /* row_size_max */
 	bool no_params;    /* a simple query: $1 does not exist */
 	size_t memory_max; /* of one statement's sorts and groups; 0: 256 MiB */
+	size_t work_mem;   /* of one sort or store before it spills; 0: 4 MiB */
+	const struct spill *spill; /* temporary files; NULL: none */
 	size_t batch_bytes; /* rows that are inserted together; 0: 8 MiB */
 	bool no_pushdown;   /* nodes evaluate no filter, aggregate or top-k */
 	void (*notice)(void *arg, struct err *e); /* WARNING, NOTICE */

@@ -1,4 +1,6 @@
 /* Aggregates: state machines over values, with PostgreSQL's result types. */
+#include "expr/agg/agg.h"
+
 #include "expr/datetime/interval_int.h"
 #include "expr/func_int.h"
 #include "expr/numeric/numeric.h"

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "expr/agg/agg.h"
 #include "regress/lib/cu.h"
 
 /* The aggregate over the values, "type:text" with NULL at the end. */

@@ -212,6 +212,8 @@ gw_session_env(struct gw_session *s, const struct cl_catalog *c,
 	env->ex = ex;
 	env->row_max = s->w->conf->row_size_max;
 	env->batch_bytes = batch_bytes(s->w->conf);
+	env->work_mem = gw_settings_derived(s->settings)->work_mem;
+	env->spill = &s->w->conf->spill;
 	env->notice = gw_session_notice;
 	env->notice_arg = s;
 }

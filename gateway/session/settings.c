@@ -152,6 +152,7 @@ derive(struct gw_settings *s)
 	d->validate_writes = now(s, "skaidb.validate_writes");
 	d->transaction_bytes = bytes(s, "transaction_size_limit");
 	d->statement_bytes = bytes(s, "statement_size_limit");
+	d->work_mem = bytes(s, "work_mem");
 	d->statement_atomicity = on(s, "skaidb.statement_atomicity");
 }
 

@@ -32,6 +32,7 @@ struct gw_derived {
 	const char *validate_writes; /* "off", "plain", "on" */
 	size_t transaction_bytes;    /* transaction_size_limit */
 	size_t statement_bytes;      /* statement_size_limit */
+	size_t work_mem;
 	bool statement_atomicity;
 };
 

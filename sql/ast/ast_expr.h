@@ -54,6 +54,7 @@ enum sql_sort_nulls {
 struct sql_order {
 	struct sql_expr *expr;
 	bool desc;
+	const char *using_op; /* ORDER BY ... USING; NULL: none */
 	enum sql_sort_nulls nulls;
 	int position;
 };
@@ -145,7 +146,52 @@ struct sql_op {
 	const char *name;
 };
 
+enum sql_frame_unit { SQL_FRAME_RANGE, SQL_FRAME_ROWS, SQL_FRAME_GROUPS };
+enum sql_frame_bound {
+	SQL_BOUND_UNBOUNDED,
+	SQL_BOUND_CURRENT,
+	SQL_BOUND_PRECEDING, /* by an offset */
+	SQL_BOUND_FOLLOWING  /* by an offset */
+};
+enum sql_frame_exclude {
+	SQL_EXCLUDE_NONE,
+	SQL_EXCLUDE_ROW,
+	SQL_EXCLUDE_GROUP,
+	SQL_EXCLUDE_TIES
+};
+
+struct sql_frame {
+	enum sql_frame_unit unit;
+	enum sql_frame_bound bounds[2]; /* start, end */
+	enum sql_frame_exclude exclude;
+};
+
+/* An OVER clause, or an entry of a WINDOW clause. */
+struct sql_window {
+	const char *name; /* OVER name, or WINDOW name AS; else NULL */
+	const char *base; /* the window that it copies, or NULL */
+	struct sql_exprs partition;
+	struct sql_orders order;
+	bool has_frame; /* else `frame` is the default */
+	struct sql_frame frame;
+	struct sql_expr *offsets[2]; /* of the frame's start and end, or NULL */
+	int position;
+};
+
+/* Syntax that is parsed as a call. The last four occur only in GROUP BY. */
+enum sql_call_form {
+	SQL_CALL_FUNCTION,
+	SQL_CALL_GROUPING,
+	SQL_CALL_ROLLUP,
+	SQL_CALL_CUBE,
+	SQL_CALL_SETS,
+	SQL_CALL_EMPTY_SET
+};
+
 struct sql_call {
+	enum sql_call_form form;
+	const struct sql_window *over; /* or NULL */
+	bool within_group;             /* `order` is that of WITHIN GROUP */
 	struct sql_name name;
 	bool star; /* count(*) */
 	bool distinct;
@@ -162,6 +208,7 @@ struct sql_expr {
 	union {
 		bool boolean;
 		bool negated;
+		bool implicit_row; /* (a, b) without the word ROW */
 		int64_t integer;
 		const char *text;
 		uint32_t param;
@@ -194,6 +241,9 @@ struct sql_expr {
 /* Same tree, positions apart. NULL equals only NULL. Expressions with queries
  * in them are never equal to any but themselves. */
 bool sql_expr_equal(const struct sql_expr *x, const struct sql_expr *y);
+
+/* Whether two window definitions are the same, their own names apart. */
+bool sql_window_equal(const struct sql_window *x, const struct sql_window *y);
 
 /* Where the whole expression starts, for errors about all of it (an operator's
  * own position is that of the operator); 0 if unknown. */

@@ -156,6 +156,8 @@ struct sql_select {
 	struct sql_exprs group;
 	bool group_distinct;
 	struct sql_expr *having;
+	struct sql_window *windows;
+	uint32_t n_windows;
 
 	struct sql_exprs *values; /* rows */
 	uint32_t n_values;

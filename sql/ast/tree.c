@@ -52,21 +52,59 @@ static bool equal(
     const struct sql_expr *x, const struct sql_expr *y, int depth);
 
 static bool
+orders_equal(const struct sql_orders *x, const struct sql_orders *y, int depth)
+{
+	if (x->n != y->n)
+		return false;
+	for (uint32_t i = 0; i < x->n; i++) {
+		const struct sql_order *p = &x->items[i];
+		const struct sql_order *q = &y->items[i];
+
+		if (p->desc != q->desc || p->nulls != q->nulls ||
+		    !text_equal(p->using_op, q->using_op) ||
+		    !equal(p->expr, q->expr, depth + 1))
+			return false;
+	}
+	return true;
+}
+
+static bool
+window_equal(const struct sql_window *x, const struct sql_window *y, int depth)
+{
+	if (!text_equal(x->base, y->base) || x->partition.n != y->partition.n ||
+	    x->has_frame != y->has_frame || x->frame.unit != y->frame.unit ||
+	    x->frame.exclude != y->frame.exclude)
+		return false;
+	for (int i = 0; i < 2; i++)
+		if (x->frame.bounds[i] != y->frame.bounds[i] ||
+		    !equal(x->offsets[i], y->offsets[i], depth + 1))
+			return false;
+	for (uint32_t i = 0; i < x->partition.n; i++)
+		if (!equal(x->partition.items[i], y->partition.items[i],
+			depth + 1))
+			return false;
+	return orders_equal(&x->order, &y->order, depth);
+}
+
+bool
+sql_window_equal(const struct sql_window *x, const struct sql_window *y)
+{
+	return window_equal(x, y, 0);
+}
+
+static bool
 call_equal(const struct sql_call *x, const struct sql_call *y, int depth)
 {
 	if (!name_equal(&x->name, &y->name) || x->star != y->star ||
 	    x->distinct != y->distinct || x->variadic != y->variadic ||
-	    x->order.n != y->order.n)
+	    x->form != y->form || x->within_group != y->within_group ||
+	    !x->over != !y->over)
 		return false;
-	for (uint32_t i = 0; i < x->order.n; i++) {
-		const struct sql_order *p = &x->order.items[i];
-		const struct sql_order *q = &y->order.items[i];
-
-		if (p->desc != q->desc || p->nulls != q->nulls ||
-		    !equal(p->expr, q->expr, depth + 1))
-			return false;
-	}
-	return equal(x->filter, y->filter, depth + 1);
+	if (x->over && (!text_equal(x->over->name, y->over->name) ||
+			   !window_equal(x->over, y->over, depth)))
+		return false;
+	return orders_equal(&x->order, &y->order, depth) &&
+	       equal(x->filter, y->filter, depth + 1);
 }
 
 /* What the node itself says, arguments apart. */

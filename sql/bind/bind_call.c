@@ -1,4 +1,4 @@
-/* Calls of functions and aggregates. */
+/* Calls of functions. */
 #include "sql/bind/bind_int.h"
 
 static const uint32_t *
@@ -11,167 +11,7 @@ types_of(struct sql_bind *b, struct expr *const *args, uint32_t n)
 	return types;
 }
 
-/* ---- aggregates ---- */
-
-static bool
-same_agg(const struct sql_agg_call *x, const struct sql_agg_call *y)
-{
-	if (x->agg != y->agg || x->n_args != y->n_args ||
-	    x->distinct != y->distinct || !x->filter != !y->filter ||
-	    (x->filter && !ex_equal(x->filter, y->filter)))
-		return false;
-	for (uint32_t i = 0; i < x->n_args; i++)
-		if (!ex_equal(x->args[i], y->args[i]))
-			return false;
-	return true;
-}
-
-/* The aggregate as a column to be, equal calls sharing one. */
-static struct err *
-agg_column(
-    struct sql_ectx *c, const struct sql_agg_call *call, struct expr **out)
-{
-	struct sql_query *q = c->scope->query;
-	uint32_t k = 0;
-
-	while (k < q->n_aggs && !same_agg(&q->aggs[k], call))
-		k++;
-	if (k == SQL_COLUMNS_OUT_MAX)
-		return err_at(ERR(c->b->arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
-				  "too many aggregates in one query (limit %u)",
-				  SQL_COLUMNS_OUT_MAX),
-		    call->position);
-	if (k == q->n_aggs) {
-		q->aggs = arena_more(
-		    c->b->arena, q->aggs, k, &q->aggs_cap, sizeof *q->aggs);
-		q->aggs[q->n_aggs++] = *call;
-	}
-	q->grouped = true;
-	*out = ex_column(c->b->arena, SQL_AGG_COL + k, call->agg->ret, -1);
-	(*out)->position = call->position;
-	return NULL;
-}
-
-static bool
-find_nested(const struct expr *e, void *arg)
-{
-	int *position = arg;
-
-	if (e->node != EX_COLUMN || e->u.col < SQL_AGG_COL)
-		return false;
-	*position = e->position;
-	return true;
-}
-
-static struct err *
-agg_allowed(struct sql_ectx *c, const struct sql_expr *e,
-    struct expr *const *args, uint32_t n)
-{
-	int inner = 0;
-
-	if (!c->aggs)
-		return err_at(
-		    ERR(c->b->arena, ERRCODE_GROUPING_ERROR,
-			"aggregate functions are not allowed in %s", c->clause),
-		    e->position);
-	for (uint32_t i = 0; i < n; i++)
-		if (sql_expr_any(args[i], find_nested, &inner))
-			return err_at(
-			    ERR(c->b->arena, ERRCODE_GROUPING_ERROR,
-				"aggregate function calls cannot be nested"),
-			    inner);
-	return NULL;
-}
-
-static struct err *
-agg_filter(struct sql_ectx *c, const struct sql_expr *e, struct expr **out)
-{
-	struct sql_ectx inner = *c;
-
-	inner.aggs = false;
-	inner.clause = "FILTER";
-	TRY(sql_bind_expr(&inner, e, out));
-	return sql_coerce_bool(c->b, *out, "FILTER", out);
-}
-
-static struct err *
-agg_distinct(struct sql_ectx *c, const struct sql_agg_call *call)
-{
-	uint32_t type;
-
-	if (call->n_args == 0)
-		return err_at(ERR(c->b->arena, ERRCODE_UNDEFINED_FUNCTION,
-				  "DISTINCT specified without arguments"),
-		    call->position);
-	type = call->args[0]->type;
-	if (!sql_can_sort(type))
-		return err_at(ERR(c->b->arena, ERRCODE_UNDEFINED_FUNCTION,
-				  "could not identify an equality operator "
-				  "for type %s",
-				  ex_type_format(c->b->arena, type, -1)),
-		    call->position);
-	return NULL;
-}
-
-static struct err *
-bind_agg(struct sql_ectx *c, const struct sql_expr *e, const struct ex_agg *agg,
-    struct expr **args, uint32_t n, struct expr **out)
-{
-	const struct sql_call *call = e->u.call;
-	struct sql_agg_call a = {.agg = agg,
-	    .args = args,
-	    .n_args = n,
-	    .distinct = call->distinct,
-	    .position = e->position};
-
-	TRY(agg_allowed(c, e, args, n));
-	/* Only string_agg depends on the order of its input. */
-	if (call->order.n && agg->kind == EX_AGG_STRING_AGG)
-		return sql_unsupported_at(
-		    c->b->arena, e->position, "ORDER BY clauses of aggregates");
-	for (uint32_t i = 0; i < n; i++) {
-		uint32_t want = i == 0 ? agg->arg : EX_TEXT;
-
-		if (want == EX_ANY || want == 0)
-			TRY(sql_settle_text(c->b, args[i], &args[i]));
-		else
-			TRY(sql_coerce(
-			    c->b, args[i], want, -1, EX_IMPLICIT, &args[i]));
-	}
-	if (call->filter)
-		TRY(agg_filter(c, call->filter, &a.filter));
-	if (a.distinct)
-		TRY(agg_distinct(c, &a));
-	return agg_column(c, &a, out);
-}
-
 /* ---- functions ---- */
-
-static struct err *
-not_an_agg(struct sql_ectx *c, const struct sql_expr *e)
-{
-	const struct sql_call *call = e->u.call;
-	const char *what = call->star       ? NULL
-			   : call->distinct ? "DISTINCT"
-			   : call->order.n  ? "ORDER BY"
-			   : call->filter   ? "FILTER"
-					    : NULL;
-	struct arena *a = c->b->arena;
-
-	if (call->star)
-		return err_at(ERR(a, ERRCODE_WRONG_OBJECT_TYPE,
-				  "%s(*) specified, but %s is not an aggregate "
-				  "function",
-				  call->name.name, call->name.name),
-		    e->position);
-	if (what)
-		return err_at(ERR(a, ERRCODE_WRONG_OBJECT_TYPE,
-				  "%s specified, but %s is not an aggregate "
-				  "function",
-				  what, call->name.name),
-		    e->position);
-	return NULL;
-}
 
 static struct err *
 call_func(struct sql_bind *b, const struct ex_func *f, struct expr **args,
@@ -216,7 +56,7 @@ bind_func(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 		return sql_coerce(b, args[0], type, -1, EX_EXPLICIT, out);
 	if (r)
 		return err_at(r, e->position);
-	TRY(not_an_agg(c, e));
+	TRY(sql_check_plain_call(c, e));
 	if (f->set && !c->sets)
 		return err_at(
 		    ERR(b->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
@@ -232,8 +72,6 @@ sql_bind_call(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 {
 	const struct sql_call *call = e->u.call;
 	struct arena *a = c->b->arena;
-	const struct ex_agg *agg;
-	struct err *r;
 
 	if (is_ours(&call->name) && !call->variadic)
 		return bind_func(c, e, args, n, out);
@@ -251,12 +89,8 @@ sql_bind_call(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 		    e->position);
 	if (call->variadic)
 		return sql_unsupported_at(a, e->position, "VARIADIC arrays");
-	r = ex_find_agg(a, str_c(call->name.name), types_of(c->b, args, n), n,
-	    call->star, &agg);
-	if (r)
-		return err_at(r, e->position);
-	if (agg)
-		return bind_agg(c, e, agg, args, n, out);
+	if (sql_is_aggregate_call(e, n))
+		return sql_bind_aggregate(c, e, args, n, out);
 	return bind_func(c, e, args, n, out);
 }
 

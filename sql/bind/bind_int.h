@@ -11,6 +11,7 @@
 
 #include "expr/func.h"
 #include "sql/bind/from.h"
+#include "sql/bind/select.h"
 #include "sql/sql.h"
 
 /* How deep queries may stand in each other: each level takes stack. */
@@ -23,27 +24,11 @@
 
 struct sql_query;
 
-struct sql_agg_call {
-	const struct ex_agg *agg;
-	struct expr **args;
-	uint32_t n_args;
-	bool distinct;
-	struct expr *filter;
-	int position;
-};
-
 struct sql_out {
 	struct expr *expr; /* over the base row, or the group row */
 	const char *name;
 	uint32_t table; /* of a plain column, for RowDescription */
 	int16_t attnum;
-	int position;
-};
-
-struct sql_sort_key {
-	uint32_t out; /* index of a target */
-	bool desc;
-	bool nulls_first;
 	int position;
 };
 
@@ -59,15 +44,21 @@ struct sql_query {
 	bool grouped;
 	uint32_t n_groups;
 	struct expr **groups;
+	uint32_t n_sets; /* grouping sets; 0: one set of all groups */
+	struct sql_grouping_set *sets;
 	uint32_t n_aggs, aggs_cap;
 	struct sql_agg_call *aggs;
-	struct expr *having; /* over the group row */
-	uint32_t n_outs;     /* with those that only sort */
+	struct expr *having;         /* over the group row */
+	struct sql_windows *windows; /* NULL: no window function is called */
+	bool returns_sets; /* the select list calls a set-returning function */
+	uint32_t n_outs;   /* with those that only sort */
 	struct sql_out *outs;
 	uint32_t n_visible;
 	bool distinct;
 	uint32_t n_sort;
 	struct sql_sort_key *sort;
+	uint32_t n_distinct_on;      /* leading sort keys of DISTINCT ON */
+	uint32_t n_ties;             /* leading sort keys of WITH TIES */
 	struct expr *limit, *offset; /* int8; NULL: none */
 	uint32_t n_rows;             /* VALUES */
 	struct expr ***rows;
@@ -157,7 +148,8 @@ struct sql_ectx {
 	struct sql_scope *scope; /* NULL: no columns at all */
 	const char *clause;      /* "WHERE", for messages */
 	bool aggs;               /* aggregates are allowed */
-	bool sets;               /* set-returning functions are allowed */
+	bool windows; /* if aggregates are allowed: window functions are, too */
+	bool sets;    /* set-returning functions are allowed */
 	/* Column references are errors: message and SQLSTATE, or NULL. */
 	const char *no_columns;
 	const char *no_columns_state;

@@ -111,6 +111,9 @@ sql_bind_order(
 		const struct sql_order *o = &order->items[i];
 		struct sql_sort_key *k = &q->sort[q->n_sort];
 
+		if (o->using_op)
+			return sql_unsupported_at(c->b->arena, o->position,
+			    "operators in ORDER BY USING");
 		TRY(order_item(c, q, o->expr, &k->out));
 		k->position = sql_expr_position(o->expr);
 		k->desc = o->desc;

@@ -299,3 +299,34 @@ sql_bind_select(struct sql_bind *b, struct sql_scope *outer,
 	b->ctes = saved;
 	return e;
 }
+
+/* ---- questions about a bound query ---- */
+
+static struct err *
+visit_all(struct expr **es, uint32_t n, sql_expr_visitor *fn, void *arg)
+{
+	for (uint32_t i = 0; i < n; i++)
+		if (es[i])
+			TRY(fn(&es[i], arg));
+	return NULL;
+}
+
+struct err *
+sql_visit_select(struct sql_query *q, sql_expr_visitor *fn, void *arg)
+{
+	for (uint32_t i = 0; !q->grouped && i < q->n_outs; i++)
+		TRY(fn(&q->outs[i].expr, arg));
+	TRY(visit_all(q->groups, q->n_groups, fn, arg));
+	for (uint32_t i = 0; i < q->n_aggs; i++) {
+		TRY(visit_all(q->aggs[i].args, q->aggs[i].n_args, fn, arg));
+		TRY(visit_all(&q->aggs[i].filter, 1, fn, arg));
+	}
+	return NULL;
+}
+
+bool
+sql_select_is_projection(const struct sql_query *q)
+{
+	return !q->grouped && !q->windows && !q->returns_sets &&
+	       !q->n_distinct_on;
+}

@@ -47,6 +47,7 @@ struct sql_exec {
 	uint32_t ahead; /* levels of sql_cascade_ahead */
 	uint64_t asked; /* see sql_ask */
 	uint32_t ticks;
+	struct sql_temp *temp;   /* sql_temp_of */
 	bool explain;            /* plan only: subqueries do not run */
 	struct sql_exec *parent; /* of a nested run (nested.h) */
 	const struct sql_boundary

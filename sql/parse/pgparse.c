@@ -63,6 +63,8 @@ extern void pg_query_exit_memory_context(MemoryContext ctx);
 extern void pg_query_free_error(PgQueryError *error);
 
 #include "sql/parse/pgparse_conv.inc"
+#include "sql/parse/pgparse_window.inc"
+
 #include "sql/parse/pgparse_ddl.inc"
 #include "sql/parse/pgparse_expr.inc"
 #include "sql/parse/pgparse_query.inc"

@@ -397,7 +397,7 @@ orders(struct conv *c, const List *list)
 		struct sql_order *o = &os.items[i++];
 
 		if (s->sortby_dir == SORTBY_USING)
-			refuse(c, s->location, "operators in ORDER BY USING");
+			o->using_op = name_of(c, s->useOp, s->location).name;
 		o->desc = s->sortby_dir == SORTBY_DESC;
 		o->nulls =
 		    s->sortby_nulls == SORTBY_NULLS_FIRST  ? SQL_NULLS_FIRST

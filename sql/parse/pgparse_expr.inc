@@ -184,10 +184,8 @@ call(struct conv *c, const FuncCall *f)
 	struct sql_expr *e = expr_of(c, SQL_E_CALL, f->location, f->args);
 	struct sql_call *k = NEW(c->arena, struct sql_call);
 
-	if (f->over)
-		refuse(c, f->over->location, "window functions");
-	if (f->agg_within_group)
-		refuse(c, f->location, "ordered-set aggregates");
+	k->over = over_clause(c, f->over);
+	k->within_group = f->agg_within_group;
 	k->name = name_of(c, f->funcname, f->location);
 	k->star = f->agg_star;
 	k->distinct = f->agg_distinct;
@@ -419,13 +417,6 @@ refuse_expr(struct conv *c, const Node *n)
 		refuse(
 		    c, ((const NamedArgExpr *)n)->location, "named arguments");
 		break;
-	case T_GroupingFunc:
-	case T_GroupingSet:
-		refuse(c,
-		    IsA(n, GroupingSet) ? ((const GroupingSet *)n)->location
-					: ((const GroupingFunc *)n)->location,
-		    "grouping sets");
-		break;
 	case T_XmlExpr:
 	case T_XmlSerialize:
 		refuse(c,
@@ -489,6 +480,12 @@ convert_expr(struct conv *c, const Node *n, struct sql_expr **out)
 	case T_RowExpr:
 		*out = expr_of(c, SQL_E_ROW, ((const RowExpr *)n)->location,
 		    ((const RowExpr *)n)->args);
+		(*out)->u.implicit_row =
+		    ((const RowExpr *)n)->row_format == COERCE_IMPLICIT_CAST;
+		break;
+	case T_GroupingFunc:
+	case T_GroupingSet:
+		*out = grouping(c, n);
 		break;
 	case T_CoalesceExpr:
 		*out = expr_of(c, SQL_E_COALESCE,

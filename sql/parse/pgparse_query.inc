@@ -254,9 +254,7 @@ plain_select(struct conv *c, const SelectStmt *q, struct sql_select *s)
 		s->distinct_on = exprs(c, q->distinctClause);
 	if (q->intoClause)
 		refuse(c, q->intoClause->rel->location, "SELECT INTO");
-	if (q->windowClause)
-		refuse(c, linitial_node(WindowDef, q->windowClause)->location,
-		    "window functions");
+	window_clause(c, q->windowClause, s);
 	defer_expr(c, q->havingClause, &s->having);
 	s->group = exprs(c, q->groupClause);
 	s->group_distinct = q->groupDistinct;

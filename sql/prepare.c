@@ -275,11 +275,22 @@ cursor_params(struct sql_bind *b, const struct sql_select *query)
 	return sql_params_settle(b);
 }
 
+/* The SELECT of CREATE TABLE AS; NULL for any other statement. */
+static const struct sql_select *
+table_query(const struct sql_stmt *s)
+{
+	const struct sql_table_as *as =
+	    s->kind == SQL_STMT_CREATE_TABLE ? s->u.create_table->as : NULL;
+
+	return as && as->query->kind == SQL_STMT_SELECT ? as->query->u.select
+							: NULL;
+}
+
 /* Does $1 in it stand for what a client sends with it? PREPARE has its own. */
 static bool
 takes_params(const struct sql_stmt *s)
 {
-	return is_query(s) || s->kind == SQL_STMT_EXPLAIN ||
+	return is_query(s) || s->kind == SQL_STMT_EXPLAIN || table_query(s) ||
 	       s->kind == SQL_STMT_TRANSACTION || s->kind == SQL_STMT_DECLARE;
 }
 
@@ -295,6 +306,8 @@ prepare_utility(
 		TRY(sql_bind_pins(b, &s->u.txn, &p->pins));
 	if (s->kind == SQL_STMT_DECLARE)
 		TRY(cursor_params(b, s->u.declare.query));
+	if (table_query(s) && b->n_params)
+		TRY(cursor_params(b, table_query(s)));
 	p->utility = true;
 	p->n_params = b->n_params;
 	p->params = NEW_N(a, uint32_t, b->n_params + 1);

@@ -118,6 +118,9 @@ static handler *const handlers[] = {
     [SQL_STMT_CREATE_SCHEMA] = gw_util_object,
     [SQL_STMT_CREATE_ROLE] = gw_util_role,
     [SQL_STMT_CREATE_SEQUENCE] = gw_util_sequence,
+    [SQL_STMT_CREATE_VIEW] = gw_util_not_yet,
+    [SQL_STMT_CREATE_TYPE] = gw_util_not_yet,
+    [SQL_STMT_ALTER_TYPE] = gw_util_not_yet,
     [SQL_STMT_ALTER_SEQUENCE] = gw_util_sequence,
     [SQL_STMT_ALTER_ROLE] = gw_util_role,
     [SQL_STMT_ALTER_ROLE_SET] = gw_util_not_yet,
@@ -175,6 +178,9 @@ gw_utility_writes(const struct sql_stmt *stmt)
 	case SQL_STMT_CREATE_SCHEMA:
 	case SQL_STMT_CREATE_ROLE:
 	case SQL_STMT_CREATE_SEQUENCE:
+	case SQL_STMT_CREATE_VIEW:
+	case SQL_STMT_CREATE_TYPE:
+	case SQL_STMT_ALTER_TYPE:
 	case SQL_STMT_ALTER_SEQUENCE:
 	case SQL_STMT_ALTER_ROLE:
 	case SQL_STMT_ALTER_TABLE:

@@ -1,6 +1,5 @@
 /* CREATE TABLE: from the tree to a table of the catalog. */
-#include "gateway/ddl/ddl.h"
-#include "gateway/session/session_int.h"
+#include "gateway/commands/create.h"
 #include "gateway/worker/access.h"
 
 struct making {
@@ -41,7 +40,7 @@ refuse_features(struct making *m)
 		const char *name;
 	} features[] = {
 	    {ct->temporary, "CREATE TEMPORARY TABLE"},
-	    {ct->like, "CREATE TABLE ... LIKE"},
+	    {ct->n_likes > 0, "CREATE TABLE ... LIKE"},
 	    {ct->inherits, "table inheritance"},
 	    {ct->partition_by, "PARTITION BY"},
 	    {ct->partition_of, "PARTITION OF"},
@@ -296,6 +295,18 @@ column_constraint(
 	UNREACHABLE();
 }
 
+struct err *
+gw_check_column_type(struct arena *a, const char *column, uint32_t type)
+{
+	const struct ex_type *t = ex_type(type);
+
+	if (t->tag != CL_TAG_NONE && t->category != 'P' && type != EX_UNKNOWN)
+		return NULL;
+	return ERR(a, ERRCODE_INVALID_TABLE_DEFINITION,
+	    "column \"%s\" has pseudo-type %s", column,
+	    ex_type_format(a, type, -1));
+}
+
 static struct err *
 add_column(struct making *m, const struct sql_column_def *d)
 {
@@ -309,11 +320,7 @@ add_column(struct making *m, const struct sql_column_def *d)
 	col->id = i + 1;
 	col->name = str_c(d->name);
 	TRY(column_type(m, i, d->type));
-	if (ex_type(col->type)->tag == CL_TAG_NONE)
-		return err_at(ERR(m->a, ERRCODE_INVALID_TABLE_DEFINITION,
-				  "column \"%s\" has pseudo-type %s", d->name,
-				  ex_type(col->type)->name),
-		    d->type->name.position);
+	TRY(gw_check_column_type(m->a, d->name, col->type));
 	TRY(sql_check_collation(m->a, d->collation, col->type));
 	TRY(gw_check_compression(m->a, d->compression, col->type));
 	m->t->n_columns++;
@@ -555,6 +562,23 @@ describe(struct making *m)
 	return NULL;
 }
 
+static struct err *
+create(struct making *m, bool *created)
+{
+	const struct sql_table_as *as = m->ct->as;
+	struct gw_table_query query;
+	uint32_t id;
+
+	TRY(describe(m));
+	if (as)
+		TRY(gw_table_query_bind(m->p, as, m->t, &query));
+	m->t->id = &id;
+	TRY(gw_ddl_create_table(&m->p->stmt, m->a, m->t, created));
+	if (!*created || !as || as->no_data)
+		return NULL;
+	return gw_table_query_run(m->p, &query, id);
+}
+
 struct err *
 gw_util_table(struct gw_session *s, struct gw_portal *p)
 {
@@ -570,10 +594,8 @@ gw_util_table(struct gw_session *s, struct gw_portal *p)
 		return ERR(m.a, ERRCODE_DUPLICATE_TABLE,
 		    "relation \"%s\" already exists", ct->table.name);
 	if (!ct->if_not_exists || !cl_find_relation(p->env.catalog, m.t->schema,
-				      str_c(ct->table.name))) {
-		TRY(describe(&m));
-		TRY(gw_ddl_create_table(&p->stmt, m.a, m.t, &created));
-	}
+				      str_c(ct->table.name)))
+		TRY(create(&m, &created));
 	if (!created)
 		gw_util_notice(p, ERRCODE_DUPLICATE_TABLE,
 		    "relation \"%s\" already exists, skipping", ct->table.name);

@@ -75,6 +75,7 @@ struct gw_table_def {
 	struct str pkey_name;  /* empty: NAME_pkey */
 	uint32_t n_distribute; /* leading key columns; 0 = all */
 	struct gw_placing place;
+	uint32_t *id; /* receives the new table's id; may be NULL */
 };
 /* 42P07 when the name is taken (*created false with if_not_exists), 3F000 when
  * the schema is gone, 42704 for an unknown node, 22023 for one that is named

@@ -173,6 +173,8 @@ table_make(struct gw_change *ch, const struct gw_table_def *def,
 	cl_ddl_require(ch->ddl, CL_SCHEMA, def->schema);
 	TRY(gw_place(ch, &def->place, &t->placement));
 	t->id = o.id = cl_ddl_ids(ch->ddl, GW_TABLE_IDS + def->n_sequences);
+	if (def->id)
+		*def->id = t->id;
 	t->database = schema->database;
 	t->schema = def->schema;
 	t->owner = def->owner;

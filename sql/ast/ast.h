@@ -23,6 +23,9 @@ enum sql_stmt_kind {
 	SQL_STMT_CREATE_SCHEMA,
 	SQL_STMT_CREATE_ROLE,
 	SQL_STMT_CREATE_SEQUENCE,
+	SQL_STMT_CREATE_VIEW,
+	SQL_STMT_CREATE_TYPE, /* DOMAIN too */
+	SQL_STMT_ALTER_TYPE,  /* DOMAIN too */
 	SQL_STMT_ALTER_SEQUENCE,
 	SQL_STMT_ALTER_ROLE,
 	SQL_STMT_ALTER_ROLE_SET, /* ALTER ROLE r SET x = y */
@@ -284,6 +287,9 @@ struct sql_stmt {
 		struct sql_explain explain;
 		struct sql_create_table *create_table;
 		struct sql_create_index *create_index;
+		struct sql_create_view *create_view;
+		struct sql_create_type *create_type;
+		struct sql_alter_type *alter_type;
 		struct sql_create_database create_database;
 		struct sql_create_schema create_schema;
 		struct sql_role role; /* CREATE and ALTER */

@@ -113,6 +113,29 @@ struct sql_column_def {
 	struct sql_constraints constraints;
 };
 
+enum sql_on_commit {
+	SQL_ON_COMMIT_NONE, /* the clause is absent */
+	SQL_ON_COMMIT_PRESERVE,
+	SQL_ON_COMMIT_DELETE,
+	SQL_ON_COMMIT_DROP
+};
+
+/* LIKE table [INCLUDING ...] among the columns of CREATE TABLE. */
+struct sql_like {
+	struct sql_name table;
+	uint32_t before; /* index of the column definition that follows it */
+	bool constraints, defaults, identity, indexes;
+};
+
+/* The query of CREATE TABLE AS or SELECT INTO. */
+struct sql_table_as {
+	struct sql_stmt *query; /* SELECT or EXECUTE */
+	const char **columns;   /* names for the first result columns */
+	uint32_t n_columns;
+	bool no_data;
+	bool select_into;
+};
+
 struct sql_create_table {
 	struct sql_name table;
 	bool if_not_exists;
@@ -121,17 +144,76 @@ struct sql_create_table {
 	uint32_t n_columns;
 	struct sql_constraints constraints;
 	struct sql_options options;
-	/* Parsed so that the refusal can name them: */
 	bool temporary;
 	bool unlogged;
-	bool like;     /* LIKE other */
+	enum sql_on_commit on_commit;
+	struct sql_like *likes;
+	uint32_t n_likes;
+	const struct sql_table_as *as; /* NULL: the columns are listed */
+	/* Parsed so that the refusal can name them: */
 	bool inherits; /* INHERITS (...) */
 	bool partition_by;
 	bool partition_of;
 	bool of_type;
-	bool on_commit;            /* ON COMMIT, whatever it says */
 	const char *access_method; /* USING x, or NULL */
 	const char *tablespace;
+};
+
+/* A recursive view arrives as a query with WITH RECURSIVE. */
+struct sql_create_view {
+	struct sql_name name;
+	const char **columns; /* names for the first result columns */
+	uint32_t n_columns;
+	struct sql_select *query;
+	struct sql_options options;
+	bool replace;
+	bool temporary;
+	bool unlogged;
+	bool check_option;
+};
+
+enum sql_type_form {
+	SQL_TYPE_ENUM,      /* labels */
+	SQL_TYPE_COMPOSITE, /* fields */
+	SQL_TYPE_RANGE,     /* base: the subtype, or NULL; options: the rest */
+	SQL_TYPE_DOMAIN     /* base, collation, constraints */
+};
+
+/* CREATE TYPE and CREATE DOMAIN. */
+struct sql_create_type {
+	enum sql_type_form form;
+	struct sql_name name;
+	const char **labels;
+	uint32_t n_labels;
+	struct sql_column_def *fields;
+	uint32_t n_fields;
+	struct sql_typename *base;
+	struct sql_options options;
+	const struct sql_name *collation;
+	struct sql_constraints constraints;
+};
+
+enum sql_type_action {
+	SQL_TYPE_ADD_VALUE,    /* label, other: its neighbor or NULL, after */
+	SQL_TYPE_RENAME_VALUE, /* other to label */
+	SQL_DOMAIN_DEFAULT,    /* expr; NULL drops the default */
+	SQL_DOMAIN_SET_NOT_NULL,
+	SQL_DOMAIN_DROP_NOT_NULL,
+	SQL_DOMAIN_ADD_CONSTRAINT,   /* constraint */
+	SQL_DOMAIN_DROP_CONSTRAINT,  /* label: its name */
+	SQL_DOMAIN_VALIDATE,         /* label: the constraint's name */
+	SQL_DOMAIN_RENAME_CONSTRAINT /* other to label */
+};
+
+/* ALTER TYPE of an enum, and ALTER DOMAIN. */
+struct sql_alter_type {
+	enum sql_type_action action;
+	struct sql_name name;
+	const char *label, *other;
+	bool after;
+	bool if_exists; /* ADD VALUE: IF NOT EXISTS */
+	struct sql_expr *expr;
+	struct sql_constraint *constraint;
 };
 
 enum sql_object {

@@ -6,7 +6,7 @@ static const char *const tags[] = {
     [SQL_STMT_UPDATE] = "UPDATE",
     [SQL_STMT_DELETE] = "DELETE",
     [SQL_STMT_EXPLAIN] = "EXPLAIN",
-    [SQL_STMT_CREATE_TABLE] = "CREATE TABLE",
+    [SQL_STMT_CREATE_VIEW] = "CREATE VIEW",
     [SQL_STMT_CREATE_INDEX] = "CREATE INDEX",
     [SQL_STMT_CREATE_DATABASE] = "CREATE DATABASE",
     [SQL_STMT_CREATE_SCHEMA] = "CREATE SCHEMA",
@@ -81,10 +81,28 @@ static const struct {
     [SQL_OBJ_OTHER] = {"ALTER", "DROP"},
 };
 
+static const char *
+create_table_tag(const struct sql_table_as *as)
+{
+	if (!as)
+		return "CREATE TABLE";
+	return as->select_into ? "SELECT INTO" : "CREATE TABLE AS";
+}
+
 const char *
 sql_tag(const struct sql_stmt *s)
 {
 	switch (s->kind) {
+	case SQL_STMT_CREATE_TABLE:
+		return create_table_tag(s->u.create_table->as);
+	case SQL_STMT_CREATE_TYPE:
+		return s->u.create_type->form == SQL_TYPE_DOMAIN
+			   ? "CREATE DOMAIN"
+			   : "CREATE TYPE";
+	case SQL_STMT_ALTER_TYPE:
+		return s->u.alter_type->action >= SQL_DOMAIN_DEFAULT
+			   ? "ALTER DOMAIN"
+			   : "ALTER TYPE";
 	case SQL_STMT_ALTER_TABLE:
 		return object_tags[s->u.alter_table.object].alter;
 	case SQL_STMT_RENAME:

@@ -343,6 +343,30 @@ column_def(struct conv *c, const ColumnDef *q, struct sql_column_def *s)
 		refuse(c, q->location, "options of foreign columns");
 }
 
+static struct sql_like
+like_clause(struct conv *c, const TableLikeClause *q, uint32_t before)
+{
+	return (struct sql_like){.table = relation(c, q->relation),
+	    .before = before,
+	    .constraints = q->options & CREATE_TABLE_LIKE_CONSTRAINTS,
+	    .defaults = q->options & CREATE_TABLE_LIKE_DEFAULTS,
+	    .identity = q->options & CREATE_TABLE_LIKE_IDENTITY,
+	    .indexes = q->options & CREATE_TABLE_LIKE_INDEXES};
+}
+
+static enum sql_on_commit
+on_commit(OnCommitAction action)
+{
+	static const enum sql_on_commit actions[] = {
+	    [ONCOMMIT_NOOP] = SQL_ON_COMMIT_NONE,
+	    [ONCOMMIT_PRESERVE_ROWS] = SQL_ON_COMMIT_PRESERVE,
+	    [ONCOMMIT_DELETE_ROWS] = SQL_ON_COMMIT_DELETE,
+	    [ONCOMMIT_DROP] = SQL_ON_COMMIT_DROP,
+	};
+
+	return actions[action];
+}
+
 static void
 table_elements(struct conv *c, const List *list, struct sql_create_table *s)
 {
@@ -351,6 +375,7 @@ table_elements(struct conv *c, const List *list, struct sql_create_table *s)
 
 	s->columns = NEW_N(c->arena, struct sql_column_def, n);
 	s->constraints.items = NEW_N(c->arena, struct sql_constraint, n);
+	s->likes = NEW_N(c->arena, struct sql_like, n);
 	foreach (lc, list) {
 		const Node *e = lfirst(lc);
 
@@ -361,7 +386,8 @@ table_elements(struct conv *c, const List *list, struct sql_create_table *s)
 			constraint(c, (const Constraint *)e,
 			    &s->constraints.items[s->constraints.n++]);
 		else
-			s->like = true;
+			s->likes[s->n_likes++] = like_clause(
+			    c, (const TableLikeClause *)e, s->n_columns);
 	}
 }
 
@@ -380,13 +406,191 @@ create_table(struct conv *c, const CreateStmt *q)
 	s->inherits = q->inhRelations && !q->partbound;
 	s->partition_by = q->partspec;
 	s->of_type = q->ofTypename;
-	s->on_commit = q->oncommit != ONCOMMIT_NOOP;
+	s->on_commit = on_commit(q->oncommit);
 	s->access_method = dup(c, q->accessMethod);
 	s->tablespace = dup(c, q->tablespacename);
-	s->open = !s->n_columns && !s->like && !s->inherits &&
+	s->open = !s->n_columns && !s->n_likes && !s->inherits &&
 		  !s->partition_of && !s->of_type;
 	return s;
 }
+
+/* CREATE TABLE AS and SELECT INTO; the caller fills in the query. */
+static struct sql_create_table *
+table_into(struct conv *c, const IntoClause *into, struct sql_table_as *as)
+{
+	struct sql_create_table *s = NEW(c->arena, struct sql_create_table);
+
+	s->table = relation(c, into->rel);
+	s->options = options(c, into->options);
+	s->temporary = into->rel->relpersistence == 't';
+	s->unlogged = into->rel->relpersistence == 'u';
+	s->on_commit = on_commit(into->onCommit);
+	s->access_method = dup(c, into->accessMethod);
+	s->tablespace = dup(c, into->tableSpaceName);
+	as->columns = strings(c, into->colNames, &as->n_columns);
+	as->no_data = into->skipData;
+	s->as = as;
+	return s;
+}
+
+/* The part of a query that has its INTO clause, if there is one. */
+static SelectStmt *
+leftmost_select(const Node *n)
+{
+	SelectStmt *q = (SelectStmt *)(uintptr_t)n;
+
+	while (q->op != SETOP_NONE)
+		q = q->larg;
+	return q;
+}
+
+/* ---- views ---- */
+
+static struct sql_create_view *
+create_view(struct conv *c, const ViewStmt *q)
+{
+	struct sql_create_view *s = NEW(c->arena, struct sql_create_view);
+
+	s->name = relation(c, q->view);
+	s->columns = strings(c, q->aliases, &s->n_columns);
+	s->options = options(c, q->options);
+	s->replace = q->replace;
+	s->temporary = q->view->relpersistence == 't';
+	s->unlogged = q->view->relpersistence == 'u';
+	s->check_option = q->withCheckOption != NO_CHECK_OPTION;
+	if (leftmost_select(q->query)->intoClause)
+		fail(c, -1, NOT_SUPPORTED, "views must not contain SELECT INTO");
+	defer_select(c, q->query, &s->query);
+	return s;
+}
+
+/* ---- types and domains ---- */
+
+static void
+composite_type(
+    struct conv *c, const CompositeTypeStmt *q, struct sql_create_type *s)
+{
+	const ListCell *lc;
+
+	s->form = SQL_TYPE_COMPOSITE;
+	s->name = relation(c, q->typevar);
+	s->fields = NEW_N(c->arena, struct sql_column_def,
+	    (size_t)list_length(q->coldeflist));
+	foreach (lc, q->coldeflist)
+		column_def(
+		    c, lfirst_node(ColumnDef, lc), &s->fields[s->n_fields++]);
+}
+
+static void
+range_type(struct conv *c, const CreateRangeStmt *q, struct sql_create_type *s)
+{
+	const ListCell *lc;
+
+	s->form = SQL_TYPE_RANGE;
+	s->name = name_of(c, q->typeName, -1);
+	s->options = options(c, q->params);
+	foreach (lc, q->params) {
+		const DefElem *d = lfirst_node(DefElem, lc);
+
+		if (strcmp(d->defname, "subtype") == 0 && d->arg &&
+		    IsA(d->arg, TypeName))
+			s->base = type_of(c, (const TypeName *)d->arg);
+	}
+}
+
+static void
+domain_type(
+    struct conv *c, const CreateDomainStmt *q, struct sql_create_type *s)
+{
+	s->form = SQL_TYPE_DOMAIN;
+	s->name = name_of(c, q->domainname, -1);
+	s->base = type_of(c, q->typeName);
+	if (q->collClause)
+		s->collation = name_ptr(
+		    c, q->collClause->collname, q->collClause->location);
+	s->constraints = constraints(c, q->constraints);
+}
+
+static struct sql_create_type *
+create_type(struct conv *c, const Node *n)
+{
+	struct sql_create_type *s = NEW(c->arena, struct sql_create_type);
+	const CreateEnumStmt *q = (const CreateEnumStmt *)n;
+
+	if (IsA(n, CompositeTypeStmt)) {
+		composite_type(c, (const CompositeTypeStmt *)n, s);
+	} else if (IsA(n, CreateRangeStmt)) {
+		range_type(c, (const CreateRangeStmt *)n, s);
+	} else if (IsA(n, CreateDomainStmt)) {
+		domain_type(c, (const CreateDomainStmt *)n, s);
+	} else {
+		s->form = SQL_TYPE_ENUM;
+		s->name = name_of(c, q->typeName, -1);
+		s->labels = strings(c, q->vals, &s->n_labels);
+	}
+	return s;
+}
+
+static struct sql_alter_type *
+alter_enum(struct conv *c, const AlterEnumStmt *q)
+{
+	struct sql_alter_type *s = NEW(c->arena, struct sql_alter_type);
+
+	s->action = q->oldVal ? SQL_TYPE_RENAME_VALUE : SQL_TYPE_ADD_VALUE;
+	s->name = name_of(c, q->typeName, -1);
+	s->label = dup(c, q->newVal);
+	s->other = dup(c, q->oldVal ? q->oldVal : q->newValNeighbor);
+	s->after = q->newValIsAfter;
+	s->if_exists = q->skipIfNewValExists;
+	return s;
+}
+
+static struct sql_alter_type *
+alter_domain(struct conv *c, const AlterDomainStmt *q)
+{
+	struct sql_alter_type *s = NEW(c->arena, struct sql_alter_type);
+
+	s->name = name_of(c, q->typeName, -1);
+	s->label = dup(c, q->name);
+	s->if_exists = q->missing_ok;
+	switch (q->subtype) {
+	case 'T':
+		s->action = SQL_DOMAIN_DEFAULT;
+		defer_expr(c, q->def, &s->expr);
+		break;
+	case 'O':
+		s->action = SQL_DOMAIN_SET_NOT_NULL;
+		break;
+	case 'N':
+		s->action = SQL_DOMAIN_DROP_NOT_NULL;
+		break;
+	case 'C':
+		s->action = SQL_DOMAIN_ADD_CONSTRAINT;
+		s->constraint = NEW(c->arena, struct sql_constraint);
+		constraint(c, castNode(Constraint, q->def), s->constraint);
+		break;
+	case 'X':
+		s->action = SQL_DOMAIN_DROP_CONSTRAINT;
+		break;
+	default:
+		s->action = SQL_DOMAIN_VALIDATE;
+	}
+	return s;
+}
+
+static struct sql_alter_type *
+rename_domain_constraint(struct conv *c, const RenameStmt *q)
+{
+	struct sql_alter_type *s = NEW(c->arena, struct sql_alter_type);
+
+	s->action = SQL_DOMAIN_RENAME_CONSTRAINT;
+	s->name = object_name(c, q->object);
+	s->label = dup(c, q->newname);
+	s->other = dup(c, q->subname);
+	return s;
+}
+
+/* ---- indexes ---- */
 
 /* WITH (global = true) is another spelling of CREATE GLOBAL INDEX. */
 static void

@@ -229,19 +229,11 @@ static const struct {
 	const char *feature;
 } unsupported[] = {
     {T_MergeStmt, "MERGE"},
-    {T_CreateTableAsStmt, "CREATE TABLE AS"},
-    {T_ViewStmt, "CREATE VIEW"},
     {T_CreateFunctionStmt, "CREATE FUNCTION"},
     {T_AlterFunctionStmt, "ALTER FUNCTION"},
     {T_CreateTrigStmt, "CREATE TRIGGER"},
     {T_CreateEventTrigStmt, "CREATE EVENT TRIGGER"},
-    {T_CreateEnumStmt, "CREATE TYPE"},
-    {T_CreateRangeStmt, "CREATE TYPE"},
-    {T_CompositeTypeStmt, "CREATE TYPE"},
-    {T_AlterEnumStmt, "ALTER TYPE"},
     {T_AlterTypeStmt, "ALTER TYPE"},
-    {T_CreateDomainStmt, "CREATE DOMAIN"},
-    {T_AlterDomainStmt, "ALTER DOMAIN"},
     {T_CreateExtensionStmt, "CREATE EXTENSION"},
     {T_AlterExtensionStmt, "ALTER EXTENSION"},
     {T_AlterExtensionContentsStmt, "ALTER EXTENSION"},
@@ -582,9 +574,72 @@ convert_table(struct conv *c, const Node *n, struct sql_stmt *s)
 	}
 }
 
+/* CREATE TABLE AS, and SELECT INTO as a whole statement. The INTO clause is
+ * taken out of the raw tree: any other one is an error. */
+static bool
+convert_table_as(struct conv *c, const Node *n, struct sql_stmt *s)
+{
+	const CreateTableAsStmt *q = (const CreateTableAsStmt *)n;
+	SelectStmt *first = IsA(n, SelectStmt) ? leftmost_select(n) : NULL;
+	bool select_into = first && first->intoClause && c->depth == 1;
+	struct sql_table_as *as;
+
+	if (!select_into &&
+	    !(IsA(n, CreateTableAsStmt) && q->objtype == OBJECT_TABLE))
+		return false;
+	as = NEW(c->arena, struct sql_table_as);
+	as->select_into = select_into;
+	as->query = inner(c, select_into ? n : q->query);
+	s->kind = SQL_STMT_CREATE_TABLE;
+	s->u.create_table =
+	    table_into(c, select_into ? first->intoClause : q->into, as);
+	if (select_into)
+		first->intoClause = NULL;
+	else
+		s->u.create_table->if_not_exists = q->if_not_exists;
+	return true;
+}
+
+static bool
+convert_view_or_type(struct conv *c, const Node *n, struct sql_stmt *s)
+{
+	switch (nodeTag(n)) {
+	case T_ViewStmt:
+		s->kind = SQL_STMT_CREATE_VIEW;
+		s->u.create_view = create_view(c, (const ViewStmt *)n);
+		return true;
+	case T_CreateEnumStmt:
+	case T_CreateRangeStmt:
+	case T_CompositeTypeStmt:
+	case T_CreateDomainStmt:
+		s->kind = SQL_STMT_CREATE_TYPE;
+		s->u.create_type = create_type(c, n);
+		return true;
+	case T_AlterEnumStmt:
+		s->kind = SQL_STMT_ALTER_TYPE;
+		s->u.alter_type = alter_enum(c, (const AlterEnumStmt *)n);
+		return true;
+	case T_AlterDomainStmt:
+		s->kind = SQL_STMT_ALTER_TYPE;
+		s->u.alter_type = alter_domain(c, (const AlterDomainStmt *)n);
+		return true;
+	case T_RenameStmt:
+		if (((const RenameStmt *)n)->renameType != OBJECT_DOMCONSTRAINT)
+			return false;
+		s->kind = SQL_STMT_ALTER_TYPE;
+		s->u.alter_type =
+		    rename_domain_constraint(c, (const RenameStmt *)n);
+		return true;
+	default:
+		return false;
+	}
+}
+
 static void
 convert_stmt(struct conv *c, const Node *n, struct sql_stmt *s)
 {
+	if (convert_table_as(c, n, s) || convert_view_or_type(c, n, s))
+		return;
 	if (!convert_query(c, n, s) && !convert_session(c, n, s) &&
 	    !convert_cursor(c, n, s) && !convert_table(c, n, s) &&
 	    !convert_create(c, n, s) && !convert_alter(c, n, s) &&

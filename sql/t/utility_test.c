@@ -383,9 +383,6 @@ what_is_not_modelled_is_refused_by_name(void)
 	} cases[] = {
 	    {"merge into t using s on true when matched then do nothing",
 		"MERGE is not supported", 0},
-	    {"create view v as select 1", "CREATE VIEW is not supported", 0},
-	    {"create table t as select 1", "CREATE TABLE AS is not supported",
-		0},
 	    {"create materialized view v as select 1",
 		"CREATE MATERIALIZED VIEW is not supported", 0},
 	    {"create aggregate a (int) (sfunc = f, stype = int)",
@@ -396,7 +393,6 @@ what_is_not_modelled_is_refused_by_name(void)
 	    {"do $$ x $$", "DO is not supported", 0},
 	    {"grant select on t to x", "GRANT is not supported", 0},
 	    {"revoke select on t from x", "REVOKE is not supported", 0},
-	    {"select 1 into t", "SELECT INTO is not supported", 15},
 	    {"select * from t tablesample system (1)",
 		"TABLESAMPLE is not supported", 29},
 	    {"select f(a => 1)", "named arguments are not supported", 10},
@@ -406,7 +402,6 @@ what_is_not_modelled_is_refused_by_name(void)
 		"assignments to parts of a column are not supported", 14},
 	    {"alter foreign table t add column a int",
 		"ALTER FOREIGN TABLE is not supported", 0},
-	    {"create type t as (a int)", "CREATE TYPE is not supported", 0},
 	    {"reindex table t", "REINDEX is not supported", 0},
 	};
 
@@ -424,7 +419,7 @@ what_is_not_modelled_is_refused_by_name(void)
 static void
 a_refused_statement_does_not_stop_the_others(void)
 {
-	struct sql_stmt *s = parsed("select 1; create view v as select 2; "
+	struct sql_stmt *s = parsed("select 1; create extension e; "
 				    "select $3",
 	    3);
 

@@ -3,7 +3,9 @@
 #ifndef BASE_SPILL_H
 #define BASE_SPILL_H
 
+#include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 /* How much of what grows large stays in memory. */
 struct spill {
@@ -16,5 +18,14 @@ struct spill {
  * or the directory cannot be written to. */
 void *spill_map(const char *dir, size_t n);
 void spill_unmap(void *p, size_t n);
+
+/* A nameless file that is read and written explicitly, so that it takes no
+ * address space. On failure these return -1 or false and set errno. */
+int spill_open(const char *dir);
+bool spill_write(int fd, uint64_t at, const void *p, size_t n);
+bool spill_read(int fd, uint64_t at, void *p, size_t n);
+/* Frees the disk space of a range; not every file system can. */
+bool spill_punch(int fd, uint64_t at, uint64_t n);
+void spill_close(int fd);
 
 #endif

@@ -1,7 +1,7 @@
 #include "expr/type.h"
 
-static bool
-has_bytes(uint32_t type)
+bool
+val_has_bytes(uint32_t type)
 {
 	switch (type) {
 	case EX_BOOL:
@@ -29,7 +29,7 @@ has_bytes(uint32_t type)
 struct val
 val_copy(struct arena *a, struct val v)
 {
-	if (!v.null && has_bytes(v.type))
+	if (!v.null && val_has_bytes(v.type))
 		v.u.s = arena_str(a, v.u.s);
 	return v;
 }

@@ -101,6 +101,8 @@ val_str(uint32_t type, struct str s)
 	return (struct val){.type = type, .u.s = s};
 }
 
+/* Whether values of the type point to bytes (u.s). */
+bool val_has_bytes(uint32_t type);
 /* Copies what the value points to. */
 struct val val_copy(struct arena *a, struct val v);
 

@@ -37,10 +37,12 @@ struct gw_server_conf {
 	    {"session_memory_max", CONF_BYTES, "512MB", 1 << 20, 1ll << 40,    \
 		"SIZE", "Memory of one client session; beyond, 53200."},       \
 	    {"temp_directory", CONF_TEXT, "/var/tmp", 0, 0, "DIR",             \
-		"Where transactions put the writes that take more than an "    \
-		"eighth of session_memory_max; empty: nowhere."},              \
+		"Where queries put what exceeds work_mem, and transactions "   \
+		"the writes that take more than an eighth of "                 \
+		"session_memory_max; empty: nowhere."},                        \
 	    {"temp_file_limit", CONF_BYTES, "4GB", 0, 1ll << 50, "SIZE",       \
-		"Disk space for the writes of one transaction."},              \
+		"Disk space for the writes of one transaction, and for the "   \
+		"temporary file of one statement."},                           \
 	    {"insert_batch", CONF_BYTES, "8MB", 1 << 16, 1 << 28, "SIZE",      \
 		"Rows that COPY and INSERT gather before they write them."},   \
 	    {"row_size_max", CONF_BYTES, "1MB", 1024, 2 << 20, "SIZE",         \

@@ -103,3 +103,55 @@ sql_bind_sub(struct sql_ectx *c, const struct sql_expr *e, struct expr *left,
 		return bind_any_query(c, e, sub.query, left, out);
 	}
 }
+
+bool
+sql_is_subquery(const struct sql_expr *e)
+{
+	return e->kind >= SQL_E_SUBQUERY && e->kind <= SQL_E_ALL_SUBQUERY &&
+	       e->kind != SQL_E_ARRAY_SUBQUERY;
+}
+
+struct err *
+sql_bind_subquery(
+    struct sql_ectx *c, const struct sql_expr *e, struct expr **out)
+{
+	struct expr *left = NULL;
+
+	if (e->n_args)
+		TRY(sql_bind_expr(c, e->args[0], &left));
+	return sql_bind_sub(c, e, left, out);
+}
+
+void
+sql_note_volatile(struct sql_bind *b)
+{
+	b->nest.volatile_ = true;
+}
+
+struct err *
+sql_bind_with(
+    struct sql_bind *b, struct sql_scope *outer, const struct sql_with *with)
+{
+	(void)outer;
+	return sql_with_open(b, with);
+}
+
+struct err *
+sql_query_bound(struct sql_bind *b, struct sql_query *q)
+{
+	TRY(sql_pull_up(b, q));
+	sql_lock_places(b, q);
+	return NULL;
+}
+
+struct err *
+sql_place_aggregate(
+    struct sql_ectx *c, struct sql_agg_call *call, struct expr **out)
+{
+	if (!c->aggs)
+		return err_at(
+		    ERR(c->b->arena, ERRCODE_GROUPING_ERROR,
+			"aggregate functions are not allowed in %s", c->clause),
+		    call->position);
+	return sql_add_aggregate(c->b, c->scope->query, call, out);
+}

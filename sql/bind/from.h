@@ -7,6 +7,9 @@
 
 struct sql_query;
 struct sql_setop;
+struct sql_bind;
+struct sql_ectx;
+struct sql_agg_call;
 
 enum sql_rel_kind {
 	SQL_REL_TABLE,
@@ -96,7 +99,24 @@ struct sql_nested {
 };
 
 struct sql_nesting {
+	bool volatile_;
 	uint32_t n_slots;
 };
+
+/* Binds a WITH clause (NULL: none) and brings its names into sight. */
+struct err *sql_bind_with(
+    struct sql_bind *b, struct sql_scope *outer, const struct sql_with *with);
+/* Called for each plain query once it is bound. */
+struct err *sql_query_bound(struct sql_bind *b, struct sql_query *q);
+/* Adds an aggregate to the query that it belongs to; 42803 where none may be.
+ */
+struct err *sql_place_aggregate(
+    struct sql_ectx *c, struct sql_agg_call *call, struct expr **out);
+/* Whether sql_bind_subquery binds e, with all its arguments. */
+bool sql_is_subquery(const struct sql_expr *e);
+struct err *sql_bind_subquery(
+    struct sql_ectx *c, const struct sql_expr *e, struct expr **out);
+/* Called for each call of a volatile function. */
+void sql_note_volatile(struct sql_bind *b);
 
 #endif

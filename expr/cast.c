@@ -73,10 +73,11 @@ text_depends(uint32_t type)
 	case EX_TIMESTAMP:
 	case EX_TIMESTAMPTZ:
 	case EX_INTERVAL:
-	case EX_REGCLASS:
+	case EX_POINT:
 		return true;
 	default:
-		return false;
+		return ex_type(type)->category == 'R' ||
+		       (ex_is_oid_type(type) && type != EX_OID);
 	}
 }
 

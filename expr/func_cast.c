@@ -15,7 +15,9 @@ BODY(cast_out)
 }
 
 /* out->type, the function's result type, says what to read. */
-BODY(cast_in)
+struct err *
+ex_cast_in(const struct ex_ctx *ctx, const struct val *args, uint32_t n,
+    struct val *out)
 {
 	const struct ex_type *from = ex_type(args[0].type);
 
@@ -145,10 +147,6 @@ BODY(int_char)
 	FN(EX_FN_OUT + (t), "skaidb_out_" tname, cast_out, t, EX_ANY),         \
 	    FN_STABLE(EX_FN_OUT_STABLE + (t), "skaidb_out_stable_" tname,      \
 		cast_out, t, EX_ANY)
-#define IN_TO(t, tname)                                                        \
-	FN(EX_FN_IN + (t), "skaidb_in_" tname, cast_in, t, EX_ANY)
-#define IN_TO_STABLE(t, tname)                                                 \
-	FN_STABLE(EX_FN_IN + (t), "skaidb_in_" tname, cast_in, t, EX_ANY)
 
 static const struct ex_func funcs[] = {
     OUT_TO(EX_TEXT, "text"),

@@ -133,6 +133,12 @@ ex_type_of_tag(enum cl_tag tag)
 	    [CL_TAG_INTERVAL] = EX_INTERVAL,
 	    [CL_TAG_JSON] = EX_JSON,
 	    [CL_TAG_JSONB] = EX_JSONB,
+	    [CL_TAG_TIMETZ] = EX_TIMETZ,
+	    [CL_TAG_INET] = EX_INET,
+	    [CL_TAG_BITS] = EX_VARBIT,
+	    [CL_TAG_MACADDR] = EX_MACADDR8,
+	    [CL_TAG_MONEY] = EX_MONEY,
+	    [CL_TAG_POINT] = EX_POINT,
 	};
 
 	if ((size_t)tag < sizeof(of) / sizeof(of[0]))

@@ -18,12 +18,25 @@ enum {
 	HAVE_AMPM = 1 << 7,
 	HAVE_ADBC = 1 << 8,
 	HAVE_WEEKDAY = 1 << 9,
+	HAVE_HOUR = 1 << 10, /* the labelled fields h, mm and s */
+	HAVE_MINUTE = 1 << 11,
+	HAVE_SECOND = 1 << 12,
 	HAVE_DATE = HAVE_YEAR | HAVE_MONTH | HAVE_DAY
 };
 
 enum meridian { HOURS_24, HOURS_AM, HOURS_PM };
 /* What the word before makes of the next number. */
-enum pending { PEND_NONE, PEND_JULIAN, PEND_TIME };
+enum pending {
+	PEND_NONE,
+	PEND_JULIAN,
+	PEND_TIME,
+	PEND_YEAR,
+	PEND_MONTH,
+	PEND_DAY,
+	PEND_HOUR,
+	PEND_MINUTE,
+	PEND_SECOND
+};
 
 struct reader {
 	struct arena *arena;
@@ -412,6 +425,21 @@ take_month(struct reader *r, int month, unsigned *got)
 	return DT_OK;
 }
 
+/* The labels of "y2001m12d27h04mm05s06". */
+static bool
+take_label(struct reader *r, struct str s)
+{
+	static const char *const labels[] = {"y", "m", "d", "h", "mm", "s"};
+
+	for (unsigned i = 0; i < sizeof labels / sizeof *labels; i++) {
+		if (str_eq(s, str_c(labels[i]))) {
+			r->pending = (enum pending)(PEND_YEAR + i);
+			return true;
+		}
+	}
+	return false;
+}
+
 /* Words that only set a flag. False: not one of them. */
 static bool
 take_flag(struct reader *r, struct str s, unsigned *got)
@@ -464,8 +492,8 @@ take_word(struct reader *r, const struct dt_field *f,
 		r->pending = PEND_TIME;
 		return DT_OK;
 	}
-	if (take_flag(r, f->s, got) || take_reserved(r, f->s, got) ||
-	    take_forever(r, f->s, got))
+	if (take_label(r, f->s) || take_flag(r, f->s, got) ||
+	    take_reserved(r, f->s, got) || take_forever(r, f->s, got))
 		return DT_OK;
 	*got = HAVE_ZONE;
 	return dt_zone_named(f->s, &r->zone) ? DT_OK : DT_BAD;
@@ -474,12 +502,52 @@ take_word(struct reader *r, const struct dt_field *f,
 /* ---- fields ---- */
 
 static enum dt_fail
+labelled_field(struct reader *r, struct str s, unsigned *got)
+{
+	enum pending label = r->pending;
+	bool range;
+	int v;
+
+	r->pending = PEND_NONE;
+	if (!dt_number(&s, &v, &range))
+		return range ? DT_FIELD : DT_BAD;
+	if (s.len && (label != PEND_SECOND || !dt_fraction(s, &r->tm.us)))
+		return DT_BAD;
+	/* After a month and an hour, "m" labels the minutes. */
+	if (label == PEND_MONTH && (r->have & HAVE_MONTH) &&
+	    (r->have & HAVE_HOUR))
+		label = PEND_MINUTE;
+	if (label == PEND_YEAR) {
+		r->tm.ymd.year = v;
+		*got = HAVE_YEAR;
+	} else if (label == PEND_MONTH) {
+		r->tm.ymd.month = v;
+		*got = HAVE_MONTH;
+	} else if (label == PEND_DAY) {
+		r->tm.ymd.day = v;
+		*got = HAVE_DAY;
+	} else if (label == PEND_HOUR) {
+		r->tm.hour = v;
+		*got = HAVE_HOUR | HAVE_TIME;
+	} else if (label == PEND_MINUTE) {
+		r->tm.min = v;
+		*got = HAVE_MINUTE;
+	} else {
+		r->tm.sec = v;
+		*got = HAVE_SECOND;
+	}
+	return DT_OK;
+}
+
+static enum dt_fail
 number_field(struct reader *r, const struct dt_field *f, unsigned *got)
 {
 	size_t before = len_before(f->s, '.');
 	bool point = before < f->s.len;
 	unsigned have = r->have;
 
+	if (r->pending >= PEND_YEAR)
+		return labelled_field(r, f->s, got);
 	if (r->pending == PEND_JULIAN) {
 		r->pending = PEND_NONE;
 		return take_julian(r, f->s, got);
@@ -509,8 +577,15 @@ date_field(
 	bool full =
 	    (r->have & (HAVE_MONTH | HAVE_DAY)) == (HAVE_MONTH | HAVE_DAY);
 
-	if (r->pending == PEND_JULIAN)
-		return take_julian(r, f->s, got);
+	if (r->pending >= PEND_YEAR)
+		return DT_BAD;
+	if (r->pending == PEND_JULIAN) { /* j2452271-08 */
+		size_t n = len_before(f->s, '-');
+		enum dt_fail bad = take_julian(r, str_of(f->s.p, n), got);
+
+		r->pending = PEND_NONE;
+		return bad ? bad : take_offset(r, str_skip(f->s, n), got);
+	}
 	if (!full && r->pending == PEND_NONE && (!r->time_only || date_first))
 		return take_date(r, f->s, got);
 	if (r->pending != PEND_NONE || isdigit((unsigned char)f->s.p[0])) {
@@ -656,6 +731,15 @@ finish(struct reader *r, struct dt_parsed *out)
 	if (r->time_only && (r->have & HAVE_ZONE) && !r->zone.abbrev[0] &&
 	    !dt_zone_is_fixed(&r->zone) && (r->have & HAVE_DATE) != HAVE_DATE)
 		return DT_BAD;
+	if (!(r->have & HAVE_DATE)) {
+		unsigned got;
+
+		(void)take_reserved(r, STR("today"), &got);
+	} else if ((r->have & HAVE_DATE) != HAVE_DATE) {
+		return DT_BAD;
+	}
+	if ((r->have & HAVE_DST) && r->zone.iana)
+		return DT_BAD;
 	out->tm = r->tm;
 	out->has_zone = (r->have & HAVE_ZONE) != 0;
 	if (out->has_zone) {
@@ -691,10 +775,11 @@ struct err *
 dt_parse(struct arena *a, const struct ex_env *env, struct str text,
     enum dt_target target, struct dt_parsed *out)
 {
-	static const char *const names[] = {
-	    "date", "time", "timestamp", "timestamp with time zone"};
-	struct reader r = {
-	    .arena = a, .env = env, .time_only = target == DT_T_TIME};
+	static const char *const names[] = {"date", "time",
+	    "time with time zone", "timestamp", "timestamp with time zone"};
+	struct reader r = {.arena = a,
+	    .env = env,
+	    .time_only = target == DT_T_TIME || target == DT_T_TIMETZ};
 	enum dt_fail bad;
 
 	memset(out, 0, sizeof(*out));

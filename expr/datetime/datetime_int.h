@@ -33,6 +33,9 @@ enum ex_unit {
 
 /* Zone of the session. */
 struct dt_zone ex_zone(const struct ex_ctx *ctx);
+/* The zone that a text or an interval names in AT TIME ZONE. */
+struct err *ex_zone_of(
+    const struct ex_ctx *ctx, struct val v, struct dt_zone *z);
 /* 22008 "timestamp out of range" unless us is in range. */
 struct err *ex_ts_check(const struct ex_ctx *ctx, int64_t us);
 

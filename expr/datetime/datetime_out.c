@@ -68,8 +68,8 @@ dt_put_time(struct buf *b, int64_t us)
 	dt_put_seconds(b, us / DT_SEC % 60, us % DT_SEC, 2);
 }
 
-static void
-put_offset(struct buf *b, int32_t east)
+void
+dt_put_offset(struct buf *b, int32_t east)
 {
 	int32_t s = abs(east);
 
@@ -87,7 +87,7 @@ put_zone(struct buf *b, const struct ex_env *env, int64_t utc_us,
 	char abbrev[16];
 
 	if (env->datestyle == EX_ISO) {
-		put_offset(b, dt_zone_offset(zone, utc_us, NULL));
+		dt_put_offset(b, dt_zone_offset(zone, utc_us, NULL));
 		return;
 	}
 	dt_zone_abbrev(zone, utc_us, abbrev);

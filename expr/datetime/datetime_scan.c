@@ -287,12 +287,12 @@ dt_offset(struct str s, int32_t *east)
 		return range ? DT_ZONE_RANGE : DT_BAD;
 	if (s.len && s.p[0] == ':') {
 		s = str_skip(s, 1);
-		if (!dt_number(&s, &min, &range))
-			return range ? DT_ZONE_RANGE : DT_BAD;
+		if (!dt_number(&s, &min, &range) && range)
+			return DT_ZONE_RANGE;
 		if (s.len && s.p[0] == ':') {
 			s = str_skip(s, 1);
-			if (!dt_number(&s, &sec, &range))
-				return range ? DT_ZONE_RANGE : DT_BAD;
+			if (!dt_number(&s, &sec, &range) && range)
+				return DT_ZONE_RANGE;
 		}
 	} else if (!s.len && digits > 2) {
 		min = hour % 100;
@@ -322,12 +322,14 @@ clock_rest(struct str s, int64_t *hour, struct dt_tm *tm)
 		return DT_OK;
 	if (s.p[0] == '.') {
 		/* mm:ss.f */
+		if (!dt_fraction(s, &tm->us))
+			return DT_BAD;
 		if (*hour > INT32_MAX)
 			return DT_FIELD;
 		tm->sec = tm->min;
 		tm->min = (int)*hour;
 		*hour = 0;
-		return dt_fraction(s, &tm->us) ? DT_OK : DT_BAD;
+		return DT_OK;
 	}
 	if (s.p[0] != ':')
 		return DT_BAD;

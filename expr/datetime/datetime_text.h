@@ -45,11 +45,17 @@ enum dt_fail dt_offset(struct str s, int32_t *east);
 enum dt_fail dt_clock(struct str s, int64_t *hour, struct dt_tm *tm);
 
 /* ---- moments ---- */
-enum dt_target { DT_T_DATE, DT_T_TIME, DT_T_TIMESTAMP, DT_T_TIMESTAMPTZ };
+enum dt_target {
+	DT_T_DATE,
+	DT_T_TIME,
+	DT_T_TIMETZ,
+	DT_T_TIMESTAMP,
+	DT_T_TIMESTAMPTZ
+};
 enum dt_kind { DT_K_VALUE, DT_K_EPOCH, DT_K_INF, DT_K_NEG_INF };
 struct dt_parsed {
 	enum dt_kind kind;
-	struct dt_tm tm;
+	struct dt_tm tm; /* of a time without a date: today */
 	bool has_zone;
 	struct dt_zone zone; /* written, or the session's */
 };
@@ -59,6 +65,8 @@ struct err *dt_parse(struct arena *a, const struct ex_env *env, struct str text,
 /* ---- text out ---- */
 void dt_put_date(struct buf *b, const struct ex_env *env, int64_t days);
 void dt_put_time(struct buf *b, int64_t us);
+/* "+02", "-03:30" */
+void dt_put_offset(struct buf *b, int32_t east);
 /* With *zone (timestamptz) or without (NULL). */
 void dt_put_timestamp(struct buf *b, const struct ex_env *env, int64_t us,
     const struct dt_zone *zone);

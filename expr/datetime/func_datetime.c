@@ -1,6 +1,7 @@
 /* Arithmetic, casts, constructors and zones of dates and times.  Infinite dates
  * and timestamps stay what they are under arithmetic. */
 #include "expr/datetime/datetime_int.h"
+#include "expr/datetime/datetime_text.h"
 #include "expr/datetime/interval_int.h"
 
 #include <math.h>
@@ -202,9 +203,14 @@ tstz_add(const struct ex_ctx *ctx, int64_t us, struct ex_interval iv,
 		ex_set_int(out, us);
 		return NULL;
 	}
-	if (iv.months || iv.days) {
+	for (int i = 0; i < 2; i++) {
+		struct ex_interval step = {
+		    0, i ? iv.days : 0, i ? 0 : iv.months};
+
+		if (!step.days && !step.months)
+			continue;
 		z = ex_zone(ctx);
-		TRY(add_months_days(ctx, dt_to_local(&z, us), iv, &local));
+		TRY(add_months_days(ctx, dt_to_local(&z, us), step, &local));
 		us = dt_to_utc(&z, local);
 	}
 	return add_us(ctx, us, iv.us, out);
@@ -404,9 +410,8 @@ BODY(tstz_ts)
 	return dt_tstz_to_ts(ctx->arena, &z, args[0].u.i, &out->u.i);
 }
 
-/* timezone(zone, x): AT TIME ZONE. */
-static struct err *
-zone_of(const struct ex_ctx *ctx, struct val v, struct dt_zone *z)
+struct err *
+ex_zone_of(const struct ex_ctx *ctx, struct val v, struct dt_zone *z)
 {
 	struct ex_interval iv = v.u.iv;
 	struct buf b;
@@ -431,7 +436,7 @@ BODY(ts_at_zone)
 	struct dt_zone z;
 
 	UNUSED(n);
-	TRY(zone_of(ctx, args[0], &z));
+	TRY(ex_zone_of(ctx, args[0], &z));
 	out->null = false;
 	return dt_ts_to_tstz(ctx->arena, &z, args[1].u.i, &out->u.i);
 }
@@ -441,7 +446,7 @@ BODY(tstz_at_zone)
 	struct dt_zone z;
 
 	UNUSED(n);
-	TRY(zone_of(ctx, args[0], &z));
+	TRY(ex_zone_of(ctx, args[0], &z));
 	out->null = false;
 	return dt_tstz_to_ts(ctx->arena, &z, args[1].u.i, &out->u.i);
 }
@@ -543,15 +548,13 @@ BODY(justify_days)
 BODY(justify_interval)
 {
 	struct ex_interval iv = args[0].u.iv;
-	int64_t days = iv.us / DT_DAY;
+	int64_t days = iv.days + iv.us / DT_DAY;
 
 	UNUSED(n);
-	iv.us -= days * DT_DAY;
-	if (__builtin_add_overflow(iv.days, days, &iv.days))
+	iv.us %= DT_DAY;
+	if (__builtin_add_overflow(iv.months, days / 30, &iv.months))
 		return overflow(ctx, "interval");
-	if (__builtin_add_overflow(iv.months, iv.days / 30, &iv.months))
-		return overflow(ctx, "interval");
-	iv.days %= 30;
+	iv.days = (int32_t)(days % 30);
 	if (iv.months > 0 && (iv.days < 0 || (iv.days == 0 && iv.us < 0))) {
 		iv.days += 30;
 		iv.months--;
@@ -679,7 +682,7 @@ make_us(const struct ex_ctx *ctx, const struct val *args, int64_t *us)
 	int64_t hour = args[0].u.i, min = args[1].u.i;
 	double sec = args[2].u.d;
 	bool ok = hour >= 0 && min >= 0 && min < 60 && sec >= 0 && sec <= 60 &&
-		  (hour < 24 || (hour == 24 && min == 0 && sec == 0));
+		  (double)(hour * 3600 + min * 60) + sec <= 86400;
 
 	if (!ok)
 		return ERR(ctx->arena, ERRCODE_DATETIME_FIELD_OVERFLOW,
@@ -723,13 +726,34 @@ BODY(make_timestamp)
 	return make_local(ctx, args, &out->u.i);
 }
 
+/* Unlike in AT TIME ZONE, a signed number counts east of Greenwich. */
+static struct err *
+zone_argument(struct arena *a, struct str name, struct dt_zone *z)
+{
+	int32_t east;
+	enum dt_fail f = dt_offset(name, &east);
+
+	*z = dt_zone_fixed(east);
+	if (name.len && name.p[0] >= '0' && name.p[0] <= '9')
+		return err_hint(
+		    ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+			"invalid input syntax for type %s: \"%.*s\"",
+			"numeric time zone", STR_FMT(name)),
+		    "Numeric time zones must have \"-\" or \"+\" as first "
+		    "character.");
+	if (f == DT_ZONE_RANGE)
+		return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+		    "numeric time zone \"%.*s\" out of range", STR_FMT(name));
+	return f ? dt_zone_find(a, name, z) : NULL;
+}
+
 BODY(make_timestamptz)
 {
 	struct dt_zone z;
 	int64_t local;
 
 	if (n > 6)
-		TRY(dt_zone_find(ctx->arena, args[6].u.s, &z));
+		TRY(zone_argument(ctx->arena, args[6].u.s, &z));
 	else
 		z = ex_zone(ctx);
 	TRY(make_local(ctx, args, &local));
@@ -907,13 +931,19 @@ static const struct ex_func funcs[] = {
     FN(1295, "justify_days", justify_days, IV, IV),
     FN(1175, "justify_hours", justify_hours, IV, IV),
     FN(2711, "justify_interval", justify_interval, IV, IV),
-    FN(3846, "make_date", make_date, D, I4, I4, I4),
-    FN(3847, "make_time", make_time, T, I4, I4, F8),
-    FN(3461, "make_timestamp", make_timestamp, TS, I4, I4, I4, I4, I4, F8),
-    FN_STABLE(
-	3462, "make_timestamptz", make_timestamptz, TZ, I4, I4, I4, I4, I4, F8),
-    FN_STABLE(3463, "make_timestamptz", make_timestamptz, TZ, I4, I4, I4, I4,
-	I4, F8, TXT),
+    {FN_HEAD(3846, "make_date", D, I4, I4, I4), .fn = make_date, .strict = true,
+	FN_NAMES("year", "month", "day")},
+    {FN_HEAD(3847, "make_time", T, I4, I4, F8), .fn = make_time, .strict = true,
+	FN_NAMES("hour", "min", "sec")},
+    {FN_HEAD(3461, "make_timestamp", TS, I4, I4, I4, I4, I4, F8),
+	.fn = make_timestamp, .strict = true,
+	FN_NAMES("year", "month", "mday", "hour", "min", "sec")},
+    {FN_HEAD(3462, "make_timestamptz", TZ, I4, I4, I4, I4, I4, F8),
+	.fn = make_timestamptz, .strict = true, .volatility = EX_STABLE,
+	FN_NAMES("year", "month", "mday", "hour", "min", "sec")},
+    {FN_HEAD(3463, "make_timestamptz", TZ, I4, I4, I4, I4, I4, F8, TXT),
+	.fn = make_timestamptz, .strict = true, .volatility = EX_STABLE,
+	FN_NAMES("year", "month", "mday", "hour", "min", "sec", "timezone")},
     FN(1158, "to_timestamp", to_timestamp, TZ, F8),
     FN(1373, "isfinite", date_isfinite, EX_BOOL, D),
     FN(2048, "isfinite", ts_isfinite, EX_BOOL, TS),
@@ -923,8 +953,10 @@ static const struct ex_func funcs[] = {
     FN(1159, "timezone", tstz_at_zone, TS, TXT, TZ),
     FN(2070, "timezone", ts_at_zone, TZ, IV, TS),
     FN(1026, "timezone", tstz_at_zone, TS, IV, TZ),
-    FN_OPT(3464, "make_interval", make_interval, 7, IV, I4, I4, I4, I4, I4, I4,
-	F8),
+    {FN_HEAD(3464, "make_interval", IV, I4, I4, I4, I4, I4, I4, F8),
+	.fn = make_interval, .strict = true,
+	FN_DEFAULTS("0", "0", "0", "0", "0", "0", "0"),
+	FN_NAMES("years", "months", "weeks", "days", "hours", "mins", "secs")},
     FN_STABLE(1000300, "current_date", current_date, D),
     FN_STABLE(1000301, "localtimestamp", localtimestamp, TS),
     FN_STABLE(1000302, "localtime", localtime_now, T),

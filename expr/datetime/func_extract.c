@@ -360,6 +360,21 @@ zone_field(enum ex_unit u, int32_t offset, int64_t *out)
 	}
 }
 
+BODY(extract_timetz)
+{
+	enum ex_unit u = unit_of(args[0].u.s);
+	int64_t us = args[1].u.iv.us, v;
+	int32_t east = args[1].u.iv.days;
+	int scale = 0;
+
+	UNUSED(n);
+	if (u == EX_UNIT_EPOCH)
+		return give(ctx, us - east * DT_SEC, 6, out);
+	if (zone_field(u, east, &v) || time_field(u, us, &v, &scale))
+		return give(ctx, v, scale, out);
+	return unit_error(ctx, args[0].u.s, EX_TIMETZ, u != EX_UNIT_NONE);
+}
+
 struct moment {
 	int64_t us;    /* as stored; the epoch is counted from it */
 	int64_t local; /* wall clock */
@@ -584,20 +599,15 @@ trunc_moment(const struct ex_ctx *ctx, struct str unit, struct val v,
 	if (z && finite)
 		local = dt_to_local(z, local);
 	if (!trunc_local(u, local, &local))
-		return unit_unknown(ctx, unit, v.type);
+		return unit_error(ctx, unit, v.type, u >= EX_UNIT_TZ);
 	ex_set_int(out, v.u.i);
 	if (!finite)
 		return NULL;
-	/* Below an hour a zone's changes do not matter, and cutting keeps the
-	 * side of an overlap. */
-	if (z && u < EX_UNIT_HOUR) {
-		int64_t in_unit;
-
-		(void)dt_floor_days(v.u.i, &in_unit);
-		local = v.u.i - in_unit % unit_us(u);
-	} else if (z) {
+	/* Below a day the offset stays, also within an overlap. */
+	if (z && u < EX_UNIT_DAY)
+		local -= dt_zone_offset(z, v.u.i, NULL) * DT_SEC;
+	else if (z)
 		local = dt_to_utc(z, local);
-	}
 	TRY(ex_ts_check(ctx, local));
 	ex_set_int(out, local);
 	return NULL;
@@ -676,6 +686,8 @@ BODY(trunc_interval)
 static const struct ex_func funcs[] = {
     FN(6199, "extract", extract_date, NUM, TXT, EX_DATE),
     FN(6200, "extract", extract_time, NUM, TXT, EX_TIME),
+    FN(6201, "extract", extract_timetz, NUM, TXT, EX_TIMETZ),
+    FN(1273, "date_part", extract_timetz, F8, TXT, EX_TIMETZ),
     FN(6202, "extract", extract_ts, NUM, TXT, EX_TIMESTAMP),
     FN_STABLE(6203, "extract", extract_tstz, NUM, TXT, EX_TIMESTAMPTZ),
     FN(6204, "extract", extract_interval, NUM, TXT, EX_INTERVAL),

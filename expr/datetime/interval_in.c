@@ -92,8 +92,6 @@ static const struct {
     {STR("usecs"), U_US},
     {STR("usecond"), U_US},
     {STR("useconds"), U_US},
-    {STR("microsecond"), U_US},
-    {STR("microseconds"), U_US},
     {STR("microsecon"), U_US},
     {STR("ms"), U_MS},
     {STR("msec"), U_MS},
@@ -101,8 +99,6 @@ static const struct {
     {STR("msecond"), U_MS},
     {STR("mseconds"), U_MS},
     {STR("millisecon"), U_MS},
-    {STR("millisecond"), U_MS},
-    {STR("milliseconds"), U_MS},
     {STR("s"), U_SECOND},
     {STR("sec"), U_SECOND},
     {STR("secs"), U_SECOND},
@@ -150,6 +146,9 @@ static const struct {
 static enum unit
 unit_of(struct str s)
 {
+	/* Only ten letters are significant. */
+	if (s.len > 10)
+		s.len = 10;
 	for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++)
 		if (str_eq(s, units[i].word))
 			return units[i].unit;
@@ -216,6 +215,7 @@ struct reader {
 	enum unit unit; /* of the next number to the left */
 	unsigned seen;  /* 1 << unit */
 	bool ago;
+	bool all_negative; /* a leading minus applies to every field */
 };
 
 #define SEEN_TIME                                                              \
@@ -253,7 +253,7 @@ take_clock(struct reader *r, struct str s, bool neg)
 	    __builtin_add_overflow(
 		us, tm.min * DT_MIN + tm.sec * DT_SEC + tm.us, &us))
 		return DT_FIELD;
-	if (!iv_add_us(&r->sum, neg ? -us : us, 0, 1))
+	if (!iv_add_us(&r->sum, neg || r->all_negative ? -us : us, 0, 1))
 		return DT_FIELD;
 	r->unit = U_DAY;
 	return mark(r, SEEN_TIME);
@@ -321,6 +321,10 @@ take_number(struct reader *r, struct str s)
 		return DT_BAD;
 	if (!read_i64(&rest, &v))
 		return DT_FIELD;
+	if (r->all_negative && !neg) {
+		neg = true;
+		v = -v;
+	}
 	if (rest.len && rest.p[0] == '-')
 		return take_year_month(r, rest, v, neg);
 	if (rest.len && rest.p[0] == '.') {
@@ -382,22 +386,13 @@ negate(struct iv_sum *s)
 }
 
 /* The SQL standard's leading minus holds for all fields. */
-static void
-spread_minus(struct iv_sum *s, const struct dt_field *f, size_t n)
+static bool
+only_leading_minus(const struct dt_field *f, size_t n)
 {
-	if (f[0].s.p[0] != '-')
-		return;
 	for (size_t i = 1; i < n; i++)
 		if (f[i].s.p[0] == '-' || f[i].s.p[0] == '+')
-			return;
-	if (s->us > 0)
-		s->us = -s->us;
-	if (s->days > 0)
-		s->days = -s->days;
-	if (s->months > 0)
-		s->months = -s->months;
-	if (s->years > 0)
-		s->years = -s->years;
+			return false;
+	return f[0].s.p[0] == '-';
 }
 
 static enum dt_fail
@@ -411,6 +406,8 @@ read_fields(struct arena *a, const struct ex_env *env, struct str text,
 
 	if (!dt_fields(a, text, f, &n) || !n)
 		return DT_BAD;
+	r.all_negative =
+	    env->intervalstyle == EX_IV_SQL && only_leading_minus(f, n);
 	for (size_t i = n; i > 0; i--) {
 		bad = take_field(&r, &f[i - 1]);
 		if (bad)
@@ -418,8 +415,6 @@ read_fields(struct arena *a, const struct ex_env *env, struct str text,
 	}
 	if (!r.seen)
 		return DT_BAD;
-	if (env->intervalstyle == EX_IV_SQL)
-		spread_minus(&r.sum, f, n);
 	if (r.ago && !negate(&r.sum))
 		return DT_FIELD;
 	*out = r.sum;

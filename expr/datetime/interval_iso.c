@@ -14,7 +14,21 @@ struct iso {
 	size_t width; /* digits before the point */
 };
 
-/* [-]digits[.digits] */
+/* The length of "e[+-]digits" at the start of s; 0 if it is not there. */
+static size_t
+exponent_length(struct str s)
+{
+	size_t first = s.len > 1 && (s.p[1] == '+' || s.p[1] == '-') ? 2 : 1;
+	size_t n = first;
+
+	if (!s.len || tolower((unsigned char)s.p[0]) != 'e')
+		return 0;
+	while (n < s.len && isdigit((unsigned char)s.p[n]))
+		n++;
+	return n > first ? n : 0;
+}
+
+/* [-]digits[.digits][exponent] */
 static enum dt_fail
 number(struct iso *r)
 {
@@ -35,6 +49,7 @@ number(struct iso *r)
 			digits++;
 		}
 	}
+	n += exponent_length(str_skip(r->s, n));
 	if (!digits || n >= sizeof(text))
 		return DT_BAD;
 	memcpy(text, r->s.p, n);

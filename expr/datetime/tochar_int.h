@@ -17,6 +17,7 @@ enum dch {
 	DCH_DDD,
 	DCH_DY,
 	DCH_FF, /* width digits of a fraction */
+	DCH_FX,
 	DCH_HH12,
 	DCH_HH24,
 	DCH_ID,
@@ -51,6 +52,7 @@ struct dch_token {
 	enum dch_case letters;
 	int width;
 	bool fill;       /* FM */
+	bool quoted;     /* literal text in double quotes */
 	char th;         /* 'T' or 't': an ordinal suffix */
 	struct str text; /* the literal, or the keyword as written */
 };
@@ -59,6 +61,8 @@ struct dch_pattern {
 	struct dch_token *token;
 	size_t n;
 };
+
+extern const char *const dt_roman_month[12];
 
 /* Text in double quotes that a pattern begins with, a backslash before any
  * character; the end of the pattern ends it, too. Returns its length there. */

@@ -1,5 +1,5 @@
 /* to_char and to_number of numbers: patterns of 9 0 . , D G S MI PL SG PR L TH
- * FM EEEE RN. */
+ * V FM EEEE RN. */
 #include <float.h>
 #include <math.h>
 #include <stdio.h>
@@ -40,12 +40,13 @@ struct pattern {
 	struct token *token;
 	size_t n;
 	int pre, post;  /* digits before and after the point */
+	int shift;      /* digits after V */
 	int zero_start; /* first place that shows leading zeros; -1 none */
 	int post_zeros; /* digits of the fraction that a 0 demands */
 	bool fill, point, sign_pre, sign_post, has_sign, bracket;
 	bool mi_pl;    /* MI, PL or SG */
 	bool own_sign; /* MI or SG: the number needs no other */
-	bool scientific, roman;
+	bool scientific, roman, shifted;
 };
 
 static const struct {
@@ -103,6 +104,10 @@ next_token(struct arena *a, struct str s, struct token *t)
 		}
 	}
 	t->kind = T_TEXT;
+	if (str_has_prefix(s, STR("\\\""))) {
+		t->text = STR("\"");
+		return 2;
+	}
 	if (s.p[0] == '"')
 		return ex_quoted(a, s, &t->text);
 	t->text = str_of(s.p, ex_char_len(s));
@@ -119,7 +124,9 @@ static struct err *
 count_digit(const struct ex_ctx *ctx, struct pattern *p, bool zero)
 {
 	if (p->bracket)
-		return bad_pattern(ctx, "\"9\" must be ahead of \"PR\"");
+		return ERR(ctx->arena, ERRCODE_SYNTAX_ERROR,
+		    "\"%c\" must be ahead of \"PR\"", zero ? '0' : '9');
+	p->shift += p->shifted && !zero;
 	if (p->point) {
 		p->post++;
 		if (zero)
@@ -187,8 +194,8 @@ note(const struct ex_ctx *ctx, struct pattern *p, enum token_kind k)
 		p->roman = true;
 		return NULL;
 	case T_V:
-		return ERR(ctx->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "\"V\" in number patterns is not supported");
+		p->shifted = true;
+		return NULL;
 	default:
 		return NULL;
 	}
@@ -208,12 +215,24 @@ parse(const struct ex_ctx *ctx, struct str s, struct pattern *p)
 		struct token *t = &p->token[p->n++];
 		size_t len = next_token(ctx->arena, s, t);
 
+		if (p->scientific && t->kind != T_TEXT)
+			return bad_pattern(ctx,
+			    t->kind == T_EEEE
+				? "cannot use \"EEEE\" twice"
+				: "\"EEEE\" must be the last pattern used");
 		TRY(note(ctx, p, t->kind));
 		s = str_skip(s, len);
 	}
-	if (p->scientific && (p->fill || p->has_sign || p->bracket || p->mi_pl))
+	if (p->shifted && p->point)
 		return bad_pattern(
-		    ctx, "\"EEEE\" is incompatible with other formats");
+		    ctx, "cannot use \"V\" and decimal point together");
+	if (p->scientific && (p->fill || p->has_sign || p->bracket ||
+				 p->mi_pl || p->roman || p->shifted))
+		return err_detail(
+		    bad_pattern(
+			ctx, "\"EEEE\" is incompatible with other formats"),
+		    "\"EEEE\" may only be used together with digit and decimal "
+		    "point patterns.");
 	return NULL;
 }
 
@@ -223,6 +242,7 @@ struct digits {
 	bool negative;
 	struct str whole; /* without leading zeros: empty for 0 */
 	struct str frac;  /* post digits */
+	bool no_point;    /* the output ends before the point */
 	bool overflow;    /* more digits than places: shown as # */
 };
 
@@ -242,52 +262,63 @@ split(
 	d->frac = point ? str_skip(text, d->whole.len + 1) : STR_NONE;
 	while (d->whole.len && d->whole.p[0] == '0')
 		d->whole = str_skip(d->whole, 1);
-	if (d->whole.len > (size_t)p->pre ||
-	    (d->whole.len && (d->whole.p[0] < '0' || d->whole.p[0] > '9'))) {
+	d->no_point = !p->post || (d->whole.len && d->whole.p[0] > '9');
+	if (d->whole.len > (size_t)p->pre) {
 		char *hash = arena_alloc(a, (size_t)(p->pre + p->post + 1));
 
 		memset(hash, '#', (size_t)(p->pre + p->post));
 		d->overflow = true;
+		d->no_point = false;
 		d->whole = str_of(hash, (size_t)p->pre);
 		d->frac = str_of(hash + p->pre, (size_t)p->post);
 	}
 }
 
+/* Lowers p->post to the digits that the type holds. */
 static struct str
-float_text(const struct ex_ctx *ctx, double v, int sig, int post)
+float_text(struct arena *a, struct val v, struct pattern *p)
 {
-	char *whole = arena_printf(ctx->arena, "%.0f", fabs(v));
-	int len = (int)strlen(whole);
+	int digits = v.type == EX_FLOAT4 ? FLT_DIG : DBL_DIG;
+	double d = v.u.d * pow(10, p->shift);
+	const char *word = isnan(d) ? "NaN" : d < 0 ? "-Infinity" : "Infinity";
+	int whole;
 
-	if (len >= sig)
-		post = 0;
-	else if (len + post > sig)
-		post = sig - len;
-	return str_c(arena_printf(ctx->arena, "%.*f", post, v));
+	if (v.type == EX_FLOAT4)
+		d = (double)(float)d;
+	whole = isfinite(d) ? snprintf(NULL, 0, "%.0f", fabs(d))
+		: isnan(d)  ? 3
+			    : 8;
+	if (whole + p->post > digits)
+		p->post = whole < digits ? digits - whole : 0;
+	return str_c(isfinite(d) ? arena_printf(a, "%.*f", p->post, d) : word);
+}
+
+static struct err *
+times_power_of_ten(struct arena *a, struct str x, int power, struct str *out)
+{
+	struct str factor;
+
+	TRY(num_parse(a, str_c(arena_printf(a, "1e%d", power)), &factor));
+	return num_mul(a, x, factor, out);
 }
 
 /* v rounded to the pattern's places, as text. */
 static struct err *
-number_text(const struct ex_ctx *ctx, struct val v, int post, struct str *out)
+number_text(struct arena *a, struct val v, struct pattern *p, struct str *out)
 {
 	struct str x;
 	struct buf b;
 
-	buf_init(&b, ctx->arena);
-	switch (v.type) {
-	case EX_NUMERIC:
-		TRY(num_round(ctx->arena, v.u.s, post, &x));
-		num_text(&b, x);
-		break;
-	case EX_FLOAT4:
-	case EX_FLOAT8:
-		*out = float_text(
-		    ctx, v.u.d, v.type == EX_FLOAT4 ? FLT_DIG : DBL_DIG, post);
+	if (v.type == EX_FLOAT4 || v.type == EX_FLOAT8) {
+		*out = float_text(a, v, p);
 		return NULL;
-	default:
-		buf_printf(&b, "%lld", (long long)v.u.i);
-		break;
 	}
+	x = v.type == EX_NUMERIC ? v.u.s : num_of_i64(a, v.u.i);
+	if (p->shift)
+		TRY(times_power_of_ten(a, x, p->shift, &x));
+	TRY(num_round(a, x, p->post, &x));
+	buf_init(&b, a);
+	num_text(&b, x);
 	*out = buf_view(&b);
 	return NULL;
 }
@@ -454,8 +485,11 @@ render(const struct ex_ctx *ctx, const struct pattern *p, struct str text,
 
 	split(ctx->arena, text, p, &r.d);
 	r.frac_len = fraction_shown(p, &r.d);
-	for (size_t i = 0; i < p->n; i++)
+	for (size_t i = 0; i < p->n; i++) {
+		if (p->token[i].kind == T_POINT && r.d.no_point)
+			break;
 		put_token(&r, &p->token[i]);
+	}
 }
 
 static void
@@ -485,14 +519,45 @@ put_roman(struct buf *b, const struct pattern *p, struct str text)
 	buf_printf(b, p->fill ? "%s" : "%15s", roman);
 }
 
-static void
+/* Exact for any numeric, which may lie beyond the range of a double. */
+static struct err *
+put_scientific_numeric(struct buf *b, struct str x, int post)
+{
+	struct arena *a = b->arena;
+	struct cl_num parts;
+	struct str mantissa;
+
+	num_to_key(a, x, &parts);
+	if (parts.digits.len > (size_t)post + 2)
+		parts.digits.len = (size_t)post + 2;
+	TRY(num_parse(a,
+	    str_c(arena_printf(a, "0.%.*s0e1", STR_FMT(parts.digits))),
+	    &mantissa));
+	TRY(num_round(a, mantissa, post, &mantissa));
+	buf_u8(b, parts.sign < 0 ? '-' : ' ');
+	num_text(b, mantissa);
+	buf_printf(b, "e%+03d", parts.sign ? parts.exp - 1 : 0);
+	return NULL;
+}
+
+static struct err *
 put_scientific(struct buf *b, const struct pattern *p, struct val v)
 {
-	double d = v.type == EX_NUMERIC ? num_approx(v.u.s)
-		   : v.type == EX_FLOAT8 || v.type == EX_FLOAT4 ? v.u.d
-								: (double)v.u.i;
+	bool exact = v.type == EX_NUMERIC || v.type == EX_INT8;
+	double d = v.type == EX_INT4 ? (double)v.u.i : exact ? 0 : v.u.d;
 
-	buf_printf(b, "%s%.*e", d < 0 ? "" : " ", p->post, d);
+	if (!isfinite(d) || (v.type == EX_NUMERIC && num_scale(v.u.s) < 0)) {
+		buf_u8(b, ' ');
+		for (int i = 0; i < p->pre + p->post + 5; i++)
+			buf_u8(b, i == p->pre ? '.' : '#');
+		return NULL;
+	}
+	if (exact)
+		return put_scientific_numeric(b,
+		    v.type == EX_INT8 ? num_of_i64(b->arena, v.u.i) : v.u.s,
+		    p->post);
+	buf_printf(b, "% .*e", p->post, d);
+	return NULL;
 }
 
 BODY(to_char)
@@ -505,9 +570,9 @@ BODY(to_char)
 	TRY(parse(ctx, args[1].u.s, &p));
 	buf_init(&b, ctx->arena);
 	if (p.scientific) {
-		put_scientific(&b, &p, args[0]);
+		TRY(put_scientific(&b, &p, args[0]));
 	} else {
-		TRY(number_text(ctx, args[0], p.post, &text));
+		TRY(number_text(ctx->arena, args[0], &p, &text));
 		if (p.roman)
 			put_roman(&b, &p, text);
 		else
@@ -519,82 +584,139 @@ BODY(to_char)
 
 /* ---- to_number ---- */
 
+struct reader {
+	const struct pattern *p;
+	struct str s;
+	struct buf
+	    digits; /* begins with the sign, or a space before one is read */
+	int post;   /* digits read after the point */
+	bool point, digit_seen;
+};
+
 static bool
-is_digit(char c)
+next_is(const struct reader *r, const char *set)
 {
-	return c >= '0' && c <= '9';
+	return r->s.len && r->s.p[0] && strchr(set, r->s.p[0]);
 }
 
-/* Takes what the pattern's next token stands for off the text. */
 static void
-take(const struct token *t, struct str *s, struct buf *b, bool *negative)
+skip_char(struct reader *r)
+{
+	r->s = str_skip(r->s, ex_char_offset(r->s, 1));
+}
+
+/* Skips up to n characters that cannot be part of a number. */
+static void
+skip_words(struct reader *r, int n)
+{
+	for (; n > 0 && !next_is(r, "0123456789.,+-"); n--)
+		skip_char(r);
+}
+
+static bool
+take_sign(struct reader *r, const char *signs)
+{
+	if (!next_is(r, signs))
+		return false;
+	r->digits.p[0] = r->s.p[0] == '+' ? '+' : '-';
+	skip_char(r);
+	return true;
+}
+
+/* A digit or the point of the pattern takes one character, with a space before
+ * it and a sign on either side. */
+static void
+take_place(struct reader *r, bool is_point)
+{
+	const struct pattern *p = r->p;
+	bool taken = false;
+
+	if (next_is(r, " "))
+		skip_char(r);
+	if (r->digits.p[0] == ' ' && !r->digit_seen && !is_point)
+		(void)take_sign(r, p->bracket ? "+-<" : "+-");
+	if (next_is(r, "0123456789")) {
+		taken = !r->point || r->post < p->post;
+		r->post += taken && r->point;
+		r->digit_seen = true;
+	} else if (p->point && !r->point && next_is(r, ".")) {
+		taken = r->point = true;
+	} else if (r->digits.p[0] == ' ' && r->digit_seen && p->mi_pl &&
+		   take_sign(r, "+-")) {
+		return;
+	}
+	if (taken)
+		buf_u8(&r->digits, (uint8_t)r->s.p[0]);
+	skip_char(r);
+	if (taken && p->has_sign && r->digit_seen && r->digits.p[0] == ' ')
+		(void)take_sign(r, "+-");
+}
+
+static void
+take_token(struct reader *r, const struct token *t)
 {
 	switch (t->kind) {
 	case T_9:
 	case T_0:
-		while (s->len && s->p[0] == ' ')
-			*s = str_skip(*s, 1);
-		if (s->len &&
-		    (s->p[0] == '-' || s->p[0] == '+' || s->p[0] == '<')) {
-			*negative |= s->p[0] != '+';
-			*s = str_skip(*s, 1);
-		}
-		if (s->len && is_digit(s->p[0])) {
-			buf_u8(b, (uint8_t)s->p[0]);
-			*s = str_skip(*s, 1);
-		}
-		return;
 	case T_POINT:
-		if (s->len && s->p[0] == '.') {
-			buf_u8(b, '.');
-			*s = str_skip(*s, 1);
-		}
+		take_place(r, t->kind == T_POINT);
 		return;
 	case T_COMMA:
-		if (s->len && s->p[0] == ',')
-			*s = str_skip(*s, 1);
+		if (!r->p->fill && next_is(r, ","))
+			skip_char(r);
 		return;
-	case T_SIGN:
 	case T_MINUS:
 	case T_PLUS:
 	case T_SG:
-	case T_PR:
-		if (s->len && strchr("+- <>", s->p[0])) {
-			*negative |= s->p[0] == '-' || s->p[0] == '<';
-			*s = str_skip(*s, 1);
-		}
+		if (!take_sign(r, t->kind == T_SG     ? "+-"
+				  : t->kind == T_PLUS ? "+"
+						      : "-"))
+			skip_words(r, 1);
 		return;
-	case T_FM:
-	case T_NOTHING:
+	case T_CURRENCY:
+		skip_words(r, 1);
+		return;
+	case T_TH_UPPER:
+	case T_TH_LOWER:
+		skip_words(r, r->p->point ? 0 : 2);
+		return;
+	case T_TEXT:
+		r->s = str_skip(
+		    r->s, ex_char_offset(r->s, ex_char_count(t->text)));
 		return;
 	default:
-		if (s->len && !is_digit(s->p[0]))
-			*s = str_skip(*s, ex_char_len(*s));
 		return;
 	}
 }
 
 BODY(to_number)
 {
-	struct str s = args[0].u.s;
-	bool negative = false;
+	struct arena *a = ctx->arena;
 	struct pattern p;
-	struct buf b;
+	struct reader r = {.p = &p, .s = args[0].u.s};
+	struct str x, factor;
 
 	UNUSED(n);
+	if (!args[1].u.s.len)
+		return NULL;
 	TRY(parse(ctx, args[1].u.s, &p));
 	if (p.scientific || p.roman)
-		return ERR(ctx->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "\"%s\" not supported for input",
 		    p.scientific ? "EEEE" : "RN");
-	buf_init(&b, ctx->arena);
-	buf_u8(&b, ' ');
+	buf_init(&r.digits, a);
+	buf_u8(&r.digits, ' ');
 	for (size_t i = 0; i < p.n; i++)
-		take(&p.token[i], &s, &b, &negative);
-	if (negative)
-		b.p[0] = '-';
-	out->null = false;
-	return num_parse(ctx->arena, buf_view(&b), &out->u.s);
+		take_token(&r, &p.token[i]);
+	TRY(num_parse(a, buf_view(&r.digits), &x));
+	TRY(num_typmod(a, x, ((p.pre + r.post) << 16 | r.post) + 4, &x));
+	if (p.shifted) {
+		TRY(num_power(
+		    a, num_of_i64(a, 10), num_of_i64(a, -p.shift), &factor));
+		TRY(num_mul(a, x, factor, &x));
+	}
+	ex_set_str(out, x);
+	return NULL;
 }
 
 #define TXT EX_TEXT

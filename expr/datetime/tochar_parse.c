@@ -1,6 +1,9 @@
 #include "expr/datetime/tochar_int.h"
 #include "expr/text/text_int.h"
 
+const char *const dt_roman_month[12] = {
+    "I", "II", "III", "IV", "V", "VI", "VII", "VIII", "IX", "X", "XI", "XII"};
+
 /* A keyword matches as it stands or all in lower case; longer ones first. */
 static const struct {
 	const char *word;
@@ -39,6 +42,7 @@ static const struct {
     {"CC", DCH_CC, 0},
     {"DD", DCH_DD, 0},
     {"DY", DCH_DY, 0},
+    {"FX", DCH_FX, 0},
     {"HH", DCH_HH12, 0},
     {"ID", DCH_ID, 0},
     {"IW", DCH_IW, 0},
@@ -113,14 +117,15 @@ static size_t
 literal(struct arena *a, struct str s, struct dch_token *t)
 {
 	t->kind = DCH_TEXT;
-	if (s.p[0] == '\\' && s.len > 1) {
-		t->text = str_of(s.p + 1, ex_char_len(str_skip(s, 1)));
-		return 1 + t->text.len;
+	if (str_has_prefix(s, STR("\\\""))) {
+		t->text = STR("\"");
+		return 2;
 	}
 	if (s.p[0] != '"') {
 		t->text = str_of(s.p, ex_char_len(s));
 		return t->text.len;
 	}
+	t->quoted = true;
 	return ex_quoted(a, s, &t->text);
 }
 
@@ -139,9 +144,20 @@ keyword(struct str s, struct dch_token *t)
 			t->th = 'T';
 		else if (str_has_prefix(str_skip(s, len), STR("th")))
 			t->th = 't';
-		return t->th ? len + 2 : len;
+		if (t->th || str_has_prefix(str_skip(s, len), STR("SP")))
+			len += 2;
+		return len;
 	}
 	return 0;
+}
+
+static bool
+take_prefix(struct str *s, struct str upper, struct str lower)
+{
+	if (!str_has_prefix(*s, upper) && !str_has_prefix(*s, lower))
+		return false;
+	*s = str_skip(*s, upper.len);
+	return true;
 }
 
 #define PATTERN_MAX 4096
@@ -156,22 +172,20 @@ ex_dch_parse(const struct ex_ctx *ctx, struct str s, struct dch_pattern *p)
 	p->token = NEW_N(ctx->arena, struct dch_token, s.len + 1);
 	while (s.len) {
 		struct dch_token *t = &p->token[p->n];
+		bool fill = take_prefix(&s, STR("FM"), STR("fm"));
+		/* Names are English in every locale, so TM only ends padding.
+		 */
+		bool translate = !fill && take_prefix(&s, STR("TM"), STR("tm"));
 		size_t len;
 
-		if (str_has_prefix(s, STR("FM")) ||
-		    str_has_prefix(s, STR("fm"))) {
-			t->fill = true;
-			s = str_skip(s, 2);
-		} else if (str_has_prefix(s, STR("FX")) ||
-			   str_has_prefix(s, STR("fx"))) {
-			s = str_skip(s, 2);
-		}
 		if (!s.len)
 			break;
+		*t = (struct dch_token){0};
 		len = keyword(s, t);
 		if (!len)
 			len = literal(ctx->arena, s, t);
-		p->n++;
+		t->fill = fill || (translate && has_names(t->kind));
+		p->n += t->text.len > 0;
 		s = str_skip(s, len);
 	}
 	return NULL;

@@ -80,21 +80,20 @@ put_fraction(struct buf *b, const struct dch_token *t, int us, int digits)
 static void
 put_month_name(struct buf *b, const struct dch_token *t, const struct fields *f)
 {
-	static const char *const roman[] = {"I", "II", "III", "IV", "V", "VI",
-	    "VII", "VIII", "IX", "X", "XI", "XII"};
 	int m = f->month;
 	const char *name;
 
 	if (f->interval && m == 0 && f->year == 0)
 		return;
-	m = ((m - 1) % 12 + 12) % 12;
+	/* A negative interval counts back from December. */
+	m = m < 0 || (m == 0 && f->year < 0) ? (m + 12) % 12 : (m + 11) % 12;
 	name = dt_month_name[m];
 	if (t->kind == DCH_MONTH)
 		put_name(b, t, name, strlen(name), 9);
 	else if (t->kind == DCH_MON)
 		put_name(b, t, name, 3, 0);
 	else
-		put_name(b, t, roman[m], strlen(roman[m]), 4);
+		put_name(b, t, dt_roman_month[m], strlen(dt_roman_month[m]), 4);
 }
 
 static void
@@ -107,8 +106,11 @@ put_year(struct buf *b, const struct dch_token *t, const struct fields *f)
 		(void)dt_iso_week(f->days, &year);
 	year = shown_year(f, year);
 	if (t->kind == DCH_Y_YYY) {
-		buf_printf(b, "%lld,%03lld", (long long)(year / 1000),
-		    (long long)(year % 1000));
+		struct dch_token padded = *t;
+
+		padded.fill = false;
+		buf_printf(b, "%lld,", (long long)(year / 1000));
+		put_number(b, &padded, 3, year % 1000);
 		return;
 	}
 	put_number(
@@ -270,6 +272,8 @@ needs_calendar(enum dch k)
 	case DCH_ID:
 	case DCH_IDDD:
 	case DCH_IW:
+	case DCH_MON:
+	case DCH_MONTH:
 	case DCH_OF:
 	case DCH_TZ:
 	case DCH_TZH:
@@ -292,6 +296,8 @@ put_token(const struct ex_ctx *ctx, struct buf *b, const struct dch_token *t,
 	switch (t->kind) {
 	case DCH_TEXT:
 		buf_str(b, t->text);
+		return NULL;
+	case DCH_FX:
 		return NULL;
 	case DCH_AM:
 	case DCH_AM_DOTS:
@@ -335,7 +341,7 @@ print(const struct ex_ctx *ctx, struct str pattern, const struct fields *f,
 	struct buf b;
 
 	TRY(ex_dch_parse(ctx, pattern, &p));
-	if (!p.n)
+	if (!pattern.len)
 		return NULL; /* an empty pattern gives NULL */
 	buf_init(&b, ctx->arena);
 	for (size_t i = 0; i < p.n; i++)

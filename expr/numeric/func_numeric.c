@@ -73,29 +73,18 @@ BODY(numeric_trunc)
 	return num_trunc(ctx->arena, args[0].u.s, 0, &out->u.s);
 }
 
-/* Beyond these scales nothing changes. */
-static int
-clamp_scale(int64_t scale)
-{
-	if (scale > NUM_SCALE_MAX)
-		return NUM_SCALE_MAX;
-	return scale < -NUM_INT_DIGITS ? -NUM_INT_DIGITS : (int)scale;
-}
-
 BODY(numeric_round_to)
 {
 	UNUSED(n);
 	out->null = false;
-	return num_round(
-	    ctx->arena, args[0].u.s, clamp_scale(args[1].u.i), &out->u.s);
+	return num_round(ctx->arena, args[0].u.s, (int)args[1].u.i, &out->u.s);
 }
 
 BODY(numeric_trunc_to)
 {
 	UNUSED(n);
 	out->null = false;
-	return num_trunc(
-	    ctx->arena, args[0].u.s, clamp_scale(args[1].u.i), &out->u.s);
+	return num_trunc(ctx->arena, args[0].u.s, (int)args[1].u.i, &out->u.s);
 }
 
 BODY(numeric_sign)

@@ -266,9 +266,9 @@ rescaled(struct arena *a, struct str x, long scale, enum num_round_mode mode,
 static long
 clamp_scale(int scale)
 {
-	const int max = 2 * NUM_DISPLAY_MAX;
-
-	return scale < -max ? -max : scale > max ? max : scale;
+	if (scale > NUM_SCALE_MAX)
+		return NUM_SCALE_MAX;
+	return scale < -NUM_INT_DIGITS - 1 ? -NUM_INT_DIGITS - 1 : scale;
 }
 
 struct err *

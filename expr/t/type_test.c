@@ -18,7 +18,7 @@ oids_and_names_find_their_types(void)
 	}
 	CHECK(n >= 26);
 	CHECK(!ex_type(9999));
-	CHECK(!ex_type_by_name(STR("timetz")));
+	CHECK(!ex_type_by_name(STR("nothing")));
 	CHECK(ex_type_by_name(STR("int"))->oid == EX_INT4);
 	CHECK(ex_type_by_name(STR("decimal"))->oid == EX_NUMERIC);
 	CHECK(ex_type_by_name(STR("character varying"))->oid == EX_VARCHAR);

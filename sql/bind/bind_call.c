@@ -117,7 +117,7 @@ sql_bind_value_func(
 		uint32_t type; /* 0: the function's */
 	} kinds[] = {
 	    [SQL_CURRENT_DATE] = {"now", EX_DATE},
-	    [SQL_CURRENT_TIME] = {NULL, 0},
+	    [SQL_CURRENT_TIME] = {"now", EX_TIMETZ},
 	    [SQL_CURRENT_TIMESTAMP] = {"now", EX_TIMESTAMPTZ},
 	    [SQL_LOCALTIME] = {"now", EX_TIME},
 	    [SQL_LOCALTIMESTAMP] = {"now", EX_TIMESTAMP},
@@ -130,9 +130,6 @@ sql_bind_value_func(
 	};
 	enum sql_value_func k = e->u.value_func.func;
 
-	if (!kinds[k].func)
-		return sql_unsupported_at(b->arena, e->position,
-		    "values of type time with time zone");
 	TRY(call_named(b, kinds[k].func, e->position, out));
 	if (!kinds[k].type)
 		return NULL;

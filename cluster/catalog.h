@@ -35,6 +35,20 @@
 /* At a witness: of tables that it does not mirror. */
 #define CL_PLACEMENT_NOWHERE UINT32_MAX
 
+/* Ids from here on belong to the temporary objects of one session. These exist
+ * only in that session's snapshots, and no node hears of them. */
+#define CL_ID_TEMP     0x07000000u
+#define CL_ID_TEMP_END 0x08000000u
+#define CL_SCHEMA_TEMP CL_ID_TEMP /* pg_temp */
+/* Of temporary tables; no placement has this id. */
+#define CL_PLACEMENT_SESSION (UINT32_MAX - 1)
+
+static inline bool
+cl_id_is_temp(uint32_t id)
+{
+	return id >= CL_ID_TEMP;
+}
+
 enum cl_kind { /* numbers are on disk */
 	CL_COUNTER = 1,
 	CL_CLUSTER = 2, /* id 0 */
@@ -172,6 +186,9 @@ struct cl_column {
 #define CL_COLUMNS_MAX     1600
 #define CL_KEY_COLUMNS_MAX 32
 
+/* What COMMIT does to a temporary table. */
+enum cl_on_commit { CL_PRESERVE_ROWS, CL_DELETE_ROWS, CL_DROP_TABLE };
+
 struct cl_table {
 	uint32_t id;
 	uint32_t database; /* of its schema, for convenience */
@@ -191,6 +208,7 @@ struct cl_table {
 	uint32_t n_distribute; /* leading pkey columns; 0 = all */
 	uint32_t next_column;
 	bool unmirrored; /* no witness has its rows */
+	enum cl_on_commit on_commit;
 	/* Not stored. NULL: an object of the catalog; otherwise the unique
 	 * index whose entries are its rows (cl_index.entries). */
 	const struct cl_index *index;

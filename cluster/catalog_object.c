@@ -23,6 +23,10 @@
 #define TABLE_OPEN       1u
 #define TABLE_UNMIRRORED 2u
 #define TABLE_FLAGS      3u
+/* Only of temporary tables, which are never stored. */
+#define TABLE_DELETE_ROWS 4u
+#define TABLE_DROP        8u
+#define TABLE_TEMP_FLAGS  15u
 
 #define SEQUENCE_CYCLE    1u
 #define SEQUENCE_IDENTITY 2u
@@ -473,7 +477,9 @@ put_table(struct buf *b, const struct cl_object *o)
 	buf_varint(b, t->owner);
 	buf_lenstr(b, t->name);
 	buf_varint(b, (t->open ? TABLE_OPEN : 0) |
-			  (t->unmirrored ? TABLE_UNMIRRORED : 0));
+			  (t->unmirrored ? TABLE_UNMIRRORED : 0) |
+(t->on_commit == CL_DELETE_ROWS ? TABLE_DELETE_ROWS : 0) |
+(t->on_commit == CL_DROP_TABLE ? TABLE_DROP : 0));
 	buf_varint(b, t->version);
 	buf_varint(b, t->placement);
 	buf_lenstr(b, t->pkey_name);
@@ -512,7 +518,11 @@ read_table(struct reader *r, struct cl_object *o)
 	t->schema = read_u32(r);
 	t->owner = read_u32(r);
 	t->name = cur_lenstr(&r->c);
-	flags = read_flags(r, TABLE_FLAGS);
+	flags = read_flags(r, cl_id_is_temp(o->id) ? TABLE_TEMP_FLAGS : TABLE_FLAGS);
+	if (flags & TABLE_DELETE_ROWS && flags & TABLE_DROP)
+		r->c.bad = true;
+	if (flags & (TABLE_DELETE_ROWS | TABLE_DROP))
+		t->on_commit = flags & TABLE_DROP ? CL_DROP_TABLE : CL_DELETE_ROWS;
 	t->open = flags & TABLE_OPEN;
 	t->unmirrored = flags & TABLE_UNMIRRORED;
 	t->version = read_u32(r);

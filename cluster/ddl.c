@@ -10,6 +10,8 @@ struct cl_ddl {
 	struct map *conds;   /* key -> struct cl_cond */
 	struct map *writes;  /* key -> struct cl_write */
 	struct map *objects; /* object key -> struct cl_object, as written */
+	struct map *temp_keys; /* of temporary objects and their names */
+	uint32_t *next_temp;
 	struct cl_counter counter;
 	bool counted;          /* the counter is among the writes */
 	const char *exhausted; /* what there are no more ids of */
@@ -32,6 +34,7 @@ cl_ddl_new(struct arena *a, struct cl_catalog *c)
 	d->conds = map_new(a);
 	d->writes = map_new(a);
 	d->objects = map_new(a);
+	d->temp_keys = map_new(a);
 	return d;
 }
 
@@ -44,6 +47,8 @@ object_key(struct cl_ddl *d, enum cl_kind kind, uint32_t id)
 
 	buf_init(&b, d->arena);
 	cl_object_key(&b, kind, id);
+	if (cl_id_is_temp(id))
+		map_put(d->temp_keys, buf_view(&b), d);
 	return buf_view(&b);
 }
 
@@ -54,6 +59,8 @@ name_key(struct cl_ddl *d, enum cl_kind kind, uint32_t parent, struct str name)
 
 	buf_init(&b, d->arena);
 	cl_name_key(&b, kind, parent, name);
+	if (cl_id_is_temp(parent))
+		map_put(d->temp_keys, buf_view(&b), d);
 	return buf_view(&b);
 }
 
@@ -234,23 +241,26 @@ cl_ddl_named(struct cl_ddl *d, uint32_t schema, struct str name)
 		 : cl_find_relation(d->catalog, schema, name) != NULL;
 }
 
-/* ---- copies ---- */
+/* ---- the outcome ---- */
 
-struct cl_catalog *
-cl_ddl_outcome(struct cl_ddl *d)
+/* What the change writes or deletes: everything, or the temporary part. */
+static const struct cl_object **
+changed_objects(struct cl_ddl *d, bool only_temp, size_t *n)
 {
 	const struct cl_object **changed =
 	    NEW_N(d->arena, const struct cl_object *, map_count(d->writes) + 1);
-	struct cl_catalog *c;
-	size_t n = 0, at = 0;
+	size_t at = 0;
 	struct str key;
 	void *v;
 
+	*n = 0;
 	while (map_next(d->writes, &at, &key, &v)) {
 		const struct cl_write *w = v;
 		const struct cl_object *o = map_get(d->objects, key);
 		struct cl_object *gone;
 
+		if (only_temp && !map_get(d->temp_keys, key))
+			continue;
 		if (!o && w->kind == CL_WRITE_DELETE) {
 			o = gone = NEW(d->arena, struct cl_object);
 			gone->deleted = true;
@@ -258,13 +268,43 @@ cl_ddl_outcome(struct cl_ddl *d)
 				continue;
 		}
 		if (o)
-			changed[n++] = o;
+			changed[(*n)++] = o;
 	}
-	c = cl_catalog_apply(
+	return changed;
+}
+
+struct cl_catalog *
+cl_ddl_outcome(struct cl_ddl *d)
+{
+	size_t n;
+	const struct cl_object **changed = changed_objects(d, false, &n);
+	struct cl_catalog *c = cl_catalog_apply(
 	    d->catalog, cl_catalog_version(d->catalog), changed, n);
+
 	arena_cleanup(d->arena, release, c);
 	return c;
 }
+
+const struct cl_object **
+cl_ddl_temp_objects(struct cl_ddl *d, size_t *n)
+{
+	return changed_objects(d, true, n);
+}
+
+bool
+cl_ddl_only_temp(const struct cl_ddl *d)
+{
+	size_t at = 0;
+	struct str key;
+	void *v;
+
+	while (map_next(d->writes, &at, &key, &v))
+		if (!map_get(d->temp_keys, key))
+			return false;
+	return map_count(d->writes) > 0;
+}
+
+/* ---- copies ---- */
 
 bool
 cl_ddl_follow(struct cl_ddl *d)
@@ -344,8 +384,9 @@ static uint32_t
 take_ids(struct cl_ddl *d, uint32_t *next, uint32_t n, const char *what)
 {
 	uint32_t first = *next;
+	uint32_t end = next == d->next_temp ? CL_ID_TEMP_END : CL_ID_TEMP;
 
-	if (n > UINT32_MAX - first) {
+	if (first > end || n > end - first) {
 		d->exhausted = what;
 		return 0;
 	}
@@ -357,6 +398,21 @@ uint32_t
 cl_ddl_ids(struct cl_ddl *d, uint32_t n)
 {
 	return take_ids(d, &counter(d)->next_id, n, "object");
+}
+
+void
+cl_ddl_allow_temp(struct cl_ddl *d, uint32_t *next)
+{
+	d->next_temp = next;
+}
+
+uint32_t
+cl_ddl_ids_in(struct cl_ddl *d, uint32_t parent, uint32_t n)
+{
+	if (!cl_id_is_temp(parent))
+		return cl_ddl_ids(d, n);
+	ASSERT(d->next_temp);
+	return take_ids(d, d->next_temp, n, "temporary object");
 }
 
 uint32_t
@@ -449,7 +505,7 @@ check_level(struct cl_ddl *d)
 	while (cluster && map_next(d->objects, &at, &key, &v)) {
 		uint32_t need = cl_object_level(v);
 
-		if (need > 1)
+		if (need > 1 && !map_get(d->temp_keys, key))
 			TRY(cl_ddl_need(d, need));
 	}
 	return NULL;
@@ -474,12 +530,14 @@ cl_ddl_propose(struct cl_ddl *d, struct cl_propose *p)
 	p->conds = NEW_N(d->arena, struct cl_cond, map_count(d->conds) + 1);
 	p->writes = NEW_N(d->arena, struct cl_write, map_count(d->writes) + 1);
 	while (map_next(d->conds, &at, &key, &v))
-		p->conds[p->n_conds++] = *(struct cl_cond *)v;
+		if (!map_get(d->temp_keys, key))
+			p->conds[p->n_conds++] = *(struct cl_cond *)v;
 	at = 0;
 	while (map_next(d->writes, &at, &key, &v)) {
-		struct cl_write *w = &p->writes[p->n_writes++];
+		const struct cl_write *w = v;
 
-		*w = *(struct cl_write *)v;
+		if (!map_get(d->temp_keys, key))
+			p->writes[p->n_writes++] = *w;
 		if (w->value.len > CL_VALUE_MAX || w->key.len > CL_KEY_MAX)
 			return ERR(d->arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
 			    "a catalog object of %zu bytes is larger than %u",

@@ -27,6 +27,16 @@ struct cl_ddl *cl_ddl_new(struct arena *a, struct cl_catalog *c);
  * a container does this (see cl_ddl_drop). 0 when used up, which
  * cl_ddl_propose reports. */
 uint32_t cl_ddl_ids(struct cl_ddl *d, uint32_t n);
+/* Lets the change include temporary objects, whose ids are taken from *next.
+ * They are left out of the proposal: the caller applies them by itself. */
+void cl_ddl_allow_temp(struct cl_ddl *d, uint32_t *next);
+/* As cl_ddl_ids, for what is created in a schema or for a table: temporary ids
+ * if `parent` is temporary. */
+uint32_t cl_ddl_ids_in(struct cl_ddl *d, uint32_t parent, uint32_t n);
+/* The temporary objects that the change writes or deletes, in its arena. */
+const struct cl_object **cl_ddl_temp_objects(struct cl_ddl *d, size_t *n);
+/* Whether it changes temporary objects and nothing else. */
+bool cl_ddl_only_temp(const struct cl_ddl *d);
 uint32_t cl_ddl_member_id(struct cl_ddl *d);
 uint32_t cl_ddl_placement_ids(struct cl_ddl *d, uint32_t n);
 /* A new object, under its name if it has one (cl_object_name): neither may

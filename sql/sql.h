@@ -131,6 +131,10 @@ struct err *sql_find_target(struct arena *a, const struct sql_env *env,
 /* A table, a sequence or an index. */
 struct err *sql_find_relation(struct arena *a, const struct sql_env *env,
     const struct sql_name *name, const struct cl_object **out);
+/* The relation that an unqualified name means: pg_temp comes first, unless the
+ * search path gives it another place. NULL: none. */
+const struct cl_object *sql_visible_relation(
+    const struct sql_env *env, struct str name);
 /* A name as nextval() and regclass read it: a.b, "A".b; 42602. */
 struct err *sql_name_read(
     struct arena *a, struct str text, struct sql_name *out);

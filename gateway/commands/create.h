@@ -5,6 +5,13 @@
 #include "gateway/ddl/ddl.h"
 #include "gateway/session/session_int.h"
 
+/* The schema in which an object of that name is created, after checking the
+ * privilege; pg_temp is created if it is needed.  Errors have no position. */
+struct err *gw_creation_schema(struct gw_portal *p, const struct sql_name *n,
+    bool temporary, uint32_t *schema);
+/* 42P16, for an option that places the rows of a temporary table. */
+struct err *gw_temp_has_no_placement(struct arena *a);
+
 /* ---- util_table_as.c ---- */
 
 /* The query of CREATE TABLE AS, bound before the table exists. */

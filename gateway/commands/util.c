@@ -90,6 +90,8 @@ use(struct gw_session *s, struct gw_portal *p)
 	s->database = o->id;
 	s->database_name = arena_str(s->arena, name);
 	s->uses++;
+	if (gw_temp_in_use(s->temp))
+		gw_temp_open_schema(s->temp, s->database);
 	return NULL;
 }
 
@@ -100,6 +102,8 @@ discard(struct gw_session *s, struct gw_portal *p)
 
 	if (what == SQL_DISCARD_SEQUENCES)
 		gw_session_sequences_discard(s);
+	if (what == SQL_DISCARD_TEMP || what == SQL_DISCARD_ALL)
+		gw_temp_discard(s->temp);
 	if (what != SQL_DISCARD_ALL)
 		return NULL;
 	gw_session_drop_portals(s, p, true);

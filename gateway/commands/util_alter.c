@@ -1,7 +1,7 @@
 /* ALTER TABLE, and ALTER ... RENAME of what has a name.  A sub-command is an
  * entry of a table here, and what it does to the catalog a gw_alter_op. */
+#include "gateway/commands/create.h"
 #include "gateway/ddl/ddl_alter.h"
-#include "gateway/session/session_int.h"
 #include "gateway/worker/access.h"
 
 struct altering {
@@ -481,6 +481,13 @@ find_table(struct altering *x, const struct sql_alter_table *at)
 	return gw_must_own(&x->p->stmt, x->a, x->t->owner, "table", x->t->name);
 }
 
+static bool
+is_about_placement(const struct gw_alter_op *op)
+{
+	return op == &gw_alter_place || op == &gw_alter_finalize ||
+	       op == &gw_alter_cancel_move;
+}
+
 struct err *
 gw_util_alter(struct gw_session *s, struct gw_portal *p)
 {
@@ -504,6 +511,9 @@ gw_util_alter(struct gw_session *s, struct gw_portal *p)
 	for (uint32_t i = 0; i < x.n; i++)
 		if (x.list[i].op == &gw_alter_add_foreign)
 			find_added_key(&x, &x.list[i]);
+	for (uint32_t i = 0; cl_id_is_temp(x.t->id) && i < x.n; i++)
+		if (is_about_placement(x.list[i].op))
+			return gw_temp_has_no_placement(x.a);
 	if (x.n)
 		TRY(gw_ddl_alter_table(&p->stmt, x.a, x.t->id, x.list, x.n));
 	if (x.cascaded)

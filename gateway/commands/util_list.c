@@ -186,7 +186,7 @@ list_tables(struct gw_session *s, struct gw_portal *p)
 	}
 	while ((o = cl_each(p->env.catalog, CL_TABLE, &at)))
 		if (o->u.table.database == s->database &&
-		    o->u.table.placement != CL_PLACEMENT_NOWHERE)
+		    o->u.table.placement != CL_PLACEMENT_NOWHERE && !cl_id_is_temp(o->id))
 			table_row(p, &o->u.table, counts, n);
 	return NULL;
 }
@@ -250,7 +250,7 @@ list_indexes(struct gw_session *s, struct gw_portal *p)
 		const struct cl_index *x;
 		size_t k = 0;
 
-		if (t->database != s->database)
+		if (t->database != s->database || cl_id_is_temp(t->id))
 			continue;
 		primary_row(p, t);
 		while ((x = cl_index_each(p->env.catalog, t->id, &k)))

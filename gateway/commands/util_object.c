@@ -296,6 +296,9 @@ check_drop(struct dropping *x, enum cl_kind kind, uint32_t id)
 	if (kind == CL_DATABASE && id == x->s->database)
 		return ERR(a, ERRCODE_OBJECT_IN_USE,
 		    "cannot drop the currently open database");
+	if (kind == CL_SCHEMA && cl_id_is_temp(id))
+		return ERR(a, ERRCODE_INVALID_SCHEMA_NAME,
+		    "schema \"pg_temp\" does not exist");
 	if (kind == CL_ROLE && id == x->s->role)
 		return ERR(
 		    a, ERRCODE_OBJECT_IN_USE, "current user cannot be dropped");

@@ -1,16 +1,9 @@
 /* CREATE, ALTER and RENAME of sequences. */
-#include "gateway/ddl/ddl.h"
+#include "gateway/commands/create.h"
 #include "gateway/sequence/sequence.h"
-#include "gateway/session/session_int.h"
 #include "gateway/worker/access.h"
 
 /* ---- OWNED BY ---- */
-
-static const struct cl_object *
-schema_of(const struct gw_portal *p, uint32_t id)
-{
-	return cl_find(p->env.catalog, CL_SCHEMA, id);
-}
 
 /* The column that is going to own q. */
 static struct err *
@@ -53,28 +46,6 @@ find_owner(struct gw_portal *p, const struct gw_seq_options *o,
 /* ---- CREATE ---- */
 
 static struct err *
-choose_schema(struct gw_session *s, struct gw_portal *p, struct cl_sequence *q)
-{
-	const struct sql_name *n = &p->st->stmt->u.sequence.name;
-	const struct cl_object *o = NULL;
-
-	if (n->schema) {
-		o = cl_find_name(
-		    p->env.catalog, CL_SCHEMA, s->database, str_c(n->schema));
-		if (!o)
-			return ERR(p->arena, ERRCODE_INVALID_SCHEMA_NAME,
-			    "schema \"%s\" does not exist", n->schema);
-	} else if (p->env.n_path) {
-		o = schema_of(p, p->env.path[0]);
-	}
-	if (!o)
-		return ERR(p->arena, ERRCODE_INVALID_SCHEMA_NAME,
-		    "no schema has been selected to create in");
-	q->schema = o->id;
-	return gw_may_create(&p->stmt, p->arena, s->database, o->u.schema.name);
-}
-
-static struct err *
 create(struct gw_session *s, struct gw_portal *p)
 {
 	const struct sql_sequence *cs = &p->st->stmt->u.sequence;
@@ -85,12 +56,7 @@ create(struct gw_session *s, struct gw_portal *p)
 	struct gw_seq_options o;
 	bool created = false;
 
-	if (cs->temporary)
-		return err_at(ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-				  "CREATE TEMPORARY SEQUENCE is not supported "
-				  "yet"),
-		    cs->name.position);
-	TRY(choose_schema(s, p, &q));
+	TRY(gw_creation_schema(p, &cs->name, cs->temporary, &q.schema));
 	if (!cs->if_exists ||
 	    !cl_find_relation(p->env.catalog, q.schema, q.name)) {
 		TRY(gw_seq_options_read(p->arena, &cs->options, false, &o));

@@ -1,6 +1,5 @@
 /* CREATE TABLE: from the tree to a table of the catalog. */
 #include "gateway/commands/create.h"
-#include "gateway/worker/access.h"
 
 struct making {
 	struct gw_session *s;
@@ -39,7 +38,6 @@ refuse_features(struct making *m)
 		bool there;
 		const char *name;
 	} features[] = {
-	    {ct->temporary, "CREATE TEMPORARY TABLE"},
 	    {ct->n_likes > 0, "CREATE TABLE ... LIKE"},
 	    {ct->inherits, "table inheritance"},
 	    {ct->partition_by, "PARTITION BY"},
@@ -51,9 +49,6 @@ refuse_features(struct making *m)
 		if (features[i].there)
 			return unsupported(
 			    m, features[i].name, ct->table.position);
-	if (ct->on_commit)
-		return ERR(m->a, ERRCODE_INVALID_TABLE_DEFINITION,
-		    "ON COMMIT can only be used on temporary tables");
 	TRY(gw_check_method(m->a, ct->access_method, "TABLE"));
 	return gw_check_tablespace(m->a, ct->tablespace);
 }
@@ -492,36 +487,40 @@ table_constraint(struct making *m, const struct sql_constraint *c)
 static struct err *
 choose_schema(struct making *m)
 {
-	const struct sql_name *n = &m->ct->table;
-	const struct cl_object *o;
+	static const enum cl_on_commit actions[] = {
+	    [SQL_ON_COMMIT_DELETE] = CL_DELETE_ROWS,
+	    [SQL_ON_COMMIT_DROP] = CL_DROP_TABLE,
+	};
+	const struct sql_create_table *ct = m->ct;
+	struct err *e =
+	    gw_creation_schema(m->p, &ct->table, ct->temporary, &m->t->schema);
+	bool temporary = cl_id_is_temp(m->t->schema);
 
-	if (n->schema) {
-		o = cl_find_name(m->p->env.catalog, CL_SCHEMA, m->s->database,
-		    str_c(n->schema));
-		if (!o)
-			return err_at(
-			    ERR(m->a, ERRCODE_INVALID_SCHEMA_NAME,
-				"schema \"%s\" does not exist", n->schema),
-			    n->position);
-		m->t->schema = o->id;
-		return NULL;
-	}
-	if (!m->p->env.n_path)
-		return err_at(ERR(m->a, ERRCODE_INVALID_SCHEMA_NAME,
-				  "no schema has been selected to create in"),
-		    n->position);
-	m->t->schema = m->p->env.path[0];
+	if (!e && temporary && ct->unlogged)
+		e = ERR(m->a, ERRCODE_INVALID_TABLE_DEFINITION,
+		    "only temporary relations may be created in temporary "
+		    "schemas");
+	if (e)
+		return err_at(e, ct->as ? 0 : ct->table.position);
+	if (ct->on_commit && !temporary)
+		return ERR(m->a, ERRCODE_INVALID_TABLE_DEFINITION,
+		    "ON COMMIT can only be used on temporary tables");
+	m->t->on_commit = actions[ct->on_commit];
 	return NULL;
 }
 
+/* The rows of a temporary table are in the gateway, in declared columns. */
 static struct err *
-may_create(struct making *m)
+check_temporary(struct making *m)
 {
-	const struct cl_object *o =
-	    cl_find(m->p->env.catalog, CL_SCHEMA, m->t->schema);
-
-	return gw_may_create(&m->p->stmt, m->a, m->s->database,
-	    o ? o->u.schema.name : STR("public"));
+	if (!cl_id_is_temp(m->t->schema))
+		return NULL;
+	if (m->t->open)
+		return ERR(m->a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "open tables cannot be temporary");
+	if (m->t->place.replication || m->t->place.n_nodes)
+		return gw_temp_has_no_placement(m->a);
+	return NULL;
 }
 
 static struct err *
@@ -545,10 +544,9 @@ describe(struct making *m)
 	m->foreigns = NEW_N(m->a, struct gw_foreign_def, constraints + 1);
 	m->t->foreigns = m->foreigns;
 	m->t->name = str_c(ct->table.name);
-	m->t->open = ct->open;
+	m->t->open = ct->open && (ct->constraints.n || !cl_id_is_temp(m->t->schema));
 	m->t->owner = m->s->role;
 	m->t->if_not_exists = ct->if_not_exists;
-	TRY(choose_schema(m));
 	for (uint32_t i = 0; i < ct->n_columns; i++)
 		TRY(add_column(m, &ct->columns[i]));
 	for (uint32_t i = 0; i < ct->constraints.n; i++)
@@ -559,7 +557,7 @@ describe(struct making *m)
 	TRY(make_uniques(m));
 	for (uint32_t i = 0; i < ct->options.n; i++)
 		TRY(read_option(m, &ct->options.items[i]));
-	return NULL;
+	return check_temporary(m);
 }
 
 static struct err *
@@ -589,7 +587,6 @@ gw_util_table(struct gw_session *s, struct gw_portal *p)
 	m.t = NEW(m.a, struct gw_table_def);
 	TRY(refuse_features(&m));
 	TRY(choose_schema(&m));
-	TRY(may_create(&m));
 	if (sql_find_virtual(m.a, &p->env, &ct->table))
 		return ERR(m.a, ERRCODE_DUPLICATE_TABLE,
 		    "relation \"%s\" already exists", ct->table.name);

@@ -154,6 +154,8 @@ fill(struct gw_portal *p, const struct gw_table_query *q, uint32_t table,
 	sql_close(cursor);
 	TRY(e);
 	TRY(sql_insert_end(inserter, rows));
+	if (cl_id_is_temp(table))
+		return NULL;
 	/* A ROLLBACK does not undo the table, so it must not undo its rows. */
 	gw_txn_definition(p->session, p);
 	return gw_stmt_settle(&p->stmt, p->arena);

@@ -42,11 +42,20 @@ delete_rows(struct gw_session *s, struct gw_portal *p, const struct cl_table *t)
 	    e, "TRUNCATE outside of a transaction block has no such limit.");
 }
 
+static bool
+all_temporary(const struct gw_truncated *list)
+{
+	for (uint32_t i = 0; i < list->n; i++)
+		if (!cl_id_is_temp(list->tables[i]->id))
+			return false;
+	return true;
+}
+
 struct err *
 gw_util_truncate(struct gw_session *s, struct gw_portal *p)
 {
 	const struct sql_truncate *st = &p->st->stmt->u.truncate;
-	const struct gw_truncate t = {.tables = &st->tables,
+	struct gw_truncate t = {.tables = &st->tables,
 	    .env = &p->env,
 	    .cascade = st->cascade,
 	    .restart = st->restart};
@@ -55,6 +64,10 @@ gw_util_truncate(struct gw_session *s, struct gw_portal *p)
 	if (s->txn == GW_TXN_IDLE)
 		return gw_ddl_truncate(&p->stmt, p->arena, &t);
 	TRY(gw_truncate_list(&p->stmt, p->arena, p->env.catalog, &t, &list));
+	t.told = true;
+	/* ROLLBACK undoes changes of temporary definitions. */
+	if (all_temporary(&list))
+		return gw_ddl_truncate(&p->stmt, p->arena, &t);
 	for (uint32_t i = 0; i < list.n; i++) {
 		TRY(delete_rows(s, p, list.tables[i]));
 		if (t.restart)

@@ -2,11 +2,21 @@
 
 #include "base/fiber.h"
 #include "gateway/kv/propose.h"
+#include "gateway/txn/temp.h"
 #include "gateway/worker/worker.h"
 
 /* How long a change that came first is waited for. */
 #define NEWS_US 2000000u
 #define PAUSES  4 /* before tries that follow a lost race */
+
+static void
+apply_temp(struct gw_change *ch)
+{
+	size_t n;
+	const struct cl_object **objects = cl_ddl_temp_objects(ch->ddl, &n);
+
+	gw_temp_apply(ch->stmt->temp, objects, n);
+}
 
 /* One try; *again when another change came first. */
 static struct err *
@@ -14,6 +24,7 @@ change_propose(struct gw_change *ch, bool *again)
 {
 	struct gw_proposal p = {.msg = {.placement = 0}};
 	struct gw_catalog *catalog = ch->stmt->worker->catalog;
+	bool only_temp = cl_ddl_only_temp(ch->ddl);
 	struct err *e;
 
 	*again = false;
@@ -22,6 +33,10 @@ change_propose(struct gw_change *ch, bool *again)
 	e = cl_ddl_propose(ch->ddl, &p.msg);
 	if (e)
 		return err_copy(ch->arena, e);
+	if (only_temp) {
+		apply_temp(ch);
+		return NULL;
+	}
 	TRY(gw_stmt_settle(ch->stmt, ch->arena));
 	gw_propose_run(ch->stmt, ch->own, &p, 1);
 	if (p.err)
@@ -31,6 +46,7 @@ change_propose(struct gw_change *ch, bool *again)
 		return NULL;
 	}
 	ASSERT(p.outcome == GW_END_APPLIED);
+	apply_temp(ch);
 	/* The next statement of this session sees it. A deadline that passes
 	 * meanwhile does not undo it. */
 	(void)gw_catalog_wait(catalog, p.answer->index, ch->stmt->deadline_us);
@@ -78,8 +94,7 @@ gw_change_run(struct gw_stmt *s, struct arena *a,
 	bool confirmed = false;
 
 	for (unsigned tries = 1;; tries++) {
-		struct cl_catalog *held =
-		    cl_catalog_ref(gw_catalog_now(s->worker->catalog));
+		struct cl_catalog *held = cl_catalog_ref(gw_temp_newest(s));
 		struct gw_change ch = {.stmt = s, .arena = a, .catalog = held};
 		uint64_t version = cl_catalog_version(held);
 		bool behind = false, again = false;
@@ -88,10 +103,12 @@ gw_change_run(struct gw_stmt *s, struct arena *a,
 		ch.own = arena_new(a, "catalog change");
 		cl_catalog_keep(held, ch.own);
 		ch.ddl = cl_ddl_new(ch.own, held);
+		if (s->temp)
+			cl_ddl_allow_temp(ch.ddl, gw_temp_ids(s->temp));
 		e = decide(&ch, arg);
 		/* A proposal is refused if the snapshot is old. What is told or
 		 * settled without one, or before, has to rest on the newest. */
-		if (!confirmed && (e || ch.nothing || s->settle)) {
+		if (!confirmed && (e || ch.nothing || (s->settle && !cl_ddl_only_temp(ch.ddl)))) {
 			confirmed = true;
 			behind = is_behind(s, version);
 		}

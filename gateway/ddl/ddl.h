@@ -75,6 +75,7 @@ struct gw_table_def {
 	struct str pkey_name;  /* empty: NAME_pkey */
 	uint32_t n_distribute; /* leading key columns; 0 = all */
 	struct gw_placing place;
+	enum cl_on_commit on_commit;
 	uint32_t *id; /* receives the new table's id; may be NULL */
 };
 /* 42P07 when the name is taken (*created false with if_not_exists), 3F000 when
@@ -82,6 +83,10 @@ struct gw_table_def {
  * twice. */
 struct err *gw_ddl_create_table(struct gw_stmt *s, struct arena *a,
     const struct gw_table_def *def, bool *created);
+
+/* Carries out the ON COMMIT actions of the session's temporary tables.  0A000
+ * when a table that keeps its rows refers to one that does not. */
+struct err *gw_ddl_on_commit(struct gw_stmt *s, struct arena *a);
 
 enum gw_flag { GW_KEEP, GW_SET, GW_CLEAR };
 

@@ -170,7 +170,8 @@ carry_out(struct gw_stmt *s, struct arena *a, struct statement *st)
 	TRY(change(s, a, st, TRIAL));
 	TRY(begin_all(s, a, st, BEGIN));
 	/* The rows that are looked at next are those of everybody. */
-	TRY(gw_stmt_settle(s, a));
+	if (!cl_id_is_temp(st->table))
+		TRY(gw_stmt_settle(s, a));
 	TRY(wait_all(s, a, st, false));
 	TRY(begin_all(s, a, st, BEGIN_LATE));
 	TRY(wait_all(s, a, st, true));

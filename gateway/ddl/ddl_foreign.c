@@ -3,6 +3,7 @@
 #include "gateway/ddl/ddl_alter.h"
 #include "gateway/ddl/ddl_int.h"
 #include "gateway/kv/source.h"
+#include "gateway/txn/temp.h"
 #include "gateway/worker/worker.h"
 #include "sql/constraint/foreign.h"
 
@@ -276,6 +277,14 @@ check_tables(struct making *x)
 	if (!p)
 		return ERR(a, ERRCODE_UNDEFINED_TABLE,
 		    "the referenced table was dropped while the statement ran");
+	if (cl_id_is_temp(x->t->id) != cl_id_is_temp(p->id)) {
+		const char *sort =
+		    cl_id_is_temp(x->t->id) ? "temporary" : "permanent";
+
+		return ERR(a, ERRCODE_INVALID_TABLE_DEFINITION,
+		    "constraints on %s tables may reference only %s tables",
+		    sort, sort);
+	}
 	if (x->t->open || p->open)
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "foreign keys of open tables are not supported yet");
@@ -332,7 +341,7 @@ gw_foreign_add(struct gw_change *ch, struct cl_table *t,
 	TRY(check_types(&x));
 	make_index(&x);
 	tell_parent(&x);
-	out->id = o.id = cl_ddl_ids(ch->ddl, 1);
+	out->id = o.id = cl_ddl_ids_in(ch->ddl, t->id, 1);
 	o.u.foreign = *out;
 	cl_ddl_create(ch->ddl, &o);
 	return NULL;
@@ -371,8 +380,7 @@ static struct err *
 validate(
     struct gw_stmt *s, struct arena *a, uint32_t id, const struct sql_env *env)
 {
-	struct cl_catalog *c =
-	    cl_catalog_ref(gw_catalog_now(s->worker->catalog));
+	struct cl_catalog *c = cl_catalog_ref(gw_temp_newest(s));
 	const struct cl_object *o = cl_find(c, CL_FOREIGN, id);
 	uint32_t role = s->as_role;
 	struct sql_foreign *k;
@@ -381,7 +389,7 @@ validate(
 	s->as_role = 0;
 	e = o ? sql_foreign_open(a, env->ex, c, &o->u.foreign, &k) : gone(a);
 	if (o && !e)
-		e = sql_foreign_validate(a, env, k, gw_source_new(a, s));
+		e = sql_foreign_validate(a, env, k, gw_temp_source(a, s, gw_source_new(a, s), env));
 	s->as_role = role;
 	if (e)
 		e = err_copy(a, e);

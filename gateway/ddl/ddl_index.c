@@ -111,7 +111,7 @@ gw_index_add(struct gw_change *ch, struct cl_table *t, struct cl_index *x)
 {
 	struct cl_object o = {.kind = CL_INDEX};
 
-	x->id = cl_ddl_ids(ch->ddl, GW_INDEX_IDS(x));
+	x->id = cl_ddl_ids_in(ch->ddl, t->id, GW_INDEX_IDS(x));
 	x->schema = t->schema;
 	x->table = t->id;
 	/* Of one that is made with its table every writer knows. */
@@ -214,6 +214,8 @@ gw_index_wait(struct gw_stmt *s, struct arena *a, uint32_t id)
 {
 	struct gw_catalog *c = s->worker->catalog;
 
+	if (cl_id_is_temp(id))
+		return gw_temp_index_build(s, a, id);
 	for (;;) {
 		uint64_t version = gw_catalog_version(c);
 		const struct cl_index *x =

@@ -76,6 +76,9 @@ void gw_index_add(struct gw_change *ch, struct cl_table *t, struct cl_index *x);
 /* Until the members have filled it in. When that failed, with what a row gave.
  */
 struct err *gw_index_wait(struct gw_stmt *s, struct arena *a, uint32_t id);
+/* The same for an index of a temporary table, which the session builds. */
+struct err *gw_temp_index_build(
+    struct gw_stmt *s, struct arena *a, uint32_t id);
 /* What UNIQUE makes of a table: columns, name, state. */
 struct err *gw_unique_index(struct gw_change *ch, const struct cl_table *t,
     const struct gw_unique_def *def, struct cl_index *out);

@@ -97,7 +97,7 @@ check_objects(struct gw_change *ch, uint32_t level)
 		size_t at = 0;
 
 		while ((o = cl_each(ch->catalog, k, &at)))
-			if (cl_object_level(o) > level)
+			if (cl_object_level(o) > level && !cl_id_is_temp(o->id))
 				return needs_level(ch, o);
 	}
 	return NULL;

@@ -78,9 +78,10 @@ decide_create(struct gw_change *ch, void *arg)
 	}
 	cl_ddl_require(ch->ddl, CL_SCHEMA, q->schema);
 	TRY(require_owner(ch, q->table, q->column));
-	TRY(gw_place_default(ch));
+	if (!cl_id_is_temp(q->schema))
+		TRY(gw_place_default(ch));
 	o.u.sequence = *q;
-	o.u.sequence.id = o.id = cl_ddl_ids(ch->ddl, 1);
+	o.u.sequence.id = o.id = cl_ddl_ids_in(ch->ddl, q->schema, 1);
 	cl_ddl_create(ch->ddl, &o);
 	c->created = true;
 	return NULL;

@@ -74,7 +74,7 @@ table_sequences(struct gw_change *ch, const struct gw_table_def *def,
 		struct cl_object o = {
 		    .kind = CL_SEQUENCE, .id = t->id + GW_TABLE_IDS + i};
 
-		if (!i)
+		if (!i && !cl_id_is_temp(t->id))
 			TRY(gw_place_default(ch));
 		o.u.sequence = s->def;
 		o.u.sequence.id = o.id;
@@ -156,6 +156,9 @@ table_check(struct gw_change *ch, const struct gw_table_def *def)
 		if (!cl_catalog_sequence(ch->catalog, def->uses[i]))
 			return ERR(ch->arena, ERRCODE_UNDEFINED_TABLE,
 			    "a sequence that a default draws from was dropped");
+		if (cl_id_is_temp(def->uses[i]) && !cl_id_is_temp(def->schema))
+			return ERR(ch->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+			    "a permanent table cannot use a temporary sequence");
 		cl_ddl_require(ch->ddl, CL_SEQUENCE, def->uses[i]);
 	}
 	return NULL;
@@ -171,8 +174,10 @@ table_make(struct gw_change *ch, const struct gw_table_def *def,
 
 	TRY(table_check(ch, def));
 	cl_ddl_require(ch->ddl, CL_SCHEMA, def->schema);
-	TRY(gw_place(ch, &def->place, &t->placement));
-	t->id = o.id = cl_ddl_ids(ch->ddl, GW_TABLE_IDS + def->n_sequences);
+	t->placement = CL_PLACEMENT_SESSION;
+	if (!cl_id_is_temp(def->schema))
+		TRY(gw_place(ch, &def->place, &t->placement));
+	t->id = o.id = cl_ddl_ids_in(ch->ddl, def->schema, GW_TABLE_IDS + def->n_sequences);
 	if (def->id)
 		*def->id = t->id;
 	t->database = schema->database;
@@ -181,6 +186,7 @@ table_make(struct gw_change *ch, const struct gw_table_def *def,
 	t->name = def->name;
 	t->open = def->open;
 	t->unmirrored = def->place.unmirrored;
+	t->on_commit = def->on_commit;
 	t->version = 1;
 	table_columns(ch, def, t);
 	TRY(name_key(ch, def, t, taken));

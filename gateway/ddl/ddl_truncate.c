@@ -147,7 +147,7 @@ take_id(struct moving *m, uint32_t id, uint32_t n)
 {
 	uint32_t *to = NEW(m->ch->own, uint32_t);
 
-	*to = cl_ddl_ids(m->ch->ddl, n);
+	*to = cl_ddl_ids_in(m->ch->ddl, id, n);
 	map_put(m->ids, MAP_KEY(&id), to);
 }
 

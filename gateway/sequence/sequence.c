@@ -192,6 +192,10 @@ gw_sequence_get(
 	struct row r;
 
 	*out = (struct gw_seq_value){0, false};
+	if (cl_id_is_temp(id)) {
+		*out = gw_sequence_temp_get(s, id);
+		return NULL;
+	}
 	TRY(row_now(s, a, id, &r));
 	TRY(row_read(s, a, &r));
 	*out = r.value;
@@ -205,6 +209,10 @@ gw_sequence_set(
 	struct row r;
 	bool done;
 
+	if (cl_id_is_temp(id)) {
+		gw_sequence_temp_set(s, id, to);
+		return NULL;
+	}
 	TRY(row_now(s, a, id, &r));
 	r.value = to;
 	TRY(row_write(s, a, &r, true, &done));

@@ -49,6 +49,15 @@ struct err *gw_sequence_own_draw(struct arena *a, struct gw_overlay *o,
 struct err *gw_sequence_own_set(struct arena *a, struct gw_overlay *o,
     const struct cl_sequence *q, struct gw_seq_value to, bool *own);
 
+/* ---- temporary sequences (sequence_temp.c) ---- */
+
+struct gw_seq_value gw_sequence_temp_get(struct gw_stmt *s, uint32_t id);
+void gw_sequence_temp_set(
+    struct gw_stmt *s, uint32_t id, struct gw_seq_value to);
+/* Draws one cache of values; 2200H at the limit. */
+struct err *gw_sequence_temp_draw(
+    struct gw_stmt *s, struct arena *a, uint32_t id, struct gw_draw *out);
+
 /* ---- deciding: a pure function ---- */
 
 /* Takes up to `want` values by the sequence's rules: false, and *v stays, at

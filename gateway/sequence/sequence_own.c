@@ -37,6 +37,8 @@ gw_sequence_own_begin(struct gw_stmt *s, struct arena *a, struct gw_overlay *o,
 	struct cl_table *t;
 	bool found;
 
+	if (cl_id_is_temp(q->id))
+		return gw_sequence_set(s, a, q->id, to);
 	own.as_role = 0;
 	TRY(gw_sequence_row(a, q, &r));
 	TRY(src->ops->get(src, a, &req, &r.key, 1, &row, &found));

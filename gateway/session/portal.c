@@ -524,7 +524,7 @@ gw_portal_run(
 	*more = false;
 	if (!p->st->stmt || p->done)
 		return NULL;
-	e = partly(p, run(s, p, max_rows, more));
+	e = gw_txn_statement_end(s, p, partly(p, run(s, p, max_rows, more)));
 	if (e && gw_reads_scans(s->reads) > scans)
 		e = gw_reads_blame(s->reads, &p->stmt, p->arena, e);
 	p->failed = e != NULL;

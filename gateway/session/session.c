@@ -18,6 +18,7 @@ session_new(struct gw_worker *w, struct stream *stream)
 	s->arena = a;
 	arena_limit(a, gw_worker_session_memory(w));
 	s->txn_arena = arena_new(a, "transactions");
+	s->temp = gw_temp_new(w, s->txn_arena);
 	s->msg_arena = arena_new(a, "message");
 	s->out_arena = arena_new(a, "output");
 	buf_init(&s->out, s->out_arena);
@@ -105,6 +106,7 @@ gw_session_begin(struct gw_session *s, struct gw_portal *p)
 		gw_stmt_end_by(&p->stmt, p->end_us);
 	p->stmt.cancel = NULL; /* a cancel is the fiber's */
 	p->stmt.as_role = s->superuser ? 0 : s->role;
+	p->stmt.temp = s->temp;
 	p->stmt.row_max = s->w->conf->row_size_max;
 	p->stmt.consistency = consistency_of(d, p);
 	/* In the ATOMIC forms nobody waits: the last writer wins. */

@@ -8,6 +8,7 @@
 #include "gateway/session/session.h"
 #include "gateway/session/settings.h"
 #include "gateway/txn/overlay_source.h"
+#include "gateway/txn/temp.h"
 #include "gateway/worker/worker.h"
 #include "sql/sql.h"
 #include "wire/msg.h"
@@ -114,6 +115,7 @@ struct gw_savepoint {
 	uint64_t portals; /* gw_session.portals_made, when it was set */
 	uint32_t locks;   /* gw_rowlocks_savepoint */
 	uint32_t columns; /* gw_txn_columns.n */
+	struct gw_temp_mark temp;
 };
 
 /* What a block brings along to open tables: in the overlay's arena. */
@@ -173,6 +175,7 @@ struct gw_session {
 	bool queried;               /* since it began */
 	struct gw_rowlocks *locks;  /* of a plain block */
 	struct gw_txn_columns columns;
+	struct gw_temp *temp;
 	const struct gw_pins *pins; /* BEGIN ATOMIC PARTITION; lives with it */
 	bool atomic;                /* BEGIN ATOMIC: an error leaves it open */
 	bool implicit;              /* nobody said BEGIN: txn_implicit.c */
@@ -347,13 +350,18 @@ struct gw_txn_mark {
 	struct gw_overlay *overlay; /* NULL: none is kept */
 	struct gw_overlay_mark mark;
 	uint32_t columns;
+	struct gw_temp_mark temp;
 };
+/* A statement has ended with e. Outside of blocks so has its transaction, as
+ * far as temporary tables go. Returns e, or the error of an ON COMMIT action. */
+struct err *gw_txn_statement_end(
+    struct gw_session *s, struct gw_portal *p, struct err *e);
 struct gw_txn_mark gw_txn_mark(struct gw_session *s);
 void gw_txn_cut(struct gw_session *s, const struct gw_txn_mark *m);
 
 /* ---- txn_columns.c ---- */
-/* What statements are planned with: the newest catalog, and the columns that
- * the block has brought along. The session's reference. */
+/* What statements are planned with: the newest catalog, the columns that the
+ * block has brought along, and temporary objects. The session's reference. */
 struct cl_catalog *gw_txn_catalog(struct gw_session *s);
 /* The new columns of a statement that is about to write: for all, or outside of
  * blocks at once. 54011. */

@@ -35,7 +35,7 @@ find(struct gw_session *s, struct arena *a, struct str text, uint32_t *id)
 	uint32_t path[16];
 
 	TRY(sql_name_read(a, text, &name));
-	gw_session_env(s, gw_catalog_now(s->w->catalog), &ex, path, &env);
+	gw_session_env(s, gw_txn_catalog(s), &ex, path, &env);
 	if (name.schema && !name.catalog &&
 	    !cl_find_name(
 		env.catalog, CL_SCHEMA, s->database, str_c(name.schema)) &&
@@ -95,9 +95,8 @@ struct str
 gw_session_relation_name(void *arg, struct arena *a, uint32_t id)
 {
 	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
-	const struct cl_catalog *c = gw_catalog_now(s->w->catalog);
-	const struct cl_object *o = relation_by_id(c, id), *schema,
-			       *seen = NULL;
+	const struct cl_catalog *c = gw_txn_catalog(s);
+	const struct cl_object *o = relation_by_id(c, id), *schema, *seen;
 	struct sql_env env;
 	struct ex_env ex;
 	uint32_t path[16], in;
@@ -107,8 +106,7 @@ gw_session_relation_name(void *arg, struct arena *a, uint32_t id)
 		return STR_NONE;
 	relation_of(o, &in, &name);
 	gw_session_env(s, c, &ex, path, &env);
-	for (uint32_t i = 0; i < env.n_path && !seen; i++)
-		seen = cl_find_relation(c, path[i], name);
+	seen = sql_visible_relation(&env, name);
 	schema = seen == o ? NULL : cl_find(c, CL_SCHEMA, in);
 	return qualified(a, schema ? schema->u.schema.name : STR_NONE, name);
 }
@@ -126,7 +124,7 @@ gw_session_serial(void *arg, struct arena *a, struct str table,
 
 	*name = STR_NONE;
 	TRY(gw_session_relation_id(s, a, table, &id));
-	c = gw_catalog_now(s->w->catalog);
+	c = gw_txn_catalog(s);
 	o = relation_by_id(c, id);
 	col = o && o->kind == CL_TABLE ? cl_table_column(&o->u.table, column)
 				       : NULL;
@@ -208,12 +206,12 @@ definition(struct gw_session *s, struct arena *a, uint32_t id,
     const struct cl_object **out)
 {
 	struct gw_catalog *c = s->w->catalog;
-	const struct cl_object *o = relation_by_id(gw_catalog_now(c), id);
+	const struct cl_object *o = relation_by_id(gw_txn_catalog(s), id);
 	uint64_t version = gw_catalog_version(c);
 
 	if (!o) {
 		TRY(gw_session_missing(s, a, no_relation(a, id), version));
-		o = relation_by_id(gw_catalog_now(c), id);
+		o = relation_by_id(gw_txn_catalog(s), id);
 	}
 	if (!o)
 		return no_relation(a, id);
@@ -254,7 +252,9 @@ draw(struct gw_session *s, struct arena *a, struct seq_state *st,
 
 	TRY(gw_sequence_own_draw(
 	    a, s->overlay, q, reserved ? reserved : 1, &d, &st->own));
-	if (!st->own)
+	if (cl_id_is_temp(q->id))
+		TRY(gw_sequence_temp_draw(s->stmt, a, q->id, &d));
+	else if (!st->own)
 		TRY(gw_sequence_draw(s->stmt, a, q->id, wanted(s, st, q), &d));
 	st->last = d.first;
 	st->cached = d.last;
@@ -308,7 +308,7 @@ lastval(struct gw_session *s, struct arena *a, struct ex_sequence *call)
 
 	call->id = s->last_sequence;
 	if (!call->id ||
-	    !cl_catalog_sequence(gw_catalog_now(s->w->catalog), call->id))
+	    !cl_catalog_sequence(gw_txn_catalog(s), call->id))
 		return ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 		    "lastval is not yet defined in this session");
 	TRY(definition(s, a, call->id, &o));

@@ -4,6 +4,7 @@
  * applies all of it or nothing.  In a plain block an error ends everything but
  * ROLLBACK, as in PostgreSQL; in BEGIN ATOMIC it leaves the block as it was,
  * and open.  Outside of blocks each statement is a transaction by itself. */
+#include "gateway/ddl/ddl.h"
 #include "gateway/kv/rowlocks.h"
 #include "gateway/session/session_int.h"
 #include "gateway/txn/commit.h"
@@ -145,8 +146,8 @@ own_transaction(
 	    &rules, &p->env);
 }
 
-struct sql_source *
-gw_txn_source(struct gw_session *s, struct gw_portal *p, bool writes)
+static struct sql_source *
+shared_source(struct gw_session *s, struct gw_portal *p, bool writes)
 {
 	const struct gw_derived *d = gw_settings_derived(s->settings);
 	struct gw_overlay_rules rules = {.applied = GW_AT_COMMIT,
@@ -170,6 +171,13 @@ gw_txn_source(struct gw_session *s, struct gw_portal *p, bool writes)
 	p->kept = true;
 	return gw_overlay_source_new(
 	    p->arena, &p->stmt, s->overlay, &rules, &p->env);
+}
+
+struct sql_source *
+gw_txn_source(struct gw_session *s, struct gw_portal *p, bool writes)
+{
+	return gw_temp_source(
+	    p->arena, &p->stmt, shared_source(s, p, writes), &p->env);
 }
 
 /* Rows are part of a transaction, and so is TRUNCATE in one; definitions are
@@ -229,7 +237,7 @@ gw_txn_may_run(
 struct gw_txn_mark
 gw_txn_mark(struct gw_session *s)
 {
-	struct gw_txn_mark m = {.overlay = s->overlay};
+	struct gw_txn_mark m = {.overlay = s->overlay, .temp = gw_temp_mark(s->temp)};
 
 	if (!s->overlay)
 		return m;
@@ -243,11 +251,23 @@ gw_txn_mark(struct gw_session *s)
 void
 gw_txn_cut(struct gw_session *s, const struct gw_txn_mark *m)
 {
+	gw_temp_cut(s->temp, &m->temp);
 	/* The statement may have been the end of it. */
 	if (!m->overlay || m->overlay != s->overlay)
 		return;
 	gw_overlay_cut(s->overlay, m->mark);
 	gw_txn_columns_cut(s, m->columns);
+}
+
+struct err *
+gw_txn_statement_end(struct gw_session *s, struct gw_portal *p, struct err *e)
+{
+	if (s->txn != GW_TXN_IDLE)
+		return e;
+	if (!e)
+		e = gw_ddl_on_commit(&p->stmt, p->arena);
+	gw_temp_end(s->temp, !e);
+	return e;
 }
 
 /* More was read than can be looked at again. */
@@ -437,6 +457,7 @@ savepoint(struct gw_session *s, struct gw_portal *p, const char *name)
 	sp->portals = s->portals_made;
 	sp->locks = gw_rowlocks_savepoint(s->locks);
 	sp->columns = s->columns.n;
+	sp->temp = gw_temp_mark(s->temp);
 	list_push(&s->savepoints, &sp->link);
 	s->n_savepoints++;
 	return NULL;
@@ -471,6 +492,7 @@ to_savepoint(
 	gw_session_drop_newer(s, p, sp->portals);
 	gw_overlay_cut(s->overlay, sp->mark);
 	gw_txn_columns_cut(s, sp->columns);
+	gw_temp_cut(s->temp, &sp->temp);
 	gw_rowlocks_back(s->locks, sp->locks);
 	gw_settings_back(s->settings, sp->settings);
 	if (s->txn_stays && !sp->stays)
@@ -556,6 +578,7 @@ end_block(struct gw_session *s, const struct gw_portal *p, bool committed)
 {
 	end_writes(s, committed);
 	gw_session_drop_portals(s, p, false);
+	gw_temp_end(s->temp, committed);
 	drop_savepoints_from(s, s->savepoints.next);
 	gw_settings_txn_end(s->settings, committed);
 	s->txn = GW_TXN_IDLE;
@@ -591,6 +614,8 @@ finish(
 	p->spent = true;
 	if (commit)
 		e = gw_session_keep_rows(s, p, false);
+	if (commit && !e)
+		e = gw_ddl_on_commit(&p->stmt, p->arena);
 	if (commit && !e)
 		e = gw_txn_name_whole(s, p->arena);
 	if (commit && !e)

@@ -16,8 +16,8 @@ forget(struct gw_txn_columns *c)
 	c->with = NULL;
 }
 
-struct cl_catalog *
-gw_txn_catalog(struct gw_session *s)
+static struct cl_catalog *
+with_columns(struct gw_session *s)
 {
 	struct cl_catalog *now = gw_catalog_now(s->w->catalog);
 	struct gw_txn_columns *c = &s->columns;
@@ -31,6 +31,12 @@ gw_txn_catalog(struct gw_session *s)
 	c->with = gw_ddl_with_columns(now, c->items, c->n);
 	cl_catalog_keep(c->with, c->own);
 	return c->with;
+}
+
+struct cl_catalog *
+gw_txn_catalog(struct gw_session *s)
+{
+	return gw_temp_catalog(s->temp, with_columns(s));
 }
 
 static void

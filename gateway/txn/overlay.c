@@ -444,6 +444,12 @@ gw_overlay_count(
 	return hi > lo ? hi - lo : 0;
 }
 
+size_t
+gw_overlay_size(struct gw_overlay_view v)
+{
+	return count_of(v.root);
+}
+
 bool
 gw_change_matters(const struct gw_change *c)
 {

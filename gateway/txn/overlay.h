@@ -8,9 +8,8 @@
 #define GATEWAY_TXN_OVERLAY_H
 
 #include "cluster/catalog.h"
+#include "gateway/txn/overlay_view.h"
 
-struct gw_overlay;
-struct gw_overlay_node;
 struct spill;
 
 /* A table that was written to; as long as the overlay lives. */
@@ -47,15 +46,6 @@ struct gw_change {
 	 */
 	bool locked;
 	uint64_t seq; /* what its readers are told as its stamp */
-};
-
-/* A state of the write set; good as long as the overlay. */
-struct gw_overlay_view {
-	const struct gw_overlay_node *root;
-};
-struct gw_overlay_mark {
-	struct gw_overlay_view view;
-	size_t bytes;
 };
 
 /* With one reference; memory is counted in `parent`. `seed` is any number;
@@ -109,6 +99,8 @@ const struct gw_change *gw_overlay_below(
  * count. */
 size_t gw_overlay_count(
     struct gw_overlay_view v, uint32_t table, struct str start, struct str end);
+/* How many keys there are in all tables; idle ones count. */
+size_t gw_overlay_size(struct gw_overlay_view v);
 /* Each change of the table that leaves a row, by key. Who deletes a million
  * rows and asks for others' children has none to go through. */
 void gw_overlay_rows(struct gw_overlay_view v, uint32_t table,

@@ -10,6 +10,7 @@
 struct gw_route;
 struct gw_rowlocks;
 struct gw_staged;
+struct gw_temp;
 struct gw_trace;
 struct gw_worker;
 
@@ -53,6 +54,7 @@ struct gw_stmt {
 	uint32_t as_role;   /* whose rights count; 0: no check (superusers,
 			     * internal work) */
 
+	struct gw_temp *temp; /* the session's temporary objects, or NULL */
 	struct gw_rowlocks *locks; /* NULL: rows are not locked (yet) */
 	bool alone; /* in no block: gw_rowlocks_of gives it some */
 	uint64_t lock_timeout_us;        /* 0: none */

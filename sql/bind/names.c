@@ -101,6 +101,20 @@ relation_in(const struct cl_catalog *c, uint32_t schema, const char *name)
 	return cl_find_relation(c, schema, str_c(name));
 }
 
+const struct cl_object *
+sql_visible_relation(const struct sql_env *env, struct str name)
+{
+	const struct cl_object *o =
+	    cl_find_relation(env->catalog, CL_SCHEMA_TEMP, name);
+
+	for (uint32_t i = 0; o && i < env->n_path; i++)
+		if (env->path[i] == CL_SCHEMA_TEMP)
+			o = NULL;
+	for (uint32_t i = 0; !o && i < env->n_path; i++)
+		o = cl_find_relation(env->catalog, env->path[i], name);
+	return o;
+}
+
 /* a.b: schema a of this database, or else database a. */
 static const struct cl_object *
 qualified(const struct sql_env *env, const struct sql_name *n)
@@ -162,12 +176,7 @@ sql_find_relation(struct arena *a, const struct sql_env *env,
 	}
 	if (sql_find_virtual(a, env, n))
 		return is_virtual(a, n);
-	if (n->schema) {
-		*out = qualified(env, n);
-	} else {
-		for (uint32_t i = 0; i < env->n_path && !*out; i++)
-			*out = relation_in(c, env->path[i], n->name);
-	}
+	*out = n->schema ? qualified(env, n) : sql_visible_relation(env, str_c(n->name));
 	return *out ? NULL : no_table(a, n);
 }
 

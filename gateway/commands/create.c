@@ -1,0 +1,69 @@
+#include "gateway/commands/create.h"
+
+#include "gateway/worker/access.h"
+
+/* Whether the search path begins with pg_temp, which may not exist yet. */
+static bool
+path_starts_with_temp(const struct gw_session *s)
+{
+	const char *path = gw_settings_derived(s->settings)->search_path;
+	size_t start = strspn(path, " \"");
+
+	return str_eq(str_of(path + start, strcspn(path + start, " ,\"")),
+	    STR("pg_temp"));
+}
+
+static struct err *
+named_schema(
+    struct gw_portal *p, const struct sql_name *n, const struct cl_object **out)
+{
+	const struct cl_catalog *c = p->env.catalog;
+
+	if (n->catalog && !str_eq(p->session->database_name, str_c(n->catalog)))
+		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "cross-database references are not implemented: "
+		    "\"%s.%s.%s\"",
+		    n->catalog, n->schema, n->name);
+	if (n->schema)
+		*out = cl_find_name(
+		    c, CL_SCHEMA, p->env.database, str_c(n->schema));
+	else
+		*out = p->env.n_path ? cl_find(c, CL_SCHEMA, p->env.path[0])
+				     : NULL;
+	if (*out)
+		return NULL;
+	if (n->schema)
+		return ERR(p->arena, ERRCODE_INVALID_SCHEMA_NAME,
+		    "schema \"%s\" does not exist", n->schema);
+	return ERR(p->arena, ERRCODE_INVALID_SCHEMA_NAME,
+	    "no schema has been selected to create in");
+}
+
+struct err *
+gw_creation_schema(struct gw_portal *p, const struct sql_name *n,
+    bool temporary, uint32_t *schema)
+{
+	struct gw_session *s = p->session;
+	const struct cl_object *o;
+
+	*schema = 0;
+	if (n->schema ? strcmp(n->schema, "pg_temp") == 0
+		      : temporary || path_starts_with_temp(s)) {
+		gw_temp_open_schema(s->temp, s->database);
+		*schema = CL_SCHEMA_TEMP;
+		return NULL;
+	}
+	TRY(named_schema(p, n, &o));
+	if (temporary)
+		return ERR(p->arena, ERRCODE_INVALID_TABLE_DEFINITION,
+		    "cannot create temporary relation in non-temporary schema");
+	*schema = o->id;
+	return gw_may_create(&p->stmt, p->arena, s->database, o->u.schema.name);
+}
+
+struct err *
+gw_temp_has_no_placement(struct arena *a)
+{
+	return ERR(a, ERRCODE_INVALID_TABLE_DEFINITION,
+	    "temporary tables are not stored on nodes and have no placement");
+}

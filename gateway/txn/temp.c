@@ -1,0 +1,426 @@
+#include "gateway/txn/temp.h"
+
+#include "base/map.h"
+#include "gateway/txn/overlay.h"
+#include "gateway/worker/worker.h"
+
+/* What a row and a table take in the overlay besides keys and values. */
+#define ROW_WEIGHT   256u
+#define TABLE_WEIGHT 4096u
+/* Below this weight of writes, the overlay is not compacted. */
+#define COMPACT_MIN (1u << 20)
+
+struct gw_temp {
+	struct gw_worker *worker;
+	struct arena *arena;
+	struct cl_catalog *empty; /* NULL until the schema is first created */
+	/* The definitions after each change; the first `committed.states` (one
+	 * at most) are from before the transaction. */
+	struct cl_catalog **states;
+	uint32_t n_states, states_cap;
+	struct gw_temp_mark committed;
+	uint64_t version;
+	uint32_t next_id;
+	/* The cached result of gw_temp_catalog, and what it was made of. */
+	struct cl_catalog *merged, *merged_from;
+	struct gw_overlay *rows;
+	uint64_t row_number;
+	size_t written; /* weight of all writes in `rows` */
+	size_t kept;    /* that weight after the last compaction */
+	bool dropped;   /* rows may have lost their table */
+	struct arena *values_arena;
+	struct map *values; /* sequence id -> struct gw_temp_value */
+};
+
+struct gw_temp *
+gw_temp_new(struct gw_worker *w, struct arena *a)
+{
+	struct arena *own = arena_new(a, "temporary tables");
+	struct gw_temp *t = NEW(own, struct gw_temp);
+
+	t->worker = w;
+	t->arena = own;
+	t->next_id = CL_SCHEMA_TEMP + 1;
+	return t;
+}
+
+/* ---- definitions ---- */
+
+static const struct cl_catalog *
+definitions(const struct gw_temp *t)
+{
+	return t->n_states ? t->states[t->n_states - 1] : t->empty;
+}
+
+bool
+gw_temp_in_use(const struct gw_temp *t)
+{
+	return t && t->n_states > 0;
+}
+
+static void
+forget_merged(struct gw_temp *t)
+{
+	cl_catalog_unref(t->merged);
+	cl_catalog_unref(t->merged_from);
+	t->merged = t->merged_from = NULL;
+}
+
+static void
+cut_states(struct gw_temp *t, uint32_t n)
+{
+	if (t->n_states <= n)
+		return;
+	while (t->n_states > n)
+		cl_catalog_unref(t->states[--t->n_states]);
+	forget_merged(t);
+	t->version++;
+	t->dropped = true;
+}
+
+static void
+release_ev(void *arg)
+{
+	struct gw_temp *t = arg;
+
+	cut_states(t, 0);
+	cl_catalog_unref(t->empty);
+}
+
+static const struct cl_object **
+all_objects(struct arena *a, const struct cl_catalog *c, size_t *n)
+{
+	const struct cl_object **all =
+	    NEW_N(a, const struct cl_object *, cl_catalog_count(c) + 1);
+
+	*n = 0;
+	for (enum cl_kind kind = CL_SCHEMA; kind <= CL_KIND_MAX; kind++) {
+		size_t at = 0;
+
+		while ((all[*n] = cl_each(c, kind, &at)))
+			++*n;
+	}
+	return all;
+}
+
+struct cl_catalog *
+gw_temp_catalog(struct gw_temp *t, struct cl_catalog *shared)
+{
+	const struct cl_object **all;
+	struct arena *scratch;
+	size_t n;
+
+	if (!gw_temp_in_use(t))
+		return shared;
+	if (t->merged_from == shared)
+		return t->merged;
+	forget_merged(t);
+	scratch = arena_new(t->arena, "merging");
+	all = all_objects(scratch, definitions(t), &n);
+	t->merged =
+	    cl_catalog_apply(shared, cl_catalog_version(shared), all, n);
+	t->merged_from = cl_catalog_ref(shared);
+	arena_free(scratch);
+	return t->merged;
+}
+
+struct cl_catalog *
+gw_temp_newest(const struct gw_stmt *s)
+{
+	return gw_temp_catalog(s->temp, gw_catalog_now(s->worker->catalog));
+}
+
+uint64_t
+gw_temp_version(const struct gw_temp *t)
+{
+	return t->version;
+}
+
+uint32_t *
+gw_temp_ids(struct gw_temp *t)
+{
+	return &t->next_id;
+}
+
+static void
+push_state(struct gw_temp *t, struct cl_catalog *state)
+{
+	t->states = arena_more(t->arena, t->states, t->n_states, &t->states_cap,
+	    sizeof(struct cl_catalog *));
+	t->states[t->n_states++] = state;
+	forget_merged(t);
+	t->version++;
+}
+
+void
+gw_temp_apply(
+    struct gw_temp *t, const struct cl_object *const *objects, size_t n)
+{
+	if (!n)
+		return;
+	for (size_t i = 0; i < n; i++) {
+		ASSERT(cl_id_is_temp(objects[i]->id));
+		t->dropped |= objects[i]->deleted;
+	}
+	push_state(t, cl_catalog_apply(definitions(t), 0, objects, n));
+}
+
+static struct gw_overlay *
+overlay_new(const struct gw_temp *t)
+{
+	return gw_overlay_new(t->arena, world_random_u64(t->worker->world),
+	    &t->worker->conf->spill);
+}
+
+void
+gw_temp_open_schema(struct gw_temp *t, uint32_t database)
+{
+	const struct cl_object schema = {.kind = CL_SCHEMA,
+	    .id = CL_SCHEMA_TEMP,
+	    .u.schema = {CL_SCHEMA_TEMP, database, STR("pg_temp")}};
+	const struct cl_object *list = &schema, *old;
+
+	if (!t->empty) {
+		t->empty = cl_catalog_new();
+		t->rows = overlay_new(t);
+		t->values_arena = arena_new(t->arena, "sequence values");
+		t->values = map_new(t->values_arena);
+		arena_cleanup(t->arena, release_ev, t);
+	}
+	old = cl_find(definitions(t), CL_SCHEMA, CL_SCHEMA_TEMP);
+	if (!old || old->u.schema.database != database)
+		gw_temp_apply(t, &list, 1);
+}
+
+void
+gw_temp_discard(struct gw_temp *t)
+{
+	const struct cl_object *schema;
+
+	if (!gw_temp_in_use(t))
+		return;
+	schema = cl_find(definitions(t), CL_SCHEMA, CL_SCHEMA_TEMP);
+	push_state(t, cl_catalog_apply(t->empty, 0, &schema, 1));
+	t->dropped = true;
+}
+
+const struct cl_table *
+gw_temp_each_on_commit(
+    const struct gw_temp *t, enum cl_on_commit action, size_t *at)
+{
+	const struct cl_object *o;
+
+	while (t->n_states && (o = cl_each(definitions(t), CL_TABLE, at)))
+		if (o->u.table.on_commit == action)
+			return &o->u.table;
+	return NULL;
+}
+
+/* ---- rows ---- */
+
+struct gw_overlay *
+gw_temp_rows(struct gw_temp *t)
+{
+	return t->rows;
+}
+
+struct gw_temp_cursor
+gw_temp_cursor(struct gw_temp *t, uint32_t table)
+{
+	return (struct gw_temp_cursor){gw_overlay_now(t->rows), table, STR_NONE};
+}
+
+bool
+gw_temp_next(struct gw_temp_cursor *c, struct gw_temp_row *row)
+{
+	const struct gw_change *next =
+	    gw_overlay_from(c->view, c->table, c->last, true);
+
+	if (!next)
+		return false;
+	c->last = next->key;
+	*row = (struct gw_temp_row){next->key, next->value};
+	return true;
+}
+
+bool
+gw_temp_has(const struct gw_temp *t, uint32_t table, struct str key)
+{
+	return gw_overlay_get(t->rows, table, key) != NULL;
+}
+
+uint64_t
+gw_temp_row_number(struct gw_temp *t)
+{
+	return ++t->row_number;
+}
+
+/* The overlay needs only a table's id to order its rows. */
+static const struct gw_overlay_table *
+overlay_table(struct gw_temp *t, uint32_t id)
+{
+	const struct gw_overlay_table *known = gw_overlay_table(t->rows, id);
+	struct cl_table *table;
+
+	if (known)
+		return known;
+	table = NEW(gw_overlay_arena(t->rows), struct cl_table);
+	table->id = id;
+	t->written += TABLE_WEIGHT;
+	return gw_overlay_add_table(t->rows, table, t->empty);
+}
+
+struct err *
+gw_temp_put(struct gw_temp *t, uint32_t table, struct str key, struct str value)
+{
+	const struct gw_change c = {.table = overlay_table(t, table),
+	    .key = key,
+	    .cond = GW_IF_ABSENT,
+	    .value = value,
+	    .idle = !value.len};
+
+	t->written += key.len + value.len + ROW_WEIGHT;
+	return gw_overlay_put(t->rows, &c);
+}
+
+/* The next table, or index with entries, after *id. */
+static bool
+next_row_owner(const struct gw_temp *t, uint32_t *id)
+{
+	uint32_t placement;
+
+	return cl_catalog_rows_next(definitions(t), id, &placement);
+}
+
+/* Whether dropped tables hold a quarter or more of the overlay's keys. */
+static bool
+many_rows_dropped(struct gw_temp *t)
+{
+	struct gw_overlay_view rows = gw_overlay_now(t->rows);
+	size_t live = 0, all = gw_overlay_size(rows);
+
+	for (uint32_t id = CL_ID_TEMP; next_row_owner(t, &id);)
+		live += gw_overlay_count(rows, id, STR_NONE, STR_NONE);
+	return live < all && (all - live) * 4 >= all;
+}
+
+struct copying {
+	struct gw_temp *temp;
+	bool failed;
+};
+
+static void
+copy_row_ev(void *arg, const struct gw_change *c)
+{
+	struct copying *x = arg;
+
+	if (!x->failed && gw_temp_put(x->temp, c->table->t->id, c->key, c->value))
+		x->failed = true;
+}
+
+/* Copies the live rows into a new overlay.  Open cursors keep the old one; so
+ * does the session if there is no memory for the copy. */
+static void
+compact_rows(struct gw_temp *t)
+{
+	struct gw_overlay *old = t->rows;
+	struct gw_overlay_view rows = gw_overlay_now(old);
+	struct copying x = {.temp = t};
+	size_t written = t->written;
+
+	t->rows = overlay_new(t);
+	t->written = 0;
+	for (uint32_t id = CL_ID_TEMP; next_row_owner(t, &id);)
+		gw_overlay_rows(rows, id, copy_row_ev, &x);
+	gw_overlay_unref(x.failed ? t->rows : old);
+	if (x.failed) {
+		t->rows = old;
+		t->written = written;
+	}
+	t->kept = t->written;
+}
+
+/* ---- sequence values ---- */
+
+struct gw_temp_value *
+gw_temp_value(struct gw_temp *t, const struct cl_sequence *q)
+{
+	struct gw_temp_value *v = map_get(t->values, MAP_KEY(&q->id));
+
+	if (!v) {
+		v = NEW(t->values_arena, struct gw_temp_value);
+		v->last = q->first;
+		map_put(t->values, MAP_KEY(&q->id), v);
+	}
+	return v;
+}
+
+static void
+forget_dropped_sequences(struct gw_temp *t)
+{
+	struct arena *old_arena = t->values_arena;
+	struct map *old = t->values;
+	const struct cl_object *o;
+	size_t at = 0;
+
+	t->values_arena = arena_new(t->arena, "sequence values");
+	t->values = map_new(t->values_arena);
+	while ((o = cl_each(definitions(t), CL_SEQUENCE, &at))) {
+		const struct gw_temp_value *v = map_get(old, MAP_KEY(&o->id));
+
+		if (v)
+			*gw_temp_value(t, &o->u.sequence) = *v;
+	}
+	arena_free(old_arena);
+}
+
+/* ---- transactions ---- */
+
+struct gw_temp_mark
+gw_temp_mark(struct gw_temp *t)
+{
+	struct gw_temp_mark m = {
+	    .transaction = t->committed.transaction, .states = t->n_states};
+
+	if (t->rows)
+		m.rows = gw_overlay_mark(t->rows);
+	return m;
+}
+
+void
+gw_temp_cut(struct gw_temp *t, const struct gw_temp_mark *m)
+{
+	if (!t->rows || m->transaction != t->committed.transaction)
+		return;
+	cut_states(t, m->states);
+	gw_overlay_cut(t->rows, m->rows);
+}
+
+static void
+keep_last_state(struct gw_temp *t)
+{
+	if (t->n_states < 2)
+		return;
+	for (uint32_t i = 0; i + 1 < t->n_states; i++)
+		cl_catalog_unref(t->states[i]);
+	t->states[0] = t->states[t->n_states - 1];
+	t->n_states = 1;
+}
+
+void
+gw_temp_end(struct gw_temp *t, bool committed)
+{
+	if (!t->rows)
+		return;
+	if (!committed)
+		gw_temp_cut(t, &t->committed);
+	keep_last_state(t);
+	if (t->written > COMPACT_MIN + 3 * t->kept ||
+	    (t->dropped && many_rows_dropped(t)))
+		compact_rows(t);
+	if (t->dropped && map_count(t->values))
+		forget_dropped_sequences(t);
+	t->dropped = false;
+	t->committed.transaction++;
+	t->committed = gw_temp_mark(t);
+}

@@ -1,0 +1,89 @@
+/* The temporary objects of one session.  Their definitions are a catalog
+ * snapshot of their own, which is laid over the shared one; their rows are an
+ * overlay that outlives COMMIT and has nothing beneath it.  Both are immutable
+ * states, so a mark restores definitions and rows together. */
+#ifndef GATEWAY_TXN_TEMP_H
+#define GATEWAY_TXN_TEMP_H
+
+#include "gateway/txn/overlay_view.h"
+#include "gateway/worker/stmt.h"
+#include "sql/sql.h"
+
+struct gw_temp;
+
+/* Lives in `a`, which must be older than the arena of any statement. */
+struct gw_temp *gw_temp_new(struct gw_worker *w, struct arena *a);
+
+/* ---- definitions ---- */
+
+/* `shared` with the temporary objects; the reference is not the caller's, and
+ * is valid until the next call.  Returns `shared` itself if there are none, or
+ * if t is NULL. */
+struct cl_catalog *gw_temp_catalog(
+    struct gw_temp *t, struct cl_catalog *shared);
+/* The newest snapshot as the statement's session sees it. */
+struct cl_catalog *gw_temp_newest(const struct gw_stmt *s);
+/* Changes whenever the definitions do. */
+uint64_t gw_temp_version(const struct gw_temp *t);
+/* Creates the schema pg_temp unless it exists. */
+void gw_temp_open_schema(struct gw_temp *t, uint32_t database);
+/* The id counter, for cl_ddl_allow_temp.  No id is used twice. */
+uint32_t *gw_temp_ids(struct gw_temp *t);
+/* Creates, replaces or deletes objects, which are copied. */
+void gw_temp_apply(
+    struct gw_temp *t, const struct cl_object *const *objects, size_t n);
+/* Drops all objects (DISCARD TEMP). */
+void gw_temp_discard(struct gw_temp *t);
+
+/* ---- transactions ---- */
+
+struct gw_temp_mark {
+	uint64_t transaction;
+	uint32_t states;
+	struct gw_overlay_mark rows;
+};
+struct gw_temp_mark gw_temp_mark(struct gw_temp *t);
+/* Undoes everything since the mark, unless its transaction has ended. */
+void gw_temp_cut(struct gw_temp *t, const struct gw_temp_mark *m);
+/* Ends the transaction, and invalidates its marks. */
+void gw_temp_end(struct gw_temp *t, bool committed);
+/* The next table with this ON COMMIT action, by id; *at from 0. */
+const struct cl_table *gw_temp_each_on_commit(
+    const struct gw_temp *t, enum cl_on_commit action, size_t *at);
+
+/* ---- rows and sequence values ---- */
+
+struct gw_overlay *gw_temp_rows(struct gw_temp *t);
+/* Reads a table's rows in key order, as they are when the cursor is made. */
+struct gw_temp_row {
+	struct str key, value;
+};
+struct gw_temp_cursor {
+	struct gw_overlay_view view;
+	uint32_t table;
+	struct str last;
+};
+struct gw_temp_cursor gw_temp_cursor(struct gw_temp *t, uint32_t table);
+bool gw_temp_next(struct gw_temp_cursor *c, struct gw_temp_row *row);
+bool gw_temp_has(const struct gw_temp *t, uint32_t table, struct str key);
+/* Sets the row under a key of a table; an empty value deletes it.  53200 when
+ * the session's memory is exhausted. */
+struct err *gw_temp_put(
+    struct gw_temp *t, uint32_t table, struct str key, struct str value);
+/* A number for a hidden key, higher than all before it. */
+uint64_t gw_temp_row_number(struct gw_temp *t);
+/* The state of a temporary sequence, which no ROLLBACK restores. */
+struct gw_temp_value {
+	int64_t last;
+	bool called;
+};
+struct gw_temp_value *gw_temp_value(
+    struct gw_temp *t, const struct cl_sequence *q);
+
+/* A source that serves temporary tables itself and passes all others on to
+ * `shared`; `shared` itself if the session has no temporary objects. */
+struct sql_source *gw_temp_source(struct arena *a, struct gw_stmt *s,
+    struct sql_source *shared, const struct sql_env *env);
+bool gw_temp_in_use(const struct gw_temp *t);
+
+#endif

@@ -1,0 +1,284 @@
+/* The table source of a session with temporary tables.  It routes each call by
+ * table id: to the statement's usual source, or to an overlay source over the
+ * session's rows that has an empty source beneath it. */
+#include "gateway/txn/overlay_int.h"
+#include "gateway/txn/temp.h"
+
+struct router {
+	struct gw_source src; /* first: system views take any source for one */
+	struct sql_source *shared;
+	struct sql_source *temp;
+};
+
+struct sql_scan {
+	const struct sql_source_ops *ops;
+	struct sql_scan *inner;
+};
+
+/* ---- the empty source ---- */
+
+static struct err *
+empty_get(struct sql_source *s, struct arena *a,
+    const struct sql_scan_req *what, const struct str *keys, size_t n,
+    struct sql_row *rows, bool *found)
+{
+	(void)s, (void)a, (void)what, (void)keys, (void)rows;
+	memset(found, 0, n * sizeof *found);
+	return NULL;
+}
+
+static struct err *
+empty_scan_open(struct sql_source *s, struct arena *a,
+    const struct sql_scan_req *what, struct sql_scan **out)
+{
+	(void)s, (void)a, (void)what;
+	*out = NULL;
+	return NULL;
+}
+
+static struct err *
+empty_scan_next(
+    struct sql_scan *sc, struct arena *a, struct sql_row *row, bool *more)
+{
+	(void)sc, (void)a, (void)row;
+	*more = false;
+	return NULL;
+}
+
+static struct err *
+empty_scan_count(struct sql_source *s, struct arena *a,
+    const struct sql_scan_req *what, uint64_t *count)
+{
+	(void)s, (void)a, (void)what;
+	*count = 0;
+	return NULL;
+}
+
+static const struct sql_source_ops empty_ops = {
+    .get = empty_get,
+    .scan_open = empty_scan_open,
+    .scan_next = empty_scan_next,
+    .scan_count = empty_scan_count,
+};
+
+/* ---- reads ---- */
+
+static struct router *
+router_of(struct sql_source *s)
+{
+	return CONTAINER(gw_source_of(s), struct router, src);
+}
+
+static struct sql_source *
+source_for(struct sql_source *s, const struct cl_table *t)
+{
+	return cl_id_is_temp(t->id) ? router_of(s)->temp : router_of(s)->shared;
+}
+
+static struct err *
+route_get(struct sql_source *s, struct arena *a,
+    const struct sql_scan_req *what, const struct str *keys, size_t n,
+    struct sql_row *rows, bool *found)
+{
+	struct sql_source *to = source_for(s, what->table);
+
+	return to->ops->get(to, a, what, keys, n, rows, found);
+}
+
+static struct err *
+route_scan_open(struct sql_source *s, struct arena *a,
+    const struct sql_scan_req *what, struct sql_scan **out)
+{
+	struct sql_source *to = source_for(s, what->table);
+	struct sql_scan *inner;
+
+	*out = NULL;
+	TRY(to->ops->scan_open(to, a, what, &inner));
+	*out = NEW(a, struct sql_scan);
+	**out = (struct sql_scan){to->ops, inner};
+	return NULL;
+}
+
+static struct err *
+route_scan_next(
+    struct sql_scan *sc, struct arena *a, struct sql_row *row, bool *more)
+{
+	return sc->ops->scan_next(sc->inner, a, row, more);
+}
+
+static void
+route_scan_close(struct sql_scan *sc)
+{
+	sc->ops->scan_close(sc->inner);
+}
+
+static struct err *
+route_scan_count(struct sql_source *s, struct arena *a,
+    const struct sql_scan_req *what, uint64_t *count)
+{
+	struct sql_source *to = source_for(s, what->table);
+
+	return to->ops->scan_count(to, a, what, count);
+}
+
+/* No other session writes to a temporary table. */
+static struct err *
+route_changes(struct sql_source *s, struct arena *a,
+    const struct sql_scan_req *what, uint64_t *changes)
+{
+	struct sql_source *shared = router_of(s)->shared;
+
+	*changes = 0;
+	return cl_id_is_temp(what->table->id)
+		   ? NULL
+		   : shared->ops->changes(shared, a, what, changes);
+}
+
+static struct err *
+route_reach(
+    struct sql_source *s, struct arena *a, const struct sql_bounds *what)
+{
+	struct sql_source *shared = router_of(s)->shared;
+
+	if (cl_id_is_temp(what->table->id) || !shared->ops->reach)
+		return NULL;
+	return shared->ops->reach(shared, a, what);
+}
+
+static struct err *
+route_check(struct sql_source *s, struct arena *a)
+{
+	struct sql_source *shared = router_of(s)->shared;
+
+	return shared->ops->check(shared, a);
+}
+
+/* ---- writes ---- */
+
+static enum sql_write_result
+judge(const struct sql_write *w, const struct gw_change *old)
+{
+	if (w->kind == SQL_INSERT)
+		return old ? SQL_WRITE_EXISTS : SQL_WRITE_DONE;
+	if (w->kind == SQL_UPSERT || !w->stamp)
+		return SQL_WRITE_DONE;
+	return old && old->seq == w->stamp ? SQL_WRITE_DONE : SQL_WRITE_CHANGED;
+}
+
+static struct err *
+write_row(struct router *r, struct arena *a, struct sql_write *w)
+{
+	struct gw_temp *temp = r->src.stmt->temp;
+	struct str value;
+
+	w->result =
+	    judge(w, gw_overlay_get(gw_temp_rows(temp), w->table->id, w->key));
+	if (w->result != SQL_WRITE_DONE)
+		return NULL;
+	TRY(gw_source_encode(&r->src, a, w, &value));
+	return gw_temp_put(temp, w->table->id, w->key, value);
+}
+
+static bool
+all_done(const struct sql_write *w, size_t n)
+{
+	for (size_t i = 0; i < n; i++)
+		if (w[i].result != SQL_WRITE_DONE)
+			return false;
+	return true;
+}
+
+/* If one of several tied writes fails, none of the call's writes is kept. */
+static struct err *
+write_rows(struct router *r, struct arena *a, struct sql_write *w, size_t n)
+{
+	struct gw_temp *temp = r->src.stmt->temp;
+	struct gw_temp_mark before = gw_temp_mark(temp);
+	struct arena *scratch = arena_new(a, "writing");
+	struct err *e = gw_stmt_breathe(r->src.stmt, a);
+	bool tied = false;
+
+	for (size_t i = 0; i < n && !e; i++) {
+		ASSERT(cl_id_is_temp(w[i].table->id));
+		tied |= w[i].tied;
+		e = write_row(r, scratch, &w[i]);
+	}
+	if (e)
+		e = err_copy(a, e);
+	arena_free(scratch);
+	if (e || !tied || all_done(w, n))
+		return e;
+	gw_temp_cut(temp, &before);
+	for (size_t i = 0; i < n; i++)
+		if (w[i].result == SQL_WRITE_DONE)
+			w[i].result = SQL_WRITE_CHANGED;
+	return NULL;
+}
+
+/* No constraint links temporary and permanent tables, so a call has writes of
+ * only one of the two sorts.  The shared source learns of the end either way.
+ */
+static struct err *
+route_write(struct sql_source *s, struct arena *a, struct sql_write *w,
+    size_t n, bool last)
+{
+	struct router *r = router_of(s);
+
+	if (n && cl_id_is_temp(w[0].table->id)) {
+		TRY(write_rows(r, a, w, n));
+		if (!last || !all_done(w, n))
+			return NULL;
+		n = 0;
+	}
+	return r->shared->ops->write(r->shared, a, w, n, last);
+}
+
+/* Rising keys keep the rows of a table without a key in insertion order. */
+static void
+route_hidden_key(struct sql_source *s, const struct cl_table *t,
+    uint64_t *block, uint32_t *counter)
+{
+	struct router *r = router_of(s);
+
+	if (!cl_id_is_temp(t->id)) {
+		r->shared->ops->hidden_key(r->shared, t, block, counter);
+		return;
+	}
+	*block = gw_temp_row_number(r->src.stmt->temp);
+	*counter = 0;
+}
+
+static const struct sql_source_ops router_ops = {
+    .get = route_get,
+    .scan_open = route_scan_open,
+    .scan_next = route_scan_next,
+    .scan_close = route_scan_close,
+    .scan_count = route_scan_count,
+    .changes = route_changes,
+    .write = route_write,
+    .hidden_key = route_hidden_key,
+    .reach = route_reach,
+    .check = route_check,
+};
+
+struct sql_source *
+gw_temp_source(struct arena *a, struct gw_stmt *s, struct sql_source *shared,
+    const struct sql_env *env)
+{
+	const struct gw_overlay_rules rules = {.applied = GW_AT_COMMIT};
+	struct gw_overlay_source *os;
+	struct router *r;
+
+	if (!gw_temp_in_use(s->temp))
+		return shared;
+	r = NEW(a, struct router);
+	r->src = *gw_source_of(shared);
+	r->src.base.ops = &router_ops;
+	r->shared = shared;
+	r->temp =
+	    gw_overlay_source_new(a, s, gw_temp_rows(s->temp), &rules, env);
+	os = gw_overlay_source_of(r->temp);
+	os->below = os->cluster = NEW(a, struct sql_source);
+	os->below->ops = &empty_ops;
+	return &r->src.base;
+}

@@ -476,10 +476,11 @@ put_table(struct buf *b, const struct cl_object *o)
 	buf_varint(b, t->schema);
 	buf_varint(b, t->owner);
 	buf_lenstr(b, t->name);
-	buf_varint(b, (t->open ? TABLE_OPEN : 0) |
-			  (t->unmirrored ? TABLE_UNMIRRORED : 0) |
-(t->on_commit == CL_DELETE_ROWS ? TABLE_DELETE_ROWS : 0) |
-(t->on_commit == CL_DROP_TABLE ? TABLE_DROP : 0));
+	buf_varint(
+	    b, (t->open ? TABLE_OPEN : 0) |
+		   (t->unmirrored ? TABLE_UNMIRRORED : 0) |
+		   (t->on_commit == CL_DELETE_ROWS ? TABLE_DELETE_ROWS : 0) |
+		   (t->on_commit == CL_DROP_TABLE ? TABLE_DROP : 0));
 	buf_varint(b, t->version);
 	buf_varint(b, t->placement);
 	buf_lenstr(b, t->pkey_name);
@@ -518,11 +519,13 @@ read_table(struct reader *r, struct cl_object *o)
 	t->schema = read_u32(r);
 	t->owner = read_u32(r);
 	t->name = cur_lenstr(&r->c);
-	flags = read_flags(r, cl_id_is_temp(o->id) ? TABLE_TEMP_FLAGS : TABLE_FLAGS);
+	flags = read_flags(
+	    r, cl_id_is_temp(o->id) ? TABLE_TEMP_FLAGS : TABLE_FLAGS);
 	if (flags & TABLE_DELETE_ROWS && flags & TABLE_DROP)
 		r->c.bad = true;
 	if (flags & (TABLE_DELETE_ROWS | TABLE_DROP))
-		t->on_commit = flags & TABLE_DROP ? CL_DROP_TABLE : CL_DELETE_ROWS;
+		t->on_commit =
+		    flags & TABLE_DROP ? CL_DROP_TABLE : CL_DELETE_ROWS;
 	t->open = flags & TABLE_OPEN;
 	t->unmirrored = flags & TABLE_UNMIRRORED;
 	t->version = read_u32(r);

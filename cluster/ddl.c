@@ -7,9 +7,9 @@
 struct cl_ddl {
 	struct arena *arena;
 	const struct cl_catalog *catalog;
-	struct map *conds;   /* key -> struct cl_cond */
-	struct map *writes;  /* key -> struct cl_write */
-	struct map *objects; /* object key -> struct cl_object, as written */
+	struct map *conds;     /* key -> struct cl_cond */
+	struct map *writes;    /* key -> struct cl_write */
+	struct map *objects;   /* object key -> struct cl_object, as written */
 	struct map *temp_keys; /* of temporary objects and their names */
 	uint32_t *next_temp;
 	struct cl_counter counter;

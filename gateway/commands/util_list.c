@@ -186,7 +186,8 @@ list_tables(struct gw_session *s, struct gw_portal *p)
 	}
 	while ((o = cl_each(p->env.catalog, CL_TABLE, &at)))
 		if (o->u.table.database == s->database &&
-		    o->u.table.placement != CL_PLACEMENT_NOWHERE && !cl_id_is_temp(o->id))
+		    o->u.table.placement != CL_PLACEMENT_NOWHERE &&
+		    !cl_id_is_temp(o->id))
 			table_row(p, &o->u.table, counts, n);
 	return NULL;
 }

@@ -544,7 +544,8 @@ describe(struct making *m)
 	m->foreigns = NEW_N(m->a, struct gw_foreign_def, constraints + 1);
 	m->t->foreigns = m->foreigns;
 	m->t->name = str_c(ct->table.name);
-	m->t->open = ct->open && (ct->constraints.n || !cl_id_is_temp(m->t->schema));
+	m->t->open =
+	    ct->open && (ct->constraints.n || !cl_id_is_temp(m->t->schema));
 	m->t->owner = m->s->role;
 	m->t->if_not_exists = ct->if_not_exists;
 	for (uint32_t i = 0; i < ct->n_columns; i++)

@@ -108,7 +108,9 @@ gw_change_run(struct gw_stmt *s, struct arena *a,
 		e = decide(&ch, arg);
 		/* A proposal is refused if the snapshot is old. What is told or
 		 * settled without one, or before, has to rest on the newest. */
-		if (!confirmed && (e || ch.nothing || (s->settle && !cl_ddl_only_temp(ch.ddl)))) {
+		if (!confirmed &&
+		    (e || ch.nothing ||
+			(s->settle && !cl_ddl_only_temp(ch.ddl)))) {
 			confirmed = true;
 			behind = is_behind(s, version);
 		}

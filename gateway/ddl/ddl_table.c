@@ -158,7 +158,8 @@ table_check(struct gw_change *ch, const struct gw_table_def *def)
 			    "a sequence that a default draws from was dropped");
 		if (cl_id_is_temp(def->uses[i]) && !cl_id_is_temp(def->schema))
 			return ERR(ch->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-			    "a permanent table cannot use a temporary sequence");
+			    "a permanent table cannot use a temporary "
+			    "sequence");
 		cl_ddl_require(ch->ddl, CL_SEQUENCE, def->uses[i]);
 	}
 	return NULL;
@@ -177,7 +178,8 @@ table_make(struct gw_change *ch, const struct gw_table_def *def,
 	t->placement = CL_PLACEMENT_SESSION;
 	if (!cl_id_is_temp(def->schema))
 		TRY(gw_place(ch, &def->place, &t->placement));
-	t->id = o.id = cl_ddl_ids_in(ch->ddl, def->schema, GW_TABLE_IDS + def->n_sequences);
+	t->id = o.id = cl_ddl_ids_in(
+	    ch->ddl, def->schema, GW_TABLE_IDS + def->n_sequences);
 	if (def->id)
 		*def->id = t->id;
 	t->database = schema->database;

@@ -6,7 +6,8 @@
 static const struct cl_sequence *
 definition(struct gw_stmt *s, uint32_t id)
 {
-	const struct cl_sequence *q = cl_catalog_sequence(gw_temp_newest(s), id);
+	const struct cl_sequence *q =
+	    cl_catalog_sequence(gw_temp_newest(s), id);
 
 	ASSERT(q && cl_id_is_temp(id));
 	return q;

@@ -353,7 +353,8 @@ struct gw_txn_mark {
 	struct gw_temp_mark temp;
 };
 /* A statement has ended with e. Outside of blocks so has its transaction, as
- * far as temporary tables go. Returns e, or the error of an ON COMMIT action. */
+ * far as temporary tables go. Returns e, or the error of an ON COMMIT action.
+ */
 struct err *gw_txn_statement_end(
     struct gw_session *s, struct gw_portal *p, struct err *e);
 struct gw_txn_mark gw_txn_mark(struct gw_session *s);

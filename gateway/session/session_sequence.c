@@ -307,8 +307,7 @@ lastval(struct gw_session *s, struct arena *a, struct ex_sequence *call)
 	const struct cl_object *o;
 
 	call->id = s->last_sequence;
-	if (!call->id ||
-	    !cl_catalog_sequence(gw_txn_catalog(s), call->id))
+	if (!call->id || !cl_catalog_sequence(gw_txn_catalog(s), call->id))
 		return ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 		    "lastval is not yet defined in this session");
 	TRY(definition(s, a, call->id, &o));

@@ -241,7 +241,8 @@ other_columns(struct arena *a)
 static uint64_t
 names_version(const struct gw_session *s)
 {
-	return s->uses + gw_temp_version(s->temp) + gw_settings_derived(s->settings)->path_version;
+	return s->uses + gw_temp_version(s->temp) +
+	       gw_settings_derived(s->settings)->path_version;
 }
 
 static bool

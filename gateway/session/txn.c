@@ -237,7 +237,8 @@ gw_txn_may_run(
 struct gw_txn_mark
 gw_txn_mark(struct gw_session *s)
 {
-	struct gw_txn_mark m = {.overlay = s->overlay, .temp = gw_temp_mark(s->temp)};
+	struct gw_txn_mark m = {
+	    .overlay = s->overlay, .temp = gw_temp_mark(s->temp)};
 
 	if (!s->overlay)
 		return m;

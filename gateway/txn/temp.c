@@ -227,7 +227,8 @@ gw_temp_rows(struct gw_temp *t)
 struct gw_temp_cursor
 gw_temp_cursor(struct gw_temp *t, uint32_t table)
 {
-	return (struct gw_temp_cursor){gw_overlay_now(t->rows), table, STR_NONE};
+	return (struct gw_temp_cursor){
+	    gw_overlay_now(t->rows), table, STR_NONE};
 }
 
 bool
@@ -314,7 +315,8 @@ copy_row_ev(void *arg, const struct gw_change *c)
 {
 	struct copying *x = arg;
 
-	if (!x->failed && gw_temp_put(x->temp, c->table->t->id, c->key, c->value))
+	if (!x->failed &&
+	    gw_temp_put(x->temp, c->table->t->id, c->key, c->value))
 		x->failed = true;
 }
 

@@ -176,7 +176,8 @@ sql_find_relation(struct arena *a, const struct sql_env *env,
 	}
 	if (sql_find_virtual(a, env, n))
 		return is_virtual(a, n);
-	*out = n->schema ? qualified(env, n) : sql_visible_relation(env, str_c(n->name));
+	*out = n->schema ? qualified(env, n)
+			 : sql_visible_relation(env, str_c(n->name));
 	return *out ? NULL : no_table(a, n);
 }
 

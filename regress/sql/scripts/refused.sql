@@ -1,5 +1,4 @@
 -- skaidb: clauses of definitions that PostgreSQL has and that are not there yet: each is named, and nothing is made
-create temp table t (a int);
 create table t (like u);
 create table t () inherits (u);
 create table t (a int) partition by range (a);
@@ -23,7 +22,6 @@ create index on t (a text_pattern_ops);
 create index on t (a) include (a);
 alter table t add constraint i unique using index i deferrable;
 alter table t add constraint i unique using index i;
-create temp sequence s;
 create schema s create table t (a int);
 create role refused_role;
 create schema s authorization refused_role;

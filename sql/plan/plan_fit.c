@@ -105,7 +105,7 @@ probe_text(struct sql_exec *x, struct val v, struct val *eq)
 
 		if (type == EX_TEXT)
 			eq[n++] = v;
-		else if (type && ex_type(type)->key_enc &&
+		else if (ex_type(type) && ex_type(type)->key_enc &&
 			 !ex_in(x->arena, &ex_env_default, type, -1, v.u.s,
 			     &eq[n]))
 			n++;

@@ -69,6 +69,7 @@ fiber_spawn(struct world *w, const char *name, size_t stack,
 	f->sched = s;
 	f->name = name;
 	f->uses++;
+	f->local = NULL;
 	f->cancelled = f->deaf = false;
 	coro_set(&f->coro, fn, arg);
 	list_push(&s->fibers, &f->all);
@@ -134,6 +135,14 @@ struct fiber *
 fiber_self(void)
 {
 	return current;
+}
+
+const void **
+fiber_local(void)
+{
+	static _Thread_local const void *outside;
+
+	return current ? &current->local : &outside;
 }
 
 /* ---- waiting ---- */

@@ -39,6 +39,9 @@ void sched_destroy(struct sched *s);
 struct fiber *fiber_spawn(struct world *w, const char *name, size_t stack,
     void (*fn)(void *arg), void *arg);
 struct fiber *fiber_self(void); /* NULL outside fibers */
+/* One pointer that belongs to the calling fiber (to the thread, outside fibers)
+ * and is NULL at first. expr/user_type.h is its only user. */
+const void **fiber_local(void);
 /* Makes the present wait, or the next one, return WAKE_CANCEL. Sticky until
  * fiber_uncancel. */
 void fiber_cancel(struct fiber *f);

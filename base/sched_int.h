@@ -36,6 +36,7 @@ struct fiber {
 	enum wake wake;
 	bool cancelled;
 	bool deaf; /* this wait ignores cancel */
+	const void *local;
 };
 
 struct post {

@@ -47,6 +47,9 @@ enum cl_tag {
 	CL_TAG_JSON = 15,
 	CL_TAG_JSONB = 16,
 	CL_TAG_TIMETZ = 17,
+	CL_TAG_ARRAY = 18,
+	CL_TAG_RECORD = 19,
+	CL_TAG_ENUM = 20,
 	CL_TAG_RANGE = 21,
 	CL_TAG_INET = 22, /* inet, cidr */
 	CL_TAG_BITS = 23, /* bit, varbit */

@@ -64,20 +64,23 @@ is_string(uint32_t type)
 static bool
 text_depends(uint32_t type)
 {
-	switch (type) {
+	const struct ex_type *t = ex_type(type);
+
+	/* At most three steps: array, multirange, range. */
+	while (t->elem && ex_type_kind(t->oid) == EX_KIND_BUILTIN)
+		t = ex_type(t->elem);
+	if (t->needs_session || t->category == 'D' ||
+	    ex_type_kind(t->oid) != EX_KIND_BUILTIN)
+		return true;
+	switch (t->oid) {
 	case EX_BYTEA:
 	case EX_FLOAT4:
 	case EX_FLOAT8:
-	case EX_DATE:
-	case EX_TIME:
-	case EX_TIMESTAMP:
-	case EX_TIMESTAMPTZ:
 	case EX_INTERVAL:
 	case EX_POINT:
 		return true;
 	default:
-		return ex_type(type)->category == 'R' ||
-		       (ex_is_oid_type(type) && type != EX_OID);
+		return ex_is_oid_type(t->oid) && t->oid != EX_OID;
 	}
 }
 
@@ -99,8 +102,32 @@ find_io(
 		id = EX_FN_IN + to;
 	else
 		return false;
-	*func = ex_func(id);
-	return *func != NULL;
+	*func = ex_type_kind(to) == EX_KIND_BUILTIN ? ex_func(id) : NULL;
+	if (!*func)
+		*func =
+		    ex_func(text_depends(to) ? EX_FN_READ_STABLE : EX_FN_READ);
+	return true;
+}
+
+/* Arrays are cast element by element, records field by field. */
+static bool
+find_container(
+    uint32_t from, uint32_t to, enum ex_coercion c, const struct ex_func **func)
+{
+	const struct ex_func *each;
+
+	if (ex_type_is_record(from) && ex_type_is_record(to) &&
+	    (from == EX_RECORD || to == EX_RECORD)) {
+		*func = ex_func(EX_FN_CAST_RECORD);
+		return true;
+	}
+	if (!ex_type_elem(from) || !ex_type_elem(to) ||
+	    !ex_find_cast(ex_type_elem(from), ex_type_elem(to), c, &each))
+		return false;
+	*func = ex_func(each && each->volatility != EX_IMMUTABLE
+			    ? EX_FN_CAST_ARRAY_STABLE
+			    : EX_FN_CAST_ARRAY);
+	return true;
 }
 
 bool
@@ -114,12 +141,14 @@ ex_find_cast(
 		return true;
 	k = *slot_of(from, to);
 	if (!k)
-		return find_io(from, to, c, func);
+		return find_container(from, to, c, func) ||
+		       find_io(from, to, c, func);
 	if (c < k->least)
 		return false;
 	if (k->func) {
 		*func = ex_func(k->func);
-		ASSERT(*func && (*func)->ret == to);
+		ASSERT(*func && ((*func)->ret == to ||
+				    ex_type_is_polymorphic((*func)->ret)));
 	}
 	return true;
 }
@@ -170,7 +199,10 @@ coerce_unknown(const struct coercion *k, struct expr *e, struct expr **out)
 		return NULL;
 	}
 	err = ex_in(k->arena, k->env, k->type,
-	    k->type == EX_INTERVAL ? k->typmod : -1, e->u.con.u.s, &v);
+	    k->type == EX_INTERVAL || ex_type_elem(k->type) == EX_INTERVAL
+		? k->typmod
+		: -1,
+	    e->u.con.u.s, &v);
 	if (err)
 		return err_at(err, e->position);
 	*out = ex_const(k->arena, v);
@@ -187,6 +219,7 @@ wrap(const struct coercion *k, struct expr *e, const struct ex_func *f)
 	args[0] = e;
 	if (f) {
 		r = ex_call(k->arena, f, args, 1);
+		r->type = k->type;
 	} else {
 		r = ex_op(k->arena, EX_TYPMOD, k->type, args, 1);
 		r->u.explicit_cast = k->how == EX_EXPLICIT;
@@ -201,7 +234,8 @@ coerce_type(const struct coercion *k, struct expr *e, struct expr **out)
 	const struct ex_func *f;
 	struct coercion text = *k;
 
-	if (e->type == k->type || k->type == EX_UNKNOWN) {
+	if (e->type == k->type || k->type == EX_UNKNOWN ||
+	    ex_type_passes_as(e->type, k->type)) {
 		*out = e;
 		return NULL;
 	}
@@ -240,6 +274,12 @@ ex_coerce(struct arena *a, const struct ex_env *env, struct expr *e,
 			return NULL;
 		}
 		k.type = type = EX_TEXT;
+	}
+	if (ex_type_is_polymorphic(type)) {
+		*out = e;
+		return ex_polymorphic_fits(a, &type, &e->type, 1)
+			   ? NULL
+			   : cannot(&k, e);
 	}
 	TRY(coerce_type(&k, e, out));
 	t = ex_type(type);

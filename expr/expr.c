@@ -107,10 +107,9 @@ const_equal(struct val x, struct val y)
 	default:
 		break;
 	}
-	/* "char" is one byte of text. */
-	if (t && t->len > 0 && t->len <= 8 && x.type != EX_CHAR)
-		return x.u.i == y.u.i;
-	return str_eq(x.u.s, y.u.s);
+	if (val_has_bytes(x.type))
+		return str_eq(x.u.s, y.u.s);
+	return x.u.i == y.u.i && (t->len <= 8 || x.u.iv.days == y.u.iv.days);
 }
 
 static bool
@@ -176,15 +175,18 @@ check_call(const struct expr *e)
 		least--;
 	if (e->n_args < least || (!f->variadic && e->n_args > f->n_args))
 		return "wrong number of arguments";
-	if (e->type != f->ret)
+	if (e->type != f->ret && f->ret != EX_ANY &&
+	    !ex_type_is_polymorphic(f->ret))
 		return "wrong result type of a function";
 	for (uint32_t i = 0; i < e->n_args; i++) {
 		uint32_t want = ex_func_arg(f, i);
 
-		if (want != EX_ANY && want != e->args[i]->type)
+		if (want != EX_ANY && want != e->args[i]->type &&
+		    !ex_type_is_polymorphic(want) &&
+		    !ex_type_passes_as(e->args[i]->type, want))
 			return "wrong argument type of a function";
 	}
-	return NULL;
+	return ex_polymorphic_check(e) ? NULL : "polymorphic types differ";
 }
 
 static const char *

@@ -15,11 +15,16 @@ struct ex_site *ex_site_new(struct arena *a);
 /* NULL when e (its args given, not looked into) is well-typed: what eval may
  * rely on; else what is wrong with it. */
 const char *ex_check_node(const struct expr *e);
+/* The part of that check that concerns polymorphic arguments and results. */
+bool ex_polymorphic_check(const struct expr *call);
 /* Comparison of two non-null values of one type that has an order. */
 int ex_cmp(struct val x, struct val y);
 bool ex_has_order(uint32_t type);
 struct err *ex_too_deep(struct arena *a);
 
+/* Casts v, which may be NULL; 42846 if there is no such cast. */
+struct err *ex_cast_value(const struct ex_ctx *ctx, struct val v, uint32_t type,
+    int32_t typmod, enum ex_coercion c, struct val *out);
 /* A value that is not NULL as its type's cast to text has it: "true", where
  * the output function says "t". */
 struct err *ex_cast_text(

@@ -106,7 +106,9 @@ candidates(struct str name, uint32_t n, struct ex_candidates *c)
 		const struct ex_func *f = all[i - 1];
 		uint32_t *types;
 
-		if (!str_eq(str_c(f->name), name) || !takes(f, n))
+		/* A call by name could not say what EX_ANY stands for. */
+		if (!str_eq(str_c(f->name), name) || !takes(f, n) ||
+		    f->ret == EX_ANY)
 			continue;
 		types = ex_candidate_add(c, f);
 		for (uint32_t k = 0; k < n; k++)

@@ -31,7 +31,7 @@ struct ex_func {
 	uint32_t id;      /* travels; never reused: pg_proc's OID where
 			   * PostgreSQL has the function, else from 1000000 */
 	const char *name; /* lower case */
-	uint32_t ret;
+	uint32_t ret;     /* EX_ANY: the binder sets the type of the call */
 	uint8_t n_args;
 	/* The last argument may repeat. The array of a call with VARIADIC is
 	 * spread, so the body always sees single values. */
@@ -74,6 +74,15 @@ uint32_t ex_draws(const struct expr *e);
  * success *out; 42883 (with PostgreSQL's message and hint) or 42725. */
 struct err *ex_find_func(struct arena *a, struct str name,
     const uint32_t *types, uint32_t n, const struct ex_func **out);
+/* Whether arguments of the `actual` types fit the polymorphic ones among the
+ * `declared` types. */
+bool ex_polymorphic_fits(struct arena *a, const uint32_t *declared,
+    const uint32_t *actual, uint32_t n);
+/* Replaces the pseudo-types in `declared` and *ret (but not EX_ANY) by the
+ * types that they stand for. The caller then coerces each argument to
+ * declared[i]. 42804 if unknown literals leave a type open. */
+struct err *ex_polymorphic_resolve(struct arena *a, uint32_t *declared,
+    const uint32_t *actual, uint32_t n, uint32_t *ret);
 /* Whether name(x) is a cast in function notation, as int4('1') is: *type is
  * what to coerce x to (EX_EXPLICIT). Ask before ex_find_func. */
 bool ex_func_is_cast(struct str name, uint32_t arg, uint32_t *type);

@@ -1,7 +1,10 @@
 /* Conversions through the text form, and the casts that have functions. Those
  * between numbers are beside their arithmetic. */
+#include "expr/array/array.h"
 #include "expr/cast_int.h"
 #include "expr/func_int.h"
+#include "expr/record/record.h"
+#include "expr/scalar/oid.h"
 
 BODY(cast_out)
 {
@@ -86,6 +89,81 @@ ex_cast_text(const struct ex_ctx *ctx, struct val v, struct str *out)
 	return NULL;
 }
 
+struct err *
+ex_cast_value(const struct ex_ctx *ctx, struct val v, uint32_t type,
+    int32_t typmod, enum ex_coercion c, struct val *out)
+{
+	const struct ex_type *t = ex_type(type);
+	const struct ex_func *f = NULL;
+	struct val cast = val_null(type);
+
+	if (v.type != EX_UNKNOWN && !ex_find_cast(v.type, type, c, &f))
+		return ERR(ctx->arena, ERRCODE_CANNOT_COERCE,
+		    "cannot cast type %s to %s",
+		    ex_type_format(ctx->arena, v.type, -1),
+		    ex_type_format(ctx->arena, type, -1));
+	*out = cast;
+	if (v.null)
+		return NULL;
+	if (v.type == EX_UNKNOWN)
+		TRY(ex_in(ctx->arena, ctx->env ? ctx->env : &ex_env_default,
+		    type, -1, v.u.s, &cast));
+	else if (f)
+		TRY(f->fn(ctx, &v, 1, &cast));
+	else
+		cast = ex_relabel(v, type);
+	cast.type = type;
+	*out = cast;
+	if (cast.null || typmod < 0 || !t->apply_typmod)
+		return NULL;
+	return t->apply_typmod(ctx->arena, cast, typmod, c == EX_EXPLICIT, out);
+}
+
+BODY(cast_array)
+{
+	struct ex_array r = ex_array_open(args[0]);
+	struct ex_array_builder b;
+	struct val v;
+
+	UNUSED(n);
+	if (!ex_type_elem(out->type))
+		return ERR(ctx->arena, ERRCODE_CANNOT_COERCE,
+		    "cannot cast an array to type %s",
+		    ex_type_format(ctx->arena, out->type, -1));
+	ex_array_begin(&b, ctx->arena, ex_type_elem(out->type));
+	while (ex_array_next(&r, &v)) {
+		TRY(ex_cast_value(ctx, v, b.elem, -1, EX_EXPLICIT, &v));
+		TRY(ex_array_add(&b, v));
+	}
+	return ex_array_finish(&b, ctx->arena, &r.dims, out);
+}
+
+BODY(cast_record)
+{
+	struct arena *a = ctx->arena;
+	struct val *fields = ex_record_values(a, args[0], &n);
+	struct ex_user_type t;
+
+	if (out->type == EX_RECORD) {
+		t.shape = ex_record_shape(a, args[0]);
+		return ex_record_make(a, EX_RECORD, &t.shape, fields, n, out);
+	}
+	TRY(ex_user_type_get(a, out->type, &t));
+	if (n != t.shape.n)
+		return err_detail(ERR(a, ERRCODE_CANNOT_COERCE,
+				      "cannot cast type record to %s", t.name),
+		    "Input has too %s columns.",
+		    n < t.shape.n ? "few" : "many");
+	for (uint32_t i = 0; i < n; i++) {
+		const struct ex_field *f = &t.shape.fields[i];
+
+		TRY(ex_cast_value(ctx, fields[i], f->type, f->typmod,
+		    EX_ASSIGNMENT, &fields[i]));
+		TRY(ex_user_field_check(a, &t, i, fields[i]));
+	}
+	return ex_record_make(a, out->type, NULL, fields, n, out);
+}
+
 BODY(bool_text)
 {
 	UNUSED(ctx);
@@ -153,6 +231,14 @@ static const struct ex_func funcs[] = {
     OUT_TO(EX_VARCHAR, "varchar"),
     OUT_TO(EX_BPCHAR, "bpchar"),
     OUT_TO(EX_NAME, "name"),
+    FN(EX_FN_READ, "skaidb_in", ex_cast_in, EX_ANY, EX_ANY),
+    FN_STABLE(
+	EX_FN_READ_STABLE, "skaidb_in_stable", ex_cast_in, EX_ANY, EX_ANY),
+    FN(EX_FN_CAST_ARRAY, "skaidb_cast_array", cast_array, EX_ANY, EX_ANYARRAY),
+    FN_STABLE(EX_FN_CAST_ARRAY_STABLE, "skaidb_cast_array_stable", cast_array,
+	EX_ANY, EX_ANYARRAY),
+    FN_STABLE(EX_FN_CAST_RECORD, "skaidb_cast_record", cast_record, EX_ANY,
+	EX_RECORD),
     IN_TO(EX_BOOL, "bool"),
     IN_TO(EX_BYTEA, "bytea"),
     IN_TO(EX_INT2, "int2"),

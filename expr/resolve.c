@@ -28,6 +28,7 @@ ex_can_coerce(uint32_t from, uint32_t to, enum ex_coercion c)
 	const struct ex_func *f;
 
 	return from == to || to == EX_ANY || from == EX_UNKNOWN ||
+	       ex_type_is_polymorphic(to) || ex_type_passes_as(from, to) ||
 	       ex_find_cast(from, to, c, &f);
 }
 
@@ -85,20 +86,24 @@ score_preferred(uint32_t have, uint32_t want)
 	       (preferred(want) && category(want) == category(have));
 }
 
+static bool
+reachable(const struct ex_candidates *c, const struct ex_candidate *x,
+    const uint32_t *types)
+{
+	for (uint32_t k = 0; k < c->n; k++)
+		if (!ex_can_coerce(types[k], x->types[k], EX_IMPLICIT))
+			return false;
+	return ex_polymorphic_fits(c->arena, x->types, types, c->n);
+}
+
 static void
 keep_reachable(struct ex_candidates *c, const uint32_t *types)
 {
 	uint32_t kept = 0;
 
-	for (uint32_t i = 0; i < c->n_list; i++) {
-		uint32_t k = 0;
-
-		while (k < c->n && ex_can_coerce(types[k], c->list[i].types[k],
-				       EX_IMPLICIT))
-			k++;
-		if (k == c->n)
+	for (uint32_t i = 0; i < c->n_list; i++)
+		if (reachable(c, &c->list[i], types))
 			c->list[kept++] = c->list[i];
-	}
 	c->n_list = kept;
 }
 
@@ -171,6 +176,7 @@ static bool
 assume_same(struct ex_candidates *c, const uint32_t *types)
 {
 	uint32_t known = EX_UNKNOWN, found = 0, at = 0;
+	uint32_t *same = NEW_N(c->arena, uint32_t, c->n);
 
 	for (uint32_t k = 0; k < c->n; k++) {
 		if (types[k] == EX_UNKNOWN)
@@ -181,13 +187,10 @@ assume_same(struct ex_candidates *c, const uint32_t *types)
 	}
 	if (known == EX_UNKNOWN)
 		return false;
+	for (uint32_t k = 0; k < c->n; k++)
+		same[k] = known;
 	for (uint32_t i = 0; i < c->n_list; i++) {
-		uint32_t k = 0;
-
-		while (k < c->n &&
-		       ex_can_coerce(known, c->list[i].types[k], EX_IMPLICIT))
-			k++;
-		if (k == c->n) {
+		if (reachable(c, &c->list[i], same)) {
 			found++;
 			at = i;
 		}

@@ -2,6 +2,7 @@
 #include "expr/set.h"
 
 #include "expr/expr_int.h"
+#include "expr/record/record.h"
 
 struct ex_rows {
 	struct ex_ctx ctx;
@@ -98,8 +99,8 @@ ex_rows_next(struct ex_rows *r, struct arena *a, struct val *out, bool *done)
 	if (*done)
 		return NULL;
 	if (r->n_columns > 1)
-		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "composite values are not supported");
+		return ex_record_make(
+		    a, EX_RECORD, r->e->shape, r->columns, r->n_columns, out);
 	*out = r->columns[0];
 	return NULL;
 }
@@ -108,9 +109,13 @@ struct err *
 ex_rows_next_columns(struct ex_rows *r, struct arena *a,
     const struct ex_shape *shape, struct val *columns, bool *done)
 {
-	if (r->n_columns <= 1)
-		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "composite values are not supported");
+	struct val record;
+
+	if (r->n_columns <= 1) {
+		TRY(ex_rows_next(r, a, &record, done));
+		return *done ? NULL
+			     : ex_record_spread(a, record, shape, columns);
+	}
 	ASSERT(shape->n == r->n_columns);
 	TRY(step(r, a, done));
 	memcpy(columns, r->columns, shape->n * sizeof *columns);

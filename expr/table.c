@@ -339,15 +339,18 @@ read_column(
     const struct reading *r, const struct cl_row_col *rc, struct val *out)
 {
 	const struct cl_column *col = cl_table_column_id(r->t, rc->id);
-	const struct ex_type *type = ex_type(col->type);
+	uint32_t oid = col->type;
+	const struct ex_type *type = ex_type(oid);
 
-	if (!type || type->tag != rc->tag)
-		type = ex_type(ex_type_of_tag(rc->tag));
+	if (!type || type->tag != rc->tag) {
+		oid = ex_type_of_tag(rc->tag);
+		type = ex_type(oid);
+	}
 	/* Decoders fill in the value alone. */
 	*out = (struct val){0};
 	if (!type)
 		return malformed(r->a, r->t);
-	*out = (struct val){.type = type->oid};
+	*out = (struct val){.type = oid};
 	if (!type->row_dec(r->a, rc->v, out))
 		return malformed(r->a, r->t);
 	return r->stored ? NULL : present(r->a, r->t, col, out);

@@ -2,9 +2,12 @@
 #include "expr/type.h"
 
 #include <ctype.h>
+#include <stdio.h>
 
+#include "expr/array/array.h"
 #include "expr/datetime/datetime.h"
 #include "expr/func_int.h"
+#include "expr/record/record.h"
 #include "expr/type_impl.h"
 
 const struct ex_env ex_env_default = {
@@ -38,6 +41,8 @@ static const struct ex_type *const core[] = {
     &ex_type_def_numeric,
     &ex_type_def_regclass,
     &ex_type_def_record,
+    &ex_type_def_composite,
+    &ex_type_def_table_row,
     &ex_type_def_void,
     &ex_type_def_uuid,
     &ex_type_def_jsonb,
@@ -52,12 +57,45 @@ static const struct ex_type *types[TYPES_MAX];
 static uint8_t n_types;
 static uint8_t by_oid[OID_END]; /* index + 1 */
 
+/* The entries of user types, by the top five bits of the OID. */
+#define USER_SHIFT 27
+static const struct ex_type *user_types[2 * EX_KINDS];
+
+static struct array_entry {
+	struct ex_type type;
+	char name[32], sql_name[40];
+} arrays[TYPES_MAX / 2];
+static size_t n_arrays;
+
 static void
-add_type(const struct ex_type *t)
+add_entry(const struct ex_type *t)
 {
+	if (ex_type_kind(t->oid) != EX_KIND_BUILTIN) {
+		user_types[t->oid >> USER_SHIFT] = t;
+		return;
+	}
 	ASSERT(n_types < TYPES_MAX && t->oid < OID_END && !by_oid[t->oid]);
 	types[n_types++] = t;
 	by_oid[t->oid] = n_types;
+}
+
+static void
+add_type(const struct ex_type *t)
+{
+	struct array_entry *e = &arrays[n_arrays];
+
+	add_entry(t);
+	if (!ex_type_array(t->oid))
+		return;
+	ASSERT(n_arrays < sizeof arrays / sizeof *arrays);
+	n_arrays++;
+	(void)snprintf(e->name, sizeof e->name, "_%s", t->name);
+	(void)snprintf(e->sql_name, sizeof e->sql_name, "%s[]", t->sql_name);
+	e->type = ex_array_entry(t);
+	e->type.oid = ex_type_array(t->oid);
+	e->type.name = e->name;
+	e->type.sql_name = e->sql_name;
+	add_entry(&e->type);
 }
 
 __attribute__((constructor)) static void
@@ -96,7 +134,82 @@ ex_type_at(size_t n)
 const struct ex_type *
 ex_type(uint32_t oid)
 {
-	return oid < OID_END && by_oid[oid] ? types[by_oid[oid] - 1] : NULL;
+	if (oid >= OID_END)
+		return user_types[oid >> USER_SHIFT];
+	return by_oid[oid] ? types[by_oid[oid] - 1] : NULL;
+}
+
+static bool
+has_tag(uint32_t oid, enum cl_tag tag)
+{
+	const struct ex_type *t = ex_type(oid);
+
+	return t && t->tag == tag;
+}
+
+uint32_t
+ex_type_elem(uint32_t oid)
+{
+	if (ex_type_kind(oid) != EX_KIND_BUILTIN)
+		return oid & EX_USER_ARRAY ? oid & ~EX_USER_ARRAY : 0;
+	return has_tag(oid, CL_TAG_ARRAY) ? ex_type(oid)->elem : 0;
+}
+
+uint32_t
+ex_type_array(uint32_t oid)
+{
+	if (ex_type_kind(oid) != EX_KIND_BUILTIN)
+		return oid & EX_USER_ARRAY ? 0 : oid | EX_USER_ARRAY;
+	return ex_type(oid) && oid != EX_UNKNOWN ? ex_type(oid)->array : 0;
+}
+
+bool
+ex_type_is_record(uint32_t oid)
+{
+	return has_tag(oid, CL_TAG_RECORD);
+}
+
+bool
+ex_type_passes_as(uint32_t oid, uint32_t declared)
+{
+	if (declared == EX_RECORD_ARRAY)
+		return ex_type_is_record(ex_type_elem(oid));
+	return declared == EX_RECORD && ex_type_is_record(oid);
+}
+
+uint32_t
+ex_range_subtype(struct arena *a, uint32_t oid)
+{
+	struct ex_user_type t;
+
+	if (!has_tag(oid, CL_TAG_RANGE))
+		return 0;
+	if (ex_type_kind(oid) == EX_KIND_BUILTIN)
+		return ex_type(oid)->elem;
+	return a && ex_user_type(a, oid, &t) ? t.base : 0;
+}
+
+uint32_t
+ex_range_multirange(uint32_t oid)
+{
+	if (!has_tag(oid, CL_TAG_RANGE))
+		return 0;
+	if (ex_type_kind(oid) != EX_KIND_BUILTIN)
+		return EX_USER_TYPE(EX_KIND_MULTIRANGE, ex_user_type_id(oid));
+	for (size_t i = 0; i < n_types; i++)
+		if (types[i]->tag == CL_TAG_MULTIRANGE && types[i]->elem == oid)
+			return types[i]->oid;
+	return 0;
+}
+
+uint32_t
+ex_multirange_range(uint32_t oid)
+{
+	if (!has_tag(oid, CL_TAG_MULTIRANGE))
+		return 0;
+	if (ex_type_kind(oid) == EX_KIND_BUILTIN)
+		return ex_type(oid)->elem;
+	return EX_USER_TYPE(EX_KIND_RANGE, ex_user_type_id(oid));
 }
 
 const struct ex_type *
@@ -143,6 +256,8 @@ ex_type_of_tag(enum cl_tag tag)
 
 	if ((size_t)tag < sizeof(of) / sizeof(of[0]))
 		return of[tag];
+	if (tag == CL_TAG_ARRAY)
+		return EX_ANYARRAY;
 	/* A later tag stands for the first type that has it. */
 	for (size_t i = 0; i < n_types; i++)
 		if (types[i]->tag == tag)
@@ -224,7 +339,7 @@ ex_key_get(struct cur *c, struct cl_key_order o, struct arena *a, uint32_t type,
 	t = ex_type(type ? type : ex_type_of_tag(head.tag));
 	if (!t || !t->key_dec)
 		return false;
-	v->type = t->oid;
+	v->type = type ? type : t->oid;
 	v->null = false;
 	return t->key_dec(c, o, a, v);
 }

@@ -4,7 +4,7 @@
 #define EXPR_TYPE_H
 
 #include "cluster/key.h"
-#include "expr/val.h"
+#include "expr/user_type.h"
 
 /* What text forms and now() depend on. The gateway fills it from the session;
  * nodes never need it (only immutable functions travel). */
@@ -81,17 +81,6 @@ struct ex_env {
 /* UTC, ISO MDY, postgres intervals: what is used where there is no session. */
 extern const struct ex_env ex_env_default;
 
-/* The fields of a record, or the output columns of a function. */
-struct ex_field {
-	const char *name;
-	uint32_t type;
-	int32_t typmod;
-};
-struct ex_shape {
-	uint32_t n;
-	const struct ex_field *fields;
-};
-
 /* Type categories decide implicit casts and preferred types, as in pg_type. */
 struct ex_type {
 	uint32_t oid;
@@ -100,11 +89,16 @@ struct ex_type {
 	int16_t len;          /* typlen; -1 variable */
 	char category;        /* 'N', 'S', 'B', 'D', 'T', 'U', 'X' */
 	bool preferred;
-	uint32_t array;  /* OID of its array type, for pg_type */
+	uint32_t array; /* OID of its array type, for pg_type */
+	/* An array: the type of its elements. A range: its subtype. A
+	 * multirange: its range type. For user types ask the functions below.
+	 */
+	uint32_t elem;
 	enum cl_tag tag; /* in rows and open tables' keys */
 
 	/* Text form to value and back. typmod -1 = none; in() applies it as an
-	 * explicit cast of a literal does. */
+	 * explicit cast of a literal does. in(), recv() and the decoders find
+	 * the type in the value that they fill in. */
 	struct err *(*in)(struct arena *a, const struct ex_env *env,
 	    struct str text, int32_t typmod, struct val *out);
 	void (*out)(struct buf *b, const struct ex_env *env, struct val v);
@@ -133,6 +127,8 @@ struct ex_type {
 	bool (*row_dec)(struct arena *a, struct str bytes, struct val *v);
 	/* The value is in u.i, u.d or u.iv and points to no bytes. */
 	bool by_value;
+	/* The text form depends on settings or on the catalog. */
+	bool needs_session;
 	/* For a type with modifiers that typmod.c does not know: (args...) as a
 	 * typmod, and the type's name with a typmod that is not negative. */
 	struct err *(*typmod_in)(
@@ -140,8 +136,24 @@ struct ex_type {
 	char *(*typmod_out)(struct arena *a, int32_t typmod);
 };
 
-/* NULL for an unknown OID. */
+/* NULL for an unknown OID. All user types of one kind share an entry, whose
+ * `oid` has id 0; an area adds it like any other type. */
 const struct ex_type *ex_type(uint32_t oid);
+/* The type of an array's elements; 0 if oid is no array type. */
+uint32_t ex_type_elem(uint32_t oid);
+/* The type of arrays of oid; 0 if there is none. */
+uint32_t ex_type_array(uint32_t oid);
+/* `record`, a composite type or the row type of a table. */
+bool ex_type_is_record(uint32_t oid);
+bool ex_type_is_polymorphic(uint32_t oid);
+/* Whether a value is accepted unchanged where `declared` is asked for: any
+ * composite type as `record`, an array of one as `record[]`. */
+bool ex_type_passes_as(uint32_t oid, uint32_t declared);
+/* Each returns 0 if oid is not of the kind that it asks about. The subtype of a
+ * user's range needs the hook and an arena. */
+uint32_t ex_range_subtype(struct arena *a, uint32_t oid);
+uint32_t ex_range_multirange(uint32_t oid);
+uint32_t ex_multirange_range(uint32_t oid);
 /* By typname or SQL spelling in lower case ("int4", "integer", "character
  * varying", "timestamp with time zone"); NULL if none. */
 const struct ex_type *ex_type_by_name(struct str name);

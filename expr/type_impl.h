@@ -10,8 +10,8 @@ extern const struct ex_type ex_type_def_bool, ex_type_def_int2,
     ex_type_def_varchar, ex_type_def_bpchar, ex_type_def_name, ex_type_def_char,
     ex_type_def_bytea, ex_type_def_uuid, ex_type_def_date, ex_type_def_time,
     ex_type_def_timestamp, ex_type_def_timestamptz, ex_type_def_interval,
-    ex_type_def_json, ex_type_def_jsonb, ex_type_def_unknown,
-    ex_type_def_record, ex_type_def_void, ex_type_def_regclass;
+    ex_type_def_json, ex_type_def_jsonb, ex_type_def_unknown, ex_type_def_void,
+    ex_type_def_regclass;
 
 /* 22P02 'invalid input syntax for type integer: "abc"'. */
 struct err *ex_bad_text(
@@ -24,6 +24,11 @@ struct err *ex_bad_range(
 struct err *ex_recv_end(struct arena *a, const struct cur *c) MUST_USE;
 /* 22021 unless well-formed UTF-8 without NUL. */
 struct err *ex_check_utf8(struct arena *a, struct str s) MUST_USE;
+/* The input functions of a pseudo-type: 0A000. */
+struct err *ex_pseudo_in(struct arena *a, const struct ex_env *env,
+    struct str text, int32_t typmod, struct val *out);
+struct err *ex_pseudo_recv(
+    struct arena *a, struct str bytes, int32_t typmod, struct val *out);
 /* Without ASCII white space at either end. */
 struct str ex_trim(struct str s);
 

@@ -116,6 +116,8 @@ ex_typmod_in(struct arena *a, const struct ex_type *t, const int32_t *args,
 	*out = -1;
 	if (!n)
 		return NULL;
+	if (ex_type_elem(t->oid))
+		t = ex_type(t->elem);
 	if (t->typmod_in)
 		return t->typmod_in(a, args, n, out);
 	switch (t->oid) {
@@ -142,7 +144,13 @@ ex_type_format(struct arena *a, uint32_t oid, int32_t typmod)
 {
 	const struct ex_type *t = ex_type(oid);
 	int32_t n = typmod - VARHDRSZ;
+	struct ex_user_type user;
 
+	if (ex_type_elem(oid))
+		return arena_printf(
+		    a, "%s[]", ex_type_format(a, ex_type_elem(oid), typmod));
+	if (ex_user_type(a, oid, &user))
+		return arena_strdup(a, user.name);
 	if (!t)
 		return arena_strdup(a, "???");
 	if (typmod < 0)

@@ -7,34 +7,35 @@
 #include "base/err.h"
 
 /* PostgreSQL's type OIDs. */
-#define EX_BOOL        16u
-#define EX_BYTEA       17u
-#define EX_CHAR        18u /* "char": one byte */
-#define EX_NAME        19u
-#define EX_INT8        20u
-#define EX_INT2        21u
-#define EX_INT4        23u
-#define EX_TEXT        25u
-#define EX_OID         26u
-#define EX_JSON        114u
-#define EX_FLOAT4      700u
-#define EX_FLOAT8      701u
-#define EX_UNKNOWN     705u
-#define EX_INT4_ARRAY  1007u
-#define EX_TEXT_ARRAY  1009u
-#define EX_BPCHAR      1042u
-#define EX_VARCHAR     1043u
-#define EX_DATE        1082u
-#define EX_TIME        1083u
-#define EX_TIMESTAMP   1114u
-#define EX_TIMESTAMPTZ 1184u
-#define EX_INTERVAL    1186u
-#define EX_NUMERIC     1700u
-#define EX_REGCLASS    2205u
-#define EX_RECORD      2249u
-#define EX_VOID        2278u
-#define EX_UUID        2950u
-#define EX_JSONB       3802u
+#define EX_BOOL         16u
+#define EX_BYTEA        17u
+#define EX_CHAR         18u /* "char": one byte */
+#define EX_NAME         19u
+#define EX_INT8         20u
+#define EX_INT2         21u
+#define EX_INT4         23u
+#define EX_TEXT         25u
+#define EX_OID          26u
+#define EX_JSON         114u
+#define EX_FLOAT4       700u
+#define EX_FLOAT8       701u
+#define EX_UNKNOWN      705u
+#define EX_INT4_ARRAY   1007u
+#define EX_TEXT_ARRAY   1009u
+#define EX_BPCHAR       1042u
+#define EX_VARCHAR      1043u
+#define EX_DATE         1082u
+#define EX_TIME         1083u
+#define EX_TIMESTAMP    1114u
+#define EX_TIMESTAMPTZ  1184u
+#define EX_INTERVAL     1186u
+#define EX_NUMERIC      1700u
+#define EX_REGCLASS     2205u
+#define EX_RECORD       2249u
+#define EX_RECORD_ARRAY 2287u
+#define EX_VOID         2278u
+#define EX_UUID         2950u
+#define EX_JSONB        3802u
 
 #define EX_REGPROC      24u
 #define EX_POINT        600u
@@ -53,6 +54,19 @@
 #define EX_REGNAMESPACE 4089u
 #define EX_REGROLE      4096u
 #define EX_REGCOLLATION 4191u
+
+/* Polymorphic pseudo-types; only declarations have them. */
+#define EX_ANYARRAY                2277u
+#define EX_ANYELEMENT              2283u
+#define EX_ANYNONARRAY             2776u
+#define EX_ANYENUM                 3500u
+#define EX_ANYRANGE                3831u
+#define EX_ANYMULTIRANGE           4537u
+#define EX_ANYCOMPATIBLEMULTIRANGE 4538u
+#define EX_ANYCOMPATIBLE           5077u
+#define EX_ANYCOMPATIBLEARRAY      5078u
+#define EX_ANYCOMPATIBLENONARRAY   5079u
+#define EX_ANYCOMPATIBLERANGE      5080u
 
 /* Interval: fields as PostgreSQL keeps them. */
 struct ex_interval {

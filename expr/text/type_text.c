@@ -374,13 +374,6 @@ const struct ex_type ex_type_def_unknown = {
 /* ---- pseudo-types ---- */
 
 static struct err *
-pseudo_in(struct arena *a, const char *name)
-{
-	return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-	    "cannot accept a value of type %s", name);
-}
-
-static struct err *
 void_in(struct arena *a, const struct ex_env *env, struct str text,
     int32_t typmod, struct val *out)
 {
@@ -417,26 +410,6 @@ void_send(struct buf *b, struct val v)
 	(void)v;
 }
 
-static struct err *
-record_in(struct arena *a, const struct ex_env *env, struct str text,
-    int32_t typmod, struct val *out)
-{
-	(void)env;
-	(void)text;
-	(void)typmod;
-	(void)out;
-	return pseudo_in(a, "record");
-}
-
-static struct err *
-record_recv(struct arena *a, struct str bytes, int32_t typmod, struct val *out)
-{
-	(void)bytes;
-	(void)typmod;
-	(void)out;
-	return pseudo_in(a, "record");
-}
-
 const struct ex_type ex_type_def_void = {
     .oid = EX_VOID,
     .name = "void",
@@ -447,17 +420,4 @@ const struct ex_type ex_type_def_void = {
     .out = void_out,
     .recv = void_recv,
     .send = void_send,
-};
-
-const struct ex_type ex_type_def_record = {
-    .oid = EX_RECORD,
-    .name = "record",
-    .sql_name = "record",
-    .len = -1,
-    .category = 'P',
-    .array = 2287,
-    .in = record_in,
-    .recv = record_recv,
-    .out = ex_out_bytes,
-    .send = ex_send_bytes,
 };

@@ -13,21 +13,89 @@ types_of(struct sql_bind *b, struct expr *const *args, uint32_t n)
 
 /* ---- functions ---- */
 
+/* The record that a polymorphic result is made of, or the elements of. */
+static const struct ex_shape *
+inherited_shape(const struct expr *call)
+{
+	if (call->type != EX_RECORD && call->type != EX_RECORD_ARRAY)
+		return NULL;
+	for (uint32_t i = 0; i < call->n_args; i++)
+		if (ex_type_is_polymorphic(ex_func_arg(call->u.func, i)))
+			return call->args[i]->shape;
+	return NULL;
+}
+
+/* The output columns, with polymorphic types resolved. */
 static struct err *
-call_func(struct sql_bind *b, const struct ex_func *f, struct expr **args,
+resolve_columns(struct sql_bind *b, struct expr *call)
+{
+	const struct ex_func *f = call->u.func;
+	const uint32_t *actual = types_of(b, call->args, call->n_args);
+	uint32_t *declared = NEW_N(b->arena, uint32_t, call->n_args + 1);
+	struct ex_field *fields = arena_dup(
+	    b->arena, f->columns.fields, f->columns.n * sizeof *fields);
+	struct ex_shape shape = {f->columns.n, fields};
+
+	for (uint32_t k = 0; k < shape.n; k++) {
+		for (uint32_t i = 0; i < call->n_args; i++)
+			declared[i] = ex_func_arg(f, i);
+		TRY(ex_polymorphic_resolve(
+		    b->arena, declared, actual, call->n_args, &fields[k].type));
+	}
+	call->shape = arena_dup(b->arena, &shape, sizeof shape);
+	return NULL;
+}
+
+/* Appends the defaults of the arguments that the call leaves out. */
+static struct expr **
+with_defaults(struct sql_bind *b, const struct ex_func *f, struct expr **given,
+    uint32_t n_given, uint32_t *n)
+{
+	struct expr **args;
+
+	*n = f->defaults && n_given < f->n_args ? f->n_args : n_given;
+	args = NEW_N(b->arena, struct expr *, *n + 1);
+	for (uint32_t i = 0; i < *n; i++) {
+		const char *text;
+
+		args[i] = i < n_given ? given[i] : NULL;
+		if (args[i])
+			continue;
+		text = f->defaults[i - (f->n_args - f->n_opt)];
+		args[i] =
+		    ex_const(b->arena, text ? val_str(EX_UNKNOWN, str_c(text))
+					    : val_null(EX_UNKNOWN));
+	}
+	return args;
+}
+
+struct err *
+sql_make_call(struct sql_bind *b, const struct ex_func *f, struct expr **args,
     uint32_t n, int position, struct expr **out)
 {
-	for (uint32_t i = 0; i < n; i++) {
-		uint32_t want = ex_func_arg(f, i);
+	uint32_t *declared, ret = f->ret;
 
-		if (want == EX_ANY)
+	args = with_defaults(b, f, args, n, &n);
+	declared = NEW_N(b->arena, uint32_t, n + 1);
+	for (uint32_t i = 0; i < n; i++)
+		declared[i] = ex_func_arg(f, i);
+	TRY(ex_polymorphic_resolve(
+	    b->arena, declared, types_of(b, args, n), n, &ret));
+	for (uint32_t i = 0; i < n; i++) {
+		if (declared[i] == EX_ANY)
 			TRY(sql_settle_text(b, args[i], &args[i]));
 		else
-			TRY(sql_coerce(
-			    b, args[i], want, -1, EX_IMPLICIT, &args[i]));
+			TRY(sql_coerce(b, args[i], declared[i], -1, EX_IMPLICIT,
+			    &args[i]));
 	}
+	if (f->volatility == EX_VOLATILE)
+		sql_note_volatile(b);
 	*out = ex_call(b->arena, f, args, n);
+	(*out)->type = ret;
 	(*out)->position = position;
+	if (f->columns.n > 1)
+		return resolve_columns(b, *out);
+	(*out)->shape = inherited_shape(*out);
 	return NULL;
 }
 
@@ -63,7 +131,7 @@ bind_func(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 			"set-returning functions are not allowed in %s",
 			c->clause),
 		    e->position);
-	return call_func(b, f, args, n, e->position, out);
+	return sql_make_call(b, f, args, n, e->position, out);
 }
 
 struct err *
@@ -105,7 +173,7 @@ call_named(
 
 	if (r)
 		return err_at(r, position);
-	return call_func(b, f, NULL, 0, position, out);
+	return sql_make_call(b, f, NULL, 0, position, out);
 }
 
 struct err *

@@ -75,9 +75,6 @@ bind_leaf(struct sql_ectx *c, const struct sql_expr *e, struct expr **out)
 	case SQL_E_PARAM:
 		return sql_param_ref(b, e, out);
 	case SQL_E_COLUMN:
-		if (e->u.column.star)
-			return sql_unsupported_at(b->arena, e->position,
-			    "row expansions by \"*\" outside a target list");
 		return sql_scope_column(c, e, out);
 	case SQL_E_VALUE_FUNC:
 		return sql_bind_value_func(b, e, out);
@@ -86,7 +83,7 @@ bind_leaf(struct sql_ectx *c, const struct sql_expr *e, struct expr **out)
 				  "DEFAULT is not allowed in this context"),
 		    e->position);
 	default:
-		return NULL;
+		return sql_bind_subquery(c, e, out);
 	}
 }
 
@@ -131,18 +128,7 @@ sql_bind_op(struct sql_ectx *c, const struct sql_expr *at, const char *op,
 	    args[n - 1]->type, &f);
 	if (r)
 		return err_at(r, at->position);
-	for (uint32_t i = 0; i < n; i++) {
-		uint32_t want = ex_func_arg(f, i);
-
-		if (want != EX_ANY)
-			TRY(sql_coerce(
-			    b, args[i], want, -1, EX_IMPLICIT, &args[i]));
-		else
-			TRY(sql_settle_text(b, args[i], &args[i]));
-	}
-	*out = ex_call(b->arena, f, args, n);
-	(*out)->position = at->position;
-	return NULL;
+	return sql_make_call(b, f, args, n, at->position, out);
 }
 
 static struct err *
@@ -500,13 +486,6 @@ refuse(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 	return sql_unsupported_at(c->b->arena, e->position, what);
 }
 
-static struct err *
-bind_query(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
-    uint32_t n, struct expr **out)
-{
-	return sql_bind_sub(c, e, n ? args[0] : NULL, out);
-}
-
 typedef struct err *combine_fn(struct sql_ectx *c, const struct sql_expr *e,
     struct expr **args, uint32_t n, struct expr **out);
 
@@ -546,12 +525,6 @@ combine(enum sql_expr_kind kind)
 		return bind_cast;
 	case SQL_E_COLLATE:
 		return bind_collate;
-	case SQL_E_SUBQUERY:
-	case SQL_E_EXISTS:
-	case SQL_E_IN_SUBQUERY:
-	case SQL_E_ANY_SUBQUERY:
-	case SQL_E_ALL_SUBQUERY:
-		return bind_query;
 	default:
 		return refuse;
 	}
@@ -560,9 +533,9 @@ combine(enum sql_expr_kind kind)
 /* ---- the walk ---- */
 
 static bool
-is_leaf(enum sql_expr_kind kind)
+is_leaf(const struct sql_expr *e)
 {
-	return kind <= SQL_E_VALUE_FUNC;
+	return e->kind <= SQL_E_VALUE_FUNC || sql_is_subquery(e);
 }
 
 /* The items of ANY (ARRAY[...]) count as the node's own. */
@@ -626,7 +599,7 @@ run_top(struct sql_ectx *c, struct bstack *s, struct expr **out)
 	for (; f->next < f->n; f->next++) {
 		const struct sql_expr *x = child(f->e, f->next);
 
-		if (!is_leaf(x->kind))
+		if (!is_leaf(x))
 			return push(c, s, x);
 		TRY(bind_leaf(c, x, &f->args[f->next]));
 	}
@@ -644,7 +617,7 @@ sql_bind_expr(struct sql_ectx *c, const struct sql_expr *e, struct expr **out)
 	struct bstack s = {NULL, NULL, 0};
 
 	*out = NULL;
-	if (is_leaf(e->kind))
+	if (is_leaf(e))
 		return bind_leaf(c, e, out);
 	TRY(push(c, &s, e));
 	while (s.top) {

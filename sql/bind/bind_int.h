@@ -203,6 +203,10 @@ struct err *sql_bind_expr(
 /* Aggregates, functions: args are bound. */
 struct err *sql_bind_call(struct sql_ectx *c, const struct sql_expr *e,
     struct expr **args, uint32_t n, struct expr **out);
+/* A call of f: adds defaults, resolves polymorphic types and coerces the
+ * arguments. */
+struct err *sql_make_call(struct sql_bind *b, const struct ex_func *f,
+    struct expr **args, uint32_t n, int position, struct expr **out);
 struct err *sql_bind_op(struct sql_ectx *c, const struct sql_expr *at,
     const char *op, struct expr *const *args, uint32_t n, struct expr **out);
 struct err *sql_bind_value_func(

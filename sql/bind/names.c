@@ -25,9 +25,6 @@ no_type(struct arena *a, const struct sql_typename *t, bool system)
 		if (system && strcmp(n->name, other_types[i]) == 0)
 			return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 			    "type \"%s\" is not supported yet", n->name);
-	/* _int4 is what int4[] is called. */
-	if (system && n->name[0] == '_' && ex_type_by_name(str_c(n->name + 1)))
-		return sql_unsupported_at(a, n->position, "arrays");
 	return ERR(a, ERRCODE_UNDEFINED_OBJECT,
 	    "type \"%s%s%s%s\" does not exist", n->schema ? n->schema : "",
 	    n->schema ? "." : "", n->name, t->dims ? "[]" : "");
@@ -53,9 +50,9 @@ sql_type_resolve(struct arena *a, const struct sql_typename *t, uint32_t *type,
 		ty = ex_type_by_name(str_c(n->name));
 	if (!ty)
 		return err_at(no_type(a, t, system), n->position);
-	if (t->dims)
-		return sql_unsupported_at(a, n->position, "arrays");
-	*type = ty->oid;
+	*type = t->dims ? ex_type_array(ty->oid) : ty->oid;
+	if (!*type)
+		return err_at(no_type(a, t, false), n->position);
 	if (t->n_mods == 0)
 		return NULL;
 	e = ex_typmod_in(a, ty, t->mods, t->n_mods, typmod);

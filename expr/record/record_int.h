@@ -1,0 +1,18 @@
+/* What the files of expr/record share. */
+#ifndef EXPR_RECORD_RECORD_INT_H
+#define EXPR_RECORD_RECORD_INT_H
+
+#include "expr/array/item.h"
+#include "expr/record/record.h"
+
+/* The text and binary forms; out->type names the record type on entry. */
+struct err *ex_record_in(struct arena *a, const struct ex_env *env,
+    struct str text, int32_t typmod, struct val *out);
+void ex_record_out(struct buf *b, const struct ex_env *env, struct val v);
+struct err *ex_record_recv(
+    struct arena *a, struct str bytes, int32_t typmod, struct val *out);
+void ex_record_send(struct buf *b, struct val v);
+
+bool ex_record_row_dec(struct arena *a, struct str bytes, struct val *v);
+
+#endif

@@ -1,0 +1,135 @@
+/* The entries of record types: order and keys.
+ *
+ * The key is one byte string (cl_key_bytes) that holds the type and the key of
+ * each field.  Records whose fields differ in type sort by those types, where
+ * PostgreSQL raises an error. */
+#include "expr/record/record_int.h"
+#include "expr/type_impl.h"
+
+static int
+record_cmp(struct val x, struct val y)
+{
+	struct ex_record p = ex_record_open(x), q = ex_record_open(y);
+	struct val u, v;
+
+	while (ex_record_next(&p, &u) && ex_record_next(&q, &v)) {
+		int c = u.type == v.type  ? ex_item_cmp(u, v)
+			: u.type < v.type ? -1
+					  : 1;
+
+		if (c)
+			return c;
+	}
+	return (p.n > q.n) - (p.n < q.n);
+}
+
+static struct err *
+comparable(
+    struct arena *a, struct val u, struct val v, uint32_t column, bool equality)
+{
+	if (u.type != v.type)
+		return ERR(a, ERRCODE_DATATYPE_MISMATCH,
+		    "cannot compare dissimilar column types %s and %s at "
+		    "record column %u",
+		    ex_type_format(a, u.type, -1),
+		    ex_type_format(a, v.type, -1), column);
+	if (ex_type(u.type)->cmp && u.type != EX_UNKNOWN)
+		return NULL;
+	return ERR(a, ERRCODE_UNDEFINED_FUNCTION,
+	    "could not identify %s for type %s",
+	    equality ? "an equality operator" : "a comparison function",
+	    ex_type_format(a, u.type, -1));
+}
+
+/* The recursion is bounded by EX_NESTING_MAX. */
+struct err *
+ex_record_compare(
+    struct arena *a, struct val x, struct val y, bool equality, int *out)
+{
+	struct ex_record p = ex_record_open(x), q = ex_record_open(y);
+	struct val u, v;
+
+	*out = 0;
+	for (uint32_t i = 1; ex_record_next(&p, &u) && ex_record_next(&q, &v);
+	     i++) {
+		TRY(comparable(a, u, v, i, equality));
+		if (!u.null && !v.null && ex_type_is_record(u.type))
+			TRY(ex_record_compare(a, u, v, equality, out));
+		else
+			*out = ex_item_cmp(u, v);
+		if (*out)
+			return NULL;
+	}
+	if (p.n == q.n)
+		return NULL;
+	return ERR(a, ERRCODE_DATATYPE_MISMATCH,
+	    "cannot compare record types with different numbers of columns");
+}
+
+static void
+key_enc(struct buf *b, enum cl_tag tag, struct cl_key_order o, struct val v)
+{
+	struct ex_record r = ex_record_open(v);
+	struct buf body;
+	struct val x;
+
+	buf_init(&body, b->arena);
+	while (ex_record_next(&r, &x)) {
+		ex_item_key_number(&body, x.type);
+		ex_item_key_put(&body, x);
+	}
+	cl_key_bytes(b, tag, o, buf_view(&body));
+}
+
+static bool
+key_dec(struct cur *from, struct cl_key_order o, struct arena *a, struct val *v)
+{
+	struct val *values = NULL;
+	uint32_t n = 0, cap = 0;
+	struct str body;
+
+	if (!cl_key_read_bytes(from, o, a, &body))
+		return false;
+	for (struct cur c = cur_of(body); c.left; n++) {
+		int64_t type;
+
+		values = arena_more(a, values, n, &cap, sizeof *values);
+		if (n == EX_FIELDS_MAX || !ex_item_key_read_number(&c, &type) ||
+		    !ex_item_type((uint64_t)type) ||
+		    !ex_item_key_get(&c, a, (uint32_t)type, &values[n]))
+			return false;
+	}
+	return !ex_record_make(a, v->type, NULL, values, n, v);
+}
+
+#define RECORD_COMMON                                                          \
+	.len = -1, .tag = CL_TAG_RECORD, .in = ex_record_in,                   \
+	.out = ex_record_out, .recv = ex_record_recv, .send = ex_record_send,  \
+	.cmp = record_cmp, .key_enc = key_enc, .key_dec = key_dec,             \
+	.row_enc = ex_row_enc_bytes, .row_dec = ex_record_row_dec,             \
+	.needs_session = true
+
+const struct ex_type ex_type_def_record = {
+    .oid = EX_RECORD,
+    .name = "record",
+    .sql_name = "record",
+    .category = 'P',
+    .array = EX_RECORD_ARRAY,
+    RECORD_COMMON,
+};
+
+const struct ex_type ex_type_def_composite = {
+    .oid = EX_USER_TYPE(EX_KIND_COMPOSITE, 0),
+    .name = "record",
+    .sql_name = "record",
+    .category = 'C',
+    RECORD_COMMON,
+};
+
+const struct ex_type ex_type_def_table_row = {
+    .oid = EX_USER_TYPE(EX_KIND_TABLE_ROW, 0),
+    .name = "record",
+    .sql_name = "record",
+    .category = 'C',
+    RECORD_COMMON,
+};

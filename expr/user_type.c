@@ -1,0 +1,40 @@
+#include "expr/user_type.h"
+
+#include "base/fiber.h"
+
+void
+ex_user_types_use(const struct ex_user_types *hook)
+{
+	*fiber_local() = hook;
+}
+
+bool
+ex_user_type(struct arena *a, uint32_t oid, struct ex_user_type *out)
+{
+	const struct ex_user_types *hook = *fiber_local();
+
+	*out = (struct ex_user_type){0};
+	return hook && ex_type_kind(oid) != EX_KIND_BUILTIN &&
+	       !(oid & EX_USER_ARRAY) && hook->describe(hook->arg, a, oid, out);
+}
+
+struct err *
+ex_user_type_get(struct arena *a, uint32_t oid, struct ex_user_type *out)
+{
+	if (ex_user_type(a, oid, out))
+		return NULL;
+	return ERR(a, ERRCODE_UNDEFINED_OBJECT,
+	    "type with OID %u does not exist", oid);
+}
+
+struct err *
+ex_user_field_check(
+    struct arena *a, const struct ex_user_type *t, uint32_t i, struct val v)
+{
+	const struct ex_user_types *hook = *fiber_local();
+
+	if (!t->domains || !t->domains[i])
+		return NULL;
+	ASSERT(hook && hook->check_domain);
+	return hook->check_domain(hook->arg, a, t->domains[i], v);
+}

@@ -78,7 +78,8 @@ struct ex_ctx {
 };
 
 /* A call whose work may grow with the square of its arguments asks now and
- * then; 54001 when it took EX_WORK_MAX_US. Zero at the start of the call. */
+ * then. In a session this can yield and fails on cancel; on a node it is 54001
+ * after EX_WORK_MAX_US. Zero at the start of the call. */
 #define EX_WORK_MAX_US 2000000
 struct ex_work {
 	int64_t since_us;

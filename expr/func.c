@@ -202,6 +202,8 @@ ex_work_check(const struct ex_ctx *ctx, struct ex_work *w, const char *what)
 {
 	int64_t now;
 
+	if (ctx->env && ctx->env->breathe)
+		return ctx->env->breathe(ctx->env->arg, ctx->arena);
 	if (!ctx->env || !ctx->env->mono_us)
 		return NULL;
 	now = ctx->env->mono_us(ctx->env->arg);

@@ -54,6 +54,9 @@ struct ex_env {
 	/* Monotonic time, by which one call that takes very long is ended;
 	 * NULL: it runs on. */
 	int64_t (*mono_us)(void *arg);
+	/* Lets other fibers run during a long call, and fails if the statement
+	 * is cancelled. Where it is set, mono_us ends no call. */
+	struct err *(*breathe)(void *arg, struct arena *a);
 	/* Sequences. May wait; NULL where there are none. */
 	struct err *(*sequence)(
 	    void *arg, struct arena *a, struct ex_sequence *s);

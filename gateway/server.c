@@ -9,6 +9,7 @@
 #include "base/stream.h"
 #include "base/world_real.h"
 #include "expr/datetime/datetime.h"
+#include "expr/text/are.h"
 #include "expr/text/regex.h"
 #include "gateway/worker/stats.h"
 #include "sql/parse/parse.h"
@@ -270,6 +271,7 @@ seat_thread(void *arg)
 	world_real_run(seat->world);
 	/* What expr keeps per thread. */
 	ex_regex_fini();
+	ex_are_fini();
 	dt_zones_fini();
 }
 

@@ -149,9 +149,9 @@ calls_that_take_very_long_are_ended(void)
 	static const struct {
 		const char *name, *text, *by, *third;
 		unsigned text_times, by_times;
-	} cases[] = {{"~", "a", "a*a*[^a]", NULL, 30000, 1},
-	    {"~", "a", "(a|b)*[^a]", NULL, 100000, 1},
-	    {"regexp_count", "ab", "a(?=.*c)?", NULL, 100000, 1},
+	} cases[] = {{"~", "a", "^(a*)(a*)\\1\\2$", NULL, 30001, 1},
+	    {"~", "a", "(a?){255}b", NULL, 1000000, 1},
+	    {"regexp_count", "ab", "a(.*c)?", NULL, 100000, 1},
 	    {"~~", "ab", "%abababababababababababababababababababababababc%",
 		NULL, 400000, 1},
 	    {"translate", "\xc3\xa9", "\xc3\xaa", "x", 300000, 300000},

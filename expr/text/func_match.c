@@ -1,6 +1,11 @@
-/* LIKE, regular expressions, SIMILAR TO. */
+/* LIKE, and the retired functions on regular expressions.
+ *
+ * Indexes from before feature level 3 hold entries that were computed with
+ * PCRE2's matching rules. Their function ids keep those rules, so that a write
+ * finds the entry that it must remove. SQL resolves to func_regexp.c. */
 #include "expr/func_int.h"
 #include "expr/text/regex.h"
+#include "expr/text/retired.h"
 #include "expr/text/text_int.h"
 
 /* ---- LIKE ---- */
@@ -501,9 +506,10 @@ BODY(similar_escape)
 	return NULL;
 }
 
-#define TXT EX_TEXT
-#define YES EX_BOOL
-#define I4  EX_INT4
+#define TXT           EX_TEXT
+#define YES           EX_BOOL
+#define I4            EX_INT4
+#define RETIRED(name) EX_RETIRED_PREFIX name
 
 static const struct ex_func funcs[] = {
     FN(1631, "bpcharlike", text_like, YES, EX_BPCHAR, EX_TEXT),
@@ -520,34 +526,52 @@ static const struct ex_func funcs[] = {
     FN(1661, "bpcharicnlike", text_not_ilike, YES, EX_BPCHAR, EX_TEXT),
     FN(1636, "nameicnlike", text_not_ilike, YES, EX_NAME, EX_TEXT),
     FN(1634, "texticnlike", text_not_ilike, YES, EX_TEXT, EX_TEXT),
-    FN(1658, "bpcharregexeq", regex_eq, YES, EX_BPCHAR, EX_TEXT),
-    FN(79, "nameregexeq", regex_eq, YES, EX_NAME, EX_TEXT),
-    FN(1254, "textregexeq", regex_eq, YES, EX_TEXT, EX_TEXT),
-    FN(1659, "bpcharregexne", regex_ne, YES, EX_BPCHAR, EX_TEXT),
-    FN(1252, "nameregexne", regex_ne, YES, EX_NAME, EX_TEXT),
-    FN(1256, "textregexne", regex_ne, YES, EX_TEXT, EX_TEXT),
-    FN(1656, "bpcharicregexeq", regex_ieq, YES, EX_BPCHAR, EX_TEXT),
-    FN(1240, "nameicregexeq", regex_ieq, YES, EX_NAME, EX_TEXT),
-    FN(1238, "texticregexeq", regex_ieq, YES, EX_TEXT, EX_TEXT),
-    FN(1657, "bpcharicregexne", regex_ine, YES, EX_BPCHAR, EX_TEXT),
-    FN(1241, "nameicregexne", regex_ine, YES, EX_NAME, EX_TEXT),
-    FN(1239, "texticregexne", regex_ine, YES, EX_TEXT, EX_TEXT),
+    FN(1658, RETIRED("bpcharregexeq"), regex_eq, YES, EX_BPCHAR, EX_TEXT),
+    FN(79, RETIRED("nameregexeq"), regex_eq, YES, EX_NAME, EX_TEXT),
+    FN(1254, RETIRED("textregexeq"), regex_eq, YES, EX_TEXT, EX_TEXT),
+    FN(1659, RETIRED("bpcharregexne"), regex_ne, YES, EX_BPCHAR, EX_TEXT),
+    FN(1252, RETIRED("nameregexne"), regex_ne, YES, EX_NAME, EX_TEXT),
+    FN(1256, RETIRED("textregexne"), regex_ne, YES, EX_TEXT, EX_TEXT),
+    FN(1656, RETIRED("bpcharicregexeq"), regex_ieq, YES, EX_BPCHAR, EX_TEXT),
+    FN(1240, RETIRED("nameicregexeq"), regex_ieq, YES, EX_NAME, EX_TEXT),
+    FN(1238, RETIRED("texticregexeq"), regex_ieq, YES, EX_TEXT, EX_TEXT),
+    FN(1657, RETIRED("bpcharicregexne"), regex_ine, YES, EX_BPCHAR, EX_TEXT),
+    FN(1241, RETIRED("nameicregexne"), regex_ine, YES, EX_NAME, EX_TEXT),
+    FN(1239, RETIRED("texticregexne"), regex_ine, YES, EX_TEXT, EX_TEXT),
     FN(1569, "like", text_like, YES, TXT, TXT),
     FN(1570, "notlike", text_not_like, YES, TXT, TXT),
     FN(1637, "like_escape", text_like_escape, TXT, TXT, TXT),
-    FN(6263, "regexp_like", regexp_like, YES, TXT, TXT),
-    FN(6264, "regexp_like", regexp_like, YES, TXT, TXT, TXT),
-    FN(2073, "substring", text_regex_substr, TXT, TXT, TXT),
-    FN(6265, "regexp_substr", regexp_substr, TXT, TXT, TXT),
-    FN(6254, "regexp_count", regexp_count, I4, TXT, TXT),
-    FN(6257, "regexp_instr", regexp_instr, I4, TXT, TXT),
-    FN(2284, "regexp_replace", regexp_replace, TXT, TXT, TXT, TXT),
-    FN(2285, "regexp_replace", regexp_replace, TXT, TXT, TXT, TXT, TXT),
-    FN(6253, "regexp_replace", regexp_replace_from, TXT, TXT, TXT, TXT, I4),
-    FN(6252, "regexp_replace", regexp_replace_from, TXT, TXT, TXT, TXT, I4, I4),
-    FN(6251, "regexp_replace", regexp_replace_from, TXT, TXT, TXT, TXT, I4, I4,
+    FN(6263, RETIRED("regexp_like"), regexp_like, YES, TXT, TXT),
+    FN(6264, RETIRED("regexp_like"), regexp_like, YES, TXT, TXT, TXT),
+    FN(2073, RETIRED("substring"), text_regex_substr, TXT, TXT, TXT),
+    FN(6265, RETIRED("regexp_substr"), regexp_substr, TXT, TXT, TXT),
+    FN(6254, RETIRED("regexp_count"), regexp_count, I4, TXT, TXT),
+    FN(6257, RETIRED("regexp_instr"), regexp_instr, I4, TXT, TXT),
+    FN(2284, RETIRED("regexp_replace"), regexp_replace, TXT, TXT, TXT, TXT),
+    FN(2285, RETIRED("regexp_replace"), regexp_replace, TXT, TXT, TXT, TXT,
 	TXT),
-    FN(1986, "similar_to_escape", similar_escape, TXT, TXT, TXT),
-    FN(1987, "similar_to_escape", similar_escape, TXT, TXT),
+    FN(6253, RETIRED("regexp_replace"), regexp_replace_from, TXT, TXT, TXT, TXT,
+	I4),
+    FN(6252, RETIRED("regexp_replace"), regexp_replace_from, TXT, TXT, TXT, TXT,
+	I4, I4),
+    FN(6251, RETIRED("regexp_replace"), regexp_replace_from, TXT, TXT, TXT, TXT,
+	I4, I4, TXT),
+    FN(1986, RETIRED("similar_to_escape"), similar_escape, TXT, TXT, TXT),
+    FN(1987, RETIRED("similar_to_escape"), similar_escape, TXT, TXT),
 };
 EX_FUNCS(ex_funcs_match);
+
+const struct ex_func *
+ex_successor(const struct ex_func *f)
+{
+	if (!str_has_prefix(str_c(f->name), STR(EX_RETIRED_PREFIX)))
+		return f;
+	for (size_t i = 0; i < ex_funcs_regexp.n; i++) {
+		const struct ex_func *g = &ex_funcs_regexp.p[i];
+
+		if (strcmp(g->name, f->name + strlen(EX_RETIRED_PREFIX)) == 0 &&
+		    memcmp(g->args, f->args, sizeof f->args) == 0)
+			return g;
+	}
+	UNREACHABLE();
+}

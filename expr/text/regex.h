@@ -1,4 +1,4 @@
-/* Regular expressions in PostgreSQL's syntax, on PCRE2.
+/* Regular expressions on PCRE2, for stored expressions only (see retired.h).
  *
  * Compiled patterns come from a small cache of this thread; a pointer is good
  * until the next ex_regex_get.  Differences from PostgreSQL's engine: of

@@ -136,6 +136,14 @@ mono_clock(void *arg)
 	return (int64_t)world_mono_us(s->world);
 }
 
+static struct err *
+breathe(void *arg, struct arena *a)
+{
+	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
+
+	return s->stmt ? gw_stmt_breathe(s->stmt, a) : NULL;
+}
+
 static void
 random_bytes(void *arg, void *p, size_t n)
 {
@@ -184,6 +192,7 @@ gw_session_env(struct gw_session *s, const struct cl_catalog *c,
 	ex->now_us = s->txn == GW_TXN_IDLE ? ex->statement_us : s->txn_start_us;
 	ex->clock_us = wall_clock;
 	ex->mono_us = mono_clock;
+	ex->breathe = breathe;
 	ex->random = random_bytes;
 	ex->sleep = sleep_for;
 	ex->sequence = gw_session_sequence;

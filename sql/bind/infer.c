@@ -2,6 +2,7 @@
  * columns and expressions: then it is every unique index over just these, in
  * any order, that is not partial or whose predicate the target's WHERE
  * implies. */
+#include "expr/text/retired.h"
 #include "sql/plan/plan_int.h"
 
 struct inferring {
@@ -100,6 +101,9 @@ place_column(struct expr *e, void *arg, struct expr **out)
 	uint32_t id;
 
 	*out = NULL;
+	/* The tree was decoded for this comparison alone. */
+	if (e->node == EX_CALL)
+		e->u.func = ex_successor(e->u.func);
 	if (e->node != EX_COLUMN)
 		return NULL;
 	id = e->u.col < p->index->n_inputs ? p->index->inputs[e->u.col] : 0;

@@ -1,0 +1,187 @@
+/* Character sets and classes of regular expressions. */
+#include <stdlib.h>
+#include <unicode/uchar.h>
+
+#include "expr/text/are_int.h"
+#include "expr/text/text_int.h"
+
+bool
+ex_are_class_named(struct str name, enum are_class *out)
+{
+	static const char *const names[ARE_CLASSES] = {"alnum", "alpha",
+	    "ascii", "blank", "cntrl", "digit", "graph", "lower", "print",
+	    "punct", "space", "upper", "xdigit", "word"};
+
+	for (int i = 0; i < ARE_CLASSES; i++) {
+		*out = (enum are_class)i;
+		if (str_eq(name, str_c(names[i])))
+			return true;
+	}
+	return false;
+}
+
+/* The names of POSIX's portable character set; synonyms are joined by commas.
+ */
+static const char *const char_names[128] = {"NUL", "SOH", "STX", "ETX", "EOT",
+    "ENQ", "ACK", "BEL,alert", "BS,backspace", "HT,tab", "LF,newline",
+    "VT,vertical-tab", "FF,form-feed", "CR,carriage-return", "SO", "SI", "DLE",
+    "DC1", "DC2", "DC3", "DC4", "NAK", "SYN", "ETB", "CAN", "EM", "SUB", "ESC",
+    "IS4,FS", "IS3,GS", "IS2,RS", "IS1,US", "space", "exclamation-mark",
+    "quotation-mark", "number-sign", "dollar-sign", "percent-sign", "ampersand",
+    "apostrophe", "left-parenthesis", "right-parenthesis", "asterisk",
+    "plus-sign", "comma", "hyphen,hyphen-minus", "period,full-stop",
+    "slash,solidus", "zero", "one", "two", "three", "four", "five", "six",
+    "seven", "eight", "nine", "colon", "semicolon", "less-than-sign",
+    "equals-sign", "greater-than-sign", "question-mark",
+    "commercial-at", ['['] = "left-square-bracket", "backslash,reverse-solidus",
+    "right-square-bracket", "circumflex,circumflex-accent",
+    "underscore,low-line",
+    "grave-accent", ['{'] = "left-brace,left-curly-bracket", "vertical-line",
+    "right-brace,right-curly-bracket", "tilde", "DEL"};
+
+bool
+ex_are_char_named(struct str name, uint32_t *out)
+{
+	*out = ex_char_first(name);
+	if (!name.len || ex_char_len(name) == name.len)
+		return name.len > 0;
+	for (*out = 0; *out < 128; ++*out) {
+		struct str list = str_c(char_names[*out]);
+
+		while (list.len)
+			if (str_eq(str_next_item(&list), name))
+				return true;
+	}
+	return false;
+}
+
+bool
+ex_are_in_class(enum are_class which, uint32_t c, unsigned flags)
+{
+	bool unicode = flags & EX_ARE_UNICODE;
+	UChar32 u = (UChar32)c;
+
+	if (which == ARE_CNTRL)
+		return c < 0x20 || (c >= 0x7f && c <= 0x9f);
+	if (c > (unicode ? 0x10ffffu : 0x7fu))
+		return false;
+	switch (which) {
+	case ARE_ALNUM:
+		return u_isalnum(u);
+	case ARE_ALPHA:
+		return u_isalpha(u);
+	case ARE_BLANK:
+		return c == ' ' || c == '\t';
+	case ARE_DIGIT:
+		return u_isdigit(u);
+	case ARE_GRAPH:
+		return u_isgraph(u);
+	case ARE_LOWER:
+		return u_islower(u);
+	case ARE_PRINT:
+		return u_isprint(u);
+	case ARE_PUNCT:
+		return unicode ? u_ispunct(u) : u_isgraph(u) && !u_isalnum(u);
+	case ARE_SPACE:
+		return unicode ? u_isspace(u) : c == ' ' || (c >= 9 && c <= 13);
+	case ARE_UPPER:
+		return u_isupper(u);
+	case ARE_XDIGIT:
+		return c < 0x80 && u_isxdigit(u);
+	case ARE_WORD:
+		return c == '_' || u_isalnum(u);
+	default:
+		return c < 0x80;
+	}
+}
+
+uint32_t
+ex_are_lower(uint32_t c, unsigned flags)
+{
+	return c < 0x80 || (flags & EX_ARE_UNICODE)
+		   ? (uint32_t)u_tolower((UChar32)c)
+		   : c;
+}
+
+static uint32_t
+upper(uint32_t c, unsigned flags)
+{
+	return c < 0x80 || (flags & EX_ARE_UNICODE)
+		   ? (uint32_t)u_toupper((UChar32)c)
+		   : c;
+}
+
+void
+ex_are_set_add(
+    struct arena *a, struct are_set *s, uint32_t first, uint32_t last)
+{
+	s->intervals =
+	    arena_more(a, s->intervals, s->n, &s->cap, sizeof *s->intervals);
+	s->intervals[s->n++] = (struct are_interval){first, last};
+}
+
+static bool
+is_listed(const struct are_set *s, uint32_t c, unsigned flags)
+{
+	uint32_t low = 0, high = s->n;
+
+	while (low < high) {
+		uint32_t mid = (low + high) / 2;
+
+		if (c < s->intervals[mid].first)
+			high = mid;
+		else if (c > s->intervals[mid].last)
+			low = mid + 1;
+		else
+			return true;
+	}
+	for (unsigned left = s->classes | s->complements; left;
+	     left &= left - 1) {
+		int i = __builtin_ctz(left);
+		bool in = ex_are_in_class((enum are_class)i, c, flags);
+
+		if ((in ? s->classes : s->complements) >> i & 1)
+			return true;
+	}
+	return false;
+}
+
+bool
+ex_are_set_has(const struct are_set *s, uint32_t c, unsigned flags)
+{
+	bool in = is_listed(s, c, flags);
+
+	if (!in && (flags & EX_ARE_ICASE))
+		in = is_listed(s, ex_are_lower(c, flags), flags) ||
+		     is_listed(s, upper(c, flags), flags);
+	return in != s->negated;
+}
+
+static int
+by_first(const void *x, const void *y)
+{
+	const struct are_interval *p = x, *q = y;
+
+	return p->first < q->first ? -1 : p->first > q->first;
+}
+
+void
+ex_are_set_finish(struct are_set *s, unsigned flags)
+{
+	uint32_t n = 0;
+
+	if (s->n > 1)
+		qsort(s->intervals, s->n, sizeof *s->intervals, by_first);
+	for (uint32_t i = 0; i < s->n; i++) {
+		struct are_interval next = s->intervals[i];
+
+		if (!n || next.first > s->intervals[n - 1].last)
+			s->intervals[n++] = next;
+		else if (next.last > s->intervals[n - 1].last)
+			s->intervals[n - 1].last = next.last;
+	}
+	s->n = n;
+	for (uint32_t c = 0; c < 128; c++)
+		if (ex_are_set_has(s, c, flags))
+			s->ascii[c / 64] |= (uint64_t)1 << c % 64;
+}

@@ -33,6 +33,14 @@ struct ex_placement {
 	uint32_t n;
 	struct str json; /* out */
 };
+/* current_setting(), or set_config() if `set`. */
+struct ex_setting {
+	const char *name;
+	/* In: the new value, NULL for the default. Out: the value as SHOW gives
+	 * it, NULL if there is no such parameter. */
+	const char *value;
+	bool set, local;
+};
 struct ex_env {
 	enum ex_datestyle datestyle;
 	enum ex_dateorder dateorder;
@@ -57,6 +65,9 @@ struct ex_env {
 	/* Lets other fibers run during a long call, and fails if the statement
 	 * is cancelled. Where it is set, mono_us ends no call. */
 	struct err *(*breathe)(void *arg, struct arena *a);
+	/* Session parameters; NULL where there are none. */
+	struct err *(*setting)(
+	    void *arg, struct arena *a, struct ex_setting *s);
 	/* Sequences. May wait; NULL where there are none. */
 	struct err *(*sequence)(
 	    void *arg, struct arena *a, struct ex_sequence *s);

@@ -90,6 +90,8 @@ struct sql_inserter {
 	uint32_t *at; /* where each value goes */
 	struct arena *scratch;
 	struct val *row;
+	struct expr *where; /* may be NULL */
+	bool begun;
 };
 
 static struct err *
@@ -135,9 +137,46 @@ sql_insert_begin(struct arena *a, const struct sql_env *env,
 	in->scratch = arena_new(in->exec->arena, "row");
 	in->row = NEW_N(a, struct val, t->n_columns + 1);
 	sql_batch_init(&in->batch, in->exec, &in->change);
-	sql_batch_defaults(&in->batch, in->change.defaults);
 	*out = in;
 	return NULL;
+}
+
+struct err *
+sql_insert_where(struct sql_inserter *in, const struct sql_expr *where)
+{
+	struct sql_bind b = {.arena = in->arena, .env = in->exec->env};
+	struct sql_scope scope = {0};
+	struct sql_ectx c = {
+	    .b = &b, .scope = &scope, .clause = "COPY FROM WHERE conditions"};
+
+	TRY(sql_query_of_table(&b, in->change.table, NULL, &scope.query));
+	TRY(sql_bind_expr(&c, where, &in->where));
+	if (b.n_subs)
+		return err_at(
+		    ERR(in->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+			"cannot use subquery in COPY FROM WHERE condition"),
+		    where->position);
+	if (b.n_params)
+		return ERR(in->arena, ERRCODE_UNDEFINED_PARAMETER,
+		    "there is no parameter $%u", b.n_params);
+	TRY(sql_coerce_bool(&b, in->where, "WHERE", &in->where));
+	in->where = sql_fold(in->exec, in->where);
+	return NULL;
+}
+
+static struct err *
+passes(struct sql_inserter *in, bool *out)
+{
+	const struct cl_table *t = in->change.table;
+	struct ex_ctx ctx;
+	struct val *row;
+
+	*out = true;
+	if (!in->where)
+		return NULL;
+	TRY(sql_row_shown(in->scratch, t, in->row, &row));
+	ctx = sql_ctx(in->exec, in->scratch, row, t->n_columns);
+	return ex_test(&ctx, in->where, out);
 }
 
 struct err *
@@ -145,7 +184,12 @@ sql_insert_row(struct sql_inserter *in, const struct val *vals)
 {
 	const struct cl_table *t = in->change.table;
 	struct ex_ctx ctx = sql_ctx(in->exec, in->scratch, NULL, 0);
+	bool wanted;
 
+	/* WHERE needs every default before the row joins the batch. */
+	if (!in->begun && !in->where)
+		sql_batch_defaults(&in->batch, in->change.defaults);
+	in->begun = true;
 	arena_reset(in->scratch);
 	for (uint32_t i = 0; i < t->n_columns; i++) {
 		in->row[i] = val_null(t->columns[i].type);
@@ -154,7 +198,9 @@ sql_insert_row(struct sql_inserter *in, const struct val *vals)
 	}
 	for (uint32_t i = 0; i < in->n; i++)
 		in->row[in->at[i]] = vals[i];
-	return sql_batch_add(&in->batch, in->row);
+	TRY(passes(in, &wanted));
+	TRY(sql_tick(in->exec));
+	return wanted ? sql_batch_add(&in->batch, in->row) : NULL;
 }
 
 struct err *

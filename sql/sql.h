@@ -169,6 +169,10 @@ struct sql_inserter;
 struct err *sql_insert_begin(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, const uint32_t *ids, uint32_t n,
     struct sql_source *src, struct sql_inserter **out);
+/* COPY ... WHERE: only rows that pass are inserted. Call it before the first
+ * row. */
+struct err *sql_insert_where(
+    struct sql_inserter *in, const struct sql_expr *where);
 struct err *sql_insert_row(struct sql_inserter *in, const struct val *vals);
 struct err *sql_insert_end(struct sql_inserter *in, uint64_t *rows);
 

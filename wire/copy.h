@@ -1,15 +1,17 @@
-/* COPY's text and CSV formats: lines of fields out of a byte stream that comes
- * in arbitrary pieces, and fields into lines.  Values are bytes here; types are
- * the caller's. */
+/* COPY's text, CSV and binary formats: lines of fields out of a byte stream
+ * that comes in arbitrary pieces, and fields into lines.  Values are bytes
+ * here; types are the caller's. */
 #ifndef WIRE_COPY_H
 #define WIRE_COPY_H
 
 #include "base/buf.h"
 #include "base/err.h"
 
-#define WIRE_COPY_LINE_MAX (64u << 20)
+#define WIRE_COPY_LINE_MAX  (64u << 20)
+#define WIRE_COPY_SIGNATURE "PGCOPY\n\377\r\n\0"
 
 struct wire_copy_opts {
+	bool binary; /* the other options do not apply then */
 	bool csv;
 	char delimiter;
 	char quote;  /* CSV */
@@ -46,13 +48,19 @@ void wire_copy_in_end(struct wire_copy_in *in);
  * same way as the first. \. at the end of a line ends the data. */
 struct err *wire_copy_in_next(struct wire_copy_in *in, struct arena *line,
     struct wire_copy_field **fields, uint32_t *n, bool *have);
+/* Whether the data has ended, so that further input is ignored. */
+bool wire_copy_in_finished(const struct wire_copy_in *in);
 /* Where it is, for errors: how many lines have been read, those within quotes
  * included, and the last one (or what there is of it) as it came, good as long
  * as its fields. */
 uint64_t wire_copy_in_line(const struct wire_copy_in *in);
 struct str wire_copy_in_raw(const struct wire_copy_in *in);
 
-/* Appends one line, newline included. names: the header of CSV and text. */
+/* Append what the binary format has before its first row and after its last;
+ * nothing in the other formats. */
+void wire_copy_out_begin(struct buf *b, const struct wire_copy_opts *o);
+void wire_copy_out_end(struct buf *b, const struct wire_copy_opts *o);
+/* Appends one row: in text and CSV a line, with its newline. */
 void wire_copy_out_line(struct buf *b, const struct wire_copy_opts *o,
     const struct wire_copy_field *fields, uint32_t n);
 

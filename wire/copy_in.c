@@ -43,7 +43,7 @@ wire_copy_in_new(
 	in->n_columns = n_columns;
 	in->hold = arena_new(a, "copy buffer");
 	buf_init(&in->buf, in->hold);
-	in->header_pending = o->header;
+	in->header_pending = o->header || o->binary;
 	return in;
 }
 
@@ -73,6 +73,12 @@ void
 wire_copy_in_end(struct wire_copy_in *in)
 {
 	in->ended = true;
+}
+
+bool
+wire_copy_in_finished(const struct wire_copy_in *in)
+{
+	return in->finished;
 }
 
 uint64_t
@@ -436,33 +442,150 @@ csv_fields(const struct wire_copy_opts *o, uint32_t n_columns, struct str line,
 	}
 }
 
+/* ---- the binary format ---- */
+
+#define FLAG_OIDS (1u << 16)
+
+static struct cur
+unread(const struct wire_copy_in *in)
+{
+	size_t n = in->buf.len - in->at;
+
+	return cur_of(n ? str_of(in->buf.p + in->at, n) : STR(""));
+}
+
+static struct err *
+malformed(struct arena *a, const char *message)
+{
+	return ERR(a, ERRCODE_BAD_COPY_FILE_FORMAT, "%s", message);
+}
+
+/* Something is incomplete: an error only if no more input can complete it. */
+static struct err *
+incomplete(const struct wire_copy_in *in, struct arena *a, const char *message)
+{
+	if (in->ended)
+		return malformed(a, message);
+	if (in->buf.len - in->at <= WIRE_COPY_LINE_MAX)
+		return NULL;
+	return ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
+	    "COPY row is longer than %u bytes", WIRE_COPY_LINE_MAX);
+}
+
+static struct err *
+binary_header(struct wire_copy_in *in, struct arena *a)
+{
+	const struct str signature = STR(WIRE_COPY_SIGNATURE);
+	const char *unknown = "COPY file signature not recognized";
+	struct cur c = unread(in);
+	uint32_t flags, extension;
+
+	if (!str_eq(cur_bytes(&c, signature.len), signature))
+		return cur_ok(&c) ? malformed(a, unknown)
+				  : incomplete(in, a, unknown);
+	flags = cur_be32(&c);
+	if (!cur_ok(&c))
+		return incomplete(
+		    in, a, "invalid COPY file header (missing flags)");
+	if (flags & FLAG_OIDS)
+		return malformed(a, "invalid COPY file header (WITH OIDS)");
+	if (flags >> 16)
+		return malformed(
+		    a, "unrecognized critical flags in COPY file header");
+	extension = cur_be32(&c);
+	if (!cur_ok(&c))
+		return incomplete(
+		    in, a, "invalid COPY file header (missing length)");
+	(void)cur_bytes(&c, extension);
+	if (!cur_ok(&c))
+		return incomplete(
+		    in, a, "invalid COPY file header (wrong length)");
+	in->at = in->buf.len - c.left;
+	in->header_pending = false;
+	return NULL;
+}
+
+static struct err *
+binary_row(struct wire_copy_in *in, struct fields *f, bool *have)
+{
+	const char *cut = "unexpected EOF in COPY data";
+	struct cur c = unread(in);
+	int count;
+
+	in->line += !in->in_line;
+	in->in_line = true;
+	if (!c.left)
+		return NULL;
+	count = (int16_t)cur_be16(&c);
+	if (!cur_ok(&c))
+		return incomplete(in, f->a, cut);
+	if (count == -1)
+		return c.left ? malformed(
+				    f->a, "received copy data after EOF marker")
+			      : NULL;
+	if (count != (int)in->n_columns)
+		return ERR(f->a, ERRCODE_BAD_COPY_FILE_FORMAT,
+		    "row field count is %d, expected %u", count, in->n_columns);
+	while (f->n < in->n_columns) {
+		int32_t len = (int32_t)cur_be32(&c);
+
+		if (len < -1)
+			return malformed(f->a, "invalid field size");
+		add_field(f, len < 0, cur_bytes(&c, len < 0 ? 0 : (size_t)len));
+		if (!cur_ok(&c))
+			return incomplete(in, f->a, cut);
+	}
+	in->at = in->buf.len - c.left;
+	in->in_line = false;
+	*have = true;
+	return NULL;
+}
+
+static struct err *
+binary_next(struct wire_copy_in *in, struct fields *f, bool *have)
+{
+	if (in->header_pending)
+		TRY(binary_header(in, f->a));
+	return in->header_pending ? NULL : binary_row(in, f, have);
+}
+
+/* ---- any format ---- */
+
+static struct err *
+text_next(struct wire_copy_in *in, struct fields *f, bool *have)
+{
+	struct str raw = STR_NONE;
+	bool skip;
+
+	do {
+		*have = false;
+		if (!in->finished)
+			TRY(take_line(in, f->a, &raw, have));
+		if (!*have)
+			return NULL;
+		skip = in->header_pending && !in->o->header_match;
+		in->header_pending = false;
+	} while (skip);
+	if (in->o->csv)
+		csv_fields(in->o, in->n_columns, raw, f);
+	else
+		text_fields(in->o, raw, f);
+	return NULL;
+}
+
 struct err *
 wire_copy_in_next(struct wire_copy_in *in, struct arena *line,
     struct wire_copy_field **fields, uint32_t *n, bool *have)
 {
 	struct fields f = {.a = line};
-	struct str raw = STR_NONE;
 
 	*fields = NULL;
 	*n = 0;
 	*have = false;
-	for (;;) {
-		if (in->finished)
-			return NULL;
-		TRY(take_line(in, line, &raw, have));
-		if (!*have)
-			return NULL;
-		if (!in->header_pending)
-			break;
-		in->header_pending = false;
-		if (in->o->header_match)
-			break;
+	TRY((in->o->binary ? binary_next : text_next)(in, &f, have));
+	if (*have) {
+		*fields = f.v;
+		*n = f.n;
 	}
-	if (in->o->csv)
-		csv_fields(in->o, in->n_columns, raw, &f);
-	else
-		text_fields(in->o, raw, &f);
-	*fields = f.v;
-	*n = f.n;
 	return NULL;
 }

@@ -71,9 +71,41 @@ csv_value(
 }
 
 void
+wire_copy_out_begin(struct buf *b, const struct wire_copy_opts *o)
+{
+	if (!o->binary)
+		return;
+	buf_str(b, STR(WIRE_COPY_SIGNATURE));
+	buf_be32(b, 0); /* flags */
+	buf_be32(b, 0); /* length of the header extension */
+}
+
+void
+wire_copy_out_end(struct buf *b, const struct wire_copy_opts *o)
+{
+	if (o->binary)
+		buf_be16(b, UINT16_MAX);
+}
+
+static void
+binary_row(struct buf *b, const struct wire_copy_field *fields, uint32_t n)
+{
+	buf_be16(b, (uint16_t)n);
+	for (const struct wire_copy_field *f = fields; f < fields + n; f++) {
+		buf_be32(b, f->null ? UINT32_MAX : (uint32_t)f->bytes.len);
+		if (!f->null)
+			buf_str(b, f->bytes);
+	}
+}
+
+void
 wire_copy_out_line(struct buf *b, const struct wire_copy_opts *o,
     const struct wire_copy_field *fields, uint32_t n)
 {
+	if (o->binary) {
+		binary_row(b, fields, n);
+		return;
+	}
 	for (uint32_t i = 0; i < n; i++) {
 		const struct wire_copy_field *f = &fields[i];
 

@@ -86,17 +86,6 @@ BODY(format_type)
 	return NULL;
 }
 
-BODY(encoding_name)
-{
-	UNUSED(ctx);
-	UNUSED(n);
-	/* The numbers that clients meet: SQL_ASCII and UTF8. */
-	ex_set_str(out, args[0].u.i == 6   ? STR("UTF8")
-			: args[0].u.i == 0 ? STR("SQL_ASCII")
-					   : STR(""));
-	return NULL;
-}
-
 /* ---- clocks ---- */
 
 BODY(transaction_time)
@@ -253,7 +242,6 @@ static const struct ex_func funcs[] = {
     FN_TYPE_OF(1619, "pg_typeof", EX_STABLE),
     FN_NULLS(
 	1081, "format_type", format_type, EX_STABLE, EX_TEXT, EX_OID, EX_INT4),
-    FN_STABLE(1597, "pg_encoding_to_char", encoding_name, EX_NAME, EX_INT4),
     FN_STABLE(1299, "now", transaction_time, EX_TIMESTAMPTZ),
     FN_STABLE(2647, "transaction_timestamp", transaction_time, EX_TIMESTAMPTZ),
     FN_STABLE(2648, "statement_timestamp", statement_time, EX_TIMESTAMPTZ),

@@ -2,59 +2,69 @@
 
 #include <strings.h>
 
+enum option {
+	FORMAT,
+	FREEZE,
+	DELIMITER,
+	NULL_TEXT,
+	HEADER,
+	QUOTE,
+	ESCAPE,
+	FORCE_QUOTE,
+	FORCE_NOT_NULL,
+	FORCE_NULL,
+	ENCODING,
+	N_OPTIONS
+};
+
+static const char *const option_names[N_OPTIONS] = {"format", "freeze",
+    "delimiter", "null", "header", "quote", "escape", "force_quote",
+    "force_not_null", "force_null", "encoding"};
+
 struct reading {
 	struct arena *a;
 	const struct sql_copy *copy;
-	const char *const *columns;
-	uint32_t n_columns;
+	const struct gw_copy_columns *columns;
 	struct wire_copy_opts *out;
+	const struct ex_charset **charset;
+	const struct sql_option *given[N_OPTIONS];
+	const char *text[N_OPTIONS]; /* of those that take a string */
 };
 
 static struct err *
-syntax(struct reading *r, const struct sql_option *o, const char *message)
+unsupported(const struct reading *r, const char *message)
 {
-	return err_at(ERR(r->a, ERRCODE_SYNTAX_ERROR, "%s", message),
-	    o ? o->position : 0);
+	return ERR(r->a, ERRCODE_FEATURE_NOT_SUPPORTED, "%s", message);
 }
 
 static struct err *
-read_format(struct reading *r, bool *csv)
+invalid(const struct reading *r, const char *message)
 {
-	const struct sql_option *o =
-	    sql_option_find(&r->copy->options, "format");
-	const char *text;
+	return ERR(r->a, ERRCODE_INVALID_PARAMETER_VALUE, "%s", message);
+}
 
-	*csv = false;
-	if (!o)
+static struct err *
+bad_argument(
+    const struct reading *r, const struct sql_option *o, const char *what)
+{
+	return err_at(
+	    ERR(r->a, ERRCODE_INVALID_PARAMETER_VALUE,
+		"argument to option \"%s\" must be %s", o->name, what),
+	    o->position);
+}
+
+/* ---- each option by itself ---- */
+
+static struct err *
+read_format(struct reading *r, const struct sql_option *o, const char *text)
+{
+	r->out->csv = strcmp(text, "csv") == 0;
+	r->out->binary = strcmp(text, "binary") == 0;
+	if (r->out->csv || r->out->binary || strcmp(text, "text") == 0)
 		return NULL;
-	TRY(sql_option_text(r->a, o, &text));
-	if (strcmp(text, "csv") == 0)
-		*csv = true;
-	else if (strcmp(text, "binary") == 0)
-		return ERR(r->a, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "COPY in binary format is not supported yet");
-	else if (strcmp(text, "text") != 0)
-		return err_at(ERR(r->a, ERRCODE_INVALID_PARAMETER_VALUE,
-				  "COPY format \"%s\" not recognized", text),
-		    o->position);
-	return NULL;
-}
-
-static struct err *
-one_byte(
-    struct reading *r, const struct sql_option *o, const char *what, char *out)
-{
-	const char *text;
-
-	TRY(sql_option_text(r->a, o, &text));
-	if (strlen(text) != 1)
-		return ERR(r->a, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "COPY %s must be a single one-byte character", what);
-	if (*text == '\r' || *text == '\n')
-		return ERR(r->a, ERRCODE_INVALID_PARAMETER_VALUE,
-		    "COPY %s cannot be newline or carriage return", what);
-	*out = *text;
-	return NULL;
+	return err_at(ERR(r->a, ERRCODE_INVALID_PARAMETER_VALUE,
+			  "COPY format \"%s\" not recognized", text),
+	    o->position);
 }
 
 static struct err *
@@ -62,175 +72,213 @@ read_header(struct reading *r, const struct sql_option *o)
 {
 	const char *text;
 
-	if (o->kind != SQL_OPT_NONE && o->kind != SQL_OPT_INT) {
-		TRY(sql_option_text(r->a, o, &text));
-		if (strcasecmp(text, "match") == 0) {
-			if (!r->copy->from)
-				return ERR(r->a,
-				    ERRCODE_INVALID_PARAMETER_VALUE,
-				    "cannot use \"%s\" with HEADER in COPY TO",
-				    text);
-			r->out->header = r->out->header_match = true;
-			return NULL;
-		}
-	}
-	return sql_option_bool(r->a, o, &r->out->header);
+	if (!sql_option_bool(r->a, o, &r->out->header))
+		return NULL;
+	TRY(sql_option_text(r->a, o, &text));
+	if (strcasecmp(text, "match") != 0)
+		return ERR(r->a, ERRCODE_SYNTAX_ERROR,
+		    "header requires a Boolean value or \"match\"");
+	if (!r->copy->from)
+		return ERR(r->a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "cannot use \"%s\" with HEADER in COPY TO", text);
+	r->out->header = r->out->header_match = true;
+	return NULL;
 }
 
 static struct err *
-mark_column(struct reading *r, const struct sql_option *o, const char *name,
+read_option(struct reading *r, enum option which, const struct sql_option *o)
+{
+	bool ignored;
+
+	if (which == FREEZE) /* concerns PostgreSQL's row versions only */
+		return sql_option_bool(r->a, o, &ignored);
+	if (which == HEADER)
+		return read_header(r, o);
+	if (which >= FORCE_QUOTE && which <= FORCE_NULL)
+		return o->kind == SQL_OPT_LIST || o->kind == SQL_OPT_STAR
+			   ? NULL
+			   : bad_argument(r, o, "a list of column names");
+	TRY(sql_option_text(r->a, o, &r->text[which]));
+	if (which == FORMAT)
+		return read_format(r, o, r->text[which]);
+	if (which != ENCODING)
+		return NULL;
+	*r->charset = ex_charset_find(str_c(r->text[which]));
+	return *r->charset ? ex_charset_usable(r->a, *r->charset)
+			   : bad_argument(r, o, "a valid encoding name");
+}
+
+static struct err *
+note_option(struct reading *r, const struct sql_option *o)
+{
+	enum option which = FORMAT;
+
+	while (which < N_OPTIONS && strcmp(o->name, option_names[which]) != 0)
+		which++;
+	if (which == N_OPTIONS)
+		return err_at(ERR(r->a, ERRCODE_SYNTAX_ERROR,
+				  "option \"%s\" not recognized", o->name),
+		    o->position);
+	if (r->given[which])
+		return err_at(ERR(r->a, ERRCODE_SYNTAX_ERROR,
+				  "conflicting or redundant options"),
+		    o->position);
+	r->given[which] = o;
+	return read_option(r, which, o);
+}
+
+/* ---- the options together ---- */
+
+static struct err *
+one_byte(const struct reading *r, enum option which, char *out)
+{
+	const char *text = r->text[which];
+
+	if (!text)
+		return NULL;
+	if (which != DELIMITER && !r->out->csv)
+		return ERR(r->a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "COPY %s available only in CSV mode", option_names[which]);
+	if (strlen(text) != 1)
+		return ERR(r->a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "COPY %s must be a single one-byte character",
+		    option_names[which]);
+	if (*text == '\r' || *text == '\n')
+		return ERR(r->a, ERRCODE_INVALID_PARAMETER_VALUE,
+		    "COPY %s cannot be newline or carriage return",
+		    option_names[which]);
+	*out = *text;
+	return NULL;
+}
+
+static struct err *
+settle_syntax(const struct reading *r)
+{
+	struct wire_copy_opts *o = r->out, defaults;
+	const char *null = r->text[NULL_TEXT];
+
+	if (o->binary && (r->given[DELIMITER] || null))
+		return ERR(r->a, ERRCODE_SYNTAX_ERROR,
+		    "cannot specify %s in BINARY mode",
+		    r->given[DELIMITER] ? "DELIMITER" : "NULL");
+	wire_copy_defaults(&defaults, o->csv);
+	o->delimiter = defaults.delimiter;
+	o->quote = defaults.quote;
+	o->null = null ? str_c(null) : defaults.null;
+	TRY(one_byte(r, DELIMITER, &o->delimiter));
+	if (null && strpbrk(null, "\r\n"))
+		return invalid(r, "COPY null representation cannot use newline "
+				  "or carriage return");
+	if (!o->csv &&
+	    strchr("\\.abcdefghijklmnopqrstuvwxyz0123456789", o->delimiter))
+		return ERR(r->a, ERRCODE_INVALID_PARAMETER_VALUE,
+		    "COPY delimiter cannot be \"%c\"", o->delimiter);
+	if (o->binary && o->header)
+		return unsupported(r, "cannot specify HEADER in BINARY mode");
+	TRY(one_byte(r, QUOTE, &o->quote));
+	if (o->csv && o->delimiter == o->quote)
+		return invalid(r, "COPY delimiter and quote must be different");
+	o->escape = o->quote;
+	return one_byte(r, ESCAPE, &o->escape);
+}
+
+static struct err *
+check_null(const struct reading *r)
+{
+	const struct wire_copy_opts *o = r->out;
+
+	if (memchr(o->null.p, o->delimiter, o->null.len))
+		return unsupported(r,
+		    "COPY delimiter must not appear in the NULL specification");
+	if (o->csv && memchr(o->null.p, o->quote, o->null.len))
+		return unsupported(r, "CSV quote character must not appear in "
+				      "the NULL specification");
+	return NULL;
+}
+
+/* ---- FORCE_QUOTE, FORCE_NOT_NULL, FORCE_NULL ---- */
+
+static const struct force {
+	enum option option;
+	const char *words, *keyword;
+	bool from;
+} forces[] = {{FORCE_QUOTE, "force quote", "FORCE_QUOTE", false},
+    {FORCE_NOT_NULL, "force not null", "FORCE_NOT_NULL", true},
+    {FORCE_NULL, "force null", "FORCE_NULL", true}};
+
+static struct err *
+mark_column(const struct reading *r, const struct force *f, const char *name,
     bool *marks)
 {
-	for (uint32_t i = 0; i < r->n_columns; i++)
-		if (strcmp(r->columns[i], name) == 0) {
+	const struct cl_table *t = r->columns->table;
+
+	for (uint32_t i = 0; i < r->columns->n; i++)
+		if (strcmp(r->columns->names[i], name) == 0) {
 			marks[i] = true;
 			return NULL;
 		}
-	return err_at(ERR(r->a, ERRCODE_UNDEFINED_COLUMN,
-			  "column \"%s\" does not exist", name),
-	    o->position);
+	if (!t)
+		return ERR(r->a, ERRCODE_UNDEFINED_COLUMN,
+		    "column \"%s\" does not exist", name);
+	if (cl_table_column(t, str_c(name)))
+		return ERR(r->a, ERRCODE_INVALID_COLUMN_REFERENCE,
+		    "%s column \"%s\" not referenced by COPY", f->keyword,
+		    name);
+	return ERR(r->a, ERRCODE_UNDEFINED_COLUMN,
+	    "column \"%s\" of relation \"%.*s\" does not exist", name,
+	    STR_FMT(t->name));
 }
 
 static struct err *
-read_columns(struct reading *r, const struct sql_option *o, const bool **out)
+read_force(const struct reading *r, const struct force *f, const bool **out)
 {
-	bool *marks = NEW_N(r->a, bool, r->n_columns + 1);
+	const struct sql_option *o = r->given[f->option];
+	bool *marks;
 
-	*out = marks;
+	if (!o)
+		return NULL;
+	if (!r->out->csv)
+		return ERR(r->a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "COPY %s available only in CSV mode", f->words);
+	if (r->copy->from != f->from)
+		return ERR(r->a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "COPY %s only available using COPY %s", f->words,
+		    f->from ? "FROM" : "TO");
+	*out = marks = NEW_N(r->a, bool, r->columns->n + 1);
 	if (o->kind == SQL_OPT_STAR) {
-		memset(marks, 1, r->n_columns);
+		memset(marks, 1, r->columns->n);
 		return NULL;
 	}
-	if (o->kind != SQL_OPT_LIST)
-		return syntax(r, o,
-		    arena_printf(r->a,
-			"argument to option \"%s\" must be a list of column "
-			"names",
-			o->name));
 	for (uint32_t i = 0; i < o->list.n; i++) {
 		const char *name = sql_option_word(o->list.items[i]);
 
 		if (!name)
-			return syntax(r, o, "a column name is expected");
-		TRY(mark_column(r, o, name, marks));
+			return bad_argument(r, o, "a list of column names");
+		TRY(mark_column(r, f, name, marks));
 	}
-	return NULL;
-}
-
-static struct err *
-need_csv(struct reading *r, const struct sql_option *o, const char *what)
-{
-	if (r->out->csv)
-		return NULL;
-	return err_at(ERR(r->a, ERRCODE_FEATURE_NOT_SUPPORTED,
-			  "COPY %s available only in CSV mode", what),
-	    o->position);
-}
-
-static struct err *
-read_encoding(struct reading *r, const struct sql_option *o)
-{
-	const char *text;
-
-	TRY(sql_option_text(r->a, o, &text));
-	if (strcasecmp(text, "utf8") == 0 || strcasecmp(text, "utf-8") == 0)
-		return NULL;
-	return ERR(r->a, ERRCODE_INVALID_PARAMETER_VALUE,
-	    "argument to option \"encoding\" must be a valid encoding name: "
-	    "only UTF8 is supported");
-}
-
-static struct err *
-read_null(struct reading *r, const struct sql_option *o)
-{
-	const char *text;
-
-	TRY(sql_option_text(r->a, o, &text));
-	if (strpbrk(text, "\r\n"))
-		return ERR(r->a, ERRCODE_INVALID_PARAMETER_VALUE,
-		    "COPY null representation cannot use newline or carriage "
-		    "return");
-	r->out->null = str_c(text);
-	return NULL;
-}
-
-static struct err *
-read_option(struct reading *r, const struct sql_option *o)
-{
-	struct wire_copy_opts *out = r->out;
-	bool ignored;
-
-	if (strcmp(o->name, "format") == 0)
-		return NULL;
-	/* About versions of rows on PostgreSQL's pages: pgbench sends it. */
-	if (strcmp(o->name, "freeze") == 0)
-		return sql_option_bool(r->a, o, &ignored);
-	if (strcmp(o->name, "delimiter") == 0)
-		return one_byte(r, o, "delimiter", &out->delimiter);
-	if (strcmp(o->name, "null") == 0)
-		return read_null(r, o);
-	if (strcmp(o->name, "header") == 0)
-		return read_header(r, o);
-	if (strcmp(o->name, "encoding") == 0)
-		return read_encoding(r, o);
-	if (strcmp(o->name, "quote") == 0) {
-		TRY(need_csv(r, o, "quote"));
-		return one_byte(r, o, "quote", &out->quote);
-	}
-	if (strcmp(o->name, "escape") == 0) {
-		TRY(need_csv(r, o, "escape"));
-		return one_byte(r, o, "escape", &out->escape);
-	}
-	if (strcmp(o->name, "force_quote") == 0) {
-		TRY(need_csv(r, o, "force quote"));
-		return read_columns(r, o, &out->force_quote);
-	}
-	if (strcmp(o->name, "force_not_null") == 0) {
-		TRY(need_csv(r, o, "force not null"));
-		return read_columns(r, o, &out->force_not_null);
-	}
-	if (strcmp(o->name, "force_null") == 0) {
-		TRY(need_csv(r, o, "force null"));
-		return read_columns(r, o, &out->force_null);
-	}
-	return err_at(ERR(r->a, ERRCODE_SYNTAX_ERROR,
-			  "option \"%s\" not recognized", o->name),
-	    o->position);
-}
-
-static struct err *
-check_together(struct reading *r)
-{
-	const struct wire_copy_opts *o = r->out;
-	static const char text_bad[] =
-	    "\\.abcdefghijklmnopqrstuvwxyz0123456789";
-
-	if (!o->csv && strchr(text_bad, o->delimiter))
-		return ERR(r->a, ERRCODE_INVALID_PARAMETER_VALUE,
-		    "COPY delimiter cannot be \"%c\"", o->delimiter);
-	if (o->null.len && memchr(o->null.p, o->delimiter, o->null.len))
-		return ERR(r->a, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "COPY delimiter must not appear in the NULL "
-		    "specification");
-	if (o->csv && o->delimiter == o->quote)
-		return ERR(r->a, ERRCODE_INVALID_PARAMETER_VALUE,
-		    "COPY delimiter and quote must be different");
 	return NULL;
 }
 
 struct err *
 gw_copy_options(struct arena *a, const struct sql_copy *copy,
-    const char *const *columns, uint32_t n_columns, struct wire_copy_opts *out)
+    const struct gw_copy_columns *columns, struct gw_copy_format *out)
 {
-	struct reading r = {a, copy, columns, n_columns, out};
-	bool csv;
+	const struct ex_charset *client = out->charset;
+	struct reading r = {.a = a,
+	    .copy = copy,
+	    .columns = columns,
+	    .out = &out->opts,
+	    .charset = &out->charset};
 
-	TRY(read_format(&r, &csv));
-	wire_copy_defaults(out, csv);
-	/* ESCAPE follows QUOTE unless it is given itself. */
+	out->opts = (struct wire_copy_opts){0};
 	for (uint32_t i = 0; i < copy->options.n; i++)
-		TRY(read_option(&r, &copy->options.items[i]));
-	if (csv && !sql_option_find(&copy->options, "escape"))
-		out->escape = out->quote;
-	return check_together(&r);
+		TRY(note_option(&r, &copy->options.items[i]));
+	/* Binary values are in the client's encoding, as in any message. */
+	if (out->opts.binary)
+		out->charset = client;
+	TRY(settle_syntax(&r));
+	TRY(read_force(&r, &forces[0], &out->opts.force_quote));
+	TRY(read_force(&r, &forces[1], &out->opts.force_not_null));
+	TRY(read_force(&r, &forces[2], &out->opts.force_null));
+	return check_null(&r);
 }

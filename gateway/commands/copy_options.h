@@ -1,13 +1,27 @@
-/* What COPY's options say. */
+/* The options of COPY. */
 #ifndef GATEWAY_COMMANDS_COPY_OPTIONS_H
 #define GATEWAY_COMMANDS_COPY_OPTIONS_H
 
+#include "expr/text/charset.h"
 #include "sql/sql.h"
 #include "wire/copy.h"
 
-/* Reads the options of a COPY over columns with these names (flags by position
- * live in `a`). PostgreSQL's checks and messages; binary is 0A000. */
+struct gw_copy_format {
+	struct wire_copy_opts opts;
+	/* In: the client's encoding. Out: that of the data. */
+	const struct ex_charset *charset;
+};
+
+/* The columns that a COPY reads or writes. */
+struct gw_copy_columns {
+	const struct cl_table *table; /* NULL: those of a query */
+	const char **names;
+	uint32_t n;
+};
+
+/* Reads the options, with PostgreSQL's checks and messages. Flags by column
+ * position live in `a`. */
 struct err *gw_copy_options(struct arena *a, const struct sql_copy *copy,
-    const char *const *columns, uint32_t n_columns, struct wire_copy_opts *out);
+    const struct gw_copy_columns *columns, struct gw_copy_format *out);
 
 #endif

@@ -22,7 +22,10 @@ struct copy_from {
 	struct gw_portal *p;
 	const struct sql_copy *copy;
 	const struct cl_table *table;
-	struct wire_copy_opts opts;
+	struct gw_copy_format format;
+	/* The start of a character that the last message ended in. */
+	char partial[4];
+	size_t n_partial;
 	uint32_t *ids;
 	const struct cl_column **cols;
 	uint32_t n;
@@ -55,16 +58,15 @@ at_line(struct copy_from *c, struct err *e)
 {
 	struct buf b;
 
+	if (!wire_copy_in_line(c->in))
+		return e;
 	buf_init(&b, c->p->arena);
 	buf_printf(&b, "COPY %.*s, line %llu", STR_FMT(c->table->name),
 	    (unsigned long long)wire_copy_in_line(c->in));
-	/* What is no text cannot be sent. */
-	if (c->text.p && str_utf8(c->text, NULL)) {
-		if (c->column)
-			buf_printf(
-			    &b, ", column %.*s", STR_FMT(c->column->name));
+	if (c->column)
+		buf_printf(&b, ", column %.*s", STR_FMT(c->column->name));
+	if (c->text.p)
 		put_shown(&b, c->text);
-	}
 	return err_context(e, "%s", buf_cstr(&b));
 }
 
@@ -83,13 +85,20 @@ check_header(struct copy_from *c, const struct wire_copy_field *f, uint32_t n)
 		    "wrong number of fields in header line: got %u, expected "
 		    "%u",
 		    n, c->n);
-	for (uint32_t i = 0; i < n; i++)
+	for (uint32_t i = 0; i < n; i++) {
+		if (f[i].null)
+			return ERR(c->line, ERRCODE_BAD_COPY_FILE_FORMAT,
+			    "column name mismatch in header line field %u: "
+			    "got null value (\"%.*s\"), expected \"%.*s\"",
+			    i + 1, STR_FMT(c->format.opts.null),
+			    STR_FMT(c->cols[i]->name));
 		if (!str_eq(f[i].bytes, c->cols[i]->name))
 			return ERR(c->line, ERRCODE_BAD_COPY_FILE_FORMAT,
 			    "column name mismatch in header line field %u: "
 			    "got \"%.*s\", expected \"%.*s\"",
 			    i + 1, STR_FMT(f[i].bytes),
 			    STR_FMT(c->cols[i]->name));
+	}
 	return NULL;
 }
 
@@ -100,19 +109,25 @@ field_value(struct copy_from *c, uint32_t i, const struct wire_copy_field *f,
 	const struct cl_column *col = c->cols[i];
 	uint32_t type = col->type == EX_UNKNOWN ? EX_TEXT : col->type;
 	const struct ex_type *t = ex_type(type);
-	size_t bad;
+	struct str text = f->bytes;
 
-	c->column = col;
-	c->text = f->bytes;
 	*out = val_null(type);
 	if (f->null)
 		return NULL;
-	if (!str_utf8(f->bytes, &bad))
-		return ERR(c->line, ERRCODE_CHARACTER_NOT_IN_REPERTOIRE,
-		    "invalid byte sequence for encoding \"UTF8\": 0x%02x",
-		    (uint8_t)f->bytes.p[bad]);
-	/* Input would cut what is too long. */
-	TRY(ex_in(c->line, &c->p->ex, type, -1, f->bytes, out));
+	if (c->format.opts.binary) {
+		c->column = col;
+		TRY(gw_charset_recv(
+		    c->line, c->format.charset, type, f->bytes, out));
+	} else {
+		about_line(c);
+		/* An escape sequence may stand for any byte. */
+		TRY(ex_charset_decode(
+		    c->line, ex_charset_find(STR("UTF8")), text, &text));
+		c->column = col;
+		c->text = text;
+		/* With the modifier, input would cut what is too long. */
+		TRY(ex_in(c->line, &c->p->ex, type, -1, text, out));
+	}
 	if (c->table->open || col->typmod < 0 || !t->apply_typmod)
 		return NULL;
 	return t->apply_typmod(c->line, *out, col->typmod, false, out);
@@ -161,7 +176,7 @@ drain_lines(struct copy_from *c)
 		/* A table without columns takes empty lines. */
 		if (!c->n && n == 1 && !f[0].bytes.len)
 			n = 0;
-		if (c->opts.header_match && !c->header_checked) {
+		if (c->format.opts.header_match && !c->header_checked) {
 			c->header_checked = true;
 			e = check_header(c, f, n);
 		} else {
@@ -172,12 +187,49 @@ drain_lines(struct copy_from *c)
 	}
 }
 
+/* Text is converted before it is split: in some encodings the second byte of a
+ * character may look like a delimiter or a backslash. */
+static struct err *
+copy_data(struct copy_from *c, struct str data, bool last)
+{
+	const struct ex_charset *charset = c->format.charset;
+	struct arena *a = c->s->msg_arena;
+	struct str text = data;
+	struct err *bad = NULL;
+
+	if (!c->format.opts.binary) {
+		struct buf b;
+
+		buf_init(&b, a);
+		if (c->n_partial) {
+			buf_put(&b, c->partial, c->n_partial);
+			buf_str(&b, data);
+			data = buf_view(&b);
+		}
+		bad = ex_charset_decode_piece(a, charset, &data, &text);
+		c->n_partial = bad ? 0 : data.len;
+		ASSERT(c->n_partial <= sizeof c->partial);
+		if (c->n_partial)
+			memcpy(c->partial, data.p, data.len);
+		if (c->n_partial && last)
+			bad = ex_charset_decode(a, charset, data, &data);
+	}
+	wire_copy_in_feed(c->in, text);
+	if (last && !bad)
+		wire_copy_in_end(c->in);
+	TRY(drain_lines(c));
+	return bad && !wire_copy_in_finished(c->in)
+		   ? at_line(c, err_copy(c->p->arena, bad))
+		   : NULL;
+}
+
 static struct err *
 copy_fail(struct copy_from *c, struct str body)
 {
 	struct str why;
 
 	TRY(wire_copy_fail_read(c->p->arena, body, &why));
+	TRY(gw_session_decode(c->s, &why));
 	return ERR(c->p->arena, ERRCODE_QUERY_CANCELED,
 	    "COPY from stdin failed: %.*s", STR_FMT(why));
 }
@@ -214,12 +266,10 @@ copy_message(struct copy_from *c, bool *done)
 	}
 	switch (type) {
 	case WIRE_COPY_DATA:
-		wire_copy_in_feed(c->in, body);
-		return drain_lines(c);
+		return copy_data(c, body, false);
 	case WIRE_COPY_DONE:
-		wire_copy_in_end(c->in);
 		*done = true;
-		return drain_lines(c);
+		return copy_data(c, STR(""), true);
 	case WIRE_COPY_FAIL:
 		return copy_fail(c, body);
 	case WIRE_FLUSH:
@@ -246,7 +296,9 @@ copy_columns(struct copy_from *c)
 		c->cols[i] = cl_table_column_id(c->table, c->ids[i]);
 		names[i] = arena_cstr(c->p->arena, c->cols[i]->name);
 	}
-	return gw_copy_options(c->p->arena, c->copy, names, c->n, &c->opts);
+	c->format.charset = gw_session_charset(c->s);
+	return gw_copy_options(c->p->arena, c->copy,
+	    &(struct gw_copy_columns){c->table, names, c->n}, &c->format);
 }
 
 /* Key columns of an open table that nobody has written yet become text. */
@@ -277,18 +329,17 @@ copy_from(
 	uint64_t rows;
 
 	TRY(find_table(p, copy, &c.table));
-	if (copy->where)
-		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "COPY FROM ... WHERE is not supported yet");
 	TRY(copy_columns(&c));
 	TRY(register_keys(&c));
-	c.in = wire_copy_in_new(a, &c.opts, c.n);
+	c.in = wire_copy_in_new(a, &c.format.opts, c.n);
 	c.line = arena_new(a, "copy line");
 	p->source = gw_txn_source(s, p, true);
 	TRY(sql_insert_begin(
 	    a, &p->env, c.table, c.ids, c.n, p->source, &c.ins));
+	if (copy->where)
+		TRY(sql_insert_where(c.ins, copy->where));
 	p->spent = true;
-	wire_copy_in(&s->out, 0, c.n);
+	wire_copy_in(&s->out, c.format.opts.binary, c.n);
 	gw_session_flush(s);
 	while (!done)
 		TRY(copy_message(&c, &done));
@@ -299,71 +350,101 @@ copy_from(
 
 /* ---- to the client ---- */
 
-static void
-put_line(struct gw_session *s, const struct wire_copy_opts *o,
-    const struct wire_copy_field *f, uint32_t n)
+struct copy_to {
+	struct gw_session *s;
+	struct gw_portal *p;
+	struct gw_copy_format format;
+	struct arena *row;
+	uint64_t count;
+};
+
+/* Sends one CopyData message. The header of the binary format goes with the
+ * first one, as PostgreSQL sends it; `f` is NULL for the trailer. */
+static struct err *
+put_line(struct copy_to *c, const struct wire_copy_field *f, uint32_t n)
 {
-	size_t at = wire_begin(&s->out, 'd');
+	const struct wire_copy_opts *o = &c->format.opts;
+	struct str data;
+	struct buf b;
+	size_t at;
 
-	wire_copy_out_line(&s->out, o, f, n);
-	wire_end(&s->out, at);
-}
-
-static void
-put_header(
-    struct gw_session *s, struct gw_portal *in, const struct wire_copy_opts *o)
-{
-	uint32_t n = in->plan->n_columns;
-	struct wire_copy_field *f =
-	    NEW_N(in->arena, struct wire_copy_field, n + 1);
-
-	for (uint32_t i = 0; i < n; i++)
-		f[i].bytes = str_c(in->plan->columns[i].name);
-	put_line(s, o, f, n);
+	buf_init(&b, c->row);
+	if (!c->count)
+		wire_copy_out_begin(&b, o);
+	if (f)
+		wire_copy_out_line(&b, o, f, n);
+	else
+		wire_copy_out_end(&b, o);
+	data = buf_view(&b);
+	if (!data.len)
+		return NULL;
+	if (!o->binary)
+		TRY(ex_charset_encode(c->row, c->format.charset, data, &data));
+	at = wire_begin(&c->s->out, 'd');
+	buf_str(&c->s->out, data);
+	wire_end(&c->s->out, at);
+	return gw_session_push(c->s, c->row);
 }
 
 /* As late as can be: until then the query may be run again. */
-static void
-put_start(
-    struct gw_session *s, struct gw_portal *p, const struct wire_copy_opts *o)
+static struct err *
+put_start(struct copy_to *c)
 {
-	p->spent = true;
-	wire_copy_out(&s->out, 0, p->inner->plan->n_columns);
-	if (o->header)
-		put_header(s, p->inner, o);
+	const struct gw_plan *plan = c->p->inner->plan;
+	struct wire_copy_field *f =
+	    NEW_N(c->row, struct wire_copy_field, plan->n_columns + 1);
+	const bool *force_quote = c->format.opts.force_quote;
+
+	c->p->spent = true;
+	wire_copy_out(&c->s->out, c->format.opts.binary, plan->n_columns);
+	if (!c->format.opts.header)
+		return NULL;
+	for (uint32_t i = 0; i < plan->n_columns; i++)
+		f[i].bytes = str_c(plan->columns[i].name);
+	c->format.opts.force_quote = NULL;
+	TRY(put_line(c, f, plan->n_columns));
+	c->format.opts.force_quote = force_quote;
+	return NULL;
 }
 
 static struct err *
-put_rows(struct gw_session *s, struct gw_portal *p,
-    const struct wire_copy_opts *o, uint64_t *count)
+put_row(struct copy_to *c, const struct val *vals)
 {
-	struct gw_portal *in = p->inner;
-	struct arena *row = arena_new(in->arena, "copy row");
+	struct gw_portal *in = c->p->inner;
 	uint32_t n = in->plan->n_columns;
+	struct wire_copy_field *f =
+	    NEW_N(c->row, struct wire_copy_field, n + 1);
 
-	for (*count = 0;; ++*count) {
-		struct wire_copy_field *f;
+	for (uint32_t i = 0; i < n; i++) {
+		struct buf b;
+
+		f[i].null = vals[i].null;
+		if (vals[i].null)
+			continue;
+		buf_init(&b, c->row);
+		if (c->format.opts.binary)
+			TRY(gw_charset_put(&b, c->row, c->format.charset,
+			    &in->ex, vals[i], true));
+		else
+			ex_out(&b, &in->ex, vals[i]);
+		f[i].bytes = buf_view(&b);
+	}
+	return put_line(c, f, n);
+}
+
+static struct err *
+put_rows(struct copy_to *c)
+{
+	for (;; c->count++) {
 		struct val *vals;
 
-		arena_reset(row);
-		TRY(gw_portal_next(in, row, &vals));
-		if (!*count)
-			put_start(s, p, o);
+		arena_reset(c->row);
+		TRY(gw_portal_next(c->p->inner, c->row, &vals));
+		if (!c->count)
+			TRY(put_start(c));
 		if (!vals)
-			return NULL;
-		f = NEW_N(row, struct wire_copy_field, n + 1);
-		for (uint32_t i = 0; i < n; i++) {
-			struct buf b;
-
-			f[i].null = vals[i].null;
-			if (vals[i].null)
-				continue;
-			buf_init(&b, row);
-			ex_out(&b, &in->ex, vals[i]);
-			f[i].bytes = buf_view(&b);
-		}
-		put_line(s, o, f, n);
-		TRY(gw_session_push(s, row));
+			return put_line(c, NULL, 0);
+		TRY(put_row(c, vals));
 	}
 }
 
@@ -422,20 +503,23 @@ static struct err *
 copy_out(struct gw_session *s, struct gw_portal *p, const struct sql_copy *copy)
 {
 	struct gw_portal *in = p->inner;
-	struct wire_copy_opts o;
-	const char **names;
-	uint64_t count;
-	uint32_t n;
+	struct copy_to c = {
+	    .s = s, .p = p, .format.charset = gw_session_charset(s)};
+	struct gw_copy_columns cols = {0};
 
+	if (!copy->query)
+		TRY(find_table(p, copy, &cols.table));
 	TRY(gw_portal_open(s, in));
-	n = in->plan->n_columns;
-	names = NEW_N(p->arena, const char *, n + 1);
-	for (uint32_t i = 0; i < n; i++)
-		names[i] = in->plan->columns[i].name;
-	TRY(gw_copy_options(p->arena, copy, names, n, &o));
-	TRY(put_rows(s, p, &o, &count));
+	cols.n = in->plan->n_columns;
+	cols.names = NEW_N(p->arena, const char *, cols.n + 1);
+	for (uint32_t i = 0; i < cols.n; i++)
+		cols.names[i] = in->plan->columns[i].name;
+	TRY(gw_copy_options(p->arena, copy, &cols, &c.format));
+	c.row = arena_new(in->arena, "copy row");
+	TRY(put_rows(&c));
 	wire_copy_done(&s->out);
-	p->tag = arena_printf(p->arena, "COPY %llu", (unsigned long long)count);
+	p->tag =
+	    arena_printf(p->arena, "COPY %llu", (unsigned long long)c.count);
 	return NULL;
 }
 

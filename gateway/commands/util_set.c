@@ -11,10 +11,7 @@ assign(struct gw_session *s, struct gw_portal *p, const char *name,
 		    "SET LOCAL can only be used in transaction blocks");
 		return NULL;
 	}
-	if (value && s->txn != GW_TXN_IDLE && gw_txn_is_property(name))
-		return gw_txn_property(s, p->arena, name, value);
-	return gw_setting_set(s->settings, p->arena, name, value,
-	    local ? GW_SET_LOCAL : GW_SET_SESSION);
+	return gw_session_set(s, p->arena, name, value, local);
 }
 
 /* The session's user cannot be changed; going back to it is nothing. */
@@ -85,15 +82,6 @@ show_all(struct gw_session *s, struct gw_portal *p)
 	}
 }
 
-/* Outside a block, a statement's own transaction starts with the defaults. */
-static const char *
-in_effect(const struct gw_session *s, struct arena *a, const char *name)
-{
-	if (s->txn == GW_TXN_IDLE && gw_txn_is_property(name))
-		return arena_printf(a, "default_%s", name);
-	return name;
-}
-
 struct err *
 gw_util_show(struct gw_session *s, struct gw_portal *p)
 {
@@ -103,7 +91,7 @@ gw_util_show(struct gw_session *s, struct gw_portal *p)
 		show_all(s, p);
 		return NULL;
 	}
-	value = gw_setting_get(s->settings, in_effect(s, p->arena, name));
+	value = gw_session_show(s, p->arena, name);
 	if (!value)
 		return ERR(p->arena, ERRCODE_UNDEFINED_OBJECT,
 		    "unrecognized configuration parameter \"%s\"", name);

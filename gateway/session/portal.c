@@ -259,15 +259,9 @@ put_value(struct gw_session *s, struct gw_portal *p, struct arena *row,
 		wire_field_null(&s->out);
 		return NULL;
 	}
-	if (format && !(ex_type(v.type) && ex_type(v.type)->send))
-		return ERR(row, ERRCODE_UNDEFINED_FUNCTION,
-		    "no binary output function available for type %s",
-		    ex_type_format(row, v.type, -1));
 	at = wire_field_begin(&s->out);
-	if (format)
-		ex_send(&s->out, v);
-	else
-		ex_out(&s->out, &p->ex, v);
+	TRY(gw_charset_put(
+	    &s->out, row, gw_session_charset(s), &p->ex, v, format != 0));
 	wire_field_end(&s->out, at);
 	return NULL;
 }
@@ -297,12 +291,16 @@ send_row(struct gw_session *s, struct gw_portal *p, struct arena *row,
 static struct err *
 inner_next(struct gw_portal *p, struct arena *row, struct val **vals)
 {
+	struct err *e;
+
 	if (p->inner_limited && !p->inner_left)
 		return NULL;
-	TRY(gw_portal_next(p->inner, row, vals));
+	e = p->inner_backward ? gw_portal_backward(p->inner, vals)
+			      : gw_portal_next(p->inner, row, vals);
+	p->inner->failed |= e != NULL;
 	if (*vals && p->inner_limited)
 		p->inner_left--;
-	return NULL;
+	return e;
 }
 
 struct err *
@@ -311,13 +309,8 @@ gw_portal_next(struct gw_portal *p, struct arena *row, struct val **vals)
 	*vals = NULL;
 	if (p->done)
 		return NULL;
-	if (p->inner)
-		return inner_next(p, row, vals);
-	if (p->cursor)
-		return sql_next(p->cursor, row, vals);
-	if (p->rows && p->row_at < p->rows->n)
-		*vals = p->rows->rows[p->row_at++];
-	return NULL;
+	return p->inner ? inner_next(p, row, vals)
+			: gw_portal_forward(p, row, vals);
 }
 
 const char *
@@ -354,12 +347,15 @@ finish(struct gw_portal *p, uint64_t n)
 }
 
 /* As late as can be: until then the statement may be planned anew. */
-static void
+static struct err *
 tell_columns(struct gw_session *s, struct gw_portal *p)
 {
-	if (p->untold && p->plan->columns)
-		gw_session_describe_rows(s, p->plan, NULL, 0);
+	bool due = p->untold && p->plan->columns;
+
 	p->untold = false;
+	return due ? gw_session_describe_rows(
+			 s, p->plan, p->formats, p->n_formats)
+		   : NULL;
 }
 
 /* Of a FETCH, or of who asks for some rows at a time: no others are locked. */
@@ -390,7 +386,7 @@ run_rows(
 		}
 		arena_reset(row);
 		TRY_TO(out, e, gw_portal_next(p, row, &vals));
-		tell_columns(s, p);
+		TRY_TO(out, e, tell_columns(s, p));
 		if (!vals) {
 			finish(p, n);
 			break;
@@ -530,6 +526,7 @@ gw_portal_run(
 	p->failed = e != NULL;
 	if (!e && p->idle && wants_none(p) && locks && locks == s->locks)
 		gw_rowlocks_back(locks, before);
+	gw_session_settings_end(s, !e);
 	gw_session_end(s);
 	return e;
 }

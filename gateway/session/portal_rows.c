@@ -1,5 +1,7 @@
-/* Rows that a portal has ready, and does not look up when they are fetched. */
+/* The rows of a portal: its position among them, and those that it stores for
+ * moving backward or for outliving its transaction. */
 #include "gateway/session/session_int.h"
+#include "sql/exec/store.h"
 
 struct gw_rows *
 gw_rows_new(struct arena *a, uint32_t n_columns)
@@ -25,48 +27,164 @@ gw_rows_add(struct gw_rows *r)
 	return r->rows[r->n++];
 }
 
-/* ---- what a cursor has left ---- */
+/* ---- stored rows ---- */
+
+/* Rows first + 1 to p->taken of the portal. */
+struct gw_stored {
+	struct arena *arena;
+	struct sql_store *store;
+	struct sql_reader *reader;
+	uint64_t first;
+	struct buf packed;
+	size_t bytes;
+};
+
+static void
+start_storing(struct gw_portal *p)
+{
+	struct arena *a = arena_new(p->arena, "cursor rows");
+	struct gw_stored *st = NEW(a, struct gw_stored);
+
+	st->arena = a;
+	st->store =
+	    sql_store_new(sql_temp_new(a, &p->env), a, p->plan->n_columns);
+	st->reader = sql_reader_new(st->store);
+	st->first = p->taken;
+	buf_init(&st->packed, a);
+	p->stored = st;
+}
 
 static struct err *
-take_row(struct gw_portal *p, struct arena *row, struct gw_rows *to, bool *more)
+store_row(struct gw_portal *p, const struct val *vals)
 {
-	struct val *vals, *kept;
+	struct gw_stored *st = p->stored;
 
-	arena_reset(row);
-	TRY(gw_portal_next(p, row, &vals));
-	*more = vals != NULL;
-	if (!vals)
-		return NULL;
-	kept = gw_rows_add(to);
-	for (uint32_t i = 0; i < to->n_columns; i++)
-		kept[i] = val_copy(to->arena, vals[i]);
-	return arena_check(to->arena);
+	st->packed.len = 0;
+	sql_row_pack(&st->packed, vals, p->plan->n_columns);
+	st->bytes += st->packed.len + 1;
+	return sql_store_add_bytes(st->store, buf_view(&st->packed));
 }
+
+/* A cursor that is declared without SCROLL does not write to disk for the sake
+ * of a backward move that may never come. */
+static void
+limit_history(struct gw_portal *p)
+{
+	if (p->scroll != GW_SCROLL_IF_SMALL || !p->stored ||
+	    p->stored->bytes < p->env.work_mem / 2)
+		return;
+	arena_free(p->stored->arena);
+	p->stored = NULL;
+	p->scroll = GW_SCROLL_NEVER;
+}
+
+/* Takes one more row from the statement; *vals is NULL at its end. */
+static struct err *
+take_row(struct gw_portal *p, struct arena *row, struct val **vals)
+{
+	*vals = NULL;
+	if (p->exhausted || p->done)
+		return NULL;
+	if (p->cursor)
+		TRY(sql_next(p->cursor, row, vals));
+	else if (p->rows && p->taken < p->rows->n)
+		*vals = p->rows->rows[p->taken];
+	p->exhausted = !*vals;
+	if (!*vals)
+		return NULL;
+	if (!p->stored && p->scroll != GW_SCROLL_NEVER)
+		start_storing(p);
+	p->taken++;
+	return p->stored ? store_row(p, *vals) : NULL;
+}
+
+/* ---- moving ---- */
+
+static struct err *
+read_current(struct gw_portal *p, struct val **vals)
+{
+	struct gw_stored *st = p->stored;
+
+	ASSERT(st && p->position > st->first && p->position <= p->taken);
+	sql_reader_seek(st->reader, p->position - st->first - 1);
+	return sql_reader_next(st->reader, vals);
+}
+
+struct err *
+gw_portal_forward(struct gw_portal *p, struct arena *row, struct val **vals)
+{
+	if (p->position < p->taken) {
+		p->position++;
+		return read_current(p, vals);
+	}
+	if (!p->exhausted)
+		limit_history(p);
+	TRY(take_row(p, row, vals));
+	p->position = p->taken + !*vals;
+	return NULL;
+}
+
+struct err *
+gw_portal_backward(struct gw_portal *p, struct val **vals)
+{
+	*vals = NULL;
+	if (p->position)
+		p->position--;
+	return p->position ? read_current(p, vals) : NULL;
+}
+
+struct err *
+gw_portal_seek(struct gw_portal *p, uint64_t position)
+{
+	struct arena *row;
+	struct val *vals;
+	struct err *e = NULL;
+
+	if (position <= p->taken) {
+		p->position = position;
+		return NULL;
+	}
+	if (p->cursor)
+		sql_ask(p->cursor, position - p->taken);
+	row = arena_new(p->arena, "row");
+	p->position = p->taken;
+	do {
+		arena_reset(row);
+		e = gw_portal_forward(p, row, &vals);
+	} while (!e && vals && p->position < position);
+	if (e)
+		e = err_copy(p->arena, e);
+	arena_free(row);
+	return e;
+}
+
+/* ---- outliving the transaction ---- */
 
 struct err *
 gw_portal_keep(struct gw_session *s, struct gw_portal *p)
 {
-	struct arena *a, *row;
-	struct gw_rows *rows;
+	struct arena *row;
+	struct val *vals;
 	struct err *e = NULL;
 
 	if (p->owns_inner)
 		return gw_portal_keep(s, p->inner);
 	if (!p->cursor)
 		return NULL;
-	a = arena_new(p->arena, "kept rows");
-	arena_spill(a, &s->w->conf->spill);
+	if (!p->stored)
+		start_storing(p);
 	row = arena_new(p->arena, "row");
-	rows = gw_rows_new(a, p->plan->n_columns);
 	gw_session_begin(s, p);
-	for (bool more = true; more && !e;)
-		e = take_row(p, row, rows, &more);
-	arena_free(row);
+	do {
+		arena_reset(row);
+		e = take_row(p, row, &vals);
+	} while (!e && vals);
 	if (e)
-		return e;
+		e = err_copy(p->arena, e);
+	arena_free(row);
+	TRY(e);
 	sql_close(p->cursor);
 	p->cursor = NULL;
-	p->rows = rows;
 	return NULL;
 }
 

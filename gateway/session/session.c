@@ -44,16 +44,27 @@ goodbye(struct gw_session *s, const char *sqlstate, const char *message)
 	gw_session_flush(s);
 }
 
-/* The wait for the next message ends the session after
- * idle_in_transaction_session_timeout inside a transaction. */
+/* When the wait for the next message ends the session. */
 static uint64_t
 idle_deadline(const struct gw_session *s)
 {
-	uint64_t us = gw_settings_derived(s->settings)->idle_in_txn_timeout_us;
+	const struct gw_derived *d = gw_settings_derived(s->settings);
+	uint64_t us = s->txn == GW_TXN_IDLE ? d->idle_timeout_us
+					    : d->idle_in_txn_timeout_us;
 
-	if (s->txn == GW_TXN_IDLE || !us)
-		return WORLD_FOREVER;
-	return world_mono_us(s->world) + us;
+	return us ? world_mono_us(s->world) + us : WORLD_FOREVER;
+}
+
+static void
+timed_out(struct gw_session *s)
+{
+	if (s->txn == GW_TXN_IDLE)
+		goodbye(s, ERRCODE_IDLE_SESSION_TIMEOUT,
+		    "terminating connection due to idle-session timeout");
+	else
+		goodbye(s, ERRCODE_IDLE_IN_TRANSACTION_SESSION_TIMEOUT,
+		    "terminating connection due to idle-in-transaction "
+		    "timeout");
 }
 
 static void
@@ -159,9 +170,7 @@ turn(struct gw_session *s)
 	case GW_READ_GONE:
 		return false;
 	case GW_READ_IDLE:
-		goodbye(s, ERRCODE_IDLE_IN_TRANSACTION_SESSION_TIMEOUT,
-		    "terminating connection due to idle-in-transaction "
-		    "timeout");
+		timed_out(s);
 		return false;
 	case GW_READ_STOP:
 		if (!gw_worker_stopping(s->w)) {

@@ -87,6 +87,8 @@ do_parse(struct gw_session *s, struct str body)
 	struct err *e;
 
 	TRY(wire_parse_read(s->msg_arena, body, &m));
+	TRY(gw_session_decode(s, &m.name));
+	TRY(gw_session_decode(s, &m.query));
 	TRY(check_name_free(s, m.name));
 	if (!m.name.len) {
 		gw_statement_unref(s->unnamed);
@@ -121,20 +123,16 @@ bind_param(
 	if (wire_format_of(m->formats, m->n_formats, i)) {
 		if (p->st->told)
 			type = p->st->told[i];
-		e = ex_recv(p->arena, type, -1, v->bytes, &p->params[i]);
+		e = gw_charset_recv(p->arena, gw_session_charset(p->session),
+		    type, v->bytes, &p->params[i]);
 		if (err_is(e, ERRCODE_INVALID_BINARY_REPRESENTATION))
 			e->message = arena_printf(p->arena,
 			    "%s in bind parameter %u", e->message, i + 1);
 	} else {
-		size_t bad;
+		struct str text = v->bytes;
 
-		if (!str_utf8(v->bytes, &bad))
-			return ERR(p->arena,
-			    ERRCODE_CHARACTER_NOT_IN_REPERTOIRE,
-			    "invalid byte sequence for encoding \"UTF8\": "
-			    "0x%02x",
-			    (uint8_t)v->bytes.p[bad]);
-		e = ex_in(p->arena, &p->ex, type, -1, v->bytes, &p->params[i]);
+		TRY(gw_session_decode(p->session, &text));
+		e = ex_in(p->arena, &p->ex, type, -1, text, &p->params[i]);
 	}
 	/* What the value points to is in the message: it goes with it. */
 	if (!e)
@@ -181,6 +179,8 @@ do_bind(struct gw_session *s, struct str body)
 	struct err *e;
 
 	TRY(wire_bind_read(s->msg_arena, body, &m));
+	TRY(gw_session_decode(s, &m.statement));
+	TRY(gw_session_decode(s, &m.portal));
 	TRY(find_statement(s, m.statement, &st));
 	if (st->stmt)
 		TRY(gw_txn_allow(s, s->msg_arena, st->stmt));
@@ -218,12 +218,13 @@ do_describe(struct gw_session *s, struct str body)
 	struct gw_portal *p;
 
 	TRY(wire_target_read(s->msg_arena, body, &t));
+	TRY(gw_session_decode(s, &t.name));
 	if (t.kind == 'P') {
 		TRY(find_portal(s, t.name, &p));
 		if (p->st->stmt)
 			TRY(gw_txn_allow(s, s->msg_arena, p->st->stmt));
-		gw_session_describe_rows(s, p->plan, p->formats, p->n_formats);
-		return NULL;
+		return gw_session_describe_rows(
+		    s, p->plan, p->formats, p->n_formats);
 	}
 	TRY(find_statement(s, t.name, &st));
 	if (st->stmt)
@@ -233,8 +234,7 @@ do_describe(struct gw_session *s, struct str body)
 	wire_parameter_description(&s->out,
 	    st->stmt ? st->plan->prepared->params : NULL,
 	    st->stmt ? st->plan->prepared->n_params : 0);
-	gw_session_describe_rows(s, st->plan, NULL, 0);
-	return NULL;
+	return gw_session_describe_rows(s, st->plan, NULL, 0);
 }
 
 /* A portal that came to its end: what gives rows has no more, anything else is
@@ -258,6 +258,7 @@ do_execute(struct gw_session *s, struct str body)
 	bool more;
 
 	TRY(wire_execute_read(s->msg_arena, body, &m));
+	TRY(gw_session_decode(s, &m.portal));
 	TRY(find_portal(s, m.portal, &p));
 	if (!p->st->stmt) {
 		wire_empty_query(&s->out);
@@ -281,6 +282,7 @@ do_close(struct gw_session *s, struct str body)
 	struct wire_target t;
 
 	TRY(wire_target_read(s->msg_arena, body, &t));
+	TRY(gw_session_decode(s, &t.name));
 	if (t.kind == 'P' && t.name.len) {
 		gw_portal_free(map_del(s->portals, t.name));
 	} else if (t.kind == 'P') {

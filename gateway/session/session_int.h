@@ -6,6 +6,7 @@
 #include "base/map.h"
 #include "gateway/kv/source.h"
 #include "gateway/session/session.h"
+#include "gateway/session/session_charset.h"
 #include "gateway/session/settings.h"
 #include "gateway/txn/overlay_source.h"
 #include "gateway/txn/temp.h"
@@ -63,6 +64,13 @@ struct gw_rows {
 	size_t n, cap;
 };
 
+/* Whether a cursor can move backward. */
+enum gw_scroll {
+	GW_SCROLL_NEVER,
+	GW_SCROLL_IF_SMALL, /* declared with neither SCROLL nor NO SCROLL */
+	GW_SCROLL_ALWAYS
+};
+
 struct gw_portal {
 	struct arena *arena;
 	uint32_t refs;   /* its name's, or who made it; each FETCH from it */
@@ -86,9 +94,17 @@ struct gw_portal {
 	bool owns_inner;         /* EXECUTE, COPY TO */
 	bool inner_limited;      /* FETCH: at most inner_left more rows */
 	uint64_t inner_left;
-	size_t row_at;
-	uint64_t sent; /* rows sent so far */
-	bool untold;   /* of a simple query: columns come before the rows */
+	bool inner_backward; /* FETCH: toward the first row */
+	/* Rows are numbered from 1. Position 0 is before the first row, and
+	 * taken + 1 after the last. */
+	uint64_t position;
+	uint64_t taken; /* from `cursor` or `rows` */
+	bool exhausted; /* they have no more */
+	enum gw_scroll scroll;
+	struct gw_stored *stored; /* portal_rows.c; may be NULL */
+	bool binary;              /* DECLARE ... BINARY */
+	uint64_t sent;            /* rows sent so far */
+	bool untold; /* of a simple query: columns come before the rows */
 	bool opened;
 	bool done;
 	bool failed;     /* it cannot be run any more */
@@ -151,7 +167,8 @@ struct gw_session {
 	bool out_of_step; /* nothing more can be read: it ends, answered */
 
 	struct gw_settings *settings;
-	uint64_t uses;            /* how often USE was said */
+	bool sets_config; /* outside a block: the statement has changed them */
+	uint64_t uses;    /* how often USE was said */
 	struct gw_cancel *cancel; /* NULL before authentication */
 	uint32_t pid, secret;
 	bool running;           /* a statement: a cancel is for it */
@@ -225,6 +242,24 @@ void gw_session_warn(struct gw_session *s, struct arena *a,
 void gw_session_report(struct gw_session *s);
 void gw_session_ready(struct gw_session *s);
 
+/* The client's encoding; UTF-8 until the startup parameters are applied. */
+const struct ex_charset *gw_session_charset(const struct gw_session *s);
+/* Replaces text from the client by its UTF-8 form, in s->msg_arena. */
+struct err *gw_session_decode(struct gw_session *s, struct str *text);
+
+/* ---- session_setting.c ---- */
+/* As SHOW; NULL if there is no such parameter. */
+const char *gw_session_show(
+    const struct gw_session *s, struct arena *a, const char *name);
+/* As SET; a NULL value is the default. */
+struct err *gw_session_set(struct gw_session *s, struct arena *a,
+    const char *name, const char *value, bool local);
+/* ex_env.setting; arg is the session. */
+struct err *gw_session_setting(
+    void *arg, struct arena *a, struct ex_setting *call);
+/* Ends what set_config() began in a statement outside a block. */
+void gw_session_settings_end(struct gw_session *s, bool succeeded);
+
 /* ---- session_auth.c ---- */
 /* From the first packet to the first ReadyForQuery; false ends the session. */
 bool gw_session_startup(struct gw_session *s);
@@ -252,9 +287,10 @@ struct gw_plan *gw_plan_ref(struct gw_plan *p);
 void gw_plan_unref(struct gw_plan *p);
 void gw_session_env(struct gw_session *s, const struct cl_catalog *c,
     struct ex_env *ex, uint32_t path[16], struct sql_env *env);
-/* RowDescription or NoData. plan may be NULL. */
-void gw_session_describe_rows(struct gw_session *s, const struct gw_plan *plan,
-    const uint16_t *formats, uint32_t n);
+/* RowDescription or NoData. plan may be NULL. 22P05 for a column name that the
+ * client's encoding cannot express. */
+struct err *gw_session_describe_rows(struct gw_session *s,
+    const struct gw_plan *plan, const uint16_t *formats, uint32_t n);
 
 /* ---- session_sequence.c: what ex_env asks for; arg is the session ---- */
 struct err *gw_session_sequence(
@@ -484,6 +520,8 @@ const struct sql_column_out *gw_list_columns(
     const struct sql_stmt *stmt, uint32_t *n);
 struct err *gw_util_prepared(struct gw_session *s, struct gw_portal *p);
 struct err *gw_util_cursor(struct gw_session *s, struct gw_portal *p);
+/* Parses the text of p's statement again, into the arena of st. */
+struct err *gw_util_reparse(struct gw_portal *p, struct gw_statement *st);
 /* The statement whose rows EXECUTE or FETCH gives, or NULL. */
 struct gw_statement *gw_util_behind(
     struct gw_session *s, const struct sql_stmt *stmt);
@@ -497,6 +535,13 @@ const struct sql_column_out *gw_utility_columns(struct gw_session *s,
     const struct sql_stmt *stmt, struct arena *a, uint32_t *n);
 struct gw_rows *gw_rows_new(struct arena *a, uint32_t n_columns);
 struct val *gw_rows_add(struct gw_rows *r);
+/* Move a portal that has rows of its own by one row, and return that row; *vals
+ * is NULL past either end. Only a portal that scrolls may move backward. */
+struct err *gw_portal_forward(
+    struct gw_portal *p, struct arena *row, struct val **vals);
+struct err *gw_portal_backward(struct gw_portal *p, struct val **vals);
+/* Moves it to that position, or past its last row if it has fewer. */
+struct err *gw_portal_seek(struct gw_portal *p, uint64_t position);
 /* Reads what a portal that was opened has left, so that no later write shows in
  * it. What is large goes to disk. */
 struct err *gw_portal_keep(struct gw_session *s, struct gw_portal *p);

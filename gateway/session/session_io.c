@@ -205,10 +205,24 @@ gw_session_push(struct gw_session *s, struct arena *a)
 	return ERR(a, ERRCODE_CONNECTION_FAILURE, "connection to client lost");
 }
 
+const struct ex_charset *
+gw_session_charset(const struct gw_session *s)
+{
+	return s->settings ? gw_settings_derived(s->settings)->charset
+			   : ex_charset_find(STR("UTF8"));
+}
+
+struct err *
+gw_session_decode(struct gw_session *s, struct str *text)
+{
+	return ex_charset_decode(
+	    s->msg_arena, gw_session_charset(s), *text, text);
+}
+
 void
 gw_session_error(struct gw_session *s, const struct err *e)
 {
-	wire_error(&s->out, e);
+	gw_charset_error(&s->out, gw_session_charset(s), e);
 }
 
 void
@@ -222,7 +236,7 @@ gw_session_notice(void *session, struct err *e)
 		      (least == ERR_WARNING && e->severity == ERR_WARNING);
 
 	if (wanted)
-		wire_error(&s->out, e);
+		gw_session_error(s, e);
 }
 
 void
@@ -239,8 +253,10 @@ static void
 send_parameter(void *arg, const char *name, const char *value)
 {
 	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
+	struct str sent = ex_charset_encode_lossy(
+	    s->msg_arena, gw_session_charset(s), str_c(value));
 
-	wire_parameter_status(&s->out, name, value);
+	wire_parameter_status(&s->out, name, arena_cstr(s->msg_arena, sent));
 }
 
 void

@@ -79,6 +79,8 @@ gw_session_query(struct gw_session *s, struct str body)
 	gw_statement_unref(s->unnamed);
 	s->unnamed = NULL;
 	if (!e)
+		e = gw_session_decode(s, &text);
+	if (!e)
 		e = run_all(s, text);
 	/* Also of what Execute did before, without Sync. */
 	e = gw_txn_implicit_end(s, e);

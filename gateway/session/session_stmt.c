@@ -195,6 +195,7 @@ gw_session_env(struct gw_session *s, const struct cl_catalog *c,
 	ex->breathe = breathe;
 	ex->random = random_bytes;
 	ex->sleep = sleep_for;
+	ex->setting = gw_session_setting;
 	ex->sequence = gw_session_sequence;
 	ex->relation_id = gw_session_relation_id;
 	ex->relation_name = gw_session_relation_name;
@@ -379,7 +380,7 @@ gw_statement_plan(
 	return plan_now(s, st, a);
 }
 
-void
+struct err *
 gw_session_describe_rows(struct gw_session *s, const struct gw_plan *plan,
     const uint16_t *formats, uint32_t n_formats)
 {
@@ -388,7 +389,7 @@ gw_session_describe_rows(struct gw_session *s, const struct gw_plan *plan,
 
 	if (!cols) {
 		wire_no_data(&s->out);
-		return;
+		return NULL;
 	}
 	out = NEW_N(s->msg_arena, struct wire_column, plan->n_columns + 1);
 	for (uint32_t i = 0; i < plan->n_columns; i++) {
@@ -401,6 +402,9 @@ gw_session_describe_rows(struct gw_session *s, const struct gw_plan *plan,
 		    .typlen = t ? t->len : -1,
 		    .typmod = cols[i].typmod,
 		    .format = wire_format_of(formats, n_formats, i)};
+		TRY(ex_charset_encode(s->msg_arena, gw_session_charset(s),
+		    out[i].name, &out[i].name));
 	}
 	wire_row_description(&s->out, out, plan->n_columns);
+	return NULL;
 }

@@ -57,9 +57,19 @@ put(struct gw_settings *s, struct slot_text *t, const char *text)
 static size_t
 find(const char *name)
 {
-	for (size_t i = 0; i < gw_setting_count; i++)
-		if (strcasecmp(gw_setting_table[i].name, name) == 0)
+	size_t low = 0, high = gw_setting_count;
+
+	while (low < high) {
+		size_t i = low + (high - low) / 2;
+		int order = strcasecmp(name, gw_setting_table[i].name);
+
+		if (order == 0)
 			return i;
+		if (order < 0)
+			high = i;
+		else
+			low = i + 1;
+	}
 	return SIZE_MAX;
 }
 
@@ -134,6 +144,9 @@ derive(struct gw_settings *s)
 	    (uint64_t)gw_setting_ms(
 		now(s, "idle_in_transaction_session_timeout")) *
 	    1000;
+	d->idle_timeout_us =
+	    (uint64_t)gw_setting_ms(now(s, "idle_session_timeout")) * 1000;
+	d->charset = ex_charset_find(str_c(now(s, "client_encoding")));
 	d->min_messages = min_messages(now(s, "client_min_messages"));
 	d->standby = on(s, "in_hot_standby");
 	d->default_read_only =
@@ -169,6 +182,7 @@ gw_settings_new(struct arena *a, const struct gw_settings_facts *facts)
 		const struct setting *d = &gw_setting_table[i];
 		const char *v = d->dflt;
 
+		ASSERT(!i || strcasecmp(d[-1].name, d->name) < 0);
 		if (strcmp(d->name, "session_authorization") == 0)
 			v = role;
 		else if (strcmp(d->name, "is_superuser") == 0)

@@ -8,6 +8,7 @@
 #define GATEWAY_SESSION_SETTINGS_H
 
 #include "base/err.h"
+#include "expr/text/charset.h"
 #include "expr/type.h"
 #include "sql/ast/ast.h"
 
@@ -19,7 +20,9 @@ struct gw_derived {
 	uint64_t statement_timeout_us; /* 0 = none */
 	uint64_t lock_timeout_us;      /* 0 = none */
 	uint64_t idle_in_txn_timeout_us;
-	enum err_severity min_messages; /* least that the client wants */
+	uint64_t idle_timeout_us;
+	const struct ex_charset *charset; /* client_encoding */
+	enum err_severity min_messages;   /* least that the client wants */
 	bool standby; /* whatever else is set, nothing can be written */
 	bool default_read_only;
 	bool default_serializable;

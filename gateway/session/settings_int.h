@@ -6,10 +6,13 @@
 
 enum setting_kind {
 	SETTING_BOOL,
-	SETTING_INT,  /* min..max */
-	SETTING_MS,   /* a duration; shown as PostgreSQL does: 30s, 0 */
-	SETTING_KB,   /* a size */
-	SETTING_ENUM, /* one of `choices`, separated by blanks */
+	SETTING_INT, /* this and the next five: min..max */
+	SETTING_REAL,
+	SETTING_MS, /* a duration in milliseconds; shown with a unit: 30s */
+	SETTING_SECONDS, /* a duration in seconds */
+	SETTING_KB,      /* a size in kilobytes */
+	SETTING_BLOCKS,  /* a size in units of 8 kB */
+	SETTING_ENUM,    /* one of `choices`, separated by blanks */
 	SETTING_TEXT
 };
 
@@ -22,7 +25,7 @@ struct setting {
 	enum setting_kind kind;
 	const char *dflt;
 	unsigned flags;
-	int64_t min, max;
+	double min, max;
 	const char *choices;
 	/* Checks and rewrites the text to its canonical form; NULL: by kind. */
 	struct err *(*check)(struct arena *a, const struct setting *d,
@@ -36,6 +39,12 @@ extern const size_t gw_setting_count;
 /* By kind; also what special checks fall back on. */
 struct err *gw_setting_check(struct arena *a, const struct setting *d,
     const char *text, const char *old, const char **out);
+/* The check of the numeric kinds. */
+struct err *gw_setting_number(struct arena *a, const struct setting *d,
+    const char *text, const char **out);
+/* 22023: `text` is no value of the parameter. */
+struct err *gw_setting_invalid(
+    struct arena *a, const struct setting *d, const char *text);
 /* Milliseconds of a canonical SETTING_MS text. */
 int64_t gw_setting_ms(const char *text);
 void gw_datestyle_parse(

@@ -1,13 +1,15 @@
 #include "gateway/session/settings_int.h"
 
+#include <float.h>
 #include <strings.h>
 
 #include "base/buf.h"
 #include "base/conf.h"
 #include "expr/datetime/datetime.h"
+#include "expr/text/charset.h"
 
-static struct err *
-invalid(struct arena *a, const struct setting *d, const char *text)
+struct err *
+gw_setting_invalid(struct arena *a, const struct setting *d, const char *text)
 {
 	return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
 	    "invalid value for parameter \"%s\": \"%s\"", d->name, text);
@@ -34,24 +36,6 @@ parse_bool(const char *text, bool *out)
 	return false;
 }
 
-static struct err *
-check_int(struct arena *a, const struct setting *d, const char *text,
-    const char **out)
-{
-	int64_t v;
-
-	if (!str_i64(str_c(text), &v))
-		return invalid(a, d, text);
-	if (v < d->min || v > d->max)
-		return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
-		    "%lld is outside the valid range for parameter \"%s\" "
-		    "(%lld .. %lld)",
-		    (long long)v, d->name, (long long)d->min,
-		    (long long)d->max);
-	*out = arena_printf(a, "%lld", (long long)v);
-	return NULL;
-}
-
 int64_t
 gw_setting_ms(const char *text)
 {
@@ -60,61 +44,6 @@ gw_setting_ms(const char *text)
 	if (!conf_parse_duration(str_c(text), 1000, &us))
 		return 0;
 	return us / 1000;
-}
-
-/* The largest unit that divides it, as PostgreSQL's SHOW has it. */
-static const char *
-show_ms(struct arena *a, int64_t ms)
-{
-	static const struct {
-		int64_t each;
-		const char *unit;
-	} units[] = {
-	    {86400000, "d"}, {3600000, "h"}, {60000, "min"}, {1000, "s"}};
-
-	for (size_t i = 0; ms && i < sizeof units / sizeof *units; i++)
-		if (ms % units[i].each == 0)
-			return arena_printf(a, "%lld%s",
-			    (long long)(ms / units[i].each), units[i].unit);
-	return arena_printf(a, ms ? "%lldms" : "%lld", (long long)ms);
-}
-
-static struct err *
-check_ms(struct arena *a, const struct setting *d, const char *text,
-    const char **out)
-{
-	int64_t us;
-
-	if (!conf_parse_duration(str_c(text), 1000, &us))
-		return err_hint(invalid(a, d, text),
-		    "Valid units for this parameter are \"us\", \"ms\", "
-		    "\"s\", \"min\", \"h\", and \"d\".");
-	if (us < 0 || us / 1000 > INT32_MAX)
-		return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
-		    "%lld ms is outside the valid range for parameter \"%s\" "
-		    "(0 .. 2147483647)",
-		    (long long)(us / 1000), d->name);
-	*out = show_ms(a, us / 1000);
-	return NULL;
-}
-
-static struct err *
-check_kb(struct arena *a, const struct setting *d, const char *text,
-    const char **out)
-{
-	int64_t v;
-
-	if (str_i64(str_c(text), &v))
-		v *= 1024;
-	else if (!conf_parse_bytes(str_c(text), &v))
-		return invalid(a, d, text);
-	if (v % (1 << 30) == 0 && v)
-		*out = arena_printf(a, "%lldGB", (long long)(v >> 30));
-	else if (v % (1 << 20) == 0 && v)
-		*out = arena_printf(a, "%lldMB", (long long)(v >> 20));
-	else
-		*out = arena_printf(a, "%lldkB", (long long)(v >> 10));
-	return NULL;
 }
 
 /* "a,b" as "a, b", for people. */
@@ -137,8 +66,13 @@ check_enum(struct arena *a, const struct setting *d, const char *text,
     const char **out)
 {
 	const char *p = d->choices;
-	size_t n = strlen(text);
+	size_t n;
+	bool b;
 
+	/* Where on and off are among the choices, any Boolean will do. */
+	if (strstr(p, "on,off") || strstr(p, "off,on"))
+		text = !parse_bool(text, &b) ? text : b ? "on" : "off";
+	n = strlen(text);
 	while (*p) {
 		size_t len = strcspn(p, ",");
 
@@ -148,7 +82,7 @@ check_enum(struct arena *a, const struct setting *d, const char *text,
 		}
 		p += len + (p[len] == ',');
 	}
-	return err_hint(invalid(a, d, text), "Available values: %s.",
+	return err_hint(gw_setting_invalid(a, d, text), "Available values: %s.",
 	    spaced(a, d->choices));
 }
 
@@ -168,11 +102,12 @@ gw_setting_check(struct arena *a, const struct setting *d, const char *text,
 		*out = b ? "on" : "off";
 		return NULL;
 	case SETTING_INT:
-		return check_int(a, d, text, out);
+	case SETTING_REAL:
 	case SETTING_MS:
-		return check_ms(a, d, text, out);
+	case SETTING_SECONDS:
 	case SETTING_KB:
-		return check_kb(a, d, text, out);
+	case SETTING_BLOCKS:
+		return gw_setting_number(a, d, text, out);
 	case SETTING_ENUM:
 		return check_enum(a, d, text, out);
 	case SETTING_TEXT:
@@ -250,7 +185,7 @@ check_datestyle(struct arena *a, const struct setting *d, const char *text,
 		n = strcspn(p, " ,");
 		if (n &&
 		    !datestyle_word(str_of(p, n), &style, &order, &ordered))
-			return err_detail(invalid(a, d, text),
+			return err_detail(gw_setting_invalid(a, d, text),
 			    "Unrecognized key word: \"%.*s\".", (int)n, p);
 		p += n;
 	}
@@ -267,36 +202,28 @@ check_timezone(struct arena *a, const struct setting *d, const char *text,
 	return dt_zone_setting(a, text, out);
 }
 
-/* Only UTF8 is spoken; its spellings are many. */
 static struct err *
 check_encoding(struct arena *a, const struct setting *d, const char *text,
     const char *old, const char **out)
 {
-	char plain[16];
-	size_t n = 0;
+	const struct ex_charset *c = ex_charset_find(str_c(text));
 
 	(void)old;
-	for (const char *p = text; *p && n + 1 < sizeof plain; p++)
-		if (*p != '-' && *p != '_' && *p != '\'' && *p != '"')
-			plain[n++] = *p;
-	plain[n] = 0;
-	if (strcasecmp(plain, "utf8") == 0 ||
-	    strcasecmp(plain, "unicode") == 0) {
-		*out = "UTF8";
-		return NULL;
-	}
-	return err_hint(
-	    invalid(a, d, text), "Only the client encoding UTF8 is supported.");
+	if (!c)
+		return gw_setting_invalid(a, d, text);
+	*out = c->name;
+	return ex_charset_usable(a, c);
 }
 
+/* Another value than the default would change what statements mean. */
 static struct err *
-check_strings(struct arena *a, const struct setting *d, const char *text,
+check_fixed(struct arena *a, const struct setting *d, const char *text,
     const char *old, const char **out)
 {
 	TRY(gw_setting_check(a, d, text, old, out));
-	if (strcmp(*out, "on") != 0)
+	if (strcasecmp(*out, d->dflt) != 0)
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "parameter \"%s\" can only be on", d->name);
+		    "parameter \"%s\" can only be %s", d->name, d->dflt);
 	return NULL;
 }
 
@@ -314,55 +241,124 @@ check_strings(struct arena *a, const struct setting *d, const char *text,
 	}
 #define MS(n, v, h)                                                            \
 	{                                                                      \
-		n, SETTING_MS, v, 0, 0, 0, NULL, NULL, h                       \
+		n, SETTING_MS, v, 0, 0, INT32_MAX, NULL, NULL, h               \
 	}
-#define KB(n, v, h)                                                            \
+#define KB(n, v, lo, hi, h)                                                    \
 	{                                                                      \
-		n, SETTING_KB, v, 0, 0, 0, NULL, NULL, h                       \
+		n, SETTING_KB, v, 0, lo, hi, NULL, NULL, h                     \
 	}
 #define ENUM(n, v, f, c, h)                                                    \
 	{                                                                      \
 		n, SETTING_ENUM, v, f, 0, 0, c, NULL, h                        \
 	}
+/* Parameters of PostgreSQL that applications set and that mean nothing here. */
+#define NO_EFFECT            "Accepted for compatibility with PostgreSQL; has no effect."
+#define UNUSED_BOOL(n, v)    BOOL(n, v, NO_EFFECT)
+#define UNUSED_TEXT(n, v)    TEXT(n, v, SETTING_LIST, NO_EFFECT)
+#define UNUSED_ENUM(n, v, c) ENUM(n, v, 0, c, NO_EFFECT)
+#define UNUSED(kind, n, v, lo, hi)                                             \
+	{                                                                      \
+		n, SETTING_##kind, v, 0, lo, hi, NULL, NULL, NO_EFFECT         \
+	}
+#define FIXED(kind, n, v)                                                      \
+	{                                                                      \
+		n, SETTING_##kind, v, 0, 0, 0, NULL, check_fixed,              \
+		    "Accepted only with its default value."                    \
+	}
+#define LOG_LEVELS                                                             \
+	"debug5,debug4,debug3,debug2,debug1,info,notice,warning,error,log,"    \
+	"fatal,panic"
 #define ISOLATION "serializable,repeatable read,read committed,read uncommitted"
 #define MESSAGES  "debug5,debug4,debug3,debug2,debug1,log,notice,warning,error"
 
-/* In alphabetical order, case aside. */
+/* In the order of strcasecmp: names are found by binary search. */
 const struct setting gw_setting_table[] = {
     TEXT("application_name", "", SETTING_REPORT,
 	"Sets the application name to be reported in statistics and logs."),
     BOOL("array_nulls", "on", "Enable input of NULL elements in arrays."),
-    ENUM("backslash_quote", "safe_encoding", 0,
-	"safe_encoding,on,off,true,false,yes,no,1,0",
+    ENUM("backslash_quote", "safe_encoding", 0, "safe_encoding,on,off",
 	"Sets whether \"\\'\" is allowed in string literals."),
     ENUM("bytea_output", "hex", 0, "escape,hex",
 	"Sets the output format for bytea."),
     BOOL("check_function_bodies", "on",
 	"Check routine bodies during CREATE FUNCTION and CREATE PROCEDURE."),
+    UNUSED(MS, "client_connection_check_interval", "0", 0, INT32_MAX),
     {"client_encoding", SETTING_TEXT, "UTF8", SETTING_REPORT, 0, 0, NULL,
 	check_encoding, "Sets the client's character set encoding."},
     ENUM("client_min_messages", "notice", 0, MESSAGES,
 	"Sets the message levels that are sent to the client."),
+    UNUSED_ENUM("compute_query_id", "auto", "auto,regress,on,off"),
+    UNUSED_ENUM("constraint_exclusion", "partition", "partition,on,off"),
+    UNUSED(REAL, "cpu_index_tuple_cost", "0.005", 0, DBL_MAX),
+    UNUSED(REAL, "cpu_operator_cost", "0.0025", 0, DBL_MAX),
+    UNUSED(REAL, "cpu_tuple_cost", "0.01", 0, DBL_MAX),
+    UNUSED(REAL, "cursor_tuple_fraction", "0.1", 0, 1),
     {"DateStyle", SETTING_TEXT, "ISO, MDY", SETTING_REPORT | SETTING_LIST, 0, 0,
 	NULL, check_datestyle,
 	"Sets the display format for date and time values."},
+    UNUSED(MS, "deadlock_timeout", "1s", 1, INT32_MAX),
+    UNUSED_BOOL("debug_pretty_print", "on"),
+    UNUSED_BOOL("debug_print_parse", "off"),
+    UNUSED_BOOL("debug_print_plan", "off"),
+    UNUSED_BOOL("debug_print_rewritten", "off"),
+    UNUSED(INT, "default_statistics_target", "100", 1, 10000),
     TEXT("default_table_access_method", "heap", 0,
 	"Sets the default table access method for new tables."),
     TEXT("default_tablespace", "", 0,
 	"Sets the default tablespace to create tables and indexes in."),
+    UNUSED_TEXT("default_text_search_config", "pg_catalog.simple"),
+    UNUSED_ENUM("default_toast_compression", "pglz", "pglz,lz4"),
     BOOL("default_transaction_deferrable", "off",
 	"Sets the default deferrable status of new transactions."),
     ENUM("default_transaction_isolation", "read committed", 0, ISOLATION,
 	"Sets the transaction isolation level of each new transaction."),
     {"default_transaction_read_only", SETTING_BOOL, "off", SETTING_REPORT, 0, 0,
 	NULL, NULL, "Sets the default read-only status of new transactions."},
+    FIXED(BOOL, "default_with_oids", "off"),
+    UNUSED(BLOCKS, "effective_cache_size", "4GB", 1, INT32_MAX),
+    UNUSED(INT, "effective_io_concurrency", "1", 0, 1000),
+    UNUSED_BOOL("enable_async_append", "on"),
+    UNUSED_BOOL("enable_bitmapscan", "on"),
+    UNUSED_BOOL("enable_gathermerge", "on"),
+    UNUSED_BOOL("enable_hashagg", "on"),
+    UNUSED_BOOL("enable_hashjoin", "on"),
+    UNUSED_BOOL("enable_incremental_sort", "on"),
+    UNUSED_BOOL("enable_indexonlyscan", "on"),
+    UNUSED_BOOL("enable_indexscan", "on"),
+    UNUSED_BOOL("enable_material", "on"),
+    UNUSED_BOOL("enable_memoize", "on"),
+    UNUSED_BOOL("enable_mergejoin", "on"),
+    UNUSED_BOOL("enable_nestloop", "on"),
+    UNUSED_BOOL("enable_parallel_append", "on"),
+    UNUSED_BOOL("enable_parallel_hash", "on"),
+    UNUSED_BOOL("enable_partition_pruning", "on"),
+    UNUSED_BOOL("enable_partitionwise_aggregate", "off"),
+    UNUSED_BOOL("enable_partitionwise_join", "off"),
+    UNUSED_BOOL("enable_seqscan", "on"),
+    UNUSED_BOOL("enable_sort", "on"),
+    UNUSED_BOOL("enable_tidscan", "on"),
     BOOL("escape_string_warning", "on",
 	"Warn about backslash escapes in ordinary string literals."),
+    FIXED(BOOL, "exit_on_error", "off"),
     INT("extra_float_digits", "1", -15, 3,
 	"Sets the number of digits displayed for floating-point values."),
+    UNUSED_ENUM("force_parallel_mode", "off", "off,on,regress"),
+    UNUSED(INT, "from_collapse_limit", "8", 1, INT32_MAX),
+    UNUSED_BOOL("geqo", "on"),
+    UNUSED(INT, "geqo_effort", "5", 1, 10),
+    UNUSED(INT, "geqo_generations", "0", 0, INT32_MAX),
+    UNUSED(INT, "geqo_pool_size", "0", 0, INT32_MAX),
+    UNUSED(REAL, "geqo_seed", "0", 0, 1),
+    UNUSED(REAL, "geqo_selection_bias", "2", 1.5, 2),
+    UNUSED(INT, "geqo_threshold", "12", 2, INT32_MAX),
+    UNUSED(INT, "gin_fuzzy_search_limit", "0", 0, INT32_MAX),
+    UNUSED(KB, "gin_pending_list_limit", "4MB", 64, INT32_MAX),
+    UNUSED(REAL, "hash_mem_multiplier", "2", 1, 1000),
     MS("idle_in_transaction_session_timeout", "0",
 	"Sets the maximum allowed idle time between queries, when in a "
 	"transaction."),
+    MS("idle_session_timeout", "0",
+	"Ends a session that is idle outside a transaction for this long."),
     {"in_hot_standby", SETTING_BOOL, "off", SETTING_REPORT | SETTING_READONLY,
 	0, 0, NULL, NULL, "Shows whether hot standby is currently active."},
     {"integer_datetimes", SETTING_BOOL, "on", SETTING_REPORT | SETTING_READONLY,
@@ -372,6 +368,13 @@ const struct setting gw_setting_table[] = {
 	"Sets the display format for interval values."),
     {"is_superuser", SETTING_BOOL, "off", SETTING_REPORT | SETTING_READONLY, 0,
 	0, NULL, NULL, "Shows whether the current user is a superuser."},
+    UNUSED_BOOL("jit", "off"),
+    UNUSED(REAL, "jit_above_cost", "100000", -1, DBL_MAX),
+    UNUSED_BOOL("jit_expressions", "on"),
+    UNUSED(REAL, "jit_inline_above_cost", "500000", -1, DBL_MAX),
+    UNUSED(REAL, "jit_optimize_above_cost", "500000", -1, DBL_MAX),
+    UNUSED_BOOL("jit_tuple_deforming", "on"),
+    UNUSED(INT, "join_collapse_limit", "8", 1, INT32_MAX),
     TEXT("lc_collate", "C", SETTING_READONLY,
 	"Shows the collation order locale."),
     TEXT("lc_ctype", "C", SETTING_READONLY,
@@ -385,21 +388,45 @@ const struct setting gw_setting_table[] = {
 	"Sets the locale for formatting date and time values."),
     MS("lock_timeout", "0",
 	"Sets the maximum allowed duration of any wait for a lock."),
-    KB("maintenance_work_mem", "64MB",
+    UNUSED_BOOL("log_duration", "off"),
+    UNUSED_ENUM("log_error_verbosity", "default", "terse,default,verbose"),
+    UNUSED_BOOL("log_lock_waits", "off"),
+    UNUSED(MS, "log_min_duration_statement", "-1", -1, INT32_MAX),
+    UNUSED_ENUM("log_min_error_statement", "error", LOG_LEVELS),
+    UNUSED_ENUM("log_min_messages", "warning", LOG_LEVELS),
+    UNUSED_ENUM("log_statement", "none", "none,ddl,mod,all"),
+    UNUSED(KB, "log_temp_files", "-1", -1, INT32_MAX),
+    UNUSED(INT, "maintenance_io_concurrency", "10", 0, 1000),
+    KB("maintenance_work_mem", "64MB", 1024, INT32_MAX,
 	"Sets the maximum memory to be used for maintenance operations."),
     {"max_identifier_length", SETTING_INT, "63", SETTING_READONLY, 0, 63, NULL,
 	NULL, "Shows the maximum identifier length."},
     {"max_index_keys", SETTING_INT, "32", SETTING_READONLY, 0, 32, NULL, NULL,
 	"Shows the maximum number of index keys."},
+    UNUSED(INT, "max_parallel_maintenance_workers", "2", 0, 1024),
+    UNUSED(INT, "max_parallel_workers", "8", 0, 1024),
+    UNUSED(INT, "max_parallel_workers_per_gather", "2", 0, 1024),
+    UNUSED(KB, "max_stack_depth", "2MB", 100, INT32_MAX),
+    UNUSED(BLOCKS, "min_parallel_index_scan_size", "512kB", 0, 715827882),
+    UNUSED(BLOCKS, "min_parallel_table_scan_size", "8MB", 0, 715827882),
+    UNUSED_BOOL("parallel_leader_participation", "on"),
+    UNUSED(REAL, "parallel_setup_cost", "1000", 0, DBL_MAX),
+    UNUSED(REAL, "parallel_tuple_cost", "0.1", 0, DBL_MAX),
     ENUM("password_encryption", "scram-sha-256", 0, "scram-sha-256",
 	"Chooses the algorithm for encrypting passwords."),
+    UNUSED_ENUM(
+	"plan_cache_mode", "auto", "auto,force_generic_plan,force_custom_plan"),
     BOOL("quote_all_identifiers", "off",
 	"When generating SQL fragments, quote all identifiers."),
+    UNUSED(REAL, "random_page_cost", "4", 0, DBL_MAX),
+    UNUSED(REAL, "recursive_worktable_factor", "10", 0.001, 1e+06),
+    UNUSED_TEXT("restrict_nonsystem_relation_kind", ""),
     TEXT("role", "none", SETTING_READONLY, "Sets the current role."),
     BOOL("row_security", "on", "Enable row security."),
     TEXT("search_path", "\"$user\", public", SETTING_LIST,
 	"Sets the schema search order for names that are not "
 	"schema-qualified."),
+    UNUSED(REAL, "seq_page_cost", "1", 0, DBL_MAX),
     TEXT("server_encoding", "UTF8", SETTING_REPORT | SETTING_READONLY,
 	"Shows the server (database) character set encoding."),
     TEXT("server_version", "15.4", SETTING_REPORT | SETTING_READONLY,
@@ -408,6 +435,7 @@ const struct setting gw_setting_table[] = {
 	INT32_MAX, NULL, NULL, "Shows the server version as an integer."},
     TEXT("session_authorization", "", SETTING_REPORT | SETTING_READONLY,
 	"Sets the session user name."),
+    FIXED(TEXT, "session_replication_role", "origin"),
     ENUM("skaidb.consistency", "quorum", 0, "one,quorum,all",
 	"Sets how many copies a read takes into account."),
     BOOL("skaidb.statement_atomicity", "on",
@@ -419,27 +447,48 @@ const struct setting gw_setting_table[] = {
 	"Sets in which transactions COMMIT fails when a row that it changes "
 	"was changed by others."),
     {"standard_conforming_strings", SETTING_BOOL, "on", SETTING_REPORT, 0, 0,
-	NULL, check_strings,
+	NULL, check_fixed,
 	"Causes '...' strings to treat backslashes literally."},
-    KB("statement_size_limit", "256MB",
+    KB("statement_size_limit", "256MB", 0, 0x1p40,
 	"Sets the most that the writes of a statement, or of a plain "
 	"transaction block, may take."),
     MS("statement_timeout", "0",
 	"Sets the maximum allowed duration of any statement."),
+    UNUSED_ENUM("stats_fetch_consistency", "cache", "none,cache,snapshot"),
     BOOL("synchronize_seqscans", "on", "Enable synchronized sequential scans."),
+    UNUSED_ENUM(
+	"synchronous_commit", "on", "local,remote_write,remote_apply,on,off"),
+    UNUSED(INT, "tcp_keepalives_count", "0", 0, INT32_MAX),
+    UNUSED(SECONDS, "tcp_keepalives_idle", "0", 0, INT32_MAX),
+    UNUSED(SECONDS, "tcp_keepalives_interval", "0", 0, INT32_MAX),
+    UNUSED(MS, "tcp_user_timeout", "0", 0, INT32_MAX),
+    UNUSED(BLOCKS, "temp_buffers", "8MB", 100, 1073741823),
+    UNUSED_TEXT("temp_tablespaces", ""),
     {"TimeZone", SETTING_TEXT, "UTC", SETTING_REPORT, 0, 0, NULL,
 	check_timezone,
 	"Sets the time zone for displaying and interpreting time stamps."},
+    FIXED(TEXT, "timezone_abbreviations", "Default"),
+    UNUSED_BOOL("trace_notify", "off"),
+    UNUSED_BOOL("trace_sort", "off"),
+    UNUSED_BOOL("track_activities", "on"),
+    UNUSED_BOOL("track_counts", "on"),
+    UNUSED_ENUM("track_functions", "none", "none,pl,all"),
+    UNUSED_BOOL("track_io_timing", "off"),
     BOOL("transaction_deferrable", "off",
 	"Whether to defer a read-only serializable transaction."),
     ENUM("transaction_isolation", "read committed", 0, ISOLATION,
 	"Sets the current transaction's isolation level."),
     BOOL("transaction_read_only", "off",
 	"Sets the current transaction's read-only status."),
-    KB("transaction_size_limit", "8MB",
+    KB("transaction_size_limit", "8MB", 0, 0x1p40,
 	"Sets the most that the writes of BEGIN ATOMIC may take until COMMIT."),
-    KB("work_mem", "4MB",
+    FIXED(BOOL, "transform_null_equals", "off"),
+    UNUSED(INT, "vacuum_cost_limit", "200", 1, 10000),
+    UNUSED(INT, "vacuum_freeze_min_age", "50000000", 0, 1000000000),
+    UNUSED(INT, "vacuum_freeze_table_age", "150000000", 0, 2000000000),
+    KB("work_mem", "4MB", 64, INT32_MAX,
 	"Sets the maximum memory to be used for query workspaces."),
+    UNUSED_ENUM("xmlbinary", "base64", "base64,hex"),
     ENUM("xmloption", "content", 0, "content,document",
 	"Sets whether XML data is to be considered a document or a content "
 	"fragment."),

@@ -106,6 +106,7 @@ static void
 opts_of(uint8_t how, struct wire_copy_opts *o)
 {
 	wire_copy_defaults(o, how & 1);
+	o->binary = how >= 0xf0;
 	if (how & 2)
 		o->delimiter = '|';
 	if (how & 4)
@@ -124,6 +125,7 @@ copy_through(struct arena *a, const struct wire_copy_opts *o, struct str data,
 	bool have = true;
 	uint32_t n;
 
+	wire_copy_out_begin(b, o);
 	for (;;) {
 		TRY(wire_copy_in_next(in, a, &f, &n, &have));
 		if (have) {

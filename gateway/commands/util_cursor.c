@@ -1,0 +1,296 @@
+/* DECLARE, FETCH, MOVE and CLOSE. Cursors share their names with the portals of
+ * the protocol, as in PostgreSQL. */
+#include "gateway/session/session_int.h"
+
+/* DECLARE's query is a tree of its own kind: it becomes a SELECT. */
+static const struct sql_stmt *
+cursor_query(struct gw_statement *st)
+{
+	const struct sql_declare *d = &st->stmt->u.declare;
+	struct sql_stmt *q = NEW(st->arena, struct sql_stmt);
+
+	*q = *st->stmt;
+	q->kind = SQL_STMT_SELECT;
+	q->u.select = d->query;
+	return q;
+}
+
+static struct err *
+check_options(struct arena *a, const struct sql_declare *d)
+{
+	const char *lock = d->query->n_locking
+			       ? sql_lock_name(d->query->locking[0].strength)
+			       : NULL;
+
+	if (d->scroll && d->no_scroll)
+		return ERR(a, ERRCODE_INVALID_CURSOR_DEFINITION,
+		    "cannot specify both SCROLL and NO SCROLL");
+	if (lock && (d->hold || d->scroll))
+		return err_detail(
+		    ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+			"DECLARE %s ... %s is not supported",
+			d->hold ? "CURSOR WITH HOLD" : "SCROLL CURSOR", lock),
+		    "%s cursors must be READ ONLY.",
+		    d->hold ? "Holdable" : "Scrollable");
+	if (lock && d->insensitive)
+		return err_detail(
+		    ERR(a, ERRCODE_INVALID_CURSOR_DEFINITION,
+			"DECLARE INSENSITIVE CURSOR ... %s is not valid", lock),
+		    "Insensitive cursors must be READ ONLY.");
+	return NULL;
+}
+
+static struct err *
+check_declare(
+    struct gw_session *s, struct gw_portal *p, const struct sql_declare *d)
+{
+	TRY(check_options(p->arena, d));
+	if (s->txn == GW_TXN_IDLE && !d->hold)
+		return ERR(p->arena, ERRCODE_NO_ACTIVE_SQL_TRANSACTION,
+		    "DECLARE CURSOR can only be used in transaction blocks");
+	if (map_get(s->portals, str_c(d->name)))
+		return ERR(p->arena, ERRCODE_DUPLICATE_CURSOR,
+		    "cursor \"%s\" already exists", d->name);
+	if (map_count(s->portals) >= GW_PORTALS_MAX)
+		return ERR(p->arena, ERRCODE_OUT_OF_MEMORY,
+		    "too many portals in one session");
+	return NULL;
+}
+
+/* What the client has bound to DECLARE is for the query. */
+static void
+bind_cursor(const struct gw_portal *p, struct gw_portal *c)
+{
+	c->n_params = p->n_params;
+	c->params = NEW_N(c->arena, struct val, p->n_params + 1);
+	for (uint32_t i = 0; i < p->n_params; i++)
+		c->params[i] = val_copy(c->arena, p->params[i]);
+}
+
+static struct err *
+declare(struct gw_session *s, struct gw_portal *p)
+{
+	const struct sql_declare *d = &p->st->stmt->u.declare;
+	struct gw_statement *st;
+	struct gw_portal *c = NULL;
+	struct err *e;
+
+	TRY(check_declare(s, p, d));
+	st = gw_statement_new(s);
+	e = gw_util_reparse(p, st);
+	if (!e) {
+		st->stmt = cursor_query(st);
+		st->given = p->plan->prepared->params;
+		st->n_given = p->plan->prepared->n_params;
+		e = gw_statement_plan(s, st, p->arena);
+	}
+	if (!e && st->plan->prepared->writes)
+		e = ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "DECLARE CURSOR must not contain data-modifying statements "
+		    "in WITH");
+	if (!e) {
+		c = gw_portal_new(s, st);
+		c->hold = d->hold;
+		c->is_cursor = true;
+		c->binary = d->binary;
+		if (!d->no_scroll && !c->plan->prepared->locks)
+			c->scroll =
+			    d->scroll ? GW_SCROLL_ALWAYS : GW_SCROLL_IF_SMALL;
+		bind_cursor(p, c);
+		e = gw_portal_open(s, c);
+	}
+	/* Its transaction ends with this very statement. */
+	if (!e && s->txn == GW_TXN_IDLE)
+		e = gw_portal_keep(s, c);
+	if (e) {
+		e = err_copy(p->arena, e);
+		gw_portal_free(c);
+	} else {
+		map_put(s->portals, str_c(d->name), c);
+	}
+	gw_statement_unref(st);
+	return e;
+}
+
+static struct err *
+no_cursor(struct gw_portal *p, const char *name)
+{
+	return ERR(p->arena, ERRCODE_INVALID_CURSOR_NAME,
+	    "cursor \"%s\" does not exist", name);
+}
+
+/* What a client has bound can be fetched from, too, if it gives rows of its own
+ * and not of another portal, which might be this one. */
+static struct err *
+open_cursor(struct gw_session *s, struct gw_portal *p, struct gw_portal *c,
+    const char *name)
+{
+	struct err *e;
+
+	if (!c->plan || !c->plan->columns || c->failed ||
+	    c->st->stmt->kind == SQL_STMT_FETCH)
+		return ERR(p->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+		    "portal \"%s\" cannot be run", name);
+	if (c->opened)
+		return NULL;
+	e = gw_portal_open(s, c);
+	c->failed = e != NULL;
+	return e ? err_copy(p->arena, e) : NULL;
+}
+
+/* ---- FETCH and MOVE ---- */
+
+/* Every direction comes down to a number of rows, forward or backward, from a
+ * position that the cursor is put to first. */
+struct span {
+	bool backward;
+	uint64_t count; /* UINT64_MAX: all */
+};
+
+static struct err *
+need_scroll(struct gw_portal *p, const struct gw_portal *c)
+{
+	if (c->scroll != GW_SCROLL_NEVER)
+		return NULL;
+	return err_hint(ERR(p->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+			    "cursor can only scan forward"),
+	    "Declare it with SCROLL option to enable backward scan.");
+}
+
+static struct err *
+seek(struct gw_portal *p, struct gw_portal *c, uint64_t position)
+{
+	struct err *e;
+
+	if (position < c->position)
+		TRY(need_scroll(p, c));
+	e = gw_portal_seek(c, position);
+	c->failed = e != NULL;
+	return e ? err_copy(p->arena, e) : NULL;
+}
+
+static struct err *
+seek_back(struct gw_portal *p, struct gw_portal *c, uint64_t rows)
+{
+	TRY(need_scroll(p, c));
+	return seek(
+	    p, c, c->position - (rows < c->position ? rows : c->position));
+}
+
+static struct err *
+seek_ahead(struct gw_portal *p, struct gw_portal *c, uint64_t rows)
+{
+	return seek(p, c, rows == UINT64_MAX ? rows : c->position + rows);
+}
+
+static bool
+on_row(const struct gw_portal *c)
+{
+	return c->position && c->position <= c->taken;
+}
+
+static struct err *
+position_cursor(struct gw_portal *p, struct gw_portal *c,
+    const struct sql_fetch *f, struct span *out)
+{
+	bool negative = f->count < 0;
+	uint64_t n = negative ? -(uint64_t)f->count : (uint64_t)f->count;
+
+	*out = (struct span){negative, n > 0};
+	if (f->dir == SQL_FETCH_ABSOLUTE && !negative)
+		return seek(p, c, n ? n - 1 : 0);
+	if (f->dir == SQL_FETCH_ABSOLUTE) {
+		TRY(need_scroll(p, c));
+		TRY(seek_ahead(p, c, UINT64_MAX));
+	}
+	if (!n) {
+		/* The current row again. */
+		out->count = on_row(c);
+		return out->count ? seek_back(p, c, 1) : NULL;
+	}
+	if (f->dir == SQL_FETCH_ABSOLUTE || f->dir == SQL_FETCH_RELATIVE)
+		return (negative ? seek_back : seek_ahead)(p, c, n - 1);
+	out->backward = negative != (f->dir == SQL_FETCH_BACKWARD);
+	out->count = f->count == SQL_FETCH_ALL ? UINT64_MAX : n;
+	return out->backward ? need_scroll(p, c) : NULL;
+}
+
+/* MOVE reports how many rows FETCH would have returned. */
+static struct err *
+move(struct gw_portal *p, struct gw_portal *c, const struct sql_fetch *f)
+{
+	uint64_t from, n = on_row(c);
+	struct span span;
+
+	if (f->count || f->dir == SQL_FETCH_ABSOLUTE) {
+		TRY(position_cursor(p, c, f, &span));
+		from = c->position;
+		TRY((span.backward ? seek_back : seek_ahead)(p, c, span.count));
+		n = span.backward ? from - c->position : c->position - from;
+		n -= n && !on_row(c);
+	}
+	p->tag = arena_printf(p->arena, "MOVE %llu", (unsigned long long)n);
+	return NULL;
+}
+
+static struct err *
+fetch(struct gw_session *s, struct gw_portal *p)
+{
+	const struct sql_fetch *f = &p->st->stmt->u.fetch;
+	struct gw_portal *c = map_get(s->portals, str_c(f->cursor)), *rows;
+	struct span span;
+
+	if (!c)
+		return no_cursor(p, f->cursor);
+	TRY(open_cursor(s, p, c, f->cursor));
+	p->spent = true;
+	gw_session_begin(s, c);
+	rows = c->owns_inner ? c->inner : c;
+	if (f->move)
+		return move(p, rows, f);
+	TRY(position_cursor(p, rows, f, &span));
+	c->refs++;
+	p->inner = c;
+	p->inner_backward = span.backward;
+	p->inner_limited = span.count != UINT64_MAX;
+	p->inner_left = span.count;
+	/* In the extended protocol, Bind has chosen the formats. */
+	if (c->binary && p->untold) {
+		p->formats = NEW(p->arena, uint16_t);
+		p->formats[0] = 1;
+		p->n_formats = 1;
+	}
+	return NULL;
+}
+
+static struct err *
+close_cursor(struct gw_session *s, struct gw_portal *p)
+{
+	const char *name = p->st->stmt->u.close.cursor;
+	struct gw_portal *c;
+
+	if (!name) {
+		gw_session_drop_portals(s, p, true);
+		p->tag = arena_strdup(p->arena, "CLOSE CURSOR ALL");
+		return NULL;
+	}
+	c = map_get(s->portals, str_c(name));
+	if (!c || c == p)
+		return no_cursor(p, name);
+	map_del(s->portals, str_c(name));
+	gw_portal_free(c);
+	return NULL;
+}
+
+struct err *
+gw_util_cursor(struct gw_session *s, struct gw_portal *p)
+{
+	switch (p->st->stmt->kind) {
+	case SQL_STMT_DECLARE:
+		return declare(s, p);
+	case SQL_STMT_FETCH:
+		return fetch(s, p);
+	default:
+		return close_cursor(s, p);
+	}
+}

@@ -1,0 +1,47 @@
+/* Session parameters as statements see them: SET, SHOW, set_config() and
+ * current_setting() go through these functions. */
+#include "gateway/session/session_int.h"
+
+const char *
+gw_session_show(const struct gw_session *s, struct arena *a, const char *name)
+{
+	/* Outside a block, a statement's transaction has the defaults. */
+	if (s->txn == GW_TXN_IDLE && gw_txn_is_property(name))
+		name = arena_printf(a, "default_%s", name);
+	return gw_setting_get(s->settings, name);
+}
+
+struct err *
+gw_session_set(struct gw_session *s, struct arena *a, const char *name,
+    const char *value, bool local)
+{
+	if (value && s->txn != GW_TXN_IDLE && gw_txn_is_property(name))
+		return gw_txn_property(s, a, name, value);
+	return gw_setting_set(
+	    s->settings, a, name, value, local ? GW_SET_LOCAL : GW_SET_SESSION);
+}
+
+struct err *
+gw_session_setting(void *arg, struct arena *a, struct ex_setting *call)
+{
+	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
+	const char *value;
+
+	if (call->set && s->txn == GW_TXN_IDLE && !s->sets_config) {
+		gw_settings_txn_begin(s->settings);
+		s->sets_config = true;
+	}
+	if (call->set)
+		TRY(gw_session_set(s, a, call->name, call->value, call->local));
+	value = gw_session_show(s, a, call->name);
+	call->value = value ? arena_strdup(a, value) : NULL;
+	return NULL;
+}
+
+void
+gw_session_settings_end(struct gw_session *s, bool succeeded)
+{
+	if (s->sets_config && s->txn == GW_TXN_IDLE)
+		gw_settings_txn_end(s->settings, succeeded);
+	s->sets_config = false;
+}

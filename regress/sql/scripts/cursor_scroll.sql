@@ -1,0 +1,91 @@
+-- FETCH and MOVE in every direction
+create table t (id int primary key, name text);
+insert into t select g, 'n' || g from generate_series(1, 6) g;
+\set QUIET off
+begin;
+declare c scroll cursor for select * from t order by id;
+fetch 0 from c;
+fetch prior from c;
+fetch 2 from c;
+fetch 0 from c;
+fetch relative 0 from c;
+fetch backward 5 from c;
+fetch last from c;
+fetch next from c;
+fetch next from c;
+fetch prior from c;
+fetch absolute 3 from c;
+fetch absolute -2 from c;
+fetch absolute 0 from c;
+fetch absolute 9 from c;
+fetch backward 2 from c;
+fetch absolute -9 from c;
+fetch relative 4 from c;
+fetch relative -2 from c;
+fetch relative -7 from c;
+fetch forward all from c;
+fetch backward all from c;
+fetch backward -2 from c;
+fetch forward -1 from c;
+move 0 in c;
+move forward 3 in c;
+move forward 9 in c;
+move next in c;
+move 0 in c;
+move backward 2 in c;
+move backward all in c;
+move last in c;
+move absolute 2 in c;
+move absolute 0 in c;
+move relative 9 in c;
+move relative -3 in c;
+fetch first from c;
+-- a cursor shows the rows of the time of DECLARE
+delete from t where id = 2;
+fetch next from c;
+-- without SCROLL a small result scrolls too
+declare d cursor for select id from t order by id;
+fetch 3 from d;
+fetch backward 1 from d;
+declare e scroll cursor for select from t where id > 9;
+fetch last from e;
+move backward all in e;
+declare n no scroll cursor for select id from t order by id;
+fetch absolute 2 from n;
+fetch relative 2 from n;
+move 0 in n;
+fetch absolute 1 from n;
+rollback;
+begin;
+declare n no scroll cursor for select id from t order by id;
+fetch n;
+fetch 0 from n;
+rollback;
+declare x scroll no scroll cursor with hold for select 1;
+begin;
+declare x scroll cursor for select * from t for update;
+rollback;
+-- WITH HOLD keeps the position; a large result goes to disk
+set work_mem = '64kB';
+begin;
+declare h scroll cursor with hold for
+  select g, repeat('x', 40) || g from generate_series(1, 9000) g order by g;
+fetch absolute 2 from h;
+commit;
+fetch prior from h;
+fetch last from h;
+fetch absolute 4000 from h;
+fetch backward 2 from h;
+move backward all in h;
+close h;
+-- an error ends the cursor
+begin;
+declare f cursor for select 1 / (2 - g) from generate_series(1, 3) g;
+fetch f;
+savepoint s;
+fetch f;
+rollback to s;
+fetch f;
+rollback;
+\set QUIET on
+drop table t;

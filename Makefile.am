@@ -16,7 +16,8 @@ EXTRA_PROGRAMS =
 nodist_man_MANS =
 BUILT_SOURCES =
 CLEANFILES =
-EXTRA_DIST = COPYING NEWS README.md .clang-format .ci/run
+EXTRA_DIST = COPYING NEWS README.md .ci/run .clang-format .clang-tidy \
+    .flake8 .shellcheckrc
 TESTS = $(check_PROGRAMS)
 
 # A manual page from PAGE.in, its options as the program of that name knows them.
@@ -52,6 +53,10 @@ check-programs: $(check_LIBRARIES) $(check_PROGRAMS)
 list-checks:
 	@for t in $(check_PROGRAMS); do echo $$t; done
 
+# For regress/lint/distributed.
+list-distributed:
+	@echo $(DISTFILES)
+
 # Every header compiles alone.
 check-headers: $(BUILT_SOURCES)
 	@cd $(srcdir) && ls base/*.h cluster/*.h expr/*.h wire/*.h sql/*.h \
@@ -60,4 +65,4 @@ check-headers: $(BUILT_SOURCES)
 	  $(CC) -I$(abs_top_builddir) $(AM_CPPFLAGS) $(CPPFLAGS) \
 	    $(JANSSON_CFLAGS) $(WIREDTIGER_CFLAGS) $(AM_CFLAGS) \
 	    -fsyntax-only -x c -'
-.PHONY: check-programs check-headers list-checks
+.PHONY: check-programs check-headers list-checks list-distributed

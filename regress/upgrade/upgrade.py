@@ -1,0 +1,244 @@
+"""Data written by the previous release opens whole with the current build, stays
+writable, and reaches the new feature level. See run.
+
+The previous release writes the data when its programs are at hand. Without git
+history they are not, and the test unpacks data directories that it wrote earlier."""
+import contextlib
+import difflib
+import os
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+from unittest import mock
+
+import psycopg2
+
+from claims import check, claim, equal, wait_for
+from lib import LONG, Cluster, Workload, main, program
+
+HERE = Path(__file__).resolve().parent
+PREVIOUS = os.environ["SKAIDB_PREVIOUS"]
+FULL = LONG or os.environ.get("SKAIDB_FULL") == "1"
+NEW_LEVEL = 3
+NEEDS_NEW_LEVEL = "create table tagged (id int primary key, tags int[])"
+ARCHIVES = {0: HERE / "embedded.tar.xz", 3: HERE / "three-nodes.tar.xz"}
+# Nodes know each other by address, so the nodes of an archive listen on the ports
+# after this one. All other tests use ports from 20000 on.
+ARCHIVE_PORT = 19430
+
+
+def psql(cluster, script, *options):
+    """Runs a script of this folder, and returns its output."""
+    with open(HERE / script) as text:
+        done = subprocess.run(
+            ["psql", "-X", "-A", "-v", "VERBOSITY=sqlstate", "-P", "null=(null)",
+             "-h", "127.0.0.1", "-p", str(cluster.port), "-U", "postgres", *options],
+            stdin=text, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=120,
+            env={"PATH": os.environ["PATH"], "PGTZ": "UTC", "PGCLIENTENCODING": "UTF8"},
+            encoding="utf-8")
+    equal(done.returncode, 0, done.stdout)
+    return done.stdout
+
+
+def answers_as_recorded(cluster, name):
+    want = (HERE / (name + ".out")).read_text(encoding="utf-8")
+    got = psql(cluster, name + ".sql", "-a")
+    check(got == want, "\n".join(difflib.unified_diff(
+        want.splitlines(), got.splitlines(), name + ".out", "now", lineterm="")))
+
+
+@contextlib.contextmanager
+def previous_cluster(nodes, gateways=1, directory=None):
+    """A running cluster of the previous release that has loaded the data."""
+    with mock.patch.dict(os.environ, SKAIDB_BIN=PREVIOUS):
+        cluster = Cluster(nodes=nodes, gateways=gateways, dir=directory)
+    with cluster:
+        if nodes:
+            cluster.wait_voters(nodes)
+        psql(cluster, "load.sql", "-v", "ON_ERROR_STOP=1")
+        # A clean stop writes a checkpoint, so both the tables and the log of the
+        # storage engine hold a part of the data.
+        cluster.stop()
+        with mock.patch.dict(os.environ, SKAIDB_BIN=PREVIOUS):
+            cluster.start()
+        psql(cluster, "change.sql", "-v", "ON_ERROR_STOP=1")
+        yield cluster
+
+
+def kill(cluster):
+    """Kills every process while a transaction has uncommitted writes."""
+    with contextlib.closing(cluster.connect()) as session:
+        session.cursor().execute("begin; delete from cleared")
+        for process in cluster.nodes + cluster.gateways:
+            process.kill()
+
+
+def raise_level(cluster):
+    """One process raises its level when it starts. A cluster waits to be told."""
+    if cluster.nodes:
+        refusal = cluster.refusal(NEEDS_NEW_LEVEL)
+        equal(refusal and refusal.pgcode, "55000", "at the old feature level")
+        wait_for(lambda: {r[4] for r in cluster.query("show cluster")} == {NEW_LEVEL},
+                 60, "every node reports the new feature level")
+        cluster.query("alter cluster set feature level %d" % NEW_LEVEL)
+    cluster.query(NEEDS_NEW_LEVEL)
+    cluster.query("insert into tagged values (1, '{4,5}')")
+
+
+def accepts(cluster, user, password):
+    try:
+        psycopg2.connect(host="127.0.0.1", port=cluster.port, dbname="branch",
+                         user=user, password=password, connect_timeout=10).close()
+    except psycopg2.OperationalError as e:
+        check("FATAL" in str(e), e)
+        return False
+    return True
+
+
+def check_upgraded(cluster):
+    """All that must hold once the current build runs on the old data."""
+    answers_as_recorded(cluster, "verify")
+    answers_as_recorded(cluster, "write")
+    raise_level(cluster)
+    equal(cluster.query("repair cluster")[0][2], 0, "replicas that differ")
+
+    cluster.stop()
+    cluster.start()
+    answers_as_recorded(cluster, "verify")
+    equal(cluster.query("select tags from tagged"), [([4, 5],)])
+    wait_for(lambda: not cluster.query("select name from skaidb.transitions"), 60,
+             "the move that the previous release began ends")
+
+    gateway = cluster.gateways[0]
+    gateway.terminate()
+    gateway.start("--trust-local=off")
+    wait_for(lambda: subprocess.run(
+        ["pg_isready", "-q", "-h", "127.0.0.1", "-p", str(cluster.port)]
+    ).returncode == 0, 60, "the gateway accepts clients")
+    check(accepts(cluster, "librarian", "shelf mark"), "a password is lost")
+    check(accepts(cluster, "reader", "pässword two"), "a changed password is lost")
+    check(not accepts(cluster, "reader", "replaced"), "an old password is accepted")
+
+
+def upgrade(nodes, end):
+    with previous_cluster(nodes) as cluster:
+        end(cluster)
+        cluster.start()
+        check_upgraded(cluster)
+
+
+def upgrade_archive(nodes):
+    with tempfile.TemporaryDirectory(prefix="skaidb-upgrade.") as directory:
+        subprocess.run(["tar", "--no-same-owner", "-C", directory, "-xf",
+                        ARCHIVES[nodes]], check=True)
+        with Cluster(nodes=nodes, gateways=1, dir=directory) as cluster:
+            check_upgraded(cluster)
+
+
+def an_embedded_server_that_was_stopped_is_upgraded():
+    upgrade(0, Cluster.stop)
+
+
+def an_embedded_server_that_was_killed_is_upgraded():
+    upgrade(0, kill)
+
+
+def three_nodes_that_were_stopped_are_upgraded():
+    upgrade(3, Cluster.stop)
+
+
+def three_nodes_that_were_killed_are_upgraded():
+    upgrade(3, kill)
+
+
+def the_archive_of_a_killed_embedded_server_is_upgraded():
+    upgrade_archive(0)
+
+
+def the_archive_of_three_killed_nodes_is_upgraded():
+    upgrade_archive(3)
+
+
+def restart_with_current_build(process):
+    process.terminate()
+    process.argv[0] = program(os.path.basename(process.argv[0]))
+    process.start()
+
+
+def a_rolling_upgrade_under_load_loses_nothing():
+    with previous_cluster(3, gateways=2) as cluster:
+        load = Workload(cluster, timeout="25s")
+        for number, node in enumerate(cluster.nodes, 1):
+            load.wait_more(100)
+            restart_with_current_build(node)
+            wait_for(lambda: (number, NEW_LEVEL, "up") in
+                     [(r[0], r[4], r[5]) for r in cluster.query("show cluster")],
+                     60, "node %d is up with the current build" % number)
+            load.wait_all_writers()
+            answers_as_recorded(cluster, "verify")
+        load.only()
+        # After the first of these, gateways of both builds serve side by side.
+        for number, gateway in enumerate(cluster.gateways):
+            restart_with_current_build(gateway)
+            wait_for(lambda: cluster.works(number), 60, "the gateway serves")
+            load.wait_more(100)
+            answers_as_recorded(cluster, "verify")
+        load.stop()
+        load.verify_copies()
+        check_upgraded(cluster)
+
+
+def a_current_gateway_works_with_previous_nodes():
+    with previous_cluster(3) as cluster:
+        restart_with_current_build(cluster.gateways[0])
+        cluster.wait_works()
+        answers_as_recorded(cluster, "verify")
+        answers_as_recorded(cluster, "write")
+        refusal = cluster.refusal("alter cluster set feature level %d" % NEW_LEVEL)
+        equal(refusal and refusal.pgcode, "55000", "with nodes of the old level")
+
+
+def record():
+    """Writes the expected answers and the archives with the previous release."""
+    with previous_cluster(0) as cluster:
+        for name in ("verify", "write"):
+            (HERE / (name + ".out")).write_text(psql(cluster, name + ".sql", "-a"),
+                                                encoding="utf-8")
+    # A node does not serve until its clock has passed the timestamps in its data.
+    # So the archives are written in the past, whatever this machine's clock says.
+    past = Path(program("skaidb")).with_name("past.so")
+    subprocess.run(["gcc", "-shared", "-fPIC", "-o", past, HERE / "past.c"], check=True)
+    os.environ["LD_PRELOAD"] = str(past)
+    for nodes, archive in ARCHIVES.items():
+        with tempfile.TemporaryDirectory(prefix="skaidb-upgrade.") as directory:
+            Path(directory, "node-port").write_text("%d\n" % ARCHIVE_PORT)
+            with previous_cluster(nodes, directory=directory) as cluster:
+                kill(cluster)
+            subprocess.run(["tar", "-C", directory, "--sparse", "--exclude=*.log",
+                            "--exclude=WiredTiger[PT]*log.*", "-I", "xz -9e", "-cf",
+                            archive, "."], check=True)
+
+
+def choose_claims():
+    if PREVIOUS:
+        claim(an_embedded_server_that_was_stopped_is_upgraded)
+        claim(an_embedded_server_that_was_killed_is_upgraded)
+        claim(three_nodes_that_were_stopped_are_upgraded)
+        claim(three_nodes_that_were_killed_are_upgraded)
+    else:
+        print("not run: upgrades from the previous release's programs, which need "
+              "the git history; archived data directories are upgraded instead")
+    if FULL or not PREVIOUS:
+        claim(the_archive_of_a_killed_embedded_server_is_upgraded)
+        claim(the_archive_of_three_killed_nodes_is_upgraded)
+    if FULL and PREVIOUS:
+        claim(a_rolling_upgrade_under_load_loses_nothing)
+        claim(a_current_gateway_works_with_previous_nodes)
+
+
+if sys.argv[1:] == ["--record"]:
+    record()
+else:
+    choose_claims()
+    main()

@@ -3,7 +3,7 @@
     @claim
     def a_wrong_password_is_refused(): ...
 
-    main()    # runs those whose name contains argv[1] (all without it)
+    main()    # runs those whose name contains one of the arguments (default: all)
 
 Each prints "ok NAME" or "FAIL NAME" and why; the last line sums up.
 """
@@ -63,11 +63,15 @@ def _run(step, name):
 def main(before=None, after=None):
     """before() and after() run around each claim; after() also when the claim
     does not hold."""
-    wanted = sys.argv[1] if len(sys.argv) > 1 else ""
+    wanted = sys.argv[1:] or [""]
     passed = failed = 0
+    for word in wanted:
+        if not any(word in fn.__name__ for fn in _claims):
+            print("FAIL no claim has %r in its name" % word)
+            failed += 1
     for fn in _claims:
         name = fn.__name__
-        if wanted not in name:
+        if not any(word in name for word in wanted):
             continue
         begin = time.monotonic()
         holds = _run(before, name)

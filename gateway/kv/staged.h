@@ -1,6 +1,6 @@
-/* A transaction that the gateway drives (doc/replication.md, "In stages"), for
- * write sets of any size, and for those that are known only once some of their
- * keys are locked:
+/* A transaction that the gateway drives (doc/internals/two-phase-commit.md),
+ * for write sets of any size, and for those that are known only once some of
+ * their keys are locked:
  *
  *     open --> prepare, as often as it takes --> commit
  *        \___________________________\__________________\--> given up

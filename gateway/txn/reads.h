@@ -1,5 +1,5 @@
 /* What a transaction has read, for the isolation levels above READ COMMITTED
- * (doc/replication.md, "Serializable"): COMMIT goes through only if all of it
+ * (doc/internals/serializable.md): COMMIT goes through only if all of it
  * is as it was.  Rows read by key are remembered one by one, also those that
  * were not there; scans by what was asked and a digest of what came; of
  * open tables also which columns and types they were known to have.

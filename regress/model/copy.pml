@@ -1,6 +1,6 @@
 /*
- * A copy that is made anew, between leaders of different ballots (doc/replication.md,
- * "Copies made anew").  It takes the state of whichever leader it reaches, and leader
+ * A copy that is made anew, between leaders of different ballots (doc/internals/resync.md).
+ * It takes the state of whichever leader it reaches, and leader
  * and copy tell each other what is committed without a majority being asked.  Still
  * no two members commit different entries at one index.  And a voter to whom no entries
  * can be sent any more can take the state instead: the leader may have nobody else.

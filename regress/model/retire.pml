@@ -1,6 +1,6 @@
 /*
  * A placement is retired and removed, while a group that stays may get a part of a
- * transaction that it decides (doc/replication.md, "Placements that are retired").
+ * transaction that it decides (doc/internals/rebalancing.md, "Retiring placements").
  * Once it is removed nobody can say how that ended: no such part is left then, and
  * none comes.
  *

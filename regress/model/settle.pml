@@ -1,5 +1,5 @@
 /*
- * A slot moves, is called back, and is settled in the slot map (doc/replication.md,
+ * A slot moves, is called back, and is settled in the slot map (doc/internals/rebalancing.md,
  * "Moves").  Nobody looks at its members after that, so they must be those that the
  * map names, and stay so.
  *

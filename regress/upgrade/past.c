@@ -1,5 +1,5 @@
-/* Preloaded into the programs that write the archives: sets the wall clock back by
- * five years and leaves all other clocks alone. */
+/* Preloaded into the programs that write the archives: sets the wall clock back
+ * by five years and leaves all other clocks alone. */
 #include <time.h>
 #include <unistd.h>
 

@@ -3,7 +3,7 @@
  * It asks the leaders of all groups what is committed, and each of them first
  * makes sure that it still leads, as for a read.  When all of that is applied
  * and flushed here, and no transaction is left half carried out, whatever was
- * acknowledged before the question is here (doc/replication.md).
+ * acknowledged before the question is here (doc/internals/witnesses.md).
  *
  * When a group went ahead of the others, as a copy does that is made anew, the
  * witness is in doubt, on disk, until the same is true once more. */

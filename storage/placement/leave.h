@@ -1,5 +1,5 @@
 /* A table that shares its groups with others goes to groups of its own, so that
- * it can be moved without them (doc/replication.md, "Tables that leave").
+ * it can be moved without them (doc/internals/rebalancing.md, "Group splits").
  *
  * Its rows stay where they are: the new groups have the same members.  In each
  * slot the old group takes no more writes of the table, lets those end that

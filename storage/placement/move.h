@@ -1,4 +1,4 @@
-/* Moving slots to other members (doc/replication.md, "Moves").
+/* Moving slots to other members (doc/internals/rebalancing.md, "Moves").
  *
  * The leader of the catalog's group asks the leaders of a placement's slots
  * until each group has the members that the slot map wants, and settles the map

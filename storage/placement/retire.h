@@ -1,5 +1,5 @@
-/* The end of placements whose last table is gone (doc/replication.md,
- * "Placements that are retired").
+/* The end of placements whose last table is gone (doc/internals/rebalancing.md,
+ * "Retiring placements").
  *
  *   in use ---> retired ---> gone from the catalog ---> gone from each disk
  *

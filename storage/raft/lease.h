@@ -1,5 +1,5 @@
 /* Leases: until when a leader may answer reads alone, and until when those who
- * granted that vote for nobody else (CONSENSUS 4, doc/replication.md).  The
+ * granted that vote for nobody else (doc/internals/leases.md).  The
  * figures come with heartbeats and stand in struct st_link; what is decided by
  * them is in raft.h.  Without a valid lease a majority confirms the leader. */
 #ifndef STORAGE_RAFT_LEASE_H

@@ -14,8 +14,7 @@
 #include "sql/virtual.h"
 
 /* Limits a client cannot raise. */
-/* A raw parse tree takes some fifty times its text for a moment. */
-#define SQL_TEXT_MAX        (4u << 20)
+#define SQL_TEXT_MAX        (64u << 20)
 #define SQL_PARAMS_MAX      65535u
 #define SQL_COLUMNS_OUT_MAX 1664u
 

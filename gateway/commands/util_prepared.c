@@ -41,7 +41,7 @@ gw_util_reparse(struct gw_portal *p, struct gw_statement *st)
 	size_t n;
 
 	TRY(gw_session_parse(p->session, st->arena,
-	    arena_str(st->arena, p->st->stmt->text), &stmts, &n));
+	    p->st->stmt->text, &stmts, &n));
 	ASSERT(n == 1 && stmts[0].kind == p->st->stmt->kind);
 	st->stmt = &stmts[0];
 	if (stmts[0].kind == SQL_STMT_PREPARE) {

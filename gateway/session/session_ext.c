@@ -62,8 +62,7 @@ parse_into(
 	struct sql_stmt *stmts;
 	size_t n;
 
-	TRY(gw_session_parse(
-	    s, st->arena, arena_str(st->arena, m->query), &stmts, &n));
+	TRY(gw_session_parse(s, st->arena, m->query, &stmts, &n));
 	if (n > 1)
 		return ERR(s->msg_arena, ERRCODE_SYNTAX_ERROR,
 		    "cannot insert multiple commands into a prepared "

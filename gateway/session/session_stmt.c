@@ -36,6 +36,7 @@ gw_session_parse(struct gw_session *s, struct arena *a, struct str text,
 		return sql_parse(a, text, stmts, n);
 	p.arena = arena_new(NULL, "long statement");
 	arena_limit(p.arena, gw_worker_session_memory(s->w));
+	arena_spill(p.arena, &s->w->conf->spill);
 	if (idle)
 		gw_cancel_busy(s->cancel, true);
 	fiber_compute(s->world, parse_run, &p);
@@ -312,6 +313,8 @@ plan_now(struct gw_session *s, struct gw_statement *st, struct arena *a)
 	if (!st->stmt || (is_current(s, st->plan) && !borrows_columns(st)))
 		return NULL;
 	p = plan_new(s);
+	if (st->stmt->text.len >= PARSE_HERE_MAX)
+		arena_spill(p->arena, &s->w->conf->spill);
 	gw_session_env(s, p->catalog, &ex, path, &env);
 	env.no_params = st->no_params;
 	e = sql_prepare(

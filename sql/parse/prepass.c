@@ -441,9 +441,8 @@ is_function(const struct sql_piece *p)
 	       sql_token_is_word(x.text, t, "procedure");
 }
 
-/* The next statement that is not empty; false at the end. */
-static bool
-next_piece(struct sql_lexer *x, struct sql_piece *p)
+bool
+sql_next_piece(struct sql_lexer *x, struct sql_piece *p)
 {
 	size_t depth = 0;
 	bool any = false;
@@ -468,6 +467,18 @@ next_piece(struct sql_lexer *x, struct sql_piece *p)
 		else if (depth && sql_token_is_char(x->text, t, ')'))
 			depth--;
 	}
+}
+
+struct err *
+sql_prepass_piece(struct arena *a, const struct sql_piece *p,
+    struct err *refusal, struct sql_stmt *out)
+{
+	bool ours = false;
+	struct err *e;
+
+	*out = (struct sql_stmt){0};
+	e = parse_piece(a, p, refusal, out, &ours);
+	return ours ? e : refusal;
 }
 
 /* Statements as they come, in a growing array. */
@@ -502,7 +513,7 @@ sql_prepass(struct arena *a, const struct sql_text *t, struct err *refusal,
 
 	*stmts = NULL;
 	*n = 0;
-	while (next_piece(&x, &p)) {
+	while (sql_next_piece(&x, &p)) {
 		bool ours = false;
 		struct err *e;
 

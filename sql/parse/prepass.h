@@ -26,6 +26,11 @@ struct sql_piece {
 	size_t end;
 	bool semicolon;
 };
+/* Finds the next statement that is not empty; false at the end. */
+bool sql_next_piece(struct sql_lexer *x, struct sql_piece *p);
+/* As sql_prepass, for one statement. */
+struct err *sql_prepass_piece(struct arena *a, const struct sql_piece *p,
+    struct err *refusal, struct sql_stmt *out);
 /* The grammar's "syntax error at or near", for a token of the piece. */
 struct err *sql_piece_error(
     struct arena *a, const struct sql_piece *p, struct sql_token t);

@@ -40,8 +40,8 @@ gw_util_reparse(struct gw_portal *p, struct gw_statement *st)
 	struct sql_stmt *stmts;
 	size_t n;
 
-	TRY(gw_session_parse(p->session, st->arena,
-	    p->st->stmt->text, &stmts, &n));
+	TRY(gw_session_parse(
+	    p->session, st->arena, p->st->stmt->text, &stmts, &n));
 	ASSERT(n == 1 && stmts[0].kind == p->st->stmt->kind);
 	st->stmt = &stmts[0];
 	if (stmts[0].kind == SQL_STMT_PREPARE) {

@@ -225,6 +225,7 @@ gw_session_env(struct gw_session *s, const struct cl_catalog *c,
 	env->batch_bytes = batch_bytes(s->w->conf);
 	env->work_mem = gw_settings_derived(s->settings)->work_mem;
 	env->spill = &s->w->conf->spill;
+	env->no_pushdown = !gw_settings_derived(s->settings)->pushdown;
 	env->notice = gw_session_notice;
 	env->notice_arg = s;
 }

@@ -161,6 +161,7 @@ derive(struct gw_settings *s)
 		d->path_version++;
 	}
 	d->consistency = now(s, "skaidb.consistency");
+	d->pushdown = on(s, "skaidb.pushdown");
 	d->trace = on(s, "skaidb.trace");
 	d->validate_writes = now(s, "skaidb.validate_writes");
 	d->transaction_bytes = bytes(s, "transaction_size_limit");

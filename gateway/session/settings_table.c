@@ -438,6 +438,8 @@ const struct setting gw_setting_table[] = {
     FIXED(TEXT, "session_replication_role", "origin"),
     ENUM("skaidb.consistency", "quorum", 0, "one,quorum,all",
 	"Sets how many copies a read takes into account."),
+    BOOL("skaidb.pushdown", "on",
+	"Lets storage nodes evaluate filters, aggregates, top-k and joins."),
     BOOL("skaidb.statement_atomicity", "on",
 	"Applies a statement that changes several rows as a whole, or not at "
 	"all."),

@@ -16,10 +16,11 @@ struct parsing {
 
 /* Parses `sql`, which stands for the text from byte `base` on. */
 static struct err *
-parse_part(const struct parsing *p, const char *sql, size_t base,
-    struct sql_stmt *out)
+parse_part(
+    const struct parsing *p, const char *sql, size_t base, struct sql_stmt *out)
 {
-	struct sql_pg_input in = {.text = p->piece.text, .sql = sql, .base = base};
+	struct sql_pg_input in = {
+	    .text = p->piece.text, .sql = sql, .base = base};
 	struct sql_lexer x = {str_c(sql), 0};
 	struct sql_stmt *stmts;
 	size_t n;
@@ -36,7 +37,8 @@ parse_part(const struct parsing *p, const char *sql, size_t base,
 	TRY(sql_pg_parse(p->arena, &in, &stmts, &n));
 	if (n != 1)
 		return sql_piece_error(p->arena, &p->piece,
-		    (struct sql_token){SQL_TOK_END, p->piece.end, p->piece.end});
+		    (struct sql_token){
+			SQL_TOK_END, p->piece.end, p->piece.end});
 	*out = stmts[0];
 	return arena_check(p->arena);
 }

@@ -70,8 +70,9 @@ a_syntax_error_has_its_position_in_the_whole_text(void)
 static void
 rows_of_another_clause_stay_there(void)
 {
-	struct parsed p = parse("insert into t (values (0)) returning values (1)",
-	    ", (1234567)", "");
+	struct parsed p =
+	    parse("insert into t (values (0)) returning values (1)",
+		", (1234567)", "");
 
 	CHECK(p.e || p.stmts[0].u.insert->returning.n == ROWS + 1);
 	arena_free(p.arena);

@@ -371,7 +371,11 @@ arena_free(struct arena *a)
 void
 arena_reset(struct arena *a)
 {
-	empty(a);
+	ASSERT(a->magic == ARENA_MAGIC);
+	/* Arenas that are reset for each row rarely outgrow their first block.
+	 */
+	if (a->child || a->cleanups || a->blocks)
+		empty(a);
 	start(a);
 }
 

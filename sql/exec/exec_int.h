@@ -167,6 +167,8 @@ struct sql_reach {
 	uint32_t n_pinned;        /* leading key columns of one value each */
 	struct expr **index_cond; /* for EXPLAIN */
 	uint32_t n_index_cond;
+	const struct cl_index_range *candidates; /* as in sql_scan_req */
+	uint32_t n_candidates;
 	const struct sql_probe *probe; /* tried before the ranges; or NULL */
 };
 /* For qsort, of struct str. */

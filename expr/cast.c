@@ -122,7 +122,8 @@ find_container(
 		return true;
 	}
 	if (!ex_type_elem(from) || !ex_type_elem(to) ||
-	    !ex_find_cast(ex_type_elem(from), ex_type_elem(to), c, &each))
+	    !ex_find_cast(ex_type_elem(from), ex_type_elem(to), c, &each) ||
+	    (each && each->n_args == 2))
 		return false;
 	*func = ex_func(each && each->volatility != EX_IMMUTABLE
 			    ? EX_FN_CAST_ARRAY_STABLE
@@ -213,12 +214,16 @@ coerce_unknown(const struct coercion *k, struct expr *e, struct expr **out)
 static struct expr *
 wrap(const struct coercion *k, struct expr *e, const struct ex_func *f)
 {
-	struct expr **args = NEW_N(k->arena, struct expr *, 1);
+	struct expr **args = NEW_N(k->arena, struct expr *, 2);
 	struct expr *r;
 
 	args[0] = e;
 	if (f) {
-		r = ex_call(k->arena, f, args, 1);
+		/* A second argument takes the type modifier. */
+		if (f->n_args == 2)
+			args[1] =
+			    ex_const(k->arena, val_int(EX_INT4, k->typmod));
+		r = ex_call(k->arena, f, args, args[1] ? 2 : 1);
 		r->type = k->type;
 	} else {
 		r = ex_op(k->arena, EX_TYPMOD, k->type, args, 1);

@@ -4,7 +4,6 @@
  *   row  varint microseconds, zigzag varint seconds east
  *   key  int128: the time in UTC (not wrapped), then OFFSET_END - seconds east
  */
-#include "expr/cast_int.h"
 #include "expr/datetime/datetime_int.h"
 #include "expr/datetime/datetime_text.h"
 #include "expr/scalar/ordering.h"
@@ -291,7 +290,6 @@ BODY(at_zone)
 
 static const struct ex_func funcs[] = {
     ORDER_FUNCS("timetz_", TZ, 1352, 1353, 1354, 1355, 1357, 1356),
-    IN_TO_STABLE(TZ, "timetz"),
     FN(1749, "timetz_pl_interval", plus_interval, TZ, TZ, IV),
     FN(2547, "interval_pl_timetz", plus_interval, TZ, IV, TZ),
     FN(1750, "timetz_mi_interval", minus_interval, TZ, TZ, IV),

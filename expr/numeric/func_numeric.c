@@ -97,6 +97,14 @@ BODY(numeric_sign)
 	return NULL;
 }
 
+BODY(numeric_inc)
+{
+	UNUSED(n);
+	out->null = false;
+	return num_add(
+	    ctx->arena, args[0].u.s, num_of_i64(ctx->arena, 1), &out->u.s);
+}
+
 BODY(numeric_scale)
 {
 	int s = num_scale(args[0].u.s);
@@ -277,6 +285,7 @@ static const struct ex_func funcs[] = {
     FN(5049, "lcm", numeric_lcm, NUM, NUM, NUM),
     FN(1707, "round", numeric_round_to, NUM, NUM, EX_INT4),
     FN(1709, "trunc", numeric_trunc_to, NUM, NUM, EX_INT4),
+    FN(1764, "numeric_inc", numeric_inc, NUM, NUM),
     FN(3281, "scale", numeric_scale, EX_INT4, NUM),
     FN(5042, "min_scale", numeric_min_scale, EX_INT4, NUM),
     FN(1376, "factorial", numeric_factorial, NUM, EX_INT8),

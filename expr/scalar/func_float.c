@@ -401,6 +401,57 @@ BODY(float_cosd)
 	return NULL;
 }
 
+/* Adding zero turns -0 into 0. */
+#define RATIO(fname, above, below)                                             \
+	BODY(fname)                                                            \
+	{                                                                      \
+		UNUSED(n);                                                     \
+		if (isinf(args[0].u.d))                                        \
+			return bad_input(ctx);                                 \
+		ex_set_double(                                                 \
+		    out, above(args[0].u.d) / below(args[0].u.d) + 0.0);       \
+		return NULL;                                                   \
+	}
+RATIO(float_tand, sin_degrees, cos_degrees)
+RATIO(float_cotd, cos_degrees, sin_degrees)
+
+/* The angle whose sine (or cosine) is x, from 0 to 1.  Scaled so that 30 and 60
+ * degrees are exact. */
+static double
+arc_quadrant(double x, bool sine)
+{
+	double angle =
+	    x <= 0.5 ? asin(x) / asin(0.5) * 30 : acos(x) / acos(0.5) * 60;
+
+	return sine == (x <= 0.5) ? angle : 90 - angle;
+}
+
+#define ARC(fname, sine, when_negative)                                        \
+	BODY(fname)                                                            \
+	{                                                                      \
+		double x = args[0].u.d;                                        \
+                                                                               \
+		UNUSED(n);                                                     \
+		if (fabs(x) > 1)                                               \
+			return bad_input(ctx);                                 \
+		ex_set_double(                                                 \
+		    out, x < 0 ? (when_negative) : arc_quadrant(x, sine));     \
+		return NULL;                                                   \
+	}
+ARC(float_asind, true, -arc_quadrant(-x, true))
+ARC(float_acosd, false, 90 + arc_quadrant(-x, true))
+
+/* atand(x), atan2d(y, x) */
+BODY(float_atand)
+{
+	double angle =
+	    n > 1 ? atan2(args[0].u.d, args[1].u.d) : atan(args[0].u.d);
+
+	UNUSED(ctx);
+	ex_set_double(out, angle / M_PI_4 * 45);
+	return NULL;
+}
+
 BODY(float_width_bucket)
 {
 	double x = args[0].u.d, lo = args[1].u.d, hi = args[2].u.d;
@@ -476,6 +527,16 @@ static const struct ex_func funcs[] = {
     FN(2320, "ceiling", float_ceil, F8, F8),
     FN(1605, "cos", float_cos, F8, F8),
     FN(2736, "cosd", float_cosd, F8, F8),
+    FN(2737, "tand", float_tand, F8, F8),
+    FN(2738, "cotd", float_cotd, F8, F8),
+    FN(2731, "asind", float_asind, F8, F8),
+    FN(2732, "acosd", float_acosd, F8, F8),
+    FN(2733, "atand", float_atand, F8, F8),
+    FN(2734, "atan2d", float_atand, F8, F8, F8),
+    FN(228, "dround", float_round, F8, F8),
+    FN(229, "dtrunc", float_trunc, F8, F8),
+    FN(234, "dlog1", float_ln, F8, F8),
+    FN(1339, "dlog10", float_log10, F8, F8),
     FN(2463, "cosh", float_cosh, F8, F8),
     FN(1607, "cot", float_cot, F8, F8),
     FN(1608, "degrees", float_degrees, F8, F8),

@@ -41,8 +41,9 @@ bind_number(struct sql_bind *b, const struct sql_expr *e, struct expr **out)
 
 		v = val_int(small ? EX_INT4 : EX_INT8, e->u.integer);
 	} else {
-		struct err *r = ex_in(
-		    b->arena, b->env->ex, EX_NUMERIC, -1, str_c(e->u.text), &v);
+		struct err *r = ex_in(b->arena, b->env->ex,
+		    e->kind == SQL_E_BITS ? EX_BIT : EX_NUMERIC, -1,
+		    str_c(e->u.text), &v);
 
 		if (r)
 			return err_at(r, e->position);
@@ -65,13 +66,12 @@ bind_leaf(struct sql_ectx *c, const struct sql_expr *e, struct expr **out)
 		return NULL;
 	case SQL_E_INT:
 	case SQL_E_NUMERIC:
+	case SQL_E_BITS:
 		return bind_number(b, e, out);
 	case SQL_E_STRING:
 		*out = constant(
 		    b, val_str(EX_UNKNOWN, str_c(e->u.text)), e->position);
 		return NULL;
-	case SQL_E_BITS:
-		return sql_unsupported_at(b->arena, e->position, "bit strings");
 	case SQL_E_PARAM:
 		return sql_param_ref(b, e, out);
 	case SQL_E_COLUMN:

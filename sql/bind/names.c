@@ -4,16 +4,15 @@
 #include <ctype.h>
 
 /* Types of PostgreSQL that are not there yet. */
-static const char *const other_types[] = {"aclitem", "bit", "box", "cid",
-    "cidr", "circle", "cstring", "datemultirange", "daterange", "inet",
-    "int2vector", "int4multirange", "int4range", "int8multirange", "int8range",
-    "jsonpath", "line", "lseg", "macaddr", "macaddr8", "money", "nummultirange",
-    "numrange", "oidvector", "path", "pg_lsn", "pg_snapshot", "point",
+static const char *const other_types[] = {"aclitem", "box", "cid", "circle",
+    "cstring", "datemultirange", "daterange", "int2vector", "int4multirange",
+    "int4range", "int8multirange", "int8range", "jsonpath", "line", "lseg",
+    "nummultirange", "numrange", "oidvector", "path", "pg_lsn", "pg_snapshot",
     "polygon", "refcursor", "regcollation", "regconfig", "regdictionary",
     "regnamespace", "regoper", "regoperator", "regproc", "regprocedure",
-    "regrole", "regtype", "tid", "timetz", "tsmultirange", "tsquery", "tsrange",
-    "tstzmultirange", "tstzrange", "tsvector", "txid_snapshot", "varbit", "xid",
-    "xid8", "xml"};
+    "regrole", "regtype", "tid", "tsmultirange", "tsquery", "tsrange",
+    "tstzmultirange", "tstzrange", "tsvector", "txid_snapshot", "xid", "xid8",
+    "xml"};
 
 /* A name that finds no type here. */
 static struct err *
@@ -46,8 +45,11 @@ sql_type_resolve(struct arena *a, const struct sql_typename *t, uint32_t *type,
 		    a, n->position, "types by reference to a column (%TYPE)");
 	if (t->setof)
 		return sql_unsupported_at(a, n->position, "sets as types");
+	/* The grammar turns the keyword CHAR into bpchar. */
 	if (system)
-		ty = ex_type_by_name(str_c(n->name));
+		ty = strcmp(n->name, "char") == 0
+			 ? ex_type(EX_CHAR)
+			 : ex_type_by_name(str_c(n->name));
 	if (!ty)
 		return err_at(no_type(a, t, system), n->position);
 	*type = t->dims ? ex_type_array(ty->oid) : ty->oid;

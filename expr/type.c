@@ -147,12 +147,20 @@ has_tag(uint32_t oid, enum cl_tag tag)
 	return t && t->tag == tag;
 }
 
+static uint32_t
+builtin_elem(uint32_t oid)
+{
+	const struct ex_type *t = ex_type(oid);
+
+	return t ? t->elem : 0;
+}
+
 uint32_t
 ex_type_elem(uint32_t oid)
 {
 	if (ex_type_kind(oid) != EX_KIND_BUILTIN)
 		return oid & EX_USER_ARRAY ? oid & ~EX_USER_ARRAY : 0;
-	return has_tag(oid, CL_TAG_ARRAY) ? ex_type(oid)->elem : 0;
+	return has_tag(oid, CL_TAG_ARRAY) ? builtin_elem(oid) : 0;
 }
 
 uint32_t
@@ -185,7 +193,7 @@ ex_range_subtype(struct arena *a, uint32_t oid)
 	if (!has_tag(oid, CL_TAG_RANGE))
 		return 0;
 	if (ex_type_kind(oid) == EX_KIND_BUILTIN)
-		return ex_type(oid)->elem;
+		return builtin_elem(oid);
 	return a && ex_user_type(a, oid, &t) ? t.base : 0;
 }
 
@@ -208,7 +216,7 @@ ex_multirange_range(uint32_t oid)
 	if (!has_tag(oid, CL_TAG_MULTIRANGE))
 		return 0;
 	if (ex_type_kind(oid) == EX_KIND_BUILTIN)
-		return ex_type(oid)->elem;
+		return builtin_elem(oid);
 	return EX_USER_TYPE(EX_KIND_RANGE, ex_user_type_id(oid));
 }
 

@@ -16,6 +16,8 @@ bind_plan(struct sql_bind *b, const struct sql_stmt *s, struct sql_plan *p)
 		return sql_bind_update(b, s->u.update, &p->change);
 	case SQL_STMT_DELETE:
 		return sql_bind_delete(b, s->u.del, &p->change);
+	case SQL_STMT_MERGE:
+		return sql_unsupported_at(b->arena, 0, "MERGE statements");
 	default:
 		UNREACHABLE();
 	}
@@ -24,7 +26,7 @@ bind_plan(struct sql_bind *b, const struct sql_stmt *s, struct sql_plan *p)
 static bool
 is_query(const struct sql_stmt *s)
 {
-	return s->kind <= SQL_STMT_DELETE;
+	return s->kind <= SQL_STMT_MERGE;
 }
 
 static struct err *

@@ -62,6 +62,7 @@ is_enough(const struct gw_session *s, const struct sql_stmt *stmt)
 	case SQL_STMT_INSERT:
 	case SQL_STMT_UPDATE:
 	case SQL_STMT_DELETE:
+	case SQL_STMT_MERGE:
 	case SQL_STMT_EXECUTE:
 	case SQL_STMT_EXPLAIN:
 	case SQL_STMT_COPY:

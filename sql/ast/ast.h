@@ -15,6 +15,7 @@ enum sql_stmt_kind {
 	SQL_STMT_INSERT,
 	SQL_STMT_UPDATE,
 	SQL_STMT_DELETE,
+	SQL_STMT_MERGE,
 	SQL_STMT_EXPLAIN,
 	/* utilities */
 	SQL_STMT_CREATE_TABLE,
@@ -284,6 +285,7 @@ struct sql_stmt {
 		struct sql_insert *insert;
 		struct sql_update *update;
 		struct sql_delete *del;
+		struct sql_merge *merge;
 		struct sql_explain explain;
 		struct sql_create_table *create_table;
 		struct sql_create_index *create_index;

@@ -177,6 +177,7 @@ struct sql_select {
 struct sql_column_name {
 	const char *name;
 	int position;
+	struct sql_expr *part; /* of INSERT, as in sql_assign; or NULL */
 };
 
 /* column = expr of SET; DEFAULT is SQL_E_DEFAULT.  (a, b) = (x, y) arrives as
@@ -185,6 +186,14 @@ struct sql_assign {
 	const char *column;
 	int position;
 	struct sql_expr *expr;
+	/* For a[1].f = expr: a chain of SQL_E_INDEX, SQL_E_SLICE and
+	 * SQL_E_FIELD whose innermost args[0] is NULL and stands for the
+	 * column. Or NULL. */
+	struct sql_expr *part;
+	/* Not 0 for the columns of (a, b) = source, where the source is no
+	 * plain list: their number. Only the first of them has `expr`, the
+	 * source. */
+	uint32_t row_size;
 };
 
 struct sql_assigns {
@@ -262,6 +271,33 @@ struct sql_delete {
 	struct sql_expr *where;
 	const char *current_of;
 	struct sql_targets returning;
+};
+
+enum sql_action_kind {
+	SQL_ACTION_NOTHING,
+	SQL_ACTION_INSERT,
+	SQL_ACTION_UPDATE,
+	SQL_ACTION_DELETE
+};
+
+/* WHEN [NOT] MATCHED [AND condition] THEN action. */
+struct sql_when {
+	bool matched;
+	struct sql_expr *condition; /* or NULL */
+	enum sql_action_kind action;
+	struct sql_assigns set;
+	struct sql_insert *insert; /* only its columns and OVERRIDING */
+	struct sql_exprs values;   /* none: DEFAULT VALUES */
+};
+
+struct sql_merge {
+	struct sql_with *with;
+	struct sql_name table;
+	const char *alias;
+	struct sql_from *source;
+	struct sql_expr *on;
+	struct sql_when *whens;
+	uint32_t n_whens;
 };
 
 #endif

@@ -5,6 +5,7 @@ static const char *const tags[] = {
     [SQL_STMT_INSERT] = "INSERT 0",
     [SQL_STMT_UPDATE] = "UPDATE",
     [SQL_STMT_DELETE] = "DELETE",
+    [SQL_STMT_MERGE] = "MERGE",
     [SQL_STMT_EXPLAIN] = "EXPLAIN",
     [SQL_STMT_CREATE_VIEW] = "CREATE VIEW",
     [SQL_STMT_CREATE_INDEX] = "CREATE INDEX",

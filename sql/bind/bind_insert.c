@@ -25,6 +25,9 @@ insert_columns(struct sql_bind *b, const struct cl_table *t,
 		struct named x = {
 		    c->name, c->position, cl_table_column(t, str_c(c->name))};
 
+		if (c->part)
+			return sql_unsupported_at(b->arena, c->position,
+			    "assignments to parts of a column");
 		if (!x.col && !t->open)
 			return err_at(
 			    ERR(b->arena, ERRCODE_UNDEFINED_COLUMN,

@@ -264,6 +264,9 @@ sql_bind_set(
 		    cl_table_column(t, str_c(a->column));
 		struct sql_set_col *s = &ch->set[ch->n_set];
 
+		if (a->part || a->row_size)
+			return sql_unsupported_at(c->b->arena, a->position,
+			    "assignments of this form");
 		if (!col) {
 			if (!t->open)
 				return no_such_column(

@@ -3,7 +3,8 @@
  *
  *   pgparse_conv.inc   the conversion's context, names, lists, types, options
  *   pgparse_expr.inc   expressions
- *   pgparse_query.inc  SELECT, INSERT, UPDATE, DELETE
+ *   pgparse_query.inc  SELECT
+ *   pgparse_change.inc INSERT, UPDATE, DELETE, MERGE
  *   pgparse_ddl.inc    CREATE, ALTER, DROP
  *   pgparse_stmt.inc   everything else, and which statement goes where
  *
@@ -68,6 +69,8 @@ extern void pg_query_free_error(PgQueryError *error);
 #include "sql/parse/pgparse_ddl.inc"
 #include "sql/parse/pgparse_expr.inc"
 #include "sql/parse/pgparse_query.inc"
+/* After the queries, which it uses. */
+#include "sql/parse/pgparse_change.inc"
 #include "sql/parse/pgparse_stmt.inc"
 
 /* The library reports text and position only; what PostgreSQL's own report

@@ -228,7 +228,6 @@ static const struct {
 	NodeTag tag;
 	const char *feature;
 } unsupported[] = {
-    {T_MergeStmt, "MERGE"},
     {T_CreateFunctionStmt, "CREATE FUNCTION"},
     {T_AlterFunctionStmt, "ALTER FUNCTION"},
     {T_CreateTrigStmt, "CREATE TRIGGER"},
@@ -340,6 +339,10 @@ convert_query(struct conv *c, const Node *n, struct sql_stmt *s)
 	case T_DeleteStmt:
 		s->kind = SQL_STMT_DELETE;
 		s->u.del = delete (c, (const DeleteStmt *)n);
+		return true;
+	case T_MergeStmt:
+		s->kind = SQL_STMT_MERGE;
+		s->u.merge = merge(c, (const MergeStmt *)n);
 		return true;
 	case T_ExplainStmt:
 		s->kind = SQL_STMT_EXPLAIN;

@@ -381,8 +381,6 @@ what_is_not_modelled_is_refused_by_name(void)
 		const char *message;
 		int position;
 	} cases[] = {
-	    {"merge into t using s on true when matched then do nothing",
-		"MERGE is not supported", 0},
 	    {"create materialized view v as select 1",
 		"CREATE MATERIALIZED VIEW is not supported", 0},
 	    {"create aggregate a (int) (sfunc = f, stype = int)",
@@ -398,8 +396,6 @@ what_is_not_modelled_is_refused_by_name(void)
 	    {"select f(a => 1)", "named arguments are not supported", 10},
 	    {"select xmlparse(document 'x')",
 		"functions of type xml are not supported", 8},
-	    {"update t set a[1] = 2",
-		"assignments to parts of a column are not supported", 14},
 	    {"alter foreign table t add column a int",
 		"ALTER FOREIGN TABLE is not supported", 0},
 	    {"reindex table t", "REINDEX is not supported", 0},

@@ -88,6 +88,15 @@ ex_func_arg(const struct ex_func *f, uint32_t i)
 	return f->args[f->n_args - 1];
 }
 
+bool
+ex_func_admits(const struct ex_func *f, const uint32_t *types, uint32_t n)
+{
+	for (uint32_t i = 0; i < n && i < EX_ARGS_MAX; i++)
+		if (types[i] == EX_UNKNOWN && f->typed_args >> i & 1)
+			return false;
+	return true;
+}
+
 static bool
 takes(const struct ex_func *f, uint32_t n)
 {
@@ -98,7 +107,8 @@ takes(const struct ex_func *f, uint32_t n)
 
 /* The functions of this name that take n arguments. */
 static void
-candidates(struct str name, uint32_t n, struct ex_candidates *c)
+candidates(
+    struct str name, const uint32_t *given, uint32_t n, struct ex_candidates *c)
 {
 	uint32_t i = by_name[hash_name(name)];
 
@@ -108,7 +118,7 @@ candidates(struct str name, uint32_t n, struct ex_candidates *c)
 
 		/* A call by name could not say what EX_ANY stands for. */
 		if (!str_eq(str_c(f->name), name) || !takes(f, n) ||
-		    f->ret == EX_ANY)
+		    f->ret == EX_ANY || !ex_func_admits(f, given, n))
 			continue;
 		types = ex_candidate_add(c, f);
 		for (uint32_t k = 0; k < n; k++)
@@ -165,7 +175,7 @@ ex_find_func(struct arena *a, struct str name, const uint32_t *types,
 		    "cannot pass more than %d arguments to a function",
 		    EX_CALL_ARGS_MAX);
 	ex_candidates_init(&c, a, n);
-	candidates(name, n, &c);
+	candidates(name, types, n, &c);
 	switch (ex_resolve(&c, types)) {
 	case EX_RESOLVED:
 		*out = c.best;

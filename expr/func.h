@@ -45,6 +45,9 @@ struct ex_func {
 	    uint32_t n, struct val *out);
 	uint8_t n_opt;   /* trailing arguments that a call may leave out */
 	bool wants_call; /* the body reads ctx->call or uses ex_site_state */
+	/* Bit i: an unknown literal as argument i never selects this function,
+	 * because another of the same name is meant. */
+	uint8_t typed_args;
 	const struct ex_set *set; /* instead of fn */
 	/* Output columns. With one, `ret` is its type and only the name counts;
 	 * with several, `ret` is EX_RECORD. */
@@ -61,6 +64,9 @@ const struct ex_func *ex_func_at(size_t n);
 /* Declared type of argument i of a call, variadic ones included: what the
  * binder coerces the argument to (EX_ANY: leave it). */
 uint32_t ex_func_arg(const struct ex_func *f, uint32_t i);
+
+/* Whether a call with these argument types may resolve to f (`typed_args`). */
+bool ex_func_admits(const struct ex_func *f, const uint32_t *types, uint32_t n);
 
 /* A name as quote_ident() writes it. */
 void ex_put_ident(struct buf *b, struct str s);

@@ -109,7 +109,8 @@ best_op(struct arena *a, struct str op, uint32_t left, uint32_t right,
 		const struct ex_op *o = &ops[i - 1];
 		uint32_t *t;
 
-		if (!o->left != !left || !str_eq(str_c(o->name), op))
+		if (!o->left != !left || !str_eq(str_c(o->name), op) ||
+		    !ex_func_admits(ex_func(o->func), types, left ? 2 : 1))
 			continue;
 		t = ex_candidate_add(&c, ex_func(o->func));
 		t[0] = left ? o->left : o->right;

@@ -1,4 +1,5 @@
 /* Reading json and jsonb.  Both are text in memory, jsonb in canonical form. */
+#include "expr/array/array.h"
 #include "expr/func_int.h"
 #include "expr/json/json_int.h"
 #include "expr/numeric/numeric.h"
@@ -16,25 +17,6 @@ invalid(const struct ex_ctx *ctx, const char *what)
 }
 
 /* ---- finding a part ---- */
-
-/* Value of a key of an object, the last of equal ones; NULL p if none. */
-static struct err *
-member(const struct ex_ctx *ctx, struct str v, struct str name, struct str *out)
-{
-	struct json_iter it = json_iter(v);
-	struct str key, val, text;
-
-	*out = STR_NONE;
-	if (!it.object)
-		return NULL;
-	while (json_next(&it, &key, &val)) {
-		if (!json_unquote(ctx->arena, key, &text))
-			return malformed(ctx);
-		if (str_eq(text, name))
-			*out = val;
-	}
-	return it.bad ? malformed(ctx) : NULL;
-}
 
 /* Element i of an array, from the end when negative; NULL p if none. */
 static struct err *
@@ -61,31 +43,13 @@ element(const struct ex_ctx *ctx, struct str v, int64_t i, struct str *out)
 	return it.bad ? malformed(ctx) : NULL;
 }
 
-/* A part as json (raw), or as text: strings without quotes, null as NULL. */
-static struct err *
-give_part(const struct ex_ctx *ctx, struct str part, struct val *out)
-{
-	if (!part.p)
-		return NULL;
-	out->null = false;
-	out->u.s = part;
-	if (out->type != EX_TEXT)
-		return NULL;
-	if (json_kind(part) == JSON_NULL)
-		out->null = true;
-	else if (json_kind(part) == JSON_STRING &&
-		 !json_unquote(ctx->arena, part, &out->u.s))
-		return malformed(ctx);
-	return NULL;
-}
-
 BODY(json_field)
 {
 	struct str part;
 
 	UNUSED(n);
-	TRY(member(ctx, args[0].u.s, args[1].u.s, &part));
-	return give_part(ctx, part, out);
+	TRY(ex_json_member(ctx->arena, args[0].u.s, args[1].u.s, &part));
+	return ex_json_part(ctx->arena, part, out);
 }
 
 /* PostgreSQL keeps a jsonb scalar as an array of one, and here it shows. */
@@ -105,48 +69,87 @@ BODY(json_element)
 	UNUSED(n);
 	if (!is_scalar_element(&args[0], args[1].u.i))
 		TRY(element(ctx, args[0].u.s, args[1].u.i, &part));
-	return give_part(ctx, part, out);
+	return ex_json_part(ctx->arena, part, out);
 }
 
 /* ---- paths ---- */
 
+/* With `lenient` an index is read as PostgreSQL does. Without, as the functions
+ * on text paths always have, since indexes may hold their results. */
 static struct err *
-follow(const struct ex_ctx *ctx, struct str v, struct str step, struct str *out)
+follow(const struct ex_ctx *ctx, struct str v, const struct json_path *path,
+    bool lenient, struct val *out)
 {
-	int64_t i;
+	struct ex_work work = {0};
 
-	*out = STR_NONE;
-	if (json_kind(v) == JSON_OBJECT)
-		return member(ctx, v, step, out);
-	if (json_path_index(step, &i))
-		return element(ctx, v, i, out);
-	return NULL;
+	for (uint32_t i = 0; i < path->n && v.p; i++) {
+		struct str step = path->step[i];
+		int64_t at;
+
+		if (i > JSON_LONG_LOOP)
+			TRY(ex_work_check(ctx, &work, "JSON path"));
+		if (step.p && json_kind(v) == JSON_OBJECT)
+			TRY(ex_json_member(ctx->arena, v, step, &v));
+		else if (lenient ? ex_json_subscript(step, &at)
+				 : json_path_index(step, &at))
+			TRY(element(ctx, v, at, &v));
+		else
+			return NULL;
+	}
+	return ex_json_part(ctx->arena, v, out);
 }
 
 BODY(json_path)
 {
-	struct str v = args[0].u.s;
 	struct json_path path;
 
 	UNUSED(n);
-	TRY(json_path_parse(ctx->arena, args[1].u.s, &path));
-	for (uint32_t i = 0; i < path.n && v.p; i++)
-		TRY(follow(ctx, v, path.step[i], &v));
-	return give_part(ctx, v, out);
+	TRY(ex_json_path_of(ctx->arena, args[1], false, &path));
+	return follow(ctx, args[0].u.s, &path, args[1].type != EX_TEXT, out);
+}
+
+BODY(json_steps)
+{
+	struct json_path path = ex_json_steps(ctx->arena, args + 1, n - 1);
+
+	return follow(ctx, args[0].u.s, &path, true, out);
+}
+
+void
+ex_json_renew_path(struct arena *a, struct expr *call)
+{
+	uint32_t id = call->u.func->id;
+	struct json_path path;
+	struct val *steps, array;
+	int64_t at;
+
+	if (id < 1000001 || id > 1000004 || call->args[1]->node != EX_CONST ||
+	    call->args[1]->u.con.null ||
+	    json_path_parse(a, call->args[1]->u.con.u.s, &path))
+		return;
+	steps = NEW_N(a, struct val, path.n);
+	for (uint32_t i = 0; i < path.n; i++) {
+		if (ex_json_subscript(path.step[i], &at) !=
+		    json_path_index(path.step[i], &at))
+			return;
+		steps[i] = val_str(EX_TEXT, path.step[i]);
+	}
+	if (ex_array_make(a, EX_TEXT, steps, path.n, &array))
+		return;
+	call->u.func = ex_func(id - 1000001 + 1420201);
+	call->args[1] = ex_const(a, array);
 }
 
 /* ---- facts ---- */
 
 BODY(json_typeof)
 {
-	static const char *const names[] = {
-	    NULL, "object", "array", "string", "number", "boolean", "null"};
 	enum json_kind k = json_kind(args[0].u.s);
 
 	UNUSED(n);
 	if (k == JSON_BAD)
 		return malformed(ctx);
-	ex_set_str(out, str_c(names[k]));
+	ex_set_str(out, str_c(ex_json_kind_name(k)));
 	return NULL;
 }
 
@@ -204,6 +207,38 @@ BODY(jsonb_exists)
 	return NULL;
 }
 
+/* Looks for a name whose presence is `decisive`; the result is that or not. */
+static struct err *
+exists_among(const struct ex_ctx *ctx, const struct val *args, bool decisive,
+    struct val *out)
+{
+	struct ex_array names = ex_array_open(args[1]);
+	struct ex_work work = {0};
+	bool found = !decisive;
+	struct val name;
+
+	while (found != decisive && ex_array_next(&names, &name)) {
+		if (!name.null)
+			TRY(has(ctx, args[0].u.s, name.u.s, &found));
+		if (names.n > JSON_LONG_LOOP)
+			TRY(ex_work_check(ctx, &work, "search of keys"));
+	}
+	ex_set_bool(out, found);
+	return NULL;
+}
+
+BODY(jsonb_exists_any)
+{
+	UNUSED(n);
+	return exists_among(ctx, args, true, out);
+}
+
+BODY(jsonb_exists_all)
+{
+	UNUSED(n);
+	return exists_among(ctx, args, false, out);
+}
+
 /* ---- containment ---- */
 
 #define CONTAINS_DEPTH_MAX 64 /* recursion on a node's fiber */
@@ -216,14 +251,6 @@ same_scalar(struct str x, struct str y)
 	return json_kind(x) == json_kind(y) && ex_cmp(a, b) == 0;
 }
 
-static bool
-is_container(struct str v)
-{
-	enum json_kind k = json_kind(v);
-
-	return k == JSON_OBJECT || k == JSON_ARRAY;
-}
-
 static struct err *contains(
     const struct ex_ctx *ctx, struct str x, struct str y, int depth, bool *out);
 
@@ -232,13 +259,16 @@ object_contains(
     const struct ex_ctx *ctx, struct str x, struct str y, int depth, bool *out)
 {
 	struct json_iter it = json_iter(y);
+	struct ex_work work = {0};
 	struct str key, val, name, mine;
 
 	*out = true;
-	while (*out && json_next(&it, &key, &val)) {
+	for (size_t i = 0; *out && json_next(&it, &key, &val); i++) {
+		if (i > JSON_LONG_LOOP)
+			TRY(ex_work_check(ctx, &work, "containment"));
 		if (!json_unquote(ctx->arena, key, &name))
 			return malformed(ctx);
-		TRY(member(ctx, x, name, &mine));
+		TRY(ex_json_member(ctx->arena, x, name, &mine));
 		*out = false;
 		if (mine.p)
 			TRY(contains(ctx, mine, val, depth, out));
@@ -256,7 +286,7 @@ element_contains(
 
 	*out = false;
 	while (!*out && json_next(&it, &key, &mine)) {
-		if (is_container(v) != is_container(mine))
+		if (ex_json_is_container(v) != ex_json_is_container(mine))
 			continue;
 		TRY(contains(ctx, mine, v, depth, out));
 	}
@@ -268,11 +298,15 @@ array_contains(
     const struct ex_ctx *ctx, struct str x, struct str y, int depth, bool *out)
 {
 	struct json_iter it = json_iter(y);
+	struct ex_work work = {0};
 	struct str key, val;
 
 	*out = true;
-	while (*out && json_next(&it, &key, &val))
+	for (size_t i = 0; *out && json_next(&it, &key, &val); i++) {
+		if (i > JSON_LONG_LOOP)
+			TRY(ex_work_check(ctx, &work, "containment"));
 		TRY(element_contains(ctx, x, val, depth, out));
+	}
 	return it.bad ? malformed(ctx) : NULL;
 }
 
@@ -288,7 +322,7 @@ contains(
 		return object_contains(ctx, x, y, depth + 1, out);
 	if (json_kind(x) == JSON_ARRAY && json_kind(y) == JSON_ARRAY)
 		return array_contains(ctx, x, y, depth + 1, out);
-	if (!is_container(x) && !is_container(y))
+	if (!ex_json_is_container(x) && !ex_json_is_container(y))
 		*out = same_scalar(x, y);
 	return NULL;
 }
@@ -300,7 +334,7 @@ contains_top(
 {
 	bool yes;
 
-	if (json_kind(x) == JSON_ARRAY && !is_container(y))
+	if (json_kind(x) == JSON_ARRAY && !ex_json_is_container(y))
 		TRY(element_contains(ctx, x, y, 0, &yes));
 	else
 		TRY(contains(ctx, x, y, 0, &yes));
@@ -408,10 +442,21 @@ BODY(jsonb_pretty)
 	return NULL;
 }
 
-#define J   EX_JSON
-#define JB  EX_JSONB
-#define TXT EX_TEXT
-#define I4  EX_INT4
+#define J    EX_JSON
+#define JB   EX_JSONB
+#define TXT  EX_TEXT
+#define I4   EX_INT4
+#define TXTS EX_TEXT_ARRAY
+#define TEXT_PATH(id, name, ret, arg)                                          \
+	{                                                                      \
+		FN_HEAD(id, name, ret, arg, TXT),                              \
+		    .fn = json_path, .strict = true, .typed_args = 2           \
+	}
+#define STEPS(id, name, ...)                                                   \
+	{                                                                      \
+		FN_HEAD(id, name, __VA_ARGS__),                                \
+		    .fn = json_steps, .strict = true, .variadic = true         \
+	}
 
 static const struct ex_func funcs[] = {
     FN(3949, "json_array_element", json_element, J, J, I4),
@@ -425,10 +470,21 @@ static const struct ex_func funcs[] = {
     FN(4050, "jsonb_contained", jsonb_contained, EX_BOOL, JB, JB),
     FN(4047, "jsonb_exists", jsonb_exists, EX_BOOL, JB, TXT),
     FN(4046, "jsonb_contains", jsonb_contains, EX_BOOL, JB, JB),
-    FN(1000001, "skaidb_json_extract_path", json_path, J, J, TXT),
-    FN(1000002, "skaidb_json_extract_path_text", json_path, TXT, J, TXT),
-    FN(1000003, "skaidb_jsonb_extract_path", json_path, JB, JB, TXT),
-    FN(1000004, "skaidb_jsonb_extract_path_text", json_path, TXT, JB, TXT),
+    FN(4048, "jsonb_exists_any", jsonb_exists_any, EX_BOOL, JB, TXTS),
+    FN(4049, "jsonb_exists_all", jsonb_exists_all, EX_BOOL, JB, TXTS),
+    TEXT_PATH(1000001, "skaidb_json_extract_path", J, J),
+    TEXT_PATH(1000002, "skaidb_json_extract_path_text", TXT, J),
+    TEXT_PATH(1000003, "skaidb_jsonb_extract_path", JB, JB),
+    TEXT_PATH(1000004, "skaidb_jsonb_extract_path_text", TXT, JB),
+    FN(1420201, "skaidb_json_at", json_path, J, J, TXTS),
+    FN(1420202, "skaidb_json_text_at", json_path, TXT, J, TXTS),
+    FN(1420203, "skaidb_jsonb_at", json_path, JB, JB, TXTS),
+    FN(1420204, "skaidb_jsonb_text_at", json_path, TXT, JB, TXTS),
+    STEPS(3951, "json_extract_path", J, J, TXT),
+    STEPS(3953, "json_extract_path_text", TXT, J, TXT),
+    STEPS(3217, "jsonb_extract_path", JB, JB, TXT),
+    STEPS(3940, "jsonb_extract_path_text", TXT, JB, TXT),
+    STEPS(EX_FN_JSONB_SUBSCRIPT, "skaidb_jsonb_subscript", JB, JB, EX_ANY),
     FN(3968, "json_typeof", json_typeof, TXT, J),
     FN(3210, "jsonb_typeof", json_typeof, TXT, JB),
     FN(3956, "json_array_length", json_array_length, I4, J),
@@ -442,4 +498,12 @@ static const struct ex_func funcs[] = {
     FN(3453, "float4", jsonb_number, EX_FLOAT4, JB),
     FN(2580, "float8", jsonb_number, EX_FLOAT8, JB),
 };
-EX_FUNCS(ex_funcs_json);
+static const struct ex_op ops[] = {
+    {"#>", J, TXTS, 1420201},
+    {"#>>", J, TXTS, 1420202},
+    {"#>", JB, TXTS, 1420203},
+    {"#>>", JB, TXTS, 1420204},
+    {"?|", JB, TXTS, 4048},
+    {"?&", JB, TXTS, 4049},
+};
+EX_AREA(ex_funcs_json, EX_WITH(ops));

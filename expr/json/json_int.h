@@ -4,8 +4,11 @@
 #ifndef EXPR_JSON_JSON_INT_H
 #define EXPR_JSON_JSON_INT_H
 
-#include "base/buf.h"
-#include "base/err.h"
+#include "expr/expr.h"
+#include "expr/json/json_func.h"
+
+/* A loop over this many items inside another one checks for cancel. */
+#define JSON_LONG_LOOP 64
 
 enum json_kind {
 	JSON_BAD,
@@ -47,5 +50,31 @@ struct err *json_path_parse(
     struct arena *a, struct str text, struct json_path *path);
 /* A step that is an array's index. */
 bool json_path_index(struct str step, int64_t *i);
+/* As json_path_index, also after white space and a plus sign. */
+bool ex_json_subscript(struct str step, int64_t *i);
+/* The path of n texts or integers. The step of a NULL has p NULL. */
+struct json_path ex_json_steps(
+    struct arena *a, const struct val *values, uint32_t n);
+/* The path of a text[], or of its text form. With `flat`, an array of several
+ * dimensions is 2202E. */
+struct err *ex_json_path_of(
+    struct arena *a, struct val v, bool flat, struct json_path *path);
+
+/* "object", "number" and so on. */
+const char *ex_json_kind_name(enum json_kind kind);
+bool ex_json_is_container(struct str v);
+/* The number of members or elements. */
+int64_t ex_json_length(struct str v);
+/* As json_unquote, with the error that PostgreSQL gives. */
+struct err *ex_json_unquote(struct arena *a, struct str raw, struct str *out);
+/* Finds the last member of that name; out->p is NULL if there is none. */
+struct err *ex_json_member(
+    struct arena *a, struct str v, struct str name, struct str *out);
+/* Sets *out, a typed NULL, to a part unless part.p is NULL. As text, a string
+ * loses its quotes and null stays NULL. */
+struct err *ex_json_part(struct arena *a, struct str part, struct val *out);
+/* Sets *out to the JSON text in b, made canonical if out is a jsonb. */
+struct err *ex_json_result(
+    const struct ex_ctx *ctx, const struct buf *b, struct val *out);
 
 #endif

@@ -1,4 +1,5 @@
-/* Paths: the text form of an array of text. */
+/* Paths into a document: arrays of text, or the text form of one. */
+#include "expr/array/array.h"
 #include "expr/json/json_int.h"
 
 static struct err *
@@ -81,4 +82,50 @@ json_path_index(struct str step, int64_t *i)
 		return false;
 	*i = negative ? -(int64_t)u : (int64_t)u;
 	return true;
+}
+
+bool
+ex_json_subscript(struct str step, int64_t *i)
+{
+	while (step.len && strchr(" \t\n\r\f\v", step.p[0]))
+		step = str_skip(step, 1);
+	if (step.len > 1 && step.p[0] == '+' && step.p[1] != '-')
+		step = str_skip(step, 1);
+	*i = INT32_MIN;
+	return str_eq(step, STR("-2147483648")) || json_path_index(step, i);
+}
+
+struct json_path
+ex_json_steps(struct arena *a, const struct val *values, uint32_t n)
+{
+	struct json_path path = {NEW_N(a, struct str, n), n};
+
+	for (uint32_t i = 0; i < n; i++) {
+		if (values[i].null)
+			continue;
+		if (val_has_bytes(values[i].type))
+			path.step[i] =
+			    values[i].u.s.len ? values[i].u.s : STR("");
+		else
+			path.step[i] = str_c(
+			    arena_printf(a, "%lld", (long long)values[i].u.i));
+	}
+	return path;
+}
+
+struct err *
+ex_json_path_of(
+    struct arena *a, struct val v, bool flat, struct json_path *path)
+{
+	const struct val *values;
+	uint32_t n;
+
+	if (v.type == EX_TEXT)
+		return json_path_parse(a, v.u.s, path);
+	if (flat && ex_array_open(v).dims.n > 1)
+		return ERR(a, ERRCODE_ARRAY_SUBSCRIPT_ERROR,
+		    "wrong number of array subscripts");
+	values = ex_array_values(a, v, &n);
+	*path = ex_json_steps(a, values, n);
+	return NULL;
 }

@@ -2,6 +2,7 @@
  * columns and expressions: then it is every unique index over just these, in
  * any order, that is not partial or whose predicate the target's WHERE
  * implies. */
+#include "expr/json/json_func.h"
 #include "expr/text/retired.h"
 #include "sql/plan/plan_int.h"
 
@@ -102,8 +103,10 @@ place_column(struct expr *e, void *arg, struct expr **out)
 
 	*out = NULL;
 	/* The tree was decoded for this comparison alone. */
-	if (e->node == EX_CALL)
+	if (e->node == EX_CALL) {
 		e->u.func = ex_successor(e->u.func);
+		ex_json_renew_path(p->arena, e);
+	}
 	if (e->node != EX_COLUMN)
 		return NULL;
 	id = e->u.col < p->index->n_inputs ? p->index->inputs[e->u.col] : 0;

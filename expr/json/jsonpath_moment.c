@@ -1,0 +1,346 @@
+/* The .datetime() method of SQL/JSON paths. Unlike to_timestamp() it follows
+ * the standard: separators must match, and the text must fit the template. */
+#include "expr/datetime/datetime.h"
+#include "expr/json/jsonpath_int.h"
+
+enum field {
+	YEAR,
+	MONTH,
+	MONTH_NAME,
+	DAY,
+	HOUR12,
+	MERIDIEM,
+	HOUR,
+	MINUTE,
+	SECOND,
+	FRACTION,
+	ZONE_HOUR,
+	ZONE_MINUTE,
+	FIELDS
+};
+
+/* A longer keyword comes before its prefixes. */
+static const struct keyword {
+	const char *name;
+	enum field field;
+	size_t width;
+} keywords[] = {{"YYYY", YEAR, 4}, {"YYY", YEAR, 3}, {"YY", YEAR, 2},
+    {"Y", YEAR, 1}, {"MONTH", MONTH_NAME, 9}, {"MON", MONTH_NAME, 3},
+    {"MM", MONTH, 2}, {"DD", DAY, 2}, {"HH24", HOUR, 2}, {"HH12", HOUR12, 2},
+    {"HH", HOUR12, 2}, {"AM", MERIDIEM, 2}, {"PM", MERIDIEM, 2},
+    {"MI", MINUTE, 2}, {"SS", SECOND, 2}, {"MS", FRACTION, 3},
+    {"US", FRACTION, 6}, {"FF1", FRACTION, 1}, {"FF2", FRACTION, 2},
+    {"FF3", FRACTION, 3}, {"FF4", FRACTION, 4}, {"FF5", FRACTION, 5},
+    {"FF6", FRACTION, 6}, {"TZH", ZONE_HOUR, 2}, {"TZM", ZONE_MINUTE, 2}};
+
+#define SEPARATORS "-./,':; "
+
+struct reader {
+	struct arena *arena;
+	struct str text, template; /* what is left of them */
+	int64_t value[FIELDS];
+	unsigned seen; /* bits by enum field */
+	bool west;
+};
+
+#define BAD(r, ...)                                                            \
+	ERR((r)->arena, ERRCODE_INVALID_DATETIME_FORMAT, __VA_ARGS__)
+
+static bool
+eat(struct str *s, struct str prefix)
+{
+	if (s->len < prefix.len || !str_ieq(str_of(s->p, prefix.len), prefix))
+		return false;
+	*s = str_skip(*s, prefix.len);
+	return true;
+}
+
+static bool
+is_digit(struct str s, size_t i)
+{
+	return i < s.len && s.p[i] >= '0' && s.p[i] <= '9';
+}
+
+static struct err *
+bad_value(struct reader *r, const struct keyword *k)
+{
+	size_t len = r->text.len < k->width ? r->text.len : k->width;
+
+	while (len < r->text.len && ((uint8_t)r->text.p[len] & 0xc0) == 0x80)
+		len++;
+	return BAD(r, "invalid value \"%.*s\" for \"%s\"", (int)len, r->text.p,
+	    k->name);
+}
+
+static struct err *
+read_word(struct reader *r, const struct keyword *k)
+{
+	int64_t *v = &r->value[k->field];
+
+	if (k->field == MERIDIEM) {
+		*v = eat(&r->text, STR("pm")) ? 12 : 0;
+		return *v || eat(&r->text, STR("am")) ? NULL : bad_value(r, k);
+	}
+	for (int m = 0; m < 12; m++) {
+		struct str name = str_c(dt_month_name[m]);
+
+		r->value[MONTH] = m + 1;
+		if (eat(&r->text, k->width == 3 ? str_of(name.p, 3) : name))
+			return NULL;
+	}
+	return bad_value(r, k);
+}
+
+/* A field takes all the digits if a separator follows it, else its width. */
+static struct err *
+read_number(struct reader *r, const struct keyword *k)
+{
+	bool fixed = r->template.len && r->template.p[0] != '"' &&
+		     !strchr(SEPARATORS, r->template.p[0]);
+	int64_t v = 0;
+	size_t n = 0;
+
+	while (eat(&r->text, STR(" ")))
+		;
+	if (k->field == ZONE_HOUR && !eat(&r->text, STR("+")))
+		r->west = eat(&r->text, STR("-"));
+	for (; is_digit(r->text, n) && (!fixed || n < k->width); n++) {
+		v = v * 10 + (r->text.p[n] - '0');
+		if (v > INT32_MAX)
+			return ERR(r->arena, ERRCODE_DATETIME_FIELD_OVERFLOW,
+			    "value for \"%s\" in source string is out of range",
+			    k->name);
+	}
+	if (!n || (fixed && n < k->width))
+		return bad_value(r, k);
+	r->text = str_skip(r->text, n);
+	for (size_t i = n; k->field == FRACTION && i < 6; i++)
+		v *= 10;
+	/* A short year is the one nearest to 2020. */
+	if (k->field == YEAR && k->width < 4 && n < 4 && v < 1000)
+		v += v < 70 ? 2000 : v < 100 ? 1900 : v < 520 ? 2000 : 1000;
+	r->value[k->field] = v;
+	return NULL;
+}
+
+static struct err *
+read_literal(struct reader *r, const char *what)
+{
+	char c = r->template.p[0];
+
+	if (!r->text.len)
+		return BAD(r, "input string is too short for datetime format");
+	if (r->text.p[0] != c)
+		return BAD(r, "unmatched format %s \"%c\"", what,
+		    (uint8_t)c < 0x80 ? c : '?');
+	r->text = str_skip(r->text, 1);
+	r->template = str_skip(r->template, 1);
+	return NULL;
+}
+
+static struct err *
+read_piece(struct reader *r)
+{
+	char c = r->template.p[0];
+
+	if (eat(&r->template, STR("\""))) {
+		while (r->template.len && !eat(&r->template, STR("\"")))
+			TRY(read_literal(r, "character"));
+		return NULL;
+	}
+	if (strchr(SEPARATORS, c))
+		return read_literal(r, "separator");
+	for (size_t i = 0; i < sizeof keywords / sizeof *keywords; i++) {
+		const struct keyword *k = &keywords[i];
+
+		if (!eat(&r->template, str_c(k->name)))
+			continue;
+		if (!r->text.len)
+			return BAD(
+			    r, "input string is too short for datetime format");
+		r->seen |= 1u << k->field;
+		return k->field == MONTH_NAME || k->field == MERIDIEM
+			   ? read_word(r, k)
+			   : read_number(r, k);
+	}
+	if (strchr("BCDFIJOQRSWbcdfijoqrsw", c))
+		return ERR(r->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "datetime template \"%.*s\" is not supported in jsonpath",
+		    STR_FMT(r->template));
+	return BAD(r, "invalid datetime format separator: \"%c\"",
+	    (uint8_t)c < 0x80 ? c : '?');
+}
+
+static struct err *
+assemble(struct reader *r, struct str text, struct jp_moment *m)
+{
+	int64_t *v = r->value;
+	bool clock12 = r->seen >> HOUR12 & 1;
+
+	m->has_date = r->seen & ((1u << HOUR12) - 1);
+	m->has_time = r->seen & ((1u << ZONE_HOUR) - (1u << HOUR12));
+	m->has_zone = r->seen >> ZONE_HOUR;
+	if (!m->has_time && (m->has_zone || !m->has_date))
+		return BAD(r, "datetime format is %s",
+		    m->has_date ? "zoned but not timed"
+				: "not dated and not timed");
+	if (clock12 && (v[HOUR12] < 1 || v[HOUR12] > 12))
+		return BAD(r, "hour \"%d\" is invalid for the 12-hour clock",
+		    (int)v[HOUR12]);
+	if (clock12)
+		v[HOUR] = v[HOUR12] % 12 + v[MERIDIEM];
+	v[MONTH] += !v[MONTH];
+	v[DAY] += !v[DAY];
+	if (v[MONTH] > 12 || v[DAY] > dt_month_days(v[YEAR], (int)v[MONTH]) ||
+	    v[HOUR] > 23 || v[MINUTE] > 59 || v[SECOND] > 59 ||
+	    v[FRACTION] >= DT_SEC || v[ZONE_HOUR] > 15 || v[ZONE_MINUTE] > 59 ||
+	    v[YEAR] > (m->has_time ? 294275 : 5874897))
+		return ERR(r->arena, ERRCODE_DATETIME_FIELD_OVERFLOW,
+		    "date/time field value out of range: \"%.*s\"",
+		    STR_FMT(text));
+	m->days =
+	    m->has_date ? dt_days(v[YEAR], (int)v[MONTH], (int)v[DAY]) : 0;
+	m->us = v[HOUR] * DT_HOUR + v[MINUTE] * DT_MIN + v[SECOND] * DT_SEC +
+		v[FRACTION];
+	m->offset = (int32_t)(v[ZONE_HOUR] * 3600 + v[ZONE_MINUTE] * 60) *
+		    (r->west ? -1 : 1);
+	return NULL;
+}
+
+static struct err *
+read_moment(
+    struct arena *a, struct str text, struct str template, struct jp_moment *m)
+{
+	struct reader r = {.arena = a, .text = text, .template = template};
+
+	while (r.template.len)
+		TRY(read_piece(&r));
+	while (eat(&r.text, STR(" ")))
+		;
+	if (r.text.len)
+		return BAD(&r, "trailing characters remain in input string "
+			       "after datetime format");
+	return assemble(&r, text, m);
+}
+
+/* Picks the template by the punctuation of the text. */
+static struct err *
+read_iso(struct arena *a, struct str text, struct jp_moment *m)
+{
+	static const char *const zones[] = {"", "TZH", "TZH:TZM"};
+	const char *colon = text.len ? memchr(text.p, ':', text.len) : NULL;
+	size_t head = colon ? (size_t)(colon - text.p) : 0;
+	const char *date = !colon                      ? "YYYY-MM-DD"
+			   : memchr(text.p, 'T', head) ? "YYYY-MM-DD\"T\""
+			   : memchr(text.p, '-', head) ? "YYYY-MM-DD "
+						       : "";
+	const char *time = !colon                          ? ""
+			   : memchr(text.p, '.', text.len) ? "HH24:MI:SS.US"
+							   : "HH24:MI:SS";
+
+	/* The empty quotes let the seconds have any number of digits. */
+	for (size_t i = 0; i < (colon ? 3 : 1); i++)
+		if (!read_moment(a, text,
+			str_c(arena_printf(
+			    a, "%s%s\"\"%s", date, time, zones[i])),
+			m))
+			return NULL;
+	return err_hint(
+	    ERR(a, ERRCODE_INVALID_ARGUMENT_FOR_SQL_JSON_DATETIME_FUNCTION,
+		"datetime format is not recognized: \"%.*s\"", STR_FMT(text)),
+	    "Use a datetime template argument to specify the input data "
+	    "format.");
+}
+
+static void
+put_moment(struct buf *b, const struct jp_moment *m)
+{
+	struct dt_ymd d = dt_ymd(m->days);
+	int minutes = (m->offset < 0 ? -m->offset : m->offset) / 60;
+
+	if (m->has_date)
+		buf_printf(b, "%04d-%02d-%02d%s", d.year ? (int)d.year : 1,
+		    d.month, d.day, m->has_time ? "T" : "");
+	if (m->has_time)
+		ex_out(b, &ex_env_default, val_int(EX_TIME, m->us));
+	if (m->has_zone)
+		buf_printf(b, "%c%02d:%02d", m->offset < 0 ? '-' : '+',
+		    minutes / 60, minutes % 60);
+	if (!d.year)
+		buf_str(b, STR(" BC"));
+}
+
+struct err *
+ex_jsonpath_moment(
+    struct arena *a, struct str text, struct str template, struct jp_item *out)
+{
+	struct jp_moment *m = NEW(a, struct jp_moment);
+	struct buf b;
+
+	TRY(template.p ? read_moment(a, text, template, m)
+		       : read_iso(a, text, m));
+	buf_init(&b, a);
+	buf_u8(&b, '"');
+	put_moment(&b, m);
+	buf_u8(&b, '"');
+	*out = (struct jp_item){buf_view(&b), m};
+	return NULL;
+}
+
+const char *
+ex_jsonpath_moment_type(const struct jp_moment *m)
+{
+	if (!m->has_time)
+		return "date";
+	if (m->has_date)
+		return m->has_zone ? "timestamp with time zone"
+				   : "timestamp without time zone";
+	return m->has_zone ? "time with time zone" : "time without time zone";
+}
+
+/* The offset of a moment without one in the session's time zone. */
+static int32_t
+assumed_offset(const struct ex_env *env, const struct jp_moment *m)
+{
+	struct dt_zone zone = dt_zone_env(env);
+	int64_t unused,
+	    days = m->has_date ? m->days
+			       : dt_floor_days(
+				     dt_to_local(&zone, env->now_us), &unused);
+
+	return days < DT_TS_END / DT_DAY - 1
+		   ? dt_zone_local_offset(&zone, days * DT_DAY + m->us)
+		   : 0;
+}
+
+struct err *
+ex_jsonpath_moment_cmp(struct arena *a, const struct ex_env *env,
+    const struct jp_moment *pair[2], int *out)
+{
+	__int128 utc[2];
+	int32_t offset[2];
+
+	for (int i = 0; i < 2; i++) {
+		const struct jp_moment *m = pair[i];
+		bool converted = !m->has_zone && pair[!i]->has_zone;
+
+		if (converted && !env)
+			return err_hint(
+			    ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+				"cannot convert value from %s to %s without "
+				"time zone usage",
+				!m->has_date  ? "time"
+				: m->has_time ? "timestamp"
+					      : "date",
+				m->has_date ? "timestamptz" : "timetz"),
+			    "Use *_tz() function for time zone support.");
+		offset[i] = converted ? assumed_offset(env, m) : m->offset;
+		utc[i] =
+		    (__int128)m->days * DT_DAY + m->us - offset[i] * DT_SEC;
+	}
+	*out = (utc[0] > utc[1]) - (utc[0] < utc[1]);
+	/* Times of day are equal only in the same zone. */
+	if (!*out && !pair[0]->has_date)
+		*out = (offset[0] < offset[1]) - (offset[0] > offset[1]);
+	return NULL;
+}

@@ -262,7 +262,7 @@ ex_type_of_tag(enum cl_tag tag)
 	    [CL_TAG_POINT] = EX_POINT,
 	};
 
-	if ((size_t)tag < sizeof(of) / sizeof(of[0]))
+	if ((size_t)tag < sizeof(of) / sizeof(of[0]) && of[tag])
 		return of[tag];
 	if (tag == CL_TAG_ARRAY)
 		return EX_ANYARRAY;

@@ -10,8 +10,8 @@
 /* In PostgreSQL, smaller OIDs are the same in every database. */
 #define FIRST_USER_OID 10000u
 
-/* Containers being checked on this thread. A range between two containers hides
- * the inner one's depth, so the depth in a header is not enough. */
+/* Containers being checked on this thread. The depth in a header is verified
+ * only after the items are. */
 static _Thread_local unsigned checking;
 
 void
@@ -118,7 +118,8 @@ ex_item_depth(struct val v)
 {
 	enum cl_tag tag = ex_type(v.type)->tag;
 
-	if (v.null || (tag != CL_TAG_ARRAY && tag != CL_TAG_RECORD))
+	if (v.null || (tag != CL_TAG_ARRAY && tag != CL_TAG_RECORD &&
+			  tag != CL_TAG_RANGE && tag != CL_TAG_MULTIRANGE))
 		return 0;
 	return (uint8_t)v.u.s.p[1];
 }

@@ -14,6 +14,7 @@ EX_BODY(ex_order_lt);
 EX_BODY(ex_order_le);
 EX_BODY(ex_order_gt);
 EX_BODY(ex_order_ge);
+EX_BODY(ex_order_cmp); /* -1, 0 or 1 */
 
 /* Table lines for = <> < <= > >=, whose functions are named <prefix>eq and so
  * on. */

@@ -36,13 +36,7 @@ create database refused_2 allow_connections false;
 drop database refused_2;
 drop table t;
 -- types
-create table t (a timetz);
-create table t (a time with time zone);
 create table t (a xml, b nosuch);
-create table t (a bit varying(3));
-create table t (a int[]);
-create table t (a _int4);
-create table t (a pg_catalog.int4range);
 create table t (a public.int4range);
 create table t (a serial, b _nosuch);
 select '1'::xml, 'x'::nosuch;

@@ -268,7 +268,7 @@ ex_type_of_tag(enum cl_tag tag)
 		return EX_ANYARRAY;
 	/* A later tag stands for the first type that has it. */
 	for (size_t i = 0; i < n_types; i++)
-		if (types[i]->tag == tag)
+		if (tag != CL_TAG_NONE && types[i]->tag == tag)
 			return types[i]->oid;
 	return 0;
 }

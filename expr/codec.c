@@ -4,7 +4,7 @@
  *   node: kind (1) type (varint) typmod + 1 (varint) payload arguments...
  *   payload by kind:
  *     CONST   null (1), then unless null: length (varint) row bytes of type
- *     COLUMN  position (varint)
+ *     COLUMN, BOUND  position (varint)
  *     CALL    function id (varint) number of arguments (varint)
  *     TYPMOD  explicit (1); one argument
  *     others  number of arguments (varint)
@@ -43,6 +43,7 @@ put_payload(struct buf *b, const struct expr *e)
 		put_const(b, e->u.con);
 		return;
 	case EX_COLUMN:
+	case EX_BOUND:
 		buf_varint(b, e->u.col);
 		return;
 	case EX_TYPMOD:
@@ -164,6 +165,7 @@ get_payload(struct decoder *d, struct expr *e)
 	case EX_CONST:
 		return get_const(d, e);
 	case EX_COLUMN:
+	case EX_BOUND:
 		v = cur_varint(&d->c);
 		if (!cur_ok(&d->c) || v > UINT32_MAX)
 			return malformed(d, "bad column");
@@ -203,7 +205,7 @@ get_node(struct decoder *d, struct expr **out)
 	if (!cur_ok(&d->c) || type > UINT32_MAX ||
 	    typmod > (uint64_t)INT32_MAX + 1)
 		return malformed(d, "bad node");
-	if (node == 0 || node > EX_LEAST || node == EX_PARAM)
+	if (node == 0 || node > EX_ALL_OF || node == EX_PARAM)
 		return unknown(d, "node kind", node);
 	if (!ex_type((uint32_t)type))
 		return unknown(d, "type", type);
@@ -231,6 +233,8 @@ close_nodes(struct decoder *d, bool *done)
 		why = ex_check_node(e);
 		if (why)
 			return malformed(d, why);
+		if (e->node == EX_IN)
+			e->site = ex_in_prepare(d->arena, e);
 		d->depth--;
 	}
 	*done = true;

@@ -4,9 +4,14 @@
  * frame per node under way in memory of its own: a first piece on the C stack,
  * enough for what people write, and more from the arena.  Each kind of node has
  * a step function: told what has been computed so far, it says which argument
- * it needs next and where the value goes, or that it is done. */
+ * it needs next and where the value goes, or that it is done.
+ *
+ * Scans evaluate small trees for each row, so the top few levels of the common
+ * kinds of node are computed by plain recursion instead. */
 #include "expr/expr.h"
 
+#include "expr/array/array.h"
+#include "expr/array/item.h"
 #include "expr/expr_int.h"
 #include "expr/scalar/oid.h"
 
@@ -22,6 +27,7 @@ struct frame {
 	uint32_t next; /* next argument to ask for */
 	bool null;     /* AND, OR, IN: met a NULL */
 	bool final;    /* the value asked for last is the node's value */
+	bool binds;    /* LET, ANY, ALL: args are what EX_BOUND refers to */
 	struct val args[];
 };
 
@@ -92,7 +98,11 @@ frame_args(const struct expr *e)
 {
 	switch (e->node) {
 	case EX_CALL:
+	case EX_LET:
 		return e->n_args;
+	case EX_ANY_OF:
+	case EX_ALL_OF:
+		return 4;
 	case EX_IN:
 	case EX_DISTINCT:
 	case EX_NOT_DISTINCT:
@@ -141,6 +151,7 @@ push(struct machine *m, const struct expr *e, struct val *out)
 	f->next = 0;
 	f->null = false;
 	f->final = false;
+	f->binds = false;
 	m->top = f;
 	return NULL;
 }
@@ -167,35 +178,109 @@ ask(struct frame *f, struct val *slot, struct want *w)
 	w->slot = slot;
 }
 
+/* Runs the body of a call on the values of its arguments. */
+static inline struct err *
+apply(const struct ex_ctx *ctx, const struct expr *e, const struct val *args,
+    uint32_t n, struct val *out)
+{
+	const struct ex_func *fn = e->u.func;
+
+	*out = val_null(e->type);
+	if (fn->strict)
+		for (uint32_t i = 0; i < n; i++)
+			if (args[i].null)
+				return NULL;
+	TRY(fn->fn(ctx, args, n, out));
+	out->type = e->type;
+	return NULL;
+}
+
 static struct err *
 step_call(const struct ex_ctx *ctx, struct frame *f, struct want *w)
 {
 	const struct expr *e = f->e;
-	const struct ex_func *fn = e->u.func;
+	struct val *args = f->args;
+	uint32_t n = e->n_args;
+	struct ex_ctx inner;
 
-	if (f->next < e->n_args) {
+	if (f->next < n) {
 		ask(f, &f->args[f->next], w);
 		return NULL;
 	}
-	*f->out = val_null(e->type);
-	if (fn->strict)
-		for (uint32_t i = 0; i < e->n_args; i++)
-			if (f->args[i].null)
-				return NULL;
-	if (fn->set)
+	if (e->u.func->set)
 		return ERR(ctx->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "set-valued function called in context that cannot "
 		    "accept a set");
-	if (fn->wants_call) {
-		struct ex_ctx inner = *ctx;
+	*f->out = val_null(e->type);
+	if (ex_spreads(e))
+		TRY(ex_spread(ctx, e, &args, &n));
+	inner = *ctx;
+	inner.call = e;
+	return args ? apply(&inner, e, args, n, f->out) : NULL;
+}
 
-		inner.call = e;
-		TRY(fn->fn(&inner, f->args, e->n_args, f->out));
-	} else {
-		TRY(fn->fn(ctx, f->args, e->n_args, f->out));
+/* LET, and SPREAD, which has no values before its last argument. */
+static void
+step_let(struct frame *f, struct want *w)
+{
+	if (f->final)
+		return;
+	f->final = f->next + 1 == f->e->n_args;
+	f->binds = f->final && f->e->node == EX_LET;
+	ask(f, f->final ? f->out : &f->args[f->next], w);
+}
+
+/* The value that an EX_BOUND in the newest frame refers to. */
+static struct err *
+bound(const struct machine *m, const struct expr *e, struct val *out)
+{
+	const struct frame *f = m->top;
+
+	while (f && !f->binds)
+		f = f->up;
+	if (!f || e->u.col >= f->e->n_args - 1)
+		return ERR(m->ctx->arena, ERRCODE_INTERNAL_ERROR,
+		    "no value %u is bound here", e->u.col);
+	return leaf_value(m->ctx, e, &f->args[e->u.col], out);
+}
+
+/* op ANY and op ALL: `decides` is the result of a test that settles it. */
+static void
+step_each(struct frame *f, bool decides, struct want *w)
+{
+	struct val *element = &f->args[1], *rest = &f->args[2];
+	struct val *result = &f->args[3];
+	struct cur items;
+
+	if (f->next < 2) {
+		ask(f, f->next == 0 ? &f->args[0] : rest, w);
+		return;
 	}
-	f->out->type = e->type;
-	return NULL;
+	*f->out = val_null(EX_BOOL);
+	if (rest->null)
+		return;
+	if (!f->binds) {
+		/* From here on `rest` is the items left and their type. */
+		struct ex_array r = ex_array_open(*rest);
+
+		*rest = val_str(r.elem, str_of(r.items.p, r.items.left));
+		f->binds = true;
+	} else if (result->null) {
+		f->null = true;
+	} else if (result->u.b == decides) {
+		*f->out = val_bool(decides);
+		return;
+	}
+	if (!rest->u.s.len) {
+		if (!f->null)
+			*f->out = val_bool(!decides);
+		return;
+	}
+	items = cur_of(rest->u.s);
+	ex_item_get(&items, rest->type, element);
+	rest->u.s = str_of(items.p, items.left);
+	f->next = 2;
+	ask(f, result, w);
 }
 
 /* AND and OR: `decides` is the value that settles it at once. */
@@ -286,14 +371,6 @@ step_coalesce(struct frame *f, struct want *w)
 }
 
 static struct err *
-no_order(const struct ex_ctx *ctx, uint32_t type)
-{
-	return ERR(ctx->arena, ERRCODE_UNDEFINED_FUNCTION,
-	    "could not identify an equality operator for type %s",
-	    ex_type_format(ctx->arena, type, -1));
-}
-
-static struct err *
 step_in(const struct ex_ctx *ctx, struct frame *f, struct want *w)
 {
 	struct val *x = &f->args[0], *y = &f->args[1];
@@ -304,7 +381,9 @@ step_in(const struct ex_ctx *ctx, struct frame *f, struct want *w)
 			return NULL;
 		}
 		if (!ex_has_order(x->type))
-			return no_order(ctx, x->type);
+			return ex_no_comparison(ctx->arena, x->type, true);
+		if (ex_in_search(f->e, *x, f->out))
+			return NULL;
 	}
 	if (f->next > 1) {
 		if (y->null) {
@@ -336,7 +415,7 @@ step_same(const struct ex_ctx *ctx, struct frame *f, struct want *w)
 		same = x->null && y->null;
 	} else {
 		if (!ex_has_order(x->type))
-			return no_order(ctx, x->type);
+			return ex_no_comparison(ctx->arena, x->type, true);
 		same = ex_cmp(*x, *y) == 0;
 	}
 	if (f->e->node == EX_NULLIF)
@@ -354,7 +433,7 @@ step_extreme(const struct ex_ctx *ctx, struct frame *f, struct want *w)
 
 	if (f->next == 0) {
 		if (!ex_has_order(f->e->type))
-			return no_order(ctx, f->e->type);
+			return ex_no_comparison(ctx->arena, f->e->type, true);
 		*best = val_null(f->e->type);
 	} else if (!v->null) {
 		int c = best->null ? 0 : ex_cmp(*v, *best);
@@ -417,6 +496,14 @@ step(const struct ex_ctx *ctx, struct frame *f, struct want *w)
 		return step_extreme(ctx, f, w);
 	case EX_TYPMOD:
 		return step_typmod(ctx, f, w);
+	case EX_SPREAD:
+	case EX_LET:
+		step_let(f, w);
+		return NULL;
+	case EX_ANY_OF:
+	case EX_ALL_OF:
+		step_each(f, f->e->node == EX_ANY_OF, w);
+		return NULL;
 	default:
 		step_test(f, w);
 		return NULL;
@@ -441,26 +528,97 @@ run_top(struct machine *m)
 		}
 		ASSERT(w.arg < f->e->n_args);
 		arg = f->e->args[w.arg];
-		if (!is_leaf(arg))
+		if (arg->node == EX_BOUND)
+			TRY(bound(m, arg, w.slot));
+		else if (is_leaf(arg))
+			TRY(leaf(m->ctx, arg, w.slot));
+		else
 			return push(m, arg, w.slot);
-		TRY(leaf(m->ctx, arg, w.slot));
 	}
+}
+
+/* Not inlined, so that the recursion below does not carry its stack. */
+__attribute__((noinline)) static struct err *
+run(const struct ex_ctx *ctx, const struct expr *e, int depth, struct val *out)
+{
+	_Alignas(16) uint8_t local[STACK_LOCAL];
+	struct machine m = {.ctx = ctx,
+	    .at = local,
+	    .end = local + sizeof local,
+	    .depth = depth};
+
+	*out = val_null(e->type);
+	if (e->node == EX_BOUND)
+		return bound(&m, e, out);
+	TRY(push(&m, e, out));
+	while (m.top)
+		TRY(run_top(&m));
+	return NULL;
+}
+
+/* ---- the top levels ---- */
+
+#define DIRECT_DEPTH 5
+#define DIRECT_ARGS  3
+
+static struct err *direct(
+    const struct ex_ctx *ctx, const struct expr *e, int depth, struct val *out);
+
+static inline struct err *
+operand(
+    const struct ex_ctx *ctx, const struct expr *e, int depth, struct val *out)
+{
+	if (e->node == EX_COLUMN && e->u.col < ctx->n_row &&
+	    ctx->row[e->u.col].type == e->type) {
+		*out = ctx->row[e->u.col];
+		return NULL;
+	}
+	if (e->node == EX_CONST) {
+		*out = e->u.con;
+		return NULL;
+	}
+	return is_leaf(e) ? leaf(ctx, e, out) : direct(ctx, e, depth, out);
+}
+
+static struct err *
+direct_logic(
+    const struct ex_ctx *ctx, const struct expr *e, int depth, struct val *out)
+{
+	bool decides = e->node == EX_OR, null = false;
+
+	for (uint32_t i = 0; i < e->n_args; i++) {
+		TRY(operand(ctx, e->args[i], depth + 1, out));
+		if (!out->null && out->u.b == decides)
+			return NULL;
+		null |= out->null;
+	}
+	*out = null ? val_null(EX_BOOL) : val_bool(!decides);
+	return NULL;
+}
+
+static struct err *
+direct(
+    const struct ex_ctx *ctx, const struct expr *e, int depth, struct val *out)
+{
+	struct val args[DIRECT_ARGS];
+
+	if (depth == DIRECT_DEPTH)
+		return run(ctx, e, depth, out);
+	if (e->node == EX_AND || e->node == EX_OR)
+		return direct_logic(ctx, e, depth, out);
+	if (e->node != EX_CALL || e->n_args > DIRECT_ARGS ||
+	    e->u.func->variadic || e->u.func->wants_call || e->u.func->set)
+		return run(ctx, e, depth, out);
+	for (uint32_t i = 0; i < e->n_args; i++)
+		TRY(operand(ctx, e->args[i], depth + 1, &args[i]));
+	return apply(ctx, e, args, e->n_args, out);
 }
 
 struct err *
 ex_eval(const struct ex_ctx *ctx, const struct expr *e, struct val *out)
 {
-	_Alignas(16) uint8_t local[STACK_LOCAL];
-	struct machine m = {
-	    .ctx = ctx, .at = local, .end = local + sizeof local};
-
 	*out = val_null(e->type);
-	if (is_leaf(e))
-		return leaf(ctx, e, out);
-	TRY(push(&m, e, out));
-	while (m.top)
-		TRY(run_top(&m));
-	return NULL;
+	return operand(ctx, e, 0, out);
 }
 
 struct err *

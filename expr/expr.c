@@ -33,6 +33,15 @@ ex_column(struct arena *a, uint32_t col, uint32_t type, int32_t typmod)
 }
 
 struct expr *
+ex_bound(struct arena *a, uint32_t i, uint32_t type, int32_t typmod)
+{
+	struct expr *e = ex_column(a, i, type, typmod);
+
+	e->node = EX_BOUND;
+	return e;
+}
+
+struct expr *
 ex_call(
     struct arena *a, const struct ex_func *f, struct expr **args, uint32_t n)
 {
@@ -76,6 +85,15 @@ ex_cmp(struct val x, struct val y)
 }
 
 struct err *
+ex_no_comparison(struct arena *a, uint32_t type, bool equality)
+{
+	return ERR(a, ERRCODE_UNDEFINED_FUNCTION,
+	    "could not identify %s for type %s",
+	    equality ? "an equality operator" : "a comparison function",
+	    ex_type_format(a, type, -1));
+}
+
+struct err *
 ex_too_deep(struct arena *a)
 {
 	return err_hint(
@@ -113,17 +131,31 @@ const_equal(struct val x, struct val y)
 }
 
 static bool
+same_names(const struct ex_shape *x, const struct ex_shape *y)
+{
+	if (!x || !y || x->n != y->n)
+		return x == y;
+	for (uint32_t i = 0; i < x->n; i++)
+		if (strcmp(x->fields[i].name, y->fields[i].name) != 0)
+			return false;
+	return true;
+}
+
+static bool
 payload_equal(const struct expr *x, const struct expr *y)
 {
 	switch (x->node) {
 	case EX_CONST:
 		return const_equal(x->u.con, y->u.con);
 	case EX_COLUMN:
+	case EX_BOUND:
 		return x->u.col == y->u.col;
 	case EX_PARAM:
 		return x->u.param == y->u.param;
 	case EX_CALL:
-		return x->u.func == y->u.func;
+		return x->u.func == y->u.func &&
+		       (!x->u.func->wants_call ||
+			   same_names(x->shape, y->shape));
 	case EX_TYPMOD:
 		return x->u.explicit_cast == y->u.explicit_cast;
 	default:
@@ -179,11 +211,18 @@ check_call(const struct expr *e)
 	    !ex_type_is_polymorphic(f->ret))
 		return "wrong result type of a function";
 	for (uint32_t i = 0; i < e->n_args; i++) {
-		uint32_t want = ex_func_arg(f, i);
+		uint32_t want = ex_func_arg(f, i), have = e->args[i]->type;
 
-		if (want != EX_ANY && want != e->args[i]->type &&
+		if (i + 1 == e->n_args && ex_spreads(e)) {
+			if (!f->variadic || e->n_args != f->n_args ||
+			    ex_type_is_polymorphic(want))
+				return "spreads an argument that is not "
+				       "variadic";
+			have = ex_type_elem(have);
+		}
+		if (want != EX_ANY && want != have &&
 		    !ex_type_is_polymorphic(want) &&
-		    !ex_type_passes_as(e->args[i]->type, want))
+		    !ex_type_passes_as(have, want))
 			return "wrong argument type of a function";
 	}
 	return ex_polymorphic_check(e) ? NULL : "polymorphic types differ";
@@ -250,6 +289,7 @@ ex_check_node(const struct expr *e)
 						: "constant of a wrong type";
 	case EX_COLUMN:
 	case EX_PARAM:
+	case EX_BOUND: /* checked when it is evaluated */
 		return NULL;
 	case EX_CALL:
 		return check_call(e);
@@ -284,6 +324,21 @@ ex_check_node(const struct expr *e)
 		return check_compare(e, 1, UINT32_MAX, true);
 	case EX_TYPMOD:
 		return check_typmod(e);
+	case EX_SPREAD:
+		return e->n_args == 1 && args_are(e, e->type) &&
+			       ex_type_elem(e->type)
+			   ? NULL
+			   : "malformed VARIADIC";
+	case EX_LET:
+		return e->n_args > 1 && e->args[e->n_args - 1]->type == e->type
+			   ? NULL
+			   : "malformed LET";
+	case EX_ANY_OF:
+	case EX_ALL_OF:
+		return e->n_args == 3 && ex_type_elem(e->args[1]->type) &&
+			       e->args[2]->type == EX_BOOL && e->type == EX_BOOL
+			   ? NULL
+			   : "malformed ANY or ALL";
 	default:
 		break;
 	}

@@ -37,7 +37,17 @@ enum ex_node { /* numbers travel */
 	EX_TYPMOD = 20, /* args[0] coerced to typmod; explicit_cast */
 	EX_GREATEST = 21,
 	EX_LEAST = 22,
-	EX_CALL_VARIADIC = 23 /* a call whose last argument is spread */
+	/* An array as the last argument of a variadic call: each element is an
+	 * argument. */
+	EX_SPREAD = 23,
+	/* args: values..., body. Each value is computed once, for the body. */
+	EX_LET = 24,
+	/* col: which value of the nearest enclosing body or test. */
+	EX_BOUND = 25,
+	/* args: x, array, test. In the test, value 0 is x and value 1 is each
+	 * element in turn. */
+	EX_ANY_OF = 26,
+	EX_ALL_OF = 27
 };
 
 struct ex_func;
@@ -115,6 +125,8 @@ struct err *ex_decode(struct arena *a, struct str bytes, struct expr **out);
 struct expr *ex_const(struct arena *a, struct val v);
 struct expr *ex_column(
     struct arena *a, uint32_t col, uint32_t type, int32_t typmod);
+struct expr *ex_bound(
+    struct arena *a, uint32_t i, uint32_t type, int32_t typmod);
 struct expr *ex_call(
     struct arena *a, const struct ex_func *f, struct expr **args, uint32_t n);
 struct expr *ex_op(struct arena *a, enum ex_node node, uint32_t type,

@@ -12,6 +12,23 @@ struct ex_site {
 };
 struct ex_site *ex_site_new(struct arena *a);
 
+/* The site of an EX_IN with many constants, or NULL. */
+struct ex_site *ex_in_prepare(struct arena *a, const struct expr *e);
+/* Looks x, which is not NULL, up in that site; false if e has none. */
+bool ex_in_search(const struct expr *e, struct val x, struct val *out);
+/* An EX_ANY_OF or EX_ALL_OF as IN or NOT IN, if it means that; else e. */
+struct expr *ex_in_of_array(struct arena *a, struct expr *e);
+
+/* Whether the last argument of a call is an EX_SPREAD. */
+bool ex_spreads(const struct expr *call);
+/* Replaces the last of the values of such a call by its elements. Sets *args to
+ * NULL if the array is NULL and so the result is. */
+struct err *ex_spread(const struct ex_ctx *ctx, const struct expr *call,
+    struct val **args, uint32_t *n);
+
+/* 42883 for a type without `=`, or without an order. */
+struct err *ex_no_comparison(struct arena *a, uint32_t type, bool equality);
+
 /* NULL when e (its args given, not looked into) is well-typed: what eval may
  * rely on; else what is wrong with it. */
 const char *ex_check_node(const struct expr *e);

@@ -1,11 +1,15 @@
 #include "expr/expr_int.h"
 
+/* Whether the first n arguments are constants. */
 static bool
-all_const(const struct expr *e)
+all_const(const struct expr *e, uint32_t n)
 {
-	for (uint32_t i = 0; i < e->n_args; i++)
-		if (e->args[i]->node != EX_CONST)
+	for (uint32_t i = 0; i < n; i++) {
+		const struct expr *x = e->args[i];
+
+		if ((x->node == EX_SPREAD ? x->args[0] : x)->node != EX_CONST)
 			return false;
+	}
 	return true;
 }
 
@@ -63,24 +67,62 @@ fold_logic(const struct ex_ctx *ctx, struct expr *e)
 }
 
 static struct expr *
-simplify(const struct ex_ctx *ctx, struct expr *e)
+with_site(const struct ex_ctx *ctx, struct expr *e, struct ex_site *site)
 {
-	if (e->node == EX_PARAM)
-		return try_eval(ctx, e);
-	if (e->node == EX_CONST || e->node == EX_COLUMN)
+	if (site == e->site)
 		return e;
-	if (e->node == EX_AND || e->node == EX_OR)
-		e = fold_logic(ctx, e);
-	if (e->node == EX_CALL && e->u.func->wants_call) {
-		e = arena_dup(ctx->arena, e, sizeof *e);
-		e->site = ex_site_new(ctx->arena);
+	e = arena_dup(ctx->arena, e, sizeof *e);
+	e->site = site;
+	return e;
+}
+
+/* Whether the node itself can give another value for each row. */
+static bool
+varies(const struct expr *e)
+{
+	if (e->node == EX_CALL)
+		return e->u.func->volatility == EX_VOLATILE || e->u.func->set;
+	return e->node == EX_COLUMN;
+}
+
+/* Simplifies a node whose arguments are folded; `variable` says whether any
+ * node in it varies. */
+static struct expr *
+simplify(const struct ex_ctx *ctx, struct expr *e, bool variable)
+{
+	switch (e->node) {
+	case EX_CONST:
+	case EX_COLUMN:
+	case EX_BOUND:
+	case EX_SPREAD:
+		return e;
+	case EX_AND:
+	case EX_OR: {
+		struct expr *simpler = fold_logic(ctx, e);
+
+		if (simpler->node != e->node)
+			return simpler;
+		e = simpler;
+		break;
 	}
-	if (e->node == EX_CALL &&
-	    (e->u.func->volatility == EX_VOLATILE || e->u.func->set))
-		return e;
-	return e->n_args == 0 && e->node != EX_CALL ? e
-	       : all_const(e)                       ? try_eval(ctx, e)
-						    : e;
+	case EX_LET:
+	case EX_ANY_OF:
+	case EX_ALL_OF:
+		if (!variable && all_const(e, e->n_args - 1))
+			return try_eval(ctx, e);
+		return e->node == EX_LET ? e : ex_in_of_array(ctx->arena, e);
+	case EX_IN:
+		if (e->args[0]->node != EX_CONST)
+			return with_site(ctx, e, ex_in_prepare(ctx->arena, e));
+		break;
+	case EX_CALL:
+		if (e->u.func->wants_call)
+			e = with_site(ctx, e, ex_site_new(ctx->arena));
+		break;
+	default:
+		break;
+	}
+	return !varies(e) && all_const(e, e->n_args) ? try_eval(ctx, e) : e;
 }
 
 /* A copy of e with argument i replaced and args its own. */
@@ -100,6 +142,7 @@ struct fold_frame {
 	struct expr *e;
 	struct expr *own;
 	uint32_t next;
+	bool variable;
 };
 
 struct fold_stack {
@@ -118,7 +161,7 @@ push(struct fold_stack *s, struct expr *e)
 		s->frame = arena_grow(
 		    s->arena, s->frame, old, s->cap * sizeof *s->frame);
 	}
-	s->frame[s->n++] = (struct fold_frame){e, NULL, 0};
+	s->frame[s->n++] = (struct fold_frame){e, NULL, 0, varies(e)};
 }
 
 static void
@@ -148,9 +191,10 @@ ex_fold(const struct ex_ctx *ctx, struct expr *e)
 			push(&s, f->e->args[f->next++]);
 			continue;
 		}
-		e = simplify(ctx, f->own ? f->own : f->e);
+		e = simplify(ctx, f->own ? f->own : f->e, f->variable);
 		if (--s.n == 0)
 			return e;
+		s.frame[s.n - 1].variable |= f->variable;
 		replace_arg(ctx, &s.frame[s.n - 1], e);
 	}
 }

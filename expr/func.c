@@ -127,40 +127,56 @@ candidates(
 }
 
 static const char *
-signature(struct arena *a, struct str name, const uint32_t *types, uint32_t n)
+signature(struct arena *a, const struct ex_call_form *c)
 {
 	struct buf b;
 
 	buf_init(&b, a);
-	buf_str(&b, name);
+	buf_str(&b, c->name);
 	buf_u8(&b, '(');
-	for (uint32_t i = 0; i < n; i++)
-		buf_printf(
-		    &b, "%s%s", i ? ", " : "", ex_type_format(a, types[i], -1));
+	for (uint32_t i = 0; i < c->n; i++) {
+		if (i > 0)
+			buf_str(&b, STR(", "));
+		if (c->names && c->names[i])
+			buf_printf(&b, "%s => ", c->names[i]);
+		buf_str(&b, str_c(ex_type_format(a, c->types[i], -1)));
+	}
 	buf_u8(&b, ')');
 	return buf_cstr(&b);
+}
+
+struct err *
+ex_call_missing(struct arena *a, const struct ex_call_form *c)
+{
+	return err_hint(ERR(a, ERRCODE_UNDEFINED_FUNCTION,
+			    "function %s does not exist", signature(a, c)),
+	    "No function matches the given name and argument types. You might "
+	    "need to add explicit type casts.");
+}
+
+struct err *
+ex_call_ambiguous(struct arena *a, const struct ex_call_form *c)
+{
+	return err_hint(ERR(a, ERRCODE_AMBIGUOUS_FUNCTION,
+			    "function %s is not unique", signature(a, c)),
+	    "Could not choose a best candidate function. You might need to "
+	    "add explicit type casts.");
 }
 
 struct err *
 ex_func_missing(
     struct arena *a, struct str name, const uint32_t *types, uint32_t n)
 {
-	return err_hint(
-	    ERR(a, ERRCODE_UNDEFINED_FUNCTION, "function %s does not exist",
-		signature(a, name, types, n)),
-	    "No function matches the given name and argument types. You might "
-	    "need to add explicit type casts.");
+	return ex_call_missing(
+	    a, &(struct ex_call_form){.name = name, .types = types, .n = n});
 }
 
 struct err *
 ex_func_ambiguous(
     struct arena *a, struct str name, const uint32_t *types, uint32_t n)
 {
-	return err_hint(
-	    ERR(a, ERRCODE_AMBIGUOUS_FUNCTION, "function %s is not unique",
-		signature(a, name, types, n)),
-	    "Could not choose a best candidate function. You might need to "
-	    "add explicit type casts.");
+	return ex_call_ambiguous(
+	    a, &(struct ex_call_form){.name = name, .types = types, .n = n});
 }
 
 struct err *
@@ -200,8 +216,9 @@ ex_func_is_cast(struct str name, uint32_t arg, uint32_t *type)
 	if (!t || !str_eq(name, str_c(t->name)))
 		return false;
 	/* A cast by a function is a call of that function. */
-	if (arg != EX_UNKNOWN && (!ex_find_cast(arg, t->oid, EX_EXPLICIT, &f) ||
-				     (f && f->id < EX_FN_OUT)))
+	if (arg != EX_UNKNOWN &&
+	    (!ex_find_cast(arg, t->oid, EX_EXPLICIT, &f) ||
+		(f && f->id < EX_FN_OUT) || ex_type_is_record(arg)))
 		return false;
 	*type = t->oid;
 	return true;

@@ -80,6 +80,19 @@ uint32_t ex_draws(const struct expr *e);
  * success *out; 42883 (with PostgreSQL's message and hint) or 42725. */
 struct err *ex_find_func(struct arena *a, struct str name,
     const uint32_t *types, uint32_t n, const struct ex_func **out);
+/* A call as it is written. */
+struct ex_call_form {
+	struct str name;
+	const uint32_t *types;
+	uint32_t n;
+	const char *const *names; /* NULL, or each argument's name or NULL */
+	bool variadic;            /* VARIADIC before the last argument */
+};
+/* As ex_find_func, for any form of call. */
+struct err *ex_find_call(
+    struct arena *a, const struct ex_call_form *c, const struct ex_func **out);
+/* The position of a named argument; f->n_args if there is none. */
+uint32_t ex_func_arg_named(const struct ex_func *f, const char *name);
 /* Whether arguments of the `actual` types fit the polymorphic ones among the
  * `declared` types. */
 bool ex_polymorphic_fits(struct arena *a, const uint32_t *declared,

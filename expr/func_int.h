@@ -123,6 +123,28 @@ void *ex_site_state(
 	    const struct val *args, uint32_t n, struct val *out)
 #define UNUSED(x) ((void)(x))
 
+/* The bodies kind_eq, kind_ne, kind_lt, kind_le, kind_gt, kind_ge and
+ * kind_order (-1, 0, 1), made from a comparison that can fail:
+ * compare(ctx, args, only equality matters, &order). */
+#define EX_COMPARISON(name, compare, equality, result)                         \
+	BODY(name)                                                             \
+	{                                                                      \
+		int c;                                                         \
+		UNUSED(n);                                                     \
+		TRY(compare(ctx, args, equality, &c));                         \
+		*out = result;                                                 \
+		return NULL;                                                   \
+	}
+#define EX_COMPARISONS(kind, compare)                                          \
+	EX_COMPARISON(kind##_eq, compare, true, val_bool(c == 0))              \
+	EX_COMPARISON(kind##_ne, compare, true, val_bool(c != 0))              \
+	EX_COMPARISON(kind##_lt, compare, false, val_bool(c < 0))              \
+	EX_COMPARISON(kind##_le, compare, false, val_bool(c <= 0))             \
+	EX_COMPARISON(kind##_gt, compare, false, val_bool(c > 0))              \
+	EX_COMPARISON(kind##_ge, compare, false, val_bool(c >= 0))             \
+	EX_COMPARISON(                                                         \
+	    kind##_order, compare, false, val_int(EX_INT4, (c > 0) - (c < 0)))
+
 /* Longest value a function makes; more is 54000, as PostgreSQL's 1 GB is. */
 #define EX_VALUE_MAX ((size_t)64 << 20)
 /* Before making a value of `len` bytes: 54000, or 53200 from the arena. */

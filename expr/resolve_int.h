@@ -29,6 +29,8 @@ uint32_t *ex_candidate_add(struct ex_candidates *c, const void *what);
 enum ex_resolution ex_resolve(struct ex_candidates *c, const uint32_t *types);
 bool ex_can_coerce(uint32_t from, uint32_t to, enum ex_coercion c);
 
+struct err *ex_call_missing(struct arena *a, const struct ex_call_form *c);
+struct err *ex_call_ambiguous(struct arena *a, const struct ex_call_form *c);
 struct err *ex_func_missing(
     struct arena *a, struct str name, const uint32_t *types, uint32_t n);
 struct err *ex_func_ambiguous(

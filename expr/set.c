@@ -18,8 +18,7 @@ struct ex_rows {
 bool
 ex_is_set(const struct expr *e)
 {
-	return (e->node == EX_CALL || e->node == EX_CALL_VARIADIC) &&
-	       e->u.func->set;
+	return e->node == EX_CALL && e->u.func->set;
 }
 
 static struct err *
@@ -34,7 +33,10 @@ open_set(struct ex_rows *r)
 		TRY(ex_eval(&r->ctx, e->args[i], &args[i]));
 		args[i] = val_copy(a, args[i]);
 	}
-	for (uint32_t i = 0; i < n && e->u.func->strict; i++)
+	if (ex_spreads(e))
+		TRY(ex_spread(&r->ctx, e, &args, &n));
+	r->done = !args;
+	for (uint32_t i = 0; args && i < n && e->u.func->strict; i++)
 		r->done |= args[i].null;
 	if (r->done)
 		return NULL;

@@ -15,6 +15,14 @@
 
 #define EX_FIELDS_MAX 1664
 
+/* Ids of the functions behind record syntax. The binder calls them directly. */
+#define EX_FN_ROW             1400020u /* (field...) */
+#define EX_FN_NAMED_ROW       1400021u /* the same, with names from the shape */
+#define EX_FN_FIELD           1400022u /* (record, index from 0) */
+#define EX_FN_SET_FIELD       1400023u /* (record, index from 0, value) */
+#define EX_FN_ROW_IS_NULL     1400024u
+#define EX_FN_ROW_IS_NOT_NULL 1400025u
+
 /* A record being read. */
 struct ex_record {
 	uint32_t n; /* number of fields */
@@ -49,6 +57,9 @@ struct err *ex_record_make(struct arena *a, uint32_t type,
  * the wording of that error. The `cmp` of the type never fails. */
 struct err *ex_record_compare(
     struct arena *a, struct val x, struct val y, bool equality, int *out);
+/* Compares how the fields are represented, so that 1.0 and 1.00 differ. */
+struct err *ex_record_compare_images(
+    struct arena *a, struct val x, struct val y, int *out);
 
 extern const struct ex_type ex_type_def_record, ex_type_def_composite,
     ex_type_def_table_row;

@@ -3,6 +3,7 @@
  * The key is one byte string (cl_key_bytes) that holds the type and the key of
  * each field.  Records whose fields differ in type sort by those types, where
  * PostgreSQL raises an error. */
+#include "expr/expr_int.h"
 #include "expr/record/record_int.h"
 #include "expr/type_impl.h"
 
@@ -23,28 +24,28 @@ record_cmp(struct val x, struct val y)
 	return (p.n > q.n) - (p.n < q.n);
 }
 
-static struct err *
-comparable(
-    struct arena *a, struct val u, struct val v, uint32_t column, bool equality)
+enum purpose { FOR_ORDER, FOR_EQUALITY, FOR_IMAGE };
+
+static int
+image_cmp(struct arena *a, struct val u, struct val v)
 {
-	if (u.type != v.type)
-		return ERR(a, ERRCODE_DATATYPE_MISMATCH,
-		    "cannot compare dissimilar column types %s and %s at "
-		    "record column %u",
-		    ex_type_format(a, u.type, -1),
-		    ex_type_format(a, v.type, -1), column);
-	if (ex_type(u.type)->cmp && u.type != EX_UNKNOWN)
-		return NULL;
-	return ERR(a, ERRCODE_UNDEFINED_FUNCTION,
-	    "could not identify %s for type %s",
-	    equality ? "an equality operator" : "a comparison function",
-	    ex_type_format(a, u.type, -1));
+	struct buf x, y;
+
+	if (u.null || v.null || u.type == EX_INT2 || u.type == EX_INT4 ||
+	    u.type == EX_INT8)
+		return ex_item_cmp(u, v);
+	if (val_has_bytes(u.type))
+		return str_cmp(u.u.s, v.u.s);
+	buf_init(&x, a);
+	buf_init(&y, a);
+	ex_item_put(&x, u);
+	ex_item_put(&y, v);
+	return str_cmp(buf_view(&x), buf_view(&y));
 }
 
 /* The recursion is bounded by EX_NESTING_MAX. */
-struct err *
-ex_record_compare(
-    struct arena *a, struct val x, struct val y, bool equality, int *out)
+static struct err *
+compare(struct arena *a, struct val x, struct val y, enum purpose why, int *out)
 {
 	struct ex_record p = ex_record_open(x), q = ex_record_open(y);
 	struct val u, v;
@@ -52,9 +53,18 @@ ex_record_compare(
 	*out = 0;
 	for (uint32_t i = 1; ex_record_next(&p, &u) && ex_record_next(&q, &v);
 	     i++) {
-		TRY(comparable(a, u, v, i, equality));
-		if (!u.null && !v.null && ex_type_is_record(u.type))
-			TRY(ex_record_compare(a, u, v, equality, out));
+		if (u.type != v.type)
+			return ERR(a, ERRCODE_DATATYPE_MISMATCH,
+			    "cannot compare dissimilar column types %s and %s "
+			    "at record column %u",
+			    ex_type_format(a, u.type, -1),
+			    ex_type_format(a, v.type, -1), i);
+		if (why == FOR_IMAGE)
+			*out = image_cmp(a, u, v);
+		else if (!ex_type(u.type)->cmp || u.type == EX_UNKNOWN)
+			return ex_no_comparison(a, u.type, why == FOR_EQUALITY);
+		else if (!u.null && !v.null && ex_type_is_record(u.type))
+			TRY(compare(a, u, v, why, out));
 		else
 			*out = ex_item_cmp(u, v);
 		if (*out)
@@ -64,6 +74,19 @@ ex_record_compare(
 		return NULL;
 	return ERR(a, ERRCODE_DATATYPE_MISMATCH,
 	    "cannot compare record types with different numbers of columns");
+}
+
+struct err *
+ex_record_compare(
+    struct arena *a, struct val x, struct val y, bool equality, int *out)
+{
+	return compare(a, x, y, equality ? FOR_EQUALITY : FOR_ORDER, out);
+}
+
+struct err *
+ex_record_compare_images(struct arena *a, struct val x, struct val y, int *out)
+{
+	return compare(a, x, y, FOR_IMAGE, out);
 }
 
 static void

@@ -183,8 +183,8 @@ unknown_ids_are_named(void)
 {
 	CHECK_STR(refusal("0201170002"),
 	    "0A000 expression format 2 is not known here");
-	CHECK_STR(refusal("01170000"),
-	    "0A000 expression node kind 23 is not known here");
+	CHECK_STR(refusal("01630000"),
+	    "0A000 expression node kind 99 is not known here");
 	CHECK_STR(refusal("01030000"),
 	    "0A000 expression node kind 3 is not known here");
 	CHECK_STR(refusal("0102ffff030000"),

@@ -126,8 +126,9 @@ enum sql_expr_kind {
 	SQL_E_CAST,    /* 1; u.type */
 	SQL_E_COLLATE, /* 1; u.collation */
 	SQL_E_FIELD,   /* 1; u.text, NULL for (x).* */
-	SQL_E_INDEX,   /* x, subscript */
-	SQL_E_SLICE,   /* x, lower, upper; SQL_E_NULL where left out */
+	SQL_E_INDEX,   /* x, subscript; u.continued */
+	SQL_E_SLICE,   /* x, lower, upper; SQL_E_NULL at position 0 where left
+			* out; u.continued */
 	SQL_E_ANY,     /* left, array; u.op */
 	SQL_E_ALL,     /* the same */
 	/* with a query */
@@ -193,7 +194,10 @@ struct sql_call {
 	const struct sql_window *over; /* or NULL */
 	bool within_group;             /* `order` is that of WITHIN GROUP */
 	struct sql_name name;
-	bool star; /* count(*) */
+	/* NULL, or for each argument the name before its => or NULL. */
+	const char *const *arg_names;
+	const int *arg_positions; /* of those names */
+	bool star;                /* count(*) */
 	bool distinct;
 	bool variadic;           /* VARIADIC before the last argument */
 	struct sql_orders order; /* inside the parentheses */
@@ -209,6 +213,7 @@ struct sql_expr {
 		bool boolean;
 		bool negated;
 		bool implicit_row; /* (a, b) without the word ROW */
+		bool continued; /* a subscript right after another: a[1][2] */
 		int64_t integer;
 		const char *text;
 		uint32_t param;

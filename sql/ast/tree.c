@@ -107,6 +107,18 @@ call_equal(const struct sql_call *x, const struct sql_call *y, int depth)
 	       equal(x->filter, y->filter, depth + 1);
 }
 
+static bool
+arg_names_equal(const struct sql_expr *x, const struct sql_expr *y)
+{
+	const char *const *p = x->u.call->arg_names;
+	const char *const *q = y->u.call->arg_names;
+
+	for (uint32_t i = 0; p && q && i < x->n_args; i++)
+		if (!text_equal(p[i], q[i]))
+			return false;
+	return !p == !q;
+}
+
 /* What the node itself says, arguments apart. */
 static bool
 node_equal(const struct sql_expr *x, const struct sql_expr *y, int depth)
@@ -145,7 +157,11 @@ node_equal(const struct sql_expr *x, const struct sql_expr *y, int depth)
 		return x->u.cases.operand == y->u.cases.operand &&
 		       x->u.cases.other == y->u.cases.other;
 	case SQL_E_CALL:
-		return call_equal(x->u.call, y->u.call, depth);
+		return arg_names_equal(x, y) &&
+		       call_equal(x->u.call, y->u.call, depth);
+	case SQL_E_INDEX:
+	case SQL_E_SLICE:
+		return x->u.continued == y->u.continued;
 	case SQL_E_CAST:
 		return typename_equal(x->u.type, y->u.type);
 	case SQL_E_COLLATE:

@@ -1,5 +1,8 @@
 /* Calls of functions. */
-#include "sql/bind/bind_int.h"
+#include "sql/bind/value.h"
+
+/* This function reports the type of an unknown literal as it is. */
+#define FN_PG_TYPEOF 1619
 
 static const uint32_t *
 types_of(struct sql_bind *b, struct expr *const *args, uint32_t n)
@@ -82,6 +85,8 @@ sql_make_call(struct sql_bind *b, const struct ex_func *f, struct expr **args,
 	TRY(ex_polymorphic_resolve(
 	    b->arena, declared, types_of(b, args, n), n, &ret));
 	for (uint32_t i = 0; i < n; i++) {
+		if (args[i]->node == EX_SPREAD || f->id == FN_PG_TYPEOF)
+			continue;
 		if (declared[i] == EX_ANY)
 			TRY(sql_settle_text(b, args[i], &args[i]));
 		else
@@ -107,23 +112,101 @@ is_ours(const struct sql_name *n)
 }
 
 static struct err *
+check_names(struct sql_bind *b, const struct sql_expr *e)
+{
+	const char *const *names = e->u.call->arg_names;
+
+	for (uint32_t i = 1; names && i < e->n_args; i++) {
+		if (names[i - 1] && !names[i])
+			return err_at(ERR(b->arena, ERRCODE_SYNTAX_ERROR,
+					  "positional argument cannot follow "
+					  "named argument"),
+			    sql_expr_position(e->args[i]));
+		for (uint32_t k = 0; k < i && k < EX_ARGS_MAX; k++)
+			if (names[k] && strcmp(names[k], names[i]) == 0)
+				return err_at(
+				    ERR(b->arena, ERRCODE_SYNTAX_ERROR,
+					"argument name \"%s\" used "
+					"more than once",
+					names[i]),
+				    e->u.call->arg_positions[i]);
+	}
+	return NULL;
+}
+
+/* Puts named arguments in their positions; those left out are NULL. */
+static struct expr **
+in_position(struct sql_bind *b, const struct ex_func *f,
+    const char *const *names, struct expr **given, uint32_t *n)
+{
+	struct expr **args = NEW_N(b->arena, struct expr *, f->n_args + 1);
+
+	for (uint32_t i = 0; i < *n; i++)
+		args[names[i] ? ex_func_arg_named(f, names[i]) : i] = given[i];
+	if (f->defaults)
+		*n = f->n_args;
+	return args;
+}
+
+/* Marks the argument after VARIADIC to be spread. */
+static struct err *
+spread(struct sql_bind *b, const struct ex_func *f, struct expr **arg)
+{
+	uint32_t each = f->args[f->n_args - 1];
+
+	if (each != EX_ANY)
+		TRY(sql_coerce(
+		    b, *arg, ex_type_array(each), -1, EX_IMPLICIT, arg));
+	if (!ex_type_elem((*arg)->type))
+		return err_at(ERR(b->arena, ERRCODE_DATATYPE_MISMATCH,
+				  "VARIADIC argument must be an array"),
+		    sql_leftmost(*arg));
+	*arg =
+	    sql_node_of(b, EX_SPREAD, (*arg)->type, arg, 1, (*arg)->position);
+	return NULL;
+}
+
+/* name(x) is a cast unless a function takes exactly x's type, and a field of x
+ * unless any function fits. f is that function or NULL. *out stays NULL if the
+ * call is neither. */
+static struct err *
+cast_or_field(struct sql_bind *b, const struct sql_expr *e, struct str name,
+    const struct ex_func *f, struct expr *arg, struct expr **out)
+{
+	uint32_t type;
+
+	if ((!f || f->args[0] != arg->type) &&
+	    ex_func_is_cast(name, arg->type, &type))
+		return sql_coerce(b, arg, type, -1, EX_EXPLICIT, out);
+	if (f || e->u.call->name.schema)
+		return NULL;
+	return sql_field_named(b, arg, e->u.call->name.name, e->position, out);
+}
+
+static struct err *
 bind_func(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
     uint32_t n, struct expr **out)
 {
 	struct sql_bind *b = c->b;
-	const uint32_t *types = types_of(b, args, n);
-	const struct sql_name *called = &e->u.call->name;
-	struct str name = str_c(
-	    is_ours(called) ? arena_printf(b->arena, "skaidb.%s", called->name)
-			    : called->name);
+	const struct sql_call *call = e->u.call;
+	struct ex_call_form form = {
+	    .name =
+		str_c(is_ours(&call->name)
+			  ? arena_printf(b->arena, "skaidb.%s", call->name.name)
+			  : call->name.name),
+	    .types = types_of(b, args, n),
+	    .n = n,
+	    .names = call->arg_names,
+	    .variadic = call->variadic,
+	};
 	const struct ex_func *f;
-	struct err *r = ex_find_func(b->arena, name, types, n, &f);
-	uint32_t type;
+	struct err *r = ex_find_call(b->arena, &form, &f);
 
-	if (r && n == 1 && ex_func_is_cast(name, types[0], &type))
-		return sql_coerce(b, args[0], type, -1, EX_EXPLICIT, out);
-	if (r)
-		return err_at(r, e->position);
+	*out = NULL;
+	if (n == 1 && !form.names && !form.variadic)
+		TRY(cast_or_field(b, e, form.name, r ? NULL : f, args[0], out));
+	if (*out || r)
+		return *out ? NULL : err_at(r, e->position);
 	TRY(sql_check_plain_call(c, e));
 	if (f->set && !c->sets)
 		return err_at(
@@ -131,6 +214,10 @@ bind_func(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 			"set-returning functions are not allowed in %s",
 			c->clause),
 		    e->position);
+	if (form.variadic && f->variadic)
+		TRY(spread(b, f, &args[n - 1]));
+	if (form.names)
+		args = in_position(b, f, form.names, args, &n);
 	return sql_make_call(b, f, args, n, e->position, out);
 }
 
@@ -141,7 +228,8 @@ sql_bind_call(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 	const struct sql_call *call = e->u.call;
 	struct arena *a = c->b->arena;
 
-	if (is_ours(&call->name) && !call->variadic)
+	TRY(check_names(c->b, e));
+	if (is_ours(&call->name))
 		return bind_func(c, e, args, n, out);
 	if (call->name.schema && strcmp(call->name.schema, "pg_catalog") != 0 &&
 	    !cl_find_name(c->b->env->catalog, CL_SCHEMA, c->b->env->database,
@@ -155,9 +243,7 @@ sql_bind_call(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 				  "function %s.%s does not exist",
 				  call->name.schema, call->name.name),
 		    e->position);
-	if (call->variadic)
-		return sql_unsupported_at(a, e->position, "VARIADIC arrays");
-	if (sql_is_aggregate_call(e, n))
+	if (!call->arg_names && sql_is_aggregate_call(e, n))
 		return sql_bind_aggregate(c, e, args, n, out);
 	return bind_func(c, e, args, n, out);
 }

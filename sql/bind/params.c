@@ -1,5 +1,5 @@
 /* Types of parameters, and coercions that may settle them. */
-#include "sql/bind/bind_int.h"
+#include "sql/bind/value.h"
 
 struct err *
 sql_param_ref(struct sql_bind *b, const struct sql_expr *e, struct expr **out)
@@ -51,8 +51,11 @@ sql_coerce(struct sql_bind *b, struct expr *e, uint32_t type, int32_t typmod,
 	struct err *r;
 
 	if (e->node == EX_PARAM && e->type == EX_UNKNOWN &&
-	    e->u.param <= b->n_params && type != EX_UNKNOWN && type != EX_ANY)
+	    e->u.param <= b->n_params && type != EX_UNKNOWN && type != EX_ANY &&
+	    !ex_type_is_polymorphic(type))
 		TRY(settle_param(b, e, type));
+	if (sql_is_row(e) && type != EX_RECORD && ex_type_is_record(type))
+		return sql_coerce_row(b, e, type, c, out);
 	r = ex_coerce(b->arena, b->env->ex, e, type, typmod, c, out);
 	return r ? err_at(r, e->position) : NULL;
 }

@@ -466,6 +466,10 @@ call(struct deparse *d, const struct sql_expr *e)
 		text(d, i ? ", " : "");
 		if (c->variadic && i + 1 == e->n_args)
 			text(d, "VARIADIC ");
+		if (c->arg_names && c->arg_names[i]) {
+			text(d, made(d, put_ident_of, c->arg_names[i]));
+			text(d, " => ");
+		}
 		expr(d, e->args[i]);
 	}
 	for (uint32_t i = 0; i < c->order.n; i++) {
@@ -490,17 +494,20 @@ call(struct deparse *d, const struct sql_expr *e)
 static void
 part(struct deparse *d, const struct sql_expr *e)
 {
-	text(d, "(");
+	bool continued = e->kind != SQL_E_FIELD && e->u.continued;
+
+	text(d, continued ? "" : "(");
 	expr(d, e->args[0]);
 	if (e->kind == SQL_E_FIELD) {
 		text(d, ").");
 		text(d, e->u.text ? made(d, put_ident_of, e->u.text) : "*");
 		return;
 	}
-	text(d, ")[");
+	text(d, continued ? "[" : ")[");
 	for (uint32_t i = 1; i < e->n_args; i++) {
 		text(d, i > 1 ? ":" : "");
-		if (e->kind == SQL_E_INDEX || e->args[i]->kind != SQL_E_NULL)
+		if (e->kind == SQL_E_INDEX || e->args[i]->kind != SQL_E_NULL ||
+		    e->args[i]->position)
 			expr(d, e->args[i]);
 	}
 	text(d, "]");

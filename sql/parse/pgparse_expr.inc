@@ -178,14 +178,41 @@ column(struct conv *c, const ColumnRef *r)
 	return e;
 }
 
+static void
+call_args(struct conv *c, const List *args, struct sql_expr *e, struct sql_call *k)
+{
+	const char **names = NULL;
+	int *positions = NULL;
+
+	need_args(c, e, (size_t)list_length(args));
+	for (uint32_t i = 0; i < e->n_args; i++) {
+		const void *arg = list_nth(args, (int)i);
+		const NamedArgExpr *named = arg;
+
+		if (IsA(arg, NamedArgExpr)) {
+			if (!names) {
+				names = NEW_N(c->arena, const char *, e->n_args);
+				positions = NEW_N(c->arena, int, e->n_args);
+			}
+			names[i] = dup(c, named->name);
+			positions[i] = at(c, named->location);
+			arg = named->arg;
+		}
+		defer_expr(c, arg, &e->args[i]);
+	}
+	k->arg_names = names;
+	k->arg_positions = positions;
+}
+
 static struct sql_expr *
 call(struct conv *c, const FuncCall *f)
 {
-	struct sql_expr *e = expr_of(c, SQL_E_CALL, f->location, f->args);
+	struct sql_expr *e = new_expr(c, SQL_E_CALL, f->location);
 	struct sql_call *k = NEW(c->arena, struct sql_call);
 
 	k->over = over_clause(c, f->over);
 	k->within_group = f->agg_within_group;
+	call_args(c, f->args, e, k);
 	k->name = name_of(c, f->funcname, f->location);
 	k->star = f->agg_star;
 	k->distinct = f->agg_distinct;
@@ -302,6 +329,7 @@ indirection(struct conv *c, const A_Indirection *x, struct sql_expr **out)
 
 		if (IsA(n, A_Indices)) {
 			subscript(c, (const A_Indices *)n, e);
+			e->u.continued = inner && inner->kind != SQL_E_FIELD;
 		} else {
 			need_args(c, e, 1);
 			if (IsA(n, String))
@@ -413,10 +441,6 @@ static void
 refuse_expr(struct conv *c, const Node *n)
 {
 	switch (nodeTag(n)) {
-	case T_NamedArgExpr:
-		refuse(
-		    c, ((const NamedArgExpr *)n)->location, "named arguments");
-		break;
 	case T_XmlExpr:
 	case T_XmlSerialize:
 		refuse(c,

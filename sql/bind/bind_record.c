@@ -1,0 +1,253 @@
+/* ROW(...), field selection and casts of rows. */
+#include "expr/cast_int.h"
+#include "expr/record/record.h"
+#include "sql/bind/value.h"
+
+/* ---- making records ---- */
+
+bool
+sql_is_row(const struct expr *e)
+{
+	return e->node == EX_CALL && e->u.func->id == EX_FN_ROW &&
+	       e->type == EX_RECORD;
+}
+
+struct err *
+sql_make_record(struct sql_bind *b, uint32_t type, struct expr *const *args,
+    const char *const *names, uint32_t n, int position, struct expr **out)
+{
+	struct ex_field *fields = NEW_N(b->arena, struct ex_field, n + 1);
+	struct ex_shape shape = {n, fields};
+
+	if (n > EX_FIELDS_MAX)
+		return err_at(ERR(b->arena, ERRCODE_TOO_MANY_COLUMNS,
+				  "ROW expressions can have at most %d entries",
+				  EX_FIELDS_MAX),
+		    position);
+	*out = sql_call_of(b,
+	    names && type == EX_RECORD ? EX_FN_NAMED_ROW : EX_FN_ROW, type,
+	    args, n, position);
+	if (!names && type != EX_RECORD)
+		return NULL;
+	for (uint32_t i = 0; i < n; i++)
+		fields[i] = (struct ex_field){
+		    names ? names[i] : arena_printf(b->arena, "f%u", i + 1),
+		    args[i]->type, args[i]->typmod};
+	(*out)->shape = arena_dup(b->arena, &shape, sizeof shape);
+	return NULL;
+}
+
+static struct err *
+need_shape(
+    struct sql_bind *b, const struct expr *e, const struct ex_shape **out)
+{
+	*out = sql_shape_of(b, e);
+	if (*out)
+		return NULL;
+	if (e->type == EX_RECORD)
+		return ERR(b->arena, ERRCODE_WRONG_OBJECT_TYPE,
+		    "record type has not been registered");
+	return ERR(b->arena, ERRCODE_WRONG_OBJECT_TYPE,
+	    "type %s is not composite", ex_type_format(b->arena, e->type, -1));
+}
+
+bool
+sql_is_field_star(const struct sql_expr *e)
+{
+	return e->kind == SQL_E_FIELD && !e->u.text;
+}
+
+/* For t.* and (x).* the operand is the whole record. */
+struct err *
+sql_bind_row(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
+    uint32_t n, struct expr **out)
+{
+	struct sql_bind *b = c->b;
+	struct expr **fields = NULL;
+	uint32_t count = 0, cap = 0;
+
+	for (uint32_t i = 0; i < n && count <= EX_FIELDS_MAX; i++) {
+		const struct sql_expr *x = e->args[i];
+		const struct ex_shape *shape = NULL;
+
+		if (sql_is_field_star(x) ||
+		    (x->kind == SQL_E_COLUMN && x->u.column.star))
+			TRY(need_shape(b, args[i], &shape));
+		for (uint32_t k = 0; k < (shape ? shape->n : 1); k++) {
+			fields = arena_more(
+			    b->arena, fields, count, &cap, sizeof *fields);
+			fields[count++] =
+			    shape ? sql_field_at(b, args[i], shape, k)
+				  : args[i];
+		}
+	}
+	return sql_make_record(
+	    b, EX_RECORD, fields, NULL, count, e->position, out);
+}
+
+static struct err *
+cannot_cast(struct sql_bind *b, const struct ex_user_type *t, int position)
+{
+	return err_at(ERR(b->arena, ERRCODE_CANNOT_COERCE,
+			  "cannot cast type record to %s", t->name),
+	    position);
+}
+
+struct err *
+sql_coerce_row(struct sql_bind *b, struct expr *e, uint32_t type,
+    enum ex_coercion how, struct expr **out)
+{
+	struct expr **fields = NEW_N(b->arena, struct expr *, e->n_args + 1);
+	int position = e->position;
+	struct ex_user_type t;
+
+	TRY(ex_user_type_get(b->arena, type, &t));
+	if (e->n_args != t.shape.n)
+		return err_detail(cannot_cast(b, &t, position),
+		    "Input has too %s columns.",
+		    e->n_args < t.shape.n ? "few" : "many");
+	for (uint32_t i = 0; i < e->n_args; i++) {
+		const struct ex_field *f = &t.shape.fields[i];
+		struct expr *x = e->args[i];
+		const struct ex_func *cast;
+
+		if (x->type != EX_UNKNOWN &&
+		    !ex_find_cast(x->type, f->type, how, &cast))
+			return err_detail(cannot_cast(b, &t, sql_leftmost(x)),
+			    "Cannot cast type %s to %s in column %u.",
+			    ex_type_format(b->arena, x->type, -1),
+			    ex_type_format(b->arena, f->type, -1), i + 1);
+		TRY(sql_coerce(b, x, f->type, f->typmod, how, &fields[i]));
+	}
+	TRY(sql_make_record(b, type, fields, NULL, t.shape.n, position, out));
+	if (t.domains) /* this cast tests their constraints */
+		*out =
+		    sql_call_of(b, EX_FN_CAST_RECORD, type, out, 1, position);
+	return NULL;
+}
+
+/* ---- fields ---- */
+
+const struct ex_shape *
+sql_shape_of(struct sql_bind *b, const struct expr *e)
+{
+	struct ex_user_type t;
+
+	if (!ex_type_is_record(e->type))
+		return NULL;
+	if (e->shape || !ex_user_type(b->arena, e->type, &t))
+		return e->shape;
+	return arena_dup(b->arena, &t.shape, sizeof t.shape);
+}
+
+struct expr *
+sql_field_at(struct sql_bind *b, struct expr *e, const struct ex_shape *shape,
+    uint32_t i)
+{
+	struct expr *args[2] = {e, ex_const(b->arena, val_int(EX_INT4, i))};
+	struct expr *field;
+
+	if (e->node == EX_CALL &&
+	    (e->u.func->id == EX_FN_ROW || e->u.func->id == EX_FN_NAMED_ROW))
+		return e->args[i];
+	field = sql_call_of(
+	    b, EX_FN_FIELD, shape->fields[i].type, args, 2, e->position);
+	field->typmod = shape->fields[i].typmod;
+	return field;
+}
+
+struct err *
+sql_field_named(struct sql_bind *b, struct expr *e, const char *name,
+    int position, struct expr **out)
+{
+	const struct ex_shape *shape = sql_shape_of(b, e);
+
+	*out = NULL;
+	for (uint32_t i = 0; shape && i < shape->n; i++) {
+		if (strcmp(shape->fields[i].name, name) != 0)
+			continue;
+		if (*out)
+			return err_at(
+			    ERR(b->arena, ERRCODE_AMBIGUOUS_COLUMN,
+				"column reference \"%s\" is ambiguous", name),
+			    position);
+		*out = sql_field_at(b, e, shape, i);
+	}
+	return NULL;
+}
+
+static struct err *
+no_field(struct arena *a, const char *name, uint32_t type)
+{
+	if (type == EX_RECORD)
+		return ERR(a, ERRCODE_UNDEFINED_COLUMN,
+		    "could not identify column \"%s\" in record data type",
+		    name);
+	if (ex_type_is_record(type))
+		return ERR(a, ERRCODE_UNDEFINED_COLUMN,
+		    "column \"%s\" not found in data type %s", name,
+		    ex_type_format(a, type, -1));
+	return ERR(a, ERRCODE_WRONG_OBJECT_TYPE,
+	    "column notation .%s applied to type %s, which is not a composite "
+	    "type",
+	    name, ex_type_format(a, type, -1));
+}
+
+/* (x).name is a field, or else the call name(x). */
+struct err *
+sql_bind_field(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
+    uint32_t n, struct expr **out)
+{
+	struct sql_call call = {.name = {.name = e->u.text}};
+	struct sql_expr as_call = {.kind = SQL_E_CALL,
+	    .position = sql_expr_position(e),
+	    .args = e->args,
+	    .n_args = n,
+	    .u.call = &call};
+	uint32_t type = args[0]->type;
+	struct err *r;
+
+	if (!e->u.text)
+		return err_at(
+		    ERR(c->b->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+			"row expansion via \"*\" is not supported here"),
+		    as_call.position);
+	TRY(sql_field_named(c->b, args[0], e->u.text, as_call.position, out));
+	if (*out)
+		return NULL;
+	r = sql_bind_call(c, &as_call, args, n, out);
+	if (!r || !err_is(r, ERRCODE_UNDEFINED_FUNCTION))
+		return r;
+	return err_at(no_field(c->b->arena, e->u.text, type), as_call.position);
+}
+
+struct err *
+sql_expand_field_star(struct sql_ectx *c, const struct sql_expr *e,
+    struct sql_out **outs, uint32_t *n, uint32_t *cap)
+{
+	const struct ex_shape *shape;
+	struct expr *record;
+
+	TRY(sql_bind_expr(c, e->args[0], &record));
+	TRY(need_shape(c->b, record, &shape));
+	for (uint32_t i = 0; i < shape->n; i++) {
+		*outs = arena_more(c->b->arena, *outs, *n, cap, sizeof **outs);
+		(*outs)[(*n)++] = (struct sql_out){
+		    .expr = sql_field_at(c->b, record, shape, i),
+		    .name = shape->fields[i].name,
+		    .position = sql_expr_position(e),
+		};
+	}
+	return NULL;
+}
+
+struct expr *
+sql_null_test(struct sql_bind *b, struct expr *e, bool is_null, int position)
+{
+	if (ex_type_is_record(e->type))
+		return sql_call_of(b,
+		    is_null ? EX_FN_ROW_IS_NULL : EX_FN_ROW_IS_NOT_NULL,
+		    EX_BOOL, &e, 1, position);
+	return sql_node_of(
+	    b, is_null ? EX_IS_NULL : EX_IS_NOT_NULL, EX_BOOL, &e, 1, position);
+}

@@ -5,46 +5,99 @@
 #include "expr/agg/agg.h"
 #include "regress/lib/cu.h"
 
-/* The aggregate over the values, "type:text" with NULL at the end. */
-static const char *
-agg(const char *name, const char *const *values)
+static struct ex_agg_ctx
+context(const struct ex_agg *g)
 {
-	struct arena *a = calc_arena();
-	struct expr *first = calc_arg(values[0]), *cast;
-	uint32_t types[2] = {first->type, EX_TEXT};
-	uint32_t n = strcmp(name, "string_agg") == 0 ? 2 : 1;
-	const struct ex_agg *g;
-	struct ex_agg_state *s;
-	struct ex_ctx ctx = {.arena = a, .env = &ex_env_default};
-	struct val v[2] = {0}, r;
-	struct err *err;
+	return (struct ex_agg_ctx){g, g->ret, calc_arena(),
+	    {.arena = calc_arena(), .env = &ex_env_default}};
+}
+
+static void *
+new_state(const struct ex_agg *g)
+{
+	return arena_alloc(calc_arena(), ex_agg_size(g));
+}
+
+static const char *
+error_text(const struct err *e)
+{
+	return arena_printf(calc_arena(), "!%s %s", e->sqlstate, e->message);
+}
+
+static const char *
+result_text(const struct ex_agg_ctx *c, const void *state)
+{
+	struct val r;
+	struct err *err = ex_agg_finish(c, state, &r);
 	struct buf b;
 
-	err = ex_find_agg(a, str_c(name), types, n, false, &g);
 	if (err)
-		return arena_printf(a, "!%s %s", err->sqlstate, err->message);
-	MUST(g != NULL);
-	s = ex_agg_new(a, g);
-	v[1] = val_str(EX_TEXT, STR(", "));
-	for (size_t i = 0; values[i]; i++) {
-		MUST(!ex_coerce(a, &ex_env_default, calc_arg(values[i]), g->arg,
-		    -1, EX_IMPLICIT, &cast));
-		MUST(!ex_eval(&ctx, cast, &v[0]));
-		err = ex_agg_add(a, s, v, n);
-		if (err)
-			return arena_printf(
-			    a, "!%s %s", err->sqlstate, err->message);
-	}
-	err = ex_agg_result(a, s, &r);
-	if (err)
-		return arena_printf(a, "!%s %s", err->sqlstate, err->message);
-	CHECK(r.type == g->ret);
+		return error_text(err);
+	CHECK(r.type == c->type);
 	if (r.null)
 		return "NULL";
-	buf_init(&b, a);
+	buf_init(&b, calc_arena());
 	buf_printf(&b, "%s:", ex_type(r.type)->name);
 	ex_out(&b, &ex_env_default, r);
 	return buf_cstr(&b);
+}
+
+static struct val
+value_as(const char *text, uint32_t type)
+{
+	struct ex_ctx ctx = {.arena = calc_arena(), .env = &ex_env_default};
+	struct expr *e;
+	struct val v;
+
+	MUST(!ex_coerce(
+	    ctx.arena, ctx.env, calc_arg(text), type, -1, EX_IMPLICIT, &e));
+	MUST(!ex_eval(&ctx, e, &v));
+	return v;
+}
+
+/* The state of the aggregate over one row, encoded. */
+static struct str
+encoded(const struct ex_agg_ctx *c, const struct val *args)
+{
+	void *state = new_state(c->agg);
+	struct buf b;
+
+	buf_init(&b, calc_arena());
+	MUST(!ex_agg_add(c, state, args));
+	MUST(!ex_agg_encode(c, state, &b));
+	return buf_view(&b);
+}
+
+/* The aggregate over the values, "type:text" with NULL at the end. Combining
+ * one partial state per value must give the same result. */
+static const char *
+agg(const char *name, const char *const *values)
+{
+	uint32_t types[2] = {calc_arg(values[0])->type, EX_TEXT};
+	uint32_t n = strcmp(name, "string_agg") == 0 ? 2 : 1;
+	struct val v[2] = {[1] = val_str(EX_TEXT, STR(", "))};
+	const struct ex_agg *g;
+	struct ex_agg_ctx c;
+	void *whole, *combined;
+	struct err *err = ex_find_agg(calc_arena(), str_c(name), types, n, &g);
+
+	if (err)
+		return error_text(err);
+	c = context(g);
+	whole = new_state(g);
+	combined = new_state(g);
+	for (size_t i = 0; values[i]; i++) {
+		v[0] = value_as(
+		    values[i], g->args[0] == EX_ANY ? types[0] : g->args[0]);
+		err = ex_agg_add(&c, whole, v);
+		if (err)
+			return error_text(err);
+		if (ex_agg_is_partial(g))
+			MUST(!ex_agg_combine(&c, combined, encoded(&c, v)));
+	}
+	if (ex_agg_is_partial(g))
+		CHECK_STR(result_text(&c, combined), result_text(&c, whole));
+	return result_text(&c, whole);
 }
 #define AGG(name, ...) agg((name), (const char *const[]){__VA_ARGS__, NULL})
 
@@ -119,26 +172,18 @@ counts_and_bools_and_strings(void)
 }
 
 static void
-star_is_for_count_only(void)
+statistics_are_exact(void)
 {
-	const struct ex_agg *g;
-	struct ex_agg_state *s;
-	struct val r;
-
-	MUST(!ex_find_agg(calc_arena(), STR("count"), NULL, 0, true, &g));
-	MUST(g && g->kind == EX_AGG_COUNT_STAR);
-	s = ex_agg_new(calc_arena(), g);
-	MUST(!ex_agg_add(calc_arena(), s, NULL, 0));
-	MUST(!ex_agg_result(calc_arena(), s, &r));
-	CHECK(r.u.i == 1);
-	CHECK(
-	    err_is(ex_find_agg(calc_arena(), STR("count"), NULL, 0, false, &g),
-		ERRCODE_WRONG_OBJECT_TYPE));
-	MUST(!ex_find_agg(calc_arena(), STR("lower"), NULL, 0, false, &g));
-	CHECK(g == NULL);
-	CHECK(ex_agg(EX_AGG_SUM, EX_INT8)->ret == EX_NUMERIC);
-	CHECK(ex_agg(EX_AGG_SUM, EX_TEXT) == NULL);
-	CHECK(ex_agg(99, EX_INT8) == NULL);
+	CHECK_STR(AGG("var_pop", "int4:1", "int4:2", "int4:6"),
+	    "numeric:4.6666666666666667");
+	CHECK_STR(AGG("stddev", "numeric:1.5", "numeric:2.25", "numeric:1e30"),
+	    "numeric:577350269189625764509148780500.8749");
+	CHECK_STR(
+	    AGG("var_samp", "float8:1", "float8:2", "float8:6"), "float8:7");
+	CHECK_STR(AGG("var_samp", "float8:1"), "NULL");
+	CHECK_STR(
+	    AGG("var_pop", "numeric:1", "numeric:Infinity"), "numeric:NaN");
+	CHECK_STR(AGG("bit_xor", "int2:-1", "int2:5"), "int2:-6");
 	calc_fini();
 }
 
@@ -146,22 +191,97 @@ star_is_for_count_only(void)
 static void
 states_keep_copies(void)
 {
-	const struct ex_agg *g = ex_agg(EX_AGG_MAX, EX_TEXT);
-	struct ex_agg_state *s = ex_agg_new(calc_arena(), g);
+	struct ex_agg_ctx c = context(ex_agg(2129)); /* max(text) */
+	void *state = new_state(c.agg);
 	char bytes[4] = "zzz";
-	struct val v = val_str(EX_TEXT, str_of(bytes, 3)), r;
+	struct val v = val_str(EX_TEXT, str_of(bytes, 3));
 
-	MUST(!ex_agg_add(calc_arena(), s, &v, 1));
+	MUST(!ex_agg_add(&c, state, &v));
 	memcpy(bytes, "aaa", 3);
-	MUST(!ex_agg_add(calc_arena(), s, &v, 1));
-	MUST(!ex_agg_result(calc_arena(), s, &r));
-	CHECK(str_eq(r.u.s, STR("zzz")));
+	MUST(!ex_agg_add(&c, state, &v));
+	CHECK_STR(result_text(&c, state), "text:zzz");
 	calc_fini();
+}
+
+static const struct {
+	uint32_t id;
+	const char *value;
+	struct str bytes;
+} golden[] = {
+    {EX_AGG_COUNT_STAR, "int4:0", STR("\1\1")},
+    {2108, "int4:-2",
+	STR("\1\1\376\377\377\377\377\377\377\377\377\377\377\377\377\377\377"
+	    "\377")},
+    {2114, "numeric:1.5", STR("\1\1\2\6\17")},
+    {2723, "numeric:-3", STR("\1\1\2\5\3\2\4\11")},
+    {2113, "interval:1 mon 2 days",
+	STR("\1\1\0\0\0\0\0\0\0\0\2\0\0\0\1\0\0\0")},
+    {2111, "float8:2", STR("\1\1\0\0\0\0\0\0\0\100")},
+    {2105, "float8:2", STR("\1\1\0\0\0\0\0\0\0\100\0\0\0\0\0\0\0\0")},
+    {2129, "text:ab", STR("\1\1ab")},
+    {2129, "text:NULL", STR("\1\0")},
+    {2517, "bool:t", STR("\1\0\1")},
+};
+#define N_GOLDEN (sizeof golden / sizeof *golden)
+
+static void
+partial_states_keep_their_format(void)
+{
+	for (size_t i = 0; i < N_GOLDEN; i++) {
+		struct ex_agg_ctx c = context(ex_agg(golden[i].id));
+		struct val v =
+		    value_as(golden[i].value, calc_arg(golden[i].value)->type);
+
+		CHECK(str_eq(encoded(&c, &v), golden[i].bytes));
+	}
+	calc_fini();
+}
+
+/* Every aggregate gets every golden state, with each byte changed in turn. */
+static void
+malformed_states_are_errors(void)
+{
+	const struct ex_agg *g;
+	struct err *e;
+
+	for (size_t n = 0; (g = ex_agg_at(n / N_GOLDEN)); n++) {
+		struct str good = golden[n % N_GOLDEN].bytes;
+		struct ex_agg_ctx c = context(g);
+
+		if (!ex_agg_accepts(g, g->args, g->n_args, g->ret))
+			continue;
+		e = ex_agg_combine(&c, new_state(g), str_of(good.p, 1));
+		CHECK(err_is(e, ERRCODE_PROTOCOL_VIOLATION));
+		for (size_t i = 0; i < good.len; i++) {
+			char *bytes = arena_dup(calc_arena(), good.p, good.len);
+			void *state = new_state(g);
+
+			bytes[i] ^= 0x7f;
+			e = ex_agg_combine(&c, state, str_of(bytes, good.len));
+			CHECK(i > 0 || e);
+			CHECK(e || *result_text(&c, state));
+		}
+		calc_fini();
+	}
+}
+
+static void
+ids_are_unique(void)
+{
+	const struct ex_agg *g;
+
+	for (size_t i = 0; (g = ex_agg_at(i)); i++)
+		CHECK(ex_agg(g->id) == g);
+	CHECK(ex_agg(99) == NULL);
 }
 
 CU_MAIN("agg", {"sums_have_postgresql_types", sums_have_postgresql_types},
     {"averages_have_postgresql_scales", averages_have_postgresql_scales},
     {"extremes_work_for_ordered_types", extremes_work_for_ordered_types},
     {"counts_and_bools_and_strings", counts_and_bools_and_strings},
-    {"star_is_for_count_only", star_is_for_count_only},
+    {"statistics_are_exact", statistics_are_exact},
+    {"partial_states_keep_their_format", partial_states_keep_their_format},
+    {"malformed_states_are_errors", malformed_states_are_errors},
+    {"ids_are_unique", ids_are_unique},
+
     {"states_keep_copies", states_keep_copies})

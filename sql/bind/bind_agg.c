@@ -1,28 +1,62 @@
-/* Calls of aggregates. */
-#include "expr/resolve_int.h"
+/* Calls of aggregates, of window functions and of GROUPING(). */
 #include "sql/bind/bind_int.h"
 
+#define GROUPING_ARGS_MAX 31
+
+/* ---- the aggregates of a query ---- */
+
 static bool
-same_agg(const struct sql_agg_call *x, const struct sql_agg_call *y)
+same_exprs(struct expr *const *x, struct expr *const *y, uint32_t n)
 {
-	if (x->agg != y->agg || x->n_args != y->n_args ||
-	    x->distinct != y->distinct || !x->filter != !y->filter ||
-	    (x->filter && !ex_equal(x->filter, y->filter)))
-		return false;
-	for (uint32_t i = 0; i < x->n_args; i++)
-		if (!ex_equal(x->args[i], y->args[i]))
+	for (uint32_t i = 0; i < n; i++)
+		if (!x[i] != !y[i] || (x[i] && !ex_equal(x[i], y[i])))
 			return false;
 	return true;
 }
 
-/* The aggregate as a column to be, equal calls sharing one. */
+static bool
+same_call(const struct sql_agg_call *x, const struct sql_agg_call *y)
+{
+	return x->agg == y->agg && x->n_args == y->n_args &&
+	       x->n_direct == y->n_direct && x->n_order == y->n_order &&
+	       x->distinct == y->distinct &&
+	       sql_same_keys(x->order, y->order, x->n_order) &&
+	       same_exprs(&x->filter, &y->filter, 1) &&
+	       same_exprs(x->args, y->args, x->n_args) &&
+	       same_exprs(x->direct, y->direct, x->n_direct);
+}
+
+static struct err *
+check_arguments(struct arena *a, struct expr *const *args, uint32_t n)
+{
+	for (uint32_t i = 0; i < n; i++) {
+		const struct expr *e = sql_find_aggregate(args[i]);
+
+		if (e)
+			return err_at(
+			    ERR(a, ERRCODE_GROUPING_ERROR,
+				"aggregate function calls cannot be nested"),
+			    e->position);
+		e = sql_find_window_call(args[i]);
+		if (e)
+			return err_at(ERR(a, ERRCODE_GROUPING_ERROR,
+					  "aggregate function calls cannot "
+					  "contain window function calls"),
+			    e->position);
+		TRY(sql_check_no_set(a, args[i], "aggregate"));
+	}
+	return NULL;
+}
+
 struct err *
 sql_add_aggregate(struct sql_bind *b, struct sql_query *q,
     const struct sql_agg_call *call, struct expr **out)
 {
 	uint32_t k = 0;
 
-	while (k < q->n_aggs && !same_agg(&q->aggs[k], call))
+	TRY(check_arguments(b->arena, call->args, call->n_args));
+	TRY(check_arguments(b->arena, call->direct, call->n_direct));
+	while (k < q->n_aggs && !same_call(&q->aggs[k], call))
 		k++;
 	if (k == SQL_COLUMNS_OUT_MAX)
 		return err_at(ERR(b->arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
@@ -35,139 +69,264 @@ sql_add_aggregate(struct sql_bind *b, struct sql_query *q,
 		q->aggs[q->n_aggs++] = *call;
 	}
 	q->grouped = true;
-	*out = ex_column(b->arena, SQL_AGG_COL + k, call->agg->ret, -1);
-	(*out)->position = call->position;
+	*out = sql_call_result(b->arena, SQL_AGG_COL + k, call);
 	return NULL;
 }
 
-static bool
-find_nested(const struct expr *e, void *arg)
+struct expr *
+sql_call_result(struct arena *a, uint32_t col, const struct sql_agg_call *call)
 {
-	int *position = arg;
+	struct expr *e = ex_column(a, col, call->type, -1);
 
-	if (e->node != EX_COLUMN || e->u.col < SQL_AGG_COL)
-		return false;
-	*position = e->position;
-	return true;
+	e->position = call->position;
+	if (call->n_args && ex_type_is_polymorphic(call->agg->ret))
+		e->shape = call->args[0]->shape;
+	return e;
+}
+
+/* ---- finding the function ---- */
+
+/* One call while it is being bound. */
+struct binding {
+	struct sql_ectx *c;
+	struct arena *arena;
+	const struct sql_call *call;
+	const char *name;
+	int position;
+	/* The arguments in parentheses, then the sort keys. */
+	struct expr **args, **written;
+	uint32_t n_written;
+	uint32_t n; /* arguments of the function: with those of WITHIN GROUP */
+	uint32_t *types;
+	struct sql_agg_call out;
+};
+
+static struct err *
+misuse(const struct binding *g, const char *sqlstate, const char *before,
+    const char *after)
+{
+	return ERR(g->arena, sqlstate, "%s%s%s", before, g->name, after);
 }
 
 static struct err *
-agg_allowed(struct sql_ectx *c, const struct sql_expr *e,
-    struct expr *const *args, uint32_t n)
+not_found(const struct binding *g)
 {
-	int inner = 0;
+	struct buf b;
 
-	if (!c->aggs)
-		return err_at(
-		    ERR(c->b->arena, ERRCODE_GROUPING_ERROR,
-			"aggregate functions are not allowed in %s", c->clause),
-		    e->position);
-	for (uint32_t i = 0; i < n; i++)
-		if (sql_expr_any(args[i], find_nested, &inner))
-			return err_at(
-			    ERR(c->b->arena, ERRCODE_GROUPING_ERROR,
-				"aggregate function calls cannot be nested"),
-			    inner);
+	buf_init(&b, g->arena);
+	for (uint32_t i = 0; i < g->n; i++)
+		buf_printf(&b, "%s%s", i ? ", " : "",
+		    ex_type_format(g->arena, g->types[i], -1));
+	return ERR(g->arena, ERRCODE_UNDEFINED_FUNCTION,
+	    "function %s(%s) does not exist", g->name, buf_cstr(&b));
+}
+
+static struct err *
+check_ordered_set(const struct binding *g)
+{
+	const struct ex_agg *agg = g->out.agg;
+	uint32_t n_direct = agg->n_args - 1u;
+
+	if (!g->call->within_group)
+		return misuse(g, ERRCODE_WRONG_OBJECT_TYPE,
+		    "WITHIN GROUP is required for ordered-set aggregate ", "");
+	if (g->call->over)
+		return misuse(g, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "OVER is not supported for ordered-set aggregate ", "");
+	if (agg->kind == EX_AGG_ORDERED && g->n_written != n_direct)
+		return err_hint(not_found(g),
+		    "There is an ordered-set aggregate %s, but it requires %u "
+		    "direct argument%s, not %u.",
+		    g->name, n_direct, n_direct == 1 ? "" : "s", g->n_written);
+	if (agg->kind == EX_AGG_HYPOTHETICAL &&
+	    g->n_written != g->call->order.n)
+		return err_hint(not_found(g),
+		    "To use the hypothetical-set aggregate %s, the number of "
+		    "hypothetical direct arguments (here %u) must match the "
+		    "number of ordering columns (here %u).",
+		    g->name, g->n_written, g->call->order.n);
+	return NULL;
+}
+
+/* Whether the syntax of the call suits the kind of function. */
+static struct err *
+check_syntax(const struct binding *g)
+{
+	const struct sql_call *call = g->call;
+	enum ex_agg_kind kind = g->out.agg->kind;
+	const char *missing = NULL;
+
+	if (kind == EX_AGG_ORDERED || kind == EX_AGG_HYPOTHETICAL)
+		return check_ordered_set(g);
+	if (kind == EX_AGG_WINDOW && !call->over)
+		return misuse(g, ERRCODE_WRONG_OBJECT_TYPE, "window function ",
+		    " requires an OVER clause");
+	if (kind == EX_AGG_WINDOW && call->within_group)
+		return misuse(g, ERRCODE_WRONG_OBJECT_TYPE, "window function ",
+		    " cannot have WITHIN GROUP");
+	if (call->within_group)
+		return misuse(g, ERRCODE_WRONG_OBJECT_TYPE, "",
+		    " is not an ordered-set aggregate, so it cannot have "
+		    "WITHIN GROUP");
+	if (kind == EX_AGG_PLAIN && g->n == 0 && !call->star)
+		return misuse(g, ERRCODE_WRONG_OBJECT_TYPE, "",
+		    "(*) must be used to call a parameterless aggregate "
+		    "function");
+	if (call->over && call->distinct)
+		missing = "DISTINCT is not implemented for";
+	else if (call->over && call->order.n)
+		missing = "aggregate ORDER BY is not implemented for";
+	else if (kind == EX_AGG_WINDOW && call->filter)
+		missing = "FILTER is not implemented for non-aggregate";
+	return missing ? ERR(g->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+			     "%s window functions", missing)
+		       : NULL;
+}
+
+static struct err *
+find_function(struct binding *g)
+{
+	struct err *e;
+
+	g->types = NEW_N(g->arena, uint32_t, g->n + 1);
+	for (uint32_t i = 0; i < g->n; i++)
+		g->types[i] = g->args[i]->type;
+	e = ex_find_agg(g->arena, str_c(g->name), g->types, g->n, &g->out.agg);
+	if (err_is(e, ERRCODE_UNDEFINED_FUNCTION) && g->call->order.n > 1 &&
+	    !g->call->within_group)
+		err_hint(e, "No aggregate function matches the given name and "
+			    "argument types. Perhaps you misplaced ORDER BY; "
+			    "ORDER BY must appear after all regular arguments "
+			    "of the aggregate.");
+	if (!e)
+		e = check_syntax(g);
+	return e ? err_at(e, g->position) : NULL;
+}
+
+/* Each direct argument takes a common type with its sort key. */
+static struct err *
+coerce_hypothetical(struct binding *g)
+{
+	for (uint32_t i = 0; i < g->n_written; i++) {
+		struct expr **key = &g->args[g->n_written + i];
+		struct expr *pair[2] = {*key, g->args[i]};
+		uint32_t type;
+
+		TRY(sql_common(g->c->b, pair, 2, "WITHIN GROUP", &type));
+		*key = pair[0];
+		g->args[i] = pair[1];
+	}
 	return NULL;
 }
 
 static struct err *
-agg_filter(struct sql_ectx *c, const struct sql_expr *e, struct expr **out)
+coerce_arguments(struct binding *g)
 {
-	struct sql_ectx inner = *c;
+	const struct ex_agg *agg = g->out.agg;
+	uint32_t want[EX_AGG_ARGS_MAX];
 
-	inner.aggs = false;
-	inner.clause = "FILTER";
-	TRY(sql_bind_expr(&inner, e, out));
-	return sql_coerce_bool(c->b, *out, "FILTER", out);
-}
-
-static struct err *
-agg_distinct(struct sql_ectx *c, const struct sql_agg_call *call)
-{
-	uint32_t type;
-
-	if (call->n_args == 0)
-		return err_at(ERR(c->b->arena, ERRCODE_UNDEFINED_FUNCTION,
-				  "DISTINCT specified without arguments"),
-		    call->position);
-	type = call->args[0]->type;
-	if (!sql_can_sort(type))
-		return err_at(ERR(c->b->arena, ERRCODE_UNDEFINED_FUNCTION,
-				  "could not identify an equality operator "
-				  "for type %s",
-				  ex_type_format(c->b->arena, type, -1)),
-		    call->position);
+	g->out.type = agg->ret;
+	if (agg->kind == EX_AGG_HYPOTHETICAL)
+		return coerce_hypothetical(g);
+	memcpy(want, agg->args, sizeof want);
+	TRY(ex_polymorphic_resolve(
+	    g->arena, want, g->types, g->n, &g->out.type));
+	for (uint32_t i = 0; i < g->n; i++)
+		if (want[i] == EX_ANY)
+			TRY(sql_settle_text(g->c->b, g->args[i], &g->args[i]));
+		else
+			TRY(sql_coerce(g->c->b, g->args[i], want[i], -1,
+			    EX_IMPLICIT, &g->args[i]));
 	return NULL;
 }
 
+/* ---- ORDER BY and DISTINCT ---- */
+
+/* The index of a sort key of ORDER BY among the arguments; adds it if needed.
+ */
 static struct err *
-bind_agg(struct sql_ectx *c, const struct sql_expr *e, const struct ex_agg *agg,
-    struct expr **args, uint32_t n, struct expr **out)
+order_argument(struct binding *g, struct expr *e, uint32_t *out)
 {
-	const struct sql_call *call = e->u.call;
-	struct sql_agg_call a = {.agg = agg,
-	    .type = agg->ret,
+	struct sql_agg_call *a = &g->out;
+
+	for (*out = 0; *out < g->n_written; ++*out)
+		if (ex_equal(g->written[*out], e) || ex_equal(a->args[*out], e))
+			return NULL;
+	if (a->distinct)
+		return err_at(ERR(g->arena, ERRCODE_INVALID_COLUMN_REFERENCE,
+				  "in an aggregate with DISTINCT, ORDER BY "
+				  "expressions must appear in argument list"),
+		    sql_leftmost(e));
+	*out = a->n_args++;
+	return sql_settle_text(g->c->b, e, &a->args[*out]);
+}
+
+static struct err *
+bind_input_order(struct binding *g)
+{
+	const struct sql_orders *order = &g->call->order;
+	struct sql_agg_call *a = &g->out;
+
+	a->order = NEW_N(g->arena, struct sql_sort_key, order->n + g->n + 1);
+	for (uint32_t i = 0; i < order->n; i++) {
+		struct sql_sort_key *k = &a->order[a->n_order++];
+
+		k->out = i;
+		if (!g->call->within_group)
+			TRY(order_argument(
+			    g, g->written[g->n_written + i], &k->out));
+		TRY(sql_bind_sort_key(
+		    g->c, &order->items[i], a->args[k->out], k));
+	}
+	for (uint32_t i = 0; a->distinct && i < a->n_args; i++) {
+		TRY(sql_check_equality(
+		    g->arena, a->args[i], sql_leftmost(g->written[i])));
+		if (!sql_sorts_by(a->order, a->n_order, i))
+			a->order[a->n_order++] =
+			    (struct sql_sort_key){.out = i};
+	}
+	return NULL;
+}
+
+/* ---- calls ---- */
+
+static struct err *
+bind_filter(struct binding *g)
+{
+	struct sql_ectx c = *g->c;
+
+	if (!g->call->filter)
+		return NULL;
+	c.aggs = c.sets = false;
+	c.clause = "FILTER";
+	TRY(sql_bind_expr(&c, g->call->filter, &g->out.filter));
+	return sql_coerce_bool(c.b, g->out.filter, "FILTER", &g->out.filter);
+}
+
+static struct err *
+bind_grouping(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
+    uint32_t n, struct expr **out)
+{
+	struct sql_agg_call call = {.agg = &ex_agg_grouping,
+	    .type = EX_INT4,
 	    .args = args,
 	    .n_args = n,
-	    .distinct = call->distinct,
 	    .position = e->position};
+	struct err *r;
 
-	TRY(agg_allowed(c, e, args, n));
-	/* Only string_agg depends on the order of its input. */
-	if (call->order.n && agg->kind == EX_AGG_STRING_AGG)
-		return sql_unsupported_at(
-		    c->b->arena, e->position, "ORDER BY clauses of aggregates");
-	for (uint32_t i = 0; i < n; i++) {
-		uint32_t want = i == 0 ? agg->arg : EX_TEXT;
-
-		if (want == EX_ANY || want == 0)
-			TRY(sql_settle_text(c->b, args[i], &args[i]));
-		else
-			TRY(sql_coerce(
-			    c->b, args[i], want, -1, EX_IMPLICIT, &args[i]));
-	}
-	if (call->filter)
-		TRY(agg_filter(c, call->filter, &a.filter));
-	if (a.distinct)
-		TRY(agg_distinct(c, &a));
-	return sql_add_aggregate(c->b, c->scope->query, &a, out);
-}
-
-struct err *
-sql_check_plain_call(struct sql_ectx *c, const struct sql_expr *e)
-{
-	const struct sql_call *call = e->u.call;
-	const char *what = call->star       ? NULL
-			   : call->distinct ? "DISTINCT"
-			   : call->order.n  ? "ORDER BY"
-			   : call->filter   ? "FILTER"
-			   : call->over     ? "OVER"
-					    : NULL;
-	struct arena *a = c->b->arena;
-
-	if (call->star)
-		return err_at(ERR(a, ERRCODE_WRONG_OBJECT_TYPE,
-				  "%s(*) specified, but %s is not an aggregate "
-				  "function",
-				  call->name.name, call->name.name),
+	if (e->u.call->form != SQL_CALL_GROUPING)
+		return err_at(ERR(c->b->arena, ERRCODE_SYNTAX_ERROR,
+				  "grouping sets are only allowed in GROUP BY"),
 		    e->position);
-	if (what)
-		return err_at(ERR(a, ERRCODE_WRONG_OBJECT_TYPE,
-				  "%s specified, but %s is not an aggregate "
-				  "function",
-				  what, call->name.name),
+	if (n > GROUPING_ARGS_MAX)
+		return err_at(ERR(c->b->arena, ERRCODE_TOO_MANY_ARGUMENTS,
+				  "GROUPING must have fewer than 32 arguments"),
 		    e->position);
-	return NULL;
-}
-
-bool
-sql_is_aggregate_call(const struct sql_expr *e, uint32_t n_args)
-{
-	(void)n_args;
-	return e->u.call->form != SQL_CALL_FUNCTION || e->u.call->over ||
-	       e->u.call->within_group ||
-	       ex_agg_exists(str_c(e->u.call->name.name));
+	r = sql_place_aggregate(c, &call, out);
+	if (r && str_has_prefix(str_c(r->message), STR("aggregate functions ")))
+		r->message = arena_printf(r->arena, "grouping operations %s",
+		    r->message + strlen("aggregate functions "));
+	return r;
 }
 
 struct err *
@@ -175,23 +334,66 @@ sql_bind_aggregate(struct sql_ectx *c, const struct sql_expr *e,
     struct expr **args, uint32_t n, struct expr **out)
 {
 	const struct sql_call *call = e->u.call;
-	struct arena *a = c->b->arena;
-	uint32_t *types = NEW_N(a, uint32_t, n + 1);
-	const struct ex_agg *agg;
-	struct err *r;
+	uint32_t n_all = n + call->order.n;
+	struct binding g = {.c = c,
+	    .arena = c->b->arena,
+	    .call = call,
+	    .name = call->name.name,
+	    .position = e->position,
+	    .n_written = n,
+	    .n = call->within_group ? n_all : n,
+	    .out = {.distinct = call->distinct, .position = e->position}};
 
 	if (call->form != SQL_CALL_FUNCTION)
-		return sql_unsupported_at(a, e->position, "grouping sets");
+		return bind_grouping(c, e, args, n, out);
+	TRY(sql_check_targets(c->b, n_all));
+	g.args = NEW_N(g.arena, struct expr *, n_all + 1);
+	for (uint32_t i = 0; i < n_all; i++)
+		if (i < n)
+			g.args[i] = args[i];
+		else
+			TRY(sql_bind_expr(
+			    c, call->order.items[i - n].expr, &g.args[i]));
+	g.written = arena_dup(g.arena, g.args, n_all * sizeof *g.args);
+	TRY(bind_filter(&g));
+	TRY(find_function(&g));
+	TRY(coerce_arguments(&g));
+	g.out.direct = g.args;
+	g.out.n_direct = call->within_group ? n : 0;
+	g.out.args = g.args + g.out.n_direct;
+	g.out.n_args = g.n - g.out.n_direct;
 	if (call->over)
-		return sql_unsupported_at(
-		    a, call->over->position, "window functions");
-	if (call->within_group)
-		return sql_unsupported_at(
-		    a, e->position, "ordered-set aggregates");
-	for (uint32_t i = 0; i < n; i++)
-		types[i] = args[i]->type;
-	r = ex_find_agg(a, str_c(call->name.name), types, n, call->star, &agg);
-	if (r)
-		return err_at(r, e->position);
-	return bind_agg(c, e, agg, args, n, out);
+		return sql_add_window_call(c, call->over, &g.out, out);
+	TRY(bind_input_order(&g));
+	return sql_place_aggregate(c, &g.out, out);
+}
+
+bool
+sql_is_aggregate_call(const struct sql_expr *e, uint32_t n_args)
+{
+	(void)n_args;
+	return e->u.call->form != SQL_CALL_FUNCTION ||
+	       ex_agg_exists(str_c(e->u.call->name.name));
+}
+
+struct err *
+sql_check_plain_call(struct sql_ectx *c, const struct sql_expr *e)
+{
+	const struct sql_call *call = e->u.call;
+	struct arena *a = c->b->arena;
+	const char *name = call->name.name;
+	const char *what = call->star           ? arena_printf(a, "%s(*)", name)
+			   : call->distinct     ? "DISTINCT"
+			   : call->within_group ? "WITHIN GROUP"
+			   : call->order.n      ? "ORDER BY"
+			   : call->filter       ? "FILTER"
+						: NULL;
+
+	if (!what && !call->over)
+		return NULL;
+	return err_at(ERR(a, ERRCODE_WRONG_OBJECT_TYPE,
+			  "%s specified, but %s is not %san aggregate function",
+			  what ? what : "OVER", name,
+			  what ? "" : "a window function nor "),
+	    e->position);
 }

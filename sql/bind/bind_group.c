@@ -1,140 +1,283 @@
-/* GROUP BY, and what may stand beside it. */
+/* GROUP BY and grouping sets, and the check that a grouped query uses only
+ * grouped columns outside its aggregates. */
 #include "sql/bind/bind_int.h"
 
-/* A bare name; NULL when e is none. */
-static const char *
-bare_name(const struct sql_expr *e)
+#define SETS_MAX    4096u
+#define CUBE_MAX    12u
+#define NESTING_MAX 64 /* of parentheses and GROUPING SETS */
+#define WORDS       (SQL_COLUMNS_OUT_MAX / 64)
+
+/* A grouping set, with one bit per entry of q->groups. */
+struct bits {
+	uint64_t words[WORDS];
+};
+_Static_assert(SQL_COLUMNS_OUT_MAX % 64 == 0, "one bit per group");
+
+struct sets {
+	struct bits *items;
+	uint32_t n, cap;
+};
+
+struct grouping {
+	struct sql_ectx c;
+	struct sql_query *q;
+	uint32_t groups_cap;
+	int position; /* of the first grouping set */
+	int depth;
+};
+
+/* ---- expressions ---- */
+
+static uint32_t
+find_group(const struct sql_query *q, const struct expr *e)
 {
-	return e->kind == SQL_E_COLUMN && e->u.column.n == 1 &&
-		       !e->u.column.star
-		   ? e->u.column.parts[0]
-		   : NULL;
+	uint32_t i = 0;
+
+	while (i < q->n_groups && !ex_equal(q->groups[i], e))
+		i++;
+	return i;
 }
 
+/* An output that GROUP BY names was bound with aggregates allowed. */
 static struct err *
-group_ordinal(struct sql_bind *b, const struct sql_query *q,
-    const struct sql_expr *e, struct expr **out)
+check_output(struct arena *a, const struct expr *e)
 {
-	if (e->kind != SQL_E_INT)
-		return err_at(ERR(b->arena, ERRCODE_SYNTAX_ERROR,
-				  "non-integer constant in GROUP BY"),
-		    e->position);
-	if (e->u.integer < 1 || e->u.integer > q->n_visible)
-		return err_at(ERR(b->arena, ERRCODE_INVALID_COLUMN_REFERENCE,
-				  "GROUP BY position %lld is not in select "
-				  "list",
-				  (long long)e->u.integer),
-		    e->position);
-	*out = q->outs[e->u.integer - 1].expr;
-	return NULL;
-}
+	const struct expr *call = sql_find_aggregate(e);
 
-/* An output name that is no column of FROM; *out NULL when there is none. */
-static struct err *
-group_alias(struct sql_ectx *c, const struct sql_query *q, const char *name,
-    int position, struct expr **out)
-{
-	*out = NULL;
-	if (sql_scope_has(c->scope, name))
-		return NULL;
-	for (uint32_t i = 0; i < q->n_visible; i++) {
-		if (strcmp(q->outs[i].name, name) != 0)
-			continue;
-		if (*out && !ex_equal(*out, q->outs[i].expr))
-			return err_at(ERR(c->b->arena, ERRCODE_AMBIGUOUS_COLUMN,
-					  "GROUP BY \"%s\" is ambiguous", name),
-			    position);
-		*out = q->outs[i].expr;
-	}
-	return NULL;
-}
-
-static bool
-is_constant(const struct sql_expr *e)
-{
-	return e->kind <= SQL_E_BITS;
-}
-
-static bool
-agg_position(const struct expr *e, void *arg)
-{
-	int *position = arg;
-
-	if (e->node != EX_COLUMN || e->u.col < SQL_AGG_COL)
-		return false;
-	*position = e->position;
-	return true;
-}
-
-static struct err *
-bind_item(struct sql_ectx *c, struct sql_query *q, const struct sql_expr *e,
-    struct expr **out)
-{
-	const char *name = bare_name(e);
-	struct sql_ectx group = *c;
-	int position = 0;
-
-	*out = NULL;
-	group.aggs = false;
-	group.clause = "GROUP BY";
-	if (is_constant(e))
-		TRY(group_ordinal(c->b, q, e, out));
-	else if (name)
-		TRY(group_alias(c, q, name, e->position, out));
-	if (!*out)
-		TRY(sql_bind_expr(&group, e, out));
-	if (sql_expr_any(*out, agg_position, &position))
-		return err_at(ERR(c->b->arena, ERRCODE_GROUPING_ERROR,
-				  "aggregate functions are not allowed in "
-				  "GROUP BY"),
-		    position);
-	TRY(sql_settle_text(c->b, *out, out));
-	if (!sql_can_sort((*out)->type))
+	if (call)
 		return err_at(
-		    ERR(c->b->arena, ERRCODE_UNDEFINED_FUNCTION,
-			"could not identify an equality operator "
-			"for type %s",
-			ex_type_format(c->b->arena, (*out)->type, -1)),
-		    e->position);
+		    ERR(a, ERRCODE_GROUPING_ERROR,
+			"aggregate functions are not allowed in GROUP BY"),
+		    call->position);
+	call = sql_find_window_call(e);
+	return call ? sql_window_not_allowed(a, "GROUP BY", call->position)
+		    : NULL;
+}
+
+static struct err *
+add_expression(struct grouping *g, const struct sql_expr *e, struct bits *set)
+{
+	struct sql_bind *b = g->c.b;
+	struct sql_query *q = g->q;
+	struct expr *x;
+	uint32_t i;
+
+	TRY(sql_find_output(&g->c, q, e, true, &i));
+	if (i < q->n_outs)
+		x = q->outs[i].expr;
+	else
+		TRY(sql_bind_expr(&g->c, e, &x));
+	TRY(check_output(b->arena, x));
+	TRY(sql_check_set_calls(b->arena, x));
+	TRY(sql_settle_text(b, x, &x));
+	TRY(sql_check_equality(b->arena, x, sql_expr_position(e)));
+	i = find_group(q, x);
+	if (i == q->n_groups) {
+		TRY(sql_check_targets(b, i + 1));
+		q->groups = arena_more(
+		    b->arena, q->groups, i, &g->groups_cap, sizeof *q->groups);
+		q->groups[q->n_groups++] = x;
+	}
+	set->words[i / 64] |= UINT64_C(1) << i % 64;
 	return NULL;
 }
 
-struct err *
-sql_bind_group(
-    struct sql_ectx *c, struct sql_query *q, const struct sql_exprs *group)
-{
-	if (group->n == 0)
-		return NULL;
-	TRY(sql_check_targets(c->b, group->n));
-	q->grouped = true;
-	q->groups = NEW_N(c->b->arena, struct expr *, group->n);
-	for (uint32_t i = 0; i < group->n; i++) {
-		struct expr *e;
-		uint32_t k = 0;
+/* ---- grouping sets ---- */
 
-		TRY(bind_item(c, q, group->items[i], &e));
-		while (k < q->n_groups && !ex_equal(q->groups[k], e))
-			k++;
-		if (k == q->n_groups)
-			q->groups[q->n_groups++] = e;
+static struct err *
+descend(struct grouping *g, const struct sql_expr *e)
+{
+	if (++g->depth <= NESTING_MAX)
+		return NULL;
+	return err_at(err_hint(ERR(g->c.b->arena, ERRCODE_STATEMENT_TOO_COMPLEX,
+				   "stack depth limit exceeded"),
+			  "Grouping sets may nest %d deep.", NESTING_MAX),
+	    e->position);
+}
+
+/* Adds an expression, or a parenthesized list of them, to a set. */
+static struct err *
+add_unit(struct grouping *g, const struct sql_expr *e, struct bits *set)
+{
+	if (e->kind != SQL_E_ROW || !e->u.implicit_row)
+		return add_expression(g, e, set);
+	TRY(descend(g, e));
+	for (uint32_t i = 0; i < e->n_args; i++)
+		TRY(add_unit(g, e->args[i], set));
+	g->depth--;
+	return NULL;
+}
+
+/* Appends the union of x and y; either may be NULL. */
+static struct err *
+add_set(struct grouping *g, struct sets *to, const struct bits *x,
+    const struct bits *y)
+{
+	struct arena *a = g->c.b->arena;
+	struct bits both;
+
+	if (to->n == SETS_MAX)
+		return err_at(ERR(a, ERRCODE_STATEMENT_TOO_COMPLEX,
+				  "too many grouping sets present (maximum %u)",
+				  SETS_MAX),
+		    g->position);
+	for (uint32_t i = 0; i < WORDS; i++)
+		both.words[i] = (x ? x->words[i] : 0) | (y ? y->words[i] : 0);
+	to->items = arena_more(a, to->items, to->n, &to->cap, sizeof both);
+	to->items[to->n++] = both;
+	return arena_check(a);
+}
+
+/* Each unit of ROLLUP extends the last set. Each unit of CUBE extends all. */
+static struct err *
+expand_units(
+    struct grouping *g, const struct sql_expr *e, bool cube, struct sets *to)
+{
+	uint32_t first = to->n;
+
+	if (cube && e->n_args > CUBE_MAX)
+		return err_at(ERR(g->c.b->arena, ERRCODE_TOO_MANY_COLUMNS,
+				  "CUBE is limited to %u elements", CUBE_MAX),
+		    e->position);
+	TRY(add_set(g, to, NULL, NULL));
+	for (uint32_t i = 0; i < e->n_args; i++) {
+		struct bits unit = {{0}};
+		uint32_t end = to->n;
+
+		TRY(add_unit(g, e->args[i], &unit));
+		for (uint32_t k = cube ? first : end - 1; k < end; k++)
+			TRY(add_set(g, to, &to->items[k], &unit));
 	}
 	return NULL;
 }
 
-/* ---- settling ---- */
+static enum sql_call_form
+form_of(const struct sql_expr *e)
+{
+	return e->kind == SQL_E_CALL && e->u.call->form > SQL_CALL_GROUPING
+		   ? e->u.call->form
+		   : SQL_CALL_FUNCTION;
+}
+
+/* Appends the sets that an item of GROUP BY stands for. */
+static struct err *
+expand(struct grouping *g, const struct sql_expr *e, struct sets *to)
+{
+	enum sql_call_form form = form_of(e);
+
+	if (form == SQL_CALL_FUNCTION) {
+		TRY(add_set(g, to, NULL, NULL));
+		return add_unit(g, e, &to->items[to->n - 1]);
+	}
+	if (!g->position)
+		g->position = e->position;
+	if (form != SQL_CALL_SETS)
+		return expand_units(g, e, form == SQL_CALL_CUBE, to);
+	TRY(descend(g, e));
+	for (uint32_t i = 0; i < e->n_args; i++)
+		TRY(expand(g, e->args[i], to));
+	g->depth--;
+	return NULL;
+}
 
 static bool
-is_grouped_column(const struct sql_query *q, uint32_t pos)
+has_earlier_twin(const struct sets *all, uint32_t i)
 {
-	for (uint32_t i = 0; i < q->n_groups; i++)
-		if (q->groups[i]->node == EX_COLUMN &&
-		    q->groups[i]->u.col == pos)
+	for (uint32_t k = 0; k < i; k++)
+		if (!memcmp(&all->items[k], &all->items[i], sizeof *all->items))
 			return true;
 	return false;
 }
 
-/* Whether the primary key of r is among the groups: then every other column of
- * r has one value per group. */
+/* In reverse, so that the totals of ROLLUP and CUBE come last. */
+static void
+store_sets(struct grouping *g, const struct sets *all, bool distinct)
+{
+	struct arena *a = g->c.b->arena;
+	struct sql_query *q = g->q;
+
+	q->sets = NEW_N(a, struct sql_grouping_set, all->n);
+	for (uint32_t i = all->n; i-- > 0;) {
+		struct sql_grouping_set *s = &q->sets[q->n_sets];
+
+		if (distinct && has_earlier_twin(all, i))
+			continue;
+		q->n_sets++;
+		s->groups = NEW_N(a, uint32_t, q->n_groups + 1);
+		for (uint32_t k = 0; k < q->n_groups; k++)
+			if (all->items[i].words[k / 64] >> k % 64 & 1)
+				s->groups[s->n++] = k;
+	}
+	if (q->n_sets == 1)
+		q->n_sets = 0;
+}
+
+struct err *
+sql_bind_group(
+    struct sql_ectx *c, struct sql_query *q, const struct sql_select *s)
+{
+	struct grouping g = {.c = *c, .q = q};
+	struct sets all = {0}, item = {0}, product = {0}, spare;
+	struct bits common = {{0}};
+
+	if (s->group.n == 0)
+		return NULL;
+	TRY(sql_check_targets(c->b, s->group.n));
+	q->grouped = true;
+	g.c.aggs = false;
+	g.c.clause = "GROUP BY";
+	for (uint32_t i = 0; i < s->group.n; i++) {
+		if (form_of(s->group.items[i]) == SQL_CALL_FUNCTION) {
+			TRY(add_unit(&g, s->group.items[i], &common));
+			continue;
+		}
+		item.n = product.n = 0;
+		TRY(expand(&g, s->group.items[i], &item));
+		if (all.n == 0)
+			TRY(add_set(&g, &all, NULL, NULL));
+		for (uint32_t k = 0; k < all.n * item.n; k++)
+			TRY(add_set(&g, &product, &all.items[k / item.n],
+			    &item.items[k % item.n]));
+		spare = all;
+		all = product;
+		product = spare;
+	}
+	for (uint32_t i = 0; i < all.n * WORDS; i++)
+		all.items[i / WORDS].words[i % WORDS] |=
+		    common.words[i % WORDS];
+	if (all.n > 1)
+		store_sets(&g, &all, s->group_distinct);
+	return NULL;
+}
+
+/* ---- the group row ---- */
+
+bool
+sql_set_has_group(const struct sql_grouping_set *s, uint32_t group)
+{
+	for (uint32_t i = 0; i < s->n; i++)
+		if (s->groups[i] == group)
+			return true;
+	return false;
+}
+
+/* Whether every grouping set has this column of the base row. */
+static bool
+is_always_grouped(const struct sql_query *q, uint32_t pos)
+{
+	uint32_t i = 0, n = q->n_groups - q->n_dependent;
+
+	while (i < n &&
+	       (q->groups[i]->node != EX_COLUMN || q->groups[i]->u.col != pos))
+		i++;
+	for (uint32_t k = 0; k < q->n_sets; k++)
+		if (!sql_set_has_group(&q->sets[k], i))
+			return false;
+	return i < n;
+}
+
+/* Whether the query groups by the primary key of r, so that every other column
+ * of r has one value per group. */
 static bool
 depends_on_key(const struct sql_bind *b, const struct sql_query *q,
     const struct sql_rel *r)
@@ -150,99 +293,126 @@ depends_on_key(const struct sql_bind *b, const struct sql_query *q,
 		while (k < r->n_cols && r->cols[k].id != key.columns[i])
 			k++;
 		if (k == r->n_cols || !r->cols[k].pos ||
-		    !is_grouped_column(q, r->cols[k].pos - 1))
+		    !is_always_grouped(q, r->cols[k].pos - 1))
 			return false;
 	}
 	return true;
 }
 
-static struct err *
-not_grouped(struct sql_bind *b, const struct sql_rel *r,
-    const struct sql_rel_col *col, int position)
-{
-	return err_at(ERR(b->arena, ERRCODE_GROUPING_ERROR,
-			  "column \"%s.%s\" must appear in the GROUP BY clause "
-			  "or be used in an aggregate function",
-			  r->name, col->name),
-	    position);
-}
+struct settling {
+	struct sql_bind *b;
+	struct sql_query *q;
+	const struct expr *root;
+};
 
-/* A column that is no group of its own becomes one when it may stand here. */
+/* Adds a column that depends on the groups to them; else 42803. */
 static struct err *
-group_column(struct sql_bind *b, struct sql_query *q, const struct expr *e)
+add_dependent(struct settling *s, const struct expr *e)
 {
+	struct sql_query *q = s->q;
+	struct arena *a = s->b->arena;
 	const struct sql_rel *r;
 	const struct sql_rel_col *col;
 	struct expr **more;
 
 	if (!sql_query_column(q, e->u.col, &r, &col))
-		return ERR(
-		    b->arena, ERRCODE_INTERNAL_ERROR, "column of no relation");
-	if (!depends_on_key(b, q, r))
-		return not_grouped(b, r, col, e->position);
-	more = NEW_N(b->arena, struct expr *, q->n_groups + 1);
+		return ERR(a, ERRCODE_INTERNAL_ERROR, "column of no relation");
+	if (!depends_on_key(s->b, q, r))
+		return err_at(
+		    ERR(a, ERRCODE_GROUPING_ERROR,
+			"column \"%s.%s\" must appear in the GROUP BY "
+			"clause or be used in an aggregate function",
+			r->name, col->name),
+		    e->position);
+	more = NEW_N(a, struct expr *, q->n_groups + 1);
 	if (q->n_groups)
 		memcpy(more, q->groups, q->n_groups * sizeof *more);
-	more[q->n_groups] = ex_column(b->arena, e->u.col, e->type, e->typmod);
+	more[q->n_groups++] = sql_column_for(a, e->u.col, e);
 	q->groups = more;
-	q->n_groups++;
+	q->n_dependent++;
 	return NULL;
 }
 
-static struct expr *
-at_group_row(struct sql_bind *b, uint32_t col, const struct expr *e)
-{
-	struct expr *c = ex_column(b->arena, col, e->type, e->typmod);
-
-	c->position = e->position;
-	return c;
-}
-
-struct settling {
-	struct sql_bind *b;
-	struct sql_query *q;
-};
-
-/* e over the group row: aggregates first, then groups. */
+/* A constant stands for a group only as a whole output. */
 static struct err *
 settle_node(struct expr *e, void *arg, struct expr **out)
 {
-	struct sql_bind *b = ((struct settling *)arg)->b;
-	struct sql_query *q = ((struct settling *)arg)->q;
+	struct settling *s = arg;
+	struct sql_query *q = s->q;
+	uint32_t i;
 
 	*out = NULL;
-	if (e->node == EX_COLUMN && e->u.col >= SQL_AGG_COL) {
-		*out = at_group_row(b, e->u.col - SQL_AGG_COL, e);
+	if (e->node == EX_COLUMN && e->u.col >= SQL_AGG_COL)
+		*out = sql_column_for(s->b->arena, e->u.col - SQL_AGG_COL, e);
+	if ((e->node == EX_COLUMN && e->u.col >= SQL_WINDOW_COL) ||
+	    (e->node == EX_CONST && e != s->root))
 		return NULL;
-	}
-	for (uint32_t i = 0; i < q->n_groups; i++)
-		if (ex_equal(q->groups[i], e)) {
-			*out = at_group_row(b, q->n_aggs + i, e);
-			return NULL;
-		}
-	if (e->node != EX_COLUMN)
-		return NULL;
-	TRY(group_column(b, q, e));
-	*out = at_group_row(b, q->n_aggs + q->n_groups - 1, e);
+	i = find_group(q, e);
+	if (i == q->n_groups && e->node == EX_COLUMN)
+		TRY(add_dependent(s, e));
+	if (i < q->n_groups)
+		*out = sql_column_for(s->b->arena, q->n_aggs + i, e);
 	return NULL;
 }
 
 static struct err *
-settle(
-    struct sql_bind *b, struct sql_query *q, struct expr *e, struct expr **out)
+settle(struct sql_bind *b, struct sql_query *q, struct expr **e)
 {
-	struct settling s = {b, q};
+	struct settling s = {b, q, *e};
 	struct sql_rewrite how = {.before = settle_node, .arg = &s};
 
-	return sql_expr_rewrite(b->arena, e, &how, out);
+	return sql_expr_rewrite(b->arena, *e, &how, e);
+}
+
+/* The arguments of GROUPING() become columns of the group row. */
+static struct err *
+settle_grouping(
+    struct sql_bind *b, struct sql_query *q, struct sql_agg_call *call)
+{
+	call->direct = NEW_N(b->arena, struct expr *, call->n_args);
+	for (uint32_t i = 0; i < call->n_args; i++) {
+		struct expr *e;
+		uint32_t k;
+
+		TRY(sql_settle_text(b, call->args[i], &e));
+		k = find_group(q, e);
+		if (k >= q->n_groups - q->n_dependent)
+			return err_at(ERR(b->arena, ERRCODE_GROUPING_ERROR,
+					  "arguments to GROUPING must be "
+					  "grouping expressions of the "
+					  "associated query level"),
+			    sql_leftmost(e));
+		call->direct[i] = sql_column_for(b->arena, q->n_aggs + k, e);
+	}
+	call->n_direct = call->n_args;
+	call->n_args = 0;
+	return NULL;
+}
+
+static struct err *
+settle_call(struct sql_bind *b, struct sql_query *q, struct sql_agg_call *call)
+{
+	if (call->agg->kind == EX_AGG_GROUPING)
+		return settle_grouping(b, q, call);
+	for (uint32_t i = 0; i < call->n_direct; i++) {
+		struct err *e = settle(b, q, &call->direct[i]);
+
+		if (e)
+			return err_detail(e,
+			    "Direct arguments of an ordered-set aggregate must "
+			    "use only grouped columns.");
+	}
+	return NULL;
 }
 
 struct err *
 sql_settle_group(struct sql_bind *b, struct sql_query *q)
 {
+	for (uint32_t i = 0; i < q->n_aggs; i++)
+		TRY(settle_call(b, q, &q->aggs[i]));
 	for (uint32_t i = 0; i < q->n_outs; i++)
-		TRY(settle(b, q, q->outs[i].expr, &q->outs[i].expr));
-	if (q->having)
-		TRY(settle(b, q, q->having, &q->having));
-	return NULL;
+		TRY(settle(b, q, &q->outs[i].expr));
+	for (uint32_t i = 0; q->windows && i < q->windows->n_inputs; i++)
+		TRY(settle(b, q, &q->windows->inputs[i]));
+	return q->having ? settle(b, q, &q->having) : NULL;
 }

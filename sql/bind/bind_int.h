@@ -44,7 +44,8 @@ struct sql_query {
 	bool grouped;
 	uint32_t n_groups;
 	struct expr **groups;
-	uint32_t n_sets; /* grouping sets; 0: one set of all groups */
+	uint32_t n_dependent; /* last groups, which the others determine */
+	uint32_t n_sets;      /* grouping sets; 0: one set of all groups */
 	struct sql_grouping_set *sets;
 	uint32_t n_aggs, aggs_cap;
 	struct sql_agg_call *aggs;
@@ -245,12 +246,6 @@ struct err *sql_bind_tail(
 struct err *sql_check_targets(struct sql_bind *b, uint32_t n);
 struct err *sql_bind_targets(struct sql_ectx *c, const struct sql_targets *t,
     struct sql_out **outs, uint32_t *n);
-struct err *sql_bind_group(
-    struct sql_ectx *c, struct sql_query *q, const struct sql_exprs *group);
-/* Rewrites outs and HAVING to the group row; 42803. */
-struct err *sql_settle_group(struct sql_bind *b, struct sql_query *q);
-struct err *sql_bind_order(
-    struct sql_ectx *c, struct sql_query *q, const struct sql_orders *order);
 struct err *sql_bind_sub(struct sql_ectx *c, const struct sql_expr *e,
     struct expr *left, struct expr **out);
 /* ---- bind_setop.c ---- */

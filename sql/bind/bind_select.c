@@ -1,5 +1,6 @@
 /* SELECT and VALUES. */
 #include "sql/bind/bind_int.h"
+#include "sql/bind/value.h"
 
 /* ---- targets ---- */
 
@@ -9,7 +10,7 @@ plain_column(const struct sql_query *q, struct sql_out *o)
 	const struct sql_rel *r;
 	const struct sql_rel_col *col;
 
-	if (o->expr->node != EX_COLUMN || o->expr->u.col >= SQL_AGG_COL ||
+	if (o->expr->node != EX_COLUMN || o->expr->u.col >= SQL_WINDOW_COL ||
 	    !sql_query_column(q, o->expr->u.col, &r, &col) ||
 	    r->kind != SQL_REL_TABLE)
 		return;
@@ -40,6 +41,8 @@ sql_bind_targets(struct sql_ectx *c, const struct sql_targets *t,
 
 		if (x->expr->kind == SQL_E_COLUMN && x->expr->u.column.star) {
 			TRY(sql_scope_star(c, x->expr, outs, n, &cap));
+		} else if (sql_is_field_star(x->expr)) {
+			TRY(sql_expand_field_star(c, x->expr, outs, n, &cap));
 		} else {
 			TRY(sql_bind_expr(c, x->expr, &o.expr));
 			o.name =
@@ -64,109 +67,41 @@ settle_outs(struct sql_bind *b, struct sql_query *q, bool keep_unknown)
 	return NULL;
 }
 
-/* ---- LIMIT ---- */
-
-static struct err *
-bind_count(struct sql_bind *b, const struct sql_expr *e, const char *clause,
-    struct expr **out)
-{
-	struct sql_ectx c = {.b = b,
-	    .clause = clause,
-	    .no_columns = arena_printf(
-		b->arena, "argument of %s must not contain variables", clause),
-	    .no_columns_state = ERRCODE_INVALID_COLUMN_REFERENCE};
-	const struct ex_func *f;
-
-	TRY(sql_bind_expr(&c, e, out));
-	if ((*out)->type != EX_UNKNOWN &&
-	    !ex_find_cast((*out)->type, EX_INT8, EX_ASSIGNMENT, &f) &&
-	    (*out)->type != EX_INT8)
-		return err_at(
-		    ERR(b->arena, ERRCODE_DATATYPE_MISMATCH,
-			"argument of %s must be type bigint, not type %s",
-			clause, ex_type_format(b->arena, (*out)->type, -1)),
-		    sql_leftmost(*out));
-	return sql_coerce(b, *out, EX_INT8, -1, EX_ASSIGNMENT, out);
-}
-
-static struct err *
-bind_limit(struct sql_bind *b, const struct sql_select *s, struct sql_query *q)
-{
-	if (s->with_ties)
-		return sql_unsupported_at(b->arena, 0, "WITH TIES clauses");
-	if (s->offset)
-		TRY(bind_count(b, s->offset, "OFFSET", &q->offset));
-	if (s->limit)
-		TRY(bind_count(b, s->limit, "LIMIT", &q->limit));
-	return NULL;
-}
-
 /* ---- the plain kind ---- */
-
-static struct err *
-check_outs(struct sql_bind *b, const struct sql_query *q)
-{
-	for (uint32_t i = 0; q->distinct && i < q->n_visible; i++) {
-		uint32_t type = q->outs[i].expr->type;
-
-		if (!sql_can_sort(type))
-			return err_at(
-			    ERR(b->arena, ERRCODE_UNDEFINED_FUNCTION,
-				"could not identify an equality operator for "
-				"type %s",
-				ex_type_format(b->arena, type, -1)),
-			    q->outs[i].position);
-	}
-	for (uint32_t i = 0; i < q->n_sort; i++) {
-		const struct sql_out *o = &q->outs[q->sort[i].out];
-		struct err *e;
-
-		if (sql_can_sort(o->expr->type))
-			continue;
-		e = ERR(b->arena, ERRCODE_UNDEFINED_FUNCTION,
-		    "could not identify an ordering operator for type %s",
-		    ex_type_format(b->arena, o->expr->type, -1));
-		err_hint(e, "Use an explicit ordering operator or modify the "
-			    "query.");
-		return err_at(e, q->sort[i].position);
-	}
-	return NULL;
-}
 
 struct err *
 sql_bind_tail(
     struct sql_ectx *c, const struct sql_select *s, struct sql_query *q)
 {
-	TRY(sql_bind_order(c, q, &s->order));
-	TRY(bind_limit(c->b, s, q));
-	return check_outs(c->b, q);
+	TRY(sql_bind_order(c, q, s));
+	TRY(sql_bind_distinct(c, q, s));
+	return sql_bind_limit(c, q, s);
 }
 
 static struct err *
-bind_where(struct sql_ectx *c, const struct sql_expr *e, struct expr **out)
+bind_condition(const struct sql_ectx *c, const struct sql_expr *e,
+    const char *clause, bool aggs, struct expr **out)
 {
-	struct sql_ectx where = *c;
+	struct sql_ectx condition = *c;
 
-	where.clause = "WHERE";
-	where.aggs = false;
-	TRY(sql_bind_expr(&where, e, out));
-	return sql_coerce_bool(c->b, *out, "WHERE", out);
+	if (!e)
+		return NULL;
+	condition.clause = clause;
+	condition.aggs = aggs;
+	condition.windows = condition.sets = false;
+	TRY(sql_bind_expr(&condition, e, out));
+	return sql_coerce_bool(c->b, *out, clause, out);
 }
 
 static struct err *
-bind_having(struct sql_ectx *c, struct sql_query *q, const struct sql_expr *e)
+check_set_calls(struct sql_bind *b, struct sql_query *q)
 {
-	q->grouped = true;
-	TRY(sql_bind_expr(c, e, &q->having));
-	return sql_coerce_bool(c->b, q->having, "HAVING", &q->having);
-}
-
-static struct err *
-refuse_clauses(struct sql_bind *b, const struct sql_select *s)
-{
-	if (s->distinct_on.n)
-		return sql_unsupported_at(b->arena,
-		    s->distinct_on.items[0]->position, "DISTINCT ON clauses");
+	for (uint32_t i = 0; i < q->n_outs; i++) {
+		if (!sql_expr_returns_set(q->outs[i].expr))
+			continue;
+		q->returns_sets = true;
+		TRY(sql_check_set_calls(b->arena, q->outs[i].expr));
+	}
 	return NULL;
 }
 
@@ -175,29 +110,33 @@ bind_plain(struct sql_bind *b, struct sql_scope *outer,
     const struct sql_select *s, struct sql_query *q, bool keep_unknown)
 {
 	struct sql_scope scope = {.outer = outer, .query = q};
-	struct sql_ectx c = {
-	    .b = b, .scope = &scope, .clause = "SELECT", .aggs = true};
+	struct sql_ectx c = {.b = b,
+	    .scope = &scope,
+	    .clause = "SELECT",
+	    .aggs = true,
+	    .windows = true,
+	    .sets = true};
 
-	TRY(refuse_clauses(b, s));
 	TRY(sql_bind_from(b, &scope, s->from, s->n_from));
+	TRY(sql_declare_windows(b, q, s));
 	TRY(sql_bind_targets(&c, &s->targets, &q->outs, &q->n_outs));
 	q->n_visible = q->n_outs;
 	q->distinct = s->distinct;
-	if (s->where)
-		TRY(bind_where(&c, s->where, &q->where));
-	if (s->having)
-		TRY(bind_having(&c, q, s->having));
-	TRY(sql_bind_order(&c, q, &s->order));
-	TRY(sql_bind_group(&c, q, &s->group));
-	TRY(bind_limit(b, s, q));
+	TRY(bind_condition(&c, s->where, "WHERE", false, &q->where));
+	TRY(bind_condition(&c, s->having, "HAVING", true, &q->having));
+	q->grouped |= s->having != NULL;
+	TRY(sql_bind_order(&c, q, s));
+	TRY(sql_bind_group(&c, q, s));
+	TRY(sql_bind_distinct(&c, q, s));
+	TRY(sql_bind_limit(&c, q, s));
+	TRY(sql_bind_windows(&c, q));
 	TRY(settle_outs(b, q, keep_unknown));
+	TRY(check_set_calls(b, q));
 	if (q->grouped)
 		TRY(sql_settle_group(b, q));
+	TRY(sql_settle_windows(b, q));
 	TRY(sql_bind_locking(b, s, q));
-	TRY(check_outs(b, q));
-	TRY(sql_pull_up(b, q));
-	sql_lock_places(b, q);
-	return NULL;
+	return sql_query_bound(b, q);
 }
 
 /* ---- VALUES ---- */
@@ -237,7 +176,8 @@ bind_values(struct sql_bind *b, struct sql_scope *outer,
     const struct sql_select *s, struct sql_query *q)
 {
 	struct sql_query *none = NEW(b->arena, struct sql_query);
-	struct sql_scope scope = {.outer = outer, .query = none}, own = {0};
+	struct sql_scope scope = {.outer = outer, .query = none},
+			 own = {.outer = outer};
 	struct sql_ectx c = {.b = b, .scope = &scope, .clause = "VALUES"};
 	uint32_t n = s->values[0].n;
 	struct expr **column = NEW_N(b->arena, struct expr *, s->n_values);
@@ -292,7 +232,7 @@ sql_bind_select(struct sql_bind *b, struct sql_scope *outer,
 				 "stack depth limit exceeded"),
 			"Queries may nest %d deep.", SQL_QUERY_DEPTH_MAX),
 		    s->position);
-	TRY(sql_with_open(b, s->with));
+	TRY(sql_bind_with(b, outer, s->with));
 	b->query_depth++;
 	e = bind_kind(b, outer, s, *out);
 	b->query_depth--;
@@ -314,7 +254,10 @@ visit_all(struct expr **es, uint32_t n, sql_expr_visitor *fn, void *arg)
 struct err *
 sql_visit_select(struct sql_query *q, sql_expr_visitor *fn, void *arg)
 {
-	for (uint32_t i = 0; !q->grouped && i < q->n_outs; i++)
+	if (!q->grouped && q->windows)
+		TRY(visit_all(
+		    q->windows->inputs, q->windows->n_inputs, fn, arg));
+	for (uint32_t i = 0; !q->grouped && !q->windows && i < q->n_outs; i++)
 		TRY(fn(&q->outs[i].expr, arg));
 	TRY(visit_all(q->groups, q->n_groups, fn, arg));
 	for (uint32_t i = 0; i < q->n_aggs; i++) {

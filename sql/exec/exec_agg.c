@@ -1,216 +1,622 @@
-/* GROUP BY and aggregates, by hashing. */
-#include "base/map.h"
+/* GROUP BY, grouping sets and aggregates.
+ *
+ * Each input row becomes a tuple: the group values, then each aggregate's
+ * arguments and FILTER. The tuple goes to one group per grouping set, in one of
+ * three ways:
+ *
+ *   single  there is only one group
+ *   hashed  all groups are built at once, in a hash table that spills
+ *   sorted  the tuples are sorted by group, and one group is built at a time;
+ *           for aggregates that sort their input or that grow with it */
 #include "sql/exec/exec_int.h"
+#include "sql/exec/hasher.h"
+#include "sql/exec/sorter.h"
+#include "sql/exec/temp.h"
+
+enum strategy { SINGLE, HASHED, SORTED };
 
 struct group {
-	struct val *vals; /* of the GROUP BY expressions */
-	struct ex_agg_state **states;
-	struct map **seen; /* of DISTINCT aggregates */
+	struct val *vals; /* of q->groups */
+	uint32_t set;
+	_Alignas(16) char states[];
+};
+
+struct call {
+	const struct sql_agg_call *bound;
+	struct ex_agg_ctx ctx;
+	struct expr **args, *filter, **direct; /* folded */
+	uint32_t at;                           /* of its values in the tuple */
+	size_t offset;                         /* of its state in the group */
+	struct sql_sorter *sorter;             /* with ORDER BY or DISTINCT */
 };
 
 struct agg {
 	struct sql_node node;
 	const struct sql_query *query;
+	enum strategy strategy;
+	bool combines; /* the child returns tuples of partial states */
+	uint32_t child_width, width;
 	struct expr **groups;
-	struct sql_agg_call *calls; /* with folded arguments */
-	struct map *map;            /* key bytes -> struct group */
-	struct group *only;         /* without GROUP BY */
-	struct val *vals;           /* of the present row's groups */
-	struct val *row;
-	size_t at;
-	bool built, done;
+	const struct sql_grouping_set *sets;
+	uint32_t n_sets;
+	struct call *calls;
+	size_t group_size;
+	struct val *tuple, *row;
+	struct buf key, previous;
+	struct arena *arena;  /* everything below */
+	struct arena *memory; /* of `current` */
+	struct group *current;
+	struct sql_hasher *hasher;
+	struct sql_sorter *sorter;
+	struct str next_key; /* sorted: the first tuple of the next group */
+	struct val *next_tuple;
+	bool started, drained, any_input;
+	uint32_t next_empty; /* the next set to report if there was no input */
 };
 
-static struct group *
-group_new(struct agg *g)
+/* ---- adding tuples ---- */
+
+static inline struct err *
+eval(const struct ex_ctx *ctx, const struct expr *e, struct val *out)
+{
+	if (e->node != EX_COLUMN || ctx->row[e->u.col].type != e->type)
+		return ex_eval(ctx, e, out);
+	*out = ctx->row[e->u.col];
+	return NULL;
+}
+
+static struct err *
+make_tuple(struct agg *g, const struct ex_ctx *ctx)
 {
 	const struct sql_query *q = g->query;
-	struct arena *a = g->node.x->work;
-	struct group *r = NEW(a, struct group);
 
-	r->states = NEW_N(a, struct ex_agg_state *, q->n_aggs + 1);
-	r->seen = NEW_N(a, struct map *, q->n_aggs + 1);
-	for (uint32_t i = 0; i < q->n_aggs; i++) {
-		r->states[i] = ex_agg_new(a, q->aggs[i].agg);
-		if (q->aggs[i].distinct)
-			r->seen[i] = map_new(a);
-	}
-	return r;
-}
-
-static struct err *
-group_of(struct agg *g, const struct ex_ctx *ctx, struct group **out)
-{
-	uint32_t n = g->query->n_groups;
-	struct arena *work = g->node.x->work;
-	struct buf key;
-
-	if (!g->map) {
-		*out = g->only;
-		return NULL;
-	}
-	TRY(sql_eval_all(ctx, g->groups, n, g->vals));
-	buf_init(&key, ctx->arena);
-	sql_hash_key(&key, g->vals, n);
-	*out = map_get(g->map, buf_view(&key));
-	if (*out)
-		return NULL;
-	*out = group_new(g);
-	(*out)->vals = sql_row_copy(work, g->vals, n);
-	map_put(g->map, buf_view(&key), *out);
-	return sql_work_check(g->node.x);
-}
-
-/* Whether a DISTINCT aggregate has had these arguments. NULLs never count. */
-static bool
-seen_before(struct group *r, uint32_t i, const struct val *args, uint32_t n,
-    struct arena *scratch)
-{
-	struct buf key;
-
-	if (args[0].null)
-		return true;
-	buf_init(&key, scratch);
-	sql_hash_key(&key, args, n);
-	if (map_get(r->seen[i], buf_view(&key)))
-		return true;
-	map_put(r->seen[i], buf_view(&key), r);
-	return false;
-}
-
-static struct err *
-add_row(struct agg *g, struct group *r, const struct ex_ctx *ctx)
-{
-	struct val args[EX_ARGS_MAX];
-
-	for (uint32_t i = 0; i < g->query->n_aggs; i++) {
-		const struct sql_agg_call *c = &g->calls[i];
+	for (uint32_t i = 0; i < q->n_groups; i++)
+		TRY(eval(ctx, g->groups[i], &g->tuple[i]));
+	for (struct call *c = g->calls; c < g->calls + q->n_aggs; c++) {
+		struct val *args = &g->tuple[c->at];
+		uint32_t n = c->bound->n_args;
 		bool pass = true;
 
-		if (c->filter)
+		if (c->filter) {
 			TRY(ex_test(ctx, c->filter, &pass));
-		if (!pass)
-			continue;
-		ASSERT(c->n_args <= EX_ARGS_MAX);
-		TRY(sql_eval_all(ctx, c->args, c->n_args, args));
-		if (r->seen[i] &&
-		    seen_before(r, i, args, c->n_args, ctx->arena))
-			continue;
-		TRY(ex_agg_add(ctx->arena, r->states[i], args, c->n_args));
+			args[n] = val_bool(pass);
+		}
+		for (uint32_t i = 0; i < n; i++)
+			if (pass)
+				TRY(eval(ctx, c->args[i], &args[i]));
+			else
+				args[i] = val_null(c->args[i]->type);
 	}
 	return NULL;
 }
 
 static struct err *
-build(struct agg *g)
+add_to_sorter(struct agg *g, struct call *c, const struct val *args)
+{
+	if (ex_agg_skips(c->ctx.agg, args))
+		return NULL;
+	g->key.len = 0;
+	sql_sort_key_put(&g->key, c->bound->order, c->bound->n_order, args);
+	return sql_sorter_add(c->sorter, buf_view(&g->key), args);
+}
+
+static struct err *
+add_tuple(struct agg *g, struct group *r, const struct val *tuple)
+{
+	for (struct call *c = g->calls; c < g->calls + g->query->n_aggs; c++) {
+		const struct val *args = &tuple[c->at];
+		void *state = r->states + c->offset;
+
+		if (g->combines)
+			TRY(ex_agg_combine(&c->ctx, state, args->u.s));
+		else if (c->filter && !args[c->bound->n_args].u.b)
+			continue;
+		else if (c->sorter)
+			TRY(add_to_sorter(g, c, args));
+		else if (c->ctx.agg->ops)
+			TRY(ex_agg_add(&c->ctx, state, args));
+	}
+	return NULL;
+}
+
+/* The key of a group starts with the number of its set, if there are several.
+ */
+static struct str
+group_key(struct agg *g, uint32_t set, const struct val *tuple)
+{
+	const struct sql_grouping_set *s = &g->sets[set];
+
+	g->key.len = 0;
+	if (g->n_sets > 1)
+		buf_be32(&g->key, set);
+	for (uint32_t i = 0; i < s->n; i++)
+		sql_hash_key(&g->key, &tuple[s->groups[i]], 1);
+	return buf_view(&g->key);
+}
+
+static uint32_t
+set_of_key(const struct agg *g, struct str key)
+{
+	struct cur c = cur_of(key);
+
+	return g->n_sets > 1 ? cur_be32(&c) % g->n_sets : 0;
+}
+
+static struct err *
+add_hashed(struct agg *g, struct str key, const struct val *tuple)
+{
+	struct group *r;
+	void *entry;
+	bool added;
+
+	TRY(sql_hasher_find(g->hasher, key, tuple, &entry, &added));
+	r = entry;
+	if (added) {
+		r->set = set_of_key(g, key);
+		r->vals = sql_row_copy(
+		    sql_hasher_arena(g->hasher), tuple, g->query->n_groups);
+	}
+	return r ? add_tuple(g, r, tuple) : NULL;
+}
+
+/* Ends the work on one tuple. */
+static struct err *
+breathe(struct agg *g)
+{
+	struct sql_exec *x = g->node.x;
+
+	arena_reset(g->node.scratch);
+	TRY(sql_tick(x));
+	return x->ticks % 64 ? NULL : sql_temp_check(sql_temp_of(x), g->arena);
+}
+
+static struct err *
+read_input(struct agg *g)
 {
 	struct sql_node *n = &g->node;
-	struct val *in;
+	struct ex_ctx ctx = sql_ctx(n->x, n->scratch, NULL, g->child_width);
 
-	g->built = true;
-	if (g->query->n_groups)
-		g->map = map_new(n->x->work);
-	else
-		g->only = group_new(g);
 	for (;;) {
-		struct ex_ctx ctx;
-		struct group *r;
+		struct val *tuple;
 
-		arena_reset(n->scratch);
-		TRY(sql_pull(n->left, &in));
-		if (!in)
+		TRY(sql_pull(n->left, &tuple));
+		if (!tuple)
 			return NULL;
-		ctx = sql_ctx(n->x, n->scratch, in, g->query->width);
-		TRY(group_of(g, &ctx, &r));
-		TRY(add_row(g, r, &ctx));
-		TRY(sql_tick(n->x));
-		/* string_agg and DISTINCT grow within a group. */
-		if (n->x->ticks % 64 == 0)
-			TRY(sql_work_check(n->x));
+		g->any_input = true;
+		if (!g->combines) {
+			ctx.row = tuple;
+			TRY(make_tuple(g, &ctx));
+			tuple = g->tuple;
+		}
+		for (uint32_t i = 0; i < g->n_sets; i++) {
+			if (g->strategy == SINGLE)
+				TRY(add_tuple(g, g->current, tuple));
+			else if (g->strategy == HASHED)
+				TRY(add_hashed(
+				    g, group_key(g, i, tuple), tuple));
+			else
+				TRY(sql_sorter_add(
+				    g->sorter, group_key(g, i, tuple), tuple));
+			if (i % 16 == 15)
+				TRY(sql_tick(n->x));
+		}
+		TRY(breathe(g));
 	}
+}
+
+/* ---- results of a group ---- */
+
+/* Feeds an aggregate its sorted rows, without duplicates for DISTINCT. */
+static struct err *
+add_in_order(struct agg *g, struct call *c, void *state)
+{
+	struct ex_agg_ctx ctx = c->ctx;
+
+	ctx.ex.arena = arena_new(g->node.scratch, "aggregate input");
+	for (bool first = true;; first = false) {
+		struct str key;
+		struct val *args;
+
+		TRY(sql_sorter_next(c->sorter, &key, &args));
+		if (!args)
+			return NULL;
+		TRY(sql_tick(g->node.x));
+		if (c->bound->distinct) {
+			if (!first && str_eq(key, buf_view(&g->key)))
+				continue;
+			g->key.len = 0;
+			buf_str(&g->key, key);
+		}
+		arena_reset(ctx.ex.arena);
+		TRY(ex_agg_add(&ctx, state, args));
+	}
+}
+
+struct sorted_input {
+	struct ex_agg_input in;
+	struct sql_exec *x;
+	struct sql_sorter *sorter;
+	struct buf direct_key, previous;
+};
+
+static struct err *
+sorted_next(struct ex_agg_input *in)
+{
+	struct sorted_input *s = CONTAINER(in, struct sorted_input, in);
+	struct str key;
+	struct val *row;
+
+	TRY(sql_sorter_next(s->sorter, &key, &row));
+	ASSERT(row);
+	in->value = row[0];
+	in->peer = str_eq(key, buf_view(&s->previous));
+	in->order = str_cmp(key, buf_view(&s->direct_key));
+	s->previous.len = 0;
+	buf_str(&s->previous, key);
+	return sql_tick(s->x);
+}
+
+static struct err *
+finish_ordered_set(struct agg *g, struct call *c, struct val *out)
+{
+	const struct sql_agg_call *b = c->bound;
+	struct arena *a = g->node.scratch;
+	struct val *direct = NEW_N(a, struct val, b->n_direct + 1);
+	struct ex_ctx ctx = sql_ctx(
+	    g->node.x, a, g->row, g->query->n_aggs + g->query->n_groups);
+	struct sorted_input s = {.x = g->node.x,
+	    .sorter = c->sorter,
+	    .in = {.direct = direct,
+		.n_rows = sql_sorter_count(c->sorter),
+		.next = sorted_next}};
+
+	buf_init(&s.direct_key, a);
+	buf_init(&s.previous, a);
+	TRY(sql_eval_all(&ctx, c->direct, b->n_direct, direct));
+	if (b->agg->kind == EX_AGG_HYPOTHETICAL)
+		sql_sort_key_put(&s.direct_key, b->order, b->n_order, direct);
+	*out = val_null(b->type);
+	TRY(b->agg->ops->finish_sorted(&c->ctx, &s.in, out));
+	out->type = b->type;
+	return NULL;
+}
+
+static bool
+set_has(const struct agg *g, uint32_t set, uint32_t group)
+{
+	return group >= g->query->n_groups - g->query->n_dependent ||
+	       sql_set_has_group(&g->sets[set], group);
+}
+
+/* One bit per argument, set if the grouping set lacks that argument. */
+static struct val
+grouping_bits(const struct agg *g, const struct call *c, uint32_t set)
+{
+	int64_t bits = 0;
+
+	for (uint32_t i = 0; i < c->bound->n_direct; i++)
+		bits = bits << 1 |
+		       !set_has(g, set,
+			   c->bound->direct[i]->u.col - g->query->n_aggs);
+	return val_int(EX_INT4, bits);
+}
+
+static struct err *
+finish_group(struct agg *g, struct group *r)
+{
+	const struct sql_query *q = g->query;
+
+	for (uint32_t i = 0; i < q->n_groups; i++)
+		g->row[q->n_aggs + i] =
+		    r->vals && (!q->n_sets || set_has(g, r->set, i))
+			? r->vals[i]
+			: val_null(q->groups[i]->type);
+	for (uint32_t i = 0; i < q->n_aggs; i++) {
+		struct call *c = &g->calls[i];
+		void *state = r->states + c->offset;
+
+		if (c->ctx.agg->kind == EX_AGG_GROUPING) {
+			g->row[i] = grouping_bits(g, c, r->set);
+		} else if (c->ctx.agg->kind != EX_AGG_PLAIN) {
+			TRY(finish_ordered_set(g, c, &g->row[i]));
+		} else {
+			if (c->sorter)
+				TRY(add_in_order(g, c, state));
+			TRY(ex_agg_finish(&c->ctx, state, &g->row[i]));
+		}
+	}
+	return NULL;
+}
+
+/* ---- the next group ---- */
+
+/* Makes g->current an empty group. */
+static void
+begin_group(struct agg *g, uint32_t set)
+{
+	arena_reset(g->memory);
+	g->current = arena_alloc(g->memory, g->group_size);
+	g->current->set = set;
+	for (struct call *c = g->calls; c < g->calls + g->query->n_aggs; c++) {
+		c->ctx.keep = g->memory;
+		if (c->sorter)
+			sql_sorter_reset(c->sorter);
+	}
+}
+
+static struct err *
+next_hashed(struct agg *g, struct group **out)
+{
+	while (!(*out = sql_hasher_next_entry(g->hasher))) {
+		struct str key;
+		struct val *tuple;
+		bool found;
+
+		TRY(sql_hasher_next_partition(g->hasher, &found));
+		if (!found)
+			return NULL;
+		for (;;) {
+			TRY(sql_hasher_next_row(g->hasher, &key, &tuple));
+			if (!tuple)
+				break;
+			TRY(add_hashed(g, key, tuple));
+			TRY(breathe(g));
+		}
+	}
+	return NULL;
+}
+
+static struct err *
+next_sorted(struct agg *g, struct group **out)
+{
+	*out = NULL;
+	if (!g->next_tuple)
+		return NULL;
+	begin_group(g, set_of_key(g, g->next_key));
+	g->current->vals =
+	    sql_row_copy(g->memory, g->next_tuple, g->query->n_groups);
+	g->previous.len = 0;
+	buf_str(&g->previous, g->next_key);
+	do {
+		TRY(add_tuple(g, g->current, g->next_tuple));
+		TRY(breathe(g));
+		TRY(sql_sorter_next(g->sorter, &g->next_key, &g->next_tuple));
+	} while (g->next_tuple && str_eq(g->next_key, buf_view(&g->previous)));
+	*out = g->current;
+	return NULL;
+}
+
+/* A set without columns has its one group even if there is no input. */
+static struct group *
+next_without_input(struct agg *g)
+{
+	while (g->next_empty < g->n_sets)
+		if (g->sets[g->next_empty++].n == 0) {
+			begin_group(g, g->next_empty - 1);
+			return g->current;
+		}
+	return NULL;
+}
+
+static struct err *
+start(struct agg *g)
+{
+	struct sql_exec *x = g->node.x;
+	struct call *end = g->calls + g->query->n_aggs;
+
+	g->started = true;
+	g->arena = arena_new(x->work, "groups");
+	g->memory = arena_new(g->arena, "group");
+	buf_init(&g->key, g->arena);
+	buf_init(&g->previous, g->arena);
+	for (struct call *c = g->calls; c < end; c++)
+		if (c->bound->n_order)
+			c->sorter = sql_sorter_new(x, c->bound->n_args, 0);
+	begin_group(g, 0);
+	if (g->strategy == SORTED)
+		g->sorter = sql_sorter_new(x, g->width, 0);
+	if (g->strategy == HASHED) {
+		g->hasher = sql_hasher_new(x, g->group_size, g->width);
+		for (struct call *c = g->calls; c < end; c++)
+			c->ctx.keep = sql_hasher_arena(g->hasher);
+	}
+	TRY(read_input(g));
+	if (g->strategy == SORTED)
+		TRY(sql_sorter_next(g->sorter, &g->next_key, &g->next_tuple));
+	return NULL;
+}
+
+static void
+release(struct agg *g)
+{
+	g->drained = true;
+	for (uint32_t i = 0; i < g->query->n_aggs; i++)
+		sql_sorter_free(g->calls[i].sorter);
+	sql_sorter_free(g->sorter);
+	sql_hasher_free(g->hasher);
+	arena_free(g->arena);
 }
 
 static struct err *
 agg_next(struct sql_node *n, struct val **row)
 {
 	struct agg *g = (struct agg *)(void *)n;
-	const struct sql_query *q = g->query;
 	struct group *r;
-	void *value = NULL;
-	struct str key;
 
 	*row = NULL;
-	if (!g->built)
-		TRY(build(g));
-	if (g->map) {
-		if (!map_next(g->map, &g->at, &key, &value))
-			return NULL;
-		r = value;
-	} else if (g->done) {
+	if (g->drained)
 		return NULL;
+	if (!g->started)
+		TRY(start(g));
+	TRY(breathe(g));
+	if (!g->any_input) {
+		r = next_without_input(g);
+	} else if (g->strategy == HASHED) {
+		TRY(next_hashed(g, &r));
+	} else if (g->strategy == SORTED) {
+		TRY(next_sorted(g, &r));
 	} else {
-		r = g->only;
+		r = g->current;
+		g->current = NULL;
 	}
-	g->done = true;
-	arena_reset(n->scratch);
-	for (uint32_t i = 0; i < q->n_aggs; i++)
-		TRY(ex_agg_result(n->scratch, r->states[i], &g->row[i]));
-	for (uint32_t i = 0; i < q->n_groups; i++)
-		g->row[q->n_aggs + i] = r->vals[i];
+	if (!r) {
+		release(g);
+		return NULL;
+	}
+	TRY(finish_group(g, r));
 	*row = g->row;
 	return NULL;
 }
 
+/* ---- planning ---- */
+
+static struct expr **
+fold_all(struct sql_exec *x, struct expr *const *es, uint32_t n)
+{
+	struct expr **out = NEW_N(x->arena, struct expr *, n + 1);
+
+	for (uint32_t i = 0; i < n; i++)
+		out[i] = sql_fold(x, es[i]);
+	return out;
+}
+
 static void
-fold_calls(struct agg *g)
+plan_calls(struct agg *g)
 {
 	struct sql_exec *x = g->node.x;
 	const struct sql_query *q = g->query;
+	size_t offset = 0;
 
-	g->groups = NEW_N(x->arena, struct expr *, q->n_groups + 1);
-	for (uint32_t i = 0; i < q->n_groups; i++)
-		g->groups[i] = sql_fold(x, q->groups[i]);
-	g->calls = NEW_N(x->arena, struct sql_agg_call, q->n_aggs + 1);
+	g->width = q->n_groups;
+	g->calls = NEW_N(x->arena, struct call, q->n_aggs + 1);
 	for (uint32_t i = 0; i < q->n_aggs; i++) {
-		struct sql_agg_call *c = &g->calls[i];
+		const struct sql_agg_call *b = &q->aggs[i];
 
-		*c = q->aggs[i];
-		c->args = NEW_N(x->arena, struct expr *, c->n_args + 1);
-		for (uint32_t k = 0; k < c->n_args; k++)
-			c->args[k] = sql_fold(x, q->aggs[i].args[k]);
-		if (c->filter)
-			c->filter = sql_fold(x, c->filter);
+		g->calls[i] = (struct call){.bound = b,
+		    .ctx = {.agg = b->agg,
+			.type = b->type,
+			.ex = sql_ctx(x, g->node.scratch, NULL, 0)},
+		    .args = fold_all(x, b->args, b->n_args),
+		    .filter = b->filter ? sql_fold(x, b->filter) : NULL,
+		    .direct = fold_all(x, b->direct, b->n_direct),
+		    .at = g->width,
+		    .offset = offset};
+		g->width += g->combines ? 1 : b->n_args + (b->filter != NULL);
+		offset += ex_agg_size(b->agg);
 	}
+	g->group_size = sizeof(struct group) + offset;
+}
+
+static void
+plan_sets(struct agg *g)
+{
+	const struct sql_query *q = g->query;
+	struct arena *a = g->node.x->arena;
+	struct sql_grouping_set *all;
+
+	g->sets = q->sets;
+	g->n_sets = q->n_sets;
+	if (q->n_sets)
+		return;
+	all = NEW(a, struct sql_grouping_set);
+	all->n = q->n_groups - q->n_dependent;
+	all->groups = NEW_N(a, uint32_t, all->n + 1);
+	for (uint32_t i = 0; i < all->n; i++)
+		all->groups[i] = i;
+	g->sets = all;
+	g->n_sets = 1;
+}
+
+static bool
+is_partial(const struct sql_agg_call *c)
+{
+	return ex_agg_is_partial(c->agg) && !c->n_order;
+}
+
+static enum strategy
+choose_strategy(const struct agg *g)
+{
+	const struct sql_query *q = g->query;
+
+	if (g->n_sets == 1 && q->n_groups == 0)
+		return SINGLE;
+	for (uint32_t i = 0; i < q->n_aggs; i++)
+		if (q->aggs[i].agg->kind != EX_AGG_GROUPING &&
+		    !is_partial(&q->aggs[i]))
+			return SORTED;
+	return HASHED;
 }
 
 static void
 explain(struct agg *g)
 {
-	struct sql_exec *x = g->node.x;
+	struct arena *a = g->node.x->arena;
 	const struct sql_query *q = g->query;
-	struct buf b;
 
-	if (!x->plan->explain || q->n_groups == 0)
-		return;
-	buf_init(&b, x->arena);
-	for (uint32_t i = 0; i < q->n_groups; i++)
-		buf_printf(&b, "%s%s", i ? ", " : "",
-		    sql_expr_text(x->arena, q, q->groups[i], false));
-	sql_node_prop(&g->node, "Group Key", buf_cstr(&b));
+	for (uint32_t k = 0; k < g->n_sets && g->strategy != SINGLE; k++) {
+		const struct sql_grouping_set *s = &g->sets[k];
+		struct buf b;
+
+		buf_init(&b, a);
+		for (uint32_t i = 0; i < s->n; i++)
+			buf_printf(&b, "%s%s", i ? ", " : "",
+			    sql_expr_text(
+				a, q, q->groups[s->groups[i]], false));
+		sql_node_prop(
+		    &g->node, "Group Key", s->n ? buf_cstr(&b) : "()");
+	}
+}
+
+static struct sql_node *
+agg_node(struct sql_exec *x, const struct sql_query *q, struct sql_node *child,
+    bool combines)
+{
+	static const char *const titles[][2] = {
+	    [SINGLE] = {"Aggregate", "Finalize Aggregate"},
+	    [HASHED] = {"HashAggregate", "Finalize HashAggregate"},
+	    [SORTED] = {"GroupAggregate", NULL}};
+	struct agg *g = sql_node_new(x, sizeof *g, NULL, agg_next);
+
+	g->query = q;
+	g->combines = combines;
+	g->child_width = q->width;
+	if (!combines) {
+		g->groups = fold_all(x, q->groups, q->n_groups);
+		sql_expand_sets(
+		    x, &child, &g->child_width, g->groups, q->n_groups);
+	}
+	g->node.left = child;
+	plan_calls(g);
+	plan_sets(g);
+	g->strategy = choose_strategy(g);
+	g->node.title = titles[g->strategy][combines];
+	g->tuple = NEW_N(x->arena, struct val, g->width + 1);
+	g->row = NEW_N(x->arena, struct val, q->n_aggs + q->n_groups + 1);
+	if (x->plan->explain)
+		explain(g);
+	return &g->node;
 }
 
 struct sql_node *
 sql_agg_node(
     struct sql_exec *x, const struct sql_query *q, struct sql_node *child)
 {
-	struct agg *g = sql_node_new(x, sizeof *g,
-	    q->n_groups ? "HashAggregate" : "Aggregate", agg_next);
+	return agg_node(x, q, child, false);
+}
 
-	g->query = q;
-	g->node.left = child;
-	g->vals = NEW_N(x->arena, struct val, q->n_groups + 1);
-	g->row = NEW_N(x->arena, struct val, q->n_aggs + q->n_groups + 1);
-	fold_calls(g);
-	explain(g);
-	return &g->node;
+bool
+sql_agg_is_partial(const struct sql_query *q)
+{
+	for (uint32_t i = 0; i < q->n_aggs; i++)
+		if (!is_partial(&q->aggs[i]))
+			return false;
+	return true;
+}
+
+struct sql_node *
+sql_agg_combine_node(
+    struct sql_exec *x, const struct sql_query *q, struct sql_node *child)
+{
+	ASSERT(sql_agg_is_partial(q));
+	return agg_node(x, q, child, true);
 }

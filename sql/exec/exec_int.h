@@ -10,6 +10,7 @@
 #include "sql/bind/bind_int.h"
 #include "sql/constraint/foreign.h"
 #include "sql/constraint/unique.h"
+#include "sql/exec/select_nodes.h"
 
 #define SQL_MEMORY_DEFAULT (256u << 20)
 #define SQL_POINTS_MAX     65536u        /* keys of one statement */
@@ -274,17 +275,6 @@ struct sql_node *sql_joined_node(struct sql_exec *x, const struct sql_query *q,
  * them; 0: all. */
 struct sql_node *sql_lock_node(struct sql_exec *x, const struct sql_query *q,
     struct sql_node *child, uint64_t wanted);
-
-/* ---- exec_agg.c, exec_sort.c ---- */
-struct sql_node *sql_agg_node(
-    struct sql_exec *x, const struct sql_query *q, struct sql_node *child);
-struct sql_node *sql_distinct_node(
-    struct sql_exec *x, const struct sql_query *q, struct sql_node *child);
-/* `top` rows are wanted; 0: all. */
-struct sql_node *sql_sort_node(struct sql_exec *x, const struct sql_query *q,
-    struct sql_node *child, uint64_t top);
-struct sql_node *sql_limit_node(
-    struct sql_exec *x, struct sql_node *child, uint64_t skip, uint64_t count);
 
 /* ---- exec_change.c ---- */
 /* A list of rows kept until the statement returns them. */

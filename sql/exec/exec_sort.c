@@ -1,278 +1,214 @@
-/* ORDER BY, DISTINCT, LIMIT. */
-#include <stdlib.h>
-
-#include "base/map.h"
+/* ORDER BY, DISTINCT, DISTINCT ON and LIMIT. */
 #include "sql/exec/exec_int.h"
+#include "sql/exec/hasher.h"
+#include "sql/exec/sorter.h"
 
-/* Above this a sort keeps everything instead of the best N. */
-#define TOP_MAX 100000u
-
-struct item {
-	struct val *vals;
-	uint64_t seq; /* order of arrival breaks ties */
-};
+/* ---- ORDER BY ---- */
 
 struct sort {
 	struct sql_node node;
-	const struct sql_query *query;
-	uint64_t top;        /* 0: all */
-	struct arena *arena; /* of the rows kept */
-	size_t compact_at;
-	struct item *items;
-	uint32_t n, cap, at;
-	uint64_t seq;
-	bool built;
+	const struct sql_sort_key *keys;
+	uint32_t n_keys, width;
+	uint64_t top;
+	bool started;
+	struct sql_sorter *sorter; /* NULL after the last row */
 };
 
-static int
-compare_vals(
-    const struct sql_sort_key *k, const struct val *x, const struct val *y)
-{
-	int c;
-
-	if (x->null || y->null) {
-		if (x->null && y->null)
-			return 0;
-		return x->null == k->nulls_first ? -1 : 1;
-	}
-	c = ex_type(x->type)->cmp(*x, *y);
-	return k->desc ? -c : c;
-}
-
-static int
-compare_rows(
-    const struct sql_query *q, const struct val *x, const struct val *y)
-{
-	for (uint32_t i = 0; i < q->n_sort; i++) {
-		uint32_t out = q->sort[i].out;
-		int c = compare_vals(&q->sort[i], &x[out], &y[out]);
-
-		if (c)
-			return c;
-	}
-	return 0;
-}
-
-static int
-compare(const void *px, const void *py, void *arg)
-{
-	const struct item *x = px, *y = py;
-	int c = compare_rows(arg, x->vals, y->vals);
-
-	return c ? c : (x->seq < y->seq ? -1 : x->seq > y->seq);
-}
-
-static int
-compare_items(const struct sort *s, const struct item *x, const struct item *y)
-{
-	return compare(x, y, (void *)(uintptr_t)s->query);
-}
-
-/* ---- the best N, as a heap with the worst on top ---- */
-
-static void
-swap(struct sort *s, uint32_t i, uint32_t k)
-{
-	struct item t = s->items[i];
-
-	s->items[i] = s->items[k];
-	s->items[k] = t;
-}
-
-static void
-sift_up(struct sort *s, uint32_t i)
-{
-	while (i > 0 &&
-	       compare_items(s, &s->items[(i - 1) / 2], &s->items[i]) < 0) {
-		swap(s, i, (i - 1) / 2);
-		i = (i - 1) / 2;
-	}
-}
-
-static void
-sift_down(struct sort *s)
-{
-	uint32_t i = 0;
-
-	for (;;) {
-		uint32_t worst = i;
-
-		for (uint32_t k = 2 * i + 1; k <= 2 * i + 2 && k < s->n; k++)
-			if (compare_items(s, &s->items[worst], &s->items[k]) <
-			    0)
-				worst = k;
-		if (worst == i)
-			return;
-		swap(s, i, worst);
-		i = worst;
-	}
-}
-
-/* Rows that fell out of the heap leave garbage; the living move when it
- * outweighs them. */
-static void
-compact(struct sort *s)
-{
-	struct arena *fresh;
-
-	if (arena_bytes(s->arena) < s->compact_at)
-		return;
-	fresh = arena_new(s->node.x->work, "sort");
-	for (uint32_t i = 0; i < s->n; i++)
-		s->items[i].vals =
-		    sql_row_copy(fresh, s->items[i].vals, s->query->n_outs);
-	arena_free(s->arena);
-	s->arena = fresh;
-	s->compact_at = 2 * arena_bytes(fresh) + (64u << 10);
-}
-
-static void
-add_top(struct sort *s, struct val *row)
-{
-	struct item x = {row, s->seq++};
-
-	if (s->n == s->top) {
-		if (compare_items(s, &x, &s->items[0]) >= 0)
-			return;
-		x.vals = sql_row_copy(s->arena, row, s->query->n_outs);
-		s->items[0] = x;
-		sift_down(s);
-		compact(s);
-		return;
-	}
-	x.vals = sql_row_copy(s->arena, row, s->query->n_outs);
-	s->items = arena_more(
-	    s->node.x->work, s->items, s->n, &s->cap, sizeof *s->items);
-	s->items[s->n++] = x;
-	sift_up(s, s->n - 1);
-}
-
-static void
-add_all(struct sort *s, struct val *row)
-{
-	s->items = arena_more(
-	    s->node.x->work, s->items, s->n, &s->cap, sizeof *s->items);
-	s->items[s->n++] = (struct item){
-	    sql_row_copy(s->arena, row, s->query->n_outs), s->seq++};
-}
-
 static struct err *
-build(struct sort *s)
+sort_input(struct sort *s)
 {
 	struct sql_node *n = &s->node;
+	struct buf key;
 	struct val *row;
 
-	s->built = true;
-	s->arena = arena_new(n->x->work, "sort");
-	s->compact_at = 64u << 10;
+	s->started = true;
+	s->sorter = sql_sorter_new(n->x, s->width, s->top);
+	buf_init(&key, n->scratch);
 	for (;;) {
 		TRY(sql_pull(n->left, &row));
 		if (!row)
-			break;
-		if (s->top)
-			add_top(s, row);
-		else
-			add_all(s, row);
-		TRY(sql_work_check(n->x));
+			return NULL;
+		key.len = 0;
+		sql_sort_key_put(&key, s->keys, s->n_keys, row);
+		TRY(sql_sorter_add(s->sorter, buf_view(&key), row));
 		TRY(sql_tick(n->x));
 	}
-	if (s->n)
-		qsort_r(s->items, s->n, sizeof *s->items, compare,
-		    (void *)(uintptr_t)s->query);
-	return NULL;
 }
 
 static struct err *
 sort_next(struct sql_node *n, struct val **row)
 {
 	struct sort *s = (struct sort *)(void *)n;
+	struct str key;
 
 	*row = NULL;
-	if (!s->built)
-		TRY(build(s));
-	if (s->at < s->n)
-		*row = s->items[s->at++].vals;
-	return NULL;
+	if (!s->started)
+		TRY(sort_input(s));
+	if (!s->sorter)
+		return NULL;
+	TRY(sql_sorter_next(s->sorter, &key, row));
+	if (!*row) {
+		sql_sorter_free(s->sorter);
+		s->sorter = NULL;
+	}
+	return sql_tick(n->x);
 }
 
-static void
-explain(struct sort *s)
+struct sql_node *
+sql_sort_node(struct sql_exec *x, struct sql_node *child, uint32_t width,
+    const struct sql_sort_key *keys, uint32_t n, uint64_t top)
 {
-	struct sql_exec *x = s->node.x;
-	const struct sql_query *q = s->query;
+	struct sort *s = sql_node_new(x, sizeof *s, "Sort", sort_next);
+
+	s->keys = keys;
+	s->n_keys = n;
+	s->width = width;
+	s->top = top;
+	s->node.left = child;
+	return &s->node;
+}
+
+void
+sql_explain_sort(struct sql_node *n, const struct sql_query *q,
+    struct expr *const *es, const struct sql_sort_key *keys, uint32_t n_keys)
+{
+	struct arena *a = n->x->arena;
 	struct buf b;
 
-	if (!x->plan->explain)
-		return;
-	buf_init(&b, x->arena);
-	for (uint32_t i = 0; i < q->n_sort; i++) {
-		const struct sql_sort_key *k = &q->sort[i];
-
-		buf_printf(&b, "%s%s%s%s", i ? ", " : "",
-		    sql_expr_text(
-			x->arena, q, q->outs[k->out].expr, q->grouped),
+	buf_init(&b, a);
+	for (const struct sql_sort_key *k = keys; k < keys + n_keys; k++)
+		buf_printf(&b, "%s%s%s%s", k > keys ? ", " : "",
+		    sql_expr_text(a, q, es[k->out], q->grouped),
 		    k->desc ? " DESC" : "",
 		    k->nulls_first == k->desc ? ""
 		    : k->nulls_first          ? " NULLS FIRST"
 					      : " NULLS LAST");
-	}
-	sql_node_prop(&s->node, "Sort Key", buf_cstr(&b));
-}
-
-struct sql_node *
-sql_sort_node(struct sql_exec *x, const struct sql_query *q,
-    struct sql_node *child, uint64_t top)
-{
-	struct sort *s = sql_node_new(x, sizeof *s, "Sort", sort_next);
-
-	s->query = q;
-	s->top = top <= TOP_MAX ? top : 0;
-	s->node.left = child;
-	explain(s);
-	return &s->node;
+	sql_node_prop(n, "Sort Key", buf_cstr(&b));
 }
 
 /* ---- DISTINCT ---- */
 
 struct distinct {
 	struct sql_node node;
-	struct map *seen;
-	uint32_t n;
+	uint32_t width, n_keys;
+	struct sql_hasher *seen;
+	struct buf key;
+	bool deferred; /* the child has ended; rows come from partitions */
+	bool done;
 };
+
+/* The next row and its key; *row is NULL when the child or a partition ends. */
+static struct err *
+distinct_input(struct distinct *d, struct str *key, struct val **row)
+{
+	if (d->deferred)
+		return sql_hasher_next_row(d->seen, key, row);
+	TRY(sql_pull(d->node.left, row));
+	d->key.len = 0;
+	if (*row)
+		sql_hash_key(&d->key, *row, d->n_keys);
+	*key = buf_view(&d->key);
+	return NULL;
+}
 
 static struct err *
 distinct_next(struct sql_node *n, struct val **row)
 {
 	struct distinct *d = (struct distinct *)(void *)n;
 
+	*row = NULL;
 	if (!d->seen)
-		d->seen = map_new(n->x->work);
-	for (;;) {
-		struct buf key;
+		d->seen = sql_hasher_new(n->x, 0, d->width);
+	while (!d->done) {
+		struct str key;
+		void *entry;
+		bool found;
 
-		TRY(sql_pull(n->left, row));
-		if (!*row)
-			return NULL;
-		arena_reset(n->scratch);
-		buf_init(&key, n->scratch);
-		sql_hash_key(&key, *row, d->n);
-		if (map_get(d->seen, buf_view(&key)))
+		TRY(sql_tick(n->x));
+		TRY(distinct_input(d, &key, row));
+		if (*row) {
+			TRY(sql_hasher_find(
+			    d->seen, key, *row, &entry, &found));
+			if (found)
+				return NULL;
 			continue;
-		map_put(d->seen, buf_view(&key), d);
-		return sql_work_check(n->x);
+		}
+		TRY(sql_hasher_next_partition(d->seen, &found));
+		d->deferred = true;
+		d->done = !found;
 	}
+	return NULL;
 }
 
 struct sql_node *
 sql_distinct_node(
-    struct sql_exec *x, const struct sql_query *q, struct sql_node *child)
+    struct sql_exec *x, struct sql_node *child, uint32_t width, uint32_t n)
 {
 	struct distinct *d =
 	    sql_node_new(x, sizeof *d, "HashAggregate", distinct_next);
 
-	d->n = q->n_visible;
+	d->width = width;
+	d->n_keys = n;
 	d->node.left = child;
+	buf_init(&d->key, d->node.scratch);
 	return &d->node;
+}
+
+/* ---- comparing adjacent rows ---- */
+
+struct neighbors {
+	const struct sql_sort_key *keys;
+	uint32_t n_keys;
+	struct buf previous, present;
+};
+
+static struct neighbors
+neighbors_of(struct arena *a, const struct sql_sort_key *keys, uint32_t n)
+{
+	return (struct neighbors){keys, n, {.arena = a}, {.arena = a}};
+}
+
+/* Whether the row has the keys of the row given before it. */
+static bool
+repeats(struct neighbors *t, const struct val *row)
+{
+	struct buf spare = t->previous;
+
+	t->previous = t->present;
+	t->present = spare;
+	t->present.len = 0;
+	sql_sort_key_put(&t->present, t->keys, t->n_keys, row);
+	return str_eq(buf_view(&t->present), buf_view(&t->previous));
+}
+
+/* ---- DISTINCT ON ---- */
+
+struct unique {
+	struct sql_node node;
+	struct neighbors rows;
+};
+
+static struct err *
+unique_next(struct sql_node *n, struct val **row)
+{
+	struct unique *u = (struct unique *)(void *)n;
+
+	do
+		TRY(sql_pull(n->left, row));
+	while (*row && repeats(&u->rows, *row));
+	return NULL;
+}
+
+struct sql_node *
+sql_unique_node(struct sql_exec *x, struct sql_node *child,
+    const struct sql_sort_key *keys, uint32_t n)
+{
+	struct unique *u = sql_node_new(x, sizeof *u, "Unique", unique_next);
+
+	ASSERT(n > 0);
+	u->rows = neighbors_of(u->node.scratch, keys, n);
+	u->node.left = child;
+	return &u->node;
 }
 
 /* ---- LIMIT ---- */
@@ -280,6 +216,8 @@ sql_distinct_node(
 struct limit {
 	struct sql_node node;
 	uint64_t skip, left;
+	struct neighbors ties;
+	bool done;
 };
 
 static struct err *
@@ -288,25 +226,33 @@ limit_next(struct sql_node *n, struct val **row)
 	struct limit *l = (struct limit *)(void *)n;
 
 	*row = NULL;
-	if (l->left == 0)
+	if (l->done)
 		return NULL;
-	for (; l->skip > 0; l->skip--) {
+	for (;; l->skip--) {
 		TRY(sql_pull(n->left, row));
-		if (!*row)
-			return NULL;
+		if (!*row || l->skip == 0)
+			break;
 	}
-	l->left--;
-	return sql_pull(n->left, row);
+	if (*row && l->left == 0 && !repeats(&l->ties, *row))
+		*row = NULL;
+	if (*row && l->left > 0 && --l->left == 0) {
+		l->done = l->ties.n_keys == 0;
+		(void)repeats(&l->ties, *row);
+	}
+	l->done |= !*row;
+	return NULL;
 }
 
 struct sql_node *
-sql_limit_node(
-    struct sql_exec *x, struct sql_node *child, uint64_t skip, uint64_t count)
+sql_limit_node(struct sql_exec *x, struct sql_node *child, uint64_t skip,
+    uint64_t count, const struct sql_sort_key *ties, uint32_t n_ties)
 {
 	struct limit *l = sql_node_new(x, sizeof *l, "Limit", limit_next);
 
 	l->skip = skip;
 	l->left = count;
+	l->done = count == 0;
+	l->ties = neighbors_of(l->node.scratch, ties, n_ties);
 	l->node.left = child;
 	return &l->node;
 }

@@ -82,7 +82,7 @@ show_agg(struct buf *b, struct shown *s, const struct sql_agg_call *c)
 
 	s->grouped = false;
 	buf_printf(b, "%s(%s", c->agg->name, c->distinct ? "DISTINCT " : "");
-	if (c->agg->kind == EX_AGG_COUNT_STAR)
+	if (c->agg->id == EX_AGG_COUNT_STAR)
 		buf_u8(b, '*');
 	list(b, s, &args, 0, ", ");
 	buf_u8(b, ')');

@@ -1,136 +1,410 @@
-/* Plans the steps of a query above FROM and WHERE: grouping, the select list,
- * DISTINCT, ORDER BY and LIMIT. */
+/* Plans the steps of a query above FROM and WHERE, in this order: grouping,
+ * HAVING, windows, the select list, DISTINCT, ORDER BY, DISTINCT ON, the
+ * postponed part of the select list, row locks, and LIMIT. */
 #include "sql/exec/exec_int.h"
+
+/* With LIMIT, an output with more calls than this is computed after the sort.
+ */
+#define CHEAP_CALLS_MAX 10
+
+struct planning {
+	struct sql_exec *x;
+	const struct sql_query *q;
+	struct sql_node *node; /* the top of the plan so far */
+	uint32_t width;        /* of its rows */
+	uint64_t skip, count;  /* OFFSET and LIMIT */
+	bool sorted;           /* its rows are in the order of q->sort */
+	struct expr **outs;    /* folded */
+	/* The outputs over the sorted rows; NULL if none is postponed. */
+	struct expr **late;
+};
 
 /* ---- LIMIT ---- */
 
-struct window {
-	uint64_t skip, count;
-	bool limited;
-};
-
 static struct err *
-count_of(struct sql_exec *x, struct expr *e, const char *what,
-    const char *sqlstate, struct val *out)
+eval_count(struct sql_exec *x, struct expr *e, const char *what,
+    const char *sqlstate, uint64_t *out)
 {
 	struct ex_ctx ctx = sql_ctx(x, x->arena, NULL, 0);
-
-	TRY(ex_eval(&ctx, sql_fold(x, e), out));
-	if (!out->null && out->u.i < 0)
-		return ERR(x->arena, sqlstate, "%s must not be negative", what);
-	return NULL;
-}
-
-static struct err *
-find_window(struct sql_exec *x, const struct sql_query *q, struct window *w)
-{
 	struct val v;
 
-	*w = (struct window){0, UINT64_MAX, q->offset || q->limit};
-	if (q->offset) {
-		TRY(count_of(x, q->offset, "OFFSET",
-		    ERRCODE_INVALID_ROW_COUNT_IN_RESULT_OFFSET_CLAUSE, &v));
-		w->skip = v.null ? 0 : (uint64_t)v.u.i;
-	}
-	if (q->limit) {
-		TRY(count_of(x, q->limit, "LIMIT",
-		    ERRCODE_INVALID_ROW_COUNT_IN_LIMIT_CLAUSE, &v));
-		w->count = v.null ? UINT64_MAX : (uint64_t)v.u.i;
-	}
+	if (!e)
+		return NULL;
+	TRY(ex_eval(&ctx, sql_fold(x, e), &v));
+	if (v.null)
+		return NULL;
+	if (v.u.i < 0)
+		return ERR(x->arena, sqlstate, "%s must not be negative", what);
+	*out = (uint64_t)v.u.i;
 	return NULL;
 }
 
-/* How many rows below the window are wanted; 0: no bound. */
+/* How many rows LIMIT reads at most; 0: no bound is known. */
 static uint64_t
-wanted(const struct window *w)
+wanted(const struct planning *p)
 {
-	uint64_t n;
-
-	if (!w->limited || w->count == UINT64_MAX ||
-	    __builtin_add_overflow(w->skip, w->count, &n))
-		return 0;
-	return n;
+	return p->count == UINT64_MAX || p->q->n_ties ? 0 : p->skip + p->count;
 }
 
-/* ---- queries ---- */
+/* ---- FROM and GROUP BY ---- */
+
+static struct err *
+plan_rows(struct planning *p)
+{
+	p->width = p->q->width;
+	switch (p->q->kind) {
+	case SQL_SELECT_PLAIN:
+		return sql_plan_from(p->x, p->q, &p->node);
+	case SQL_SELECT_VALUES:
+		p->node = sql_values_node(p->x, p->q);
+		return NULL;
+	default:
+		return sql_plan_setop(p->x, p->q, &p->node);
+	}
+}
+
+/* Lets a scan take over ORDER BY and LIMIT. */
+static void
+push_into_scan(struct planning *p)
+{
+	const struct sql_query *q = p->q;
+
+	if (q->kind != SQL_SELECT_PLAIN || !sql_select_is_projection(q))
+		return;
+	p->sorted |= p->node->sorted;
+	if (!sql_is_scan(p->node))
+		return;
+	if (!p->sorted && q->n_rels == 1)
+		p->sorted = sql_scan_order(p->node, q);
+	if (p->sorted && !q->distinct && !q->n_locked)
+		sql_scan_limit(p->node, wanted(p));
+}
 
 static bool
 only_counts(const struct sql_query *q)
 {
-	if (!q->grouped || q->n_groups || q->n_aggs != 1)
-		return false;
-	return q->aggs[0].agg->kind == EX_AGG_COUNT_STAR && !q->aggs[0].filter;
+	return !q->n_groups && !q->n_sets && q->n_aggs == 1 &&
+	       q->aggs[0].agg->id == EX_AGG_COUNT_STAR && !q->aggs[0].filter;
 }
 
 static void
-plan_group(struct sql_exec *x, const struct sql_query *q, struct sql_node **n)
+plan_group(struct planning *p)
 {
+	const struct sql_query *q = p->q;
 	struct sql_node *count = NULL;
 
-	if (only_counts(q) && sql_is_scan(*n))
-		count = sql_count_node(*n);
-	*n = count ? count : sql_agg_node(x, q, *n);
+	if (only_counts(q) && sql_is_scan(p->node))
+		count = sql_count_node(p->node);
+	p->node = count ? count : sql_agg_node(p->x, q, p->node);
+	p->width = q->n_aggs + q->n_groups;
 	if (q->having)
-		*n = sql_filter_node(
-		    x, q, *n, sql_fold(x, q->having), q->n_aggs + q->n_groups);
+		p->node = sql_filter_node(
+		    p->x, q, p->node, sql_fold(p->x, q->having), p->width);
 }
+
+static void
+project(struct planning *p, struct expr **es, uint32_t n)
+{
+	p->node = sql_select_node(p->x, p->node, p->width, es, n);
+	p->width = n;
+}
+
+/* ---- windows ---- */
+
+static uint32_t
+n_keys(const struct sql_window_spec *s)
+{
+	return s->n_partition + s->n_order;
+}
+
+/* A window runs before those whose keys are a prefix of its own, so that they
+ * need no sort. Otherwise the window with the later keys runs first. */
+static bool
+runs_before(const struct sql_window_spec *s, const struct sql_window_spec *t)
+{
+	for (uint32_t i = 0; i < n_keys(s) && i < n_keys(t); i++) {
+		const struct sql_sort_key *x = &s->keys[i], *y = &t->keys[i];
+
+		if (x->out != y->out)
+			return x->out > y->out;
+		if (x->desc != y->desc)
+			return x->desc;
+		if (x->nulls_first != y->nulls_first)
+			return x->nulls_first;
+	}
+	return n_keys(s) > n_keys(t);
+}
+
+/* The pending window to run next; n_specs if there is none. */
+static uint32_t
+next_window(const struct sql_windows *w, const bool *pending)
+{
+	uint32_t best = w->n_specs;
+
+	for (uint32_t i = 0; i < w->n_specs; i++)
+		if (pending[i] &&
+		    (best == w->n_specs ||
+			runs_before(&w->specs[i], &w->specs[best])))
+			best = i;
+	return best;
+}
+
+/* Whether rows in the order of a window's keys satisfy ORDER BY. */
+static bool
+gives_order(const struct sql_query *q, const struct sql_window_spec *s)
+{
+	for (uint32_t i = 0; i < q->n_sort; i++) {
+		const struct expr *e = q->outs[q->sort[i].out].expr;
+		struct sql_sort_key k = q->sort[i];
+
+		if (i == n_keys(s) || e->node != EX_COLUMN)
+			return false;
+		k.out = e->u.col;
+		if (!sql_same_keys(&k, &s->keys[i], 1))
+			return false;
+	}
+	return true;
+}
+
+static void
+plan_windows(struct planning *p)
+{
+	struct sql_exec *x = p->x;
+	const struct sql_windows *w = p->q->windows;
+	struct expr **row =
+	    NEW_N(x->arena, struct expr *, w->n_inputs + w->n_calls);
+	bool *pending = NEW_N(x->arena, bool, w->n_specs);
+	const struct sql_window_spec *order = NULL;
+	uint32_t i;
+
+	for (i = 0; i < w->n_inputs; i++)
+		row[i] = sql_fold(x, w->inputs[i]);
+	for (i = 0; i < w->n_calls; i++) {
+		row[w->n_inputs + i] =
+		    ex_const(x->arena, val_null(w->calls[i].type));
+		pending[w->calls[i].spec] = true;
+	}
+	project(p, row, w->n_inputs + w->n_calls);
+	while ((i = next_window(w, pending)) < w->n_specs) {
+		const struct sql_window_spec *s = &w->specs[i];
+
+		pending[i] = false;
+		if (n_keys(s) &&
+		    (!order || n_keys(order) < n_keys(s) ||
+			!sql_same_keys(order->keys, s->keys, n_keys(s)))) {
+			order = s;
+			p->node = sql_sort_node(
+			    x, p->node, p->width, s->keys, n_keys(s), 0);
+			if (x->plan->explain)
+				sql_explain_sort(p->node, p->q, w->inputs,
+				    s->keys, n_keys(s));
+		}
+		p->node = sql_window_node(x, w, i, p->node);
+	}
+	p->sorted |= order && !p->q->distinct && gives_order(p->q, order);
+}
+
+/* For EXPLAIN: replaces a column of the window row by what it stands for. */
+static struct err *
+name_window_column(struct expr *e, void *arg, struct expr **out)
+{
+	const struct planning *p = arg;
+	const struct sql_windows *w = p->q->windows;
+	struct arena *a = p->x->arena;
+	const struct sql_window_call *call;
+	struct expr **args;
+	struct ex_func *f;
+
+	*out = NULL;
+	if (e->node != EX_COLUMN)
+		return NULL;
+	if (e->u.col < w->n_inputs) {
+		*out = w->inputs[e->u.col];
+		return NULL;
+	}
+	call = &w->calls[e->u.col - w->n_inputs];
+	f = NEW(a, struct ex_func);
+	*f = (struct ex_func){
+	    .id = call->agg->id, .name = call->agg->name, .ret = call->type};
+	args = NEW_N(a, struct expr *, call->n_args + 1);
+	for (uint32_t i = 0; i < call->n_args; i++)
+		args[i] = w->inputs[call->inputs[i]];
+	*out = ex_call(a, f, args, call->n_args);
+	return NULL;
+}
+
+static void
+explain_order(struct planning *p)
+{
+	const struct sql_query *q = p->q;
+	struct arena *a = p->x->arena;
+	struct expr **es = NEW_N(a, struct expr *, q->n_outs);
+	struct sql_rewrite how = {.before = name_window_column, .arg = p};
+
+	for (uint32_t i = 0; i < q->n_outs; i++) {
+		es[i] = q->outs[i].expr;
+		if (q->windows)
+			ASSERT(!sql_expr_rewrite(a, es[i], &how, &es[i]));
+	}
+	sql_explain_sort(p->node, q, es, q->sort, q->n_sort);
+}
+
+/* ---- the select list ---- */
+
+static bool
+count_call(const struct expr *e, void *arg)
+{
+	uint32_t *calls = arg;
+
+	return e->node == EX_CALL && ++*calls > CHEAP_CALLS_MAX;
+}
+
+static bool
+sorts_by_set(const struct planning *p)
+{
+	for (uint32_t i = 0; p->q->returns_sets && i < p->q->n_sort; i++)
+		if (sql_expr_returns_set(p->outs[p->q->sort[i].out]))
+			return true;
+	return false;
+}
+
+/* Volatile outputs and set-returning calls are computed in the final order of
+ * the rows, and expensive outputs only for the rows that LIMIT reads. */
+static bool
+is_postponed(const struct planning *p, uint32_t i, bool early_sets)
+{
+	const struct sql_query *q = p->q;
+	uint32_t calls = 0;
+
+	if (p->outs[i]->node == EX_COLUMN)
+		return false;
+	if (sql_sorts_by(q->sort, q->n_sort, i))
+		return false;
+	if (q->returns_sets && sql_expr_returns_set(p->outs[i]))
+		return !early_sets;
+	return sql_expr_volatile(p->outs[i]) ||
+	       (q->limit && sql_expr_any(p->outs[i], count_call, &calls));
+}
+
+struct carrying {
+	struct arena *arena;
+	struct expr **early; /* what is computed before the sort */
+	uint32_t n;
+	uint32_t *places; /* by input column: 1 + its index in `early` */
+};
 
 static struct err *
-plan_rows(struct sql_exec *x, const struct sql_query *q, struct sql_node **n)
+carry_column(struct expr *e, void *arg, struct expr **out)
 {
-	switch (q->kind) {
-	case SQL_SELECT_PLAIN:
-		return sql_plan_from(x, q, n);
-	case SQL_SELECT_VALUES:
-		*n = sql_values_node(x, q);
+	struct carrying *c = arg;
+
+	*out = NULL;
+	if (e->node != EX_COLUMN)
 		return NULL;
-	default:
-		return sql_plan_setop(x, q, n);
+	if (!c->places[e->u.col]) {
+		c->early[c->n++] = e;
+		c->places[e->u.col] = c->n;
 	}
+	*out = sql_column_for(c->arena, c->places[e->u.col] - 1, e);
+	return NULL;
 }
 
-/* Whether the outputs are the rows as they come. */
-static bool
-passes_through(const struct sql_query *q)
+/* Computes what precedes the sort. The columns that postponed outputs need
+ * follow the outputs in the row. */
+static void
+project_early(struct planning *p)
 {
-	if (q->kind == SQL_SELECT_PLAIN || q->n_outs != q->width)
-		return false;
-	for (uint32_t i = 0; i < q->n_outs; i++)
-		if (q->outs[i].expr->node != EX_COLUMN ||
-		    q->outs[i].expr->u.col != i)
-			return false;
-	return true;
+	const struct sql_query *q = p->q;
+	struct arena *a = p->x->arena;
+	struct carrying c = {a, p->outs, q->n_outs, NULL};
+	struct sql_rewrite how = {.before = carry_column, .arg = &c};
+	bool early_sets = sorts_by_set(p);
+
+	for (uint32_t i = 0; i < q->n_outs; i++) {
+		if (p->sorted || q->distinct || q->n_locked ||
+		    !is_postponed(p, i, early_sets))
+			continue;
+		if (!p->late) {
+			p->late = NEW_N(a, struct expr *, q->n_outs);
+			c.places = NEW_N(a, uint32_t, p->width + 1);
+		}
+		ASSERT(!sql_expr_rewrite(a, p->outs[i], &how, &p->late[i]));
+		p->outs[i] = ex_const(a, val_null(p->outs[i]->type));
+	}
+	for (uint32_t i = 0; p->late && i < q->n_outs; i++)
+		if (!p->late[i])
+			p->late[i] = sql_column_for(a, i, p->outs[i]);
+	project(p, p->outs, c.n);
+}
+
+static void
+plan_select_list(struct planning *p)
+{
+	const struct sql_query *q = p->q;
+	bool same = q->kind != SQL_SELECT_PLAIN && q->n_outs == p->width;
+
+	p->outs = NEW_N(p->x->arena, struct expr *, q->n_outs + p->width + 1);
+	for (uint32_t i = 0; i < q->n_outs; i++) {
+		p->outs[i] = sql_fold(p->x, q->outs[i].expr);
+		same &= p->outs[i]->node == EX_COLUMN && p->outs[i]->u.col == i;
+	}
+	if (!same)
+		project_early(p);
+}
+
+/* ---- the query ---- */
+
+static void
+plan_order(struct planning *p)
+{
+	const struct sql_query *q = p->q;
+	bool bounded =
+	    !q->n_locked && !q->n_distinct_on && !(p->late && q->returns_sets);
+
+	/* A DISTINCT that spills does not keep the order of its input. */
+	if (q->distinct) {
+		p->node =
+		    sql_distinct_node(p->x, p->node, p->width, q->n_visible);
+		p->sorted = q->n_sort == 0;
+	}
+	if (!p->sorted) {
+		p->node = sql_sort_node(p->x, p->node, p->width, q->sort,
+		    q->n_sort, bounded ? wanted(p) : 0);
+		if (p->x->plan->explain)
+			explain_order(p);
+	}
+	if (q->n_distinct_on)
+		p->node =
+		    sql_unique_node(p->x, p->node, q->sort, q->n_distinct_on);
+	if (p->late)
+		project(p, p->late, q->n_outs);
 }
 
 struct err *
 sql_plan_query(
     struct sql_exec *x, const struct sql_query *q, struct sql_node **out)
 {
-	struct sql_node *n, *scan;
-	struct window w;
-	bool sorted = q->n_sort == 0;
+	struct planning p = {
+	    .x = x, .q = q, .count = UINT64_MAX, .sorted = q->n_sort == 0};
 
-	TRY(find_window(x, q, &w));
-	TRY(plan_rows(x, q, &n));
-	scan = sql_is_scan(n) && !q->grouped ? n : NULL;
-	if (!sorted && scan && q->n_rels == 1)
-		sorted = sql_scan_order(scan, q);
-	if (scan && sorted && !q->distinct && !q->n_locked)
-		sql_scan_limit(scan, wanted(&w));
+	TRY(eval_count(x, q->offset, "OFFSET",
+	    ERRCODE_INVALID_ROW_COUNT_IN_RESULT_OFFSET_CLAUSE, &p.skip));
+	TRY(eval_count(x, q->limit, "LIMIT",
+	    ERRCODE_INVALID_ROW_COUNT_IN_LIMIT_CLAUSE, &p.count));
+	TRY(plan_rows(&p));
+	push_into_scan(&p);
 	if (q->grouped)
-		plan_group(x, q, &n);
-	if (!passes_through(q))
-		n = sql_project_node(
-		    x, q, n, q->grouped ? q->n_aggs + q->n_groups : q->width);
-	if (q->distinct)
-		n = sql_distinct_node(x, q, n);
-	if (!sorted)
-		n = sql_sort_node(x, q, n, q->n_locked ? 0 : wanted(&w));
+		plan_group(&p);
+	if (q->windows)
+		plan_windows(&p);
+	plan_select_list(&p);
+	plan_order(&p);
 	if (q->n_locked)
-		n = sql_lock_node(x, q, n, wanted(&w));
-	if (w.limited)
-		n = sql_limit_node(x, n, w.skip, w.count);
-	n->query = q;
-	*out = n;
+		p.node = sql_lock_node(x, q, p.node, wanted(&p));
+	if (q->limit || q->offset)
+		p.node = sql_limit_node(
+		    x, p.node, p.skip, p.count, q->sort, q->n_ties);
+	p.node->query = q;
+	*out = p.node;
 	return NULL;
 }

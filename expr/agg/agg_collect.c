@@ -1,0 +1,179 @@
+/* Aggregates that collect their input into one value, in order: string_agg,
+ * array_agg and those of JSON. */
+#include "expr/agg/agg_int.h"
+#include "expr/array/array.h"
+#include "expr/json/jsonb.h"
+#include "expr/json/to_json.h"
+
+/* ---- text ---- */
+
+static struct err *
+check_size(const struct ex_agg_ctx *c, const struct buf *b)
+{
+	struct err *e = arena_check(c->keep);
+
+	return e ? err_copy(c->ex.arena, e) : ex_room(&c->ex, b->len);
+}
+
+AGG_ADD(string_add)
+{
+	struct buf *b = state;
+
+	if (!b->arena)
+		buf_init(b, c->keep);
+	else if (!args[1].null)
+		buf_str(b, args[1].u.s);
+	buf_str(b, args[0].u.s);
+	return check_size(c, b);
+}
+
+AGG_FINISH(string_finish)
+{
+	const struct buf *b = state;
+
+	if (b->arena)
+		ex_set_str(out, arena_str(c->ex.arena, buf_view(b)));
+	return NULL;
+}
+
+static const struct ex_agg_ops strings = {.size = sizeof(struct buf),
+    .strict = 1,
+    .add = string_add,
+    .finish = string_finish};
+
+/* ---- arrays ---- */
+
+struct collected {
+	struct ex_array_builder items; /* elem 0: no row yet */
+	struct ex_dims dims;           /* of each input array */
+	int32_t n_arrays;
+};
+
+static struct err *
+in_scratch(const struct ex_agg_ctx *c, struct err *e)
+{
+	return e ? err_copy(c->ex.arena, e) : NULL;
+}
+
+AGG_ADD(element_add)
+{
+	struct collected *s = state;
+
+	if (!s->items.elem)
+		ex_array_begin(&s->items, c->keep, ex_type_elem(c->type));
+	return in_scratch(c, ex_array_add(&s->items, args[0]));
+}
+
+AGG_ADD(array_add)
+{
+	struct collected *s = state;
+	struct arena *a = c->ex.arena;
+	struct ex_dims dims;
+
+	if (args[0].null)
+		return ERR(a, ERRCODE_NULL_VALUE_NOT_ALLOWED,
+		    "cannot accumulate null arrays");
+	dims = ex_array_open(args[0]).dims;
+	if (s->n_arrays == 0) {
+		if (dims.n == 0)
+			return ERR(a, ERRCODE_ARRAY_SUBSCRIPT_ERROR,
+			    "cannot accumulate empty arrays");
+		if (dims.n == EX_DIMS_MAX)
+			return ex_dims_too_many(a, dims.n + 1);
+		ex_array_begin(&s->items, c->keep, ex_type_elem(c->type));
+		s->dims = dims;
+	}
+	if (!ex_dims_equal(&dims, &s->dims))
+		return ERR(a, ERRCODE_ARRAY_SUBSCRIPT_ERROR,
+		    "cannot accumulate arrays of different dimensionality");
+	s->n_arrays++;
+	return in_scratch(c, ex_array_add_all(&s->items, args[0]));
+}
+
+AGG_FINISH(array_finish)
+{
+	const struct collected *s = state;
+	struct ex_dims dims = {s->dims.n + 1, {s->n_arrays}, {1}};
+
+	if (!s->items.elem)
+		return NULL;
+	for (int i = 0; i < s->dims.n; i++) {
+		dims.length[i + 1] = s->dims.length[i];
+		dims.lower[i + 1] = s->dims.lower[i];
+	}
+	return ex_array_finish(
+	    &s->items, c->ex.arena, s->n_arrays ? &dims : NULL, out);
+}
+
+static const struct ex_agg_ops elements = {.size = sizeof(struct collected),
+    .add = element_add,
+    .finish = array_finish};
+static const struct ex_agg_ops arrays = {
+    .size = sizeof(struct collected), .add = array_add, .finish = array_finish};
+
+/* ---- JSON ---- */
+
+/* The state is the text of the result without its closing bracket. */
+AGG_ADD(json_element_add)
+{
+	struct buf *b = state;
+	uint32_t type = args[0].type;
+
+	if (!b->arena)
+		buf_init(b, c->keep);
+	buf_str(b, b->len ? STR(", ") : STR("["));
+	if (b->len > 1 && !args[0].null &&
+	    (ex_type_elem(type) || ex_type_is_record(type)))
+		buf_str(b, STR("\n "));
+	TRY(ex_json_put(&c->ex, b, args[0]));
+	return check_size(c, b);
+}
+
+AGG_ADD(json_member_add)
+{
+	struct buf *b = state;
+
+	if (args[0].null)
+		return ERR(c->ex.arena, ERRCODE_INVALID_PARAMETER_VALUE,
+		    "field name must not be null");
+	if (!b->arena)
+		buf_init(b, c->keep);
+	buf_str(b, b->len ? STR(", ") : STR("{ "));
+	TRY(ex_json_put_key(&c->ex, b, args[0]));
+	buf_str(b, STR(" : "));
+	TRY(ex_json_put(&c->ex, b, args[1]));
+	return check_size(c, b);
+}
+
+AGG_FINISH(json_finish)
+{
+	const struct buf *b = state;
+	struct buf text;
+
+	if (!b->arena)
+		return NULL;
+	buf_init(&text, c->ex.arena);
+	buf_str(&text, buf_view(b));
+	buf_str(&text, c->agg->n_args == 1 ? STR("]") : STR(" }"));
+	ex_set_str(out, buf_view(&text));
+	return c->type == EX_JSONB
+		   ? jsonb_parse(c->ex.arena, out->u.s, &out->u.s)
+		   : NULL;
+}
+
+static const struct ex_agg_ops json_elements = {
+    .size = sizeof(struct buf), .add = json_element_add, .finish = json_finish};
+static const struct ex_agg_ops json_members = {
+    .size = sizeof(struct buf), .add = json_member_add, .finish = json_finish};
+
+static const struct ex_agg aggs[] = {
+    AGG(3175, "json_agg", json_elements, 0, EX_JSON, EX_ANYELEMENT),
+    AGG(3267, "jsonb_agg", json_elements, 0, EX_JSONB, EX_ANYELEMENT),
+    AGG(3197, "json_object_agg", json_members, 0, EX_JSON, EX_ANY, EX_ANY),
+    AGG(3270, "jsonb_object_agg", json_members, 0, EX_JSONB, EX_ANY, EX_ANY),
+    AGG(3538, "string_agg", strings, 0, EX_TEXT, EX_TEXT, EX_TEXT),
+    AGG(3545, "string_agg", strings, 0, EX_BYTEA, EX_BYTEA, EX_BYTEA),
+    AGG(2335, "array_agg", elements, 0, EX_ANYARRAY, EX_ANYNONARRAY),
+    AGG(4053, "array_agg", arrays, 0, EX_ANYARRAY, EX_ANYARRAY),
+};
+EX_AGGS(ex_aggs_collect);

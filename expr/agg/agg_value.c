@@ -1,0 +1,216 @@
+/* Aggregates whose state is one value of the argument's type: min, max, and the
+ * boolean and bitwise ones. */
+#include "expr/agg/agg_int.h"
+#include "expr/type_impl.h"
+
+/* ---- min and max ---- */
+
+struct extreme {
+	struct val best; /* type 0: none yet */
+	void *bytes;     /* reused for each new best value */
+	size_t cap;
+};
+
+static int
+compare(const struct val *x, const struct val *y)
+{
+	if (x->type == EX_INT4 || x->type == EX_INT8)
+		return (x->u.i > y->u.i) - (x->u.i < y->u.i);
+	return ex_cmp(*x, *y);
+}
+
+static void
+keep(const struct ex_agg_ctx *c, struct extreme *s, struct val v)
+{
+	s->best = v;
+	if (!val_has_bytes(v.type))
+		return;
+	if (v.u.s.len >= s->cap) {
+		s->cap = s->cap ? 2 * v.u.s.len : v.u.s.len + 1;
+		s->bytes = arena_alloc_raw(c->keep, s->cap);
+	}
+	if (v.u.s.len)
+		memcpy(s->bytes, v.u.s.p, v.u.s.len);
+	s->best.u.s.p = s->bytes;
+}
+
+/* Positive if v is a better result than the value in s, 0 for a tie. */
+static int
+improves(
+    const struct ex_agg_ctx *c, const struct extreme *s, const struct val *v)
+{
+	return s->best.type ? c->agg->variant * compare(v, &s->best) : 1;
+}
+
+/* Equal values can differ (1.0 and 1.00). As in PostgreSQL, the later one wins,
+ * except for char(n). */
+AGG_ADD(extreme_add)
+{
+	int order = improves(c, state, args);
+
+	if (order > 0 || (order == 0 && c->type != EX_BPCHAR))
+		keep(c, state, args[0]);
+	return NULL;
+}
+
+AGG_REMOVE(extreme_remove)
+{
+	*done = improves(c, state, args) < 0;
+	return NULL;
+}
+
+AGG_ENCODE(extreme_encode)
+{
+	const struct extreme *s = state;
+
+	buf_u8(b, s->best.type != 0);
+	if (s->best.type)
+		ex_type(c->type)->row_enc(b, s->best);
+	return NULL;
+}
+
+AGG_COMBINE(value_combine)
+{
+	struct val v = {.type = c->type};
+
+	if (!cur_u8(in))
+		return NULL;
+	if (!ex_type(c->type)->row_dec(
+		c->ex.arena, cur_bytes(in, in->left), &v)) {
+		in->bad = true;
+		return NULL;
+	}
+	v.type = c->type;
+	return c->agg->ops->add(c, state, &v);
+}
+
+AGG_FINISH(extreme_finish)
+{
+	const struct extreme *s = state;
+
+	if (s->best.type)
+		*out = val_copy(c->ex.arena, s->best);
+	return NULL;
+}
+
+static const struct ex_agg_ops extremes = {sizeof(struct extreme), 1,
+    extreme_add, extreme_remove, extreme_encode, value_combine, extreme_finish,
+    NULL};
+
+int
+ex_agg_extreme(const struct ex_agg *g)
+{
+	return g->ops == &extremes ? g->variant : 0;
+}
+
+/* ---- bool_and and bool_or ---- */
+
+enum logic { AND, OR, XOR };
+
+struct votes {
+	int64_t count[2]; /* of false and of true */
+};
+
+AGG_ADD(votes_add)
+{
+	UNUSED(c);
+	((struct votes *)state)->count[args[0].u.b]++;
+	return NULL;
+}
+
+AGG_REMOVE(votes_remove)
+{
+	UNUSED(c), UNUSED(done);
+	((struct votes *)state)->count[args[0].u.b]--;
+	return NULL;
+}
+
+AGG_ENCODE(votes_encode)
+{
+	const struct votes *s = state;
+
+	UNUSED(c);
+	for (int i = 0; i < 2; i++)
+		buf_varint(b, (uint64_t)s->count[i]);
+	return NULL;
+}
+
+AGG_COMBINE(votes_combine)
+{
+	struct votes *s = state;
+
+	UNUSED(c);
+	for (int i = 0; i < 2; i++)
+		s->count[i] += ex_agg_read_count(in, s->count[i]);
+	return NULL;
+}
+
+AGG_FINISH(votes_finish)
+{
+	const struct votes *s = state;
+
+	if (s->count[false] || s->count[true])
+		ex_set_bool(out, c->agg->variant == AND ? s->count[false] == 0
+							: s->count[true] > 0);
+	return NULL;
+}
+
+static const struct ex_agg_ops votes = {sizeof(struct votes), 1, votes_add,
+    votes_remove, votes_encode, votes_combine, votes_finish, NULL};
+
+/* ---- bit_and, bit_or and bit_xor of integers ---- */
+
+AGG_ADD(bits_add)
+{
+	struct extreme *s = state;
+
+	if (!s->best.type)
+		s->best = args[0];
+	else if (c->agg->variant == AND)
+		s->best.u.i &= args[0].u.i;
+	else if (c->agg->variant == OR)
+		s->best.u.i |= args[0].u.i;
+	else
+		s->best.u.i ^= args[0].u.i;
+	return NULL;
+}
+
+static const struct ex_agg_ops bits = {sizeof(struct extreme), 1, bits_add,
+    NULL, extreme_encode, value_combine, extreme_finish, NULL};
+
+#define MIN_MAX(min, max, type)                                                \
+	AGG(min, "min", extremes, EX_MIN, type, type),                         \
+	    AGG(max, "max", extremes, EX_MAX, type, type)
+#define BITWISE(and, or, xor, type)                                            \
+	AGG(and, "bit_and", bits, AND, type, type),                            \
+	    AGG(or, "bit_or", bits, OR, type, type),                           \
+	    AGG(xor, "bit_xor", bits, XOR, type, type)
+
+static const struct ex_agg aggs[] = {
+    MIN_MAX(2131, 2115, EX_INT8),
+    MIN_MAX(2132, 2116, EX_INT4),
+    MIN_MAX(2133, 2117, EX_INT2),
+    MIN_MAX(2134, 2118, EX_OID),
+    MIN_MAX(2135, 2119, EX_FLOAT4),
+    MIN_MAX(2136, 2120, EX_FLOAT8),
+    MIN_MAX(2138, 2122, EX_DATE),
+    MIN_MAX(2139, 2123, EX_TIME),
+    MIN_MAX(2142, 2126, EX_TIMESTAMP),
+    MIN_MAX(2143, 2127, EX_TIMESTAMPTZ),
+    MIN_MAX(2144, 2128, EX_INTERVAL),
+    MIN_MAX(2145, 2129, EX_TEXT),
+    MIN_MAX(2146, 2130, EX_NUMERIC),
+    MIN_MAX(2245, 2244, EX_BPCHAR),
+    MIN_MAX(2140, 2124, EX_TIMETZ),
+    MIN_MAX(2141, 2125, EX_MONEY),
+    MIN_MAX(3565, 3564, EX_INET),
+    MIN_MAX(2051, 2050, EX_ANYARRAY),
+    MIN_MAX(3527, 3526, EX_ANYENUM),
+    AGG(2517, "bool_and", votes, AND, EX_BOOL, EX_BOOL),
+    AGG(2518, "bool_or", votes, OR, EX_BOOL, EX_BOOL),
+    AGG(2519, "every", votes, AND, EX_BOOL, EX_BOOL),
+    BITWISE(2236, 2237, 6164, EX_INT2),
+    BITWISE(2238, 2239, 6165, EX_INT4),
+    BITWISE(2240, 2241, 6166, EX_INT8),
+};
+EX_AGGS(ex_aggs_value);

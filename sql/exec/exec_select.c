@@ -1,0 +1,178 @@
+/* The select list: expressions, and set-returning functions.
+ *
+ * The set-returning calls of one nesting level run in lockstep, in one node,
+ * until all have ended. A call that has ended gives NULL. */
+#include "expr/set.h"
+#include "sql/exec/exec_int.h"
+
+/* ---- set-returning functions ---- */
+
+struct project_set {
+	struct sql_node node;
+	uint32_t width;
+	struct expr **calls;
+	uint32_t n, cap;
+	struct arena *state;   /* of the calls for one input row */
+	struct ex_rows **rows; /* by call; NULL: it has ended */
+	struct val *row;       /* the input row, then one value per call */
+};
+
+static void
+project_set_close(struct sql_node *n)
+{
+	struct project_set *p = (struct project_set *)(void *)n;
+
+	for (uint32_t i = 0; i < p->n; i++) {
+		ex_rows_close(p->rows[i]);
+		p->rows[i] = NULL;
+	}
+}
+
+/* Advances every call; *any says whether one of them had a value. */
+static struct err *
+advance_calls(struct project_set *p, bool *any)
+{
+	*any = false;
+	arena_reset(p->node.scratch);
+	for (uint32_t i = 0; i < p->n; i++) {
+		struct val *v = &p->row[p->width + i];
+		bool done = true;
+
+		if (p->rows[i])
+			TRY(ex_rows_next(
+			    p->rows[i], p->node.scratch, v, &done));
+		*any |= !done;
+		if (!done)
+			continue;
+		ex_rows_close(p->rows[i]);
+		p->rows[i] = NULL;
+		*v = val_null(p->calls[i]->type);
+	}
+	return sql_tick(p->node.x);
+}
+
+static struct err *
+project_set_next(struct sql_node *n, struct val **row)
+{
+	struct project_set *p = (struct project_set *)(void *)n;
+
+	for (;;) {
+		struct ex_ctx ctx;
+		bool any;
+
+		TRY(advance_calls(p, &any));
+		if (any) {
+			*row = p->row;
+			return NULL;
+		}
+		TRY(sql_pull(n->left, row));
+		if (!*row)
+			return NULL;
+		memcpy(p->row, *row, p->width * sizeof *p->row);
+		arena_reset(p->state);
+		ctx = sql_ctx(n->x, p->state, p->row, p->width);
+		for (uint32_t i = 0; i < p->n; i++)
+			TRY(ex_rows_open(&ctx, p->calls[i], &p->rows[i]));
+	}
+}
+
+/* Replaces an innermost set-returning call by the column for its value. */
+static struct err *
+take_call(struct expr *e, void *arg, struct expr **out)
+{
+	struct project_set *p = arg;
+	struct arena *a = p->node.x->arena;
+
+	*out = NULL;
+	if (!ex_is_set(e))
+		return NULL;
+	for (uint32_t i = 0; i < e->n_args; i++)
+		if (sql_expr_returns_set(e->args[i]))
+			return NULL;
+	p->calls = arena_more(a, p->calls, p->n, &p->cap, sizeof *p->calls);
+	p->calls[p->n] = e;
+	*out = sql_column_for(a, p->width + p->n++, e);
+	return NULL;
+}
+
+static bool
+any_returns_set(struct expr *const *es, uint32_t n)
+{
+	for (uint32_t i = 0; i < n; i++)
+		if (sql_expr_returns_set(es[i]))
+			return true;
+	return false;
+}
+
+void
+sql_expand_sets(struct sql_exec *x, struct sql_node **child, uint32_t *width,
+    struct expr **es, uint32_t n)
+{
+	while (any_returns_set(es, n)) {
+		struct project_set *p =
+		    sql_node_new(x, sizeof *p, "ProjectSet", project_set_next);
+		struct sql_rewrite how = {.before = take_call, .arg = p};
+
+		p->width = *width;
+		for (uint32_t i = 0; i < n; i++)
+			ASSERT(
+			    !sql_expr_rewrite(x->arena, es[i], &how, &es[i]));
+		*width += p->n;
+		p->state = arena_new(x->arena, "set-returning calls");
+		p->rows = NEW_N(x->arena, struct ex_rows *, p->n);
+		p->row = NEW_N(x->arena, struct val, *width);
+		p->node.close = project_set_close;
+		p->node.left = *child;
+		*child = &p->node;
+	}
+}
+
+/* ---- expressions ---- */
+
+struct select {
+	struct sql_node node;
+	struct expr **es;
+	uint32_t n;
+	struct ex_ctx ctx;
+	struct val *row;
+};
+
+static struct err *
+select_next(struct sql_node *n, struct val **row)
+{
+	struct select *s = (struct select *)(void *)n;
+	struct val *in;
+
+	*row = NULL;
+	TRY(sql_pull(n->left, &in));
+	if (!in)
+		return NULL;
+	arena_reset(n->scratch);
+	s->ctx.row = in;
+	for (uint32_t i = 0; i < s->n; i++) {
+		const struct expr *e = s->es[i];
+
+		if (e->node == EX_COLUMN && in[e->u.col].type == e->type)
+			s->row[i] = in[e->u.col];
+		else
+			TRY(ex_eval(&s->ctx, e, &s->row[i]));
+	}
+	*row = s->row;
+	return NULL;
+}
+
+struct sql_node *
+sql_select_node(struct sql_exec *x, struct sql_node *child, uint32_t width,
+    struct expr **es, uint32_t n)
+{
+	struct select *s;
+
+	sql_expand_sets(x, &child, &width, es, n);
+	s = sql_node_new(x, sizeof *s, NULL, select_next);
+	s->es = es;
+	s->n = n;
+	s->ctx = sql_ctx(x, s->node.scratch, NULL, width);
+	s->row = NEW_N(x->arena, struct val, n + 1);
+	s->node.left = child;
+	return &s->node;
+}

@@ -10,6 +10,7 @@
 #include "base/world_real.h"
 #include "expr/datetime/datetime.h"
 #include "expr/text/are.h"
+#include "expr/text/collation.h"
 #include "expr/text/regex.h"
 #include "gateway/worker/stats.h"
 #include "sql/parse/parse.h"
@@ -272,6 +273,7 @@ seat_thread(void *arg)
 	/* What expr keeps per thread. */
 	ex_regex_fini();
 	ex_are_fini();
+	ex_collations_fini();
 	dt_zones_fini();
 }
 

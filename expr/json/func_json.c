@@ -1,5 +1,6 @@
 /* Reading json and jsonb.  Both are text in memory, jsonb in canonical form. */
 #include "expr/array/array.h"
+#include "expr/array/syntax.h"
 #include "expr/func_int.h"
 #include "expr/json/json_int.h"
 #include "expr/numeric/numeric.h"
@@ -484,7 +485,7 @@ static const struct ex_func funcs[] = {
     STEPS(3953, "json_extract_path_text", TXT, J, TXT),
     STEPS(3217, "jsonb_extract_path", JB, JB, TXT),
     STEPS(3940, "jsonb_extract_path_text", TXT, JB, TXT),
-    STEPS(EX_FN_JSONB_SUBSCRIPT, "skaidb_jsonb_subscript", JB, JB, EX_ANY),
+    STEPS(EX_FN_JSONB_ELEMENT, "skaidb_jsonb_subscript", JB, JB, EX_ANY),
     FN(3968, "json_typeof", json_typeof, TXT, J),
     FN(3210, "jsonb_typeof", json_typeof, TXT, JB),
     FN(3956, "json_array_length", json_array_length, I4, J),

@@ -1,6 +1,7 @@
 /* Changing jsonb. A change at a path replaces one stretch of the text, and
  * ex_json_result then makes the whole canonical again. */
 #include "expr/array/array.h"
+#include "expr/array/syntax.h"
 #include "expr/func_int.h"
 #include "expr/json/json_int.h"
 
@@ -394,8 +395,8 @@ static const struct ex_func funcs[] = {
 	.strict = true,
 	FN_NAMES("jsonb_in", "path", "replacement", "insert_after"),
 	FN_DEFAULTS("false")},
-    FN_VARIADIC(EX_FN_JSONB_ASSIGN, "skaidb_jsonb_assign", assign, EX_IMMUTABLE,
-	JB, JB, JB, EX_ANY),
+    FN_VARIADIC(EX_FN_JSONB_SET_ELEMENT, "skaidb_jsonb_assign", assign,
+	EX_IMMUTABLE, JB, JB, JB, EX_ANY),
     /* With the path as text, in the form of an array. */
     {FN_HEAD(1000005, "skaidb_jsonb_delete_path", JB, JB, TXT),
 	.fn = delete_path, .strict = true, .typed_args = 2},

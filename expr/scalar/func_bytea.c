@@ -25,6 +25,28 @@ BODY(bytea_substr)
 	return NULL;
 }
 
+BODY(bytea_overlay)
+{
+	struct str s = args[0].u.s, part = args[1].u.s;
+	int64_t from = args[2].u.i;
+	int64_t after = from + (n > 3 ? args[3].u.i : (int64_t)part.len);
+	struct buf b;
+
+	if (from <= 0)
+		return ERR(ctx->arena, ERRCODE_SUBSTRING_ERROR,
+		    "negative substring length not allowed");
+	if (after > INT32_MAX)
+		return ERR(ctx->arena, ERRCODE_NUMERIC_VALUE_OUT_OF_RANGE,
+		    "integer out of range");
+	TRY(ex_room(ctx, 2 * s.len + part.len));
+	buf_init(&b, ctx->arena);
+	buf_put(&b, s.p, (size_t)from <= s.len ? (size_t)from - 1 : s.len);
+	buf_str(&b, part);
+	buf_str(&b, str_skip(s, after > 1 ? (size_t)after - 1 : 0));
+	ex_set_str(out, buf_view(&b));
+	return NULL;
+}
+
 BODY(bytea_position)
 {
 	size_t at = ex_find(args[0].u.s, args[1].u.s, 0);
@@ -402,26 +424,6 @@ DIGEST(sha256, EVP_sha256)
 DIGEST(sha384, EVP_sha384)
 DIGEST(sha512, EVP_sha512)
 
-/* convert_from and convert_to know the one encoding there is. */
-BODY(convert_utf8)
-{
-	struct str enc = args[1].u.s;
-	size_t bad;
-
-	UNUSED(n);
-	if (!str_ieq(enc, STR("utf8")) && !str_ieq(enc, STR("utf-8")) &&
-	    !str_ieq(enc, STR("unicode")))
-		return ERR(ctx->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "conversion with encoding \"%.*s\" is not supported",
-		    STR_FMT(enc));
-	if (out->type == EX_TEXT && !str_utf8(args[0].u.s, &bad))
-		return ERR(ctx->arena, ERRCODE_CHARACTER_NOT_IN_REPERTOIRE,
-		    "invalid byte sequence for encoding \"UTF8\": 0x%02x",
-		    (uint8_t)args[0].u.s.p[bad]);
-	ex_set_str(out, args[0].u.s);
-	return NULL;
-}
-
 #define BYT EX_BYTEA
 #define I4  EX_INT4
 #define I8  EX_INT8
@@ -448,7 +450,7 @@ static const struct ex_func funcs[] = {
     FN(3420, "sha256", sha256, BYT, BYT),
     FN(3421, "sha384", sha384, BYT, BYT),
     FN(3422, "sha512", sha512, BYT, BYT),
-    FN(1714, "convert_from", convert_utf8, EX_TEXT, BYT, EX_NAME),
-    FN(1717, "convert_to", convert_utf8, BYT, EX_TEXT, EX_NAME),
+    FN(749, "overlay", bytea_overlay, BYT, BYT, BYT, I4, I4),
+    FN(752, "overlay", bytea_overlay, BYT, BYT, BYT, I4),
 };
 EX_FUNCS(ex_funcs_bytea);

@@ -131,9 +131,9 @@ BODY(text_not_ilike)
 }
 
 static struct err *
-one_char(const struct ex_ctx *ctx, struct str esc)
+one_char(const struct ex_ctx *ctx, struct str esc, bool bytes)
 {
-	if (esc.len && ex_char_len(esc) != esc.len)
+	if (esc.len && char_len(esc, bytes) != esc.len)
 		return err_hint(ERR(ctx->arena, ERRCODE_INVALID_ESCAPE_SEQUENCE,
 				    "invalid escape string"),
 		    "Escape string must be empty or one character.");
@@ -144,14 +144,14 @@ one_char(const struct ex_ctx *ctx, struct str esc)
 BODY(text_like_escape)
 {
 	struct str p = args[0].u.s, esc = args[1].u.s;
-	bool after = false;
+	bool after = false, bytes = args[0].type == EX_BYTEA;
 	struct buf b;
 
 	UNUSED(n);
-	TRY(one_char(ctx, esc));
+	TRY(one_char(ctx, esc, bytes));
 	buf_init(&b, ctx->arena);
-	for (; p.len; p = str_skip(p, ex_char_len(p))) {
-		struct str c = str_of(p.p, ex_char_len(p));
+	for (; p.len; p = str_skip(p, char_len(p, bytes))) {
+		struct str c = str_of(p.p, char_len(p, bytes));
 
 		if (str_eq(esc, STR("\\"))) {
 			buf_str(&b, c);
@@ -482,7 +482,7 @@ BODY(similar_escape)
 	struct str p = args[0].u.s, esc = n > 1 ? args[1].u.s : STR("\\");
 	struct buf b;
 
-	TRY(one_char(ctx, esc));
+	TRY(one_char(ctx, esc, false));
 	buf_init(&b, ctx->arena);
 	buf_str(&b, STR("^(?:"));
 	while (p.len) {
@@ -540,6 +540,9 @@ static const struct ex_func funcs[] = {
     FN(1239, RETIRED("texticregexne"), regex_ine, YES, EX_TEXT, EX_TEXT),
     FN(1569, "like", text_like, YES, TXT, TXT),
     FN(1570, "notlike", text_not_like, YES, TXT, TXT),
+    FN(2007, "like", text_like, YES, EX_BYTEA, EX_BYTEA),
+    FN(2008, "notlike", text_not_like, YES, EX_BYTEA, EX_BYTEA),
+    FN(2009, "like_escape", text_like_escape, EX_BYTEA, EX_BYTEA, EX_BYTEA),
     FN(1637, "like_escape", text_like_escape, TXT, TXT, TXT),
     FN(6263, RETIRED("regexp_like"), regexp_like, YES, TXT, TXT),
     FN(6264, RETIRED("regexp_like"), regexp_like, YES, TXT, TXT, TXT),

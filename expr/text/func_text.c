@@ -188,6 +188,20 @@ BODY(text_starts_with)
 	return NULL;
 }
 
+/* The operators ~<~ and its like compare bytes under every collation. */
+#define BYTE_ORDER_TEST(fname, op)                                             \
+	BODY(fname)                                                            \
+	{                                                                      \
+		UNUSED(ctx);                                                   \
+		UNUSED(n);                                                     \
+		ex_set_bool(out, str_cmp(args[0].u.s, args[1].u.s) op 0);      \
+		return NULL;                                                   \
+	}
+BYTE_ORDER_TEST(pattern_lt, <)
+BYTE_ORDER_TEST(pattern_le, <=)
+BYTE_ORDER_TEST(pattern_ge, >=)
+BYTE_ORDER_TEST(pattern_gt, >)
+
 static size_t
 count_parts(struct str s, struct str sep)
 {
@@ -619,5 +633,15 @@ static const struct ex_func funcs[] = {
     FN(1621, "chr", text_chr, TXT, I4),
     FN(2089, "to_hex", text_to_hex, TXT, I4),
     FN(2090, "to_hex", text_to_hex, TXT, EX_INT8),
+    FN(2160, "text_pattern_lt", pattern_lt, EX_BOOL, TXT, TXT),
+    FN(2161, "text_pattern_le", pattern_le, EX_BOOL, TXT, TXT),
+    FN(2163, "text_pattern_ge", pattern_ge, EX_BOOL, TXT, TXT),
+    FN(2164, "text_pattern_gt", pattern_gt, EX_BOOL, TXT, TXT),
 };
-EX_FUNCS(ex_funcs_text);
+static const struct ex_op ops[] = {
+    {"~<~", TXT, TXT, 2160},
+    {"~<=~", TXT, TXT, 2161},
+    {"~>=~", TXT, TXT, 2163},
+    {"~>~", TXT, TXT, 2164},
+};
+EX_AREA(ex_funcs_text, EX_WITH(ops));

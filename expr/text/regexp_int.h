@@ -7,7 +7,7 @@
 
 /* A function whose result depends on the collation has two table lines in a
  * row: the one that SQL names, and its variant for the collations that know
- * Unicode. The binder chooses between them (ex_collated_func). */
+ * Unicode. The binder chooses between them (ex_unicode_variant). */
 #define EX_UNICODE_PREFIX "skaidb_unicode_"
 #define EX_UNICODE_ID     1420100u /* the variants are numbered from here */
 #define EX_UNICODE_IDS    100u

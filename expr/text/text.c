@@ -1,5 +1,7 @@
 #include "expr/text/text_int.h"
 
+#include <unicode/ustring.h>
+
 size_t
 ex_char_count(struct str s)
 {
@@ -69,4 +71,27 @@ ex_find(struct str s, struct str part, size_t from)
 		  ? NULL
 		  : memmem(s.p + from, s.len - from, part.p, part.len);
 	return hit ? (size_t)(hit - s.p) : SIZE_MAX;
+}
+
+struct ex_utf16
+ex_utf16_of(struct arena *a, struct str s)
+{
+	struct ex_utf16 out = {arena_alloc_raw(a, 2 * s.len + 2), 0};
+	UErrorCode status = U_ZERO_ERROR;
+
+	u_strFromUTF8WithSub(out.p, (int32_t)s.len + 1, &out.len, s.p,
+	    (int32_t)s.len, 0xfffd, NULL, &status);
+	return out;
+}
+
+struct str
+ex_utf16_text(struct arena *a, struct ex_utf16 s)
+{
+	char *p = arena_alloc_raw(a, 3 * (size_t)s.len + 1);
+	UErrorCode status = U_ZERO_ERROR;
+	int32_t len = 0;
+
+	u_strToUTF8WithSub(
+	    p, 3 * s.len + 1, &len, s.p, s.len, 0xfffd, NULL, &status);
+	return str_of(p, (size_t)len);
 }

@@ -27,6 +27,14 @@ void ex_char_put(struct buf *b, uint32_t c);
 /* Byte offset of the first `part` at or after `from`; SIZE_MAX if none. */
 size_t ex_find(struct str s, struct str part, size_t from);
 
+/* Text as ICU takes it. The text must be shorter than 2 GB. */
+struct ex_utf16 {
+	uint16_t *p;
+	int32_t len;
+};
+struct ex_utf16 ex_utf16_of(struct arena *a, struct str s);
+struct str ex_utf16_text(struct arena *a, struct ex_utf16 s);
+
 static inline char
 ex_lower(char c)
 {

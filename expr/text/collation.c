@@ -1,0 +1,414 @@
+/* Names of collations, and the functions that apply one through ICU. */
+#include "expr/text/collation.h"
+
+#include <stdio.h>
+#include <unicode/ucol.h>
+#include <unicode/uloc.h>
+#include <unicode/ustring.h>
+
+#include "expr/array/array.h"
+#include "expr/text/regexp_int.h"
+#include "expr/text/text_int.h"
+
+#define COUNT(array) (sizeof(array) / sizeof *(array))
+#define LOCALE_SIZE  24
+#define CACHE_MAX    8
+#define KEY_END      '\1' /* between the sort key and the text */
+
+/* The positions in these four lists are stored: only append. */
+static const char *const fixed_names[] = {
+    "default", "C", "POSIX", "ucs_basic", "C.utf8"};
+enum { C_UTF8 = 4 };
+enum style { FIXED, ICU, LIBC_UTF8, LIBC };
+static const char *const suffixes[] = {"", "-x-icu", ".utf8", ""};
+static const char *const scripts[] = {"", "Latn", "Cyrl", "Hans", "Hant",
+    "Arab", "Deva", "Guru", "Adlm", "Tfng", "Vaii", "Beng", "Olck"};
+static const char *const numeric_regions[] = {"001", "150", "419"};
+#define NUMERIC_REGION (27u << 5) /* no letter has these bits */
+
+static enum style
+style_of(uint32_t collation)
+{
+	return (enum style)(collation >> 29 & 3);
+}
+
+/* Five bits for each letter. */
+static uint32_t
+pack(struct str letters)
+{
+	uint32_t bits = 0;
+
+	for (size_t i = 0; i < letters.len; i++)
+		bits = bits << 5 | (letters.p[i] & 31);
+	return bits;
+}
+
+static char *
+unpack(char *out, uint32_t bits, char before_a)
+{
+	for (int shift = 10; shift >= 0; shift -= 5)
+		if (bits >> shift & 31)
+			*out++ = (char)(before_a + (char)(bits >> shift & 31));
+	return out;
+}
+
+/* Writes "zh_Hant_TW" with the given separator; false for a bad number. */
+static bool
+locale_of(uint32_t collation, char separator, char out[LOCALE_SIZE])
+{
+	uint32_t script = collation >> 25 & 15, region = collation >> 15 & 1023;
+
+	if (collation >> 31 || script >= COUNT(scripts) ||
+	    region >= NUMERIC_REGION + COUNT(numeric_regions))
+		return false;
+	memset(out, 0, LOCALE_SIZE);
+	out = unpack(out, collation & 0x7fff, 'a' - 1);
+	if (script)
+		out += snprintf(out, 6, "%c%.4s", separator, scripts[script]);
+	if (region)
+		*out++ = separator;
+	if (region >= NUMERIC_REGION)
+		memcpy(out, numeric_regions[region - NUMERIC_REGION], 3);
+	else
+		unpack(out, region, 'A' - 1);
+	return true;
+}
+
+const char *
+ex_collation_name(struct arena *a, uint32_t collation)
+{
+	enum style style = style_of(collation);
+	char locale[LOCALE_SIZE];
+
+	if (style == FIXED)
+		return collation < COUNT(fixed_names) ? fixed_names[collation]
+						      : NULL;
+	if (!locale_of(collation, style == ICU ? '-' : '_', locale))
+		return NULL;
+	return arena_printf(a, "%s%s", locale, suffixes[style]);
+}
+
+static bool
+position_in(const char *const *list, size_t n, struct str s, uint32_t *out)
+{
+	for (*out = 0; *out < n; ++*out)
+		if (str_eq(s, str_c(list[*out])))
+			return true;
+	return false;
+}
+
+/* The bits for "de-AT". Any other text gives bits that spell another name. */
+static uint32_t
+pack_locale(struct str s, char separator)
+{
+	uint32_t bits = 0, i;
+
+	for (bool first = true; s.len; first = false) {
+		const char *end = memchr(s.p, separator, s.len);
+		struct str part =
+		    str_of(s.p, end ? (size_t)(end - s.p) : s.len);
+
+		if (first)
+			bits = pack(part) & 0x7fff;
+		else if (position_in(scripts, COUNT(scripts), part, &i))
+			bits |= i << 25;
+		else if (position_in(
+			     numeric_regions, COUNT(numeric_regions), part, &i))
+			bits |= (NUMERIC_REGION + i) << 15;
+		else
+			bits |= (pack(part) & 1023) << 15;
+		s = str_skip(s, part.len + 1);
+	}
+	return bits;
+}
+
+static bool
+is_available(uint32_t collation)
+{
+	char locale[LOCALE_SIZE];
+
+	locale_of(collation, '_', locale);
+	if (style_of(collation) != ICU && !strchr(locale, '_'))
+		return false;
+	for (int32_t i = uloc_countAvailable(); i-- > 0;)
+		if (strcmp(uloc_getAvailable(i), locale) == 0)
+			return true;
+	return strcmp(locale, "und") == 0;
+}
+
+static bool
+drop_suffix(struct str *s, struct str suffix)
+{
+	if (s->len < suffix.len ||
+	    !str_eq(str_skip(*s, s->len - suffix.len), suffix))
+		return false;
+	s->len -= suffix.len;
+	return true;
+}
+
+bool
+ex_collation_find(struct str name, uint32_t *out)
+{
+	char locale[LOCALE_SIZE], separator = '_';
+	enum style style = LIBC;
+
+	if (position_in(fixed_names, COUNT(fixed_names), name, out))
+		return true;
+	if (drop_suffix(&name, STR("-x-icu"))) {
+		style = ICU;
+		separator = '-';
+	} else if (drop_suffix(&name, STR(".utf8")) ||
+		   drop_suffix(&name, STR(".UTF-8"))) {
+		style = LIBC_UTF8;
+	}
+	*out = C_UTF8;
+	if (style == LIBC_UTF8 && str_eq(name, STR("C")))
+		return true;
+	*out = (uint32_t)style << 29 | pack_locale(name, separator);
+	return locale_of(*out, separator, locale) &&
+	       str_eq(name, str_c(locale)) && is_available(*out);
+}
+
+bool
+ex_collation_orders_bytes(uint32_t collation)
+{
+	return style_of(collation) == FIXED;
+}
+
+bool
+ex_collation_knows_unicode(uint32_t collation)
+{
+	return collation >= C_UTF8;
+}
+
+bool
+ex_type_is_collatable(uint32_t type)
+{
+	if (ex_type_elem(type))
+		type = ex_type_elem(type);
+	return type == EX_TEXT || type == EX_VARCHAR || type == EX_BPCHAR ||
+	       type == EX_NAME;
+}
+
+const struct ex_func *
+ex_unicode_variant(const struct ex_func *f)
+{
+	const struct ex_funcs *areas[] = {&ex_funcs_regexp, &ex_funcs_split};
+
+	for (size_t k = 0; k < COUNT(areas); k++)
+		for (size_t i = 0; i + 1 < areas[k]->n; i++)
+			if (&areas[k]->p[i] == f &&
+			    f[1].id - EX_UNICODE_ID < EX_UNICODE_IDS)
+				return f + 1;
+	return NULL;
+}
+
+/* ---- ICU ---- */
+
+static _Thread_local struct {
+	uint32_t collation;
+	UCollator *collator;
+} cache[CACHE_MAX];
+static _Thread_local unsigned next_victim;
+
+void
+ex_collations_fini(void)
+{
+	for (size_t i = 0; i < CACHE_MAX; i++) {
+		if (cache[i].collator)
+			ucol_close(cache[i].collator);
+		cache[i].collator = NULL;
+	}
+}
+
+static struct err *
+icu_error(const struct ex_ctx *ctx, UErrorCode status)
+{
+	return U_SUCCESS(status)
+		   ? NULL
+		   : ERR(ctx->arena, ERRCODE_INTERNAL_ERROR,
+			 "collation failed: %s", u_errorName(status));
+}
+
+static struct err *
+locale_arg(const struct ex_ctx *ctx, struct val v, char out[LOCALE_SIZE])
+{
+	uint32_t collation = (uint32_t)v.u.i;
+
+	if (locale_of(collation == C_UTF8 ? 0 : collation, '_', out))
+		return NULL;
+	return ERR(ctx->arena, ERRCODE_UNDEFINED_OBJECT,
+	    "collation %u does not exist", collation);
+}
+
+/* The collator is valid until the caller yields. */
+static struct err *
+collator_of(const struct ex_ctx *ctx, struct val v, UCollator **out)
+{
+	UErrorCode status = U_ZERO_ERROR;
+	char locale[LOCALE_SIZE];
+	unsigned i;
+
+	for (i = 0; i < CACHE_MAX; i++) {
+		*out = cache[i].collator;
+		if (*out && cache[i].collation == v.u.i)
+			return NULL;
+	}
+	TRY(locale_arg(ctx, v, locale));
+	*out = ucol_open(locale, &status);
+	TRY(icu_error(ctx, status));
+	i = next_victim++ % CACHE_MAX;
+	if (cache[i].collator)
+		ucol_close(cache[i].collator);
+	cache[i].collator = *out;
+	cache[i].collation = (uint32_t)v.u.i;
+	return NULL;
+}
+
+/* Each byte of ICU's key becomes one character, in the same order, so that the
+ * key is text. The original follows; it breaks ties. */
+static struct err *
+make_key(const struct ex_ctx *ctx, UCollator *collator, struct val *v)
+{
+	struct str s = v->u.s;
+	struct ex_utf16 wide;
+	uint8_t small[256], *key = small;
+	int32_t n;
+	struct buf b;
+
+	while (v->type == EX_BPCHAR && s.len && s.p[s.len - 1] == ' ')
+		s.len--;
+	TRY(ex_room(ctx, s.len * 4));
+	wide = ex_utf16_of(ctx->arena, s);
+	n = ucol_getSortKey(collator, wide.p, wide.len, key, sizeof small);
+	if (n > (int32_t)sizeof small) {
+		TRY(ex_room(ctx, (size_t)n * 2));
+		key = arena_alloc_raw(ctx->arena, (size_t)n);
+		n = ucol_getSortKey(collator, wide.p, wide.len, key, n);
+	}
+	if (!n)
+		return icu_error(ctx, U_INTERNAL_PROGRAM_ERROR);
+	buf_init(&b, ctx->arena);
+	for (int32_t i = 0; i + 1 < n; i++)
+		ex_char_put(&b, key[i] + (uint32_t)KEY_END);
+	buf_u8(&b, KEY_END);
+	buf_str(&b, v->u.s);
+	v->u.s = buf_view(&b);
+	return NULL;
+}
+
+/* Makes a key with a collator, and takes one apart without. */
+static struct err *
+convert(const struct ex_ctx *ctx, UCollator *collator, struct val *v)
+{
+	struct ex_array_builder b;
+	struct ex_array array;
+	struct val element;
+
+	if (v->null)
+		return NULL;
+	if (!ex_type_elem(v->type)) {
+		if (collator)
+			return make_key(ctx, collator, v);
+		v->u.s = str_skip(v->u.s, ex_find(v->u.s, STR("\1"), 0) + 1);
+		return NULL;
+	}
+	array = ex_array_open(*v);
+	ex_array_begin(&b, ctx->arena, array.elem);
+	while (ex_array_next(&array, &element)) {
+		TRY(convert(ctx, collator, &element));
+		TRY(ex_array_add(&b, element));
+	}
+	return ex_array_finish(&b, ctx->arena, &array.dims, v);
+}
+
+BODY(key_or_value)
+{
+	UCollator *collator = NULL;
+
+	if (!ex_type_is_collatable(args[0].type))
+		return ERR(ctx->arena, ERRCODE_DATATYPE_MISMATCH,
+		    "collations are not supported by type %s",
+		    ex_type_format(ctx->arena, args[0].type, -1));
+	if (n > 1)
+		TRY(collator_of(ctx, args[1], &collator));
+	*out = args[0];
+	return convert(ctx, collator, out);
+}
+
+typedef int32_t case_fn(UChar *to, int32_t size, const UChar *from, int32_t len,
+    const char *locale, UErrorCode *status);
+
+static int32_t
+to_title(UChar *to, int32_t size, const UChar *from, int32_t len,
+    const char *locale, UErrorCode *status)
+{
+	return u_strToTitle(to, size, from, len, NULL, locale, status);
+}
+
+static struct err *
+map_case(const struct ex_ctx *ctx, const struct val *args, case_fn *fn,
+    struct val *out)
+{
+	UErrorCode status = U_ZERO_ERROR;
+	char locale[LOCALE_SIZE];
+	struct ex_utf16 from, to;
+
+	TRY(locale_arg(ctx, args[1], locale));
+	TRY(ex_room(ctx, args[0].u.s.len * 3));
+	from = ex_utf16_of(ctx->arena, args[0].u.s);
+	/* A character maps to at most three. */
+	to.p = NEW_N(ctx->arena, UChar, (size_t)from.len * 3 + 1);
+	to.len = fn(to.p, from.len * 3 + 1, from.p, from.len, locale, &status);
+	TRY(icu_error(ctx, status));
+	ex_set_str(out, ex_utf16_text(ctx->arena, to));
+	return NULL;
+}
+
+BODY(lower)
+{
+	UNUSED(n);
+	return map_case(ctx, args, u_strToLower, out);
+}
+
+BODY(upper)
+{
+	UNUSED(n);
+	return map_case(ctx, args, u_strToUpper, out);
+}
+
+BODY(initcap)
+{
+	UNUSED(n);
+	return map_case(ctx, args, to_title, out);
+}
+
+/* The binder replaces the call if its argument has another collation. */
+BODY(collation_for)
+{
+	UNUSED(n);
+	if (!ex_type_is_collatable(args[0].type))
+		return ERR(ctx->arena, ERRCODE_DATATYPE_MISMATCH,
+		    "collations are not supported by type %s",
+		    ex_type_format(ctx->arena, args[0].type, -1));
+	ex_set_str(
+	    out, args[0].type == EX_NAME ? STR("\"C\"") : STR("\"default\""));
+	return NULL;
+}
+
+#define ANY EX_ANYELEMENT
+#define TXT EX_TEXT
+#define I4  EX_INT4
+
+static const struct ex_func funcs[] = {
+    FN_STABLE(EX_FN_COLLATION_KEY, "skaidb_collation_key", key_or_value, ANY,
+	ANY, I4),
+    FN_STABLE(EX_FN_COLLATION_VALUE, "skaidb_collation_value", key_or_value,
+	ANY, ANY),
+    FN(EX_FN_COLLATED_LOWER, "skaidb_lower", lower, TXT, TXT, I4),
+    FN(EX_FN_COLLATED_UPPER, "skaidb_upper", upper, TXT, TXT, I4),
+    FN(EX_FN_COLLATED_INITCAP, "skaidb_initcap", initcap, TXT, TXT, I4),
+    FN_NULLS(EX_FN_COLLATION_FOR, "pg_collation_for", collation_for, EX_STABLE,
+	TXT, EX_ANY),
+};
+EX_FUNCS(ex_funcs_collation);

@@ -174,22 +174,28 @@ ex_array_begin(struct ex_array_builder *b, struct arena *a, uint32_t elem)
 	buf_init(&b->items, a);
 }
 
+/* Tests the limits after adding to a buffer that had room for `cap` bytes. */
 static struct err *
-grown(struct ex_array_builder *b, unsigned depth)
+grown(struct ex_array_builder *b, size_t cap, unsigned depth)
 {
+	size_t size = b->items.len + HEAD_MAX;
+
 	if (depth > b->depth)
 		b->depth = (uint8_t)depth;
-	return ex_item_room(
-	    b->items.arena, b->items.len + HEAD_MAX, b->depth + 1u);
+	if (cap == b->items.cap && ex_item_fits(size, b->depth + 1u))
+		return NULL;
+	return ex_item_room(b->items.arena, size, b->depth + 1u);
 }
 
 struct err *
 ex_array_add(struct ex_array_builder *b, struct val v)
 {
+	size_t cap = b->items.cap;
+
 	v.type = b->elem;
 	ex_item_put(&b->items, v);
 	b->n++;
-	return grown(b, ex_item_depth(v));
+	return grown(b, cap, ex_item_depth(v));
 }
 
 struct err *
@@ -200,7 +206,7 @@ ex_array_add_all(struct ex_array_builder *b, struct val array)
 	ASSERT(r.elem == b->elem);
 	buf_put(&b->items, r.items.p, r.items.left);
 	b->n += r.n;
-	return grown(b, ex_item_depth(array) - 1u);
+	return grown(b, 0, ex_item_depth(array) - 1u);
 }
 
 struct err *

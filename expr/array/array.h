@@ -1,5 +1,5 @@
 /* Arrays.  A value is one byte string in u.s, which is also its row form.
- * Format 1 (golden vectors in t/array_test.c):
+ * Format 1 (golden vectors in expr/t/array_test.c):
  *
  *   format (1) depth (1) element type (varint) dimensions (1)
  *   for each dimension: length (varint) lower bound (zigzag varint)

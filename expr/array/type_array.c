@@ -122,7 +122,8 @@ key_enc(struct buf *b, enum cl_tag tag, struct cl_key_order o, struct val v)
 	struct buf body;
 	struct val x;
 
-	buf_init(&body, b->arena);
+	/* Not in b's arena: a sort may reuse b for millions of keys. */
+	buf_init(&body, arena_new(NULL, "key"));
 	ex_item_key_number(&body, family(r.elem));
 	while (ex_array_next(&r, &x))
 		ex_item_key_put(&body, x);
@@ -133,6 +134,7 @@ key_enc(struct buf *b, enum cl_tag tag, struct cl_key_order o, struct val v)
 	for (int i = 0; i < r.dims.n; i++)
 		ex_item_key_number(&body, r.dims.lower[i]);
 	cl_key_bytes(b, tag, o, buf_view(&body));
+	arena_free(body.arena);
 }
 
 static bool

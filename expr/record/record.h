@@ -1,6 +1,6 @@
 /* Records: values of `record`, of composite types and of the row types of
  * tables.  A value is one byte string in u.s, which is also its row form.
- * Format 1 (golden vectors in ../array/t/array_test.c):
+ * Format 1 (golden vectors in expr/t/array_test.c):
  *
  *   format (1) depth (1) named (1) number of fields (varint)
  *   for each field: type (varint), if named its name (varint length, bytes),

@@ -96,12 +96,14 @@ key_enc(struct buf *b, enum cl_tag tag, struct cl_key_order o, struct val v)
 	struct buf body;
 	struct val x;
 
-	buf_init(&body, b->arena);
+	/* Not in b's arena: a sort may reuse b for millions of keys. */
+	buf_init(&body, arena_new(NULL, "key"));
 	while (ex_record_next(&r, &x)) {
 		ex_item_key_number(&body, x.type);
 		ex_item_key_put(&body, x);
 	}
 	cl_key_bytes(b, tag, o, buf_view(&body));
+	arena_free(body.arena);
 }
 
 static bool

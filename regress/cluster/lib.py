@@ -41,12 +41,14 @@ def ask(port, sql, user="postgres"):
 
 
 _given = set()
+# Tiers that run at the same time use different ranges (contrib/check).
+FIRST_PORT = int(os.environ.get("SKAIDB_FIRST_PORT", 20000))
 
 
 def free_ports(n=40):
     """The first of n ports in a row that nobody listens on, nor was told of."""
     while True:
-        base = random.randrange(20000, 31000, n)
+        base = random.randrange(FIRST_PORT, FIRST_PORT + 8000, n)
         if base in _given:
             continue
         try:

@@ -22,9 +22,10 @@ wait_for() {
 # A block of ports that nobody listens on.
 free_port() {
 	python3 - <<'P'
-import random, socket
+import os, random, socket
+first = int(os.environ.get("SKAIDB_FIRST_PORT", 20000))
 while True:
-    base = random.randrange(20000, 30000, 20)
+    base = random.randrange(first, first + 8000, 20)
     try:
         for p in range(base, base + 20):
             s = socket.socket()

@@ -24,7 +24,7 @@ NEW_LEVEL = 3
 NEEDS_NEW_LEVEL = "create table tagged (id int primary key, tags int[])"
 ARCHIVES = {0: HERE / "embedded.tar.xz", 3: HERE / "three-nodes.tar.xz"}
 # Nodes know each other by address, so the nodes of an archive listen on the ports
-# after this one. All other tests use ports from 20000 on.
+# after this one. No other test uses these ports.
 ARCHIVE_PORT = 19430
 
 

@@ -120,8 +120,6 @@ jsonb_subscripts(struct sql_bind *b, struct expr **operands, uint32_t n,
     struct sql_subscripts *out)
 {
 	out->type = EX_JSONB;
-	if (!ex_func(EX_FN_JSONB_ELEMENT))
-		return sql_unsupported_at(b->arena, 0, "jsonb subscripts");
 	if (out->slice)
 		return err_at(ERR(b->arena, ERRCODE_DATATYPE_MISMATCH,
 				  "jsonb subscript does not support slices"),

@@ -105,6 +105,22 @@ same_width(struct sql_bind *b, const struct expr *x, const struct expr *y,
 	    position);
 }
 
+/* Each ordering operator with its strict and its inclusive form. */
+static const struct ordering {
+	const char *strict, *inclusive;
+} orderings[] = {{"<", "<="}, {">", ">="}, {"~<~", "~<=~"}, {"~>~", "~>=~"},
+    {"*<", "*<="}, {"*>", "*>="}};
+
+static const struct ordering *
+ordering_of(const char *op)
+{
+	for (size_t i = 0; i < sizeof orderings / sizeof *orderings; i++)
+		if (strcmp(op, orderings[i].strict) == 0 ||
+		    strcmp(op, orderings[i].inclusive) == 0)
+			return &orderings[i];
+	return NULL;
+}
+
 /* (a, rest) < (b, rest') is a <= b AND (a < b OR rest < rest'). The first part
  * lets the planner bound a scan by the leading column. */
 static struct err *
@@ -124,9 +140,9 @@ order_rows(struct sql_ectx *c, const char *op, struct expr *const *left,
 			continue;
 		}
 		TRY(binary(
-		    c, *op == '<' ? "<" : ">", x, y, position, &either[0]));
+		    c, ordering_of(op)->strict, x, y, position, &either[0]));
 		TRY(binary(
-		    c, *op == '<' ? "<=" : ">=", x, y, position, &both[0]));
+		    c, ordering_of(op)->inclusive, x, y, position, &both[0]));
 		either[1] = *out;
 		both[1] = joined(b, EX_OR, either, 2, position);
 		*out = joined(b, EX_AND, both, 2, position);
@@ -161,7 +177,7 @@ sql_compare_rows(struct sql_ectx *c, const char *op, struct expr *const *left,
 		    c->b, *op == '=' ? EX_AND : EX_OR, parts, n, position);
 		return NULL;
 	}
-	if ((*op == '<' || *op == '>') && (!op[1] || !strcmp(op + 1, "=")))
+	if (ordering_of(op))
 		return order_rows(c, op, left, right, n, position, out);
 	return err_at(err_hint(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 				   "could not determine interpretation of row "

@@ -552,4 +552,31 @@ def a_portal_of_execute_goes_on_after_a_definition():
           [[b"1", b"row 1"], [b"2", b"row 2"]])
 
 
+def int4_array(*values):
+    """A one-dimensional int4[] in binary format."""
+    head = struct.pack("!5i", 1, None in values, INT4, len(values), 1)
+    return head + b"".join(struct.pack("!i", -1) if v is None
+                           else struct.pack("!ii", 4, v) for v in values)
+
+
+@claim
+def arrays_are_parameters_and_results_in_both_formats():
+    c = w.Conn()
+    table(c, "raw_arrays", 5)
+    c.send(w.parse("select array[id, null], row(id) from raw_arrays "
+                   "where id = any($1) and t <> all($2) order by id"),
+           w.describe("S"),
+           w.bind([int4_array(3, None, 1, 9), '{"row 1"}'], formats=[1, 0],
+                  results=[1]),
+           w.execute(), w.SYNC)
+    got = c.until_ready()
+    equal(dict(got)["t"], struct.pack("!hii", 2, 1007, 1009))
+    equal(w.rows(got),
+          [[int4_array(3, None), struct.pack("!4i", 1, INT4, 4, 3)]])
+    c.send(w.parse("select $1::int8[]"), w.bind([int4_array(1)], formats=[1]),
+           w.execute(), w.SYNC)
+    equal(w.error(c.until_ready())["C"], "42804")
+    c.query("drop table raw_arrays")
+
+
 main()

@@ -177,6 +177,8 @@ eval_columns(struct arena *a, const struct ex_index *x,
 			out[i] = ctx->row[plain++];
 		if (!out[i].null && !ex_type(out[i].type)->key_enc)
 			return no_order(a, x, ex_type(out[i].type));
+		if (!out[i].null)
+			TRY(ex_table_check_open_key(a, x->table, out[i].type));
 	}
 	return NULL;
 }

@@ -52,6 +52,22 @@ key_null_error(
 }
 
 struct err *
+ex_table_check_open_key(
+    struct arena *a, const struct cl_table *t, uint32_t type)
+{
+	enum cl_tag tag = ex_type(type)->tag;
+
+	if (!t->open || (tag != CL_TAG_ARRAY && tag != CL_TAG_RECORD &&
+			    tag != CL_TAG_ENUM && tag != CL_TAG_RANGE &&
+			    tag != CL_TAG_MULTIRANGE))
+		return NULL;
+	return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+	    "a value of type %s cannot be in a key or index of open table "
+	    "\"%.*s\"",
+	    ex_type_format(a, type, -1), STR_FMT(t->name));
+}
+
+struct err *
 ex_table_key(struct arena *a, const struct cl_table *t, const struct val *pk,
     struct buf *out)
 {
@@ -65,6 +81,7 @@ ex_table_key(struct arena *a, const struct cl_table *t, const struct val *pk,
 			    "a value of type %s has no order and cannot be in "
 			    "a primary key",
 			    ex_type(pk[i].type)->sql_name);
+		TRY(ex_table_check_open_key(a, t, pk[i].type));
 		put_key_column(out, t, i, pk[i]);
 	}
 	if (out->len - before > CL_KEY_MAX) {
@@ -196,6 +213,14 @@ ex_table_row(struct arena *a, const struct cl_table *t, const struct val *vals,
 
 		if (vals[i].null || is_key_exact(t, c, vals[i].type))
 			continue;
+		/* Nodes could not show it as text if the column became mixed.
+		 */
+		if (t->open && ex_type_kind(vals[i].type) != EX_KIND_BUILTIN)
+			return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+			    "a value of user-defined type %s cannot be stored "
+			    "in open table \"%.*s\"",
+			    ex_type_format(a, vals[i].type, -1),
+			    STR_FMT(t->name));
 		type = ex_type(vals[i].type);
 		body.len = 0;
 		type->row_enc(&body, vals[i]);

@@ -46,6 +46,10 @@ struct err *ex_table_read_stored(struct arena *a, const struct cl_table *t,
  * t->columns. *out is `stored` itself where that changes nothing. */
 struct err *ex_table_present(struct arena *a, const struct cl_table *t,
     const uint32_t *ids, uint32_t n, struct val *stored, struct val **out);
+/* 0A000 if t is an open table and the type shares its tag with other types, as
+ * arrays and ranges do. Lookups in open tables try one type for each tag. */
+struct err *ex_table_check_open_key(
+    struct arena *a, const struct cl_table *t, uint32_t type);
 /* Makes of a stored value what a column of several types shows. */
 struct err *ex_table_as_text(struct arena *a, struct val *v);
 

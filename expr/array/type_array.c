@@ -169,11 +169,9 @@ key_dec(struct cur *from, struct cl_key_order o, struct arena *a, struct val *v)
 	if (!cl_key_read_bytes(from, o, a, &body))
 		return false;
 	c = cur_of(body);
-	if (!ex_item_key_read_number(&c, &elem) ||
-	    !ex_item_type((uint64_t)elem) || !ex_type_array((uint32_t)elem) ||
-	    (declared && family(declared) != elem))
+	if (!ex_item_key_read_number(&c, &elem) || elem != family(declared))
 		return false;
-	ex_array_begin(&b, a, declared ? declared : (uint32_t)elem);
+	ex_array_begin(&b, a, declared);
 	while (c.left && *c.p != EX_ITEM_KEY_END) {
 		struct val x;
 
@@ -231,8 +229,7 @@ ex_array_entry(const struct ex_type *elem)
 	};
 }
 
-/* Also what CL_TAG_ARRAY stands for: its decoders take the type from the bytes.
- */
+/* Also what CL_TAG_ARRAY stands for: row_dec takes the type from the bytes. */
 const struct ex_type ex_type_def_anyarray = {
     .oid = EX_ANYARRAY,
     .name = "anyarray",
@@ -244,7 +241,6 @@ const struct ex_type ex_type_def_anyarray = {
     .out = ex_array_out,
     .recv = ex_pseudo_recv,
     .send = ex_array_send,
-    .key_dec = key_dec,
     .row_enc = ex_row_enc_bytes,
     .row_dec = ex_array_row_dec,
 };

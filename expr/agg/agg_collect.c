@@ -1,9 +1,10 @@
 /* Aggregates that collect their input into one value, in order: string_agg,
- * array_agg and those of JSON. */
+ * array_agg, range_agg and those of JSON. */
 #include "expr/agg/agg_int.h"
 #include "expr/array/array.h"
 #include "expr/json/jsonb.h"
 #include "expr/json/to_json.h"
+#include "expr/range/range.h"
 
 /* ---- text ---- */
 
@@ -111,6 +112,35 @@ static const struct ex_agg_ops elements = {.size = sizeof(struct collected),
 static const struct ex_agg_ops arrays = {
     .size = sizeof(struct collected), .add = array_add, .finish = array_finish};
 
+/* ---- ranges ---- */
+
+AGG_ADD(range_add)
+{
+	struct ex_spans *s = state;
+
+	if (!s->type)
+		TRY(in_scratch(c, ex_spans_begin(c->keep, c->type, s)));
+	ex_spans_add_all(c->keep, s, val_copy(c->keep, args[0]));
+	return in_scratch(c, arena_check(c->keep));
+}
+
+AGG_FINISH(range_finish)
+{
+	struct ex_spans all = *(const struct ex_spans *)state;
+
+	if (!all.type)
+		return NULL;
+	all.p = arena_dup(c->ex.arena, all.p, all.n * sizeof *all.p);
+	all.cap = all.n;
+	ex_spans_merge(&all);
+	return ex_spans_finish(c->ex.arena, &all, out);
+}
+
+static const struct ex_agg_ops ranges = {.size = sizeof(struct ex_spans),
+    .strict = 1,
+    .add = range_add,
+    .finish = range_finish};
+
 /* ---- JSON ---- */
 
 /* The state is the text of the result without its closing bracket. */
@@ -175,5 +205,7 @@ static const struct ex_agg aggs[] = {
     AGG(3545, "string_agg", strings, 0, EX_BYTEA, EX_BYTEA, EX_BYTEA),
     AGG(2335, "array_agg", elements, 0, EX_ANYARRAY, EX_ANYNONARRAY),
     AGG(4053, "array_agg", arrays, 0, EX_ANYARRAY, EX_ANYARRAY),
+    AGG(4301, "range_agg", ranges, 0, EX_ANYMULTIRANGE, EX_ANYRANGE),
+    AGG(6227, "range_agg", ranges, 0, EX_ANYMULTIRANGE, EX_ANYMULTIRANGE),
 };
 EX_AGGS(ex_aggs_collect);

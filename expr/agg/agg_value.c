@@ -1,5 +1,6 @@
 /* Aggregates whose state is one value of the argument's type: min, max, and the
- * boolean and bitwise ones. */
+ * boolean and bitwise ones, and others that fold their input with a function.
+ */
 #include "expr/agg/agg_int.h"
 #include "expr/type_impl.h"
 
@@ -178,6 +179,32 @@ AGG_ADD(bits_add)
 static const struct ex_agg_ops bits = {sizeof(struct extreme), 1, bits_add,
     NULL, extreme_encode, value_combine, extreme_finish, NULL};
 
+/* ---- folding with a function of two values; `variant` is its id ---- */
+
+AGG_ADD(fold_add)
+{
+	struct extreme *s = state;
+	struct val pair[2] = {s->best, args[0]}, result = args[0];
+
+	if (s->best.type) {
+		result = val_null(c->type);
+		TRY(ex_func((uint32_t)c->agg->variant)
+			->fn(&c->ex, pair, 2, &result));
+		result.type = c->type;
+		result = val_copy(c->ex.arena, result); /* it may be s->best */
+	}
+	keep(c, s, result);
+	return NULL;
+}
+
+static const struct ex_agg_ops folds = {sizeof(struct extreme), 1, fold_add,
+    NULL, extreme_encode, value_combine, extreme_finish, NULL};
+/* Storage nodes do not compute these, whose types may be defined by users. */
+static const struct ex_agg_ops range_folds = {.size = sizeof(struct extreme),
+    .strict = 1,
+    .add = fold_add,
+    .finish = extreme_finish};
+
 #define MIN_MAX(min, max, type)                                                \
 	AGG(min, "min", extremes, EX_MIN, type, type),                         \
 	    AGG(max, "max", extremes, EX_MAX, type, type)
@@ -212,5 +239,13 @@ static const struct ex_agg aggs[] = {
     BITWISE(2236, 2237, 6164, EX_INT2),
     BITWISE(2238, 2239, 6165, EX_INT4),
     BITWISE(2240, 2241, 6166, EX_INT8),
+    AGG(2242, "bit_and", folds, 1673, EX_BIT, EX_BIT),
+    AGG(2243, "bit_or", folds, 1674, EX_BIT, EX_BIT),
+    AGG(6167, "bit_xor", folds, 1675, EX_BIT, EX_BIT),
+    AGG(2112, "sum", folds, 894, EX_MONEY, EX_MONEY),
+    AGG(4450, "range_intersect_agg", range_folds, 3868, EX_ANYRANGE,
+	EX_ANYRANGE),
+    AGG(4389, "range_intersect_agg", range_folds, 4272, EX_ANYMULTIRANGE,
+	EX_ANYMULTIRANGE),
 };
 EX_AGGS(ex_aggs_value);

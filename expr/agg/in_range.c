@@ -2,6 +2,7 @@
 
 #include <math.h>
 
+#include "expr/datetime/datetime.h"
 #include "expr/expr_int.h"
 #include "expr/numeric/numeric.h"
 
@@ -22,6 +23,7 @@ ex_offset_type(uint32_t key, uint32_t offset)
 		return EX_FLOAT8;
 	case EX_DATE:
 	case EX_TIME:
+	case EX_TIMETZ:
 	case EX_TIMESTAMP:
 	case EX_TIMESTAMPTZ:
 	case EX_INTERVAL:
@@ -43,32 +45,35 @@ is_valid_offset(uint32_t key, struct val offset)
 		return !num_is_nan(offset.u.s) && num_sign(offset.u.s) >= 0;
 	case EX_INTERVAL:
 		/* A time of day ignores the days and months of an interval. */
-		return key == EX_TIME ? offset.u.iv.us >= 0
-				      : ex_cmp(offset, zero) >= 0;
+		return key == EX_TIME || key == EX_TIMETZ
+			   ? offset.u.iv.us >= 0
+			   : ex_cmp(offset, zero) >= 0;
 	default:
 		return offset.u.i >= 0;
 	}
 }
 
-/* NaN sorts above all other values. An infinite offset from the opposite
- * infinity reaches the other end of the range. */
+/* NaN sorts above all other values. The sum of opposite infinities counts as
+ * equal to every number, so that such a frame includes them all. */
 static int
 compare_floats(double v, double base, double offset)
 {
 	if (isnan(v) || isnan(base))
 		return !!isnan(v) - !!isnan(base);
-	return ORDER(v, isinf(offset) ? offset : base + offset);
+	return ORDER(v, base + offset);
 }
 
 static struct err *
 compare_numerics(struct arena *a, struct str v, struct str base,
     struct str offset, int *order)
 {
-	struct str bound = offset;
+	struct str bound;
 
-	if (num_is_nan(base) || !num_is_inf(offset))
-		TRY(num_add(a, base, offset, &bound));
-	*order = num_cmp(v, bound);
+	TRY(num_add(a, base, offset, &bound));
+	if (num_is_nan(bound) && !num_is_nan(base))
+		*order = num_is_nan(v);
+	else
+		*order = num_cmp(v, bound);
 	return NULL;
 }
 
@@ -131,6 +136,15 @@ ex_compare_to_offset(const struct ex_ctx *ctx, struct val v, struct val base,
 		return compare_numerics(ctx->arena, v.u.s, base.u.s,
 		    subtract ? num_neg(ctx->arena, offset.u.s) : offset.u.s,
 		    order);
+	if (v.type == EX_TIMETZ) {
+		/* No two times differ by three days. */
+		int64_t us =
+		    offset.u.iv.us < 3 * DT_DAY ? offset.u.iv.us : 3 * DT_DAY;
+
+		base.u.iv.us += subtract ? -us : us;
+		*order = ex_cmp(v, base);
+		return NULL;
+	}
 	if (offset.type == EX_INTERVAL && v.type != EX_TIME)
 		return compare_datetimes(ctx, v, base, offset, subtract, order);
 	by = offset.type == EX_INTERVAL ? offset.u.iv.us : offset.u.i;

@@ -51,6 +51,16 @@ struct sql_node *sql_select_node(struct sql_exec *x, struct sql_node *child,
 void sql_expand_sets(struct sql_exec *x, struct sql_node **child,
     uint32_t *width, struct expr **es, uint32_t n);
 
+/* ---- exec_reserve.c ---- */
+/* Returns a node that reads the child's rows in batches, and reserves for each
+ * batch the values that `es` will draw from sequences; or the child itself if
+ * they draw none. The caller must evaluate `es` for every row, or for the first
+ * `limit` rows if that is not 0. `to_client` says that the rows go to a client,
+ * which may stop early. */
+struct sql_node *sql_reserve_node(struct sql_exec *x, struct sql_node *child,
+    uint32_t width, struct expr *const *es, uint32_t n, uint64_t limit,
+    bool to_client);
+
 /* ---- exec_window.c ---- */
 /* Fills in the results of the calls over one window. The child returns window
  * rows, sorted by the window's keys. */

@@ -23,6 +23,12 @@ select array_agg(null::int[]);
 select array_agg('{}'::int[]);
 select array_agg(v::int[]) from (values ('{1}'), ('{1,2}')) s (v);
 
+select json_agg(n order by id), jsonb_agg(kind order by id), json_object_agg(id, d order by id),
+       jsonb_object_agg(kind, n order by id), json_agg(array[id] order by id) filter (where id < 3) from am_obs;
+select json_object_agg(n, id) from am_obs;
+select range_agg(int4range(n, n + 3)) filter (where n > 0), range_intersect_agg(int4range(id, id + 9)),
+       bit_or(n::bit(5)), sum(n::money), max(('10.0.0.' || n)::inet) from am_obs;
+
 select percentile_disc(0.5) within group (order by kind), percentile_cont(0.3) within group (order by n),
        percentile_cont(0.5) within group (order by span desc), mode() within group (order by n),
        mode() within group (order by kind desc), percentile_disc(null::float8) within group (order by n)

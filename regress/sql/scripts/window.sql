@@ -38,6 +38,10 @@ select id, count(*) over (order by amount range between 10 preceding and 2 follo
                       range interval '9 min' preceding) as times
 from win_sale order by id;
 
+select x, count(*) over (order by x range between 'infinity' preceding and 'infinity' preceding),
+       count(*) over (order by x::numeric range between 'infinity' following and 'infinity' following)
+from (values ('-infinity'::float8), (0), ('infinity'), ('NaN')) v (x) order by x;
+
 -- GROUPS and EXCLUDE
 select id, sum(id) over (w groups between 1 preceding and 1 following) as whole,
        sum(id) over (w groups between 1 preceding and 1 following exclude current row) as no_row,

@@ -1,0 +1,93 @@
+/* Makes nextval() in a select list cost one round trip per batch of rows.
+ *
+ * The node reads ahead only to count the rows. The select list still calls
+ * nextval() row by row, so currval() is unaffected, and exactly the values that
+ * it uses are drawn. */
+#include "sql/exec/exec_int.h"
+#include "sql/exec/store.h"
+
+#define BATCH_MAX 50000u
+
+struct reserve {
+	struct sql_node node;
+	struct ex_sequence *draws; /* `value` is the number of calls per row */
+	uint32_t n_draws, width;
+	uint64_t left; /* rows that may still be read ahead */
+	bool to_client, ended;
+	struct sql_store *batch;
+	struct sql_reader *reader;
+};
+
+static struct err *
+read_batch(struct reserve *r)
+{
+	struct sql_exec *x = r->node.x;
+	const struct ex_env *env = x->env->ex;
+	uint64_t n = 0, most = r->left < BATCH_MAX ? r->left : BATCH_MAX;
+
+	if (r->to_client && x->asked && x->asked < most)
+		most = x->asked;
+	sql_store_clear(r->batch);
+	for (; n < most && !r->ended; n += !r->ended) {
+		struct val *row;
+
+		TRY(sql_pull(r->node.left, &row));
+		r->ended = !row;
+		if (row)
+			TRY(sql_store_add(r->batch, row));
+	}
+	r->left -= n;
+	for (uint32_t i = 0; n > 1 && i < r->n_draws; i++) {
+		struct ex_sequence call = r->draws[i];
+
+		call.value *= (int64_t)n;
+		TRY(env->sequence(env->arg, x->arena, &call));
+	}
+	return NULL;
+}
+
+static struct err *
+reserve_next(struct sql_node *n, struct val **row)
+{
+	struct reserve *r = (struct reserve *)(void *)n;
+
+	if (!r->batch) {
+		r->batch =
+		    sql_store_new(sql_temp_of(n->x), n->x->work, r->width);
+		r->reader = sql_reader_new(r->batch);
+	}
+	if (sql_reader_position(r->reader) == sql_store_count(r->batch))
+		TRY(read_batch(r));
+	return sql_reader_next(r->reader, row);
+}
+
+struct sql_node *
+sql_reserve_node(struct sql_exec *x, struct sql_node *child, uint32_t width,
+    struct expr *const *es, uint32_t n, uint64_t limit, bool to_client)
+{
+	struct reserve *r = NULL;
+
+	for (uint32_t i = 0; i < n && x->env->ex->sequence; i++) {
+		uint32_t id = ex_draws(es[i]), k = 0;
+
+		if (!id)
+			continue;
+		if (!r) {
+			r = sql_node_new(x, sizeof *r, NULL, reserve_next);
+			r->draws = NEW_N(x->arena, struct ex_sequence, n);
+		}
+		while (k < r->n_draws && r->draws[k].id != id)
+			k++;
+		r->n_draws += k == r->n_draws;
+		r->draws[k].op = EX_RESERVE;
+		r->draws[k].id = id;
+		r->draws[k].value++;
+	}
+	if (!r)
+		return child;
+	r->width = width;
+	r->left = limit ? limit : UINT64_MAX;
+	r->to_client = to_client;
+	r->node.left = child;
+	return &r->node;
+}

@@ -131,6 +131,14 @@ fiber_resume(struct fiber *f)
 		retire(f);
 }
 
+size_t
+fiber_stack_left(void)
+{
+	uintptr_t here = (uintptr_t)__builtin_frame_address(0);
+
+	return current ? here - (uintptr_t)current->low : SIZE_MAX;
+}
+
 struct fiber *
 fiber_self(void)
 {

@@ -69,5 +69,7 @@ void fiber_compute(struct world *w, void (*fn)(void *arg), void *arg);
 /* Fibers now alive, and the deepest stack use seen, in bytes. */
 size_t fiber_count(const struct sched *s);
 size_t fiber_stack_high(void);
+/* Bytes left on the calling fiber's stack; SIZE_MAX outside fibers. */
+size_t fiber_stack_left(void);
 
 #endif

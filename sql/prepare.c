@@ -170,13 +170,13 @@ prepare_query(
 {
 	TRY(bind_plan(b, inner, p->plan));
 	TRY(sql_params_settle(b));
+	TRY(sql_rewrite_queries(b));
 	p->n_params = b->n_params;
 	p->params = NEW_N(b->arena, uint32_t, b->n_params + 1);
 	for (uint32_t i = 0; i < b->n_params; i++)
 		p->params[i] = b->params[i].type;
 	p->plan->n_params = b->n_params;
-	p->plan->n_subs = b->n_subs;
-	p->plan->subs = b->subs;
+	p->plan->nested = b->nest.found;
 	p->n_new = b->n_new;
 	p->new_columns = b->new_columns;
 	note_effects(b, inner, p);
@@ -391,7 +391,6 @@ static struct err *
 start(struct sql_exec *x, struct sql_node **out)
 {
 	x->explain = x->plan->explain && !x->plan->analyze;
-	TRY(sql_run_subs(x));
 	if (x->plan->explain)
 		return sql_explain_node(x, out);
 	return sql_plan_root(x, out);

@@ -169,8 +169,8 @@ out_position(const struct sql_query *q, uint32_t i)
 {
 	int at;
 
-	while (q->kind == SQL_SELECT_UNION)
-		q = q->left;
+	while (q->setop)
+		q = q->setop->branches[0];
 	at = sql_leftmost(q->outs[i].expr);
 	return at ? at : q->outs[i].position;
 }

@@ -65,8 +65,8 @@ struct sql_query {
 	struct expr ***rows;
 	uint32_t n_locked; /* of rels: if any, the last outputs, as many as it
 			    * is wide, are the base row */
-	struct sql_query *left, *right; /* UNION */
-	bool all;
+	bool locking;      /* it has a FOR UPDATE clause or its like */
+	bool absorbed;     /* another query has taken its relations */
 };
 
 /* column = expression, of SET and of INSERT. */
@@ -112,8 +112,6 @@ struct sql_plan {
 	struct sql_query *query;
 	struct sql_change *change;
 	uint32_t n_params;
-	uint32_t n_subs; /* their parameters follow the client's */
-	struct sql_sub *subs;
 	struct sql_nested nested;
 	bool explain;
 	bool analyze;
@@ -136,8 +134,7 @@ struct sql_bind {
 	struct sql_nesting nest;
 	const struct sql_ctes *ctes;
 	bool keep_unknown; /* of the next query bound: a branch of UNION */
-	uint32_t n_subs, subs_cap;
-	struct sql_sub *subs;
+	uint32_t n_subs;   /* subqueries in expressions so far */
 	uint32_t n_new, new_cap;
 	struct sql_new_column *new_columns;
 	const char *locks; /* "FOR UPDATE": the first that is about a table */
@@ -246,15 +243,10 @@ struct err *sql_bind_tail(
 struct err *sql_check_targets(struct sql_bind *b, uint32_t n);
 struct err *sql_bind_targets(struct sql_ectx *c, const struct sql_targets *t,
     struct sql_out **outs, uint32_t *n);
-struct err *sql_bind_sub(struct sql_ectx *c, const struct sql_expr *e,
-    struct expr *left, struct expr **out);
+
 /* ---- bind_setop.c ---- */
 struct err *sql_bind_setop(struct sql_bind *b, struct sql_scope *outer,
     const struct sql_select *s, struct sql_query *q);
-/* ---- pull_up.c ---- */
-/* Subqueries of FROM become part of q, which is bound, or take over conditions
- * of it. */
-struct err *sql_pull_up(struct sql_bind *b, struct sql_query *q);
 
 /* ---- bind_lock.c ---- */
 /* FOR UPDATE and its like, once the rest of the query is bound: whose rows. */
@@ -262,7 +254,7 @@ struct err *sql_bind_locking(
     struct sql_bind *b, const struct sql_select *s, struct sql_query *q);
 /* Does it lock rows, itself or in a subquery of FROM? */
 bool sql_query_locks(const struct sql_query *q);
-/* Places for them in the rows of q, and of the subqueries that it has left. */
+/* Makes places for their keys and stamps in the rows of q. */
 void sql_lock_places(struct sql_bind *b, struct sql_query *q);
 
 /* ---- bind_insert.c, bind_update.c, bind_table.c ---- */

@@ -12,11 +12,14 @@ static const enum sql_row_lock locks[] = {
 static struct err *
 check_query(struct sql_bind *b, const struct sql_query *q, const char *name)
 {
-	const char *with = q->distinct   ? "DISTINCT clause"
-			   : q->n_groups ? "GROUP BY clause"
-			   : q->having   ? "HAVING clause"
-			   : q->grouped  ? "aggregate functions"
-					 : NULL;
+	const char *with = q->distinct || q->n_distinct_on ? "DISTINCT clause"
+			   : q->n_groups || q->n_sets      ? "GROUP BY clause"
+			   : q->having                     ? "HAVING clause"
+			   : q->grouped ? "aggregate functions"
+			   : q->windows ? "window functions"
+			   : q->returns_sets
+			       ? "set-returning functions in the target list"
+			       : NULL;
 
 	if (q->kind != SQL_SELECT_PLAIN)
 		with = q->kind == SQL_SELECT_VALUES ? NULL
@@ -41,7 +44,8 @@ is_nullable(const struct sql_join_node *j, const struct sql_rel *r)
 {
 	if (j->kind == SQL_FROM_REL)
 		return false;
-	if (j->kind == SQL_FROM_LEFT && is_below(j->right, r))
+	if (j->kind != SQL_FROM_INNER &&
+	    is_below(j->kind == SQL_FROM_FULL ? j : j->right, r))
 		return true;
 	return is_nullable(j->left, r) || is_nullable(j->right, r);
 }
@@ -142,6 +146,7 @@ sql_bind_locking(
 	for (uint32_t i = 0; i < s->n_locking; i++) {
 		const struct sql_locking *l = &s->locking[i];
 
+		q->locking = true;
 		if (!l->of.n)
 			TRY(lock_all(b, q, l));
 		else
@@ -163,6 +168,9 @@ note_rel(struct sql_bind *b, const struct sql_rel *r, struct sql_out *base)
 		base[c->pos - 1].expr =
 		    ex_column(b->arena, c->pos - 1, c->type, c->typmod);
 	}
+	if (r->mark.pos)
+		base[r->mark.pos - 1].expr =
+		    ex_column(b->arena, r->mark.pos - 1, EX_BOOL, -1);
 	if (!r->lock)
 		return;
 	base[r->lock_pos].expr = ex_column(b->arena, r->lock_pos, EX_BYTEA, -1);
@@ -170,22 +178,15 @@ note_rel(struct sql_bind *b, const struct sql_rel *r, struct sql_out *base)
 	    ex_column(b->arena, r->lock_pos + 1, EX_INT8, -1);
 }
 
-/* A subquery that locks has them, and may get more from outside. */
 void
 sql_lock_places(struct sql_bind *b, struct sql_query *q)
 {
 	uint32_t n = 0;
 
-	for (uint32_t i = 0; i < q->n_rels; i++) {
+	for (uint32_t i = 0; i < q->n_rels; i++)
 		n += q->rels[i]->lock != SQL_ROW_FREE;
-		if (q->rels[i]->query)
-			sql_lock_places(b, q->rels[i]->query);
-	}
-	if (n == q->n_locked)
+	if (n == 0)
 		return;
-	if (q->n_locked)
-		q->n_outs -= q->width;
-	q->width -= 2 * q->n_locked;
 	q->n_locked = n;
 	for (uint32_t i = 0; i < q->n_rels; i++)
 		if (q->rels[i]->lock) {

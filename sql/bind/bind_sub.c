@@ -1,157 +1,271 @@
-/* Queries inside expressions, as far as they do not depend on the row: each
- * runs once, and its result becomes a parameter. */
-#include "sql/bind/bind_int.h"
+/* Binds subqueries in expressions. */
+#include "expr/array/array.h"
+#include "sql/bind/value.h"
 
-static struct expr *
-sub_param(struct sql_bind *b, const struct sql_sub *sub, uint32_t type,
-    int32_t typmod, int position)
+const struct sql_sub *
+sql_sub_of(const struct expr *e)
 {
-	struct expr *e = NEW(b->arena, struct expr);
-
-	b->subs = arena_more(
-	    b->arena, b->subs, b->n_subs, &b->subs_cap, sizeof *b->subs);
-	b->subs[b->n_subs] = *sub;
-	b->n_subs++;
-	b->subs[b->n_subs - 1].param = b->n_params + b->n_subs;
-	e->node = EX_PARAM;
-	e->u.param = b->n_params + b->n_subs;
-	e->type = type;
-	e->typmod = typmod;
-	e->position = position;
-	return e;
-}
-
-static struct err *
-one_column(
-    struct sql_bind *b, const struct sql_query *q, int position, bool scalar)
-{
-	if (q->n_visible == 1)
+	if (e->node != EX_CALL || e->u.func->fn != sql_run_subquery)
 		return NULL;
-	return err_at(ERR(b->arena, ERRCODE_SYNTAX_ERROR, "%s",
-			  scalar ? "subquery must return only one column"
-				 : "subquery has too many columns"),
-	    position);
-}
-
-/* x IN (SELECT ...): an IN whose list is a parameter that stands for many; see
- * sql_fold. */
-static struct err *
-bind_in_query(struct sql_ectx *c, const struct sql_expr *e, struct sql_query *q,
-    struct expr *left, struct expr **out)
-{
-	struct sql_bind *b = c->b;
-	struct sql_sub sub = {.kind = SQL_SUB_IN, .query = q};
-	struct expr *pair[2] = {left, NULL}, *eq;
-	struct expr **args = NEW_N(b->arena, struct expr *, 2);
-	uint32_t type;
-
-	TRY(one_column(b, q, e->position, false));
-	pair[1] = q->outs[0].expr;
-	/* For its error, when the two cannot be compared. */
-	TRY(sql_bind_op(c, e, "=", pair, 2, &eq));
-	TRY(sql_common(b, pair, 2, "IN", &type));
-	q->outs[0].expr = pair[1];
-	args[0] = pair[0];
-	args[1] = sub_param(b, &sub, type, -1, e->position);
-	*out = ex_op(b->arena, EX_IN, EX_BOOL, args, 2);
-	(*out)->position = e->position;
-	return NULL;
+	/* The function is the first member. */
+	return (const struct sql_sub *)(const void *)e->u.func;
 }
 
 static bool
-is_op(const struct sql_expr *e, const char *op)
+is_sub(const struct expr *e, void *arg)
 {
-	return strcmp(e->u.query.op.name, op) == 0;
+	(void)arg;
+	return sql_sub_of(e) != NULL;
 }
 
-static struct err *
-bind_any_query(struct sql_ectx *c, const struct sql_expr *e,
-    struct sql_query *q, struct expr *left, struct expr **out)
+bool
+sql_has_subquery(const struct expr *e)
 {
-	bool any = e->kind == SQL_E_ANY_SUBQUERY;
-	struct expr **args = NEW(c->b->arena, struct expr *);
-
-	if (!is_op(e, any ? "=" : "<>"))
-		return sql_unsupported_at(c->b->arena, e->position,
-		    "ANY and ALL of a subquery other than = ANY and <> ALL");
-	TRY(bind_in_query(c, e, q, left, &args[0]));
-	*out = any ? args[0] : ex_op(c->b->arena, EX_NOT, EX_BOOL, args, 1);
-	return NULL;
+	return sql_expr_any(e, is_sub, NULL);
 }
 
-struct err *
-sql_bind_sub(struct sql_ectx *c, const struct sql_expr *e, struct expr *left,
-    struct expr **out)
+/* (a, b) = (SELECT ...) */
+static bool
+is_row_comparison(const struct sql_expr *e)
 {
-	struct sql_bind *b = c->b;
-	struct sql_sub sub = {.kind = SQL_SUB_SCALAR};
-
-	TRY(sql_bind_select(b, c->scope, e->u.query.select, &sub.query));
-	switch (e->kind) {
-	case SQL_E_EXISTS:
-		sub.kind = SQL_SUB_EXISTS;
-		*out = sub_param(b, &sub, EX_BOOL, -1, e->position);
-		return NULL;
-	case SQL_E_SUBQUERY:
-		TRY(one_column(b, sub.query, e->position, true));
-		*out = sub_param(b, &sub, sub.query->outs[0].expr->type,
-		    sub.query->outs[0].expr->typmod, e->position);
-		return NULL;
-	case SQL_E_IN_SUBQUERY:
-		return bind_in_query(c, e, sub.query, left, out);
-	default:
-		return bind_any_query(c, e, sub.query, left, out);
-	}
+	return e->kind == SQL_E_OP && e->n_args == 2 &&
+	       e->args[0]->kind == SQL_E_ROW &&
+	       e->args[1]->kind == SQL_E_SUBQUERY;
 }
 
 bool
 sql_is_subquery(const struct sql_expr *e)
 {
-	return e->kind >= SQL_E_SUBQUERY && e->kind <= SQL_E_ALL_SUBQUERY &&
-	       e->kind != SQL_E_ARRAY_SUBQUERY;
+	return (e->kind >= SQL_E_SUBQUERY && e->kind <= SQL_E_ALL_SUBQUERY) ||
+	       is_row_comparison(e);
+}
+
+/* ---- the query and its call ---- */
+
+static struct err *
+bind_query(struct sql_ectx *c, const struct sql_select *s, struct sql_sub **out)
+{
+	struct sql_bind *b = c->b;
+	struct sql_nested *found = &b->nest.found;
+	struct sql_restriction inside = {
+	    b->nest.restriction, "within a subquery"};
+	struct sql_sub *sub = *out = NEW(b->arena, struct sql_sub);
+	struct sql_scope view = {0};
+	struct err *e;
+
+	sub->boundary = sql_boundary_open(b, c);
+	if (c->scope)
+		view = *c->scope;
+	view.exit = sub->boundary;
+	b->nest.restriction = &inside;
+	e = sql_bind_select(b, c->scope ? &view : NULL, s, &sub->query);
+	b->nest.restriction = inside.up;
+	TRY(e);
+	sql_boundary_close(b);
+	if (c->no_columns && sub->boundary->n_captures)
+		return err_at(
+		    ERR(b->arena, c->no_columns_state, "%s", c->no_columns),
+		    sub->boundary->captures[0].expr->position);
+	found->subs = arena_more(b->arena, found->subs, found->n_subs,
+	    &found->subs_cap, sizeof *found->subs);
+	sub->number = found->n_subs;
+	found->subs[found->n_subs++] = sub;
+	b->n_subs++;
+	return NULL;
+}
+
+/* A subquery without captures runs once, so even a volatile one keeps its
+ * value. */
+static struct expr *
+call_of(struct sql_bind *b, struct sql_sub *sub, struct expr *const *left,
+    uint32_t type, int position)
+{
+	const struct sql_boundary *x = sub->boundary;
+	uint32_t n = sub->n_left + x->n_captures;
+	struct expr **args = NEW_N(b->arena, struct expr *, n + 1), *e;
+
+	sub->func = (struct ex_func){.name = "subquery",
+	    .ret = type,
+	    .n_args = 1,
+	    .n_opt = 1,
+	    .variadic = true,
+	    .args = {EX_ANY},
+	    .volatility =
+		x->volatile_ && x->n_captures ? EX_VOLATILE : EX_STABLE,
+	    .fn = sql_run_subquery,
+	    .wants_call = true};
+	for (uint32_t i = 0; i < n; i++)
+		args[i] = i < sub->n_left ? left[i]
+					  : x->captures[i - sub->n_left].expr;
+	e = ex_call(b->arena, &sub->func, args, n);
+	e->position = position;
+	return e;
+}
+
+/* ---- one value ---- */
+
+static struct err *
+bind_value(struct sql_ectx *c, const struct sql_expr *e, struct expr **out)
+{
+	struct sql_bind *b = c->b;
+	const struct expr *column;
+	struct sql_sub *sub;
+	uint32_t type;
+
+	TRY(bind_query(c, e->u.query.select, &sub));
+	if (e->kind == SQL_E_EXISTS) {
+		sub->kind = SQL_SUB_EXISTS;
+		*out = call_of(b, sub, NULL, EX_BOOL, e->position);
+		return NULL;
+	}
+	if (sub->query->n_visible != 1)
+		return err_at(ERR(b->arena, ERRCODE_SYNTAX_ERROR,
+				  "subquery must return only one column"),
+		    e->position);
+	column = sub->query->outs[0].expr;
+	type = column->type;
+	sub->kind = e->kind == SQL_E_SUBQUERY ? SQL_SUB_SCALAR : SQL_SUB_ARRAY;
+	if (sub->kind == SQL_SUB_ARRAY)
+		TRY(ex_array_type_of(b->arena,
+		    ex_type_elem(type) ? ex_type_elem(type) : type, &type));
+	*out = call_of(b, sub, NULL, type, e->position);
+	(*out)->typmod = column->typmod;
+	(*out)->shape = column->shape;
+	return NULL;
+}
+
+/* ---- comparisons ---- */
+
+/* Binds the left side: one value, or the fields of a row constructor. */
+static struct err *
+bind_left(struct sql_ectx *c, const struct sql_expr *e, struct expr ***out,
+    uint32_t *n)
+{
+	struct sql_ectx plain = *c;
+	bool row = e->kind == SQL_E_ROW;
+	struct sql_out *outs = NULL;
+	uint32_t cap = 0;
+
+	*n = 0;
+	for (uint32_t i = 0; i < (row ? e->n_args : 1); i++) {
+		const struct sql_expr *field = row ? e->args[i] : e;
+
+		if (row && field->kind == SQL_E_COLUMN &&
+		    field->u.column.star) {
+			TRY(sql_scope_star(&plain, field, &outs, n, &cap));
+			continue;
+		}
+		outs = arena_more(c->b->arena, outs, *n, &cap, sizeof *outs);
+		TRY(sql_bind_expr(&plain, field, &outs[(*n)++].expr));
+	}
+	*out = NEW_N(c->b->arena, struct expr *, *n + 1);
+	for (uint32_t i = 0; i < *n; i++)
+		(*out)[i] = outs[i].expr;
+	return NULL;
+}
+
+static struct expr *
+column_like(struct sql_bind *b, uint32_t pos, const struct expr *e)
+{
+	struct expr *column = arena_dup(b->arena, e, sizeof *e);
+
+	column->node = EX_COLUMN;
+	column->u.col = pos;
+	column->args = NULL;
+	column->n_args = 0;
+	return column;
+}
+
+static bool
+is_mixed(const struct sql_ectx *c, const struct expr *e)
+{
+	const struct sql_rel *r;
+	const struct sql_rel_col *col;
+
+	return e->node == EX_COLUMN && c->scope && e->u.col < SQL_AGG_COL &&
+	       sql_query_column(c->scope->query, e->u.col, &r, &col) &&
+	       col->mixed;
+}
+
+/* Binds sub->test. A literal without a type stands in the test itself, where
+ * the operator gives it one. */
+static struct err *
+bind_test(struct sql_ectx *c, const struct sql_expr *e, const char *op,
+    struct sql_sub *sub, struct expr **left)
+{
+	struct sql_bind *b = c->b;
+	struct sql_ectx plain = {.b = b, .clause = c->clause};
+	uint32_t n = sub->n_left;
+	struct expr **sides = NEW_N(b->arena, struct expr *, 2 * n);
+
+	for (uint32_t i = 0; i < n; i++) {
+		sides[n + i] = column_like(b, n + i, sub->query->outs[i].expr);
+		if (is_mixed(c, left[i]))
+			TRY(sql_coerce(b, sides[n + i], EX_TEXT, -1,
+			    EX_EXPLICIT, &sides[n + i]));
+		sides[i] = left[i]->type == EX_UNKNOWN
+			       ? left[i]
+			       : column_like(b, i, left[i]);
+		if (left[i]->type == EX_UNKNOWN)
+			left[i] = ex_const(b->arena, val_null(EX_TEXT));
+	}
+	if (n > 1)
+		return sql_compare_rows(
+		    &plain, op, sides, sides + n, n, e->position, &sub->test);
+	TRY(sql_bind_op(&plain, e, op, sides, 2, &sub->test));
+	if (sub->test->type == EX_BOOL)
+		return NULL;
+	return err_at(
+	    ERR(b->arena, ERRCODE_DATATYPE_MISMATCH,
+		"row comparison operator must yield type boolean, not "
+		"type %s",
+		ex_type_format(b->arena, sub->test->type, -1)),
+	    e->position);
+}
+
+static struct err *
+bind_comparison(struct sql_ectx *c, const struct sql_expr *e, struct expr **out)
+{
+	bool single = is_row_comparison(e);
+	const char *op = single                         ? e->u.op.name
+			 : e->kind == SQL_E_IN_SUBQUERY ? "="
+							: e->u.query.op.name;
+	struct sql_sub *sub;
+	struct expr **left;
+
+	TRY(bind_query(c, (single ? e->args[1] : e)->u.query.select, &sub));
+	TRY(bind_left(c, e->args[0], &left, &sub->n_left));
+	if (sub->n_left != sub->query->n_visible)
+		return err_at(
+		    ERR(c->b->arena, ERRCODE_SYNTAX_ERROR,
+			"subquery has too %s columns",
+			sub->n_left < sub->query->n_visible ? "many" : "few"),
+		    e->position);
+	if (sub->n_left == 0)
+		return err_at(ERR(c->b->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+				  "cannot compare rows of zero length"),
+		    e->position);
+	sub->kind = single                          ? SQL_SUB_COMPARE
+		    : e->kind == SQL_E_ALL_SUBQUERY ? SQL_SUB_ALL
+						    : SQL_SUB_ANY;
+	/* x <> ALL is NOT IN, which can be hashed. */
+	if (sub->kind != SQL_SUB_ALL || strcmp(op, "<>") != 0) {
+		TRY(bind_test(c, e, op, sub, left));
+		*out = call_of(c->b, sub, left, EX_BOOL, e->position);
+		return NULL;
+	}
+	sub->kind = SQL_SUB_ANY;
+	TRY(bind_test(c, e, "=", sub, left));
+	*out = call_of(c->b, sub, left, EX_BOOL, e->position);
+	*out = ex_op(c->b->arena, EX_NOT, EX_BOOL,
+	    arena_dup(c->b->arena, out, sizeof *out), 1);
+	return NULL;
 }
 
 struct err *
 sql_bind_subquery(
     struct sql_ectx *c, const struct sql_expr *e, struct expr **out)
 {
-	struct expr *left = NULL;
-
-	if (e->n_args)
-		TRY(sql_bind_expr(c, e->args[0], &left));
-	return sql_bind_sub(c, e, left, out);
-}
-
-void
-sql_note_volatile(struct sql_bind *b)
-{
-	b->nest.volatile_ = true;
-}
-
-struct err *
-sql_bind_with(
-    struct sql_bind *b, struct sql_scope *outer, const struct sql_with *with)
-{
-	(void)outer;
-	return sql_with_open(b, with);
-}
-
-struct err *
-sql_query_bound(struct sql_bind *b, struct sql_query *q)
-{
-	TRY(sql_pull_up(b, q));
-	sql_lock_places(b, q);
-	return NULL;
-}
-
-struct err *
-sql_place_aggregate(
-    struct sql_ectx *c, struct sql_agg_call *call, struct expr **out)
-{
-	if (!c->aggs)
-		return err_at(
-		    ERR(c->b->arena, ERRCODE_GROUPING_ERROR,
-			"aggregate functions are not allowed in %s", c->clause),
-		    call->position);
-	return sql_add_aggregate(c->b, c->scope->query, call, out);
+	TRY(sql_check_stack(c->b->arena, e->position));
+	return e->n_args ? bind_comparison(c, e, out) : bind_value(c, e, out);
 }

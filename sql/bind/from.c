@@ -1,8 +1,7 @@
-/* FROM: relations and joins. */
+/* Binds FROM: the list, and its tables and subqueries. */
 #include "sql/bind/bind_int.h"
 
-static struct err *bind_item(struct sql_bind *b, struct sql_scope *s,
-    const struct sql_from *f, struct sql_join_node **out);
+/* ---- relations ---- */
 
 struct sql_rel *
 sql_rel_table(struct sql_bind *b, const struct cl_table *t, const char *alias)
@@ -35,144 +34,6 @@ sql_rel_table(struct sql_bind *b, const struct cl_table *t, const char *alias)
 	return r;
 }
 
-struct err *
-sql_rel_add(
-    struct sql_bind *b, struct sql_query *q, struct sql_rel *r, int position)
-{
-	struct sql_rel **more;
-
-	for (uint32_t i = 0; i < q->n_rels; i++)
-		if (strcmp(q->rels[i]->name, r->name) == 0)
-			return ERR(b->arena, ERRCODE_DUPLICATE_ALIAS,
-			    "table name \"%s\" specified more than once",
-			    r->name);
-	if (q->n_rels == SQL_RELS_MAX)
-		return err_at(ERR(b->arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
-				  "too many tables in one query (limit %d)",
-				  SQL_RELS_MAX),
-		    position);
-	more = NEW_N(b->arena, struct sql_rel *, q->n_rels + 1);
-	if (q->n_rels)
-		memcpy(more, q->rels, q->n_rels * sizeof *more);
-	more[q->n_rels++] = r;
-	q->rels = more;
-	return NULL;
-}
-
-/* FROM t AS a (x, y). */
-static struct err *
-alias_columns(struct sql_bind *b, struct sql_rel *r, const char *const *columns,
-    uint32_t n)
-{
-	if (n > r->n_cols)
-		return ERR(b->arena, ERRCODE_INVALID_COLUMN_REFERENCE,
-		    "table \"%s\" has %u columns available but %u columns "
-		    "specified",
-		    r->name, r->n_cols, n);
-	for (uint32_t i = 0; i < n; i++)
-		r->cols[i].name = columns[i];
-	return NULL;
-}
-
-static struct err *
-add_rel(struct sql_bind *b, struct sql_scope *s, const struct sql_from *f,
-    struct sql_rel *r, struct sql_join_node **out)
-{
-	TRY(alias_columns(
-	    b, r, (const char *const *)f->alias.columns, f->alias.n_columns));
-	TRY(sql_rel_add(b, s->query, r, f->position));
-	*out = NEW(b->arena, struct sql_join_node);
-	(*out)->kind = SQL_FROM_REL;
-	(*out)->rel = r;
-	return NULL;
-}
-
-/* ---- subqueries and WITH ---- */
-
-static struct sql_rel *
-rel_of_query(struct sql_bind *b, struct sql_query *q, const char *name)
-{
-	struct sql_rel *r = NEW(b->arena, struct sql_rel);
-
-	r->kind = SQL_REL_QUERY;
-	r->query = q;
-	r->name = name;
-	r->aliased = true;
-	r->cols = NEW_N(b->arena, struct sql_rel_col, q->n_visible + 1);
-	r->n_cols = q->n_visible;
-	for (uint32_t i = 0; i < q->n_visible; i++)
-		r->cols[i] = (struct sql_rel_col){
-		    .name = q->outs[i].name,
-		    .type = q->outs[i].expr->type,
-		    .typmod = q->outs[i].expr->typmod,
-		    .id = i,
-		};
-	return r;
-}
-
-static struct err *
-bind_subquery(struct sql_bind *b, struct sql_scope *s, const struct sql_from *f,
-    struct sql_join_node **out)
-{
-	struct sql_query *q;
-
-	if (f->lateral)
-		return sql_unsupported_at(
-		    b->arena, f->position, "LATERAL subqueries");
-	TRY(sql_bind_select(b, s->outer, f->u.subquery, &q));
-	return add_rel(b, s, f,
-	    rel_of_query(b, q, f->alias.name ? f->alias.name : "?subquery?"),
-	    out);
-}
-
-/* A name that WITH defines stands for its query, bound anew at each use and
- * seeing only the names defined before it. */
-static struct err *
-bind_cte(struct sql_bind *b, struct sql_scope *s, const struct sql_from *f,
-    const struct sql_ctes *in, uint32_t i, struct sql_join_node **out)
-{
-	const struct sql_cte *cte = &in->items[i];
-	struct sql_ctes before = {in->up, in->items, i};
-	const struct sql_ctes *saved = b->ctes;
-	struct sql_query *q;
-	struct sql_rel *r;
-	struct err *e;
-
-	if (cte->query->kind != SQL_STMT_SELECT)
-		return sql_unsupported_at(b->arena, cte->position,
-		    "data-modifying statements in WITH");
-	b->ctes = &before;
-	e = sql_bind_select(b, NULL, cte->query->u.select, &q);
-	b->ctes = saved;
-	TRY(e);
-	r = rel_of_query(b, q, f->alias.name ? f->alias.name : cte->name);
-	r->cte = true;
-	TRY(alias_columns(
-	    b, r, (const char *const *)cte->columns, cte->n_columns));
-	return add_rel(b, s, f, r, out);
-}
-
-struct err *
-sql_with_open(struct sql_bind *b, const struct sql_with *with)
-{
-	struct sql_ctes *c;
-
-	if (!with)
-		return NULL;
-	if (with->recursive)
-		return sql_unsupported_at(b->arena, with->items[0].position,
-		    "recursive WITH queries");
-	for (uint32_t i = 0; i < with->n; i++)
-		if (with->items[i].query->kind != SQL_STMT_SELECT)
-			return sql_unsupported_at(b->arena,
-			    with->items[i].position,
-			    "data-modifying statements in WITH");
-	c = NEW(b->arena, struct sql_ctes);
-	*c = (struct sql_ctes){b->ctes, with->items, with->n};
-	b->ctes = c;
-	return NULL;
-}
-
 static struct sql_rel *
 rel_virtual(struct sql_bind *b, const struct sql_virtual *v, const char *alias)
 {
@@ -193,239 +54,212 @@ rel_virtual(struct sql_bind *b, const struct sql_virtual *v, const char *alias)
 	return r;
 }
 
+struct sql_rel_col
+sql_column_like(const char *name, const struct expr *e, uint32_t index)
+{
+	return (struct sql_rel_col){.name = name,
+	    .type = e->type,
+	    .typmod = e->typmod,
+	    .shape = e->shape,
+	    .id = index};
+}
+
+struct sql_rel *
+sql_rel_query(struct sql_bind *b, struct sql_query *q, const char *name)
+{
+	struct sql_rel *r = NEW(b->arena, struct sql_rel);
+
+	r->kind = SQL_REL_QUERY;
+	r->query = q;
+	r->name = name;
+	r->aliased = true;
+	r->cols = NEW_N(b->arena, struct sql_rel_col, q->n_visible + 1);
+	r->n_cols = q->n_visible;
+	for (uint32_t i = 0; i < q->n_visible; i++)
+		r->cols[i] =
+		    sql_column_like(q->outs[i].name, q->outs[i].expr, i);
+	return r;
+}
+
+void
+sql_rel_append(struct sql_bind *b, struct sql_query *q, struct sql_rel *r)
+{
+	struct sql_rel **more =
+	    NEW_N(b->arena, struct sql_rel *, q->n_rels + 1);
+
+	ASSERT(q->n_rels < SQL_RELS_MAX);
+	if (q->n_rels)
+		memcpy(more, q->rels, q->n_rels * sizeof *more);
+	more[q->n_rels++] = r;
+	q->rels = more;
+}
+
 static struct err *
-bind_table(struct sql_bind *b, struct sql_scope *s, const struct sql_from *f,
-    struct sql_join_node **out)
+add_named(
+    struct sql_bind *b, struct sql_query *q, struct sql_rel *r, int position)
+{
+	if (q->n_rels == SQL_RELS_MAX)
+		return err_at(ERR(b->arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
+				  "too many tables in one query (limit %d)",
+				  SQL_RELS_MAX),
+		    position);
+	sql_rel_append(b, q, r);
+	sql_item_of_rel(b, q);
+	return NULL;
+}
+
+/* Tables of one name in different schemas may both stand without an alias. */
+static bool
+names_clash(const struct sql_item *x, const struct sql_item *y)
+{
+	if (!x->name || !y->name || x->renamed || y->renamed ||
+	    strcmp(x->name, y->name) != 0)
+		return false;
+	return !x->rel || !y->rel || !x->rel->schema || !y->rel->schema ||
+	       strcmp(x->rel->schema, y->rel->schema) == 0;
+}
+
+struct err *
+sql_check_item_names(struct sql_bind *b, const struct sql_query *q,
+    uint32_t first, uint32_t middle)
+{
+	for (uint32_t i = first; i < middle; i++)
+		for (uint32_t k = middle; k < q->items.n; k++)
+			if (names_clash(q->items.list[i], q->items.list[k]))
+				return ERR(b->arena, ERRCODE_DUPLICATE_ALIAS,
+				    "table name \"%s\" specified more than "
+				    "once",
+				    q->items.list[k]->name);
+	return NULL;
+}
+
+struct err *
+sql_rel_add(
+    struct sql_bind *b, struct sql_query *q, struct sql_rel *r, int position)
+{
+	TRY(add_named(b, q, r, position));
+	return sql_check_item_names(b, q, 0, q->items.n - 1);
+}
+
+struct sql_join_node *
+sql_leaf_of(struct sql_bind *b, struct sql_rel *r)
+{
+	struct sql_join_node *leaf = NEW(b->arena, struct sql_join_node);
+
+	leaf->kind = SQL_FROM_REL;
+	leaf->rel = r;
+	return leaf;
+}
+
+struct err *
+sql_wrap_query(struct sql_bind *b, struct sql_query **wrapped)
+{
+	struct sql_query *inner = *wrapped,
+			 *q = NEW(b->arena, struct sql_query);
+	struct sql_rel *r = sql_rel_query(b, inner, "*SELECT*");
+
+	q->kind = SQL_SELECT_PLAIN;
+	sql_rel_append(b, q, r);
+	q->from = sql_leaf_of(b, r);
+	q->n_outs = q->n_visible = r->n_cols;
+	q->outs = NEW_N(b->arena, struct sql_out, r->n_cols + 1);
+	for (uint32_t i = 0; i < r->n_cols; i++)
+		q->outs[i] =
+		    (struct sql_out){.expr = sql_rel_expr(b, q, r, i,
+					 sql_leftmost(inner->outs[i].expr)),
+			.name = r->cols[i].name,
+			.position = inner->outs[i].position};
+	*wrapped = q;
+	return sql_query_bound(b, q);
+}
+
+/* ---- items ---- */
+
+static struct err *
+bind_subquery(struct sql_bind *b, struct sql_scope *s, const struct sql_from *f,
+    struct sql_rel **out)
+{
+	struct sql_ectx place = {
+	    .scope = s, .clause = "FROM clause of their own query level"};
+	struct sql_scope view = {.outer = s->outer,
+	    .query = s->query,
+	    .hidden = !f->lateral,
+	    .lateral = true};
+	struct sql_query *q;
+
+	if (f->lateral)
+		view.exit = sql_boundary_open(b, &place);
+	TRY(sql_bind_select(b, &view, f->u.subquery, &q));
+	*out = sql_rel_query(b, q, "?subquery?");
+	if (!f->lateral)
+		return NULL;
+	sql_boundary_close(b);
+	if (view.exit->n_captures)
+		(*out)->lateral = view.exit;
+	return NULL;
+}
+
+static struct err *
+bind_table(struct sql_bind *b, const struct sql_from *f, struct sql_rel **out)
 {
 	const struct sql_name *name = &f->u.table.name;
 	const struct sql_virtual *v;
 	const struct cl_table *t;
 
-	if (!name->schema && !name->catalog)
-		for (const struct sql_ctes *c = b->ctes; c; c = c->up)
-			for (uint32_t i = c->n; i-- > 0;)
-				if (strcmp(c->items[i].name, name->name) == 0)
-					return bind_cte(b, s, f, c, i, out);
+	TRY(sql_find_cte(b, name, out));
+	if (*out)
+		return NULL;
 	v = sql_find_virtual(b->arena, b->env, name);
-	if (v && !name->catalog)
-		return add_rel(b, s, f, rel_virtual(b, v, f->alias.name), out);
+	if (v && !name->catalog) {
+		*out = rel_virtual(b, v, f->alias.name);
+		return NULL;
+	}
 	TRY(sql_find_table(b->arena, b->env, name, &t));
-	return add_rel(b, s, f, sql_rel_table(b, t, f->alias.name), out);
-}
-
-/* ---- generate_series ---- */
-
-static struct err *
-series_args(struct sql_bind *b, struct sql_rel *r, struct expr **args,
-    uint32_t n, int position)
-{
-	uint32_t type = EX_INT4;
-
-	for (uint32_t i = 0; i < n; i++) {
-		if (args[i]->type == EX_INT8)
-			type = EX_INT8;
-		else if (args[i]->type != EX_INT4 && args[i]->type != EX_INT2 &&
-			 args[i]->type != EX_UNKNOWN)
-			return sql_unsupported_at(b->arena, position,
-			    "generate_series() of other types than integer "
-			    "and bigint");
-	}
-	for (uint32_t i = 0; i < n; i++)
-		TRY(sql_coerce(
-		    b, args[i], type, -1, EX_IMPLICIT, &r->series[i]));
-	r->cols[0].type = type;
+	*out = sql_rel_table(b, t, f->alias.name);
+	if (!b->nest.found.tables)
+		b->nest.found.tables = map_new(b->arena);
+	map_put(b->nest.found.tables, MAP_KEY(&t->id), *out);
 	return NULL;
 }
 
+/* FROM t AS a (x, y). */
 static struct err *
-bind_series(struct sql_bind *b, struct sql_scope *s, const struct sql_from *f,
-    struct sql_join_node **out)
+apply_alias(struct sql_bind *b, struct sql_rel *r, const struct sql_alias *al)
 {
-	const struct sql_expr *call = f->u.function.calls[0].call;
-	struct sql_ectx c = {.b = b,
-	    .clause = "functions in FROM",
-	    .no_columns = "references to other tables in functions in FROM "
-			  "are not supported",
-	    .no_columns_state = ERRCODE_FEATURE_NOT_SUPPORTED};
-	struct sql_rel *r = NEW(b->arena, struct sql_rel);
-	struct expr *args[3];
-
-	if (f->u.function.rows_from || f->u.function.defs.n)
-		return sql_unsupported_at(b->arena, f->position,
-		    "ROWS FROM and column definition lists");
-	if (f->u.function.ordinality)
-		return sql_unsupported_at(
-		    b->arena, f->position, "WITH ORDINALITY clauses");
-	if (call->kind != SQL_E_CALL ||
-	    strcmp(call->u.call->name.name, "generate_series") != 0 ||
-	    call->n_args < 2 || call->n_args > 3)
-		return sql_unsupported_at(b->arena, call->position,
-		    "functions in FROM other than generate_series()");
-	r->kind = SQL_REL_SERIES;
-	r->name = f->alias.name ? f->alias.name : "generate_series";
-	r->aliased = true;
-	r->n_cols = 1;
-	r->cols = NEW(b->arena, struct sql_rel_col);
-	r->cols[0].name = r->name;
-	r->cols[0].typmod = -1;
-	for (uint32_t i = 0; i < call->n_args; i++)
-		TRY(sql_bind_expr(&c, call->args[i], &args[i]));
-	TRY(series_args(b, r, args, call->n_args, call->position));
-	return add_rel(b, s, f, r, out);
-}
-
-/* ---- joins ---- */
-
-/* The column of that name among rels from..to, visible without qualification;
- * 42702 when there are two, 42703 when there is none. */
-static struct err *
-using_column(struct sql_bind *b, struct sql_scope *s, uint32_t from,
-    uint32_t to, const char *name, const char *side, struct expr **out)
-{
-	struct sql_query *q = s->query;
-
-	*out = NULL;
-	if (from == s->first)
-		for (uint32_t i = 0; i < s->n_merged; i++)
-			if (strcmp(s->merged[i].name, name) == 0)
-				*out = s->merged[i].expr;
-	for (uint32_t i = from; i < to; i++)
-		for (uint32_t k = 0; k < q->rels[i]->n_cols; k++) {
-			struct sql_rel_col *col = &q->rels[i]->cols[k];
-
-			if (strcmp(col->name, name) != 0 || col->merged)
-				continue;
-			if (*out)
-				return ERR(b->arena, ERRCODE_AMBIGUOUS_COLUMN,
-				    "common column name \"%s\" appears more "
-				    "than once in %s table",
-				    name, side);
-			*out = sql_rel_expr(b, q, q->rels[i], k, 0);
-			col->merged = true;
-		}
-	if (!*out)
-		return ERR(b->arena, ERRCODE_UNDEFINED_COLUMN,
-		    "column \"%s\" specified in USING clause does not exist in "
-		    "%s table",
-		    name, side);
+	if (al->name)
+		r->name = al->name;
+	if (al->n_columns > r->n_cols)
+		return ERR(b->arena, ERRCODE_INVALID_COLUMN_REFERENCE,
+		    "table \"%s\" has %u columns available but %u columns "
+		    "specified",
+		    r->name, r->n_cols, al->n_columns);
+	for (uint32_t i = 0; i < al->n_columns; i++)
+		r->cols[i].name = al->columns[i];
 	return NULL;
 }
 
-static void
-merge_column(
-    struct sql_bind *b, struct sql_scope *s, const char *name, struct expr *e)
+struct err *
+sql_bind_from_item(struct sql_bind *b, struct sql_scope *s,
+    const struct sql_from *f, struct sql_join_node **out)
 {
-	struct sql_merged *more;
+	struct sql_rel *r;
 
-	for (uint32_t i = 0; i < s->n_merged; i++)
-		if (strcmp(s->merged[i].name, name) == 0) {
-			s->merged[i].expr = e;
-			return;
-		}
-	more = NEW_N(b->arena, struct sql_merged, s->n_merged + 1);
-	if (s->n_merged)
-		memcpy(more, s->merged, s->n_merged * sizeof *more);
-	more[s->n_merged++] = (struct sql_merged){name, e};
-	s->merged = more;
-}
-
-static struct err *
-join_using(struct sql_bind *b, struct sql_scope *s, const struct sql_from *f,
-    uint32_t middle, struct expr **on)
-{
-	uint32_t n = f->u.join.n_using;
-	struct expr **parts = NEW_N(b->arena, struct expr *, n);
-	struct sql_ectx c = {.b = b, .scope = s, .clause = "JOIN/USING"};
-	struct sql_expr at = {.position = f->position};
-
-	for (uint32_t i = 0; i < n; i++) {
-		const char *name = f->u.join.using_columns[i];
-		struct expr *pair[2];
-
-		TRY(using_column(
-		    b, s, s->first, middle, name, "left", &pair[0]));
-		TRY(using_column(
-		    b, s, middle, s->query->n_rels, name, "right", &pair[1]));
-		TRY(sql_bind_op(&c, &at, "=", pair, 2, &parts[i]));
-		merge_column(b, s, name,
-		    f->u.join.join == SQL_JOIN_RIGHT ? pair[1] : pair[0]);
-	}
-	*on = n == 1 ? parts[0] : ex_op(b->arena, EX_AND, EX_BOOL, parts, n);
-	return NULL;
-}
-
-static struct err *
-join_on(struct sql_bind *b, struct sql_scope *s, const struct sql_from *f,
-    struct expr **on)
-{
-	struct sql_ectx c = {.b = b, .scope = s, .clause = "JOIN conditions"};
-
-	TRY(sql_bind_expr(&c, f->u.join.on, on));
-	return sql_coerce_bool(b, *on, "JOIN/ON", on);
-}
-
-static struct err *
-bind_join(struct sql_bind *b, struct sql_scope *s, const struct sql_from *f,
-    struct sql_join_node **out)
-{
-	struct sql_join_node *n = NEW(b->arena, struct sql_join_node), *swap;
-	uint32_t first = s->first, start = s->query->n_rels, middle;
-
-	if (f->u.join.join == SQL_JOIN_FULL)
-		return sql_unsupported_at(b->arena, f->position, "FULL joins");
-	if (f->u.join.natural)
-		return sql_unsupported_at(
-		    b->arena, f->position, "NATURAL joins");
-	if (f->alias.name || f->u.join.using_alias)
-		return sql_unsupported_at(
-		    b->arena, f->position, "aliases of joins");
-	n->kind =
-	    f->u.join.join == SQL_JOIN_INNER ? SQL_FROM_INNER : SQL_FROM_LEFT;
-	TRY(bind_item(b, s, f->u.join.left, &n->left));
-	middle = s->query->n_rels;
-	TRY(bind_item(b, s, f->u.join.right, &n->right));
-	s->first = start;
-	if (f->u.join.n_using)
-		TRY(join_using(b, s, f, middle, &n->on));
-	else if (f->u.join.on)
-		TRY(join_on(b, s, f, &n->on));
-	s->first = first;
-	if (f->u.join.join == SQL_JOIN_RIGHT) {
-		swap = n->left;
-		n->left = n->right;
-		n->right = swap;
-	}
-	*out = n;
-	return NULL;
-}
-
-static struct err *
-bind_item(struct sql_bind *b, struct sql_scope *s, const struct sql_from *f,
-    struct sql_join_node **out)
-{
-	struct err *e;
-
-	if (b->query_depth >= 4 * SQL_QUERY_DEPTH_MAX)
-		return err_at(ERR(b->arena, ERRCODE_STATEMENT_TOO_COMPLEX,
-				  "joins are nested too deep"),
-		    f->position);
-	b->query_depth++;
 	switch (f->kind) {
 	case SQL_FROM_TABLE:
-		e = bind_table(b, s, f, out);
+		TRY(bind_table(b, f, &r));
 		break;
 	case SQL_FROM_SUBQUERY:
-		e = bind_subquery(b, s, f, out);
+		TRY(bind_subquery(b, s, f, &r));
 		break;
 	case SQL_FROM_FUNCTION:
-		e = bind_series(b, s, f, out);
+		TRY(sql_bind_from_function(b, s, f, &r));
 		break;
 	default:
-		e = bind_join(b, s, f, out);
-		break;
+		return sql_bind_join(b, s, f, out);
 	}
-	b->query_depth--;
-	return e;
+	TRY(apply_alias(b, r, &f->alias));
+	*out = sql_leaf_of(b, r);
+	return add_named(b, s->query, r, f->position);
 }
 
 struct err *
@@ -433,11 +267,17 @@ sql_bind_from(struct sql_bind *b, struct sql_scope *s,
     struct sql_from *const *from, uint32_t n)
 {
 	struct sql_query *q = s->query;
+	uint32_t n_targets = q->items.n;
 
+	/* FROM may not read the target of UPDATE or DELETE. */
+	for (uint32_t i = 0; i < n_targets; i++)
+		q->items.list[i]->no_lateral = true;
 	for (uint32_t i = 0; i < n; i++) {
+		uint32_t middle = q->items.n;
 		struct sql_join_node *item, *j;
 
-		TRY(bind_item(b, s, from[i], &item));
+		TRY(sql_bind_from_item(b, s, from[i], &item));
+		TRY(sql_check_item_names(b, q, 0, middle));
 		if (!q->from) {
 			q->from = item;
 			continue;

@@ -1,70 +1,86 @@
-/* Subqueries of FROM, once their query is bound.  One that only chooses rows
- * and computes from them becomes part of the query around it, as in PostgreSQL:
- * its tables are then reached by what is asked of them there, and FOR UPDATE
- * locks what is left of them there.  One that has to stay, since it sorts or
- * locks by itself, takes over the conditions that are about its rows alone. */
+/* Rewrites the queries of a bound statement, inner ones first.
+ *
+ * A WITH query with one reference becomes a subquery of FROM. A subquery that
+ * only selects rows and computes from them is merged into the query around it,
+ * as in PostgreSQL, so that its tables take part in join planning and in FOR
+ * UPDATE. The planner pushes conditions into the subqueries that remain. */
 #include "sql/bind/bind_int.h"
+
+struct expr *
+sql_both(struct arena *a, struct expr *x, struct expr *y)
+{
+	const struct expr *const parts[2] = {x, y};
+	struct expr **args;
+	uint32_t n = 0;
+
+	if (!x || !y)
+		return x ? x : y;
+	args = NEW_N(a, struct expr *, x->n_args + y->n_args + 2);
+	for (int i = 0; i < 2; i++) {
+		if (parts[i]->node != EX_AND)
+			args[n++] = i ? y : x;
+		for (uint32_t k = 0;
+		     parts[i]->node == EX_AND && k < parts[i]->n_args; k++)
+			args[n++] = parts[i]->args[k];
+	}
+	return ex_op(a, EX_AND, EX_BOOL, args, n);
+}
+
+static struct err *
+substitute_column(struct expr *e, void *arg, struct expr **out)
+{
+	struct expr *const *with = *(struct expr *const **)arg;
+
+	*out = e->node == EX_COLUMN ? with[e->u.col] : NULL;
+	return NULL;
+}
+
+struct expr *
+sql_substitute(struct arena *a, struct expr *e, struct expr *const *with)
+{
+	struct sql_rewrite how = {.before = substitute_column, .arg = &with};
+	struct err *failed = sql_expr_rewrite(a, e, &how, &e);
+
+	ASSERT(!failed);
+	return e;
+}
 
 /* ---- every expression over the base row ---- */
 
-typedef struct err *visitor(struct expr **e, void *arg);
-
 static struct err *
-visit_list(struct expr **es, uint32_t n, visitor *fn, void *arg)
+visit_joins(struct sql_join_node *j, sql_expr_visitor *fn, void *arg)
 {
-	for (uint32_t i = 0; i < n; i++)
-		TRY(fn(&es[i], arg));
+	const struct sql_rel *r = j->rel;
+
+	if (j->kind != SQL_FROM_REL) {
+		TRY(visit_joins(j->left, fn, arg));
+		TRY(visit_joins(j->right, fn, arg));
+		return j->on ? fn(&j->on, arg) : NULL;
+	}
+	for (uint32_t i = 0; i < r->n_calls; i++)
+		TRY(fn(&r->calls[i].call, arg));
+	for (uint32_t i = 0; r->lateral && i < r->lateral->n_captures; i++)
+		TRY(fn(&r->lateral->captures[i].expr, arg));
 	return NULL;
 }
 
 static struct err *
-visit_joins(struct sql_join_node *j, visitor *fn, void *arg)
-{
-	if (j->kind == SQL_FROM_REL)
-		return NULL;
-	TRY(visit_joins(j->left, fn, arg));
-	TRY(visit_joins(j->right, fn, arg));
-	return j->on ? fn(&j->on, arg) : NULL;
-}
-
-/* What stands over the group row is none of it. */
-static struct err *
-visit(struct sql_query *q, visitor *fn, void *arg)
+visit(struct sql_query *q, sql_expr_visitor *fn, void *arg)
 {
 	TRY(visit_joins(q->from, fn, arg));
 	if (q->where)
 		TRY(fn(&q->where, arg));
-	for (uint32_t i = 0; !q->grouped && i < q->n_outs; i++)
-		TRY(fn(&q->outs[i].expr, arg));
-	TRY(visit_list(q->groups, q->n_groups, fn, arg));
-	for (uint32_t i = 0; i < q->n_aggs; i++) {
-		struct sql_agg_call *agg = &q->aggs[i];
-
-		TRY(visit_list(agg->args, agg->n_args, fn, arg));
-		if (agg->filter)
-			TRY(fn(&agg->filter, arg));
-	}
-	return NULL;
+	return sql_visit_select(q, fn, arg);
 }
 
-/* ---- columns that lie elsewhere, or are another expression ---- */
+/* ---- columns that move, or become another expression ---- */
 
 struct rewriting {
 	struct arena *arena;
-	struct sql_rewrite how;
-	/* By position in the base row: */
+	/* By position in the base row; one of the two is set. */
 	const uint32_t *to;
-	struct expr *const *told; /* NULL: it stays a column */
+	struct expr *const *with;
 };
-
-static struct err *
-rewrite(struct expr **e, void *arg)
-{
-	struct rewriting *r = arg;
-
-	r->how.arg = r;
-	return sql_expr_rewrite(r->arena, *e, &r->how, e);
-}
 
 static struct err *
 move_column(struct expr *e, void *arg, struct expr **out)
@@ -80,59 +96,57 @@ move_column(struct expr *e, void *arg, struct expr **out)
 }
 
 static struct err *
-tell_column(struct expr *e, void *arg, struct expr **out)
+rewrite(struct expr **e, void *arg)
 {
-	const struct rewriting *r = arg;
+	struct rewriting *r = arg;
+	struct sql_rewrite how = {.before = move_column, .arg = r};
 
-	*out = e->node == EX_COLUMN ? r->told[e->u.col] : NULL;
+	if (r->to)
+		return sql_expr_rewrite(r->arena, *e, &how, e);
+	*e = sql_substitute(r->arena, *e, r->with);
 	return NULL;
 }
 
-/* What r's columns stand for, in the rows of its query. */
-static struct rewriting
-told_by(struct sql_bind *b, const struct sql_query *q, const struct sql_rel *r)
-{
-	struct expr **told = NEW_N(b->arena, struct expr *, q->width + 1);
-
-	for (uint32_t i = 0; i < r->n_used; i++) {
-		const struct sql_rel_col *c = &r->cols[r->used[i]];
-
-		told[c->pos - 1] = r->query->outs[c->id].expr;
-	}
-	return (struct rewriting){
-	    .arena = b->arena, .how = {.before = tell_column}, .told = told};
-}
-
-/* The base row is laid out anew. */
+/* Gives the base row another layout. */
 static struct err *
 move_all(struct sql_bind *b, struct sql_query *q, const uint32_t *to)
 {
-	struct rewriting r = {
-	    .arena = b->arena, .how = {.before = move_column}, .to = to};
+	struct rewriting r = {.arena = b->arena, .to = to};
 
-	for (uint32_t i = 0; i < q->n_rels; i++)
-		for (uint32_t k = 0; k < q->rels[i]->n_used; k++) {
-			struct sql_rel *rel = q->rels[i];
+	for (uint32_t i = 0; i < q->n_rels; i++) {
+		struct sql_rel *rel = q->rels[i];
+
+		for (uint32_t k = 0; k < rel->n_used; k++) {
 			struct sql_rel_col *c = &rel->cols[rel->used[k]];
 
 			c->pos = to[c->pos - 1] + 1;
 		}
+		if (rel->mark.pos)
+			rel->mark.pos = to[rel->mark.pos - 1] + 1;
+	}
 	return visit(q, rewrite, &r);
 }
 
-/* ---- becoming part of the query around it ---- */
-
-/* A WITH query locks all that it gives, whatever becomes of that. */
-static bool
-is_open(const struct sql_rel *r)
+struct err *
+sql_absorb_query(struct sql_bind *b, struct sql_query *q, struct sql_query *sub)
 {
-	return r->kind == SQL_REL_QUERY &&
-	       !(r->cte && sql_query_locks(r->query));
+	uint32_t *behind = NEW_N(b->arena, uint32_t, sub->width + 1);
+
+	for (uint32_t i = 0; i < sub->width; i++)
+		behind[i] = q->width + i;
+	TRY(move_all(b, sub, behind));
+	q->width += sub->width;
+	sub->absorbed = true;
+	for (uint32_t i = 0; i < sub->n_rels; i++)
+		sql_rel_append(b, q, sub->rels[i]);
+	return NULL;
 }
 
-/* Nodes of an expression that a column may stand for. It is copied to wherever
- * the column is mentioned, at each level of subqueries anew. */
-#define TOLD_MAX 64
+/* ---- merging a subquery into the query around it ---- */
+
+/* The most nodes of an expression that replaces a column. It is copied to each
+ * mention of the column, at each level of subqueries. */
+#define SUBSTITUTED_MAX 64
 
 static bool
 is_too_many(const struct expr *e, void *arg)
@@ -140,107 +154,99 @@ is_too_many(const struct expr *e, void *arg)
 	uint32_t *n = arg;
 
 	(void)e;
-	return ++*n > TOLD_MAX;
+	return ++*n > SUBSTITUTED_MAX;
 }
 
-static bool
-is_plain(const struct sql_query *q)
+bool
+sql_may_substitute(const struct expr *e)
 {
-	if (q->kind != SQL_SELECT_PLAIN || !q->from || q->grouped || q->limit ||
-	    q->offset)
-		return false;
-	for (uint32_t i = 0; i < q->n_visible; i++) {
-		uint32_t n = 0;
-
-		if (sql_expr_any(q->outs[i].expr, is_too_many, &n))
-			return false;
-	}
-	return true;
-}
-
-static bool
-is_simple(const struct sql_query *q)
-{
-	if (!is_plain(q) || q->distinct || q->n_sort || q->n_locked)
-		return false;
-	for (uint32_t i = 0; i < q->n_visible; i++)
-		if (sql_expr_volatile(q->outs[i].expr))
-			return false;
-	return true;
-}
-
-/* Conditions of the inner one come first, as they did. */
-static struct expr *
-both(struct sql_bind *b, struct expr *x, struct expr *y)
-{
-	struct expr **args = NEW_N(b->arena, struct expr *, 2);
-
-	if (!x || !y)
-		return x ? x : y;
-	args[0] = x;
-	args[1] = y;
-	return ex_op(b->arena, EX_AND, EX_BOOL, args, 2);
-}
-
-/* What a WITH query reads is not to be locked from outside. */
-static void
-take_rels(struct sql_bind *b, struct sql_query *q, const struct sql_rel *r)
-{
-	const struct sql_query *sub = r->query;
-	struct sql_rel **all =
-	    NEW_N(b->arena, struct sql_rel *, q->n_rels + sub->n_rels);
 	uint32_t n = 0;
 
-	for (uint32_t i = 0; i < q->n_rels; i++) {
-		if (q->rels[i] != r) {
-			all[n++] = q->rels[i];
-			continue;
-		}
-		for (uint32_t k = 0; k < sub->n_rels; k++) {
-			all[n] = sub->rels[k];
-			all[n++]->cte |= r->cte;
-		}
+	return !sql_expr_any(e, is_too_many, &n) && !sql_expr_volatile(e);
+}
+
+bool
+sql_query_is_simple(const struct sql_query *q)
+{
+	return q->kind == SQL_SELECT_PLAIN && sql_select_is_projection(q) &&
+	       !q->limit && !q->offset && !q->distinct && !q->n_sort &&
+	       !q->locking;
+}
+
+/* Where a subquery stands in the tree of joins. */
+struct place {
+	struct expr **condition; /* takes its WHERE; NULL: nothing can */
+	bool nullable;           /* an outer join may set its columns to NULL */
+};
+
+static bool
+may_merge(const struct sql_query *q, const struct sql_rel *r, struct place at)
+{
+	const struct sql_query *sub = r->query;
+
+	if (r->kind != SQL_REL_QUERY || r->lateral || r->mark.pos ||
+	    !sub->from || !sql_query_is_simple(sub) ||
+	    q->n_rels + sub->n_rels > SQL_RELS_MAX)
+		return false;
+	if (sub->where && (!at.condition || sql_expr_volatile(sub->where)))
+		return false;
+	for (uint32_t i = 0; i < sub->n_visible; i++) {
+		const struct expr *e = sub->outs[i].expr;
+
+		if (!sql_may_substitute(e) ||
+		    (at.nullable && r->cols[i].pos && e->node != EX_COLUMN))
+			return false;
 	}
-	q->rels = all;
-	q->n_rels = n;
+	return true;
 }
 
 static struct err *
-merge(struct sql_bind *b, struct sql_query *q, struct sql_join_node *leaf)
+merge(struct sql_bind *b, struct sql_query *q, struct sql_join_node *leaf,
+    struct place at)
 {
-	struct rewriting tell;
-	struct sql_query *sub = leaf->rel->query;
-	uint32_t *behind = NEW_N(b->arena, uint32_t, sub->width + 1);
+	const struct sql_rel *r = leaf->rel;
+	struct sql_query *sub = r->query;
+	struct expr **with =
+	    NEW_N(b->arena, struct expr *, q->width + sub->width + 1);
+	struct rewriting substitution = {.arena = b->arena, .with = with};
+	uint32_t n = 0;
 
-	for (uint32_t i = 0; i < sub->width; i++)
-		behind[i] = q->width + i;
-	TRY(move_all(b, sub, behind));
-	tell = told_by(b, q, leaf->rel);
-	TRY(visit(q, rewrite, &tell));
-	q->width += sub->width;
-	q->where = both(b, sub->where, q->where);
-	take_rels(b, q, leaf->rel);
+	for (uint32_t i = 0; i < q->n_rels; i++)
+		if (q->rels[i] != r)
+			q->rels[n++] = q->rels[i];
+	q->n_rels = n;
+	TRY(sql_absorb_query(b, q, sub));
+	for (uint32_t i = 0; i < r->n_used; i++) {
+		const struct sql_rel_col *c = &r->cols[r->used[i]];
+
+		with[c->pos - 1] = sub->outs[c->id].expr;
+	}
+	TRY(visit(q, rewrite, &substitution));
+	if (sub->where)
+		*at.condition = sql_both(b->arena, sub->where, *at.condition);
 	*leaf = *sub->from;
 	return NULL;
 }
 
-/* Where an outer join may find nothing, what is computed would have to be
- * NULL: a subquery stays there. */
 static struct err *
-merge_all(struct sql_bind *b, struct sql_query *q, struct sql_join_node *j)
+merge_all(struct sql_bind *b, struct sql_query *q, struct sql_join_node *j,
+    struct place at)
 {
-	if (j->kind != SQL_FROM_REL) {
-		TRY(merge_all(b, q, j->left));
-		return j->kind == SQL_FROM_INNER ? merge_all(b, q, j->right)
-						 : NULL;
-	}
-	if (!is_open(j->rel) || !is_simple(j->rel->query) ||
-	    q->n_rels + j->rel->query->n_rels > SQL_RELS_MAX)
-		return NULL;
-	return merge(b, q, j);
+	struct place left = at, right = at;
+
+	if (j->kind == SQL_FROM_REL)
+		return may_merge(q, j->rel, at) ? merge(b, q, j, at) : NULL;
+	if (j->kind == SQL_FROM_FULL)
+		left = right = (struct place){NULL, true};
+	else if (j->kind != SQL_FROM_INNER)
+		right = (struct place){&j->on, true};
+	else if (!at.condition)
+		left.condition = right.condition = &j->on;
+	TRY(merge_all(b, q, j->left, left));
+	return merge_all(b, q, j->right, right);
 }
 
-/* ---- what nobody refers to any more ---- */
+/* ---- columns that nothing refers to any more ---- */
 
 static bool
 note_column(const struct expr *e, void *arg)
@@ -278,6 +284,8 @@ close_gaps(struct sql_bind *b, struct sql_query *q)
 				c->pos = 0;
 		}
 		r->n_used = n;
+		if (r->mark.pos && !to[r->mark.pos - 1])
+			r->mark.pos = 0;
 	}
 	for (uint32_t i = 0; i < q->width; i++)
 		if (to[i])
@@ -286,99 +294,59 @@ close_gaps(struct sql_bind *b, struct sql_query *q)
 	return move_all(b, q, to);
 }
 
-/* ---- conditions ---- */
+/* ---- the statement ---- */
 
-struct conditions {
-	struct expr **items;
-	uint32_t n, cap;
-};
-
+/* A WITH query that has effects, or several references, keeps its rows. */
 static void
-add_condition(struct sql_bind *b, struct conditions *c, struct expr *e)
+inline_cte(struct sql_rel *r)
 {
-	c->items =
-	    arena_more(b->arena, c->items, c->n, &c->cap, sizeof *c->items);
-	c->items[c->n++] = e;
-}
+	const struct sql_bound_cte *cte = r->with;
 
-static void
-split(struct sql_bind *b, struct conditions *c, struct expr *e)
-{
-	if (e->node != EX_AND) {
-		add_condition(b, c, e);
+	if (r->kind != SQL_REL_CTE || cte->n_refs > 1 || cte->change ||
+	    cte->working || cte->ast->materialized ||
+	    cte->boundary->volatile_ || sql_query_locks(cte->query))
 		return;
-	}
-	for (uint32_t i = 0; i < e->n_args; i++)
-		split(b, c, e->args[i]);
+	r->kind = SQL_REL_QUERY;
+	r->query = cte->query;
 }
 
-static struct expr *
-all_of(struct sql_bind *b, const struct conditions *c)
+struct err *
+sql_query_bound(struct sql_bind *b, struct sql_query *q)
 {
-	if (c->n < 2)
-		return c->n ? c->items[0] : NULL;
-	return ex_op(b->arena, EX_AND, EX_BOOL, c->items, c->n);
-}
+	struct sql_nesting *n = &b->nest;
 
-static bool
-is_elsewhere(const struct expr *e, void *arg)
-{
-	const struct rewriting *tell = arg;
-
-	return e->node == EX_COLUMN && !tell->told[e->u.col];
-}
-
-/* What q asks of r's rows alone, the query behind r asks from now on. */
-static struct err *
-hand_down(struct sql_bind *b, struct sql_query *q, struct sql_rel *r)
-{
-	struct rewriting tell = told_by(b, q, r);
-	struct conditions all = {0}, kept = {0}, given = {0};
-
-	split(b, &all, q->where);
-	for (uint32_t i = 0; i < all.n; i++) {
-		struct expr *e = all.items[i];
-		bool fits = !sql_expr_any(e, is_elsewhere, &tell);
-
-		if (fits)
-			TRY(rewrite(&e, &tell));
-		if (fits && !sql_expr_volatile(e))
-			add_condition(b, &given, e);
-		else
-			add_condition(b, &kept, all.items[i]);
-	}
-	if (!given.n)
-		return NULL;
-	q->where = all_of(b, &kept);
-	r->query->where = both(b, r->query->where, all_of(b, &given));
+	n->queries = arena_more(b->arena, n->queries, n->n_queries,
+	    &n->queries_cap, sizeof *n->queries);
+	n->queries[n->n_queries++] = q;
 	return NULL;
 }
 
 static struct err *
-hand_down_all(struct sql_bind *b, struct sql_query *q, struct sql_join_node *j)
-{
-	struct sql_query *sub;
-
-	if (j->kind != SQL_FROM_REL) {
-		TRY(hand_down_all(b, q, j->left));
-		return j->kind == SQL_FROM_INNER ? hand_down_all(b, q, j->right)
-						 : NULL;
-	}
-	if (!q->where || !is_open(j->rel) || !is_plain(j->rel->query))
-		return NULL;
-	sub = j->rel->query;
-	TRY(hand_down(b, q, j->rel));
-	return hand_down_all(b, sub, sub->from);
-}
-
-struct err *
-sql_pull_up(struct sql_bind *b, struct sql_query *q)
+rewrite_query(struct sql_bind *b, struct sql_query *q)
 {
 	struct sql_rel **rels = q->rels;
 
 	if (!q->from)
 		return NULL;
-	TRY(merge_all(b, q, q->from));
-	TRY(hand_down_all(b, q, q->from));
+	for (uint32_t i = 0; i < q->n_rels; i++)
+		inline_cte(q->rels[i]);
+	/* Before merging, which may copy one subquery to several places. */
+	if (!sql_query_locks(q))
+		TRY(sql_make_semi_joins(b, q));
+	TRY(merge_all(b, q, q->from, (struct place){.condition = &q->where}));
 	return q->rels == rels ? NULL : close_gaps(b, q);
+}
+
+struct err *
+sql_rewrite_queries(struct sql_bind *b)
+{
+	for (uint32_t i = 0; i < b->nest.n_queries; i++) {
+		TRY(rewrite_query(b, b->nest.queries[i]));
+		TRY(arena_check(b->arena));
+	}
+	for (uint32_t i = 0; i < b->nest.n_queries; i++)
+		if (!b->nest.queries[i]->absorbed)
+			sql_lock_places(b, b->nest.queries[i]);
+	b->nest.n_queries = 0;
+	return NULL;
 }

@@ -1,5 +1,5 @@
 /* Names of columns and relations. */
-#include "sql/bind/bind_int.h"
+#include "sql/bind/value.h"
 
 bool
 sql_column_visible(const struct cl_column *c)
@@ -46,6 +46,7 @@ sql_rel_expr(struct sql_bind *b, struct sql_query *q, struct sql_rel *r,
 	struct expr *e = ex_column(b->arena, rel_use(b, q, r, col),
 	    r->cols[col].type, r->cols[col].typmod);
 
+	e->shape = r->cols[col].shape;
 	e->position = position;
 	return e;
 }
@@ -54,23 +55,227 @@ bool
 sql_query_column(const struct sql_query *q, uint32_t pos,
     const struct sql_rel **rel, const struct sql_rel_col **col)
 {
-	for (uint32_t i = 0; i < q->n_rels; i++)
-		for (uint32_t k = 0; k < q->rels[i]->n_cols; k++)
-			if (q->rels[i]->cols[k].pos == pos + 1) {
-				*rel = q->rels[i];
-				*col = &q->rels[i]->cols[k];
-				return true;
-			}
+	for (uint32_t i = 0; i < q->n_rels; i++) {
+		const struct sql_rel *r = q->rels[i];
+
+		for (uint32_t k = 0; k <= r->n_cols; k++) {
+			const struct sql_rel_col *c =
+			    k < r->n_cols ? &r->cols[k] : &r->mark;
+
+			if (c->pos != pos + 1)
+				continue;
+			*rel = r;
+			*col = c;
+			return true;
+		}
+	}
 	return false;
 }
 
-static uint32_t
-rel_find(const struct sql_rel *r, const char *name)
+/* ---- items ---- */
+
+void
+sql_item_add(struct sql_bind *b, struct sql_query *q, struct sql_item *it)
 {
+	struct sql_items *items = &q->items;
+
+	items->list = arena_more(
+	    b->arena, items->list, items->n, &items->cap, sizeof *items->list);
+	items->list[items->n++] = it;
+}
+
+struct sql_item *
+sql_item_of_rel(struct sql_bind *b, struct sql_query *q)
+{
+	struct sql_rel *r = q->rels[q->n_rels - 1];
+	struct sql_item *it = NEW(b->arena, struct sql_item);
+
+	*it = (struct sql_item){.name = r->name,
+	    .rel = r,
+	    .cols = NEW_N(b->arena, struct sql_item_col, r->n_cols + 1),
+	    .n_cols = r->n_cols,
+	    .first_rel = q->n_rels - 1,
+	    .n_rels = 1};
 	for (uint32_t i = 0; i < r->n_cols; i++)
-		if (strcmp(r->cols[i].name, name) == 0)
-			return i;
-	return UINT32_MAX;
+		it->cols[i] =
+		    (struct sql_item_col){r->cols[i].name, r, i, NULL};
+	sql_item_add(b, q, it);
+	return it;
+}
+
+struct expr *
+sql_item_expr(struct sql_bind *b, struct sql_query *q,
+    const struct sql_item_col *col, int position)
+{
+	struct expr *e;
+
+	if (!col->merged)
+		return sql_rel_expr(b, q, col->rel, col->col, position);
+	e = arena_dup(b->arena, col->merged, sizeof *e);
+	e->position = position;
+	return e;
+}
+
+/* The columns of SEARCH and CYCLE are no part of `*` in the recursive term. */
+static bool
+in_star(const struct sql_item_col *col)
+{
+	return !col->rel || col->rel->kind != SQL_REL_WORKING ||
+	       col->col < col->rel->with->n_shown;
+}
+
+static bool
+is_open_table(const struct sql_rel *r)
+{
+	return r->kind == SQL_REL_TABLE && r->table->open;
+}
+
+static bool
+has_open_table(const struct sql_query *q, const struct sql_item *it)
+{
+	for (uint32_t i = 0; i < it->n_rels; i++)
+		if (is_open_table(q->rels[it->first_rel + i]))
+			return true;
+	return false;
+}
+
+/* ---- lookup ---- */
+
+/* What a name stands for. */
+struct found {
+	const struct sql_scope *scope;
+	const struct sql_item *item;
+	const struct sql_item_col *col;
+};
+
+static struct err *
+check_lateral(struct arena *a, const struct found *f, int position)
+{
+	struct err *e;
+
+	if (!f->item || !f->scope->lateral || !f->item->no_lateral)
+		return NULL;
+	e = ERR(a, ERRCODE_INVALID_COLUMN_REFERENCE,
+	    "invalid reference to FROM-clause entry for table \"%s\"",
+	    f->item->name ? f->item->name : "unnamed_join");
+	return err_at(err_detail(e, "The combining JOIN type must be INNER or "
+				    "LEFT for a LATERAL reference."),
+	    position);
+}
+
+/* Sets f->col if the item has the column; 42702 if f->col is set already. */
+static struct err *
+find_in_item(struct arena *a, const struct sql_item *it, const char *name,
+    int position, struct found *f)
+{
+	for (uint32_t k = 0; k < it->n_cols; k++) {
+		if (strcmp(it->cols[k].name, name) != 0)
+			continue;
+		if (f->col)
+			return err_at(
+			    ERR(a, ERRCODE_AMBIGUOUS_COLUMN,
+				"column reference \"%s\" is ambiguous", name),
+			    position);
+		f->item = it;
+		f->col = &it->cols[k];
+	}
+	return NULL;
+}
+
+/* Finds an unqualified column. *open: an open table is in sight. */
+static struct err *
+find_column(struct sql_ectx *c, const char *name, int position, struct found *f,
+    bool *open)
+{
+	for (const struct sql_scope *s = c->scope; s && !f->col; s = s->outer) {
+		const struct sql_items *items = &s->query->items;
+
+		f->scope = s;
+		for (uint32_t i = s->first; !s->hidden && i < items->n; i++) {
+			const struct sql_item *it = items->list[i];
+
+			if (it->covered)
+				continue;
+			*open = *open || has_open_table(s->query, it);
+			TRY(find_in_item(c->b->arena, it, name, position, f));
+		}
+	}
+	return check_lateral(c->b->arena, f, position);
+}
+
+static bool
+item_is(const struct sql_item *it, const char *schema, const char *name)
+{
+	if (!it->name || it->renamed || strcmp(it->name, name) != 0)
+		return false;
+	return !schema || (it->rel && it->rel->schema &&
+			      strcmp(it->rel->schema, schema) == 0);
+}
+
+static struct err *
+find_item(struct sql_ectx *c, const char *schema, const char *name,
+    int position, struct found *f)
+{
+	for (const struct sql_scope *s = c->scope; s && !f->item;
+	     s = s->outer) {
+		const struct sql_items *items = &s->query->items;
+
+		f->scope = s;
+		for (uint32_t i = s->first; !s->hidden && i < items->n; i++) {
+			if (!item_is(items->list[i], schema, name))
+				continue;
+			if (f->item)
+				return err_at(
+				    ERR(c->b->arena, ERRCODE_AMBIGUOUS_ALIAS,
+					"table reference \"%s\" is ambiguous",
+					name),
+				    position);
+			f->item = items->list[i];
+		}
+	}
+	return check_lateral(c->b->arena, f, position);
+}
+
+bool
+sql_scope_has(const struct sql_scope *s, const char *name)
+{
+	for (uint32_t i = 0; i < s->query->items.n; i++) {
+		const struct sql_item *it = s->query->items.list[i];
+
+		for (uint32_t k = 0; !it->covered && k < it->n_cols; k++)
+			if (strcmp(it->cols[k].name, name) == 0)
+				return true;
+	}
+	return false;
+}
+
+/* ---- references ---- */
+
+static struct err *
+no_columns(struct sql_ectx *c, int position)
+{
+	return err_at(
+	    ERR(c->b->arena, c->no_columns_state, "%s", c->no_columns),
+	    position);
+}
+
+/* Makes e, which is over the base row of scope s, readable at c. */
+static struct err *
+bring_in(struct sql_ectx *c, const struct sql_scope *s, struct expr *e,
+    struct expr **out)
+{
+	if (s == c->scope && c->no_columns)
+		return no_columns(c, e->position);
+	*out = s == c->scope ? e : sql_capture(c->b, s->exit, e);
+	return NULL;
+}
+
+static struct err *
+found_column(
+    struct sql_ectx *c, const struct found *f, int position, struct expr **out)
+{
+	return bring_in(c, f->scope,
+	    sql_item_expr(c->b, f->scope->query, f->col, position), out);
 }
 
 /* What an open table says of a column it never saw: a NULL that takes its type
@@ -84,261 +289,116 @@ unseen(struct arena *a, int position)
 	return e;
 }
 
-static struct err *
-ambiguous(struct arena *a, const char *name, int position)
+/* Returns a condition that is true where the item has a row. */
+static struct expr *
+has_row(struct sql_bind *b, struct sql_query *q, const struct sql_item *it)
 {
-	return err_at(ERR(a, ERRCODE_AMBIGUOUS_COLUMN,
-			  "column reference \"%s\" is ambiguous", name),
-	    position);
-}
+	struct expr **marks = NEW_N(b->arena, struct expr *, it->n_rels);
 
-/* An unqualified name in one scope; *out NULL when it is not there. */
-static struct err *
-find_bare(struct sql_ectx *c, const struct sql_scope *s, const char *name,
-    int position, struct expr **out)
-{
-	struct sql_query *q = s->query;
-	bool open = false;
+	for (uint32_t i = 0; i < it->n_rels; i++) {
+		struct sql_rel_col *mark = &q->rels[it->first_rel + i]->mark;
 
-	*out = NULL;
-	for (uint32_t i = 0; i < s->n_merged; i++)
-		if (strcmp(s->merged[i].name, name) == 0) {
-			if (*out)
-				return ambiguous(c->b->arena, name, position);
-			*out = s->merged[i].expr;
-		}
-	for (uint32_t i = s->first; i < q->n_rels; i++) {
-		struct sql_rel *r = q->rels[i];
-		uint32_t col = rel_find(r, name);
-
-		if (r->table && r->table->open && r->kind == SQL_REL_TABLE)
-			open = true;
-		if (col == UINT32_MAX || r->cols[col].merged)
-			continue;
-		if (*out)
-			return ambiguous(c->b->arena, name, position);
-		*out = sql_rel_expr(c->b, q, r, col, position);
+		if (!mark->pos)
+			*mark = (struct sql_rel_col){.name = "*",
+			    .type = EX_BOOL,
+			    .typmod = -1,
+			    .pos = ++q->width};
+		marks[i] = ex_column(b->arena, mark->pos - 1, EX_BOOL, -1);
 	}
-	for (const struct sql_scope *o = s->outer; o; o = o->outer)
-		open = open && !sql_scope_has(o, name);
-	if (!*out && open)
-		*out = unseen(c->b->arena, position);
-	return NULL;
+	return it->n_rels == 1
+		   ? marks[0]
+		   : ex_op(b->arena, EX_OR, EX_BOOL, marks, it->n_rels);
 }
 
-bool
-sql_scope_has(const struct sql_scope *s, const char *name)
-{
-	for (uint32_t i = 0; i < s->n_merged; i++)
-		if (strcmp(s->merged[i].name, name) == 0)
-			return true;
-	for (uint32_t i = 0; i < s->query->n_rels; i++)
-		if (rel_find(s->query->rels[i], name) != UINT32_MAX)
-			return true;
-	return false;
-}
-
+/* The whole row of a function that returns single values is that value. */
 static bool
-rel_is(const struct sql_rel *r, const char *schema, const char *name)
+is_scalar_function(const struct sql_rel *r)
 {
-	if (strcmp(r->name, name) != 0)
-		return false;
-	return !schema || (r->schema && strcmp(r->schema, schema) == 0);
+	return r && r->kind == SQL_REL_FUNCTION && r->n_cols == 1 &&
+	       !r->calls[0].shape;
 }
 
 static struct err *
-find_rel(struct arena *a, const struct sql_scope *s, const char *schema,
-    const char *name, int position, struct sql_rel **out)
+whole_row(
+    struct sql_ectx *c, const struct found *f, int position, struct expr **out)
 {
-	*out = NULL;
-	for (uint32_t i = s->first; i < s->query->n_rels; i++) {
-		if (!rel_is(s->query->rels[i], schema, name))
-			continue;
-		if (*out)
-			return err_at(
-			    ERR(a, ERRCODE_DUPLICATE_ALIAS,
-				"table reference \"%s\" is ambiguous", name),
-			    position);
-		*out = s->query->rels[i];
+	struct sql_bind *b = c->b;
+	const struct sql_item *it = f->item;
+	struct sql_query *q = f->scope->query;
+	struct expr **fields = NEW_N(b->arena, struct expr *, it->n_cols + 1);
+	const char **names = NEW_N(b->arena, const char *, it->n_cols + 1);
+	struct expr **args = NEW_N(b->arena, struct expr *, 2), *row;
+
+	for (uint32_t i = 0; i < it->n_cols; i++) {
+		fields[i] = sql_item_expr(b, q, &it->cols[i], position);
+		names[i] = it->cols[i].name;
 	}
-	return NULL;
-}
-
-static struct err *
-missing_rel(struct sql_ectx *c, const char *name, int position)
-{
-	const struct sql_scope *s = c->scope;
-	struct arena *a = c->b->arena;
-
-	for (uint32_t i = 0; s && i < s->query->n_rels; i++) {
-		const struct sql_rel *r = s->query->rels[i];
-		struct err *e;
-
-		if (!r->aliased || !r->table ||
-		    !str_eq(r->table->name, str_c(name)))
-			continue;
-		e = ERR(a, ERRCODE_UNDEFINED_TABLE,
-		    "invalid reference to FROM-clause entry for table \"%s\"",
-		    name);
-		err_hint(e,
-		    "Perhaps you meant to reference the table alias \"%s\".",
-		    r->name);
-		return err_at(e, position);
+	if (is_scalar_function(it->rel))
+		return bring_in(c, f->scope, fields[0], out);
+	TRY(sql_make_record(
+	    b, EX_RECORD, fields, names, it->n_cols, position, &row));
+	if (it->nullable) {
+		args[0] = has_row(b, q, it);
+		args[1] = row;
+		row = ex_op(b->arena, EX_CASE, row->type, args, 2);
+		row->shape = args[1]->shape;
+		row->position = position;
 	}
-	return err_at(ERR(a, ERRCODE_UNDEFINED_TABLE,
-			  "missing FROM-clause entry for table \"%s\"", name),
-	    position);
-}
-
-static struct err *
-correlated(struct sql_ectx *c, int position)
-{
-	return sql_unsupported_at(c->b->arena, position,
-	    "references of a subquery to the query around it");
-}
-
-/* ---- "perhaps you meant" ---- */
-
-#define NAME_NEAR_MAX 64
-
-/* Levenshtein distance, as far as it stays below `most`. */
-static uint32_t
-distance(const char *x, const char *y, uint32_t most)
-{
-	uint32_t row[NAME_NEAR_MAX + 1];
-	uint32_t nx = (uint32_t)strlen(x), ny = (uint32_t)strlen(y);
-
-	if (nx > NAME_NEAR_MAX || ny > NAME_NEAR_MAX)
-		return most;
-	for (uint32_t k = 0; k <= ny; k++)
-		row[k] = k;
-	for (uint32_t i = 1; i <= nx; i++) {
-		uint32_t diag = row[0];
-
-		row[0] = i;
-		for (uint32_t k = 1; k <= ny; k++) {
-			uint32_t d = diag + (x[i - 1] != y[k - 1]);
-
-			diag = row[k];
-			if (row[k] + 1 < d)
-				d = row[k] + 1;
-			if (row[k - 1] + 1 < d)
-				d = row[k - 1] + 1;
-			row[k] = d;
-		}
-	}
-	return row[ny] < most ? row[ny] : most;
-}
-
-/* PostgreSQL's rule: at most 3 edits and at most half of the name; one hint
- * when the best is unique, another when two are as good. */
-static void
-hint_near(struct err *e, const struct sql_scope *s, const char *qual,
-    const char *name)
-{
-	const struct sql_rel *rel[2] = {NULL, NULL};
-	const char *col[2] = {NULL, NULL};
-	uint32_t best = 4, n = 0, len = (uint32_t)strlen(name);
-
-	for (uint32_t i = 0; s && i < s->query->n_rels; i++) {
-		const struct sql_rel *r = s->query->rels[i];
-		uint32_t far = qual ? distance(qual, r->name, 4) : 0;
-
-		for (uint32_t k = 0; k < r->n_cols; k++) {
-			uint32_t d = distance(name, r->cols[k].name, 4);
-
-			if (d > len / 2 || d + far > 3 || d + far > best)
-				continue;
-			if (d + far < best)
-				n = 0;
-			best = d + far;
-			if (n < 2) {
-				rel[n] = r;
-				col[n] = r->cols[k].name;
-			}
-			n++;
-		}
-	}
-	if (n == 1)
-		err_hint(e,
-		    "Perhaps you meant to reference the column \"%s.%s\".",
-		    rel[0]->name, col[0]);
-	else if (n == 2)
-		err_hint(e,
-		    "Perhaps you meant to reference the column \"%s.%s\" or "
-		    "the column \"%s.%s\".",
-		    rel[0]->name, col[0], rel[1]->name, col[1]);
-}
-
-/* A column of that name that cannot be seen from here: PostgreSQL says so. */
-static struct err *
-no_column(struct sql_ectx *c, const char *rel, const char *name, int position)
-{
-	struct arena *a = c->b->arena;
-	struct err *e = rel ? ERR(a, ERRCODE_UNDEFINED_COLUMN,
-				  "column %s.%s does not exist", rel, name)
-			    : ERR(a, ERRCODE_UNDEFINED_COLUMN,
-				  "column \"%s\" does not exist", name);
-
-	hint_near(e, c->scope, rel, name);
-	return err_at(e, position);
+	return bring_in(c, f->scope, row, out);
 }
 
 static struct err *
 bare_column(
     struct sql_ectx *c, const char *name, int position, struct expr **out)
 {
-	struct sql_rel *r = NULL;
+	struct found f = {0};
+	bool open = false;
 
-	*out = NULL;
-	if (c->scope)
-		TRY(find_bare(c, c->scope, name, position, out));
-	if (*out)
-		return NULL;
-	for (const struct sql_scope *s = c->scope ? c->scope->outer : NULL; s;
-	     s = s->outer)
-		if (sql_scope_has(s, name))
-			return correlated(c, position);
-	if (c->scope)
-		TRY(find_rel(c->b->arena, c->scope, NULL, name, position, &r));
-	if (r)
-		return sql_unsupported_at(
-		    c->b->arena, position, "whole-row references");
-	return no_column(c, NULL, name, position);
+	TRY(find_column(c, name, position, &f, &open));
+	if (f.col)
+		return found_column(c, &f, position, out);
+	TRY(find_item(c, NULL, name, position, &f));
+	/* An open table may yet get a column of its own name. */
+	if (f.item && !has_open_table(f.scope->query, f.item))
+		return whole_row(c, &f, position, out);
+	if (!open)
+		return sql_missing_column(c, NULL, name, position);
+	*out = unseen(c->b->arena, position);
+	return NULL;
 }
 
+/* Finds the item that the first n parts of a column reference name. */
 static struct err *
-rel_column(struct sql_ectx *c, const char *schema, const char *rel,
+named_item(
+    struct sql_ectx *c, const struct sql_expr *e, uint32_t n, struct found *f)
+{
+	const char *const *p = (const char *const *)e->u.column.parts;
+
+	if (n > 3)
+		return err_at(
+		    ERR(c->b->arena, ERRCODE_SYNTAX_ERROR,
+			"improper qualified name (too many dotted names): "
+			"%s.%s.%s.%s.%s",
+			p[0], p[1], p[2], p[3], e->u.column.n > 4 ? p[4] : "*"),
+		    e->position);
+	TRY(find_item(c, n > 1 ? p[n - 2] : NULL, p[n - 1], e->position, f));
+	return f->item ? NULL : sql_missing_item(c, p[n - 1], e->position);
+}
+
+/* t.f is f(t) if t has no column f. */
+static struct err *
+row_function(struct sql_ectx *c, const struct found *f,
     const struct sql_expr *e, struct expr **out)
 {
 	const char *name = e->u.column.parts[e->u.column.n - 1];
-	struct sql_rel *r = NULL;
-	uint32_t col;
+	struct expr **row = NEW(c->b->arena, struct expr *);
+	const struct ex_func *func;
 
-	if (c->scope)
-		TRY(find_rel(
-		    c->b->arena, c->scope, schema, rel, e->position, &r));
-	if (!r) {
-		for (const struct sql_scope *s = c->scope ? c->scope->outer
-							  : NULL;
-		     s; s = s->outer) {
-			TRY(find_rel(
-			    c->b->arena, s, schema, rel, e->position, &r));
-			if (r)
-				return correlated(c, e->position);
-		}
-		return missing_rel(c, rel, e->position);
-	}
-	col = rel_find(r, name);
-	if (col == UINT32_MAX) {
-		if (r->table && r->table->open) {
-			*out = unseen(c->b->arena, e->position);
-			return NULL;
-		}
-		return no_column(c, rel, name, e->position);
-	}
-	*out = sql_rel_expr(c->b, c->scope->query, r, col, e->position);
-	return NULL;
+	TRY(whole_row(c, f, e->position, row));
+	if (ex_find_func(c->b->arena, str_c(name), &(*row)->type, 1, &func) ||
+	    func->set || func->volatility == EX_VOLATILE)
+		return sql_missing_column(c, f->item->name, name, e->position);
+	return sql_make_call(c->b, func, row, 1, e->position, out);
 }
 
 struct err *
@@ -346,94 +406,83 @@ sql_scope_column(
     struct sql_ectx *c, const struct sql_expr *e, struct expr **out)
 {
 	uint32_t n = e->u.column.n;
-	const char *const *p = (const char *const *)e->u.column.parts;
+	const char *name = n ? e->u.column.parts[n - 1] : NULL;
+	struct found f = {0};
 
 	*out = NULL;
-	if (c->no_columns)
-		return err_at(
-		    ERR(c->b->arena, c->no_columns_state, "%s", c->no_columns),
-		    e->position);
-	switch (n) {
-	case 1:
-		return bare_column(c, p[0], e->position, out);
-	case 2:
-		return rel_column(c, NULL, p[0], e, out);
-	case 3:
-		return rel_column(c, p[0], p[1], e, out);
-	case 4:
-		return rel_column(c, p[1], p[2], e, out);
-	default:
+	if (c->no_columns && !c->scope)
+		return no_columns(c, e->position);
+	if (!name)
 		return err_at(
 		    ERR(c->b->arena, ERRCODE_SYNTAX_ERROR,
-			"improper qualified name (too many dotted names): "
-			"%s.%s.%s.%s%s%s",
-			p[0], p[1], p[2], p[3], n > 4 ? "." : "",
-			n > 4 ? p[4] : ""),
+			"row expansion via \"*\" is not supported here"),
 		    e->position);
-	}
+	if (n == 1 && !e->u.column.star)
+		return bare_column(c, name, e->position, out);
+	TRY(named_item(c, e, e->u.column.star ? n : n - 1, &f));
+	if (e->u.column.star)
+		return whole_row(c, &f, e->position, out);
+	TRY(find_in_item(c->b->arena, f.item, name, e->position, &f));
+	if (f.col)
+		return found_column(c, &f, e->position, out);
+	if (!has_open_table(f.scope->query, f.item))
+		return row_function(c, &f, e, out);
+	*out = unseen(c->b->arena, e->position);
+	return NULL;
 }
 
 /* ---- stars ---- */
 
-static void
-out_add(struct sql_bind *b, struct sql_out **outs, uint32_t *n, uint32_t *cap,
-    const struct sql_out *o)
-{
-	*outs = arena_more(b->arena, *outs, *n, cap, sizeof **outs);
-	(*outs)[(*n)++] = *o;
-}
+struct outs {
+	struct sql_out **items;
+	uint32_t *n, *cap;
+};
 
-static void
-star_rel(struct sql_ectx *c, struct sql_rel *r, bool bare, int position,
-    struct sql_out **outs, uint32_t *n, uint32_t *cap)
+static struct err *
+star_item(struct sql_ectx *c, struct found f, int position, struct outs to)
 {
-	for (uint32_t i = 0; i < r->n_cols; i++) {
+	for (uint32_t i = 0; i < f.item->n_cols; i++) {
 		struct sql_out o = {
-		    .name = r->cols[i].name, .position = position};
+		    .name = f.item->cols[i].name, .position = position};
 
-		if (bare && r->cols[i].merged)
+		f.col = &f.item->cols[i];
+		if (!in_star(f.col))
 			continue;
-		o.expr = sql_rel_expr(c->b, c->scope->query, r, i, position);
-		if (r->kind == SQL_REL_TABLE) {
-			o.table = r->table->id;
-			o.attnum = (int16_t)r->cols[i].id;
+		TRY(found_column(c, &f, position, &o.expr));
+		if (f.col->rel && f.col->rel->kind == SQL_REL_TABLE) {
+			o.table = f.col->rel->table->id;
+			o.attnum = (int16_t)f.col->rel->cols[f.col->col].id;
 		}
-		out_add(c->b, outs, n, cap, &o);
+		*to.items = arena_more(
+		    c->b->arena, *to.items, *to.n, to.cap, sizeof **to.items);
+		(*to.items)[(*to.n)++] = o;
 	}
+	return NULL;
 }
 
 struct err *
 sql_scope_star(struct sql_ectx *c, const struct sql_expr *e,
     struct sql_out **outs, uint32_t *n, uint32_t *cap)
 {
-	uint32_t parts = e->u.column.n;
-	struct sql_rel *r = NULL;
+	struct outs to = {outs, n, cap};
+	struct found f = {0};
 
-	if (parts == 0) {
-		struct sql_query *q = c->scope->query;
-
-		if (q->n_rels == 0)
-			return err_at(
-			    ERR(c->b->arena, ERRCODE_SYNTAX_ERROR,
-				"SELECT * with no tables specified is not "
-				"valid"),
-			    e->position);
-		for (uint32_t i = 0; i < c->scope->n_merged; i++)
-			out_add(c->b, outs, n, cap,
-			    &(struct sql_out){.name = c->scope->merged[i].name,
-				.expr = c->scope->merged[i].expr,
-				.position = e->position});
-		for (uint32_t i = 0; i < q->n_rels; i++)
-			star_rel(
-			    c, q->rels[i], true, e->position, outs, n, cap);
-		return NULL;
+	if (c->no_columns && !c->scope)
+		return no_columns(c, e->position);
+	if (e->u.column.n) {
+		TRY(named_item(c, e, e->u.column.n, &f));
+		return star_item(c, f, e->position, to);
 	}
-	TRY(find_rel(c->b->arena, c->scope,
-	    parts > 1 ? e->u.column.parts[parts - 2] : NULL,
-	    e->u.column.parts[parts - 1], e->position, &r));
-	if (!r)
-		return missing_rel(
-		    c, e->u.column.parts[parts - 1], e->position);
-	star_rel(c, r, false, e->position, outs, n, cap);
+	if (!c->scope || c->scope->query->items.n == 0)
+		return err_at(ERR(c->b->arena, ERRCODE_SYNTAX_ERROR,
+				  "SELECT * with no tables specified is not "
+				  "valid"),
+		    e->position);
+	f.scope = c->scope;
+	for (uint32_t i = 0; i < f.scope->query->items.n; i++) {
+		f.item = f.scope->query->items.list[i];
+		if (!f.item->covered)
+			TRY(star_item(c, f, e->position, to));
+	}
 	return NULL;
 }

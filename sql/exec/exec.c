@@ -1,5 +1,5 @@
 /* Runs: their memory, folding, and the node that is pulled. */
-#include "sql/exec/exec_int.h"
+#include "sql/exec/nested.h"
 
 #define TICKS 256
 
@@ -22,8 +22,15 @@ sql_node_new(struct sql_exec *x, size_t size, const char *title,
 struct err *
 sql_pull(struct sql_node *n, struct val **row)
 {
+	const uint64_t *trips =
+	    n->x->plan->analyze && n->x->src ? n->x->src->round_trips : NULL;
+	uint64_t before = trips ? *trips : 0;
+
 	*row = NULL;
 	TRY(n->next(n, row));
+	n->loops = 1;
+	if (trips)
+		n->round_trips += *trips - before;
 	n->rows += *row != NULL;
 	return NULL;
 }
@@ -52,58 +59,11 @@ sql_ctx(const struct sql_exec *x, struct arena *a, const struct val *row,
 	    .n_row = n,
 	    .params = x->params,
 	    .n_params = x->n_params,
+	    .executor = (void *)(uintptr_t)x,
 	};
 }
 
 /* ---- folding ---- */
-
-/* The sub whose list stands in this IN; NULL: an ordinary one. */
-static const struct sql_sub_list *
-in_list(const struct sql_exec *x, const struct expr *e)
-{
-	uint32_t k;
-
-	if (e->node != EX_IN || e->n_args != 2 ||
-	    e->args[1]->node != EX_PARAM ||
-	    e->args[1]->u.param <= x->plan->n_params)
-		return NULL;
-	k = e->args[1]->u.param - x->plan->n_params - 1;
-	return x->plan->subs[k].kind == SQL_SUB_IN ? &x->lists[k] : NULL;
-}
-
-static struct expr *
-fill_list(
-    struct sql_exec *x, const struct expr *e, const struct sql_sub_list *list)
-{
-	struct expr *in = arena_dup(x->arena, e, sizeof *e);
-
-	if (list->n == 0)
-		return ex_const(x->arena, val_bool(false));
-	in->n_args = list->n + 1;
-	in->args = NEW_N(x->arena, struct expr *, in->n_args);
-	in->args[0] = e->args[0];
-	memcpy(&in->args[1], list->items, list->n * sizeof *list->items);
-	return in;
-}
-
-static struct expr *
-fill_node(struct expr *e, void *arg)
-{
-	struct sql_exec *x = arg;
-	const struct sql_sub_list *list = in_list(x, e);
-
-	return list ? fill_list(x, e, list) : e;
-}
-
-static struct expr *
-fill_lists(struct sql_exec *x, struct expr *e)
-{
-	struct sql_rewrite how = {.after = fill_node, .arg = x};
-	struct err *r = sql_expr_rewrite(x->arena, e, &how, &e);
-
-	ASSERT(!r); /* nothing in it can fail */
-	return e;
-}
 
 struct expr *
 sql_fold(struct sql_exec *x, struct expr *e)
@@ -112,10 +72,10 @@ sql_fold(struct sql_exec *x, struct expr *e)
 
 	if (e->node == EX_COLUMN || e->node == EX_CONST)
 		return e;
-	if (x->explain && x->plan->n_subs)
-		return e;
-	if (x->plan->n_subs)
-		e = fill_lists(x, e);
+	/* A subquery runs when its value is needed, not before. */
+	ctx.executor = NULL;
+	if (x->explain && x->plan->nested.n_slots)
+		e = sql_sample_slots(x, e);
 	return ex_fold(&ctx, e);
 }
 
@@ -170,86 +130,6 @@ sql_hash_key(struct buf *b, const struct val *vals, uint32_t n)
 		ex_key_put(b, CL_TAG_NONE, CL_KEY_ASC, vals[i]);
 }
 
-/* ---- subqueries ---- */
-
-static struct err *
-run_scalar(struct sql_exec *x, struct sql_node *n, struct val *out)
-{
-	struct val *row;
-
-	TRY(sql_pull(n, &row));
-	if (!row)
-		return NULL;
-	*out = val_copy(x->arena, row[0]);
-	TRY(sql_pull(n, &row));
-	if (row)
-		return ERR(x->arena, ERRCODE_CARDINALITY_VIOLATION,
-		    "more than one row returned by a subquery used as an "
-		    "expression");
-	return NULL;
-}
-
-static struct err *
-run_list(struct sql_exec *x, struct sql_node *n, struct sql_sub_list *list)
-{
-	uint32_t cap = 0;
-	struct val *row;
-
-	for (;;) {
-		TRY(sql_pull(n, &row));
-		if (!row)
-			return NULL;
-		list->items = arena_more(
-		    x->work, list->items, list->n, &cap, sizeof *list->items);
-		list->items[list->n++] =
-		    ex_const(x->work, val_copy(x->work, row[0]));
-		TRY(sql_work_check(x));
-	}
-}
-
-static struct err *
-run_sub(struct sql_exec *x, uint32_t i)
-{
-	const struct sql_sub *s = &x->plan->subs[i];
-	struct val *value = &x->params[s->param - 1];
-	struct sql_node *n;
-	struct val *row;
-
-	TRY(sql_plan_query(x, s->query, &n));
-	switch (s->kind) {
-	case SQL_SUB_SCALAR:
-		return run_scalar(x, n, value);
-	case SQL_SUB_EXISTS:
-		TRY(sql_pull(n, &row));
-		*value = val_bool(row != NULL);
-		return NULL;
-	case SQL_SUB_IN:
-		return run_list(x, n, &x->lists[i]);
-	}
-	UNREACHABLE();
-}
-
-static uint32_t
-sub_type(const struct sql_sub *s)
-{
-	return s->kind == SQL_SUB_EXISTS ? EX_BOOL
-					 : s->query->outs[0].expr->type;
-}
-
-/* Inner ones come first, so each finds the values it needs. */
-struct err *
-sql_run_subs(struct sql_exec *x)
-{
-	const struct sql_plan *p = x->plan;
-
-	for (uint32_t i = 0; i < p->n_subs; i++)
-		x->params[p->subs[i].param - 1] =
-		    val_null(sub_type(&p->subs[i]));
-	for (uint32_t i = 0; i < p->n_subs && !x->explain; i++)
-		TRY(run_sub(x, i));
-	return NULL;
-}
-
 /* ---- a run ---- */
 
 struct err *
@@ -268,20 +148,27 @@ sql_exec_new(struct arena *a, const struct sql_env *env,
 	x->env = env;
 	x->plan = plan;
 	x->src = src;
-	x->n_params = plan->n_params + plan->n_subs;
+	x->n_params = plan->n_params + plan->nested.n_slots;
 	x->params = NEW_N(arena, struct val, x->n_params + 1);
 	if (plan->n_params)
 		memcpy(x->params, params, plan->n_params * sizeof *params);
-	x->lists = NEW_N(arena, struct sql_sub_list, plan->n_subs + 1);
 	return NULL;
 }
 
 void
-sql_exec_close(struct sql_exec *x)
+sql_close_nodes(struct sql_exec *x)
 {
 	for (struct sql_node *n = x->nodes; n; n = n->older)
 		if (n->close)
 			n->close(n);
 	x->nodes = NULL;
+}
+
+void
+sql_exec_close(struct sql_exec *x)
+{
+	sql_close_nodes(x);
+	if (x->parent)
+		arena_free(x->work);
 	arena_free(x->arena);
 }

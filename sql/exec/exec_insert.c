@@ -330,18 +330,9 @@ insert_all(struct insert *in)
 }
 
 static bool
-reads_table(const struct sql_query *q, const struct cl_table *t)
+reads_table(const struct sql_plan *p, const struct cl_table *t)
 {
-	if (!q)
-		return false;
-	for (uint32_t i = 0; i < q->n_rels; i++) {
-		const struct sql_rel *r = q->rels[i];
-
-		if (r->table ? r->table->id == t->id
-			     : r->query && reads_table(r->query, t))
-			return true;
-	}
-	return reads_table(q->left, t) || reads_table(q->right, t);
+	return p->nested.tables && map_get(p->nested.tables, MAP_KEY(&t->id));
 }
 
 static struct err *
@@ -390,7 +381,7 @@ sql_insert_node(
 	    insert_next);
 
 	in->ch = ch;
-	in->spools = reads_table(ch->query, ch->table);
+	in->spools = reads_table(x->plan, ch->table);
 	in->node.changed = &in->batch.done;
 	sql_batch_init(&in->batch, x, ch);
 	fold_insert(in);

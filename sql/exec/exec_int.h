@@ -26,11 +26,6 @@
  * so that it is the deadline that ends a statement, not this. */
 #define SQL_RETRY_MAX 100000
 
-struct sql_sub_list {
-	struct expr **items;
-	uint32_t n;
-};
-
 /* One run of a statement. */
 struct sql_exec {
 	struct arena *arena; /* of the run */
@@ -38,9 +33,8 @@ struct sql_exec {
 	const struct sql_env *env;
 	const struct sql_plan *plan;
 	struct sql_source *src;
-	struct val *params; /* the client's, then one per sub */
+	struct val *params; /* the client's, then the slots (from.h) */
 	uint32_t n_params;
-	struct sql_sub_list *lists;  /* of IN subqueries */
 	struct sql_changed *changed; /* tables that it changes */
 	struct sql_family *family;   /* exec_foreign.c */
 	bool no_ties;                /* foreign keys are somebody else's */
@@ -70,8 +64,7 @@ struct sql_node {
 	struct sql_exec *x;
 	struct arena *scratch; /* of the row returned last */
 	struct sql_node *left, *right;
-	/* For EXPLAIN: further children, chained by `sibling`. */
-	struct sql_node *more, *sibling;
+	struct sql_node *sibling; /* for EXPLAIN: the plan of other runs */
 	uint64_t loops, round_trips;
 	bool sorted; /* the base rows come in the order of ORDER BY */
 	struct sql_node *older; /* in x->nodes */
@@ -91,7 +84,7 @@ struct sql_prop *sql_node_prop(
     struct sql_node *n, const char *name, const char *text);
 struct ex_ctx sql_ctx(const struct sql_exec *x, struct arena *a,
     const struct val *row, uint32_t n);
-/* e for this run: parameters, subqueries and stable functions as constants. */
+/* e for this run: parameters and stable functions as constants. */
 struct expr *sql_fold(struct sql_exec *x, struct expr *e);
 /* Cancel and deadline, looked at every so many calls. */
 struct err *sql_tick(struct sql_exec *x);
@@ -103,8 +96,6 @@ struct err *sql_eval_all(const struct ex_ctx *ctx, struct expr *const *es,
 struct val *sql_row_copy(struct arena *a, const struct val *row, uint32_t n);
 /* Appends bytes in which equal rows are equal: keys of hash tables. */
 void sql_hash_key(struct buf *b, const struct val *vals, uint32_t n);
-/* Runs the subqueries of the plan. */
-struct err *sql_run_subs(struct sql_exec *x);
 /* Starts a run; ends it. */
 struct err *sql_exec_new(struct arena *a, const struct sql_env *env,
     const struct sql_plan *plan, const struct val *params,
@@ -240,35 +231,13 @@ struct val *sql_scan_stored(const struct sql_node *n, struct arena *a);
 /* The index that it reads by; NULL: the primary key. */
 const struct cl_index *sql_scan_index(const struct sql_node *n);
 
-/* ---- exec_virtual.c, exec_rel.c, exec_join.c ---- */
-struct err *sql_series_node(struct sql_exec *x, const struct sql_rel *r,
-    struct val *flat, struct sql_node **out);
+/* ---- exec_virtual.c, exec_rel.c ---- */
 struct err *sql_virtual_node(struct sql_exec *x, const struct sql_rel *r,
-    struct val *flat, struct sql_node **out);
-struct err *sql_subquery_node(struct sql_exec *x, const struct sql_rel *r,
     struct val *flat, struct sql_node **out);
 struct sql_node *sql_values_node(struct sql_exec *x, const struct sql_query *q);
 struct sql_node *sql_once_node(struct sql_exec *x);
-struct sql_node *sql_append_node(
-    struct sql_exec *x, struct sql_node *left, struct sql_node *right);
 struct sql_node *sql_filter_node(struct sql_exec *x, const struct sql_query *q,
     struct sql_node *child, struct expr *cond, uint32_t width);
-struct sql_node *sql_project_node(struct sql_exec *x, const struct sql_query *q,
-    struct sql_node *child, uint32_t width);
-/* `right_cols` are the positions that the right side fills in. */
-struct sql_join_spec {
-	bool left_join;
-	uint32_t n_keys;
-	struct expr **left_keys, **right_keys; /* equal, pairwise */
-	struct expr *cond;                     /* or NULL */
-	const uint32_t *right_cols;
-	uint32_t n_right_cols;
-	struct val *flat;
-	uint32_t width;
-};
-struct sql_node *sql_joined_node(struct sql_exec *x, const struct sql_query *q,
-    struct sql_node *left, struct sql_node *right,
-    const struct sql_join_spec *spec);
 
 /* ---- exec_lock.c ---- */
 /* Locks the rows of a query that says so, as they are given out: `wanted` of

@@ -118,6 +118,8 @@ make_null(const struct sql_join_node *j, struct val *base)
 
 		base[c->pos - 1] = val_null(c->type);
 	}
+	if (j->rel->mark.pos)
+		base[j->rel->mark.pos - 1] = val_null(EX_BOOL);
 }
 
 static struct err *
@@ -243,7 +245,8 @@ lock_rel(struct sql_exec *x, const struct sql_rel *r)
 static void
 add_joins(struct lock *l, const struct sql_join_node *j)
 {
-	if (j->kind == SQL_FROM_REL)
+	/* No table below a full, semi or anti join is locked. */
+	if (j->kind != SQL_FROM_INNER && j->kind != SQL_FROM_LEFT)
 		return;
 	add_joins(l, j->left);
 	if (j->kind == SQL_FROM_INNER)

@@ -1,115 +1,115 @@
 /* Rows that come from no table, and what happens to single rows on their way:
- * series, subqueries, VALUES, UNION ALL, filters, projections. */
-#include "sql/exec/exec_int.h"
-
-/* ---- generate_series ---- */
-
-struct series {
-	struct sql_node node;
-	const struct sql_rel *rel;
-	struct val *flat;
-	int64_t at, stop, step;
-	bool begun, done;
-};
-
-static struct err *
-series_begin(struct series *s)
-{
-	struct sql_exec *x = s->node.x;
-	struct ex_ctx ctx = sql_ctx(x, x->arena, NULL, 0);
-	struct val v[3] = {
-	    val_null(EX_INT8), val_null(EX_INT8), val_int(EX_INT8, 1)};
-
-	for (int i = 0; i < 3; i++)
-		if (s->rel->series[i])
-			TRY(ex_eval(&ctx, s->rel->series[i], &v[i]));
-	s->begun = true;
-	s->done = v[0].null || v[1].null || v[2].null;
-	s->at = v[0].u.i;
-	s->stop = v[1].u.i;
-	s->step = v[2].u.i;
-	if (!s->done && s->step == 0)
-		return ERR(x->arena, ERRCODE_INVALID_PARAMETER_VALUE,
-		    "step size cannot equal zero");
-	return NULL;
-}
-
-static struct err *
-series_next(struct sql_node *n, struct val **row)
-{
-	struct series *s = (struct series *)(void *)n;
-	const struct sql_rel_col *col = &s->rel->cols[0];
-
-	*row = NULL;
-	TRY(sql_tick(n->x));
-	if (!s->begun)
-		TRY(series_begin(s));
-	if (s->done || (s->step > 0 ? s->at > s->stop : s->at < s->stop))
-		return NULL;
-	if (col->pos)
-		s->flat[col->pos - 1] = val_int(col->type, s->at);
-	if (__builtin_add_overflow(s->at, s->step, &s->at))
-		s->done = true;
-	*row = s->flat;
-	return NULL;
-}
-
-struct err *
-sql_series_node(struct sql_exec *x, const struct sql_rel *r, struct val *flat,
-    struct sql_node **out)
-{
-	struct series *s = sql_node_new(x, sizeof *s, NULL, series_next);
-
-	s->node.title =
-	    strcmp(r->name, "generate_series") == 0
-		? "Function Scan on generate_series"
-		: arena_printf(
-		      x->arena, "Function Scan on generate_series %s", r->name);
-	s->rel = r;
-	s->flat = flat;
-	*out = &s->node;
-	return NULL;
-}
+ * subqueries, VALUES, filters. */
+#include "sql/exec/nested.h"
 
 /* ---- a subquery in FROM ---- */
+
+void
+sql_place_row(const struct sql_rel *r, const struct val *row, struct val *flat)
+{
+	for (uint32_t i = 0; i < r->n_used; i++)
+		flat[r->cols[r->used[i]].pos - 1] = row[r->used[i]];
+}
 
 struct subquery {
 	struct sql_node node;
 	const struct sql_rel *rel;
+	const struct sql_query *query;
 	struct val *flat;
+	uint32_t width;
+	struct sql_exec *run; /* of a LATERAL one */
 };
+
+/* Plans a LATERAL subquery for the values that the base row has now. */
+static struct err *
+plan_lateral(struct subquery *s)
+{
+	const struct sql_boundary *lateral = s->rel->lateral;
+	struct sql_exec *x = s->node.x;
+	struct ex_ctx ctx = sql_ctx(x, x->arena, s->flat, s->width);
+	struct val *values = NEW_N(x->arena, struct val, lateral->n_captures);
+
+	for (uint32_t i = 0; i < lateral->n_captures; i++)
+		TRY(ex_eval(&ctx, lateral->captures[i].expr, &values[i]));
+	s->run = sql_nested_open(x, lateral, values);
+	return sql_plan_query(s->run, s->query, &s->node.left);
+}
 
 static struct err *
 subquery_next(struct sql_node *n, struct val **row)
 {
 	struct subquery *s = (struct subquery *)(void *)n;
-	struct val *vals;
 
-	TRY(sql_pull(n->left, &vals));
-	*row = NULL;
-	if (!vals)
+	TRY(sql_check_stack(n->x->arena, 0));
+	if (!n->left)
+		TRY(plan_lateral(s));
+	TRY(sql_pull(n->left, row));
+	if (!*row)
 		return NULL;
-	for (uint32_t i = 0; i < s->rel->n_used; i++) {
-		uint32_t col = s->rel->used[i];
-
-		s->flat[s->rel->cols[col].pos - 1] = vals[col];
-	}
+	sql_place_row(s->rel, *row, s->flat);
 	*row = s->flat;
 	return NULL;
 }
 
+static void
+subquery_close(struct sql_node *n)
+{
+	struct subquery *s = (struct subquery *)(void *)n;
+	const struct sql_node *plan = n->left;
+
+	if (!s->run)
+		return;
+	n->left = NULL;
+	sql_nested_end(s->run, plan, &n->left, NULL);
+}
+
 struct err *
-sql_subquery_node(struct sql_exec *x, const struct sql_rel *r, struct val *flat,
+sql_subquery_node(struct sql_exec *x, const struct sql_query *q,
+    const struct sql_rel *r, const struct sql_query *query, struct val *flat,
     struct sql_node **out)
 {
 	struct subquery *s = sql_node_new(x, sizeof *s,
 	    arena_printf(x->arena, "Subquery Scan on %s", r->name),
 	    subquery_next);
 
+	s->node.close = subquery_close;
 	s->rel = r;
+	s->query = query;
 	s->flat = flat;
+	s->width = q->width;
 	*out = &s->node;
-	return sql_plan_query(x, r->query, &s->node.left);
+	if (r->lateral && !x->explain)
+		return NULL;
+	return sql_plan_query(x, query, &s->node.left);
+}
+
+/* ---- marks ---- */
+
+struct mark {
+	struct sql_node node;
+	struct val *flat;
+	uint32_t pos;
+};
+
+static struct err *
+mark_next(struct sql_node *n, struct val **row)
+{
+	struct mark *m = (struct mark *)(void *)n;
+
+	m->flat[m->pos] = val_bool(true);
+	return sql_pull(n->left, row);
+}
+
+struct sql_node *
+sql_mark_node(struct sql_exec *x, const struct sql_rel *r, struct val *flat,
+    struct sql_node *child)
+{
+	struct mark *m = sql_node_new(x, sizeof *m, NULL, mark_next);
+
+	m->node.left = child;
+	m->flat = flat;
+	m->pos = r->mark.pos - 1;
+	return &m->node;
 }
 
 /* ---- VALUES, and one row of nothing ---- */
@@ -129,15 +129,13 @@ values_next(struct sql_node *n, struct val **row)
 	struct expr **es;
 
 	*row = NULL;
+	TRY(sql_tick(n->x));
 	if (v->at == v->query->n_rows)
 		return NULL;
 	arena_reset(n->scratch);
 	es = v->query->rows[v->at++];
 	for (uint32_t i = 0; i < v->query->width; i++)
-		/* Folding is only needed for lists of subqueries. */
-		TRY(ex_eval(&ctx,
-		    n->x->plan->n_subs ? sql_fold(n->x, es[i]) : es[i],
-		    &v->row[i]));
+		TRY(ex_eval(&ctx, es[i], &v->row[i]));
 	*row = v->row;
 	return NULL;
 }
@@ -170,32 +168,6 @@ sql_once_node(struct sql_exec *x)
 
 	v->row = NEW(x->arena, struct val);
 	return &v->node;
-}
-
-/* ---- UNION ALL ---- */
-
-static struct err *
-append_next(struct sql_node *n, struct val **row)
-{
-	*row = NULL;
-	if (n->left) {
-		TRY(sql_pull(n->left, row));
-		if (*row)
-			return NULL;
-		n->left = NULL;
-	}
-	return sql_pull(n->right, row);
-}
-
-struct sql_node *
-sql_append_node(
-    struct sql_exec *x, struct sql_node *left, struct sql_node *right)
-{
-	struct sql_node *n = sql_node_new(x, sizeof *n, "Append", append_next);
-
-	n->left = left;
-	n->right = right;
-	return n;
 }
 
 /* ---- filter ---- */
@@ -236,53 +208,12 @@ sql_filter_node(struct sql_exec *x, const struct sql_query *q,
 	f->width = width;
 	f->node.left = child;
 	/* EXPLAIN shows the condition under the node that it filters. */
+	while (!child->title && child->left)
+		child = child->left;
 	if (x->plan->explain)
 		sql_node_prop(child, "Filter",
 		    sql_expr_text(x->arena, q, cond,
 			q->grouped && child->title &&
 			    strstr(child->title, "Aggregate")));
 	return &f->node;
-}
-
-/* ---- projection ---- */
-
-struct project {
-	struct sql_node node;
-	struct expr **es;
-	uint32_t n, width;
-	struct val *row;
-};
-
-static struct err *
-project_next(struct sql_node *n, struct val **row)
-{
-	struct project *p = (struct project *)(void *)n;
-	struct ex_ctx ctx;
-	struct val *in;
-
-	*row = NULL;
-	TRY(sql_pull(n->left, &in));
-	if (!in)
-		return NULL;
-	arena_reset(n->scratch);
-	ctx = sql_ctx(n->x, n->scratch, in, p->width);
-	TRY(sql_eval_all(&ctx, p->es, p->n, p->row));
-	*row = p->row;
-	return NULL;
-}
-
-struct sql_node *
-sql_project_node(struct sql_exec *x, const struct sql_query *q,
-    struct sql_node *child, uint32_t width)
-{
-	struct project *p = sql_node_new(x, sizeof *p, NULL, project_next);
-
-	p->n = q->n_outs;
-	p->width = width;
-	p->row = NEW_N(x->arena, struct val, q->n_outs + 1);
-	p->es = NEW_N(x->arena, struct expr *, q->n_outs + 1);
-	for (uint32_t i = 0; i < q->n_outs; i++)
-		p->es[i] = sql_fold(x, q->outs[i].expr);
-	p->node.left = child;
-	return &p->node;
 }

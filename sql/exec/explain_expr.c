@@ -239,6 +239,18 @@ show_test(struct buf *b, struct shown *s, const struct expr *e)
 static void
 show_node(struct buf *b, struct shown *s, const struct expr *e)
 {
+	/* A sample (nested.h) stands for a value that is not known yet. */
+	if (e->position < 0 && e->n_args == 0) {
+		if (e->position == -1)
+			buf_u8(b, '?');
+		else
+			buf_printf(b, "$%d", -1 - e->position);
+		return;
+	}
+	if (sql_sub_of(e)) {
+		buf_printf(b, "(SubPlan %u)", sql_sub_of(e)->number + 1);
+		return;
+	}
 	switch (e->node) {
 	case EX_CONST:
 		show_const(b, s, e->u.con);

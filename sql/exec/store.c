@@ -121,14 +121,14 @@ struct sql_store {
 	uint32_t filled; /* bytes of rows in the last block */
 	uint64_t count;
 	struct buf packed;
-	struct sql_reader *readers;
+	struct sql_reader *readers, *spare;
 };
 
 #define NO_BLOCK UINT32_MAX
 
 struct sql_reader {
 	struct sql_store *store;
-	struct sql_reader *next;
+	struct sql_reader *next, *next_spare;
 	uint64_t position;
 	uint32_t block;  /* read last */
 	uint32_t loaded; /* the block that `copy` holds, or NO_BLOCK */
@@ -297,8 +297,14 @@ sql_store_add(struct sql_store *s, const struct val *row)
 struct sql_reader *
 sql_reader_new(struct sql_store *s)
 {
-	struct sql_reader *r = NEW(s->arena, struct sql_reader);
+	struct sql_reader *r = s->spare;
 
+	if (r) {
+		s->spare = r->next_spare;
+		r->position = 0;
+		return r;
+	}
+	r = NEW(s->arena, struct sql_reader);
 	r->store = s;
 	r->loaded = NO_BLOCK;
 	r->row = NEW_N(s->arena, struct val, s->width + 1);
@@ -306,6 +312,15 @@ sql_reader_new(struct sql_store *s)
 	r->next = s->readers;
 	s->readers = r;
 	return r;
+}
+
+void
+sql_reader_free(struct sql_reader *r)
+{
+	if (!r)
+		return;
+	r->next_spare = r->store->spare;
+	r->store->spare = r;
 }
 
 void

@@ -35,6 +35,8 @@ uint64_t sql_store_count(const struct sql_store *s);
 
 /* A reader at row 0. It lives as long as the store. */
 struct sql_reader *sql_reader_new(struct sql_store *s);
+/* Returns a reader to its store for reuse. r may be NULL. */
+void sql_reader_free(struct sql_reader *r);
 /* Returns the row at the reader's position and advances. *row is NULL at the
  * end; a later call sees rows appended since. The row stays valid until the
  * next read with this reader, even across appends. */

@@ -1,271 +1,325 @@
-/* Plans FROM, WHERE and set operations. */
-#include "sql/exec/exec_int.h"
+/* Plans FROM and WHERE: from the best path to executor nodes. */
+#include "sql/exec/join.h"
+#include "sql/plan/path.h"
 
-/* ---- conditions ---- */
+#define FIRST_BATCH_LIMITED 32u /* outer rows, if the query may stop early */
 
-struct expr *
-sql_join_and(struct sql_exec *x, struct expr *const *es, uint32_t n)
-{
-	struct expr **args;
-
-	if (n == 0)
-		return NULL;
-	if (n == 1)
-		return es[0];
-	args = arena_dup(x->arena, es, n * sizeof *es);
-	return ex_op(x->arena, EX_AND, EX_BOOL, args, n);
-}
-
-struct rels_arg {
-	const struct sql_query *q;
-	uint64_t mask;
+/* Makes the nodes of one path. */
+struct building {
+	struct sql_planning p;
+	/* The node of the first table, if it is made already. The joins above
+	 * it then keep its order. */
+	const struct sql_path *ordered;
+	struct sql_node *ordered_node;
 };
 
-static bool
-add_rel(const struct expr *e, void *arg)
+static struct err *build(const struct building *b, const struct sql_path *path,
+    struct sql_node **out);
+
+/* Scans mark the conditions that they take, and a path may be built again. */
+static struct sql_conjs
+conjs_copy(struct sql_exec *x, const struct sql_conjs *conjs)
 {
-	struct rels_arg *r = arg;
-	uint32_t i = 0, k;
-
-	if (e->node != EX_COLUMN)
-		return false;
-	for (; i < r->q->n_rels; i++)
-		for (k = 0; k < r->q->rels[i]->n_cols; k++)
-			if (r->q->rels[i]->cols[k].pos == e->u.col + 1)
-				r->mask |= UINT64_C(1) << i;
-	return false;
-}
-
-static uint64_t
-rels_of(const struct sql_query *q, const struct expr *e)
-{
-	struct rels_arg r = {q, 0};
-
-	sql_expr_any(e, add_rel, &r);
-	return r.mask;
-}
-
-void
-sql_split_and(struct sql_exec *x, const struct sql_query *q, struct expr *e,
-    struct sql_conjs *out)
-{
-	if (e->node == EX_AND) {
-		for (uint32_t i = 0; i < e->n_args; i++)
-			sql_split_and(x, q, e->args[i], out);
-		return;
-	}
-	out->items = arena_more(
-	    x->arena, out->items, out->n, &out->cap, sizeof *out->items);
-	out->items[out->n++] = (struct sql_conj){e, rels_of(q, e), false};
-}
-
-/* ---- FROM ---- */
-
-struct from {
-	struct sql_exec *x;
-	const struct sql_query *q;
-	struct val *flat;
-};
-
-static struct err *plan_from(struct from *f, const struct sql_join_node *j,
-    struct sql_conjs *conjs, struct sql_node **out);
-
-static uint64_t
-mask_of(const struct sql_query *q, const struct sql_join_node *j)
-{
-	if (j->kind != SQL_FROM_REL)
-		return mask_of(q, j->left) | mask_of(q, j->right);
-	for (uint32_t i = 0; i < q->n_rels; i++)
-		if (q->rels[i] == j->rel)
-			return UINT64_C(1) << i;
-	UNREACHABLE();
-}
-
-/* What is left of the conditions that look at nothing but `mask`. */
-static struct expr *
-take_all(struct from *f, struct sql_conjs *conjs, uint64_t mask)
-{
-	struct expr **es = NEW_N(f->x->arena, struct expr *, conjs->n + 1);
-	uint32_t n = 0;
+	struct sql_conjs copy = {0};
 
 	for (uint32_t i = 0; i < conjs->n; i++)
-		if (!conjs->items[i].taken && !(conjs->items[i].rels & ~mask)) {
-			es[n++] = conjs->items[i].e;
-			conjs->items[i].taken = true;
-		}
-	return sql_join_and(f->x, es, n);
+		sql_conjs_add(x, &copy, conjs->items[i]);
+	return copy;
+}
+
+static struct sql_node *
+filtered(const struct sql_planning *p, struct sql_node *n,
+    const struct sql_conjs *conjs)
+{
+	struct expr *cond = conjs->n ? sql_conjs_expr(p->x, conjs) : NULL;
+
+	return cond ? sql_filter_node(p->x, p->q, n, cond, p->q->width) : n;
+}
+
+/* ---- relations ---- */
+
+static bool
+reads_mark(const struct expr *e, void *arg)
+{
+	return e->node == EX_COLUMN && e->u.col + 1 == *(const uint32_t *)arg;
 }
 
 static struct err *
-plan_rel(struct from *f, struct sql_rel *r, uint64_t mask,
-    struct sql_conjs *conjs, struct sql_node **out)
+build_rel(const struct sql_planning *p, const struct sql_path *path,
+    struct sql_node **out)
 {
-	struct expr *cond;
+	struct sql_conjs conjs = {0}, late = {0};
+	struct sql_rel *r = path->rel;
 
+	for (uint32_t i = 0; i < path->filter.n; i++) {
+		struct sql_conj c = path->filter.items[i];
+		bool marked =
+		    r->mark.pos && sql_expr_any(c.e, reads_mark, &r->mark.pos);
+
+		sql_conjs_add(p->x, marked ? &late : &conjs, c);
+	}
 	switch (r->kind) {
 	case SQL_REL_TABLE:
-		return sql_scan_node(f->x, f->q, r, conjs, f->flat, out);
+		TRY(sql_scan_node(p->x, p->q, r, &conjs, p->flat, out));
+		break;
 	case SQL_REL_QUERY:
-		TRY(sql_subquery_node(f->x, r, f->flat, out));
+		TRY(sql_subquery_node(p->x, p->q, r,
+		    sql_push_down(p->x, p->q, r, &conjs), p->flat, out));
 		break;
 	case SQL_REL_VIRTUAL:
-		TRY(sql_virtual_node(f->x, r, f->flat, out));
+		TRY(sql_virtual_node(p->x, r, p->flat, out));
 		break;
-	case SQL_REL_SERIES:
-		TRY(sql_series_node(f->x, r, f->flat, out));
+	case SQL_REL_FUNCTION:
+		*out = sql_function_node(p->x, p->q, r, p->flat);
 		break;
-	default:
-		UNREACHABLE();
+	case SQL_REL_CTE:
+		TRY(sql_cte_node(p->x, r, p->flat, out));
+		break;
+	case SQL_REL_WORKING:
+		*out = sql_working_node(p->x, r, p->flat);
+		break;
 	}
-	cond = take_all(f, conjs, mask);
-	if (cond)
-		*out = sql_filter_node(f->x, f->q, *out, cond, f->q->width);
+	*out = filtered(p, *out, &conjs);
+	if (r->mark.pos)
+		*out =
+		    filtered(p, sql_mark_node(p->x, r, p->flat, *out), &late);
 	return NULL;
 }
 
-static bool
-int_family(uint32_t t)
-{
-	return t == EX_INT2 || t == EX_INT4 || t == EX_INT8;
-}
+/* ---- joins ---- */
 
-/* l = r of one type, each over one side: fit for hashing. */
-static bool
-is_equi(const struct from *f, const struct expr *e, uint64_t left,
-    uint64_t right, struct expr **l, struct expr **r)
-{
-	const char *op = e->node == EX_CALL && e->n_args == 2
-			     ? sql_op_name(e->u.func)
-			     : NULL;
-	uint64_t m0, m1;
-	uint32_t t0, t1;
-
-	if (!op || strcmp(op, "=") != 0)
-		return false;
-	t0 = e->args[0]->type;
-	t1 = e->args[1]->type;
-	if (t0 != t1 && !(int_family(t0) && int_family(t1)))
-		return false;
-	m0 = rels_of(f->q, e->args[0]);
-	m1 = rels_of(f->q, e->args[1]);
-	if (!m0 || !m1)
-		return false;
-	if (!(m0 & ~left) && !(m1 & ~right)) {
-		*l = e->args[0];
-		*r = e->args[1];
-		return true;
-	}
-	*l = e->args[1];
-	*r = e->args[0];
-	return !(m1 & ~left) && !(m0 & ~right);
-}
-
+/* Lists the positions of the base row that these relations fill in. */
 static void
-join_keys(struct from *f, struct sql_conjs *conjs, uint64_t left,
-    uint64_t right, struct sql_join_spec *s)
+list_columns(const struct sql_planning *p, uint64_t rels, struct sql_side *side)
 {
-	s->left_keys = NEW_N(f->x->arena, struct expr *, conjs->n + 1);
-	s->right_keys = NEW_N(f->x->arena, struct expr *, conjs->n + 1);
-	for (uint32_t i = 0; i < conjs->n; i++) {
-		struct sql_conj *c = &conjs->items[i];
+	uint32_t *cols = NEW_N(p->x->arena, uint32_t, p->q->width + 1);
 
-		if (c->taken || (c->rels & ~(left | right)) ||
-		    !is_equi(f, c->e, left, right, &s->left_keys[s->n_keys],
-			&s->right_keys[s->n_keys]))
-			continue;
-		c->taken = true;
-		s->n_keys++;
-	}
-	s->cond = take_all(f, conjs, left | right);
-}
+	for (uint32_t i = 0; i < p->q->n_rels; i++) {
+		const struct sql_rel *r = p->q->rels[i];
 
-static void
-join_columns(struct from *f, uint64_t right, struct sql_join_spec *s)
-{
-	uint32_t *cols = NEW_N(f->x->arena, uint32_t, f->q->width + 1);
-
-	for (uint32_t i = 0; i < f->q->n_rels; i++) {
-		const struct sql_rel *r = f->q->rels[i];
-
-		if (!(right >> i & 1))
+		if (!(rels >> i & 1))
 			continue;
 		for (uint32_t k = 0; k < r->n_used; k++)
-			cols[s->n_right_cols++] = r->cols[r->used[k]].pos - 1;
+			cols[side->n++] = r->cols[r->used[k]].pos - 1;
 		for (uint32_t k = 0; r->lock && k < 2; k++)
-			cols[s->n_right_cols++] = r->lock_pos + k;
+			cols[side->n++] = r->lock_pos + k;
+		if (r->mark.pos)
+			cols[side->n++] = r->mark.pos - 1;
 	}
-	s->right_cols = cols;
+	side->cols = cols;
+}
+
+/* Divides the conditions of a join into keys and the rest. */
+static void
+list_conditions(const struct sql_planning *p, const struct sql_path *j,
+    uint64_t inner, struct sql_join_spec *s)
+{
+	struct sql_conjs rest = {0};
+	struct expr *sides[2];
+
+	s->outer.keys = NEW_N(p->x->arena, struct expr *, j->on.n + 1);
+	s->inner.keys = NEW_N(p->x->arena, struct expr *, j->on.n + 1);
+	for (uint32_t i = 0; i < j->on.n; i++) {
+		if (j->kind == SQL_PATH_LATERAL ||
+		    !sql_join_key(p->q, &j->on.items[i], inner, sides)) {
+			sql_conjs_add(p->x, &rest, j->on.items[i]);
+			continue;
+		}
+		s->outer.keys[s->n_keys] = sides[0];
+		s->inner.keys[s->n_keys++] = sides[1];
+	}
+	s->cond = sql_conjs_expr(p->x, &rest);
+}
+
+struct inner_side {
+	struct sql_planning p;
+	const struct sql_path *join;
+};
+
+static struct err *
+plan_inner(const void *arg, struct sql_exec *run, struct expr *const *conds,
+    uint32_t n, struct sql_node **out)
+{
+	const struct inner_side *side = arg;
+	struct building b = {.p = side->p};
+	struct sql_path *path = side->join->inner;
+	struct sql_part part;
+
+	b.p.x = run;
+	if (n == 0)
+		return build(&b, path, out);
+	part.tree = side->join->part->tree;
+	part.conjs = conjs_copy(run, &side->join->part->conjs);
+	for (uint32_t i = 0; i < n; i++)
+		sql_split_and(run, b.p.q, conds[i], &part.conjs);
+	TRY(sql_best_path(&b.p, &part, &path));
+	return build(&b, path, out);
+}
+
+/* The source hears what a statement may reach of a table before the first read,
+ * and from the conditions as written. Whether BEGIN ATOMIC PARTITION refuses a
+ * statement thus depends neither on the plan nor on the rows. */
+static struct err *
+tell_reach(const struct sql_planning *p, const struct sql_path *path)
+{
+	struct sql_conjs conjs;
+
+	for (; path->kind != SQL_PATH_REL; path = path->outer)
+		if (path->inner)
+			TRY(tell_reach(p, path->inner));
+	if (path->rel->kind != SQL_REL_TABLE)
+		return NULL;
+	conjs = conjs_copy(p->x, &path->filter);
+	/* sql_tell_reach copies one entry beyond the last. */
+	sql_conjs_add(p->x, &conjs, (struct sql_conj){0});
+	return sql_tell_reach(p->x, path->rel, conjs.items, conjs.n - 1);
 }
 
 static struct err *
-plan_join(struct from *f, const struct sql_join_node *j,
-    struct sql_conjs *conjs, struct sql_node **out)
+build_join(
+    const struct building *b, const struct sql_path *j, struct sql_node **out)
 {
-	uint64_t left = mask_of(f->q, j->left), right = mask_of(f->q, j->right);
-	struct sql_join_spec spec = {.left_join = j->kind == SQL_FROM_LEFT,
-	    .flat = f->flat,
-	    .width = f->q->width};
-	struct sql_conjs own = {0}, *on = spec.left_join ? &own : conjs;
-	struct sql_node *l, *r;
-	struct expr *above;
+	const struct sql_planning *p = &b->p;
+	struct inner_side *side = NEW(p->x->arena, struct inner_side);
+	struct sql_join_spec s = {.query = p->q,
+	    .flat = p->flat,
+	    .kind = j->join,
+	    .keeps_inner = j->keeps_inner,
+	    .in_order = b->ordered != NULL,
+	    .plan_inner = plan_inner,
+	    .arg = side,
+	    .first_batch = p->q->limit ? FIRST_BATCH_LIMITED : SQL_LOOKUP_BATCH,
+	    .lookups_max = j->lookups_max};
+	struct sql_node *outer;
 
-	/* What an inner join demands may be tested anywhere below; what an
-	 * outer one demands, only on its right side. */
-	if (j->on)
-		sql_split_and(f->x, f->q, sql_fold(f->x, j->on), on);
-	TRY(plan_from(f, j->left, conjs, &l));
-	TRY(plan_from(f, j->right, on, &r));
-	join_keys(f, on, left, right, &spec);
-	join_columns(f, right, &spec);
-	*out = sql_joined_node(f->x, f->q, l, r, &spec);
-	if (!spec.left_join)
-		return NULL;
-	above = take_all(f, conjs, left | right);
-	if (above)
-		*out = sql_filter_node(f->x, f->q, *out, above, f->q->width);
+	*side = (struct inner_side){*p, j};
+	TRY(build(b, j->outer, &outer));
+	list_columns(p, j->outer->rels, &s.outer);
+	list_columns(p, j->inner->rels, &s.inner);
+	list_conditions(p, j, j->inner->rels, &s);
+	if (j->kind != SQL_PATH_HASH)
+		TRY(tell_reach(p, j->inner));
+	if (j->kind == SQL_PATH_LATERAL)
+		return sql_lateral_join_node(p->x, outer, &s, out);
+	s.n_lookup = j->kind == SQL_PATH_LOOKUP ? s.n_keys : 0;
+	return sql_hash_join_node(p->x, outer, &s, out);
+}
+
+static struct err *
+build_unique(const struct building *b, const struct sql_path *path,
+    struct sql_node **out)
+{
+	struct sql_join_spec s = {.query = b->p.q, .flat = b->p.flat};
+
+	TRY(build(b, path->outer, out));
+	list_columns(&b->p, path->rels, &s.inner);
+	list_conditions(&b->p, path, path->rels, &s);
+	*out = sql_unique_keys_node(b->p.x, *out, &s);
 	return NULL;
 }
 
-/* The nullable side of an outer join must not see the conditions of WHERE:
- * they would find rows that match nothing where there is nothing to match. */
 static struct err *
-plan_from(struct from *f, const struct sql_join_node *j,
-    struct sql_conjs *conjs, struct sql_node **out)
+build(const struct building *b, const struct sql_path *path,
+    struct sql_node **out)
 {
-	if (j->kind == SQL_FROM_REL)
-		return plan_rel(f, j->rel, mask_of(f->q, j), conjs, out);
-	return plan_join(f, j, conjs, out);
+	TRY(sql_check_stack(b->p.x->arena, 0));
+	if (path == b->ordered) {
+		*out = b->ordered_node;
+		return NULL;
+	}
+	if (path->kind == SQL_PATH_REL)
+		return build_rel(&b->p, path, out);
+	TRY(path->kind == SQL_PATH_UNIQUE ? build_unique(b, path, out)
+					  : build_join(b, path, out));
+	*out = filtered(&b->p, *out, &path->filter);
+	return NULL;
 }
 
-/* FROM and WHERE. `fresh` conditions need no relation: they come last. */
+/* ---- ORDER BY ... LIMIT through joins ---- */
+
+/* Returns the table that all sort keys are about, if few rows are wanted. */
+static const struct sql_rel *
+sorted_table(const struct sql_planning *p, double *wanted)
+{
+	const struct sql_query *q = p->q;
+	struct expr *const counts[2] = {q->limit, q->offset};
+	const struct sql_rel *r;
+	uint64_t rels = 0;
+
+	if (q->n_rels < 2 || !q->n_sort || !q->limit || q->distinct ||
+	    !sql_select_is_projection(q))
+		return NULL;
+	*wanted = 0;
+	for (int i = 0; i < 2 && counts[i]; i++) {
+		const struct expr *e = sql_fold(p->x, counts[i]);
+
+		if (e->node != EX_CONST || e->u.con.null)
+			return NULL;
+		*wanted += (double)e->u.con.u.i;
+	}
+	for (uint32_t i = 0; i < q->n_sort; i++)
+		rels |= sql_rels_of(q, q->outs[q->sort[i].out].expr);
+	if (__builtin_popcountll(rels) != 1)
+		return NULL;
+	r = q->rels[__builtin_ctzll(rels)];
+	return r->kind == SQL_REL_TABLE && !r->mark.pos ? r : NULL;
+}
+
+/* Replaces *path by one that reads its first table in the order of ORDER BY, if
+ * that is possible and cheaper. */
+static struct err *
+try_order(
+    struct building *b, const struct sql_part *part, struct sql_path **path)
+{
+	struct sql_exec *x = b->p.x;
+	double wanted;
+	const struct sql_rel *r = sorted_table(&b->p, &wanted);
+	struct sql_path *ordered = NULL, *first;
+	struct sql_query *alone;
+	struct sql_conjs conjs;
+	struct sql_node *scan;
+
+	if (r)
+		TRY(sql_ordered_path(&b->p, part, r, wanted, *path, &ordered));
+	if (!ordered)
+		return NULL;
+	for (first = ordered; first->outer;)
+		first = first->outer;
+	/* The choice of an index weighs ORDER BY in a query of one table. */
+	alone = arena_dup(x->arena, b->p.q, sizeof *alone);
+	alone->rels = &first->rel;
+	alone->n_rels = 1;
+	conjs = conjs_copy(x, &first->filter);
+	for (uint32_t i = 0; i < conjs.n; i++)
+		conjs.items[i].rels = conjs.items[i].rels != 0;
+	TRY(sql_scan_node(x, alone, first->rel, &conjs, b->p.flat, &scan));
+	if (!sql_is_scan(scan) || !sql_scan_order(scan, alone))
+		return NULL;
+	b->ordered = first;
+	b->ordered_node = scan;
+	*path = ordered;
+	return NULL;
+}
+
 struct err *
 sql_plan_from(
     struct sql_exec *x, const struct sql_query *q, struct sql_node **out)
 {
-	struct from f = {x, q, NEW_N(x->arena, struct val, q->width + 1)};
-	struct sql_conjs conjs = {0};
-	struct expr *rest;
+	struct building b = {
+	    .p = {x, q, NEW_N(x->arena, struct val, q->width + 1), 0}};
+	struct sql_part part = {.tree = q->from};
+	struct sql_path *path;
 
+	ASSERT(!q->absorbed);
 	if (q->where)
-		sql_split_and(x, q, sql_fold(x, q->where), &conjs);
-	if (q->from)
-		TRY(plan_from(&f, q->from, &conjs, out));
-	else
-		*out = sql_once_node(x);
-	rest = take_all(&f, &conjs, UINT64_MAX);
-	if (rest)
-		*out = sql_filter_node(x, q, *out, rest, q->width);
-	return NULL;
-}
-
-struct err *
-sql_plan_setop(
-    struct sql_exec *x, const struct sql_query *q, struct sql_node **out)
-{
-	struct sql_node *left, *right;
-
-	TRY(sql_plan_query(x, q->left, &left));
-	TRY(sql_plan_query(x, q->right, &right));
-	*out = sql_append_node(x, left, right);
+		sql_split_and(x, q, sql_fold(x, q->where), &part.conjs);
+	if (!q->from) {
+		*out = filtered(&b.p, sql_once_node(x), &part.conjs);
+		return NULL;
+	}
+	TRY(sql_best_path(&b.p, &part, &path));
+	TRY(try_order(&b, &part, &path));
+	TRY(build(&b, path, out));
+	(*out)->sorted = b.ordered != NULL;
 	return NULL;
 }

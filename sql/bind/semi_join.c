@@ -1,0 +1,205 @@
+/* Turns EXISTS, NOT EXISTS and IN conditions of WHERE into semi and anti joins,
+ * so that the planner can batch their lookups or hash their rows instead of
+ * running a subquery for each row. */
+#include "sql/bind/bind_int.h"
+
+static bool
+reads_table(const struct sql_query *q)
+{
+	if (q->setop)
+		return true;
+	for (uint32_t i = 0; i < q->n_rels; i++)
+		if (q->rels[i]->kind != SQL_REL_FUNCTION &&
+		    !(q->rels[i]->query &&
+			q->rels[i]->query->kind == SQL_SELECT_VALUES))
+			return true;
+	return false;
+}
+
+/* Whether a join condition or a function below j reads the slots of x. */
+static bool
+from_reads_slots(const struct sql_boundary *x, const struct sql_join_node *j)
+{
+	if (j->kind != SQL_FROM_REL)
+		return (j->on && sql_reads_slots(x, j->on)) ||
+		       from_reads_slots(x, j->left) ||
+		       from_reads_slots(x, j->right);
+	for (uint32_t i = 0; i < j->rel->n_calls; i++)
+		if (sql_reads_slots(x, j->rel->calls[i].call))
+			return true;
+	/* A subquery of FROM reads the slots without a boundary of its own. */
+	return j->rel->query != NULL && x->n_captures;
+}
+
+static bool
+is_true_limit(const struct expr *e)
+{
+	while (e->node == EX_CALL && e->n_args == 1 && e->type == EX_INT8 &&
+	       e->args[0]->type == EX_INT4 &&
+	       strcmp(e->u.func->name, "int8") == 0)
+		e = e->args[0];
+	return e->node == EX_CONST && (e->u.con.null || e->u.con.u.i > 0);
+}
+
+/* Whether the relations of a subquery can move into q. */
+static bool
+may_flatten(const struct sql_query *q, const struct sql_sub *sub)
+{
+	struct sql_query shape = *sub->query;
+	const struct sql_boundary *x = sub->boundary;
+
+	/* Neither duplicates nor order matter, nor a LIMIT for EXISTS. */
+	shape.distinct = false;
+	shape.n_sort = 0;
+	if (sub->kind == SQL_SUB_EXISTS && shape.limit &&
+	    is_true_limit(shape.limit))
+		shape.limit = NULL;
+	return shape.from && sql_query_is_simple(&shape) && !x->needed &&
+	       !shape.absorbed && !sql_query_locks(&shape) &&
+	       q->n_rels + shape.n_rels <= SQL_RELS_MAX &&
+	       !from_reads_slots(x, shape.from);
+}
+
+/* Returns the test of an IN over the base row of q, given its right side. */
+static struct expr *
+test_over(
+    struct sql_bind *b, const struct expr *call, struct expr *const *right)
+{
+	const struct sql_sub *sub = sql_sub_of(call);
+	struct expr **row = NEW_N(b->arena, struct expr *, 2 * sub->n_left);
+
+	for (uint32_t i = 0; i < sub->n_left; i++) {
+		row[i] = call->args[i];
+		row[sub->n_left + i] = right[i];
+	}
+	return sql_substitute(b->arena, sub->test, row);
+}
+
+static struct err *
+flatten(struct sql_bind *b, struct sql_query *q, const struct expr *call,
+    struct sql_join_node *j)
+{
+	const struct sql_sub *sub = sql_sub_of(call);
+	struct sql_query *inner = sub->query;
+	struct expr **right = NEW_N(b->arena, struct expr *, sub->n_left + 1);
+
+	TRY(sql_absorb_query(b, q, inner));
+	j->right = inner->from;
+	j->on = inner->where;
+	for (uint32_t i = 0; i < sub->n_left; i++)
+		right[i] = inner->outs[i].expr;
+	if (sub->n_left)
+		j->on = sql_both(b->arena, j->on, test_over(b, call, right));
+	if (j->on)
+		j->on = sql_fill_slots(
+		    b->arena, sub->boundary, call->args + sub->n_left, j->on);
+	return NULL;
+}
+
+/* The subquery of an IN becomes a relation as it is. */
+static void
+join_whole(struct sql_bind *b, struct sql_query *q, const struct expr *call,
+    struct sql_join_node *j)
+{
+	const struct sql_sub *sub = sql_sub_of(call);
+	struct sql_rel *r = sql_rel_query(b, sub->query, "ANY_subquery");
+	struct expr **right = NEW_N(b->arena, struct expr *, sub->n_left);
+
+	sql_rel_append(b, q, r);
+	for (uint32_t i = 0; i < sub->n_left; i++)
+		right[i] = sql_rel_expr(b, q, r, i, 0);
+	j->right = sql_leaf_of(b, r);
+	j->on = test_over(b, call, right);
+}
+
+static bool
+is_column(const struct expr *e, void *arg)
+{
+	(void)arg;
+	return e->node == EX_COLUMN;
+}
+
+/* Whether e is a column that places the rows of its table. */
+static bool
+is_placing(const struct sql_query *q, const struct expr *e)
+{
+	const struct sql_rel_col *col;
+	const struct sql_rel *r;
+
+	if (e->node != EX_COLUMN || !sql_query_column(q, e->u.col, &r, &col) ||
+	    r->kind != SQL_REL_TABLE)
+		return false;
+	for (uint32_t i = 0; i < cl_table_placing(r->table); i++)
+		if (r->table->pkey[i] == col->id)
+			return true;
+	return false;
+}
+
+/* Whether the values of an IN are better computed first, so that they select
+ * keys as a list of constants does. BEGIN ATOMIC PARTITION relies on this for
+ * the columns that place rows. */
+static bool
+is_list(const struct sql_query *q, const struct expr *call)
+{
+	const struct sql_sub *sub = sql_sub_of(call);
+
+	return sub->query->limit || !reads_table(sub->query) ||
+	       (call->n_args == 1 && is_placing(q, call->args[0]));
+}
+
+/* Replaces a condition by a join, if it can be one. */
+static struct err *
+convert(struct sql_bind *b, struct sql_query *q, struct expr *e, bool *done)
+{
+	bool negated = e->node == EX_NOT;
+	const struct expr *call = negated ? e->args[0] : e;
+	const struct sql_sub *sub = sql_sub_of(call);
+	struct sql_join_node j = {
+	    .kind = negated ? SQL_FROM_ANTI : SQL_FROM_SEMI, .left = q->from};
+
+	*done = false;
+	if (!sub || sub->boundary->volatile_ || sql_expr_volatile(call) ||
+	    !sql_expr_any(call, is_column, NULL))
+		return NULL;
+	/* NOT IN treats NULL differently from an anti join. */
+	if (sub->kind != SQL_SUB_EXISTS &&
+	    (sub->kind != SQL_SUB_ANY || negated || is_list(q, call)))
+		return NULL;
+	if (may_flatten(q, sub))
+		TRY(flatten(b, q, call, &j));
+	else if (sub->n_left && !sub->boundary->n_captures &&
+		 q->n_rels < SQL_RELS_MAX && !sql_query_locks(sub->query))
+		join_whole(b, q, call, &j);
+	else
+		return NULL;
+	q->from = arena_dup(b->arena, &j, sizeof j);
+	b->nest.found.subs[sub->number]->joined = true;
+	*done = true;
+	return NULL;
+}
+
+struct err *
+sql_make_semi_joins(struct sql_bind *b, struct sql_query *q)
+{
+	struct expr **kept, **all = &q->where;
+	uint32_t n = 0, n_all = 1;
+
+	if (!q->where || !b->nest.found.n_subs)
+		return NULL;
+	if (q->where->node == EX_AND) {
+		all = q->where->args;
+		n_all = q->where->n_args;
+	}
+	kept = NEW_N(b->arena, struct expr *, n_all);
+	for (uint32_t i = 0; i < n_all; i++) {
+		bool done;
+
+		TRY(convert(b, q, all[i], &done));
+		if (!done)
+			kept[n++] = all[i];
+	}
+	if (n < n_all)
+		q->where =
+		    n > 1 ? ex_op(b->arena, EX_AND, EX_BOOL, kept, n) : kept[0];
+	return NULL;
+}

@@ -1,0 +1,244 @@
+/* WITH queries that keep their rows, and recursion. */
+#include "sql/exec/nested.h"
+#include "sql/exec/store.h"
+
+/* ---- stored rows ---- */
+
+/* The query runs only as far as its fastest reader needs. */
+struct sql_cte_state {
+	struct sql_node *producer;
+	struct sql_store *rows;
+	bool done;
+};
+
+struct err *
+sql_plan_cte(
+    struct sql_exec *x, const struct sql_bound_cte *cte, struct sql_node **out)
+{
+	TRY(sql_check_stack(x->arena, 0));
+	return sql_plan_query(x, cte->query, out);
+}
+
+static struct err *
+state_of(struct sql_exec *x, const struct sql_bound_cte *cte,
+    struct sql_cte_state **out)
+{
+	struct sql_exec *home = sql_home(x, cte->boundary->needs);
+	struct sql_cte_state **at = &sql_states_of(home)->ctes[cte->number], *s;
+
+	if (!*at) {
+		s = NEW(home->arena, struct sql_cte_state);
+		TRY(sql_plan_cte(home, cte, &s->producer));
+		s->rows =
+		    sql_store_new(sql_temp_of(x), home->work, cte->n_cols);
+		if (!home->parent)
+			home->states->shown_ctes[cte->number] = s->producer;
+		*at = s;
+	}
+	*out = *at;
+	return NULL;
+}
+
+static struct err *
+produce(struct sql_cte_state *s)
+{
+	struct val *row;
+
+	TRY(sql_check_stack(s->producer->x->arena, 0));
+	TRY(sql_pull(s->producer, &row));
+	s->done = !row;
+	return row ? sql_store_add(s->rows, row) : NULL;
+}
+
+struct err *
+sql_finish_cte(struct sql_exec *x, const struct sql_bound_cte *cte)
+{
+	struct sql_cte_state *s;
+
+	TRY(state_of(x, cte, &s));
+	while (!s->done)
+		TRY(produce(s));
+	return NULL;
+}
+
+struct stored_scan {
+	struct sql_node node;
+	const struct sql_rel *rel;
+	struct val *flat;
+	struct sql_cte_state *state; /* NULL: the rows are complete */
+	struct sql_reader *reader;
+};
+
+static struct err *
+stored_next(struct sql_node *n, struct val **row)
+{
+	struct stored_scan *s = (struct stored_scan *)(void *)n;
+
+	TRY(sql_tick(n->x));
+	TRY(sql_reader_next(s->reader, row));
+	if (!*row && s->state && !s->state->done) {
+		TRY(produce(s->state));
+		TRY(sql_reader_next(s->reader, row));
+	}
+	if (!*row)
+		return NULL;
+	sql_place_row(s->rel, *row, s->flat);
+	*row = s->flat;
+	return NULL;
+}
+
+/* The store may outlive many runs of its readers. */
+static void
+stored_close(struct sql_node *n)
+{
+	sql_reader_free(((struct stored_scan *)(void *)n)->reader);
+}
+
+static struct stored_scan *
+stored_scan_new(struct sql_exec *x, const char *kind, const struct sql_rel *r,
+    struct val *flat)
+{
+	struct stored_scan *s = sql_node_new(x, sizeof *s, kind, stored_next);
+	const char *name = r->with->ast->name;
+	bool aliased = strcmp(r->name, name) != 0;
+
+	if (x->plan->explain)
+		s->node.title = arena_printf(x->arena, "%s on %s%s%s", kind,
+		    name, aliased ? " " : "", aliased ? r->name : "");
+	s->node.close = stored_close;
+	s->rel = r;
+	s->flat = flat;
+	return s;
+}
+
+struct err *
+sql_cte_node(struct sql_exec *x, const struct sql_rel *r, struct val *flat,
+    struct sql_node **out)
+{
+	struct stored_scan *s = stored_scan_new(x, "CTE Scan", r, flat);
+
+	*out = &s->node;
+	TRY(state_of(x, r->with, &s->state));
+	s->reader = sql_reader_new(s->state->rows);
+	return NULL;
+}
+
+static struct sql_store *
+working_of(struct sql_exec *x, const struct sql_rel *r)
+{
+	while (x && x->boundary != r->with->iteration)
+		x = x->parent;
+	return x ? sql_states_of(x)->working : NULL;
+}
+
+uint64_t
+sql_working_rows(struct sql_exec *x, const struct sql_rel *r)
+{
+	struct sql_store *rows = working_of(x, r);
+
+	return rows ? sql_store_count(rows) : 1;
+}
+
+struct sql_node *
+sql_working_node(struct sql_exec *x, const struct sql_rel *r, struct val *flat)
+{
+	struct stored_scan *s = stored_scan_new(x, "WorkTable Scan", r, flat);
+
+	if (!x->explain)
+		s->reader = sql_reader_new(working_of(x, r));
+	return &s->node;
+}
+
+/* ---- recursion ---- */
+
+struct recursion {
+	struct sql_node node;
+	const struct sql_query *query;
+	struct sql_store *working, *next; /* the last iteration, and this one */
+	struct sql_exec *run;
+	struct sql_node *term; /* being read; NULL: between iterations */
+	struct map *seen;      /* UNION: the rows so far */
+};
+
+static void
+recursion_close(struct sql_node *n)
+{
+	struct recursion *r = (struct recursion *)(void *)n;
+
+	sql_nested_end(r->run, r->term, &n->right, NULL);
+	r->run = NULL;
+	r->term = NULL;
+}
+
+static struct err *
+iterate(struct recursion *r)
+{
+	const struct sql_setop *op = r->query->setop;
+	struct sql_store *last = r->next;
+
+	r->next = r->working;
+	r->working = last;
+	sql_store_clear(r->next);
+	r->run = sql_nested_open(r->node.x, op->recursion->iteration, NULL);
+	sql_states_of(r->run)->working = r->working;
+	return sql_plan_query(r->run, op->branches[1], &r->term);
+}
+
+static struct err *
+is_new(struct recursion *r, const struct val *row, bool *out)
+{
+	struct buf key;
+
+	*out = true;
+	if (!r->seen)
+		return NULL;
+	arena_reset(r->node.scratch);
+	buf_init(&key, r->node.scratch);
+	buf_u8(&key, 0);
+	sql_hash_key(&key, row, r->query->width);
+	*out = !map_get(r->seen, buf_view(&key));
+	map_put(r->seen, buf_view(&key), r);
+	return sql_work_check(r->node.x);
+}
+
+static struct err *
+recursion_next(struct sql_node *n, struct val **row)
+{
+	struct recursion *r = (struct recursion *)(void *)n;
+	bool fresh = false;
+
+	while (!fresh) {
+		TRY(sql_tick(n->x));
+		*row = NULL;
+		if (!r->term && sql_store_count(r->next) == 0)
+			return NULL;
+		if (!r->term)
+			TRY(iterate(r));
+		TRY(sql_pull(r->term, row));
+		if (*row)
+			TRY(is_new(r, *row, &fresh));
+		else
+			recursion_close(n);
+	}
+	return sql_store_add(r->next, *row);
+}
+
+struct err *
+sql_recursion_node(
+    struct sql_exec *x, const struct sql_query *q, struct sql_node **out)
+{
+	struct recursion *r =
+	    sql_node_new(x, sizeof *r, "Recursive Union", recursion_next);
+
+	*out = &r->node;
+	r->node.close = recursion_close;
+	r->query = q;
+	r->working = sql_store_new(sql_temp_of(x), x->work, q->width);
+	r->next = sql_store_new(sql_temp_of(x), x->work, q->width);
+	r->seen = q->setop->all ? NULL : map_new(x->work);
+	TRY(sql_plan_query(x, q->setop->branches[0], &r->node.left));
+	r->term = r->node.left;
+	return x->explain
+		   ? sql_plan_query(x, q->setop->branches[1], &r->node.right)
+		   : NULL;
+}

@@ -1,0 +1,67 @@
+/* Join nodes. Both sides write their columns into one base row.
+ *
+ * The outer side streams. The inner side is hashed whole, or looked up for a
+ * batch of outer rows at a time, or planned again for each outer row. */
+#ifndef SQL_EXEC_JOIN_H
+#define SQL_EXEC_JOIN_H
+
+#include "sql/exec/nested.h"
+
+#define SQL_LOOKUP_BATCH 1000u /* outer rows */
+
+/* The positions of the base row that one side fills in. */
+struct sql_side {
+	const uint32_t *cols;
+	uint32_t n;
+	struct expr **keys; /* equal to those of the other side, pairwise */
+};
+
+struct sql_join_spec {
+	const struct sql_query *query;
+	struct val *flat;
+	/* INNER, LEFT, SEMI or ANTI: what becomes of the outer rows. */
+	enum sql_join_kind kind;
+	bool keeps_inner; /* inner rows without a match are returned too */
+	bool in_order;    /* rows must stay in the order of the outer side */
+	struct sql_side outer, inner;
+	uint32_t n_keys;
+	struct expr *cond; /* beyond the keys; or NULL */
+	/* Plans the inner side in `run`, under n more conditions. */
+	struct err *(*plan_inner)(const void *arg, struct sql_exec *run,
+	    struct expr *const *conds, uint32_t n, struct sql_node **out);
+	const void *arg;
+	/* The leading keys to look up; 0 for a hash join. */
+	uint32_t n_lookup;
+	uint32_t first_batch;
+	/* After so many values, reading the inner side whole is cheaper. */
+	double lookups_max;
+};
+
+/* Hash join or lookup join; a nested loop if there are no keys. */
+struct err *sql_hash_join_node(struct sql_exec *x, struct sql_node *outer,
+    const struct sql_join_spec *spec, struct sql_node **out);
+/* A join whose inner side reads columns of the outer one. It has no keys. */
+struct err *sql_lateral_join_node(struct sql_exec *x, struct sql_node *outer,
+    const struct sql_join_spec *spec, struct sql_node **out);
+/* Passes on one row of `child` for each distinct value of side->keys. */
+struct sql_node *sql_unique_keys_node(struct sql_exec *x,
+    struct sql_node *child, const struct sql_join_spec *spec);
+
+/* ---- shared by these nodes ---- */
+/* Pulls a node, and has its columns in the base row. */
+struct err *sql_pull_side(const struct sql_join_spec *spec,
+    const struct sql_side *side, struct sql_node *n, bool *more);
+/* Copies the columns of a side out of the base row, and back into it. `row`
+ * NULL sets them to NULL. */
+void sql_side_save(
+    const struct sql_side *side, const struct val *flat, struct val *row);
+void sql_side_load(
+    const struct sql_side *side, const struct val *row, struct val *flat);
+/* Computes the key of a side into b; *null if a value is NULL. */
+struct err *sql_side_key(const struct sql_join_spec *spec,
+    const struct sql_side *side, const struct sql_node *n, struct buf *b,
+    bool *null);
+/* Sets the title and the conditions that EXPLAIN shows. */
+void sql_explain_join(struct sql_node *n, const struct sql_join_spec *spec);
+
+#endif

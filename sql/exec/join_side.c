@@ -1,0 +1,260 @@
+/* What the join nodes share, and the two simple ones. */
+#include "sql/exec/hasher.h"
+#include "sql/exec/join.h"
+
+struct err *
+sql_pull_side(const struct sql_join_spec *spec, const struct sql_side *side,
+    struct sql_node *n, bool *more)
+{
+	struct val *row;
+
+	TRY(sql_pull(n, &row));
+	*more = row != NULL;
+	for (uint32_t i = 0; row && row != spec->flat && i < side->n; i++)
+		spec->flat[side->cols[i]] = row[side->cols[i]];
+	return NULL;
+}
+
+void
+sql_side_save(
+    const struct sql_side *side, const struct val *flat, struct val *row)
+{
+	for (uint32_t i = 0; i < side->n; i++)
+		row[i] = flat[side->cols[i]];
+}
+
+void
+sql_side_load(
+    const struct sql_side *side, const struct val *row, struct val *flat)
+{
+	for (uint32_t i = 0; i < side->n; i++) {
+		struct val *to = &flat[side->cols[i]];
+
+		*to = row ? row[i] : val_null(to->type);
+	}
+}
+
+struct err *
+sql_side_key(const struct sql_join_spec *spec, const struct sql_side *side,
+    const struct sql_node *n, struct buf *b, bool *null)
+{
+	struct ex_ctx ctx =
+	    sql_ctx(n->x, n->scratch, spec->flat, spec->query->width);
+	struct val v;
+
+	arena_reset(n->scratch);
+	*null = false;
+	b->len = 0;
+	buf_u8(b, 0);
+	for (uint32_t i = 0; i < spec->n_keys && !*null; i++) {
+		TRY(ex_eval(&ctx, side->keys[i], &v));
+		*null = v.null;
+		sql_hash_key(b, &v, 1);
+	}
+	return NULL;
+}
+
+/* ---- EXPLAIN ---- */
+
+static const char *
+keys_text(struct arena *a, const struct sql_join_spec *s)
+{
+	struct buf b;
+
+	buf_init(&b, a);
+	for (uint32_t i = 0; i < s->n_keys; i++)
+		buf_printf(&b, "%s(%s = %s)", i ? " AND " : "",
+		    sql_expr_text(a, s->query, s->outer.keys[i], false),
+		    sql_expr_text(a, s->query, s->inner.keys[i], false));
+	return s->n_keys > 1 ? arena_printf(a, "(%s)", buf_cstr(&b))
+			     : buf_cstr(&b);
+}
+
+void
+sql_explain_join(struct sql_node *n, const struct sql_join_spec *s)
+{
+	struct arena *a = n->x->arena;
+	const char *method = s->n_lookup ? "Lookup"
+			     : s->n_keys ? "Hash"
+					 : "Nested Loop";
+	const char *kind = s->kind == SQL_FROM_SEMI   ? " Semi"
+			   : s->kind == SQL_FROM_ANTI ? " Anti"
+			   : s->kind == SQL_FROM_LEFT
+			       ? (s->keeps_inner ? " Full" : " Left")
+			       : (s->keeps_inner ? " Right" : "");
+
+	if (!n->x->plan->explain)
+		return;
+	n->title = arena_printf(
+	    a, "%s%s%s", method, kind, s->n_keys || *kind ? " Join" : "");
+	if (s->n_keys)
+		sql_node_prop(n, s->n_lookup ? "Lookup Cond" : "Hash Cond",
+		    keys_text(a, s));
+	if (s->cond)
+		sql_node_prop(n, "Join Filter",
+		    sql_expr_text(a, s->query, s->cond, false));
+}
+
+/* ---- LATERAL ---- */
+
+struct lateral {
+	struct sql_node node;
+	struct sql_join_spec spec;
+	struct sql_exec *run; /* for the current outer row; NULL: none */
+	struct sql_node *inner;
+	bool matched;
+};
+
+static void
+lateral_close(struct sql_node *n)
+{
+	struct lateral *l = (struct lateral *)(void *)n;
+
+	sql_nested_end(l->run, l->inner, &n->right, NULL);
+	l->run = NULL;
+	l->inner = NULL;
+}
+
+static struct err *
+next_match(struct lateral *l, bool *found)
+{
+	const struct sql_join_spec *s = &l->spec;
+	struct ex_ctx ctx =
+	    sql_ctx(l->node.x, l->node.scratch, s->flat, s->query->width);
+	bool pass = false;
+
+	while (!pass) {
+		TRY(sql_pull_side(s, &s->inner, l->inner, found));
+		pass = !*found || !s->cond;
+		arena_reset(l->node.scratch);
+		if (!pass)
+			TRY(ex_test(&ctx, s->cond, &pass));
+	}
+	return NULL;
+}
+
+static struct err *
+lateral_next(struct sql_node *n, struct val **row)
+{
+	struct lateral *l = (struct lateral *)(void *)n;
+	const struct sql_join_spec *s = &l->spec;
+	bool found;
+
+	ASSERT(s->kind == SQL_FROM_INNER || s->kind == SQL_FROM_LEFT);
+	TRY(sql_check_stack(n->x->arena, 0));
+	for (*row = NULL; !*row;) {
+		if (!l->run) {
+			TRY(sql_tick(n->x));
+			TRY(sql_pull_side(s, &s->outer, n->left, &found));
+			if (!found)
+				break;
+			l->matched = false;
+			l->run = sql_nested_open(n->x, NULL, NULL);
+			TRY(s->plan_inner(s->arg, l->run, NULL, 0, &l->inner));
+		}
+		TRY(next_match(l, &found));
+		if (!found) {
+			lateral_close(n);
+			sql_side_load(&s->inner, NULL, s->flat);
+		}
+		if (found || (!l->matched && s->kind == SQL_FROM_LEFT))
+			*row = s->flat;
+		l->matched = true;
+	}
+	return NULL;
+}
+
+struct err *
+sql_lateral_join_node(struct sql_exec *x, struct sql_node *outer,
+    const struct sql_join_spec *spec, struct sql_node **out)
+{
+	struct lateral *l =
+	    sql_node_new(x, sizeof *l, "Nested Loop", lateral_next);
+
+	ASSERT(spec->n_keys == 0 && !spec->keeps_inner);
+	*out = &l->node;
+	l->node.left = outer;
+	l->node.close = lateral_close;
+	l->spec = *spec;
+	sql_explain_join(&l->node, spec);
+	return x->explain
+		   ? spec->plan_inner(spec->arg, x, NULL, 0, &l->node.right)
+		   : NULL;
+}
+
+/* ---- distinct keys ---- */
+
+struct unique {
+	struct sql_node node;
+	struct sql_join_spec spec;
+	struct sql_hasher *hasher;
+	struct val *row;
+	struct buf key;
+	bool deferred; /* the child has ended; rows come from partitions */
+};
+
+/* Puts the next input row into the base row and u->row, and finds its key. */
+static struct err *
+next_input(struct unique *u, struct str *key, bool *more)
+{
+	const struct sql_join_spec *s = &u->spec;
+	struct val *row = NULL;
+	bool null;
+
+	if (!u->deferred) {
+		TRY(sql_pull_side(s, &s->inner, u->node.left, more));
+		if (*more) {
+			TRY(sql_side_key(
+			    s, &s->inner, &u->node, &u->key, &null));
+			*key = buf_view(&u->key);
+			sql_side_save(&s->inner, s->flat, u->row);
+			return NULL;
+		}
+	} else {
+		TRY(sql_hasher_next_row(u->hasher, key, &row));
+	}
+	u->deferred = true;
+	for (*more = true; !row;) {
+		TRY(sql_hasher_next_partition(u->hasher, more));
+		if (!*more)
+			return NULL;
+		TRY(sql_hasher_next_row(u->hasher, key, &row));
+	}
+	memcpy(u->row, row, s->inner.n * sizeof *row);
+	sql_side_load(&s->inner, row, s->flat);
+	return NULL;
+}
+
+static struct err *
+unique_next(struct sql_node *n, struct val **row)
+{
+	struct unique *u = (struct unique *)(void *)n;
+	bool more, added = false;
+	struct str key;
+	void *entry = NULL;
+
+	*row = NULL;
+	while (!entry || !added) {
+		TRY(sql_tick(n->x));
+		TRY(next_input(u, &key, &more));
+		if (!more)
+			return NULL;
+		TRY(sql_hasher_find(u->hasher, key, u->row, &entry, &added));
+	}
+	*row = u->spec.flat;
+	return NULL;
+}
+
+struct sql_node *
+sql_unique_keys_node(struct sql_exec *x, struct sql_node *child,
+    const struct sql_join_spec *spec)
+{
+	struct unique *u = sql_node_new(x, sizeof *u, "Unique", unique_next);
+
+	u->node.left = child;
+	u->spec = *spec;
+	u->hasher = sql_hasher_new(x, 1, spec->inner.n);
+	u->row = NEW_N(x->arena, struct val, spec->inner.n + 1);
+	buf_init(&u->key, x->arena);
+	return &u->node;
+}

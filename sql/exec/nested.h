@@ -1,0 +1,87 @@
+/* Nested runs: parts of a statement that are planned and run many times.
+ *
+ * A correlated subquery, a LATERAL item, one batch of a lookup join and one
+ * iteration of a recursive query are each planned in a run of their own, with
+ * the values of that moment as constants. The plan thus always fits the values,
+ * and closing the run frees all its memory. */
+#ifndef SQL_EXEC_NESTED_H
+#define SQL_EXEC_NESTED_H
+
+#include "sql/exec/exec_int.h"
+
+/* What one run keeps for the subqueries and WITH queries that belong to it. */
+struct sql_states {
+	struct sql_sub_state **subs; /* by number; NULL: not run yet */
+	struct sql_cte_state **ctes;
+	/* Of an iteration: the rows of the iteration before it. */
+	struct sql_store *working;
+	/* Of the outermost run, for EXPLAIN ANALYZE; by number. */
+	struct sql_node **shown_subs, **shown_ctes;
+};
+
+/* ---- exec.c, exec_nested.c ---- */
+/* Closes the nodes of a run, once, and keeps their memory. */
+void sql_close_nodes(struct sql_exec *x);
+/* Starts a run inside x. If `boundary` is not NULL, its slots take `values`,
+ * one for each capture. */
+struct sql_exec *sql_nested_open(struct sql_exec *x,
+    const struct sql_boundary *boundary, const struct val *values);
+/* Ends the run, which may be NULL. Returns a copy of e in the parent's arena,
+ * or NULL if e is. */
+struct err *sql_nested_close(struct sql_exec *run, struct err *e);
+/* As sql_nested_close, and adds the counts of the run's plan to *shown, in the
+ * parent's arena (sql_explain_keep). */
+struct err *sql_nested_end(struct sql_exec *run, const struct sql_node *plan,
+    struct sql_node **shown, struct err *e);
+/* Returns the run of `needs` that encloses x; the outermost one for NULL. */
+struct sql_exec *sql_home(struct sql_exec *x, const struct sql_boundary *needs);
+struct sql_states *sql_states_of(struct sql_exec *x);
+/* Returns a constant that stands for a value which is not known yet, so that a
+ * plan can be priced or shown. EXPLAIN shows it as $number, or as ? for 0. */
+struct expr *sql_sample(struct sql_exec *x, uint32_t type, uint32_t number);
+/* Returns e with a sample in place of each slot. */
+struct expr *sql_sample_slots(struct sql_exec *x, struct expr *e);
+
+/* ---- exec_sub.c ---- */
+/* Runs the uncorrelated subqueries that a folded condition compares with, and
+ * returns the condition with their values, so that these can select keys. A
+ * subquery that fails stays; it fails again if the condition is evaluated. */
+struct expr *sql_run_ahead(struct sql_exec *x, struct expr *e);
+
+/* ---- exec_with.c ---- */
+struct err *sql_cte_node(struct sql_exec *x, const struct sql_rel *r,
+    struct val *flat, struct sql_node **out);
+struct sql_node *sql_working_node(
+    struct sql_exec *x, const struct sql_rel *r, struct val *flat);
+/* Returns the number of rows that sql_working_node would read. */
+uint64_t sql_working_rows(struct sql_exec *x, const struct sql_rel *r);
+struct err *sql_recursion_node(
+    struct sql_exec *x, const struct sql_query *q, struct sql_node **out);
+/* Plans the body of a WITH query. */
+struct err *sql_plan_cte(
+    struct sql_exec *x, const struct sql_bound_cte *cte, struct sql_node **out);
+/* Runs a WITH query to its end, unless that has happened. */
+struct err *sql_finish_cte(struct sql_exec *x, const struct sql_bound_cte *cte);
+
+/* ---- exec_function.c, exec_rel.c ---- */
+struct sql_node *sql_function_node(struct sql_exec *x,
+    const struct sql_query *q, const struct sql_rel *r, struct val *flat);
+/* Rows of `query`, which is r's or a variant of it with more conditions. */
+struct err *sql_subquery_node(struct sql_exec *x, const struct sql_query *q,
+    const struct sql_rel *r, const struct sql_query *query, struct val *flat,
+    struct sql_node **out);
+/* Sets the mark of r in each row of `child`. */
+struct sql_node *sql_mark_node(struct sql_exec *x, const struct sql_rel *r,
+    struct val *flat, struct sql_node *child);
+/* Copies the columns of r that are used from one of its rows to the base row.
+ */
+void sql_place_row(
+    const struct sql_rel *r, const struct val *row, struct val *flat);
+
+/* ---- explain.c ---- */
+/* For EXPLAIN ANALYZE: adds the counts of a plan that is about to be freed to
+ * *shown, a copy in x's arena. Does nothing for other statements. */
+void sql_explain_keep(
+    struct sql_exec *x, struct sql_node **shown, const struct sql_node *plan);
+
+#endif

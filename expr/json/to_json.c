@@ -27,7 +27,7 @@ put_moment(const struct ex_ctx *ctx, struct buf *b, struct val v)
 	blank = memchr(b->p, ' ', b->len);
 	if (blank)
 		*blank = 'T';
-	if ((v.type == EX_TIMESTAMPTZ || v.type == EX_TIMETZ) &&
+	if (v.type == EX_TIMESTAMPTZ &&
 	    (b->p[b->len - 3] == '+' || b->p[b->len - 3] == '-'))
 		buf_str(b, STR(":00"));
 	buf_str(b, bc ? STR(" BC") : STR(""));
@@ -42,7 +42,6 @@ scalar_text(const struct ex_ctx *ctx, struct buf *b, struct val v)
 		buf_str(b, v.u.b ? STR("true") : STR("false"));
 		return true;
 	case EX_DATE:
-	case EX_TIMETZ:
 	case EX_TIMESTAMP:
 	case EX_TIMESTAMPTZ:
 		put_moment(ctx, b, v);

@@ -322,14 +322,21 @@ convert(const struct ex_ctx *ctx, UCollator *collator, struct val *v)
 	return ex_array_finish(&b, ctx->arena, &array.dims, v);
 }
 
+static struct err *
+check_type(const struct ex_ctx *ctx, uint32_t type, bool arrays)
+{
+	if (ex_type_is_collatable(type) && (arrays || !ex_type_elem(type)))
+		return NULL;
+	return ERR(ctx->arena, ERRCODE_DATATYPE_MISMATCH,
+	    "collations are not supported by type %s",
+	    ex_type_format(ctx->arena, type, -1));
+}
+
 BODY(key_or_value)
 {
 	UCollator *collator = NULL;
 
-	if (!ex_type_is_collatable(args[0].type))
-		return ERR(ctx->arena, ERRCODE_DATATYPE_MISMATCH,
-		    "collations are not supported by type %s",
-		    ex_type_format(ctx->arena, args[0].type, -1));
+	TRY(check_type(ctx, args[0].type, true));
 	if (n > 1)
 		TRY(collator_of(ctx, args[1], &collator));
 	*out = args[0];
@@ -354,6 +361,7 @@ map_case(const struct ex_ctx *ctx, const struct val *args, case_fn *fn,
 	char locale[LOCALE_SIZE];
 	struct ex_utf16 from, to;
 
+	TRY(check_type(ctx, args[0].type, false));
 	TRY(locale_arg(ctx, args[1], locale));
 	TRY(ex_room(ctx, args[0].u.s.len * 3));
 	from = ex_utf16_of(ctx->arena, args[0].u.s);
@@ -387,10 +395,7 @@ BODY(initcap)
 BODY(collation_for)
 {
 	UNUSED(n);
-	if (!ex_type_is_collatable(args[0].type))
-		return ERR(ctx->arena, ERRCODE_DATATYPE_MISMATCH,
-		    "collations are not supported by type %s",
-		    ex_type_format(ctx->arena, args[0].type, -1));
+	TRY(check_type(ctx, args[0].type, true));
 	ex_set_str(
 	    out, args[0].type == EX_NAME ? STR("\"C\"") : STR("\"default\""));
 	return NULL;
@@ -406,6 +411,7 @@ static const struct ex_func funcs[] = {
     FN_STABLE(EX_FN_COLLATION_VALUE, "skaidb_collation_value", key_or_value,
 	ANY, ANY),
     FN(EX_FN_COLLATED_LOWER, "skaidb_lower", lower, TXT, TXT, I4),
+    FN(EX_FN_COLLATED_FOLD, "skaidb_fold", lower, ANY, ANY, I4),
     FN(EX_FN_COLLATED_UPPER, "skaidb_upper", upper, TXT, TXT, I4),
     FN(EX_FN_COLLATED_INITCAP, "skaidb_initcap", initcap, TXT, TXT, I4),
     FN_NULLS(EX_FN_COLLATION_FOR, "pg_collation_for", collation_for, EX_STABLE,

@@ -33,7 +33,9 @@ bool ex_type_is_collatable(uint32_t type);
 #define EX_FN_COLLATED_LOWER   1420212u
 #define EX_FN_COLLATED_UPPER   1420213u
 #define EX_FN_COLLATED_INITCAP 1420214u
-#define EX_FN_COLLATION_FOR    3162u /* the binder computes it */
+/* As lower(), but any string type keeps its type and its trailing blanks. */
+#define EX_FN_COLLATED_FOLD 1420215u
+#define EX_FN_COLLATION_FOR 3162u /* the binder computes it */
 
 /* The variant of a function on regular expressions for the collations that
  * know Unicode; NULL for any other function. */

@@ -79,6 +79,10 @@ struct ex_env {
 	/* pg_get_serial_sequence(): *name is empty when there is none. */
 	struct err *(*serial)(void *arg, struct arena *a, struct str table,
 	    struct str column, struct str *name);
+	/* For the reg* types (scalar/reg.h); NULL: they read only numbers. */
+	const struct ex_names *names;
+	/* The two words of state that setseed() sets; may be NULL. */
+	uint64_t *seed;
 	/* NULL: there are no tables. */
 	struct err *(*placement)(
 	    void *arg, struct arena *a, struct ex_placement *p);

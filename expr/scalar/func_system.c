@@ -72,20 +72,6 @@ BODY(type_of)
 	return NULL;
 }
 
-BODY(format_type)
-{
-	UNUSED(n);
-	if (args[0].null)
-		return NULL;
-	if (!ex_type((uint32_t)args[0].u.i))
-		ex_set_str(out, STR("???"));
-	else
-		ex_set_str(
-		    out, str_c(ex_type_format(ctx->arena, (uint32_t)args[0].u.i,
-			     args[1].null ? -1 : (int32_t)args[1].u.i)));
-	return NULL;
-}
-
 /* ---- clocks ---- */
 
 BODY(transaction_time)
@@ -129,20 +115,6 @@ BODY(sleep_seconds)
 }
 
 /* ---- random numbers ---- */
-
-BODY(random_double)
-{
-	const struct ex_env *env = env_of(ctx);
-	uint64_t r = 0;
-
-	UNUSED(args);
-	UNUSED(n);
-	if (!env->random)
-		return not_here(ctx, "random()");
-	env->random(env->arg, &r, sizeof r);
-	ex_set_double(out, (double)(r >> 11) * 0x1p-53);
-	return NULL;
-}
 
 BODY(random_uuid)
 {
@@ -226,9 +198,6 @@ BODY(last_replay)
 	return NULL;
 }
 
-#define FN_TYPE_OF(id, name, vol)                                              \
-	FN_NULLS(id, name, type_of, vol, EX_TEXT, EX_ANY)
-
 static const struct ex_func funcs[] = {
     FN_STABLE(89, "version", version, EX_TEXT),
     FN_STABLE(745, "current_user", current_user, EX_NAME),
@@ -239,15 +208,13 @@ static const struct ex_func funcs[] = {
     FN_STABLE(1000202, "current_catalog", current_database, EX_NAME),
     FN_STABLE(1402, "current_schema", current_schema, EX_NAME),
     FN_STABLE(2026, "pg_backend_pid", backend_pid, EX_INT4),
-    FN_TYPE_OF(1619, "pg_typeof", EX_STABLE),
-    FN_NULLS(
-	1081, "format_type", format_type, EX_STABLE, EX_TEXT, EX_OID, EX_INT4),
+    /* pg_typeof as stored expressions of earlier releases call it */
+    FN_NULLS(1619, "skaidb_typeof_text", type_of, EX_STABLE, EX_TEXT, EX_ANY),
     FN_STABLE(1299, "now", transaction_time, EX_TIMESTAMPTZ),
     FN_STABLE(2647, "transaction_timestamp", transaction_time, EX_TIMESTAMPTZ),
     FN_STABLE(2648, "statement_timestamp", statement_time, EX_TIMESTAMPTZ),
     FN_VOLATILE(2649, "clock_timestamp", clock_time, EX_TIMESTAMPTZ),
     FN_VOLATILE(2626, "pg_sleep", sleep_seconds, EX_VOID, EX_FLOAT8),
-    FN_VOLATILE(1598, "random", random_double, EX_FLOAT8),
     FN_VARIADIC(1000400, "skaidb.placement_of", placement_of, EX_STABLE,
 	EX_JSON, EX_TEXT, EX_ANY),
     FN_VOLATILE(3810, "pg_is_in_recovery", is_in_recovery, EX_BOOL),

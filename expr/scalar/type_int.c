@@ -214,7 +214,21 @@ int4_send(struct buf *b, struct val v)
 bool
 ex_is_oid_type(uint32_t type)
 {
-	return type == EX_OID || type == EX_REGCLASS;
+	switch (type) {
+	case EX_OID:
+	case EX_REGCLASS:
+	case EX_REGCOLLATION:
+	case EX_REGNAMESPACE:
+	case EX_REGOPER:
+	case EX_REGOPERATOR:
+	case EX_REGPROC:
+	case EX_REGPROCEDURE:
+	case EX_REGROLE:
+	case EX_REGTYPE:
+		return true;
+	default:
+		return false;
+	}
 }
 
 bool

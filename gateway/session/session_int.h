@@ -166,6 +166,7 @@ struct gw_session {
 	bool broken;      /* the connection is gone */
 	bool out_of_step; /* nothing more can be read: it ends, answered */
 
+	uint64_t seed[2]; /* the state of random() after setseed() */
 	struct gw_settings *settings;
 	bool sets_config; /* outside a block: the statement has changed them */
 	uint64_t uses;    /* how often USE was said */

@@ -1,6 +1,7 @@
 /* Prepared statements: parsed once, bound again whenever the catalog moved. */
 #include "expr/datetime/datetime.h"
 #include "gateway/session/session_int.h"
+#include "gateway/session/session_names.h"
 #include "gateway/sysview/virtual.h"
 
 /* How long news of the catalog are waited for before an error is told: longer
@@ -201,6 +202,8 @@ gw_session_env(struct gw_session *s, const struct cl_catalog *c,
 	ex->relation_id = gw_session_relation_id;
 	ex->relation_name = gw_session_relation_name;
 	ex->serial = gw_session_serial;
+	ex->names = &gw_session_names;
+	ex->seed = s->seed;
 	ex->placement = gw_session_placement;
 	ex->standby = gw_settings_derived(s->settings)->standby;
 	ex->mirrored = gw_session_mirrored;

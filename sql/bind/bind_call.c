@@ -2,7 +2,7 @@
 #include "sql/bind/value.h"
 
 /* This function reports the type of an unknown literal as it is. */
-#define FN_PG_TYPEOF 1619
+#define FN_PG_TYPEOF 1410020
 
 static const uint32_t *
 types_of(struct sql_bind *b, struct expr *const *args, uint32_t n)

@@ -40,3 +40,7 @@ select '{[1,2),}'::int4multirange;
 select '{[1,2) [3,4)}'::int4multirange;
 select '{[1,2)'::int4multirange;
 select '{} x'::int4multirange;
+select range_agg(i), range_agg(m), range_intersect_agg(k) filter (where k @> 1.2), range_intersect_agg(m) filter (where m @> 2) from r;
+select range_agg(int4range(g, g + 1)) from generate_series(1, 3000) g where g % 1000 <> 0;
+select range_agg(k), range_intersect_agg(k) from r where false;
+select unnest(int4multirange(variadic array[int4range(5, 6), int4range(1, 2)])) as u order by u;

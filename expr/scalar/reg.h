@@ -1,0 +1,32 @@
+/* The reg* types other than regclass: OIDs that are read and written as names.
+ * Rows and keys hold the number. */
+#ifndef EXPR_SCALAR_REG_H
+#define EXPR_SCALAR_REG_H
+
+#include "expr/type.h"
+
+/* What these types need from the parser and the catalog.  Each function gets
+ * the `arg` of struct ex_env. */
+struct ex_names {
+	/* Splits "name" or "schema.name" into identifiers; *schema is NULL if
+	 * there is none.  42602. */
+	struct err *(*split)(void *arg, struct arena *a, struct str text,
+	    const char **schema, const char **name);
+	/* The OID of the type, role or schema that the text of a regtype,
+	 * regrole or regnamespace names.  May wait. */
+	struct err *(*find)(void *arg, struct arena *a, uint32_t reg,
+	    struct str text, uint32_t *id);
+	/* The name of a role or schema; empty if there is none. */
+	struct str (*name)(void *arg, uint32_t reg, uint32_t id);
+};
+
+/* regproc, regprocedure, regoper and regoperator.  The writer appends nothing
+ * if no routine has the OID. */
+struct err *ex_routine_find(struct arena *a, const struct ex_env *env,
+    uint32_t reg, struct str text, uint32_t *id);
+void ex_routine_put(struct buf *b, uint32_t reg, uint32_t id);
+
+/* Whether the OID is that of a type that exists. */
+bool ex_type_exists(struct arena *a, uint32_t oid);
+
+#endif

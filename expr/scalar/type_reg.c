@@ -1,0 +1,278 @@
+/* The entries, casts and lookup functions of the reg* types. */
+#include "expr/scalar/ordering.h"
+#include "expr/scalar/reg.h"
+#include "expr/type_impl.h"
+
+static const struct {
+	uint32_t id;
+	const char *name;
+} collations[] = {{100, "default"}, {950, "C"}, {951, "POSIX"}};
+#define N_COLLATIONS (sizeof collations / sizeof *collations)
+
+static bool
+is_operator(uint32_t reg)
+{
+	return reg == EX_REGOPER || reg == EX_REGOPERATOR;
+}
+
+static bool
+is_routine(uint32_t reg)
+{
+	return reg == EX_REGPROC || reg == EX_REGPROCEDURE || is_operator(reg);
+}
+
+static bool
+is_number(struct str s)
+{
+	for (size_t i = 0; i < s.len; i++)
+		if (s.p[i] < '0' || s.p[i] > '9')
+			return false;
+	return s.len > 0;
+}
+
+bool
+ex_type_exists(struct arena *a, uint32_t oid)
+{
+	struct ex_user_type user;
+
+	if (ex_type_kind(oid) == EX_KIND_BUILTIN)
+		return ex_type(oid) != NULL;
+	return ex_user_type(a, oid & ~EX_USER_ARRAY, &user);
+}
+
+/* ---- text ---- */
+
+static struct err *
+find_collation(struct arena *a, const struct ex_env *env, struct str text, uint32_t *id)
+{
+	const char *schema, *name;
+
+	TRY(env->names->split(env->arg, a, text, &schema, &name));
+	for (size_t i = 0; i < N_COLLATIONS; i++) {
+		*id = collations[i].id;
+		if ((!schema || strcmp(schema, "pg_catalog") == 0) &&
+		    strcmp(name, collations[i].name) == 0)
+			return NULL;
+	}
+	return ERR(a, ERRCODE_UNDEFINED_OBJECT,
+	    "collation \"%s%s%s\" for encoding \"UTF8\" does not exist",
+	    schema ? schema : "", schema ? "." : "", name);
+}
+
+static struct err *
+find(struct arena *a, const struct ex_env *env, struct str text, struct val *out)
+{
+	uint32_t reg = out->type, id = 0;
+
+	if (!env->names)
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "names of type %s cannot be looked up here", ex_type(reg)->name);
+	if (reg == EX_REGCLASS)
+		TRY(env->relation_id(env->arg, a, text, &id));
+	else if (reg == EX_REGCOLLATION)
+		TRY(find_collation(a, env, text, &id));
+	else if (is_routine(reg))
+		TRY(ex_routine_find(a, env, reg, text, &id));
+	else
+		TRY(env->names->find(env->arg, a, reg, text, &id));
+	*out = val_int(reg, id);
+	return NULL;
+}
+
+static struct err *
+reg_in(struct arena *a, const struct ex_env *env, struct str text, int32_t typmod,
+    struct val *out)
+{
+	uint32_t reg = out->type;
+
+	if (!is_operator(reg) && str_eq(text, STR("-")))
+		text = STR("0");
+	if (!is_number(text))
+		return find(a, env, text, out);
+	TRY(ex_in(a, env, EX_OID, typmod, text, out));
+	out->type = reg;
+	return NULL;
+}
+
+static void
+put_name(struct buf *b, const struct ex_env *env, uint32_t reg, uint32_t id)
+{
+	struct str name = STR_NONE;
+
+	if (is_routine(reg))
+		ex_routine_put(b, reg, id);
+	if (reg == EX_REGTYPE && ex_type_exists(b->arena, id))
+		buf_str(b, str_c(ex_type_format(b->arena, id, -1)));
+	for (size_t i = 0; reg == EX_REGCOLLATION && i < N_COLLATIONS; i++)
+		if (collations[i].id == id)
+			name = str_c(collations[i].name);
+	if (env->names && (reg == EX_REGROLE || reg == EX_REGNAMESPACE))
+		name = env->names->name(env->arg, reg, id);
+	if (name.len)
+		ex_put_ident(b, name);
+}
+
+/* An object that does not exist is written as its number. */
+static void
+reg_out(struct buf *b, const struct ex_env *env, struct val v)
+{
+	size_t before = b->len;
+
+	if (!v.u.i && !is_operator(v.type))
+		buf_u8(b, '-');
+	else
+		put_name(b, env, v.type, (uint32_t)v.u.i);
+	if (b->len == before)
+		ex_out(b, env, val_int(EX_OID, v.u.i));
+}
+
+/* ---- the forms of oid ---- */
+
+static struct err *
+reg_recv(struct arena *a, struct str bytes, int32_t typmod, struct val *out)
+{
+	uint32_t reg = out->type;
+
+	TRY(ex_recv(a, EX_OID, typmod, bytes, out));
+	out->type = reg;
+	return NULL;
+}
+
+static void
+reg_send(struct buf *b, struct val v)
+{
+	ex_type_def_oid.send(b, v);
+}
+
+static bool
+reg_key_dec(struct cur *c, struct cl_key_order o, struct arena *a, struct val *v)
+{
+	return ex_type_def_oid.key_dec(c, o, a, v);
+}
+
+static void
+reg_row_enc(struct buf *b, struct val v)
+{
+	ex_type_def_oid.row_enc(b, v);
+}
+
+static bool
+reg_row_dec(struct arena *a, struct str bytes, struct val *v)
+{
+	return ex_type_def_oid.row_dec(a, bytes, v);
+}
+
+/* ---- functions ---- */
+
+static const struct ex_env *
+env_of(const struct ex_ctx *ctx)
+{
+	return ctx->env ? ctx->env : &ex_env_default;
+}
+
+/* to_regclass() and its like return NULL for a name that finds no object. */
+BODY(to_reg)
+{
+	static const char *const absent[] = {ERRCODE_UNDEFINED_TABLE,
+	    ERRCODE_UNDEFINED_OBJECT, ERRCODE_UNDEFINED_FUNCTION,
+	    ERRCODE_AMBIGUOUS_FUNCTION, ERRCODE_INVALID_SCHEMA_NAME};
+	struct err *e = find(ctx->arena, env_of(ctx), args[0].u.s, out);
+
+	UNUSED(n);
+	for (size_t i = 0; e && i < sizeof absent / sizeof *absent; i++)
+		if (err_is(e, absent[i]))
+			return NULL;
+	return e;
+}
+
+/* To and from smallint and bigint; a smallint wraps as an integer does. */
+BODY(convert)
+{
+	int64_t i = args[0].u.i;
+
+	UNUSED(n);
+	if (args[0].type == EX_INT8 && (i < 0 || i > UINT32_MAX))
+		return ERR(ctx->arena, ERRCODE_NUMERIC_VALUE_OUT_OF_RANGE, "OID out of range");
+	ex_set_int(out, (uint32_t)i);
+	return NULL;
+}
+
+BODY(type_of)
+{
+	UNUSED(ctx);
+	UNUSED(n);
+	ex_set_int(out, args[0].type);
+	return NULL;
+}
+
+BODY(format_type)
+{
+	uint32_t oid = (uint32_t)args[0].u.i;
+	int32_t typmod = args[1].null ? -1 : (int32_t)args[1].u.i;
+	const char *name;
+
+	UNUSED(n);
+	if (args[0].null)
+		return NULL;
+	/* The names "character" and "bit" would imply a length of 1. */
+	if (!args[1].null && typmod < 0 && (oid == EX_BPCHAR || oid == EX_BIT))
+		name = oid == EX_BIT ? "\"bit\"" : "bpchar";
+	else if (ex_type_exists(ctx->arena, oid))
+		name = ex_type_format(ctx->arena, oid, typmod);
+	else
+		name = oid ? "???" : "-";
+	ex_set_str(out, str_c(name));
+	return NULL;
+}
+
+/* The type, its name, its array type, the id of to_<name>() and the first of
+ * three ids for casts. */
+#define EACH_TYPE(X)                                                           \
+	X(EX_REGPROC, "regproc", 1008, 3494, 1410103)                          \
+	X(EX_REGPROCEDURE, "regprocedure", 2207, 3479, 1410106)                \
+	X(EX_REGOPER, "regoper", 2208, 3492, 1410109)                          \
+	X(EX_REGOPERATOR, "regoperator", 2209, 3476, 1410112)                  \
+	X(EX_REGTYPE, "regtype", 2211, 3493, 1410115)                          \
+	X(EX_REGNAMESPACE, "regnamespace", 4090, 4086, 1410118)                \
+	X(EX_REGROLE, "regrole", 4097, 4093, 1410121)                          \
+	X(EX_REGCOLLATION, "regcollation", 4192, 4195, 1410124)
+
+#define TYPE(t, name_, array_, to_id, id)                                      \
+	&(const struct ex_type){.oid = (t), .name = (name_), .sql_name = (name_), \
+	    .len = 4, .category = 'N', .array = (array_), .tag = CL_TAG_INT,   \
+	    .by_value = true, .needs_session = true, .in = reg_in, .out = reg_out, \
+	    .recv = reg_recv, .send = reg_send, .cmp = ex_cmp_int,             \
+	    .key_enc = ex_key_enc_int, .key_dec = reg_key_dec, .key_exact = true, \
+	    .row_enc = reg_row_enc, .row_dec = reg_row_dec},
+#define FUNCS(t, name, array, to_id, id)                                       \
+	FN_STABLE(to_id, "to_" name, to_reg, t, EX_TEXT),                      \
+	    FN(id, "skaidb_int2_" name, convert, t, EX_INT2),                  \
+	    FN((id) + 1, "skaidb_int8_" name, convert, t, EX_INT8),            \
+	    FN((id) + 2, "skaidb_" name "_int8", convert, EX_INT8, t),
+#define WIDTH_CASTS(t, id)                                                     \
+	{EX_INT2, t, EX_IMPLICIT, id}, {EX_INT8, t, EX_IMPLICIT, (id) + 1},    \
+	    {t, EX_INT8, EX_ASSIGNMENT, (id) + 2},
+#define CASTS(t, name, array, to_id, id)                                       \
+	{EX_OID, t, EX_IMPLICIT, 0}, {t, EX_OID, EX_IMPLICIT, 0},              \
+	    {EX_INT4, t, EX_IMPLICIT, 0}, {t, EX_INT4, EX_ASSIGNMENT, 0},      \
+	    WIDTH_CASTS(t, id)
+
+static const struct ex_type *const types[] = {EACH_TYPE(TYPE)};
+static const struct ex_func funcs[] = {
+    FN_NULLS(1410020, "pg_typeof", type_of, EX_STABLE, EX_REGTYPE, EX_ANY),
+    FN_NULLS(1081, "format_type", format_type, EX_STABLE, EX_TEXT, EX_OID, EX_INT4),
+    FN(1410021, "skaidb_regtype_eq", ex_order_eq, EX_BOOL, EX_REGTYPE, EX_REGTYPE),
+    FN(1410022, "skaidb_regtype_ne", ex_order_ne, EX_BOOL, EX_REGTYPE, EX_REGTYPE),
+    FUNCS(EX_REGCLASS, "regclass", 2210, 3495, 1410100) EACH_TYPE(FUNCS)};
+/* These keep pg_typeof(x) = 'integer' working, from when it returned text. */
+static const struct ex_op ops[] = {
+    {"=", EX_REGTYPE, EX_REGTYPE, 1410021},
+    {"<>", EX_REGTYPE, EX_REGTYPE, 1410022},
+};
+static const struct ex_cast casts[] = {
+    {EX_REGPROC, EX_REGPROCEDURE, EX_IMPLICIT, 0},
+    {EX_REGPROCEDURE, EX_REGPROC, EX_IMPLICIT, 0},
+    {EX_REGOPER, EX_REGOPERATOR, EX_IMPLICIT, 0},
+    {EX_REGOPERATOR, EX_REGOPER, EX_IMPLICIT, 0},
+    WIDTH_CASTS(EX_REGCLASS, 1410100) EACH_TYPE(CASTS)};
+EX_AREA(ex_funcs_reg, EX_WITH(ops), EX_WITH(casts), EX_WITH(types));

@@ -1,0 +1,132 @@
+#include "gateway/session/session_names.h"
+
+#include "expr/type_impl.h"
+#include "gateway/session/session_int.h"
+
+/* Schemas that exist in every database and are not in the catalog. */
+static const struct {
+	uint32_t id;
+	const char *name;
+} system_schemas[] = {{11, "pg_catalog"}};
+#define N_SYSTEM_SCHEMAS (sizeof system_schemas / sizeof *system_schemas)
+
+static struct err *
+split(void *arg, struct arena *a, struct str text, const char **schema, const char **name)
+{
+	struct sql_name read;
+
+	(void)arg;
+	TRY(sql_name_read(a, text, &read));
+	*schema = read.catalog ? arena_printf(a, "%s.%s", read.catalog, read.schema) : read.schema;
+	*name = read.name;
+	return NULL;
+}
+
+/* Whether the text, put between parentheses, cannot close them. */
+static bool
+stays_enclosed(struct str text)
+{
+	bool quoted = false;
+	int depth = 0;
+
+	for (size_t i = 0; i < text.len && depth >= 0; i++) {
+		char c = text.p[i];
+
+		if (c == '"')
+			quoted = !quoted;
+		else if (!quoted && (strchr("'$/;", c) || str_has_prefix(str_skip(text, i), STR("--"))))
+			return false;
+		else if (!quoted)
+			depth += (c == '(') - (c == ')');
+	}
+	return !depth && !quoted;
+}
+
+/* The parser reads the name as the target of a cast, which is never run. */
+static struct err *
+find_type(struct gw_session *s, struct arena *a, struct str text, uint32_t *id)
+{
+	const struct sql_expr *cast;
+	struct sql_stmt *stmts;
+	struct sql_env env;
+	struct ex_env ex;
+	uint32_t path[16];
+	int32_t typmod;
+	size_t n;
+
+	if (!ex_trim(text).len || !stays_enclosed(text))
+		return ERR(a, ERRCODE_SYNTAX_ERROR, "invalid type name \"%.*s\"", STR_FMT(text));
+	TRY(sql_parse(a, str_c(arena_printf(a, "select cast(null as %.*s)", STR_FMT(text))), &stmts, &n));
+	ASSERT(n == 1 && stmts->kind == SQL_STMT_SELECT);
+	cast = stmts->u.select->targets.items[0].expr;
+	ASSERT(cast->kind == SQL_E_CAST);
+	gw_session_env(s, gw_txn_catalog(s), &ex, path, &env);
+	return sql_type_resolve(a, cast->u.type, id, &typmod);
+}
+
+static struct err *
+find_named(struct gw_session *s, struct arena *a, bool role, struct str text, uint32_t *id)
+{
+	const struct cl_object *o;
+	struct sql_name read;
+
+	TRY(sql_name_read(a, text, &read));
+	if (read.schema)
+		return ERR(a, ERRCODE_INVALID_NAME, "invalid name syntax");
+	for (size_t i = 0; !role && i < N_SYSTEM_SCHEMAS; i++) {
+		*id = system_schemas[i].id;
+		if (strcmp(read.name, system_schemas[i].name) == 0)
+			return NULL;
+	}
+	o = cl_find_name(gw_txn_catalog(s), role ? CL_ROLE : CL_SCHEMA,
+	    role ? 0 : s->database, str_c(read.name));
+	if (!o)
+		return ERR(a, role ? ERRCODE_UNDEFINED_OBJECT : ERRCODE_INVALID_SCHEMA_NAME,
+		    "%s \"%s\" does not exist", role ? "role" : "schema", read.name);
+	*id = o->id;
+	return NULL;
+}
+
+static struct err *
+find_once(struct gw_session *s, struct arena *a, uint32_t reg, struct str text, uint32_t *id)
+{
+	struct err *e = reg == EX_REGTYPE ? find_type(s, a, text, id)
+					  : find_named(s, a, reg == EX_REGROLE, text, id);
+
+	if (e)
+		e->position = 0; /* it is not one in the client's statement */
+	return e;
+}
+
+/* A name that the cached catalog lacks is looked up again in a fresh one. */
+static struct err *
+find(void *arg, struct arena *a, uint32_t reg, struct str text, uint32_t *id)
+{
+	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
+	uint64_t version = gw_catalog_version(s->w->catalog);
+	struct err *e = find_once(s, a, reg, text, id);
+
+	if (!e)
+		return NULL;
+	TRY(gw_session_missing(s, a, e, version));
+	return find_once(s, a, reg, text, id);
+}
+
+static struct str
+name_of(void *arg, uint32_t reg, uint32_t id)
+{
+	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
+	const struct cl_object *o =
+	    cl_find(gw_txn_catalog(s), reg == EX_REGROLE ? CL_ROLE : CL_SCHEMA, id);
+	struct str name;
+	uint32_t parent;
+
+	for (size_t i = 0; reg != EX_REGROLE && i < N_SYSTEM_SCHEMAS; i++)
+		if (system_schemas[i].id == id)
+			return str_c(system_schemas[i].name);
+	if (!o || !cl_object_name(o, &parent, &name) || (reg != EX_REGROLE && parent != s->database))
+		return STR_NONE;
+	return name;
+}
+
+const struct ex_names gw_session_names = {split, find, name_of};

@@ -314,8 +314,6 @@ take_number(struct reader *r, struct str s)
 
 	if (r->unit == U_NONE)
 		r->unit = unit_of_range(r->range);
-	if (r->unit == U_AGO)
-		return DT_BAD;
 	if (!isdigit((unsigned char)s.p[0]) && s.p[0] != '.' && s.p[0] != '+' &&
 	    s.p[0] != '-')
 		return DT_BAD;
@@ -340,6 +338,8 @@ take_number(struct reader *r, struct str s)
 		return DT_BAD;
 	}
 	u = r->unit;
+	if (u == U_AGO)
+		return DT_BAD;
 	if (!add_unit(&r->sum, u, v, fraction))
 		return DT_FIELD;
 	if (u == U_HOUR)

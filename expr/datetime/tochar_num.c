@@ -708,6 +708,7 @@ BODY(to_number)
 	buf_u8(&r.digits, ' ');
 	for (size_t i = 0; i < p.n; i++)
 		take_token(&r, &p.token[i]);
+	r.digits.len -= r.digits.p[r.digits.len - 1] == '.';
 	TRY(num_parse(a, buf_view(&r.digits), &x));
 	TRY(num_typmod(a, x, ((p.pre + r.post) << 16 | r.post) + 4, &x));
 	if (p.shifted) {

@@ -60,7 +60,8 @@ AGG_ADD(intersect_add)
 	struct val next = val_null(c->type);
 
 	if (b->len)
-		TRY(ex_func((uint32_t)c->agg->variant)->fn(&c->ex, both, 2, &next));
+		TRY(ex_func((uint32_t)c->agg->variant)
+			->fn(&c->ex, both, 2, &next));
 	else
 		next = args[0];
 	b->arena = c->keep;
@@ -78,10 +79,14 @@ AGG_FINISH(intersect_finish)
 	return NULL;
 }
 
-static const struct ex_agg_ops unite = {.size = sizeof(struct pending), .strict = 1,
-    .add = union_add, .finish = union_finish};
-static const struct ex_agg_ops intersect = {.size = sizeof(struct buf), .strict = 1,
-    .add = intersect_add, .finish = intersect_finish};
+static const struct ex_agg_ops unite = {.size = sizeof(struct pending),
+    .strict = 1,
+    .add = union_add,
+    .finish = union_finish};
+static const struct ex_agg_ops intersect = {.size = sizeof(struct buf),
+    .strict = 1,
+    .add = intersect_add,
+    .finish = intersect_finish};
 
 #define R  EX_ANYRANGE
 #define MR EX_ANYMULTIRANGE
@@ -90,6 +95,7 @@ static const struct ex_agg aggs[] = {
     AGG(4301, "range_agg", unite, 0, MR, R),
     AGG(6227, "range_agg", unite, 0, MR, MR),
     AGG(4450, "range_intersect_agg", intersect, FN_RANGE_INTERSECT, R, R),
-    AGG(4389, "range_intersect_agg", intersect, FN_MULTIRANGE_INTERSECT, MR, MR),
+    AGG(4389, "range_intersect_agg", intersect, FN_MULTIRANGE_INTERSECT, MR,
+	MR),
 };
 EX_AGGS(ex_aggs_range);

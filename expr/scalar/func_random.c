@@ -1,6 +1,6 @@
 /* random() and setseed().  Until setseed() is called, the numbers come from the
- * environment.  After it they come from xoroshiro128**, seeded by SplitMix64, so
- * that a seed gives the same numbers as in PostgreSQL. */
+ * environment.  After it they come from xoroshiro128**, seeded by SplitMix64,
+ * so that a seed gives the same numbers as in PostgreSQL. */
 #include <math.h>
 
 #include "expr/func_int.h"
@@ -24,7 +24,8 @@ next_seeded(uint64_t *state)
 static struct err *
 not_here(const struct ex_ctx *ctx, const char *name)
 {
-	return ERR(ctx->arena, ERRCODE_FEATURE_NOT_SUPPORTED, "%s() is not available here", name);
+	return ERR(ctx->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+	    "%s() is not available here", name);
 }
 
 BODY(random_double)

@@ -22,7 +22,8 @@ struct walk {
 static struct walk
 walk_of(uint32_t reg)
 {
-	return (struct walk){.operators = reg == EX_REGOPER || reg == EX_REGOPERATOR};
+	return (struct walk){
+	    .operators = reg == EX_REGOPER || reg == EX_REGOPERATOR};
 }
 
 static bool
@@ -37,11 +38,13 @@ next_routine(struct walk *w, struct routine *out)
 {
 	const struct ex_op *o = w->operators ? ex_op_at(w->next) : NULL;
 	const struct ex_func *f = w->operators ? NULL : ex_func_at(w->next);
-	const struct ex_agg *g = w->operators || f ? NULL : ex_agg_at(w->next_agg++);
+	const struct ex_agg *g =
+	    w->operators || f ? NULL : ex_agg_at(w->next_agg++);
 
 	w->next++;
 	if (o) {
-		*out = (struct routine){OPERATOR_BASE + o->func, o->name, 2, {o->left, o->right}};
+		*out = (struct routine){
+		    OPERATOR_BASE + o->func, o->name, 2, {o->left, o->right}};
 	} else if (f) {
 		*out = (struct routine){f->id, f->name, f->n_args, {0}};
 		memcpy(out->args, f->args, f->n_args * sizeof *f->args);
@@ -55,7 +58,8 @@ next_routine(struct walk *w, struct routine *out)
 /* Counts the routines with this name and, unless types is NULL, these argument
  * types.  *id is that of one of them. */
 static unsigned
-count_matches(uint32_t reg, const char *name, const uint32_t *types, uint32_t n, uint32_t *id)
+count_matches(uint32_t reg, const char *name, const uint32_t *types, uint32_t n,
+    uint32_t *id)
 {
 	struct walk w = walk_of(reg);
 	unsigned count = 0;
@@ -63,7 +67,8 @@ count_matches(uint32_t reg, const char *name, const uint32_t *types, uint32_t n,
 
 	while (next_routine(&w, &r)) {
 		if (strcmp(r.name, name) != 0 ||
-		    (types && (r.n != n || memcmp(r.args, types, n * sizeof *types) != 0)))
+		    (types && (r.n != n || memcmp(r.args, types,
+					       n * sizeof *types) != 0)))
 			continue;
 		*id = r.id;
 		count++;
@@ -80,11 +85,13 @@ length_before(struct str s, char c)
 	bool quoted = false;
 	size_t n = 0;
 
-	for (int depth = 0; n < s.len && (quoted || depth || s.p[n] != c); n++) {
+	for (int depth = 0; n < s.len && (quoted || depth || s.p[n] != c);
+	     n++) {
 		if (s.p[n] == '"')
 			quoted = !quoted;
 		else if (!quoted)
-			depth += (s.p[n] == '(' || s.p[n] == '[') - (s.p[n] == ')' || s.p[n] == ']');
+			depth += (s.p[n] == '(' || s.p[n] == '[') -
+				 (s.p[n] == ')' || s.p[n] == ']');
 	}
 	return n;
 }
@@ -92,13 +99,14 @@ length_before(struct str s, char c)
 static struct err *
 expected(struct arena *a, const char *what)
 {
-	return ERR(a, ERRCODE_INVALID_TEXT_REPRESENTATION, "expected a %s", what);
+	return ERR(
+	    a, ERRCODE_INVALID_TEXT_REPRESENTATION, "expected a %s", what);
 }
 
 /* Reads "(type, ...)". */
 static struct err *
-read_types(struct arena *a, const struct ex_env *env, uint32_t reg, struct str s,
-    uint32_t *types, uint32_t *n)
+read_types(struct arena *a, const struct ex_env *env, uint32_t reg,
+    struct str s, uint32_t *types, uint32_t *n)
 {
 	if (!s.len)
 		return expected(a, "left parenthesis");
@@ -110,21 +118,26 @@ read_types(struct arena *a, const struct ex_env *env, uint32_t reg, struct str s
 		struct str item = ex_trim(str_of(s.p, len));
 
 		if (*n == EX_CALL_ARGS_MAX)
-			return ERR(a, ERRCODE_TOO_MANY_ARGUMENTS, "too many arguments");
+			return ERR(a, ERRCODE_TOO_MANY_ARGUMENTS,
+			    "too many arguments");
 		if (len + 1 == s.len)
 			return expected(a, "type name");
 		types[*n] = 0;
 		if (reg != EX_REGOPERATOR || !str_ieq(item, STR("none")))
-			TRY(env->names->find(env->arg, a, EX_REGTYPE, item, &types[*n]));
+			TRY(env->names->find(
+			    env->arg, a, EX_REGTYPE, item, &types[*n]));
 		++*n;
 		s = str_skip(s, len + 1);
 	}
 	if (reg != EX_REGOPERATOR || *n == 2)
 		return NULL;
 	if (*n == 1)
-		return err_hint(ERR(a, ERRCODE_UNDEFINED_PARAMETER, "missing argument"),
-		    "Use NONE to denote the missing argument of a unary operator.");
-	return err_hint(ERR(a, ERRCODE_TOO_MANY_ARGUMENTS, "too many arguments"),
+		return err_hint(
+		    ERR(a, ERRCODE_UNDEFINED_PARAMETER, "missing argument"),
+		    "Use NONE to denote the missing argument of a unary "
+		    "operator.");
+	return err_hint(
+	    ERR(a, ERRCODE_TOO_MANY_ARGUMENTS, "too many arguments"),
 	    "Provide two argument types for operator.");
 }
 
@@ -139,10 +152,13 @@ ex_routine_find(struct arena *a, const struct ex_env *env, uint32_t reg,
 	unsigned count = 0;
 
 	if (has_arguments(reg))
-		TRY(read_types(a, env, reg, ex_trim(str_skip(text, len)), types, &n));
-	TRY(env->names->split(env->arg, a, str_of(text.p, len), &schema, &name));
+		TRY(read_types(
+		    a, env, reg, ex_trim(str_skip(text, len)), types, &n));
+	TRY(env->names->split(
+	    env->arg, a, str_of(text.p, len), &schema, &name));
 	if (!schema || strcmp(schema, "pg_catalog") == 0)
-		count = count_matches(reg, name, has_arguments(reg) ? types : NULL, n, id);
+		count = count_matches(
+		    reg, name, has_arguments(reg) ? types : NULL, n, id);
 	if (count > 1)
 		return ERR(a, ERRCODE_AMBIGUOUS_FUNCTION,
 		    is_operator ? "more than one operator named %.*s"
@@ -179,6 +195,7 @@ ex_routine_put(struct buf *b, uint32_t reg, uint32_t id)
 	buf_u8(b, '(');
 	for (uint32_t i = 0; i < r.n; i++)
 		buf_printf(b, "%s%s", i ? "," : "",
-		    r.args[i] ? ex_type_format(b->arena, r.args[i], -1) : "NONE");
+		    r.args[i] ? ex_type_format(b->arena, r.args[i], -1)
+			      : "NONE");
 	buf_u8(b, ')');
 }

@@ -43,7 +43,8 @@ ex_type_exists(struct arena *a, uint32_t oid)
 /* ---- text ---- */
 
 static struct err *
-find_collation(struct arena *a, const struct ex_env *env, struct str text, uint32_t *id)
+find_collation(
+    struct arena *a, const struct ex_env *env, struct str text, uint32_t *id)
 {
 	const char *schema, *name;
 
@@ -60,13 +61,15 @@ find_collation(struct arena *a, const struct ex_env *env, struct str text, uint3
 }
 
 static struct err *
-find(struct arena *a, const struct ex_env *env, struct str text, struct val *out)
+find(
+    struct arena *a, const struct ex_env *env, struct str text, struct val *out)
 {
 	uint32_t reg = out->type, id = 0;
 
 	if (!env->names)
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "names of type %s cannot be looked up here", ex_type(reg)->name);
+		    "names of type %s cannot be looked up here",
+		    ex_type(reg)->name);
 	if (reg == EX_REGCLASS)
 		TRY(env->relation_id(env->arg, a, text, &id));
 	else if (reg == EX_REGCOLLATION)
@@ -80,8 +83,8 @@ find(struct arena *a, const struct ex_env *env, struct str text, struct val *out
 }
 
 static struct err *
-reg_in(struct arena *a, const struct ex_env *env, struct str text, int32_t typmod,
-    struct val *out)
+reg_in(struct arena *a, const struct ex_env *env, struct str text,
+    int32_t typmod, struct val *out)
 {
 	uint32_t reg = out->type;
 
@@ -145,7 +148,8 @@ reg_send(struct buf *b, struct val v)
 }
 
 static bool
-reg_key_dec(struct cur *c, struct cl_key_order o, struct arena *a, struct val *v)
+reg_key_dec(
+    struct cur *c, struct cl_key_order o, struct arena *a, struct val *v)
 {
 	return ex_type_def_oid.key_dec(c, o, a, v);
 }
@@ -192,7 +196,8 @@ BODY(convert)
 
 	UNUSED(n);
 	if (args[0].type == EX_INT8 && (i < 0 || i > UINT32_MAX))
-		return ERR(ctx->arena, ERRCODE_NUMERIC_VALUE_OUT_OF_RANGE, "OID out of range");
+		return ERR(ctx->arena, ERRCODE_NUMERIC_VALUE_OUT_OF_RANGE,
+		    "OID out of range");
 	ex_set_int(out, (uint32_t)i);
 	return NULL;
 }
@@ -238,12 +243,25 @@ BODY(format_type)
 	X(EX_REGCOLLATION, "regcollation", 4192, 4195, 1410124)
 
 #define TYPE(t, name_, array_, to_id, id)                                      \
-	&(const struct ex_type){.oid = (t), .name = (name_), .sql_name = (name_), \
-	    .len = 4, .category = 'N', .array = (array_), .tag = CL_TAG_INT,   \
-	    .by_value = true, .needs_session = true, .in = reg_in, .out = reg_out, \
-	    .recv = reg_recv, .send = reg_send, .cmp = ex_cmp_int,             \
-	    .key_enc = ex_key_enc_int, .key_dec = reg_key_dec, .key_exact = true, \
-	    .row_enc = reg_row_enc, .row_dec = reg_row_dec},
+	&(const struct ex_type){.oid = (t),                                    \
+	    .name = (name_),                                                   \
+	    .sql_name = (name_),                                               \
+	    .len = 4,                                                          \
+	    .category = 'N',                                                   \
+	    .array = (array_),                                                 \
+	    .tag = CL_TAG_INT,                                                 \
+	    .by_value = true,                                                  \
+	    .needs_session = true,                                             \
+	    .in = reg_in,                                                      \
+	    .out = reg_out,                                                    \
+	    .recv = reg_recv,                                                  \
+	    .send = reg_send,                                                  \
+	    .cmp = ex_cmp_int,                                                 \
+	    .key_enc = ex_key_enc_int,                                         \
+	    .key_dec = reg_key_dec,                                            \
+	    .key_exact = true,                                                 \
+	    .row_enc = reg_row_enc,                                            \
+	    .row_dec = reg_row_dec},
 #define FUNCS(t, name, array, to_id, id)                                       \
 	FN_STABLE(to_id, "to_" name, to_reg, t, EX_TEXT),                      \
 	    FN(id, "skaidb_int2_" name, convert, t, EX_INT2),                  \
@@ -260,9 +278,12 @@ BODY(format_type)
 static const struct ex_type *const types[] = {EACH_TYPE(TYPE)};
 static const struct ex_func funcs[] = {
     FN_NULLS(1410020, "pg_typeof", type_of, EX_STABLE, EX_REGTYPE, EX_ANY),
-    FN_NULLS(1081, "format_type", format_type, EX_STABLE, EX_TEXT, EX_OID, EX_INT4),
-    FN(1410021, "skaidb_regtype_eq", ex_order_eq, EX_BOOL, EX_REGTYPE, EX_REGTYPE),
-    FN(1410022, "skaidb_regtype_ne", ex_order_ne, EX_BOOL, EX_REGTYPE, EX_REGTYPE),
+    FN_NULLS(
+	1081, "format_type", format_type, EX_STABLE, EX_TEXT, EX_OID, EX_INT4),
+    FN(1410021, "skaidb_regtype_eq", ex_order_eq, EX_BOOL, EX_REGTYPE,
+	EX_REGTYPE),
+    FN(1410022, "skaidb_regtype_ne", ex_order_ne, EX_BOOL, EX_REGTYPE,
+	EX_REGTYPE),
     FUNCS(EX_REGCLASS, "regclass", 2210, 3495, 1410100) EACH_TYPE(FUNCS)};
 /* These keep pg_typeof(x) = 'integer' working, from when it returned text. */
 static const struct ex_op ops[] = {

@@ -61,10 +61,12 @@ rows_and_keys_have_their_golden_bytes(void)
 
 	for (const struct form *f = forms; f < forms + N_FORMS; f++) {
 		struct encoded e = encode(a, value(a, f->type, f->text));
-		bool same = strcmp(hex(&e.row), f->row) == 0 && strcmp(hex(&e.key), f->key) == 0;
+		bool same = strcmp(hex(&e.row), f->row) == 0 &&
+			    strcmp(hex(&e.key), f->key) == 0;
 
 		if (!same)
-			printf("\nGOT {\"%s\", \"%s\", \"%s\", \"%s\"},\n", f->type, f->text, hex(&e.row), hex(&e.key));
+			printf("\nGOT {\"%s\", \"%s\", \"%s\", \"%s\"},\n",
+			    f->type, f->text, hex(&e.row), hex(&e.key));
 		CHECK(same);
 		CHECK_STR(buf_cstr(&e.text), f->text);
 	}
@@ -81,19 +83,26 @@ check_ascending(const char *type, const char *const *texts)
 		ranks[n] = (struct case_rank){(int)n, texts[n]};
 	CHECK(case_order(ex_type_by_name(str_c(type))->oid, ranks, n) == 0);
 }
-#define ASCENDING(type, ...) check_ascending(type, (const char *const[]){__VA_ARGS__, NULL})
+#define ASCENDING(type, ...)                                                   \
+	check_ascending(type, (const char *const[]){__VA_ARGS__, NULL})
 
 static void
 keys_sort_as_values_do(void)
 {
-	ASCENDING("timetz", "00:00+15", "12:00+02", "10:00+00", "09:00-01", "10:00:00.000001+00", "24:00-15");
-	ASCENDING("inet", "0.0.0.0/0", "255.0.0.0/0", "10.0.0.1/7", "10.0.0.0/8", "10.9.0.0/8",
-	    "10.0.0.0/9", "10.0.0.0", "10.128.0.0/9", "255.255.255.255", "::/0", "::1", "8000::/1");
-	ASCENDING("varbit", "", "0", "00", "0000", "00000", "000000000", "00000001", "0001", "01", "1", "10", "11111", "111111111");
-	ASCENDING("macaddr8", "0000000000000000", "000000000001", "ff00000000000000");
+	ASCENDING("timetz", "00:00+15", "12:00+02", "10:00+00", "09:00-01",
+	    "10:00:00.000001+00", "24:00-15");
+	ASCENDING("inet", "0.0.0.0/0", "255.0.0.0/0", "10.0.0.1/7",
+	    "10.0.0.0/8", "10.9.0.0/8", "10.0.0.0/9", "10.0.0.0",
+	    "10.128.0.0/9", "255.255.255.255", "::/0", "::1", "8000::/1");
+	ASCENDING("varbit", "", "0", "00", "0000", "00000", "000000000",
+	    "00000001", "0001", "01", "1", "10", "11111", "111111111");
+	ASCENDING(
+	    "macaddr8", "0000000000000000", "000000000001", "ff00000000000000");
 	ASCENDING("money", "-92233720368547758.08", "-0.01", "0", "$1,000");
-	ASCENDING("numrange", "empty", "(,1)", "(,1]", "(,)", "[1,1]", "[1,2)", "[1,2]", "[1,Infinity]", "[1,)", "(1,2)", "[1.5,2)");
-	ASCENDING("int4multirange", "{}", "{(,1)}", "{[1,2)}", "{[1,2),[3,4)}", "{[1,2),[3,)}", "{[1,3)}", "{[2,3)}");
+	ASCENDING("numrange", "empty", "(,1)", "(,1]", "(,)", "[1,1]", "[1,2)",
+	    "[1,2]", "[1,Infinity]", "[1,)", "(1,2)", "[1.5,2)");
+	ASCENDING("int4multirange", "{}", "{(,1)}", "{[1,2)}", "{[1,2),[3,4)}",
+	    "{[1,2),[3,)}", "{[1,3)}", "{[2,3)}");
 }
 
 /* A copy with one byte changed, and sometimes cut short. */
@@ -105,7 +114,9 @@ altered(const struct buf *b)
 	if (!b->len)
 		return STR("");
 	p = arena_dup(b->arena, b->p, b->len);
-	p[case_random() % b->len] ^= (uint8_t)(case_random() % 2 ? case_random() : 1u << case_random() % 8);
+	p[case_random() % b->len] ^=
+	    (uint8_t)(case_random() % 2 ? case_random()
+					: 1u << case_random() % 8);
 	return str_of(p, case_random() % 8 ? b->len : case_random() % b->len);
 }
 
@@ -133,7 +144,8 @@ altered_bytes_are_refused_or_give_sound_values(void)
 
 	for (size_t i = 0; i < 300 * N_FORMS; i++) {
 		const struct form *f = &forms[i % N_FORMS];
-		struct val v = value(a, f->type, f->text), got = {.type = v.type};
+		struct val v = value(a, f->type, f->text),
+			   got = {.type = v.type};
 		struct encoded e = encode(a, v);
 		struct cur key = cur_of(altered(&e.key));
 
@@ -143,7 +155,8 @@ altered_bytes_are_refused_or_give_sound_values(void)
 			check_survives(a, got);
 		if (!ex_recv(a, v.type, -1, altered(&e.wire), &got))
 			check_survives(a, got);
-		if (!ex_in(a, &ex_env_default, v.type, -1, altered(&e.text), &got))
+		if (!ex_in(
+			a, &ex_env_default, v.type, -1, altered(&e.text), &got))
 			check_survives(a, got);
 		arena_reset(a);
 	}
@@ -175,14 +188,19 @@ unwrapped_stored_integers_are_wrapped(void)
 
 	MUST(ex_type(EX_OID)->row_dec(NULL, STR("\x01"), &oid));
 	CHECK(oid.u.i == UINT32_MAX);
-	MUST(ex_type(EX_INT4)->row_dec(NULL, STR("\xfe\xff\xff\xff\x1f"), &int4));
+	MUST(ex_type(EX_INT4)->row_dec(
+	    NULL, STR("\xfe\xff\xff\xff\x1f"), &int4));
 	CHECK(int4.u.i == -1);
-	CHECK(!ex_type(EX_OID)->row_dec(NULL, STR("\x80\x80\x80\x80\x20"), &oid));
+	CHECK(
+	    !ex_type(EX_OID)->row_dec(NULL, STR("\x80\x80\x80\x80\x20"), &oid));
 }
 
 CU_MAIN("type_forms",
-    {"rows_and_keys_have_their_golden_bytes", rows_and_keys_have_their_golden_bytes},
+    {"rows_and_keys_have_their_golden_bytes",
+	rows_and_keys_have_their_golden_bytes},
     {"keys_sort_as_values_do", keys_sort_as_values_do},
     {"binary_forms_are_read_back", binary_forms_are_read_back},
-    {"altered_bytes_are_refused_or_give_sound_values", altered_bytes_are_refused_or_give_sound_values},
-    {"unwrapped_stored_integers_are_wrapped", unwrapped_stored_integers_are_wrapped})
+    {"altered_bytes_are_refused_or_give_sound_values",
+	altered_bytes_are_refused_or_give_sound_values},
+    {"unwrapped_stored_integers_are_wrapped",
+	unwrapped_stored_integers_are_wrapped})

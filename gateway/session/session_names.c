@@ -11,13 +11,16 @@ static const struct {
 #define N_SYSTEM_SCHEMAS (sizeof system_schemas / sizeof *system_schemas)
 
 static struct err *
-split(void *arg, struct arena *a, struct str text, const char **schema, const char **name)
+split(void *arg, struct arena *a, struct str text, const char **schema,
+    const char **name)
 {
 	struct sql_name read;
 
 	(void)arg;
 	TRY(sql_name_read(a, text, &read));
-	*schema = read.catalog ? arena_printf(a, "%s.%s", read.catalog, read.schema) : read.schema;
+	*schema = read.catalog
+		      ? arena_printf(a, "%s.%s", read.catalog, read.schema)
+		      : read.schema;
 	*name = read.name;
 	return NULL;
 }
@@ -34,7 +37,9 @@ stays_enclosed(struct str text)
 
 		if (c == '"')
 			quoted = !quoted;
-		else if (!quoted && (strchr("'$/;", c) || str_has_prefix(str_skip(text, i), STR("--"))))
+		else if (!quoted &&
+			 (strchr("'$/;", c) ||
+			     str_has_prefix(str_skip(text, i), STR("--"))))
 			return false;
 		else if (!quoted)
 			depth += (c == '(') - (c == ')');
@@ -55,8 +60,11 @@ find_type(struct gw_session *s, struct arena *a, struct str text, uint32_t *id)
 	size_t n;
 
 	if (!ex_trim(text).len || !stays_enclosed(text))
-		return ERR(a, ERRCODE_SYNTAX_ERROR, "invalid type name \"%.*s\"", STR_FMT(text));
-	TRY(sql_parse(a, str_c(arena_printf(a, "select cast(null as %.*s)", STR_FMT(text))), &stmts, &n));
+		return ERR(a, ERRCODE_SYNTAX_ERROR,
+		    "invalid type name \"%.*s\"", STR_FMT(text));
+	TRY(sql_parse(a,
+	    str_c(arena_printf(a, "select cast(null as %.*s)", STR_FMT(text))),
+	    &stmts, &n));
 	ASSERT(n == 1 && stmts->kind == SQL_STMT_SELECT);
 	cast = stmts->u.select->targets.items[0].expr;
 	ASSERT(cast->kind == SQL_E_CAST);
@@ -65,7 +73,8 @@ find_type(struct gw_session *s, struct arena *a, struct str text, uint32_t *id)
 }
 
 static struct err *
-find_named(struct gw_session *s, struct arena *a, bool role, struct str text, uint32_t *id)
+find_named(struct gw_session *s, struct arena *a, bool role, struct str text,
+    uint32_t *id)
 {
 	const struct cl_object *o;
 	struct sql_name read;
@@ -81,17 +90,22 @@ find_named(struct gw_session *s, struct arena *a, bool role, struct str text, ui
 	o = cl_find_name(gw_txn_catalog(s), role ? CL_ROLE : CL_SCHEMA,
 	    role ? 0 : s->database, str_c(read.name));
 	if (!o)
-		return ERR(a, role ? ERRCODE_UNDEFINED_OBJECT : ERRCODE_INVALID_SCHEMA_NAME,
-		    "%s \"%s\" does not exist", role ? "role" : "schema", read.name);
+		return ERR(a,
+		    role ? ERRCODE_UNDEFINED_OBJECT
+			 : ERRCODE_INVALID_SCHEMA_NAME,
+		    "%s \"%s\" does not exist", role ? "role" : "schema",
+		    read.name);
 	*id = o->id;
 	return NULL;
 }
 
 static struct err *
-find_once(struct gw_session *s, struct arena *a, uint32_t reg, struct str text, uint32_t *id)
+find_once(struct gw_session *s, struct arena *a, uint32_t reg, struct str text,
+    uint32_t *id)
 {
-	struct err *e = reg == EX_REGTYPE ? find_type(s, a, text, id)
-					  : find_named(s, a, reg == EX_REGROLE, text, id);
+	struct err *e = reg == EX_REGTYPE
+			    ? find_type(s, a, text, id)
+			    : find_named(s, a, reg == EX_REGROLE, text, id);
 
 	if (e)
 		e->position = 0; /* it is not one in the client's statement */
@@ -116,15 +130,16 @@ static struct str
 name_of(void *arg, uint32_t reg, uint32_t id)
 {
 	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
-	const struct cl_object *o =
-	    cl_find(gw_txn_catalog(s), reg == EX_REGROLE ? CL_ROLE : CL_SCHEMA, id);
+	const struct cl_object *o = cl_find(
+	    gw_txn_catalog(s), reg == EX_REGROLE ? CL_ROLE : CL_SCHEMA, id);
 	struct str name;
 	uint32_t parent;
 
 	for (size_t i = 0; reg != EX_REGROLE && i < N_SYSTEM_SCHEMAS; i++)
 		if (system_schemas[i].id == id)
 			return str_c(system_schemas[i].name);
-	if (!o || !cl_object_name(o, &parent, &name) || (reg != EX_REGROLE && parent != s->database))
+	if (!o || !cl_object_name(o, &parent, &name) ||
+	    (reg != EX_REGROLE && parent != s->database))
 		return STR_NONE;
 	return name;
 }

@@ -35,14 +35,16 @@ check_value(struct arena *a, struct val v)
 }
 
 static void
-read_form(struct arena *a, const struct ex_type *t, unsigned form, struct str bytes)
+read_form(
+    struct arena *a, const struct ex_type *t, unsigned form, struct str bytes)
 {
 	struct val v = {.type = t->oid};
 
 	if (form == ZONE_FILE)
 		read_zone(a, bytes);
 	else if (t->row_dec && (form == ROW ? t->row_dec(a, bytes, &v)
-					    : !ex_in(a, &ex_env_default, t->oid, -1, bytes, &v)))
+					    : !ex_in(a, &ex_env_default, t->oid,
+						  -1, bytes, &v)))
 		check_value(a, v);
 }
 

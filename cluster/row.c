@@ -1,5 +1,6 @@
 #include "cluster/row.h"
 
+#include <endian.h>
 #include <xxhash.h>
 
 #include "base/err.h"
@@ -46,24 +47,19 @@ cl_row_digest(struct str key, uint8_t flags, cl_stamp stamp)
 	    rest, sizeof rest, XXH3_64bits(key.p, key.len));
 }
 
-static bool
-row_read_head(struct cur *c, struct cl_row_head *h)
-{
-	uint8_t format = cur_u8(c);
-
-	h->flags = cur_u8(c);
-	h->stamp = cur_le64(c);
-	return cur_ok(c) && format == CL_ROW_FORMAT &&
-	       !(h->flags & ~ROW_FLAGS) &&
-	       (!(h->flags & CL_ROW_TOMBSTONE) || !c->left);
-}
-
 bool
 cl_row_head(struct str row, struct cl_row_head *h)
 {
-	struct cur c = cur_of(row);
+	const uint8_t *p = (const uint8_t *)row.p;
 
-	return row_read_head(&c, h);
+	*h = (struct cl_row_head){0, 0};
+	if (row.len < CL_ROW_HEADER)
+		return false;
+	h->flags = p[1];
+	memcpy(&h->stamp, p + ROW_STAMP_AT, sizeof h->stamp);
+	h->stamp = le64toh(h->stamp);
+	return p[0] == CL_ROW_FORMAT && !(h->flags & ~ROW_FLAGS) &&
+	       (!(h->flags & CL_ROW_TOMBSTONE) || row.len == CL_ROW_HEADER);
 }
 
 bool
@@ -71,10 +67,8 @@ cl_row_open(struct str row, struct cl_row_cur *it)
 {
 	struct cl_row_head h;
 
-	it->c = cur_of(row);
-	it->last_id = 0;
-	if (!row_read_head(&it->c, &h))
-		it->c.bad = true;
+	*it = cl_row_head(row, &h) ? cl_row_columns(row)
+				   : (struct cl_row_cur){.c.bad = true};
 	return cur_ok(&it->c);
 }
 

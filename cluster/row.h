@@ -45,4 +45,41 @@ bool cl_row_open(struct str row, struct cl_row_cur *it);
 bool cl_row_next(struct cl_row_cur *it, struct cl_row_col *col);
 bool cl_row_ok(const struct cl_row_cur *it);
 
+/* For loops over many rows: cl_row_open for a row that has passed cl_row_head.
+ */
+static inline struct cl_row_cur
+cl_row_columns(struct str row)
+{
+	return (struct cl_row_cur){.c = {(const uint8_t *)row.p + CL_ROW_HEADER,
+				       row.len - CL_ROW_HEADER, false}};
+}
+
+/* cl_row_next, inline for columns whose id and length take one byte each. */
+static inline bool
+cl_row_step(struct cl_row_cur *it, struct cl_row_col *col)
+{
+	const uint8_t *p = it->c.p;
+	struct cl_row_cur slow;
+	struct cl_row_col got;
+	bool more;
+
+	if (it->c.left >= 3 && (p[0] | p[2]) < 0x80 && p[0] > it->last_id &&
+	    p[1] <= CL_TAG_MAX && p[2] <= it->c.left - 3) {
+		*col = (struct cl_row_col){
+		    p[0], (enum cl_tag)p[1], str_of(p + 3, p[2])};
+		it->last_id = p[0];
+		it->c.p += 3u + p[2];
+		it->c.left -= 3u + p[2];
+		return true;
+	}
+	if (!it->c.left)
+		return false;
+	/* Through copies, so that the caller's variables stay in registers. */
+	slow = *it;
+	more = cl_row_next(&slow, &got);
+	*it = slow;
+	*col = got;
+	return more;
+}
+
 #endif

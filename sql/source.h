@@ -18,6 +18,9 @@ struct sql_row {
 	/* Of the types that they were written with, which keys and entries are
 	 * made of. Only in open tables may that be another array than vals. */
 	struct val *stored;
+	/* The scan's program made the row: it has only `vals`, as
+	 * ex_program_get_row returns them. */
+	bool computed;
 };
 
 /* In a transaction block, get can lock the rows that it reads. Of two that are
@@ -38,6 +41,8 @@ enum sql_row_wait {
 	SQL_ROW_PEEK    /* as SKIP, and nothing is locked */
 };
 
+struct ex_program;
+
 struct sql_scan_req {
 	const struct cl_table *table;
 	/* NULL: by primary key. Otherwise start, end and order are of its keys
@@ -55,10 +60,19 @@ struct sql_scan_req {
 	 * place them (ex_table_placement_key). None: anywhere. */
 	const struct str *places;
 	uint32_t n_places;
+	/* A hint for an unordered scan by primary key: every wanted row has a
+	 * key in one of these ranges, so that the source may omit other rows.
+	 * The ranges of one index are consecutive, in order and disjoint. */
+	const struct cl_index_range *candidates;
+	uint32_t n_candidates;     /* CL_RANGES_MAX at most */
 	const struct expr *filter; /* over the positions of `columns`; NULL, or
 				    * one for which ex_can_travel */
-	uint64_t limit;            /* 0 = none; a promise not to want more */
-	bool ordered;              /* by key */
+	/* For an unordered scan without a limit, if runs_programs allows it; or
+	 * NULL. The source may still return any row as it is, in place of what
+	 * the program would make of it. */
+	const struct ex_program *program;
+	uint64_t limit; /* 0 = none; a promise not to want more */
+	bool ordered;   /* by key */
 	bool reverse;
 	bool count_only; /* rows have no values; one row per match is not
 			  * sent: see scan_count */
@@ -141,6 +155,15 @@ struct sql_source_ops {
 	/* How many rows match (count_only). */
 	struct err *(*scan_count)(struct sql_source *s, struct arena *a,
 	    const struct sql_scan_req *what, uint64_t *count);
+	/* For planning: estimates the committed rows in the ranges, and may
+	 * stop once it has reached what->limit. It is no read of the
+	 * transaction. May be NULL. */
+	struct err *(*scan_sample)(struct sql_source *s, struct arena *a,
+	    const struct sql_scan_req *what, uint64_t *count);
+	/* Whether nodes may run a program over the table: they have all the
+	 * rows that the statement is to see, and the transaction need not know
+	 * which these are. May be NULL: they may not. */
+	bool (*runs_programs)(struct sql_source *s, const struct cl_table *t);
 	/* Another number than the last time if others have, or may have,
 	 * written to the table in these places since. Not if the source lags.
 	 */

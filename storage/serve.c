@@ -177,9 +177,9 @@ serve_scan_index(struct st_request *r, void *msg)
 }
 
 static struct err *
-serve_scan_among(struct st_request *r, void *msg)
+serve_scan_plan(struct st_request *r, void *msg)
 {
-	const struct cl_scan_among *m = msg;
+	const struct cl_scan_plan *m = msg;
 	struct st_scan_ask ask;
 	struct cl_page out;
 	void *scan;
@@ -188,10 +188,26 @@ serve_scan_among(struct st_request *r, void *msg)
 	ask = scan_ask(r, scan, m->resume);
 	ask.among = m->ranges;
 	ask.n_among = m->n_ranges;
+	ask.candidates = m->candidates;
+	ask.n_candidates = m->n_candidates;
+	ask.program = m->program;
 	TRY(m->index ? st_scan_index(&ask, m->index, &out)
 		     : st_scan(&ask, &out));
 	st_reply(r, CL_MSG_PAGE, &out);
 	return NULL;
+}
+
+static struct err *
+serve_scan_among(struct st_request *r, void *msg)
+{
+	const struct cl_scan_among *m = msg;
+	struct cl_scan_plan plan = {.index = m->index,
+	    .resume = m->resume,
+	    .scan = m->scan,
+	    .ranges = m->ranges,
+	    .n_ranges = m->n_ranges};
+
+	return serve_scan_plan(r, &plan);
 }
 
 static struct err *
@@ -587,6 +603,7 @@ static const struct {
     {CL_MSG_SCAN_MORE, serve_scan_more},
     {CL_MSG_SCAN_INDEX, serve_scan_index},
     {CL_MSG_SCAN_AMONG, serve_scan_among},
+    {CL_MSG_SCAN_PLAN, serve_scan_plan},
     {CL_MSG_READ_WITHIN, serve_within},
     {CL_MSG_CATALOG_GET, serve_catalog},
     {CL_MSG_COUNTS_GET, serve_counts},

@@ -145,6 +145,15 @@ static const struct cl_scan_among scan_among = {.index = 16385,
     .scan = {"s", 1},
     .ranges = among,
     .n_ranges = 2};
+static struct cl_index_range candidates[] = {{16386, {"d", 1}, {"", 0}}};
+static const struct cl_scan_plan scan_plan = {.index = 16385,
+    .resume = {"r", 1},
+    .scan = {"s", 1},
+    .ranges = among,
+    .n_ranges = 1,
+    .candidates = candidates,
+    .n_candidates = 1,
+    .program = {"p", 1}};
 static const struct cl_read_within read_within = {.txn_placement = 4,
     .txn_slot = 5,
     .txn_epoch = 6,
@@ -449,6 +458,8 @@ static const struct sample {
     {CL_MSG_SCAN_MORE, &scan_more, "0172 0173"},
     {CL_MSG_SCAN_INDEX, &scan_index, "01400000 0172 0173"},
     {CL_MSG_SCAN_AMONG, &scan_among, "01400000 0172 0173 02 0161 0162 0163 00"},
+    {CL_MSG_SCAN_PLAN, &scan_plan,
+	"01400000 0172 0173 01 0161 0162 01 02400000 0164 00 0170"},
     {CL_MSG_READ_WITHIN, &read_within,
 	"04000000 0500 06000000 0700000000000000 0c000000 "
 	"0800000000000000 1600 0172"},

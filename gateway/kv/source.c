@@ -130,7 +130,11 @@ row_values(struct gw_source *src, struct arena *a, const struct gw_row_in *in,
 	uint32_t n = what->n_columns;
 	struct err *e;
 
-	out->vals = out->stored = NEW_N(a, struct val, n + 1);
+	out->vals = out->stored =
+	    arena_alloc_raw(a, (n + 1) * sizeof *out->vals);
+	if (in->reader)
+		return ex_reader_read(
+		    in->reader, a, in->key, in->value, out->vals);
 	if (!t->open)
 		return ex_table_read(
 		    a, t, in->key, in->value, what->columns, n, out->vals);
@@ -162,6 +166,7 @@ gw_source_row(struct gw_source *src, struct arena *a,
 	if (head.flags & CL_ROW_TOMBSTONE)
 		return NULL;
 	out->key = in->key;
+	out->computed = false;
 	out->stamp = head.stamp;
 	TRY(row_values(src, a, in, out));
 	*found = true;
@@ -250,6 +255,16 @@ source_check(struct sql_source *s, struct arena *a)
 	return gw_stmt_breathe(gw_source_of(s)->stmt, a);
 }
 
+/* Reads within a prepared transaction have no message for it. */
+bool
+gw_source_runs_programs(struct sql_source *s, const struct cl_table *t)
+{
+	const struct gw_stmt *stmt = gw_source_of(s)->stmt;
+	const struct cl_cluster *c = cl_catalog_cluster(stmt->catalog);
+
+	return c && c->level >= CL_LEVEL_QUERY && !stmt->within && !t->open;
+}
+
 uint64_t
 gw_source_table_rows(struct sql_source *s, const struct cl_table *t)
 {
@@ -266,6 +281,8 @@ static const struct sql_source_ops source_ops = {
     .write = gw_source_write,
     .hidden_key = source_hidden_key,
     .check = source_check,
+    .scan_sample = gw_scan_sample,
+    .runs_programs = gw_source_runs_programs,
     .table_rows = gw_source_table_rows,
 };
 

@@ -170,8 +170,8 @@ get_take(struct get *g, const struct batch *b, const struct cl_rows *in)
 	for (uint32_t r = 0; r < in->n_rows; r++) {
 		size_t i = b->keys[r];
 		struct gw_route to;
-		struct gw_row_in row = {
-		    g->what, g->keys[i], in->rows[r].value, g->what->filter};
+		struct gw_row_in row = {g->what, g->keys[i], in->rows[r].value,
+		    g->what->filter, NULL};
 
 		TRY(gw_source_row(
 		    g->src, g->arena, &row, &g->rows[i], &g->found[i]));
@@ -592,6 +592,7 @@ gw_source_get(struct sql_source *s, struct arena *a,
 	struct get g = {src, a, what, keys, n, rows, found, .left = n};
 
 	TRY(gw_may_use(src->stmt, a, what->table));
+	gw_stmt_progress(src->stmt);
 	g.locks = locks_of(src->stmt, what);
 	return g.locks && n > 1 &&
 		       (what->lock_wait == SQL_ROW_WAIT ||

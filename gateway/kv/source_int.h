@@ -1,9 +1,10 @@
 /* The inside of the table source: source.c (what is common), source_get.c
- * (reads by key), source_scan.c, source_write.c. */
+ * (reads by key), source_scan.c, source_count.c, source_write.c. */
 #ifndef GATEWAY_KV_SOURCE_INT_H
 #define GATEWAY_KV_SOURCE_INT_H
 
 #include "cluster/msg.h"
+#include "expr/pushdown/reader.h"
 #include "gateway/kv/source.h"
 #include "gateway/worker/peer.h"
 #include "gateway/worker/route.h"
@@ -24,7 +25,8 @@ struct gw_row_in {
 	const struct sql_scan_req *what;
 	struct str key; /* primary-key bytes */
 	struct str value;
-	const struct expr *filter; /* to be tested here, or NULL */
+	const struct expr *filter;      /* to be tested here, or NULL */
+	const struct ex_reader *reader; /* of what->columns, or NULL */
 };
 /* It, in the columns that were asked for. *found false for an absent row or one
  * that the filter rejects. */
@@ -76,6 +78,9 @@ struct err *gw_scan_digest(struct sql_source *s, struct arena *a,
     const struct sql_scan_req *what, uint64_t *digest);
 struct err *gw_scan_changes(struct sql_source *s, struct arena *a,
     const struct sql_scan_req *what, uint64_t *changes);
+struct err *gw_scan_sample(struct sql_source *s, struct arena *a,
+    const struct sql_scan_req *what, uint64_t *count);
+bool gw_source_runs_programs(struct sql_source *s, const struct cl_table *t);
 uint64_t gw_source_table_rows(struct sql_source *s, const struct cl_table *t);
 struct err *gw_source_write(struct sql_source *s, struct arena *a,
     struct sql_write *w, size_t n, bool last);

@@ -3,75 +3,23 @@
  * keeps nothing between pages, so a feed survives a restarted node; when slots
  * have moved or are led by others, or the node is away, what a feed had left is
  * shared out anew. */
-#include "gateway/kv/source_int.h"
+#include "gateway/kv/scan_int.h"
 #include "gateway/worker/access.h"
 
 #include "base/fiber.h"
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "cluster/key.h"
+#include "cluster/resume.h"
 #include "cluster/row.h"
+#include "expr/pushdown/program.h"
 #include "expr/table.h"
 #include "gateway/kv/propose.h"
 #include "gateway/kv/trace.h"
 #include "gateway/worker/worker.h"
 
-struct page {
-	struct arena *arena; /* NULL: no page */
-	const struct cl_page *in;
-	uint32_t at; /* next row */
-};
-
-struct feed {
-	struct sql_scan *scan;
-	uint32_t leader;
-	struct cl_scan msg;
-	struct cl_scan_more more;
-	struct cl_scan_index by_index;
-	struct cl_scan_among among;
-	struct buf resume;
-	bool resumed;    /* pages came: ask for more with the resume key */
-	struct buf last; /* key of the row that came and is furthest ahead */
-	struct page cur, ahead;
-	struct gw_call call;
-	struct arena *call_arena; /* with a call under way */
-	struct gw_peer *peer;     /* that it goes to */
-	uint64_t sent_us;
-	bool done;   /* no more pages to ask for */
-	bool queued; /* in the heap */
-	bool failed; /* since its last page: look again whom to ask */
-	bool others; /* some slot has other members */
-	bool missed; /* no node served it so far, and one was asked */
-	uint64_t retry_us;
-	uint64_t count;
-};
-
-/* Where a slot's part of the scan goes. */
-struct whom {
-	struct gw_aim aim;
-	bool paused; /* not before the feed's retry_us */
-};
-
-struct sql_scan {
-	struct gw_source *src;
-	struct arena *arena;
-	const struct sql_scan_req *what;
-	struct str filter; /* encoded; empty once nodes could not take it */
-	bool local_filter;
-	enum tally { ROWS, DIGESTS, CHANGES } tally; /* what counts are of */
-	struct whom *whom;                           /* by slot */
-	uint32_t n_whom;
-	struct feed **feeds;
-	size_t n, cap;
-	struct feed **heap; /* feeds with a row, the first one on top */
-	size_t n_heap;
-	uint64_t emitted;
-	/* Feeds without a row at hand that are not over, when last looked. */
-	size_t waiting;
-	bool look; /* something changed since */
-	struct cond wake;
-	const char *why;
-};
+/* While rows are at hand, replies are looked for after so many rows. */
+#define TURN_ROWS 256u
 
 /* ---- keys ---- */
 
@@ -150,8 +98,8 @@ buf_set(struct buf *b, struct str s)
 	buf_put(b, s.p, s.len);
 }
 
-static uint8_t
-scan_flags(const struct sql_scan *sc)
+uint8_t
+gw_scan_flags(const struct sql_scan *sc)
 {
 	static const uint8_t of[] = {
 	    [DIGESTS] = CL_SCAN_DIGEST, [CHANGES] = CL_SCAN_CHANGES};
@@ -191,6 +139,7 @@ feed_new(struct sql_scan *sc, uint32_t leader, struct str start, struct str end)
 
 	st->scan = sc;
 	st->leader = leader;
+	st->program = sc->program.len && !sc->local_filter;
 	buf_init(&st->resume, sc->arena);
 	buf_init(&st->last, sc->arena);
 	st->msg.table = what->table->id;
@@ -198,7 +147,7 @@ feed_new(struct sql_scan *sc, uint32_t leader, struct str start, struct str end)
 	st->msg.slots = NEW_N(sc->arena, struct cl_slot_ref, sc->n_whom);
 	st->msg.start = start;
 	st->msg.end = end;
-	st->msg.flags = scan_flags(sc);
+	st->msg.flags = gw_scan_flags(sc);
 	st->msg.filter = sc->local_filter ? STR_NONE : sc->filter;
 	st->msg.limit = sc->local_filter ? 0 : what->limit;
 	st->msg.bytes = (uint32_t)sc->src->stmt->worker->conf->page_bytes;
@@ -293,21 +242,22 @@ feed_moved(const struct feed *st)
 	return false;
 }
 
-/* What an unordered feed, which goes slot by slot, has left: the slot of its
- * last row from there on, and the slots after it. */
+/* What an unordered feed, which goes slot by slot, has left: the rest of the
+ * slot where it stands, and the slots after it. */
 static void
-share_rest_by_slot(struct feed *st, uint16_t at)
+share_rest_by_slot(struct feed *st)
 {
 	struct sql_scan *sc = st->scan;
-	struct str last = row_pk(sc, buf_view(&st->last));
+	struct str last = buf_view(&st->last);
 	size_t first;
 	uint32_t i = 0;
 
-	while (i < st->msg.n_slots && st->msg.slots[i].slot != at)
+	while (i < st->msg.n_slots && st->msg.slots[i].slot != st->slot)
 		i++;
 	ASSERT(i < st->msg.n_slots);
-	share_slot(sc, sc->n, at,
-	    sc->what->index ? st->msg.start : cl_key_after(sc->arena, last),
+	share_slot(sc, sc->n, st->slot,
+	    sc->what->index || !last.len ? st->msg.start
+					 : cl_key_after(sc->arena, last),
 	    st->msg.end);
 	if (sc->what->index)
 		sc->feeds[sc->n - 1]->msg.after = arena_str(sc->arena, last);
@@ -322,19 +272,17 @@ static void
 feed_reroute(struct feed *st)
 {
 	struct sql_scan *sc = st->scan;
-	struct str start = st->msg.start, end = st->msg.end, last;
-	uint16_t slot;
+	struct str start = st->msg.start, end = st->msg.end;
+	struct str last = buf_view(&st->last);
 	size_t first = sc->n;
 
 	st->done = true;
 	st->count = 0;
-	if (st->last.len) {
-		ASSERT(row_key_sound(sc, buf_view(&st->last), &slot));
+	if (st->advanced) {
 		if (!sc->what->ordered) {
-			share_rest_by_slot(st, slot);
+			share_rest_by_slot(st);
 			return;
 		}
-		last = row_order(sc, buf_view(&st->last));
 		if (sc->what->reverse)
 			end = arena_str(sc->arena, last);
 		else
@@ -349,6 +297,27 @@ feed_reroute(struct feed *st)
 
 /* ---- pages ---- */
 
+static void
+feed_begin_plan(struct feed *st, struct gw_peer *peer, struct str resume)
+{
+	const struct sql_scan *sc = st->scan;
+	const struct sql_scan_req *what = sc->what;
+	struct buf scan;
+
+	buf_init(&scan, st->call_arena);
+	cl_msg_encode(&scan, CL_MSG_SCAN, &st->msg);
+	st->plan = (struct cl_scan_plan){
+	    .index = what->index ? what->index->id : 0,
+	    .resume = resume,
+	    .scan = buf_view(&scan),
+	    .ranges = (struct cl_key_range *)(uintptr_t)what->among,
+	    .n_ranges = what->n_among,
+	    .candidates = (struct cl_index_range *)(uintptr_t)what->candidates,
+	    .n_candidates = sc->n_candidates,
+	    .program = st->program ? sc->program : STR_NONE};
+	gw_call_begin(peer, &st->call, CL_MSG_SCAN_PLAN, &st->plan);
+}
+
 /* Sends for the next page: the first, or the one behind the resume key. */
 static void
 feed_begin(struct feed *st, struct gw_peer *peer)
@@ -358,6 +327,11 @@ feed_begin(struct feed *st, struct gw_peer *peer)
 	struct str resume = st->resumed ? buf_view(&st->resume) : STR_NONE;
 	struct buf scan;
 
+	st->program = st->program && st->scan->program.len;
+	if (st->program || st->scan->n_candidates) {
+		feed_begin_plan(st, peer, resume);
+		return;
+	}
 	if (!index && !st->resumed && !st->scan->what->n_among) {
 		gw_source_call(stmt, peer, &st->call, CL_MSG_SCAN, &st->msg);
 		return;
@@ -570,20 +544,25 @@ feed_served(struct feed *st)
 	}
 }
 
-/* A node does not know a function of the filter: filter here. Nothing of this
- * feed has been read yet, since every page would have failed. */
+/* If a node cannot run the program, the feed goes on with plain rows. If it
+ * does not know a function of the filter, rows are filtered here. */
 static struct err *
 feed_failed(struct feed *st)
 {
 	struct sql_scan *sc = st->scan;
 	struct err *e = gw_source_failure(sc->arena, st->call.failure);
 
+	if (st->program && err_is(e, ERRCODE_FEATURE_NOT_SUPPORTED)) {
+		sc->program = STR_NONE;
+		feed_retry(st, "a node could not run the program", 0);
+		return NULL;
+	}
 	if (!st->msg.filter.len || !err_is(e, ERRCODE_FEATURE_NOT_SUPPORTED))
 		return e;
 	sc->local_filter = true;
 	st->msg.filter = STR_NONE;
 	st->msg.limit = 0;
-	st->msg.flags = scan_flags(sc);
+	st->msg.flags = gw_scan_flags(sc);
 	feed_retry(st, "a node could not evaluate the filter",
 	    gw_stmt_retry_at(sc->src->stmt, 1));
 	return NULL;
@@ -603,15 +582,22 @@ feed_has(const struct feed *st, uint16_t slot)
 static struct err *
 page_check(const struct feed *st, struct arena *a, const struct cl_page *in)
 {
+	struct cl_resume at;
+
 	for (uint32_t i = 0; i < in->n_rows; i++) {
 		uint16_t slot;
 
+		if (!in->rows[i].key.len && st->program &&
+		    st->scan->what->program->kind != EX_PROGRAM_TOP)
+			continue; /* computed */
 		if (!row_key_sound(st->scan, in->rows[i].key, &slot) ||
 		    (i + 1 == in->n_rows && !feed_has(st, slot)))
 			return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
 			    "a node sent a row that was not asked for");
 	}
-	if (!in->done && !in->resume.len)
+	if (!in->done &&
+	    (st->program ? !cl_resume_get(in->resume, st->msg.n_slots, &at)
+			 : !in->resume.len))
 		return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
 		    "a node sent a page that cannot be continued");
 	return NULL;
@@ -635,6 +621,29 @@ page_furthest(const struct sql_scan *sc, const struct cl_page *in)
 	return best;
 }
 
+/* Notes how far a page that is not the last has come. What a program returns
+ * does not tell, so its page is taken to end where its resume key says. */
+static void
+feed_stand(struct feed *st, const struct cl_page *in)
+{
+	const struct sql_scan *sc = st->scan;
+	struct cl_resume at;
+	struct str key;
+
+	if (st->program && !mutate("partial_page_counted_twice")) {
+		ASSERT(cl_resume_get(in->resume, st->msg.n_slots, &at));
+		st->slot = st->msg.slots[at.slot].slot;
+		buf_set(&st->last, at.begun ? at.key : STR_NONE);
+		st->advanced = true;
+	} else if (!st->program && in->n_rows) {
+		key = page_furthest(sc, in);
+		ASSERT(row_key_sound(sc, key, &st->slot));
+		buf_set(&st->last,
+		    sc->what->ordered ? row_order(sc, key) : row_pk(sc, key));
+		st->advanced = true;
+	}
+}
+
 static struct err *
 feed_take(struct feed *st, const struct cl_page *in)
 {
@@ -651,8 +660,8 @@ feed_take(struct feed *st, const struct cl_page *in)
 	st->done = in->done;
 	st->resumed = true;
 	buf_set(&st->resume, in->resume);
-	if (in->n_rows && !in->done)
-		buf_set(&st->last, page_furthest(st->scan, in));
+	if (!in->done)
+		feed_stand(st, in);
 	if (!in->n_rows)
 		page_drop(&page);
 	else if (st->cur.arena)
@@ -812,17 +821,16 @@ feed_advance(struct feed *st)
 		st->ahead = (struct page){0};
 		sc->look = true;
 	}
-	if (st->cur.arena)
-		heap_down(sc, 0);
-	else
+	if (!st->cur.arena)
 		heap_pop(sc);
+	else if (sc->what->ordered)
+		heap_down(sc, 0);
 }
 
 /* ---- the scan ---- */
 
-/* Takes in what arrived and asks for more. */
-static struct err *
-scan_turn(struct sql_scan *sc)
+struct err *
+gw_scan_turn(struct sql_scan *sc)
 {
 	sc->waiting = 0;
 	sc->look = false;
@@ -871,8 +879,8 @@ scan_late(struct sql_scan *sc, struct arena *a)
 	return gw_stmt_check(sc->src->stmt, a);
 }
 
-static struct err *
-scan_wait(struct sql_scan *sc, struct arena *a)
+struct err *
+gw_scan_wait(struct sql_scan *sc, struct arena *a)
 {
 	struct gw_stmt *stmt = sc->src->stmt;
 
@@ -914,9 +922,38 @@ wanted_slots(struct arena *a, const struct sql_scan_req *what, uint32_t n)
 	return out;
 }
 
+/* Encodes what the nodes are to evaluate. */
+static void
+scan_prepare(struct sql_scan *sc)
+{
+	const struct sql_scan_req *what = sc->what;
+	const struct cl_table *t = what->table;
+	bool plans =
+	    !what->ordered && gw_source_runs_programs(&sc->src->base, t);
+	struct buf b;
+
+	if (what->filter) {
+		buf_init(&b, sc->arena);
+		ex_encode(&b, what->filter);
+		sc->filter = buf_view(&b);
+		sc->local_filter = sc->filter.len > CL_EXPR_MAX / 2;
+	}
+	if (plans && !what->index)
+		sc->n_candidates = what->n_candidates;
+	if (plans && what->program) {
+		ASSERT(!what->limit && !what->count_only);
+		buf_init(&b, sc->arena);
+		ex_program_encode(&b, what->program);
+		sc->program = buf_view(&b);
+	}
+	if (!t->open && !what->count_only)
+		sc->reader = ex_reader_new(
+		    sc->arena, t, what->columns, what->n_columns, NULL);
+}
+
 static struct err *
 scan_new(struct gw_source *src, struct arena *a,
-    const struct sql_scan_req *what, struct sql_scan **out)
+    const struct sql_scan_req *what, uint32_t stride, struct sql_scan **out)
 {
 	const struct cl_catalog *now =
 	    gw_catalog_now(src->stmt->worker->catalog);
@@ -925,7 +962,6 @@ scan_new(struct gw_source *src, struct arena *a,
 	struct arena *own = arena_new(a, "scan");
 	struct sql_scan *sc = NEW(own, struct sql_scan);
 	const bool *wanted;
-	struct buf filter;
 
 	*out = sc;
 	sc->src = src;
@@ -933,19 +969,15 @@ scan_new(struct gw_source *src, struct arena *a,
 	sc->what = what;
 	sc->look = true;
 	cond_init(&sc->wake, src->stmt->worker->world);
-	if (what->filter) {
-		buf_init(&filter, own);
-		ex_encode(&filter, what->filter);
-		sc->filter = buf_view(&filter);
-		sc->local_filter = sc->filter.len > CL_EXPR_MAX / 2;
-	}
+	gw_stmt_progress(src->stmt);
+	scan_prepare(sc);
 	TRY(gw_source_there(src, a, what->table));
 	if (!p)
 		return gw_stmt_unreached(src->stmt, a,
 		    "The catalog has no placement of the table yet.");
 	scan_aim(sc, p->n_slots);
 	wanted = wanted_slots(own, what, p->n_slots);
-	for (uint32_t slot = 0; slot < p->n_slots; slot++)
+	for (uint32_t slot = 0; slot < p->n_slots; slot += stride)
 		if (wanted[slot])
 			share_slot(
 			    sc, 0, (uint16_t)slot, what->start, what->end);
@@ -953,14 +985,19 @@ scan_new(struct gw_source *src, struct arena *a,
 }
 
 struct err *
-gw_scan_open(struct sql_source *s, struct arena *a,
-    const struct sql_scan_req *what, struct sql_scan **out)
+gw_scan_open_some(struct sql_source *s, struct arena *a,
+    const struct sql_scan_req *what, uint32_t stride, struct sql_scan **out)
 {
+	struct gw_stmt *stmt = gw_source_of(s)->stmt;
 	struct err *e;
 
 	*out = NULL;
-	TRY(gw_may_use(gw_source_of(s)->stmt, a, what->table));
-	e = scan_new(gw_source_of(s), a, what, out);
+	TRY(gw_may_use(stmt, a, what->table));
+	if (what->program && what->program->join.table)
+		TRY(gw_may_use(stmt, a,
+		    cl_catalog_table(
+			stmt->catalog, what->program->join.table)));
+	e = scan_new(gw_source_of(s), a, what, stride, out);
 	if (e) {
 		gw_scan_close(*out);
 		*out = NULL;
@@ -968,10 +1005,42 @@ gw_scan_open(struct sql_source *s, struct arena *a,
 	return e;
 }
 
+struct err *
+gw_scan_open(struct sql_source *s, struct arena *a,
+    const struct sql_scan_req *what, struct sql_scan **out)
+{
+	return gw_scan_open_some(s, a, what, 1, out);
+}
+
 void
 gw_scan_close(struct sql_scan *sc)
 {
 	arena_free(sc->arena);
+}
+
+static struct err *
+emit_computed(struct sql_scan *sc, struct arena *a, const struct cl_row *in,
+    struct sql_row *row)
+{
+	const struct ex_program *p = sc->what->program;
+
+	*row = (struct sql_row){.computed = true,
+	    .vals = NEW_N(a, struct val, p->n_keys + p->n_aggs + 1)};
+	return ex_program_get_row(a, p, arena_str(a, in->value), row->vals);
+}
+
+static struct err *
+emit_stored(struct sql_scan *sc, struct arena *a, const struct cl_row *in,
+    struct sql_row *row, bool *found)
+{
+	struct str order = arena_str(a, row_order(sc, in->key));
+	size_t pk = sc->what->index ? row_pk(sc, in->key).len : order.len;
+	struct gw_row_in copy = {sc->what, str_skip(order, order.len - pk),
+	    arena_str(a, in->value), sc->local_filter ? sc->what->filter : NULL,
+	    sc->reader};
+
+	row->order = order;
+	return gw_source_row(sc->src, a, &copy, row, found);
 }
 
 /* Gives out the row on top, whose page goes on living only until the next. */
@@ -981,18 +1050,20 @@ scan_emit(
 {
 	struct feed *st = sc->heap[0];
 	const struct cl_row *in = &st->cur.in->rows[st->cur.at];
-	struct str order = arena_str(a, row_order(sc, in->key));
-	size_t pk = row_pk(sc, in->key).len;
-	struct gw_row_in copy = {sc->what, str_skip(order, order.len - pk),
-	    arena_str(a, in->value),
-	    sc->local_filter ? sc->what->filter : NULL};
 
-	TRY(gw_source_row(sc->src, a, &copy, row, found));
-	row->order = order;
-	if (*found)
-		sc->emitted++;
+	*found = true;
+	TRY(in->key.len ? emit_stored(sc, a, in, row, found)
+			: emit_computed(sc, a, in, row));
+	if (*found && ++sc->emitted % TURN_ROWS == 0 && sc->waiting)
+		sc->look = true;
 	feed_advance(st);
 	return NULL;
+}
+
+static bool
+scan_has_row(const struct sql_scan *sc)
+{
+	return sc->n_heap && !(sc->what->ordered && sc->waiting);
 }
 
 struct err *
@@ -1002,134 +1073,23 @@ gw_scan_next(
 	uint64_t limit = sc->what->limit;
 
 	*more = false;
+	/* The caller may have computed for long. */
+	if (sc->look || !scan_has_row(sc))
+		gw_stmt_progress(sc->src->stmt);
 	while (!*more && !(limit && sc->emitted >= limit)) {
 		struct err *e = NULL;
 
-		if (sc->look || sc->waiting)
-			e = scan_turn(sc);
+		if (sc->look || !scan_has_row(sc))
+			e = gw_scan_turn(sc);
 		if (!e && !sc->n_heap && !sc->waiting)
 			return NULL;
-		if (!e && sc->n_heap && !(sc->what->ordered && sc->waiting))
+		if (!e && scan_has_row(sc))
 			e = scan_emit(sc, a, row, more);
 		else if (!e)
-			e = scan_wait(sc, a);
+			e = gw_scan_wait(sc, a);
 		/* The scan's memory goes before the error is read. */
 		if (e)
 			return err_copy(a, e);
 	}
 	return NULL;
-}
-
-/* ---- counting ---- */
-
-/* Rows that came here: how many, or the sum of their digests. */
-static struct err *
-count_rows(struct sql_scan *sc, struct arena *a, uint64_t *count)
-{
-	for (;;) {
-		struct arena *row_arena = arena_new(sc->arena, "row");
-		struct sql_row row;
-		bool more = false;
-		struct err *e = gw_scan_next(sc, row_arena, &row, &more);
-
-		if (e)
-			e = err_copy(a, e);
-		else if (more)
-			*count += sc->tally == DIGESTS
-				      ? cl_row_digest(row.key, 0, row.stamp)
-				      : 1;
-		arena_free(row_arena);
-		if (e || !more)
-			return e;
-	}
-}
-
-/* Sums what the nodes count. *local when one cannot evaluate the filter. */
-static struct err *
-count_sum(struct sql_scan *sc, struct arena *a, uint64_t *count, bool *local)
-{
-	*local = false;
-	for (;;) {
-		TRY(scan_turn(sc));
-		*local = sc->local_filter;
-		if (*local || !sc->waiting)
-			break;
-		TRY(scan_wait(sc, a));
-	}
-	for (size_t i = 0; i < sc->n; i++)
-		*count += sc->feeds[i]->count;
-	return NULL;
-}
-
-/* `what` counts at the nodes, or (not count_only) here. */
-static struct err *
-count_once(struct sql_source *s, struct arena *a,
-    const struct sql_scan_req *what, enum tally tally, uint64_t *count,
-    bool *local)
-{
-	struct sql_scan *sc;
-	struct err *e = NULL;
-
-	*count = 0;
-	TRY(gw_scan_open(s, a, what, &sc));
-	sc->tally = tally;
-	sc->local_filter = sc->local_filter || !what->count_only;
-	*local = sc->local_filter;
-	for (size_t i = 0; i < sc->n; i++) {
-		sc->feeds[i]->msg.flags = scan_flags(sc);
-		if (!*local)
-			continue;
-		sc->feeds[i]->msg.filter = STR_NONE;
-		sc->feeds[i]->msg.limit = 0;
-	}
-	if (!what->count_only)
-		e = count_rows(sc, a, count);
-	else if (!*local)
-		e = count_sum(sc, a, count, local);
-	if (e)
-		e = err_copy(a, e);
-	gw_scan_close(sc);
-	return e;
-}
-
-static struct err *
-count(struct sql_source *s, struct arena *a, const struct sql_scan_req *what,
-    enum tally tally, uint64_t *out)
-{
-	struct sql_scan_req req = *what;
-	bool local;
-
-	req.count_only = true;
-	req.ordered = req.reverse = false;
-	TRY(count_once(s, a, &req, tally, out, &local));
-	if (!local)
-		return NULL;
-	/* Rows come here, and are counted here. */
-	req.count_only = false;
-	return count_once(s, a, &req, tally, out, &local);
-}
-
-struct err *
-gw_scan_count(struct sql_source *s, struct arena *a,
-    const struct sql_scan_req *what, uint64_t *n)
-{
-	return count(s, a, what, ROWS, n);
-}
-
-struct err *
-gw_scan_digest(struct sql_source *s, struct arena *a,
-    const struct sql_scan_req *what, uint64_t *digest)
-{
-	return count(s, a, what, DIGESTS, digest);
-}
-
-struct err *
-gw_scan_changes(struct sql_source *s, struct arena *a,
-    const struct sql_scan_req *what, uint64_t *changes)
-{
-	struct sql_scan_req where = {.table = what->table,
-	    .places = what->places,
-	    .n_places = what->n_places};
-
-	return count(s, a, &where, CHANGES, changes);
 }

@@ -331,6 +331,7 @@ gw_source_write(struct sql_source *s, struct arena *a, struct sql_write *w,
 	struct err *e = NULL;
 
 	(void)last; /* each call is applied by itself */
+	gw_stmt_progress(src->stmt);
 	wr.open = map_new(own);
 	wr.row = arena_new(own, "row");
 	if (n > 1)

@@ -73,7 +73,7 @@ change_row(struct gw_overlay_source *os, struct arena *a,
     const struct sql_scan_req *what, const struct gw_change *c,
     struct sql_row *row, bool *found)
 {
-	struct gw_row_in in = {what, c->key, c->value, what->filter};
+	struct gw_row_in in = {what, c->key, c->value, what->filter, NULL};
 
 	TRY(gw_source_row(&os->src, a, &in, row, found));
 	row->stamp = c->seq;
@@ -496,6 +496,7 @@ give_held(struct sql_scan *sc, struct arena *a, struct sql_row *row)
 	row->key = arena_str(a, sc->held.key);
 	row->order = arena_str(a, sc->held.order);
 	row->stamp = sc->held.stamp;
+	row->computed = false;
 	row->vals = row->stored = copy_values(a, sc->held.vals, n);
 	if (sc->held.stored != sc->held.vals)
 		row->stored = copy_values(a, sc->held.stored, n);
@@ -638,6 +639,18 @@ overlay_check(struct sql_source *s, struct arena *a)
 	return below->ops->check(below, a);
 }
 
+/* Nodes know nothing of uncommitted writes or of a pinned partition, and a
+ * serializable transaction has to see every row that it reads. */
+static bool
+overlay_runs_programs(struct sql_source *s, const struct cl_table *t)
+{
+	const struct gw_overlay_source *os = gw_overlay_source_of(s);
+
+	return !os->rules.pins && !os->rules.reads &&
+	       !gw_overlay_count(os->view, t->id, STR_NONE, STR_NONE) &&
+	       gw_source_runs_programs(s, t);
+}
+
 /* Each uncommitted write counts as a new row. */
 static uint64_t
 overlay_table_rows(struct sql_source *s, const struct cl_table *t)
@@ -658,6 +671,8 @@ static const struct sql_source_ops overlay_ops = {
     .hidden_key = overlay_hidden_key,
     .reach = overlay_reach,
     .check = overlay_check,
+    .scan_sample = gw_scan_sample,
+    .runs_programs = overlay_runs_programs,
     .table_rows = overlay_table_rows,
 };
 

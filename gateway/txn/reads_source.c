@@ -73,6 +73,8 @@ reads_scan_open(struct sql_source *s, struct arena *a,
 	/* Its reader may stop anywhere: the first rows are some that can be
 	 * asked for again. */
 	sc->req.ordered = true;
+	sc->req.candidates = NULL;
+	sc->req.n_candidates = 0;
 	e = rs->below->ops->scan_open(rs->below, a, &sc->req, &sc->below);
 	if (e) {
 		reads_scan_close(sc);

@@ -153,6 +153,34 @@ route_check(struct sql_source *s, struct arena *a)
 	return shared->ops->check(shared, a);
 }
 
+static uint64_t
+route_table_rows(struct sql_source *s, const struct cl_table *t)
+{
+	struct router *r = router_of(s);
+
+	if (!cl_id_is_temp(t->id))
+		return r->shared->ops->table_rows(r->shared, t);
+	return gw_overlay_count(
+	    gw_overlay_source_of(r->temp)->view, t->id, STR_NONE, STR_NONE);
+}
+
+static struct err *
+route_scan_sample(struct sql_source *s, struct arena *a,
+    const struct sql_scan_req *what, uint64_t *count)
+{
+	return cl_id_is_temp(what->table->id)
+		   ? route_scan_count(s, a, what, count)
+		   : gw_scan_sample(s, a, what, count);
+}
+
+static bool
+route_runs_programs(struct sql_source *s, const struct cl_table *t)
+{
+	struct sql_source *shared = router_of(s)->shared;
+
+	return !cl_id_is_temp(t->id) && shared->ops->runs_programs(shared, t);
+}
+
 /* ---- writes ---- */
 
 static enum sql_write_result
@@ -259,6 +287,9 @@ static const struct sql_source_ops router_ops = {
     .hidden_key = route_hidden_key,
     .reach = route_reach,
     .check = route_check,
+    .scan_sample = route_scan_sample,
+    .runs_programs = route_runs_programs,
+    .table_rows = route_table_rows,
 };
 
 struct sql_source *

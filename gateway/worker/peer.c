@@ -272,6 +272,7 @@ lane_of(uint16_t kind)
 	case CL_MSG_SCAN_MORE:
 	case CL_MSG_SCAN_INDEX:
 	case CL_MSG_SCAN_AMONG:
+	case CL_MSG_SCAN_PLAN:
 	case CL_MSG_READ_WITHIN:
 	case CL_MSG_CATALOG_GET:
 	case CL_MSG_COUNTS_GET:

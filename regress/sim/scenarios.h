@@ -32,6 +32,7 @@ extern const struct scenario scenario_late;
 extern const struct scenario scenario_lease;
 extern const struct scenario scenario_move;
 extern const struct scenario scenario_pages;
+extern const struct scenario scenario_pushdown;
 extern const struct scenario scenario_reinsert;
 extern const struct scenario scenario_replace;
 extern const struct scenario scenario_resync;

@@ -42,6 +42,7 @@ struct sql_query {
 	uint32_t width;             /* of the base row */
 	struct expr *where;
 	bool grouped;
+	bool partial; /* the group row is the groups, then partial states */
 	uint32_t n_groups;
 	struct expr **groups;
 	uint32_t n_dependent; /* last groups, which the others determine */

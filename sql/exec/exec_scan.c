@@ -3,7 +3,8 @@
 
 #include "base/mutate.h"
 #include "expr/table.h"
-#include "sql/exec/exec_int.h"
+#include "sql/exec/pushdown.h"
+#include "sql/plan/plan_int.h"
 
 /* Keys per call of the source: one batch of a lookup join. */
 #define POINTS_BATCH 1024u
@@ -25,6 +26,7 @@ struct scan {
 	bool probed;
 	struct sql_prop *probing; /* EXPLAIN: for how many values */
 	struct sql_prop *asked;   /* EXPLAIN VERBOSE: how many places */
+	struct sql_prop *pushed;  /* EXPLAIN: what the nodes compute */
 	/* a batch of points */
 	struct sql_row *rows;
 	bool *found;
@@ -106,6 +108,7 @@ points_next(struct scan *s, bool *more)
 		if (!s->found[i])
 			continue;
 		s->cur = s->rows[i];
+		s->cur.computed = false;
 		*more = true;
 		return NULL;
 	}
@@ -327,7 +330,7 @@ scan_next(struct sql_node *n, struct val **row)
 				     : ranges_next(s, &more));
 		if (!more)
 			return NULL;
-		vals = place(s);
+		vals = s->cur.computed ? s->cur.vals : place(s);
 		if (s->residual) {
 			struct ex_ctx ctx =
 			    sql_ctx(n->x, n->scratch, vals, s->width);
@@ -354,27 +357,43 @@ scan_close(struct sql_node *n)
 
 /* ---- making one ---- */
 
+struct localising {
+	const struct scan *scan;
+	const struct sql_rel
+	    *joined; /* its columns follow the scan's; or NULL */
+	bool missing;
+};
+
 static struct err *
 localise_node(struct expr *e, void *arg, struct expr **out)
 {
-	const struct scan *s = arg;
+	struct localising *l = arg;
+	const struct scan *s = l->scan;
+	const struct sql_rel *j = l->joined;
+	uint32_t at = UINT32_MAX;
 
 	*out = NULL;
 	if (e->node != EX_COLUMN)
 		return NULL;
-	*out = arena_dup(s->node.x->arena, e, sizeof *e);
 	for (uint32_t i = 0; i < s->req.n_columns; i++)
 		if (s->pos[i] == e->u.col)
-			(*out)->u.col = i;
+			at = i;
+	for (uint32_t i = 0; j && i < j->n_used; i++)
+		if (j->cols[j->used[i]].pos == e->u.col + 1)
+			at = s->req.n_columns + i;
+	l->missing |= at == UINT32_MAX;
+	*out = arena_dup(s->node.x->arena, e, sizeof *e);
+	(*out)->u.col = at;
 	return NULL;
 }
 
-/* e over the columns asked for instead of the base row. */
+/* e (may be NULL) over the columns asked for instead of the base row. */
 static struct expr *
-localise(struct scan *s, struct expr *e)
+localise(struct localising *l, struct expr *e)
 {
-	struct sql_rewrite how = {.before = localise_node, .arg = s};
-	struct err *r = sql_expr_rewrite(s->node.x->arena, e, &how, &e);
+	struct sql_rewrite how = {.before = localise_node, .arg = l};
+	struct err *r =
+	    e ? sql_expr_rewrite(l->scan->node.x->arena, e, &how, &e) : NULL;
 
 	ASSERT(!r); /* nothing in it can fail */
 	return e;
@@ -447,6 +466,25 @@ say_asked(struct scan *s, bool rows)
 	      : "all places";
 }
 
+static const char *
+candidate_keys(const struct scan *s)
+{
+	const struct cl_index_range *r = s->access.candidates;
+	struct buf b;
+
+	buf_init(&b, s->node.x->arena);
+	for (uint32_t i = 0; i < s->access.n_candidates; i++) {
+		const struct cl_index *index =
+		    cl_catalog_index(s->node.x->env->catalog, r[i].index);
+
+		if (i && r[i].index == r[i - 1].index)
+			continue;
+		buf_str(&b, i ? STR(", ") : STR_NONE);
+		buf_str(&b, index ? index->name : s->rel->table->pkey_name);
+	}
+	return buf_cstr(&b);
+}
+
 static void
 explain(struct scan *s, const struct sql_query *q, struct expr *filter)
 {
@@ -468,6 +506,9 @@ explain(struct scan *s, const struct sql_query *q, struct expr *filter)
 	if (filter)
 		sql_node_prop(&s->node, "Filter",
 		    sql_expr_text(x->arena, q, filter, false));
+	if (s->access.n_candidates)
+		sql_node_prop(&s->node, "Candidates From", candidate_keys(s));
+	s->pushed = sql_node_prop(&s->node, "Computed At Nodes", NULL);
 	s->probing = sql_node_prop(&s->node, "Probe", NULL);
 	if (x->plan->verbose)
 		s->asked = sql_node_prop(&s->node, "Asked", NULL);
@@ -495,6 +536,7 @@ set_filters(struct scan *s, const struct sql_query *q, struct sql_conj *mine,
 	struct expr **keep = NEW_N(x->arena, struct expr *, n + 1);
 	struct expr **all = NEW_N(x->arena, struct expr *, n + 1);
 	uint32_t n_push = 0, n_keep = 0, n_all = 0;
+	struct localising l = {.scan = s};
 	struct expr *filter;
 
 	for (uint32_t i = 0; i < n; i++) {
@@ -503,7 +545,7 @@ set_filters(struct scan *s, const struct sql_query *q, struct sql_conj *mine,
 		all[n_all++] = mine[i].e;
 		if (!s->access.points && !x->env->no_pushdown &&
 		    ex_can_travel(mine[i].e))
-			push[n_push++] = localise(s, mine[i].e);
+			push[n_push++] = localise(&l, mine[i].e);
 		else
 			keep[n_keep++] = mine[i].e;
 	}
@@ -530,18 +572,30 @@ rel_mask(const struct sql_query *q, const struct sql_rel *r)
 	UNREACHABLE();
 }
 
-struct err *
-sql_scan_node(struct sql_exec *x, const struct sql_query *q, struct sql_rel *r,
-    struct sql_conjs *conjs, struct val *flat, struct sql_node **out)
+static void
+points_to_ranges(struct arena *a, struct sql_reach *r)
 {
-	struct scan *s = sql_node_new(x, sizeof *s, "Seq Scan", scan_next);
+	r->ranges = NEW_N(a, struct cl_key_range, r->n_keys + 1);
+	for (uint32_t i = 0; i < r->n_keys; i++)
+		r->ranges[i] = (struct cl_key_range){
+		    r->keys[i], cl_key_after(a, r->keys[i])};
+	if (!sql_ranges_fit(r->ranges, r->n_keys))
+		return;
+	r->points = false;
+	r->places = r->keys;
+	r->n_places = r->n_ranges = r->n_keys;
+}
+
+static struct err *
+plan_scan(struct scan *s, const struct sql_query *q, struct sql_conjs *conjs,
+    bool by_ranges)
+{
+	struct sql_exec *x = s->node.x;
+	const struct sql_rel *r = s->rel;
 	struct sql_conj *mine = NEW_N(x->arena, struct sql_conj, conjs->n + 1);
 	uint64_t mask = rel_mask(q, r);
 	uint32_t n = 0;
 
-	s->node.close = scan_close;
-	s->rel = r;
-	s->flat = flat;
 	s->width = q->width;
 	s->req.table = r->table;
 	set_columns(s, q->n_rels == 1);
@@ -552,12 +606,43 @@ sql_scan_node(struct sql_exec *x, const struct sql_query *q, struct sql_rel *r,
 		}
 	TRY(sql_tell_reach(x, r, mine, n));
 	TRY(sql_plan_access(x, q, r, mine, n, &s->access));
+	if (by_ranges && s->access.points)
+		points_to_ranges(x->arena, &s->access);
 	s->req.index = s->access.index;
+	s->req.candidates = s->access.candidates;
+	s->req.n_candidates = s->access.n_candidates;
 	s->req.places = s->access.places;
 	s->req.n_places = s->access.n_places;
 	set_filters(s, q, mine, n);
-	*out = &s->node;
 	return NULL;
+}
+
+static struct scan *
+scan_new(struct sql_exec *x, const struct sql_rel *r, struct val *flat,
+    struct sql_node **out)
+{
+	struct scan *s = sql_node_new(x, sizeof *s, "Seq Scan", scan_next);
+
+	s->node.close = scan_close;
+	s->rel = r;
+	s->flat = flat;
+	*out = &s->node;
+	return s;
+}
+
+struct err *
+sql_scan_node(struct sql_exec *x, const struct sql_query *q, struct sql_rel *r,
+    struct sql_conjs *conjs, struct val *flat, struct sql_node **out)
+{
+	return plan_scan(scan_new(x, r, flat, out), q, conjs, false);
+}
+
+struct err *
+sql_range_scan_node(struct sql_exec *x, const struct sql_query *q,
+    struct sql_rel *r, struct sql_conjs *conjs, struct val *flat,
+    struct sql_node **out)
+{
+	return plan_scan(scan_new(x, r, flat, out), q, conjs, true);
 }
 
 /* ---- what the planner asks of it ---- */
@@ -570,7 +655,8 @@ sql_scan_order(struct sql_node *n, const struct sql_query *q)
 
 	if (s->access.empty || (s->access.points && s->access.n_keys <= 1))
 		return true;
-	if (!sql_key_order(s->access.key, s->access.n_pinned, q, &reverse) ||
+	if (s->access.n_candidates ||
+	    !sql_key_order(s->access.key, s->access.n_pinned, q, &reverse) ||
 	    (s->access.points && reverse))
 		return false;
 	s->req.ordered = true;
@@ -606,6 +692,62 @@ sql_scan_limit(struct sql_node *n, uint64_t limit)
 
 	if (!s->residual && !s->access.points)
 		s->req.limit = limit;
+}
+
+static struct ex_program *
+localise_program(struct localising *l, const struct ex_program *base)
+{
+	struct arena *a = l->scan->node.x->arena;
+	struct ex_program *p = arena_dup(a, base, sizeof *p);
+	struct ex_program_join *j = &p->join;
+
+	p->keys = arena_dup(a, p->keys, p->n_keys * sizeof *p->keys);
+	p->aggs = arena_dup(a, p->aggs, p->n_aggs * sizeof *p->aggs);
+	j->prefix =
+	    arena_dup(a, j->prefix, j->n_prefix * sizeof(struct expr *));
+	for (uint32_t i = 0; i < p->n_keys; i++)
+		p->keys[i].e = localise(l, p->keys[i].e);
+	for (uint32_t i = 0; i < p->n_aggs; i++) {
+		for (uint32_t k = 0; k < p->aggs[i].n_args; k++)
+			p->aggs[i].args[k] = localise(l, p->aggs[i].args[k]);
+		p->aggs[i].filter = localise(l, p->aggs[i].filter);
+	}
+	for (uint32_t i = 0; i < j->n_prefix; i++)
+		j->prefix[i] = localise(l, j->prefix[i]);
+	j->cond = localise(l, j->cond);
+	return p;
+}
+
+static const char *
+program_text(struct arena *a, const struct ex_program *p)
+{
+	if (p->kind == EX_PROGRAM_TOP)
+		return arena_printf(a, "top %u", p->limit);
+	if (p->kind == EX_PROGRAM_ROWS)
+		return "join";
+	return p->join.table ? "join, partial aggregates"
+			     : "partial aggregates";
+}
+
+bool
+sql_scan_run(struct sql_node *scan, const struct ex_program *base,
+    const struct sql_rel *joined)
+{
+	struct scan *s = scan_of(scan);
+	struct localising l = {.scan = s, .joined = joined};
+	const struct ex_program *p;
+
+	if (s->access.empty || s->access.points || s->access.probe ||
+	    s->residual || s->req.ordered || s->req.limit ||
+	    !sql_can_push(scan->x, s->rel))
+		return false;
+	p = localise_program(&l, base);
+	if (l.missing || !ex_program_can_travel(scan->x->arena, p))
+		return false;
+	s->req.program = p;
+	if (s->pushed)
+		s->pushed->text = program_text(scan->x->arena, p);
+	return true;
 }
 
 /* ---- counting ---- */

@@ -162,8 +162,8 @@ range_rows(const struct sql_key *k, uint32_t at, double rows, double prefixes)
 	return rows * SEL_TWO_BOUNDS;
 }
 
-static double
-count_members(const struct cl_catalog *c)
+double
+sql_nodes_asked(const struct cl_catalog *c)
 {
 	double n = 0;
 	size_t at = 0;
@@ -203,9 +203,31 @@ price_ranges(const struct sql_key *k, const struct sql_key *pkey, double ranges,
 	seeks = partitions > 0 && !k->index
 		    ? ranges
 		    : fmin(slots * ranges, slots + out->table_rows);
-	out->cost = SQL_COST_ROUND_TRIP * fmin(slots, count_members(c)) +
+	out->cost = SQL_COST_ROUND_TRIP * fmin(slots, sql_nodes_asked(c)) +
 		    SQL_COST_SEEK * seeks +
 		    out->rows * (k->index ? SQL_COST_POINT : 1);
+}
+
+/* The arms share the round trips, and may overlap. */
+static void
+estimate_arms(const struct sql_key *k, const struct sql_key *pkey,
+    struct sql_estimate *out)
+{
+	double trips =
+	    SQL_COST_ROUND_TRIP * sql_nodes_asked(k->x->env->catalog);
+	double rows = 0;
+
+	for (uint32_t i = 0; i < k->n_arms; i++) {
+		struct sql_estimate arm;
+
+		sql_key_estimate(&k->arms[i], pkey, &arm);
+		rows += arm.rows;
+		out->cost += fmax(arm.cost - trips, SQL_COST_POINT);
+		out->access =
+		    arm.access > out->access ? arm.access : out->access;
+	}
+	out->rows = fmin(rows, out->table_rows);
+	out->cost += trips;
 }
 
 void
@@ -213,12 +235,16 @@ sql_key_estimate(const struct sql_key *k, const struct sql_key *pkey,
     struct sql_estimate *out)
 {
 	double table_rows = sql_table_rows(k->x, k->t), rows = table_rows;
-	double ranges = 1, nodes = count_members(k->x->env->catalog);
+	double ranges = 1, nodes = sql_nodes_asked(k->x->env->catalog);
 	uint32_t n = 0;
 
 	*out = (struct sql_estimate){table_rows, 1, 0, SQL_ACCESS_NONE};
 	if (k->empty)
 		return;
+	if (k->n_arms) {
+		estimate_arms(k, pkey, out);
+		return;
+	}
 	for (; n < k->n && k->cols[n].has_eq; n++) {
 		ranges *= k->cols[n].n_eq;
 		rows *=
@@ -246,6 +272,8 @@ sql_key_estimate(const struct sql_key *k, const struct sql_key *pkey,
 static bool
 is_key_condition(const struct sql_key *k, const struct sql_conj *conj)
 {
+	if (k->n_arms && k->arms_conj == conj)
+		return true;
 	for (uint32_t i = 0; i < k->n; i++) {
 		const struct sql_key_col *c = &k->cols[i];
 
@@ -255,6 +283,18 @@ is_key_condition(const struct sql_key *k, const struct sql_conj *conj)
 			return true;
 	}
 	return false;
+}
+
+double
+sql_key_passing(const struct sql_key *k, const struct sql_choice *c)
+{
+	double fraction = 1;
+
+	for (uint32_t i = 0; i < c->n; i++)
+		if (!is_key_condition(k, &c->conjs[i]))
+			fraction *=
+			    sql_selectivity(k->x, c->rel, c->conjs[i].e);
+	return fraction;
 }
 
 static bool
@@ -281,9 +321,7 @@ sql_estimate_lookup(struct sql_exec *x, const struct sql_rel *r,
 			choice.conjs[choice.n++] = conjs[i];
 	sql_choose_key(&trial, &choice);
 	sql_key_estimate(choice.best, choice.pkey, out);
-	for (uint32_t i = 0; i < choice.n; i++)
-		if (!is_key_condition(choice.best, &choice.conjs[i]))
-			out->rows *= sql_selectivity(x, r, choice.conjs[i].e);
+	out->rows *= sql_key_passing(choice.best, &choice);
 	for (uint32_t i = 0; lookup && i < lookup->n_exprs; i++)
 		if (!is_key_lookup(choice.best, lookup->exprs[i]))
 			out->rows *= fmin(

@@ -1,4 +1,5 @@
 /* What conditions say of the columns of a key: values, bounds, NULL. */
+#include "expr/scalar/oid.h"
 #include "sql/plan/plan_int.h"
 
 const char *
@@ -21,7 +22,8 @@ sql_behind_cast(const struct expr *e)
 {
 	const struct ex_func *f;
 
-	if (e->n_args != 1)
+	if (e->n_args != 1 ||
+	    !ex_relabel_keeps_order(e->args[0]->type, e->type))
 		return NULL;
 	if (e->node == EX_TYPMOD && e->typmod < 0)
 		return e->args[0];
@@ -141,12 +143,53 @@ note_in(struct sql_key *k, struct sql_conj *conj)
 	return true;
 }
 
+/* Reads `column = constant`, either way round. */
+static struct sql_key_col *
+read_equality(const struct sql_key *k, const struct expr *e, struct val *v)
+{
+	struct sql_key_col *c;
+	const char *op;
+	bool first;
+
+	if (e->node != EX_CALL || e->n_args != 2)
+		return NULL;
+	first = e->args[0]->node == EX_CONST;
+	if (e->args[!first]->node != EX_CONST ||
+	    !(c = key_col(k, e->args[first])))
+		return NULL;
+	*v = e->args[!first]->u.con;
+	op = sql_op_name(e->u.func);
+	return op && strcmp(op, "=") == 0 ? c : NULL;
+}
+
+/* x = 1 OR x = 2 is x IN (1, 2). */
+static bool
+note_equalities(struct sql_key *k, struct sql_conj *conj)
+{
+	const struct expr *e = conj->e;
+	struct sql_key_col *c;
+	struct val first, *vs;
+
+	if (e->node != EX_OR || k->t->open ||
+	    !(c = read_equality(k, e->args[0], &first)))
+		return false;
+	vs = NEW_N(k->x->arena, struct val, e->n_args);
+	for (uint32_t i = 0; i < e->n_args; i++)
+		if (read_equality(k, e->args[i], &vs[i]) != c)
+			return false;
+	note_eq(k, c, vs, e->n_args, conj);
+	return true;
+}
+
 /* x IS NULL finds what equals NULL among keys; a primary key has none. */
 static bool
 note_null(struct sql_key *k, struct sql_conj *conj)
 {
 	struct sql_key_col *c;
 
+	if (conj->e->node == EX_IS_NOT_NULL && !k->t->open &&
+	    (c = key_col(k, conj->e->args[0])))
+		c->not_null = true;
 	if (conj->e->node != EX_IS_NULL)
 		return false;
 	c = key_col(k, conj->e->args[0]);
@@ -183,6 +226,38 @@ note_bool(struct sql_key *k, struct sql_conj *conj)
 
 /* ---- ranges ---- */
 
+/* Of two bounds on one side the narrower is used; the other remains a filter.
+ */
+static void
+set_lower(struct sql_key_col *c, struct val v, bool incl, bool loose,
+    struct sql_conj *conj)
+{
+	int order = c->has_lo ? ex_type(v.type)->cmp(v, c->lo) : 1;
+
+	if (order < 0 || (order == 0 && incl))
+		return;
+	c->has_lo = true;
+	c->lo = v;
+	c->lo_incl = incl;
+	c->lo_loose = loose;
+	c->lo_conj = conj;
+}
+
+static void
+set_upper(struct sql_key_col *c, struct val v, bool incl, bool loose,
+    struct sql_conj *conj)
+{
+	int order = c->has_hi ? ex_type(v.type)->cmp(v, c->hi) : -1;
+
+	if (order > 0 || (order == 0 && incl))
+		return;
+	c->has_hi = true;
+	c->hi = v;
+	c->hi_incl = incl;
+	c->hi_loose = loose;
+	c->hi_conj = conj;
+}
+
 static void
 note_bound(struct sql_key *k, struct sql_key_col *c, const char *op,
     struct val v, struct sql_conj *conj)
@@ -204,18 +279,76 @@ note_bound(struct sql_key *k, struct sql_key_col *c, const char *op,
 	default:
 		return;
 	}
-	if (lower && !c->has_lo) {
-		c->has_lo = true;
-		c->lo = out;
-		c->lo_incl = incl;
-		c->lo_conj = conj;
-	} else if (!lower && !c->has_hi) {
-		c->has_hi = true;
-		c->hi = out;
-		c->hi_incl = incl;
-		c->hi_conj = conj;
+	(lower ? set_lower : set_upper)(c, out, incl, false, conj);
+}
+
+/* ---- patterns ---- */
+
+#define FUNC_TEXTLIKE      850u
+#define FUNC_TEXTREGEXEQ   1254u
+#define FUNC_STARTS_WITH   3696u
+#define PATTERN_PREFIX_MAX 256u
+
+static void
+like_prefix(struct str pattern, struct buf *out)
+{
+	for (size_t i = 0; i < pattern.len; i++) {
+		if (pattern.p[i] == '%' || pattern.p[i] == '_' ||
+		    (pattern.p[i] == '\\' && ++i == pattern.len))
+			return;
+		buf_u8(out, (uint8_t)pattern.p[i]);
 	}
 }
+
+/* Only ^ followed by ASCII characters without a special meaning. */
+static void
+regex_prefix(struct str pattern, struct buf *out)
+{
+	size_t end = 1;
+
+	if (!str_has_prefix(pattern, STR("^")) ||
+	    memchr(pattern.p, '|', pattern.len))
+		return;
+	while (end < pattern.len && pattern.p[end] >= ' ' &&
+	       pattern.p[end] <= '~' &&
+	       !strchr("\\^$.[]()*+?{}", pattern.p[end]))
+		end++;
+	/* A quantifier may make the last character optional, even from behind a
+	 * comment in parentheses. */
+	if (end > 1 && end < pattern.len && strchr("*?{(", pattern.p[end]))
+		end--;
+	buf_put(out, pattern.p + 1, end - 1);
+}
+
+/* Texts with a prefix form a range, since keys order them by bytes. */
+static void
+note_pattern(struct sql_key *k, struct sql_key_col *c, struct sql_conj *conj)
+{
+	const struct expr *e = conj->e;
+	struct str prefix, after;
+	struct buf b;
+
+	if (k->t->open || (c->type != EX_TEXT && c->type != EX_VARCHAR) ||
+	    e->args[1]->node != EX_CONST || e->args[1]->u.con.null)
+		return;
+	buf_init(&b, k->x->arena);
+	if (e->u.func->id == FUNC_TEXTLIKE)
+		like_prefix(e->args[1]->u.con.u.s, &b);
+	else if (e->u.func->id == FUNC_TEXTREGEXEQ)
+		regex_prefix(e->args[1]->u.con.u.s, &b);
+	else if (e->u.func->id == FUNC_STARTS_WITH)
+		buf_str(&b, e->args[1]->u.con.u.s);
+	if (!b.len)
+		return;
+	prefix = str_of(
+	    b.p, b.len < PATTERN_PREFIX_MAX ? b.len : PATTERN_PREFIX_MAX);
+	after = cl_key_after_prefix(k->x->arena, prefix);
+	set_lower(c, val_str(c->type, prefix), true, true, conj);
+	if (after.len)
+		set_upper(c, val_str(c->type, after), false, true, conj);
+}
+
+/* ---- comparisons ---- */
 
 static const char *
 swapped(const char *op)
@@ -249,8 +382,10 @@ note_call(struct sql_key *k, struct sql_conj *conj)
 	if (!c)
 		return;
 	op = sql_op_name(e->u.func);
-	if (!is_comparison(op))
+	if (!is_comparison(op)) {
+		note_pattern(k, c, conj);
 		return;
+	}
 	if (con->u.con.null) {
 		k->empty = true; /* never true */
 		return;
@@ -273,7 +408,8 @@ sql_key_note(struct sql_key *k, struct sql_conj *conj)
 			k->empty = true;
 		return;
 	}
-	if (!note_in(k, conj) && !note_null(k, conj) && !note_bool(k, conj))
+	if (!note_in(k, conj) && !note_null(k, conj) && !note_bool(k, conj) &&
+	    !note_equalities(k, conj))
 		note_call(k, conj);
 }
 

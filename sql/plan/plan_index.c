@@ -1,8 +1,9 @@
 /* Which key to reach a table's rows by: the primary key or an index.
  *
- * There are no statistics: the access that pins most leading columns wins, then
- * one with a range; an index that leaves rows out goes before one that does
- * not, and the primary key, which needs no second look-up, before an index. */
+ * The access that pins most leading columns wins, then one with a range; an
+ * index that leaves rows out goes before one that does not, and the primary
+ * key, which needs no second look-up, before an index. Under ORDER BY ... LIMIT
+ * a key in the wanted order may win by cost (plan_page.c). */
 #include "sql/plan/plan_int.h"
 
 static void
@@ -157,6 +158,10 @@ key_of_index(struct sql_exec *x, const struct sql_rel *r,
 		k->cols[i].order.nulls_first = c->nulls_first;
 	}
 	set_pkey(k, k->n);
+	/* Entries of one value are in primary key order, which conditions may
+	 * bound too. A probe finds all rows of a value. */
+	if (!index->entries && !k->t->open && k->n_all <= CL_KEY_COLUMNS_MAX)
+		k->n = k->n_all;
 	return k;
 }
 
@@ -190,7 +195,7 @@ sql_key_order(const struct sql_key *k, uint32_t n_pinned,
 			continue; /* one value */
 		if (!sql_key_is(k, c, e) || (at > n_pinned && back != *reverse))
 			return false;
-		if (c->nullable &&
+		if (c->nullable && !c->not_null && !c->has_lo && !c->has_hi &&
 		    s->nulls_first != (c->order.nulls_first != back))
 			return false;
 		*reverse = back;
@@ -226,14 +231,24 @@ is_better(const struct sql_key *k, const struct sql_key *best,
 	return is_sorted_by(k, q) && !is_sorted_by(best, q);
 }
 
-static struct sql_key *
-with_conditions(struct sql_key *k, const struct sql_choice *c)
+static void
+consider(struct sql_key *k, struct sql_choice *c)
 {
 	for (uint32_t i = 0; i < c->n; i++)
 		sql_key_note(k, &c->conjs[i]);
 	if (c->lookup)
 		sql_key_note_lookup(k, c->lookup);
-	return k;
+	for (uint32_t i = 0; i < c->n; i++)
+		sql_key_note_or(k, &c->conjs[i]);
+	c->keys = arena_more(k->x->arena, c->keys, c->n_keys, &c->keys_cap,
+	    sizeof(struct sql_key *));
+	c->keys[c->n_keys++] = k;
+	if (!c->best || is_better(k, c->best, c->query, c->n))
+		c->best = k;
+	if (c->query && is_sorted_by(k, c->query) &&
+	    (!c->sorted || c->best == k ||
+		sql_key_rank(k) > sql_key_rank(c->sorted)))
+		c->sorted = k;
 }
 
 void
@@ -242,16 +257,16 @@ sql_choose_key(struct sql_exec *x, struct sql_choice *c)
 	const struct cl_index *index;
 	size_t at = 0;
 
-	c->best = c->pkey = with_conditions(key_of_table(x, c->rel), c);
+	c->pkey = key_of_table(x, c->rel);
+	consider(c->pkey, c);
 	while (
 	    sql_key_rank(c->best) != UINT32_MAX &&
 	    (index = cl_index_each(x->env->catalog, c->rel->table->id, &at))) {
 		struct sql_key *k =
 		    key_of_index(x, c->rel, index, c->conjs, c->n);
 
-		if (k &&
-		    is_better(with_conditions(k, c), c->best, c->query, c->n))
-			c->best = k;
+		if (k)
+			consider(k, c);
 	}
 }
 
@@ -265,6 +280,11 @@ sql_plan_access(struct sql_exec *x, const struct sql_query *q,
 	memset(out, 0, sizeof *out);
 	out->index_cond = NEW_N(x->arena, struct expr *, n + 1);
 	sql_choose_key(x, &c);
+	if (c.best == c.pkey && !c.best->n_arms && !sql_key_is_exact(c.best) &&
+	    !x->env->no_pushdown)
+		sql_plan_candidates(&c, out);
+	if (!out->n_candidates)
+		TRY(sql_choose_order(x, &c));
 	sql_key_places(c.pkey, out);
 	sql_key_reach(c.best, out);
 	return NULL;

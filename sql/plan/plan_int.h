@@ -24,6 +24,8 @@ struct sql_key_col {
 	bool eq_loose; /* finds more than it should: remains a filter */
 	bool has_lo, has_hi, lo_incl, hi_incl;
 	struct val lo, hi;
+	bool lo_loose, hi_loose; /* the condition remains a filter */
+	bool not_null;           /* by IS NOT NULL, which remains a filter */
 	struct sql_conj *lo_conj, *hi_conj;
 };
 
@@ -39,6 +41,15 @@ struct sql_key {
 	struct expr *where;        /* a partial index', over the base row */
 	struct sql_conj **implied; /* that a partial index answers alone */
 	uint32_t n_implied;
+	/* The key as each arm of an OR bounds it further; none: no OR does. */
+	struct sql_key *arms;
+	uint32_t n_arms;
+	struct sql_conj *arms_conj;
+};
+
+struct sql_ranges {
+	struct cl_key_range *items;
+	uint32_t n, cap;
 };
 
 /* ---- plan_index.c ---- */
@@ -49,11 +60,34 @@ struct sql_choice {
 	struct sql_conj *conjs;
 	uint32_t n;
 	const struct sql_lookup *lookup; /* for estimates only; may be NULL */
-	struct sql_key *pkey, *best;     /* out */
+	/* Out. */
+	struct sql_key **keys; /* all that were considered */
+	uint32_t n_keys, keys_cap;
+	struct sql_key *pkey, *best;
+	struct sql_key *sorted; /* the best in the query's order; or NULL */
 };
 void sql_choose_key(struct sql_exec *x, struct sql_choice *c);
 
+/* ---- plan_page.c ---- */
+/* Makes the sorted key the best if that is cheaper under the query's LIMIT. May
+ * ask the nodes. */
+struct err *sql_choose_order(struct sql_exec *x, struct sql_choice *c);
+
+/* ---- plan_or.c ---- */
+/* Gives the key arms if the condition is an OR all of whose arms bound it. Call
+ * it after all conditions have been noted. */
+void sql_key_note_or(struct sql_key *k, struct sql_conj *conj);
+/* Sorts the ranges, and merges those that touch. */
+void sql_ranges_merge(struct sql_ranges *r);
+/* Sets out->candidates if the arms of an OR bound different keys. */
+void sql_plan_candidates(const struct sql_choice *c, struct sql_reach *out);
+
 /* ---- estimate.c ---- */
+/* Returns the number of nodes whose work adds up in a scan's cost. */
+double sql_nodes_asked(const struct cl_catalog *c);
+/* Returns the fraction of the rows within the key's bounds that pass the other
+ * conditions. */
+double sql_key_passing(const struct sql_key *k, const struct sql_choice *c);
 /* Estimates the rows within the key's bounds, and the cost of reading them at
  * the nodes. `pkey` tells the partitions. */
 void sql_key_estimate(const struct sql_key *k, const struct sql_key *pkey,
@@ -99,6 +133,12 @@ bool sql_implied(struct sql_exec *x, const struct expr *want,
 uint32_t sql_key_rank(const struct sql_key *k);
 /* Leading columns of one value each. */
 uint32_t sql_key_pinned(const struct sql_key *k);
+/* Whether the conditions name single rows by a unique key, or none at all. */
+bool sql_key_is_exact(const struct sql_key *k);
+/* Appends the key's ranges, in no order, without marking any condition. */
+void sql_key_ranges(struct sql_key *k, struct sql_ranges *out);
+/* Whether one request can carry these ranges. */
+bool sql_ranges_fit(const struct cl_key_range *r, uint32_t n);
 void sql_key_reach(struct sql_key *k, struct sql_reach *out);
 /* Of a primary key: the partitions that its conditions leave, if they are few.
  */

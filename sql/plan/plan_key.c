@@ -28,6 +28,30 @@ is_points(const struct sql_key *k)
 	       pinned(k, SQL_POINTS_MAX, &count) == k->n;
 }
 
+/* An OR is as good as its worst arm. */
+static uint32_t
+arms_rank(const struct sql_key *k)
+{
+	uint32_t least = UINT32_MAX;
+
+	for (uint32_t i = 0; i < k->n_arms; i++) {
+		uint32_t rank = sql_key_rank(&k->arms[i]);
+
+		least = rank < least ? rank : least;
+	}
+	return least;
+}
+
+bool
+sql_key_is_exact(const struct sql_key *k)
+{
+	uint64_t count;
+
+	return sql_key_rank(k) == UINT32_MAX ||
+	       (k->index && k->index->unique &&
+		   pinned(k, SQL_RANGES_MAX, &count) == k->n);
+}
+
 uint32_t
 sql_key_rank(const struct sql_key *k)
 {
@@ -37,6 +61,8 @@ sql_key_rank(const struct sql_key *k)
 
 	if (k->empty || is_points(k))
 		return UINT32_MAX;
+	if (k->n_arms)
+		return arms_rank(k);
 	n = pinned(k, SQL_RANGES_MAX, &count);
 	next = n < k->n ? &k->cols[n] : NULL;
 	return 4 * n + (next && (next->has_lo || next->has_hi) ? 2 : 0) +
@@ -75,7 +101,7 @@ static void
 put_column(
     const struct sql_key *k, struct buf *b, uint32_t i, const struct val *v)
 {
-	if (k->index)
+	if (k->index && i < k->index->n_columns)
 		ex_index_put(b, k->t, k->index, i, *v);
 	else
 		ex_key_put(b, CL_TAG_NONE, CL_KEY_ASC, *v);
@@ -155,7 +181,7 @@ range_of(struct sql_key *k, struct str prefix, uint32_t i)
 	    prefix.len ? cl_key_after_prefix(k->x->arena, prefix) : STR_NONE};
 	const struct sql_key_col *c = i < k->n ? &k->cols[i] : NULL;
 
-	if (!c || (!c->has_lo && !c->has_hi))
+	if (!c || (!c->has_lo && !c->has_hi && !c->not_null))
 		return r;
 	without_nulls(k, prefix, i, &r);
 	/* What is below in SQL's order is behind in a descending key. */
@@ -186,66 +212,144 @@ take_pinned(struct sql_key *k, uint32_t n, bool loose, struct sql_reach *out)
 		take(out, k->cols[i].eq_conj, loose || k->cols[i].eq_loose);
 }
 
-static bool
-fit_one_scan(const struct sql_reach *r)
+bool
+sql_ranges_fit(const struct cl_key_range *r, uint32_t n)
 {
 	size_t bytes = 0;
 
-	for (uint32_t i = 0; i < r->n_ranges; i++)
-		bytes += r->ranges[i].start.len + r->ranges[i].end.len;
-	return bytes < SQL_AMONG_BYTES;
+	for (uint32_t i = 0; i < n; i++) {
+		if (r[i].start.len > CL_KEY_MAX || r[i].end.len > CL_KEY_MAX)
+			return false;
+		bytes += r[i].start.len + r[i].end.len;
+	}
+	return n <= SQL_RANGES_MAX && bytes < SQL_AMONG_BYTES;
 }
 
-/* False when they are wider than the conditions. Those of an index are read by
- * one scan, since a row may go from one of them to another meanwhile. */
-static bool
-make_ranges(
-    struct sql_key *k, uint32_t n, uint64_t count, struct sql_reach *out)
+void
+sql_key_ranges(struct sql_key *k, struct sql_ranges *out)
 {
-	struct str *prefixes = combinations(k, n, count, &out->n_ranges);
-	uint32_t kept = 0;
-	bool loose;
+	uint64_t count;
+	uint32_t n = pinned(k, SQL_RANGES_MAX, &count), n_prefixes;
+	struct str *prefixes;
 
-	out->n_pinned = sql_key_pinned(k);
-	out->ranges =
-	    NEW_N(k->x->arena, struct cl_key_range, out->n_ranges + 1);
-	for (uint32_t i = 0; i < out->n_ranges; i++) {
+	for (uint32_t i = 0; i < k->n_arms; i++)
+		sql_key_ranges(&k->arms[i], out);
+	if (k->empty || k->n_arms)
+		return;
+	prefixes = combinations(k, n, count, &n_prefixes);
+	for (uint32_t i = 0; i < n_prefixes; i++) {
 		struct cl_key_range r = range_of(k, prefixes[i], n);
 
-		if (r.end.len == 0 || str_cmp(r.start, r.end) < 0)
-			out->ranges[kept++] = r;
+		if (r.end.len && str_cmp(r.start, r.end) >= 0)
+			continue;
+		out->items = arena_more(
+		    k->x->arena, out->items, out->n, &out->cap, sizeof r);
+		out->items[out->n++] = r;
 	}
-	out->n_ranges = kept;
-	loose = k->index && !fit_one_scan(out);
-	if (loose) {
-		out->ranges[0].end = out->ranges[kept - 1].end;
-		out->n_ranges = 1;
+}
+
+/* A bound longer than any key does not fit a request: a prefix of it does. */
+static bool
+shorten(struct arena *a, struct cl_key_range *r)
+{
+	bool too_long = r->start.len > CL_KEY_MAX || r->end.len > CL_KEY_MAX;
+
+	if (r->start.len > CL_KEY_MAX)
+		r->start.len = CL_KEY_MAX;
+	if (r->end.len > CL_KEY_MAX)
+		r->end = cl_key_after_prefix(a, str_of(r->end.p, CL_KEY_MAX));
+	return too_long;
+}
+
+/* Returns false if the ranges are wider than the conditions. Those of an index
+ * are read by one scan, since a row may move from one of them to another. */
+static bool
+set_ranges(struct sql_key *k, struct sql_reach *out)
+{
+	struct sql_ranges r = {0};
+	bool loose = false;
+
+	sql_key_ranges(k, &r);
+	for (uint32_t i = 0; i < r.n; i++)
+		loose |= shorten(k->x->arena, &r.items[i]);
+	if (k->n_arms || loose)
+		sql_ranges_merge(&r);
+	if (k->index && !sql_ranges_fit(r.items, r.n)) {
+		r.items[0].end = r.items[r.n - 1].end;
+		r.n = 1;
+		loose = true;
 	}
+	out->n_pinned = sql_key_pinned(k);
+	out->ranges = r.items;
+	out->n_ranges = r.n;
+	return !loose;
+}
+
+static bool
+make_ranges(struct sql_key *k, uint32_t n, struct sql_reach *out)
+{
+	bool loose = !set_ranges(k, out);
+
 	take_pinned(k, n, loose, out);
 	if (n < k->n) {
-		take(out, k->cols[n].lo_conj, loose);
-		take(out, k->cols[n].hi_conj, loose);
+		const struct sql_key_col *c = &k->cols[n];
+
+		take(out, c->lo_conj, loose || c->lo_loose);
+		if (c->hi_conj != c->lo_conj)
+			take(out, c->hi_conj, loose || c->hi_loose);
 	}
 	for (uint32_t i = 0; i < k->n_implied; i++)
 		k->implied[i]->taken = true;
 	return !loose;
 }
 
+/* Collects the values of the first n columns in all arms. Returns false if an
+ * arm does not pin them, or if there are more than `max`. */
+static bool
+arms_prefixes(struct sql_key *k, uint32_t n, uint32_t max, struct str **out,
+    uint32_t *n_out)
+{
+	struct sql_key *arms = k->n_arms ? k->arms : k;
+	struct str *all = NULL;
+	uint32_t n_all = 0, cap = 0;
+
+	for (uint32_t i = 0; i < k->n_arms + !k->n_arms; i++) {
+		uint64_t count = k->n_arms && arms[i].empty ? 0 : 1;
+
+		for (uint32_t c = 0; c < n && count; c++) {
+			count *= arms[i].cols[c].n_eq;
+			if (!arms[i].cols[c].has_eq || n_all + count > max)
+				return false;
+		}
+		for (uint64_t j = 0; j < count; j++) {
+			all = arena_more(
+			    k->x->arena, all, n_all, &cap, sizeof *all);
+			all[n_all++] = combination(&arms[i], n, j);
+		}
+	}
+	*out = all;
+	*n_out = n_all ? sql_distinct_keys(all, n_all) : 0;
+	return true;
+}
+
+/* All conditions remain filters. */
+static void
+reach_by_arms(struct sql_key *k, struct sql_reach *out)
+{
+	out->points = !k->index && arms_prefixes(k, k->n, SQL_POINTS_MAX,
+				       &out->keys, &out->n_keys);
+	if (!out->points)
+		set_ranges(k, out);
+	take(out, k->arms_conj, true);
+}
+
 void
 sql_key_places(struct sql_key *k, struct sql_reach *out)
 {
-	uint32_t n = k->t->n_distribute;
-	uint64_t count = 1;
-
 	ASSERT(!k->index);
-	for (uint32_t i = 0; i < n; i++) {
-		if (!k->cols[i].has_eq ||
-		    count * k->cols[i].n_eq > SQL_RANGES_MAX)
-			return;
-		count *= k->cols[i].n_eq;
-	}
-	if (n)
-		out->places = combinations(k, n, count, &out->n_places);
+	if (k->t->n_distribute)
+		arms_prefixes(k, k->t->n_distribute, SQL_RANGES_MAX,
+		    &out->places, &out->n_places);
 }
 
 /* ---- entries of unique and global indexes ---- */
@@ -383,6 +487,10 @@ sql_key_reach(struct sql_key *k, struct sql_reach *out)
 		out->empty = true;
 		return;
 	}
+	if (k->n_arms) {
+		reach_by_arms(k, out);
+		return;
+	}
 	if (is_points(k)) {
 		pinned(k, SQL_POINTS_MAX, &count);
 		out->points = true;
@@ -391,6 +499,6 @@ sql_key_reach(struct sql_key *k, struct sql_reach *out)
 		return;
 	}
 	n = pinned(k, SQL_RANGES_MAX, &count);
-	if (make_ranges(k, n, count, out) && n == k->n && may_probe(k, out))
+	if (make_ranges(k, n, out) && n == k->n && may_probe(k, out))
 		out->probe = make_probe(k, count);
 }

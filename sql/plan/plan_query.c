@@ -1,7 +1,7 @@
 /* Plans the steps of a query above FROM and WHERE, in this order: grouping,
  * HAVING, windows, the select list, DISTINCT, ORDER BY, DISTINCT ON, the
  * postponed part of the select list, row locks, and LIMIT. */
-#include "sql/exec/exec_int.h"
+#include "sql/exec/pushdown.h"
 
 /* With LIMIT, an output with more calls than this is computed after the sort.
  */
@@ -54,7 +54,7 @@ plan_rows(struct planning *p)
 	p->width = p->q->width;
 	switch (p->q->kind) {
 	case SQL_SELECT_PLAIN:
-		return sql_plan_from(p->x, p->q, &p->node);
+		return sql_plan_base(p->x, p->q, &p->node);
 	case SQL_SELECT_VALUES:
 		p->node = sql_values_node(p->x, p->q);
 		return NULL;
@@ -76,30 +76,25 @@ push_into_scan(struct planning *p)
 		return;
 	if (!p->sorted && q->n_rels == 1)
 		p->sorted = sql_scan_order(p->node, q);
-	if (p->sorted && !q->distinct && !q->n_locked)
+	if (q->distinct || q->n_locked)
+		return;
+	if (p->sorted)
 		sql_scan_limit(p->node, wanted(p));
+	else
+		sql_push_top(p->node, q, wanted(p));
 }
 
-static bool
-only_counts(const struct sql_query *q)
-{
-	return !q->n_groups && !q->n_sets && q->n_aggs == 1 &&
-	       q->aggs[0].agg->id == EX_AGG_COUNT_STAR && !q->aggs[0].filter;
-}
-
-static void
+static struct err *
 plan_group(struct planning *p)
 {
 	const struct sql_query *q = p->q;
-	struct sql_node *count = NULL;
 
-	if (only_counts(q) && sql_is_scan(p->node))
-		count = sql_count_node(p->node);
-	p->node = count ? count : sql_agg_node(p->x, q, p->node);
+	TRY(sql_plan_groups(p->x, q, &p->node));
 	p->width = q->n_aggs + q->n_groups;
 	if (q->having)
 		p->node = sql_filter_node(
 		    p->x, q, p->node, sql_fold(p->x, q->having), p->width);
+	return NULL;
 }
 
 static void
@@ -391,10 +386,8 @@ sql_plan_query(
 	    ERRCODE_INVALID_ROW_COUNT_IN_RESULT_OFFSET_CLAUSE, &p.skip));
 	TRY(eval_count(x, q->limit, "LIMIT",
 	    ERRCODE_INVALID_ROW_COUNT_IN_LIMIT_CLAUSE, &p.count));
-	TRY(plan_rows(&p));
+	TRY(q->grouped ? plan_group(&p) : plan_rows(&p));
 	push_into_scan(&p);
-	if (q->grouped)
-		plan_group(&p);
 	if (q->windows)
 		plan_windows(&p);
 	plan_select_list(&p);

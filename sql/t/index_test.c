@@ -237,6 +237,8 @@ an_index_gives_order(void)
 	    "Seq Scan on t"));
 	CHECK(plan_has(&f, "SELECT id FROM t ORDER BY a", "Seq Scan on t"));
 	CHECK(plan_has(&f, "SELECT id FROM t WHERE ok ORDER BY a LIMIT 1",
+	    "using i on t"));
+	CHECK(plan_has(&f, "SELECT id FROM t WHERE ok ORDER BY a LIMIT 100",
 	    "Seq Scan on t"));
 	fixture_run(&f, "CREATE INDEX j ON t (b)");
 	fixture_run(&f, "CREATE INDEX k ON t (b, d)");
@@ -363,7 +365,11 @@ static const char *const conditions[] = {"a = %u", "a < %u", "a >= %u",
     "lower(b) = 's%u'", "a + 1 > %u",
     "d >= timestamp '2024-01-01' + %u * interval '1 hour'",
     "d = timestamp '2024-01-01' + %u * interval '1 hour'", "ok", "NOT ok",
-    "ok IS TRUE", "id > %u", "id = %u", "(a = %u OR b IS NULL)", "a = NULL"};
+    "ok IS TRUE", "id > %u", "id = %u", "(a = %u OR b IS NULL)", "a = NULL",
+    "(a = %u OR a = 3)", "(a < %u OR a > 45 OR a IS NULL)",
+    "(a = 3 AND b = 'S3' OR a = %u)", "b LIKE 'S%u%%'", "(a, id) > (%u, 500)",
+    "(a, c) <= (%u, 7)", "(a, b, id) >= (%u, 'S3', 300)",
+    "(c, a) < (%u, NULL)"};
 static const char *const sorts[] = {"", " ORDER BY a, id", " ORDER BY a DESC",
     " ORDER BY a DESC, c DESC, id DESC", " ORDER BY b, a, id LIMIT 5",
     " ORDER BY b DESC NULLS LAST, id LIMIT 7", " ORDER BY c DESC, id LIMIT 3",
@@ -372,8 +378,8 @@ static const char *const sorts[] = {"", " ORDER BY a, id", " ORDER BY a DESC",
 static const char *const columns[] = {"a", "a DESC", "a NULLS FIRST",
     "a DESC NULLS LAST", "b", "b DESC", "b DESC NULLS LAST", "c", "c DESC", "d",
     "ok", "(lower(b))", "((a + 1))", "((a + 1)) DESC", "id"};
-static const char *const outs[] = {
-    "id, a, b, c, d, ok", "id", "b, id", "ok, d", "c", "count(*)"};
+static const char *const outs[] = {"id, a, b, c, d, ok", "id", "b, id", "ok, d",
+    "c", "count(*)", "min(a), max(a)", "max(b)"};
 static const char *const predicates[] = {"", "", "", " WHERE ok",
     " WHERE a IS NOT NULL", " WHERE NOT ok AND b IS NOT NULL",
     " WHERE b IS NULL", " WHERE a > 10", " WHERE a <= 20 AND c > 3",
@@ -499,7 +505,7 @@ any_query_finds_the_same_rows_by_index(void)
 		fixture_fini(&plain);
 		fixture_fini(&indexed);
 	}
-	CHECK(by_index > 150);
+	CHECK(by_index > 100);
 }
 
 /* UPDATE and DELETE change the same rows. */

@@ -32,6 +32,10 @@ struct st_scan_ask {
 	/* What is not in one of these is left out; none: nothing is. */
 	const struct cl_key_range *among;
 	uint32_t n_among;
+	/* As in SCAN_PLAN. */
+	const struct cl_index_range *candidates;
+	uint32_t n_candidates;
+	struct str program;
 	uint64_t catalog;
 	uint64_t deadline_us;
 	const struct st_reader *as; /* may be NULL */

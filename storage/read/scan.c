@@ -11,42 +11,22 @@
 #include "storage/read/scan_int.h"
 #include "storage/txn/settle.h"
 
-#define PAGE_BYTES_DEFAULT (256u << 10)
-#define PAGE_BYTES_MIN     1024u
-#define PAGE_BYTES_MAX     (768u << 10) /* and one row: still one frame */
-#define SLICE_ROWS         1000u
+#define SLICE_ROWS 1000u
+/* Of a scan that sends few of the rows that it reads. */
+#define SLICE_ROWS_REDUCED 16000u
 /* A page that finds nothing ends after this, so that its sender can look up. */
-#define PAGE_ROWS     200000u
-#define PAGE_US       200000u
-#define RESUME_FORMAT 2
+#define PAGE_ROWS 200000u
+#define PAGE_US   200000u
 /* How long a request waits for an index that is being filled in here. */
 #define INDEX_US 1000000u
 
 static struct err *
-malformed(struct arena *a, const char *what)
-{
-	return ERR(a, ERRCODE_PROTOCOL_VIOLATION, "malformed scan: %s", what);
-}
-
-static struct err *
 read_resume(struct st_scan *s, struct str resume)
 {
-	struct cur c = cur_of(resume);
-	unsigned format;
-
 	s->at.key = s->m->after;
 	s->at.begun = s->at.key.len > 0;
-	if (!resume.len)
-		return NULL;
-	format = cur_u8(&c);
-	s->at.begun = cur_u8(&c) != 0;
-	s->at.by_rows = cur_u8(&c) != 0;
-	s->at.returned = cur_varint(&c);
-	s->at.slot = (uint32_t)cur_varint(&c);
-	s->at.key = cur_bytes(&c, c.left);
-	if (!cur_ok(&c) || format != RESUME_FORMAT ||
-	    s->at.slot >= s->m->n_slots)
-		return malformed(s->arena, "a resume key of no page");
+	if (resume.len && !cl_resume_get(resume, s->m->n_slots, &s->at))
+		return st_scan_malformed(s->arena, "a resume key of no page");
 	return NULL;
 }
 
@@ -56,103 +36,13 @@ write_resume(struct st_scan *s, struct cl_page *out)
 	struct buf b;
 
 	buf_init(&b, s->arena);
-	buf_u8(&b, RESUME_FORMAT);
-	buf_u8(&b, s->at.begun);
-	buf_u8(&b, s->at.by_rows);
-	buf_varint(&b, s->at.returned);
-	buf_varint(&b, s->at.slot);
-	buf_str(&b, s->at.key);
+	cl_resume_put(&b, &s->at);
 	out->resume = buf_view(&b);
 	if (b.len > CL_KEY_MAX)
 		return ERR(s->arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
 		    "a key of %zu bytes is too long to scan from",
 		    s->at.key.len);
 	return NULL;
-}
-
-static struct err *
-note_column(struct st_scan *s, const struct expr *e)
-{
-	struct st_scan_wanted *w = &s->wanted;
-
-	if (e->u.col >= w->n)
-		return malformed(
-		    s->arena, "the filter names an unknown column");
-	if (w->types[e->u.col] && w->types[e->u.col] != e->type)
-		return malformed(
-		    s->arena, "the filter gives a column two types");
-	w->types[e->u.col] = e->type;
-	return NULL;
-}
-
-/* Which value the filter takes for which type. Not recursive: a request's stack
- * is small, and a filter may be deep. */
-static struct err *
-note_columns(struct st_scan *s, const struct expr *root)
-{
-	const struct expr **todo = NULL;
-	size_t n = 0, cap = 0;
-
-	for (const struct expr *e = root; e; e = n ? todo[--n] : NULL) {
-		if (e->node == EX_PARAM)
-			return malformed(
-			    s->arena, "the filter has a parameter");
-		if (e->node == EX_COLUMN)
-			TRY(note_column(s, e));
-		if (n + e->n_args > cap) {
-			size_t more = cap * 2 + e->n_args;
-
-			todo = arena_grow(s->arena, todo, cap * sizeof *todo,
-			    more * sizeof *todo);
-			cap = more;
-		}
-		for (uint32_t i = 0; i < e->n_args; i++)
-			if (e->args[i])
-				todo[n++] = e->args[i];
-	}
-	return NULL;
-}
-
-static struct err *
-read_columns(struct st_scan *s, enum cl_refusal *why)
-{
-	struct st_scan_wanted *w = &s->wanted;
-
-	w->n = s->m->n_columns;
-	w->ids = NEW_N(s->arena, uint32_t, w->n + 1);
-	w->types = NEW_N(s->arena, uint32_t, w->n + 1);
-	for (uint32_t i = 0; i < w->n; i++) {
-		uint32_t id = s->m->columns[i].id;
-
-		if (id > CL_COLUMNS_MAX)
-			return malformed(s->arena, "a column id");
-		w->ids[i] = id;
-		w->bits[id / 64] |= 1ull << (id % 64);
-		if (s->table && !cl_table_column_id(s->table, id))
-			*why = CL_REFUSE_CATALOG;
-	}
-	return NULL;
-}
-
-static struct err *
-read_message(struct st_scan *s, enum cl_refusal *why)
-{
-	const struct cl_scan *m = s->m;
-
-	*why = CL_REFUSE_NONE;
-	s->bytes_max = m->bytes ? m->bytes : PAGE_BYTES_DEFAULT;
-	if (s->bytes_max < PAGE_BYTES_MIN)
-		s->bytes_max = PAGE_BYTES_MIN;
-	if (s->bytes_max > PAGE_BYTES_MAX)
-		s->bytes_max = PAGE_BYTES_MAX;
-	TRY(read_columns(s, why));
-	if (!m->filter.len || *why)
-		return NULL;
-	if (!s->table)
-		return ERR(s->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "filters on system tables are not supported");
-	TRY(ex_decode(s->arena, m->filter, &s->filter));
-	return note_columns(s, s->filter);
 }
 
 /* The table as this node knows it; a refusal when it does not, or no more. */
@@ -193,6 +83,21 @@ find_index(struct st_scan *s, uint32_t id)
 		   : CL_REFUSE_CATALOG;
 }
 
+static bool
+has_candidate_indexes(const struct st_scan *s, const struct cl_catalog *c)
+{
+	for (uint32_t i = 0; i < s->n_candidates; i++) {
+		const struct cl_index *index =
+		    cl_catalog_index(c, s->candidates[i].index);
+
+		if (s->candidates[i].index &&
+		    (!index || index->state == CL_INDEX_FAILED ||
+			index->table != s->m->table))
+			return false;
+	}
+	return true;
+}
+
 /* What was dropped meanwhile is being swept, and a page without that would be
  * an answer. */
 static enum cl_refusal
@@ -203,6 +108,8 @@ find_again(const struct st_scan *s)
 
 	if (s->table && !cl_catalog_table(now, s->m->table))
 		return CL_REFUSE_DROPPED;
+	if (!has_candidate_indexes(s, now))
+		return CL_REFUSE_CATALOG;
 	if (!s->index)
 		return CL_REFUSE_NONE;
 	index = cl_catalog_index(now, s->index->id);
@@ -218,15 +125,24 @@ run_slices(struct st_scan *s, bool *finished)
 	struct st_scan_slice sl = {
 	    .scan = s, .arena = arena_new(s->job, "slice")};
 	uint64_t from = world_mono_us(n->world);
+	bool reduced = !s->index && (s->program || s->m->flags & CL_SCAN_COUNT);
+	uint64_t rows_max = PAGE_ROWS;
 
+	/* A program may never fill a page: it reads as many rows as a page has
+	 * bytes. */
+	if (s->program && s->m->bytes && s->m->bytes < rows_max)
+		rows_max = s->m->bytes;
 	do {
 		sl.before = *s;
+		sl.attempts = 0;
 		sl.until_us = world_mono_us(n->world) + ST_SCAN_SLICE_US;
-		sl.rows_max = SLICE_ROWS;
+		sl.rows_max = reduced ? SLICE_ROWS_REDUCED : SLICE_ROWS;
+		if (sl.rows_max > rows_max)
+			sl.rows_max = rows_max;
 		engine_run(n->engine, ENGINE_LANE_ANY, ENGINE_READ,
 		    st_scan_slice, &sl);
 	} while (!sl.finished && !st_scan_page_ends(s) &&
-		 s->scanned < PAGE_ROWS &&
+		 s->scanned < rows_max &&
 		 world_mono_us(n->world) - from < PAGE_US);
 	*finished = sl.finished || s->end;
 }
@@ -240,14 +156,12 @@ give_page(struct st_scan *s, bool finished, struct cl_page *out)
 		out->reason = CL_REFUSE_CATALOG;
 		return NULL;
 	}
+	if (s->program)
+		TRY(st_scan_program_end(s));
 	out->count = s->count;
 	out->scanned = s->scanned;
 	out->n_rows = s->n_rows;
-	out->rows = NEW_N(s->arena, struct cl_row, s->n_rows + 1);
-	for (uint32_t i = 0; i < s->n_rows; i++)
-		out->rows[i] =
-		    (struct cl_row){arena_str(s->arena, s->rows[i].key),
-			arena_str(s->arena, s->rows[i].value)};
+	out->rows = s->rows;
 	out->done = finished;
 	return finished ? NULL : write_resume(s, out);
 }
@@ -264,6 +178,8 @@ run_page(struct st_scan *s, uint64_t deadline_us, bool *finished)
 		until = deadline_us;
 	do {
 		*s = first;
+		if (s->program)
+			st_scan_program_begin(s);
 		run_slices(s, finished);
 		metric_add(M_NODE_ROWS_SCANNED, s->scanned);
 	} while (s->unready && st_fill_wait(s->node, until));
@@ -283,6 +199,16 @@ any_left(const struct st_serving *on, uint32_t table)
 	return false;
 }
 
+/* The joined table has been in these groups all the time. */
+static bool
+is_still_joined(const struct st_scan *s, const struct st_serving *on)
+{
+	uint32_t table = s->program->join.table;
+
+	return !any_left(on, table) &&
+	       cl_catalog_table(s->node->catalog.snap, table);
+}
+
 static struct err *
 scan_page(struct st_scan *s, struct st_serving *on, struct cl_page *out)
 {
@@ -299,18 +225,25 @@ scan_page(struct st_scan *s, struct st_serving *on, struct cl_page *out)
 		out->reason = CL_REFUSE_EPOCH;
 	else if (s->unready)
 		out->reason = CL_REFUSE_INDEX;
+	else if (s->spoiled)
+		out->reason = CL_REFUSE_BUSY;
 	if (find_again(s))
 		out->reason = (uint8_t)find_again(s);
-	if (!out->reason)
+	if (!out->reason && s->join && !is_still_joined(s, on))
+		e = st_scan_join_refused(s->arena);
+	else if (!out->reason)
 		e = give_page(s, finished, out);
-	st_scratch_free(scratch);
+	/* The page's rows stay where the jobs have put them. */
+	list_del(&scratch->link);
+	arena_adopt(s->arena, scratch->arena);
 	return e;
 }
 
 /* Until no prepared write is in the range, in any of the slots; by an index: in
  * all of the table there, since a row's place in it may be a new one. */
 static bool
-wait_for_prepared(struct st_scan *s, struct st_serving *on, bool all)
+wait_for_prepared(
+    struct st_scan *s, struct st_serving *on, uint32_t table, bool all)
 {
 	struct st_key_range *r;
 
@@ -321,7 +254,7 @@ wait_for_prepared(struct st_scan *s, struct st_serving *on, bool all)
 		struct buf from, to;
 
 		buf_init(&from, s->arena);
-		cl_key_prefix(&from, s->m->table, s->m->slots[i].slot);
+		cl_key_prefix(&from, table, s->m->slots[i].slot);
 		buf_init(&to, s->arena);
 		buf_str(&to, buf_view(&from));
 		if (!all) {
@@ -334,6 +267,15 @@ wait_for_prepared(struct st_scan *s, struct st_serving *on, bool all)
 			      : cl_key_after_prefix(s->arena, buf_view(&to));
 	}
 	return st_settle_ranges(on, r);
+}
+
+static bool
+wait_for_tables(struct st_scan *s, struct st_serving *on, bool by_index)
+{
+	uint32_t joined = s->program ? s->program->join.table : 0;
+
+	return wait_for_prepared(s, on, s->m->table, by_index) &&
+	       (!joined || wait_for_prepared(s, on, joined, true));
 }
 
 static void
@@ -358,8 +300,43 @@ read_ranges(struct st_scan *s, const struct st_scan_ask *ask)
 	for (uint32_t i = 0; i + 1 < s->n_among; i++)
 		if (!s->among[i].end.len ||
 		    str_cmp(s->among[i].end, s->among[i + 1].start) > 0)
-			return malformed(s->arena, "ranges out of order");
+			return st_scan_malformed(
+			    s->arena, "ranges out of order");
 	return NULL;
+}
+
+static struct err *
+read_request(struct st_scan *s, const struct st_scan_ask *ask, uint32_t index)
+{
+	const struct cl_scan *m = s->m;
+	struct ex_program *program = NULL;
+
+	if (m->consistency > CL_ALL)
+		return st_scan_malformed(s->arena, "unknown consistency");
+	if (index && (m->flags & CL_SCAN_REVERSE) &&
+	    !(m->flags & CL_SCAN_ORDERED))
+		return st_scan_malformed(s->arena, "backwards, in no order");
+	if (ask->n_candidates &&
+	    (index || m->flags & (CL_SCAN_ORDERED | CL_SCAN_REVERSE)))
+		return st_scan_malformed(s->arena, "candidates in an order");
+	if (ask->program.len)
+		TRY(ex_program_decode(s->arena, ask->program, &program));
+	s->program = program;
+	s->candidates = ask->candidates;
+	s->n_candidates = ask->n_candidates;
+	TRY(read_resume(s, ask->resume));
+	return read_ranges(s, ask);
+}
+
+static struct err *
+prepare(struct st_scan *s, enum cl_refusal *why)
+{
+	const struct cl_catalog *c = st_catalog_pin(s->node, s->arena);
+
+	/* Candidates are a hint. */
+	if (!s->table || !has_candidate_indexes(s, c))
+		s->n_candidates = 0;
+	return st_scan_open(s, c, why);
 }
 
 /* index 0: by primary key. */
@@ -387,20 +364,14 @@ scan(const struct st_scan_ask *ask, uint32_t index, struct cl_page *out)
 	for (uint32_t i = 0; i < m->n_slots; i++)
 		gids[i] = (struct st_gid){
 		    m->placement, m->slots[i].slot, m->slots[i].epoch};
-	if (m->consistency > CL_ALL)
-		return malformed(a, "unknown consistency");
-	if (index && (m->flags & CL_SCAN_REVERSE) &&
-	    !(m->flags & CL_SCAN_ORDERED))
-		return malformed(a, "backwards, in no order");
-	TRY(read_resume(s, ask->resume));
-	TRY(read_ranges(s, ask));
+	TRY(read_request(s, ask, index));
 	if (!m->n_slots) {
 		out->done = 1;
 		return NULL;
 	}
 	if (!st_serving_begin(&on, ask->catalog) ||
 	    (!(m->flags & CL_SCAN_CHANGES) &&
-		!wait_for_prepared(s, &on, index != 0))) {
+		!wait_for_tables(s, &on, index != 0))) {
 		out->reason = (uint8_t)on.why;
 		out->elsewhere = on.elsewhere;
 		out->n_elsewhere = on.n_elsewhere;
@@ -410,7 +381,7 @@ scan(const struct st_scan_ask *ask, uint32_t index, struct cl_page *out)
 	if (!why && index)
 		why = find_index(s, index);
 	if (!why)
-		TRY(read_message(s, &why));
+		TRY(prepare(s, &why));
 	if (why) {
 		out->reason = (uint8_t)why;
 		metric_inc(M_NODE_REFUSED);
@@ -434,6 +405,6 @@ st_scan_index(
     const struct st_scan_ask *ask, uint32_t index, struct cl_page *out)
 {
 	if (!index)
-		return malformed(ask->arena, "no index");
+		return st_scan_malformed(ask->arena, "no index");
 	return scan(ask, index, out);
 }

@@ -1,27 +1,28 @@
-/* The inside of scans: scan.c (pages), scan_walk.c (slices over the slots'
- * ranges), scan_keys.c (an index' rows by primary key), scan_row.c (what
- * becomes of a row). */
+/* The inside of scans: scan.c (pages), scan_open.c (what a request asks for),
+ * scan_walk.c (slices over the slots' ranges), scan_keys.c (an index' rows by
+ * primary key), scan_candidates.c (rows that several indexes name), scan_row.c
+ * (what becomes of a row), scan_program.c and scan_join.c (pushed-down work).
+ */
 #ifndef STORAGE_READ_SCAN_INT_H
 #define STORAGE_READ_SCAN_INT_H
 
-#include "expr/expr.h"
+#include "cluster/resume.h"
+#include "expr/pushdown/filter.h"
+#include "expr/pushdown/program.h"
+#include "expr/pushdown/reader.h"
 #include "storage/rows/index.h"
 #include "storage/runtime/node_int.h"
 
-/* Where a scan stands: everything before it is done. */
-struct st_scan_position {
-	uint64_t returned; /* rows, over all pages: for the limit */
-	uint32_t slot;     /* index in the list of slots */
-	bool begun;        /* key is the last one seen, in that slot */
-	bool by_rows;      /* there the index is of no use (scan_keys.c) */
-	/* Without its prefix: of the index when that gives the order, else a
-	 * primary key. */
-	struct str key;
-};
+/* A page ends at this many rows; a joined row may add some more. */
+#define ST_SCAN_ROWS_FULL (CL_PAGE_ROWS_MAX / 2)
+/* The most that the rows of a page with a program may take: one frame. */
+#define ST_SCAN_BYTES_MAX (CL_VALUE_MAX - (64u << 10))
 
 struct st_scan_wanted {
 	uint32_t *ids;
-	uint32_t *types; /* what the filter takes each for; 0 = not used */
+	/* What expressions take each column for, those of a joined table
+	 * included; 0 = not used. */
+	uint32_t *types;
 	uint32_t n;
 	uint64_t bits[CL_COLUMNS_MAX / 64 + 1]; /* ids to return */
 };
@@ -36,13 +37,25 @@ struct st_scan {
 	const struct cl_index *index; /* NULL: by primary key */
 	const struct cl_key_range *among;
 	uint32_t n_among; /* 0: all is wanted */
-	struct expr *filter;
+	/* Of each range: 1 + the only slot that it has keys in, or 0. May be
+	 * NULL. */
+	const uint32_t *among_slots;
+	const struct cl_index_range *candidates;
+	uint32_t n_candidates;
+	const struct ex_filter *filter;
+	const struct ex_program *program;
+	const struct st_scan_join *join;
+	const struct ex_reader *reader; /* NULL: rows are not decoded */
+	bool check_types; /* values may have other types than are expected */
+	bool whole_rows;  /* every column is wanted */
+	const struct ex_env *env;
+	struct val *vals; /* of the present row */
 	struct st_scan_wanted wanted;
 	uint32_t bytes_max;
 
 	/* Of the page; a slice that is run again starts from `at` and the
 	 * counts that it found. */
-	struct st_scan_position at;
+	struct cl_resume at;
 	struct cl_row *rows;
 	uint32_t n_rows, cap_rows;
 	uint64_t bytes;
@@ -52,7 +65,49 @@ struct st_scan {
 	bool mismatch; /* a value is not of the type the filter expects */
 	bool unready;  /* the index is not filled in here */
 	struct err *err;
+	/* The program's state, which cannot be rolled back. While `tentative`,
+	 * rows are only gathered, for st_scan_confirm. */
+	struct st_scan_sink *sink;
+	bool tentative;
+	bool spoiled; /* a slice was run again: the page is of no use */
 };
+
+/* Sets up columns, filter and program once the table is known; a refusal in
+ * *why. */
+struct err *st_scan_open(
+    struct st_scan *s, const struct cl_catalog *c, enum cl_refusal *why);
+struct err *st_scan_malformed(struct arena *a, const char *what);
+
+/* A live row. `key` is its own, or that of the entry by which it was found. */
+struct st_scan_found {
+	struct str key, pk, value;
+};
+/* Copies the row into `a`, in the form that a page has. */
+struct cl_row st_scan_page_row(
+    const struct st_scan *s, struct arena *a, const struct st_scan_found *f);
+/* Appends a row, which lives as long as the page. */
+void st_scan_add(struct st_scan *s, struct cl_row row);
+/* Runs the program over the rows that were gathered since the page had `first`
+ * rows and that many bytes. */
+void st_scan_confirm(
+    struct st_scan *s, struct kv *kv, uint32_t first, uint64_t bytes);
+/* Whether a key without its prefix is within the scan's bounds and ranges. */
+bool st_scan_in_ranges(const struct st_scan *s, struct str key);
+
+/* Around the rows of a page; the end appends the results to the page. */
+void st_scan_program_begin(struct st_scan *s);
+struct err *st_scan_program_end(struct st_scan *s);
+/* Takes in the row that s->vals holds. Errors live in s->row. */
+struct err *st_scan_program_take(
+    struct st_scan *s, struct kv *kv, const struct st_scan_found *f);
+/* The same after the join, if any. */
+struct err *st_scan_program_row(
+    struct st_scan *s, const struct val *row, uint32_t n);
+struct err *st_scan_join_open(struct st_scan *s, const struct cl_catalog *c);
+struct err *st_scan_join(
+    struct st_scan *s, struct kv *kv, const struct st_scan_found *f);
+/* 0A000, upon which the gateway asks for plain rows. */
+struct err *st_scan_join_refused(struct arena *a);
 
 /* Takes in what a cursor stands at: a row, or an entry of the index; end, full,
  * err or mismatch end the page. In a job. */
@@ -61,8 +116,8 @@ void st_scan_take(
 
 /* The same for a row, given with its key, that may not be in the index' ranges.
  */
-void st_scan_take_if(struct st_scan *s, const struct ex_index *keys,
-    struct str key, struct str value);
+void st_scan_take_if(struct st_scan *s, struct kv *kv,
+    const struct ex_index *keys, struct str key, struct str value);
 /* How long the columns of an entry are; false, with s->err: it is malformed. */
 bool st_scan_columns(
     struct st_scan *s, struct str key, struct str value, size_t *columns);
@@ -74,6 +129,7 @@ struct st_scan_slice {
 	bool finished;         /* nothing is left in any slot */
 	uint64_t until_us;
 	uint64_t rows_max;
+	unsigned attempts;
 };
 #define ST_SCAN_SLICE_US 10000u
 bool st_scan_page_ends(const struct st_scan *s);
@@ -106,5 +162,13 @@ void st_scan_stand_at(struct st_scan *s, uint32_t slot, struct str key);
 /* Goes on in the slot where an unordered scan by an index stands; true when
  * that slot is done. */
 bool st_scan_by_keys(struct kv *kv, struct st_scan_slice *sl);
+/* The same for a scan with candidates. It sets at.by_rows instead if the slot
+ * has to be read in full. */
+bool st_scan_candidates(
+    struct kv *kv, struct st_scan_slice *sl, uint64_t *looked);
+/* The table's rows in a slot, by its index; UINT64_MAX: not known. */
+uint64_t st_scan_slot_rows(struct st_scan *s, struct kv *kv, uint32_t slot);
+/* For qsort, of struct str. */
+int st_scan_by_bytes(const void *x, const void *y);
 
 #endif

@@ -30,8 +30,8 @@ struct lowest {
 	uint64_t steps, steps_max;
 };
 
-static int
-by_bytes(const void *x, const void *y)
+int
+st_scan_by_bytes(const void *x, const void *y)
 {
 	return str_cmp(*(const struct str *)x, *(const struct str *)y);
 }
@@ -39,7 +39,7 @@ by_bytes(const void *x, const void *y)
 static void
 prune(struct lowest *l)
 {
-	qsort(l->keys, l->n, sizeof *l->keys, by_bytes);
+	qsort(l->keys, l->n, sizeof *l->keys, st_scan_by_bytes);
 	if (l->n < l->wanted)
 		return;
 	l->n = l->wanted;
@@ -157,7 +157,7 @@ take_lowest(struct kv *kv, struct st_scan_slice *sl,
 		struct str key = row_key(s, &b, l->keys[i]), row;
 
 		if (kv_get(kv, KV_ROWS, key, &row))
-			st_scan_take_if(s, keys, key, row);
+			st_scan_take_if(s, kv, keys, key, row);
 		else
 			s->astray += !kv_failed(kv);
 		if (st_scan_slice_ends(sl, i + 1)) {
@@ -185,7 +185,7 @@ take_all(struct kv *kv, struct st_scan_slice *sl, const struct ex_index *keys)
 	slot = str_of(from.p, CL_KEY_PREFIX);
 	more = kv_seek(c, buf_view(&from), &k, &v);
 	while ((more = more && str_has_prefix(k, slot))) {
-		st_scan_take_if(s, keys, k, v);
+		st_scan_take_if(s, kv, keys, k, v);
 		if (st_scan_slice_ends(sl, ++looked)) {
 			st_scan_stand_at(s, s->at.slot, k);
 			break;

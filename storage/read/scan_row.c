@@ -5,104 +5,100 @@
 #include "cluster/row.h"
 #include "expr/table.h"
 
+#define IN_PLACE_MAX 128u
+
 static bool
 is_wanted(const struct st_scan_wanted *w, uint32_t id)
 {
 	return id <= CL_COLUMNS_MAX && (w->bits[id / 64] >> (id % 64) & 1);
 }
 
+/* Columns are copied as they are encoded. */
 static struct str
-project(struct st_scan *s, struct str value)
+project(const struct st_scan *s, struct arena *a, struct str value)
 {
-	struct cl_row_cur it;
+	struct cl_row_cur it = cl_row_columns(value);
+	const uint8_t *from = it.c.p;
+	size_t len = CL_ROW_HEADER;
 	struct cl_row_col col;
-	struct buf b;
+	uint8_t *out;
 
-	if (!(s->m->flags & CL_SCAN_SOME) || !cl_row_open(value, &it))
-		return arena_str(s->job, value);
-	buf_init(&b, s->job);
-	buf_put(&b, value.p, CL_ROW_HEADER);
-	while (cl_row_next(&it, &col))
-		if (is_wanted(&s->wanted, col.id))
-			cl_row_col(&b, col.id, col.tag, col.v);
-	return buf_view(&b);
-}
-
-static int64_t
-mono_clock(void *arg)
-{
-	struct st_node *n = arg;
-
-	return (int64_t)world_mono_us(n->world);
+	if (s->whole_rows)
+		return arena_str(a, value);
+	/* A large row may leave little. */
+	out = arena_alloc_raw(value.len > IN_PLACE_MAX ? s->row : a, value.len);
+	memcpy(out, value.p, len);
+	for (; cl_row_step(&it, &col); from = it.c.p) {
+		if (!is_wanted(&s->wanted, col.id))
+			continue;
+		memcpy(out + len, from, (size_t)(it.c.p - from));
+		len += (size_t)(it.c.p - from);
+	}
+	return value.len > IN_PLACE_MAX ? arena_str(a, str_of(out, len))
+					: str_of(out, len);
 }
 
 /* Whether a column of an open table is read as text is for the filter to say: a
  * block knows of its own new types before the catalog does. */
 static struct err *
-filter_values(
-    struct st_scan *s, struct str pk, struct str value, struct val *vals)
+decode_open(struct st_scan *s, const struct st_scan_found *f)
 {
 	const struct st_scan_wanted *w = &s->wanted;
 
-	if (!s->table->open)
-		return ex_table_read(
-		    s->row, s->table, pk, value, w->ids, w->n, vals);
 	TRY(ex_table_read_stored(
-	    s->row, s->table, pk, value, w->ids, w->n, vals));
+	    s->row, s->table, f->pk, f->value, w->ids, w->n, s->vals));
 	for (uint32_t i = 0; i < w->n; i++)
 		if (w->types[i] == EX_TEXT)
-			TRY(ex_table_as_text(s->row, &vals[i]));
+			TRY(ex_table_as_text(s->row, &s->vals[i]));
 	return NULL;
 }
 
-static struct err *
-passes(struct st_scan *s, struct str pk, struct str value, bool *yes)
+/* Fills s->vals, or sets s->mismatch. */
+static inline struct err *
+decode(struct st_scan *s, const struct st_scan_found *f)
 {
-	struct val *vals;
-	struct ex_ctx ctx = {.arena = s->row};
-	struct ex_env env;
+	const struct st_scan_wanted *w = &s->wanted;
 
-	*yes = true;
-	if (!s->filter)
-		return NULL;
-	env = ex_env_default;
-	env.mono_us = mono_clock;
-	env.arg = s->node;
-	ctx.env = &env;
-	vals = NEW_N(s->row, struct val, s->wanted.n + 1);
-	TRY(filter_values(s, pk, value, vals));
-	for (uint32_t i = 0; i < s->wanted.n; i++)
-		if (s->wanted.types[i] && !vals[i].null &&
-		    vals[i].type != s->wanted.types[i]) {
-			s->mismatch = true;
-			*yes = false;
-			return NULL;
-		}
-	ctx.row = vals;
-	ctx.n_row = s->wanted.n;
-	return ex_test(&ctx, s->filter, yes);
+	TRY(s->table->open
+		? decode_open(s, f)
+		: ex_reader_read(s->reader, s->row, f->pk, f->value, s->vals));
+	for (uint32_t i = 0; s->check_types && i < w->n; i++)
+		s->mismatch |= w->types[i] && !s->vals[i].null &&
+			       s->vals[i].type != w->types[i];
+	return NULL;
 }
 
 /* The key of a row that was found by an index is its key there, and behind that
  * how long the primary key at its end is. */
-static struct str
-key_out(struct st_scan *s, struct str key, size_t pk_len)
+struct cl_row
+st_scan_page_row(
+    const struct st_scan *s, struct arena *a, const struct st_scan_found *f)
 {
-	struct buf b;
+	size_t len = f->key.len + (s->index ? 2 : 0);
+	uint8_t *key = arena_alloc_raw(a, len);
 
-	if (!s->index)
-		return arena_str(s->job, key);
-	buf_init(&b, s->job);
-	buf_str(&b, key);
-	buf_be16(&b, (uint16_t)pk_len);
-	return buf_view(&b);
+	memcpy(key, f->key.p, f->key.len);
+	if (s->index) {
+		key[len - 2] = (uint8_t)(f->pk.len >> 8);
+		key[len - 1] = (uint8_t)f->pk.len;
+	}
+	return (struct cl_row){str_of(key, len), project(s, a, f->value)};
 }
 
-static void
-add_row(struct st_scan *s, struct str key, size_t pk_len, struct str value)
+/* The reverse, for a scan by an index. */
+static struct st_scan_found
+found_of(struct cl_row row)
 {
-	struct cl_row *r;
+	struct str key = str_of(row.key.p, row.key.len - 2);
+	struct cur tail = cur_of(str_skip(row.key, key.len));
 
+	return (struct st_scan_found){
+	    key, str_skip(key, key.len - cur_be16(&tail)), row.value};
+}
+
+void
+st_scan_add(struct st_scan *s, struct cl_row row)
+{
 	if (s->n_rows == s->cap_rows) {
 		uint32_t cap = s->cap_rows ? s->cap_rows * 2 : 64;
 
@@ -110,10 +106,32 @@ add_row(struct st_scan *s, struct str key, size_t pk_len, struct str value)
 		    s->cap_rows * sizeof *s->rows, cap * sizeof *s->rows);
 		s->cap_rows = cap;
 	}
-	r = &s->rows[s->n_rows++];
-	r->key = key_out(s, key, pk_len);
-	r->value = project(s, value);
-	s->bytes += r->key.len + r->value.len + 8;
+	s->rows[s->n_rows++] = row;
+	s->bytes += row.key.len + row.value.len + 8;
+	s->full |= s->bytes >= s->bytes_max || s->n_rows >= ST_SCAN_ROWS_FULL;
+}
+
+void
+st_scan_confirm(
+    struct st_scan *s, struct kv *kv, uint32_t first, uint64_t bytes)
+{
+	uint32_t n = s->n_rows - first;
+	struct cl_row *rows =
+	    n ? arena_dup(s->job, s->rows + first, n * sizeof *rows) : NULL;
+
+	s->tentative = false;
+	s->n_rows = first;
+	s->bytes = bytes;
+	for (uint32_t i = 0; i < n && !s->err; i++) {
+		struct st_scan_found f = found_of(rows[i]);
+
+		arena_reset(s->row);
+		s->err = decode(s, &f);
+		if (!s->err)
+			s->err = st_scan_program_take(s, kv, &f);
+		if (s->err)
+			s->err = err_copy(s->job, s->err);
+	}
 }
 
 static struct err *
@@ -123,13 +141,46 @@ malformed(struct st_scan *s, const char *what)
 	    "%s of table %u is malformed", what, s->m->table);
 }
 
+static inline struct err *
+take_live(struct st_scan *s, struct kv *kv, const struct st_scan_found *f,
+    cl_stamp stamp)
+{
+	bool yes = true;
+
+	if (s->reader)
+		TRY(decode(s, f));
+	if (s->filter && !s->mismatch) {
+		struct ex_ctx ctx = {.arena = s->row,
+		    .env = s->env,
+		    .row = s->vals,
+		    .n_row = s->wanted.n};
+
+		TRY(ex_filter_test(s->filter, &ctx, &yes));
+	}
+	if (!yes || s->mismatch)
+		return NULL;
+	s->at.returned++;
+	if (s->program && !s->tentative)
+		return st_scan_program_take(s, kv, f);
+	if (s->m->flags & CL_SCAN_COUNT)
+		s->count += s->m->flags & CL_SCAN_DIGEST
+				? cl_row_digest(f->pk, 0, stamp)
+				: 1;
+	else
+		st_scan_add(s, st_scan_page_row(s, s->job, f));
+	s->end |= s->m->limit && s->at.returned >= s->m->limit;
+	return NULL;
+}
+
 /* `key` is the row's own, or that of the entry by which it was found; `pk` is
  * its primary key. */
 static void
-take_row(struct st_scan *s, struct str key, struct str pk, struct str value)
+take_row(struct st_scan *s, struct kv *kv, struct str key, struct str pk,
+    struct str value)
 {
+	struct st_scan_found f = {key, pk, value};
 	struct cl_row_head h;
-	bool yes = false;
+	struct err *e;
 
 	if (!cl_row_head(value, &h)) {
 		s->err = malformed(s, "a row");
@@ -139,24 +190,12 @@ take_row(struct st_scan *s, struct str key, struct str pk, struct str value)
 		s->astray += s->index != NULL;
 		return;
 	}
-	if (s->filter) {
-		s->err = passes(s, pk, value, &yes);
-		if (s->err)
-			s->err = err_copy(s->job, s->err);
-		if (!yes || s->err)
-			return;
-	}
-	s->at.returned++;
-	if (s->m->flags & CL_SCAN_COUNT)
-		s->count += s->m->flags & CL_SCAN_DIGEST
-				? cl_row_digest(pk, 0, h.stamp)
-				: 1;
-	else
-		add_row(s, key, pk.len, value);
-	if (s->m->limit && s->at.returned >= s->m->limit)
-		s->end = true;
-	if (s->bytes >= s->bytes_max || s->n_rows >= CL_PAGE_ROWS_MAX)
-		s->full = true;
+	e = take_live(s, kv, &f, h.stamp);
+	if (e)
+		s->err = err_copy(s->job, e);
+	/* One row may have many matches. */
+	if (s->join)
+		s->full |= s->scanned >= s->bytes_max;
 }
 
 bool
@@ -186,7 +225,8 @@ take_entry(struct st_scan *s, struct kv *kv, struct str key, struct str value)
 	cl_key_prefix(&b, s->m->table, slot);
 	buf_str(&b, str_skip(rest, columns));
 	if (kv_get(kv, KV_ROWS, buf_view(&b), &row))
-		take_row(s, key, str_skip(buf_view(&b), CL_KEY_PREFIX), row);
+		take_row(
+		    s, kv, key, str_skip(buf_view(&b), CL_KEY_PREFIX), row);
 	else
 		s->astray += !kv_failed(kv);
 }
@@ -195,16 +235,15 @@ void
 st_scan_take(struct st_scan *s, struct kv *kv, struct str key, struct str value)
 {
 	s->scanned++;
-	if (s->filter || s->index)
-		arena_reset(s->row);
+	arena_reset(s->row);
 	if (s->index)
 		take_entry(s, kv, key, value);
 	else
-		take_row(s, key, str_skip(key, CL_KEY_PREFIX), value);
+		take_row(s, kv, key, str_skip(key, CL_KEY_PREFIX), value);
 }
 
-static bool
-is_in_ranges(const struct st_scan *s, struct str key)
+bool
+st_scan_in_ranges(const struct st_scan *s, struct str key)
 {
 	return str_cmp(key, s->m->start) >= 0 &&
 	       (!s->m->end.len || str_cmp(key, s->m->end) < 0) &&
@@ -212,8 +251,8 @@ is_in_ranges(const struct st_scan *s, struct str key)
 }
 
 void
-st_scan_take_if(struct st_scan *s, const struct ex_index *keys, struct str key,
-    struct str value)
+st_scan_take_if(struct st_scan *s, struct kv *kv, const struct ex_index *keys,
+    struct str key, struct str value)
 {
 	struct cl_row_head h;
 	struct buf entry;
@@ -236,7 +275,7 @@ st_scan_take_if(struct st_scan *s, const struct ex_index *keys, struct str key,
 	e = ex_index_row_key(s->row, keys, pk, value, &entry, &in);
 	if (e)
 		s->err = err_copy(s->job, e);
-	else if (in &&
-		 is_in_ranges(s, str_skip(buf_view(&entry), CL_KEY_PREFIX)))
-		take_row(s, buf_view(&entry), pk, value);
+	else if (in && st_scan_in_ranges(
+			   s, str_skip(buf_view(&entry), CL_KEY_PREFIX)))
+		take_row(s, kv, buf_view(&entry), pk, value);
 }

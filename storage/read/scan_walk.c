@@ -9,7 +9,8 @@
 bool
 st_scan_page_ends(const struct st_scan *s)
 {
-	return s->end || s->full || s->err || s->mismatch || s->unready;
+	return s->end || s->full || s->err || s->mismatch || s->unready ||
+	       s->spoiled;
 }
 
 /* ---- the slots' ranges ---- */
@@ -90,6 +91,13 @@ check_bounds(const struct st_scan *s, struct st_scan_range *r)
 						: str_cmp(r->key, r->hi) < 0;
 }
 
+static bool
+is_elsewhere(const struct st_scan *s, const struct st_scan_range *r, uint32_t i)
+{
+	return s->among_slots && s->among_slots[i] &&
+	       s->among_slots[i] != 1u + s->m->slots[r->slot].slot;
+}
+
 /* On to the next key that is wanted: what lies between two ranges is not looked
  * at, and ranges without a key cost nothing. */
 static void
@@ -103,6 +111,10 @@ skip_gaps(struct st_scan *s, struct st_scan_range *r)
 
 		if (i < s->n_among && str_cmp(s->among[i].start, rest) <= 0)
 			return;
+		while (reverse && i > 0 && is_elsewhere(s, r, i - 1))
+			i--;
+		while (!reverse && i < s->n_among && is_elsewhere(s, r, i))
+			i++;
 		r->live = reverse ? i > 0 : i < s->n_among;
 		if (r->live && reverse)
 			r->live = kv_seek_before(r->cur,
@@ -116,8 +128,8 @@ skip_gaps(struct st_scan *s, struct st_scan_range *r)
 	}
 }
 
-static uint64_t
-rows_of(struct st_scan *s, struct kv *kv, uint32_t slot)
+uint64_t
+st_scan_slot_rows(struct st_scan *s, struct kv *kv, uint32_t slot)
 {
 	struct st_count n;
 	struct buf key;
@@ -151,7 +163,7 @@ st_scan_range_open(struct kv *kv, struct st_scan_slice *sl,
 	buf_init(&r->spare, sl->arena);
 	r->lo = arena_str(sl->arena, r->lo);
 	r->hi = arena_str(sl->arena, r->hi);
-	r->rows = rows_of(s, kv, r->slot);
+	r->rows = st_scan_slot_rows(s, kv, r->slot);
 	r->live = false;
 	/* Where all rows are gone the engine passes by each deleted key, those
 	 * of the slots behind it too, to find that there is none. */
@@ -243,15 +255,35 @@ walk_index(struct kv *kv, struct st_scan_slice *sl, uint64_t *looked)
 	if (!s->at.begun) {
 		const struct st_scan before = *s;
 		uint64_t own = 0;
-		bool done = walk_slot(kv, sl, &own);
+		bool done;
 
+		s->tentative = s->program != NULL;
+		done = walk_slot(kv, sl, &own);
 		*looked += own;
+		if (done && s->tentative)
+			st_scan_confirm(s, kv, before.n_rows, before.bytes);
 		if (done || s->end || s->err || s->mismatch)
 			return done;
 		take_back(s, &before);
 	}
 	*looked = UINT64_MAX; /* that is work enough for one slice */
 	return st_scan_by_keys(kv, sl);
+}
+
+static bool
+walk(struct kv *kv, struct st_scan_slice *sl, uint64_t *looked)
+{
+	struct st_scan *s = sl->scan;
+
+	if (s->index)
+		return walk_index(kv, sl, looked);
+	if (s->n_candidates && !s->at.by_rows) {
+		bool done = st_scan_candidates(kv, sl, looked);
+
+		if (!s->at.by_rows || s->err)
+			return done;
+	}
+	return walk_slot(kv, sl, looked);
 }
 
 /* Slot by slot, in the order they were asked for. */
@@ -262,16 +294,16 @@ slice_by_slot(struct kv *kv, struct st_scan_slice *sl)
 	uint64_t looked = 0;
 
 	while (s->at.slot < s->m->n_slots) {
-		if (!is_ready(s, kv, s->at.slot) ||
-		    !(s->index ? walk_index : walk_slot)(kv, sl, &looked) ||
+		if (!is_ready(s, kv, s->at.slot) || !walk(kv, sl, &looked) ||
 		    kv_failed(kv))
 			return;
 		s->at.slot++;
 		s->at.begun = s->at.by_rows = false;
 		/* Many ranges take their time, also when they are empty. */
 		if (s->at.slot < s->m->n_slots &&
-		    (looked >= sl->rows_max ||
-			((s->n_among || (s->index && looked)) &&
+		    (looked >= sl->rows_max || st_scan_page_ends(s) ||
+			((s->n_among || s->n_candidates ||
+			     (s->index && looked)) &&
 			    world_mono_us(s->node->world) >= sl->until_us)))
 			return;
 	}
@@ -376,6 +408,9 @@ st_scan_slice(struct kv *kv, void *arg)
 
 	take_back(s, &sl->before);
 	sl->finished = false;
+	s->spoiled = sl->attempts++ && s->program;
+	if (s->spoiled)
+		return;
 	arena_reset(sl->arena);
 	arena_reset(s->row);
 	if (s->m->flags & CL_SCAN_ORDERED)

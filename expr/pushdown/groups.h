@@ -1,0 +1,21 @@
+/* Partial aggregation: the groups of a GROUP program over some rows. */
+#ifndef EXPR_PUSHDOWN_GROUPS_H
+#define EXPR_PUSHDOWN_GROUPS_H
+
+#include "expr/pushdown/program.h"
+
+struct ex_groups;
+
+struct ex_groups *ex_groups_new(struct arena *a, const struct ex_program *p);
+/* Adds ctx->row to its group. */
+struct err *ex_groups_add(struct ex_groups *g, const struct ex_ctx *ctx);
+/* Returns the memory that the groups hold. */
+size_t ex_groups_bytes(const struct ex_groups *g);
+/* Without rows there is no group, even if the program has no keys. */
+uint32_t ex_groups_count(const struct ex_groups *g);
+/* Appends group i as a computed row (ex_program_get_row). Errors live in
+ * the arena of `out`. */
+struct err *ex_groups_put(
+    const struct ex_groups *g, uint32_t i, struct buf *out);
+
+#endif

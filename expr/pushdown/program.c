@@ -1,0 +1,319 @@
+#include "expr/pushdown/program.h"
+
+#include "cluster/catalog.h"
+
+#define PROGRAM_FORMAT 1
+
+const struct expr **
+ex_program_exprs(struct arena *a, const struct ex_program *p, uint32_t *n)
+{
+	const struct expr **all = NEW_N(a, const struct expr *,
+	    p->n_keys + p->n_aggs * (EX_AGG_ARGS_MAX + 1) + p->join.n_prefix +
+		1);
+
+	*n = 0;
+	for (uint32_t i = 0; i < p->n_keys; i++)
+		all[(*n)++] = p->keys[i].e;
+	for (uint32_t i = 0; i < p->n_aggs; i++) {
+		for (uint32_t k = 0; k < p->aggs[i].n_args; k++)
+			all[(*n)++] = p->aggs[i].args[k];
+		if (p->aggs[i].filter)
+			all[(*n)++] = p->aggs[i].filter;
+	}
+	for (uint32_t i = 0; i < p->join.n_prefix; i++)
+		all[(*n)++] = p->join.prefix[i];
+	if (p->join.cond)
+		all[(*n)++] = p->join.cond;
+	return all;
+}
+
+/* ---- rules ---- */
+
+static bool
+has_key_form(const struct expr *e)
+{
+	const struct ex_type *t = ex_type(e->type);
+
+	return t && t->key_enc && t->cmp;
+}
+
+static bool
+has_row_form(const struct expr *e)
+{
+	const struct ex_type *t = ex_type(e->type);
+
+	return t && t->row_enc && t->row_dec && e->type != EX_RECORD;
+}
+
+static bool
+is_condition(const struct expr *e)
+{
+	return !e || e->type == EX_BOOL;
+}
+
+static bool
+is_sound_agg(const struct ex_program_agg *call)
+{
+	uint32_t types[EX_AGG_ARGS_MAX] = {0};
+
+	for (uint32_t i = 0; i < call->n_args; i++)
+		types[i] = call->args[i]->type;
+	return is_condition(call->filter) &&
+	       ex_agg_accepts(call->agg, types, call->n_args, call->type);
+}
+
+static bool
+is_sound(const struct ex_program *p)
+{
+	const struct ex_program_join *j = &p->join;
+	bool top = p->kind == EX_PROGRAM_TOP;
+
+	if (p->kind < EX_PROGRAM_GROUP || p->kind > EX_PROGRAM_ROWS ||
+	    p->n_keys > EX_PROGRAM_LIST_MAX ||
+	    p->n_aggs > EX_PROGRAM_LIST_MAX ||
+	    (p->n_aggs && p->kind != EX_PROGRAM_GROUP) ||
+	    top != (p->limit > 0) || p->limit > EX_PROGRAM_LIMIT_MAX ||
+	    (top && (j->table || !p->n_keys)) || (j->table && !j->n_prefix) ||
+	    !is_condition(j->cond))
+		return false;
+	for (uint32_t i = 0; i < p->n_keys; i++)
+		if ((p->kind != EX_PROGRAM_ROWS &&
+			!has_key_form(p->keys[i].e)) ||
+		    (!top && !has_row_form(p->keys[i].e)))
+			return false;
+	for (uint32_t i = 0; i < p->n_aggs; i++)
+		if (!is_sound_agg(&p->aggs[i]))
+			return false;
+	for (uint32_t i = 0; i < j->n_prefix; i++)
+		if (!has_key_form(j->prefix[i]))
+			return false;
+	return true;
+}
+
+bool
+ex_program_can_travel(struct arena *a, const struct ex_program *p)
+{
+	uint32_t n;
+	const struct expr **all = ex_program_exprs(a, p, &n);
+	struct buf b;
+
+	for (uint32_t i = 0; i < n; i++)
+		if (!ex_can_travel(all[i]))
+			return false;
+	if (!is_sound(p))
+		return false;
+	buf_init(&b, a);
+	ex_program_encode(&b, p);
+	return b.len <= EX_PROGRAM_BYTES_MAX;
+}
+
+/* ---- encoding ---- */
+
+static void
+put_expr(struct buf *b, const struct expr *e)
+{
+	struct buf tree;
+
+	buf_init(&tree, b->arena);
+	if (e)
+		ex_encode(&tree, e);
+	buf_lenstr(b, buf_view(&tree));
+}
+
+void
+ex_program_encode(struct buf *b, const struct ex_program *p)
+{
+	const struct ex_program_join *j = &p->join;
+
+	buf_u8(b, PROGRAM_FORMAT);
+	buf_u8(b, (uint8_t)p->kind);
+	buf_varint(b, p->limit);
+	buf_varint(b, p->n_keys);
+	for (uint32_t i = 0; i < p->n_keys; i++) {
+		put_expr(b, p->keys[i].e);
+		buf_u8(b, (uint8_t)(p->keys[i].order.desc |
+				    p->keys[i].order.nulls_first << 1));
+	}
+	buf_varint(b, p->n_aggs);
+	for (uint32_t i = 0; i < p->n_aggs; i++) {
+		buf_varint(b, p->aggs[i].agg->id);
+		buf_varint(b, p->aggs[i].type);
+		buf_varint(b, p->aggs[i].n_args);
+		for (uint32_t k = 0; k < p->aggs[i].n_args; k++)
+			put_expr(b, p->aggs[i].args[k]);
+		put_expr(b, p->aggs[i].filter);
+	}
+	buf_varint(b, j->table);
+	if (!j->table)
+		return;
+	buf_varint(b, j->n_columns);
+	for (uint32_t i = 0; i < j->n_columns; i++)
+		buf_varint(b, j->columns[i]);
+	buf_varint(b, j->n_prefix);
+	for (uint32_t i = 0; i < j->n_prefix; i++)
+		put_expr(b, j->prefix[i]);
+	put_expr(b, j->cond);
+	buf_u8(b, j->left);
+}
+
+/* ---- decoding ---- */
+
+static struct err *
+malformed(struct arena *a, const char *what)
+{
+	return ERR(a, ERRCODE_PROTOCOL_VIOLATION, "malformed %s", what);
+}
+
+static uint32_t
+get_number(struct cur *c, uint32_t max)
+{
+	uint64_t n = cur_varint(c);
+
+	c->bad |= n > max;
+	return cur_ok(c) ? (uint32_t)n : 0;
+}
+
+static struct err *
+get_optional(struct arena *a, struct cur *c, struct expr **out)
+{
+	struct str tree = cur_lenstr(c);
+
+	*out = NULL;
+	return tree.len ? ex_decode(a, tree, out) : NULL;
+}
+
+static struct err *
+get_expr(struct arena *a, struct cur *c, struct expr **out)
+{
+	TRY(get_optional(a, c, out));
+	return *out ? NULL : malformed(a, "scan program");
+}
+
+static struct err *
+get_agg(struct arena *a, struct cur *c, struct ex_program_agg *out)
+{
+	uint32_t id = get_number(c, UINT32_MAX);
+
+	out->agg = ex_agg(id);
+	if (!out->agg && cur_ok(c))
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "aggregate %u is not supported by this node", id);
+	out->type = get_number(c, UINT32_MAX);
+	out->n_args = get_number(c, EX_AGG_ARGS_MAX);
+	for (uint32_t i = 0; i < out->n_args; i++)
+		TRY(get_expr(a, c, &out->args[i]));
+	return get_optional(a, c, &out->filter);
+}
+
+static struct err *
+get_join(struct arena *a, struct cur *c, struct ex_program_join *j)
+{
+	j->table = get_number(c, UINT32_MAX);
+	if (!j->table)
+		return NULL;
+	j->n_columns = get_number(c, EX_PROGRAM_LIST_MAX);
+	j->columns = NEW_N(a, uint32_t, j->n_columns + 1);
+	for (uint32_t i = 0; i < j->n_columns; i++)
+		j->columns[i] = get_number(c, CL_COLUMNS_MAX);
+	j->n_prefix = get_number(c, CL_KEY_COLUMNS_MAX);
+	j->prefix = NEW_N(a, struct expr *, j->n_prefix + 1);
+	for (uint32_t i = 0; i < j->n_prefix; i++)
+		TRY(get_expr(a, c, &j->prefix[i]));
+	TRY(get_optional(a, c, &j->cond));
+	j->left = get_number(c, 1);
+	return NULL;
+}
+
+struct err *
+ex_program_decode(struct arena *a, struct str bytes, struct ex_program **out)
+{
+	struct ex_program *p = NEW(a, struct ex_program);
+	struct cur c = cur_of(bytes);
+	unsigned format = cur_u8(&c), kind = cur_u8(&c);
+
+	*out = NULL;
+	if (!cur_ok(&c) || bytes.len > EX_PROGRAM_BYTES_MAX)
+		return malformed(a, "scan program");
+	if (format != PROGRAM_FORMAT || kind > EX_PROGRAM_ROWS)
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "scan programs of format %u and kind %u are not supported "
+		    "by this node",
+		    format, kind);
+	p->kind = (enum ex_program_kind)kind;
+	p->limit = get_number(&c, EX_PROGRAM_LIMIT_MAX);
+	p->n_keys = get_number(&c, EX_PROGRAM_LIST_MAX);
+	p->keys = NEW_N(a, struct ex_program_key, p->n_keys + 1);
+	for (uint32_t i = 0; i < p->n_keys; i++) {
+		uint32_t order;
+
+		TRY(get_expr(a, &c, &p->keys[i].e));
+		order = get_number(&c, 3);
+		p->keys[i].order = (struct cl_key_order){order & 1, order >> 1};
+	}
+	p->n_aggs = get_number(&c, EX_PROGRAM_LIST_MAX);
+	p->aggs = NEW_N(a, struct ex_program_agg, p->n_aggs + 1);
+	for (uint32_t i = 0; i < p->n_aggs; i++)
+		TRY(get_agg(a, &c, &p->aggs[i]));
+	TRY(get_join(a, &c, &p->join));
+	if (!cur_done(&c) || !is_sound(p))
+		return malformed(a, "scan program");
+	*out = p;
+	return NULL;
+}
+
+/* ---- computed rows ----
+ *
+ * A key is a 4-byte length plus one, or 0 for NULL, and the value in its row
+ * form. A state is a varint length and its bytes. */
+
+void
+ex_program_put_keys(
+    struct buf *b, const struct ex_program *p, const struct val *keys)
+{
+	for (uint32_t i = 0; i < p->n_keys; i++) {
+		size_t at = b->len, end;
+
+		buf_le32(b, 0);
+		if (keys[i].null)
+			continue;
+		ex_type(p->keys[i].e->type)->row_enc(b, keys[i]);
+		end = b->len;
+		for (unsigned k = 0; k < 4; k++)
+			b->p[at + k] = (uint8_t)((end - at - 3) >> 8 * k);
+	}
+}
+
+struct err *
+ex_program_get_row(struct arena *a, const struct ex_program *p,
+    struct str bytes, struct val *out)
+{
+	struct cur c = cur_of(bytes);
+
+	for (uint32_t i = 0; i < p->n_keys; i++) {
+		uint32_t type = p->keys[i].e->type, size = cur_le32(&c);
+		struct str body = cur_bytes(&c, size ? size - 1 : 0);
+
+		out[i] = (struct val){.type = type, .null = !size};
+		if (!cur_ok(&c) ||
+		    (size && !ex_type(type)->row_dec(a, body, &out[i])))
+			return malformed(a, "computed row");
+	}
+	for (uint32_t i = 0; i < p->n_aggs; i++)
+		out[p->n_keys + i] = val_str(EX_BYTEA, cur_lenstr(&c));
+	return cur_done(&c) ? NULL : malformed(a, "computed row");
+}
+
+struct err *
+ex_program_prefix(const struct ex_program_join *j, const struct ex_ctx *ctx,
+    struct buf *out, bool *null)
+{
+	*null = false;
+	for (uint32_t i = 0; i < j->n_prefix && !*null; i++) {
+		struct val v;
+
+		TRY(ex_program_eval(ctx, j->prefix[i], &v));
+		*null = v.null;
+		ex_key_put(out, CL_TAG_NONE, CL_KEY_ASC, v);
+	}
+	return NULL;
+}

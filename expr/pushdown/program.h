@@ -1,0 +1,102 @@
+/* A program: what a storage node computes from the rows that pass a scan's
+ * filter, one page at a time.
+ *
+ * Its expressions refer to the scan's columns, followed by those of the joined
+ * table if there is one. Format 1 (golden vectors in expr/t/pushdown_test.c),
+ * with varints for numbers and ex_encode with a length for expressions:
+ *
+ *   format (1) kind (1) limit
+ *   n_keys { expression order (1: desc | nulls_first << 1) }
+ *   n_aggs { id result_type n_args { expression } filter (empty: none) }
+ *   joined table (0: none, and the end)
+ *   n_columns { id } n_prefix { expression } condition (empty: none) left (1)
+ */
+#ifndef EXPR_PUSHDOWN_PROGRAM_H
+#define EXPR_PUSHDOWN_PROGRAM_H
+
+#include "expr/agg/agg.h"
+
+#define EX_PROGRAM_LIST_MAX  1664u
+#define EX_PROGRAM_LIMIT_MAX 10000u
+#define EX_PROGRAM_BYTES_MAX (256u << 10)
+
+enum ex_program_kind { /* numbers travel */
+	/* One computed row per group: the keys, then partial states. */
+	EX_PROGRAM_GROUP = 1,
+	/* The first `limit` table rows in the order of the keys. No join. */
+	EX_PROGRAM_TOP = 2,
+	/* One computed row per joined row: the keys. */
+	EX_PROGRAM_ROWS = 3
+};
+
+struct ex_program_key {
+	struct expr *e;
+	struct cl_key_order order; /* TOP */
+};
+
+struct ex_program_agg {
+	const struct ex_agg *agg;
+	uint32_t type; /* of the result */
+	struct expr *args[EX_AGG_ARGS_MAX];
+	uint32_t n_args;
+	struct expr *filter; /* or NULL */
+};
+
+/* Joins each row to the rows of a table in the same slot whose primary key
+ * begins with the values of `prefix`. */
+struct ex_program_join {
+	uint32_t table; /* 0: no join */
+	uint32_t *columns;
+	uint32_t n_columns;
+	struct expr **prefix; /* over the scan's columns only */
+	uint32_t n_prefix;
+	struct expr *cond; /* or NULL */
+	bool left;         /* a row without a match is joined to NULLs */
+};
+
+struct ex_program {
+	enum ex_program_kind kind;
+	uint32_t limit;
+	struct ex_program_key *keys;
+	uint32_t n_keys;
+	struct ex_program_agg *aggs;
+	uint32_t n_aggs;
+	struct ex_program_join join;
+};
+
+/* Whether the program is well-formed, within the limits, and made of nothing
+ * but what nodes can evaluate. */
+bool ex_program_can_travel(struct arena *a, const struct ex_program *p);
+void ex_program_encode(struct buf *b, const struct ex_program *p);
+/* Safe on any bytes. 0A000 names a format or an id that this build does not
+ * know, 08P01 anything else. The caller checks the column references. */
+struct err *ex_program_decode(
+    struct arena *a, struct str bytes, struct ex_program **out);
+/* Returns all expressions of the program, in `a`. */
+const struct expr **ex_program_exprs(
+    struct arena *a, const struct ex_program *p, uint32_t *n);
+
+/* Appends the key values to a computed row. */
+void ex_program_put_keys(
+    struct buf *b, const struct ex_program *p, const struct val *keys);
+/* Decodes a computed row into n_keys + n_aggs values, the states as bytea. They
+ * may point into `bytes` or `a`. Safe on any bytes: 08P01. */
+struct err *ex_program_get_row(struct arena *a, const struct ex_program *p,
+    struct str bytes, struct val *out);
+/* Encodes the join's prefix for ctx->row. *null: no row can match. */
+struct err *ex_program_prefix(const struct ex_program_join *j,
+    const struct ex_ctx *ctx, struct buf *out, bool *null);
+
+/* As ex_eval, with a shortcut for columns, whose types the caller has checked.
+ */
+static inline struct err *
+ex_program_eval(const struct ex_ctx *ctx, const struct expr *e, struct val *out)
+{
+	if (e->node != EX_COLUMN)
+		return ex_eval(ctx, e, out);
+	*out = ctx->row[e->u.col];
+	out->type = e->type;
+	return NULL;
+}
+
+#endif

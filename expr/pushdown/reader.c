@@ -1,0 +1,164 @@
+#include "expr/pushdown/reader.h"
+
+#include "cluster/row.h"
+
+struct column {
+	const struct ex_type *type; /* NULL: the column is not wanted */
+	uint32_t oid;
+	uint32_t at; /* in the result */
+	uint8_t tag;
+	/* Numbers within these bounds are stored as zigzag varints and need no
+	 * other check. Both are 0 for other types. */
+	int64_t min, max;
+};
+
+struct ex_reader {
+	const struct cl_table *table;
+	const uint32_t *ids;
+	uint32_t n;
+	bool direct;           /* the map applies */
+	struct column *by_id;  /* up to last_id */
+	uint32_t last_id;      /* of the wanted columns in the row value */
+	struct column *wanted; /* all of them */
+	uint32_t n_wanted;
+	struct column *key; /* key columns up to the last wanted one */
+	uint32_t n_key;
+};
+
+/* Well within the valid dates. */
+#define DATE_SAFE 2000000
+
+static struct column
+column_of(const struct cl_column *c, uint32_t at)
+{
+	struct column out = {
+	    .type = ex_type(c->type), .oid = c->type, .at = at};
+
+	out.tag = out.type ? (uint8_t)out.type->tag : 0;
+	out.max = c->type == EX_INT8   ? INT64_MAX
+		  : c->type == EX_INT4 ? INT32_MAX
+		  : c->type == EX_INT2 ? INT16_MAX
+		  : c->type == EX_DATE ? DATE_SAFE
+				       : 0;
+	out.min = -out.max;
+	return out;
+}
+
+static void
+map_key(struct ex_reader *r, struct arena *a)
+{
+	const struct cl_table *t = r->table;
+
+	r->key = NEW_N(a, struct column, t->n_pkey + 1);
+	for (uint32_t i = 0; i < t->n_pkey; i++) {
+		r->key[i].oid = cl_table_column_id(t, t->pkey[i])->type;
+		if (t->pkey[i] > r->last_id || !r->by_id[t->pkey[i]].type)
+			continue;
+		r->key[i] = r->by_id[t->pkey[i]];
+		r->n_key = i + 1;
+	}
+}
+
+struct ex_reader *
+ex_reader_new(struct arena *a, const struct cl_table *t, const uint32_t *ids,
+    uint32_t n, const uint32_t *used)
+{
+	struct ex_reader *r = NEW(a, struct ex_reader);
+
+	*r = (struct ex_reader){.table = t, .ids = ids, .n = n};
+	if (t->open)
+		return r;
+	for (uint32_t i = 0; i < n; i++)
+		if ((!used || used[i]) && ids[i] > r->last_id)
+			r->last_id = ids[i];
+	r->by_id = NEW_N(a, struct column, r->last_id + 1);
+	r->wanted = NEW_N(a, struct column, n + 1);
+	for (uint32_t i = 0; i < n; i++) {
+		const struct cl_column *c = cl_table_column_id(t, ids[i]);
+
+		if (used && !used[i])
+			continue;
+		if (!c || r->by_id[ids[i]].type || !ex_type(c->type))
+			return r;
+		r->wanted[r->n_wanted++] = r->by_id[ids[i]] = column_of(c, i);
+	}
+	map_key(r, a);
+	r->direct = true;
+	return r;
+}
+
+static bool
+read_key(
+    const struct ex_reader *r, struct arena *a, struct str pk, struct val *vals)
+{
+	struct cur c = cur_of(pk);
+
+	for (uint32_t i = 0; i < r->n_key; i++) {
+		const struct column *col = &r->key[i];
+		struct val v;
+
+		if (!ex_key_get(&c, CL_KEY_ASC, a, col->oid, &v))
+			return false;
+		v.type = col->oid;
+		if (col->type)
+			vals[col->at] = v;
+	}
+	return true;
+}
+
+/* Accepts only the minimal form, of at most nine bytes. */
+static inline bool
+read_number(
+    const struct column *col, const uint8_t *p, size_t len, int64_t *out)
+{
+	uint64_t u;
+
+	if (len - 1 >= 9 || p[len - 1] >= 0x80 || (len > 1 && !p[len - 1]))
+		return false;
+	u = p[len - 1];
+	while (--len) {
+		if (p[len - 1] < 0x80)
+			return false;
+		u = u << 7 | (p[len - 1] & 0x7f);
+	}
+	*out = (int64_t)(u >> 1 ^ (0 - (u & 1)));
+	return *out >= col->min && *out <= col->max;
+}
+
+static bool
+read_value(const struct ex_reader *r, struct arena *a, struct str value,
+    struct val *vals)
+{
+	struct cl_row_cur it = cl_row_columns(value);
+	struct cl_row_col rc;
+
+	while (it.last_id < r->last_id && cl_row_step(&it, &rc)) {
+		const struct column *col;
+		struct val *v;
+
+		if (rc.id > r->last_id || !(col = &r->by_id[rc.id])->type)
+			continue;
+		if (rc.tag != col->tag)
+			return false;
+		v = &vals[col->at];
+		v->null = false;
+		if (!(col->max && read_number(col, (const uint8_t *)rc.v.p,
+				      rc.v.len, &v->u.i)) &&
+		    !col->type->row_dec(a, rc.v, v))
+			return false;
+	}
+	return !it.c.bad;
+}
+
+struct err *
+ex_reader_read(const struct ex_reader *r, struct arena *a, struct str pk,
+    struct str value, struct val *vals)
+{
+	for (uint32_t i = 0; i < r->n_wanted; i++)
+		vals[r->wanted[i].at] = val_null(r->wanted[i].oid);
+	/* A value that the key cannot reproduce is in the row too, and wins. */
+	if (r->direct && (!r->n_key || read_key(r, a, pk, vals)) &&
+	    read_value(r, a, value, vals))
+		return NULL;
+	return ex_table_read(a, r->table, pk, value, r->ids, r->n, vals);
+}

@@ -1,0 +1,161 @@
+#include "expr/pushdown/top.h"
+
+#include "expr/pushdown/filter.h"
+
+/* Replaced rows are garbage until this much has gathered. */
+#define GARBAGE_MAX (256u << 10)
+
+struct entry {
+	struct str order; /* the keys, comparable as bytes */
+	struct val first; /* the first key, if it is ordered as an integer */
+	struct cl_row row;
+};
+
+struct ex_top {
+	struct arena *arena;
+	struct arena *rows; /* what the entries point to */
+	const struct ex_program *p;
+	bool int_first;
+	struct entry *heap; /* the last row in the order is at the root */
+	uint32_t n, cap;
+	size_t bytes, garbage;
+	struct buf order; /* of the row that was admitted last */
+	struct val first;
+};
+
+struct ex_top *
+ex_top_new(struct arena *a, const struct ex_program *p)
+{
+	struct ex_top *t = NEW(a, struct ex_top);
+
+	ASSERT(p->kind == EX_PROGRAM_TOP && p->n_keys && p->limit);
+	t->arena = a;
+	t->rows = arena_new(a, "top rows");
+	t->p = p;
+	t->int_first = ex_is_int_ordered(p->keys[0].e->type);
+	buf_init(&t->order, a);
+	return t;
+}
+
+/* Most rows lose by their first key alone. */
+static bool
+loses_at_once(const struct ex_top *t)
+{
+	const struct val *last;
+
+	if (!t->int_first || t->n < t->p->limit)
+		return false;
+	last = &t->heap[0].first;
+	return !t->first.null && !last->null &&
+	       (t->p->keys[0].order.desc ? t->first.u.i < last->u.i
+					 : t->first.u.i > last->u.i);
+}
+
+struct err *
+ex_top_admits(struct ex_top *t, const struct ex_ctx *ctx, bool *yes)
+{
+	const struct ex_program *p = t->p;
+
+	*yes = false;
+	TRY(ex_program_eval(ctx, p->keys[0].e, &t->first));
+	if (loses_at_once(t))
+		return NULL;
+	t->order.len = 0;
+	for (uint32_t i = 0; i < p->n_keys; i++) {
+		struct val v = t->first;
+
+		if (i)
+			TRY(ex_program_eval(ctx, p->keys[i].e, &v));
+		ex_key_put(&t->order, CL_TAG_NONE, p->keys[i].order, v);
+	}
+	*yes = t->n < p->limit ||
+	       str_cmp(buf_view(&t->order), t->heap[0].order) < 0;
+	return NULL;
+}
+
+static size_t
+size_of(const struct entry *e)
+{
+	return e->order.len + e->row.key.len + e->row.value.len + 8;
+}
+
+static void
+copy_into(struct arena *a, struct entry *e)
+{
+	e->order = arena_str(a, e->order);
+	e->row.key = arena_str(a, e->row.key);
+	e->row.value = arena_str(a, e->row.value);
+}
+
+static void
+collect_garbage(struct ex_top *t)
+{
+	struct arena *old = t->rows;
+
+	t->rows = arena_new(t->arena, "top rows");
+	for (uint32_t i = 0; i < t->n; i++)
+		copy_into(t->rows, &t->heap[i]);
+	arena_free(old);
+	t->garbage = 0;
+}
+
+static void
+push(struct ex_top *t, const struct entry *e)
+{
+	uint32_t at = t->n;
+
+	t->heap = arena_more(t->arena, t->heap, t->n++, &t->cap, sizeof *e);
+	for (; at && str_cmp(t->heap[(at - 1) / 2].order, e->order) < 0;
+	     at = (at - 1) / 2)
+		t->heap[at] = t->heap[(at - 1) / 2];
+	t->heap[at] = *e;
+}
+
+static void
+replace_root(struct ex_top *t, const struct entry *e)
+{
+	uint32_t at = 0;
+
+	t->bytes -= size_of(&t->heap[0]);
+	t->garbage += size_of(&t->heap[0]);
+	for (uint32_t kid = 1; kid < t->n; at = kid, kid = 2 * at + 1) {
+		if (kid + 1 < t->n &&
+		    str_cmp(t->heap[kid].order, t->heap[kid + 1].order) < 0)
+			kid++;
+		if (str_cmp(t->heap[kid].order, e->order) <= 0)
+			break;
+		t->heap[at] = t->heap[kid];
+	}
+	t->heap[at] = *e;
+}
+
+void
+ex_top_keep(struct ex_top *t, struct cl_row row)
+{
+	struct entry e = {buf_view(&t->order), t->first, row};
+
+	copy_into(t->rows, &e);
+	t->bytes += size_of(&e);
+	(t->n < t->p->limit ? push : replace_root)(t, &e);
+	if (t->garbage > GARBAGE_MAX)
+		collect_garbage(t);
+}
+
+size_t
+ex_top_bytes(const struct ex_top *t)
+{
+	return t->bytes;
+}
+
+uint32_t
+ex_top_count(const struct ex_top *t)
+{
+	return t->n;
+}
+
+struct cl_row
+ex_top_row(const struct ex_top *t, uint32_t i)
+{
+	ASSERT(i < t->n);
+	return t->heap[i].row;
+}

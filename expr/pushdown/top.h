@@ -1,0 +1,23 @@
+/* Keeps the first rows in the order of a TOP program's keys. */
+#ifndef EXPR_PUSHDOWN_TOP_H
+#define EXPR_PUSHDOWN_TOP_H
+
+#include "cluster/msg.h"
+#include "expr/pushdown/program.h"
+
+struct ex_top;
+
+struct ex_top *ex_top_new(struct arena *a, const struct ex_program *p);
+/* Evaluates the keys for ctx->row. *yes: the row is among the first so far, and
+ * the caller hands it to ex_top_keep before it asks about another. */
+struct err *ex_top_admits(
+    struct ex_top *t, const struct ex_ctx *ctx, bool *yes);
+/* Copies the row that was admitted last. */
+void ex_top_keep(struct ex_top *t, struct cl_row row);
+/* Returns the size of the rows that are kept. */
+size_t ex_top_bytes(const struct ex_top *t);
+uint32_t ex_top_count(const struct ex_top *t);
+/* The rows are in no order. */
+struct cl_row ex_top_row(const struct ex_top *t, uint32_t i);
+
+#endif

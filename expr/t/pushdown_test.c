@@ -1,0 +1,366 @@
+/* Scan programs, and the prepared forms of rows and conditions. */
+#include <stdio.h>
+
+#include "cluster/row.h"
+#include "expr/pushdown/filter.h"
+#include "expr/pushdown/groups.h"
+#include "expr/pushdown/reader.h"
+#include "expr/pushdown/top.h"
+#include "expr/t/calc.h"
+#include "regress/lib/cu.h"
+
+#define AGG_SUM_INT4 2108u
+
+static uint64_t state;
+
+static uint32_t
+below(uint32_t n)
+{
+	state = state * 6364136223846793005u + 1442695040888963407u;
+	return (uint32_t)(state >> 33) % n;
+}
+
+static const char *
+hex(struct str s)
+{
+	struct buf b;
+
+	buf_init(&b, calc_arena());
+	for (size_t i = 0; i < s.len; i++)
+		buf_printf(&b, "%02x", (uint8_t)s.p[i]);
+	return buf_cstr(&b);
+}
+
+static struct expr *
+column(uint32_t i, uint32_t type)
+{
+	return ex_column(calc_arena(), i, type, -1);
+}
+
+static struct ex_ctx
+context(const struct val *row, uint32_t n)
+{
+	return (struct ex_ctx){.arena = calc_arena(),
+	    .env = &ex_env_default,
+	    .row = row,
+	    .n_row = n};
+}
+
+static struct str
+encoded(const struct ex_program *p)
+{
+	struct buf b;
+
+	buf_init(&b, calc_arena());
+	ex_program_encode(&b, p);
+	return buf_view(&b);
+}
+
+/* SELECT $0, count(*), sum($1) GROUP BY $0 */
+static struct ex_program
+grouping(uint32_t key_type)
+{
+	struct ex_program p = {
+	    .kind = EX_PROGRAM_GROUP, .n_keys = 1, .n_aggs = 2};
+
+	p.keys = NEW(calc_arena(), struct ex_program_key);
+	p.keys->e = column(0, key_type);
+	p.aggs = NEW_N(calc_arena(), struct ex_program_agg, 2);
+	p.aggs[0] = (struct ex_program_agg){
+	    .agg = ex_agg(EX_AGG_COUNT_STAR), .type = EX_INT8};
+	p.aggs[1] = (struct ex_program_agg){.agg = ex_agg(AGG_SUM_INT4),
+	    .type = EX_INT8,
+	    .args = {column(1, EX_INT4)},
+	    .n_args = 1};
+	return p;
+}
+
+static struct ex_program
+first_rows(uint32_t limit, struct cl_key_order order)
+{
+	struct ex_program p = {
+	    .kind = EX_PROGRAM_TOP, .limit = limit, .n_keys = 2};
+
+	p.keys = NEW_N(calc_arena(), struct ex_program_key, 2);
+	p.keys[0] = (struct ex_program_key){column(0, EX_INT4), order};
+	p.keys[1] = (struct ex_program_key){column(1, EX_INT4), CL_KEY_ASC};
+	return p;
+}
+
+static struct ex_program
+joining(void)
+{
+	static uint32_t ids[] = {3};
+	struct ex_program p = grouping(EX_INT4);
+
+	p.kind = EX_PROGRAM_ROWS;
+	p.n_aggs = 0;
+	p.join = (struct ex_program_join){.table = 16385,
+	    .columns = ids,
+	    .n_columns = 1,
+	    .prefix = &p.keys->e,
+	    .n_prefix = 1,
+	    .cond = column(1, EX_BOOL),
+	    .left = true};
+	return p;
+}
+
+static void
+check_golden(struct ex_program p, const char *golden)
+{
+	struct str bytes = encoded(&p);
+	struct ex_program *back;
+
+	if (strcmp(hex(bytes), golden) != 0)
+		printf("%s\n", hex(bytes));
+	CHECK_STR(hex(bytes), golden);
+	CHECK(ex_program_can_travel(calc_arena(), &p));
+	MUST(!ex_program_decode(calc_arena(), bytes, &back));
+	CHECK(str_eq(encoded(back), bytes));
+	for (size_t n = 0; n < bytes.len; n++)
+		CHECK(ex_program_decode(
+			  calc_arena(), str_of(bytes.p, n), &back) != NULL);
+}
+
+static void
+programs_keep_their_bytes(void)
+{
+	check_golden(grouping(EX_INT4),
+	    "010100010501021700000002f315140000bc1014010501021700010000");
+	check_golden(first_rows(300, CL_KEY_DESC),
+	    "0102ac020205010217000003050102170001000000");
+	check_golden(joining(),
+	    "01030001050102170000000081800101030105010217000005010210000101");
+}
+
+static bool
+is_refused(struct ex_program p, const char *sqlstate)
+{
+	struct ex_program *back;
+	struct err *e = ex_program_decode(calc_arena(), encoded(&p), &back);
+
+	return e && err_is(e, sqlstate);
+}
+
+static void
+unsound_programs_are_refused(void)
+{
+	static const struct ex_agg unknown = {.id = 999999};
+	struct ex_program p = grouping(EX_INT4);
+
+	p.aggs[1].args[0] = column(1, EX_TEXT);
+	CHECK(is_refused(p, ERRCODE_PROTOCOL_VIOLATION));
+	p.aggs[1].agg = &unknown;
+	CHECK(is_refused(p, ERRCODE_FEATURE_NOT_SUPPORTED));
+	CHECK(is_refused(grouping(EX_JSON), ERRCODE_PROTOCOL_VIOLATION));
+	CHECK(
+	    is_refused(first_rows(0, CL_KEY_ASC), ERRCODE_PROTOCOL_VIOLATION));
+	CHECK(is_refused(first_rows(EX_PROGRAM_LIMIT_MAX + 1, CL_KEY_ASC),
+	    ERRCODE_PROTOCOL_VIOLATION));
+}
+
+static int64_t
+finished(const struct ex_program_agg *call, struct str partial)
+{
+	struct ex_agg_ctx c = {
+	    call->agg, call->type, calc_arena(), context(NULL, 0)};
+	void *sum = arena_alloc(calc_arena(), ex_agg_size(call->agg));
+	struct val v;
+
+	MUST(!ex_agg_combine(&c, sum, partial) && !ex_agg_finish(&c, sum, &v));
+	return v.u.i;
+}
+
+/* Key k stands for NULL if it is 0. */
+static void
+check_groups(uint32_t key_type)
+{
+	enum { KEYS = 300 };
+	struct ex_program p = grouping(key_type);
+	struct ex_groups *g = ex_groups_new(calc_arena(), &p);
+	int64_t counts[KEYS] = {0}, sums[KEYS] = {0};
+	struct val row[3];
+	struct ex_ctx ctx = context(row, 2);
+
+	for (uint32_t i = 0; i < 10 * KEYS; i++) {
+		uint32_t k = i < KEYS ? i : below(KEYS);
+
+		row[0] = key_type == EX_INT4 ? val_int(EX_INT4, k)
+					     : val_double(EX_FLOAT8, k);
+		row[0].null = !k;
+		row[1] = val_int(EX_INT4, below(1000));
+		counts[k]++;
+		sums[k] += row[1].u.i;
+		MUST(!ex_groups_add(g, &ctx));
+	}
+	MUST(ex_groups_count(g) == KEYS);
+	for (uint32_t k = 0; k < KEYS; k++) {
+		struct buf b;
+
+		buf_init(&b, calc_arena());
+		MUST(!ex_groups_put(g, k, &b));
+		MUST(!ex_program_get_row(calc_arena(), &p, buf_view(&b), row));
+		CHECK(row[0].null == !k);
+		CHECK(finished(&p.aggs[0], row[1].u.s) == counts[k]);
+		CHECK(finished(&p.aggs[1], row[2].u.s) == sums[k]);
+	}
+}
+
+static void
+groups_add_up(void)
+{
+	state = cu_seed();
+	check_groups(EX_INT4);
+	check_groups(EX_FLOAT8);
+}
+
+static void
+computed_rows_keep_their_bytes(void)
+{
+	struct ex_program p = first_rows(1, CL_KEY_ASC);
+	struct val keys[] = {val_int(EX_INT4, -3), val_null(EX_INT4)};
+	struct buf b;
+
+	buf_init(&b, calc_arena());
+	ex_program_put_keys(&b, &p, keys);
+	CHECK_STR(hex(buf_view(&b)), "020000000500000000");
+	CHECK(ex_program_get_row(
+		  calc_arena(), &p, str_of(b.p, b.len - 1), keys) != NULL);
+}
+
+static int
+by_bytes(const void *x, const void *y)
+{
+	return str_cmp(*(const struct str *)x, *(const struct str *)y);
+}
+
+static void
+top_keeps_what_a_sort_puts_first(void)
+{
+	enum { ROWS = 400, LIMIT = 25 };
+
+	state = cu_seed();
+	for (unsigned o = 0; o < 4; o++) {
+		struct ex_program p =
+		    first_rows(LIMIT, (struct cl_key_order){o & 1, o >> 1});
+		struct ex_top *top = ex_top_new(calc_arena(), &p);
+		struct str *all = NEW_N(calc_arena(), struct str, ROWS),
+			   kept[LIMIT];
+		/* Large enough for replaced rows to be collected. */
+		struct str value =
+		    str_of(arena_alloc(calc_arena(), 9000), 9000);
+		struct val row[2];
+		struct ex_ctx ctx = context(row, 2);
+
+		for (uint32_t i = 0; i < ROWS; i++) {
+			struct buf b;
+			bool admitted;
+
+			row[0] = below(30) ? val_int(EX_INT4, below(40))
+					   : val_null(EX_INT4);
+			row[1] = val_int(EX_INT4, ROWS - i);
+			buf_init(&b, calc_arena());
+			for (int k = 0; k < 2; k++)
+				ex_key_put(
+				    &b, CL_TAG_NONE, p.keys[k].order, row[k]);
+			all[i] = buf_view(&b);
+			MUST(!ex_top_admits(top, &ctx, &admitted));
+			if (admitted)
+				ex_top_keep(
+				    top, (struct cl_row){all[i], value});
+		}
+		MUST(ex_top_count(top) == LIMIT);
+		for (uint32_t i = 0; i < LIMIT; i++)
+			kept[i] = ex_top_row(top, i).key;
+		qsort(all, ROWS, sizeof *all, by_bytes);
+		qsort(kept, LIMIT, sizeof *kept, by_bytes);
+		for (uint32_t i = 0; i < LIMIT; i++)
+			CHECK(str_eq(kept[i], all[i]));
+	}
+}
+
+static const int64_t edges[] = {INT64_MIN, INT64_MIN + 1, INT32_MIN, -65, -1, 0,
+    1, 64, INT32_MAX, INT64_MAX};
+#define N_EDGES (sizeof edges / sizeof *edges)
+
+static void
+check_filter(const struct expr *cond)
+{
+	struct ex_filter *f = ex_filter_new(calc_arena(), cond);
+
+	for (size_t i = 0; i <= N_EDGES; i++) {
+		struct val v = i < N_EDGES ? val_int(EX_INT8, edges[i])
+					   : val_null(EX_INT8);
+		struct ex_ctx ctx = context(&v, 1);
+		bool prepared, plain;
+
+		MUST(!ex_filter_test(f, &ctx, &prepared) &&
+		     !ex_test(&ctx, cond, &plain));
+		CHECK(prepared == plain);
+	}
+}
+
+static void
+filters_agree_with_evaluation(void)
+{
+	static const char *const ops[] = {"<", "<=", "=", ">=", ">", "<>"};
+	struct expr *list[N_EDGES + 1] = {column(0, EX_INT8)}, *cond;
+
+	for (size_t i = 0; i < N_EDGES; i++) {
+		struct expr *args[] = {list[0],
+		    ex_const(calc_arena(), val_int(EX_INT8, edges[i]))};
+
+		for (size_t k = 0; k < sizeof ops / sizeof *ops; k++) {
+			MUST(!calc_bind(ops[k], args, 2, &cond));
+			check_filter(cond);
+		}
+		list[N_EDGES - i] =
+		    i % 3 ? args[1] : ex_const(calc_arena(), val_null(EX_INT8));
+	}
+	check_filter(ex_op(calc_arena(), EX_IN, EX_BOOL, list, N_EDGES + 1));
+}
+
+static void
+the_column_map_reads_what_was_written(void)
+{
+	static const struct cl_column columns[] = {{.id = 1, .type = EX_INT8},
+	    {.id = 2, .type = EX_INT8}, {.id = 5, .type = EX_TEXT},
+	    {.id = 300, .type = EX_INT8}};
+	static const uint32_t pkey[] = {1}, ids[] = {300, 1, 5, 2};
+	static const struct cl_table t = {
+	    .n_columns = 4, .columns = columns, .n_pkey = 1, .pkey = pkey};
+	struct arena *a = calc_arena();
+	struct ex_reader *r = ex_reader_new(a, &t, ids, 4, NULL);
+	char *text = memset(arena_alloc(a, 40 * N_EDGES), 'x', 40 * N_EDGES);
+
+	for (size_t i = 0; i < N_EDGES; i++) {
+		struct val in[] = {val_int(EX_INT8, edges[i]),
+		    val_int(EX_INT8, ~edges[i]),
+		    val_str(EX_TEXT, str_of(text, 40 * i)),
+		    val_int(EX_INT8, edges[i] / 2)};
+		struct val out[4];
+		struct buf key, value;
+
+		in[3].null = i % 2;
+		buf_init(&key, a);
+		buf_init(&value, a);
+		MUST(!ex_table_key(a, &t, in, &key) &&
+		     !ex_table_row(a, &t, in, 1000, &value));
+		MUST(!ex_reader_read(
+		    r, a, buf_view(&key), buf_view(&value), out));
+		CHECK(out[1].u.i == in[0].u.i && out[3].u.i == in[1].u.i);
+		CHECK(str_eq(out[2].u.s, in[2].u.s));
+		CHECK(in[3].null ? out[0].null : out[0].u.i == in[3].u.i);
+		CHECK(ex_reader_read(r, a, buf_view(&key),
+			  str_of(value.p, value.len - 1), out) != NULL);
+	}
+}
+
+CU_MAIN("pushdown", {"programs keep their bytes", programs_keep_their_bytes},
+    {"unsound programs are refused", unsound_programs_are_refused},
+    {"groups add up", groups_add_up},
+    {"computed rows keep their bytes", computed_rows_keep_their_bytes},
+    {"top keeps what a sort puts first", top_keeps_what_a_sort_puts_first},
+    {"filters agree with evaluation", filters_agree_with_evaluation},
+    {"the column map reads what was written",
+	the_column_map_reads_what_was_written})

@@ -1,0 +1,87 @@
+/* The state of a scan, shared by source_scan.c and source_count.c. */
+#ifndef GATEWAY_KV_SCAN_INT_H
+#define GATEWAY_KV_SCAN_INT_H
+
+#include "gateway/kv/source_int.h"
+#include "gateway/worker/leaders.h"
+
+struct page {
+	struct arena *arena; /* NULL: no page */
+	const struct cl_page *in;
+	uint32_t at; /* next row */
+};
+
+struct feed {
+	struct sql_scan *scan;
+	uint32_t leader;
+	struct cl_scan msg;
+	struct cl_scan_more more;
+	struct cl_scan_index by_index;
+	struct cl_scan_among among;
+	struct cl_scan_plan plan;
+	bool program; /* its requests carry the program */
+	struct buf resume;
+	bool resumed; /* pages came: ask for more with the resume key */
+	/* How far its pages have come, for another feed to go on from there: in
+	 * no order, the slots before `slot` are done, and in that one the
+	 * primary keys up to `last` (empty: none); in order, all keys up to
+	 * `last`. */
+	bool advanced;
+	uint16_t slot;
+	struct buf last;
+	struct page cur, ahead;
+	struct gw_call call;
+	struct arena *call_arena; /* with a call under way */
+	struct gw_peer *peer;     /* that it goes to */
+	uint64_t sent_us;
+	bool done;   /* no more pages to ask for */
+	bool queued; /* in the heap */
+	bool failed; /* since its last page: look again whom to ask */
+	bool others; /* some slot has other members */
+	bool missed; /* no node served it so far, and one was asked */
+	uint64_t retry_us;
+	uint64_t count;
+};
+
+/* Where a slot's part of the scan goes. */
+struct whom {
+	struct gw_aim aim;
+	bool paused; /* not before the feed's retry_us */
+};
+
+struct sql_scan {
+	struct gw_source *src;
+	struct arena *arena;
+	const struct sql_scan_req *what;
+	struct str filter; /* encoded; empty once nodes could not take it */
+	bool local_filter;
+	struct str program; /* encoded; empty once nodes could not run it */
+	uint32_t
+	    n_candidates; /* of what->candidates that are sent: all or none */
+	const struct ex_reader *reader; /* NULL: of an open table */
+	enum tally { ROWS, DIGESTS, CHANGES } tally; /* what counts are of */
+	struct whom *whom;                           /* by slot */
+	uint32_t n_whom;
+	struct feed **feeds;
+	size_t n, cap;
+	struct feed **heap; /* feeds with a row, the first one on top */
+	size_t n_heap;
+	uint64_t emitted;
+	/* Feeds without a row at hand that are not over, when last looked. */
+	size_t waiting;
+	bool look; /* something changed since */
+	struct cond wake;
+	const char *why;
+};
+
+/* As gw_scan_open, of one in `stride` slots. */
+struct err *gw_scan_open_some(struct sql_source *s, struct arena *a,
+    const struct sql_scan_req *what, uint32_t stride, struct sql_scan **out);
+/* Returns the flags of the scan's requests. */
+uint8_t gw_scan_flags(const struct sql_scan *sc);
+/* Takes in the pages that have arrived, and asks for more. */
+struct err *gw_scan_turn(struct sql_scan *sc);
+/* Waits until another turn is due. */
+struct err *gw_scan_wait(struct sql_scan *sc, struct arena *a);
+
+#endif

@@ -1,0 +1,156 @@
+/* Scan programs as they come from the network: decoded, encoded again, and run
+ * over a few rows. The same bytes also stand for a computed row and for a
+ * stored row, which the column map must read as ex_table_read does. */
+#include "cluster/row.h"
+#include "expr/pushdown/groups.h"
+#include "expr/pushdown/reader.h"
+#include "expr/pushdown/top.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+#define COLUMNS 8
+
+/* Returns false if a column is out of range or has two types, as a node would.
+ */
+static bool
+note_types(const struct expr *e, uint32_t *types)
+{
+	if (e->node == EX_COLUMN) {
+		if (e->u.col >= COLUMNS ||
+		    (types[e->u.col] && types[e->u.col] != e->type))
+			return false;
+		types[e->u.col] = e->type;
+	}
+	for (uint32_t i = 0; i < e->n_args; i++)
+		if (!note_types(e->args[i], types))
+			return false;
+	return true;
+}
+
+static void
+make_row(
+    struct arena *a, const uint32_t *types, const char *text, struct val *row)
+{
+	for (int i = 0; i < COLUMNS; i++)
+		if (!ex_type(types[i]) || ex_in(a, &ex_env_default, types[i],
+					      -1, str_c(text), &row[i]))
+			row[i] = val_null(types[i]);
+}
+
+/* Decodes a computed row, and combines its states as a gateway does. */
+static struct err *
+take_computed(struct arena *a, const struct ex_program *p, struct str bytes)
+{
+	struct val *vals = NEW_N(a, struct val, p->n_keys + p->n_aggs + 1);
+
+	TRY(ex_program_get_row(a, p, bytes, vals));
+	for (uint32_t i = 0; i < p->n_aggs; i++) {
+		struct ex_agg_ctx c = {.agg = p->aggs[i].agg,
+		    .type = p->aggs[i].type,
+		    .keep = a,
+		    .ex = {.arena = a, .env = &ex_env_default}};
+
+		TRY(ex_agg_combine(&c, arena_alloc(a, ex_agg_size(c.agg)),
+		    vals[p->n_keys + i].u.s));
+	}
+	return NULL;
+}
+
+static void
+run(struct arena *a, const struct ex_program *p, const uint32_t *types)
+{
+	static const char *const texts[] = {"1", "2024-02-29", "0", "1", "-7"};
+	struct ex_groups *g =
+	    p->kind == EX_PROGRAM_GROUP ? ex_groups_new(a, p) : NULL;
+	struct ex_top *top =
+	    p->kind == EX_PROGRAM_TOP ? ex_top_new(a, p) : NULL;
+	struct val row[COLUMNS];
+	struct ex_ctx ctx = {
+	    .arena = a, .env = &ex_env_default, .row = row, .n_row = COLUMNS};
+
+	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
+		bool admitted = false;
+
+		make_row(a, types, texts[i], row);
+		if ((g && ex_groups_add(g, &ctx)) ||
+		    (top && ex_top_admits(top, &ctx, &admitted)))
+			return;
+		if (admitted)
+			ex_top_keep(top, (struct cl_row){STR("k"), STR("v")});
+	}
+	ASSERT(!top || ex_top_count(top) <= p->limit);
+	for (uint32_t i = 0; g && i < ex_groups_count(g); i++) {
+		struct buf b;
+
+		buf_init(&b, a);
+		if (ex_groups_put(g, i, &b))
+			return;
+		(void)take_computed(a, p, buf_view(&b));
+		b.p[b.len / 2] ^= 0x55;
+		(void)take_computed(a, p, buf_view(&b));
+	}
+}
+
+static void
+try_program(struct arena *a, struct str bytes)
+{
+	uint32_t types[COLUMNS] = {0}, n;
+	const struct expr **all;
+	struct ex_program *p;
+	struct buf b;
+
+	if (ex_program_decode(a, bytes, &p))
+		return;
+	ASSERT(ex_program_can_travel(a, p));
+	buf_init(&b, a);
+	ex_program_encode(&b, p);
+	ASSERT(str_eq(buf_view(&b), bytes));
+	if (p->kind != EX_PROGRAM_TOP)
+		(void)take_computed(a, p, bytes);
+	all = ex_program_exprs(a, p, &n);
+	for (uint32_t i = 0; i < n; i++)
+		if (!note_types(all[i], types))
+			return;
+	if (p->n_keys + p->n_aggs)
+		run(a, p, types);
+}
+
+static void
+try_row(struct arena *a, struct str bytes)
+{
+	static const struct cl_column columns[] = {{.id = 1, .type = EX_INT2},
+	    {.id = 2, .type = EX_INT4}, {.id = 3, .type = EX_INT8},
+	    {.id = 4, .type = EX_DATE}, {.id = 200, .type = EX_TEXT}};
+	static const struct cl_table t = {.n_columns = 5, .columns = columns};
+	static const uint32_t ids[] = {3, 1, 200, 2, 4};
+	struct val mapped[5], plain[5];
+	struct cl_row_head h;
+	struct err *e;
+
+	if (!cl_row_head(bytes, &h))
+		return;
+	e = ex_reader_read(
+	    ex_reader_new(a, &t, ids, 5, NULL), a, STR_NONE, bytes, mapped);
+	if (ex_table_read(a, &t, STR_NONE, bytes, ids, 5, plain))
+		return;
+	ASSERT(!e);
+	for (int i = 0; i < 5; i++)
+		ASSERT(
+		    mapped[i].type == plain[i].type &&
+		    mapped[i].null == plain[i].null &&
+		    (plain[i].null ||
+			ex_type(plain[i].type)->cmp(mapped[i], plain[i]) == 0));
+}
+
+int
+LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	struct arena *a = arena_new(NULL, "fuzz");
+
+	if (size <= 1u << 14) {
+		try_program(a, str_of(data, size));
+		try_row(a, str_of(data, size));
+	}
+	arena_free(a);
+	return 0;
+}

@@ -1,0 +1,135 @@
+/* Queries that nodes compute in many small pages, while leaders change, slots
+ * move, and rows move within indexes. No write changes any of the answers. */
+#include <inttypes.h>
+
+#include "regress/sim/scenarios.h"
+
+#define ROWS    600u
+#define PARENTS 20u
+#define FLAGGED 30u /* rows that have either a = 1 or b = 1 */
+#define SUM(n)  ((uint64_t)(n) * ((n) + 1) / 2)
+
+static const struct {
+	const char *sql;
+	uint64_t answer;
+} queries[] = {
+    {"SELECT sum(v) FROM c", SUM(ROWS)},
+    {"SELECT sum(s) FROM (SELECT sum(v) s FROM c GROUP BY v % 50) x",
+	SUM(ROWS)},
+    {"SELECT sum(v) FROM c WHERE k < 100", SUM(ROWS)},
+    {"SELECT sum(v) FROM c WHERE a = 1 OR b = 1", SUM(FLAGGED)},
+    {"SELECT sum(v) FROM (SELECT v FROM c ORDER BY v DESC LIMIT 5) x",
+	SUM(ROWS) - SUM(ROWS - 5)},
+    {"SELECT sum(c.v * p.w) FROM p JOIN c ON c.p = p.id", 2 * SUM(ROWS)},
+    {"SELECT sum(DISTINCT c.v * p.w) + count(*) FROM p JOIN c ON c.p = p.id",
+	2 * SUM(ROWS) + ROWS},
+};
+#define N_QUERIES (sizeof queries / sizeof *queries)
+
+static void
+pushdown_shape(struct fleet_conf *f)
+{
+	f->page_bytes = 16;
+}
+
+static void
+pushdown_setup(struct client *c)
+{
+	static const char *const objects[] = {
+	    "TABLE IF NOT EXISTS p (id int PRIMARY KEY, w int)",
+	    "TABLE IF NOT EXISTS c (p int, v int, k int, a int, b int, "
+	    "PRIMARY KEY (p, v)) WITH (distribute_by = 'p')",
+	    "INDEX IF NOT EXISTS ck ON c (k)",
+	    "INDEX IF NOT EXISTS ca ON c (a)",
+	    "INDEX IF NOT EXISTS cb ON c (b)"};
+	struct sim_pg_result r;
+
+	for (size_t i = 0; i < sizeof objects / sizeof *objects; i++)
+		if (!client_insist(c, &r, "CREATE %s", objects[i]))
+			return;
+	if (client_insist(c, &r,
+		"INSERT INTO p SELECT g - 1, 2 FROM generate_series(1, %u) g "
+		"ON CONFLICT DO NOTHING",
+		PARENTS))
+		client_insist(c, &r,
+		    "INSERT INTO c SELECT g %% %u, g, g %% 100, (g <= "
+		    "%u)::int, 0 "
+		    "FROM generate_series(1, %u) g ON CONFLICT DO NOTHING",
+		    PARENTS, FLAGGED, ROWS);
+}
+
+static void
+check_answer(struct client *c, const struct sim_pg_result *r, size_t i)
+{
+	uint64_t got = 0;
+
+	if (r->n_rows != 1 || !str_number(sim_pg_value(r, 0, 0), &got) ||
+	    got != queries[i].answer)
+		run_fail(c->run, "%s returned %" PRIu64 ", not %" PRIu64,
+		    queries[i].sql, got, queries[i].answer);
+}
+
+static void
+run_query(struct client *c)
+{
+	size_t i = rng_below(&c->rng, N_QUERIES);
+	struct sim_pg_result r;
+	uint64_t started;
+
+	if (!client_query(c, &r, &started, "%s", queries[i].sql))
+		return;
+	client_expect_fair(c, &r);
+	if (r.status == SIM_PG_OK)
+		check_answer(c, &r, i);
+}
+
+static void
+move_row(struct client *c)
+{
+	unsigned v = (unsigned)rng_between(&c->rng, 1, 2 * FLAGGED);
+	struct sim_pg_result r;
+	uint64_t started;
+
+	if (client_query(c, &r, &started,
+		"UPDATE c SET k = %u, a = b, b = a WHERE p = %u AND v = %u",
+		(unsigned)rng_below(&c->rng, 100), v % PARENTS, v))
+		client_expect_fair(c, &r);
+}
+
+static void
+pushdown_work(struct client *c)
+{
+	static const char *const what[] = {"CLUSTER", "CLUSTER", "TABLE c"};
+
+	if (c->index == 1)
+		move_somewhere(c, what, 3);
+	else if (c->index == 2)
+		move_row(c);
+	else
+		run_query(c);
+}
+
+static void
+pushdown_check(struct client *c)
+{
+	struct sim_pg_result r;
+
+	if (!move_ends(c))
+		return;
+	for (size_t i = 0; i < N_QUERIES; i++)
+		if (client_insist(c, &r, "%s", queries[i].sql))
+			check_answer(c, &r, i);
+}
+
+const struct scenario scenario_pushdown = {
+    .name = "pushdown",
+    .claim = "nodes count each row once, whichever of them computes a page",
+    .clients = 5,
+    .faults = CHAOS_NODE_KILL | CHAOS_PARTITION,
+    .faults_not = CHAOS_APART | CHAOS_DISK_LOSS,
+    .think_us = 50000,
+    .shape = pushdown_shape,
+    .setup = pushdown_setup,
+    .work = pushdown_work,
+    .check = pushdown_check,
+};

@@ -1,0 +1,89 @@
+/* Partial aggregates. The nodes compute them; rows that the source returns as
+ * they are get aggregated here in the same way. */
+#include "expr/pushdown/groups.h"
+#include "sql/exec/pushdown.h"
+
+#define LOCAL_BYTES_MAX (1u << 20)
+
+struct partial {
+	struct sql_node node;
+	struct sql_node *scan;
+	const struct ex_program *program;
+	uint32_t width;
+	struct arena *arena; /* of `groups` */
+	struct ex_groups *groups;
+	bool draining, ended;
+	uint32_t next; /* group to return while draining */
+	struct val *row;
+};
+
+static struct err *
+add_row(struct partial *p, const struct val *row)
+{
+	struct ex_ctx ctx = sql_ctx(p->node.x, p->node.scratch, row, p->width);
+
+	if (!p->groups)
+		p->groups = ex_groups_new(p->arena, p->program);
+	TRY(ex_groups_add(p->groups, &ctx));
+	p->draining = ex_groups_bytes(p->groups) >= LOCAL_BYTES_MAX;
+	return NULL;
+}
+
+static struct err *
+drain(struct partial *p, struct val **row)
+{
+	struct buf b;
+
+	buf_init(&b, p->node.scratch);
+	TRY(ex_groups_put(p->groups, p->next++, &b));
+	TRY(ex_program_get_row(
+	    p->node.scratch, p->program, buf_view(&b), p->row));
+	*row = p->row;
+	if (p->next == ex_groups_count(p->groups)) {
+		arena_reset(p->arena);
+		p->groups = NULL;
+		p->next = 0;
+		p->draining = false;
+	}
+	return NULL;
+}
+
+static struct err *
+partial_next(struct sql_node *n, struct val **row)
+{
+	struct partial *p = (struct partial *)(void *)n;
+
+	for (;;) {
+		arena_reset(n->scratch);
+		*row = NULL;
+		if (p->groups && (p->draining || p->ended))
+			return drain(p, row);
+		if (p->ended)
+			return NULL;
+		TRY(sql_pull(n->left, row));
+		p->ended = !*row;
+		if (*row && p->scan && sql_scan_row(p->scan)->computed)
+			return NULL;
+		if (*row)
+			TRY(add_row(p, *row));
+	}
+}
+
+struct sql_node *
+sql_partial_node(struct sql_node *child, struct sql_node *scan,
+    const struct ex_program *program, uint32_t width)
+{
+	struct sql_exec *x = child->x;
+	struct partial *p = sql_node_new(x, sizeof *p,
+	    program->n_keys ? "Partial HashAggregate" : "Partial Aggregate",
+	    partial_next);
+
+	p->node.left = child;
+	p->scan = scan;
+	p->program = program;
+	p->width = width;
+	p->arena = arena_new(x->arena, "partial aggregates");
+	p->row =
+	    NEW_N(x->arena, struct val, program->n_keys + program->n_aggs + 1);
+	return &p->node;
+}

@@ -1,0 +1,249 @@
+/* Finds joins that nodes can execute partition by partition.
+ *
+ * Two tables qualify if they have the same placement and the join equates the
+ * columns that place their rows. Matching rows then lie in the same slot. The
+ * node scans the outer table and finds each row's matches by a prefix of the
+ * inner table's primary key. */
+#include "sql/exec/pushdown.h"
+#include "sql/plan/plan_int.h"
+
+/* The gateway joins if the inner table has this many times fewer rows left. */
+#define INNER_ADVANTAGE 10
+
+struct side {
+	struct sql_rel *rel;
+	uint64_t mask;
+	struct sql_estimate estimate;
+};
+
+struct pair {
+	struct sql_exec *x;
+	const struct sql_query *q;
+	struct side outer, inner;
+	bool left;
+	struct sql_conjs where, on; /* an inner join has all in `on` */
+	/* The equalities between the tables, by column of the inner key. */
+	struct sql_conj *equal[CL_KEY_COLUMNS_MAX];
+	struct expr *prefix[CL_KEY_COLUMNS_MAX];
+	uint32_t n_prefix;
+};
+
+/* Returns the place of e in r's primary key, or UINT32_MAX. */
+static uint32_t
+key_place(const struct sql_rel *r, const struct expr *e)
+{
+	for (uint32_t i = 0; e->node == EX_COLUMN && i < r->n_cols; i++)
+		for (uint32_t k = 0; k < r->table->n_pkey; k++)
+			if (r->cols[i].pos == e->u.col + 1 &&
+			    r->cols[i].id == r->table->pkey[k])
+				return k;
+	return UINT32_MAX;
+}
+
+static bool
+is_column_of(const struct sql_rel *r, const struct expr *e)
+{
+	for (uint32_t i = 0; e->node == EX_COLUMN && i < r->n_cols; i++)
+		if (r->cols[i].pos == e->u.col + 1)
+			return true;
+	return false;
+}
+
+static struct expr *
+without_relabel(struct expr *e)
+{
+	return e->node == EX_TYPMOD && e->type == EX_TEXT && e->typmod < 0 &&
+		       e->args[0]->type == EX_VARCHAR
+		   ? e->args[0]
+		   : e;
+}
+
+static bool
+is_integer(uint32_t type)
+{
+	return type == EX_INT2 || type == EX_INT4 || type == EX_INT8;
+}
+
+/* Notes an equality between the tables. Returns false unless it equates a
+ * column of the inner key with an outer column whose values have the same keys:
+ * the node would compare every pair of rows within a partition. */
+static bool
+note_equality(struct pair *p, struct sql_conj *conj)
+{
+	struct expr *const *args = conj->e->args;
+	bool swapped = is_column_of(p->outer.rel, without_relabel(args[1]));
+	struct expr *outer = without_relabel(args[swapped]);
+	uint32_t at = key_place(p->inner.rel, without_relabel(args[!swapped]));
+
+	if (at == UINT32_MAX || !is_column_of(p->outer.rel, outer) ||
+	    (args[0]->type != args[1]->type &&
+		!(is_integer(args[0]->type) && is_integer(args[1]->type))))
+		return false;
+	if (!p->equal[at] || key_place(p->outer.rel, outer) == at) {
+		p->equal[at] = conj;
+		p->prefix[at] = outer;
+	}
+	return true;
+}
+
+static bool
+find_prefix(struct pair *p)
+{
+	const struct cl_table *t = p->inner.rel->table;
+	uint32_t placing = cl_table_placing(t), n = 0;
+
+	for (uint32_t i = 0; i < p->on.n; i++) {
+		struct sql_conj *conj = &p->on.items[i];
+		const char *op = conj->e->node == EX_CALL
+				     ? sql_op_name(conj->e->u.func)
+				     : NULL;
+
+		if (op && strcmp(op, "=") == 0 &&
+		    conj->rels == (p->outer.mask | p->inner.mask) &&
+		    !note_equality(p, conj))
+			return false;
+	}
+	while (n < t->n_pkey && p->equal[n])
+		n++;
+	for (uint32_t i = n; i < t->n_pkey; i++)
+		if (p->equal[i])
+			return false;
+	for (uint32_t i = 0; i < placing; i++)
+		if (i >= n || key_place(p->outer.rel, p->prefix[i]) != i)
+			return false;
+	p->n_prefix = n;
+	return true;
+}
+
+static void
+estimate_side(struct pair *p, struct side *s)
+{
+	struct sql_conj *own = NEW_N(p->x->arena, struct sql_conj, p->on.n + 1);
+	uint32_t n = 0;
+
+	for (uint32_t i = 0; i < p->on.n; i++)
+		if (p->on.items[i].rels == s->mask)
+			own[n++] = p->on.items[i];
+	sql_estimate_scan(p->x, p->q, s->rel, own, n, &s->estimate);
+}
+
+static double
+cost_from(const struct side *outer)
+{
+	return outer->estimate.cost + outer->estimate.rows * SQL_COST_POINT;
+}
+
+/* Chooses the outer table of an inner join. */
+static bool
+choose_direction(struct pair *p)
+{
+	struct pair other = *p;
+	bool as_written, swapped;
+
+	other.outer = p->inner;
+	other.inner = p->outer;
+	as_written = find_prefix(p);
+	swapped = find_prefix(&other);
+	if (!as_written && !swapped)
+		return false;
+	estimate_side(p, &p->outer);
+	estimate_side(p, &p->inner);
+	other.outer = p->inner;
+	other.inner = p->outer;
+	if (!as_written ||
+	    (swapped && cost_from(&other.outer) < cost_from(&p->outer)))
+		*p = other;
+	return p->inner.estimate.rows * INNER_ADVANTAGE >=
+		   p->outer.estimate.rows ||
+	       p->inner.estimate.access == SQL_ACCESS_FULL;
+}
+
+static struct expr *
+take_rest(struct sql_exec *x, const struct sql_conjs *conjs)
+{
+	struct expr **rest = NEW_N(x->arena, struct expr *, conjs->n + 1);
+	uint32_t n = 0;
+
+	for (uint32_t i = 0; i < conjs->n; i++)
+		if (!conjs->items[i].taken)
+			rest[n++] = conjs->items[i].e;
+	return sql_join_and(x, rest, n);
+}
+
+static struct err *
+build(struct pair *p, struct sql_node **out)
+{
+	struct sql_exec *x = p->x;
+	const struct sql_rel *inner = p->inner.rel;
+	struct sql_colocated spec = {.query = p->q,
+	    .outer = p->outer.rel,
+	    .inner = inner,
+	    .flat = NEW_N(x->arena, struct val, p->q->width + 1),
+	    .join = {.table = inner->table->id,
+		.columns = NEW_N(x->arena, uint32_t, inner->n_used + 1),
+		.n_columns = inner->n_used,
+		.prefix = arena_dup(x->arena, p->prefix, sizeof p->prefix),
+		.n_prefix = p->n_prefix,
+		.left = p->left}};
+	struct expr *above;
+
+	for (uint32_t i = 0; i < inner->n_used; i++)
+		spec.join.columns[i] = inner->cols[inner->used[i]].id;
+	for (uint32_t i = 0; i < p->n_prefix; i++)
+		p->equal[i]->taken = true;
+	TRY(sql_range_scan_node(x, p->q, p->outer.rel,
+	    p->left ? &p->where : &p->on, spec.flat, &spec.scan));
+	spec.join.cond = take_rest(x, &p->on);
+	*out = sql_colocated_node(&spec);
+	above = take_rest(x, &p->where);
+	if (*out && above)
+		*out = sql_filter_node(x, p->q, *out, above, p->q->width);
+	return NULL;
+}
+
+static bool
+are_colocated(
+    struct sql_exec *x, const struct sql_rel *r, const struct sql_rel *s)
+{
+	return r && s && !r->mark.pos && !s->mark.pos && sql_can_push(x, r) &&
+	       sql_can_push(x, s) &&
+	       r->table->placement == s->table->placement &&
+	       !r->table->goes_to && !s->table->goes_to &&
+	       cl_table_placing(r->table) == cl_table_placing(s->table);
+}
+
+/* Returns false if nodes cannot evaluate the condition. */
+static bool
+split(struct pair *p, struct expr *cond, struct sql_conjs *out)
+{
+	if (!cond)
+		return true;
+	cond = sql_fold(p->x, cond);
+	sql_split_and(p->x, p->q, cond, out);
+	return ex_can_travel(cond);
+}
+
+struct err *
+sql_plan_colocated(
+    struct sql_exec *x, const struct sql_query *q, struct sql_node **out)
+{
+	const struct sql_join_node *j = q->from;
+	struct pair p = {.x = x, .q = q};
+
+	*out = NULL;
+	/* Under LIMIT, lookups from the gateway can stop early. */
+	if (q->n_rels != 2 || q->n_locked || (q->limit && !q->grouped) ||
+	    (j->kind != SQL_FROM_INNER && j->kind != SQL_FROM_LEFT) ||
+	    j->left->kind != SQL_FROM_REL || j->right->kind != SQL_FROM_REL ||
+	    !are_colocated(x, j->left->rel, j->right->rel))
+		return NULL;
+	p.left = j->kind == SQL_FROM_LEFT;
+	p.outer = (struct side){
+	    .rel = j->left->rel, .mask = q->rels[0] == j->left->rel ? 1 : 2};
+	p.inner = (struct side){.rel = j->right->rel, .mask = 3 - p.outer.mask};
+	if (!split(&p, j->on, &p.on) ||
+	    !split(&p, q->where, p.left ? &p.where : &p.on) ||
+	    !(p.left ? find_prefix(&p) : choose_direction(&p)))
+		return NULL;
+	return build(&p, out);
+}

@@ -1,0 +1,366 @@
+/* Eager aggregation: if all aggregates of a join read one large table, the
+ * nodes aggregate that table first, grouped by those of its columns that the
+ * rest of the query reads. The join then carries partial states in place of
+ * rows, and each joined row adds its states to its group.
+ *
+ * The plan is that of a rewritten copy of the query, in which a subquery stands
+ * in place of the table. */
+#include "expr/pushdown/groups.h"
+#include "sql/exec/pushdown.h"
+#include "sql/plan/plan_int.h"
+
+/* The least expected number of rows per partial group. */
+#define REDUCTION_MIN 4
+/* Another table with fewer than one in so many rows left may drive lookups. */
+#define SELECTIVE 10
+
+struct eager {
+	struct sql_exec *x;
+	const struct sql_query *q;
+	uint32_t at; /* of the table in q->rels */
+	struct sql_rel *table, *subquery;
+	bool nullable;          /* it is the right side of a LEFT JOIN */
+	struct sql_conjs below; /* conditions on the table alone */
+	bool *is_key;           /* by position in the base row */
+	bool refused;
+};
+
+/* ---- the aggregates ---- */
+
+/* An argument is computed for rows that the join would drop, too. */
+static bool
+may_fail(const struct expr *e, void *arg)
+{
+	const char *op;
+
+	(void)arg;
+	if (e->node != EX_CALL)
+		return e->node > EX_LEAST ||
+		       (e->node == EX_TYPMOD && e->typmod >= 0);
+	op = sql_op_name(e->u.func);
+	if (!op)
+		return !(e->type == EX_NUMERIC || e->type == EX_INT8) ||
+		       !sql_behind_cast(e);
+	return !(e->type == EX_BOOL && strchr("<=>", op[0])) &&
+	       !(e->type == EX_NUMERIC && strchr("+-*", op[0]));
+}
+
+static uint64_t
+relations_in(struct sql_exec *x, const struct sql_query *q, struct expr *e)
+{
+	struct sql_conjs parts = {0};
+	uint64_t mask = 0;
+
+	sql_split_and(x, q, e, &parts);
+	for (uint32_t i = 0; i < parts.n; i++)
+		mask |= parts.items[i].rels;
+	return mask;
+}
+
+/* Finds the table that the aggregates read, or else the largest one. */
+static bool
+choose_table(struct eager *g, const struct ex_program *p)
+{
+	const struct sql_query *q = g->q;
+	uint32_t n;
+	struct ex_program aggs = {.aggs = p->aggs, .n_aggs = p->n_aggs};
+	const struct expr **all = ex_program_exprs(g->x->arena, &aggs, &n);
+	uint64_t mask = 0;
+	double most = 0;
+
+	for (uint32_t i = 0; i < n; i++) {
+		if (sql_expr_any(all[i], may_fail, NULL))
+			return false;
+		mask |= relations_in(g->x, q, (struct expr *)(uintptr_t)all[i]);
+	}
+	for (uint32_t i = 0; i < q->n_rels; i++) {
+		struct sql_rel *r = q->rels[i];
+		double rows;
+
+		if (r->kind != SQL_REL_TABLE)
+			return false;
+		if ((mask & ~(UINT64_C(1) << i)) || !sql_can_push(g->x, r))
+			continue;
+		rows = sql_table_rows(g->x, r->table);
+		if (rows > most) {
+			most = rows;
+			g->at = i;
+			g->table = r;
+		}
+	}
+	return g->table != NULL;
+}
+
+/* ---- the conditions ---- */
+
+static bool
+note_key(const struct expr *e, void *arg)
+{
+	struct eager *g = arg;
+
+	if (e->node == EX_COLUMN)
+		g->is_key[e->u.col] = true;
+	return false;
+}
+
+/* Notes an expression that is computed above the partial aggregation. */
+static void
+keep_above(struct eager *g, const struct expr *e)
+{
+	g->refused |= sql_expr_volatile(e);
+	sql_expr_any(e, note_key, g);
+}
+
+/* Returns what stays of a condition. If `sinks`, its conjuncts on the table
+ * alone go below. */
+static struct expr *
+split_condition(struct eager *g, struct expr *cond, bool sinks)
+{
+	struct sql_exec *x = g->x;
+	struct sql_conjs all = {0};
+	struct expr **rest;
+	uint32_t n = 0;
+
+	if (!cond)
+		return NULL;
+	sql_split_and(x, g->q, sql_fold(x, cond), &all);
+	rest = NEW_N(x->arena, struct expr *, all.n);
+	for (uint32_t i = 0; i < all.n; i++) {
+		struct expr *e = all.items[i].e;
+
+		if (sinks && all.items[i].rels == UINT64_C(1) << g->at &&
+		    ex_can_travel(e)) {
+			sql_split_and(x, g->q, e, &g->below);
+			continue;
+		}
+		keep_above(g, e);
+		rest[n++] = e;
+	}
+	return sql_join_and(x, rest, n);
+}
+
+/* Copies the join tree with the subquery in place of the table. *has: the table
+ * is in it. The depth is bounded by the number of relations. */
+static struct sql_join_node *
+copy_joins(struct eager *g, const struct sql_join_node *j, bool *has)
+{
+	struct sql_join_node *copy = arena_dup(g->x->arena, j, sizeof *j);
+	bool left, right, direct;
+
+	*has = j->kind == SQL_FROM_REL && j->rel == g->table;
+	if (*has)
+		copy->rel = g->subquery;
+	if (j->kind == SQL_FROM_REL)
+		return copy;
+	copy->left = copy_joins(g, j->left, &left);
+	copy->right = copy_joins(g, j->right, &right);
+	*has = left || right;
+	direct =
+	    right && j->kind == SQL_FROM_LEFT && j->right->kind == SQL_FROM_REL;
+	g->refused |= *has && j->kind != SQL_FROM_INNER && !direct &&
+		      (right || j->kind == SQL_FROM_FULL);
+	copy->on = split_condition(g, j->on,
+	    direct || (*has && j->kind == SQL_FROM_INNER && !g->nullable));
+	g->nullable |= direct;
+	return copy;
+}
+
+/* ---- the subquery ---- */
+
+static void
+add_output(struct eager *g, struct sql_rel_col col)
+{
+	struct sql_rel *r = g->subquery;
+	uint32_t i = r->n_cols++;
+
+	col.id = i;
+	r->cols[i] = col;
+	r->used[r->n_used++] = i;
+	r->query->outs[r->query->n_outs++] = (struct sql_out){
+	    .expr = ex_column(g->x->arena, i, col.type, col.typmod),
+	    .name = col.name};
+	r->query->n_visible++;
+}
+
+/* SELECT keys, partial states FROM table WHERE below GROUP BY keys */
+static void
+make_subquery(struct eager *g, const struct sql_conjs *below)
+{
+	struct arena *a = g->x->arena;
+	const struct sql_query *q = g->q;
+	uint32_t most = g->table->n_used + q->n_aggs + 1;
+	struct sql_query *sub = NEW(a, struct sql_query);
+	struct expr **conds = NEW_N(a, struct expr *, below->n + 1);
+
+	for (uint32_t i = 0; i < below->n; i++)
+		conds[i] = below->items[i].e;
+	*sub = (struct sql_query){.kind = SQL_SELECT_PLAIN,
+	    .n_rels = 1,
+	    .rels = &q->rels[g->at],
+	    .from = NEW(a, struct sql_join_node),
+	    .width = q->width,
+	    .where = sql_join_and(g->x, conds, below->n),
+	    .grouped = true,
+	    .partial = true,
+	    .groups = NEW_N(a, struct expr *, most),
+	    .n_aggs = q->n_aggs,
+	    .aggs = q->aggs,
+	    .outs = NEW_N(a, struct sql_out, most)};
+	sub->from->rel = g->table;
+	*g->subquery = (struct sql_rel){.kind = SQL_REL_QUERY,
+	    .name = g->table->name,
+	    .aliased = true,
+	    .query = sub,
+	    .cols = NEW_N(a, struct sql_rel_col, most),
+	    .used = NEW_N(a, uint32_t, most)};
+	for (uint32_t i = 0; i < g->table->n_used; i++) {
+		const struct sql_rel_col *col =
+		    &g->table->cols[g->table->used[i]];
+
+		if (!g->is_key[col->pos - 1])
+			continue;
+		/* 1.0 and 1.00 would be one group. */
+		g->refused |= !ex_type(col->type)->key_exact;
+		sub->groups[sub->n_groups++] =
+		    ex_column(a, col->pos - 1, col->type, col->typmod);
+		add_output(g, *col);
+	}
+	for (uint32_t i = 0; i < q->n_aggs; i++)
+		add_output(g, (struct sql_rel_col){.name = q->aggs[i].agg->name,
+				  .type = EX_BYTEA,
+				  .typmod = -1,
+				  .pos = q->width + i + 1});
+}
+
+/* ---- the cost ---- */
+
+/* Whether conditions leave few rows of another table. */
+static bool
+has_selective_partner(struct eager *g, struct expr *where)
+{
+	struct sql_conjs all = {0};
+
+	if (where)
+		sql_split_and(g->x, g->q, where, &all);
+	for (uint32_t i = 0; i < g->q->n_rels; i++) {
+		double fraction = 1;
+
+		for (uint32_t k = 0; i != g->at && k < all.n; k++)
+			if (all.items[k].rels == UINT64_C(1) << i)
+				fraction *= sql_selectivity(
+				    g->x, g->q->rels[i], all.items[k].e);
+		if (fraction * SELECTIVE < 1)
+			return true;
+	}
+	return false;
+}
+
+static bool
+is_worthwhile(struct eager *g, struct expr *where)
+{
+	const struct sql_query *sub = g->subquery->query;
+	struct sql_lookup lookup = {sub->groups, sub->n_groups, 1};
+	struct sql_estimate scan, looked_up;
+	double groups = 1, partners = 0;
+
+	sql_estimate_scan(
+	    g->x, sub, g->table, g->below.items, g->below.n, &scan);
+	for (uint32_t i = 0; i < sub->n_groups; i++)
+		groups *= sql_distinct_values(g->x, g->table, sub->groups[i]);
+	if (scan.access == SQL_ACCESS_POINTS ||
+	    groups * REDUCTION_MIN > scan.rows)
+		return false;
+	/* Lookups by the other tables' rows may read little of this one. */
+	sql_estimate_lookup(
+	    g->x, g->table, g->below.items, g->below.n, &lookup, &looked_up);
+	for (uint32_t i = 0; i < g->q->n_rels; i++)
+		if (i != g->at)
+			partners += sql_table_rows(g->x, g->q->rels[i]->table);
+	return looked_up.cost * 2 > scan.cost ||
+	       (partners * SELECTIVE > groups &&
+		   !has_selective_partner(g, where));
+}
+
+/* ---- the plan ---- */
+
+/* Computes the partial states of one row of NULLs. */
+static struct err *
+null_states(struct eager *g, struct ex_program p, struct val *states)
+{
+	struct arena *a = g->x->arena;
+	struct val *nulls = NEW_N(a, struct val, g->q->width + 1);
+	struct ex_ctx ctx = sql_ctx(g->x, a, nulls, g->q->width);
+	struct ex_groups *groups;
+	struct buf b;
+
+	for (uint32_t i = 0; i < g->q->width; i++)
+		nulls[i].null = true;
+	p.n_keys = 0;
+	groups = ex_groups_new(a, &p);
+	buf_init(&b, a);
+	TRY(ex_groups_add(groups, &ctx));
+	TRY(ex_groups_put(groups, 0, &b));
+	return ex_program_get_row(a, &p, buf_view(&b), states);
+}
+
+/* Puts a node above the join that returns the group values and the states. */
+static struct err *
+select_states(
+    struct eager *g, const struct ex_program *p, struct sql_node **node)
+{
+	struct arena *a = g->x->arena;
+	uint32_t n = p->n_keys + p->n_aggs;
+	struct expr **es = NEW_N(a, struct expr *, n + 1);
+	struct val *unmatched = NEW_N(a, struct val, p->n_aggs + 1);
+
+	if (g->nullable)
+		TRY(null_states(g, *p, unmatched));
+	for (uint32_t i = 0; i < p->n_keys; i++)
+		es[i] = p->keys[i].e;
+	for (uint32_t i = 0; i < p->n_aggs; i++) {
+		struct expr **args = NEW_N(a, struct expr *, 2);
+
+		args[0] = ex_column(a, g->q->width + i, EX_BYTEA, -1);
+		args[1] = g->nullable ? ex_const(a, unmatched[i]) : NULL;
+		es[p->n_keys + i] =
+		    args[1] ? ex_op(a, EX_COALESCE, EX_BYTEA, args, 2)
+			    : args[0];
+	}
+	*node = sql_select_node(g->x, *node, g->q->width + p->n_aggs, es, n);
+	return NULL;
+}
+
+struct err *
+sql_plan_eager(
+    struct sql_exec *x, const struct sql_query *q, struct sql_node **out)
+{
+	struct eager g = {.x = x, .q = q};
+	struct sql_query *copy;
+	struct ex_program *p;
+	bool has;
+
+	*out = NULL;
+	if (q->n_rels < 2 || !sql_agg_is_partial(q))
+		return NULL;
+	p = sql_group_program(x, q);
+	if (!choose_table(&g, p) || g.table->mark.pos)
+		return NULL;
+	g.subquery = NEW(x->arena, struct sql_rel);
+	g.is_key = NEW_N(x->arena, bool, q->width + 1);
+	copy = arena_dup(x->arena, q, sizeof *q);
+	copy->rels =
+	    arena_dup(x->arena, q->rels, q->n_rels * sizeof(struct sql_rel *));
+	copy->rels[g.at] = g.subquery;
+	copy->width += q->n_aggs;
+	copy->from = copy_joins(&g, q->from, &has);
+	copy->where = split_condition(&g, q->where, !g.nullable);
+	for (uint32_t i = 0; i < p->n_keys; i++)
+		keep_above(&g, p->keys[i].e);
+	make_subquery(&g, &g.below);
+	if (g.refused || !is_worthwhile(&g, copy->where) ||
+	    !ex_program_can_travel(
+		x->arena, sql_group_program(x, g.subquery->query)))
+		return NULL;
+	TRY(sql_plan_from(x, copy, out));
+	return select_states(&g, p, out);
+}

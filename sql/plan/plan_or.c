@@ -1,0 +1,237 @@
+/* Conditions joined by OR, as bounds of keys.
+ *
+ * If every arm of an OR bounds the same key, the scan reads the union of the
+ * arms' points or ranges. If the arms bound different keys, the scan goes by
+ * primary key and names the ranges as candidates (struct sql_scan_req). Either
+ * way the OR remains a filter. */
+#include <stdlib.h>
+
+#include "sql/plan/plan_int.h"
+
+#define ARMS_MAX    SQL_RANGES_MAX
+#define NESTING_MAX 8
+
+struct arms {
+	struct sql_conjs *items; /* the conjuncts of each arm */
+	uint32_t n, cap;
+};
+
+/* Flattens nested ORs. Returns false if there are too many arms. */
+static bool
+add_arms(struct sql_exec *x, struct expr *e, unsigned depth, struct arms *out)
+{
+	struct sql_conjs *arm;
+	bool is_and = e->node == EX_AND;
+
+	if (e->node == EX_OR && depth < NESTING_MAX) {
+		for (uint32_t i = 0; i < e->n_args; i++)
+			if (!add_arms(x, e->args[i], depth + 1, out))
+				return false;
+		return true;
+	}
+	if (out->n == ARMS_MAX)
+		return false;
+	out->items = arena_more(
+	    x->arena, out->items, out->n, &out->cap, sizeof *out->items);
+	arm = &out->items[out->n++];
+	arm->n = arm->cap = is_and ? e->n_args : 1;
+	arm->items = NEW_N(x->arena, struct sql_conj, arm->n);
+	for (uint32_t i = 0; i < arm->n; i++)
+		arm->items[i].e = is_and ? e->args[i] : e;
+	return true;
+}
+
+static bool
+split_or(const struct sql_key *k, struct expr *e, struct arms *out)
+{
+	*out = (struct arms){0};
+	return e->node == EX_OR && !k->t->open && add_arms(k->x, e, 0, out);
+}
+
+/* Returns a copy of the key that is also bounded by one arm. */
+static struct sql_key
+narrowed(const struct sql_key *k, const struct sql_conjs *arm)
+{
+	struct sql_key copy = *k;
+
+	copy.cols =
+	    arena_dup(k->x->arena, k->cols, (k->n_all + 1) * sizeof *k->cols);
+	copy.arms = NULL;
+	copy.n_arms = 0;
+	for (uint32_t i = 0; i < arm->n; i++)
+		sql_key_note(&copy, &arm->items[i]);
+	return copy;
+}
+
+/* Whether the arm turns an inclusive bound of column `at` into an exclusive
+ * one. *lower: which of the two. */
+static bool
+excludes_bound(const struct sql_key *k, const struct sql_conjs *arm,
+    uint32_t at, bool *lower)
+{
+	struct sql_key with = narrowed(k, arm);
+	const struct sql_key_col *was = &k->cols[at], *is = &with.cols[at];
+
+	*lower = was->has_lo && was->lo_incl && !is->lo_incl;
+	return *lower || (was->has_hi && was->hi_incl && !is->hi_incl);
+}
+
+/* (a, b) > (1, 2) is bound as a >= 1 AND (a > 1 OR b > 2). The second arm adds
+ * only rows with a = 1, so that it bounds the next column. */
+static bool
+note_row_comparison(struct sql_key *k, struct sql_conj *conj)
+{
+	const struct sql_conjs none = {0};
+	struct sql_conjs rest;
+	struct sql_key *keys;
+	struct sql_key_col *c;
+	struct arms arms;
+	uint32_t at = 0;
+	bool lower;
+
+	while (at < k->n && k->cols[at].has_eq)
+		at++;
+	if (at + 1 >= k->n || k->n_arms || !split_or(k, conj->e, &arms) ||
+	    arms.n != 2 || !excludes_bound(k, &arms.items[0], at, &lower))
+		return false;
+	rest = arms.items[1];
+	keys = NEW_N(k->x->arena, struct sql_key, 2);
+	keys[0] = narrowed(k, &none);
+	c = &keys[0].cols[at];
+	*(lower ? &c->lo_incl : &c->hi_incl) = false;
+	keys[1] = narrowed(k, &rest);
+	c = &keys[1].cols[at];
+	c->has_eq = true;
+	c->eq = lower ? &k->cols[at].lo : &k->cols[at].hi;
+	c->n_eq = 1;
+	for (uint32_t i = 0; i < rest.n; i++)
+		note_row_comparison(&keys[1], &rest.items[i]);
+	k->arms = keys;
+	k->n_arms = 2;
+	k->arms_conj = conj;
+	return true;
+}
+
+void
+sql_key_note_or(struct sql_key *k, struct sql_conj *conj)
+{
+	uint32_t rank = sql_key_rank(k);
+	struct sql_key *keys;
+	struct arms arms;
+
+	if (rank == UINT32_MAX || conj->e->node != EX_OR ||
+	    note_row_comparison(k, conj) || !split_or(k, conj->e, &arms))
+		return;
+	keys = NEW_N(k->x->arena, struct sql_key, arms.n);
+	for (uint32_t i = 0; i < arms.n; i++) {
+		keys[i] = narrowed(k, &arms.items[i]);
+		if (sql_key_rank(&keys[i]) <= rank)
+			return;
+	}
+	k->arms = keys;
+	k->n_arms = arms.n;
+	k->arms_conj = conj;
+}
+
+/* ---- ranges ---- */
+
+static int
+by_start(const void *x, const void *y)
+{
+	return str_cmp(((const struct cl_key_range *)x)->start,
+	    ((const struct cl_key_range *)y)->start);
+}
+
+void
+sql_ranges_merge(struct sql_ranges *r)
+{
+	uint32_t kept = 0;
+
+	if (r->n > 1)
+		qsort(r->items, r->n, sizeof *r->items, by_start);
+	for (uint32_t i = 0; i < r->n; i++) {
+		struct cl_key_range *last = kept ? &r->items[kept - 1] : NULL;
+		struct cl_key_range next = r->items[i];
+
+		if (!last ||
+		    (last->end.len && str_cmp(last->end, next.start) < 0))
+			r->items[kept++] = next;
+		else if (last->end.len &&
+			 (!next.end.len || str_cmp(last->end, next.end) < 0))
+			last->end = next.end;
+	}
+	r->n = kept;
+}
+
+/* ---- several keys ---- */
+
+/* Adds the ranges of the key that the arm bounds best. Returns false if the arm
+ * bounds no key better than the primary key is bounded without it. */
+static bool
+add_candidates(const struct sql_choice *c, const struct sql_conjs *arm,
+    struct sql_ranges *by_key)
+{
+	uint32_t best_rank = sql_key_rank(c->pkey), at = c->n_keys;
+	struct sql_key best = *c->pkey;
+
+	for (uint32_t i = 0; i < c->n_keys; i++) {
+		struct sql_key k = narrowed(c->keys[i], arm);
+
+		if (sql_key_rank(&k) <= best_rank)
+			continue;
+		best = k;
+		best_rank = sql_key_rank(&k);
+		at = i;
+	}
+	if (at == c->n_keys)
+		return false;
+	sql_key_ranges(&best, &by_key[at]);
+	return by_key[at].n <= SQL_RANGES_MAX;
+}
+
+static bool
+find_candidates(
+    const struct sql_choice *c, const struct arms *arms, struct sql_reach *out)
+{
+	struct arena *a = c->pkey->x->arena;
+	struct sql_ranges *by_key = NEW_N(a, struct sql_ranges, c->n_keys);
+	struct cl_index_range *list = NULL;
+	uint32_t n = 0, cap = 0;
+	size_t bytes = 0;
+
+	for (uint32_t i = 0; i < arms->n; i++)
+		if (!add_candidates(c, &arms->items[i], by_key))
+			return false;
+	for (uint32_t i = 0; i < c->n_keys; i++) {
+		const struct cl_index *index = c->keys[i]->index;
+
+		sql_ranges_merge(&by_key[i]);
+		for (uint32_t k = 0; k < by_key[i].n; k++) {
+			const struct cl_key_range *r = &by_key[i].items[k];
+
+			if (r->start.len > CL_KEY_MAX ||
+			    r->end.len > CL_KEY_MAX)
+				return false;
+			list = arena_more(a, list, n, &cap, sizeof *list);
+			list[n++] = (struct cl_index_range){
+			    index ? index->id : 0, r->start, r->end};
+			bytes += r->start.len + r->end.len;
+		}
+	}
+	if (!n || n > SQL_RANGES_MAX || bytes >= SQL_AMONG_BYTES)
+		return false;
+	out->candidates = list;
+	out->n_candidates = n;
+	return true;
+}
+
+void
+sql_plan_candidates(const struct sql_choice *c, struct sql_reach *out)
+{
+	struct arms arms;
+
+	for (uint32_t i = 0; i < c->n; i++)
+		if (split_or(c->pkey, c->conjs[i].e, &arms) &&
+		    find_candidates(c, &arms, out))
+			return;
+}

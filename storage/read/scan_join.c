@@ -1,0 +1,146 @@
+/* Joins a scanned row to the rows of another table that lie in the same slot,
+ * within the same engine transaction.
+ *
+ * A page can only end between two scanned rows. So a row with too many matches
+ * is sent as it is, and the gateway joins it. */
+#include "cluster/key.h"
+#include "cluster/row.h"
+#include "storage/read/scan_int.h"
+
+#define MATCHES_MAX     4096u
+#define MATCH_BYTES_MAX (256u << 10)
+
+struct st_scan_join {
+	const struct cl_table *table;
+	const struct ex_reader *reader;
+	const struct ex_filter *cond; /* or NULL */
+	uint32_t width;               /* of a joined row */
+};
+
+struct matches {
+	struct cl_row *rows;
+	uint32_t n, cap;
+	bool too_many;
+};
+
+struct err *
+st_scan_join_refused(struct arena *a)
+{
+	return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+	    "the tables cannot be joined at this node");
+}
+
+struct err *
+st_scan_join_open(struct st_scan *s, const struct cl_catalog *c)
+{
+	const struct ex_program_join *j = &s->program->join;
+	const struct cl_table *t = cl_catalog_table(c, j->table);
+	const uint32_t *types = s->wanted.types + s->wanted.n;
+	struct st_scan_join *out = NEW(s->arena, struct st_scan_join);
+
+	if (!t || t->open || t->placement != s->m->placement ||
+	    cl_table_placing(t) != cl_table_placing(s->table) ||
+	    j->n_prefix < cl_table_placing(t))
+		return st_scan_join_refused(s->arena);
+	for (uint32_t i = 0; i < j->n_columns; i++) {
+		const struct cl_column *col =
+		    cl_table_column_id(t, j->columns[i]);
+
+		if (!col || (types[i] && types[i] != col->type))
+			return st_scan_join_refused(s->arena);
+	}
+	out->table = t;
+	out->reader =
+	    ex_reader_new(s->arena, t, j->columns, j->n_columns, types);
+	out->cond = j->cond ? ex_filter_new(s->arena, j->cond) : NULL;
+	out->width = s->wanted.n + j->n_columns;
+	s->join = out;
+	return NULL;
+}
+
+/* Copies the live rows whose keys begin with the prefix. */
+static struct err *
+find_matches(
+    struct st_scan *s, struct kv *kv, struct str prefix, struct matches *m)
+{
+	struct kv_cur *c = kv_open(kv, KV_ROWS);
+	struct cl_row_head h = {0};
+	struct str key, value;
+	size_t bytes = 0, seen = 0;
+	bool sound = true;
+
+	for (bool more = kv_seek(c, prefix, &key, &value);
+	     more && str_has_prefix(key, prefix);
+	     more = kv_next(c, &key, &value)) {
+		sound = cl_row_head(value, &h);
+		bytes += key.len + value.len;
+		m->too_many = ++seen > MATCHES_MAX || bytes > MATCH_BYTES_MAX;
+		if (!sound || m->too_many)
+			break;
+		if (h.flags & CL_ROW_TOMBSTONE)
+			continue;
+		m->rows =
+		    arena_more(s->row, m->rows, m->n, &m->cap, sizeof *m->rows);
+		m->rows[m->n++] = (struct cl_row){
+		    arena_str(s->row, str_skip(key, CL_KEY_PREFIX)),
+		    arena_str(s->row, value)};
+	}
+	kv_close(c);
+	s->scanned += seen;
+	return sound
+		   ? NULL
+		   : ERR(s->row, ERRCODE_DATA_CORRUPTED,
+			 "a row of table %u is malformed", s->join->table->id);
+}
+
+static struct err *
+join_matches(struct st_scan *s, const struct matches *m)
+{
+	const struct st_scan_join *j = s->join;
+	struct ex_ctx ctx = {
+	    .arena = s->row, .env = s->env, .row = s->vals, .n_row = j->width};
+	struct val *inner = s->vals + s->wanted.n;
+	bool any = false;
+
+	for (uint32_t i = 0; i < m->n && s->bytes <= ST_SCAN_BYTES_MAX; i++) {
+		bool yes = true;
+
+		TRY(ex_reader_read(j->reader, s->row, m->rows[i].key,
+		    m->rows[i].value, inner));
+		if (j->cond)
+			TRY(ex_filter_test(j->cond, &ctx, &yes));
+		if (yes)
+			TRY(st_scan_program_row(s, s->vals, j->width));
+		any |= yes;
+	}
+	if (any || !s->program->join.left)
+		return NULL;
+	for (uint32_t i = s->wanted.n; i < j->width; i++)
+		s->vals[i] = val_null(s->wanted.types[i]);
+	return st_scan_program_row(s, s->vals, j->width);
+}
+
+struct err *
+st_scan_join(struct st_scan *s, struct kv *kv, const struct st_scan_found *f)
+{
+	struct ex_ctx ctx = {.arena = s->row,
+	    .env = s->env,
+	    .row = s->vals,
+	    .n_row = s->wanted.n};
+	struct matches m = {0};
+	struct buf prefix;
+	bool null;
+
+	buf_init(&prefix, s->row);
+	cl_key_prefix(
+	    &prefix, s->join->table->id, s->m->slots[s->at.slot].slot);
+	TRY(ex_program_prefix(&s->program->join, &ctx, &prefix, &null));
+	m.too_many =
+	    s->bytes >= ST_SCAN_BYTES_MAX / 2 || s->n_rows >= ST_SCAN_ROWS_FULL;
+	if (!null && !m.too_many)
+		TRY(find_matches(s, kv, buf_view(&prefix), &m));
+	if (!m.too_many)
+		return join_matches(s, &m);
+	st_scan_add(s, st_scan_page_row(s, s->job, f));
+	return NULL;
+}

@@ -1,0 +1,217 @@
+/* Checks what a scan request asks for, and prepares it for many rows. */
+#include "storage/read/scan_int.h"
+
+#define PAGE_BYTES_DEFAULT (256u << 10)
+#define PAGE_BYTES_MIN     1024u
+#define PAGE_BYTES_MAX     (768u << 10) /* and one row: still one frame */
+
+struct err *
+st_scan_malformed(struct arena *a, const char *what)
+{
+	return ERR(a, ERRCODE_PROTOCOL_VIOLATION, "malformed scan: %s", what);
+}
+
+static struct err *
+note_column(struct st_scan *s, const struct expr *e, uint32_t width)
+{
+	struct st_scan_wanted *w = &s->wanted;
+
+	if (e->u.col >= width)
+		return st_scan_malformed(
+		    s->arena, "an expression names an unknown column");
+	if (w->types[e->u.col] && w->types[e->u.col] != e->type)
+		return st_scan_malformed(
+		    s->arena, "an expression gives a column two types");
+	w->types[e->u.col] = e->type;
+	return NULL;
+}
+
+/* Notes the types that an expression expects of the first `width` columns. Not
+ * recursive: a request's stack is small, and an expression may be deep. */
+static struct err *
+note_columns(struct st_scan *s, const struct expr *root, uint32_t width)
+{
+	const struct expr **todo = NULL;
+	size_t n = 0, cap = 0;
+
+	for (const struct expr *e = root; e; e = n ? todo[--n] : NULL) {
+		if (e->node == EX_PARAM)
+			return st_scan_malformed(
+			    s->arena, "an expression has a parameter");
+		if (e->node == EX_COLUMN)
+			TRY(note_column(s, e, width));
+		if (n + e->n_args > cap) {
+			size_t more = cap * 2 + e->n_args;
+
+			todo = arena_grow(s->arena, todo, cap * sizeof *todo,
+			    more * sizeof *todo);
+			cap = more;
+		}
+		for (uint32_t i = 0; i < e->n_args; i++)
+			if (e->args[i])
+				todo[n++] = e->args[i];
+	}
+	return NULL;
+}
+
+static struct err *
+read_columns(struct st_scan *s, uint32_t width, enum cl_refusal *why)
+{
+	struct st_scan_wanted *w = &s->wanted;
+
+	w->n = s->m->n_columns;
+	w->ids = NEW_N(s->arena, uint32_t, w->n + 1);
+	w->types = NEW_N(s->arena, uint32_t, width + 1);
+	for (uint32_t i = 0; i < w->n; i++) {
+		uint32_t id = s->m->columns[i].id;
+
+		if (id > CL_COLUMNS_MAX)
+			return st_scan_malformed(s->arena, "a column id");
+		w->ids[i] = id;
+		w->bits[id / 64] |= 1ull << (id % 64);
+		if (s->table && !cl_table_column_id(s->table, id))
+			*why = CL_REFUSE_CATALOG;
+	}
+	return NULL;
+}
+
+/* Whether rows hold no column but wanted ones. The gateway ignores those that a
+ * newer catalog adds. */
+static bool
+wants_all(const struct st_scan *s)
+{
+	const struct cl_table *t = s->table;
+
+	if (!(s->m->flags & CL_SCAN_SOME))
+		return true;
+	if (!t || t->open || t->next_column != t->n_columns + 1)
+		return false;
+	for (uint32_t i = 0; i < t->n_columns; i++) {
+		uint32_t id = t->columns[i].id;
+
+		if (!(s->wanted.bits[id / 64] >> (id % 64) & 1) &&
+		    !(t->columns[i].flags & CL_COL_HIDDEN))
+			return false;
+	}
+	return true;
+}
+
+static struct err *
+read_program(struct st_scan *s, const struct cl_catalog *c, uint32_t width)
+{
+	const struct ex_program_join *j = &s->program->join;
+	uint32_t n;
+	const struct expr **all = ex_program_exprs(s->arena, s->program, &n);
+
+	if ((s->m->flags & ~CL_SCAN_SOME) || s->m->limit || s->table->open)
+		return st_scan_malformed(
+		    s->arena, "a program does not fit the scan");
+	for (uint32_t i = 0; i < n; i++)
+		TRY(note_columns(s, all[i], width));
+	for (uint32_t i = 0; i < j->n_prefix; i++)
+		TRY(note_columns(s, j->prefix[i], s->wanted.n));
+	return j->table ? st_scan_join_open(s, c) : NULL;
+}
+
+/* Returns 1 + the slot of a range that lies within one partition, else 0. */
+static uint32_t
+range_slot(struct arena *a, const struct cl_table *t, uint32_t n_slots,
+    const struct cl_key_range *r)
+{
+	struct cur c = cur_of(r->start);
+	struct str prefix, after;
+	struct val v;
+
+	for (uint32_t i = 0; i < cl_table_placing(t); i++)
+		if (!ex_key_get(&c, CL_KEY_ASC, a,
+			cl_table_column_id(t, t->pkey[i])->type, &v))
+			return 0;
+	prefix = str_of(r->start.p, r->start.len - c.left);
+	after = cl_key_after_prefix(a, prefix);
+	if (!r->end.len || !after.len || str_cmp(r->end, after) > 0)
+		return 0;
+	return 1u + ex_table_slot(t, n_slots, prefix);
+}
+
+/* A lookup join asks for many partitions at once. No slot is searched for those
+ * of other slots. */
+static void
+place_ranges(struct st_scan *s, const struct cl_catalog *c)
+{
+	const struct cl_placement *p = cl_catalog_placement(c, s->m->placement);
+	const struct cl_table *t = s->table;
+	uint32_t *slots;
+
+	if (s->index || !s->n_among || s->m->n_slots < 2 || !t || t->open ||
+	    !cl_table_has_key(t) || !p || !p->n_slots)
+		return;
+	slots = NEW_N(s->arena, uint32_t, s->n_among);
+	for (uint32_t i = 0; i < s->n_among; i++)
+		slots[i] = range_slot(s->arena, t, p->n_slots, &s->among[i]);
+	s->among_slots = slots;
+}
+
+static int64_t
+mono_clock(void *arg)
+{
+	struct st_node *n = arg;
+
+	return (int64_t)world_mono_us(n->world);
+}
+
+static void
+prepare_decoding(struct st_scan *s, uint32_t width)
+{
+	const struct st_scan_wanted *w = &s->wanted;
+	struct ex_env *env = NEW(s->arena, struct ex_env);
+
+	*env = ex_env_default;
+	env->mono_us = mono_clock;
+	env->arg = s->node;
+	s->env = env;
+	s->vals = NEW_N(s->arena, struct val, width + 1);
+	s->reader = ex_reader_new(s->arena, s->table, w->ids, w->n, w->types);
+	s->check_types = s->table->open;
+	for (uint32_t i = 0; i < w->n; i++)
+		s->check_types |=
+		    w->types[i] &&
+		    w->types[i] !=
+			cl_table_column_id(s->table, w->ids[i])->type;
+}
+
+struct err *
+st_scan_open(
+    struct st_scan *s, const struct cl_catalog *c, enum cl_refusal *why)
+{
+	const struct cl_scan *m = s->m;
+	uint32_t width =
+	    m->n_columns + (s->program ? s->program->join.n_columns : 0);
+	struct expr *filter;
+
+	*why = CL_REFUSE_NONE;
+	s->bytes_max = m->bytes ? m->bytes : PAGE_BYTES_DEFAULT;
+	if (s->bytes_max < PAGE_BYTES_MIN)
+		s->bytes_max = PAGE_BYTES_MIN;
+	if (s->bytes_max > PAGE_BYTES_MAX)
+		s->bytes_max = PAGE_BYTES_MAX;
+	TRY(read_columns(s, width, why));
+	s->whole_rows = wants_all(s);
+	place_ranges(s, c);
+	if ((!m->filter.len && !s->program) || *why)
+		return NULL;
+	if (!s->table)
+		return ERR(s->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "filters on system tables are not supported");
+	if (m->filter.len) {
+		TRY(ex_decode(s->arena, m->filter, &filter));
+		if (filter->type != EX_BOOL)
+			return st_scan_malformed(
+			    s->arena, "the filter is no condition");
+		TRY(note_columns(s, filter, m->n_columns));
+		s->filter = ex_filter_new(s->arena, filter);
+	}
+	if (s->program)
+		TRY(read_program(s, c, width));
+	prepare_decoding(s, width);
+	return NULL;
+}

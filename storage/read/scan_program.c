@@ -1,0 +1,125 @@
+/* Runs a scan's program over the rows of one page.
+ *
+ * A page's groups cover exactly the rows between its first position and its
+ * resume key, and nothing is kept between pages. So a page that is requested
+ * twice, or from another replica, is computed anew and counted once. */
+#include "cluster/row.h"
+#include "expr/pushdown/groups.h"
+#include "expr/pushdown/top.h"
+#include "storage/read/scan_int.h"
+
+/* Groups take this many times more memory than they take in a page. */
+#define GROUP_MEMORY_FACTOR 8u
+
+struct st_scan_sink {
+	struct ex_groups *groups;
+	struct ex_top *top;
+	struct val *keys; /* ROWS */
+};
+
+void
+st_scan_program_begin(struct st_scan *s)
+{
+	const struct ex_program *p = s->program;
+
+	s->sink = NEW(s->job, struct st_scan_sink);
+	if (p->kind == EX_PROGRAM_GROUP)
+		s->sink->groups = ex_groups_new(s->job, p);
+	else if (p->kind == EX_PROGRAM_TOP)
+		s->sink->top = ex_top_new(s->job, p);
+	else
+		s->sink->keys = NEW_N(s->job, struct val, p->n_keys + 1);
+}
+
+static struct err *
+add_computed(struct st_scan *s, const struct ex_ctx *ctx)
+{
+	const struct ex_program *p = s->program;
+	struct buf b;
+
+	for (uint32_t i = 0; i < p->n_keys; i++)
+		TRY(ex_program_eval(ctx, p->keys[i].e, &s->sink->keys[i]));
+	buf_init(&b, s->row);
+	ex_program_put_keys(&b, p, s->sink->keys);
+	st_scan_add(
+	    s, (struct cl_row){STR_NONE, arena_str(s->job, buf_view(&b))});
+	return NULL;
+}
+
+struct err *
+st_scan_program_row(struct st_scan *s, const struct val *row, uint32_t n)
+{
+	struct ex_ctx ctx = {
+	    .arena = s->row, .env = s->env, .row = row, .n_row = n};
+	struct ex_groups *g = s->sink->groups;
+	uint32_t before;
+
+	if (!g)
+		return add_computed(s, &ctx);
+	before = ex_groups_count(g);
+	TRY(ex_groups_add(g, &ctx));
+	if (ex_groups_count(g) != before || s->scanned % 16 == 0)
+		s->full |= ex_groups_bytes(g) >=
+			       (size_t)s->bytes_max * GROUP_MEMORY_FACTOR ||
+			   ex_groups_count(g) >= ST_SCAN_ROWS_FULL;
+	return NULL;
+}
+
+static struct err *
+offer_top(struct st_scan *s, const struct st_scan_found *f)
+{
+	struct ex_ctx ctx = {.arena = s->row,
+	    .env = s->env,
+	    .row = s->vals,
+	    .n_row = s->wanted.n};
+	bool admitted;
+
+	TRY(ex_top_admits(s->sink->top, &ctx, &admitted));
+	if (!admitted)
+		return NULL;
+	ex_top_keep(s->sink->top, st_scan_page_row(s, s->row, f));
+	s->full |= ex_top_bytes(s->sink->top) >= s->bytes_max;
+	return NULL;
+}
+
+struct err *
+st_scan_program_take(
+    struct st_scan *s, struct kv *kv, const struct st_scan_found *f)
+{
+	if (s->sink->top)
+		return offer_top(s, f);
+	if (s->join)
+		return st_scan_join(s, kv, f);
+	return st_scan_program_row(s, s->vals, s->wanted.n);
+}
+
+static struct err *
+add_group(struct st_scan *s, uint32_t i)
+{
+	struct err *e;
+	struct buf b;
+
+	arena_reset(s->row);
+	buf_init(&b, s->row);
+	e = ex_groups_put(s->sink->groups, i, &b);
+	if (e)
+		return err_copy(s->arena, e);
+	st_scan_add(
+	    s, (struct cl_row){STR_NONE, arena_str(s->job, buf_view(&b))});
+	return NULL;
+}
+
+struct err *
+st_scan_program_end(struct st_scan *s)
+{
+	const struct st_scan_sink *k = s->sink;
+
+	for (uint32_t i = 0; k->top && i < ex_top_count(k->top); i++)
+		st_scan_add(s, ex_top_row(k->top, i));
+	for (uint32_t i = 0; k->groups && i < ex_groups_count(k->groups); i++)
+		TRY(add_group(s, i));
+	if (s->bytes <= ST_SCAN_BYTES_MAX && s->n_rows <= CL_PAGE_ROWS_MAX)
+		return NULL;
+	return ERR(s->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+	    "the computed rows are too large for a page");
+}

@@ -327,7 +327,7 @@ def a_megabyte_of_sql_works_or_is_refused_by_name():
 @claim
 def more_sql_than_the_limit_is_refused_by_name():
     c = conn()
-    send(c.sock, w.message("Q", w.string("select '" + "x" * (17 << 20) + "'")))
+    send(c.sock, w.message("Q", w.string("select '" + "x" * (65 << 20) + "'")))
     got = all_of_or_ready(c)
     check(b"54000" in got, got[:300])
 

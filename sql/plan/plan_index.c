@@ -4,6 +4,7 @@
  * index that leaves rows out goes before one that does not, and the primary
  * key, which needs no second look-up, before an index. Under ORDER BY ... LIMIT
  * a key in the wanted order may win by cost (plan_page.c). */
+#include "expr/json/json_func.h"
 #include "sql/plan/plan_int.h"
 
 static void
@@ -67,6 +68,9 @@ place_column(struct expr *e, void *arg, struct expr **out)
 	uint32_t id;
 
 	*out = NULL;
+	/* The tree was decoded for this plan alone. */
+	if (e->node == EX_CALL)
+		ex_json_renew_path(k->x->arena, e);
 	if (e->node != EX_COLUMN)
 		return NULL;
 	*out = e;

@@ -227,7 +227,9 @@ sql_add_search_columns(struct sql_bind *b, struct sql_bound_cte *cte,
 	if (!ast->search && !ast->cycle)
 		return NULL;
 	if ((*term)->setop)
-		return ERR(b->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		return ERR(b->arena,
+		    recursive ? ERRCODE_SYNTAX_ERROR
+			      : ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "with a SEARCH or CYCLE clause, the %s side of the UNION "
 		    "must "
 		    "be a SELECT",

@@ -167,14 +167,14 @@ release_slot(const struct expr *e, void *arg)
 	return false;
 }
 
-/* A subquery in the aggregate that reads the slots by itself keeps the
- * aggregate where it is: its reads cannot be rewritten. */
+/* Such a subquery reads the slots by itself, where they cannot be replaced. */
 static bool
-stays_inside(const struct expr *e, void *arg)
+reads_outer_query(const struct expr *e, void *arg)
 {
 	const struct sql_sub *sub = sql_sub_of(e);
 
-	return is_column(e, arg) || (sub && sub->boundary->needs);
+	(void)arg;
+	return sub && sub->boundary->needs;
 }
 
 /* Returns the boundary to the outer query that an aggregate belongs to, or
@@ -184,7 +184,7 @@ level_of(struct sql_bind *b, const struct expr *inputs)
 {
 	struct sql_boundary *x = b->nest.boundary;
 
-	if (!x || sql_expr_any(inputs, stays_inside, NULL))
+	if (!x || sql_expr_any(inputs, is_column, NULL))
 		return NULL;
 	while (x && !sql_reads_slots(x, inputs))
 		x = x->up;
@@ -228,6 +228,10 @@ sql_place_aggregate(
 		inputs.args[inputs.n_args++] = call->args[i];
 	if (call->filter)
 		inputs.args[inputs.n_args++] = call->filter;
+	if (!sql_expr_any(&inputs, is_column, NULL) &&
+	    sql_expr_any(&inputs, reads_outer_query, NULL))
+		return sql_unsupported_at(b->arena, call->position,
+		    "subqueries in an aggregate of an outer query");
 	x = level_of(b, &inputs);
 	if (x ? !x->aggs : !c->aggs)
 		return err_at(ERR(b->arena, ERRCODE_GROUPING_ERROR,

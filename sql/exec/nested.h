@@ -15,6 +15,7 @@ struct sql_states {
 	struct sql_cte_state **ctes;
 	/* Of an iteration: the rows of the iteration before it. */
 	struct sql_store *working;
+	struct map *copies; /* of the outermost run: plan/table_copy.c */
 	/* Of the outermost run, for EXPLAIN ANALYZE; by number. */
 	struct sql_node **shown_subs, **shown_ctes;
 };

@@ -76,4 +76,10 @@ double sql_join_selectivity(const struct sql_planning *p,
     const struct sql_conjs *on, const struct sql_path *outer,
     const struct sql_path *inner);
 
+/* ---- table_copy.c ---- */
+/* Sets *out to a node that reads table r from a copy in memory, if nested runs
+ * have read it often enough; else to NULL. The node tests no condition. */
+struct err *sql_copy_node(const struct sql_planning *p, struct sql_rel *r,
+    const struct sql_conjs *conjs, struct sql_node **out);
+
 #endif

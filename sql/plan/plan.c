@@ -60,7 +60,9 @@ build_rel(const struct sql_planning *p, const struct sql_path *path,
 	}
 	switch (r->kind) {
 	case SQL_REL_TABLE:
-		TRY(sql_scan_node(p->x, p->q, r, &conjs, p->flat, out));
+		TRY(sql_copy_node(p, r, &conjs, out));
+		if (!*out)
+			TRY(sql_scan_node(p->x, p->q, r, &conjs, p->flat, out));
 		break;
 	case SQL_REL_QUERY:
 		TRY(sql_subquery_node(p->x, p->q, r,

@@ -52,3 +52,8 @@ delete from dept where not exists (select from emp where dept = dept.id)
 insert into dept values (1, 'x') on conflict (id)
   do update set name = (select excluded.name || count(*) from emp where dept = dept.id) returning *;
 select * from emp order by id;
+-- Many runs of one subquery, which come to read a copy of the table
+create table part (id int primary key, grp smallint, tag varchar(5));
+insert into part select g, nullif(g % 70, 3), 't' || g % 90 from generate_series(1, 300) g;
+select sum((select sum(id) from part where grp = g)), sum((select count(*) from part where tag = 't' || g and id > g)),
+  sum((select max(id) from part where id < g)) from generate_series(1::bigint, 120) g;

@@ -90,12 +90,28 @@ no_column(struct indexing *x, const struct sql_index_elem *el)
 	return e;
 }
 
+/* The pattern classes ask for byte order, which every index has. */
+static struct err *
+check_operator_class(struct arena *a, const struct sql_name *n, uint32_t type)
+{
+	bool padded = strcmp(n->name, "bpchar_pattern_ops") == 0;
+
+	if (!padded && strcmp(n->name, "text_pattern_ops") != 0 &&
+	    strcmp(n->name, "varchar_pattern_ops") != 0)
+		return sql_unsupported_at(a, n->position, "operator classes");
+	if (type == EX_TEXT || type == EX_VARCHAR ||
+	    (padded && type == EX_BPCHAR))
+		return NULL;
+	return ERR(a, ERRCODE_DATATYPE_MISMATCH,
+	    "operator class \"%s\" does not accept data type %s", n->name,
+	    ex_type_format(a, type, -1));
+}
+
 struct err *
 sql_plain_elem(struct arena *a, const struct sql_index_elem *el, uint32_t type)
 {
 	if (el->opclass)
-		return sql_unsupported_at(
-		    a, el->opclass->position, "operator classes");
+		TRY(check_operator_class(a, el->opclass, type));
 	return sql_check_collation(a, el->collation, type);
 }
 

@@ -18,7 +18,7 @@ create table t (a text primary key);
 create unique index i on t (a);
 create index on t using hash (a);
 create index on t using heap (a);
-create index on t (a text_pattern_ops);
+create index on t (a int4_ops);
 create index on t (a) include (a);
 alter table t add constraint i unique using index i deferrable;
 alter table t add constraint i unique using index i;

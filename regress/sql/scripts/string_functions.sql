@@ -33,3 +33,9 @@ select 'a%'::bytea like 'a!%'::bytea escape '!'::bytea, 'ab'::bytea like 'a!%'::
 -- Byte order operators, and arrays as arguments
 select 'B' ~<~ 'a', 'a' ~<=~ 'a', 'B' ~>=~ 'a', 'b' ~>~ 'a';
 select format('%s-%L', variadic array['a', null]), concat_ws('/', variadic array[1, null, 3]);
+create table tag (id int primary key, name varchar(9));
+create index on tag (name varchar_pattern_ops);
+create index on tag (id text_pattern_ops);
+insert into tag values (1, 'ab'), (2, 'B'), (3, 'abc');
+select id from tag where name like 'ab%' order by id;
+drop table tag;

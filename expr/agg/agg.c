@@ -5,7 +5,7 @@
 #define STATE_FORMAT 1
 
 static const struct ex_aggs *const tables[] = {&ex_aggs_exact, &ex_aggs_value,
-    &ex_aggs_range, &ex_aggs_float, &ex_aggs_collect, &ex_aggs_ordered};
+    &ex_aggs_float, &ex_aggs_collect, &ex_aggs_ordered};
 #define N_TABLES (sizeof tables / sizeof *tables)
 
 const struct ex_agg ex_agg_grouping = {

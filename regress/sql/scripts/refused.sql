@@ -42,4 +42,4 @@ create table t (a serial, b _nosuch);
 select '1'::xml, 'x'::nosuch;
 select 'x'::nosuch[];
 select 'x'::nosuch;
-prepare p (regtype) as select 1;
+prepare p (tsvector) as select 1;

@@ -28,14 +28,30 @@ struct grouping {
 
 /* ---- expressions ---- */
 
+/* Prefers the group that is this very expression to one that equals it. */
 static uint32_t
 find_group(const struct sql_query *q, const struct expr *e)
 {
-	uint32_t i = 0;
+	uint32_t found = q->n_groups;
 
-	while (i < q->n_groups && !ex_equal(q->groups[i], e))
-		i++;
-	return i;
+	for (uint32_t i = 0; i < q->n_groups; i++) {
+		if (q->groups[i] == e)
+			return i;
+		if (found == q->n_groups && ex_equal(q->groups[i], e))
+			found = i;
+	}
+	return found;
+}
+
+/* Outputs that are equal, and are both named in GROUP BY, are separate groups:
+ * a grouping set may have one without the other. */
+static bool
+is_other_output(const struct sql_query *q, const struct expr *group, uint32_t out)
+{
+	for (uint32_t i = 0; i < q->n_visible; i++)
+		if (i != out && q->outs[i].expr == group)
+			return true;
+	return false;
 }
 
 /* An output that GROUP BY names was bound with aggregates allowed. */
@@ -60,11 +76,11 @@ add_expression(struct grouping *g, const struct sql_expr *e, struct bits *set)
 	struct sql_bind *b = g->c.b;
 	struct sql_query *q = g->q;
 	struct expr *x;
-	uint32_t i;
+	uint32_t out, i;
 
-	TRY(sql_find_output(&g->c, q, e, true, &i));
-	if (i < q->n_outs)
-		x = q->outs[i].expr;
+	TRY(sql_find_output(&g->c, q, e, true, &out));
+	if (out < q->n_outs)
+		x = q->outs[out].expr;
 	else
 		TRY(sql_bind_expr(&g->c, e, &x));
 	TRY(check_output(b->arena, x));
@@ -72,7 +88,8 @@ add_expression(struct grouping *g, const struct sql_expr *e, struct bits *set)
 	TRY(sql_settle_text(b, x, &x));
 	TRY(sql_check_equality(b->arena, x, sql_expr_position(e)));
 	i = find_group(q, x);
-	if (i == q->n_groups) {
+	if (i == q->n_groups || (out < q->n_outs && q->groups[i] != x && is_other_output(q, q->groups[i], out))) {
+		i = q->n_groups;
 		TRY(sql_check_targets(b, i + 1));
 		q->groups = arena_more(
 		    b->arena, q->groups, i, &g->groups_cap, sizeof *q->groups);
@@ -303,6 +320,7 @@ struct settling {
 	struct sql_bind *b;
 	struct sql_query *q;
 	const struct expr *root;
+	bool in_subquery;
 };
 
 /* Adds a column that depends on the groups to them; else 42803. */
@@ -318,11 +336,12 @@ add_dependent(struct settling *s, const struct expr *e)
 	if (!sql_query_column(q, e->u.col, &r, &col))
 		return ERR(a, ERRCODE_INTERNAL_ERROR, "column of no relation");
 	if (!depends_on_key(s->b, q, r))
-		return err_at(
-		    ERR(a, ERRCODE_GROUPING_ERROR,
-			"column \"%s.%s\" must appear in the GROUP BY "
-			"clause or be used in an aggregate function",
-			r->name, col->name),
+		return err_at(s->in_subquery ? ERR(a, ERRCODE_GROUPING_ERROR,
+				  "subquery uses ungrouped column \"%s.%s\" from outer query", r->name, col->name)
+				  : ERR(a, ERRCODE_GROUPING_ERROR,
+				  "column \"%s.%s\" must appear in the GROUP BY "
+				  "clause or be used in an aggregate function",
+				  r->name, col->name),
 		    e->position);
 	more = NEW_N(a, struct expr *, q->n_groups + 1);
 	if (q->n_groups)
@@ -330,6 +349,26 @@ add_dependent(struct settling *s, const struct expr *e)
 	more[q->n_groups++] = sql_column_for(a, e->u.col, e);
 	q->groups = more;
 	q->n_dependent++;
+	return NULL;
+}
+
+static struct err *settle_in(struct settling *s, struct expr **e);
+
+/* The arguments of a subquery are the values that it is compared with, and then
+ * the outer columns and aggregates that it reads. */
+static struct err *
+settle_subquery(struct settling *s, struct expr *e, uint32_t n_left, struct expr **out)
+{
+	struct arena *a = s->b->arena;
+
+	TRY(sql_check_stack(a, e->position));
+	*out = arena_dup(a, e, sizeof *e);
+	(*out)->args = arena_dup(a, e->args, e->n_args * sizeof *e->args);
+	for (uint32_t i = 0; i < e->n_args; i++) {
+		struct settling arg = {s->b, s->q, NULL, i >= n_left};
+
+		TRY(settle_in(&arg, &(*out)->args[i]));
+	}
 	return NULL;
 }
 
@@ -352,16 +391,25 @@ settle_node(struct expr *e, void *arg, struct expr **out)
 		TRY(add_dependent(s, e));
 	if (i < q->n_groups)
 		*out = sql_column_for(s->b->arena, q->n_aggs + i, e);
+	else if (sql_sub_of(e))
+		return settle_subquery(s, e, sql_sub_of(e)->n_left, out);
 	return NULL;
+}
+
+static struct err *
+settle_in(struct settling *s, struct expr **e)
+{
+	struct sql_rewrite how = {.before = settle_node, .arg = s};
+
+	return sql_expr_rewrite(s->b->arena, *e, &how, e);
 }
 
 static struct err *
 settle(struct sql_bind *b, struct sql_query *q, struct expr **e)
 {
-	struct settling s = {b, q, *e};
-	struct sql_rewrite how = {.before = settle_node, .arg = &s};
+	struct settling s = {b, q, *e, false};
 
-	return sql_expr_rewrite(b->arena, *e, &how, e);
+	return settle_in(&s, e);
 }
 
 /* The arguments of GROUPING() become columns of the group row. */

@@ -230,6 +230,7 @@ bind_distinct_on(
 
 	distinct.clause = "DISTINCT ON";
 	for (uint32_t i = 0; i < on->n; i++) {
+		keys[i].implied = true;
 		keys[i].position = sql_expr_position(on->items[i]);
 		TRY(find_or_add_output(
 		    &distinct, q, on->items[i], &keys[i].out));

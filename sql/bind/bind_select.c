@@ -27,6 +27,27 @@ sql_check_targets(struct sql_bind *b, uint32_t n)
 	    "target lists can have at most %u entries", SQL_COLUMNS_OUT_MAX);
 }
 
+/* Appends the outputs that one item of a list stands for. */
+static struct err *
+bind_target(struct sql_ectx *c, const struct sql_expr *e, const char *alias,
+    struct sql_out **outs, uint32_t *n, uint32_t *cap)
+{
+	struct sql_out o = {.position = e->position};
+
+	if (e->kind == SQL_E_COLUMN && e->u.column.star) {
+		TRY(sql_scope_star(c, e, outs, n, cap));
+	} else if (sql_is_field_star(e)) {
+		TRY(sql_expand_field_star(c, e, outs, n, cap));
+	} else {
+		TRY(sql_bind_expr(c, e, &o.expr));
+		o.name = alias ? alias : sql_figure_colname(e);
+		plain_column(c->scope->query, &o);
+		*outs = arena_more(c->b->arena, *outs, *n, cap, sizeof **outs);
+		(*outs)[(*n)++] = o;
+	}
+	return sql_check_targets(c->b, *n);
+}
+
 struct err *
 sql_bind_targets(struct sql_ectx *c, const struct sql_targets *t,
     struct sql_out **outs, uint32_t *n)
@@ -35,25 +56,9 @@ sql_bind_targets(struct sql_ectx *c, const struct sql_targets *t,
 
 	*outs = NULL;
 	*n = 0;
-	for (uint32_t i = 0; i < t->n; i++) {
-		const struct sql_target *x = &t->items[i];
-		struct sql_out o = {.position = x->expr->position};
-
-		if (x->expr->kind == SQL_E_COLUMN && x->expr->u.column.star) {
-			TRY(sql_scope_star(c, x->expr, outs, n, &cap));
-		} else if (sql_is_field_star(x->expr)) {
-			TRY(sql_expand_field_star(c, x->expr, outs, n, &cap));
-		} else {
-			TRY(sql_bind_expr(c, x->expr, &o.expr));
-			o.name =
-			    x->alias ? x->alias : sql_figure_colname(x->expr);
-			plain_column(c->scope->query, &o);
-			*outs = arena_more(
-			    c->b->arena, *outs, *n, &cap, sizeof **outs);
-			(*outs)[(*n)++] = o;
-		}
-		TRY(sql_check_targets(c->b, *n));
-	}
+	for (uint32_t i = 0; i < t->n; i++)
+		TRY(bind_target(
+		    c, t->items[i].expr, t->items[i].alias, outs, n, &cap));
 	return NULL;
 }
 
@@ -145,29 +150,42 @@ static struct err *
 values_out(
     struct sql_bind *b, struct sql_query *q, uint32_t i, struct expr **column)
 {
+	struct expr *e;
 	uint32_t type;
 
 	TRY(sql_common(b, column, q->n_rows, "VALUES", &type));
-	for (uint32_t r = 0; r < q->n_rows; r++)
+	e = sql_column_for(b->arena, i, column[0]);
+	for (uint32_t r = 0; r < q->n_rows; r++) {
 		q->rows[r][i] = column[r];
+		if (column[r]->typmod != e->typmod)
+			e->typmod = -1;
+		if (!e->shape)
+			e->shape = column[r]->shape;
+	}
 	q->outs[i] = (struct sql_out){
-	    .expr = ex_column(b->arena, i, type, -1),
+	    .expr = e,
 	    .name = arena_printf(b->arena, "column%u", i + 1),
 	};
 	return NULL;
 }
 
+/* Binds row r. It passes through q->outs, which has room for *cap. */
 static struct err *
-values_row(struct sql_ectx *c, const struct sql_exprs *row, uint32_t n,
-    struct expr ***out)
+values_row(struct sql_ectx *c, struct sql_query *q, const struct sql_exprs *row,
+    uint32_t r, uint32_t *cap)
 {
-	if (row->n != n)
+	uint32_t n = 0;
+
+	for (uint32_t i = 0; i < row->n; i++)
+		TRY(bind_target(c, row->items[i], "", &q->outs, &n, cap));
+	if (r > 0 && n != q->width)
 		return err_at(ERR(c->b->arena, ERRCODE_SYNTAX_ERROR,
 				  "VALUES lists must all be the same length"),
-		    row->n ? row->items[0]->position : 0);
-	*out = NEW_N(c->b->arena, struct expr *, n);
+		    row->n ? sql_expr_position(row->items[0]) : 0);
+	q->n_outs = q->n_visible = q->width = n;
+	q->rows[r] = NEW_N(c->b->arena, struct expr *, n + 1);
 	for (uint32_t i = 0; i < n; i++)
-		TRY(sql_bind_expr(c, row->items[i], &(*out)[i]));
+		q->rows[r][i] = q->outs[i].expr;
 	return NULL;
 }
 
@@ -177,25 +195,59 @@ bind_values(struct sql_bind *b, struct sql_scope *outer,
 {
 	struct sql_query *none = NEW(b->arena, struct sql_query);
 	struct sql_scope scope = {.outer = outer, .query = none},
-			 own = {.outer = outer};
+			 own = {.outer = outer, .query = q};
 	struct sql_ectx c = {.b = b, .scope = &scope, .clause = "VALUES"};
-	uint32_t n = s->values[0].n;
 	struct expr **column = NEW_N(b->arena, struct expr *, s->n_values);
+	uint32_t cap = 0;
 
 	q->n_rows = s->n_values;
 	q->rows = NEW_N(b->arena, struct expr **, s->n_values);
-	q->n_outs = q->n_visible = q->width = n;
-	q->outs = NEW_N(b->arena, struct sql_out, n + 1);
 	for (uint32_t r = 0; r < s->n_values; r++)
-		TRY(values_row(&c, &s->values[r], n, &q->rows[r]));
-	for (uint32_t i = 0; i < n; i++) {
+		TRY(values_row(&c, q, &s->values[r], r, &cap));
+	for (uint32_t i = 0; i < q->width; i++) {
 		for (uint32_t r = 0; r < s->n_values; r++)
 			column[r] = q->rows[r][i];
 		TRY(values_out(b, q, i, column));
 	}
-	own.query = q;
 	c.scope = &own;
 	return sql_bind_tail(&c, s, q);
+}
+
+static bool
+sorts_by_expression(const struct sql_select *s)
+{
+	for (uint32_t i = 0; i < s->order.n; i++) {
+		const struct sql_expr *e = s->order.items[i].expr;
+
+		if (e->kind > SQL_E_COLUMN ||
+		    (e->kind == SQL_E_COLUMN && e->u.column.n > 1))
+			return true;
+	}
+	return false;
+}
+
+/* Returns SELECT * FROM (VALUES ...) with the ORDER BY and LIMIT of s. */
+static const struct sql_select *
+select_from_values(struct arena *a, const struct sql_select *s)
+{
+	struct sql_select *outer = arena_dup(a, s, sizeof *s);
+	struct sql_select *values = NEW(a, struct sql_select);
+	struct sql_from *from = NEW(a, struct sql_from);
+	struct sql_expr *star = NEW(a, struct sql_expr);
+
+	*values = (struct sql_select){.kind = SQL_SELECT_VALUES,
+	    .values = s->values,
+	    .n_values = s->n_values};
+	*from = (struct sql_from){.kind = SQL_FROM_SUBQUERY,
+	    .alias.name = "*VALUES*",
+	    .u.subquery = values};
+	*star = (struct sql_expr){.kind = SQL_E_COLUMN, .u.column.star = true};
+	outer->kind = SQL_SELECT_PLAIN;
+	outer->from = arena_dup(a, &from, sizeof from);
+	outer->n_from = 1;
+	outer->targets = (struct sql_targets){NEW(a, struct sql_target), 1};
+	outer->targets.items->expr = star;
+	return outer;
 }
 
 /* ---- every kind ---- */
@@ -207,6 +259,8 @@ bind_kind(struct sql_bind *b, struct sql_scope *outer,
 	bool keep_unknown = b->keep_unknown;
 
 	b->keep_unknown = false;
+	if (s->kind == SQL_SELECT_VALUES && sorts_by_expression(s))
+		s = select_from_values(b->arena, s);
 	q->kind = s->kind;
 	switch (s->kind) {
 	case SQL_SELECT_PLAIN:

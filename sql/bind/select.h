@@ -26,6 +26,7 @@ struct sql_sort_key {
 	uint32_t out; /* index in the row that is sorted */
 	bool desc;
 	bool nulls_first;
+	bool implied; /* by DISTINCT ON; ORDER BY does not have it */
 	int position;
 };
 

@@ -8,6 +8,65 @@
 
 #define BATCH_MAX 50000u
 
+/* ---- whether rows may be read ahead ---- */
+
+/* Deeper queries and joins count as volatile. */
+#define DEPTH_MAX 16
+
+static bool query_is_volatile(const struct sql_query *q, int depth);
+
+static bool
+is_volatile(const struct expr *e)
+{
+	return e && sql_expr_volatile(e);
+}
+
+static bool
+from_is_volatile(const struct sql_join_node *j, int depth)
+{
+	const struct sql_rel *r = j->rel;
+
+	if (depth > DEPTH_MAX)
+		return true;
+	if (j->kind != SQL_FROM_REL)
+		return is_volatile(j->on) || from_is_volatile(j->left, depth + 1) ||
+		       from_is_volatile(j->right, depth + 1);
+	for (uint32_t i = 0; i < r->n_calls; i++)
+		if (is_volatile(r->calls[i].call))
+			return true;
+	if (r->kind == SQL_REL_CTE)
+		return r->with->boundary->volatile_;
+	return r->kind == SQL_REL_QUERY && query_is_volatile(r->query, depth + 1);
+}
+
+static bool
+input_is_volatile(const struct sql_query *q, int depth)
+{
+	return q->kind != SQL_SELECT_PLAIN || is_volatile(q->where) ||
+	       is_volatile(q->having) || q->returns_sets ||
+	       (q->from && from_is_volatile(q->from, depth));
+}
+
+static bool
+query_is_volatile(const struct sql_query *q, int depth)
+{
+	for (uint32_t i = 0; i < q->n_outs; i++)
+		if (is_volatile(q->outs[i].expr))
+			return true;
+	for (uint32_t i = 0; i < q->n_rows * q->width; i++)
+		if (is_volatile(q->rows[i / q->width][i % q->width]))
+			return true;
+	return q->kind != SQL_SELECT_VALUES && input_is_volatile(q, depth);
+}
+
+bool
+sql_input_is_volatile(const struct sql_query *q)
+{
+	return input_is_volatile(q, 0);
+}
+
+/* ---- the node ---- */
+
 struct reserve {
 	struct sql_node node;
 	struct ex_sequence *draws; /* `value` is the number of calls per row */

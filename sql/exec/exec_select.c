@@ -65,6 +65,7 @@ project_set_next(struct sql_node *n, struct val **row)
 			*row = p->row;
 			return NULL;
 		}
+		TRY(sql_check_stack(n->x->arena, 0));
 		TRY(sql_pull(n->left, row));
 		if (!*row)
 			return NULL;

@@ -21,6 +21,7 @@ sort_input(struct sort *s)
 	struct buf key;
 	struct val *row;
 
+	TRY(sql_check_stack(n->x->arena, 0));
 	s->started = true;
 	s->sorter = sql_sorter_new(n->x, s->width, s->top);
 	buf_init(&key, n->scratch);
@@ -86,74 +87,6 @@ sql_explain_sort(struct sql_node *n, const struct sql_query *q,
 	sql_node_prop(n, "Sort Key", buf_cstr(&b));
 }
 
-/* ---- DISTINCT ---- */
-
-struct distinct {
-	struct sql_node node;
-	uint32_t width, n_keys;
-	struct sql_hasher *seen;
-	struct buf key;
-	bool deferred; /* the child has ended; rows come from partitions */
-	bool done;
-};
-
-/* The next row and its key; *row is NULL when the child or a partition ends. */
-static struct err *
-distinct_input(struct distinct *d, struct str *key, struct val **row)
-{
-	if (d->deferred)
-		return sql_hasher_next_row(d->seen, key, row);
-	TRY(sql_pull(d->node.left, row));
-	d->key.len = 0;
-	if (*row)
-		sql_hash_key(&d->key, *row, d->n_keys);
-	*key = buf_view(&d->key);
-	return NULL;
-}
-
-static struct err *
-distinct_next(struct sql_node *n, struct val **row)
-{
-	struct distinct *d = (struct distinct *)(void *)n;
-
-	*row = NULL;
-	if (!d->seen)
-		d->seen = sql_hasher_new(n->x, 0, d->width);
-	while (!d->done) {
-		struct str key;
-		void *entry;
-		bool found;
-
-		TRY(sql_tick(n->x));
-		TRY(distinct_input(d, &key, row));
-		if (*row) {
-			TRY(sql_hasher_find(
-			    d->seen, key, *row, &entry, &found));
-			if (found)
-				return NULL;
-			continue;
-		}
-		TRY(sql_hasher_next_partition(d->seen, &found));
-		d->deferred = true;
-		d->done = !found;
-	}
-	return NULL;
-}
-
-struct sql_node *
-sql_distinct_node(
-    struct sql_exec *x, struct sql_node *child, uint32_t width, uint32_t n)
-{
-	struct distinct *d =
-	    sql_node_new(x, sizeof *d, "HashAggregate", distinct_next);
-
-	d->width = width;
-	d->n_keys = n;
-	d->node.left = child;
-	buf_init(&d->key, d->node.scratch);
-	return &d->node;
-}
-
 /* ---- comparing adjacent rows ---- */
 
 struct neighbors {
@@ -179,6 +112,92 @@ repeats(struct neighbors *t, const struct val *row)
 	t->present.len = 0;
 	sql_sort_key_put(&t->present, t->keys, t->n_keys, row);
 	return str_eq(buf_view(&t->present), buf_view(&t->previous));
+}
+
+/* ---- DISTINCT ---- */
+
+/* Sorted input is deduplicated one run of equal sort keys at a time, so that
+ * deferred rows come out before the next run. */
+struct distinct {
+	struct sql_node node;
+	uint32_t width, n_keys;
+	struct sql_hasher *seen;
+	struct buf key;
+	struct neighbors runs;
+	struct val *next_run; /* its first row, which the child has returned */
+	bool deferred;        /* rows come from partitions */
+	bool done;
+};
+
+/* The next row and its key; *row is NULL when a run or a partition ends. */
+static struct err *
+distinct_input(struct distinct *d, struct str *key, struct val **row)
+{
+	if (d->deferred)
+		return sql_hasher_next_row(d->seen, key, row);
+	*row = d->next_run;
+	d->next_run = NULL;
+	if (!*row) {
+		TRY(sql_pull(d->node.left, row));
+		if (*row && d->runs.n_keys && !repeats(&d->runs, *row)) {
+			d->next_run = *row;
+			*row = NULL;
+		}
+	}
+	d->key.len = 0;
+	if (*row)
+		sql_hash_key(&d->key, *row, d->n_keys);
+	*key = buf_view(&d->key);
+	return NULL;
+}
+
+static struct err *
+distinct_next(struct sql_node *n, struct val **row)
+{
+	struct distinct *d = (struct distinct *)(void *)n;
+
+	*row = NULL;
+	if (!d->seen)
+		d->seen = sql_hasher_new(n->x, 0, d->width);
+	while (!d->done) {
+		struct str key;
+		void *entry;
+		bool added;
+
+		TRY(sql_tick(n->x));
+		TRY(distinct_input(d, &key, row));
+		if (*row) {
+			TRY(sql_hasher_find(d->seen, key, *row, &entry, &added));
+			if (added)
+				return NULL;
+			continue;
+		}
+		TRY(sql_hasher_next_partition(d->seen, &d->deferred));
+		d->done = !d->deferred && !d->next_run;
+	}
+	return NULL;
+}
+
+struct sql_node *
+sql_distinct_node(struct sql_exec *x, struct sql_node *child, uint32_t width,
+    uint32_t n)
+{
+	struct distinct *d =
+	    sql_node_new(x, sizeof *d, "HashAggregate", distinct_next);
+
+	d->width = width;
+	d->n_keys = n;
+	d->node.left = child;
+	buf_init(&d->key, d->node.scratch);
+	return &d->node;
+}
+
+void
+sql_distinct_keep_order(
+    struct sql_node *n, const struct sql_sort_key *keys, uint32_t n_keys)
+{
+	ASSERT(n->next == distinct_next);
+	((struct distinct *)(void *)n)->runs = neighbors_of(n->scratch, keys, n_keys);
 }
 
 /* ---- DISTINCT ON ---- */

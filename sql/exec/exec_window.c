@@ -1,9 +1,10 @@
 /* Window functions. The node stores one partition at a time, and then computes
- * the calls row by row.
+ * the calls row by row. If the calls only number or rank the rows, it stores
+ * nothing.
  *
  * An aggregate follows the frame: it adds the rows that enter and removes the
- * rows that leave. It starts over if it cannot remove a row, and for each row
- * of a frame with EXCLUDE. */
+ * rows that leave. It starts over if it cannot remove a row, and for each frame
+ * that EXCLUDE splits. */
 #include "sql/exec/frame.h"
 #include "sql/exec/sorter.h"
 
@@ -138,7 +139,7 @@ static struct err *
 aggregate(struct window *w, struct call *c, struct val *out)
 {
 	const struct sql_partition *p = &w->partition;
-	struct sql_span frame = p->frame[0];
+	struct sql_span frame = p->n_spans ? p->frame[0] : (struct sql_span){0, 0};
 	struct ex_agg_ctx ctx = c->ctx;
 
 	if (p->n_spans > 1)
@@ -165,6 +166,8 @@ aggregate(struct window *w, struct call *c, struct val *out)
 	ctx.ex.arena = c->value_arena;
 	TRY(ex_agg_finish(&ctx, c->state, &c->value));
 	*out = c->value;
+	if (p->n_spans > 1)
+		c->state = NULL;
 	return NULL;
 }
 
@@ -227,10 +230,7 @@ last_value(struct window *w, struct call *c, struct val *out)
 {
 	const struct sql_partition *p = &w->partition;
 
-	for (uint32_t i = p->n_spans; i-- > 0;)
-		if (p->frame[i].end > p->frame[i].start)
-			return value_at(c, p->frame[i].end - 1, out);
-	return NULL;
+	return p->n_spans ? value_at(c, p->frame[p->n_spans - 1].end - 1, out) : NULL;
 }
 
 static struct err *
@@ -322,10 +322,9 @@ start(struct window *w)
 	struct arena *a = w->arena = arena_new(x->work, "window");
 	bool same, peer;
 
+	TRY(sql_check_stack(x->arena, 0));
 	TRY(sql_partition_init(
 	    &w->partition, x, w->spec, w->width, a, w->node.scratch));
-	buf_init(&w->keys[0], a);
-	buf_init(&w->keys[1], a);
 	for (struct call *c = w->calls; c < w->calls + w->n_calls; c++) {
 		c->ahead = sql_reader_new(w->partition.rows);
 		if (c->bound->agg->kind == EX_AGG_WINDOW)
@@ -374,12 +373,40 @@ window_next(struct sql_node *n, struct val **row)
 	return sql_tick(n->x);
 }
 
+/* Keeps only the position of the row in w->partition. */
+static struct err *
+stream_next(struct sql_node *n, struct val **row)
+{
+	struct window *w = (struct window *)(void *)n;
+	struct sql_partition *p = &w->partition;
+	bool same, peer;
+
+	TRY(sql_check_stack(n->x->arena, 0));
+	TRY(sql_pull(n->left, row));
+	if (!*row)
+		return NULL;
+	compare_keys(w, *row, &same, &peer);
+	if (!same)
+		p->n_rows = p->n_groups = 0;
+	p->position = p->n_rows++;
+	if (!peer || p->position == 0) {
+		p->peers.start = p->position;
+		p->group = p->n_groups++;
+	}
+	for (struct call *c = w->calls; c < w->calls + w->n_calls; c++)
+		TRY(window_function(w, c, &(*row)[c->result]));
+	return NULL;
+}
+
 struct sql_node *
 sql_window_node(struct sql_exec *x, const struct sql_windows *all,
     uint32_t window, struct sql_node *child)
 {
 	struct window *w = sql_node_new(x, sizeof *w, "WindowAgg", window_next);
+	bool streams = true;
 
+	buf_init(&w->keys[0], x->arena);
+	buf_init(&w->keys[1], x->arena);
 	w->spec = &all->specs[window];
 	w->width = all->n_inputs + all->n_calls;
 	w->calls = NEW_N(x->arena, struct call, all->n_calls);
@@ -392,7 +419,10 @@ sql_window_node(struct sql_exec *x, const struct sql_windows *all,
 		    (struct call){.bound = b, .result = all->n_inputs + i};
 		w->needs_frame |= b->agg->kind != EX_AGG_WINDOW ||
 				  b->agg->variant >= EX_FIRST_VALUE;
+		streams &= !w->needs_frame && b->agg->variant <= EX_DENSE_RANK;
 	}
+	if (streams)
+		w->node.next = stream_next;
 	w->node.left = child;
 	return &w->node;
 }

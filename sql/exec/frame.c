@@ -177,13 +177,18 @@ find_bound(struct sql_partition *p, int side)
 	return NULL;
 }
 
-/* The part of a span that lies between the bounds. */
-static struct sql_span
-within_bounds(const struct sql_partition *p, uint64_t start, uint64_t end)
+/* Adds to the frame the part of a span that lies between the bounds. */
+static void
+add_span(struct sql_partition *p, uint64_t start, uint64_t end)
 {
 	start = start > p->bounds[START] ? start : p->bounds[START];
 	end = end < p->bounds[END] ? end : p->bounds[END];
-	return (struct sql_span){start, end > start ? end : start};
+	if (start >= end)
+		return;
+	if (p->n_spans && p->frame[p->n_spans - 1].end == start)
+		p->frame[p->n_spans - 1].end = end;
+	else
+		p->frame[p->n_spans++] = (struct sql_span){start, end};
 }
 
 struct err *
@@ -194,17 +199,14 @@ sql_partition_frame(struct sql_partition *p)
 
 	TRY(find_bound(p, START));
 	TRY(find_bound(p, END));
-	p->n_spans = 0;
-	if (exclude == SQL_EXCLUDE_NONE) {
-		p->frame[p->n_spans++] = within_bounds(p, 0, p->n_rows);
-		return NULL;
-	}
+	if (exclude == SQL_EXCLUDE_NONE)
+		gap = (struct sql_span){0, 0};
 	if (exclude == SQL_EXCLUDE_ROW)
 		gap = (struct sql_span){p->position, p->position + 1};
-	p->frame[p->n_spans++] = within_bounds(p, 0, gap.start);
+	p->n_spans = 0;
+	add_span(p, 0, gap.start);
 	if (exclude == SQL_EXCLUDE_TIES)
-		p->frame[p->n_spans++] =
-		    within_bounds(p, p->position, p->position + 1);
-	p->frame[p->n_spans++] = within_bounds(p, gap.end, p->n_rows);
+		add_span(p, p->position, p->position + 1);
+	add_span(p, gap.end, p->n_rows);
 	return NULL;
 }

@@ -24,8 +24,8 @@ struct sql_partition {
 	uint64_t position, group;
 	struct val *row;
 	struct sql_span peers;
-	/* Its frame, in ascending spans that may be empty. Without EXCLUDE
-	 * there is one span. */
+	/* Its frame, in ascending spans that are not empty. Only EXCLUDE makes
+	 * more than one. */
 	struct sql_span frame[SQL_FRAME_SPANS];
 	uint32_t n_spans;
 

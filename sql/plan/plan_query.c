@@ -69,14 +69,14 @@ push_into_scan(struct planning *p)
 {
 	const struct sql_query *q = p->q;
 
-	if (q->kind != SQL_SELECT_PLAIN || !sql_select_is_projection(q))
+	if (q->kind != SQL_SELECT_PLAIN || q->grouped || q->windows || q->returns_sets)
 		return;
 	p->sorted |= p->node->sorted;
 	if (!sql_is_scan(p->node))
 		return;
 	if (!p->sorted && q->n_rels == 1)
 		p->sorted = sql_scan_order(p->node, q);
-	if (q->distinct || q->n_locked)
+	if (q->distinct || q->n_distinct_on || q->n_locked)
 		return;
 	if (p->sorted)
 		sql_scan_limit(p->node, wanted(p));
@@ -196,7 +196,7 @@ plan_windows(struct planning *p)
 		}
 		p->node = sql_window_node(x, w, i, p->node);
 	}
-	p->sorted |= order && !p->q->distinct && gives_order(p->q, order);
+	p->sorted |= order && gives_order(p->q, order);
 }
 
 /* For EXPLAIN: replaces a column of the window row by what it stands for. */
@@ -251,7 +251,7 @@ count_call(const struct expr *e, void *arg)
 {
 	uint32_t *calls = arg;
 
-	return e->node == EX_CALL && ++*calls > CHEAP_CALLS_MAX;
+	return sql_sub_of(e) || (e->node == EX_CALL && ++*calls > CHEAP_CALLS_MAX);
 }
 
 static bool
@@ -279,6 +279,28 @@ is_postponed(const struct planning *p, uint32_t i, bool early_sets)
 		return !early_sets;
 	return sql_expr_volatile(p->outs[i]) ||
 	       (q->limit && sql_expr_any(p->outs[i], count_call, &calls));
+}
+
+/* Reserves sequence values in batches, if it is known which rows `es` will be
+ * computed for. `thinned` says that duplicates are removed before LIMIT. */
+static void
+reserve_draws(struct planning *p, struct expr **es, uint32_t n, bool thinned)
+{
+	const struct sql_query *q = p->q;
+	const struct sql_plan *plan = p->x->plan;
+	bool inserts = plan->kind == SQL_STMT_INSERT && plan->change->query == q;
+	bool streams = p->sorted; /* else a sort reads all rows */
+	uint32_t i = 0;
+
+	while (i < n && !ex_draws(es[i]))
+		i++;
+	if (i == n || sql_input_is_volatile(q))
+		return;
+	if (streams && (thinned || q->n_ties || q->n_locked ||
+			   (!inserts && plan->query != q)))
+		return;
+	p->node = sql_reserve_node(p->x, p->node, p->width, es, n,
+	    streams ? wanted(p) : 0, streams && !inserts);
 }
 
 struct carrying {
@@ -314,10 +336,11 @@ project_early(struct planning *p)
 	struct carrying c = {a, p->outs, q->n_outs, NULL};
 	struct sql_rewrite how = {.before = carry_column, .arg = &c};
 	bool early_sets = sorts_by_set(p);
+	bool may_postpone = q->n_sort && !q->sort[0].implied && !q->distinct &&
+ !q->n_locked && (!p->sorted || q->n_distinct_on);
 
 	for (uint32_t i = 0; i < q->n_outs; i++) {
-		if (p->sorted || q->distinct || q->n_locked ||
-		    !is_postponed(p, i, early_sets))
+		if (!may_postpone || !is_postponed(p, i, early_sets))
 			continue;
 		if (!p->late) {
 			p->late = NEW_N(a, struct expr *, q->n_outs);
@@ -329,6 +352,7 @@ project_early(struct planning *p)
 	for (uint32_t i = 0; p->late && i < q->n_outs; i++)
 		if (!p->late[i])
 			p->late[i] = sql_column_for(a, i, p->outs[i]);
+	reserve_draws(p, p->outs, c.n, p->sorted && (q->distinct || q->n_distinct_on));
 	project(p, p->outs, c.n);
 }
 
@@ -356,11 +380,11 @@ plan_order(struct planning *p)
 	bool bounded =
 	    !q->n_locked && !q->n_distinct_on && !(p->late && q->returns_sets);
 
-	/* A DISTINCT that spills does not keep the order of its input. */
 	if (q->distinct) {
 		p->node =
 		    sql_distinct_node(p->x, p->node, p->width, q->n_visible);
-		p->sorted = q->n_sort == 0;
+		if (p->sorted)
+			sql_distinct_keep_order(p->node, q->sort, q->n_sort);
 	}
 	if (!p->sorted) {
 		p->node = sql_sort_node(p->x, p->node, p->width, q->sort,
@@ -371,8 +395,11 @@ plan_order(struct planning *p)
 	if (q->n_distinct_on)
 		p->node =
 		    sql_unique_node(p->x, p->node, q->sort, q->n_distinct_on);
-	if (p->late)
-		project(p, p->late, q->n_outs);
+	if (!p->late)
+		return;
+	p->sorted = true;
+	reserve_draws(p, p->late, q->n_outs, false);
+	project(p, p->late, q->n_outs);
 }
 
 struct err *

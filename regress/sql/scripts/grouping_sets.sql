@@ -19,6 +19,9 @@ select land, sum(km) from gs_trip group by rollup (1) having grouping(land) = 1 
 select land, sum(sum(km)) over (order by grouping(land), land) from gs_trip group by rollup (land) order by 1;
 select 1 as one, count(*) + 1 from gs_trip group by rollup (one) order by 1;
 select land, city from gs_trip group by (land, (city)) order by 1, 2;
+select land as a, land as b from gs_trip group by a, rollup (b) order by 1, 2;
+select land, (select grouping(land)) from gs_trip group by rollup (land) order by 1;
+select (select km) from gs_trip group by land;
 
 -- Columns that the primary key determines need no equality.
 select id, notes, count(*) from gs_trip group by id order by id;

@@ -14,4 +14,9 @@ select sum(a), sum(b), sum(c), sum(d) from
           avg(g) over (order by g / 2 groups between 9 preceding and 4 following) c,
           count(*) over (order by g range between current row and 30 following) d
    from generate_series(1, 4000) g) s;
+create table spill_pair (a int, b int, c int, primary key (a, b));
+insert into spill_pair select g % 2, g, g % 2503 from generate_series(1, 7000) g;
+select count(*), sum(n * a) from
+  (select a, row_number() over () n from (select distinct a, c from spill_pair order by a) s) s;
+drop table spill_pair;
 reset work_mem;

@@ -60,6 +60,7 @@ select id from win_sale order by row_number() over (order by amount desc, id) li
 select distinct count(*) over (partition by shop) from win_sale order by 1;
 select rank() over (order by id) from win_sale where false;
 select row_number() over ();
+select id, rank() over w, dense_rank() over w from win_sale window w as (partition by shop order by amount) order by id;
 select 1 window unused as ();
 
 -- Errors

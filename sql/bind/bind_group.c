@@ -46,7 +46,8 @@ find_group(const struct sql_query *q, const struct expr *e)
 /* Outputs that are equal, and are both named in GROUP BY, are separate groups:
  * a grouping set may have one without the other. */
 static bool
-is_other_output(const struct sql_query *q, const struct expr *group, uint32_t out)
+is_other_output(
+    const struct sql_query *q, const struct expr *group, uint32_t out)
 {
 	for (uint32_t i = 0; i < q->n_visible; i++)
 		if (i != out && q->outs[i].expr == group)
@@ -88,7 +89,8 @@ add_expression(struct grouping *g, const struct sql_expr *e, struct bits *set)
 	TRY(sql_settle_text(b, x, &x));
 	TRY(sql_check_equality(b->arena, x, sql_expr_position(e)));
 	i = find_group(q, x);
-	if (i == q->n_groups || (out < q->n_outs && q->groups[i] != x && is_other_output(q, q->groups[i], out))) {
+	if (i == q->n_groups || (out < q->n_outs && q->groups[i] != x &&
+				    is_other_output(q, q->groups[i], out))) {
 		i = q->n_groups;
 		TRY(sql_check_targets(b, i + 1));
 		q->groups = arena_more(
@@ -336,12 +338,16 @@ add_dependent(struct settling *s, const struct expr *e)
 	if (!sql_query_column(q, e->u.col, &r, &col))
 		return ERR(a, ERRCODE_INTERNAL_ERROR, "column of no relation");
 	if (!depends_on_key(s->b, q, r))
-		return err_at(s->in_subquery ? ERR(a, ERRCODE_GROUPING_ERROR,
-				  "subquery uses ungrouped column \"%s.%s\" from outer query", r->name, col->name)
-				  : ERR(a, ERRCODE_GROUPING_ERROR,
-				  "column \"%s.%s\" must appear in the GROUP BY "
-				  "clause or be used in an aggregate function",
-				  r->name, col->name),
+		return err_at(
+		    s->in_subquery
+			? ERR(a, ERRCODE_GROUPING_ERROR,
+			      "subquery uses ungrouped column \"%s.%s\" from "
+			      "outer query",
+			      r->name, col->name)
+			: ERR(a, ERRCODE_GROUPING_ERROR,
+			      "column \"%s.%s\" must appear in the GROUP BY "
+			      "clause or be used in an aggregate function",
+			      r->name, col->name),
 		    e->position);
 	more = NEW_N(a, struct expr *, q->n_groups + 1);
 	if (q->n_groups)
@@ -357,7 +363,8 @@ static struct err *settle_in(struct settling *s, struct expr **e);
 /* The arguments of a subquery are the values that it is compared with, and then
  * the outer columns and aggregates that it reads. */
 static struct err *
-settle_subquery(struct settling *s, struct expr *e, uint32_t n_left, struct expr **out)
+settle_subquery(
+    struct settling *s, struct expr *e, uint32_t n_left, struct expr **out)
 {
 	struct arena *a = s->b->arena;
 

@@ -29,14 +29,16 @@ from_is_volatile(const struct sql_join_node *j, int depth)
 	if (depth > DEPTH_MAX)
 		return true;
 	if (j->kind != SQL_FROM_REL)
-		return is_volatile(j->on) || from_is_volatile(j->left, depth + 1) ||
+		return is_volatile(j->on) ||
+		       from_is_volatile(j->left, depth + 1) ||
 		       from_is_volatile(j->right, depth + 1);
 	for (uint32_t i = 0; i < r->n_calls; i++)
 		if (is_volatile(r->calls[i].call))
 			return true;
 	if (r->kind == SQL_REL_CTE)
 		return r->with->boundary->volatile_;
-	return r->kind == SQL_REL_QUERY && query_is_volatile(r->query, depth + 1);
+	return r->kind == SQL_REL_QUERY &&
+	       query_is_volatile(r->query, depth + 1);
 }
 
 static bool

@@ -167,7 +167,8 @@ distinct_next(struct sql_node *n, struct val **row)
 		TRY(sql_tick(n->x));
 		TRY(distinct_input(d, &key, row));
 		if (*row) {
-			TRY(sql_hasher_find(d->seen, key, *row, &entry, &added));
+			TRY(sql_hasher_find(
+			    d->seen, key, *row, &entry, &added));
 			if (added)
 				return NULL;
 			continue;
@@ -179,8 +180,8 @@ distinct_next(struct sql_node *n, struct val **row)
 }
 
 struct sql_node *
-sql_distinct_node(struct sql_exec *x, struct sql_node *child, uint32_t width,
-    uint32_t n)
+sql_distinct_node(
+    struct sql_exec *x, struct sql_node *child, uint32_t width, uint32_t n)
 {
 	struct distinct *d =
 	    sql_node_new(x, sizeof *d, "HashAggregate", distinct_next);
@@ -197,7 +198,8 @@ sql_distinct_keep_order(
     struct sql_node *n, const struct sql_sort_key *keys, uint32_t n_keys)
 {
 	ASSERT(n->next == distinct_next);
-	((struct distinct *)(void *)n)->runs = neighbors_of(n->scratch, keys, n_keys);
+	((struct distinct *)(void *)n)->runs =
+	    neighbors_of(n->scratch, keys, n_keys);
 }
 
 /* ---- DISTINCT ON ---- */

@@ -139,7 +139,8 @@ static struct err *
 aggregate(struct window *w, struct call *c, struct val *out)
 {
 	const struct sql_partition *p = &w->partition;
-	struct sql_span frame = p->n_spans ? p->frame[0] : (struct sql_span){0, 0};
+	struct sql_span frame =
+	    p->n_spans ? p->frame[0] : (struct sql_span){0, 0};
 	struct ex_agg_ctx ctx = c->ctx;
 
 	if (p->n_spans > 1)
@@ -230,7 +231,8 @@ last_value(struct window *w, struct call *c, struct val *out)
 {
 	const struct sql_partition *p = &w->partition;
 
-	return p->n_spans ? value_at(c, p->frame[p->n_spans - 1].end - 1, out) : NULL;
+	return p->n_spans ? value_at(c, p->frame[p->n_spans - 1].end - 1, out)
+			  : NULL;
 }
 
 static struct err *

@@ -28,7 +28,8 @@ struct sql_node *sql_sort_node(struct sql_exec *x, struct sql_node *child,
  * their order unless the node spills. */
 struct sql_node *sql_distinct_node(
     struct sql_exec *x, struct sql_node *child, uint32_t width, uint32_t n);
-/* Makes a DISTINCT node keep the order of a child that is sorted by the keys. */
+/* Makes a DISTINCT node keep the order of a child that is sorted by the keys.
+ */
 void sql_distinct_keep_order(
     struct sql_node *n, const struct sql_sort_key *keys, uint32_t n_keys);
 /* Returns the first of adjacent rows that agree in these keys. */
@@ -55,8 +56,8 @@ void sql_expand_sets(struct sql_exec *x, struct sql_node **child,
     uint32_t *width, struct expr **es, uint32_t n);
 
 /* ---- exec_reserve.c ---- */
-/* Whether computing the rows below q's select list may call a volatile function,
- * which could notice that they are read ahead. */
+/* Whether computing the rows below q's select list may call a volatile
+ * function, which could notice that they are read ahead. */
 bool sql_input_is_volatile(const struct sql_query *q);
 /* Returns a node that reads the child's rows in batches, and reserves for each
  * batch the values that `es` will draw from sequences; or the child itself if

@@ -216,7 +216,7 @@ is_sorted_by(const struct sql_key *k, const struct sql_query *q)
 {
 	bool reverse;
 
-	return q->n_sort && q->n_rels == 1 && !q->grouped &&
+	return q->n_sort && q->n_rels == 1 && !q->grouped && !q->windows &&
 	       sql_key_order(k, sql_key_pinned(k), q, &reverse);
 }
 

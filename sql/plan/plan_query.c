@@ -69,7 +69,8 @@ push_into_scan(struct planning *p)
 {
 	const struct sql_query *q = p->q;
 
-	if (q->kind != SQL_SELECT_PLAIN || q->grouped || q->windows || q->returns_sets)
+	if (q->kind != SQL_SELECT_PLAIN || q->grouped || q->windows ||
+	    q->returns_sets)
 		return;
 	p->sorted |= p->node->sorted;
 	if (!sql_is_scan(p->node))
@@ -251,7 +252,8 @@ count_call(const struct expr *e, void *arg)
 {
 	uint32_t *calls = arg;
 
-	return sql_sub_of(e) || (e->node == EX_CALL && ++*calls > CHEAP_CALLS_MAX);
+	return sql_sub_of(e) ||
+	       (e->node == EX_CALL && ++*calls > CHEAP_CALLS_MAX);
 }
 
 static bool
@@ -288,7 +290,8 @@ reserve_draws(struct planning *p, struct expr **es, uint32_t n, bool thinned)
 {
 	const struct sql_query *q = p->q;
 	const struct sql_plan *plan = p->x->plan;
-	bool inserts = plan->kind == SQL_STMT_INSERT && plan->change->query == q;
+	bool inserts =
+	    plan->kind == SQL_STMT_INSERT && plan->change->query == q;
 	bool streams = p->sorted; /* else a sort reads all rows */
 	uint32_t i = 0;
 
@@ -337,7 +340,7 @@ project_early(struct planning *p)
 	struct sql_rewrite how = {.before = carry_column, .arg = &c};
 	bool early_sets = sorts_by_set(p);
 	bool may_postpone = q->n_sort && !q->sort[0].implied && !q->distinct &&
- !q->n_locked && (!p->sorted || q->n_distinct_on);
+			    !q->n_locked && (!p->sorted || q->n_distinct_on);
 
 	for (uint32_t i = 0; i < q->n_outs; i++) {
 		if (!may_postpone || !is_postponed(p, i, early_sets))
@@ -352,7 +355,8 @@ project_early(struct planning *p)
 	for (uint32_t i = 0; p->late && i < q->n_outs; i++)
 		if (!p->late[i])
 			p->late[i] = sql_column_for(a, i, p->outs[i]);
-	reserve_draws(p, p->outs, c.n, p->sorted && (q->distinct || q->n_distinct_on));
+	reserve_draws(
+	    p, p->outs, c.n, p->sorted && (q->distinct || q->n_distinct_on));
 	project(p, p->outs, c.n);
 }
 

@@ -34,7 +34,8 @@ make_row(uint64_t i, struct val *row)
 
 	memset(text, (int)(i % 251), len);
 	row[0] = val_int(EX_INT8, -(int64_t)i);
-	row[1] = i % 3 ? val_str(EX_BYTEA, str_of(text, len)) : val_null(EX_BYTEA);
+	row[1] =
+	    i % 3 ? val_str(EX_BYTEA, str_of(text, len)) : val_null(EX_BYTEA);
 	row[2] = (struct val){.type = EX_INTERVAL, .u.iv = {1, 2, (int32_t)i}};
 }
 
@@ -156,7 +157,8 @@ check_all_fail(const struct spill *spill, const char *state, const char *why)
 static void
 errors_say_why_nothing_spills(void)
 {
-	const struct spill missing = {.dir = "/dev/null/none", .disk = 1u << 30};
+	const struct spill missing = {
+	    .dir = "/dev/null/none", .disk = 1u << 30};
 	const struct spill small = {.dir = roomy.dir, .disk = 1u << 17};
 
 	check_all_fail(NULL, "ERROR 53200", "temp_directory is not set");
@@ -172,15 +174,18 @@ quadratic_frames_obey_cancel(void)
 
 	start(&f, &roomy);
 	f.mem.fail_check = ERR(f.arena, ERRCODE_QUERY_CANCELED, "canceled");
-	CHECK(says(fixture_run(&f,
-		       "SELECT sum(g) OVER (ROWS BETWEEN 99 PRECEDING AND 99 "
-		       "FOLLOWING EXCLUDE CURRENT ROW) FROM generate_series(1, 40) g"),
+	CHECK(says(
+	    fixture_run(&f,
+		"SELECT sum(g) OVER (ROWS BETWEEN 99 PRECEDING AND 99 "
+		"FOLLOWING EXCLUDE CURRENT ROW) FROM generate_series(1, 40) g"),
 	    "ERROR 57014"));
 	fixture_fini(&f);
 }
 
-CU_MAIN("spill", {"readers_follow_appends_and_seek", readers_follow_appends_and_seek},
+CU_MAIN("spill",
+    {"readers_follow_appends_and_seek", readers_follow_appends_and_seek},
     {"truncated_rows_are_rejected", truncated_rows_are_rejected},
-    {"large_queries_stay_within_the_memory_limit", large_queries_stay_within_the_memory_limit},
+    {"large_queries_stay_within_the_memory_limit",
+	large_queries_stay_within_the_memory_limit},
     {"errors_say_why_nothing_spills", errors_say_why_nothing_spills},
     {"quadratic_frames_obey_cancel", quadratic_frames_obey_cancel})

@@ -123,10 +123,22 @@ tests_equality(const struct expr *e)
 	       is_operator(test->u.func, e->node == EX_ANY_OF ? "=" : "<>");
 }
 
+/* Drops the implicit cast from varchar to text, which IN does not have, so that
+ * both forms match the same partial index. */
+static struct expr *
+unlabelled(struct expr *e)
+{
+	bool added = e->node == EX_TYPMOD && !e->u.explicit_cast &&
+		     e->type == EX_TEXT && e->args[0]->type == EX_VARCHAR;
+
+	return added ? e->args[0] : e;
+}
+
 struct expr *
 ex_in_of_array(struct arena *a, struct expr *e)
 {
-	uint32_t type = e->args[0]->type, n = 1;
+	struct expr *x = unlabelled(e->args[0]);
+	uint32_t type = x->type, n = 1;
 	int64_t max = int_max(type);
 	struct expr **args, *in;
 	struct ex_array r;
@@ -137,7 +149,7 @@ ex_in_of_array(struct arena *a, struct expr *e)
 		return e;
 	r = ex_array_open(e->args[1]->u.con);
 	args = NEW_N(a, struct expr *, r.n + 1);
-	args[0] = e->args[0];
+	args[0] = x;
 	while (ex_array_next(&r, &v) && !arena_check(a)) {
 		v.type = type;
 		/* An integer beyond the type's range equals nothing. */

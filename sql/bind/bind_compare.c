@@ -211,6 +211,23 @@ is_plain_equality(const struct expr *eq)
 	       !ex_type_is_record(elem ? elem : type);
 }
 
+/* Whether `=` was resolved for two integer or two floating-point types. They
+ * compare as values of the wider type. */
+static bool
+compares_widths(const struct expr *eq)
+{
+	uint32_t x = eq->args[0]->type, y = eq->args[1]->type;
+
+	return x != y && ex_type(x)->category == 'N' && ex_type(y)->category == 'N';
+}
+
+/* Casts the narrower operand of such a call; the function no longer fits. */
+static struct err *
+widen(struct sql_bind *b, struct expr *eq)
+{
+	return sql_common(b, eq->args, 2, "=", &(uint32_t){0});
+}
+
 /* Shares the operands of a call of `=`, which then uses the shared values. */
 static void
 share_operands(struct sql_bind *b, struct sql_shared *s, struct expr *eq)
@@ -228,6 +245,8 @@ distinct(struct sql_ectx *c, struct expr *x, struct expr *y, bool negated,
 	struct expr *eq, *cases[5];
 
 	TRY(binary(c, "=", x, y, position, &eq));
+	if (compares_widths(eq))
+		TRY(widen(b, eq));
 	if (is_plain_equality(eq)) {
 		*out = sql_node_of(b, negated ? EX_NOT_DISTINCT : EX_DISTINCT,
 		    EX_BOOL, eq->args, 2, position);
@@ -284,6 +303,9 @@ sql_bind_nullif(struct sql_ectx *c, const struct sql_expr *e,
 
 	TRY(sql_bind_op(c, e, "=", args, n, &eq));
 	type = eq->args[0]->type;
+	/* The result keeps the type of the first operand. */
+	if (compares_widths(eq) && ex_type(type)->len > ex_type(eq->args[1]->type)->len)
+		TRY(widen(b, eq));
 	if (is_plain_equality(eq)) {
 		*out =
 		    sql_node_of(b, EX_NULLIF, type, eq->args, 2, e->position);
@@ -345,6 +367,15 @@ is_column(const struct expr *e, void *arg)
 	return e->node == EX_COLUMN;
 }
 
+static bool
+have_one_type(struct expr *const *args, uint32_t n)
+{
+	for (uint32_t i = 1; i < n; i++)
+		if (args[i]->type != args[0]->type && args[i]->type != EX_UNKNOWN)
+			return false;
+	return true;
+}
+
 /* Binds x IN (items...) as one EX_IN, if the items have a common type with x
  * and `=` compares them as that type's order does. Else *out stays NULL. */
 static struct err *
@@ -363,11 +394,10 @@ in_list(struct sql_ectx *c, const struct sql_expr *e, struct expr **list,
 	for (uint32_t i = 1; i < n; i++)
 		TRY(sql_coerce(b, list[i], type, -1, EX_IMPLICIT, &list[i]));
 	TRY(sql_bind_op(c, e, e->u.negated ? "<>" : "=", list, 2, &eq));
-	if (is_plain_equality(eq))
-		type = eq->args[0]->type;
-	else if (ex_type(type)->category != 'N')
+	if (!is_plain_equality(eq) && !compares_widths(eq))
 		return NULL;
-	/* Numbers of two types compare as values of the wider type. */
+	if (is_plain_equality(eq) && ex_type(eq->args[0]->type)->cmp != ex_type(type)->cmp)
+		type = eq->args[0]->type;
 	list = arena_dup(b->arena, list, n * sizeof *list);
 	for (uint32_t i = 0; i < n; i++)
 		TRY(sql_coerce(b, list[i], type, -1, EX_IMPLICIT, &list[i]));
@@ -388,11 +418,12 @@ sql_bind_in(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 	struct expr **parts = NEW_N(b->arena, struct expr *, n);
 	uint32_t n_list = 1, n_each = 0, first;
 	struct sql_shared shared = {0};
+	bool alike = have_one_type(args, n);
 
 	list[0] = sql_share(b, &shared, args[0]);
 	for (uint32_t i = 1; i < n; i++) {
 		TRY(text_beside(c, args[0], &args[i]));
-		if (sql_expr_any(args[i], is_column, NULL))
+		if (!alike && sql_expr_any(args[i], is_column, NULL))
 			parts[++n_each] = args[i];
 		else
 			list[n_list++] = args[i];

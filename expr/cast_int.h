@@ -16,11 +16,8 @@ struct err *ex_cast_in(const struct ex_ctx *ctx, const struct val *args,
 #define IN_TO_STABLE(t, tname)                                                 \
 	FN_STABLE(EX_FN_IN + (t), "skaidb_in_" tname, ex_cast_in, t, EX_ANY)
 
-/* Casts whose target is the type of the call. */
-#define EX_FN_READ              1400000u /* a string to a type without EX_FN_IN */
-#define EX_FN_READ_STABLE       1400001u
-#define EX_FN_CAST_ARRAY        1400002u
-#define EX_FN_CAST_ARRAY_STABLE 1400003u
-#define EX_FN_CAST_RECORD       1400004u
+/* The target of these is the type of the call. */
+#define EX_FN_READ        1400000u /* a string to a type without EX_FN_IN */
+#define EX_FN_READ_STABLE 1400001u
 
 #endif

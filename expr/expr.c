@@ -158,7 +158,7 @@ payload_equal(const struct expr *x, const struct expr *y)
 			   same_names(x->shape, y->shape));
 	case EX_TYPMOD:
 		return x->typmod == y->typmod &&
- x->u.explicit_cast == y->u.explicit_cast;
+		       x->u.explicit_cast == y->u.explicit_cast;
 	default:
 		return true;
 	}
@@ -170,8 +170,7 @@ equal_at(const struct expr *x, const struct expr *y, int depth)
 	if (x == y)
 		return true;
 	if (depth > EX_DEPTH_MAX || x->node != y->node || x->type != y->type ||
-	    x->n_args != y->n_args ||
-	    !payload_equal(x, y))
+	    x->n_args != y->n_args || !payload_equal(x, y))
 		return false;
 	for (uint32_t i = 0; i < x->n_args; i++)
 		if (!equal_at(x->args[i], y->args[i], depth + 1))

@@ -132,8 +132,8 @@ struct expr *ex_call(
 struct expr *ex_op(struct arena *a, enum ex_node node, uint32_t type,
     struct expr **args, uint32_t n);
 /* The same tree (1.0 and 1.00 differ). A typmod counts only where EX_TYPMOD
- * applies it; elsewhere it merely describes the result. Trees nested deeper than EX_DEPTH_MAX
- * are equal only to themselves. */
+ * applies it; elsewhere it merely describes the result. Trees nested deeper
+ * than EX_DEPTH_MAX are equal only to themselves. */
 bool ex_equal(const struct expr *x, const struct expr *y);
 
 #endif

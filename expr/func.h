@@ -123,6 +123,10 @@ struct ex_cast {
 	enum ex_coercion least; /* the weakest context that applies it */
 	uint32_t func;          /* 0: the bytes stay the same */
 };
+/* Ids of the casts of arrays and records, to the type of the call. */
+#define EX_FN_CAST_ARRAY        1400002u
+#define EX_FN_CAST_ARRAY_STABLE 1400003u
+#define EX_FN_CAST_RECORD       1400004u
 /* Whether and how `from` becomes `to`: *func NULL when the bytes stay the same
  * (binary compatible). False: no such cast in that context. */
 bool ex_find_cast(uint32_t from, uint32_t to, enum ex_coercion c,

@@ -1,7 +1,6 @@
 /* ARRAY[...], and subscripts of arrays and jsonb. */
 #include "expr/array/array.h"
 #include "expr/array/syntax.h"
-#include "expr/cast_int.h"
 #include "sql/bind/value.h"
 
 /* ---- ARRAY[...] ---- */

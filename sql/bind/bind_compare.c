@@ -218,7 +218,8 @@ compares_widths(const struct expr *eq)
 {
 	uint32_t x = eq->args[0]->type, y = eq->args[1]->type;
 
-	return x != y && ex_type(x)->category == 'N' && ex_type(y)->category == 'N';
+	return x != y && ex_type(x)->category == 'N' &&
+	       ex_type(y)->category == 'N';
 }
 
 /* Casts the narrower operand of such a call; the function no longer fits. */
@@ -304,7 +305,8 @@ sql_bind_nullif(struct sql_ectx *c, const struct sql_expr *e,
 	TRY(sql_bind_op(c, e, "=", args, n, &eq));
 	type = eq->args[0]->type;
 	/* The result keeps the type of the first operand. */
-	if (compares_widths(eq) && ex_type(type)->len > ex_type(eq->args[1]->type)->len)
+	if (compares_widths(eq) &&
+	    ex_type(type)->len > ex_type(eq->args[1]->type)->len)
 		TRY(widen(b, eq));
 	if (is_plain_equality(eq)) {
 		*out =
@@ -371,7 +373,8 @@ static bool
 have_one_type(struct expr *const *args, uint32_t n)
 {
 	for (uint32_t i = 1; i < n; i++)
-		if (args[i]->type != args[0]->type && args[i]->type != EX_UNKNOWN)
+		if (args[i]->type != args[0]->type &&
+		    args[i]->type != EX_UNKNOWN)
 			return false;
 	return true;
 }
@@ -396,7 +399,8 @@ in_list(struct sql_ectx *c, const struct sql_expr *e, struct expr **list,
 	TRY(sql_bind_op(c, e, e->u.negated ? "<>" : "=", list, 2, &eq));
 	if (!is_plain_equality(eq) && !compares_widths(eq))
 		return NULL;
-	if (is_plain_equality(eq) && ex_type(eq->args[0]->type)->cmp != ex_type(type)->cmp)
+	if (is_plain_equality(eq) &&
+	    ex_type(eq->args[0]->type)->cmp != ex_type(type)->cmp)
 		type = eq->args[0]->type;
 	list = arena_dup(b->arena, list, n * sizeof *list);
 	for (uint32_t i = 0; i < n; i++)

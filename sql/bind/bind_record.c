@@ -1,5 +1,4 @@
 /* ROW(...), field selection and casts of rows. */
-#include "expr/cast_int.h"
 #include "expr/record/record.h"
 #include "sql/bind/value.h"
 

@@ -1,14 +1,25 @@
 /* Bound expressions as text, the way EXPLAIN shows them. */
+#include "expr/array/syntax.h"
+#include "expr/record/record.h"
 #include "sql/exec/exec_int.h"
 
 /* Deeper parts are shown as "...". */
 #define SHOWN_DEPTH 60
+/* So is the rest of a long text: shared values can make it exponential. */
+#define SHOWN_BYTES (1u << 20)
+
+/* An enclosing EX_LET, EX_ANY_OF or EX_ALL_OF. */
+struct scope {
+	const struct expr *e;
+	const struct scope *up;
+};
 
 struct shown {
 	struct arena *arena;
 	const struct sql_query *q;
 	bool grouped;
 	int depth;
+	const struct scope *scope;
 };
 
 static void show(struct buf *b, struct shown *s, const struct expr *e);
@@ -206,6 +217,104 @@ show_in(struct buf *b, struct shown *s, const struct expr *e)
 }
 
 static void
+show_subscripts(struct buf *b, struct shown *s, const struct expr *e)
+{
+	bool slice = e->u.func->id == EX_FN_SLICE;
+
+	show(b, s, e->args[0]);
+	for (uint32_t i = 1; i < e->n_args; i++) {
+		const struct expr *x = e->args[i];
+
+		buf_u8(b, slice && i % 2 == 0 ? ':' : '[');
+		if (x->node != EX_CONST || x->type != EX_INT8 || x->u.con.null)
+			show(b, s, x);
+		else if (x->u.con.u.i != EX_NO_BOUND)
+			buf_printf(b, "%d", (int)x->u.con.u.i);
+		if (!slice || i % 2 == 0)
+			buf_u8(b, ']');
+	}
+}
+
+static void
+show_field(struct buf *b, struct shown *s, const struct expr *e)
+{
+	const struct ex_shape *shape = e->args[0]->shape;
+	uint32_t i = (uint32_t)e->args[1]->u.con.u.i;
+	struct ex_user_type t;
+
+	if (!shape && ex_user_type(s->arena, e->args[0]->type, &t))
+		shape = &t.shape;
+	buf_u8(b, '(');
+	show(b, s, e->args[0]);
+	if (shape && i < shape->n)
+		buf_printf(b, ").%s", shape->fields[i].name);
+	else
+		buf_printf(b, ").f%u", i + 1);
+}
+
+/* A call, which may stand for array or record syntax. */
+static void
+show_syntax(struct buf *b, struct shown *s, const struct expr *e)
+{
+	switch (e->u.func->id) {
+	case EX_FN_ARRAY:
+		buf_str(b, STR("ARRAY["));
+		list(b, s, e, 0, ", ");
+		buf_u8(b, ']');
+		break;
+	case EX_FN_ELEMENT:
+	case EX_FN_SLICE:
+	case EX_FN_JSONB_ELEMENT:
+		show_subscripts(b, s, e);
+		break;
+	case EX_FN_ROW:
+	case EX_FN_NAMED_ROW:
+		show_named(b, s, e, "ROW");
+		break;
+	case EX_FN_FIELD:
+		show_field(b, s, e);
+		break;
+	case EX_FN_ROW_IS_NULL:
+		show_parts(b, s, e, "", " IS NULL");
+		break;
+	case EX_FN_ROW_IS_NOT_NULL:
+		show_parts(b, s, e, "", " IS NOT NULL");
+		break;
+	default:
+		show_call(b, s, e);
+		break;
+	}
+}
+
+/* The last argument of e, in which EX_BOUND refers to the others. */
+static void
+show_body(struct buf *b, struct shown *s, const struct expr *e)
+{
+	struct scope scope = {e, s->scope};
+
+	s->scope = &scope;
+	show(b, s, e->args[e->n_args - 1]);
+	s->scope = scope.up;
+}
+
+/* A shared value is shown at each use. */
+static void
+show_bound(struct buf *b, struct shown *s, const struct expr *e)
+{
+	const struct scope *scope = s->scope;
+	bool each = scope->e->node != EX_LET && e->u.col == 1;
+
+	if (each)
+		buf_str(b,
+		    scope->e->node == EX_ANY_OF ? STR("ANY (") : STR("ALL ("));
+	s->scope = scope->up;
+	show(b, s, scope->e->args[e->u.col]);
+	s->scope = scope;
+	if (each)
+		buf_u8(b, ')');
+}
+
+static void
 show_test(struct buf *b, struct shown *s, const struct expr *e)
 {
 	switch (e->node) {
@@ -262,7 +371,19 @@ show_node(struct buf *b, struct shown *s, const struct expr *e)
 		buf_printf(b, "$%u", e->u.param);
 		break;
 	case EX_CALL:
-		show_call(b, s, e);
+		show_syntax(b, s, e);
+		break;
+	case EX_SPREAD:
+		buf_str(b, STR("VARIADIC "));
+		show(b, s, e->args[0]);
+		break;
+	case EX_LET:
+	case EX_ANY_OF:
+	case EX_ALL_OF:
+		show_body(b, s, e);
+		break;
+	case EX_BOUND:
+		show_bound(b, s, e);
 		break;
 	case EX_AND:
 		show_parts(b, s, e, " AND ", "");
@@ -305,7 +426,7 @@ show_node(struct buf *b, struct shown *s, const struct expr *e)
 static void
 show(struct buf *b, struct shown *s, const struct expr *e)
 {
-	if (s->depth >= SHOWN_DEPTH) {
+	if (s->depth >= SHOWN_DEPTH || b->len > SHOWN_BYTES) {
 		buf_str(b, STR("..."));
 		return;
 	}
@@ -318,7 +439,7 @@ const char *
 sql_expr_text(struct arena *a, const struct sql_query *q, const struct expr *e,
     bool grouped)
 {
-	struct shown s = {a, q, grouped, 0};
+	struct shown s = {.arena = a, .q = q, .grouped = grouped};
 	struct buf b;
 
 	buf_init(&b, a);

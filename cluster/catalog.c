@@ -461,6 +461,31 @@ cl_find_relation(const struct cl_catalog *c, uint32_t schema, struct str name)
 	return find_name(c, CL_TABLE, schema, name);
 }
 
+const struct cl_object *
+cl_relation_by_id(const struct cl_catalog *c, uint32_t id)
+{
+	static const enum cl_kind kinds[] = {
+	    CL_TABLE, CL_SEQUENCE, CL_INDEX, CL_VIEW};
+	const struct cl_object *o = NULL;
+
+	for (size_t i = 0; !o && i < sizeof kinds / sizeof *kinds; i++)
+		o = cl_find(c, kinds[i], id);
+	return o;
+}
+
+const struct cl_object *
+cl_row_type_owner(const struct cl_catalog *c, uint32_t id)
+{
+	const struct cl_object *o = cl_relation_by_id(c, id);
+	size_t at = 0;
+
+	if (o)
+		return o->kind == CL_TABLE || o->kind == CL_VIEW ? o : NULL;
+	while ((o = cl_each(c, CL_TABLE, &at)) && o->u.table.row_type != id)
+		continue;
+	return id ? o : NULL;
+}
+
 /* *at is one more than the place to look at next; 0 before the first. */
 const struct cl_object *
 cl_each(const struct cl_catalog *c, enum cl_kind kind, size_t *at)

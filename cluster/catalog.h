@@ -61,6 +61,8 @@ enum cl_kind { /* numbers are on disk */
 	CL_INDEX = 9,
 	CL_SEQUENCE = 10,
 	CL_FOREIGN = 11,
+	CL_VIEW = 12,
+	CL_TYPE = 13,
 	CL_KIND_MAX = 31
 };
 
@@ -165,6 +167,41 @@ struct cl_schema {
 	struct str name;
 };
 
+/* A column of a relation as it was when stored SQL first referred to it. */
+struct cl_seen_column {
+	uint32_t id;
+	struct str name;
+};
+
+/* A name in stored SQL, and what it meant when the SQL was stored. It keeps
+ * that meaning whatever the reader's search path is. */
+struct cl_reference {
+	enum cl_kind kind; /* of a relation, or CL_TYPE */
+	uint32_t id;       /* CL_TYPE: the type's OID */
+	uint32_t schema;   /* where the name was found */
+	struct str qualifier, name; /* as written; the first may be empty */
+	uint32_t n_columns;
+	const struct cl_seen_column *columns;
+};
+
+/* SQL text in the catalog, with all that its meaning depends on. */
+struct cl_stored_sql {
+	struct str text;
+	uint32_t n_references;
+	const struct cl_reference *references;
+	/* The settings by which its literals are read (struct ex_env). */
+	struct str timezone;
+	uint32_t date_order, interval_style;
+	int64_t now_us;
+};
+
+/* A CHECK constraint of a table or domain. */
+struct cl_check {
+	struct str name;
+	struct cl_stored_sql condition;
+	bool validated; /* also holds for rows that are older than it */
+};
+
 #define CL_COL_NOT_NULL (1u << 0)
 #define CL_COL_HIDDEN   (1u << 1) /* the key of a table without one */
 #define CL_COL_DROPPED  (1u << 2)
@@ -181,6 +218,11 @@ struct cl_column {
 	int32_t typmod;
 	uint32_t flags;
 	struct str default_sql; /* empty: none */
+	/* The OID of the domain, or array of a domain, that it was declared
+	 * with; `type` and `typmod` are then those of the base type. Or 0. */
+	uint32_t domain;
+	uint32_t n_default_types; /* user types that the default names */
+	const struct cl_reference *default_types;
 };
 
 #define CL_COLUMNS_MAX     1600
@@ -209,6 +251,11 @@ struct cl_table {
 	uint32_t next_column;
 	bool unmirrored; /* no witness has its rows */
 	enum cl_on_commit on_commit;
+	/* The id in the OID of its row type, where TRUNCATE had to preserve
+	 * that; 0: the table's own id. */
+	uint32_t row_type;
+	uint32_t n_checks;
+	const struct cl_check *checks; /* by name */
 	/* Not stored. NULL: an object of the catalog; otherwise the unique
 	 * index whose entries are its rows (cl_index.entries). */
 	const struct cl_index *index;
@@ -306,6 +353,47 @@ struct cl_foreign {
 	uint32_t index; /* made for it, and goes with it; 0: none */
 };
 
+struct cl_view {
+	uint32_t id;
+	uint32_t schema;
+	uint32_t owner;
+	struct str name;
+	uint32_t n_columns;
+	const struct cl_column *columns; /* ids are 1, 2, ... */
+	struct cl_stored_sql definition; /* the CREATE VIEW statement */
+};
+
+enum cl_type_form { /* numbers are on disk, and those of enum ex_type_kind */
+	CL_ENUM = 1,
+	CL_COMPOSITE = 2,
+	CL_RANGE = 4,
+	CL_DOMAIN = 6
+};
+
+/* A value of an enum is its rank: bytes that sort as the labels are ordered. */
+struct cl_label {
+	struct str name;
+	struct str rank;
+};
+
+/* A type that a user defined. Names of types are a space of their own. */
+struct cl_type {
+	uint32_t id;
+	uint32_t schema;
+	uint32_t owner;
+	struct str name;
+	enum cl_type_form form;
+	uint32_t n_labels; /* of an enum, by rank */
+	const struct cl_label *labels;
+	uint32_t n_fields; /* of a composite type */
+	const struct cl_column *fields;
+	/* A range's subtype; a domain's base type, NOT NULL and default. */
+	struct cl_column base;
+	struct str multirange; /* of a range: the name of its multirange */
+	uint32_t n_checks;     /* of a domain, by name */
+	const struct cl_check *checks;
+};
+
 struct cl_object {
 	enum cl_kind kind;
 	uint32_t id;
@@ -324,6 +412,8 @@ struct cl_object {
 		struct cl_sequence sequence;
 		struct cl_index index;
 		struct cl_foreign foreign;
+		struct cl_view view;
+		struct cl_type type;
 	} u;
 };
 
@@ -366,7 +456,7 @@ bool cl_object_name(
     const struct cl_object *o, uint32_t *parent, struct str *name);
 const char *cl_kind_name(enum cl_kind kind); /* "table"; NULL if unknown */
 /* The kind under which names of a kind are kept: objects of kinds that share
- * one (tables, sequences, indexes) may not have the same name. */
+ * one (tables, views, sequences, indexes) may not have the same name. */
 enum cl_kind cl_name_kind(enum cl_kind kind);
 
 /* ---- snapshots ---- */
@@ -403,9 +493,21 @@ bool cl_member_named(struct str alias);
  * (alias); database for schema; schema for table). */
 const struct cl_object *cl_find_name(const struct cl_catalog *c,
     enum cl_kind kind, uint32_t parent, struct str name);
-/* What holds a name of a schema: a table, a sequence or an index. */
+/* What holds a name of a schema: a table, view, sequence or index. */
 const struct cl_object *cl_find_relation(
     const struct cl_catalog *c, uint32_t schema, struct str name);
+/* The same by id. */
+const struct cl_object *cl_relation_by_id(
+    const struct cl_catalog *c, uint32_t id);
+/* The id in the OID of a table's row type. */
+static inline uint32_t
+cl_table_row_type(const struct cl_table *t)
+{
+	return t->row_type ? t->row_type : t->id;
+}
+/* The table or view whose row type has this id; NULL: none. */
+const struct cl_object *cl_row_type_owner(
+    const struct cl_catalog *c, uint32_t id);
 /* All of a kind, by id; *at from 0. */
 const struct cl_object *cl_each(
     const struct cl_catalog *c, enum cl_kind kind, size_t *at);

@@ -1,7 +1,7 @@
 /* Catalog objects as bytes, and their rows and keys.  Each kind has one entry
  * in `kinds`: its name, the name objects of it are found by, and a pair of
  * functions that mirror each other field by field. */
-#include "cluster/catalog.h"
+#include "cluster/catalog_codec.h"
 #include "cluster/key.h"
 #include "cluster/level.h"
 #include "cluster/msg.h"
@@ -31,45 +31,6 @@
 #define SEQUENCE_CYCLE    1u
 #define SEQUENCE_IDENTITY 2u
 #define SEQUENCE_FLAGS    3u
-
-/* Reading: the cursor, and the arena for lists. */
-struct reader {
-	struct cur c;
-	struct arena *arena;
-	unsigned format;
-};
-
-static uint32_t
-read_u32(struct reader *r)
-{
-	uint64_t v = cur_varint(&r->c);
-
-	if (v > UINT32_MAX)
-		r->c.bad = true;
-	return cur_ok(&r->c) ? (uint32_t)v : 0;
-}
-
-static uint32_t
-read_flags(struct reader *r, uint32_t known)
-{
-	uint32_t v = read_u32(r);
-
-	if (v & ~known)
-		r->c.bad = true;
-	return v & known;
-}
-
-/* A count of things of at least `min` bytes each: what the bytes left can't
- * hold is refused before anything is allocated for it. */
-static uint32_t
-read_count(struct reader *r, uint32_t max, size_t min)
-{
-	uint32_t n = read_u32(r);
-
-	if (n > max || n > r->c.left / min)
-		r->c.bad = true;
-	return cur_ok(&r->c) ? n : 0;
-}
 
 static void
 put_u32s(struct buf *b, const uint32_t *v, uint32_t n)
@@ -413,32 +374,6 @@ read_schema(struct reader *r, struct cl_object *o)
 	o->u.schema.name = cur_lenstr(&r->c);
 }
 
-/* typmod is -1 or a small number: one more makes it a short varint. */
-static void
-put_column(struct buf *b, const struct cl_column *k)
-{
-	ASSERT(!(k->flags & ~CL_COL_FLAGS));
-	buf_varint(b, k->id);
-	buf_lenstr(b, k->name);
-	buf_varint(b, k->type);
-	buf_varint(b, (uint32_t)k->typmod + 1);
-	buf_varint(b, k->flags);
-	buf_lenstr(b, k->default_sql);
-}
-
-#define COLUMN_MIN 6 /* bytes */
-
-static void
-read_column(struct reader *r, struct cl_column *k)
-{
-	k->id = read_u32(r);
-	k->name = cur_lenstr(&r->c);
-	k->type = read_u32(r);
-	k->typmod = (int32_t)(read_u32(r) - 1);
-	k->flags = read_flags(r, CL_COL_FLAGS);
-	k->default_sql = cur_lenstr(&r->c);
-}
-
 /* Column ids rise and lie below the next one; key columns exist. */
 static bool
 table_sound(const struct cl_table *t)
@@ -459,10 +394,14 @@ table_sound(const struct cl_table *t)
 
 /* Format 2: it goes to another placement. */
 #define TABLE_FORMAT_GOES 2u
+/* Format 3: domains, user types in defaults, checks, or a kept row type. */
+#define TABLE_FORMAT_EXTRAS 3u
 
 static unsigned
 table_format(const struct cl_object *o)
 {
+	if (cl_table_has_extras(&o->u.table))
+		return TABLE_FORMAT_EXTRAS;
 	return o->u.table.goes_to ? TABLE_FORMAT_GOES : OBJECT_FORMAT;
 }
 
@@ -490,28 +429,32 @@ put_table(struct buf *b, const struct cl_object *o)
 	put_u32s(b, t->pkey, t->n_pkey);
 	buf_varint(b, t->n_distribute);
 	buf_varint(b, t->next_column);
-	if (t->goes_to)
+	if (table_format(o) >= TABLE_FORMAT_GOES)
 		buf_varint(b, t->goes_to);
+	if (table_format(o) >= TABLE_FORMAT_EXTRAS)
+		cl_table_extras_put(b, t);
 }
 
-static void
+static struct cl_column *
 read_columns(struct reader *r, struct cl_table *t)
 {
 	struct cl_column *columns;
 
 	t->n_columns = read_count(r, CL_COLUMNS_MAX, COLUMN_MIN);
 	if (!t->n_columns)
-		return;
+		return NULL;
 	columns = NEW_N(r->arena, struct cl_column, t->n_columns);
 	for (uint32_t i = 0; i < t->n_columns && cur_ok(&r->c); i++)
 		read_column(r, &columns[i]);
 	t->columns = columns;
+	return columns;
 }
 
 static void
 read_table(struct reader *r, struct cl_object *o)
 {
 	struct cl_table *t = &o->u.table;
+	struct cl_column *columns;
 	uint32_t flags;
 
 	t->id = o->id;
@@ -531,29 +474,16 @@ read_table(struct reader *r, struct cl_object *o)
 	t->version = read_u32(r);
 	t->placement = read_u32(r);
 	t->pkey_name = cur_lenstr(&r->c);
-	read_columns(r, t);
+	columns = read_columns(r, t);
 	t->pkey = read_u32s(r, CL_KEY_COLUMNS_MAX, &t->n_pkey);
 	t->n_distribute = read_u32(r);
 	t->next_column = read_u32(r);
 	if (r->format >= TABLE_FORMAT_GOES)
 		t->goes_to = read_u32(r);
+	if (r->format >= TABLE_FORMAT_EXTRAS)
+		cl_table_extras_read(r, t, columns);
 	if (cur_ok(&r->c) && (!table_sound(t) || table_format(o) != r->format))
 		r->c.bad = true;
-}
-
-/* Signed: small either way is short. */
-static void
-put_i64(struct buf *b, int64_t v)
-{
-	buf_varint(b, ((uint64_t)v << 1) ^ (v < 0 ? UINT64_MAX : 0));
-}
-
-static int64_t
-read_i64(struct reader *r)
-{
-	uint64_t v = cur_varint(&r->c);
-
-	return (int64_t)((v >> 1) ^ (v & 1 ? UINT64_MAX : 0));
 }
 
 /* A draw can be computed: it moves, within bounds, by whole caches. */
@@ -845,11 +775,13 @@ static const struct kind {
     [CL_DATABASE] = {"database", put_database, read_database, NULL, 0, 0},
     [CL_SCHEMA] = {"schema", put_schema, read_schema, NULL, 0, 0},
     [CL_TABLE] = {"table", put_table, read_table, table_format,
-	TABLE_FORMAT_GOES, TABLE_FORMAT_GOES},
+	TABLE_FORMAT_EXTRAS, TABLE_FORMAT_GOES},
     [CL_INDEX] = {"index", put_index, read_index, index_format,
 	INDEX_FORMAT_GLOBAL, INDEX_FORMAT_GLOBAL},
     [CL_SEQUENCE] = {"sequence", put_sequence, read_sequence, NULL, 0, 0},
     [CL_FOREIGN] = {"foreign key", put_foreign, read_foreign, NULL, 0, 0},
+    [CL_VIEW] = {"view", cl_view_put, cl_view_read, NULL, 0, 0},
+    [CL_TYPE] = {"type", cl_type_put, cl_type_read, NULL, 0, 0},
 };
 
 #define N_KINDS (sizeof kinds / sizeof kinds[0])
@@ -872,7 +804,7 @@ cl_kind_name(enum cl_kind kind)
 enum cl_kind
 cl_name_kind(enum cl_kind kind)
 {
-	return kind == CL_SEQUENCE || kind == CL_INDEX ? CL_TABLE : kind;
+	return kind == CL_SEQUENCE || kind == CL_INDEX || kind == CL_VIEW ? CL_TABLE : kind;
 }
 
 bool
@@ -907,6 +839,14 @@ cl_object_name(const struct cl_object *o, uint32_t *parent, struct str *name)
 	case CL_SEQUENCE:
 		*parent = o->u.sequence.schema;
 		*name = o->u.sequence.name;
+		break;
+	case CL_VIEW:
+		*parent = o->u.view.schema;
+		*name = o->u.view.name;
+		break;
+	case CL_TYPE:
+		*parent = o->u.type.schema;
+		*name = o->u.type.name;
 		break;
 	case CL_FOREIGN:
 		*parent = o->u.foreign.table;

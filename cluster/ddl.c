@@ -347,7 +347,7 @@ reused_id(const struct cl_catalog *c)
 {
 	uint32_t id = CL_ID_FIRST;
 
-	for (enum cl_kind k = CL_ROLE; k <= CL_FOREIGN; k++) {
+	for (enum cl_kind k = CL_ROLE; k <= CL_TYPE; k++) {
 		const struct cl_object *o;
 		size_t at = 0;
 

@@ -1,0 +1,100 @@
+/* What the encoders and decoders of catalog objects share. */
+#ifndef CLUSTER_CATALOG_CODEC_H
+#define CLUSTER_CATALOG_CODEC_H
+
+#include "cluster/catalog.h"
+
+/* Reading: the cursor, and the arena for lists. */
+struct reader {
+	struct cur c;
+	struct arena *arena;
+	unsigned format;
+};
+
+static inline uint32_t
+read_u32(struct reader *r)
+{
+	uint64_t v = cur_varint(&r->c);
+
+	if (v > UINT32_MAX)
+		r->c.bad = true;
+	return cur_ok(&r->c) ? (uint32_t)v : 0;
+}
+
+static inline uint32_t
+read_flags(struct reader *r, uint32_t known)
+{
+	uint32_t v = read_u32(r);
+
+	if (v & ~known)
+		r->c.bad = true;
+	return v & known;
+}
+
+/* A count of things of at least `min` bytes each: what the bytes left can't
+ * hold is refused before anything is allocated for it. */
+static inline uint32_t
+read_count(struct reader *r, uint32_t max, size_t min)
+{
+	uint32_t n = read_u32(r);
+
+	if (n > max || n > r->c.left / min)
+		r->c.bad = true;
+	return cur_ok(&r->c) ? n : 0;
+}
+
+/* Signed: small either way is short. */
+static inline void
+put_i64(struct buf *b, int64_t v)
+{
+	buf_varint(b, ((uint64_t)v << 1) ^ (v < 0 ? UINT64_MAX : 0));
+}
+
+static inline int64_t
+read_i64(struct reader *r)
+{
+	uint64_t v = cur_varint(&r->c);
+
+	return (int64_t)((v >> 1) ^ (v & 1 ? UINT64_MAX : 0));
+}
+
+/* typmod is -1 or a small number: one more makes it a short varint. */
+static inline void
+put_column(struct buf *b, const struct cl_column *k)
+{
+	ASSERT(!(k->flags & ~CL_COL_FLAGS));
+	buf_varint(b, k->id);
+	buf_lenstr(b, k->name);
+	buf_varint(b, k->type);
+	buf_varint(b, (uint32_t)k->typmod + 1);
+	buf_varint(b, k->flags);
+	buf_lenstr(b, k->default_sql);
+}
+
+#define COLUMN_MIN 6 /* bytes */
+
+static inline void
+read_column(struct reader *r, struct cl_column *k)
+{
+	k->id = read_u32(r);
+	k->name = cur_lenstr(&r->c);
+	k->type = read_u32(r);
+	k->typmod = (int32_t)(read_u32(r) - 1);
+	k->flags = read_flags(r, CL_COL_FLAGS);
+	k->default_sql = cur_lenstr(&r->c);
+}
+
+/* ---- catalog_defined.c ---- */
+
+/* Whether a table has any of what its format 3 adds, and those parts. */
+bool cl_table_has_extras(const struct cl_table *t);
+void cl_table_extras_put(struct buf *b, const struct cl_table *t);
+void cl_table_extras_read(
+    struct reader *r, struct cl_table *t, struct cl_column *columns);
+
+void cl_view_put(struct buf *b, const struct cl_object *o);
+void cl_view_read(struct reader *r, struct cl_object *o);
+void cl_type_put(struct buf *b, const struct cl_object *o);
+void cl_type_read(struct reader *r, struct cl_object *o);
+
+#endif

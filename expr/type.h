@@ -75,6 +75,7 @@ struct ex_env {
 	 * name that it shows, empty for none. NULL: regclass is a number. */
 	struct err *(*relation_id)(
 	    void *arg, struct arena *a, struct str name, uint32_t *id);
+	void *relation_arg; /* if set, relation_id gets it instead of `arg` */
 	struct str (*relation_name)(void *arg, struct arena *a, uint32_t id);
 	/* pg_get_serial_sequence(): *name is empty when there is none. */
 	struct err *(*serial)(void *arg, struct arena *a, struct str table,

@@ -18,11 +18,16 @@
 #define SQL_PARAMS_MAX      65535u
 #define SQL_COLUMNS_OUT_MAX 1664u
 
+struct sql_stored_names;
+
 struct sql_env {
 	const struct cl_catalog *catalog;
 	uint32_t database;
 	const uint32_t *path; /* schema ids, in order of search */
 	uint32_t n_path;
+	uint32_t role; /* whose privileges count; 0: a superuser's */
+	/* Set while SQL of the catalog is bound (bind/stored.h), else NULL. */
+	struct sql_stored_names *stored;
 	/* The virtual table of that name, if need be made in `a`; NULL: none.
 	 * May be NULL itself. */
 	const struct sql_virtual *(*find_virtual)(struct arena *a,
@@ -115,6 +120,15 @@ void sql_close(struct sql_cursor *c);
  * types that only PostgreSQL has. */
 struct err *sql_type_resolve(struct arena *a, const struct sql_typename *t,
     uint32_t *type, int32_t *typmod);
+/* A type as written, which may be a user's. Values of a domain have its base
+ * type. */
+struct sql_declared {
+	uint32_t type;
+	int32_t typmod;
+	uint32_t domain; /* the OID of a domain or of its array type; or 0 */
+};
+struct err *sql_type_find(struct arena *a, const struct sql_env *env,
+    const struct sql_typename *t, struct sql_declared *out);
 /* COLLATE n (NULL: nothing was said) of a value of that type: texts are ordered
  * by their bytes, and other collations do not exist. 42804, 42704. */
 struct err *sql_check_collation(
@@ -192,6 +206,9 @@ struct err *sql_pin_value(struct arena *a, const struct sql_env *env,
 /* SQL text of an expression tree, normalised, for the catalog. */
 char *sql_deparse(struct arena *a, const struct sql_expr *e);
 
+/* Whether an identifier in the SQL text is spelled as `name`. */
+bool sql_text_names(struct arena *a, struct str text, struct str name);
+
 /* ---- indexes ---- */
 /* Fills in what CREATE INDEX says of a table's index: schema, table, columns,
  * inputs, predicate; *names: what each column lends to the index's name.
@@ -219,6 +236,8 @@ struct err *sql_pin_sequences(struct arena *a, const struct sql_env *env,
 char *sql_default_sequence(struct arena *a, uint32_t id);
 /* Whether a default, as the catalog keeps it, names this sequence. */
 bool sql_default_needs(struct str text, uint32_t id);
+/* The next sequence that it names; *at from 0. 0: no more. */
+uint32_t sql_default_next_sequence(struct str text, size_t *at);
 /* The same default, with another sequence in the place of this one. */
 struct str sql_default_renumber(
     struct arena *a, struct str text, uint32_t from, uint32_t to);

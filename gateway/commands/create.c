@@ -67,3 +67,26 @@ gw_temp_has_no_placement(struct arena *a)
 	return ERR(a, ERRCODE_INVALID_TABLE_DEFINITION,
 	    "temporary tables are not stored on nodes and have no placement");
 }
+
+struct err *
+gw_check_columns(struct arena *a, const struct cl_column *columns, uint32_t n)
+{
+	for (uint32_t i = 0; i < n; i++)
+		for (uint32_t k = 0; k < i; k++)
+			if (str_eq(columns[k].name, columns[i].name))
+				return ERR(a, ERRCODE_DUPLICATE_COLUMN,
+				    "column \"%.*s\" specified more than once",
+				    STR_FMT(columns[i].name));
+	for (uint32_t i = 0; i < n; i++)
+		TRY(gw_check_column_type(
+		    a, arena_cstr(a, columns[i].name), columns[i].type));
+	return NULL;
+}
+
+const char *
+gw_kind_plural(enum cl_kind kind)
+{
+	if (kind == CL_VIEW)
+		return "views";
+	return kind == CL_INDEX ? "indexes" : "sequences";
+}

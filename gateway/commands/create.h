@@ -11,6 +11,16 @@ struct err *gw_creation_schema(struct gw_portal *p, const struct sql_name *n,
     bool temporary, uint32_t *schema);
 /* 42P16, for an option that places the rows of a temporary table. */
 struct err *gw_temp_has_no_placement(struct arena *a);
+/* 42701 if two of the columns have one name, 42P16 for a pseudo-type. */
+struct err *gw_check_columns(
+    struct arena *a, const struct cl_column *columns, uint32_t n);
+/* "views", "indexes": for messages on the wrong kind of relation. */
+const char *gw_kind_plural(enum cl_kind kind);
+
+/* ---- util_view.c ---- */
+
+struct err *gw_util_view(struct gw_session *s, struct gw_portal *p);
+struct err *gw_util_rename_view(struct gw_portal *p);
 
 /* ---- util_table_as.c ---- */
 

@@ -1,6 +1,6 @@
 /* Utilities: statements that sql/ only parses. Each kind has one handler, which
  * leaves a tag, rows, or an inner portal behind. */
-#include "gateway/session/session_int.h"
+#include "gateway/commands/create.h"
 
 #include <stdarg.h>
 
@@ -122,7 +122,7 @@ static handler *const handlers[] = {
     [SQL_STMT_CREATE_SCHEMA] = gw_util_object,
     [SQL_STMT_CREATE_ROLE] = gw_util_role,
     [SQL_STMT_CREATE_SEQUENCE] = gw_util_sequence,
-    [SQL_STMT_CREATE_VIEW] = gw_util_not_yet,
+    [SQL_STMT_CREATE_VIEW] = gw_util_view,
     [SQL_STMT_CREATE_TYPE] = gw_util_not_yet,
     [SQL_STMT_ALTER_TYPE] = gw_util_not_yet,
     [SQL_STMT_ALTER_SEQUENCE] = gw_util_sequence,

@@ -476,7 +476,7 @@ find_table(struct altering *x, const struct sql_alter_table *at)
 			"\"%s\"",
 			name_of(&at->cmds[0]), at->table.name),
 		    "This operation is not supported for %s.",
-		    o->kind == CL_INDEX ? "indexes" : "sequences");
+		    gw_kind_plural(o->kind));
 	x->t = &o->u.table;
 	return gw_must_own(&x->p->stmt, x->a, x->t->owner, "table", x->t->name);
 }
@@ -566,6 +566,7 @@ static const struct {
     {SQL_OBJ_CONSTRAINT, rename_constraint},
     {SQL_OBJ_INDEX, gw_util_rename_index},
     {SQL_OBJ_SEQUENCE, gw_util_rename_sequence},
+    {SQL_OBJ_VIEW, gw_util_rename_view},
 };
 
 struct err *

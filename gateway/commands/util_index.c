@@ -1,6 +1,5 @@
 /* CREATE INDEX, and ALTER INDEX ... RENAME. */
-#include "gateway/ddl/ddl.h"
-#include "gateway/session/session_int.h"
+#include "gateway/commands/create.h"
 #include "gateway/worker/access.h"
 
 /* ---- CREATE ---- */
@@ -34,7 +33,7 @@ find_table(
 		    ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE,
 			"cannot create index on relation \"%s\"", n->name),
 		    "This operation is not supported for %s.",
-		    o->kind == CL_INDEX ? "indexes" : "sequences");
+		    gw_kind_plural(o->kind));
 	*out = &o->u.table;
 	return gw_must_own(
 	    &p->stmt, p->arena, (*out)->owner, "table", (*out)->name);

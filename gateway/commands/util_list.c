@@ -404,12 +404,21 @@ describe(struct gw_portal *p)
 {
 	const struct sql_virtual *system =
 	    sql_find_virtual(p->arena, &p->env, &p->st->stmt->u.describe);
-	const struct cl_table *t;
+	struct cl_table view = {.id = 0};
+	const struct cl_table *t = &view;
+	const struct cl_object *o;
 	struct cl_primary key;
 
 	if (system)
 		return describe_virtual(p, system);
-	TRY(sql_find_table(p->arena, &p->env, &p->st->stmt->u.describe, &t));
+	TRY(sql_find_relation(p->arena, &p->env, &p->st->stmt->u.describe, &o));
+	if (o->kind == CL_VIEW) {
+		view.columns = o->u.view.columns;
+		view.n_columns = o->u.view.n_columns;
+	} else {
+		TRY(sql_find_table(
+		    p->arena, &p->env, &p->st->stmt->u.describe, &t));
+	}
 	(void)cl_table_primary(p->env.catalog, t, &key);
 	for (uint32_t i = 0; i < t->n_columns; i++) {
 		const struct cl_column *c = &t->columns[i];
@@ -421,7 +430,7 @@ describe(struct gw_portal *p)
 		v[0] = text(p, c->name);
 		v[1] = text(p,
 		    str_c(ex_type_format(p->arena,
-			c->type == EX_UNKNOWN ? EX_TEXT : c->type, c->typmod)));
+			c->domain ? c->domain : c->type == EX_UNKNOWN ? EX_TEXT : c->type, c->domain ? -1 : c->typmod)));
 		v[2] = val_bool(!(c->flags & CL_COL_NOT_NULL));
 		v[3] = default_text(p, c);
 		v[4] = val_null(EX_TEXT);

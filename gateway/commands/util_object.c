@@ -171,6 +171,7 @@ static const struct kind_words {
     {CL_TABLE, "a", "TABLE"},
     {CL_SEQUENCE, "a", "SEQUENCE"},
     {CL_INDEX, "an", "INDEX"},
+    {CL_VIEW, "a", "VIEW"},
 };
 
 static const struct kind_words *
@@ -229,6 +230,9 @@ look_up(struct dropping *x, const struct sql_name *n, enum cl_kind *kind,
 			: x->d->object == SQL_OBJ_SEQUENCE ? CL_SEQUENCE
 							   : CL_INDEX;
 		return look_up_relation(x, n, *kind, id);
+	case SQL_OBJ_VIEW:
+		*kind = CL_VIEW;
+		return look_up_relation(x, n, *kind, id);
 	case SQL_OBJ_SCHEMA:
 		*kind = CL_SCHEMA;
 		o = cl_find_name(c, CL_SCHEMA, x->s->database, name);
@@ -275,6 +279,12 @@ must_own(struct dropping *x, enum cl_kind kind, uint32_t id)
 	case CL_SEQUENCE:
 		return gw_must_own(s, x->p->arena, o->u.sequence.owner,
 		    "sequence", o->u.sequence.name);
+	case CL_VIEW:
+		return gw_must_own(
+		    s, x->p->arena, o->u.view.owner, "view", o->u.view.name);
+	case CL_TYPE:
+		return gw_must_own(
+		    s, x->p->arena, o->u.type.owner, "type", o->u.type.name);
 	case CL_SCHEMA:
 		db = cl_find(
 		    x->p->env.catalog, CL_DATABASE, o->u.schema.database);
@@ -335,6 +345,7 @@ drop(struct gw_session *s, struct gw_portal *p)
 	struct str *called = NEW_N(p->arena, struct str, names->n + 1);
 	struct err *cascaded = NULL;
 	struct gw_drop what = {.kind = CL_TABLE,
+	    .env = &p->env,
 	    .ids = ids,
 	    .names = called,
 	    .if_exists = x.d->if_exists,

@@ -25,7 +25,7 @@ find_owner(struct gw_portal *p, const struct gw_seq_options *o,
 			"sequence cannot be owned by relation \"%s\"",
 			o->table.name),
 		    "This operation is not supported for %s.",
-		    rel->kind == CL_INDEX ? "indexes" : "sequences");
+		    gw_kind_plural(rel->kind));
 	t = &rel->u.table;
 	if (t->owner != q->owner)
 		return ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,

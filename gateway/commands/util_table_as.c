@@ -1,6 +1,7 @@
 /* CREATE TABLE AS and SELECT INTO: the query is bound first, so that it cannot
  * see the new table; then the table is created and filled by one write set. */
 #include "gateway/commands/create.h"
+#include "sql/bind/view.h"
 
 /* How long dropping the table may outlast a statement that has failed. */
 #define GRACE_US 5000000u
@@ -55,9 +56,10 @@ bind_execute(
 }
 
 static struct err *
-derive_columns(struct arena *a, const struct sql_table_as *as,
+derive_columns(struct gw_portal *p, const struct sql_table_as *as,
     const struct sql_prepared *query, struct gw_table_def *def)
 {
+	struct arena *a = p->arena;
 	struct cl_column *columns =
 	    NEW_N(a, struct cl_column, query->n_columns + 1);
 
@@ -68,20 +70,15 @@ derive_columns(struct arena *a, const struct sql_table_as *as,
 		const struct sql_column_out *c = &query->columns[i];
 		const char *name = i < as->n_columns ? as->columns[i] : c->name;
 
-		for (uint32_t k = 0; k < i; k++)
-			if (str_eq(columns[k].name, str_c(name)))
-				return ERR(a, ERRCODE_DUPLICATE_COLUMN,
-				    "column \"%s\" specified more than once",
-				    name);
-		TRY(gw_check_column_type(a, name, c->type));
 		columns[i] = (struct cl_column){.id = i + 1,
 		    .name = str_c(name),
 		    .type = c->type,
-		    .typmod = c->typmod};
+		    .typmod = c->typmod,
+.domain = sql_result_domain(&p->env, c)};
 	}
 	def->columns = columns;
 	def->n_columns = query->n_columns;
-	return NULL;
+	return gw_check_columns(a, columns, def->n_columns);
 }
 
 struct err *
@@ -96,7 +93,7 @@ gw_table_query_bind(struct gw_portal *p, const struct sql_table_as *as,
 		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "%s cannot add columns to an open table",
 		    sql_tag(p->st->stmt));
-	return derive_columns(p->arena, as, out->prepared, def);
+	return derive_columns(p, as, out->prepared, def);
 }
 
 /* ---- the rows ---- */

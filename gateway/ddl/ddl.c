@@ -145,6 +145,9 @@ drop_missing(struct gw_change *ch, const struct gw_drop *d, uint32_t i)
 	case CL_SEQUENCE:
 		return ERR(ch->arena, ERRCODE_UNDEFINED_TABLE,
 		    "sequence \"%.*s\" does not exist", STR_FMT(name));
+	case CL_VIEW:
+		return ERR(ch->arena, ERRCODE_UNDEFINED_TABLE,
+		    "view \"%.*s\" does not exist", STR_FMT(name));
 	case CL_SCHEMA:
 		return ERR(ch->arena, ERRCODE_INVALID_SCHEMA_NAME,
 		    "schema \"%.*s\" does not exist", STR_FMT(name));
@@ -158,83 +161,41 @@ drop_missing(struct gw_change *ch, const struct gw_drop *d, uint32_t i)
 	}
 }
 
-static struct err *
-schema_in_use(
-    struct gw_change *ch, struct str schema, const char *what, struct str name)
+/* The role that owns an object; 0 for kinds without an owner. */
+static uint32_t
+owner_of(const struct cl_object *o)
 {
-	return err_hint(
-	    err_detail(ERR(ch->arena, ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST,
-			   "cannot drop schema %.*s because other objects "
-			   "depend on it",
-			   STR_FMT(schema)),
-		"%s %.*s.%.*s depends on schema %.*s", what, STR_FMT(schema),
-		STR_FMT(name), STR_FMT(schema)),
-	    "Use DROP ... CASCADE to drop the dependent objects too.");
-}
-
-/* Tables of a schema; refused unless they may go too, as its sequences are,
- * which go later. */
-static struct err *
-drop_tables_of(struct gw_change *ch, uint32_t schema, bool cascade)
-{
-	const struct cl_object *o, *s = cl_find(ch->catalog, CL_SCHEMA, schema);
-	size_t at = 0;
-
-	while ((o = cl_each(ch->catalog, CL_TABLE, &at))) {
-		if (o->u.table.schema != schema)
-			continue;
-		if (!cascade)
-			return schema_in_use(
-			    ch, s->u.schema.name, "table", o->u.table.name);
-		gw_drop_indexes(ch, o->id);
-		cl_ddl_drop(ch->ddl, CL_TABLE, o->id);
+	switch (o->kind) {
+	case CL_DATABASE:
+		return o->u.database.owner;
+	case CL_TABLE:
+		return o->u.table.owner;
+	case CL_SEQUENCE:
+		return o->u.sequence.owner;
+	case CL_VIEW:
+		return o->u.view.owner;
+	case CL_TYPE:
+		return o->u.type.owner;
+	default:
+		return 0;
 	}
-	at = 0;
-	while (!cascade && (o = cl_each(ch->catalog, CL_SEQUENCE, &at)))
-		if (o->u.sequence.schema == schema)
-			return schema_in_use(ch, s->u.schema.name, "sequence",
-			    o->u.sequence.name);
-	return NULL;
-}
-
-static struct err *
-drop_schemas_of(struct gw_change *ch, uint32_t database)
-{
-	const struct cl_object *o;
-	size_t at = 0;
-
-	while ((o = cl_each(ch->catalog, CL_SCHEMA, &at))) {
-		if (o->u.schema.database != database)
-			continue;
-		TRY(drop_tables_of(ch, o->id, true));
-		cl_ddl_drop(ch->ddl, CL_SCHEMA, o->id);
-	}
-	return NULL;
 }
 
 /* What the role owns, by name, or NULL. */
 static const char *
 owned_by(struct gw_change *ch, uint32_t role)
 {
-	const struct cl_object *o;
-	size_t at = 0;
+	for (enum cl_kind kind = CL_DATABASE; kind <= CL_TYPE; kind++) {
+		const struct cl_object *o;
+		uint32_t parent;
+		struct str name;
+		size_t at = 0;
 
-	while ((o = cl_each(ch->catalog, CL_DATABASE, &at))) {
-		if (o->u.database.owner == role)
-			return arena_printf(ch->arena, "owner of database %.*s",
-			    STR_FMT(o->u.database.name));
-	}
-	at = 0;
-	while ((o = cl_each(ch->catalog, CL_TABLE, &at))) {
-		if (o->u.table.owner == role)
-			return arena_printf(ch->arena, "owner of table %.*s",
-			    STR_FMT(o->u.table.name));
-	}
-	at = 0;
-	while ((o = cl_each(ch->catalog, CL_SEQUENCE, &at))) {
-		if (o->u.sequence.owner == role)
-			return arena_printf(ch->arena, "owner of sequence %.*s",
-			    STR_FMT(o->u.sequence.name));
+		while ((o = cl_each(ch->catalog, kind, &at)))
+			if (owner_of(o) == role &&
+			    cl_object_name(o, &parent, &name))
+				return arena_printf(ch->arena, "owner of %s %.*s",
+				    cl_kind_name(kind), STR_FMT(name));
 	}
 	return NULL;
 }
@@ -258,18 +219,12 @@ check_constraint(struct gw_change *ch, uint32_t index)
 }
 
 static struct err *
-drop_one(struct gw_change *ch, const struct gw_drop *d, uint32_t i)
+check_drop(struct gw_change *ch, const struct gw_drop *d, uint32_t i)
 {
 	const char *owns;
 
 	if (d->kind == CL_INDEX && !d->constraints)
 		TRY(check_constraint(ch, d->ids[i]));
-	if (d->kind == CL_SCHEMA)
-		TRY(drop_tables_of(ch, d->ids[i], d->cascade));
-	if (d->kind == CL_DATABASE)
-		TRY(drop_schemas_of(ch, d->ids[i]));
-	if (d->kind == CL_TABLE)
-		gw_drop_indexes(ch, d->ids[i]);
 	if (d->kind == CL_ROLE) {
 		owns = owned_by(ch, d->ids[i]);
 		if (owns)
@@ -281,19 +236,7 @@ drop_one(struct gw_change *ch, const struct gw_drop *d, uint32_t i)
 				STR_FMT(d->names[i])),
 			    "%s", owns);
 	}
-	cl_ddl_drop(ch->ddl, d->kind, d->ids[i]);
 	return NULL;
-}
-
-/* Is it named twice in this statement? */
-static bool
-drop_again(const struct gw_drop *d, uint32_t i)
-{
-	for (uint32_t k = 0; k < i; k++) {
-		if (d->ids[k] == d->ids[i])
-			return true;
-	}
-	return false;
 }
 
 static struct err *
@@ -303,16 +246,14 @@ decide_drop(struct gw_change *ch, void *arg)
 
 	ch->nothing = true;
 	for (uint32_t i = 0; i < d->n; i++) {
-		if (drop_again(d, i))
-			continue;
 		if (cl_find(ch->catalog, d->kind, d->ids[i])) {
-			TRY(drop_one(ch, d, i));
+			TRY(check_drop(ch, d, i));
 			ch->nothing = false;
 		} else if (!d->if_exists) {
 			return drop_missing(ch, d, i);
 		}
 	}
-	return ch->nothing ? NULL : gw_drop_dependents(ch, d);
+	return ch->nothing ? NULL : gw_drop_objects(ch, d);
 }
 
 struct err *

@@ -119,13 +119,12 @@ struct err *gw_ddl_rename_node(
     struct gw_stmt *s, struct arena *a, struct str ref, struct str alias);
 
 /* Drops objects of one kind, all or none. One that is gone by now is an error,
- * or left out with if_exists. A schema, role or sequence that others depend on
- * is 2BP01; with cascade a schema goes with its tables, and columns lose a
- * default that draws from a sequence that goes. A database goes with all that
- * is in it, a table with its indexes and the sequences it owns. */
+ * or left out with if_exists. What others depend on (depend.h) is 2BP01; with
+ * cascade those go too. A database goes with all that is in it, a table with
+ * its indexes and the sequences it owns. */
 struct gw_drop {
-	enum cl_kind kind; /* CL_TABLE, CL_INDEX, CL_SEQUENCE, CL_SCHEMA,
-			    * CL_DATABASE, CL_ROLE */
+	enum cl_kind kind;
+	const struct sql_env *env; /* to qualify names in messages; or NULL */
 	const uint32_t *ids;
 	const struct str *names; /* for messages, one per id */
 	uint32_t n;

@@ -1,66 +1,405 @@
-/* What depends on things that are dropped: defaults that draw from a sequence,
- * and foreign keys that refer to a table or to a unique index. */
+/* DROP: finds everything that depends on the named objects (depend.h), reports
+ * it as PostgreSQL does, and removes it in the same catalog change. */
 #include "gateway/ddl/ddl_int.h"
+#include "gateway/ddl/depend.h"
+#include "sql/bind/user_type.h"
 
-/* One drop: the sequences that go, and what hangs on them. */
-struct going {
-	struct gw_change *ch;
-	const struct gw_drop *d;
-	const struct cl_sequence **seqs;
-	uint32_t n;
-	struct buf lines; /* what depends on them, a line each */
-	uint32_t n_lines;
+/* More dependents than this are counted but not listed. */
+#define REPORTED_MAX 100u
+
+/* An object, or part of one, that goes. */
+struct victim {
+	struct gw_dependency cause; /* `on` is NULL for what DROP names */
+	bool silent;                /* it is named, or owned by what goes */
+	uint32_t next;              /* the dependency to follow next */
+	struct victim *caller;
 };
 
-static bool
-among(const struct gw_drop *d, uint32_t id)
+struct victim_key {
+	uint32_t id, part, index;
+};
+
+struct dropping {
+	struct gw_change *ch;
+	const struct gw_drop *d;
+	struct gw_dependencies all;
+	struct map *seen;        /* struct victim_key -> struct victim */
+	struct victim **victims; /* dependents before what they depend on */
+	uint32_t n, cap;
+};
+
+/* ---- what goes ---- */
+
+static struct victim *
+find_victim(
+    const struct dropping *x, uint32_t id, enum gw_part part, uint32_t index)
 {
-	for (uint32_t i = 0; i < d->n; i++)
-		if (d->ids[i] == id)
+	const struct victim_key key = {id, part, index};
+
+	return map_get(x->seen, MAP_KEY(&key));
+}
+
+static bool
+goes(const struct dropping *x, const struct gw_dependency *d)
+{
+	return find_victim(x, d->object->id, GW_WHOLE, 0) ||
+	       find_victim(x, d->object->id, d->part, d->index);
+}
+
+/* Returns the new victim; NULL if it was found before. */
+static struct victim *
+visit(struct dropping *x, const struct gw_dependency *d, struct victim *caller)
+{
+	const struct victim_key key = {d->object->id, d->part, d->index};
+	struct victim *v = map_get(x->seen, MAP_KEY(&key));
+
+	if (v) {
+		v->silent |= d->owned;
+		return NULL;
+	}
+	v = NEW(x->ch->own, struct victim);
+	*v = (struct victim){*d, d->owned,
+	    d->part == GW_WHOLE ? gw_dependencies_on(&x->all, key.id) : x->all.n,
+	    caller};
+	map_put(x->seen, MAP_KEY(&key), v);
+	return v;
+}
+
+/* A depth-first search without recursion: chains of views have no bound. */
+static void
+collect(struct dropping *x, const struct cl_object *named)
+{
+	const struct gw_dependency start = {.object = named, .owned = true};
+	struct victim *v = visit(x, &start, NULL);
+
+	while (v) {
+		struct victim *deeper;
+
+		if (v->next < x->all.n &&
+		    x->all.items[v->next].on->id == v->cause.object->id) {
+			deeper = visit(x, &x->all.items[v->next++], v);
+			v = deeper ? deeper : v;
+			continue;
+		}
+		x->victims = arena_more(x->ch->own, x->victims, x->n, &x->cap,
+		    sizeof(struct victim *));
+		x->victims[x->n++] = v;
+		v = v->caller;
+	}
+}
+
+/* A part is of no interest if its whole object goes, nor a default if its
+ * column does. */
+static bool
+is_covered(const struct dropping *x, const struct gw_dependency *d)
+{
+	return d->part != GW_WHOLE &&
+	       (find_victim(x, d->object->id, GW_WHOLE, 0) ||
+		   (d->part == GW_DEFAULT &&
+		       find_victim(x, d->object->id, GW_COLUMN, d->index)));
+}
+
+/* ---- messages ---- */
+
+static const char *
+name_of(const struct dropping *x, const struct cl_object *o)
+{
+	return sql_object_name(x->ch->own, x->ch->catalog, x->d->env, o);
+}
+
+static const char *
+describe_object(const struct dropping *x, const struct cl_object *o)
+{
+	const struct cl_catalog *c = x->ch->catalog;
+
+	if (o->kind == CL_FOREIGN)
+		return arena_printf(x->ch->own, "constraint %.*s on table %s",
+		    STR_FMT(o->u.foreign.name),
+		    name_of(x, cl_find(c, CL_TABLE, o->u.foreign.table)));
+	if (o->kind == CL_SCHEMA)
+		return arena_printf(
+		    x->ch->own, "schema %.*s", STR_FMT(o->u.schema.name));
+	return arena_printf(
+	    x->ch->own, "%s %s", cl_kind_name(o->kind), name_of(x, o));
+}
+
+static const char *
+describe(const struct dropping *x, const struct gw_dependency *d)
+{
+	const struct cl_object *o = d->object;
+	struct arena *a = x->ch->own;
+
+	if (d->part == GW_WHOLE)
+		return describe_object(x, o);
+	if (o->kind == CL_TYPE && d->part == GW_CHECK)
+		return arena_printf(
+		    a, "constraint %.*s", STR_FMT(o->u.type.checks[d->index].name));
+	if (o->kind == CL_TYPE)
+		return arena_printf(a, "column %.*s of composite type %s",
+		    STR_FMT(o->u.type.fields[d->index].name), name_of(x, o));
+	if (d->part == GW_CHECK)
+		return arena_printf(a, "constraint %.*s on table %s",
+		    STR_FMT(o->u.table.checks[d->index].name), name_of(x, o));
+	return arena_printf(a, "%scolumn %.*s of table %s",
+	    d->part == GW_DEFAULT ? "default value for " : "",
+	    STR_FMT(o->u.table.columns[d->index].name), name_of(x, o));
+}
+
+static const char *
+describe_cause(const struct dropping *x, const struct gw_dependency *d)
+{
+	if (!d->type)
+		return describe_object(x, d->on);
+	return arena_printf(x->ch->own, "type %s",
+	    sql_user_type_name(x->ch->own, x->ch->catalog, x->d->env, d->type));
+}
+
+/* Writes a line for each dependent that needs CASCADE; returns how many. */
+static uint32_t
+list_dependents(const struct dropping *x, struct buf *lines)
+{
+	uint32_t n = 0;
+
+	for (uint32_t i = x->n; i-- > 0;) {
+		const struct gw_dependency *d = &x->victims[i]->cause;
+
+		if (x->victims[i]->silent || is_covered(x, d) ||
+		    ++n > REPORTED_MAX)
+			continue;
+		buf_str(lines, n > 1 ? STR("\n") : STR(""));
+		if (x->d->cascade)
+			buf_printf(lines, "drop cascades to %s", describe(x, d));
+		else
+			buf_printf(lines, "%s depends on %s", describe(x, d),
+			    describe_cause(x, d));
+	}
+	if (n > REPORTED_MAX)
+		buf_printf(lines, "\nand %u other object%s", n - REPORTED_MAX,
+		    n - REPORTED_MAX > 1 ? "s" : "");
+	return n;
+}
+
+static struct err *
+in_use(const struct dropping *x, const char *dependents)
+{
+	const struct gw_drop *d = x->d;
+	const struct cl_object *named = x->victims[x->n - 1]->cause.object;
+	struct err *e = ERR(x->ch->arena, ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST,
+	    "cannot drop desired object(s) because other objects depend on them");
+
+	if (d->n == 1)
+		e = ERR(x->ch->arena, ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST,
+		    "cannot drop %s because other objects depend on it",
+		    d->constraints ? arena_printf(x->ch->own, "constraint %.*s",
+					 STR_FMT(d->names[0]))
+				   : describe_object(x, named));
+	return err_hint(err_detail(e, "%s", dependents),
+	    "Use DROP ... CASCADE to drop the dependent objects too.");
+}
+
+static struct err *
+report(const struct dropping *x)
+{
+	struct arena *a = x->ch->arena;
+	struct buf lines;
+	struct err *e;
+	uint32_t n;
+
+	buf_init(&lines, x->ch->own);
+	n = x->d->kind == CL_DATABASE ? 0 : list_dependents(x, &lines);
+	if (n && !x->d->cascade)
+		return in_use(x, buf_cstr(&lines));
+	if (!n || !x->d->notice)
+		return NULL;
+	if (n == 1)
+		e = ERR(a, ERRCODE_SUCCESSFUL_COMPLETION, "%s", buf_cstr(&lines));
+	else
+		e = err_detail(ERR(a, ERRCODE_SUCCESSFUL_COMPLETION,
+				   "drop cascades to %u other objects", n),
+		    "%s", buf_cstr(&lines));
+	e->severity = ERR_NOTICE;
+	*x->d->notice = e;
+	return NULL;
+}
+
+/* ---- removing parts ---- */
+
+/* Stored records list their fields by position, and rows are placed by key. */
+static struct err *
+check_column(const struct dropping *x, const struct gw_dependency *d)
+{
+	const struct cl_object *o = d->object;
+
+	if (o->kind == CL_TABLE &&
+	    cl_table_in_key(&o->u.table, o->u.table.columns[d->index].id))
+		return err_hint(
+		    ERR(x->ch->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+			"cannot drop %s because it is part of the primary key",
+			describe(x, d)),
+		    "Drop the table first.");
+	for (uint32_t i = gw_dependencies_on(&x->all, o->id);
+	     i < x->all.n && x->all.items[i].on->id == o->id; i++)
+		if (x->all.items[i].type && !goes(x, &x->all.items[i]))
+			return ERR(x->ch->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+			    "cannot drop %s because %s uses its row type",
+			    describe(x, d), describe(x, &x->all.items[i]));
+	return NULL;
+}
+
+static bool
+among(const uint32_t *ids, uint32_t n, uint32_t id)
+{
+	for (uint32_t i = 0; i < n; i++)
+		if (ids[i] == id)
 			return true;
 	return false;
 }
 
 static bool
-table_goes(const struct gw_drop *d, const struct cl_table *t)
+uses_column(const struct cl_object *o, uint32_t table, uint32_t column)
 {
-	return d->kind == CL_TABLE      ? among(d, t->id)
-	       : d->kind == CL_SCHEMA   ? among(d, t->schema)
-	       : d->kind == CL_DATABASE ? among(d, t->database)
-					: false;
+	const struct cl_foreign *f = &o->u.foreign;
+
+	if (o->kind == CL_SEQUENCE)
+		return o->u.sequence.table == table &&
+		       o->u.sequence.column == column;
+	if (o->kind == CL_FOREIGN)
+		return (f->table == table &&
+			   among(f->columns, f->n_columns, column)) ||
+		       (f->parent == table &&
+			   among(f->refs, f->n_columns, column));
+	if (o->kind != CL_INDEX || o->u.index.table != table)
+		return false;
+	for (uint32_t i = 0; i < o->u.index.n_columns; i++)
+		if (o->u.index.columns[i].column == column)
+			return true;
+	return among(o->u.index.inputs, o->u.index.n_inputs, column);
 }
 
-static bool
-sequence_goes(struct going *g, const struct cl_sequence *q)
+/* Adds the indexes, foreign keys and sequences of columns that go. */
+static void
+collect_for_columns(struct dropping *x)
 {
-	const struct cl_object *schema;
+	for (uint32_t i = 0; i < x->n; i++) {
+		const struct gw_dependency *d = &x->victims[i]->cause;
+		uint32_t table = d->object->id;
 
-	switch (g->d->kind) {
-	case CL_SEQUENCE:
-		return among(g->d, q->id);
-	case CL_TABLE:
-		return among(g->d, q->table);
-	case CL_SCHEMA:
-		return among(g->d, q->schema);
-	case CL_DATABASE:
-		schema = cl_find(g->ch->catalog, CL_SCHEMA, q->schema);
-		return schema && among(g->d, schema->u.schema.database);
-	default:
-		return false;
+		if (d->part != GW_COLUMN || d->object->kind != CL_TABLE)
+			continue;
+		for (uint32_t k = gw_dependencies_on(&x->all, table);
+		     k < x->all.n && x->all.items[k].on->id == table; k++)
+			if (uses_column(x->all.items[k].object, table,
+				d->object->u.table.columns[d->index].id))
+				collect(x, x->all.items[k].object);
 	}
 }
 
-/* A column's identity is no sequence of its own. */
-static struct err *
-check_identity(struct going *g, const struct cl_sequence *q)
+/* Rows keep the bytes of a dropped column, which is never read again. */
+static const struct cl_column *
+remaining_columns(const struct dropping *x, uint32_t id,
+    const struct cl_column *old, uint32_t n)
 {
-	const struct cl_table *t = cl_catalog_table(g->ch->catalog, q->table);
+	struct cl_column *columns = arena_dup(x->ch->own, old, n * sizeof *old);
+
+	for (uint32_t i = 0; i < n; i++) {
+		if (find_victim(x, id, GW_DEFAULT, i)) {
+			columns[i].default_sql = STR_NONE;
+			columns[i].n_default_types = 0;
+		}
+		if (find_victim(x, id, GW_COLUMN, i))
+			columns[i] = (struct cl_column){.id = old[i].id,
+			    .type = EX_BYTEA,
+			    .typmod = -1,
+			    .flags = CL_COL_DROPPED};
+	}
+	return columns;
+}
+
+static bool
+check_goes(const struct dropping *x, const struct cl_object *o,
+    const struct cl_check *check, uint32_t index)
+{
+	for (uint32_t i = 0; o->kind == CL_TABLE && i < o->u.table.n_columns; i++)
+		if (find_victim(x, o->id, GW_COLUMN, i) &&
+		    sql_text_names(x->ch->own, check->condition.text,
+			o->u.table.columns[i].name))
+			return true;
+	return find_victim(x, o->id, GW_CHECK, index) != NULL;
+}
+
+static const struct cl_check *
+remaining_checks(const struct dropping *x, const struct cl_object *o,
+    const struct cl_check *old, uint32_t *n)
+{
+	struct cl_check *checks = NEW_N(x->ch->own, struct cl_check, *n + 1);
+	uint32_t all = *n;
+
+	*n = 0;
+	for (uint32_t i = 0; i < all; i++)
+		if (!check_goes(x, o, &old[i], i))
+			checks[(*n)++] = old[i];
+	return checks;
+}
+
+/* Removes all parts of the object that go; repeating that changes nothing. */
+static void
+drop_parts(const struct dropping *x, const struct cl_object *old)
+{
+	struct cl_object o = *old;
+	struct cl_table *t = &o.u.table;
+	struct cl_type *type = &o.u.type;
+
+	if (o.kind == CL_TYPE) {
+		type->fields =
+		    remaining_columns(x, o.id, type->fields, type->n_fields);
+		type->checks =
+		    remaining_checks(x, old, type->checks, &type->n_checks);
+		cl_ddl_replace(x->ch->ddl, &o);
+		return;
+	}
+	for (uint32_t i = 0; i < t->n_columns; i++)
+		if (find_victim(x, o.id, GW_COLUMN, i))
+			t->version = old->u.table.version + 1;
+	t->columns = remaining_columns(x, o.id, t->columns, t->n_columns);
+	t->checks = remaining_checks(x, old, t->checks, &t->n_checks);
+	cl_ddl_replace(x->ch->ddl, &o);
+}
+
+/* ---- all of it ---- */
+
+/* Foreign keys come last: one passes its index on to another that stays. */
+static struct err *
+remove_all(const struct dropping *x)
+{
+	for (uint32_t i = 0; i < x->n; i++) {
+		const struct gw_dependency *d = &x->victims[i]->cause;
+
+		if (is_covered(x, d) || d->object->kind == CL_FOREIGN)
+			continue;
+		if (d->part == GW_COLUMN)
+			TRY(check_column(x, d));
+		if (d->part == GW_WHOLE)
+			cl_ddl_drop(x->ch->ddl, d->object->kind, d->object->id);
+		else
+			drop_parts(x, d->object);
+	}
+	for (uint32_t i = 0; i < x->n; i++)
+		if (x->victims[i]->cause.object->kind == CL_FOREIGN)
+			gw_foreign_drop(x->ch, x->victims[i]->cause.object->id);
+	return NULL;
+}
+
+/* An identity column cannot do without its sequence. */
+static struct err *
+check_identity(struct gw_change *ch, const struct cl_sequence *q)
+{
+	const struct cl_table *t = cl_catalog_table(ch->catalog, q->table);
 	const struct cl_column *c = t ? cl_table_column_id(t, q->column) : NULL;
 
-	if (g->d->kind != CL_SEQUENCE || !q->identity || !c)
+	if (!q->identity || !c)
 		return NULL;
 	return err_hint(
-	    ERR(g->ch->arena, ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST,
+	    ERR(ch->arena, ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST,
 		"cannot drop sequence %.*s because column %.*s of table %.*s "
 		"requires it",
 		STR_FMT(q->name), STR_FMT(c->name), STR_FMT(t->name)),
@@ -68,176 +407,26 @@ check_identity(struct going *g, const struct cl_sequence *q)
 	    STR_FMT(t->name));
 }
 
-static struct err *
-collect(struct going *g)
-{
-	const struct cl_object *o;
-	uint32_t cap = 0;
-	size_t at = 0;
-
-	while (cl_each(g->ch->catalog, CL_SEQUENCE, &at))
-		cap++;
-	g->seqs = NEW_N(g->ch->own, const struct cl_sequence *, cap + 1);
-	at = 0;
-	while ((o = cl_each(g->ch->catalog, CL_SEQUENCE, &at))) {
-		if (!sequence_goes(g, &o->u.sequence))
-			continue;
-		TRY(check_identity(g, &o->u.sequence));
-		g->seqs[g->n++] = &o->u.sequence;
-	}
-	return NULL;
-}
-
-static const struct cl_sequence *
-needed(const struct going *g, const struct cl_column *c)
-{
-	for (uint32_t i = 0; c->default_sql.len && i < g->n; i++)
-		if (sql_default_needs(c->default_sql, g->seqs[i]->id))
-			return g->seqs[i];
-	return NULL;
-}
-
-static void
-add_line(struct going *g, const struct cl_table *t, const struct cl_column *c,
-    const struct cl_sequence *q)
-{
-	buf_str(&g->lines, g->n_lines++ ? STR("\n") : STR(""));
-	buf_printf(&g->lines, "%sdefault value for column %.*s of table %.*s",
-	    g->d->cascade ? "drop cascades to " : "", STR_FMT(c->name),
-	    STR_FMT(t->name));
-	if (!g->d->cascade)
-		buf_printf(
-		    &g->lines, " depends on sequence %.*s", STR_FMT(q->name));
-}
-
-/* Takes the defaults away that draw from what goes. */
-static void
-free_table(struct going *g, const struct cl_object *o)
-{
-	struct cl_object copy = *o;
-	const struct cl_table *t = &o->u.table;
-	struct cl_column *cols =
-	    arena_dup(g->ch->own, t->columns, t->n_columns * sizeof *cols);
-	bool changed = false;
-
-	for (uint32_t i = 0; i < t->n_columns; i++) {
-		const struct cl_sequence *q = needed(g, &cols[i]);
-
-		if (!q)
-			continue;
-		add_line(g, t, &cols[i], q);
-		cols[i].default_sql = STR_NONE;
-		changed = true;
-	}
-	copy.u.table.columns = cols;
-	if (changed)
-		cl_ddl_replace(g->ch->ddl, &copy);
-}
-
-/* ---- foreign keys ---- */
-
-/* What goes of that which the foreign key refers to. */
-static bool
-is_referred(const struct going *g, const struct cl_foreign *f,
-    const struct cl_table *parent)
-{
-	return g->d->kind == CL_INDEX ? f->key && among(g->d, f->key)
-				      : table_goes(g->d, parent);
-}
-
-static void
-free_foreign(struct going *g, const struct cl_foreign *f)
-{
-	const struct cl_catalog *c = g->ch->catalog;
-	const struct cl_table *t = cl_catalog_table(c, f->table);
-	const struct cl_table *parent = cl_catalog_table(c, f->parent);
-	const struct cl_index *key = cl_catalog_index(c, f->key);
-	bool index = g->d->kind == CL_INDEX;
-
-	if (!t || !parent)
-		return;
-	if (!table_goes(g->d, t)) {
-		if (!is_referred(g, f, parent))
-			return;
-		buf_str(&g->lines, g->n_lines++ ? STR("\n") : STR(""));
-		buf_printf(&g->lines, "%sconstraint %.*s on table %.*s",
-		    g->d->cascade ? "drop cascades to " : "", STR_FMT(f->name),
-		    STR_FMT(t->name));
-		if (!g->d->cascade)
-			buf_printf(&g->lines, " depends on %s %.*s",
-			    index ? "index" : "table",
-			    STR_FMT(index ? key->name : parent->name));
-	}
-	gw_foreign_drop(g->ch, f->id);
-}
-
-static const char *
-kind_of(const struct gw_drop *d)
-{
-	return d->kind == CL_INDEX && d->constraints ? "constraint"
-						     : cl_kind_name(d->kind);
-}
-
-static struct err *
-in_use(struct going *g)
-{
-	const struct gw_drop *d = g->d;
-	struct arena *a = g->ch->arena;
-	struct err *e;
-
-	if (d->n == 1)
-		e = ERR(a, ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST,
-		    "cannot drop %s %.*s because other objects depend on it",
-		    kind_of(d), STR_FMT(d->names[0]));
-	else
-		e = ERR(a, ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST,
-		    "cannot drop desired object(s) because other objects "
-		    "depend on them");
-	err_detail(e, "%s", buf_cstr(&g->lines));
-	return err_hint(
-	    e, "Use DROP ... CASCADE to drop the dependent objects too.");
-}
-
-static void
-notice_cascade(struct going *g)
-{
-	struct err *e;
-
-	if (!g->n_lines || !g->d->notice)
-		return;
-	if (g->n_lines == 1)
-		e = ERR(g->ch->arena, ERRCODE_SUCCESSFUL_COMPLETION, "%s",
-		    buf_cstr(&g->lines));
-	else
-		e = err_detail(
-		    ERR(g->ch->arena, ERRCODE_SUCCESSFUL_COMPLETION,
-			"drop cascades to %u other objects", g->n_lines),
-		    "%s", buf_cstr(&g->lines));
-	e->severity = ERR_NOTICE;
-	*g->d->notice = e;
-}
-
 struct err *
-gw_drop_dependents(struct gw_change *ch, const struct gw_drop *d)
+gw_drop_objects(struct gw_change *ch, const struct gw_drop *d)
 {
-	struct going g = {.ch = ch, .d = d};
-	const struct cl_object *o;
-	size_t at = 0;
+	struct dropping x = {.ch = ch,
+	    .d = d,
+	    .all = gw_dependencies_of(ch->own, ch->catalog),
+	    .seen = map_new(ch->own)};
 
 	if (d->notice)
 		*d->notice = NULL;
-	TRY(collect(&g));
-	buf_init(&g.lines, ch->own);
-	while (g.n && (o = cl_each(ch->catalog, CL_TABLE, &at)))
-		if (!table_goes(d, &o->u.table))
-			free_table(&g, o);
-	at = 0;
-	while ((o = cl_each(ch->catalog, CL_FOREIGN, &at)))
-		free_foreign(&g, &o->u.foreign);
-	if (g.n_lines && !d->cascade)
-		return in_use(&g);
-	notice_cascade(&g);
-	for (uint32_t i = 0; d->kind != CL_SEQUENCE && i < g.n; i++)
-		cl_ddl_drop(ch->ddl, CL_SEQUENCE, g.seqs[i]->id);
-	return NULL;
+	for (uint32_t i = 0; i < d->n; i++) {
+		const struct cl_object *o =
+		    cl_find(ch->catalog, d->kind, d->ids[i]);
+
+		if (o && o->kind == CL_SEQUENCE)
+			TRY(check_identity(ch, &o->u.sequence));
+		if (o)
+			collect(&x, o);
+	}
+	TRY(report(&x));
+	collect_for_columns(&x);
+	return remove_all(&x);
 }

@@ -274,7 +274,7 @@ gw_ddl_create_index(struct gw_stmt *s, struct arena *a,
 	return e ? give_up(s, a, e, c.id) : NULL;
 }
 
-/* ---- RENAME, DROP ---- */
+/* ---- RENAME ---- */
 
 struct rename {
 	uint32_t id;
@@ -310,14 +310,4 @@ gw_ddl_rename_index(
 	struct rename r = {id, name};
 
 	return gw_change_run(s, a, decide_rename, &r);
-}
-
-void
-gw_drop_indexes(struct gw_change *ch, uint32_t table)
-{
-	const struct cl_index *x;
-	size_t at = 0;
-
-	while ((x = cl_index_each(ch->catalog, table, &at)))
-		cl_ddl_drop(ch->ddl, CL_INDEX, x->id);
 }

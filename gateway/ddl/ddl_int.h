@@ -82,8 +82,6 @@ struct err *gw_temp_index_build(
 /* What UNIQUE makes of a table: columns, name, state. */
 struct err *gw_unique_index(struct gw_change *ch, const struct cl_table *t,
     const struct gw_unique_def *def, struct cl_index *out);
-/* The table's indexes go with it. */
-void gw_drop_indexes(struct gw_change *ch, uint32_t table);
 
 /* ---- ALTER TABLE ----
  * A statement is one change of the catalog.  What takes time, as filling in an
@@ -123,9 +121,12 @@ void gw_name_note(
 struct str gw_name_at_last(const struct gw_altering *x,
     const struct gw_added_name *n, struct str given, struct str now);
 
-/* Sequences and foreign keys that go with what is dropped; and what refers to
- * it from elsewhere: 2BP01 unless that may go, too. */
-struct err *gw_drop_dependents(struct gw_change *ch, const struct gw_drop *d);
+/* Drops those of the objects that exist, and all that depends on them: 2BP01
+ * for dependents that need CASCADE without it. */
+struct err *gw_drop_objects(struct gw_change *ch, const struct gw_drop *d);
+/* 42P07 if a composite type has the name, 42710 if another type does. */
+struct err *gw_row_type_name_free(
+    struct gw_change *ch, uint32_t schema, struct str name);
 
 /* What a foreign key is to be, in `t` as it is to be: looks for the key that it
  * refers to, and chooses a name. With an index of its own if none finds

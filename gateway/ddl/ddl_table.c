@@ -1,5 +1,6 @@
 /* Tables: creating them. */
 #include "gateway/ddl/ddl_int.h"
+#include "gateway/ddl/depend.h"
 #include "gateway/worker/worker.h"
 
 /* ---- CREATE TABLE ---- */
@@ -15,7 +16,9 @@ table_name_free(struct gw_change *ch, struct table_create *c, bool *is_free)
 	const struct gw_table_def *def = c->def;
 
 	*is_free = !cl_find_relation(ch->catalog, def->schema, def->name);
-	if (*is_free || def->if_not_exists)
+	if (*is_free)
+		return gw_row_type_name_free(ch, def->schema, def->name);
+	if (def->if_not_exists)
 		return NULL;
 	return ERR(ch->arena, ERRCODE_DUPLICATE_TABLE,
 	    "relation \"%.*s\" already exists", STR_FMT(def->name));
@@ -156,10 +159,6 @@ table_check(struct gw_change *ch, const struct gw_table_def *def)
 		if (!cl_catalog_sequence(ch->catalog, def->uses[i]))
 			return ERR(ch->arena, ERRCODE_UNDEFINED_TABLE,
 			    "a sequence that a default draws from was dropped");
-		if (cl_id_is_temp(def->uses[i]) && !cl_id_is_temp(def->schema))
-			return ERR(ch->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-			    "a permanent table cannot use a temporary "
-			    "sequence");
 		cl_ddl_require(ch->ddl, CL_SEQUENCE, def->uses[i]);
 	}
 	return NULL;
@@ -191,6 +190,8 @@ table_make(struct gw_change *ch, const struct gw_table_def *def,
 	t->on_commit = def->on_commit;
 	t->version = 1;
 	table_columns(ch, def, t);
+	if (o.id)
+		TRY(gw_dependencies_check(ch->arena, ch->catalog, &o));
 	TRY(name_key(ch, def, t, taken));
 	TRY(table_sequences(ch, def, t, taken));
 	cl_ddl_create(ch->ddl, &o);

@@ -7,6 +7,7 @@
 
 #include "base/mutate.h"
 #include "cluster/key.h"
+#include "gateway/ddl/depend.h"
 #include "gateway/kv/propose.h"
 #include "gateway/worker/access.h"
 #include "gateway/worker/worker.h"
@@ -130,6 +131,7 @@ struct moving {
 	struct map *ids;                 /* old -> new */
 	const struct cl_sequence **seqs; /* that begin anew */
 	uint32_t n_seqs;
+	struct gw_dependencies dependencies;
 };
 
 /* The new id of what goes on under one, else its own. */
@@ -222,7 +224,25 @@ put(struct moving *m, struct cl_object *o)
 	cl_ddl_create(m->ch->ddl, o);
 }
 
-/* Defaults name the sequences that they draw from by id; true when some do. */
+/* Defaults name the sequences that they draw from by id. */
+static bool
+renumber_default(struct moving *m, struct cl_column *c)
+{
+	bool changed = false;
+
+	for (uint32_t k = 0; k < m->n_seqs; k++) {
+		uint32_t id = m->seqs[k]->id;
+
+		if (!sql_default_needs(c->default_sql, id))
+			continue;
+		c->default_sql = sql_default_renumber(
+		    m->ch->own, c->default_sql, id, id_now(m, id));
+		changed = true;
+	}
+	return changed;
+}
+
+/* This and the next two return whether they changed anything. */
 static bool
 put_defaults(struct moving *m, struct cl_table *t)
 {
@@ -231,19 +251,72 @@ put_defaults(struct moving *m, struct cl_table *t)
 	bool changed = false;
 
 	for (uint32_t i = 0; i < t->n_columns; i++)
-		for (uint32_t k = 0; k < m->n_seqs; k++) {
-			struct cl_column *c = &columns[i];
-			uint32_t id = m->seqs[k]->id;
-
-			if (!c->default_sql.len ||
-			    !sql_default_needs(c->default_sql, id))
-				continue;
-			c->default_sql = sql_default_renumber(
-			    m->ch->own, c->default_sql, id, id_now(m, id));
-			changed = true;
-		}
+		changed |= renumber_default(m, &columns[i]);
 	t->columns = columns;
 	return changed;
+}
+
+static bool
+renumber_references(struct moving *m, struct cl_stored_sql *s)
+{
+	struct cl_reference *list = arena_dup(
+	    m->ch->own, s->references, s->n_references * sizeof *list);
+	bool changed = false;
+
+	for (uint32_t i = 0; i < s->n_references; i++) {
+		changed |= id_now(m, list[i].id) != list[i].id;
+		list[i].id = id_now(m, list[i].id);
+	}
+	s->references = list;
+	return changed;
+}
+
+static bool
+renumber_checks(struct moving *m, const struct cl_check **checks, uint32_t n)
+{
+	struct cl_check *list = arena_dup(m->ch->own, *checks, n * sizeof *list);
+	bool changed = false;
+
+	for (uint32_t i = 0; i < n; i++)
+		changed |= renumber_references(m, &list[i].condition);
+	*checks = list;
+	return changed;
+}
+
+/* Values and definitions that have a table's row type name it by OID. */
+static void
+keep_row_type(struct moving *m, struct cl_table *t)
+{
+	const struct gw_dependencies *all = &m->dependencies;
+
+	for (uint32_t i = gw_dependencies_on(all, t->id);
+	     i < all->n && all->items[i].on->id == t->id; i++)
+		if (all->items[i].type &&
+		    (cl_id_is_temp(t->id) ||
+			cl_catalog_cluster(m->ch->catalog)->level >= CL_LEVEL_QUERY))
+			t->row_type = cl_table_row_type(t);
+}
+
+static void
+put_views_and_types(struct moving *m)
+{
+	const struct cl_object *old;
+	size_t at = 0;
+
+	while ((old = cl_each(m->ch->catalog, CL_VIEW, &at))) {
+		struct cl_object o = *old;
+
+		if (renumber_references(m, &o.u.view.definition))
+			put(m, &o);
+	}
+	for (at = 0; (old = cl_each(m->ch->catalog, CL_TYPE, &at));) {
+		struct cl_object o = *old;
+		bool drawn = renumber_default(m, &o.u.type.base);
+
+		if (renumber_checks(m, &o.u.type.checks, o.u.type.n_checks) ||
+		    drawn)
+			put(m, &o);
+	}
 }
 
 static void
@@ -256,7 +329,10 @@ put_tables(struct moving *m)
 		struct cl_object o = *old;
 		bool drawn = m->n_seqs && put_defaults(m, &o.u.table);
 
-		if (drawn || id_now(m, o.id) != o.id)
+		if (id_now(m, o.id) != o.id)
+			keep_row_type(m, &o.u.table);
+		if (renumber_checks(m, &o.u.table.checks, o.u.table.n_checks) ||
+		    drawn || id_now(m, o.id) != o.id)
 			put(m, &o);
 	}
 }
@@ -342,7 +418,9 @@ decide(struct gw_change *ch, void *arg)
 	TRY(take_ids(&m));
 	if (x->what.restart)
 		restart_sequences(&m);
+	m.dependencies = gw_dependencies_of(ch->own, ch->catalog);
 	put_tables(&m);
+	put_views_and_types(&m);
 	put_indexes(&m);
 	put_sequences(&m);
 	put_foreigns(&m);

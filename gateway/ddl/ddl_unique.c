@@ -187,10 +187,8 @@ undo_add(struct gw_change *ch, void *arg)
 	if (!t && gw_name_taken(ch, add->schema, add->name.begun))
 		return ERR(ch->arena, ERRCODE_UNDEFINED_TABLE,
 		    "the table was truncated or made anew");
-	if (cl_catalog_index(ch->catalog, add->index)) {
-		TRY(gw_drop_dependents(ch, &drop));
-		cl_ddl_drop(ch->ddl, CL_INDEX, add->index);
-	}
+	if (cl_catalog_index(ch->catalog, add->index))
+		TRY(gw_drop_objects(ch, &drop));
 	if (t && add->n_nullable)
 		allow_nulls(ch, add, t);
 	return NULL;
@@ -296,8 +294,7 @@ drop_unique(struct gw_altering *x, void *arg)
 		    .constraints = true,
 		    .notice = d->notice};
 
-		TRY(gw_drop_dependents(x->ch, &drop));
-		cl_ddl_drop(x->ch->ddl, CL_INDEX, d->index);
+		TRY(gw_drop_objects(x->ch, &drop));
 		x->ch->nothing = false;
 		return NULL;
 	}

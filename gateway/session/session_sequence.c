@@ -67,16 +67,6 @@ relation_of(const struct cl_object *o, uint32_t *schema, struct str *name)
 	(void)cl_object_name(o, schema, name);
 }
 
-static const struct cl_object *
-relation_by_id(const struct cl_catalog *c, uint32_t id)
-{
-	const struct cl_object *o = cl_find(c, CL_TABLE, id);
-
-	if (!o)
-		o = cl_find(c, CL_SEQUENCE, id);
-	return o ? o : cl_find(c, CL_INDEX, id);
-}
-
 static struct str
 qualified(struct arena *a, struct str schema, struct str name)
 {
@@ -96,7 +86,7 @@ gw_session_relation_name(void *arg, struct arena *a, uint32_t id)
 {
 	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
 	const struct cl_catalog *c = gw_txn_catalog(s);
-	const struct cl_object *o = relation_by_id(c, id), *schema, *seen;
+	const struct cl_object *o = cl_relation_by_id(c, id), *schema, *seen;
 	struct sql_env env;
 	struct ex_env ex;
 	uint32_t path[16], in;
@@ -125,7 +115,7 @@ gw_session_serial(void *arg, struct arena *a, struct str table,
 	*name = STR_NONE;
 	TRY(gw_session_relation_id(s, a, table, &id));
 	c = gw_txn_catalog(s);
-	o = relation_by_id(c, id);
+	o = cl_relation_by_id(c, id);
 	col = o && o->kind == CL_TABLE ? cl_table_column(&o->u.table, column)
 				       : NULL;
 	if (!col)
@@ -206,18 +196,21 @@ definition(struct gw_session *s, struct arena *a, uint32_t id,
     const struct cl_object **out)
 {
 	struct gw_catalog *c = s->w->catalog;
-	const struct cl_object *o = relation_by_id(gw_txn_catalog(s), id);
+	const struct cl_object *o = cl_relation_by_id(gw_txn_catalog(s), id);
 	uint64_t version = gw_catalog_version(c);
+	uint32_t schema;
+	struct str name;
 
 	if (!o) {
 		TRY(gw_session_missing(s, a, no_relation(a, id), version));
-		o = relation_by_id(gw_txn_catalog(s), id);
+		o = cl_relation_by_id(gw_txn_catalog(s), id);
 	}
 	if (!o)
 		return no_relation(a, id);
+	relation_of(o, &schema, &name);
 	if (o->kind != CL_SEQUENCE)
 		return ERR(a, ERRCODE_WRONG_OBJECT_TYPE,
-		    "\"%.*s\" is not a sequence", STR_FMT(o->u.table.name));
+		    "\"%.*s\" is not a sequence", STR_FMT(name));
 	*out = o;
 	return gw_may_draw(s->stmt, a, &o->u.sequence);
 }

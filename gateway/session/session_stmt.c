@@ -219,6 +219,7 @@ gw_session_env(struct gw_session *s, const struct cl_catalog *c,
 	env->catalog = c;
 	env->database = s->database;
 	env->path = path;
+	env->role = s->superuser ? 0 : s->role;
 	env->n_path = resolve_path(s, c, path);
 	schema = env->n_path ? cl_find(c, CL_SCHEMA, path[0]) : NULL;
 	ex->schema = schema ? schema->u.schema.name : STR_NONE;

@@ -3,6 +3,10 @@
 
 #include <ctype.h>
 
+#include "sql/bind/stored.h"
+#include "sql/bind/user_type.h"
+#include "sql/parse/lex.h"
+
 /* Types of PostgreSQL that are not there yet. */
 static const char *const other_types[] = {"aclitem", "box", "cid", "circle",
     "cstring", "datemultirange", "daterange", "int2vector", "int4multirange",
@@ -58,6 +62,49 @@ sql_type_resolve(struct arena *a, const struct sql_typename *t, uint32_t *type,
 	if (t->n_mods == 0)
 		return NULL;
 	e = ex_typmod_in(a, ty, t->mods, t->n_mods, typmod);
+	return e ? err_at(e, n->position) : NULL;
+}
+
+/* `oid` is a user type, with the array bit if the name had brackets. */
+static struct err *
+declare_user_type(struct arena *a, const struct sql_env *env, uint32_t oid,
+    struct sql_declared *out)
+{
+	const struct cl_column *base;
+
+	*out = (struct sql_declared){.type = oid, .typmod = -1};
+	if (ex_type_kind(oid) != EX_KIND_DOMAIN)
+		return NULL;
+	base = &sql_type_object(env->catalog, oid)->u.type.base;
+	*out = (struct sql_declared){base->type, base->typmod, oid};
+	if (oid & EX_USER_ARRAY)
+		out->type = ex_type_elem(base->type) ? 0 : ex_type_array(base->type);
+	return out->type ? NULL
+			 : sql_unsupported_at(
+			       a, 0, "arrays of domains over arrays");
+}
+
+struct err *
+sql_type_find(struct arena *a, const struct sql_env *env,
+    const struct sql_typename *t, struct sql_declared *out)
+{
+	const struct sql_name *n = &t->name;
+	bool system = n->schema ? strcmp(n->schema, "pg_catalog") == 0
+				: ex_type_by_name(str_c(n->name)) != NULL;
+	struct err *e = NULL;
+	uint32_t oid = 0;
+
+	*out = (struct sql_declared){.typmod = -1};
+	if (!system && !t->of_column && !t->setof)
+		e = sql_user_type_find(a, env, n, &oid);
+	if (!e && !oid)
+		return sql_type_resolve(a, t, &out->type, &out->typmod);
+	if (!e && t->n_mods)
+		e = ERR(a, ERRCODE_SYNTAX_ERROR,
+		    "type modifier is not allowed for type \"%s\"", n->name);
+	if (!e)
+		e = declare_user_type(
+		    a, env, t->dims ? oid | EX_USER_ARRAY : oid, out);
 	return e ? err_at(e, n->position) : NULL;
 }
 
@@ -144,6 +191,9 @@ const struct sql_virtual *
 sql_find_virtual(
     struct arena *a, const struct sql_env *env, const struct sql_name *n)
 {
+	/* A relation that stored SQL named stays the one that it means. */
+	if (env->stored && sql_stored_find(env->stored, false, n))
+		return NULL;
 	return env->find_virtual ? env->find_virtual(a, env, n) : NULL;
 }
 
@@ -166,6 +216,13 @@ sql_find_relation(struct arena *a, const struct sql_env *env,
 	const struct cl_catalog *c = env->catalog;
 
 	*out = NULL;
+	if (env->stored && !env->stored->recording) {
+		const struct cl_reference *r =
+		    sql_stored_find(env->stored, false, n);
+
+		*out = r ? sql_stored_relation(c, r) : NULL;
+		return *out ? NULL : no_table(a, n);
+	}
 	if (n->catalog) {
 		const struct cl_object *db =
 		    cl_find(c, CL_DATABASE, env->database);
@@ -177,7 +234,10 @@ sql_find_relation(struct arena *a, const struct sql_env *env,
 		return is_virtual(a, n);
 	*out = n->schema ? qualified(env, n)
 			 : sql_visible_relation(env, str_c(n->name));
-	return *out ? NULL : no_table(a, n);
+	if (!*out)
+		return no_table(a, n);
+	sql_stored_note_relation(env, n, *out);
+	return NULL;
 }
 
 static struct err *
@@ -206,12 +266,15 @@ sql_find_table(struct arena *a, const struct sql_env *env,
 				 n->name),
 			"Use nextval(), currval() or lastval()."),
 		    n->position);
+	if (o->kind == CL_VIEW)
+		return ERR(a, ERRCODE_WRONG_OBJECT_TYPE,
+		    "\"%s\" is not a table", n->name);
 	if (o->u.table.placement == CL_PLACEMENT_NOWHERE)
 		return err_at(
 		    ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 			"this witness does not mirror table \"%s\"", n->name),
 		    n->position);
-	*out = &o->u.table;
+	*out = sql_stored_table(env, n, &o->u.table);
 	return NULL;
 }
 
@@ -228,6 +291,12 @@ sql_find_target(struct arena *a, const struct sql_env *env,
 	if (o->kind == CL_SEQUENCE)
 		return ERR(a, ERRCODE_WRONG_OBJECT_TYPE,
 		    "cannot change sequence \"%s\"", n->name);
+	if (o->kind == CL_VIEW)
+		return err_hint(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+				    "cannot change view \"%s\": writing to views "
+				    "is not supported yet",
+				    n->name),
+		    "Write to the tables that the view reads.");
 	*out = &o->u.table;
 	return NULL;
 }
@@ -302,4 +371,20 @@ sql_name_read(struct arena *a, struct str text, struct sql_name *out)
 	out->schema = n > 1 ? parts[n - 2] : NULL;
 	out->catalog = n > 2 ? parts[0] : NULL;
 	return NULL;
+}
+
+bool
+sql_text_names(struct arena *a, struct str text, struct str name)
+{
+	struct sql_lexer lexer = {.text = text};
+
+	for (;;) {
+		struct sql_token t = sql_lex_next(&lexer);
+
+		if (t.kind == SQL_TOK_END)
+			return false;
+		if ((t.kind == SQL_TOK_WORD || t.kind == SQL_TOK_QUOTED) &&
+		    str_eq(str_c(sql_token_name(a, text, t)), name))
+			return true;
+	}
 }

@@ -158,6 +158,14 @@ sql_default_needs(struct str text, uint32_t id)
 	return false;
 }
 
+uint32_t
+sql_default_next_sequence(struct str text, size_t *at)
+{
+	size_t from;
+
+	return next_id(text, at, &from);
+}
+
 struct str
 sql_default_renumber(
     struct arena *a, struct str text, uint32_t from, uint32_t to)

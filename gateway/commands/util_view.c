@@ -1,0 +1,83 @@
+/* CREATE VIEW, and ALTER VIEW ... RENAME TO. */
+#include "gateway/commands/create.h"
+#include "gateway/ddl/ddl_define.h"
+#include "gateway/ddl/depend.h"
+#include "gateway/worker/access.h"
+#include "sql/bind/view.h"
+
+/* No view is writable, and a view's owner is the only role besides superusers
+ * that can read it, so the options that PostgreSQL knows change nothing. */
+static struct err *
+check_option(struct arena *a, const struct sql_option *o)
+{
+	const char *text;
+	bool on;
+
+	if (!o->space && (strcmp(o->name, "security_barrier") == 0 ||
+			     strcmp(o->name, "security_invoker") == 0)) {
+		if (!sql_option_bool(a, o, &on))
+			return NULL;
+		TRY(sql_option_text(a, o, &text));
+		return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+		    "invalid value for boolean option \"%s\": %s", o->name, text);
+	}
+	if (strcmp(o->name, "check_option") == 0)
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "WITH CHECK OPTION is not supported yet");
+	return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+	    "unrecognized parameter \"%s\"", o->name);
+}
+
+static struct err *
+check_clauses(struct arena *a, const struct sql_create_view *cv)
+{
+	const struct sql_option check = {.name = "check_option"};
+
+	if (cv->unlogged)
+		return ERR(a, ERRCODE_SYNTAX_ERROR,
+		    "views cannot be unlogged because they do not have storage");
+	for (uint32_t i = 0; i < cv->options.n; i++)
+		TRY(check_option(a, &cv->options.items[i]));
+	return cv->check_option ? check_option(a, &check) : NULL;
+}
+
+struct err *
+gw_util_view(struct gw_session *s, struct gw_portal *p)
+{
+	const struct sql_create_view *cv = p->st->stmt->u.create_view;
+	struct cl_object o = {.kind = CL_VIEW,
+	    .u.view = {.owner = s->role, .name = str_c(cv->name.name)}};
+	struct cl_view *v = &o.u.view;
+	bool temporary = cv->temporary;
+
+	TRY(sql_view_define(p->arena, &p->env, p->st->stmt, v));
+	TRY(check_clauses(p->arena, cv));
+	if (!temporary && gw_needs_temporary(p->arena, p->env.catalog, &o)) {
+		gw_util_notice(p, ERRCODE_SUCCESSFUL_COMPLETION,
+		    "view \"%s\" will be a temporary view", cv->name.name);
+		temporary = true;
+	}
+	TRY(gw_creation_schema(p, &cv->name, temporary, &v->schema));
+	if (sql_find_virtual(p->arena, &p->env, &cv->name))
+		return ERR(p->arena, ERRCODE_DUPLICATE_TABLE,
+		    "relation \"%s\" already exists", cv->name.name);
+	TRY(gw_check_columns(p->arena, v->columns, v->n_columns));
+	return gw_ddl_create_view(&p->stmt, p->arena, v, cv->replace);
+}
+
+struct err *
+gw_util_rename_view(struct gw_portal *p)
+{
+	const struct sql_rename *r = &p->st->stmt->u.rename;
+	const struct cl_object *o;
+
+	TRY(gw_util_find(p, &r->name, r->if_exists, &o));
+	if (!o)
+		return NULL;
+	if (o->kind != CL_VIEW)
+		return ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE,
+		    "\"%s\" is not a view", r->name.name);
+	TRY(gw_must_own(
+	    &p->stmt, p->arena, o->u.view.owner, "view", o->u.view.name));
+	return gw_ddl_rename_defined(&p->stmt, p->arena, o, str_c(r->to));
+}

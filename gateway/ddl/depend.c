@@ -1,0 +1,260 @@
+#include "gateway/ddl/depend.h"
+
+#include <stdlib.h>
+
+#include "sql/bind/stored.h"
+#include "sql/bind/user_type.h"
+
+struct collector {
+	struct arena *arena;
+	const struct cl_catalog *catalog;
+	struct gw_dependencies list;
+	struct gw_dependency next; /* object, part and index are set */
+	bool missing;              /* something that is needed does not exist */
+};
+
+/* ---- what an object needs ---- */
+
+static void
+add(struct collector *x, const struct cl_object *on, uint32_t type, bool owned)
+{
+	struct gw_dependencies *l = &x->list;
+
+	x->missing |= !on;
+	if (!on || on->id == x->next.object->id)
+		return;
+	l->items = arena_more(x->arena, l->items, l->n, &l->cap, sizeof *l->items);
+	l->items[l->n] = x->next;
+	l->items[l->n].on = on;
+	l->items[l->n].type = type;
+	l->items[l->n++].owned = owned;
+}
+
+static void
+need(struct collector *x, enum cl_kind kind, uint32_t id, bool owned)
+{
+	if (id)
+		add(x, cl_find(x->catalog, kind, id), 0, owned);
+}
+
+static void
+need_type(struct collector *x, uint32_t oid)
+{
+	if (ex_type_kind(oid) != EX_KIND_BUILTIN)
+		add(x, sql_type_object(x->catalog, oid), oid, false);
+}
+
+static void
+need_references(struct collector *x, const struct cl_reference *r, uint32_t n)
+{
+	for (; n; r++, n--)
+		if (r->kind == CL_TYPE)
+			need_type(x, r->id);
+		else
+			add(x, sql_stored_relation(x->catalog, r), 0, false);
+}
+
+static void
+need_column_type(struct collector *x, const struct cl_column *c)
+{
+	need_type(x, c->domain ? c->domain : c->type);
+}
+
+/* A sequence that is created with the table is not in the snapshot yet. */
+static void
+need_default(struct collector *x, const struct cl_column *c)
+{
+	size_t at = 0;
+	uint32_t id;
+
+	while ((id = sql_default_next_sequence(c->default_sql, &at)))
+		if (cl_catalog_sequence(x->catalog, id))
+			need(x, CL_SEQUENCE, id, false);
+	need_references(x, c->default_types, c->n_default_types);
+}
+
+static void
+part(struct collector *x, enum gw_part kind, uint32_t index)
+{
+	x->next.part = kind;
+	x->next.index = index;
+}
+
+static void
+add_columns(struct collector *x, const struct cl_column *columns, uint32_t n)
+{
+	for (uint32_t i = 0; i < n; i++) {
+		part(x, GW_COLUMN, i);
+		need_column_type(x, &columns[i]);
+		part(x, GW_DEFAULT, i);
+		need_default(x, &columns[i]);
+	}
+}
+
+static void
+add_checks(struct collector *x, const struct cl_check *checks, uint32_t n)
+{
+	for (uint32_t i = 0; i < n; i++) {
+		part(x, GW_CHECK, i);
+		need_references(x, checks[i].condition.references,
+		    checks[i].condition.n_references);
+	}
+}
+
+static void
+add_view(struct collector *x, const struct cl_view *v)
+{
+	need(x, CL_SCHEMA, v->schema, false);
+	need_references(x, v->definition.references, v->definition.n_references);
+	for (uint32_t i = 0; i < v->n_columns; i++)
+		need_column_type(x, &v->columns[i]);
+}
+
+static void
+add_type(struct collector *x, const struct cl_type *t)
+{
+	need(x, CL_SCHEMA, t->schema, false);
+	need_column_type(x, &t->base);
+	need_default(x, &t->base);
+	add_columns(x, t->fields, t->n_fields);
+	add_checks(x, t->checks, t->n_checks);
+}
+
+/* An index on a plain column goes with that column. */
+static void
+add_index(struct collector *x, const struct cl_index *index)
+{
+	need(x, CL_TABLE, index->table, true);
+	for (uint32_t i = 0; i < index->n_columns; i++)
+		if (!index->columns[i].column)
+			need_type(x, index->columns[i].type);
+}
+
+static void
+add_object(struct collector *x, const struct cl_object *o)
+{
+	x->next = (struct gw_dependency){.object = o};
+	switch (o->kind) {
+	case CL_SCHEMA:
+		if (!cl_id_is_temp(o->id))
+			need(x, CL_DATABASE, o->u.schema.database, true);
+		break;
+	case CL_TABLE:
+		need(x, CL_SCHEMA, o->u.table.schema, false);
+		add_columns(x, o->u.table.columns, o->u.table.n_columns);
+		add_checks(x, o->u.table.checks, o->u.table.n_checks);
+		break;
+	case CL_INDEX:
+		add_index(x, &o->u.index);
+		break;
+	case CL_SEQUENCE:
+		need(x, CL_SCHEMA, o->u.sequence.schema, false);
+		need(x, CL_TABLE, o->u.sequence.table, true);
+		break;
+	case CL_FOREIGN:
+		need(x, CL_TABLE, o->u.foreign.table, true);
+		need(x, CL_TABLE, o->u.foreign.parent, false);
+		need(x, CL_INDEX, o->u.foreign.key, false);
+		break;
+	case CL_VIEW:
+		add_view(x, &o->u.view);
+		break;
+	case CL_TYPE:
+		add_type(x, &o->u.type);
+		break;
+	default:
+		break;
+	}
+}
+
+/* ---- the list ---- */
+
+static int
+compare(uint32_t x, uint32_t y)
+{
+	return x < y ? -1 : x > y;
+}
+
+/* The order is total, so that it does not depend on the sort. */
+static int
+by_target(const void *left, const void *right)
+{
+	const struct gw_dependency *x = left, *y = right;
+	int r = compare(x->on->id, y->on->id);
+
+	if (!r)
+		r = compare(y->object->id, x->object->id);
+	if (!r)
+		r = compare(x->part, y->part);
+	if (!r)
+		r = x->part == GW_COLUMN ? compare(x->index, y->index)
+					 : compare(y->index, x->index);
+	return r ? r : compare(x->type, y->type);
+}
+
+struct gw_dependencies
+gw_dependencies_of(struct arena *a, const struct cl_catalog *c)
+{
+	struct collector x = {.arena = a, .catalog = c};
+
+	for (enum cl_kind kind = CL_SCHEMA; kind <= CL_TYPE; kind++) {
+		const struct cl_object *o;
+		size_t at = 0;
+
+		while ((o = cl_each(c, kind, &at)))
+			add_object(&x, o);
+	}
+	if (x.list.n)
+		qsort(x.list.items, x.list.n, sizeof *x.list.items, by_target);
+	return x.list;
+}
+
+uint32_t
+gw_dependencies_on(const struct gw_dependencies *all, uint32_t id)
+{
+	uint32_t low = 0, high = all->n;
+
+	while (low < high) {
+		uint32_t middle = low + (high - low) / 2;
+
+		if (all->items[middle].on->id < id)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low;
+}
+
+/* ---- new objects ---- */
+
+bool
+gw_needs_temporary(
+    struct arena *a, const struct cl_catalog *c, const struct cl_object *o)
+{
+	struct collector x = {.arena = a, .catalog = c};
+
+	add_object(&x, o);
+	for (uint32_t i = 0; i < x.list.n; i++)
+		if (cl_id_is_temp(x.list.items[i].on->id))
+			return true;
+	return false;
+}
+
+struct err *
+gw_dependencies_check(
+    struct arena *a, const struct cl_catalog *c, const struct cl_object *o)
+{
+	struct collector x = {.arena = a, .catalog = c};
+
+	add_object(&x, o);
+	if (x.missing)
+		return ERR(a, ERRCODE_UNDEFINED_OBJECT,
+		    "an object that the %s needs was dropped while the "
+		    "statement ran",
+		    cl_kind_name(o->kind));
+	if (!cl_id_is_temp(o->id) && gw_needs_temporary(a, c, o))
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "a permanent %s cannot depend on a temporary object",
+		    cl_kind_name(o->kind));
+	return NULL;
+}

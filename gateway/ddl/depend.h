@@ -1,0 +1,48 @@
+/* The dependencies between catalog objects.  They are not stored: each follows
+ * from the fields of the dependent object, so the two cannot disagree. */
+#ifndef GATEWAY_DDL_DEPEND_H
+#define GATEWAY_DDL_DEPEND_H
+
+#include "cluster/catalog.h"
+
+/* What goes when the object that it depends on is dropped. */
+enum gw_part {
+	GW_WHOLE,
+	GW_COLUMN,  /* of a table, or a field of a composite type */
+	GW_DEFAULT, /* of a table's column */
+	GW_CHECK
+};
+
+struct gw_dependency {
+	const struct cl_object *object; /* the dependent one */
+	enum gw_part part;
+	uint32_t index; /* of the column or check */
+	/* What it needs: all kinds that take part share one range of ids. */
+	const struct cl_object *on;
+	uint32_t type; /* if not 0: it needs `on` as the type with this OID */
+	bool owned;    /* it goes with `on` even without CASCADE */
+};
+
+struct gw_dependencies {
+	struct gw_dependency *items;
+	uint32_t n, cap;
+};
+
+/* All dependencies in a snapshot, in `a`, ordered by the id of what is needed
+ * and then from the newest dependent to the oldest. */
+struct gw_dependencies gw_dependencies_of(
+    struct arena *a, const struct cl_catalog *c);
+/* The position of the first one on the object with this id; the others follow.
+ */
+uint32_t gw_dependencies_on(const struct gw_dependencies *all, uint32_t id);
+
+/* For an object that is about to be created or replaced: 42704 if something
+ * that it needs is gone from the snapshot, and 0A000 if it is permanent and
+ * needs something temporary.  The object may need itself. */
+struct err *gw_dependencies_check(
+    struct arena *a, const struct cl_catalog *c, const struct cl_object *o);
+/* Whether it needs a temporary object. */
+bool gw_needs_temporary(
+    struct arena *a, const struct cl_catalog *c, const struct cl_object *o);
+
+#endif

@@ -1,0 +1,31 @@
+-- skaidb: views over open tables, and what views and temporary tables refuse
+create table doc (primary key (id));
+insert into doc (id, a) values (1, 10);
+create view seen as select * from doc;
+create view unseen as select b from doc;
+-- A later column does not appear, and a column keeps its type.
+insert into doc (id, a, b) values (2, '20'::text, true);
+select *, a + 1 as next from seen order by id;
+describe seen;
+
+insert into seen values (3, 30);
+update seen set a = 0;
+delete from seen;
+create view checked as select * from seen with check option;
+
+create temp table t (primary key (id));
+create temp table t (id int primary key) with (replication = 1);
+create temp table t (id int primary key);
+alter table t set (replication = 1);
+create temp sequence s;
+create table permanent (a int default nextval('s'));
+
+-- A view is read only by its owner.
+create role view_reader login;
+\c - view_reader
+select * from seen;
+drop view seen;
+create temp view mine as select * from doc;
+select * from mine;
+\c - postgres
+drop role view_reader;

@@ -1,0 +1,230 @@
+#include "sql/bind/stored.h"
+
+#include "sql/bind/bind_int.h"
+
+/* ---- environments ---- */
+
+/* Resolves the names in regclass literals. */
+static struct err *
+relation_id_ev(void *arg, struct arena *a, struct str text, uint32_t *id)
+{
+	const struct cl_object *o;
+	struct sql_name name;
+
+	TRY(sql_name_read(a, text, &name));
+	TRY(sql_find_relation(a, arg, &name, &o));
+	*id = o->id;
+	return NULL;
+}
+
+static struct sql_env *
+nested_env(struct arena *a, const struct sql_env *env, struct ex_env **ex)
+{
+	const struct sql_env *session = env->stored ? env->stored->session : env;
+	struct sql_env *copy = arena_dup(a, session, sizeof *copy);
+
+	*ex = arena_dup(a, session->ex, sizeof **ex);
+	(*ex)->relation_id = relation_id_ev;
+	(*ex)->relation_arg = copy;
+	copy->ex = *ex;
+	copy->stored = NEW(a, struct sql_stored_names);
+	copy->stored->arena = a;
+	copy->stored->session = session;
+	copy->stored->up = env->stored;
+	return copy;
+}
+
+struct sql_env *
+sql_recording_env(struct arena *a, const struct sql_env *env)
+{
+	struct ex_env *ex;
+	struct sql_env *copy = nested_env(a, env, &ex);
+
+	copy->stored->recording = true;
+	return copy;
+}
+
+struct sql_env *
+sql_stored_env(
+    struct arena *a, const struct sql_env *env, const struct cl_stored_sql *s)
+{
+	struct ex_env *ex;
+	struct sql_env *copy = nested_env(a, env, &ex);
+
+	copy->stored->references = s->references;
+	copy->stored->n = s->n_references;
+	if (!s->timezone.len)
+		return copy;
+	ex->timezone = arena_cstr(a, s->timezone);
+	ex->dateorder = (enum ex_dateorder)s->date_order;
+	ex->intervalstyle = (enum ex_intervalstyle)s->interval_style;
+	ex->now_us = s->now_us;
+	return copy;
+}
+
+struct cl_stored_sql
+sql_recorded(const struct sql_env *env, struct str text)
+{
+	ASSERT(env->stored && env->stored->recording);
+	return (struct cl_stored_sql){.text = text,
+	    .n_references = env->stored->n,
+	    .references = env->stored->references,
+	    .timezone = arena_str(env->stored->arena, str_c(env->ex->timezone)),
+	    .date_order = env->ex->dateorder,
+	    .interval_style = env->ex->intervalstyle,
+	    .now_us = env->ex->now_us};
+}
+
+struct err *
+sql_stored_expr(struct arena *a, struct str text, const struct sql_expr **out)
+{
+	struct sql_stmt *stmts;
+	size_t n;
+
+	*out = NULL;
+	TRY(sql_parse(
+	    a, str_c(arena_printf(a, "SELECT %.*s", STR_FMT(text))), &stmts, &n));
+	if (n != 1 || stmts[0].kind != SQL_STMT_SELECT ||
+	    stmts[0].u.select->targets.n != 1)
+		return ERR(a, ERRCODE_DATA_CORRUPTED,
+		    "the catalog has a malformed expression");
+	*out = stmts[0].u.select->targets.items[0].expr;
+	return NULL;
+}
+
+/* ---- notes ---- */
+
+const struct cl_reference *
+sql_stored_find(
+    const struct sql_stored_names *s, bool type, const struct sql_name *n)
+{
+	for (uint32_t i = 0; i < s->n; i++) {
+		const struct cl_reference *r = &s->references[i];
+
+		if ((r->kind == CL_TYPE) == type &&
+		    str_eq(r->name, str_c(n->name)) &&
+		    str_eq(r->qualifier, str_c(n->schema)))
+			return r;
+	}
+	return NULL;
+}
+
+/* NULL if nothing is to be noted. */
+static struct cl_reference *
+new_note(const struct sql_env *env, enum cl_kind kind, const struct sql_name *n)
+{
+	struct sql_stored_names *s = env->stored;
+	struct cl_reference *list;
+
+	if (!s || !s->recording || sql_stored_find(s, kind == CL_TYPE, n))
+		return NULL;
+	list = arena_more(s->arena, (void *)(uintptr_t)s->references, s->n,
+	    &s->cap, sizeof *list);
+	s->references = list;
+	list[s->n] = (struct cl_reference){.kind = kind,
+	    .qualifier = arena_str(s->arena, str_c(n->schema)),
+	    .name = arena_str(s->arena, str_c(n->name))};
+	return &list[s->n++];
+}
+
+static void
+note_columns(struct arena *a, struct cl_reference *r,
+    const struct cl_column *columns, uint32_t n)
+{
+	struct cl_seen_column *seen = NEW_N(a, struct cl_seen_column, n + 1);
+
+	for (uint32_t i = 0; i < n; i++)
+		if (sql_column_visible(&columns[i]))
+			seen[r->n_columns++] = (struct cl_seen_column){
+			    columns[i].id, columns[i].name};
+	r->columns = seen;
+}
+
+void
+sql_stored_note_relation(const struct sql_env *env, const struct sql_name *n,
+    const struct cl_object *o)
+{
+	struct cl_reference *r = new_note(env, o->kind, n);
+	struct str name;
+
+	if (!r)
+		return;
+	r->id = o->id;
+	(void)cl_object_name(o, &r->schema, &name);
+	if (o->kind == CL_TABLE)
+		note_columns(env->stored->arena, r, o->u.table.columns,
+		    o->u.table.n_columns);
+	if (o->kind == CL_VIEW)
+		note_columns(env->stored->arena, r, o->u.view.columns,
+		    o->u.view.n_columns);
+}
+
+void
+sql_stored_note_type(const struct sql_env *env, const struct sql_name *n,
+    uint32_t oid, uint32_t schema)
+{
+	struct cl_reference *r = new_note(env, CL_TYPE, n);
+
+	if (!r)
+		return;
+	r->id = oid;
+	r->schema = schema;
+}
+
+/* TRUNCATE renumbers the notes in the shared catalog, but cannot reach those of
+ * other sessions' temporary objects: for these the name has to do. */
+const struct cl_object *
+sql_stored_relation(const struct cl_catalog *c, const struct cl_reference *r)
+{
+	const struct cl_object *o = cl_find(c, r->kind, r->id);
+
+	return o ? o : cl_find_name(c, r->kind, r->schema, r->name);
+}
+
+/* Hides the columns that the note lacks and gives the others their old names.
+ * Returns whether that changed anything. */
+static bool
+restore_columns(
+    const struct cl_reference *r, struct cl_column *columns, uint32_t n)
+{
+	bool changed = false;
+	uint32_t k = 0;
+
+	for (struct cl_column *c = columns; c < columns + n; c++) {
+		while (k < r->n_columns && r->columns[k].id < c->id)
+			k++;
+		if (!sql_column_visible(c))
+			continue;
+		if (k < r->n_columns && r->columns[k].id == c->id) {
+			changed |= !str_eq(c->name, r->columns[k].name);
+			c->name = r->columns[k].name;
+		} else {
+			c->flags |= CL_COL_HIDDEN;
+			changed = true;
+		}
+	}
+	return changed;
+}
+
+const struct cl_table *
+sql_stored_table(const struct sql_env *env, const struct sql_name *n,
+    const struct cl_table *t)
+{
+	const struct sql_stored_names *s = env->stored;
+	const struct cl_reference *r = s ? sql_stored_find(s, false, n) : NULL;
+	struct cl_column *columns;
+	struct cl_table *copy;
+
+	if (!r)
+		return t;
+	columns = arena_dup(s->arena, t->columns, t->n_columns * sizeof *columns);
+	if (!restore_columns(r, columns, t->n_columns) &&
+	    str_eq(t->name, r->name) && !s->recording)
+		return t;
+	copy = arena_dup(s->arena, t, sizeof *t);
+	copy->columns = columns;
+	copy->name = r->name;
+	/* A column that an open table lacks now would stay NULL for good. */
+	copy->open = t->open && !s->recording;
+	return copy;
+}

@@ -1,0 +1,50 @@
+/* SQL text that the catalog stores: views, CHECK constraints and defaults.
+ *
+ * The text is bound anew at each use, and must mean the same each time.  So it
+ * is first bound in a recording environment, which notes what every name
+ * resolved to, and later in one that resolves names only by those notes. */
+#ifndef SQL_BIND_STORED_H
+#define SQL_BIND_STORED_H
+
+#include "sql/sql.h"
+
+struct sql_stored_names {
+	struct arena *arena;
+	const struct sql_env *session; /* the environment of the statement */
+	const struct sql_stored_names *up; /* of the text that uses this one */
+	uint32_t view;                     /* whose text this is, or 0 */
+	bool recording;
+	const struct cl_reference *references;
+	uint32_t n, cap;
+};
+
+/* Copies of env, in `a`. */
+struct sql_env *sql_recording_env(struct arena *a, const struct sql_env *env);
+struct sql_env *sql_stored_env(
+    struct arena *a, const struct sql_env *env, const struct cl_stored_sql *s);
+/* What the catalog keeps of a text that was bound in a recording env. */
+struct cl_stored_sql sql_recorded(const struct sql_env *env, struct str text);
+
+/* Parses a stored expression.  XX001 if it is none. */
+struct err *sql_stored_expr(
+    struct arena *a, struct str text, const struct sql_expr **out);
+
+/* ---- for name resolution ---- */
+
+/* The note on a name of a type or of a relation; NULL if there is none. */
+const struct cl_reference *sql_stored_find(
+    const struct sql_stored_names *s, bool type, const struct sql_name *n);
+/* Takes a note, if env is recording. */
+void sql_stored_note_relation(const struct sql_env *env,
+    const struct sql_name *n, const struct cl_object *o);
+void sql_stored_note_type(const struct sql_env *env, const struct sql_name *n,
+    uint32_t oid, uint32_t schema);
+/* The relation that a note means; NULL if it is gone. */
+const struct cl_object *sql_stored_relation(
+    const struct cl_catalog *c, const struct cl_reference *r);
+/* The table as the text sees it: under the name and with the columns that it
+ * had when the text was stored. */
+const struct cl_table *sql_stored_table(const struct sql_env *env,
+    const struct sql_name *n, const struct cl_table *t);
+
+#endif

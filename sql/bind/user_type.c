@@ -1,0 +1,214 @@
+#include "sql/bind/user_type.h"
+
+#include "sql/bind/bind_int.h"
+#include "sql/bind/stored.h"
+
+/* ---- OIDs ---- */
+
+uint32_t
+sql_type_oid(const struct cl_object *o)
+{
+	if (o->kind == CL_TYPE)
+		return EX_USER_TYPE(o->u.type.form, o->id);
+	ASSERT(o->kind == CL_TABLE || o->kind == CL_VIEW);
+	return EX_USER_TYPE(EX_KIND_TABLE_ROW,
+	    o->kind == CL_TABLE ? cl_table_row_type(&o->u.table) : o->id);
+}
+
+const struct cl_object *
+sql_type_object(const struct cl_catalog *c, uint32_t oid)
+{
+	enum ex_type_kind kind = ex_type_kind(oid);
+	const struct cl_object *o;
+
+	if (kind == EX_KIND_BUILTIN)
+		return NULL;
+	if (kind == EX_KIND_TABLE_ROW)
+		return cl_row_type_owner(c, ex_user_type_id(oid));
+	if (kind == EX_KIND_MULTIRANGE)
+		kind = EX_KIND_RANGE;
+	o = cl_find(c, CL_TYPE, ex_user_type_id(oid));
+	return o && (int)o->u.type.form == (int)kind ? o : NULL;
+}
+
+/* ---- from names ---- */
+
+uint32_t
+sql_type_in_schema(const struct cl_catalog *c, uint32_t schema, struct str name)
+{
+	const struct cl_object *o = cl_find_name(c, CL_TYPE, schema, name);
+	size_t at = 0;
+
+	if (o)
+		return sql_type_oid(o);
+	o = cl_find_relation(c, schema, name);
+	if (o && (o->kind == CL_TABLE || o->kind == CL_VIEW))
+		return sql_type_oid(o);
+	while ((o = cl_each(c, CL_TYPE, &at)))
+		if (o->u.type.schema == schema && o->u.type.form == CL_RANGE &&
+		    str_eq(o->u.type.multirange, name))
+			return EX_USER_TYPE(EX_KIND_MULTIRANGE, o->id);
+	return 0;
+}
+
+static uint32_t
+type_or_array(const struct cl_catalog *c, uint32_t schema, struct str name)
+{
+	uint32_t oid = sql_type_in_schema(c, schema, name);
+
+	if (oid || !str_has_prefix(name, STR("_")))
+		return oid;
+	oid = sql_type_in_schema(c, schema, str_skip(name, 1));
+	return oid ? oid | EX_USER_ARRAY : 0;
+}
+
+static uint32_t
+visible_type(const struct sql_env *env, struct str name, uint32_t *schema)
+{
+	uint32_t oid = type_or_array(env->catalog, *schema = CL_SCHEMA_TEMP, name);
+
+	for (uint32_t i = 0; !oid && i < env->n_path; i++)
+		oid = type_or_array(env->catalog, *schema = env->path[i], name);
+	return oid;
+}
+
+struct err *
+sql_user_type_find(struct arena *a, const struct sql_env *env,
+    const struct sql_name *name, uint32_t *oid)
+{
+	const struct cl_reference *r;
+	const struct cl_object *o;
+	uint32_t schema;
+
+	*oid = 0;
+	if (env->stored && !env->stored->recording) {
+		r = sql_stored_find(env->stored, true, name);
+		if (r && sql_type_object(env->catalog, r->id))
+			*oid = r->id;
+		return NULL;
+	}
+	if (name->schema) {
+		o = cl_find_name(
+		    env->catalog, CL_SCHEMA, env->database, str_c(name->schema));
+		if (!o && strcmp(name->schema, "pg_temp") != 0)
+			return ERR(a, ERRCODE_INVALID_SCHEMA_NAME,
+			    "schema \"%s\" does not exist", name->schema);
+		schema = o ? o->id : CL_SCHEMA_TEMP;
+		*oid = type_or_array(env->catalog, schema, str_c(name->name));
+	} else {
+		*oid = visible_type(env, str_c(name->name), &schema);
+	}
+	if (*oid)
+		sql_stored_note_type(env, name, *oid, schema);
+	return NULL;
+}
+
+/* ---- to names ---- */
+
+static const char *
+shown_name(struct arena *a, const struct cl_catalog *c, uint32_t schema,
+    struct str name, bool visible)
+{
+	const struct cl_object *o = cl_find(c, CL_SCHEMA, schema);
+	struct buf b;
+
+	buf_init(&b, a);
+	if (o && !visible) {
+		ex_put_ident(&b, o->u.schema.name);
+		buf_u8(&b, '.');
+	}
+	ex_put_ident(&b, name);
+	return buf_cstr(&b);
+}
+
+static bool
+is_visible_type(
+    const struct sql_env *env, uint32_t schema, struct str name)
+{
+	uint32_t found;
+
+	return !env || (!ex_type_by_name(name) &&
+			   visible_type(env, name, &found) && found == schema);
+}
+
+const char *
+sql_object_name(struct arena *a, const struct cl_catalog *c,
+    const struct sql_env *env, const struct cl_object *o)
+{
+	const struct cl_object *seen;
+	uint32_t schema, found = 0;
+	struct str name, same;
+
+	(void)cl_object_name(o, &schema, &name);
+	if (o->kind == CL_TYPE)
+		return shown_name(
+		    a, c, schema, name, is_visible_type(env, schema, name));
+	if (!env || cl_name_kind(o->kind) != CL_TABLE)
+		return shown_name(a, c, schema, name, true);
+	seen = sql_visible_relation(env, name);
+	if (seen)
+		(void)cl_object_name(seen, &found, &same);
+	return shown_name(a, c, schema, name, found == schema);
+}
+
+const char *
+sql_user_type_name(struct arena *a, const struct cl_catalog *c,
+    const struct sql_env *env, uint32_t oid)
+{
+	const struct cl_object *o = sql_type_object(c, oid);
+	uint32_t schema;
+	struct str name;
+
+	if (!o)
+		return NULL;
+	(void)cl_object_name(o, &schema, &name);
+	if (ex_type_kind(oid) == EX_KIND_MULTIRANGE)
+		name = o->u.type.multirange;
+	return arena_printf(a, "%s%s",
+	    shown_name(a, c, schema, name, is_visible_type(env, schema, name)),
+	    oid & EX_USER_ARRAY ? "[]" : "");
+}
+
+/* ---- descriptions ---- */
+
+static void
+describe_fields(struct arena *a, const struct cl_column *columns, uint32_t n,
+    struct ex_user_type *out)
+{
+	struct ex_field *fields = NEW_N(a, struct ex_field, n + 1);
+	uint32_t *domains = NEW_N(a, uint32_t, n + 1);
+
+	for (const struct cl_column *c = columns; c < columns + n; c++) {
+		if (!sql_column_visible(c))
+			continue;
+		domains[out->shape.n] = c->domain;
+		fields[out->shape.n++] = (struct ex_field){
+		    .name = arena_cstr(a, c->name),
+		    .type = c->type == EX_UNKNOWN ? EX_TEXT : c->type,
+		    .typmod = c->typmod};
+	}
+	out->shape.fields = fields;
+	out->domains = domains;
+}
+
+bool
+sql_user_type_describe(struct arena *a, const struct sql_env *env, uint32_t oid,
+    struct ex_user_type *out)
+{
+	const struct cl_object *o = sql_type_object(env->catalog, oid);
+
+	if (!o)
+		return false;
+	out->name = sql_user_type_name(a, env->catalog, env, oid);
+	if (o->kind == CL_TABLE) {
+		describe_fields(a, o->u.table.columns, o->u.table.n_columns, out);
+	} else if (o->kind == CL_VIEW) {
+		describe_fields(a, o->u.view.columns, o->u.view.n_columns, out);
+	} else if (o->u.type.form == CL_COMPOSITE) {
+		describe_fields(a, o->u.type.fields, o->u.type.n_fields, out);
+	} else {
+		out->base = o->u.type.base.type;
+		out->base_typmod = o->u.type.base.typmod;
+	}
+	return true;
+}

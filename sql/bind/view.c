@@ -1,0 +1,185 @@
+#include "sql/bind/view.h"
+
+#include "sql/bind/bind_int.h"
+#include "sql/bind/stored.h"
+
+/* ---- CREATE VIEW ---- */
+
+static struct err *
+check_no_writes(struct arena *a, const struct sql_select *query)
+{
+	for (uint32_t i = 0; query->with && i < query->with->n; i++)
+		if (query->with->items[i].query->kind != SQL_STMT_SELECT)
+			return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+			    "views must not contain data-modifying statements "
+			    "in WITH");
+	return NULL;
+}
+
+uint32_t
+sql_result_domain(const struct sql_env *env, const struct sql_column_out *column)
+{
+	const struct cl_object *o =
+	    cl_relation_by_id(env->catalog, column->table);
+	const struct cl_column *c = NULL;
+
+	if (o && o->kind == CL_TABLE)
+		c = cl_table_column_id(&o->u.table, (uint32_t)column->attnum);
+	return c && c->type == column->type ? c->domain : 0;
+}
+
+struct err *
+sql_view_define(struct arena *a, const struct sql_env *env,
+    const struct sql_stmt *stmt, struct cl_view *out)
+{
+	const struct sql_create_view *cv = stmt->u.create_view;
+	const struct sql_stmt select = {
+	    .kind = SQL_STMT_SELECT, .u.select = cv->query};
+	struct sql_env *recording = sql_recording_env(a, env);
+	struct sql_prepared *query;
+	struct cl_column *columns;
+
+	TRY(check_no_writes(a, cv->query));
+	TRY(sql_prepare(a, recording, &select, NULL, 0, &query));
+	if (cv->n_columns > query->n_columns)
+		return ERR(a, ERRCODE_SYNTAX_ERROR,
+		    "CREATE VIEW specifies more column names than columns");
+	if (query->n_columns > CL_COLUMNS_MAX)
+		return ERR(a, ERRCODE_TOO_MANY_COLUMNS,
+		    "tables can have at most %d columns", CL_COLUMNS_MAX);
+	columns = NEW_N(a, struct cl_column, query->n_columns + 1);
+	for (uint32_t i = 0; i < query->n_columns; i++) {
+		const struct sql_column_out *c = &query->columns[i];
+
+		columns[i] = (struct cl_column){.id = i + 1,
+		    .name = str_c(i < cv->n_columns ? cv->columns[i] : c->name),
+		    .type = c->type,
+		    .typmod = c->typmod,
+		    .domain = sql_result_domain(env, c)};
+	}
+	out->columns = columns;
+	out->n_columns = query->n_columns;
+	out->definition = sql_recorded(recording, stmt->text);
+	return NULL;
+}
+
+/* ---- reading ---- */
+
+static struct err *
+check_readable(const struct sql_bind *b, const struct cl_view *v)
+{
+	const struct sql_stored_names *s = b->env->stored;
+
+	for (; s; s = s->up)
+		if (s->view == v->id)
+			return ERR(b->arena, ERRCODE_INVALID_OBJECT_DEFINITION,
+			    "infinite recursion detected in rules for "
+			    "relation \"%.*s\"",
+			    STR_FMT(v->name));
+	if (b->env->role && b->env->role != v->owner)
+		return ERR(b->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
+		    "permission denied for view %.*s", STR_FMT(v->name));
+	return NULL;
+}
+
+static struct err *
+no_longer_fits(struct arena *a, const struct cl_view *v)
+{
+	return err_hint(ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+			    "the query of view \"%.*s\" no longer returns the "
+			    "view's columns",
+			    STR_FMT(v->name)),
+	    "Drop the view and create it again.");
+}
+
+/* The query sees neither the statement's WITH queries nor its columns. */
+static struct err *
+bind_definition(
+    struct sql_bind *b, const struct cl_view *v, struct sql_query **out)
+{
+	struct sql_env *own = sql_stored_env(b->arena, b->env, &v->definition);
+	const struct sql_ctes *ctes = b->ctes;
+	const struct sql_env *env = b->env;
+	struct sql_stmt *stmts;
+	struct err *e;
+	size_t n;
+
+	TRY(arena_check(b->arena));
+	TRY(sql_parse(b->arena, v->definition.text, &stmts, &n));
+	if (n != 1 || stmts[0].kind != SQL_STMT_CREATE_VIEW)
+		return ERR(b->arena, ERRCODE_DATA_CORRUPTED,
+		    "malformed definition of view \"%.*s\"", STR_FMT(v->name));
+	own->stored->view = v->id;
+	b->env = own;
+	b->ctes = NULL;
+	e = sql_bind_select(b, NULL, stmts[0].u.create_view->query, out);
+	b->env = env;
+	b->ctes = ctes;
+	TRY(e);
+	return (*out)->n_visible == v->n_columns ? NULL
+						 : no_longer_fits(b->arena, v);
+}
+
+/* A column of an open table may have changed its type; the view's has not. */
+static struct err *
+keep_types(struct sql_bind *b, const struct cl_view *v, struct sql_query **q)
+{
+	bool same = true;
+
+	for (uint32_t i = 0; i < v->n_columns; i++)
+		same = same && (*q)->outs[i].expr->type == v->columns[i].type;
+	if (same)
+		return NULL;
+	TRY(sql_wrap_query(b, q));
+	for (uint32_t i = 0; i < v->n_columns; i++) {
+		struct expr **e = &(*q)->outs[i].expr;
+
+		if (sql_coerce(b, *e, v->columns[i].type, v->columns[i].typmod,
+			EX_EXPLICIT, e))
+			return no_longer_fits(b->arena, v);
+	}
+	return NULL;
+}
+
+/* Another view sees only the columns that this one had when it was created. */
+static void
+name_columns(struct sql_bind *b, const struct sql_name *name,
+    const struct cl_view *v, struct sql_rel *r)
+{
+	const struct cl_reference *seen =
+	    b->env->stored ? sql_stored_find(b->env->stored, false, name) : NULL;
+
+	if (seen && seen->n_columns < r->n_cols)
+		r->n_cols = seen->n_columns;
+	for (uint32_t i = 0; i < r->n_cols; i++)
+		r->cols[i].name = arena_cstr(
+		    b->arena, seen ? seen->columns[i].name : v->columns[i].name);
+}
+
+struct err *
+sql_bind_view(
+    struct sql_bind *b, const struct sql_name *name, struct sql_rel **out)
+{
+	const struct cl_object *o, *schema;
+	struct sql_query *q;
+	struct err *e;
+
+	*out = NULL;
+	TRY(sql_find_relation(b->arena, b->env, name, &o));
+	if (o->kind != CL_VIEW)
+		return NULL;
+	TRY(check_readable(b, &o->u.view));
+	e = bind_definition(b, &o->u.view, &q);
+	if (e) {
+		e->position = 0; /* it is one in the view's text */
+		return e;
+	}
+	TRY(keep_types(b, &o->u.view, &q));
+	*out = sql_rel_query(b, q, name->name);
+	schema = cl_find(b->env->catalog, CL_SCHEMA, o->u.view.schema);
+	(*out)->aliased = false;
+	(*out)->schema =
+	    schema ? arena_cstr(b->arena, schema->u.schema.name) : NULL;
+	name_columns(b, name, &o->u.view, *out);
+	return NULL;
+}

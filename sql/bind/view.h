@@ -1,0 +1,25 @@
+/* Views: binding a new one, and expanding one in FROM. */
+#ifndef SQL_BIND_VIEW_H
+#define SQL_BIND_VIEW_H
+
+#include "sql/sql.h"
+
+struct sql_bind;
+struct sql_rel;
+
+/* Fills in the columns and the definition of the view that `stmt`, a CREATE
+ * VIEW, describes.  They live in `a`. */
+struct err *sql_view_define(struct arena *a, const struct sql_env *env,
+    const struct sql_stmt *stmt, struct cl_view *out);
+
+/* The relation for a name in FROM that means a view; *out NULL if the name
+ * means none. */
+struct err *sql_bind_view(
+    struct sql_bind *b, const struct sql_name *name, struct sql_rel **out);
+
+/* The domain of a result column, which has it from a table, from a view or
+ * from a cast; 0: none. */
+uint32_t sql_result_domain(
+    const struct sql_env *env, const struct sql_column_out *column);
+
+#endif

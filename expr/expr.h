@@ -70,6 +70,9 @@ struct expr {
 	/* The fields of an EX_RECORD (or of the elements of an array of them),
 	 * where the binder knows them; else NULL. */
 	const struct ex_shape *shape;
+	/* The domain that the value was declared with, or 0. It only names the
+	 * type; the constraints are tested by a call (domain.h). */
+	uint32_t domain;
 	struct ex_site *site; /* state of a call site; set by ex_fold */
 };
 

@@ -8,6 +8,12 @@ ex_user_types_use(const struct ex_user_types *hook)
 	*fiber_local() = hook;
 }
 
+const struct ex_user_types *
+ex_user_types(void)
+{
+	return *fiber_local();
+}
+
 bool
 ex_user_type(struct arena *a, uint32_t oid, struct ex_user_type *out)
 {

@@ -64,6 +64,8 @@ struct ex_user_type {
 	const void *detail; /* the hook's own data, such as an enum's labels */
 };
 
+struct cl_type;
+
 struct ex_user_types {
 	/* Describes a type that is not an array; false if it does not exist.
 	 * *out is zeroed on entry. What it points to must last as long as `a`.
@@ -74,12 +76,20 @@ struct ex_user_types {
 	struct err *(*check_domain)(
 	    void *arg, struct arena *a, uint32_t domain, struct val v);
 	void *arg;
+	/* The catalog's entry for an enum, valid until the fiber next waits;
+	 * NULL if there is none. With `newest` the hook first asks the cluster
+	 * whether its snapshot is current, which waits. */
+	const struct cl_type *(*enum_type)(void *arg, uint32_t oid, bool newest);
+	/* Reports that a value could not be written for want of its label. */
+	void (*label_lost)(void *arg, uint32_t oid);
 };
 
 /* Sets the hook of the calling fiber (of the thread, outside fibers); NULL
  * removes it. The hook is not an argument because every error message that
  * names a type needs it. */
 void ex_user_types_use(const struct ex_user_types *hook);
+/* The hook of the calling fiber; NULL if it has none. */
+const struct ex_user_types *ex_user_types(void);
 /* False without a hook, or if the type does not exist. */
 bool ex_user_type(struct arena *a, uint32_t oid, struct ex_user_type *out);
 /* As ex_user_type, with 42704 instead of false. */

@@ -2,6 +2,8 @@
 
 #include "gateway/worker/access.h"
 
+#define CLEANUP_US 5000000u
+
 /* Whether the search path begins with pg_temp, which may not exist yet. */
 static bool
 path_starts_with_temp(const struct gw_session *s)
@@ -44,7 +46,7 @@ gw_creation_schema(struct gw_portal *p, const struct sql_name *n,
     bool temporary, uint32_t *schema)
 {
 	struct gw_session *s = p->session;
-	const struct cl_object *o;
+	const struct cl_object *o = NULL;
 
 	*schema = 0;
 	if (n->schema ? strcmp(n->schema, "pg_temp") == 0
@@ -54,6 +56,7 @@ gw_creation_schema(struct gw_portal *p, const struct sql_name *n,
 		return NULL;
 	}
 	TRY(named_schema(p, n, &o));
+	ASSERT(o);
 	if (temporary)
 		return ERR(p->arena, ERRCODE_INVALID_TABLE_DEFINITION,
 		    "cannot create temporary relation in non-temporary schema");
@@ -89,4 +92,35 @@ gw_kind_plural(enum cl_kind kind)
 	if (kind == CL_VIEW)
 		return "views";
 	return kind == CL_INDEX ? "indexes" : "sequences";
+}
+
+struct err *
+gw_declare_column(
+    struct gw_portal *p, const struct sql_typename *t, struct cl_column *column)
+{
+	struct sql_declared declared;
+
+	TRY(sql_type_find(p->arena, &p->env, t, &declared));
+	column->type = declared.type;
+	column->typmod = declared.typmod;
+	column->domain = declared.domain;
+	return NULL;
+}
+
+void
+gw_cleanup_begin(struct gw_portal *p, struct gw_cleanup *c)
+{
+	c->cancelled = fiber_cancelled(fiber_self());
+	c->stmt = p->stmt;
+	c->stmt.cancel = NULL;
+	c->stmt.settle = NULL;
+	gw_stmt_end_by(&c->stmt, world_mono_us(p->session->world) + CLEANUP_US);
+	fiber_uncancel(fiber_self());
+}
+
+void
+gw_cleanup_end(const struct gw_cleanup *c)
+{
+	if (c->cancelled)
+		fiber_cancel(fiber_self());
 }

@@ -17,6 +17,40 @@ struct err *gw_check_columns(
 /* "views", "indexes": for messages on the wrong kind of relation. */
 const char *gw_kind_plural(enum cl_kind kind);
 
+/* e, which may be NULL, for statements in which PostgreSQL points nowhere. */
+static inline struct err *
+gw_without_position(struct err *e)
+{
+	if (e)
+		e->position = 0;
+	return e;
+}
+/* Resolves the type of a column, of a field, or the base of a domain. */
+struct err *gw_declare_column(
+    struct gw_portal *p, const struct sql_typename *t, struct cl_column *column);
+/* The statement for undoing what a failed one has done: it has a few seconds
+ * of its own and ignores an earlier cancel.  gw_cleanup_end restores that. */
+struct gw_cleanup {
+	struct gw_stmt stmt;
+	bool cancelled;
+};
+void gw_cleanup_begin(struct gw_portal *p, struct gw_cleanup *c);
+void gw_cleanup_end(const struct gw_cleanup *c);
+
+/* ---- util_type.c, util_domain.c ---- */
+
+struct err *gw_util_create_type(struct gw_session *s, struct gw_portal *p);
+struct err *gw_util_alter_type(struct gw_session *s, struct gw_portal *p);
+struct err *gw_util_rename_type(struct gw_portal *p);
+/* The type that DROP or ALTER names, which with `domain` must be one.  42704
+ * or 3F000 if there is none; 42809 or 2BP01 if it is of another sort. */
+struct err *gw_find_own_type(struct gw_portal *p, const struct sql_name *n,
+    bool domain, const struct cl_object **out);
+struct err *gw_define_domain(
+    struct gw_portal *p, const struct sql_create_type *ct, struct cl_type *t);
+struct err *gw_alter_domain(
+    struct gw_portal *p, const struct sql_alter_type *at, const struct cl_type *t);
+
 /* ---- util_view.c ---- */
 
 struct err *gw_util_view(struct gw_session *s, struct gw_portal *p);

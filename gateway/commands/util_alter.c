@@ -567,6 +567,8 @@ static const struct {
     {SQL_OBJ_INDEX, gw_util_rename_index},
     {SQL_OBJ_SEQUENCE, gw_util_rename_sequence},
     {SQL_OBJ_VIEW, gw_util_rename_view},
+    {SQL_OBJ_TYPE, gw_util_rename_type},
+    {SQL_OBJ_DOMAIN, gw_util_rename_type},
 };
 
 struct err *

@@ -1,7 +1,6 @@
 /* CREATE DATABASE and SCHEMA; DROP of tables, indexes, sequences, schemas,
  * databases and roles. */
-#include "gateway/ddl/ddl.h"
-#include "gateway/session/session_int.h"
+#include "gateway/commands/create.h"
 #include "gateway/worker/access.h"
 
 /* ---- CREATE ---- */
@@ -233,6 +232,11 @@ look_up(struct dropping *x, const struct sql_name *n, enum cl_kind *kind,
 	case SQL_OBJ_VIEW:
 		*kind = CL_VIEW;
 		return look_up_relation(x, n, *kind, id);
+	case SQL_OBJ_TYPE:
+	case SQL_OBJ_DOMAIN:
+		*kind = CL_TYPE;
+		TRY(gw_find_own_type(x->p, n, x->d->object == SQL_OBJ_DOMAIN, &o));
+		break;
 	case SQL_OBJ_SCHEMA:
 		*kind = CL_SCHEMA;
 		o = cl_find_name(c, CL_SCHEMA, x->s->database, name);
@@ -282,9 +286,6 @@ must_own(struct dropping *x, enum cl_kind kind, uint32_t id)
 	case CL_VIEW:
 		return gw_must_own(
 		    s, x->p->arena, o->u.view.owner, "view", o->u.view.name);
-	case CL_TYPE:
-		return gw_must_own(
-		    s, x->p->arena, o->u.type.owner, "type", o->u.type.name);
 	case CL_SCHEMA:
 		db = cl_find(
 		    x->p->env.catalog, CL_DATABASE, o->u.schema.database);
@@ -335,6 +336,15 @@ check_concurrently(struct dropping *x)
 	return NULL;
 }
 
+static bool
+is_missing(const struct err *e)
+{
+	return err_is(e, ERRCODE_UNDEFINED_TABLE) ||
+	       err_is(e, ERRCODE_UNDEFINED_OBJECT) ||
+	       err_is(e, ERRCODE_INVALID_SCHEMA_NAME) ||
+	       err_is(e, ERRCODE_INVALID_CATALOG_NAME);
+}
+
 /* All names are looked up before anything is dropped, as in PostgreSQL. */
 static struct err *
 drop(struct gw_session *s, struct gw_portal *p)
@@ -357,9 +367,7 @@ drop(struct gw_session *s, struct gw_portal *p)
 		uint32_t id;
 		struct err *e = look_up(&x, &names->items[i], &what.kind, &id);
 
-		if (e && (!x.d->if_exists ||
-			     err_is(e, ERRCODE_FEATURE_NOT_SUPPORTED) ||
-			     err_is(e, ERRCODE_WRONG_OBJECT_TYPE)))
+		if (e && !(x.d->if_exists && is_missing(e)))
 			return e;
 		if (e) {
 			gw_util_notice(p, ERRCODE_SUCCESSFUL_COMPLETION,

@@ -24,10 +24,10 @@ given_types(struct gw_portal *p, const struct sql_prepare_stmt *ps,
 	st->n_given = ps->n_types;
 	st->given = NEW_N(st->arena, uint32_t, ps->n_types + 1);
 	for (uint32_t i = 0; i < ps->n_types; i++) {
-		int32_t typmod;
+		struct sql_declared t;
 
-		TRY(sql_type_resolve(
-		    p->arena, &ps->types[i], &st->given[i], &typmod));
+		TRY(sql_type_find(p->arena, &p->env, &ps->types[i], &t));
+		st->given[i] = t.domain ? t.domain : t.type;
 	}
 	return NULL;
 }

@@ -1,5 +1,6 @@
 /* CREATE TABLE: from the tree to a table of the catalog. */
 #include "gateway/commands/create.h"
+#include "sql/bind/check.h"
 
 struct making {
 	struct gw_session *s;
@@ -97,16 +98,6 @@ add_foreign(
 	    m->p, c, column, &made, &m->foreigns[m->t->n_foreigns++]);
 }
 
-/* Nothing is drawn to see whether a default is sound. */
-static struct err *
-any_value(void *arg, struct arena *a, struct ex_sequence *s)
-{
-	(void)arg;
-	(void)a;
-	s->value = 1;
-	return NULL;
-}
-
 static struct err *
 note_uses(struct making *m, const struct sql_pinned *pinned)
 {
@@ -132,21 +123,10 @@ static struct err *
 set_default(
     struct making *m, struct cl_column *col, const struct sql_constraint *c)
 {
-	struct ex_env ex = *m->p->env.ex;
-	struct sql_env env = m->p->env;
 	struct sql_pinned pinned;
-	struct val v;
 
-	TRY(sql_pin_sequences(m->a, &env, c->expr, &pinned));
-	/* Refuses now what would fail at the first INSERT: unknown names and
-	 * types, columns, subqueries. */
-	ex.sequence = any_value;
-	env.ex = &ex;
-	TRY(sql_eval_alone(
-	    m->a, &env, pinned.expr, col->type, col->typmod, &v));
-	TRY(note_uses(m, &pinned));
-	col->default_sql = str_c(sql_deparse(m->a, pinned.expr));
-	return NULL;
+	TRY(sql_default_define(m->a, &m->p->env, c->expr, col, &pinned));
+	return note_uses(m, &pinned);
 }
 
 /* ---- serial and identity ---- */
@@ -241,7 +221,7 @@ column_type(struct making *m, uint32_t i, const struct sql_typename *t)
 	const struct ex_type *serial = serial_type(t);
 
 	if (!serial)
-		return sql_type_resolve(m->a, t, &col->type, &col->typmod);
+		return gw_declare_column(m->p, t, col);
 	if (t->dims)
 		return err_at(ERR(m->a, ERRCODE_FEATURE_NOT_SUPPORTED,
 				  "array of serial is not implemented"),
@@ -295,7 +275,8 @@ gw_check_column_type(struct arena *a, const char *column, uint32_t type)
 {
 	const struct ex_type *t = ex_type(type);
 
-	if (t->tag != CL_TAG_NONE && t->category != 'P' && type != EX_UNKNOWN)
+	if (t->tag != CL_TAG_NONE && t->category != 'P' && type != EX_UNKNOWN &&
+	    type != EX_RECORD && type != EX_RECORD_ARRAY)
 		return NULL;
 	return ERR(a, ERRCODE_INVALID_TABLE_DEFINITION,
 	    "column \"%s\" has pseudo-type %s", column,

@@ -1,10 +1,6 @@
 /* CREATE TABLE AS and SELECT INTO: the query is bound first, so that it cannot
  * see the new table; then the table is created and filled by one write set. */
 #include "gateway/commands/create.h"
-#include "sql/bind/view.h"
-
-/* How long dropping the table may outlast a statement that has failed. */
-#define GRACE_US 5000000u
 
 /* ---- the query ---- */
 
@@ -56,10 +52,9 @@ bind_execute(
 }
 
 static struct err *
-derive_columns(struct gw_portal *p, const struct sql_table_as *as,
+derive_columns(struct arena *a, const struct sql_table_as *as,
     const struct sql_prepared *query, struct gw_table_def *def)
 {
-	struct arena *a = p->arena;
 	struct cl_column *columns =
 	    NEW_N(a, struct cl_column, query->n_columns + 1);
 
@@ -74,7 +69,7 @@ derive_columns(struct gw_portal *p, const struct sql_table_as *as,
 		    .name = str_c(name),
 		    .type = c->type,
 		    .typmod = c->typmod,
-.domain = sql_result_domain(&p->env, c)};
+.domain = c->domain};
 	}
 	def->columns = columns;
 	def->n_columns = query->n_columns;
@@ -93,7 +88,7 @@ gw_table_query_bind(struct gw_portal *p, const struct sql_table_as *as,
 		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "%s cannot add columns to an open table",
 		    sql_tag(p->st->stmt));
-	return derive_columns(p, as, out->prepared, def);
+	return derive_columns(p->arena, as, out->prepared, def);
 }
 
 /* ---- the rows ---- */
@@ -168,17 +163,12 @@ drop_again(struct gw_portal *p, uint32_t table, struct err *cause)
 	    .names = &name,
 	    .n = 1,
 	    .if_exists = true};
-	bool cancelled = fiber_cancelled(fiber_self());
-	struct gw_stmt own = p->stmt;
+	struct gw_cleanup cleanup;
 	struct err *e;
 
-	own.cancel = NULL;
-	own.settle = NULL;
-	gw_stmt_end_by(&own, world_mono_us(p->session->world) + GRACE_US);
-	fiber_uncancel(fiber_self());
-	e = gw_ddl_drop(&own, p->arena, &drop);
-	if (cancelled)
-		fiber_cancel(fiber_self());
+	gw_cleanup_begin(p, &cleanup);
+	e = gw_ddl_drop(&cleanup.stmt, p->arena, &drop);
+	gw_cleanup_end(&cleanup);
 	if (!e)
 		return cause;
 	return err_hint(cause,

@@ -53,6 +53,9 @@ struct err *gw_taken_error(struct gw_change *ch, struct str name); /* 42P07 */
 struct str gw_relation_name(struct gw_change *ch, uint32_t schema,
     struct str table, struct str column, const char *label,
     const struct map *taken);
+/* The same without a number. */
+struct str gw_object_name(
+    struct arena *a, struct str table, struct str column, const char *label);
 /* The columns' names in one, as a label for the above. */
 struct str gw_columns_name(
     struct arena *a, const struct str *names, uint32_t n);

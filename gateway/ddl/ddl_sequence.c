@@ -5,8 +5,8 @@
 
 /* table_column_seq, the longer part cut until it fits, never inside a
  * character; without a column table_seq. */
-static struct str
-object_name(
+struct str
+gw_object_name(
     struct arena *a, struct str table, struct str column, const char *label)
 {
 	const char *link = column.len ? "_" : "";
@@ -31,7 +31,7 @@ gw_relation_name(struct gw_change *ch, uint32_t schema, struct str table,
 	struct str name;
 
 	for (unsigned i = 1;; i++) {
-		name = object_name(ch->own, table, column, numbered);
+		name = gw_object_name(ch->own, table, column, numbered);
 		if (!gw_name_taken(ch, schema, name) &&
 		    !(taken && map_get(taken, name)))
 			return name;

@@ -19,6 +19,7 @@ session_new(struct gw_worker *w, struct stream *stream)
 	arena_limit(a, gw_worker_session_memory(w));
 	s->txn_arena = arena_new(a, "transactions");
 	s->temp = gw_temp_new(w, s->txn_arena);
+	s->types = gw_types_new(s);
 	s->msg_arena = arena_new(a, "message");
 	s->out_arena = arena_new(a, "output");
 	buf_init(&s->out, s->out_arena);
@@ -216,6 +217,7 @@ session_close(struct gw_session *s)
 	stream_close(s->stream);
 	gw_worker_left(s->w);
 	s->magic = 0;
+	ex_user_types_use(NULL);
 	arena_free(s->arena);
 }
 

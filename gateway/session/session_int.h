@@ -7,6 +7,7 @@
 #include "gateway/kv/source.h"
 #include "gateway/session/session.h"
 #include "gateway/session/session_charset.h"
+#include "gateway/session/session_types.h"
 #include "gateway/session/settings.h"
 #include "gateway/txn/overlay_source.h"
 #include "gateway/txn/temp.h"
@@ -194,6 +195,7 @@ struct gw_session {
 	struct gw_rowlocks *locks;  /* of a plain block */
 	struct gw_txn_columns columns;
 	struct gw_temp *temp;
+	struct gw_types *types;
 	const struct gw_pins *pins; /* BEGIN ATOMIC PARTITION; lives with it */
 	bool atomic;                /* BEGIN ATOMIC: an error leaves it open */
 	bool implicit;              /* nobody said BEGIN: txn_implicit.c */

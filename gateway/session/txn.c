@@ -263,6 +263,9 @@ gw_txn_cut(struct gw_session *s, const struct gw_txn_mark *m)
 struct err *
 gw_txn_statement_end(struct gw_session *s, struct gw_portal *p, struct err *e)
 {
+	struct err *unwritten = gw_types_check(s->types, p->arena);
+
+	e = e ? e : unwritten;
 	if (s->txn != GW_TXN_IDLE)
 		return e;
 	if (!e)

@@ -1,4 +1,5 @@
 /* Calls of functions. */
+#include "sql/bind/user_value.h"
 #include "sql/bind/value.h"
 
 /* This function reports the type of an unknown literal as it is. */
@@ -205,6 +206,8 @@ bind_func(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 	*out = NULL;
 	if (n == 1 && !form.names && !form.variadic)
 		TRY(cast_or_field(b, e, form.name, r ? NULL : f, args[0], out));
+	if (!*out && r)
+		TRY(sql_bind_type_call(b, e, args, n, out));
 	if (*out || r)
 		return *out ? NULL : err_at(r, e->position);
 	TRY(sql_check_plain_call(c, e));
@@ -238,11 +241,13 @@ sql_bind_call(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 		    ERR(a, ERRCODE_INVALID_SCHEMA_NAME,
 			"schema \"%s\" does not exist", call->name.schema),
 		    e->position);
-	if (call->name.schema && strcmp(call->name.schema, "pg_catalog") != 0)
-		return err_at(ERR(a, ERRCODE_UNDEFINED_FUNCTION,
+	if (call->name.schema && strcmp(call->name.schema, "pg_catalog") != 0) {
+		TRY(sql_bind_type_call(c->b, e, args, n, out));
+		return *out ? NULL : err_at(ERR(a, ERRCODE_UNDEFINED_FUNCTION,
 				  "function %s.%s does not exist",
 				  call->name.schema, call->name.name),
 		    e->position);
+	}
 	if (!call->arg_names && sql_is_aggregate_call(e, n))
 		return sql_bind_aggregate(c, e, args, n, out);
 	return bind_func(c, e, args, n, out);

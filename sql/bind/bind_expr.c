@@ -4,6 +4,7 @@
  * that depth costs no C stack; each kind of node then has one function that
  * makes the typed node out of its bound arguments. */
 #include "expr/set.h"
+#include "sql/bind/user_value.h"
 #include "sql/bind/value.h"
 
 struct bframe {
@@ -241,20 +242,24 @@ static struct err *
 cast_target(struct sql_ectx *c, const struct sql_expr *e, uint32_t *type,
     int32_t *typmod)
 {
-	return sql_type_resolve(c->b->arena, e->u.type, type, typmod);
+	struct sql_declared to;
+
+	TRY(sql_type_find(c->b->arena, c->b->env, e->u.type, &to));
+	*type = to.type;
+	*typmod = to.typmod;
+	return NULL;
 }
 
 static struct err *
 bind_cast(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
     uint32_t n, struct expr **out)
 {
-	uint32_t type;
-	int32_t typmod;
+	struct sql_declared to;
 	struct err *r;
 
 	(void)n;
-	TRY(cast_target(c, e, &type, &typmod));
-	r = sql_coerce(c->b, args[0], type, typmod, EX_EXPLICIT, out);
+	TRY(sql_type_find(c->b->arena, c->b->env, e->u.type, &to));
+	r = sql_cast_declared(c->b, args[0], &to, out);
 	if (r) {
 		/* What fails is the literal; what is refused is the cast. */
 		if (err_is(r, ERRCODE_CANNOT_COERCE))

@@ -3,6 +3,8 @@
 
 #include <stdarg.h>
 
+#include "sql/bind/check.h"
+
 struct err *
 sql_query_of_table(struct sql_bind *b, const struct cl_table *t,
     const char *alias, struct sql_query **out)
@@ -157,30 +159,8 @@ struct err *
 sql_bind_default(struct sql_bind *b, const struct cl_table *t, uint32_t index,
     struct expr **out)
 {
-	const struct cl_column *col = &t->columns[index];
-	struct sql_ectx c = {.b = b,
-	    .clause = "DEFAULT expressions",
-	    .no_columns = "cannot use column reference in DEFAULT expression",
-	    .no_columns_state = ERRCODE_FEATURE_NOT_SUPPORTED};
-	struct sql_stmt *stmts;
-	const struct sql_select *s;
-	struct expr *e;
-	size_t n;
-
-	*out = NULL;
-	if (col->default_sql.len == 0)
-		return NULL;
-	TRY(sql_parse(b->arena,
-	    str_c(arena_printf(
-		b->arena, "SELECT %.*s", STR_FMT(col->default_sql))),
-	    &stmts, &n));
-	s = n == 1 && stmts[0].kind == SQL_STMT_SELECT ? stmts[0].u.select
-						       : NULL;
-	if (!s || s->targets.n != 1)
-		return ERR(b->arena, ERRCODE_DATA_CORRUPTED,
-		    "malformed default of column \"%.*s\"", STR_FMT(col->name));
-	TRY(sql_bind_expr(&c, s->targets.items[0].expr, &e));
-	return sql_assign(b, t, index, e, out);
+	TRY(sql_default_bind(b, &t->columns[index], out));
+	return *out ? sql_assign(b, t, index, *out, out) : NULL;
 }
 
 /* ---- SET ---- */

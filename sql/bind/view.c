@@ -16,18 +16,6 @@ check_no_writes(struct arena *a, const struct sql_select *query)
 	return NULL;
 }
 
-uint32_t
-sql_result_domain(const struct sql_env *env, const struct sql_column_out *column)
-{
-	const struct cl_object *o =
-	    cl_relation_by_id(env->catalog, column->table);
-	const struct cl_column *c = NULL;
-
-	if (o && o->kind == CL_TABLE)
-		c = cl_table_column_id(&o->u.table, (uint32_t)column->attnum);
-	return c && c->type == column->type ? c->domain : 0;
-}
-
 struct err *
 sql_view_define(struct arena *a, const struct sql_env *env,
     const struct sql_stmt *stmt, struct cl_view *out)
@@ -55,7 +43,7 @@ sql_view_define(struct arena *a, const struct sql_env *env,
 		    .name = str_c(i < cv->n_columns ? cv->columns[i] : c->name),
 		    .type = c->type,
 		    .typmod = c->typmod,
-		    .domain = sql_result_domain(env, c)};
+		    .domain = c->domain};
 	}
 	out->columns = columns;
 	out->n_columns = query->n_columns;

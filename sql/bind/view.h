@@ -17,9 +17,4 @@ struct err *sql_view_define(struct arena *a, const struct sql_env *env,
 struct err *sql_bind_view(
     struct sql_bind *b, const struct sql_name *name, struct sql_rel **out);
 
-/* The domain of a result column, which has it from a table, from a view or
- * from a cast; 0: none. */
-uint32_t sql_result_domain(
-    const struct sql_env *env, const struct sql_column_out *column);
-
 #endif

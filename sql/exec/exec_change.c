@@ -2,6 +2,7 @@
  * and the rows kept for RETURNING. */
 #include "expr/index.h"
 #include "expr/table.h"
+#include "sql/exec/exec_check.h"
 #include "sql/exec/exec_int.h"
 
 /* PostgreSQL shows no more of a value in "Failing row contains". */
@@ -58,15 +59,12 @@ show_value(struct buf *b, const struct sql_env *env, struct val v)
 	buf_str(b, STR("..."));
 }
 
+/* Adds the failing row and its table to the error of a constraint. */
 static struct err *
-not_null_error(struct sql_exec *x, const struct cl_table *t, uint32_t col,
-    const struct val *vals)
+with_row(struct sql_exec *x, const struct cl_table *t, const struct val *vals,
+    struct err *e)
 {
 	struct arena *a = x->arena;
-	struct err *e = ERR(a, ERRCODE_NOT_NULL_VIOLATION,
-	    "null value in column \"%.*s\" of relation \"%.*s\" violates "
-	    "not-null constraint",
-	    STR_FMT(t->columns[col].name), STR_FMT(t->name));
 	bool first = true;
 	struct buf b;
 
@@ -80,14 +78,41 @@ not_null_error(struct sql_exec *x, const struct cl_table *t, uint32_t col,
 	}
 	err_detail(e, "Failing row contains (%s).", buf_cstr(&b));
 	name_table(e, x->env, t);
-	e->column = arena_cstr(a, t->columns[col].name);
 	return e;
+}
+
+static struct err *
+not_null_error(struct sql_exec *x, const struct cl_table *t, uint32_t col,
+    const struct val *vals)
+{
+	struct err *e = ERR(x->arena, ERRCODE_NOT_NULL_VIOLATION,
+	    "null value in column \"%.*s\" of relation \"%.*s\" violates "
+	    "not-null constraint",
+	    STR_FMT(t->columns[col].name), STR_FMT(t->name));
+
+	e->column = arena_cstr(x->arena, t->columns[col].name);
+	return with_row(x, t, vals, e);
+}
+
+static struct err *
+check_error(struct sql_exec *x, const struct cl_table *t,
+    const struct cl_check *check, const struct val *vals)
+{
+	struct err *e = ERR(x->arena, ERRCODE_CHECK_VIOLATION,
+	    "new row for relation \"%.*s\" violates check constraint \"%.*s\"",
+	    STR_FMT(t->name), STR_FMT(check->name));
+
+	e->constraint = arena_cstr(x->arena, check->name);
+	return with_row(x, t, vals, e);
 }
 
 struct err *
 sql_check_not_null(
     struct sql_exec *x, const struct cl_table *t, const struct val *vals)
 {
+	const struct cl_check *violated;
+
+	TRY(sql_check_domains(x, t, vals));
 	for (uint32_t i = 0; i < t->n_columns; i++) {
 		const struct cl_column *c = &t->columns[i];
 
@@ -96,7 +121,8 @@ sql_check_not_null(
 		if (c->flags & CL_COL_NOT_NULL || cl_table_in_key(t, c->id))
 			return not_null_error(x, t, i, vals);
 	}
-	return NULL;
+	TRY(sql_check_conditions(x, t, vals, &violated));
+	return violated ? check_error(x, t, violated, vals) : NULL;
 }
 
 static uint32_t

@@ -1,0 +1,47 @@
+#include "expr/domain.h"
+
+#include "expr/func_int.h"
+
+#define FN_DOMAIN_CHECK 1440000u
+
+struct err *
+ex_domain_check(struct arena *a, uint32_t domain, struct val v)
+{
+	const struct ex_user_types *hook = ex_user_types();
+
+	if (!hook || !hook->check_domain)
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "domains are not available here");
+	return hook->check_domain(hook->arg, a, domain, v);
+}
+
+struct expr *
+ex_domain_cast(struct arena *a, struct expr *e, uint32_t domain)
+{
+	struct expr **args = NEW_N(a, struct expr *, 2), *call;
+
+	args[0] = e;
+	args[1] = ex_const(a, val_int(EX_OID, domain));
+	call = ex_call(a, ex_func(FN_DOMAIN_CHECK), args, 2);
+	call->type = e->type;
+	call->typmod = e->typmod;
+	call->shape = e->shape;
+	call->position = e->position;
+	call->domain = domain;
+	return call;
+}
+
+BODY(domain_check)
+{
+	UNUSED(n);
+	*out = args[0];
+	return args[1].null ? NULL
+			    : ex_domain_check(
+				  ctx->arena, (uint32_t)args[1].u.i, args[0]);
+}
+
+static const struct ex_func funcs[] = {
+    FN_NULLS(FN_DOMAIN_CHECK, "skaidb.domain_check", domain_check, EX_STABLE,
+	EX_ANYELEMENT, EX_ANYELEMENT, EX_OID),
+};
+EX_FUNCS(ex_funcs_domain);

@@ -1,0 +1,73 @@
+#include "gateway/ddl/checks.h"
+
+#include "gateway/ddl/ddl_int.h"
+#include "gateway/kv/source.h"
+#include "gateway/txn/temp.h"
+#include "sql/bind/check.h"
+
+const struct cl_check *
+gw_checks_find(const struct cl_check *list, uint32_t n, struct str name)
+{
+	for (uint32_t i = 0; i < n; i++)
+		if (str_eq(list[i].name, name))
+			return &list[i];
+	return NULL;
+}
+
+void
+gw_checks_remove(
+    struct arena *a, const struct cl_check **list, uint32_t *n, struct str name)
+{
+	struct cl_check *rest = NEW_N(a, struct cl_check, *n + 1);
+	uint32_t all = *n;
+
+	*n = 0;
+	for (uint32_t i = 0; i < all; i++)
+		if (!str_eq((*list)[i].name, name))
+			rest[(*n)++] = (*list)[i];
+	*list = rest;
+}
+
+void
+gw_checks_put(struct arena *a, const struct cl_check **list, uint32_t *n,
+    const struct cl_check *check)
+{
+	struct cl_check *all;
+	uint32_t at = 0;
+
+	gw_checks_remove(a, list, n, check->name);
+	all = NEW_N(a, struct cl_check, *n + 1);
+	while (at < *n && str_cmp((*list)[at].name, check->name) < 0)
+		at++;
+	for (uint32_t i = 0; i < *n; i++)
+		all[i + (i >= at)] = (*list)[i];
+	all[at] = *check;
+	*list = all;
+	++*n;
+}
+
+struct str
+gw_checks_name(struct arena *a, const struct cl_check *list, uint32_t n,
+    struct str owner, struct str column)
+{
+	struct str name = gw_object_name(a, owner, column, "check");
+
+	for (unsigned i = 1; gw_checks_find(list, n, name); i++)
+		name = gw_object_name(
+		    a, owner, column, arena_printf(a, "check%u", i));
+	return name;
+}
+
+struct err *
+gw_validate_rows(struct gw_stmt *s, struct arena *a, const struct sql_env *env,
+    const struct sql_validation *v, bool *violated)
+{
+	uint32_t role = s->as_role;
+	struct err *e;
+
+	s->as_role = 0;
+	e = sql_validate_rows(
+	    a, env, gw_temp_source(a, s, gw_source_new(a, s), env), v, violated);
+	s->as_role = role;
+	return e;
+}

@@ -1,0 +1,102 @@
+/* The hook through which expressions learn about the session's user types. */
+#include "gateway/session/session_types.h"
+
+#include "gateway/session/session_int.h"
+#include "sql/bind/check.h"
+#include "sql/bind/user_type.h"
+
+/* How long the catalog's leader is waited for when a label is unknown. */
+#define NEWS_US 3000000u
+
+struct gw_types {
+	struct ex_user_types hook;
+	struct gw_session *session;
+	struct sql_domains *domains;
+	uint32_t lost; /* the enum of a value that had no label; 0: none */
+};
+
+struct session_env {
+	struct sql_env sql;
+	struct ex_env ex;
+	uint32_t path[16];
+};
+
+static void
+current_env(struct gw_session *s, struct session_env *out)
+{
+	gw_session_env(s, gw_txn_catalog(s), &out->ex, out->path, &out->sql);
+}
+
+static bool
+describe_ev(void *arg, struct arena *a, uint32_t oid, struct ex_user_type *out)
+{
+	const struct gw_types *t = arg;
+	struct session_env env;
+
+	current_env(t->session, &env);
+	return sql_user_type_describe(a, &env.sql, oid, out);
+}
+
+static struct err *
+check_domain_ev(void *arg, struct arena *a, uint32_t domain, struct val v)
+{
+	const struct gw_types *t = arg;
+	struct session_env env;
+
+	current_env(t->session, &env);
+	return sql_domains_check(t->domains, a, &env.sql, domain, v);
+}
+
+static const struct cl_type *
+enum_type_ev(void *arg, uint32_t oid, bool newest)
+{
+	const struct gw_types *t = arg;
+	struct gw_session *s = t->session;
+	const struct cl_object *o;
+
+	if (newest && !t->lost)
+		(void)gw_catalog_confirm(
+		    s->w->catalog, world_mono_us(s->world) + NEWS_US);
+	o = sql_type_object(gw_txn_catalog(s), oid);
+	/* The statement that is running may outlive the type. */
+	if (!o && s->stmt)
+		o = sql_type_object(s->stmt->catalog, oid);
+	return o ? &o->u.type : NULL;
+}
+
+static void
+label_lost_ev(void *arg, uint32_t oid)
+{
+	((struct gw_types *)arg)->lost = oid;
+}
+
+struct gw_types *
+gw_types_new(struct gw_session *s)
+{
+	struct gw_types *t = NEW(s->arena, struct gw_types);
+
+	t->hook = (struct ex_user_types){.describe = describe_ev,
+	    .check_domain = check_domain_ev,
+	    .enum_type = enum_type_ev,
+	    .label_lost = label_lost_ev,
+	    .arg = t};
+	t->session = s;
+	t->domains = sql_domains_new(s->arena);
+	ex_user_types_use(&t->hook);
+	return t;
+}
+
+struct err *
+gw_types_check(struct gw_types *t, struct arena *a)
+{
+	uint32_t lost = t->lost;
+
+	t->lost = 0;
+	if (!lost)
+		return NULL;
+	return err_detail(ERR(a, ERRCODE_UNDEFINED_OBJECT,
+			      "could not find the label of a value of the enum "
+			      "with OID %u",
+			      lost),
+	    "The type was dropped, or the catalog leader is unreachable.");
+}

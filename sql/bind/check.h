@@ -1,0 +1,56 @@
+/* CHECK constraints and defaults of tables and domains. */
+#ifndef SQL_BIND_CHECK_H
+#define SQL_BIND_CHECK_H
+
+#include "sql/sql.h"
+
+/* A table whose only column is VALUE: what the checks of a domain are bound
+ * against. */
+const struct cl_table *sql_domain_table(
+    struct arena *a, const struct cl_column *base);
+
+/* Binds a new condition over the columns of `t`, and makes its stored form.
+ * *column is the name of the only column that it uses, else empty. */
+struct err *sql_check_define(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, const struct sql_expr *e,
+    struct cl_stored_sql *out, struct str *column);
+/* A stored condition, over a row of values by position in t->columns. */
+struct err *sql_check_bind(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, const struct cl_check *check, struct expr **out);
+/* A check is violated only if its condition is false, and not if it is NULL. */
+struct err *sql_check_test(
+    const struct ex_ctx *ctx, const struct expr *condition, bool *violated);
+
+/* Binds a new default for `column` and stores it there.  *sequences are the
+ * relations that it names. */
+struct err *sql_default_define(struct arena *a, const struct sql_env *env,
+    const struct sql_expr *e, struct cl_column *column,
+    struct sql_pinned *sequences);
+/* The column's default, or else that of its domain, before it is coerced to
+ * the column's type; *out NULL if there is none. */
+struct sql_bind;
+struct err *sql_default_bind(
+    struct sql_bind *b, const struct cl_column *column, struct expr **out);
+
+/* ---- the constraints of domains, bound once for each snapshot ---- */
+
+struct sql_domains;
+struct sql_domains *sql_domains_new(struct arena *a);
+/* Answers the `check_domain` hook. */
+struct err *sql_domains_check(struct sql_domains *d, struct arena *a,
+    const struct sql_env *env, uint32_t domain, struct val v);
+
+/* ---- exec/exec_check.c ---- */
+
+/* Reads all of a table until it finds a row for which `condition` is false.
+ * The condition is over the whole row, or over `column` alone if that is not
+ * NULL; without a condition, that column must not be NULL. */
+struct sql_validation {
+	const struct cl_table *table;
+	const struct cl_column *column;
+	const struct expr *condition;
+};
+struct err *sql_validate_rows(struct arena *a, const struct sql_env *env,
+    struct sql_source *src, const struct sql_validation *v, bool *violated);
+
+#endif

@@ -72,6 +72,11 @@ struct err *gw_table_query_bind(struct gw_portal *p,
 struct err *gw_table_query_run(
     struct gw_portal *p, const struct gw_table_query *q, uint32_t table);
 
+/* ---- util_like.c ---- */
+
+struct err *gw_like_read(
+    struct gw_portal *p, const struct sql_like *clause, struct gw_like *out);
+
 /* ---- util_table.c ---- */
 
 /* 42P16 unless a column or a field can hold values of the type. */

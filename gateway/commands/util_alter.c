@@ -1,8 +1,10 @@
 /* ALTER TABLE, and ALTER ... RENAME of what has a name.  A sub-command is an
  * entry of a table here, and what it does to the catalog a gw_alter_op. */
 #include "gateway/commands/create.h"
+#include "gateway/ddl/checks.h"
 #include "gateway/ddl/ddl_alter.h"
 #include "gateway/worker/access.h"
+#include "sql/bind/check.h"
 
 struct altering {
 	struct gw_portal *p;
@@ -227,6 +229,38 @@ find_added_key(const struct altering *x, struct gw_alteration *foreign)
 	}
 }
 
+static struct err *
+add_check(struct altering *x, const struct sql_alter_cmd *cmd)
+{
+	const struct sql_constraint *c = cmd->constraint;
+	struct gw_alter_check *check = NEW(x->a, struct gw_alter_check);
+
+	if (x->t->open)
+		return unsupported(x, "ADD CHECK of an open table", cmd->position);
+	*check = (struct gw_alter_check){.table = x->t->id,
+	    .name = str_c(c->name),
+	    .not_valid = c->not_valid,
+	    .env = &x->p->env};
+	TRY(gw_without_position(sql_check_define(x->a, &x->p->env, x->t, c->expr,
+	    &check->check.condition, &check->column)));
+	add(x, &gw_alter_add_check, check);
+	return NULL;
+}
+
+/* The argument of a sub-command on that check; NULL: the table has none. */
+static struct gw_alter_check *
+find_check(const struct altering *x, const char *name)
+{
+	const struct cl_check *c =
+	    gw_checks_find(x->t->checks, x->t->n_checks, str_c(name));
+	struct gw_alter_check *arg = c ? NEW(x->a, struct gw_alter_check) : NULL;
+
+	if (arg)
+		*arg = (struct gw_alter_check){
+		    .table = x->t->id, .check = *c, .env = &x->p->env};
+	return arg;
+}
+
 typedef struct err *binder(struct altering *x, const struct sql_alter_cmd *cmd);
 
 /* By kind of constraint. */
@@ -234,7 +268,7 @@ static const struct {
 	const char *name;
 	binder *bind; /* NULL: not there yet */
 } constraints[] = {
-    [SQL_CON_CHECK] = {"ADD CHECK", NULL},
+    [SQL_CON_CHECK] = {"ADD CHECK", add_check},
     [SQL_CON_PRIMARY_KEY] = {"ADD PRIMARY KEY", add_unique},
     [SQL_CON_UNIQUE] = {"ADD UNIQUE", add_unique},
     [SQL_CON_FOREIGN_KEY] = {"ADD FOREIGN KEY", add_foreign},
@@ -272,8 +306,13 @@ validate_constraint(struct altering *x, const struct sql_alter_cmd *cmd)
 {
 	const struct cl_object *o = find_foreign(x, cmd->name);
 	struct gw_add_foreign *added = find_added(x, cmd->name);
+	struct gw_alter_check *check = find_check(x, cmd->name);
 	struct gw_validate *v = NEW(x->a, struct gw_validate);
 
+	if (check) {
+		add(x, &gw_alter_validate_check, check);
+		return NULL;
+	}
 	if (added) {
 		added->def.not_valid = false;
 		return NULL;
@@ -299,7 +338,12 @@ drop_constraint(struct altering *x, const struct sql_alter_cmd *cmd)
 	const struct cl_index *i = find_unique(x, cmd->name);
 	struct gw_drop_unique *d = NEW(x->a, struct gw_drop_unique);
 	struct gw_drop_foreign *f = NEW(x->a, struct gw_drop_foreign);
+	struct gw_alter_check *check = find_check(x, cmd->name);
 
+	if (check) {
+		add(x, &gw_alter_drop_check, check);
+		return NULL;
+	}
 	if (o) {
 		*f = (struct gw_drop_foreign){
 		    o->id, o->u.foreign.name, cmd->if_exists};
@@ -532,6 +576,7 @@ rename_constraint(struct gw_portal *p)
 	const struct gw_alteration one = {&gw_alter_rename_key, &key};
 	struct gw_rename_foreign f = {.name = key.name};
 	const struct gw_alteration foreign = {&gw_alter_rename_foreign, &f};
+	struct gw_alter_check *check;
 	const struct cl_object *o;
 	const struct cl_index *i;
 
@@ -543,6 +588,12 @@ rename_constraint(struct gw_portal *p)
 		    "\"%s\" is not a table", r->name.name);
 	x.t = &o->u.table;
 	TRY(gw_must_own(&p->stmt, x.a, x.t->owner, "table", x.t->name));
+	check = find_check(&x, r->part);
+	if (check) {
+		check->name = key.name;
+		return gw_ddl_alter_table(&p->stmt, x.a, x.t->id,
+		    &(struct gw_alteration){&gw_alter_rename_check, check}, 1);
+	}
 	o = find_foreign(&x, r->part);
 	if (o) {
 		f.id = o->id;

@@ -1,5 +1,6 @@
 /* CREATE TABLE: from the tree to a table of the catalog. */
 #include "gateway/commands/create.h"
+#include "gateway/ddl/checks.h"
 #include "sql/bind/check.h"
 
 struct making {
@@ -19,6 +20,9 @@ struct making {
 	} * uniques;
 	uint32_t n_uniques;
 	struct gw_foreign_def *foreigns;
+	const struct sql_constraint **checks;
+	uint32_t n_checks;
+	struct gw_like *likes;
 	uint32_t *uses, n_uses;
 };
 
@@ -39,7 +43,6 @@ refuse_features(struct making *m)
 		bool there;
 		const char *name;
 	} features[] = {
-	    {ct->n_likes > 0, "CREATE TABLE ... LIKE"},
 	    {ct->inherits, "table inheritance"},
 	    {ct->partition_by, "PARTITION BY"},
 	    {ct->partition_of, "PARTITION OF"},
@@ -257,7 +260,8 @@ column_constraint(
 	case SQL_CON_UNIQUE:
 		return note_unique(m, c, arena_cstr(m->a, col->name));
 	case SQL_CON_CHECK:
-		return unsupported(m, "CHECK", c->position);
+		m->checks[m->n_checks++] = c;
+		return NULL;
 	case SQL_CON_FOREIGN_KEY:
 		return add_foreign(m, c, arena_cstr(m->a, col->name));
 	case SQL_CON_IDENTITY:
@@ -403,6 +407,136 @@ make_uniques(struct making *m)
 	return NULL;
 }
 
+/* ---- checks ---- */
+
+static struct err *
+add_check(struct making *m, const struct cl_check *check)
+{
+	if (gw_checks_find(m->t->checks, m->t->n_checks, check->name))
+		return ERR(m->a, ERRCODE_DUPLICATE_OBJECT,
+		    "check constraint \"%.*s\" already exists",
+		    STR_FMT(check->name));
+	gw_checks_put(m->a, &m->t->checks, &m->t->n_checks, check);
+	return NULL;
+}
+
+static struct err *
+make_checks(struct making *m)
+{
+	const struct cl_table shape = {.schema = m->t->schema,
+	    .name = m->t->name,
+	    .columns = m->columns,
+	    .n_columns = m->t->n_columns};
+
+	for (uint32_t i = 0; i < m->n_checks; i++) {
+		const struct sql_constraint *c = m->checks[i];
+		struct cl_check check = {.name = str_c(c->name), .validated = true};
+		struct str column;
+
+		if (m->t->open)
+			return unsupported(m, "CHECK of an open table", c->position);
+		TRY(sql_check_define(
+		    m->a, &m->p->env, &shape, c->expr, &check.condition, &column));
+		if (!c->name)
+			check.name = gw_checks_name(
+			    m->a, m->t->checks, m->t->n_checks, m->t->name, column);
+		TRY(add_check(m, &check));
+	}
+	return NULL;
+}
+
+/* ---- LIKE ---- */
+
+/* An identity column gets a sequence of its own, with the same options. */
+static void
+copy_identity(struct making *m, const struct gw_like *like, uint32_t from)
+{
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(m->p->env.catalog, CL_SEQUENCE, &at))) {
+		struct cl_sequence q = o->u.sequence;
+
+		if (!q.identity || q.table != like->id || q.column != from)
+			continue;
+		q.first = q.start;
+		m->sequences[m->t->n_sequences++] =
+		    (struct gw_column_sequence){m->t->n_columns, q};
+	}
+}
+
+static struct err *
+copy_column(
+    struct making *m, const struct gw_like *like, const struct cl_column *from)
+{
+	struct cl_column *c = &m->columns[m->t->n_columns];
+	uint32_t identity = from->flags & (CL_COL_ALWAYS | CL_COL_IDENTITY);
+	struct sql_pinned drawn = {.ids = &(uint32_t){0}, .n = 1};
+	size_t at = 0;
+
+	if (find_column(m, arena_cstr(m->a, from->name)) != UINT32_MAX)
+		return ERR(m->a, ERRCODE_DUPLICATE_COLUMN,
+		    "column \"%.*s\" specified more than once", STR_FMT(from->name));
+	*c = *from;
+	c->id = m->t->n_columns + 1;
+	c->flags &= CL_COL_NOT_NULL;
+	if (identity || !like->clause->defaults) {
+		c->default_sql = STR_NONE;
+		c->n_default_types = 0;
+	}
+	if (identity && like->clause->identity) {
+		c->flags |= identity;
+		copy_identity(m, like, from->id);
+	}
+	while ((drawn.ids[0] = sql_default_next_sequence(c->default_sql, &at)))
+		TRY(note_uses(m, &drawn));
+	m->t->n_columns++;
+	return NULL;
+}
+
+/* Adds the columns of the LIKE clauses that stand before column definition i.
+ */
+static struct err *
+add_likes(struct making *m, uint32_t i)
+{
+	for (uint32_t k = 0; k < m->ct->n_likes; k++) {
+		const struct gw_like *like = &m->likes[k];
+
+		if (like->clause->before != i)
+			continue;
+		for (uint32_t c = 0; c < like->n_columns; c++)
+			if (!(like->columns[c].flags &
+				(CL_COL_HIDDEN | CL_COL_DROPPED)))
+				TRY(copy_column(m, like, &like->columns[c]));
+		for (uint32_t c = 0; c < like->n_checks; c++)
+			TRY(add_check(m, &like->checks[c]));
+		for (uint32_t c = 0; c < like->n_keys; c++)
+			TRY(like->keys[c].kind == SQL_CON_PRIMARY_KEY
+				? set_key(m, &like->keys[c], UINT32_MAX)
+				: note_unique(m, &like->keys[c], NULL));
+	}
+	return NULL;
+}
+
+/* Adds what the clauses bring along to the counts of columns and constraints.
+ */
+static struct err *
+find_likes(struct making *m, uint32_t *columns, uint32_t *constraints)
+{
+	m->likes = NEW_N(m->a, struct gw_like, m->ct->n_likes + 1);
+	for (uint32_t i = 0; i < m->ct->n_likes; i++) {
+		TRY(gw_like_read(m->p, &m->ct->likes[i], &m->likes[i]));
+		*columns += m->likes[i].n_columns;
+		*constraints += m->likes[i].n_keys;
+		if (*columns > 2 * CL_COLUMNS_MAX)
+			return ERR(m->a, ERRCODE_TOO_MANY_COLUMNS,
+			    "tables can have at most %d columns", CL_COLUMNS_MAX);
+	}
+	m->t->likes = m->likes;
+	m->t->n_likes = m->ct->n_likes;
+	return NULL;
+}
+
 /* ---- options ---- */
 
 static struct err *
@@ -446,11 +580,6 @@ read_option(struct making *m, const struct sql_option *o)
 static struct err *
 table_constraint(struct making *m, const struct sql_constraint *c)
 {
-	static const char *const names[] = {
-	    [SQL_CON_CHECK] = "CHECK",
-	    [SQL_CON_EXCLUDE] = "EXCLUDE",
-	};
-
 	if (c->using_index)
 		return err_at(ERR(m->a, ERRCODE_FEATURE_NOT_SUPPORTED,
 				  "cannot use an existing index in CREATE "
@@ -462,7 +591,10 @@ table_constraint(struct making *m, const struct sql_constraint *c)
 		return note_unique(m, c, NULL);
 	if (c->kind == SQL_CON_FOREIGN_KEY)
 		return add_foreign(m, c, NULL);
-	return unsupported(m, names[c->kind], c->position);
+	if (c->kind != SQL_CON_CHECK)
+		return unsupported(m, "EXCLUDE", c->position);
+	m->checks[m->n_checks++] = c;
+	return NULL;
 }
 
 static struct err *
@@ -517,26 +649,32 @@ describe(struct making *m)
 	if (ct->n_columns > CL_COLUMNS_MAX)
 		return ERR(m->a, ERRCODE_TOO_MANY_COLUMNS,
 		    "tables can have at most %d columns", CL_COLUMNS_MAX);
+	TRY(find_likes(m, &room, &constraints));
 	m->columns = NEW_N(m->a, struct cl_column, room);
 	m->t->columns = m->columns;
 	m->sequences = NEW_N(m->a, struct gw_column_sequence, room);
 	m->t->sequences = m->sequences;
 	m->uniques = NEW_N(m->a, struct unique, constraints + 1);
 	m->foreigns = NEW_N(m->a, struct gw_foreign_def, constraints + 1);
+	m->checks = NEW_N(m->a, const struct sql_constraint *, constraints + 1);
 	m->t->foreigns = m->foreigns;
 	m->t->name = str_c(ct->table.name);
 	m->t->open =
 	    ct->open && (ct->constraints.n || !cl_id_is_temp(m->t->schema));
 	m->t->owner = m->s->role;
 	m->t->if_not_exists = ct->if_not_exists;
-	for (uint32_t i = 0; i < ct->n_columns; i++)
+	for (uint32_t i = 0; i < ct->n_columns; i++) {
+		TRY(add_likes(m, i));
 		TRY(add_column(m, &ct->columns[i]));
+	}
+	TRY(add_likes(m, ct->n_columns));
 	for (uint32_t i = 0; i < ct->constraints.n; i++)
 		TRY(table_constraint(m, &ct->constraints.items[i]));
 	m->t->uses = m->uses;
 	m->t->n_uses = m->n_uses;
 	TRY(make_key(m));
 	TRY(make_uniques(m));
+	TRY(make_checks(m));
 	for (uint32_t i = 0; i < ct->options.n; i++)
 		TRY(read_option(m, &ct->options.items[i]));
 	return check_temporary(m);

@@ -52,6 +52,20 @@ struct gw_placing {
 	bool unmirrored; /* witnesses leave it out */
 };
 
+/* What a LIKE clause copies from a table, view or composite type. */
+struct gw_like {
+	const struct sql_like *clause;
+	uint32_t id;
+	const struct cl_column *columns;
+	uint32_t n_columns;
+	const struct cl_check *checks;
+	uint32_t n_checks;
+	const struct sql_constraint *keys; /* PRIMARY KEY and UNIQUE */
+	uint32_t n_keys;
+	const struct cl_index **indexes; /* the others */
+	uint32_t n_indexes;
+};
+
 struct gw_table_def {
 	uint32_t schema;
 	uint32_t owner; /* role */
@@ -70,6 +84,10 @@ struct gw_table_def {
 	uint32_t n_uniques;
 	const struct gw_foreign_def *foreigns;
 	uint32_t n_foreigns;
+	const struct cl_check *checks; /* by name */
+	uint32_t n_checks;
+	const struct gw_like *likes; /* for their indexes */
+	uint32_t n_likes;
 	const uint32_t *uses; /* sequences that defaults draw from */
 	uint32_t n_uses;
 	struct str pkey_name;  /* empty: NAME_pkey */

@@ -99,4 +99,19 @@ struct gw_rename_key {
 };
 extern const struct gw_alter_op gw_alter_rename_key;
 
+/* ---- ddl_check.c ---- */
+
+/* ADD CHECK, VALIDATE, DROP and RENAME of a check of the table. */
+struct gw_alter_check {
+	uint32_t table;
+	struct cl_check check; /* of one that exists only the name counts */
+	struct str name;       /* ADD: as given, or empty. RENAME: the new one */
+	struct str column;     /* ADD: the only one that it uses, or empty */
+	bool not_valid;
+	const struct sql_env *env;
+	struct gw_added_name added;
+};
+extern const struct gw_alter_op gw_alter_add_check, gw_alter_validate_check,
+    gw_alter_drop_check, gw_alter_rename_check;
+
 #endif

@@ -1,5 +1,6 @@
 /* Indexes: making them, which takes until every member has filled its own in,
  * and changing their names. */
+#include "gateway/ddl/checks.h"
 #include "gateway/ddl/ddl_int.h"
 #include "gateway/worker/worker.h"
 
@@ -76,6 +77,7 @@ gw_is_constraint(
 		if (i->constraint && str_eq(i->name, name))
 			return true;
 	return cl_find_name(ch->catalog, CL_FOREIGN, t->id, name) ||
+	       gw_checks_find(t->checks, t->n_checks, name) ||
 	       (cl_table_has_key(t) && str_eq(t->pkey_name, name));
 }
 

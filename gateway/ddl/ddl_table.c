@@ -129,6 +129,52 @@ table_uniques(
 	return NULL;
 }
 
+/* The id in t of the column that has this id in the source of a LIKE clause. */
+static uint32_t
+copied_column(const struct gw_like *like, const struct cl_table *t, uint32_t id)
+{
+	const struct cl_table source = {
+	    .columns = like->columns, .n_columns = like->n_columns};
+
+	return cl_table_column(t, cl_table_column_id(&source, id)->name)->id;
+}
+
+/* Expressions read `inputs` by position, so they stay as they are. */
+static void
+copy_index(struct gw_change *ch, const struct gw_like *like, struct cl_table *t,
+    struct cl_index x)
+{
+	struct cl_index_column *columns =
+	    arena_dup(ch->own, x.columns, x.n_columns * sizeof *columns);
+	uint32_t *inputs = NEW_N(ch->own, uint32_t, x.n_inputs + 1);
+	struct str names[CL_INDEX_COLUMNS_MAX];
+
+	for (uint32_t i = 0; i < x.n_inputs; i++)
+		inputs[i] = copied_column(like, t, x.inputs[i]);
+	for (uint32_t i = 0; i < x.n_columns; i++) {
+		names[i] = STR("expr");
+		if (!columns[i].column)
+			continue;
+		columns[i].column = copied_column(like, t, columns[i].column);
+		names[i] = cl_table_column_id(t, columns[i].column)->name;
+	}
+	x.columns = columns;
+	x.inputs = inputs;
+	x.name = gw_relation_name(ch, t->schema, t->name,
+	    gw_columns_name(ch->own, names, x.n_columns), "idx", NULL);
+	gw_index_add(ch, t, &x);
+}
+
+static void
+table_copied_indexes(
+    struct gw_change *ch, const struct gw_table_def *def, struct cl_table *t)
+{
+	for (uint32_t i = 0; i < def->n_likes; i++)
+		for (uint32_t k = 0; k < def->likes[i].n_indexes; k++)
+			copy_index(
+			    ch, &def->likes[i], t, *def->likes[i].indexes[k]);
+}
+
 /* There are no rows either that would have to be looked at. */
 static struct err *
 table_foreigns(
@@ -188,6 +234,8 @@ table_make(struct gw_change *ch, const struct gw_table_def *def,
 	t->open = def->open;
 	t->unmirrored = def->place.unmirrored;
 	t->on_commit = def->on_commit;
+	t->checks = def->checks;
+	t->n_checks = def->n_checks;
 	t->version = 1;
 	table_columns(ch, def, t);
 	if (o.id)
@@ -196,6 +244,7 @@ table_make(struct gw_change *ch, const struct gw_table_def *def,
 	TRY(table_sequences(ch, def, t, taken));
 	cl_ddl_create(ch->ddl, &o);
 	TRY(table_uniques(ch, def, t));
+	table_copied_indexes(ch, def, t);
 	return table_foreigns(ch, def, t);
 }
 

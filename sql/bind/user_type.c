@@ -182,13 +182,14 @@ describe_fields(struct arena *a, const struct cl_column *columns, uint32_t n,
 		if (!sql_column_visible(c))
 			continue;
 		domains[out->shape.n] = c->domain;
+		if (c->domain)
+			out->domains = domains;
 		fields[out->shape.n++] = (struct ex_field){
 		    .name = arena_cstr(a, c->name),
 		    .type = c->type == EX_UNKNOWN ? EX_TEXT : c->type,
 		    .typmod = c->typmod};
 	}
 	out->shape.fields = fields;
-	out->domains = domains;
 }
 
 bool

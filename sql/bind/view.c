@@ -53,6 +53,16 @@ sql_view_define(struct arena *a, const struct sql_env *env,
 
 /* ---- reading ---- */
 
+struct err *
+sql_may_read_view(
+    struct arena *a, const struct sql_env *env, const struct cl_view *v)
+{
+	if (!env->role || env->role == v->owner)
+		return NULL;
+	return ERR(a, ERRCODE_INSUFFICIENT_PRIVILEGE,
+	    "permission denied for view %.*s", STR_FMT(v->name));
+}
+
 static struct err *
 check_readable(const struct sql_bind *b, const struct cl_view *v)
 {
@@ -64,10 +74,7 @@ check_readable(const struct sql_bind *b, const struct cl_view *v)
 			    "infinite recursion detected in rules for "
 			    "relation \"%.*s\"",
 			    STR_FMT(v->name));
-	if (b->env->role && b->env->role != v->owner)
-		return ERR(b->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
-		    "permission denied for view %.*s", STR_FMT(v->name));
-	return NULL;
+	return sql_may_read_view(b->arena, b->env, v);
 }
 
 static struct err *

@@ -12,6 +12,10 @@ struct sql_rel;
 struct err *sql_view_define(struct arena *a, const struct sql_env *env,
     const struct sql_stmt *stmt, struct cl_view *out);
 
+/* 42501 unless the role of env may read the view. */
+struct err *sql_may_read_view(
+    struct arena *a, const struct sql_env *env, const struct cl_view *v);
+
 /* The relation for a name in FROM that means a view; *out NULL if the name
  * means none. */
 struct err *sql_bind_view(

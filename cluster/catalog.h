@@ -221,6 +221,7 @@ struct cl_column {
 	/* The OID of the domain, or array of a domain, that it was declared
 	 * with; `type` and `typmod` are then those of the base type. Or 0. */
 	uint32_t domain;
+	uint32_t collation;       /* expr/text/collation.h; 0: the default */
 	uint32_t n_default_types; /* user types that the default names */
 	const struct cl_reference *default_types;
 };

@@ -128,6 +128,7 @@ static void
 put_column_extras(struct buf *b, const struct cl_column *k)
 {
 	buf_varint(b, k->domain);
+	buf_varint(b, k->collation);
 	put_references(b, k->default_types, k->n_default_types);
 }
 
@@ -135,6 +136,7 @@ static void
 read_column_extras(struct reader *r, struct cl_column *k)
 {
 	k->domain = read_u32(r);
+	k->collation = read_u32(r);
 	k->default_types = read_references(r, &k->n_default_types);
 }
 
@@ -169,7 +171,7 @@ bool
 cl_table_has_extras(const struct cl_table *t)
 {
 	for (uint32_t i = 0; i < t->n_columns; i++)
-		if (t->columns[i].domain || t->columns[i].n_default_types)
+		if (t->columns[i].domain || t->columns[i].collation || t->columns[i].n_default_types)
 			return true;
 	return t->row_type || t->n_checks;
 }

@@ -394,7 +394,7 @@ table_sound(const struct cl_table *t)
 
 /* Format 2: it goes to another placement. */
 #define TABLE_FORMAT_GOES 2u
-/* Format 3: domains, user types in defaults, checks, or a kept row type. */
+/* Format 3: domains, collations, user types in defaults, checks, or a kept row type. */
 #define TABLE_FORMAT_EXTRAS 3u
 
 static unsigned

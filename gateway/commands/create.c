@@ -1,6 +1,8 @@
 #include "gateway/commands/create.h"
 
+#include "expr/text/collation.h"
 #include "gateway/worker/access.h"
+#include "sql/bind/user_type.h"
 
 #define CLEANUP_US 5000000u
 
@@ -98,12 +100,30 @@ struct err *
 gw_declare_column(
     struct gw_portal *p, const struct sql_typename *t, struct cl_column *column)
 {
+	const struct cl_object *domain;
 	struct sql_declared declared;
 
 	TRY(sql_type_find(p->arena, &p->env, t, &declared));
 	column->type = declared.type;
 	column->typmod = declared.typmod;
 	column->domain = declared.domain;
+	domain = sql_type_object(p->env.catalog, declared.domain);
+	column->collation = domain ? domain->u.type.base.collation : 0;
+	return NULL;
+}
+
+/* Below feature level 3 a column cannot record that its collation is "C",
+ * which orders as the default does. */
+struct err *
+gw_declare_collation(
+    struct gw_portal *p, const struct sql_name *name, struct cl_column *column)
+{
+	TRY(sql_check_collation(p->arena, name, column->type));
+	if (!name || !ex_collation_find(str_c(name->name), &column->collation))
+		return NULL;
+	if (ex_collation_orders_bytes(column->collation) &&
+	    cl_catalog_cluster(p->env.catalog)->level < CL_LEVEL_QUERY)
+		column->collation = EX_COLLATION_DEFAULT;
 	return NULL;
 }
 

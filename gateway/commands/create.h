@@ -28,6 +28,9 @@ gw_without_position(struct err *e)
 /* Resolves the type of a column, of a field, or the base of a domain. */
 struct err *gw_declare_column(
     struct gw_portal *p, const struct sql_typename *t, struct cl_column *column);
+/* Applies a COLLATE clause (NULL: none) to a column that has its type. */
+struct err *gw_declare_collation(
+    struct gw_portal *p, const struct sql_name *name, struct cl_column *column);
 /* The statement for undoing what a failed one has done: it has a few seconds
  * of its own and ignores an earlier cancel.  gw_cleanup_end restores that. */
 struct gw_cleanup {

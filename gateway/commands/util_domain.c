@@ -109,7 +109,7 @@ define_base(
 			return ERR(p->arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
 			    "domains can be nested at most %d levels deep",
 			    DEPTH_MAX);
-	return sql_check_collation(p->arena, ct->collation, t->base.type);
+	return gw_declare_collation(p, ct->collation, &t->base);
 }
 
 struct err *

@@ -301,7 +301,7 @@ add_column(struct making *m, const struct sql_column_def *d)
 	col->name = str_c(d->name);
 	TRY(column_type(m, i, d->type));
 	TRY(gw_check_column_type(m->a, d->name, col->type));
-	TRY(sql_check_collation(m->a, d->collation, col->type));
+	TRY(gw_declare_collation(m->p, d->collation, col));
 	TRY(gw_check_compression(m->a, d->compression, col->type));
 	m->t->n_columns++;
 	serial = col->flags & CL_COL_NOT_NULL;

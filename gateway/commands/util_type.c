@@ -130,8 +130,7 @@ define_composite(
 		struct err *e = gw_declare_column(p, d->type, &fields[i]);
 
 		if (!e)
-			e = sql_check_collation(
-			    p->arena, d->collation, fields[i].type);
+			e = gw_declare_collation(p, d->collation, &fields[i]);
 		if (e)
 			return gw_without_position(e);
 		fields[i].id = i + 1;

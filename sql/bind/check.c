@@ -46,7 +46,8 @@ sql_domain_table(struct arena *a, const struct cl_column *base)
 	    .name = STR("value"),
 	    .type = base->type,
 	    .typmod = base->typmod,
-	    .domain = base->domain};
+	    .domain = base->domain,
+	    .collation = base->collation};
 	t->columns = value;
 	t->n_columns = 1;
 	return t;

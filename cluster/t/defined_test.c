@@ -1,0 +1,149 @@
+/* Views, types and tables of format 3 as bytes. */
+#include "cluster/catalog.h"
+#include "cluster/t/vec.h"
+
+static const struct cl_seen_column seen[] = {{3, STR("a")}};
+static const struct cl_reference table_name[] = {
+    {CL_TABLE, 20, 7, STR("s"), STR("t"), 1, seen}};
+static const struct cl_reference type_name[] = {
+    {CL_TYPE, 0x10000015, 7, {NULL, 0}, STR("e"), 0, NULL}};
+static const struct cl_column plain[] = {
+    {.id = 1, .name = STR("a"), .type = 23, .typmod = -1}};
+static const struct cl_column declared[] = {{.id = 1,
+    .name = STR("a"),
+    .type = 25,
+    .typmod = -1,
+    .default_sql = STR("x"),
+    .domain = 0x60000016,
+    .collation = 5,
+    .n_default_types = 1,
+    .default_types = type_name}};
+static const struct cl_label labels[] = {
+    {STR("x"), STR("\x01")}, {STR("y"), STR("\x01\x80")}};
+static const struct cl_check checks[] = {
+    {STR("c"), {.text = STR("v"), .timezone = STR("Z")}, true}};
+
+#define PLAIN  "01 0161 17 00 00 00  00 00 00"
+#define CHECKS "01 0163 0176 00 015a 00 00 00 01"
+
+static const struct sample {
+	struct cl_object o;
+	const char *hex;
+} samples[] = {
+    {{.kind = CL_VIEW,
+	 .u.view = {0, 7, 10, STR("v"), 1, plain,
+	     {STR("q"), 1, table_name, STR("UTC"), 1, 2, -1}}},
+	"01 07 0a 0176 01" PLAIN
+	"0171 01 08 14 07 0173 0174 01 03 0161 03555443 01 02 01"},
+    {{.kind = CL_TYPE,
+	 .u.type = {0, 7, 10, STR("e"), CL_ENUM, 2, .labels = labels}},
+	"01 07 0a 0165 01 02 0178 0101 0179 020180"},
+    {{.kind = CL_TYPE,
+	 .u.type = {0, 7, 10, STR("c"), CL_COMPOSITE, .n_fields = 1,
+	     .fields = plain}},
+	"01 07 0a 0163 02 01" PLAIN},
+    {{.kind = CL_TYPE,
+	 .u.type = {0, 7, 10, STR("r"), CL_RANGE,
+	     .base = {.type = 23, .typmod = -1}, .multirange = STR("m")}},
+	"01 07 0a 0172 04 00 00 17 00 00 00 00 00 00 016d"},
+    {{.kind = CL_TYPE,
+	 .u.type = {0, 7, 10, STR("d"), CL_DOMAIN,
+	     .base = {.type = 23, .typmod = -1, .flags = CL_COL_NOT_NULL},
+	     .n_checks = 1, .checks = checks}},
+	"01 07 0a 0164 06 00 00 17 00 01 00 00 00 00" CHECKS},
+    {{.kind = CL_TABLE,
+	 .u.table = {.name = STR("t"),
+	     .n_columns = 1,
+	     .columns = declared,
+	     .next_column = 2,
+	     .row_type = 9,
+	     .n_checks = 1,
+	     .checks = checks}},
+	"03 00 00 00 0174 00 00 00 00 01 01 0161 19 00 00 0178 00 00 02 00"
+	"09 9680808006 05 01 0d 9580808001 07 00 0165 00" CHECKS},
+};
+#define N_SAMPLES (sizeof samples / sizeof *samples)
+
+static struct arena *arena;
+static enum cl_kind hostile_kind;
+
+static struct buf
+encoded(const struct cl_object *o)
+{
+	struct buf b;
+
+	buf_init(&b, arena);
+	cl_object_encode(&b, o);
+	return b;
+}
+
+static void
+objects_have_their_vectors_and_come_back(void)
+{
+	for (const struct sample *s = samples; s < samples + N_SAMPLES; s++) {
+		struct cl_object back;
+		struct buf b;
+
+		arena = vec_arena();
+		b = encoded(&s->o);
+		GOLDEN(&b, s->hex);
+		MUST(!cl_object_decode(
+		    arena, s->o.kind, 1, vec_unhex(s->hex), &back));
+		b = encoded(&back);
+		GOLDEN(&b, s->hex);
+		CHECK(cl_object_level(&back) == CL_LEVEL_QUERY);
+	}
+}
+
+static bool
+is_refused(enum cl_kind kind, const char *hex)
+{
+	struct cl_object o;
+
+	return err_is(cl_object_decode(arena, kind, 1, vec_unhex(hex), &o),
+	    ERRCODE_DATA_CORRUPTED);
+}
+
+static void
+unsound_objects_are_refused(void)
+{
+	arena = vec_arena();
+	/* Ranks that fall, a rank that ends with zero, an unknown form. */
+	CHECK(is_refused(CL_TYPE, "01 07 0a 0165 01 02 0178 0102 0179 0101"));
+	CHECK(is_refused(CL_TYPE, "01 07 0a 0165 01 01 0178 020100"));
+	CHECK(is_refused(CL_TYPE, "01 07 0a 0165 03 00"));
+	/* Format 3 for a table that needs only format 1. */
+	CHECK(is_refused(
+	    CL_TABLE, "03 00 00 00 0174 00 00 00 00 00 00 00 01 00 00 00"));
+	/* ON COMMIT of a permanent table. */
+	CHECK(is_refused(CL_TABLE, "01 00 00 00 0174 04 00 00 00 00 00 00 01"));
+}
+
+static void
+check_canonical(struct str bytes)
+{
+	struct cl_object o;
+	struct buf b;
+
+	if (cl_object_decode(arena, hostile_kind, 1, bytes, &o))
+		return;
+	b = encoded(&o);
+	CHECK(str_eq(buf_view(&b), bytes));
+}
+
+static void
+damaged_objects_are_refused_or_encode_the_same(void)
+{
+	for (const struct sample *s = samples; s < samples + N_SAMPLES; s++) {
+		arena = vec_arena();
+		hostile_kind = s->o.kind;
+		vec_hostile(vec_unhex(s->hex), check_canonical);
+	}
+}
+
+CU_MAIN("defined",
+    {"objects_have_their_vectors_and_come_back",
+	objects_have_their_vectors_and_come_back},
+    {"unsound_objects_are_refused", unsound_objects_are_refused},
+    {"damaged_objects_are_refused_or_encode_the_same",
+	damaged_objects_are_refused_or_encode_the_same})

@@ -1,4 +1,5 @@
 /* Statements from tree to cursor: binding, result columns, running. */
+#include "sql/bind/user_type.h"
 #include "sql/exec/exec_int.h"
 
 /* ---- prepare ---- */
@@ -105,6 +106,7 @@ set_columns(struct arena *a, struct sql_prepared *p, const struct sql_out *outs,
 		    .typmod = outs[i].expr->typmod,
 		    .table = outs[i].table,
 		    .attnum = outs[i].attnum,
+		    .domain = outs[i].expr->domain,
 		};
 }
 
@@ -133,15 +135,19 @@ init_params(struct sql_bind *b, uint32_t n_stmt, const uint32_t *given,
 {
 	b->n_params = n_stmt > n_given ? n_stmt : n_given;
 	b->params = NEW_N(b->arena, struct sql_param, b->n_params + 1);
-	for (uint32_t i = 0; i < n_given; i++)
-		b->params[i].type = given[i] == EX_UNKNOWN ? 0 : given[i];
+	for (uint32_t i = 0; i < n_given; i++) {
+		struct sql_declared t = sql_type_declared(b->env->catalog, given[i]);
+
+		b->params[i].type = t.type == EX_UNKNOWN ? 0 : t.type;
+		b->params[i].domain = t.domain;
+	}
 }
 
 static struct err *
-check_given(struct arena *a, const uint32_t *given, uint32_t n)
+check_given(struct arena *a, const struct cl_catalog *c, const uint32_t *given, uint32_t n)
 {
 	for (uint32_t i = 0; i < n; i++)
-		if (given[i] && given[i] != EX_UNKNOWN && !ex_type(given[i]))
+		if (given[i] && !ex_type(sql_type_declared(c, given[i]).type))
 			return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 			    "parameter $%u has type OID %u, which is not "
 			    "supported",
@@ -336,7 +342,7 @@ sql_prepare(struct arena *a, const struct sql_env *env,
 		return ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
 		    "number of parameters must be between 0 and %u",
 		    SQL_PARAMS_MAX);
-	TRY(check_given(a, given, n_given));
+	TRY(check_given(a, env->catalog, given, n_given));
 	init_params(&b,
 	    env->no_params || !takes_params(stmt) ? 0 : stmt->n_params, given,
 	    n_given);

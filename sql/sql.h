@@ -55,6 +55,7 @@ struct sql_column_out {
 	int32_t typmod;
 	uint32_t table; /* for plain columns of a table, else 0 */
 	int16_t attnum;
+	uint32_t domain; /* that the value was declared with, or 0 */
 };
 
 /* A column that a write to an open table brings along. */

@@ -205,9 +205,9 @@ gw_utility_writes(const struct sql_stmt *stmt)
 /* ---- columns ---- */
 
 static const struct sql_column_out show_all[] = {
-    {"name", EX_TEXT, -1, 0, 0},
-    {"setting", EX_TEXT, -1, 0, 0},
-    {"description", EX_TEXT, -1, 0, 0},
+    {"name", EX_TEXT, -1, 0, 0, 0},
+    {"setting", EX_TEXT, -1, 0, 0, 0},
+    {"description", EX_TEXT, -1, 0, 0, 0},
 };
 
 static const struct sql_column_out *
@@ -224,7 +224,7 @@ show_columns(
 	spelt = gw_setting_name(s->settings, name);
 	c = NEW(a, struct sql_column_out);
 	*c = (struct sql_column_out){
-	    arena_strdup(a, spelt ? spelt : name), EX_TEXT, -1, 0, 0};
+	    arena_strdup(a, spelt ? spelt : name), EX_TEXT, -1, 0, 0, 0};
 	*n = 1;
 	return c;
 }

@@ -7,19 +7,19 @@
 
 #define T(name)                                                                \
 	{                                                                      \
-		name, EX_TEXT, -1, 0, 0                                        \
+		name, EX_TEXT, -1, 0, 0, 0                                        \
 	}
 #define I(name)                                                                \
 	{                                                                      \
-		name, EX_INT8, -1, 0, 0                                        \
+		name, EX_INT8, -1, 0, 0, 0                                        \
 	}
 #define F(name)                                                                \
 	{                                                                      \
-		name, EX_FLOAT8, -1, 0, 0                                      \
+		name, EX_FLOAT8, -1, 0, 0, 0                                      \
 	}
 #define B(name)                                                                \
 	{                                                                      \
-		name, EX_BOOL, -1, 0, 0                                        \
+		name, EX_BOOL, -1, 0, 0, 0                                        \
 	}
 
 static const struct sql_column_out tables_columns[] = {T("name"), T("schema"),

@@ -124,6 +124,7 @@ struct sql_plan {
 
 struct sql_param {
 	uint32_t type; /* 0: not known yet */
+	uint32_t domain; /* that the client declared it with, or 0 */
 };
 
 struct sql_bind {

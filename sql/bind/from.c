@@ -1,5 +1,6 @@
 /* Binds FROM: the list, and its tables and subqueries. */
 #include "sql/bind/bind_int.h"
+#include "sql/bind/view.h"
 
 /* ---- relations ---- */
 
@@ -12,6 +13,8 @@ sql_rel_table(struct sql_bind *b, const struct cl_table *t, const char *alias)
 
 	r->kind = SQL_REL_TABLE;
 	r->table = t;
+	if (!t->open && t->id)
+		r->row_type = EX_USER_TYPE(EX_KIND_TABLE_ROW, cl_table_row_type(t));
 	r->aliased = alias != NULL;
 	r->name = alias ? alias : arena_cstr(b->arena, t->name);
 	if (!alias && schema)
@@ -26,6 +29,7 @@ sql_rel_table(struct sql_bind *b, const struct cl_table *t, const char *alias)
 		    .name = arena_cstr(b->arena, c->name),
 		    .type = c->type == EX_UNKNOWN ? EX_TEXT : c->type,
 		    .typmod = c->typmod,
+		    .domain = c->domain,
 		    .id = c->id,
 		    /* What nobody wrote compares with anything, too. */
 		    .mixed = c->flags & CL_COL_MIXED || c->type == EX_UNKNOWN,
@@ -61,6 +65,7 @@ sql_column_like(const char *name, const struct expr *e, uint32_t index)
 	    .type = e->type,
 	    .typmod = e->typmod,
 	    .shape = e->shape,
+	    .domain = e->domain,
 	    .id = index};
 }
 
@@ -214,6 +219,9 @@ bind_table(struct sql_bind *b, const struct sql_from *f, struct sql_rel **out)
 		*out = rel_virtual(b, v, f->alias.name);
 		return NULL;
 	}
+	TRY(sql_bind_view(b, name, out));
+	if (*out)
+		return NULL;
 	TRY(sql_find_table(b->arena, b->env, name, &t));
 	*out = sql_rel_table(b, t, f->alias.name);
 	if (!b->nest.found.tables)

@@ -60,6 +60,7 @@ struct sql_rel_col {
 	uint32_t type;
 	int32_t typmod;
 	const struct ex_shape *shape; /* of a record; NULL: unknown */
+	uint32_t domain;
 	uint32_t id;  /* column id in tables, else the column's index */
 	uint32_t pos; /* 1 + position in the base row; 0 = not asked for */
 	bool mixed;   /* open table: values of several types, read as text */
@@ -77,6 +78,7 @@ struct sql_rel {
 	const char *schema; /* may qualify the name; NULL when aliased */
 	bool aliased;
 	const struct cl_table *table;
+	uint32_t row_type; /* of a table or view; 0: its rows are `record` */
 	const struct sql_virtual *virtual;
 	struct sql_query *query;
 	struct sql_boundary

@@ -21,9 +21,15 @@ shape_of_defs(struct sql_bind *b, const struct sql_field_defs *defs,
 		    "column definition lists can have at most %d entries",
 		    CL_COLUMNS_MAX);
 	for (uint32_t i = 0; i < defs->n; i++) {
-		fields[i].name = defs->items[i].name;
-		TRY(sql_type_resolve(b->arena, defs->items[i].type,
-		    &fields[i].type, &fields[i].typmod));
+		const struct sql_typename *name = defs->items[i].type;
+		struct sql_declared t;
+
+		TRY(sql_type_find(b->arena, b->env, name, &t));
+		if (t.domain)
+			return sql_unsupported_at(b->arena, name->name.position,
+			    "domains in column definition lists");
+		fields[i] = (struct ex_field){
+		    .name = defs->items[i].name, .type = t.type, .typmod = t.typmod};
 		for (uint32_t k = 0; k < i; k++)
 			if (strcmp(fields[k].name, fields[i].name) == 0)
 				return ERR(b->arena, ERRCODE_DUPLICATE_COLUMN,

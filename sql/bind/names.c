@@ -65,25 +65,6 @@ sql_type_resolve(struct arena *a, const struct sql_typename *t, uint32_t *type,
 	return e ? err_at(e, n->position) : NULL;
 }
 
-/* `oid` is a user type, with the array bit if the name had brackets. */
-static struct err *
-declare_user_type(struct arena *a, const struct sql_env *env, uint32_t oid,
-    struct sql_declared *out)
-{
-	const struct cl_column *base;
-
-	*out = (struct sql_declared){.type = oid, .typmod = -1};
-	if (ex_type_kind(oid) != EX_KIND_DOMAIN)
-		return NULL;
-	base = &sql_type_object(env->catalog, oid)->u.type.base;
-	*out = (struct sql_declared){base->type, base->typmod, oid};
-	if (oid & EX_USER_ARRAY)
-		out->type = ex_type_elem(base->type) ? 0 : ex_type_array(base->type);
-	return out->type ? NULL
-			 : sql_unsupported_at(
-			       a, 0, "arrays of domains over arrays");
-}
-
 struct err *
 sql_type_find(struct arena *a, const struct sql_env *env,
     const struct sql_typename *t, struct sql_declared *out)
@@ -102,10 +83,12 @@ sql_type_find(struct arena *a, const struct sql_env *env,
 	if (!e && t->n_mods)
 		e = ERR(a, ERRCODE_SYNTAX_ERROR,
 		    "type modifier is not allowed for type \"%s\"", n->name);
-	if (!e)
-		e = declare_user_type(
-		    a, env, t->dims ? oid | EX_USER_ARRAY : oid, out);
-	return e ? err_at(e, n->position) : NULL;
+	if (e)
+		return err_at(e, n->position);
+	*out = sql_type_declared(env->catalog, t->dims ? oid | EX_USER_ARRAY : oid);
+	return out->type ? NULL
+			 : sql_unsupported_at(
+			       a, n->position, "arrays of domains over arrays");
 }
 
 struct err *

@@ -1,4 +1,5 @@
 /* Types of parameters, and coercions that may settle them. */
+#include "expr/domain.h"
 #include "sql/bind/value.h"
 
 struct err *
@@ -19,7 +20,7 @@ sql_param_ref(struct sql_bind *b, const struct sql_expr *e, struct expr **out)
 	x->type = p->type ? p->type : EX_UNKNOWN;
 	x->typmod = -1;
 	x->position = e->position;
-	*out = x;
+	*out = p->domain ? ex_domain_cast(b->arena, x, p->domain) : x;
 	return NULL;
 }
 

@@ -47,6 +47,7 @@ sql_rel_expr(struct sql_bind *b, struct sql_query *q, struct sql_rel *r,
 	    r->cols[col].type, r->cols[col].typmod);
 
 	e->shape = r->cols[col].shape;
+	e->domain = r->cols[col].domain;
 	e->position = position;
 	return e;
 }
@@ -318,6 +319,18 @@ is_scalar_function(const struct sql_rel *r)
 	       !r->calls[0].shape;
 }
 
+/* A view may see fewer columns than the row type has by now. */
+static uint32_t
+row_type_of(struct sql_bind *b, const struct sql_item *it)
+{
+	struct ex_user_type t;
+
+	if (it->rel && ex_user_type(b->arena, it->rel->row_type, &t) &&
+	    t.shape.n == it->n_cols)
+		return it->rel->row_type;
+	return EX_RECORD;
+}
+
 static struct err *
 whole_row(
     struct sql_ectx *c, const struct found *f, int position, struct expr **out)
@@ -336,7 +349,7 @@ whole_row(
 	if (is_scalar_function(it->rel))
 		return bring_in(c, f->scope, fields[0], out);
 	TRY(sql_make_record(
-	    b, EX_RECORD, fields, names, it->n_cols, position, &row));
+	    b, row_type_of(b, it), fields, names, it->n_cols, position, &row));
 	if (it->nullable) {
 		args[0] = has_row(b, q, it);
 		args[1] = row;

@@ -31,6 +31,22 @@ sql_type_object(const struct cl_catalog *c, uint32_t oid)
 	return o && (int)o->u.type.form == (int)kind ? o : NULL;
 }
 
+struct sql_declared
+sql_type_declared(const struct cl_catalog *c, uint32_t oid)
+{
+	const struct cl_object *o = sql_type_object(c, oid);
+	const struct cl_column *base;
+
+	if (ex_type_kind(oid) != EX_KIND_BUILTIN && !o)
+		return (struct sql_declared){.typmod = -1};
+	if (ex_type_kind(oid) != EX_KIND_DOMAIN)
+		return (struct sql_declared){.type = oid, .typmod = -1};
+	base = &o->u.type.base;
+	return (struct sql_declared){
+	    oid & EX_USER_ARRAY ? ex_type_array(base->type) : base->type,
+	    base->typmod, oid};
+}
+
 /* ---- from names ---- */
 
 uint32_t

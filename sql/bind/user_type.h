@@ -11,6 +11,9 @@ uint32_t sql_type_oid(const struct cl_object *o);
  * type; NULL for a built-in type and for one that is gone. */
 const struct cl_object *sql_type_object(
     const struct cl_catalog *c, uint32_t oid);
+/* What values of the type are: a domain is resolved to its base type.  The
+ * result's `type` is 0 for a user type that is gone or has no values. */
+struct sql_declared sql_type_declared(const struct cl_catalog *c, uint32_t oid);
 /* The type that has this name in a schema; 0: none. */
 uint32_t sql_type_in_schema(
     const struct cl_catalog *c, uint32_t schema, struct str name);

@@ -173,6 +173,7 @@ sql_bind_view(
 	*out = sql_rel_query(b, q, name->name);
 	schema = cl_find(b->env->catalog, CL_SCHEMA, o->u.view.schema);
 	(*out)->aliased = false;
+	(*out)->row_type = EX_USER_TYPE(EX_KIND_TABLE_ROW, o->id);
 	(*out)->schema =
 	    schema ? arena_cstr(b->arena, schema->u.schema.name) : NULL;
 	name_columns(b, name, &o->u.view, *out);

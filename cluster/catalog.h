@@ -176,9 +176,9 @@ struct cl_seen_column {
 /* A name in stored SQL, and what it meant when the SQL was stored. It keeps
  * that meaning whatever the reader's search path is. */
 struct cl_reference {
-	enum cl_kind kind; /* of a relation, or CL_TYPE */
-	uint32_t id;       /* CL_TYPE: the type's OID */
-	uint32_t schema;   /* where the name was found */
+	enum cl_kind kind;          /* of a relation, or CL_TYPE */
+	uint32_t id;                /* CL_TYPE: the type's OID */
+	uint32_t schema;            /* where the name was found */
 	struct str qualifier, name; /* as written; the first may be empty */
 	uint32_t n_columns;
 	const struct cl_seen_column *columns;

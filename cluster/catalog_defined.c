@@ -171,7 +171,8 @@ bool
 cl_table_has_extras(const struct cl_table *t)
 {
 	for (uint32_t i = 0; i < t->n_columns; i++)
-		if (t->columns[i].domain || t->columns[i].collation || t->columns[i].n_default_types)
+		if (t->columns[i].domain || t->columns[i].collation ||
+		    t->columns[i].n_default_types)
 			return true;
 	return t->row_type || t->n_checks;
 }

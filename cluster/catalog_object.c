@@ -394,7 +394,8 @@ table_sound(const struct cl_table *t)
 
 /* Format 2: it goes to another placement. */
 #define TABLE_FORMAT_GOES 2u
-/* Format 3: domains, collations, user types in defaults, checks, or a kept row type. */
+/* Format 3: domains, collations, user types in defaults, checks, or a kept row
+ * type. */
 #define TABLE_FORMAT_EXTRAS 3u
 
 static unsigned
@@ -804,7 +805,9 @@ cl_kind_name(enum cl_kind kind)
 enum cl_kind
 cl_name_kind(enum cl_kind kind)
 {
-	return kind == CL_SEQUENCE || kind == CL_INDEX || kind == CL_VIEW ? CL_TABLE : kind;
+	return kind == CL_SEQUENCE || kind == CL_INDEX || kind == CL_VIEW
+		   ? CL_TABLE
+		   : kind;
 }
 
 bool

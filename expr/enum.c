@@ -96,7 +96,8 @@ static struct err *
 enum_in(struct arena *a, const struct ex_env *env, struct str text,
     int32_t typmod, struct val *out)
 {
-	const struct cl_label *label = by_name(definition(out->type, false), text);
+	const struct cl_label *label =
+	    by_name(definition(out->type, false), text);
 
 	(void)env, (void)typmod;
 	if (!label)
@@ -122,7 +123,8 @@ static void
 enum_send(struct buf *b, struct val v)
 {
 	const struct ex_user_types *hook = ex_user_types();
-	const struct cl_label *label = by_rank(definition(v.type, false), v.u.s);
+	const struct cl_label *label =
+	    by_rank(definition(v.type, false), v.u.s);
 
 	if (!label)
 		label = by_rank(definition(v.type, true), v.u.s);
@@ -204,7 +206,8 @@ outer_label(struct arena *a, bool last, struct val *out)
 		return ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 		    "enum %s contains no values",
 		    ex_type_format(a, out->type, -1));
-	ex_set_str(out, arena_str(a, t->labels[last ? t->n_labels - 1 : 0].rank));
+	ex_set_str(
+	    out, arena_str(a, t->labels[last ? t->n_labels - 1 : 0].rank));
 	return NULL;
 }
 
@@ -232,8 +235,9 @@ BODY(enum_range)
 	for (uint32_t i = 0; i < t->n_labels; i++) {
 		struct val v = val_str(type, t->labels[i].rank);
 
-		if (n == 1 || ((args[0].null || ex_cmp_bytes(args[0], v) <= 0) &&
-				  (args[1].null || ex_cmp_bytes(v, args[1]) <= 0)))
+		if (n == 1 ||
+		    ((args[0].null || ex_cmp_bytes(args[0], v) <= 0) &&
+			(args[1].null || ex_cmp_bytes(v, args[1]) <= 0)))
 			TRY(ex_array_add(&list, v));
 	}
 	return ex_array_finish(&list, ctx->arena, NULL, out);

@@ -79,7 +79,8 @@ struct ex_user_types {
 	/* The catalog's entry for an enum, valid until the fiber next waits;
 	 * NULL if there is none. With `newest` the hook first asks the cluster
 	 * whether its snapshot is current, which waits. */
-	const struct cl_type *(*enum_type)(void *arg, uint32_t oid, bool newest);
+	const struct cl_type *(*enum_type)(
+	    void *arg, uint32_t oid, bool newest);
 	/* Reports that a value could not be written for want of its label. */
 	void (*label_lost)(void *arg, uint32_t oid);
 };

@@ -136,7 +136,8 @@ init_params(struct sql_bind *b, uint32_t n_stmt, const uint32_t *given,
 	b->n_params = n_stmt > n_given ? n_stmt : n_given;
 	b->params = NEW_N(b->arena, struct sql_param, b->n_params + 1);
 	for (uint32_t i = 0; i < n_given; i++) {
-		struct sql_declared t = sql_type_declared(b->env->catalog, given[i]);
+		struct sql_declared t =
+		    sql_type_declared(b->env->catalog, given[i]);
 
 		b->params[i].type = t.type == EX_UNKNOWN ? 0 : t.type;
 		b->params[i].domain = t.domain;
@@ -144,7 +145,8 @@ init_params(struct sql_bind *b, uint32_t n_stmt, const uint32_t *given,
 }
 
 static struct err *
-check_given(struct arena *a, const struct cl_catalog *c, const uint32_t *given, uint32_t n)
+check_given(struct arena *a, const struct cl_catalog *c, const uint32_t *given,
+    uint32_t n)
 {
 	for (uint32_t i = 0; i < n; i++)
 		if (given[i] && !ex_type(sql_type_declared(c, given[i]).type))

@@ -112,7 +112,8 @@ regclass_in(struct arena *a, const struct ex_env *env, struct str text,
 		*out = val_int(EX_REGCLASS, 0);
 		return NULL;
 	}
-	TRY(env->relation_id(env->relation_arg ? env->relation_arg : env->arg, a, text, &id));
+	TRY(env->relation_id(
+	    env->relation_arg ? env->relation_arg : env->arg, a, text, &id));
 	*out = val_int(EX_REGCLASS, id);
 	return NULL;
 }

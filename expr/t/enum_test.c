@@ -18,8 +18,8 @@ ranks_have_their_vectors(void)
 	CHECK(str_eq(ex_enum_rank_between(a, STR_NONE, STR_NONE), STR("\x01")));
 	CHECK(str_eq(
 	    ex_enum_rank_between(a, STR("\xff"), STR_NONE), STR("\xff\x01")));
-	CHECK(str_eq(
-	    ex_enum_rank_between(a, STR("\x01"), STR("\x02")), STR("\x01\x80")));
+	CHECK(str_eq(ex_enum_rank_between(a, STR("\x01"), STR("\x02")),
+	    STR("\x01\x80")));
 	CHECK(str_eq(
 	    ex_enum_rank_between(a, STR_NONE, STR("\x01")), STR("\x00\x80")));
 	arena_free(a);
@@ -38,7 +38,8 @@ the_ranks_of_a_new_enum_rise(void)
 		for (uint32_t i = 0; i < sizes[k]; i++) {
 			struct str rank = ex_enum_rank(a, i, sizes[k]);
 
-			rising = rising && is_sound(rank) && str_cmp(last, rank) < 0;
+			rising =
+			    rising && is_sound(rank) && str_cmp(last, rank) < 0;
 			last = rank;
 		}
 		CHECK(rising);
@@ -52,7 +53,8 @@ the_ranks_of_a_new_enum_rise(void)
 static uint32_t
 place(unsigned pattern, uint32_t n)
 {
-	const uint32_t places[] = {0, n > 0, n, (n * 2654435761u >> 8) % (n + 1)};
+	const uint32_t places[] = {
+	    0, n > 0, n, (n * 2654435761u >> 8) % (n + 1)};
 
 	return places[pattern];
 }
@@ -73,7 +75,8 @@ another_rank_always_fits(void)
 			CHECK(is_sound(rank) && str_cmp(low, rank) < 0);
 			CHECK(!high.len || str_cmp(rank, high) < 0);
 			CHECK(rank.len <= 2 + n / (pattern == 2 ? 255 : 7));
-			memmove(&ranks[at + 1], &ranks[at], (n - at) * sizeof rank);
+			memmove(
+			    &ranks[at + 1], &ranks[at], (n - at) * sizeof rank);
 			ranks[at] = rank;
 		}
 	arena_free(a);

@@ -26,8 +26,8 @@ gw_without_position(struct err *e)
 	return e;
 }
 /* Resolves the type of a column, of a field, or the base of a domain. */
-struct err *gw_declare_column(
-    struct gw_portal *p, const struct sql_typename *t, struct cl_column *column);
+struct err *gw_declare_column(struct gw_portal *p, const struct sql_typename *t,
+    struct cl_column *column);
 /* Applies a COLLATE clause (NULL: none) to a column that has its type. */
 struct err *gw_declare_collation(
     struct gw_portal *p, const struct sql_name *name, struct cl_column *column);
@@ -51,8 +51,8 @@ struct err *gw_find_own_type(struct gw_portal *p, const struct sql_name *n,
     bool domain, const struct cl_object **out);
 struct err *gw_define_domain(
     struct gw_portal *p, const struct sql_create_type *ct, struct cl_type *t);
-struct err *gw_alter_domain(
-    struct gw_portal *p, const struct sql_alter_type *at, const struct cl_type *t);
+struct err *gw_alter_domain(struct gw_portal *p,
+    const struct sql_alter_type *at, const struct cl_type *t);
 
 /* ---- util_view.c ---- */
 

@@ -236,13 +236,14 @@ add_check(struct altering *x, const struct sql_alter_cmd *cmd)
 	struct gw_alter_check *check = NEW(x->a, struct gw_alter_check);
 
 	if (x->t->open)
-		return unsupported(x, "ADD CHECK of an open table", cmd->position);
+		return unsupported(
+		    x, "ADD CHECK of an open table", cmd->position);
 	*check = (struct gw_alter_check){.table = x->t->id,
 	    .name = str_c(c->name),
 	    .not_valid = c->not_valid,
 	    .env = &x->p->env};
-	TRY(gw_without_position(sql_check_define(x->a, &x->p->env, x->t, c->expr,
-	    &check->check.condition, &check->column)));
+	TRY(gw_without_position(sql_check_define(x->a, &x->p->env, x->t,
+	    c->expr, &check->check.condition, &check->column)));
 	add(x, &gw_alter_add_check, check);
 	return NULL;
 }
@@ -253,7 +254,8 @@ find_check(const struct altering *x, const char *name)
 {
 	const struct cl_check *c =
 	    gw_checks_find(x->t->checks, x->t->n_checks, str_c(name));
-	struct gw_alter_check *arg = c ? NEW(x->a, struct gw_alter_check) : NULL;
+	struct gw_alter_check *arg =
+	    c ? NEW(x->a, struct gw_alter_check) : NULL;
 
 	if (arg)
 		*arg = (struct gw_alter_check){

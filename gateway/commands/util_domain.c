@@ -58,7 +58,8 @@ define_check(struct gw_portal *p, const struct cl_type *t,
 		return not_possible(a, c);
 	if (c->no_inherit)
 		return ERR(a, ERRCODE_INVALID_OBJECT_DEFINITION,
-		    "check constraints for domains cannot be marked NO INHERIT");
+		    "check constraints for domains cannot be marked NO "
+		    "INHERIT");
 	out->name = c->name ? str_c(c->name)
 			    : gw_checks_name(
 				  a, t->checks, t->n_checks, t->name, STR_NONE);
@@ -130,7 +131,8 @@ gw_define_domain(
 			t->base.flags |= CL_COL_NOT_NULL;
 		} else if (c->kind != SQL_CON_DEFAULT) {
 			TRY(define_check(p, t, c, &check));
-			gw_checks_put(p->arena, &t->checks, &t->n_checks, &check);
+			gw_checks_put(
+			    p->arena, &t->checks, &t->n_checks, &check);
 		} else if (has_default) {
 			return ERR(p->arena, ERRCODE_SYNTAX_ERROR,
 			    "multiple default expressions");
@@ -227,7 +229,8 @@ violation(struct arena *a, const struct sql_validation *v)
 		    "column \"%.*s\" of table \"%.*s\" contains null values",
 		    STR_FMT(v->column->name), STR_FMT(v->table->name));
 	return ERR(a, ERRCODE_CHECK_VIOLATION,
-	    "column \"%.*s\" of table \"%.*s\" contains values that violate the "
+	    "column \"%.*s\" of table \"%.*s\" contains values that violate "
+	    "the "
 	    "new constraint",
 	    STR_FMT(v->column->name), STR_FMT(v->table->name));
 }
@@ -285,7 +288,8 @@ take_back(struct gw_portal *p, uint32_t id, struct edit undo, struct err *cause)
 	if (!e)
 		return cause;
 	return err_hint(cause,
-	    "The constraint may still be in force, since removing it failed: %s.",
+	    "The constraint may still be in force, since removing it failed: "
+	    "%s.",
 	    e->message);
 }
 
@@ -313,8 +317,8 @@ validate_check(
 }
 
 static struct err *
-add_check(
-    struct gw_portal *p, const struct cl_type *t, const struct sql_constraint *c)
+add_check(struct gw_portal *p, const struct cl_type *t,
+    const struct sql_constraint *c)
 {
 	struct edit x = {.action = SQL_DOMAIN_ADD_CONSTRAINT};
 	struct err *e;
@@ -327,11 +331,12 @@ add_check(
 }
 
 struct err *
-gw_alter_domain(
-    struct gw_portal *p, const struct sql_alter_type *at, const struct cl_type *t)
+gw_alter_domain(struct gw_portal *p, const struct sql_alter_type *at,
+    const struct cl_type *t)
 {
-	struct edit x = {
-	    .action = at->action, .base = t->base, .check.name = str_c(at->label)};
+	struct edit x = {.action = at->action,
+	    .base = t->base,
+	    .check.name = str_c(at->label)};
 	const struct cl_check *old =
 	    gw_checks_find(t->checks, t->n_checks, x.check.name);
 

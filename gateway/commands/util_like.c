@@ -6,7 +6,8 @@
 
 /* The constraint as it would be written, without a name. */
 static struct sql_constraint
-key_of(struct arena *a, const struct cl_table *t, const uint32_t *ids, uint32_t n)
+key_of(
+    struct arena *a, const struct cl_table *t, const uint32_t *ids, uint32_t n)
 {
 	const char **names = NEW_N(a, const char *, n);
 
@@ -88,8 +89,8 @@ read_table(struct gw_portal *p, const struct cl_table *t, struct gw_like *out)
 }
 
 static struct err *
-find_source(
-    struct gw_portal *p, const struct sql_name *name, const struct cl_object **out)
+find_source(struct gw_portal *p, const struct sql_name *name,
+    const struct cl_object **out)
 {
 	struct err *e = sql_find_relation(p->arena, &p->env, name, out);
 	uint32_t oid;

@@ -7,19 +7,19 @@
 
 #define T(name)                                                                \
 	{                                                                      \
-		name, EX_TEXT, -1, 0, 0, 0                                        \
+		name, EX_TEXT, -1, 0, 0, 0                                     \
 	}
 #define I(name)                                                                \
 	{                                                                      \
-		name, EX_INT8, -1, 0, 0, 0                                        \
+		name, EX_INT8, -1, 0, 0, 0                                     \
 	}
 #define F(name)                                                                \
 	{                                                                      \
-		name, EX_FLOAT8, -1, 0, 0, 0                                      \
+		name, EX_FLOAT8, -1, 0, 0, 0                                   \
 	}
 #define B(name)                                                                \
 	{                                                                      \
-		name, EX_BOOL, -1, 0, 0, 0                                        \
+		name, EX_BOOL, -1, 0, 0, 0                                     \
 	}
 
 static const struct sql_column_out tables_columns[] = {T("name"), T("schema"),
@@ -428,9 +428,11 @@ describe(struct gw_portal *p)
 			continue;
 		v = gw_rows_add(p->rows);
 		v[0] = text(p, c->name);
-		v[1] = text(p,
-		    str_c(ex_type_format(p->arena,
-			c->domain ? c->domain : c->type == EX_UNKNOWN ? EX_TEXT : c->type, c->domain ? -1 : c->typmod)));
+		v[1] = text(p, str_c(ex_type_format(p->arena,
+				   c->domain               ? c->domain
+				   : c->type == EX_UNKNOWN ? EX_TEXT
+							   : c->type,
+				   c->domain ? -1 : c->typmod)));
 		v[2] = val_bool(!(c->flags & CL_COL_NOT_NULL));
 		v[3] = default_text(p, c);
 		v[4] = val_null(EX_TEXT);

@@ -235,7 +235,8 @@ look_up(struct dropping *x, const struct sql_name *n, enum cl_kind *kind,
 	case SQL_OBJ_TYPE:
 	case SQL_OBJ_DOMAIN:
 		*kind = CL_TYPE;
-		TRY(gw_find_own_type(x->p, n, x->d->object == SQL_OBJ_DOMAIN, &o));
+		TRY(gw_find_own_type(
+		    x->p, n, x->d->object == SQL_OBJ_DOMAIN, &o));
 		break;
 	case SQL_OBJ_SCHEMA:
 		*kind = CL_SCHEMA;

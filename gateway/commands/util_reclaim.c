@@ -4,7 +4,7 @@
 
 #define I(name)                                                                \
 	{                                                                      \
-		name, EX_INT8, -1, 0, 0, 0                                        \
+		name, EX_INT8, -1, 0, 0, 0                                     \
 	}
 static const struct sql_column_out columns[] = {I("nodes"), I("copies_removed"),
     I("copies_kept"), I("rows_removed"), I("bytes_removed")};

@@ -6,7 +6,7 @@
 
 #define I(name)                                                                \
 	{                                                                      \
-		name, EX_INT8, -1, 0, 0, 0                                        \
+		name, EX_INT8, -1, 0, 0, 0                                     \
 	}
 static const struct sql_column_out columns[] = {I("groups_checked"),
     I("groups_skipped"), I("differences"), I("rows_moved"), I("bytes_moved")};

@@ -430,16 +430,18 @@ make_checks(struct making *m)
 
 	for (uint32_t i = 0; i < m->n_checks; i++) {
 		const struct sql_constraint *c = m->checks[i];
-		struct cl_check check = {.name = str_c(c->name), .validated = true};
+		struct cl_check check = {
+		    .name = str_c(c->name), .validated = true};
 		struct str column;
 
 		if (m->t->open)
-			return unsupported(m, "CHECK of an open table", c->position);
-		TRY(sql_check_define(
-		    m->a, &m->p->env, &shape, c->expr, &check.condition, &column));
+			return unsupported(
+			    m, "CHECK of an open table", c->position);
+		TRY(sql_check_define(m->a, &m->p->env, &shape, c->expr,
+		    &check.condition, &column));
 		if (!c->name)
-			check.name = gw_checks_name(
-			    m->a, m->t->checks, m->t->n_checks, m->t->name, column);
+			check.name = gw_checks_name(m->a, m->t->checks,
+			    m->t->n_checks, m->t->name, column);
 		TRY(add_check(m, &check));
 	}
 	return NULL;
@@ -476,7 +478,8 @@ copy_column(
 
 	if (find_column(m, arena_cstr(m->a, from->name)) != UINT32_MAX)
 		return ERR(m->a, ERRCODE_DUPLICATE_COLUMN,
-		    "column \"%.*s\" specified more than once", STR_FMT(from->name));
+		    "column \"%.*s\" specified more than once",
+		    STR_FMT(from->name));
 	*c = *from;
 	c->id = m->t->n_columns + 1;
 	c->flags &= CL_COL_NOT_NULL;
@@ -530,7 +533,8 @@ find_likes(struct making *m, uint32_t *columns, uint32_t *constraints)
 		*constraints += m->likes[i].n_keys;
 		if (*columns > 2 * CL_COLUMNS_MAX)
 			return ERR(m->a, ERRCODE_TOO_MANY_COLUMNS,
-			    "tables can have at most %d columns", CL_COLUMNS_MAX);
+			    "tables can have at most %d columns",
+			    CL_COLUMNS_MAX);
 	}
 	m->t->likes = m->likes;
 	m->t->n_likes = m->ct->n_likes;

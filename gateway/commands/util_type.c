@@ -21,7 +21,8 @@ check_label(struct arena *a, const char *label)
 }
 
 static struct err *
-define_enum(struct arena *a, const struct sql_create_type *ct, struct cl_type *t)
+define_enum(
+    struct arena *a, const struct sql_create_type *ct, struct cl_type *t)
 {
 	struct cl_label *labels = NEW_N(a, struct cl_label, ct->n_labels + 1);
 	struct map *seen = map_new(a);
@@ -164,7 +165,8 @@ range_option(struct arena *a, const struct sql_option *o, struct cl_type *t)
 	const char *text;
 
 	TRY(sql_option_text(a, o, &text));
-	if (strcmp(o->name, "multirange_type_name") == 0 && !strchr(text, '.')) {
+	if (strcmp(o->name, "multirange_type_name") == 0 &&
+	    !strchr(text, '.')) {
 		t->multirange = str_c(text);
 		return NULL;
 	}
@@ -178,7 +180,8 @@ range_option(struct arena *a, const struct sql_option *o, struct cl_type *t)
 	    strcmp(o->name, "subtype_opclass") == 0 ||
 	    strcmp(o->name, "multirange_type_name") == 0)
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "range types with %s = %s are not supported", o->name, text);
+		    "range types with %s = %s are not supported", o->name,
+		    text);
 	return ERR(a, ERRCODE_SYNTAX_ERROR,
 	    "type attribute \"%s\" not recognized", o->name);
 }
@@ -188,6 +191,7 @@ define_range(
     struct gw_portal *p, const struct sql_create_type *ct, struct cl_type *t)
 {
 	struct arena *a = p->arena;
+	struct err *e;
 
 	t->form = CL_RANGE;
 	t->multirange = multirange_name(a, ct->name.name);
@@ -215,7 +219,11 @@ define_range(
 	if (str_eq(t->multirange, t->name))
 		return ERR(a, ERRCODE_DUPLICATE_OBJECT,
 		    "type \"%s\" already exists", ct->name.name);
-	return sql_check_ordered(a, t->base.type);
+	e = sql_check_ordered(a, t->base.type);
+	return e ? err_hint(e,
+		       "You must specify an operator class for the range type "
+		       "or define a default operator class for the subtype.")
+		 : NULL;
 }
 
 /* ---- the statements ---- */
@@ -244,7 +252,8 @@ gw_util_create_type(struct gw_session *s, struct gw_portal *p)
 	return gw_ddl_create_type(&p->stmt, p->arena, &t);
 }
 
-/* A built-in type, an array type, a multirange or the row type of a relation. */
+/* A built-in type, an array type, a multirange or the row type of a relation.
+ */
 static struct err *
 not_own_type(struct gw_portal *p, uint32_t oid, const struct cl_object *o)
 {
@@ -261,9 +270,9 @@ not_own_type(struct gw_portal *p, uint32_t oid, const struct cl_object *o)
 		    name);
 	owner = arena_printf(a, "%s %s", cl_kind_name(o->kind),
 	    sql_object_name(a, p->env.catalog, &p->env, o));
-	return err_hint(ERR(a, ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST,
-			    "cannot drop type %s because %s requires it", name,
-			    owner),
+	return err_hint(
+	    ERR(a, ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST,
+		"cannot drop type %s because %s requires it", name, owner),
 	    "You can drop %s instead.", owner);
 }
 

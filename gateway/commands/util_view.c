@@ -19,7 +19,8 @@ check_option(struct arena *a, const struct sql_option *o)
 			return NULL;
 		TRY(sql_option_text(a, o, &text));
 		return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
-		    "invalid value for boolean option \"%s\": %s", o->name, text);
+		    "invalid value for boolean option \"%s\": %s", o->name,
+		    text);
 	}
 	if (strcmp(o->name, "check_option") == 0)
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
@@ -35,7 +36,8 @@ check_clauses(struct arena *a, const struct sql_create_view *cv)
 
 	if (cv->unlogged)
 		return ERR(a, ERRCODE_SYNTAX_ERROR,
-		    "views cannot be unlogged because they do not have storage");
+		    "views cannot be unlogged because they do not have "
+		    "storage");
 	for (uint32_t i = 0; i < cv->options.n; i++)
 		TRY(check_option(a, &cv->options.items[i]));
 	return cv->check_option ? check_option(a, &check) : NULL;

@@ -66,8 +66,8 @@ gw_validate_rows(struct gw_stmt *s, struct arena *a, const struct sql_env *env,
 	struct err *e;
 
 	s->as_role = 0;
-	e = sql_validate_rows(
-	    a, env, gw_temp_source(a, s, gw_source_new(a, s), env), v, violated);
+	e = sql_validate_rows(a, env,
+	    gw_temp_source(a, s, gw_source_new(a, s), env), v, violated);
 	s->as_role = role;
 	return e;
 }

@@ -11,8 +11,8 @@ const struct cl_check *gw_checks_find(
 /* Adds the check, or replaces the one of its name. */
 void gw_checks_put(struct arena *a, const struct cl_check **list, uint32_t *n,
     const struct cl_check *check);
-void gw_checks_remove(
-    struct arena *a, const struct cl_check **list, uint32_t *n, struct str name);
+void gw_checks_remove(struct arena *a, const struct cl_check **list,
+    uint32_t *n, struct str name);
 /* OWNER_COLUMN_check, with a number if the list has that name already. */
 struct str gw_checks_name(struct arena *a, const struct cl_check *list,
     uint32_t n, struct str owner, struct str column);

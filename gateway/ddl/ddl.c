@@ -194,8 +194,9 @@ owned_by(struct gw_change *ch, uint32_t role)
 		while ((o = cl_each(ch->catalog, kind, &at)))
 			if (owner_of(o) == role &&
 			    cl_object_name(o, &parent, &name))
-				return arena_printf(ch->arena, "owner of %s %.*s",
-				    cl_kind_name(kind), STR_FMT(name));
+				return arena_printf(ch->arena,
+				    "owner of %s %.*s", cl_kind_name(kind),
+				    STR_FMT(name));
 	}
 	return NULL;
 }

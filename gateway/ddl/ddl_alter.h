@@ -105,8 +105,8 @@ extern const struct gw_alter_op gw_alter_rename_key;
 struct gw_alter_check {
 	uint32_t table;
 	struct cl_check check; /* of one that exists only the name counts */
-	struct str name;       /* ADD: as given, or empty. RENAME: the new one */
-	struct str column;     /* ADD: the only one that it uses, or empty */
+	struct str name;   /* ADD: as given, or empty. RENAME: the new one */
+	struct str column; /* ADD: the only one that it uses, or empty */
 	bool not_valid;
 	const struct sql_env *env;
 	struct gw_added_name added;

@@ -55,7 +55,8 @@ validate_rows(struct gw_stmt *s, struct arena *a, void *arg)
 	if (!violated)
 		return NULL;
 	return ERR(a, ERRCODE_CHECK_VIOLATION,
-	    "check constraint \"%.*s\" of relation \"%.*s\" is violated by some "
+	    "check constraint \"%.*s\" of relation \"%.*s\" is violated by "
+	    "some "
 	    "row",
 	    STR_FMT(x->added.wanted.len ? x->added.wanted : x->check.name),
 	    STR_FMT(v.table->name));
@@ -87,7 +88,8 @@ static struct err *
 undo_add(struct gw_change *ch, void *arg)
 {
 	const struct gw_alter_check *add = arg;
-	const struct cl_object *old = cl_find(ch->catalog, CL_TABLE, add->table);
+	const struct cl_object *old =
+	    cl_find(ch->catalog, CL_TABLE, add->table);
 	struct cl_object o;
 
 	if (!old)

@@ -59,7 +59,8 @@ visit(struct dropping *x, const struct gw_dependency *d, struct victim *caller)
 	}
 	v = NEW(x->ch->own, struct victim);
 	*v = (struct victim){*d, d->owned,
-	    d->part == GW_WHOLE ? gw_dependencies_on(&x->all, key.id) : x->all.n,
+	    d->part == GW_WHOLE ? gw_dependencies_on(&x->all, key.id)
+				: x->all.n,
 	    caller};
 	map_put(x->seen, MAP_KEY(&key), v);
 	return v;
@@ -132,8 +133,8 @@ describe(const struct dropping *x, const struct gw_dependency *d)
 	if (d->part == GW_WHOLE)
 		return describe_object(x, o);
 	if (o->kind == CL_TYPE && d->part == GW_CHECK)
-		return arena_printf(
-		    a, "constraint %.*s", STR_FMT(o->u.type.checks[d->index].name));
+		return arena_printf(a, "constraint %.*s",
+		    STR_FMT(o->u.type.checks[d->index].name));
 	if (o->kind == CL_TYPE)
 		return arena_printf(a, "column %.*s of composite type %s",
 		    STR_FMT(o->u.type.fields[d->index].name), name_of(x, o));
@@ -168,7 +169,8 @@ list_dependents(const struct dropping *x, struct buf *lines)
 			continue;
 		buf_str(lines, n > 1 ? STR("\n") : STR(""));
 		if (x->d->cascade)
-			buf_printf(lines, "drop cascades to %s", describe(x, d));
+			buf_printf(
+			    lines, "drop cascades to %s", describe(x, d));
 		else
 			buf_printf(lines, "%s depends on %s", describe(x, d),
 			    describe_cause(x, d));
@@ -185,7 +187,8 @@ in_use(const struct dropping *x, const char *dependents)
 	const struct gw_drop *d = x->d;
 	const struct cl_object *named = x->victims[x->n - 1]->cause.object;
 	struct err *e = ERR(x->ch->arena, ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST,
-	    "cannot drop desired object(s) because other objects depend on them");
+	    "cannot drop desired object(s) because other objects depend on "
+	    "them");
 
 	if (d->n == 1)
 		e = ERR(x->ch->arena, ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST,
@@ -212,7 +215,8 @@ report(const struct dropping *x)
 	if (!n || !x->d->notice)
 		return NULL;
 	if (n == 1)
-		e = ERR(a, ERRCODE_SUCCESSFUL_COMPLETION, "%s", buf_cstr(&lines));
+		e = ERR(
+		    a, ERRCODE_SUCCESSFUL_COMPLETION, "%s", buf_cstr(&lines));
 	else
 		e = err_detail(ERR(a, ERRCODE_SUCCESSFUL_COMPLETION,
 				   "drop cascades to %u other objects", n),
@@ -319,7 +323,8 @@ static bool
 check_goes(const struct dropping *x, const struct cl_object *o,
     const struct cl_check *check, uint32_t index)
 {
-	for (uint32_t i = 0; o->kind == CL_TABLE && i < o->u.table.n_columns; i++)
+	for (uint32_t i = 0; o->kind == CL_TABLE && i < o->u.table.n_columns;
+	     i++)
 		if (find_victim(x, o->id, GW_COLUMN, i) &&
 		    sql_text_names(x->ch->own, check->condition.text,
 			o->u.table.columns[i].name))

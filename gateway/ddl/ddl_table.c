@@ -2,6 +2,7 @@
 #include "gateway/ddl/ddl_int.h"
 #include "gateway/ddl/depend.h"
 #include "gateway/worker/worker.h"
+#include "sql/bind/stored.h"
 
 /* ---- CREATE TABLE ---- */
 
@@ -139,6 +140,19 @@ copied_column(const struct gw_like *like, const struct cl_table *t, uint32_t id)
 	return cl_table_column(t, cl_table_column_id(&source, id)->name)->id;
 }
 
+/* What an expression lends to the name of its index. */
+static struct str
+expression_name(struct arena *a, struct str text)
+{
+	const struct sql_expr *e;
+	const char *name;
+
+	if (!text.len || sql_stored_expr(a, text, &e))
+		return STR("expr");
+	name = sql_figure_colname(e);
+	return strcmp(name, "?column?") == 0 ? STR("expr") : str_c(name);
+}
+
 /* Expressions read `inputs` by position, so they stay as they are. */
 static void
 copy_index(struct gw_change *ch, const struct gw_like *like, struct cl_table *t,
@@ -152,7 +166,7 @@ copy_index(struct gw_change *ch, const struct gw_like *like, struct cl_table *t,
 	for (uint32_t i = 0; i < x.n_inputs; i++)
 		inputs[i] = copied_column(like, t, x.inputs[i]);
 	for (uint32_t i = 0; i < x.n_columns; i++) {
-		names[i] = STR("expr");
+		names[i] = expression_name(ch->own, columns[i].expr_sql);
 		if (!columns[i].column)
 			continue;
 		columns[i].column = copied_column(like, t, columns[i].column);

@@ -274,7 +274,8 @@ renumber_references(struct moving *m, struct cl_stored_sql *s)
 static bool
 renumber_checks(struct moving *m, const struct cl_check **checks, uint32_t n)
 {
-	struct cl_check *list = arena_dup(m->ch->own, *checks, n * sizeof *list);
+	struct cl_check *list =
+	    arena_dup(m->ch->own, *checks, n * sizeof *list);
 	bool changed = false;
 
 	for (uint32_t i = 0; i < n; i++)
@@ -293,7 +294,8 @@ keep_row_type(struct moving *m, struct cl_table *t)
 	     i < all->n && all->items[i].on->id == t->id; i++)
 		if (all->items[i].type &&
 		    (cl_id_is_temp(t->id) ||
-			cl_catalog_cluster(m->ch->catalog)->level >= CL_LEVEL_QUERY))
+			cl_catalog_cluster(m->ch->catalog)->level >=
+			    CL_LEVEL_QUERY))
 			t->row_type = cl_table_row_type(t);
 }
 

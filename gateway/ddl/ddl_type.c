@@ -33,7 +33,8 @@ decide_create(struct gw_change *ch, void *arg)
 }
 
 struct err *
-gw_ddl_create_type(struct gw_stmt *s, struct arena *a, const struct cl_type *type)
+gw_ddl_create_type(
+    struct gw_stmt *s, struct arena *a, const struct cl_type *type)
 {
 	struct cl_type copy = *type;
 

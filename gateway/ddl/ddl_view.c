@@ -47,16 +47,17 @@ check_same_column(
     struct arena *a, const struct cl_column *old, const struct cl_column *now)
 {
 	if (!str_eq(old->name, now->name))
-		return err_hint(
-		    ERR(a, ERRCODE_INVALID_TABLE_DEFINITION,
-			"cannot change name of view column \"%.*s\" to \"%.*s\"",
-			STR_FMT(old->name), STR_FMT(now->name)),
+		return err_hint(ERR(a, ERRCODE_INVALID_TABLE_DEFINITION,
+				    "cannot change name of view column "
+				    "\"%.*s\" to \"%.*s\"",
+				    STR_FMT(old->name), STR_FMT(now->name)),
 		    "Use ALTER VIEW ... RENAME COLUMN ... to change name of "
 		    "view column instead.");
 	if (old->type != now->type || old->typmod != now->typmod ||
 	    old->domain != now->domain)
 		return ERR(a, ERRCODE_INVALID_TABLE_DEFINITION,
-		    "cannot change data type of view column \"%.*s\" from %s to "
+		    "cannot change data type of view column \"%.*s\" from %s "
+		    "to "
 		    "%s",
 		    STR_FMT(old->name), type_of(a, old), type_of(a, now));
 	return NULL;
@@ -79,15 +80,16 @@ check_row_type_unused(struct gw_change *ch, const struct cl_view *v)
 }
 
 static struct err *
-replace_view(
-    struct gw_change *ch, const struct cl_object *old, const struct cl_view *now)
+replace_view(struct gw_change *ch, const struct cl_object *old,
+    const struct cl_view *now)
 {
 	struct cl_object o = *old;
 
 	if (old->kind != CL_VIEW)
 		return ERR(ch->arena, ERRCODE_WRONG_OBJECT_TYPE,
 		    "\"%.*s\" is not a view", STR_FMT(now->name));
-	TRY(gw_must_own(ch->stmt, ch->arena, o.u.view.owner, "view", now->name));
+	TRY(gw_must_own(
+	    ch->stmt, ch->arena, o.u.view.owner, "view", now->name));
 	if (now->n_columns < o.u.view.n_columns)
 		return ERR(ch->arena, ERRCODE_INVALID_TABLE_DEFINITION,
 		    "cannot drop columns from view");
@@ -123,8 +125,8 @@ decide_create(struct gw_change *ch, void *arg)
 }
 
 struct err *
-gw_ddl_create_view(
-    struct gw_stmt *s, struct arena *a, const struct cl_view *view, bool replace)
+gw_ddl_create_view(struct gw_stmt *s, struct arena *a,
+    const struct cl_view *view, bool replace)
 {
 	struct create c = {view, replace};
 

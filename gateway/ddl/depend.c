@@ -23,7 +23,8 @@ add(struct collector *x, const struct cl_object *on, uint32_t type, bool owned)
 	x->missing |= !on;
 	if (!on || on->id == x->next.object->id)
 		return;
-	l->items = arena_more(x->arena, l->items, l->n, &l->cap, sizeof *l->items);
+	l->items =
+	    arena_more(x->arena, l->items, l->n, &l->cap, sizeof *l->items);
 	l->items[l->n] = x->next;
 	l->items[l->n].on = on;
 	l->items[l->n].type = type;
@@ -105,7 +106,8 @@ static void
 add_view(struct collector *x, const struct cl_view *v)
 {
 	need(x, CL_SCHEMA, v->schema, false);
-	need_references(x, v->definition.references, v->definition.n_references);
+	need_references(
+	    x, v->definition.references, v->definition.n_references);
 	for (uint32_t i = 0; i < v->n_columns; i++)
 		need_column_type(x, &v->columns[i]);
 }
@@ -175,6 +177,14 @@ compare(uint32_t x, uint32_t y)
 	return x < y ? -1 : x > y;
 }
 
+/* PostgreSQL reports first what hangs on an object's sequences, indexes and
+ * array type, which it creates with the object. */
+static bool
+is_indirect(const struct gw_dependency *d)
+{
+	return d->owned || d->type & EX_USER_ARRAY;
+}
+
 /* The order is total, so that it does not depend on the sort. */
 static int
 by_target(const void *left, const void *right)
@@ -183,9 +193,11 @@ by_target(const void *left, const void *right)
 	int r = compare(x->on->id, y->on->id);
 
 	if (!r)
+		r = compare(is_indirect(x), is_indirect(y));
+	if (!r)
 		r = compare(y->object->id, x->object->id);
 	if (!r)
-		r = compare(x->part, y->part);
+		r = compare(y->part, x->part);
 	if (!r)
 		r = x->part == GW_COLUMN ? compare(x->index, y->index)
 					 : compare(y->index, x->index);

@@ -29,7 +29,7 @@ struct gw_dependencies {
 };
 
 /* All dependencies in a snapshot, in `a`, ordered by the id of what is needed
- * and then from the newest dependent to the oldest. */
+ * and then in the reverse of the order in which DROP reports them. */
 struct gw_dependencies gw_dependencies_of(
     struct arena *a, const struct cl_catalog *c);
 /* The position of the first one on the object with this id; the others follow.

@@ -56,7 +56,7 @@ find_type(struct gw_session *s, struct arena *a, struct str text, uint32_t *id)
 	struct sql_env env;
 	struct ex_env ex;
 	uint32_t path[16];
-	int32_t typmod;
+	struct sql_declared type;
 	size_t n;
 
 	if (!ex_trim(text).len || !stays_enclosed(text))
@@ -69,7 +69,9 @@ find_type(struct gw_session *s, struct arena *a, struct str text, uint32_t *id)
 	cast = stmts->u.select->targets.items[0].expr;
 	ASSERT(cast->kind == SQL_E_CAST);
 	gw_session_env(s, gw_txn_catalog(s), &ex, path, &env);
-	return sql_type_resolve(a, cast->u.type, id, &typmod);
+	TRY(sql_type_find(a, &env, cast->u.type, &type));
+	*id = type.domain ? type.domain : type.type;
+	return NULL;
 }
 
 static struct err *

@@ -79,6 +79,11 @@ sql_make_call(struct sql_bind *b, const struct ex_func *f, struct expr **args,
 {
 	uint32_t *declared, ret = f->ret;
 
+	if (f->id == FN_PG_TYPEOF && args[0]->domain) {
+		*out = ex_const(b->arena, val_int(EX_REGTYPE, args[0]->domain));
+		(*out)->position = position;
+		return NULL;
+	}
 	args = with_defaults(b, f, args, n, &n);
 	declared = NEW_N(b->arena, uint32_t, n + 1);
 	for (uint32_t i = 0; i < n; i++)
@@ -243,10 +248,11 @@ sql_bind_call(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 		    e->position);
 	if (call->name.schema && strcmp(call->name.schema, "pg_catalog") != 0) {
 		TRY(sql_bind_type_call(c->b, e, args, n, out));
-		return *out ? NULL : err_at(ERR(a, ERRCODE_UNDEFINED_FUNCTION,
-				  "function %s.%s does not exist",
-				  call->name.schema, call->name.name),
-		    e->position);
+		return *out ? NULL
+			    : err_at(ERR(a, ERRCODE_UNDEFINED_FUNCTION,
+					 "function %s.%s does not exist",
+					 call->name.schema, call->name.name),
+				  e->position);
 	}
 	if (!call->arg_names && sql_is_aggregate_call(e, n))
 		return sql_bind_aggregate(c, e, args, n, out);

@@ -123,7 +123,7 @@ struct sql_plan {
 /* ---- the state of binding one statement ---- */
 
 struct sql_param {
-	uint32_t type; /* 0: not known yet */
+	uint32_t type;   /* 0: not known yet */
 	uint32_t domain; /* that the client declared it with, or 0 */
 };
 

@@ -13,7 +13,8 @@
 
 /* Refuses subqueries; `in` names the clause. */
 static struct err *
-check_self_contained(struct arena *a, const struct sql_expr *root, const char *in)
+check_self_contained(
+    struct arena *a, const struct sql_expr *root, const char *in)
 {
 	const struct sql_expr **stack = NEW(a, const struct sql_expr *);
 	uint32_t n = 1, cap = 1;
@@ -158,7 +159,8 @@ sql_default_define(struct arena *a, const struct sql_env *env,
 		    ERR(a, ERRCODE_DATATYPE_MISMATCH,
 			"column \"%.*s\" is of type %s but default expression "
 			"is of type %s",
-			STR_FMT(column->name), ex_type_format(a, column->type, -1),
+			STR_FMT(column->name),
+			ex_type_format(a, column->type, -1),
 			ex_type_format(a, bound->type, -1)),
 		    "You will need to rewrite or cast the expression.");
 	TRY(sql_coerce(
@@ -284,7 +286,8 @@ name_domain(const struct testing *x, struct err *e)
 {
 	const struct cl_type *t =
 	    &sql_type_object(x->env.catalog, x->domain)->u.type;
-	const struct cl_object *s = cl_find(x->env.catalog, CL_SCHEMA, t->schema);
+	const struct cl_object *s =
+	    cl_find(x->env.catalog, CL_SCHEMA, t->schema);
 
 	e->schema = s ? arena_cstr(x->arena, s->u.schema.name) : NULL;
 	return e;
@@ -350,9 +353,10 @@ test_value(struct testing *x, uint32_t oid, struct val v)
 	if (oid & EX_USER_ARRAY)
 		return test_elements(x, oid & ~EX_USER_ARRAY, v);
 	if (v.null && o->u.type.base.flags & CL_COL_NOT_NULL)
-		return name_domain(x, ERR(x->arena, ERRCODE_NOT_NULL_VIOLATION,
-					  "domain %s does not allow null values",
-					  ex_type_format(x->arena, x->domain, -1)));
+		return name_domain(
+		    x, ERR(x->arena, ERRCODE_NOT_NULL_VIOLATION,
+			   "domain %s does not allow null values",
+			   ex_type_format(x->arena, x->domain, -1)));
 	if (o->u.type.base.domain)
 		TRY(test_value(x, o->u.type.base.domain, v));
 	return test_own(x, &o->u.type, v);

@@ -14,7 +14,8 @@ sql_rel_table(struct sql_bind *b, const struct cl_table *t, const char *alias)
 	r->kind = SQL_REL_TABLE;
 	r->table = t;
 	if (!t->open && t->id)
-		r->row_type = EX_USER_TYPE(EX_KIND_TABLE_ROW, cl_table_row_type(t));
+		r->row_type =
+		    EX_USER_TYPE(EX_KIND_TABLE_ROW, cl_table_row_type(t));
 	r->aliased = alias != NULL;
 	r->name = alias ? alias : arena_cstr(b->arena, t->name);
 	if (!alias && schema)

@@ -28,8 +28,9 @@ shape_of_defs(struct sql_bind *b, const struct sql_field_defs *defs,
 		if (t.domain)
 			return sql_unsupported_at(b->arena, name->name.position,
 			    "domains in column definition lists");
-		fields[i] = (struct ex_field){
-		    .name = defs->items[i].name, .type = t.type, .typmod = t.typmod};
+		fields[i] = (struct ex_field){.name = defs->items[i].name,
+		    .type = t.type,
+		    .typmod = t.typmod};
 		for (uint32_t k = 0; k < i; k++)
 			if (strcmp(fields[k].name, fields[i].name) == 0)
 				return ERR(b->arena, ERRCODE_DUPLICATE_COLUMN,

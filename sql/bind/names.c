@@ -85,7 +85,8 @@ sql_type_find(struct arena *a, const struct sql_env *env,
 		    "type modifier is not allowed for type \"%s\"", n->name);
 	if (e)
 		return err_at(e, n->position);
-	*out = sql_type_declared(env->catalog, t->dims ? oid | EX_USER_ARRAY : oid);
+	*out = sql_type_declared(
+	    env->catalog, t->dims ? oid | EX_USER_ARRAY : oid);
 	return out->type ? NULL
 			 : sql_unsupported_at(
 			       a, n->position, "arrays of domains over arrays");
@@ -275,10 +276,11 @@ sql_find_target(struct arena *a, const struct sql_env *env,
 		return ERR(a, ERRCODE_WRONG_OBJECT_TYPE,
 		    "cannot change sequence \"%s\"", n->name);
 	if (o->kind == CL_VIEW)
-		return err_hint(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-				    "cannot change view \"%s\": writing to views "
-				    "is not supported yet",
-				    n->name),
+		return err_hint(
+		    ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+			"cannot change view \"%s\": writing to views "
+			"is not supported yet",
+			n->name),
 		    "Write to the tables that the view reads.");
 	*out = &o->u.table;
 	return NULL;

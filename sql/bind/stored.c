@@ -20,7 +20,8 @@ relation_id_ev(void *arg, struct arena *a, struct str text, uint32_t *id)
 static struct sql_env *
 nested_env(struct arena *a, const struct sql_env *env, struct ex_env **ex)
 {
-	const struct sql_env *session = env->stored ? env->stored->session : env;
+	const struct sql_env *session =
+	    env->stored ? env->stored->session : env;
 	struct sql_env *copy = arena_dup(a, session, sizeof *copy);
 
 	*ex = arena_dup(a, session->ex, sizeof **ex);
@@ -82,8 +83,8 @@ sql_stored_expr(struct arena *a, struct str text, const struct sql_expr **out)
 	size_t n;
 
 	*out = NULL;
-	TRY(sql_parse(
-	    a, str_c(arena_printf(a, "SELECT %.*s", STR_FMT(text))), &stmts, &n));
+	TRY(sql_parse(a, str_c(arena_printf(a, "SELECT %.*s", STR_FMT(text))),
+	    &stmts, &n));
 	if (n != 1 || stmts[0].kind != SQL_STMT_SELECT ||
 	    stmts[0].u.select->targets.n != 1)
 		return ERR(a, ERRCODE_DATA_CORRUPTED,
@@ -217,7 +218,8 @@ sql_stored_table(const struct sql_env *env, const struct sql_name *n,
 
 	if (!r)
 		return t;
-	columns = arena_dup(s->arena, t->columns, t->n_columns * sizeof *columns);
+	columns =
+	    arena_dup(s->arena, t->columns, t->n_columns * sizeof *columns);
 	if (!restore_columns(r, columns, t->n_columns) &&
 	    str_eq(t->name, r->name) && !s->recording)
 		return t;

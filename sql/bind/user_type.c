@@ -81,7 +81,8 @@ type_or_array(const struct cl_catalog *c, uint32_t schema, struct str name)
 static uint32_t
 visible_type(const struct sql_env *env, struct str name, uint32_t *schema)
 {
-	uint32_t oid = type_or_array(env->catalog, *schema = CL_SCHEMA_TEMP, name);
+	uint32_t oid =
+	    type_or_array(env->catalog, *schema = CL_SCHEMA_TEMP, name);
 
 	for (uint32_t i = 0; !oid && i < env->n_path; i++)
 		oid = type_or_array(env->catalog, *schema = env->path[i], name);
@@ -104,8 +105,8 @@ sql_user_type_find(struct arena *a, const struct sql_env *env,
 		return NULL;
 	}
 	if (name->schema) {
-		o = cl_find_name(
-		    env->catalog, CL_SCHEMA, env->database, str_c(name->schema));
+		o = cl_find_name(env->catalog, CL_SCHEMA, env->database,
+		    str_c(name->schema));
 		if (!o && strcmp(name->schema, "pg_temp") != 0)
 			return ERR(a, ERRCODE_INVALID_SCHEMA_NAME,
 			    "schema \"%s\" does not exist", name->schema);
@@ -138,8 +139,7 @@ shown_name(struct arena *a, const struct cl_catalog *c, uint32_t schema,
 }
 
 static bool
-is_visible_type(
-    const struct sql_env *env, uint32_t schema, struct str name)
+is_visible_type(const struct sql_env *env, uint32_t schema, struct str name)
 {
 	uint32_t found;
 
@@ -200,10 +200,10 @@ describe_fields(struct arena *a, const struct cl_column *columns, uint32_t n,
 		domains[out->shape.n] = c->domain;
 		if (c->domain)
 			out->domains = domains;
-		fields[out->shape.n++] = (struct ex_field){
-		    .name = arena_cstr(a, c->name),
-		    .type = c->type == EX_UNKNOWN ? EX_TEXT : c->type,
-		    .typmod = c->typmod};
+		fields[out->shape.n++] =
+		    (struct ex_field){.name = arena_cstr(a, c->name),
+			.type = c->type == EX_UNKNOWN ? EX_TEXT : c->type,
+			.typmod = c->typmod};
 	}
 	out->shape.fields = fields;
 }
@@ -218,7 +218,8 @@ sql_user_type_describe(struct arena *a, const struct sql_env *env, uint32_t oid,
 		return false;
 	out->name = sql_user_type_name(a, env->catalog, env, oid);
 	if (o->kind == CL_TABLE) {
-		describe_fields(a, o->u.table.columns, o->u.table.n_columns, out);
+		describe_fields(
+		    a, o->u.table.columns, o->u.table.n_columns, out);
 	} else if (o->kind == CL_VIEW) {
 		describe_fields(a, o->u.view.columns, o->u.view.n_columns, out);
 	} else if (o->u.type.form == CL_COMPOSITE) {

@@ -9,7 +9,8 @@ struct err *
 sql_cast_declared(struct sql_bind *b, struct expr *e,
     const struct sql_declared *to, struct expr **out)
 {
-	struct err *r = sql_coerce(b, e, to->type, to->typmod, EX_EXPLICIT, out);
+	struct err *r =
+	    sql_coerce(b, e, to->type, to->typmod, EX_EXPLICIT, out);
 
 	if (r && to->domain && err_is(r, ERRCODE_CANNOT_COERCE) &&
 	    !sql_is_row(e))
@@ -49,7 +50,8 @@ construct(struct sql_bind *b, const struct sql_expr *call, uint32_t type,
 	if (!multi && n != 2 && n != 3)
 		return NULL;
 	for (uint32_t i = 0; i < n; i++)
-		if (!coerces(args[i], multi || i < 2 ? each : EX_TEXT, EX_IMPLICIT))
+		if (!coerces(
+			args[i], multi || i < 2 ? each : EX_TEXT, EX_IMPLICIT))
 			return NULL;
 	for (uint32_t i = 0; i < n; i++)
 		TRY(sql_coerce(b, args[i], multi || i < 2 ? each : EX_TEXT, -1,

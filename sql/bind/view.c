@@ -142,13 +142,14 @@ name_columns(struct sql_bind *b, const struct sql_name *name,
     const struct cl_view *v, struct sql_rel *r)
 {
 	const struct cl_reference *seen =
-	    b->env->stored ? sql_stored_find(b->env->stored, false, name) : NULL;
+	    b->env->stored ? sql_stored_find(b->env->stored, false, name)
+			   : NULL;
 
 	if (seen && seen->n_columns < r->n_cols)
 		r->n_cols = seen->n_columns;
 	for (uint32_t i = 0; i < r->n_cols; i++)
-		r->cols[i].name = arena_cstr(
-		    b->arena, seen ? seen->columns[i].name : v->columns[i].name);
+		r->cols[i].name = arena_cstr(b->arena,
+		    seen ? seen->columns[i].name : v->columns[i].name);
 }
 
 struct err *

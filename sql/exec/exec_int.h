@@ -35,10 +35,10 @@ struct sql_exec {
 	struct sql_source *src;
 	struct val *params; /* the client's, then the slots (from.h) */
 	uint32_t n_params;
-	struct sql_changed *changed; /* tables that it changes */
+	struct sql_changed *changed;     /* tables that it changes */
 	struct sql_table_checks *checks; /* exec_check.c */
-	struct sql_family *family;   /* exec_foreign.c */
-	bool no_ties;                /* foreign keys are somebody else's */
+	struct sql_family *family;       /* exec_foreign.c */
+	bool no_ties;                    /* foreign keys are somebody else's */
 	bool alone;     /* in a transaction of a part of its rows */
 	uint32_t ahead; /* levels of sql_cascade_ahead */
 	uint64_t asked; /* see sql_ask */

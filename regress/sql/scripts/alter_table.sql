@@ -22,7 +22,6 @@ alter table t alter a set default 1;
 alter table t alter a drop default;
 alter table t alter a set not null;
 alter table t alter a drop not null;
-alter table t add check (a > 0);
 alter table t add constraint f foreign key (a) references k (x);
 alter table t add exclude using btree (a with =);
 alter table t add unique (b) deferrable;

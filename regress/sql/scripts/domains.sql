@@ -20,7 +20,7 @@ insert into t values (2, 'xy', null, '{1,null}');
 insert into t (id) values (0);
 insert into t (id, c) values (3, null);
 insert into t (id, c) values (3, 'long');
-insert into t (id, list) values (3, '{0}');
+insert into t (id, list) values (3, array[0]);
 update t set s = s + 8;
 update t set c = default, s = 9 where id = 2;
 copy t (id, s) from stdin;

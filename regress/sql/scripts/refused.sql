@@ -1,13 +1,10 @@
 -- skaidb: clauses of definitions that PostgreSQL has and that are not there yet: each is named, and nothing is made
-create table t (like u);
 create table t () inherits (u);
 create table t (a int) partition by range (a);
 create table t partition of u default;
 create table t of u;
 create table t (a text compression pglz);
 create table t (a int generated always as (1) stored);
-create table t (a int check (a > 0));
-create table t (a int, check (a > 0) no inherit);
 create table t (a int, exclude using gist (a with =));
 create table t (a int primary key deferrable);
 create table t (a int unique initially deferred);

@@ -54,9 +54,10 @@ enum cl_tag {
 	CL_TAG_INET = 22, /* inet, cidr */
 	CL_TAG_BITS = 23, /* bit, varbit */
 	CL_TAG_MULTIRANGE = 24,
-	CL_TAG_MACADDR = 25, /* macaddr, macaddr8 */
+	CL_TAG_MACADDR = 25,
 	CL_TAG_MONEY = 26,
 	CL_TAG_POINT = 27,
+	CL_TAG_MACADDR8 = 28,
 	CL_TAG_MAX = 31
 };
 

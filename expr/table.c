@@ -376,8 +376,13 @@ read_column(
 	if (!type)
 		return malformed(r->a, r->t);
 	*out = (struct val){.type = oid};
-	if (!type->row_dec(r->a, rc->v, out))
-		return malformed(r->a, r->t);
+	if (!type->row_dec(r->a, rc->v, out)) {
+		/* An open table may hold another type with the same tag. */
+		*out = (struct val){.type = ex_type_of_tag(rc->tag)};
+		type = r->t->open ? ex_type(out->type) : NULL;
+		if (!type || !type->row_dec(r->a, rc->v, out))
+			return malformed(r->a, r->t);
+	}
 	return r->stored ? NULL : present(r->a, r->t, col, out);
 }
 

@@ -26,12 +26,6 @@ sized(struct arena *a, uint32_t type, struct str bytes)
 	return str_of(p, 8);
 }
 
-static bool
-fits(uint32_t type, size_t len)
-{
-	return len == 6 || len == size_of(type);
-}
-
 /* ---- text ---- */
 
 /* In a layout "x" is a byte of two digits, and "y" one of one or two. */
@@ -97,7 +91,7 @@ read_text(struct arena *a, uint32_t type, struct str text, struct val *out)
 	size_t n = type == EX_MACADDR ? parse_macaddr(ex_trim(text), bytes)
 				      : parse_macaddr8(ex_trim(text), bytes);
 
-	if (!fits(type, n))
+	if (n != 6 && n != size_of(type))
 		return ex_bad_text(a, ex_type(type)->name, text);
 	*out = val_str(type, sized(a, type, str_of(bytes, n)));
 	return NULL;
@@ -125,15 +119,10 @@ read_wire(struct arena *a, uint32_t type, struct str bytes, struct val *out)
 	return NULL;
 }
 
-/* Both types have one tag, which stands for macaddr8 where no column says
- * otherwise. */
 static bool
 mac_row_dec(struct arena *a, struct str bytes, struct val *v)
 {
-	if (!fits(v->type, bytes.len))
-		return false;
-	v->u.s = sized(a, v->type, bytes);
-	return true;
+	return bytes.len == size_of(v->type) && ex_row_dec_bytes(a, bytes, v);
 }
 
 static bool
@@ -144,10 +133,10 @@ mac_key_dec(
 }
 
 #define COMMON                                                                 \
-	.category = 'U', .tag = CL_TAG_MACADDR, .out = mac_out,                \
-	.send = ex_send_bytes, .cmp = ex_cmp_bytes,                            \
-	.key_enc = ex_key_enc_bytes, .key_dec = mac_key_dec,                   \
-	.key_exact = true, .row_enc = ex_row_enc_bytes, .row_dec = mac_row_dec
+	.category = 'U', .out = mac_out, .send = ex_send_bytes,                \
+	.cmp = ex_cmp_bytes, .key_enc = ex_key_enc_bytes,                      \
+	.key_dec = mac_key_dec, .key_exact = true,                             \
+	.row_enc = ex_row_enc_bytes, .row_dec = mac_row_dec
 
 EX_READERS(macaddr, EX_MACADDR)
 EX_READERS(macaddr8, EX_MACADDR8)
@@ -158,6 +147,7 @@ static const struct ex_type macaddr_type = {
     .sql_name = "macaddr",
     .len = 6,
     .array = 1040,
+    .tag = CL_TAG_MACADDR,
     .in = macaddr_in,
     .recv = macaddr_recv,
     COMMON,
@@ -169,6 +159,7 @@ static const struct ex_type macaddr8_type = {
     .sql_name = "macaddr8",
     .len = 8,
     .array = 775,
+    .tag = CL_TAG_MACADDR8,
     .in = macaddr8_in,
     .recv = macaddr8_recv,
     COMMON,

@@ -226,7 +226,6 @@ range_key_dec(
 #define RANGE(...)      ENTRY(CL_TAG_RANGE, __VA_ARGS__)
 #define MULTIRANGE(...) ENTRY(CL_TAG_MULTIRANGE, __VA_ARGS__)
 
-/* The entries of users' types come first, so the tags stand for them. */
 static const struct ex_type *const types[] = {
     RANGE(EX_USER_TYPE(EX_KIND_RANGE, 0), "range", 0, 0),
     MULTIRANGE(EX_USER_TYPE(EX_KIND_MULTIRANGE, 0), "multirange", 0, 0),

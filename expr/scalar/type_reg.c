@@ -1,8 +1,12 @@
 /* The entries, casts and lookup functions of the reg* types. */
 #include "expr/scalar/ordering.h"
 #include "expr/scalar/reg.h"
+#include "expr/text/collation.h"
 #include "expr/type_impl.h"
 
+/* These collations have PostgreSQL's OIDs.  The OID of any other is its number
+ * with the highest bit set. */
+#define OTHER_COLLATION 0x80000000u
 static const struct {
 	uint32_t id;
 	const char *name;
@@ -49,11 +53,13 @@ find_collation(
 	const char *schema, *name;
 
 	TRY(env->names->split(env->arg, a, text, &schema, &name));
-	for (size_t i = 0; i < N_COLLATIONS; i++) {
-		*id = collations[i].id;
-		if ((!schema || strcmp(schema, "pg_catalog") == 0) &&
-		    strcmp(name, collations[i].name) == 0)
-			return NULL;
+	if ((!schema || strcmp(schema, "pg_catalog") == 0) &&
+	    ex_collation_find(str_c(name), id)) {
+		*id |= OTHER_COLLATION;
+		for (size_t i = 0; i < N_COLLATIONS; i++)
+			if (strcmp(name, collations[i].name) == 0)
+				*id = collations[i].id;
+		return NULL;
 	}
 	return ERR(a, ERRCODE_UNDEFINED_OBJECT,
 	    "collation \"%s%s%s\" for encoding \"UTF8\" does not exist",
@@ -109,6 +115,9 @@ put_name(struct buf *b, const struct ex_env *env, uint32_t reg, uint32_t id)
 	for (size_t i = 0; reg == EX_REGCOLLATION && i < N_COLLATIONS; i++)
 		if (collations[i].id == id)
 			name = str_c(collations[i].name);
+	if (reg == EX_REGCOLLATION && (id & OTHER_COLLATION))
+		name =
+		    str_c(ex_collation_name(b->arena, id & ~OTHER_COLLATION));
 	if (env->names && (reg == EX_REGROLE || reg == EX_REGNAMESPACE))
 		name = env->names->name(env->arg, reg, id);
 	if (name.len)

@@ -8,6 +8,7 @@ select p from t where k = 'integer'::regtype;
 select k::text as name, k::int8 as id from t where k > 25 order by id;
 select 'now'::regproc, 'now'::regproc::oid, 'abs(int)'::regprocedure::regproc, '||/'::regoper,
     '+(int, int8)'::regoperator, '-(none, numeric)'::regoperator, '"C"'::regcollation, 0::regoper;
+select '"de-x-icu"'::regcollation, '"default"'::regcollation::oid, 'pg_catalog."POSIX"'::regcollation;
 select to_regtype('double precision'), to_regtype('nosuch'), to_regclass('t'), to_regclass('no.such'),
     to_regproc('abs'), to_regprocedure('abs(text)'), to_regrole('nosuch'), to_regnamespace('nosuch'),
     to_regoper('+'), to_regoperator('=(text,text)'), to_regcollation('nosuch');

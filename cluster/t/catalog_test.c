@@ -334,9 +334,9 @@ static struct cl_object
 keyed(uint32_t id, uint32_t n, uint32_t schema_version, uint64_t version)
 {
 	static const struct cl_column columns[] = {
-	    {1, {"a", 1}, 23, -1, CL_COL_NOT_NULL, {NULL, 0}},
-	    {2, {"b", 1}, 20, -1, CL_COL_NOT_NULL, {NULL, 0}},
-	    {3, {"c", 1}, 1043, 14, 0, {NULL, 0}}};
+	    {1, {"a", 1}, 23, -1, .flags = CL_COL_NOT_NULL},
+	    {2, {"b", 1}, 20, -1, .flags = CL_COL_NOT_NULL},
+	    {3, {"c", 1}, 1043, 14, .flags = 0}};
 	static const uint32_t key[] = {1, 2};
 	struct cl_object o = table(id, "t", version);
 
@@ -427,8 +427,8 @@ entries_lie_with_their_rows_only_if_the_index_says_where(void)
 	/* A hidden key is no column that an index could have. */
 	t = keyed(20, 0, 1, 4);
 	t.u.table.columns = (const struct cl_column[]){
-	    {1, {"__block", 7}, 20, -1, CL_COL_HIDDEN, {NULL, 0}},
-	    {3, {"c", 1}, 25, -1, 0, {NULL, 0}}};
+	    {1, {"__block", 7}, 20, -1, .flags = CL_COL_HIDDEN},
+	    {3, {"c", 1}, 25, -1, .flags = 0}};
 	t.u.table.n_columns = 2;
 	t.u.table.pkey = hidden_key;
 	t.u.table.n_pkey = 1;
@@ -529,9 +529,9 @@ static void
 dropped_and_hidden_columns_have_no_name(void)
 {
 	static const struct cl_column columns[] = {
-	    {1, {"k", 1}, 20, -1, CL_COL_HIDDEN, {NULL, 0}},
-	    {2, {"a", 1}, 23, -1, CL_COL_DROPPED, {NULL, 0}},
-	    {3, {"a", 1}, 25, -1, 0, {NULL, 0}}};
+	    {1, {"k", 1}, 20, -1, .flags = CL_COL_HIDDEN},
+	    {2, {"a", 1}, 23, -1, .flags = CL_COL_DROPPED},
+	    {3, {"a", 1}, 25, -1, .flags = 0}};
 	struct cl_table t = {.columns = columns, .n_columns = 3};
 
 	CHECK(!cl_table_column(&t, STR("k")));

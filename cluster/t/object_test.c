@@ -12,8 +12,8 @@ static const struct cl_slot_map moving[] = {
 static const struct cl_placement former = {
     .kind = CL_PLACE_PINS, .n_pins = 2, .pins = pins};
 static const struct cl_column columns[] = {
-    {1, {"id", 2}, 20, -1, CL_COL_NOT_NULL, {NULL, 0}},
-    {3, {"n", 1}, 1700, 655366, 0, {"1+1", 3}}};
+    {1, {"id", 2}, 20, -1, .flags = CL_COL_NOT_NULL},
+    {3, {"n", 1}, 1700, 655366, .default_sql = {"1+1", 3}}};
 static const uint32_t pkey[] = {1};
 
 static const struct sample {

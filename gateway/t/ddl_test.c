@@ -802,8 +802,8 @@ static struct err *
 create_unique(struct bench *b, const struct gw_unique_def *uniques, uint32_t n)
 {
 	static const struct cl_column columns[] = {
-	    {1, {"id", 2}, EX_INT8, -1, CL_COL_NOT_NULL, {NULL, 0}},
-	    {2, {"v", 1}, EX_TEXT, -1, 0, {NULL, 0}}};
+	    {1, {"id", 2}, EX_INT8, -1, .flags = CL_COL_NOT_NULL},
+	    {2, {"v", 1}, EX_TEXT, -1, .flags = 0}};
 	static const uint32_t key[] = {1};
 	struct gw_table_def def = {.columns = columns,
 	    .n_columns = 2,

@@ -244,43 +244,70 @@ bound(const struct machine *m, const struct expr *e, struct val *out)
 	return leaf_value(m->ctx, e, &f->args[e->u.col], out);
 }
 
-/* op ANY and op ALL: `decides` is the result of a test that settles it. */
-static void
-step_each(struct frame *f, bool decides, struct want *w)
+/* Whether the test of ANY or ALL is a plain operator on the two values. */
+static bool
+tests_directly(const struct expr *e, const struct val *args)
+{
+	const struct expr *test = e->args[2];
+
+	if (test->node != EX_CALL || test->n_args != 2 || test->u.func->set ||
+	    test->u.func->wants_call)
+		return false;
+	for (uint32_t i = 0; i < 2; i++)
+		if (test->args[i]->node != EX_BOUND ||
+		    test->args[i]->u.col != i ||
+		    test->args[i]->type != args[i].type)
+			return false;
+	return true;
+}
+
+/* Notes the result of one test; true if it settles the answer. */
+static bool
+settles(struct frame *f, const struct val *result)
+{
+	f->null |= result->null;
+	if (result->null || result->u.b != (f->e->node == EX_ANY_OF))
+		return false;
+	*f->out = *result;
+	return true;
+}
+
+/* op ANY and op ALL. */
+static struct err *
+step_each(const struct ex_ctx *ctx, struct frame *f, struct want *w)
 {
 	struct val *element = &f->args[1], *rest = &f->args[2];
 	struct val *result = &f->args[3];
 	struct cur items;
+	bool directly;
 
 	if (f->next < 2) {
 		ask(f, f->next == 0 ? &f->args[0] : rest, w);
-		return;
+		return NULL;
 	}
 	*f->out = val_null(EX_BOOL);
-	if (rest->null)
-		return;
-	if (!f->binds) {
-		/* From here on `rest` is the items left and their type. */
-		struct ex_array r = ex_array_open(*rest);
-
-		*rest = val_str(r.elem, str_of(r.items.p, r.items.left));
-		f->binds = true;
-	} else if (result->null) {
-		f->null = true;
-	} else if (result->u.b == decides) {
-		*f->out = val_bool(decides);
-		return;
+	if (rest->null || (f->binds && settles(f, result)))
+		return NULL;
+	/* After the first element, `rest` holds the items that are left. */
+	items = f->binds ? cur_of(rest->u.s) : ex_array_open(*rest).items;
+	element->type = ex_type_elem(rest->type);
+	directly = tests_directly(f->e, f->args);
+	while (items.left) {
+		ex_item_get(&items, element->type, element);
+		if (!directly) {
+			rest->u.s = str_of(items.p, items.left);
+			f->binds = true;
+			f->next = 2;
+			ask(f, result, w);
+			return NULL;
+		}
+		TRY(apply(ctx, f->e->args[2], f->args, 2, result));
+		if (settles(f, result))
+			return NULL;
 	}
-	if (!rest->u.s.len) {
-		if (!f->null)
-			*f->out = val_bool(!decides);
-		return;
-	}
-	items = cur_of(rest->u.s);
-	ex_item_get(&items, rest->type, element);
-	rest->u.s = str_of(items.p, items.left);
-	f->next = 2;
-	ask(f, result, w);
+	if (!f->null)
+		*f->out = val_bool(f->e->node == EX_ALL_OF);
+	return NULL;
 }
 
 /* AND and OR: `decides` is the value that settles it at once. */
@@ -502,8 +529,7 @@ step(const struct ex_ctx *ctx, struct frame *f, struct want *w)
 		return NULL;
 	case EX_ANY_OF:
 	case EX_ALL_OF:
-		step_each(f, f->e->node == EX_ANY_OF, w);
-		return NULL;
+		return step_each(ctx, f, w);
 	default:
 		step_test(f, w);
 		return NULL;

@@ -41,8 +41,16 @@ ex_item_put(struct buf *b, struct val v)
 static bool
 take(struct cur *c, struct str *bytes)
 {
-	uint64_t n = cur_varint(c);
+	uint64_t n = c->left ? *c->p : 0;
 
+	/* Most items are short. */
+	if (n > 0 && n < 0x80 && n <= c->left) {
+		*bytes = str_of(c->p + 1, n - 1);
+		c->p += n;
+		c->left -= n;
+		return true;
+	}
+	n = cur_varint(c);
 	*bytes = n ? cur_bytes(c, n - 1) : STR_NONE;
 	return n > 0;
 }

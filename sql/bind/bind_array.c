@@ -141,6 +141,9 @@ sql_subscripts_of(struct sql_bind *b, struct expr **operands, uint32_t n,
 		out->slice |= operands[i] != NULL;
 	if (type == EX_JSONB)
 		return jsonb_subscripts(b, operands, n, out);
+	if (type == EX_POINT || type == EX_NAME)
+		return sql_unsupported_at(b->arena, sql_leftmost(operands[0]),
+		    "subscripts of point and name");
 	if (!ex_type_elem(type))
 		return err_at(
 		    ERR(b->arena, ERRCODE_DATATYPE_MISMATCH,

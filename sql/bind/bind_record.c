@@ -2,7 +2,17 @@
 #include "expr/record/record.h"
 #include "sql/bind/value.h"
 
+#define EXPANDED_NODES_MAX (1u << 22)
+
 /* ---- making records ---- */
+
+/* Whether e's arguments are its fields. */
+static bool
+is_constructor(const struct expr *e)
+{
+	return e->node == EX_CALL &&
+	       (e->u.func->id == EX_FN_ROW || e->u.func->id == EX_FN_NAMED_ROW);
+}
 
 bool
 sql_is_row(const struct expr *e)
@@ -36,13 +46,32 @@ sql_make_record(struct sql_bind *b, uint32_t type, struct expr *const *args,
 	return NULL;
 }
 
+static bool
+spend(const struct expr *e, void *arg)
+{
+	uint32_t *left = arg;
+
+	(void)e;
+	return (*left)-- == 0;
+}
+
+/* The fields of a record that is about to be expanded. Each field repeats the
+ * expression, so nested expansions grow exponentially and need a limit. */
 static struct err *
 need_shape(
     struct sql_bind *b, const struct expr *e, const struct ex_shape **out)
 {
+	bool direct = is_constructor(e);
+	uint32_t left;
+
 	*out = sql_shape_of(b, e);
-	if (*out)
-		return NULL;
+	if (*out) {
+		left = EXPANDED_NODES_MAX / ((*out)->n + 1);
+		if (direct || !sql_expr_any(e, spend, &left))
+			return NULL;
+		return ERR(b->arena, ERRCODE_STATEMENT_TOO_COMPLEX,
+		    "expression is too large to be expanded by \"*\"");
+	}
 	if (e->type == EX_RECORD)
 		return ERR(b->arena, ERRCODE_WRONG_OBJECT_TYPE,
 		    "record type has not been registered");
@@ -146,8 +175,7 @@ sql_field_at(struct sql_bind *b, struct expr *e, const struct ex_shape *shape,
 	struct expr *args[2] = {e, ex_const(b->arena, val_int(EX_INT4, i))};
 	struct expr *field;
 
-	if (e->node == EX_CALL &&
-	    (e->u.func->id == EX_FN_ROW || e->u.func->id == EX_FN_NAMED_ROW))
+	if (is_constructor(e))
 		return e->args[i];
 	field = sql_call_of(
 	    b, EX_FN_FIELD, shape->fields[i].type, args, 2, e->position);

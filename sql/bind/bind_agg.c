@@ -231,6 +231,10 @@ coerce_arguments(struct binding *g)
 	memcpy(want, agg->args, sizeof want);
 	TRY(ex_polymorphic_resolve(
 	    g->arena, want, g->types, g->n, &g->out.type));
+	if (ex_agg_extreme(agg) && !sql_can_sort(g->out.type))
+		return ERR(g->arena, ERRCODE_UNDEFINED_FUNCTION,
+		    "could not identify a comparison function for type %s",
+		    ex_type_format(g->arena, ex_type_elem(g->out.type), -1));
 	for (uint32_t i = 0; i < g->n; i++)
 		if (want[i] == EX_ANY)
 			TRY(sql_settle_text(g->c->b, g->args[i], &g->args[i]));

@@ -337,6 +337,7 @@ start(struct window *w)
 		    arena_new(a, "window aggregate"),
 		    sql_ctx(x, w->node.scratch, NULL, 0)};
 	}
+	TRY(sql_work_check(x));
 	TRY(sql_pull(w->node.left, &w->next_row));
 	if (w->next_row)
 		compare_keys(w, w->next_row, &same, &peer);
@@ -406,17 +407,18 @@ sql_window_node(struct sql_exec *x, const struct sql_windows *all,
 {
 	struct window *w = sql_node_new(x, sizeof *w, "WindowAgg", window_next);
 	bool streams = true;
+	uint32_t cap = 0;
 
 	buf_init(&w->keys[0], x->arena);
 	buf_init(&w->keys[1], x->arena);
 	w->spec = &all->specs[window];
 	w->width = all->n_inputs + all->n_calls;
-	w->calls = NEW_N(x->arena, struct call, all->n_calls);
 	for (uint32_t i = 0; i < all->n_calls; i++) {
 		const struct sql_window_call *b = &all->calls[i];
 
 		if (b->spec != window)
 			continue;
+		w->calls = arena_more(x->arena, w->calls, w->n_calls, &cap, sizeof *w->calls);
 		w->calls[w->n_calls++] =
 		    (struct call){.bound = b, .result = all->n_inputs + i};
 		w->needs_frame |= b->agg->kind != EX_AGG_WINDOW ||

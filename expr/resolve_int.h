@@ -35,6 +35,5 @@ struct err *ex_func_missing(
     struct arena *a, struct str name, const uint32_t *types, uint32_t n);
 struct err *ex_func_ambiguous(
     struct arena *a, struct str name, const uint32_t *types, uint32_t n);
-bool ex_agg_exists(struct str name);
 
 #endif

@@ -418,7 +418,8 @@ sql_window_node(struct sql_exec *x, const struct sql_windows *all,
 
 		if (b->spec != window)
 			continue;
-		w->calls = arena_more(x->arena, w->calls, w->n_calls, &cap, sizeof *w->calls);
+		w->calls = arena_more(
+		    x->arena, w->calls, w->n_calls, &cap, sizeof *w->calls);
 		w->calls[w->n_calls++] =
 		    (struct call){.bound = b, .result = all->n_inputs + i};
 		w->needs_frame |= b->agg->kind != EX_AGG_WINDOW ||

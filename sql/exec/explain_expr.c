@@ -88,14 +88,24 @@ show_base_column(struct buf *b, struct shown *s, uint32_t pos)
 static void
 show_agg(struct buf *b, struct shown *s, const struct sql_agg_call *c)
 {
-	struct expr args = {.n_args = c->n_args, .args = c->args};
-	bool grouped = s->grouped;
+	bool plain = c->agg->kind == EX_AGG_PLAIN, grouped = s->grouped;
+	struct expr args = {.n_args = plain ? c->agg->n_args : c->n_direct,
+	    .args = plain ? c->args : c->direct};
 
-	s->grouped = false;
+	s->grouped = !plain;
 	buf_printf(b, "%s(%s", c->agg->name, c->distinct ? "DISTINCT " : "");
 	if (c->agg->id == EX_AGG_COUNT_STAR)
 		buf_u8(b, '*');
 	list(b, s, &args, 0, ", ");
+	s->grouped = false;
+	for (uint32_t i = 0; !c->distinct && i < c->n_order; i++) {
+		buf_str(b, i       ? STR(", ")
+			   : plain ? STR(" ORDER BY ")
+				   : STR(") WITHIN GROUP (ORDER BY "));
+		show(b, s, c->args[c->order[i].out]);
+		if (c->order[i].desc)
+			buf_str(b, STR(" DESC"));
+	}
 	buf_u8(b, ')');
 	if (c->filter) {
 		buf_str(b, STR(" FILTER (WHERE "));

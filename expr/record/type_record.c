@@ -31,9 +31,12 @@ image_cmp(struct arena *a, struct val u, struct val v)
 {
 	struct buf x, y;
 
-	if (u.null || v.null || u.type == EX_INT2 || u.type == EX_INT4 ||
-	    u.type == EX_INT8)
+	if (u.null || v.null)
 		return ex_item_cmp(u, v);
+	/* The image of an integer is its bits, so negative ones come last. */
+	if (u.type == EX_INT2 || u.type == EX_INT4 || u.type == EX_INT8)
+		return ((uint64_t)u.u.i > (uint64_t)v.u.i) -
+		       ((uint64_t)u.u.i < (uint64_t)v.u.i);
 	if (val_has_bytes(u.type))
 		return str_cmp(u.u.s, v.u.s);
 	buf_init(&x, a);

@@ -392,7 +392,7 @@ in_list(struct sql_ectx *c, const struct sql_expr *e, struct expr **list,
 	for (uint32_t i = 0; i < n; i++)
 		types[i] = list[i]->type;
 	if (n < 3 || ex_common_type(b->arena, types, n, "IN", &type) ||
-	    ex_type_is_record(type) || ex_type_elem(type))
+	    type == EX_RECORD || ex_type_elem(type))
 		return NULL;
 	for (uint32_t i = 1; i < n; i++)
 		TRY(sql_coerce(b, list[i], type, -1, EX_IMPLICIT, &list[i]));

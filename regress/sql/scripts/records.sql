@@ -37,3 +37,18 @@ SELECT CASE nextval('records_s') WHEN 0 THEN 0 WHEN CASE nextval('records_s') WH
 SELECT NULLIF(nextval('records_s'), 0), nextval('records_s') IS DISTINCT FROM 5, (nextval('records_s'), 1) <= (6, 1);
 SELECT currval('records_s');
 DROP SEQUENCE records_s;
+
+-- Composite types
+CREATE TYPE records_pair AS (n int, s varchar(3));
+CREATE TABLE records_t (p records_pair PRIMARY KEY, ps records_pair[]);
+INSERT INTO records_t VALUES ((1, 'a'), ARRAY[(2, 'b c')]::records_pair[]), ('(-1,)', '{"(,)",NULL}');
+INSERT INTO records_t VALUES ((1, 'a'), NULL);
+INSERT INTO records_t VALUES ('(2,long)', NULL);
+INSERT INTO records_t VALUES ('(2)', NULL);
+INSERT INTO records_t VALUES (ROW(true, 'a'), NULL);
+SELECT p, (p).*, ps[1].s, s(p), ps[1] IS NULL, p *< (0, 'a')::records_pair FROM records_t ORDER BY p;
+SELECT ps FROM records_t WHERE p IN ('(1,a)', (3, 'c')::records_pair);
+SELECT ps || p, ARRAY[p]::text[] FROM records_t WHERE p = (1, 'a')::records_pair;
+SELECT (r).f2, (r).* FROM (SELECT ROW(1, 2.5) AS r) s;
+DROP TABLE records_t;
+DROP TYPE records_pair;

@@ -54,5 +54,5 @@ select array_agg(distinct n order by id) from am_obs;
 select string_agg(kind order by id, ',') from am_obs;
 select sum(n order by max(id)) from am_obs;
 select count(distinct '1'::json);
-select min(array['1'::json]) from am_obs;
+select min(array[id::text::json]), count(*) from am_obs;
 drop table am_obs;

@@ -1,6 +1,6 @@
 /* Statements from tree to cursor: binding, result columns, running. */
 #include "sql/bind/user_type.h"
-#include "sql/exec/exec_int.h"
+#include "sql/exec/modify.h"
 
 /* ---- prepare ---- */
 
@@ -8,20 +8,10 @@ static struct err *
 bind_plan(struct sql_bind *b, const struct sql_stmt *s, struct sql_plan *p)
 {
 	p->kind = s->kind;
-	switch (s->kind) {
-	case SQL_STMT_SELECT:
-		return sql_bind_select(b, NULL, s->u.select, &p->query);
-	case SQL_STMT_INSERT:
-		return sql_bind_insert(b, s->u.insert, &p->change);
-	case SQL_STMT_UPDATE:
-		return sql_bind_update(b, s->u.update, &p->change);
-	case SQL_STMT_DELETE:
-		return sql_bind_delete(b, s->u.del, &p->change);
-	case SQL_STMT_MERGE:
-		return sql_unsupported_at(b->arena, 0, "MERGE statements");
-	default:
-		UNREACHABLE();
-	}
+	b->top_with = sql_top_with(s);
+	return s->kind == SQL_STMT_SELECT
+		   ? sql_bind_select(b, NULL, s->u.select, &p->query)
+		   : sql_bind_change(b, s, &p->change);
 }
 
 static bool
@@ -163,7 +153,8 @@ note_effects(const struct sql_bind *b, const struct sql_stmt *inner,
 {
 	if (p->plan->explain && !p->plan->analyze)
 		return;
-	p->writes = p->plan->change != NULL;
+	p->writes = p->plan->change || p->plan->writing_ctes;
+	p->indivisible = p->plan->writing_ctes || inner->kind == SQL_STMT_MERGE;
 	p->locks = b->locks != NULL;
 	if (p->writes)
 		p->verb =
@@ -179,6 +170,9 @@ prepare_query(
 	TRY(bind_plan(b, inner, p->plan));
 	TRY(sql_params_settle(b));
 	TRY(sql_rewrite_queries(b));
+	sql_finish_changes(b, p->plan);
+	if (b->env->for_cursor && p->plan->query)
+		sql_add_row_keys(b, p);
 	p->n_params = b->n_params;
 	p->params = NEW_N(b->arena, uint32_t, b->n_params + 1);
 	for (uint32_t i = 0; i < b->n_params; i++)
@@ -281,6 +275,7 @@ cursor_params(struct sql_bind *b, const struct sql_select *query)
 {
 	struct sql_query *q;
 
+	b->top_with = query->with;
 	TRY(sql_bind_select(b, NULL, query, &q));
 	return sql_params_settle(b);
 }
@@ -381,18 +376,10 @@ sql_plan_root(struct sql_exec *x, struct sql_node **out)
 {
 	const struct sql_plan *p = x->plan;
 
-	switch (p->kind) {
-	case SQL_STMT_SELECT:
-		return sql_plan_query(x, p->query, out);
-	case SQL_STMT_INSERT:
-		return sql_insert_node(x, p->change, out);
-	case SQL_STMT_UPDATE:
-		return sql_update_node(x, p->change, false, out);
-	case SQL_STMT_DELETE:
-		return sql_update_node(x, p->change, true, out);
-	default:
-		UNREACHABLE();
-	}
+	TRY(p->change ? sql_change_node(x, p->change, out)
+		      : sql_plan_query(x, p->query, out));
+	*out = sql_statement_node(x, *out);
+	return NULL;
 }
 
 static struct err *

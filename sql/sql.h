@@ -9,6 +9,7 @@
 #ifndef SQL_SQL_H
 #define SQL_SQL_H
 
+#include "expr/text/charset.h"
 #include "sql/ast/ast.h"
 #include "sql/source.h"
 #include "sql/virtual.h"
@@ -33,6 +34,13 @@ struct sql_env {
 	const struct sql_virtual *(*find_virtual)(struct arena *a,
 	    const struct sql_env *env, const struct sql_name *name);
 	const struct ex_env *ex;
+	/* What results are converted to; NULL: they stay in UTF-8. */
+	const struct ex_charset *client_charset;
+	/* WHERE CURRENT OF: the primary key of the cursor's current row of t. It
+	 * is called with ex->arg. NULL: there are no cursors. */
+	struct err *(*current_of)(void *arg, struct arena *a, const char *cursor,
+	    const struct cl_table *t, struct str *key);
+	bool for_cursor; /* a query gets sql_prepared.row_keys */
 	size_t row_max;    /* row_size_max */
 	bool no_params;    /* a simple query: $1 does not exist */
 	size_t memory_max; /* of one statement's sorts and groups; 0: 256 MiB */
@@ -65,6 +73,13 @@ struct sql_new_column {
 	uint32_t type;
 };
 
+/* Value `at` of a result row, after its visible columns, is the primary key of
+ * the row of this table that it was made from. */
+struct sql_row_key {
+	uint32_t table;
+	uint32_t at;
+};
+
 struct sql_plan;
 
 struct sql_prepared {
@@ -79,6 +94,7 @@ struct sql_prepared {
 	    *columns; /* 0 columns and !returns_rows: NoData */
 	bool returns_rows;
 	bool writes;
+	bool indivisible; /* its writes cannot be committed in batches */
 	bool locks; /* FOR UPDATE or its like, of any query in it */
 	/* Either is refused in a read-only transaction, by this name. */
 	const char *verb;
@@ -86,6 +102,8 @@ struct sql_prepared {
 	 * the statement is prepared again. */
 	uint32_t n_new;
 	struct sql_new_column *new_columns;
+	struct sql_row_key *row_keys;
+	uint32_t n_row_keys;
 	struct sql_plan *plan;
 	struct expr **pins; /* of BEGIN ATOMIC PARTITION */
 };

@@ -485,6 +485,9 @@ query_of(
 	struct sql_stmt *q;
 	uint32_t *ids, n;
 
+	if (copy->query && copy->query->kind == SQL_STMT_MERGE)
+		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "MERGE not supported in COPY");
 	if (copy->query) {
 		st->stmt = copy->query;
 		return NULL;

@@ -80,6 +80,7 @@ declare(struct gw_session *s, struct gw_portal *p)
 	e = gw_util_reparse(p, st);
 	if (!e) {
 		st->stmt = cursor_query(st);
+		st->for_cursor = true;
 		st->given = p->plan->prepared->params;
 		st->n_given = p->plan->prepared->n_params;
 		e = gw_statement_plan(s, st, p->arena);

@@ -501,7 +501,7 @@ wants_none(const struct gw_portal *p)
 {
 	const struct sql_stmt *stmt = p->st->stmt;
 
-	if (p->plan->prepared->locks)
+	if (p->plan->prepared->locks || p->plan->prepared->indivisible)
 		return false;
 	return stmt->kind == SQL_STMT_UPDATE || stmt->kind == SQL_STMT_DELETE ||
 	       (stmt->kind == SQL_STMT_INSERT &&

@@ -29,7 +29,7 @@ gw_rows_add(struct gw_rows *r)
 
 /* ---- stored rows ---- */
 
-/* Rows first + 1 to p->taken of the portal. */
+/* Rows first + 1 to p->taken of the portal, each followed by its keys. */
 struct gw_stored {
 	struct arena *arena;
 	struct sql_store *store;
@@ -37,7 +37,19 @@ struct gw_stored {
 	uint64_t first;
 	struct buf packed;
 	size_t bytes;
+	const struct val *first_keys; /* of row `first`, which is not stored */
 };
+
+static struct val *
+copy_keys(struct arena *a, const struct gw_portal *p)
+{
+	uint32_t n = p->plan->prepared->n_row_keys;
+	struct val *keys = NEW_N(a, struct val, n);
+
+	for (uint32_t i = 0; i < n; i++)
+		keys[i] = val_copy(a, p->keys[i]);
+	return keys;
+}
 
 static void
 start_storing(struct gw_portal *p)
@@ -47,9 +59,12 @@ start_storing(struct gw_portal *p)
 
 	st->arena = a;
 	st->store =
-	    sql_store_new(sql_temp_new(a, &p->env), a, p->plan->n_columns);
+	    sql_store_new(sql_temp_new(a, &p->env), a,
+ p->plan->n_columns + p->plan->prepared->n_row_keys);
 	st->reader = sql_reader_new(st->store);
 	st->first = p->taken;
+	if (p->keys)
+		st->first_keys = copy_keys(a, p);
 	buf_init(&st->packed, a);
 	p->stored = st;
 }
@@ -61,6 +76,8 @@ store_row(struct gw_portal *p, const struct val *vals)
 
 	st->packed.len = 0;
 	sql_row_pack(&st->packed, vals, p->plan->n_columns);
+	if (p->keys)
+		sql_row_pack(&st->packed, p->keys, p->plan->prepared->n_row_keys);
 	st->bytes += st->packed.len + 1;
 	return sql_store_add_bytes(st->store, buf_view(&st->packed));
 }
@@ -76,6 +93,21 @@ limit_history(struct gw_portal *p)
 	arena_free(p->stored->arena);
 	p->stored = NULL;
 	p->scroll = GW_SCROLL_NEVER;
+}
+
+static void
+note_keys(struct gw_portal *p, const struct val *vals)
+{
+	const struct sql_prepared *pr = p->plan->prepared;
+
+	if (!pr->n_row_keys)
+		return;
+	if (!p->keys_arena)
+		p->keys_arena = arena_new(p->arena, "current row");
+	arena_reset(p->keys_arena);
+	p->keys = NEW_N(p->keys_arena, struct val, pr->n_row_keys);
+	for (uint32_t i = 0; i < pr->n_row_keys; i++)
+		p->keys[i] = val_copy(p->keys_arena, vals[pr->row_keys[i].at]);
 }
 
 /* Takes one more row from the statement; *vals is NULL at its end. */
@@ -95,6 +127,7 @@ take_row(struct gw_portal *p, struct arena *row, struct val **vals)
 	if (!p->stored && p->scroll != GW_SCROLL_NEVER)
 		start_storing(p);
 	p->taken++;
+	note_keys(p, *vals);
 	return p->stored ? store_row(p, *vals) : NULL;
 }
 
@@ -131,6 +164,22 @@ gw_portal_backward(struct gw_portal *p, struct val **vals)
 	if (p->position)
 		p->position--;
 	return p->position ? read_current(p, vals) : NULL;
+}
+
+struct err *
+gw_portal_current_keys(struct gw_portal *p, const struct val **keys)
+{
+	struct val *row;
+
+	*keys = p->position == p->taken ? p->keys : NULL;
+	if (!p->position || p->position >= p->taken)
+		return NULL;
+	*keys = p->stored->first_keys;
+	if (p->position == p->stored->first)
+		return NULL;
+	TRY(read_current(p, &row));
+	*keys = row + p->plan->n_columns;
+	return NULL;
 }
 
 struct err *

@@ -53,6 +53,7 @@ struct gw_statement {
 	uint32_t *told;
 	struct gw_plan *plan; /* NULL before the first gw_statement_plan */
 	bool by_sql;          /* PREPARE, not Parse */
+	bool for_cursor; /* the query of DECLARE */
 	bool no_params;       /* of a simple query */
 	int64_t prepared_us;
 };
@@ -103,6 +104,9 @@ struct gw_portal {
 	bool exhausted; /* they have no more */
 	enum gw_scroll scroll;
 	struct gw_stored *stored; /* portal_rows.c; may be NULL */
+	/* sql_prepared.row_keys of the row taken last, and their arena. */
+	struct val *keys;
+	struct arena *keys_arena;
 	bool binary;              /* DECLARE ... BINARY */
 	uint64_t sent;            /* rows sent so far */
 	bool untold; /* of a simple query: columns come before the rows */
@@ -249,6 +253,12 @@ void gw_session_ready(struct gw_session *s);
 const struct ex_charset *gw_session_charset(const struct gw_session *s);
 /* Replaces text from the client by its UTF-8 form, in s->msg_arena. */
 struct err *gw_session_decode(struct gw_session *s, struct str *text);
+
+/* ---- session_cursors.c: sql_env.current_of and sql_env.find_virtual ---- */
+struct err *gw_session_current_of(void *arg, struct arena *a,
+    const char *cursor, const struct cl_table *t, struct str *key);
+const struct sql_virtual *gw_session_find_view(
+    struct arena *a, const struct sql_env *env, const struct sql_name *name);
 
 /* ---- session_setting.c ---- */
 /* As SHOW; NULL if there is no such parameter. */
@@ -543,6 +553,8 @@ struct val *gw_rows_add(struct gw_rows *r);
 struct err *gw_portal_forward(
     struct gw_portal *p, struct arena *row, struct val **vals);
 struct err *gw_portal_backward(struct gw_portal *p, struct val **vals);
+/* The sql_prepared.row_keys of its current row; NULL if it is on no row. */
+struct err *gw_portal_current_keys(struct gw_portal *p, const struct val **keys);
 /* Moves it to that position, or past its last row if it has fewer. */
 struct err *gw_portal_seek(struct gw_portal *p, uint64_t position);
 /* Reads what a portal that was opened has left, so that no later write shows in

@@ -2,7 +2,6 @@
 #include "expr/datetime/datetime.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/session_names.h"
-#include "gateway/sysview/virtual.h"
 
 /* How long news of the catalog are waited for before an error is told: longer
  * than it takes to leave a node that hangs. */
@@ -223,13 +222,16 @@ gw_session_env(struct gw_session *s, const struct cl_catalog *c,
 	env->n_path = resolve_path(s, c, path);
 	schema = env->n_path ? cl_find(c, CL_SCHEMA, path[0]) : NULL;
 	ex->schema = schema ? schema->u.schema.name : STR_NONE;
-	env->find_virtual = gw_virtual_find;
+	env->find_virtual = gw_session_find_view;
+	env->current_of = gw_session_current_of;
 	env->ex = ex;
 	env->row_max = s->w->conf->row_size_max;
 	env->batch_bytes = batch_bytes(s->w->conf);
 	env->work_mem = gw_settings_derived(s->settings)->work_mem;
 	env->spill = &s->w->conf->spill;
 	env->no_pushdown = !gw_settings_derived(s->settings)->pushdown;
+	if (gw_session_charset(s)->form != EX_FORM_UTF8)
+		env->client_charset = gw_session_charset(s);
 	env->notice = gw_session_notice;
 	env->notice_arg = s;
 }
@@ -322,6 +324,7 @@ plan_now(struct gw_session *s, struct gw_statement *st, struct arena *a)
 		arena_spill(p->arena, &s->w->conf->spill);
 	gw_session_env(s, p->catalog, &ex, path, &env);
 	env.no_params = st->no_params;
+	env.for_cursor = st->for_cursor;
 	e = sql_prepare(
 	    p->arena, &env, st->stmt, st->given, st->n_given, &p->prepared);
 	/* Who sent a simple query has not been told of columns yet. */

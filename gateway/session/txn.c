@@ -132,9 +132,9 @@ static struct sql_source *
 own_transaction(
     struct gw_session *s, struct gw_portal *p, const struct gw_derived *d)
 {
-	struct gw_overlay_rules rules = {.applied = d->statement_atomicity
-							? GW_AT_ITS_END
-							: GW_BATCH_BY_BATCH,
+	bool whole = d->statement_atomicity || p->plan->prepared->indivisible;
+	struct gw_overlay_rules rules = {
+	    .applied = whole ? GW_AT_ITS_END : GW_BATCH_BY_BATCH,
 	    .validate = true,
 	    /* What cannot go bit by bit is one transaction of any size. */
 	    .bytes_max = d->statement_atomicity ? d->statement_bytes : 0,

@@ -293,7 +293,8 @@ write_one(struct writing *wr, struct sql_write *w)
 	if (!fits) {
 		w->result = w->kind == SQL_INSERT ? SQL_WRITE_EXISTS
 						  : SQL_WRITE_CHANGED;
-		return w->kind != SQL_INSERT && os->rules.reads
+		/* With `old`, another part of the statement was first. */
+		return w->kind != SQL_INSERT && os->rules.reads && !old
 			   ? gw_reads_changed(wr->arena)
 			   : NULL;
 	}

@@ -1,11 +1,12 @@
 /* INSERT. */
-#include "sql/bind/bind_int.h"
+#include "sql/bind/change.h"
 
 /* A column named in the statement; col NULL: an open table's new one. */
 struct named {
 	const char *name;
 	int position;
 	const struct cl_column *col;
+	struct sql_expr *part; /* a[1], a.f; or NULL */
 };
 
 static struct err *
@@ -22,21 +23,14 @@ insert_columns(struct sql_bind *b, const struct cl_table *t,
 			    .col = &t->columns[i]};
 	for (uint32_t i = 0; i < s->n_columns; i++) {
 		const struct sql_column_name *c = &s->columns[i];
-		struct named x = {
-		    c->name, c->position, cl_table_column(t, str_c(c->name))};
+		struct named x = {c->name, c->position,
+		    cl_table_column(t, str_c(c->name)), c->part};
 
-		if (c->part)
-			return sql_unsupported_at(b->arena, c->position,
-			    "assignments to parts of a column");
-		if (!x.col && !t->open)
-			return err_at(
-			    ERR(b->arena, ERRCODE_UNDEFINED_COLUMN,
-				"column \"%s\" of relation \"%.*s\" does not "
-				"exist",
-				c->name, STR_FMT(t->name)),
-			    c->position);
+		if (!x.col && (!t->open || x.part))
+			return sql_no_such_column(b, t, c->name, c->position);
 		for (uint32_t k = 0; k < *n; k++)
-			if (strcmp((*out)[k].name, c->name) == 0)
+			if (strcmp((*out)[k].name, c->name) == 0 &&
+			    !(x.part && (*out)[k].part))
 				return err_at(
 				    ERR(b->arena, ERRCODE_DUPLICATE_COLUMN,
 					"column \"%s\" specified more than "
@@ -111,6 +105,30 @@ insert_value(struct sql_bind *b, struct sql_change *ch, const struct named *col,
 	return NULL;
 }
 
+/* values[i] is for a part of a column. It takes over what an earlier value has
+ * made of that column, and the last one is stored. */
+static struct err *
+insert_part(struct sql_ectx *c, const struct cl_table *t,
+    const struct named *cols, uint32_t i, struct expr **values)
+{
+	const struct cl_column *col = cols[i].col;
+	struct sql_assign a = {.column = cols[i].name,
+	    .position = cols[i].position,
+	    .part = cols[i].part};
+	struct expr *old = ex_const(c->b->arena, val_null(col->type));
+
+	for (uint32_t k = i; k-- > 0;)
+		if (cols[k].col == col) {
+			struct expr *null = old;
+
+			old = values[k];
+			values[k] = null;
+			break;
+		}
+	return sql_set_part(
+	    c, t, (uint32_t)(col - t->columns), &a, old, &values[i]);
+}
+
 /* All values of a row are bound before the first is coerced: a parameter that
  * stands in two columns of different types is an error. */
 static struct err *
@@ -128,8 +146,9 @@ insert_row(struct sql_ectx *c, struct sql_change *ch,
 		if (is_ignored(s, cols[i].col))
 			out[i] = NULL;
 	for (uint32_t i = 0; i < row->n; i++)
-		TRY(insert_value(c->b, ch, &cols[i], out[i], &out[i]));
-	return NULL;
+		TRY(cols[i].part ? insert_part(c, ch->table, cols, i, out)
+: insert_value(c->b, ch, &cols[i], out[i], &out[i]));
+	return arena_check(c->b->arena);
 }
 
 /* VALUES: each value is coerced in its row, DEFAULT included. */
@@ -175,6 +194,25 @@ out_position(const struct sql_query *q, uint32_t i)
 	return at ? at : q->outs[i].position;
 }
 
+/* Output i of the query goes to a part of a column. A literal without a type
+ * moves there itself, since only the part knows its type. */
+static struct err *
+query_part(struct sql_bind *b, struct sql_change *ch, const struct named *cols,
+    uint32_t i)
+{
+	struct sql_ectx c = {.b = b, .clause = "INSERT"};
+	struct expr **out = &ch->query->outs[i].expr;
+
+	ch->values[i] = *out;
+	if ((*out)->type == EX_UNKNOWN) {
+		*out = ex_const(b->arena, val_null(EX_TEXT));
+	} else {
+		ch->values[i] = ex_column(b->arena, i, (*out)->type, (*out)->typmod);
+		ch->values[i]->position = out_position(ch->query, i);
+	}
+	return insert_part(&c, ch->table, cols, i, ch->values);
+}
+
 /* Any other query: its row is computed first and coerced after. */
 static struct err *
 insert_query(struct sql_bind *b, struct sql_change *ch,
@@ -195,6 +233,10 @@ insert_query(struct sql_bind *b, struct sql_change *ch,
 		uint32_t index = (uint32_t)(cols[i].col - t->columns);
 
 		TRY(check_always(b, cols[i].col, s->overriding));
+		if (cols[i].part) {
+			TRY(query_part(b, ch, cols, i));
+			continue;
+		}
 		if (o->expr->type == EX_UNKNOWN)
 			TRY(cols[i].col
 				? sql_assign(b, t, index, o->expr, &o->expr)
@@ -216,6 +258,29 @@ is_plain_values(const struct sql_select *s)
 {
 	return s->kind == SQL_SELECT_VALUES && !s->with && !s->order.n &&
 	       !s->limit && !s->offset && !s->n_locking;
+}
+
+static bool
+is_set_call(const struct expr *e, void *arg)
+{
+	(void)arg;
+	return e->node == EX_CALL && e->u.func->set;
+}
+
+/* A single row of VALUES that calls a set-returning function is a select list. */
+static const struct sql_insert *
+as_select(struct arena *a, const struct sql_insert *s)
+{
+	const struct sql_exprs *row = &s->source->values[0];
+	struct sql_insert *copy = arena_dup(a, s, sizeof *s);
+	struct sql_select *q = copy->source = NEW(a, struct sql_select);
+
+	q->kind = SQL_SELECT_PLAIN;
+	q->targets.n = row->n;
+	q->targets.items = NEW_N(a, struct sql_target, row->n);
+	for (uint32_t i = 0; i < row->n; i++)
+		q->targets.items[i].expr = row->items[i];
+	return copy;
 }
 
 static struct err *
@@ -241,9 +306,15 @@ insert_source(
 		none->rows = NEW(b->arena, struct expr **);
 		return NULL;
 	}
-	if (is_plain_values(s->source))
-		return insert_values(&c, ch, s, cols, n_cols);
-	return insert_query(b, ch, s, cols, n_cols);
+	if (!is_plain_values(s->source))
+		return insert_query(b, ch, s, cols, n_cols);
+	c.sets = s->source->n_values == 1;
+	TRY(insert_values(&c, ch, s, cols, n_cols));
+	for (uint32_t i = 0; c.sets && i < ch->n_targets; i++)
+		if (sql_expr_any(ch->query->rows[0][i], is_set_call, NULL))
+			return insert_query(
+			    b, ch, as_select(b->arena, s), cols, n_cols);
+	return NULL;
 }
 
 /* ---- ON CONFLICT ---- */
@@ -306,15 +377,48 @@ bind_conflict(
 /* ---- the whole ---- */
 
 static struct err *
-bind_insert(
-    struct sql_bind *b, const struct sql_insert *s, struct sql_change *ch)
+bind_defaults(struct sql_bind *b, struct sql_change *ch)
 {
-	TRY(sql_find_target(b->arena, b->env, &s->table, &ch->table));
 	ch->defaults = NEW_N(b->arena, struct expr *, ch->table->n_columns + 1);
 	for (uint32_t i = 0; i < ch->table->n_columns; i++)
 		if (sql_column_visible(&ch->table->columns[i]))
 			TRY(sql_bind_default(
 			    b, ch->table, i, &ch->defaults[i]));
+	return NULL;
+}
+
+struct err *
+sql_bind_merge_insert(
+    struct sql_ectx *c, const struct sql_when *w, struct sql_change *ch)
+{
+	const struct sql_exprs *row = &w->values;
+	const struct cl_table *t = ch->table;
+	struct expr **values = NEW_N(c->b->arena, struct expr *, row->n + 1);
+	struct named *cols;
+	uint32_t n;
+
+	TRY(bind_defaults(c->b, ch));
+	TRY(insert_columns(c->b, t, w->insert, &cols, &n));
+	TRY(count_matches(c->b, w->insert, cols, n, row->n,
+	    row->n > n ? sql_expr_position(row->items[n]) : 0));
+	TRY(insert_row(c, ch, w->insert, cols, row, values));
+	for (uint32_t i = 0; i < row->n; i++)
+		if (cols[i].col)
+			ch->defaults[cols[i].col - t->columns] = values[i];
+	ch->set = NEW_N(c->b->arena, struct sql_set_col, t->n_columns + 1);
+	for (uint32_t i = 0; i < t->n_columns; i++)
+		if (ch->defaults[i])
+			ch->set[ch->n_set++] = (struct sql_set_col){
+			    .index = i, .expr = ch->defaults[i]};
+	return NULL;
+}
+
+static struct err *
+bind_insert(
+    struct sql_bind *b, const struct sql_insert *s, struct sql_change *ch)
+{
+	TRY(sql_find_target(b->arena, b->env, &s->table, &ch->table));
+	TRY(bind_defaults(b, ch));
 	TRY(insert_source(b, ch, s));
 	TRY(bind_conflict(b, ch, s));
 	return sql_bind_returning(b, ch, s->alias, &s->returning);

@@ -70,11 +70,19 @@ struct sql_query {
 	bool absorbed;     /* another query has taken its relations */
 };
 
+enum sql_set_source {
+	SQL_ASSIGN_VALUE,
+	SQL_ASSIGN_ITSELF, /* v = v, v = excluded.v: the value keeps its type */
+	SQL_ASSIGN_RECORD, /* no column: the source of (a, b) = (SELECT ...) */
+	SQL_ASSIGN_FIELD   /* `expr` is over the fields of the last such record */
+};
+
 /* column = expression, of SET and of INSERT. */
 struct sql_set_col {
-	uint32_t index; /* in table->columns */
+	uint32_t index; /* in table->columns; UINT32_MAX for a record */
 	struct expr *expr;
-	bool itself; /* v = v, v = excluded.v: the value keeps its type */
+	enum sql_set_source source;
+	uint32_t n_fields; /* of a record */
 };
 
 enum sql_conflict_do { SQL_DO_ERROR, SQL_DO_NOTHING, SQL_DO_UPDATE };
@@ -90,6 +98,9 @@ struct sql_arbiters {
 /* Data changes. The base row of UPDATE, DELETE and RETURNING is the table's
  * columns in table order; DO UPDATE has the excluded row behind it. */
 struct sql_change {
+	enum sql_stmt_kind kind;
+	const char *current_of; /* the cursor of WHERE CURRENT OF, or NULL */
+	struct sql_joining *joining; /* change.h; NULL: the target alone */
 	const struct cl_table *table;
 	struct sql_query *query; /* INSERT: the source of rows; UPDATE, DELETE:
 				  * FROM and WHERE, no targets */
@@ -112,6 +123,7 @@ struct sql_plan {
 	enum sql_stmt_kind kind; /* SELECT, INSERT, UPDATE, DELETE */
 	struct sql_query *query;
 	struct sql_change *change;
+	bool writing_ctes; /* a WITH query changes data */
 	uint32_t n_params;
 	struct sql_nested nested;
 	bool explain;
@@ -135,6 +147,7 @@ struct sql_bind {
 	int query_depth;
 	struct sql_nesting nest;
 	const struct sql_ctes *ctes;
+	const struct sql_with *top_with; /* may change data; or NULL */
 	bool keep_unknown; /* of the next query bound: a branch of UNION */
 	uint32_t n_subs;   /* subqueries in expressions so far */
 	uint32_t n_new, new_cap;

@@ -1,5 +1,5 @@
-/* Values on their way into columns: assignment, defaults, SET, RETURNING. */
-#include "sql/bind/bind_int.h"
+/* Values on their way into columns: assignment, defaults, RETURNING. */
+#include "sql/bind/change.h"
 
 #include <stdarg.h>
 
@@ -163,7 +163,7 @@ sql_bind_default(struct sql_bind *b, const struct cl_table *t, uint32_t index,
 	return *out ? sql_assign(b, t, index, *out, out) : NULL;
 }
 
-/* ---- SET ---- */
+/* ---- errors ---- */
 
 struct err *
 sql_always_error(
@@ -191,8 +191,8 @@ sql_may_set(struct arena *a, const struct cl_column *col)
 	    STR_FMT(col->name));
 }
 
-static struct err *
-no_such_column(struct sql_bind *b, const struct cl_table *t, const char *name,
+struct err *
+sql_no_such_column(struct sql_bind *b, const struct cl_table *t, const char *name,
     int position)
 {
 	return err_at(ERR(b->arena, ERRCODE_UNDEFINED_COLUMN,
@@ -201,93 +201,35 @@ no_such_column(struct sql_bind *b, const struct cl_table *t, const char *name,
 	    position);
 }
 
-static struct err *
-set_value(struct sql_ectx *c, const struct cl_table *t, uint32_t index,
-    const struct sql_expr *e, struct expr **out)
-{
-	struct sql_bind *b = c->b;
-
-	if (e->kind == SQL_E_DEFAULT) {
-		TRY(sql_bind_default(b, t, index, out));
-		if (!*out)
-			*out = ex_const(
-			    b->arena, val_null(t->columns[index].type));
-		return NULL;
-	}
-	TRY(sql_may_set(b->arena, &t->columns[index]));
-	TRY(sql_bind_expr(c, e, out));
-	return sql_assign(b, t, index, *out, out);
-}
-
-static struct err *
-set_new(
-    struct sql_ectx *c, const struct cl_table *t, const struct sql_assign *a)
-{
-	struct expr *e;
-
-	if (a->expr->kind == SQL_E_DEFAULT)
-		return NULL;
-	TRY(sql_bind_expr(c, a->expr, &e));
-	return sql_assign_new(c->b, t, a->column, &e);
-}
+/* ---- RETURNING ---- */
 
 struct err *
-sql_bind_set(
-    struct sql_ectx *c, struct sql_change *ch, const struct sql_assigns *set)
+sql_bind_returning_over(struct sql_bind *b, struct sql_change *ch,
+    struct sql_query *q, const struct sql_targets *t)
 {
-	const struct cl_table *t = ch->table;
+	struct sql_scope scope = {.query = q};
+	struct sql_ectx c = {.b = b, .scope = &scope, .clause = "RETURNING"};
 
-	ch->set = NEW_N(c->b->arena, struct sql_set_col, set->n);
-	for (uint32_t i = 0; i < set->n; i++) {
-		const struct sql_assign *a = &set->items[i];
-		const struct cl_column *col =
-		    cl_table_column(t, str_c(a->column));
-		struct sql_set_col *s = &ch->set[ch->n_set];
-
-		if (a->part || a->row_size)
-			return sql_unsupported_at(c->b->arena, a->position,
-			    "assignments of this form");
-		if (!col) {
-			if (!t->open)
-				return no_such_column(
-				    c->b, t, a->column, a->position);
-			TRY(set_new(c, t, a));
-			continue;
-		}
-		s->index = (uint32_t)(col - t->columns);
-		for (uint32_t k = 0; k < ch->n_set; k++)
-			if (ch->set[k].index == s->index)
-				return ERR(c->b->arena, ERRCODE_SYNTAX_ERROR,
-				    "multiple assignments to same column "
-				    "\"%s\"",
-				    a->column);
-		TRY(set_value(c, t, s->index, a->expr, &s->expr));
-		s->itself = a->expr->kind == SQL_E_COLUMN &&
-			    s->expr->node == EX_COLUMN &&
-			    s->expr->u.col % t->n_columns == s->index;
-		ch->key_set = ch->key_set || cl_table_in_key(t, col->id);
-		ch->n_set++;
-	}
+	if (t->n == 0)
+		return NULL;
+	TRY(sql_bind_targets(&c, t, &ch->returning, &ch->n_returning));
+	if (!ch->n_returning)
+		return err_at(ERR(b->arena, ERRCODE_SYNTAX_ERROR,
+				  "RETURNING must have at least one column"),
+		    sql_expr_position(t->items[0].expr));
+	for (uint32_t i = 0; i < ch->n_returning; i++)
+		TRY(sql_settle_text(
+		    b, ch->returning[i].expr, &ch->returning[i].expr));
 	return NULL;
 }
-
-/* ---- RETURNING ---- */
 
 struct err *
 sql_bind_returning(struct sql_bind *b, struct sql_change *ch, const char *alias,
     const struct sql_targets *t)
 {
-	struct sql_query *q;
-	struct sql_scope scope = {0};
-	struct sql_ectx c = {.b = b, .scope = &scope, .clause = "RETURNING"};
+	struct sql_query *q = NULL;
 
-	if (t->n == 0)
-		return NULL;
-	TRY(sql_query_of_table(b, ch->table, alias, &q));
-	scope.query = q;
-	TRY(sql_bind_targets(&c, t, &ch->returning, &ch->n_returning));
-	for (uint32_t i = 0; i < ch->n_returning; i++)
-		TRY(sql_settle_text(
-		    b, ch->returning[i].expr, &ch->returning[i].expr));
-	return NULL;
+	if (t->n)
+		TRY(sql_query_of_table(b, ch->table, alias, &q));
+	return sql_bind_returning_over(b, ch, q, t);
 }

@@ -1,51 +1,19 @@
-/* UPDATE and DELETE. */
-#include "sql/bind/bind_int.h"
+/* Binds UPDATE and DELETE. */
+#include "sql/bind/change.h"
 #include "sql/constraint/foreign.h"
 #include "sql/constraint/unique.h"
 
-static struct err *
-bind_target(struct sql_bind *b, const struct sql_name *name, const char *alias,
-    uint32_t n_from, struct sql_change **out)
+struct err *
+sql_bind_target(struct sql_bind *b, const struct sql_name *name,
+    const char *alias, struct sql_change **out)
 {
-	struct sql_change *ch = NEW(b->arena, struct sql_change);
+	struct sql_change *ch = *out = NEW(b->arena, struct sql_change);
 
 	TRY(sql_find_target(b->arena, b->env, name, &ch->table));
-	if (n_from)
-		return sql_unsupported_at(b->arena, name->position,
-		    "data changes with other tables (FROM, USING)");
-	TRY(sql_query_of_table(b, ch->table, alias, &ch->query));
-	*out = ch;
-	return NULL;
+	return sql_query_of_table(b, ch->table, alias, &ch->query);
 }
 
-static struct err *
-bind_where(
-    struct sql_ectx *c, const struct sql_expr *where, struct sql_query *q)
-{
-	c->clause = "WHERE";
-	if (!where)
-		return NULL;
-	TRY(sql_bind_expr(c, where, &q->where));
-	return sql_coerce_bool(c->b, q->where, "WHERE", &q->where);
-}
-
-struct err *
-sql_bind_update(
-    struct sql_bind *b, const struct sql_update *s, struct sql_change **out)
-{
-	struct sql_scope scope = {0};
-	struct sql_ectx c = {.b = b, .scope = &scope, .clause = "UPDATE"};
-
-	if (s->current_of)
-		return sql_unsupported_at(
-		    b->arena, s->table.position, "WHERE CURRENT OF clauses");
-	TRY(sql_with_open(b, s->with));
-	TRY(bind_target(b, &s->table, s->alias, s->n_from, out));
-	scope.query = (*out)->query;
-	TRY(sql_bind_set(&c, *out, &s->set));
-	TRY(bind_where(&c, s->where, (*out)->query));
-	return sql_bind_returning(b, *out, s->alias, &s->returning);
-}
+/* ---- the columns that a change reads ---- */
 
 static bool
 mark_column(const struct expr *e, void *arg)
@@ -57,27 +25,197 @@ mark_column(const struct expr *e, void *arg)
 	return false;
 }
 
-/* DELETE reads no more than WHERE, RETURNING and unique indexes look at. */
 static void
-narrow(struct sql_bind *b, struct sql_change *ch)
+mark_columns(const struct expr *e, bool *used)
 {
-	struct sql_rel *r = ch->query->rels[0];
+	if (e)
+		sql_expr_any(e, mark_column, used);
+}
+
+/* Returns which positions of the base row `condition`, RETURNING and the
+ * constraints of the target read. */
+static bool *
+needed_columns(struct sql_bind *b, const struct sql_change *ch,
+    const struct expr *condition)
+{
+	const struct cl_table *t = ch->table;
 	bool *used = NEW_N(b->arena, bool, ch->query->width + 1);
+
+	mark_columns(condition, used);
+	for (uint32_t i = 0; i < ch->n_returning; i++)
+		mark_columns(ch->returning[i].expr, used);
+	for (uint32_t i = 0; i < t->n_columns; i++)
+		used[i] |=
+		    sql_unique_needs(b->env->catalog, t, t->columns[i].id) ||
+		    sql_foreign_needs(b->env->catalog, t, t->columns[i].id);
+	return used;
+}
+
+static void
+read_only_these(struct sql_rel *r, const bool *used)
+{
 	uint32_t n = 0;
 
-	if (ch->query->where)
-		sql_expr_any(ch->query->where, mark_column, used);
-	for (uint32_t i = 0; i < ch->n_returning; i++)
-		sql_expr_any(ch->returning[i].expr, mark_column, used);
 	for (uint32_t i = 0; i < r->n_used; i++) {
-		const struct sql_rel_col *col = &r->cols[r->used[i]];
+		struct sql_rel_col *col = &r->cols[r->used[i]];
 
-		if (used[col->pos - 1] ||
-		    sql_unique_needs(b->env->catalog, r->table, col->id) ||
-		    sql_foreign_needs(b->env->catalog, r->table, col->id))
+		if (used[col->pos - 1])
 			r->used[n++] = r->used[i];
+		else
+			col->pos = 0;
 	}
 	r->n_used = n;
+}
+
+static void
+mark_action(const struct sql_action *a, bool *used)
+{
+	const struct sql_change *ch = a->change;
+
+	mark_columns(a->condition, used);
+	for (uint32_t i = 0; i < ch->n_set; i++)
+		if (ch->set[i].source != SQL_ASSIGN_FIELD)
+			mark_columns(ch->set[i].expr, used);
+	if (a->kind == SQL_ACTION_UPDATE)
+		memset(used, true, ch->table->n_columns);
+}
+
+struct err *
+sql_settle_joining(struct sql_bind *b, struct sql_change *ch)
+{
+	struct sql_joining *j = ch->joining;
+	struct sql_query *q = ch->query;
+	bool *used = needed_columns(b, ch, j->match);
+
+	for (uint32_t i = 0; i < j->n_actions; i++)
+		mark_action(&j->actions[i], used);
+	j->target = q->rels[0];
+	j->width = q->n_outs = q->n_visible = q->width;
+	q->outs = NEW_N(b->arena, struct sql_out, q->width);
+	for (uint32_t i = 0; i < q->width; i++) {
+		const struct sql_rel *r;
+		const struct sql_rel_col *col;
+		uint32_t type = i < ch->table->n_columns
+				    ? ch->table->columns[i].type
+				    : EX_TEXT;
+
+		q->outs[i].name = "?column?";
+		q->outs[i].expr =
+		    used[i] && sql_query_column(q, i, &r, &col)
+			? ex_column(b->arena, i, col->type, col->typmod)
+			: ex_const(b->arena, val_null(type));
+	}
+	read_only_these(j->target, used);
+	/* A subquery that locks rows must not become part of this query. */
+	return sql_query_locks(q) ? NULL : sql_query_bound(b, q);
+}
+
+/* ---- WHERE ---- */
+
+/* Whether the planner may turn this condition into a semi or anti join. */
+static bool
+may_become_join(const struct sql_expr *e)
+{
+	const struct sql_select *s;
+
+	if (e->kind == SQL_E_NOT && e->args[0]->kind == SQL_E_EXISTS)
+		e = e->args[0];
+	if (e->kind != SQL_E_EXISTS && e->kind != SQL_E_IN_SUBQUERY &&
+	    e->kind != SQL_E_ANY_SUBQUERY)
+		return false;
+	s = e->u.query.select;
+	return !s->n_locking && (!s->limit || e->kind == SQL_E_EXISTS);
+}
+
+static struct sql_exprs
+conjuncts(struct sql_bind *b, struct sql_expr *where)
+{
+	if (where && where->kind == SQL_E_AND)
+		return (struct sql_exprs){where->args, where->n_args};
+	return (struct sql_exprs){
+	    arena_dup(b->arena, &where, sizeof where), where != NULL};
+}
+
+static struct expr *
+all_of(struct sql_bind *b, struct expr **es, uint32_t n)
+{
+	return n > 1 ? ex_op(b->arena, EX_AND, EX_BOOL, es, n) : es[0];
+}
+
+/* A subquery that becomes a join is dissolved in it, so `match` gets its own. */
+static struct err *
+bind_where(struct sql_ectx *c, struct sql_change *ch, struct sql_exprs parts)
+{
+	struct sql_bind *b = c->b;
+	struct expr **plan = NEW_N(b->arena, struct expr *, parts.n + 1);
+	struct expr **match = NEW_N(b->arena, struct expr *, parts.n + 1);
+	const char *what = parts.n > 1 ? "AND" : "WHERE";
+
+	c->clause = "WHERE";
+	for (uint32_t i = 0; i < parts.n; i++) {
+		TRY(sql_bind_expr(c, parts.items[i], &plan[i]));
+		TRY(sql_coerce_bool(b, plan[i], what, &plan[i]));
+		match[i] = plan[i];
+		if (may_become_join(parts.items[i]))
+			TRY(sql_bind_expr(c, parts.items[i], &match[i]));
+	}
+	ch->query->where = all_of(b, plan, parts.n);
+	if (ch->joining)
+		ch->joining->match = all_of(b, match, parts.n);
+	return NULL;
+}
+
+/* ---- the statements ---- */
+
+static void
+join_if_needed(struct sql_bind *b, struct sql_change *ch,
+    enum sql_action_kind kind, struct sql_exprs where)
+{
+	bool from = ch->query->n_rels > 1, joins = from;
+	struct sql_action action = {.kind = kind, .matched = true, .change = ch};
+
+	for (uint32_t i = 0; i < where.n; i++)
+		joins = joins || may_become_join(where.items[i]);
+	if (!joins)
+		return;
+	ch->joining = NEW(b->arena, struct sql_joining);
+	ch->joining->actions = arena_dup(b->arena, &action, sizeof action);
+	ch->joining->n_actions = 1;
+	ch->joining->repeats = from;
+}
+
+/* All but SET; DELETE is an UPDATE without it. */
+static struct err *
+bind_rows(struct sql_ectx *c, const struct sql_update *s,
+    enum sql_action_kind kind, struct sql_change **out)
+{
+	struct sql_bind *b = c->b;
+	struct sql_exprs where = conjuncts(b, s->where);
+
+	if (s->current_of && s->n_from)
+		return sql_unsupported_at(b->arena, s->table.position,
+		    "WHERE CURRENT OF clauses with FROM or USING");
+	TRY(sql_with_open(b, s->with));
+	TRY(sql_bind_target(b, &s->table, s->alias, out));
+	(*out)->current_of = s->current_of;
+	c->scope->query = (*out)->query;
+	TRY(sql_bind_from(b, c->scope, s->from, s->n_from));
+	join_if_needed(b, *out, kind, where);
+	TRY(bind_where(c, *out, where));
+	return sql_bind_returning_over(b, *out, (*out)->query, &s->returning);
+}
+
+struct err *
+sql_bind_update(
+    struct sql_bind *b, const struct sql_update *s, struct sql_change **out)
+{
+	struct sql_scope scope = {0};
+	struct sql_ectx c = {.b = b, .scope = &scope};
+
+	TRY(bind_rows(&c, s, SQL_ACTION_UPDATE, out));
+	c.clause = "UPDATE";
+	TRY(sql_bind_set(&c, *out, &s->set));
+	return (*out)->joining ? sql_settle_joining(b, *out) : NULL;
 }
 
 struct err *
@@ -85,17 +223,21 @@ sql_bind_delete(
     struct sql_bind *b, const struct sql_delete *s, struct sql_change **out)
 {
 	struct sql_scope scope = {0};
-	struct sql_ectx c = {.b = b, .scope = &scope, .clause = "WHERE"};
+	struct sql_ectx c = {.b = b, .scope = &scope};
+	struct sql_update rows = {.with = s->with,
+	    .table = s->table,
+	    .alias = s->alias,
+	    .from = s->from,
+	    .n_from = s->n_from,
+	    .where = s->where,
+	    .current_of = s->current_of,
+	    .returning = s->returning};
 
-	if (s->current_of)
-		return sql_unsupported_at(
-		    b->arena, s->table.position, "WHERE CURRENT OF clauses");
-	TRY(sql_with_open(b, s->with));
-	TRY(bind_target(b, &s->table, s->alias, s->n_from, out));
-	scope.query = (*out)->query;
-	TRY(bind_where(&c, s->where, (*out)->query));
-	TRY(sql_bind_returning(b, *out, s->alias, &s->returning));
-	narrow(b, *out);
+	TRY(bind_rows(&c, &rows, SQL_ACTION_DELETE, out));
+	if ((*out)->joining)
+		return sql_settle_joining(b, *out);
+	read_only_these(
+	    scope.query->rels[0], needed_columns(b, *out, scope.query->where));
 	return NULL;
 }
 
@@ -103,11 +245,11 @@ struct err *
 sql_bind_delete_all(
     struct sql_bind *b, const struct cl_table *t, struct sql_change **out)
 {
-	struct sql_change *ch = NEW(b->arena, struct sql_change);
+	struct sql_change *ch = *out = NEW(b->arena, struct sql_change);
 
+	ch->kind = SQL_STMT_DELETE;
 	ch->table = t;
 	TRY(sql_query_of_table(b, t, NULL, &ch->query));
-	narrow(b, ch);
-	*out = ch;
+	read_only_these(ch->query->rels[0], needed_columns(b, ch, NULL));
 	return NULL;
 }

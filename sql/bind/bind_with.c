@@ -1,5 +1,5 @@
 /* Binds WITH. Each query is bound once, whatever the number of references. */
-#include "sql/bind/bind_int.h"
+#include "sql/bind/change.h"
 
 static struct err *
 invalid_recursion(struct sql_bind *b, const struct sql_bound_cte *cte,
@@ -152,9 +152,11 @@ bind_body(struct sql_bind *b, struct sql_ctes *in, struct sql_bound_cte *cte)
 	const struct sql_cte *ast = cte->ast;
 
 	TRY(sql_check_stack(b->arena, ast->position));
-	if (ast->query->kind != SQL_STMT_SELECT)
-		return sql_unsupported_at(b->arena, ast->position,
-		    "data-modifying statements in WITH");
+	if (ast->query->kind != SQL_STMT_SELECT) {
+		TRY(sql_bind_writing_cte(b, cte));
+		return set_columns(
+		    b, cte, cte->change->returning, cte->change->n_returning);
+	}
 	if (in->recursive && is_union(ast->query))
 		b->nest.recursing = cte;
 	TRY(sql_bind_select(b, in->outer, ast->query->u.select, &cte->query));

@@ -1,9 +1,11 @@
 /* What INSERT, UPDATE and DELETE share: whole rows, their checks and errors,
  * and the rows kept for RETURNING. */
 #include "expr/index.h"
+#include "expr/record/record.h"
 #include "expr/table.h"
 #include "sql/exec/exec_check.h"
-#include "sql/exec/exec_int.h"
+#include "sql/exec/modify.h"
+#include "sql/exec/store.h"
 
 /* PostgreSQL shows no more of a value in "Failing row contains". */
 #define SHOWN_MAX 64
@@ -171,22 +173,67 @@ sql_row_shown(struct arena *a, const struct cl_table *t, struct val *stored,
 		       : NULL;
 }
 
+struct expr **
+sql_fold_set(struct sql_exec *x, const struct sql_change *ch)
+{
+	struct expr **set = NEW_N(x->arena, struct expr *, ch->n_set + 1);
+
+	for (uint32_t i = 0; i < ch->n_set; i++)
+		set[i] = sql_fold(x, ch->set[i].expr);
+	return set;
+}
+
+/* Makes the fields of a record the row of *fields. A subquery without a row
+ * gives NULL for each. */
+static struct err *
+spread_source(const struct ex_ctx *ctx, const struct sql_set_col *s,
+    const struct expr *folded, struct ex_ctx *fields)
+{
+	struct val *vals = NEW_N(ctx->arena, struct val, s->n_fields), record;
+
+	TRY(ex_eval(ctx, folded, &record));
+	fields->row = vals;
+	fields->n_row = s->n_fields;
+	return ex_record_spread(ctx->arena, record, s->expr->shape, vals);
+}
+
 struct err *
 sql_apply_set(const struct ex_ctx *ctx, const struct sql_change *ch,
     struct expr *const *set, struct sql_edit *v)
 {
 	uint32_t n = ch->table->n_columns;
+	struct ex_ctx fields = *ctx;
 
-	v->next = arena_dup(ctx->arena, v->old, n * sizeof *v->next);
+	v->next = NEW_N(ctx->arena, struct val, n + 1);
+	for (uint32_t i = 0; i < n; i++)
+		v->next[i] =
+		    v->old ? v->old[i] : val_null(ch->table->columns[i].type);
 	for (uint32_t i = 0; i < ch->n_set; i++) {
 		const struct sql_set_col *s = &ch->set[i];
 
-		if (!s->itself)
-			TRY(ex_eval(ctx, set[i], &v->next[s->index]));
+		if (s->source == SQL_ASSIGN_RECORD)
+			TRY(spread_source(ctx, s, set[i], &fields));
+		else if (s->source != SQL_ASSIGN_ITSELF)
+			TRY(ex_eval(s->source == SQL_ASSIGN_FIELD ? &fields : ctx,
+			    set[i], &v->next[s->index]));
 		else if (s->expr->u.col >= n)
 			v->next[s->index] = v->given[s->index];
 	}
 	return NULL;
+}
+
+struct err *
+sql_check_update(struct sql_exec *x, const struct sql_change *ch,
+    struct sql_indexes *ix, struct arena *a, struct sql_edit *e)
+{
+	size_t size;
+
+	TRY(sql_check_not_null(x, ch->table, e->next));
+	TRY(sql_check_size(x, ch->table, e->next, a, &size));
+	e->next_key = e->key;
+	if (ch->key_set)
+		TRY(sql_row_key(x, ch->table, e->next, a, &e->next_key));
+	return sql_check_indexes(x, ix, ch->table, e->next, e->next_key);
 }
 
 struct err *
@@ -286,7 +333,8 @@ static bool
 is_set(const struct sql_change *ch, uint32_t id)
 {
 	for (uint32_t i = 0; i < ch->n_set; i++)
-		if (ch->table->columns[ch->set[i].index].id == id)
+		if (ch->set[i].source != SQL_ASSIGN_RECORD &&
+		    ch->table->columns[ch->set[i].index].id == id)
 			return true;
 	return false;
 }
@@ -316,21 +364,38 @@ sql_returning_init(
 }
 
 struct err *
+sql_return_row(
+    struct sql_exec *x, struct sql_returning *r, const struct ex_ctx *ctx)
+{
+	struct val *vals;
+
+	if (r->n == 0)
+		return NULL;
+	if (!r->rows) {
+		r->rows = sql_store_new(sql_temp_of(x), x->work, r->n);
+		r->reader = sql_reader_new(r->rows);
+	}
+	vals = NEW_N(ctx->arena, struct val, r->n);
+	TRY(sql_eval_all(ctx, r->es, r->n, vals));
+	return sql_store_add(r->rows, vals);
+}
+
+struct err *
 sql_keep_returning(struct sql_exec *x, struct sql_returning *r,
     const struct cl_table *t, struct arena *scratch, struct val *row)
 {
 	struct ex_ctx ctx;
-	struct sql_kept *kept = &r->kept;
-	struct val *vals;
 
 	if (r->n == 0)
 		return NULL;
 	TRY(sql_row_shown(scratch, t, row, &row));
 	ctx = sql_ctx(x, scratch, row, t->n_columns);
-	vals = NEW_N(scratch, struct val, r->n);
-	TRY(sql_eval_all(&ctx, r->es, r->n, vals));
-	kept->rows = arena_more(
-	    x->work, kept->rows, kept->n, &kept->cap, sizeof *kept->rows);
-	kept->rows[kept->n++] = sql_row_copy(x->work, vals, r->n);
-	return sql_work_check(x);
+	return sql_return_row(x, r, &ctx);
+}
+
+struct err *
+sql_next_returned(struct sql_returning *r, struct val **row)
+{
+	*row = NULL;
+	return r->reader ? sql_reader_next(r->reader, row) : NULL;
 }

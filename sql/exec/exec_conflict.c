@@ -1,6 +1,6 @@
 /* ON CONFLICT: the rows that proposed ones meet, and what becomes of these. */
 #include "base/map.h"
-#include "sql/exec/exec_int.h"
+#include "sql/exec/modify.h"
 
 /* DO UPDATE: what becomes of the row that is there; *wanted false when WHERE
  * says no. */
@@ -26,11 +26,7 @@ update_row(struct sql_batch *b, struct sql_edit *v, bool *wanted)
 	if (!*wanted)
 		return NULL;
 	TRY(sql_apply_set(&ctx, ch, b->set, v));
-	TRY(sql_check_not_null(x, ch->table, v->next));
-	if (ch->key_set)
-		TRY(sql_row_key(x, ch->table, v->next, b->arena, &v->next_key));
-	return sql_check_indexes(
-	    x, &b->indexes, ch->table, v->next, v->next_key);
+	return sql_check_update(x, ch, &b->indexes, b->arena, v);
 }
 
 /* How conflicts are looked for: rows that will be updated are locked, ... */

@@ -2,7 +2,7 @@
  * by row after each. */
 #include "base/map.h"
 #include "expr/table.h"
-#include "sql/exec/exec_int.h"
+#include "sql/exec/modify.h"
 
 void
 sql_batch_init(
@@ -17,9 +17,7 @@ sql_batch_init(
 	    x->env->batch_bytes ? x->env->batch_bytes : SQL_INSERT_BYTES;
 	if (ch->where)
 		b->where = sql_fold(x, ch->where);
-	b->set = NEW_N(x->arena, struct expr *, ch->n_set + 1);
-	for (uint32_t i = 0; i < ch->n_set; i++)
-		b->set[i] = sql_fold(x, ch->set[i].expr);
+	b->set = sql_fold_set(x, ch);
 	sql_returning_init(&b->returning, x, ch);
 }
 
@@ -77,9 +75,8 @@ write_batch(struct sql_batch *b, bool last)
 }
 
 static void
-fill_hidden(struct sql_batch *b, struct val *vals)
+fill_hidden(struct sql_exec *x, const struct cl_table *t, struct val *vals)
 {
-	const struct cl_table *t = b->table;
 	uint64_t block = 0;
 	uint32_t counter = 0;
 
@@ -89,8 +86,7 @@ fill_hidden(struct sql_batch *b, struct val *vals)
 		if (!(t->columns[i].flags & CL_COL_HIDDEN))
 			continue;
 		if (t->columns[i].id == t->pkey[0]) {
-			b->x->src->ops->hidden_key(
-			    b->x->src, t, &block, &counter);
+			x->src->ops->hidden_key(x->src, t, &block, &counter);
 			vals[i] = val_int(EX_INT8, (int64_t)block);
 		} else if (t->columns[i].id == t->pkey[1]) {
 			vals[i] = val_int(EX_INT4, (int32_t)counter);
@@ -98,19 +94,29 @@ fill_hidden(struct sql_batch *b, struct val *vals)
 	}
 }
 
+struct err *
+sql_check_insert(struct sql_exec *x, const struct cl_table *t,
+    struct sql_indexes *ix, struct arena *a, struct sql_edit *e)
+{
+	size_t bytes;
+
+	fill_hidden(x, t, e->next);
+	TRY(sql_check_not_null(x, t, e->next));
+	TRY(sql_check_size(x, t, e->next, a, &bytes));
+	TRY(sql_row_key(x, t, e->next, a, &e->key));
+	e->next_key = e->key;
+	return sql_check_indexes(x, ix, t, e->next, e->key);
+}
+
 static struct err *
 add_row(struct sql_batch *b, const struct val *given)
 {
-	uint32_t n = b->table->n_columns;
-	struct val *vals = sql_row_copy(b->arena, given, n);
-	size_t bytes;
+	struct val *vals = sql_row_copy(b->arena, given, b->table->n_columns);
+	struct sql_edit e = {.next = vals};
 	struct str key;
 
-	fill_hidden(b, vals);
-	TRY(sql_check_not_null(b->x, b->table, vals));
-	TRY(sql_check_size(b->x, b->table, vals, b->arena, &bytes));
-	TRY(sql_row_key(b->x, b->table, vals, b->arena, &key));
-	TRY(sql_check_indexes(b->x, &b->indexes, b->table, vals, key));
+	TRY(sql_check_insert(b->x, b->table, &b->indexes, b->arena, &e));
+	key = e.key;
 	if (b->ch->conflict == SQL_DO_ERROR) {
 		if (map_get(b->keys, key))
 			return sql_duplicate_error(
@@ -237,7 +243,7 @@ sql_batch_flush(struct sql_batch *b)
 {
 	if (b->late)
 		TRY(add_waiting(b));
-	return write_batch(b, true);
+	return write_batch(b, sql_change_ends_writes(b->x));
 }
 
 /* ---- the node ---- */
@@ -329,26 +335,17 @@ insert_all(struct insert *in)
 	}
 }
 
-static bool
-reads_table(const struct sql_plan *p, const struct cl_table *t)
-{
-	return p->nested.tables && map_get(p->nested.tables, MAP_KEY(&t->id));
-}
-
 static struct err *
 insert_next(struct sql_node *n, struct val **row)
 {
 	struct insert *in = (struct insert *)(void *)n;
-	struct sql_kept *k = &in->batch.returning.kept;
 
 	*row = NULL;
 	if (!in->done) {
 		in->done = true;
 		TRY(insert_all(in));
 	}
-	if (k->at < k->n)
-		*row = k->rows[k->at++];
-	return NULL;
+	return sql_next_returned(&in->batch.returning, row);
 }
 
 static void
@@ -381,7 +378,7 @@ sql_insert_node(
 	    insert_next);
 
 	in->ch = ch;
-	in->spools = reads_table(x->plan, ch->table);
+	in->spools = sql_also_reads(x, ch->table);
 	in->node.changed = &in->batch.done;
 	sql_batch_init(&in->batch, x, ch);
 	fold_insert(in);

@@ -255,7 +255,8 @@ struct sql_kept {
 struct sql_returning {
 	uint32_t n;
 	struct expr **es; /* folded */
-	struct sql_kept kept;
+	struct sql_store *rows; /* NULL before the first */
+	struct sql_reader *reader;
 };
 void sql_returning_init(
     struct sql_returning *r, struct sql_exec *x, const struct sql_change *ch);
@@ -326,6 +327,10 @@ struct err *sql_unique_of(struct sql_exec *x, const struct cl_table *t,
  * `last`: once all are done, the statement has no more to write. */
 struct err *sql_write_edits(struct sql_exec *x, const struct cl_table *t,
     struct arena *a, struct sql_edit **es, uint32_t *n, bool last);
+
+/* Checks the foreign keys of a statement that has written all its rows without
+ * `last`, and ends its writes. */
+struct err *sql_end_writes(struct sql_exec *x);
 
 /* The same of rows that are applied by themselves, with all that foreign keys
  * make of them, while the statement goes on. */

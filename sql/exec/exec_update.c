@@ -2,7 +2,7 @@
  * that they still have the stamp that was read.  Where one has not, it is read
  * and judged again, as READ COMMITTED does. */
 #include "expr/table.h"
-#include "sql/exec/exec_int.h"
+#include "sql/exec/modify.h"
 
 struct update {
 	struct sql_node node;
@@ -41,22 +41,13 @@ old_ctx(struct update *u, const struct sql_edit *v, struct ex_ctx *out)
 static struct err *
 set_row(struct update *u, struct sql_edit *v)
 {
-	struct sql_exec *x = u->node.x;
-	const struct sql_change *ch = u->ch;
 	struct ex_ctx ctx;
-	size_t size;
 
 	if (u->is_delete)
 		return NULL;
 	TRY(old_ctx(u, v, &ctx));
-	TRY(sql_apply_set(&ctx, ch, u->set, v));
-	TRY(sql_check_not_null(x, u->table, v->next));
-	TRY(sql_check_size(x, u->table, v->next, u->arena, &size));
-	v->next_key = v->key;
-	if (ch->key_set)
-		TRY(sql_row_key(x, u->table, v->next, u->arena, &v->next_key));
-	return sql_check_indexes(
-	    x, &u->indexes, u->table, v->next, v->next_key);
+	TRY(sql_apply_set(&ctx, u->ch, u->set, v));
+	return sql_check_update(u->node.x, u->ch, &u->indexes, u->arena, v);
 }
 
 /* What somebody else made of the rows meanwhile: those that are gone, or match
@@ -65,7 +56,7 @@ static struct err *
 judge_again(struct update *u, struct sql_edit **es, uint32_t *n)
 {
 	/* Who needs a stronger lock gets it when the row is written. */
-	static const struct sql_scan_req how = {.lock = SQL_ROW_NO_KEY_UPDATE};
+	static const struct sql_scan_req how = {.lock = SQL_ROW_NO_KEY_UPDATE, .untouched = true};
 	struct sql_exec *x = u->node.x;
 	uint32_t left = 0;
 
@@ -160,15 +151,36 @@ add(struct update *u)
 
 /* ---- the node ---- */
 
+/* WHERE CURRENT OF: the newest version of the cursor's row, if it still exists. */
+static struct err *
+run_current(struct update *u)
+{
+	static const struct sql_scan_req how = {
+	    .lock = SQL_ROW_NO_KEY_UPDATE, .untouched = true};
+	const struct sql_env *env = u->node.x->env;
+
+	if (!env->current_of)
+		return ERR(u->arena, ERRCODE_INVALID_CURSOR_NAME,
+		    "cursor \"%s\" does not exist", u->ch->current_of);
+	u->rows = NEW(u->arena, struct sql_edit);
+	TRY(env->current_of(
+	    env->ex->arg, u->arena, u->ch->current_of, u->table, &u->rows->key));
+	TRY(sql_read_edits(u->node.x, u->table, u->arena, &u->rows, 1, &how));
+	u->n = u->rows->old != NULL;
+	return flush(u, sql_change_ends_writes(u->node.x));
+}
+
 static struct err *
 run(struct update *u)
 {
 	struct val *row;
 
+	if (u->ch->current_of)
+		return run_current(u);
 	for (;;) {
 		TRY(sql_pull(u->node.left, &row));
 		if (!row)
-			return flush(u, true);
+			return flush(u, sql_change_ends_writes(u->node.x));
 		TRY(add(u));
 	}
 }
@@ -183,9 +195,7 @@ update_next(struct sql_node *n, struct val **row)
 		u->ran = true;
 		TRY(run(u));
 	}
-	if (u->returning.kept.at < u->returning.kept.n)
-		*row = u->returning.kept.rows[u->returning.kept.at++];
-	return NULL;
+	return sql_next_returned(&u->returning, row);
 }
 
 /* NULLs of the columns' types: what the scan does not fill in. */
@@ -218,10 +228,13 @@ sql_update_node(struct sql_exec *x, const struct sql_change *ch, bool is_delete,
 		sql_split_and(
 		    x, ch->query, sql_fold(x, ch->query->where), &conjs);
 	sql_returning_init(&u->returning, x, ch);
-	u->set = NEW_N(x->arena, struct expr *, ch->n_set + 1);
-	for (uint32_t i = 0; i < ch->n_set; i++)
-		u->set[i] = sql_fold(x, ch->set[i].expr);
+	u->set = sql_fold_set(x, ch);
 	*out = &u->node;
+	if (ch->current_of) {
+		sql_node_prop(&u->node, "Current Of", ch->current_of);
+		u->arena = arena_new(x->arena, "batch");
+		return NULL;
+	}
 	TRY(sql_scan_node(x, ch->query, ch->query->rels[0], &conjs,
 	    null_row(x, ch->table), &u->node.left));
 	sql_scan_lock(
@@ -229,7 +242,8 @@ sql_update_node(struct sql_exec *x, const struct sql_change *ch, bool is_delete,
 	if (!is_delete)
 		sql_scan_rewrites(u->node.left);
 	index = sql_scan_index(u->node.left);
-	u->reads_first = ch->key_set || (index && sql_index_is_set(index, ch));
+	u->reads_first = ch->key_set || (index && sql_index_is_set(index, ch)) ||
+ (x->src && x->src->bit_by_bit && sql_also_reads(x, ch->table));
 	u->arena = arena_new(u->reads_first ? x->work : x->arena, "batch");
 	return NULL;
 }

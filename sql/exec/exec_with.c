@@ -1,4 +1,5 @@
 /* WITH queries that keep their rows, and recursion. */
+#include "sql/exec/modify.h"
 #include "sql/exec/nested.h"
 #include "sql/exec/store.h"
 
@@ -8,6 +9,7 @@
 struct sql_cte_state {
 	struct sql_node *producer;
 	struct sql_store *rows;
+	struct err *failed; /* a reader may have put the error aside */
 	bool done;
 };
 
@@ -16,7 +18,8 @@ sql_plan_cte(
     struct sql_exec *x, const struct sql_bound_cte *cte, struct sql_node **out)
 {
 	TRY(sql_check_stack(x->arena, 0));
-	return sql_plan_query(x, cte->query, out);
+	return cte->change ? sql_change_node(x, cte->change, out)
+ : sql_plan_query(x, cte->query, out);
 }
 
 static struct err *
@@ -43,11 +46,17 @@ static struct err *
 produce(struct sql_cte_state *s)
 {
 	struct val *row;
+	struct err *e;
 
 	TRY(sql_check_stack(s->producer->x->arena, 0));
-	TRY(sql_pull(s->producer, &row));
-	s->done = !row;
-	return row ? sql_store_add(s->rows, row) : NULL;
+	TRY(s->failed);
+	e = sql_pull(s->producer, &row);
+	if (!e && row)
+		e = sql_store_add(s->rows, row);
+	s->done = !e && !row;
+	if (e)
+		s->failed = err_copy(s->producer->x->arena, e);
+	return e;
 }
 
 struct err *

@@ -21,6 +21,7 @@ whole_row_req(struct arena *a, const struct cl_table *t,
 	    .columns = ids,
 	    .fresh = true,
 	    .rewrites = true,
+	    .untouched = how->untouched,
 	    .lock = how->lock,
 	    .lock_wait = how->lock_wait,
 	    .always = how->always};
@@ -428,6 +429,13 @@ sql_write_edits(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 		return rows_first(&wr, es, n, last);
 	TRY(write_all(&wr, last, &all));
 	return settle(&wr, &all, es, n);
+}
+
+struct err *
+sql_end_writes(struct sql_exec *x)
+{
+	TRY(sql_ties_end(x));
+	return x->src->ops->write(x->src, x->arena, NULL, 0, true);
 }
 
 struct err *

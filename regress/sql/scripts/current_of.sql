@@ -1,0 +1,52 @@
+-- WHERE CURRENT OF, and pg_cursors
+create table t (id int primary key, n int);
+create table single (n int);
+insert into t select g, g from generate_series(1, 4) g;
+insert into single values (2);
+set client_min_messages = warning;
+\set QUIET off
+begin;
+declare c cursor for select n from t order by id for update;
+fetch c;
+update t set n = n + 10 where current of c;
+update t set n = n + 10 where current of c returning *;
+move c;
+delete from t where current of c returning id;
+update t set n = 0 where current of c;
+fetch c;
+-- a definition makes the cursor store its remaining rows
+create table other (n int);
+update t set n = -n where current of c;
+fetch c;
+update t set n = 40 where current of c;
+declare s scroll cursor for select * from single;
+fetch all from s;
+move first in s;
+update single set n = n + 1 where current of s;
+declare j cursor for select * from t, single where id = 1 for update of single;
+fetch j;
+update single set n = 7 where current of j;
+select name, is_holdable, is_binary, is_scrollable from pg_cursors order by 1;
+savepoint p;
+update t set n = 0 where current of j;
+rollback to p;
+update t set n = 0 where current of s;
+rollback to p;
+update t set n = 0 where current of nope;
+rollback to p;
+move c;
+delete from t where current of c;
+rollback to p;
+declare g cursor for select count(*) from t;
+fetch g;
+delete from t where current of g;
+rollback to p;
+declare h cursor with hold for select * from single;
+fetch h;
+commit;
+delete from single where current of h;
+close h;
+select * from t order by id;
+select * from single;
+\set QUIET on
+drop table t, single, other;

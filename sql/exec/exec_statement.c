@@ -1,0 +1,135 @@
+/* Completes a statement that writes: WITH queries that nothing has read, foreign
+ * keys, and the end of its writes. */
+#include "sql/exec/modify.h"
+#include "sql/exec/nested.h"
+#include "sql/exec/store.h"
+
+struct err *
+sql_change_node(
+    struct sql_exec *x, const struct sql_change *ch, struct sql_node **out)
+{
+	/* Foreign keys and locks are kept by the outermost run. */
+	ASSERT(!x->parent);
+	if (ch->joining)
+		return sql_modify_node(x, ch, out);
+	if (ch->kind == SQL_STMT_INSERT)
+		return sql_insert_node(x, ch, out);
+	return sql_update_node(x, ch, ch->kind == SQL_STMT_DELETE, out);
+}
+
+bool
+sql_also_reads(const struct sql_exec *x, const struct cl_table *t)
+{
+	struct map *tables = x->plan->nested.tables;
+
+	return tables && map_get(tables, MAP_KEY(&t->id));
+}
+
+/* Anything but a column may fail, or read the table, and so must come before
+ * the commit. So must the conversion to the client's encoding. */
+static bool
+returns_safely(const struct sql_exec *x, const struct sql_change *ch)
+{
+	for (uint32_t i = 0; i < ch->n_returning; i++) {
+		const struct expr *e = ch->returning[i].expr;
+
+		if (x->env->client_charset ||
+		    (e->node != EX_COLUMN && e->node != EX_CONST))
+			return false;
+	}
+	return true;
+}
+
+bool
+sql_change_ends_writes(const struct sql_exec *x)
+{
+	const struct sql_change *ch = x->plan->change;
+
+	return ch && !x->plan->writing_ctes && !ch->joining &&
+	       returns_safely(x, ch);
+}
+
+struct statement {
+	struct sql_node node;
+	uint32_t width;
+	struct sql_reader *result; /* NULL before the first pull */
+};
+
+static struct err *
+check_encoding(struct statement *s, const struct val *row)
+{
+	const struct sql_env *env = s->node.x->env;
+	struct arena *a = s->node.scratch;
+
+	for (uint32_t i = 0; env->client_charset && i < s->width; i++) {
+		struct str sent;
+		struct buf b;
+
+		if (row[i].null)
+			continue;
+		arena_reset(a);
+		buf_init(&b, a);
+		ex_out(&b, env->ex, row[i]);
+		TRY(ex_charset_encode(a, env->client_charset, buf_view(&b), &sent));
+	}
+	return NULL;
+}
+
+static struct err *
+run_root(struct statement *s, struct sql_store *rows)
+{
+	for (;;) {
+		struct val *row;
+
+		TRY(sql_pull(s->node.left, &row));
+		if (!row)
+			return NULL;
+		TRY(check_encoding(s, row));
+		TRY(sql_store_add(rows, row));
+	}
+}
+
+/* As in PostgreSQL, the last WITH query runs first; it may pull earlier ones. */
+static struct err *
+run_unread(struct sql_exec *x)
+{
+	const struct sql_nested *nested = &x->plan->nested;
+
+	for (uint32_t i = nested->n_ctes; i-- > 0;)
+		if (nested->ctes[i]->change)
+			TRY(sql_finish_cte(x, nested->ctes[i]));
+	return NULL;
+}
+
+static struct err *
+statement_next(struct sql_node *n, struct val **row)
+{
+	struct statement *s = (struct statement *)(void *)n;
+	struct sql_exec *x = n->x;
+
+	if (!s->result) {
+		struct sql_store *rows =
+		    sql_store_new(sql_temp_of(x), x->work, s->width);
+
+		TRY(run_root(s, rows));
+		TRY(run_unread(x));
+		TRY(sql_end_writes(x));
+		s->result = sql_reader_new(rows);
+	}
+	return sql_reader_next(s->result, row);
+}
+
+struct sql_node *
+sql_statement_node(struct sql_exec *x, struct sql_node *root)
+{
+	const struct sql_plan *p = x->plan;
+	struct statement *s;
+
+	if ((!p->change && !p->writing_ctes) || sql_change_ends_writes(x))
+		return root;
+	s = sql_node_new(x, sizeof *s, NULL, statement_next);
+	s->node.left = root;
+	s->node.changed = root->changed;
+	s->width = p->change ? p->change->n_returning : p->query->n_visible;
+	return &s->node;
+}

@@ -1,0 +1,46 @@
+/* Data changes as parts of a statement, and the end of its writes.
+ *
+ * A statement outside a transaction block commits when its writes end. A simple
+ * change ends them together with its last rows, in one round trip. Any other
+ * statement leaves that to a node above its root, which ends them only when
+ * nothing else can fail. */
+#ifndef SQL_EXEC_MODIFY_H
+#define SQL_EXEC_MODIFY_H
+
+#include "sql/bind/change.h"
+#include "sql/exec/exec_int.h"
+
+/* ---- exec_statement.c ---- */
+/* Plans a change of any kind. Its node does all its writes at the first pull,
+ * and then returns the rows of RETURNING. */
+struct err *sql_change_node(
+    struct sql_exec *x, const struct sql_change *ch, struct sql_node **out);
+/* Whether a FROM clause anywhere in the statement reads the table. */
+bool sql_also_reads(const struct sql_exec *x, const struct cl_table *t);
+/* Whether the statement's only change ends the writes itself. */
+bool sql_change_ends_writes(const struct sql_exec *x);
+/* Returns the node that completes the statement above `root`, if it needs one,
+ * or else `root`. */
+struct sql_node *sql_statement_node(struct sql_exec *x, struct sql_node *root);
+
+/* ---- exec_modify.c ---- */
+/* A change that joins: UPDATE ... FROM, DELETE ... USING, MERGE. */
+struct err *sql_modify_node(
+    struct sql_exec *x, const struct sql_change *ch, struct sql_node **out);
+
+/* ---- exec_change.c, exec_insert.c ---- */
+/* The expressions of ch->set, folded. */
+struct expr **sql_fold_set(struct sql_exec *x, const struct sql_change *ch);
+/* Checks e->next, which SET has made, and computes e->next_key in `a`. */
+struct err *sql_check_update(struct sql_exec *x, const struct sql_change *ch,
+    struct sql_indexes *ix, struct arena *a, struct sql_edit *e);
+/* Fills the hidden columns of a new row, checks it, and computes its key. */
+struct err *sql_check_insert(struct sql_exec *x, const struct cl_table *t,
+    struct sql_indexes *ix, struct arena *a, struct sql_edit *e);
+/* Computes RETURNING over the row of ctx and keeps the result. */
+struct err *sql_return_row(
+    struct sql_exec *x, struct sql_returning *r, const struct ex_ctx *ctx);
+/* The next row that was kept; *row is NULL after the last. */
+struct err *sql_next_returned(struct sql_returning *r, struct val **row);
+
+#endif

@@ -169,12 +169,16 @@ struct sql_source_ops {
 	 */
 	struct err *(*changes)(struct sql_source *s, struct arena *a,
 	    const struct sql_scan_req *what, uint64_t *changes);
-	/* Carries out the writes; each gets its result. `last`: when all are
-	 * done, so is the statement; every statement that writes says so once,
-	 * if need be with no writes left. An error means that some may have
-	 * been done (what is known is said by its SQLSTATE). */
+	/* Carries out the writes; each gets its result. An error means that
+	 * some may have been done (what is known is said by its SQLSTATE). */
 	struct err *(*write)(struct sql_source *s, struct arena *a,
-	    struct sql_write *w, size_t n, bool last);
+	    struct sql_write *w, size_t n);
+	/* Ends the writes of the statement, which commits it unless it is in a
+	 * transaction block. Every statement that writes calls this. The n
+	 * writes given, if any, are carried out as by `write`, in the same round
+	 * trip; if one of them is not done, the statement has not ended. */
+	struct err *(*finish)(struct sql_source *s, struct arena *a,
+	    struct sql_write *w, size_t n);
 	/* Fills the hidden key of a table without a primary key, for the i-th
 	 * row of a statement. */
 	void (*hidden_key)(struct sql_source *s, const struct cl_table *t,
@@ -195,7 +199,7 @@ struct sql_source_ops {
 struct sql_source {
 	const struct sql_source_ops *ops;
 	/* The statement is applied bit by bit: what is `whole`, with the next
-	 * call that is `last`, of which there may be several. */
+	 * call of `finish`, of which there may be several. */
 	bool bit_by_bit;
 	bool
 	    lags; /* copies answer that may be behind, each by its own amount */

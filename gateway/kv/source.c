@@ -279,6 +279,7 @@ static const struct sql_source_ops source_ops = {
     .scan_count = gw_scan_count,
     .changes = gw_scan_changes,
     .write = gw_source_write,
+    .finish = gw_source_write, /* each call is applied by itself */
     .hidden_key = source_hidden_key,
     .check = source_check,
     .scan_sample = gw_scan_sample,

@@ -323,14 +323,13 @@ parts_drop_done(struct writing *wr)
 
 struct err *
 gw_source_write(struct sql_source *s, struct arena *a, struct sql_write *w,
-    size_t n, bool last)
+    size_t n)
 {
 	struct gw_source *src = gw_source_of(s);
 	struct arena *own = arena_new(a, "writing");
 	struct writing wr = {.src = src, .arena = a, .own = own};
 	struct err *e = NULL;
 
-	(void)last; /* each call is applied by itself */
 	gw_stmt_progress(src->stmt);
 	wr.open = map_new(own);
 	wr.row = arena_new(own, "row");

@@ -158,7 +158,7 @@ row_write(
 	if (blind || mutate("draw_unconditioned"))
 		w.kind = SQL_UPSERT;
 	own.as_role = 0;
-	TRY(src->ops->write(src, a, &w, 1, true));
+	TRY(src->ops->finish(src, a, &w, 1));
 	*done = w.result == SQL_WRITE_DONE;
 	return NULL;
 }

@@ -217,7 +217,7 @@ write_aborted(struct gw_stmt *s, struct arena *a, const uint8_t id[16],
 	struct sql_write w = {
 	    .kind = SQL_INSERT, .table = &outcomes, .key = key, .vals = vals};
 
-	TRY(src->ops->write(src, a, &w, 1, true));
+	TRY(src->ops->finish(src, a, &w, 1));
 	*taken = w.result != SQL_WRITE_DONE;
 	return NULL;
 }

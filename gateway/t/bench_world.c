@@ -164,5 +164,5 @@ bench_insert(struct bench *b, const struct cl_table *t, int64_t from, int64_t n)
 		    .key = bench_key(b, t, from + i),
 		    .vals = vals};
 	}
-	return src->ops->write(src, b->arena, w, (size_t)n, true);
+	return src->ops->finish(src, b->arena, w, (size_t)n);
 }

@@ -65,7 +65,7 @@ txn_write(struct txn *x, enum sql_write_kind kind, int64_t id, const char *v)
 
 	CHECK(!src->ops->get(src, b->arena, &what, &w.key, 1, &row, &found));
 	w.stamp = row.stamp;
-	CHECK(!src->ops->write(src, b->arena, &w, 1, true));
+	CHECK(!src->ops->finish(src, b->arena, &w, 1));
 	arena_free(own);
 	return w.result;
 }

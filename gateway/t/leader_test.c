@@ -418,7 +418,7 @@ last_body(struct bench *b)
 	b->store.nodes[0]->hold = b->store.nodes[1]->hold = 1;
 	(void)fiber_spawn(
 	    b->world, "judge", FIBER_STACK_GATEWAY, judge_fiber, &j);
-	CHECK(!src->ops->write(src, b->arena, &w, 1, true));
+	CHECK(!src->ops->finish(src, b->arena, &w, 1));
 	CHECK(w.result == SQL_WRITE_DONE);
 	while (!j.done)
 		(void)fiber_sleep(b->world, now_us(b) + 2 * MS);

@@ -279,7 +279,7 @@ write_row(struct play *p, struct sql_source *src, enum sql_write_kind kind,
 	CHECK(!src->ops->get(src, p->b->arena, &what, &w.key, 1, &row, &found));
 	w.stamp = row.stamp;
 	w.vals = row_of(p, id, v);
-	CHECK(!src->ops->write(src, p->b->arena, &w, 1, true));
+	CHECK(!src->ops->finish(src, p->b->arena, &w, 1));
 	if (w.result == SQL_WRITE_DONE && src->ops->reach) {
 		p->rows.touched[id] = true;
 		p->rows.mine[id] = kind == SQL_DELETE ? 0 : v;
@@ -591,7 +591,7 @@ limit_body(struct bench *b)
 	for (; !e && n < 100; n++) {
 		w.key = bench_key(b, p.t, n);
 		w.vals = row_of(&p, n, n);
-		e = src->ops->write(src, b->arena, &w, 1, true);
+		e = src->ops->finish(src, b->arena, &w, 1);
 	}
 	CHECK(n > 5 && n < 30);
 	CHECK(err_is(e, ERRCODE_PROGRAM_LIMIT_EXCEEDED));
@@ -618,13 +618,13 @@ twice_body(struct bench *b)
 		    .table = p.t,
 		    .key = bench_key(b, p.t, i % 2),
 		    .vals = row_of(&p, i % 2, i)};
-	CHECK(!src->ops->write(src, b->arena, w, 3, true));
+	CHECK(!src->ops->finish(src, b->arena, w, 3));
 	CHECK(w[0].result == SQL_WRITE_DONE && w[1].result == SQL_WRITE_DONE);
 	CHECK(w[2].result == SQL_WRITE_EXISTS);
 	/* A stamp that is not the one last told. */
 	w[0].kind = SQL_UPDATE;
 	w[0].stamp = 99;
-	CHECK(!src->ops->write(src, b->arena, w, 1, true));
+	CHECK(!src->ops->finish(src, b->arena, w, 1));
 	CHECK(w[0].result == SQL_WRITE_CHANGED);
 	play_end(&p);
 }

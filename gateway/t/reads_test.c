@@ -53,7 +53,7 @@ change(struct play *p, int64_t id)
 	    .key = bench_key(p->b, p->t, id),
 	    .vals = vals};
 
-	CHECK(!p->below->ops->write(p->below, p->b->arena, &w, 1, true));
+	CHECK(!p->below->ops->finish(p->below, p->b->arena, &w, 1));
 	CHECK(w.result == SQL_WRITE_DONE);
 }
 
@@ -169,7 +169,7 @@ insert(struct play *p, struct sql_source *src, int64_t id)
 	    .key = bench_key(p->b, p->t, id),
 	    .vals = vals};
 
-	CHECK(!src->ops->write(src, p->b->arena, &w, 1, true));
+	CHECK(!src->ops->finish(src, p->b->arena, &w, 1));
 	return w.result;
 }
 

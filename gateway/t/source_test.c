@@ -133,7 +133,7 @@ taken_keys_body(struct bench *b)
 		    .key = bench_key(b, t, i % 40),
 		    .vals = own};
 	}
-	CHECK(!src->ops->write(src, b->arena, w, 41, true));
+	CHECK(!src->ops->finish(src, b->arena, w, 41));
 	for (int64_t i = 0; i < 40; i++)
 		CHECK(w[i].result ==
 		      (i >= 10 && i < 15 ? SQL_WRITE_EXISTS : SQL_WRITE_DONE));
@@ -163,17 +163,17 @@ changed_rows_body(struct bench *b)
 	CHECK(found);
 	w.vals = row.vals;
 	w.stamp = row.stamp;
-	CHECK(!src->ops->write(src, b->arena, &w, 1, true));
+	CHECK(!src->ops->finish(src, b->arena, &w, 1));
 	CHECK(w.result == SQL_WRITE_DONE);
-	CHECK(!src->ops->write(src, b->arena, &w, 1, true));
+	CHECK(!src->ops->finish(src, b->arena, &w, 1));
 	CHECK(w.result == SQL_WRITE_CHANGED);
 	w.kind = SQL_DELETE;
-	CHECK(!src->ops->write(src, b->arena, &w, 1, true));
+	CHECK(!src->ops->finish(src, b->arena, &w, 1));
 	CHECK(w.result == SQL_WRITE_CHANGED);
 	CHECK(!src->ops->get(src, b->arena, &req, &key, 1, &row, &found));
 	CHECK(found);
 	w.stamp = row.stamp;
-	CHECK(!src->ops->write(src, b->arena, &w, 1, true));
+	CHECK(!src->ops->finish(src, b->arena, &w, 1));
 	CHECK(w.result == SQL_WRITE_DONE);
 	CHECK(fake_count(&b->store, t->id) == 0);
 }
@@ -218,7 +218,7 @@ new_op_body(struct bench *b)
 
 	mutate_set("resend_as_new_op");
 	b->store.nodes[0]->cut_answers = 1;
-	CHECK(!src->ops->write(src, b->arena, &w, 1, true));
+	CHECK(!src->ops->finish(src, b->arena, &w, 1));
 	CHECK(w.result ==
 	      (mutate("resend_as_new_op") ? SQL_WRITE_EXISTS : SQL_WRITE_DONE));
 	mutate_set(NULL);

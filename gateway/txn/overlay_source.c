@@ -668,6 +668,7 @@ static const struct sql_source_ops overlay_ops = {
     .scan_count = overlay_scan_count,
     .changes = gw_scan_changes,
     .write = gw_overlay_write,
+    .finish = gw_overlay_finish,
     .hidden_key = overlay_hidden_key,
     .reach = overlay_reach,
     .check = overlay_check,

@@ -1,5 +1,5 @@
 /* Writes of a transaction go into its overlay.  A statement that is a
- * transaction by itself is committed with its last write. */
+ * transaction by itself is committed when it finishes. */
 #include "base/mutate.h"
 #include "gateway/kv/rowlocks.h"
 #include "gateway/txn/commit.h"
@@ -499,8 +499,8 @@ keep_tied(struct gw_overlay_source *os, struct arena *a, struct sql_write *w,
 	return NULL;
 }
 
-struct err *
-gw_overlay_write(struct sql_source *s, struct arena *a, struct sql_write *w,
+static struct err *
+write_rows(struct sql_source *s, struct arena *a, struct sql_write *w,
     size_t n, bool last)
 {
 	struct gw_overlay_source *os = gw_overlay_source_of(s);
@@ -513,7 +513,7 @@ gw_overlay_write(struct sql_source *s, struct arena *a, struct sql_write *w,
 		os->rules.applied = GW_AT_ITS_END;
 	applied = os->rules.applied;
 	if (applied == GW_BATCH_BY_BATCH && !tied)
-		return os->below->ops->write(os->below, a, w, n, last);
+		return os->below->ops->write(os->below, a, w, n);
 	last = last || applied == GW_BATCH_BY_BATCH;
 	TRY((tied ? keep_tied : keep)(os, a, w, n, last));
 	if (applied == GW_AT_COMMIT || !all_done(w, n))
@@ -522,4 +522,16 @@ gw_overlay_write(struct sql_source *s, struct arena *a, struct sql_write *w,
 		return apply(os, a, w, n);
 	os->wrote = os->wrote || n;
 	return NULL;
+}
+
+struct err *
+gw_overlay_write(struct sql_source *s, struct arena *a, struct sql_write *w, size_t n)
+{
+	return write_rows(s, a, w, n, false);
+}
+
+struct err *
+gw_overlay_finish(struct sql_source *s, struct arena *a, struct sql_write *w, size_t n)
+{
+	return write_rows(s, a, w, n, true);
 }

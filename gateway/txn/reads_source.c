@@ -151,12 +151,19 @@ reads_reach(
 }
 
 static struct err *
-reads_write(struct sql_source *s, struct arena *a, struct sql_write *w,
-    size_t n, bool last)
+reads_write(struct sql_source *s, struct arena *a, struct sql_write *w, size_t n)
 {
 	struct sql_source *below = reads_source_of(s)->below;
 
-	return below->ops->write(below, a, w, n, last);
+	return below->ops->write(below, a, w, n);
+}
+
+static struct err *
+reads_finish(struct sql_source *s, struct arena *a, struct sql_write *w, size_t n)
+{
+	struct sql_source *below = reads_source_of(s)->below;
+
+	return below->ops->finish(below, a, w, n);
 }
 
 static void
@@ -184,6 +191,7 @@ static const struct sql_source_ops reads_ops = {
     .scan_count = reads_scan_count,
     .changes = gw_scan_changes,
     .write = reads_write,
+    .finish = reads_finish,
     .hidden_key = reads_hidden_key,
     .reach = reads_reach,
     .check = reads_check,

@@ -244,21 +244,30 @@ write_rows(struct router *r, struct arena *a, struct sql_write *w, size_t n)
 }
 
 /* No constraint links temporary and permanent tables, so a call has writes of
- * only one of the two sorts.  The shared source learns of the end either way.
- */
+ * only one of the two sorts. */
 static struct err *
-route_write(struct sql_source *s, struct arena *a, struct sql_write *w,
-    size_t n, bool last)
+route_write(struct sql_source *s, struct arena *a, struct sql_write *w, size_t n)
+{
+	struct router *r = router_of(s);
+
+	return n && cl_id_is_temp(w[0].table->id)
+		   ? write_rows(r, a, w, n)
+		   : r->shared->ops->write(r->shared, a, w, n);
+}
+
+/* The shared source learns of the end either way. */
+static struct err *
+route_finish(struct sql_source *s, struct arena *a, struct sql_write *w, size_t n)
 {
 	struct router *r = router_of(s);
 
 	if (n && cl_id_is_temp(w[0].table->id)) {
 		TRY(write_rows(r, a, w, n));
-		if (!last || !all_done(w, n))
+		if (!all_done(w, n))
 			return NULL;
 		n = 0;
 	}
-	return r->shared->ops->write(r->shared, a, w, n, last);
+	return r->shared->ops->finish(r->shared, a, w, n);
 }
 
 /* Rising keys keep the rows of a table without a key in insertion order. */
@@ -284,6 +293,7 @@ static const struct sql_source_ops router_ops = {
     .scan_count = route_scan_count,
     .changes = route_changes,
     .write = route_write,
+    .finish = route_finish,
     .hidden_key = route_hidden_key,
     .reach = route_reach,
     .check = route_check,

@@ -246,7 +246,7 @@ write_all(struct writing *wr, bool last, struct gathered *all)
 		all->w[i] = g->w[k];
 		all->of[i] = g->of[k];
 	}
-	return src->ops->write(src, wr->arena, all->w, n, last);
+	return (last ? src->ops->finish : src->ops->write)(src, wr->arena, all->w, n);
 }
 
 /* Those that were not done stay in the list, in their order. */
@@ -377,7 +377,7 @@ apply(struct writing *wr, struct sql_edit *const *given, uint32_t count,
     struct sql_edit **es, uint32_t *n)
 {
 	struct sql_source *src = wr->x->src;
-	struct err *e = src->ops->write(src, wr->arena, NULL, 0, true);
+	struct err *e = src->ops->finish(src, wr->arena, NULL, 0);
 
 	if (!e || !wr->x->alone || !err_is(e, ERRCODE_SERIALIZATION_FAILURE))
 		return e;
@@ -435,7 +435,7 @@ struct err *
 sql_end_writes(struct sql_exec *x)
 {
 	TRY(sql_ties_end(x));
-	return x->src->ops->write(x->src, x->arena, NULL, 0, true);
+	return x->src->ops->finish(x->src, x->arena, NULL, 0);
 }
 
 struct err *

@@ -387,8 +387,7 @@ all_or_none(struct memsource *m, struct sql_write *w, size_t n)
 }
 
 static struct err *
-mem_write(struct sql_source *s, struct arena *a, struct sql_write *w, size_t n,
-    bool last)
+mem_write(struct sql_source *s, struct arena *a, struct sql_write *w, size_t n)
 {
 	struct memsource *m = mem_of(s);
 	void (*hook)(struct memsource *, void *) = m->before_write;
@@ -396,7 +395,6 @@ mem_write(struct sql_source *s, struct arena *a, struct sql_write *w, size_t n,
 	m->before_write = NULL;
 	if (hook)
 		hook(m, m->before_arg);
-	(void)last;
 	m->writes += n;
 	if (!all_or_none(m, w, n))
 		return NULL;
@@ -445,6 +443,7 @@ static const struct sql_source_ops mem_ops = {
     .scan_count = mem_scan_count,
     .changes = mem_changes,
     .write = mem_write,
+    .finish = mem_write,
     .hidden_key = mem_hidden_key,
     .reach = mem_reach,
     .check = mem_check,

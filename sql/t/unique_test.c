@@ -145,7 +145,7 @@ write_all(struct bench *b, struct sql_writes *w)
 {
 	struct sql_source *s = &b->f.mem.source;
 
-	MUST(!s->ops->write(s, b->a, w->items, w->n, true));
+	MUST(!s->ops->finish(s, b->a, w->items, w->n));
 	for (uint32_t i = 0; i < w->n; i++)
 		CHECK(w->items[i].result == SQL_WRITE_DONE);
 }
@@ -171,7 +171,7 @@ a_duplicate_is_named_and_has_an_owner(void)
 	CHECK(owner_of(&b, &w.items[0], &owner) && str_eq(owner, row.key));
 	row = row_of(&b, 2, 5, NULL);
 	MUST(!sql_unique_writes(b.u, b.a, &none, &row, &again));
-	MUST(!src->ops->write(src, b.a, again.items, again.n, true));
+	MUST(!src->ops->finish(src, b.a, again.items, again.n));
 	CHECK(again.items[0].result == SQL_WRITE_EXISTS);
 	e = sql_unique_error(
 	    b.a, &b.f.env, again.items[0].table, again.items[0].vals);

@@ -175,8 +175,9 @@ struct sql_source_ops {
 	    struct sql_write *w, size_t n);
 	/* Ends the writes of the statement, which commits it unless it is in a
 	 * transaction block. Every statement that writes calls this. The n
-	 * writes given, if any, are carried out as by `write`, in the same round
-	 * trip; if one of them is not done, the statement has not ended. */
+	 * writes given, if any, are carried out as by `write`, in the same
+	 * round trip; if one of them is not done, the statement has not ended.
+	 */
 	struct err *(*finish)(struct sql_source *s, struct arena *a,
 	    struct sql_write *w, size_t n);
 	/* Fills the hidden key of a table without a primary key, for the i-th

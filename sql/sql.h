@@ -36,11 +36,11 @@ struct sql_env {
 	const struct ex_env *ex;
 	/* What results are converted to; NULL: they stay in UTF-8. */
 	const struct ex_charset *client_charset;
-	/* WHERE CURRENT OF: the primary key of the cursor's current row of t. It
-	 * is called with ex->arg. NULL: there are no cursors. */
-	struct err *(*current_of)(void *arg, struct arena *a, const char *cursor,
-	    const struct cl_table *t, struct str *key);
-	bool for_cursor; /* a query gets sql_prepared.row_keys */
+	/* WHERE CURRENT OF: the primary key of the cursor's current row of t.
+	 * It is called with ex->arg. NULL: there are no cursors. */
+	struct err *(*current_of)(void *arg, struct arena *a,
+	    const char *cursor, const struct cl_table *t, struct str *key);
+	bool for_cursor;   /* a query gets sql_prepared.row_keys */
 	size_t row_max;    /* row_size_max */
 	bool no_params;    /* a simple query: $1 does not exist */
 	size_t memory_max; /* of one statement's sorts and groups; 0: 256 MiB */
@@ -95,7 +95,7 @@ struct sql_prepared {
 	bool returns_rows;
 	bool writes;
 	bool indivisible; /* its writes cannot be committed in batches */
-	bool locks; /* FOR UPDATE or its like, of any query in it */
+	bool locks;       /* FOR UPDATE or its like, of any query in it */
 	/* Either is refused in a read-only transaction, by this name. */
 	const char *verb;
 	/* Open tables: env->catalog has to have them before sql_open, for which

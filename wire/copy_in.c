@@ -428,13 +428,10 @@ csv_fields(const struct wire_copy_opts *o, uint32_t n_columns, struct str line,
 		bool quoted, known = f->n < n_columns;
 		uint32_t col = f->n;
 		struct str v = csv_field(o, line, &i, f->a, &quoted);
-		bool null =
-		    str_eq(v, o->null) &&
-		    (!quoted || (known && o->force_null && o->force_null[col]));
+		const bool *force = quoted ? o->force_null : o->force_not_null;
+		bool forced = known && force && force[col];
+		bool null = str_eq(v, o->null) && quoted == forced;
 
-		if (null && known && o->force_not_null &&
-		    o->force_not_null[col])
-			null = false;
 		add_field(f, null, v);
 		if (i >= line.len)
 			return;

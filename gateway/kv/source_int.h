@@ -82,7 +82,7 @@ struct err *gw_scan_sample(struct sql_source *s, struct arena *a,
     const struct sql_scan_req *what, uint64_t *count);
 bool gw_source_runs_programs(struct sql_source *s, const struct cl_table *t);
 uint64_t gw_source_table_rows(struct sql_source *s, const struct cl_table *t);
-struct err *gw_source_write(struct sql_source *s, struct arena *a,
-    struct sql_write *w, size_t n);
+struct err *gw_source_write(
+    struct sql_source *s, struct arena *a, struct sql_write *w, size_t n);
 
 #endif

@@ -322,8 +322,8 @@ parts_drop_done(struct writing *wr)
 }
 
 struct err *
-gw_source_write(struct sql_source *s, struct arena *a, struct sql_write *w,
-    size_t n)
+gw_source_write(
+    struct sql_source *s, struct arena *a, struct sql_write *w, size_t n)
 {
 	struct gw_source *src = gw_source_of(s);
 	struct arena *own = arena_new(a, "writing");

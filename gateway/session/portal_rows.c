@@ -58,9 +58,8 @@ start_storing(struct gw_portal *p)
 	struct gw_stored *st = NEW(a, struct gw_stored);
 
 	st->arena = a;
-	st->store =
-	    sql_store_new(sql_temp_new(a, &p->env), a,
- p->plan->n_columns + p->plan->prepared->n_row_keys);
+	st->store = sql_store_new(sql_temp_new(a, &p->env), a,
+	    p->plan->n_columns + p->plan->prepared->n_row_keys);
 	st->reader = sql_reader_new(st->store);
 	st->first = p->taken;
 	if (p->keys)
@@ -77,7 +76,8 @@ store_row(struct gw_portal *p, const struct val *vals)
 	st->packed.len = 0;
 	sql_row_pack(&st->packed, vals, p->plan->n_columns);
 	if (p->keys)
-		sql_row_pack(&st->packed, p->keys, p->plan->prepared->n_row_keys);
+		sql_row_pack(
+		    &st->packed, p->keys, p->plan->prepared->n_row_keys);
 	st->bytes += st->packed.len + 1;
 	return sql_store_add_bytes(st->store, buf_view(&st->packed));
 }

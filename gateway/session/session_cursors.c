@@ -40,9 +40,10 @@ gw_session_current_of(void *arg, struct arena *a, const char *cursor,
 		}
 	if (found != 1)
 		return bad_state(a, cursor,
-		    found       ? "has multiple FOR UPDATE/SHARE references to"
-		    : pr->locks ? "does not have a FOR UPDATE/SHARE reference to"
-				: "is not a simply updatable scan of",
+		    found ? "has multiple FOR UPDATE/SHARE references to"
+		    : pr->locks
+			? "does not have a FOR UPDATE/SHARE reference to"
+			: "is not a simply updatable scan of",
 		    t);
 	TRY(gw_portal_current_keys(c, &keys));
 	if (!keys)

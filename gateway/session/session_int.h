@@ -53,7 +53,7 @@ struct gw_statement {
 	uint32_t *told;
 	struct gw_plan *plan; /* NULL before the first gw_statement_plan */
 	bool by_sql;          /* PREPARE, not Parse */
-	bool for_cursor; /* the query of DECLARE */
+	bool for_cursor;      /* the query of DECLARE */
 	bool no_params;       /* of a simple query */
 	int64_t prepared_us;
 };
@@ -107,9 +107,9 @@ struct gw_portal {
 	/* sql_prepared.row_keys of the row taken last, and their arena. */
 	struct val *keys;
 	struct arena *keys_arena;
-	bool binary;              /* DECLARE ... BINARY */
-	uint64_t sent;            /* rows sent so far */
-	bool untold; /* of a simple query: columns come before the rows */
+	bool binary;   /* DECLARE ... BINARY */
+	uint64_t sent; /* rows sent so far */
+	bool untold;   /* of a simple query: columns come before the rows */
 	bool opened;
 	bool done;
 	bool failed;     /* it cannot be run any more */
@@ -554,7 +554,8 @@ struct err *gw_portal_forward(
     struct gw_portal *p, struct arena *row, struct val **vals);
 struct err *gw_portal_backward(struct gw_portal *p, struct val **vals);
 /* The sql_prepared.row_keys of its current row; NULL if it is on no row. */
-struct err *gw_portal_current_keys(struct gw_portal *p, const struct val **keys);
+struct err *gw_portal_current_keys(
+    struct gw_portal *p, const struct val **keys);
 /* Moves it to that position, or past its last row if it has fewer. */
 struct err *gw_portal_seek(struct gw_portal *p, uint64_t position);
 /* Reads what a portal that was opened has left, so that no later write shows in

@@ -36,9 +36,9 @@ struct err *gw_overlay_rely(struct gw_overlay_source *os, struct arena *a,
 /* COMMIT is to ask whether the row is still there. */
 struct err *gw_overlay_stays(struct gw_overlay_source *os, struct arena *a,
     const struct cl_table *t, const struct sql_row *row);
-struct err *gw_overlay_write(struct sql_source *s, struct arena *a,
-    struct sql_write *w, size_t n);
-struct err *gw_overlay_finish(struct sql_source *s, struct arena *a,
-    struct sql_write *w, size_t n);
+struct err *gw_overlay_write(
+    struct sql_source *s, struct arena *a, struct sql_write *w, size_t n);
+struct err *gw_overlay_finish(
+    struct sql_source *s, struct arena *a, struct sql_write *w, size_t n);
 
 #endif

@@ -500,8 +500,8 @@ keep_tied(struct gw_overlay_source *os, struct arena *a, struct sql_write *w,
 }
 
 static struct err *
-write_rows(struct sql_source *s, struct arena *a, struct sql_write *w,
-    size_t n, bool last)
+write_rows(struct sql_source *s, struct arena *a, struct sql_write *w, size_t n,
+    bool last)
 {
 	struct gw_overlay_source *os = gw_overlay_source_of(s);
 	enum gw_applied applied;
@@ -525,13 +525,15 @@ write_rows(struct sql_source *s, struct arena *a, struct sql_write *w,
 }
 
 struct err *
-gw_overlay_write(struct sql_source *s, struct arena *a, struct sql_write *w, size_t n)
+gw_overlay_write(
+    struct sql_source *s, struct arena *a, struct sql_write *w, size_t n)
 {
 	return write_rows(s, a, w, n, false);
 }
 
 struct err *
-gw_overlay_finish(struct sql_source *s, struct arena *a, struct sql_write *w, size_t n)
+gw_overlay_finish(
+    struct sql_source *s, struct arena *a, struct sql_write *w, size_t n)
 {
 	return write_rows(s, a, w, n, true);
 }

@@ -151,7 +151,8 @@ reads_reach(
 }
 
 static struct err *
-reads_write(struct sql_source *s, struct arena *a, struct sql_write *w, size_t n)
+reads_write(
+    struct sql_source *s, struct arena *a, struct sql_write *w, size_t n)
 {
 	struct sql_source *below = reads_source_of(s)->below;
 
@@ -159,7 +160,8 @@ reads_write(struct sql_source *s, struct arena *a, struct sql_write *w, size_t n
 }
 
 static struct err *
-reads_finish(struct sql_source *s, struct arena *a, struct sql_write *w, size_t n)
+reads_finish(
+    struct sql_source *s, struct arena *a, struct sql_write *w, size_t n)
 {
 	struct sql_source *below = reads_source_of(s)->below;
 

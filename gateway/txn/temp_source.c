@@ -246,7 +246,8 @@ write_rows(struct router *r, struct arena *a, struct sql_write *w, size_t n)
 /* No constraint links temporary and permanent tables, so a call has writes of
  * only one of the two sorts. */
 static struct err *
-route_write(struct sql_source *s, struct arena *a, struct sql_write *w, size_t n)
+route_write(
+    struct sql_source *s, struct arena *a, struct sql_write *w, size_t n)
 {
 	struct router *r = router_of(s);
 
@@ -257,7 +258,8 @@ route_write(struct sql_source *s, struct arena *a, struct sql_write *w, size_t n
 
 /* The shared source learns of the end either way. */
 static struct err *
-route_finish(struct sql_source *s, struct arena *a, struct sql_write *w, size_t n)
+route_finish(
+    struct sql_source *s, struct arena *a, struct sql_write *w, size_t n)
 {
 	struct router *r = router_of(s);
 

@@ -73,6 +73,22 @@ with_defaults(struct sql_bind *b, const struct ex_func *f, struct expr **given,
 	return args;
 }
 
+#define FN_SET_CONFIG 2078
+
+/* After set_config, current_setting cannot be computed ahead of the rows. */
+static const struct ex_func *
+follow_settings(struct sql_bind *b, const struct ex_func *f)
+{
+	struct ex_func *late;
+
+	b->sets_config |= f->id == FN_SET_CONFIG;
+	if (!b->sets_config || strcmp(f->name, "current_setting") != 0)
+		return f;
+	late = arena_dup(b->arena, f, sizeof *f);
+	late->volatility = EX_VOLATILE;
+	return late;
+}
+
 struct err *
 sql_make_call(struct sql_bind *b, const struct ex_func *f, struct expr **args,
     uint32_t n, int position, struct expr **out)
@@ -84,6 +100,7 @@ sql_make_call(struct sql_bind *b, const struct ex_func *f, struct expr **args,
 		(*out)->position = position;
 		return NULL;
 	}
+	f = follow_settings(b, f);
 	args = with_defaults(b, f, args, n, &n);
 	declared = NEW_N(b->arena, uint32_t, n + 1);
 	for (uint32_t i = 0; i < n; i++)

@@ -79,10 +79,10 @@ add_key_and_stamp(struct sql_bind *b, struct sql_query *q, struct sql_rel *r)
 	r->lock_pos = q->width;
 	q->outs = arena_grow(b->arena, q->outs, q->n_outs * sizeof *q->outs,
 	    (q->n_outs + 2) * sizeof *q->outs);
-	q->outs[q->n_outs++] = (struct sql_out){
-	    .name = "key", .expr = ex_column(b->arena, q->width++, EX_BYTEA, -1)};
-	q->outs[q->n_outs++] = (struct sql_out){
-	    .name = "stamp", .expr = ex_column(b->arena, q->width++, EX_INT8, -1)};
+	q->outs[q->n_outs++] = (struct sql_out){.name = "key",
+	    .expr = ex_column(b->arena, q->width++, EX_BYTEA, -1)};
+	q->outs[q->n_outs++] = (struct sql_out){.name = "stamp",
+	    .expr = ex_column(b->arena, q->width++, EX_INT8, -1)};
 }
 
 static void
@@ -108,8 +108,8 @@ sql_add_row_keys(struct sql_bind *b, struct sql_prepared *p)
 				q->n_outs - q->width + q->rels[i]->lock_pos};
 	shape.n_sort = 0;
 	shape.limit = shape.offset = NULL;
-	if (q->n_locked || q->n_rels != 1 || q->rels[0]->kind != SQL_REL_TABLE ||
-	    !sql_query_is_simple(&shape))
+	if (q->n_locked || q->n_rels != 1 ||
+	    q->rels[0]->kind != SQL_REL_TABLE || !sql_query_is_simple(&shape))
 		return;
 	p->row_keys[p->n_row_keys++] =
 	    (struct sql_row_key){q->rels[0]->table->id, q->n_outs};

@@ -146,8 +146,9 @@ insert_row(struct sql_ectx *c, struct sql_change *ch,
 		if (is_ignored(s, cols[i].col))
 			out[i] = NULL;
 	for (uint32_t i = 0; i < row->n; i++)
-		TRY(cols[i].part ? insert_part(c, ch->table, cols, i, out)
-: insert_value(c->b, ch, &cols[i], out[i], &out[i]));
+		TRY(cols[i].part
+			? insert_part(c, ch->table, cols, i, out)
+			: insert_value(c->b, ch, &cols[i], out[i], &out[i]));
 	return arena_check(c->b->arena);
 }
 
@@ -207,7 +208,8 @@ query_part(struct sql_bind *b, struct sql_change *ch, const struct named *cols,
 	if ((*out)->type == EX_UNKNOWN) {
 		*out = ex_const(b->arena, val_null(EX_TEXT));
 	} else {
-		ch->values[i] = ex_column(b->arena, i, (*out)->type, (*out)->typmod);
+		ch->values[i] =
+		    ex_column(b->arena, i, (*out)->type, (*out)->typmod);
 		ch->values[i]->position = out_position(ch->query, i);
 	}
 	return insert_part(&c, ch->table, cols, i, ch->values);
@@ -267,7 +269,8 @@ is_set_call(const struct expr *e, void *arg)
 	return e->node == EX_CALL && e->u.func->set;
 }
 
-/* A single row of VALUES that calls a set-returning function is a select list. */
+/* A single row of VALUES that calls a set-returning function is a select list.
+ */
 static const struct sql_insert *
 as_select(struct arena *a, const struct sql_insert *s)
 {
@@ -333,7 +336,9 @@ conflict_update(
 	for (uint32_t i = 0; i < n; i++)
 		if (sql_column_visible(&ch->table->columns[i]))
 			excluded->cols[k++].pos = n + i + 1;
-	TRY(sql_rel_add(b, q, excluded, s->conflict.position));
+	/* A target of that name clashes only where the name is used. */
+	sql_rel_append(b, q, excluded);
+	sql_item_of_rel(b, q);
 	q->width = 2 * n;
 	scope.query = q;
 	TRY(sql_bind_set(&c, ch, &s->conflict.set));
@@ -361,7 +366,7 @@ bind_conflict(
 				 "specification or constraint name"),
 			"For example, ON CONFLICT (column_name)."),
 		    oc->position);
-	TRY(sql_infer(b, ch->table, oc, on));
+	TRY(sql_infer(b, ch->table, s, on));
 	ch->conflict = SQL_DO_NOTHING;
 	if (oc->action == SQL_CONFLICT_UPDATE) {
 		ch->conflict = SQL_DO_UPDATE;

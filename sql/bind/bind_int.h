@@ -74,7 +74,7 @@ enum sql_set_source {
 	SQL_ASSIGN_VALUE,
 	SQL_ASSIGN_ITSELF, /* v = v, v = excluded.v: the value keeps its type */
 	SQL_ASSIGN_RECORD, /* no column: the source of (a, b) = (SELECT ...) */
-	SQL_ASSIGN_FIELD   /* `expr` is over the fields of the last such record */
+	SQL_ASSIGN_FIELD /* `expr` is over the fields of the last such record */
 };
 
 /* column = expression, of SET and of INSERT. */
@@ -147,6 +147,7 @@ struct sql_bind {
 	int query_depth;
 	struct sql_nesting nest;
 	const struct sql_ctes *ctes;
+	bool sets_config;                /* a call of set_config is bound */
 	const struct sql_with *top_with; /* may change data; or NULL */
 	bool keep_unknown; /* of the next query bound: a branch of UNION */
 	uint32_t n_subs;   /* subqueries in expressions so far */
@@ -291,7 +292,7 @@ struct err *sql_bind_pins(
 /* Neither `all`, `pkey` nor any index: nothing unique fits the target. 42703,
  * 42704 for names that are not there. */
 struct err *sql_infer(struct sql_bind *b, const struct cl_table *t,
-    const struct sql_on_conflict *oc, struct sql_arbiters *out);
+    const struct sql_insert *s, struct sql_arbiters *out);
 /* ---- bind_index.c ---- */
 /* Refuses what no index column of the type can have: operator classes,
  * collations. */

@@ -6,7 +6,8 @@ check_reachable(struct sql_bind *b, const struct sql_merge *s)
 {
 	bool ended[2] = {false, false};
 
-	for (const struct sql_when *w = s->whens; w < s->whens + s->n_whens; w++) {
+	for (const struct sql_when *w = s->whens; w < s->whens + s->n_whens;
+	     w++) {
 		if (ended[w->matched])
 			return ERR(b->arena, ERRCODE_SYNTAX_ERROR,
 			    "unreachable WHEN clause specified after "
@@ -26,8 +27,9 @@ bind_source(struct sql_bind *b, struct sql_query *q, const struct sql_merge *s)
 	if (!name && f->kind == SQL_FROM_TABLE)
 		name = f->u.table.name.name;
 	if (name && strcmp(name, q->rels[0]->name) == 0)
-		return err_detail(ERR(b->arena, ERRCODE_DUPLICATE_ALIAS,
-				      "name \"%s\" specified more than once", name),
+		return err_detail(
+		    ERR(b->arena, ERRCODE_DUPLICATE_ALIAS,
+			"name \"%s\" specified more than once", name),
 		    "The name is used both as MERGE target table and data "
 		    "source.");
 	return sql_bind_from(b, &scope, &s->source, 1);
@@ -48,7 +50,8 @@ bind_action(struct sql_bind *b, const struct sql_change *ch,
 	out->change->table = ch->table;
 	if (w->condition) {
 		TRY(sql_bind_expr(&c, w->condition, &out->condition));
-		TRY(sql_coerce_bool(b, out->condition, "WHEN", &out->condition));
+		TRY(sql_coerce_bool(
+		    b, out->condition, "WHEN", &out->condition));
 	}
 	c.clause = w->matched ? "UPDATE" : "VALUES";
 	if (w->action == SQL_ACTION_UPDATE)
@@ -78,7 +81,8 @@ sql_bind_merge(
 {
 	struct sql_joining *j = NEW(b->arena, struct sql_joining);
 	struct sql_scope scope = {0};
-	struct sql_ectx c = {.b = b, .scope = &scope, .clause = "JOIN conditions"};
+	struct sql_ectx c = {
+	    .b = b, .scope = &scope, .clause = "JOIN conditions"};
 
 	if (s->with && s->with->recursive)
 		return ERR(b->arena, ERRCODE_SYNTAX_ERROR,
@@ -94,8 +98,8 @@ sql_bind_merge(
 	TRY(sql_coerce_bool(b, j->match, "JOIN/ON", &j->match));
 	j->actions = NEW_N(b->arena, struct sql_action, s->n_whens);
 	for (; j->n_actions < s->n_whens; j->n_actions++)
-		TRY(bind_action(
-		    b, *out, &s->whens[j->n_actions], &j->actions[j->n_actions]));
+		TRY(bind_action(b, *out, &s->whens[j->n_actions],
+		    &j->actions[j->n_actions]));
 	join_source(scope.query, j);
 	return sql_settle_joining(b, *out);
 }

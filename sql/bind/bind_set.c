@@ -17,7 +17,8 @@ struct err *
 sql_set_part(struct sql_ectx *c, const struct cl_table *t, uint32_t index,
     const struct sql_assign *a, struct expr *old, struct expr **value)
 {
-	TRY(sql_assign_part(c, a->column, a->position, a->part, old, *value, value));
+	TRY(sql_assign_part(
+	    c, a->column, a->position, a->part, old, *value, value));
 	return sql_assign(c->b, t, index, *value, value);
 }
 
@@ -57,11 +58,13 @@ bind_source(struct setting *s, const struct sql_assign *a)
 
 	s->source = e;
 	if (e->kind != SQL_E_SUBQUERY && e->kind != SQL_E_ROW)
-		return err_at(ERR(arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-				  "source for a multiple-column UPDATE item must "
-				  "be a sub-SELECT or ROW() expression"),
+		return err_at(
+		    ERR(arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+			"source for a multiple-column UPDATE item must "
+			"be a sub-SELECT or ROW() expression"),
 		    sql_expr_position(e));
-	*set = (struct sql_set_col){.index = UINT32_MAX, .source = SQL_ASSIGN_RECORD};
+	*set = (struct sql_set_col){
+	    .index = UINT32_MAX, .source = SQL_ASSIGN_RECORD};
 	TRY(sql_bind_expr(
 	    s->c, e->kind == SQL_E_ROW ? e : as_record(arena, e), &set->expr));
 	s->fields = set->expr->shape;
@@ -80,8 +83,9 @@ bind_source(struct setting *s, const struct sql_assign *a)
 static int
 field_position(const struct setting *s, uint32_t i)
 {
-	const struct sql_select *q =
-	    s->source->kind == SQL_E_SUBQUERY ? s->source->u.query.select : NULL;
+	const struct sql_select *q = s->source->kind == SQL_E_SUBQUERY
+					 ? s->source->u.query.select
+					 : NULL;
 
 	return sql_expr_position(q && q->targets.n == s->fields->n
 				     ? q->targets.items[i].expr
@@ -119,7 +123,8 @@ is_itself(const struct sql_change *ch, const struct sql_assign *a,
 {
 	const struct expr *e = set->expr;
 
-	if (a->row_size || a->expr->kind != SQL_E_COLUMN || e->node != EX_COLUMN)
+	if (a->row_size || a->expr->kind != SQL_E_COLUMN ||
+	    e->node != EX_COLUMN)
 		return false;
 	return e->u.col == set->index ||
 	       (ch->conflict == SQL_DO_UPDATE &&
@@ -175,14 +180,17 @@ sql_bind_set(
 	ch->set = NEW_N(c->b->arena, struct sql_set_col, 2 * set->n);
 	for (const struct sql_assign *a = set->items; a < set->items + set->n;
 	     a++) {
-		const struct cl_column *col = cl_table_column(t, str_c(a->column));
+		const struct cl_column *col =
+		    cl_table_column(t, str_c(a->column));
 		struct expr *value;
 
 		TRY(bind_value(&s, a, &value));
 		if (col)
-			TRY(set_column(&s, a, (uint32_t)(col - t->columns), value));
+			TRY(set_column(
+			    &s, a, (uint32_t)(col - t->columns), value));
 		else if (!t->open || a->part)
-			return sql_no_such_column(c->b, t, a->column, a->position);
+			return sql_no_such_column(
+			    c->b, t, a->column, a->position);
 		else if (value)
 			TRY(sql_assign_new(c->b, t, a->column, &value));
 	}

@@ -192,8 +192,8 @@ sql_may_set(struct arena *a, const struct cl_column *col)
 }
 
 struct err *
-sql_no_such_column(struct sql_bind *b, const struct cl_table *t, const char *name,
-    int position)
+sql_no_such_column(struct sql_bind *b, const struct cl_table *t,
+    const char *name, int position)
 {
 	return err_at(ERR(b->arena, ERRCODE_UNDEFINED_COLUMN,
 			  "column \"%s\" of relation \"%.*s\" does not exist",

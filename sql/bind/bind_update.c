@@ -142,7 +142,8 @@ all_of(struct sql_bind *b, struct expr **es, uint32_t n)
 	return n > 1 ? ex_op(b->arena, EX_AND, EX_BOOL, es, n) : es[0];
 }
 
-/* A subquery that becomes a join is dissolved in it, so `match` gets its own. */
+/* A subquery that becomes a join is dissolved in it, so `match` gets its own.
+ */
 static struct err *
 bind_where(struct sql_ectx *c, struct sql_change *ch, struct sql_exprs parts)
 {
@@ -172,7 +173,8 @@ join_if_needed(struct sql_bind *b, struct sql_change *ch,
     enum sql_action_kind kind, struct sql_exprs where)
 {
 	bool from = ch->query->n_rels > 1, joins = from;
-	struct sql_action action = {.kind = kind, .matched = true, .change = ch};
+	struct sql_action action = {
+	    .kind = kind, .matched = true, .change = ch};
 
 	for (uint32_t i = 0; i < where.n; i++)
 		joins = joins || may_become_join(where.items[i]);

@@ -269,9 +269,10 @@ find_constraint(struct inferring *x, struct sql_arbiters *out)
 
 struct err *
 sql_infer(struct sql_bind *b, const struct cl_table *t,
-    const struct sql_on_conflict *oc, struct sql_arbiters *out)
+    const struct sql_insert *s, struct sql_arbiters *out)
 {
 	static const struct sql_plan no_plan;
+	const struct sql_on_conflict *oc = &s->conflict;
 	struct inferring x = {.b = b, .t = t, .oc = oc};
 
 	*out = (struct sql_arbiters){.all = !oc->n_target && !oc->constraint};
@@ -282,7 +283,7 @@ sql_infer(struct sql_bind *b, const struct cl_table *t,
 	x.exec = (struct sql_exec){
 	    .arena = b->arena, .env = b->env, .plan = &no_plan};
 	x.targets = NEW_N(b->arena, struct expr *, oc->n_target);
-	TRY(sql_query_of_table(b, t, NULL, &x.scope.query));
+	TRY(sql_query_of_table(b, t, s->alias, &x.scope.query));
 	for (uint32_t i = 0; i < oc->n_target; i++)
 		TRY(bind_target(&x, &oc->target[i], &x.targets[i]));
 	TRY(bind_where(&x));

@@ -214,7 +214,8 @@ sql_apply_set(const struct ex_ctx *ctx, const struct sql_change *ch,
 		if (s->source == SQL_ASSIGN_RECORD)
 			TRY(spread_source(ctx, s, set[i], &fields));
 		else if (s->source != SQL_ASSIGN_ITSELF)
-			TRY(ex_eval(s->source == SQL_ASSIGN_FIELD ? &fields : ctx,
+			TRY(ex_eval(
+			    s->source == SQL_ASSIGN_FIELD ? &fields : ctx,
 			    set[i], &v->next[s->index]));
 		else if (s->expr->u.col >= n)
 			v->next[s->index] = v->given[s->index];

@@ -254,7 +254,7 @@ struct sql_kept {
 };
 struct sql_returning {
 	uint32_t n;
-	struct expr **es; /* folded */
+	struct expr **es;       /* folded */
 	struct sql_store *rows; /* NULL before the first */
 	struct sql_reader *reader;
 };

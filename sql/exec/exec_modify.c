@@ -2,9 +2,10 @@
  *
  * Each joined row gets the first action that applies to it. Its target row is
  * written under the stamp that was read. If another transaction has changed the
- * row, the new version takes its place in the joined row, and the join condition
- * and the choice of the action are evaluated again; the other relations keep the
- * values that were read. A joined row that matches no more is NOT MATCHED. */
+ * row, the new version takes its place in the joined row, and the join
+ * condition and the choice of the action are evaluated again; the other
+ * relations keep the values that were read. A joined row that matches no more
+ * is NOT MATCHED. */
 #include "base/map.h"
 #include "sql/exec/modify.h"
 #include "sql/exec/store.h"
@@ -36,7 +37,7 @@ struct modify {
 	struct map *written; /* keys of target rows; NULL if none can repeat */
 	struct arena *arena; /* of the batch */
 	struct items batch;
-	/* Keys change, so all rows are written together: a row may then take a
+	/* All rows are written together. If keys change, a row may then take a
 	 * key that a later one gives up. */
 	bool one_batch;
 	uint64_t done;
@@ -240,7 +241,8 @@ static struct err *
 read_stored(struct modify *m)
 {
 	struct map *first = map_new(m->arena);
-	struct sql_edit **es = NEW_N(m->arena, struct sql_edit *, m->batch.n + 1);
+	struct sql_edit **es =
+	    NEW_N(m->arena, struct sql_edit *, m->batch.n + 1);
 	struct sql_scan_req how = {.untouched = true};
 	uint32_t n = 0;
 
@@ -258,7 +260,8 @@ read_stored(struct modify *m)
 		struct item *it = m->batch.list[i];
 		const struct sql_edit *now =
 		    it->edit.old ? map_get(first, it->edit.key) : NULL;
-		bool changed = now && (!now->old || now->stamp != it->edit.stamp);
+		bool changed =
+		    now && (!now->old || now->stamp != it->edit.stamp);
 
 		if (now)
 			it->edit = *now;
@@ -303,7 +306,8 @@ add(struct modify *m, const struct val *joined)
 	push(m, &m->batch, it);
 	if (m->one_batch)
 		return sql_work_check(m->node.x);
-	if (m->batch.n < SQL_WRITE_BATCH && arena_bytes(m->arena) < SQL_WRITE_BYTES)
+	if (m->batch.n < SQL_WRITE_BATCH &&
+	    arena_bytes(m->arena) < SQL_WRITE_BYTES)
 		return NULL;
 	return flush(m);
 }
@@ -366,7 +370,8 @@ sql_modify_node(
 			   : ch->kind == SQL_STMT_UPDATE ? "Update"
 							 : "Delete";
 	struct modify *m = sql_node_new(x, sizeof *m,
-	    arena_printf(x->arena, "%s on %.*s", verb, STR_FMT(ch->table->name)),
+	    arena_printf(
+		x->arena, "%s on %.*s", verb, STR_FMT(ch->table->name)),
 	    modify_next);
 
 	*out = &m->node;
@@ -382,6 +387,9 @@ sql_modify_node(
 		    sql_fold_set(x, a->change)};
 		m->one_batch |= a->change->key_set;
 	}
+	/* A subquery of SET must not see the batches before. */
+	m->one_batch |=
+	    x->src && x->src->bit_by_bit && sql_also_reads(x, ch->table);
 	m->written = j->repeats ? map_new(x->work) : NULL;
 	m->arena = arena_new(m->one_batch ? x->work : x->arena, "batch");
 	sql_returning_init(&m->returning, x, ch);

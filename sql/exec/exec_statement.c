@@ -1,5 +1,5 @@
-/* Completes a statement that writes: WITH queries that nothing has read, foreign
- * keys, and the end of its writes. */
+/* Completes a statement that writes: WITH queries that nothing has read,
+ * foreign keys, and the end of its writes. */
 #include "sql/exec/modify.h"
 #include "sql/exec/nested.h"
 #include "sql/exec/store.h"
@@ -70,7 +70,8 @@ check_encoding(struct statement *s, const struct val *row)
 		arena_reset(a);
 		buf_init(&b, a);
 		ex_out(&b, env->ex, row[i]);
-		TRY(ex_charset_encode(a, env->client_charset, buf_view(&b), &sent));
+		TRY(ex_charset_encode(
+		    a, env->client_charset, buf_view(&b), &sent));
 	}
 	return NULL;
 }
@@ -89,7 +90,8 @@ run_root(struct statement *s, struct sql_store *rows)
 	}
 }
 
-/* As in PostgreSQL, the last WITH query runs first; it may pull earlier ones. */
+/* As in PostgreSQL, the last WITH query runs first; it may pull earlier ones.
+ */
 static struct err *
 run_unread(struct sql_exec *x)
 {

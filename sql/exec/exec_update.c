@@ -56,7 +56,8 @@ static struct err *
 judge_again(struct update *u, struct sql_edit **es, uint32_t *n)
 {
 	/* Who needs a stronger lock gets it when the row is written. */
-	static const struct sql_scan_req how = {.lock = SQL_ROW_NO_KEY_UPDATE, .untouched = true};
+	static const struct sql_scan_req how = {
+	    .lock = SQL_ROW_NO_KEY_UPDATE, .untouched = true};
 	struct sql_exec *x = u->node.x;
 	uint32_t left = 0;
 
@@ -151,7 +152,8 @@ add(struct update *u)
 
 /* ---- the node ---- */
 
-/* WHERE CURRENT OF: the newest version of the cursor's row, if it still exists. */
+/* WHERE CURRENT OF: the newest version of the cursor's row, if it still exists.
+ */
 static struct err *
 run_current(struct update *u)
 {
@@ -163,8 +165,8 @@ run_current(struct update *u)
 		return ERR(u->arena, ERRCODE_INVALID_CURSOR_NAME,
 		    "cursor \"%s\" does not exist", u->ch->current_of);
 	u->rows = NEW(u->arena, struct sql_edit);
-	TRY(env->current_of(
-	    env->ex->arg, u->arena, u->ch->current_of, u->table, &u->rows->key));
+	TRY(env->current_of(env->ex->arg, u->arena, u->ch->current_of, u->table,
+	    &u->rows->key));
 	TRY(sql_read_edits(u->node.x, u->table, u->arena, &u->rows, 1, &how));
 	u->n = u->rows->old != NULL;
 	return flush(u, sql_change_ends_writes(u->node.x));
@@ -242,8 +244,9 @@ sql_update_node(struct sql_exec *x, const struct sql_change *ch, bool is_delete,
 	if (!is_delete)
 		sql_scan_rewrites(u->node.left);
 	index = sql_scan_index(u->node.left);
-	u->reads_first = ch->key_set || (index && sql_index_is_set(index, ch)) ||
- (x->src && x->src->bit_by_bit && sql_also_reads(x, ch->table));
+	u->reads_first =
+	    ch->key_set || (index && sql_index_is_set(index, ch)) ||
+	    (x->src && x->src->bit_by_bit && sql_also_reads(x, ch->table));
 	u->arena = arena_new(u->reads_first ? x->work : x->arena, "batch");
 	return NULL;
 }

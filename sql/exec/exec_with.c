@@ -19,7 +19,7 @@ sql_plan_cte(
 {
 	TRY(sql_check_stack(x->arena, 0));
 	return cte->change ? sql_change_node(x, cte->change, out)
- : sql_plan_query(x, cte->query, out);
+			   : sql_plan_query(x, cte->query, out);
 }
 
 static struct err *

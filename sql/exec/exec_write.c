@@ -246,7 +246,8 @@ write_all(struct writing *wr, bool last, struct gathered *all)
 		all->w[i] = g->w[k];
 		all->of[i] = g->of[k];
 	}
-	return (last ? src->ops->finish : src->ops->write)(src, wr->arena, all->w, n);
+	return (last ? src->ops->finish : src->ops->write)(
+	    src, wr->arena, all->w, n);
 }
 
 /* Those that were not done stay in the list, in their order. */

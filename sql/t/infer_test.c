@@ -59,7 +59,7 @@ inferred(struct fixture *f, const char *target)
 	    &stmts, &n));
 	insert = stmts[0].u.insert;
 	e = sql_infer(&b, cl_catalog_table(f->catalog, fixture_table(f, "t")),
-	    &insert->conflict, &on);
+	    insert, &on);
 	if (e)
 		return e->sqlstate;
 	buf_init(&out, f->arena);

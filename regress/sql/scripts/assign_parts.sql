@@ -14,4 +14,7 @@ update t set a[1] = 1, a = null;
 update t set id[1] = 1;
 update t set a[1] = true;
 insert into t (a, a[1]) values (null, 1);
+insert into t as x values (1) on conflict (id) where x.id > 0 do nothing;
+insert into t as excluded values (1) on conflict (id) do update set a = null returning id;
+insert into t as excluded values (1) on conflict (id) do update set a = excluded.a;
 drop table t;

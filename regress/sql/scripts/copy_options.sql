@@ -41,6 +41,11 @@ id	name
 \.
 copy (select id, name from t where id = 30) to stdout
   with (format csv, header, force_quote *);
+copy t (id, name) from stdin with (format csv, force_null (name), force_not_null (name));
+31,
+32,""
+\.
+select id, name is null from t where id > 30 order by id;
 copy t to stdout with (header match);
 copy t to stdout with (header maybe);
 copy t to stdout with (format csv, format csv);

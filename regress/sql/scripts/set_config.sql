@@ -7,6 +7,7 @@ select set_config('app.tenant', '8', true);
 show app.tenant;
 select set_config('app.tenant', '9', false), 1 / (g - 1) from generate_series(1, 1) g;
 show app.tenant;
+select set_config('app.tenant', '11', true), current_setting('app.tenant');
 begin;
 select set_config('app.tenant', '10', true), set_config('datestyle', 'german', false);
 select current_setting('APP.tenant');

@@ -11,8 +11,10 @@ combine(const struct ex_agg_ctx *c, struct str bytes)
 	struct buf b;
 	struct val v;
 
-	if (ex_agg_combine(c, state, bytes) || ex_agg_combine(c, state, bytes))
-		return;
+	/* The second time, the state is not empty. */
+	for (int i = 0; i < 2; i++)
+		if (ex_agg_combine(c, state, bytes))
+			return;
 	buf_init(&b, c->keep);
 	if (!ex_agg_finish(c, state, &v))
 		ex_out(&b, &ex_env_default, v);

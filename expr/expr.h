@@ -53,6 +53,15 @@ enum ex_node { /* numbers travel */
 struct ex_func;
 struct ex_site;
 
+/* The collation that the binder derives for a node; zero is the default. It has
+ * no effect on evaluation and does not travel. */
+struct ex_collation {
+	uint32_t id;    /* see text/collation.h */
+	uint32_t rival; /* another implicit collation that conflicts with it */
+	int position;   /* of COLLATE, or of the rival */
+	bool is_explicit;
+};
+
 struct expr {
 	enum ex_node node;
 	uint32_t type;
@@ -73,6 +82,7 @@ struct expr {
 	/* The domain that the value was declared with, or 0. It only names the
 	 * type; the constraints are tested by a call (domain.h). */
 	uint32_t domain;
+	struct ex_collation collation;
 	struct ex_site *site; /* state of a call site; set by ex_fold */
 };
 

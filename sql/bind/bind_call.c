@@ -1,4 +1,5 @@
 /* Calls of functions. */
+#include "sql/bind/collate.h"
 #include "sql/bind/user_value.h"
 #include "sql/bind/value.h"
 
@@ -124,7 +125,7 @@ sql_make_call(struct sql_bind *b, const struct ex_func *f, struct expr **args,
 	if (f->columns.n > 1)
 		return resolve_columns(b, *out);
 	(*out)->shape = inherited_shape(*out);
-	return NULL;
+	return sql_apply_collation(b, out);
 }
 
 /* Our own functions are called by their full name only, and kept by it. */

@@ -1,6 +1,7 @@
 /* Operators and the constructs that are defined by them: row comparisons,
  * IS DISTINCT FROM, NULLIF, BETWEEN, IN, ANY and ALL. */
 #include "expr/array/array.h"
+#include "sql/bind/collate.h"
 #include "sql/bind/value.h"
 
 /* ---- operators ---- */
@@ -488,6 +489,8 @@ sql_bind_any(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 		return err_at(r, e->position);
 	for (uint32_t i = 0; i < n; i++)
 		TRY(sql_coerce(b, args[i], want[i], -1, EX_IMPLICIT, &node[i]));
+	for (uint32_t i = 0; i < n; i++)
+		pair[i]->collation = node[i]->collation;
 	TRY(sql_make_call(b, f, pair, n, e->position, &node[2]));
 	*out = sql_node_of(b, e->kind == SQL_E_ANY ? EX_ANY_OF : EX_ALL_OF,
 	    EX_BOOL, node, 3, e->position);

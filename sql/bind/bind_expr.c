@@ -4,6 +4,7 @@
  * that depth costs no C stack; each kind of node then has one function that
  * makes the typed node out of its bound arguments. */
 #include "expr/set.h"
+#include "sql/bind/collate.h"
 #include "sql/bind/user_value.h"
 #include "sql/bind/value.h"
 
@@ -233,7 +234,8 @@ bind_choice(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 		    e->position);
 	*out = sql_node_of(c->b, node, type, args, n, e->position);
 	(*out)->typmod = sql_common_typmod(args, n);
-	return node == EX_COALESCE ? refuse_sets(c, *out, what) : NULL;
+	return node == EX_COALESCE ? refuse_sets(c, *out, what)
+				   : sql_apply_collation(c->b, out);
 }
 
 /* ---- casts ---- */
@@ -266,19 +268,10 @@ bind_cast(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 			r->position = e->position;
 		return r;
 	}
+	if (to.domain)
+		(*out)->collation =
+		    sql_declared_collation(c->b, to.domain, NULL);
 	return NULL;
-}
-
-static struct err *
-bind_collate(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
-    uint32_t n, struct expr **out)
-{
-	struct err *r;
-
-	(void)n;
-	TRY(sql_settle_text(c->b, args[0], out));
-	r = sql_check_collation(c->b->arena, e->u.collation, (*out)->type);
-	return r ? err_at(r, e->position) : NULL;
 }
 
 /* ---- the rest ---- */
@@ -329,7 +322,7 @@ combine(enum sql_expr_kind kind)
 	case SQL_E_CAST:
 		return bind_cast;
 	case SQL_E_COLLATE:
-		return bind_collate;
+		return sql_bind_collate;
 	case SQL_E_ROW:
 		return sql_bind_row;
 	case SQL_E_FIELD:
@@ -413,6 +406,7 @@ static struct err *
 run_top(struct sql_ectx *c, struct bstack *s, struct expr **out)
 {
 	struct bframe *f = s->top;
+	struct ex_collation collation;
 
 	*out = NULL;
 	for (; f->next < f->n; f->next++) {
@@ -424,10 +418,13 @@ run_top(struct sql_ectx *c, struct bstack *s, struct expr **out)
 			return push(c, s, x);
 		TRY(bind_leaf(c, x, &f->args[f->next]));
 	}
+	TRY(sql_derive_collation(c->b, f->e, f->args, f->n, &collation));
 	if (f->e->kind == SQL_E_ARRAY)
 		TRY(bind_array(c, f, out));
 	else
 		TRY(combine(f->e->kind)(c, f->e, f->args, f->n, out));
+	if (collation.id || collation.is_explicit)
+		*out = sql_with_collation(c->b, *out, collation);
 	s->top = f->up;
 	s->depth--;
 	f->up = s->spare;

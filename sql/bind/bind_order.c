@@ -1,5 +1,6 @@
 /* ORDER BY, DISTINCT, DISTINCT ON and LIMIT. */
 #include "sql/bind/bind_int.h"
+#include "sql/bind/collate.h"
 
 #define NONE UINT32_MAX
 
@@ -151,19 +152,22 @@ not_a_result_column(struct arena *a, const struct sql_expr *e)
 }
 
 /* The output that an item names or computes. Adds a hidden one if there is
- * none; q->outs has room for it. */
+ * none; q->outs has room for it. *bound is the item with its own collation. */
 static struct err *
 find_or_add_output(struct sql_ectx *c, struct sql_query *q,
-    const struct sql_expr *e, uint32_t *out)
+    const struct sql_expr *e, uint32_t *out, struct expr **bound)
 {
 	struct expr *x;
 
 	TRY(sql_find_output(c, q, e, false, out));
-	if (*out != NONE)
+	if (*out != NONE) {
+		*bound = q->outs[*out].expr;
 		return NULL;
+	}
 	if (q->kind != SQL_SELECT_PLAIN && q->kind != SQL_SELECT_VALUES)
 		return not_a_result_column(c->b->arena, e);
 	TRY(sql_bind_expr(c, e, &x));
+	*bound = x;
 	for (*out = 0; *out < q->n_outs; ++*out)
 		if (ex_equal(q->outs[*out].expr, x))
 			return NULL;
@@ -176,6 +180,28 @@ find_or_add_output(struct sql_ectx *c, struct sql_query *q,
 	q->outs[q->n_outs++] = (struct sql_out){
 	    .expr = x, .name = "?sort?", .position = e->position};
 	return sql_check_targets(c->b, q->n_outs);
+}
+
+/* If x sorts by a collation key, makes *out a hidden output with that key. The
+ * key is unique to the value, so it can stand for it in DISTINCT ON too. */
+static struct err *
+collate_output(struct sql_bind *b, struct sql_query *q,
+    const struct sql_order *o, struct expr *x, uint32_t *out)
+{
+	struct expr *key = x;
+
+	TRY(sql_collated_key(b, o, &key));
+	if (key == x)
+		return NULL;
+	if (*out < q->n_visible && sql_expr_volatile(x))
+		return sql_unsupported_at(b->arena, x->position,
+		    "collations on volatile output columns in ORDER BY");
+	for (*out = 0; *out < q->n_outs; ++*out)
+		if (ex_equal(q->outs[*out].expr, key))
+			return NULL;
+	q->outs[q->n_outs++] = (struct sql_out){
+	    .expr = key, .name = "?sort?", .position = x->position};
+	return sql_check_targets(b, q->n_outs);
 }
 
 /* ---- ORDER BY and DISTINCT ---- */
@@ -191,7 +217,7 @@ sql_bind_order(
 	if (room == 0)
 		return NULL;
 	TRY(sql_check_targets(c->b, room));
-	outs = NEW_N(c->b->arena, struct sql_out, q->n_outs + room);
+	outs = NEW_N(c->b->arena, struct sql_out, q->n_outs + 2 * room);
 	if (q->n_outs)
 		memcpy(outs, q->outs, q->n_outs * sizeof *outs);
 	q->outs = outs;
@@ -200,9 +226,11 @@ sql_bind_order(
 	for (uint32_t i = 0; i < s->order.n; i++) {
 		const struct sql_order *o = &s->order.items[i];
 		struct sql_sort_key *k = &q->sort[q->n_sort];
+		struct expr *x;
 
-		TRY(find_or_add_output(&order, q, o->expr, &k->out));
+		TRY(find_or_add_output(&order, q, o->expr, &k->out, &x));
 		TRY(sql_bind_sort_key(c, o, q->outs[k->out].expr, k));
+		TRY(collate_output(c->b, q, o, x, &k->out));
 		if (!sql_sorts_by(q->sort, q->n_sort, k->out))
 			q->n_sort++;
 	}
@@ -231,9 +259,12 @@ bind_distinct_on(
 	distinct.clause = "DISTINCT ON";
 	for (uint32_t i = 0; i < on->n; i++) {
 		keys[i].implied = true;
+		struct expr *x;
+
 		keys[i].position = sql_expr_position(on->items[i]);
 		TRY(find_or_add_output(
-		    &distinct, q, on->items[i], &keys[i].out));
+		    &distinct, q, on->items[i], &keys[i].out, &x));
+		TRY(collate_output(c->b, q, NULL, x, &keys[i].out));
 	}
 	while (q->n_distinct_on < q->n_sort &&
 	       sql_sorts_by(keys, on->n, q->sort[q->n_distinct_on].out))

@@ -1,5 +1,6 @@
 /* SELECT and VALUES. */
 #include "sql/bind/bind_int.h"
+#include "sql/bind/collate.h"
 #include "sql/bind/value.h"
 
 /* ---- targets ---- */
@@ -166,7 +167,8 @@ values_out(
 	    .expr = e,
 	    .name = arena_printf(b->arena, "column%u", i + 1),
 	};
-	return NULL;
+	return sql_union_collation(
+	    b, column, q->n_rows, false, q->outs[i].expr);
 }
 
 /* Binds row r. It passes through q->outs, which has room for *cap. */

@@ -3,6 +3,7 @@
  * A chain of operations leans to the left and may be very long. It is bound by
  * a loop, and consecutive unions become one operation with many branches. */
 #include "sql/bind/bind_int.h"
+#include "sql/bind/collate.h"
 
 static const char *
 name_of(enum sql_select_kind kind)
@@ -98,6 +99,9 @@ common_column(struct sql_bind *b, struct sql_query *q,
 	    x->type == y->type && x->typmod == y->typmod ? x->typmod : -1);
 	o->expr->position = x->type == type ? o->position : sql_leftmost(y);
 	o->expr->shape = x->shape ? x->shape : y->shape;
+	TRY(sql_union_collation(b,
+	    (struct expr *[]){sides[0]->outs[i].expr, sides[1]->outs[i].expr},
+	    2, q->kind != SQL_SELECT_UNION || !q->setop->all, o->expr));
 	if ((q->kind == SQL_SELECT_UNION && q->setop->all) ||
 	    sql_can_sort(type))
 		return NULL;

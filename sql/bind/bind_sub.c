@@ -1,5 +1,6 @@
 /* Binds subqueries in expressions. */
 #include "expr/array/array.h"
+#include "sql/bind/collate.h"
 #include "sql/bind/value.h"
 
 const struct sql_sub *
@@ -131,6 +132,7 @@ bind_value(struct sql_ectx *c, const struct sql_expr *e, struct expr **out)
 	*out = call_of(b, sub, NULL, type, e->position);
 	(*out)->typmod = column->typmod;
 	(*out)->shape = column->shape;
+	(*out)->collation = sql_implicit_collation(column->collation);
 	return NULL;
 }
 
@@ -200,6 +202,7 @@ bind_test(struct sql_ectx *c, const struct sql_expr *e, const char *op,
 
 	for (uint32_t i = 0; i < n; i++) {
 		sides[n + i] = column_like(b, n + i, sub->query->outs[i].expr);
+		sides[n + i]->collation.is_explicit = false;
 		if (is_mixed(c, left[i]))
 			TRY(sql_coerce(b, sides[n + i], EX_TEXT, -1,
 			    EX_EXPLICIT, &sides[n + i]));

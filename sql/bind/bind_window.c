@@ -5,6 +5,7 @@
 #include "expr/agg/in_range.h"
 #include "expr/set.h"
 #include "sql/bind/bind_int.h"
+#include "sql/bind/collate.h"
 
 #define NONE UINT32_MAX
 
@@ -196,6 +197,7 @@ bind_keys(struct sql_ectx *c, struct sql_windows *w, struct sql_window_spec *s)
 		TRY(sql_bind_expr(&key, def->order.items[i].expr, &e));
 		TRY(sql_settle_text(c->b, e, &e));
 		TRY(sql_bind_sort_key(c, &def->order.items[i], e, k));
+		TRY(sql_collated_key(c->b, &def->order.items[i], &e));
 		TRY(add_input(c->b, w, e, &k->out));
 	}
 	for (uint32_t i = 0; i < s->n_partition; i++) {

@@ -1,5 +1,6 @@
 /* Binds FROM: the list, and its tables and subqueries. */
 #include "sql/bind/bind_int.h"
+#include "sql/bind/collate.h"
 #include "sql/bind/view.h"
 
 /* ---- relations ---- */
@@ -31,6 +32,7 @@ sql_rel_table(struct sql_bind *b, const struct cl_table *t, const char *alias)
 		    .type = c->type == EX_UNKNOWN ? EX_TEXT : c->type,
 		    .typmod = c->typmod,
 		    .domain = c->domain,
+		    .collation = {.id = c->collation},
 		    .id = c->id,
 		    /* What nobody wrote compares with anything, too. */
 		    .mixed = c->flags & CL_COL_MIXED || c->type == EX_UNKNOWN,
@@ -66,6 +68,7 @@ sql_column_like(const char *name, const struct expr *e, uint32_t index)
 	    .type = e->type,
 	    .typmod = e->typmod,
 	    .shape = e->shape,
+	    .collation = sql_implicit_collation(e->collation),
 	    .domain = e->domain,
 	    .id = index};
 }

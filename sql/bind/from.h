@@ -60,6 +60,7 @@ struct sql_rel_col {
 	uint32_t type;
 	int32_t typmod;
 	const struct ex_shape *shape; /* of a record; NULL: unknown */
+	struct ex_collation collation;
 	uint32_t domain;
 	uint32_t id;  /* column id in tables, else the column's index */
 	uint32_t pos; /* 1 + position in the base row; 0 = not asked for */

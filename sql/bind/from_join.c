@@ -1,5 +1,6 @@
 /* Binds joins: their conditions and the columns that they show. */
 #include "sql/bind/bind_int.h"
+#include "sql/bind/collate.h"
 
 /* A join whose two sides are bound. */
 struct joining {
@@ -79,6 +80,7 @@ merged_column(struct joining *j, struct expr *const given[2], struct expr **out)
 		*out = ex_op(j->b->arena, EX_COALESCE, type, pair, 2);
 	else
 		*out = arena_dup(j->b->arena, pair[right], sizeof **out);
+	TRY(sql_common_collation(j->b, pair, 2, &(*out)->collation));
 	(*out)->typmod =
 	    pair[0]->typmod == pair[1]->typmod ? pair[0]->typmod : -1;
 	return NULL;

@@ -1,4 +1,5 @@
 /* Names of types and tables. */
+#include "expr/text/collation.h"
 #include "sql/bind/bind_int.h"
 
 #include <ctype.h>
@@ -95,19 +96,17 @@ sql_type_find(struct arena *a, const struct sql_env *env,
 struct err *
 sql_check_collation(struct arena *a, const struct sql_name *n, uint32_t type)
 {
-	static const char *const same[] = {
-	    "C", "POSIX", "default", "ucs_basic"};
+	uint32_t number;
 
 	if (!n)
 		return NULL;
-	if (ex_type(type)->category != 'S')
+	if (!ex_type_is_collatable(type))
 		return err_at(ERR(a, ERRCODE_DATATYPE_MISMATCH,
 				  "collations are not supported by type %s",
 				  ex_type_format(a, type, -1)),
 		    n->position);
-	for (size_t i = 0; i < sizeof same / sizeof *same; i++)
-		if (strcmp(n->name, same[i]) == 0)
-			return NULL;
+	if (ex_collation_find(str_c(n->name), &number))
+		return NULL;
 	return err_at(ERR(a, ERRCODE_UNDEFINED_OBJECT,
 			  "collation \"%s\" for encoding \"UTF8\" does not "
 			  "exist",

@@ -1,5 +1,6 @@
 /* Types of parameters, and coercions that may settle them. */
 #include "expr/domain.h"
+#include "sql/bind/collate.h"
 #include "sql/bind/value.h"
 
 struct err *
@@ -58,7 +59,10 @@ sql_coerce(struct sql_bind *b, struct expr *e, uint32_t type, int32_t typmod,
 	if (sql_is_row(e) && type != EX_RECORD && ex_type_is_record(type))
 		return sql_coerce_row(b, e, type, c, out);
 	r = ex_coerce(b->arena, b->env->ex, e, type, typmod, c, out);
-	return r ? err_at(r, e->position) : NULL;
+	if (r)
+		return err_at(r, e->position);
+	*out = sql_with_collation(b, *out, e->collation);
+	return NULL;
 }
 
 struct err *

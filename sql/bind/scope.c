@@ -47,6 +47,7 @@ sql_rel_expr(struct sql_bind *b, struct sql_query *q, struct sql_rel *r,
 	    r->cols[col].type, r->cols[col].typmod);
 
 	e->shape = r->cols[col].shape;
+	e->collation = r->cols[col].collation;
 	e->domain = r->cols[col].domain;
 	e->position = position;
 	return e;

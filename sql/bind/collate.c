@@ -1,0 +1,355 @@
+#include "sql/bind/collate.h"
+
+#include "expr/text/collation.h"
+#include "sql/bind/user_type.h"
+
+/* ---- derivation ---- */
+
+struct ex_collation
+sql_implicit_collation(struct ex_collation c)
+{
+	c.is_explicit = false;
+	return c;
+}
+
+static uint32_t
+of_column(const struct cl_column *columns, uint32_t n, const char *name)
+{
+	for (uint32_t i = 0; i < n; i++)
+		if (!(columns[i].flags & CL_COL_DROPPED) &&
+		    str_eq(columns[i].name, str_c(name)))
+			return columns[i].collation;
+	return EX_COLLATION_DEFAULT;
+}
+
+struct ex_collation
+sql_declared_collation(
+    const struct sql_bind *b, uint32_t type, const char *field)
+{
+	const struct cl_object *o =
+	    ex_type_kind(type) == EX_KIND_BUILTIN
+		? NULL
+		: sql_type_object(b->env->catalog, type);
+	struct ex_collation c = {0};
+
+	if (!o)
+		return c;
+	if (!field)
+		c.id = o->u.type.base.collation;
+	else if (o->kind == CL_TABLE)
+		c.id =
+		    of_column(o->u.table.columns, o->u.table.n_columns, field);
+	else if (o->kind == CL_VIEW)
+		c.id = of_column(o->u.view.columns, o->u.view.n_columns, field);
+	else
+		c.id = of_column(o->u.type.fields, o->u.type.n_fields, field);
+	return c;
+}
+
+static struct err *
+mismatch(struct arena *a, const char *how, uint32_t x, uint32_t y, int position)
+{
+	return err_at(
+	    ERR(a, ERRCODE_COLLATION_MISMATCH,
+		"collation mismatch between %s collations \"%s\" and "
+		"\"%s\"",
+		how, ex_collation_name(a, x), ex_collation_name(a, y)),
+	    position);
+}
+
+static struct err *
+no_conflict(struct arena *a, struct ex_collation c)
+{
+	if (!c.rival)
+		return NULL;
+	return err_hint(mismatch(a, "implicit", c.id, c.rival, c.position),
+	    "You can choose the collation by applying the COLLATE clause to "
+	    "one or both expressions.");
+}
+
+/* An explicit collation prevails, and an implicit one over the default. */
+static struct err *
+merge(struct arena *a, struct ex_collation *into, struct ex_collation c)
+{
+	if (into->is_explicit) {
+		if (c.is_explicit && c.id != into->id)
+			return mismatch(
+			    a, "explicit", into->id, c.id, c.position);
+	} else if (c.is_explicit || !into->id || (c.rival && !into->rival)) {
+		*into = c;
+	} else if (c.id && c.id != into->id && !into->rival) {
+		into->rival = c.id;
+		into->position = c.position;
+	}
+	return NULL;
+}
+
+struct err *
+sql_common_collation(struct sql_bind *b, struct expr *const *es, uint32_t n,
+    struct ex_collation *out)
+{
+	*out = (struct ex_collation){0};
+	for (uint32_t i = 0; i < n; i++) {
+		struct ex_collation c;
+
+		if (!es[i])
+			continue;
+		c = es[i]->collation;
+		if (!c.is_explicit && !c.rival)
+			c.position = es[i]->position;
+		TRY(merge(b->arena, out, c));
+	}
+	return NULL;
+}
+
+struct err *
+sql_union_collation(struct sql_bind *b, struct expr *const *es, uint32_t n,
+    bool compared, struct expr *column)
+{
+	TRY(sql_common_collation(b, es, n, &column->collation));
+	column->collation.is_explicit = false;
+	return compared ? no_conflict(b->arena, column->collation) : NULL;
+}
+
+struct expr *
+sql_with_collation(struct sql_bind *b, struct expr *e, struct ex_collation c)
+{
+	const struct ex_collation *has = &e->collation;
+
+	if ((has->id == c.id && has->rival == c.rival &&
+		has->is_explicit == c.is_explicit) ||
+	    !ex_type_is_collatable(e->type))
+		return e;
+	e = arena_dup(b->arena, e, sizeof *e);
+	e->collation = c;
+	return e;
+}
+
+struct err *
+sql_bind_collate(struct sql_ectx *c, const struct sql_expr *e,
+    struct expr **args, uint32_t n, struct expr **out)
+{
+	struct ex_collation named = {
+	    .is_explicit = true, .position = e->position};
+	struct err *r;
+
+	ASSERT(n == 1);
+	TRY(sql_settle_text(c->b, args[0], out));
+	r = sql_check_collation(c->b->arena, e->u.collation, (*out)->type);
+	if (r)
+		return err_at(r, e->position);
+	ex_collation_find(str_c(e->u.collation->name), &named.id);
+	*out = sql_with_collation(c->b, *out, named);
+	return NULL;
+}
+
+struct err *
+sql_derive_collation(struct sql_bind *b, const struct sql_expr *e,
+    struct expr *const *args, uint32_t n, struct ex_collation *out)
+{
+	uint32_t first = e->kind == SQL_E_CASE && e->u.cases.operand;
+
+	*out = (struct ex_collation){0};
+	if (e->kind == SQL_E_ROW || e->kind == SQL_E_COLLATE ||
+	    (e->kind == SQL_E_CALL && e->u.call->within_group))
+		return NULL;
+	if (e->kind != SQL_E_CASE)
+		return sql_common_collation(b, args, n, out);
+	/* Only the results count: each THEN, and ELSE. */
+	for (uint32_t i = first; i < n; i++)
+		if ((i - first) % 2 || i + 1 == n)
+			TRY(merge(b->arena, out, args[i]->collation));
+	return NULL;
+}
+
+/* ---- keys ---- */
+
+static struct expr *
+with_number(struct sql_bind *b, uint32_t func, uint32_t type, struct expr *e,
+    uint32_t collation)
+{
+	struct expr *args[2] = {
+	    e, ex_const(b->arena, val_int(EX_INT4, collation))};
+
+	return sql_call_of(b, func, type, args, 2, e->position);
+}
+
+static struct expr *
+key_of(struct sql_bind *b, struct expr *e, uint32_t collation)
+{
+	return with_number(b, EX_FN_COLLATION_KEY, e->type, e, collation);
+}
+
+struct expr *
+sql_collated_value(struct sql_bind *b, struct expr *key)
+{
+	return sql_call_of(
+	    b, EX_FN_COLLATION_VALUE, key->type, &key, 1, key->position);
+}
+
+struct err *
+sql_collated_key(struct sql_bind *b, const struct sql_order *o, struct expr **e)
+{
+	struct ex_collation c = (*e)->collation;
+
+	TRY(no_conflict(b->arena, c));
+	/* USING ~<~ asks for byte order. */
+	if (ex_collation_orders_bytes(c.id) ||
+	    (o && o->using_op && o->using_op[0] == '~'))
+		return NULL;
+	/* A key is longer than a name may be. */
+	if ((*e)->type == EX_NAME)
+		TRY(sql_coerce(b, *e, EX_TEXT, -1, EX_IMPLICIT, e));
+	*e = key_of(b, *e, c.id);
+	return NULL;
+}
+
+/* ---- operations ---- */
+
+static struct err *
+determined(struct sql_bind *b, struct ex_collation c, const char *purpose)
+{
+	if (!c.rival)
+		return NULL;
+	return err_hint(
+	    ERR(b->arena, ERRCODE_INDETERMINATE_COLLATION,
+		"could not determine which collation to use for %s", purpose),
+	    "Use the COLLATE clause to set the collation explicitly.");
+}
+
+static bool
+is_one_of(const char *name, const char *list)
+{
+	struct str rest = str_c(list);
+
+	while (rest.len)
+		if (str_eq(str_next_item(&rest), str_c(name)))
+			return true;
+	return false;
+}
+
+/* The operator that a function implements, or else its name. */
+static const char *
+operation_of(const struct ex_func *f)
+{
+	const struct ex_op *op;
+
+	for (size_t i = 0; (op = ex_op_at(i)); i++)
+		if (op->func == f->id)
+			return op->name;
+	return f->name;
+}
+
+static struct err *
+order_by_keys(struct sql_bind *b, struct ex_collation c, struct expr **e)
+{
+	TRY(determined(b, c, "string comparison"));
+	if (ex_collation_orders_bytes(c.id))
+		return NULL;
+	for (uint32_t i = 0; i < (*e)->n_args; i++)
+		(*e)->args[i] = key_of(b, (*e)->args[i], c.id);
+	if ((*e)->node != EX_CALL)
+		*e = sql_collated_value(b, *e);
+	return NULL;
+}
+
+/* ILIKE compares the lower-case forms. */
+static struct err *
+fold_for_like(struct sql_bind *b, struct ex_collation c, struct expr *call)
+{
+	TRY(determined(b, c, "ILIKE"));
+	if (!ex_collation_knows_unicode(c.id))
+		return NULL;
+	for (uint32_t i = 0; i < 2; i++) {
+		struct expr **arg = &call->args[i];
+		uint32_t type = (*arg)->type;
+
+		/* The trailing blanks of character(n) count in LIKE. */
+		*arg = with_number(b, EX_FN_COLLATED_FOLD, type, *arg, c.id);
+	}
+	return NULL;
+}
+
+static struct err *
+map_case(struct sql_bind *b, struct ex_collation c, struct expr **e)
+{
+	const char *name = (*e)->u.func->name;
+	uint32_t func = *name == 'l'   ? EX_FN_COLLATED_LOWER
+			: *name == 'u' ? EX_FN_COLLATED_UPPER
+				       : EX_FN_COLLATED_INITCAP;
+
+	TRY(determined(b, c, arena_printf(b->arena, "%s() function", name)));
+	if (ex_collation_knows_unicode(c.id))
+		*e = with_number(b, func, EX_TEXT, (*e)->args[0], c.id);
+	return NULL;
+}
+
+static struct expr *
+collation_for(struct sql_bind *b, struct ex_collation c)
+{
+	struct buf name;
+
+	if (c.rival)
+		return ex_const(b->arena, val_null(EX_TEXT));
+	buf_init(&name, b->arena);
+	ex_put_ident(&name, str_c(ex_collation_name(b->arena, c.id)));
+	return ex_const(b->arena, val_str(EX_TEXT, buf_view(&name)));
+}
+
+struct err *
+sql_apply_collation(struct sql_bind *b, struct expr **e)
+{
+	struct expr *call = *e;
+	struct ex_collation c;
+	const char *op;
+
+	TRY(sql_common_collation(b, call->args, call->n_args, &c));
+	if (!c.id || !ex_type_is_collatable(call->args[0]->type))
+		return NULL;
+	if (call->node != EX_CALL)
+		return order_by_keys(b, c, e);
+	op = operation_of(call->u.func);
+	if (is_one_of(op, "<, <=, >, >="))
+		return order_by_keys(b, c, e);
+	if (is_one_of(op, "=, <>"))
+		return determined(b, c, "string comparison");
+	if (is_one_of(op, "~~*, !~~*"))
+		return fold_for_like(b, c, call);
+	if (is_one_of(op, "lower, upper, initcap"))
+		return map_case(b, c, e);
+	if (call->u.func->id == EX_FN_COLLATION_FOR) {
+		*e = collation_for(b, c);
+	} else if (ex_unicode_variant(call->u.func)) {
+		TRY(determined(b, c, "regular expression"));
+		if (ex_collation_knows_unicode(c.id))
+			call->u.func = ex_unicode_variant(call->u.func);
+	}
+	return NULL;
+}
+
+struct err *
+sql_collate_aggregate(
+    struct sql_bind *b, struct sql_agg_call *call, bool *keyed)
+{
+	bool hypothetical = call->agg->kind == EX_AGG_HYPOTHETICAL;
+
+	*keyed = false;
+	if (!hypothetical &&
+	    !is_one_of(call->agg->name, "min, max, mode, percentile_disc"))
+		return NULL;
+	for (uint32_t i = 0; i < call->n_args; i++) {
+		struct expr *pair[2] = {
+		    call->args[i], hypothetical ? call->direct[i] : NULL};
+		struct ex_collation c;
+
+		TRY(sql_common_collation(b, pair, 2, &c));
+		TRY(determined(b, c, "string comparison"));
+		if (ex_collation_orders_bytes(c.id))
+			continue;
+		call->args[i] = key_of(b, pair[0], c.id);
+		if (hypothetical)
+			call->direct[i] = key_of(b, pair[1], c.id);
+		*keyed = !hypothetical;
+	}
+	return NULL;
+}

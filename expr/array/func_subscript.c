@@ -207,17 +207,17 @@ overwrite(const struct ex_ctx *ctx, struct ex_array old, const struct box *part,
 {
 	struct box before = box_of(&old.dims), all, at;
 	struct ex_array_builder b;
-	struct ex_dims dims;
+	struct ex_dims dims, assigned;
 	uint32_t n;
 
 	TRY(grow(ctx, &before, part, &all));
-	dims = dims_of(part);
-	TRY(ex_dims_count(ctx->arena, &dims, &n));
-	if (source.n < n)
-		return bad_subscript(ctx, "source array too small");
 	dims = dims_of(&all);
 	TRY(ex_dims_count(ctx->arena, &dims, &n));
 	TRY(ex_item_room(ctx->arena, n, 1));
+	assigned = dims_of(part);
+	TRY(ex_dims_count(ctx->arena, &assigned, &n));
+	if (source.n < n)
+		return bad_subscript(ctx, "source array too small");
 	ex_array_begin(&b, ctx->arena, source.elem);
 	at = all;
 	do {

@@ -1,0 +1,24 @@
+-- Assignment to elements, slices and fields.
+CREATE TYPE assign_item AS (n int, tags text[]);
+CREATE TABLE assign_t (id int PRIMARY KEY, a int[], v varchar(2)[], r assign_item, rs assign_item[], j jsonb);
+INSERT INTO assign_t (id, a[0:1], a[3], r.tags[2], rs[1].n) VALUES (1, '{7,8}', 9.6, 'x', 5) RETURNING *;
+INSERT INTO assign_t (id, a) VALUES (2, '{{1,2},{3,4}}');
+UPDATE assign_t SET a[-2] = a[0], r.n = 3, rs[2].tags[1:1] = '{y}', rs[1].n = 6, j['k'][1] = '1' WHERE id = 1 RETURNING *;
+UPDATE assign_t SET a[2][1] = 0, a[:][2:] = '{8,9,10}', a[1:1] = NULL WHERE id = 2 RETURNING a;
+UPDATE assign_t SET a[3][1] = 0 WHERE id = 2;
+UPDATE assign_t SET a[1] = 0 WHERE id = 2;
+UPDATE assign_t SET a[1:2] = '{1}' WHERE id = 2;
+UPDATE assign_t SET a[2:1] = '{1}' WHERE id = 1;
+UPDATE assign_t SET a[NULL] = 1 WHERE id = 1;
+UPDATE assign_t SET a[2147483647] = 1 WHERE id = 1;
+UPDATE assign_t SET v[:2] = '{a,b}';
+UPDATE assign_t SET v[1] = 'long';
+UPDATE assign_t SET a[1] = true;
+UPDATE assign_t SET a[1] = DEFAULT;
+UPDATE assign_t SET r.n = true;
+UPDATE assign_t SET r.x = 1;
+UPDATE assign_t SET id.x = 1;
+UPDATE assign_t SET id[1] = 1;
+SELECT id, a, v FROM assign_t ORDER BY id;
+DROP TABLE assign_t;
+DROP TYPE assign_item;

@@ -1,6 +1,5 @@
 #include "expr/enum.h"
 
-#include "cluster/catalog.h"
 #include "expr/array/array.h"
 #include "expr/func_int.h"
 #include "expr/type_impl.h"
@@ -63,6 +62,22 @@ definition(uint32_t oid, bool newest)
 				       : NULL;
 }
 
+static const struct cl_type *
+in_catalog_ev(void *arg, uint32_t oid, bool newest)
+{
+	const struct cl_object *o = cl_find(arg, CL_TYPE, ex_user_type_id(oid));
+
+	(void)newest;
+	return o ? &o->u.type : NULL;
+}
+
+struct ex_user_types
+ex_enum_labels_of(const struct cl_catalog *c)
+{
+	return (struct ex_user_types){
+	    .enum_type = in_catalog_ev, .arg = (void *)(uintptr_t)c};
+}
+
 static const struct cl_label *
 by_name(const struct cl_type *t, struct str name)
 {
@@ -117,7 +132,7 @@ enum_recv(struct arena *a, struct str bytes, int32_t typmod, struct val *out)
 	return enum_in(a, NULL, bytes, typmod, out);
 }
 
-/* Without a hook, as in the messages of a node, the rank stands for the label.
+/* If there is no label to be had, the rank stands for it.
  */
 static void
 enum_send(struct buf *b, struct val v)

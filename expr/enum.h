@@ -4,12 +4,16 @@
 #ifndef EXPR_ENUM_H
 #define EXPR_ENUM_H
 
-#include "base/buf.h"
+#include "cluster/catalog.h"
+#include "expr/user_type.h"
 
 /* The rank of label i in a new enum with n labels. */
 struct str ex_enum_rank(struct arena *a, uint32_t i, uint32_t n);
 /* A rank above `low` and below `high`; an empty one is no bound. */
 struct str ex_enum_rank_between(
     struct arena *a, struct str low, struct str high);
+
+/* A hook that knows only the labels of enums, for the messages of nodes. */
+struct ex_user_types ex_enum_labels_of(const struct cl_catalog *c);
 
 #endif

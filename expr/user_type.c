@@ -20,7 +20,7 @@ ex_user_type(struct arena *a, uint32_t oid, struct ex_user_type *out)
 	const struct ex_user_types *hook = *fiber_local();
 
 	*out = (struct ex_user_type){0};
-	return hook && ex_type_kind(oid) != EX_KIND_BUILTIN &&
+	return hook && hook->describe && ex_type_kind(oid) != EX_KIND_BUILTIN &&
 	       !(oid & EX_USER_ARRAY) && hook->describe(hook->arg, a, oid, out);
 }
 

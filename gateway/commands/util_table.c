@@ -181,8 +181,8 @@ set_identity(struct making *m, uint32_t i, const struct sql_constraint *c)
 	if (col->default_sql.len || has_sequence(m, i))
 		return twice(m, col, "both default and identity",
 		    has_sequence(m, i) ? 0 : c->position);
-	if (col->type != EX_INT2 && col->type != EX_INT4 &&
-	    col->type != EX_INT8)
+	if (col->domain || (col->type != EX_INT2 && col->type != EX_INT4 &&
+			       col->type != EX_INT8))
 		return ERR(m->a, ERRCODE_INVALID_PARAMETER_VALUE,
 		    "identity column type must be smallint, integer, or "
 		    "bigint");

@@ -1,4 +1,4 @@
-/* Expressions that make values of user-defined types. */
+/* Expressions that make values of user-defined types (user_type.c). */
 #ifndef SQL_BIND_USER_VALUE_H
 #define SQL_BIND_USER_VALUE_H
 

@@ -253,7 +253,8 @@ plain_select(struct conv *c, const SelectStmt *q, struct sql_select *s)
 	else if (q->distinctClause)
 		s->distinct_on = exprs(c, q->distinctClause);
 	if (q->intoClause)
-		refuse(c, q->intoClause->rel->location, "SELECT INTO");
+		fail(c, q->intoClause->rel->location, SYNTAX_ERROR,
+		    "SELECT ... INTO is not allowed here");
 	window_clause(c, q->windowClause, s);
 	defer_expr(c, q->havingClause, &s->having);
 	s->group = exprs(c, q->groupClause);

@@ -147,6 +147,9 @@ copy(struct conv *c, const CopyStmt *q, struct sql_copy *s)
 	    c->arena, struct sql_column_name, (size_t)list_length(q->attlist));
 	foreach (lc, q->attlist)
 		s->columns[s->n_columns++].name = dup(c, strVal(lfirst(lc)));
+	if (q->query && IsA(q->query, SelectStmt) &&
+	    leftmost_select(q->query)->intoClause)
+		fail(c, -1, NOT_SUPPORTED, "COPY (SELECT INTO) is not supported");
 	if (q->query)
 		s->query = inner(c, q->query);
 	s->options = options(c, q->options);
@@ -577,6 +580,14 @@ convert_table(struct conv *c, const Node *n, struct sql_stmt *s)
 	}
 }
 
+/* PostgreSQL allows SELECT INTO in EXPLAIN and PREPARE. */
+static void
+refuse_inner_into(struct conv *c, const Node *query)
+{
+	if (IsA(query, SelectStmt) && leftmost_select(query)->intoClause)
+		refuse(c, -1, "SELECT INTO inside EXPLAIN or PREPARE");
+}
+
 /* CREATE TABLE AS, and SELECT INTO as a whole statement. The INTO clause is
  * taken out of the raw tree: any other one is an error. */
 static bool
@@ -587,6 +598,10 @@ convert_table_as(struct conv *c, const Node *n, struct sql_stmt *s)
 	bool select_into = first && first->intoClause && c->depth == 1;
 	struct sql_table_as *as;
 
+	if (IsA(n, ExplainStmt) || IsA(n, PrepareStmt))
+		refuse_inner_into(c, IsA(n, ExplainStmt)
+					 ? ((const ExplainStmt *)n)->query
+					 : ((const PrepareStmt *)n)->query);
 	if (!select_into &&
 	    !(IsA(n, CreateTableAsStmt) && q->objtype == OBJECT_TABLE))
 		return false;

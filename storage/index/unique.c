@@ -4,6 +4,7 @@
 #include "base/map.h"
 #include "base/mutate.h"
 #include "cluster/row.h"
+#include "expr/enum.h"
 #include "expr/table.h"
 #include "storage/index/unique_int.h"
 #include "storage/raft/catalog.h"
@@ -221,14 +222,18 @@ end_walk(struct st_node *n, struct walk *w, enum st_index_state to)
 
 /* In PostgreSQL's words; what follows the line is the detail. */
 static struct str
-duplicate(struct arena *a, const struct cl_index *def, const struct st_claim *k)
+duplicate(struct arena *a, const struct cl_catalog *c,
+    const struct cl_index *def, const struct st_claim *k)
 {
+	const struct ex_user_types labels = ex_enum_labels_of(c);
 	struct buf b;
 
 	buf_init(&b, a);
 	buf_printf(&b, "%s could not create unique index \"%.*s\"\n",
 	    ERRCODE_UNIQUE_VIOLATION, STR_FMT(def->name));
+	ex_user_types_use(&labels);
 	ex_entry_text(&b, &ex_env_default, def->entries, k->vals);
+	ex_user_types_use(NULL);
 	buf_str(&b, STR(" is duplicated."));
 	return buf_view(&b);
 }
@@ -271,7 +276,7 @@ take(struct st_node *n, struct walk *w, struct batch *b)
 		}
 		return true;
 	case ST_CLAIM_TAKEN:
-		w->why = duplicate(w->arena, c->def, left);
+		w->why = duplicate(w->arena, c->catalog, c->def, left);
 		end_walk(n, w, ST_INDEX_FAILED);
 		return true;
 	case ST_CLAIM_AGAIN:

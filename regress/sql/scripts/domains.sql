@@ -72,6 +72,7 @@ create domain bad as int unique;
 create domain bad as record;
 create domain bad as missing;
 select 1::posint(2);
+create table bad (id posint generated always as identity);
 alter domain t set not null;
 
 drop domain posint;

@@ -34,3 +34,5 @@ create table failed as select 1 as a, 2 as a;
 create table failed as execute missing;
 create table failed as execute some_rows;
 select * from failed;
+select * from (select 1 into failed) as s;
+copy (select 1 into failed) to stdout;

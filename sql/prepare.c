@@ -163,12 +163,24 @@ note_effects(const struct sql_bind *b, const struct sql_stmt *inner,
 		p->verb = arena_printf(b->arena, "SELECT %s", b->locks);
 }
 
+/* Rewriting replaces expressions without regard to their collations. */
+static void
+note_collations(
+    struct arena *a, const struct sql_query *q, struct sql_prepared *p)
+{
+	p->collations = NEW_N(a, uint32_t, q->n_visible + 1);
+	for (uint32_t i = 0; i < q->n_visible; i++)
+		p->collations[i] = q->outs[i].expr->collation.id;
+}
+
 static struct err *
 prepare_query(
     struct sql_bind *b, const struct sql_stmt *inner, struct sql_prepared *p)
 {
 	TRY(bind_plan(b, inner, p->plan));
 	TRY(sql_params_settle(b));
+	if (p->plan->query)
+		note_collations(b->arena, p->plan->query, p);
 	TRY(sql_rewrite_queries(b));
 	sql_finish_changes(b, p->plan);
 	if (b->env->for_cursor && p->plan->query)

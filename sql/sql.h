@@ -91,7 +91,8 @@ struct sql_prepared {
 	uint32_t *params; /* type OIDs, inferred where the client gave none */
 	uint32_t n_columns;
 	struct sql_column_out
-	    *columns; /* 0 columns and !returns_rows: NoData */
+	    *columns;         /* 0 columns and !returns_rows: NoData */
+	uint32_t *collations; /* of the columns of a SELECT; else NULL */
 	bool returns_rows;
 	bool writes;
 	bool indivisible; /* its writes cannot be committed in batches */
@@ -148,8 +149,8 @@ struct sql_declared {
 };
 struct err *sql_type_find(struct arena *a, const struct sql_env *env,
     const struct sql_typename *t, struct sql_declared *out);
-/* COLLATE n (NULL: nothing was said) of a value of that type: texts are ordered
- * by their bytes, and other collations do not exist. 42804, 42704. */
+/* Checks COLLATE n, which may be NULL, on a value of that type. 42804, 42704.
+ */
 struct err *sql_check_collation(
     struct arena *a, const struct sql_name *n, uint32_t type);
 /* A table by the session's search path; `a.b` is schema.table, or table b of

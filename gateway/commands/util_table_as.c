@@ -69,7 +69,8 @@ derive_columns(struct arena *a, const struct sql_table_as *as,
 		    .name = str_c(name),
 		    .type = c->type,
 		    .typmod = c->typmod,
-		    .domain = c->domain};
+		    .domain = c->domain,
+		    .collation = query->collations ? query->collations[i] : 0};
 	}
 	def->columns = columns;
 	def->n_columns = query->n_columns;

@@ -1,5 +1,6 @@
 /* Calls of aggregates, of window functions and of GROUPING(). */
 #include "sql/bind/bind_int.h"
+#include "sql/bind/collate.h"
 
 #define GROUPING_ARGS_MAX 31
 
@@ -265,6 +266,21 @@ order_argument(struct binding *g, struct expr *e, uint32_t *out)
 	return sql_settle_text(g->c->b, e, &a->args[*out]);
 }
 
+/* Makes k sort by the collation key of item i of ORDER BY, if that has one. */
+static struct err *
+collate_input_order(struct binding *g, uint32_t i, struct sql_sort_key *k)
+{
+	struct expr *e = g->written[g->n_written + i], *key = e;
+
+	TRY(sql_collated_key(g->c->b, &g->call->order.items[i], &key));
+	if (key == e)
+		return NULL;
+	if (k->out < g->n_written)
+		k->out = g->out.n_args++;
+	g->out.args[k->out] = key;
+	return NULL;
+}
+
 static struct err *
 bind_input_order(struct binding *g)
 {
@@ -281,8 +297,10 @@ bind_input_order(struct binding *g)
 			    g, g->written[g->n_written + i], &k->out));
 		TRY(sql_bind_sort_key(
 		    g->c, &order->items[i], a->args[k->out], k));
+		if (!g->call->within_group)
+			TRY(collate_input_order(g, i, k));
 	}
-	for (uint32_t i = 0; a->distinct && i < a->n_args; i++) {
+	for (uint32_t i = 0; a->distinct && i < g->n_written; i++) {
 		TRY(sql_check_equality(
 		    g->arena, a->args[i], sql_leftmost(g->written[i])));
 		if (!sql_sorts_by(a->order, a->n_order, i))
@@ -347,6 +365,7 @@ sql_bind_aggregate(struct sql_ectx *c, const struct sql_expr *e,
 	    .n_written = n,
 	    .n = call->within_group ? n_all : n,
 	    .out = {.distinct = call->distinct, .position = e->position}};
+	bool keyed;
 
 	if (call->form != SQL_CALL_FUNCTION)
 		return bind_grouping(c, e, args, n, out);
@@ -366,10 +385,16 @@ sql_bind_aggregate(struct sql_ectx *c, const struct sql_expr *e,
 	g.out.n_direct = call->within_group ? n : 0;
 	g.out.args = g.args + g.out.n_direct;
 	g.out.n_args = g.n - g.out.n_direct;
-	if (call->over)
-		return sql_add_window_call(c, call->over, &g.out, out);
-	TRY(bind_input_order(&g));
-	return sql_place_aggregate(c, &g.out, out);
+	TRY(sql_collate_aggregate(c->b, &g.out, &keyed));
+	if (call->over) {
+		TRY(sql_add_window_call(c, call->over, &g.out, out));
+	} else {
+		TRY(bind_input_order(&g));
+		TRY(sql_place_aggregate(c, &g.out, out));
+	}
+	if (keyed)
+		*out = sql_collated_value(c->b, *out);
+	return NULL;
 }
 
 bool

@@ -1,5 +1,6 @@
 /* ROW(...), field selection and casts of rows. */
 #include "expr/record/record.h"
+#include "sql/bind/collate.h"
 #include "sql/bind/value.h"
 
 #define EXPANDED_NODES_MAX (1u << 22)
@@ -180,6 +181,8 @@ sql_field_at(struct sql_bind *b, struct expr *e, const struct ex_shape *shape,
 	field = sql_call_of(
 	    b, EX_FN_FIELD, shape->fields[i].type, args, 2, e->position);
 	field->typmod = shape->fields[i].typmod;
+	field->collation =
+	    sql_declared_collation(b, e->type, shape->fields[i].name);
 	return field;
 }
 

@@ -43,7 +43,8 @@ sql_view_define(struct arena *a, const struct sql_env *env,
 		    .name = str_c(i < cv->n_columns ? cv->columns[i] : c->name),
 		    .type = c->type,
 		    .typmod = c->typmod,
-		    .domain = c->domain};
+		    .domain = c->domain,
+		    .collation = query->collations ? query->collations[i] : 0};
 	}
 	out->columns = columns;
 	out->n_columns = query->n_columns;

@@ -2,6 +2,7 @@
 #include "expr/cast_int.h"
 
 #include "expr/func_int.h"
+#include "expr/range/range.h"
 #include "expr/resolve_int.h"
 #include "expr/scalar/oid.h"
 
@@ -109,7 +110,8 @@ find_io(
 	return true;
 }
 
-/* Arrays are cast element by element, records field by field. */
+/* Arrays are cast element by element, records field by field, and a range to
+ * its multirange. */
 static bool
 find_container(
     uint32_t from, uint32_t to, enum ex_coercion c, const struct ex_func **func)
@@ -119,6 +121,10 @@ find_container(
 	if (ex_type_is_record(from) && ex_type_is_record(to) &&
 	    (from == EX_RECORD || to == EX_RECORD)) {
 		*func = ex_func(EX_FN_CAST_RECORD);
+		return true;
+	}
+	if (c == EX_EXPLICIT && ex_range_multirange(from) == to) {
+		*func = ex_func(EX_FN_MULTIRANGE);
 		return true;
 	}
 	if (!ex_type_elem(from) || !ex_type_elem(to) ||

@@ -191,12 +191,9 @@ BODY(bool_int)
 /* "char" is one byte, or none. */
 BODY(text_char)
 {
-	struct str s = args[0].u.s;
-
-	UNUSED(ctx);
 	UNUSED(n);
-	ex_set_str(out, str_of(s.p, s.len ? 1 : 0));
-	return NULL;
+	return ex_in(
+	    ctx->arena, &ex_env_default, EX_CHAR, -1, args[0].u.s, out);
 }
 
 BODY(char_int)

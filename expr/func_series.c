@@ -49,6 +49,7 @@ SET_NEXT(int_next)
 struct numeric_series {
 	struct buf at; /* reused, so a long series takes constant memory */
 	struct str stop, step;
+	bool ended;
 };
 
 static struct err *
@@ -80,11 +81,15 @@ SET_NEXT(numeric_next)
 	struct numeric_series *s = state;
 	struct str next;
 
-	*done = num_cmp(buf_view(&s->at), s->stop) * num_sign(s->step) > 0;
+	*done = s->ended ||
+		num_cmp(buf_view(&s->at), s->stop) * num_sign(s->step) > 0;
 	if (*done)
 		return NULL;
 	ex_set_str(out, arena_str(ctx->arena, buf_view(&s->at)));
-	TRY(num_add(ctx->arena, out->u.s, s->step, &next));
+	/* A sum that overflows lies beyond every stop value. */
+	s->ended = num_add(ctx->arena, out->u.s, s->step, &next) != NULL;
+	if (s->ended)
+		return NULL;
 	s->at.len = 0;
 	buf_str(&s->at, next);
 	return NULL;

@@ -775,7 +775,7 @@ BODY(make_interval)
 	days = v[2] * 7 + v[3];
 	secs = rint(secs * 1e6);
 	if (months != (int32_t)months || days != (int32_t)days ||
-	    !(fabs(secs) < 0x1p62))
+	    !(fabs(secs) < 0x1p63))
 		return overflow(ctx, "interval");
 	iv.months = (int32_t)months;
 	iv.days = (int32_t)days;

@@ -37,7 +37,7 @@ ex_inet_mask(unsigned bits, unsigned i)
 {
 	if (bits <= i * 8)
 		return 0;
-	return bits >= i * 8 + 8 ? 0xff : (uint8_t)(0xff00 >> bits % 8);
+	return (uint8_t)(bits >= i * 8 + 8 ? 0xffu : 0xff00u >> bits % 8);
 }
 
 struct ex_inet

@@ -345,7 +345,7 @@ static const struct ex_func funcs[] = {
     FN(4275, "multirange_le", ex_order_le, EX_BOOL, MR, MR),
     FN(4276, "multirange_ge", ex_order_ge, EX_BOOL, MR, MR),
     FN(4277, "multirange_gt", ex_order_gt, EX_BOOL, MR, MR),
-    FN(4298, "multirange", set_union, MR, R),
+    FN(EX_FN_MULTIRANGE, "multirange", set_union, MR, R),
     FN(4541, "range_contains_multirange", contains, EX_BOOL, R, MR),
     FN(4542, "multirange_contained_by_range", contained_by, EX_BOOL, MR, R),
 };

@@ -2,8 +2,6 @@
 #include "expr/func_int.h"
 #include "expr/range/range.h"
 
-#define FN_MULTIRANGE 4298
-
 static struct err *
 read_flags(struct arena *a, struct val flags, struct ex_span *span)
 {
@@ -97,12 +95,4 @@ static const struct ex_func funcs[] = {
 	.fn = make_multirange, .variadic = true, .n_opt = 1,
 	.volatility = EX_STABLE},
 };
-static const struct ex_cast casts[] = {
-    {EX_INT4RANGE, EX_INT4MULTIRANGE, EX_EXPLICIT, FN_MULTIRANGE},
-    {EX_NUMRANGE, EX_NUMMULTIRANGE, EX_EXPLICIT, FN_MULTIRANGE},
-    {EX_TSRANGE, EX_TSMULTIRANGE, EX_EXPLICIT, FN_MULTIRANGE},
-    {EX_TSTZRANGE, EX_TSTZMULTIRANGE, EX_EXPLICIT, FN_MULTIRANGE},
-    {EX_DATERANGE, EX_DATEMULTIRANGE, EX_EXPLICIT, FN_MULTIRANGE},
-    {EX_INT8RANGE, EX_INT8MULTIRANGE, EX_EXPLICIT, FN_MULTIRANGE},
-};
-EX_AREA(ex_funcs_range_make, EX_WITH(casts));
+EX_FUNCS(ex_funcs_range_make);

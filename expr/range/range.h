@@ -32,6 +32,8 @@
  * optionally a text; a multirange takes any number of its ranges. */
 #define EX_FN_MAKE_RANGE      1410010u
 #define EX_FN_MAKE_MULTIRANGE 1410011u
+/* The cast from any range to its multirange. */
+#define EX_FN_MULTIRANGE 4298u
 
 struct ex_bound {
 	struct val v; /* NULL: infinite */

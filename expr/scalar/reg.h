@@ -9,7 +9,7 @@
  * the `arg` of struct ex_env. */
 struct ex_names {
 	/* Splits "name" or "schema.name" into identifiers; *schema is NULL if
-	 * there is none.  42602. */
+	 * there is none.  42602; 3F000 for an unknown schema. */
 	struct err *(*split)(void *arg, struct arena *a, struct str text,
 	    const char **schema, const char **name);
 	/* The OID of the type, role or schema that the text of a regtype,

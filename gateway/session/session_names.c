@@ -1,5 +1,6 @@
 #include "gateway/session/session_names.h"
 
+#include "expr/func.h"
 #include "expr/type_impl.h"
 #include "gateway/session/session_int.h"
 
@@ -9,21 +10,6 @@ static const struct {
 	const char *name;
 } system_schemas[] = {{11, "pg_catalog"}};
 #define N_SYSTEM_SCHEMAS (sizeof system_schemas / sizeof *system_schemas)
-
-static struct err *
-split(void *arg, struct arena *a, struct str text, const char **schema,
-    const char **name)
-{
-	struct sql_name read;
-
-	(void)arg;
-	TRY(sql_name_read(a, text, &read));
-	*schema = read.catalog
-		      ? arena_printf(a, "%s.%s", read.catalog, read.schema)
-		      : read.schema;
-	*name = read.name;
-	return NULL;
-}
 
 /* Whether the text, put between parentheses, cannot close them. */
 static bool
@@ -126,6 +112,26 @@ find(void *arg, struct arena *a, uint32_t reg, struct str text, uint32_t *id)
 		return NULL;
 	TRY(gw_session_missing(s, a, e, version));
 	return find_once(s, a, reg, text, id);
+}
+
+static struct err *
+split(void *arg, struct arena *a, struct str text, const char **schema,
+    const char **name)
+{
+	struct sql_name read;
+	struct buf quoted;
+	uint32_t id;
+
+	TRY(sql_name_read(a, text, &read));
+	*schema = read.catalog
+		      ? arena_printf(a, "%s.%s", read.catalog, read.schema)
+		      : read.schema;
+	*name = read.name;
+	if (!read.schema)
+		return NULL;
+	buf_init(&quoted, a);
+	ex_put_ident(&quoted, str_c(read.schema));
+	return find(arg, a, EX_REGNAMESPACE, buf_view(&quoted), &id);
 }
 
 static struct str

@@ -33,3 +33,5 @@ select pg_size_pretty(10239::int8), pg_size_pretty(10240::int8), pg_size_pretty(
     pg_size_pretty(1e20), pg_size_pretty(10.5), pg_size_bytes(' 1.5 gb'), pg_size_bytes('-1e3');
 select pg_size_bytes('1 XB');
 select btint4cmp(1, 2), float4send(1), int8larger(1, 2), text_smaller('a', 'b'), numeric_inc(1.5);
+select '\301'::text::"char", ''::text::"char"::int, make_interval(secs => 7e12);
+select count(*) from generate_series(8e131071, 9e131071, 1e131071);

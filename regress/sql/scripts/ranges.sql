@@ -44,3 +44,7 @@ select range_agg(i), range_agg(m), range_intersect_agg(k) filter (where k @> 1.2
 select range_agg(int4range(g, g + 1)) from generate_series(1, 3000) g where g % 1000 <> 0;
 select range_agg(k), range_intersect_agg(k) from r where false;
 select unnest(int4multirange(variadic array[int4range(5, 6), int4range(1, 2)])) as u order by u;
+create type span as range (subtype = text);
+create table u (s span primary key);
+insert into u values (span('a', 'c')), ('["a b","x""y"]'), ('empty');
+select s, s::span_multirange + '{[y,z)}' as m, s @> 'b'::text as has from u order by s;

@@ -32,3 +32,4 @@ select to_regtype('int int');
 select setseed(0.25);
 select random(), random();
 select setseed(2);
+select 'nosuch.now'::regproc;

@@ -21,6 +21,7 @@ constant(const struct ex_ctx *ctx, const struct expr *e, struct val v)
 	c->typmod = e->typmod;
 	c->shape = e->shape;
 	c->position = e->position;
+	c->domain = e->domain;
 	return c;
 }
 

@@ -1,6 +1,7 @@
 /* JSON objects as records: populate_record, to_record and their set forms.
  * Recursion follows the nesting of the record's type, not of the document. */
 #include "expr/array/array.h"
+#include "expr/domain.h"
 #include "expr/func_int.h"
 #include "expr/json/json_int.h"
 #include "expr/record/record.h"
@@ -172,6 +173,7 @@ field_value(const struct ex_ctx *ctx, const struct ex_field *f, struct str json,
 struct source {
 	struct val base, json;
 	struct ex_user_type type;
+	uint32_t domain; /* of the base, and so of the result; or 0 */
 	struct json_iter objects;
 };
 
@@ -181,11 +183,21 @@ open_source(const struct ex_ctx *ctx, const struct val *args, uint32_t n,
 {
 	s->base = n > 1 ? args[0] : val_null(EX_RECORD);
 	s->json = args[n > 1];
+	s->domain = n > 1 ? ctx->call->args[0]->domain : 0;
 	if (!ex_type_is_record(s->base.type))
 		return ERR(ctx->arena, ERRCODE_DATATYPE_MISMATCH,
 		    "first argument of %s must be a row type",
 		    ctx->call->u.func->name);
 	return describe(ctx, s->base, ctx->call->shape, &s->type);
+}
+
+static struct err *
+make_result(const struct ex_ctx *ctx, const struct source *s, struct str object,
+    struct val *out)
+{
+	*out = s->base;
+	TRY(populate(ctx, &s->type, object, out));
+	return s->domain ? ex_domain_check(ctx->arena, s->domain, *out) : NULL;
 }
 
 BODY(one_record)
@@ -194,7 +206,7 @@ BODY(one_record)
 
 	TRY(open_source(ctx, args, n, &s));
 	*out = s.base;
-	return s.json.null ? NULL : populate(ctx, &s.type, s.json.u.s, out);
+	return s.json.null ? NULL : make_result(ctx, &s, s.json.u.s, out);
 }
 
 SET_OPEN(records_open)
@@ -228,8 +240,7 @@ SET_NEXT(records_next)
 		return ERR(ctx->arena, ERRCODE_INVALID_PARAMETER_VALUE,
 		    "argument of %s must be an array of objects",
 		    ctx->call->u.func->name);
-	*out = s->base;
-	return populate(ctx, &s->type, object, out);
+	return make_result(ctx, s, object, out);
 }
 
 static const struct ex_set records = {records_open, records_next, NULL};

@@ -99,8 +99,10 @@ sql_bind_row(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 		const struct sql_expr *x = e->args[i];
 		const struct ex_shape *shape = NULL;
 
+		/* The whole row of a function of single values is the value. */
 		if (sql_is_field_star(x) ||
-		    (x->kind == SQL_E_COLUMN && x->u.column.star))
+		    (x->kind == SQL_E_COLUMN && x->u.column.star &&
+			ex_type_is_record(args[i]->type)))
 			TRY(need_shape(b, args[i], &shape));
 		for (uint32_t k = 0; k < (shape ? shape->n : 1); k++) {
 			fields = arena_more(

@@ -48,6 +48,11 @@ select * from json_to_record('{"a": [[1], 2]}') r (a int[]);
 select * from jsonb_to_recordset('[1]') r (a int);
 select jsonb_populate_record(null::record, '{}');
 select jsonb_populate_record(1, '{}');
+create domain known as doc check ((value).id > 0);
+select jsonb_populate_record(doc::known, '{"id": 0}') from doc;
+select * from json_populate_recordset(null::known, '[{"id": 0}]');
+drop domain known;
+select row_to_json(row(g.*, 'x')) from generate_series(1, 1) g;
 -- Assignment to subscripts
 update doc set b['a'][3] = '"far"', b['new'][1]['k'] = 'true' returning b;
 update doc set b['a'][0]['k'] = '1';

@@ -129,23 +129,39 @@ open_inserter(struct gw_portal *p, uint32_t table, struct sql_inserter **out)
 	return sql_insert_begin(p->arena, env, t, ids, n, p->source, out);
 }
 
+/* A query with a data-modifying WITH would end the statement's writes by
+ * itself. They have to be committed together with the new table's rows. */
+static struct err *
+run_query(
+    struct gw_portal *p, const struct gw_table_query *q, struct sql_inserter *to)
+{
+	const struct sql_source_ops *ops = p->source->ops;
+	struct sql_source_ops *unending = arena_dup(p->arena, ops, sizeof *ops);
+	struct sql_cursor *cursor;
+	struct err *e;
+
+	unending->finish = ops->write;
+	p->source->ops = unending;
+	e = sql_open(p->arena, &p->env, q->prepared, q->params,
+	    q->prepared->n_params, p->source, &cursor);
+	if (!e)
+		e = copy_rows(p->arena, cursor, to);
+	if (e)
+		e = err_copy(p->arena, e);
+	sql_close(cursor);
+	p->source->ops = ops;
+	return e;
+}
+
 static struct err *
 fill(struct gw_portal *p, const struct gw_table_query *q, uint32_t table,
     uint64_t *rows)
 {
 	struct sql_inserter *inserter;
-	struct sql_cursor *cursor;
-	struct err *e;
 
 	p->source = gw_txn_source(p->session, p, true);
 	TRY(open_inserter(p, table, &inserter));
-	TRY(sql_open(p->arena, &p->env, q->prepared, q->params,
-	    q->prepared->n_params, p->source, &cursor));
-	e = copy_rows(p->arena, cursor, inserter);
-	if (e)
-		e = err_copy(p->arena, e);
-	sql_close(cursor);
-	TRY(e);
+	TRY(run_query(p, q, inserter));
 	TRY(sql_insert_end(inserter, rows));
 	if (cl_id_is_temp(table))
 		return NULL;
@@ -185,6 +201,10 @@ gw_table_query_run(
 	struct err *e = fill(p, q, table, &rows);
 
 	p->spent = true;
+	/* The table may hold the only copy of rows that the query deleted. */
+	if (err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN) ||
+	    err_is(e, ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN))
+		return err_hint(e, "The table exists, with all its rows or none.");
 	if (e)
 		return drop_again(p, table, e);
 	p->tag =

@@ -389,6 +389,8 @@ validate(
 	s->as_role = 0;
 	e = o ? sql_foreign_open(a, env->ex, c, &o->u.foreign, &k) : gone(a);
 	if (o && !e)
+		e = gw_tell_groups(s, a, &o->u.foreign.table, 1);
+	if (o && !e)
 		e = sql_foreign_validate(
 		    a, env, k, gw_temp_source(a, s, gw_source_new(a, s), env));
 	s->as_role = role;

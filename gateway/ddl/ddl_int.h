@@ -82,6 +82,10 @@ struct err *gw_index_wait(struct gw_stmt *s, struct arena *a, uint32_t id);
 /* The same for an index of a temporary table, which the session builds. */
 struct err *gw_temp_index_build(
     struct gw_stmt *s, struct arena *a, uint32_t id);
+/* Puts the tables' current schema versions into the log of each of their
+ * groups.  Afterwards every write of an older version is applied or refused. */
+struct err *gw_tell_groups(
+    struct gw_stmt *s, struct arena *a, const uint32_t *ids, uint32_t n);
 /* What UNIQUE makes of a table: columns, name, state. */
 struct err *gw_unique_index(struct gw_change *ch, const struct cl_table *t,
     const struct gw_unique_def *def, struct cl_index *out);

@@ -528,8 +528,8 @@ tell_once(struct telling *x, const uint32_t *ids, uint32_t n, bool *again)
 	return NULL;
 }
 
-static struct err *
-tell_groups(struct gw_stmt *s, struct arena *a, const uint32_t *ids, uint32_t n)
+struct err *
+gw_tell_groups(struct gw_stmt *s, struct arena *a, const uint32_t *ids, uint32_t n)
 {
 	struct err *e = NULL;
 	bool again = true;
@@ -559,7 +559,7 @@ gw_ddl_truncate(struct gw_stmt *s, struct arena *a, const struct gw_truncate *t)
 	TRY(gw_change_run(s, a, decide, &x));
 	if (mutate("truncate_untold"))
 		return NULL;
-	e = tell_groups(s, a, x.ids, x.n);
+	e = gw_tell_groups(s, a, x.ids, x.n);
 	if (!e)
 		return NULL;
 	return err_hint(

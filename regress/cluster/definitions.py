@@ -62,7 +62,7 @@ def no_violating_row_slips_past_a_new_constraint():
 
     codes = set()
     changes = [("domain amount", "value > 0"), ("table paid", "b > 0")]
-    for what, condition in changes * 8:
+    for what, condition in changes * 20:
         writer = threading.Thread(target=write)
         writer.start()
         refusal = cluster.refusal("alter %s add constraint c check (%s)"

@@ -36,3 +36,9 @@ create table failed as execute some_rows;
 select * from failed;
 select * from (select 1 into failed) as s;
 copy (select 1 into failed) to stdout;
+
+-- A data-modifying query commits together with the new rows.
+create table failed as with d as (delete from src returning *) select 6 / (3 - id) from d;
+create table moved as with d as (delete from src where id < 3 returning *) select * from d;
+select * from moved order by id;
+select * from src;

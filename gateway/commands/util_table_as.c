@@ -132,8 +132,8 @@ open_inserter(struct gw_portal *p, uint32_t table, struct sql_inserter **out)
 /* A query with a data-modifying WITH would end the statement's writes by
  * itself. They have to be committed together with the new table's rows. */
 static struct err *
-run_query(
-    struct gw_portal *p, const struct gw_table_query *q, struct sql_inserter *to)
+run_query(struct gw_portal *p, const struct gw_table_query *q,
+    struct sql_inserter *to)
 {
 	const struct sql_source_ops *ops = p->source->ops;
 	struct sql_source_ops *unending = arena_dup(p->arena, ops, sizeof *ops);
@@ -204,7 +204,8 @@ gw_table_query_run(
 	/* The table may hold the only copy of rows that the query deleted. */
 	if (err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN) ||
 	    err_is(e, ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN))
-		return err_hint(e, "The table exists, with all its rows or none.");
+		return err_hint(
+		    e, "The table exists, with all its rows or none.");
 	if (e)
 		return drop_again(p, table, e);
 	p->tag =

@@ -65,7 +65,8 @@ gw_validate_rows(struct gw_stmt *s, struct arena *a, const struct sql_env *env,
 	uint32_t role = s->as_role;
 	struct err *e;
 
-	/* A scan alone would miss a write that is in the log but not applied. */
+	/* A scan alone would miss a write that is in the log but not applied.
+	 */
 	TRY(gw_tell_groups(s, a, &v->table->id, 1));
 	s->as_role = 0;
 	e = sql_validate_rows(a, env,

@@ -529,7 +529,8 @@ tell_once(struct telling *x, const uint32_t *ids, uint32_t n, bool *again)
 }
 
 struct err *
-gw_tell_groups(struct gw_stmt *s, struct arena *a, const uint32_t *ids, uint32_t n)
+gw_tell_groups(
+    struct gw_stmt *s, struct arena *a, const uint32_t *ids, uint32_t n)
 {
 	struct err *e = NULL;
 	bool again = true;

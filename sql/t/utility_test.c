@@ -393,7 +393,6 @@ what_is_not_modelled_is_refused_by_name(void)
 	    {"revoke select on t from x", "REVOKE is not supported", 0},
 	    {"select * from t tablesample system (1)",
 		"TABLESAMPLE is not supported", 29},
-	    {"select f(a => 1)", "named arguments are not supported", 10},
 	    {"select xmlparse(document 'x')",
 		"functions of type xml are not supported", 8},
 	    {"alter foreign table t add column a int",

@@ -49,13 +49,17 @@ __attribute__((format(printf, 2, 0))) static void
 buf_vprintf(struct buf *b, const char *fmt, va_list ap)
 {
 	va_list again;
+	char small[128];
 	int n;
 
 	va_copy(again, ap);
-	n = vsnprintf(NULL, 0, fmt, ap);
+	n = vsnprintf(small, sizeof small, fmt, ap);
 	ASSERT(n >= 0);
 	buf_reserve(b, (size_t)n + 1);
-	vsnprintf((char *)b->p + b->len, (size_t)n + 1, fmt, again);
+	if ((size_t)n < sizeof small)
+		memcpy(b->p + b->len, small, (size_t)n + 1);
+	else
+		vsnprintf((char *)b->p + b->len, (size_t)n + 1, fmt, again);
 	va_end(again);
 	b->len += (size_t)n;
 }
@@ -70,21 +74,29 @@ buf_printf(struct buf *b, const char *fmt, ...)
 	va_end(ap);
 }
 
-static void
+static inline uint8_t *
+room(struct buf *b, size_t n)
+{
+	return n <= b->cap - b->len ? b->p + b->len : buf_reserve(b, n);
+}
+
+static inline void
 put_le(struct buf *b, uint64_t v, size_t n)
 {
-	uint8_t *p = buf_reserve(b, n);
+	uint8_t *p = room(b, n);
 
+#pragma GCC unroll 8
 	for (size_t i = 0; i < n; i++)
 		p[i] = (uint8_t)(v >> (8 * i));
 	b->len += n;
 }
 
-static void
+static inline void
 put_be(struct buf *b, uint64_t v, size_t n)
 {
-	uint8_t *p = buf_reserve(b, n);
+	uint8_t *p = room(b, n);
 
+#pragma GCC unroll 8
 	for (size_t i = 0; i < n; i++)
 		p[i] = (uint8_t)(v >> (8 * (n - 1 - i)));
 	b->len += n;

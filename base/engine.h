@@ -53,7 +53,7 @@ void kv_del(struct kv *kv, enum kv_file f, struct str key);
 void kv_del_range(
     struct kv *kv, enum kv_file f, struct str from, struct str to);
 /* Cursors: at most KV_CURSORS_MAX per job; closed at its end. */
-#define KV_CURSORS_MAX 4096
+#define KV_CURSORS_MAX 4100 /* one for each slot, and a few more */
 struct kv_cur *kv_open(struct kv *kv, enum kv_file f);
 /* First key >= key; last key < key. On true *k, *v are valid until the cursor
  * moves. */

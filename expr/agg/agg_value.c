@@ -15,7 +15,8 @@ struct extreme {
 static int
 compare(const struct val *x, const struct val *y)
 {
-	if (x->type == EX_INT4 || x->type == EX_INT8)
+	if (x->type == EX_INT4 || x->type == EX_INT8 || x->type == EX_DATE ||
+ x->type == EX_TIMESTAMP || x->type == EX_TIMESTAMPTZ)
 		return (x->u.i > y->u.i) - (x->u.i < y->u.i);
 	return ex_cmp(*x, *y);
 }

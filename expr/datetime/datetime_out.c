@@ -17,10 +17,23 @@ put_bc(struct buf *b, int64_t year)
 		buf_str(b, STR(" BC"));
 }
 
+/* Writes `before`, unless it is 0, and a number below 100 in two digits. The ISO
+ * forms avoid printf, which would take most of the time of sending a row. */
+static void
+put_two(struct buf *b, char before, int64_t n)
+{
+	char text[] = {before, (char)('0' + n / 10), (char)('0' + n % 10)};
+
+	buf_put(b, text + !before, sizeof text - !before);
+}
+
 void
 dt_put_seconds(struct buf *b, int64_t sec, int64_t us, int width)
 {
-	buf_printf(b, "%0*lld", width, (long long)sec);
+	if (width == 2 && sec >= 0 && sec < 100)
+		put_two(b, 0, sec);
+	else
+		buf_printf(b, "%0*lld", width, (long long)sec);
 	if (!us)
 		return;
 	buf_printf(b, ".%06lld", (long long)us);
@@ -37,7 +50,12 @@ put_ymd(struct buf *b, const struct ex_env *env, const struct dt_ymd *d)
 
 	switch (env->datestyle) {
 	case EX_ISO:
-		buf_printf(b, "%04lld-%02d-%02d", year, d->month, d->day);
+		if (year >= 10000)
+			buf_printf(b, "%lld", year / 10000);
+		put_two(b, 0, year / 100 % 100);
+		put_two(b, 0, year % 100);
+		put_two(b, '-', d->month);
+		put_two(b, '-', d->day);
 		break;
 	case EX_SQL:
 		buf_printf(b, "%02d/%02d/%04lld", first, second, year);
@@ -63,8 +81,10 @@ dt_put_date(struct buf *b, const struct ex_env *env, int64_t days)
 void
 dt_put_time(struct buf *b, int64_t us)
 {
-	buf_printf(
-	    b, "%02d:%02d:", (int)(us / DT_HOUR), (int)(us / DT_MIN % 60));
+	ASSERT(us >= 0 && us / DT_HOUR < 100);
+	put_two(b, 0, us / DT_HOUR);
+	put_two(b, ':', us / DT_MIN % 60);
+	buf_u8(b, ':');
 	dt_put_seconds(b, us / DT_SEC % 60, us % DT_SEC, 2);
 }
 

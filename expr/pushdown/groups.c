@@ -18,6 +18,7 @@ struct call {
 	const struct ex_program_agg *def;
 	struct ex_agg_ctx ctx;
 	size_t offset; /* of its state */
+	uint32_t column; /* 1 + its only argument, if a column and no FILTER */
 };
 
 struct ex_groups {
@@ -32,6 +33,7 @@ struct ex_groups {
 	uint32_t *buckets; /* 1 + index of a group; 0: empty */
 	uint32_t mask;
 	struct val *keys; /* of the present row */
+	struct val args[EX_AGG_ARGS_MAX];
 	struct buf key;
 };
 
@@ -51,6 +53,9 @@ ex_groups_new(struct arena *parent, const struct ex_program *p)
 			.type = p->aggs[i].type,
 			.keep = a},
 		    .offset = g->states_size};
+		if (p->aggs[i].n_args == 1 && !p->aggs[i].filter &&
+		    p->aggs[i].args[0]->node == EX_COLUMN)
+			g->calls[i].column = p->aggs[i].args[0]->u.col + 1;
 		g->states_size += ex_agg_size(p->aggs[i].agg);
 	}
 	g->int_key = p->n_keys == 1 && ex_is_int_ordered(p->keys[0].e->type);
@@ -136,29 +141,36 @@ find_group(struct ex_groups *g)
 	return new_group(g, hash);
 }
 
+static struct err *
+add_computed(struct ex_groups *g, const struct call *c, const struct ex_ctx *ctx,
+    void *state)
+{
+	bool yes = true;
+
+	if (c->def->filter)
+		TRY(ex_test(ctx, c->def->filter, &yes));
+	if (!yes)
+		return NULL;
+	for (uint32_t k = 0; k < c->def->n_args; k++)
+		TRY(ex_program_eval(ctx, c->def->args[k], &g->args[k]));
+	return ex_agg_add(&c->ctx, state, g->args);
+}
+
 struct err *
 ex_groups_add(struct ex_groups *g, const struct ex_ctx *ctx)
 {
 	const struct ex_program *p = g->p;
-	struct group *group;
+	const struct call *end = g->calls + p->n_aggs;
+	uint8_t *states;
 
 	for (uint32_t i = 0; i < p->n_keys; i++)
 		TRY(ex_program_eval(ctx, p->keys[i].e, &g->keys[i]));
-	group = !p->n_keys && g->n ? g->groups : find_group(g);
-	for (uint32_t i = 0; i < p->n_aggs; i++) {
-		struct call *c = &g->calls[i];
-		struct val args[EX_AGG_ARGS_MAX];
-		bool yes = true;
-
-		if (c->def->filter)
-			TRY(ex_test(ctx, c->def->filter, &yes));
-		if (!yes)
-			continue;
-		for (uint32_t k = 0; k < c->def->n_args; k++)
-			TRY(ex_program_eval(ctx, c->def->args[k], &args[k]));
-		c->ctx.ex.arena = ctx->arena;
-		c->ctx.ex.env = ctx->env;
-		TRY(ex_agg_add(&c->ctx, group->states + c->offset, args));
+	states = (!p->n_keys && g->n ? g->groups : find_group(g))->states;
+	for (struct call *c = g->calls; c < end; c++) {
+		if (c->ctx.ex.arena != ctx->arena)
+			c->ctx.ex = (struct ex_ctx){.arena = ctx->arena, .env = ctx->env};
+		TRY(c->column ? ex_agg_add(&c->ctx, states + c->offset, &ctx->row[c->column - 1])
+			      : add_computed(g, c, ctx, states + c->offset));
 	}
 	return NULL;
 }

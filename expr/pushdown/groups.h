@@ -7,7 +7,7 @@
 struct ex_groups;
 
 struct ex_groups *ex_groups_new(struct arena *a, const struct ex_program *p);
-/* Adds ctx->row to its group. */
+/* Adds ctx->row to its group. ctx->env is the same for all rows. */
 struct err *ex_groups_add(struct ex_groups *g, const struct ex_ctx *ctx);
 /* Returns the memory that the groups hold. */
 size_t ex_groups_bytes(const struct ex_groups *g);

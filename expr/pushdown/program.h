@@ -87,6 +87,8 @@ struct err *ex_program_get_row(struct arena *a, const struct ex_program *p,
 struct err *ex_program_prefix(const struct ex_program_join *j,
     const struct ex_ctx *ctx, struct buf *out, bool *null);
 
+_Static_assert(sizeof(((struct val *)0)->u) == sizeof(struct str), "a string covers any value");
+
 /* As ex_eval, with a shortcut for columns, whose types the caller has checked.
  */
 static inline struct err *
@@ -94,8 +96,11 @@ ex_program_eval(const struct ex_ctx *ctx, const struct expr *e, struct val *out)
 {
 	if (e->node != EX_COLUMN)
 		return ex_eval(ctx, e, out);
-	*out = ctx->row[e->u.col];
+	/* Field by field, as the decoder has just stored them. */
 	out->type = e->type;
+	out->null = ctx->row[e->u.col].null;
+	out->u.s.p = ctx->row[e->u.col].u.s.p;
+	out->u.s.len = ctx->row[e->u.col].u.s.len;
 	return NULL;
 }
 

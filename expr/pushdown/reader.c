@@ -1,5 +1,7 @@
 #include "expr/pushdown/reader.h"
 
+#include <endian.h>
+
 #include "cluster/row.h"
 
 struct column {
@@ -83,6 +85,11 @@ ex_reader_new(struct arena *a, const struct cl_table *t, const uint32_t *ids,
 		r->wanted[r->n_wanted++] = r->by_id[ids[i]] = column_of(c, i);
 	}
 	map_key(r, a);
+	/* The value has no column that the key reproduces. */
+	while (r->last_id && (!r->by_id[r->last_id].type ||
+				 (cl_table_in_key(t, r->last_id) &&
+				     r->by_id[r->last_id].type->key_exact)))
+		r->last_id--;
 	r->direct = true;
 	return r;
 }
@@ -95,32 +102,37 @@ read_key(
 
 	for (uint32_t i = 0; i < r->n_key; i++) {
 		const struct column *col = &r->key[i];
-		struct val v;
+		struct val skipped, *v = col->type ? &vals[col->at] : &skipped;
 
-		if (!ex_key_get(&c, CL_KEY_ASC, a, col->oid, &v))
+		if (!ex_key_get(&c, CL_KEY_ASC, a, col->oid, v))
 			return false;
-		v.type = col->oid;
-		if (col->type)
-			vals[col->at] = v;
+		v->type = col->oid;
 	}
 	return true;
 }
 
-/* Accepts only the minimal form, of at most nine bytes. */
+/* Reads a varint of at most eight bytes in its minimal form, without a branch on
+ * its length. The header of the row precedes it, so that the eight bytes up to
+ * its end can be loaded. */
 static inline bool
-read_number(
-    const struct column *col, const uint8_t *p, size_t len, int64_t *out)
+read_number(const struct column *col, struct str bytes, int64_t *out)
 {
+	const uint64_t more = UINT64_C(0x8080808080808080);
+	unsigned unused = 8 * (8 - (unsigned)bytes.len);
 	uint64_t u;
 
-	if (len - 1 >= 9 || p[len - 1] >= 0x80 || (len > 1 && !p[len - 1]))
+	_Static_assert(CL_ROW_HEADER >= sizeof u, "the load stays in the row");
+	if (bytes.len - 1 >= sizeof u)
 		return false;
-	u = p[len - 1];
-	while (--len) {
-		if (p[len - 1] < 0x80)
-			return false;
-		u = u << 7 | (p[len - 1] & 0x7f);
-	}
+	memcpy(&u, bytes.p + bytes.len - sizeof u, sizeof u);
+	u = le64toh(u);
+	if ((!(u >> 56) & (bytes.len > 1)) |
+	    (((u ^ more >> 8) & more) >> unused != 0))
+		return false;
+	u = (u & ~more) >> unused;
+	u = (u & UINT64_C(0x007f007f007f007f)) | (u & UINT64_C(0x7f007f007f007f00)) >> 1;
+	u = (u & UINT64_C(0x00003fff00003fff)) | (u & UINT64_C(0x3fff00003fff0000)) >> 2;
+	u = (u & UINT64_C(0x000000000fffffff)) | (u & UINT64_C(0x0fffffff00000000)) >> 4;
 	*out = (int64_t)(u >> 1 ^ (0 - (u & 1)));
 	return *out >= col->min && *out <= col->max;
 }
@@ -130,20 +142,21 @@ read_value(const struct ex_reader *r, struct arena *a, struct str value,
     struct val *vals)
 {
 	struct cl_row_cur it = cl_row_columns(value);
+	const struct column *by_id = r->by_id;
+	uint32_t last_id = r->last_id;
 	struct cl_row_col rc;
 
-	while (it.last_id < r->last_id && cl_row_step(&it, &rc)) {
+	while (it.last_id < last_id && cl_row_step(&it, &rc)) {
 		const struct column *col;
 		struct val *v;
 
-		if (rc.id > r->last_id || !(col = &r->by_id[rc.id])->type)
+		if (rc.id > last_id || !(col = &by_id[rc.id])->type)
 			continue;
 		if (rc.tag != col->tag)
 			return false;
 		v = &vals[col->at];
 		v->null = false;
-		if (!(col->max && read_number(col, (const uint8_t *)rc.v.p,
-				      rc.v.len, &v->u.i)) &&
+		if (!(col->max && read_number(col, rc.v, &v->u.i)) &&
 		    !col->type->row_dec(a, rc.v, v))
 			return false;
 	}
@@ -154,8 +167,15 @@ struct err *
 ex_reader_read(const struct ex_reader *r, struct arena *a, struct str pk,
     struct str value, struct val *vals)
 {
-	for (uint32_t i = 0; i < r->n_wanted; i++)
-		vals[r->wanted[i].at] = val_null(r->wanted[i].oid);
+	/* Assigning val_null() would build the value on the stack and load it
+	 * back at once, which stalls for longer than the decoding takes. */
+	for (uint32_t i = 0; i < r->n_wanted; i++) {
+		struct val *v = &vals[r->wanted[i].at];
+
+		v->type = r->wanted[i].oid;
+		v->null = true;
+		memset(&v->u, 0, sizeof v->u);
+	}
 	/* A value that the key cannot reproduce is in the row too, and wins. */
 	if (r->direct && (!r->n_key || read_key(r, a, pk, vals)) &&
 	    read_value(r, a, value, vals))

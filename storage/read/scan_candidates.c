@@ -125,7 +125,7 @@ bool
 st_scan_candidates(struct kv *kv, struct st_scan_slice *sl, uint64_t *looked)
 {
 	struct st_scan *s = sl->scan;
-	uint64_t rows = st_scan_slot_rows(s, kv, s->at.slot);
+	uint64_t rows = st_scan_slot_rows(sl, kv, s->at.slot);
 	struct keys k = {.seen_max = KEYS_FREE + rows / ROWS_PER_POINT};
 	bool done = false;
 

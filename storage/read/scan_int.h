@@ -122,7 +122,15 @@ void st_scan_take_if(struct st_scan *s, struct kv *kv,
 bool st_scan_columns(
     struct st_scan *s, struct str key, struct str value, size_t *columns);
 
+/* A cursor on the row counters of the slots, which the job's end closes. */
+struct st_scan_counters {
+	struct kv_cur *cur;
+	struct str key, value;
+	bool live;
+};
+
 struct st_scan_slice {
+	struct st_scan_counters counters;
 	struct st_scan *scan;
 	struct arena *arena;   /* of bounds and ranges: child of the job's */
 	struct st_scan before; /* to start again from */
@@ -167,7 +175,7 @@ bool st_scan_by_keys(struct kv *kv, struct st_scan_slice *sl);
 bool st_scan_candidates(
     struct kv *kv, struct st_scan_slice *sl, uint64_t *looked);
 /* The table's rows in a slot, by its index; UINT64_MAX: not known. */
-uint64_t st_scan_slot_rows(struct st_scan *s, struct kv *kv, uint32_t slot);
+uint64_t st_scan_slot_rows(struct st_scan_slice *sl, struct kv *kv, uint32_t slot);
 /* For qsort, of struct str. */
 int st_scan_by_bytes(const void *x, const void *y);
 

@@ -174,7 +174,7 @@ take_live(struct st_scan *s, struct kv *kv, const struct st_scan_found *f,
 
 /* `key` is the row's own, or that of the entry by which it was found; `pk` is
  * its primary key. */
-static void
+static inline void
 take_row(struct st_scan *s, struct kv *kv, struct str key, struct str pk,
     struct str value)
 {

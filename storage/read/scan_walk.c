@@ -6,6 +6,8 @@
 #include "cluster/key.h"
 #include "storage/rows/books.h"
 
+#define COUNTER_STEPS_MAX 12
+
 bool
 st_scan_page_ends(const struct st_scan *s)
 {
@@ -82,11 +84,17 @@ set_bounds(struct st_scan *s, struct st_scan_range *r, const struct str *from,
 	}
 }
 
-static void
+static inline void
 check_bounds(const struct st_scan *s, struct st_scan_range *r)
 {
 	if (!r->live)
 		return;
+	/* Forwards to the end of the slot, the prefix tells. */
+	if (!s->m->end.len && !(s->m->flags & CL_SCAN_REVERSE)) {
+		r->live = r->key.len >= CL_KEY_PREFIX &&
+			  memcmp(r->key.p, r->lo.p, CL_KEY_PREFIX) == 0;
+		return;
+	}
 	r->live = s->m->flags & CL_SCAN_REVERSE ? str_cmp(r->key, r->lo) >= 0
 						: str_cmp(r->key, r->hi) < 0;
 }
@@ -128,18 +136,39 @@ skip_gaps(struct st_scan *s, struct st_scan_range *r)
 	}
 }
 
-uint64_t
-st_scan_slot_rows(struct st_scan *s, struct kv *kv, uint32_t slot)
+/* Slots are asked for in rising order, and their counters are adjacent: a few
+ * steps cost less than a search. */
+static bool
+find_counter(struct st_scan_slice *sl, struct kv *kv, struct str key)
 {
+	struct st_scan_counters *c = &sl->counters;
+	int order = c->live ? str_cmp(c->key, key) : 1;
+
+	for (int i = 0; order < 0 && i < COUNTER_STEPS_MAX; i++) {
+		c->live = kv_next(c->cur, &c->key, &c->value);
+		if (!c->live || (order = str_cmp(c->key, key)) > 0)
+			return false;
+	}
+	if (order == 0)
+		return true;
+	if (!c->cur)
+		c->cur = kv_open(kv, KV_META);
+	c->live = kv_seek(c->cur, key, &c->key, &c->value);
+	return c->live && str_eq(c->key, key);
+}
+
+uint64_t
+st_scan_slot_rows(struct st_scan_slice *sl, struct kv *kv, uint32_t slot)
+{
+	const struct st_scan *s = sl->scan;
 	struct st_count n;
 	struct buf key;
-	struct str v;
 
 	buf_init(&key, s->row);
 	st_key_count(&key, s->m->table, s->m->slots[slot].slot);
-	if (!kv_get(kv, KV_META, buf_view(&key), &v))
+	if (!find_counter(sl, kv, buf_view(&key)))
 		return 0;
-	if (!st_count_get(v, &n))
+	if (!st_count_get(sl->counters.value, &n))
 		return UINT64_MAX;
 	return n.rows > 0 ? (uint64_t)n.rows : 0;
 }
@@ -163,7 +192,7 @@ st_scan_range_open(struct kv *kv, struct st_scan_slice *sl,
 	buf_init(&r->spare, sl->arena);
 	r->lo = arena_str(sl->arena, r->lo);
 	r->hi = arena_str(sl->arena, r->hi);
-	r->rows = st_scan_slot_rows(s, kv, r->slot);
+	r->rows = st_scan_slot_rows(sl, kv, r->slot);
 	r->live = false;
 	/* Where all rows are gone the engine passes by each deleted key, those
 	 * of the slots behind it too, to find that there is none. */
@@ -189,7 +218,8 @@ st_scan_range_next(struct st_scan *s, struct st_scan_range *r)
 		    r->cur, buf_view(&r->spare), &r->key, &r->value);
 	}
 	check_bounds(s, r);
-	skip_gaps(s, r);
+	if (s->n_among)
+		skip_gaps(s, r);
 }
 
 /* ---- slices ---- */
@@ -408,6 +438,7 @@ st_scan_slice(struct kv *kv, void *arg)
 
 	take_back(s, &sl->before);
 	sl->finished = false;
+	sl->counters = (struct st_scan_counters){.cur = NULL};
 	s->spoiled = sl->attempts++ && s->program;
 	if (s->spoiled)
 		return;

@@ -16,7 +16,7 @@ static int
 compare(const struct val *x, const struct val *y)
 {
 	if (x->type == EX_INT4 || x->type == EX_INT8 || x->type == EX_DATE ||
- x->type == EX_TIMESTAMP || x->type == EX_TIMESTAMPTZ)
+	    x->type == EX_TIMESTAMP || x->type == EX_TIMESTAMPTZ)
 		return (x->u.i > y->u.i) - (x->u.i < y->u.i);
 	return ex_cmp(*x, *y);
 }

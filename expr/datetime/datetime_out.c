@@ -17,8 +17,9 @@ put_bc(struct buf *b, int64_t year)
 		buf_str(b, STR(" BC"));
 }
 
-/* Writes `before`, unless it is 0, and a number below 100 in two digits. The ISO
- * forms avoid printf, which would take most of the time of sending a row. */
+/* Writes `before`, unless it is 0, and a number below 100 in two digits. The
+ * ISO forms avoid printf, which would take most of the time of sending a row.
+ */
 static void
 put_two(struct buf *b, char before, int64_t n)
 {

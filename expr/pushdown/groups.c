@@ -17,7 +17,7 @@ struct group {
 struct call {
 	const struct ex_program_agg *def;
 	struct ex_agg_ctx ctx;
-	size_t offset; /* of its state */
+	size_t offset;   /* of its state */
 	uint32_t column; /* 1 + its only argument, if a column and no FILTER */
 };
 
@@ -142,8 +142,8 @@ find_group(struct ex_groups *g)
 }
 
 static struct err *
-add_computed(struct ex_groups *g, const struct call *c, const struct ex_ctx *ctx,
-    void *state)
+add_computed(struct ex_groups *g, const struct call *c,
+    const struct ex_ctx *ctx, void *state)
 {
 	bool yes = true;
 
@@ -168,8 +168,10 @@ ex_groups_add(struct ex_groups *g, const struct ex_ctx *ctx)
 	states = (!p->n_keys && g->n ? g->groups : find_group(g))->states;
 	for (struct call *c = g->calls; c < end; c++) {
 		if (c->ctx.ex.arena != ctx->arena)
-			c->ctx.ex = (struct ex_ctx){.arena = ctx->arena, .env = ctx->env};
-		TRY(c->column ? ex_agg_add(&c->ctx, states + c->offset, &ctx->row[c->column - 1])
+			c->ctx.ex = (struct ex_ctx){
+			    .arena = ctx->arena, .env = ctx->env};
+		TRY(c->column ? ex_agg_add(&c->ctx, states + c->offset,
+				    &ctx->row[c->column - 1])
 			      : add_computed(g, c, ctx, states + c->offset));
 	}
 	return NULL;

@@ -87,7 +87,8 @@ struct err *ex_program_get_row(struct arena *a, const struct ex_program *p,
 struct err *ex_program_prefix(const struct ex_program_join *j,
     const struct ex_ctx *ctx, struct buf *out, bool *null);
 
-_Static_assert(sizeof(((struct val *)0)->u) == sizeof(struct str), "a string covers any value");
+_Static_assert(sizeof(((struct val *)0)->u) == sizeof(struct str),
+    "a string covers any value");
 
 /* As ex_eval, with a shortcut for columns, whose types the caller has checked.
  */

@@ -111,9 +111,9 @@ read_key(
 	return true;
 }
 
-/* Reads a varint of at most eight bytes in its minimal form, without a branch on
- * its length. The header of the row precedes it, so that the eight bytes up to
- * its end can be loaded. */
+/* Reads a varint of at most eight bytes in its minimal form, without a branch
+ * on its length. The header of the row precedes it, so that the eight bytes up
+ * to its end can be loaded. */
 static inline bool
 read_number(const struct column *col, struct str bytes, int64_t *out)
 {
@@ -130,9 +130,12 @@ read_number(const struct column *col, struct str bytes, int64_t *out)
 	    (((u ^ more >> 8) & more) >> unused != 0))
 		return false;
 	u = (u & ~more) >> unused;
-	u = (u & UINT64_C(0x007f007f007f007f)) | (u & UINT64_C(0x7f007f007f007f00)) >> 1;
-	u = (u & UINT64_C(0x00003fff00003fff)) | (u & UINT64_C(0x3fff00003fff0000)) >> 2;
-	u = (u & UINT64_C(0x000000000fffffff)) | (u & UINT64_C(0x0fffffff00000000)) >> 4;
+	u = (u & UINT64_C(0x007f007f007f007f)) |
+	    (u & UINT64_C(0x7f007f007f007f00)) >> 1;
+	u = (u & UINT64_C(0x00003fff00003fff)) |
+	    (u & UINT64_C(0x3fff00003fff0000)) >> 2;
+	u = (u & UINT64_C(0x000000000fffffff)) |
+	    (u & UINT64_C(0x0fffffff00000000)) >> 4;
 	*out = (int64_t)(u >> 1 ^ (0 - (u & 1)));
 	return *out >= col->min && *out <= col->max;
 }

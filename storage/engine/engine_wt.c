@@ -256,9 +256,10 @@ found(struct wt_cur *c, const char *what, int r, struct str *k, struct str *v)
 {
 	if (r == WT_NOTFOUND || !fine(c->kv, what, r))
 		return false;
-	/* For the format "u" these fields are what get_key and get_value return,
-	 * at a tenth of a scan's time. */
-	ASSERT(c->c->flags & WT_CURSTD_KEY_SET && c->c->flags & WT_CURSTD_VALUE_SET);
+	/* For the format "u" these fields are what get_key and get_value
+	 * return, at a tenth of a scan's time. */
+	ASSERT(c->c->flags & WT_CURSTD_KEY_SET &&
+	       c->c->flags & WT_CURSTD_VALUE_SET);
 	*k = str_of(c->c->key.data, c->c->key.size);
 	*v = str_of(c->c->value.data, c->c->value.size);
 	return true;

@@ -175,7 +175,8 @@ bool st_scan_by_keys(struct kv *kv, struct st_scan_slice *sl);
 bool st_scan_candidates(
     struct kv *kv, struct st_scan_slice *sl, uint64_t *looked);
 /* The table's rows in a slot, by its index; UINT64_MAX: not known. */
-uint64_t st_scan_slot_rows(struct st_scan_slice *sl, struct kv *kv, uint32_t slot);
+uint64_t st_scan_slot_rows(
+    struct st_scan_slice *sl, struct kv *kv, uint32_t slot);
 /* For qsort, of struct str. */
 int st_scan_by_bytes(const void *x, const void *y);
 

@@ -17,6 +17,8 @@ SELECT note, ok, sum(qty) FROM pd_sale GROUP BY ROLLUP (note, ok) ORDER BY 1, 2,
 SELECT count(*), sum(s) FROM (SELECT sum(qty) s FROM pd_sale GROUP BY cents) x;
 SELECT count(DISTINCT qty), sum(qty) FROM pd_sale;
 SELECT sum(cents / qty) FROM pd_sale;
+-- A group that fits no page: the gateway aggregates the rows.
+SELECT length(k), n FROM (SELECT repeat(note, CASE WHEN id = 700 THEN 1600000 ELSE 1 END) k, count(*) n FROM pd_sale GROUP BY 1) x ORDER BY 1, 2;
 -- top-k
 SELECT id, cents FROM pd_sale ORDER BY cents DESC, id LIMIT 4;
 SELECT id, cents FROM pd_sale ORDER BY cents DESC NULLS LAST, id DESC LIMIT 3 OFFSET 2;

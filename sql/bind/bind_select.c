@@ -41,7 +41,7 @@ bind_target(struct sql_ectx *c, const struct sql_expr *e, const char *alias,
 		TRY(sql_expand_field_star(c, e, outs, n, cap));
 	} else {
 		TRY(sql_bind_expr(c, e, &o.expr));
-		o.name = alias ? alias : sql_figure_colname(e);
+		o.name = alias ? alias : sql_output_name(c->b, e);
 		plain_column(c->scope->query, &o);
 		*outs = arena_more(c->b->arena, *outs, *n, cap, sizeof **outs);
 		(*outs)[(*n)++] = o;

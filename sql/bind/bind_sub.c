@@ -41,6 +41,23 @@ sql_is_subquery(const struct sql_expr *e)
 	       is_row_comparison(e);
 }
 
+/* Only binding tells the name of the column of (SELECT * ...). */
+const char *
+sql_output_name(const struct sql_bind *b, const struct sql_expr *e)
+{
+	const struct sql_nested *found = &b->nest.found;
+	const struct sql_expr *source = e;
+
+	while (source->kind == SQL_E_CAST || source->kind == SQL_E_COLLATE ||
+	       source->kind == SQL_E_INDEX || source->kind == SQL_E_SLICE ||
+	       (source->kind == SQL_E_CASE && source->u.cases.other))
+		source = source->args[source->kind == SQL_E_CASE ? source->n_args - 1 : 0];
+	for (uint32_t i = found->n_subs; source->kind == SQL_E_SUBQUERY && i-- > 0;)
+		if (found->subs[i]->ast == source->u.query.select)
+			return found->subs[i]->query->outs[0].name;
+	return sql_figure_colname(e);
+}
+
 /* ---- the query and its call ---- */
 
 static struct err *
@@ -54,6 +71,7 @@ bind_query(struct sql_ectx *c, const struct sql_select *s, struct sql_sub **out)
 	struct sql_scope view = {0};
 	struct err *e;
 
+	sub->ast = s;
 	sub->boundary = sql_boundary_open(b, c);
 	if (c->scope)
 		view = *c->scope;

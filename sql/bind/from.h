@@ -176,6 +176,7 @@ struct sql_sub {
 	enum sql_sub_kind kind;
 	uint32_t number; /* from 0, in the statement */
 	struct sql_query *query;
+	const struct sql_select *ast;
 	struct sql_boundary *boundary;
 	bool joined; /* it has become a semi or anti join */
 	uint32_t n_left;
@@ -344,6 +345,8 @@ struct err *sql_add_search_columns(struct sql_bind *b,
 bool sql_is_subquery(const struct sql_expr *e);
 struct err *sql_bind_subquery(
     struct sql_ectx *c, const struct sql_expr *e, struct expr **out);
+/* The name of a result column without an alias, once e is bound. */
+const char *sql_output_name(const struct sql_bind *b, const struct sql_expr *e);
 /* The body of sql_sub.func (exec_sub.c). */
 struct err *sql_run_subquery(const struct ex_ctx *ctx, const struct val *args,
     uint32_t n, struct val *out);

@@ -16,6 +16,7 @@ select name from dept d where exists (select from emp e where dept = d.id
 select name from dept order by (select max(pay) from emp where dept = dept.id) nulls first;
 select id, (select pay from emp order by pay limit 1 offset d.id) from dept d order by 1;
 select id, (select count(*) from (select from emp where dept = d.id union all select) s) from dept d order by 1;
+select (select * from (select 1 as one) s)::text, row(g.*, 1) from generate_series(1, 1) g;
 -- NULLs in IN, ANY and ALL
 select id, id in (select dept from emp), id not in (select dept from emp),
   id not in (select dept from emp where false) from dept order by 1;

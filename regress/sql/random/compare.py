@@ -14,6 +14,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)),
 from claims import check, claim, main  # noqa: E402
 
 import cascades  # noqa: E402
+import queries  # noqa: E402
 import statements  # noqa: E402
 from differences import allowed, sqlstate  # noqa: E402
 from servers import Postgres, Server  # noqa: E402
@@ -21,7 +22,7 @@ from statements import Script  # noqa: E402
 
 LONG = os.environ.get("SKAIDB_LONG") == "1"
 # Who writes scripts, and how many seeds of each are always tried.
-FIXED = {statements: 60, cascades: 20}
+FIXED = {statements: 60, cascades: 20, queries: 10}
 FRESH_SECONDS = 600
 SHRINK_SECONDS = 30
 FAILURES_MAX = 5  # of one claim: what comes after them is seldom new
@@ -37,7 +38,8 @@ def compare(script):
     """The first difference that is not allowed, or None."""
     seen["scripts"] += 1
     for server in (POSTGRES, SKAIDB):
-        server.begin([*cascades.TABLES, *(t.name for t in statements.TABLES)])
+        server.begin([*cascades.TABLES, *queries.TABLES,
+                      *(t.name for t in statements.TABLES)])
     for at, statement in enumerate(script.statements):
         theirs, ours = (comparable(statement, server.run(statement))
                         for server in (POSTGRES, SKAIDB))

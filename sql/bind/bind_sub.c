@@ -51,8 +51,11 @@ sql_output_name(const struct sql_bind *b, const struct sql_expr *e)
 	while (source->kind == SQL_E_CAST || source->kind == SQL_E_COLLATE ||
 	       source->kind == SQL_E_INDEX || source->kind == SQL_E_SLICE ||
 	       (source->kind == SQL_E_CASE && source->u.cases.other))
-		source = source->args[source->kind == SQL_E_CASE ? source->n_args - 1 : 0];
-	for (uint32_t i = found->n_subs; source->kind == SQL_E_SUBQUERY && i-- > 0;)
+		source =
+		    source->args[source->kind == SQL_E_CASE ? source->n_args - 1
+							    : 0];
+	for (uint32_t i = found->n_subs;
+	     source->kind == SQL_E_SUBQUERY && i-- > 0;)
 		if (found->subs[i]->ast == source->u.query.select)
 			return found->subs[i]->query->outs[0].name;
 	return sql_figure_colname(e);

@@ -217,6 +217,7 @@ outer_label(struct arena *a, bool last, struct val *out)
 	const struct cl_type *t;
 
 	TRY(labels_of(a, out->type, &t));
+	ASSERT(t);
 	if (!t->n_labels)
 		return ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 		    "enum %s contains no values",
@@ -246,6 +247,7 @@ BODY(enum_range)
 	const struct cl_type *t;
 
 	TRY(labels_of(ctx->arena, type, &t));
+	ASSERT(t);
 	ex_array_begin(&list, ctx->arena, type);
 	for (uint32_t i = 0; i < t->n_labels; i++) {
 		struct val v = val_str(type, t->labels[i].rank);

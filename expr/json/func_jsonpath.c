@@ -1,7 +1,7 @@
 /* The type jsonpath, and the functions and operators that evaluate paths. */
 #include "expr/func_int.h"
 #include "expr/json/json_int.h"
-#include "expr/json/jsonpath_int.h"
+#include "expr/json/jsonpath.h"
 #include "expr/type_impl.h"
 
 #define WIRE_VERSION 1

@@ -1,5 +1,5 @@
 /* The tokens of the SQL/JSON path language. */
-#include "expr/json/jsonpath_int.h"
+#include "expr/json/jsonpath.h"
 #include "expr/text/text_int.h"
 
 void

@@ -1,7 +1,7 @@
 /* The .datetime() method of SQL/JSON paths. Unlike to_timestamp() it follows
  * the standard: separators must match, and the text must fit the template. */
 #include "expr/datetime/datetime.h"
-#include "expr/json/jsonpath_int.h"
+#include "expr/json/jsonpath.h"
 
 enum field {
 	YEAR,

@@ -1,7 +1,7 @@
 /* The grammar of the SQL/JSON path language, by recursive descent. After an
  * error the lexer gives only JP_T_END, so the parser unwinds by itself. */
 #include "expr/json/json_int.h"
-#include "expr/json/jsonpath_int.h"
+#include "expr/json/jsonpath.h"
 #include "expr/numeric/numeric.h"
 #include "expr/text/are.h"
 #include "expr/text/text_int.h"

@@ -1,6 +1,6 @@
 /* The normalized text of a path. */
 #include "expr/json/json_int.h"
-#include "expr/json/jsonpath_int.h"
+#include "expr/json/jsonpath.h"
 
 static void print(struct buf *b, const struct jp_node *n, bool enclose);
 

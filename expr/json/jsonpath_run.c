@@ -4,7 +4,7 @@
 
 #include "expr/json/json_int.h"
 #include "expr/json/jsonb.h"
-#include "expr/json/jsonpath_int.h"
+#include "expr/json/jsonpath.h"
 #include "expr/numeric/numeric.h"
 #include "expr/text/are.h"
 

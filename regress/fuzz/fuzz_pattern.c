@@ -1,7 +1,7 @@
 /* Regular expressions and SQL/JSON paths. An input is a pattern, a newline and
  * a text; it is tried in both languages. */
 #include "expr/json/jsonb.h"
-#include "expr/json/jsonpath_int.h"
+#include "expr/json/jsonpath.h"
 #include "expr/text/are.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -1,7 +1,7 @@
 /* The SQL/JSON path language. A value of type jsonpath is the text that was
  * written; it is parsed where it is used and printed in normalized form. */
-#ifndef EXPR_JSON_JSONPATH_INT_H
-#define EXPR_JSON_JSONPATH_INT_H
+#ifndef EXPR_JSON_JSONPATH_H
+#define EXPR_JSON_JSONPATH_H
 
 #include "expr/expr.h"
 

@@ -10,14 +10,10 @@
 
 /* Types of PostgreSQL that are not there yet. */
 static const char *const other_types[] = {"aclitem", "box", "cid", "circle",
-    "cstring", "datemultirange", "daterange", "int2vector", "int4multirange",
-    "int4range", "int8multirange", "int8range", "jsonpath", "line", "lseg",
-    "nummultirange", "numrange", "oidvector", "path", "pg_lsn", "pg_snapshot",
-    "polygon", "refcursor", "regcollation", "regconfig", "regdictionary",
-    "regnamespace", "regoper", "regoperator", "regproc", "regprocedure",
-    "regrole", "regtype", "tid", "tsmultirange", "tsquery", "tsrange",
-    "tstzmultirange", "tstzrange", "tsvector", "txid_snapshot", "xid", "xid8",
-    "xml"};
+    "cstring", "int2vector", "jsonpath", "line", "lseg", "oidvector", "path",
+    "pg_lsn", "pg_snapshot", "polygon", "refcursor", "regconfig",
+    "regdictionary", "tid", "tsquery", "tsvector", "txid_snapshot", "xid",
+    "xid8", "xml"};
 
 /* A name that finds no type here. */
 static struct err *

@@ -416,7 +416,9 @@ run_top(struct sql_ectx *c, struct bstack *s, struct expr **out)
 			continue;
 		if (!is_leaf(x))
 			return push(c, s, x);
-		TRY(bind_leaf(c, x, &f->args[f->next]));
+		TRY(sql_is_row_argument(f->e, x)
+			? sql_bind_row_argument(c, x, &f->args[f->next])
+			: bind_leaf(c, x, &f->args[f->next]));
 	}
 	TRY(sql_derive_collation(c->b, f->e, f->args, f->n, &collation));
 	if (f->e->kind == SQL_E_ARRAY)

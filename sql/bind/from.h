@@ -296,6 +296,13 @@ struct sql_item *sql_item_of_rel(struct sql_bind *b, struct sql_query *q);
 void sql_item_add(struct sql_bind *b, struct sql_query *q, struct sql_item *it);
 struct expr *sql_item_expr(struct sql_bind *b, struct sql_query *q,
     const struct sql_item_col *col, int position);
+/* Whether arg is a bare name in a call that usually takes a whole row. There
+ * the name of an open table means its row, not a column that was never written.
+ */
+bool sql_is_row_argument(
+    const struct sql_expr *call, const struct sql_expr *arg);
+struct err *sql_bind_row_argument(
+    struct sql_ectx *c, const struct sql_expr *e, struct expr **out);
 /* 42P01 and 42703, with PostgreSQL's hints. */
 struct err *sql_missing_item(
     struct sql_ectx *c, const char *name, int position);

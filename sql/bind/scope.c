@@ -362,8 +362,8 @@ whole_row(
 }
 
 static struct err *
-bare_column(
-    struct sql_ectx *c, const char *name, int position, struct expr **out)
+bare_column(struct sql_ectx *c, const char *name, bool wants_row, int position,
+    struct expr **out)
 {
 	struct found f = {0};
 	bool open = false;
@@ -373,7 +373,7 @@ bare_column(
 		return found_column(c, &f, position, out);
 	TRY(find_item(c, NULL, name, position, &f));
 	/* An open table may yet get a column of its own name. */
-	if (f.item && !has_open_table(f.scope->query, f.item))
+	if (f.item && (wants_row || !has_open_table(f.scope->query, f.item)))
 		return whole_row(c, &f, position, out);
 	if (!open)
 		return sql_missing_column(c, NULL, name, position);
@@ -432,7 +432,7 @@ sql_scope_column(
 			"row expansion via \"*\" is not supported here"),
 		    e->position);
 	if (n == 1 && !e->u.column.star)
-		return bare_column(c, name, e->position, out);
+		return bare_column(c, name, false, e->position, out);
 	TRY(named_item(c, e, e->u.column.star ? n : n - 1, &f));
 	if (e->u.column.star)
 		return whole_row(c, &f, e->position, out);
@@ -443,6 +443,32 @@ sql_scope_column(
 		return row_function(c, &f, e, out);
 	*out = unseen(c->b->arena, e->position);
 	return NULL;
+}
+
+bool
+sql_is_row_argument(const struct sql_expr *call, const struct sql_expr *arg)
+{
+	static const char *const names[] = {"to_json", "to_jsonb",
+	    "row_to_json", "json_agg", "jsonb_agg", "array_agg"};
+
+	if (call->kind != SQL_E_CALL ||
+	    call->u.call->form != SQL_CALL_FUNCTION ||
+	    arg->kind != SQL_E_COLUMN || arg->u.column.n != 1 ||
+	    arg->u.column.star)
+		return false;
+	for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+		if (strcmp(call->u.call->name.name, names[i]) == 0)
+			return true;
+	return false;
+}
+
+struct err *
+sql_bind_row_argument(
+    struct sql_ectx *c, const struct sql_expr *e, struct expr **out)
+{
+	if (c->no_columns && !c->scope)
+		return no_columns(c, e->position);
+	return bare_column(c, e->u.column.parts[0], true, e->position, out);
 }
 
 /* ---- stars ---- */

@@ -7,3 +7,5 @@ select cid, (select count(*) from ev where who = cid) from cust order by 1;
 select cid, (select unwritten from ev where who = cid) from cust order by 1;
 delete from cust where not exists (select 1 from ev where who = cid);
 select cid from cust;
+-- The whole row, and a column named like its table that was never written
+select to_jsonb(ev), ev.*::text, ev from ev;

@@ -108,10 +108,16 @@ sql_conflicts(struct sql_batch *b, struct sql_edit **es, uint32_t *n)
 {
 	struct map *changing = map_new(b->arena);
 	uint32_t left = 0;
+	bool twice = false;
 
 	if (!*n)
 		return NULL;
 	TRY(find_conflicts(b, es, *n));
+	if (b->ch->conflict == SQL_DO_UPDATE && b->x->plan->writing_ctes)
+		TRY(sql_any_written(
+		    b->x, b->table, b->arena, es, *n, true, &twice));
+	if (twice)
+		return sql_twice_error(b->x->arena);
 	for (uint32_t i = 0; i < *n; i++) {
 		struct sql_edit *v = es[i];
 		bool wanted = !v->old;

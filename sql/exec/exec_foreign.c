@@ -3,6 +3,7 @@
  * written, and looked at when it has written all: exec_ties_end.c. */
 #include "base/map.h"
 #include "expr/table.h"
+#include "sql/bind/change.h"
 #include "sql/exec/ties_int.h"
 
 /* ---- a table's ---- */
@@ -141,6 +142,39 @@ note_up(struct sql_exec *x, struct arena *a, struct sql_tie *t,
 	return sql_work_check(x);
 }
 
+/* Whether the rows being written are the statement's own, and it can both add
+ * children and remove parents. */
+static bool
+mixes_changes(const struct sql_exec *x)
+{
+	const struct sql_plan *p = x->plan;
+
+	return p && !x->family->n_rounds &&
+	       (p->writing_ctes ||
+		   (p->change && p->change->kind == SQL_STMT_MERGE));
+}
+
+/* PostgreSQL checks a new reference before it runs the action for a key that
+ * went later. That action must not hide the violation. */
+static struct err *
+note_reference(struct sql_exec *x, struct arena *a, struct sql_tie *t,
+    const struct sql_edit *e)
+{
+	struct arena *kept = x->family->arena;
+	struct str key;
+
+	if (!e->next || sql_foreign_refers(t->k, e->next) != SQL_REFERS ||
+	    (e->old && refers_alike(t->k, e->old, e->next)))
+		return NULL;
+	TRY(sql_foreign_of_child(a, t->k, e->next, &key));
+	if (!t->references)
+		t->references = map_new(kept);
+	if (!map_get(t->references, key))
+		map_put(t->references, key,
+		    sql_row_copy(kept, e->next, t->k->child->n_columns));
+	return sql_work_check(x);
+}
+
 /* The values of a parent's row that are referred to, by pair. */
 static struct val *
 referred(struct arena *a, const struct sql_foreign *k, const struct val *row)
@@ -194,6 +228,8 @@ note_down(struct sql_exec *x, struct arena *a, struct sql_tie *t,
 		return NULL;
 	g.key = arena_str(f->arena, was);
 	g.was = referred(f->arena, t->k, e->old);
+	if (t->references && mixes_changes(x))
+		g.new_child = map_get(t->references, was);
 	if (e->next) {
 		g.next = referred(f->arena, t->k, e->next);
 		g.to = arena_str(f->arena, is);
@@ -213,6 +249,8 @@ sql_ties_note(struct sql_exec *x, struct arena *a, const struct sql_ties *ties,
 		TRY(note_up(x, a, ties->up[i], e));
 	for (uint32_t i = 0; i < ties->n_down; i++)
 		TRY(note_down(x, a, ties->down[i], e, &noted));
+	for (uint32_t i = 0; i < ties->n_up && mixes_changes(x); i++)
+		TRY(note_reference(x, a, ties->up[i], e));
 	return NULL;
 }
 
@@ -248,6 +286,7 @@ sql_ties_forget(struct sql_exec *x)
 	*f = (struct sql_family){.ties = f->ties, .arena = f->arena};
 	for (struct sql_tie *t = f->ties; t; t = t->next) {
 		t->needs = NULL;
+		t->references = NULL;
 		t->n = t->cap = t->round = 0;
 		t->needed = map_new(f->arena);
 	}

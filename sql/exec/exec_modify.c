@@ -111,6 +111,15 @@ make_edit(struct modify *m, struct item *it)
 	return sql_check_update(m->node.x, a->change, &m->indexes, m->arena, e);
 }
 
+static struct err *
+twice_error(const struct modify *m)
+{
+	return err_hint(ERR(m->node.x->arena, ERRCODE_CARDINALITY_VIOLATION,
+			    "MERGE command cannot affect row a second time"),
+	    "Ensure that not more than one source row matches any one target "
+	    "row.");
+}
+
 /* The statement has already changed the target row of `it`. */
 static struct err *
 met_again(struct modify *m, struct item *it)
@@ -118,12 +127,7 @@ met_again(struct modify *m, struct item *it)
 	if (m->ch->kind != SQL_STMT_MERGE)
 		return NULL;
 	TRY(choose_action(m, it));
-	if (!it->action)
-		return NULL;
-	return err_hint(ERR(m->node.x->arena, ERRCODE_CARDINALITY_VIOLATION,
-			    "MERGE command cannot affect row a second time"),
-	    "Ensure that not more than one source row matches any one target "
-	    "row.");
+	return it->action ? twice_error(m) : NULL;
 }
 
 static struct err *
@@ -167,10 +171,16 @@ refresh(struct modify *m, const struct items *items, enum sql_row_lock lock)
 	struct sql_scan_req how = {.lock = lock, .untouched = true};
 	struct sql_edit **es = NEW_N(m->arena, struct sql_edit *, items->n + 1);
 	uint32_t n = 0;
+	bool twice = false;
 
 	for (uint32_t i = 0; i < items->n; i++)
 		if (items->list[i]->edit.old)
 			es[n++] = &items->list[i]->edit;
+	if (m->ch->kind == SQL_STMT_MERGE && m->node.x->plan->writing_ctes)
+		TRY(sql_any_written(
+		    m->node.x, m->ch->table, m->arena, es, n, false, &twice));
+	if (twice)
+		return twice_error(m);
 	TRY(sql_read_edits(m->node.x, m->ch->table, m->arena, es, n, &how));
 	for (uint32_t i = 0; i < n; i++)
 		TRY(match_again(m, CONTAINER(es[i], struct item, edit)));

@@ -199,6 +199,22 @@ note_left(struct sql_exec *x, const struct sql_gone *g)
 	f->left[f->n_left++] = *g;
 }
 
+/* 23503 if the statement gave one of the keys a child before the key went. */
+static struct err *
+check_new_children(struct sql_exec *x, const struct sql_gone *g, uint32_t n)
+{
+	for (uint32_t i = 0; i < n; i++) {
+		bool left = false;
+
+		if (g[i].new_child)
+			TRY(find_left(x, &g[i], 1, false, &left));
+		if (left)
+			return sql_orphan_error(
+			    x->arena, x->env, g[i].tie->k, g[i].new_child);
+	}
+	return NULL;
+}
+
 /* Keys that were taken together. */
 static struct err *
 follow(struct sql_exec *x, const struct sql_gone *g, uint32_t n)
@@ -207,6 +223,7 @@ follow(struct sql_exec *x, const struct sql_gone *g, uint32_t n)
 	enum cl_action what = g->next ? k->on_update : k->on_delete;
 	bool left;
 
+	TRY(check_new_children(x, g, n));
 	/* A default may be the very key that goes. */
 	for (uint32_t i = 0; i < n; i++)
 		if (what == CL_NO_ACTION || what == CL_SET_DEFAULT)

@@ -3,7 +3,7 @@
  * judges them again, and writes what is left. */
 #include "base/map.h"
 #include "expr/table.h"
-#include "sql/exec/exec_int.h"
+#include "sql/exec/modify.h"
 
 /* ---- rows as they are now ---- */
 
@@ -60,6 +60,41 @@ sql_read_edits(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 		for (uint32_t c = 0; c < req.n_columns; c++)
 			es[i]->old[at[c]] = rows[i].stored[c];
 	}
+	return NULL;
+}
+
+struct err *
+sql_any_written(struct sql_exec *x, const struct cl_table *t, struct arena *a,
+    struct sql_edit *const *es, uint32_t n, bool fresh, bool *out)
+{
+	struct sql_scan_req req = {
+	    .table = t, .fresh = true, .untouched = true};
+	struct sql_row *rows = NEW_N(a, struct sql_row, n + 1);
+	struct str *keys = NEW_N(a, struct str, n + 1);
+	cl_stamp *stamps = NEW_N(a, cl_stamp, n + 1);
+	bool *found = NEW_N(a, bool, n + 1);
+	uint32_t k = 0, missing = 0;
+
+	*out = false;
+	for (uint32_t i = 0; i < n; i++)
+		if (es[i]->old) {
+			keys[k] = es[i]->key;
+			stamps[k++] = es[i]->stamp;
+		}
+	if (k)
+		TRY(x->src->ops->get(x->src, a, &req, keys, k, rows, found));
+	for (uint32_t i = 0; i < k; i++)
+		if (!found[i]) {
+			keys[missing] = keys[i];
+			stamps[missing++] = stamps[i];
+		}
+	/* Another transaction may have deleted these instead. */
+	req = (struct sql_scan_req){.table = t, .fresh = fresh};
+	if (missing)
+		TRY(x->src->ops->get(
+		    x->src, a, &req, keys, missing, rows, found));
+	for (uint32_t i = 0; i < missing; i++)
+		*out |= found[i] && rows[i].stamp == stamps[i];
 	return NULL;
 }
 

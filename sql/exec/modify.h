@@ -28,6 +28,13 @@ struct sql_node *sql_statement_node(struct sql_exec *x, struct sql_node *root);
 struct err *sql_modify_node(
     struct sql_exec *x, const struct sql_change *ch, struct sql_node **out);
 
+/* ---- exec_write.c ---- */
+/* Whether the statement has written the `old` row of one of the edits. `fresh`:
+ * these rows were read with the statement's writes. */
+struct err *sql_any_written(struct sql_exec *x, const struct cl_table *t,
+    struct arena *a, struct sql_edit *const *es, uint32_t n, bool fresh,
+    bool *out);
+
 /* ---- exec_change.c, exec_insert.c ---- */
 /* The expressions of ch->set, folded. */
 struct expr **sql_fold_set(struct sql_exec *x, const struct sql_change *ch);

@@ -18,6 +18,9 @@ struct sql_tie {
 	struct sql_need *needs;
 	uint32_t n, cap;
 	struct map *needed;
+	/* The first row that the statement made refer to a key, by that key;
+	 * see note_reference. NULL: none. */
+	struct map *references;
 	struct sql_indexes indexes; /* of the child */
 	uint32_t round;             /* the last with a key of its own */
 	struct sql_tie *next;
@@ -30,6 +33,8 @@ struct sql_gone {
 	const struct val *was;  /* its values, by pair, ... */
 	const struct val *next; /* ... and, of an UPDATE, those to be */
 	struct str to;          /* the key of the UPDATE's row now */
+	/* A child that the statement made refer to the key before it went. */
+	const struct val *new_child;
 	struct sql_gone *later; /* in its list */
 	bool same_row;          /* in a step: as the one before it */
 };

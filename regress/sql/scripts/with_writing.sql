@@ -38,11 +38,52 @@ create table note (id int primary key, live int references live);
 with l as (insert into live values (50, 0)) insert into note values (1, 50);
 with n as (insert into note values (2, 51)) select 1;
 with n as (delete from note) delete from live where id = 50;
+-- an action does not hide a reference that was made before its key went
+create table tag (id int primary key, live int references live on delete cascade on update set null);
+insert into live values (60, 0), (61, 0), (62, 0);
+with d as (delete from live where id = 60) insert into tag values (1, 60);
+with u as (update live set id = 69 where id = 60) insert into tag values (1, 60);
+with t as (insert into tag values (1, 60) returning live) delete from live using t where id = t.live;
+insert into tag values (1, 61);
+with d as (delete from live where id = 60) update tag set live = 60;
+with d as (delete from live where id = 61) update tag set id = 2;
+with t as (insert into tag values (3, 62)) delete from live where id = 62;
+table tag;
+drop table tag;
+-- an upsert or MERGE refuses a row that another part has written
+with u as (update live set n = 1 where id = 60 returning id)
+insert into live select id, 2 from u on conflict (id) do update set n = 3;
+with i as (insert into live values (63, 1) returning id)
+insert into live select id, 2 from i on conflict (id) do update set n = 3 where false;
+with u as (update live set n = 1 where id = 60 returning id)
+merge into live l using u on l.id = u.id when matched then update set n = 3;
+with d as (delete from live where id = 60 returning id)
+merge into live l using d on l.id = d.id when matched then update set n = 3
+when not matched then insert values (64, 4);
+begin;
+update live set n = 5 where id = 60;
+with i as (insert into live values (65, 1) returning id)
+insert into live select id - 5, 2 from i on conflict (id) do update set n = live.n + 1;
+with d as (delete from live where id = 65 returning id)
+insert into live select id, 2 from d on conflict (id) do update set n = 3;
+savepoint s;
+with u as (update live set n = 1 where id = 60 returning id)
+insert into live select id, 2 from u on conflict (id) do update set n = 3;
+rollback to s;
+with d as (delete from live where id = 60 returning id)
+merge into live l using d on l.id = d.id when matched then delete;
+rollback to s;
+commit;
+select * from live where id >= 60 order by id;
 -- temporary tables
 create temp table scratch (id int primary key, n int);
 with s as (insert into scratch select * from live returning id) delete from live where id in (select id from s);
 with u as (update scratch set n = 1 returning id) update scratch set n = 2 where id = 3;
 with u as (delete from scratch returning id) select count(*), (select count(*) from scratch) from u;
+with u as (update scratch set n = 1 returning id)
+insert into scratch values (70, 0) on conflict (id) do update set n = 3;
+with u as (update scratch set n = 1 returning id)
+insert into scratch select id, 2 from u on conflict (id) do update set n = 3;
 -- where it may not stand
 with i as (insert into live values (1, 1)) select * from i;
 select * from (with i as (insert into live values (1, 1) returning id) select * from i) x;

@@ -281,8 +281,28 @@ collate_input_order(struct binding *g, uint32_t i, struct sql_sort_key *k)
 	return NULL;
 }
 
+/* DISTINCT sorts by argument i, in the order of its collation. */
 static struct err *
-bind_input_order(struct binding *g)
+add_distinct_key(struct binding *g, uint32_t i, bool keyed)
+{
+	struct sql_agg_call *a = &g->out;
+	struct sql_sort_key *k = &a->order[a->n_order++];
+	struct expr *key = g->written[i];
+
+	*k = (struct sql_sort_key){.out = i};
+	if (keyed || strcmp(a->agg->name, "count") == 0)
+		return NULL;
+	TRY(sql_collated_key(g->c->b, NULL, &key));
+	if (key != g->written[i]) {
+		k->out = a->n_args++;
+		a->args[k->out] = key;
+	}
+	return NULL;
+}
+
+/* `keyed`: the arguments are collation keys already. */
+static struct err *
+bind_input_order(struct binding *g, bool keyed)
 {
 	const struct sql_orders *order = &g->call->order;
 	struct sql_agg_call *a = &g->out;
@@ -304,8 +324,7 @@ bind_input_order(struct binding *g)
 		TRY(sql_check_equality(
 		    g->arena, a->args[i], sql_leftmost(g->written[i])));
 		if (!sql_sorts_by(a->order, a->n_order, i))
-			a->order[a->n_order++] =
-			    (struct sql_sort_key){.out = i};
+			TRY(add_distinct_key(g, i, keyed));
 	}
 	return NULL;
 }
@@ -370,7 +389,8 @@ sql_bind_aggregate(struct sql_ectx *c, const struct sql_expr *e,
 	if (call->form != SQL_CALL_FUNCTION)
 		return bind_grouping(c, e, args, n, out);
 	TRY(sql_check_targets(c->b, n_all));
-	g.args = NEW_N(g.arena, struct expr *, n_all + 1);
+	/* DISTINCT may add a collation key for each argument. */
+	g.args = NEW_N(g.arena, struct expr *, n_all + n + 1);
 	for (uint32_t i = 0; i < n_all; i++)
 		if (i < n)
 			g.args[i] = args[i];
@@ -389,7 +409,7 @@ sql_bind_aggregate(struct sql_ectx *c, const struct sql_expr *e,
 	if (call->over) {
 		TRY(sql_add_window_call(c, call->over, &g.out, out));
 	} else {
-		TRY(bind_input_order(&g));
+		TRY(bind_input_order(&g, keyed));
 		TRY(sql_place_aggregate(c, &g.out, out));
 	}
 	if (keyed)

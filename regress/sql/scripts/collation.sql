@@ -56,3 +56,7 @@ drop view shown;
 drop type entry;
 drop domain swedish;
 drop table word, copied;
+-- DISTINCT in an aggregate sorts by the collation
+select string_agg(distinct s, ','), array_agg(distinct s), array_agg(distinct s order by s desc),
+  json_object_agg(distinct s, s), count(distinct s), max(distinct s)
+from (select t collate "de-x-icu" from (values ('Zoe'), ('bo'), ('Ärne'), ('bo')) v(t)) w(s);

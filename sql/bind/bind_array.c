@@ -7,7 +7,7 @@
 
 struct err *
 sql_bind_array(struct sql_bind *b, const struct sql_expr *e, struct expr **args,
-    uint32_t n, uint32_t cast, struct expr **out)
+    uint32_t n, uint32_t cast, int32_t typmod, struct expr **out)
 {
 	uint32_t type = cast, each;
 	bool nested = false;
@@ -26,7 +26,7 @@ sql_bind_array(struct sql_bind *b, const struct sql_expr *e, struct expr **args,
 		each = nested ? cast : ex_type_elem(cast);
 		for (uint32_t i = 0; i < n; i++)
 			TRY(sql_coerce(
-			    b, args[i], each, -1, EX_EXPLICIT, &args[i]));
+			    b, args[i], each, typmod, EX_EXPLICIT, &args[i]));
 	} else {
 		TRY(sql_common(b, args, n, "ARRAY", &each));
 		type = each;

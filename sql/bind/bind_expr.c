@@ -368,14 +368,14 @@ bind_array(struct sql_ectx *c, const struct bframe *f, struct expr **out)
 {
 	const struct bframe *up = f->up;
 	uint32_t type = 0;
-	int32_t typmod;
+	int32_t typmod = -1;
 
 	while (up && up->e->kind == SQL_E_ARRAY)
 		up = up->up;
 	if (up && up->e->kind == SQL_E_CAST)
 		TRY(cast_target(c, up->e, &type, &typmod));
-	return sql_bind_array(
-	    c->b, f->e, f->args, f->n, ex_type_elem(type) ? type : 0, out);
+	return sql_bind_array(c->b, f->e, f->args, f->n,
+	    ex_type_elem(type) ? type : 0, typmod, out);
 }
 
 static struct err *

@@ -79,9 +79,11 @@ struct err *sql_expand_field_star(struct sql_ectx *c, const struct sql_expr *e,
 
 /* ---- bind_array.c ---- */
 
-/* ARRAY[...]; `cast` is the array type that it is cast to, or 0. */
+/* ARRAY[...]; `cast` and `typmod` are the array type that it is cast to, or 0.
+ */
 struct err *sql_bind_array(struct sql_bind *b, const struct sql_expr *e,
-    struct expr **args, uint32_t n, uint32_t cast, struct expr **out);
+    struct expr **args, uint32_t n, uint32_t cast, int32_t typmod,
+    struct expr **out);
 /* The operands of a run of subscripts that ends in e: the container, then for
  * each subscript its lower bound (NULL without a colon) and its upper bound. */
 const struct sql_expr **sql_subscript_operands(

@@ -35,3 +35,6 @@ select pg_size_bytes('1 XB');
 select btint4cmp(1, 2), float4send(1), int8larger(1, 2), text_smaller('a', 'b'), numeric_inc(1.5);
 select '\301'::text::"char", ''::text::"char"::int, make_interval(secs => 7e12);
 select count(*) from generate_series(8e131071, 9e131071, 1e131071);
+-- a cast around ARRAY[...] passes its length to the elements
+select array[1, 2]::bit(2)[], array[[5::int8], [null]]::bit(4)[], array[3]::bit[];
+select array['abc']::varchar(2)[], array[1.25]::numeric(3, 1)[], array['2']::interval year[];

@@ -184,6 +184,14 @@ struct cl_reference {
 	const struct cl_seen_column *columns;
 };
 
+/* A CL_TYPE reference without a schema is to a label of that enum: `name` is
+ * the label as written and `qualifier` its rank, which a rename preserves. */
+static inline bool
+cl_reference_is_label(const struct cl_reference *r)
+{
+	return r->kind == CL_TYPE && !r->schema;
+}
+
 /* SQL text in the catalog, with all that its meaning depends on. */
 struct cl_stored_sql {
 	struct str text;
@@ -222,7 +230,7 @@ struct cl_column {
 	 * with; `type` and `typmod` are then those of the base type. Or 0. */
 	uint32_t domain;
 	uint32_t collation;       /* expr/text/collation.h; 0: the default */
-	uint32_t n_default_types; /* user types that the default names */
+	uint32_t n_default_types; /* types and labels that the default names */
 	const struct cl_reference *default_types;
 };
 

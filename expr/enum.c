@@ -106,22 +106,33 @@ by_rank(const struct cl_type *t, struct str rank)
 	return NULL;
 }
 
+/* Empty if there is no such label. */
+static struct str
+rank_of(const struct ex_env *env, uint32_t type, struct str text, bool newest)
+{
+	const struct cl_label *label = by_name(definition(type, newest), text);
+	struct str rank = label ? label->rank : STR_NONE;
+
+	return env && env->label_rank
+		   ? env->label_rank(env->label_arg, type, text, rank)
+		   : rank;
+}
+
 /* Here and in enum_send, another gateway may just have added the label. */
 static struct err *
 enum_in(struct arena *a, const struct ex_env *env, struct str text,
     int32_t typmod, struct val *out)
 {
-	const struct cl_label *label =
-	    by_name(definition(out->type, false), text);
+	struct str rank = rank_of(env, out->type, text, false);
 
-	(void)env, (void)typmod;
-	if (!label)
-		label = by_name(definition(out->type, true), text);
-	if (!label)
+	(void)typmod;
+	if (!rank.len)
+		rank = rank_of(env, out->type, text, true);
+	if (!rank.len)
 		return ERR(a, ERRCODE_INVALID_TEXT_REPRESENTATION,
 		    "invalid input value for enum %s: \"%.*s\"",
 		    ex_type_format(a, out->type, -1), STR_FMT(text));
-	ex_set_str(out, arena_str(a, label->rank));
+	ex_set_str(out, arena_str(a, rank));
 	return NULL;
 }
 

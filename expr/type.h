@@ -77,6 +77,11 @@ struct ex_env {
 	    void *arg, struct arena *a, struct str name, uint32_t *id);
 	void *relation_arg; /* if set, relation_id gets it instead of `arg` */
 	struct str (*relation_name)(void *arg, struct arena *a, uint32_t id);
+	/* Sees each enum label that is read, with its current rank (empty if it
+	 * has none), and returns the rank to use. May be NULL. */
+	struct str (*label_rank)(
+	    void *arg, uint32_t type, struct str label, struct str rank);
+	void *label_arg;
 	/* pg_get_serial_sequence(): *name is empty when there is none. */
 	struct err *(*serial)(void *arg, struct arena *a, struct str table,
 	    struct str column, struct str *name);

@@ -49,10 +49,10 @@ static void
 need_references(struct collector *x, const struct cl_reference *r, uint32_t n)
 {
 	for (; n; r++, n--)
-		if (r->kind == CL_TYPE)
-			need_type(x, r->id);
-		else
+		if (r->kind != CL_TYPE)
 			add(x, sql_stored_relation(x->catalog, r), 0, false);
+		else if (!cl_reference_is_label(r))
+			need_type(x, r->id);
 }
 
 static void

@@ -154,6 +154,7 @@ struct sql_bind {
 	uint32_t n_new, new_cap;
 	struct sql_new_column *new_columns;
 	const char *locks; /* "FOR UPDATE": the first that is about a table */
+	struct map *literals; /* see literal.h; NULL: none are noted */
 };
 
 /* Where an expression stands. */

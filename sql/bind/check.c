@@ -3,6 +3,7 @@
 #include "base/map.h"
 #include "expr/array/array.h"
 #include "sql/bind/bind_int.h"
+#include "sql/bind/literal.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/user_type.h"
 
@@ -145,7 +146,9 @@ sql_default_define(struct arena *a, const struct sql_env *env,
     const struct sql_expr *e, struct cl_column *column,
     struct sql_pinned *sequences)
 {
-	struct sql_bind b = {.arena = a, .env = sql_recording_env(a, env)};
+	struct sql_bind b = {.arena = a,
+	    .env = sql_recording_env(a, env),
+	    .literals = map_new(a)};
 	const struct ex_func *cast;
 	struct cl_reference *types;
 	struct expr *bound;
@@ -165,6 +168,7 @@ sql_default_define(struct arena *a, const struct sql_env *env,
 		    "You will need to rewrite or cast the expression.");
 	TRY(sql_coerce(
 	    &b, bound, column->type, column->typmod, EX_ASSIGNMENT, &bound));
+	sql_literals_normalize(&b, sequences->expr);
 	column->default_sql = str_c(sql_deparse(a, sequences->expr));
 	types = NEW_N(a, struct cl_reference, b.env->stored->n + 1);
 	column->default_types = types;
@@ -184,11 +188,15 @@ default_env(struct sql_bind *b, const struct cl_column *column)
 	    .n_references = column->n_default_types,
 	    .references = column->default_types};
 	struct sql_env *env;
+	struct ex_env *ex;
 
 	if (!column->n_default_types)
 		return b->env;
 	env = sql_stored_env(b->arena, b->env, &stored);
-	env->ex = b->env->ex;
+	ex = arena_dup(b->arena, env->ex, sizeof *ex);
+	ex->relation_id = b->env->ex->relation_id;
+	ex->relation_arg = b->env->ex->relation_arg;
+	env->ex = ex;
 	return env;
 }
 
@@ -212,6 +220,10 @@ sql_default_bind(
 	TRY(sql_stored_expr(b->arena, column->default_sql, &tree));
 	b->env = default_env(b, column);
 	e = bind_value(b, tree, out);
+	/* A bare literal or row has yet to read its labels. */
+	if (!e && column->n_default_types &&
+	    ex_type_kind(column->type) != EX_KIND_BUILTIN)
+		e = sql_coerce(b, *out, column->type, -1, EX_ASSIGNMENT, out);
 	b->env = env;
 	return e;
 }

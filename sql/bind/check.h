@@ -26,8 +26,8 @@ struct err *sql_check_test(
 struct err *sql_default_define(struct arena *a, const struct sql_env *env,
     const struct sql_expr *e, struct cl_column *column,
     struct sql_pinned *sequences);
-/* The column's default, or else that of its domain, before it is coerced to
- * the column's type; *out NULL if there is none. */
+/* The column's default, or else that of its domain, which the caller
+ * coerces to the column's type; *out NULL if there is none. */
 struct sql_bind;
 struct err *sql_default_bind(
     struct sql_bind *b, const struct cl_column *column, struct expr **out);

@@ -1,6 +1,7 @@
 /* Types of parameters, and coercions that may settle them. */
 #include "expr/domain.h"
 #include "sql/bind/collate.h"
+#include "sql/bind/literal.h"
 #include "sql/bind/value.h"
 
 struct err *
@@ -61,6 +62,8 @@ sql_coerce(struct sql_bind *b, struct expr *e, uint32_t type, int32_t typmod,
 	r = ex_coerce(b->arena, b->env->ex, e, type, typmod, c, out);
 	if (r)
 		return err_at(r, e->position);
+	if (b->literals)
+		sql_literal_note(b, e, *out);
 	*out = sql_with_collation(b, *out, e->collation);
 	return NULL;
 }

@@ -17,6 +17,38 @@ relation_id_ev(void *arg, struct arena *a, struct str text, uint32_t *id)
 	return NULL;
 }
 
+static struct cl_reference *
+append_note(struct sql_stored_names *s, enum cl_kind kind, struct str qualifier,
+    struct str name)
+{
+	struct cl_reference *list = arena_more(s->arena,
+	    (void *)(uintptr_t)s->references, s->n, &s->cap, sizeof *list);
+
+	s->references = list;
+	list[s->n] = (struct cl_reference){.kind = kind,
+	    .qualifier = arena_str(s->arena, qualifier),
+	    .name = arena_str(s->arena, name)};
+	return &list[s->n++];
+}
+
+/* A label keeps the rank that it had when the text was stored. */
+static struct str
+label_rank_ev(void *arg, uint32_t type, struct str label, struct str rank)
+{
+	struct sql_stored_names *s = arg;
+
+	for (uint32_t i = 0; i < s->n; i++) {
+		const struct cl_reference *r = &s->references[i];
+
+		if (cl_reference_is_label(r) && r->id == type &&
+		    str_eq(r->name, label))
+			return r->qualifier;
+	}
+	if (s->recording && rank.len)
+		append_note(s, CL_TYPE, rank, label)->id = type;
+	return rank;
+}
+
 static struct sql_env *
 nested_env(struct arena *a, const struct sql_env *env, struct ex_env **ex)
 {
@@ -32,6 +64,8 @@ nested_env(struct arena *a, const struct sql_env *env, struct ex_env **ex)
 	copy->stored->arena = a;
 	copy->stored->session = session;
 	copy->stored->up = env->stored;
+	(*ex)->label_rank = label_rank_ev;
+	(*ex)->label_arg = copy->stored;
 	return copy;
 }
 
@@ -102,7 +136,7 @@ sql_stored_find(
 	for (uint32_t i = 0; i < s->n; i++) {
 		const struct cl_reference *r = &s->references[i];
 
-		if ((r->kind == CL_TYPE) == type &&
+		if ((r->kind == CL_TYPE) == type && !cl_reference_is_label(r) &&
 		    str_eq(r->name, str_c(n->name)) &&
 		    str_eq(r->qualifier, str_c(n->schema)))
 			return r;
@@ -115,17 +149,10 @@ static struct cl_reference *
 new_note(const struct sql_env *env, enum cl_kind kind, const struct sql_name *n)
 {
 	struct sql_stored_names *s = env->stored;
-	struct cl_reference *list;
 
 	if (!s || !s->recording || sql_stored_find(s, kind == CL_TYPE, n))
 		return NULL;
-	list = arena_more(s->arena, (void *)(uintptr_t)s->references, s->n,
-	    &s->cap, sizeof *list);
-	s->references = list;
-	list[s->n] = (struct cl_reference){.kind = kind,
-	    .qualifier = arena_str(s->arena, str_c(n->schema)),
-	    .name = arena_str(s->arena, str_c(n->name))};
-	return &list[s->n++];
+	return append_note(s, kind, str_c(n->schema), str_c(n->name));
 }
 
 static void

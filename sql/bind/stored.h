@@ -1,8 +1,9 @@
 /* SQL text that the catalog stores: views, CHECK constraints and defaults.
  *
  * The text is bound anew at each use, and must mean the same each time.  So it
- * is first bound in a recording environment, which notes what every name
- * resolved to, and later in one that resolves names only by those notes. */
+ * is first bound in a recording environment, which notes what every name and
+ * enum label resolved to, and later in one that resolves them by those notes.
+ */
 #ifndef SQL_BIND_STORED_H
 #define SQL_BIND_STORED_H
 

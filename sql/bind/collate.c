@@ -1,7 +1,9 @@
 #include "sql/bind/collate.h"
 
+#include "base/map.h"
 #include "expr/text/collation.h"
 #include "sql/bind/user_type.h"
+#include "sql/bind/value.h"
 
 /* ---- derivation ---- */
 
@@ -162,6 +164,108 @@ sql_derive_collation(struct sql_bind *b, const struct sql_expr *e,
 	return NULL;
 }
 
+/* ---- records ---- */
+
+static bool
+holds_records(uint32_t type)
+{
+	return ex_type_is_record(type) || ex_type_is_record(ex_type_elem(type));
+}
+
+/* Types and row constructors whose fields have yet to be looked at. */
+struct field_search {
+	struct sql_bind *b;
+	struct map *seen;
+	uint32_t *types;
+	const struct expr **rows;
+	uint32_t n_types, types_cap, n_rows, rows_cap;
+};
+
+static void
+search_type(struct field_search *s, uint32_t type)
+{
+	if (!holds_records(type) || map_get(s->seen, MAP_KEY(&type)))
+		return;
+	map_put(s->seen, MAP_KEY(&type), s);
+	s->types = arena_more(
+	    s->b->arena, s->types, s->n_types, &s->types_cap, sizeof *s->types);
+	s->types[s->n_types++] = type;
+}
+
+static void
+search_value(struct field_search *s, const struct expr *e)
+{
+	search_type(s, e->type);
+	if (!sql_is_row(e))
+		return;
+	s->rows = arena_more(s->b->arena, s->rows, s->n_rows, &s->rows_cap,
+	    sizeof(const struct expr *));
+	s->rows[s->n_rows++] = e;
+}
+
+static uint32_t
+fields_of(const struct cl_object *o, const struct cl_column **out)
+{
+	*out = NULL;
+	if (!o)
+		return 0;
+	if (o->kind == CL_TABLE) {
+		*out = o->u.table.columns;
+		return o->u.table.n_columns;
+	}
+	*out = o->kind == CL_VIEW ? o->u.view.columns : o->u.type.fields;
+	return o->kind == CL_VIEW ? o->u.view.n_columns : o->u.type.n_fields;
+}
+
+/* The first collation of a field, at any depth, that does not order bytes. */
+static uint32_t
+field_collation(struct sql_bind *b, const struct expr *e)
+{
+	struct field_search s = {.b = b, .seen = map_new(b->arena)};
+
+	for (search_value(&s, e); s.n_rows;) {
+		const struct expr *row = s.rows[--s.n_rows];
+
+		for (uint32_t i = 0; i < row->n_args; i++) {
+			if (!ex_collation_orders_bytes(row->args[i]->collation.id))
+				return row->args[i]->collation.id;
+			search_value(&s, row->args[i]);
+		}
+	}
+	while (s.n_types) {
+		const struct cl_column *fields;
+		uint32_t n = fields_of(
+		    sql_type_object(b->env->catalog, s.types[--s.n_types]),
+		    &fields);
+
+		for (uint32_t i = 0; i < n; i++) {
+			if (!sql_column_visible(&fields[i]))
+				continue;
+			if (!ex_collation_orders_bytes(fields[i].collation))
+				return fields[i].collation;
+			search_type(&s, fields[i].type);
+		}
+	}
+	return EX_COLLATION_DEFAULT;
+}
+
+/* Records compare their fields by bytes, which would ignore a collation. */
+static struct err *
+check_record_order(struct sql_bind *b, const struct expr *e)
+{
+	uint32_t id = holds_records(e->type) ? field_collation(b, e) : 0;
+
+	if (!id)
+		return NULL;
+	return err_hint(
+	    err_at(ERR(b->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		       "ordering records that have a field with collation "
+		       "\"%s\" is not supported",
+		       ex_collation_name(b->arena, id)),
+		e->position),
+	    "Compare or sort by the individual fields.");
+}
+
 /* ---- keys ---- */
 
 static struct expr *
@@ -193,6 +297,7 @@ sql_collated_key(struct sql_bind *b, const struct sql_order *o, struct expr **e)
 	struct ex_collation c = (*e)->collation;
 
 	TRY(no_conflict(b->arena, c));
+	TRY(check_record_order(b, *e));
 	/* USING ~<~ asks for byte order. */
 	if (ex_collation_orders_bytes(c.id) ||
 	    (o && o->using_op && o->using_op[0] == '~'))
@@ -296,6 +401,18 @@ collation_for(struct sql_bind *b, struct ex_collation c)
 	return ex_const(b->arena, val_str(EX_TEXT, buf_view(&name)));
 }
 
+static struct err *
+check_record_call(struct sql_bind *b, const struct expr *call)
+{
+	if (!call->n_args || !holds_records(call->args[0]->type) ||
+	    (call->node == EX_CALL &&
+		!is_one_of(operation_of(call->u.func), "<, <=, >, >=")))
+		return NULL;
+	for (uint32_t i = 0; i < call->n_args; i++)
+		TRY(check_record_order(b, call->args[i]));
+	return NULL;
+}
+
 struct err *
 sql_apply_collation(struct sql_bind *b, struct expr **e)
 {
@@ -303,6 +420,7 @@ sql_apply_collation(struct sql_bind *b, struct expr **e)
 	struct ex_collation c;
 	const char *op;
 
+	TRY(check_record_call(b, call));
 	TRY(sql_common_collation(b, call->args, call->n_args, &c));
 	if (!c.id || !ex_type_is_collatable(call->args[0]->type))
 		return NULL;
@@ -342,6 +460,7 @@ sql_collate_aggregate(
 		    call->args[i], hypothetical ? call->direct[i] : NULL};
 		struct ex_collation c;
 
+		TRY(check_record_order(b, call->args[i]));
 		TRY(sql_common_collation(b, pair, 2, &c));
 		TRY(determined(b, c, "string comparison"));
 		if (ex_collation_orders_bytes(c.id))

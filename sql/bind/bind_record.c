@@ -1,6 +1,7 @@
 /* ROW(...), field selection and casts of rows. */
 #include "expr/record/record.h"
 #include "sql/bind/collate.h"
+#include "sql/bind/stored.h"
 #include "sql/bind/value.h"
 
 #define EXPANDED_NODES_MAX (1u << 22)
@@ -67,7 +68,12 @@ need_shape(
 
 	*out = sql_shape_of(b, e);
 	if (*out) {
-		left = EXPANDED_NODES_MAX / ((*out)->n + 1);
+		struct ex_shape seen = {
+		    sql_stored_n_fields(b->env, e->type, (*out)->n),
+		    (*out)->fields};
+
+		*out = arena_dup(b->arena, &seen, sizeof seen);
+		left = EXPANDED_NODES_MAX / (seen.n + 1);
 		if (direct || !sql_expr_any(e, spend, &left))
 			return NULL;
 		return ERR(b->arena, ERRCODE_STATEMENT_TOO_COMPLEX,

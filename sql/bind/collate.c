@@ -227,7 +227,8 @@ field_collation(struct sql_bind *b, const struct expr *e)
 		const struct expr *row = s.rows[--s.n_rows];
 
 		for (uint32_t i = 0; i < row->n_args; i++) {
-			if (!ex_collation_orders_bytes(row->args[i]->collation.id))
+			if (!ex_collation_orders_bytes(
+				row->args[i]->collation.id))
 				return row->args[i]->collation.id;
 			search_value(&s, row->args[i]);
 		}

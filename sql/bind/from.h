@@ -90,6 +90,10 @@ struct sql_rel {
 	bool ordinality; /* the last column numbers the rows */
 	uint32_t n_cols;
 	struct sql_rel_col *cols;
+	/* The last columns of a view, if it gained them after the SQL being
+	 * bound was stored. They have no names in scope, but are part of its
+	 * whole row. */
+	uint32_t n_later;
 	uint32_t n_used; /* columns asked for, in order of asking */
 	uint32_t *used;  /* their indexes in cols */
 	uint32_t used_cap;

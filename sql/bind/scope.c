@@ -95,7 +95,7 @@ sql_item_of_rel(struct sql_bind *b, struct sql_query *q)
 	*it = (struct sql_item){.name = r->name,
 	    .rel = r,
 	    .cols = NEW_N(b->arena, struct sql_item_col, r->n_cols + 1),
-	    .n_cols = r->n_cols,
+	    .n_cols = r->n_cols - r->n_later,
 	    .first_rel = q->n_rels - 1,
 	    .n_rels = 1};
 	for (uint32_t i = 0; i < r->n_cols; i++)
@@ -322,12 +322,12 @@ is_scalar_function(const struct sql_rel *r)
 
 /* A view may see fewer columns than the row type has by now. */
 static uint32_t
-row_type_of(struct sql_bind *b, const struct sql_item *it)
+row_type_of(struct sql_bind *b, const struct sql_item *it, uint32_t n)
 {
 	struct ex_user_type t;
 
 	if (it->rel && ex_user_type(b->arena, it->rel->row_type, &t) &&
-	    t.shape.n == it->n_cols)
+	    t.shape.n == n)
 		return it->rel->row_type;
 	return EX_RECORD;
 }
@@ -339,18 +339,19 @@ whole_row(
 	struct sql_bind *b = c->b;
 	const struct sql_item *it = f->item;
 	struct sql_query *q = f->scope->query;
-	struct expr **fields = NEW_N(b->arena, struct expr *, it->n_cols + 1);
-	const char **names = NEW_N(b->arena, const char *, it->n_cols + 1);
+	uint32_t n = it->n_cols + (it->rel ? it->rel->n_later : 0);
+	struct expr **fields = NEW_N(b->arena, struct expr *, n + 1);
+	const char **names = NEW_N(b->arena, const char *, n + 1);
 	struct expr **args = NEW_N(b->arena, struct expr *, 2), *row;
 
-	for (uint32_t i = 0; i < it->n_cols; i++) {
+	for (uint32_t i = 0; i < n; i++) {
 		fields[i] = sql_item_expr(b, q, &it->cols[i], position);
 		names[i] = it->cols[i].name;
 	}
 	if (is_scalar_function(it->rel))
 		return bring_in(c, f->scope, fields[0], out);
 	TRY(sql_make_record(
-	    b, row_type_of(b, it), fields, names, it->n_cols, position, &row));
+	    b, row_type_of(b, it, n), fields, names, n, position, &row));
 	if (it->nullable) {
 		args[0] = has_row(b, q, it);
 		args[1] = row;

@@ -1,6 +1,7 @@
 #include "sql/bind/stored.h"
 
 #include "sql/bind/bind_int.h"
+#include "sql/bind/user_type.h"
 
 /* ---- environments ---- */
 
@@ -197,6 +198,31 @@ sql_stored_note_type(const struct sql_env *env, const struct sql_name *n,
 		return;
 	r->id = oid;
 	r->schema = schema;
+}
+
+/* The note is on a type without a name, and lists the view's columns. */
+uint32_t
+sql_stored_n_fields(const struct sql_env *env, uint32_t type, uint32_t n)
+{
+	const struct cl_object *o = sql_type_object(env->catalog, type);
+	struct sql_stored_names *s = env->stored;
+	struct cl_reference *note;
+
+	if (!s || !o || o->kind != CL_VIEW)
+		return n;
+	for (uint32_t i = 0; i < s->n; i++) {
+		const struct cl_reference *r = &s->references[i];
+
+		if (r->kind == CL_TYPE && r->id == type && !r->name.len)
+			return r->n_columns < n ? r->n_columns : n;
+	}
+	if (!s->recording)
+		return n;
+	note = append_note(s, CL_TYPE, STR(""), STR(""));
+	note->id = type;
+	note->schema = o->u.view.schema;
+	note_columns(s->arena, note, o->u.view.columns, o->u.view.n_columns);
+	return n;
 }
 
 /* TRUNCATE renumbers the notes in the shared catalog, but cannot reach those of

@@ -40,6 +40,10 @@ void sql_stored_note_relation(const struct sql_env *env,
     const struct sql_name *n, const struct cl_object *o);
 void sql_stored_note_type(const struct sql_env *env, const struct sql_name *n,
     uint32_t oid, uint32_t schema);
+/* How many of the n fields of a record type the text sees when it expands a
+ * value: the row type of a view may have gained fields since. */
+uint32_t sql_stored_n_fields(
+    const struct sql_env *env, uint32_t type, uint32_t n);
 /* The relation that a note means; NULL if it is gone. */
 const struct cl_object *sql_stored_relation(
     const struct cl_catalog *c, const struct cl_reference *r);

@@ -100,6 +100,9 @@ bind_definition(
 	struct err *e;
 	size_t n;
 
+	/* Views that each read the one before twice take exponential time. */
+	if (env->ex->breathe)
+		TRY(env->ex->breathe(env->ex->arg, b->arena));
 	TRY(arena_check(b->arena));
 	TRY(sql_parse(b->arena, v->definition.text, &stmts, &n));
 	if (n != 1 || stmts[0].kind != SQL_STMT_CREATE_VIEW)
@@ -147,10 +150,11 @@ name_columns(struct sql_bind *b, const struct sql_name *name,
 			   : NULL;
 
 	if (seen && seen->n_columns < r->n_cols)
-		r->n_cols = seen->n_columns;
+		r->n_later = r->n_cols - seen->n_columns;
 	for (uint32_t i = 0; i < r->n_cols; i++)
 		r->cols[i].name = arena_cstr(b->arena,
-		    seen ? seen->columns[i].name : v->columns[i].name);
+		    seen && i < seen->n_columns ? seen->columns[i].name
+						: v->columns[i].name);
 }
 
 struct err *

@@ -358,9 +358,10 @@ sql_prepare(struct arena *a, const struct sql_env *env,
 	if (stmt->kind == SQL_STMT_EXPLAIN)
 		inner = stmt->u.explain.stmt;
 	if (inner->kind == SQL_STMT_UNSUPPORTED || !is_query(inner)) {
-		if (inner != stmt && inner->kind != SQL_STMT_UNSUPPORTED)
-			return sql_unsupported_at(a, stmt->position,
-			    "EXPLAIN statements of utilities");
+		if (inner != stmt && inner->kind != SQL_STMT_UNSUPPORTED &&
+		    inner->kind != SQL_STMT_EXECUTE)
+			return err_at(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+			    "EXPLAIN of %s is not supported", sql_tag(inner)), stmt->position);
 		return prepare_utility(&b, inner, p);
 	}
 	p->plan = NEW(a, struct sql_plan);

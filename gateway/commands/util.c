@@ -141,6 +141,7 @@ static handler *const handlers[] = {
     [SQL_STMT_COPY] = gw_util_copy,
     [SQL_STMT_PREPARE] = gw_util_prepared,
     [SQL_STMT_EXECUTE] = gw_util_prepared,
+    [SQL_STMT_EXPLAIN] = gw_util_prepared, /* of EXECUTE */
     [SQL_STMT_DEALLOCATE] = gw_util_prepared,
     [SQL_STMT_DECLARE] = gw_util_cursor,
     [SQL_STMT_FETCH] = gw_util_cursor,
@@ -210,6 +211,8 @@ static const struct sql_column_out show_all[] = {
     {"description", EX_TEXT, -1, 0, 0, 0},
 };
 
+static const struct sql_column_out query_plan = {"QUERY PLAN", EX_TEXT, -1, 0, 0, 0};
+
 static const struct sql_column_out *
 show_columns(
     struct gw_session *s, const char *name, struct arena *a, uint32_t *n)
@@ -273,6 +276,9 @@ gw_utility_columns(struct gw_session *s, const struct sql_stmt *stmt,
 		return gw_repair_columns(n);
 	case SQL_STMT_RECLAIM:
 		return gw_reclaim_columns(n);
+	case SQL_STMT_EXPLAIN:
+		*n = 1;
+		return &query_plan;
 	case SQL_STMT_EXECUTE:
 		return columns_behind(s, stmt, a, n);
 	case SQL_STMT_FETCH:

@@ -105,9 +105,45 @@ execute_params(
 }
 
 static struct err *
-execute(struct gw_session *s, struct gw_portal *p)
+open_inner(struct gw_portal *p, const struct sql_execute *ex, struct gw_statement *st)
 {
-	const struct sql_execute *ex = &p->st->stmt->u.execute;
+	TRY(gw_plan_check_columns(p->arena, p->plan, st->plan));
+	gw_portal_add_inner(p, st);
+	TRY(execute_params(p, ex, p->inner));
+	TRY(gw_portal_open(p->session, p->inner));
+	p->kept = p->inner->kept;
+	return NULL;
+}
+
+/* Runs the portal's EXPLAIN with the prepared statement in place of EXECUTE. */
+static struct err *
+explain(struct gw_portal *p, const struct sql_execute *ex, struct gw_statement *prepared)
+{
+	struct gw_statement *st = gw_statement_new(p->session);
+	struct sql_stmt *stmt = arena_dup(st->arena, p->st->stmt, sizeof *stmt);
+	struct err *e;
+
+	stmt->u.explain.stmt = arena_dup(st->arena, prepared->stmt, sizeof *stmt);
+	stmt->n_params = prepared->stmt->n_params;
+	st->stmt = stmt;
+	st->given = prepared->given;
+	st->n_given = prepared->n_given;
+	st->explained = prepared;
+	prepared->refs++;
+	e = gw_statement_plan(p->session, st, p->arena);
+	if (!e)
+		e = open_inner(p, ex, st);
+	if (e)
+		e = err_copy(p->arena, e);
+	gw_statement_unref(st);
+	return e;
+}
+
+/* `stmt` is the portal's statement, or the one under its EXPLAIN. */
+static struct err *
+execute(struct gw_session *s, struct gw_portal *p, const struct sql_stmt *stmt)
+{
+	const struct sql_execute *ex = &stmt->u.execute;
 	struct gw_statement *st = map_get(s->statements, str_c(ex->name));
 
 	if (!st)
@@ -122,12 +158,7 @@ execute(struct gw_session *s, struct gw_portal *p)
 	if (st->plan->prepared->utility)
 		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "EXECUTE of %s is not supported", sql_tag(st->stmt));
-	TRY(gw_plan_check_columns(p->arena, p->plan, st->plan));
-	gw_portal_add_inner(p, st);
-	TRY(execute_params(p, ex, p->inner));
-	TRY(gw_portal_open(s, p->inner));
-	p->kept = p->inner->kept;
-	return NULL;
+	return stmt == p->st->stmt ? open_inner(p, ex, st) : explain(p, ex, st);
 }
 
 static struct err *
@@ -156,7 +187,9 @@ gw_util_prepared(struct gw_session *s, struct gw_portal *p)
 	case SQL_STMT_PREPARE:
 		return prepare(s, p);
 	case SQL_STMT_EXECUTE:
-		return execute(s, p);
+		return execute(s, p, p->st->stmt);
+	case SQL_STMT_EXPLAIN:
+		return execute(s, p, p->st->stmt->u.explain.stmt);
 	default:
 		return deallocate(s, p);
 	}

@@ -52,6 +52,8 @@ struct gw_statement {
 	/* Those that it may have been told of: a later plan may want others. */
 	uint32_t *told;
 	struct gw_plan *plan; /* NULL before the first gw_statement_plan */
+	/* EXPLAIN EXECUTE: the statement whose tree this one refers to. */
+	struct gw_statement *explained;
 	bool by_sql;          /* PREPARE, not Parse */
 	bool for_cursor;      /* the query of DECLARE */
 	bool no_params;       /* of a simple query */

@@ -70,6 +70,7 @@ gw_statement_unref(struct gw_statement *st)
 	if (!st || --st->refs)
 		return;
 	gw_plan_unref(st->plan);
+	gw_statement_unref(st->explained);
 	arena_free(st->arena);
 }
 

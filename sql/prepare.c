@@ -361,7 +361,9 @@ sql_prepare(struct arena *a, const struct sql_env *env,
 		if (inner != stmt && inner->kind != SQL_STMT_UNSUPPORTED &&
 		    inner->kind != SQL_STMT_EXECUTE)
 			return err_at(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-			    "EXPLAIN of %s is not supported", sql_tag(inner)), stmt->position);
+					  "EXPLAIN of %s is not supported",
+					  sql_tag(inner)),
+			    stmt->position);
 		return prepare_utility(&b, inner, p);
 	}
 	p->plan = NEW(a, struct sql_plan);

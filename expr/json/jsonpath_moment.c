@@ -153,7 +153,10 @@ read_piece(struct reader *r)
 	for (size_t i = 0; i < sizeof keywords / sizeof *keywords; i++) {
 		const struct keyword *k = &keywords[i];
 
-		if (!eat(&r->template, str_c(k->name)))
+		/* DDD, the day of the year, is not DD followed by D. */
+		if (str_has_prefix(r->template, STR("DDD")) ||
+		    str_has_prefix(r->template, STR("ddd")) ||
+		    !eat(&r->template, str_c(k->name)))
 			continue;
 		if (!r->text.len)
 			return BAD(

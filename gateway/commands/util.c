@@ -211,7 +211,8 @@ static const struct sql_column_out show_all[] = {
     {"description", EX_TEXT, -1, 0, 0, 0},
 };
 
-static const struct sql_column_out query_plan = {"QUERY PLAN", EX_TEXT, -1, 0, 0, 0};
+static const struct sql_column_out query_plan = {
+    "QUERY PLAN", EX_TEXT, -1, 0, 0, 0};
 
 static const struct sql_column_out *
 show_columns(

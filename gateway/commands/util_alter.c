@@ -542,7 +542,8 @@ gw_util_alter(struct gw_session *s, struct gw_portal *p)
 
 	if (at->object != SQL_OBJ_TABLE)
 		return ERR(x.a, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "%s is not supported yet", sql_tag(p->st->stmt));
+		    "%s ... %s is not supported yet", sql_tag(p->st->stmt),
+		    name_of(&at->cmds[0]));
 	TRY(find_table(&x, at));
 	if (!x.t)
 		return NULL;

@@ -258,7 +258,7 @@ look_up(struct dropping *x, const struct sql_name *n, enum cl_kind *kind,
 		break;
 	default:
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "%s is not supported yet", sql_tag(x->p->st->stmt));
+		    "DROP %s is not supported yet", x->d->other);
 	}
 	*id = o ? o->id : 0;
 	return o ? NULL : e;

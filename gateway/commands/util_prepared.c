@@ -105,7 +105,8 @@ execute_params(
 }
 
 static struct err *
-open_inner(struct gw_portal *p, const struct sql_execute *ex, struct gw_statement *st)
+open_inner(
+    struct gw_portal *p, const struct sql_execute *ex, struct gw_statement *st)
 {
 	TRY(gw_plan_check_columns(p->arena, p->plan, st->plan));
 	gw_portal_add_inner(p, st);
@@ -117,13 +118,15 @@ open_inner(struct gw_portal *p, const struct sql_execute *ex, struct gw_statemen
 
 /* Runs the portal's EXPLAIN with the prepared statement in place of EXECUTE. */
 static struct err *
-explain(struct gw_portal *p, const struct sql_execute *ex, struct gw_statement *prepared)
+explain(struct gw_portal *p, const struct sql_execute *ex,
+    struct gw_statement *prepared)
 {
 	struct gw_statement *st = gw_statement_new(p->session);
 	struct sql_stmt *stmt = arena_dup(st->arena, p->st->stmt, sizeof *stmt);
 	struct err *e;
 
-	stmt->u.explain.stmt = arena_dup(st->arena, prepared->stmt, sizeof *stmt);
+	stmt->u.explain.stmt =
+	    arena_dup(st->arena, prepared->stmt, sizeof *stmt);
 	stmt->n_params = prepared->stmt->n_params;
 	st->stmt = stmt;
 	st->given = prepared->given;

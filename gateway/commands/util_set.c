@@ -54,6 +54,12 @@ gw_util_set(struct gw_session *s, struct gw_portal *p)
 	}
 	if (is_identity(set))
 		return NULL;
+	if (strcmp(set->name, "role") == 0)
+		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "SET ROLE is not supported");
+	if (strcmp(set->name, "session_authorization") == 0)
+		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "SET SESSION AUTHORIZATION is not supported");
 	if (set->kind != SQL_SET_VALUE)
 		return assign(s, p, set->name, NULL, set->is_local);
 	TRY(gw_setting_text(p->arena, set->name, &set->args, &text));

@@ -267,7 +267,8 @@ column_constraint(
 	case SQL_CON_IDENTITY:
 		return set_identity(m, i, c);
 	case SQL_CON_GENERATED:
-		return unsupported(m, "GENERATED", c->position);
+		return unsupported(
+		    m, "GENERATED ALWAYS AS (...) STORED", c->position);
 	case SQL_CON_EXCLUDE:
 		return unsupported(m, "EXCLUDE", c->position);
 	}

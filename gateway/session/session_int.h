@@ -54,9 +54,9 @@ struct gw_statement {
 	struct gw_plan *plan; /* NULL before the first gw_statement_plan */
 	/* EXPLAIN EXECUTE: the statement whose tree this one refers to. */
 	struct gw_statement *explained;
-	bool by_sql;          /* PREPARE, not Parse */
-	bool for_cursor;      /* the query of DECLARE */
-	bool no_params;       /* of a simple query */
+	bool by_sql;     /* PREPARE, not Parse */
+	bool for_cursor; /* the query of DECLARE */
+	bool no_params;  /* of a simple query */
 	int64_t prepared_us;
 };
 

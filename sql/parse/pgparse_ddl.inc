@@ -178,8 +178,11 @@ rename_object(struct conv *c, const RenameStmt *q, struct sql_rename *s)
 	s->object = object_kind(q->renameType)->object;
 	s->to = dup(c, q->newname);
 	s->if_exists = q->missing_ok;
-	if (s->object == SQL_OBJ_OTHER ||
-	    (q->renameType == OBJECT_COLUMN && q->relationType != OBJECT_TABLE))
+	if (q->renameType == OBJECT_ATTRIBUTE)
+		refuse(c, -1, "ALTER TYPE ... RENAME ATTRIBUTE");
+	if (q->renameType == OBJECT_COLUMN && q->relationType != OBJECT_TABLE)
+		refuse(c, -1, arena_printf(c->arena, "%s ... RENAME COLUMN", feature_of(c, "ALTER", q->relationType)));
+	if (s->object == SQL_OBJ_OTHER)
 		refuse(c, -1, feature_of(c, "ALTER", q->renameType));
 	if (q->relation)
 		s->name = relation(c, q->relation);
@@ -681,7 +684,7 @@ static const struct alter_name {
     {AT_AttachPartition, SQL_ALTER_OTHER, "ATTACH PARTITION"},
     {AT_DetachPartition, SQL_ALTER_OTHER, "DETACH PARTITION"},
     {AT_AddIdentity, SQL_ALTER_OTHER, "ADD GENERATED AS IDENTITY"},
-    {AT_SetIdentity, SQL_ALTER_OTHER, "SET GENERATED"},
+    {AT_SetIdentity, SQL_ALTER_OTHER, "ALTER COLUMN with identity options"},
     {AT_DropIdentity, SQL_ALTER_OTHER, "DROP IDENTITY"},
 };
 
@@ -750,7 +753,9 @@ alter_table(struct conv *c, const AlterTableStmt *q, struct sql_alter_table *s)
 	const ListCell *lc;
 
 	s->object = object_kind(q->objtype)->object;
-	if (s->object == SQL_OBJ_OTHER || s->object == SQL_OBJ_TYPE)
+	if (s->object == SQL_OBJ_TYPE)
+		refuse(c, -1, "ALTER TYPE ... ADD, DROP or ALTER ATTRIBUTE");
+	if (s->object == SQL_OBJ_OTHER)
 		refuse(c, -1, feature_of(c, "ALTER", q->objtype));
 	s->table = relation(c, q->relation);
 	s->if_exists = q->missing_ok;

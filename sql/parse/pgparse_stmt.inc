@@ -235,7 +235,7 @@ static const struct {
     {T_AlterFunctionStmt, "ALTER FUNCTION"},
     {T_CreateTrigStmt, "CREATE TRIGGER"},
     {T_CreateEventTrigStmt, "CREATE EVENT TRIGGER"},
-    {T_AlterTypeStmt, "ALTER TYPE"},
+    {T_AlterTypeStmt, "ALTER TYPE ... SET (...)"},
     {T_CreateExtensionStmt, "CREATE EXTENSION"},
     {T_AlterExtensionStmt, "ALTER EXTENSION"},
     {T_AlterExtensionContentsStmt, "ALTER EXTENSION"},

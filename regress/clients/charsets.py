@@ -63,6 +63,16 @@ def statements_parameters_results_names_and_errors_are_converted() -> None:
 
 
 @claim
+def binary_jsonpath_is_converted() -> None:
+    c = w.Conn(client_encoding="LATIN1")
+    path = '$."é"'.encode("latin-1")
+    c.send(w.parse("select $1::jsonpath, $1::text"),
+           w.bind([b"\1" + path], formats=(1,), results=(1, 0)),
+           w.execute(), w.SYNC)
+    equal(w.rows(c.until_ready()), [[b"\1" + path, path]])
+
+
+@claim
 def bad_bytes_and_missing_characters_are_errors() -> None:
     c = w.Conn(client_encoding="WIN1252")
     equal(state(raw(c, b"select '\x81'")), b"22P05")

@@ -78,7 +78,8 @@ recode(struct recoding *r, uint32_t type, struct str bytes)
 
 	if (category == 'A' || category == 'C' || type == EX_RECORD)
 		return recode_items(r, category == 'A', bytes);
-	/* The version byte of jsonb and jsonpath is the same in all encodings. */
+	/* The version byte of jsonb and jsonpath is the same in all encodings.
+	 */
 	if (category == 'S' || category == 'E' || type == EX_UNKNOWN ||
 	    type == EX_JSON || type == EX_JSONB || type == EX_JSONPATH)
 		TRY(r->convert(r->arena, r->charset, bytes, &bytes));

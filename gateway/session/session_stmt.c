@@ -2,6 +2,7 @@
 #include "expr/datetime/datetime.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/session_names.h"
+#include "gateway/session/session_prepare.h"
 
 /* How long news of the catalog are waited for before an error is told: longer
  * than it takes to leave a node that hangs. */
@@ -326,8 +327,7 @@ plan_now(struct gw_session *s, struct gw_statement *st, struct arena *a)
 	gw_session_env(s, p->catalog, &ex, path, &env);
 	env.no_params = st->no_params;
 	env.for_cursor = st->for_cursor;
-	e = sql_prepare(
-	    p->arena, &env, st->stmt, st->given, st->n_given, &p->prepared);
+	e = gw_session_prepare(s, &env, st, p);
 	/* Who sent a simple query has not been told of columns yet. */
 	if (!e && st->plan && !st->no_params &&
 	    !same_columns(st->plan->prepared, p->prepared))

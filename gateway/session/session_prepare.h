@@ -1,0 +1,12 @@
+/* Binding a statement, which can take long and so must be interruptible. */
+#ifndef GATEWAY_SESSION_SESSION_PREPARE_H
+#define GATEWAY_SESSION_SESSION_PREPARE_H
+
+#include "gateway/session/session_int.h"
+
+/* Binds `st` into p->prepared.  Can yield, and fails with 57014 on a cancel or
+ * after statement_timeout, even if no statement is running yet. */
+struct err *gw_session_prepare(struct gw_session *s, const struct sql_env *env,
+    const struct gw_statement *st, struct gw_plan *p);
+
+#endif

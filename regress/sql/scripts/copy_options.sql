@@ -58,3 +58,7 @@ copy t (id) to stdout with (format csv, force_quote (name));
 copy t (id) to stdout with (format csv, force_quote (nope));
 copy t to stdout with (format csv, null '"');
 drop table t;
+-- the binary form of jsonpath is text in the client's encoding, as that of jsonb is
+set client_encoding = 'latin1';
+\copy (select '$."\u00e9"'::jsonpath) to program 'od -An -tx1' with (format binary)
+reset client_encoding;

@@ -583,6 +583,32 @@ get_in_order(const struct get *all)
 	return NULL;
 }
 
+static bool
+can_exist(struct str key)
+{
+	return CL_KEY_PREFIX + key.len <= CL_KEY_MAX;
+}
+
+/* A key that is too long to be stored fits no message either, and is absent.
+ * Reads the runs of other keys between such keys. */
+static struct err *
+get_possible(const struct get *g)
+{
+	for (size_t from = 0, to; from < g->n; from = to + 1) {
+		for (to = from; to < g->n && can_exist(g->keys[to]);)
+			to++;
+		if (to > from)
+			TRY(gw_source_get(&g->src->base, g->arena, g->what,
+			    g->keys + from, to - from, g->rows + from,
+			    g->found + from));
+		if (to == g->n)
+			break;
+		g->rows[to] = (struct sql_row){.key = g->keys[to]};
+		g->found[to] = false;
+	}
+	return NULL;
+}
+
 struct err *
 gw_source_get(struct sql_source *s, struct arena *a,
     const struct sql_scan_req *what, const struct str *keys, size_t n,
@@ -592,6 +618,9 @@ gw_source_get(struct sql_source *s, struct arena *a,
 	struct get g = {src, a, what, keys, n, rows, found, .left = n};
 
 	TRY(gw_may_use(src->stmt, a, what->table));
+	for (size_t i = 0; i < n; i++)
+		if (!can_exist(keys[i]))
+			return get_possible(&g);
 	gw_stmt_progress(src->stmt);
 	g.locks = locks_of(src->stmt, what);
 	return g.locks && n > 1 &&

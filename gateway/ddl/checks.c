@@ -67,7 +67,7 @@ gw_validate_rows(struct gw_stmt *s, struct arena *a, const struct sql_env *env,
 
 	/* A scan alone would miss a write that is in the log but not applied.
 	 */
-	TRY(gw_tell_groups(s, a, &v->table->id, 1));
+	TRY(gw_await_old_writes(s, a, v->table->id));
 	s->as_role = 0;
 	e = sql_validate_rows(a, env,
 	    gw_temp_source(a, s, gw_source_new(a, s), env), v, violated);

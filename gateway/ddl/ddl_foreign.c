@@ -389,7 +389,7 @@ validate(
 	s->as_role = 0;
 	e = o ? sql_foreign_open(a, env->ex, c, &o->u.foreign, &k) : gone(a);
 	if (o && !e)
-		e = gw_tell_groups(s, a, &o->u.foreign.table, 1);
+		e = gw_await_old_writes(s, a, o->u.foreign.table);
 	if (o && !e)
 		e = sql_foreign_validate(
 		    a, env, k, gw_temp_source(a, s, gw_source_new(a, s), env));

@@ -552,6 +552,17 @@ gw_tell_groups(
 }
 
 struct err *
+gw_await_old_writes(struct gw_stmt *s, struct arena *a, uint32_t id)
+{
+	struct err *e = gw_tell_groups(s, a, &id, 1);
+
+	if (!e || !err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN))
+		return e;
+	TRY(gw_stmt_check(s, a));
+	return gw_stmt_unreached(s, a, "a group did not confirm the new constraint");
+}
+
+struct err *
 gw_ddl_truncate(struct gw_stmt *s, struct arena *a, const struct gw_truncate *t)
 {
 	struct truncation x = {.what = *t};

@@ -50,6 +50,20 @@ def taken(name, *rows):
 # ---- when they go ----
 
 @claim
+def a_locked_row_never_comes_with_a_stale_lateral_value():
+    table("lck_lateral")
+    a, b = connect(), connect()
+    run(a, update("lck_lateral", 1))
+    later = Later(b, "select 1 / (x = n)::int from lck_lateral t, "
+                     "lateral (select n as x) l where id = 1 for update of t")
+    check(later.waits(), "the row was not locked")
+    a.commit()
+    e = later.end()
+    check(e is None or isinstance(e, errors.SerializationFailure), repr(e))
+    b.rollback()
+
+
+@claim
 def a_block_that_failed_keeps_nobody_waiting():
     table("lck_fail")
     a = connect()

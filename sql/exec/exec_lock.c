@@ -9,6 +9,7 @@
  * since, between two FETCHes, is passed over, as in PostgreSQL. */
 #include "base/map.h"
 #include "sql/exec/exec_int.h"
+#include "sql/exec/store.h"
 
 /* A table whose rows are locked. */
 struct locked {
@@ -36,6 +37,7 @@ struct lock {
 	struct joined *joins; /* the lower ones first */
 	struct expr *where;
 	struct expr **outs;
+	bool *lateral; /* by position: a LATERAL subquery has read the column */
 	struct arena *arena; /* of the batch */
 	struct lock_row *rows;
 	uint32_t n, at;
@@ -52,19 +54,38 @@ base_of(const struct lock *l, const struct lock_row *r)
 	return &r->vals[l->q->n_outs - l->q->width];
 }
 
-/* Puts the table's row as it is now into r, unless it was made of that. */
-static void
+static bool
+same_value(struct arena *a, const struct val *x, const struct val *y)
+{
+	struct buf bx, by;
+
+	buf_init(&bx, a);
+	buf_init(&by, a);
+	sql_row_pack(&bx, x, 1);
+	sql_row_pack(&by, y, 1);
+	return str_eq(buf_view(&bx), buf_view(&by));
+}
+
+/* Puts the table's row as it is now into r, unless it was made of that. The rows
+ * of a LATERAL subquery cannot be computed again, so its inputs must not change. */
+static struct err *
 take_over(const struct lock *l, const struct locked *t,
     const struct sql_row *now, struct lock_row *r)
 {
 	struct val *base = base_of(l, r), *stamp = &base[t->rel->lock_pos + 1];
 
 	if (now->stamp == (cl_stamp)stamp->u.i)
-		return;
-	for (uint32_t i = 0; i < t->req.n_columns; i++)
+		return NULL;
+	for (uint32_t i = 0; i < t->req.n_columns; i++) {
+		if (l->lateral[t->pos[i]] &&
+		    !same_value(l->arena, &base[t->pos[i]], &now->vals[i]))
+			return ERR(l->arena, ERRCODE_SERIALIZATION_FAILURE,
+			    "could not serialize access due to concurrent update");
 		base[t->pos[i]] = now->vals[i];
+	}
 	stamp->u.i = (int64_t)now->stamp;
 	r->changed = true;
+	return NULL;
 }
 
 /* A row of the table may be in many of the batch. */
@@ -98,7 +119,7 @@ lock_table(struct lock *l, const struct locked *t)
 		if (l->rows[i].vals && !found[which[i]])
 			l->rows[i].vals = NULL;
 		if (l->rows[i].vals)
-			take_over(l, t, &now[which[i]], &l->rows[i]);
+			TRY(take_over(l, t, &now[which[i]], &l->rows[i]));
 	}
 	return NULL;
 }
@@ -255,6 +276,28 @@ add_joins(struct lock *l, const struct sql_join_node *j)
 	    (struct joined){j, sql_retest(l->node.x, l->q, j->on)};
 }
 
+static bool
+note_column(const struct expr *e, void *arg)
+{
+	if (e->node == EX_COLUMN)
+		((bool *)arg)[e->u.col] = true;
+	return false;
+}
+
+static bool *
+lateral_inputs(struct arena *a, const struct sql_query *q)
+{
+	bool *read = NEW_N(a, bool, q->width + 1);
+
+	for (uint32_t i = 0; i < q->n_rels; i++) {
+		const struct sql_boundary *lateral = q->rels[i]->lateral;
+
+		for (uint32_t k = 0; lateral && k < lateral->n_captures; k++)
+			sql_expr_any(lateral->captures[k].expr, note_column, read);
+	}
+	return read;
+}
+
 struct sql_node *
 sql_lock_node(struct sql_exec *x, const struct sql_query *q,
     struct sql_node *child, uint64_t wanted)
@@ -265,6 +308,7 @@ sql_lock_node(struct sql_exec *x, const struct sql_query *q,
 	l->q = q;
 	l->arena = arena_new(x->arena, "locked rows");
 	l->wanted = wanted;
+	l->lateral = lateral_inputs(x->arena, q);
 	l->tables = NEW_N(x->arena, struct locked, q->n_rels);
 	for (uint32_t i = 0; i < q->n_rels; i++)
 		if (q->rels[i]->lock)

@@ -56,7 +56,7 @@ show indexes;
 create index on t (a) include (b);
 create index on t using hash (a);
 create index on t (a int4_ops);
-create index on t (b collate "en_US");
+create index on t (b collate "no_such");
 create index on t (a) tablespace x;
 create index on skaidb.groups (slot);
 create sequence s;

@@ -18,7 +18,7 @@ update stock s set name = coalesce(e.item::text, 'none')
 update stock set id = id + 10 from delivery d where d.item = id;
 select * from stock order by id;
 -- errors change nothing
-update stock set amount = null from delivery where item = 9;
+update stock set amount = null from delivery where item = 9 and stock.id = 3;
 update stock set name = 'same' from delivery where item = 9;
 update stock set amount = 0 from delivery where item = 9 and id = 3 returning 1 / stock.amount;
 update stock set amount = 0 where id = 3 returning 1 / amount;

@@ -86,9 +86,10 @@ struct err *gw_temp_index_build(
  * groups.  Afterwards every write of an older version is applied or refused. */
 struct err *gw_tell_groups(
     struct gw_stmt *s, struct arena *a, const uint32_t *ids, uint32_t n);
-/* The same for one table, before a constraint is validated. It changes no row, so
- * a lost reply is a plain failure and not an unknown outcome. */
-struct err *gw_await_old_writes(struct gw_stmt *s, struct arena *a, uint32_t id);
+/* The same for one table, before a constraint is validated. It changes no row,
+ * so a lost reply is a plain failure and not an unknown outcome. */
+struct err *gw_await_old_writes(
+    struct gw_stmt *s, struct arena *a, uint32_t id);
 /* What UNIQUE makes of a table: columns, name, state. */
 struct err *gw_unique_index(struct gw_change *ch, const struct cl_table *t,
     const struct gw_unique_def *def, struct cl_index *out);

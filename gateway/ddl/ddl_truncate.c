@@ -559,7 +559,8 @@ gw_await_old_writes(struct gw_stmt *s, struct arena *a, uint32_t id)
 	if (!e || !err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN))
 		return e;
 	TRY(gw_stmt_check(s, a));
-	return gw_stmt_unreached(s, a, "a group did not confirm the new constraint");
+	return gw_stmt_unreached(
+	    s, a, "a group did not confirm the new constraint");
 }
 
 struct err *

@@ -149,13 +149,31 @@ row_values(struct gw_source *src, struct arena *a, const struct gw_row_in *in,
 	return e || !types_known(what, out->vals) ? outgrown(src, a) : NULL;
 }
 
+static struct err *
+breathe(void *arg, struct arena *a)
+{
+	return gw_stmt_breathe(arg, a);
+}
+
+/* A filter is immutable and needs no session, but it may take long. */
+static struct err *
+test_filter(struct gw_source *src, struct arena *a, const struct gw_row_in *in,
+    const struct val *vals, bool *passes)
+{
+	struct ex_env env = ex_env_default;
+	struct ex_ctx ctx = {
+	    .arena = a, .env = &env, .row = vals, .n_row = in->what->n_columns};
+
+	env.breathe = breathe;
+	env.arg = src->stmt;
+	return ex_test(&ctx, in->filter, passes);
+}
+
 struct err *
 gw_source_row(struct gw_source *src, struct arena *a,
     const struct gw_row_in *in, struct sql_row *out, bool *found)
 {
-	const struct sql_scan_req *what = in->what;
 	struct cl_row_head head;
-	struct ex_ctx ctx = {.arena = a, .env = &ex_env_default};
 
 	*found = false;
 	if (!in->value.len)
@@ -170,11 +188,7 @@ gw_source_row(struct gw_source *src, struct arena *a,
 	out->stamp = head.stamp;
 	TRY(row_values(src, a, in, out));
 	*found = true;
-	if (!in->filter)
-		return NULL;
-	ctx.row = out->vals;
-	ctx.n_row = what->n_columns;
-	return ex_test(&ctx, in->filter, found);
+	return in->filter ? test_filter(src, a, in, out->vals, found) : NULL;
 }
 
 void

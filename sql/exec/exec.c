@@ -1,7 +1,7 @@
 /* Runs: their memory, folding, and the node that is pulled. */
 #include "sql/exec/nested.h"
 
-#define TICKS 256
+#define TICKS 16
 
 void *
 sql_node_new(struct sql_exec *x, size_t size, const char *title,

@@ -66,8 +66,9 @@ same_value(struct arena *a, const struct val *x, const struct val *y)
 	return str_eq(buf_view(&bx), buf_view(&by));
 }
 
-/* Puts the table's row as it is now into r, unless it was made of that. The rows
- * of a LATERAL subquery cannot be computed again, so its inputs must not change. */
+/* Puts the table's row as it is now into r, unless it was made of that. The
+ * rows of a LATERAL subquery cannot be computed again, so its inputs must not
+ * change. */
 static struct err *
 take_over(const struct lock *l, const struct locked *t,
     const struct sql_row *now, struct lock_row *r)
@@ -80,7 +81,8 @@ take_over(const struct lock *l, const struct locked *t,
 		if (l->lateral[t->pos[i]] &&
 		    !same_value(l->arena, &base[t->pos[i]], &now->vals[i]))
 			return ERR(l->arena, ERRCODE_SERIALIZATION_FAILURE,
-			    "could not serialize access due to concurrent update");
+			    "could not serialize access due to concurrent "
+			    "update");
 		base[t->pos[i]] = now->vals[i];
 	}
 	stamp->u.i = (int64_t)now->stamp;
@@ -293,7 +295,8 @@ lateral_inputs(struct arena *a, const struct sql_query *q)
 		const struct sql_boundary *lateral = q->rels[i]->lateral;
 
 		for (uint32_t k = 0; lateral && k < lateral->n_captures; k++)
-			sql_expr_any(lateral->captures[k].expr, note_column, read);
+			sql_expr_any(
+			    lateral->captures[k].expr, note_column, read);
 	}
 	return read;
 }

@@ -133,9 +133,10 @@ run_slices(struct st_scan *s, bool *finished)
 	if (s->program && s->m->bytes && s->m->bytes < rows_max)
 		rows_max = s->m->bytes;
 	do {
+		s->slice_us = world_mono_us(n->world);
 		sl.before = *s;
 		sl.attempts = 0;
-		sl.until_us = world_mono_us(n->world) + ST_SCAN_SLICE_US;
+		sl.until_us = s->slice_us + ST_SCAN_SLICE_US;
 		sl.rows_max = reduced ? SLICE_ROWS_REDUCED : SLICE_ROWS;
 		if (sl.rows_max > rows_max)
 			sl.rows_max = rows_max;

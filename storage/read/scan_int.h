@@ -49,7 +49,8 @@ struct st_scan {
 	bool check_types; /* values may have other types than are expected */
 	bool whole_rows;  /* every column is wanted */
 	const struct ex_env *env;
-	struct val *vals; /* of the present row */
+	uint64_t slice_us; /* when the current slice began */
+	struct val *vals;  /* of the present row */
 	struct st_scan_wanted wanted;
 	uint32_t bytes_max;
 
@@ -140,6 +141,8 @@ struct st_scan_slice {
 	unsigned attempts;
 };
 #define ST_SCAN_SLICE_US 10000u
+/* A call of a function that is still running this long into a slice fails. */
+#define ST_SCAN_CALL_US 50000u
 bool st_scan_page_ends(const struct st_scan *s);
 /* A job, with the slice as argument; begins by undoing an earlier attempt. */
 void st_scan_slice(struct kv *kv, void *arg);

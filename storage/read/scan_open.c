@@ -151,12 +151,17 @@ place_ranges(struct st_scan *s, const struct cl_catalog *c)
 	s->among_slots = slots;
 }
 
-static int64_t
-mono_clock(void *arg)
+/* A scan may run on the node's event loop, where one expensive call would hold
+ * up heartbeats and all other requests. The gateway takes over on 0A000. */
+static struct err *
+check_time(void *arg, struct arena *a)
 {
-	struct st_node *n = arg;
+	const struct st_scan *s = arg;
 
-	return (int64_t)world_mono_us(n->world);
+	if (world_mono_us(s->node->world) < s->slice_us + ST_SCAN_CALL_US)
+		return NULL;
+	return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+	    "the expression takes too long to evaluate at a node");
 }
 
 static void
@@ -166,8 +171,8 @@ prepare_decoding(struct st_scan *s, uint32_t width)
 	struct ex_env *env = NEW(s->arena, struct ex_env);
 
 	*env = ex_env_default;
-	env->mono_us = mono_clock;
-	env->arg = s->node;
+	env->breathe = check_time;
+	env->arg = s;
 	s->env = env;
 	s->vals = NEW_N(s->arena, struct val, width + 1);
 	s->reader = ex_reader_new(s->arena, s->table, w->ids, w->n, w->types);

@@ -229,7 +229,8 @@ st_scan_slice_ends(const struct st_scan_slice *sl, uint64_t looked)
 {
 	if (st_scan_page_ends(sl->scan) || looked >= sl->rows_max)
 		return true;
-	return looked % 64 == 63 &&
+	/* The first rows tell whether rows are expensive. */
+	return (looked % 64 == 63 || looked - 1 < 2) &&
 	       world_mono_us(sl->scan->node->world) >= sl->until_us;
 }
 

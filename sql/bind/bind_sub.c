@@ -126,6 +126,39 @@ call_of(struct sql_bind *b, struct sql_sub *sub, struct expr *const *left,
 
 /* ---- one value ---- */
 
+/* GROUP BY, DISTINCT and ORDER BY match expressions by equality, and calls are
+ * equal only if their functions are. So a subquery that repeats an earlier one of
+ * the same query calls that one. WHERE is left out, since its subqueries may
+ * become joins. Those from number `first` on were bound for the repetition. */
+static void
+share_repetition(struct sql_ectx *c, const struct sql_expr *e, uint32_t first,
+    struct expr *call)
+{
+	struct sql_nested *found = &c->b->nest.found;
+	struct sql_sub *sub = found->subs[found->n_subs - 1];
+	const struct sql_boundary *x = sub->boundary;
+
+	if (!e->u.query.tokens || x->volatile_ || !c->scope || c->scope->first ||
+	    c->scope->lateral || strcmp(c->clause, "WHERE") == 0 ||
+	    strcmp(c->clause, "JOIN conditions") == 0)
+		return;
+	for (uint32_t i = first; i-- > 0 && first - i <= SQL_COLUMNS_OUT_MAX;) {
+		const struct sql_sub *old = found->subs[i];
+
+		if (!old->tokens || old->boundary->outer != x->outer ||
+		    old->boundary->n_captures != x->n_captures ||
+		    strcmp(old->tokens, e->u.query.tokens) != 0)
+			continue;
+		call->u.func = &old->func;
+		for (uint32_t k = first; k < found->n_subs; k++) {
+			found->subs[k]->joined = true;
+			found->subs[k]->tokens = NULL;
+		}
+		return;
+	}
+	sub->tokens = e->u.query.tokens;
+}
+
 static struct err *
 bind_value(struct sql_ectx *c, const struct sql_expr *e, struct expr **out)
 {
@@ -290,6 +323,12 @@ struct err *
 sql_bind_subquery(
     struct sql_ectx *c, const struct sql_expr *e, struct expr **out)
 {
+	uint32_t first = c->b->nest.found.n_subs;
+
 	TRY(sql_check_stack(c->b->arena, e->position));
-	return e->n_args ? bind_comparison(c, e, out) : bind_value(c, e, out);
+	if (e->n_args)
+		return bind_comparison(c, e, out);
+	TRY(bind_value(c, e, out));
+	share_repetition(c, e, first, *out);
+	return NULL;
 }

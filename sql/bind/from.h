@@ -182,7 +182,8 @@ struct sql_sub {
 	struct sql_query *query;
 	const struct sql_select *ast;
 	struct sql_boundary *boundary;
-	bool joined; /* it has become a semi or anti join */
+	const char *tokens; /* if a repetition may share it; else NULL */
+	bool joined; /* it never runs: it became a join, or repeats another */
 	uint32_t n_left;
 	struct expr *test; /* over the left values, then the query's columns */
 };

@@ -263,6 +263,39 @@ expr_over(
 	return e;
 }
 
+#define SUBQUERY_COMPARED_MAX 16384u /* bytes */
+
+/* Returns the tokens from `location` to the parenthesis that closes the first. */
+static const char *
+subquery_tokens(struct conv *c, int location)
+{
+	const char *from = c->in->sql + (location < 0 ? 0 : location);
+	struct sql_lexer x = {
+	    .text = str_of(from, strnlen(from, SUBQUERY_COMPARED_MAX))};
+	int depth = 0;
+	struct buf b;
+
+	buf_init(&b, c->arena);
+	while (location >= 0) {
+		struct sql_token t = sql_lex_next(&x);
+
+		if (t.kind == SQL_TOK_END || t.kind == SQL_TOK_BROKEN)
+			break;
+		for (size_t i = t.start; i < t.end; i++)
+			buf_u8(&b, t.kind == SQL_TOK_WORD && from[i] >= 'A' && from[i] <= 'Z'
+				       ? (uint8_t)(from[i] - 'A' + 'a')
+				       : (uint8_t)from[i]);
+		/* The lexer splits an operator into characters. */
+		if (t.kind != SQL_TOK_CHAR || !ispunct((unsigned char)from[t.end]) ||
+		    strchr("(),", from[t.start]) || strchr("(),'\"$", from[t.end]))
+			buf_u8(&b, ' ');
+		depth += sql_token_is_char(x.text, t, '(');
+		if (sql_token_is_char(x.text, t, ')') && --depth == 0)
+			return buf_cstr(&b);
+	}
+	return NULL;
+}
+
 static struct sql_expr *
 sublink(struct conv *c, const SubLink *s)
 {
@@ -292,6 +325,8 @@ sublink(struct conv *c, const SubLink *s)
 		need_args(c, e, 1);
 		defer_expr(c, s->testexpr, &e->args[0]);
 	}
+	if (!s->testexpr)
+		e->u.query.tokens = subquery_tokens(c, s->location);
 	defer_select(c, s->subselect, &e->u.query.select);
 	return e;
 }

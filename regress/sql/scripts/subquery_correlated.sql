@@ -17,6 +17,12 @@ select name from dept order by (select max(pay) from emp where dept = dept.id) n
 select id, (select pay from emp order by pay limit 1 offset d.id) from dept d order by 1;
 select id, (select count(*) from (select from emp where dept = d.id union all select) s) from dept d order by 1;
 select (select * from (select 1 as one) s)::text, row(g.*, 1) from generate_series(1, 1) g;
+-- A repeated subquery is the same expression.
+select (select name from dept where id = e.dept), count(*) from emp e
+  group by (SELECT name  FROM dept WHERE id=e.dept) order by (select name from dept where id = e.dept);
+select distinct exists (select from dept where id = e.id) from emp e
+  where e.id > 0 order by exists (select from dept where id = e.id);
+select (select 'a' || id), (select 'A' || id), (select id <-1), (select id < 1) from dept order by 1;
 -- NULLs in IN, ANY and ALL
 select id, id in (select dept from emp), id not in (select dept from emp),
   id not in (select dept from emp where false) from dept order by 1;

@@ -239,8 +239,8 @@ struct sql_expr {
 		struct {
 			struct sql_op op;
 			struct sql_select *select;
-			/* Of one without a left side: its tokens, spelt in one way.
-			 * NULL if it is too long to compare. */
+			/* Of one without a left side: its tokens, spelt in one
+			 * way. NULL if it is too long to compare. */
 			const char *tokens;
 		} query;
 	} u;

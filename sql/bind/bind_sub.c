@@ -127,8 +127,8 @@ call_of(struct sql_bind *b, struct sql_sub *sub, struct expr *const *left,
 /* ---- one value ---- */
 
 /* GROUP BY, DISTINCT and ORDER BY match expressions by equality, and calls are
- * equal only if their functions are. So a subquery that repeats an earlier one of
- * the same query calls that one. WHERE is left out, since its subqueries may
+ * equal only if their functions are. So a subquery that repeats an earlier one
+ * of the same query calls that one. WHERE is left out, since its subqueries may
  * become joins. Those from number `first` on were bound for the repetition. */
 static void
 share_repetition(struct sql_ectx *c, const struct sql_expr *e, uint32_t first,
@@ -138,8 +138,9 @@ share_repetition(struct sql_ectx *c, const struct sql_expr *e, uint32_t first,
 	struct sql_sub *sub = found->subs[found->n_subs - 1];
 	const struct sql_boundary *x = sub->boundary;
 
-	if (!e->u.query.tokens || x->volatile_ || !c->scope || c->scope->first ||
-	    c->scope->lateral || strcmp(c->clause, "WHERE") == 0 ||
+	if (!e->u.query.tokens || x->volatile_ || !c->scope ||
+	    c->scope->first || c->scope->lateral ||
+	    strcmp(c->clause, "WHERE") == 0 ||
 	    strcmp(c->clause, "JOIN conditions") == 0)
 		return;
 	for (uint32_t i = first; i-- > 0 && first - i <= SQL_COLUMNS_OUT_MAX;) {

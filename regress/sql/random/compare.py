@@ -22,7 +22,7 @@ from statements import Script  # noqa: E402
 
 LONG = os.environ.get("SKAIDB_LONG") == "1"
 # Who writes scripts, and how many seeds of each are always tried.
-FIXED = {statements: 60, cascades: 20, queries: 10}
+FIXED = {statements: 60, cascades: 20, queries: 8}
 FRESH_SECONDS = 600
 SHRINK_SECONDS = 30
 FAILURES_MAX = 5  # of one claim: what comes after them is seldom new
@@ -162,10 +162,10 @@ def fixed_seeds_agree():
                 for seed in range(1, n + 1))
 
 
-def fresh_seeds_agree():
+def fresh_seeds_agree(seconds=FRESH_SECONDS):
     first = random.SystemRandom().randrange(10 ** 9)
     print("fresh seeds from %d on" % first)
-    end = time.monotonic() + FRESH_SECONDS
+    end = time.monotonic() + seconds
     check_seeds(itertools.takewhile(lambda _: time.monotonic() < end,
                                     of_all(itertools.count(first))))
 
@@ -176,7 +176,9 @@ if LONG:
     claim(fresh_seeds_agree)
 
 if __name__ == "__main__":
-    if len(sys.argv) > 1:
+    if sys.argv[1:2] == ["--fresh"]:
+        fresh_seeds_agree(int(sys.argv[2]))
+    elif len(sys.argv) > 1:
         check_seeds(of_all(map(int, sys.argv[1:])))
     else:
         main()

@@ -25,8 +25,8 @@ set_columns(struct sql_bind *b, struct sql_bound_cte *cte,
 				  ast->name, n, ast->n_columns),
 		    ast->position);
 	cte->n_cols = cte->n_shown = n;
-	/* SEARCH and CYCLE add up to three. */
-	cte->cols = NEW_N(b->arena, struct sql_rel_col, n + 3);
+	/* SEARCH and CYCLE add up to three, and references copy one spare. */
+	cte->cols = NEW_N(b->arena, struct sql_rel_col, n + 4);
 	for (uint32_t i = 0; i < n; i++)
 		cte->cols[i] = sql_column_like(
 		    i < ast->n_columns ? ast->columns[i] : outs[i].name,

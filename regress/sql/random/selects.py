@@ -188,9 +188,9 @@ class Selects:
         if luck < 0.3:
             return self.grouped(kinds, src)
         outs = [self.over(src.columns + outer[:3]).value(kind) for kind in kinds]
-        if luck < 0.42:
+        if kinds[0] == "int" and luck < 0.42:
             outs[0] = self.window(src.columns)
-        elif luck < 0.46:
+        elif kinds[0] == "int" and luck < 0.46:
             outs[0] = f"unnest({Expressions(r, src.columns).column('array')})"
         distinct = "distinct " if r.random() < 0.12 else ""
         return Relation(f"select {distinct}{', '.join(outs)} {src.sql}", [], src.rows)

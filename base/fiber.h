@@ -12,8 +12,10 @@
 
 #include "base/world.h"
 
-#define FIBER_STACK_NODE    (64 * 1024)
-#define FIBER_STACK_GATEWAY (256 * 1024)
+/* Only touched pages take memory. A node evaluates expressions, and the deepest
+ * jsonpath needs about 190 KiB. A gateway also nests queries above that. */
+#define FIBER_STACK_NODE    (256 * 1024)
+#define FIBER_STACK_GATEWAY (512 * 1024)
 
 enum wake { WAKE_EVENT, WAKE_DEADLINE, WAKE_CANCEL };
 

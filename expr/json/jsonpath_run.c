@@ -2,12 +2,15 @@
  * node that follows it, and the last one adds them to a sink. */
 #include <math.h>
 
+#include "base/fiber.h"
 #include "expr/json/json_int.h"
 #include "expr/json/jsonb.h"
 #include "expr/json/jsonpath.h"
 #include "expr/numeric/numeric.h"
 #include "expr/text/are.h"
 
+/* Frames are larger in some builds than JP_DEPTH_MAX allows for. */
+#define STACK_RESERVE   (32u << 10)
 #define STEPS_PER_CHECK 64
 #define ID_STRIDE       10000000000 /* between the ids of unrelated objects */
 
@@ -52,7 +55,7 @@ fatal(struct run *r, struct err *err)
 static struct err *
 spend(struct run *r)
 {
-	if (r->depth > JP_DEPTH_MAX)
+	if (r->depth > JP_DEPTH_MAX || fiber_stack_left() < STACK_RESERVE)
 		return fatal(r, ERR(r->arena, ERRCODE_STATEMENT_TOO_COMPLEX,
 				    "stack depth limit exceeded"));
 	if (++r->steps % STEPS_PER_CHECK)

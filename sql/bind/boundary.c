@@ -2,9 +2,8 @@
 #include "base/fiber.h"
 #include "sql/bind/bind_int.h"
 
-/* Enough for the deepest call that does not check: a request to a node, or the
- * compilation of a regular expression. */
-#define STACK_RESERVE (64u << 10)
+/* An expression gets as much stack as it has at a node. */
+#define STACK_RESERVE FIBER_STACK_NODE
 
 struct err *
 sql_check_stack(struct arena *a, int position)

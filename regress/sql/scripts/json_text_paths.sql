@@ -8,3 +8,9 @@ select jsonb_path_exists('1', ('$' || repeat('[0]', 5000))::jsonpath, silent => 
 select jsonb_path_query_array((repeat('[', 5000) || repeat(']', 5000))::jsonb, '$.**');
 select length(jsonb_set((repeat('[', 500) || repeat(']', 500))::jsonb, array_fill('0'::text, array[500]), '1')::text);
 drop table doc;
+-- Nodes have the stack for the deepest path that the gateway accepts.
+create table deep (id int primary key, b jsonb);
+insert into deep values (1, (repeat('[', 130) || '1' || repeat(']', 130))::jsonb);
+select count(*) from deep where b @? 'strict $.** ? (@ == 1)';
+select count(*) from deep where b @? ('strict $' || repeat('[0]', 130))::jsonpath;
+select count(*) from deep where b @? ('$' || repeat(' ? (exists(@', 24) || repeat('))', 24))::jsonpath;

@@ -72,6 +72,7 @@ struct sql_scan_req {
 	 * the program would make of it. */
 	const struct ex_program *program;
 	uint64_t limit; /* 0 = none; a promise not to want more */
+	bool few;       /* a hint: the reader will probably stop early */
 	bool ordered;   /* by key */
 	bool reverse;
 	bool count_only; /* rows have no values; one row per match is not

@@ -20,6 +20,10 @@
 
 /* While rows are at hand, replies are looked for after so many rows. */
 #define TURN_ROWS 256u
+/* The first page of a scan that will probably stop early, and by what factor
+ * each next page grows. */
+#define FEW_PAGE_BYTES  2048u
+#define FEW_PAGE_GROWTH 8u
 
 /* ---- keys ---- */
 
@@ -151,6 +155,10 @@ feed_new(struct sql_scan *sc, uint32_t leader, struct str start, struct str end)
 	st->msg.filter = sc->local_filter ? STR_NONE : sc->filter;
 	st->msg.limit = sc->local_filter ? 0 : what->limit;
 	st->msg.bytes = (uint32_t)sc->src->stmt->worker->conf->page_bytes;
+	/* An index keeps the full page: only one page is read at one moment. */
+	if (what->few && !what->index && !st->msg.limit &&
+	    st->msg.bytes > FEW_PAGE_BYTES)
+		st->msg.bytes = FEW_PAGE_BYTES;
 	st->msg.columns =
 	    NEW_N(sc->arena, struct cl_column_ref, what->n_columns + 1);
 	st->msg.n_columns = what->n_columns;
@@ -327,6 +335,12 @@ feed_begin(struct feed *st, struct gw_peer *peer)
 	struct str resume = st->resumed ? buf_view(&st->resume) : STR_NONE;
 	struct buf scan;
 
+	if (st->resumed) {
+		uint64_t grown = (uint64_t)st->msg.bytes * FEW_PAGE_GROWTH;
+		uint64_t full = stmt->worker->conf->page_bytes;
+
+		st->msg.bytes = (uint32_t)(grown < full ? grown : full);
+	}
 	st->program = st->program && st->scan->program.len;
 	if (st->program || st->scan->n_candidates) {
 		feed_begin_plan(st, peer, resume);

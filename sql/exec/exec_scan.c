@@ -661,6 +661,7 @@ sql_scan_order(struct sql_node *n, const struct sql_query *q)
 		return false;
 	s->req.ordered = true;
 	s->req.reverse = reverse;
+	s->req.few = q->limit != NULL;
 	set_title(s);
 	return true;
 }

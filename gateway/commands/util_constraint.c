@@ -126,19 +126,32 @@ names_of(struct arena *a, const char *const *names, uint32_t n)
 	return out;
 }
 
+static bool
+names_new_table(const struct gw_portal *p, const struct sql_name *n,
+    const struct gw_made_name *made)
+{
+	const struct cl_object *schema;
+
+	if (!made || strcmp(n->name, made->name) != 0)
+		return false;
+	/* The first temporary table creates its schema. */
+	if (made->schema == CL_SCHEMA_TEMP)
+		return !n->schema || strcmp(n->schema, "pg_temp") == 0;
+	schema = cl_find(p->env.catalog, CL_SCHEMA, made->schema);
+	return schema &&
+	       (!n->schema || str_eq(schema->u.schema.name, str_c(n->schema)));
+}
+
 /* *id 0: the table that is being made. */
 static struct err *
 find_parent(struct gw_portal *p, const struct sql_name *n,
     const struct gw_made_name *made, uint32_t *id)
 {
 	const struct cl_object *o;
-	const struct cl_object *schema =
-	    made ? cl_find(p->env.catalog, CL_SCHEMA, made->schema) : NULL;
 	struct err *e;
 
 	*id = 0;
-	if (schema && strcmp(n->name, made->name) == 0 &&
-	    (!n->schema || str_eq(schema->u.schema.name, str_c(n->schema))))
+	if (names_new_table(p, n, made))
 		return NULL;
 	e = sql_find_relation(p->arena, &p->env, n, &o);
 	if (e) {

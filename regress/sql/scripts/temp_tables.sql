@@ -2,6 +2,12 @@
 create table t (id int primary key, v text);
 insert into t values (1, 'permanent');
 
+-- The session's first temporary table may reference itself.
+create temp table tree (id int primary key, parent int references tree);
+insert into tree values (1, null), (2, 1);
+insert into tree values (3, 9);
+drop table tree;
+
 -- pg_temp is searched first.
 create temp table t (id serial primary key, v text unique, n int default 7);
 insert into t (v) values ('a'), ('b'), ('c');

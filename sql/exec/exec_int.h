@@ -216,6 +216,8 @@ struct err *sql_scan_node(struct sql_exec *x, const struct sql_query *q,
     struct sql_node **out);
 /* The rows come in the order of q's sort keys: no sort is needed. */
 bool sql_scan_order(struct sql_node *n, const struct sql_query *q);
+/* The reader will probably stop early. */
+void sql_scan_expect_few(struct sql_node *n);
 /* Nobody wants more than `limit` rows. */
 void sql_scan_limit(struct sql_node *n, uint64_t limit);
 /* The rows are going to be changed: those read by key are locked by it. */

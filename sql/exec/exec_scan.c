@@ -687,6 +687,12 @@ sql_scan_rewrites(struct sql_node *n)
 }
 
 void
+sql_scan_expect_few(struct sql_node *n)
+{
+	scan_of(n)->req.few = true;
+}
+
+void
 sql_scan_limit(struct sql_node *n, uint64_t limit)
 {
 	struct scan *s = scan_of(n);

@@ -3,6 +3,8 @@
 #include "sql/plan/path.h"
 
 #define FIRST_BATCH_LIMITED 32u /* outer rows, if the query may stop early */
+/* Without ORDER BY, so many tables are tried as the first under a LIMIT. */
+#define DRIVERS_MAX 4u
 
 /* Makes the nodes of one path. */
 struct building {
@@ -237,52 +239,71 @@ build(const struct building *b, const struct sql_path *path,
 	return NULL;
 }
 
-/* ---- ORDER BY ... LIMIT through joins ---- */
+/* ---- LIMIT through joins ---- */
 
-/* Returns the table that all sort keys are about, if few rows are wanted. */
-static const struct sql_rel *
-sorted_table(const struct sql_planning *p, double *wanted)
+/* Whether the query ends after a known number of joined rows. */
+static bool
+is_limited(const struct sql_planning *p, double *wanted)
 {
 	const struct sql_query *q = p->q;
 	struct expr *const counts[2] = {q->limit, q->offset};
-	const struct sql_rel *r;
-	uint64_t rels = 0;
 
-	if (q->n_rels < 2 || !q->n_sort || !q->limit || q->distinct ||
+	if (q->n_rels < 2 || !q->limit || q->distinct ||
 	    !sql_select_is_projection(q))
-		return NULL;
+		return false;
 	*wanted = 0;
 	for (int i = 0; i < 2 && counts[i]; i++) {
 		const struct expr *e = sql_fold(p->x, counts[i]);
 
 		if (e->node != EX_CONST || e->u.con.null)
-			return NULL;
+			return false;
 		*wanted += (double)e->u.con.u.i;
 	}
-	for (uint32_t i = 0; i < q->n_sort; i++)
-		rels |= sql_rels_of(q, q->outs[q->sort[i].out].expr);
-	if (__builtin_popcountll(rels) != 1)
+	return true;
+}
+
+/* Sets *out to the cheapest path that streams a table and stops early, if it is
+ * cheaper than `best`. All sort keys must be about that table. */
+static struct err *
+early_path(const struct sql_planning *p, const struct sql_part *part,
+    const struct sql_path *best, struct sql_path **out)
+{
+	const struct sql_query *q = p->q;
+	uint64_t sorted = 0;
+	double wanted;
+
+	*out = NULL;
+	if (!is_limited(p, &wanted))
 		return NULL;
-	r = q->rels[__builtin_ctzll(rels)];
-	return r->kind == SQL_REL_TABLE && !r->mark.pos ? r : NULL;
+	for (uint32_t i = 0; i < q->n_sort; i++)
+		sorted |= sql_rels_of(q, q->outs[q->sort[i].out].expr);
+	for (uint32_t i = 0; i < q->n_rels; i++) {
+		const struct sql_rel *r = q->rels[i];
+		struct sql_path *path;
+
+		if (r->kind != SQL_REL_TABLE || r->mark.pos ||
+		    (q->n_sort ? sorted != (uint64_t)1 << i : i >= DRIVERS_MAX))
+			continue;
+		TRY(sql_ordered_path(p, part, r, wanted, best, &path));
+		if (path && (!*out || path->cost < (*out)->cost))
+			*out = path;
+	}
+	return NULL;
 }
 
 /* Replaces *path by one that reads its first table in the order of ORDER BY, if
- * that is possible and cheaper. */
+ * there is one, and stops early, if that is possible and cheaper. */
 static struct err *
 try_order(
     struct building *b, const struct sql_part *part, struct sql_path **path)
 {
 	struct sql_exec *x = b->p.x;
-	double wanted;
-	const struct sql_rel *r = sorted_table(&b->p, &wanted);
-	struct sql_path *ordered = NULL, *first;
+	struct sql_path *ordered, *first;
 	struct sql_query *alone;
 	struct sql_conjs conjs;
 	struct sql_node *scan;
 
-	if (r)
-		TRY(sql_ordered_path(&b->p, part, r, wanted, *path, &ordered));
+	TRY(early_path(&b->p, part, *path, &ordered));
 	if (!ordered)
 		return NULL;
 	for (first = ordered; first->outer;)
@@ -295,8 +316,10 @@ try_order(
 	for (uint32_t i = 0; i < conjs.n; i++)
 		conjs.items[i].rels = conjs.items[i].rels != 0;
 	TRY(sql_scan_node(x, alone, first->rel, &conjs, b->p.flat, &scan));
-	if (!sql_is_scan(scan) || !sql_scan_order(scan, alone))
+	if (!sql_is_scan(scan) ||
+	    (alone->n_sort && !sql_scan_order(scan, alone)))
 		return NULL;
+	sql_scan_expect_few(scan);
 	b->ordered = first;
 	b->ordered_node = scan;
 	*path = ordered;

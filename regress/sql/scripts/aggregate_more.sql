@@ -5,8 +5,9 @@ insert into am_obs values (1, 'b', 4, 1.5, 1, 2, '1 hour'), (2, 'a', 7, 2.125, 2
   (5, 'c', 13, 99999999999999999999.5, 5, 13, '2 days');
 
 select var_pop(n), var_samp(n), stddev_pop(n), stddev(n), variance(d), stddev_pop(d), sum(d), avg(d) from am_obs;
-select var_pop(x), var_samp(x::real), stddev_pop(x)::numeric(9, 6), avg(x) from am_obs;
-select kind, var_samp(n), var_pop(x), stddev(d) from am_obs group by kind order by kind;
+-- The last digits of a float depend on the order of the rows.
+select var_pop(x)::real, var_samp(x::real)::real, stddev_pop(x)::numeric(9, 6), avg(x) from am_obs;
+select kind, var_samp(n), var_pop(x)::real, stddev(d) from am_obs group by kind order by kind;
 select regr_count(y, x), regr_avgx(y, x), regr_avgy(y, x), regr_sxx(y, x)::real, regr_syy(y, x)::real,
        regr_sxy(y, x)::real, regr_slope(y, x)::real, regr_intercept(y, x)::real, regr_r2(y, x)::real,
        covar_pop(y, x)::real, covar_samp(y, x)::real, corr(y, x)::real from am_obs;

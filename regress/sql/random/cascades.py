@@ -6,6 +6,7 @@ Column n names a row, and is never changed. Each statement is rolled back: all m
 tables that are full.
 """
 import random
+import re
 from collections import namedtuple
 
 from statements import ACTIONS, Script
@@ -75,6 +76,16 @@ class Table:
             refers = " and ".join(f"x.{c} is not null" for c in f.columns)
             yield (f"select x.* from {self.name} x left join {f.parent.name} y"
                    f" on {on} where {refers} and y.n is null")
+
+
+def shuffled(r, statement):
+    """Returns an INSERT of this module with its rows in a random order, and any
+    other statement unchanged."""
+    insert = re.fullmatch(r"(insert into t\d values )([\d, ()]+)", statement)
+    if not insert:
+        return statement
+    rows = re.findall(r"\([^()]*\)", insert[2])
+    return insert[1] + ", ".join(r.sample(rows, len(rows)))
 
 
 def away(r, tables):

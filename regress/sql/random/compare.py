@@ -25,6 +25,8 @@ LONG = os.environ.get("SKAIDB_LONG") == "1"
 FIXED = {statements: 60, cascades: 20, queries: 8}
 FRESH_SECONDS = 600
 SHRINK_SECONDS = 30
+ROW_ORDERS = 8
+ALL_TABLES = [*cascades.TABLES, *queries.TABLES, *(t.name for t in statements.TABLES)]
 FAILURES_MAX = 5  # of one claim: what comes after them is seldom new
 
 POSTGRES = Postgres(os.environ["ORACLE_PORT"])
@@ -38,8 +40,7 @@ def compare(script):
     """The first difference that is not allowed, or None."""
     seen["scripts"] += 1
     for server in (POSTGRES, SKAIDB):
-        server.begin([*cascades.TABLES, *queries.TABLES,
-                      *(t.name for t in statements.TABLES)])
+        server.begin(ALL_TABLES)
     for at, statement in enumerate(script.statements):
         theirs, ours = (comparable(statement, server.run(statement))
                         for server in (POSTGRES, SKAIDB))
@@ -48,12 +49,30 @@ def compare(script):
         if theirs == ours:
             continue
         so_far = script._replace(statements=script.statements[:at + 1])
+        if fails_in_another_row_order(so_far, theirs, ours):
+            seen["ended early"] += 1
+            return None
         if not allowed(statement, theirs, ours):
             return Difference(so_far, theirs, ours)
         if bool(theirs.error) != bool(ours.error):
             seen["ended early"] += 1
             return broken(so_far)
     return None
+
+
+def fails_in_another_row_order(script, theirs, ours):
+    """Whether PostgreSQL reports skaidb's foreign key violation too, once its rows
+    are stored in another order. Cascades that share a column can depend on that."""
+    if theirs.error or sqlstate(ours) != "23503":
+        return False
+    for seed in range(ROW_ORDERS):
+        r = random.Random(seed)
+        POSTGRES.begin(ALL_TABLES)
+        for statement in script.statements:
+            last = POSTGRES.run(cascades.shuffled(r, statement))
+        if sqlstate(last) == "23503" and last.error[3] == ours.error[3]:
+            return True
+    return False
 
 
 def broken(script):

@@ -2,6 +2,7 @@
  * folded, and encoded again. What is accepted has one form. */
 #include "base/err.h"
 #include "expr/expr.h"
+#include "expr/scalar/oid.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -40,7 +41,7 @@ has_oid_constant(const struct expr *e)
 	for (uint32_t i = 0; i < e->n_args; i++)
 		if (has_oid_constant(e->args[i]))
 			return true;
-	return e->node == EX_CONST && e->type == EX_OID;
+	return e->node == EX_CONST && ex_is_oid_type(e->type);
 }
 
 int

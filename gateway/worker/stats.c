@@ -184,7 +184,7 @@ gw_stats_rows(struct gw_stmt *s, const struct cl_table *t)
 	if (e->table == t->id && is_fresh(e, written, now_us))
 		return e->rows;
 	/* Other sessions use the old count while this one waits, and after it
-	 * has waited in vain. */
+	 * has timed out. */
 	rows = e->table == t->id ? e->rows : ROWS_UNKNOWN;
 	*e = (struct entry){t->id, rows, written, now_us};
 	a = arena_new(w->world->arena, "row counts");

@@ -1,6 +1,6 @@
 /* SQL text that the catalog stores: views, CHECK constraints and defaults.
  *
- * The text is bound anew at each use, and must mean the same each time.  So it
+ * The text is bound again at each use, and must mean the same each time.  So it
  * is first bound in a recording environment, which notes what every name and
  * enum label resolved to, and later in one that resolves them by those notes.
  */

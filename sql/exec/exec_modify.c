@@ -164,7 +164,7 @@ match_again(struct modify *m, struct item *it)
 	return NULL;
 }
 
-/* Reads the target rows of the matched items anew. */
+/* Reads the target rows of the matched items again. */
 static struct err *
 refresh(struct modify *m, const struct items *items, enum sql_row_lock lock)
 {

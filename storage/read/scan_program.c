@@ -2,7 +2,7 @@
  *
  * A page's groups cover exactly the rows between its first position and its
  * resume key, and nothing is kept between pages. So a page that is requested
- * twice, or from another replica, is computed anew and counted once. */
+ * twice, or from another replica, is computed again and counted once. */
 #include "cluster/row.h"
 #include "expr/pushdown/groups.h"
 #include "expr/pushdown/top.h"

@@ -153,6 +153,8 @@ static handler *const handlers[] = {
     [SQL_STMT_UNLISTEN] = no_op,
     [SQL_STMT_NOTIFY] = gw_util_not_yet,
     [SQL_STMT_CHECKPOINT] = no_op,
+    [SQL_STMT_REINDEX] = gw_util_not_yet,
+    [SQL_STMT_EXTENSION] = gw_util_not_yet,
     [SQL_STMT_USE] = use,
     [SQL_STMT_SHOW_LIST] = gw_util_list,
     [SQL_STMT_DESCRIBE] = gw_util_list,
@@ -193,6 +195,7 @@ gw_utility_writes(const struct sql_stmt *stmt)
 	case SQL_STMT_DROP:
 	case SQL_STMT_TRUNCATE:
 	case SQL_STMT_COMMENT:
+	case SQL_STMT_EXTENSION:
 	case SQL_STMT_ALTER_CLUSTER:
 	case SQL_STMT_ALTER_NODE:
 		return true;

@@ -54,6 +54,8 @@ enum sql_stmt_kind {
 	SQL_STMT_UNLISTEN,
 	SQL_STMT_NOTIFY,
 	SQL_STMT_CHECKPOINT,
+	SQL_STMT_REINDEX,
+	SQL_STMT_EXTENSION, /* CREATE, and ALTER ... UPDATE */
 	/* the project's own */
 	SQL_STMT_USE,
 	SQL_STMT_SHOW_LIST, /* SHOW TABLES, INDEXES, CLUSTER, DATABASES */
@@ -234,6 +236,21 @@ struct sql_vacuum {
 	struct sql_names tables; /* none: all */
 };
 
+struct sql_reindex {
+	enum sql_object object; /* INDEX, TABLE, SCHEMA or DATABASE */
+	bool system;            /* DATABASE: only its system catalogs */
+	struct sql_name name;
+	struct sql_options options; /* verbose, concurrently, tablespace */
+};
+
+/* Options: schema, new_version (STRING), cascade (BOOL). */
+struct sql_extension {
+	const char *name;
+	bool update; /* ALTER EXTENSION ... UPDATE */
+	bool if_not_exists;
+	struct sql_options options;
+};
+
 struct sql_notify {
 	const char *channel; /* UNLISTEN *: NULL */
 	const char *payload; /* or NULL */
@@ -316,6 +333,8 @@ struct sql_stmt {
 		enum sql_discard discard;
 		struct sql_lock lock;
 		struct sql_vacuum vacuum;
+		struct sql_reindex reindex;
+		struct sql_extension extension;
 		struct sql_notify notify; /* LISTEN, UNLISTEN too */
 		const char *use;          /* database */
 		enum sql_show_list show_list;

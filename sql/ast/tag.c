@@ -30,6 +30,7 @@ static const char *const tags[] = {
     [SQL_STMT_UNLISTEN] = "UNLISTEN",
     [SQL_STMT_NOTIFY] = "NOTIFY",
     [SQL_STMT_CHECKPOINT] = "CHECKPOINT",
+    [SQL_STMT_REINDEX] = "REINDEX",
     [SQL_STMT_USE] = "USE",
     [SQL_STMT_SHOW_LIST] = "SHOW",
     [SQL_STMT_DESCRIBE] = "DESCRIBE",
@@ -127,6 +128,9 @@ sql_tag(const struct sql_stmt *s)
 		return discard_tags[s->u.discard];
 	case SQL_STMT_VACUUM:
 		return s->u.vacuum.analyze_only ? "ANALYZE" : "VACUUM";
+	case SQL_STMT_EXTENSION:
+		return s->u.extension.update ? "ALTER EXTENSION"
+					     : "CREATE EXTENSION";
 	case SQL_STMT_UNSUPPORTED:
 		return s->u.unsupported.feature;
 	default:

@@ -217,6 +217,38 @@ vacuum(struct conv *c, const VacuumStmt *q, struct sql_vacuum *s)
 }
 
 static void
+reindex(struct conv *c, const ReindexStmt *q, struct sql_reindex *s)
+{
+	static const enum sql_object objects[] = {
+	    [REINDEX_OBJECT_INDEX] = SQL_OBJ_INDEX,
+	    [REINDEX_OBJECT_TABLE] = SQL_OBJ_TABLE,
+	    [REINDEX_OBJECT_SCHEMA] = SQL_OBJ_SCHEMA,
+	    [REINDEX_OBJECT_SYSTEM] = SQL_OBJ_DATABASE,
+	    [REINDEX_OBJECT_DATABASE] = SQL_OBJ_DATABASE,
+	};
+
+	s->object = objects[q->kind];
+	s->system = q->kind == REINDEX_OBJECT_SYSTEM;
+	if (q->relation)
+		s->name = relation(c, q->relation);
+	else
+		s->name.name = dup(c, q->name);
+	s->options = options(c, q->params);
+}
+
+static void
+extension(struct conv *c, const Node *n, struct sql_extension *s)
+{
+	const CreateExtensionStmt *create = (const CreateExtensionStmt *)n;
+	const AlterExtensionStmt *alter = (const AlterExtensionStmt *)n;
+
+	s->update = IsA(n, AlterExtensionStmt);
+	s->name = dup(c, s->update ? alter->extname : create->extname);
+	s->if_not_exists = !s->update && create->if_not_exists;
+	s->options = options(c, s->update ? alter->options : create->options);
+}
+
+static void
 alter_role_set(
     struct conv *c, const AlterRoleSetStmt *q, struct sql_alter_set *s)
 {
@@ -236,9 +268,7 @@ static const struct {
     {T_CreateTrigStmt, "CREATE TRIGGER"},
     {T_CreateEventTrigStmt, "CREATE EVENT TRIGGER"},
     {T_AlterTypeStmt, "ALTER TYPE ... SET (...)"},
-    {T_CreateExtensionStmt, "CREATE EXTENSION"},
-    {T_AlterExtensionStmt, "ALTER EXTENSION"},
-    {T_AlterExtensionContentsStmt, "ALTER EXTENSION"},
+    {T_AlterExtensionContentsStmt, "ALTER EXTENSION ... ADD or DROP"},
     {T_CreatePLangStmt, "CREATE LANGUAGE"},
     {T_CreateCastStmt, "CREATE CAST"},
     {T_CreateConversionStmt, "CREATE CONVERSION"},
@@ -287,7 +317,6 @@ static const struct {
     {T_AlterTSDictionaryStmt, "ALTER TEXT SEARCH DICTIONARY"},
     {T_AlterTSConfigurationStmt, "ALTER TEXT SEARCH CONFIGURATION"},
     {T_ClusterStmt, "CLUSTER"},
-    {T_ReindexStmt, "REINDEX"},
     {T_RefreshMatViewStmt, "REFRESH MATERIALIZED VIEW"},
     {T_CallStmt, "CALL"},
     {T_DoStmt, "DO"},
@@ -385,6 +414,11 @@ convert_create(struct conv *c, const Node *n, struct sql_stmt *s)
 	case T_CreateSeqStmt:
 		s->kind = SQL_STMT_CREATE_SEQUENCE;
 		create_sequence(c, (const CreateSeqStmt *)n, &s->u.sequence);
+		return true;
+	case T_CreateExtensionStmt:
+	case T_AlterExtensionStmt:
+		s->kind = SQL_STMT_EXTENSION;
+		extension(c, n, &s->u.extension);
 		return true;
 	case T_CreateRoleStmt:
 		s->kind = SQL_STMT_CREATE_ROLE;
@@ -570,6 +604,10 @@ convert_table(struct conv *c, const Node *n, struct sql_stmt *s)
 		    relations(c, ((const LockStmt *)n)->relations);
 		s->u.lock.mode = ((const LockStmt *)n)->mode;
 		s->u.lock.nowait = ((const LockStmt *)n)->nowait;
+		return true;
+	case T_ReindexStmt:
+		s->kind = SQL_STMT_REINDEX;
+		reindex(c, (const ReindexStmt *)n, &s->u.reindex);
 		return true;
 	case T_VacuumStmt:
 		s->kind = SQL_STMT_VACUUM;

@@ -397,7 +397,7 @@ what_is_not_modelled_is_refused_by_name(void)
 		"functions of type xml are not supported", 8},
 	    {"alter foreign table t add column a int",
 		"ALTER FOREIGN TABLE is not supported", 0},
-	    {"reindex table t", "REINDEX is not supported", 0},
+	    {"cluster t", "CLUSTER is not supported", 0},
 	};
 
 	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
@@ -414,7 +414,7 @@ what_is_not_modelled_is_refused_by_name(void)
 static void
 a_refused_statement_does_not_stop_the_others(void)
 {
-	struct sql_stmt *s = parsed("select 1; create extension e; "
+	struct sql_stmt *s = parsed("select 1; load 'e'; "
 				    "select $3",
 	    3);
 

@@ -19,6 +19,7 @@
 #define SQL_PARAMS_MAX      65535u
 #define SQL_COLUMNS_OUT_MAX 1664u
 
+struct sql_deferred;
 struct sql_stored_names;
 
 struct sql_env {
@@ -48,6 +49,10 @@ struct sql_env {
 	const struct spill *spill; /* temporary files; NULL: none */
 	size_t batch_bytes; /* rows that are inserted together; 0: 8 MiB */
 	bool no_pushdown;   /* nodes evaluate no filter, aggregate or top-k */
+	/* The checks that wait for COMMIT (constraint/deferred.h). NULL: all
+	 * are made when the statement ends. */
+	struct sql_deferred *deferred;
+	bool replica; /* session_replication_role: foreign keys are ignored */
 	void (*notice)(void *arg, struct err *e); /* WARNING, NOTICE */
 	void *notice_arg;
 };

@@ -130,6 +130,7 @@ static handler *const handlers[] = {
     [SQL_STMT_ALTER_ROLE_SET] = gw_util_not_yet,
     [SQL_STMT_ALTER_DATABASE_SET] = gw_util_not_yet,
     [SQL_STMT_ALTER_TABLE] = gw_util_alter,
+    [SQL_STMT_ALTER_OBJECT] = gw_util_not_yet,
     [SQL_STMT_RENAME] = gw_util_rename,
     [SQL_STMT_DROP] = gw_util_object,
     [SQL_STMT_TRUNCATE] = gw_util_truncate,
@@ -191,6 +192,7 @@ gw_utility_writes(const struct sql_stmt *stmt)
 	case SQL_STMT_ALTER_SEQUENCE:
 	case SQL_STMT_ALTER_ROLE:
 	case SQL_STMT_ALTER_TABLE:
+	case SQL_STMT_ALTER_OBJECT:
 	case SQL_STMT_RENAME:
 	case SQL_STMT_DROP:
 	case SQL_STMT_TRUNCATE:

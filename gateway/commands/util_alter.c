@@ -495,6 +495,9 @@ static const struct {
     [SQL_ALTER_SET_OPTIONS] = {"SET", set_options},
     [SQL_ALTER_RESET_OPTIONS] = {"RESET", reset_options},
     [SQL_ALTER_OWNER] = {"OWNER TO", NULL},
+    [SQL_ALTER_CONSTRAINT] = {"ALTER CONSTRAINT", NULL},
+    [SQL_ALTER_ENABLE_TRIGGER] = {"ENABLE TRIGGER", NULL},
+    [SQL_ALTER_DISABLE_TRIGGER] = {"DISABLE TRIGGER", NULL},
     [SQL_ALTER_CANCEL_MOVE] = {"CANCEL MOVE", cancel_move},
     [SQL_ALTER_OTHER] = {NULL, NULL}, /* the command has the name */
 };

@@ -27,6 +27,7 @@ struct gw_unique_def {
 	uint32_t n_columns;
 	bool nulls_not_distinct;
 	bool primary; /* ALTER TABLE: it is to be the primary key */
+	bool deferrable, initially_deferred;
 };
 
 /* FOREIGN KEY (columns) REFERENCES parent (refs). */
@@ -42,6 +43,7 @@ struct gw_foreign_def {
 	const struct str *set; /* that ON DELETE SET is about; none: all */
 	uint32_t n_set;
 	bool not_valid;
+	bool deferrable, initially_deferred;
 };
 
 /* Where rows are to have copies: at most one of the two. */
@@ -248,6 +250,7 @@ struct err *gw_ddl_create_database(
 /* 42P06 (*created false with if_not_exists), 42939 for pg_*. */
 struct gw_schema_def {
 	uint32_t database;
+	uint32_t owner; /* role */
 	struct str name;
 	bool if_not_exists;
 };

@@ -135,9 +135,10 @@ struct gw_savepoint {
 	bool read_only; /* the transaction, then */
 	struct gw_overlay_mark mark;
 	const struct gw_setting_was *settings;
-	uint64_t portals; /* gw_session.portals_made, when it was set */
-	uint32_t locks;   /* gw_rowlocks_savepoint */
-	uint32_t columns; /* gw_txn_columns.n */
+	uint64_t portals;  /* gw_session.portals_made, when it was set */
+	uint32_t locks;    /* gw_rowlocks_savepoint */
+	uint32_t columns;  /* gw_txn_columns.n */
+	uint64_t deferred; /* sql_deferred_mark */
 	struct gw_temp_mark temp;
 };
 
@@ -200,6 +201,7 @@ struct gw_session {
 	bool queried;               /* since it began */
 	struct gw_rowlocks *locks;  /* of a plain block */
 	struct gw_txn_columns columns;
+	struct sql_deferred *deferred; /* checks that wait for COMMIT */
 	struct gw_temp *temp;
 	struct gw_types *types;
 	const struct gw_pins *pins; /* BEGIN ATOMIC PARTITION; lives with it */
@@ -401,6 +403,7 @@ struct gw_txn_mark {
 	struct gw_overlay *overlay; /* NULL: none is kept */
 	struct gw_overlay_mark mark;
 	uint32_t columns;
+	uint64_t deferred;
 	struct gw_temp_mark temp;
 };
 /* A statement has ended with e. Outside of blocks so has its transaction, as

@@ -32,6 +32,7 @@ enum sql_stmt_kind {
 	SQL_STMT_ALTER_ROLE_SET, /* ALTER ROLE r SET x = y */
 	SQL_STMT_ALTER_DATABASE_SET,
 	SQL_STMT_ALTER_TABLE,
+	SQL_STMT_ALTER_OBJECT,
 	SQL_STMT_RENAME,
 	SQL_STMT_DROP,
 	SQL_STMT_TRUNCATE,
@@ -315,6 +316,7 @@ struct sql_stmt {
 		struct sql_sequence sequence;
 		struct sql_alter_set alter_set;
 		struct sql_alter_table alter_table;
+		struct sql_alter_object alter_object;
 		struct sql_rename rename;
 		struct sql_drop drop;
 		struct sql_truncate truncate;

@@ -259,6 +259,9 @@ enum sql_alter_kind {
 	SQL_ALTER_SET_OPTIONS,     /* options */
 	SQL_ALTER_RESET_OPTIONS,   /* options, without values */
 	SQL_ALTER_OWNER,           /* name */
+	SQL_ALTER_CONSTRAINT,      /* constraint: name, deferrable, deferred */
+	SQL_ALTER_ENABLE_TRIGGER,  /* name, or NULL and all_triggers */
+	SQL_ALTER_DISABLE_TRIGGER, /* the same */
 	SQL_ALTER_CANCEL_MOVE,     /* the project's own */
 	SQL_ALTER_OTHER            /* name: the feature, "CLUSTER ON" */
 };
@@ -269,6 +272,8 @@ struct sql_alter_cmd {
 	const char *name;
 	bool if_exists;
 	bool cascade;
+	bool special;      /* OWNER TO current_user or its like */
+	bool all_triggers; /* ALL, as opposed to USER */
 	struct sql_column_def *column;
 	struct sql_constraint *constraint;
 	struct sql_expr *expr;
@@ -291,6 +296,22 @@ struct sql_rename {
 	const char *part;     /* column or constraint, else NULL */
 	const char *to;
 	bool if_exists;
+};
+
+enum sql_object_action {
+	SQL_OBJECT_SCHEMA, /* SET SCHEMA to */
+	SQL_OBJECT_OWNER,  /* OWNER TO to; relations use SQL_ALTER_OWNER */
+	SQL_OBJECT_OPTIONS /* of a database */
+};
+
+struct sql_alter_object {
+	enum sql_object object;
+	enum sql_object_action action;
+	struct sql_name name;
+	const char *to;
+	bool special; /* the owner is current_user or its like */
+	bool if_exists;
+	struct sql_options options;
 };
 
 struct sql_create_index {
@@ -322,7 +343,8 @@ struct sql_create_schema {
 	const char *owner; /* or NULL */
 	bool special;      /* owner is current_user or its like */
 	bool if_not_exists;
-	uint32_t n_elements; /* statements inside, which are refused */
+	struct sql_stmt **elements;
+	uint32_t n_elements;
 };
 
 enum sql_role_word { SQL_ROLE, SQL_ROLE_USER, SQL_ROLE_GROUP };
@@ -343,6 +365,7 @@ struct sql_comment {
 	enum sql_object object;
 	struct sql_name name;
 	const char *part; /* column or constraint */
+	bool of_domain;   /* the constraint is a domain's */
 	const char *text; /* NULL removes it */
 };
 

@@ -107,6 +107,8 @@ sql_tag(const struct sql_stmt *s)
 			   : "ALTER TYPE";
 	case SQL_STMT_ALTER_TABLE:
 		return object_tags[s->u.alter_table.object].alter;
+	case SQL_STMT_ALTER_OBJECT:
+		return object_tags[s->u.alter_object.object].alter;
 	case SQL_STMT_RENAME:
 		return object_tags[s->u.rename.object].alter;
 	case SQL_STMT_DROP:

@@ -97,6 +97,13 @@ object_name(struct conv *c, const Node *n)
 	return (struct sql_name){.name = "?"};
 }
 
+static bool
+is_session_role(const RoleSpec *r)
+{
+	return r && r->roletype != ROLESPEC_CSTRING &&
+	       r->roletype != ROLESPEC_PUBLIC;
+}
+
 static void
 drop(struct conv *c, const DropStmt *q, struct sql_drop *s)
 {
@@ -152,6 +159,13 @@ comment(struct conv *c, const CommentStmt *q, struct sql_comment *s)
 
 	s->object = object_kind(q->objtype)->object;
 	s->text = dup(c, q->comment);
+	if (q->objtype == OBJECT_DOMCONSTRAINT) {
+		s->object = SQL_OBJ_CONSTRAINT;
+		s->of_domain = true;
+		s->name = object_name(c, linitial(l));
+		s->part = dup(c, strVal(llast(l)));
+		return;
+	}
 	if (q->objtype != OBJECT_COLUMN && q->objtype != OBJECT_TABCONSTRAINT) {
 		if (s->object == SQL_OBJ_OTHER)
 			refuse(c, -1, feature_of(c, "COMMENT ON", q->objtype));
@@ -194,6 +208,43 @@ rename_object(struct conv *c, const RenameStmt *q, struct sql_rename *s)
 		s->part = dup(c, q->subname);
 }
 
+static void
+object_to_alter(
+    struct conv *c, ObjectType type, const Node *n, struct sql_alter_object *s)
+{
+	s->object = object_kind(type)->object;
+	s->name = object_name(c, n);
+	if (s->object == SQL_OBJ_OTHER)
+		refuse(c, -1, feature_of(c, "ALTER", type));
+}
+
+static void
+alter_object(struct conv *c, const Node *n, struct sql_alter_object *s)
+{
+	const AlterObjectSchemaStmt *move = (const AlterObjectSchemaStmt *)n;
+	const AlterOwnerStmt *give = (const AlterOwnerStmt *)n;
+	const AlterDatabaseStmt *db = (const AlterDatabaseStmt *)n;
+
+	if (IsA(n, AlterObjectSchemaStmt)) {
+		object_to_alter(c, move->objectType,
+		    move->relation ? (const Node *)move->relation : move->object,
+		    s);
+		s->action = SQL_OBJECT_SCHEMA;
+		s->to = dup(c, move->newschema);
+		s->if_exists = move->missing_ok;
+	} else if (IsA(n, AlterOwnerStmt)) {
+		object_to_alter(c, give->objectType, give->object, s);
+		s->action = SQL_OBJECT_OWNER;
+		s->to = role_name(c, give->newowner);
+		s->special = is_session_role(give->newowner);
+	} else {
+		s->object = SQL_OBJ_DATABASE;
+		s->action = SQL_OBJECT_OPTIONS;
+		s->name.name = dup(c, db->dbname);
+		s->options = options(c, db->options);
+	}
+}
+
 /* ---- constraints ---- */
 
 static enum sql_fk_action
@@ -216,6 +267,8 @@ fk_action(char a)
 static void
 foreign_key(struct conv *c, const Constraint *q, struct sql_constraint *s)
 {
+	if (!q->pktable) /* ALTER CONSTRAINT */
+		return;
 	s->columns = strings(c, q->fk_attrs, &s->n_columns);
 	s->ref_table = relation(c, q->pktable);
 	s->ref_columns = strings(c, q->pk_attrs, &s->n_ref_columns);
@@ -660,7 +713,7 @@ static const struct alter_name {
     {AT_ResetOptions, SQL_ALTER_OTHER, "ALTER COLUMN RESET (...)"},
     {AT_SetStorage, SQL_ALTER_OTHER, "SET STORAGE"},
     {AT_SetCompression, SQL_ALTER_OTHER, "SET COMPRESSION"},
-    {AT_AlterConstraint, SQL_ALTER_OTHER, "ALTER CONSTRAINT"},
+    {AT_AlterConstraint, SQL_ALTER_CONSTRAINT, NULL},
     {AT_ClusterOn, SQL_ALTER_OTHER, "CLUSTER ON"},
     {AT_DropCluster, SQL_ALTER_OTHER, "SET WITHOUT CLUSTER"},
     {AT_SetLogged, SQL_ALTER_OTHER, "SET LOGGED"},
@@ -668,12 +721,12 @@ static const struct alter_name {
     {AT_DropOids, SQL_ALTER_OTHER, "SET WITHOUT OIDS"},
     {AT_SetAccessMethod, SQL_ALTER_OTHER, "SET ACCESS METHOD"},
     {AT_SetTableSpace, SQL_ALTER_OTHER, "SET TABLESPACE"},
-    {AT_EnableTrig, SQL_ALTER_OTHER, "ENABLE TRIGGER"},
-    {AT_EnableTrigAll, SQL_ALTER_OTHER, "ENABLE TRIGGER ALL"},
-    {AT_EnableTrigUser, SQL_ALTER_OTHER, "ENABLE TRIGGER USER"},
-    {AT_DisableTrig, SQL_ALTER_OTHER, "DISABLE TRIGGER"},
-    {AT_DisableTrigAll, SQL_ALTER_OTHER, "DISABLE TRIGGER ALL"},
-    {AT_DisableTrigUser, SQL_ALTER_OTHER, "DISABLE TRIGGER USER"},
+    {AT_EnableTrig, SQL_ALTER_ENABLE_TRIGGER, NULL},
+    {AT_EnableTrigAll, SQL_ALTER_ENABLE_TRIGGER, NULL},
+    {AT_EnableTrigUser, SQL_ALTER_ENABLE_TRIGGER, NULL},
+    {AT_DisableTrig, SQL_ALTER_DISABLE_TRIGGER, NULL},
+    {AT_DisableTrigAll, SQL_ALTER_DISABLE_TRIGGER, NULL},
+    {AT_DisableTrigUser, SQL_ALTER_DISABLE_TRIGGER, NULL},
     {AT_AddInherit, SQL_ALTER_OTHER, "INHERIT"},
     {AT_DropInherit, SQL_ALTER_OTHER, "NO INHERIT"},
     {AT_ReplicaIdentity, SQL_ALTER_OTHER, "REPLICA IDENTITY"},
@@ -731,6 +784,7 @@ alter_cmd(struct conv *c, const AlterTableCmd *q, struct sql_alter_cmd *s)
 		defer_expr(c, q->def, &s->expr);
 		break;
 	case SQL_ALTER_ADD_CONSTRAINT:
+	case SQL_ALTER_CONSTRAINT:
 		s->constraint = NEW(c->arena, struct sql_constraint);
 		constraint(c, castNode(Constraint, q->def), s->constraint);
 		s->position = s->constraint->position;
@@ -741,6 +795,12 @@ alter_cmd(struct conv *c, const AlterTableCmd *q, struct sql_alter_cmd *s)
 		break;
 	case SQL_ALTER_OWNER:
 		s->name = role_name(c, q->newowner);
+		s->special = is_session_role(q->newowner);
+		break;
+	case SQL_ALTER_ENABLE_TRIGGER:
+	case SQL_ALTER_DISABLE_TRIGGER:
+		s->all_triggers = q->subtype == AT_EnableTrigAll ||
+				  q->subtype == AT_DisableTrigAll;
 		break;
 	default:
 		break;
@@ -791,11 +851,18 @@ static void
 create_schema(
     struct conv *c, const CreateSchemaStmt *q, struct sql_create_schema *s)
 {
+	const ListCell *lc;
+
 	s->name = dup(c, q->schemaname);
 	s->owner = role_name(c, q->authrole);
-	s->special = q->authrole && q->authrole->roletype != ROLESPEC_CSTRING;
+	s->special = is_session_role(q->authrole);
 	s->if_not_exists = q->if_not_exists;
-	s->n_elements = (uint32_t)list_length(q->schemaElts);
+	s->elements = NEW_N(
+	    c->arena, struct sql_stmt *, (size_t)list_length(q->schemaElts));
+	foreach (lc, q->schemaElts) {
+		s->elements[s->n_elements] = NEW(c->arena, struct sql_stmt);
+		defer(c, TASK_STMT, lfirst(lc), s->elements[s->n_elements++]);
+	}
 }
 
 static void

@@ -307,13 +307,10 @@ static const struct {
     {T_AlterDefaultPrivilegesStmt, "ALTER DEFAULT PRIVILEGES"},
     {T_DropOwnedStmt, "DROP OWNED"},
     {T_ReassignOwnedStmt, "REASSIGN OWNED"},
-    {T_AlterDatabaseStmt, "ALTER DATABASE"},
     {T_AlterDatabaseRefreshCollStmt, "ALTER DATABASE"},
     {T_AlterSystemStmt, "ALTER SYSTEM"},
     {T_AlterCollationStmt, "ALTER COLLATION"},
-    {T_AlterObjectSchemaStmt, "ALTER ... SET SCHEMA"},
     {T_AlterObjectDependsStmt, "ALTER ... DEPENDS ON EXTENSION"},
-    {T_AlterOwnerStmt, "ALTER ... OWNER TO"},
     {T_AlterTSDictionaryStmt, "ALTER TEXT SEARCH DICTIONARY"},
     {T_AlterTSConfigurationStmt, "ALTER TEXT SEARCH CONFIGURATION"},
     {T_ClusterStmt, "CLUSTER"},
@@ -444,6 +441,12 @@ convert_alter(struct conv *c, const Node *n, struct sql_stmt *s)
 	case T_RenameStmt:
 		s->kind = SQL_STMT_RENAME;
 		rename_object(c, (const RenameStmt *)n, &s->u.rename);
+		return true;
+	case T_AlterObjectSchemaStmt:
+	case T_AlterOwnerStmt:
+	case T_AlterDatabaseStmt:
+		s->kind = SQL_STMT_ALTER_OBJECT;
+		alter_object(c, n, &s->u.alter_object);
 		return true;
 	case T_AlterSeqStmt:
 		s->kind = SQL_STMT_ALTER_SEQUENCE;

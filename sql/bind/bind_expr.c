@@ -5,6 +5,7 @@
  * makes the typed node out of its bound arguments. */
 #include "expr/set.h"
 #include "sql/bind/collate.h"
+#include "sql/bind/trace.h"
 #include "sql/bind/user_value.h"
 #include "sql/bind/value.h"
 
@@ -419,6 +420,7 @@ run_top(struct sql_ectx *c, struct bstack *s, struct expr **out)
 		TRY(sql_is_row_argument(f->e, x)
 			? sql_bind_row_argument(c, x, &f->args[f->next])
 			: bind_leaf(c, x, &f->args[f->next]));
+		sql_trace_expr(c->b, x, f->args[f->next]);
 	}
 	TRY(sql_derive_collation(c->b, f->e, f->args, f->n, &collation));
 	if (f->e->kind == SQL_E_ARRAY)
@@ -427,6 +429,7 @@ run_top(struct sql_ectx *c, struct bstack *s, struct expr **out)
 		TRY(combine(f->e->kind)(c, f->e, f->args, f->n, out));
 	if (collation.id || collation.is_explicit)
 		*out = sql_with_collation(c->b, *out, collation);
+	sql_trace_expr(c->b, f->e, *out);
 	s->top = f->up;
 	s->depth--;
 	f->up = s->spare;
@@ -440,8 +443,11 @@ sql_bind_expr(struct sql_ectx *c, const struct sql_expr *e, struct expr **out)
 	struct bstack s = {NULL, NULL, 0};
 
 	*out = NULL;
-	if (is_leaf(e))
-		return bind_leaf(c, e, out);
+	if (is_leaf(e)) {
+		TRY(bind_leaf(c, e, out));
+		sql_trace_expr(c->b, e, *out);
+		return NULL;
+	}
 	TRY(push(c, &s, e));
 	while (s.top) {
 		struct expr *done;

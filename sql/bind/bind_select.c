@@ -1,6 +1,7 @@
 /* SELECT and VALUES. */
 #include "sql/bind/bind_int.h"
 #include "sql/bind/collate.h"
+#include "sql/bind/trace.h"
 #include "sql/bind/value.h"
 
 /* ---- targets ---- */
@@ -288,6 +289,7 @@ sql_bind_select(struct sql_bind *b, struct sql_scope *outer,
 				 "stack depth limit exceeded"),
 			"Queries may nest %d deep.", SQL_QUERY_DEPTH_MAX),
 		    s->position);
+	sql_trace_query(b, s, *out);
 	TRY(sql_bind_with(b, outer, s->with));
 	b->query_depth++;
 	e = bind_kind(b, outer, s, *out);

@@ -1,4 +1,5 @@
 /* Names of columns and relations. */
+#include "sql/bind/trace.h"
 #include "sql/bind/value.h"
 
 bool
@@ -276,6 +277,7 @@ static struct err *
 found_column(
     struct sql_ectx *c, const struct found *f, int position, struct expr **out)
 {
+	sql_trace_column(c->b, position, f->scope->query, f->item, f->col);
 	return bring_in(c, f->scope,
 	    sql_item_expr(c->b, f->scope->query, f->col, position), out);
 }
@@ -344,6 +346,7 @@ whole_row(
 	const char **names = NEW_N(b->arena, const char *, n + 1);
 	struct expr **args = NEW_N(b->arena, struct expr *, 2), *row;
 
+	sql_trace_column(b, position, q, it, NULL);
 	for (uint32_t i = 0; i < n; i++) {
 		fields[i] = sql_item_expr(b, q, &it->cols[i], position);
 		names[i] = it->cols[i].name;

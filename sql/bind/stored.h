@@ -17,6 +17,7 @@ struct sql_stored_names {
 	bool recording;
 	const struct cl_reference *references;
 	uint32_t n, cap;
+	struct sql_trace *trace; /* trace.h; NULL: none is kept */
 };
 
 /* Copies of env, in `a`. */

@@ -66,7 +66,7 @@ create_database(struct cl_ddl *d, const struct cl_database *db, uint32_t public)
 
 	o.u.database = *db;
 	cl_ddl_create(d, &o);
-	s.u.schema = (struct cl_schema){public, db->id, STR("public")};
+	s.u.schema = (struct cl_schema){public, db->id, .name = STR("public")};
 	cl_ddl_create(d, &s);
 }
 
@@ -85,12 +85,13 @@ cl_catalog_bootstrap(
 	create_role(d, CL_ROLE_POSTGRES, STR("postgres"));
 	create_database(d,
 	    &(struct cl_database){
-		CL_DB_POSTGRES, CL_ROLE_POSTGRES, STR("postgres")},
+		CL_DB_POSTGRES, CL_ROLE_POSTGRES, .name = STR("postgres")},
 	    CL_SCHEMA_PUBLIC);
 	if (how->user.len && !str_eq(how->user, STR("postgres"))) {
 		create_role(d, next, how->user);
 		create_database(d,
-		    &(struct cl_database){next + 1, next, how->user}, next + 2);
+		    &(struct cl_database){next + 1, next, .name = how->user},
+		    next + 2);
 		next += 3;
 	}
 	counter.u.counter =

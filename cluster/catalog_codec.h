@@ -92,9 +92,28 @@ void cl_table_extras_put(struct buf *b, const struct cl_table *t);
 void cl_table_extras_read(
     struct reader *r, struct cl_table *t, struct cl_column *columns);
 
+void cl_references_put(
+    struct buf *b, const struct cl_reference *list, uint32_t n);
+const struct cl_reference *cl_references_read(struct reader *r, uint32_t *n);
+void cl_stored_put(struct buf *b, const struct cl_stored_sql *s);
+void cl_stored_read(struct reader *r, struct cl_stored_sql *s);
+
 void cl_view_put(struct buf *b, const struct cl_object *o);
 void cl_view_read(struct reader *r, struct cl_object *o);
 void cl_type_put(struct buf *b, const struct cl_object *o);
 void cl_type_read(struct reader *r, struct cl_object *o);
+void cl_extension_put(struct buf *b, const struct cl_object *o);
+void cl_extension_read(struct reader *r, struct cl_object *o);
+void cl_record_put(struct buf *b, const struct cl_object *o);
+void cl_record_read(struct reader *r, struct cl_object *o);
+
+/* ---- catalog_optional.c ---- */
+
+/* Set in the format byte when optional fields follow the kind's encoding. */
+#define FORMAT_OPTIONAL 0x80u
+
+bool cl_optional_any(const struct cl_object *o);
+void cl_optional_put(struct buf *b, const struct cl_object *o);
+void cl_optional_read(struct reader *r, struct cl_object *o);
 
 #endif

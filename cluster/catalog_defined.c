@@ -19,8 +19,8 @@ is_referable(uint32_t kind)
 	       (kind <= CL_KIND_MAX && cl_name_kind(kind) == CL_TABLE);
 }
 
-static void
-put_references(struct buf *b, const struct cl_reference *list, uint32_t n)
+void
+cl_references_put(struct buf *b, const struct cl_reference *list, uint32_t n)
 {
 	buf_varint(b, n);
 	for (const struct cl_reference *x = list; n--; x++) {
@@ -60,8 +60,8 @@ read_reference(struct reader *r, struct cl_reference *x)
 	x->columns = columns;
 }
 
-static const struct cl_reference *
-read_references(struct reader *r, uint32_t *n)
+const struct cl_reference *
+cl_references_read(struct reader *r, uint32_t *n)
 {
 	struct cl_reference *list;
 
@@ -74,22 +74,22 @@ read_references(struct reader *r, uint32_t *n)
 	return list;
 }
 
-static void
-put_stored(struct buf *b, const struct cl_stored_sql *s)
+void
+cl_stored_put(struct buf *b, const struct cl_stored_sql *s)
 {
 	buf_lenstr(b, s->text);
-	put_references(b, s->references, s->n_references);
+	cl_references_put(b, s->references, s->n_references);
 	buf_lenstr(b, s->timezone);
 	buf_varint(b, s->date_order);
 	buf_varint(b, s->interval_style);
 	put_i64(b, s->now_us);
 }
 
-static void
-read_stored(struct reader *r, struct cl_stored_sql *s)
+void
+cl_stored_read(struct reader *r, struct cl_stored_sql *s)
 {
 	s->text = cur_lenstr(&r->c);
-	s->references = read_references(r, &s->n_references);
+	s->references = cl_references_read(r, &s->n_references);
 	s->timezone = cur_lenstr(&r->c);
 	s->date_order = read_flags(r, STYLE_MAX);
 	s->interval_style = read_flags(r, STYLE_MAX);
@@ -102,7 +102,7 @@ put_checks(struct buf *b, const struct cl_check *list, uint32_t n)
 	buf_varint(b, n);
 	for (uint32_t i = 0; i < n; i++) {
 		buf_lenstr(b, list[i].name);
-		put_stored(b, &list[i].condition);
+		cl_stored_put(b, &list[i].condition);
 		buf_varint(b, list[i].validated ? CHECK_VALIDATED : 0);
 	}
 }
@@ -116,7 +116,7 @@ read_checks(struct reader *r, uint32_t *n)
 	list = NEW_N(r->arena, struct cl_check, *n);
 	for (uint32_t i = 0; i < *n && cur_ok(&r->c); i++) {
 		list[i].name = cur_lenstr(&r->c);
-		read_stored(r, &list[i].condition);
+		cl_stored_read(r, &list[i].condition);
 		list[i].validated = read_flags(r, CHECK_VALIDATED);
 	}
 	return list;
@@ -129,7 +129,7 @@ put_column_extras(struct buf *b, const struct cl_column *k)
 {
 	buf_varint(b, k->domain);
 	buf_varint(b, k->collation);
-	put_references(b, k->default_types, k->n_default_types);
+	cl_references_put(b, k->default_types, k->n_default_types);
 }
 
 static void
@@ -137,7 +137,7 @@ read_column_extras(struct reader *r, struct cl_column *k)
 {
 	k->domain = read_u32(r);
 	k->collation = read_u32(r);
-	k->default_types = read_references(r, &k->n_default_types);
+	k->default_types = cl_references_read(r, &k->n_default_types);
 }
 
 static void
@@ -172,7 +172,8 @@ cl_table_has_extras(const struct cl_table *t)
 {
 	for (uint32_t i = 0; i < t->n_columns; i++)
 		if (t->columns[i].domain || t->columns[i].collation ||
-		    t->columns[i].n_default_types)
+		    t->columns[i].n_default_types ||
+		    t->columns[i].flags & CL_COL_DISTRIBUTES)
 			return true;
 	return t->row_type || t->n_checks;
 }
@@ -207,7 +208,7 @@ cl_view_put(struct buf *b, const struct cl_object *o)
 	buf_varint(b, v->owner);
 	buf_lenstr(b, v->name);
 	put_columns(b, v->columns, v->n_columns);
-	put_stored(b, &v->definition);
+	cl_stored_put(b, &v->definition);
 }
 
 void
@@ -220,7 +221,7 @@ cl_view_read(struct reader *r, struct cl_object *o)
 	v->owner = read_u32(r);
 	v->name = cur_lenstr(&r->c);
 	v->columns = read_columns(r, &v->n_columns);
-	read_stored(r, &v->definition);
+	cl_stored_read(r, &v->definition);
 }
 
 /* ---- types ---- */
@@ -313,4 +314,36 @@ cl_type_read(struct reader *r, struct cl_object *o)
 		t->multirange = cur_lenstr(&r->c);
 	if (form == CL_DOMAIN)
 		t->checks = read_checks(r, &t->n_checks);
+}
+
+/* ---- extensions and opaque records ---- */
+
+void
+cl_extension_put(struct buf *b, const struct cl_object *o)
+{
+	buf_varint(b, o->u.extension.database);
+	buf_varint(b, o->u.extension.schema);
+	buf_lenstr(b, o->u.extension.name);
+}
+
+void
+cl_extension_read(struct reader *r, struct cl_object *o)
+{
+	o->u.extension.id = o->id;
+	o->u.extension.database = read_u32(r);
+	o->u.extension.schema = read_u32(r);
+	o->u.extension.name = cur_lenstr(&r->c);
+}
+
+void
+cl_record_put(struct buf *b, const struct cl_object *o)
+{
+	buf_lenstr(b, o->u.record.body);
+}
+
+void
+cl_record_read(struct reader *r, struct cl_object *o)
+{
+	o->u.record.id = o->id;
+	o->u.record.body = cur_lenstr(&r->c);
 }

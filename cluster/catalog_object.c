@@ -783,6 +783,11 @@ static const struct kind {
     [CL_FOREIGN] = {"foreign key", put_foreign, read_foreign, NULL, 0, 0},
     [CL_VIEW] = {"view", cl_view_put, cl_view_read, NULL, 0, 0},
     [CL_TYPE] = {"type", cl_type_put, cl_type_read, NULL, 0, 0},
+    [CL_PENDING] = {"pending change", cl_record_put, cl_record_read, NULL, 0,
+	0},
+    [CL_HOLD] = {"hold", cl_record_put, cl_record_read, NULL, 0, 0},
+    [CL_EXTENSION] = {"extension", cl_extension_put, cl_extension_read, NULL, 0,
+	0},
 };
 
 #define N_KINDS (sizeof kinds / sizeof kinds[0])
@@ -815,7 +820,7 @@ cl_object_name(const struct cl_object *o, uint32_t *parent, struct str *name)
 {
 	*parent = 0;
 	*name = STR_NONE;
-	if (o->deleted)
+	if (o->deleted || o->unnamed)
 		return false;
 	switch (o->kind) {
 	case CL_MEMBER:
@@ -855,6 +860,10 @@ cl_object_name(const struct cl_object *o, uint32_t *parent, struct str *name)
 		*parent = o->u.foreign.table;
 		*name = o->u.foreign.name;
 		break;
+	case CL_EXTENSION:
+		*parent = o->u.extension.database;
+		*name = o->u.extension.name;
+		break;
 	default:
 		break;
 	}
@@ -885,7 +894,7 @@ needs_query_level(const struct kind *k, const struct cl_object *o)
 	    [CL_SEQUENCE] = 1,
 	    [CL_FOREIGN] = 1};
 
-	if (format_of(k, o) > known[o->kind])
+	if (format_of(k, o) > known[o->kind] || cl_optional_any(o))
 		return true;
 	if (o->kind == CL_TABLE)
 		return cl_table_level(&o->u.table) > CL_LEVEL_MOVES;
@@ -910,10 +919,14 @@ void
 cl_object_encode(struct buf *b, const struct cl_object *o)
 {
 	const struct kind *k = kind_of(o->kind);
+	bool optional = cl_optional_any(o);
 
 	ASSERT(k && !o->deleted);
-	buf_u8(b, (uint8_t)format_of(k, o));
+	buf_u8(
+	    b, (uint8_t)(format_of(k, o) | (optional ? FORMAT_OPTIONAL : 0)));
 	k->put(b, o);
+	if (optional)
+		cl_optional_put(b, o);
 }
 
 /* As cl_object_decode; texts are views into `bytes`. */
@@ -924,8 +937,11 @@ object_decode(struct arena *a, enum cl_kind kind, uint32_t id, struct str bytes,
 	const struct kind *k = kind_of(kind);
 	struct reader r = {cur_of(bytes), a, 0};
 	unsigned most = k && k->format_max ? k->format_max : OBJECT_FORMAT;
+	unsigned first = cur_u8(&r.c);
 
-	r.format = cur_u8(&r.c);
+	r.format = first & ~FORMAT_OPTIONAL;
+	o->comment = STR_NONE;
+	o->unnamed = false;
 	memset(&o->u, 0, sizeof o->u);
 	o->kind = kind;
 	o->id = id;
@@ -943,6 +959,8 @@ object_decode(struct arena *a, enum cl_kind kind, uint32_t id, struct str bytes,
 				    k->name, id, r.format, most),
 		    "Upgrade this program to the cluster's feature level.");
 	k->read(&r, o);
+	if (first & FORMAT_OPTIONAL && cur_ok(&r.c))
+		cl_optional_read(&r, o);
 	if (!cur_done(&r.c))
 		return ERR(a, ERRCODE_DATA_CORRUPTED,
 		    "%s %u of the catalog is malformed", k->name, id);

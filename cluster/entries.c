@@ -80,6 +80,7 @@ cl_index_entries(
 	ASSERT(cl_index_has_entries(x) && x->table == t->id);
 	*out = *t;
 	out->id = x->id;
+	out->oid = x->oid;
 	out->pkey_name = x->name;
 	out->index = x;
 	for (uint32_t i = 0; i < n; i++) {

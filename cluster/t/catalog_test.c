@@ -10,7 +10,7 @@ database(uint32_t id, const char *name, uint64_t version)
 	struct cl_object o = {
 	    .kind = CL_DATABASE, .id = id, .version = version};
 
-	o.u.database = (struct cl_database){id, 10, str_c(name)};
+	o.u.database = (struct cl_database){id, 10, .name = str_c(name)};
 	return o;
 }
 

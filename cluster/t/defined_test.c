@@ -21,7 +21,18 @@ static const struct cl_column declared[] = {{.id = 1,
 static const struct cl_label labels[] = {
     {STR("x"), STR("\x01")}, {STR("y"), STR("\x01\x80")}};
 static const struct cl_check checks[] = {
-    {STR("c"), {.text = STR("v"), .timezone = STR("Z")}, true}};
+    {STR("c"), {.text = STR("v"), .timezone = STR("Z")}, .validated = true}};
+static const struct cl_stored_sql formula = {.text = STR("b")};
+static const struct cl_column added[] = {{.id = 1,
+					     .name = STR("a"),
+					     .type = 23,
+					     .typmod = -1,
+					     .generated = &formula},
+    {.id = 2,
+	.name = STR("b"),
+	.type = 23,
+	.typmod = -1,
+	.missing = STR("\x02\x07")}};
 
 #define PLAIN  "01 0161 17 00 00 00  00 00 00"
 #define CHECKS "01 0163 0176 00 015a 00 00 00 01"
@@ -32,7 +43,7 @@ static const struct sample {
 } samples[] = {
     {{.kind = CL_VIEW,
 	 .u.view = {0, 7, 10, STR("v"), 1, plain,
-	     {STR("q"), 1, table_name, STR("UTC"), 1, 2, -1}}},
+	     .definition = {STR("q"), 1, table_name, STR("UTC"), 1, 2, -1}}},
 	"01 07 0a 0176 01" PLAIN
 	"0171 01 08 14 07 0173 0174 01 03 0161 03555443 01 02 01"},
     {{.kind = CL_TYPE,
@@ -61,6 +72,28 @@ static const struct sample {
 	     .checks = checks}},
 	"03 00 00 00 0174 00 00 00 00 01 01 0161 19 00 00 0178 00 00 02 00"
 	"09 9680808006 05 01 0d 9580808001 07 00 0165 00" CHECKS},
+    {{.kind = CL_PENDING, .u.record.body = STR("ab")}, "01 026162"},
+    {{.kind = CL_EXTENSION, .u.extension = {0, 5, 7, STR("x")}},
+	"01 05 07 0178"},
+    /* Optional fields. */
+    {{.kind = CL_SCHEMA,
+	 .u.schema = {0, 5, STR("s"), 10},
+	 .comment = STR("c"),
+	 .unnamed = true},
+	"81 05 0173  01 00 0163  02 00  1f 00 0a  00"},
+    {{.kind = CL_TABLE,
+	 .u.table = {.name = STR("t"),
+	     .n_columns = 2,
+	     .columns = added,
+	     .next_column = 3,
+	     .oid = 9,
+	     .n_pkey_include = 1,
+	     .pkey_include = &added[1].id}},
+	"81 00 00 00 0174 00 00 00 00 02 01 0161 17 00 00 00 02 0162 17 00 00 "
+	"00"
+	"00 00 03  03 01 020207  04 00 0162 00 00 00 00 00  0b 00 09  0e 00 01 "
+	"02"
+	"00"},
 };
 #define N_SAMPLES (sizeof samples / sizeof *samples)
 
@@ -115,6 +148,11 @@ unsound_objects_are_refused(void)
 	/* Format 3 for a table that needs only format 1. */
 	CHECK(is_refused(
 	    CL_TABLE, "03 00 00 00 0174 00 00 00 00 00 00 00 01 00 00 00"));
+	/* Optional fields: none, a zero, out of order, of another kind. */
+	CHECK(is_refused(CL_SCHEMA, "81 05 0173 00"));
+	CHECK(is_refused(CL_SCHEMA, "81 05 0173 1f 00 00 00"));
+	CHECK(is_refused(CL_SCHEMA, "81 05 0173 02 00 01 00 0163 00"));
+	CHECK(is_refused(CL_SCHEMA, "81 05 0173 0b 00 09 00"));
 	/* ON COMMIT of a permanent table. */
 	CHECK(is_refused(CL_TABLE, "01 00 00 00 0174 04 00 00 00 00 00 00 01"));
 }

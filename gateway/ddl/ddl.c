@@ -283,9 +283,11 @@ decide_database(struct gw_change *ch, void *arg)
 		return ERR(ch->arena, ERRCODE_DUPLICATE_DATABASE,
 		    "database \"%.*s\" already exists", STR_FMT(def->name));
 	db.id = cl_ddl_ids(ch->ddl, 2);
-	db.u.database = (struct cl_database){db.id, def->owner, def->name};
+	db.u.database =
+	    (struct cl_database){db.id, def->owner, .name = def->name};
 	schema.id = db.id + 1;
-	schema.u.schema = (struct cl_schema){schema.id, db.id, STR("public")};
+	schema.u.schema =
+	    (struct cl_schema){schema.id, db.id, .name = STR("public")};
 	cl_ddl_create(ch->ddl, &db);
 	cl_ddl_create(ch->ddl, &schema);
 	return NULL;
@@ -338,7 +340,8 @@ decide_schema(struct gw_change *ch, void *arg)
 	}
 	cl_ddl_require(ch->ddl, CL_DATABASE, c->def.database);
 	o.id = cl_ddl_ids(ch->ddl, 1);
-	o.u.schema = (struct cl_schema){o.id, c->def.database, c->def.name};
+	o.u.schema =
+	    (struct cl_schema){o.id, c->def.database, .name = c->def.name};
 	cl_ddl_create(ch->ddl, &o);
 	c->created = true;
 	return NULL;

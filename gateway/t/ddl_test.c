@@ -410,7 +410,7 @@ schema_of_others(struct bench *b, struct str name)
 	struct cl_propose p = {.placement = 0};
 
 	o.id = cl_ddl_ids(d, 1);
-	o.u.schema = (struct cl_schema){o.id, CL_DB_POSTGRES, name};
+	o.u.schema = (struct cl_schema){o.id, CL_DB_POSTGRES, .name = name};
 	cl_ddl_create(d, &o);
 	CHECK(!cl_ddl_propose(d, &p));
 	fake_catalog(&b->store, &p);

@@ -464,7 +464,8 @@ catalog_body(struct bench *b)
 
 	CHECK(gw_catalog_leader(b->worker->catalog) == 1);
 	o.id = cl_ddl_ids(d, 1);
-	o.u.schema = (struct cl_schema){o.id, CL_DB_POSTGRES, STR("news")};
+	o.u.schema =
+	    (struct cl_schema){o.id, CL_DB_POSTGRES, .name = STR("news")};
 	cl_ddl_create(d, &o);
 	CHECK(!cl_ddl_propose(d, &p));
 	fake_catalog(&b->store, &p);

@@ -177,7 +177,7 @@ gw_temp_open_schema(struct gw_temp *t, uint32_t database)
 {
 	const struct cl_object schema = {.kind = CL_SCHEMA,
 	    .id = CL_SCHEMA_TEMP,
-	    .u.schema = {CL_SCHEMA_TEMP, database, STR("pg_temp")}};
+	    .u.schema = {CL_SCHEMA_TEMP, database, .name = STR("pg_temp")}};
 	const struct cl_object *list = &schema, *old;
 
 	if (!t->empty) {

@@ -1,0 +1,257 @@
+/* Optional fields of catalog objects. They follow the encoding of the kind as
+ * entries of (tag, element, value), sorted by tag and element, and end with a
+ * zero tag. The element is the position of a column or check in its list, and
+ * otherwise 0. A field with its zero value has no entry. */
+#include <stddef.h>
+
+#include "cluster/catalog_codec.h"
+#include "cluster/key.h"
+
+/* The structure that holds a field, if it is not the object of one kind. */
+enum { ANY_OBJECT = CL_KIND_MAX + 1, COLUMN, CHECK, INDEX_COLUMN };
+
+enum form {
+	FLAG,   /* bool; the entry has no value */
+	NUMBER, /* uint32_t */
+	TEXT,   /* struct str */
+	VALUE,  /* struct str that begins with an enum cl_tag */
+	IDS,    /* const uint32_t *, with a count at `count_at` */
+	NAMES,  /* const struct cl_reference *, with a count at `count_at` */
+	SQL     /* const struct cl_stored_sql * */
+};
+
+struct field {
+	uint8_t holder;
+	enum form form;
+	size_t at, count_at;
+};
+
+#define IN_OBJECT(m) offsetof(struct cl_object, m)
+#define IN_COLUMN(m) offsetof(struct cl_column, m)
+
+/* By tag. Tags are on disk. */
+static const struct field fields[] = {
+    [1] = {ANY_OBJECT, TEXT, IN_OBJECT(comment), 0},
+    [2] = {ANY_OBJECT, FLAG, IN_OBJECT(unnamed), 0},
+    [3] = {COLUMN, VALUE, IN_COLUMN(missing), 0},
+    [4] = {COLUMN, SQL, IN_COLUMN(generated), 0},
+    [5] = {COLUMN, TEXT, IN_COLUMN(comment), 0},
+    [6] = {COLUMN, NUMBER, IN_COLUMN(statistics), 0},
+    [7] = {COLUMN, NUMBER, IN_COLUMN(storage), 0},
+    [8] = {COLUMN, NUMBER, IN_COLUMN(compression), 0},
+    [9] = {COLUMN, TEXT, IN_COLUMN(options), 0},
+    [10] = {CHECK, TEXT, offsetof(struct cl_check, comment), 0},
+    [11] = {CL_TABLE, NUMBER, IN_OBJECT(u.table.oid), 0},
+    [12] = {CL_TABLE, TEXT, IN_OBJECT(u.table.pkey_comment), 0},
+    [13] = {CL_TABLE, TEXT, IN_OBJECT(u.table.pkey_index_comment), 0},
+    [14] = {CL_TABLE, IDS, IN_OBJECT(u.table.pkey_include),
+	IN_OBJECT(u.table.n_pkey_include)},
+    [15] = {CL_TABLE, TEXT, IN_OBJECT(u.table.options), 0},
+    [16] = {CL_TABLE, TEXT, IN_OBJECT(u.table.pkey_options), 0},
+    [17] = {CL_TABLE, NUMBER, IN_OBJECT(u.table.replica_identity), 0},
+    [18] = {CL_TABLE, NUMBER, IN_OBJECT(u.table.replica_index), 0},
+    [19] = {CL_TABLE, NUMBER, IN_OBJECT(u.table.cluster_index), 0},
+    [20] = {CL_TABLE, FLAG, IN_OBJECT(u.table.unlogged), 0},
+    [21] = {CL_INDEX, NUMBER, IN_OBJECT(u.index.oid), 0},
+    [22] = {CL_INDEX, IDS, IN_OBJECT(u.index.include),
+	IN_OBJECT(u.index.n_include)},
+    [23] = {CL_INDEX, TEXT, IN_OBJECT(u.index.method), 0},
+    [24] = {CL_INDEX, TEXT, IN_OBJECT(u.index.options), 0},
+    [25] = {CL_INDEX, FLAG, IN_OBJECT(u.index.deferrable), 0},
+    [26] = {CL_INDEX, FLAG, IN_OBJECT(u.index.initially_deferred), 0},
+    [27] = {CL_INDEX, TEXT, IN_OBJECT(u.index.constraint_comment), 0},
+    [28] = {CL_INDEX, FLAG, IN_OBJECT(u.index.entries_supplied), 0},
+    [29] = {INDEX_COLUMN, TEXT, offsetof(struct cl_index_column, opclass), 0},
+    [30] = {INDEX_COLUMN, NUMBER, offsetof(struct cl_index_column, collation),
+	0},
+    [31] = {CL_SCHEMA, NUMBER, IN_OBJECT(u.schema.owner), 0},
+    [32] = {CL_FOREIGN, FLAG, IN_OBJECT(u.foreign.deferrable), 0},
+    [33] = {CL_FOREIGN, FLAG, IN_OBJECT(u.foreign.initially_deferred), 0},
+    [34] = {CL_FOREIGN, NUMBER, IN_OBJECT(u.foreign.oid), 0},
+    [35] = {CL_SEQUENCE, NUMBER, IN_OBJECT(u.sequence.oid), 0},
+    [36] = {CL_DATABASE, TEXT, IN_OBJECT(u.database.settings), 0},
+    [37] = {CL_ROLE, TEXT, IN_OBJECT(u.role.settings), 0},
+    [38] = {CL_VIEW, TEXT, IN_OBJECT(u.view.options), 0},
+    [39] = {CL_FOREIGN, FLAG, IN_OBJECT(u.foreign.child_disabled), 0},
+    [40] = {CL_FOREIGN, FLAG, IN_OBJECT(u.foreign.parent_disabled), 0},
+    [41] = {CL_INDEX, NAMES, IN_OBJECT(u.index.references),
+	IN_OBJECT(u.index.n_references)},
+};
+
+#define N_TAGS (sizeof fields / sizeof *fields)
+
+/* The structures of an object that hold a field. */
+struct holders {
+	const void *first;
+	size_t size;
+	uint32_t n;
+};
+
+#define HOLDERS(list, n) ((struct holders){(list), sizeof *(list), (n)})
+
+static struct holders
+holders_of(const struct cl_object *o, unsigned holder)
+{
+	if (holder == ANY_OBJECT || holder == (unsigned)o->kind)
+		return HOLDERS(o, 1);
+	if (holder == COLUMN && o->kind == CL_TABLE)
+		return HOLDERS(o->u.table.columns, o->u.table.n_columns);
+	if (holder == COLUMN && o->kind == CL_VIEW)
+		return HOLDERS(o->u.view.columns, o->u.view.n_columns);
+	if (holder == COLUMN && o->kind == CL_TYPE &&
+	    o->u.type.form == CL_COMPOSITE)
+		return HOLDERS(o->u.type.fields, o->u.type.n_fields);
+	if (holder == CHECK && o->kind == CL_TABLE)
+		return HOLDERS(o->u.table.checks, o->u.table.n_checks);
+	if (holder == CHECK && o->kind == CL_TYPE &&
+	    o->u.type.form == CL_DOMAIN)
+		return HOLDERS(o->u.type.checks, o->u.type.n_checks);
+	if (holder == INDEX_COLUMN && o->kind == CL_INDEX)
+		return HOLDERS(o->u.index.columns, o->u.index.n_columns);
+	return HOLDERS(o, 0);
+}
+
+/* The decoder writes through this pointer: it has allocated the lists. */
+static void *
+member(struct holders h, uint32_t element, size_t at)
+{
+	union {
+		const char *in;
+		char *out;
+	} p = {(const char *)h.first + element * h.size + at};
+
+	return p.out;
+}
+
+static bool
+is_set(const struct field *f, struct holders h, uint32_t element)
+{
+	const void *p = member(h, element, f->at);
+
+	switch (f->form) {
+	case FLAG:
+		return *(const bool *)p;
+	case NUMBER:
+		return *(const uint32_t *)p;
+	case IDS:
+	case NAMES:
+		return *(const uint32_t *)member(h, element, f->count_at);
+	case SQL:
+		return *(const struct cl_stored_sql *const *)p;
+	default:
+		return ((const struct str *)p)->len;
+	}
+}
+
+bool
+cl_optional_any(const struct cl_object *o)
+{
+	for (const struct field *f = fields + 1; f < fields + N_TAGS; f++) {
+		struct holders h = holders_of(o, f->holder);
+
+		for (uint32_t i = 0; i < h.n; i++)
+			if (is_set(f, h, i))
+				return true;
+	}
+	return false;
+}
+
+static void
+put_value(struct buf *b, const struct field *f, struct holders h, uint32_t i)
+{
+	const void *p = member(h, i, f->at);
+
+	if (f->form == NUMBER) {
+		buf_varint(b, *(const uint32_t *)p);
+	} else if (f->form == IDS) {
+		uint32_t n = *(const uint32_t *)member(h, i, f->count_at);
+
+		buf_varint(b, n);
+		for (uint32_t k = 0; k < n; k++)
+			buf_varint(b, (*(const uint32_t *const *)p)[k]);
+	} else if (f->form == NAMES) {
+		cl_references_put(b, *(const struct cl_reference *const *)p,
+		    *(const uint32_t *)member(h, i, f->count_at));
+	} else if (f->form == SQL) {
+		cl_stored_put(b, *(const struct cl_stored_sql *const *)p);
+	} else if (f->form != FLAG) {
+		buf_lenstr(b, *(const struct str *)p);
+	}
+}
+
+void
+cl_optional_put(struct buf *b, const struct cl_object *o)
+{
+	for (size_t tag = 1; tag < N_TAGS; tag++) {
+		struct holders h = holders_of(o, fields[tag].holder);
+
+		for (uint32_t i = 0; i < h.n; i++) {
+			if (!is_set(&fields[tag], h, i))
+				continue;
+			buf_varint(b, tag);
+			buf_varint(b, i);
+			put_value(b, &fields[tag], h, i);
+		}
+	}
+	buf_varint(b, 0);
+}
+
+static void
+read_value(
+    struct reader *r, const struct field *f, struct holders h, uint32_t i)
+{
+	void *p = member(h, i, f->at);
+
+	if (f->form == FLAG) {
+		*(bool *)p = true;
+	} else if (f->form == NUMBER) {
+		*(uint32_t *)p = read_u32(r);
+	} else if (f->form == IDS) {
+		uint32_t n = read_count(r, CL_COLUMNS_MAX, 1);
+		uint32_t *ids = NEW_N(r->arena, uint32_t, n);
+
+		for (uint32_t k = 0; k < n; k++)
+			ids[k] = read_u32(r);
+		*(const uint32_t **)p = ids;
+		*(uint32_t *)member(h, i, f->count_at) = n;
+	} else if (f->form == NAMES) {
+		*(const struct cl_reference **)p =
+		    cl_references_read(r, member(h, i, f->count_at));
+	} else if (f->form == SQL) {
+		struct cl_stored_sql *s = NEW(r->arena, struct cl_stored_sql);
+
+		cl_stored_read(r, s);
+		*(const struct cl_stored_sql **)p = s;
+	} else {
+		struct str s = cur_lenstr(&r->c);
+
+		if (f->form == VALUE && s.len && (uint8_t)s.p[0] > CL_TAG_MAX)
+			r->c.bad = true;
+		*(struct str *)p = s;
+	}
+}
+
+void
+cl_optional_read(struct reader *r, struct cl_object *o)
+{
+	uint64_t last = 0;
+	uint32_t tag;
+
+	while ((tag = read_u32(r)) != 0) {
+		uint32_t i = read_u32(r);
+		uint64_t position = (uint64_t)tag << 32 | i;
+		struct holders h =
+		    holders_of(o, tag < N_TAGS ? fields[tag].holder : 0);
+
+		if (i >= h.n || position <= last) {
+			r->c.bad = true;
+			return;
+		}
+		read_value(r, &fields[tag], h, i);
+		if (!is_set(&fields[tag], h, i))
+			r->c.bad = true;
+		last = position;
+	}
+	if (!last)
+		r->c.bad = true;
+}

@@ -17,7 +17,7 @@ stream_init(struct stream *s, struct world *w, struct arena *a,
 	s->world = w;
 	s->arena = a;
 	s->want = STREAM_READ_AHEAD;
-	s->peer = "";
+	s->peer = s->own = "";
 	cond_init(&s->readable, w);
 	cond_init(&s->writable, w);
 }
@@ -158,6 +158,12 @@ const char *
 stream_peer(const struct stream *s)
 {
 	return s->peer;
+}
+
+const char *
+stream_own_addr(const struct stream *s)
+{
+	return s->own;
 }
 
 bool

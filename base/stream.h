@@ -37,6 +37,8 @@ enum stream_status stream_flush(struct stream *s, uint64_t deadline_us);
 /* Sends what is queued, then closes; the handle dies. */
 void stream_close(struct stream *s);
 const char *stream_peer(const struct stream *s);
+/* The address that the peer connected to. */
+const char *stream_own_addr(const struct stream *s);
 bool stream_peer_is_local(const struct stream *s); /* loopback or unix */
 
 /* Real: accepts on host:port or unix:/path. accept_ev runs on the loop and

@@ -30,6 +30,7 @@ struct stream {
 	struct cond readable;
 	struct cond writable;
 	const char *peer;
+	const char *own;
 	bool local;
 	bool eof;
 	bool failed;

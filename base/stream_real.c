@@ -176,6 +176,9 @@ stream_of_fd(struct world *w, int fd)
 		r->s.peer = addr_text(a, (struct sockaddr *)&ss, len);
 		r->s.local = addr_is_local((struct sockaddr *)&ss);
 	}
+	len = sizeof ss;
+	if (getsockname(fd, (struct sockaddr *)&ss, &len) == 0)
+		r->s.own = addr_text(a, (struct sockaddr *)&ss, len);
 	arena_cleanup(a, release, r);
 	sock_reading(&r->sock, true);
 	return &r->s;

@@ -39,6 +39,10 @@
 #define CL_PROJECT_MAX   1664u
 #define CL_PAGE_ROWS_MAX 65536u
 
+#define CL_RELAY_BODY_MAX    (1u << 20)
+#define CL_RELAY_WORKERS_MAX 4096u
+#define CL_RELAY_NUMBERS     16384u /* worker numbers are below this */
+
 #define CL_FLAG_REPLY 1u
 #define CL_FLAGS      1u /* all of them; others are refused */
 

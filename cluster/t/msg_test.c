@@ -389,6 +389,22 @@ static const struct cl_txns txns_msg = {.more = 1,
     .next_slot = 3,
     .txns = txn_infos,
     .n_txns = 1};
+static struct cl_relay_worker relay_workers[] = {{1, 2}};
+static struct cl_relay_answer relay_answers[] = {{3, 1, {"a", 1}}};
+static struct cl_relay_letter relay_letters[] = {{4, 5, {"l", 1}}};
+static struct cl_notification notifications[] = {{3, 4, 1, {"c", 1}, {"p", 1}}};
+static struct cl_session_info session_infos[] = {
+    {1, 2, 3, 4, 5, 6, 7, 8, {"a", 1}, {"c", 1}, {"t", 1}, {"e", 1}, {"q", 1}}};
+static const struct cl_relay_poll relay_poll_msg = {
+    1, 2, 3, 1, 0, 4, 5, 6, 7, 8, 9, relay_workers, 1, relay_answers, 1};
+static const struct cl_relay_mail relay_mail_msg = {
+    1, 2, 3, 4, 5, 6, 7, 8, relay_workers, 1, relay_letters, 1};
+static const struct cl_relay_send relay_send_msg = {1, 2, 3, {"b", 1}};
+static const struct cl_relay_sent relay_sent_msg = {1, 2, relay_answers, 1};
+static const struct cl_notify notify_msg = {1, 2, 1, notifications, 1};
+static const struct cl_sessions_get sessions_get_msg = {1, 2, 3};
+static const struct cl_sessions sessions_msg = {9, session_infos, 1};
+static const struct cl_signal signal_msg = {1, 2, 3};
 static struct cl_key_lock key_locks[] = {{{"k", 1}, 1, 2, 3, 4}};
 static const struct cl_locks_get locks_get_msg = {.table = 16384, .slot = 3};
 static const struct cl_locks locks_msg = {
@@ -608,6 +624,29 @@ static const struct sample {
     {CL_MSG_LOCKS, &locks_msg,
 	"01 0300 01 016b 01000000 02000000 03000000 "
 	"0400000000000000"},
+    {CL_MSG_RELAY_POLL, &relay_poll_msg,
+	"0100000000000000 0200 0300000000000000 01 00 "
+	"0400000000000000 0500000000000000 0600000000000000 "
+	"0700000000000000 0800000000000000 0900000000000000 01 "
+	"0100000000000000 0200 01 0300000000000000 01 0161"},
+    {CL_MSG_RELAY_MAIL, &relay_mail_msg,
+	"01 02000000 0300000000000000 0400 0500000000000000 "
+	"0600000000000000 0700000000000000 0800000000000000 01 "
+	"0100000000000000 0200 01 0400000000000000 0500 016c"},
+    {CL_MSG_RELAY_SEND, &relay_send_msg,
+	"0100000000000000 0200000000000000 0300 0162"},
+    {CL_MSG_RELAY_SENT, &relay_sent_msg,
+	"01 0200000000000000 01 0300000000000000 01 0161"},
+    {CL_MSG_NOTIFY, &notify_msg,
+	"0100000000000000 0200000000000000 01 01 03000000 04000000 "
+	"01 0163 0170"},
+    {CL_MSG_SESSIONS_GET, &sessions_get_msg,
+	"01000000 02000000 0300000000000000"},
+    {CL_MSG_SESSIONS, &sessions_msg,
+	"0900000000000000 01 01000000 02000000 03000000 04 "
+	"0500000000000000 0600000000000000 0700000000000000 "
+	"0800000000000000 0161 0163 0174 0165 0171"},
+    {CL_MSG_SIGNAL, &signal_msg, "01 02000000 03000000"},
     {CL_MSG_RECLAIM, &reclaim, "07000000"},
     {CL_MSG_RECLAIMED, &reclaimed,
 	"01000000 02000000 0300000000000000 0400000000000000"},

@@ -131,8 +131,9 @@ struct gw_portal {
 struct gw_savepoint {
 	struct list link;
 	char name[64];
-	bool stays;     /* gw_session.txn_stays, when it was set */
-	bool read_only; /* the transaction, then */
+	bool stays;             /* gw_session.txn_stays, when it was set */
+	bool read_only;         /* the transaction, then */
+	uint32_t notifications; /* gw_notify_mark */
 	struct gw_overlay_mark mark;
 	const struct gw_setting_was *settings;
 	uint64_t portals;  /* gw_session.portals_made, when it was set */
@@ -180,9 +181,11 @@ struct gw_session {
 	uint64_t uses;    /* how often USE was said */
 	struct gw_cancel *cancel; /* NULL before authentication */
 	uint32_t pid, secret;
-	bool running;           /* a statement: a cancel is for it */
-	struct gw_stmt *stmt;   /* that statement's; NULL between two */
-	struct gw_trace *trace; /* NULL before it was first wanted */
+	struct gw_activity *activity; /* NULL before authentication */
+	struct gw_notify *notify; /* NULL before the first LISTEN or NOTIFY */
+	bool running;             /* a statement: a cancel is for it */
+	struct gw_stmt *stmt;     /* that statement's; NULL between two */
+	struct gw_trace *trace;   /* NULL before it was first wanted */
 	uint64_t statements_run;
 	struct map *sequences;  /* id -> what this session was given of it */
 	uint32_t last_sequence; /* lastval()'s; 0: none yet */
@@ -400,6 +403,7 @@ void gw_txn_definition(struct gw_session *s, struct gw_portal *p);
 /* The write set before a statement, and back to it when the statement failed.
  */
 struct gw_txn_mark {
+	uint32_t notifications;
 	struct gw_overlay *overlay; /* NULL: none is kept */
 	struct gw_overlay_mark mark;
 	uint32_t columns;

@@ -27,6 +27,9 @@ struct gw_ops {
 	uint32_t block_used;
 	void (*notice)(void *arg, struct err *e); /* NULL: nobody listens */
 	void *notice_arg;
+	/* What the session waits for, as pg_stat_activity names it ("Lock",
+	 * "advisory"). String literals; NULL while it does not wait. */
+	const char *wait_type, *wait_event;
 };
 #define GW_HIDDEN_BLOCK 1000u
 

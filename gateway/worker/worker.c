@@ -9,6 +9,9 @@
 #include "gateway/session/session.h"
 #include "gateway/worker/stats.h"
 
+/* A pid is the worker's number times this, plus a part of its own. */
+#define PIDS_PER_WORKER (0x80000000u / CL_RELAY_NUMBERS)
+
 #define WORKER_MAGIC 0x776f726bu
 /* A source silent for longer: the worker is not ready. */
 #define READY_AGE_US (30u * 1000000u)
@@ -64,6 +67,7 @@ gw_worker_new(
 	k->conf = conf;
 	k->index = index;
 	k->count = count;
+	k->started_us = world_wall_us(w);
 	list_init(&k->cancels);
 	secret_make(k);
 	k->peers = gw_peers_new(w, &conf->peer);
@@ -78,6 +82,8 @@ void
 gw_worker_stop(struct gw_worker *w)
 {
 	w->stopping = true;
+	if (w->services)
+		w->stop_services(w->services);
 	gw_sequences_stop(w->sequences);
 	gw_catalog_stop(w->catalog);
 	gw_peers_close(w->peers);
@@ -117,7 +123,8 @@ gw_worker_admit(struct gw_worker *w, struct arena *a, uint64_t deadline_us)
 	if (w->stopping)
 		return ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
 		    "the database system is shutting down");
-	if (w->sessions > w->conf->sessions_max)
+	if (w->sessions > w->conf->sessions_max ||
+	    w->sessions >= PIDS_PER_WORKER / w->count)
 		return ERR(a, ERRCODE_TOO_MANY_CONNECTIONS,
 		    "sorry, too many clients already");
 	if (gw_catalog_wait(w->catalog, 1, deadline_us))
@@ -195,12 +202,14 @@ gw_cancel_add(
 
 	c->arena = a;
 	c->fiber = f;
-	/* Positive as an int32, since clients print it; says whose it is. */
+	/* Positive as an int32, since clients print it. Its remainder names the
+	 * worker within this gateway. */
 	do {
-		uint32_t turn = ++w->n_pids % (INT32_MAX / w->count);
+		uint32_t own = w->n_pids++ % PIDS_PER_WORKER;
 
-		c->pid = turn * w->count + w->index;
-	} while (!c->pid || cancel_find(w, c->pid));
+		c->pid = w->number * PIDS_PER_WORKER + own;
+	} while (
+	    !c->pid || c->pid % w->count != w->index || cancel_find(w, c->pid));
 	world_random(w->world, &c->secret, sizeof c->secret);
 	list_push(&w->cancels, &c->link);
 	*pid = c->pid;
@@ -227,6 +236,8 @@ gw_cancel_here(struct gw_worker *w, uint32_t pid, uint32_t secret)
 {
 	struct gw_cancel *c = cancel_find(w, pid);
 
+	if (!c && w->services && pid / PIDS_PER_WORKER != w->number)
+		w->cancel_elsewhere(w->services, pid, secret);
 	if (!c || c->secret != secret)
 		return;
 	metric_inc(M_GW_CANCELS);

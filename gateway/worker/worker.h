@@ -51,6 +51,16 @@ struct gw_worker {
 	bool stopping;         /* take no new work; sessions end */
 	char secret[33];       /* see gw_worker_secret */
 
+	/* Services that span gateways. The first session starts them, and sets
+	 * `stop_services` for gw_worker_stop. */
+	struct gw_services *services;
+	void (*stop_services)(struct gw_services *s);
+	/* Takes a cancel request for a pid that no session here has. */
+	void (*cancel_elsewhere)(
+	    struct gw_services *s, uint32_t pid, uint32_t secret);
+	uint16_t number;     /* unique in the cluster; the high bits of pids */
+	uint64_t started_us; /* wall clock */
+
 	/* Brings a cancel request to the worker that owns the pid: set by who
 	 * made the workers; NULL when this one is alone. */
 	void (*forward_cancel)(

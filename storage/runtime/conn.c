@@ -447,6 +447,12 @@ st_conn_accept_ev(void *owner, struct net_conn *net)
 	    silent_ev, c);
 }
 
+bool
+st_request_abandoned(const struct st_request *r)
+{
+	return r->conn->state == CONN_CLOSED;
+}
+
 uint32_t
 st_request_member(const struct st_request *r)
 {

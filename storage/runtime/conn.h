@@ -34,6 +34,8 @@ void st_reply_err(struct st_request *r, const struct err *e);
 void st_request_unpack(struct st_request *r, const struct cl_request *one);
 /* The member at the other end; 0: it is none. */
 uint32_t st_request_member(const struct st_request *r);
+/* True once the request's connection is closed. */
+bool st_request_abandoned(const struct st_request *r);
 /* The request was malformed: logs it and closes the connection. */
 void st_conn_malformed(struct st_request *r, const char *why);
 /* Stops reading requests on all connections (drain), or closes them all. */

@@ -143,6 +143,7 @@ struct st_node {
 	bool witness;            /* by the catalog: witness.h */
 	struct list held;        /* groups there that wait for others */
 	struct st_mirrored mirrored;
+	struct st_relay *relay; /* NULL until a gateway uses it */
 	bool scrubbing;
 	struct list scratches;
 	uint64_t next_request;

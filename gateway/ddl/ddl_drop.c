@@ -2,6 +2,7 @@
  * it as PostgreSQL does, and removes it in the same catalog change. */
 #include "gateway/ddl/ddl_int.h"
 #include "gateway/ddl/depend.h"
+#include "gateway/ddl/depend_drop.h"
 #include "sql/bind/user_type.h"
 
 /* More dependents than this are counted but not listed. */
@@ -11,7 +12,8 @@
 struct victim {
 	struct gw_dependency cause; /* `on` is NULL for what DROP names */
 	bool silent;                /* it is named, or owned by what goes */
-	uint32_t next;              /* the dependency to follow next */
+	const struct gw_dependency *next; /* what depends on it, ... */
+	uint32_t left;                    /* ... yet to be followed */
 	struct victim *caller;
 };
 
@@ -46,6 +48,30 @@ goes(const struct dropping *x, const struct gw_dependency *d)
 	       find_victim(x, d->object->id, d->part, d->index);
 }
 
+static void
+find_dependents(const struct dropping *x, struct victim *v)
+{
+	const struct gw_dependency *d = &v->cause;
+	uint32_t first = gw_dependencies_on(&x->all, d->object->id);
+
+	if (d->part == GW_COLUMN && d->object->kind == CL_TABLE) {
+		struct sql_env env =
+		    x->d->env ? *x->d->env : (struct sql_env){0};
+		struct gw_dependencies users;
+
+		env.catalog = x->ch->catalog;
+		users = gw_column_users(
+		    x->ch->own, &x->all, &env, d->object, d->index);
+		v->next = users.items;
+		v->left = users.n;
+		return;
+	}
+	while (d->part == GW_WHOLE && first + v->left < x->all.n &&
+	       x->all.items[first + v->left].on->id == d->object->id)
+		v->left++;
+	v->next = v->left ? &x->all.items[first] : NULL;
+}
+
 /* Returns the new victim; NULL if it was found before. */
 static struct victim *
 visit(struct dropping *x, const struct gw_dependency *d, struct victim *caller)
@@ -58,27 +84,27 @@ visit(struct dropping *x, const struct gw_dependency *d, struct victim *caller)
 		return NULL;
 	}
 	v = NEW(x->ch->own, struct victim);
-	*v = (struct victim){*d, d->owned,
-	    d->part == GW_WHOLE ? gw_dependencies_on(&x->all, key.id)
-				: x->all.n,
-	    caller};
+	*v = (struct victim){.cause = *d, .silent = d->owned, .caller = caller};
+	find_dependents(x, v);
 	map_put(x->seen, MAP_KEY(&key), v);
 	return v;
 }
 
 /* A depth-first search without recursion: chains of views have no bound. */
 static void
-collect(struct dropping *x, const struct cl_object *named)
+collect(struct dropping *x, const struct cl_object *named, enum gw_part part,
+    uint32_t index)
 {
-	const struct gw_dependency start = {.object = named, .owned = true};
+	const struct gw_dependency start = {
+	    .object = named, .part = part, .index = index, .owned = true};
 	struct victim *v = visit(x, &start, NULL);
 
 	while (v) {
 		struct victim *deeper;
 
-		if (v->next < x->all.n &&
-		    x->all.items[v->next].on->id == v->cause.object->id) {
-			deeper = visit(x, &x->all.items[v->next++], v);
+		if (v->left) {
+			v->left--;
+			deeper = visit(x, v->next++, v);
 			v = deeper ? deeper : v;
 			continue;
 		}
@@ -149,6 +175,11 @@ describe(const struct dropping *x, const struct gw_dependency *d)
 static const char *
 describe_cause(const struct dropping *x, const struct gw_dependency *d)
 {
+	if (d->on_column)
+		return arena_printf(x->ch->own, "column %.*s of table %s",
+		    STR_FMT(cl_table_column_id(&d->on->u.table, d->on_column)
+				->name),
+		    name_of(x, d->on));
 	if (!d->type)
 		return describe_object(x, d->on);
 	return arena_printf(x->ch->own, "type %s",
@@ -185,7 +216,7 @@ static struct err *
 in_use(const struct dropping *x, const char *dependents)
 {
 	const struct gw_drop *d = x->d;
-	const struct cl_object *named = x->victims[x->n - 1]->cause.object;
+	const struct gw_dependency *named = &x->victims[x->n - 1]->cause;
 	struct err *e = ERR(x->ch->arena, ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST,
 	    "cannot drop desired object(s) because other objects depend on "
 	    "them");
@@ -195,7 +226,7 @@ in_use(const struct dropping *x, const char *dependents)
 		    "cannot drop %s because other objects depend on it",
 		    d->constraints ? arena_printf(x->ch->own, "constraint %.*s",
 					 STR_FMT(d->names[0]))
-				   : describe_object(x, named));
+				   : describe(x, named));
 	return err_hint(err_detail(e, "%s", dependents),
 	    "Use DROP ... CASCADE to drop the dependent objects too.");
 }
@@ -250,54 +281,6 @@ check_column(const struct dropping *x, const struct gw_dependency *d)
 	return NULL;
 }
 
-static bool
-among(const uint32_t *ids, uint32_t n, uint32_t id)
-{
-	for (uint32_t i = 0; i < n; i++)
-		if (ids[i] == id)
-			return true;
-	return false;
-}
-
-static bool
-uses_column(const struct cl_object *o, uint32_t table, uint32_t column)
-{
-	const struct cl_foreign *f = &o->u.foreign;
-
-	if (o->kind == CL_SEQUENCE)
-		return o->u.sequence.table == table &&
-		       o->u.sequence.column == column;
-	if (o->kind == CL_FOREIGN)
-		return (f->table == table &&
-			   among(f->columns, f->n_columns, column)) ||
-		       (f->parent == table &&
-			   among(f->refs, f->n_columns, column));
-	if (o->kind != CL_INDEX || o->u.index.table != table)
-		return false;
-	for (uint32_t i = 0; i < o->u.index.n_columns; i++)
-		if (o->u.index.columns[i].column == column)
-			return true;
-	return among(o->u.index.inputs, o->u.index.n_inputs, column);
-}
-
-/* Adds the indexes, foreign keys and sequences of columns that go. */
-static void
-collect_for_columns(struct dropping *x)
-{
-	for (uint32_t i = 0; i < x->n; i++) {
-		const struct gw_dependency *d = &x->victims[i]->cause;
-		uint32_t table = d->object->id;
-
-		if (d->part != GW_COLUMN || d->object->kind != CL_TABLE)
-			continue;
-		for (uint32_t k = gw_dependencies_on(&x->all, table);
-		     k < x->all.n && x->all.items[k].on->id == table; k++)
-			if (uses_column(x->all.items[k].object, table,
-				d->object->u.table.columns[d->index].id))
-				collect(x, x->all.items[k].object);
-	}
-}
-
 /* Rows keep the bytes of a dropped column, which is never read again. */
 static const struct cl_column *
 remaining_columns(const struct dropping *x, uint32_t id,
@@ -319,19 +302,6 @@ remaining_columns(const struct dropping *x, uint32_t id,
 	return columns;
 }
 
-static bool
-check_goes(const struct dropping *x, const struct cl_object *o,
-    const struct cl_check *check, uint32_t index)
-{
-	for (uint32_t i = 0; o->kind == CL_TABLE && i < o->u.table.n_columns;
-	     i++)
-		if (find_victim(x, o->id, GW_COLUMN, i) &&
-		    sql_text_names(x->ch->own, check->condition.text,
-			o->u.table.columns[i].name))
-			return true;
-	return find_victim(x, o->id, GW_CHECK, index) != NULL;
-}
-
 static const struct cl_check *
 remaining_checks(const struct dropping *x, const struct cl_object *o,
     const struct cl_check *old, uint32_t *n)
@@ -341,7 +311,7 @@ remaining_checks(const struct dropping *x, const struct cl_object *o,
 
 	*n = 0;
 	for (uint32_t i = 0; i < all; i++)
-		if (!check_goes(x, o, &old[i], i))
+		if (!find_victim(x, o->id, GW_CHECK, i))
 			checks[(*n)++] = old[i];
 	return checks;
 }
@@ -429,9 +399,34 @@ gw_drop_objects(struct gw_change *ch, const struct gw_drop *d)
 		if (o && o->kind == CL_SEQUENCE)
 			TRY(check_identity(ch, &o->u.sequence));
 		if (o)
-			collect(&x, o);
+			collect(&x, o, GW_WHOLE, 0);
 	}
 	TRY(report(&x));
-	collect_for_columns(&x);
 	return remove_all(&x);
+}
+
+struct err *
+gw_drop_column(struct gw_change *ch, struct cl_table *t, uint32_t column,
+    const struct gw_drop *how)
+{
+	struct cl_object o = *cl_ddl_find(ch->ddl, CL_TABLE, t->id);
+	const struct gw_drop d = {.kind = CL_TABLE,
+	    .env = how->env,
+	    .n = 1,
+	    .cascade = how->cascade,
+	    .notice = how->notice};
+	struct dropping x = {.ch = ch, .d = &d, .seen = map_new(ch->own)};
+
+	o.u.table = *t;
+	cl_ddl_replace(ch->ddl, &o);
+	gw_change_see(ch);
+	x.all = gw_dependencies_of(ch->own, ch->catalog);
+	collect(&x, cl_find(ch->catalog, CL_TABLE, t->id), GW_COLUMN,
+	    (uint32_t)(cl_table_column_id(t, column) - t->columns));
+	TRY(report(&x));
+	TRY(remove_all(&x));
+	gw_change_see(ch);
+	*t = *cl_catalog_table(ch->catalog, o.id);
+	ch->nothing = false;
+	return NULL;
 }

@@ -20,7 +20,8 @@ struct gw_dependency {
 	/* What it needs: all kinds that take part share one range of ids. */
 	const struct cl_object *on;
 	uint32_t type; /* if not 0: it needs `on` as the type with this OID */
-	bool owned;    /* it goes with `on` even without CASCADE */
+	uint32_t on_column; /* if not 0: it needs the column with this id */
+	bool owned;         /* it goes with `on` even without CASCADE */
 };
 
 struct gw_dependencies {
@@ -35,6 +36,15 @@ struct gw_dependencies gw_dependencies_of(
 /* The position of the first one on the object with this id; the others follow.
  */
 uint32_t gw_dependencies_on(const struct gw_dependencies *all, uint32_t id);
+
+/* What depends on the column at `position` of a table: its indexes, checks,
+ * sequences and foreign keys, which are `owned`, and the views, generated
+ * columns and foreign keys that refer to it.  `all` and env->catalog are those
+ * of the table's snapshot. */
+struct sql_env;
+struct gw_dependencies gw_column_users(struct arena *a,
+    const struct gw_dependencies *all, const struct sql_env *env,
+    const struct cl_object *table, uint32_t position);
 
 /* For an object that is about to be created or replaced: 42704 if something
  * that it needs is gone from the snapshot, and 0A000 if it is permanent and

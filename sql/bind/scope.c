@@ -1,4 +1,5 @@
 /* Names of columns and relations. */
+#include "sql/bind/stored.h"
 #include "sql/bind/trace.h"
 #include "sql/bind/value.h"
 
@@ -33,6 +34,7 @@ rel_use(
 
 	if (c->pos)
 		return c->pos - 1;
+	sql_stored_note_column(b->env, r->table, c->id);
 	r->used = arena_more(
 	    b->arena, r->used, r->n_used, &r->used_cap, sizeof *r->used);
 	r->used[r->n_used++] = col;

@@ -200,6 +200,16 @@ sql_stored_note_type(const struct sql_env *env, const struct sql_name *n,
 	r->schema = schema;
 }
 
+void
+sql_stored_note_column(
+    const struct sql_env *env, const struct cl_table *t, uint32_t column)
+{
+	struct sql_column_probe *p = env->stored ? env->stored->probe : NULL;
+
+	if (p && t && t->id == p->table && column == p->column)
+		p->found = true;
+}
+
 /* The note is on a type without a name, and lists the view's columns. */
 uint32_t
 sql_stored_n_fields(const struct sql_env *env, uint32_t type, uint32_t n)

@@ -1,0 +1,14 @@
+/* Dropping one column together with what depends on it. */
+#ifndef GATEWAY_DDL_DEPEND_DROP_H
+#define GATEWAY_DDL_DEPEND_DROP_H
+
+#include "gateway/ddl/ddl_int.h"
+
+/* Drops the column with this id from *t, the table as the change has it so far,
+ * and updates *t and ch->catalog.  The column's indexes, checks, foreign keys
+ * and sequences go with it; other dependents are 2BP01 without how->cascade.
+ * Of `how`, only env, cascade and notice are used. */
+struct err *gw_drop_column(struct gw_change *ch, struct cl_table *t,
+    uint32_t column, const struct gw_drop *how);
+
+#endif

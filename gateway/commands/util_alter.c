@@ -507,7 +507,9 @@ name_of(const struct sql_alter_cmd *cmd)
 {
 	const char *name = commands[cmd->kind].name;
 
-	return name ? name : cmd->name;
+	return name                           ? name
+	       : cmd->kind == SQL_ALTER_OTHER ? cmd->name
+					      : "this action";
 }
 
 static struct err *

@@ -125,6 +125,7 @@ struct sql_like {
 	struct sql_name table;
 	uint32_t before; /* index of the column definition that follows it */
 	bool constraints, defaults, identity, indexes;
+	bool generated, comments, storage, compression;
 };
 
 /* The query of CREATE TABLE AS or SELECT INTO. */
@@ -262,8 +263,24 @@ enum sql_alter_kind {
 	SQL_ALTER_CONSTRAINT,      /* constraint: name, deferrable, deferred */
 	SQL_ALTER_ENABLE_TRIGGER,  /* name, or NULL and all_triggers */
 	SQL_ALTER_DISABLE_TRIGGER, /* the same */
-	SQL_ALTER_CANCEL_MOVE,     /* the project's own */
-	SQL_ALTER_OTHER            /* name: the feature, "CLUSTER ON" */
+	SQL_ALTER_ADD_IDENTITY,    /* name, constraint */
+	SQL_ALTER_SET_IDENTITY,  /* name, options: a sequence's and generated */
+	SQL_ALTER_DROP_IDENTITY, /* name, if_exists */
+	SQL_ALTER_DROP_EXPRESSION, /* name, if_exists */
+	SQL_ALTER_STATISTICS,      /* name (NULL: by position), number */
+	SQL_ALTER_STORAGE,         /* name, word */
+	SQL_ALTER_COMPRESSION,     /* name, word */
+	SQL_ALTER_COLUMN_SET,      /* name, options */
+	SQL_ALTER_COLUMN_RESET,    /* name, options without values */
+	SQL_ALTER_CLUSTER_ON,      /* name of an index; NULL: WITHOUT CLUSTER */
+	SQL_ALTER_SET_LOGGED,
+	SQL_ALTER_SET_UNLOGGED,
+	SQL_ALTER_ACCESS_METHOD,    /* name */
+	SQL_ALTER_TABLESPACE,       /* name */
+	SQL_ALTER_REPLICA_IDENTITY, /* number: 'd', 'n', 'f' or 'i'; name */
+	SQL_ALTER_NOTHING,          /* turns off a feature that no table has */
+	SQL_ALTER_CANCEL_MOVE,      /* the project's own */
+	SQL_ALTER_OTHER             /* name: the feature, "INHERIT" */
 };
 
 struct sql_alter_cmd {
@@ -274,6 +291,8 @@ struct sql_alter_cmd {
 	bool cascade;
 	bool special;      /* OWNER TO current_user or its like */
 	bool all_triggers; /* ALL, as opposed to USER */
+	const char *word;
+	int32_t number;
 	struct sql_column_def *column;
 	struct sql_constraint *constraint;
 	struct sql_expr *expr;
@@ -296,6 +315,7 @@ struct sql_rename {
 	const char *part;     /* column or constraint, else NULL */
 	const char *to;
 	bool if_exists;
+	enum sql_object holder; /* of a column: TABLE, VIEW or TYPE */
 };
 
 enum sql_object_action {

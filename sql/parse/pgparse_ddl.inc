@@ -193,9 +193,13 @@ rename_object(struct conv *c, const RenameStmt *q, struct sql_rename *s)
 	s->to = dup(c, q->newname);
 	s->if_exists = q->missing_ok;
 	if (q->renameType == OBJECT_ATTRIBUTE)
-		refuse(c, -1, "ALTER TYPE ... RENAME ATTRIBUTE");
-	if (q->renameType == OBJECT_COLUMN && q->relationType != OBJECT_TABLE)
-		refuse(c, -1, arena_printf(c->arena, "%s ... RENAME COLUMN", feature_of(c, "ALTER", q->relationType)));
+		s->object = SQL_OBJ_COLUMN;
+	if (s->object == SQL_OBJ_COLUMN) {
+		s->holder = object_kind(q->relationType)->object;
+		if (s->holder != SQL_OBJ_TABLE && s->holder != SQL_OBJ_VIEW &&
+		    s->holder != SQL_OBJ_TYPE)
+			refuse(c, -1, feature_of(c, "ALTER", q->relationType));
+	}
 	if (s->object == SQL_OBJ_OTHER)
 		refuse(c, -1, feature_of(c, "ALTER", q->renameType));
 	if (q->relation)
@@ -407,7 +411,11 @@ like_clause(struct conv *c, const TableLikeClause *q, uint32_t before)
 	    .constraints = q->options & CREATE_TABLE_LIKE_CONSTRAINTS,
 	    .defaults = q->options & CREATE_TABLE_LIKE_DEFAULTS,
 	    .identity = q->options & CREATE_TABLE_LIKE_IDENTITY,
-	    .indexes = q->options & CREATE_TABLE_LIKE_INDEXES};
+	    .indexes = q->options & CREATE_TABLE_LIKE_INDEXES,
+	    .generated = q->options & CREATE_TABLE_LIKE_GENERATED,
+	    .comments = q->options & CREATE_TABLE_LIKE_COMMENTS,
+	    .storage = q->options & CREATE_TABLE_LIKE_STORAGE,
+	    .compression = q->options & CREATE_TABLE_LIKE_COMPRESSION};
 }
 
 static enum sql_on_commit
@@ -707,20 +715,20 @@ static const struct alter_name {
     {AT_SetRelOptions, SQL_ALTER_SET_OPTIONS, NULL},
     {AT_ResetRelOptions, SQL_ALTER_RESET_OPTIONS, NULL},
     {AT_ChangeOwner, SQL_ALTER_OWNER, NULL},
-    {AT_DropExpression, SQL_ALTER_OTHER, "DROP EXPRESSION"},
-    {AT_SetStatistics, SQL_ALTER_OTHER, "SET STATISTICS"},
-    {AT_SetOptions, SQL_ALTER_OTHER, "ALTER COLUMN SET (...)"},
-    {AT_ResetOptions, SQL_ALTER_OTHER, "ALTER COLUMN RESET (...)"},
-    {AT_SetStorage, SQL_ALTER_OTHER, "SET STORAGE"},
-    {AT_SetCompression, SQL_ALTER_OTHER, "SET COMPRESSION"},
+    {AT_DropExpression, SQL_ALTER_DROP_EXPRESSION, NULL},
+    {AT_SetStatistics, SQL_ALTER_STATISTICS, NULL},
+    {AT_SetOptions, SQL_ALTER_COLUMN_SET, NULL},
+    {AT_ResetOptions, SQL_ALTER_COLUMN_RESET, NULL},
+    {AT_SetStorage, SQL_ALTER_STORAGE, NULL},
+    {AT_SetCompression, SQL_ALTER_COMPRESSION, NULL},
     {AT_AlterConstraint, SQL_ALTER_CONSTRAINT, NULL},
-    {AT_ClusterOn, SQL_ALTER_OTHER, "CLUSTER ON"},
-    {AT_DropCluster, SQL_ALTER_OTHER, "SET WITHOUT CLUSTER"},
-    {AT_SetLogged, SQL_ALTER_OTHER, "SET LOGGED"},
-    {AT_SetUnLogged, SQL_ALTER_OTHER, "SET UNLOGGED"},
-    {AT_DropOids, SQL_ALTER_OTHER, "SET WITHOUT OIDS"},
-    {AT_SetAccessMethod, SQL_ALTER_OTHER, "SET ACCESS METHOD"},
-    {AT_SetTableSpace, SQL_ALTER_OTHER, "SET TABLESPACE"},
+    {AT_ClusterOn, SQL_ALTER_CLUSTER_ON, NULL},
+    {AT_DropCluster, SQL_ALTER_CLUSTER_ON, NULL},
+    {AT_SetLogged, SQL_ALTER_SET_LOGGED, NULL},
+    {AT_SetUnLogged, SQL_ALTER_SET_UNLOGGED, NULL},
+    {AT_DropOids, SQL_ALTER_NOTHING, NULL},
+    {AT_SetAccessMethod, SQL_ALTER_ACCESS_METHOD, NULL},
+    {AT_SetTableSpace, SQL_ALTER_TABLESPACE, NULL},
     {AT_EnableTrig, SQL_ALTER_ENABLE_TRIGGER, NULL},
     {AT_EnableTrigAll, SQL_ALTER_ENABLE_TRIGGER, NULL},
     {AT_EnableTrigUser, SQL_ALTER_ENABLE_TRIGGER, NULL},
@@ -729,16 +737,16 @@ static const struct alter_name {
     {AT_DisableTrigUser, SQL_ALTER_DISABLE_TRIGGER, NULL},
     {AT_AddInherit, SQL_ALTER_OTHER, "INHERIT"},
     {AT_DropInherit, SQL_ALTER_OTHER, "NO INHERIT"},
-    {AT_ReplicaIdentity, SQL_ALTER_OTHER, "REPLICA IDENTITY"},
+    {AT_ReplicaIdentity, SQL_ALTER_REPLICA_IDENTITY, NULL},
     {AT_EnableRowSecurity, SQL_ALTER_OTHER, "ENABLE ROW LEVEL SECURITY"},
-    {AT_DisableRowSecurity, SQL_ALTER_OTHER, "DISABLE ROW LEVEL SECURITY"},
+    {AT_DisableRowSecurity, SQL_ALTER_NOTHING, NULL},
     {AT_ForceRowSecurity, SQL_ALTER_OTHER, "FORCE ROW LEVEL SECURITY"},
-    {AT_NoForceRowSecurity, SQL_ALTER_OTHER, "NO FORCE ROW LEVEL SECURITY"},
+    {AT_NoForceRowSecurity, SQL_ALTER_NOTHING, NULL},
     {AT_AttachPartition, SQL_ALTER_OTHER, "ATTACH PARTITION"},
     {AT_DetachPartition, SQL_ALTER_OTHER, "DETACH PARTITION"},
-    {AT_AddIdentity, SQL_ALTER_OTHER, "ADD GENERATED AS IDENTITY"},
-    {AT_SetIdentity, SQL_ALTER_OTHER, "ALTER COLUMN with identity options"},
-    {AT_DropIdentity, SQL_ALTER_OTHER, "DROP IDENTITY"},
+    {AT_AddIdentity, SQL_ALTER_ADD_IDENTITY, NULL},
+    {AT_SetIdentity, SQL_ALTER_SET_IDENTITY, NULL},
+    {AT_DropIdentity, SQL_ALTER_DROP_IDENTITY, NULL},
 };
 
 static void
@@ -785,13 +793,28 @@ alter_cmd(struct conv *c, const AlterTableCmd *q, struct sql_alter_cmd *s)
 		break;
 	case SQL_ALTER_ADD_CONSTRAINT:
 	case SQL_ALTER_CONSTRAINT:
+	case SQL_ALTER_ADD_IDENTITY:
 		s->constraint = NEW(c->arena, struct sql_constraint);
 		constraint(c, castNode(Constraint, q->def), s->constraint);
 		s->position = s->constraint->position;
 		break;
 	case SQL_ALTER_SET_OPTIONS:
 	case SQL_ALTER_RESET_OPTIONS:
+	case SQL_ALTER_SET_IDENTITY:
+	case SQL_ALTER_COLUMN_SET:
+	case SQL_ALTER_COLUMN_RESET:
 		s->options = options(c, castNode(List, q->def));
+		break;
+	case SQL_ALTER_STATISTICS:
+		s->number = intVal(q->def);
+		break;
+	case SQL_ALTER_STORAGE:
+	case SQL_ALTER_COMPRESSION:
+		s->word = dup(c, strVal(q->def));
+		break;
+	case SQL_ALTER_REPLICA_IDENTITY:
+		s->number = castNode(ReplicaIdentityStmt, q->def)->identity_type;
+		s->name = dup(c, castNode(ReplicaIdentityStmt, q->def)->name);
 		break;
 	case SQL_ALTER_OWNER:
 		s->name = role_name(c, q->newowner);
@@ -813,8 +836,6 @@ alter_table(struct conv *c, const AlterTableStmt *q, struct sql_alter_table *s)
 	const ListCell *lc;
 
 	s->object = object_kind(q->objtype)->object;
-	if (s->object == SQL_OBJ_TYPE)
-		refuse(c, -1, "ALTER TYPE ... ADD, DROP or ALTER ATTRIBUTE");
 	if (s->object == SQL_OBJ_OTHER)
 		refuse(c, -1, feature_of(c, "ALTER", q->objtype));
 	s->table = relation(c, q->relation);

@@ -152,8 +152,8 @@ alter_table_knows_its_forms(void)
 	    {"owner to r", SQL_ALTER_OWNER, "r"},
 	    {"enable row level security", SQL_ALTER_OTHER,
 		"ENABLE ROW LEVEL SECURITY"},
-	    {"alter b set statistics 5", SQL_ALTER_OTHER, "SET STATISTICS"},
-	    {"set tablespace x", SQL_ALTER_OTHER, "SET TABLESPACE"},
+	    {"alter b set statistics 5", SQL_ALTER_STATISTICS, "b"},
+	    {"set tablespace x", SQL_ALTER_TABLESPACE, "x"},
 	};
 
 	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {

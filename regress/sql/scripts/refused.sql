@@ -44,8 +44,6 @@ prepare p (tsvector) as select 1;
 create type pair as (a int);
 create view one as select 1 a;
 create table counted (id int generated always as identity);
-alter type pair add attribute c int;
-alter type pair rename attribute a to b;
 alter view one rename column a to b;
 alter view one owner to postgres;
 alter table counted alter id restart with 5;

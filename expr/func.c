@@ -1,5 +1,6 @@
 #include "expr/cast_int.h"
 #include "expr/func_int.h"
+#include "expr/register.h"
 #include "expr/resolve_int.h"
 
 #define AREA(name) &ex_funcs_##name,
@@ -56,7 +57,14 @@ index_one(const struct ex_func *f)
 	by_name[hn] = n_all;
 }
 
-__attribute__((constructor)) static void
+void
+ex_func_register(const struct ex_func *f)
+{
+	ASSERT(f->volatility != EX_IMMUTABLE);
+	index_one(f);
+}
+
+__attribute__((constructor(EX_TYPES_READY - 1))) static void
 index_all(void)
 {
 	for (size_t i = 0; i < N_AREAS; i++)

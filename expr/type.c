@@ -8,6 +8,7 @@
 #include "expr/datetime/datetime.h"
 #include "expr/func_int.h"
 #include "expr/record/record.h"
+#include "expr/register.h"
 #include "expr/type_impl.h"
 
 const struct ex_env ex_env_default = {
@@ -98,7 +99,7 @@ add_type(const struct ex_type *t)
 	add_entry(&e->type);
 }
 
-__attribute__((constructor)) static void
+__attribute__((constructor(EX_TYPES_READY - 1))) static void
 index_types(void)
 {
 	const struct ex_funcs *area;

@@ -24,9 +24,24 @@ struct sql_virtual {
 	struct err *(*fill)(const struct sql_virtual *t,
 	    const struct sql_env *env, struct sql_source *s, struct arena *a,
 	    struct sql_virtual_rows *out);
+	/* The rest is zero outside the system schemas. */
+	uint32_t oid;
+	bool is_table;     /* it has system columns */
+	const char *query; /* a view in SQL text; `fill` is not called */
+	uint64_t keys;     /* columns that `fill` can look up, as bits */
+	uint32_t rows;     /* typical number; 0: unknown */
 };
 
 /* A new row, all NULL: its values, by column. */
 struct val *sql_virtual_add(struct sql_virtual_rows *rows);
+/* Instead of sql_virtual_add: copies the wanted columns of a complete row. */
+void sql_virtual_put(struct sql_virtual_rows *rows, const struct val *vals);
+/* Whether the query reads the column. */
+bool sql_virtual_wants(const struct sql_virtual_rows *rows, uint32_t column);
+/* Returns n > 0 if the query needs only the rows that have one of n values in a
+ * key column. The values may repeat or be NULL, and have any integer or string
+ * type, as the column does. */
+uint32_t sql_virtual_key(
+    struct sql_virtual_rows *rows, uint32_t *column, const struct val **values);
 
 #endif

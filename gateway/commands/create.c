@@ -2,6 +2,7 @@
 
 #include "expr/text/collation.h"
 #include "gateway/worker/access.h"
+#include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
 
 #define CLEANUP_US 5000000u
@@ -22,6 +23,7 @@ named_schema(
     struct gw_portal *p, const struct sql_name *n, const struct cl_object **out)
 {
 	const struct cl_catalog *c = p->env.catalog;
+	uint32_t id = p->env.n_path ? p->env.path[0] : 0;
 
 	if (n->catalog && !str_eq(p->session->database_name, str_c(n->catalog)))
 		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
@@ -29,11 +31,13 @@ named_schema(
 		    "\"%s.%s.%s\"",
 		    n->catalog, n->schema, n->name);
 	if (n->schema)
-		*out = cl_find_name(
-		    c, CL_SCHEMA, p->env.database, str_c(n->schema));
-	else
-		*out = p->env.n_path ? cl_find(c, CL_SCHEMA, p->env.path[0])
-				     : NULL;
+		id = sql_schema_id(c, p->env.database, str_c(n->schema));
+	if (sql_schema_is_system(id))
+		return err_detail(ERR(p->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
+				      "permission denied to create \"%.*s.%s\"",
+				      STR_FMT(sql_schema_name(c, id)), n->name),
+		    "System catalog modifications are currently disallowed.");
+	*out = cl_find(c, CL_SCHEMA, id);
 	if (*out)
 		return NULL;
 	if (n->schema)
@@ -51,7 +55,8 @@ gw_creation_schema(struct gw_portal *p, const struct sql_name *n,
 	const struct cl_object *o = NULL;
 
 	*schema = 0;
-	if (n->schema ? strcmp(n->schema, "pg_temp") == 0
+	if (n->schema ? strcmp(n->schema, "pg_temp") == 0 ||
+ strcmp(n->schema, SQL_TEMP_SCHEMA_NAME) == 0
 		      : temporary || path_starts_with_temp(s)) {
 		gw_temp_open_schema(s->temp, s->database);
 		*schema = CL_SCHEMA_TEMP;

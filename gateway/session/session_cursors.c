@@ -1,7 +1,7 @@
 /* What statements can learn about the session's cursors: the current row for
  * WHERE CURRENT OF, and the view pg_cursors. */
+#include "gateway/pgcatalog/relation.h"
 #include "gateway/session/session_int.h"
-#include "gateway/sysview/virtual.h"
 
 static struct err *
 bad_state(struct arena *a, const char *cursor, const char *why,
@@ -54,50 +54,35 @@ gw_session_current_of(void *arg, struct arena *a, const char *cursor,
 
 /* ---- pg_cursors ---- */
 
-static const struct sql_virtual_column columns[] = {{"name", EX_TEXT},
-    {"statement", EX_TEXT}, {"is_holdable", EX_BOOL}, {"is_binary", EX_BOOL},
-    {"is_scrollable", EX_BOOL}, {"creation_time", EX_TIMESTAMPTZ}};
-
 static struct err *
-list_cursors(const struct sql_virtual *t, const struct sql_env *env,
-    struct sql_source *src, struct arena *a, struct sql_virtual_rows *out)
+list_cursors(struct gw_fill *f)
 {
-	struct gw_session *s =
-	    TAKE(struct gw_session, env->ex->arg, GW_SESSION_MAGIC);
 	struct str name;
 	void *value;
 	size_t at = 0;
 
-	(void)t;
-	(void)src;
-	while (map_next(s->portals, &at, &name, &value)) {
+	while (map_next(f->session->portals, &at, &name, &value)) {
 		const struct gw_portal *p = value;
-		struct val *row = sql_virtual_add(out);
 
-		row[0] = val_str(EX_TEXT, arena_str(a, name));
-		row[1] = val_str(EX_TEXT,
-		    p->st->stmt ? arena_str(a, p->st->stmt->text) : STR(""));
-		row[2] = val_bool(p->hold);
-		row[3] = val_bool(p->binary);
-		row[4] = val_bool(p->scroll != GW_SCROLL_NEVER);
+		gw_set_str(f, "name", name);
+		gw_set_str(
+		    f, "statement", p->st->stmt ? p->st->stmt->text : STR(""));
+		gw_set_bool(f, "is_holdable", p->hold);
+		gw_set_bool(f, "is_binary", p->binary);
+		gw_set_bool(f, "is_scrollable", p->scroll != GW_SCROLL_NEVER);
 		if (p->opened)
-			row[5] = val_int(EX_TIMESTAMPTZ, p->ex.statement_us);
+			gw_set_int(f, "creation_time", p->ex.statement_us);
+		TRY(gw_emit(f));
 	}
 	return NULL;
 }
 
-const struct sql_virtual *
-gw_session_find_view(
-    struct arena *a, const struct sql_env *env, const struct sql_name *name)
-{
-	static const struct sql_virtual cursors = {.schema = "pg_catalog",
-	    .name = "pg_cursors",
-	    .columns = columns,
-	    .n_columns = sizeof columns / sizeof *columns,
-	    .fill = list_cursors};
-
-	if (strcmp(name->name, cursors.name) == 0 &&
-	    (!name->schema || strcmp(name->schema, cursors.schema) == 0))
-		return &cursors;
-	return gw_virtual_find(a, env, name);
-}
+static const struct gw_relation relations[] = {
+    {.oid = 12077,
+	.name = "pg_cursors",
+	.columns = "name text, statement text, is_holdable bool, "
+		   "is_binary bool, is_scrollable bool, "
+		   "creation_time timestamptz",
+	.fill = list_cursors},
+};
+GW_RELATIONS(cursors);

@@ -261,11 +261,9 @@ const struct ex_charset *gw_session_charset(const struct gw_session *s);
 /* Replaces text from the client by its UTF-8 form, in s->msg_arena. */
 struct err *gw_session_decode(struct gw_session *s, struct str *text);
 
-/* ---- session_cursors.c: sql_env.current_of and sql_env.find_virtual ---- */
+/* ---- session_cursors.c: sql_env.current_of ---- */
 struct err *gw_session_current_of(void *arg, struct arena *a,
     const char *cursor, const struct cl_table *t, struct str *key);
-const struct sql_virtual *gw_session_find_view(
-    struct arena *a, const struct sql_env *env, const struct sql_name *name);
 
 /* ---- session_setting.c ---- */
 /* As SHOW; NULL if there is no such parameter. */

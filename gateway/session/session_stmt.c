@@ -1,5 +1,6 @@
 /* Prepared statements: parsed once, bound again whenever the catalog moved. */
 #include "expr/datetime/datetime.h"
+#include "gateway/pgcatalog/relation.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/session_names.h"
 #include "gateway/session/session_prepare.h"
@@ -99,8 +100,8 @@ resolve_path(struct gw_session *s, const struct cl_catalog *c, uint32_t *path)
 	uint32_t n = 0;
 
 	while (*p && n < 16) {
-		const struct cl_object *o;
 		struct str name;
+		uint32_t id;
 		size_t len;
 
 		p += strspn(p, " ,");
@@ -115,10 +116,12 @@ resolve_path(struct gw_session *s, const struct cl_catalog *c, uint32_t *path)
 		}
 		if (str_eq(name, STR("$user")))
 			name = s->user;
-		o = name.len ? cl_find_name(c, CL_SCHEMA, s->database, name)
-			     : NULL;
-		if (o)
-			path[n++] = o->id;
+		id = name.len ? sql_schema_id(c, s->database, name) : 0;
+		for (uint32_t i = 0; i < n; i++)
+			if (path[i] == id)
+				id = 0;
+		if (id)
+			path[n++] = id;
 	}
 	return n;
 }
@@ -188,8 +191,6 @@ void
 gw_session_env(struct gw_session *s, const struct cl_catalog *c,
     struct ex_env *ex, uint32_t path[16], struct sql_env *env)
 {
-	const struct cl_object *schema;
-
 	*ex = gw_settings_derived(s->settings)->ex;
 	ex->statement_us = wall_clock(s);
 	ex->now_us = s->txn == GW_TXN_IDLE ? ex->statement_us : s->txn_start_us;
@@ -222,9 +223,8 @@ gw_session_env(struct gw_session *s, const struct cl_catalog *c,
 	env->path = path;
 	env->role = s->superuser ? 0 : s->role;
 	env->n_path = resolve_path(s, c, path);
-	schema = env->n_path ? cl_find(c, CL_SCHEMA, path[0]) : NULL;
-	ex->schema = schema ? schema->u.schema.name : STR_NONE;
-	env->find_virtual = gw_session_find_view;
+	ex->schema = env->n_path ? sql_schema_name(c, path[0]) : STR_NONE;
+	env->find_virtual = gw_system_find;
 	env->current_of = gw_session_current_of;
 	env->ex = ex;
 	env->row_max = s->w->conf->row_size_max;

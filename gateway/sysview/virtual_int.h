@@ -4,7 +4,7 @@
 
 #include "gateway/sysview/virtual.h"
 
-#define GW_COLUMNS(a) (a), (uint32_t)(sizeof(a) / sizeof *(a))
+#define GW_COLUMNS(a) .columns = (a), .n_columns = sizeof(a) / sizeof *(a)
 
 extern const struct sql_virtual gw_virtual_groups;
 extern const struct sql_virtual gw_virtual_transactions;

@@ -132,7 +132,8 @@ sql_make_call(struct sql_bind *b, const struct ex_func *f, struct expr **args,
 static bool
 is_ours(const struct sql_name *n)
 {
-	return n->schema && strcmp(n->schema, "skaidb") == 0;
+	return n->schema && (strcmp(n->schema, "skaidb") == 0 ||
+				strcmp(n->schema, "information_schema") == 0);
 }
 
 static struct err *
@@ -216,7 +217,7 @@ bind_func(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 	struct ex_call_form form = {
 	    .name =
 		str_c(is_ours(&call->name)
-			  ? arena_printf(b->arena, "skaidb.%s", call->name.name)
+			  ? arena_printf(b->arena, "%s.%s", call->name.schema, call->name.name)
 			  : call->name.name),
 	    .types = types_of(b, args, n),
 	    .n = n,

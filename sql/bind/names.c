@@ -5,6 +5,7 @@
 #include <ctype.h>
 
 #include "sql/bind/stored.h"
+#include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
 #include "sql/parse/lex.h"
 
@@ -145,11 +146,11 @@ static const struct cl_object *
 qualified(const struct sql_env *env, const struct sql_name *n)
 {
 	const struct cl_catalog *c = env->catalog;
-	const struct cl_object *o =
-	    cl_find_name(c, CL_SCHEMA, env->database, str_c(n->schema));
+	uint32_t schema = sql_schema_id(c, env->database, str_c(n->schema));
+	const struct cl_object *o;
 
-	if (o)
-		return relation_in(c, o->id, n->name);
+	if (schema)
+		return relation_in(c, schema, n->name);
 	o = cl_find_name(c, CL_DATABASE, 0, str_c(n->schema));
 	if (o)
 		o = cl_find_name(c, CL_SCHEMA, o->id, STR("public"));

@@ -3,6 +3,7 @@
 #include "expr/domain.h"
 #include "expr/range/range.h"
 #include "sql/bind/stored.h"
+#include "sql/bind/system.h"
 #include "sql/bind/user_value.h"
 #include "sql/bind/value.h"
 
@@ -97,7 +98,6 @@ sql_user_type_find(struct arena *a, const struct sql_env *env,
     const struct sql_name *name, uint32_t *oid)
 {
 	const struct cl_reference *r;
-	const struct cl_object *o;
 	uint32_t schema;
 
 	*oid = 0;
@@ -108,12 +108,11 @@ sql_user_type_find(struct arena *a, const struct sql_env *env,
 		return NULL;
 	}
 	if (name->schema) {
-		o = cl_find_name(env->catalog, CL_SCHEMA, env->database,
-		    str_c(name->schema));
-		if (!o && strcmp(name->schema, "pg_temp") != 0)
+		schema = sql_schema_id(
+		    env->catalog, env->database, str_c(name->schema));
+		if (!schema && strcmp(name->schema, "pg_temp") != 0)
 			return ERR(a, ERRCODE_INVALID_SCHEMA_NAME,
 			    "schema \"%s\" does not exist", name->schema);
-		schema = o ? o->id : CL_SCHEMA_TEMP;
 		*oid = type_or_array(env->catalog, schema, str_c(name->name));
 	} else {
 		*oid = visible_type(env, str_c(name->name), &schema);

@@ -234,9 +234,7 @@ struct val *sql_scan_stored(const struct sql_node *n, struct arena *a);
 /* The index that it reads by; NULL: the primary key. */
 const struct cl_index *sql_scan_index(const struct sql_node *n);
 
-/* ---- exec_virtual.c, exec_rel.c ---- */
-struct err *sql_virtual_node(struct sql_exec *x, const struct sql_rel *r,
-    struct val *flat, struct sql_node **out);
+/* ---- exec_rel.c ---- */
 struct sql_node *sql_values_node(struct sql_exec *x, const struct sql_query *q);
 struct sql_node *sql_once_node(struct sql_exec *x);
 struct sql_node *sql_filter_node(struct sql_exec *x, const struct sql_query *q,

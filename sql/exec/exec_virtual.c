@@ -1,28 +1,70 @@
 /* Rows of virtual tables. */
-#include "sql/exec/exec_int.h"
+#include "sql/plan/virtual_key.h"
 
 struct sql_virtual_rows {
 	struct arena *arena;
-	const struct sql_virtual *table;
+	const struct sql_rel *rel;
+	struct sql_virtual_lookup by;
 	struct val **rows;
 	uint32_t n, cap;
+	bool packed; /* rows hold only the columns of rel->used */
 };
+
+static struct val *
+append(struct sql_virtual_rows *r, uint32_t width)
+{
+	r->rows = arena_more(r->arena, r->rows, r->n, &r->cap, sizeof *r->rows);
+	return r->rows[r->n++] = NEW_N(r->arena, struct val, width ? width : 1);
+}
 
 struct val *
 sql_virtual_add(struct sql_virtual_rows *r)
 {
-	const struct sql_virtual *t = r->table;
-	struct val *row = NEW_N(r->arena, struct val, t->n_columns);
+	const struct sql_virtual *t = r->rel->virtual;
+	struct val *row = append(r, t->n_columns);
 
-	r->rows = arena_more(r->arena, r->rows, r->n, &r->cap, sizeof *r->rows);
+	ASSERT(!r->packed);
 	for (uint32_t i = 0; i < t->n_columns; i++)
 		row[i] = val_null(t->columns[i].type);
-	return r->rows[r->n++] = row;
+	return row;
+}
+
+void
+sql_virtual_put(struct sql_virtual_rows *r, const struct val *vals)
+{
+	struct val *row;
+
+	ASSERT(r->packed || !r->n);
+	r->packed = true;
+	row = append(r, r->rel->n_used);
+	for (uint32_t i = 0; i < r->rel->n_used; i++)
+		row[i] = val_copy(r->arena, vals[r->rel->used[i]]);
+}
+
+bool
+sql_virtual_wants(const struct sql_virtual_rows *r, uint32_t column)
+{
+	return r->rel->cols[column].pos != 0;
+}
+
+uint32_t
+sql_virtual_key(
+    struct sql_virtual_rows *r, uint32_t *column, const struct val **values)
+{
+	struct val *list = NEW_N(r->arena, struct val, r->by.n + 1);
+
+	for (uint32_t i = 0; i < r->by.n; i++) {
+		if (r->by.values[i]->node != EX_CONST)
+			return 0;
+		list[i] = r->by.values[i]->u.con;
+	}
+	*column = r->by.column;
+	*values = list;
+	return r->by.n;
 }
 
 struct virtual_scan {
 	struct sql_node node;
-	const struct sql_rel *rel;
 	struct val *flat;
 	struct sql_virtual_rows rows;
 	size_t at;
@@ -33,7 +75,8 @@ static struct err *
 virtual_next(struct sql_node *n, struct val **row)
 {
 	struct virtual_scan *s = (struct virtual_scan *)(void *)n;
-	const struct sql_virtual *t = s->rows.table;
+	const struct sql_rel *r = s->rows.rel;
+	const struct sql_virtual *t = r->virtual;
 	const struct val *vals;
 
 	*row = NULL;
@@ -46,30 +89,32 @@ virtual_next(struct sql_node *n, struct val **row)
 	if (s->at == s->rows.n)
 		return NULL;
 	vals = s->rows.rows[s->at++];
-	for (uint32_t i = 0; i < s->rel->n_used; i++) {
-		uint32_t col = s->rel->used[i];
-
-		s->flat[s->rel->cols[col].pos - 1] = vals[col];
-	}
+	for (uint32_t i = 0; i < r->n_used; i++)
+		s->flat[r->cols[r->used[i]].pos - 1] =
+		    vals[s->rows.packed ? i : r->used[i]];
 	*row = s->flat;
 	return NULL;
 }
 
 struct err *
-sql_virtual_node(struct sql_exec *x, const struct sql_rel *r, struct val *flat,
-    struct sql_node **out)
+sql_virtual_node(struct sql_exec *x, const struct sql_rel *r,
+    const struct sql_conjs *conjs, struct val *flat, struct sql_node **out)
 {
+	const struct sql_virtual *t = r->virtual;
 	const char *title =
-	    arena_printf(x->arena, "Virtual Scan on %s", r->virtual->name);
+	    arena_printf(x->arena, "Virtual Scan on %s", t->name);
 	struct virtual_scan *s;
 
-	if (strcmp(r->name, r->virtual->name) != 0)
+	if (strcmp(r->name, t->name) != 0)
 		title = arena_printf(x->arena, "%s %s", title, r->name);
 	s = sql_node_new(x, sizeof *s, title, virtual_next);
-	s->rel = r;
 	s->flat = flat;
 	s->rows.arena = x->work;
-	s->rows.table = r->virtual;
+	s->rows.rel = r;
+	s->rows.by = sql_virtual_lookup(x, r, conjs);
+	if (s->rows.by.n)
+		sql_node_prop(
+		    &s->node, "Lookup", t->columns[s->rows.by.column].name);
 	*out = &s->node;
 	return NULL;
 }

@@ -4,6 +4,7 @@
 #include "sql/exec/nested.h"
 #include "sql/plan/estimate.h"
 #include "sql/plan/path.h"
+#include "sql/plan/virtual_key.h"
 
 #define ROWS_FUNCTION   100.0
 #define ROWS_UNKNOWN    1000.0
@@ -116,6 +117,12 @@ sql_price_rel(const struct sql_planning *p, struct sql_path *path)
 			 ? (double)sql_working_rows(p->x, r)
 		     : r->kind == SQL_REL_CTE ? ROWS_FUNCTION
 					      : ROWS_UNKNOWN;
+	if (r->kind == SQL_REL_VIRTUAL) {
+		struct sql_virtual_lookup by =
+		    sql_virtual_lookup(p->x, r, &left);
+
+		path->rows = sql_virtual_estimate(r, &by);
+	}
 	path->cost = fmax(1, path->rows);
 	if (r->kind == SQL_REL_QUERY) {
 		if (left.n)

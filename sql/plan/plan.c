@@ -1,6 +1,7 @@
 /* Plans FROM and WHERE: from the best path to executor nodes. */
 #include "sql/exec/join.h"
 #include "sql/plan/path.h"
+#include "sql/plan/virtual_key.h"
 
 #define FIRST_BATCH_LIMITED 32u /* outer rows, if the query may stop early */
 /* Without ORDER BY, so many tables are tried as the first under a LIMIT. */
@@ -71,7 +72,9 @@ build_rel(const struct sql_planning *p, const struct sql_path *path,
 		    sql_push_down(p->x, p->q, r, &conjs), p->flat, out));
 		break;
 	case SQL_REL_VIRTUAL:
-		TRY(sql_virtual_node(p->x, r, p->flat, out));
+		TRY(sql_copy_node(p, r, &conjs, out));
+		if (!*out)
+			TRY(sql_virtual_node(p->x, r, &conjs, p->flat, out));
 		break;
 	case SQL_REL_FUNCTION:
 		*out = sql_function_node(p->x, p->q, r, p->flat);

@@ -8,8 +8,10 @@
 #include "sql/exec/temp.h"
 #include "sql/plan/estimate.h"
 #include "sql/plan/path.h"
+#include "sql/plan/virtual_key.h"
 
 #define READS_MIN       16u /* before a copy is considered */
+#define LOOKUPS_MIN     64u /* the same for lookups in a virtual table */
 #define WORK_MEM_FACTOR 8u  /* a copy may be so many times work_mem */
 #define INDEXES_MAX     4u
 #define MATCHES_MAX     1000.0 /* per read; beyond, an index at the nodes wins */
@@ -85,7 +87,9 @@ make_copy(const struct sql_planning *p, struct sql_rel *r, struct table_copy *c)
 	struct err *e = NULL;
 
 	c->arena = arena_new(top->work, "table copy");
-	c->impossible = sql_scan_node(run, p->q, r, &none, flat, &scan) != NULL;
+	c->impossible =
+	    (r->virtual ? sql_virtual_node(run, r, &none, flat, &scan)
+			: sql_scan_node(run, p->q, r, &none, flat, &scan)) != NULL;
 	if (!c->impossible)
 		e = read_rows(c, r, scan);
 	if (e || c->impossible) {
@@ -172,6 +176,19 @@ equated_column(const struct sql_rel *r, const struct expr *e, struct val *value)
 	return i;
 }
 
+/* The keys of a virtual table, and then its first columns, tell rows apart best.
+ */
+static double
+share_of_rows(const struct sql_planning *p, const struct sql_rel *r,
+    struct expr *e, uint32_t column)
+{
+	if (!r->virtual)
+		return sql_selectivity(p->x, r, e);
+	if (column < 64 && r->virtual->keys >> column & 1)
+		return column / (2.0 * r->n_cols);
+	return 0.5 + column / (2.0 * r->n_cols);
+}
+
 /* Finds the rows of the most selective equality; all rows if there is none. */
 static void
 find_rows(const struct sql_planning *p, const struct sql_rel *r,
@@ -188,7 +205,7 @@ find_rows(const struct sql_planning *p, const struct sql_rel *r,
 	for (uint32_t i = 0; i < conjs->n; i++) {
 		uint32_t k = equated_column(r, conjs->items[i].e, &v);
 		double share = k < r->n_used
-				   ? sql_selectivity(p->x, r, conjs->items[i].e)
+				   ? share_of_rows(p, r, conjs->items[i].e, r->used[k])
 				   : 2;
 
 		if (share >= least)
@@ -235,33 +252,55 @@ has_equality(const struct sql_rel *r, const struct sql_conjs *conjs)
 	return false;
 }
 
+/* Whether this read of a stored table should go to its copy. */
+static bool
+copy_pays(const struct sql_planning *p, const struct sql_rel *r,
+    const struct sql_conjs *conjs, struct table_copy *c)
+{
+	struct sql_estimate read, whole;
+
+	sql_estimate_scan(p->x, p->q, r, conjs->items, conjs->n, &read);
+	if (read.access == SQL_ACCESS_NONE ||
+	    (read.table_rows > MATCHES_MAX && read.access != SQL_ACCESS_FULL &&
+		(read.rows > MATCHES_MAX || !has_equality(r, conjs))))
+		return false;
+	if (c->arena)
+		return true;
+	sql_estimate_scan(p->x, p->q, r, NULL, 0, &whole);
+	c->spent += read.cost;
+	return c->spent >= whole.cost;
+}
+
+/* A virtual table is copied when it has to make all its rows a second time, or
+ * after many lookups, unless the copy has no index for them. */
+static bool
+virtual_copy_pays(struct sql_exec *x, const struct sql_rel *r,
+    const struct sql_conjs *conjs, const struct table_copy *c)
+{
+	if (!sql_virtual_lookup(x, r, conjs).n)
+		return c->reads > 1;
+	return c->reads > LOOKUPS_MIN && has_equality(r, conjs);
+}
+
 struct err *
 sql_copy_node(const struct sql_planning *p, struct sql_rel *r,
     const struct sql_conjs *conjs, struct sql_node **out)
 {
 	struct sql_exec *x = p->x;
-	struct sql_estimate read, whole;
 	struct table_copy *c;
 	struct copy_scan *s;
 
 	*out = NULL;
-	if (!x->parent || x->explain || r->lock || r->table->open)
+	if (!x->parent || x->explain || r->lock || (r->table && r->table->open))
 		return NULL;
 	c = state_of(x, r);
-	if (c->impossible || ++c->reads <= READS_MIN)
+	c->reads++;
+	if (c->impossible ||
+	    !(r->virtual ? virtual_copy_pays(x, r, conjs, c)
+			 : c->reads > READS_MIN && copy_pays(p, r, conjs, c)))
 		return NULL;
-	sql_estimate_scan(x, p->q, r, conjs->items, conjs->n, &read);
-	if (read.access == SQL_ACCESS_NONE ||
-	    (read.table_rows > MATCHES_MAX && read.access != SQL_ACCESS_FULL &&
-		(read.rows > MATCHES_MAX || !has_equality(r, conjs))))
-		return NULL;
-	if (!c->arena) {
-		sql_estimate_scan(x, p->q, r, NULL, 0, &whole);
-		c->spent += read.cost;
-		if (c->spent < whole.cost)
-			return NULL;
+	if (!c->arena)
 		TRY(make_copy(p, r, c));
-	}
 	if (c->impossible)
 		return NULL;
 	s = sql_node_new(x, sizeof *s, "Copy Scan", copy_next);

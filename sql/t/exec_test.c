@@ -459,9 +459,9 @@ find_planets(
     struct arena *a, const struct sql_env *env, const struct sql_name *name)
 {
 	static const struct sql_virtual planets = {
-	    "sky", "planets", planet_columns, 2, fill_planets};
+	    "sky", "planets", planet_columns, 2, .fill = fill_planets};
 	static const struct sql_virtual hidden = {
-	    NULL, "__planets__", planet_columns, 2, fill_planets};
+	    NULL, "__planets__", planet_columns, 2, .fill = fill_planets};
 
 	(void)a;
 	(void)env;

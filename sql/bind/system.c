@@ -1,0 +1,142 @@
+#include "sql/bind/system.h"
+
+/* ---- schemas ---- */
+
+static const struct {
+	uint32_t id;
+	struct str name;
+} schemas[] = {
+    {SQL_SCHEMA_CATALOG, STR("pg_catalog")},
+    {SQL_SCHEMA_TOAST, STR("pg_toast")},
+    {SQL_SCHEMA_INFORMATION, STR("information_schema")},
+};
+#define N_SCHEMAS (sizeof schemas / sizeof *schemas)
+
+bool
+sql_schema_is_system(uint32_t id)
+{
+	for (size_t i = 0; i < N_SCHEMAS; i++)
+		if (schemas[i].id == id)
+			return true;
+	return false;
+}
+
+/* Earlier releases let users create a schema named information_schema. Such a
+ * schema keeps the name. */
+uint32_t
+sql_schema_id(const struct cl_catalog *c, uint32_t database, struct str name)
+{
+	const struct cl_object *o = cl_find_name(c, CL_SCHEMA, database,
+	    str_eq(name, STR(SQL_TEMP_SCHEMA_NAME)) ? STR("pg_temp") : name);
+
+	for (size_t i = 0; !o && i < N_SCHEMAS; i++)
+		if (str_eq(schemas[i].name, name))
+			return schemas[i].id;
+	return o ? o->id : 0;
+}
+
+struct str
+sql_schema_name(const struct cl_catalog *c, uint32_t id)
+{
+	const struct cl_object *o = cl_find(c, CL_SCHEMA, id);
+
+	if (o)
+		return id == CL_SCHEMA_TEMP ? STR(SQL_TEMP_SCHEMA_NAME)
+					    : o->u.schema.name;
+	for (size_t i = 0; i < N_SCHEMAS; i++)
+		if (schemas[i].id == id)
+			return schemas[i].name;
+	return STR_NONE;
+}
+
+static bool
+on_path(const struct sql_env *env, uint32_t schema)
+{
+	for (uint32_t i = 0; i < env->n_path; i++)
+		if (env->path[i] == schema)
+			return true;
+	return false;
+}
+
+uint32_t
+sql_full_path(const struct sql_env *env, uint32_t out[SQL_FULL_PATH_MAX])
+{
+	uint32_t n = 0;
+
+	ASSERT(env->n_path + 2 <= SQL_FULL_PATH_MAX);
+	if (!on_path(env, CL_SCHEMA_TEMP) &&
+	    cl_find(env->catalog, CL_SCHEMA, CL_SCHEMA_TEMP))
+		out[n++] = CL_SCHEMA_TEMP;
+	if (!on_path(env, SQL_SCHEMA_CATALOG))
+		out[n++] = SQL_SCHEMA_CATALOG;
+	for (uint32_t i = 0; i < env->n_path; i++)
+		out[n++] = env->path[i];
+	return n;
+}
+
+/* ---- OIDs ---- */
+
+/* Parts are numbered owner * PARTS_MAX + number, modulo an odd range. */
+#define PARTS_MAX  2048u
+#define PART_FIRST 0x10000000u
+#define PART_RANGE 1879048183u
+
+uint32_t
+sql_part_oid(uint32_t owner, uint32_t number)
+{
+	return PART_FIRST +
+	       (uint32_t)(((uint64_t)owner * PARTS_MAX + number) % PART_RANGE);
+}
+
+bool
+sql_part_each(uint32_t oid, uint32_t *at, uint32_t *owner, uint32_t *number)
+{
+	uint64_t n = (uint64_t)(*at)++ * PART_RANGE + (oid - PART_FIRST);
+
+	*owner = (uint32_t)(n / PARTS_MAX);
+	*number = (uint32_t)(n % PARTS_MAX);
+	return oid - PART_FIRST < PART_RANGE && *owner < CL_ID_TEMP_END;
+}
+
+static const struct cl_check *
+checks_of(const struct cl_object *o, uint32_t *n)
+{
+	*n = o->kind == CL_TABLE  ? o->u.table.n_checks
+	     : o->kind == CL_TYPE ? o->u.type.n_checks
+				  : 0;
+	return o->kind == CL_TABLE ? o->u.table.checks : o->u.type.checks;
+}
+
+uint32_t
+sql_check_oid(const struct cl_object *owner, uint32_t i)
+{
+	return sql_part_oid(owner->id, i + 1);
+}
+
+const struct cl_check *
+sql_check_by_oid(
+    const struct cl_catalog *c, uint32_t oid, const struct cl_object **owner)
+{
+	uint32_t at = 0, id, number, n;
+
+	while (sql_part_each(oid, &at, &id, &number)) {
+		const struct cl_check *checks;
+
+		*owner = cl_relation_by_id(c, id);
+		if (!*owner)
+			*owner = cl_find(c, CL_TYPE, id);
+		if (!*owner)
+			continue;
+		checks = checks_of(*owner, &n);
+		for (uint32_t i = 0; i < n; i++)
+			if (sql_check_oid(*owner, i) == oid)
+				return &checks[i];
+	}
+	return NULL;
+}
+
+uint32_t
+sql_label_oid(const struct cl_type *t, uint32_t i)
+{
+	return sql_part_oid(t->id, i + 1);
+}

@@ -1,0 +1,80 @@
+/* The schemas that every database has without an entry in the catalog, and the
+ * OIDs of objects that have no id of their own.
+ *
+ * An OID is unique within one relation of pg_catalog. Each one is computed from
+ * numbers that a restart, a rename, TRUNCATE and a rewrite preserve:
+ *
+ *   pg_class       table, view, sequence, index   cl_object_oid()
+ *                  composite type                 the type's id
+ *                  index of a primary key         sql_pkey_oid(table)
+ *   pg_constraint  primary key                    sql_pkey_oid(table)
+ *                  unique constraint              the OID of its index
+ *                  foreign key                    its id
+ *                  CHECK                          sql_part_oid(owner, number)
+ *   pg_attrdef     default                        sql_part_oid(table, attnum)
+ *   pg_enum        label                          sql_part_oid(type id, number)
+ *   pg_rewrite     rule of a view                 the view's OID
+ *   pg_type        row, array and user types      sql_type_oid(), user_type.h
+ *
+ * All are below 2^31, because some drivers read OIDs as signed integers. */
+#ifndef SQL_BIND_SYSTEM_H
+#define SQL_BIND_SYSTEM_H
+
+#include "sql/sql.h"
+
+/* ---- schemas ---- */
+
+#define SQL_SCHEMA_CATALOG     11u
+#define SQL_SCHEMA_TOAST       99u
+#define SQL_SCHEMA_INFORMATION 13207u
+/* What pg_namespace calls CL_SCHEMA_TEMP; "pg_temp" means it too. */
+#define SQL_TEMP_SCHEMA_NAME "pg_temp_1"
+
+bool sql_schema_is_system(uint32_t id);
+/* The id of a schema of this database, system schemas included; 0: none. */
+uint32_t sql_schema_id(
+    const struct cl_catalog *c, uint32_t database, struct str name);
+/* The name that pg_namespace shows; empty if there is no such schema. */
+struct str sql_schema_name(const struct cl_catalog *c, uint32_t id);
+
+/* The search path with the schemas that it implies: pg_temp, if it exists, and
+ * pg_catalog come first unless the path names them. Returns their number. */
+#define SQL_FULL_PATH_MAX 18
+uint32_t sql_full_path(
+    const struct sql_env *env, uint32_t out[SQL_FULL_PATH_MAX]);
+
+/* ---- OIDs ---- */
+
+#define SQL_OID_PKEY 0x08000000u
+
+/* Of the index and the constraint of the key that orders a table's rows. */
+static inline uint32_t
+sql_pkey_oid(uint32_t table_oid)
+{
+	return SQL_OID_PKEY | table_oid;
+}
+
+/* The table's OID; 0 if `oid` is not that of a primary key. */
+static inline uint32_t
+sql_pkey_table(uint32_t oid)
+{
+	return oid / SQL_OID_PKEY == 1 ? oid - SQL_OID_PKEY : 0;
+}
+
+/* The OID of part `number` (from 1) of the table with this OID, or of the type
+ * with this id. Two parts can have the same OID only if the ids of their owners
+ * are more than 900,000 apart, and then with a probability of 1 in 10^9. */
+uint32_t sql_part_oid(uint32_t owner, uint32_t number);
+/* Lists the owners and numbers that sql_part_oid maps to `oid`, the likeliest
+ * first; *at from 0. False after the last. */
+bool sql_part_each(
+    uint32_t oid, uint32_t *at, uint32_t *owner, uint32_t *number);
+/* The OID of the i-th CHECK constraint of a table or domain. */
+uint32_t sql_check_oid(const struct cl_object *owner, uint32_t i);
+/* The CHECK constraint with this OID, and its table or domain; NULL: none. */
+const struct cl_check *sql_check_by_oid(
+    const struct cl_catalog *c, uint32_t oid, const struct cl_object **owner);
+/* The OID of the i-th label of an enum. */
+uint32_t sql_label_oid(const struct cl_type *t, uint32_t i);
+
+#endif

@@ -56,7 +56,7 @@ gw_creation_schema(struct gw_portal *p, const struct sql_name *n,
 
 	*schema = 0;
 	if (n->schema ? strcmp(n->schema, "pg_temp") == 0 ||
- strcmp(n->schema, SQL_TEMP_SCHEMA_NAME) == 0
+			    strcmp(n->schema, SQL_TEMP_SCHEMA_NAME) == 0
 		      : temporary || path_starts_with_temp(s)) {
 		gw_temp_open_schema(s->temp, s->database);
 		*schema = CL_SCHEMA_TEMP;

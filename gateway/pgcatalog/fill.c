@@ -86,7 +86,8 @@ void
 gw_set_char(struct gw_fill *f, const char *column, char c)
 {
 	if (gw_wants(f, column))
-		gw_set_str(f, column, arena_str(f->scratch, str_of(&c, c != 0)));
+		gw_set_str(
+		    f, column, arena_str(f->scratch, str_of(&c, c != 0)));
 }
 
 void

@@ -52,9 +52,9 @@ BODY(current_schemas)
 	TRY(gw_caller_of(ctx, &call));
 	count = args[0].u.b ? sql_full_path(&call.env, path) : call.env.n_path;
 	for (uint32_t i = 0; i < count; i++)
-		names[i] = val_str(EX_NAME,
-		    sql_schema_name(
-			call.catalog, args[0].u.b ? path[i] : call.path[i]));
+		names[i] =
+		    val_str(EX_NAME, sql_schema_name(call.catalog,
+					 args[0].u.b ? path[i] : call.path[i]));
 	return ex_array_make(ctx->arena, EX_NAME, names, count, out);
 }
 

@@ -215,10 +215,10 @@ bind_func(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 	struct sql_bind *b = c->b;
 	const struct sql_call *call = e->u.call;
 	struct ex_call_form form = {
-	    .name =
-		str_c(is_ours(&call->name)
-			  ? arena_printf(b->arena, "%s.%s", call->name.schema, call->name.name)
-			  : call->name.name),
+	    .name = str_c(is_ours(&call->name)
+			      ? arena_printf(b->arena, "%s.%s",
+				    call->name.schema, call->name.name)
+			      : call->name.name),
 	    .types = types_of(b, args, n),
 	    .n = n,
 	    .names = call->arg_names,

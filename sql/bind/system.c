@@ -1,5 +1,7 @@
 #include "sql/bind/system.h"
 
+#include "cluster/oid.h"
+
 /* ---- schemas ---- */
 
 static const struct {
@@ -110,7 +112,7 @@ checks_of(const struct cl_object *o, uint32_t *n)
 uint32_t
 sql_check_oid(const struct cl_object *owner, uint32_t i)
 {
-	return sql_part_oid(owner->id, i + 1);
+	return sql_part_oid(cl_object_oid(owner), i + 1);
 }
 
 const struct cl_check *
@@ -122,7 +124,7 @@ sql_check_by_oid(
 	while (sql_part_each(oid, &at, &id, &number)) {
 		const struct cl_check *checks;
 
-		*owner = cl_relation_by_id(c, id);
+		*owner = cl_relation_by_oid(c, id);
 		if (!*owner)
 			*owner = cl_find(c, CL_TYPE, id);
 		if (!*owner)

@@ -88,8 +88,9 @@ make_copy(const struct sql_planning *p, struct sql_rel *r, struct table_copy *c)
 
 	c->arena = arena_new(top->work, "table copy");
 	c->impossible =
-	    (r->virtual ? sql_virtual_node(run, r, &none, flat, &scan)
-			: sql_scan_node(run, p->q, r, &none, flat, &scan)) != NULL;
+	    (r->virtual
+		    ? sql_virtual_node(run, r, &none, flat, &scan)
+		    : sql_scan_node(run, p->q, r, &none, flat, &scan)) != NULL;
 	if (!c->impossible)
 		e = read_rows(c, r, scan);
 	if (e || c->impossible) {
@@ -176,7 +177,8 @@ equated_column(const struct sql_rel *r, const struct expr *e, struct val *value)
 	return i;
 }
 
-/* The keys of a virtual table, and then its first columns, tell rows apart best.
+/* The keys of a virtual table, and then its first columns, tell rows apart
+ * best.
  */
 static double
 share_of_rows(const struct sql_planning *p, const struct sql_rel *r,
@@ -204,9 +206,10 @@ find_rows(const struct sql_planning *p, const struct sql_rel *r,
 
 	for (uint32_t i = 0; i < conjs->n; i++) {
 		uint32_t k = equated_column(r, conjs->items[i].e, &v);
-		double share = k < r->n_used
-				   ? share_of_rows(p, r, conjs->items[i].e, r->used[k])
-				   : 2;
+		double share =
+		    k < r->n_used
+			? share_of_rows(p, r, conjs->items[i].e, r->used[k])
+			: 2;
 
 		if (share >= least)
 			continue;

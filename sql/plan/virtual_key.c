@@ -30,11 +30,10 @@ without_casts(const struct expr *e)
 
 	while (e->n_args == 1 && e->typmod < 0 && is_text(e->type) &&
 	       e->type != EX_NAME && is_text(e->args[0]->type) &&
-	       (e->node == EX_TYPMOD ||
-		   (e->node == EX_CALL &&
-		       ex_find_cast(
-			   e->args[0]->type, e->type, EX_EXPLICIT, &cast) &&
-		       cast == e->u.func)))
+	       (e->node == EX_TYPMOD || (e->node == EX_CALL &&
+					    ex_find_cast(e->args[0]->type,
+						e->type, EX_EXPLICIT, &cast) &&
+					    cast == e->u.func)))
 		e = e->args[0];
 	while (e->node == EX_TYPMOD && is_number(e->type) &&
 	       e->type != EX_INT4 && e->args[0]->type != EX_INT4)
@@ -120,8 +119,8 @@ lookup_of(struct sql_exec *x, const struct sql_rel *r, const struct expr *e)
 	} else if (e->n_args == 2) {
 		for (uint32_t i = 0; i < 2 && !by.n; i++) {
 			by.values = e->args + !i;
-			by.n = is_key(r, e->args[i], &by.column) &&
-			       is_equality(e);
+			by.n =
+			    is_key(r, e->args[i], &by.column) && is_equality(e);
 		}
 	}
 	if (by.n > VALUES_MAX ||

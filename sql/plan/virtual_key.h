@@ -12,8 +12,8 @@ struct sql_virtual_lookup {
 };
 
 /* Chooses the condition on a key column that lists the fewest values. */
-struct sql_virtual_lookup sql_virtual_lookup(struct sql_exec *x,
-    const struct sql_rel *r, const struct sql_conjs *conjs);
+struct sql_virtual_lookup sql_virtual_lookup(
+    struct sql_exec *x, const struct sql_rel *r, const struct sql_conjs *conjs);
 /* Estimates how many rows the table makes for that lookup. */
 double sql_virtual_estimate(
     const struct sql_rel *r, const struct sql_virtual_lookup *by);

@@ -70,6 +70,8 @@ struct err *gw_constraint_name_free(struct gw_change *ch,
 /* That of a key is a relation's as well: 42P07, 42710. */
 struct err *gw_key_name_free(
     struct gw_change *ch, const struct cl_table *t, struct str name);
+/* The key of a table without a primary key. */
+extern const struct cl_column gw_hidden_columns[2];
 /* An index' id is followed by that of its constraint, of one that may have
  * one. */
 #define GW_INDEX_IDS(x) ((x)->unique ? 2u : 1u)

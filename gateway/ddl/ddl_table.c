@@ -25,7 +25,7 @@ table_name_free(struct gw_change *ch, struct table_create *c, bool *is_free)
 	    "relation \"%.*s\" already exists", STR_FMT(def->name));
 }
 
-static const struct cl_column hidden_columns[] = {
+const struct cl_column gw_hidden_columns[2] = {
     {.id = 1,
 	.name = {"__block", 7},
 	.type = EX_INT8,
@@ -48,7 +48,7 @@ table_columns(
 	    NEW_N(ch->own, struct cl_column, def->n_columns + hidden);
 
 	for (uint32_t i = 0; i < hidden; i++)
-		cols[i] = hidden_columns[i];
+		cols[i] = gw_hidden_columns[i];
 	for (uint32_t i = 0; i < def->n_columns; i++) {
 		cols[hidden + i] = def->columns[i];
 		cols[hidden + i].id = hidden + i + 1;

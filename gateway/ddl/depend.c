@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "cluster/oid.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/user_type.h"
 
@@ -65,12 +66,14 @@ need_column_type(struct collector *x, const struct cl_column *c)
 static void
 need_default(struct collector *x, const struct cl_column *c)
 {
+	const struct cl_object *o;
 	size_t at = 0;
 	uint32_t id;
 
 	while ((id = sql_default_next_sequence(c->default_sql, &at)))
-		if (cl_catalog_sequence(x->catalog, id))
-			need(x, CL_SEQUENCE, id, false);
+		if ((o = cl_relation_by_oid(x->catalog, id)) &&
+		    o->kind == CL_SEQUENCE)
+			need(x, CL_SEQUENCE, o->id, false);
 	need_references(x, c->default_types, c->n_default_types);
 }
 

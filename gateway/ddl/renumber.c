@@ -22,7 +22,8 @@ gw_renumbering_new(struct gw_change *ch)
 void
 gw_renumber(struct gw_renumbering *m, const struct cl_object *old, uint32_t id)
 {
-	map_put(m->ids, MAP_KEY(&old->id), arena_dup(m->ch->own, &id, sizeof id));
+	map_put(
+	    m->ids, MAP_KEY(&old->id), arena_dup(m->ch->own, &id, sizeof id));
 	if (old->kind != CL_SEQUENCE)
 		return;
 	m->seqs = arena_more(m->ch->own, m->seqs, m->n_seqs, &m->seqs_cap,
@@ -61,12 +62,18 @@ gw_renumber_check(
 /* ---- the objects themselves ---- */
 
 /* The catalog of feature level 2 cannot store an OID. */
+static bool
+keeps_oid(const struct gw_renumbering *m, uint32_t id)
+{
+	return cl_id_is_temp(id) ||
+	       cl_catalog_cluster(m->ch->catalog)->level >= CL_LEVEL_QUERY;
+}
+
 static void
 keep_oid(const struct gw_renumbering *m, const struct cl_object *old,
     struct cl_object *o)
 {
-	if (!cl_id_is_temp(old->id) &&
-	    cl_catalog_cluster(m->ch->catalog)->level < CL_LEVEL_QUERY)
+	if (!keeps_oid(m, old->id))
 		return;
 	if (o->kind == CL_TABLE) {
 		o->u.table.oid = cl_object_oid(old);
@@ -110,7 +117,7 @@ successor(const struct gw_renumbering *m, const struct cl_object *old)
 
 /* ---- references ---- */
 
-/* Defaults name the sequences that they draw from by id. */
+/* Defaults name the sequences that they draw from by OID. */
 static bool
 renumber_default(struct gw_renumbering *m, struct cl_column *c)
 {
@@ -119,7 +126,7 @@ renumber_default(struct gw_renumbering *m, struct cl_column *c)
 	for (uint32_t k = 0; k < m->n_seqs; k++) {
 		uint32_t id = m->seqs[k]->id;
 
-		if (!sql_default_needs(c->default_sql, id))
+		if (keeps_oid(m, id) || !sql_default_needs(c->default_sql, id))
 			continue;
 		c->default_sql = sql_default_renumber(
 		    m->ch->own, c->default_sql, id, gw_renumbered(m, id));
@@ -158,7 +165,8 @@ renumber_references(struct gw_renumbering *m, struct cl_stored_sql *s)
 }
 
 static bool
-renumber_checks(struct gw_renumbering *m, const struct cl_check **checks, uint32_t n)
+renumber_checks(
+    struct gw_renumbering *m, const struct cl_check **checks, uint32_t n)
 {
 	struct cl_check *list =
 	    arena_dup(m->ch->own, *checks, n * sizeof *list);

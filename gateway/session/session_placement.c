@@ -1,4 +1,5 @@
 /* skaidb.placement_of(): where a row lies, or would. */
+#include "cluster/oid.h"
 #include "expr/table.h"
 #include "gateway/session/session_int.h"
 #include "gateway/worker/route.h"
@@ -7,11 +8,13 @@ static struct err *
 find_table(struct gw_session *s, struct arena *a, struct str name,
     const struct cl_table **out)
 {
+	const struct cl_object *o;
 	uint32_t id;
 
 	TRY(gw_session_relation_id(s, a, name, &id));
-	*out = cl_catalog_table(gw_catalog_now(s->w->catalog), id);
-	if (!*out || (*out)->index)
+	o = cl_relation_by_oid(gw_txn_catalog(s), id);
+	*out = o && o->kind == CL_TABLE ? &o->u.table : NULL;
+	if (!*out)
 		return ERR(a, ERRCODE_WRONG_OBJECT_TYPE,
 		    "\"%.*s\" is not a table", STR_FMT(name));
 	if (!cl_table_placing(*out))

@@ -1,4 +1,5 @@
 /* Sequences as one session sees them: names, and the values it was given. */
+#include "cluster/oid.h"
 #include "expr/func.h"
 #include "gateway/sequence/sequence.h"
 #include "gateway/session/session_int.h"
@@ -7,8 +8,8 @@
 /* What a session remembers of a sequence.  Values last + increment, ... cached
  * are its own and not used yet. */
 struct seq_state {
-	uint32_t id;
-	bool valid; /* currval() is defined */
+	uint32_t id; /* when it was last used; the map's key is the OID */
+	bool valid;  /* currval() is defined */
 	int64_t last, cached, increment;
 	/* How many values the statement `stmt` is still going to ask for. */
 	uint64_t stmt;
@@ -43,7 +44,7 @@ find(struct gw_session *s, struct arena *a, struct str text, uint32_t *id)
 		return ERR(a, ERRCODE_INVALID_SCHEMA_NAME,
 		    "schema \"%s\" does not exist", name.schema);
 	TRY(sql_find_relation(a, &env, &name, &o));
-	*id = o->id;
+	*id = cl_object_oid(o);
 	return NULL;
 }
 
@@ -86,7 +87,7 @@ gw_session_relation_name(void *arg, struct arena *a, uint32_t id)
 {
 	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
 	const struct cl_catalog *c = gw_txn_catalog(s);
-	const struct cl_object *o = cl_relation_by_id(c, id), *schema, *seen;
+	const struct cl_object *o = cl_relation_by_oid(c, id), *schema, *seen;
 	struct sql_env env;
 	struct ex_env ex;
 	uint32_t path[16], in;
@@ -115,7 +116,8 @@ gw_session_serial(void *arg, struct arena *a, struct str table,
 	*name = STR_NONE;
 	TRY(gw_session_relation_id(s, a, table, &id));
 	c = gw_txn_catalog(s);
-	o = cl_relation_by_id(c, id);
+	o = cl_relation_by_oid(c, id);
+	id = o ? o->id : 0;
 	col = o && o->kind == CL_TABLE ? cl_table_column(&o->u.table, column)
 				       : NULL;
 	if (!col)
@@ -153,7 +155,9 @@ state_of(struct gw_session *s, uint32_t id)
 void
 gw_session_sequence_forget(struct gw_session *s, uint32_t id)
 {
-	struct seq_state *st = map_get(s->sequences, MAP_KEY(&id));
+	const struct cl_object *o = cl_find(gw_txn_catalog(s), CL_SEQUENCE, id);
+	uint32_t oid = o ? cl_object_oid(o) : id;
+	struct seq_state *st = map_get(s->sequences, MAP_KEY(&oid));
 
 	if (st)
 		st->cached = st->last;
@@ -189,6 +193,26 @@ check_writable(struct gw_session *s, struct arena *a, const char *function)
 	    "cannot execute %s() in a read-only transaction", function);
 }
 
+/* TRUNCATE ... RESTART IDENTITY gives a sequence a new id, which ends the
+ * values that the session has cached. */
+static const struct cl_object *
+find_by_oid(struct gw_session *s, uint32_t oid)
+{
+	const struct cl_catalog *c = gw_txn_catalog(s);
+	struct seq_state *st = map_get(s->sequences, MAP_KEY(&oid));
+	const struct cl_object *o = st ? cl_find(c, CL_SEQUENCE, st->id) : NULL;
+
+	if (o)
+		return o;
+	o = cl_relation_by_oid(c, oid);
+	if (o && o->kind == CL_SEQUENCE) {
+		st = state_of(s, oid);
+		st->id = o->id;
+		st->cached = st->last;
+	}
+	return o;
+}
+
 /* The definition as it is now; what another gateway has just made is asked
  * for. */
 static struct err *
@@ -196,14 +220,14 @@ definition(struct gw_session *s, struct arena *a, uint32_t id,
     const struct cl_object **out)
 {
 	struct gw_catalog *c = s->w->catalog;
-	const struct cl_object *o = cl_relation_by_id(gw_txn_catalog(s), id);
+	const struct cl_object *o = find_by_oid(s, id);
 	uint64_t version = gw_catalog_version(c);
 	uint32_t schema;
 	struct str name;
 
 	if (!o) {
 		TRY(gw_session_missing(s, a, no_relation(a, id), version));
-		o = cl_relation_by_id(gw_txn_catalog(s), id);
+		o = find_by_oid(s, id);
 	}
 	if (!o)
 		return no_relation(a, id);
@@ -300,7 +324,7 @@ lastval(struct gw_session *s, struct arena *a, struct ex_sequence *call)
 	const struct cl_object *o;
 
 	call->id = s->last_sequence;
-	if (!call->id || !cl_catalog_sequence(gw_txn_catalog(s), call->id))
+	if (!call->id || !find_by_oid(s, call->id))
 		return ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 		    "lastval is not yet defined in this session");
 	TRY(definition(s, a, call->id, &o));
@@ -328,7 +352,7 @@ setval(struct gw_session *s, struct arena *a, struct ex_sequence *call)
 		    (long long)q->max);
 	TRY(gw_sequence_own_set(a, s->overlay, q, to, &own));
 	if (!own)
-		TRY(gw_sequence_set(s->stmt, a, call->id, to));
+		TRY(gw_sequence_set(s->stmt, a, q->id, to));
 	st = state_of(s, call->id);
 	if (call->is_called) {
 		st->last = call->value;

@@ -1,8 +1,9 @@
-/* Defaults that name sequences.  In the catalog they name them by id, as
+/* Defaults that name sequences.  In the catalog they name them by OID, as
  * '16390'::regclass, so that a sequence may be renamed or hidden by another of
  * its name; what is shown has the names in it. */
 #include <ctype.h>
 
+#include "cluster/oid.h"
 #include "sql/bind/bind_int.h"
 
 /* ---- from names to ids ---- */
@@ -65,6 +66,7 @@ pin_call(struct pin *p, struct sql_expr *e)
 {
 	const struct ex_env *ex = p->env->ex;
 	const struct sql_expr *name = constant_name(e->args[0]);
+	const struct cl_object *o;
 	struct err *r;
 	struct val v;
 
@@ -75,7 +77,8 @@ pin_call(struct pin *p, struct sql_expr *e)
 		return err_at(r, name->position);
 	p->out->ids = arena_more(
 	    p->arena, p->out->ids, p->out->n, &p->cap, sizeof *p->out->ids);
-	p->out->ids[p->out->n++] = (uint32_t)v.u.i;
+	o = cl_relation_by_oid(p->env->catalog, (uint32_t)v.u.i);
+	p->out->ids[p->out->n++] = o ? o->id : (uint32_t)v.u.i;
 	e->args[0] = id_expr(p->arena, (uint32_t)v.u.i, name->position);
 	return NULL;
 }

@@ -1,5 +1,6 @@
 #include "sql/bind/stored.h"
 
+#include "cluster/oid.h"
 #include "sql/bind/bind_int.h"
 #include "sql/bind/user_type.h"
 
@@ -14,7 +15,7 @@ relation_id_ev(void *arg, struct arena *a, struct str text, uint32_t *id)
 
 	TRY(sql_name_read(a, text, &name));
 	TRY(sql_find_relation(a, arg, &name, &o));
-	*id = o->id;
+	*id = cl_object_oid(o);
 	return NULL;
 }
 

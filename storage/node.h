@@ -60,6 +60,7 @@ struct st_conf {
 	uint64_t sweep_interval_us;  /* pause between housekeeping rounds */
 	uint64_t lock_memory;        /* of prepared parts, at most */
 	uint32_t row_locks_max;      /* of one session */
+	uint32_t select_locks_max;   /* the same for FOR UPDATE and FOR SHARE */
 	uint32_t part_small;         /* bytes: rows of a larger part are read
 				      * from disk again when they are written */
 	uint32_t resolve_bytes;      /* of parts, by one entry */

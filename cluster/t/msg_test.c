@@ -406,6 +406,22 @@ static const struct cl_sessions_get sessions_get_msg = {1, 2, 3};
 static const struct cl_sessions sessions_msg = {9, session_infos, 1};
 static const struct cl_signal signal_msg = {1, 2, 3};
 static struct cl_key_lock key_locks[] = {{{"k", 1}, 1, 2, 3, 4}};
+static struct cl_object_lock object_locks[] = {{1, 8, 2, 3}, {2, 7, 4, 5}};
+static const struct cl_objects_lock objects_lock_msg = {.session = {"s", 1},
+    .age = 1,
+    .sequence = 3,
+    .base = 2,
+    .held = object_locks,
+    .n_held = 1,
+    .wanted = object_locks + 1,
+    .n_wanted = 1,
+    .wait_us = 6};
+static const struct cl_objects_locked objects_locked_msg = {1, 2, 3};
+static const struct cl_table_lock table_lock_msg = {{"s", 1}, 1, 2, 3, 4, 1, 6};
+static const struct cl_read_as read_as_msg = {{"s", 1}, 22, {"r", 1}};
+static struct cl_lock_info lock_infos[] = {{1, 2, 3, 4, 5, 1, 7, {"abcd", 4}}};
+static const struct cl_lock_list_get lock_list_get_msg = {.skip = 2};
+static const struct cl_lock_list lock_list_msg = {1, lock_infos, 1};
 static const struct cl_locks_get locks_get_msg = {.table = 16384, .slot = 3};
 static const struct cl_locks locks_msg = {
     .more = 1, .next_slot = 3, .locks = key_locks, .n_locks = 1};
@@ -647,6 +663,18 @@ static const struct sample {
 	"0500000000000000 0600000000000000 0700000000000000 "
 	"0800000000000000 0161 0163 0174 0165 0171"},
     {CL_MSG_SIGNAL, &signal_msg, "01 02000000 03000000"},
+    {CL_MSG_OBJECTS_LOCK, &objects_lock_msg,
+	"0173 0100000000000000 0300000000000000 0200000000000000 "
+	"01 01 08 02000000 0300000000000000 00 "
+	"01 02 07 04000000 0500000000000000 0600000000000000"},
+    {CL_MSG_OBJECTS_LOCKED, &objects_locked_msg, "01 02000000 03"},
+    {CL_MSG_TABLE_LOCK, &table_lock_msg,
+	"0173 0100000000000000 02000000 03000000 04 01 0600000000000000"},
+    {CL_MSG_READ_AS, &read_as_msg, "0173 1600 0172"},
+    {CL_MSG_LOCK_LIST_GET, &lock_list_get_msg, "02000000"},
+    {CL_MSG_LOCK_LIST, &lock_list_msg,
+	"01 01 01000000 02 03 04000000 0500000000000000 01 "
+	"0700000000000000 0461626364"},
     {CL_MSG_RECLAIM, &reclaim, "07000000"},
     {CL_MSG_RECLAIMED, &reclaimed,
 	"01000000 02000000 0300000000000000 0400000000000000"},

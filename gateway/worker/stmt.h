@@ -7,6 +7,7 @@
 #include "cluster/catalog.h"
 #include "cluster/msg.h"
 
+struct gw_object_locks;
 struct gw_route;
 struct gw_rowlocks;
 struct gw_staged;
@@ -21,6 +22,8 @@ struct gw_ops {
 	cl_stamp age;      /* of the last block: each has another one */
 	/* Of the statement that runs outside of blocks, once it needs them. */
 	struct gw_rowlocks *locks;
+	/* Its table and advisory locks; NULL before the first one. */
+	struct gw_object_locks *objects;
 	/* Hidden keys: a random block, for up to GW_HIDDEN_BLOCK rows of one
 	 * statement. */
 	uint64_t block;

@@ -1,0 +1,104 @@
+/* Table locks and advisory locks: the modes, timing and message values that
+ * gateways and nodes share.  See doc/internals/locking.md. */
+#ifndef CLUSTER_LOCKS_H
+#define CLUSTER_LOCKS_H
+
+#include "cluster/msg.h"
+
+/* The lock manager keeps a session's locks for this long after its last
+ * request.  A new lock manager waits equally long for holders to report. */
+#define CL_LOCK_LEASE_US 12000000u
+/* A session trusts its locks for this long after it sent the last request that
+ * was answered.  The difference from the lease covers clock drift. */
+#define CL_LOCK_TRUST_US 10000000u
+#define CL_LOCK_RENEW_US 1000000u
+/* Table and advisory locks of one session; each mode counts separately. */
+#define CL_SESSION_LOCKS_MAX 20000u
+
+/* A reserved table id without rows.  Its schema version in the catalog's Raft
+ * group is odd while sessions may hold leased locks. */
+#define CL_TABLE_LOCKS 4u
+
+enum cl_object_lock_kind {
+	CL_LOCK_ON_TABLE = 1,
+	CL_LOCK_ON_BIGINT = 2, /* advisory, with one key */
+	CL_LOCK_ON_PAIR = 3,   /* advisory, with two 32-bit keys */
+	CL_LOCK_ON_ROW = 4     /* only in LOCK_LIST; id is the row's table */
+};
+
+/* PostgreSQL's modes.  Advisory locks use SHARE and EXCLUSIVE. */
+enum cl_table_mode {
+	CL_ACCESS_SHARE = 1,
+	CL_ROW_SHARE_MODE = 2,
+	CL_ROW_EXCLUSIVE = 3,
+	CL_SHARE_UPDATE_EXCLUSIVE = 4,
+	CL_SHARE = 5,
+	CL_SHARE_ROW_EXCLUSIVE = 6,
+	CL_EXCLUSIVE = 7,
+	CL_ACCESS_EXCLUSIVE = 8,
+	/* For schema changes: conflicts like ACCESS EXCLUSIVE, but does not
+	 * block plain reads.  Losing it does not end the session. */
+	CL_SCHEMA_CHANGE = 9
+};
+#define CL_MODE_BIT(mode) (1u << (mode))
+
+/* Returns the modes that conflict with `mode`, as a set of CL_MODE_BITs. */
+static inline uint32_t
+cl_mode_conflicts(enum cl_table_mode mode)
+{
+	static const uint16_t sets[] = {
+	    0, 0x300, 0x380, 0x3e0, 0x3f0, 0x3d8, 0x3f8, 0x3fc, 0x3fe, 0x3fe};
+
+	return sets[mode];
+}
+
+/* The table lock that a row lock implies.  A node cannot tell FOR UPDATE from
+ * a write, because the transaction may write the row without asking again. */
+static inline enum cl_table_mode
+cl_mode_of_row_lock(enum cl_row_lock lock)
+{
+	return lock >= CL_ROW_NO_KEY_UPDATE ? CL_ROW_EXCLUSIVE
+					    : CL_ROW_SHARE_MODE;
+}
+
+/* From CL_LEVEL_QUERY on, lock.mode has flags above its enum cl_lock_mode. */
+#define CL_LOCK_MODE_MASK 0x07u
+#define CL_LOCK_EVERY_ROW 0x08u /* fail instead of leaving rows unlocked */
+/* The request may pass table locks of this mode (SHARE or stronger), which are
+ * still waiting for the requester's transaction. */
+static inline uint8_t
+cl_lock_passes(enum cl_table_mode mode)
+{
+	if (mode == CL_SCHEMA_CHANGE)
+		mode = CL_ACCESS_EXCLUSIVE;
+	return (uint8_t)(0x10u << (mode - CL_SHARE));
+}
+
+enum cl_lock_state {
+	CL_LOCKS_OK = 0,        /* renewed, and the wanted lock is granted */
+	CL_LOCKS_WAITING = 1,   /* renewed; the wanted lock is not granted */
+	CL_LOCKS_DEADLOCK = 2,  /* renewed; the requester is the victim */
+	CL_LOCKS_RESEND = 3,    /* not renewed: send the complete list */
+	CL_LOCKS_LOST = 4,      /* the lease has expired */
+	CL_LOCKS_FULL = 5,      /* renewed; the lock table is at its limit */
+	CL_LOCKS_RECOVERING = 6 /* renewed; other holders may still report */
+};
+
+enum cl_table_step {
+	CL_BLOCK_WRITERS = 0, /* and wait for those in progress */
+	CL_BLOCK_READERS = 1, /* the lock is granted: block reads too */
+	CL_AWAIT_READ = 2     /* only wait until the table can be read */
+};
+
+/* The last four bytes of a client session's id are its backend pid. */
+#define CL_SESSION_PID_AT 12
+
+static inline uint32_t
+cl_session_pid(const uint8_t *session)
+{
+	struct cur c = cur_of(str_of(session + CL_SESSION_PID_AT, 4));
+
+	return cur_be32(&c);
+}
+
+#endif

@@ -1,6 +1,7 @@
 /* Utilities: statements that sql/ only parses. Each kind has one handler, which
  * leaves a tag, rows, or an inner portal behind. */
 #include "gateway/commands/create.h"
+#include "gateway/session/txn_deferred.h"
 
 #include <stdarg.h>
 
@@ -173,6 +174,7 @@ gw_utility(struct gw_session *s, struct gw_portal *p)
 	if (kind == SQL_STMT_UNSUPPORTED)
 		return unsupported(p);
 	ASSERT(kind < sizeof handlers / sizeof *handlers && handlers[kind]);
+	TRY(gw_deferred_allow(s, p));
 	return handlers[kind](s, p);
 }
 

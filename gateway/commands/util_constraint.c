@@ -18,7 +18,8 @@ gw_check_key(struct arena *a, const struct sql_constraint *c)
 {
 	if (c->n_including)
 		return unsupported(a, c, "INCLUDE");
-	TRY(gw_not_deferrable(a, c));
+	if (c->deferrable && c->kind == SQL_CON_PRIMARY_KEY)
+		return unsupported(a, c, "a DEFERRABLE primary key");
 	return gw_check_index(a, &c->options, c->tablespace);
 }
 
@@ -34,6 +35,8 @@ gw_unique_read(struct arena *a, const struct sql_constraint *c,
 	    .columns = columns,
 	    .n_columns = n,
 	    .nulls_not_distinct = c->nulls_not_distinct,
+	    .deferrable = c->deferrable,
+	    .initially_deferred = c->deferred,
 	    .primary = c->kind == SQL_CON_PRIMARY_KEY};
 	TRY(gw_check_key(a, c));
 	if (n > CL_INDEX_COLUMNS_MAX)
@@ -61,7 +64,7 @@ gw_unique_read(struct arena *a, const struct sql_constraint *c,
 static bool
 is_key(const struct gw_table_def *t, const struct gw_unique_def *u)
 {
-	if (u->n_columns != t->n_pkey || u->nulls_not_distinct)
+	if (u->n_columns != t->n_pkey || u->nulls_not_distinct || u->deferrable)
 		return false;
 	for (uint32_t i = 0; i < t->n_pkey; i++)
 		if (!str_eq(u->columns[i], t->columns[t->pkey[i] - 1].name))
@@ -72,7 +75,8 @@ is_key(const struct gw_table_def *t, const struct gw_unique_def *u)
 static bool
 is_same(const struct gw_unique_def *x, const struct gw_unique_def *y)
 {
-	if (x->n_columns != y->n_columns ||
+	if (x->n_columns != y->n_columns || x->deferrable != y->deferrable ||
+ x->initially_deferred != y->initially_deferred ||
 	    x->nulls_not_distinct != y->nulls_not_distinct)
 		return false;
 	for (uint32_t i = 0; i < x->n_columns; i++)
@@ -174,7 +178,6 @@ gw_foreign_read(struct gw_portal *p, const struct sql_constraint *c,
 	struct arena *a = p->arena;
 
 	*one = column;
-	TRY(gw_not_deferrable(a, c));
 	if (c->match == SQL_FK_PARTIAL)
 		return unsupported(a, c, "MATCH PARTIAL");
 	*out = (struct gw_foreign_def){.name = str_c(c->name),
@@ -188,6 +191,8 @@ gw_foreign_read(struct gw_portal *p, const struct sql_constraint *c,
 	    .on_update = actions[c->on_update],
 	    .set = names_of(a, c->delete_columns, c->n_delete_columns),
 	    .n_set = c->n_delete_columns,
+	    .deferrable = c->deferrable,
+	    .initially_deferred = c->deferred,
 	    .not_valid = c->not_valid};
 	return find_parent(p, &c->ref_table, made, &out->parent);
 }

@@ -1,76 +1,100 @@
-/* Constraints are checked by each statement, and none can wait for COMMIT.  So
- * DEFERRABLE is refused, and SET CONSTRAINTS has nothing to do but to say what
- * is wrong with it: drivers send it as a matter of course. */
-#include "gateway/session/session_int.h"
+/* SET CONSTRAINTS. */
+#include "cluster/oid.h"
+#include "gateway/ddl/checks.h"
+#include "gateway/session/txn_deferred.h"
 
-struct err *
-gw_not_deferrable(struct arena *a, const struct sql_constraint *c)
+/* The constraints that one name means: names are unique only within a table. */
+struct search {
+	struct arena *arena;
+	const struct cl_catalog *catalog;
+	struct str name;
+	uint32_t *oids; /* of the deferrable ones, of all names so far */
+	uint32_t n, cap;
+	bool found, fixed; /* any; one that is not deferrable */
+};
+
+static void
+note(struct search *x, uint32_t oid, bool deferrable)
 {
-	if (!c->deferrable)
-		return NULL;
-	return err_hint(err_at(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-				   "DEFERRABLE is not supported yet"),
-			    c->position),
-	    "Constraints are checked by each statement: leave DEFERRABLE and "
-	    "INITIALLY DEFERRED out.");
+	x->found = true;
+	x->fixed |= !deferrable;
+	if (!deferrable)
+		return;
+	x->oids = arena_more(x->arena, x->oids, x->n, &x->cap, sizeof *x->oids);
+	x->oids[x->n++] = oid;
 }
 
-/* ---- SET CONSTRAINTS ---- */
-
-static bool
-is_there(const struct cl_catalog *c, uint32_t schema, struct str name)
+static void
+search_schema(struct search *x, uint32_t schema)
 {
-	const struct cl_object *o;
+	const struct cl_object *o, *f;
 	size_t at = 0;
 
-	while ((o = cl_each(c, CL_TABLE, &at))) {
+	while ((o = cl_each(x->catalog, CL_TABLE, &at))) {
 		const struct cl_table *t = &o->u.table;
 
-		if (t->schema == schema &&
-		    (cl_find_name(c, CL_FOREIGN, t->id, name) ||
-			(cl_table_has_key(t) && str_eq(t->pkey_name, name))))
-			return true;
+		if (t->schema != schema || o->unnamed)
+			continue;
+		f = cl_find_name(x->catalog, CL_FOREIGN, t->id, x->name);
+		if (f)
+			note(x, cl_object_oid(f), f->u.foreign.deferrable);
+		if (gw_checks_find(t->checks, t->n_checks, x->name) ||
+		    (cl_table_has_key(t) && str_eq(t->pkey_name, x->name)))
+			note(x, 0, false);
 	}
-	o = cl_find_relation(c, schema, name);
-	return o && o->kind == CL_INDEX && o->u.index.constraint;
+	o = cl_find_relation(x->catalog, schema, x->name);
+	if (o && o->kind == CL_INDEX && o->u.index.constraint)
+		note(x, cl_object_oid(o), o->u.index.deferrable);
 }
 
+/* An unqualified name means the matches of the first schema that has any. */
 static struct err *
-find(struct gw_portal *p, const struct sql_name *n)
+find(struct gw_portal *p, const struct sql_name *n, struct search *x)
 {
-	const struct cl_catalog *c = p->env.catalog;
-	const struct cl_object *schema = NULL;
-	bool found = false;
+	const struct cl_object *schema;
 
+	x->name = str_c(n->name);
+	x->found = x->fixed = false;
 	if (n->schema) {
 		schema = cl_find_name(
-		    c, CL_SCHEMA, p->env.database, str_c(n->schema));
+		    x->catalog, CL_SCHEMA, p->env.database, str_c(n->schema));
 		if (!schema)
 			return ERR(p->arena, ERRCODE_INVALID_SCHEMA_NAME,
 			    "schema \"%s\" does not exist", n->schema);
-		found = is_there(c, schema->id, str_c(n->name));
+		search_schema(x, schema->id);
+	} else {
+		search_schema(x, CL_SCHEMA_TEMP);
 	}
-	for (uint32_t i = 0; !schema && !found && i < p->env.n_path; i++)
-		found = is_there(c, p->env.path[i], str_c(n->name));
-	return found ? NULL
-		     : ERR(p->arena, ERRCODE_UNDEFINED_OBJECT,
-			   "constraint \"%s\" does not exist", n->name);
+	for (uint32_t i = 0; !n->schema && !x->found && i < p->env.n_path; i++)
+		search_schema(x, p->env.path[i]);
+	return x->found ? NULL
+			: ERR(p->arena, ERRCODE_UNDEFINED_OBJECT,
+			      "constraint \"%s\" does not exist", n->name);
 }
 
 struct err *
 gw_util_set_constraints(struct gw_session *s, struct gw_portal *p)
 {
 	const struct sql_set_constraints *set = &p->st->stmt->u.set_constraints;
+	struct search x = {.arena = p->arena, .catalog = p->env.catalog};
+	struct sql_deferred *queue = gw_deferred_of(s);
 
-	if (s->txn == GW_TXN_IDLE)
+	if (!queue)
 		gw_session_warn(s, p->arena, ERRCODE_NO_ACTIVE_SQL_TRANSACTION,
 		    "SET CONSTRAINTS can only be used in transaction blocks");
+	if (!set->names.n)
+		note(&x, 0, true);
 	for (uint32_t i = 0; i < set->names.n; i++) {
-		TRY(find(p, &set->names.items[i]));
-		if (set->deferred)
+		TRY(find(p, &set->names.items[i], &x));
+		if (x.fixed && set->deferred)
 			return ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE,
 			    "constraint \"%s\" is not deferrable",
 			    set->names.items[i].name);
+	}
+	for (uint32_t i = 0; queue && i < x.n; i++) {
+		if (!set->deferred)
+			TRY(gw_deferred_check(s, p, x.oids[i]));
+		TRY(sql_deferred_set(queue, p->arena, x.oids[i], set->deferred));
 	}
 	return NULL;
 }

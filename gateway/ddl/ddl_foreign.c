@@ -64,10 +64,19 @@ is_key(const struct cl_index *i, const struct making *x)
 }
 
 static struct err *
+deferrable_key(const struct making *x, const char *kind)
+{
+	return ERR(x->ch->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+	    "cannot use a deferrable %s for referenced table \"%.*s\"", kind,
+	    STR_FMT(x->parent->name));
+}
+
+static struct err *
 find_key(struct making *x)
 {
 	const struct cl_table *p = x->parent;
 	const struct cl_index *i;
+	bool deferrable = false;
 	size_t at = 0;
 
 	if (same_set(x->refs, x->def->n_refs, p->pkey, p->n_pkey))
@@ -75,8 +84,12 @@ find_key(struct making *x)
 	while ((i = cl_index_each(x->ch->catalog, p->id, &at)))
 		if (is_key(i, x) && stays(x, i)) {
 			x->f->key = i->id;
-			return NULL;
+			if (!i->deferrable)
+				return NULL;
+			deferrable = true;
 		}
+	if (deferrable)
+		return deferrable_key(x, "unique constraint");
 	return ERR(x->ch->arena, ERRCODE_INVALID_FOREIGN_KEY,
 	    "there is no unique constraint matching given keys for referenced "
 	    "table \"%.*s\"",
@@ -95,6 +108,8 @@ find_refs(struct making *x)
 		return ERR(a, ERRCODE_UNDEFINED_OBJECT,
 		    "there is no primary key for referenced table \"%.*s\"",
 		    STR_FMT(p->name));
+	if (!d->n_refs && key.index && key.index->deferrable)
+		return deferrable_key(x, "primary key");
 	if ((d->n_refs ? d->n_refs : key.n) != d->n_columns)
 		return ERR(a, ERRCODE_INVALID_FOREIGN_KEY,
 		    "number of referencing and referenced columns for foreign "
@@ -333,6 +348,8 @@ gw_foreign_add(struct gw_change *ch, struct cl_table *t,
 	    .on_update = def->on_update,
 	    .n_set = def->n_set,
 	    .set = x.set,
+	    .deferrable = def->deferrable,
+	    .initially_deferred = def->initially_deferred,
 	    .validated = m->state == CL_INDEX_PUBLIC};
 	TRY(choose_name(&x));
 	TRY(find_columns(&x, t, def->columns, def->n_columns, x.columns));

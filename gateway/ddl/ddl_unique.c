@@ -46,6 +46,8 @@ gw_unique_index(struct gw_change *ch, const struct cl_table *t,
 	    .n_columns = def->n_columns,
 	    .unique = true,
 	    .nulls_not_distinct = def->nulls_not_distinct,
+	    .deferrable = def->deferrable,
+	    .initially_deferred = def->initially_deferred,
 	    .constraint = true};
 	for (uint32_t i = 0; i < def->n_columns; i++) {
 		const struct cl_column *c = cl_table_column(t, def->columns[i]);

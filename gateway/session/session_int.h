@@ -491,8 +491,6 @@ struct err *gw_util_alter(struct gw_session *s, struct gw_portal *p);
 struct err *gw_util_truncate(struct gw_session *s, struct gw_portal *p);
 struct err *gw_util_vacuum(struct gw_session *s, struct gw_portal *p);
 struct err *gw_util_set_constraints(struct gw_session *s, struct gw_portal *p);
-/* 0A000 for a constraint that is DEFERRABLE. */
-struct err *gw_not_deferrable(struct arena *a, const struct sql_constraint *c);
 struct err *gw_util_rename(struct gw_session *s, struct gw_portal *p);
 struct err *gw_util_rename_index(struct gw_portal *p);
 struct err *gw_util_rename_sequence(struct gw_portal *p);

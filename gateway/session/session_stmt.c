@@ -3,6 +3,7 @@
 #include "gateway/pgcatalog/relation.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/session_names.h"
+#include "gateway/session/txn_deferred.h"
 #include "gateway/session/session_prepare.h"
 
 /* How long news of the catalog are waited for before an error is told: longer
@@ -234,6 +235,8 @@ gw_session_env(struct gw_session *s, const struct cl_catalog *c,
 	env->no_pushdown = !gw_settings_derived(s->settings)->pushdown;
 	if (gw_session_charset(s)->form != EX_FORM_UTF8)
 		env->client_charset = gw_session_charset(s);
+	env->deferred = gw_deferred_of(s);
+	env->replica = gw_settings_derived(s->settings)->replica;
 	env->notice = gw_session_notice;
 	env->notice_arg = s;
 }

@@ -161,6 +161,7 @@ derive(struct gw_settings *s)
 		d->path_version++;
 	}
 	d->consistency = now(s, "skaidb.consistency");
+	d->replica = strcmp(now(s, "session_replication_role"), "replica") == 0;
 	d->pushdown = on(s, "skaidb.pushdown");
 	d->trace = on(s, "skaidb.trace");
 	d->validate_writes = now(s, "skaidb.validate_writes");
@@ -287,6 +288,9 @@ gw_setting_set(struct gw_settings *s, struct arena *a, const char *name,
 	if (d->flags & SETTING_READONLY)
 		return ERR(a, ERRCODE_CANT_CHANGE_RUNTIME_PARAM,
 		    "parameter \"%s\" cannot be changed", d->name);
+	if (d->flags & SETTING_SUPERUSER && !on(s, "is_superuser"))
+		return ERR(a, ERRCODE_INSUFFICIENT_PRIVILEGE,
+		    "permission denied to set parameter \"%s\"", d->name);
 	if (value)
 		TRY((d->check ? d->check : gw_setting_check)(
 		    a, d, value, s->values[i].now.p, &text));

@@ -32,6 +32,7 @@ struct gw_derived {
 	uint64_t path_version;   /* raised whenever that changes, by whatever */
 	const char *consistency; /* "one", "quorum", "all" */
 	bool pushdown;
+	bool replica; /* session_replication_role */
 	bool trace;
 	const char *validate_writes; /* "off", "plain", "on" */
 	size_t transaction_bytes;    /* transaction_size_limit */

@@ -19,6 +19,7 @@ enum setting_kind {
 #define SETTING_REPORT   1u /* ParameterStatus */
 #define SETTING_READONLY 2u
 #define SETTING_LIST     4u /* SET x = a, b joins with commas */
+#define SETTING_SUPERUSER 64u /* only superusers may set it */
 
 struct setting {
 	const char *name;

@@ -7,6 +7,7 @@
 #include "gateway/ddl/ddl.h"
 #include "gateway/kv/rowlocks.h"
 #include "gateway/session/session_int.h"
+#include "gateway/session/txn_deferred.h"
 #include "gateway/txn/commit.h"
 
 #include <stdio.h>
@@ -246,6 +247,7 @@ gw_txn_mark(struct gw_session *s)
 		gw_overlay_tidy(s->overlay);
 	m.mark = gw_overlay_mark(s->overlay);
 	m.columns = s->columns.n;
+	m.deferred = sql_deferred_mark(s->deferred);
 	return m;
 }
 
@@ -258,6 +260,7 @@ gw_txn_cut(struct gw_session *s, const struct gw_txn_mark *m)
 		return;
 	gw_overlay_cut(s->overlay, m->mark);
 	gw_txn_columns_cut(s, m->columns);
+	sql_deferred_cut(s->deferred, m->deferred);
 }
 
 struct err *
@@ -461,6 +464,7 @@ savepoint(struct gw_session *s, struct gw_portal *p, const char *name)
 	sp->portals = s->portals_made;
 	sp->locks = gw_rowlocks_savepoint(s->locks);
 	sp->columns = s->columns.n;
+	sp->deferred = sql_deferred_mark(s->deferred);
 	sp->temp = gw_temp_mark(s->temp);
 	list_push(&s->savepoints, &sp->link);
 	s->n_savepoints++;
@@ -496,6 +500,7 @@ to_savepoint(
 	gw_session_drop_newer(s, p, sp->portals);
 	gw_overlay_cut(s->overlay, sp->mark);
 	gw_txn_columns_cut(s, sp->columns);
+	sql_deferred_cut(s->deferred, sp->deferred);
 	gw_temp_cut(s->temp, &sp->temp);
 	gw_rowlocks_back(s->locks, sp->locks);
 	gw_settings_back(s->settings, sp->settings);
@@ -581,6 +586,7 @@ static void
 end_block(struct gw_session *s, const struct gw_portal *p, bool committed)
 {
 	end_writes(s, committed);
+	sql_deferred_cut(s->deferred, 0);
 	gw_session_drop_portals(s, p, false);
 	gw_temp_end(s->temp, committed);
 	drop_savepoints_from(s, s->savepoints.next);
@@ -618,6 +624,8 @@ finish(
 	p->spent = true;
 	if (commit)
 		e = gw_session_keep_rows(s, p, false);
+	if (commit && !e)
+		e = gw_deferred_check(s, p, 0);
 	if (commit && !e)
 		e = gw_ddl_on_commit(&p->stmt, p->arena);
 	if (commit && !e)

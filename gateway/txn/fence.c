@@ -69,7 +69,7 @@ table_of(struct gw_fence *f, uint32_t id, const struct fenced_table **out)
 	while ((o = cl_each(f->catalog, CL_FOREIGN, &at))) {
 		const struct cl_foreign *k = &o->u.foreign;
 
-		if ((k->key ? k->key : k->parent) == id)
+		if ((k->key ? k->key : k->parent) == id && !k->parent_disabled)
 			TRY(sql_foreign_open(
 			    f->arena, f->ex, f->catalog, k, &t->keys[t->n++]));
 	}
@@ -90,7 +90,7 @@ gw_fence_add(struct gw_fence *f, const struct gw_change *c, bool *fenced)
 	const struct fenced_table *t;
 
 	*fenced = false;
-	if (c->idle || c->value.len)
+	if (c->idle || c->value.len || c->unfenced)
 		return NULL;
 	TRY(table_of(f, c->table->t->id, &t));
 	for (uint32_t i = 0; i < t->n; i++)

@@ -45,6 +45,7 @@ struct gw_change {
 	 * stamp, by which one of them who was let in by mistake is found out.
 	 */
 	bool locked;
+	bool unfenced; /* it was written with foreign keys ignored */
 	uint64_t seq; /* what its readers are told as its stamp */
 };
 

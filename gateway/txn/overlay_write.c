@@ -6,6 +6,7 @@
 #include "gateway/txn/overlay_int.h"
 #include "gateway/worker/access.h"
 #include "gateway/worker/worker.h"
+#include "sql/constraint/foreign.h"
 
 /* ---- writes ---- */
 
@@ -18,6 +19,8 @@ struct writing {
 	bool last;
 	bool *taken;   /* inserts whose key the cluster has */
 	bool *changed; /* rows that others changed before they were locked */
+	const struct cl_table *asked; /* of is_unfenced last, ... */
+	bool unfenced; /* ... and its answer */
 };
 
 static const struct gw_change *
@@ -280,6 +283,15 @@ too_much(const struct writing *wr)
 		: GW_BIT_BY_BIT_HINT);
 }
 
+static bool
+is_unfenced(struct writing *wr, const struct cl_table *t)
+{
+	if (wr->asked != t)
+		wr->unfenced = sql_foreign_ignored(wr->os->env, t);
+	wr->asked = t;
+	return wr->unfenced;
+}
+
 static struct err *
 write_one(struct writing *wr, struct sql_write *w)
 {
@@ -305,6 +317,7 @@ write_one(struct writing *wr, struct sql_write *w)
 	TRY(table_of(wr, w->table, &c.table));
 	if (!old)
 		keep_asking(os->overlay, &c);
+	c.unfenced = w->kind == SQL_DELETE && is_unfenced(wr, w->table);
 	TRY(gw_source_encode(&os->src, wr->arena, w, &c.value));
 	TRY(gw_overlay_put(os->overlay, &c));
 	if (!os->rules.bytes_max ||

@@ -304,7 +304,8 @@ depends_on_key(const struct sql_bind *b, const struct sql_query *q,
 	struct cl_primary key;
 
 	if (r->kind != SQL_REL_TABLE ||
-	    !cl_table_primary(b->env->catalog, r->table, &key))
+	    !cl_table_primary(b->env->catalog, r->table, &key) ||
+	    (key.index && key.index->deferrable))
 		return false;
 	for (uint32_t i = 0; i < key.n; i++) {
 		uint32_t k = 0;

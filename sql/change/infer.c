@@ -267,8 +267,8 @@ find_constraint(struct inferring *x, struct sql_arbiters *out)
 	return NULL;
 }
 
-struct err *
-sql_infer(struct sql_bind *b, const struct cl_table *t,
+static struct err *
+find_arbiters(struct sql_bind *b, const struct cl_table *t,
     const struct sql_insert *s, struct sql_arbiters *out)
 {
 	static const struct sql_plan no_plan;
@@ -291,4 +291,21 @@ sql_infer(struct sql_bind *b, const struct cl_table *t,
 	 * the same columns in common. */
 	out->pkey = is_pkey(&x);
 	return out->pkey ? NULL : find_indexes(&x, out);
+}
+
+struct err *
+sql_infer(struct sql_bind *b, const struct cl_table *t,
+    const struct sql_insert *s, struct sql_arbiters *out)
+{
+	const struct cl_index *index;
+	size_t at = 0;
+
+	TRY(find_arbiters(b, t, s, out));
+	while ((index = cl_index_each(b->env->catalog, t->id, &at)))
+		if (index->deferrable && sql_is_arbiter(out, index))
+			return ERR(b->arena,
+			    ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+			    "ON CONFLICT does not support deferrable unique "
+			    "constraints/exclusion constraints as arbiters");
+	return NULL;
 }

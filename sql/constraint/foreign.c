@@ -347,6 +347,71 @@ sql_children_close(struct sql_children *c)
 		c->src->ops->scan_close(c->scan);
 }
 
+struct err *
+sql_children_any(const struct sql_foreign *k, struct sql_source *src,
+    struct arena *a, const struct sql_children_req *req, bool *found)
+{
+	struct sql_scan_req lock = {.table = k->child,
+	    .fresh = true,
+	    .anywhere = true,
+	    .lock = SQL_ROW_KEY_SHARE,
+	    .relies = true};
+	struct sql_row row, now;
+	bool more = true;
+
+	for (*found = false; more && !*found;) {
+		struct sql_children *c = NULL;
+		struct err *e = sql_children_open(k, src, a, req, &c);
+
+		if (!e)
+			e = sql_children_next(c, a, &row, &more);
+		sql_children_close(c);
+		if (!e && more)
+			e = src->ops->get(
+			    src, a, &lock, &row.key, 1, &now, found);
+		*found = *found && now.stamp == row.stamp;
+		TRY(e);
+		if (more && !*found && src->ops->check)
+			TRY(src->ops->check(src, a));
+	}
+	return NULL;
+}
+
+/* ---- parents ---- */
+
+struct err *
+sql_foreign_parents(const struct sql_foreign *k, struct sql_source *src,
+    struct arena *a, const struct str *keys, uint32_t n, bool stays,
+    bool *found)
+{
+	struct sql_scan_req what = {.table = k->key,
+	    .fresh = true,
+	    .anywhere = true,
+	    .stays = stays,
+	    .lock = stays ? SQL_ROW_KEY_SHARE : SQL_ROW_FREE};
+	struct sql_row *rows = NEW_N(a, struct sql_row, n + 1);
+
+	return src->ops->get(src, a, &what, keys, n, rows, found);
+}
+
+bool
+sql_foreign_ignored(const struct sql_env *env, const struct cl_table *t)
+{
+	uint32_t parent = t->index ? t->index->table : t->id;
+	const struct cl_foreign *f;
+	bool any = false;
+	size_t at = 0;
+
+	if (env->replica)
+		return true;
+	while ((f = cl_foreign_to(env->catalog, parent, &at))) {
+		if (!f->parent_disabled)
+			return false;
+		any = true;
+	}
+	return any;
+}
+
 /* ---- all children ---- */
 
 #define VALIDATE_BATCH 1000u

@@ -78,6 +78,19 @@ struct err *sql_children_open(const struct sql_foreign *k,
 struct err *sql_children_next(
     struct sql_children *c, struct arena *a, struct sql_row *row, bool *more);
 void sql_children_close(struct sql_children *c);
+/* Whether there is any such child.  It waits for one that another transaction
+ * is changing. */
+struct err *sql_children_any(const struct sql_foreign *k,
+    struct sql_source *src, struct arena *a, const struct sql_children_req *req,
+    bool *found);
+/* Which of the keys a parent has.  With `stays` they are locked, and COMMIT
+ * requires them to be still there. */
+struct err *sql_foreign_parents(const struct sql_foreign *k,
+    struct sql_source *src, struct arena *a, const struct str *keys, uint32_t n,
+    bool stays, bool *found);
+/* Whether a write of the session to rows under this table id, which may be
+ * that of an index, is to ignore the foreign keys that refer to them. */
+bool sql_foreign_ignored(const struct sql_env *env, const struct cl_table *t);
 
 /* Looks at all children while others write; 23503 for the first that had no
  * parent at some moment. */

@@ -121,7 +121,7 @@ sql_unique_writes(const struct sql_unique *u, struct arena *a,
 		TRY(entry_of(u, i, a, is, &taken[i]));
 		same = old.in && taken[i].in && str_eq(old.key, taken[i].key);
 		if (old.in && held != SQL_HELD) {
-			if (same && !moves)
+			if (same && !moves && !sql_unique_is_late(u->entries[i]->index))
 				add_unheld(
 				    a, out, u->entries[i], &taken[i], held);
 			continue;
@@ -135,7 +135,7 @@ sql_unique_writes(const struct sql_unique *u, struct arena *a,
 	/* An entry that names its row is nobody else's: if it is there, the row
 	 * has changed meanwhile, and its own condition says so. */
 	for (uint32_t i = 0; i < u->n; i++)
-		if (taken[i].in)
+		if (taken[i].in && !sql_unique_is_late(u->entries[i]->index))
 			add(a, out,
 			    u->entries[i]->index->global ? SQL_UPSERT
 							 : SQL_INSERT,
@@ -231,8 +231,9 @@ may_be_others(const struct sql_unique *u, uint32_t i)
 {
 	const struct cl_index *x = u->entries[i]->index;
 
-	return x->unique && x->state == CL_INDEX_BUILDING &&
-	       !mutate("unique_build_unlooked");
+	return sql_unique_is_late(x) ||
+	       (x->unique && x->state == CL_INDEX_BUILDING &&
+		   !mutate("unique_build_unlooked"));
 }
 
 struct err *
@@ -258,5 +259,49 @@ sql_unique_held(const struct sql_unique *u, struct sql_source *src,
 	}
 	for (uint32_t r = 0; held && r < n; r++)
 		rows[r].held = held + (size_t)r * u->n;
+	return NULL;
+}
+
+/* ---- deferrable indexes ---- */
+
+struct err *
+sql_unique_claim(struct arena *a, const struct sql_env *env,
+    struct sql_source *src, const struct cl_index *index, struct sql_claims *c)
+{
+	static const struct sql_scan_req unlocked = {.lock = SQL_ROW_FREE};
+	const struct cl_table *entries = index->entries;
+	struct ex_index *open;
+	const struct sql_unique u = {1, &entries, &open};
+	struct sql_unique_row *rows = NEW_N(a, struct sql_unique_row, c->n);
+	struct str *owners = NEW_N(a, struct str, c->n);
+	uint32_t *row_of = NEW_N(a, uint32_t, c->n);
+	struct sql_writes ws = {0};
+
+	TRY(ex_index_open(
+	    a, cl_catalog_table(env->catalog, index->table), index, &open));
+	for (uint32_t i = 0; i < c->n; i++)
+		rows[i] = (struct sql_unique_row){c->rows[i], c->keys[i], NULL};
+	TRY(owners_in(&u, 0, src, a, rows, c->n, &unlocked, owners));
+	for (uint32_t i = 0; i < c->n; i++) {
+		struct ex_entry e;
+
+		TRY(entry_of(&u, 0, a, &rows[i], &e));
+		if (!e.in || str_eq(owners[i], rows[i].key))
+			continue;
+		row_of[ws.n] = i;
+		add(a, &ws, SQL_INSERT, entries, &e);
+		ws.items[ws.n - 1].tied = ws.items[ws.n - 1].whole = true;
+	}
+	if (ws.n)
+		TRY(src->ops->write(src, a, ws.items, ws.n));
+	/* The source takes all of them, or names one whose key is taken. */
+	for (uint32_t i = 0; i < ws.n && !c->violation; i++)
+		if (ws.items[i].result == SQL_WRITE_EXISTS) {
+			c->violation =
+			    sql_unique_error(a, env, entries, ws.items[i].vals);
+			c->failed = row_of[i];
+		}
+	for (uint32_t i = 0; i < ws.n && !c->violation; i++)
+		ASSERT(ws.items[i].result == SQL_WRITE_DONE);
 	return NULL;
 }

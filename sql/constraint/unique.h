@@ -17,7 +17,11 @@
  * after it has read the row (sql_unique_held), gives back only what is the
  * row's, and leaves it with an entry.  A row that gets its entry from the build
  * gets a new stamp with it, so that what was seen holds as long as the row's
- * condition. */
+ * condition.
+ *
+ * A deferrable index gives a row its entry only when the constraint is checked
+ * (sql_unique_claim), in the same transaction.  Until then writers treat the
+ * row as one that a build has not reached. */
 #ifndef SQL_CONSTRAINT_UNIQUE_H
 #define SQL_CONSTRAINT_UNIQUE_H
 
@@ -36,6 +40,13 @@ struct err *sql_unique_open(struct arena *a, const struct cl_catalog *c,
 bool sql_unique_needs(
     const struct cl_catalog *c, const struct cl_table *t, uint32_t column);
 
+/* Whether rows get their entries when the constraint is checked. */
+static inline bool
+sql_unique_is_late(const struct cl_index *x)
+{
+	return x->deferrable && x->state == CL_INDEX_PUBLIC;
+}
+
 /* Who has the entry of a row's value. */
 enum sql_held { SQL_HELD, SQL_HELD_BY_NONE, SQL_HELD_BY_OTHER };
 
@@ -45,7 +56,8 @@ struct sql_unique_row {
 	struct str key;
 	const enum sql_held *held; /* by index; NULL: it has all its entries */
 };
-/* Sets `held` of rows that were read before, if an index is being built. */
+/* Sets `held` of rows that were read before, if an index is being built or
+ * is deferrable. */
 struct err *sql_unique_held(const struct sql_unique *u, struct sql_source *src,
     struct arena *a, struct sql_unique_row *rows, uint32_t n);
 
@@ -61,6 +73,17 @@ struct sql_writes {
 struct err *sql_unique_writes(const struct sql_unique *u, struct arena *a,
     const struct sql_unique_row *was, const struct sql_unique_row *is,
     struct sql_writes *out);
+
+/* Rows that are to have their entries in a deferrable index. */
+struct sql_claims {
+	const struct val *const *rows; /* by table column; NULL: it is gone */
+	const struct str *keys;        /* primary keys */
+	uint32_t n;
+	struct err *violation; /* out: 23505, ... */
+	uint32_t failed;       /* ... for this row */
+};
+struct err *sql_unique_claim(struct arena *a, const struct sql_env *env,
+    struct sql_source *src, const struct cl_index *index, struct sql_claims *c);
 
 struct sql_arbiters;
 bool sql_is_arbiter(const struct sql_arbiters *on, const struct cl_index *x);

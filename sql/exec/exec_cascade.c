@@ -147,31 +147,36 @@ gone_of(const struct page *p, const struct sql_gone *g, const struct val *child,
 	return NULL;
 }
 
-/* Adds what becomes of the next children; *more false: there are none left. */
+/* Adds what becomes of the next child; *more false: there is none left. */
+static struct err *
+page_add(struct sql_exec *x, struct page *p, const struct sql_gone *g,
+    struct sql_children *c, bool *more)
+{
+	const struct sql_gone *its;
+	struct sql_edit *e;
+	struct sql_row row;
+
+	TRY(sql_children_next(c, p->arena, &row, more));
+	if (!*more)
+		return NULL;
+	TRY(gone_of(p, g, row.vals, &its));
+	if (!its)
+		return NULL;
+	e = NEW(p->arena, struct sql_edit);
+	*e = (struct sql_edit){
+	    .key = row.key, .stamp = row.stamp, .old = row.vals};
+	TRY(act(x, p->arena, its, e));
+	p->es[p->n++] = e;
+	return NULL;
+}
+
 static struct err *
 page_fill(struct sql_exec *x, struct page *p, const struct sql_gone *g,
     struct sql_children *c, bool *more)
 {
-	struct arena *a = p->arena;
-
 	*more = true;
-	while (p->n < p->max && arena_bytes(a) < SQL_WRITE_BYTES) {
-		const struct sql_gone *its;
-		struct sql_edit *e;
-		struct sql_row row;
-
-		TRY(sql_children_next(c, a, &row, more));
-		if (!*more)
-			break;
-		e = NEW(a, struct sql_edit);
-		*e = (struct sql_edit){
-		    .key = row.key, .stamp = row.stamp, .old = row.vals};
-		TRY(gone_of(p, g, row.vals, &its));
-		if (!its)
-			continue;
-		TRY(act(x, a, its, e));
-		p->es[p->n++] = e;
-	}
+	while (*more && p->n < p->max && arena_bytes(p->arena) < SQL_WRITE_BYTES)
+		TRY(page_add(x, p, g, c, more));
 	return NULL;
 }
 
@@ -215,6 +220,55 @@ act_on_all(
 	return e;
 }
 
+/* Adds the edits of all children of one search to the page. */
+static struct err *
+gather(struct sql_exec *x, struct page *p, const struct sql_gone *g,
+    const struct sql_children_req *req)
+{
+	struct sql_children *c = NULL;
+	struct err *e = sql_children_open(g->tie->k, x->src, p->arena, req, &c);
+	bool more = true;
+
+	while (!e && more) {
+		p->es = arena_more(
+		    p->arena, p->es, p->n, &p->max, sizeof(struct sql_edit *));
+		e = page_add(x, p, g, c, &more);
+		if (!e)
+			e = sql_work_check(x);
+	}
+	sql_children_close(c);
+	return e;
+}
+
+/* The same for keys that rows exchange.  A child that has moved looks like one
+ * that has yet to, so all are written in one call, which takes all or none. */
+static struct err *
+act_at_once(
+    struct sql_exec *x, const struct sql_gone *g, uint32_t n, bool *again)
+{
+	struct arena *a = arena_new(x->work, "children");
+	struct page page = {.arena = a, .moves = map_new(a)};
+	struct str *keys = sql_gone_keys(a, g, n);
+	struct sql_children_req req = {.whole = true, .fresh = true};
+	struct err *e = NULL;
+
+	for (uint32_t i = 0; i < n; i++)
+		map_put(page.moves, g[i].key, (void *)(uintptr_t)&g[i]);
+	for (uint32_t at = 0; at < n && !e; at += req.n_keys) {
+		req.keys = &keys[at];
+		req.n_keys = sql_children_most(req.keys, n - at);
+		e = gather(x, &page, g, &req);
+	}
+	if (!e)
+		e = sql_write_edits(
+		    x, g->tie->k->child, a, page.es, &page.n, false);
+	*again = page.n > 0;
+	if (e)
+		e = err_copy(x->arena, e);
+	arena_free(a);
+	return e;
+}
+
 struct err *
 sql_cascade(struct sql_exec *x, const struct sql_gone *g, uint32_t n)
 {
@@ -224,7 +278,7 @@ sql_cascade(struct sql_exec *x, const struct sql_gone *g, uint32_t n)
 	for (int tries = 0; again; tries++) {
 		if (tries == SQL_RETRY_MAX)
 			return sql_lost_race(x->arena);
-		TRY(act_on_all(x, g, n, &again));
+		TRY((g->exchange ? act_at_once : act_on_all)(x, g, n, &again));
 	}
 	return NULL;
 }

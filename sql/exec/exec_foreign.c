@@ -2,21 +2,25 @@
  * need, and whom they leave without a parent, is noted here as they are
  * written, and looked at when it has written all: exec_ties_end.c. */
 #include "base/map.h"
+#include "cluster/oid.h"
+#include "expr/index.h"
 #include "expr/table.h"
 #include "sql/bind/change.h"
 #include "sql/exec/ties_int.h"
 
 /* ---- a table's ---- */
 
+static uint32_t
+oid_of(const struct cl_foreign *f)
+{
+	return f->oid ? f->oid : f->id;
+}
+
 static struct err *
 tie_of(struct sql_exec *x, const struct cl_foreign *f, struct sql_tie **out)
 {
 	struct sql_tie *t;
 
-	if (!x->family) {
-		x->family = NEW(x->arena, struct sql_family);
-		x->family->arena = arena_new(x->work, "foreign keys");
-	}
 	for (t = x->family->ties; t && t->k->f != f; t = t->next)
 		;
 	*out = t;
@@ -24,6 +28,8 @@ tie_of(struct sql_exec *x, const struct cl_foreign *f, struct sql_tie **out)
 		return NULL;
 	t = NEW(x->arena, struct sql_tie);
 	TRY(sql_foreign_open(x->arena, x->env->ex, x->env->catalog, f, &t->k));
+	t->waits = f->deferrable && sql_deferred_waits(x->env->deferred,
+					oid_of(f), f->initially_deferred);
 	t->needed = map_new(x->family->arena);
 	t->next = x->family->ties;
 	x->family->ties = t;
@@ -59,39 +65,80 @@ only_others_act(const struct sql_exec *x, uint32_t table)
 	return true;
 }
 
+static struct err *
+open_late(struct sql_exec *x, struct sql_ties *ties)
+{
+	const struct cl_index *index;
+	uint32_t cap = 0;
+	size_t at = 0;
+
+	while ((index = cl_index_each(x->env->catalog, ties->table->id, &at))) {
+		struct sql_late_index *l;
+
+		if (!sql_unique_is_late(index))
+			continue;
+		ties->late = arena_more(x->arena, ties->late, ties->n_late,
+		    &cap, sizeof *ties->late);
+		l = &ties->late[ties->n_late++];
+		l->index = index;
+		l->waits = sql_deferred_waits(x->env->deferred,
+		    cl_index_oid(index), index->initially_deferred);
+		TRY(ex_index_open(x->arena, ties->table, index, &l->open));
+	}
+	return NULL;
+}
+
 struct err *
 sql_ties_open(
     struct sql_exec *x, const struct cl_table *t, struct sql_ties **out)
 {
 	const struct cl_catalog *c = x->env->catalog;
+	struct sql_ties found = {.table = t}, *ties;
 	const struct cl_foreign *f;
 	uint32_t up = 0, down = 0;
-	struct sql_ties *ties;
 	size_t at = 0;
 
 	*out = NULL;
-	while (cl_foreign_of(c, t->id, &at))
-		up++;
+	while (!x->env->replica && (f = cl_foreign_of(c, t->id, &at)))
+		up += !f->child_disabled;
 	at = 0;
-	while (cl_foreign_to(c, t->id, &at))
-		down++;
-	if (!up && !down)
+	while (!x->env->replica && (f = cl_foreign_to(c, t->id, &at)))
+		down += !f->parent_disabled;
+	TRY(open_late(x, &found));
+	if (!up && !down && !found.n_late)
 		return NULL;
-	ties = NEW(x->arena, struct sql_ties);
+	if (!x->family) {
+		x->family = NEW(x->arena, struct sql_family);
+		x->family->arena = arena_new(x->work, "foreign keys");
+	}
+	ties = arena_dup(x->arena, &found, sizeof found);
 	ties->up = NEW_N(x->arena, struct sql_tie *, up + 1);
 	ties->down = NEW_N(x->arena, struct sql_tie *, down + 1);
 	at = 0;
-	while ((f = cl_foreign_of(c, t->id, &at)))
-		TRY(tie_of(x, f, &ties->up[ties->n_up++]));
+	while (up && (f = cl_foreign_of(c, t->id, &at)))
+		if (!f->child_disabled)
+			TRY(tie_of(x, f, &ties->up[ties->n_up++]));
 	at = 0;
-	while ((f = cl_foreign_to(c, t->id, &at)))
-		TRY(tie_of(x, f, &ties->down[ties->n_down++]));
+	while (down && (f = cl_foreign_to(c, t->id, &at)))
+		if (!f->parent_disabled)
+			TRY(tie_of(x, f, &ties->down[ties->n_down++]));
 	ties->apart = x->src->bit_by_bit && only_others_act(x, t->id);
 	*out = ties;
 	return NULL;
 }
 
 /* ---- noting ---- */
+
+struct err *
+sql_tie_defer(struct sql_exec *x, const struct sql_tie *t,
+    enum sql_check_kind kind, struct str key)
+{
+	const struct sql_deferred_check check = {kind, oid_of(t->k->f),
+	    cl_table_oid(kind == SQL_CHECK_PARENT ? t->k->child : t->k->parent),
+	    key};
+
+	return sql_deferred_add(x->env->deferred, x->arena, &check);
+}
 
 /* Do both rows of the child refer to the same key? */
 static bool
@@ -121,7 +168,10 @@ note_up(struct sql_exec *x, struct arena *a, struct sql_tie *t,
 	case SQL_REFERS_NOT:
 		return NULL;
 	case SQL_REFERS_IN_PART:
-		return sql_orphan_error(x->arena, x->env, t->k, e->next);
+		if (!t->waits)
+			return sql_orphan_error(
+			    x->arena, x->env, t->k, e->next);
+		break;
 	case SQL_REFERS:
 		break;
 	}
@@ -129,6 +179,8 @@ note_up(struct sql_exec *x, struct arena *a, struct sql_tie *t,
 	if (e->old && str_eq(e->key, e->next_key) &&
 	    refers_alike(t->k, e->old, e->next))
 		return NULL;
+	if (t->waits)
+		return sql_tie_defer(x, t, SQL_CHECK_PARENT, e->next_key);
 	TRY(sql_foreign_of_child(a, t->k, e->next, &key));
 	if (map_get(t->needed, key))
 		return NULL;
@@ -163,7 +215,8 @@ note_reference(struct sql_exec *x, struct arena *a, struct sql_tie *t,
 	struct arena *kept = x->family->arena;
 	struct str key;
 
-	if (!e->next || sql_foreign_refers(t->k, e->next) != SQL_REFERS ||
+	if (t->waits || !e->next ||
+ sql_foreign_refers(t->k, e->next) != SQL_REFERS ||
 	    (e->old && refers_alike(t->k, e->old, e->next)))
 		return NULL;
 	TRY(sql_foreign_of_child(a, t->k, e->next, &key));
@@ -239,12 +292,35 @@ note_down(struct sql_exec *x, struct arena *a, struct sql_tie *t,
 	return sql_work_check(x);
 }
 
+/* A row that keeps its key and its value has its entry or its check. */
+static struct err *
+note_late(struct sql_exec *x, struct arena *a, const struct cl_table *t,
+    const struct sql_late_index *l, const struct sql_edit *e)
+{
+	const struct sql_deferred_check check = {SQL_CHECK_UNIQUE,
+	    cl_index_oid(l->index), cl_table_oid(t), e->next_key};
+	struct sql_family *f = x->family;
+	struct ex_entry was = {.in = false}, is;
+
+	TRY(ex_index_entry(a, l->open, e->next, e->next_key, &is));
+	if (e->old && str_eq(e->key, e->next_key))
+		TRY(ex_index_entry(a, l->open, e->old, e->key, &was));
+	if (!is.in || (was.in && str_eq(was.key, is.key)))
+		return NULL;
+	if (!l->waits && !f->claims)
+		f->claims = sql_deferred_new(f->arena, x->env->spill);
+	return sql_deferred_add(
+	    l->waits ? x->env->deferred : f->claims, x->arena, &check);
+}
+
 struct err *
 sql_ties_note(struct sql_exec *x, struct arena *a, const struct sql_ties *ties,
     const struct sql_edit *e)
 {
 	bool noted = false;
 
+	for (uint32_t i = 0; i < ties->n_late && e->next; i++)
+		TRY(note_late(x, a, ties->table, &ties->late[i], e));
 	for (uint32_t i = 0; i < ties->n_up; i++)
 		TRY(note_up(x, a, ties->up[i], e));
 	for (uint32_t i = 0; i < ties->n_down; i++)
@@ -257,7 +333,7 @@ sql_ties_note(struct sql_exec *x, struct arena *a, const struct sql_ties *ties,
 bool
 sql_ties_up_only(const struct sql_ties *ties)
 {
-	return !ties->n_down;
+	return !ties->n_down && !ties->n_late;
 }
 
 bool
@@ -274,7 +350,7 @@ sql_ties_let_alone(
 bool
 sql_ties_noted(const struct sql_exec *x)
 {
-	return x->family->n_needs || x->family->any_gone;
+	return x->family->n_needs || x->family->any_gone || x->family->claims;
 }
 
 void

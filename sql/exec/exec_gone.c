@@ -9,7 +9,10 @@
  * That is made an order by rounds: a row that takes its children to the key of
  * another one comes a round after it.  What a round brings about belongs to
  * that round, so that the key is free in all tables, by whichever paths they
- * have it, before others move in. */
+ * have it, before others move in.
+ *
+ * Rows that exchange keys have no such order.  Then the children of all rows of
+ * the step are read first and written together. */
 #include "base/map.h"
 #include "sql/exec/ties_int.h"
 
@@ -53,6 +56,7 @@ struct step {
 	struct map *givers; /* by name_of the keys that children follow */
 	struct buf name;
 	uint32_t round; /* its first */
+	bool cyclic;    /* some rows exchange keys */
 };
 
 static struct str
@@ -92,21 +96,48 @@ step_init(struct step *s, struct arena *a, const struct sql_family *f)
 	}
 }
 
-static struct err *
-exchange_error(struct arena *a, const struct sql_foreign *k)
+/* Whether another foreign key moves one of the same columns of the child. */
+static bool
+shares_column(const struct cl_catalog *c, const struct cl_foreign *f)
 {
-	return err_hint(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-			    "rows cannot exchange keys that table \"%.*s\" "
-			    "follows",
-			    STR_FMT(k->child->name)),
+	const struct cl_foreign *other;
+	size_t at = 0;
+
+	while ((other = cl_foreign_of(c, f->table, &at)))
+		for (uint32_t i = 0; i < f->n_columns; i++)
+			for (uint32_t k = 0; k < other->n_columns; k++)
+				if (other != f &&
+				    other->on_update == CL_CASCADE &&
+				    other->columns[k] == f->columns[i])
+					return true;
+	return false;
+}
+
+/* A child that two foreign keys move would be moved back by the second, and one
+ * that moves to a deleted key could be deleted with it. */
+static struct err *
+check_exchange(struct sql_exec *x, const struct sql_gone *g)
+{
+	const struct sql_foreign *k = g->tie->k;
+
+	if (g->next &&
+	    !(is_followed(g) && shares_column(x->env->catalog, k->f)))
+		return NULL;
+	return err_hint(
+	    err_detail(ERR(x->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+			   "rows cannot exchange keys that table \"%.*s\" "
+			   "follows",
+			   STR_FMT(k->child->name)),
+		g->next ? "Two of its foreign keys cascade to one column."
+			: "The statement also deletes referenced rows."),
 	    "Give one of them another key in between.");
 }
 
 /* Puts a row behind those whose keys it takes, and these behind theirs. */
-static struct err *
-place(struct sql_exec *x, struct step *s, struct mover *m)
+static void
+place(struct step *s, struct mover *m)
 {
-	while (m) {
+	while (m && !s->cyclic) {
 		const struct sql_gone *g = m->at;
 		struct mover *giver = NULL;
 
@@ -117,8 +148,7 @@ place(struct sql_exec *x, struct step *s, struct mover *m)
 		}
 		if (is_followed(g))
 			giver = map_get(s->givers, name_of(s, g->tie, g->to));
-		if (giver && giver->state == WAITING)
-			return exchange_error(x->arena, g->tie->k);
+		s->cyclic = giver && giver->state == WAITING;
 		if (giver && giver->state == UNSEEN) {
 			giver->waiter = m;
 			m = giver;
@@ -128,7 +158,6 @@ place(struct sql_exec *x, struct step *s, struct mover *m)
 			m->after = giver->after + 1;
 		m->at = g->later && g->later->same_row ? g->later : NULL;
 	}
-	return NULL;
 }
 
 static void
@@ -151,14 +180,20 @@ end_step(struct sql_exec *x, struct arena *a)
 	struct step s;
 
 	step_init(&s, a, f);
-	for (struct mover *m = s.movers; m; m = m->next) {
+	for (struct mover *m = s.movers; m; m = m->next)
 		if (m->state == UNSEEN)
-			TRY(place(x, &s, m));
+			place(&s, m);
+	f->n_exchanges += s.cyclic;
+	for (struct mover *m = s.movers; m; m = m->next) {
 		do {
 			struct sql_gone *g = f->step.first;
 
+			if (s.cyclic)
+				TRY(check_exchange(x, g));
+			if (s.cyclic && is_followed(g))
+				g->exchange = f->n_exchanges;
 			f->step.first = g->later;
-			enqueue(f, g, s.round + m->after);
+			enqueue(f, g, s.round + (s.cyclic ? 0 : m->after));
 		} while (f->step.first && f->step.first->same_row);
 	}
 	return sql_work_check(x);
@@ -168,6 +203,7 @@ end_step(struct sql_exec *x, struct arena *a)
 
 /* One search, and what it is about. */
 struct taking {
+	struct arena *kept; /* of all->items */
 	struct sql_alike *all;
 	struct map *keys; /* that are given up, or taken */
 	size_t bytes;
@@ -180,7 +216,9 @@ joins(struct taking *t, const struct sql_gone *g)
 	struct sql_alike *all = t->all;
 
 	t->bytes += g->key.len;
-	if (all->n &&
+	if (all->n && g->exchange != all->items[0].exchange)
+		return false;
+	if (all->n && !g->exchange &&
 	    (all->n == CL_RANGES_MAX || t->bytes > SQL_CHILDREN_BYTES ||
 		!g->next != !all->items[0].next || map_get(t->keys, g->key) ||
 		(g->to.len && map_get(t->keys, g->to))))
@@ -188,23 +226,28 @@ joins(struct taking *t, const struct sql_gone *g)
 	map_put(t->keys, g->key, all);
 	if (g->to.len)
 		map_put(t->keys, g->to, all);
+	all->items = arena_more(t->kept, all->items, all->n, &all->cap, sizeof *g);
 	all->items[all->n++] = *g;
 	return true;
 }
 
 /* The first of a round, and the next ones of its foreign key. These pass those
- * of others; but two foreign keys of one child see each other's work. */
+ * of others; but two foreign keys of one child see each other's work. The keys of
+ * an exchange pass everything. */
 static void
-take_alike(struct sql_gone_list *l, struct arena *a, struct sql_alike *out)
+take_alike(struct sql_family *f, struct arena *a, struct sql_alike *out)
 {
-	struct taking t = {.all = out, .keys = map_new(a)};
+	struct sql_gone_list *l = &f->rounds[f->round];
+	uint32_t exchange = l->first->exchange;
+	struct taking t = {.kept = f->arena, .all = out, .keys = map_new(a)};
 	const struct sql_tie *tie = l->first->tie;
 	struct sql_gone **at = &l->first, *passed = NULL;
 
 	while (*at) {
 		struct sql_gone *g = *at;
 
-		if (g->tie->k->child != tie->k->child) {
+		if (exchange ? g->tie != tie || g->exchange != exchange
+ : g->tie->k->child != tie->k->child) {
 			passed = g;
 			at = &g->later;
 		} else if (g->tie == tie && joins(&t, g)) {
@@ -231,7 +274,7 @@ sql_gone_take(struct sql_exec *x, struct sql_alike *out)
 	while (f->round < f->n_rounds && !f->rounds[f->round].first)
 		f->round++;
 	if (!e && f->round < f->n_rounds)
-		take_alike(&f->rounds[f->round], a, out);
+		take_alike(f, a, out);
 	arena_free(a);
 	return e;
 }

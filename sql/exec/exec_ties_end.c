@@ -10,52 +10,6 @@
 
 /* ---- parents ---- */
 
-/* Which of the keys are there, and stay until COMMIT. */
-static struct err *
-look_up(struct sql_exec *x, const struct sql_foreign *k, struct arena *a,
-    const struct str *keys, uint32_t n, bool stays, bool *found)
-{
-	struct sql_scan_req what = {.table = k->key,
-	    .fresh = true,
-	    .anywhere = true,
-	    .stays = stays,
-	    .lock = stays ? SQL_ROW_KEY_SHARE : SQL_ROW_FREE};
-	struct sql_row *rows = NEW_N(a, struct sql_row, n + 1);
-
-	return x->src->ops->get(x->src, a, &what, keys, n, rows, found);
-}
-
-/* A child of one of the keys, if there is one: one that others are changing is
- * waited for. */
-static struct err *
-find_child(struct sql_exec *x, const struct sql_foreign *k, struct arena *a,
-    const struct sql_children_req *req, bool *found)
-{
-	struct sql_scan_req lock = {.table = k->child,
-	    .fresh = true,
-	    .anywhere = true,
-	    .lock = SQL_ROW_KEY_SHARE,
-	    .relies = true};
-	struct sql_row row, now;
-	bool more = true;
-
-	for (*found = false; more && !*found;) {
-		struct sql_children *c = NULL;
-		struct err *e = sql_children_open(k, x->src, a, req, &c);
-
-		if (!e)
-			e = sql_children_next(c, a, &row, &more);
-		sql_children_close(c);
-		if (!e && more)
-			e = x->src->ops->get(
-			    x->src, a, &lock, &row.key, 1, &now, found);
-		*found = *found && now.stamp == row.stamp;
-		TRY(e);
-		TRY(sql_tick(x));
-	}
-	return NULL;
-}
-
 /* Another foreign key may have taken the children away since. */
 static struct err *
 is_needed(struct sql_exec *x, const struct sql_foreign *k, struct arena *a,
@@ -64,7 +18,7 @@ is_needed(struct sql_exec *x, const struct sql_foreign *k, struct arena *a,
 	struct sql_children_req req = {.keys = key, .n_keys = 1, .fresh = true};
 
 	*needed = true;
-	return x->family->any_gone ? find_child(x, k, a, &req, needed) : NULL;
+	return x->family->any_gone ? sql_children_any(k, x->src, a, &req, needed) : NULL;
 }
 
 /* Of the next needs, as many as are looked for at once: the first that is not
@@ -81,7 +35,7 @@ first_of_batch(struct sql_exec *x, const struct sql_tie *t, struct arena *a,
 	for (; n < left && n < SQL_GET_BATCH && needs[n].key.len; n++)
 		keys[n] = needs[n].key;
 	if (n)
-		TRY(look_up(x, t->k, a, keys, n, true, found));
+		TRY(sql_foreign_parents(t->k, x->src, a, keys, n, true, found));
 	for (uint32_t i = 0; i < n && !*out; i++) {
 		bool needed = false;
 
@@ -141,7 +95,7 @@ still_gone(struct sql_exec *x, const struct sql_foreign *k, struct arena *a,
 	bool *there = NEW_N(a, bool, req->n_keys);
 	uint32_t n = 0;
 
-	TRY(look_up(x, k, a, req->keys, req->n_keys, false, there));
+	TRY(sql_foreign_parents(k, x->src, a, req->keys, req->n_keys, false, there));
 	for (uint32_t i = 0; i < req->n_keys; i++)
 		if (!there[i])
 			keys[n++] = req->keys[i];
@@ -163,7 +117,7 @@ find_left(struct sql_exec *x, const struct sql_gone *g, uint32_t n,
 
 	*left = false;
 	if (!e && req.n_keys)
-		e = find_child(x, k, a, &req, left);
+		e = sql_children_any(k, x->src, a, &req, left);
 	if (e)
 		e = err_copy(x->arena, e);
 	arena_free(a);
@@ -215,6 +169,14 @@ check_new_children(struct sql_exec *x, const struct sql_gone *g, uint32_t n)
 	return NULL;
 }
 
+static struct err *
+defer_keys(struct sql_exec *x, const struct sql_gone *g, uint32_t n)
+{
+	for (uint32_t i = 0; i < n; i++)
+		TRY(sql_tie_defer(x, g[i].tie, SQL_CHECK_CHILDREN, g[i].key));
+	return NULL;
+}
+
 /* Keys that were taken together. */
 static struct err *
 follow(struct sql_exec *x, const struct sql_gone *g, uint32_t n)
@@ -223,6 +185,8 @@ follow(struct sql_exec *x, const struct sql_gone *g, uint32_t n)
 	enum cl_action what = g->next ? k->on_update : k->on_delete;
 	bool left;
 
+	if (what == CL_NO_ACTION && g->tie->waits)
+		return defer_keys(x, g, n);
 	TRY(check_new_children(x, g, n));
 	/* A default may be the very key that goes. */
 	for (uint32_t i = 0; i < n; i++)
@@ -267,26 +231,32 @@ check_left(struct sql_exec *x)
 	return left ? refuse_first(x, f->left, f->n_left, false) : NULL;
 }
 
+/* Children that change may be parents. Where foreign keys form a cycle that
+ * need not end: then time or memory does. */
+static struct err *
+follow_all(struct sql_exec *x)
+{
+	struct sql_alike g = {0};
+
+	for (;;) {
+		TRY(sql_gone_take(x, &g));
+		if (!g.n)
+			return check_left(x);
+		TRY(follow(x, g.items, g.n));
+		TRY(sql_tick(x));
+	}
+}
+
 struct err *
 sql_ties_end(struct sql_exec *x)
 {
 	struct sql_family *f = x->family;
-	struct sql_alike *g;
 
 	if (!f)
 		return NULL;
-	if (!f->any_gone)
-		return check_needs(x);
-	g = NEW(f->arena, struct sql_alike);
-	/* Children that change may be parents. Where foreign keys form a
-	 * circle that need not end: then time or memory does. */
-	for (;;) {
-		TRY(sql_gone_take(x, g));
-		if (!g->n)
-			break;
-		TRY(follow(x, g->items, g->n));
-		TRY(sql_tick(x));
-	}
-	TRY(check_left(x));
+	if (f->any_gone)
+		TRY(follow_all(x));
+	if (f->claims)
+		TRY(sql_deferred_run(f->claims, x->arena, x->env, x->src, 0));
 	return check_needs(x);
 }

@@ -3,6 +3,7 @@
 #ifndef SQL_EXEC_TIES_INT_H
 #define SQL_EXEC_TIES_INT_H
 
+#include "sql/constraint/deferred.h"
 #include "sql/exec/exec_int.h"
 
 /* A key that rows of the child need. */
@@ -15,6 +16,7 @@ struct sql_need {
 /* A foreign key that the statement has met, from either side. */
 struct sql_tie {
 	struct sql_foreign *k;
+	bool waits; /* its checks are deferred */
 	struct sql_need *needs;
 	uint32_t n, cap;
 	struct map *needed;
@@ -36,6 +38,9 @@ struct sql_gone {
 	/* A child that the statement made refer to the key before it went. */
 	const struct val *new_child;
 	struct sql_gone *later; /* in its list */
+	/* Not 0: rows of this step exchange keys, so that the children of all
+	 * of them have to move at the same time. */
+	uint32_t exchange;
 	bool same_row;          /* in a step: as the one before it */
 };
 
@@ -50,15 +55,28 @@ struct sql_family {
 	/* Keys that went: in the last step, and before (exec_gone.c). */
 	struct sql_gone_list step, *rounds;
 	uint32_t round, n_rounds, cap_rounds;
+	uint32_t n_exchanges;
 	bool any_gone;
+	/* Checks of deferrable unique indexes that are not deferred; or NULL.
+	 */
+	struct sql_deferred *claims;
 	struct sql_gone *left; /* that must have no children in the end */
 	uint32_t n_left, cap_left;
 	uint64_t n_needs; /* of all ties */
 };
 
+struct sql_late_index {
+	const struct cl_index *index;
+	struct ex_index *open;
+	bool waits; /* for COMMIT, else for the end of the statement */
+};
+
 struct sql_ties {
 	struct sql_tie **up, **down; /* to parents; from children */
 	uint32_t n_up, n_down;
+	const struct cl_table *table;
+	struct sql_late_index *late; /* its deferrable unique indexes */
+	uint32_t n_late;
 	/* Bit by bit: all foreign keys that refer to the table, and to what
 	 * goes with its rows, do something about a DELETE, and nothing to other
 	 * rows of the table. */
@@ -72,16 +90,21 @@ sql_acts(const struct cl_foreign *f)
 	return f->on_delete != CL_NO_ACTION && f->on_delete != CL_RESTRICT;
 }
 
+/* ---- exec_foreign.c ---- */
+/* Queues a check of the foreign key for COMMIT. */
+struct err *sql_tie_defer(struct sql_exec *x, const struct sql_tie *t,
+    enum sql_check_kind kind, struct str key);
+
 /* ---- exec_gone.c ---- */
 /* Keys of one foreign key that are looked after together. */
 struct sql_alike {
-	struct sql_gone items[CL_RANGES_MAX];
-	uint32_t n;
+	struct sql_gone *items; /* as many as one search takes, or an exchange */
+	uint32_t n, cap;
 };
 /* A key that goes in the step that is being written. */
 void sql_gone_add(struct sql_family *f, const struct sql_gone *g);
 /* Ends that step, and takes the keys whose turn it is; none: all had theirs.
- * 0A000 for rows that exchange keys which children are to follow. */
+ * `out` is all zero at first.  0A000 for an exchange that cannot be followed. */
 struct err *sql_gone_take(struct sql_exec *x, struct sql_alike *out);
 struct str *sql_gone_keys(
     struct arena *a, const struct sql_gone *g, uint32_t n);

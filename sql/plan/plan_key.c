@@ -48,7 +48,7 @@ sql_key_is_exact(const struct sql_key *k)
 	uint64_t count;
 
 	return sql_key_rank(k) == UINT32_MAX ||
-	       (k->index && k->index->unique &&
+	       (k->index && k->index->unique && !k->index->deferrable &&
 		   pinned(k, SQL_RANGES_MAX, &count) == k->n);
 }
 
@@ -394,6 +394,9 @@ may_probe(const struct sql_key *k, const struct sql_reach *r)
 	uint32_t n = r->n_ranges;
 
 	if (!k->index || !k->index->entries || !is_spread(k->x->env->catalog))
+		return false;
+	/* The transaction's own rows may lack their entries. */
+	if (k->index->deferrable)
 		return false;
 	for (uint32_t c = 0; c < k->n; c++)
 		if (!entries_tell(k, &k->cols[c]))

@@ -1,0 +1,158 @@
+#include "sql/constraint/deferred.h"
+
+#include "base/map.h"
+
+/* One SET CONSTRAINTS. */
+struct mode {
+	uint32_t constraint; /* 0: all */
+	bool wait;
+	size_t at; /* the length of the log at that time */
+};
+
+struct sql_deferred {
+	struct arena *arena;
+	struct buf log; /* of checks */
+	struct mode *modes;
+	uint32_t n_modes, cap_modes;
+};
+
+struct sql_deferred *
+sql_deferred_new(struct arena *a, const struct spill *spill)
+{
+	struct sql_deferred *d = NEW(a, struct sql_deferred);
+
+	d->arena = arena_new(a, "deferred checks");
+	if (spill)
+		arena_spill(d->arena, spill);
+	buf_init(&d->log, d->arena);
+	return d;
+}
+
+struct err *
+sql_deferred_add(
+    struct sql_deferred *d, struct arena *a, const struct sql_deferred_check *c)
+{
+	struct err *e;
+
+	if (d->log.len > SQL_DEFERRED_BYTES_MAX - 2 * CL_KEY_MAX)
+		return err_hint(ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
+				    "too many deferred constraint checks"),
+		    "Use SET CONSTRAINTS ALL IMMEDIATE before the writes, or "
+		    "smaller transactions.");
+	buf_u8(&d->log, (uint8_t)c->kind);
+	buf_le32(&d->log, c->constraint);
+	buf_le32(&d->log, c->table);
+	buf_lenstr(&d->log, c->key);
+	e = arena_check(d->arena);
+	return e ? err_copy(a, e) : NULL;
+}
+
+/* ---- modes ---- */
+
+bool
+sql_deferred_waits(
+    const struct sql_deferred *d, uint32_t constraint, bool initially)
+{
+	if (!d)
+		return false;
+	for (uint32_t i = d->n_modes; i-- > 0;)
+		if (!d->modes[i].constraint ||
+		    d->modes[i].constraint == constraint)
+			return d->modes[i].wait;
+	return initially;
+}
+
+struct err *
+sql_deferred_set(
+    struct sql_deferred *d, struct arena *a, uint32_t constraint, bool wait)
+{
+	if (d->n_modes == SQL_DEFERRED_MODES_MAX)
+		return ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
+		    "too many SET CONSTRAINTS in one transaction");
+	d->modes = arena_more(
+	    d->arena, d->modes, d->n_modes, &d->cap_modes, sizeof *d->modes);
+	d->modes[d->n_modes++] = (struct mode){constraint, wait, d->log.len};
+	return NULL;
+}
+
+/* ---- savepoints ---- */
+
+uint64_t
+sql_deferred_mark(const struct sql_deferred *d)
+{
+	return d ? (uint64_t)d->n_modes << 32 | d->log.len : 0;
+}
+
+void
+sql_deferred_cut(struct sql_deferred *d, uint64_t mark)
+{
+	if (!d || mark == sql_deferred_mark(d))
+		return;
+	ASSERT(mark >> 32 <= d->n_modes && (uint32_t)mark <= d->log.len);
+	d->n_modes = (uint32_t)(mark >> 32);
+	d->log.len = (uint32_t)mark;
+	if (mark)
+		return;
+	arena_reset(d->arena);
+	*d = (struct sql_deferred){.arena = d->arena};
+	buf_init(&d->log, d->arena);
+}
+
+/* ---- reading ---- */
+
+void
+sql_deferred_read(struct sql_deferred_reader *r, struct arena *a,
+    const struct sql_deferred *d)
+{
+	*r = (struct sql_deferred_reader){.queue = d, .done = map_new(a)};
+	for (uint32_t i = d->n_modes; i-- > 0;) {
+		struct mode *m = &d->modes[i];
+
+		if (m->wait || map_get(r->done, MAP_KEY(&m->constraint)))
+			continue;
+		if (!m->constraint) {
+			r->at = m->at;
+			return;
+		}
+		map_put(r->done, MAP_KEY(&m->constraint), m);
+	}
+}
+
+bool
+sql_deferred_next(struct sql_deferred_reader *r, struct sql_deferred_check *c)
+{
+	const struct buf *log = &r->queue->log;
+
+	while (r->at < log->len) {
+		size_t start = r->at;
+		struct cur in = {log->p + start, log->len - start, false};
+		const struct mode *done;
+
+		c->kind = (enum sql_check_kind)cur_u8(&in);
+		c->constraint = cur_le32(&in);
+		c->table = cur_le32(&in);
+		c->key = cur_lenstr(&in);
+		ASSERT(cur_ok(&in));
+		r->at = log->len - in.left;
+		done = map_get(r->done, MAP_KEY(&c->constraint));
+		if (!done || start >= done->at)
+			return true;
+	}
+	return false;
+}
+
+bool
+sql_deferred_pending(
+    struct arena *a, const struct sql_deferred *d, uint32_t table)
+{
+	struct sql_deferred_reader r;
+	struct sql_deferred_check c;
+
+	if (!d)
+		return false;
+	sql_deferred_read(&r, a, d);
+	while (sql_deferred_next(&r, &c))
+		if (c.table == table)
+			return true;
+	return false;
+}

@@ -1,0 +1,261 @@
+/* Runs deferred checks.  They are taken a window at a time, and those of one
+ * constraint and kind in a window share their round trips. */
+#include "sql/constraint/deferred.h"
+
+#include "base/map.h"
+#include "base/mutate.h"
+#include "cluster/oid.h"
+#include "sql/constraint/foreign.h"
+#include "sql/constraint/unique.h"
+
+#define WINDOW 256u
+
+/* The checks of one constraint and kind, each key once. */
+struct group {
+	struct arena *arena;
+	const struct sql_env *env;
+	struct sql_source *src;
+	struct str keys[WINDOW];
+	uint32_t places[WINDOW]; /* in the window */
+	uint32_t n;
+	struct err *violation;
+	uint32_t failed; /* with a violation: which of the keys */
+};
+
+static struct err *
+violated(struct group *g, uint32_t i, struct err *e)
+{
+	g->violation = e;
+	g->failed = i;
+	return NULL;
+}
+
+/* Reads the rows by table column; NULL for one that is gone. */
+static struct err *
+read_rows(struct group *g, const struct cl_table *t, const uint32_t *ids,
+    uint32_t n_ids, const struct val **out)
+{
+	const struct sql_scan_req what = {.table = t,
+	    .columns = ids,
+	    .n_columns = n_ids,
+	    .fresh = true,
+	    .anywhere = true};
+	struct sql_row *rows = NEW_N(g->arena, struct sql_row, g->n);
+	bool found[WINDOW];
+
+	TRY(g->src->ops->get(
+	    g->src, g->arena, &what, g->keys, g->n, rows, found));
+	for (uint32_t i = 0; i < g->n; i++) {
+		struct val *row = NEW_N(g->arena, struct val, t->n_columns);
+
+		for (uint32_t c = 0; c < t->n_columns; c++)
+			row[c] = val_null(t->columns[c].type);
+		for (uint32_t c = 0; found[i] && c < n_ids; c++)
+			row[cl_table_column_id(t, ids[c]) - t->columns] =
+			    rows[i].stored[c];
+		out[i] = found[i] ? row : NULL;
+	}
+	return NULL;
+}
+
+/* ---- foreign keys ---- */
+
+static struct err *
+check_parents(struct group *g, const struct sql_foreign *k)
+{
+	const struct val **rows = NEW_N(g->arena, const struct val *, g->n);
+	struct str *keys = NEW_N(g->arena, struct str, g->n);
+	bool **has = NEW_N(g->arena, bool *, g->n);
+	struct map *wanted = map_new(g->arena);
+	bool found[WINDOW];
+	uint32_t n = 0;
+
+	TRY(read_rows(g, k->child, k->f->columns, k->f->n_columns, rows));
+	for (uint32_t i = 0; i < g->n; i++) {
+		if (rows[i] && sql_foreign_refers(k, rows[i]) == SQL_REFERS_NOT)
+			rows[i] = NULL;
+		if (!rows[i])
+			continue;
+		TRY(sql_foreign_of_child(g->arena, k, rows[i], &keys[n]));
+		if (!keys[n].len)
+			continue;
+		has[i] = map_get(wanted, keys[n]);
+		if (has[i])
+			continue;
+		has[i] = &found[n];
+		map_put(wanted, keys[n++], has[i]);
+	}
+	if (n)
+		TRY(sql_foreign_parents(k, g->src, g->arena, keys, n,
+		    !mutate("deferred_parent_unlocked"), found));
+	for (uint32_t i = 0; i < g->n; i++)
+		if (rows[i] && !(has[i] && *has[i]))
+			return violated(
+			    g, i, sql_orphan_error(g->arena, g->env, k, rows[i]));
+	return NULL;
+}
+
+static struct err *
+any_child(struct group *g, const struct sql_foreign *k, const struct str *keys,
+    uint32_t n, bool *found)
+{
+	*found = false;
+	for (uint32_t at = 0; at < n && !*found;) {
+		const struct sql_children_req req = {.keys = &keys[at],
+		    .n_keys = sql_children_most(&keys[at], n - at),
+		    .fresh = true};
+
+		TRY(sql_children_any(k, g->src, g->arena, &req, found));
+		at += req.n_keys;
+	}
+	return NULL;
+}
+
+/* A key that another row has taken since is no violation. */
+static struct err *
+check_children(struct group *g, const struct sql_foreign *k)
+{
+	struct str *gone = NEW_N(g->arena, struct str, g->n);
+	struct val vals[CL_KEY_COLUMNS_MAX];
+	bool there[WINDOW], any, has;
+	uint32_t n = 0;
+
+	TRY(sql_foreign_parents(
+	    k, g->src, g->arena, g->keys, g->n, false, there));
+	for (uint32_t i = 0; i < g->n; i++)
+		if (!there[i])
+			gone[n++] = g->keys[i];
+	TRY(any_child(g, k, gone, n, &any));
+	for (uint32_t i = 0; any && i < g->n; i++) {
+		TRY(any_child(g, k, &g->keys[i], !there[i], &has));
+		if (!has)
+			continue;
+		TRY(sql_foreign_values(g->arena, k, g->keys[i], vals));
+		return violated(
+		    g, i, sql_referenced_error(g->arena, g->env, k, vals));
+	}
+	return NULL;
+}
+
+static struct err *
+check_foreign(struct group *g, const struct sql_deferred_check *c)
+{
+	const struct cl_catalog *catalog = g->env->catalog;
+	const struct cl_object *o = cl_find(catalog, CL_FOREIGN, c->constraint);
+	struct sql_foreign *k;
+	size_t at = 0;
+
+	while (!o || cl_object_oid(o) != c->constraint)
+		if (!(o = cl_each(catalog, CL_FOREIGN, &at)))
+			return NULL; /* it was dropped */
+	TRY(sql_foreign_open(g->arena, g->env->ex, catalog, &o->u.foreign, &k));
+	return c->kind == SQL_CHECK_PARENT ? check_parents(g, k)
+					   : check_children(g, k);
+}
+
+/* ---- unique indexes ---- */
+
+static struct err *
+check_unique(struct group *g, const struct sql_deferred_check *c)
+{
+	const struct cl_catalog *catalog = g->env->catalog;
+	const struct cl_object *o = cl_relation_by_oid(catalog, c->constraint);
+	struct sql_claims claims = {.keys = g->keys, .n = g->n};
+	const struct val **rows = NEW_N(g->arena, const struct val *, g->n);
+	uint32_t ids[CL_INDEX_COLUMNS_MAX];
+	const struct cl_index *index;
+
+	if (!o || !o->u.index.entries)
+		return NULL; /* it was dropped */
+	index = &o->u.index;
+	for (uint32_t i = 0; i < index->n_columns; i++)
+		ids[i] = index->columns[i].column;
+	TRY(read_rows(g, cl_catalog_table(catalog, index->table), ids,
+	    index->n_columns, rows));
+	claims.rows = rows;
+	TRY(sql_unique_claim(g->arena, g->env, g->src, index, &claims));
+	return violated(g, claims.failed, claims.violation);
+}
+
+/* ---- windows ---- */
+
+struct window {
+	struct sql_deferred_check checks[WINDOW];
+	bool taken[WINDOW];
+	uint32_t n;
+};
+
+static void
+take_group(struct window *w, uint32_t first, struct group *g)
+{
+	const struct sql_deferred_check *like = &w->checks[first];
+	struct map *seen = map_new(g->arena);
+
+	g->n = 0;
+	g->violation = NULL;
+	for (uint32_t i = first; i < w->n; i++) {
+		const struct sql_deferred_check *c = &w->checks[i];
+
+		if (c->kind != like->kind || c->constraint != like->constraint)
+			continue;
+		w->taken[i] = true;
+		if (map_get(seen, c->key))
+			continue;
+		map_put(seen, c->key, seen);
+		g->places[g->n] = i;
+		g->keys[g->n++] = c->key;
+	}
+}
+
+/* After a violation, only older checks are still of interest. */
+static struct err *
+run_window(struct window *w, struct group *g)
+{
+	struct err *oldest = NULL;
+
+	for (uint32_t i = 0; i < w->n; i++) {
+		const struct sql_deferred_check *c = &w->checks[i];
+
+		if (w->taken[i])
+			continue;
+		take_group(w, i, g);
+		TRY(c->kind == SQL_CHECK_UNIQUE ? check_unique(g, c)
+						: check_foreign(g, c));
+		if (g->violation) {
+			oldest = g->violation;
+			w->n = g->places[g->failed];
+		}
+	}
+	return oldest ? oldest : g->src->ops->check(g->src, g->arena);
+}
+
+struct err *
+sql_deferred_run(const struct sql_deferred *d, struct arena *a,
+    const struct sql_env *env, struct sql_source *src, uint32_t constraint)
+{
+	struct arena *own = arena_new(a, "deferred checks");
+	struct window *w = NEW(own, struct window);
+	struct group *g = NEW(own, struct group);
+	struct sql_deferred_reader r;
+	struct err *e = NULL;
+	bool more = true;
+
+	g->arena = arena_new(own, "window");
+	g->env = env;
+	g->src = src;
+	sql_deferred_read(&r, own, d);
+	while (more && !e) {
+		arena_reset(g->arena);
+		memset(w->taken, 0, sizeof w->taken);
+		w->n = 0;
+		while (w->n < WINDOW &&
+		       (more = sql_deferred_next(&r, &w->checks[w->n])))
+			w->n += !constraint ||
+				w->checks[w->n].constraint == constraint;
+		e = run_window(w, g);
+	}
+	if (e)
+		e = err_copy(a, e);
+	arena_free(own);
+	return e;
+}

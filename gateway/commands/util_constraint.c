@@ -18,7 +18,7 @@ gw_check_key(struct arena *a, const struct sql_constraint *c)
 {
 	if (c->n_including)
 		return unsupported(a, c, "INCLUDE");
-	if (c->deferrable && c->kind == SQL_CON_PRIMARY_KEY)
+	if (c->deferrable && (c->kind == SQL_CON_PRIMARY_KEY || c->using_index))
 		return unsupported(a, c, "a DEFERRABLE primary key");
 	return gw_check_index(a, &c->options, c->tablespace);
 }
@@ -76,7 +76,7 @@ static bool
 is_same(const struct gw_unique_def *x, const struct gw_unique_def *y)
 {
 	if (x->n_columns != y->n_columns || x->deferrable != y->deferrable ||
- x->initially_deferred != y->initially_deferred ||
+	    x->initially_deferred != y->initially_deferred ||
 	    x->nulls_not_distinct != y->nulls_not_distinct)
 		return false;
 	for (uint32_t i = 0; i < x->n_columns; i++)

@@ -94,7 +94,8 @@ gw_util_set_constraints(struct gw_session *s, struct gw_portal *p)
 	for (uint32_t i = 0; queue && i < x.n; i++) {
 		if (!set->deferred)
 			TRY(gw_deferred_check(s, p, x.oids[i]));
-		TRY(sql_deferred_set(queue, p->arena, x.oids[i], set->deferred));
+		TRY(sql_deferred_set(
+		    queue, p->arena, x.oids[i], set->deferred));
 	}
 	return NULL;
 }

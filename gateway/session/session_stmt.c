@@ -3,8 +3,8 @@
 #include "gateway/pgcatalog/relation.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/session_names.h"
-#include "gateway/session/txn_deferred.h"
 #include "gateway/session/session_prepare.h"
+#include "gateway/session/txn_deferred.h"
 
 /* How long news of the catalog are waited for before an error is told: longer
  * than it takes to leave a node that hangs. */

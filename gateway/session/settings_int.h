@@ -16,9 +16,9 @@ enum setting_kind {
 	SETTING_TEXT
 };
 
-#define SETTING_REPORT   1u /* ParameterStatus */
-#define SETTING_READONLY 2u
-#define SETTING_LIST     4u /* SET x = a, b joins with commas */
+#define SETTING_REPORT    1u /* ParameterStatus */
+#define SETTING_READONLY  2u
+#define SETTING_LIST      4u  /* SET x = a, b joins with commas */
 #define SETTING_SUPERUSER 64u /* only superusers may set it */
 
 struct setting {

@@ -8,7 +8,8 @@ gw_deferred_of(struct gw_session *s)
 	if (s->txn == GW_TXN_IDLE)
 		return NULL;
 	if (!s->deferred)
-		s->deferred = sql_deferred_new(s->txn_arena, &s->w->conf->spill);
+		s->deferred =
+		    sql_deferred_new(s->txn_arena, &s->w->conf->spill);
 	return s->deferred;
 }
 
@@ -100,7 +101,8 @@ gw_deferred_allow(struct gw_session *s, struct gw_portal *p)
 	case SQL_STMT_DROP:
 		if (d->object != SQL_OBJ_TABLE && d->object != SQL_OBJ_INDEX)
 			return NULL;
-		return check_names(p, d->names.items, d->names.n, sql_tag(stmt));
+		return check_names(
+		    p, d->names.items, d->names.n, sql_tag(stmt));
 	default:
 		return NULL;
 	}

@@ -46,7 +46,7 @@ struct gw_change {
 	 */
 	bool locked;
 	bool unfenced; /* it was written with foreign keys ignored */
-	uint64_t seq; /* what its readers are told as its stamp */
+	uint64_t seq;  /* what its readers are told as its stamp */
 };
 
 /* With one reference; memory is counted in `parent`. `seed` is any number;

@@ -20,7 +20,7 @@ struct writing {
 	bool *taken;   /* inserts whose key the cluster has */
 	bool *changed; /* rows that others changed before they were locked */
 	const struct cl_table *asked; /* of is_unfenced last, ... */
-	bool unfenced; /* ... and its answer */
+	bool unfenced;                /* ... and its answer */
 };
 
 static const struct gw_change *

@@ -31,8 +31,8 @@ struct sql_deferred;
 struct sql_deferred *sql_deferred_new(
     struct arena *a, const struct spill *spill);
 /* 54000 if the queue is full. */
-struct err *sql_deferred_add(
-    struct sql_deferred *d, struct arena *a, const struct sql_deferred_check *c);
+struct err *sql_deferred_add(struct sql_deferred *d, struct arena *a,
+    const struct sql_deferred_check *c);
 
 /* Whether checks of a deferrable constraint wait now.  d may be NULL: no. */
 bool sql_deferred_waits(

@@ -90,8 +90,8 @@ check_parents(struct group *g, const struct sql_foreign *k)
 		    !mutate("deferred_parent_unlocked"), found));
 	for (uint32_t i = 0; i < g->n; i++)
 		if (rows[i] && !(has[i] && *has[i]))
-			return violated(
-			    g, i, sql_orphan_error(g->arena, g->env, k, rows[i]));
+			return violated(g, i,
+			    sql_orphan_error(g->arena, g->env, k, rows[i]));
 	return NULL;
 }
 

@@ -121,7 +121,8 @@ sql_unique_writes(const struct sql_unique *u, struct arena *a,
 		TRY(entry_of(u, i, a, is, &taken[i]));
 		same = old.in && taken[i].in && str_eq(old.key, taken[i].key);
 		if (old.in && held != SQL_HELD) {
-			if (same && !moves && !sql_unique_is_late(u->entries[i]->index))
+			if (same && !moves &&
+			    !sql_unique_is_late(u->entries[i]->index))
 				add_unheld(
 				    a, out, u->entries[i], &taken[i], held);
 			continue;

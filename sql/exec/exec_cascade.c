@@ -175,7 +175,8 @@ page_fill(struct sql_exec *x, struct page *p, const struct sql_gone *g,
     struct sql_children *c, bool *more)
 {
 	*more = true;
-	while (*more && p->n < p->max && arena_bytes(p->arena) < SQL_WRITE_BYTES)
+	while (
+	    *more && p->n < p->max && arena_bytes(p->arena) < SQL_WRITE_BYTES)
 		TRY(page_add(x, p, g, c, more));
 	return NULL;
 }

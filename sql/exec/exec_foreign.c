@@ -216,7 +216,7 @@ note_reference(struct sql_exec *x, struct arena *a, struct sql_tie *t,
 	struct str key;
 
 	if (t->waits || !e->next ||
- sql_foreign_refers(t->k, e->next) != SQL_REFERS ||
+	    sql_foreign_refers(t->k, e->next) != SQL_REFERS ||
 	    (e->old && refers_alike(t->k, e->old, e->next)))
 		return NULL;
 	TRY(sql_foreign_of_child(a, t->k, e->next, &key));

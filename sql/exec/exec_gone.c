@@ -226,14 +226,15 @@ joins(struct taking *t, const struct sql_gone *g)
 	map_put(t->keys, g->key, all);
 	if (g->to.len)
 		map_put(t->keys, g->to, all);
-	all->items = arena_more(t->kept, all->items, all->n, &all->cap, sizeof *g);
+	all->items =
+	    arena_more(t->kept, all->items, all->n, &all->cap, sizeof *g);
 	all->items[all->n++] = *g;
 	return true;
 }
 
 /* The first of a round, and the next ones of its foreign key. These pass those
- * of others; but two foreign keys of one child see each other's work. The keys of
- * an exchange pass everything. */
+ * of others; but two foreign keys of one child see each other's work. The keys
+ * of an exchange pass everything. */
 static void
 take_alike(struct sql_family *f, struct arena *a, struct sql_alike *out)
 {
@@ -247,7 +248,7 @@ take_alike(struct sql_family *f, struct arena *a, struct sql_alike *out)
 		struct sql_gone *g = *at;
 
 		if (exchange ? g->tie != tie || g->exchange != exchange
- : g->tie->k->child != tie->k->child) {
+			     : g->tie->k->child != tie->k->child) {
 			passed = g;
 			at = &g->later;
 		} else if (g->tie == tie && joins(&t, g)) {

@@ -18,7 +18,9 @@ is_needed(struct sql_exec *x, const struct sql_foreign *k, struct arena *a,
 	struct sql_children_req req = {.keys = key, .n_keys = 1, .fresh = true};
 
 	*needed = true;
-	return x->family->any_gone ? sql_children_any(k, x->src, a, &req, needed) : NULL;
+	return x->family->any_gone
+		   ? sql_children_any(k, x->src, a, &req, needed)
+		   : NULL;
 }
 
 /* Of the next needs, as many as are looked for at once: the first that is not
@@ -95,7 +97,8 @@ still_gone(struct sql_exec *x, const struct sql_foreign *k, struct arena *a,
 	bool *there = NEW_N(a, bool, req->n_keys);
 	uint32_t n = 0;
 
-	TRY(sql_foreign_parents(k, x->src, a, req->keys, req->n_keys, false, there));
+	TRY(sql_foreign_parents(
+	    k, x->src, a, req->keys, req->n_keys, false, there));
 	for (uint32_t i = 0; i < req->n_keys; i++)
 		if (!there[i])
 			keys[n++] = req->keys[i];

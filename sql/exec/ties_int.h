@@ -41,7 +41,7 @@ struct sql_gone {
 	/* Not 0: rows of this step exchange keys, so that the children of all
 	 * of them have to move at the same time. */
 	uint32_t exchange;
-	bool same_row;          /* in a step: as the one before it */
+	bool same_row; /* in a step: as the one before it */
 };
 
 struct sql_gone_list {
@@ -98,13 +98,15 @@ struct err *sql_tie_defer(struct sql_exec *x, const struct sql_tie *t,
 /* ---- exec_gone.c ---- */
 /* Keys of one foreign key that are looked after together. */
 struct sql_alike {
-	struct sql_gone *items; /* as many as one search takes, or an exchange */
+	struct sql_gone
+	    *items; /* as many as one search takes, or an exchange */
 	uint32_t n, cap;
 };
 /* A key that goes in the step that is being written. */
 void sql_gone_add(struct sql_family *f, const struct sql_gone *g);
 /* Ends that step, and takes the keys whose turn it is; none: all had theirs.
- * `out` is all zero at first.  0A000 for an exchange that cannot be followed. */
+ * `out` is all zero at first.  0A000 for an exchange that cannot be followed.
+ */
 struct err *sql_gone_take(struct sql_exec *x, struct sql_alike *out);
 struct str *sql_gone_keys(
     struct arena *a, const struct sql_gone *g, uint32_t n);

@@ -24,7 +24,6 @@ alter table t alter a set not null;
 alter table t alter a drop not null;
 alter table t add constraint f foreign key (a) references k (x);
 alter table t add exclude using btree (a with =);
-alter table t add unique (b) deferrable;
 alter table t add unique (b) include (a);
 alter table t add unique (b) with (nothing = 1);
 alter table t validate constraint t_a_key;

@@ -86,11 +86,6 @@ select * from c order by id;
 reset skaidb.statement_atomicity;
 
 -- Not there yet.
-create table x (id int references p deferrable);
-create table x (id int references p initially deferred);
-create table x (id int unique deferrable initially immediate);
-create table x (id int, constraint k foreign key (id) references p (id) deferrable initially deferred);
-alter table far add constraint far_p_fk foreign key (pid) references p (id) deferrable initially deferred;
 create table x (id int references p not deferrable initially immediate);
 create table o (primary key (id));
 create table y (id int references o);

@@ -7,8 +7,6 @@ create table t (a text compression pglz);
 create table t (a int generated always as (1) stored);
 create table t (a int, exclude using gist (a with =));
 create table t (a int primary key deferrable);
-create table t (a int unique initially deferred);
-create table t (a int references t deferrable);
 create table t (a int, primary key (a) include (a));
 drop table t;
 create table t (a text primary key);

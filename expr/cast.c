@@ -1,4 +1,5 @@
 /* Casts: the matrix, conversions through text, and coercion of trees. */
+#include "expr/scalar/system_types.h"
 #include "expr/cast_int.h"
 
 #include "expr/func_int.h"
@@ -127,7 +128,7 @@ find_container(
 		*func = ex_func(EX_FN_MULTIRANGE);
 		return true;
 	}
-	if (!ex_type_elem(from) || !ex_type_elem(to) ||
+	if (!ex_type_elem(from) || !ex_type_elem(to) || ex_type_is_vector(to) ||
 	    !ex_find_cast(ex_type_elem(from), ex_type_elem(to), c, &each) ||
 	    (each && each->n_args == 2))
 		return false;

@@ -1,5 +1,6 @@
 /* Makes the rows of a system relation. */
 #include "expr/array/array.h"
+#include "expr/scalar/system_types.h"
 #include "gateway/pgcatalog/relation.h"
 #include "gateway/session/session_int.h"
 
@@ -112,7 +113,9 @@ set_array(struct gw_fill *f, struct val *values, uint32_t n)
 
 	for (uint32_t i = 0; i < n; i++)
 		values[i].type = elem;
-	if (ex_array_make(f->scratch, elem, values, n, to))
+	if (ex_type_is_vector(to->type)
+		? ex_vector_make(f->scratch, to->type, values, n, to)
+		: ex_array_make(f->scratch, elem, values, n, to))
 		*to = f->blank[f->at];
 }
 

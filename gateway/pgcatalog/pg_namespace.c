@@ -1,8 +1,7 @@
 /* pg_namespace, and the functions about the search path. */
 #include "expr/array/array.h"
+#include "expr/scalar/system_types.h"
 #include "gateway/pgcatalog/relation.h"
-
-#define NAME_ARRAY 1003u
 
 static struct err *
 emit_schema(struct gw_fill *f, uint32_t id, uint32_t owner)
@@ -28,14 +27,14 @@ fill_namespace(struct gw_fill *f)
 			TRY(emit_schema(f, system[i], CL_ROLE_POSTGRES));
 	while (database && (o = cl_each(f->catalog, CL_SCHEMA, &at)))
 		if (o->u.schema.database == database->id)
-			TRY(emit_schema(f, o->id, database->u.database.owner));
+			TRY(emit_schema(f, o->id, o->u.schema.owner ? o->u.schema.owner : database->u.database.owner));
 	return NULL;
 }
 
 static const struct gw_relation relations[] = {
     {.oid = 2615,
 	.name = "pg_namespace",
-	.columns = "oid oid!, nspname name!, nspowner oid!",
+	.columns = "oid oid!, nspname name!, nspowner oid!, nspacl aclitem[]",
 	.fill = fill_namespace,
 	.rows = 8,
 	.is_table = true},
@@ -81,7 +80,7 @@ BODY(is_other_temp_schema)
 }
 
 static const struct ex_func funcs[] = {
-    FN_STABLE(1403, "current_schemas", current_schemas, NAME_ARRAY, EX_BOOL),
+    FN_STABLE(1403, "current_schemas", current_schemas, EX_NAME_ARRAY, EX_BOOL),
     FN_STABLE(2854, "pg_my_temp_schema", my_temp_schema, EX_OID),
     FN_STABLE(
 	2855, "pg_is_other_temp_schema", is_other_temp_schema, EX_BOOL, EX_OID),

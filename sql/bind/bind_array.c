@@ -1,7 +1,18 @@
 /* ARRAY[...], and subscripts of arrays and jsonb. */
 #include "expr/array/array.h"
 #include "expr/array/syntax.h"
+#include "expr/scalar/system_types.h"
 #include "sql/bind/value.h"
+
+/* Slices of vectors, and arrays made of them, are no vectors. */
+static struct err *
+vector_as_array(struct sql_bind *b, struct expr **e)
+{
+	if (!ex_type_is_vector((*e)->type))
+		return NULL;
+	return sql_coerce(
+	    b, *e, ex_type_array(ex_type_elem((*e)->type)), -1, EX_IMPLICIT, e);
+}
 
 /* ---- ARRAY[...] ---- */
 
@@ -13,8 +24,10 @@ sql_bind_array(struct sql_bind *b, const struct sql_expr *e, struct expr **args,
 	bool nested = false;
 	struct err *r;
 
-	for (uint32_t i = 0; i < n; i++)
+	for (uint32_t i = 0; i < n; i++) {
+		TRY(vector_as_array(b, &args[i]));
 		nested |= ex_type_elem(args[i]->type) != 0;
+	}
 	if (!cast && n == 0)
 		return err_at(
 		    err_hint(ERR(b->arena, ERRCODE_INDETERMINATE_DATATYPE,
@@ -151,6 +164,8 @@ sql_subscripts_of(struct sql_bind *b, struct expr **operands, uint32_t n,
 			"support subscripting",
 			ex_type_format(b->arena, type, -1)),
 		    sql_leftmost(operands[0]));
+	TRY(vector_as_array(b, &operands[0]));
+	type = operands[0]->type;
 	out->type = out->slice ? type : ex_type_elem(type);
 	for (uint32_t i = 1; i < n; i++)
 		if (out->slice || i % 2 == 0)

@@ -10,11 +10,9 @@
 #include "sql/parse/lex.h"
 
 /* Types of PostgreSQL that are not there yet. */
-static const char *const other_types[] = {"aclitem", "box", "cid", "circle",
-    "cstring", "int2vector", "jsonpath", "line", "lseg", "oidvector", "path",
-    "pg_lsn", "pg_snapshot", "polygon", "refcursor", "regconfig",
-    "regdictionary", "tid", "tsquery", "tsvector", "txid_snapshot", "xid",
-    "xid8", "xml"};
+static const char *const other_types[] = {"box", "circle", "jsonpath", "line",
+    "lseg", "path", "pg_snapshot", "polygon", "refcursor", "regconfig",
+    "regdictionary", "tsquery", "tsvector", "txid_snapshot", "xid8", "xml"};
 
 /* A name that finds no type here. */
 static struct err *

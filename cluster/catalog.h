@@ -232,6 +232,7 @@ struct cl_check {
 	struct cl_stored_sql condition;
 	bool validated; /* also holds for rows that are older than it */
 	struct str comment;
+	uint32_t number; /* in its OID; unique within its owner */
 };
 
 #define CL_COL_NOT_NULL (1u << 0)
@@ -449,6 +450,7 @@ enum cl_type_form { /* numbers are on disk, and those of enum ex_type_kind */
 struct cl_label {
 	struct str name;
 	struct str rank;
+	uint32_t number; /* in its OID, if ADD VALUE added it; else 0 */
 };
 
 /* A type that a user defined. Names of types are a space of their own. */

@@ -1,6 +1,7 @@
 /* Type modifiers: what (10,2) means to a type, and how it is written out. */
 #include "expr/datetime/interval_text.h"
 #include "expr/numeric/numeric.h"
+#include "expr/scalar/system_types.h"
 #include "expr/type_impl.h"
 
 #define LENGTH_MAX 10485760 /* of varchar(n) and char(n) */
@@ -146,7 +147,7 @@ ex_type_format(struct arena *a, uint32_t oid, int32_t typmod)
 	int32_t n = typmod - VARHDRSZ;
 	struct ex_user_type user;
 
-	if (ex_type_elem(oid))
+	if (ex_type_elem(oid) && !ex_type_is_vector(oid))
 		return arena_printf(
 		    a, "%s[]", ex_type_format(a, ex_type_elem(oid), typmod));
 	if (ex_user_type(a, oid, &user))

@@ -28,20 +28,36 @@ gw_checks_remove(
 	*list = rest;
 }
 
+/* Returns `wish` unless it is 0 or taken; else the lowest free number. */
+static uint32_t
+free_number(const struct cl_check *list, uint32_t n, uint32_t wish)
+{
+	for (uint32_t next = 1;; wish = next++) {
+		uint32_t i = 0;
+
+		while (i < n && list[i].number != wish)
+			i++;
+		if (wish && i == n)
+			return wish;
+	}
+}
+
 void
 gw_checks_put(struct arena *a, const struct cl_check **list, uint32_t *n,
     const struct cl_check *check)
 {
 	struct cl_check *all;
-	uint32_t at = 0;
+	uint32_t at = 0, number;
 
 	gw_checks_remove(a, list, n, check->name);
+	number = free_number(*list, *n, check->number);
 	all = NEW_N(a, struct cl_check, *n + 1);
 	while (at < *n && str_cmp((*list)[at].name, check->name) < 0)
 		at++;
 	for (uint32_t i = 0; i < *n; i++)
 		all[i + (i >= at)] = (*list)[i];
 	all[at] = *check;
+	all[at].number = number;
 	*list = all;
 	++*n;
 }

@@ -28,6 +28,8 @@ sql_bind_array(struct sql_bind *b, const struct sql_expr *e, struct expr **args,
 		TRY(vector_as_array(b, &args[i]));
 		nested |= ex_type_elem(args[i]->type) != 0;
 	}
+	if (ex_type_is_vector(cast))
+		cast = 0;
 	if (!cast && n == 0)
 		return err_at(
 		    err_hint(ERR(b->arena, ERRCODE_INDETERMINATE_DATATYPE,

@@ -2,6 +2,7 @@
 #include "sql/bind/bind_int.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/trace.h"
+#include "sql/bind/system_column.h"
 #include "sql/bind/value.h"
 
 /* ---- targets ---- */
@@ -13,11 +14,9 @@ plain_column(const struct sql_query *q, struct sql_out *o)
 	const struct sql_rel_col *col;
 
 	if (o->expr->node != EX_COLUMN || o->expr->u.col >= SQL_WINDOW_COL ||
-	    !sql_query_column(q, o->expr->u.col, &r, &col) ||
-	    r->kind != SQL_REL_TABLE)
+	    !sql_query_column(q, o->expr->u.col, &r, &col))
 		return;
-	o->table = r->table->id;
-	o->attnum = (int16_t)col->id;
+	sql_note_origin(r, col, o);
 }
 
 struct err *

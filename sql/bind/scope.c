@@ -1,5 +1,6 @@
 /* Names of columns and relations. */
 #include "sql/bind/stored.h"
+#include "sql/bind/system_column.h"
 #include "sql/bind/trace.h"
 #include "sql/bind/value.h"
 
@@ -367,6 +368,51 @@ whole_row(
 	return bring_in(c, f->scope, row, out);
 }
 
+/* The value is the same in all rows, and NULL where an outer join found none.
+ */
+static struct err *
+system_column(struct sql_ectx *c, const struct found *f, const char *name,
+    int position, struct expr **out)
+{
+	struct sql_bind *b = c->b;
+	struct expr **args = NEW_N(b->arena, struct expr *, 2), *e;
+
+	TRY(sql_system_column(b, f->item->rel, name, position, &e));
+	if (f->item->nullable) {
+		args[0] = has_row(b, f->scope->query, f->item);
+		args[1] = e;
+		e = ex_op(b->arena, EX_CASE, e->type, args, 2);
+		e->position = position;
+	}
+	return bring_in(c, f->scope, e, out);
+}
+
+/* Finds the item that has a system column of this name. */
+static struct err *
+find_system_column(
+    struct sql_ectx *c, const char *name, int position, struct found *f)
+{
+	for (const struct sql_scope *s = c->scope; s && !f->item;
+	     s = s->outer) {
+		const struct sql_items *items = &s->query->items;
+
+		f->scope = s;
+		for (uint32_t i = s->first; !s->hidden && i < items->n; i++) {
+			if (items->list[i]->covered ||
+			    !sql_has_system_column(items->list[i]->rel, name))
+				continue;
+			if (f->item)
+				return err_at(
+				    ERR(c->b->arena, ERRCODE_AMBIGUOUS_COLUMN,
+					"column reference \"%s\" is ambiguous",
+					name),
+				    position);
+			f->item = items->list[i];
+		}
+	}
+	return NULL;
+}
+
 static struct err *
 bare_column(struct sql_ectx *c, const char *name, bool wants_row, int position,
     struct expr **out)
@@ -377,6 +423,9 @@ bare_column(struct sql_ectx *c, const char *name, bool wants_row, int position,
 	TRY(find_column(c, name, position, &f, &open));
 	if (f.col)
 		return found_column(c, &f, position, out);
+	TRY(find_system_column(c, name, position, &f));
+	if (f.item)
+		return system_column(c, &f, name, position, out);
 	TRY(find_item(c, NULL, name, position, &f));
 	/* An open table may yet get a column of its own name. */
 	if (f.item && (wants_row || !has_open_table(f.scope->query, f.item)))
@@ -445,6 +494,8 @@ sql_scope_column(
 	TRY(find_in_item(c->b->arena, f.item, name, e->position, &f));
 	if (f.col)
 		return found_column(c, &f, e->position, out);
+	if (sql_has_system_column(f.item->rel, name))
+		return system_column(c, &f, name, e->position, out);
 	if (!has_open_table(f.scope->query, f.item))
 		return row_function(c, &f, e, out);
 	*out = unseen(c->b->arena, e->position);
@@ -495,10 +546,9 @@ star_item(struct sql_ectx *c, struct found f, int position, struct outs to)
 		if (!in_star(f.col))
 			continue;
 		TRY(found_column(c, &f, position, &o.expr));
-		if (f.col->rel && f.col->rel->kind == SQL_REL_TABLE) {
-			o.table = f.col->rel->table->id;
-			o.attnum = (int16_t)f.col->rel->cols[f.col->col].id;
-		}
+		if (f.col->rel && !f.col->merged)
+			sql_note_origin(
+			    f.col->rel, &f.col->rel->cols[f.col->col], &o);
 		*to.items = arena_more(
 		    c->b->arena, *to.items, *to.n, to.cap, sizeof **to.items);
 		(*to.items)[(*to.n)++] = o;

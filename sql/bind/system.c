@@ -112,7 +112,10 @@ checks_of(const struct cl_object *o, uint32_t *n)
 uint32_t
 sql_check_oid(const struct cl_object *owner, uint32_t i)
 {
-	return sql_part_oid(cl_object_oid(owner), i + 1);
+	uint32_t n, number = checks_of(owner, &n)[i].number;
+
+	return sql_part_oid(
+	    cl_object_oid(owner), number ? number : PARTS_MAX - 1 - i);
 }
 
 const struct cl_check *
@@ -140,5 +143,9 @@ sql_check_by_oid(
 uint32_t
 sql_label_oid(const struct cl_type *t, uint32_t i)
 {
-	return sql_part_oid(t->id, i + 1);
+	uint32_t number = t->labels[i].number;
+
+	for (uint32_t k = 0; !t->labels[i].number && k <= i; k++)
+		number += !t->labels[k].number;
+	return sql_part_oid(t->id, number);
 }

@@ -43,6 +43,19 @@ struct str sql_schema_name(const struct cl_catalog *c, uint32_t id);
 uint32_t sql_full_path(
     const struct sql_env *env, uint32_t out[SQL_FULL_PATH_MAX]);
 
+/* ---- system columns ---- */
+
+struct sql_system_column {
+	const char *name;
+	uint32_t type;
+};
+/* The one at index i has attnum -1 - i. */
+#define SQL_SYSTEM_COLUMNS 6
+extern const struct sql_system_column sql_system_columns[SQL_SYSTEM_COLUMNS];
+
+/* The xmin of every catalog row. It grows with each change of the catalog. */
+uint32_t sql_catalog_xid(const struct cl_catalog *c);
+
 /* ---- OIDs ---- */
 
 #define SQL_OID_PKEY 0x08000000u

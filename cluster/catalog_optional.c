@@ -8,7 +8,7 @@
 #include "cluster/key.h"
 
 /* The structure that holds a field, if it is not the object of one kind. */
-enum { ANY_OBJECT = CL_KIND_MAX + 1, COLUMN, CHECK, INDEX_COLUMN };
+enum { ANY_OBJECT = CL_KIND_MAX + 1, COLUMN, CHECK, INDEX_COLUMN, LABEL };
 
 enum form {
 	FLAG,   /* bool; the entry has no value */
@@ -76,6 +76,8 @@ static const struct field fields[] = {
     [40] = {CL_FOREIGN, FLAG, IN_OBJECT(u.foreign.parent_disabled), 0},
     [41] = {CL_INDEX, NAMES, IN_OBJECT(u.index.references),
 	IN_OBJECT(u.index.n_references)},
+    [42] = {CHECK, NUMBER, offsetof(struct cl_check, number), 0},
+    [43] = {LABEL, NUMBER, offsetof(struct cl_label, number), 0},
 };
 
 #define N_TAGS (sizeof fields / sizeof *fields)
@@ -108,6 +110,8 @@ holders_of(const struct cl_object *o, unsigned holder)
 		return HOLDERS(o->u.type.checks, o->u.type.n_checks);
 	if (holder == INDEX_COLUMN && o->kind == CL_INDEX)
 		return HOLDERS(o->u.index.columns, o->u.index.n_columns);
+	if (holder == LABEL && o->kind == CL_TYPE && o->u.type.form == CL_ENUM)
+		return HOLDERS(o->u.type.labels, o->u.type.n_labels);
 	return HOLDERS(o, 0);
 }
 

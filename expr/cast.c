@@ -1,6 +1,6 @@
 /* Casts: the matrix, conversions through text, and coercion of trees. */
-#include "expr/scalar/system_types.h"
 #include "expr/cast_int.h"
+#include "expr/scalar/system_types.h"
 
 #include "expr/func_int.h"
 #include "expr/range/range.h"

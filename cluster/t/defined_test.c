@@ -19,7 +19,7 @@ static const struct cl_column declared[] = {{.id = 1,
     .n_default_types = 1,
     .default_types = type_name}};
 static const struct cl_label labels[] = {
-    {STR("x"), STR("\x01")}, {STR("y"), STR("\x01\x80")}};
+    {STR("x"), STR("\x01"), 0}, {STR("y"), STR("\x01\x80"), 0}};
 static const struct cl_check checks[] = {
     {STR("c"), {.text = STR("v"), .timezone = STR("Z")}, .validated = true}};
 static const struct cl_stored_sql formula = {.text = STR("b")};

@@ -152,10 +152,12 @@ static const struct ex_type *const types[] = {
 };
 static const struct ex_func funcs[] = {
     ORDER_FUNCS("oidvector", EX_OIDVECTOR, 679, 619, 677, 678, 681, 680),
-    ORDER_FUNCS("int2vector", EX_INT2VECTOR, 1470000, 1470001, 1470002, 1470003, 1470004, 1470005),
+    ORDER_FUNCS("int2vector", EX_INT2VECTOR, 1470000, 1470001, 1470002, 1470003,
+	1470004, 1470005),
 };
 static const struct ex_op ops[] = {
     ORDER_OPS(EX_OIDVECTOR, 679, 619, 677, 678, 681, 680),
-    ORDER_OPS(EX_INT2VECTOR, 1470000, 1470001, 1470002, 1470003, 1470004, 1470005),
+    ORDER_OPS(
+	EX_INT2VECTOR, 1470000, 1470001, 1470002, 1470003, 1470004, 1470005),
 };
 EX_AREA(ex_funcs_vector, EX_WITH(ops), EX_WITH(types));

@@ -30,7 +30,7 @@ define_enum(
 	for (uint32_t i = 0; i < ct->n_labels; i++) {
 		TRY(check_label(a, ct->labels[i]));
 		labels[i] = (struct cl_label){
-		    str_c(ct->labels[i]), ex_enum_rank(a, i, ct->n_labels)};
+		    str_c(ct->labels[i]), ex_enum_rank(a, i, ct->n_labels), 0};
 		if (map_get(seen, labels[i].name))
 			return ERR(a, ERRCODE_UNIQUE_VIOLATION,
 			    "enum label \"%s\" specified more than once",
@@ -63,7 +63,8 @@ insert_label(struct arena *a, struct cl_type *t, uint32_t at, const char *name)
 		labels[i + (i >= at)] = t->labels[i];
 	labels[at] = (struct cl_label){str_c(name),
 	    ex_enum_rank_between(a, at ? t->labels[at - 1].rank : STR_NONE,
-		at < t->n_labels ? t->labels[at].rank : STR_NONE)};
+		at < t->n_labels ? t->labels[at].rank : STR_NONE),
+	    t->n_labels + 1};
 	t->labels = labels;
 	t->n_labels++;
 }

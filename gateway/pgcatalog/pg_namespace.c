@@ -27,7 +27,9 @@ fill_namespace(struct gw_fill *f)
 			TRY(emit_schema(f, system[i], CL_ROLE_POSTGRES));
 	while (database && (o = cl_each(f->catalog, CL_SCHEMA, &at)))
 		if (o->u.schema.database == database->id)
-			TRY(emit_schema(f, o->id, o->u.schema.owner ? o->u.schema.owner : database->u.database.owner));
+			TRY(emit_schema(f, o->id,
+			    o->u.schema.owner ? o->u.schema.owner
+					      : database->u.database.owner));
 	return NULL;
 }
 

@@ -1,8 +1,8 @@
 /* SELECT and VALUES. */
 #include "sql/bind/bind_int.h"
 #include "sql/bind/collate.h"
-#include "sql/bind/trace.h"
 #include "sql/bind/system_column.h"
+#include "sql/bind/trace.h"
 #include "sql/bind/value.h"
 
 /* ---- targets ---- */

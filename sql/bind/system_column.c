@@ -46,8 +46,9 @@ sql_system_column(struct sql_bind *b, const struct sql_rel *r, const char *name,
 	if (type == EX_OID)
 		value = r->table ? cl_table_oid(r->table) : r->virtual->oid;
 	else if (r->table || type == EX_TID)
-		return err_at(ERR(b->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-				  "system column \"%s\" is not supported", name),
+		return err_at(
+		    ERR(b->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+			"system column \"%s\" is not supported", name),
 		    position);
 	if (strcmp(name, "xmin") == 0)
 		value = sql_catalog_xid(b->env->catalog);
@@ -71,8 +72,8 @@ sql_note_origin(
 		o->attnum =
 		    (int16_t)(stored ? cl_column_attnum(r->table, stored) : 0);
 	} else if (r->virtual ? r->virtual->oid : r->row_type) {
-		o->table =
-		    r->virtual ? r->virtual->oid : ex_user_type_id(r->row_type);
+		o->table = r->virtual ? r->virtual->oid
+				      : ex_user_type_id(r->row_type);
 		o->attnum = (int16_t)(col->id + 1);
 	} else if (q && q->kind == SQL_SELECT_PLAIN && col->id < q->n_visible) {
 		o->table = q->outs[col->id].table;

@@ -1,5 +1,6 @@
 /* Indexes: making them, which takes until every member has filled its own in,
  * and changing their names. */
+#include "base/fiber.h"
 #include "gateway/ddl/checks.h"
 #include "gateway/ddl/ddl_int.h"
 #include "gateway/worker/worker.h"
@@ -105,7 +106,10 @@ gw_key_name_free(
 
 struct create {
 	const struct gw_index_def *def;
-	uint32_t id; /* of the index that was made; 0: none */
+	uint32_t id;     /* of the index that was made; 0: none */
+	struct str name; /* of that index */
+	uint32_t other;  /* an index of that name that is not ready; 0: none */
+	bool unknown;    /* the change may not have been applied */
 };
 
 void
@@ -141,6 +145,7 @@ make(struct gw_change *ch, const struct cl_object *table,
 		    NULL);
 	gw_index_add(ch, &t.u.table, &x);
 	c->id = x.id;
+	c->name = arena_str(ch->arena, x.name);
 }
 
 static struct err *
@@ -150,11 +155,18 @@ decide_create(struct gw_change *ch, void *arg)
 	const struct gw_index_def *def = c->def;
 	const struct cl_object *t =
 	    cl_find(ch->catalog, CL_TABLE, def->index->table);
+	const struct cl_object *same;
 
-	c->id = 0;
+	c->id = c->other = 0;
 	if (!t)
 		return ERR(ch->arena, ERRCODE_UNDEFINED_TABLE,
 		    "the table was dropped while the statement ran");
+	same = cl_find_name(ch->catalog, CL_INDEX, t->u.table.schema, def->name);
+	if (same && same->u.index.state != CL_INDEX_PUBLIC) {
+		c->other = same->id;
+		ch->nothing = true;
+		return NULL;
+	}
 	if (def->name.len && gw_name_taken(ch, t->u.table.schema, def->name)) {
 		ch->nothing = def->if_not_exists;
 		return ch->nothing ? NULL : gw_taken_error(ch, def->name);
@@ -230,34 +242,124 @@ gw_index_wait(struct gw_stmt *s, struct arena *a, uint32_t id)
 		/* The first wait may end before its own change is seen. */
 		TRY(gw_stmt_check(s, a));
 		if (!x && gw_catalog_confirm(c, s->deadline_us) &&
-		    !cl_catalog_index(gw_catalog_now(c), id))
+		    !cl_catalog_index(gw_catalog_now(c), id)) {
+			/* A retry would create the index again. */
+			s->remains = true;
 			return ERR(a, ERRCODE_UNDEFINED_OBJECT,
 			    "the index was dropped while it was being built");
+		}
 		wait_news(s, version);
 	}
 }
 
-/* One in which a row has no key goes. Others stay, as they would without a
- * client that waits. */
+/* ---- the statement ---- */
+
+/* How long a catalog change may outlast statement_timeout. */
+#define GRACE_US 5000000u
+
+static uint64_t
+grace_until(const struct gw_stmt *s)
+{
+	return world_mono_us(s->worker->world) + GRACE_US;
+}
+
 static struct err *
-give_up(struct gw_stmt *s, struct arena *a, struct err *e, uint32_t id)
+drop_index(struct gw_change *ch, const struct cl_index *x)
+{
+	const struct gw_drop d = {.kind = CL_INDEX,
+	    .ids = &x->id,
+	    .names = &x->name,
+	    .n = 1,
+	    .constraints = true};
+
+	return gw_drop_objects(ch, &d);
+}
+
+/* The change is proposed even if it is empty: it takes its turn, so a creation
+ * that is still in flight can no longer be applied. If the outcome of the
+ * creation is unknown, the id may belong to the index of another session. */
+static struct err *
+decide_undo(struct gw_change *ch, void *arg)
+{
+	const struct create *c = arg;
+	const struct cl_index *x = cl_catalog_index(ch->catalog, c->id);
+
+	if (!x)
+		return NULL;
+	if (c->unknown &&
+	    (x->table != c->def->index->table || !str_eq(x->name, c->name)))
+		return NULL;
+	if (c->unknown && x->state == CL_INDEX_PUBLIC)
+		return ERR(ch->arena, ERRCODE_OBJECT_IN_USE, "it is in use");
+	return drop_index(ch, x);
+}
+
+/* Drops the index of a statement that failed with `e`. This has its own time,
+ * and only a second cancel request interrupts it. */
+static struct err *
+undo_create(struct gw_stmt *s, struct arena *a, struct create *c, struct err *e)
+{
+	struct gw_stmt undo = *s;
+	bool cancelled = fiber_cancelled(fiber_self());
+	struct err *stays;
+
+	undo.cancel = NULL;
+	undo.settle = NULL;
+	gw_stmt_end_by(&undo, grace_until(s));
+	fiber_uncancel(fiber_self());
+	stays = gw_change_run(&undo, a, decide_undo, c);
+	if (cancelled)
+		fiber_cancel(fiber_self());
+	if (!stays && c->unknown) {
+		struct err *why = gw_stmt_check(s, a);
+
+		return why ? why : e;
+	}
+	if (!stays)
+		return e;
+	s->remains = true;
+	err_detail(e, "Index \"%.*s\" could not be removed: %s.",
+	    STR_FMT(c->name), stays->message);
+	return err_hint(
+	    e, "DROP INDEX IF EXISTS %.*s removes it.", STR_FMT(c->name));
+}
+
+static struct err *
+decide_drop_failed(struct gw_change *ch, void *arg)
 {
 	const struct cl_index *x =
-	    cl_catalog_index(gw_catalog_now(s->worker->catalog), id);
-	struct str name = x ? arena_str(a, x->name) : STR_NONE;
-	struct gw_drop d = {.kind = CL_INDEX,
-	    .ids = &id,
-	    .names = &name,
-	    .n = 1,
-	    .if_exists = true};
-	bool failed = x && x->state == CL_INDEX_FAILED;
+	    cl_catalog_index(ch->catalog, *(const uint32_t *)arg);
 
-	gw_stmt_progress(s);
-	if (!x || (failed && !gw_ddl_drop(s, a, &d)))
-		return e;
-	err_detail(e, "Index \"%.*s\" is %s.", STR_FMT(name),
-	    failed ? "invalid" : "still being built");
-	return err_hint(e, "DROP INDEX %.*s removes it.", STR_FMT(name));
+	ch->nothing = !x || x->state != CL_INDEX_FAILED;
+	return ch->nothing ? NULL : drop_index(ch, x);
+}
+
+/* Waits until another statement's index is public or gone. Only then may its
+ * name be reported as taken: the client relies on the index being enforced. */
+static struct err *
+await_other(struct gw_stmt *s, struct arena *a, uint32_t id)
+{
+	struct err *e = gw_index_wait(s, a, id);
+
+	s->remains = false;
+	TRY(gw_stmt_check(s, a));
+	return e ? gw_change_run(s, a, decide_drop_failed, &id) : NULL;
+}
+
+/* statement_timeout does not interrupt the change, whose outcome would then be
+ * unknown. */
+static struct err *
+propose_create(struct gw_stmt *s, struct arena *a, struct create *c)
+{
+	uint64_t end = s->end_us;
+	struct err *e;
+
+	TRY(gw_stmt_check(s, a));
+	gw_stmt_end_by(s, end > grace_until(s) ? end : grace_until(s));
+	e = gw_change_run(s, a, decide_create, c);
+	gw_stmt_end_by(s, end);
+	c->unknown = e && err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN);
+	return c->unknown && c->id ? undo_create(s, a, c, e) : e;
 }
 
 struct err *
@@ -268,12 +370,16 @@ gw_ddl_create_index(struct gw_stmt *s, struct arena *a,
 	struct err *e;
 
 	*created = false;
-	TRY(gw_change_run(s, a, decide_create, &c));
+	TRY(propose_create(s, a, &c));
+	while (c.other) {
+		TRY(await_other(s, a, c.other));
+		TRY(propose_create(s, a, &c));
+	}
 	if (!c.id)
 		return NULL;
 	*created = true;
 	e = gw_index_wait(s, a, c.id);
-	return e ? give_up(s, a, e, c.id) : NULL;
+	return e ? undo_create(s, a, &c, e) : NULL;
 }
 
 /* ---- RENAME ---- */

@@ -774,21 +774,17 @@ static void
 unfinished_body(struct bench *b)
 {
 	const struct cl_table *t = bench_table(b);
-	const struct cl_index *x;
 	struct err *e;
 	bool created;
 
 	bench_stmt(b, 300000);
 	e = create_index(b, t, "i", &created);
-	CHECK(e && err_is(e, ERRCODE_QUERY_CANCELED) && e->detail && e->hint);
-	CHECK(e && e->detail &&
-	      strcmp(e->detail, "Index \"i\" is still being built.") == 0);
-	x = index_named(b, "i");
-	CHECK(x && x->state == CL_INDEX_BUILDING);
+	CHECK(e && err_is(e, ERRCODE_QUERY_CANCELED) && !e->detail);
+	CHECK(!index_named(b, "i"));
 }
 
 static void
-an_index_that_takes_too_long_stays(void)
+an_index_that_takes_too_long_is_removed(void)
 {
 	bench_run(1, NULL, unfinished_body);
 }
@@ -936,4 +932,4 @@ CU_MAIN("ddl",
 	an_index_is_public_when_its_statement_ends},
     {"an_index_that_cannot_be_built_goes_with_its_statement",
 	an_index_that_cannot_be_built_goes_with_its_statement},
-    {"an_index_that_takes_too_long_stays", an_index_that_takes_too_long_stays})
+    {"an_index_that_takes_too_long_is_removed", an_index_that_takes_too_long_is_removed})

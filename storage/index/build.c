@@ -14,6 +14,11 @@
 #define CALL_US 8000000u
 #define WAIT_US 1000000u /* for a slot to be filled in, per question */
 
+/* The least wait of a question. It is enough for a table without rows. */
+#define WAIT_MIN_US 5000u
+/* A failed index stays so long for its statement to read the reason. */
+#define FAILED_KEPT_MS 10000u
+
 /* ---- at the leader of slots ---- */
 
 struct serving {
@@ -58,7 +63,8 @@ progress_of(
 	enum st_index_state values = ST_INDEX_WHOLE;
 	struct str why = STR_NONE;
 
-	if (s->def->entries && s->def->state == CL_INDEX_BUILDING)
+	if (s->def->entries && !s->def->entries_supplied &&
+	    s->def->state == CL_INDEX_BUILDING)
 		values = st_unique_ask(s->node, s->def, g->gid, &why);
 	if (values == ST_INDEX_FAILED)
 		s->out->failure = arena_str(s->arena, why);
@@ -132,6 +138,7 @@ st_build_serve(struct st_node *n, struct arena *a, const void *msg,
 	struct st_gid *gids = NEW_N(a, struct st_gid, m->n_slots + 1);
 	uint64_t until = world_mono_us(n->world) +
 			 (m->wait_us < WAIT_US ? m->wait_us : WAIT_US);
+	uint64_t version;
 
 	st_rounds_unknown(a, m->slots, m->n_slots, out);
 	if (!find(&s, catalog, deadline_us))
@@ -142,8 +149,13 @@ st_build_serve(struct st_node *n, struct arena *a, const void *msg,
 	s.who = NEW_N(a, struct st_refusal, m->n_slots + 1);
 	st_groups_lead(n, gids, m->n_slots, catalog, deadline_us, s.who);
 	append_schemas(&s);
-	while (
-	    !look(&s) && n->state == ST_NODE_SERVING && st_fill_wait(n, until))
+	if (until < world_mono_us(n->world) + WAIT_MIN_US)
+		until = world_mono_us(n->world) + WAIT_MIN_US;
+	/* A newer catalog may have another index for the catalog leader. */
+	version = cl_catalog_version(n->catalog.snap);
+	while (!look(&s) && n->state == ST_NODE_SERVING &&
+	       cl_catalog_version(n->catalog.snap) == version &&
+	       st_fill_wait(n, until))
 		continue;
 }
 
@@ -151,17 +163,39 @@ st_build_serve(struct st_node *n, struct arena *a, const void *msg,
 
 struct build {
 	uint32_t index;
+	uint32_t ids; /* the catalog's next id when this turn began */
 	struct str failure; /* a row has no key */
 };
 
+static uint32_t
+next_in_state(
+    const struct cl_catalog *c, uint32_t after, enum cl_index_state state)
+{
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(c, CL_INDEX, &at)))
+		if (o->id > after && o->u.index.state == state)
+			return o->id;
+	return 0;
+}
+
+static uint32_t
+next_building(const struct cl_catalog *c, uint32_t after)
+{
+	return next_in_state(c, after, CL_INDEX_BUILDING);
+}
+
+/* The turn also ends when a new index appears, which may be built at once. */
 static bool
 is_building(const struct st_rounds *r)
 {
 	const struct build *b = r->arg;
-	const struct cl_index *def =
-	    cl_catalog_index(r->node->catalog.snap, b->index);
+	const struct cl_catalog *c = r->node->catalog.snap;
+	const struct cl_index *def = cl_catalog_index(c, b->index);
 
-	return def && def->state == CL_INDEX_BUILDING;
+	return def && def->state == CL_INDEX_BUILDING &&
+	       !next_building(c, b->ids - 1);
 }
 
 static const struct cl_progress *
@@ -213,7 +247,8 @@ build_index(struct st_node *n, uint32_t id)
 	const struct cl_catalog *c = st_catalog_pin(n, a);
 	const struct cl_index *def = cl_catalog_index(c, id);
 	const struct cl_table *t = cl_catalog_table(c, def->table);
-	struct build b = {.index = id};
+	struct build b = {
+	    .index = id, .ids = cl_find(c, CL_COUNTER, 0)->u.counter.next_id};
 	struct st_rounds r = {.node = n,
 	    .arena = a,
 	    .placement = t ? cl_catalog_placement(c, t->placement) : NULL,
@@ -227,22 +262,56 @@ build_index(struct st_node *n, uint32_t id)
 	arena_free(a);
 }
 
-static uint32_t
-next_building(const struct cl_catalog *c, uint32_t after)
+/* ---- failed indexes ----
+ * The statement drops its failed index, unless its gateway has died. */
+
+/* An index of a foreign key or of an open transaction is removed with that. */
+static bool
+is_abandoned(const struct cl_catalog *c, uint32_t id)
 {
 	const struct cl_object *o;
 	size_t at = 0;
 
-	while ((o = cl_each(c, CL_INDEX, &at)))
-		if (o->id > after && o->u.index.state == CL_INDEX_BUILDING)
-			return o->id;
-	return 0;
+	while ((o = cl_each(c, CL_FOREIGN, &at)))
+		if (o->u.foreign.index == id || o->u.foreign.key == id)
+			return false;
+	return !cl_find(c, CL_INDEX, id)->unnamed;
+}
+
+static uint32_t
+next_abandoned(const struct cl_catalog *c, uint32_t after)
+{
+	do
+		after = next_in_state(c, after, CL_INDEX_FAILED);
+	while (after && !is_abandoned(c, after));
+	return after;
+}
+
+static void
+drop_abandoned(struct st_node *n, uint32_t id)
+{
+	const struct cl_object *o = cl_find(n->catalog.snap, CL_INDEX, id);
+	struct arena *a;
+	struct cl_ddl *d;
+
+	if (o->stamp + CL_STAMP_OF_MS(FAILED_KEPT_MS) > st_now(n))
+		return;
+	a = arena_new(n->arena, "failed index");
+	d = cl_ddl_new(a, st_catalog_pin(n, a));
+	cl_ddl_drop(d, CL_INDEX, id);
+	cl_ddl_in_turn(d);
+	if (st_propose_ddl(n, a, d))
+		LOG(n->world, LOG_INFO, "index", "removed", "index=%u", id);
+	arena_free(a);
 }
 
 void
 st_build_start(struct st_node *n)
 {
-	static const struct st_rounds_work work = {next_building, build_index};
+	static const struct st_rounds_work build = {next_building, build_index};
+	static const struct st_rounds_work drop = {
+	    next_abandoned, drop_abandoned};
 
-	st_rounds_start(n, "build", &work);
+	st_rounds_start(n, "build", &build);
+	st_rounds_start(n, "failed indexes", &drop);
 }

@@ -1,8 +1,8 @@
-/* Values of rows, claimed: one transaction for a batch, and for less and less
- * of it when that finds one that is taken. */
+/* Commits the entries of a batch in one transaction. If a row is in the way,
+ * the rows before it are committed first, and then that row is tried alone. */
+#include "base/map.h"
 #include "base/mutate.h"
 #include "cluster/row.h"
-#include "expr/table.h"
 #include "storage/index/unique_int.h"
 #include "storage/runtime/clock.h"
 #include "storage/txn/coordinate.h"
@@ -43,47 +43,32 @@ add_write(struct cl_commit *m, enum cl_write_kind kind, struct str key,
 }
 
 static void
-begin_part(struct asking *x, uint16_t slot)
+add_entry(struct asking *x, const struct st_claim *k)
 {
-	const struct cl_placement *p =
-	    cl_catalog_placement(x->c->catalog, x->c->gid.placement);
-
-	x->m.parts[x->m.n_parts++] = (struct cl_part_head){
-	    .placement = p->id, .slot = slot, .epoch = p->slots[slot].epoch};
-}
-
-/* The entries that lie in the slot of the part that was begun. */
-static void
-add_entries(struct asking *x, uint16_t slot)
-{
-	for (uint32_t i = 0; i < x->n; i++) {
-		const struct st_claim *k = x->of[i];
-
-		if (k->slot != slot)
-			continue;
-		if (x->to == CONFIRM) {
-			add_cond(&x->m, CL_COND_STAMP, k->entry_key, k->taken);
-			continue;
-		}
-		if (!mutate("unique_claim_unconditioned"))
-			add_cond(&x->m, CL_COND_ABSENT, k->entry_key, 0);
-		if (x->to == CLAIM)
-			add_write(&x->m, CL_WRITE_PUT, k->entry_key, k->entry);
+	if (x->to == CONFIRM) {
+		add_cond(&x->m, CL_COND_STAMP, k->entry_key, k->taken);
+		return;
 	}
+	if (!mutate("unique_claim_unconditioned"))
+		add_cond(&x->m, CL_COND_ABSENT, k->entry_key, 0);
+	if (x->to == CLAIM)
+		add_write(&x->m, CL_WRITE_PUT, k->entry_key, k->entry);
 }
 
-/* By the present version of the table: a newer one may have other columns. */
+/* Adds the rows of one shard, which start at of[first]. They are conditional on
+ * the table's present version, because a newer one may have other columns. */
 static void
-add_rows(struct asking *x)
+add_rows(struct asking *x, uint32_t first)
 {
 	const struct cl_table *t = x->c->table;
+	uint16_t slot = x->of[first]->row_slot;
 	struct buf id;
 
 	buf_init(&id, x->c->arena);
 	buf_be32(&id, t->id);
-	begin_part(x, x->c->gid.slot);
 	add_cond(&x->m, CL_COND_SCHEMA, buf_view(&id), t->version);
-	for (uint32_t i = 0; i < x->n && x->to != PEEK; i++) {
+	for (uint32_t i = first;
+	     i < x->n && x->of[i]->row_slot == slot && x->to != PEEK; i++) {
 		const struct st_claim *k = x->of[i];
 
 		add_cond(&x->m, CL_COND_STAMP, k->key, k->stamp);
@@ -92,32 +77,47 @@ add_rows(struct asking *x)
 	}
 }
 
-static bool
-has_part(const struct cl_commit *m, uint16_t slot)
-{
-	for (uint32_t i = 0; i < m->n_parts; i++)
-		if (m->parts[i].slot == slot)
-			return true;
-	return false;
-}
+/* The first claim whose row, and whose entry, is in a shard. Claims are counted
+ * from 1 here; 0 means none. */
+struct shard {
+	uint32_t row, entry;
+};
 
-/* The group of the rows decides: it is led here. */
+/* The group of the first row is the coordinator: this node leads it. */
 static void
 make_message(struct asking *x)
 {
 	struct arena *a = x->c->arena;
+	const struct cl_placement *p = x->c->placement;
+	struct shard *shards = NEW_N(a, struct shard, p->n_slots);
+	uint32_t *next_entry = NEW_N(a, uint32_t, x->n + 1);
 	struct cl_commit *m = &x->m;
 
-	m->parts = NEW_N(a, struct cl_part_head, x->n + 1);
-	m->conds = NEW_N(a, struct cl_cond, 2 * x->n + 1);
+	for (uint32_t i = x->n; i > 0; i--) {
+		const struct st_claim *k = x->of[i - 1];
+
+		shards[k->row_slot].row = i;
+		next_entry[i] = shards[k->slot].entry;
+		shards[k->slot].entry = i;
+	}
+	m->parts = NEW_N(a, struct cl_part_head, p->n_slots);
+	m->conds = NEW_N(a, struct cl_cond, 2 * x->n + p->n_slots);
 	m->writes = NEW_N(a, struct cl_write, 2 * x->n);
-	add_rows(x);
-	add_entries(x, x->c->gid.slot);
-	for (uint32_t i = 0; i < x->n; i++) {
-		if (has_part(m, x->of[i]->slot))
+	for (uint32_t i = 0; i < p->n_slots; i++) {
+		uint16_t slot =
+		    (uint16_t)((x->of[0]->row_slot + i) % p->n_slots);
+		const struct shard *s = &shards[slot];
+
+		if (!s->row && !s->entry)
 			continue;
-		begin_part(x, x->of[i]->slot);
-		add_entries(x, x->of[i]->slot);
+		m->parts[m->n_parts++] =
+		    (struct cl_part_head){.placement = p->id,
+			.slot = slot,
+			.epoch = p->slots[slot].epoch};
+		if (s->row)
+			add_rows(x, s->row - 1);
+		for (uint32_t e = s->entry; e; e = next_entry[e])
+			add_entry(x, x->of[e - 1]);
 	}
 }
 
@@ -128,7 +128,7 @@ ask(struct asking *x, struct cl_proposed *out)
 	struct st_node *n = c->node;
 
 	make_message(x);
-	x->m.session = str_of(c->session, sizeof c->session);
+	x->m.session = str_of(c->session, 16);
 	x->m.sequence = x->m.answered = ++*c->sequence;
 	x->m.send = 1;
 	x->m.deadline = st_now(n) + CL_STAMP_OF_MS(DEADLINE_MS);
@@ -139,38 +139,32 @@ ask(struct asking *x, struct cl_proposed *out)
 
 /* ---- what the answer says ---- */
 
-/* Who has the value, by the row of its entry. */
+/* Marks the claims as done whose entries the answer shows, and returns whether
+ * there are any. *obstacle becomes the position of the first claim that the
+ * answer names, or x->n. */
 static bool
-is_mine(struct st_claims *c, const struct st_claim *k, struct str entry)
+look(struct asking *x, const struct cl_proposed *out, uint32_t *obstacle)
 {
-	const struct cl_table *t = c->def->entries;
-	uint32_t last = t->n_columns;
-	struct val owner;
-
-	return !ex_table_read(c->arena, t,
-		   str_skip(k->entry_key, CL_KEY_PREFIX), entry, &last, 1,
-		   &owner) &&
-	       !owner.null && str_eq(owner.u.s, k->pk);
-}
-
-/* Entries that were there already: true when some are those that were to be. */
-static bool
-look(struct asking *x, const struct cl_proposed *out)
-{
+	struct map *rows = map_new(x->c->arena);
 	bool some = false;
 
 	for (uint32_t r = 0; r < out->n_rows; r++)
-		for (uint32_t i = 0; i < x->n; i++) {
-			struct st_claim *k = x->of[i];
-			struct cl_row_head h;
+		map_put(rows, out->rows[r].key, &out->rows[r]);
+	*obstacle = x->n;
+	for (uint32_t i = x->n; i-- > 0;) {
+		struct st_claim *k = x->of[i];
+		const struct cl_row *entry = map_get(rows, k->entry_key);
+		struct cl_row_head h;
 
-			if (!str_eq(k->entry_key, out->rows[r].key) ||
-			    !cl_row_head(out->rows[r].value, &h))
-				continue;
-			k->done = is_mine(x->c, k, out->rows[r].value);
-			k->taken = h.stamp;
-			some |= k->done;
-		}
+		if (entry || map_get(rows, k->key))
+			*obstacle = i;
+		if (out->outcome != CL_FALSE || !entry ||
+		    !cl_row_head(entry->value, &h))
+			continue;
+		k->done = st_claim_owns(x->c, k, entry->value);
+		k->taken = h.stamp;
+		some |= k->done;
+	}
 	return some;
 }
 
@@ -211,45 +205,52 @@ peek_first(struct st_claims *c)
 {
 	struct asking x = {.c = c, .to = PEEK};
 	struct cl_proposed out;
+	uint32_t obstacle;
 
 	take_left(&x, 1);
-	if (ask(&x, &out) == CL_FALSE)
-		(void)look(&x, &out);
+	if (x.n && ask(&x, &out) == CL_FALSE)
+		(void)look(&x, &out, &obstacle);
 }
 
-/* Which row it is that stands in the way is found by halving. */
 enum st_claimed
 st_claim_all(struct st_claims *c)
 {
-	uint32_t most = c->n;
+	uint32_t most = c->n, obstacle;
+	bool looked_up = c->resumed;
 
+	if (c->resumed)
+		c->resumed = st_claims_lookup(c);
 	if (c->again)
 		peek_first(c);
 	for (;;) {
 		struct asking x = {.c = c};
 		struct cl_proposed out = {0};
+		enum cl_outcome outcome;
 
 		take_left(&x, most);
 		if (!x.n)
 			return ST_CLAIMED;
-		switch (ask(&x, &out)) {
-		case CL_APPLIED:
+		outcome = ask(&x, &out);
+		if (outcome == CL_APPLIED) {
 			for (uint32_t i = 0; i < x.n; i++)
 				x.of[i]->done = true;
-			break;
-		case CL_FALSE:
-			if (look(&x, &out))
-				break;
-			if (x.n == 1)
-				return x.of[0]->taken ? confirm(c, x.of[0])
-						      : ST_CLAIM_AGAIN;
-			most = x.n / 2;
-			break;
-		default:
-			if (out.reason != CL_REFUSE_LOCKED || x.n == 1)
-				return ST_CLAIM_LATER;
-			most = x.n / 2;
-			break;
+			most = most < c->n / 2 ? 2 * most : c->n;
+			continue;
+		}
+		if (outcome != CL_FALSE &&
+		    (out.reason != CL_REFUSE_LOCKED || x.n == 1))
+			return ST_CLAIM_LATER;
+		if (look(&x, &out, &obstacle)) {
+			if (!looked_up)
+				c->resumed = st_claims_lookup(c);
+			looked_up = true;
+		} else if (x.n == 1) {
+			return x.of[0]->taken ? confirm(c, x.of[0])
+					      : ST_CLAIM_AGAIN;
+		} else {
+			most = obstacle == x.n ? x.n / 2
+			       : obstacle      ? obstacle
+					       : 1;
 		}
 	}
 }

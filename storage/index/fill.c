@@ -9,12 +9,20 @@
 #include "storage/raft/elect.h"
 
 #define SLICE_ROWS 500u
+#define TURN_SLICES 16u /* of one index, before the next one has its turn */
 #define OPEN_US    1000000u
 #define FULL_US    100000u
 
+enum slot_state {
+	SLOT_UNSEEN,
+	SLOT_ROWS, /* it has rows, or a backfill has begun */
+	SLOT_DONE  /* backfilled, or failed */
+};
+
 /* What is known of an index here: which slots need not be looked at. */
 struct st_seen {
-	uint8_t *done; /* by slot: filled in, or failed */
+	struct arena *arena;
+	uint8_t *slots; /* enum slot_state */
 	uint32_t n_slots;
 	bool whole; /* all slots that this member had at ... */
 	uint64_t slots_version;
@@ -96,27 +104,59 @@ st_fill_states(struct st_node *n, struct arena *a, uint32_t index,
 	st_scratch_free(s);
 }
 
+static void
+load_seen(struct st_node *n, uint32_t index, struct st_seen *s)
+{
+	struct arena *a = arena_new(n->arena, "states");
+	enum st_index_state *states =
+	    NEW_N(a, enum st_index_state, s->n_slots + 1);
+	struct str text;
+
+	st_fill_states(n, a, index, states, s->n_slots, &text);
+	for (uint32_t i = 0; i < s->n_slots; i++)
+		if (s->slots[i] == SLOT_UNSEEN && states[i] != ST_INDEX_NONE)
+			s->slots[i] =
+			    states[i] >= ST_INDEX_WHOLE ? SLOT_DONE : SLOT_ROWS;
+	arena_free(a);
+}
+
 static struct st_seen *
 seen_of(struct st_node *n, uint32_t index, uint32_t n_slots)
 {
 	struct st_seen *s = map_get(n->fill.seen, MAP_KEY(&index));
-	enum st_index_state *states;
 	struct arena *a;
-	struct str text;
 
 	if (s && s->n_slots == n_slots)
 		return s;
+	if (s)
+		arena_free(s->arena);
 	a = arena_new(n->arena, "seen");
-	states = NEW_N(a, enum st_index_state, n_slots + 1);
-	st_fill_states(n, a, index, states, n_slots, &text);
-	s = NEW(n->arena, struct st_seen);
-	s->done = NEW_N(n->arena, uint8_t, n_slots + 1);
+	s = NEW(a, struct st_seen);
+	s->arena = a;
+	s->slots = NEW_N(a, uint8_t, n_slots + 1);
 	s->n_slots = n_slots;
-	for (uint32_t i = 0; i < n_slots; i++)
-		s->done[i] = states[i] >= ST_INDEX_WHOLE;
 	map_put(n->fill.seen, MAP_KEY(&index), s);
-	arena_free(a);
+	load_seen(n, index, s);
 	return s;
+}
+
+static void
+forget_dropped(struct st_node *n)
+{
+	struct str key;
+	size_t at = 0;
+	void *v;
+
+	while (map_next(n->fill.seen, &at, &key, &v)) {
+		struct st_seen *s = v;
+		uint32_t index;
+
+		memcpy(&index, key.p, sizeof index);
+		if (cl_catalog_index(n->catalog.snap, index))
+			continue;
+		map_del(n->fill.seen, key);
+		arena_free(s->arena);
+	}
 }
 
 /* ---- a slice ---- */
@@ -299,62 +339,175 @@ one_slice(struct st_group *g, uint32_t table, uint32_t index)
 	return ended;
 }
 
-static bool
-fill_slot(struct st_node *n, struct st_gid gid, uint32_t table, uint32_t index)
+/* Returns the group if its backfill may run now, or NULL. */
+static struct st_group *
+open_slot(struct st_node *n, const struct cl_placement *p, uint32_t slot,
+    uint32_t index)
 {
+	struct st_gid gid = {p->id, (uint16_t)slot, p->slots[slot].epoch};
 	enum cl_refusal why;
 	struct st_group *g =
-	    st_group_open(n, gid, 0, world_mono_us(n->world) + OPEN_US, &why);
-	bool ended = false;
+	    n->state == ST_NODE_SERVING && st_catalog_is_member(n, gid)
+		? st_group_open(
+		      n, gid, 0, world_mono_us(n->world) + OPEN_US, &why)
+		: NULL;
 
-	while (g && !ended && may_fill(g, index))
-		ended = one_slice(g, table, index);
-	return ended;
+	return g && may_fill(g, index) ? g : NULL;
+}
+
+/* ---- slots without rows ----
+ * One job finishes all of them. It is not ordered with the groups' lanes, so it
+ * leaves out each group that is applying entries, possibly by an older catalog.
+ * All later jobs know the index. */
+
+struct empties {
+	struct arena *arena; /* a root */
+	uint32_t table, index;
+	uint16_t *slots;
+	bool *empty;
+	uint32_t n;
+};
+
+static void
+empties_job(struct kv *kv, void *arg)
+{
+	const struct st_index_record whole = {.state = ST_INDEX_WHOLE};
+	struct empties *e = arg;
+	struct kv_cur *c = kv_open(kv, KV_ROWS);
+	struct buf prefix;
+	struct str k = STR_NONE, v;
+	bool more = true;
+
+	buf_init(&prefix, e->arena);
+	for (uint32_t i = 0; i < e->n; i++) {
+		struct st_index_record r;
+
+		prefix.len = 0;
+		cl_key_prefix(&prefix, e->table, e->slots[i]);
+		if (more && (!i || str_cmp(k, buf_view(&prefix)) < 0))
+			more = kv_seek(c, buf_view(&prefix), &k, &v);
+		e->empty[i] = !more || !str_has_prefix(k, buf_view(&prefix));
+		if (!e->empty[i])
+			continue;
+		st_index_read(kv, e->arena, e->index, e->slots[i], &r);
+		e->empty[i] = r.state == ST_INDEX_NONE;
+		if (e->empty[i])
+			st_index_write(
+			    kv, e->arena, e->index, e->slots[i], &whole);
+	}
+	kv_close(c);
+}
+
+static void
+fill_empty_slots(struct st_node *n, const struct cl_placement *p,
+    const struct cl_index *def, struct st_seen *s)
+{
+	struct st_scratch *scratch = st_scratch_new(n, "fill");
+	struct empties e = {scratch->arena, def->table, def->id,
+	    NEW_N(scratch->arena, uint16_t, p->n_slots),
+	    NEW_N(scratch->arena, bool, p->n_slots), 0};
+	struct st_group **groups =
+	    NEW_N(scratch->arena, struct st_group *, p->n_slots);
+
+	for (uint32_t i = 0; i < p->n_slots; i++)
+		if (s->slots[i] == SLOT_UNSEEN)
+			groups[i] = open_slot(n, p, i, def->id);
+	/* There is no wait between these checks and the job's submission. */
+	for (uint32_t i = 0; i < p->n_slots; i++) {
+		if (!groups[i] || !may_fill(groups[i], def->id))
+			continue;
+		s->slots[i] = SLOT_ROWS;
+		if (!groups[i]->applying || mutate("index_empty_while_applying"))
+			e.slots[e.n++] = (uint16_t)i;
+	}
+	if (e.n && engine_run(n->engine, ST_LANE_META, ENGINE_WRITE,
+		       empties_job, &e) == ENGINE_OK) {
+		for (uint32_t i = 0; i < e.n; i++)
+			if (e.empty[i])
+				s->slots[e.slots[i]] = SLOT_DONE;
+		cond_broadcast(&n->fill.done);
+	}
+	st_scratch_free(scratch);
 }
 
 /* ---- all of them ---- */
 
+/* Runs at most TURN_SLICES slices, so that a large table does not delay the
+ * indexes of small ones. */
 static void
-fill_index(
-    struct st_node *n, const struct cl_catalog *c, const struct cl_index *def)
+fill_slots(struct st_node *n, const struct cl_placement *p,
+    const struct cl_index *def, struct st_seen *s)
 {
-	const struct cl_table *t = cl_catalog_table(c, def->table);
-	const struct cl_placement *p =
-	    t ? cl_catalog_placement(c, t->placement) : NULL;
-	uint64_t slots_version = n->catalog.slots_version;
-	struct st_seen *s;
-	bool whole = true;
+	uint32_t slices = 0;
 
+	for (uint32_t i = 0; i < p->n_slots; i++)
+		while (s->slots[i] == SLOT_ROWS) {
+			struct st_group *g = open_slot(n, p, i, def->id);
+
+			if (!g)
+				break;
+			if (slices++ == TURN_SLICES) {
+				n->fill.wanted = true;
+				return;
+			}
+			if (one_slice(g, def->table, def->id))
+				s->slots[i] = SLOT_DONE;
+		}
+}
+
+/* `slots_version` is that of the catalog `c`. */
+static void
+fill_index(struct st_node *n, const struct cl_catalog *c,
+    uint64_t slots_version, const struct cl_index *def)
+{
+	struct st_seen *s = map_get(n->fill.seen, MAP_KEY(&def->id));
+	const struct cl_placement *p;
+	const struct cl_table *t;
+
+	if ((s && s->whole && s->slots_version == slots_version) ||
+	    !cl_catalog_index(n->catalog.snap, def->id))
+		return;
+	t = cl_catalog_table(c, def->table);
+	p = t ? cl_catalog_placement(c, t->placement) : NULL;
 	if (!p || !p->n_slots)
 		return;
 	s = seen_of(n, def->id, p->n_slots);
-	if (s->whole && s->slots_version == slots_version)
-		return;
-	for (uint32_t i = 0; i < p->n_slots; i++) {
-		struct st_gid gid = {p->id, (uint16_t)i, p->slots[i].epoch};
-
-		if (n->state != ST_NODE_SERVING)
-			return;
-		if (s->done[i] || !st_catalog_is_member(n, gid))
-			continue;
-		s->done[i] = fill_slot(n, gid, t->id, def->id);
-		whole &= s->done[i];
-	}
-	s->whole = whole;
+	fill_empty_slots(n, p, def, s);
+	fill_slots(n, p, def, s);
+	s->whole = true;
 	s->slots_version = slots_version;
+	for (uint32_t i = 0; i < p->n_slots && s->whole; i++)
+		s->whole = s->slots[i] == SLOT_DONE ||
+			   !st_catalog_is_member(n,
+			       (struct st_gid){
+				   p->id, (uint16_t)i, p->slots[i].epoch});
 }
 
+/* Indexes that are being built go first: statements wait for them. */
 static void
 fill_all(struct st_node *n)
 {
+	static const enum cl_index_state order[] = {
+	    CL_INDEX_BUILDING, CL_INDEX_PUBLIC};
 	struct arena *a = arena_new(n->arena, "fill");
 	const struct cl_catalog *c = st_catalog_pin(n, a);
 	const struct cl_object *o;
-	size_t at = 0;
+	uint64_t slots_version = n->catalog.slots_version;
+	size_t indexes = 0;
 
-	while ((o = cl_each(c, CL_INDEX, &at)) && n->state == ST_NODE_SERVING)
-		if (o->u.index.state != CL_INDEX_FAILED)
-			fill_index(n, c, &o->u.index);
+	for (size_t i = 0; i < sizeof order / sizeof *order; i++) {
+		size_t at = 0;
+
+		while ((o = cl_each(c, CL_INDEX, &at)) &&
+		       n->state == ST_NODE_SERVING) {
+			if (o->u.index.state != order[i])
+				continue;
+			indexes++;
+			fill_index(n, c, slots_version, &o->u.index);
+		}
+	}
+	if (map_count(n->fill.seen) > indexes)
+		forget_dropped(n);
 	arena_free(a);
 }
 
@@ -404,12 +557,13 @@ st_fill_again(struct st_group *g, uint32_t index)
 	struct st_node *n = g->node;
 	struct st_scratch *scratch = st_scratch_new(n, "fill again");
 	struct again x = {scratch->arena, index, g->gid.slot};
-	struct st_seen *s = map_get(n->fill.seen, MAP_KEY(&index));
+	struct st_seen *s;
 
 	engine_run(
 	    n->engine, st_group_lane(g->gid), ENGINE_WRITE, again_job, &x);
+	s = map_get(n->fill.seen, MAP_KEY(&index));
 	if (s && g->gid.slot < s->n_slots) {
-		s->done[g->gid.slot] = 0;
+		s->slots[g->gid.slot] = SLOT_ROWS;
 		s->whole = false;
 	}
 	st_fill_wake(n);

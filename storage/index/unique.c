@@ -2,8 +2,6 @@
 
 #include "base/log.h"
 #include "base/map.h"
-#include "base/mutate.h"
-#include "cluster/row.h"
 #include "expr/enum.h"
 #include "expr/table.h"
 #include "storage/index/unique_int.h"
@@ -11,23 +9,32 @@
 #include "storage/state/txns.h"
 #include "storage/txn/settle.h"
 
-#define LOOK_ROWS    1000u
-#define LATER_US     50000u
-#define PAUSE_MAX_US 100000u
+#define BATCH_ROWS_MIN 256u
+#define LATER_US       50000u
+#define PAUSE_MAX_US   50000u
 
-/* One slot of an index. */
+/* The progress in one shard. */
 struct walk {
+	bool wanted; /* the catalog leader has asked for it */
+	bool whole;
+	uint64_t fence;  /* writes prepared up to this entry end first; 0: not
+			  * known yet */
+	bool clear;      /* they have ended */
+	struct buf upto; /* the whole key of the last row that is done */
+};
+
+/* One index at this node. */
+struct backfill {
 	struct arena *arena;
-	uint32_t index;
-	struct st_gid gid;
-	bool wanted; /* asked for, and nobody is at it */
-	enum st_index_state state;
-	uint64_t fence;  /* parts prepared up to this entry go first; 0: not
-			  * known */
-	bool clear;      /* they went */
-	struct buf upto; /* the last row that is done, its whole key */
-	bool again;      /* the next one was tried in vain */
-	struct str why;
+	uint32_t index, placement;
+	uint32_t n_slots;
+	struct walk *walks; /* by slot */
+	bool loaded;        /* the stored positions have been read */
+	bool wanted;        /* some walk is */
+	uint64_t next_us;   /* no batch before this time */
+	uint32_t batch_rows;
+	bool again, resumed; /* as in struct st_claims */
+	struct str why;      /* not empty: the index has failed */
 	uint8_t session[16];
 	uint64_t sequence;
 };
@@ -45,179 +52,211 @@ st_unique_wake(struct st_node *n)
 	cond_signal(&n->unique.wake);
 }
 
-static struct walk *
-walk_of(struct st_node *n, uint32_t index, struct st_gid gid)
+static struct backfill *
+backfill_of(struct st_node *n, uint32_t index)
 {
-	struct {
-		uint32_t index, slot;
-	} key = {index, gid.slot};
-	struct walk *w = map_get(n->unique.walks, MAP_KEY(&key));
+	struct backfill *b = map_get(n->unique.walks, MAP_KEY(&index));
 	struct arena *a;
 
-	if (w)
-		return w;
+	if (b)
+		return b;
 	a = arena_new(n->arena, "unique");
-	w = NEW(a, struct walk);
-	w->arena = a;
-	w->index = index;
-	w->state = ST_INDEX_FILL;
-	buf_init(&w->upto, a);
-	world_random(n->world, w->session, sizeof w->session);
-	map_put(n->unique.walks, MAP_KEY(&key), w);
-	return w;
+	b = NEW(a, struct backfill);
+	b->arena = a;
+	b->index = index;
+	b->n_slots = cl_catalog_cluster(n->catalog.snap)->slots;
+	b->walks = NEW_N(a, struct walk, b->n_slots);
+	for (uint32_t i = 0; i < b->n_slots; i++)
+		buf_init(&b->walks[i].upto, a);
+	b->batch_rows = ST_CLAIMS_MAX;
+	world_random(n->world, b->session, sizeof b->session);
+	map_put(n->unique.walks, MAP_KEY(&index), b);
+	return b;
 }
 
 enum st_index_state
 st_unique_ask(struct st_node *n, const struct cl_index *def, struct st_gid gid,
     struct str *why)
 {
-	struct walk *w = walk_of(n, def->id, gid);
+	struct backfill *b = backfill_of(n, def->id);
 
-	*why = w->why;
-	w->gid = gid;
-	if (w->state != ST_INDEX_FILL)
-		return w->state;
-	w->wanted = true;
+	ASSERT(gid.slot < b->n_slots);
+	*why = b->why;
+	b->placement = gid.placement;
+	if (b->why.len)
+		return ST_INDEX_FAILED;
+	if (b->walks[gid.slot].whole)
+		return ST_INDEX_WHOLE;
+	b->wanted = b->walks[gid.slot].wanted = true;
 	st_unique_wake(n);
 	return ST_INDEX_FILL;
 }
 
-/* ---- reading rows ---- */
+/* ---- stored positions ----
+ * A position states a fact about committed transactions. It stays true when the
+ * leader changes or the replica is resynchronized, and may be lost. */
 
-struct batch {
-	struct st_claims claims; /* the arena is a root */
-	struct str from;         /* behind this key */
+struct positions {
+	struct arena *arena; /* a root */
+	uint32_t index;
 	uint32_t n_slots;
-	struct str upto; /* looked at so far */
-	struct map *values;
-	size_t bytes;
-	bool end;
-	struct str why; /* a row has no key */
+	struct st_index_record *records; /* by slot; NONE: absent */
 };
 
-/* A column became NOT NULL with the index, for a primary key: writers that know
- * the one know the other, and what was there before is looked at here. */
-static struct err *
-check_nulls(const struct st_claims *c, const struct val *vals)
+static struct str
+position_key(const struct positions *p, uint32_t slot)
 {
-	const struct cl_index *x = c->def;
+	struct buf key;
 
-	for (uint32_t i = 0; i < x->n_columns; i++) {
-		const struct cl_column *col =
-		    cl_table_column_id(c->table, x->columns[i].column);
-
-		if (vals[i].null && col && (col->flags & CL_COL_NOT_NULL))
-			return ERR(c->arena, ERRCODE_NOT_NULL_VIOLATION,
-			    "column \"%.*s\" of relation \"%.*s\" contains "
-			    "null values",
-			    STR_FMT(col->name), STR_FMT(c->table->name));
-	}
-	return NULL;
+	buf_init(&key, p->arena);
+	st_key_backfill(&key, p->index, (uint16_t)slot);
+	return buf_view(&key);
 }
 
-/* *fits false: the batch ends before this row. */
-static struct err *
-add_row(struct batch *b, const struct ex_index *x, struct str key,
-    struct str row, bool *fits)
+static struct positions
+positions_new(struct arena *a, const struct backfill *b)
 {
-	struct st_claims *c = &b->claims;
-	struct st_claim k = {.key = arena_str(c->arena, key)};
-	const struct cl_table *entries = c->def->entries;
-	struct cl_row_head h;
-	struct ex_entry e;
-	struct buf out;
-
-	*fits = true;
-	if (!cl_row_head(row, &h) || (h.flags & CL_ROW_TOMBSTONE))
-		return NULL;
-	k.stamp = h.stamp;
-	k.pk = str_skip(k.key, CL_KEY_PREFIX);
-	TRY(ex_index_row_entry(
-	    c->arena, x, k.pk, arena_str(c->arena, row), &e));
-	if (!e.in)
-		return check_nulls(c, e.vals);
-	k.vals = e.vals;
-	k.slot = ex_table_slot(entries, b->n_slots, e.key);
-	buf_init(&out, c->arena);
-	ex_table_row_key(&out, entries, k.slot, e.key);
-	k.entry_key = buf_view(&out);
-	/* One whose value a row before it has: another batch finds out. */
-	*fits =
-	    !map_get(b->values, k.entry_key) || mutate("unique_batch_unlooked");
-	if (!*fits)
-		return NULL;
-	map_put(b->values, k.entry_key, b);
-	buf_init(&out, c->arena);
-	TRY(ex_table_row(c->arena, entries, e.vals, CL_VALUE_MAX, &out));
-	k.entry = buf_view(&out);
-	b->bytes += k.key.len + k.entry_key.len + k.entry.len;
-	c->list[c->n++] = k;
-	return NULL;
-}
-
-static struct err *
-read_rows(struct batch *b, struct kv_cur *cur, const struct ex_index *x)
-{
-	struct st_claims *c = &b->claims;
-	struct buf prefix, from;
-	struct str k, v;
-	uint32_t looked = 0;
-	bool more, fits = true;
-
-	buf_init(&prefix, c->arena);
-	cl_key_prefix(&prefix, c->table->id, c->gid.slot);
-	buf_init(&from, c->arena);
-	buf_str(&from, b->from.len ? b->from : buf_view(&prefix));
-	if (b->from.len)
-		buf_u8(&from, 0); /* behind it */
-	more = kv_seek(cur, buf_view(&from), &k, &v);
-	while (more && str_has_prefix(k, buf_view(&prefix)) &&
-	       looked++ < LOOK_ROWS && c->n < ST_CLAIMS_MAX &&
-	       b->bytes < ST_CLAIMS_BYTES) {
-		struct str key = arena_str(c->arena, k);
-
-		TRY(add_row(b, x, key, v, &fits));
-		if (!fits)
-			return NULL;
-		b->upto = key;
-		more = kv_next(cur, &k, &v);
-	}
-	b->end = !more || !str_has_prefix(k, buf_view(&prefix));
-	return NULL;
+	return (struct positions){a, b->index, b->n_slots,
+	    NEW_N(a, struct st_index_record, b->n_slots)};
 }
 
 static void
-read_job(struct kv *kv, void *arg)
+load_job(struct kv *kv, void *arg)
 {
-	struct batch *b = arg;
-	struct st_claims *c = &b->claims;
-	struct kv_cur *cur = kv_open(kv, KV_ROWS);
-	struct ex_index *x;
-	struct err *e;
+	struct positions *p = arg;
 
-	c->n = 0;
-	b->end = false;
-	b->upto = STR_NONE;
-	b->values = map_new(c->arena);
-	b->bytes = 0;
-	e = ex_index_open(c->arena, c->table, c->def, &x);
-	if (!e)
-		e = read_rows(b, cur, x);
-	b->why = e ? st_index_failure(c->arena, e) : STR_NONE;
-	kv_close(cur);
+	for (uint32_t i = 0; i < p->n_slots; i++) {
+		struct st_index_record *r = &p->records[i];
+		struct str v;
+
+		if (!kv_get(kv, KV_META, position_key(p, i), &v) ||
+		    !st_index_record_get(arena_str(p->arena, v), r))
+			r->state = ST_INDEX_NONE;
+	}
+}
+
+static void
+store_job(struct kv *kv, void *arg)
+{
+	struct positions *p = arg;
+
+	for (uint32_t i = 0; i < p->n_slots; i++) {
+		struct buf value;
+
+		if (p->records[i].state == ST_INDEX_NONE)
+			continue;
+		buf_init(&value, p->arena);
+		st_index_record_put(&value, &p->records[i]);
+		kv_put(kv, KV_META, position_key(p, i), buf_view(&value));
+	}
+}
+
+static void
+load_positions(struct st_claims *c, struct backfill *b)
+{
+	struct positions p = positions_new(c->arena, b);
+
+	engine_run(c->node->engine, ENGINE_LANE_ANY, ENGINE_READ, load_job, &p);
+	for (uint32_t i = 0; i < b->n_slots; i++) {
+		struct walk *w = &b->walks[i];
+
+		w->whole = p.records[i].state == ST_INDEX_WHOLE;
+		if (w->whole)
+			cond_broadcast(&c->node->fill.done);
+		if (p.records[i].state != ST_INDEX_FILL)
+			continue;
+		cl_key_prefix(&w->upto, c->table->id, (uint16_t)i);
+		buf_str(&w->upto, p.records[i].upto);
+	}
+	b->loaded = true;
+}
+
+/* Advances the walk past the span's rows that are done. Returns whether it
+ * moved. */
+static bool
+advance(const struct st_claims *c, const struct st_span *s, struct walk *w)
+{
+	struct str upto = s->upto;
+	uint32_t done = 0;
+
+	while (done < s->n && c->list[s->first + done].done)
+		done++;
+	if (done < s->n)
+		upto = done ? c->list[s->first + done - 1].key : STR_NONE;
+	w->whole = done == s->n && s->end;
+	if (w->whole)
+		cond_broadcast(&c->node->fill.done);
+	if (!upto.len)
+		return false;
+	w->upto.len = 0;
+	buf_str(&w->upto, upto);
+	return true;
+}
+
+static void
+advance_all(const struct st_claims *c, struct backfill *b)
+{
+	struct positions p = positions_new(c->arena, b);
+	bool moved = false;
+
+	for (uint32_t i = 0; i < c->n_spans; i++) {
+		const struct st_span *s = &c->spans[i];
+		struct walk *w = &b->walks[s->slot];
+
+		if (!advance(c, s, w))
+			continue;
+		moved = true;
+		p.records[s->slot] = (struct st_index_record){
+		    .state = w->whole ? ST_INDEX_WHOLE : ST_INDEX_FILL,
+		    .upto = str_skip(buf_view(&w->upto), CL_KEY_PREFIX)};
+	}
+	if (moved)
+		engine_run(
+		    c->node->engine, ST_LANE_META, ENGINE_WRITE, store_job, &p);
 }
 
 /* ---- a batch ---- */
 
-static void
-end_walk(struct st_node *n, struct walk *w, enum st_index_state to)
+/* From the index's schema version on, every writer knows the index, except for
+ * writes that were prepared earlier. */
+static bool
+may_begin(struct st_claims *c, uint16_t slot, struct walk *w)
 {
-	w->state = to;
-	if (to == ST_INDEX_FAILED)
-		LOG(n->world, LOG_WARN, "index", "failed",
-		    "index=%u placement=%u slot=%u why=\"%.*s\"", w->index,
-		    w->gid.placement, w->gid.slot, STR_FMT(w->why));
-	cond_broadcast(&n->fill.done);
+	struct st_group *g = st_group_find(c->node, c->placement->id, slot);
+	const struct list *parts;
+
+	if (!g || g->state != ST_GROUP_LEADING)
+		return false;
+	if (w->clear)
+		return true;
+	if (st_group_applied_schema(g, c->table->id) < c->def->version)
+		return false;
+	if (!w->fence)
+		w->fence = g->applied;
+	parts = g->txns ? st_txns_parts(g->txns) : NULL;
+	w->clear =
+	    !parts || list_empty(parts) ||
+	    LIST_ENTRY(parts->next, struct st_part, link)->e.index > w->fence;
+	if (!w->clear)
+		st_settle_old(g);
+	return w->clear;
+}
+
+/* A shard that cannot begin waits until the catalog leader asks again. */
+static void
+choose_spans(struct st_claims *c, struct backfill *b)
+{
+	c->spans = NEW_N(c->arena, struct st_span, b->n_slots);
+	for (uint32_t i = 0; i < b->n_slots; i++) {
+		struct walk *w = &b->walks[i];
+
+		w->wanted =
+		    w->wanted && !w->whole && may_begin(c, (uint16_t)i, w);
+		if (w->wanted)
+			c->spans[c->n_spans++] = (struct st_span){
+			    .slot = (uint16_t)i,
+			    .after = arena_str(c->arena, buf_view(&w->upto))};
+	}
 }
 
 /* In PostgreSQL's words; what follows the line is the detail. */
@@ -238,155 +277,119 @@ duplicate(struct arena *a, const struct cl_catalog *c,
 	return buf_view(&b);
 }
 
-/* The rows before the first one that is not done need not be read again. */
-static const struct st_claim *
-first_left(const struct st_claims *c, struct walk *w)
+static void
+fail(struct st_node *n, struct backfill *b, struct str why)
 {
-	uint32_t i = 0;
-
-	while (i < c->n && c->list[i].done)
-		i++;
-	if (i) {
-		w->upto.len = 0;
-		buf_str(&w->upto, c->list[i - 1].key);
-	}
-	return i < c->n ? &c->list[i] : NULL;
+	b->why = arena_str(b->arena, why);
+	LOG(n->world, LOG_WARN, "index", "failed",
+	    "index=%u placement=%u why=\"%.*s\"", b->index, b->placement,
+	    STR_FMT(why));
+	cond_broadcast(&n->fill.done);
 }
 
-/* False: a group could not be asked; the walk goes on at another time. */
-static bool
-take(struct st_node *n, struct walk *w, struct batch *b)
+/* After a conflict, batches start again at the size that got through. */
+static void
+resize(struct backfill *b, enum st_claimed got, uint32_t done)
 {
-	struct st_claims *c = &b->claims;
+	uint32_t rows = got == ST_CLAIMED ? 2 * b->batch_rows : done;
+
+	b->batch_rows = rows < BATCH_ROWS_MIN  ? BATCH_ROWS_MIN
+			: rows > ST_CLAIMS_MAX ? ST_CLAIMS_MAX
+					       : rows;
+}
+
+/* Returns false if the next batch has to wait. */
+static bool
+commit_batch(struct st_claims *c, struct backfill *b)
+{
 	enum st_claimed got = c->n ? st_claim_all(c) : ST_CLAIMED;
-	const struct st_claim *left = first_left(c, w);
+	uint32_t done = 0;
 
-	w->again = left != NULL;
-	switch (got) {
-	case ST_CLAIMED:
-		if (b->upto.len) {
-			w->upto.len = 0;
-			buf_str(&w->upto, b->upto);
-		}
-		if (b->why.len) {
-			w->why = arena_str(w->arena, b->why);
-			end_walk(n, w, ST_INDEX_FAILED);
-		} else if (b->end) {
-			end_walk(n, w, ST_INDEX_WHOLE);
-		}
-		return true;
-	case ST_CLAIM_TAKEN:
-		w->why = duplicate(w->arena, c->catalog, c->def, left);
-		end_walk(n, w, ST_INDEX_FAILED);
-		return true;
-	case ST_CLAIM_AGAIN:
-		return true;
-	case ST_CLAIM_LATER:
-		return false;
-	}
-	UNREACHABLE();
+	while (done < c->n && c->list[done].done)
+		done++;
+	b->again = done < c->n;
+	b->resumed = c->resumed;
+	resize(b, got, done);
+	if (got == ST_CLAIM_TAKEN)
+		fail(c->node, b,
+		    duplicate(c->arena, c->catalog, c->def, &c->list[done]));
+	else if (got == ST_CLAIMED && c->why.len)
+		fail(c->node, b, c->why);
+	else
+		advance_all(c, b);
+	return got != ST_CLAIM_LATER;
 }
 
+/* Returns false if the next batch has to wait. */
 static bool
-one_batch(struct st_node *n, struct walk *w)
+run_batch(struct st_claims *c, struct backfill *b)
+{
+	c->def = cl_catalog_index(c->catalog, b->index);
+	c->table = cl_catalog_table(c->catalog, c->def->table);
+	c->placement = cl_catalog_placement(c->catalog, b->placement);
+	b->wanted = c->table && c->def->entries && c->placement &&
+		    c->table->placement == b->placement;
+	if (!b->wanted)
+		return false;
+	if (!b->loaded)
+		load_positions(c, b);
+	choose_spans(c, b);
+	b->wanted = c->n_spans > 0;
+	if (!b->wanted)
+		return true;
+	return st_claims_read(c) && commit_batch(c, b);
+}
+
+/* After a batch the backfill pauses for a quarter of the time that it took, so
+ * that waiting writers get their turn. */
+static void
+one_batch(struct st_node *n, struct backfill *b)
 {
 	struct st_scratch *s = st_scratch_new(n, "unique");
-	struct batch b = {.from = buf_view(&w->upto)};
-	struct st_claims *c = &b.claims;
-	bool on = false;
+	struct st_claims c = {.node = n,
+	    .arena = s->arena,
+	    .catalog = st_catalog_pin(n, s->arena),
+	    .session = b->session,
+	    .sequence = &b->sequence,
+	    .rows_max = b->batch_rows,
+	    .again = b->again,
+	    .resumed = b->resumed};
+	uint64_t from = world_mono_us(n->world);
+	bool on = run_batch(&c, b);
+	uint64_t now = world_mono_us(n->world), pause = (now - from) / 4;
 
-	c->node = n;
-	c->arena = s->arena;
-	c->catalog = st_catalog_pin(n, s->arena);
-	c->def = cl_catalog_index(c->catalog, w->index);
-	c->table = c->def ? cl_catalog_table(c->catalog, c->def->table) : NULL;
-	c->gid = w->gid;
-	c->again = w->again;
-	memcpy(c->session, w->session, sizeof c->session);
-	c->sequence = &w->sequence;
-	c->list = NEW_N(s->arena, struct st_claim, ST_CLAIMS_MAX);
-	if (c->table && c->def->entries) {
-		b.n_slots =
-		    cl_catalog_placement(c->catalog, c->table->placement)
-			->n_slots;
-		on = engine_run(n->engine, ENGINE_LANE_ANY, ENGINE_READ,
-			 read_job, &b) == ENGINE_OK &&
-		     take(n, w, &b);
-	}
+	if (pause > PAUSE_MAX_US)
+		pause = PAUSE_MAX_US;
+	b->next_us = now + (on ? pause : LATER_US) + 1;
 	st_scratch_free(s);
-	return on;
 }
 
-/* ---- a slot ---- */
+/* ---- the fiber ---- */
 
-/* By what is known now. From the schema version of the index on every writer
- * knows it, but for parts that were prepared before. */
-static bool
-may_begin(struct st_node *n, struct walk *w)
+/* Returns the wanted backfill that is due first, or NULL. Frees those whose
+ * indexes are no longer being built. */
+static struct backfill *
+next_backfill(struct st_node *n)
 {
-	const struct cl_index *def =
-	    cl_catalog_index(n->catalog.snap, w->index);
-	struct st_group *g = st_group_find(n, w->gid.placement, w->gid.slot);
-	const struct list *parts;
-
-	if (!def || !def->entries || !g || g->state != ST_GROUP_LEADING ||
-	    n->state != ST_NODE_SERVING)
-		return false;
-	if (w->clear)
-		return true;
-	if (st_group_applied_schema(g, def->table) < def->version)
-		return false;
-	if (!w->fence)
-		w->fence = g->applied;
-	parts = g->txns ? st_txns_parts(g->txns) : NULL;
-	w->clear =
-	    !parts || list_empty(parts) ||
-	    LIST_ENTRY(parts->next, struct st_part, link)->e.index > w->fence;
-	if (!w->clear)
-		st_settle_old(g);
-	return w->clear;
-}
-
-/* As long as it leads there. It rests as long as it works, so that others get
- * something done, too. */
-static void
-walk_slot(struct st_node *n, struct walk *w)
-{
-	while (w->state == ST_INDEX_FILL && may_begin(n, w)) {
-		uint64_t from = world_mono_us(n->world), now;
-
-		if (!one_batch(n, w))
-			return;
-		now = world_mono_us(n->world);
-		fiber_sleep(n->world, now - from < PAUSE_MAX_US
-					  ? now + (now - from)
-					  : now + PAUSE_MAX_US);
-	}
-}
-
-/* The next one that is asked for; those of indexes that are not being built any
- * more go, and there may be as many as slots. */
-static struct walk *
-next_walk(struct st_node *n)
-{
+	struct backfill *next = NULL;
 	struct str key;
 	size_t at = 0;
 	void *v;
 
 	while (map_next(n->unique.walks, &at, &key, &v)) {
-		struct walk *w = v;
+		struct backfill *b = v;
 		const struct cl_index *def =
-		    cl_catalog_index(n->catalog.snap, w->index);
+		    cl_catalog_index(n->catalog.snap, b->index);
 
-		if (def && def->state == CL_INDEX_BUILDING) {
-			if (w->wanted)
-				return w;
-			continue;
+		if (!def || def->state != CL_INDEX_BUILDING) {
+			map_del(n->unique.walks, key);
+			arena_free(b->arena);
+		} else if (b->wanted && !b->why.len &&
+			   (!next || b->next_us < next->next_us)) {
+			next = b;
 		}
-		map_del(n->unique.walks, key);
-		arena_free(w->arena);
 	}
-	return NULL;
+	return next;
 }
 
 static void
@@ -395,18 +398,14 @@ filler(void *arg)
 	struct st_node *n = TAKE(struct st_node, arg, ST_NODE_MAGIC);
 
 	while (n->state <= ST_NODE_SERVING) {
-		struct walk *w = next_walk(n);
+		struct backfill *b =
+		    n->state == ST_NODE_SERVING ? next_backfill(n) : NULL;
 
-		if (!w) {
-			cond_wait(&n->unique.wake, WORLD_FOREVER);
-			continue;
-		}
-		w->wanted = false;
-		walk_slot(n, w);
-		/* It is asked for again as long as it is not done. */
-		if (w->state == ST_INDEX_FILL)
-			fiber_sleep(
-			    n->world, world_mono_us(n->world) + LATER_US);
+		if (b && b->next_us <= world_mono_us(n->world))
+			one_batch(n, b);
+		else
+			cond_wait(
+			    &n->unique.wake, b ? b->next_us : WORLD_FOREVER);
 	}
 	st_background_end(n);
 }

@@ -1,17 +1,17 @@
-/* Filling in unique indexes: the rows of cl_index.entries that say which values
- * are taken by table rows that were there before the index.  Those rows are of
- * the cluster, not derived by each member as other entries are (fill.h), so the
- * leader of a table's slot goes over its rows, in batches, and commits
+/* Backfill of unique and global indexes: creates the rows of cl_index.entries
+ * for table rows that are older than the index.  Entry rows are replicated, not
+ * derived by each replica as local entries are (fill.h).  So the leader of a
+ * shard reads its rows in batches and commits an ordinary transaction:
  *
- *     the table's row is as it was read, and is touched;
- *     nobody has its value, and now this row has
+ *     each table row is as it was read, and is touched;
+ *     each value is free, and now belongs to its row.
  *
- * as a transaction like any other.  By the row's new stamp a writer that had
- * read it before notices, and reads again which values are its own
- * (sql/unique.h).
+ * The row's new version makes a writer that read it earlier start again
+ * (sql/constraint/unique.h).
  *
- * What was done stays done, whoever leads next: doing it twice changes nothing.
- * How far it came is in memory; another leader begins again. */
+ * A batch covers several shards that this node leads.  After each batch the node
+ * stores its position in them, and resumes there after a restart.  Another
+ * leader starts from its own position and skips rows that have their entries. */
 #ifndef STORAGE_INDEX_UNIQUE_H
 #define STORAGE_INDEX_UNIQUE_H
 
@@ -22,9 +22,9 @@ void st_unique_init(struct st_node *n);
 void st_unique_start(struct st_node *n);
 void st_unique_wake(struct st_node *n);
 
-/* How far a slot is whose group is led here: WHOLE, FAILED with *why (good
- * until the next wait), or FILL, and then somebody sees to it, and broadcasts
- * n->fill.done at the end. */
+/* Returns the state of a shard that this node leads: WHOLE, FAILED with *why
+ * (valid until the next wait), or FILL.  FILL also schedules the backfill,
+ * which broadcasts n->fill.done when a shard ends. */
 enum st_index_state st_unique_ask(struct st_node *n, const struct cl_index *def,
     struct st_gid gid, struct str *why);
 

@@ -1,19 +1,21 @@
-/* What unique.c, who goes over rows, and claim.c, who commits, share. */
+/* Shared by the parts of the unique backfill: unique.c schedules batches,
+ * batch.c reads their rows, and claim.c commits their entries. */
 #ifndef STORAGE_INDEX_UNIQUE_INT_H
 #define STORAGE_INDEX_UNIQUE_INT_H
 
 #include "storage/index/unique.h"
 
-/* Of one transaction: the more rows, the fewer messages and flushes for each;
- * and the longer others wait for them. */
-#define ST_CLAIMS_MAX   1000u
+/* Limits of one transaction. Its cost is mostly per shard and not per row, but
+ * writers of its rows wait for it. */
+#define ST_CLAIMS_MAX   8192u
 #define ST_CLAIMS_BYTES (1u << 20)
 
-/* A row of the table, and the row of the index' entries that it is to have. */
+/* A row of the table, and the entry row that it needs. */
 struct st_claim {
 	struct str key; /* whole */
 	cl_stamp stamp;
 	struct str pk;
+	uint16_t row_slot;
 	uint16_t slot; /* of the entry */
 	struct str entry_key, entry;
 	struct val *vals; /* the entry's columns */
@@ -21,29 +23,52 @@ struct st_claim {
 	cl_stamp taken; /* the entry that another row has */
 };
 
+/* The rows of one shard in a batch. Keys are whole. */
+struct st_span {
+	uint16_t slot;
+	struct str after; /* in: the last row that is done; empty: none */
+	struct str upto;  /* the last row that was read; empty: none */
+	uint32_t first, n; /* its claims */
+	bool end;          /* the shard has no further row */
+};
+
 struct st_claims {
 	struct st_node *node;
-	struct arena *arena;
+	struct arena *arena;        /* a root */
 	struct cl_catalog *catalog; /* pinned */
 	const struct cl_table *table;
 	const struct cl_index *def;
-	struct st_gid gid;
-	uint8_t session[16];
+	const struct cl_placement *placement;
+	const uint8_t *session; /* 16 bytes */
 	uint64_t *sequence;
-	struct st_claim *list; /* by key */
+	struct st_span *spans;
+	uint32_t n_spans;
+	uint32_t rows_max;     /* to read */
+	struct st_claim *list; /* by span and key */
 	uint32_t n;
-	bool again; /* the batch before ended at the first one */
+	struct str why; /* the row after the last claim has no valid key */
+	bool again;     /* the previous batch stopped at the first claim */
+	bool resumed;   /* in and out: some entries probably exist already */
 };
+
+/* In a fiber: fills the spans and `list`. Returns false if the read failed. */
+bool st_claims_read(struct st_claims *c);
 
 enum st_claimed {
 	ST_CLAIMED,
-	ST_CLAIM_AGAIN, /* a row is not what it was: those before it are done */
-	ST_CLAIM_LATER, /* not now */
-	ST_CLAIM_TAKEN  /* two rows have the value of the first that is not done
-			 */
+	ST_CLAIM_AGAIN, /* the first row that is not done has changed */
+	ST_CLAIM_LATER, /* a group is unavailable, or that row is locked */
+	ST_CLAIM_TAKEN  /* that row has the value of another one */
 };
 
-/* In a fiber. */
+/* In a fiber: commits the entries in the order of `list`. */
 enum st_claimed st_claim_all(struct st_claims *c);
+
+/* In a fiber: marks the claims as done whose entries exist, as far as nearby
+ * replicas know. Returns whether it found any. */
+bool st_claims_lookup(struct st_claims *c);
+/* Whether `entry`, a stored entry row, names the claim's row as its owner. */
+bool st_claim_owns(
+    struct st_claims *c, const struct st_claim *k, struct str entry);
 
 #endif

@@ -54,11 +54,20 @@ index_dropped(const struct cl_catalog *c, uint32_t id)
 				      !cl_catalog_table(c, x->table));
 }
 
+static bool
+backfill_over(const struct cl_catalog *c, uint32_t id)
+{
+	const struct cl_index *x = cl_catalog_index(c, id);
+
+	return was_made(c, id) && (!x || x->state != CL_INDEX_BUILDING);
+}
+
 static const struct leavings leavings[] = {
     {KV_ROWS, 0, table_dropped, 'C', 0},
     {KV_INDEX, 0, index_dropped, 'X', 0},
     /* Of an index without entries. */
     {KV_META, 'X', index_dropped, 0, 0},
+    {KV_META, 'U', backfill_over, 0, 0},
 };
 
 static struct str

@@ -375,7 +375,7 @@ collect_schema(struct st_group *g, struct job *j, const struct st_entry *e)
 		return;
 	put_schema(j, g->gid, &(struct st_schema){e->table, e->version});
 	for (uint32_t i = 0; i < g->n_schemas; i++) {
-		if (!st_group_schema_is_over(g, g->schemas[i].table, e->table))
+		if (!st_group_schema_is_over(g, i, e))
 			continue;
 		buf_init(&key, j->arena);
 		st_key_schema(&key, g->gid, g->schemas[i].table);
@@ -595,8 +595,8 @@ take_schema(struct st_group *g, const struct st_entry *e)
 {
 	if (st_group_left(g, e->table))
 		return;
+	st_group_forget_schemas(g, e);
 	st_group_set_schema(g, e->table, e->version);
-	st_group_forget_schemas(g, e->table);
 	st_fill_wake(g->node);
 }
 

@@ -574,14 +574,35 @@ st_group_complete(const struct st_group *g)
 
 /* ---- schema versions ---- */
 
+/* Schema versions that one schema entry examines for tables that are gone. */
+#define SCHEMAS_SWEPT 8u
+
+/* The position of the first version whose table id is not below `table`. */
+static uint32_t
+schema_position(const struct st_group *g, uint32_t table)
+{
+	uint32_t lo = 0, hi = g->n_schemas;
+
+	while (lo < hi) {
+		uint32_t mid = lo + (hi - lo) / 2;
+
+		if (g->schemas[mid].table < table)
+			lo = mid + 1;
+		else
+			hi = mid;
+	}
+	return lo;
+}
+
 void
 st_group_set_schema(struct st_group *g, uint32_t table, uint32_t version)
 {
-	for (uint32_t i = 0; i < g->n_schemas; i++)
-		if (g->schemas[i].table == table) {
-			g->schemas[i].version = version;
-			return;
-		}
+	uint32_t at = schema_position(g, table);
+
+	if (at < g->n_schemas && g->schemas[at].table == table) {
+		g->schemas[at].version = version;
+		return;
+	}
 	if (g->n_schemas == g->cap_schemas) {
 		uint32_t cap = g->cap_schemas ? g->cap_schemas * 2 : 8;
 		struct arena *a = g->state_arena ? g->state_arena : g->arena;
@@ -591,11 +612,13 @@ st_group_set_schema(struct st_group *g, uint32_t table, uint32_t version)
 		    cap * sizeof *g->schemas);
 		g->cap_schemas = cap;
 	}
-	g->schemas[g->n_schemas++] = (struct st_schema){table, version};
+	memmove(g->schemas + at + 1, g->schemas + at,
+	    (g->n_schemas++ - at) * sizeof *g->schemas);
+	g->schemas[at] = (struct st_schema){table, version};
 }
 
-bool
-st_group_schema_is_over(const struct st_group *g, uint32_t table, uint32_t by)
+static bool
+is_dropped_before(const struct st_group *g, uint32_t table, uint32_t by)
 {
 	const struct cl_catalog *c = g->node->catalog.snap;
 	const struct cl_object *counter = cl_find(c, CL_COUNTER, 0);
@@ -606,13 +629,25 @@ st_group_schema_is_over(const struct st_group *g, uint32_t table, uint32_t by)
 	       !cl_catalog_rows_of(c, table, &placement);
 }
 
+/* Each entry examines a few versions, chosen by its index, so that its cost
+ * does not depend on the number of tables. */
+bool
+st_group_schema_is_over(
+    const struct st_group *g, uint32_t at, const struct st_entry *by)
+{
+	uint32_t from = (uint32_t)(by->index * SCHEMAS_SWEPT % g->n_schemas);
+
+	return (at >= from ? at : at + g->n_schemas) - from < SCHEMAS_SWEPT &&
+	       is_dropped_before(g, g->schemas[at].table, by->table);
+}
+
 void
-st_group_forget_schemas(struct st_group *g, uint32_t by)
+st_group_forget_schemas(struct st_group *g, const struct st_entry *by)
 {
 	uint32_t kept = 0;
 
 	for (uint32_t i = 0; i < g->n_schemas; i++)
-		if (!st_group_schema_is_over(g, g->schemas[i].table, by))
+		if (!st_group_schema_is_over(g, i, by))
 			g->schemas[kept++] = g->schemas[i];
 	g->n_schemas = kept;
 }
@@ -620,10 +655,11 @@ st_group_forget_schemas(struct st_group *g, uint32_t by)
 uint32_t
 st_group_applied_schema(const struct st_group *g, uint32_t table)
 {
-	for (uint32_t i = 0; i < g->n_schemas; i++)
-		if (g->schemas[i].table == table)
-			return g->schemas[i].version;
-	return 0;
+	uint32_t at = schema_position(g, table);
+
+	return at < g->n_schemas && g->schemas[at].table == table
+		   ? g->schemas[at].version
+		   : 0;
 }
 
 bool

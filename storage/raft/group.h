@@ -190,7 +190,7 @@ struct st_group {
 	 * one.
 	 */
 	uint32_t writes[ST_GROUP_WRITES];
-	struct st_schema *schemas; /* as of the applied entries */
+	struct st_schema *schemas; /* as of the applied entries; by table */
 	uint32_t n_schemas;
 	uint32_t cap_schemas;
 	uint32_t n_schemas_ahead; /* in entries not applied yet */
@@ -287,11 +287,12 @@ uint32_t st_group_schema(const struct st_group *g, uint32_t table);
 uint32_t st_group_applied_schema(const struct st_group *g, uint32_t table);
 /* Are rows of it another group's by now, by what is applied here? */
 bool st_group_left(const struct st_group *g, uint32_t table);
-/* Of a table that is gone, older than one that the log names by now: TRUNCATE
- * leaves one behind each time. The newest stays (elect.c, knows_tables). */
+/* Whether the schema entry `by` removes g->schemas[at]: the version of an older
+ * table that is gone, such as TRUNCATE leaves behind. The newest version stays
+ * (campaign.c, knows_tables). */
 bool st_group_schema_is_over(
-    const struct st_group *g, uint32_t table, uint32_t by);
-void st_group_forget_schemas(struct st_group *g, uint32_t by);
+    const struct st_group *g, uint32_t at, const struct st_entry *by);
+void st_group_forget_schemas(struct st_group *g, const struct st_entry *by);
 void st_group_set_schema(struct st_group *g, uint32_t table, uint32_t version);
 
 /* Its transactions, made if it had none. */

@@ -206,3 +206,11 @@ st_key_part(
 	st_txn_put(b, t);
 	buf_be32(b, part);
 }
+
+void
+st_key_backfill(struct buf *b, uint32_t index, uint16_t slot)
+{
+	buf_u8(b, 'U');
+	buf_be32(b, index);
+	buf_be16(b, slot);
+}

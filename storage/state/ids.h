@@ -23,6 +23,7 @@
  *     Z placement (4)            -> its groups were purged here (purge.c)
  *     C table (4) slot (2)       -> rows, bytes and digest (books.h)
  *     X index (4) slot (2)       -> how far the index is filled in (index.h)
+ *     U index (4) slot (2)       -> position of the unique backfill (unique.c)
  *   KV_INDEX as in cluster/README.md: local indexes (index.h)
  */
 #ifndef STORAGE_STATE_IDS_H
@@ -91,5 +92,6 @@ void st_key_part(
     struct buf *b, struct st_gid g, const struct st_txn *t, uint32_t part);
 void st_key_count(struct buf *b, uint32_t table, uint16_t slot);
 void st_key_index(struct buf *b, uint32_t index, uint16_t slot);
+void st_key_backfill(struct buf *b, uint32_t index, uint16_t slot);
 
 #endif

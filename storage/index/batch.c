@@ -1,0 +1,246 @@
+/* Reads a batch of the unique backfill: table rows, and their existing entries.
+ */
+#include "base/map.h"
+#include "base/mutate.h"
+#include "cluster/row.h"
+#include "expr/table.h"
+#include "storage/index/unique_int.h"
+#include "storage/raft/link.h"
+#include "storage/read/read.h"
+#include "storage/runtime/peer.h"
+
+#define LOOKUP_US 1000000u
+
+/* ---- table rows ---- */
+
+struct reading {
+	struct st_claims *c;
+	struct ex_index *index;
+	struct map *values; /* entry keys of the batch */
+	uint32_t rows;
+	size_t bytes;
+	bool full;
+};
+
+/* A column became NOT NULL with the index, for a primary key: writers that know
+ * the one know the other, and what was there before is looked at here. */
+static struct err *
+check_nulls(const struct st_claims *c, const struct val *vals)
+{
+	const struct cl_index *x = c->def;
+
+	for (uint32_t i = 0; i < x->n_columns; i++) {
+		const struct cl_column *col =
+		    cl_table_column_id(c->table, x->columns[i].column);
+
+		if (vals[i].null && col && (col->flags & CL_COL_NOT_NULL))
+			return ERR(c->arena, ERRCODE_NOT_NULL_VIOLATION,
+			    "column \"%.*s\" of relation \"%.*s\" contains "
+			    "null values",
+			    STR_FMT(col->name), STR_FMT(c->table->name));
+	}
+	return NULL;
+}
+
+/* Sets r->full if the batch has to end before this row. */
+static struct err *
+add_row(struct reading *r, uint16_t slot, struct str key, struct str row)
+{
+	struct st_claims *c = r->c;
+	struct st_claim k = {.key = key, .row_slot = slot};
+	const struct cl_table *entries = c->def->entries;
+	struct cl_row_head h;
+	struct ex_entry e;
+	struct buf out;
+
+	if (!cl_row_head(row, &h) || (h.flags & CL_ROW_TOMBSTONE))
+		return NULL;
+	k.stamp = h.stamp;
+	k.pk = str_skip(k.key, CL_KEY_PREFIX);
+	TRY(ex_index_row_entry(
+	    c->arena, r->index, k.pk, arena_str(c->arena, row), &e));
+	r->bytes += row.len / 8; /* bounds the copies of wide rows */
+	if (!e.in)
+		return check_nulls(c, e.vals);
+	k.vals = e.vals;
+	k.slot = ex_table_slot(entries, c->placement->n_slots, e.key);
+	buf_init(&out, c->arena);
+	ex_table_row_key(&out, entries, k.slot, e.key);
+	k.entry_key = buf_view(&out);
+	/* The next batch finds the duplicate of an earlier row. */
+	r->full =
+	    map_get(r->values, k.entry_key) && !mutate("unique_batch_unlooked");
+	if (r->full)
+		return NULL;
+	map_put(r->values, k.entry_key, r);
+	buf_init(&out, c->arena);
+	TRY(ex_table_row(c->arena, entries, e.vals, CL_VALUE_MAX, &out));
+	k.entry = buf_view(&out);
+	r->bytes += k.key.len + k.entry_key.len + k.entry.len;
+	c->list[c->n++] = k;
+	return NULL;
+}
+
+static struct err *
+read_span(struct reading *r, struct kv_cur *cur, struct st_span *s)
+{
+	struct st_claims *c = r->c;
+	struct buf prefix;
+	struct str k, v;
+	bool more;
+
+	buf_init(&prefix, c->arena);
+	cl_key_prefix(&prefix, c->table->id, s->slot);
+	s->first = c->n;
+	more = kv_seek(cur,
+	    s->after.len ? cl_key_after(c->arena, s->after) : buf_view(&prefix),
+	    &k, &v);
+	while (more && str_has_prefix(k, buf_view(&prefix))) {
+		struct str key = arena_str(c->arena, k);
+
+		r->full =
+		    r->rows++ >= c->rows_max || r->bytes >= ST_CLAIMS_BYTES;
+		if (!r->full)
+			TRY(add_row(r, s->slot, key, v));
+		if (r->full)
+			return NULL;
+		s->upto = key;
+		s->n = c->n - s->first;
+		more = kv_next(cur, &k, &v);
+	}
+	s->end = true;
+	return NULL;
+}
+
+static void
+read_job(struct kv *kv, void *arg)
+{
+	struct st_claims *c = arg;
+	struct reading r = {.c = c, .values = map_new(c->arena)};
+	struct kv_cur *cur = kv_open(kv, KV_ROWS);
+	struct err *e = ex_index_open(c->arena, c->table, c->def, &r.index);
+
+	c->n = 0;
+	for (uint32_t i = 0; i < c->n_spans; i++) {
+		struct st_span *s = &c->spans[i];
+
+		*s = (struct st_span){.slot = s->slot, .after = s->after};
+		if (!e && !r.full)
+			e = read_span(&r, cur, s);
+	}
+	c->why = e ? st_index_failure(c->arena, e) : STR_NONE;
+	kv_close(cur);
+}
+
+bool
+st_claims_read(struct st_claims *c)
+{
+	ASSERT(c->rows_max && c->rows_max <= ST_CLAIMS_MAX);
+	c->list = NEW_N(c->arena, struct st_claim, c->rows_max);
+	return engine_run(c->node->engine, ENGINE_LANE_ANY, ENGINE_READ,
+		   read_job, c) == ENGINE_OK;
+}
+
+/* ---- existing entries ----
+ * Once a row has owned its entry, its writers maintain the entry. So the answer
+ * of any replica is sufficient, however far behind that replica is. */
+
+bool
+st_claim_owns(struct st_claims *c, const struct st_claim *k, struct str entry)
+{
+	const struct cl_table *t = c->def->entries;
+	uint32_t last = t->n_columns;
+	struct val owner;
+
+	return !ex_table_read(c->arena, t,
+		   str_skip(k->entry_key, CL_KEY_PREFIX), entry, &last, 1,
+		   &owner) &&
+	       !owner.null && str_eq(owner.u.s, k->pk);
+}
+
+/* This node if it has a replica of the shard, or else a reachable one. */
+static uint32_t
+nearest_replica(const struct st_claims *c, uint16_t slot)
+{
+	const struct cl_slot_map *s = &c->placement->slots[slot];
+
+	if (cl_slot_has(s, c->node->id.member))
+		return c->node->id.member;
+	for (uint32_t i = 0; i < s->n; i++)
+		if (st_link_alive(c->node, s->members[i]))
+			return s->members[i];
+	return cl_slot_leader(s);
+}
+
+/* Returns NULL if the node did not answer. */
+static const struct cl_rows *
+read_at(struct st_claims *c, uint32_t member, const struct cl_read *m)
+{
+	struct st_node *n = c->node;
+	const struct st_read_ask ask = {.node = n,
+	    .arena = c->arena,
+	    .m = m,
+	    .catalog = cl_catalog_version(c->catalog),
+	    .deadline_us = world_mono_us(n->world) + LOOKUP_US};
+	struct cl_rows *rows = NEW(c->arena, struct cl_rows);
+	struct st_reply_msg reply;
+
+	if (member == n->id.member)
+		return st_read(&ask, rows) ? NULL : rows;
+	if (st_member_call(
+		n, c->arena, member, CL_MSG_READ, m, ask.deadline_us, &reply) ||
+	    reply.kind != CL_MSG_ROWS)
+		return NULL;
+	return reply.msg;
+}
+
+/* Reads the entries that `members` assigns to the node of claim `from`, and
+ * clears their assignments. */
+static bool
+lookup_at(struct st_claims *c, uint32_t *members, uint32_t from)
+{
+	uint32_t member = members[from];
+	struct st_claim **of = NEW_N(c->arena, struct st_claim *, c->n - from);
+	struct cl_read m = {.consistency = CL_ONE,
+	    .points = NEW_N(c->arena, struct cl_point, c->n - from)};
+	const struct cl_rows *rows;
+	bool found = false;
+
+	for (uint32_t i = from; i < c->n; i++) {
+		struct st_claim *k = &c->list[i];
+
+		if (members[i] != member)
+			continue;
+		members[i] = 0;
+		of[m.n_points] = k;
+		m.points[m.n_points++] = (struct cl_point){c->placement->id,
+		    k->slot, c->placement->slots[k->slot].epoch, k->entry_key};
+	}
+	rows = read_at(c, member, &m);
+	if (!rows || rows->reason)
+		return false;
+	for (uint32_t i = 0; i < rows->n_rows && i < m.n_points; i++) {
+		struct str entry = rows->rows[i].value;
+
+		of[i]->done =
+		    entry.len && (st_claim_owns(c, of[i], entry) ||
+				     mutate("unique_lookup_any_owner"));
+		found |= of[i]->done;
+	}
+	return found;
+}
+
+bool
+st_claims_lookup(struct st_claims *c)
+{
+	uint32_t *members = NEW_N(c->arena, uint32_t, c->n + 1);
+	bool found = false;
+
+	for (uint32_t i = 0; i < c->n; i++)
+		if (!c->list[i].done)
+			members[i] = nearest_replica(c, c->list[i].slot);
+	for (uint32_t i = 0; i < c->n; i++)
+		if (members[i])
+			found |= lookup_at(c, members, i);
+	return found;
+}

@@ -393,7 +393,7 @@ settle(struct gw_stmt *s, struct arena *a)
 static struct err *
 schema_in_block(struct bench *b, struct str name)
 {
-	struct gw_schema_def def = {CL_DB_POSTGRES, name, false};
+	struct gw_schema_def def = {.database = CL_DB_POSTGRES, .name = name};
 	bool created;
 
 	bench_stmt(b, 3000000);

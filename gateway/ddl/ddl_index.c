@@ -161,7 +161,8 @@ decide_create(struct gw_change *ch, void *arg)
 	if (!t)
 		return ERR(ch->arena, ERRCODE_UNDEFINED_TABLE,
 		    "the table was dropped while the statement ran");
-	same = cl_find_name(ch->catalog, CL_INDEX, t->u.table.schema, def->name);
+	same =
+	    cl_find_name(ch->catalog, CL_INDEX, t->u.table.schema, def->name);
 	if (same && same->u.index.state != CL_INDEX_PUBLIC) {
 		c->other = same->id;
 		ch->nothing = true;

@@ -932,4 +932,5 @@ CU_MAIN("ddl",
 	an_index_is_public_when_its_statement_ends},
     {"an_index_that_cannot_be_built_goes_with_its_statement",
 	an_index_that_cannot_be_built_goes_with_its_statement},
-    {"an_index_that_takes_too_long_is_removed", an_index_that_takes_too_long_is_removed})
+    {"an_index_that_takes_too_long_is_removed",
+	an_index_that_takes_too_long_is_removed})

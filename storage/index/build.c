@@ -163,7 +163,7 @@ st_build_serve(struct st_node *n, struct arena *a, const void *msg,
 
 struct build {
 	uint32_t index;
-	uint32_t ids; /* the catalog's next id when this turn began */
+	uint32_t ids;       /* the catalog's next id when this turn began */
 	struct str failure; /* a row has no key */
 };
 

@@ -8,10 +8,10 @@
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
 
-#define SLICE_ROWS 500u
+#define SLICE_ROWS  500u
 #define TURN_SLICES 16u /* of one index, before the next one has its turn */
-#define OPEN_US    1000000u
-#define FULL_US    100000u
+#define OPEN_US     1000000u
+#define FULL_US     100000u
 
 enum slot_state {
 	SLOT_UNSEEN,
@@ -346,12 +346,17 @@ open_slot(struct st_node *n, const struct cl_placement *p, uint32_t slot,
 {
 	struct st_gid gid = {p->id, (uint16_t)slot, p->slots[slot].epoch};
 	enum cl_refusal why;
-	struct st_group *g =
-	    n->state == ST_NODE_SERVING && st_catalog_is_member(n, gid)
-		? st_group_open(
-		      n, gid, 0, world_mono_us(n->world) + OPEN_US, &why)
-		: NULL;
+	struct st_group *g;
 
+	if (n->state != ST_NODE_SERVING || !st_catalog_is_member(n, gid))
+		return NULL;
+	g = st_group_open(n, gid, 0, world_mono_us(n->world) + OPEN_US, &why);
+	if (!g) {
+		const struct st_group *slow = st_group_exactly(n, gid);
+
+		/* The end of a load wakes nobody. */
+		n->fill.wanted |= slow && slow->state == ST_GROUP_LOADING;
+	}
 	return g && may_fill(g, index) ? g : NULL;
 }
 
@@ -417,7 +422,8 @@ fill_empty_slots(struct st_node *n, const struct cl_placement *p,
 		if (!groups[i] || !may_fill(groups[i], def->id))
 			continue;
 		s->slots[i] = SLOT_ROWS;
-		if (!groups[i]->applying || mutate("index_empty_while_applying"))
+		if (!groups[i]->applying ||
+		    mutate("index_empty_while_applying"))
 			e.slots[e.n++] = (uint16_t)i;
 	}
 	if (e.n && engine_run(n->engine, ST_LANE_META, ENGINE_WRITE,
@@ -477,10 +483,10 @@ fill_index(struct st_node *n, const struct cl_catalog *c,
 	s->whole = true;
 	s->slots_version = slots_version;
 	for (uint32_t i = 0; i < p->n_slots && s->whole; i++)
-		s->whole = s->slots[i] == SLOT_DONE ||
-			   !st_catalog_is_member(n,
-			       (struct st_gid){
-				   p->id, (uint16_t)i, p->slots[i].epoch});
+		s->whole =
+		    s->slots[i] == SLOT_DONE ||
+		    !st_catalog_is_member(n,
+			(struct st_gid){p->id, (uint16_t)i, p->slots[i].epoch});
 }
 
 /* Indexes that are being built go first: statements wait for them. */

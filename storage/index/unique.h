@@ -9,9 +9,10 @@
  * The row's new version makes a writer that read it earlier start again
  * (sql/constraint/unique.h).
  *
- * A batch covers several shards that this node leads.  After each batch the node
- * stores its position in them, and resumes there after a restart.  Another
- * leader starts from its own position and skips rows that have their entries. */
+ * A batch covers several shards that this node leads.  After each batch the
+ * node stores its position in them, and resumes there after a restart.  Another
+ * leader starts from its own position and skips rows that have their entries.
+ */
 #ifndef STORAGE_INDEX_UNIQUE_H
 #define STORAGE_INDEX_UNIQUE_H
 

@@ -26,8 +26,8 @@ struct st_claim {
 /* The rows of one shard in a batch. Keys are whole. */
 struct st_span {
 	uint16_t slot;
-	struct str after; /* in: the last row that is done; empty: none */
-	struct str upto;  /* the last row that was read; empty: none */
+	struct str after;  /* in: the last row that is done; empty: none */
+	struct str upto;   /* the last row that was read; empty: none */
 	uint32_t first, n; /* its claims */
 	bool end;          /* the shard has no further row */
 };

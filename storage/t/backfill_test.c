@@ -1,0 +1,299 @@
+/* Index builds at a node: empty shards, resumption and abandoned failures. */
+#include "cluster/key.h"
+#include "regress/lib/cu.h"
+#include "storage/index/fill.h"
+#include "storage/index/unique_int.h"
+#include "storage/runtime/clock.h"
+#include "storage/t/node_rig.h"
+
+#define SLOTS 4
+#define ROWS  (ST_CLAIMS_MAX + 600u)
+
+static struct node_rig nr;
+static void (*body)(void);
+static const struct cl_table *table;
+static uint32_t table_id, index_id;
+
+static void
+boot(struct rig *r)
+{
+	(void)r;
+	nr_node(&nr);
+	MUST(nr.told.ready);
+	table = table_id ? cl_catalog_table(nr.node->catalog.snap, table_id)
+			 : nr_table(&nr, "t");
+	table_id = table->id;
+	body();
+}
+
+static void
+run(void (*fn)(void))
+{
+	body = fn;
+	rig_run(&nr.r, boot);
+}
+
+static void
+start(uint32_t slots)
+{
+	table_id = 0;
+	nr_start(&nr, RIG_MEM, slots);
+}
+
+static struct cl_index
+on_n(bool unique)
+{
+	static const struct cl_index_column n = {.column = 3, .type = EX_INT8};
+
+	return (struct cl_index){.table = table_id,
+	    .name = STR("t_n"),
+	    .n_columns = 1,
+	    .columns = &n,
+	    .unique = unique};
+}
+
+static void
+put(int64_t id, int64_t n)
+{
+	MUST(NR_DO(&nr, .table = table, .id = id, .v = "v", .n = n) ==
+	     CL_APPLIED);
+}
+
+/* The records under a prefix. */
+struct records {
+	enum kv_file file;
+	struct buf prefix;
+	uint32_t remove; /* this many of the first ones */
+	uint32_t n;
+};
+
+static void
+records_job(struct kv *kv, void *arg)
+{
+	struct records *r = arg;
+	struct kv_cur *c = kv_open(kv, r->file);
+	struct str k, v;
+
+	r->n = 0;
+	for (bool more = kv_seek(c, buf_view(&r->prefix), &k, &v);
+	     more && str_has_prefix(k, buf_view(&r->prefix));
+	     more = kv_next(c, &k, &v))
+		if (r->n++ < r->remove)
+			kv_del(kv, r->file, arena_str(nr.r.arena, k));
+	kv_close(c);
+}
+
+/* Counts the index's records in a file, and removes some. */
+static uint32_t
+records(enum kv_file file, uint32_t remove)
+{
+	struct records r = {.file = file, .remove = remove};
+
+	buf_init(&r.prefix, nr.r.arena);
+	if (file == KV_META)
+		buf_u8(&r.prefix, 'U');
+	buf_be32(&r.prefix, index_id);
+	MUST(engine_run(nr.node->engine, ST_LANE_META, ENGINE_WRITE,
+		 records_job, &r) == ENGINE_OK);
+	return r.n;
+}
+
+/* ---- empty shards ---- */
+
+static uint32_t lane_jobs;
+static bool slow;
+
+static uint64_t
+count_jobs(void *arg, enum engine_mem_step step, uint64_t lane)
+{
+	bool of_rows =
+	    step == ENGINE_MEM_RUN && lane > UINT16_MAX && lane < ST_LANE_META;
+
+	(void)arg;
+	lane_jobs += of_rows;
+	return slow && of_rows ? 1500000 : 10;
+}
+
+/* The index needs no new schema version, like one made with its table. */
+static void
+build_without_fence(void)
+{
+	struct cl_index x = on_n(false);
+
+	x.version = 1;
+	index_id = nr_index(&nr, &x);
+	CHECK(nr_index_built(&nr, index_id) == CL_INDEX_PUBLIC);
+}
+
+static void
+empty_twice(void)
+{
+	build_without_fence();
+	nr_drop_index(&nr, index_id);
+	lane_jobs = 0;
+	build_without_fence();
+	CHECK(lane_jobs < 8);
+}
+
+static void
+empty_shards_share_one_job(void)
+{
+	start(64);
+	nr.r.hooks.delay_us = count_jobs;
+	run(empty_twice);
+	nr_stop(&nr);
+}
+
+static bool putting;
+
+static void
+put_fiber(void *arg)
+{
+	(void)arg;
+	put(1, 1);
+	putting = false;
+}
+
+/* The first row is being applied by a catalog that lacks the index. */
+static void
+first_row_in_flight(void)
+{
+	build_without_fence();
+	nr_drop_index(&nr, index_id);
+	slow = putting = true;
+	fiber_spawn(nr.r.world, "put", FIBER_STACK_NODE, put_fiber, NULL);
+	rig_sleep(&nr.r, 500000);
+	CHECK(putting);
+	build_without_fence();
+	while (putting)
+		rig_sleep(&nr.r, 100000);
+	slow = false;
+	CHECK(records(KV_INDEX, 0) == 1);
+}
+
+static void
+a_shard_with_a_row_in_flight_is_not_empty(void)
+{
+	start(SLOTS);
+	nr.r.hooks.delay_us = count_jobs;
+	run(first_row_in_flight);
+	nr_stop(&nr);
+}
+
+/* ---- resumption ---- */
+
+static enum { KEEP_POSITIONS, LOSE_POSITIONS, DUPLICATE } variant;
+static cl_stamp crash_stamp;
+static int64_t early_id;
+
+/* The lowest or highest id in a shard. */
+static int64_t
+id_in(uint16_t wanted, bool lowest)
+{
+	int64_t id = lowest ? -1 : (int64_t)ROWS;
+	uint16_t slot;
+
+	do {
+		id += lowest ? 1 : -1;
+		(void)nr_key(&nr, table, id, &slot);
+	} while (slot != wanted);
+	return id;
+}
+
+static void
+first_batch(void)
+{
+	struct cl_index x = on_n(true);
+
+	early_id = id_in(0, true);
+	for (uint32_t i = 0; i < ROWS; i++)
+		put(i, i);
+	if (variant == DUPLICATE)
+		put(id_in(SLOTS - 1, false), early_id);
+	slow = true; /* keeps the second batch away */
+	index_id = nr_index(&nr, &x);
+	while (!records(KV_META, 0))
+		rig_sleep(&nr.r, 10000);
+	if (variant != KEEP_POSITIONS)
+		(void)records(KV_META, SLOTS);
+	/* Only a backfill that goes back would restore this entry. */
+	if (variant == KEEP_POSITIONS)
+		(void)records(KV_ROWS, 1);
+	engine_sync(nr.node->engine);
+	crash_stamp = st_now(nr.node);
+}
+
+static void
+rest_of_build(void)
+{
+	const struct cl_index *x =
+	    cl_catalog_index(nr.node->catalog.snap, index_id);
+
+	MUST(x->state == CL_INDEX_BUILDING);
+	CHECK(records(KV_ROWS, 0) < ROWS);
+	slow = false;
+	lane_jobs = 0;
+	CHECK(nr_index_built(&nr, index_id) ==
+	      (variant == DUPLICATE ? CL_INDEX_FAILED : CL_INDEX_PUBLIC));
+	CHECK(nr_stamp(&nr, table, early_id) < crash_stamp);
+	/* Neither rows nor shards are retried one by one. */
+	CHECK(lane_jobs < 150);
+	if (variant == DUPLICATE)
+		return;
+	CHECK(records(KV_ROWS, 0) == ROWS - (variant == KEEP_POSITIONS));
+	rig_sleep(&nr.r, 200000000);
+	CHECK(records(KV_META, 0) == 0);
+}
+
+static void
+a_unique_backfill_resumes_after_a_crash(void)
+{
+	for (variant = KEEP_POSITIONS; variant <= DUPLICATE; variant++) {
+		start(SLOTS);
+		nr.r.hooks.delay_us = count_jobs;
+		run(first_batch);
+		rig_crash(&nr.r, 1);
+		run(rest_of_build);
+		nr_stop(&nr);
+	}
+}
+
+/* ---- duplicates ---- */
+
+static void
+duplicates(void)
+{
+	struct cl_index x = on_n(true);
+
+	put(1, 7);
+	put(2, 7);
+	index_id = nr_index(&nr, &x);
+	CHECK(nr_index_built(&nr, index_id) == CL_INDEX_FAILED);
+	rig_sleep(&nr.r, 2000000);
+	CHECK(cl_catalog_index(nr.node->catalog.snap, index_id) != NULL);
+	rig_sleep(&nr.r, 200000000);
+	CHECK(!cl_catalog_index(nr.node->catalog.snap, index_id));
+	CHECK(records(KV_ROWS, 0) == 0 && records(KV_INDEX, 0) == 0);
+
+	x = on_n(true);
+	x.entries_supplied = true;
+	index_id = nr_index(&nr, &x);
+	CHECK(nr_index_built(&nr, index_id) == CL_INDEX_PUBLIC);
+	CHECK(records(KV_ROWS, 0) == 0 && records(KV_INDEX, 0) == 2);
+}
+
+static void
+duplicates_fail_an_index_unless_its_entries_are_supplied(void)
+{
+	start(SLOTS);
+	run(duplicates);
+	nr_stop(&nr);
+}
+
+CU_MAIN("backfill", {"empty_shards_share_one_job", empty_shards_share_one_job},
+    {"a_shard_with_a_row_in_flight_is_not_empty",
+	a_shard_with_a_row_in_flight_is_not_empty},
+    {"a_unique_backfill_resumes_after_a_crash",
+	a_unique_backfill_resumes_after_a_crash},
+    {"duplicates_fail_an_index_unless_its_entries_are_supplied",
+	duplicates_fail_an_index_unless_its_entries_are_supplied})

@@ -352,7 +352,7 @@ open_slot(struct st_node *n, const struct cl_placement *p, uint32_t slot,
 		return NULL;
 	g = st_group_open(n, gid, 0, world_mono_us(n->world) + OPEN_US, &why);
 	if (!g) {
-		const struct st_group *slow = st_group_exactly(n, gid);
+		const struct st_group *slow = st_group_find(n, p->id, gid.slot);
 
 		/* The end of a load wakes nobody. */
 		n->fill.wanted |= slow && slow->state == ST_GROUP_LOADING;

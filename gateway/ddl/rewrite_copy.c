@@ -15,7 +15,6 @@
 #include "gateway/kv/source_int.h"
 #include "gateway/txn/temp.h"
 #include "gateway/worker/worker.h"
-#include "sql/constraint/unique.h"
 #include "sql/exec/store.h"
 
 /* After so many rows that cannot be copied the statement will most likely
@@ -36,7 +35,6 @@ struct gw_copier {
 	struct sql_source *source, *target;
 	const struct cl_table *to;
 	struct gw_converter *converter;
-	struct sql_unique *unique;
 	struct sql_scan_req request;
 	bool online; /* a row that fails is logged and is no error */
 
@@ -78,7 +76,7 @@ gw_copier_new(struct gw_stmt *s, const struct gw_rewrite *r,
 	    .temp = sql_temp_new(a, env)};
 	TRY(gw_converter_new(r, env, c->target, &c->converter));
 	c->request = gw_converter_request(c->converter);
-	return sql_unique_open(a, env->catalog, c->to, &c->unique);
+	return NULL;
 }
 
 /* ---- the log ---- */
@@ -133,20 +131,9 @@ static struct err *
 duplicate(struct gw_copier *c, const struct sql_write *w, struct copied *row)
 {
 	row->stamp = 0;
-	return c->online ? NULL
-			 : gw_converter_duplicate(c->converter, c->batch, w);
-}
-
-static struct err *
-entries_of(struct gw_copier *c, struct str key, const struct val *vals,
-    struct sql_writes *out)
-{
-	const struct sql_unique_row none = {.vals = NULL};
-	const struct sql_unique_row row = {.vals = vals, .key = key};
-
-	return c->unique
-		   ? sql_unique_writes(c->unique, c->batch, &none, &row, out)
-		   : NULL;
+	return c->online && !mutate("rewrite_fails_early")
+		   ? NULL
+		   : gw_converter_duplicate(c->converter, c->batch, w);
 }
 
 /* Only a row that is in the new table gets entries, so that each entry can be
@@ -165,7 +152,8 @@ write_batch(struct gw_copier *c)
 		if (!row->new_key.len)
 			continue;
 		if (w->result == SQL_WRITE_DONE) {
-			TRY(entries_of(c, w->key, w->vals, &entries));
+			TRY(gw_convert_entries(
+			    c->converter, c->batch, w->key, w->vals, &entries));
 		} else {
 			row->new_key = STR_NONE;
 			TRY(duplicate(c, w, row));
@@ -209,7 +197,7 @@ add_row(struct gw_copier *c, const struct sql_row *old)
 	e = gw_convert_row(
 	    c->converter, c->batch, old, &c->writes[c->n_writes]);
 	if (e)
-		return c->online && !mutate("rewrite_fails_early") ? NULL : e;
+		return c->online ? NULL : e;
 	row->stamp = old->stamp;
 	row->new_key = c->writes[c->n_writes++].key;
 	return NULL;
@@ -337,7 +325,8 @@ remove_all_entries(struct gw_copier *c, const struct lookup *l)
 	uint32_t n = 0, cap = 0;
 
 	for (uint32_t i = 0; i < l->n; i++) {
-		TRY(entries_of(c, l->keys[i], l->rows[i].stored, &entries));
+		TRY(gw_convert_entries(c->converter, c->batch, l->keys[i],
+		    l->rows[i].stored, &entries));
 		while (n < entries.n) {
 			owners = arena_more(
 			    c->batch, owners, n, &cap, sizeof *owners);

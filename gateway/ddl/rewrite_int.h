@@ -4,6 +4,7 @@
 
 #include "gateway/ddl/ddl_int.h"
 #include "gateway/ddl/rewrite.h"
+#include "sql/constraint/unique.h"
 
 /* How a column gets its new value. */
 struct gw_rewrite_value {
@@ -76,6 +77,10 @@ struct sql_scan_req gw_converter_request(const struct gw_converter *c);
  * constraints that concern no other row. */
 struct err *gw_convert_row(struct gw_converter *c, struct arena *a,
     const struct sql_row *old, struct sql_write *out);
+/* Appends the insertions of a new row's entries in unique and global indexes,
+ * deferrable ones included. */
+struct err *gw_convert_entries(const struct gw_converter *c, struct arena *a,
+    struct str key, const struct val *row, struct sql_writes *out);
 /* 23505 for an insertion into the new table or one of its unique indexes. */
 struct err *gw_converter_duplicate(
     const struct gw_converter *c, struct arena *a, const struct sql_write *w);

@@ -21,7 +21,8 @@ struct gw_converter {
 	uint32_t key_at[CL_KEY_COLUMNS_MAX];
 	struct expr **checks; /* by check of `to`; NULL: not evaluated */
 	struct ex_index **indexes;
-	struct arena *scratch; /* reset for each row */
+	const struct cl_table **entries; /* by index; NULL: it has none */
+	struct arena *scratch;           /* reset for each row */
 };
 
 /* ---- preparation ---- */
@@ -88,10 +89,14 @@ plan_constraints(struct gw_converter *c, struct arena *a)
 			c->checks[i] = condition;
 	}
 	c->indexes = NEW_N(a, struct ex_index *, r->n_indexes + 1);
-	for (uint32_t i = 0; i < r->n_indexes; i++)
-		TRY(ex_index_open(a, t,
-		    cl_catalog_index(c->env->catalog, r->indexes[i].id),
-		    &c->indexes[i]));
+	c->entries = NEW_N(a, const struct cl_table *, r->n_indexes + 1);
+	for (uint32_t i = 0; i < r->n_indexes; i++) {
+		const struct cl_index *x =
+		    cl_catalog_index(c->env->catalog, r->indexes[i].id);
+
+		c->entries[i] = x->entries;
+		TRY(ex_index_open(a, t, x, &c->indexes[i]));
+	}
 	return NULL;
 }
 
@@ -321,4 +326,25 @@ gw_convert_row(struct gw_converter *c, struct arena *a,
 	*out = (struct sql_write){.kind = SQL_INSERT, .table = c->to};
 	e = convert(c, a, out);
 	return e ? err_copy(a, e) : NULL;
+}
+
+struct err *
+gw_convert_entries(const struct gw_converter *c, struct arena *a,
+    struct str key, const struct val *row, struct sql_writes *out)
+{
+	for (uint32_t i = 0; i < c->r->n_indexes; i++) {
+		struct ex_entry entry = {.in = false};
+
+		if (c->entries[i])
+			TRY(ex_index_entry(a, c->indexes[i], row, key, &entry));
+		if (!entry.in)
+			continue;
+		out->items = arena_more(
+		    a, out->items, out->n, &out->cap, sizeof *out->items);
+		out->items[out->n++] = (struct sql_write){.kind = SQL_INSERT,
+		    .table = c->entries[i],
+		    .key = entry.key,
+		    .vals = entry.vals};
+	}
+	return NULL;
 }

@@ -22,6 +22,7 @@
 #include "storage/raft/lease.h"
 #include "storage/raft/link.h"
 #include "storage/raft/log.h"
+#include "storage/relay.h"
 #include "storage/repair/resync.h"
 #include "storage/repair/scrub.h"
 #include "storage/runtime/clock.h"
@@ -487,6 +488,7 @@ drain_fiber(void *arg)
 
 	unlisten_all(n);
 	st_conns_pause(n);
+	st_relay_stop(n);
 	cond_broadcast(&n->catalog.changed);
 	quiet = wait_quiet(n);
 	st_groups_close(n);

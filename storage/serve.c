@@ -15,6 +15,7 @@
 #include "storage/raft/follow.h"
 #include "storage/raft/link.h"
 #include "storage/read/read.h"
+#include "storage/relay.h"
 #include "storage/repair/reclaim.h"
 #include "storage/repair/scrub.h"
 #include "storage/repair/source.h"
@@ -606,6 +607,8 @@ static const struct {
     {CL_MSG_SCAN_PLAN, serve_scan_plan},
     {CL_MSG_READ_WITHIN, serve_within},
     {CL_MSG_CATALOG_GET, serve_catalog},
+    {CL_MSG_RELAY_POLL, st_relay_poll},
+    {CL_MSG_RELAY_SEND, st_relay_send},
     {CL_MSG_COUNTS_GET, serve_counts},
     {CL_MSG_STATUS_GET, serve_status},
     {CL_MSG_MEMBER_GET, serve_member},

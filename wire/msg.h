@@ -136,6 +136,8 @@ void wire_auth_sasl_final(struct buf *b, struct str data);
  * are not known. */
 void wire_negotiate(struct buf *b, const struct str *unknown, size_t n);
 void wire_parameter_status(struct buf *b, const char *name, const char *value);
+void wire_notification(
+    struct buf *b, uint32_t pid, const char *channel, const char *payload);
 void wire_backend_key(struct buf *b, uint32_t pid, uint32_t secret);
 void wire_ready(struct buf *b, char status);
 void wire_parse_complete(struct buf *b);

@@ -121,6 +121,18 @@ wire_parameter_status(struct buf *b, const char *name, const char *value)
 }
 
 void
+wire_notification(
+    struct buf *b, uint32_t pid, const char *channel, const char *payload)
+{
+	size_t at = wire_begin(b, 'A');
+
+	buf_be32(b, pid);
+	put_cstr(b, channel);
+	put_cstr(b, payload);
+	wire_end(b, at);
+}
+
+void
 wire_backend_key(struct buf *b, uint32_t pid, uint32_t secret)
 {
 	size_t at = wire_begin(b, 'K');

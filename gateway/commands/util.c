@@ -5,6 +5,9 @@
 
 #include <stdarg.h>
 
+#include "gateway/commands/util_session.h"
+#include "gateway/session/notify.h"
+
 void
 gw_util_notice(struct gw_portal *p, const char *sqlstate, const char *fmt, ...)
 {
@@ -69,7 +72,7 @@ gw_util_not_yet(struct gw_session *s, struct gw_portal *p)
 	    "%s%s is not supported yet", sql_tag(stmt), missing_part(stmt));
 }
 
-/* No buffers to write: the engine does it by itself; and nobody listens. */
+/* No buffers to write: the engine does it by itself. */
 static struct err *
 no_op(struct gw_session *s, struct gw_portal *p)
 {
@@ -111,7 +114,7 @@ discard(struct gw_session *s, struct gw_portal *p)
 	gw_session_deallocate_all(s);
 	gw_session_sequences_discard(s);
 	gw_settings_reset_all(s->settings);
-	return NULL;
+	return gw_notify_unlisten(s, p->arena, STR_NONE);
 }
 
 typedef struct err *handler(struct gw_session *s, struct gw_portal *p);
@@ -151,9 +154,9 @@ static handler *const handlers[] = {
     [SQL_STMT_DISCARD] = discard,
     [SQL_STMT_LOCK] = gw_util_not_yet,
     [SQL_STMT_VACUUM] = gw_util_vacuum,
-    [SQL_STMT_LISTEN] = gw_util_not_yet,
-    [SQL_STMT_UNLISTEN] = no_op,
-    [SQL_STMT_NOTIFY] = gw_util_not_yet,
+    [SQL_STMT_LISTEN] = gw_util_notify,
+    [SQL_STMT_UNLISTEN] = gw_util_notify,
+    [SQL_STMT_NOTIFY] = gw_util_notify,
     [SQL_STMT_CHECKPOINT] = no_op,
     [SQL_STMT_REINDEX] = gw_util_not_yet,
     [SQL_STMT_EXTENSION] = gw_util_not_yet,

@@ -1,6 +1,7 @@
 /* CREATE DATABASE and SCHEMA; DROP of tables, indexes, sequences, schemas,
  * databases and roles. */
 #include "gateway/commands/create.h"
+#include "gateway/session/activity.h"
 #include "gateway/worker/access.h"
 
 /* ---- CREATE ---- */
@@ -377,6 +378,10 @@ drop(struct gw_session *s, struct gw_portal *p)
 		}
 		TRY(check_drop(&x, what.kind, id));
 		TRY(must_own(&x, what.kind, id));
+		if (what.kind == CL_DATABASE)
+			TRY(gw_activity_vacate(s, p->arena,
+			    cl_find(p->env.catalog, CL_DATABASE, id),
+			    x.d->force));
 		called[what.n] = str_c(names->items[i].name);
 		ids[what.n++] = id;
 	}

@@ -1,4 +1,6 @@
 #include "gateway/kv/rowlocks.h"
+#include "gateway/session/activity.h"
+#include "gateway/session/notify.h"
 #include "gateway/session/session_int.h"
 
 #include "gateway/kv/trace.h"
@@ -147,7 +149,8 @@ gw_session_end(struct gw_session *s)
 	gw_trace_tell(s->trace, gw_session_notice, s);
 	gw_cancel_busy(s->cancel, false);
 	/* A cancel that came too late is for nobody. */
-	fiber_uncancel(s->fiber);
+	if (!gw_activity_ending(s))
+		fiber_uncancel(s->fiber);
 }
 
 static void
@@ -155,6 +158,26 @@ stopped(struct gw_session *s)
 {
 	goodbye(s, ERRCODE_ADMIN_SHUTDOWN,
 	    "terminating connection due to administrator command");
+}
+
+/* Waits for the next message, and sends notifications that arrive first. */
+static enum gw_read
+next_message(
+    struct gw_session *s, uint8_t *type, struct str *body, struct err **e)
+{
+	uint64_t deadline_us = idle_deadline(s);
+
+	for (;;) {
+		enum gw_read r;
+
+		gw_notify_sleep(s);
+		if (gw_activity_ending(s))
+			return GW_READ_GONE;
+		r = gw_session_read(s, deadline_us, type, body, e);
+		if (!gw_notify_awake(s, r == GW_READ_OK) || r != GW_READ_STOP ||
+		    gw_worker_stopping(s->w))
+			return gw_activity_ending(s) ? GW_READ_GONE : r;
+	}
 }
 
 /* One message; false ends the session. */
@@ -165,7 +188,7 @@ turn(struct gw_session *s)
 	struct str body;
 	struct err *e;
 
-	switch (gw_session_read(s, idle_deadline(s), &type, &body, &e)) {
+	switch (next_message(s, &type, &body, &e)) {
 	case GW_READ_OK:
 		break;
 	case GW_READ_GONE:
@@ -189,6 +212,8 @@ turn(struct gw_session *s)
 	if (type == WIRE_TERMINATE)
 		return false;
 	dispatch(s, type, body);
+	if (gw_activity_ending(s))
+		return false;
 	if (s->out_of_step) {
 		goodbye(s, ERRCODE_PROTOCOL_VIOLATION,
 		    "terminating connection because protocol synchronization "
@@ -210,8 +235,17 @@ turn(struct gw_session *s)
 static void
 session_close(struct gw_session *s)
 {
+	if (gw_activity_ending(s)) {
+		/* Without waiting for a client that does not read. */
+		fiber_cancel(s->fiber);
+		gw_session_error(s, gw_activity_ending(s));
+		gw_session_flush(s);
+		fiber_uncancel(s->fiber);
+	}
+	gw_notify_close(s);
 	gw_session_drop_portals(s, NULL, true);
 	gw_rowlocks_end(s->locks);
+	gw_activity_end(s);
 	if (s->cancel)
 		gw_cancel_remove(s->w, s->cancel);
 	stream_close(s->stream);

@@ -1,4 +1,5 @@
 /* From the first packet of a connection to its first ReadyForQuery. */
+#include "gateway/session/activity.h"
 #include "gateway/session/session_int.h"
 #include "wire/scram.h"
 
@@ -286,7 +287,7 @@ gw_session_startup(struct gw_session *s)
 		fatal(s, e);
 		return false;
 	}
-	s->cancel = gw_cancel_add(s->w, s->fiber, &s->pid, &s->secret);
+	gw_activity_start(s);
 	wire_auth_ok(&s->out);
 	gw_session_report(s);
 	wire_backend_key(&s->out, s->pid, s->secret);

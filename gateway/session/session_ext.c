@@ -1,5 +1,6 @@
 /* The extended protocol: Parse, Bind, Describe, Execute, Close, Flush, Sync.
  * After an error everything up to Sync is skipped. */
+#include "gateway/session/activity.h"
 #include "gateway/session/session_int.h"
 
 static struct err *
@@ -88,6 +89,7 @@ do_parse(struct gw_session *s, struct str body)
 	TRY(wire_parse_read(s->msg_arena, body, &m));
 	TRY(gw_session_decode(s, &m.name));
 	TRY(gw_session_decode(s, &m.query));
+	gw_activity_query(s, m.query);
 	TRY(check_name_free(s, m.name));
 	if (!m.name.len) {
 		gw_statement_unref(s->unnamed);
@@ -266,6 +268,7 @@ do_execute(struct gw_session *s, struct str body)
 	TRY(gw_txn_allow(s, s->msg_arena, p->st->stmt));
 	if (p->done || p->failed)
 		return run_again(s, p, m.portal);
+	gw_activity_query(s, p->st->stmt->text);
 	TRY(gw_txn_pipeline(s, p->st->stmt));
 	TRY(gw_portal_run(s, p, m.max_rows, &more));
 	if (more)
@@ -349,7 +352,7 @@ gw_session_extended(struct gw_session *s, uint8_t type, struct str body)
 	if (s->skip_to_sync)
 		return;
 	e = step(s, type, body);
-	if (!e)
+	if (!e || gw_activity_ending(s))
 		return;
 	e = gw_txn_implicit_end(s, e);
 	gw_session_error(s, e);

@@ -1,3 +1,5 @@
+#include "gateway/session/activity.h"
+#include "gateway/session/notify.h"
 #include "gateway/session/session_int.h"
 
 /* Bytes read per step of a large message: what a client must send before more
@@ -222,6 +224,9 @@ gw_session_decode(struct gw_session *s, struct str *text)
 void
 gw_session_error(struct gw_session *s, const struct err *e)
 {
+	/* The error that ends the session replaces that of its statement. */
+	if (e->severity == ERR_ERROR && gw_activity_ending(s))
+		return;
 	gw_charset_error(&s->out, gw_session_charset(s), e);
 }
 
@@ -268,8 +273,10 @@ gw_session_report(struct gw_session *s)
 void
 gw_session_ready(struct gw_session *s)
 {
-	if (s->out_of_step)
+	if (s->out_of_step || gw_activity_ending(s))
 		return;
+	gw_notify_deliver(s);
+	gw_activity_ready(s);
 	gw_session_report(s);
 	wire_ready(&s->out, (char)s->txn);
 	gw_session_flush(s);

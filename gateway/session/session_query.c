@@ -1,4 +1,5 @@
 /* Simple queries: a string of statements, each run to its end. */
+#include "gateway/session/activity.h"
 #include "gateway/session/session_int.h"
 
 static struct err *
@@ -8,6 +9,7 @@ run_one(struct gw_session *s, struct gw_statement *st)
 	struct err *e;
 	bool more;
 
+	TRY(gw_activity_ending(s));
 	TRY(gw_txn_allow(s, s->msg_arena, st->stmt));
 	TRY(gw_statement_plan(s, st, s->msg_arena));
 	p = gw_portal_new(s, st);
@@ -55,8 +57,10 @@ run_all(struct gw_session *s, struct str text)
 	struct arena *trees = arena_new(s->arena, "query");
 	struct sql_stmt *stmts;
 	size_t n;
-	struct err *e = gw_session_parse(s, trees, text, &stmts, &n);
+	struct err *e;
 
+	gw_activity_query(s, text);
+	e = gw_session_parse(s, trees, text, &stmts, &n);
 	if (!e && n == 0)
 		wire_empty_query(&s->out);
 	if (!e)
@@ -82,6 +86,8 @@ gw_session_query(struct gw_session *s, struct str body)
 		e = gw_session_decode(s, &text);
 	if (!e)
 		e = run_all(s, text);
+	if (gw_activity_ending(s))
+		return;
 	/* Also of what Execute did before, without Sync. */
 	e = gw_txn_implicit_end(s, e);
 	if (e) {

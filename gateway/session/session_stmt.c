@@ -174,7 +174,10 @@ sleep_for(void *arg, double seconds)
 		until += (uint64_t)((seconds < 1e9 ? seconds : 1e9) * 1e6);
 	if (until > s->stmt->end_us)
 		until = s->stmt->end_us;
+	s->ops.wait_type = "Timeout";
+	s->ops.wait_event = "PgSleep";
 	fiber_sleep(s->world, until);
+	s->ops.wait_type = s->ops.wait_event = NULL;
 	gw_stmt_progress(s->stmt);
 	return gw_stmt_check(s->stmt, s->msg_arena);
 }

@@ -6,6 +6,7 @@
  * and open.  Outside of blocks each statement is a transaction by itself. */
 #include "gateway/ddl/ddl.h"
 #include "gateway/kv/rowlocks.h"
+#include "gateway/session/notify.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/txn_deferred.h"
 #include "gateway/txn/commit.h"
@@ -241,6 +242,7 @@ gw_txn_mark(struct gw_session *s)
 	struct gw_txn_mark m = {
 	    .overlay = s->overlay, .temp = gw_temp_mark(s->temp)};
 
+	m.notifications = gw_notify_mark(s);
 	if (!s->overlay)
 		return m;
 	if (!s->n_savepoints)
@@ -255,6 +257,7 @@ void
 gw_txn_cut(struct gw_session *s, const struct gw_txn_mark *m)
 {
 	gw_temp_cut(s->temp, &m->temp);
+	gw_notify_cut(s, m->notifications);
 	/* The statement may have been the end of it. */
 	if (!m->overlay || m->overlay != s->overlay)
 		return;
@@ -274,6 +277,7 @@ gw_txn_statement_end(struct gw_session *s, struct gw_portal *p, struct err *e)
 	if (!e)
 		e = gw_ddl_on_commit(&p->stmt, p->arena);
 	gw_temp_end(s->temp, !e);
+	gw_notify_end(s, !e, e);
 	return e;
 }
 
@@ -466,6 +470,7 @@ savepoint(struct gw_session *s, struct gw_portal *p, const char *name)
 	sp->columns = s->columns.n;
 	sp->deferred = sql_deferred_mark(s->deferred);
 	sp->temp = gw_temp_mark(s->temp);
+	sp->notifications = gw_notify_mark(s);
 	list_push(&s->savepoints, &sp->link);
 	s->n_savepoints++;
 	return NULL;
@@ -502,6 +507,7 @@ to_savepoint(
 	gw_txn_columns_cut(s, sp->columns);
 	sql_deferred_cut(s->deferred, sp->deferred);
 	gw_temp_cut(s->temp, &sp->temp);
+	gw_notify_cut(s, sp->notifications);
 	gw_rowlocks_back(s->locks, sp->locks);
 	gw_settings_back(s->settings, sp->settings);
 	if (s->txn_stays && !sp->stays)
@@ -629,6 +635,8 @@ finish(
 	if (commit && !e)
 		e = gw_ddl_on_commit(&p->stmt, p->arena);
 	if (commit && !e)
+		e = gw_notify_prepare(s, p->arena);
+	if (commit && !e)
 		e = gw_txn_name_whole(s, p->arena);
 	if (commit && !e)
 		e = commit_writes(s, p, &open);
@@ -643,6 +651,7 @@ finish(
 		read_properties(s, p->arena, "", &k);
 	}
 	end_block(s, p, commit && !e);
+	gw_notify_end(s, commit && !e, e);
 	TRY(e);
 	return t->chain ? start(s, p, &k) : NULL;
 }

@@ -275,6 +275,8 @@ lane_of(uint16_t kind)
 	case CL_MSG_SCAN_PLAN:
 	case CL_MSG_READ_WITHIN:
 	case CL_MSG_CATALOG_GET:
+	case CL_MSG_RELAY_POLL:
+	case CL_MSG_RELAY_SEND:
 	case CL_MSG_COUNTS_GET:
 	case CL_MSG_PREPARE:
 		return GW_LANE_BULK;

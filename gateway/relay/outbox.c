@@ -1,0 +1,201 @@
+#include "gateway/relay/outbox.h"
+
+#define BATCH_BYTES (CL_RELAY_BODY_MAX / 2)
+#define ITEM_BYTES  ((size_t)64) /* besides channel and payload */
+/* A batch is encoded again after this long, which frees failed attempts. */
+#define ATTEMPT_US 10000000u
+
+/* The notifications of one transaction. */
+struct parcel {
+	struct list link;
+	struct arena *arena;
+	uint64_t ticket;
+	struct cl_notification *items;
+	uint32_t n, taken;
+};
+
+struct gw_outbox {
+	struct world *world;
+	struct gw_relay *relay;
+	bool running, stop;
+	struct list parcels;
+	size_t bytes;
+	uint64_t tickets, done; /* the last one given out, and sent */
+	uint64_t sequence;
+	uint32_t open;  /* transactions between open and close */
+	bool announced; /* every listening worker takes this one for open */
+	struct cond work, progress;
+};
+
+size_t
+gw_notification_bytes(const struct cl_notification *n)
+{
+	return ITEM_BYTES + n->channel.len + n->payload.len;
+}
+
+size_t
+gw_outbox_bytes(const struct gw_outbox *o)
+{
+	return o->bytes;
+}
+
+/* Fills the next batch, and returns the last ticket that it completes. */
+static uint64_t
+fill_batch(struct gw_outbox *o, struct arena *a, struct cl_notify *m)
+{
+	uint32_t cap = 0;
+	size_t bytes = 0;
+
+	*m = (struct cl_notify){.worker = gw_relay_id(o->relay),
+	    .sequence = ++o->sequence,
+	    .open = true};
+	LIST_FOREACH(n, &o->parcels)
+	{
+		struct parcel *p = LIST_ENTRY(n, struct parcel, link);
+
+		/* Only a parcel above half a batch is ever split. */
+		if (bytes >= BATCH_BYTES / 2)
+			return p->ticket - 1;
+		for (; p->taken < p->n; p->taken++) {
+			if (bytes >= BATCH_BYTES)
+				return p->ticket - 1;
+			m->items = arena_more(
+			    a, m->items, m->n_items, &cap, sizeof *m->items);
+			m->items[m->n_items++] = p->items[p->taken];
+			bytes += gw_notification_bytes(&p->items[p->taken]);
+		}
+	}
+	m->open = o->open > 0;
+	return o->tickets;
+}
+
+static void
+batch_sent(struct gw_outbox *o, const struct cl_notify *m, uint64_t ticket)
+{
+	for (uint32_t i = 0; i < m->n_items; i++)
+		o->bytes -= gw_notification_bytes(&m->items[i]);
+	LIST_FOREACH_SAFE(n, &o->parcels)
+	{
+		struct parcel *p = LIST_ENTRY(n, struct parcel, link);
+
+		if (p->ticket > ticket)
+			break;
+		list_del(n);
+		arena_free(p->arena);
+	}
+	o->announced = m->open;
+	o->done = ticket;
+	cond_broadcast(&o->progress);
+}
+
+static void
+send_batch(struct gw_outbox *o, struct arena *a)
+{
+	struct arena *attempt = arena_new(a, "attempt");
+	struct cl_notify m;
+	struct gw_letter letter = {.kind = CL_MSG_NOTIFY, .msg = &m};
+	uint64_t ticket = fill_batch(o, a, &m);
+
+	o->announced &= m.open;
+	while (!o->stop) {
+		arena_reset(attempt);
+		letter.deadline_us = world_mono_us(o->world) + ATTEMPT_US;
+		if (gw_relay_send(o->relay, attempt, &letter)) {
+			batch_sent(o, &m, ticket);
+			return;
+		}
+	}
+}
+
+static void
+outbox_fiber(void *arg)
+{
+	struct gw_outbox *o = arg;
+	struct arena *a = arena_new(o->world->arena, "notification batch");
+
+	while (!o->stop) {
+		if (o->done < o->tickets)
+			send_batch(o, a);
+		else
+			(void)cond_wait(&o->work, WORLD_FOREVER);
+		arena_reset(a);
+	}
+	arena_free(a);
+}
+
+/* Asks for a batch that is filled after this call. */
+static uint64_t
+next_ticket(struct gw_outbox *o)
+{
+	if (!o->running)
+		(void)fiber_spawn(
+		    o->world, "outbox", FIBER_STACK_GATEWAY, outbox_fiber, o);
+	o->running = true;
+	cond_broadcast(&o->work);
+	return ++o->tickets;
+}
+
+struct gw_outbox *
+gw_outbox_new(struct world *w, struct gw_relay *r)
+{
+	struct gw_outbox *o = NEW(w->arena, struct gw_outbox);
+
+	o->world = w;
+	o->relay = r;
+	list_init(&o->parcels);
+	cond_init(&o->work, w);
+	cond_init(&o->progress, w);
+	return o;
+}
+
+void
+gw_outbox_stop(struct gw_outbox *o)
+{
+	o->stop = true;
+	cond_broadcast(&o->work);
+	cond_broadcast(&o->progress);
+}
+
+uint64_t
+gw_outbox_open(struct gw_outbox *o)
+{
+	o->open++;
+	return o->announced ? o->done : next_ticket(o);
+}
+
+void
+gw_outbox_close(struct gw_outbox *o)
+{
+	ASSERT(o->open > 0);
+	if (--o->open == 0)
+		(void)next_ticket(o);
+}
+
+uint64_t
+gw_outbox_add(
+    struct gw_outbox *o, const struct cl_notification *items, uint32_t n)
+{
+	struct arena *a = arena_new(o->world->arena, "notifications");
+	struct parcel *p = NEW(a, struct parcel);
+
+	p->arena = a;
+	p->items = arena_dup(a, items, n * sizeof *items);
+	p->n = n;
+	for (uint32_t i = 0; i < n; i++) {
+		p->items[i].channel = arena_str(a, items[i].channel);
+		p->items[i].payload = arena_str(a, items[i].payload);
+		o->bytes += gw_notification_bytes(&items[i]);
+	}
+	list_push(&o->parcels, &p->link);
+	p->ticket = next_ticket(o);
+	return p->ticket;
+}
+
+bool
+gw_outbox_wait(struct gw_outbox *o, uint64_t ticket, uint64_t deadline_us)
+{
+	while (o->done < ticket && !o->stop &&
+	       cond_wait(&o->progress, deadline_us) == WAKE_EVENT)
+		;
+	return o->done >= ticket;
+}

@@ -1,0 +1,403 @@
+#include "gateway/relay/relay.h"
+
+/* How long the relay holds a poll, and how much later its reply may come. The
+ * sum is less than the time for which a new relay waits for a known worker. */
+#define POLL_US  3000000u
+#define GRACE_US 1500000u
+/* Between passes over the catalog's replicas that found no relay. */
+#define PAUSE_US 50000u
+/* Between checks of the feature level, while it is too low. */
+#define LEVEL_US 1000000u
+/* How long the first session waits for the worker's number. */
+#define NUMBER_US 1000000u
+/* Without a relay for this long, listeners may have missed notifications. */
+#define CUT_OFF_US 30000000u
+/* One attempt to send; the relay waits for silent workers for half of it. */
+#define SEND_US 10000000u
+
+struct gw_relay {
+	struct gw_worker *w;
+	struct gw_relay_events events;
+	uint64_t id;
+	bool stop;
+	bool tried;          /* the first attempt to attach has ended */
+	bool interrupt;      /* the poll in flight is outdated */
+	struct cond wake;    /* of the polling fiber */
+	struct cond changed; /* for all others */
+
+	struct gw_peer *peer; /* the relay; NULL while not attached */
+	struct gw_aim aim;
+	uint64_t heard_us;
+	uint64_t polls;
+	/* From the newest RELAY_MAIL. */
+	uint64_t epoch, roster, missed, seen, completed;
+	struct arena *roster_arena;
+	struct cl_relay_worker *known;
+	uint32_t n_known;
+	/* Repeated in every poll until one succeeds. */
+	struct arena *answers_arena;
+	struct cl_relay_answer *answers;
+	uint32_t n_answers;
+
+	uint32_t listeners;
+	bool registered; /* the relay forwards notifications here */
+};
+
+static uint64_t
+now_us(const struct gw_relay *r)
+{
+	return world_mono_us(r->w->world);
+}
+
+uint64_t
+gw_relay_id(const struct gw_relay *r)
+{
+	return r->id;
+}
+
+bool
+gw_relay_in_roster(const struct gw_relay *r, uint64_t worker)
+{
+	for (uint32_t i = 0; i < r->n_known; i++)
+		if (r->known[i].id == worker)
+			return true;
+	return false;
+}
+
+static uint32_t
+feature_level(const struct gw_relay *r)
+{
+	const struct cl_cluster *c =
+	    cl_catalog_cluster(gw_worker_catalog(r->w));
+
+	return c ? c->level : 0;
+}
+
+bool
+gw_relay_possible(const struct gw_relay *r)
+{
+	return feature_level(r) >= CL_LEVEL_QUERY;
+}
+
+struct err *
+gw_relay_need(const struct gw_relay *r, struct arena *a, const char *what)
+{
+	if (gw_relay_possible(r))
+		return NULL;
+	return ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+	    "%s needs feature level %u, and the cluster is at level %u", what,
+	    CL_LEVEL_QUERY, feature_level(r));
+}
+
+struct err *
+gw_relay_unreached(struct gw_stmt *s, struct arena *a)
+{
+	return gw_stmt_unreached(s, a,
+	    "The catalog leader, which relays messages between gateways, did "
+	    "not answer.");
+}
+
+/* ---- receiving ---- */
+
+/* Returns the serial up to which all letters were handled. The relay sends the
+ * others again. */
+static uint64_t
+answer_letters(
+    struct gw_relay *r, struct arena *a, const struct cl_relay_mail *mail)
+{
+	size_t bytes = 0;
+
+	arena_reset(r->answers_arena);
+	r->answers = NEW_N(
+	    r->answers_arena, struct cl_relay_answer, mail->n_letters + 1);
+	r->n_answers = 0;
+	for (uint32_t i = 0; i < mail->n_letters; i++) {
+		const struct cl_relay_letter *letter = &mail->letters[i];
+		struct buf answer;
+		void *msg;
+
+		if (bytes > CL_RELAY_BODY_MAX)
+			return letter->serial - 1;
+		buf_init(&answer, r->answers_arena);
+		/* A kind of letter from a later release gets no answer. */
+		if (!cl_msg_decode(a, letter->kind, letter->body, &msg))
+			r->events.letter(
+			    r->events.arg, letter->kind, msg, &answer);
+		r->answers[r->n_answers++] = (struct cl_relay_answer){
+		    .id = letter->serial, .body = buf_view(&answer)};
+		bytes += answer.len;
+	}
+	return mail->serial;
+}
+
+static void
+take_mail(struct gw_relay *r, struct arena *a, const struct cl_relay_poll *poll,
+    const struct cl_relay_mail *mail)
+{
+	uint64_t handled;
+
+	/* Before the letters: no listener is to read past a gap. */
+	if (mail->missed > r->missed) {
+		r->missed = mail->missed;
+		r->events.missed(r->events.arg);
+	}
+	handled = answer_letters(r, a, mail);
+	if (poll->listening) {
+		r->seen = handled > r->seen ? handled : r->seen;
+		r->registered = true;
+	}
+	if (mail->completed > r->completed)
+		r->completed = mail->completed;
+	if (mail->number < CL_RELAY_NUMBERS)
+		r->w->number = mail->number;
+	r->epoch = mail->epoch;
+	r->roster = mail->roster;
+	r->heard_us = world_watch_us(r->w->world);
+	if (!mail->n_workers)
+		return;
+	arena_reset(r->roster_arena);
+	r->known = arena_dup(
+	    r->roster_arena, mail->workers, mail->n_workers * sizeof *r->known);
+	r->n_known = mail->n_workers;
+	r->events.roster(r->events.arg);
+}
+
+static struct cl_relay_poll
+next_poll(struct gw_relay *r)
+{
+	bool listening = r->listeners > 0;
+
+	if (!listening) {
+		r->registered = false;
+		r->seen = 0;
+	}
+	r->interrupt = false;
+	return (struct cl_relay_poll){.worker = r->id,
+	    .number = r->w->number,
+	    .poll = ++r->polls,
+	    .attach = !r->peer,
+	    .listening = listening,
+	    .epoch = r->epoch,
+	    .roster = r->roster,
+	    .missed = r->missed,
+	    .seen = r->seen,
+	    .completed = r->completed,
+	    .wait_us = r->peer && listening == r->registered ? POLL_US : 0,
+	    .known = r->known,
+	    .n_known = r->peer ? 0 : r->n_known,
+	    .answers = r->answers,
+	    .n_answers = r->n_answers};
+}
+
+/* Returns NULL if the poll was interrupted or got no reply. */
+static const struct cl_relay_mail *
+call_poll(struct gw_relay *r, struct arena *a, struct gw_peer *p,
+    const struct cl_relay_poll *poll)
+{
+	struct gw_call call = {.arena = a, .wake = &r->wake};
+	uint64_t until = now_us(r) + poll->wait_us + GRACE_US;
+
+	gw_call_begin(p, &call, CL_MSG_RELAY_POLL, poll);
+	while (call.state != GW_CALL_DONE && !r->stop &&
+	       !(r->interrupt && poll->wait_us) &&
+	       cond_wait(&r->wake, until) == WAKE_EVENT)
+		;
+	gw_call_abandon(&call, "poll given up");
+	return call.result == GW_OK && call.reply_kind == CL_MSG_RELAY_MAIL
+		   ? call.reply
+		   : NULL;
+}
+
+static bool
+catalog_route(const struct gw_relay *r, struct gw_route *to)
+{
+	return gw_route_slot(
+	    gw_worker_catalog(r->w), CL_PLACEMENT_CATALOG, 0, to);
+}
+
+/* One poll. Returns false if the next one is due only after a pause. */
+static bool
+poll_once(struct gw_relay *r, struct arena *a)
+{
+	struct gw_leaders *leaders = r->w->leaders;
+	struct cl_relay_poll poll = next_poll(r);
+	const struct cl_relay_mail *mail = NULL;
+	struct gw_peer *p = r->peer;
+	struct gw_route to;
+
+	if (!catalog_route(r, &to))
+		return false;
+	if (!p)
+		p = gw_peers_member(r->w->peers, gw_worker_catalog(r->w),
+		    gw_aim_at(&r->aim, leaders, &to));
+	if (p && !(to.n > 1 && gw_peer_lost(p, CL_MSG_RELAY_POLL)))
+		mail = call_poll(r, a, p, &poll);
+	if (r->stop || !catalog_route(r, &to))
+		return false;
+	if (!mail && r->interrupt && poll.wait_us)
+		return true;
+	if (mail && !mail->reason) {
+		if (poll.attach)
+			gw_aim_served(&r->aim, leaders, &to);
+		r->aim = (struct gw_aim){0};
+		r->peer = p;
+		take_mail(r, a, &poll, mail);
+		return true;
+	}
+	r->peer = NULL;
+	if (!poll.attach)
+		return true;
+	if (mail)
+		return gw_aim_refused(&r->aim, leaders, &to, mail->leader);
+	return gw_aim_missed(
+	    &r->aim, leaders, &to, p && gw_peer_lost(p, CL_MSG_RELAY_POLL));
+}
+
+static void
+poll_fiber(void *arg)
+{
+	struct gw_relay *r = arg;
+	struct world *world = r->w->world;
+	struct arena *a = arena_new(world->arena, "relay poll");
+
+	while (!r->stop) {
+		bool possible = gw_relay_possible(r);
+		bool at_once = possible && poll_once(r, a);
+
+		arena_reset(a);
+		if (!possible)
+			r->peer = NULL;
+		if (r->registered &&
+		    world_watch_us(world) - r->heard_us > CUT_OFF_US)
+			r->events.missed(r->events.arg);
+		r->tried |= r->peer || !at_once;
+		cond_broadcast(&r->changed);
+		if (!at_once && !r->stop)
+			(void)cond_wait(&r->wake,
+			    now_us(r) + (possible ? PAUSE_US : LEVEL_US));
+	}
+	arena_free(a);
+}
+
+struct gw_relay *
+gw_relay_start(struct gw_worker *w, const struct gw_relay_events *events)
+{
+	struct world *world = w->world;
+	struct gw_relay *r = NEW(world->arena, struct gw_relay);
+
+	r->w = w;
+	r->events = *events;
+	r->id = world_random_u64(world) | 1;
+	r->roster_arena = arena_new(world->arena, "relay roster");
+	r->answers_arena = arena_new(world->arena, "relay answers");
+	cond_init(&r->wake, world);
+	cond_init(&r->changed, world);
+	/* Unique by chance until the relay has confirmed it. */
+	w->number =
+	    (uint16_t)(1 + world_random_below(world, CL_RELAY_NUMBERS - 1));
+	(void)fiber_spawn(world, "relay", FIBER_STACK_GATEWAY, poll_fiber, r);
+	return r;
+}
+
+void
+gw_relay_stop(struct gw_relay *r)
+{
+	r->stop = true;
+	cond_broadcast(&r->wake);
+	cond_broadcast(&r->changed);
+}
+
+/* ---- for other fibers ---- */
+
+static void
+interrupt(struct gw_relay *r)
+{
+	r->interrupt = true;
+	cond_broadcast(&r->wake);
+}
+
+/* Waits until a poll has ended; false at the deadline, a cancel or the stop. */
+static bool
+await_poll(struct gw_relay *r, uint64_t deadline_us)
+{
+	return !r->stop && cond_wait(&r->changed, deadline_us) == WAKE_EVENT;
+}
+
+void
+gw_relay_await_number(struct gw_relay *r)
+{
+	uint64_t until = r->tried ? 0 : now_us(r) + NUMBER_US;
+
+	while (!r->tried && await_poll(r, until))
+		;
+}
+
+bool
+gw_relay_listen(struct gw_relay *r, uint64_t deadline_us)
+{
+	r->listeners++;
+	if (!r->registered)
+		interrupt(r);
+	while (!r->registered || !r->peer) {
+		if (await_poll(r, deadline_us))
+			continue;
+		r->listeners--;
+		return false;
+	}
+	return true;
+}
+
+void
+gw_relay_unlisten(struct gw_relay *r)
+{
+	ASSERT(r->listeners > 0);
+	r->listeners--;
+}
+
+/* One attempt, which is given up as soon as the worker loses that relay. */
+static const struct cl_relay_sent *
+send_once(struct gw_relay *r, struct arena *a, struct cl_relay_send *m,
+    uint64_t deadline_us)
+{
+	struct gw_call call = {.arena = a, .wake = &r->changed};
+	uint64_t until = now_us(r) + SEND_US;
+	const struct cl_relay_sent *sent;
+
+	m->epoch = r->epoch;
+	gw_call_begin(r->peer, &call, CL_MSG_RELAY_SEND, m);
+	while (call.state != GW_CALL_DONE && r->epoch == m->epoch &&
+	       await_poll(r, until < deadline_us ? until : deadline_us))
+		;
+	gw_call_abandon(&call, "the relay has changed");
+	if (call.result != GW_OK || call.reply_kind != CL_MSG_RELAY_SENT)
+		return NULL;
+	sent = call.reply;
+	return sent->reason ? NULL : sent;
+}
+
+const struct cl_relay_sent *
+gw_relay_send(
+    struct gw_relay *r, struct arena *a, const struct gw_letter *letter)
+{
+	struct cl_relay_send m = {.to = letter->to, .kind = letter->kind};
+	const struct cl_relay_sent *sent = NULL;
+	struct buf body;
+
+	buf_init(&body, a);
+	cl_msg_encode(&body, letter->kind, letter->msg);
+	m.body = buf_view(&body);
+	while (!r->stop && now_us(r) < letter->deadline_us) {
+		if (r->peer && gw_relay_possible(r))
+			sent = send_once(r, a, &m, letter->deadline_us);
+		if (sent)
+			break;
+		/* The poll finds out where the relay is now. */
+		interrupt(r);
+		if (fiber_sleep(r->w->world, now_us(r) + PAUSE_US / 2) ==
+		    WAKE_CANCEL)
+			break;
+	}
+	if (sent && m.kind == CL_MSG_NOTIFY && sent->serial > r->completed)
+		r->completed = sent->serial;
+	return sent;
+}

@@ -1,0 +1,59 @@
+/* A worker's end of the relay (doc/internals/gateway-relay.md): one fiber polls
+ * the catalog leader for letters from other workers, and any fiber can send a
+ * letter and collect the answers. */
+#ifndef GATEWAY_RELAY_RELAY_H
+#define GATEWAY_RELAY_RELAY_H
+
+#include "gateway/worker/stmt.h"
+#include "gateway/worker/worker.h"
+
+struct gw_relay;
+
+/* Called by the polling fiber. None of them may wait. */
+struct gw_relay_events {
+	/* Handles a letter, and may encode an answer into `answer`. A letter
+	 * can arrive twice. `msg` lasts until the call returns. */
+	void (*letter)(
+	    void *arg, uint16_t kind, const void *msg, struct buf *answer);
+	/* This worker may have missed notifications. */
+	void (*missed)(void *arg);
+	/* The roster has changed. */
+	void (*roster)(void *arg);
+	void *arg;
+};
+
+/* Starts polling, and keeps w->number unique in the cluster. */
+struct gw_relay *gw_relay_start(
+    struct gw_worker *w, const struct gw_relay_events *events);
+void gw_relay_stop(struct gw_relay *r);
+uint64_t gw_relay_id(const struct gw_relay *r);
+bool gw_relay_in_roster(const struct gw_relay *r, uint64_t worker);
+/* False below feature level 3, whose nodes have no relay. */
+bool gw_relay_possible(const struct gw_relay *r);
+/* 55000 in that case; `what` names the feature. */
+struct err *gw_relay_need(
+    const struct gw_relay *r, struct arena *a, const char *what);
+/* Waits briefly for the first attempt to attach, which settles w->number. */
+void gw_relay_await_number(struct gw_relay *r);
+
+/* Counts one more listener, and waits until the relay forwards notifications to
+ * this worker. Returns false, with nothing counted, at the deadline or after a
+ * cancel. */
+bool gw_relay_listen(struct gw_relay *r, uint64_t deadline_us);
+void gw_relay_unlisten(struct gw_relay *r);
+
+struct gw_letter {
+	uint64_t to; /* a worker; 0: all, including this one */
+	uint16_t kind;
+	const void *msg; /* at most CL_RELAY_BODY_MAX bytes when encoded */
+	uint64_t deadline_us;
+};
+/* Sends a letter, retrying across relay changes, until all addressees have
+ * answered or left the roster. Returns the answers in `a`; NULL at the deadline
+ * or after a cancel, when some addressees may have received the letter. */
+const struct cl_relay_sent *gw_relay_send(
+    struct gw_relay *r, struct arena *a, const struct gw_letter *letter);
+/* The error of a statement for which one of these calls has failed. */
+struct err *gw_relay_unreached(struct gw_stmt *s, struct arena *a);
+
+#endif

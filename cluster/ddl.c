@@ -286,6 +286,12 @@ cl_ddl_outcome(struct cl_ddl *d)
 }
 
 const struct cl_object **
+cl_ddl_objects(struct cl_ddl *d, size_t *n)
+{
+	return changed_objects(d, false, n);
+}
+
+const struct cl_object **
 cl_ddl_temp_objects(struct cl_ddl *d, size_t *n)
 {
 	return changed_objects(d, true, n);

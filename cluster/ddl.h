@@ -33,6 +33,8 @@ void cl_ddl_allow_temp(struct cl_ddl *d, uint32_t *next);
 /* As cl_ddl_ids, for what is created in a schema or for a table: temporary ids
  * if `parent` is temporary. */
 uint32_t cl_ddl_ids_in(struct cl_ddl *d, uint32_t parent, uint32_t n);
+/* The objects that the change writes or deletes, in its arena. */
+const struct cl_object **cl_ddl_objects(struct cl_ddl *d, size_t *n);
 /* The temporary objects that the change writes or deletes, in its arena. */
 const struct cl_object **cl_ddl_temp_objects(struct cl_ddl *d, size_t *n);
 /* Whether it changes temporary objects and nothing else. */

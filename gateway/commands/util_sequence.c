@@ -130,6 +130,30 @@ only_restart(const struct sql_options *o)
 	return o->n == 1 && strcmp(o->items[0].name, "restart") == 0;
 }
 
+/* Whether the options change which values are drawn. */
+static bool
+changes_values(const struct gw_seq_options *o)
+{
+	return o->restart || o->type || o->min_how || o->max_how ||
+	       o->has_increment || o->has_cache || o->has_cycle;
+}
+
+/* Other sessions draw by the committed definition, so the block takes the value
+ * over until it ends. */
+static struct err *
+alter_in_block(struct gw_session *s, struct gw_portal *p,
+    const struct gw_sequence_change *c, const struct cl_sequence *q,
+    struct gw_seq_value to)
+{
+	TRY(gw_ddl_alter_sequence(&p->stmt, p->arena, c));
+	if (c->options->restart)
+		return gw_sequence_own_begin(
+		    &p->stmt, p->arena, s->overlay, q, to);
+	return changes_values(c->options)
+		   ? gw_sequence_own_take(&p->stmt, p->arena, s->overlay, q)
+		   : NULL;
+}
+
 static struct err *
 alter(struct gw_session *s, struct gw_portal *p)
 {
@@ -153,6 +177,8 @@ alter(struct gw_session *s, struct gw_portal *p)
 	if (only_restart(&as->options) && s->overlay)
 		return gw_sequence_own_begin(
 		    &p->stmt, p->arena, s->overlay, q, to);
+	if (gw_pending_in_block(&p->stmt) && !cl_id_is_temp(q->id))
+		return alter_in_block(s, p, &c, q, to);
 	if (!only_restart(&as->options))
 		TRY(gw_ddl_alter_sequence(&p->stmt, p->arena, &c));
 	return o.restart ? gw_sequence_set(&p->stmt, p->arena, c.id, to) : NULL;

@@ -163,10 +163,10 @@ fill(struct gw_portal *p, const struct gw_table_query *q, uint32_t table,
 	TRY(open_inserter(p, table, &inserter));
 	TRY(run_query(p, q, inserter));
 	TRY(sql_insert_end(inserter, rows));
-	if (cl_id_is_temp(table))
+	if (cl_id_is_temp(table) || gw_pending_active(&p->stmt))
 		return NULL;
 	/* A ROLLBACK does not undo the table, so it must not undo its rows. */
-	gw_txn_definition(p->session, p);
+	TRY(gw_txn_definition(p->session, p));
 	return gw_stmt_settle(&p->stmt, p->arena);
 }
 
@@ -201,6 +201,8 @@ gw_table_query_run(
 	struct err *e = fill(p, q, table, &rows);
 
 	p->spent = true;
+	if (e && gw_pending_active(&p->stmt))
+		return e;
 	/* The table may hold the only copy of rows that the query deleted. */
 	if (err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN) ||
 	    err_is(e, ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN))

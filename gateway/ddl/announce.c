@@ -6,6 +6,7 @@
  * later leader finds that its catalog lacks them (storage/raft/elect.c). */
 #include "cluster/key.h"
 #include "gateway/ddl/ddl_int.h"
+#include "gateway/ddl/pending.h"
 #include "gateway/kv/propose.h"
 #include "gateway/worker/worker.h"
 
@@ -123,7 +124,8 @@ gw_tell_groups(
 struct err *
 gw_await_old_writes(struct gw_stmt *s, struct arena *a, uint32_t id)
 {
-	struct err *e = gw_tell_groups(s, a, &id, 1);
+	struct err *e =
+	    gw_pending_is_new(s, id) ? NULL : gw_tell_groups(s, a, &id, 1);
 
 	if (!e || !err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN))
 		return e;

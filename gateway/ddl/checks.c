@@ -1,8 +1,8 @@
 #include "gateway/ddl/checks.h"
 
+#include "expr/index.h"
 #include "gateway/ddl/ddl_int.h"
-#include "gateway/kv/source.h"
-#include "gateway/txn/temp.h"
+#include "gateway/ddl/pending.h"
 #include "sql/bind/check.h"
 
 const struct cl_check *
@@ -85,8 +85,21 @@ gw_validate_rows(struct gw_stmt *s, struct arena *a, const struct sql_env *env,
 	 */
 	TRY(gw_await_old_writes(s, a, v->table->id));
 	s->as_role = 0;
-	e = sql_validate_rows(a, env,
-	    gw_temp_source(a, s, gw_source_new(a, s), env), v, violated);
+	e = sql_validate_rows(a, env, gw_stmt_source(s, a, env), v, violated);
 	s->as_role = role;
 	return e;
+}
+
+struct err *
+gw_index_duplicate(
+    struct arena *a, const struct cl_index *x, const struct val *vals)
+{
+	struct buf key;
+
+	buf_init(&key, a);
+	ex_entry_text(&key, &ex_env_default, x->entries, vals);
+	return err_detail(
+	    ERR(a, ERRCODE_UNIQUE_VIOLATION,
+		"could not create unique index \"%.*s\"", STR_FMT(x->name)),
+	    "%s is duplicated.", buf_cstr(&key));
 }

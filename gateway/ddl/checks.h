@@ -4,6 +4,7 @@
 #define GATEWAY_DDL_CHECKS_H
 
 #include "cluster/catalog.h"
+#include "expr/val.h"
 
 /* NULL if none has the name. */
 const struct cl_check *gw_checks_find(
@@ -23,5 +24,8 @@ struct sql_validation;
 /* sql_validate_rows over the committed rows, whatever the role may read. */
 struct err *gw_validate_rows(struct gw_stmt *s, struct arena *a,
     const struct sql_env *env, const struct sql_validation *v, bool *violated);
+/* 23505 for the values of an entry that a new index would have twice. */
+struct err *gw_index_duplicate(
+    struct arena *a, const struct cl_index *x, const struct val *vals);
 
 #endif

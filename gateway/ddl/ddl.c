@@ -1,136 +1,5 @@
 #include "gateway/ddl/ddl_int.h"
 
-#include "base/fiber.h"
-#include "gateway/kv/propose.h"
-#include "gateway/txn/temp.h"
-#include "gateway/worker/worker.h"
-
-/* How long a change that came first is waited for. */
-#define NEWS_US 2000000u
-#define PAUSES  4 /* before tries that follow a lost race */
-
-static void
-apply_temp(struct gw_change *ch)
-{
-	size_t n;
-	const struct cl_object **objects = cl_ddl_temp_objects(ch->ddl, &n);
-
-	gw_temp_apply(ch->stmt->temp, objects, n);
-}
-
-/* One try; *again when another change came first. */
-static struct err *
-change_propose(struct gw_change *ch, bool *again)
-{
-	struct gw_proposal p = {.msg = {.placement = 0}};
-	struct gw_catalog *catalog = ch->stmt->worker->catalog;
-	bool only_temp = cl_ddl_only_temp(ch->ddl);
-	struct err *e;
-
-	*again = false;
-	if (!ch->apart)
-		cl_ddl_in_turn(ch->ddl);
-	e = cl_ddl_propose(ch->ddl, &p.msg);
-	if (e)
-		return err_copy(ch->arena, e);
-	if (only_temp) {
-		apply_temp(ch);
-		return NULL;
-	}
-	TRY(gw_stmt_settle(ch->stmt, ch->arena));
-	gw_propose_run(ch->stmt, ch->own, &p, 1);
-	if (p.err)
-		return err_copy(ch->arena, p.err);
-	if (p.outcome == GW_END_FALSE) {
-		*again = true;
-		return NULL;
-	}
-	ASSERT(p.outcome == GW_END_APPLIED);
-	apply_temp(ch);
-	/* The next statement of this session sees it. A deadline that passes
-	 * meanwhile does not undo it. */
-	(void)gw_catalog_wait(catalog, p.answer->index, ch->stmt->deadline_us);
-	return NULL;
-}
-
-static uint64_t
-news_until(const struct gw_stmt *s)
-{
-	uint64_t until = world_mono_us(s->worker->world) + NEWS_US;
-
-	return until < s->deadline_us ? until : s->deadline_us;
-}
-
-/* Another gateway may have made or dropped what this one does not know of. */
-static bool
-is_behind(const struct gw_stmt *s, uint64_t version)
-{
-	struct gw_catalog *catalog = s->worker->catalog;
-
-	return gw_catalog_confirm(catalog, news_until(s)) &&
-	       gw_catalog_version(catalog) > version;
-}
-
-/* Until what came first is known here. Who has lost often goes on without a
- * pause then: pauses that grow would let those win who have just come. */
-static struct err *
-after_loss(struct gw_stmt *s, struct arena *a, unsigned tries, uint64_t version)
-{
-	struct gw_catalog *catalog = s->worker->catalog;
-
-	TRY(gw_stmt_check(s, a));
-	if (tries <= PAUSES)
-		(void)gw_stmt_backoff(s, tries);
-	else
-		gw_catalog_refresh(catalog);
-	(void)gw_catalog_wait(catalog, version + 1, news_until(s));
-	return gw_stmt_check(s, a);
-}
-
-struct err *
-gw_change_run(struct gw_stmt *s, struct arena *a,
-    struct err *(*decide)(struct gw_change *ch, void *arg), void *arg)
-{
-	bool confirmed = false;
-
-	for (unsigned tries = 1;; tries++) {
-		struct cl_catalog *held = cl_catalog_ref(gw_temp_newest(s));
-		struct gw_change ch = {.stmt = s, .arena = a, .catalog = held};
-		uint64_t version = cl_catalog_version(held);
-		bool behind = false, again = false;
-		struct err *e;
-
-		ch.own = arena_new(a, "catalog change");
-		cl_catalog_keep(held, ch.own);
-		ch.ddl = cl_ddl_new(ch.own, held);
-		if (s->temp)
-			cl_ddl_allow_temp(ch.ddl, gw_temp_ids(s->temp));
-		e = decide(&ch, arg);
-		/* A proposal is refused if the snapshot is old. What is told or
-		 * settled without one, or before, has to rest on the newest. */
-		if (!confirmed &&
-		    (e || ch.nothing ||
-			(s->settle && !cl_ddl_only_temp(ch.ddl)))) {
-			confirmed = true;
-			behind = is_behind(s, version);
-		}
-		if (!behind && !e && !ch.nothing)
-			e = change_propose(&ch, &again);
-		arena_free(ch.own);
-		if (behind)
-			continue;
-		if (e || !again)
-			return e;
-		TRY(after_loss(s, a, tries, version));
-	}
-}
-
-void
-gw_change_see(struct gw_change *ch)
-{
-	ch->catalog = cl_ddl_outcome(ch->ddl);
-}
-
 /* ---- dropping ---- */
 
 static struct err *
@@ -161,9 +30,8 @@ drop_missing(struct gw_change *ch, const struct gw_drop *d, uint32_t i)
 	}
 }
 
-/* The role that owns an object; 0 for kinds without an owner. */
-static uint32_t
-owner_of(const struct cl_object *o)
+uint32_t
+gw_owner_of(const struct cl_object *o)
 {
 	switch (o->kind) {
 	case CL_DATABASE:
@@ -192,7 +60,7 @@ owned_by(struct gw_change *ch, uint32_t role)
 		size_t at = 0;
 
 		while ((o = cl_each(ch->catalog, kind, &at)))
-			if (owner_of(o) == role &&
+			if (gw_owner_of(o) == role &&
 			    cl_object_name(o, &parent, &name))
 				return arena_printf(ch->arena,
 				    "owner of %s %.*s", cl_kind_name(kind),

@@ -3,6 +3,7 @@
 
 #include "base/fiber.h"
 #include "gateway/ddl/ddl_int.h"
+#include "gateway/ddl/pending.h"
 #include "gateway/worker/worker.h"
 
 /* How long a change of the catalog may outlast the statement's time, so that
@@ -99,7 +100,7 @@ decide(struct gw_change *ch, void *arg)
 	o = *old;
 	x.table = &o.u.table;
 	st->name = arena_str(ch->arena, x.table->name);
-	ch->nothing = true;
+	ch->nothing = ch->online = true;
 	for (unsigned step = DROP; step <= END; step <<= 1)
 		if (st->steps & step)
 			TRY(take_step(&x, step));
@@ -168,6 +169,8 @@ static struct err *
 carry_out(struct gw_stmt *s, struct arena *a, struct statement *st)
 {
 	TRY(change(s, a, st, TRIAL));
+	if (gw_pending_possible(s) && !cl_id_is_temp(st->table))
+		TRY(gw_pending_begin(s, a));
 	TRY(begin_all(s, a, st, BEGIN));
 	/* The rows that are looked at next are those of everybody. */
 	if (!cl_id_is_temp(st->table))
@@ -266,7 +269,7 @@ gw_ddl_alter_table(struct gw_stmt *s, struct arena *a, uint32_t table,
 					: gw_change_run(s, a, decide, &st);
 
 	if (e)
-		return undo_all(s, a, &st, e);
+		return gw_pending_active(s) ? e : undo_all(s, a, &st, e);
 	gw_place_wait(s, table);
 	return NULL;
 }

@@ -2,6 +2,7 @@
  * sub-commands of ALTER TABLE. */
 #include "gateway/ddl/ddl_alter.h"
 #include "gateway/ddl/ddl_int.h"
+#include "gateway/ddl/pending.h"
 #include "gateway/kv/source.h"
 #include "gateway/txn/temp.h"
 #include "gateway/worker/worker.h"
@@ -408,8 +409,7 @@ validate(
 	if (o && !e)
 		e = gw_await_old_writes(s, a, o->u.foreign.table);
 	if (o && !e)
-		e = sql_foreign_validate(
-		    a, env, k, gw_temp_source(a, s, gw_source_new(a, s), env));
+		e = sql_foreign_validate(a, env, k, gw_stmt_source(s, a, env));
 	s->as_role = role;
 	if (e)
 		e = err_copy(a, e);

@@ -3,6 +3,7 @@
 #include "base/fiber.h"
 #include "gateway/ddl/checks.h"
 #include "gateway/ddl/ddl_int.h"
+#include "gateway/ddl/pending.h"
 #include "gateway/worker/worker.h"
 
 /* ---- names ---- */
@@ -304,6 +305,8 @@ undo_create(struct gw_stmt *s, struct arena *a, struct create *c, struct err *e)
 	bool cancelled = fiber_cancelled(fiber_self());
 	struct err *stays;
 
+	if (gw_pending_active(s))
+		return e;
 	undo.cancel = NULL;
 	undo.settle = NULL;
 	gw_stmt_end_by(&undo, grace_until(s));

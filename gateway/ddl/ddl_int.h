@@ -12,18 +12,33 @@ struct gw_change {
 	struct arena *arena; /* of the error and the result */
 	struct arena *own;   /* of this try */
 	struct cl_catalog *catalog;
+	struct cl_catalog
+	    *stored; /* as the nodes have it (cluster/pending.h) */
 	struct cl_ddl *ddl;
 	bool nothing; /* there is nothing to change */
 	/* It rests on nothing but the objects that it replaces, and no other
 	 * change on what it does to them: it need not take its turn. */
 	bool apart;
+	/* Outside a block, other sessions may go on writing to the tables that
+	 * it holds, provided that it only adds constraints and indexes to them.
+	 */
+	bool online;
+	bool unseen; /* out: it is applied, but not yet in this worker's catalog
+		      */
+	bool unchecked; /* it changes holds, so it does not wait for them */
 };
 
 struct err *gw_change_run(struct gw_stmt *s, struct arena *a,
     struct err *(*decide)(struct gw_change *ch, void *arg), void *arg);
+/* Proposes `d`, and waits until this worker's catalog shows it. *again: another
+ * change came first. */
+struct err *gw_change_propose(
+    struct gw_change *ch, struct cl_ddl *d, bool *again);
 /* From here on ch->catalog shows what the change has done so far. */
 void gw_change_see(struct gw_change *ch);
 
+/* The role that owns an object; 0 for kinds without an owner. */
+uint32_t gw_owner_of(const struct cl_object *o);
 /* By id or alias; NULL: there is none. */
 const struct cl_object *gw_member_find(
     const struct cl_catalog *c, struct str ref);

@@ -6,7 +6,7 @@
  * leaves it hidden, and the next one to write a column of that name takes it
  * over. */
 #include "gateway/ddl/ddl_int.h"
-#include "gateway/worker/worker.h"
+#include "gateway/worker/view.h"
 
 #define OPEN_COLUMNS_MAX CL_COLUMNS_MAX
 
@@ -166,7 +166,7 @@ struct err *
 gw_ddl_reserve(struct gw_stmt *s, struct arena *a,
     const struct sql_new_column *columns, uint32_t n)
 {
-	const struct cl_catalog *now = gw_catalog_now(s->worker->catalog);
+	const struct cl_catalog *now = gw_view_now(s->view, s->worker);
 	struct registration r = {columns, n, ITS_ID};
 
 	for (uint32_t i = 0; i < n; i++)

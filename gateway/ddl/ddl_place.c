@@ -148,6 +148,7 @@ gw_ddl_default_slots(const struct gw_stmt *s, struct arena *a)
 	if (default_has_slots(gw_catalog_now(s->worker->catalog)))
 		return NULL;
 	own.settle = NULL;
+	own.pending = NULL;
 	return gw_change_run(&own, a, decide_default, NULL);
 }
 
@@ -203,7 +204,7 @@ static bool
 is_alone(const struct gw_change *ch, const struct cl_table *t)
 {
 	return t->placement != CL_PLACEMENT_DEFAULT &&
-	       cl_placement_tables(ch->catalog, t->placement) == 1;
+	       cl_placement_tables(ch->stored, t->placement) == 1;
 }
 
 struct err *

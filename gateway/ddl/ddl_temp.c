@@ -2,6 +2,7 @@
  * session has to do for its temporary ones: building indexes, and ON COMMIT. */
 #include "expr/index.h"
 #include "expr/table.h"
+#include "gateway/ddl/checks.h"
 #include "gateway/ddl/ddl_int.h"
 #include "gateway/txn/temp.h"
 
@@ -37,19 +38,6 @@ check_not_null(const struct build *b, const struct gw_temp_row *row)
 	return NULL;
 }
 
-static struct err *
-duplicate(const struct build *b, const struct ex_entry *entry)
-{
-	struct buf key;
-
-	buf_init(&key, b->row);
-	ex_entry_text(&key, &ex_env_default, b->index->entries, entry->vals);
-	return err_detail(ERR(b->row, ERRCODE_UNIQUE_VIOLATION,
-			      "could not create unique index \"%.*s\"",
-			      STR_FMT(b->index->name)),
-	    "%s is duplicated.", buf_cstr(&key));
-}
-
 /* Scans compute index keys as they need them; only entries are stored. */
 static struct err *
 index_row(const struct build *b, const struct gw_temp_row *row)
@@ -69,7 +57,7 @@ index_row(const struct build *b, const struct gw_temp_row *row)
 	if (!entry.in)
 		return NULL;
 	if (gw_temp_has(temp, b->index->id, entry.key))
-		return duplicate(b, &entry);
+		return gw_index_duplicate(b->row, b->index, entry.vals);
 	buf_init(&value, b->row);
 	TRY(ex_table_row(
 	    b->row, b->index->entries, entry.vals, SIZE_MAX, &value));

@@ -11,6 +11,7 @@
 #include "gateway/kv/rowlocks.h"
 #include "gateway/worker/route.h"
 #include "gateway/worker/stats.h"
+#include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
 
 /* One proposal's worth of rows of one group. */
@@ -338,6 +339,8 @@ gw_source_write(
 	TRY_TO(out, e, gw_stmt_check(src->stmt, a));
 	for (size_t i = 0; i < n; i++)
 		TRY_TO(out, e, gw_may_use(src->stmt, a, w[i].table));
+	for (size_t i = 0; i < n; i++)
+		TRY_TO(out, e, gw_view_may_write(src->stmt, a, w[i].table));
 	for (size_t i = 0; i < n; i++)
 		TRY_TO(out, e, write_add(&wr, &w[i]));
 	while (wr.n && !e) {

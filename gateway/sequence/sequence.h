@@ -42,6 +42,9 @@ struct gw_overlay;
 /* The block sets it: others who draw wait until the block ends. */
 struct err *gw_sequence_own_begin(struct gw_stmt *s, struct arena *a,
     struct gw_overlay *o, const struct cl_sequence *q, struct gw_seq_value to);
+/* The same with the value that it has. */
+struct err *gw_sequence_own_take(struct gw_stmt *s, struct arena *a,
+    struct gw_overlay *o, const struct cl_sequence *q);
 /* The same as of others, if the block `o` (may be NULL) has set it; *own false:
  * nothing was done. */
 struct err *gw_sequence_own_draw(struct arena *a, struct gw_overlay *o,

@@ -69,6 +69,24 @@ value_of(struct arena *a, struct gw_overlay *o, const struct gw_seq_row *r,
 }
 
 struct err *
+gw_sequence_own_take(struct gw_stmt *s, struct arena *a, struct gw_overlay *o,
+    const struct cl_sequence *q)
+{
+	struct gw_seq_value v = {0, false};
+	struct gw_seq_row r;
+	bool own;
+
+	TRY(gw_sequence_row(a, q, &r));
+	TRY(value_of(a, o, &r, &v, &own));
+	if (own)
+		return NULL;
+	/* The value is read once the row is locked. */
+	TRY(gw_sequence_own_begin(s, a, o, q, v));
+	TRY(gw_sequence_get(s, a, q->id, &v));
+	return put(a, o, &r, v);
+}
+
+struct err *
 gw_sequence_own_set(struct arena *a, struct gw_overlay *o,
     const struct cl_sequence *q, struct gw_seq_value to, bool *own)
 {

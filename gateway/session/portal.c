@@ -1,9 +1,10 @@
 /* Portals: a bound statement and how far its result has been sent. */
 #include "gateway/ddl/ddl.h"
 #include "gateway/kv/rowlocks.h"
-#include "gateway/session/session_int.h"
+#include "gateway/session/txn_schema.h"
 #include "gateway/txn/reads.h"
 #include "gateway/worker/access.h"
+#include "gateway/worker/view.h"
 
 struct gw_portal *
 gw_portal_new(struct gw_session *s, struct gw_statement *st)
@@ -215,8 +216,12 @@ run_utility(struct gw_session *s, struct gw_portal *p)
 {
 	struct err *e;
 
-	gw_txn_definition(s, p);
+	TRY(gw_txn_schema_copy(p));
+	TRY(gw_txn_definition(s, p));
+	p->stmt.remains = false;
 	e = try_utility(s, p);
+	if (!e)
+		gw_txn_schema_end(s, p);
 	if (e && p->committed && !e->detail)
 		err_detail(e, "What the transaction had written before is "
 			      "committed.");
@@ -450,9 +455,40 @@ rewind_portal(struct gw_session *s, struct gw_portal *p)
 	p->opened = false;
 }
 
+/* The transaction whose hold on a table has stopped the statement before it had
+ * any effect; or 0. */
+static uint32_t
+take_blocker(struct gw_session *s, struct gw_portal *p)
+{
+	struct gw_view *view = gw_pending_view(s->pending);
+	const struct gw_portal *at = doer(p);
+	uint32_t blocker = view->blocker;
+
+	view->blocker = 0;
+	return at->stmt.applied || p->sent || p->spent || at->spent ? 0
+								    : blocker;
+}
+
+/* The blocker may need the rows that the statement has locked. */
+static struct err *
+await_blocker(struct gw_portal *p, uint32_t blocker, uint32_t locks_before)
+{
+	struct gw_stmt *stmt = &doer(p)->stmt;
+
+	if (stmt->alone) {
+		gw_rowlocks_end(stmt->ops->locks);
+		stmt->locks = stmt->ops->locks = NULL;
+	} else if (stmt->locks) {
+		gw_rowlocks_back(stmt->locks, locks_before);
+	}
+	stmt->stale = false;
+	return gw_pending_await(stmt, p->arena, blocker);
+}
+
 static struct err *
 run(struct gw_session *s, struct gw_portal *p, uint64_t max_rows, bool *more)
 {
+	uint32_t locks = s->locks ? gw_rowlocks_savepoint_now(s->locks) : 0;
 	struct gw_txn_mark before = gw_txn_mark(s);
 	/* FETCH may have taken rows of it, which would come once more. */
 	bool resumed = p->opened;
@@ -460,6 +496,7 @@ run(struct gw_session *s, struct gw_portal *p, uint64_t max_rows, bool *more)
 	p->end_us = doer(p)->end_us = 0;
 	for (unsigned tries = 0;; tries++) {
 		struct err *e = NULL;
+		uint32_t blocker;
 
 		if (!p->opened)
 			e = gw_portal_open(s, p);
@@ -471,7 +508,11 @@ run(struct gw_session *s, struct gw_portal *p, uint64_t max_rows, bool *more)
 			gw_txn_cut(s, &before);
 		if (!e)
 			return NULL;
-		if (resumed || !may_retry(s, p, tries)) {
+		blocker = take_blocker(s, p);
+		if (blocker && !resumed) {
+			TRY(await_blocker(p, blocker, locks));
+			tries = 0;
+		} else if (resumed || !may_retry(s, p, tries)) {
 			struct gw_stmt *stmt = &doer(p)->stmt;
 			struct err *late =
 			    stmt->again ? gw_stmt_check(stmt, p->arena) : NULL;

@@ -2,6 +2,7 @@
 #include "gateway/session/activity.h"
 #include "gateway/session/notify.h"
 #include "gateway/session/session_int.h"
+#include "gateway/session/txn_schema.h"
 
 #include "gateway/kv/trace.h"
 
@@ -21,6 +22,7 @@ session_new(struct gw_worker *w, struct stream *stream)
 	arena_limit(a, gw_worker_session_memory(w));
 	s->txn_arena = arena_new(a, "transactions");
 	s->temp = gw_temp_new(w, s->txn_arena);
+	s->pending = gw_pending_new(w, s->txn_arena, &s->ops);
 	s->types = gw_types_new(s);
 	s->msg_arena = arena_new(a, "message");
 	s->out_arena = arena_new(a, "output");
@@ -121,6 +123,11 @@ gw_session_begin(struct gw_session *s, struct gw_portal *p)
 	p->stmt.cancel = NULL; /* a cancel is the fiber's */
 	p->stmt.as_role = s->superuser ? 0 : s->role;
 	p->stmt.temp = s->temp;
+	gw_pending_enter(s->pending, s->database, s->overlay);
+	if (!gw_txn_changes_cluster(p->st->stmt)) {
+		p->stmt.pending = s->pending;
+		p->stmt.view = gw_pending_view(s->pending);
+	}
 	p->stmt.row_max = s->w->conf->row_size_max;
 	p->stmt.consistency = consistency_of(d, p);
 	/* In the ATOMIC forms nobody waits: the last writer wins. */
@@ -244,6 +251,7 @@ session_close(struct gw_session *s)
 	}
 	gw_notify_close(s);
 	gw_session_drop_portals(s, NULL, true);
+	gw_pending_abort(s->pending);
 	gw_rowlocks_end(s->locks);
 	gw_activity_end(s);
 	if (s->cancel)

@@ -4,6 +4,7 @@
 
 #include "base/fiber.h"
 #include "base/map.h"
+#include "gateway/ddl/pending.h"
 #include "gateway/kv/source.h"
 #include "gateway/session/session.h"
 #include "gateway/session/session_charset.h"
@@ -128,6 +129,12 @@ struct gw_portal {
 	bool is_cursor;  /* made by DECLARE */
 };
 
+/* How far a block's schema changes have come. */
+struct gw_schema_mark {
+	uint32_t changes; /* gw_pending_mark */
+	uint32_t columns; /* gw_txn_columns.recorded */
+};
+
 struct gw_savepoint {
 	struct list link;
 	char name[64];
@@ -136,9 +143,10 @@ struct gw_savepoint {
 	uint32_t notifications; /* gw_notify_mark */
 	struct gw_overlay_mark mark;
 	const struct gw_setting_was *settings;
-	uint64_t portals;  /* gw_session.portals_made, when it was set */
-	uint32_t locks;    /* gw_rowlocks_savepoint */
-	uint32_t columns;  /* gw_txn_columns.n */
+	uint64_t portals; /* gw_session.portals_made, when it was set */
+	uint32_t locks;   /* gw_rowlocks_savepoint */
+	uint32_t columns; /* gw_txn_columns.n */
+	struct gw_schema_mark schema;
 	uint64_t deferred; /* sql_deferred_mark */
 	struct gw_temp_mark temp;
 };
@@ -147,7 +155,8 @@ struct gw_savepoint {
 struct gw_txn_columns {
 	struct sql_new_column *items;
 	uint32_t n, cap;
-	uint64_t version;        /* changes with them, over all blocks */
+	uint32_t recorded; /* the first so many are schema changes by now */
+	uint64_t version;  /* changes with them, over all blocks */
 	struct cl_catalog *with; /* the newest one, and them; or NULL */
 	struct arena *own;       /* that holds it */
 };
@@ -197,14 +206,14 @@ struct gw_session {
 	struct str database_name;
 	enum gw_txn txn;
 	int64_t txn_start_us;
-	bool txn_stays; /* definitions were changed: ROLLBACK does not undo
-			 * that, nor what came before */
+	bool txn_stays; /* it has changed what ROLLBACK does not undo */
 	struct gw_overlay *overlay; /* what the block has written; else NULL */
 	struct gw_reads *reads;     /* what it has read, if that matters */
 	bool queried;               /* since it began */
 	struct gw_rowlocks *locks;  /* of a plain block */
 	struct gw_txn_columns columns;
 	struct sql_deferred *deferred; /* checks that wait for COMMIT */
+	struct gw_pending *pending;
 	struct gw_temp *temp;
 	struct gw_types *types;
 	const struct gw_pins *pins; /* BEGIN ATOMIC PARTITION; lives with it */
@@ -395,9 +404,10 @@ struct err *gw_txn_may_run(
 /* Where a statement reads, and writes if it does. */
 struct sql_source *gw_txn_source(
     struct gw_session *s, struct gw_portal *p, bool writes);
-/* A utility begins. If it changes definitions, which is not part of its block,
- * it commits what the block has written, just before it does so. */
-void gw_txn_definition(struct gw_session *s, struct gw_portal *p);
+/* A utility begins. Below CL_LEVEL_QUERY, one that changes definitions is not
+ * part of its block, and commits what the block has written just before it does
+ * so. */
+struct err *gw_txn_definition(struct gw_session *s, struct gw_portal *p);
 /* The write set before a statement, and back to it when the statement failed.
  */
 struct gw_txn_mark {
@@ -405,12 +415,12 @@ struct gw_txn_mark {
 	struct gw_overlay *overlay; /* NULL: none is kept */
 	struct gw_overlay_mark mark;
 	uint32_t columns;
+	struct gw_schema_mark schema;
 	uint64_t deferred;
 	struct gw_temp_mark temp;
 };
-/* A statement has ended with e. Outside of blocks so has its transaction, as
- * far as temporary tables go. Returns e, or the error of an ON COMMIT action.
- */
+/* A statement has ended with e. Outside of blocks so has its transaction, with
+ * its temporary tables and schema changes. Returns the error for the client. */
 struct err *gw_txn_statement_end(
     struct gw_session *s, struct gw_portal *p, struct err *e);
 struct gw_txn_mark gw_txn_mark(struct gw_session *s);
@@ -424,6 +434,8 @@ struct cl_catalog *gw_txn_catalog(struct gw_session *s);
  * blocks at once. 54011. */
 struct err *gw_txn_columns_add(
     struct gw_session *s, struct gw_portal *p, const struct sql_prepared *pr);
+/* The first n are among the block's schema changes. */
+void gw_txn_columns_recorded(struct gw_session *s, uint32_t n);
 /* Back to the first n. */
 void gw_txn_columns_cut(struct gw_session *s, uint32_t n);
 /* The write set is about to be committed: all are to see them. Errors are those

@@ -376,7 +376,8 @@ gw_session_missing(
 
 	if (!e || !is_missing(e))
 		return e;
-	if (!gw_catalog_confirm(c, world_mono_us(s->world) + NEWS_US))
+	if (!gw_catalog_confirm(c, world_mono_us(s->world) + NEWS_US) ||
+	    !gw_pending_catch_up(s->pending, s->database))
 		return err_detail(
 		    ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
 			"the catalog does not answer whether it has what "
@@ -389,9 +390,12 @@ struct err *
 gw_statement_plan(
     struct gw_session *s, struct gw_statement *st, struct arena *a)
 {
-	uint64_t version = gw_catalog_version(s->w->catalog);
-	struct err *e = plan_now(s, st, a);
+	uint64_t version;
+	struct err *e;
 
+	(void)gw_pending_catch_up(s->pending, s->database);
+	version = gw_catalog_version(s->w->catalog);
+	e = plan_now(s, st, a);
 	if (!e)
 		return NULL;
 	TRY(gw_session_missing(s, a, e, version));

@@ -9,6 +9,7 @@
 #include "gateway/session/notify.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/txn_deferred.h"
+#include "gateway/session/txn_schema.h"
 #include "gateway/txn/commit.h"
 
 #include <stdio.h>
@@ -31,6 +32,7 @@ unlock_failed(struct gw_session *s)
 			->locks);
 		return;
 	}
+	gw_pending_abort(s->pending);
 	gw_rowlocks_end(s->locks);
 	s->locks = NULL;
 }
@@ -107,6 +109,7 @@ end_writes(struct gw_session *s, bool committed)
 		p->hold = p->hold && (committed || !p->kept);
 		p->kept = false;
 	}
+	gw_pending_abort(s->pending);
 	gw_txn_columns_end(s);
 	gw_overlay_unref(s->overlay);
 	gw_reads_unref(s->reads);
@@ -182,8 +185,7 @@ gw_txn_source(struct gw_session *s, struct gw_portal *p, bool writes)
 	    p->arena, &p->stmt, shared_source(s, p, writes), &p->env);
 }
 
-/* Rows are part of a transaction, and so is TRUNCATE in one; definitions are
- * not. */
+/* In a block, TRUNCATE deletes rows. */
 static bool
 defines(const struct sql_stmt *stmt)
 {
@@ -249,6 +251,7 @@ gw_txn_mark(struct gw_session *s)
 		gw_overlay_tidy(s->overlay);
 	m.mark = gw_overlay_mark(s->overlay);
 	m.columns = s->columns.n;
+	m.schema = gw_txn_schema_mark(s);
 	m.deferred = sql_deferred_mark(s->deferred);
 	return m;
 }
@@ -262,6 +265,7 @@ gw_txn_cut(struct gw_session *s, const struct gw_txn_mark *m)
 	if (!m->overlay || m->overlay != s->overlay)
 		return;
 	gw_overlay_cut(s->overlay, m->mark);
+	(void)gw_txn_schema_cut(s, s->msg_arena, m->schema);
 	gw_txn_columns_cut(s, m->columns);
 	sql_deferred_cut(s->deferred, m->deferred);
 }
@@ -276,6 +280,7 @@ gw_txn_statement_end(struct gw_session *s, struct gw_portal *p, struct err *e)
 		return e;
 	if (!e)
 		e = gw_ddl_on_commit(&p->stmt, p->arena);
+	e = gw_pending_commit(s->pending, p->arena, e);
 	gw_temp_end(s->temp, !e);
 	gw_notify_end(s, !e, e);
 	return e;
@@ -310,6 +315,7 @@ commit_writes(struct gw_session *s, struct gw_portal *p, bool *open)
 	if (!s->overlay)
 		return NULL;
 	TRY(gw_txn_columns_commit(s, p));
+	TRY(gw_pending_prepare(&p->stmt, a));
 	p->stmt.locks = s->locks;
 	if (reads && !full) {
 		*open = false;
@@ -330,7 +336,7 @@ commit_writes(struct gw_session *s, struct gw_portal *p, bool *open)
 	return NULL;
 }
 
-/* ---- changes of definitions in a plain block ---- */
+/* ---- DDL in a block below CL_LEVEL_QUERY ---- */
 
 /* Savepoints stay as names; what was written before them is committed. */
 static void
@@ -393,20 +399,30 @@ settle(struct gw_stmt *stmt, struct arena *a)
 	return gw_txn_name_again(s, stmt, a);
 }
 
-void
+struct err *
 gw_txn_definition(struct gw_session *s, struct gw_portal *p)
 {
-	if (s->txn == GW_TXN_IDLE || !defines(p->st->stmt))
-		return;
+	if (s->txn == GW_TXN_IDLE || !defines(p->st->stmt) ||
+	    gw_txn_changes_cluster(p->st->stmt))
+		return NULL;
 	ASSERT(!s->atomic); /* gw_txn_may_run */
+	if (gw_pending_possible(&p->stmt))
+		return gw_txn_schema_begin(s, p);
 	p->stmt.settle = settle;
+	return NULL;
 }
 
 /* ---- savepoints ---- */
 
-#define STAYS                                                                  \
-	"changes of definitions, and what was written before them, are not "   \
-	"rolled back"
+static void
+warn_what_stays(struct gw_session *s, struct gw_portal *p)
+{
+	gw_session_warn(s, p->arena, ERRCODE_WARNING,
+	    gw_pending_possible(&p->stmt)
+		? "changes of placement and of the cluster are not rolled back"
+		: "changes of definitions, and what was written before them, "
+		  "are not rolled back");
+}
 
 static void
 drop_savepoints_from(struct gw_session *s, struct list *from)
@@ -468,6 +484,7 @@ savepoint(struct gw_session *s, struct gw_portal *p, const char *name)
 	sp->portals = s->portals_made;
 	sp->locks = gw_rowlocks_savepoint(s->locks);
 	sp->columns = s->columns.n;
+	sp->schema = gw_txn_schema_mark(s);
 	sp->deferred = sql_deferred_mark(s->deferred);
 	sp->temp = gw_temp_mark(s->temp);
 	sp->notifications = gw_notify_mark(s);
@@ -501,6 +518,7 @@ to_savepoint(
 		    "savepoint \"%s\" does not exist", name);
 	if (!rollback)
 		return release(s, p, sp);
+	TRY(gw_txn_schema_cut(s, p->arena, sp->schema));
 	drop_savepoints_from(s, sp->link.next);
 	gw_session_drop_newer(s, p, sp->portals);
 	gw_overlay_cut(s->overlay, sp->mark);
@@ -511,7 +529,7 @@ to_savepoint(
 	gw_rowlocks_back(s->locks, sp->locks);
 	gw_settings_back(s->settings, sp->settings);
 	if (s->txn_stays && !sp->stays)
-		gw_session_warn(s, p->arena, ERRCODE_WARNING, STAYS);
+		warn_what_stays(s, p);
 	s->txn = GW_TXN_BLOCK;
 	return NULL;
 }
@@ -642,8 +660,10 @@ finish(
 		e = commit_writes(s, p, &open);
 	if (e && open && s->atomic)
 		return e;
+	if (commit)
+		e = gw_pending_commit(s->pending, p->arena, e);
 	if (!commit && s->txn_stays)
-		gw_session_warn(s, p->arena, ERRCODE_WARNING, STAYS);
+		warn_what_stays(s, p);
 	if (failed && t->kind == SQL_TXN_COMMIT)
 		p->tag = arena_strdup(p->arena, "ROLLBACK");
 	if (t->chain) {

@@ -6,6 +6,7 @@
 #include "gateway/ddl/ddl.h"
 #include "gateway/session/session_int.h"
 #include "gateway/txn/commit.h"
+#include "gateway/worker/view.h"
 
 static void
 forget(struct gw_txn_columns *c)
@@ -19,16 +20,17 @@ forget(struct gw_txn_columns *c)
 static struct cl_catalog *
 with_columns(struct gw_session *s)
 {
-	struct cl_catalog *now = gw_catalog_now(s->w->catalog);
+	struct cl_catalog *now = gw_view_now(gw_pending_view(s->pending), s->w);
 	struct gw_txn_columns *c = &s->columns;
 
-	if (!c->n)
+	if (c->n == c->recorded)
 		return now;
 	if (c->with && cl_catalog_version(c->with) == cl_catalog_version(now))
 		return c->with;
 	forget(c);
 	c->own = arena_new(gw_overlay_arena(s->overlay), "new columns");
-	c->with = gw_ddl_with_columns(now, c->items, c->n);
+	c->with = gw_ddl_with_columns(
+	    now, c->items + c->recorded, c->n - c->recorded);
 	cl_catalog_keep(c->with, c->own);
 	return c->with;
 }
@@ -47,6 +49,15 @@ changed(struct gw_txn_columns *c)
 }
 
 void
+gw_txn_columns_recorded(struct gw_session *s, uint32_t n)
+{
+	if (s->columns.recorded == n)
+		return;
+	s->columns.recorded = n;
+	changed(&s->columns);
+}
+
+void
 gw_txn_columns_cut(struct gw_session *s, uint32_t n)
 {
 	if (s->columns.n <= n)
@@ -58,6 +69,7 @@ gw_txn_columns_cut(struct gw_session *s, uint32_t n)
 void
 gw_txn_columns_end(struct gw_session *s)
 {
+	gw_txn_columns_recorded(s, 0);
 	gw_txn_columns_cut(s, 0);
 	s->columns.items = NULL;
 	s->columns.cap = 0;
@@ -89,11 +101,12 @@ gw_txn_columns_add(
 struct err *
 gw_txn_columns_commit(struct gw_session *s, struct gw_portal *p)
 {
+	const struct gw_txn_columns *c = &s->columns;
 	struct err *e = NULL;
 
-	if (s->columns.n)
-		e = gw_ddl_register(
-		    &p->stmt, p->arena, s->columns.items, s->columns.n);
+	if (c->n > c->recorded)
+		e = gw_ddl_register(&p->stmt, p->arena, c->items + c->recorded,
+		    c->n - c->recorded);
 	/* Whether the columns are there or not, no row is. */
 	if (err_is(e, ERRCODE_CANNOT_CONNECT_NOW) ||
 	    err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN))

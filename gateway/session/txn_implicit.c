@@ -6,7 +6,7 @@
  * write.  So an Execute has to know whether Sync follows.  It may wait for
  * that, since a client learns nothing of it before it has sent Sync or Flush.
  */
-#include "gateway/session/session_int.h"
+#include "gateway/session/txn_schema.h"
 
 /* Runs BEGIN, COMMIT or ROLLBACK as a client would. */
 static struct err *
@@ -54,6 +54,8 @@ takes_data(const struct sql_stmt *stmt)
 static bool
 is_enough(const struct gw_session *s, const struct sql_stmt *stmt)
 {
+	if (gw_txn_needs_block(stmt))
+		return false;
 	if (!gw_settings_derived(s->settings)->default_serializable ||
 	    takes_data(stmt))
 		return true;

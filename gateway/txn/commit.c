@@ -440,8 +440,8 @@ end_failed(struct gw_stmt *s, struct arena *a, const struct gw_commit *c,
 						  : "Nothing was applied.");
 }
 
-static struct err *
-end_lost(struct arena *a, const struct err *e)
+struct err *
+gw_commit_unknown(struct arena *a, const struct err *e)
 {
 	struct err *out = ERR(a, ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN,
 	    "the outcome of COMMIT is unknown");
@@ -559,7 +559,7 @@ gw_commit_run(
 	case GW_END_FAILED:
 		return end_failed(s, a, c, t.err);
 	case GW_END_LOST:
-		return end_lost(a, t.err);
+		return gw_commit_unknown(a, t.err);
 	case GW_DO_SEND:
 	case GW_DO_PAUSE:
 		break;

@@ -44,6 +44,9 @@ struct err *gw_commit_parts(struct gw_stmt *s, struct arena *a,
 struct err *gw_commit_retry(
     struct arena *a, const char *why, const char *detail);
 
+/* 08007, with the detail of the error that left the outcome unknown. */
+struct err *gw_commit_unknown(struct arena *a, const struct err *e);
+
 /* Carries the parts out, all or nothing, whatever their size. *open: nothing
  * was sent, and the transaction may go on. Errors: 23505 or 40001 when a
  * condition is false, 40001 when it surely was not applied for want of a

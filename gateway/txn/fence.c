@@ -4,7 +4,7 @@
 #include "base/mutate.h"
 #include "expr/table.h"
 #include "gateway/kv/source.h"
-#include "gateway/worker/worker.h"
+#include "gateway/worker/view.h"
 #include "sql/constraint/foreign.h"
 
 /* The foreign keys that refer to rows of one table. */
@@ -40,7 +40,7 @@ gw_fence_new(struct gw_stmt *s, struct arena *a, const struct ex_env *ex,
 	f->ex = ex;
 	f->arena = a;
 	f->view = v;
-	f->catalog = cl_catalog_ref(gw_catalog_now(s->worker->catalog));
+	f->catalog = cl_catalog_ref(gw_view_now(s->view, s->worker));
 	cl_catalog_keep(f->catalog, a);
 	f->tables = map_new(a);
 	return f;

@@ -88,6 +88,14 @@ gw_overlay_table(const struct gw_overlay *o, uint32_t id)
 	return t;
 }
 
+static void
+release_table(void *arg)
+{
+	struct gw_overlay_table *t = arg;
+
+	cl_catalog_unref(t->held);
+}
+
 const struct gw_overlay_table *
 gw_overlay_add_table(
     struct gw_overlay *o, const struct cl_table *t, struct cl_catalog *held)
@@ -96,10 +104,27 @@ gw_overlay_add_table(
 
 	mine->t = t;
 	mine->held = cl_catalog_ref(held);
-	cl_catalog_keep(held, o->arena);
+	arena_cleanup(o->arena, release_table, mine);
 	mine->next = o->tables;
 	o->tables = mine;
 	return mine;
+}
+
+void
+gw_overlay_follow(
+    struct gw_overlay *o, const struct cl_catalog *from, struct cl_catalog *to)
+{
+	for (struct gw_overlay_table *t = o->tables; t; t = t->next) {
+		const struct cl_table *then = cl_catalog_table(from, t->t->id);
+		const struct cl_table *now = cl_catalog_table(to, t->t->id);
+
+		if (!then || !now || now == then ||
+		    then->version != t->t->version)
+			continue;
+		cl_catalog_unref(t->held);
+		t->held = cl_catalog_ref(to);
+		t->t = now;
+	}
 }
 
 /* ---- the tree ---- */

@@ -67,6 +67,11 @@ const struct gw_overlay_table *gw_overlay_table(
 const struct gw_overlay_table *gw_overlay_add_table(
     struct gw_overlay *o, const struct cl_table *t, struct cl_catalog *held);
 
+/* The transaction itself has changed the catalog `from` into `to`. Tables that
+ * it wrote with their version in the first take their version in the second. */
+void gw_overlay_follow(
+    struct gw_overlay *o, const struct cl_catalog *from, struct cl_catalog *to);
+
 /* Sets what is to become of c->key; key and value are copied, seq is given. The
  * error is 53200: the session's memory. */
 struct err *gw_overlay_put(struct gw_overlay *o, const struct gw_change *c);

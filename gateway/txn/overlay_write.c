@@ -5,6 +5,7 @@
 #include "gateway/txn/commit.h"
 #include "gateway/txn/overlay_int.h"
 #include "gateway/worker/access.h"
+#include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
 #include "sql/constraint/foreign.h"
 
@@ -160,6 +161,7 @@ table_of(struct writing *wr, const struct cl_table *t,
 	struct cl_catalog *now = gw_catalog_now(stmt->worker->catalog);
 	const struct cl_table *newest = cl_catalog_table(now, t->id);
 
+	TRY(gw_view_may_write(stmt, wr->arena, t));
 	*out = gw_overlay_table(wr->os->overlay, t->id);
 	if (*out && (*out)->t->version != t->version &&
 	    !has_changes(wr->os->overlay, t->id))
@@ -174,7 +176,7 @@ table_of(struct writing *wr, const struct cl_table *t,
 	if (*out)
 		return NULL;
 	if (!newest || newest->version != t->version)
-		return gw_source_fresh(&wr->os->src, wr->arena, t);
+		return gw_source_stale(&wr->os->src, wr->arena);
 	*out = gw_overlay_add_table(wr->os->overlay, newest, now);
 	return NULL;
 }
@@ -338,6 +340,7 @@ write_check(struct writing *wr)
 		const struct gw_pinned *p;
 
 		TRY(gw_may_use(wr->os->src.stmt, wr->arena, w->table));
+		TRY(gw_view_may_write(wr->os->src.stmt, wr->arena, w->table));
 		TRY(gw_overlay_pinned(wr->os, wr->arena, w->table, &p));
 		if (p)
 			TRY(gw_pins_row(rules->pins, wr->arena, p, w->key));

@@ -2,6 +2,7 @@
 
 #include "base/map.h"
 #include "gateway/txn/overlay.h"
+#include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
 
 /* What a row and a table take in the overlay besides keys and values. */
@@ -127,7 +128,7 @@ gw_temp_catalog(struct gw_temp *t, struct cl_catalog *shared)
 struct cl_catalog *
 gw_temp_newest(const struct gw_stmt *s)
 {
-	return gw_temp_catalog(s->temp, gw_catalog_now(s->worker->catalog));
+	return gw_temp_catalog(s->temp, gw_view_now(s->view, s->worker));
 }
 
 uint64_t

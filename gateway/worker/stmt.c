@@ -7,7 +7,8 @@
 #define RETRY_MIN_US 4000u
 #define RETRY_MAX_US 500000u
 /* How long a statement computes before others have a turn. */
-#define TURN_US 2000u
+#define TURN_US        2000u
+#define CLOCK_AHEAD_US 500000u
 
 void
 gw_ops_init(struct gw_ops *ops, struct gw_worker *w)
@@ -34,6 +35,8 @@ gw_stmt_begin(struct gw_stmt *s, struct gw_worker *w, struct gw_ops *ops,
 	s->trace = NULL;
 	s->locks = NULL;
 	s->settle = NULL;
+	s->view = NULL;
+	s->pending = NULL;
 	s->alone = false;
 	s->away.n = 0;
 	s->stale = s->again = s->remains = false;
@@ -92,6 +95,23 @@ cancelled_error(struct arena *a)
 	    "canceling statement due to user request");
 }
 
+static struct err *
+timeout_error(struct arena *a)
+{
+	return ERR(a, ERRCODE_QUERY_CANCELED,
+	    "canceling statement due to statement timeout");
+}
+
+/* A node refuses a request whose deadline has passed by its own clock, which
+ * may be a little ahead. */
+static bool
+is_out_of_time(const struct gw_stmt *s)
+{
+	uint64_t ahead = s->away.n ? 0 : CLOCK_AHEAD_US;
+
+	return world_mono_us(s->worker->world) + ahead >= s->end_us;
+}
+
 /* statement_timeout, or what the gateway allows. */
 static struct err *
 late_error(const struct gw_stmt *s, struct arena *a)
@@ -99,8 +119,7 @@ late_error(const struct gw_stmt *s, struct arena *a)
 	uint64_t us = s->worker->conf->statement_timeout_us;
 
 	if (world_mono_us(s->worker->world) >= s->end_us)
-		return ERR(a, ERRCODE_QUERY_CANCELED,
-		    "canceling statement due to statement timeout");
+		return timeout_error(a);
 	return ERR(a, ERRCODE_QUERY_CANCELED,
 	    "canceling statement: it made no progress for %u seconds",
 	    (unsigned)(us / 1000000));
@@ -134,8 +153,8 @@ gw_stmt_unreached(struct gw_stmt *s, struct arena *a, const char *why)
 {
 	if (gw_stmt_cancelled(s))
 		return cancelled_error(a);
-	if (world_mono_us(s->worker->world) >= s->end_us)
-		return err_detail(late_error(s, a), "%s", why);
+	if (is_out_of_time(s))
+		return err_detail(timeout_error(a), "%s", why);
 	return err_hint(s->away.n
 			    ? gw_stmt_away_error(s, a)
 			    : err_detail(ERR(a, ERRCODE_CANNOT_CONNECT_NOW,

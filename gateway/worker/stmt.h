@@ -8,11 +8,13 @@
 #include "cluster/msg.h"
 
 struct gw_object_locks;
+struct gw_pending;
 struct gw_route;
 struct gw_rowlocks;
 struct gw_staged;
 struct gw_temp;
 struct gw_trace;
+struct gw_view;
 struct gw_worker;
 
 /* Of one client session; gw_ops_init gives it its never reused id. */
@@ -60,6 +62,10 @@ struct gw_stmt {
 	uint32_t as_role;   /* whose rights count; 0: no check (superusers,
 			     * internal work) */
 
+	/* How its session sees the catalog, and the session's uncommitted
+	 * schema changes. Both are NULL for work on the stored catalog. */
+	struct gw_view *view;
+	struct gw_pending *pending;
 	struct gw_temp *temp; /* the session's temporary objects, or NULL */
 	struct gw_rowlocks *locks; /* NULL: rows are not locked (yet) */
 	bool alone; /* in no block: gw_rowlocks_of gives it some */
@@ -98,9 +104,8 @@ void gw_stmt_end_by(struct gw_stmt *s, uint64_t end_us);
  * allows, within the statement's own. */
 void gw_stmt_progress(struct gw_stmt *s);
 
-/* Before the first thing that takes effect at once, though the statement is
- * part of a transaction: applies what that has written so far. An error says
- * that the statement ends, with nothing done. */
+/* Below CL_LEVEL_QUERY, DDL in a block takes effect at once. This first commits
+ * what the block has written. After an error the statement has done nothing. */
 struct err *gw_stmt_settle(struct gw_stmt *s, struct arena *a);
 
 /* 57014 once it was cancelled or its deadline has passed, else NULL. */

@@ -8,6 +8,7 @@
 #include "gateway/sequence/sequence.h"
 #include "gateway/session/session.h"
 #include "gateway/worker/stats.h"
+#include "gateway/worker/view.h"
 
 /* A pid is the worker's number times this, plus a part of its own. */
 #define PIDS_PER_WORKER (0x80000000u / CL_RELAY_NUMBERS)
@@ -73,6 +74,7 @@ gw_worker_new(
 	k->peers = gw_peers_new(w, &conf->peer);
 	k->leaders = gw_leaders_new(w->arena);
 	k->catalog = gw_catalog_start(w, k->peers, k->leaders, conf->seeds);
+	k->view = gw_view_new(w->arena);
 	k->stats = gw_stats_new(w->arena);
 	k->sequences = gw_sequences_new(k);
 	return k;

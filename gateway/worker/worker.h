@@ -44,6 +44,8 @@ struct gw_worker {
 	struct gw_catalog *catalog;
 	struct gw_sequences *sequences;
 	struct gw_stats *stats;
+	struct gw_view *view;  /* of sessions without schema changes */
+	bool sweeping;         /* a fiber looks for abandoned schema changes */
 	uint32_t index, count; /* which of how many */
 	uint32_t n_pids;       /* handed out so far */
 	struct list cancels;   /* struct gw_cancel */

@@ -1,6 +1,7 @@
 #include "storage/txn/expire.h"
 
 #include "cluster/key.h"
+#include "cluster/pending.h"
 #include "cluster/row.h"
 #include "storage/raft/group.h"
 #include "storage/txn/propose.h"
@@ -111,6 +112,10 @@ st_expire(struct st_node *n, struct arena *a)
 	cl_stamp age = CL_STAMP_OF_MS(n->conf.txn_retention_us / 1000);
 	cl_stamp now = st_now(n);
 
+	/* Its outcome row decides a schema change, however long ago that was.
+	 */
+	if (cl_pending_any(n->catalog.snap))
+		return;
 	for (uint16_t slot = 0; now > age; slot++) {
 		struct st_group *g;
 

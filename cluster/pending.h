@@ -1,0 +1,66 @@
+/* Uncommitted schema changes as the catalog stores them, and the snapshots that
+ * sessions see because of them (doc/internals/schema-changes.md).
+ *
+ * A transaction that changes definitions has one CL_PENDING record, and one
+ * CL_HOLD record under the id of each object that it has created, changed or
+ * dropped.  The objects themselves are what the nodes need in order to serve
+ * both that transaction and all other sessions. */
+#ifndef CLUSTER_PENDING_H
+#define CLUSTER_PENDING_H
+
+#include "cluster/catalog.h"
+
+struct cl_pending {
+	uint32_t id;
+	uint8_t outcome[16]; /* the key of the transaction's outcome row */
+	uint32_t database;
+	bool
+	    committing; /* its holds are final, and its rows may be committed */
+};
+
+struct cl_hold {
+	uint32_t id;  /* of the object */
+	uint32_t txn; /* of the CL_PENDING record */
+	enum cl_kind kind;
+	bool created, dropped;
+	/* Other sessions see `after`, and may write to a table that is held so.
+	 */
+	bool exposed;
+	bool loaded; /* a created table whose rows bypass the write set */
+	/* Encoded objects. `before` is kept only for a table that existed, and
+	 * `after` is empty if the object is dropped. */
+	struct str before, after;
+	/* Every name that the object has had in the transaction, and every
+	 * object that it has needed: ROLLBACK TO may bring them back. */
+	uint32_t n_names, n_uses;
+	const struct str *names;
+	const uint32_t *uses;
+};
+
+/* The records as catalog objects, in `a`. */
+struct cl_object cl_pending_object(struct arena *a, const struct cl_pending *p);
+struct cl_object cl_hold_object(struct arena *a, const struct cl_hold *h);
+/* These return false for NULL and for a malformed record. */
+bool cl_pending_read(const struct cl_object *o, struct cl_pending *out);
+bool cl_hold_read(
+    struct arena *a, const struct cl_object *o, struct cl_hold *out);
+
+bool cl_pending_any(const struct cl_catalog *c);
+/* Finds a transaction's record by the key of its outcome row. */
+bool cl_pending_find(const struct cl_catalog *c, const uint8_t outcome[16],
+    struct cl_pending *out);
+
+/* Whether nodes need objects of this kind before their transaction commits. */
+bool cl_kind_reaches_nodes(enum cl_kind kind);
+/* Decodes `before` or `after` of a hold, and adds what the cluster has changed
+ * since, such as the state of an index, from the stored catalog `c`. Returns
+ * NULL if there is no such object. */
+struct cl_object *cl_hold_image(struct arena *a, const struct cl_catalog *c,
+    const struct cl_hold *h, struct str image);
+
+/* The catalog as one transaction sees it: with its own changes, and without
+ * those of others. Transaction 0 has no changes. The caller owns the reference.
+ */
+struct cl_catalog *cl_pending_view(struct cl_catalog *c, uint32_t txn);
+
+#endif

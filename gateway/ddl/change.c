@@ -1,0 +1,185 @@
+/* The loop that every catalog change runs in: decide, wait for what is in the
+ * way, propose, and decide again if another change came first. */
+#include "base/fiber.h"
+#include "gateway/ddl/pending_change.h"
+#include "gateway/kv/propose.h"
+#include "gateway/kv/rowlocks.h"
+#include "gateway/kv/tablelock.h"
+#include "gateway/txn/temp.h"
+#include "gateway/worker/worker.h"
+
+/* How long a change that came first is waited for. */
+#define NEWS_US 2000000u
+#define PAUSES  4 /* before tries that follow a lost race */
+
+/* What one try has come to. */
+enum result { DONE, LOST_RACE, DECIDE_AGAIN };
+
+static void
+apply_temp(struct gw_change *ch)
+{
+	size_t n;
+	const struct cl_object **objects = cl_ddl_temp_objects(ch->ddl, &n);
+
+	gw_temp_apply(ch->stmt->temp, objects, n);
+}
+
+static struct err *
+propose(struct gw_change *ch, const struct cl_propose *m, bool *again)
+{
+	struct gw_proposal p = {.msg = *m};
+
+	gw_propose_run(ch->stmt, ch->own, &p, 1);
+	if (p.err)
+		return err_copy(ch->arena, p.err);
+	*again = p.outcome == GW_END_FALSE;
+	if (*again)
+		return NULL;
+	ASSERT(p.outcome == GW_END_APPLIED);
+	/* The next statement of this session sees it. A deadline that passes
+	 * meanwhile does not undo it. */
+	ch->unseen = !gw_catalog_wait(
+	    ch->stmt->worker->catalog, p.answer->index, ch->stmt->deadline_us);
+	return NULL;
+}
+
+struct err *
+gw_change_propose(struct gw_change *ch, struct cl_ddl *d, bool *again)
+{
+	struct cl_propose m = {.placement = 0};
+	struct err *e = cl_ddl_propose(d, &m);
+
+	return e ? err_copy(ch->arena, e) : propose(ch, &m, again);
+}
+
+static struct err *
+apply(struct gw_change *ch, const struct cl_propose *m,
+    const struct gw_claims *claims, bool *again)
+{
+	return gw_pending_takes(ch, claims)
+		   ? gw_pending_stage(ch, m, claims, again)
+		   : propose(ch, m, again);
+}
+
+static struct err *
+carry_out(struct gw_change *ch, enum result *result)
+{
+	bool only_temp = cl_ddl_only_temp(ch->ddl), again = false;
+	struct cl_propose m = {.placement = 0};
+	struct gw_claims claims = {0};
+	uint32_t blocker;
+	struct err *e;
+
+	if (!ch->apart)
+		cl_ddl_in_turn(ch->ddl);
+	e = cl_ddl_propose(ch->ddl, &m);
+	if (e)
+		return err_copy(ch->arena, e);
+	if (only_temp) {
+		apply_temp(ch);
+		return NULL;
+	}
+	if (!ch->unchecked)
+		claims = gw_claims_of(ch);
+	blocker = gw_claims_blocker(ch, &claims);
+	if (blocker) {
+		*result = DECIDE_AGAIN;
+		return gw_pending_await(ch->stmt, ch->arena, blocker);
+	}
+	TRY(gw_stmt_settle(ch->stmt, ch->arena));
+	TRY(apply(ch, &m, &claims, &again));
+	if (again)
+		*result = LOST_RACE;
+	else
+		apply_temp(ch);
+	return NULL;
+}
+
+static uint64_t
+news_until(const struct gw_stmt *s)
+{
+	uint64_t until = world_mono_us(s->worker->world) + NEWS_US;
+
+	return until < s->deadline_us ? until : s->deadline_us;
+}
+
+/* Another gateway may have made or dropped what this one does not know of. */
+static bool
+is_behind(const struct gw_stmt *s, uint64_t version)
+{
+	struct gw_catalog *catalog = s->worker->catalog;
+
+	return gw_catalog_confirm(catalog, news_until(s)) &&
+	       gw_catalog_version(catalog) > version;
+}
+
+/* Until what came first is known here. Who has lost often goes on without a
+ * pause then: pauses that grow would let those win who have just come. */
+static struct err *
+after_loss(struct gw_stmt *s, struct arena *a, unsigned tries, uint64_t version)
+{
+	struct gw_catalog *catalog = s->worker->catalog;
+
+	TRY(gw_stmt_check(s, a));
+	if (tries <= PAUSES)
+		(void)gw_stmt_backoff(s, tries);
+	else
+		gw_catalog_refresh(catalog);
+	(void)gw_catalog_wait(catalog, version + 1, news_until(s));
+	return gw_stmt_check(s, a);
+}
+
+static void
+begin_try(struct gw_change *ch)
+{
+	struct gw_stmt *s = ch->stmt;
+
+	ch->own = arena_new(ch->arena, "catalog change");
+	ch->stored = cl_catalog_ref(gw_catalog_now(s->worker->catalog));
+	cl_catalog_keep(ch->stored, ch->own);
+	ch->catalog = gw_temp_newest(s);
+	ch->ddl = cl_ddl_new(ch->own, ch->catalog);
+	if (s->temp)
+		cl_ddl_allow_temp(ch->ddl, gw_temp_ids(s->temp));
+}
+
+struct err *
+gw_change_run(struct gw_stmt *s, struct arena *a,
+    struct err *(*decide)(struct gw_change *ch, void *arg), void *arg)
+{
+	bool confirmed = false;
+
+	for (unsigned tries = 1;; tries++) {
+		uint64_t version = gw_catalog_version(s->worker->catalog);
+		struct gw_change ch = {.stmt = s, .arena = a};
+		enum result result = DONE;
+		struct err *e;
+
+		begin_try(&ch);
+		e = decide(&ch, arg);
+		/* A proposal is refused if the snapshot is old. What is told or
+		 * settled without one, or before, has to rest on the newest. */
+		if (!confirmed &&
+		    (e || ch.nothing ||
+			(s->settle && !cl_ddl_only_temp(ch.ddl)))) {
+			confirmed = true;
+			if (is_behind(s, version)) {
+				result = DECIDE_AGAIN;
+				e = NULL;
+			}
+		}
+		if (result == DONE && !e && !ch.nothing)
+			e = carry_out(&ch, &result);
+		arena_free(ch.own);
+		if (e || result == DONE)
+			return e;
+		if (result == LOST_RACE)
+			TRY(after_loss(s, a, tries, version));
+	}
+}
+
+void
+gw_change_see(struct gw_change *ch)
+{
+	ch->catalog = cl_ddl_outcome(ch->ddl);
+}

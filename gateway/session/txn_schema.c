@@ -1,0 +1,88 @@
+#include "gateway/session/txn_schema.h"
+
+#include "cluster/pending.h"
+#include "gateway/worker/view.h"
+
+bool
+gw_txn_changes_cluster(const struct sql_stmt *stmt)
+{
+	return stmt->kind == SQL_STMT_ALTER_CLUSTER ||
+	       stmt->kind == SQL_STMT_ALTER_NODE;
+}
+
+bool
+gw_txn_needs_block(const struct sql_stmt *stmt)
+{
+	switch (stmt->kind) {
+	case SQL_STMT_CREATE_TABLE:
+		return stmt->u.create_table->as != NULL;
+	case SQL_STMT_CREATE_SCHEMA:
+	case SQL_STMT_ALTER_TYPE:
+	case SQL_STMT_ALTER_SEQUENCE:
+		return true;
+	default:
+		return false;
+	}
+}
+
+/* The statement may refer to columns that the block has brought to an open
+ * table, so these become schema changes of the block. */
+struct err *
+gw_txn_schema_begin(struct gw_session *s, struct gw_portal *p)
+{
+	struct gw_txn_columns *c = &s->columns;
+
+	if (c->recorded == c->n)
+		return NULL;
+	TRY(gw_pending_register(
+	    &p->stmt, p->arena, c->items + c->recorded, c->n - c->recorded));
+	gw_txn_columns_recorded(s, c->n);
+	return NULL;
+}
+
+void
+gw_txn_schema_end(struct gw_session *s, struct gw_portal *p)
+{
+	struct err *e;
+
+	if (s->txn == GW_TXN_IDLE || s->implicit || s->txn_stays ||
+	    !(gw_txn_changes_cluster(p->st->stmt) ||
+		gw_pending_has_moved(s->pending)))
+		return;
+	s->txn_stays = true;
+	e = ERR(p->arena, ERRCODE_SUCCESSFUL_COMPLETION,
+	    "%s is not part of the transaction", sql_tag(p->st->stmt));
+	err_detail(e, "Changes of placement and of the cluster take effect at "
+		      "once.");
+	e->severity = ERR_NOTICE;
+	gw_session_notice(s, e);
+}
+
+struct gw_schema_mark
+gw_txn_schema_mark(const struct gw_session *s)
+{
+	return (struct gw_schema_mark){
+	    gw_pending_mark(s->pending), s->columns.recorded};
+}
+
+struct err *
+gw_txn_schema_cut(
+    struct gw_session *s, struct arena *a, struct gw_schema_mark m)
+{
+	gw_txn_columns_recorded(s, m.columns);
+	return gw_pending_cut(s->pending, a, m.changes);
+}
+
+struct err *
+gw_txn_schema_copy(struct gw_portal *p)
+{
+	const struct sql_stmt *stmt = p->st->stmt;
+	const struct cl_object *o;
+
+	if (stmt->kind != SQL_STMT_COPY || !stmt->u.copy.from ||
+	    !cl_pending_any(p->env.catalog) ||
+	    sql_find_relation(p->arena, &p->env, &stmt->u.copy.table, &o) ||
+	    o->kind != CL_TABLE)
+		return NULL;
+	return gw_view_may_write(&p->stmt, p->arena, &o->u.table);
+}

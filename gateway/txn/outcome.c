@@ -1,0 +1,259 @@
+#include "gateway/txn/outcome.h"
+
+#include "base/fiber.h"
+#include "expr/table.h"
+#include "gateway/kv/rowlocks.h"
+#include "gateway/kv/source.h"
+#include "gateway/txn/overlay.h"
+#include "gateway/worker/worker.h"
+
+static const struct cl_column columns[] = {
+    {.id = 1, .type = EX_UUID, .typmod = -1, .flags = CL_COL_NOT_NULL},
+    {.id = 2, .type = EX_BOOL, .typmod = -1}};
+static const uint32_t key_columns[] = {1};
+static const uint32_t value_columns[] = {2};
+static const struct cl_table outcomes = {.id = CL_TABLE_OUTCOMES,
+    .name = {"outcomes", 8},
+    .placement = CL_PLACEMENT_DEFAULT,
+    .n_columns = 2,
+    .columns = columns,
+    .n_pkey = 1,
+    .pkey = key_columns,
+    .next_column = 3};
+
+static struct err *
+key_of(struct arena *a, const uint8_t id[16], struct str *out)
+{
+	struct val v = val_str(EX_UUID, arena_str(a, str_of(id, 16)));
+	struct buf b;
+
+	buf_init(&b, a);
+	TRY(ex_table_key(a, &outcomes, &v, &b));
+	*out = buf_view(&b);
+	return NULL;
+}
+
+void
+gw_outcome_id(struct gw_worker *w, uint8_t id[16])
+{
+	uint64_t ms = world_wall_us(w->world) / 1000;
+
+	world_random(w->world, id, 16);
+	for (int i = 0; i < 6; i++)
+		id[i] = (uint8_t)(ms >> (40 - 8 * i));
+	id[6] = (uint8_t)((id[6] & 0x0f) | 0x70);
+	id[8] = (uint8_t)((id[8] & 0x3f) | 0x80);
+}
+
+uint64_t
+gw_outcome_ms(const uint8_t id[16])
+{
+	uint64_t ms = 0;
+
+	for (int i = 0; i < 6; i++)
+		ms = ms << 8 | id[i];
+	return ms;
+}
+
+/* A copy of the statement that may read and lock outcome rows. */
+static struct gw_stmt
+privileged(const struct gw_stmt *s, struct gw_rowlocks *locks)
+{
+	struct gw_stmt own = *s;
+
+	own.locks = locks;
+	own.alone = false;
+	own.as_role = 0;
+	own.consistency = CL_QUORUM;
+	return own;
+}
+
+/* Reads a row, and locks its key if `lock` says so. Without waiting, a key that
+ * is locked gives 55P03. */
+static struct err *
+look(struct gw_stmt *s, struct arena *a, struct str key, enum sql_row_lock lock,
+    enum sql_row_wait wait, enum gw_outcome *out)
+{
+	struct sql_source *src = gw_source_new(a, s);
+	struct sql_scan_req what = {.table = &outcomes,
+	    .columns = value_columns,
+	    .n_columns = 1,
+	    .lock = lock,
+	    .lock_wait = wait};
+	struct sql_row row = {.vals = NULL};
+	bool found;
+
+	TRY(src->ops->get(src, a, &what, &key, 1, &row, &found));
+	*out = !found             ? GW_OUTCOME_NONE
+	       : row.vals[0].null ? GW_OUTCOME_PART
+	       : row.vals[0].u.b  ? GW_OUTCOME_COMMITTED
+				  : GW_OUTCOME_ABORTED;
+	return NULL;
+}
+
+/* ---- the transaction itself ---- */
+
+struct err *
+gw_outcome_put(struct gw_worker *w, struct arena *a, struct gw_overlay *o,
+    const uint8_t id[16], bool is_new, struct val value)
+{
+	const struct gw_overlay_table *t = gw_overlay_table(o, outcomes.id);
+	struct val vals[2] = {val_str(EX_UUID, str_of(id, 16)), value};
+	struct gw_change c = {.cond = is_new ? GW_IF_STILL_ABSENT : GW_IF_ANY};
+	struct buf row;
+
+	if (!t)
+		t = gw_overlay_add_table(
+		    o, &outcomes, gw_catalog_now(w->catalog));
+	c.table = t;
+	TRY(key_of(a, id, &c.key));
+	buf_init(&row, a);
+	TRY(ex_table_row(a, &outcomes, vals, SIZE_MAX, &row));
+	c.value = buf_view(&row);
+	return gw_overlay_put(o, &c);
+}
+
+struct err *
+gw_outcome_lock(const struct gw_stmt *s, struct arena *a,
+    struct gw_rowlocks *locks, const uint8_t id[16])
+{
+	struct gw_stmt own = privileged(s, locks);
+	struct cl_point row;
+	enum gw_outcome there;
+	struct gw_route to;
+	uint32_t savepoint;
+	struct str key;
+	struct err *e;
+	struct buf b;
+
+	TRY(key_of(a, id, &key));
+	savepoint = gw_rowlocks_apart(locks, 0);
+	e = look(&own, a, key, SQL_ROW_UPDATE, SQL_ROW_WAIT, &there);
+	(void)gw_rowlocks_apart(locks, savepoint);
+	TRY(e);
+	if (!gw_route_row(
+		gw_catalog_now(s->worker->catalog), &outcomes, key, &to))
+		return NULL;
+	buf_init(&b, a);
+	ex_table_row_key(&b, &outcomes, to.slot, key);
+	row = (struct cl_point){to.placement, to.slot, to.epoch, buf_view(&b)};
+	gw_rowlocks_watch(locks, &to, &row);
+	return NULL;
+}
+
+/* ---- other sessions ---- */
+
+/* Other sessions that probe the lock hold it for a moment. */
+#define LOOKS   5
+#define LOOK_US 20000u
+
+struct err *
+gw_outcome_read(const struct gw_stmt *s, struct arena *a, const uint8_t id[16],
+    enum gw_outcome *out)
+{
+	struct gw_stmt own = privileged(s, NULL);
+	struct str key;
+
+	TRY(key_of(a, id, &key));
+	return look(&own, a, key, SQL_ROW_FREE, SQL_ROW_WAIT, out);
+}
+
+/* *taken: another session inserted the row first. */
+static struct err *
+write_aborted(struct gw_stmt *s, struct arena *a, const uint8_t id[16],
+    struct str key, bool *taken)
+{
+	struct sql_source *src = gw_source_new(a, s);
+	struct val vals[2] = {
+	    val_str(EX_UUID, str_of(id, 16)), val_bool(false)};
+	struct sql_write w = {
+	    .kind = SQL_INSERT, .table = &outcomes, .key = key, .vals = vals};
+
+	TRY(src->ops->finish(src, a, &w, 1));
+	*taken = w.result != SQL_WRITE_DONE;
+	return NULL;
+}
+
+/* Leaves the key locked if it finds no final outcome and no other lock. */
+static struct err *
+probe(struct gw_stmt *s, struct arena *a, struct str key, enum gw_outcome *out)
+{
+	struct world *w = s->worker->world;
+
+	for (int i = 0; i < LOOKS; i++) {
+		struct err *e;
+
+		TRY(look(s, a, key, SQL_ROW_FREE, SQL_ROW_WAIT, out));
+		if (*out == GW_OUTCOME_COMMITTED || *out == GW_OUTCOME_ABORTED)
+			return NULL;
+		e = look(s, a, key, SQL_ROW_UPDATE, SQL_ROW_NOWAIT, out);
+		if (!e || !err_is(e, ERRCODE_LOCK_NOT_AVAILABLE))
+			return e;
+		if (fiber_sleep(w, world_mono_us(w) + LOOK_US) == WAKE_CANCEL)
+			break;
+	}
+	*out = GW_OUTCOME_RUNNING;
+	return NULL;
+}
+
+static struct err *
+ask(struct gw_stmt *s, struct arena *a, const uint8_t id[16], bool may_abort,
+    enum gw_outcome *out)
+{
+	struct str key;
+	bool taken;
+
+	TRY(key_of(a, id, &key));
+	do {
+		TRY(probe(s, a, key, out));
+		if (*out != GW_OUTCOME_NONE || !may_abort)
+			return NULL;
+		TRY(write_aborted(s, a, id, key, &taken));
+	} while (taken);
+	*out = GW_OUTCOME_ABORTED;
+	return NULL;
+}
+
+struct err *
+gw_outcome_ask(const struct gw_stmt *s, struct arena *a, const uint8_t id[16],
+    bool may_abort, enum gw_outcome *out)
+{
+	struct gw_stmt own;
+	struct gw_ops ops;
+	struct err *e;
+
+	gw_ops_init(&ops, s->worker);
+	own = privileged(s, gw_rowlocks_new(s->worker, &ops));
+	own.ops = &ops;
+	e = ask(&own, a, id, may_abort, out);
+	gw_rowlocks_end(own.locks);
+	return e;
+}
+
+struct err *
+gw_outcome_await(struct gw_stmt *s, struct arena *a, const uint8_t id[16])
+{
+	struct gw_rowlocks *locks = gw_rowlocks_of(s);
+	enum gw_outcome there;
+	struct gw_stmt own;
+	struct gw_ops ops;
+	uint32_t before;
+	struct str key;
+	struct err *e;
+
+	TRY(key_of(a, id, &key));
+	own = privileged(s, locks);
+	/* The ATOMIC forms have no locks, so they cannot be in a deadlock. */
+	if (!locks) {
+		gw_ops_init(&ops, s->worker);
+		own.ops = &ops;
+		own.locks = gw_rowlocks_new(s->worker, &ops);
+	}
+	before = gw_rowlocks_savepoint(own.locks);
+	e = look(&own, a, key, SQL_ROW_KEY_SHARE, SQL_ROW_WAIT, &there);
+	gw_rowlocks_back(own.locks, before);
+	if (!locks)
+		gw_rowlocks_end(own.locks);
+	gw_stmt_progress(s);
+	return e;
+}

@@ -1,0 +1,28 @@
+/* The catalog as a session sees it, which differs from the stored one while
+ * transactions have uncommitted schema changes (cluster/pending.h). */
+#ifndef GATEWAY_WORKER_VIEW_H
+#define GATEWAY_WORKER_VIEW_H
+
+#include "gateway/worker/stmt.h"
+
+struct gw_view {
+	uint32_t txn; /* whose changes it shows: a CL_PENDING record, or 0 */
+	/* The transaction whose hold made gw_view_may_write fail, or 0. */
+	uint32_t blocker;
+	/* The cached snapshot, and what it was made from. */
+	struct cl_catalog *shown, *stored;
+	uint32_t shown_txn;
+};
+
+/* A view without a transaction, which lives as long as `a`. */
+struct gw_view *gw_view_new(struct arena *a);
+/* The newest snapshot; without a view, the stored one. It is borrowed until the
+ * next call or wait. */
+struct cl_catalog *gw_view_now(struct gw_view *v, struct gw_worker *w);
+
+/* Fails with 40001 if another transaction holds the table against writers. The
+ * statement is then stale, and its view names the blocker to wait for. */
+struct err *gw_view_may_write(
+    struct gw_stmt *s, struct arena *a, const struct cl_table *t);
+
+#endif

@@ -36,6 +36,8 @@ gw_owner_of(const struct cl_object *o)
 	switch (o->kind) {
 	case CL_DATABASE:
 		return o->u.database.owner;
+	case CL_SCHEMA:
+		return o->u.schema.owner;
 	case CL_TABLE:
 		return o->u.table.owner;
 	case CL_SEQUENCE:
@@ -208,8 +210,8 @@ decide_schema(struct gw_change *ch, void *arg)
 	}
 	cl_ddl_require(ch->ddl, CL_DATABASE, c->def.database);
 	o.id = cl_ddl_ids(ch->ddl, 1);
-	o.u.schema =
-	    (struct cl_schema){o.id, c->def.database, .name = c->def.name};
+	o.u.schema = (struct cl_schema){
+	    o.id, c->def.database, c->def.name, c->def.owner};
 	cl_ddl_create(ch->ddl, &o);
 	c->created = true;
 	return NULL;

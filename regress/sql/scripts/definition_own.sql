@@ -1,5 +1,4 @@
--- skaidb: a definition takes effect at once, also in a block, and so does what
--- the block had written before
+-- Definitions in a block, beside its rows, savepoints and cursors.
 create table t (id int primary key, v int);
 begin;
 insert into t values (1, 1);
@@ -11,7 +10,7 @@ insert into t values (3, 3);
 rollback;
 select * from t order by id;
 
--- Only rows can tell that it fails: what came before is kept.
+-- The block's own row makes the index fail.
 begin;
 insert into t values (4, 1);
 create unique index on t (v);
@@ -27,9 +26,9 @@ begin;
 delete from child where id = 2;
 alter table child validate constraint c;
 commit;
-select * from child;
+select * from child order by id;
 
--- Savepoints stay, with nothing before them to go back to.
+-- ROLLBACK TO undoes a schema.
 begin;
 insert into t values (5, 5);
 savepoint a;

@@ -36,8 +36,8 @@ sql_trace_expr(
 	if (!t)
 		return;
 	note = NEW(b->arena, struct sql_traced_type);
-	*note =
-	    (struct sql_traced_type){bound->type, bound->typmod, bound->domain};
+	*note = (struct sql_traced_type){
+	    bound->type, bound->typmod, bound->domain, bound};
 	map_put(t->types, ADDRESS(e), note);
 }
 

@@ -9,6 +9,7 @@ struct sql_traced_type {
 	uint32_t type;
 	int32_t typmod;
 	uint32_t domain;
+	const struct expr *bound; /* for the fields of a record */
 };
 
 /* One column that a reference or a star resolved to. */

@@ -328,3 +328,12 @@ sql_pg_needs_quotes(const char *word)
 
 	return k >= 0 && ScanKeywordCategories[k] != UNRESERVED_KEYWORD;
 }
+
+const char *
+sql_pg_keyword(int i, int *category)
+{
+	if (i >= ScanKeywords.num_keywords)
+		return NULL;
+	*category = ScanKeywordCategories[i];
+	return GetScanKeyword(i, &ScanKeywords);
+}

@@ -37,5 +37,8 @@ struct err *sql_pg_parse(struct arena *a, struct sql_pg_input *in,
 /* Whether an identifier in lower case must be quoted because the grammar gives
  * the word a meaning. */
 bool sql_pg_needs_quotes(const char *word);
+/* The i-th keyword in alphabetical order; NULL past the last. Its category is
+ * 0 unreserved, 1 column name, 2 type or function name, or 3 reserved. */
+const char *sql_pg_keyword(int i, int *category);
 
 #endif

@@ -1,0 +1,175 @@
+/* Access control lists, and the names of roles. */
+#include <ctype.h>
+
+#include "expr/array/array.h"
+#include "gateway/pgviews/objects.h"
+
+/* In the order in which an aclitem lists them. */
+static const char letters[] = "arwdDxtXUCTcsA";
+static const char *const words[] = {"INSERT", "SELECT", "UPDATE", "DELETE",
+    "TRUNCATE", "REFERENCES", "TRIGGER", "EXECUTE", "USAGE", "CREATE",
+    "TEMPORARY", "CONNECT", "SET", "ALTER SYSTEM"};
+
+BODY(get_userbyid)
+{
+	uint32_t id = (uint32_t)args[0].u.i;
+	struct gw_caller call;
+	struct str name;
+
+	UNUSED(n);
+	TRY(gw_caller_of(ctx, &call));
+	name = gw_role_name(call.catalog, id);
+	ex_set_str(out,
+	    name.len ? arena_str(ctx->arena, name)
+		     : str_c(arena_printf(ctx->arena, "unknown (OID=%u)", id)));
+	return NULL;
+}
+
+/* ---- writing ---- */
+
+/* Role 0 is PUBLIC, which has no name. Keywords need no quotes here. */
+static void
+put_role(struct buf *b, const struct cl_catalog *c, uint32_t role)
+{
+	struct str name = gw_role_name(c, role);
+	bool plain = true;
+
+	for (size_t i = 0; i < name.len; i++)
+		plain &= isalnum((unsigned char)name.p[i]) || name.p[i] == '_';
+	if (role && !name.len)
+		buf_printf(b, "%u", role);
+	else if (plain)
+		buf_str(b, name);
+	else
+		ex_put_ident(b, name);
+}
+
+static struct val
+item(struct arena *a, const struct cl_catalog *c, uint32_t grantee,
+    const char *modes, uint32_t grantor)
+{
+	struct buf b;
+
+	buf_init(&b, a);
+	put_role(&b, c, grantee);
+	buf_printf(&b, "=%s/", modes);
+	put_role(&b, c, grantor);
+	return val_str(EX_ACLITEM, buf_view(&b));
+}
+
+BODY(acldefault)
+{
+	static const struct {
+		char kind;
+		const char *public, *owner;
+	} defaults[] = {{'c', "", ""}, {'r', "", "arwdDxt"}, {'s', "", "rwU"},
+	    {'d', "Tc", "CTc"}, {'f', "X", "X"}, {'l', "U", "U"},
+	    {'L', "", "rw"}, {'n', "", "UC"}, {'p', "", "sA"}, {'t', "", "C"},
+	    {'F', "", "U"}, {'S', "", "U"}, {'T', "U", "U"}};
+	char kind = args[0].u.s.len ? (char)args[0].u.s.p[0] : ' ';
+	uint32_t owner = (uint32_t)args[1].u.i, count = 0;
+	struct gw_caller call;
+	struct val items[2];
+
+	UNUSED(n);
+	TRY(gw_caller_of(ctx, &call));
+	for (size_t i = 0; i < sizeof defaults / sizeof *defaults; i++) {
+		if (defaults[i].kind != kind)
+			continue;
+		if (*defaults[i].public)
+			items[count++] = item(ctx->arena, call.catalog, 0,
+			    defaults[i].public, owner);
+		if (*defaults[i].owner)
+			items[count++] = item(ctx->arena, call.catalog, owner,
+			    defaults[i].owner, owner);
+		return ex_array_make(ctx->arena, EX_ACLITEM, items, count, out);
+	}
+	return ERR(ctx->arena, ERRCODE_INTERNAL_ERROR,
+	    "unrecognized objtype abbreviation: %c",
+	    isprint((unsigned char)kind) ? kind : '?');
+}
+
+/* ---- reading ---- */
+
+/* Takes a role name off *text, up to `end`, and gives its OID. */
+static struct err *
+take_role(struct arena *a, const struct cl_catalog *c, struct str *text,
+    char end, uint32_t *role)
+{
+	const struct cl_object *o;
+	bool quoted = false;
+	uint64_t number = 0;
+	struct buf name;
+	size_t i;
+
+	buf_init(&name, a);
+	for (i = 0; i < text->len && (quoted || text->p[i] != end); i++) {
+		if (text->p[i] != '"' || (quoted && i + 1 < text->len &&
+					     text->p[i + 1] == '"' && ++i))
+			buf_u8(&name, (uint8_t)text->p[i]);
+		else
+			quoted = !quoted;
+	}
+	*text = str_skip(*text, i < text->len ? i + 1 : i);
+	o = cl_find_name(c, CL_ROLE, 0, buf_view(&name));
+	if (!o && name.len && !str_u64(buf_view(&name), &number))
+		return ERR(a, ERRCODE_UNDEFINED_OBJECT,
+		    "role \"%s\" does not exist", buf_cstr(&name));
+	*role = o ? o->id : (uint32_t)number;
+	return NULL;
+}
+
+static struct err *
+explode(struct arena *a, const struct cl_catalog *c, struct str text,
+    struct gw_row_list *rows)
+{
+	uint32_t grantee = 0, grantor = 0;
+	const char *modes;
+	size_t len;
+
+	TRY(take_role(a, c, &text, '=', &grantee));
+	modes = arena_cstr(a, text);
+	len = strcspn(modes, "/");
+	text = str_skip(text, len < text.len ? len + 1 : len);
+	TRY(take_role(a, c, &text, '\0', &grantor));
+	for (size_t i = 0; letters[i]; i++) {
+		const char *at = memchr(modes, letters[i], len);
+
+		if (at)
+			gw_row_list_add(a, rows,
+			    (struct val[]){val_int(EX_OID, grantor),
+				val_int(EX_OID, grantee),
+				val_str(EX_TEXT, str_c(words[i])),
+				val_bool(at[1] == '*')});
+	}
+	return NULL;
+}
+
+SET_OPEN(aclexplode)
+{
+	struct ex_array items = ex_array_open(args[0]);
+	struct gw_caller call;
+	struct val v;
+
+	UNUSED(n);
+	TRY(gw_caller_of(ctx, &call));
+	*state = gw_row_list_new(ctx->arena, 4);
+	while (ex_array_next(&items, &v)) {
+		if (v.null)
+			return ERR(ctx->arena, ERRCODE_NULL_VALUE_NOT_ALLOWED,
+			    "ACL arrays must not contain null values");
+		TRY(explode(ctx->arena, call.catalog, v.u.s, *state));
+	}
+	return NULL;
+}
+
+static const struct ex_func funcs[] = {
+    FN_STABLE(1642, "pg_get_userbyid", get_userbyid, EX_NAME, EX_OID),
+    FN_STABLE(
+	3943, "acldefault", acldefault, EX_ACLITEM_ARRAY, EX_CHAR, EX_OID),
+    {GW_SET_FUNCTION(
+	 1689, "aclexplode", aclexplode, EX_RECORD, EX_ACLITEM_ARRAY),
+	FN_COLUMNS({"grantor", EX_OID, -1}, {"grantee", EX_OID, -1},
+	    {"privilege_type", EX_TEXT, -1}, {"is_grantable", EX_BOOL, -1})},
+};
+GW_FUNCTIONS(acl);

@@ -1,0 +1,383 @@
+/* has_*_privilege and pg_has_role. There is no GRANT: a superuser and the owner
+ * of an object have every privilege on it, and other roles have what is open to
+ * all (worker/access.h). */
+#include <strings.h>
+
+#include "expr/agg/agg.h"
+#include "expr/scalar/reg.h"
+#include "expr/type_impl.h"
+#include "gateway/pgviews/objects.h"
+#include "sql/bind/user_type.h"
+
+#define TABLESPACE_DEFAULT 1663u
+#define TABLESPACE_GLOBAL  1664u
+
+struct inquiry {
+	const struct ex_ctx *ctx;
+	struct gw_caller call;
+	const struct val *object; /* its name or OID, then perhaps a column */
+	/* What a lookup finds out. */
+	bool exists;
+	uint32_t owner;
+	const char *open; /* the privileges of all roles, in the list's form */
+};
+
+struct kind {
+	const char *privileges; /* each between commas */
+	struct err *(*find)(struct inquiry *q);
+	uint32_t n_args; /* that name the object */
+};
+
+/* ---- objects ---- */
+
+static bool
+by_name(const struct inquiry *q)
+{
+	return q->object->type != EX_OID;
+}
+
+/* The OID of the object, whose name a literal of type `reg` would have. */
+static struct err *
+oid_of(struct inquiry *q, uint32_t reg, uint32_t *oid)
+{
+	struct val v = *q->object;
+
+	if (by_name(q))
+		TRY(ex_in(q->ctx->arena, q->ctx->env, reg, -1, v.u.s, &v));
+	*oid = (uint32_t)v.u.i;
+	return gw_caller_of(q->ctx, &q->call);
+}
+
+static struct err *
+missing(const struct inquiry *q, const char *sqlstate, const char *what)
+{
+	if (!by_name(q))
+		return NULL;
+	return ERR(q->ctx->arena, sqlstate, "%s \"%.*s\" does not exist", what,
+	    STR_FMT(q->object->u.s));
+}
+
+static struct err *
+find_class(struct inquiry *q, struct gw_class *c)
+{
+	uint32_t oid;
+
+	TRY(oid_of(q, EX_REGCLASS, &oid));
+	*c = gw_class_of(q->ctx->arena, &q->call.env, oid);
+	q->exists = c->kind != 0;
+	q->owner = c->owner;
+	if (c->system && !c->system->def->restricted)
+		q->open = ",SELECT,";
+	return NULL;
+}
+
+static struct err *
+find_table(struct inquiry *q)
+{
+	struct gw_class c;
+
+	return find_class(q, &c);
+}
+
+static struct err *
+find_sequence(struct inquiry *q)
+{
+	struct gw_class c;
+
+	TRY(find_class(q, &c));
+	if (!c.kind || c.kind == 'S')
+		return NULL;
+	return ERR(q->ctx->arena, ERRCODE_WRONG_OBJECT_TYPE,
+	    "\"%.*s\" is not a sequence", STR_FMT(c.name));
+}
+
+static struct str
+column_name(const struct gw_class *c, int64_t attnum)
+{
+	const struct cl_column *column = gw_class_column(c, attnum);
+
+	if (c->system && attnum > 0 && attnum <= c->system->table.n_columns)
+		return str_c(c->system->table.columns[attnum - 1].name);
+	return column ? column->name : STR_NONE;
+}
+
+static struct err *
+find_column(struct inquiry *q)
+{
+	struct val column = q->object[1];
+	struct gw_class c;
+
+	TRY(find_class(q, &c));
+	if (!c.kind)
+		return NULL;
+	if (column.type == EX_INT2) {
+		q->exists =
+		    column_name(&c, column.u.i).len ||
+		    (c.kind == 'r' && column.u.i < 0 && column.u.i > -7);
+		return NULL;
+	}
+	for (int64_t i = 1; column.u.s.len && i <= CL_COLUMNS_MAX; i++)
+		if (str_eq(column_name(&c, i), column.u.s))
+			return NULL;
+	return ERR(q->ctx->arena, ERRCODE_UNDEFINED_COLUMN,
+	    "column \"%.*s\" of relation \"%.*s\" does not exist",
+	    STR_FMT(column.u.s), STR_FMT(c.name));
+}
+
+static struct err *
+find_schema(struct inquiry *q)
+{
+	const struct sql_env *env = &q->call.env;
+	uint32_t id = by_name(q) ? sql_schema_id(env->catalog, env->database,
+				       q->object->u.s)
+				 : (uint32_t)q->object->u.i;
+
+	q->exists = sql_schema_name(env->catalog, id).len != 0;
+	q->owner = gw_schema_owner(env, id);
+	q->open = id == CL_SCHEMA_TEMP     ? ",USAGE,CREATE,"
+		  : id == SQL_SCHEMA_TOAST ? ""
+					   : ",USAGE,";
+	return q->exists ? NULL
+			 : missing(q, ERRCODE_INVALID_SCHEMA_NAME, "schema");
+}
+
+static const struct cl_object *
+cluster_object(const struct cl_catalog *c, enum cl_kind kind, struct val v)
+{
+	return v.type == EX_OID ? cl_find(c, kind, (uint32_t)v.u.i)
+				: cl_find_name(c, kind, 0, v.u.s);
+}
+
+static struct err *
+find_database(struct inquiry *q)
+{
+	const struct cl_object *o =
+	    cluster_object(q->call.catalog, CL_DATABASE, *q->object);
+
+	if (!o)
+		return missing(q, ERRCODE_INVALID_CATALOG_NAME, "database");
+	q->exists = true;
+	q->owner = o->u.database.owner;
+	q->open = ",CONNECT,TEMPORARY,TEMP,";
+	return NULL;
+}
+
+/* A role is a member of itself only. */
+static struct err *
+find_role(struct inquiry *q)
+{
+	const struct cl_object *o =
+	    cluster_object(q->call.catalog, CL_ROLE, *q->object);
+
+	q->exists = true;
+	q->owner = o ? o->id : 0;
+	return o ? NULL : missing(q, ERRCODE_UNDEFINED_OBJECT, "role");
+}
+
+static struct err *
+find_function(struct inquiry *q)
+{
+	uint32_t oid;
+
+	TRY(oid_of(q, EX_REGPROCEDURE, &oid));
+	q->exists = ex_func(oid) || ex_agg(oid);
+	q->open = ",EXECUTE,";
+	return NULL;
+}
+
+static struct err *
+find_type(struct inquiry *q)
+{
+	const struct cl_object *o;
+	uint32_t oid;
+
+	TRY(oid_of(q, EX_REGTYPE, &oid));
+	o = sql_type_object(q->call.catalog, oid);
+	q->exists = ex_type_exists(q->ctx->arena, oid);
+	q->owner = o && o->kind == CL_TYPE ? o->u.type.owner : 0;
+	q->open = ",USAGE,";
+	return NULL;
+}
+
+/* Whether the object is the one with this name and OID. */
+static bool
+is(const struct inquiry *q, const char *name, uint32_t oid)
+{
+	return by_name(q) ? str_eq(q->object->u.s, str_c(name))
+			  : q->object->u.i == oid;
+}
+
+static struct err *
+find_language(struct inquiry *q)
+{
+	q->exists = is(q, "internal", 12) || is(q, "c", 13) ||
+		    is(q, "sql", 14) || is(q, "plpgsql", GW_LANGUAGE_PLPGSQL);
+	q->open = ",USAGE,";
+	return q->exists ? NULL
+			 : missing(q, ERRCODE_UNDEFINED_OBJECT, "language");
+}
+
+static struct err *
+find_tablespace(struct inquiry *q)
+{
+	q->exists = is(q, "pg_default", TABLESPACE_DEFAULT) ||
+		    is(q, "pg_global", TABLESPACE_GLOBAL);
+	return q->exists ? NULL
+			 : missing(q, ERRCODE_UNDEFINED_OBJECT, "tablespace");
+}
+
+static struct err *
+find_server(struct inquiry *q)
+{
+	return missing(q, ERRCODE_UNDEFINED_OBJECT, "server");
+}
+
+static struct err *
+find_wrapper(struct inquiry *q)
+{
+	return missing(q, ERRCODE_UNDEFINED_OBJECT, "foreign-data wrapper");
+}
+
+static struct err *
+find_parameter(struct inquiry *q)
+{
+	q->exists = true;
+	return NULL;
+}
+
+/* ---- privileges ---- */
+
+static bool
+is_listed(const char *list, struct str word)
+{
+	for (; list && *list && list[1]; list = strchr(list + 1, ','))
+		if (strcspn(list + 1, ",") == word.len &&
+		    strncasecmp(list + 1, (const char *)word.p, word.len) == 0)
+			return true;
+	return false;
+}
+
+static bool
+take_suffix(struct str *word, const char *suffix)
+{
+	size_t len = strlen(suffix);
+
+	if (word->len <= len ||
+	    strncasecmp((const char *)word->p + word->len - len, suffix, len))
+		return false;
+	word->len -= len;
+	return true;
+}
+
+/* Whether the role, which is NULL for PUBLIC, has any of the privileges. */
+static struct err *
+has_any(const struct inquiry *q, const struct kind *k,
+    const struct cl_role *role, struct str text, bool *has)
+{
+	bool of_role = k->find == find_role;
+	char *rest = arena_cstr(q->ctx->arena, text);
+
+	*has = false;
+	for (char *next; (next = strsep(&rest, ","));) {
+		struct str whole = ex_trim(str_c(next)), word = whole;
+		bool to_grant =
+		    take_suffix(&word, " WITH GRANT OPTION") ||
+		    (of_role && take_suffix(&word, " WITH ADMIN OPTION"));
+
+		if (!is_listed(k->privileges, word))
+			return ERR(q->ctx->arena,
+			    ERRCODE_INVALID_PARAMETER_VALUE,
+			    "unrecognized privilege type: \"%.*s\"",
+			    STR_FMT(whole));
+		*has |=
+		    (role && role->superuser) ||
+		    (role && role->id == q->owner && !(of_role && to_grant)) ||
+		    (!to_grant && is_listed(q->open, word));
+	}
+	return NULL;
+}
+
+static struct err *
+has_privilege(const struct ex_ctx *ctx, const struct kind *k,
+    const struct val *args, uint32_t n, struct val *out)
+{
+	struct inquiry q = {.ctx = ctx, .object = args + n - 1 - k->n_args};
+	const struct cl_object *role;
+	bool has;
+
+	TRY(gw_caller_of(ctx, &q.call));
+	TRY(k->find(&q));
+	role = cluster_object(q.call.catalog, CL_ROLE,
+	    q.object == args ? val_str(EX_NAME, ctx->env->user) : args[0]);
+	if (!role && q.object != args && args[0].type == EX_NAME &&
+	    !str_eq(args[0].u.s, STR("public")))
+		return ERR(ctx->arena, ERRCODE_UNDEFINED_OBJECT,
+		    "role \"%.*s\" does not exist", STR_FMT(args[0].u.s));
+	TRY(has_any(&q, k, role ? &role->u.role : NULL, args[n - 1].u.s, &has));
+	if (q.exists)
+		ex_set_bool(out, has);
+	return NULL;
+}
+
+#define KIND(body, find, n_args, privileges)                                   \
+	BODY(body)                                                             \
+	{                                                                      \
+		static const struct kind k = {privileges, find, n_args};       \
+		return has_privilege(ctx, &k, args, n, out);                   \
+	}
+#define OF_COLUMNS ",SELECT,INSERT,UPDATE,REFERENCES,"
+KIND(of_table, find_table, 1, OF_COLUMNS "DELETE,TRUNCATE,TRIGGER,")
+KIND(of_any_column, find_table, 1, OF_COLUMNS)
+KIND(of_column, find_column, 2, OF_COLUMNS)
+KIND(of_sequence, find_sequence, 1, ",USAGE,SELECT,UPDATE,")
+KIND(of_schema, find_schema, 1, ",USAGE,CREATE,")
+KIND(of_database, find_database, 1, ",CREATE,CONNECT,TEMPORARY,TEMP,")
+KIND(of_role, find_role, 1, ",USAGE,MEMBER,")
+KIND(of_function, find_function, 1, ",EXECUTE,")
+KIND(of_type, find_type, 1, ",USAGE,")
+KIND(of_language, find_language, 1, ",USAGE,")
+KIND(of_tablespace, find_tablespace, 1, ",CREATE,")
+KIND(of_server, find_server, 1, ",USAGE,")
+KIND(of_wrapper, find_wrapper, 1, ",USAGE,")
+KIND(of_parameter, find_parameter, 1, ",SET,ALTER SYSTEM,")
+
+#define HAS(id, name, body, ...)                                               \
+	FN_STABLE(id, name, body, EX_BOOL, __VA_ARGS__, EX_TEXT)
+/* The role by name, by OID or left out, and the object by name or by OID. */
+#define FORMS(id, name, body, text)                                            \
+	HAS(id, name, body, EX_NAME, text),                                    \
+	    HAS((id) + 1, name, body, EX_NAME, EX_OID),                        \
+	    HAS((id) + 2, name, body, EX_OID, text),                           \
+	    HAS((id) + 3, name, body, EX_OID, EX_OID),                         \
+	    HAS((id) + 4, name, body, text), HAS((id) + 5, name, body, EX_OID)
+#define OBJECT(id, kind, body)                                                 \
+	FORMS(id, "has_" kind "_privilege", body, EX_TEXT)
+#define COLUMN(id, ...)                                                        \
+	HAS(id, "has_column_privilege", of_column, __VA_ARGS__, EX_TEXT),      \
+	    HAS((id) + 1, "has_column_privilege", of_column, __VA_ARGS__,      \
+		EX_INT2)
+
+static const struct ex_func funcs[] = {
+    OBJECT(1922, "table", of_table),
+    OBJECT(2181, "sequence", of_sequence),
+    OBJECT(2250, "database", of_database),
+    OBJECT(2256, "function", of_function),
+    OBJECT(2262, "language", of_language),
+    OBJECT(2268, "schema", of_schema),
+    OBJECT(2390, "tablespace", of_tablespace),
+    OBJECT(3000, "foreign_data_wrapper", of_wrapper),
+    OBJECT(3006, "server", of_server),
+    OBJECT(3024, "any_column", of_any_column),
+    OBJECT(3138, "type", of_type),
+    FORMS(2705, "pg_has_role", of_role, EX_NAME),
+    COLUMN(3012, EX_NAME, EX_TEXT),
+    COLUMN(3014, EX_NAME, EX_OID),
+    COLUMN(3016, EX_OID, EX_TEXT),
+    COLUMN(3018, EX_OID, EX_OID),
+    COLUMN(3020, EX_TEXT),
+    COLUMN(3022, EX_OID),
+    HAS(6205, "has_parameter_privilege", of_parameter, EX_NAME, EX_TEXT),
+    HAS(6206, "has_parameter_privilege", of_parameter, EX_OID, EX_TEXT),
+    HAS(6207, "has_parameter_privilege", of_parameter, EX_TEXT),
+};
+GW_FUNCTIONS(privileges);

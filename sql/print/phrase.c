@@ -1,0 +1,227 @@
+/* Phrases: building them, their parentheses, and writing them out. */
+#include <stdarg.h>
+
+#include "sql/print/print_int.h"
+
+enum piece_kind { TEXT, PHRASE, BREAK, WRAP, INDENT };
+
+struct sql_piece {
+	enum piece_kind kind;
+	int amount;
+	struct str text;
+	const struct sql_phrase *phrase;
+};
+
+static void
+append(struct sql_printer *p, struct sql_phrase *to, struct sql_piece piece)
+{
+	to->pieces = arena_more(
+	    p->arena, to->pieces, to->n, &to->cap, sizeof *to->pieces);
+	to->pieces[to->n++] = piece;
+}
+
+static void
+append_text(struct sql_printer *p, struct sql_phrase *to, struct str text)
+{
+	if (text.len)
+		append(p, to, (struct sql_piece){TEXT, .text = text});
+}
+
+static void
+append_list(struct sql_printer *p, struct sql_phrase *to,
+    struct sql_phrase *const *items, uint32_t n)
+{
+	for (uint32_t i = 0; i < n; i++) {
+		append_text(p, to, i ? STR(", ") : STR_NONE);
+		append(p, to, (struct sql_piece){PHRASE, .phrase = items[i]});
+		to->reads_columns |= items[i]->reads_columns;
+	}
+}
+
+static void
+append_format(struct sql_printer *p, struct sql_phrase *to, const char *format,
+    va_list ap)
+{
+	for (const char *at; (at = strchr(format, '%')); format = at + 2) {
+		struct sql_phrase *one, **list;
+		const char *text;
+
+		append_text(p, to, str_of(format, (size_t)(at - format)));
+		if (at[1] == 'p') {
+			one = va_arg(ap, struct sql_phrase *);
+			append_list(p, to, &one, 1);
+		} else if (at[1] == 'l') {
+			list = va_arg(ap, struct sql_phrase **);
+			append_list(p, to, list, va_arg(ap, uint32_t));
+		} else {
+			ASSERT(at[1] == 's' || at[1] == 'i');
+			text = va_arg(ap, const char *);
+			if (at[1] == 'i')
+				text = sql_print_ident(p->arena, str_c(text));
+			append_text(p, to, str_c(text));
+		}
+	}
+	append_text(p, to, str_c(format));
+}
+
+struct sql_phrase *
+sql_phrase(struct sql_printer *p, enum sql_form form, const char *format, ...)
+{
+	struct sql_phrase *x = NEW(p->arena, struct sql_phrase);
+	va_list ap;
+
+	x->form = form;
+	x->value.typmod = -1;
+	va_start(ap, format);
+	append_format(p, x, format, ap);
+	va_end(ap);
+	return x;
+}
+
+void
+sql_phrase_add(
+    struct sql_printer *p, struct sql_phrase *to, const char *format, ...)
+{
+	va_list ap;
+
+	va_start(ap, format);
+	append_format(p, to, format, ap);
+	va_end(ap);
+}
+
+void
+sql_phrase_break(struct sql_printer *p, struct sql_phrase *to, int offset)
+{
+	append(p, to, (struct sql_piece){BREAK, .amount = offset});
+}
+
+void
+sql_phrase_wrap(struct sql_printer *p, struct sql_phrase *to, int offset)
+{
+	append(p, to, (struct sql_piece){WRAP, .amount = offset});
+}
+
+void
+sql_phrase_indent(struct sql_printer *p, struct sql_phrase *to, int by)
+{
+	append(p, to, (struct sql_piece){INDENT, .amount = by});
+}
+
+/* ---- parentheses ---- */
+
+static bool
+needs_parentheses(
+    const struct sql_phrase *x, enum sql_form parent, int precedence)
+{
+	bool logic = parent >= SQL_FORM_AND && parent <= SQL_FORM_NOT;
+
+	switch (x->form) {
+	case SQL_FORM_OPERATOR:
+		if (parent == SQL_FORM_OPERATOR)
+			return !precedence || x->precedence < precedence;
+		return !logic;
+	case SQL_FORM_TEST:
+		return !logic;
+	case SQL_FORM_AND:
+	case SQL_FORM_NOT:
+		return parent != SQL_FORM_AND && parent != SQL_FORM_OR;
+	case SQL_FORM_OR:
+		return parent != SQL_FORM_OR;
+	default:
+		return x->form == SQL_FORM_OTHER;
+	}
+}
+
+struct sql_phrase *
+sql_phrase_operand(struct sql_printer *p, struct sql_phrase *x,
+    enum sql_form parent, int precedence)
+{
+	if (!p->pretty || !needs_parentheses(x, parent, precedence))
+		return x;
+	return sql_phrase(p, SQL_FORM_ATOM, "(%p)", x);
+}
+
+struct sql_phrase *
+sql_phrase_enclosed(struct sql_printer *p, struct sql_phrase *x)
+{
+	return p->pretty ? x : sql_phrase(p, x->form, "(%p)", x);
+}
+
+/* ---- output ---- */
+
+/* Deeper lines are not indented further, which keeps the text linear in size.
+ */
+#define INDENT_MAX 80
+
+struct writer {
+	struct buf out;
+	int level;
+	int wrap; /* the indentation of a pending wrap, or -1 */
+};
+
+static void
+new_line(struct writer *w, int spaces)
+{
+	while (w->out.len && w->out.p[w->out.len - 1] == ' ')
+		w->out.len--;
+	buf_printf(&w->out, "\n%*s", spaces, "");
+	w->wrap = -1;
+}
+
+static void
+write_piece(struct writer *w, const struct sql_piece *piece)
+{
+	int spaces = w->level + piece->amount;
+
+	spaces = spaces < 0 ? 0 : spaces > INDENT_MAX ? INDENT_MAX : spaces;
+	if (piece->kind == INDENT) {
+		w->level += piece->amount;
+	} else if (piece->kind == WRAP) {
+		w->wrap = spaces;
+	} else if (piece->kind == BREAK) {
+		new_line(w, spaces);
+	} else {
+		if (w->wrap >= 0)
+			new_line(w, w->wrap);
+		buf_str(&w->out, piece->text);
+	}
+}
+
+struct err *
+sql_phrase_text(
+    struct sql_printer *p, const struct sql_phrase *x, struct str *out)
+{
+	struct frame {
+		const struct sql_phrase *phrase;
+		uint32_t next;
+		int level;
+	} *stack = NEW(p->arena, struct frame);
+	struct writer w = {.wrap = -1};
+	uint32_t n = 1, cap = 1;
+
+	TRY(p->failure);
+	buf_init(&w.out, p->arena);
+	for (stack[0].phrase = x; n;) {
+		struct frame *top = &stack[n - 1];
+		const struct sql_piece *piece;
+
+		/* BETWEEN and IN repeat an operand, so nesting multiplies. */
+		if (w.out.len > SQL_TEXT_MAX)
+			return ERR(p->arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
+			    "definition is too long to be printed");
+		if (top->next == top->phrase->n) {
+			w.level = top->phrase->is_query ? top->level : w.level;
+			n--;
+			continue;
+		}
+		piece = &top->phrase->pieces[top->next++];
+		if (piece->kind != PHRASE) {
+			write_piece(&w, piece);
+			continue;
+		}
+		stack = arena_more(p->arena, stack, n, &cap, sizeof *stack);
+		stack[n++] = (struct frame){piece->phrase, 0, w.level};
+	}
+	*out = buf_view(&w.out);
+	return NULL;
+}

@@ -1,0 +1,289 @@
+/* Calls of functions and aggregates, windows and sort keys. */
+#include "expr/agg/agg.h"
+#include "sql/print/print_int.h"
+
+/* ---- sort keys and windows ---- */
+
+struct sql_phrase *
+sql_print_key(
+    struct sql_printer *p, struct sql_phrase *x, const struct sql_order *o)
+{
+	bool bare = x->form == SQL_FORM_COLUMN ||
+		    x->form == SQL_FORM_CONSTANT ||
+		    (!p->pretty && x->form != SQL_FORM_CALL);
+
+	x = sql_phrase(p, SQL_FORM_ATOM, bare ? "%p" : "(%p)", x);
+	if (!o)
+		return x;
+	if (o->using_op)
+		sql_phrase_add(p, x, " USING %s", o->using_op);
+	if (o->desc)
+		sql_phrase_add(p, x, " DESC");
+	if (o->nulls == SQL_NULLS_FIRST && !o->desc)
+		sql_phrase_add(p, x, " NULLS FIRST");
+	if (o->nulls == SQL_NULLS_LAST && (o->desc || o->using_op))
+		sql_phrase_add(p, x, " NULLS LAST");
+	return x;
+}
+
+static struct sql_phrase *
+key_of(
+    struct sql_printer *p, const struct sql_expr *e, const struct sql_order *o)
+{
+	return sql_print_key(
+	    p, sql_print_settled(p, sql_print_expr(p, e), EX_TEXT), o);
+}
+
+static struct sql_phrase *
+order_by(struct sql_printer *p, const struct sql_orders *order)
+{
+	struct sql_phrase *x = sql_phrase(p, SQL_FORM_ATOM, "ORDER BY ");
+
+	for (uint32_t i = 0; i < order->n; i++)
+		sql_phrase_add(p, x, i ? ", %p" : "%p",
+		    key_of(p, order->items[i].expr, &order->items[i]));
+	return x;
+}
+
+static struct sql_phrase *
+frame_bound(struct sql_printer *p, const struct sql_window *w, int end)
+{
+	enum sql_frame_bound bound = w->frame.bounds[end];
+
+	if (bound == SQL_BOUND_CURRENT)
+		return sql_phrase(p, SQL_FORM_ATOM, "CURRENT ROW");
+	if (bound == SQL_BOUND_UNBOUNDED)
+		return sql_phrase(p, SQL_FORM_ATOM,
+		    end ? "UNBOUNDED FOLLOWING" : "UNBOUNDED PRECEDING");
+	return sql_phrase(p, SQL_FORM_ATOM,
+	    bound == SQL_BOUND_PRECEDING ? "%p PRECEDING" : "%p FOLLOWING",
+	    sql_print_expr(p, w->offsets[end]));
+}
+
+struct sql_phrase *
+sql_print_window(struct sql_printer *p, const struct sql_window *w)
+{
+	static const char *const units[] = {[SQL_FRAME_RANGE] = "RANGE",
+	    [SQL_FRAME_ROWS] = "ROWS",
+	    [SQL_FRAME_GROUPS] = "GROUPS"};
+	static const char *const exclusions[] = {[SQL_EXCLUDE_NONE] = "",
+	    [SQL_EXCLUDE_ROW] = " EXCLUDE CURRENT ROW",
+	    [SQL_EXCLUDE_GROUP] = " EXCLUDE GROUP",
+	    [SQL_EXCLUDE_TIES] = " EXCLUDE TIES"};
+	struct sql_phrase *x = sql_phrase(p, SQL_FORM_ATOM, "");
+
+	if (w->base)
+		sql_phrase_add(p, x, "%i", w->base);
+	for (uint32_t i = 0; i < w->partition.n; i++)
+		sql_phrase_add(p, x, i ? ", %p" : "PARTITION BY %p",
+		    key_of(p, w->partition.items[i], NULL));
+	if (w->order.n)
+		sql_phrase_add(
+		    p, x, x->n ? " %p" : "%p", order_by(p, &w->order));
+	if (w->has_frame)
+		sql_phrase_add(p, x, "%s%s BETWEEN %p AND %p%s",
+		    x->n ? " " : "", units[w->frame.unit], frame_bound(p, w, 0),
+		    frame_bound(p, w, 1), exclusions[w->frame.exclude]);
+	return sql_phrase(p, SQL_FORM_ATOM, "(%p)", x);
+}
+
+/* ---- arguments ---- */
+
+/* The declared types of the arguments; false if no function or aggregate of
+ * that name takes them. */
+static bool
+declared_types(struct sql_printer *p, const struct sql_expr *e,
+    const uint32_t *types, uint32_t *declared)
+{
+	const struct sql_call *c = e->u.call;
+	struct ex_call_form form = {
+	    str_c(c->name.name), types, e->n_args, c->arg_names, c->variadic};
+	const struct ex_func *f;
+	const struct ex_agg *g;
+
+	if (!c->within_group && e->n_args <= EX_AGG_ARGS_MAX &&
+	    ex_agg_exists(form.name) &&
+	    !ex_find_agg(p->arena, form.name, types, e->n_args, &g)) {
+		memcpy(declared, g->args, e->n_args * sizeof *declared);
+		return true;
+	}
+	if (ex_find_call(p->arena, &form, &f))
+		return false;
+	for (uint32_t i = 0; i < e->n_args; i++)
+		declared[i] =
+		    ex_func_arg(f, c->arg_names && c->arg_names[i]
+				       ? ex_func_arg_named(f, c->arg_names[i])
+				       : i);
+	if (c->variadic && f->variadic)
+		declared[e->n_args - 1] = EX_ANY;
+	return true;
+}
+
+/* Returns whether the call is one of a function or aggregate. */
+static bool
+coerce_arguments(
+    struct sql_printer *p, const struct sql_expr *e, struct sql_phrase **args)
+{
+	uint32_t n = e->n_args, result = EX_BOOL;
+	uint32_t *types = NEW_N(p->arena, uint32_t, 2 * n + 1);
+	uint32_t *declared = types + n;
+
+	for (uint32_t i = 0; i < n; i++)
+		if (!(types[i] = args[i]->value.type))
+			return true;
+	if (!declared_types(p, e, types, declared))
+		return false;
+	if (!ex_polymorphic_resolve(p->arena, declared, types, n, &result))
+		for (uint32_t i = 0; i < n; i++)
+			args[i] = sql_print_coerced(p, args[i], declared[i]);
+	return true;
+}
+
+/* ---- functions with a syntax of their own ---- */
+
+/* The grammar turns that syntax into a call in pg_catalog. A digit in a pattern
+ * stands for that argument. */
+static const struct syntax {
+	const char *name;
+	uint32_t n_args;
+	const char *pattern;
+} syntaxes[] = {
+    {"btrim", 1, "TRIM(BOTH FROM 0)"},
+    {"btrim", 2, "TRIM(BOTH 1 FROM 0)"},
+    {"ltrim", 1, "TRIM(LEADING FROM 0)"},
+    {"ltrim", 2, "TRIM(LEADING 1 FROM 0)"},
+    {"rtrim", 1, "TRIM(TRAILING FROM 0)"},
+    {"rtrim", 2, "TRIM(TRAILING 1 FROM 0)"},
+    {"position", 2, "POSITION((1) IN (0))"},
+    {"substring", 2, "SUBSTRING(0 FROM 1)"},
+    {"substring", 3, "SUBSTRING(0 FROM 1 FOR 2)"},
+    {"overlay", 3, "OVERLAY(0 PLACING 1 FROM 2)"},
+    {"overlay", 4, "OVERLAY(0 PLACING 1 FROM 2 FOR 3)"},
+    {"overlaps", 4, "((0, 1) OVERLAPS (2, 3))"},
+    {"timezone", 2, "(1 AT TIME ZONE 0)"},
+    {"pg_collation_for", 1, "COLLATION FOR (0)"},
+};
+
+static struct sql_phrase *
+by_pattern(struct sql_printer *p, const char *pattern, struct sql_phrase **args)
+{
+	struct sql_phrase *x = sql_phrase(p, SQL_FORM_CALL, "");
+
+	while (*pattern) {
+		size_t len = strcspn(pattern, "0123");
+
+		sql_phrase_add(
+		    p, x, "%s", arena_cstr(p->arena, str_of(pattern, len)));
+		pattern += len;
+		if (*pattern)
+			sql_phrase_add(p, x, "%p", args[*pattern++ - '0']);
+	}
+	return x;
+}
+
+/* This syntax hides implicit casts. `coerced` are the arguments with them. */
+static struct sql_phrase *
+special_syntax(struct sql_printer *p, const struct sql_expr *e,
+    struct sql_phrase **args, struct sql_phrase *const *coerced)
+{
+	const struct sql_call *c = e->u.call;
+	const char *name = c->name.name;
+
+	if (c->arg_names || c->variadic || !e->n_args)
+		return NULL;
+	for (uint32_t i = 0; i < e->n_args; i++)
+		args[i] = args[i]->untyped ? coerced[i] : args[i];
+	if (!strcmp(name, "extract") && e->n_args == 2 &&
+	    e->args[0]->kind == SQL_E_STRING &&
+	    !e->args[0]->u.text[strspn(
+		e->args[0]->u.text, "abcdefghijklmnopqrstuvwxyz_")])
+		return sql_phrase(p, SQL_FORM_CALL, "EXTRACT(%s FROM %p)",
+		    e->args[0]->u.text, args[1]);
+	if (!strcmp(name, "substring") &&
+	    coerced[e->n_args - 1]->value.type != EX_INT4)
+		return NULL;
+	for (size_t i = 0; i < sizeof syntaxes / sizeof *syntaxes; i++) {
+		if (strcmp(name, syntaxes[i].name) != 0 ||
+		    e->n_args != syntaxes[i].n_args)
+			continue;
+		for (uint32_t k = 0; k < 2 && !strcmp(name, "timezone"); k++)
+			args[k] =
+			    sql_phrase_operand(p, args[k], SQL_FORM_CAST, 0);
+		return by_pattern(p, syntaxes[i].pattern, args);
+	}
+	return NULL;
+}
+
+/* ---- calls ---- */
+
+/* The name of a user's type, if the call casts to it or constructs it. */
+static const char *
+type_called(struct sql_printer *p, const struct sql_expr *e,
+    struct sql_phrase *const *args)
+{
+	const struct sql_traced_type *t = sql_traced_type(p->trace, e);
+	uint32_t type = !t ? 0 : t->domain ? t->domain : t->type;
+
+	if (ex_type_kind(type) == EX_KIND_BUILTIN ||
+	    (e->n_args == 1 && ex_type_is_record(args[0]->value.type)))
+		return NULL;
+	return sql_print_type(p->arena, type, -1);
+}
+
+static void
+add_arguments(struct sql_printer *p, struct sql_phrase *x,
+    const struct sql_expr *e, struct sql_phrase *const *args)
+{
+	const struct sql_call *c = e->u.call;
+
+	sql_phrase_add(p, x, c->star ? "(*" : c->distinct ? "(DISTINCT " : "(");
+	for (uint32_t i = 0; i < e->n_args; i++) {
+		sql_phrase_add(p, x, "%s%s", i ? ", " : "",
+		    c->variadic && i + 1 == e->n_args ? "VARIADIC " : "");
+		if (c->arg_names && c->arg_names[i])
+			sql_phrase_add(p, x, "%i => ", c->arg_names[i]);
+		sql_phrase_add(p, x, "%p", args[i]);
+	}
+	if (c->order.n)
+		sql_phrase_add(p, x,
+		    c->within_group ? ") WITHIN GROUP (%p" : " %p",
+		    order_by(p, &c->order));
+	sql_phrase_add(p, x, ")");
+}
+
+struct sql_phrase *
+sql_print_call(
+    struct sql_printer *p, const struct sql_expr *e, struct sql_phrase **args)
+{
+	const struct sql_call *c = e->u.call;
+	bool system = c->name.schema && !strcmp(c->name.schema, "pg_catalog");
+	struct sql_phrase **given =
+	    arena_dup(p->arena, args, (e->n_args + 1) * sizeof *args);
+	const char *type = NULL;
+	struct sql_phrase *x;
+
+	if (c->form != SQL_CALL_FUNCTION)
+		return sql_phrase(
+		    p, SQL_FORM_CALL, "GROUPING(%l)", args, e->n_args);
+	if (!coerce_arguments(p, e, args) && !c->within_group)
+		type = type_called(p, e, args);
+	x = system ? special_syntax(p, e, given, args) : NULL;
+	if (x)
+		return x;
+	if (type)
+		x = sql_phrase(p, SQL_FORM_CALL, "%s", type);
+	else if (c->name.schema && !system)
+		x = sql_phrase(
+		    p, SQL_FORM_CALL, "%i.%i", c->name.schema, c->name.name);
+	else
+		x = sql_phrase(p, SQL_FORM_CALL, "%i", c->name.name);
+	add_arguments(p, x, e, args);
+	if (c->filter)
+		sql_phrase_add(
+		    p, x, " FILTER (WHERE %p)", sql_print_expr(p, c->filter));
+	if (c->over && c->over->name)
+		sql_phrase_add(p, x, " OVER %i", c->over->name);
+	else if (c->over)
+		sql_phrase_add(p, x, " OVER %p", sql_print_window(p, c->over));
+	return x;
+}

@@ -1,0 +1,280 @@
+/* Operators, and the constructs that PostgreSQL prints in terms of them. */
+#include "sql/print/print_int.h"
+
+static struct sql_phrase *
+boolean(struct sql_phrase *x)
+{
+	x->value = (struct sql_traced_type){.type = EX_BOOL, .typmod = -1};
+	return x;
+}
+
+/* Replaces `types` by those that the operator takes, and returns its result
+ * type; 0 if it cannot be resolved. types[0] is 0 for a prefix operator. */
+static uint32_t
+operand_types(struct arena *a, const char *op, uint32_t types[2])
+{
+	uint32_t first = types[0] ? 0 : 1, declared[2] = {0}, result;
+	const struct ex_func *f;
+
+	if (!types[1] || ex_find_op(a, str_c(op), types[0], types[1], &f))
+		return 0;
+	for (uint32_t i = first; i < 2; i++)
+		declared[i] = ex_func_arg(f, i - first);
+	result = f->ret;
+	if (ex_polymorphic_resolve(
+		a, declared + first, types + first, 2 - first, &result))
+		return 0;
+	memcpy(types, declared, sizeof declared);
+	return result;
+}
+
+uint32_t
+sql_print_resolve(
+    struct sql_printer *p, const char *op, struct sql_phrase *pair[2])
+{
+	uint32_t types[2] = {
+	    pair[0] ? pair[0]->value.type : 0, pair[1]->value.type};
+	uint32_t result =
+	    pair[0] && !types[0] ? 0 : operand_types(p->arena, op, types);
+
+	for (int i = 0; result && i < 2; i++)
+		if (pair[i])
+			pair[i] = sql_print_coerced(p, pair[i], types[i]);
+	return result;
+}
+
+struct sql_phrase *
+sql_print_logic(struct sql_printer *p, enum sql_form form,
+    struct sql_phrase *const *args, uint32_t n)
+{
+	const char *word = form == SQL_FORM_AND ? " AND " : " OR ";
+	struct sql_phrase *x;
+
+	if (n == 1 && form != SQL_FORM_NOT)
+		return args[0];
+	x = sql_phrase(p, form, form == SQL_FORM_NOT ? "NOT " : "");
+	for (uint32_t i = 0; i < n; i++)
+		sql_phrase_add(p, x, "%s%p", i ? word : "",
+		    sql_phrase_operand(
+			p, sql_print_settled(p, args[i], EX_BOOL), form, 0));
+	return boolean(sql_phrase_enclosed(p, x));
+}
+
+static struct sql_phrase *
+both(struct sql_printer *p, enum sql_form form, struct sql_phrase *x,
+    struct sql_phrase *y)
+{
+	return sql_print_logic(p, form, (struct sql_phrase *[]){x, y}, 2);
+}
+
+/* ---- operators ---- */
+
+static int
+precedence_of(const char *op)
+{
+	if (op[1])
+		return 0;
+	return strchr("*/%", op[0]) ? 2 : strchr("+-", op[0]) ? 1 : 0;
+}
+
+static struct sql_phrase *
+scalar_operator(struct sql_printer *p, const char *op, struct sql_phrase *left,
+    struct sql_phrase *right)
+{
+	struct sql_phrase *pair[2] = {left, right};
+	uint32_t type = sql_print_resolve(p, op, pair);
+	int precedence = left ? precedence_of(op) : 0;
+	struct sql_phrase *x = sql_phrase(p, SQL_FORM_OPERATOR, "");
+
+	if (left)
+		sql_phrase_add(p, x, "%p ",
+		    sql_phrase_operand(
+			p, pair[0], SQL_FORM_OPERATOR, precedence));
+	/* These operators associate to the left. */
+	sql_phrase_add(p, x, "%s %p", op,
+	    sql_phrase_operand(p, pair[1], SQL_FORM_OPERATOR,
+		precedence ? precedence + 1 : 0));
+	x = sql_phrase_enclosed(p, x);
+	x->precedence = precedence;
+	x->value.type = type;
+	return x;
+}
+
+static bool
+are_rows(const struct sql_phrase *x, const struct sql_phrase *y)
+{
+	return x && x->n_fields && x->n_fields == y->n_fields;
+}
+
+static struct sql_phrase *
+compare(struct sql_printer *p, const char *op, struct sql_phrase *left,
+    struct sql_phrase *right)
+{
+	bool by_field = !strcmp(op, "=") || !strcmp(op, "<>");
+	uint32_t n = right->n_fields;
+	struct sql_phrase **x, **y;
+
+	if (!are_rows(left, right))
+		return scalar_operator(p, op, left, right);
+	x = NEW_N(p->arena, struct sql_phrase *, 2 * n);
+	y = x + n;
+	for (uint32_t i = 0; i < n; i++) {
+		struct sql_phrase *pair[2] = {
+		    left->fields[i], right->fields[i]};
+
+		(void)sql_print_resolve(p, op, pair);
+		x[i] = by_field ? scalar_operator(p, op, pair[0], pair[1])
+				: pair[0];
+		y[i] = pair[1];
+	}
+	if (by_field)
+		return sql_print_logic(
+		    p, op[0] == '=' ? SQL_FORM_AND : SQL_FORM_OR, x, n);
+	return boolean(sql_phrase(
+	    p, SQL_FORM_OTHER, "(ROW(%l) %s ROW(%l))", x, n, op, y, n));
+}
+
+struct sql_phrase *
+sql_print_operator(
+    struct sql_printer *p, const struct sql_expr *e, struct sql_phrase **args)
+{
+	return compare(p, e->u.op.name, e->n_args == 2 ? args[0] : NULL,
+	    args[e->n_args - 1]);
+}
+
+struct sql_phrase *
+sql_print_nullif(
+    struct sql_printer *p, const struct sql_expr *e, struct sql_phrase **args)
+{
+	(void)sql_print_resolve(p, "=", args);
+	return sql_phrase(p, SQL_FORM_CALL, "NULLIF(%l)", args, e->n_args);
+}
+
+struct sql_phrase *
+sql_print_distinct(
+    struct sql_printer *p, const struct sql_expr *e, struct sql_phrase **args)
+{
+	struct sql_phrase *x;
+
+	for (int i = 0; i < 2; i++)
+		if (e->args[i]->kind == SQL_E_NULL &&
+		    !ex_type_is_record(args[1 - i]->value.type))
+			return sql_phrase_enclosed(
+			    p, sql_phrase(p, SQL_FORM_TEST, "%p IS %sNULL",
+				   sql_phrase_operand(
+				       p, args[1 - i], SQL_FORM_TEST, 0),
+				   e->u.negated ? "" : "NOT "));
+	if (e->args[0]->kind != SQL_E_NULL && e->args[1]->kind != SQL_E_NULL)
+		(void)sql_print_resolve(p, "=", args);
+	for (int i = 0; i < 2; i++)
+		args[i] =
+		    args[i]->untyped && !args[i]->literal
+			? sql_phrase(p, SQL_FORM_ATOM, "NULL")
+			: sql_phrase_operand(p, args[i], SQL_FORM_TEST, 0);
+	x = sql_phrase_enclosed(
+	    p, sql_phrase(p, SQL_FORM_TEST, "%p IS DISTINCT FROM %p", args[0],
+		   args[1]));
+	return e->u.negated ? sql_print_logic(p, SQL_FORM_NOT, &x, 1) : x;
+}
+
+/* ---- BETWEEN ---- */
+
+static struct sql_phrase *
+within(struct sql_printer *p, bool negated, struct sql_phrase *x,
+    struct sql_phrase *low, struct sql_phrase *high)
+{
+	return both(p, negated ? SQL_FORM_OR : SQL_FORM_AND,
+	    compare(p, negated ? "<" : ">=", x, low),
+	    compare(p, negated ? ">" : "<=", x, high));
+}
+
+struct sql_phrase *
+sql_print_between(
+    struct sql_printer *p, const struct sql_expr *e, struct sql_phrase **args)
+{
+	bool negated = e->u.negated;
+	struct sql_phrase *x = within(p, negated, args[0], args[1], args[2]);
+
+	if (e->kind == SQL_E_BETWEEN)
+		return x;
+	return both(p, negated ? SQL_FORM_AND : SQL_FORM_OR, x,
+	    within(p, negated, args[0], args[2], args[1]));
+}
+
+/* ---- ANY, ALL and IN ---- */
+
+static struct sql_phrase *
+quantified(struct sql_printer *p, const char *op, bool all,
+    struct sql_phrase *left, struct sql_phrase *array)
+{
+	uint32_t types[2] = {left->value.type,
+	    array->untyped ? EX_UNKNOWN : ex_type_elem(array->value.type)};
+
+	if (types[0] && operand_types(p->arena, op, types)) {
+		left = sql_print_coerced(p, left, types[0]);
+		array = sql_print_coerced(p, array, ex_type_array(types[1]));
+	}
+	return boolean(sql_phrase_enclosed(
+	    p, sql_phrase(p, SQL_FORM_OTHER, "%p %s %s (%p)",
+		   sql_phrase_operand(p, left, SQL_FORM_OTHER, 0), op,
+		   all ? "ALL" : "ANY",
+		   sql_phrase_operand(p, array, SQL_FORM_OTHER, 0))));
+}
+
+struct sql_phrase *
+sql_print_any(
+    struct sql_printer *p, const struct sql_expr *e, struct sql_phrase **args)
+{
+	return quantified(
+	    p, e->u.op.name, e->kind == SQL_E_ALL, args[0], args[1]);
+}
+
+/* The items of an IN list that read no column, as an array of the type that
+ * they have in common with the left side. NULL if they do not form one. */
+static struct sql_phrase *
+constant_items(struct sql_printer *p, struct sql_phrase **args, uint32_t n)
+{
+	uint32_t *types = NEW_N(p->arena, uint32_t, n), type;
+	struct sql_phrases items = {0};
+	struct sql_phrase *array;
+
+	types[0] = args[0]->value.type;
+	for (uint32_t i = 1; i < n; i++) {
+		if (args[i]->reads_columns)
+			continue;
+		sql_phrases_add(p, &items, args[i]);
+		types[items.n] = args[i]->value.type;
+	}
+	if (items.n < 2 ||
+	    ex_common_type(p->arena, types, items.n + 1, "IN", &type) ||
+	    type == EX_RECORD || !ex_type_array(type) || ex_type_elem(type))
+		return NULL;
+	for (uint32_t i = 0; i < items.n; i++)
+		items.items[i] = sql_print_coerced(p, items.items[i], type);
+	array = sql_phrase(p, SQL_FORM_ATOM, "ARRAY[%l]", items.items, items.n);
+	array->value.type = ex_type_array(type);
+	return array;
+}
+
+struct sql_phrase *
+sql_print_in(
+    struct sql_printer *p, const struct sql_expr *e, struct sql_phrase **args)
+{
+	const char *op = e->u.negated ? "<>" : "=";
+	struct sql_phrase *array = constant_items(p, args, e->n_args);
+	struct sql_phrases tests = {0};
+
+	if (array)
+		sql_phrases_add(
+		    p, &tests, quantified(p, op, e->u.negated, args[0], array));
+	for (uint32_t i = 1; i < e->n_args; i++)
+		if (!array || args[i]->reads_columns)
+			sql_phrases_add(
+			    p, &tests, compare(p, op, args[0], args[i]));
+	for (uint32_t i = 1; i < tests.n; i++)
+		tests.items[0] =
+		    both(p, e->u.negated ? SQL_FORM_AND : SQL_FORM_OR,
+			tests.items[0], tests.items[i]);
+	ASSERT(tests.n);
+	return tests.items[0];
+}

@@ -1,0 +1,166 @@
+/* What the files of the printer share. */
+#ifndef SQL_PRINT_PRINT_INT_H
+#define SQL_PRINT_PRINT_INT_H
+
+#include "sql/bind/trace.h"
+#include "sql/print/print.h"
+
+/* What kind of construct a phrase is, which decides its parentheses. */
+enum sql_form {
+	SQL_FORM_ATOM, /* never needs parentheses */
+	SQL_FORM_CONSTANT,
+	SQL_FORM_COLUMN,
+	SQL_FORM_WHOLE_ROW,
+	SQL_FORM_CALL,
+	SQL_FORM_FIELD,
+	SQL_FORM_SUBSCRIPT,
+	SQL_FORM_CAST,
+	SQL_FORM_OPERATOR,
+	SQL_FORM_TEST, /* IS ..., or a subquery */
+	SQL_FORM_AND,
+	SQL_FORM_OR,
+	SQL_FORM_NOT,
+	SQL_FORM_OTHER /* always needs them as an operand */
+};
+
+struct sql_piece;
+
+/* Text under construction: strings, line breaks and other phrases. A phrase may
+ * be part of several others. */
+struct sql_phrase {
+	enum sql_form form;
+	int precedence; /* 1 for + and -, 2 for *, / and %; else 0 */
+	struct sql_traced_type value; /* type 0: not known */
+	bool is_query;                /* indentation is restored after it */
+	bool reads_columns;
+	/* Of a literal without a type: its text, or NULL for NULL. */
+	bool untyped;
+	const char *literal;
+	const char *name;             /* of a column */
+	struct sql_phrase *unlabeled; /* a constant without its ::type */
+	struct sql_phrase **fields;   /* of ROW(...) */
+	uint32_t n_fields;
+	struct sql_piece *pieces;
+	uint32_t n, cap;
+};
+
+/* The names under which an item of FROM and its columns are printed. */
+struct sql_shown_item {
+	const char *name;
+	const char *relation; /* a table or view, qualified as needed */
+	const char *own_name; /* of that relation */
+	const char **columns; /* by position in the item */
+	const char **aliases; /* the column list that the alias needs */
+	uint32_t n_aliases;
+};
+
+struct sql_printer {
+	struct arena *arena;
+	const struct sql_env *session;
+	struct sql_bind bind; /* its environment is that of the stored text */
+	struct sql_trace *trace;
+	bool pretty;
+	const struct cl_table *table; /* of an expression outside a query */
+	struct map *items;            /* sql_item to sql_shown_item */
+	/* The names of the items and WITH queries in scope. */
+	const char **names, **ctes;
+	uint32_t n_names, names_cap, n_ctes, ctes_cap;
+	struct err *failure; /* the first; the text is void after it */
+};
+
+/* ---- phrase.c ---- */
+/* Directives: %s a C string, %i an identifier, %p a phrase, and %l a list of
+ * phrases (an array, then its length) with commas between them. */
+struct sql_phrase *sql_phrase(
+    struct sql_printer *p, enum sql_form form, const char *format, ...);
+void sql_phrase_add(
+    struct sql_printer *p, struct sql_phrase *to, const char *format, ...);
+/* Starts a new line, indented by the current level plus `offset`. */
+void sql_phrase_break(struct sql_printer *p, struct sql_phrase *to, int offset);
+/* The same, unless what follows starts a new line itself. */
+void sql_phrase_wrap(struct sql_printer *p, struct sql_phrase *to, int offset);
+void sql_phrase_indent(struct sql_printer *p, struct sql_phrase *to, int by);
+struct err *sql_phrase_text(
+    struct sql_printer *p, const struct sql_phrase *x, struct str *out);
+/* x as an operand of a construct of the given form and precedence. */
+struct sql_phrase *sql_phrase_operand(struct sql_printer *p,
+    struct sql_phrase *x, enum sql_form parent, int precedence);
+/* x in the parentheses that only the plain style has. */
+struct sql_phrase *sql_phrase_enclosed(
+    struct sql_printer *p, struct sql_phrase *x);
+
+/* ---- print_value.c ---- */
+struct sql_phrase *sql_print_constant(
+    struct sql_printer *p, const struct sql_expr *e);
+/* x with the implicit cast to `type` spelled out. */
+struct sql_phrase *sql_print_coerced(
+    struct sql_printer *p, struct sql_phrase *x, uint32_t type);
+/* Gives a type only to a literal that has none. */
+struct sql_phrase *sql_print_settled(
+    struct sql_printer *p, struct sql_phrase *x, uint32_t type);
+struct sql_phrase *sql_print_cast(
+    struct sql_printer *p, struct sql_phrase *x, struct sql_traced_type to);
+
+/* ---- print_compare.c ---- */
+/* Coerces both operands as the operator does; pair[0] is NULL for a prefix
+ * operator. Returns the type of the result, or 0. */
+uint32_t sql_print_resolve(
+    struct sql_printer *p, const char *op, struct sql_phrase *pair[2]);
+struct sql_phrase *sql_print_logic(struct sql_printer *p, enum sql_form form,
+    struct sql_phrase *const *args, uint32_t n);
+/* Prints a node whose arguments are printed already. */
+typedef struct sql_phrase *sql_print_fn(
+    struct sql_printer *p, const struct sql_expr *e, struct sql_phrase **args);
+sql_print_fn sql_print_operator, sql_print_distinct, sql_print_between,
+    sql_print_in, sql_print_any, sql_print_nullif;
+
+/* ---- print_call.c ---- */
+sql_print_fn sql_print_call;
+struct sql_phrase *sql_print_window(
+    struct sql_printer *p, const struct sql_window *w);
+/* x as an item of ORDER BY, or of GROUP BY if `o` is NULL. */
+struct sql_phrase *sql_print_key(
+    struct sql_printer *p, struct sql_phrase *x, const struct sql_order *o);
+
+/* ---- print_expr.c ---- */
+struct sql_phrase *sql_print_expr(
+    struct sql_printer *p, const struct sql_expr *e);
+/* A list of phrases that grows. */
+struct sql_phrases {
+	struct sql_phrase **items;
+	uint32_t n, cap;
+};
+void sql_phrases_add(
+    struct sql_printer *p, struct sql_phrases *to, struct sql_phrase *x);
+/* Appends x, the phrase of e, or what it expands to if e is a star. */
+void sql_print_expanded(struct sql_printer *p, const struct sql_expr *e,
+    struct sql_phrase *x, struct sql_phrases *to);
+/* Whether there is stack left for one more level; sets `failure` if not. */
+bool sql_print_may_nest(struct sql_printer *p);
+
+/* ---- print_from.c ---- */
+/* Chooses the names of the items of q, and brings them into scope. */
+void sql_print_name_items(struct sql_printer *p, const struct sql_select *s,
+    const struct sql_query *q);
+struct sql_phrase *sql_print_column(
+    struct sql_printer *p, const struct sql_traced_column *c);
+/* Its `relation` is 0 unless the column is one of a table or view. */
+struct sql_column_use sql_print_use(
+    const struct sql_printer *p, const struct sql_traced_column *c);
+/* The printed name of the item of q that the stored text calls `name`. */
+const char *sql_print_item_name(
+    struct sql_printer *p, const struct sql_query *q, const char *name);
+void sql_print_from(struct sql_printer *p, struct sql_phrase *to,
+    const struct sql_select *s, const struct sql_query *q);
+
+/* ---- print_query.c ---- */
+/* What the context asks of the result columns of a query. */
+struct sql_wanted {
+	const struct cl_column *columns; /* their names; or NULL */
+	const struct sql_query *setop;   /* their types; or NULL */
+	bool anonymous;                  /* nothing reads their names */
+};
+struct sql_phrase *sql_print_query(
+    struct sql_printer *p, const struct sql_select *s, struct sql_wanted w);
+
+#endif

@@ -1,0 +1,255 @@
+/* The kinds of stored SQL: each is bound as it is for use, and then printed. */
+#include "sql/bind/check.h"
+#include "sql/bind/stored.h"
+#include "sql/print/print_int.h"
+
+static struct sql_printer
+start(const struct sql_print *how, const struct cl_stored_sql *stored)
+{
+	struct arena *a = arena_new(how->arena, "print");
+	struct sql_env *session = arena_dup(a, how->env, sizeof *session);
+	struct sql_printer p = {.arena = a,
+	    .session = session,
+	    .pretty = how->pretty,
+	    .items = map_new(a)};
+
+	/* Definitions are public, also those of views over others' views. */
+	session->role = 0;
+	p.bind = (struct sql_bind){
+	    .arena = a, .env = sql_stored_env(a, session, stored)};
+	p.trace = sql_trace_start(a, p.bind.env);
+	return p;
+}
+
+/* Moves the outcome to the caller's arena, and frees the printer. */
+static struct err *
+finish(const struct sql_print *how, struct sql_printer *p, struct err *e,
+    struct str *text)
+{
+	if (e) {
+		e = err_copy(how->arena, e);
+		e->position = 0;
+	}
+	*text = e ? STR_NONE : arena_str(how->arena, *text);
+	arena_free(p->arena);
+	return e;
+}
+
+/* ---- expressions ---- */
+
+struct expression {
+	struct cl_stored_sql sql;
+	const struct cl_table *table; /* NULL: it reads no columns */
+	/* The type of the column that takes the value, or 0. */
+	struct sql_traced_type target;
+	bool as_key;
+};
+
+/* The implicit cast to the column's type is not shown, but it leaves its
+ * parentheses. */
+static struct sql_phrase *
+assigned(struct sql_printer *p, struct sql_phrase *x, struct sql_traced_type to)
+{
+	x = sql_print_settled(p, x, to.type);
+	if (x->fields && ex_type_is_record(to.type))
+		return sql_print_coerced(p, x, to.type);
+	if (x->value.type == to.type && x->value.domain == to.domain &&
+	    (to.typmod < 0 || x->value.typmod == to.typmod))
+		return x;
+	return sql_phrase_operand(p, x, SQL_FORM_CAST, 0);
+}
+
+static struct err *
+print_expression(
+    struct sql_printer *p, const struct expression *e, struct str *out)
+{
+	struct sql_scope scope = {0};
+	struct sql_ectx c = {
+	    .b = &p->bind, .scope = &scope, .clause = "stored expressions"};
+	const struct sql_expr *tree;
+	struct sql_phrase *x;
+	struct expr *bound;
+
+	p->table = e->table;
+	if (e->table)
+		TRY(sql_query_of_table(&p->bind, e->table, NULL, &scope.query));
+	else
+		scope.query = NEW(p->arena, struct sql_query);
+	TRY(sql_stored_expr(p->arena, e->sql.text, &tree));
+	TRY(sql_bind_expr(&c, tree, &bound));
+	x = sql_print_expr(p, tree);
+	x = e->target.type ? assigned(p, x, e->target)
+			   : sql_print_settled(p, x, EX_TEXT);
+	/* CREATE INDEX takes a call without parentheses. */
+	if (e->as_key && x->form != SQL_FORM_CALL)
+		x = sql_phrase(p, SQL_FORM_ATOM, "(%p)", x);
+	return sql_phrase_text(p, x, out);
+}
+
+/* Defaults and indexes from before the catalog noted their types are resolved
+ * by the session's search path. */
+static struct err *
+print(const struct sql_print *how, const struct expression *e, struct str *out)
+{
+	struct sql_printer p = start(how, &e->sql);
+
+	p.bind.env->stored->recording = !e->sql.timezone.len;
+	p.bind.env->stored->cap = p.bind.env->stored->n;
+	return finish(how, &p, print_expression(&p, e, out), out);
+}
+
+struct err *
+sql_print_default(const struct sql_print *how, const struct cl_table *t,
+    const struct cl_column *column, struct str *out)
+{
+	struct expression e = {.sql = {.text = column->default_sql,
+				   .n_references = column->n_default_types,
+				   .references = column->default_types},
+	    .target = {column->type, column->typmod, column->domain, NULL}};
+
+	*out = STR_NONE;
+	if (column->generated) {
+		e.sql = *column->generated;
+		e.table = t;
+	}
+	return e.sql.text.len ? print(how, &e, out) : NULL;
+}
+
+struct err *
+sql_print_check(const struct sql_print *how, const struct cl_table *t,
+    const struct cl_check *check, struct str *out)
+{
+	struct expression e = {.sql = check->condition,
+	    .table = t,
+	    .target = {.type = EX_BOOL, .typmod = -1}};
+
+	return print(how, &e, out);
+}
+
+static struct expression
+of_index(const struct cl_table *t, const struct cl_index *x, struct str text)
+{
+	return (struct expression){.sql = {.text = text,
+				       .n_references = x->n_references,
+				       .references = x->references},
+	    .table = t};
+}
+
+struct err *
+sql_print_index_key(const struct sql_print *how, const struct cl_table *t,
+    const struct cl_index *x, uint32_t i, bool as_key, struct str *out)
+{
+	struct expression e = of_index(t, x, x->columns[i].expr_sql);
+
+	e.as_key = as_key;
+	return print(how, &e, out);
+}
+
+struct err *
+sql_print_index_predicate(const struct sql_print *how, const struct cl_table *t,
+    const struct cl_index *x, struct str *out)
+{
+	struct expression e = of_index(t, x, x->where_sql);
+
+	e.target = (struct sql_traced_type){.type = EX_BOOL, .typmod = -1};
+	return print(how, &e, out);
+}
+
+/* ---- views ---- */
+
+static struct err *
+bind_view(struct sql_printer *p, const struct cl_view *v,
+    const struct sql_select **query)
+{
+	struct sql_stmt *stmts;
+	struct sql_query *q;
+	size_t n;
+
+	TRY(sql_parse(p->arena, v->definition.text, &stmts, &n));
+	if (n != 1 || stmts[0].kind != SQL_STMT_CREATE_VIEW)
+		return ERR(p->arena, ERRCODE_DATA_CORRUPTED,
+		    "malformed definition of view \"%.*s\"", STR_FMT(v->name));
+	*query = stmts[0].u.create_view->query;
+	p->bind.env->stored->view = v->id;
+	TRY(sql_bind_select(&p->bind, NULL, *query, &q));
+	if (q->n_visible == v->n_columns)
+		return NULL;
+	return ERR(p->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+	    "the query of view \"%.*s\" no longer returns the view's columns",
+	    STR_FMT(v->name));
+}
+
+/* VALUES has no place for the names of its columns. */
+static bool
+names_columns(const struct sql_select *s, const struct cl_view *v)
+{
+	while (s->kind >= SQL_SELECT_UNION)
+		s = s->left;
+	for (uint32_t i = 0; s->kind == SQL_SELECT_VALUES && i < v->n_columns;
+	     i++) {
+		struct str name = v->columns[i].name;
+		uint64_t number;
+
+		if (!str_has_prefix(name, STR("column")) ||
+		    !str_u64(str_skip(name, 6), &number) || number != i + 1)
+			return false;
+	}
+	return true;
+}
+
+static struct err *
+print_view(struct sql_printer *p, const struct cl_view *v, struct str *out)
+{
+	const struct sql_select *query = NULL;
+	struct sql_phrase *x;
+
+	TRY(bind_view(p, v, &query));
+	x = sql_print_query(
+	    p, query, (struct sql_wanted){.columns = v->columns});
+	if (!names_columns(query, v)) {
+		x = sql_phrase(p, SQL_FORM_ATOM, " SELECT * FROM (%p) v", x);
+		for (uint32_t i = 0; i < v->n_columns; i++)
+			sql_phrase_add(p, x, i ? ", %i" : "(%i",
+			    arena_cstr(p->arena, v->columns[i].name));
+		sql_phrase_add(p, x, ")");
+	}
+	return sql_phrase_text(p, sql_phrase(p, SQL_FORM_ATOM, "%p;", x), out);
+}
+
+struct err *
+sql_print_view(
+    const struct sql_print *how, const struct cl_view *v, struct str *out)
+{
+	struct sql_printer p = start(how, &v->definition);
+
+	return finish(how, &p, print_view(&p, v, out), out);
+}
+
+struct err *
+sql_view_usage(const struct sql_print *how, const struct cl_view *v,
+    struct sql_column_use **out, uint32_t *n)
+{
+	struct sql_printer p = start(how, &v->definition);
+	const struct sql_select *query;
+	struct err *e = bind_view(&p, v, &query);
+	struct map *seen = map_new(p.arena);
+	struct str key, none = STR_NONE;
+	uint32_t cap = 0;
+	size_t at = 0;
+	void *list;
+
+	*out = NULL;
+	*n = 0;
+	while (!e && map_next(p.trace->columns, &at, &key, &list))
+		for (const struct sql_traced_column *c = list; c; c = c->next) {
+			struct sql_column_use use = sql_print_use(&p, c);
+
+			if (!use.relation || map_get(seen, MAP_KEY(&use)))
+				continue;
+			map_put(seen, MAP_KEY(&use), seen);
+			*out =
+			    arena_more(how->arena, *out, *n, &cap, sizeof use);
+			(*out)[(*n)++] = use;
+		}
+	return finish(how, &p, e, &none);
+}

@@ -1,0 +1,201 @@
+/* Names, constants and casts. */
+#include <ctype.h>
+
+#include "sql/print/print_int.h"
+
+const char *
+sql_print_ident(struct arena *a, struct str name)
+{
+	struct buf b;
+
+	buf_init(&b, a);
+	ex_put_ident(&b, name);
+	return buf_cstr(&b);
+}
+
+const char *
+sql_print_literal(struct arena *a, struct str text)
+{
+	struct buf b;
+
+	buf_init(&b, a);
+	buf_u8(&b, '\'');
+	for (size_t i = 0; i < text.len; i++) {
+		if (text.p[i] == '\'')
+			buf_u8(&b, '\'');
+		buf_u8(&b, (uint8_t)text.p[i]);
+	}
+	buf_u8(&b, '\'');
+	return buf_cstr(&b);
+}
+
+/* The keywords CHARACTER and BIT alone imply a length of one. */
+const char *
+sql_print_type(struct arena *a, uint32_t type, int32_t typmod)
+{
+	uint32_t elem = ex_type_elem(type), base = elem ? elem : type;
+
+	if (typmod >= 0 || (base != EX_BPCHAR && base != EX_BIT))
+		return ex_type_format(a, type, typmod);
+	return arena_printf(
+	    a, "%s%s", base == EX_BIT ? "\"bit\"" : "bpchar", elem ? "[]" : "");
+}
+
+/* ---- constants ---- */
+
+/* Whether the text, without quotes and label, is read as a value of the type.
+ */
+static bool
+stands_alone(uint32_t type, const char *text)
+{
+	if (type == EX_INT4)
+		return text[0] != '-';
+	return type == EX_NUMERIC && isdigit((unsigned char)text[0]) &&
+	       strchr(text, '.');
+}
+
+/* The value as the session writes it. The stored settings read the literal, and
+ * its notes resolve enum labels and relation names. */
+static const char *
+normalized(struct sql_printer *p, const char *text, uint32_t type)
+{
+	struct buf b;
+	struct val v;
+
+	if (ex_in(p->arena, p->bind.env->ex, type, -1, str_c(text), &v))
+		return text;
+	if (type == EX_BOOL)
+		return v.u.b ? "true" : "false";
+	buf_init(&b, p->arena);
+	ex_out(&b, p->session->ex, v);
+	return buf_cstr(&b);
+}
+
+/* `text` is NULL for NULL. */
+static struct sql_phrase *
+typed_constant(struct sql_printer *p, const char *text, uint32_t type)
+{
+	struct sql_phrase *bare, *x;
+	bool alone;
+
+	text = text ? normalized(p, text, type) : NULL;
+	alone = text && (type == EX_BOOL || stands_alone(type, text));
+	bare = sql_phrase(p, SQL_FORM_CONSTANT, "%s",
+	    !text   ? "NULL"
+	    : alone ? text
+		    : sql_print_literal(p->arena, str_c(text)));
+	x = alone ? bare
+		  : sql_phrase(p, SQL_FORM_CONSTANT, "%p::%s", bare,
+			sql_print_type(p->arena, type, -1));
+	x->unlabeled = bare;
+	x->value.type = type;
+	return x;
+}
+
+static struct sql_phrase *
+untyped_constant(struct sql_printer *p, const char *text)
+{
+	struct sql_phrase *x = sql_phrase(p, SQL_FORM_CONSTANT, "%s",
+	    text ? sql_print_literal(p->arena, str_c(text)) : "NULL::unknown");
+
+	x->untyped = true;
+	x->literal = text;
+	x->value.type = EX_UNKNOWN;
+	return x;
+}
+
+struct sql_phrase *
+sql_print_constant(struct sql_printer *p, const struct sql_expr *e)
+{
+	switch (e->kind) {
+	case SQL_E_BOOL:
+		return typed_constant(p, e->u.boolean ? "t" : "f", EX_BOOL);
+	case SQL_E_INT:
+		return typed_constant(p,
+		    arena_printf(p->arena, "%lld", (long long)e->u.integer),
+		    e->u.integer == (int32_t)e->u.integer ? EX_INT4 : EX_INT8);
+	case SQL_E_NUMERIC:
+		return typed_constant(p, e->u.text, EX_NUMERIC);
+	case SQL_E_BITS:
+		return typed_constant(p, e->u.text, EX_BIT);
+	default:
+		return untyped_constant(
+		    p, e->kind == SQL_E_STRING ? e->u.text : NULL);
+	}
+}
+
+/* ---- casts ---- */
+
+static bool
+is_concrete(uint32_t type)
+{
+	return type && type != EX_ANY && type != EX_UNKNOWN &&
+	       !ex_type_is_polymorphic(type);
+}
+
+struct sql_phrase *
+sql_print_settled(struct sql_printer *p, struct sql_phrase *x, uint32_t type)
+{
+	if (!x->untyped || !is_concrete(type))
+		return x;
+	return typed_constant(p, x->literal, type);
+}
+
+/* ROW(...) cast to a composite type: the fields are cast one by one. */
+static struct sql_phrase *
+typed_row(struct sql_printer *p, const struct sql_phrase *row, uint32_t type)
+{
+	struct sql_phrase **fields =
+	    NEW_N(p->arena, struct sql_phrase *, row->n_fields + 1);
+	struct ex_user_type t = {0};
+	struct sql_phrase *x;
+
+	(void)ex_user_type(p->arena, type, &t);
+	for (uint32_t i = 0; i < row->n_fields; i++)
+		fields[i] = sql_print_coerced(p, row->fields[i],
+		    i < t.shape.n ? t.shape.fields[i].type : 0);
+	x = sql_phrase(p, SQL_FORM_ATOM, "ROW(%l)::%s", fields, row->n_fields,
+	    sql_print_type(p->arena, type, -1));
+	x->value.type = type;
+	return x;
+}
+
+struct sql_phrase *
+sql_print_cast(
+    struct sql_printer *p, struct sql_phrase *x, struct sql_traced_type to)
+{
+	struct sql_phrase *cast;
+
+	x = sql_print_settled(p, x, to.type);
+	if (x->fields && to.type != EX_RECORD && ex_type_is_record(to.type))
+		x = typed_row(p, x, to.type);
+	if (x->value.type == to.type && x->value.domain == to.domain &&
+	    (to.domain || x->value.typmod == to.typmod) &&
+	    x->form != SQL_FORM_WHOLE_ROW)
+		return x;
+	if (x->unlabeled && x->value.type == to.type && !to.domain)
+		x = x->unlabeled;
+	else if (x->form != SQL_FORM_WHOLE_ROW || x->value.type != to.type)
+		x = sql_phrase_enclosed(
+		    p, sql_phrase_operand(p, x, SQL_FORM_CAST, 0));
+	cast = sql_phrase(p, SQL_FORM_CAST, "%p::%s", x,
+	    to.domain ? sql_print_type(p->arena, to.domain, -1)
+		      : sql_print_type(p->arena, to.type, to.typmod));
+	cast->value = to;
+	return cast;
+}
+
+struct sql_phrase *
+sql_print_coerced(struct sql_printer *p, struct sql_phrase *x, uint32_t type)
+{
+	uint32_t from = x->value.type;
+
+	if (x->untyped)
+		return sql_print_settled(p, x, type);
+	if (!is_concrete(type) || !is_concrete(from) ||
+	    (from == type && !x->value.domain) ||
+	    (from != type && ex_type_passes_as(from, type)))
+		return x;
+	return sql_print_cast(
+	    p, x, (struct sql_traced_type){.type = type, .typmod = -1});
+}

@@ -68,6 +68,8 @@ gw_creation_schema(struct gw_portal *p, const struct sql_name *n,
 		return ERR(p->arena, ERRCODE_INVALID_TABLE_DEFINITION,
 		    "cannot create temporary relation in non-temporary schema");
 	*schema = o->id;
+	if (o->u.schema.owner == s->role)
+		return NULL;
 	return gw_may_create(&p->stmt, p->arena, s->database, o->u.schema.name);
 }
 

@@ -1,6 +1,6 @@
 /* Utilities: statements that sql/ only parses. Each kind has one handler, which
  * leaves a tag, rows, or an inner portal behind. */
-#include "gateway/commands/create.h"
+#include "gateway/commands/target.h"
 #include "gateway/session/txn_deferred.h"
 
 #include <stdarg.h>
@@ -32,8 +32,8 @@ gw_util_find(struct gw_portal *p, const struct sql_name *n, bool if_exists,
 	e->position = 0;
 	if (!if_exists || !err_is(e, ERRCODE_UNDEFINED_TABLE))
 		return e;
-	gw_util_notice(
-	    p, ERRCODE_SUCCESSFUL_COMPLETION, "%s, skipping", e->message);
+	gw_util_notice(p, ERRCODE_SUCCESSFUL_COMPLETION,
+	    "relation \"%s\" does not exist, skipping", n->name);
 	return NULL;
 }
 
@@ -133,12 +133,12 @@ static handler *const handlers[] = {
     [SQL_STMT_ALTER_ROLE] = gw_util_role,
     [SQL_STMT_ALTER_ROLE_SET] = gw_util_not_yet,
     [SQL_STMT_ALTER_DATABASE_SET] = gw_util_not_yet,
-    [SQL_STMT_ALTER_TABLE] = gw_util_alter,
-    [SQL_STMT_ALTER_OBJECT] = gw_util_not_yet,
-    [SQL_STMT_RENAME] = gw_util_rename,
+    [SQL_STMT_ALTER_TABLE] = gw_util_alter_relation,
+    [SQL_STMT_ALTER_OBJECT] = gw_util_alter_object,
+    [SQL_STMT_RENAME] = gw_util_rename_object,
     [SQL_STMT_DROP] = gw_util_object,
     [SQL_STMT_TRUNCATE] = gw_util_truncate,
-    [SQL_STMT_COMMENT] = gw_util_not_yet,
+    [SQL_STMT_COMMENT] = gw_util_comment,
     [SQL_STMT_SET] = gw_util_set,
     [SQL_STMT_SET_CONSTRAINTS] = gw_util_set_constraints,
     [SQL_STMT_SHOW] = gw_util_show,

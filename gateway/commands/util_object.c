@@ -1,33 +1,20 @@
-/* CREATE DATABASE and SCHEMA; DROP of tables, indexes, sequences, schemas,
- * databases and roles. */
-#include "gateway/commands/create.h"
+/* CREATE DATABASE, the options of ALTER DATABASE, and DROP. */
+#include "gateway/commands/target.h"
 #include "gateway/session/activity.h"
 #include "gateway/worker/access.h"
 
 /* ---- CREATE ---- */
-
-static struct err *
-find_role(struct gw_portal *p, struct str name, uint32_t *id)
-{
-	const struct cl_object *o =
-	    cl_find_name(p->env.catalog, CL_ROLE, 0, name);
-
-	*id = o ? o->id : 0;
-	return o ? NULL
-		 : ERR(p->arena, ERRCODE_UNDEFINED_OBJECT,
-		       "role \"%.*s\" does not exist", STR_FMT(name));
-}
 
 /* What may be said of a database, since it is so anyway. */
 static const struct {
 	const char *name;
 	const char *same[4]; /* DEFAULT is, too */
 } database_options[] = {
-    {"encoding", {"utf8", "utf-8", "unicode", "6"}},
+    {"encoding", {NULL}},
     {"template", {"template0", "template1"}},
     {"strategy", {"wal_log", "file_copy"}},
     {"locale", {"c", "posix"}},
-    {"lc_collate", {"c", "posix"}},
+    {"lc_collate", {"c", "posix", "c.utf-8", "c.utf8"}},
     {"lc_ctype", {"c", "posix"}},
     {"icu_locale", {NULL}},
     {"locale_provider", {"libc"}},
@@ -39,8 +26,10 @@ static const struct {
 };
 
 static struct err *
-check_database_option(struct arena *a, const struct sql_option *o)
+check_database_option(struct gw_portal *p, const struct sql_option *o)
 {
+	struct arena *a = p->arena;
+	struct err *e;
 	size_t i = 0, n = sizeof database_options / sizeof *database_options;
 	const char *text;
 
@@ -56,38 +45,94 @@ check_database_option(struct arena *a, const struct sql_option *o)
 	for (size_t k = 0; k < 4 && database_options[i].same[k]; k++)
 		if (str_ieq(str_c(text), str_c(database_options[i].same[k])))
 			return NULL;
-	return err_at(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-			  "CREATE DATABASE with %s \"%s\" is not supported "
-			  "yet",
-			  o->name, text),
+	e = err_at(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		       "%s with %s \"%s\" is not supported yet",
+		       sql_tag(p->st->stmt), o->name, text),
+	    o->position);
+	if (strcmp(o->name, "locale") == 0 || strncmp(o->name, "lc_", 3) == 0)
+		err_hint(e, "Every database has the locale \"C\". Use COLLATE "
+			    "on the columns that need another order.");
+	return e;
+}
+
+/* Every database stores UTF-8. *same: the option says so. */
+static struct err *
+read_encoding(
+    struct arena *a, const struct sql_option *o, const char *text, bool *same)
+{
+	const struct ex_charset *c = NULL;
+
+	if (o->kind != SQL_OPT_INT)
+		c = ex_charset_find(str_c(text));
+	else if (o->integer >= 0 && o->integer <= INT16_MAX)
+		c = ex_charset_of((int)o->integer);
+	*same = c && c == ex_charset_find(STR("UTF8"));
+	return c ? NULL
+		 : err_at(ERR(a, ERRCODE_UNDEFINED_OBJECT,
+			      "%s is not a valid encoding %s", text,
+			      o->kind == SQL_OPT_INT ? "code" : "name"),
+		       o->position);
+}
+
+static struct err *
+check_template(struct gw_portal *p, const char *name)
+{
+	if (strcmp(name, "template0") == 0 || strcmp(name, "template1") == 0 ||
+	    cl_find_name(p->env.catalog, CL_DATABASE, 0, str_c(name)))
+		return NULL;
+	return ERR(p->arena, ERRCODE_INVALID_CATALOG_NAME,
+	    "template database \"%s\" does not exist", name);
+}
+
+static struct err *
+database_option(
+    struct gw_portal *p, const struct sql_option *o, uint32_t *owner)
+{
+	const char *text = NULL;
+	bool same = false;
+
+	if (o->kind != SQL_OPT_NONE)
+		TRY(sql_option_text(p->arena, o, &text));
+	if (strcmp(o->name, "owner") == 0)
+		return gw_new_owner(p, text, !text, owner);
+	if (strcmp(o->name, "tablespace") == 0)
+		return gw_check_tablespace(p->arena, text);
+	if (text && strcmp(o->name, "encoding") == 0)
+		TRY(read_encoding(p->arena, o, text, &same));
+	if (text && strcmp(o->name, "template") == 0)
+		TRY(check_template(p, text));
+	return same ? NULL : check_database_option(p, o);
+}
+
+static struct err *
+check_once(struct arena *a, const struct sql_options *all,
+    const struct sql_option *o)
+{
+	if (sql_option_find(all, o->name) == o)
+		return NULL;
+	return err_at(
+	    ERR(a, ERRCODE_SYNTAX_ERROR, "conflicting or redundant options"),
 	    o->position);
 }
 
-static struct err *
-database_owner(
-    struct gw_session *s, struct gw_portal *p, const char *name, uint32_t *id)
+struct err *
+gw_check_database_change(struct gw_portal *p, const struct sql_options *options)
 {
-	TRY(find_role(p, str_c(name), id));
-	if (s->superuser || *id == s->role)
-		return NULL;
-	return ERR(p->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
-	    "must be member of role \"%s\"", name);
-}
+	for (uint32_t i = 0; i < options->n; i++) {
+		const struct sql_option *o = &options->items[i];
+		uint32_t owner;
 
-static struct err *
-database_option(struct gw_session *s, struct gw_portal *p,
-    const struct sql_option *o, uint32_t *owner)
-{
-	const char *text = NULL;
-
-	if (strcmp(o->name, "owner") != 0 && strcmp(o->name, "tablespace") != 0)
-		return check_database_option(p->arena, o);
-	if (o->kind == SQL_OPT_NONE)
-		return NULL;
-	TRY(sql_option_text(p->arena, o, &text));
-	return strcmp(o->name, "owner") == 0
-		   ? database_owner(s, p, text, owner)
-		   : gw_check_tablespace(p->arena, text);
+		TRY(check_once(p->arena, options, o));
+		if (strcmp(o->name, "allow_connections") != 0 &&
+		    strcmp(o->name, "connection_limit") != 0 &&
+		    strcmp(o->name, "is_template") != 0 &&
+		    strcmp(o->name, "tablespace") != 0)
+			return err_at(ERR(p->arena, ERRCODE_SYNTAX_ERROR,
+					  "option \"%s\" not recognized", o->name),
+			    o->position);
+		TRY(database_option(p, o, &owner));
+	}
+	return NULL;
 }
 
 static struct err *
@@ -97,63 +142,12 @@ create_database(struct gw_session *s, struct gw_portal *p)
 	uint32_t owner = s->role;
 
 	for (uint32_t i = 0; i < cd->options.n; i++) {
-		const struct sql_option *o = &cd->options.items[i];
-
-		if (sql_option_find(&cd->options, o->name) != o)
-			return err_at(ERR(p->arena, ERRCODE_SYNTAX_ERROR,
-					  "conflicting or redundant options"),
-			    o->position);
-		TRY(database_option(s, p, o, &owner));
+		TRY(check_once(p->arena, &cd->options, &cd->options.items[i]));
+		TRY(database_option(p, &cd->options.items[i], &owner));
 	}
 	TRY(gw_may_create_database(&p->stmt, p->arena));
 	return gw_ddl_create_database(
 	    &p->stmt, p->arena, str_c(cd->name), owner);
-}
-
-/* AUTHORIZATION: a schema is its database's owner's. */
-static struct err *
-check_schema_owner(struct gw_session *s, struct gw_portal *p, struct str owner)
-{
-	const struct cl_object *db =
-	    cl_find(p->env.catalog, CL_DATABASE, s->database);
-	uint32_t role;
-
-	TRY(find_role(p, owner, &role));
-	if (db && db->u.database.owner == role)
-		return NULL;
-	return err_hint(ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-			    "CREATE SCHEMA ... AUTHORIZATION of a role that "
-			    "does not own the database is not supported yet"),
-	    "A schema belongs to the owner of its database.");
-}
-
-static struct err *
-create_schema(struct gw_session *s, struct gw_portal *p)
-{
-	const struct sql_create_schema *cs = &p->st->stmt->u.create_schema;
-	struct str owner = cs->special ? s->user : str_c(cs->owner);
-	const char *name = cs->name ? cs->name : arena_cstr(p->arena, owner);
-	struct gw_schema_def def = {
-	    .database = s->database, .if_not_exists = cs->if_not_exists};
-	bool created;
-
-	if (cs->n_elements)
-		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "CREATE SCHEMA with elements is not supported yet");
-	if (strcmp(name, "skaidb") == 0 || strncmp(name, "pg_", 3) == 0)
-		return err_detail(ERR(p->arena, ERRCODE_RESERVED_NAME,
-				      "unacceptable schema name \"%s\"", name),
-		    "The schema \"skaidb\" and the prefix \"pg_\" are "
-		    "reserved for system schemas.");
-	if (owner.p)
-		TRY(check_schema_owner(s, p, owner));
-	TRY(gw_may_create(&p->stmt, p->arena, s->database, STR_NONE));
-	def.name = str_c(name);
-	TRY(gw_ddl_create_schema(&p->stmt, p->arena, &def, &created));
-	if (!created)
-		gw_util_notice(p, ERRCODE_DUPLICATE_SCHEMA,
-		    "schema \"%s\" already exists, skipping", name);
-	return NULL;
 }
 
 /* ---- DROP ---- */
@@ -184,6 +178,18 @@ words_of(enum cl_kind kind)
 	return w;
 }
 
+static struct err *
+key_needs_index(struct arena *a, const struct cl_table *t)
+{
+	return err_hint(
+	    ERR(a, ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST,
+		"cannot drop index %.*s because constraint %.*s on table %.*s "
+		"requires it",
+		STR_FMT(t->pkey_name), STR_FMT(t->pkey_name), STR_FMT(t->name)),
+	    "You can drop constraint %.*s on table %.*s instead.",
+	    STR_FMT(t->pkey_name), STR_FMT(t->name));
+}
+
 /* A table, a sequence or an index, each to be dropped as what it is. */
 static struct err *
 look_up_relation(struct dropping *x, const struct sql_name *n,
@@ -192,7 +198,10 @@ look_up_relation(struct dropping *x, const struct sql_name *n,
 	struct arena *a = x->p->arena;
 	const struct cl_object *o;
 	struct err *e = sql_find_relation(a, &x->p->env, n, &o);
+	struct gw_target key;
 
+	if (e && kind == CL_INDEX && !gw_target_relation(x->p, n, false, &key))
+		return key_needs_index(a, &key.object->u.table);
 	if (e && err_is(e, ERRCODE_WRONG_OBJECT_TYPE))
 		return e;
 	if (e)
@@ -265,40 +274,13 @@ look_up(struct dropping *x, const struct sql_name *n, enum cl_kind *kind,
 	return o ? NULL : e;
 }
 
-/* A schema is its database's owner's. */
 static struct err *
 must_own(struct dropping *x, enum cl_kind kind, uint32_t id)
 {
-	const struct gw_stmt *s = &x->p->stmt;
-	const struct cl_object *o = cl_find(x->p->env.catalog, kind, id);
-	const struct cl_object *db;
-	const struct cl_table *t;
+	const struct gw_target t = {
+	    .object = cl_find(x->p->env.catalog, kind, id)};
 
-	switch (o ? kind : CL_KIND_MAX) {
-	case CL_TABLE:
-		return gw_must_own(
-		    s, x->p->arena, o->u.table.owner, "table", o->u.table.name);
-	case CL_INDEX:
-		t = cl_catalog_table(x->p->env.catalog, o->u.index.table);
-		return gw_must_own(
-		    s, x->p->arena, t ? t->owner : 0, "index", o->u.index.name);
-	case CL_SEQUENCE:
-		return gw_must_own(s, x->p->arena, o->u.sequence.owner,
-		    "sequence", o->u.sequence.name);
-	case CL_VIEW:
-		return gw_must_own(
-		    s, x->p->arena, o->u.view.owner, "view", o->u.view.name);
-	case CL_SCHEMA:
-		db = cl_find(
-		    x->p->env.catalog, CL_DATABASE, o->u.schema.database);
-		return gw_must_own(s, x->p->arena,
-		    db ? db->u.database.owner : 0, "schema", o->u.schema.name);
-	case CL_DATABASE:
-		return gw_must_own(s, x->p->arena, o->u.database.owner,
-		    "database", o->u.database.name);
-	default:
-		return NULL;
-	}
+	return t.object && kind != CL_ROLE ? gw_target_must_own(x->p, &t) : NULL;
 }
 
 static struct err *
@@ -399,7 +381,7 @@ gw_util_object(struct gw_session *s, struct gw_portal *p)
 	case SQL_STMT_CREATE_DATABASE:
 		return create_database(s, p);
 	case SQL_STMT_CREATE_SCHEMA:
-		return create_schema(s, p);
+		return gw_util_create_schema(s, p);
 	default:
 		return drop(s, p);
 	}

@@ -219,7 +219,7 @@ item_is(const struct sql_item *it, const char *schema, const char *name)
 }
 
 static struct err *
-find_item(struct sql_ectx *c, const char *schema, const char *name,
+search_item(struct sql_ectx *c, const char *schema, const char *name,
     int position, struct found *f)
 {
 	for (const struct sql_scope *s = c->scope; s && !f->item;
@@ -239,6 +239,20 @@ find_item(struct sql_ectx *c, const char *schema, const char *name,
 			f->item = items->list[i];
 		}
 	}
+	return NULL;
+}
+
+/* In stored SQL, the relation may have moved to another schema since, or its
+ * schema may have another name. */
+static struct err *
+find_item(struct sql_ectx *c, const char *schema, const char *name,
+    int position, struct found *f)
+{
+	const struct sql_stored_names *stored = c->b->env->stored;
+
+	TRY(search_item(c, schema, name, position, f));
+	if (!f->item && schema && stored && !stored->recording)
+		TRY(search_item(c, NULL, name, position, f));
 	return check_lateral(c->b->arena, f, position);
 }
 

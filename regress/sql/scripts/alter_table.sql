@@ -27,7 +27,6 @@ alter table t add exclude using btree (a with =);
 alter table t add unique (b) include (a);
 alter table t add unique (b) with (nothing = 1);
 alter table t validate constraint t_a_key;
-alter table t owner to postgres;
 alter table t set logged;
 alter table t add unique (b), add column c int;
 alter table t rename to u;

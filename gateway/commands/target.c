@@ -1,0 +1,210 @@
+#include "gateway/commands/target.h"
+
+#include "gateway/ddl/checks.h"
+#include "gateway/worker/access.h"
+#include "sql/bind/system.h"
+
+/* ---- relations ---- */
+
+static const struct cl_object *
+table_of_key(const struct cl_catalog *c, uint32_t schema, struct str name)
+{
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(c, CL_TABLE, &at)))
+		if (o->u.table.schema == schema && !o->unnamed &&
+		    cl_table_has_key(&o->u.table) &&
+		    str_eq(o->u.table.pkey_name, name))
+			return o;
+	return NULL;
+}
+
+/* The table whose primary key the name means; NULL if it means something else.
+ */
+static const struct cl_object *
+find_key(const struct sql_env *env, const struct sql_name *n)
+{
+	uint32_t path[SQL_FULL_PATH_MAX], n_path = 1;
+	const struct cl_object *o = NULL;
+	struct str name = str_c(n->name);
+
+	if (n->schema)
+		path[0] = sql_schema_id(
+		    env->catalog, env->database, str_c(n->schema));
+	else
+		n_path = sql_full_path(env, path);
+	for (uint32_t i = 0; i < n_path && !o; i++) {
+		if (cl_find_relation(env->catalog, path[i], name))
+			break;
+		o = table_of_key(env->catalog, path[i], name);
+	}
+	return o;
+}
+
+struct err *
+gw_target_relation(struct gw_portal *p, const struct sql_name *n,
+    bool if_exists, struct gw_target *out)
+{
+	*out = (struct gw_target){
+	    .object = find_key(&p->env, n), .part = GW_TARGET_KEY_INDEX};
+	if (out->object)
+		return NULL;
+	out->part = GW_TARGET_WHOLE;
+	if (n->schema && !if_exists &&
+	    !sql_schema_id(p->env.catalog, p->env.database, str_c(n->schema)) &&
+	    !cl_find_name(p->env.catalog, CL_DATABASE, 0, str_c(n->schema)))
+		return ERR(p->arena, ERRCODE_INVALID_SCHEMA_NAME,
+		    "schema \"%s\" does not exist", n->schema);
+	return gw_util_find(p, n, if_exists, &out->object);
+}
+
+struct err *
+gw_target_check_kind(struct gw_portal *p, const struct gw_target *t,
+    const char *name, enum sql_object kind)
+{
+	static const struct {
+		enum cl_kind kind;
+		const char *words;
+	} kinds[] = {
+	    [SQL_OBJ_TABLE] = {CL_TABLE, "a table"},
+	    [SQL_OBJ_INDEX] = {CL_INDEX, "an index"},
+	    [SQL_OBJ_VIEW] = {CL_VIEW, "a view"},
+	    [SQL_OBJ_MATERIALIZED_VIEW] = {CL_KIND_MAX, "a materialized view"},
+	    [SQL_OBJ_SEQUENCE] = {CL_SEQUENCE, "a sequence"},
+	};
+
+	ASSERT(kind < sizeof kinds / sizeof *kinds && kinds[kind].words);
+	if (kinds[kind].kind ==
+	    (t->part == GW_TARGET_KEY_INDEX ? CL_INDEX : t->object->kind))
+		return NULL;
+	return ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE, "\"%s\" is not %s", name,
+	    kinds[kind].words);
+}
+
+bool
+gw_target_constraint(const struct cl_catalog *c, const struct cl_object *table,
+    struct str name, struct gw_target *out)
+{
+	const struct cl_table *t = &table->u.table;
+	const struct cl_object *o = cl_find_name(c, CL_FOREIGN, t->id, name);
+
+	*out = (struct gw_target){o, GW_TARGET_WHOLE, name};
+	if (o)
+		return true;
+	o = cl_find_relation(c, t->schema, name);
+	*out = (struct gw_target){o, GW_TARGET_CONSTRAINT, name};
+	if (o && o->kind == CL_INDEX && o->u.index.table == t->id &&
+	    o->u.index.constraint)
+		return true;
+	*out = (struct gw_target){table, GW_TARGET_CHECK, name};
+	if (gw_checks_find(t->checks, t->n_checks, name))
+		return true;
+	out->part = GW_TARGET_KEY;
+	return cl_table_has_key(t) && str_eq(t->pkey_name, name);
+}
+
+/* ---- other objects ---- */
+
+static bool
+is_built_in(const struct gw_portal *p, enum sql_object kind, const char *name)
+{
+	uint32_t schema =
+	    sql_schema_id(p->env.catalog, p->env.database, str_c(name));
+
+	if (kind == SQL_OBJ_EXTENSION)
+		return strcmp(name, "plpgsql") == 0;
+	return kind == SQL_OBJ_SCHEMA &&
+	       (sql_schema_is_system(schema) || schema == CL_SCHEMA_TEMP);
+}
+
+struct err *
+gw_target_named(struct gw_portal *p, enum sql_object kind,
+    const struct sql_name *n, struct gw_target *out)
+{
+	static const struct {
+		enum cl_kind kind;
+		bool local; /* to a database */
+		const char *missing;
+	} kinds[SQL_OBJ_OTHER + 1] = {
+	    [SQL_OBJ_SCHEMA] = {CL_SCHEMA, true, ERRCODE_INVALID_SCHEMA_NAME},
+	    [SQL_OBJ_DATABASE] = {CL_DATABASE, false,
+		ERRCODE_INVALID_CATALOG_NAME},
+	    [SQL_OBJ_ROLE] = {CL_ROLE, false, ERRCODE_UNDEFINED_OBJECT},
+	    [SQL_OBJ_EXTENSION] = {CL_EXTENSION, true,
+		ERRCODE_UNDEFINED_OBJECT},
+	};
+
+	*out = (struct gw_target){.part = GW_TARGET_WHOLE};
+	if (kind == SQL_OBJ_TYPE || kind == SQL_OBJ_DOMAIN)
+		return gw_find_own_type(
+		    p, n, kind == SQL_OBJ_DOMAIN, &out->object);
+	if (!kinds[kind].missing)
+		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "stored functions are not supported yet");
+	out->object = cl_find_name(p->env.catalog, kinds[kind].kind,
+	    kinds[kind].local ? p->env.database : 0, str_c(n->name));
+	if (out->object && !cl_id_is_temp(out->object->id))
+		return NULL;
+	if (is_built_in(p, kind, n->name))
+		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "%s \"%s\" is built in and cannot be changed",
+		    cl_kind_name(kinds[kind].kind), n->name);
+	return ERR(p->arena, kinds[kind].missing, "%s \"%s\" does not exist",
+	    cl_kind_name(kinds[kind].kind), n->name);
+}
+
+/* ---- privileges ---- */
+
+/* The owner of a database counts as an owner of its schemas. */
+struct err *
+gw_target_must_own(struct gw_portal *p, const struct gw_target *t)
+{
+	const struct cl_catalog *c = p->env.catalog;
+	const struct cl_object *o = t->object, *db;
+	struct str name = STR_NONE;
+	uint32_t parent;
+
+	(void)cl_object_name(o, &parent, &name);
+	db = o->kind == CL_SCHEMA ? cl_find(c, CL_DATABASE, parent) : NULL;
+	if (db && db->u.database.owner == p->stmt.as_role)
+		return NULL;
+	if (t->part == GW_TARGET_KEY_INDEX)
+		return gw_must_own(&p->stmt, p->arena, o->u.table.owner,
+		    "index", o->u.table.pkey_name);
+	return gw_must_own(&p->stmt, p->arena, gw_object_owner(c, o),
+	    cl_kind_name(o->kind), name);
+}
+
+struct err *
+gw_new_owner(
+    struct gw_portal *p, const char *name, bool special, uint32_t *role)
+{
+	const struct gw_session *s = p->session;
+	struct gw_target t;
+
+	*role = s->role;
+	if (special)
+		return NULL;
+	TRY(gw_target_named(
+	    p, SQL_OBJ_ROLE, &(struct sql_name){.name = name}, &t));
+	*role = t.object->id;
+	if (s->superuser || *role == s->role)
+		return NULL;
+	return ERR(p->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
+	    "must be member of role \"%s\"", name);
+}
+
+struct err *
+gw_check_schema_name(struct arena *a, const char *name)
+{
+	if (strcmp(name, "information_schema") == 0)
+		return ERR(a, ERRCODE_DUPLICATE_SCHEMA,
+		    "schema \"%s\" already exists", name);
+	if (strcmp(name, "skaidb") != 0 && strncmp(name, "pg_", 3) != 0)
+		return NULL;
+	return err_detail(ERR(a, ERRCODE_RESERVED_NAME,
+			      "unacceptable schema name \"%s\"", name),
+	    "The schema \"skaidb\" and the prefix \"pg_\" are reserved for "
+	    "system schemas.");
+}

@@ -1,0 +1,47 @@
+/* Finding the object that a command names, and the commands that work on
+ * objects of any kind. */
+#ifndef GATEWAY_COMMANDS_TARGET_H
+#define GATEWAY_COMMANDS_TARGET_H
+
+#include "gateway/commands/create.h"
+#include "gateway/ddl/ddl_object.h"
+
+/* A table, view, sequence or index, or the index of a primary key.  With
+ * if_exists a missing one gives a notice, and out->object is NULL. */
+struct err *gw_target_relation(struct gw_portal *p, const struct sql_name *n,
+    bool if_exists, struct gw_target *out);
+/* 42809 unless the relation is of this kind. */
+struct err *gw_target_check_kind(struct gw_portal *p, const struct gw_target *t,
+    const char *name, enum sql_object kind);
+/* A type, domain, schema, database, role or extension.  0A000 for kinds of
+ * which there are no objects. */
+struct err *gw_target_named(struct gw_portal *p, enum sql_object kind,
+    const struct sql_name *n, struct gw_target *out);
+/* A constraint of a table; false if it has none of that name. */
+bool gw_target_constraint(const struct cl_catalog *c,
+    const struct cl_object *table, struct str name, struct gw_target *out);
+/* 42501 unless the session owns the object. */
+struct err *gw_target_must_own(struct gw_portal *p, const struct gw_target *t);
+/* The role of OWNER TO and AUTHORIZATION; `special` is current_user or its like.
+ * 42704, or 42501 unless the session is that role or a superuser. */
+struct err *gw_new_owner(
+    struct gw_portal *p, const char *name, bool special, uint32_t *role);
+/* 42939 for the names of system schemas. */
+struct err *gw_check_schema_name(struct arena *a, const char *name);
+
+/* ---- util_comment.c, util_schema.c, util_object.c ---- */
+struct err *gw_util_comment(struct gw_session *s, struct gw_portal *p);
+struct err *gw_util_create_schema(struct gw_session *s, struct gw_portal *p);
+/* 0A000 for an option of ALTER DATABASE that would change something. */
+struct err *gw_check_database_change(
+    struct gw_portal *p, const struct sql_options *options);
+
+/* ---- util_alter_object.c ---- */
+/* SET SCHEMA, OWNER TO of what is no relation, and ALTER DATABASE. */
+struct err *gw_util_alter_object(struct gw_session *s, struct gw_portal *p);
+/* OWNER TO of a relation; passes other forms of ALTER TABLE on. */
+struct err *gw_util_alter_relation(struct gw_session *s, struct gw_portal *p);
+/* RENAME TO; passes on the kinds that have a command of their own. */
+struct err *gw_util_rename_object(struct gw_session *s, struct gw_portal *p);
+
+#endif

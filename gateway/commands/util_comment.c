@@ -1,0 +1,137 @@
+/* COMMENT ON. */
+#include "gateway/commands/target.h"
+#include "gateway/ddl/checks.h"
+
+static struct cl_table
+columns_of(const struct cl_object *o)
+{
+	if (o->kind == CL_VIEW)
+		return (struct cl_table){.columns = o->u.view.columns,
+		    .n_columns = o->u.view.n_columns};
+	if (o->kind == CL_TYPE)
+		return (struct cl_table){.columns = o->u.type.fields,
+		    .n_columns = o->u.type.n_fields};
+	return o->u.table;
+}
+
+/* A composite type counts as a relation here. */
+static struct err *
+find_column(
+    struct gw_portal *p, const struct sql_comment *c, struct gw_target *t)
+{
+	struct err *e = gw_target_relation(p, &c->name, false, t);
+	struct cl_table shape;
+
+	if (e && (gw_target_named(p, SQL_OBJ_TYPE, &c->name, t) ||
+		     t->object->u.type.form != CL_COMPOSITE))
+		return e;
+	TRY(gw_target_must_own(p, t));
+	if (t->part != GW_TARGET_WHOLE || t->object->kind == CL_INDEX ||
+	    t->object->kind == CL_SEQUENCE)
+		return err_detail(
+		    ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE,
+			"cannot set comment on relation \"%s\"", c->name.name),
+		    "This operation is not supported for %s.",
+		    t->object->kind == CL_SEQUENCE ? "sequences" : "indexes");
+	t->part = GW_TARGET_COLUMN;
+	t->name = str_c(c->part);
+	shape = columns_of(t->object);
+	if (cl_table_column(&shape, t->name))
+		return NULL;
+	return ERR(p->arena, ERRCODE_UNDEFINED_COLUMN,
+	    "column \"%s\" of relation \"%s\" does not exist", c->part,
+	    c->name.name);
+}
+
+static struct err *
+find_domain_check(
+    struct gw_portal *p, const struct sql_comment *c, struct gw_target *t)
+{
+	const struct cl_type *domain;
+
+	TRY(gw_target_named(p, SQL_OBJ_TYPE, &c->name, t));
+	domain = &t->object->u.type;
+	t->part = GW_TARGET_CHECK;
+	t->name = str_c(c->part);
+	if (gw_checks_find(domain->checks, domain->n_checks, t->name))
+		return NULL;
+	return ERR(p->arena, ERRCODE_UNDEFINED_OBJECT,
+	    "constraint \"%s\" for domain %s does not exist", c->part,
+	    c->name.name);
+}
+
+static struct err *
+find_constraint(
+    struct gw_portal *p, const struct sql_comment *c, struct gw_target *t)
+{
+	TRY(gw_target_relation(p, &c->name, false, t));
+	TRY(gw_target_must_own(p, t));
+	if (t->part == GW_TARGET_WHOLE && t->object->kind == CL_TABLE &&
+	    gw_target_constraint(p->env.catalog, t->object, str_c(c->part), t))
+		return NULL;
+	return ERR(p->arena, ERRCODE_UNDEFINED_OBJECT,
+	    "constraint \"%s\" for table \"%s\" does not exist", c->part,
+	    c->name.name);
+}
+
+static struct err *
+may_comment_role(struct gw_portal *p, const struct cl_role *role)
+{
+	const struct cl_object *self =
+	    cl_find(p->env.catalog, CL_ROLE, p->session->role);
+
+	if (p->session->superuser ||
+	    (!role->superuser && self && self->u.role.createrole))
+		return NULL;
+	return ERR(p->arena, ERRCODE_INSUFFICIENT_PRIVILEGE, "%s",
+	    role->superuser ? "must be superuser"
+			    : "must have CREATEROLE privilege");
+}
+
+static struct err *
+find(struct gw_portal *p, const struct sql_comment *c, struct gw_target *t)
+{
+	switch (c->object) {
+	case SQL_OBJ_COLUMN:
+		return find_column(p, c, t);
+	case SQL_OBJ_CONSTRAINT:
+		return c->of_domain ? find_domain_check(p, c, t)
+				    : find_constraint(p, c, t);
+	case SQL_OBJ_TABLE:
+	case SQL_OBJ_INDEX:
+	case SQL_OBJ_VIEW:
+	case SQL_OBJ_MATERIALIZED_VIEW:
+	case SQL_OBJ_SEQUENCE:
+		TRY(gw_target_relation(p, &c->name, false, t));
+		TRY(gw_target_check_kind(p, t, c->name.name, c->object));
+		return gw_target_must_own(p, t);
+	default:
+		TRY(gw_target_named(p, c->object, &c->name, t));
+		return c->object == SQL_OBJ_ROLE
+			   ? may_comment_role(p, &t->object->u.role)
+			   : gw_target_must_own(p, t);
+	}
+}
+
+struct err *
+gw_util_comment(struct gw_session *s, struct gw_portal *p)
+{
+	const struct sql_comment *c = &p->st->stmt->u.comment;
+	struct gw_target t;
+	struct err *e = find(p, c, &t);
+
+	/* A dump may be restored into a database of another name. */
+	if (e && c->object == SQL_OBJ_DATABASE &&
+	    err_is(e, ERRCODE_INVALID_CATALOG_NAME)) {
+		e = gw_session_missing(
+		    s, p->arena, e, cl_catalog_version(p->env.catalog));
+		if (!e)
+			return find(p, c, &t); /* the caller tries again */
+		if (!err_is(e, ERRCODE_INVALID_CATALOG_NAME))
+			return e;
+		gw_session_warn(s, p->arena, e->sqlstate, e->message);
+		return NULL;
+	}
+	TRY(e);
+	return gw_ddl_comment(&p->stmt, p->arena, &t, str_c(c->text));
+}

@@ -1,0 +1,188 @@
+/* CREATE SCHEMA, and the statements inside it. */
+#include "gateway/commands/target.h"
+#include "gateway/worker/access.h"
+#include "sql/parse/lex.h"
+
+#define INVALID_SCHEMA_DEFINITION "42P15"
+
+/* ---- elements ---- */
+
+/* The kinds of element, in the order in which they are created. */
+static const enum sql_stmt_kind element_order[] = {SQL_STMT_CREATE_SEQUENCE,
+    SQL_STMT_CREATE_TABLE, SQL_STMT_CREATE_VIEW, SQL_STMT_CREATE_INDEX};
+
+static const struct sql_name *
+relation_of(const struct sql_stmt *e, bool *temporary)
+{
+	switch (e->kind) {
+	case SQL_STMT_CREATE_SEQUENCE:
+		*temporary = e->u.sequence.temporary;
+		return &e->u.sequence.name;
+	case SQL_STMT_CREATE_TABLE:
+		*temporary = e->u.create_table->temporary;
+		return &e->u.create_table->table;
+	case SQL_STMT_CREATE_VIEW:
+		*temporary = e->u.create_view->temporary;
+		return &e->u.create_view->name;
+	default:
+		ASSERT(e->kind == SQL_STMT_CREATE_INDEX);
+		*temporary = false;
+		return &e->u.create_index->table;
+	}
+}
+
+static struct err *
+check_element(struct arena *a, const struct sql_stmt *e, const char *schema)
+{
+	bool temporary;
+	const struct sql_name *n = relation_of(e, &temporary);
+
+	if (n->schema && strcmp(n->schema, schema) != 0)
+		return ERR(a, INVALID_SCHEMA_DEFINITION,
+		    "CREATE specifies a schema (%s) different from the one "
+		    "being created (%s)",
+		    n->schema, schema);
+	if (temporary)
+		return ERR(a, ERRCODE_INVALID_TABLE_DEFINITION,
+		    "cannot create temporary relation in non-temporary schema");
+	return NULL;
+}
+
+/* The text of each element, which a view stores.  CREATE is a reserved word, so
+ * it begins an element unless it follows AS or a dot. */
+static struct str *
+element_texts(struct arena *a, struct str text, uint32_t n)
+{
+	struct str *texts = NEW_N(a, struct str, n);
+	struct sql_lexer lexer = {.text = text};
+	struct sql_token before = sql_lex_next(&lexer), t;
+	uint32_t found = 0;
+	size_t start = 0;
+
+	for (; (t = sql_lex_next(&lexer)).kind != SQL_TOK_END; before = t) {
+		if (found < n && sql_token_is_word(text, t, "create") &&
+		    !sql_token_is_word(text, before, "as") &&
+		    !sql_token_is_char(text, before, '.')) {
+			start = t.start;
+			found++;
+		}
+		if (found)
+			texts[found - 1] =
+			    str_of(text.p + start, t.end - start);
+	}
+	return texts;
+}
+
+static struct err *
+run_element(struct gw_portal *p, const struct sql_stmt *element, struct str text)
+{
+	struct gw_session *s = p->session;
+	struct gw_statement *st = gw_statement_new(s);
+	struct sql_stmt *stmt = arena_dup(st->arena, element, sizeof *stmt);
+	struct err *e;
+
+	stmt->text = text;
+	st->stmt = stmt;
+	e = gw_statement_plan(s, st, p->arena);
+	if (!e) {
+		gw_portal_add_inner(p, st);
+		p->inner->end_us = p->stmt.end_us;
+		e = gw_portal_open(s, p->inner);
+	}
+	if (e)
+		e = err_copy(p->arena, e);
+	gw_portal_drop_inner(p);
+	gw_statement_unref(st);
+	s->stmt = &p->stmt;
+	return e;
+}
+
+static struct err *
+run_elements(struct gw_portal *p, const struct sql_create_schema *cs)
+{
+	struct str *texts =
+	    element_texts(p->arena, p->st->stmt->text, cs->n_elements);
+
+	for (size_t k = 0; k < sizeof element_order / sizeof *element_order;
+	     k++)
+		for (uint32_t i = 0; i < cs->n_elements; i++)
+			if (cs->elements[i]->kind == element_order[k])
+				TRY(run_element(p, cs->elements[i], texts[i]));
+	return NULL;
+}
+
+static const char *
+path_with(struct arena *a, const char *schema, const char *path)
+{
+	struct buf b;
+
+	buf_init(&b, a);
+	buf_u8(&b, '"');
+	for (const char *c = schema; *c; c++) {
+		if (*c == '"')
+			buf_u8(&b, '"');
+		buf_u8(&b, (uint8_t)*c);
+	}
+	buf_printf(&b, "\"%s%s", *path ? ", " : "", path);
+	return buf_cstr(&b);
+}
+
+/* The elements belong to the schema's owner, and see the schema first on their
+ * search path.  The statement runs in a transaction (txn_implicit.c). */
+static struct err *
+create_elements(struct gw_portal *p, const char *schema, uint32_t owner)
+{
+	struct gw_session *s = p->session;
+	const char *path = arena_strdup(
+	    p->arena, gw_settings_derived(s->settings)->search_path);
+	uint32_t role = s->role;
+	struct err *e, *restoring;
+
+	p->spent = true;
+	TRY(gw_setting_set(s->settings, p->arena, "search_path",
+	    path_with(p->arena, schema, path), GW_SET_LOCAL));
+	s->role = owner;
+	e = run_elements(p, &p->st->stmt->u.create_schema);
+	s->role = role;
+	restoring = gw_setting_set(
+	    s->settings, p->arena, "search_path", path, GW_SET_LOCAL);
+	return e ? e : restoring;
+}
+
+/* ---- the statement ---- */
+
+struct err *
+gw_util_create_schema(struct gw_session *s, struct gw_portal *p)
+{
+	const struct sql_create_schema *cs = &p->st->stmt->u.create_schema;
+	const struct cl_object *db =
+	    cl_find(p->env.catalog, CL_DATABASE, s->database);
+	const char *name = cs->name      ? cs->name
+			   : cs->special ? arena_cstr(p->arena, s->user)
+					 : cs->owner;
+	struct gw_schema_def def = {.database = s->database,
+	    .name = str_c(name),
+	    .if_not_exists = cs->if_not_exists};
+	bool created = false;
+	uint32_t owner;
+	struct err *e;
+
+	TRY(gw_new_owner(p, cs->owner, cs->special || !cs->owner, &owner));
+	TRY(gw_may_create(&p->stmt, p->arena, s->database, STR_NONE));
+	for (uint32_t i = 0; i < cs->n_elements; i++)
+		TRY(check_element(p->arena, cs->elements[i], name));
+	/* Below feature level 3 every schema is its database's owner's. */
+	if (db && owner != db->u.database.owner &&
+	    (cs->owner ||
+		cl_catalog_cluster(p->env.catalog)->level >= CL_LEVEL_QUERY))
+		def.owner = owner;
+	e = gw_check_schema_name(p->arena, name);
+	if (e && !(cs->if_not_exists && err_is(e, ERRCODE_DUPLICATE_SCHEMA)))
+		return e;
+	if (!e)
+		TRY(gw_ddl_create_schema(&p->stmt, p->arena, &def, &created));
+	if (!created)
+		gw_util_notice(p, ERRCODE_DUPLICATE_SCHEMA,
+		    "schema \"%s\" already exists, skipping", name);
+	return cs->n_elements ? create_elements(p, name, owner) : NULL;
+}

@@ -78,8 +78,8 @@ gw_target_check_kind(struct gw_portal *p, const struct gw_target *t,
 	if (kinds[kind].kind ==
 	    (t->part == GW_TARGET_KEY_INDEX ? CL_INDEX : t->object->kind))
 		return NULL;
-	return ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE, "\"%s\" is not %s", name,
-	    kinds[kind].words);
+	return ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE, "\"%s\" is not %s",
+	    name, kinds[kind].words);
 }
 
 bool

@@ -22,8 +22,8 @@ bool gw_target_constraint(const struct cl_catalog *c,
     const struct cl_object *table, struct str name, struct gw_target *out);
 /* 42501 unless the session owns the object. */
 struct err *gw_target_must_own(struct gw_portal *p, const struct gw_target *t);
-/* The role of OWNER TO and AUTHORIZATION; `special` is current_user or its like.
- * 42704, or 42501 unless the session is that role or a superuser. */
+/* The role of OWNER TO and AUTHORIZATION; `special` is current_user or its
+ * like. 42704, or 42501 unless the session is that role or a superuser. */
 struct err *gw_new_owner(
     struct gw_portal *p, const char *name, bool special, uint32_t *role);
 /* 42939 for the names of system schemas. */

@@ -105,8 +105,8 @@ database_option(
 }
 
 static struct err *
-check_once(struct arena *a, const struct sql_options *all,
-    const struct sql_option *o)
+check_once(
+    struct arena *a, const struct sql_options *all, const struct sql_option *o)
 {
 	if (sql_option_find(all, o->name) == o)
 		return NULL;
@@ -127,8 +127,9 @@ gw_check_database_change(struct gw_portal *p, const struct sql_options *options)
 		    strcmp(o->name, "connection_limit") != 0 &&
 		    strcmp(o->name, "is_template") != 0 &&
 		    strcmp(o->name, "tablespace") != 0)
-			return err_at(ERR(p->arena, ERRCODE_SYNTAX_ERROR,
-					  "option \"%s\" not recognized", o->name),
+			return err_at(
+			    ERR(p->arena, ERRCODE_SYNTAX_ERROR,
+				"option \"%s\" not recognized", o->name),
 			    o->position);
 		TRY(database_option(p, o, &owner));
 	}
@@ -280,7 +281,8 @@ must_own(struct dropping *x, enum cl_kind kind, uint32_t id)
 	const struct gw_target t = {
 	    .object = cl_find(x->p->env.catalog, kind, id)};
 
-	return t.object && kind != CL_ROLE ? gw_target_must_own(x->p, &t) : NULL;
+	return t.object && kind != CL_ROLE ? gw_target_must_own(x->p, &t)
+					   : NULL;
 }
 
 static struct err *

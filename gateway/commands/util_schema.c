@@ -74,7 +74,8 @@ element_texts(struct arena *a, struct str text, uint32_t n)
 }
 
 static struct err *
-run_element(struct gw_portal *p, const struct sql_stmt *element, struct str text)
+run_element(
+    struct gw_portal *p, const struct sql_stmt *element, struct str text)
 {
 	struct gw_session *s = p->session;
 	struct gw_statement *st = gw_statement_new(s);

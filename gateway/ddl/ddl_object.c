@@ -368,7 +368,8 @@ apply_comment(struct gw_change *ch, struct cl_object *o, const struct edit *e)
 			return comment_column(
 			    ch, &o->u.view.columns, o->u.view.n_columns, e);
 		return o->kind == CL_TYPE
-			   ? comment_column(ch, &type->fields, type->n_fields, e)
+			   ? comment_column(
+				 ch, &type->fields, type->n_fields, e)
 			   : comment_column(ch, &t->columns, t->n_columns, e);
 	case GW_TARGET_CHECK:
 		return o->kind == CL_TYPE

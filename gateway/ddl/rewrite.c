@@ -2,6 +2,7 @@
  * one transaction of schema changes (pending.h), which undoes them on failure.
  */
 #include "base/mutate.h"
+#include "gateway/ddl/pending.h"
 #include "gateway/ddl/renumber.h"
 #include "gateway/ddl/rewrite_int.h"
 #include "gateway/kv/source.h"
@@ -14,12 +15,6 @@ struct running {
 	bool online;        /* writers go on during the first pass */
 	struct sql_env env; /* with the catalog after the last change */
 };
-
-static struct sql_source *
-committed_rows(struct running *x, struct arena *a)
-{
-	return gw_temp_source(a, x->stmt, gw_source_new(a, x->stmt), &x->env);
-}
 
 static struct err *
 change(struct running *x, struct err *(*decide)(struct gw_change *, void *))
@@ -62,10 +57,9 @@ decide_create(struct gw_change *ch, void *arg)
 	struct running *x = arg;
 	struct cl_object old;
 
-	if (!cl_id_is_temp(x->r->bound->id))
-		TRY(cl_ddl_need(ch->ddl, CL_LEVEL_QUERY));
 	TRY(find_old(ch, x->r, &old));
 	TRY(gw_rewrite_create(ch, x->r, &old));
+	ch->online = x->online;
 	old.u.table.version += !x->online;
 	cl_ddl_replace(ch->ddl, &old);
 	return NULL;
@@ -102,7 +96,8 @@ copy(struct running *x)
 
 	if (!x->online) {
 		TRY(await_writes(x, x->r->bound->id));
-		TRY(gw_copier_new(s, x->r, &x->env, committed_rows(x, a), &c));
+		TRY(gw_copier_new(
+		    s, x->r, &x->env, gw_stmt_source(s, a, &x->env), &c));
 		return gw_copy_all(c);
 	}
 	TRY(gw_copier_new(s, x->r, &x->env, gw_source_new(a, s), &c));
@@ -268,7 +263,8 @@ check_foreign_keys(struct running *x)
 		if (!f->validated)
 			continue;
 		TRY(sql_foreign_open(a, x->env.ex, c, f, &k));
-		TRY(sql_foreign_validate(a, &x->env, k, committed_rows(x, a)));
+		TRY(sql_foreign_validate(
+		    a, &x->env, k, gw_stmt_source(x->stmt, a, &x->env)));
 	}
 	return NULL;
 }
@@ -282,9 +278,10 @@ run(struct running *x)
 	struct gw_ops *ops = x->stmt->ops;
 
 	if (!cl_id_is_temp(t->id))
-		TRY(gw_stmt_settle(x->stmt, x->r->arena));
+		TRY(gw_pending_begin(x->stmt, x->r->arena));
 	/* Writers of an open table add columns, which the copy would lack. */
-	x->online = !t->open && !cl_id_is_temp(t->id);
+	x->online =
+	    !gw_pending_in_block(x->stmt) && !t->open && !cl_id_is_temp(t->id);
 	TRY(change(x, decide_create));
 	if (!x->r->id)
 		return NULL;

@@ -2,14 +2,18 @@
  *
  * No other session sees the new table, so rows and index entries are written
  * directly, in batches of single-group proposals.  The condition that a key is
- * absent finds duplicates.
+ * absent finds duplicates.  Rows are first collected in a window and sorted by
+ * slot and new key: that halves the work of the nodes' B-trees.
  *
  * The online pass logs the key and timestamp of each old row in key order.  The
  * catch-up merges that log with a scan of the keys.  It first removes the copy
  * of each row that differs and only then copies the current rows, so that a
  * duplicate which it finds is a real one. */
+#include <stdlib.h>
+
 #include "base/mutate.h"
 #include "cluster/row.h"
+#include "expr/table.h"
 #include "gateway/ddl/rewrite_int.h"
 #include "gateway/kv/source.h"
 #include "gateway/kv/source_int.h"
@@ -19,14 +23,28 @@
 
 /* After so many rows that cannot be copied the statement will most likely
  * fail, and the online pass stops. */
-#define FAILURES_MAX 1000u
-#define LOOKUP_ROWS  256u /* read by key at once */
+#define FAILURES_MAX   1000u
+#define LOOKUP_ROWS    256u /* read by key at once */
+#define WINDOW_BATCHES 16u  /* a window's size, in insert_batch */
 
 /* A record of the log. */
 struct copied {
 	struct str key;     /* in the old table; p NULL: the log has ended */
 	cl_stamp stamp;     /* 0: the row is not, or not completely, copied */
 	struct str new_key; /* empty: nothing of it was written */
+};
+
+/* A row of the window. */
+struct converted {
+	struct copied record;
+	struct str value;
+	struct converted *next; /* in the order of the scan */
+	struct converted *next_in_slot;
+};
+
+struct slot_rows {
+	struct converted *first;
+	uint32_t n;
 };
 
 struct gw_copier {
@@ -38,11 +56,18 @@ struct gw_copier {
 	struct sql_scan_req request;
 	bool online; /* a row that fails is logged and is no error */
 
-	/* The batch: a record for each row read, a write for each converted. */
+	uint32_t *columns; /* the ids of all columns of `to` */
+
+	struct arena *window; /* on disk beyond the gateway's spill threshold */
+	struct converted *first, **end;
+	struct slot_rows *slots;
+	uint32_t n_slots;
+
 	struct arena *batch;
-	struct copied *rows;
 	struct sql_write *writes;
-	uint32_t n_rows, rows_cap, n_writes, writes_cap;
+	struct copied **rows; /* by write, when rows are inserted */
+	uint32_t n_writes, writes_cap, rows_cap;
+	size_t batch_bytes; /* of the stored values of its rows */
 
 	struct sql_temp *temp;
 	struct sql_store *log;
@@ -56,7 +81,18 @@ reset_batch(struct gw_copier *c)
 	arena_reset(c->batch);
 	c->rows = NULL;
 	c->writes = NULL;
-	c->n_rows = c->rows_cap = c->n_writes = c->writes_cap = 0;
+	c->batch_bytes = 0;
+	c->rows_cap = c->n_writes = c->writes_cap = 0;
+}
+
+static void
+reset_window(struct gw_copier *c)
+{
+	arena_reset(c->window);
+	arena_spill(c->window, &c->stmt->worker->conf->spill);
+	c->first = NULL;
+	c->end = &c->first;
+	c->slots = NEW_N(c->window, struct slot_rows, c->n_slots);
 }
 
 struct err *
@@ -66,14 +102,22 @@ gw_copier_new(struct gw_stmt *s, const struct gw_rewrite *r,
 {
 	struct arena *a = r->arena;
 	struct gw_copier *c = *out = NEW(a, struct gw_copier);
+	const struct cl_placement *p;
 
 	*c = (struct gw_copier){.stmt = s,
 	    .arena = a,
 	    .source = source,
 	    .target = gw_temp_source(a, s, gw_source_new(a, s), env),
 	    .to = cl_catalog_table(env->catalog, r->id),
-	    .batch = arena_new(a, "rewritten rows"),
+	    .window = arena_new(a, "rewritten rows"),
+	    .batch = arena_new(a, "batch"),
 	    .temp = sql_temp_new(a, env)};
+	p = cl_catalog_placement(env->catalog, c->to->placement);
+	c->n_slots = p ? p->n_slots : 1;
+	c->columns = NEW_N(a, uint32_t, c->to->n_columns);
+	for (uint32_t i = 0; i < c->to->n_columns; i++)
+		c->columns[i] = c->to->columns[i].id;
+	reset_window(c);
 	TRY(gw_converter_new(r, env, c->target, &c->converter));
 	c->request = gw_converter_request(c->converter);
 	return NULL;
@@ -89,7 +133,6 @@ log_row(struct gw_copier *c, struct buf *b, const struct copied *row)
 	buf_varint(b, row->stamp);
 	buf_lenstr(b, row->new_key);
 	c->digest += cl_row_digest(row->key, 0, row->stamp);
-	c->failures += !row->stamp;
 	return sql_store_add_bytes(c->log, buf_view(b));
 }
 
@@ -131,6 +174,7 @@ static struct err *
 duplicate(struct gw_copier *c, const struct sql_write *w, struct copied *row)
 {
 	row->stamp = 0;
+	c->failures++;
 	return c->online && !mutate("rewrite_fails_early")
 		   ? NULL
 		   : gw_converter_duplicate(c->converter, c->batch, w);
@@ -142,31 +186,76 @@ static struct err *
 write_batch(struct gw_copier *c)
 {
 	struct sql_writes entries = {.items = NULL};
-	const struct sql_write *w = c->writes;
-	uint32_t *ends = NEW_N(c->batch, uint32_t, c->n_rows + 1), k = 0;
+	uint32_t *ends = NEW_N(c->batch, uint32_t, c->n_writes + 1), k = 0;
 
 	TRY(write_target(c, c->writes, c->n_writes));
-	for (uint32_t i = 0; i < c->n_rows; ends[i++] = entries.n) {
-		struct copied *row = &c->rows[i];
+	for (uint32_t i = 0; i < c->n_writes; ends[i++] = entries.n) {
+		const struct sql_write *w = &c->writes[i];
 
-		if (!row->new_key.len)
-			continue;
 		if (w->result == SQL_WRITE_DONE) {
 			TRY(gw_convert_entries(
 			    c->converter, c->batch, w->key, w->vals, &entries));
 		} else {
-			row->new_key = STR_NONE;
-			TRY(duplicate(c, w, row));
+			c->rows[i]->new_key = STR_NONE;
+			TRY(duplicate(c, w, c->rows[i]));
 		}
-		w++;
 	}
 	TRY(write_target(c, entries.items, entries.n));
-	for (uint32_t i = 0; i < c->n_rows; i++)
+	for (uint32_t i = 0; i < c->n_writes; i++)
 		for (; k < ends[i]; k++)
 			if (entries.items[k].result != SQL_WRITE_DONE)
 				TRY(duplicate(
-				    c, &entries.items[k], &c->rows[i]));
-	return NULL;
+				    c, &entries.items[k], c->rows[i]));
+	reset_batch(c);
+	return arena_check(c->batch);
+}
+
+static struct err *
+add_insertion(struct gw_copier *c, struct converted *row)
+{
+	struct val *vals = NEW_N(c->batch, struct val, c->to->n_columns);
+	uint32_t n = c->n_writes++;
+
+	c->rows = arena_more(
+	    c->batch, c->rows, n, &c->rows_cap, sizeof(struct copied *));
+	c->writes = arena_more(
+	    c->batch, c->writes, n, &c->writes_cap, sizeof *c->writes);
+	c->rows[n] = &row->record;
+	c->writes[n] = (struct sql_write){.kind = SQL_INSERT,
+	    .table = c->to,
+	    .key = row->record.new_key,
+	    .vals = vals};
+	TRY(ex_table_read_stored(c->batch, c->to, row->record.new_key,
+	    row->value, c->columns, c->to->n_columns, vals));
+	c->batch_bytes += row->value.len;
+	return arena_bytes(c->batch) + c->batch_bytes >=
+		       c->stmt->worker->conf->insert_batch
+		   ? write_batch(c)
+		   : NULL;
+}
+
+/* ---- the window ---- */
+
+static int
+by_new_key(const void *left, const void *right)
+{
+	const struct converted *const *x = left, *const *y = right;
+
+	return str_cmp((*x)->record.new_key, (*y)->record.new_key);
+}
+
+static struct err *
+write_slot(struct gw_copier *c, const struct slot_rows *slot)
+{
+	struct converted **rows = NEW_N(c->window, struct converted *, slot->n);
+	uint32_t n = slot->n;
+
+	for (struct converted *row = slot->first; row; row = row->next_in_slot)
+		rows[--n] = row;
+	qsort(rows, slot->n, sizeof(struct converted *), by_new_key);
+	for (uint32_t i = 0; i < slot->n; i++)
+		TRY(add_insertion(c, rows[i]));
+	return gw_stmt_breathe(c->stmt, c->batch);
 }
 
 static struct err *
@@ -174,40 +263,54 @@ flush(struct gw_copier *c)
 {
 	struct buf record;
 
+	for (uint32_t i = 0; i < c->n_slots; i++)
+		if (c->slots[i].n)
+			TRY(write_slot(c, &c->slots[i]));
 	TRY(write_batch(c));
 	buf_init(&record, c->batch);
-	for (uint32_t i = 0; c->online && i < c->n_rows; i++)
-		TRY(log_row(c, &record, &c->rows[i]));
-	reset_batch(c);
-	return arena_check(c->batch);
+	for (struct converted *row = c->first; c->online && row;
+	     row = row->next)
+		TRY(log_row(c, &record, &row->record));
+	reset_window(c);
+	return NULL;
 }
 
 static struct err *
 add_row(struct gw_copier *c, const struct sql_row *old)
 {
-	struct copied *row;
-	struct err *e;
+	struct converted *row = NEW(c->window, struct converted);
+	struct str key = STR_NONE, value = STR_NONE;
+	struct err *e = gw_convert_row(c->converter, old, &key, &value);
+	struct slot_rows *slot;
 
-	c->rows = arena_more(
-	    c->batch, c->rows, c->n_rows, &c->rows_cap, sizeof *c->rows);
-	c->writes = arena_more(c->batch, c->writes, c->n_writes, &c->writes_cap,
-	    sizeof *c->writes);
-	row = &c->rows[c->n_rows++];
-	*row = (struct copied){.key = arena_str(c->batch, old->key)};
-	e = gw_convert_row(
-	    c->converter, c->batch, old, &c->writes[c->n_writes]);
-	if (e)
+	*c->end = row;
+	c->end = &row->next;
+	row->record.key = arena_str(c->window, old->key);
+	if (e) {
+		c->failures++;
 		return c->online ? NULL : e;
-	row->stamp = old->stamp;
-	row->new_key = c->writes[c->n_writes++].key;
+	}
+	row->record.stamp = old->stamp;
+	row->record.new_key = arena_str(c->window, key);
+	row->value = arena_str(c->window, value);
+	slot = &c->slots[c->n_slots > 1 ? ex_table_slot(c->to, c->n_slots, key)
+					: 0];
+	row->next_in_slot = slot->first;
+	slot->first = row;
+	slot->n++;
 	return NULL;
 }
 
+/* A window that cannot spill stays small. */
 static bool
 is_full(const struct gw_copier *c)
 {
-	return arena_bytes(c->batch) >= c->stmt->worker->conf->insert_batch ||
-	       c->n_rows - c->n_writes >= FAILURES_MAX;
+	const struct gw_conf *conf = c->stmt->worker->conf;
+	size_t memory = arena_bytes(c->window);
+
+	return memory >= conf->spill.memory + conf->insert_batch ||
+	       memory + arena_spilled(c->window) >=
+		   WINDOW_BATCHES * conf->insert_batch;
 }
 
 /* ---- a whole pass ---- */
@@ -225,12 +328,12 @@ copy_scan(struct gw_copier *c, struct sql_scan *scan, struct arena *scratch)
 		TRY(ops->check(c->source, scratch));
 		TRY(ops->scan_next(scan, scratch, &row, &more));
 		if (!more)
-			return flush(c);
+			break;
 		TRY(add_row(c, &row));
 		if (is_full(c))
 			TRY(flush(c));
 	}
-	return NULL;
+	return flush(c);
 }
 
 typedef struct err *scanner(
@@ -349,14 +452,12 @@ remove_all_entries(struct gw_copier *c, const struct lookup *l)
 static struct err *
 remove_copies(struct gw_copier *c, struct lookup *l)
 {
-	uint32_t *ids = NEW_N(c->batch, uint32_t, c->to->n_columns);
-	const struct sql_scan_req what = {
-	    .table = c->to, .columns = ids, .n_columns = c->to->n_columns};
+	const struct sql_scan_req what = {.table = c->to,
+	    .columns = c->columns,
+	    .n_columns = c->to->n_columns};
 
 	if (!l->n)
 		return NULL;
-	for (uint32_t i = 0; i < c->to->n_columns; i++)
-		ids[i] = c->to->columns[i].id;
 	TRY(c->target->ops->get(
 	    c->target, c->batch, &what, l->keys, l->n, l->rows, l->found));
 	for (uint32_t i = 0; i < l->n; i++) {

@@ -73,10 +73,11 @@ struct err *gw_converter_new(const struct gw_rewrite *r,
     struct gw_converter **out);
 /* The request that reads all that the conversion needs of an old row. */
 struct sql_scan_req gw_converter_request(const struct gw_converter *c);
-/* Makes the insertion of the new row, in `a`, and checks the row against all
- * constraints that concern no other row. */
-struct err *gw_convert_row(struct gw_converter *c, struct arena *a,
-    const struct sql_row *old, struct sql_write *out);
+/* Makes the key and stored value of the new row, and checks the row against all
+ * constraints that concern no other row.  The results and an error are valid
+ * until the next call. */
+struct err *gw_convert_row(struct gw_converter *c, const struct sql_row *old,
+    struct str *key, struct str *value);
 /* Appends the insertions of a new row's entries in unique and global indexes,
  * deferrable ones included. */
 struct err *gw_convert_entries(const struct gw_converter *c, struct arena *a,

@@ -238,16 +238,16 @@ compute(struct gw_converter *c)
 }
 
 static struct val *
-new_row(const struct gw_converter *c, struct arena *a)
+new_row(const struct gw_converter *c)
 {
 	const struct cl_table *t = c->to;
-	struct val *row = NEW_N(a, struct val, t->n_columns);
+	struct val *row = NEW_N(c->scratch, struct val, t->n_columns);
 	uint64_t block;
 	uint32_t counter;
 
 	for (uint32_t i = 0; i < t->n_columns; i++)
 		if (c->origin[i] != NOWHERE)
-			row[i] = val_copy(a, c->computed[c->origin[i]]);
+			row[i] = c->computed[c->origin[i]];
 	if (c->origin[c->key_at[0]] != NOWHERE)
 		return row;
 	c->target->ops->hidden_key(c->target, t, &block, &counter);
@@ -300,32 +300,25 @@ make_keys(const struct gw_converter *c, const struct val *row, struct str *out)
 	return NULL;
 }
 
-static struct err *
-convert(struct gw_converter *c, struct arena *a, struct sql_write *out)
-{
-	struct str key = STR_NONE;
-
-	if (c->r->computes)
-		TRY(compute(c));
-	out->vals = new_row(c, a);
-	TRY(check_row(c, out->vals));
-	TRY(make_keys(c, out->vals, &key));
-	out->key = arena_str(a, key);
-	return NULL;
-}
-
 struct err *
-gw_convert_row(struct gw_converter *c, struct arena *a,
-    const struct sql_row *old, struct sql_write *out)
+gw_convert_row(struct gw_converter *c, const struct sql_row *old,
+    struct str *key, struct str *value)
 {
-	struct err *e;
+	const struct val *row;
+	struct buf stored;
 
 	arena_reset(c->scratch);
 	for (uint32_t i = 0; i < c->request.n_columns; i++)
 		c->old[c->read_to[i]] = old->stored[i];
-	*out = (struct sql_write){.kind = SQL_INSERT, .table = c->to};
-	e = convert(c, a, out);
-	return e ? err_copy(a, e) : NULL;
+	if (c->r->computes)
+		TRY(compute(c));
+	row = new_row(c);
+	TRY(check_row(c, row));
+	TRY(make_keys(c, row, key));
+	buf_init(&stored, c->scratch);
+	TRY(ex_table_row(c->scratch, c->to, row, c->env->row_max, &stored));
+	*value = buf_view(&stored);
+	return NULL;
 }
 
 struct err *

@@ -2,6 +2,10 @@
 
 #include "cluster/row.h"
 
+/* After so many ascending new keys, one seek replaces the lookups of the rest.
+ */
+#define ASCENT_MIN 16u
+
 bool
 st_count_get(struct str bytes, struct st_count *n)
 {
@@ -50,6 +54,7 @@ delta_of(struct st_books *b, struct str key)
 	}
 	d = &b->deltas[b->n++];
 	*d = (struct st_delta){.table = table};
+	buf_init(&d->ascent.last, b->arena);
 	st_indexes_open(&d->indexes, b->arena, b->catalog, table, slot);
 	return d;
 }
@@ -88,6 +93,42 @@ take_out(
 	return true;
 }
 
+/* The first stored key from `key` on; above all row keys if there is none. */
+static struct str
+next_stored(struct st_books *b, struct str key)
+{
+	struct kv_cur *c = kv_open(b->kv, KV_ROWS);
+	struct str next = STR("\xff"), k, v;
+
+	if (kv_seek(c, key, &k, &v))
+		next = arena_str(b->arena, k);
+	kv_close(c);
+	return next;
+}
+
+/* As take_out, before the key is written. Only this group writes the keys of
+ * its table and slot, so none lies between the last and the next of a run. */
+static void
+make_room(
+    struct st_books *b, struct st_delta *d, struct str key, struct str *live)
+{
+	struct st_ascent *run = &d->ascent;
+
+	if (str_cmp(key, buf_view(&run->last)) <= 0)
+		run->n = 0;
+	if (run->n == ASCENT_MIN)
+		run->next = next_stored(b, key);
+	*live = STR_NONE;
+	if (run->n >= ASCENT_MIN && str_cmp(key, run->next) < 0)
+		run->n = ASCENT_MIN + 1;
+	else if (take_out(b, key, &d->n, live) || run->n >= ASCENT_MIN)
+		run->n = 0;
+	else
+		run->n++;
+	run->last.len = 0;
+	buf_str(&run->last, key);
+}
+
 void
 st_books_put(struct st_books *b, struct str key, struct str value)
 {
@@ -100,7 +141,7 @@ st_books_put(struct st_books *b, struct str key, struct str value)
 	if (!d || !cl_row_head(value, &h))
 		return;
 	dead = h.flags & CL_ROW_TOMBSTONE;
-	take_out(b, key, &d->n, &was);
+	make_room(b, d, key, &was);
 	st_indexes_change(
 	    &d->indexes, b->kv, key, was, dead ? STR_NONE : value);
 	kv_put(b->kv, KV_ROWS, key, value);

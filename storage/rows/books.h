@@ -18,10 +18,18 @@ struct st_count {
 bool st_count_get(struct str bytes, struct st_count *c);
 void st_count_put(struct buf *b, const struct st_count *c);
 
+/* Follows a run of new keys in ascending order, as a bulk load writes them. */
+struct st_ascent {
+	struct buf last; /* key */
+	uint32_t n;
+	struct str next; /* once the run is long: the first stored key beyond */
+};
+
 struct st_delta {
 	uint32_t table;
 	struct st_count n;
 	struct st_indexes indexes;
+	struct st_ascent ascent;
 };
 
 struct st_books {

@@ -152,8 +152,8 @@ the_minority_is_odd(void)
 
 /* ---- books ---- */
 
-#define KEYS 40
-#define OPS  25
+#define KEYS 1200
+#define OPS  60
 
 struct model {
 	cl_stamp stamp;
@@ -267,14 +267,20 @@ recount(struct arena *a, const struct model *m, struct st_count *out,
 	}
 }
 
+/* Some batches crowd on a few keys. The others are ascending runs in one table,
+ * as in a bulk load, that sometimes step back. */
 static void
 draw(struct batch *x, struct model *m, cl_stamp *stamp)
 {
+	bool run = rand() % 2;
+	unsigned key = (unsigned)rand();
+
 	for (int i = 0; i < OPS; i++) {
 		struct op *o = &x->ops[i];
 
-		o->kind = rand() % 3;
-		o->key = (unsigned)rand() % KEYS;
+		key += rand() % 30 ? 2u : KEYS - 2u * ((unsigned)rand() % 4);
+		o->kind = rand() % (run ? 2 : 3);
+		o->key = run ? key % KEYS : (unsigned)rand() % 40;
 		o->value = o->kind ? 0 : 1 + (size_t)rand() % 50;
 		o->stamp = ++*stamp;
 		m[o->key] =
@@ -286,7 +292,7 @@ static void
 books_body(struct rig *r)
 {
 	struct cl_catalog *none = cl_catalog_new();
-	struct model m[KEYS] = {{0, 0}};
+	static struct model m[KEYS];
 	cl_stamp stamp = 100;
 
 	for (int round = 0; round < 40; round++) {

@@ -131,10 +131,6 @@ check_bound(
 {
 	bool same = cl_table_has_key(t) == cl_table_has_key(r->bound);
 
-	if (t->open && r->computes)
-		return ERR(ch->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "cannot compute a column of open table \"%.*s\"",
-		    STR_FMT(t->name));
 	if (r->computes)
 		same = same && t->n_columns == r->bound->n_columns;
 	for (uint32_t i = 0; same && r->computes && i < t->n_columns; i++)

@@ -17,7 +17,8 @@ struct gw_converter {
 	/* The row before and after its values are computed, by position in
 	 * `from` and in r->table; one array if nothing is computed. */
 	struct val *old, *computed;
-	uint32_t *origin; /* in `computed`, by position in `to`; or NOWHERE */
+	struct val *shown; /* `old` as expressions see it (ex_table_present) */
+	uint32_t *origin;  /* in `computed`, by position in `to`; or NOWHERE */
 	uint32_t key_at[CL_KEY_COLUMNS_MAX];
 	struct expr **checks; /* by check of `to`; NULL: not evaluated */
 	struct ex_index **indexes;
@@ -207,7 +208,7 @@ evaluate(struct gw_converter *c, bool generated)
 	const struct gw_rewrite *r = c->r;
 	struct ex_ctx ctx = {.arena = c->scratch,
 	    .env = c->env->ex,
-	    .row = generated ? c->computed : c->old,
+	    .row = generated ? c->computed : c->shown,
 	    .n_row = generated ? r->table.n_columns : c->from->n_columns};
 
 	for (uint32_t i = 0; i < r->table.n_columns; i++) {
@@ -233,6 +234,8 @@ compute(struct gw_converter *c)
 		c->computed[i] = i < c->from->n_columns
 				     ? c->old[i]
 				     : val_null(t->columns[i].type);
+	TRY(ex_table_present(
+	    c->scratch, c->from, NULL, c->from->n_columns, c->old, &c->shown));
 	TRY(evaluate(c, false));
 	return evaluate(c, true);
 }

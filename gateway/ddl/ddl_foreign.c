@@ -1,5 +1,6 @@
 /* Foreign keys in the catalog: finding the key that one refers to, and the
  * sub-commands of ALTER TABLE. */
+#include "expr/table.h"
 #include "gateway/ddl/ddl_alter.h"
 #include "gateway/ddl/ddl_int.h"
 #include "gateway/ddl/pending.h"
@@ -130,6 +131,84 @@ find_refs(struct making *x)
 	return find_key(x);
 }
 
+static bool
+has_one_type(const struct cl_column *c)
+{
+	return c->type != EX_UNKNOWN && !(c->flags & CL_COL_MIXED);
+}
+
+static enum sql_comparable
+comparable(const struct making *x, const struct cl_column *child,
+    const struct cl_column *parent)
+{
+	if (!x->t->open && !x->parent->open)
+		return sql_foreign_types(child->type, parent->type);
+	return has_one_type(child) && has_one_type(parent) &&
+		       !sql_foreign_same_tag(child->type, parent->type)
+		   ? SQL_INCOMPARABLE
+		   : SQL_ONE_TO_ONE;
+}
+
+/* An open table gets the referencing columns that nothing has written yet.
+ * They take the parent's types, which decide how literals are read. */
+static struct err *
+register_columns(struct making *x)
+{
+	struct cl_table *t = x->t;
+	const struct cl_object *old = cl_ddl_find(x->ch->ddl, CL_TABLE, t->id);
+	struct cl_column *all = NEW_N(
+	    x->ch->own, struct cl_column, t->n_columns + x->def->n_columns);
+	struct cl_object o = *old;
+
+	memcpy(all, t->columns, t->n_columns * sizeof *all);
+	t->columns = all;
+	for (uint32_t i = 0; i < x->def->n_columns; i++) {
+		const struct cl_column *r =
+		    cl_table_column_id(x->parent, x->refs[i]);
+		struct cl_column *c = all;
+
+		while (c < all + t->n_columns &&
+		       (c->flags & CL_COL_DROPPED ||
+			   !str_eq(c->name, x->def->columns[i])))
+			c++;
+		if (c == all + t->n_columns && t->next_column > CL_COLUMNS_MAX)
+			return ERR(x->ch->arena, ERRCODE_TOO_MANY_COLUMNS,
+			    "tables can have at most %d columns",
+			    CL_COLUMNS_MAX);
+		if (c == all + t->n_columns)
+			all[t->n_columns++] =
+			    (struct cl_column){.id = t->next_column++,
+				.name = x->def->columns[i],
+				.type = EX_UNKNOWN,
+				.typmod = -1};
+		if (c->flags & CL_COL_HIDDEN)
+			c->type = EX_UNKNOWN;
+		c->flags &= ~CL_COL_HIDDEN;
+		if (c->type == EX_UNKNOWN && has_one_type(r))
+			c->type = ex_type_of_tag(ex_type(r->type)->tag);
+	}
+	o.u.table = *t;
+	cl_ddl_replace(x->ch->ddl, &o);
+	return NULL;
+}
+
+/* No action may write to a generated column. */
+static struct err *
+check_generated(struct making *x)
+{
+	const struct gw_foreign_def *d = x->def;
+	bool update = d->on_update >= CL_CASCADE;
+
+	for (uint32_t i = 0; i < d->n_columns; i++)
+		if (cl_table_column_id(x->t, x->columns[i])->generated &&
+		    (update || d->on_delete >= CL_SET_NULL))
+			return ERR(x->ch->arena, ERRCODE_SYNTAX_ERROR,
+			    "invalid ON %s action for foreign key constraint "
+			    "containing generated column",
+			    update ? "UPDATE" : "DELETE");
+	return NULL;
+}
+
 static struct err *
 check_types(struct making *x)
 {
@@ -138,9 +217,12 @@ check_types(struct making *x)
 		    cl_table_column_id(x->t, x->columns[i]);
 		const struct cl_column *r =
 		    cl_table_column_id(x->parent, x->refs[i]);
-		enum sql_comparable types = sql_foreign_types(c->type, r->type);
 		struct arena *a = x->ch->arena;
+		enum sql_comparable types;
 
+		TRY(ex_table_check_open_key(a, x->t, r->type));
+		TRY(ex_table_check_open_key(a, x->parent, c->type));
+		types = comparable(x, c, r);
 		x->unindexed |= types == SQL_MANY_TO_ONE;
 		if (types != SQL_INCOMPARABLE)
 			continue;
@@ -301,9 +383,6 @@ check_tables(struct making *x)
 		    "constraints on %s tables may reference only %s tables",
 		    sort, sort);
 	}
-	if (x->t->open || p->open)
-		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "foreign keys of open tables are not supported yet");
 	if (x->def->n_columns > CL_KEY_COLUMNS_MAX)
 		return ERR(a, ERRCODE_TOO_MANY_COLUMNS,
 		    "cannot have more than %d keys in a foreign key",
@@ -353,9 +432,14 @@ gw_foreign_add(struct gw_change *ch, struct cl_table *t,
 	    .initially_deferred = def->initially_deferred,
 	    .validated = m->state == CL_INDEX_PUBLIC};
 	TRY(choose_name(&x));
+	if (t->open) {
+		TRY(find_refs(&x));
+		TRY(register_columns(&x));
+	}
 	TRY(find_columns(&x, t, def->columns, def->n_columns, x.columns));
 	TRY(find_set(&x));
 	TRY(find_refs(&x));
+	TRY(check_generated(&x));
 	TRY(check_types(&x));
 	make_index(&x);
 	tell_parent(&x);

@@ -125,8 +125,8 @@ refers(const struct gw_fence *f, const struct sql_foreign *k, struct arena *a,
 	*still = !c;
 	if (!c || !c->value.len)
 		return NULL;
-	TRY(ex_table_read(a, c->table->t, child->key, c->value, k->f->columns,
-	    k->f->n_columns, vals));
+	TRY(ex_table_read_stored(a, c->table->t, child->key, c->value,
+	    k->f->columns, k->f->n_columns, vals));
 	row = NEW_N(a, struct val, k->child->n_columns + 1);
 	for (uint32_t i = 0; i < k->f->n_columns; i++)
 		row[k->at[i]] = vals[i];

@@ -100,7 +100,7 @@ choose_order(struct arena *a, const struct cl_catalog *c, struct sql_foreign *k)
 	uint32_t *order;
 	size_t at = 0;
 
-	for (uint32_t i = 0; i < n; i++)
+	for (uint32_t i = 0; i < n && !sql_foreign_is_open(k); i++)
 		if (sql_foreign_types(k->child->columns[k->at[i]].type,
 			k->parent->columns[k->ref_at[i]].type) ==
 		    SQL_MANY_TO_ONE)
@@ -279,6 +279,7 @@ sql_children_open(const struct sql_foreign *k, struct sql_source *src,
 	c->what = (struct sql_scan_req){.table = k->child,
 	    .index = k->index,
 	    .fresh = req->fresh,
+	    .rewrites = req->whole,
 	    .anywhere = true};
 	if (k->order)
 		TRY(make_ranges(a, c, req, &any));
@@ -301,7 +302,7 @@ spread(struct arena *a, const struct sql_children *c, struct sql_row *row)
 	for (uint32_t i = 0; i < t->n_columns; i++)
 		vals[i] = val_null(t->columns[i].type);
 	for (uint32_t i = 0; i < c->what.n_columns; i++)
-		vals[c->places[i]] = row->vals[i];
+		vals[c->places[i]] = row->stored[i];
 	row->vals = vals;
 }
 

@@ -24,6 +24,12 @@ struct sql_foreign {
 	const uint32_t *order;
 };
 
+static inline bool
+sql_foreign_is_open(const struct sql_foreign *k)
+{
+	return k->child->open || k->parent->open;
+}
+
 /* Lives in `a`; `ex` and the catalog must outlive it. */
 struct err *sql_foreign_open(struct arena *a, const struct ex_env *ex,
     const struct cl_catalog *c, const struct cl_foreign *f,
@@ -38,6 +44,8 @@ bool sql_foreign_fits(
  * child's may refer to one of the parent's, no index finds them. */
 enum sql_comparable { SQL_INCOMPARABLE, SQL_ONE_TO_ONE, SQL_MANY_TO_ONE };
 enum sql_comparable sql_foreign_types(uint32_t child, uint32_t parent);
+/* The rule instead where one of the tables is open. */
+bool sql_foreign_same_tag(uint32_t x, uint32_t y);
 
 /* Does a row of the child refer to a parent? In part: some of its columns are
  * NULL, and MATCH FULL does not have that. */
@@ -74,7 +82,7 @@ uint32_t sql_children_most(const struct str *keys, uint32_t n);
 struct err *sql_children_open(const struct sql_foreign *k,
     struct sql_source *src, struct arena *a, const struct sql_children_req *req,
     struct sql_children **out);
-/* Values by column of the child's table, NULL where not asked for. */
+/* Stored values by column of the child's table, NULL where not asked for. */
 struct err *sql_children_next(
     struct sql_children *c, struct arena *a, struct sql_row *row, bool *more);
 void sql_children_close(struct sql_children *c);

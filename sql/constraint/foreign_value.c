@@ -1,6 +1,10 @@
 /* Values of foreign keys.  A key is of the parent's types, whatever the child's
  * are: a value goes from one side to the other by a cast, and refers to what it
- * becomes there, if that is equal. */
+ * becomes there, if that is equal.
+ *
+ * The values of an open table each have their own type, and its keys include
+ * that type's tag.  So where either table is open, a value refers only to a key
+ * with the same tag. */
 #include "expr/table.h"
 #include "sql/exec/exec_int.h"
 
@@ -76,6 +80,26 @@ convert(
 	return true;
 }
 
+bool
+sql_foreign_same_tag(uint32_t x, uint32_t y)
+{
+	return ex_type(x)->tag == ex_type(y)->tag;
+}
+
+/* v as the column at that position of `t` has it. */
+static bool
+carry(const struct sql_foreign *k, struct arena *a, const struct cl_table *t,
+    uint32_t at, struct val *v)
+{
+	uint32_t type = t->columns[at].type;
+
+	if (t->open)
+		return true;
+	if (sql_foreign_is_open(k) && !sql_foreign_same_tag(v->type, type))
+		return false;
+	return convert(k, a, type, v);
+}
+
 /* ---- keys ---- */
 
 enum sql_refers
@@ -91,10 +115,11 @@ sql_foreign_refers(const struct sql_foreign *k, const struct val *row)
 						     : SQL_REFERS_NOT;
 }
 
+/* 0: the key says it. */
 static uint32_t
 parent_type(const struct sql_foreign *k, uint32_t pair)
 {
-	return k->parent->columns[k->ref_at[pair]].type;
+	return k->parent->open ? 0 : k->parent->columns[k->ref_at[pair]].type;
 }
 
 /* `at`: where a row has the columns, by pair. */
@@ -107,10 +132,11 @@ key_of(struct arena *a, const struct sql_foreign *k, const struct val *row,
 
 	*out = STR_NONE;
 	for (uint32_t i = 0; i < k->key->n_pkey; i++) {
-		uint32_t type = parent_type(k, k->pair[i]);
+		uint32_t p = k->pair[i];
 
-		vals[i] = row[at[k->pair[i]]];
-		if (vals[i].null || !convert(k, a, type, &vals[i]))
+		vals[i] = row[at[p]];
+		if (vals[i].null ||
+		    !carry(k, a, k->parent, k->ref_at[p], &vals[i]))
 			return NULL;
 	}
 	buf_init(&b, a);
@@ -154,5 +180,5 @@ bool
 sql_foreign_as_child(
     struct arena *a, const struct sql_foreign *k, uint32_t pair, struct val *v)
 {
-	return convert(k, a, k->child->columns[k->at[pair]].type, v);
+	return carry(k, a, k->child, k->at[pair], v);
 }

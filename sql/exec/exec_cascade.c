@@ -43,6 +43,25 @@ assigned(struct sql_exec *x, struct arena *a, const struct sql_foreign *k,
 	return ex_eval(&ctx, e, v);
 }
 
+/* The same for an open child, whose value *v is now.  A cascade cannot register
+ * another type for the column. */
+static struct err *
+assigned_open(struct arena *a, const struct cl_table *t,
+    const struct cl_column *c, struct val next, struct val *v)
+{
+	if (!next.null && !(c->flags & CL_COL_MIXED) &&
+	    !sql_foreign_same_tag(next.type, v->type))
+		return ERR(a, ERRCODE_DATATYPE_MISMATCH,
+		    "cannot cascade a key of type %s to column \"%.*s\" of "
+		    "open "
+		    "table \"%.*s\", which holds type %s",
+		    ex_type_format(a, next.type, -1), STR_FMT(c->name),
+		    STR_FMT(t->name), ex_type_format(a, c->type, -1));
+	*v = next;
+	v->type = ex_type_of_tag(ex_type(next.type)->tag);
+	return NULL;
+}
+
 /* What the action makes of a column of the child. */
 static struct err *
 acted_value(struct sql_exec *x, struct arena *a, const struct sql_gone *g,
@@ -52,6 +71,8 @@ acted_value(struct sql_exec *x, struct arena *a, const struct sql_gone *g,
 	const struct cl_column *c = &k->child->columns[k->at[pair]];
 	enum cl_action what = g->next ? k->f->on_update : k->f->on_delete;
 
+	if (what == CL_CASCADE && k->child->open)
+		return assigned_open(a, k->child, c, g->next[pair], v);
 	if (what == CL_CASCADE) {
 		*v = g->next[pair];
 		return assigned(x, a, k, pair, v);

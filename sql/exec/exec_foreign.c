@@ -148,7 +148,8 @@ refers_alike(
 	for (uint32_t i = 0; i < k->f->n_columns; i++) {
 		const struct val *v = &x[k->at[i]], *w = &y[k->at[i]];
 
-		if (v->null || w->null || ex_type(v->type)->cmp(*v, *w) != 0)
+		if (v->null || w->null || v->type != w->type ||
+		    ex_type(v->type)->cmp(*v, *w) != 0)
 			return false;
 	}
 	return true;

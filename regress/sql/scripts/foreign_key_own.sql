@@ -85,11 +85,9 @@ insert into c values (26, 9), (26, 9) on conflict (id) do update set pid = null;
 select * from c order by id;
 reset skaidb.statement_atomicity;
 
--- Not there yet.
+-- The default mode may be spelled out.
 create table x (id int references p not deferrable initially immediate);
-create table o (primary key (id));
-create table y (id int references o);
-drop table x, far, codes, tc, tp, c, p, o;
+drop table x, far, codes, tc, tp, c, p;
 -- keys that move onto each other's, in one statement: PostgreSQL depends on the order
 create table mv (id int primary key);
 insert into mv select i from generate_series(1, 40) i;

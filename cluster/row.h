@@ -3,7 +3,8 @@
  *   format (1) flags (1) stamp (8, little-endian) columns...
  *   column: id (varint, rising) tag (1) length (varint) bytes
  *
- * A column that is NULL, or missing, is not written.  The stamp sits at a fixed
+ * A NULL is not written, except as tag 0 without bytes in a column that has a
+ * missing value (catalog.h).  The stamp sits at a fixed
  * place, since the leader fills it in when the entry gets its stamp. */
 #ifndef CLUSTER_ROW_H
 #define CLUSTER_ROW_H

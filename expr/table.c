@@ -211,6 +211,8 @@ ex_table_row(struct arena *a, const struct cl_table *t, const struct val *vals,
 		const struct cl_column *c = &t->columns[i];
 		const struct ex_type *type;
 
+		if (vals[i].null && c->missing.len)
+			cl_row_col(out, c->id, CL_TAG_NONE, STR_NONE);
 		if (vals[i].null || is_key_exact(t, c, vals[i].type))
 			continue;
 		/* Nodes could not show it as text if the column became mixed.
@@ -234,6 +236,29 @@ ex_table_row(struct arena *a, const struct cl_table *t, const struct val *vals,
 		return row_size_error(
 		    a, t, largest, out->len - before, row_max);
 	return NULL;
+}
+
+struct str
+ex_table_missing(struct arena *a, struct val v)
+{
+	struct buf b;
+
+	if (v.null)
+		return STR_NONE;
+	buf_init(&b, a);
+	buf_u8(&b, (uint8_t)ex_type(v.type)->tag);
+	ex_type(v.type)->row_enc(&b, v);
+	return buf_view(&b);
+}
+
+void
+ex_table_absent(const struct cl_column *c, struct cl_row_col *out)
+{
+	*out = (struct cl_row_col){c->id, CL_TAG_NONE, STR_NONE};
+	if (!c->missing.len)
+		return;
+	out->tag = (enum cl_tag)c->missing.p[0];
+	out->v = str_skip(c->missing, 1);
 }
 
 static struct err *
@@ -367,6 +392,10 @@ read_column(
 	uint32_t oid = col->type;
 	const struct ex_type *type = ex_type(oid);
 
+	if (rc->tag == CL_TAG_NONE && !rc->v.len) {
+		*out = val_null(oid);
+		return NULL;
+	}
 	if (!type || type->tag != rc->tag) {
 		oid = ex_type_of_tag(rc->tag);
 		type = ex_type(oid);
@@ -415,9 +444,14 @@ read_row(const struct reading *r, struct str pk, struct str value)
 {
 	for (uint32_t i = 0; i < r->n; i++) {
 		const struct cl_column *c = cl_table_column_id(r->t, r->ids[i]);
+		struct cl_row_col absent;
 
 		ASSERT(c != NULL);
 		r->vals[i] = val_null(c->type);
+		if (!c->missing.len)
+			continue;
+		ex_table_absent(c, &absent);
+		TRY(read_column(r, &absent, &r->vals[i]));
 	}
 	if (r->n == 0)
 		return NULL;

@@ -25,16 +25,25 @@ uint16_t ex_table_slot(const struct cl_table *t, uint32_t slots, struct str pk);
 void ex_table_row_key(
     struct buf *out, const struct cl_table *t, uint16_t slot, struct str pk);
 
-/* Row value from values by position in t->columns; NULLs and exact key columns
- * are left out. 54000 naming column and limit above row_max bytes. */
+/* Row value from values by position in t->columns. Exact key columns are left
+ * out, and so are NULLs unless the column has a missing value. 54000 naming
+ * column and limit above row_max bytes. */
 struct err *ex_table_row(struct arena *a, const struct cl_table *t,
     const struct val *vals, size_t row_max, struct buf *out);
 
-/* The values of `ids` (column ids) out of a row: vals[i] for ids[i]; missing
- * ones NULL. Every value has its column's type: a CL_COL_MIXED column is text,
- * and a value stored with another type than the column's (the catalog is
- * behind, or the type was altered) is converted, 40001 when that is impossible.
- * XX001 on malformed bytes. The values point into key, value or `a`. */
+/* Encodes v as the `missing` of a column, in `a`. */
+struct str ex_table_missing(struct arena *a, struct val v);
+/* The stored column that a row which lacks `c` stands for. Its tag is
+ * CL_TAG_NONE for NULL. */
+struct cl_row_col;
+void ex_table_absent(const struct cl_column *c, struct cl_row_col *out);
+
+/* The values of `ids` (column ids) out of a row: vals[i] for ids[i]. One that
+ * the row lacks is the column's missing value. Every value has its column's
+ * type: a CL_COL_MIXED column is text, and a value stored with another type
+ * than the column's (the catalog is behind, or the type was altered) is
+ * converted, 40001 when that is impossible. XX001 on malformed bytes. The
+ * values point into key, value or `a`. */
 struct err *ex_table_read(struct arena *a, const struct cl_table *t,
     struct str pk, struct str value, const uint32_t *ids, uint32_t n,
     struct val *vals);

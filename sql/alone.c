@@ -51,6 +51,11 @@ copy_column(struct arena *a, const struct cl_table *t,
 			"column \"%s\" of relation \"%.*s\" does not exist",
 			name->name, STR_FMT(t->name)),
 		    name->position);
+	if (c->generated)
+		return err_detail(
+		    ERR(a, ERRCODE_INVALID_COLUMN_REFERENCE,
+			"column \"%s\" is a generated column", name->name),
+		    "Generated columns cannot be used in COPY.");
 	for (uint32_t i = 0; i < n; i++)
 		if (ids[i] == c->id)
 			return err_at(
@@ -75,7 +80,8 @@ sql_copy_columns(struct arena *a, const struct cl_table *t,
 		(*n)++;
 	}
 	for (uint32_t i = 0; copy->n_columns == 0 && i < t->n_columns; i++)
-		if (sql_column_visible(&t->columns[i]))
+		if (sql_column_visible(&t->columns[i]) &&
+		    !t->columns[i].generated)
 			(*ids)[(*n)++] = t->columns[i].id;
 	return NULL;
 }

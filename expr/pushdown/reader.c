@@ -14,6 +14,11 @@ struct column {
 	int64_t min, max;
 };
 
+struct preset {
+	uint32_t at;
+	struct val value;
+};
+
 struct ex_reader {
 	const struct cl_table *table;
 	const uint32_t *ids;
@@ -25,6 +30,8 @@ struct ex_reader {
 	uint32_t n_wanted;
 	struct column *key; /* key columns up to the last wanted one */
 	uint32_t n_key;
+	struct preset *missing; /* of the wanted columns that have one */
+	uint32_t n_missing;
 };
 
 /* Well within the valid dates. */
@@ -61,6 +68,25 @@ map_key(struct ex_reader *r, struct arena *a)
 	}
 }
 
+/* Returns false if the missing value is not one of the column's type. */
+static bool
+map_missing(struct ex_reader *r, struct arena *a, const struct cl_column *c,
+    uint32_t at)
+{
+	const struct ex_type *type = ex_type(c->type);
+	struct cl_row_col absent;
+	struct preset *p;
+
+	ex_table_absent(c, &absent);
+	if (absent.tag == CL_TAG_NONE)
+		return true;
+	if (!r->missing)
+		r->missing = NEW_N(a, struct preset, r->n);
+	p = &r->missing[r->n_missing++];
+	*p = (struct preset){at, {.type = c->type}};
+	return absent.tag == type->tag && type->row_dec(a, absent.v, &p->value);
+}
+
 struct ex_reader *
 ex_reader_new(struct arena *a, const struct cl_table *t, const uint32_t *ids,
     uint32_t n, const uint32_t *used)
@@ -80,7 +106,8 @@ ex_reader_new(struct arena *a, const struct cl_table *t, const uint32_t *ids,
 
 		if (used && !used[i])
 			continue;
-		if (!c || r->by_id[ids[i]].type || !ex_type(c->type))
+		if (!c || r->by_id[ids[i]].type || !ex_type(c->type) ||
+		    !map_missing(r, a, c, i))
 			return r;
 		r->wanted[r->n_wanted++] = r->by_id[ids[i]] = column_of(c, i);
 	}
@@ -155,9 +182,13 @@ read_value(const struct ex_reader *r, struct arena *a, struct str value,
 
 		if (rc.id > last_id || !(col = &by_id[rc.id])->type)
 			continue;
-		if (rc.tag != col->tag)
-			return false;
 		v = &vals[col->at];
+		if (rc.tag != col->tag) {
+			if (rc.tag != CL_TAG_NONE || rc.v.len)
+				return false;
+			*v = val_null(col->oid);
+			continue;
+		}
 		v->null = false;
 		if (!(col->max && read_number(col, rc.v, &v->u.i)) &&
 		    !col->type->row_dec(a, rc.v, v))
@@ -179,6 +210,8 @@ ex_reader_read(const struct ex_reader *r, struct arena *a, struct str pk,
 		v->null = true;
 		memset(&v->u, 0, sizeof v->u);
 	}
+	for (uint32_t i = 0; i < r->n_missing; i++)
+		vals[r->missing[i].at] = r->missing[i].value;
 	/* A value that the key cannot reproduce is in the row too, and wins. */
 	if (r->direct && (!r->n_key || read_key(r, a, pk, vals)) &&
 	    read_value(r, a, value, vals))

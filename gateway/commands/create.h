@@ -85,5 +85,32 @@ struct err *gw_like_read(
 /* 42P16 unless a column or a field can hold values of the type. */
 struct err *gw_check_column_type(
     struct arena *a, const char *column, uint32_t type);
+/* 22023 unless an identity column can have the column's type. */
+struct err *gw_check_identity_type(struct arena *a, const struct cl_column *c);
+/* The sequence that GENERATED AS IDENTITY defines for a column. Its name is
+ * empty unless the clause gives one. */
+struct err *gw_identity_read(struct gw_portal *p, uint32_t schema,
+    const struct cl_column *col, const struct sql_constraint *c,
+    struct cl_sequence *out);
+/* Widens a declared type as an open table widens the values written to it. */
+struct err *gw_declare_open(struct arena *a, struct cl_column *c);
+/* Whether a constraint is part of its column, and not an object of the table.
+ */
+bool gw_is_column_property(const struct sql_constraint *c);
+
+/* A definition of a column for table t, without keys and checks. */
+struct gw_column_spec {
+	struct cl_column column;
+	const struct cl_sequence *sequence; /* serial or identity; or NULL */
+	const struct sql_expr *generated;   /* not bound yet; or NULL */
+};
+struct err *gw_column_read(struct gw_portal *p, const struct cl_table *t,
+    const struct sql_column_def *d, struct gw_column_spec *out);
+
+/* ---- util_sequence.c ---- */
+
+/* Applies the options of ALTER SEQUENCE. */
+struct err *gw_sequence_alter(struct gw_portal *p, const struct cl_sequence *q,
+    const struct sql_options *options);
 
 #endif

@@ -1,29 +1,21 @@
 /* ALTER TABLE, and ALTER ... RENAME of what has a name.  A sub-command is an
  * entry of a table here, and what it does to the catalog a gw_alter_op. */
-#include "gateway/commands/create.h"
+#include "gateway/alter/alter.h"
 #include "gateway/ddl/checks.h"
 #include "gateway/ddl/ddl_alter.h"
 #include "gateway/worker/access.h"
+#include "sql/ast/columns.h"
 #include "sql/bind/check.h"
 
-struct altering {
-	struct gw_portal *p;
-	struct arena *a;
-	const struct cl_table *t;
-	const struct sql_alter_table *stmt;
-	struct gw_alteration *list;
-	uint32_t n;
-	struct err *cascaded; /* a notice, once it is done */
-};
-
 static void
-add(struct altering *x, const struct gw_alter_op *op, void *arg)
+add(struct gw_alter_run *x, const struct gw_alter_op *op, void *arg)
 {
+	x->list = arena_more(x->a, x->list, x->n, &x->cap, sizeof *x->list);
 	x->list[x->n++] = (struct gw_alteration){op, arg};
 }
 
 static struct err *
-unsupported(struct altering *x, const char *what, int position)
+unsupported(struct gw_alter_run *x, const char *what, int position)
 {
 	return err_at(ERR(x->a, ERRCODE_FEATURE_NOT_SUPPORTED,
 			  "ALTER TABLE ... %s is not supported yet", what),
@@ -32,20 +24,32 @@ unsupported(struct altering *x, const char *what, int position)
 
 /* ---- constraints ---- */
 
-static struct err *
-key_is_fixed(struct altering *x, const char *what)
+/* Whether the statement may use what needs feature level 3. */
+static bool
+has_query_level(const struct gw_alter_run *x)
 {
-	return err_hint(
-	    err_detail(ERR(x->a, ERRCODE_FEATURE_NOT_SUPPORTED,
-			   "ALTER TABLE ... %s is not supported", what),
-		"Rows are placed by their primary key, which is chosen when "
-		"the table is made."),
-	    "Make a new table, and fill it with INSERT ... SELECT.");
+	return cl_catalog_cluster(x->p->env.catalog)->level >= CL_LEVEL_QUERY;
+}
+
+/* Whether the sub-command adds the key by which the rows will be stored. Below
+ * feature level 3, or if it is deferrable, a primary key is a unique index. */
+static bool
+adds_row_key(const struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
+{
+	return cmd->kind == SQL_ALTER_ADD_CONSTRAINT &&
+	       cmd->constraint->kind == SQL_CON_PRIMARY_KEY &&
+	       !cmd->constraint->deferrable && has_query_level(x);
+}
+
+static bool
+is_row_key(const struct gw_alter_run *x, const char *name)
+{
+	return cl_table_has_key(x->t) && str_eq(x->t->pkey_name, str_c(name));
 }
 
 /* The constraint's index; NULL: there is none of that name. */
 static const struct cl_index *
-find_unique(const struct altering *x, const char *name)
+find_unique(const struct gw_alter_run *x, const char *name)
 {
 	const struct cl_index *i;
 	size_t at = 0;
@@ -81,7 +85,7 @@ why_unfit(struct arena *a, const struct cl_index *i)
 }
 
 static struct err *
-check_usable(struct altering *x, const struct cl_index *i)
+check_usable(struct gw_alter_run *x, const struct cl_index *i)
 {
 	const char *state = ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE;
 	const char *why = why_unfit(x->a, i);
@@ -105,7 +109,7 @@ check_usable(struct altering *x, const struct cl_index *i)
 
 /* An index does not tell whether there are NULLs. */
 static struct err *
-check_not_null(struct altering *x, const struct cl_index *i)
+check_not_null(struct gw_alter_run *x, const struct cl_index *i)
 {
 	for (uint32_t k = 0; k < i->n_columns; k++) {
 		const struct cl_column *c =
@@ -123,8 +127,9 @@ check_not_null(struct altering *x, const struct cl_index *i)
 }
 
 static struct err *
-use_index(struct altering *x, const struct sql_constraint *c)
+use_index(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 {
+	const struct sql_constraint *c = cmd->constraint;
 	const struct cl_object *o = cl_find_name(
 	    x->p->env.catalog, CL_INDEX, x->t->schema, str_c(c->using_index));
 	struct gw_use_index *use = NEW(x->a, struct gw_use_index);
@@ -135,7 +140,7 @@ use_index(struct altering *x, const struct sql_constraint *c)
 	      : ERR(x->a, ERRCODE_UNDEFINED_OBJECT,
 		    "index \"%s\" does not exist", c->using_index);
 	use->primary = c->kind == SQL_CON_PRIMARY_KEY;
-	if (!e && use->primary) {
+	if (!e && use->primary && !adds_row_key(x, cmd)) {
 		struct cl_primary old;
 
 		e = check_not_null(x, &o->u.index);
@@ -152,18 +157,32 @@ use_index(struct altering *x, const struct sql_constraint *c)
 		    "ALTER TABLE / ADD CONSTRAINT USING INDEX will rename "
 		    "index \"%s\" to \"%s\"",
 		    c->using_index, c->name);
-	add(x, &gw_alter_use_index, use);
+	if (adds_row_key(x, cmd))
+		gw_rewrite_add_key(x->rewrite,
+		    arena_dup(x->a,
+			&(struct gw_unique_def){
+			    .name = use->name, .primary = true},
+			sizeof(struct gw_unique_def)),
+		    o->id);
+	else
+		add(x, &gw_alter_use_index, use);
 	return NULL;
 }
 
 static struct err *
-add_unique(struct altering *x, const struct sql_alter_cmd *cmd)
+add_unique(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 {
 	struct gw_add_unique *u = NEW(x->a, struct gw_add_unique);
 
+	if (adds_row_key(x, cmd))
+		TRY(gw_alter_rewrite(x));
 	if (cmd->constraint->using_index)
-		return use_index(x, cmd->constraint);
+		return use_index(x, cmd);
 	TRY(gw_unique_read(x->a, cmd->constraint, NULL, &u->def));
+	if (adds_row_key(x, cmd)) {
+		gw_rewrite_add_key(x->rewrite, &u->def, 0);
+		return NULL;
+	}
 	for (uint32_t i = 0; i < u->def.n_columns; i++) {
 		const struct cl_column *c =
 		    cl_table_column(x->t, u->def.columns[i]);
@@ -177,14 +196,14 @@ add_unique(struct altering *x, const struct sql_alter_cmd *cmd)
 }
 
 static const struct cl_object *
-find_foreign(const struct altering *x, const char *name)
+find_foreign(const struct gw_alter_run *x, const char *name)
 {
 	return cl_find_name(
 	    x->p->env.catalog, CL_FOREIGN, x->t->id, str_c(name));
 }
 
 static struct err *
-add_foreign(struct altering *x, const struct sql_alter_cmd *cmd)
+add_foreign(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 {
 	struct gw_add_foreign *f = NEW(x->a, struct gw_add_foreign);
 
@@ -210,7 +229,7 @@ refers_to(const struct gw_foreign_def *f, const struct gw_unique_def *key)
 /* A foreign key may refer to a key that the statement adds, wherever that is
  * written. */
 static void
-find_added_key(const struct altering *x, struct gw_alteration *foreign)
+find_added_key(const struct gw_alter_run *x, struct gw_alteration *foreign)
 {
 	struct gw_add_foreign *f = foreign->arg;
 
@@ -230,7 +249,7 @@ find_added_key(const struct altering *x, struct gw_alteration *foreign)
 }
 
 static struct err *
-add_check(struct altering *x, const struct sql_alter_cmd *cmd)
+add_check(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 {
 	const struct sql_constraint *c = cmd->constraint;
 	struct gw_alter_check *check = NEW(x->a, struct gw_alter_check);
@@ -250,7 +269,7 @@ add_check(struct altering *x, const struct sql_alter_cmd *cmd)
 
 /* The argument of a sub-command on that check; NULL: the table has none. */
 static struct gw_alter_check *
-find_check(const struct altering *x, const char *name)
+find_check(const struct gw_alter_run *x, const char *name)
 {
 	const struct cl_check *c =
 	    gw_checks_find(x->t->checks, x->t->n_checks, str_c(name));
@@ -263,12 +282,10 @@ find_check(const struct altering *x, const char *name)
 	return arg;
 }
 
-typedef struct err *binder(struct altering *x, const struct sql_alter_cmd *cmd);
-
 /* By kind of constraint. */
 static const struct {
 	const char *name;
-	binder *bind; /* NULL: not there yet */
+	gw_alter_binder *bind; /* NULL: not there yet */
 } constraints[] = {
     [SQL_CON_CHECK] = {"ADD CHECK", add_check},
     [SQL_CON_PRIMARY_KEY] = {"ADD PRIMARY KEY", add_unique},
@@ -278,7 +295,7 @@ static const struct {
 };
 
 static struct err *
-add_constraint(struct altering *x, const struct sql_alter_cmd *cmd)
+add_constraint(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 {
 	enum sql_constraint_kind kind = cmd->constraint->kind;
 
@@ -291,7 +308,7 @@ add_constraint(struct altering *x, const struct sql_alter_cmd *cmd)
 
 /* One that this very statement adds; NULL: there is none. */
 static struct gw_add_foreign *
-find_added(const struct altering *x, const char *name)
+find_added(const struct gw_alter_run *x, const char *name)
 {
 	for (uint32_t i = 0; i < x->n; i++) {
 		struct gw_add_foreign *f = x->list[i].arg;
@@ -304,7 +321,7 @@ find_added(const struct altering *x, const char *name)
 }
 
 static struct err *
-validate_constraint(struct altering *x, const struct sql_alter_cmd *cmd)
+validate_constraint(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 {
 	const struct cl_object *o = find_foreign(x, cmd->name);
 	struct gw_add_foreign *added = find_added(x, cmd->name);
@@ -334,7 +351,7 @@ validate_constraint(struct altering *x, const struct sql_alter_cmd *cmd)
 }
 
 static struct err *
-drop_constraint(struct altering *x, const struct sql_alter_cmd *cmd)
+drop_constraint(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 {
 	const struct cl_object *o = find_foreign(x, cmd->name);
 	const struct cl_index *i = find_unique(x, cmd->name);
@@ -352,8 +369,11 @@ drop_constraint(struct altering *x, const struct sql_alter_cmd *cmd)
 		add(x, &gw_alter_drop_foreign, f);
 		return NULL;
 	}
-	if (cl_table_has_key(x->t) && str_eq(x->t->pkey_name, str_c(cmd->name)))
-		return key_is_fixed(x, "DROP CONSTRAINT of the primary key");
+	if (is_row_key(x, cmd->name)) {
+		TRY(gw_alter_rewrite(x));
+		gw_rewrite_drop_key(x->rewrite, cmd->cascade);
+		return NULL;
+	}
 	if (i) {
 		*d = (struct gw_drop_unique){
 		    i->id, i->name, cmd->if_exists, cmd->cascade, &x->cascaded};
@@ -370,18 +390,53 @@ drop_constraint(struct altering *x, const struct sql_alter_cmd *cmd)
 
 /* ---- options ---- */
 
-static struct err *
-fixed_option(struct altering *x, const struct sql_option *o)
+static bool
+is_option(const struct sql_option *o, const char *name)
 {
-	return err_hint(
-	    err_at(ERR(x->a, ERRCODE_FEATURE_NOT_SUPPORTED,
-		       "distribute_by is fixed when the table is made"),
-		o->position),
-	    "Make a new table, and fill it with INSERT ... SELECT.");
+	return !o->space && strcmp(o->name, name) == 0;
+}
+
+/* Without a value the whole key places the rows. */
+static struct err *
+distribute(struct gw_alter_run *x, const struct sql_option *o)
+{
+	const char **words = NULL;
+	struct str *names;
+	uint32_t n = 0;
+
+	if (o)
+		TRY(gw_option_names(x->a, o, &words, &n));
+	names = NEW_N(x->a, struct str, n + 1);
+	for (uint32_t i = 0; i < n; i++)
+		names[i] = str_c(words[i]);
+	TRY(gw_alter_rewrite(x));
+	gw_rewrite_distribute(x->rewrite, names, n);
+	return NULL;
+}
+
+static bool
+has_storage_parameter(const struct sql_alter_cmd *cmd)
+{
+	for (uint32_t i = 0; i < cmd->options.n; i++)
+		if (gw_is_storage_parameter(&cmd->options.items[i]))
+			return true;
+	return false;
+}
+
+/* Below feature level 3 the catalog has no place for them. */
+static struct err *
+keep_storage_parameters(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
+{
+	if (!has_storage_parameter(cmd) || !has_query_level(x))
+		return NULL;
+	for (uint32_t i = 0; i < cmd->options.n; i++)
+		if (!gw_is_storage_parameter(&cmd->options.items[i]))
+			TRY(gw_alter_atomic(x));
+	return gw_alter_table_storage(x, cmd);
 }
 
 static struct err *
-finalize(struct altering *x, const struct sql_option *o, bool alone)
+finalize(struct gw_alter_run *x, const struct sql_option *o, bool alone)
 {
 	bool on;
 
@@ -406,7 +461,7 @@ names_witness(const struct sql_alter_cmd *cmd)
 }
 
 static struct err *
-add_place(struct altering *x, struct gw_placing *place)
+add_place(struct gw_alter_run *x, struct gw_placing *place)
 {
 	for (uint32_t i = 0; i < x->n; i++)
 		if (x->list[i].op == &gw_alter_place)
@@ -418,16 +473,17 @@ add_place(struct altering *x, struct gw_placing *place)
 }
 
 static struct err *
-set_options(struct altering *x, const struct sql_alter_cmd *cmd)
+set_options(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 {
 	struct gw_placing *place = NEW(x->a, struct gw_placing);
 
+	TRY(keep_storage_parameters(x, cmd));
 	for (uint32_t i = 0; i < cmd->options.n; i++) {
 		const struct sql_option *o = &cmd->options.items[i];
 
-		if (!o->space && strcmp(o->name, "distribute_by") == 0)
-			return fixed_option(x, o);
-		if (!o->space && strcmp(o->name, "placement_finalized") == 0)
+		if (is_option(o, "distribute_by"))
+			TRY(distribute(x, o));
+		else if (is_option(o, "placement_finalized"))
 			TRY(finalize(
 			    x, o, cmd->options.n == 1 && x->stmt->n_cmds == 1));
 		else
@@ -445,18 +501,19 @@ set_options(struct altering *x, const struct sql_alter_cmd *cmd)
 
 /* Without a choice of its own it is placed as the cluster says. */
 static struct err *
-reset_options(struct altering *x, const struct sql_alter_cmd *cmd)
+reset_options(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 {
 	const struct cl_placement *now = cl_catalog_placement(
 	    x->p->env.catalog, x->t->goes_to ? x->t->goes_to : x->t->placement);
 	enum cl_placement_kind kind = now ? now->kind : CL_PLACE_CLUSTER;
 	bool away = false;
 
+	TRY(keep_storage_parameters(x, cmd));
 	for (uint32_t i = 0; i < cmd->options.n; i++) {
 		const struct sql_option *o = &cmd->options.items[i];
 
-		if (!o->space && strcmp(o->name, "distribute_by") == 0)
-			return fixed_option(x, o);
+		if (is_option(o, "distribute_by"))
+			TRY(distribute(x, NULL));
 		away |=
 		    (strcmp(o->name, "replication") == 0 &&
 			kind == CL_PLACE_REPLICATION) ||
@@ -468,7 +525,7 @@ reset_options(struct altering *x, const struct sql_alter_cmd *cmd)
 }
 
 static struct err *
-cancel_move(struct altering *x, const struct sql_alter_cmd *cmd)
+cancel_move(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 {
 	(void)cmd;
 	add(x, &gw_alter_cancel_move, NULL);
@@ -477,29 +534,78 @@ cancel_move(struct altering *x, const struct sql_alter_cmd *cmd)
 
 /* ---- the statement ---- */
 
+/* The order in which sub-commands take effect, whatever order they are written
+ * in. */
+enum pass {
+	DROPS,
+	TYPES,
+	LATE_DROPS,
+	COLUMNS,
+	NOT_NULLS,
+	ROW_KEY,
+	KEYS,
+	CONSTRAINTS,
+	OTHERS,
+	PASSES
+};
+
 /* By kind of sub-command, in PostgreSQL's words. */
 static const struct {
 	const char *name;
-	binder *bind; /* NULL: not there yet */
+	gw_alter_binder *bind; /* NULL: not supported */
+	enum pass pass;
 } commands[] = {
-    [SQL_ALTER_ADD_COLUMN] = {"ADD COLUMN", NULL},
-    [SQL_ALTER_DROP_COLUMN] = {"DROP COLUMN", NULL},
-    [SQL_ALTER_COLUMN_TYPE] = {"ALTER COLUMN ... SET DATA TYPE", NULL},
-    [SQL_ALTER_SET_DEFAULT] = {"ALTER COLUMN ... SET DEFAULT", NULL},
-    [SQL_ALTER_DROP_DEFAULT] = {"ALTER COLUMN ... DROP DEFAULT", NULL},
-    [SQL_ALTER_SET_NOT_NULL] = {"ALTER COLUMN ... SET NOT NULL", NULL},
-    [SQL_ALTER_DROP_NOT_NULL] = {"ALTER COLUMN ... DROP NOT NULL", NULL},
-    [SQL_ALTER_ADD_CONSTRAINT] = {"ADD CONSTRAINT", add_constraint},
-    [SQL_ALTER_DROP_CONSTRAINT] = {"DROP CONSTRAINT", drop_constraint},
-    [SQL_ALTER_VALIDATE] = {"VALIDATE CONSTRAINT", validate_constraint},
-    [SQL_ALTER_SET_OPTIONS] = {"SET", set_options},
-    [SQL_ALTER_RESET_OPTIONS] = {"RESET", reset_options},
-    [SQL_ALTER_OWNER] = {"OWNER TO", NULL},
-    [SQL_ALTER_CONSTRAINT] = {"ALTER CONSTRAINT", NULL},
-    [SQL_ALTER_ENABLE_TRIGGER] = {"ENABLE TRIGGER", NULL},
-    [SQL_ALTER_DISABLE_TRIGGER] = {"DISABLE TRIGGER", NULL},
-    [SQL_ALTER_CANCEL_MOVE] = {"CANCEL MOVE", cancel_move},
-    [SQL_ALTER_OTHER] = {NULL, NULL}, /* the command has the name */
+    [SQL_ALTER_ADD_COLUMN] = {"ADD COLUMN", gw_alter_add_column, COLUMNS},
+    [SQL_ALTER_DROP_COLUMN] = {"DROP COLUMN", gw_alter_drop_column, DROPS},
+    [SQL_ALTER_COLUMN_TYPE] = {"ALTER COLUMN ... SET DATA TYPE", NULL, TYPES},
+    [SQL_ALTER_SET_DEFAULT] = {"ALTER COLUMN ... SET DEFAULT", gw_alter_default,
+	CONSTRAINTS},
+    [SQL_ALTER_DROP_DEFAULT] = {"ALTER COLUMN ... SET DEFAULT",
+	gw_alter_default, DROPS},
+    [SQL_ALTER_SET_NOT_NULL] = {"ALTER COLUMN ... SET NOT NULL",
+	gw_alter_set_not_null, NOT_NULLS},
+    [SQL_ALTER_DROP_NOT_NULL] = {"ALTER COLUMN ... DROP NOT NULL",
+	gw_alter_drop_not_null, DROPS},
+    [SQL_ALTER_ADD_CONSTRAINT] = {"ADD CONSTRAINT", add_constraint,
+	CONSTRAINTS},
+    [SQL_ALTER_DROP_CONSTRAINT] = {"DROP CONSTRAINT", drop_constraint, DROPS},
+    [SQL_ALTER_VALIDATE] = {"VALIDATE CONSTRAINT", validate_constraint, OTHERS},
+    [SQL_ALTER_SET_OPTIONS] = {"SET", set_options, OTHERS},
+    [SQL_ALTER_RESET_OPTIONS] = {"RESET", reset_options, OTHERS},
+    [SQL_ALTER_OWNER] = {"OWNER TO", NULL, OTHERS},
+    [SQL_ALTER_CONSTRAINT] = {"ALTER CONSTRAINT", NULL, OTHERS},
+    [SQL_ALTER_ENABLE_TRIGGER] = {"ENABLE TRIGGER", NULL, OTHERS},
+    [SQL_ALTER_DISABLE_TRIGGER] = {"DISABLE TRIGGER", NULL, OTHERS},
+    [SQL_ALTER_ADD_IDENTITY] = {"ALTER COLUMN ... ADD IDENTITY",
+	gw_alter_add_identity, CONSTRAINTS},
+    [SQL_ALTER_SET_IDENTITY] = {"ALTER COLUMN ... SET", gw_alter_set_identity,
+	OTHERS},
+    [SQL_ALTER_DROP_IDENTITY] = {"ALTER COLUMN ... DROP IDENTITY",
+	gw_alter_drop_identity, DROPS},
+    [SQL_ALTER_DROP_EXPRESSION] = {"ALTER COLUMN ... DROP EXPRESSION",
+	gw_alter_drop_expression, DROPS},
+    [SQL_ALTER_STATISTICS] = {"ALTER COLUMN ... SET STATISTICS",
+	gw_alter_column_storage, OTHERS},
+    [SQL_ALTER_STORAGE] = {"ALTER COLUMN ... SET STORAGE",
+	gw_alter_column_storage, OTHERS},
+    [SQL_ALTER_COMPRESSION] = {"ALTER COLUMN ... SET COMPRESSION",
+	gw_alter_column_storage, OTHERS},
+    [SQL_ALTER_COLUMN_SET] = {"ALTER COLUMN ... SET", gw_alter_column_storage,
+	OTHERS},
+    [SQL_ALTER_COLUMN_RESET] = {"ALTER COLUMN ... RESET",
+	gw_alter_column_storage, OTHERS},
+    [SQL_ALTER_CLUSTER_ON] = {"CLUSTER ON", gw_alter_table_storage, OTHERS},
+    [SQL_ALTER_SET_LOGGED] = {"SET LOGGED", gw_alter_table_storage, OTHERS},
+    [SQL_ALTER_SET_UNLOGGED] = {"SET UNLOGGED", gw_alter_table_storage, OTHERS},
+    [SQL_ALTER_ACCESS_METHOD] = {"SET ACCESS METHOD", gw_alter_table_storage,
+	OTHERS},
+    [SQL_ALTER_TABLESPACE] = {"SET TABLESPACE", gw_alter_table_storage, OTHERS},
+    [SQL_ALTER_REPLICA_IDENTITY] = {"REPLICA IDENTITY", gw_alter_table_storage,
+	OTHERS},
+    [SQL_ALTER_NOTHING] = {"DISABLE ROW SECURITY", gw_alter_table_storage,
+	OTHERS},
+    [SQL_ALTER_CANCEL_MOVE] = {"CANCEL MOVE", cancel_move, OTHERS},
+    [SQL_ALTER_OTHER] = {NULL, NULL, OTHERS}, /* the command has the name */
 };
 
 static const char *
@@ -507,13 +613,61 @@ name_of(const struct sql_alter_cmd *cmd)
 {
 	const char *name = commands[cmd->kind].name;
 
-	return name                           ? name
-	       : cmd->kind == SQL_ALTER_OTHER ? cmd->name
-					      : "this action";
+	return name ? name : cmd->name;
+}
+
+/* A USING clause may read a column that the same statement drops. */
+static bool
+is_read_by_using(const struct gw_alter_run *x, const char *column)
+{
+	for (uint32_t i = 0; i < x->n_cmds; i++)
+		if (x->cmds[i]->kind == SQL_ALTER_COLUMN_TYPE &&
+		    x->cmds[i]->expr &&
+		    sql_expr_find_column(x->a, x->cmds[i]->expr, column))
+			return true;
+	return false;
+}
+
+static enum pass
+pass_of(const struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
+{
+	if (adds_row_key(x, cmd) ||
+	    (commands[cmd->kind].pass == OTHERS &&
+		sql_option_find(&cmd->options, "distribute_by")))
+		return ROW_KEY;
+	if (cmd->kind == SQL_ALTER_ADD_CONSTRAINT &&
+	    (cmd->constraint->kind == SQL_CON_UNIQUE ||
+		cmd->constraint->kind == SQL_CON_PRIMARY_KEY))
+		return KEYS;
+	if (cmd->kind == SQL_ALTER_DROP_COLUMN &&
+	    is_read_by_using(x, cmd->name))
+		return LATE_DROPS;
+	return commands[cmd->kind].pass;
+}
+
+/* Whether the statement is one list of constraint and placement changes, which
+ * is all or nothing even below feature level 3. */
+static bool
+is_one_list(const struct gw_alter_run *x)
+{
+	for (uint32_t i = 0; i < x->n_cmds; i++) {
+		const struct sql_alter_cmd *cmd = x->cmds[i];
+		gw_alter_binder *bind = commands[cmd->kind].bind;
+
+		if (pass_of(x, cmd) == ROW_KEY ||
+		    (bind == drop_constraint && is_row_key(x, cmd->name)) ||
+		    (has_storage_parameter(cmd) && has_query_level(x)))
+			return false;
+		if (bind != add_constraint && bind != drop_constraint &&
+		    bind != validate_constraint && bind != set_options &&
+		    bind != reset_options && bind != cancel_move)
+			return false;
+	}
+	return true;
 }
 
 static struct err *
-find_table(struct altering *x, const struct sql_alter_table *at)
+find_table(struct gw_alter_run *x, const struct sql_alter_table *at)
 {
 	const struct cl_object *o;
 
@@ -539,12 +693,60 @@ is_about_placement(const struct gw_alter_op *op)
 	       op == &gw_alter_cancel_move;
 }
 
+static struct err *
+run_list(struct gw_alter_run *x)
+{
+	for (uint32_t i = 0; i < x->n; i++) {
+		if (x->list[i].op == &gw_alter_add_foreign)
+			find_added_key(x, &x->list[i]);
+		if (cl_id_is_temp(x->t->id) &&
+		    is_about_placement(x->list[i].op))
+			return gw_temp_has_no_placement(x->a);
+	}
+	return gw_alter_flush(x);
+}
+
+/* A rewrite that earlier passes have asked for stays open for a new key. */
+static struct err *
+run_pass(struct gw_alter_run *x, enum pass pass)
+{
+	if (pass == TYPES)
+		return gw_alter_column_types(x);
+	for (uint32_t i = 0; i < x->n_cmds; i++) {
+		if (pass_of(x, x->cmds[i]) != pass)
+			continue;
+		if (pass != ROW_KEY &&
+		    (x->rewrite || pass == DROPS || pass == OTHERS))
+			TRY(run_list(x));
+		TRY(commands[x->cmds[i]->kind].bind(x, x->cmds[i]));
+	}
+	return x->n ? run_list(x) : NULL;
+}
+
+static struct err *
+run_commands(struct gw_alter_run *x)
+{
+	if (is_one_list(x)) {
+		for (uint32_t i = 0; i < x->n_cmds; i++)
+			TRY(commands[x->cmds[i]->kind].bind(x, x->cmds[i]));
+		return run_list(x);
+	}
+	if (x->n_cmds > 1)
+		TRY(gw_alter_atomic(x));
+	for (enum pass pass = DROPS; pass < PASSES; pass++)
+		TRY(run_pass(x, pass));
+	return run_list(x);
+}
+
 struct err *
 gw_util_alter(struct gw_session *s, struct gw_portal *p)
 {
 	const struct sql_alter_table *at = &p->st->stmt->u.alter_table;
-	struct altering x = {.p = p, .a = p->arena, .stmt = at};
+	struct gw_alter_run x = {.p = p, .a = p->arena, .stmt = at};
 
+	(void)s;
+	if (at->object == SQL_OBJ_TYPE)
+		return gw_alter_attributes(p);
 	if (at->object != SQL_OBJ_TABLE)
 		return ERR(x.a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "%s ... %s is not supported yet", sql_tag(p->st->stmt),
@@ -552,25 +754,15 @@ gw_util_alter(struct gw_session *s, struct gw_portal *p)
 	TRY(find_table(&x, at));
 	if (!x.t)
 		return NULL;
-	x.list = NEW_N(x.a, struct gw_alteration, at->n_cmds);
 	for (uint32_t i = 0; i < at->n_cmds; i++) {
 		const struct sql_alter_cmd *cmd = &at->cmds[i];
 
-		if (!commands[cmd->kind].bind)
+		if (!commands[cmd->kind].bind &&
+		    cmd->kind != SQL_ALTER_COLUMN_TYPE)
 			return unsupported(&x, name_of(cmd), cmd->position);
-		TRY(commands[cmd->kind].bind(&x, cmd));
+		gw_alter_append(&x, cmd);
 	}
-	for (uint32_t i = 0; i < x.n; i++)
-		if (x.list[i].op == &gw_alter_add_foreign)
-			find_added_key(&x, &x.list[i]);
-	for (uint32_t i = 0; cl_id_is_temp(x.t->id) && i < x.n; i++)
-		if (is_about_placement(x.list[i].op))
-			return gw_temp_has_no_placement(x.a);
-	if (x.n)
-		TRY(gw_ddl_alter_table(&p->stmt, x.a, x.t->id, x.list, x.n));
-	if (x.cascaded)
-		gw_session_notice(s, x.cascaded);
-	return NULL;
+	return run_commands(&x);
 }
 
 /* ---- RENAME ---- */
@@ -579,7 +771,7 @@ static struct err *
 rename_constraint(struct gw_portal *p)
 {
 	const struct sql_rename *r = &p->st->stmt->u.rename;
-	struct altering x = {.p = p, .a = p->arena};
+	struct gw_alter_run x = {.p = p, .a = p->arena};
 	struct gw_rename_key key = {str_c(r->to)};
 	const struct gw_alteration one = {&gw_alter_rename_key, &key};
 	struct gw_rename_foreign f = {.name = key.name};
@@ -622,6 +814,7 @@ static const struct {
 	enum sql_object object;
 	struct err *(*run)(struct gw_portal *p);
 } renames[] = {
+    {SQL_OBJ_COLUMN, gw_rename_column},
     {SQL_OBJ_CONSTRAINT, rename_constraint},
     {SQL_OBJ_INDEX, gw_util_rename_index},
     {SQL_OBJ_SEQUENCE, gw_util_rename_sequence},

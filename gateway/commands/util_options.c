@@ -1,7 +1,6 @@
 /* Options: WITH (...) of CREATE TABLE, SET (...) of ALTER TABLE and ALTER
  * CLUSTER. */
-#include "gateway/ddl/ddl.h"
-#include "gateway/session/session_int.h"
+#include "gateway/alter/alter.h"
 
 struct err *
 gw_option_error(struct arena *a, const struct sql_option *o, const char *text)
@@ -91,29 +90,13 @@ read_nodes(
 	return NULL;
 }
 
-/* Steers PostgreSQL's heap, which is not there; tools and dumps set it. */
-static bool
-is_of_heap(const struct sql_option *o)
-{
-	static const char *const names[] = {"fillfactor", "parallel_workers",
-	    "toast_tuple_target", "log_autovacuum_min_duration",
-	    "user_catalog_table", "vacuum_index_cleanup", "vacuum_truncate"};
-
-	if (o->space && strcmp(o->space, "toast") != 0)
-		return false;
-	for (size_t i = 0; i < sizeof names / sizeof *names; i++)
-		if (strcmp(o->name, names[i]) == 0)
-			return true;
-	return str_has_prefix(str_c(o->name), STR("autovacuum_"));
-}
-
 struct err *
 gw_table_option(
     struct arena *a, const struct sql_option *o, struct gw_placing *place)
 {
 	bool nodes = strcmp(o->name, "nodes") == 0, witness;
 
-	if (is_of_heap(o))
+	if (gw_is_storage_parameter(o))
 		return NULL;
 	if (!o->space && strcmp(o->name, "witness") == 0) {
 		TRY(sql_option_bool(a, o, &witness));

@@ -154,19 +154,16 @@ alter_in_block(struct gw_session *s, struct gw_portal *p,
 		   : NULL;
 }
 
-static struct err *
-alter(struct gw_session *s, struct gw_portal *p)
+struct err *
+gw_sequence_alter(struct gw_portal *p, const struct cl_sequence *q,
+    const struct sql_options *options)
 {
-	const struct sql_sequence *as = &p->st->stmt->u.sequence;
+	struct gw_session *s = p->session;
 	struct gw_sequence_change c = {.id = 0};
-	const struct cl_sequence *q;
 	struct gw_seq_options o;
 	struct gw_seq_value to = {0, false};
 
-	TRY(find_mine(p, &as->name, as->if_exists, &q));
-	if (!q)
-		return NULL;
-	TRY(gw_seq_options_read(p->arena, &as->options, false, &o));
+	TRY(gw_seq_options_read(p->arena, options, false, &o));
 	TRY(check_value(p, &o, q, &to.last));
 	TRY(check_identity(p, &o, q));
 	TRY(find_owner(p, &o, q, &c));
@@ -174,14 +171,24 @@ alter(struct gw_session *s, struct gw_portal *p)
 	c.options = &o;
 	gw_session_sequence_forget(s, c.id);
 	/* Alone it is part of a block: no definition changes. */
-	if (only_restart(&as->options) && s->overlay)
+	if (only_restart(options) && s->overlay)
 		return gw_sequence_own_begin(
 		    &p->stmt, p->arena, s->overlay, q, to);
 	if (gw_pending_in_block(&p->stmt) && !cl_id_is_temp(q->id))
 		return alter_in_block(s, p, &c, q, to);
-	if (!only_restart(&as->options))
+	if (!only_restart(options))
 		TRY(gw_ddl_alter_sequence(&p->stmt, p->arena, &c));
 	return o.restart ? gw_sequence_set(&p->stmt, p->arena, c.id, to) : NULL;
+}
+
+static struct err *
+alter(struct gw_portal *p)
+{
+	const struct sql_sequence *as = &p->st->stmt->u.sequence;
+	const struct cl_sequence *q;
+
+	TRY(find_mine(p, &as->name, as->if_exists, &q));
+	return q ? gw_sequence_alter(p, q, &as->options) : NULL;
 }
 
 struct err *
@@ -205,5 +212,5 @@ struct err *
 gw_util_sequence(struct gw_session *s, struct gw_portal *p)
 {
 	return p->st->stmt->kind == SQL_STMT_CREATE_SEQUENCE ? create(s, p)
-							     : alter(s, p);
+							     : alter(p);
 }

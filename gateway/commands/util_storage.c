@@ -47,22 +47,6 @@ gw_check_method(struct arena *a, const char *name, const char *type)
 	return NULL;
 }
 
-struct err *
-gw_check_compression(struct arena *a, const char *name, uint32_t type)
-{
-	if (!name || strcmp(name, "default") == 0)
-		return NULL;
-	if (ex_type(type)->len >= 0)
-		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "column data type %s does not support compression",
-		    ex_type_format(a, type, -1));
-	if (strcmp(name, "pglz") != 0 && strcmp(name, "lz4") != 0)
-		return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
-		    "invalid compression method \"%s\"", name);
-	return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-	    "COMPRESSION %s is not supported yet", name);
-}
-
 /* Tools steer pages that are not there. */
 static struct err *
 check_options(struct arena *a, const struct sql_options *o)

@@ -1,7 +1,8 @@
 /* CREATE TABLE: from the tree to a table of the catalog. */
-#include "gateway/commands/create.h"
+#include "gateway/alter/alter.h"
 #include "gateway/ddl/checks.h"
 #include "sql/bind/check.h"
+#include "sql/change/column_expr.h"
 
 struct making {
 	struct gw_session *s;
@@ -22,6 +23,8 @@ struct making {
 	struct gw_foreign_def *foreigns;
 	const struct sql_constraint **checks;
 	uint32_t n_checks;
+	const struct sql_expr **generated; /* by column; NULL: none */
+	bool altering; /* one column is read for ALTER TABLE */
 	struct gw_like *likes;
 	uint32_t *uses, n_uses;
 };
@@ -127,8 +130,11 @@ set_default(
     struct making *m, struct cl_column *col, const struct sql_constraint *c)
 {
 	struct sql_pinned pinned;
+	struct err *e =
+	    sql_default_define(m->a, &m->p->env, c->expr, col, &pinned);
 
-	TRY(sql_default_define(m->a, &m->p->env, c->expr, col, &pinned));
+	if (e)
+		return m->altering ? gw_without_position(e) : e;
 	return note_uses(m, &pinned);
 }
 
@@ -144,19 +150,82 @@ twice(struct making *m, const struct cl_column *col, const char *what,
 	    position);
 }
 
-/* The sequence that the column gets with the table. */
 static struct err *
-add_sequence(
-    struct making *m, uint32_t i, const struct gw_seq_options *o, bool identity)
+define_sequence(struct arena *a, const struct gw_seq_options *o, uint32_t type,
+    struct cl_sequence *q)
+{
+	q->type = type;
+	TRY(gw_seq_options_apply(a, o, true, q));
+	return gw_seq_options_restart(a, o, q, &q->first);
+}
+
+/* The sequence that the column gets with the table. */
+static struct cl_sequence *
+add_sequence(struct making *m, uint32_t i)
 {
 	struct gw_column_sequence *s = &m->sequences[m->t->n_sequences++];
-	struct cl_column *col = &m->columns[i];
 
-	*s = (struct gw_column_sequence){
-	    .column = i, .def = {.type = col->type, .identity = identity}};
-	col->flags |= CL_COL_NOT_NULL;
-	TRY(gw_seq_options_apply(m->a, o, true, &s->def));
-	return gw_seq_options_restart(m->a, o, &s->def, &s->def.first);
+	*s = (struct gw_column_sequence){.column = i};
+	m->columns[i].flags |= CL_COL_NOT_NULL;
+	return &s->def;
+}
+
+struct err *
+gw_check_identity_type(struct arena *a, const struct cl_column *c)
+{
+	if (!c->domain &&
+	    (c->type == EX_INT2 || c->type == EX_INT4 || c->type == EX_INT8))
+		return NULL;
+	return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+	    "identity column type must be smallint, integer, or bigint");
+}
+
+/* SEQUENCE NAME [schema.]name. */
+static struct err *
+read_sequence_name(struct gw_portal *p, uint32_t schema,
+    const struct sql_option *o, struct str *out)
+{
+	const struct cl_object *s = cl_find(p->env.catalog, CL_SCHEMA, schema);
+	uint32_t n = o->list.n;
+
+	if (out->len)
+		return err_at(ERR(p->arena, ERRCODE_SYNTAX_ERROR,
+				  "conflicting or redundant options"),
+		    o->position);
+	*out = str_c(sql_option_word(o->list.items[n - 1]));
+	if (n > 1 && s &&
+	    !str_eq(
+		s->u.schema.name, str_c(sql_option_word(o->list.items[n - 2]))))
+		return ERR(p->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+		    "sequence must be in same schema as table it is linked to");
+	return NULL;
+}
+
+struct err *
+gw_identity_read(struct gw_portal *p, uint32_t schema,
+    const struct cl_column *col, const struct sql_constraint *c,
+    struct cl_sequence *out)
+{
+	struct sql_options rest = {
+	    NEW_N(p->arena, struct sql_option, c->options.n + 1), 0};
+	struct gw_seq_options o;
+
+	*out = (struct cl_sequence){.identity = true};
+	TRY(gw_check_identity_type(p->arena, col));
+	for (uint32_t i = 0; i < c->options.n; i++) {
+		const struct sql_option *one = &c->options.items[i];
+
+		if (strcmp(one->name, "as") == 0)
+			return err_at(ERR(p->arena, ERRCODE_SYNTAX_ERROR,
+					  "conflicting or redundant options"),
+			    one->position);
+		if (strcmp(one->name, "sequence_name") == 0)
+			TRY(read_sequence_name(p, schema, one, &out->name));
+		else
+			rest.items[rest.n++] = *one;
+	}
+	TRY(gw_seq_options_read(p->arena, &rest, true, &o));
+	return define_sequence(p->arena, &o, col->type, out);
 }
 
 static bool
@@ -170,7 +239,6 @@ static struct err *
 set_identity(struct making *m, uint32_t i, const struct sql_constraint *c)
 {
 	struct cl_column *col = &m->columns[i];
-	struct gw_seq_options o;
 
 	if (col->flags & (CL_COL_ALWAYS | CL_COL_IDENTITY))
 		return err_at(ERR(m->a, ERRCODE_SYNTAX_ERROR,
@@ -181,14 +249,29 @@ set_identity(struct making *m, uint32_t i, const struct sql_constraint *c)
 	if (col->default_sql.len || has_sequence(m, i))
 		return twice(m, col, "both default and identity",
 		    has_sequence(m, i) ? 0 : c->position);
-	if (col->domain || (col->type != EX_INT2 && col->type != EX_INT4 &&
-			       col->type != EX_INT8))
-		return ERR(m->a, ERRCODE_INVALID_PARAMETER_VALUE,
-		    "identity column type must be smallint, integer, or "
-		    "bigint");
-	TRY(gw_seq_options_read(m->a, &c->options, true, &o));
+	if (m->generated[i])
+		return twice(m, col, "both identity and generation expression",
+		    c->position);
 	col->flags |= c->always ? CL_COL_ALWAYS : CL_COL_IDENTITY;
-	return add_sequence(m, i, &o, true);
+	return gw_identity_read(m->p, m->t->schema, col, c, add_sequence(m, i));
+}
+
+static struct err *
+note_generated(struct making *m, uint32_t i, const struct sql_constraint *c)
+{
+	struct cl_column *col = &m->columns[i];
+
+	if (m->generated[i])
+		return twice(
+		    m, col, "multiple generation clauses", c->position);
+	if (gw_is_identity(col))
+		return twice(m, col, "both identity and generation expression",
+		    c->position);
+	if (col->default_sql.len || has_sequence(m, i))
+		return twice(m, col, "both default and generation expression",
+		    has_sequence(m, i) ? 0 : c->position);
+	m->generated[i] = c->expr;
+	return NULL;
 }
 
 /* serial and its like: the integer type behind, or NULL. */
@@ -231,7 +314,7 @@ column_type(struct making *m, uint32_t i, const struct sql_typename *t)
 		    t->name.position);
 	col->type = serial->oid;
 	col->typmod = -1;
-	return add_sequence(m, i, &none, false);
+	return define_sequence(m->a, &none, col->type, add_sequence(m, i));
 }
 
 static struct err *
@@ -254,6 +337,10 @@ column_constraint(
 		if (col->default_sql.len || has_sequence(m, i))
 			return twice(m, col, "multiple default values",
 			    has_sequence(m, i) ? 0 : c->position);
+		if (m->generated[i])
+			return twice(m, col,
+			    "both default and generation expression",
+			    c->position);
 		return set_default(m, col, c);
 	case SQL_CON_PRIMARY_KEY:
 		return set_key(m, c, i);
@@ -267,8 +354,7 @@ column_constraint(
 	case SQL_CON_IDENTITY:
 		return set_identity(m, i, c);
 	case SQL_CON_GENERATED:
-		return unsupported(
-		    m, "GENERATED ALWAYS AS (...) STORED", c->position);
+		return note_generated(m, i, c);
 	case SQL_CON_EXCLUDE:
 		return unsupported(m, "EXCLUDE", c->position);
 	}
@@ -303,7 +389,7 @@ add_column(struct making *m, const struct sql_column_def *d)
 	TRY(column_type(m, i, d->type));
 	TRY(gw_check_column_type(m->a, d->name, col->type));
 	TRY(gw_declare_collation(m->p, d->collation, col));
-	TRY(gw_check_compression(m->a, d->compression, col->type));
+	TRY(gw_compression_of(m->a, d->compression, col));
 	m->t->n_columns++;
 	serial = col->flags & CL_COL_NOT_NULL;
 	for (uint32_t k = 0; k < d->constraints.n; k++) {
@@ -318,6 +404,77 @@ add_column(struct making *m, const struct sql_column_def *d)
 				d->name, m->ct->table.name),
 			    serial ? 0 : c->position);
 	}
+	return NULL;
+}
+
+bool
+gw_is_column_property(const struct sql_constraint *c)
+{
+	return c->kind == SQL_CON_NULL || c->kind == SQL_CON_NOT_NULL ||
+	       c->kind == SQL_CON_DEFAULT || c->kind == SQL_CON_GENERATED ||
+	       c->kind == SQL_CON_IDENTITY;
+}
+
+struct err *
+gw_declare_open(struct arena *a, struct cl_column *c)
+{
+	if (c->domain || c->collation ||
+	    ex_type_kind(c->type) != EX_KIND_BUILTIN)
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "columns of open tables cannot have user-defined types or "
+		    "collations");
+	c->type = sql_open_type(c->type);
+	c->typmod = -1;
+	return NULL;
+}
+
+struct err *
+gw_column_read(struct gw_portal *p, const struct cl_table *t,
+    const struct sql_column_def *d, struct gw_column_spec *out)
+{
+	const struct sql_create_table ct = {
+	    .table.name = arena_cstr(p->arena, t->name)};
+	struct gw_table_def def = {.schema = t->schema};
+	struct sql_column_def own = *d;
+	struct making m = {.p = p,
+	    .a = p->arena,
+	    .ct = &ct,
+	    .t = &def,
+	    .columns = &out->column,
+	    .sequences = NEW(p->arena, struct gw_column_sequence),
+	    .generated = &out->generated,
+	    .altering = true};
+
+	*out = (struct gw_column_spec){.sequence = NULL};
+	own.constraints = (struct sql_constraints){
+	    NEW_N(m.a, struct sql_constraint, d->constraints.n + 1), 0};
+	for (uint32_t i = 0; i < d->constraints.n; i++)
+		if (gw_is_column_property(&d->constraints.items[i]))
+			own.constraints.items[own.constraints.n++] =
+			    d->constraints.items[i];
+	TRY(add_column(&m, &own));
+	out->sequence = def.n_sequences ? &m.sequences->def : NULL;
+	return t->open ? gw_declare_open(m.a, &out->column) : NULL;
+}
+
+/* Once all columns are known. */
+static struct err *
+make_generated(struct making *m)
+{
+	const struct cl_table shape = {.schema = m->t->schema,
+	    .name = m->t->name,
+	    .columns = m->columns,
+	    .n_columns = m->t->n_columns};
+	struct cl_stored_sql *stored =
+	    NEW_N(m->a, struct cl_stored_sql, shape.n_columns + 1);
+
+	for (uint32_t i = 0; i < shape.n_columns; i++)
+		if (m->generated[i])
+			m->columns[i].generated = &stored[i];
+	for (uint32_t i = 0; i < shape.n_columns; i++)
+		if (m->generated[i])
+			TRY(sql_generated_define(m->a, &m->p->env, &shape,
+			    &m->columns[i], m->generated[i], &stored[i]));
 	return NULL;
 }
 
@@ -463,6 +620,8 @@ copy_identity(struct making *m, const struct gw_like *like, uint32_t from)
 		if (!q.identity || q.table != like->id || q.column != from)
 			continue;
 		q.first = q.start;
+		q.name = STR_NONE;
+		q.oid = 0;
 		m->sequences[m->t->n_sequences++] =
 		    (struct gw_column_sequence){m->t->n_columns, q};
 	}
@@ -484,6 +643,12 @@ copy_column(
 	*c = *from;
 	c->id = m->t->n_columns + 1;
 	c->flags &= CL_COL_NOT_NULL;
+	c->missing = c->options = STR_NONE;
+	c->statistics = 0;
+	c->generated = like->clause->generated ? c->generated : NULL;
+	c->comment = like->clause->comments ? c->comment : STR_NONE;
+	c->storage = like->clause->storage ? c->storage : 0;
+	c->compression = like->clause->compression ? c->compression : 0;
 	if (identity || !like->clause->defaults) {
 		c->default_sql = STR_NONE;
 		c->n_default_types = 0;
@@ -496,6 +661,15 @@ copy_column(
 		TRY(note_uses(m, &drawn));
 	m->t->n_columns++;
 	return NULL;
+}
+
+static struct err *
+copy_check(struct making *m, const struct gw_like *like, struct cl_check check)
+{
+	check.validated = true;
+	if (!like->clause->comments)
+		check.comment = STR_NONE;
+	return add_check(m, &check);
 }
 
 /* Adds the columns of the LIKE clauses that stand before column definition i.
@@ -513,7 +687,7 @@ add_likes(struct making *m, uint32_t i)
 				(CL_COL_HIDDEN | CL_COL_DROPPED)))
 				TRY(copy_column(m, like, &like->columns[c]));
 		for (uint32_t c = 0; c < like->n_checks; c++)
-			TRY(add_check(m, &like->checks[c]));
+			TRY(copy_check(m, like, like->checks[c]));
 		for (uint32_t c = 0; c < like->n_keys; c++)
 			TRY(like->keys[c].kind == SQL_CON_PRIMARY_KEY
 				? set_key(m, &like->keys[c], UINT32_MAX)
@@ -544,6 +718,25 @@ find_likes(struct making *m, uint32_t *columns, uint32_t *constraints)
 
 /* ---- options ---- */
 
+/* A key that is added later must begin with these columns. */
+static struct err *
+await_key(struct making *m, const struct sql_option *o, const char **names,
+    uint32_t n)
+{
+	for (uint32_t i = 0; i < n; i++) {
+		uint32_t col = find_column(m, names[i]);
+
+		if (col == UINT32_MAX)
+			return err_at(ERR(m->a, ERRCODE_UNDEFINED_COLUMN,
+					  "column \"%s\" named in "
+					  "distribute_by does not exist",
+					  names[i]),
+			    o->position);
+		m->columns[col].flags |= CL_COL_DISTRIBUTES;
+	}
+	return NULL;
+}
+
 static struct err *
 read_distribute(struct making *m, const struct sql_option *o)
 {
@@ -552,8 +745,7 @@ read_distribute(struct making *m, const struct sql_option *o)
 
 	TRY(gw_option_names(m->a, o, &names, &n));
 	if (!m->key)
-		return gw_option_error(
-		    m->a, o, "distribute_by needs a PRIMARY KEY");
+		return await_key(m, o, names, n);
 	if (n > m->t->n_pkey)
 		n = m->t->n_pkey + 1;
 	for (uint32_t i = 0; i < n; i++) {
@@ -578,6 +770,16 @@ read_option(struct making *m, const struct sql_option *o)
 	return !o->space && strcmp(o->name, "distribute_by") == 0
 		   ? read_distribute(m, o)
 		   : gw_table_option(m->a, o, &m->t->place);
+}
+
+/* Below feature level 3 the catalog has no place for these. */
+static struct err *
+keep_storage(struct making *m)
+{
+	if (cl_catalog_cluster(m->p->env.catalog)->level < CL_LEVEL_QUERY)
+		return NULL;
+	m->t->unlogged = m->ct->unlogged;
+	return gw_storage_parameters(m->a, &m->ct->options, &m->t->options);
 }
 
 /* ---- all of it ---- */
@@ -659,13 +861,13 @@ describe(struct making *m)
 	m->t->columns = m->columns;
 	m->sequences = NEW_N(m->a, struct gw_column_sequence, room);
 	m->t->sequences = m->sequences;
+	m->generated = NEW_N(m->a, const struct sql_expr *, room);
 	m->uniques = NEW_N(m->a, struct unique, constraints + 1);
 	m->foreigns = NEW_N(m->a, struct gw_foreign_def, constraints + 1);
 	m->checks = NEW_N(m->a, const struct sql_constraint *, constraints + 1);
 	m->t->foreigns = m->foreigns;
 	m->t->name = str_c(ct->table.name);
-	m->t->open =
-	    ct->open && (ct->constraints.n || !cl_id_is_temp(m->t->schema));
+	m->t->open = ct->open && ct->constraints.n;
 	m->t->owner = m->s->role;
 	m->t->if_not_exists = ct->if_not_exists;
 	for (uint32_t i = 0; i < ct->n_columns; i++) {
@@ -677,11 +879,13 @@ describe(struct making *m)
 		TRY(table_constraint(m, &ct->constraints.items[i]));
 	m->t->uses = m->uses;
 	m->t->n_uses = m->n_uses;
+	TRY(make_generated(m));
 	TRY(make_key(m));
 	TRY(make_uniques(m));
 	TRY(make_checks(m));
 	for (uint32_t i = 0; i < ct->options.n; i++)
 		TRY(read_option(m, &ct->options.items[i]));
+	TRY(keep_storage(m));
 	return check_temporary(m);
 }
 

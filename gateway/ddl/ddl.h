@@ -96,6 +96,8 @@ struct gw_table_def {
 	uint32_t n_distribute; /* leading key columns; 0 = all */
 	struct gw_placing place;
 	enum cl_on_commit on_commit;
+	struct str options; /* storage parameters */
+	bool unlogged;
 	uint32_t *id; /* receives the new table's id; may be NULL */
 };
 /* 42P07 when the name is taken (*created false with if_not_exists), 3F000 when

@@ -86,8 +86,12 @@ table_sequences(struct gw_change *ch, const struct gw_table_def *def,
 		o.u.sequence.owner = t->owner;
 		o.u.sequence.table = t->id;
 		o.u.sequence.column = col->id;
-		o.u.sequence.name = gw_relation_name(
-		    ch, t->schema, t->name, col->name, "seq", taken);
+		if (!s->def.name.len)
+			o.u.sequence.name = gw_relation_name(
+			    ch, t->schema, t->name, col->name, "seq", taken);
+		else if (map_get(taken, s->def.name) ||
+			 gw_name_taken(ch, t->schema, s->def.name))
+			return gw_taken_error(ch, s->def.name);
 		col->default_sql = str_c(sql_default_sequence(ch->own, o.id));
 		cl_ddl_create(ch->ddl, &o);
 	}
@@ -248,6 +252,8 @@ table_make(struct gw_change *ch, const struct gw_table_def *def,
 	t->open = def->open;
 	t->unmirrored = def->place.unmirrored;
 	t->on_commit = def->on_commit;
+	t->options = def->options;
+	t->unlogged = def->unlogged;
 	t->checks = def->checks;
 	t->n_checks = def->n_checks;
 	t->version = 1;

@@ -90,6 +90,9 @@ add_columns(struct collector *x, const struct cl_column *columns, uint32_t n)
 	for (uint32_t i = 0; i < n; i++) {
 		part(x, GW_COLUMN, i);
 		need_column_type(x, &columns[i]);
+		if (columns[i].generated)
+			need_references(x, columns[i].generated->references,
+			    columns[i].generated->n_references);
 		part(x, GW_DEFAULT, i);
 		need_default(x, &columns[i]);
 	}
@@ -241,6 +244,16 @@ gw_dependencies_on(const struct gw_dependencies *all, uint32_t id)
 }
 
 /* ---- new objects ---- */
+
+struct gw_dependencies
+gw_dependencies_needed(
+    struct arena *a, const struct cl_catalog *c, const struct cl_object *o)
+{
+	struct collector x = {.arena = a, .catalog = c};
+
+	add_object(&x, o);
+	return x.list;
+}
 
 bool
 gw_needs_temporary(

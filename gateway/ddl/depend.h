@@ -51,6 +51,9 @@ struct gw_dependencies gw_column_users(struct arena *a,
  * needs something temporary.  The object may need itself. */
 struct err *gw_dependencies_check(
     struct arena *a, const struct cl_catalog *c, const struct cl_object *o);
+/* What one object needs, in `a` and in no order. */
+struct gw_dependencies gw_dependencies_needed(
+    struct arena *a, const struct cl_catalog *c, const struct cl_object *o);
 /* Whether it needs a temporary object. */
 bool gw_needs_temporary(
     struct arena *a, const struct cl_catalog *c, const struct cl_object *o);

@@ -3,6 +3,7 @@
 
 #include "base/map.h"
 #include "sql/bind/column_use.h"
+#include "sql/change/column_expr.h"
 
 struct search {
 	struct arena *arena;
@@ -88,6 +89,10 @@ add_own_parts(struct search *x)
 		if (sql_check_reads_column(
 			x->arena, &x->env, t, &t->checks[i], x->position))
 			add(x, x->table, GW_CHECK, i, true);
+	for (uint32_t i = 0; i < t->n_columns; i++)
+		if (sql_generated_reads(
+			x->arena, &t->columns[i], t->columns[x->position].name))
+			add(x, x->table, GW_COLUMN, i, false);
 }
 
 struct gw_dependencies

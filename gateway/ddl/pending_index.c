@@ -29,7 +29,7 @@ gw_pending_wrote(const struct gw_pending *p, uint32_t table)
 }
 
 static void
-check_key_ev(void *arg, const struct gw_change *c)
+check_key_ev(void *arg, const struct gw_row_change *c)
 {
 	struct filling *f = arg;
 	struct buf key;
@@ -45,7 +45,7 @@ check_key_ev(void *arg, const struct gw_change *c)
 static struct err *
 add_entry(struct filling *f, const struct sql_row *row)
 {
-	struct gw_change c = {.table = f->entries, .cond = GW_IF_ABSENT};
+	struct gw_row_change c = {.table = f->entries, .cond = GW_IF_ABSENT};
 	struct ex_entry entry;
 	struct buf key, value;
 	bool in;

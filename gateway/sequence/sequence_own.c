@@ -12,7 +12,7 @@ static struct err *
 put(struct arena *a, struct gw_overlay *o, const struct gw_seq_row *r,
     struct gw_seq_value v)
 {
-	struct gw_change c = {.table = gw_overlay_table(o, r->table.id),
+	struct gw_row_change c = {.table = gw_overlay_table(o, r->table.id),
 	    .key = r->key,
 	    .cond = GW_IF_ANY};
 	struct val vals[GW_SEQ_COLUMNS];
@@ -55,7 +55,7 @@ static struct err *
 value_of(struct arena *a, struct gw_overlay *o, const struct gw_seq_row *r,
     struct gw_seq_value *v, bool *own)
 {
-	const struct gw_change *c =
+	const struct gw_row_change *c =
 	    o ? gw_overlay_get(o, r->table.id, r->key) : NULL;
 	struct val vals[GW_SEQ_COLUMNS];
 

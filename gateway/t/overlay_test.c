@@ -37,7 +37,7 @@ tree_key(char buf[8], uint32_t k)
 static void
 tree_put(struct gw_overlay *o, struct model *m, uint32_t k)
 {
-	struct gw_change c = {.table = gw_overlay_table(o, 16384)};
+	struct gw_row_change c = {.table = gw_overlay_table(o, 16384)};
 	char key[8], value[2] = {(char)('a' + below(26)), 0};
 
 	c.key = tree_key(key, k);
@@ -60,13 +60,13 @@ static void
 tree_check(
     struct gw_overlay_view v, const struct model *m, uint32_t from, uint32_t to)
 {
-	const struct gw_change *up, *down;
+	const struct gw_row_change *up, *down;
 	uint32_t all = 0;
 	char a[8], b[8];
 
 	up = gw_overlay_from(v, 16384, tree_key(a, from), false);
 	for (uint32_t k = from; k < to; k++) {
-		const struct gw_change *c =
+		const struct gw_row_change *c =
 		    gw_overlay_find(v, 16384, tree_key(a, k));
 
 		all += m->value[k] != 0;
@@ -154,7 +154,7 @@ large_body(struct bench *b)
 {
 	struct gw_overlay *o = gw_overlay_new(b->arena, 1, NULL);
 	const struct cl_table *t = bench_table(b);
-	struct gw_change c = {.value = STR("v")};
+	struct gw_row_change c = {.value = STR("v")};
 	size_t bytes = 0;
 
 	c.table =

@@ -86,7 +86,7 @@ rows_by_key_become_conditions_body(struct bench *b)
 {
 	struct play p = begin(b, 100);
 	struct gw_overlay *o = gw_overlay_new(b->arena, 7, NULL);
-	const struct gw_change *c;
+	const struct gw_row_change *c;
 	struct sql_row row;
 	bool found, look;
 

@@ -20,7 +20,7 @@
 struct group {
 	uint32_t placement;
 	uint16_t slot;
-	const struct gw_change **changes;
+	const struct gw_row_change **changes;
 	uint32_t n, cap;
 	uint32_t n_tables; /* changes come by table */
 };
@@ -68,7 +68,7 @@ unplaced(
 }
 
 static void
-share_ev(void *arg, const struct gw_change *c)
+share_ev(void *arg, const struct gw_row_change *c)
 {
 	struct sharing *sh = arg;
 	const struct cl_catalog *now =
@@ -93,7 +93,7 @@ share_ev(void *arg, const struct gw_change *c)
 }
 
 static struct str
-row_key(struct arena *a, const struct group *g, const struct gw_change *c)
+row_key(struct arena *a, const struct group *g, const struct gw_row_change *c)
 {
 	struct buf b;
 
@@ -122,7 +122,8 @@ part_schemas(struct arena *a, const struct group *g, struct gw_commit_part *p)
 }
 
 static void
-part_change(struct gw_commit_part *p, const struct gw_change *c, struct str key)
+part_change(
+    struct gw_commit_part *p, const struct gw_row_change *c, struct str key)
 {
 	struct cl_propose *m = &p->msg;
 	enum cl_cond_kind kind = c->cond == GW_IF_STAMP     ? CL_COND_STAMP
@@ -162,7 +163,7 @@ part_of(struct arena *a, const struct group *g, struct gw_fence *fence,
 	p->msg.slot = g->slot;
 	p->msg.conds = NEW_N(a, struct cl_cond, (size_t)g->n + g->n_tables);
 	p->msg.writes = NEW_N(a, struct cl_write, g->n);
-	p->asked = NEW_N(a, const struct gw_change *, g->n);
+	p->asked = NEW_N(a, const struct gw_row_change *, g->n);
 	p->tables = NEW_N(a, const struct gw_overlay_table *, g->n_tables);
 	part_schemas(a, g, p);
 	for (uint32_t i = 0; i < g->n; i++) {
@@ -245,7 +246,8 @@ gw_commit_parts(struct gw_stmt *s, struct arena *parent,
 
 /* The key columns of the row that an INSERT would have made. */
 static struct err *
-duplicate(struct arena *a, const struct sql_env *env, const struct gw_change *c)
+duplicate(
+    struct arena *a, const struct sql_env *env, const struct gw_row_change *c)
 {
 	const struct cl_table *t = c->table->t;
 	struct val *vals = NEW_N(a, struct val, t->n_columns + 1);
@@ -260,7 +262,7 @@ duplicate(struct arena *a, const struct sql_env *env, const struct gw_change *c)
 }
 
 /* Rows come in the order of the conditions; *row: the next one of them. */
-static const struct gw_change *
+static const struct gw_row_change *
 first_taken(const struct gw_commit_part *p, const struct cl_proposed *answer,
     uint32_t *row)
 {
@@ -278,14 +280,14 @@ first_taken(const struct gw_commit_part *p, const struct cl_proposed *answer,
 /* Changes with a condition of one kind, in the order in which they were made.
  */
 struct asked {
-	const struct gw_change **items;
+	const struct gw_row_change **items;
 	size_t n;
 };
 
 static int
 by_seq(const void *a, const void *b)
 {
-	const struct gw_change *const *x = a, *const *y = b;
+	const struct gw_row_change *const *x = a, *const *y = b;
 
 	return (*x)->seq < (*y)->seq ? -1 : (*x)->seq > (*y)->seq;
 }
@@ -299,7 +301,7 @@ asked_of(
 
 	for (size_t i = 0; i < commit->n; i++)
 		n += commit->parts[i].msg.n_conds - commit->parts[i].n_schemas;
-	in.items = NEW_N(a, const struct gw_change *, n);
+	in.items = NEW_N(a, const struct gw_row_change *, n);
 	for (size_t i = 0; i < commit->n; i++) {
 		const struct gw_commit_part *p = &commit->parts[i];
 
@@ -312,9 +314,9 @@ asked_of(
 }
 
 /* The first of n changes of one table whose condition is false now. */
-static const struct gw_change *
+static const struct gw_row_change *
 first_of_table(struct gw_stmt *s, struct arena *a,
-    const struct gw_change *const *c, size_t n)
+    const struct gw_row_change *const *c, size_t n)
 {
 	struct sql_source *src = gw_source_new(a, s);
 	struct sql_scan_req what = {.table = c[0]->table->t};
@@ -336,11 +338,11 @@ first_of_table(struct gw_stmt *s, struct arena *a,
 }
 
 /* Of all before `end`, which may be NULL. */
-static const struct gw_change *
+static const struct gw_row_change *
 first_false(struct gw_stmt *s, struct arena *a, const struct asked *in,
-    const struct gw_change *end)
+    const struct gw_row_change *end)
 {
-	const struct gw_change *first = NULL;
+	const struct gw_row_change *first = NULL;
 
 	for (size_t i = 0, next; i < in->n && !first; i = next) {
 		for (next = i + 1; next < in->n; next++)
@@ -358,11 +360,11 @@ first_false(struct gw_stmt *s, struct arena *a, const struct asked *in,
  * the first that it made. Where rows were changed by others, or came where ON
  * CONFLICT had found none, nothing is called taken: it may be so by such a row.
  */
-static const struct gw_change *
+static const struct gw_row_change *
 taken(struct gw_stmt *s, struct arena *a, const struct gw_commit *commit,
     const struct cl_proposed *answer)
 {
-	const struct gw_change *named = NULL, *first;
+	const struct gw_row_change *named = NULL, *first;
 	struct asked rows = asked_of(a, commit, GW_IF_STAMP);
 	struct asked gaps = asked_of(a, commit, GW_IF_STILL_ABSENT);
 	struct asked inserts = asked_of(a, commit, GW_IF_ABSENT);
@@ -381,7 +383,7 @@ static struct err *
 end_false(struct gw_stmt *s, struct arena *a, const struct gw_commit *commit,
     const struct cl_proposed *answer)
 {
-	const struct gw_change *c = taken(s, a, commit, answer);
+	const struct gw_row_change *c = taken(s, a, commit, answer);
 
 	return c ? err_hint(duplicate(a, commit->env, c), NOTHING_HINT)
 		 : gw_reads_changed(a);
@@ -571,7 +573,7 @@ struct err *
 gw_commit_statement(
     struct gw_stmt *s, struct arena *a, struct gw_commit *c, bool *lost)
 {
-	const struct gw_change *dup;
+	const struct gw_row_change *dup;
 	struct gw_transact t;
 
 	*lost = false;

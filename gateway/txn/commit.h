@@ -12,7 +12,7 @@ struct gw_commit_part {
 	struct cl_propose msg; /* placement, slot, conds, writes */
 	/* Of the row conditions, in their order; those of schemas come first.
 	 */
-	const struct gw_change **asked;
+	const struct gw_row_change **asked;
 	/* Those name these tables. */
 	const struct gw_overlay_table **tables;
 	uint32_t n_schemas;

@@ -85,7 +85,7 @@ add(struct gw_fence *f, const struct sql_foreign *k, struct str key)
 }
 
 struct err *
-gw_fence_add(struct gw_fence *f, const struct gw_change *c, bool *fenced)
+gw_fence_add(struct gw_fence *f, const struct gw_row_change *c, bool *fenced)
 {
 	const struct fenced_table *t;
 
@@ -117,7 +117,7 @@ static struct err *
 refers(const struct gw_fence *f, const struct sql_foreign *k, struct arena *a,
     const struct sql_row *child, bool *still)
 {
-	const struct gw_change *c =
+	const struct gw_row_change *c =
 	    gw_overlay_find(f->view, k->child->id, child->key);
 	struct val *row, vals[CL_KEY_COLUMNS_MAX];
 	struct str was, is;

@@ -18,7 +18,7 @@ struct gw_fence *gw_fence_new(struct gw_stmt *s, struct arena *a,
     const struct ex_env *ex, struct gw_overlay_view v);
 /* *fenced: the change takes away what others may refer to. */
 struct err *gw_fence_add(
-    struct gw_fence *f, const struct gw_change *c, bool *fenced);
+    struct gw_fence *f, const struct gw_row_change *c, bool *fenced);
 /* What looking for all these children takes, as if it was so many bytes. */
 size_t gw_fence_bytes(const struct gw_fence *f);
 /* For gw_transact.look: fine when there are no such children. */

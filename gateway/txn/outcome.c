@@ -99,7 +99,8 @@ gw_outcome_put(struct gw_worker *w, struct arena *a, struct gw_overlay *o,
 {
 	const struct gw_overlay_table *t = gw_overlay_table(o, outcomes.id);
 	struct val vals[2] = {val_str(EX_UUID, str_of(id, 16)), value};
-	struct gw_change c = {.cond = is_new ? GW_IF_STILL_ABSENT : GW_IF_ANY};
+	struct gw_row_change c = {
+	    .cond = is_new ? GW_IF_STILL_ABSENT : GW_IF_ANY};
 	struct buf row;
 
 	if (!t)

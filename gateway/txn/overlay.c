@@ -11,7 +11,7 @@
 
 struct gw_overlay_node {
 	struct gw_overlay_node *left, *right;
-	const struct gw_change *change;
+	const struct gw_row_change *change;
 	size_t n;      /* nodes below, itself included */
 	size_t rows;   /* those of them that leave a row */
 	uint64_t turn; /* in which it was made */
@@ -130,7 +130,7 @@ gw_overlay_follow(
 /* ---- the tree ---- */
 
 static int
-compare(uint32_t table, struct str key, const struct gw_change *c)
+compare(uint32_t table, struct str key, const struct gw_row_change *c)
 {
 	uint32_t other = c->table->t->id;
 
@@ -175,7 +175,7 @@ priority(struct gw_overlay *o)
 }
 
 static struct gw_overlay_node *
-node_new(struct gw_overlay *o, const struct gw_change *c)
+node_new(struct gw_overlay *o, const struct gw_row_change *c)
 {
 	struct gw_overlay_node *n = NEW(o->pool, struct gw_overlay_node);
 
@@ -232,8 +232,8 @@ lift_right(struct gw_overlay_node *n)
 
 /* As deep as the tree: some 60 levels for a million keys. */
 static struct gw_overlay_node *
-node_put(
-    struct gw_overlay *o, struct gw_overlay_node *n, const struct gw_change *c)
+node_put(struct gw_overlay *o, struct gw_overlay_node *n,
+    const struct gw_row_change *c)
 {
 	int r;
 
@@ -270,18 +270,18 @@ node_find(const struct gw_overlay_node *n, uint32_t table, struct str key)
 /* ---- putting ---- */
 
 static size_t
-change_bytes(const struct gw_change *c)
+change_bytes(const struct gw_row_change *c)
 {
 	/* The key stands in the condition and in the write. */
 	return c->idle ? 0 : 2 * c->key.len + c->value.len + CHANGE_BYTES;
 }
 
 struct err *
-gw_overlay_put(struct gw_overlay *o, const struct gw_change *c)
+gw_overlay_put(struct gw_overlay *o, const struct gw_row_change *c)
 {
 	const struct gw_overlay_node *old =
 	    node_find(o->root, c->table->t->id, c->key);
-	struct gw_change *mine = arena_dup(o->pool, c, sizeof *c);
+	struct gw_row_change *mine = arena_dup(o->pool, c, sizeof *c);
 
 	ASSERT(!(c->idle && c->value.len));
 	mine->key = old ? old->change->key : arena_str(o->pool, c->key);
@@ -294,7 +294,7 @@ gw_overlay_put(struct gw_overlay *o, const struct gw_change *c)
 	return arena_check(o->pool);
 }
 
-const struct gw_change *
+const struct gw_row_change *
 gw_overlay_get(const struct gw_overlay *o, uint32_t table, struct str key)
 {
 	return gw_overlay_find((struct gw_overlay_view){o->root}, table, key);
@@ -335,7 +335,7 @@ static struct gw_overlay_node *
 node_copy(struct arena *a, const struct gw_overlay_node *n)
 {
 	struct gw_overlay_node *copy;
-	struct gw_change *c;
+	struct gw_row_change *c;
 
 	if (!n)
 		return NULL;
@@ -366,7 +366,7 @@ gw_overlay_tidy(struct gw_overlay *o)
 
 /* ---- reading ---- */
 
-const struct gw_change *
+const struct gw_row_change *
 gw_overlay_find(struct gw_overlay_view v, uint32_t table, struct str key)
 {
 	const struct gw_overlay_node *n = node_find(v.root, table, key);
@@ -374,7 +374,7 @@ gw_overlay_find(struct gw_overlay_view v, uint32_t table, struct str key)
 	return n && !n->change->idle ? n->change : NULL;
 }
 
-const struct gw_change *
+const struct gw_row_change *
 gw_overlay_any(const struct gw_overlay *o, uint32_t table, struct str key)
 {
 	const struct gw_overlay_node *n = node_find(o->root, table, key);
@@ -382,11 +382,11 @@ gw_overlay_any(const struct gw_overlay *o, uint32_t table, struct str key)
 	return n ? n->change : NULL;
 }
 
-static const struct gw_change *
+static const struct gw_row_change *
 from(
     const struct gw_overlay_node *n, uint32_t table, struct str key, bool above)
 {
-	const struct gw_change *best = NULL;
+	const struct gw_row_change *best = NULL;
 
 	while (n) {
 		int r = compare(table, key, n->change);
@@ -401,11 +401,11 @@ from(
 	return best && best->table->t->id == table ? best : NULL;
 }
 
-const struct gw_change *
+const struct gw_row_change *
 gw_overlay_from(
     struct gw_overlay_view v, uint32_t table, struct str key, bool above)
 {
-	const struct gw_change *c = from(v.root, table, key, above);
+	const struct gw_row_change *c = from(v.root, table, key, above);
 
 	while (c && c->idle)
 		c = from(v.root, table, c->key, true);
@@ -413,10 +413,10 @@ gw_overlay_from(
 }
 
 /* The last one of the table below the key; an empty one is above all. */
-static const struct gw_change *
+static const struct gw_row_change *
 below(const struct gw_overlay_node *n, uint32_t table, struct str to)
 {
-	const struct gw_change *best = NULL;
+	const struct gw_row_change *best = NULL;
 
 	while (n) {
 		uint32_t other = n->change->table->t->id;
@@ -431,10 +431,10 @@ below(const struct gw_overlay_node *n, uint32_t table, struct str to)
 	return best && best->table->t->id == table ? best : NULL;
 }
 
-const struct gw_change *
+const struct gw_row_change *
 gw_overlay_below(struct gw_overlay_view v, uint32_t table, struct str to)
 {
-	const struct gw_change *c = below(v.root, table, to);
+	const struct gw_row_change *c = below(v.root, table, to);
 
 	while (c && c->idle)
 		c = below(v.root, table, c->key);
@@ -476,7 +476,7 @@ gw_overlay_size(struct gw_overlay_view v)
 }
 
 bool
-gw_change_matters(const struct gw_change *c)
+gw_change_matters(const struct gw_row_change *c)
 {
 	return !c->idle ||
 	       (c->cond != GW_IF_ABSENT && c->cond != GW_IF_STILL_ABSENT);
@@ -484,7 +484,7 @@ gw_change_matters(const struct gw_change *c)
 
 static void
 each(const struct gw_overlay_node *n,
-    void (*fn)(void *arg, const struct gw_change *c), void *arg)
+    void (*fn)(void *arg, const struct gw_row_change *c), void *arg)
 {
 	if (!n)
 		return;
@@ -496,14 +496,14 @@ each(const struct gw_overlay_node *n,
 
 void
 gw_overlay_each(struct gw_overlay_view v,
-    void (*fn)(void *arg, const struct gw_change *c), void *arg)
+    void (*fn)(void *arg, const struct gw_row_change *c), void *arg)
 {
 	each(v.root, fn, arg);
 }
 
 static void
 each_row(const struct gw_overlay_node *n, uint32_t table,
-    void (*fn)(void *arg, const struct gw_change *c), void *arg)
+    void (*fn)(void *arg, const struct gw_row_change *c), void *arg)
 {
 	uint32_t id;
 
@@ -520,7 +520,7 @@ each_row(const struct gw_overlay_node *n, uint32_t table,
 
 void
 gw_overlay_rows(struct gw_overlay_view v, uint32_t table,
-    void (*fn)(void *arg, const struct gw_change *c), void *arg)
+    void (*fn)(void *arg, const struct gw_row_change *c), void *arg)
 {
 	each_row(v.root, table, fn, arg);
 }

@@ -30,7 +30,7 @@ enum gw_change_cond {
 };
 
 /* What is to become of one key. */
-struct gw_change {
+struct gw_row_change {
 	const struct gw_overlay_table *table;
 	struct str key; /* primary-key bytes */
 	enum gw_change_cond cond;
@@ -74,12 +74,12 @@ void gw_overlay_follow(
 
 /* Sets what is to become of c->key; key and value are copied, seq is given. The
  * error is 53200: the session's memory. */
-struct err *gw_overlay_put(struct gw_overlay *o, const struct gw_change *c);
+struct err *gw_overlay_put(struct gw_overlay *o, const struct gw_row_change *c);
 /* The change of a key as it is now; as gw_overlay_find. */
-const struct gw_change *gw_overlay_get(
+const struct gw_row_change *gw_overlay_get(
     const struct gw_overlay *o, uint32_t table, struct str key);
 /* The same, idle ones included. */
-const struct gw_change *gw_overlay_any(
+const struct gw_row_change *gw_overlay_any(
     const struct gw_overlay *o, uint32_t table, struct str key);
 /* About what the writes take when they are sent. */
 size_t gw_overlay_bytes(const struct gw_overlay *o);
@@ -93,13 +93,13 @@ void gw_overlay_cut(struct gw_overlay *o, struct gw_overlay_mark m);
 void gw_overlay_tidy(struct gw_overlay *o);
 
 /* The change of a key; NULL when there is none, or an idle one. */
-const struct gw_change *gw_overlay_find(
+const struct gw_row_change *gw_overlay_find(
     struct gw_overlay_view v, uint32_t table, struct str key);
 /* The first change, idle ones left out, of a key of the table at or above
  * `from`, or above it; the last one below `to` (empty: of all). */
-const struct gw_change *gw_overlay_from(
+const struct gw_row_change *gw_overlay_from(
     struct gw_overlay_view v, uint32_t table, struct str from, bool above);
-const struct gw_change *gw_overlay_below(
+const struct gw_row_change *gw_overlay_below(
     struct gw_overlay_view v, uint32_t table, struct str to);
 /* How many keys of the table are in [start, end), empty: no bound; idle ones
  * count. */
@@ -110,13 +110,13 @@ size_t gw_overlay_size(struct gw_overlay_view v);
 /* Each change of the table that leaves a row, by key. Who deletes a million
  * rows and asks for others' children has none to go through. */
 void gw_overlay_rows(struct gw_overlay_view v, uint32_t table,
-    void (*fn)(void *arg, const struct gw_change *c), void *arg);
+    void (*fn)(void *arg, const struct gw_row_change *c), void *arg);
 /* Has COMMIT to do with it? An INSERT that was deleted again asks nothing,
  * unless other writes went with it. */
-bool gw_change_matters(const struct gw_change *c);
+bool gw_change_matters(const struct gw_row_change *c);
 /* Each change that COMMIT has to do with, by table and key: idle ones are those
  * that are relied on. */
 void gw_overlay_each(struct gw_overlay_view v,
-    void (*fn)(void *arg, const struct gw_change *c), void *arg);
+    void (*fn)(void *arg, const struct gw_row_change *c), void *arg);
 
 #endif

@@ -19,7 +19,7 @@ struct gw_overlay_source {
 };
 
 static inline bool
-gw_change_deletes(const struct gw_change *c)
+gw_change_deletes(const struct gw_row_change *c)
 {
 	return c->value.len == 0;
 }

@@ -70,7 +70,7 @@ confined(struct gw_overlay_source *os, struct arena *a,
 /* The row that a change leaves behind, if any and if it passes the filter. */
 static struct err *
 change_row(struct gw_overlay_source *os, struct arena *a,
-    const struct sql_scan_req *what, const struct gw_change *c,
+    const struct sql_scan_req *what, const struct gw_row_change *c,
     struct sql_row *row, bool *found)
 {
 	struct gw_row_in in = {what, c->key, c->value, what->filter, NULL};
@@ -127,9 +127,10 @@ get_below(const struct getting *g)
 /* `now` is the key's change. */
 static bool
 is_touched(const struct gw_overlay_source *os, uint32_t table, struct str key,
-    const struct gw_change *now)
+    const struct gw_row_change *now)
 {
-	const struct gw_change *then = gw_overlay_find(os->view, table, key);
+	const struct gw_row_change *then =
+	    gw_overlay_find(os->view, table, key);
 
 	return (now ? now->seq : 0) != (then ? then->seq : 0);
 }
@@ -154,7 +155,7 @@ overlay_get(struct sql_source *s, struct arena *a,
 	TRY(gw_may_use(os->src.stmt, a, what->table));
 	TRY(confined(os, a, what, &p));
 	for (size_t i = 0; i < n; i++) {
-		const struct gw_change *c =
+		const struct gw_row_change *c =
 		    gw_overlay_find(view, what->table->id, keys[i]);
 
 		found[i] = false;
@@ -180,7 +181,7 @@ overlay_get(struct sql_source *s, struct arena *a,
 
 struct own {
 	struct str order;
-	const struct gw_change *change;
+	const struct gw_row_change *change;
 };
 
 /* Rows of the cluster that the overlay has not touched, merged with those that
@@ -199,7 +200,7 @@ struct sql_scan {
 	bool has_held;
 	/* The overlay's next row, and where it stands; by an index all of them,
 	 * in order. */
-	const struct gw_change *next;
+	const struct gw_row_change *next;
 	struct str next_order;
 	struct own *own;
 	uint32_t n_own, own_at;
@@ -218,8 +219,8 @@ in_range(const struct sql_scan *sc, struct str key)
 }
 
 /* The next change after `c` (NULL: the first) that leaves a row. */
-static const struct gw_change *
-change_after(const struct sql_scan *sc, const struct gw_change *c)
+static const struct gw_row_change *
+change_after(const struct sql_scan *sc, const struct gw_row_change *c)
 {
 	const struct sql_scan_req *what = sc->what;
 	uint32_t t = what->table->id;
@@ -299,7 +300,7 @@ struct gathering {
 };
 
 static void
-gather_ev(void *arg, const struct gw_change *c)
+gather_ev(void *arg, const struct gw_row_change *c)
 {
 	struct gathering *g = arg;
 	struct sql_scan *sc = g->sc;
@@ -509,7 +510,7 @@ merge_next(
     struct sql_scan *sc, struct arena *a, struct sql_row *row, bool *more)
 {
 	for (;;) {
-		const struct gw_change *c = sc->next;
+		const struct gw_row_change *c = sc->next;
 		int r;
 
 		if (!sc->has_held) {

@@ -24,7 +24,7 @@ struct writing {
 	bool unfenced;                /* ... and its answer */
 };
 
-static const struct gw_change *
+static const struct gw_row_change *
 change_now(const struct writing *wr, const struct sql_write *w)
 {
 	return gw_overlay_get(wr->os->overlay, w->table->id, w->key);
@@ -184,8 +184,8 @@ table_of(struct writing *wr, const struct cl_table *t,
 /* What w makes of a key that the transaction has not touched. False: nothing,
  * since the key is taken. */
 static bool
-first_change(
-    const struct writing *wr, const struct sql_write *w, struct gw_change *c)
+first_change(const struct writing *wr, const struct sql_write *w,
+    struct gw_row_change *c)
 {
 	switch (w->kind) {
 	case SQL_INSERT:
@@ -212,8 +212,8 @@ first_change(
 /* What w makes of a change that is there already: what the cluster's row must
  * be stays as it was. False: nothing, as in first_change. */
 static bool
-next_change(
-    const struct sql_write *w, const struct gw_change *old, struct gw_change *c)
+next_change(const struct sql_write *w, const struct gw_row_change *old,
+    struct gw_row_change *c)
 {
 	c->cond = old->cond;
 	c->stamp = old->stamp;
@@ -240,7 +240,7 @@ next_change(
 }
 
 static bool
-asks_for_row(const struct gw_change *c)
+asks_for_row(const struct gw_row_change *c)
 {
 	return c->cond == GW_IF_STAMP || c->cond == GW_IF_PRESENT;
 }
@@ -248,9 +248,9 @@ asks_for_row(const struct gw_change *c)
 /* c takes the place of an idle change, if there is one. What was done since
  * rests on that, and its lock may have been lost: so c has to ask as much. */
 static void
-keep_asking(const struct gw_overlay *o, struct gw_change *c)
+keep_asking(const struct gw_overlay *o, struct gw_row_change *c)
 {
-	const struct gw_change *old =
+	const struct gw_row_change *old =
 	    gw_overlay_any(o, c->table->t->id, c->key);
 
 	if (!old || !old->idle || !gw_change_matters(old))
@@ -298,8 +298,8 @@ static struct err *
 write_one(struct writing *wr, struct sql_write *w)
 {
 	struct gw_overlay_source *os = wr->os;
-	const struct gw_change *old = change_now(wr, w);
-	struct gw_change c = {.key = w->key};
+	const struct gw_row_change *old = change_now(wr, w);
+	struct gw_row_change c = {.key = w->key};
 	bool fits = old ? next_change(w, old, &c)
 			: !wr->changed[w - wr->w] && first_change(wr, w, &c);
 
@@ -394,7 +394,7 @@ gw_overlay_rely(struct gw_overlay_source *os, struct arena *a,
     const struct cl_table *t, const struct sql_row *row, enum sql_row_lock lock)
 {
 	struct writing wr = {.os = os, .arena = a};
-	struct gw_change c = {.key = row->key,
+	struct gw_row_change c = {.key = row->key,
 	    .cond = GW_IF_STAMP,
 	    .stamp = row->stamp,
 	    .idle = true,
@@ -411,9 +411,9 @@ gw_overlay_stays(struct gw_overlay_source *os, struct arena *a,
     const struct cl_table *t, const struct sql_row *row)
 {
 	struct writing wr = {.os = os, .arena = a};
-	struct gw_change c = {
+	struct gw_row_change c = {
 	    .key = row->key, .cond = GW_IF_PRESENT, .idle = true};
-	const struct gw_change *old =
+	const struct gw_row_change *old =
 	    gw_overlay_any(os->overlay, t->id, row->key);
 
 	/* What is asked of it already is as much. */

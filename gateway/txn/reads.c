@@ -521,7 +521,7 @@ gw_reads_blame(
 /* What COMMIT does with a key has to say, too, that it is as it was read.
  * False: it asks for something else already. */
 static bool
-add_condition(struct gw_change *c, cl_stamp stamp)
+add_condition(struct gw_row_change *c, cl_stamp stamp)
 {
 	switch (c->cond) {
 	case GW_IF_ANY:
@@ -546,8 +546,9 @@ static struct err *
 rely_on(struct gw_stmt *s, struct arena *a, struct gw_overlay *o,
     const struct gw_read_row *row)
 {
-	const struct gw_change *old = gw_overlay_any(o, row->table, row->key);
-	struct gw_change c = {.key = row->key, .idle = true};
+	const struct gw_row_change *old =
+	    gw_overlay_any(o, row->table, row->key);
+	struct gw_row_change c = {.key = row->key, .idle = true};
 	struct cl_catalog *now = gw_catalog_now(s->worker->catalog);
 	const struct cl_table *t = cl_catalog_table(now, row->table);
 

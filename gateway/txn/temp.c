@@ -235,7 +235,7 @@ gw_temp_cursor(struct gw_temp *t, uint32_t table)
 bool
 gw_temp_next(struct gw_temp_cursor *c, struct gw_temp_row *row)
 {
-	const struct gw_change *next =
+	const struct gw_row_change *next =
 	    gw_overlay_from(c->view, c->table, c->last, true);
 
 	if (!next)
@@ -275,7 +275,7 @@ overlay_table(struct gw_temp *t, uint32_t id)
 struct err *
 gw_temp_put(struct gw_temp *t, uint32_t table, struct str key, struct str value)
 {
-	const struct gw_change c = {.table = overlay_table(t, table),
+	const struct gw_row_change c = {.table = overlay_table(t, table),
 	    .key = key,
 	    .cond = GW_IF_ABSENT,
 	    .value = value,
@@ -312,7 +312,7 @@ struct copying {
 };
 
 static void
-copy_row_ev(void *arg, const struct gw_change *c)
+copy_row_ev(void *arg, const struct gw_row_change *c)
 {
 	struct copying *x = arg;
 

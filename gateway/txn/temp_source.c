@@ -184,7 +184,7 @@ route_runs_programs(struct sql_source *s, const struct cl_table *t)
 /* ---- writes ---- */
 
 static enum sql_write_result
-judge(const struct sql_write *w, const struct gw_change *old)
+judge(const struct sql_write *w, const struct gw_row_change *old)
 {
 	if (w->kind == SQL_INSERT)
 		return old ? SQL_WRITE_EXISTS : SQL_WRITE_DONE;

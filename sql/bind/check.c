@@ -2,6 +2,7 @@
 
 #include "base/map.h"
 #include "expr/array/array.h"
+#include "sql/ast/columns.h"
 #include "sql/bind/bind_int.h"
 #include "sql/bind/literal.h"
 #include "sql/bind/stored.h"
@@ -12,9 +13,8 @@
 
 /* ---- stored expressions ---- */
 
-/* Refuses subqueries; `in` names the clause. */
-static struct err *
-check_self_contained(
+struct err *
+sql_check_self_contained(
     struct arena *a, const struct sql_expr *root, const char *in)
 {
 	const struct sql_expr **stack = NEW(a, const struct sql_expr *);
@@ -93,12 +93,13 @@ sql_check_define(struct arena *a, const struct sql_env *env,
 	struct expr *bound;
 
 	*column = STR_NONE;
-	TRY(check_self_contained(a, e, "check constraint"));
+	TRY(sql_check_self_contained(a, e, "check constraint"));
 	TRY(bind_condition(a, recording, t, e, &bound));
 	if (!sql_expr_any(bound, note_column_ev, &position) &&
 	    position < t->n_columns)
 		*column = t->columns[position].name;
-	*out = sql_recorded(recording, str_c(sql_deparse(a, e)));
+	*out = sql_recorded(recording,
+	    str_c(sql_deparse(a, sql_expr_rename_column(a, e, NULL, NULL))));
 	return NULL;
 }
 
@@ -153,7 +154,7 @@ sql_default_define(struct arena *a, const struct sql_env *env,
 	struct cl_reference *types;
 	struct expr *bound;
 
-	TRY(check_self_contained(a, e, "DEFAULT expression"));
+	TRY(sql_check_self_contained(a, e, "DEFAULT expression"));
 	TRY(sql_pin_sequences(a, env, e, sequences));
 	TRY(bind_value(&b, sequences->expr, &bound));
 	if (bound->type != EX_UNKNOWN &&
@@ -213,7 +214,7 @@ sql_default_bind(
 	struct err *e;
 
 	*out = NULL;
-	if (!column->default_sql.len && domain)
+	if (!column->default_sql.len && !column->generated && domain)
 		column = &domain->u.type.base;
 	if (!column->default_sql.len)
 		return NULL;

@@ -4,6 +4,10 @@
 
 #include "sql/sql.h"
 
+/* 0A000 if the expression has a subquery; `in` names the clause. */
+struct err *sql_check_self_contained(
+    struct arena *a, const struct sql_expr *root, const char *in);
+
 /* A table whose only column is VALUE: what the checks of a domain are bound
  * against. */
 const struct cl_table *sql_domain_table(

@@ -67,14 +67,17 @@ static struct err *
 check_always(struct sql_bind *b, const struct cl_column *col,
     enum sql_overriding overriding)
 {
-	if (!col || !(col->flags & CL_COL_ALWAYS) ||
-	    overriding != SQL_OVERRIDING_NONE)
+	struct err *e;
+
+	if (!col || (!col->generated && (!(col->flags & CL_COL_ALWAYS) ||
+					    overriding != SQL_OVERRIDING_NONE)))
 		return NULL;
-	return err_hint(sql_always_error(b->arena, col,
-			    "cannot insert a non-DEFAULT value into column "
-			    "\"%.*s\"",
-			    STR_FMT(col->name)),
-	    "Use OVERRIDING SYSTEM VALUE to override.");
+	e = sql_always_error(b->arena, col,
+	    "cannot insert a non-DEFAULT value into column \"%.*s\"",
+	    STR_FMT(col->name));
+	return col->generated
+		   ? e
+		   : err_hint(e, "Use OVERRIDING SYSTEM VALUE to override.");
 }
 
 /* OVERRIDING USER VALUE: what is given is computed and left aside. */

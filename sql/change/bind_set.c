@@ -168,6 +168,26 @@ set_column(struct setting *s, const struct sql_assign *a, uint32_t index,
 	return NULL;
 }
 
+/* The executor computes generated columns. They are assigned here so that keys
+ * and foreign keys on them count as changed. */
+static void
+set_generated(struct arena *a, struct sql_change *ch)
+{
+	for (uint32_t i = 0; i < ch->table->n_columns; i++) {
+		const struct cl_column *col = &ch->table->columns[i];
+		uint32_t k = 0;
+
+		if (!col->generated)
+			continue;
+		while (k < ch->n_set && ch->set[k].index != i)
+			k++;
+		ch->set[k] = (struct sql_set_col){
+		    .index = i, .expr = ex_const(a, val_null(col->type))};
+		ch->n_set += k == ch->n_set;
+		ch->key_set |= cl_table_in_key(ch->table, col->id);
+	}
+}
+
 struct err *
 sql_bind_set(
     struct sql_ectx *c, struct sql_change *ch, const struct sql_assigns *set)
@@ -177,7 +197,8 @@ sql_bind_set(
 	struct setting s = {
 	    .c = c, .ch = ch, .parts = NEW_N(c->b->arena, bool, 2 * set->n)};
 
-	ch->set = NEW_N(c->b->arena, struct sql_set_col, 2 * set->n);
+	ch->set =
+	    NEW_N(c->b->arena, struct sql_set_col, 2 * set->n + t->n_columns);
 	for (const struct sql_assign *a = set->items; a < set->items + set->n;
 	     a++) {
 		const struct cl_column *col =
@@ -194,5 +215,6 @@ sql_bind_set(
 		else if (value)
 			TRY(sql_assign_new(c->b, t, a->column, &value));
 	}
+	set_generated(c->b->arena, ch);
 	return NULL;
 }

@@ -4,6 +4,7 @@
 #include <stdarg.h>
 
 #include "sql/bind/check.h"
+#include "sql/change/column_expr.h"
 
 struct err *
 sql_query_of_table(struct sql_bind *b, const struct cl_table *t,
@@ -52,10 +53,8 @@ note_new(struct sql_bind *b, const struct cl_table *t, const char *name,
 	b->new_columns[b->n_new++] = (struct sql_new_column){t->id, name, type};
 }
 
-/* The type that a value keeps in an open table: integers widen, strings are
- * text. */
-static uint32_t
-open_type(uint32_t type)
+uint32_t
+sql_open_type(uint32_t type)
 {
 	switch (type) {
 	case EX_INT2:
@@ -80,7 +79,7 @@ sql_assign_new(struct sql_bind *b, const struct cl_table *t, const char *name,
 	/* A NULL needs no column to be read as NULL. */
 	if (is_null_const(*e))
 		return NULL;
-	TRY(sql_coerce(b, *e, open_type((*e)->type), -1, EX_ASSIGNMENT, e));
+	TRY(sql_coerce(b, *e, sql_open_type((*e)->type), -1, EX_ASSIGNMENT, e));
 	note_new(b, t, name, (*e)->type);
 	return NULL;
 }
@@ -106,7 +105,7 @@ assign_open(struct sql_bind *b, const struct cl_table *t,
 		TRY(sql_coerce(b, e, type, -1, EX_ASSIGNMENT, out));
 	else
 		TRY(sql_coerce(
-		    b, e, open_type(e->type), -1, EX_ASSIGNMENT, out));
+		    b, e, sql_open_type(e->type), -1, EX_ASSIGNMENT, out));
 	if (!mixed && (*out)->type != col->type)
 		note_new(b, t, arena_cstr(b->arena, col->name), (*out)->type);
 	return NULL;
@@ -176,15 +175,15 @@ sql_always_error(
 	text = arena_vprintf(a, fmt, ap);
 	va_end(ap);
 	return err_detail(ERR(a, ERRCODE_GENERATED_ALWAYS, "%s", text),
-	    "Column \"%.*s\" is an identity column defined as GENERATED "
-	    "ALWAYS.",
-	    STR_FMT(col->name));
+	    "Column \"%.*s\" is %s.", STR_FMT(col->name),
+	    col->generated ? "a generated column"
+			   : "an identity column defined as GENERATED ALWAYS");
 }
 
 struct err *
 sql_may_set(struct arena *a, const struct cl_column *col)
 {
-	if (!(col->flags & CL_COL_ALWAYS))
+	if (!(col->flags & CL_COL_ALWAYS) && !col->generated)
 		return NULL;
 	return sql_always_error(a, col,
 	    "column \"%.*s\" can only be updated to DEFAULT",

@@ -229,6 +229,7 @@ sql_check_update(struct sql_exec *x, const struct sql_change *ch,
 {
 	size_t size;
 
+	TRY(sql_compute_generated(x, ch->table, a, e->next));
 	TRY(sql_check_not_null(x, ch->table, e->next));
 	TRY(sql_check_size(x, ch->table, e->next, a, &size));
 	e->next_key = e->key;

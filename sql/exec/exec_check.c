@@ -2,6 +2,7 @@
 
 #include "expr/domain.h"
 #include "sql/bind/check.h"
+#include "sql/change/column_expr.h"
 #include "sql/exec/exec_int.h"
 
 /* ---- rows that are written ---- */
@@ -12,6 +13,7 @@ struct sql_table_checks {
 	struct expr **conditions;
 	struct arena *scratch; /* reset for each row */
 	struct sql_table_checks *next;
+	struct expr **generated; /* by column; NULL: not bound yet */
 };
 
 static struct err *
@@ -26,7 +28,7 @@ checks_of(
 		c = NEW(x->arena, struct sql_table_checks);
 		*c = (struct sql_table_checks){t,
 		    NEW_N(x->arena, struct expr *, t->n_checks + 1),
-		    arena_new(x->arena, "checks"), x->checks};
+		    arena_new(x->arena, "checks"), .next = x->checks};
 		for (uint32_t i = 0; i < t->n_checks; i++)
 			TRY(sql_check_bind(x->arena, x->env, t, &t->checks[i],
 			    &c->conditions[i]));
@@ -34,6 +36,34 @@ checks_of(
 	}
 	arena_reset(c->scratch);
 	*out = c;
+	return NULL;
+}
+
+struct err *
+sql_compute_generated(struct sql_exec *x, const struct cl_table *t,
+    struct arena *a, struct val *vals)
+{
+	for (uint32_t i = 0; i < t->n_columns; i++) {
+		struct sql_table_checks *c;
+		struct ex_ctx ctx;
+		struct val v;
+		struct err *e;
+
+		if (!t->columns[i].generated)
+			continue;
+		TRY(checks_of(x, t, &c));
+		if (!c->generated)
+			c->generated =
+			    NEW_N(x->arena, struct expr *, t->n_columns);
+		if (!c->generated[i])
+			TRY(sql_generated_bind(x->arena, x->env, t,
+			    &t->columns[i], &c->generated[i]));
+		ctx = sql_ctx(x, a, vals, t->n_columns);
+		e = ex_eval(&ctx, c->generated[i], &v);
+		if (e)
+			return err_copy(x->arena, e);
+		vals[i] = v;
+	}
 	return NULL;
 }
 

@@ -12,5 +12,8 @@ struct err *sql_check_domains(
 /* *violated is the first check that the row fails; NULL if it passes all. */
 struct err *sql_check_conditions(struct sql_exec *x, const struct cl_table *t,
     const struct val *vals, const struct cl_check **violated);
+/* Computes the generated columns of a row from its other ones, in `a`. */
+struct err *sql_compute_generated(struct sql_exec *x, const struct cl_table *t,
+    struct arena *a, struct val *vals);
 
 #endif

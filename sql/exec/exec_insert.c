@@ -2,6 +2,7 @@
  * by row after each. */
 #include "base/map.h"
 #include "expr/table.h"
+#include "sql/exec/exec_check.h"
 #include "sql/exec/modify.h"
 
 void
@@ -101,6 +102,7 @@ sql_check_insert(struct sql_exec *x, const struct cl_table *t,
 	size_t bytes;
 
 	fill_hidden(x, t, e->next);
+	TRY(sql_compute_generated(x, t, a, e->next));
 	TRY(sql_check_not_null(x, t, e->next));
 	TRY(sql_check_size(x, t, e->next, a, &bytes));
 	TRY(sql_row_key(x, t, e->next, a, &e->key));

@@ -53,6 +53,14 @@ decode_open(struct st_scan *s, const struct st_scan_found *f)
 	return NULL;
 }
 
+/* A transaction may have changed a column from one of these types to the other
+ * without a rewrite. The node learns of that only at COMMIT. */
+static bool
+is_plain_text(uint32_t type)
+{
+	return type == EX_TEXT || type == EX_VARCHAR;
+}
+
 /* Fills s->vals, or sets s->mismatch. */
 static inline struct err *
 decode(struct st_scan *s, const struct st_scan_found *f)
@@ -62,9 +70,13 @@ decode(struct st_scan *s, const struct st_scan_found *f)
 	TRY(s->table->open
 		? decode_open(s, f)
 		: ex_reader_read(s->reader, s->row, f->pk, f->value, s->vals));
-	for (uint32_t i = 0; s->check_types && i < w->n; i++)
+	for (uint32_t i = 0; s->check_types && i < w->n; i++) {
+		if (is_plain_text(w->types[i]) &&
+		    is_plain_text(s->vals[i].type))
+			s->vals[i].type = w->types[i];
 		s->mismatch |= w->types[i] && !s->vals[i].null &&
 			       s->vals[i].type != w->types[i];
+	}
 	return NULL;
 }
 

@@ -93,6 +93,10 @@ ex_index_open(struct arena *a, const struct cl_table *t,
 	x->trees = NEW_N(a, struct expr *, index->n_columns);
 	if (index->table != t->id)
 		return malformed(a, index);
+	if (!ex_index_is_stored(index)) {
+		*out = x;
+		return NULL;
+	}
 	for (uint32_t i = 0; i < index->n_inputs; i++)
 		TRY(add_id(a, x, index->inputs[i]));
 	for (uint32_t i = 0; i < index->n_columns; i++)
@@ -192,7 +196,7 @@ read_columns(struct arena *a, const struct ex_index *x, const struct val *vals,
 	struct ex_ctx ctx = {
 	    .arena = a, .env = &ex_env_default, .row = vals, .n_row = x->n_ids};
 
-	*in = true;
+	*in = ex_index_is_stored(x->index);
 	if (x->where)
 		TRY(ex_test(&ctx, x->where, in));
 	return *in ? eval_columns(a, x, &ctx, out) : NULL;

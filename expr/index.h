@@ -18,6 +18,14 @@
 /* An index made ready to compute keys; read-only, for any number of rows. */
 struct ex_index;
 
+/* Whether rows have keys in the index. A gin, gist, spgist or brin index is only
+ * recorded in the catalog; a hash index is stored like a btree. */
+static inline bool
+ex_index_is_stored(const struct cl_index *x)
+{
+	return !x->method.len || str_eq(x->method, STR("hash"));
+}
+
 /* Decodes its trees and finds its columns. Lives in `a`; table and index must
  * outlive it. XX001 when they do not belong together, or the trees are
  * malformed; 0A000 names a function that this build does not know. */

@@ -7,6 +7,7 @@
 
 #include "gateway/commands/util_session.h"
 #include "gateway/session/notify.h"
+#include "gateway/commands/index.h"
 
 void
 gw_util_notice(struct gw_portal *p, const char *sqlstate, const char *fmt, ...)
@@ -158,7 +159,7 @@ static handler *const handlers[] = {
     [SQL_STMT_UNLISTEN] = gw_util_notify,
     [SQL_STMT_NOTIFY] = gw_util_notify,
     [SQL_STMT_CHECKPOINT] = no_op,
-    [SQL_STMT_REINDEX] = gw_util_not_yet,
+    [SQL_STMT_REINDEX] = gw_util_reindex,
     [SQL_STMT_EXTENSION] = gw_util_not_yet,
     [SQL_STMT_USE] = use,
     [SQL_STMT_SHOW_LIST] = gw_util_list,
@@ -202,6 +203,7 @@ gw_utility_writes(const struct sql_stmt *stmt)
 	case SQL_STMT_DROP:
 	case SQL_STMT_TRUNCATE:
 	case SQL_STMT_COMMENT:
+	case SQL_STMT_REINDEX:
 	case SQL_STMT_EXTENSION:
 	case SQL_STMT_ALTER_CLUSTER:
 	case SQL_STMT_ALTER_NODE:

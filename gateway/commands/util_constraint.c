@@ -3,6 +3,7 @@
 #include "gateway/ddl/ddl.h"
 #include "gateway/session/session_int.h"
 #include "gateway/worker/access.h"
+#include "gateway/commands/index.h"
 
 static struct err *
 unsupported(
@@ -16,8 +17,6 @@ unsupported(
 struct err *
 gw_check_key(struct arena *a, const struct sql_constraint *c)
 {
-	if (c->n_including)
-		return unsupported(a, c, "INCLUDE");
 	if (c->deferrable && (c->kind == SQL_CON_PRIMARY_KEY || c->using_index))
 		return unsupported(a, c, "a DEFERRABLE primary key");
 	return gw_check_index(a, &c->options, c->tablespace);
@@ -39,10 +38,7 @@ gw_unique_read(struct arena *a, const struct sql_constraint *c,
 	    .initially_deferred = c->deferred,
 	    .primary = c->kind == SQL_CON_PRIMARY_KEY};
 	TRY(gw_check_key(a, c));
-	if (n > CL_INDEX_COLUMNS_MAX)
-		return ERR(a, ERRCODE_TOO_MANY_COLUMNS,
-		    "cannot use more than %d columns in an index",
-		    CL_INDEX_COLUMNS_MAX);
+	TRY(gw_key_clauses_read(a, c, n, &out->clauses));
 	for (uint32_t i = 0; i < n; i++) {
 		columns[i] = str_c(names[i]);
 		for (uint32_t k = 0; k < i; k++)
@@ -62,6 +58,15 @@ gw_unique_read(struct arena *a, const struct sql_constraint *c,
 /* ---- the same twice ---- */
 
 static bool
+include_same(const struct gw_key_clauses *x, const struct gw_key_clauses *y)
+{
+	for (uint32_t i = 0; i < x->n_include && i < y->n_include; i++)
+		if (!str_eq(x->include[i], y->include[i]))
+			return false;
+	return x->n_include == y->n_include;
+}
+
+static bool
 is_key(const struct gw_table_def *t, const struct gw_unique_def *u)
 {
 	if (u->n_columns != t->n_pkey || u->nulls_not_distinct || u->deferrable)
@@ -69,7 +74,7 @@ is_key(const struct gw_table_def *t, const struct gw_unique_def *u)
 	for (uint32_t i = 0; i < t->n_pkey; i++)
 		if (!str_eq(u->columns[i], t->columns[t->pkey[i] - 1].name))
 			return false;
-	return true;
+	return include_same(&u->clauses, &t->pkey_clauses);
 }
 
 static bool
@@ -82,7 +87,7 @@ is_same(const struct gw_unique_def *x, const struct gw_unique_def *y)
 	for (uint32_t i = 0; i < x->n_columns; i++)
 		if (!str_eq(x->columns[i], y->columns[i]))
 			return false;
-	return true;
+	return include_same(&x->clauses, &y->clauses);
 }
 
 static void

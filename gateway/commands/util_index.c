@@ -1,20 +1,13 @@
-/* CREATE INDEX, and ALTER INDEX ... RENAME. */
-#include "gateway/commands/create.h"
+/* CREATE INDEX and ALTER INDEX. */
+#include "cluster/options.h"
+#include "expr/index.h"
+#include "gateway/commands/index.h"
+#include "gateway/ddl/ddl_alter.h"
+#include "gateway/ddl/index.h"
 #include "gateway/worker/access.h"
+#include "sql/bind/system.h"
 
 /* ---- CREATE ---- */
-
-/* What the grammar takes and this release does not. */
-static struct err *
-refuse_features(struct gw_portal *p, const struct sql_create_index *ci)
-{
-	if (ci->n_including)
-		return err_at(ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-				  "INCLUDE is not supported yet"),
-		    ci->table.position);
-	TRY(gw_check_method(p->arena, ci->method, "INDEX"));
-	return gw_check_index(p->arena, &ci->options, ci->tablespace);
-}
 
 static struct err *
 find_table(
@@ -39,6 +32,21 @@ find_table(
 	    &p->stmt, p->arena, (*out)->owner, "table", (*out)->name);
 }
 
+/* Earlier feature levels accept these clauses and cannot store them. */
+static void
+drop_unstorable(struct arena *a, struct cl_index *x)
+{
+	struct cl_index_column *columns =
+	    arena_dup(a, x->columns, x->n_columns * sizeof *columns);
+
+	for (uint32_t i = 0; i < x->n_columns; i++) {
+		columns[i].opclass = STR_NONE;
+		columns[i].collation = 0;
+	}
+	x->columns = columns;
+	x->options = STR_NONE;
+}
+
 struct err *
 gw_util_index(struct gw_session *s, struct gw_portal *p)
 {
@@ -52,15 +60,81 @@ gw_util_index(struct gw_session *s, struct gw_portal *p)
 
 	(void)s;
 	TRY(find_table(p, &ci->table, &t));
-	TRY(refuse_features(p, ci));
+	TRY(gw_check_tablespace(p->arena, ci->tablespace));
+	TRY(gw_check_method(p->arena, ci->method, "INDEX"));
 	TRY(sql_bind_index(p->arena, &p->env, t, ci, &index, &parts));
+	TRY(gw_index_options_set(
+	    p->arena, index.method, &ci->options, &index.options));
+	if (cl_catalog_cluster(p->env.catalog)->level < CL_LEVEL_QUERY)
+		drop_unstorable(p->arena, &index);
 	def.parts = parts;
 	def.name = ci->name ? str_c(ci->name) : STR_NONE;
 	TRY(gw_ddl_create_index(&p->stmt, p->arena, &def, &created));
 	if (!created)
 		gw_util_notice(p, ERRCODE_DUPLICATE_TABLE,
 		    "relation \"%s\" already exists, skipping", ci->name);
+	else if (!ex_index_is_stored(&index))
+		gw_util_notice(p, ERRCODE_SUCCESSFUL_COMPLETION,
+		    "the %s index is recorded, but queries do not use it",
+		    ci->method);
 	return NULL;
+}
+
+/* ---- finding one ---- */
+
+static const struct cl_table *
+table_with_key(const struct cl_catalog *c, uint32_t schema, struct str name)
+{
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(c, CL_TABLE, &at)))
+		if (o->u.table.schema == schema && !o->unnamed &&
+		    cl_table_has_key(&o->u.table) &&
+		    str_eq(o->u.table.pkey_name, name))
+			return &o->u.table;
+	return NULL;
+}
+
+/* The table whose primary key has the name, unless a relation comes first. */
+static const struct cl_table *
+find_key(const struct sql_env *env, const struct sql_name *n)
+{
+	uint32_t path[SQL_FULL_PATH_MAX], count = 1;
+	const struct cl_table *t = NULL;
+
+	if (n->schema)
+		path[0] = sql_schema_id(
+		    env->catalog, env->database, str_c(n->schema));
+	else
+		count = sql_full_path(env, path);
+	for (uint32_t i = 0; i < count && !t; i++) {
+		if (cl_find_relation(env->catalog, path[i], str_c(n->name)))
+			break;
+		t = table_with_key(env->catalog, path[i], str_c(n->name));
+	}
+	return t;
+}
+
+struct err *
+gw_index_find(struct gw_portal *p, const struct sql_name *name, bool if_exists,
+    struct gw_named_index *out)
+{
+	const struct cl_object *o;
+
+	*out = (struct gw_named_index){.table = find_key(&p->env, name)};
+	if (!out->table) {
+		TRY(gw_util_find(p, name, if_exists, &o));
+		if (!o)
+			return NULL;
+		if (o->kind != CL_INDEX)
+			return ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE,
+			    "\"%s\" is not an index", name->name);
+		out->index = &o->u.index;
+		out->table = cl_catalog_table(p->env.catalog, o->u.index.table);
+	}
+	return gw_must_own(&p->stmt, p->arena,
+	    out->table ? out->table->owner : 0, "index", str_c(name->name));
 }
 
 /* ---- RENAME ---- */
@@ -69,17 +143,125 @@ struct err *
 gw_util_rename_index(struct gw_portal *p)
 {
 	const struct sql_rename *r = &p->st->stmt->u.rename;
-	const struct cl_object *o;
-	const struct cl_table *t;
+	struct gw_rename_key key = {str_c(r->to)};
+	const struct gw_alteration one = {&gw_alter_rename_key, &key};
+	struct gw_named_index x;
 
-	TRY(gw_util_find(p, &r->name, r->if_exists, &o));
-	if (!o)
+	TRY(gw_index_find(p, &r->name, r->if_exists, &x));
+	if (!x.table)
 		return NULL;
-	if (o->kind != CL_INDEX)
-		return ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE,
-		    "\"%s\" is not an index", r->name.name);
-	t = cl_catalog_table(p->env.catalog, o->u.index.table);
-	TRY(gw_must_own(
-	    &p->stmt, p->arena, t ? t->owner : 0, "index", o->u.index.name));
-	return gw_ddl_rename_index(&p->stmt, p->arena, o->id, str_c(r->to));
+	if (!x.index)
+		return gw_ddl_alter_table(
+		    &p->stmt, p->arena, x.table->id, &one, 1);
+	return gw_ddl_rename_index(&p->stmt, p->arena, x.index->id, key.name);
+}
+
+/* ---- other forms of ALTER INDEX ---- */
+
+struct altering {
+	const struct sql_alter_table *stmt;
+	struct str method;
+};
+
+static struct err *
+edit_options(struct arena *a, struct str *options, void *arg)
+{
+	const struct altering *x = arg;
+
+	for (uint32_t i = 0; i < x->stmt->n_cmds; i++) {
+		const struct sql_alter_cmd *cmd = &x->stmt->cmds[i];
+
+		if (cmd->kind == SQL_ALTER_SET_OPTIONS)
+			TRY(gw_index_options_set(
+			    a, x->method, &cmd->options, options));
+		if (cmd->kind != SQL_ALTER_RESET_OPTIONS)
+			continue;
+		for (uint32_t k = 0; k < cmd->options.n; k++) {
+			const struct sql_option *o = &cmd->options.items[k];
+
+			if (o->kind != SQL_OPT_NONE)
+				return ERR(a, ERRCODE_SYNTAX_ERROR,
+				    "RESET must not include values for "
+				    "parameters");
+			*options =
+			    cl_options_reset(a, *options, str_c(o->name));
+		}
+	}
+	return NULL;
+}
+
+/* An index belongs to the owner of its table. */
+static struct err *
+change_owner(struct gw_portal *p, const struct cl_table *t,
+    const struct sql_alter_cmd *cmd)
+{
+	const struct cl_object *role =
+	    cl_find_name(p->env.catalog, CL_ROLE, 0,
+		cmd->special ? p->session->user : str_c(cmd->name));
+	struct err *e;
+
+	if (!role)
+		return ERR(p->arena, ERRCODE_UNDEFINED_OBJECT,
+		    "role \"%s\" does not exist", cmd->name);
+	if (role->id == t->owner)
+		return NULL;
+	e = ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE,
+	    "cannot change owner of index \"%s\"",
+	    p->st->stmt->u.alter_table.table.name);
+	e->severity = ERR_WARNING;
+	gw_session_notice(p->session,
+	    err_hint(e, "Change the ownership of the index's table, instead."));
+	return NULL;
+}
+
+static struct err *
+check_command(struct gw_portal *p, const struct cl_table *t,
+    const struct sql_alter_cmd *cmd, bool *changes)
+{
+	switch (cmd->kind) {
+	case SQL_ALTER_SET_OPTIONS:
+	case SQL_ALTER_RESET_OPTIONS:
+		*changes = true;
+		return NULL;
+	case SQL_ALTER_TABLESPACE:
+		return gw_check_tablespace(p->arena, cmd->name);
+	case SQL_ALTER_OWNER:
+		return change_owner(p, t, cmd);
+	case SQL_ALTER_STATISTICS:
+	case SQL_ALTER_OTHER:
+		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "ALTER INDEX ... %s is not supported yet",
+		    cmd->kind == SQL_ALTER_OTHER ? cmd->name
+						 : "SET STATISTICS");
+	default:
+		return err_detail(
+		    ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE,
+			"this ALTER action cannot be performed on relation "
+			"\"%s\"",
+			p->st->stmt->u.alter_table.table.name),
+		    "This operation is not supported for indexes.");
+	}
+}
+
+struct err *
+gw_util_alter_index(struct gw_session *s, struct gw_portal *p)
+{
+	struct altering x = {.stmt = &p->st->stmt->u.alter_table};
+	struct gw_options_change change = {.edit = edit_options, .arg = &x};
+	struct gw_named_index found;
+	bool changes = false;
+
+	(void)s;
+	TRY(gw_index_find(p, &x.stmt->table, x.stmt->if_exists, &found));
+	if (!found.table)
+		return NULL;
+	for (uint32_t i = 0; i < x.stmt->n_cmds; i++)
+		TRY(check_command(p, found.table, &x.stmt->cmds[i], &changes));
+	change.table = found.table->id;
+	if (found.index) {
+		change.index = found.index->id;
+		x.method = found.index->method;
+	}
+	return changes ? gw_ddl_index_options(&p->stmt, p->arena, &change)
+		       : NULL;
 }

@@ -3,18 +3,40 @@
 #include "gateway/worker/access.h"
 #include "sql/bind/user_type.h"
 #include "sql/bind/view.h"
+#include "cluster/options.h"
 
 /* The constraint as it would be written, without a name. */
 static struct sql_constraint
 key_of(
     struct arena *a, const struct cl_table *t, const uint32_t *ids, uint32_t n)
 {
-	const char **names = NEW_N(a, const char *, n);
+	const char **names = NEW_N(a, const char *, n + 1);
 
 	for (uint32_t i = 0; i < n; i++)
 		names[i] = arena_cstr(a, cl_table_column_id(t, ids[i])->name);
 	return (struct sql_constraint){
 	    .kind = SQL_CON_UNIQUE, .columns = names, .n_columns = n};
+}
+
+/* Adds INCLUDE and the storage parameters. */
+static void
+add_clauses(struct arena *a, const struct cl_table *t, const uint32_t *include,
+    uint32_t n, struct str options, struct sql_constraint *c)
+{
+	struct str name, value;
+	uint32_t cap = 0;
+
+	c->including = key_of(a, t, include, n).columns;
+	c->n_including = n;
+	while (cl_options_next(&options, &name, &value)) {
+		struct sql_options *o = &c->options;
+
+		o->items = arena_more(a, o->items, o->n, &cap, sizeof *o->items);
+		o->items[o->n++] =
+		    (struct sql_option){.name = arena_cstr(a, name),
+			.kind = SQL_OPT_STRING,
+			.text = arena_cstr(a, value)};
+	}
 }
 
 static struct sql_constraint
@@ -26,6 +48,7 @@ unique_of(struct arena *a, const struct cl_table *t, const struct cl_index *x)
 	for (uint32_t i = 0; i < x->n_columns; i++)
 		ids[i] = x->columns[i].column;
 	c = key_of(a, t, ids, x->n_columns);
+	add_clauses(a, t, x->include, x->n_include, x->options, &c);
 	c.nulls_not_distinct = x->nulls_not_distinct;
 	return c;
 }
@@ -59,6 +82,8 @@ read_indexes(struct gw_portal *p, const struct cl_table *t, struct gw_like *out)
 	out->indexes = NEW_N(p->arena, const struct cl_index *, n);
 	if (cl_table_primary(c, t, &key)) {
 		keys[0] = key_of(p->arena, t, key.columns, key.n);
+		add_clauses(p->arena, t, t->pkey_include, t->n_pkey_include,
+		    t->pkey_options, &keys[0]);
 		keys[out->n_keys++].kind = SQL_CON_PRIMARY_KEY;
 	}
 	for (at = 0; (x = cl_index_each(c, t->id, &at));) {

@@ -3,6 +3,7 @@
 #include "gateway/ddl/checks.h"
 #include "sql/bind/check.h"
 #include "sql/change/column_expr.h"
+#include "gateway/commands/index.h"
 
 struct making {
 	struct gw_session *s;
@@ -521,6 +522,7 @@ make_key(struct making *m)
 		    "cannot use more than %d columns in an index",
 		    CL_KEY_COLUMNS_MAX);
 	TRY(gw_check_key(m->a, m->key));
+	TRY(gw_key_clauses_read(m->a, m->key, n, &m->t->pkey_clauses));
 	pkey = NEW_N(m->a, uint32_t, n);
 	for (uint32_t i = 0; i < n; i++) {
 		TRY(key_column(m,

@@ -20,6 +20,13 @@ struct gw_column_sequence {
 	struct cl_sequence def;
 };
 
+/* INCLUDE and WITH of a key. */
+struct gw_key_clauses {
+	const struct str *include;
+	uint32_t n_include;
+	struct str options; /* cluster/options.h */
+};
+
 /* UNIQUE (columns), a constraint with an index of its name. */
 struct gw_unique_def {
 	struct str name; /* empty: made of table's and columns' */
@@ -28,6 +35,7 @@ struct gw_unique_def {
 	bool nulls_not_distinct;
 	bool primary; /* ALTER TABLE: it is to be the primary key */
 	bool deferrable, initially_deferred;
+	struct gw_key_clauses clauses;
 };
 
 /* FOREIGN KEY (columns) REFERENCES parent (refs). */
@@ -93,6 +101,7 @@ struct gw_table_def {
 	const uint32_t *uses; /* sequences that defaults draw from */
 	uint32_t n_uses;
 	struct str pkey_name;  /* empty: NAME_pkey */
+	struct gw_key_clauses pkey_clauses;
 	uint32_t n_distribute; /* leading key columns; 0 = all */
 	struct gw_placing place;
 	enum cl_on_commit on_commit;
@@ -206,13 +215,13 @@ struct err *gw_ddl_alter_sequence(struct gw_stmt *s, struct arena *a,
 struct gw_index_def {
 	const struct cl_index *index;
 	struct str name;         /* empty: to be chosen, ... */
-	const struct str *parts; /* ... of these, one per column */
+	const struct str *parts; /* ... of these, one per key or included column */
 	bool if_not_exists;
 };
 /* Ends once every member has filled it in. 42P07 when the name is taken
  * (*created false with if_not_exists), 42P01 when the table is gone; what a row
- * without a key fails with, and then the index is gone. 57014: it stays, and is
- * still being built. */
+ * without a key fails with. After any failure the index is gone, or else the
+ * error says that it is not. */
 struct err *gw_ddl_create_index(struct gw_stmt *s, struct arena *a,
     const struct gw_index_def *def, bool *created);
 /* 42P01 when it is gone, 42P07 for the new name. A constraint's takes its name

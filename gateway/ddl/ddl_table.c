@@ -3,6 +3,7 @@
 #include "gateway/ddl/depend.h"
 #include "gateway/worker/worker.h"
 #include "sql/bind/stored.h"
+#include "gateway/ddl/index.h"
 
 /* ---- CREATE TABLE ---- */
 
@@ -165,7 +166,9 @@ copy_index(struct gw_change *ch, const struct gw_like *like, struct cl_table *t,
 	struct cl_index_column *columns =
 	    arena_dup(ch->own, x.columns, x.n_columns * sizeof *columns);
 	uint32_t *inputs = NEW_N(ch->own, uint32_t, x.n_inputs + 1);
-	struct str names[CL_INDEX_COLUMNS_MAX];
+	uint32_t *include = NEW_N(ch->own, uint32_t, x.n_include + 1);
+	struct str *names =
+	    NEW_N(ch->own, struct str, x.n_columns + x.n_include);
 
 	for (uint32_t i = 0; i < x.n_inputs; i++)
 		inputs[i] = copied_column(like, t, x.inputs[i]);
@@ -176,10 +179,17 @@ copy_index(struct gw_change *ch, const struct gw_like *like, struct cl_table *t,
 		columns[i].column = copied_column(like, t, columns[i].column);
 		names[i] = cl_table_column_id(t, columns[i].column)->name;
 	}
+	for (uint32_t i = 0; i < x.n_include; i++) {
+		include[i] = copied_column(like, t, x.include[i]);
+		names[x.n_columns + i] =
+		    cl_table_column_id(t, include[i])->name;
+	}
+	x.include = include;
+	x.oid = 0;
 	x.columns = columns;
 	x.inputs = inputs;
 	x.name = gw_relation_name(ch, t->schema, t->name,
-	    gw_columns_name(ch->own, names, x.n_columns), "idx", NULL);
+	    gw_columns_name(ch->own, names, x.n_columns + x.n_include), "idx", NULL);
 	gw_index_add(ch, t, &x);
 }
 
@@ -261,6 +271,7 @@ table_make(struct gw_change *ch, const struct gw_table_def *def,
 	if (o.id)
 		TRY(gw_dependencies_check(ch->arena, ch->catalog, &o));
 	TRY(name_key(ch, def, t, taken));
+	TRY(gw_pkey_clauses(ch, &def->pkey_clauses, t));
 	TRY(table_sequences(ch, def, t, taken));
 	cl_ddl_create(ch->ddl, &o);
 	TRY(table_uniques(ch, def, t));

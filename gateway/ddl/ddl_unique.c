@@ -2,8 +2,20 @@
  * index of its name. */
 #include "gateway/ddl/ddl_alter.h"
 #include "gateway/ddl/ddl_int.h"
+#include "gateway/ddl/index.h"
 
 /* ---- the index ---- */
+
+static struct str
+columns_name(struct arena *a, const struct gw_unique_def *def)
+{
+	const struct gw_key_clauses *c = &def->clauses;
+	const struct str both[] = {
+	    gw_columns_name(a, def->columns, def->n_columns),
+	    gw_columns_name(a, c->include, c->n_include)};
+
+	return gw_columns_name(a, both, c->n_include ? 2 : 1);
+}
 
 static struct err *
 choose_name(struct gw_change *ch, const struct cl_table *t,
@@ -15,9 +27,8 @@ choose_name(struct gw_change *ch, const struct cl_table *t,
 	if (def->primary)
 		*out = gw_constraint_name(ch, t, STR_NONE, "pkey");
 	else
-		*out = gw_constraint_name(ch, t,
-		    gw_columns_name(ch->own, def->columns, def->n_columns),
-		    "key");
+		*out = gw_constraint_name(
+		    ch, t, columns_name(ch->own, def), "key");
 	return NULL;
 }
 
@@ -57,6 +68,7 @@ gw_unique_index(struct gw_change *ch, const struct cl_table *t,
 		columns[i].column = c->id;
 		columns[i].type = c->type;
 	}
+	TRY(gw_index_clauses(ch, t, &def->clauses, out));
 	return choose_name(ch, t, def, &out->name);
 }
 

@@ -2,6 +2,7 @@
 #include "gateway/ddl/ddl_alter.h"
 #include "gateway/ddl/rewrite_int.h"
 #include "sql/bind/user_type.h"
+#include "gateway/ddl/index.h"
 
 struct keying {
 	struct gw_change *ch;
@@ -195,6 +196,7 @@ add_key(struct keying *k)
 	remove_hidden_key(k);
 	t->pkey = key;
 	t->n_pkey = n;
+	TRY(gw_pkey_clauses(k->ch, &r->key.clauses, t));
 	if (index) {
 		t->pkey_include = index->include;
 		t->n_pkey_include = index->n_include;

@@ -1,10 +1,14 @@
 /* CREATE INDEX: columns, expressions and predicate against a table. */
+#include "expr/index.h"
+#include "expr/text/collation.h"
 #include "sql/bind/bind_int.h"
+#include "sql/bind/opclass.h"
 
 struct indexing {
 	struct sql_bind b;
 	struct sql_scope scope;
 	const struct cl_table *t;
+	const struct sql_index_method *method;
 	struct cl_index *out;
 	struct cl_index_column *columns;
 	uint32_t *inputs;
@@ -90,28 +94,14 @@ no_column(struct indexing *x, const struct sql_index_elem *el)
 	return e;
 }
 
-/* The pattern classes ask for byte order, which every index has. */
-static struct err *
-check_operator_class(struct arena *a, const struct sql_name *n, uint32_t type)
-{
-	bool padded = strcmp(n->name, "bpchar_pattern_ops") == 0;
-
-	if (!padded && strcmp(n->name, "text_pattern_ops") != 0 &&
-	    strcmp(n->name, "varchar_pattern_ops") != 0)
-		return sql_unsupported_at(a, n->position, "operator classes");
-	if (type == EX_TEXT || type == EX_VARCHAR ||
-	    (padded && type == EX_BPCHAR))
-		return NULL;
-	return ERR(a, ERRCODE_DATATYPE_MISMATCH,
-	    "operator class \"%s\" does not accept data type %s", n->name,
-	    ex_type_format(a, type, -1));
-}
-
 struct err *
 sql_plain_elem(struct arena *a, const struct sql_index_elem *el, uint32_t type)
 {
+	struct str stored;
+
 	if (el->opclass)
-		TRY(check_operator_class(a, el->opclass, type));
+		TRY(sql_check_opclass(
+		    a, sql_index_method(STR_NONE), el->opclass, type, &stored));
 	return sql_check_collation(a, el->collation, type);
 }
 
@@ -126,6 +116,45 @@ sql_check_ordered(struct arena *a, uint32_t type)
 			    ex_type_format(a, type, -1)),
 	    "You must specify an operator class for the index or define a "
 	    "default operator class for the data type.");
+}
+
+static struct err *
+method_lacks(const struct indexing *x, const char *feature)
+{
+	return ERR(x->b.arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+	    "access method \"%s\" does not support %s", x->method->name,
+	    feature);
+}
+
+/* COLLATE, the operator class and the order. */
+static struct err *
+bind_options(struct indexing *x, const struct sql_index_elem *el,
+    struct cl_index_column *out)
+{
+	struct arena *a = x->b.arena;
+	const struct sql_name *collation = el->collation;
+
+	if (!collation && el->expr && el->expr->kind == SQL_E_COLLATE)
+		collation = el->expr->u.collation;
+	TRY(sql_check_collation(a, collation, out->type));
+	if (collation)
+		(void)ex_collation_find(
+		    str_c(collation->name), &out->collation);
+	/* The values of an open table's column may be of any type. */
+	if (!x->t->open || el->opclass || !ex_index_is_stored(x->out))
+		TRY(sql_check_opclass(
+		    a, x->method, el->opclass, out->type, &out->opclass));
+	if (!x->t->open && ex_index_is_stored(x->out))
+		TRY(sql_check_ordered(a, out->type));
+	if (!x->method->ordered && el->directed)
+		return method_lacks(x, "ASC/DESC options");
+	if (!x->method->ordered && el->nulls != SQL_NULLS_DEFAULT)
+		return method_lacks(x, "NULLS FIRST/LAST options");
+	out->desc = el->desc;
+	out->nulls_first = el->nulls == SQL_NULLS_DEFAULT
+			       ? el->desc
+			       : el->nulls == SQL_NULLS_FIRST;
+	return NULL;
 }
 
 static struct err *
@@ -154,13 +183,31 @@ bind_column(struct indexing *x, const struct sql_index_elem *el,
 		TRY(encode(x, e, "index expression", &out->expr));
 		out->expr_sql = str_c(sql_deparse(x->b.arena, el->expr));
 	}
-	TRY(sql_plain_elem(x->b.arena, el, out->type));
-	out->desc = el->desc;
-	out->nulls_first = el->nulls == SQL_NULLS_DEFAULT
-			       ? el->desc
-			       : el->nulls == SQL_NULLS_FIRST;
-	/* A column of an open table that nobody has written has none yet. */
-	return x->t->open ? NULL : sql_check_ordered(x->b.arena, out->type);
+	return bind_options(x, el, out);
+}
+
+static struct err *
+bind_included(struct indexing *x, const struct sql_index_elem *el, uint32_t *id)
+{
+	const struct cl_column *col =
+	    el->column ? cl_table_column(x->t, str_c(el->column)) : NULL;
+	const char *refused = el->collation  ? "a collation"
+			      : el->opclass  ? "an operator class"
+			      : el->directed ? "ASC/DESC options"
+			      : el->nulls != SQL_NULLS_DEFAULT
+				  ? "NULLS FIRST/LAST options"
+				  : NULL;
+
+	if (!el->column)
+		return ERR(x->b.arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "expressions are not supported in included columns");
+	if (!col)
+		return no_column(x, el);
+	if (refused)
+		return ERR(x->b.arena, ERRCODE_INVALID_OBJECT_DEFINITION,
+		    "including column does not support %s", refused);
+	*id = col->id;
+	return NULL;
 }
 
 /* The column's name, or what a query would call the expression; with a number
@@ -200,20 +247,43 @@ bind_where(struct indexing *x, const struct sql_expr *where)
 	return NULL;
 }
 
+static struct err *
+bind_method(struct indexing *x, const struct sql_create_index *ci)
+{
+	x->method = sql_index_method(str_c(ci->method));
+	if (!x->method)
+		return ERR(x->b.arena, ERRCODE_UNDEFINED_OBJECT,
+		    "access method \"%s\" does not exist", ci->method);
+	x->out->method = x->method == sql_index_method(STR_NONE)
+			     ? STR_NONE
+			     : str_c(x->method->name);
+	if (ci->unique && !x->method->ordered)
+		return method_lacks(x, "unique indexes");
+	if (ci->global && !ex_index_is_stored(x->out))
+		return method_lacks(x, "global indexes");
+	if (ci->n_including && !x->method->include)
+		return method_lacks(x, "included columns");
+	if (ci->n_columns > 1 && !x->method->multicolumn)
+		return method_lacks(x, "multicolumn indexes");
+	return NULL;
+}
+
 struct err *
 sql_bind_index(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, const struct sql_create_index *ci,
     struct cl_index *out, struct str **names)
 {
 	struct indexing x = {.b = {.arena = a, .env = env}, .t = t, .out = out};
+	uint32_t *include = NEW_N(a, uint32_t, ci->n_including + 1);
 
-	if (ci->n_columns > CL_INDEX_COLUMNS_MAX)
+	if (ci->n_columns + ci->n_including > CL_INDEX_COLUMNS_MAX)
 		return ERR(a, ERRCODE_TOO_MANY_COLUMNS,
 		    "cannot use more than %d columns in an index",
 		    CL_INDEX_COLUMNS_MAX);
+	TRY(bind_method(&x, ci));
 	x.columns = NEW_N(a, struct cl_index_column, ci->n_columns);
 	x.inputs = NEW_N(a, uint32_t, t->n_columns + 1);
-	*names = x.names = NEW_N(a, struct str, ci->n_columns);
+	*names = x.names = NEW_N(a, struct str, ci->n_columns + ci->n_including);
 	TRY(sql_query_of_table(&x.b, t, NULL, &x.scope.query));
 	out->table = t->id;
 	out->schema = t->schema;
@@ -228,7 +298,15 @@ sql_bind_index(struct arena *a, const struct sql_env *env,
 		TRY(bind_column(&x, &ci->columns[i], &x.columns[i]));
 		x.names[i] = name_of(&x, &ci->columns[i], i);
 	}
+	for (uint32_t i = 0; i < ci->n_including; i++) {
+		uint32_t at = ci->n_columns + i;
+
+		TRY(bind_included(&x, &ci->including[i], &include[i]));
+		x.names[at] = name_of(&x, &ci->including[i], at);
+	}
 	out->n_columns = ci->n_columns;
+	out->include = include;
+	out->n_include = ci->n_including;
 	return NULL;
 }
 

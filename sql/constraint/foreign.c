@@ -81,7 +81,8 @@ sql_foreign_fits(
 static bool
 index_fits(const struct sql_foreign *k, const struct cl_index *x, uint32_t *ids)
 {
-	if (x->state != CL_INDEX_PUBLIC || x->where.len)
+	if (x->state != CL_INDEX_PUBLIC || x->where.len ||
+	    !ex_index_is_stored(x))
 		return false;
 	for (uint32_t i = 0; i < x->n_columns; i++)
 		ids[i] = x->columns[i].column;

@@ -6,6 +6,7 @@
  * a key in the wanted order may win by cost (plan_page.c). */
 #include "expr/json/json_func.h"
 #include "sql/plan/plan_int.h"
+#include "expr/index.h"
 
 static void
 set_column(struct sql_key *k, struct sql_key_col *c, uint32_t id)
@@ -143,7 +144,7 @@ key_of_index(struct sql_exec *x, const struct sql_rel *r,
 {
 	struct sql_key *k;
 
-	if (index->state != CL_INDEX_PUBLIC)
+	if (index->state != CL_INDEX_PUBLIC || !ex_index_is_stored(index))
 		return NULL;
 	k = key_new(x, r, index, index->n_columns);
 	if (!has_rows_wanted(k, conjs, n))

@@ -1,0 +1,192 @@
+/* REINDEX. It rewrites the table, which derives all of its indexes from the
+ * rows again (gateway/ddl/rewrite.h). */
+#include "expr/index.h"
+#include "gateway/commands/index.h"
+#include "gateway/ddl/rewrite.h"
+#include "gateway/txn/temp.h"
+#include "gateway/worker/access.h"
+#include "sql/bind/system.h"
+
+struct reindexing {
+	struct gw_portal *p;
+	bool verbose;
+};
+
+static struct err *
+read_options(struct reindexing *x, const struct sql_options *options)
+{
+	struct arena *a = x->p->arena;
+
+	for (uint32_t i = 0; i < options->n; i++) {
+		const struct sql_option *o = &options->items[i];
+		const char *tablespace;
+		bool concurrently;
+
+		if (strcmp(o->name, "verbose") == 0) {
+			TRY(sql_option_bool(a, o, &x->verbose));
+		} else if (strcmp(o->name, "concurrently") == 0) {
+			TRY(sql_option_bool(a, o, &concurrently));
+		} else if (strcmp(o->name, "tablespace") == 0) {
+			TRY(sql_option_text(a, o, &tablespace));
+			TRY(gw_check_tablespace(a, tablespace));
+		} else {
+			return err_at(ERR(a, ERRCODE_SYNTAX_ERROR,
+					  "unrecognized REINDEX option \"%s\"",
+					  o->name),
+			    o->position);
+		}
+	}
+	return NULL;
+}
+
+static void
+report(const struct reindexing *x, struct str index)
+{
+	struct err *e;
+
+	if (!x->verbose)
+		return;
+	e = ERR(x->p->arena, ERRCODE_SUCCESSFUL_COMPLETION,
+	    "index \"%.*s\" was reindexed", STR_FMT(index));
+	e->severity = ERR_INFO;
+	gw_session_notice(x->p->session, e);
+}
+
+/* A primary key has no entries of its own: the rows are stored by it. */
+static bool
+has_entries(const struct cl_catalog *c, const struct cl_table *t)
+{
+	const struct cl_index *index;
+	size_t at = 0;
+
+	while ((index = cl_index_each(c, t->id, &at)))
+		if (ex_index_is_stored(index))
+			return true;
+	return false;
+}
+
+/* Earlier rewrites of the statement may have changed the table's definition. */
+static struct err *
+rebuild(const struct reindexing *x, uint32_t table)
+{
+	struct gw_portal *p = x->p;
+	struct arena *a = arena_new(p->arena, "reindex");
+	struct cl_catalog *c = cl_catalog_ref(gw_temp_newest(&p->stmt));
+	const struct cl_table *t = cl_catalog_table(c, table);
+	struct sql_env env = p->env;
+	struct err *e = NULL;
+
+	cl_catalog_keep(c, a);
+	env.catalog = c;
+	if (t && has_entries(c, t))
+		e = gw_rewrite_run(
+		    &p->stmt, gw_rewrite_new(a, &env, t), &table);
+	e = e ? err_copy(p->arena, e) : NULL;
+	arena_free(a);
+	return e;
+}
+
+static struct err *
+reindex_table(const struct reindexing *x, const struct cl_table *t)
+{
+	const struct cl_index *index;
+	size_t at = 0;
+
+	TRY(rebuild(x, t->id));
+	if (cl_table_has_key(t))
+		report(x, t->pkey_name);
+	while ((index = cl_index_each(x->p->env.catalog, t->id, &at)))
+		report(x, index->name);
+	return NULL;
+}
+
+static struct err *
+reindex_named_table(const struct reindexing *x, const struct sql_name *name)
+{
+	struct gw_portal *p = x->p;
+	const struct cl_object *o;
+	size_t at = 0;
+
+	TRY(gw_util_find(p, name, false, &o));
+	if (o->kind != CL_TABLE)
+		return ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE,
+		    "\"%s\" is not a table or materialized view", name->name);
+	TRY(gw_must_own(
+	    &p->stmt, p->arena, o->u.table.owner, "table", o->u.table.name));
+	if (!cl_table_has_key(&o->u.table) &&
+	    !cl_index_each(p->env.catalog, o->id, &at))
+		gw_util_notice(p, ERRCODE_SUCCESSFUL_COMPLETION,
+		    "table \"%s\" has no indexes to reindex", name->name);
+	return reindex_table(x, &o->u.table);
+}
+
+static struct err *
+reindex_index(const struct reindexing *x, const struct sql_name *name)
+{
+	struct gw_named_index found;
+
+	TRY(gw_index_find(x->p, name, false, &found));
+	if (found.index && ex_index_is_stored(found.index))
+		TRY(rebuild(x, found.table->id));
+	report(x, str_c(name->name));
+	return NULL;
+}
+
+/* `schema` 0: all schemas of the database. */
+static struct err *
+reindex_all(const struct reindexing *x, uint32_t schema)
+{
+	const struct sql_env *env = &x->p->env;
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(env->catalog, CL_TABLE, &at)))
+		if (!o->unnamed && o->u.table.database == env->database &&
+		    (!schema || o->u.table.schema == schema))
+			TRY(reindex_table(x, &o->u.table));
+	return NULL;
+}
+
+static struct err *
+reindex_schema(
+    const struct reindexing *x, const struct cl_database *db, struct str name)
+{
+	struct gw_portal *p = x->p;
+	uint32_t id = sql_schema_id(p->env.catalog, db->id, name);
+	const struct cl_object *o = cl_find(p->env.catalog, CL_SCHEMA, id);
+
+	if (!id)
+		return ERR(p->arena, ERRCODE_INVALID_SCHEMA_NAME,
+		    "schema \"%.*s\" does not exist", STR_FMT(name));
+	TRY(gw_must_own(&p->stmt, p->arena,
+	    o && o->u.schema.owner ? o->u.schema.owner : db->owner, "schema",
+	    name));
+	return reindex_all(x, id);
+}
+
+struct err *
+gw_util_reindex(struct gw_session *s, struct gw_portal *p)
+{
+	const struct sql_reindex *r = &p->st->stmt->u.reindex;
+	const struct cl_object *db =
+	    cl_find(p->env.catalog, CL_DATABASE, s->database);
+	struct reindexing x = {.p = p};
+
+	TRY(read_options(&x, &r->options));
+	if (r->object == SQL_OBJ_INDEX)
+		return reindex_index(&x, &r->name);
+	if (r->object == SQL_OBJ_TABLE)
+		return reindex_named_table(&x, &r->name);
+	if (!db)
+		return ERR(p->arena, ERRCODE_INVALID_CATALOG_NAME,
+		    "the database was dropped");
+	if (r->object == SQL_OBJ_SCHEMA)
+		return reindex_schema(&x, &db->u.database, str_c(r->name.name));
+	if (!str_eq(db->u.database.name, str_c(r->name.name)))
+		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "can only reindex the currently open database");
+	TRY(gw_must_own(&p->stmt, p->arena, db->u.database.owner, "database",
+	    db->u.database.name));
+	/* The system catalogs have no indexes. */
+	return r->system ? NULL : reindex_all(&x, 0);
+}

@@ -1,0 +1,27 @@
+/* Catalog changes of an index's name and storage parameters, and the clauses
+ * that indexes and keys share; see ddl.h. */
+#ifndef GATEWAY_DDL_INDEX_H
+#define GATEWAY_DDL_INDEX_H
+
+#include "gateway/ddl/ddl.h"
+
+struct gw_change;
+
+/* Fill in INCLUDE and the storage parameters of a unique constraint's index, or
+ * of the key by which `t` is stored. 42703 for a column that `t` lacks. */
+struct err *gw_index_clauses(struct gw_change *ch, const struct cl_table *t,
+    const struct gw_key_clauses *clauses, struct cl_index *x);
+struct err *gw_pkey_clauses(struct gw_change *ch,
+    const struct gw_key_clauses *clauses, struct cl_table *t);
+
+/* Changes the storage parameters of an index, or of the table's primary key if
+ * `index` is 0. `edit` is called once for each try. */
+struct gw_options_change {
+	uint32_t table, index;
+	struct err *(*edit)(struct arena *a, struct str *options, void *arg);
+	void *arg;
+};
+struct err *gw_ddl_index_options(
+    struct gw_stmt *s, struct arena *a, const struct gw_options_change *change);
+
+#endif

@@ -1,0 +1,165 @@
+#include "sql/bind/opclass.h"
+
+#include "expr/type.h"
+#include "expr/user_type.h"
+#include "sql/ast/ast_query.h"
+
+enum method_oid {
+	BTREE = 403,
+	HASH = 405,
+	GIST = 783,
+	GIN = 2742,
+	BRIN = 3580,
+	SPGIST = 4000
+};
+
+static const struct sql_index_method methods[] = {
+    {BTREE, "btree", .ordered = true, .multicolumn = true, .include = true},
+    {HASH, "hash", .ordered = false},
+    {GIST, "gist", .multicolumn = true, .include = true},
+    {GIN, "gin", .multicolumn = true},
+    {BRIN, "brin", .multicolumn = true},
+    {SPGIST, "spgist", .include = true},
+};
+
+static const struct sql_opclass classes[] = {
+#define OPCLASS(oid, name, method, type, is_default)                           \
+	{oid, name, method, type, is_default},
+#include "sql/bind/opclass.def"
+#undef OPCLASS
+};
+
+const struct sql_index_method *
+sql_index_method(struct str name)
+{
+	for (size_t i = 0; i < sizeof methods / sizeof *methods; i++)
+		if (!name.len || str_eq(name, str_c(methods[i].name)))
+			return &methods[i];
+	return NULL;
+}
+
+const struct sql_opclass *
+sql_opclass_at(size_t n)
+{
+	return n < sizeof classes / sizeof *classes ? &classes[n] : NULL;
+}
+
+/* Whether the class is for the type itself, or for its kind of type. */
+static bool
+is_for(const struct sql_opclass *c, uint32_t type)
+{
+	if (c->type == type)
+		return true;
+	switch (c->type) {
+	case EX_ANYARRAY:
+		return ex_type_elem(type) != 0;
+	case EX_ANYENUM:
+		return ex_type_kind(type) == EX_KIND_ENUM &&
+		       !ex_type_elem(type);
+	case EX_ANYRANGE:
+		return ex_range_multirange(type) != 0;
+	case EX_ANYMULTIRANGE:
+		return ex_multirange_range(type) != 0;
+	case EX_RECORD:
+		return ex_type_is_record(type);
+	default:
+		return false;
+	}
+}
+
+/* Whether a value of the type is one of the class's type without conversion. */
+static bool
+accepts(const struct sql_opclass *c, uint32_t type)
+{
+	switch (c->type) {
+	case EX_TEXT:
+	case EX_BPCHAR:
+		return type == c->type || type == EX_TEXT || type == EX_VARCHAR;
+	case EX_INET:
+		return type == EX_INET || type == EX_CIDR;
+	case EX_BIT:
+	case EX_VARBIT:
+		return type == EX_BIT || type == EX_VARBIT;
+	case EX_OID:
+		return type == EX_OID || type == EX_INT4 ||
+		       (type < CL_ID_FIRST && ex_type(type) &&
+			   str_has_prefix(
+			       str_c(ex_type(type)->name), STR("reg")));
+	default:
+		return is_for(c, type);
+	}
+}
+
+const struct sql_opclass *
+sql_default_opclass(const struct sql_index_method *m, uint32_t type)
+{
+	const struct sql_opclass *c, *compatible = NULL;
+
+	for (size_t i = 0; (c = sql_opclass_at(i)); i++) {
+		if (c->method != m->oid || !c->is_default)
+			continue;
+		if (is_for(c, type))
+			return c;
+		if (accepts(c, type) && c->type != EX_BPCHAR)
+			compatible = c;
+	}
+	return compatible;
+}
+
+static const struct sql_opclass *
+class_named(const struct sql_index_method *m, struct str name)
+{
+	const struct sql_opclass *c;
+
+	for (size_t i = 0; (c = sql_opclass_at(i)); i++)
+		if (c->method == m->oid && str_eq(name, str_c(c->name)))
+			break;
+	return c;
+}
+
+const struct sql_opclass *
+sql_index_opclass(const struct cl_index *x, uint32_t column)
+{
+	const struct sql_index_method *m = sql_index_method(x->method);
+	const struct cl_index_column *c = &x->columns[column];
+
+	if (!m)
+		return NULL;
+	return c->opclass.len ? class_named(m, c->opclass)
+			      : sql_default_opclass(m, c->type);
+}
+
+struct err *
+sql_check_opclass(struct arena *a, const struct sql_index_method *m,
+    const struct sql_name *name, uint32_t type, struct str *stored)
+{
+	const struct sql_opclass *usual = sql_default_opclass(m, type), *c;
+	const char *written;
+
+	*stored = STR_NONE;
+	if (!name && usual)
+		return NULL;
+	if (!name)
+		return err_hint(ERR(a, ERRCODE_UNDEFINED_OBJECT,
+				    "data type %s has no default operator "
+				    "class for access method \"%s\"",
+				    ex_type_format(a, type, -1), m->name),
+		    "You must specify an operator class for the index or "
+		    "define a default operator class for the data type.");
+	written = name->schema
+		      ? arena_printf(a, "%s.%s", name->schema, name->name)
+		      : name->name;
+	c = class_named(m, str_c(name->name));
+	if (!c || (name->schema && strcmp(name->schema, "pg_catalog") != 0))
+		return ERR(a, ERRCODE_UNDEFINED_OBJECT,
+		    "operator class \"%s\" does not exist for access method "
+		    "\"%s\"",
+		    written, m->name);
+	if (!accepts(c, type))
+		return ERR(a, ERRCODE_DATATYPE_MISMATCH,
+		    "operator class \"%s\" does not accept data type %s",
+		    written, ex_type_format(a, type, -1));
+	if (c != usual)
+		*stored = str_c(c->name);
+	return NULL;
+}

@@ -1,0 +1,43 @@
+/* Index access methods and their operator classes, with PostgreSQL's names and
+ * OIDs.  A class decides which types a method accepts. It does not change the
+ * order of an index, which is always that of the type's stored keys. */
+#ifndef SQL_BIND_OPCLASS_H
+#define SQL_BIND_OPCLASS_H
+
+#include "cluster/catalog.h"
+
+struct sql_index_method {
+	uint32_t oid;
+	const char *name;
+	bool ordered; /* it also supports unique indexes */
+	bool multicolumn;
+	bool include;
+};
+
+struct sql_opclass {
+	uint32_t oid;
+	const char *name;
+	uint32_t method; /* OID */
+	uint32_t type;   /* may be polymorphic */
+	bool is_default;
+};
+
+/* An empty name means btree. Returns NULL if there is no such method. */
+const struct sql_index_method *sql_index_method(struct str name);
+/* Returns the n-th class, or NULL past the end. */
+const struct sql_opclass *sql_opclass_at(size_t n);
+/* Returns the class of a column of an index. It is NULL only for a column of an
+ * open table whose type has no default class. */
+const struct sql_opclass *sql_index_opclass(
+    const struct cl_index *x, uint32_t column);
+/* Returns NULL if the type has no default class for the method. */
+const struct sql_opclass *sql_default_opclass(
+    const struct sql_index_method *m, uint32_t type);
+
+/* Checks the class of a column; `name` may be NULL for the default one. *stored
+ * becomes the value of cl_index_column.opclass. 42704, 42804. */
+struct sql_name;
+struct err *sql_check_opclass(struct arena *a, const struct sql_index_method *m,
+    const struct sql_name *name, uint32_t type, struct str *stored);
+
+#endif

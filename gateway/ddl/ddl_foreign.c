@@ -1,6 +1,7 @@
 /* Foreign keys in the catalog: finding the key that one refers to, and the
  * sub-commands of ALTER TABLE. */
 #include "expr/table.h"
+#include "expr/index.h"
 #include "gateway/ddl/ddl_alter.h"
 #include "gateway/ddl/ddl_int.h"
 #include "gateway/ddl/pending.h"
@@ -280,7 +281,8 @@ finds(const struct cl_foreign *f, const struct cl_index *i)
 {
 	uint32_t ids[CL_INDEX_COLUMNS_MAX];
 
-	if (i->where.len || i->state == CL_INDEX_FAILED)
+	if (i->where.len || i->state == CL_INDEX_FAILED ||
+	    !ex_index_is_stored(i))
 		return false;
 	for (uint32_t k = 0; k < i->n_columns; k++)
 		ids[k] = i->columns[k].column;

@@ -193,6 +193,25 @@ defines(const struct sql_stmt *stmt)
 	       gw_utility_writes(stmt);
 }
 
+static const char *
+reindex_runs_alone(const struct sql_reindex *r)
+{
+	const struct sql_option *o = sql_option_find(&r->options, "concurrently");
+	struct arena *a = arena_new(NULL, "option");
+	bool concurrently = false;
+
+	if (o && sql_option_bool(a, o, &concurrently))
+		concurrently = false;
+	arena_free(a);
+	if (concurrently)
+		return "REINDEX CONCURRENTLY";
+	if (r->object == SQL_OBJ_SCHEMA)
+		return "REINDEX SCHEMA";
+	if (r->object != SQL_OBJ_DATABASE)
+		return NULL;
+	return r->system ? "REINDEX SYSTEM" : "REINDEX DATABASE";
+}
+
 const char *
 gw_txn_runs_alone(const struct sql_stmt *stmt)
 {
@@ -210,6 +229,8 @@ gw_txn_runs_alone(const struct sql_stmt *stmt)
 			return sql_tag(stmt);
 		return stmt->u.drop.concurrently ? "DROP INDEX CONCURRENTLY"
 						 : NULL;
+	case SQL_STMT_REINDEX:
+		return reindex_runs_alone(&stmt->u.reindex);
 	case SQL_STMT_VACUUM:
 		return stmt->u.vacuum.analyze_only ? NULL : "VACUUM";
 	case SQL_STMT_DISCARD:

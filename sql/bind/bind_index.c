@@ -3,6 +3,7 @@
 #include "expr/text/collation.h"
 #include "sql/bind/bind_int.h"
 #include "sql/bind/opclass.h"
+#include "sql/bind/stored.h"
 
 struct indexing {
 	struct sql_bind b;
@@ -268,12 +269,29 @@ bind_method(struct indexing *x, const struct sql_create_index *ci)
 	return NULL;
 }
 
+/* Keeps the types and labels that the expressions name, which may be renamed. */
+static void
+note_types(struct indexing *x)
+{
+	const struct cl_stored_sql all = sql_recorded(x->b.env, STR_NONE);
+	struct cl_reference *types =
+	    NEW_N(x->b.arena, struct cl_reference, all.n_references + 1);
+
+	x->out->references = types;
+	x->out->n_references = 0;
+	for (uint32_t i = 0; i < all.n_references; i++)
+		if (all.references[i].kind == CL_TYPE)
+			types[x->out->n_references++] = all.references[i];
+}
+
 struct err *
 sql_bind_index(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, const struct sql_create_index *ci,
     struct cl_index *out, struct str **names)
 {
-	struct indexing x = {.b = {.arena = a, .env = env}, .t = t, .out = out};
+	struct indexing x = {.b = {.arena = a, .env = sql_recording_env(a, env)},
+	    .t = t,
+	    .out = out};
 	uint32_t *include = NEW_N(a, uint32_t, ci->n_including + 1);
 
 	if (ci->n_columns + ci->n_including > CL_INDEX_COLUMNS_MAX)
@@ -305,6 +323,7 @@ sql_bind_index(struct arena *a, const struct sql_env *env,
 		x.names[at] = name_of(&x, &ci->including[i], at);
 	}
 	out->n_columns = ci->n_columns;
+	note_types(&x);
 	out->include = include;
 	out->n_include = ci->n_including;
 	return NULL;

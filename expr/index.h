@@ -18,8 +18,8 @@
 /* An index made ready to compute keys; read-only, for any number of rows. */
 struct ex_index;
 
-/* Whether rows have keys in the index. A gin, gist, spgist or brin index is only
- * recorded in the catalog; a hash index is stored like a btree. */
+/* Whether rows have keys in the index. A gin, gist, spgist or brin index is
+ * only recorded in the catalog; a hash index is stored like a btree. */
 static inline bool
 ex_index_is_stored(const struct cl_index *x)
 {

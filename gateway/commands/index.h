@@ -25,7 +25,7 @@ struct gw_named_index {
 /* Looks the index up and checks that the session owns it. 42P01, 42809. */
 struct err *gw_index_find(struct gw_portal *p, const struct sql_name *name,
     bool if_exists, struct gw_named_index *out);
-/* ALTER INDEX, except for RENAME. */
+/* ALTER INDEX, except for RENAME and OWNER TO. */
 struct err *gw_util_alter_index(struct gw_session *s, struct gw_portal *p);
 
 /* ---- util_reindex.c ---- */

@@ -5,9 +5,9 @@
 
 #include <stdarg.h>
 
+#include "gateway/commands/index.h"
 #include "gateway/commands/util_session.h"
 #include "gateway/session/notify.h"
-#include "gateway/commands/index.h"
 
 void
 gw_util_notice(struct gw_portal *p, const char *sqlstate, const char *fmt, ...)

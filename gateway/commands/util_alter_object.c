@@ -1,4 +1,5 @@
 /* ALTER ... RENAME TO, SET SCHEMA and OWNER TO. */
+#include "gateway/commands/index.h"
 #include "gateway/commands/target.h"
 #include "gateway/ddl/ddl_alter.h"
 #include "gateway/ddl/ddl_define.h"
@@ -243,7 +244,8 @@ gw_util_alter_relation(struct gw_session *s, struct gw_portal *p)
 	const struct sql_alter_table *at = &p->st->stmt->u.alter_table;
 
 	if (at->n_cmds != 1 || at->cmds->kind != SQL_ALTER_OWNER)
-		return gw_util_alter(s, p);
+		return at->object == SQL_OBJ_INDEX ? gw_util_alter_index(s, p)
+						   : gw_util_alter(s, p);
 	return alter_object(p, &(struct sql_alter_object){.object = at->object,
 				   .action = SQL_OBJECT_OWNER,
 				   .name = at->table,

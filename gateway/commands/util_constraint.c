@@ -1,9 +1,9 @@
 /* UNIQUE and FOREIGN KEY as they are written, in CREATE TABLE and ALTER
  * TABLE. */
+#include "gateway/commands/index.h"
 #include "gateway/ddl/ddl.h"
 #include "gateway/session/session_int.h"
 #include "gateway/worker/access.h"
-#include "gateway/commands/index.h"
 
 static struct err *
 unsupported(

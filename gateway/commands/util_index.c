@@ -2,10 +2,9 @@
 #include "cluster/options.h"
 #include "expr/index.h"
 #include "gateway/commands/index.h"
-#include "gateway/ddl/ddl_alter.h"
+#include "gateway/commands/target.h"
 #include "gateway/ddl/index.h"
 #include "gateway/worker/access.h"
-#include "sql/bind/system.h"
 
 /* ---- CREATE ---- */
 
@@ -82,81 +81,28 @@ gw_util_index(struct gw_session *s, struct gw_portal *p)
 
 /* ---- finding one ---- */
 
-static const struct cl_table *
-table_with_key(const struct cl_catalog *c, uint32_t schema, struct str name)
-{
-	const struct cl_object *o;
-	size_t at = 0;
-
-	while ((o = cl_each(c, CL_TABLE, &at)))
-		if (o->u.table.schema == schema && !o->unnamed &&
-		    cl_table_has_key(&o->u.table) &&
-		    str_eq(o->u.table.pkey_name, name))
-			return &o->u.table;
-	return NULL;
-}
-
-/* The table whose primary key has the name, unless a relation comes first. */
-static const struct cl_table *
-find_key(const struct sql_env *env, const struct sql_name *n)
-{
-	uint32_t path[SQL_FULL_PATH_MAX], count = 1;
-	const struct cl_table *t = NULL;
-
-	if (n->schema)
-		path[0] = sql_schema_id(
-		    env->catalog, env->database, str_c(n->schema));
-	else
-		count = sql_full_path(env, path);
-	for (uint32_t i = 0; i < count && !t; i++) {
-		if (cl_find_relation(env->catalog, path[i], str_c(n->name)))
-			break;
-		t = table_with_key(env->catalog, path[i], str_c(n->name));
-	}
-	return t;
-}
-
 struct err *
 gw_index_find(struct gw_portal *p, const struct sql_name *name, bool if_exists,
     struct gw_named_index *out)
 {
-	const struct cl_object *o;
+	struct gw_target t;
 
-	*out = (struct gw_named_index){.table = find_key(&p->env, name)};
-	if (!out->table) {
-		TRY(gw_util_find(p, name, if_exists, &o));
-		if (!o)
-			return NULL;
-		if (o->kind != CL_INDEX)
-			return ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE,
-			    "\"%s\" is not an index", name->name);
-		out->index = &o->u.index;
-		out->table = cl_catalog_table(p->env.catalog, o->u.index.table);
-	}
-	return gw_must_own(&p->stmt, p->arena,
-	    out->table ? out->table->owner : 0, "index", str_c(name->name));
-}
-
-/* ---- RENAME ---- */
-
-struct err *
-gw_util_rename_index(struct gw_portal *p)
-{
-	const struct sql_rename *r = &p->st->stmt->u.rename;
-	struct gw_rename_key key = {str_c(r->to)};
-	const struct gw_alteration one = {&gw_alter_rename_key, &key};
-	struct gw_named_index x;
-
-	TRY(gw_index_find(p, &r->name, r->if_exists, &x));
-	if (!x.table)
+	*out = (struct gw_named_index){.table = NULL};
+	TRY(gw_target_relation(p, name, if_exists, &t));
+	if (!t.object)
 		return NULL;
-	if (!x.index)
-		return gw_ddl_alter_table(
-		    &p->stmt, p->arena, x.table->id, &one, 1);
-	return gw_ddl_rename_index(&p->stmt, p->arena, x.index->id, key.name);
+	TRY(gw_target_check_kind(p, &t, name->name, SQL_OBJ_INDEX));
+	if (t.part == GW_TARGET_KEY_INDEX) {
+		out->table = &t.object->u.table;
+	} else {
+		out->index = &t.object->u.index;
+		out->table =
+		    cl_catalog_table(p->env.catalog, out->index->table);
+	}
+	return gw_target_must_own(p, &t);
 }
 
-/* ---- other forms of ALTER INDEX ---- */
+/* ---- ALTER INDEX ---- */
 
 struct altering {
 	const struct sql_alter_table *stmt;
@@ -190,33 +136,9 @@ edit_options(struct arena *a, struct str *options, void *arg)
 	return NULL;
 }
 
-/* An index belongs to the owner of its table. */
 static struct err *
-change_owner(struct gw_portal *p, const struct cl_table *t,
-    const struct sql_alter_cmd *cmd)
-{
-	const struct cl_object *role =
-	    cl_find_name(p->env.catalog, CL_ROLE, 0,
-		cmd->special ? p->session->user : str_c(cmd->name));
-	struct err *e;
-
-	if (!role)
-		return ERR(p->arena, ERRCODE_UNDEFINED_OBJECT,
-		    "role \"%s\" does not exist", cmd->name);
-	if (role->id == t->owner)
-		return NULL;
-	e = ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE,
-	    "cannot change owner of index \"%s\"",
-	    p->st->stmt->u.alter_table.table.name);
-	e->severity = ERR_WARNING;
-	gw_session_notice(p->session,
-	    err_hint(e, "Change the ownership of the index's table, instead."));
-	return NULL;
-}
-
-static struct err *
-check_command(struct gw_portal *p, const struct cl_table *t,
-    const struct sql_alter_cmd *cmd, bool *changes)
+check_command(
+    struct gw_portal *p, const struct sql_alter_cmd *cmd, bool *changes)
 {
 	switch (cmd->kind) {
 	case SQL_ALTER_SET_OPTIONS:
@@ -226,7 +148,9 @@ check_command(struct gw_portal *p, const struct cl_table *t,
 	case SQL_ALTER_TABLESPACE:
 		return gw_check_tablespace(p->arena, cmd->name);
 	case SQL_ALTER_OWNER:
-		return change_owner(p, t, cmd);
+		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "ALTER INDEX ... OWNER TO cannot be combined with other "
+		    "actions");
 	case SQL_ALTER_STATISTICS:
 	case SQL_ALTER_OTHER:
 		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
@@ -256,7 +180,7 @@ gw_util_alter_index(struct gw_session *s, struct gw_portal *p)
 	if (!found.table)
 		return NULL;
 	for (uint32_t i = 0; i < x.stmt->n_cmds; i++)
-		TRY(check_command(p, found.table, &x.stmt->cmds[i], &changes));
+		TRY(check_command(p, &x.stmt->cmds[i], &changes));
 	change.table = found.table->id;
 	if (found.index) {
 		change.index = found.index->id;
@@ -264,4 +188,10 @@ gw_util_alter_index(struct gw_session *s, struct gw_portal *p)
 	}
 	return changes ? gw_ddl_index_options(&p->stmt, p->arena, &change)
 		       : NULL;
+}
+
+struct err *
+gw_util_rename_index(struct gw_portal *p)
+{
+	return gw_util_rename_object(p->session, p);
 }

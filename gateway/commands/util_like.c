@@ -1,9 +1,9 @@
 /* The source of a LIKE clause in CREATE TABLE. */
+#include "cluster/options.h"
 #include "gateway/commands/create.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/user_type.h"
 #include "sql/bind/view.h"
-#include "cluster/options.h"
 
 /* The constraint as it would be written, without a name. */
 static struct sql_constraint
@@ -31,7 +31,8 @@ add_clauses(struct arena *a, const struct cl_table *t, const uint32_t *include,
 	while (cl_options_next(&options, &name, &value)) {
 		struct sql_options *o = &c->options;
 
-		o->items = arena_more(a, o->items, o->n, &cap, sizeof *o->items);
+		o->items =
+		    arena_more(a, o->items, o->n, &cap, sizeof *o->items);
 		o->items[o->n++] =
 		    (struct sql_option){.name = arena_cstr(a, name),
 			.kind = SQL_OPT_STRING,

@@ -30,9 +30,9 @@ read_options(struct reindexing *x, const struct sql_options *options)
 			TRY(sql_option_text(a, o, &tablespace));
 			TRY(gw_check_tablespace(a, tablespace));
 		} else {
-			return err_at(ERR(a, ERRCODE_SYNTAX_ERROR,
-					  "unrecognized REINDEX option \"%s\"",
-					  o->name),
+			return err_at(
+			    ERR(a, ERRCODE_SYNTAX_ERROR,
+				"unrecognized REINDEX option \"%s\"", o->name),
 			    o->position);
 		}
 	}

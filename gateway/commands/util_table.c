@@ -4,6 +4,7 @@
 #include "sql/bind/check.h"
 #include "sql/change/column_expr.h"
 #include "gateway/commands/index.h"
+#include "gateway/commands/create.h"
 
 struct making {
 	struct gw_session *s;

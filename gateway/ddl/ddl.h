@@ -100,7 +100,7 @@ struct gw_table_def {
 	uint32_t n_likes;
 	const uint32_t *uses; /* sequences that defaults draw from */
 	uint32_t n_uses;
-	struct str pkey_name;  /* empty: NAME_pkey */
+	struct str pkey_name; /* empty: NAME_pkey */
 	struct gw_key_clauses pkey_clauses;
 	uint32_t n_distribute; /* leading key columns; 0 = all */
 	struct gw_placing place;
@@ -214,8 +214,9 @@ struct err *gw_ddl_alter_sequence(struct gw_stmt *s, struct arena *a,
 /* schema, table, columns, inputs and predicate of `index` are looked at. */
 struct gw_index_def {
 	const struct cl_index *index;
-	struct str name;         /* empty: to be chosen, ... */
-	const struct str *parts; /* ... of these, one per key or included column */
+	struct str name; /* empty: to be chosen, ... */
+	const struct str
+	    *parts; /* ... of these, one per key or included column */
 	bool if_not_exists;
 };
 /* Ends once every member has filled it in. 42P07 when the name is taken

@@ -142,8 +142,9 @@ make(struct gw_change *ch, const struct cl_object *table,
 	x.name = def->name;
 	if (!def->name.len)
 		x.name = gw_relation_name(ch, t.u.table.schema, t.u.table.name,
-		    gw_columns_name(ch->own, def->parts, x.n_columns + x.n_include), "idx",
-		    NULL);
+		    gw_columns_name(
+			ch->own, def->parts, x.n_columns + x.n_include),
+		    "idx", NULL);
 	gw_index_add(ch, &t.u.table, &x);
 	c->id = x.id;
 	c->name = arena_str(ch->arena, x.name);

@@ -1,9 +1,9 @@
 /* Tables: creating them. */
 #include "gateway/ddl/ddl_int.h"
 #include "gateway/ddl/depend.h"
+#include "gateway/ddl/index.h"
 #include "gateway/worker/worker.h"
 #include "sql/bind/stored.h"
-#include "gateway/ddl/index.h"
 
 /* ---- CREATE TABLE ---- */
 
@@ -189,7 +189,8 @@ copy_index(struct gw_change *ch, const struct gw_like *like, struct cl_table *t,
 	x.columns = columns;
 	x.inputs = inputs;
 	x.name = gw_relation_name(ch, t->schema, t->name,
-	    gw_columns_name(ch->own, names, x.n_columns + x.n_include), "idx", NULL);
+	    gw_columns_name(ch->own, names, x.n_columns + x.n_include), "idx",
+	    NULL);
 	gw_index_add(ch, t, &x);
 }
 

@@ -1,8 +1,8 @@
 /* The primary key and distribute_by of a rewritten table. */
 #include "gateway/ddl/ddl_alter.h"
+#include "gateway/ddl/index.h"
 #include "gateway/ddl/rewrite_int.h"
 #include "sql/bind/user_type.h"
-#include "gateway/ddl/index.h"
 
 struct keying {
 	struct gw_change *ch;

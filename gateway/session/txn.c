@@ -196,7 +196,8 @@ defines(const struct sql_stmt *stmt)
 static const char *
 reindex_runs_alone(const struct sql_reindex *r)
 {
-	const struct sql_option *o = sql_option_find(&r->options, "concurrently");
+	const struct sql_option *o =
+	    sql_option_find(&r->options, "concurrently");
 	struct arena *a = arena_new(NULL, "option");
 	bool concurrently = false;
 

@@ -269,7 +269,8 @@ bind_method(struct indexing *x, const struct sql_create_index *ci)
 	return NULL;
 }
 
-/* Keeps the types and labels that the expressions name, which may be renamed. */
+/* Keeps the types and labels that the expressions name, which may be renamed.
+ */
 static void
 note_types(struct indexing *x)
 {
@@ -289,7 +290,8 @@ sql_bind_index(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, const struct sql_create_index *ci,
     struct cl_index *out, struct str **names)
 {
-	struct indexing x = {.b = {.arena = a, .env = sql_recording_env(a, env)},
+	struct indexing x = {
+	    .b = {.arena = a, .env = sql_recording_env(a, env)},
 	    .t = t,
 	    .out = out};
 	uint32_t *include = NEW_N(a, uint32_t, ci->n_including + 1);
@@ -301,7 +303,8 @@ sql_bind_index(struct arena *a, const struct sql_env *env,
 	TRY(bind_method(&x, ci));
 	x.columns = NEW_N(a, struct cl_index_column, ci->n_columns);
 	x.inputs = NEW_N(a, uint32_t, t->n_columns + 1);
-	*names = x.names = NEW_N(a, struct str, ci->n_columns + ci->n_including);
+	*names = x.names =
+	    NEW_N(a, struct str, ci->n_columns + ci->n_including);
 	TRY(sql_query_of_table(&x.b, t, NULL, &x.scope.query));
 	out->table = t->id;
 	out->schema = t->schema;

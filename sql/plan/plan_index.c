@@ -4,9 +4,9 @@
  * index that leaves rows out goes before one that does not, and the primary
  * key, which needs no second look-up, before an index. Under ORDER BY ... LIMIT
  * a key in the wanted order may win by cost (plan_page.c). */
+#include "expr/index.h"
 #include "expr/json/json_func.h"
 #include "sql/plan/plan_int.h"
-#include "expr/index.h"
 
 static void
 set_column(struct sql_key *k, struct sql_key_col *c, uint32_t id)

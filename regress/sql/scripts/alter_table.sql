@@ -24,14 +24,12 @@ alter table t alter a set not null;
 alter table t alter a drop not null;
 alter table t add constraint f foreign key (a) references k (x);
 alter table t add exclude using btree (a with =);
-alter table t add unique (b) include (a);
 alter table t add unique (b) with (nothing = 1);
 alter table t validate constraint t_a_key;
 alter table t set logged;
 alter table t add unique (b), add column c int;
 alter table t rename to u;
 alter table t rename a to z;
-alter index tb set (fillfactor = 70);
 insert into t values (1, 1) on conflict (a) do nothing;
 -- A primary key that came later is shown as any.
 create table later (x int, y int);

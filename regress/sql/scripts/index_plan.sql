@@ -52,10 +52,7 @@ create index on o (id);
 select id from o where id = 3.0;
 show indexes;
 
--- Not there yet.
-create index on t (a) include (b);
-create index on t using hash (a);
-create index on t (a int4_ops);
+-- Refused.
 create index on t (b collate "no_such");
 create index on t (a) tablespace x;
 create index on skaidb.groups (slot);

@@ -1,10 +1,10 @@
 /* CREATE TABLE: from the tree to a table of the catalog. */
 #include "gateway/alter/alter.h"
+#include "gateway/commands/create.h"
+#include "gateway/commands/index.h"
 #include "gateway/ddl/checks.h"
 #include "sql/bind/check.h"
 #include "sql/change/column_expr.h"
-#include "gateway/commands/index.h"
-#include "gateway/commands/create.h"
 
 struct making {
 	struct gw_session *s;

@@ -1,7 +1,7 @@
 /* Foreign keys in the catalog: finding the key that one refers to, and the
  * sub-commands of ALTER TABLE. */
-#include "expr/table.h"
 #include "expr/index.h"
+#include "expr/table.h"
 #include "gateway/ddl/ddl_alter.h"
 #include "gateway/ddl/ddl_int.h"
 #include "gateway/ddl/pending.h"

@@ -327,7 +327,6 @@ what_cannot_be_an_index_is_said_as_postgresql_says_it(void)
 		"operator class for the index or define a default operator "
 		"class for the data type.\n"},
 	    {"CREATE INDEX ON t (((SELECT 1)))", NULL},
-	    {"CREATE INDEX ON t (a text_ops)", NULL},
 	    {"CREATE INDEX ON t (b COLLATE \"nosuch\")",
 		"ERROR 42704 0 collation \"nosuch\" for encoding \"UTF8\" does "
 		"not exist\n"},

@@ -25,6 +25,7 @@ extern const struct scenario scenario_ddl_race;
 extern const struct scenario scenario_failover;
 extern const struct scenario scenario_sequence;
 extern const struct scenario scenario_family;
+extern const struct scenario scenario_deferred;
 extern const struct scenario scenario_finalize;
 extern const struct scenario scenario_gateway_clocks;
 extern const struct scenario scenario_index;

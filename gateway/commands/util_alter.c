@@ -1,8 +1,10 @@
 /* ALTER TABLE, and ALTER ... RENAME of what has a name.  A sub-command is an
  * entry of a table here, and what it does to the catalog a gw_alter_op. */
 #include "gateway/alter/alter.h"
+#include "gateway/commands/target.h"
 #include "gateway/ddl/checks.h"
 #include "gateway/ddl/ddl_alter.h"
+#include "gateway/ddl/ddl_enforce.h"
 #include "gateway/worker/access.h"
 #include "sql/ast/columns.h"
 #include "sql/bind/check.h"
@@ -151,6 +153,8 @@ use_index(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 	if (e)
 		return err_at(e, c->position);
 	use->index = o->id;
+	use->deferrable = c->deferrable;
+	use->initially_deferred = c->deferred;
 	use->name = c->name ? str_c(c->name) : o->u.index.name;
 	if (!str_eq(use->name, o->u.index.name))
 		gw_util_notice(x->p, ERRCODE_SUCCESSFUL_COMPLETION,
@@ -388,7 +392,37 @@ drop_constraint(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 	return NULL;
 }
 
+static struct err *
+alter_constraint(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
+{
+	const struct sql_constraint *c = cmd->constraint;
+	const struct gw_deferral d = {
+	    str_c(c->name), c->deferrable, c->deferred};
+
+	add(x, &gw_alter_deferral, arena_dup(x->a, &d, sizeof d));
+	return NULL;
+}
+
+static struct err *
+switch_triggers(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
+{
+	const struct gw_triggers t = {str_c(cmd->name), cmd->all_triggers,
+	    cmd->kind == SQL_ALTER_DISABLE_TRIGGER};
+
+	add(x, &gw_alter_triggers, arena_dup(x->a, &t, sizeof t));
+	return NULL;
+}
+
 /* ---- options ---- */
+
+static struct err *
+set_owner(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
+{
+	uint32_t *role = NEW(x->a, uint32_t);
+
+	add(x, &gw_alter_owner, role);
+	return gw_new_owner(x->p, cmd->name, cmd->special, role);
+}
 
 static bool
 is_option(const struct sql_option *o, const char *name)
@@ -572,10 +606,10 @@ static const struct {
     [SQL_ALTER_VALIDATE] = {"VALIDATE CONSTRAINT", validate_constraint, OTHERS},
     [SQL_ALTER_SET_OPTIONS] = {"SET", set_options, OTHERS},
     [SQL_ALTER_RESET_OPTIONS] = {"RESET", reset_options, OTHERS},
-    [SQL_ALTER_OWNER] = {"OWNER TO", NULL, OTHERS},
-    [SQL_ALTER_CONSTRAINT] = {"ALTER CONSTRAINT", NULL, OTHERS},
-    [SQL_ALTER_ENABLE_TRIGGER] = {"ENABLE TRIGGER", NULL, OTHERS},
-    [SQL_ALTER_DISABLE_TRIGGER] = {"DISABLE TRIGGER", NULL, OTHERS},
+    [SQL_ALTER_OWNER] = {"OWNER TO", set_owner, OTHERS},
+    [SQL_ALTER_CONSTRAINT] = {"ALTER CONSTRAINT", alter_constraint, OTHERS},
+    [SQL_ALTER_ENABLE_TRIGGER] = {"ENABLE TRIGGER", switch_triggers, OTHERS},
+    [SQL_ALTER_DISABLE_TRIGGER] = {"DISABLE TRIGGER", switch_triggers, OTHERS},
     [SQL_ALTER_ADD_IDENTITY] = {"ALTER COLUMN ... ADD IDENTITY",
 	gw_alter_add_identity, CONSTRAINTS},
     [SQL_ALTER_SET_IDENTITY] = {"ALTER COLUMN ... SET", gw_alter_set_identity,
@@ -816,9 +850,6 @@ static const struct {
 } renames[] = {
     {SQL_OBJ_COLUMN, gw_rename_column},
     {SQL_OBJ_CONSTRAINT, rename_constraint},
-    {SQL_OBJ_INDEX, gw_util_rename_index},
-    {SQL_OBJ_SEQUENCE, gw_util_rename_sequence},
-    {SQL_OBJ_VIEW, gw_util_rename_view},
     {SQL_OBJ_TYPE, gw_util_rename_type},
     {SQL_OBJ_DOMAIN, gw_util_rename_type},
 };

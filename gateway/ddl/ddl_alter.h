@@ -30,6 +30,7 @@ struct gw_use_index {
 	uint32_t index;
 	struct str name; /* of the constraint */
 	bool primary;
+	bool deferrable, initially_deferred;
 };
 extern const struct gw_alter_op gw_alter_use_index;
 

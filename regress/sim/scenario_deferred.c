@@ -5,8 +5,8 @@
 
 #include "regress/sim/scenarios.h"
 
-#define PARENTS 2 /* in use at a time */
-#define POSITIONS 6
+#define PARENTS            2 /* in use at a time */
+#define POSITIONS          6
 #define CHANGES_PER_PARENT 10
 
 static void
@@ -47,7 +47,8 @@ position_change(struct client *c)
 
 	switch (draw(c, 4)) {
 	case 1:
-		return arena_printf(c->arena, "DELETE FROM u WHERE id = %u", id);
+		return arena_printf(
+		    c->arena, "DELETE FROM u WHERE id = %u", id);
 	case 2:
 		return arena_printf(
 		    c->arena, "UPDATE u SET pos = %d - pos", POSITIONS + 1);
@@ -128,7 +129,8 @@ expect_none(struct client *c, const char *what, const char *sql)
 	struct sim_pg_result r;
 
 	if (client_insist(c, &r, "%s", sql) && r.n_rows)
-		run_fail(c->run, "%s: %.*s", what, STR_FMT(sim_pg_value(&r, 0, 0)));
+		run_fail(
+		    c->run, "%s: %.*s", what, STR_FMT(sim_pg_value(&r, 0, 0)));
 }
 
 static void

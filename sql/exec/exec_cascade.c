@@ -2,6 +2,7 @@
  * it, or lose it. */
 #include "base/map.h"
 #include "expr/table.h"
+#include "sql/exec/exec_check.h"
 #include "sql/exec/ties_int.h"
 
 static bool
@@ -116,6 +117,7 @@ act(struct sql_exec *x, struct arena *a, const struct sql_gone *g,
 	next = arena_dup(a, e->old, t->n_columns * sizeof *next);
 	for (uint32_t i = 0; i < k->f->n_columns; i++)
 		TRY(acted_value(x, a, g, i, &next[k->at[i]]));
+	TRY(sql_compute_generated(x, t, a, next));
 	TRY(check_follows(x, a, g, next));
 	e->next = next;
 	e->next_key = e->key;
@@ -123,7 +125,8 @@ act(struct sql_exec *x, struct arena *a, const struct sql_gone *g,
 	TRY(sql_check_size(x, t, next, a, &size));
 	for (uint32_t i = 0; i < k->f->n_columns; i++)
 		for (uint32_t p = 0; p < t->n_pkey; p++)
-			if (t->pkey[p] == k->f->columns[i])
+			if (t->pkey[p] == k->f->columns[i] ||
+			    cl_table_column_id(t, t->pkey[p])->generated)
 				TRY(sql_row_key(x, t, next, a, &e->next_key));
 	return sql_check_indexes(x, &g->tie->indexes, t, next, e->next_key);
 }

@@ -1,0 +1,53 @@
+-- ALTER CONSTRAINT, and DISABLE TRIGGER as loaders of fixtures and dumps use it.
+CREATE TABLE fs_parent (id int PRIMARY KEY, code int CONSTRAINT fs_code UNIQUE);
+CREATE TABLE fs_child (id int PRIMARY KEY, p int CONSTRAINT fs_fk REFERENCES fs_parent ON UPDATE CASCADE,
+  code int REFERENCES fs_parent (code), twice int GENERATED ALWAYS AS (p * 2) STORED);
+INSERT INTO fs_parent VALUES (1, 1), (2, 2);
+INSERT INTO fs_child VALUES (1, 1, 1);
+UPDATE fs_parent SET id = 3 WHERE id = 1;
+SELECT * FROM fs_child;
+ALTER TABLE fs_child ADD FOREIGN KEY (twice) REFERENCES fs_parent ON UPDATE CASCADE;
+ALTER TABLE fs_child ADD FOREIGN KEY (twice) REFERENCES fs_parent ON DELETE SET NULL;
+
+ALTER TABLE fs_child ALTER CONSTRAINT fs_none DEFERRABLE;
+ALTER TABLE fs_parent ALTER CONSTRAINT fs_code DEFERRABLE;
+BEGIN;
+ALTER TABLE fs_child ALTER CONSTRAINT fs_fk INITIALLY DEFERRED;
+INSERT INTO fs_child VALUES (2, 4);
+INSERT INTO fs_parent VALUES (4);
+COMMIT;
+ALTER TABLE fs_child ALTER CONSTRAINT fs_fk NOT DEFERRABLE, OWNER TO CURRENT_USER;
+BEGIN;
+INSERT INTO fs_child VALUES (3, 5);
+ROLLBACK;
+
+ALTER TABLE fs_child DISABLE TRIGGER fs_none;
+ALTER TABLE fs_child DISABLE TRIGGER USER;
+INSERT INTO fs_child VALUES (3, 5);
+-- Each table has its own side of a foreign key.
+ALTER TABLE fs_child DISABLE TRIGGER ALL;
+INSERT INTO fs_child VALUES (3, 5);
+DELETE FROM fs_parent WHERE id = 4;
+ALTER TABLE fs_child ENABLE TRIGGER ALL;
+ALTER TABLE fs_parent DISABLE TRIGGER ALL;
+INSERT INTO fs_child VALUES (4, 5);
+DELETE FROM fs_parent WHERE id = 4;
+ALTER TABLE fs_parent ENABLE TRIGGER ALL;
+DELETE FROM fs_parent WHERE id = 3;
+
+-- All of it in one transaction.
+BEGIN;
+ALTER TABLE fs_parent DISABLE TRIGGER ALL;
+ALTER TABLE fs_child DISABLE TRIGGER ALL;
+DELETE FROM fs_parent;
+INSERT INTO fs_child VALUES (4, 6);
+ALTER TABLE fs_parent ENABLE TRIGGER ALL;
+ALTER TABLE fs_child ENABLE TRIGGER ALL;
+COMMIT;
+SELECT * FROM fs_child ORDER BY id;
+SELECT count(*) FROM fs_parent;
+BEGIN;
+ALTER TABLE fs_child DISABLE TRIGGER ALL;
+ROLLBACK;
+INSERT INTO fs_child VALUES (5, 6);
+DROP TABLE fs_child, fs_parent;

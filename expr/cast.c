@@ -1,11 +1,12 @@
 /* Casts: the matrix, conversions through text, and coercion of trees. */
 #include "expr/cast_int.h"
-#include "expr/scalar/system_types.h"
 
 #include "expr/func_int.h"
 #include "expr/range/range.h"
 #include "expr/resolve_int.h"
 #include "expr/scalar/oid.h"
+#include "expr/scalar/reg.h"
+#include "expr/scalar/system_types.h"
 
 #define CAST(from, to, least, func) {from, to, least, func},
 static const struct ex_cast core[] = {
@@ -18,6 +19,7 @@ static const struct ex_cast core[] = {
 #define SLOTS 1024u
 
 static const struct ex_cast *casts[SLOTS];
+static const struct ex_cast *listed[SLOTS / 2]; /* in the order of adding */
 
 /* The slot that holds the cast, or the empty one where it belongs. */
 static const struct ex_cast **
@@ -39,8 +41,14 @@ add_casts(const struct ex_cast *more, size_t n, size_t *total)
 		const struct ex_cast **slot = slot_of(more[i].from, more[i].to);
 
 		ASSERT(!*slot);
-		*slot = &more[i];
+		*slot = listed[*total - n + i] = &more[i];
 	}
+}
+
+const struct ex_cast *
+ex_cast_at(size_t n)
+{
+	return n < SLOTS / 2 ? listed[n] : NULL;
 }
 
 __attribute__((constructor)) static void

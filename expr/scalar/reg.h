@@ -3,7 +3,7 @@
 #ifndef EXPR_SCALAR_REG_H
 #define EXPR_SCALAR_REG_H
 
-#include "expr/type.h"
+#include "expr/func.h"
 
 /* What these types need from the parser and the catalog.  Each function gets
  * the `arg` of struct ex_env. */
@@ -16,7 +16,8 @@ struct ex_names {
 	 * regrole or regnamespace names.  May wait. */
 	struct err *(*find)(void *arg, struct arena *a, uint32_t reg,
 	    struct str text, uint32_t *id);
-	/* The name of a role or schema; empty if there is none. */
+	/* The name of a role, a schema, or the row type of a system relation;
+	 * empty if there is none. */
 	struct str (*name)(void *arg, uint32_t reg, uint32_t id);
 };
 
@@ -25,6 +26,13 @@ struct ex_names {
 struct err *ex_routine_find(struct arena *a, const struct ex_env *env,
     uint32_t reg, struct str text, uint32_t *id);
 void ex_routine_put(struct buf *b, uint32_t reg, uint32_t id);
+
+/* An operator's OID is this plus the id of its function. */
+#define EX_OPERATOR_BASE 2000000u
+/* The OID of the collation with this number (text/collation.h). */
+uint32_t ex_collation_oid(uint32_t number);
+/* The n-th cast that has a table line, for pg_cast; NULL past the end. */
+const struct ex_cast *ex_cast_at(size_t n);
 
 /* Whether the OID is that of a type that exists. */
 bool ex_type_exists(struct arena *a, uint32_t oid);

@@ -4,9 +4,6 @@
 #include "expr/scalar/reg.h"
 #include "expr/type_impl.h"
 
-/* An operator's OID is this plus the id of its function. */
-#define OPERATOR_BASE 2000000u
-
 struct routine {
 	uint32_t id;
 	const char *name;
@@ -44,7 +41,7 @@ next_routine(struct walk *w, struct routine *out)
 	w->next++;
 	if (o) {
 		*out = (struct routine){
-		    OPERATOR_BASE + o->func, o->name, 2, {o->left, o->right}};
+		    EX_OPERATOR_BASE + o->func, o->name, 2, {o->left, o->right}};
 	} else if (f) {
 		*out = (struct routine){f->id, f->name, f->n_args, {0}};
 		memcpy(out->args, f->args, f->n_args * sizeof *f->args);

@@ -4,7 +4,7 @@
 #include "expr/text/collation.h"
 #include "expr/type_impl.h"
 
-/* These collations have PostgreSQL's OIDs.  The OID of any other is its number
+/* The first collations have PostgreSQL's OIDs.  The OID of any other is its number
  * with the highest bit set. */
 #define OTHER_COLLATION 0x80000000u
 static const struct {
@@ -12,6 +12,13 @@ static const struct {
 	const char *name;
 } collations[] = {{100, "default"}, {950, "C"}, {951, "POSIX"}};
 #define N_COLLATIONS (sizeof collations / sizeof *collations)
+
+uint32_t
+ex_collation_oid(uint32_t number)
+{
+	return number < N_COLLATIONS ? collations[number].id
+				     : number | OTHER_COLLATION;
+}
 
 static bool
 is_operator(uint32_t reg)
@@ -55,10 +62,7 @@ find_collation(
 	TRY(env->names->split(env->arg, a, text, &schema, &name));
 	if ((!schema || strcmp(schema, "pg_catalog") == 0) &&
 	    ex_collation_find(str_c(name), id)) {
-		*id |= OTHER_COLLATION;
-		for (size_t i = 0; i < N_COLLATIONS; i++)
-			if (strcmp(name, collations[i].name) == 0)
-				*id = collations[i].id;
+		*id = ex_collation_oid(*id);
 		return NULL;
 	}
 	return ERR(a, ERRCODE_UNDEFINED_OBJECT,
@@ -118,7 +122,8 @@ put_name(struct buf *b, const struct ex_env *env, uint32_t reg, uint32_t id)
 	if (reg == EX_REGCOLLATION && (id & OTHER_COLLATION))
 		name =
 		    str_c(ex_collation_name(b->arena, id & ~OTHER_COLLATION));
-	if (env->names && (reg == EX_REGROLE || reg == EX_REGNAMESPACE))
+	if (env->names && (reg == EX_REGROLE || reg == EX_REGNAMESPACE ||
+ reg == EX_REGTYPE))
 		name = env->names->name(env->arg, reg, id);
 	if (name.len)
 		ex_put_ident(b, name);
@@ -219,6 +224,17 @@ BODY(type_of)
 	return NULL;
 }
 
+/* The row types of system relations have a name, but no values. */
+static const char *
+missing_type(const struct ex_ctx *ctx, uint32_t oid)
+{
+	const struct ex_env *env = env_of(ctx);
+	struct str name =
+	    env->names ? env->names->name(env->arg, EX_REGTYPE, oid) : STR_NONE;
+
+	return name.len ? arena_cstr(ctx->arena, name) : oid ? "???" : "-";
+}
+
 BODY(format_type)
 {
 	uint32_t oid = (uint32_t)args[0].u.i;
@@ -234,7 +250,7 @@ BODY(format_type)
 	else if (ex_type_exists(ctx->arena, oid))
 		name = ex_type_format(ctx->arena, oid, typmod);
 	else
-		name = oid ? "???" : "-";
+		name = missing_type(ctx, oid);
 	ex_set_str(out, str_c(name));
 	return NULL;
 }

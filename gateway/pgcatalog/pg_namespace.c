@@ -34,12 +34,10 @@ fill_namespace(struct gw_fill *f)
 }
 
 static const struct gw_relation relations[] = {
-    {.oid = 2615,
-	.name = "pg_namespace",
-	.columns = "oid oid!, nspname name!, nspowner oid!, nspacl aclitem[]",
+    {GW_TABLE(2615, "pg_namespace", 10047, 10046),
 	.fill = fill_namespace,
 	.rows = 8,
-	.is_table = true},
+	.columns = "oid oid!, nspname name!, nspowner oid!, nspacl aclitem[]"},
 };
 GW_RELATIONS(namespace);
 

@@ -44,6 +44,10 @@ struct gw_relation {
 	bool restricted; /* only superusers may read it */
 };
 
+/* The start of the entry of a base relation. */
+#define GW_TABLE(oid_, name_, row_type_, array_type_) \
+	.oid = oid_, .name = name_, .row_type = row_type_, .array_type = array_type_, .is_table = true
+
 struct gw_relations {
 	const struct gw_relation *p;
 	size_t n;
@@ -85,6 +89,9 @@ struct gw_fill {
 	struct sql_source *source;
 	struct arena *arena;   /* lasts as long as the rows; for errors, too */
 	struct arena *scratch; /* gw_emit resets it */
+	/* What class.c and pg_class.c compute once for all keys. */
+	struct map *state;
+	struct gw_sizes *sizes;
 	/* The rest belongs to fill.c. */
 	const struct gw_system *system;
 	struct sql_virtual_rows *out;

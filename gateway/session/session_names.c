@@ -2,14 +2,8 @@
 
 #include "expr/func.h"
 #include "expr/type_impl.h"
+#include "gateway/pgcatalog/relation.h"
 #include "gateway/session/session_int.h"
-
-/* Schemas that exist in every database and are not in the catalog. */
-static const struct {
-	uint32_t id;
-	const char *name;
-} system_schemas[] = {{11, "pg_catalog"}};
-#define N_SYSTEM_SCHEMAS (sizeof system_schemas / sizeof *system_schemas)
 
 /* Whether the text, put between parentheses, cannot close them. */
 static bool
@@ -70,20 +64,19 @@ find_named(struct gw_session *s, struct arena *a, bool role, struct str text,
 	TRY(sql_name_read(a, text, &read));
 	if (read.schema)
 		return ERR(a, ERRCODE_INVALID_NAME, "invalid name syntax");
-	for (size_t i = 0; !role && i < N_SYSTEM_SCHEMAS; i++) {
-		*id = system_schemas[i].id;
-		if (strcmp(read.name, system_schemas[i].name) == 0)
-			return NULL;
+	if (role) {
+		o = cl_find_name(gw_txn_catalog(s), CL_ROLE, 0, str_c(read.name));
+		*id = o ? o->id : 0;
+	} else {
+		*id = sql_schema_id(
+		    gw_txn_catalog(s), s->database, str_c(read.name));
 	}
-	o = cl_find_name(gw_txn_catalog(s), role ? CL_ROLE : CL_SCHEMA,
-	    role ? 0 : s->database, str_c(read.name));
-	if (!o)
+	if (!*id)
 		return ERR(a,
 		    role ? ERRCODE_UNDEFINED_OBJECT
 			 : ERRCODE_INVALID_SCHEMA_NAME,
 		    "%s \"%s\" does not exist", role ? "role" : "schema",
 		    read.name);
-	*id = o->id;
 	return NULL;
 }
 
@@ -135,6 +128,17 @@ split(void *arg, struct arena *a, struct str text, const char **schema,
 }
 
 static struct str
+row_type_name(uint32_t oid)
+{
+	const struct gw_system *system;
+
+	for (size_t i = 0; oid && (system = gw_system_at(i)); i++)
+		if (system->def->row_type == oid)
+			return str_c(system->def->name);
+	return STR_NONE;
+}
+
+static struct str
 name_of(void *arg, uint32_t reg, uint32_t id)
 {
 	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
@@ -143,9 +147,11 @@ name_of(void *arg, uint32_t reg, uint32_t id)
 	struct str name;
 	uint32_t parent;
 
-	for (size_t i = 0; reg != EX_REGROLE && i < N_SYSTEM_SCHEMAS; i++)
-		if (system_schemas[i].id == id)
-			return str_c(system_schemas[i].name);
+	if (reg == EX_REGTYPE)
+		return row_type_name(id);
+	if (reg == EX_REGNAMESPACE &&
+	    (sql_schema_is_system(id) || id == CL_SCHEMA_TEMP))
+		return sql_schema_name(gw_txn_catalog(s), id);
 	if (!o || !cl_object_name(o, &parent, &name) ||
 	    (reg != EX_REGROLE && parent != s->database))
 		return STR_NONE;

@@ -1,9 +1,11 @@
 /* Sequences as one session sees them: names, and the values it was given. */
 #include "cluster/oid.h"
 #include "expr/func.h"
+#include "gateway/pgcatalog/regclass.h"
 #include "gateway/sequence/sequence.h"
 #include "gateway/session/session_int.h"
 #include "gateway/worker/access.h"
+#include "sql/bind/system.h"
 
 /* What a session remembers of a sequence.  Values last + increment, ... cached
  * are its own and not used yet. */
@@ -29,7 +31,6 @@ no_relation(struct arena *a, uint32_t id)
 static struct err *
 find(struct gw_session *s, struct arena *a, struct str text, uint32_t *id)
 {
-	const struct cl_object *o;
 	struct sql_name name;
 	struct sql_env env;
 	struct ex_env ex;
@@ -38,14 +39,12 @@ find(struct gw_session *s, struct arena *a, struct str text, uint32_t *id)
 	TRY(sql_name_read(a, text, &name));
 	gw_session_env(s, gw_txn_catalog(s), &ex, path, &env);
 	if (name.schema && !name.catalog &&
-	    !cl_find_name(
-		env.catalog, CL_SCHEMA, s->database, str_c(name.schema)) &&
+	    !sql_schema_id(env.catalog, s->database, str_c(name.schema)) &&
+ strcmp(name.schema, "skaidb") != 0 &&
 	    !cl_find_name(env.catalog, CL_DATABASE, 0, str_c(name.schema)))
 		return ERR(a, ERRCODE_INVALID_SCHEMA_NAME,
 		    "schema \"%s\" does not exist", name.schema);
-	TRY(sql_find_relation(a, &env, &name, &o));
-	*id = cl_object_oid(o);
-	return NULL;
+	return sql_relation_oid(a, &env, &name, id);
 }
 
 struct err *
@@ -60,12 +59,6 @@ gw_session_relation_id(
 		return NULL;
 	TRY(gw_session_missing(s, a, e, version));
 	return find(s, a, text, id);
-}
-
-static void
-relation_of(const struct cl_object *o, uint32_t *schema, struct str *name)
-{
-	(void)cl_object_name(o, schema, name);
 }
 
 static struct str
@@ -86,20 +79,12 @@ struct str
 gw_session_relation_name(void *arg, struct arena *a, uint32_t id)
 {
 	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
-	const struct cl_catalog *c = gw_txn_catalog(s);
-	const struct cl_object *o = cl_relation_by_oid(c, id), *schema, *seen;
 	struct sql_env env;
 	struct ex_env ex;
-	uint32_t path[16], in;
-	struct str name;
+	uint32_t path[16];
 
-	if (!o)
-		return STR_NONE;
-	relation_of(o, &in, &name);
-	gw_session_env(s, c, &ex, path, &env);
-	seen = sql_visible_relation(&env, name);
-	schema = seen == o ? NULL : cl_find(c, CL_SCHEMA, in);
-	return qualified(a, schema ? schema->u.schema.name : STR_NONE, name);
+	gw_session_env(s, gw_txn_catalog(s), &ex, path, &env);
+	return gw_regclass_text(a, &env, id);
 }
 
 struct err *
@@ -231,7 +216,7 @@ definition(struct gw_session *s, struct arena *a, uint32_t id,
 	}
 	if (!o)
 		return no_relation(a, id);
-	relation_of(o, &schema, &name);
+	(void)cl_object_name(o, &schema, &name);
 	if (o->kind != CL_SEQUENCE)
 		return ERR(a, ERRCODE_WRONG_OBJECT_TYPE,
 		    "\"%.*s\" is not a sequence", STR_FMT(name));

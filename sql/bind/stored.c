@@ -2,6 +2,7 @@
 
 #include "cluster/oid.h"
 #include "sql/bind/bind_int.h"
+#include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
 
 /* ---- environments ---- */
@@ -10,13 +11,10 @@
 static struct err *
 relation_id_ev(void *arg, struct arena *a, struct str text, uint32_t *id)
 {
-	const struct cl_object *o;
 	struct sql_name name;
 
 	TRY(sql_name_read(a, text, &name));
-	TRY(sql_find_relation(a, arg, &name, &o));
-	*id = cl_object_oid(o);
-	return NULL;
+	return sql_relation_oid(a, arg, &name, id);
 }
 
 static struct cl_reference *

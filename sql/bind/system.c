@@ -76,6 +76,53 @@ sql_full_path(const struct sql_env *env, uint32_t out[SQL_FULL_PATH_MAX])
 	return n;
 }
 
+/* ---- relations ---- */
+
+/* Finds what has a row in pg_class but no name among the schema's relations. */
+static uint32_t
+other_relation(const struct cl_catalog *c, uint32_t schema, struct str name)
+{
+	const struct cl_object *o = cl_find_name(c, CL_TYPE, schema, name);
+
+	if (o && o->u.type.form == CL_COMPOSITE)
+		return o->id;
+	for (size_t at = 0; (o = cl_each(c, CL_TABLE, &at));)
+		if (o->u.table.schema == schema && !o->unnamed &&
+		    str_eq(o->u.table.pkey_name, name) &&
+		    cl_table_has_key(&o->u.table))
+			return sql_pkey_oid(cl_object_oid(o));
+	return 0;
+}
+
+struct err *
+sql_relation_oid(struct arena *a, const struct sql_env *env,
+    const struct sql_name *name, uint32_t *oid)
+{
+	const struct sql_virtual *v = sql_find_virtual(a, env, name);
+	uint32_t path[SQL_FULL_PATH_MAX], n = 1;
+	const struct cl_object *o;
+	struct err *e;
+
+	*oid = v ? v->oid : 0;
+	if (*oid)
+		return NULL;
+	e = sql_find_relation(a, env, name, &o);
+	if (!e)
+		*oid = cl_object_oid(o);
+	if (!e || !err_is(e, ERRCODE_UNDEFINED_TABLE))
+		return e;
+	if (name->schema)
+		path[0] = sql_schema_id(
+		    env->catalog, env->database, str_c(name->schema));
+	else
+		n = sql_full_path(env, path);
+	for (uint32_t i = 0; i < n && !*oid; i++)
+		if (!sql_schema_is_system(path[i]))
+			*oid = other_relation(
+			    env->catalog, path[i], str_c(name->name));
+	return *oid ? NULL : e;
+}
+
 /* ---- OIDs ---- */
 
 /* Parts are numbered owner * PARTS_MAX + number, modulo an odd range. */

@@ -43,16 +43,19 @@ struct str sql_schema_name(const struct cl_catalog *c, uint32_t id);
 uint32_t sql_full_path(
     const struct sql_env *env, uint32_t out[SQL_FULL_PATH_MAX]);
 
+/* The OID of what a name means as a regclass: also a system relation, a
+ * composite type or the index of a primary key. 42P01. */
+struct err *sql_relation_oid(struct arena *a, const struct sql_env *env,
+    const struct sql_name *name, uint32_t *oid);
+
 /* ---- system columns ---- */
 
-struct sql_system_column {
-	const char *name;
-	uint32_t type;
-};
 /* The one at index i has attnum -1 - i. */
 #define SQL_SYSTEM_COLUMNS 6
-extern const struct sql_system_column sql_system_columns[SQL_SYSTEM_COLUMNS];
+extern const struct sql_virtual_column sql_system_columns[SQL_SYSTEM_COLUMNS];
 
+/* Smaller transaction ids have special meanings in PostgreSQL. */
+#define SQL_XID_FIRST 3u
 /* The xmin of every catalog row. It grows with each change of the catalog. */
 uint32_t sql_catalog_xid(const struct cl_catalog *c);
 

@@ -4,17 +4,14 @@
 #include "expr/scalar/system_types.h"
 #include "sql/bind/system.h"
 
-/* Smaller transaction ids have special meanings in PostgreSQL. */
-#define XID_FIRST 3u
-
-const struct sql_system_column sql_system_columns[SQL_SYSTEM_COLUMNS] = {
+const struct sql_virtual_column sql_system_columns[SQL_SYSTEM_COLUMNS] = {
     {"ctid", EX_TID}, {"xmin", EX_XID}, {"cmin", EX_CID}, {"xmax", EX_XID},
     {"cmax", EX_CID}, {"tableoid", EX_OID}};
 
 uint32_t
 sql_catalog_xid(const struct cl_catalog *c)
 {
-	return XID_FIRST + (uint32_t)cl_catalog_version(c);
+	return SQL_XID_FIRST + (uint32_t)cl_catalog_version(c);
 }
 
 /* 0 if no system column has the name. */

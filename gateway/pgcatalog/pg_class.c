@@ -1,0 +1,393 @@
+/* pg_class, and what has one row for a relation of one kind: pg_index,
+ * pg_sequence and pg_rewrite. */
+#include <stdlib.h>
+
+#include "cluster/options.h"
+#include "gateway/pgcatalog/class.h"
+#include "gateway/session/session_int.h"
+#include "gateway/sysview/counts.h"
+#include "sql/bind/user_type.h"
+
+#define PAGE_BYTES        8192u
+#define TABLESPACE_GLOBAL 1664u
+#define INDOPTION_DESC    1u
+#define INDOPTION_NULLS   2u
+
+/* ---- reloptions ---- */
+
+static void
+put_item(struct buf *b, struct str item)
+{
+	if (b->len)
+		buf_u8(b, ',');
+	buf_str(b, item);
+}
+
+static struct str
+pinned_nodes(struct gw_fill *f, const struct cl_placement *p)
+{
+	struct buf b;
+
+	buf_init(&b, f->scratch);
+	for (uint32_t i = 0; i < p->n_pins; i++) {
+		const struct cl_object *m =
+		    cl_find(f->catalog, CL_MEMBER, p->pins[i]);
+
+		put_item(&b,
+		    m && m->u.member.alias.len
+			? m->u.member.alias
+			: str_c(arena_printf(f->scratch, "%u", p->pins[i])));
+	}
+	return buf_view(&b);
+}
+
+static struct str
+distribution(struct gw_fill *f, const struct cl_table *t)
+{
+	struct buf b;
+
+	buf_init(&b, f->scratch);
+	for (uint32_t i = 0; cl_table_has_key(t) && i < t->n_distribute; i++)
+		put_item(&b, cl_table_column_id(t, t->pkey[i])->name);
+	for (uint32_t i = 0; !cl_table_has_key(t) && i < t->n_columns; i++)
+		if (t->columns[i].flags & CL_COL_DISTRIBUTES)
+			put_item(&b, t->columns[i].name);
+	return buf_view(&b);
+}
+
+/* The storage parameters, then the placement where it is not the default. */
+static struct str
+table_options(struct gw_fill *f, const struct cl_table *t)
+{
+	const struct cl_placement *p = cl_catalog_placement(
+	    f->catalog, t->goes_to ? t->goes_to : t->placement);
+	struct str list = t->options, by = distribution(f, t);
+	struct arena *a = f->scratch;
+
+	if (p && p->kind == CL_PLACE_REPLICATION)
+		list = cl_options_set(a, list, STR("replication"),
+		    str_c(arena_printf(a, "%u", p->replication)));
+	if (p && p->kind == CL_PLACE_PINS)
+		list = cl_options_set(a, list, STR("nodes"), pinned_nodes(f, p));
+	if (by.len)
+		list = cl_options_set(a, list, STR("distribute_by"), by);
+	if (t->unmirrored)
+		list = cl_options_set(a, list, STR("witness"), STR("false"));
+	return list;
+}
+
+static struct str
+options_of(struct gw_fill *f, const struct gw_pg_class *c)
+{
+	if (c->kind == 'i')
+		return c->index ? c->index->options : c->table->pkey_options;
+	if (c->kind == 'v' && c->object)
+		return c->object->u.view.options;
+	return c->table ? table_options(f, c->table) : STR_NONE;
+}
+
+/* ---- sizes ---- */
+
+struct gw_sizes {
+	struct gw_table_count *tables; /* by id */
+	uint32_t n, missing;
+};
+
+static int
+by_table(const void *x, const void *y)
+{
+	const struct gw_table_count *p = x, *q = y;
+
+	return (p->table > q->table) - (p->table < q->table);
+}
+
+/* Asks the nodes once for all tables. Without all answers the size is unknown.
+ */
+static struct err *
+set_size(struct gw_fill *f, const struct cl_table *t)
+{
+	const struct gw_table_count key = {.table = t->id}, *count = NULL;
+	struct gw_sizes *s = f->sizes;
+
+	if (cl_id_is_temp(t->id) || !f->session->stmt ||
+	    (!gw_wants(f, "relpages") && !gw_wants(f, "reltuples")))
+		return NULL;
+	if (!s) {
+		s = f->sizes = NEW(f->arena, struct gw_sizes);
+		TRY(gw_counts(f->session->stmt, f->arena, &s->tables, &s->n,
+		    &s->missing));
+		if (s->n)
+			qsort(s->tables, s->n, sizeof key, by_table);
+	}
+	if (s->missing)
+		return NULL;
+	if (s->n)
+		count = bsearch(&key, s->tables, s->n, sizeof key, by_table);
+	if (!count)
+		count = &key;
+	gw_set_int(f, "relpages",
+	    (int64_t)((count->bytes + PAGE_BYTES - 1) / PAGE_BYTES));
+	gw_set_int(f, "reltuples", (int64_t)count->rows);
+	return NULL;
+}
+
+/* ---- pg_class ---- */
+
+static uint32_t
+attribute_count(const struct gw_pg_class *c)
+{
+	uint32_t n = 0;
+
+	if (c->system)
+		return c->system->table.n_columns;
+	if (c->kind == 'i')
+		return gw_index_n_columns(c);
+	for (uint32_t i = 0; i < c->n_columns; i++)
+		n += !(c->columns[i].flags & CL_COL_HIDDEN);
+	return c->kind == 'S' ? 3 : n;
+}
+
+static uint32_t
+row_type_of(const struct gw_pg_class *c)
+{
+	if (c->system)
+		return c->system->def->row_type;
+	return c->kind == 'i' || c->kind == 'S' ? 0 : sql_type_oid(c->object);
+}
+
+static uint32_t
+method_of(const struct gw_pg_class *c)
+{
+	if (c->kind == 'i')
+		return gw_am_oid(c->index ? c->index->method : STR_NONE);
+	return c->kind == 'r' ? GW_AM_HEAP : 0;
+}
+
+/* Foreign keys count as triggers: psql lists them only if a table has any. */
+static struct err *
+describe_table(struct gw_fill *f, const struct cl_table *t)
+{
+	TRY(set_size(f, t));
+	if (gw_wants(f, "relhasindex"))
+		gw_set_bool(f, "relhasindex",
+		    cl_table_has_key(t) ||
+			gw_has_trait(f, t->id, GW_HAS_INDEX));
+	gw_set_int(f, "relchecks", t->n_checks);
+	if (gw_wants(f, "relhastriggers"))
+		gw_set_bool(f, "relhastriggers",
+		    gw_has_trait(f, t->id, GW_HAS_FOREIGN_KEY));
+	gw_set_char(f, "relreplident",
+	    t->replica_identity ? (char)t->replica_identity : 'd');
+	gw_set_int(f, "relfrozenxid", sql_catalog_xid(f->catalog));
+	gw_set_int(f, "relminmxid", 1);
+	return NULL;
+}
+
+static struct err *
+emit_class(struct gw_fill *f, const struct gw_pg_class *c)
+{
+	bool shared = c->system && c->system->def->shared;
+	struct str name;
+
+	if (gw_key_name(f, "relname", &name) && !str_eq(name, c->name))
+		return NULL;
+	gw_set_int(f, "oid", c->oid);
+	gw_set_str(f, "relname", c->name);
+	gw_set_int(f, "relnamespace", c->schema);
+	gw_set_int(f, "reltype", row_type_of(c));
+	gw_set_int(f, "relowner", c->owner);
+	gw_set_int(f, "relam", method_of(c));
+	if (c->object && c->kind != 'v' && c->kind != 'c')
+		gw_set_int(f, "relfilenode",
+		    c->kind == 'i' && !c->index ? sql_pkey_oid(c->object->id)
+						: c->object->id);
+	gw_set_int(f, "reltablespace", shared ? TABLESPACE_GLOBAL : 0);
+	gw_set_int(f, "reltuples", c->kind == 'S' ? 1 : -1);
+	gw_set_bool(f, "relisshared", shared);
+	gw_set_char(f, "relpersistence",
+	    c->schema == CL_SCHEMA_TEMP      ? 't'
+	    : c->table && c->table->unlogged ? 'u'
+					     : 'p');
+	gw_set_char(f, "relkind", c->kind);
+	gw_set_int(f, "relnatts", attribute_count(c));
+	gw_set_bool(f, "relhasrules", c->kind == 'v');
+	gw_set_bool(f, "relispopulated", true);
+	gw_set_char(f, "relreplident", 'n');
+	if (gw_wants(f, "reloptions"))
+		gw_set_options(f, "reloptions", options_of(f, c));
+	if (c->kind == 'r' && c->table)
+		TRY(describe_table(f, c->table));
+	return gw_emit(f);
+}
+
+static struct err *
+fill_class(struct gw_fill *f)
+{
+	return gw_each_class(f, "oid", emit_class);
+}
+
+/* ---- pg_index ---- */
+
+static void
+set_index_columns(struct gw_fill *f, const struct gw_pg_class *c)
+{
+	uint32_t n = gw_index_n_columns(c), n_keys = gw_index_n_keys(c);
+	uint32_t *attnums = NEW_N(f->scratch, uint32_t, 4 * (size_t)n + 1);
+	uint32_t *collations = attnums + n, *classes = collations + n;
+	uint32_t *options = classes + n;
+	bool classes_wanted = gw_wants(f, "indclass");
+
+	for (uint32_t i = 0; i < n; i++) {
+		struct gw_index_column x = gw_index_column(c, i);
+		uint32_t collation = x.column ? x.column->collation : 0;
+
+		attnums[i] = x.attnum;
+		collations[i] = gw_collation_oid(x.type,
+		    x.key && x.key->collation ? x.key->collation : collation);
+		if (classes_wanted)
+			classes[i] = gw_opclass_oid(method_of(c),
+			    x.key ? x.key->opclass : STR_NONE, x.type);
+		if (x.key)
+			options[i] = (x.key->desc ? INDOPTION_DESC : 0) |
+				     (x.key->nulls_first ? INDOPTION_NULLS : 0);
+		if (x.key && !x.key->column)
+			gw_set_tree(f, "indexprs", "KEYS", c->index->id, 0);
+	}
+	gw_set_ints(f, "indkey", attnums, n);
+	gw_set_ints(f, "indcollation", collations, n_keys);
+	gw_set_ints(f, "indclass", classes, n_keys);
+	gw_set_ints(f, "indoption", options, n_keys);
+}
+
+static struct err *
+emit_index(struct gw_fill *f, const struct gw_pg_class *c)
+{
+	const struct cl_index *x = c->index;
+
+	if (c->kind != 'i')
+		return NULL;
+	gw_set_int(f, "indexrelid", c->oid);
+	gw_set_int(f, "indrelid", cl_table_oid(c->table));
+	gw_set_int(f, "indnatts", gw_index_n_columns(c));
+	gw_set_int(f, "indnkeyatts", gw_index_n_keys(c));
+	gw_set_bool(f, "indisunique", !x || x->unique);
+	gw_set_bool(f, "indnullsnotdistinct", x && x->nulls_not_distinct);
+	gw_set_bool(f, "indisprimary", !x || x->primary);
+	gw_set_bool(f, "indimmediate", !x || !x->deferrable);
+	gw_set_bool(f, "indisclustered", c->table->cluster_index == c->oid);
+	gw_set_bool(f, "indisvalid", !x || x->state == CL_INDEX_PUBLIC);
+	gw_set_bool(f, "indisready", !x || x->state != CL_INDEX_FAILED);
+	gw_set_bool(f, "indislive", true);
+	gw_set_bool(f, "indisreplident", c->table->replica_index == c->oid);
+	set_index_columns(f, c);
+	if (x && x->where_sql.len)
+		gw_set_tree(f, "indpred", "PREDICATE", x->id, 0);
+	return gw_emit(f);
+}
+
+static struct err *
+fill_index(struct gw_fill *f)
+{
+	struct gw_pg_class table;
+	uint32_t oid;
+
+	if (!gw_key_oid(f, "indrelid", &oid))
+		return gw_each_class(f, "indexrelid", emit_index);
+	return gw_class_by_oid(f->env, oid, &table)
+		   ? gw_each_index_of(f, &table, emit_index)
+		   : NULL;
+}
+
+/* ---- pg_sequence, pg_rewrite ---- */
+
+static struct err *
+emit_sequence(struct gw_fill *f, const struct gw_pg_class *c)
+{
+	const struct cl_sequence *q;
+
+	if (c->kind != 'S')
+		return NULL;
+	q = &c->object->u.sequence;
+	gw_set_int(f, "seqrelid", c->oid);
+	gw_set_int(f, "seqtypid", q->type);
+	gw_set_int(f, "seqstart", q->start);
+	gw_set_int(f, "seqincrement", q->increment);
+	gw_set_int(f, "seqmax", q->max);
+	gw_set_int(f, "seqmin", q->min);
+	gw_set_int(f, "seqcache", q->cache);
+	gw_set_bool(f, "seqcycle", q->cycle);
+	return gw_emit(f);
+}
+
+static struct err *
+fill_sequence(struct gw_fill *f)
+{
+	return gw_each_class(f, "seqrelid", emit_sequence);
+}
+
+static struct err *
+emit_rule(struct gw_fill *f, const struct gw_pg_class *c)
+{
+	if (c->kind != 'v')
+		return NULL;
+	gw_set_int(f, "oid", c->oid);
+	gw_set_text(f, "rulename", "_RETURN");
+	gw_set_int(f, "ev_class", c->oid);
+	gw_set_char(f, "ev_type", '1');
+	gw_set_char(f, "ev_enabled", 'O');
+	gw_set_bool(f, "is_instead", true);
+	gw_set_text(f, "ev_qual", "<>");
+	gw_set_tree(f, "ev_action", "QUERY", c->oid, 0);
+	return gw_emit(f);
+}
+
+static struct err *
+fill_rewrite(struct gw_fill *f)
+{
+	return gw_each_class(f, "ev_class", emit_rule);
+}
+
+static const struct gw_relation relations[] = {
+    {GW_TABLE(1259, "pg_class", 83, 273),
+	.fill = fill_class,
+	.rows = 2000,
+	.columns = "oid oid!*, relname name!*, relnamespace oid!, "
+"reltype oid!, reloftype oid!, relowner oid!, relam oid!, "
+"relfilenode oid!, reltablespace oid!, relpages int4!, "
+"reltuples float4!, relallvisible int4!, "
+"reltoastrelid oid!, relhasindex bool!, "
+"relisshared bool!, relpersistence char!, relkind char!, "
+"relnatts int2!, relchecks int2!, relhasrules bool!, "
+"relhastriggers bool!, relhassubclass bool!, "
+"relrowsecurity bool!, relforcerowsecurity bool!, "
+"relispopulated bool!, relreplident char!, "
+"relispartition bool!, relrewrite oid!, "
+"relfrozenxid xid!, relminmxid xid!, relacl aclitem[], "
+"reloptions text[], relpartbound pg_node_tree"},
+    {GW_TABLE(2610, "pg_index", 10007, 10006),
+	.fill = fill_index,
+	.rows = 1000,
+	.columns = "indexrelid oid!*, indrelid oid!*, indnatts int2!, "
+"indnkeyatts int2!, indisunique bool!, "
+"indnullsnotdistinct bool!, indisprimary bool!, "
+"indisexclusion bool!, indimmediate bool!, "
+"indisclustered bool!, indisvalid bool!, "
+"indcheckxmin bool!, indisready bool!, indislive bool!, "
+"indisreplident bool!, indkey int2vector!, "
+"indcollation oidvector!, indclass oidvector!, "
+"indoption int2vector!, indexprs pg_node_tree, "
+"indpred pg_node_tree"},
+    {GW_TABLE(2224, "pg_sequence", 10105, 10104),
+	.fill = fill_sequence,
+	.rows = 300,
+	.columns = "seqrelid oid!*, seqtypid oid!, seqstart int8!, "
+"seqincrement int8!, seqmax int8!, seqmin int8!, "
+"seqcache int8!, seqcycle bool!"},
+    {GW_TABLE(2618, "pg_rewrite", 10035, 10034),
+	.fill = fill_rewrite,
+	.rows = 200,
+	.columns = "oid oid!, rulename name!, ev_class oid!*, ev_type char!, "
+"ev_enabled char!, is_instead bool!, "
+"ev_qual pg_node_tree!, ev_action pg_node_tree!"},
+};
+GW_RELATIONS(class);

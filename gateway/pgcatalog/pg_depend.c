@@ -1,0 +1,337 @@
+/* pg_depend and pg_shdepend. As in PostgreSQL, a dependency on a built-in object
+ * has no row. */
+#include "gateway/pgcatalog/class.h"
+#include "sql/bind/user_type.h"
+
+enum { NORMAL = 'n', AUTOMATIC = 'a', INTERNAL = 'i', EXTENSION = 'e' };
+
+struct address {
+	uint32_t catalog, oid, attnum;
+};
+
+static struct address
+relation(uint32_t oid, uint32_t attnum)
+{
+	return (struct address){GW_PG_CLASS, oid, attnum};
+}
+
+static struct address
+object(uint32_t catalog, uint32_t oid)
+{
+	return (struct address){catalog, oid, 0};
+}
+
+static struct err *
+depend(struct gw_fill *f, struct address x, struct address on, char kind)
+{
+	gw_set_int(f, "classid", x.catalog);
+	gw_set_int(f, "objid", x.oid);
+	gw_set_int(f, "objsubid", x.attnum);
+	gw_set_int(f, "refclassid", on.catalog);
+	gw_set_int(f, "refobjid", on.oid);
+	gw_set_int(f, "refobjsubid", on.attnum);
+	gw_set_char(f, "deptype", kind);
+	return gw_emit(f);
+}
+
+/* ---- what columns and expressions need ---- */
+
+static struct err *
+on_type(struct gw_fill *f, struct address x, uint32_t type)
+{
+	if (ex_type_kind(type) == EX_KIND_BUILTIN)
+		return NULL;
+	return depend(f, x, object(GW_PG_TYPE, type), NORMAL);
+}
+
+static struct err *
+on_column_type(struct gw_fill *f, struct address x, const struct cl_column *c)
+{
+	return on_type(f, x, c->domain ? c->domain : c->type);
+}
+
+/* On the columns that the text names, or else on the whole table. */
+static struct err *
+on_columns(struct gw_fill *f, struct address x, const struct cl_table *t,
+    struct str sql, char kind)
+{
+	uint32_t *attnums, n = gw_named_columns(f->scratch, t, sql, &attnums);
+
+	attnums = arena_dup(f->arena, attnums, (n + 1) * sizeof *attnums);
+	for (uint32_t i = 0; i < n || i == 0; i++)
+		TRY(depend(f, x, relation(cl_table_oid(t), attnums[i]), kind));
+	return NULL;
+}
+
+static struct err *
+on_references(struct gw_fill *f, struct address x, struct str sql,
+    const struct cl_reference *references, uint32_t n)
+{
+	for (const struct cl_reference *r = references; n--; r++) {
+		const struct cl_object *o = cl_relation_by_id(f->catalog, r->id);
+
+		if (r->kind == CL_TYPE && !cl_reference_is_label(r))
+			TRY(on_type(f, x, r->id));
+		else if (r->kind == CL_TABLE && o)
+			TRY(on_columns(f, x, &o->u.table, sql, NORMAL));
+		else if (r->kind != CL_TYPE && o)
+			TRY(depend(f, x, relation(cl_object_oid(o), 0), NORMAL));
+	}
+	return NULL;
+}
+
+static struct err *
+on_stored(struct gw_fill *f, struct address x, const struct cl_stored_sql *s)
+{
+	return on_references(f, x, s->text, s->references, s->n_references);
+}
+
+static struct err *
+on_default(struct gw_fill *f, struct address x, const struct cl_column *c)
+{
+	size_t at = 0;
+	uint32_t oid;
+
+	while ((oid = sql_default_next_sequence(c->default_sql, &at)))
+		TRY(depend(f, x, relation(oid, 0), NORMAL));
+	if (c->generated)
+		return on_stored(f, x, c->generated);
+	return on_references(
+	    f, x, c->default_sql, c->default_types, c->n_default_types);
+}
+
+/* ---- relations ---- */
+
+static struct err *
+of_columns(struct gw_fill *f, const struct gw_pg_class *c)
+{
+	uint32_t attnum = 0;
+
+	for (uint32_t i = 0; i < c->n_columns; i++) {
+		const struct cl_column *column = &c->columns[i];
+		struct address value;
+
+		attnum += !(column->flags & CL_COL_HIDDEN);
+		if (column->flags & (CL_COL_HIDDEN | CL_COL_DROPPED))
+			continue;
+		TRY(on_column_type(f, relation(c->oid, attnum), column));
+		if (!gw_has_default(column))
+			continue;
+		value = object(GW_PG_ATTRDEF, sql_part_oid(c->oid, attnum));
+		TRY(depend(f, value, relation(c->oid, attnum),
+		    column->generated ? INTERNAL : AUTOMATIC));
+		TRY(on_default(f, value, column));
+	}
+	return NULL;
+}
+
+static struct err *
+of_checks(struct gw_fill *f, const struct cl_object *o,
+    const struct cl_check *checks, uint32_t n)
+{
+	for (uint32_t i = 0; i < n; i++) {
+		struct address x = object(GW_PG_CONSTRAINT, sql_check_oid(o, i));
+
+		if (o->kind == CL_TABLE)
+			TRY(on_columns(f, x, &o->u.table,
+			    checks[i].condition.text, AUTOMATIC));
+		else
+			TRY(depend(f, x, object(GW_PG_TYPE, sql_type_oid(o)),
+			    AUTOMATIC));
+		TRY(on_stored(f, x, &checks[i].condition));
+	}
+	return NULL;
+}
+
+/* The index of a constraint is part of it, and the constraint has the columns.
+ */
+static struct err *
+of_index(struct gw_fill *f, const struct gw_pg_class *c)
+{
+	struct address x = relation(c->oid, 0);
+	uint32_t table = cl_table_oid(c->table);
+	bool whole = false;
+
+	if (!c->index || c->index->constraint) {
+		TRY(depend(f, x, object(GW_PG_CONSTRAINT, c->oid), INTERNAL));
+		x.catalog = GW_PG_CONSTRAINT;
+	}
+	for (uint32_t i = 0; i < gw_index_n_columns(c); i++) {
+		uint32_t attnum = gw_index_column(c, i).attnum;
+
+		if (attnum || !whole)
+			TRY(depend(f, x, relation(table, attnum), AUTOMATIC));
+		whole |= !attnum;
+	}
+	return NULL;
+}
+
+static struct err *
+of_sequence(struct gw_fill *f, uint32_t oid, const struct cl_sequence *q)
+{
+	const struct cl_table *t = cl_catalog_table(f->catalog, q->table);
+
+	if (!t)
+		return NULL;
+	return depend(f, relation(oid, 0),
+	    relation(cl_table_oid(t), gw_attnum(t, q->column)),
+	    q->identity ? INTERNAL : AUTOMATIC);
+}
+
+static struct err *
+of_array(struct gw_fill *f, uint32_t type)
+{
+	return depend(f, object(GW_PG_TYPE, type | EX_USER_ARRAY),
+	    object(GW_PG_TYPE, type), INTERNAL);
+}
+
+static struct err *
+of_class(struct gw_fill *f, const struct gw_pg_class *c)
+{
+	struct address x = relation(c->oid, 0), type;
+
+	if (c->system)
+		return NULL;
+	if (c->kind == 'i')
+		return of_index(f, c);
+	if (c->kind != 'c')
+		TRY(depend(f, x, object(GW_PG_NAMESPACE, c->schema), NORMAL));
+	if (c->kind == 'S')
+		return of_sequence(f, c->oid, &c->object->u.sequence);
+	type = object(GW_PG_TYPE, sql_type_oid(c->object));
+	TRY(of_columns(f, c));
+	if (c->kind == 'c')
+		return depend(f, x, type, INTERNAL);
+	TRY(depend(f, type, x, INTERNAL));
+	TRY(of_array(f, type.oid));
+	if (c->table)
+		return of_checks(
+		    f, c->object, c->table->checks, c->table->n_checks);
+	TRY(depend(f, object(GW_PG_REWRITE, c->oid), x, INTERNAL));
+	return on_stored(
+	    f, object(GW_PG_REWRITE, c->oid), &c->object->u.view.definition);
+}
+
+/* ---- other objects ---- */
+
+static struct err *
+of_foreign(struct gw_fill *f, const struct cl_object *o)
+{
+	const struct cl_foreign *k = &o->u.foreign;
+	const struct cl_table *child = gw_shown_table(f->env, k->table);
+	const struct cl_table *parent = cl_catalog_table(f->catalog, k->parent);
+	struct address x = object(GW_PG_CONSTRAINT, cl_object_oid(o));
+
+	if (o->unnamed || !child || !parent)
+		return NULL;
+	for (uint32_t i = 0; i < k->n_columns; i++) {
+		TRY(depend(f, x,
+		    relation(
+			cl_table_oid(child), gw_attnum(child, k->columns[i])),
+		    AUTOMATIC));
+		TRY(depend(f, x,
+		    relation(cl_table_oid(parent), gw_attnum(parent, k->refs[i])),
+		    NORMAL));
+	}
+	return depend(
+	    f, x, relation(gw_referenced_index(f->catalog, k), 0), NORMAL);
+}
+
+static struct err *
+of_type(struct gw_fill *f, const struct cl_object *o)
+{
+	const struct cl_type *t = &o->u.type;
+	struct address x = object(GW_PG_TYPE, sql_type_oid(o));
+	uint32_t multirange = ex_range_multirange(x.oid);
+
+	if (o->unnamed || !gw_schema_is_local(f->env, t->schema))
+		return NULL;
+	TRY(depend(f, x, object(GW_PG_NAMESPACE, t->schema), NORMAL));
+	TRY(of_array(f, x.oid));
+	if (multirange) {
+		TRY(depend(f, object(GW_PG_TYPE, multirange), x, INTERNAL));
+		TRY(of_array(f, multirange));
+	}
+	TRY(on_column_type(f, x, &t->base));
+	TRY(on_default(f, x, &t->base));
+	return of_checks(f, o, t->checks, t->n_checks);
+}
+
+static struct err *
+fill_depend(struct gw_fill *f)
+{
+	const struct cl_object *o;
+
+	TRY(depend(f, object(GW_PG_LANGUAGE, GW_PLPGSQL_LANGUAGE),
+	    object(GW_PG_EXTENSION, GW_PLPGSQL_EXTENSION), EXTENSION));
+	for (size_t at = 0; (o = cl_each(f->catalog, CL_EXTENSION, &at));)
+		if (!o->unnamed &&
+		    gw_schema_is_local(f->env, o->u.extension.schema))
+			TRY(depend(f, object(GW_PG_EXTENSION, o->id),
+			    object(GW_PG_NAMESPACE, o->u.extension.schema),
+			    NORMAL));
+	for (size_t at = 0; (o = cl_each(f->catalog, CL_TYPE, &at));)
+		TRY(of_type(f, o));
+	for (size_t at = 0; (o = cl_each(f->catalog, CL_FOREIGN, &at));)
+		TRY(of_foreign(f, o));
+	return gw_each_class(f, NULL, of_class);
+}
+
+/* ---- pg_shdepend: owners ---- */
+
+static struct err *
+owned(struct gw_fill *f, struct address x, uint32_t owner)
+{
+	if (!owner || owner == CL_ROLE_POSTGRES)
+		return NULL;
+	gw_set_int(
+	    f, "dbid", x.catalog == GW_PG_DATABASE ? 0 : f->env->database);
+	gw_set_int(f, "classid", x.catalog);
+	gw_set_int(f, "objid", x.oid);
+	gw_set_int(f, "refclassid", GW_PG_AUTHID);
+	gw_set_int(f, "refobjid", owner);
+	gw_set_char(f, "deptype", 'o');
+	return gw_emit(f);
+}
+
+static struct err *
+owned_class(struct gw_fill *f, const struct gw_pg_class *c)
+{
+	return c->kind == 'i' || c->kind == 'c'
+		   ? NULL
+		   : owned(f, relation(c->oid, 0), c->owner);
+}
+
+static struct err *
+fill_shdepend(struct gw_fill *f)
+{
+	const struct cl_object *o;
+
+	for (size_t at = 0; (o = cl_each(f->catalog, CL_DATABASE, &at));)
+		TRY(owned(f, object(GW_PG_DATABASE, o->id), o->u.database.owner));
+	for (size_t at = 0; (o = cl_each(f->catalog, CL_SCHEMA, &at));)
+		if (gw_schema_is_local(f->env, o->id))
+			TRY(owned(f, object(GW_PG_NAMESPACE, o->id),
+			    o->u.schema.owner));
+	for (size_t at = 0; (o = cl_each(f->catalog, CL_TYPE, &at));)
+		if (gw_schema_is_local(f->env, o->u.type.schema))
+			TRY(owned(f, object(GW_PG_TYPE, sql_type_oid(o)),
+			    o->u.type.owner));
+	return gw_each_class(f, NULL, owned_class);
+}
+
+static const struct gw_relation relations[] = {
+    {GW_TABLE(2608, "pg_depend", 10051, 10050),
+	.fill = fill_depend,
+	.rows = 10000,
+	.columns = "classid oid!, objid oid!, objsubid int4!, "
+"refclassid oid!, refobjid oid!, refobjsubid int4!, "
+"deptype char!"},
+    {GW_TABLE(1214, "pg_shdepend", 10060, 10059),
+	.fill = fill_shdepend,
+	.rows = 10,
+	.shared = true,
+	.columns = "dbid oid!, classid oid!, objid oid!, objsubid int4!, "
+"refclassid oid!, refobjid oid!, deptype char!"},
+};
+GW_RELATIONS(depend);

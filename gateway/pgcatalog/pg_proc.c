@@ -1,0 +1,259 @@
+/* pg_proc, pg_aggregate, pg_operator, pg_cast and pg_language. */
+#include "expr/agg/agg.h"
+#include "expr/scalar/reg.h"
+#include "expr/scalar/system_types.h"
+#include "gateway/pgcatalog/class.h"
+
+#define LANGUAGE_INTERNAL 12u
+#define SET_ROWS          1000
+/* pg_dump takes casts with OIDs below CL_ID_FIRST for built-in ones. */
+#define CAST_FIRST 10000u
+
+/* ---- pg_proc ---- */
+
+static void
+begin_routine(struct gw_fill *f, uint32_t id, const char *name, uint32_t schema,
+    char kind)
+{
+	gw_set_int(f, "oid", id);
+	gw_set_text(f, "proname", name);
+	gw_set_int(f, "pronamespace", schema);
+	gw_set_int(f, "proowner", CL_ROLE_POSTGRES);
+	gw_set_int(f, "prolang", LANGUAGE_INTERNAL);
+	gw_set_int(f, "procost", 1);
+	gw_set_char(f, "prokind", kind);
+	gw_set_char(f, "provolatile", 'i');
+	gw_set_char(f, "proparallel", 's');
+	gw_set_text(f, "prosrc", name);
+}
+
+/* Output columns are OUT arguments that follow the others. */
+static void
+set_arguments(struct gw_fill *f, const struct ex_func *func)
+{
+	uint32_t n = func->n_args + func->columns.n;
+	uint32_t *types = NEW_N(f->scratch, uint32_t, n + 1);
+	struct str *modes = NEW_N(f->scratch, struct str, n + 1);
+	struct str *names = NEW_N(f->scratch, struct str, n + 1);
+
+	for (uint32_t i = 0; i < func->n_args; i++) {
+		types[i] = func->args[i];
+		modes[i] = STR("i");
+		names[i] = str_c(func->names ? func->names[i] : "");
+	}
+	if (func->variadic) {
+		uint32_t *last = &types[func->n_args - 1];
+
+		gw_set_int(f, "provariadic", *last);
+		modes[func->n_args - 1] = STR("v");
+		*last = ex_type_array(*last) ? ex_type_array(*last) : *last;
+	}
+	for (uint32_t i = 0; i < func->columns.n; i++) {
+		types[func->n_args + i] = func->columns.fields[i].type;
+		modes[func->n_args + i] = STR("o");
+		names[func->n_args + i] = str_c(func->columns.fields[i].name);
+	}
+	gw_set_ints(f, "proargtypes", types, func->n_args);
+	if (func->variadic || func->columns.n) {
+		gw_set_ints(f, "proallargtypes", types, n);
+		gw_set_strs(f, "proargmodes", modes, n);
+	}
+	if (func->names || func->columns.n)
+		gw_set_strs(f, "proargnames", names, n);
+}
+
+/* Schema skaidb is not in pg_namespace, so its functions are left out. */
+static struct err *
+emit_function(struct gw_fill *f, const struct ex_func *func)
+{
+	static const char volatility[] = {
+	    [EX_IMMUTABLE] = 'i', [EX_STABLE] = 's', [EX_VOLATILE] = 'v'};
+	const char *dot = strchr(func->name, '.');
+
+	if (str_has_prefix(str_c(func->name), STR("skaidb.")))
+		return NULL;
+	begin_routine(f, func->id, dot ? dot + 1 : func->name,
+	    dot ? SQL_SCHEMA_INFORMATION : SQL_SCHEMA_CATALOG, 'f');
+	gw_set_int(f, "prorows", func->set ? SET_ROWS : 0);
+	gw_set_bool(f, "proisstrict", func->strict);
+	gw_set_bool(f, "proretset", func->set != NULL);
+	gw_set_char(f, "provolatile", volatility[func->volatility]);
+	gw_set_int(f, "pronargs", func->n_args);
+	gw_set_int(f, "pronargdefaults", func->n_opt);
+	gw_set_int(f, "prorettype", func->ret);
+	set_arguments(f, func);
+	return gw_emit(f);
+}
+
+static struct err *
+emit_aggregate(struct gw_fill *f, const struct ex_agg *g)
+{
+	begin_routine(f, g->id, g->name, SQL_SCHEMA_CATALOG,
+	    g->kind == EX_AGG_WINDOW ? 'w' : 'a');
+	gw_set_int(f, "pronargs", g->n_args);
+	gw_set_int(f, "prorettype", g->ret);
+	gw_set_ints(f, "proargtypes", g->args, g->n_args);
+	return gw_emit(f);
+}
+
+static struct err *
+fill_proc(struct gw_fill *f)
+{
+	const struct ex_func *func;
+	const struct ex_agg *g;
+	uint32_t oid;
+
+	if (gw_key_oid(f, "oid", &oid)) {
+		if (ex_func(oid))
+			return emit_function(f, ex_func(oid));
+		return ex_agg(oid) ? emit_aggregate(f, ex_agg(oid)) : NULL;
+	}
+	for (size_t i = 0; (func = ex_func_at(i)); i++)
+		TRY(emit_function(f, func));
+	for (size_t i = 0; (g = ex_agg_at(i)); i++)
+		TRY(emit_aggregate(f, g));
+	return NULL;
+}
+
+/* The steps of an aggregate are not functions that SQL can call. */
+static struct err *
+fill_aggregate(struct gw_fill *f)
+{
+	const struct ex_agg *g;
+
+	for (size_t i = 0; (g = ex_agg_at(i)); i++) {
+		if (g->kind == EX_AGG_WINDOW)
+			continue;
+		gw_set_int(f, "aggfnoid", g->id);
+		gw_set_char(f, "aggkind",
+		    g->kind == EX_AGG_ORDERED        ? 'o'
+		    : g->kind == EX_AGG_HYPOTHETICAL ? 'h'
+						     : 'n');
+		gw_set_int(f, "aggnumdirectargs",
+		    g->kind == EX_AGG_ORDERED ? g->n_args - 1
+					      : g->kind == EX_AGG_HYPOTHETICAL);
+		gw_set_char(f, "aggfinalmodify", 'r');
+		gw_set_char(f, "aggmfinalmodify", 'r');
+		gw_set_int(f, "aggtranstype", EX_INTERNAL);
+		TRY(gw_emit(f));
+	}
+	return NULL;
+}
+
+/* ---- pg_operator, pg_cast ---- */
+
+static struct err *
+fill_operator(struct gw_fill *f)
+{
+	const struct ex_op *op;
+
+	for (size_t i = 0; (op = ex_op_at(i)); i++) {
+		gw_set_int(f, "oid", EX_OPERATOR_BASE + op->func);
+		gw_set_text(f, "oprname", op->name);
+		gw_set_int(f, "oprnamespace", SQL_SCHEMA_CATALOG);
+		gw_set_int(f, "oprowner", CL_ROLE_POSTGRES);
+		gw_set_char(f, "oprkind", op->left ? 'b' : 'l');
+		gw_set_int(f, "oprleft", op->left);
+		gw_set_int(f, "oprright", op->right);
+		gw_set_int(f, "oprresult", ex_func(op->func)->ret);
+		gw_set_int(f, "oprcode", op->func);
+		TRY(gw_emit(f));
+	}
+	return NULL;
+}
+
+static struct err *
+fill_cast(struct gw_fill *f)
+{
+	static const char contexts[] = {
+	    [EX_IMPLICIT] = 'i', [EX_ASSIGNMENT] = 'a', [EX_EXPLICIT] = 'e'};
+	const struct ex_cast *k;
+
+	for (uint32_t i = 0; (k = ex_cast_at(i)); i++) {
+		gw_set_int(f, "oid", CAST_FIRST + i);
+		gw_set_int(f, "castsource", k->from);
+		gw_set_int(f, "casttarget", k->to);
+		gw_set_int(f, "castfunc", k->func);
+		gw_set_char(f, "castcontext", contexts[k->least]);
+		gw_set_char(f, "castmethod", k->func ? 'f' : 'b');
+		TRY(gw_emit(f));
+	}
+	return NULL;
+}
+
+/* ---- pg_language ---- */
+
+static struct err *
+fill_language(struct gw_fill *f)
+{
+	static const struct {
+		uint32_t oid;
+		const char *name;
+		bool trusted;
+	} languages[] = {{LANGUAGE_INTERNAL, "internal", false},
+	    {13, "c", false}, {14, "sql", true},
+	    {GW_PLPGSQL_LANGUAGE, "plpgsql", true}};
+
+	for (size_t i = 0; i < sizeof languages / sizeof *languages; i++) {
+		gw_set_int(f, "oid", languages[i].oid);
+		gw_set_text(f, "lanname", languages[i].name);
+		gw_set_int(f, "lanowner", CL_ROLE_POSTGRES);
+		gw_set_bool(
+		    f, "lanispl", languages[i].oid == GW_PLPGSQL_LANGUAGE);
+		gw_set_bool(f, "lanpltrusted", languages[i].trusted);
+		TRY(gw_emit(f));
+	}
+	return NULL;
+}
+
+static const struct gw_relation relations[] = {
+    {GW_TABLE(1255, "pg_proc", 81, 272),
+	.fill = fill_proc,
+	.rows = 2500,
+	.columns = "oid oid!*, proname name!, pronamespace oid!, "
+"proowner oid!, prolang oid!, procost float4!, "
+"prorows float4!, provariadic oid!, prosupport regproc!, "
+"prokind char!, prosecdef bool!, proleakproof bool!, "
+"proisstrict bool!, proretset bool!, provolatile char!, "
+"proparallel char!, pronargs int2!, "
+"pronargdefaults int2!, prorettype oid!, "
+"proargtypes oidvector!, proallargtypes oid[], "
+"proargmodes char[], proargnames text[], "
+"proargdefaults pg_node_tree, protrftypes oid[], "
+"prosrc text!, probin text, prosqlbody pg_node_tree, "
+"proconfig text[], proacl aclitem[]"},
+    {GW_TABLE(2600, "pg_aggregate", 10027, 10026),
+	.fill = fill_aggregate,
+	.rows = 150,
+	.columns = "aggfnoid regproc!, aggkind char!, "
+"aggnumdirectargs int2!, aggtransfn regproc!, "
+"aggfinalfn regproc!, aggcombinefn regproc!, "
+"aggserialfn regproc!, aggdeserialfn regproc!, "
+"aggmtransfn regproc!, aggminvtransfn regproc!, "
+"aggmfinalfn regproc!, aggfinalextra bool!, "
+"aggmfinalextra bool!, aggfinalmodify char!, "
+"aggmfinalmodify char!, aggsortop oid!, "
+"aggtranstype oid!, aggtransspace int4!, "
+"aggmtranstype oid!, aggmtransspace int4!, "
+"agginitval text, aggminitval text"},
+    {GW_TABLE(2617, "pg_operator", 10009, 10008),
+	.fill = fill_operator,
+	.rows = 700,
+	.columns = "oid oid!, oprname name!, oprnamespace oid!, "
+"oprowner oid!, oprkind char!, oprcanmerge bool!, "
+"oprcanhash bool!, oprleft oid!, oprright oid!, "
+"oprresult oid!, oprcom oid!, oprnegate oid!, "
+"oprcode regproc!, oprrest regproc!, oprjoin regproc!"},
+    {GW_TABLE(2605, "pg_cast", 10043, 10042),
+	.fill = fill_cast,
+	.rows = 200,
+	.columns = "oid oid!, castsource oid!, casttarget oid!, "
+"castfunc oid!, castcontext char!, castmethod char!"},
+    {GW_TABLE(2612, "pg_language", 10021, 10020),
+	.fill = fill_language,
+	.rows = 4,
+	.columns = "oid oid!, lanname name!, lanowner oid!, lanispl bool!, "
+"lanpltrusted bool!, lanplcallfoid oid!, laninline oid!, "
+"lanvalidator oid!, lanacl aclitem[]"},
+};
+GW_RELATIONS(proc);

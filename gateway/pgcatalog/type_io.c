@@ -1,0 +1,119 @@
+/* The input and output functions of types, by whose names drivers recognise
+ * arrays and choose their decoders, and how PostgreSQL stores each type. */
+#include "expr/scalar/reg.h"
+#include "expr/scalar/system_types.h"
+#include "expr/text/collation.h"
+#include "gateway/pgcatalog/class.h"
+
+/* The forms of array, enum, range and other types are listed under the
+ * pseudo-type that stands for them all. */
+static const struct {
+	uint32_t type;
+	struct gw_type_form form;
+} forms[] = {
+#define IO(type_, stem, n, in, out, recv, send_, align_, storage_)             \
+	{type_, {.input = in,                                                  \
+		    .output = out,                                             \
+		    .receive = recv,                                           \
+		    .send = send_,                                             \
+		    .align = align_,                                           \
+		    .storage = storage_}},
+#define IO_SEND IO
+#include "gateway/pgcatalog/type_io.def"
+#undef IO
+#undef IO_SEND
+};
+
+uint32_t
+gw_type_family(uint32_t type)
+{
+	if (ex_type_is_vector(type))
+		return type;
+	if (ex_type_elem(type))
+		return EX_ANYARRAY;
+	if (ex_type_kind(type) == EX_KIND_ENUM)
+		return EX_ANYENUM;
+	if (ex_type_is_record(type))
+		return EX_RECORD;
+	if (ex_range_multirange(type))
+		return EX_ANYRANGE;
+	return ex_multirange_range(type) ? EX_ANYMULTIRANGE : type;
+}
+
+struct gw_type_form
+gw_type_form(uint32_t type)
+{
+	const struct ex_type *t = ex_type(type);
+	struct gw_type_form form = {.align = 'i', .storage = 'p'};
+	uint32_t family = gw_type_family(type);
+
+	for (size_t i = 0; i < sizeof forms / sizeof *forms; i++) {
+		if (forms[i].type != family)
+			continue;
+		form = forms[i].form;
+		break;
+	}
+	form.length = family == EX_ANYENUM ? 4 : t ? t->len : -1;
+	form.by_value = form.length > 0 && form.length <= 8 && type != EX_TID &&
+			type != EX_MACADDR && type != EX_MACADDR8;
+	if (family == EX_ANYARRAY && type != family &&
+	    gw_type_form(ex_type_elem(type)).align == 'd')
+		form.align = 'd';
+	return form;
+}
+
+uint32_t
+gw_collation_oid(uint32_t type, uint32_t collation)
+{
+	if (!ex_type_is_collatable(type))
+		return 0;
+	if (!collation && (type == EX_NAME || type == EX_NAME_ARRAY))
+		(void)ex_collation_find(STR("C"), &collation);
+	return ex_collation_oid(collation);
+}
+
+/* ---- functions ---- */
+
+/* No SQL value has the type `internal`, so nothing calls a receive function.
+ */
+BODY(io_input)
+{
+	int32_t typmod = n == 3 ? (int32_t)args[2].u.i : -1;
+
+	return ex_in(ctx->arena, ctx->env, out->type, typmod, args[0].u.s, out);
+}
+
+BODY(io_output)
+{
+	struct buf b;
+
+	UNUSED(n);
+	buf_init(&b, ctx->arena);
+	if (out->type == EX_BYTEA)
+		ex_send(&b, args[0]);
+	else
+		ex_out(&b, ctx->env, args[0]);
+	ex_set_str(out, buf_view(&b));
+	return NULL;
+}
+
+#define READER(id_, name_, type, n, first)                                     \
+	{                                                                      \
+		.id = id_, .name = name_, .ret = type, .n_args = n,            \
+		.args = {first, EX_OID, EX_INT4}, .fn = io_input,              \
+		.strict = true, .volatility = EX_STABLE                        \
+	}
+#define IO(type, stem, n, in, out, recv, send, align, storage)                 \
+	READER(in, stem "in", type, n, EX_CSTRING),                            \
+	    FN_STABLE(out, stem "out", io_output, EX_CSTRING, type),           \
+	    READER(recv, stem "recv", type, n, EX_INTERNAL),
+#define IO_SEND(type, stem, n, in, out, recv, send, align, storage)            \
+	IO(type, stem, n, in, out, recv, send, align, storage)                 \
+	FN_STABLE(send, stem "send", io_output, EX_BYTEA, type),
+
+static const struct ex_func funcs[] = {
+#include "gateway/pgcatalog/type_io.def"
+    READER(GW_FN_DOMAIN_IN, "domain_in", EX_ANY, 3, EX_CSTRING),
+    READER(GW_FN_DOMAIN_RECV, "domain_recv", EX_ANY, 3, EX_INTERNAL),
+};
+GW_FUNCTIONS(type_io);

@@ -40,8 +40,8 @@ next_routine(struct walk *w, struct routine *out)
 
 	w->next++;
 	if (o) {
-		*out = (struct routine){
-		    EX_OPERATOR_BASE + o->func, o->name, 2, {o->left, o->right}};
+		*out = (struct routine){EX_OPERATOR_BASE + o->func, o->name, 2,
+		    {o->left, o->right}};
 	} else if (f) {
 		*out = (struct routine){f->id, f->name, f->n_args, {0}};
 		memcpy(out->args, f->args, f->n_args * sizeof *f->args);

@@ -4,8 +4,8 @@
 #include "expr/text/collation.h"
 #include "expr/type_impl.h"
 
-/* The first collations have PostgreSQL's OIDs.  The OID of any other is its number
- * with the highest bit set. */
+/* The first collations have PostgreSQL's OIDs.  The OID of any other is its
+ * number with the highest bit set. */
 #define OTHER_COLLATION 0x80000000u
 static const struct {
 	uint32_t id;
@@ -122,8 +122,8 @@ put_name(struct buf *b, const struct ex_env *env, uint32_t reg, uint32_t id)
 	if (reg == EX_REGCOLLATION && (id & OTHER_COLLATION))
 		name =
 		    str_c(ex_collation_name(b->arena, id & ~OTHER_COLLATION));
-	if (env->names && (reg == EX_REGROLE || reg == EX_REGNAMESPACE ||
- reg == EX_REGTYPE))
+	if (env->names &&
+	    (reg == EX_REGROLE || reg == EX_REGNAMESPACE || reg == EX_REGTYPE))
 		name = env->names->name(env->arg, reg, id);
 	if (name.len)
 		ex_put_ident(b, name);

@@ -2,6 +2,7 @@
 #include "gateway/commands/create.h"
 #include "gateway/ddl/ddl_define.h"
 #include "gateway/ddl/depend.h"
+#include "gateway/sysview/virtual.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/view.h"
 
@@ -60,7 +61,7 @@ gw_util_view(struct gw_session *s, struct gw_portal *p)
 		temporary = true;
 	}
 	TRY(gw_creation_schema(p, &cv->name, temporary, &v->schema));
-	if (sql_find_virtual(p->arena, &p->env, &cv->name))
+	if (gw_virtual_find(p->arena, &p->env, &cv->name))
 		return ERR(p->arena, ERRCODE_DUPLICATE_TABLE,
 		    "relation \"%s\" already exists", cv->name.name);
 	TRY(gw_check_columns(p->arena, v->columns, v->n_columns));

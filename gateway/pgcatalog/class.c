@@ -105,7 +105,8 @@ serves_foreign_key(const struct cl_catalog *c, const struct cl_index *x)
 }
 
 bool
-gw_class_by_oid(const struct sql_env *env, uint32_t oid, struct gw_pg_class *out)
+gw_class_by_oid(
+    const struct sql_env *env, uint32_t oid, struct gw_pg_class *out)
 {
 	const struct gw_system *s = gw_system_by_oid(oid);
 	uint32_t table = sql_pkey_table(oid);

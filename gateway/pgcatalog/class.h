@@ -35,7 +35,8 @@ struct gw_pg_class {
 	const struct cl_object *object;
 	const struct gw_system *system;
 	const struct cl_table *table; /* a table, or the table of an index */
-	const struct cl_index *index; /* NULL for the index of the table's key */
+	const struct cl_index
+	    *index; /* NULL for the index of the table's key */
 	/* Of a table, view or composite type; hidden ones included. */
 	const struct cl_column *columns;
 	uint32_t n_columns;
@@ -49,7 +50,8 @@ bool gw_class_by_oid(
 /* The table with this id, if the current database shows it; else NULL. */
 const struct cl_table *gw_shown_table(const struct sql_env *env, uint32_t id);
 /* Visits the relation that the key column names, or else all relations. */
-typedef struct err *gw_class_visit(struct gw_fill *f, const struct gw_pg_class *c);
+typedef struct err *gw_class_visit(
+    struct gw_fill *f, const struct gw_pg_class *c);
 struct err *gw_each_class(
     struct gw_fill *f, const char *key, gw_class_visit *visit);
 /* Visits the indexes of a table, that of its key first. */
@@ -65,8 +67,9 @@ bool gw_has_trait(struct gw_fill *f, uint32_t id, enum gw_trait trait);
 
 /* The columns of an index, INCLUDE columns last. */
 struct gw_index_column {
-	const struct cl_column *column;    /* NULL: an expression */
-	const struct cl_index_column *key; /* NULL: INCLUDE, or the table's key */
+	const struct cl_column *column; /* NULL: an expression */
+	const struct cl_index_column
+	    *key; /* NULL: INCLUDE, or the table's key */
 	uint32_t type, attnum;
 };
 uint32_t gw_index_n_keys(const struct gw_pg_class *index);
@@ -87,8 +90,10 @@ void gw_set_tree(struct gw_fill *f, const char *column, const char *kind,
 
 /* ---- pg_constraint.c ---- */
 
-/* Lists the attnums of the columns that an expression names; returns how many. */
-uint32_t gw_named_columns(struct arena *a, const struct cl_table *t, struct str sql, uint32_t **attnums);
+/* Lists the attnums of the columns that an expression names; returns how many.
+ */
+uint32_t gw_named_columns(struct arena *a, const struct cl_table *t,
+    struct str sql, uint32_t **attnums);
 
 /* ---- type_io.c ---- */
 

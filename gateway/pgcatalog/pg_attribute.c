@@ -167,21 +167,19 @@ fill_attrdef(struct gw_fill *f)
 }
 
 static const struct gw_relation relations[] = {
-    {GW_TABLE(1249, "pg_attribute", 75, 270),
-	.fill = fill_attribute,
+    {GW_TABLE(1249, "pg_attribute", 75, 270), .fill = fill_attribute,
 	.rows = 20000,
 	.columns = "attrelid oid!*, attname name!, atttypid oid!, "
-"attstattarget int4!, attlen int2!, attnum int2!, "
-"attndims int4!, attcacheoff int4!, atttypmod int4!, "
-"attbyval bool!, attalign char!, attstorage char!, "
-"attcompression char!, attnotnull bool!, atthasdef bool!, "
-"atthasmissing bool!, attidentity char!, "
-"attgenerated char!, attisdropped bool!, "
-"attislocal bool!, attinhcount int4!, attcollation oid!, "
-"attacl aclitem[], attoptions text[], "
-"attfdwoptions text[], attmissingval anyarray"},
-    {GW_TABLE(2604, "pg_attrdef", 10001, 10000),
-	.fill = fill_attrdef,
+		   "attstattarget int4!, attlen int2!, attnum int2!, "
+		   "attndims int4!, attcacheoff int4!, atttypmod int4!, "
+		   "attbyval bool!, attalign char!, attstorage char!, "
+		   "attcompression char!, attnotnull bool!, atthasdef bool!, "
+		   "atthasmissing bool!, attidentity char!, "
+		   "attgenerated char!, attisdropped bool!, "
+		   "attislocal bool!, attinhcount int4!, attcollation oid!, "
+		   "attacl aclitem[], attoptions text[], "
+		   "attfdwoptions text[], attmissingval anyarray"},
+    {GW_TABLE(2604, "pg_attrdef", 10001, 10000), .fill = fill_attrdef,
 	.rows = 1000,
 	.columns = "oid oid!, adrelid oid!*, adnum int2!, adbin pg_node_tree!"},
 };

@@ -68,7 +68,8 @@ table_options(struct gw_fill *f, const struct cl_table *t)
 		list = cl_options_set(a, list, STR("replication"),
 		    str_c(arena_printf(a, "%u", p->replication)));
 	if (p && p->kind == CL_PLACE_PINS)
-		list = cl_options_set(a, list, STR("nodes"), pinned_nodes(f, p));
+		list =
+		    cl_options_set(a, list, STR("nodes"), pinned_nodes(f, p));
 	if (by.len)
 		list = cl_options_set(a, list, STR("distribute_by"), by);
 	if (t->unmirrored)
@@ -348,46 +349,40 @@ fill_rewrite(struct gw_fill *f)
 }
 
 static const struct gw_relation relations[] = {
-    {GW_TABLE(1259, "pg_class", 83, 273),
-	.fill = fill_class,
-	.rows = 2000,
+    {GW_TABLE(1259, "pg_class", 83, 273), .fill = fill_class, .rows = 2000,
 	.columns = "oid oid!*, relname name!*, relnamespace oid!, "
-"reltype oid!, reloftype oid!, relowner oid!, relam oid!, "
-"relfilenode oid!, reltablespace oid!, relpages int4!, "
-"reltuples float4!, relallvisible int4!, "
-"reltoastrelid oid!, relhasindex bool!, "
-"relisshared bool!, relpersistence char!, relkind char!, "
-"relnatts int2!, relchecks int2!, relhasrules bool!, "
-"relhastriggers bool!, relhassubclass bool!, "
-"relrowsecurity bool!, relforcerowsecurity bool!, "
-"relispopulated bool!, relreplident char!, "
-"relispartition bool!, relrewrite oid!, "
-"relfrozenxid xid!, relminmxid xid!, relacl aclitem[], "
-"reloptions text[], relpartbound pg_node_tree"},
-    {GW_TABLE(2610, "pg_index", 10007, 10006),
-	.fill = fill_index,
-	.rows = 1000,
+		   "reltype oid!, reloftype oid!, relowner oid!, relam oid!, "
+		   "relfilenode oid!, reltablespace oid!, relpages int4!, "
+		   "reltuples float4!, relallvisible int4!, "
+		   "reltoastrelid oid!, relhasindex bool!, "
+		   "relisshared bool!, relpersistence char!, relkind char!, "
+		   "relnatts int2!, relchecks int2!, relhasrules bool!, "
+		   "relhastriggers bool!, relhassubclass bool!, "
+		   "relrowsecurity bool!, relforcerowsecurity bool!, "
+		   "relispopulated bool!, relreplident char!, "
+		   "relispartition bool!, relrewrite oid!, "
+		   "relfrozenxid xid!, relminmxid xid!, relacl aclitem[], "
+		   "reloptions text[], relpartbound pg_node_tree"},
+    {GW_TABLE(2610, "pg_index", 10007, 10006), .fill = fill_index, .rows = 1000,
 	.columns = "indexrelid oid!*, indrelid oid!*, indnatts int2!, "
-"indnkeyatts int2!, indisunique bool!, "
-"indnullsnotdistinct bool!, indisprimary bool!, "
-"indisexclusion bool!, indimmediate bool!, "
-"indisclustered bool!, indisvalid bool!, "
-"indcheckxmin bool!, indisready bool!, indislive bool!, "
-"indisreplident bool!, indkey int2vector!, "
-"indcollation oidvector!, indclass oidvector!, "
-"indoption int2vector!, indexprs pg_node_tree, "
-"indpred pg_node_tree"},
-    {GW_TABLE(2224, "pg_sequence", 10105, 10104),
-	.fill = fill_sequence,
+		   "indnkeyatts int2!, indisunique bool!, "
+		   "indnullsnotdistinct bool!, indisprimary bool!, "
+		   "indisexclusion bool!, indimmediate bool!, "
+		   "indisclustered bool!, indisvalid bool!, "
+		   "indcheckxmin bool!, indisready bool!, indislive bool!, "
+		   "indisreplident bool!, indkey int2vector!, "
+		   "indcollation oidvector!, indclass oidvector!, "
+		   "indoption int2vector!, indexprs pg_node_tree, "
+		   "indpred pg_node_tree"},
+    {GW_TABLE(2224, "pg_sequence", 10105, 10104), .fill = fill_sequence,
 	.rows = 300,
 	.columns = "seqrelid oid!*, seqtypid oid!, seqstart int8!, "
-"seqincrement int8!, seqmax int8!, seqmin int8!, "
-"seqcache int8!, seqcycle bool!"},
-    {GW_TABLE(2618, "pg_rewrite", 10035, 10034),
-	.fill = fill_rewrite,
+		   "seqincrement int8!, seqmax int8!, seqmin int8!, "
+		   "seqcache int8!, seqcycle bool!"},
+    {GW_TABLE(2618, "pg_rewrite", 10035, 10034), .fill = fill_rewrite,
 	.rows = 200,
 	.columns = "oid oid!, rulename name!, ev_class oid!*, ev_type char!, "
-"ev_enabled char!, is_instead bool!, "
-"ev_qual pg_node_tree!, ev_action pg_node_tree!"},
+		   "ev_enabled char!, is_instead bool!, "
+		   "ev_qual pg_node_tree!, ev_action pg_node_tree!"},
 };
 GW_RELATIONS(class);

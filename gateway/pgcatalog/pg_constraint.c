@@ -138,7 +138,8 @@ emit_foreign(struct gw_fill *f, const struct cl_object *o)
 	const struct cl_table *child = gw_shown_table(f->env, k->table);
 	const struct cl_table *parent = cl_catalog_table(f->catalog, k->parent);
 	const struct cl_table *const tables[] = {parent, parent, child, child};
-	const uint32_t *const ids[] = {k->refs, k->refs, k->columns, k->columns};
+	const uint32_t *const ids[] = {
+	    k->refs, k->refs, k->columns, k->columns};
 
 	if (o->unnamed || !child || !parent)
 		return NULL;
@@ -214,18 +215,17 @@ fill_constraint(struct gw_fill *f)
 }
 
 static const struct gw_relation relations[] = {
-    {GW_TABLE(2606, "pg_constraint", 10003, 10002),
-	.fill = fill_constraint,
+    {GW_TABLE(2606, "pg_constraint", 10003, 10002), .fill = fill_constraint,
 	.rows = 1500,
 	.columns = "oid oid!, conname name!, connamespace oid!, "
-"contype char!, condeferrable bool!, condeferred bool!, "
-"convalidated bool!, conrelid oid!*, contypid oid!, "
-"conindid oid!, conparentid oid!, confrelid oid!*, "
-"confupdtype char!, confdeltype char!, "
-"confmatchtype char!, conislocal bool!, "
-"coninhcount int4!, connoinherit bool!, conkey int2[], "
-"confkey int2[], conpfeqop oid[], conppeqop oid[], "
-"conffeqop oid[], confdelsetcols int2[], conexclop oid[], "
-"conbin pg_node_tree"},
+		   "contype char!, condeferrable bool!, condeferred bool!, "
+		   "convalidated bool!, conrelid oid!*, contypid oid!, "
+		   "conindid oid!, conparentid oid!, confrelid oid!*, "
+		   "confupdtype char!, confdeltype char!, "
+		   "confmatchtype char!, conislocal bool!, "
+		   "coninhcount int4!, connoinherit bool!, conkey int2[], "
+		   "confkey int2[], conpfeqop oid[], conppeqop oid[], "
+		   "conffeqop oid[], confdelsetcols int2[], conexclop oid[], "
+		   "conbin pg_node_tree"},
 };
 GW_RELATIONS(constraint);

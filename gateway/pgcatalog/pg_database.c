@@ -70,32 +70,25 @@ fill_tablespace(struct gw_fill *f)
 }
 
 static const struct gw_relation relations[] = {
-    {GW_TABLE(1262, "pg_database", 1248, 10052),
-	.fill = fill_database,
-	.rows = 3,
-	.shared = true,
+    {GW_TABLE(1262, "pg_database", 1248, 10052), .fill = fill_database,
+	.rows = 3, .shared = true,
 	.columns = "oid oid!, datname name!, datdba oid!, encoding int4!, "
-"datlocprovider char!, datistemplate bool!, "
-"datallowconn bool!, datconnlimit int4!, "
-"datfrozenxid xid!, datminmxid xid!, dattablespace oid!, "
-"datcollate text!, datctype text!, daticulocale text, "
-"datcollversion text, datacl aclitem[]"},
-    {GW_TABLE(1260, "pg_authid", 2842, 10057),
-	.fill = fill_authid,
-	.rows = 3,
-	.shared = true,
-	.restricted = true,
+		   "datlocprovider char!, datistemplate bool!, "
+		   "datallowconn bool!, datconnlimit int4!, "
+		   "datfrozenxid xid!, datminmxid xid!, dattablespace oid!, "
+		   "datcollate text!, datctype text!, daticulocale text, "
+		   "datcollversion text, datacl aclitem[]"},
+    {GW_TABLE(1260, "pg_authid", 2842, 10057), .fill = fill_authid, .rows = 3,
+	.shared = true, .restricted = true,
 	.columns = "oid oid!, rolname name!, rolsuper bool!, "
-"rolinherit bool!, rolcreaterole bool!, "
-"rolcreatedb bool!, rolcanlogin bool!, "
-"rolreplication bool!, rolbypassrls bool!, "
-"rolconnlimit int4!, rolpassword text, "
-"rolvaliduntil timestamptz"},
-    {GW_TABLE(1213, "pg_tablespace", 10056, 10055),
-	.fill = fill_tablespace,
-	.rows = 2,
-	.shared = true,
+		   "rolinherit bool!, rolcreaterole bool!, "
+		   "rolcreatedb bool!, rolcanlogin bool!, "
+		   "rolreplication bool!, rolbypassrls bool!, "
+		   "rolconnlimit int4!, rolpassword text, "
+		   "rolvaliduntil timestamptz"},
+    {GW_TABLE(1213, "pg_tablespace", 10056, 10055), .fill = fill_tablespace,
+	.rows = 2, .shared = true,
 	.columns = "oid oid!, spcname name!, spcowner oid!, "
-"spcacl aclitem[], spcoptions text[]"},
+		   "spcacl aclitem[], spcoptions text[]"},
 };
 GW_RELATIONS(database);

@@ -1,5 +1,5 @@
-/* pg_depend and pg_shdepend. As in PostgreSQL, a dependency on a built-in object
- * has no row. */
+/* pg_depend and pg_shdepend. As in PostgreSQL, a dependency on a built-in
+ * object has no row. */
 #include "gateway/pgcatalog/class.h"
 #include "sql/bind/user_type.h"
 
@@ -68,14 +68,16 @@ on_references(struct gw_fill *f, struct address x, struct str sql,
     const struct cl_reference *references, uint32_t n)
 {
 	for (const struct cl_reference *r = references; n--; r++) {
-		const struct cl_object *o = cl_relation_by_id(f->catalog, r->id);
+		const struct cl_object *o =
+		    cl_relation_by_id(f->catalog, r->id);
 
 		if (r->kind == CL_TYPE && !cl_reference_is_label(r))
 			TRY(on_type(f, x, r->id));
 		else if (r->kind == CL_TABLE && o)
 			TRY(on_columns(f, x, &o->u.table, sql, NORMAL));
 		else if (r->kind != CL_TYPE && o)
-			TRY(depend(f, x, relation(cl_object_oid(o), 0), NORMAL));
+			TRY(depend(
+			    f, x, relation(cl_object_oid(o), 0), NORMAL));
 	}
 	return NULL;
 }
@@ -130,7 +132,8 @@ of_checks(struct gw_fill *f, const struct cl_object *o,
     const struct cl_check *checks, uint32_t n)
 {
 	for (uint32_t i = 0; i < n; i++) {
-		struct address x = object(GW_PG_CONSTRAINT, sql_check_oid(o, i));
+		struct address x =
+		    object(GW_PG_CONSTRAINT, sql_check_oid(o, i));
 
 		if (o->kind == CL_TABLE)
 			TRY(on_columns(f, x, &o->u.table,
@@ -230,7 +233,8 @@ of_foreign(struct gw_fill *f, const struct cl_object *o)
 			cl_table_oid(child), gw_attnum(child, k->columns[i])),
 		    AUTOMATIC));
 		TRY(depend(f, x,
-		    relation(cl_table_oid(parent), gw_attnum(parent, k->refs[i])),
+		    relation(
+			cl_table_oid(parent), gw_attnum(parent, k->refs[i])),
 		    NORMAL));
 	}
 	return depend(
@@ -308,7 +312,8 @@ fill_shdepend(struct gw_fill *f)
 	const struct cl_object *o;
 
 	for (size_t at = 0; (o = cl_each(f->catalog, CL_DATABASE, &at));)
-		TRY(owned(f, object(GW_PG_DATABASE, o->id), o->u.database.owner));
+		TRY(owned(
+		    f, object(GW_PG_DATABASE, o->id), o->u.database.owner));
 	for (size_t at = 0; (o = cl_each(f->catalog, CL_SCHEMA, &at));)
 		if (gw_schema_is_local(f->env, o->id))
 			TRY(owned(f, object(GW_PG_NAMESPACE, o->id),
@@ -321,17 +326,14 @@ fill_shdepend(struct gw_fill *f)
 }
 
 static const struct gw_relation relations[] = {
-    {GW_TABLE(2608, "pg_depend", 10051, 10050),
-	.fill = fill_depend,
+    {GW_TABLE(2608, "pg_depend", 10051, 10050), .fill = fill_depend,
 	.rows = 10000,
 	.columns = "classid oid!, objid oid!, objsubid int4!, "
-"refclassid oid!, refobjid oid!, refobjsubid int4!, "
-"deptype char!"},
-    {GW_TABLE(1214, "pg_shdepend", 10060, 10059),
-	.fill = fill_shdepend,
-	.rows = 10,
-	.shared = true,
+		   "refclassid oid!, refobjid oid!, refobjsubid int4!, "
+		   "deptype char!"},
+    {GW_TABLE(1214, "pg_shdepend", 10060, 10059), .fill = fill_shdepend,
+	.rows = 10, .shared = true,
 	.columns = "dbid oid!, classid oid!, objid oid!, objsubid int4!, "
-"refclassid oid!, refobjid oid!, deptype char!"},
+		   "refclassid oid!, refobjid oid!, deptype char!"},
 };
 GW_RELATIONS(depend);

@@ -39,7 +39,8 @@ emit_of_class(struct gw_fill *f, const struct gw_pg_class *c)
 		    c->index ? c->index->constraint_comment : t->pkey_comment);
 	}
 	if (c->object && c->kind != 'c')
-		TRY(emit_comment(f, GW_PG_CLASS, c->oid, 0, c->object->comment));
+		TRY(emit_comment(
+		    f, GW_PG_CLASS, c->oid, 0, c->object->comment));
 	for (uint32_t i = 0; i < c->n_columns; i++) {
 		attnum += !(c->columns[i].flags & CL_COL_HIDDEN);
 		if (!(c->columns[i].flags & (CL_COL_HIDDEN | CL_COL_DROPPED)))
@@ -93,15 +94,12 @@ fill_shared(struct gw_fill *f)
 }
 
 static const struct gw_relation relations[] = {
-    {GW_TABLE(2609, "pg_description", 10041, 10040),
-	.fill = fill_description,
+    {GW_TABLE(2609, "pg_description", 10041, 10040), .fill = fill_description,
 	.rows = 300,
 	.columns = "objoid oid!, classoid oid!, objsubid int4!, "
-"description text!"},
-    {GW_TABLE(2396, "pg_shdescription", 10062, 10061),
-	.fill = fill_shared,
-	.rows = 2,
-	.shared = true,
+		   "description text!"},
+    {GW_TABLE(2396, "pg_shdescription", 10062, 10061), .fill = fill_shared,
+	.rows = 2, .shared = true,
 	.columns = "objoid oid!, classoid oid!, description text!"},
 };
 GW_RELATIONS(description);

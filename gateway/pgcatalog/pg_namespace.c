@@ -34,8 +34,7 @@ fill_namespace(struct gw_fill *f)
 }
 
 static const struct gw_relation relations[] = {
-    {GW_TABLE(2615, "pg_namespace", 10047, 10046),
-	.fill = fill_namespace,
+    {GW_TABLE(2615, "pg_namespace", 10047, 10046), .fill = fill_namespace,
 	.rows = 8,
 	.columns = "oid oid!, nspname name!, nspowner oid!, nspacl aclitem[]"},
 };

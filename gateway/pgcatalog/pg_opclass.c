@@ -165,7 +165,8 @@ emit_used_by_objects(struct gw_fill *f, struct map *seen)
 	const struct cl_object *o;
 
 	for (size_t at = 0; (o = cl_each(f->catalog, CL_TABLE, &at));)
-		TRY(emit_used(f, seen, o->u.table.columns, o->u.table.n_columns));
+		TRY(emit_used(
+		    f, seen, o->u.table.columns, o->u.table.n_columns));
 	for (size_t at = 0; (o = cl_each(f->catalog, CL_VIEW, &at));)
 		TRY(emit_used(f, seen, o->u.view.columns, o->u.view.n_columns));
 	for (size_t at = 0; (o = cl_each(f->catalog, CL_TYPE, &at));) {
@@ -179,8 +180,8 @@ emit_used_by_objects(struct gw_fill *f, struct map *seen)
 	return NULL;
 }
 
-/* Every locale of ICU has collations. The common ones, those in use and one that
- * the query names are listed. */
+/* Every locale of ICU has collations. The common ones, those in use and one
+ * that the query names are listed. */
 static struct err *
 fill_collation(struct gw_fill *f)
 {
@@ -202,28 +203,23 @@ fill_collation(struct gw_fill *f)
 }
 
 static const struct gw_relation relations[] = {
-    {GW_TABLE(2601, "pg_am", 10015, 10014),
-	.fill = fill_am,
-	.rows = 7,
+    {GW_TABLE(2601, "pg_am", 10015, 10014), .fill = fill_am, .rows = 7,
 	.columns = "oid oid!, amname name!, amhandler regproc!, amtype char!"},
-    {GW_TABLE(2616, "pg_opclass", 10013, 10012),
-	.fill = fill_opclass,
+    {GW_TABLE(2616, "pg_opclass", 10013, 10012), .fill = fill_opclass,
 	.rows = 100,
 	.columns = "oid oid!, opcmethod oid!, opcname name!, "
-"opcnamespace oid!, opcowner oid!, opcfamily oid!, "
-"opcintype oid!, opcdefault bool!, opckeytype oid!"},
-    {GW_TABLE(2753, "pg_opfamily", 10011, 10010),
-	.fill = fill_opfamily,
+		   "opcnamespace oid!, opcowner oid!, opcfamily oid!, "
+		   "opcintype oid!, opcdefault bool!, opckeytype oid!"},
+    {GW_TABLE(2753, "pg_opfamily", 10011, 10010), .fill = fill_opfamily,
 	.rows = 70,
 	.columns = "oid oid!, opfmethod oid!, opfname name!, "
-"opfnamespace oid!, opfowner oid!"},
-    {GW_TABLE(3456, "pg_collation", 10095, 10094),
-	.fill = fill_collation,
+		   "opfnamespace oid!, opfowner oid!"},
+    {GW_TABLE(3456, "pg_collation", 10095, 10094), .fill = fill_collation,
 	.rows = 10,
 	.columns = "oid oid!, collname name!*, collnamespace oid!, "
-"collowner oid!, collprovider char!, "
-"collisdeterministic bool!, collencoding int4!, "
-"collcollate text, collctype text, colliculocale text, "
-"collversion text"},
+		   "collowner oid!, collprovider char!, "
+		   "collisdeterministic bool!, collencoding int4!, "
+		   "collcollate text, collctype text, colliculocale text, "
+		   "collversion text"},
 };
 GW_RELATIONS(opclass);

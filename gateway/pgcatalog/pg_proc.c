@@ -207,53 +207,46 @@ fill_language(struct gw_fill *f)
 }
 
 static const struct gw_relation relations[] = {
-    {GW_TABLE(1255, "pg_proc", 81, 272),
-	.fill = fill_proc,
-	.rows = 2500,
+    {GW_TABLE(1255, "pg_proc", 81, 272), .fill = fill_proc, .rows = 2500,
 	.columns = "oid oid!*, proname name!, pronamespace oid!, "
-"proowner oid!, prolang oid!, procost float4!, "
-"prorows float4!, provariadic oid!, prosupport regproc!, "
-"prokind char!, prosecdef bool!, proleakproof bool!, "
-"proisstrict bool!, proretset bool!, provolatile char!, "
-"proparallel char!, pronargs int2!, "
-"pronargdefaults int2!, prorettype oid!, "
-"proargtypes oidvector!, proallargtypes oid[], "
-"proargmodes char[], proargnames text[], "
-"proargdefaults pg_node_tree, protrftypes oid[], "
-"prosrc text!, probin text, prosqlbody pg_node_tree, "
-"proconfig text[], proacl aclitem[]"},
-    {GW_TABLE(2600, "pg_aggregate", 10027, 10026),
-	.fill = fill_aggregate,
+		   "proowner oid!, prolang oid!, procost float4!, "
+		   "prorows float4!, provariadic oid!, prosupport regproc!, "
+		   "prokind char!, prosecdef bool!, proleakproof bool!, "
+		   "proisstrict bool!, proretset bool!, provolatile char!, "
+		   "proparallel char!, pronargs int2!, "
+		   "pronargdefaults int2!, prorettype oid!, "
+		   "proargtypes oidvector!, proallargtypes oid[], "
+		   "proargmodes char[], proargnames text[], "
+		   "proargdefaults pg_node_tree, protrftypes oid[], "
+		   "prosrc text!, probin text, prosqlbody pg_node_tree, "
+		   "proconfig text[], proacl aclitem[]"},
+    {GW_TABLE(2600, "pg_aggregate", 10027, 10026), .fill = fill_aggregate,
 	.rows = 150,
 	.columns = "aggfnoid regproc!, aggkind char!, "
-"aggnumdirectargs int2!, aggtransfn regproc!, "
-"aggfinalfn regproc!, aggcombinefn regproc!, "
-"aggserialfn regproc!, aggdeserialfn regproc!, "
-"aggmtransfn regproc!, aggminvtransfn regproc!, "
-"aggmfinalfn regproc!, aggfinalextra bool!, "
-"aggmfinalextra bool!, aggfinalmodify char!, "
-"aggmfinalmodify char!, aggsortop oid!, "
-"aggtranstype oid!, aggtransspace int4!, "
-"aggmtranstype oid!, aggmtransspace int4!, "
-"agginitval text, aggminitval text"},
-    {GW_TABLE(2617, "pg_operator", 10009, 10008),
-	.fill = fill_operator,
+		   "aggnumdirectargs int2!, aggtransfn regproc!, "
+		   "aggfinalfn regproc!, aggcombinefn regproc!, "
+		   "aggserialfn regproc!, aggdeserialfn regproc!, "
+		   "aggmtransfn regproc!, aggminvtransfn regproc!, "
+		   "aggmfinalfn regproc!, aggfinalextra bool!, "
+		   "aggmfinalextra bool!, aggfinalmodify char!, "
+		   "aggmfinalmodify char!, aggsortop oid!, "
+		   "aggtranstype oid!, aggtransspace int4!, "
+		   "aggmtranstype oid!, aggmtransspace int4!, "
+		   "agginitval text, aggminitval text"},
+    {GW_TABLE(2617, "pg_operator", 10009, 10008), .fill = fill_operator,
 	.rows = 700,
 	.columns = "oid oid!, oprname name!, oprnamespace oid!, "
-"oprowner oid!, oprkind char!, oprcanmerge bool!, "
-"oprcanhash bool!, oprleft oid!, oprright oid!, "
-"oprresult oid!, oprcom oid!, oprnegate oid!, "
-"oprcode regproc!, oprrest regproc!, oprjoin regproc!"},
-    {GW_TABLE(2605, "pg_cast", 10043, 10042),
-	.fill = fill_cast,
-	.rows = 200,
+		   "oprowner oid!, oprkind char!, oprcanmerge bool!, "
+		   "oprcanhash bool!, oprleft oid!, oprright oid!, "
+		   "oprresult oid!, oprcom oid!, oprnegate oid!, "
+		   "oprcode regproc!, oprrest regproc!, oprjoin regproc!"},
+    {GW_TABLE(2605, "pg_cast", 10043, 10042), .fill = fill_cast, .rows = 200,
 	.columns = "oid oid!, castsource oid!, casttarget oid!, "
-"castfunc oid!, castcontext char!, castmethod char!"},
-    {GW_TABLE(2612, "pg_language", 10021, 10020),
-	.fill = fill_language,
+		   "castfunc oid!, castcontext char!, castmethod char!"},
+    {GW_TABLE(2612, "pg_language", 10021, 10020), .fill = fill_language,
 	.rows = 4,
 	.columns = "oid oid!, lanname name!, lanowner oid!, lanispl bool!, "
-"lanpltrusted bool!, lanplcallfoid oid!, laninline oid!, "
-"lanvalidator oid!, lanacl aclitem[]"},
+		   "lanpltrusted bool!, lanplcallfoid oid!, laninline oid!, "
+		   "lanvalidator oid!, lanacl aclitem[]"},
 };
 GW_RELATIONS(proc);

@@ -237,7 +237,8 @@ emit_range(struct gw_fill *f, uint32_t oid, const struct cl_column *of)
 	gw_set_int(f, "rngtypid", oid);
 	gw_set_int(f, "rngsubtype", of->domain ? of->domain : of->type);
 	gw_set_int(f, "rngmultitypid", ex_range_multirange(oid));
-	gw_set_int(f, "rngcollation", gw_collation_oid(of->type, of->collation));
+	gw_set_int(
+	    f, "rngcollation", gw_collation_oid(of->type, of->collation));
 	gw_set_int(
 	    f, "rngsubopc", gw_opclass_oid(GW_AM_BTREE, STR_NONE, of->type));
 	return gw_emit(f);
@@ -259,32 +260,26 @@ fill_range(struct gw_fill *f)
 }
 
 static const struct gw_relation relations[] = {
-    {GW_TABLE(1247, "pg_type", 71, 210),
-	.fill = fill_type,
-	.rows = 2000,
+    {GW_TABLE(1247, "pg_type", 71, 210), .fill = fill_type, .rows = 2000,
 	.columns = "oid oid!*, typname name!, typnamespace oid!, "
-"typowner oid!, typlen int2!, typbyval bool!, "
-"typtype char!, typcategory char!, typispreferred bool!, "
-"typisdefined bool!, typdelim char!, typrelid oid!, "
-"typsubscript regproc!, typelem oid!, typarray oid!, "
-"typinput regproc!, typoutput regproc!, "
-"typreceive regproc!, typsend regproc!, "
-"typmodin regproc!, typmodout regproc!, "
-"typanalyze regproc!, typalign char!, typstorage char!, "
-"typnotnull bool!, typbasetype oid!, typtypmod int4!, "
-"typndims int4!, typcollation oid!, "
-"typdefaultbin pg_node_tree, typdefault text, "
-"typacl aclitem[]"},
-    {GW_TABLE(3501, "pg_enum", 10045, 10044),
-	.fill = fill_enum,
-	.rows = 100,
+		   "typowner oid!, typlen int2!, typbyval bool!, "
+		   "typtype char!, typcategory char!, typispreferred bool!, "
+		   "typisdefined bool!, typdelim char!, typrelid oid!, "
+		   "typsubscript regproc!, typelem oid!, typarray oid!, "
+		   "typinput regproc!, typoutput regproc!, "
+		   "typreceive regproc!, typsend regproc!, "
+		   "typmodin regproc!, typmodout regproc!, "
+		   "typanalyze regproc!, typalign char!, typstorage char!, "
+		   "typnotnull bool!, typbasetype oid!, typtypmod int4!, "
+		   "typndims int4!, typcollation oid!, "
+		   "typdefaultbin pg_node_tree, typdefault text, "
+		   "typacl aclitem[]"},
+    {GW_TABLE(3501, "pg_enum", 10045, 10044), .fill = fill_enum, .rows = 100,
 	.columns = "oid oid!, enumtypid oid!, enumsortorder float4!, "
-"enumlabel name!"},
-    {GW_TABLE(3541, "pg_range", 10101, 10100),
-	.fill = fill_range,
-	.rows = 8,
+		   "enumlabel name!"},
+    {GW_TABLE(3541, "pg_range", 10101, 10100), .fill = fill_range, .rows = 8,
 	.columns = "rngtypid oid!, rngsubtype oid!, rngmultitypid oid!, "
-"rngcollation oid!, rngsubopc oid!, "
-"rngcanonical regproc!, rngsubdiff regproc!"},
+		   "rngcollation oid!, rngsubopc oid!, "
+		   "rngcanonical regproc!, rngsubdiff regproc!"},
 };
 GW_RELATIONS(type);

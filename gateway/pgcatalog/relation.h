@@ -45,8 +45,9 @@ struct gw_relation {
 };
 
 /* The start of the entry of a base relation. */
-#define GW_TABLE(oid_, name_, row_type_, array_type_) \
-	.oid = oid_, .name = name_, .row_type = row_type_, .array_type = array_type_, .is_table = true
+#define GW_TABLE(oid_, name_, row_type_, array_type_)                          \
+	.oid = oid_, .name = name_, .row_type = row_type_,                     \
+	.array_type = array_type_, .is_table = true
 
 struct gw_relations {
 	const struct gw_relation *p;

@@ -65,7 +65,8 @@ find_named(struct gw_session *s, struct arena *a, bool role, struct str text,
 	if (read.schema)
 		return ERR(a, ERRCODE_INVALID_NAME, "invalid name syntax");
 	if (role) {
-		o = cl_find_name(gw_txn_catalog(s), CL_ROLE, 0, str_c(read.name));
+		o = cl_find_name(
+		    gw_txn_catalog(s), CL_ROLE, 0, str_c(read.name));
 		*id = o ? o->id : 0;
 	} else {
 		*id = sql_schema_id(

@@ -40,7 +40,7 @@ find(struct gw_session *s, struct arena *a, struct str text, uint32_t *id)
 	gw_session_env(s, gw_txn_catalog(s), &ex, path, &env);
 	if (name.schema && !name.catalog &&
 	    !sql_schema_id(env.catalog, s->database, str_c(name.schema)) &&
- strcmp(name.schema, "skaidb") != 0 &&
+	    strcmp(name.schema, "skaidb") != 0 &&
 	    !cl_find_name(env.catalog, CL_DATABASE, 0, str_c(name.schema)))
 		return ERR(a, ERRCODE_INVALID_SCHEMA_NAME,
 		    "schema \"%s\" does not exist", name.schema);

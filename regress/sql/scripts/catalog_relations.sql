@@ -105,7 +105,7 @@ select count(*) from ((table earlier except all table numbers) union all (table 
 -- Names.
 select 'pg_class'::regclass::oid, 1247::regclass, 'pg_catalog.pg_proc'::regclass, 'shop.maker_pkey'::regclass,
     'shop.pair'::regclass, to_regclass('maker_pkey'), to_regclass('pg_catalog.nosuch'), 'array_in'::regproc::oid;
-create table pg_am (mine int);
+create view pg_am as select 1 as mine where false;
 select 'public.pg_am'::regclass, count(*) > 1 as system from pg_am;
 set search_path = shop, public, pg_catalog;
 select 'pg_catalog.pg_am'::regclass, 'shop.maker_pkey'::regclass, current_schemas(false), count(*) from pg_am;

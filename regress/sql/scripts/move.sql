@@ -12,7 +12,6 @@ alter table t set (nodes = ['nobody']);
 alter table t set (nodes = []);
 alter table t set (nodes = ['skai1'], replication = 2);
 alter table t set (copies = 2);
-alter table t set (distribute_by = (id));
 alter table nope set (replication = 2);
 alter sequence s set (replication = 2);
 alter cluster set (nodes = ['skai1']);

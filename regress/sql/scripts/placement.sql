@@ -31,9 +31,9 @@ create table list (a int, b int, c int, primary key (a, b, c)) with (distribute_
 select (skaidb.placement_of('pair', 1, 2)::jsonb) = (skaidb.placement_of('list', 1, 2, 3)::jsonb) as same_columns;
 create table wrong (a int, b int, c int, primary key (a, b, c)) with (distribute_by = 'b');
 create table wrong (a int, b int, c int, primary key (a, b, c)) with (distribute_by = 'a,c');
--- it is fixed when the table is made
-alter table pair set (distribute_by = 'a');
+-- it can be changed, and changed back
 alter table pair reset (distribute_by);
+alter table pair set (distribute_by = 'a, b');
 select (skaidb.placement_of('pair', 1, 2)::jsonb) = (skaidb.placement_of('list', 1, 2)::jsonb) as as_before;
 
 -- an open table's rows lie with those of declared ones, whatever the type

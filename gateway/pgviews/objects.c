@@ -25,12 +25,17 @@ gw_key_as_index(struct arena *a, const struct cl_table *t)
 	return x;
 }
 
-static struct gw_class
-class_of_object(const struct cl_catalog *catalog, const struct cl_object *o)
+struct gw_class
+gw_class_of_object(const struct sql_env *env, const struct cl_object *o)
 {
+	const struct cl_catalog *catalog = env->catalog;
+	const struct cl_object *schema;
 	struct gw_class c = {.object = o};
 
 	if (!cl_object_name(o, &c.schema, &c.name))
+		return (struct gw_class){0};
+	schema = cl_find(catalog, CL_SCHEMA, c.schema);
+	if (!schema || schema->u.schema.database != env->database)
 		return (struct gw_class){0};
 	if (o->kind == CL_TABLE) {
 		c.kind = 'r';
@@ -59,7 +64,7 @@ gw_class_of(struct arena *a, const struct sql_env *env, uint32_t oid)
 {
 	const struct gw_system *s = gw_system_by_oid(oid);
 	uint32_t keyed = sql_pkey_table(oid);
-	const struct cl_object *o, *schema;
+	const struct cl_object *o;
 	struct gw_class c;
 
 	if (s)
@@ -73,10 +78,8 @@ gw_class_of(struct arena *a, const struct sql_env *env, uint32_t oid)
 		o = cl_find(env->catalog, CL_TYPE, oid);
 	if (!o)
 		return (struct gw_class){0};
-	c = class_of_object(env->catalog, o);
-	schema = cl_find(env->catalog, CL_SCHEMA, c.schema);
-	if (!c.kind || !schema || schema->u.schema.database != env->database ||
-	    (keyed && (c.kind != 'r' || !cl_table_has_key(c.table))))
+	c = gw_class_of_object(env, o);
+	if (keyed && (c.kind != 'r' || !cl_table_has_key(c.table)))
 		return (struct gw_class){0};
 	if (keyed) {
 		c.kind = 'i';

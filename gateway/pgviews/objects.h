@@ -27,7 +27,9 @@ struct gw_class {
 /* Finds relations of the session's database only. */
 struct gw_class gw_class_of(
     struct arena *a, const struct sql_env *env, uint32_t oid);
-/* The column with this number or name; NULL if there is none, or if the
+struct gw_class gw_class_of_object(
+    const struct sql_env *env, const struct cl_object *o);
+/* The column with this number; NULL if there is none, or if the
  * relation is a system relation. A dropped column is none. */
 const struct cl_column *gw_class_column(
     const struct gw_class *c, int64_t attnum);

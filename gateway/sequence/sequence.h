@@ -49,6 +49,8 @@ struct err *gw_sequence_own_take(struct gw_stmt *s, struct arena *a,
  * nothing was done. */
 struct err *gw_sequence_own_draw(struct arena *a, struct gw_overlay *o,
     const struct cl_sequence *q, uint64_t want, struct gw_draw *out, bool *own);
+struct err *gw_sequence_own_get(struct arena *a, struct gw_overlay *o,
+    const struct cl_sequence *q, struct gw_seq_value *out, bool *own);
 struct err *gw_sequence_own_set(struct arena *a, struct gw_overlay *o,
     const struct cl_sequence *q, struct gw_seq_value to, bool *own);
 

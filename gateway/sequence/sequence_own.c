@@ -87,6 +87,16 @@ gw_sequence_own_take(struct gw_stmt *s, struct arena *a, struct gw_overlay *o,
 }
 
 struct err *
+gw_sequence_own_get(struct arena *a, struct gw_overlay *o,
+    const struct cl_sequence *q, struct gw_seq_value *out, bool *own)
+{
+	struct gw_seq_row r;
+
+	TRY(gw_sequence_row(a, q, &r));
+	return value_of(a, o, &r, out, own);
+}
+
+struct err *
 gw_sequence_own_set(struct arena *a, struct gw_overlay *o,
     const struct cl_sequence *q, struct gw_seq_value to, bool *own)
 {

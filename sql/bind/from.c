@@ -220,6 +220,8 @@ bind_table(struct sql_bind *b, const struct sql_from *f, struct sql_rel **out)
 	if (*out)
 		return NULL;
 	v = sql_find_virtual(b->arena, b->env, name);
+	if (v && v->query && !name->catalog)
+		return sql_bind_system_view(b, v, out);
 	if (v && !name->catalog) {
 		*out = rel_virtual(b, v, f->alias.name);
 		return NULL;

@@ -1,5 +1,6 @@
 #include "sql/bind/view.h"
 
+#include "cluster/oid.h"
 #include "sql/bind/bind_int.h"
 #include "sql/bind/stored.h"
 
@@ -157,6 +158,74 @@ name_columns(struct sql_bind *b, const struct sql_name *name,
 						: v->columns[i].name);
 }
 
+/* ---- relations that the server defines by a query ---- */
+
+/* The text names only objects of the system schemas. */
+static struct err *
+bind_builtin(struct sql_bind *b, const char *text, struct sql_query **out)
+{
+	const struct sql_ctes *ctes = b->ctes;
+	const struct sql_env *env = b->env;
+	struct sql_stmt *stmts;
+	struct err *e;
+	size_t n;
+
+	TRY(sql_parse(b->arena, str_c(text), &stmts, &n));
+	ASSERT(n == 1 && stmts[0].kind == SQL_STMT_SELECT);
+	b->env = sql_stored_env(b->arena, env, &(struct cl_stored_sql){0});
+	b->ctes = NULL;
+	e = sql_bind_select(b, NULL, stmts[0].u.select, out);
+	b->env = env;
+	b->ctes = ctes;
+	if (e)
+		e->position = 0;
+	return e;
+}
+
+/* Columns are matched by name; one that the query lacks is NULL. */
+struct err *
+sql_bind_system_view(
+    struct sql_bind *b, const struct sql_virtual *v, struct sql_rel **out)
+{
+	struct sql_out *outs = NEW_N(b->arena, struct sql_out, v->n_columns);
+	struct sql_query *q;
+
+	TRY(bind_builtin(b, v->query, &q));
+	TRY(sql_wrap_query(b, &q));
+	for (uint32_t i = 0; i < v->n_columns; i++) {
+		const struct sql_virtual_column *c = &v->columns[i];
+		struct expr *e = ex_const(b->arena, val_null(c->type));
+
+		for (uint32_t k = 0; k < q->n_visible; k++)
+			if (strcmp(q->outs[k].name, c->name) == 0)
+				e = q->outs[k].expr;
+		outs[i].name = c->name;
+		TRY(sql_coerce(b, e, c->type, -1, EX_EXPLICIT, &outs[i].expr));
+	}
+	q->outs = outs;
+	q->n_outs = q->n_visible = v->n_columns;
+	*out = sql_rel_query(b, q, v->name);
+	(*out)->aliased = false;
+	(*out)->schema = v->schema;
+	return NULL;
+}
+
+static struct err *
+bind_sequence(struct sql_bind *b, const struct sql_name *name,
+    const struct cl_object *o, struct sql_rel **out)
+{
+	struct sql_query *q;
+
+	TRY(bind_builtin(b,
+	    arena_printf(b->arena, "SELECT * FROM skaidb.sequence_state(%u)",
+		cl_object_oid(o)),
+	    &q));
+	*out = sql_rel_query(b, q, name->name);
+	(*out)->aliased = false;
+	(*out)->schema = name->schema;
+	return NULL;
+}
+
 struct err *
 sql_bind_view(
     struct sql_bind *b, const struct sql_name *name, struct sql_rel **out)
@@ -167,6 +236,8 @@ sql_bind_view(
 
 	*out = NULL;
 	TRY(sql_find_relation(b->arena, b->env, name, &o));
+	if (o->kind == CL_SEQUENCE)
+		return bind_sequence(b, name, o, out);
 	if (o->kind != CL_VIEW)
 		return NULL;
 	TRY(check_readable(b, &o->u.view));

@@ -16,8 +16,12 @@ struct err *sql_view_define(struct arena *a, const struct sql_env *env,
 struct err *sql_may_read_view(
     struct arena *a, const struct sql_env *env, const struct cl_view *v);
 
-/* The relation for a name in FROM that means a view; *out NULL if the name
- * means none. */
+/* The relation for a system view that is defined by SQL text. */
+struct err *sql_bind_system_view(
+    struct sql_bind *b, const struct sql_virtual *v, struct sql_rel **out);
+
+/* The relation for a name in FROM that means a view or a sequence; *out NULL if
+ * the name means neither. */
 struct err *sql_bind_view(
     struct sql_bind *b, const struct sql_name *name, struct sql_rel **out);
 

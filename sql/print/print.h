@@ -40,6 +40,10 @@ struct sql_column_use {
 };
 struct err *sql_view_usage(const struct sql_print *p, const struct cl_view *v,
     struct sql_column_use **out, uint32_t *n);
+/* The same for a check or a generation expression of `t`. */
+struct err *sql_expression_usage(const struct sql_print *p,
+    const struct cl_table *t, const struct cl_stored_sql *sql,
+    struct sql_column_use **out, uint32_t *n);
 
 /* A type name that parses back to exactly this type and typmod. */
 const char *sql_print_type(struct arena *a, uint32_t type, int32_t typmod);

@@ -225,14 +225,14 @@ sql_print_view(
 	return finish(how, &p, print_view(&p, v, out), out);
 }
 
-struct err *
-sql_view_usage(const struct sql_print *how, const struct cl_view *v,
+/* ---- the columns that a text reads ---- */
+
+/* Lists them unless binding has failed with `e`, and frees the printer. */
+static struct err *
+list_usage(const struct sql_print *how, struct sql_printer *p, struct err *e,
     struct sql_column_use **out, uint32_t *n)
 {
-	struct sql_printer p = start(how, &v->definition);
-	const struct sql_select *query;
-	struct err *e = bind_view(&p, v, &query);
-	struct map *seen = map_new(p.arena);
+	struct map *seen = map_new(p->arena);
 	struct str key, none = STR_NONE;
 	uint32_t cap = 0;
 	size_t at = 0;
@@ -240,16 +240,36 @@ sql_view_usage(const struct sql_print *how, const struct cl_view *v,
 
 	*out = NULL;
 	*n = 0;
-	while (!e && map_next(p.trace->columns, &at, &key, &list))
+	while (!e && map_next(p->trace->columns, &at, &key, &list))
 		for (const struct sql_traced_column *c = list; c; c = c->next) {
-			struct sql_column_use use = sql_print_use(&p, c);
+			struct sql_column_use use = sql_print_use(p, c);
 
 			if (!use.relation || map_get(seen, MAP_KEY(&use)))
 				continue;
 			map_put(seen, MAP_KEY(&use), seen);
-			*out =
-			    arena_more(how->arena, *out, *n, &cap, sizeof use);
+			*out = arena_more(how->arena, *out, *n, &cap, sizeof use);
 			(*out)[(*n)++] = use;
 		}
-	return finish(how, &p, e, &none);
+	return finish(how, p, e, &none);
+}
+
+struct err *
+sql_view_usage(const struct sql_print *how, const struct cl_view *v,
+    struct sql_column_use **out, uint32_t *n)
+{
+	struct sql_printer p = start(how, &v->definition);
+	const struct sql_select *query;
+
+	return list_usage(how, &p, bind_view(&p, v, &query), out, n);
+}
+
+struct err *
+sql_expression_usage(const struct sql_print *how, const struct cl_table *t,
+    const struct cl_stored_sql *sql, struct sql_column_use **out, uint32_t *n)
+{
+	struct expression e = {.sql = *sql, .table = t};
+	struct sql_printer p = start(how, sql);
+	struct str text;
+
+	return list_usage(how, &p, print_expression(&p, &e, &text), out, n);
 }

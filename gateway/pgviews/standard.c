@@ -1,0 +1,101 @@
+#include "gateway/pgviews/standard.h"
+
+struct walk {
+	struct gw_fill *f;
+	const char *kinds;
+	gw_class_fn *fn;
+	uint32_t role; /* 0: every relation counts */
+};
+
+static struct err *
+visit(const struct walk *w, struct gw_class c)
+{
+	if (!c.kind || !strchr(w->kinds, c.kind))
+		return NULL;
+	if (w->role && w->role != c.owner && c.kind != 'c' &&
+	    (!c.system || c.system->def->restricted))
+		return NULL;
+	return w->fn(w->f, &c);
+}
+
+static struct err *
+visit_object(const struct walk *w, const struct cl_object *o)
+{
+	return o ? visit(w, gw_class_of_object(w->f->env, o)) : NULL;
+}
+
+static struct err *
+walk_classes(const struct walk *w, const char *key)
+{
+	static const enum cl_kind kinds[] = {
+	    CL_TABLE, CL_VIEW, CL_SEQUENCE, CL_TYPE};
+	struct gw_fill *f = w->f;
+	struct str name = STR_NONE;
+	bool keyed = key && gw_key_name(f, key, &name);
+	const struct gw_system *s;
+	const struct cl_object *o;
+
+	for (size_t at = 0; keyed && (o = cl_each(f->catalog, CL_SCHEMA, &at));)
+		TRY(visit_object(w, cl_find_relation(f->catalog, o->id, name)));
+	for (size_t i = 0; !keyed && i < sizeof kinds / sizeof *kinds; i++)
+		for (size_t at = 0; strchr(w->kinds, "rvSc"[i]) &&
+				    (o = cl_each(f->catalog, kinds[i], &at));)
+			TRY(visit_object(w, o));
+	for (size_t i = 0; (s = gw_system_at(i)); i++)
+		if (s->schema && (!keyed || str_eq(name, str_c(s->def->name))))
+			TRY(visit(w, gw_class_of(f->arena, f->env, s->def->oid)));
+	return NULL;
+}
+
+struct err *
+gw_each_class(
+    struct gw_fill *f, const char *kinds, const char *key, gw_class_fn *fn)
+{
+	return walk_classes(&(struct walk){f, kinds, fn, 0}, key);
+}
+
+struct err *
+gw_each_usable_class(
+    struct gw_fill *f, const char *kinds, const char *key, gw_class_fn *fn)
+{
+	return walk_classes(&(struct walk){f, kinds, fn, f->env->role}, key);
+}
+
+const struct cl_object *
+gw_each_domain(struct gw_fill *f, size_t *at)
+{
+	const struct cl_object *o;
+
+	while ((o = cl_each(f->catalog, CL_TYPE, at))) {
+		const struct cl_object *schema =
+		    cl_find(f->catalog, CL_SCHEMA, o->u.type.schema);
+
+		if (o->u.type.form == CL_DOMAIN && !o->unnamed && schema &&
+		    schema->u.schema.database == f->env->database)
+			break;
+	}
+	return o;
+}
+
+void
+gw_set_name(struct gw_fill *f, const char *const columns[3], uint32_t schema,
+    struct str name)
+{
+	gw_set_str(f, columns[0], f->env->ex->database);
+	gw_set_str(f, columns[1], sql_schema_name(f->catalog, schema));
+	gw_set_str(f, columns[2], name);
+}
+
+void
+gw_set_yes(struct gw_fill *f, const char *column, bool yes)
+{
+	gw_set_text(f, column, yes ? "YES" : "NO");
+}
+
+void
+gw_set_digits(struct gw_fill *f, const char *column, int64_t number)
+{
+	if (gw_wants(f, column))
+		gw_set_text(f, column,
+		    arena_printf(f->scratch, "%lld", (long long)number));
+}

@@ -19,6 +19,9 @@ struct ex_names {
 	/* The name of a role, a schema, or the row type of a system relation;
 	 * empty if there is none. */
 	struct str (*name)(void *arg, uint32_t reg, uint32_t id);
+	/* format_type for a typmod below -1, which only pg_dump gets to see
+	 * (gateway/pgviews/dump.h); NULL if it means nothing. */
+	const char *(*dumped_type)(void *arg, struct arena *a, int32_t typmod);
 };
 
 /* regproc, regprocedure, regoper and regoperator.  The writer appends nothing

@@ -239,11 +239,18 @@ BODY(format_type)
 {
 	uint32_t oid = (uint32_t)args[0].u.i;
 	int32_t typmod = args[1].null ? -1 : (int32_t)args[1].u.i;
-	const char *name;
+	const struct ex_names *names = ctx->env ? ctx->env->names : NULL;
+	const char *name = NULL;
 
 	UNUSED(n);
 	if (args[0].null)
 		return NULL;
+	if (typmod < -1 && names && names->dumped_type)
+		name = names->dumped_type(ctx->env->arg, ctx->arena, typmod);
+	if (name) {
+		ex_set_str(out, str_c(name));
+		return NULL;
+	}
 	/* The names "character" and "bit" would imply a length of 1. */
 	if (!args[1].null && typmod < 0 && (oid == EX_BPCHAR || oid == EX_BIT))
 		name = oid == EX_BIT ? "\"bit\"" : "bpchar";

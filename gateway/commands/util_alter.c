@@ -173,11 +173,28 @@ use_index(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 	return NULL;
 }
 
+/* A dump creates an open table with its key, and later adds that key again for
+ * PostgreSQL. */
+static bool
+repeats_open_key(const struct gw_alter_run *x, const struct sql_constraint *c)
+{
+	const struct cl_table *t = x->t;
+	bool same = t->open && x->n_cmds == 1 && c->name &&
+		    is_row_key(x, c->name) && c->n_columns == t->n_pkey;
+
+	for (uint32_t i = 0; same && i < t->n_pkey; i++)
+		same = str_eq(cl_table_column_id(t, t->pkey[i])->name,
+		    str_c(c->columns[i]));
+	return same;
+}
+
 static struct err *
 add_unique(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 {
 	struct gw_add_unique *u = NEW(x->a, struct gw_add_unique);
 
+	if (adds_row_key(x, cmd) && repeats_open_key(x, cmd->constraint))
+		return NULL;
 	if (adds_row_key(x, cmd))
 		TRY(gw_alter_rewrite(x));
 	if (cmd->constraint->using_index)

@@ -389,9 +389,13 @@ add_column(struct making *m, const struct sql_column_def *d)
 	col->id = i + 1;
 	col->name = str_c(d->name);
 	TRY(column_type(m, i, d->type));
-	TRY(gw_check_column_type(m->a, d->name, col->type));
+	if (!m->t->open || col->type != EX_UNKNOWN)
+		TRY(gw_check_column_type(m->a, d->name, col->type));
 	TRY(gw_declare_collation(m->p, d->collation, col));
 	TRY(gw_compression_of(m->a, d->compression, col));
+	/* Only an annotation lists the columns of an open table. */
+	if (m->t->open && col->type != EX_UNKNOWN)
+		TRY(gw_declare_open(m->a, col));
 	m->t->n_columns++;
 	serial = col->flags & CL_COL_NOT_NULL;
 	for (uint32_t k = 0; k < d->constraints.n; k++) {

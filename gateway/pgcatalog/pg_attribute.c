@@ -2,6 +2,7 @@
 #include <ctype.h>
 
 #include "gateway/pgcatalog/class.h"
+#include "gateway/pgviews/dump.h"
 
 /* ---- pg_attribute ---- */
 
@@ -24,9 +25,10 @@ set_type(struct gw_fill *f, const struct cl_column *c)
 	gw_set_char(f, "attcompression", (char)c->compression);
 }
 
+/* `t` is NULL unless the column is one of a table. */
 static struct err *
-emit_attribute(
-    struct gw_fill *f, uint32_t oid, int64_t attnum, const struct cl_column *c)
+emit_attribute(struct gw_fill *f, const struct cl_table *t, uint32_t oid,
+    int64_t attnum, const struct cl_column *c)
 {
 	bool dropped = c->flags & CL_COL_DROPPED;
 
@@ -52,6 +54,9 @@ emit_attribute(
 	if (dropped)
 		gw_set_int(f, "atttypid", 0);
 	gw_set_int(f, "attnum", attnum);
+	if (t && gw_session_dumps(f->session))
+		gw_set_int(f, "atttypmod",
+		    gw_dump_typmod(f->scratch, f->catalog, t, c));
 	return gw_emit(f);
 }
 
@@ -64,7 +69,7 @@ emit_plain(struct gw_fill *f, uint32_t oid, int64_t attnum,
 	    .typmod = -1,
 	    .flags = not_null ? CL_COL_NOT_NULL : 0};
 
-	return emit_attribute(f, oid, attnum, &c);
+	return emit_attribute(f, NULL, oid, attnum, &c);
 }
 
 /* The name of the function that an expression calls last, or else "expr". */
@@ -102,7 +107,7 @@ emit_index_columns(struct gw_fill *f, const struct gw_pg_class *index)
 		}
 		if (x.key && x.key->collation)
 			c.collation = x.key->collation;
-		TRY(emit_attribute(f, index->oid, i + 1, &c));
+		TRY(emit_attribute(f, NULL, index->oid, i + 1, &c));
 	}
 	return NULL;
 }
@@ -121,7 +126,7 @@ emit_attributes(struct gw_fill *f, const struct gw_pg_class *c)
 	for (uint32_t i = 0; i < c->n_columns; i++)
 		if (!(c->columns[i].flags & CL_COL_HIDDEN))
 			TRY(emit_attribute(
-			    f, c->oid, ++attnum, &c->columns[i]));
+			    f, c->table, c->oid, ++attnum, &c->columns[i]));
 	for (uint32_t i = 0; s && i < s->table.n_columns; i++)
 		TRY(emit_plain(f, c->oid, i + 1, s->table.columns[i],
 		    c->kind == 'r' && i < 64 && s->not_null >> i & 1));

@@ -4,6 +4,7 @@
 
 #include "cluster/options.h"
 #include "gateway/pgcatalog/class.h"
+#include "gateway/pgviews/dump.h"
 #include "gateway/session/session_int.h"
 #include "gateway/sysview/counts.h"
 #include "sql/bind/user_type.h"
@@ -64,6 +65,8 @@ table_options(struct gw_fill *f, const struct cl_table *t)
 	struct str list = t->options, by = distribution(f, t);
 	struct arena *a = f->scratch;
 
+	if (gw_session_dumps(f->session))
+		return list;
 	if (p && p->kind == CL_PLACE_REPLICATION)
 		list = cl_options_set(a, list, STR("replication"),
 		    str_c(arena_printf(a, "%u", p->replication)));

@@ -10,24 +10,21 @@ static const struct gw_relation relations[] = {
 	    " text, roles name[], cmd text, qual text, with_check text"},
     {.oid = 12023,
 	.name = "pg_rules",
-	.columns =
-	    "schemaname name, tablename name, rulename name, definition "
-	    "text"},
+	.columns = "schemaname name, tablename name, rulename name, definition "
+		   "text"},
     {.oid = 12038,
 	.name = "pg_matviews",
-	.columns =
-	    "schemaname name, matviewname name, matviewowner name, "
-	    "tablespace name, hasindexes bool, ispopulated bool, "
-	    "definition text"},
+	.columns = "schemaname name, matviewname name, matviewowner name, "
+		   "tablespace name, hasindexes bool, ispopulated bool, "
+		   "definition text"},
     {.oid = 12053,
 	.name = "pg_stats",
-	.columns =
-	    "schemaname name, tablename name, attname name, inherited "
-	    "bool, null_frac float4, avg_width int4, n_distinct float4, "
-	    "most_common_vals text[], most_common_freqs float4[], "
-	    "histogram_bounds text[], correlation float4, "
-	    "most_common_elems text[], most_common_elem_freqs float4[], "
-	    "elem_count_histogram float4[]"},
+	.columns = "schemaname name, tablename name, attname name, inherited "
+		   "bool, null_frac float4, avg_width int4, n_distinct float4, "
+		   "most_common_vals text[], most_common_freqs float4[], "
+		   "histogram_bounds text[], correlation float4, "
+		   "most_common_elems text[], most_common_elem_freqs float4[], "
+		   "elem_count_histogram float4[]"},
     {.oid = 12058,
 	.name = "pg_stats_ext",
 	.columns =
@@ -49,9 +46,8 @@ static const struct gw_relation relations[] = {
 	    "elem_count_histogram float4[]"},
     {.oid = 12068,
 	.name = "pg_publication_tables",
-	.columns =
-	    "pubname name, schemaname name, tablename name, attnames "
-	    "name[], rowfilter text"},
+	.columns = "pubname name, schemaname name, tablename name, attnames "
+		   "name[], rowfilter text"},
     {.oid = 12090,
 	.name = "pg_prepared_xacts",
 	.columns =
@@ -59,9 +55,8 @@ static const struct gw_relation relations[] = {
 	    " database name"},
     {.oid = 12099,
 	.name = "pg_seclabels",
-	.columns =
-	    "objoid oid, classoid oid, objsubid int4, objtype text, "
-	    "objnamespace oid, objname text, provider text, label text"},
+	.columns = "objoid oid, classoid oid, objsubid int4, objtype text, "
+		   "objnamespace oid, objname text, provider text, label text"},
     {.oid = 12327,
 	.name = "pg_user_mappings",
 	.columns =
@@ -70,9 +65,8 @@ static const struct gw_relation relations[] = {
     {.oid = 13503,
 	.schema = INFORMATION,
 	.name = "column_options",
-	.columns =
-	    NAMED("table")
-	    "column_name name, option_name name, option_value varchar"},
+	.columns = NAMED("table") "column_name name, option_name name, "
+				  "option_value varchar"},
     {.oid = 13511,
 	.schema = INFORMATION,
 	.name = "foreign_data_wrapper_options",
@@ -89,9 +83,8 @@ static const struct gw_relation relations[] = {
     {.oid = 13524,
 	.schema = INFORMATION,
 	.name = "foreign_server_options",
-	.columns =
-	    "foreign_server_catalog name, foreign_server_name name, "
-	    "option_name name, option_value varchar"},
+	.columns = "foreign_server_catalog name, foreign_server_name name, "
+		   "option_name name, option_value varchar"},
     {.oid = 13528,
 	.schema = INFORMATION,
 	.name = "foreign_servers",
@@ -104,14 +97,12 @@ static const struct gw_relation relations[] = {
 	.schema = INFORMATION,
 	.name = "foreign_table_options",
 	.columns =
-	    NAMED("foreign_table")
-	    "option_name name, option_value varchar"},
+	    NAMED("foreign_table") "option_name name, option_value varchar"},
     {.oid = 13541,
 	.schema = INFORMATION,
 	.name = "foreign_tables",
-	.columns =
-	    NAMED("foreign_table")
-	    "foreign_server_catalog name, foreign_server_name name"},
+	.columns = NAMED("foreign_table") "foreign_server_catalog name, "
+					  "foreign_server_name name"},
     {.oid = 13550,
 	.schema = INFORMATION,
 	.name = "user_mapping_options",

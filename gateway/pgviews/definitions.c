@@ -7,6 +7,7 @@
 #include "gateway/pgviews/objects.h"
 #include "sql/bind/check.h"
 #include "sql/bind/user_type.h"
+#include "sql/parse/annotation.h"
 
 static void
 put_column(struct buf *b, const struct cl_table *t, uint32_t id)
@@ -98,6 +99,17 @@ put_storage_parameters(struct buf *b, struct str options)
 	buf_u8(b, ')');
 }
 
+/* In a comment, so that PostgreSQL accepts the statement. */
+static void
+put_global(struct buf *b)
+{
+	struct buf entries;
+
+	buf_init(&entries, b->arena);
+	sql_annotation_put(&entries, "global", STR("true"));
+	buf_str(b, str_c(sql_annotation_text(&entries)));
+}
+
 static struct err *
 put_index(const struct sql_print *p, struct buf *b, const struct cl_table *t,
     const struct cl_index *x)
@@ -120,6 +132,8 @@ put_index(const struct sql_print *p, struct buf *b, const struct cl_table *t,
 	if (x->nulls_not_distinct)
 		buf_str(b, STR(" NULLS NOT DISTINCT"));
 	put_storage_parameters(b, x->options);
+	if (x->global)
+		put_global(b);
 	if (!x->where_sql.len)
 		return NULL;
 	TRY(sql_print_index_predicate(p, t, x, &predicate));

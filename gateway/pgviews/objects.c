@@ -62,31 +62,14 @@ gw_class_of_object(const struct sql_env *env, const struct cl_object *o)
 struct gw_class
 gw_class_of(struct arena *a, const struct sql_env *env, uint32_t oid)
 {
-	const struct gw_system *s = gw_system_by_oid(oid);
-	uint32_t keyed = sql_pkey_table(oid);
-	const struct cl_object *o;
-	struct gw_class c;
+	struct gw_pg_class c;
 
-	if (s)
-		return (struct gw_class){.kind = s->def->is_table ? 'r' : 'v',
-		    .schema = s->schema,
-		    .owner = CL_ROLE_POSTGRES,
-		    .name = str_c(s->def->name),
-		    .system = s};
-	o = cl_relation_by_oid(env->catalog, keyed ? keyed : oid);
-	if (!o && !keyed)
-		o = cl_find(env->catalog, CL_TYPE, oid);
-	if (!o)
+	if (!gw_class_by_oid(env, oid, &c))
 		return (struct gw_class){0};
-	c = gw_class_of_object(env, o);
-	if (keyed && (c.kind != 'r' || !cl_table_has_key(c.table)))
-		return (struct gw_class){0};
-	if (keyed) {
-		c.kind = 'i';
+	if (c.kind == 'i' && !c.index)
 		c.index = gw_key_as_index(a, c.table);
-		c.name = c.index->name;
-	}
-	return c;
+	return (struct gw_class){c.kind, c.schema, c.owner, c.name, c.object,
+	    c.system, c.table, c.index};
 }
 
 const struct cl_column *

@@ -2,14 +2,11 @@
 #ifndef GATEWAY_PGVIEWS_OBJECTS_H
 #define GATEWAY_PGVIEWS_OBJECTS_H
 
-#include "cluster/oid.h"
 #include "expr/scalar/system_types.h"
-#include "gateway/pgcatalog/relation.h"
+#include "gateway/pgcatalog/class.h"
 #include "sql/print/print.h"
 
-#define GW_AM_BTREE         403u
-#define GW_AM_HASH          405u
-#define GW_LANGUAGE_PLPGSQL 13563u
+#define GW_AM_HASH 405u
 
 /* ---- objects.c ---- */
 

@@ -211,7 +211,7 @@ static struct err *
 find_language(struct inquiry *q)
 {
 	q->exists = is(q, "internal", 12) || is(q, "c", 13) ||
-		    is(q, "sql", 14) || is(q, "plpgsql", GW_LANGUAGE_PLPGSQL);
+		    is(q, "sql", 14) || is(q, "plpgsql", GW_PLPGSQL_LANGUAGE);
 	q->open = ",USAGE,";
 	return q->exists ? NULL
 			 : missing(q, ERRCODE_UNDEFINED_OBJECT, "language");

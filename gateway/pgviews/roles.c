@@ -1,24 +1,7 @@
 /* The views of roles. No role is a member of another. */
-#include "cluster/options.h"
 #include "gateway/pgviews/standard.h"
 
 #define HIDDEN_PASSWORD "********"
-
-static void
-set_settings(struct gw_fill *f, const char *column, struct str list)
-{
-	struct str *entries = NULL, name, value;
-	uint32_t n = 0, cap = 0;
-
-	while (cl_options_next(&list, &name, &value)) {
-		entries =
-		    arena_more(f->scratch, entries, n, &cap, sizeof *entries);
-		entries[n++] = str_c(arena_printf(
-		    f->scratch, "%.*s=%.*s", STR_FMT(name), STR_FMT(value)));
-	}
-	if (n)
-		gw_set_strs(f, column, entries, n);
-}
 
 static struct err *
 emit_role(struct gw_fill *f, const struct cl_object *o)
@@ -38,7 +21,7 @@ emit_role(struct gw_fill *f, const struct cl_object *o)
 	gw_set_int(f, "rolconnlimit", -1);
 	gw_set_text(f, "rolpassword", HIDDEN_PASSWORD);
 	gw_set_bool(f, "rolbypassrls", false);
-	set_settings(f, "rolconfig", r->settings);
+	gw_set_options(f, "rolconfig", r->settings);
 	gw_set_int(f, "oid", r->id);
 	return gw_emit(f);
 }
@@ -79,7 +62,7 @@ emit_users(struct gw_fill *f, bool with_passwords)
 			gw_set_text(f, "passwd", HIDDEN_PASSWORD);
 		else if (r->verifier.len)
 			gw_set_str(f, "passwd", r->verifier);
-		set_settings(f, "useconfig", r->settings);
+		gw_set_options(f, "useconfig", r->settings);
 		TRY(gw_emit(f));
 	}
 	return NULL;
@@ -126,28 +109,22 @@ static const struct gw_relation relations[] = {
 	.restricted = true},
     {.oid = 12010,
 	.name = "pg_group",
-	.columns =
-	    "groname name, grosysid oid, grolist oid[]",
-	.query =
-	    "SELECT rolname AS groname, oid AS grosysid, '{}' AS grolist "
-	    "FROM pg_roles WHERE NOT rolcanlogin"},
+	.columns = "groname name, grosysid oid, grolist oid[]",
+	.query = "SELECT rolname AS groname, oid AS grosysid, '{}' AS grolist "
+		 "FROM pg_roles WHERE NOT rolcanlogin"},
     {.oid = 13325,
 	.schema = INFORMATION,
 	.name = "enabled_roles",
-	.columns =
-	    "role_name name",
-	.query =
-	    "SELECT rolname AS role_name FROM pg_roles WHERE "
-	    "pg_has_role(oid, 'USAGE')"},
+	.columns = "role_name name",
+	.query = "SELECT rolname AS role_name FROM pg_roles WHERE "
+		 "pg_has_role(oid, 'USAGE')"},
     {.oid = 13236,
 	.schema = INFORMATION,
 	.name = "applicable_roles",
-	.columns =
-	    "grantee name, role_name name, is_grantable varchar"},
+	.columns = "grantee name, role_name name, is_grantable varchar"},
     {.oid = 13241,
 	.schema = INFORMATION,
 	.name = "administrable_role_authorizations",
-	.columns =
-	    "grantee name, role_name name, is_grantable varchar"},
+	.columns = "grantee name, role_name name, is_grantable varchar"},
 };
 GW_RELATIONS(roles);

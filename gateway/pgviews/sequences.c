@@ -100,7 +100,7 @@ emit_pg_sequence(struct gw_fill *f, const struct gw_class *c)
 static struct err *
 fill_pg_sequences(struct gw_fill *f)
 {
-	return gw_each_class(f, "S", "sequencename", emit_pg_sequence);
+	return gw_each_relation(f, "S", "sequencename", emit_pg_sequence);
 }
 
 static struct err *
@@ -127,27 +127,25 @@ emit_sequence(struct gw_fill *f, const struct gw_class *c)
 static struct err *
 fill_sequences(struct gw_fill *f)
 {
-	return gw_each_usable_class(f, "S", "sequence_name", emit_sequence);
+	return gw_each_usable_relation(f, "S", "sequence_name", emit_sequence);
 }
 
 static const struct gw_relation relations[] = {
     {.oid = 12048,
 	.name = "pg_sequences",
-	.columns =
-	    "schemaname name, sequencename name*, sequenceowner name, "
-	    "data_type regtype, start_value int8, min_value int8, "
-	    "max_value int8, increment_by int8, cycle bool, cache_size "
-	    "int8, last_value int8",
+	.columns = "schemaname name, sequencename name*, sequenceowner name, "
+		   "data_type regtype, start_value int8, min_value int8, "
+		   "max_value int8, increment_by int8, cycle bool, cache_size "
+		   "int8, last_value int8",
 	.fill = fill_pg_sequences},
     {.oid = 13386,
 	.schema = INFORMATION,
 	.name = "sequences",
-	.columns =
-	    "sequence_catalog name, sequence_schema name, sequence_name "
-	    "name*, data_type varchar, numeric_precision int4, "
-	    "numeric_precision_radix int4, numeric_scale int4, "
-	    "start_value varchar, minimum_value varchar, maximum_value "
-	    "varchar, increment varchar, cycle_option varchar",
+	.columns = "sequence_catalog name, sequence_schema name, sequence_name "
+		   "name*, data_type varchar, numeric_precision int4, "
+		   "numeric_precision_radix int4, numeric_scale int4, "
+		   "start_value varchar, minimum_value varchar, maximum_value "
+		   "varchar, increment varchar, cycle_option varchar",
 	.fill = fill_sequences},
 };
 GW_RELATIONS(sequences);

@@ -43,19 +43,20 @@ walk_classes(const struct walk *w, const char *key)
 			TRY(visit_object(w, o));
 	for (size_t i = 0; (s = gw_system_at(i)); i++)
 		if (s->schema && (!keyed || str_eq(name, str_c(s->def->name))))
-			TRY(visit(w, gw_class_of(f->arena, f->env, s->def->oid)));
+			TRY(visit(
+			    w, gw_class_of(f->arena, f->env, s->def->oid)));
 	return NULL;
 }
 
 struct err *
-gw_each_class(
+gw_each_relation(
     struct gw_fill *f, const char *kinds, const char *key, gw_class_fn *fn)
 {
 	return walk_classes(&(struct walk){f, kinds, fn, 0}, key);
 }
 
 struct err *
-gw_each_usable_class(
+gw_each_usable_relation(
     struct gw_fill *f, const char *kinds, const char *key, gw_class_fn *fn)
 {
 	return walk_classes(&(struct walk){f, kinds, fn, f->env->role}, key);

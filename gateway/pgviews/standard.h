@@ -20,10 +20,10 @@ typedef struct err *gw_class_fn(struct gw_fill *f, const struct gw_class *c);
 /* Calls fn for the relations whose relkind is in `kinds`: tables, views,
  * sequences or composite types. `key` is the key column that has their name, or
  * NULL. */
-struct err *gw_each_class(
+struct err *gw_each_relation(
     struct gw_fill *f, const char *kinds, const char *key, gw_class_fn *fn);
 /* The same for those on which the session's role has a privilege. */
-struct err *gw_each_usable_class(
+struct err *gw_each_usable_relation(
     struct gw_fill *f, const char *kinds, const char *key, gw_class_fn *fn);
 /* The next domain of the session's database; *at from 0. */
 const struct cl_object *gw_each_domain(struct gw_fill *f, size_t *at);

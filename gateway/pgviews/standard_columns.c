@@ -13,7 +13,9 @@ static const char *const facets[GW_FACETS] = {"character_maximum_length",
 static uint32_t
 declared_type(const struct cl_column *c)
 {
-	return c->domain ? c->domain : c->type == EX_UNKNOWN ? EX_TEXT : c->type;
+	return c->domain               ? c->domain
+	       : c->type == EX_UNKNOWN ? EX_TEXT
+				       : c->type;
 }
 
 /* The name that pg_type has for a type. */
@@ -50,12 +52,14 @@ set_type(struct gw_fill *f, const char *const udt[3], uint32_t type,
 	struct str name = type_name(f, type, &schema);
 
 	gw_set_text(f, "data_type",
-	    is_array(type)                 ? "ARRAY"
-	    : schema == SQL_SCHEMA_CATALOG ? ex_type_format(f->scratch, type, -1)
-					   : "USER-DEFINED");
+	    is_array(type) ? "ARRAY"
+	    : schema == SQL_SCHEMA_CATALOG
+		? ex_type_format(f->scratch, type, -1)
+		: "USER-DEFINED");
 	for (enum gw_facet i = 0; i < GW_FACETS; i++)
 		if (gw_type_facet(i, type, typmod) >= 0)
-			gw_set_int(f, facets[i], gw_type_facet(i, type, typmod));
+			gw_set_int(
+			    f, facets[i], gw_type_facet(i, type, typmod));
 	gw_set_text(
 	    f, "interval_type", gw_interval_fields(f->scratch, type, typmod));
 	if (collation)
@@ -117,7 +121,8 @@ each_column(struct gw_fill *f, const struct gw_class *c, column_fn *fn)
 	for (uint32_t i = 0; i < n; i++) {
 		if (columns[i].flags & (CL_COL_HIDDEN | CL_COL_DROPPED))
 			continue;
-		attnum = c->table ? cl_column_attnum(c->table, &columns[i]) : i + 1;
+		attnum =
+		    c->table ? cl_column_attnum(c->table, &columns[i]) : i + 1;
 		TRY(fn(f, c, &columns[i], attnum));
 	}
 	return NULL;
@@ -153,17 +158,19 @@ static struct err *
 emit_column(struct gw_fill *f, const struct gw_class *c,
     const struct cl_column *column, uint32_t attnum)
 {
-	const struct cl_object *o = column->domain & EX_USER_ARRAY
-					? NULL
-					: sql_type_object(f->catalog, column->domain);
+	const struct cl_object *o =
+	    column->domain & EX_USER_ARRAY
+		? NULL
+		: sql_type_object(f->catalog, column->domain);
 	const struct cl_column *base = o ? &o->u.type.base : column;
 
 	GW_SET_NAME(f, "table", c->schema, c->name);
 	gw_set_str(f, "column_name", column->name);
 	gw_set_int(f, "ordinal_position", attnum);
-	if (!(column->flags & (CL_COL_ALWAYS | CL_COL_IDENTITY)))
+	if (gw_has_default(column))
 		TRY(set_default(f,
-		    column->generated ? "generation_expression" : "column_default",
+		    column->generated ? "generation_expression"
+				      : "column_default",
 		    c->table, column));
 	gw_set_yes(f, "is_nullable",
 	    !((column->flags | base->flags) & CL_COL_NOT_NULL));
@@ -188,7 +195,7 @@ emit_columns(struct gw_fill *f, const struct gw_class *c)
 static struct err *
 fill_columns(struct gw_fill *f)
 {
-	return gw_each_usable_class(f, "rv", "table_name", emit_columns);
+	return gw_each_usable_relation(f, "rv", "table_name", emit_columns);
 }
 
 /* The columns that each generated column reads. */
@@ -220,7 +227,7 @@ emit_dependencies(struct gw_fill *f, const struct gw_class *c)
 static struct err *
 fill_dependencies(struct gw_fill *f)
 {
-	return gw_each_usable_class(f, "r", "table_name", emit_dependencies);
+	return gw_each_usable_relation(f, "r", "table_name", emit_dependencies);
 }
 
 /* ---- attributes and domains ---- */
@@ -252,7 +259,7 @@ emit_attributes(struct gw_fill *f, const struct gw_class *c)
 static struct err *
 fill_attributes(struct gw_fill *f)
 {
-	return gw_each_class(f, "c", NULL, emit_attributes);
+	return gw_each_relation(f, "c", NULL, emit_attributes);
 }
 
 static struct err *
@@ -295,7 +302,8 @@ emit_element(struct gw_fill *f, const struct gw_class *c,
 	/* The standard's facets describe the array here, not its elements. */
 	for (size_t i = 0; i < GW_FACETS; i++)
 		gw_set(f, facets[i], val_null(EX_INT4));
-	gw_set_text(f, "dtd_identifier", arena_printf(f->scratch, "a%u", attnum));
+	gw_set_text(
+	    f, "dtd_identifier", arena_printf(f->scratch, "a%u", attnum));
 	return gw_emit(f);
 }
 
@@ -315,158 +323,125 @@ fill_element_types(struct gw_fill *f)
 		    &(struct gw_class){
 			.schema = o->u.type.schema, .name = o->u.type.name},
 		    &o->u.type.base, 1));
-	return gw_each_usable_class(f, "rvc", NULL, emit_elements);
+	return gw_each_usable_relation(f, "rvc", NULL, emit_elements);
 }
 
 static const struct gw_relation relations[] = {
     {.oid = 13295,
 	.schema = INFORMATION,
 	.name = "columns",
-	.columns =
-	    TABLE_KEY
-	    "column_name name, ordinal_position int4, column_default "
-	    "varchar, is_nullable varchar, data_type varchar, "
-	    TYPE_LENGTHS
-	    TYPE_NUMBERS
-	    NAMED("character_set")
-	    NAMED("collation")
-	    NAMED("domain")
-	    NAMED("udt")
-	    NAMED("scope")
-	    "maximum_cardinality int4, dtd_identifier name, "
-	    "is_self_referencing varchar, is_identity varchar, "
-	    "identity_generation varchar, identity_start varchar, "
-	    "identity_increment varchar, identity_maximum varchar, "
-	    "identity_minimum varchar, identity_cycle varchar, "
-	    "is_generated varchar, generation_expression varchar, "
-	    "is_updatable varchar",
+	.columns = TABLE_KEY
+	"column_name name, ordinal_position int4, column_default "
+	"varchar, is_nullable varchar, data_type varchar, " TYPE_LENGTHS
+	    TYPE_NUMBERS NAMED("character_set") NAMED("collation")
+		NAMED("domain") NAMED("udt") NAMED(
+		    "scope") "maximum_cardinality int4, dtd_identifier name, "
+			     "is_self_referencing varchar, is_identity "
+			     "varchar, "
+			     "identity_generation varchar, identity_start "
+			     "varchar, "
+			     "identity_increment varchar, identity_maximum "
+			     "varchar, "
+			     "identity_minimum varchar, identity_cycle "
+			     "varchar, "
+			     "is_generated varchar, generation_expression "
+			     "varchar, "
+			     "is_updatable varchar",
 	.fill = fill_columns,
 	.rows = 10000},
     {.oid = 13245,
 	.schema = INFORMATION,
 	.name = "attributes",
-	.columns =
-	    NAMED("udt")
-	    "attribute_name name, ordinal_position int4, "
-	    "attribute_default varchar, is_nullable varchar, data_type "
-	    "varchar, "
-	    TYPE_LENGTHS
-	    NAMED("character_set")
-	    NAMED("collation")
-	    TYPE_NUMBERS
-	    NAMED("attribute_udt")
-	    NAMED("scope")
-	    "maximum_cardinality int4, dtd_identifier name, "
-	    "is_derived_reference_attribute varchar",
+	.columns = NAMED(
+	    "udt") "attribute_name name, ordinal_position int4, "
+		   "attribute_default varchar, is_nullable varchar, data_type "
+		   "varchar, " TYPE_LENGTHS NAMED("character_set") NAMED(
+		       "collation") TYPE_NUMBERS NAMED("attribute_udt")
+		       NAMED("scope") "maximum_cardinality int4, "
+				      "dtd_identifier name, "
+				      "is_derived_reference_attribute varchar",
 	.fill = fill_attributes,
 	.rows = 10},
     {.oid = 13320,
 	.schema = INFORMATION,
 	.name = "domains",
-	.columns =
-	    NAMED("domain")
-	    "data_type varchar, "
-	    TYPE_LENGTHS
-	    NAMED("character_set")
-	    NAMED("collation")
-	    TYPE_NUMBERS
-	    "domain_default varchar, "
-	    NAMED("udt")
-	    NAMED("scope")
-	    "maximum_cardinality int4, dtd_identifier name",
+	.columns = NAMED("domain") "data_type varchar, " TYPE_LENGTHS NAMED(
+	    "character_set") NAMED("collation") TYPE_NUMBERS
+	"domain_default varchar, " NAMED("udt")
+	    NAMED("scope") "maximum_cardinality int4, dtd_identifier name",
 	.fill = fill_domains,
 	.rows = 10},
     {.oid = 13493,
 	.schema = INFORMATION,
 	.name = "element_types",
-	.columns =
-	    NAMED("object")
-	    "object_type varchar, collection_type_identifier name, "
-	    "data_type varchar, "
-	    TYPE_LENGTHS
-	    NAMED("character_set")
-	    NAMED("collation")
-	    TYPE_NUMBERS
-	    "domain_default varchar, "
-	    NAMED("udt")
-	    NAMED("scope")
-	    "maximum_cardinality int4, dtd_identifier name",
+	.columns = NAMED(
+	    "object") "object_type varchar, collection_type_identifier name, "
+		      "data_type varchar, " TYPE_LENGTHS NAMED("character_set")
+			  NAMED("collation") TYPE_NUMBERS
+	"domain_default varchar, " NAMED("udt")
+	    NAMED("scope") "maximum_cardinality int4, dtd_identifier name",
 	.fill = fill_element_types},
     {.oid = 13275,
 	.schema = INFORMATION,
 	.name = "column_column_usage",
-	.columns =
-	    TABLE_KEY
-	    "column_name name, dependent_column name",
+	.columns = TABLE_KEY "column_name name, dependent_column name",
 	.fill = fill_dependencies,
 	.rows = 10},
     {.oid = 13290,
 	.schema = INFORMATION,
 	.name = "column_udt_usage",
-	.columns =
-	    NAMED("udt")
-	    NAMED("table")
-	    "column_name name",
-	.query =
-	    "SELECT udt_catalog, udt_schema, udt_name, table_catalog, "
-	    "table_schema, table_name, column_name FROM "
-	    "information_schema.columns"},
+	.columns = NAMED("udt") NAMED("table") "column_name name",
+	.query = "SELECT udt_catalog, udt_schema, udt_name, table_catalog, "
+		 "table_schema, table_name, column_name FROM "
+		 "information_schema.columns"},
     {.oid = 13280,
 	.schema = INFORMATION,
 	.name = "column_domain_usage",
-	.columns =
-	    NAMED("domain")
-	    NAMED("table")
-	    "column_name name",
-	.query =
-	    "SELECT domain_catalog, domain_schema, domain_name, "
-	    "table_catalog, table_schema, table_name, column_name FROM "
-	    "information_schema.columns WHERE domain_name IS NOT NULL"},
+	.columns = NAMED("domain") NAMED("table") "column_name name",
+	.query = "SELECT domain_catalog, domain_schema, domain_name, "
+		 "table_catalog, table_schema, table_name, column_name FROM "
+		 "information_schema.columns WHERE domain_name IS NOT NULL"},
     {.oid = 13315,
 	.schema = INFORMATION,
 	.name = "domain_udt_usage",
-	.columns =
-	    NAMED("udt")
-	    NAMED("domain"),
-	.query =
-	    "SELECT udt_catalog, udt_schema, udt_name, domain_catalog, "
-	    "domain_schema, domain_name FROM information_schema.domains"},
+	.columns = NAMED("udt") NAMED("domain"),
+	.query = "SELECT udt_catalog, udt_schema, udt_name, domain_catalog, "
+		 "domain_schema, domain_name FROM information_schema.domains"},
     {.oid = 13463,
 	.schema = INFORMATION,
 	.name = "user_defined_types",
-	.columns =
-	    NAMED("user_defined_type")
-	    "user_defined_type_category varchar, is_instantiable varchar,"
-	    " is_final varchar, ordering_form varchar, ordering_category "
-	    "varchar, "
-	    NAMED("ordering_routine")
-	    "reference_type varchar, data_type varchar, "
-	    TYPE_LENGTHS
-	    NAMED("character_set")
-	    NAMED("collation")
-	    TYPE_NUMBERS
-	    "source_dtd_identifier name, ref_dtd_identifier name",
-	.query =
-	    "SELECT current_database() AS user_defined_type_catalog, "
-	    "nspname AS user_defined_type_schema, relname AS "
-	    "user_defined_type_name, 'STRUCTURED' AS "
-	    "user_defined_type_category, 'YES' AS is_instantiable FROM "
-	    "pg_class JOIN pg_namespace n ON n.oid = relnamespace WHERE "
-	    "relkind = 'c'"},
+	.columns = NAMED(
+	    "user_defined_type") "user_defined_type_category varchar, "
+				 "is_instantiable varchar,"
+				 " is_final varchar, ordering_form varchar, "
+				 "ordering_category "
+				 "varchar, " NAMED(
+				     "ordering_routine") "reference_type "
+							 "varchar, data_type "
+							 "varchar,"
+							 " " TYPE_LENGTHS
+							     NAMED("character_"
+								   "set") NAMED(
+								 "collation")
+								 TYPE_NUMBERS
+	"source_dtd_identifier name, ref_dtd_identifier name",
+	.query = "SELECT current_database() AS user_defined_type_catalog, "
+		 "nspname AS user_defined_type_schema, relname AS "
+		 "user_defined_type_name, 'STRUCTURED' AS "
+		 "user_defined_type_category, 'YES' AS is_instantiable FROM "
+		 "pg_class JOIN pg_namespace n ON n.oid = relnamespace WHERE "
+		 "relkind = 'c'"},
     {.oid = 13488,
 	.schema = INFORMATION,
 	.name = "data_type_privileges",
-	.columns =
-	    NAMED("object")
-	    "object_type varchar, dtd_identifier name",
-	.query =
-	    "SELECT table_catalog AS object_catalog, table_schema AS "
-	    "object_schema, table_name AS object_name, 'TABLE' AS "
-	    "object_type, dtd_identifier FROM information_schema.columns "
-	    "UNION ALL SELECT domain_catalog, domain_schema, domain_name,"
-	    " 'DOMAIN', dtd_identifier FROM information_schema.domains "
-	    "UNION ALL SELECT udt_catalog, udt_schema, udt_name, "
-	    "'USER-DEFINED TYPE', dtd_identifier FROM "
-	    "information_schema.attributes"},
+	.columns = NAMED("object") "object_type varchar, dtd_identifier name",
+	.query = "SELECT table_catalog AS object_catalog, table_schema AS "
+		 "object_schema, table_name AS object_name, 'TABLE' AS "
+		 "object_type, dtd_identifier FROM information_schema.columns "
+		 "UNION ALL SELECT domain_catalog, domain_schema, domain_name,"
+		 " 'DOMAIN', dtd_identifier FROM information_schema.domains "
+		 "UNION ALL SELECT udt_catalog, udt_schema, udt_name, "
+		 "'USER-DEFINED TYPE', dtd_identifier FROM "
+		 "information_schema.attributes"},
 };
 GW_RELATIONS(standard_columns);

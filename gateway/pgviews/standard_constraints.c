@@ -51,14 +51,15 @@ each_check(struct gw_fill *f, const struct gw_class *c, constraint_fn *fn)
 			continue;
 		name = arena_printf(f->scratch, "%u_%u_%u_not_null", c->schema,
 		    cl_table_oid(t), cl_column_attnum(t, column));
-		TRY(fn(
-		    f, &(struct constraint){c, str_c(name), .not_null = column}));
+		TRY(fn(f,
+		    &(struct constraint){c, str_c(name), .not_null = column}));
 	}
 	return NULL;
 }
 
 static void
-set_names(struct gw_fill *f, const struct constraint *k, const struct cl_table *t)
+set_names(
+    struct gw_fill *f, const struct constraint *k, const struct cl_table *t)
 {
 	GW_SET_NAME(f, "constraint", k->of->schema, k->name);
 	if (t)
@@ -97,7 +98,7 @@ emit_constraints(struct gw_fill *f, const struct gw_class *c)
 static struct err *
 fill_constraints(struct gw_fill *f)
 {
-	return gw_each_usable_class(f, "r", "table_name", emit_constraints);
+	return gw_each_usable_relation(f, "r", "table_name", emit_constraints);
 }
 
 /* ---- keys ---- */
@@ -139,7 +140,8 @@ emit_key_columns(struct gw_fill *f, const struct constraint *k)
 
 		set_names(f, k, k->of->table);
 		set_column(f, k->of->table,
-		    k->key ? k->key->columns[i].column : k->foreign->columns[i]);
+		    k->key ? k->key->columns[i].column
+			   : k->foreign->columns[i]);
 		gw_set_int(f, "ordinal_position", i + 1);
 		for (uint32_t at = 0; x && at < x->n_columns; at++)
 			if (x->columns[at].column == k->foreign->refs[i])
@@ -159,7 +161,7 @@ emit_keys(struct gw_fill *f, const struct gw_class *c)
 static struct err *
 fill_key_columns(struct gw_fill *f)
 {
-	return gw_each_usable_class(f, "r", "table_name", emit_keys);
+	return gw_each_usable_relation(f, "r", "table_name", emit_keys);
 }
 
 static struct err *
@@ -188,7 +190,7 @@ emit_references(struct gw_fill *f, const struct gw_class *c)
 static struct err *
 fill_references(struct gw_fill *f)
 {
-	return gw_each_usable_class(f, "r", NULL, emit_references);
+	return gw_each_usable_relation(f, "r", NULL, emit_references);
 }
 
 /* ---- what constraints use; for a foreign key that is its parent ---- */
@@ -221,7 +223,7 @@ emit_used_tables(struct gw_fill *f, const struct gw_class *c)
 static struct err *
 fill_used_tables(struct gw_fill *f)
 {
-	return gw_each_class(f, "r", NULL, emit_used_tables);
+	return gw_each_relation(f, "r", NULL, emit_used_tables);
 }
 
 static struct err *
@@ -235,7 +237,8 @@ emit_used_column(struct gw_fill *f, const struct constraint *k)
 				  : 0;
 
 	if (t && k->check)
-		TRY(sql_expression_usage(&p, t, &k->check->condition, &uses, &n));
+		TRY(sql_expression_usage(
+		    &p, t, &k->check->condition, &uses, &n));
 	for (uint32_t i = 0; t && i < n; i++) {
 		set_names(f, k, t);
 		set_column(f, t,
@@ -257,7 +260,7 @@ emit_used_columns(struct gw_fill *f, const struct gw_class *c)
 static struct err *
 fill_used_columns(struct gw_fill *f)
 {
-	return gw_each_class(f, "r", NULL, emit_used_columns);
+	return gw_each_relation(f, "r", NULL, emit_used_columns);
 }
 
 /* ---- checks ---- */
@@ -309,7 +312,7 @@ static struct err *
 fill_checks(struct gw_fill *f)
 {
 	TRY(each_domain_check(f, emit_check));
-	return gw_each_usable_class(f, "r", NULL, emit_checks);
+	return gw_each_usable_relation(f, "r", NULL, emit_checks);
 }
 
 static struct err *
@@ -332,65 +335,51 @@ static const struct gw_relation relations[] = {
     {.oid = 13411,
 	.schema = INFORMATION,
 	.name = "table_constraints",
-	.columns =
-	    NAMED("constraint")
-	    TABLE_KEY
-	    "constraint_type varchar, is_deferrable varchar, "
-	    "initially_deferred varchar, enforced varchar, nulls_distinct"
-	    " varchar",
+	.columns = NAMED("constraint") TABLE_KEY
+	"constraint_type varchar, is_deferrable varchar, "
+	"initially_deferred varchar, enforced varchar, nulls_distinct"
+	" varchar",
 	.fill = fill_constraints,
 	.rows = 4000},
     {.oid = 13329,
 	.schema = INFORMATION,
 	.name = "key_column_usage",
-	.columns =
-	    NAMED("constraint")
-	    TABLE_KEY
-	    "column_name name, ordinal_position int4, "
-	    "position_in_unique_constraint int4",
+	.columns = NAMED("constraint") TABLE_KEY
+	"column_name name, ordinal_position int4, "
+	"position_in_unique_constraint int4",
 	.fill = fill_key_columns,
 	.rows = 2000},
     {.oid = 13300,
 	.schema = INFORMATION,
 	.name = "constraint_column_usage",
-	.columns =
-	    NAMED("table")
-	    "column_name name, "
-	    NAMED("constraint"),
+	.columns = NAMED("table") "column_name name, " NAMED("constraint"),
 	.fill = fill_used_columns,
 	.rows = 2000},
     {.oid = 13305,
 	.schema = INFORMATION,
 	.name = "constraint_table_usage",
-	.columns =
-	    NAMED("table")
-	    NAMED("constraint"),
+	.columns = NAMED("table") NAMED("constraint"),
 	.fill = fill_used_tables,
 	.rows = 2000},
     {.oid = 13339,
 	.schema = INFORMATION,
 	.name = "referential_constraints",
-	.columns =
-	    NAMED("constraint")
-	    NAMED("unique_constraint")
-	    "match_option varchar, update_rule varchar, delete_rule "
-	    "varchar",
+	.columns = NAMED("constraint")
+	    NAMED("unique_constraint") "match_option varchar, update_rule "
+				       "varchar, delete_rule "
+				       "varchar",
 	.fill = fill_references},
     {.oid = 13260,
 	.schema = INFORMATION,
 	.name = "check_constraints",
-	.columns =
-	    NAMED("constraint")
-	    "check_clause varchar",
+	.columns = NAMED("constraint") "check_clause varchar",
 	.fill = fill_checks,
 	.rows = 3000},
     {.oid = 13310,
 	.schema = INFORMATION,
 	.name = "domain_constraints",
-	.columns =
-	    NAMED("constraint")
-	    NAMED("domain")
-	    "is_deferrable varchar, initially_deferred varchar",
+	.columns = NAMED("constraint")
+	    NAMED("domain") "is_deferrable varchar, initially_deferred varchar",
 	.fill = fill_domain_constraints,
 	.rows = 10},
 };

@@ -34,7 +34,7 @@ emit_privileges(struct gw_fill *f, const struct gw_class *c)
 static struct err *
 fill_table_privileges(struct gw_fill *f)
 {
-	return gw_each_usable_class(f, "rv", "table_name", emit_privileges);
+	return gw_each_usable_relation(f, "rv", "table_name", emit_privileges);
 }
 
 /* The owner of an object, which is also its `grantor`, and PUBLIC. */
@@ -47,8 +47,7 @@ static const struct gw_relation relations[] = {
 	.schema = INFORMATION,
 	.name = "table_privileges",
 	.columns =
-	    "grantor name, grantee name, "
-	    TABLE_KEY
+	    "grantor name, grantee name, " TABLE_KEY
 	    "privilege_type varchar, is_grantable varchar, with_hierarchy"
 	    " varchar",
 	.fill = fill_table_privileges,
@@ -56,118 +55,89 @@ static const struct gw_relation relations[] = {
     {.oid = 13421,
 	.schema = INFORMATION,
 	.name = "role_table_grants",
-	.columns =
-	    "grantor name, grantee name, "
-	    NAMED("table")
-	    "privilege_type varchar, is_grantable varchar, with_hierarchy"
-	    " varchar",
-	.query =
-	    "SELECT * FROM information_schema.table_privileges WHERE "
-	    "grantee <> 'PUBLIC' OR pg_has_role(grantor, 'USAGE')"},
+	.columns = "grantor name, grantee name, " NAMED(
+	    "table") "privilege_type varchar, is_grantable varchar, "
+		     "with_hierarchy"
+		     " varchar",
+	.query = "SELECT * FROM information_schema.table_privileges WHERE "
+		 "grantee <> 'PUBLIC' OR pg_has_role(grantor, 'USAGE')"},
     {.oid = 13285,
 	.schema = INFORMATION,
 	.name = "column_privileges",
-	.columns =
-	    "grantor name, grantee name, "
-	    NAMED("table")
-	    "column_name name, privilege_type varchar, is_grantable "
-	    "varchar",
-	.query =
-	    "SELECT p.*, column_name FROM "
-	    "information_schema.table_privileges p JOIN "
-	    "information_schema.columns USING (table_schema, table_name) "
-	    "WHERE privilege_type NOT IN ('DELETE', 'TRUNCATE', "
-	    "'TRIGGER')"},
+	.columns = "grantor name, grantee name, " NAMED(
+	    "table") "column_name name, privilege_type varchar, is_grantable "
+		     "varchar",
+	.query = "SELECT p.*, column_name FROM "
+		 "information_schema.table_privileges p JOIN "
+		 "information_schema.columns USING (table_schema, table_name) "
+		 "WHERE privilege_type NOT IN ('DELETE', 'TRUNCATE', "
+		 "'TRIGGER')"},
     {.oid = 13344,
 	.schema = INFORMATION,
 	.name = "role_column_grants",
-	.columns =
-	    "grantor name, grantee name, "
-	    NAMED("table")
-	    "column_name name, privilege_type varchar, is_grantable "
-	    "varchar",
-	.query =
-	    "SELECT * FROM information_schema.column_privileges WHERE "
-	    "grantee <> 'PUBLIC' OR pg_has_role(grantor, 'USAGE')"},
+	.columns = "grantor name, grantee name, " NAMED(
+	    "table") "column_name name, privilege_type varchar, is_grantable "
+		     "varchar",
+	.query = "SELECT * FROM information_schema.column_privileges WHERE "
+		 "grantee <> 'PUBLIC' OR pg_has_role(grantor, 'USAGE')"},
     {.oid = 13353,
 	.schema = INFORMATION,
 	.name = "routine_privileges",
-	.columns =
-	    "grantor name, grantee name, "
-	    NAMED("specific")
-	    NAMED("routine")
-	    "privilege_type varchar, is_grantable varchar",
-	.query =
-	    "SELECT r.*, grantor, 'EXECUTE' AS privilege_type, grantee, "
-	    "is_grantable FROM information_schema.routines r, "
-	    "pg_get_userbyid(10) grantor, "
-	    HOLDERS},
+	.columns = "grantor name, grantee name, " NAMED("specific")
+	    NAMED("routine") "privilege_type varchar, is_grantable varchar",
+	.query = "SELECT r.*, grantor, 'EXECUTE' AS privilege_type, grantee, "
+		 "is_grantable FROM information_schema.routines r, "
+		 "pg_get_userbyid(10) grantor, " HOLDERS},
     {.oid = 13358,
 	.schema = INFORMATION,
 	.name = "role_routine_grants",
-	.columns =
-	    "grantor name, grantee name, "
-	    NAMED("specific")
-	    NAMED("routine")
-	    "privilege_type varchar, is_grantable varchar",
-	.query =
-	    "SELECT * FROM information_schema.routine_privileges WHERE "
-	    "grantee <> 'PUBLIC' OR pg_has_role(grantor, 'USAGE')"},
+	.columns = "grantor name, grantee name, " NAMED("specific")
+	    NAMED("routine") "privilege_type varchar, is_grantable varchar",
+	.query = "SELECT * FROM information_schema.routine_privileges WHERE "
+		 "grantee <> 'PUBLIC' OR pg_has_role(grantor, 'USAGE')"},
     {.oid = 13445,
 	.schema = INFORMATION,
 	.name = "udt_privileges",
-	.columns =
-	    "grantor name, grantee name, "
-	    NAMED("udt")
-	    "privilege_type varchar, is_grantable varchar",
-	.query =
-	    "SELECT grantor, grantee, is_grantable, current_database() AS"
-	    " udt_catalog, nspname AS udt_schema, typname AS udt_name, "
-	    "'TYPE USAGE' AS privilege_type FROM pg_type JOIN "
-	    "pg_namespace n ON n.oid = typnamespace, "
-	    "pg_get_userbyid(typowner) grantor, "
-	    HOLDERS
-	    " WHERE typtype = 'c'"},
+	.columns = "grantor name, grantee name, " NAMED(
+	    "udt") "privilege_type varchar, is_grantable varchar",
+	.query = "SELECT grantor, grantee, is_grantable, current_database() AS"
+		 " udt_catalog, nspname AS udt_schema, typname AS udt_name, "
+		 "'TYPE USAGE' AS privilege_type FROM pg_type JOIN "
+		 "pg_namespace n ON n.oid = typnamespace, "
+		 "pg_get_userbyid(typowner) grantor, " HOLDERS
+		 " WHERE typtype = 'c'"},
     {.oid = 13450,
 	.schema = INFORMATION,
 	.name = "role_udt_grants",
-	.columns =
-	    "grantor name, grantee name, "
-	    NAMED("udt")
-	    "privilege_type varchar, is_grantable varchar",
-	.query =
-	    "SELECT * FROM information_schema.udt_privileges WHERE "
-	    "grantee <> 'PUBLIC' OR pg_has_role(grantor, 'USAGE')"},
+	.columns = "grantor name, grantee name, " NAMED(
+	    "udt") "privilege_type varchar, is_grantable varchar",
+	.query = "SELECT * FROM information_schema.udt_privileges WHERE "
+		 "grantee <> 'PUBLIC' OR pg_has_role(grantor, 'USAGE')"},
     {.oid = 13454,
 	.schema = INFORMATION,
 	.name = "usage_privileges",
-	.columns =
-	    "grantor name, grantee name, "
-	    NAMED("object")
-	    "object_type varchar, privilege_type varchar, is_grantable "
-	    "varchar",
-	.query =
-	    "SELECT grantor, grantee, is_grantable, current_database() AS"
-	    " object_catalog, nspname AS object_schema, o.name AS "
-	    "object_name, o.kind AS object_type, 'USAGE' AS "
-	    "privilege_type FROM (SELECT typname, typnamespace, typowner,"
-	    " 'DOMAIN' FROM pg_type WHERE typtype = 'd' UNION ALL SELECT "
-	    "relname, relnamespace, relowner, 'SEQUENCE' FROM pg_class "
-	    "WHERE relkind = 'S' AND pg_has_role(relowner, 'USAGE')) o "
-	    "(name, schema, owner, kind) JOIN pg_namespace n ON n.oid = "
-	    "o.schema, pg_get_userbyid(o.owner) grantor, "
-	    HOLDERS
-	    " WHERE o.kind = 'DOMAIN' OR grantee <> 'PUBLIC'"},
+	.columns = "grantor name, grantee name, " NAMED(
+	    "object") "object_type varchar, privilege_type varchar, "
+		      "is_grantable "
+		      "varchar",
+	.query = "SELECT grantor, grantee, is_grantable, current_database() AS"
+		 " object_catalog, nspname AS object_schema, o.name AS "
+		 "object_name, o.kind AS object_type, 'USAGE' AS "
+		 "privilege_type FROM (SELECT typname, typnamespace, typowner,"
+		 " 'DOMAIN' FROM pg_type WHERE typtype = 'd' UNION ALL SELECT "
+		 "relname, relnamespace, relowner, 'SEQUENCE' FROM pg_class "
+		 "WHERE relkind = 'S' AND pg_has_role(relowner, 'USAGE')) o "
+		 "(name, schema, owner, kind) JOIN pg_namespace n ON n.oid = "
+		 "o.schema, pg_get_userbyid(o.owner) grantor, " HOLDERS
+		 " WHERE o.kind = 'DOMAIN' OR grantee <> 'PUBLIC'"},
     {.oid = 13459,
 	.schema = INFORMATION,
 	.name = "role_usage_grants",
-	.columns =
-	    "grantor name, grantee name, "
-	    NAMED("object")
-	    "object_type varchar, privilege_type varchar, is_grantable "
-	    "varchar",
-	.query =
-	    "SELECT * FROM information_schema.usage_privileges WHERE "
-	    "grantee <> 'PUBLIC' OR pg_has_role(grantor, 'USAGE')"},
+	.columns = "grantor name, grantee name, " NAMED(
+	    "object") "object_type varchar, privilege_type varchar, "
+		      "is_grantable "
+		      "varchar",
+	.query = "SELECT * FROM information_schema.usage_privileges WHERE "
+		 "grantee <> 'PUBLIC' OR pg_has_role(grantor, 'USAGE')"},
 };
 GW_RELATIONS(standard_privileges);

@@ -13,161 +13,195 @@ static const struct gw_relation relations[] = {
     {.oid = 13377,
 	.schema = INFORMATION,
 	.name = "routines",
-	.columns =
-	    NAMED("specific")
-	    NAMED("routine")
-	    "routine_type varchar, "
-	    NAMED("module")
-	    NAMED("udt")
-	    "data_type varchar, "
-	    TYPE_LENGTHS
-	    NAMED("character_set")
-	    NAMED("collation")
-	    TYPE_NUMBERS
-	    NAMED("type_udt")
-	    NAMED("scope")
-	    "maximum_cardinality int4, dtd_identifier name, routine_body "
-	    "varchar, routine_definition varchar, external_name varchar, "
-	    "external_language varchar, parameter_style varchar, "
-	    "is_deterministic varchar, sql_data_access varchar, "
-	    "is_null_call varchar, sql_path varchar, schema_level_routine"
-	    " varchar, max_dynamic_result_sets int4, is_user_defined_cast"
-	    " varchar, is_implicitly_invocable varchar, security_type "
-	    "varchar, "
-	    NAMED("to_sql_specific")
-	    "as_locator varchar, created timestamptz, last_altered "
-	    "timestamptz, new_savepoint_level varchar, is_udt_dependent "
-	    "varchar, result_cast_from_data_type varchar, "
-	    "result_cast_as_locator varchar, result_cast_char_max_length "
-	    "int4, result_cast_char_octet_length int4, "
-	    NAMED("result_cast_char_set")
-	    NAMED("result_cast_collation")
-	    "result_cast_numeric_precision int4, "
-	    "result_cast_numeric_precision_radix int4, "
-	    "result_cast_numeric_scale int4, "
-	    "result_cast_datetime_precision int4, "
-	    "result_cast_interval_type varchar, "
-	    "result_cast_interval_precision int4, "
-	    NAMED("result_cast_type_udt")
-	    NAMED("result_cast_scope")
-	    "result_cast_maximum_cardinality int4, "
-	    "result_cast_dtd_identifier name",
-	.query =
-	    "SELECT "
-	    SPECIFIC
-	    " , current_database() AS routine_catalog, n.nspname AS "
-	    "routine_schema, proname AS routine_name, CASE WHEN prokind ="
-	    " 'f' THEN 'FUNCTION' END AS routine_type, "
-	    DATA_TYPE
-	    " , current_database() AS type_udt_catalog, 'pg_catalog' AS "
-	    "type_udt_schema, typname AS type_udt_name, 0 AS "
-	    "dtd_identifier, 'EXTERNAL' AS routine_body, prosrc AS "
-	    "routine_definition, 'INTERNAL' AS external_language, "
-	    "'GENERAL' AS parameter_style, CASE provolatile WHEN 'i' THEN"
-	    " 'YES' ELSE 'NO' END AS is_deterministic, 'MODIFIES' AS "
-	    "sql_data_access, CASE WHEN proisstrict THEN 'YES' ELSE 'NO' "
-	    "END AS is_null_call, 'YES' AS schema_level_routine, 0 AS "
-	    "max_dynamic_result_sets, 'INVOKER' AS security_type, 'NO' AS"
-	    " as_locator, 'NO' AS is_udt_dependent FROM pg_proc p JOIN "
-	    "pg_namespace n ON n.oid = pronamespace LEFT JOIN pg_type t "
-	    "ON t.oid = prorettype"},
+	.columns = NAMED("specific") NAMED(
+	    "routine") "routine_type varchar, " NAMED("module")
+	    NAMED("udt") "data_type varchar, " TYPE_LENGTHS NAMED(
+		"character_set") NAMED("collation") TYPE_NUMBERS NAMED("type_"
+								       "udt")
+		NAMED("scope") "maximum_cardinality int4, dtd_identifier name, "
+			       "routine_body "
+			       "varchar, routine_definition varchar, "
+			       "external_name varchar, "
+			       "external_language varchar, parameter_style "
+			       "varchar, "
+			       "is_deterministic varchar, sql_data_access "
+			       "varchar, "
+			       "is_null_call varchar, sql_path varchar, "
+			       "schema_level_routine"
+			       " varchar, max_dynamic_result_sets int4, "
+			       "is_user_defined_cast"
+			       " varchar, is_implicitly_invocable varchar, "
+			       "security_type "
+			       "varchar, " NAMED(
+				   "to_sql_specific") "as_locator varchar, "
+						      "created timestamptz, "
+						      "last_altered "
+						      "timestamptz, "
+						      "new_savepoint_level "
+						      "varchar, "
+						      "is_udt_dependent "
+						      "varchar, "
+						      "result_cast_from_data_"
+						      "type varchar, "
+						      "result_cast_as_locator "
+						      "varchar, "
+						      "result_cast_char_max_"
+						      "length "
+						      "int4, "
+						      "result_cast_char_octet_"
+						      "length int4, " NAMED("re"
+									    "su"
+									    "lt"
+									    "_c"
+									    "as"
+									    "t_"
+									    "ch"
+									    "ar"
+									    "_s"
+									    "e"
+									    "t") NAMED(
+							  "result_cast_"
+							  "collation") "result_"
+								       "cast_"
+								       "numeric"
+								       "_precis"
+								       "ion "
+								       "int4, "
+								       "result_"
+								       "cast_"
+								       "numeric"
+								       "_precis"
+								       "ion_"
+								       "radix "
+								       "int4, "
+								       "result_"
+								       "cast_"
+								       "numeric"
+								       "_scale "
+								       "int4, "
+								       "result_"
+								       "cast_"
+								       "datetim"
+								       "e_"
+								       "precisi"
+								       "on "
+								       "int4, "
+								       "result_"
+								       "cast_"
+								       "interva"
+								       "l_type "
+								       "varchar"
+								       ", "
+								       "result_"
+								       "cast_"
+								       "interva"
+								       "l_"
+								       "precisi"
+								       "on "
+								       "int4,"
+								       " " NAMED(
+									   "res"
+									   "ult"
+									   "_ca"
+									   "st_"
+									   "typ"
+									   "e_"
+									   "ud"
+									   "t")
+									   NAMED(
+									       "result_cast_scope") "result_cast_maximum_cardinality int4, "
+												    "result_cast_dtd_identifier name",
+	.query = "SELECT " SPECIFIC
+		 " , current_database() AS routine_catalog, n.nspname AS "
+		 "routine_schema, proname AS routine_name, CASE WHEN prokind ="
+		 " 'f' THEN 'FUNCTION' END AS routine_type, " DATA_TYPE
+		 " , current_database() AS type_udt_catalog, 'pg_catalog' AS "
+		 "type_udt_schema, typname AS type_udt_name, 0 AS "
+		 "dtd_identifier, 'EXTERNAL' AS routine_body, prosrc AS "
+		 "routine_definition, 'INTERNAL' AS external_language, "
+		 "'GENERAL' AS parameter_style, CASE provolatile WHEN 'i' THEN"
+		 " 'YES' ELSE 'NO' END AS is_deterministic, 'MODIFIES' AS "
+		 "sql_data_access, CASE WHEN proisstrict THEN 'YES' ELSE 'NO' "
+		 "END AS is_null_call, 'YES' AS schema_level_routine, 0 AS "
+		 "max_dynamic_result_sets, 'INVOKER' AS security_type, 'NO' AS"
+		 " as_locator, 'NO' AS is_udt_dependent FROM pg_proc p JOIN "
+		 "pg_namespace n ON n.oid = pronamespace LEFT JOIN pg_type t "
+		 "ON t.oid = prorettype"},
     {.oid = 13334,
 	.schema = INFORMATION,
 	.name = "parameters",
-	.columns =
-	    NAMED("specific")
-	    "ordinal_position int4, parameter_mode varchar, is_result "
-	    "varchar, as_locator varchar, parameter_name name, data_type "
-	    "varchar, "
-	    TYPE_LENGTHS
-	    NAMED("character_set")
-	    NAMED("collation")
-	    TYPE_NUMBERS
-	    NAMED("udt")
-	    NAMED("scope")
-	    "maximum_cardinality int4, dtd_identifier name, "
-	    "parameter_default varchar",
-	.query =
-	    "SELECT "
-	    SPECIFIC
-	    " , i AS ordinal_position, CASE WHEN proargmodes[i] IN ('o', "
-	    "'t') THEN 'OUT' ELSE 'IN' END AS parameter_mode, 'NO' AS "
-	    "is_result, 'NO' AS as_locator, nullif(proargnames[i], '') AS"
-	    " parameter_name, "
-	    DATA_TYPE
-	    " , current_database() AS udt_catalog, 'pg_catalog' AS "
-	    "udt_schema, typname AS udt_name, i AS dtd_identifier, "
-	    "pg_get_function_arg_default(p.oid, i) AS parameter_default "
-	    "FROM pg_proc p JOIN pg_namespace n ON n.oid = pronamespace "
-	    "CROSS JOIN "
-	    "information_schema._pg_expandarray(coalesce(proallargtypes, "
-	    "proargtypes::oid[])) a (type, i) JOIN pg_type t ON t.oid = "
-	    "a.type"},
+	.columns = NAMED(
+	    "specific") "ordinal_position int4, parameter_mode varchar, "
+			"is_result "
+			"varchar, as_locator varchar, parameter_name name, "
+			"data_type "
+			"varchar, " TYPE_LENGTHS NAMED("character_set")
+			    NAMED("collation") TYPE_NUMBERS NAMED("udt")
+				NAMED("scope") "maximum_cardinality int4, "
+					       "dtd_identifier name, "
+					       "parameter_default varchar",
+	.query = "SELECT " SPECIFIC
+		 " , i AS ordinal_position, CASE WHEN proargmodes[i] IN ('o', "
+		 "'t') THEN 'OUT' ELSE 'IN' END AS parameter_mode, 'NO' AS "
+		 "is_result, 'NO' AS as_locator, nullif(proargnames[i], '') AS"
+		 " parameter_name, " DATA_TYPE
+		 " , current_database() AS udt_catalog, 'pg_catalog' AS "
+		 "udt_schema, typname AS udt_name, i AS dtd_identifier, "
+		 "pg_get_function_arg_default(p.oid, i) AS parameter_default "
+		 "FROM pg_proc p JOIN pg_namespace n ON n.oid = pronamespace "
+		 "CROSS JOIN "
+		 "information_schema._pg_expandarray(coalesce(proallargtypes, "
+		 "proargtypes::oid[])) a (type, i) JOIN pg_type t ON t.oid = "
+		 "a.type"},
     {.oid = 13255,
 	.schema = INFORMATION,
 	.name = "check_constraint_routine_usage",
-	.columns =
-	    NAMED("constraint")
-	    NAMED("specific")},
+	.columns = NAMED("constraint") NAMED("specific")},
     {.oid = 13348,
 	.schema = INFORMATION,
 	.name = "routine_column_usage",
-	.columns =
-	    NAMED("specific")
-	    NAMED("routine")
-	    NAMED("table")
-	    "column_name name"},
+	.columns = NAMED("specific") NAMED("routine")
+	    NAMED("table") "column_name name"},
     {.oid = 13362,
 	.schema = INFORMATION,
 	.name = "routine_routine_usage",
-	.columns =
-	    NAMED("specific")
-	    NAMED("routine")},
+	.columns = NAMED("specific") NAMED("routine")},
     {.oid = 13367,
 	.schema = INFORMATION,
 	.name = "routine_sequence_usage",
-	.columns =
-	    NAMED("specific")
-	    NAMED("routine")
-	    NAMED("sequence")},
+	.columns = NAMED("specific") NAMED("routine") NAMED("sequence")},
     {.oid = 13372,
 	.schema = INFORMATION,
 	.name = "routine_table_usage",
-	.columns =
-	    NAMED("specific")
-	    NAMED("routine")
-	    NAMED("table")},
+	.columns = NAMED("specific") NAMED("routine") NAMED("table")},
     {.oid = 13473,
 	.schema = INFORMATION,
 	.name = "view_routine_usage",
-	.columns =
-	    NAMED("table")
-	    NAMED("specific")},
+	.columns = NAMED("table") NAMED("specific")},
     {.oid = 13430,
 	.schema = INFORMATION,
 	.name = "transforms",
-	.columns =
-	    NAMED("udt")
-	    NAMED("specific")
-	    "group_name name, transform_type varchar"},
+	.columns = NAMED("udt")
+	    NAMED("specific") "group_name name, transform_type varchar"},
     {.oid = 13435,
 	.schema = INFORMATION,
 	.name = "triggered_update_columns",
-	.columns =
-	    NAMED("trigger")
-	    "event_object_catalog name, event_object_schema name, "
-	    "event_object_table name, event_object_column name"},
+	.columns = NAMED(
+	    "trigger") "event_object_catalog name, event_object_schema name, "
+		       "event_object_table name, event_object_column name"},
     {.oid = 13440,
 	.schema = INFORMATION,
 	.name = "triggers",
-	.columns =
-	    NAMED("trigger")
-	    "event_manipulation varchar, event_object_catalog name, "
-	    "event_object_schema name, event_object_table name, "
-	    "action_order int4, action_condition varchar, "
-	    "action_statement varchar, action_orientation varchar, "
-	    "action_timing varchar, action_reference_old_table name, "
-	    "action_reference_new_table name, action_reference_old_row "
-	    "name, action_reference_new_row name, created timestamptz"},
+	.columns = NAMED(
+	    "trigger") "event_manipulation varchar, event_object_catalog name, "
+		       "event_object_schema name, event_object_table name, "
+		       "action_order int4, action_condition varchar, "
+		       "action_statement varchar, action_orientation varchar, "
+		       "action_timing varchar, action_reference_old_table "
+		       "name, "
+		       "action_reference_new_table name, "
+		       "action_reference_old_row "
+		       "name, action_reference_new_row name, created "
+		       "timestamptz"},
 };
 GW_RELATIONS(standard_routines);

@@ -17,7 +17,7 @@ emit_table(struct gw_fill *f, const struct gw_class *c)
 static struct err *
 fill_tables(struct gw_fill *f)
 {
-	return gw_each_usable_class(f, "rv", "table_name", emit_table);
+	return gw_each_usable_relation(f, "rv", "table_name", emit_table);
 }
 
 static struct err *
@@ -43,7 +43,7 @@ emit_view(struct gw_fill *f, const struct gw_class *c)
 static struct err *
 fill_views(struct gw_fill *f)
 {
-	return gw_each_usable_class(f, "v", "table_name", emit_view);
+	return gw_each_usable_relation(f, "v", "table_name", emit_view);
 }
 
 /* ---- what views read ---- */
@@ -87,7 +87,7 @@ emit_view_tables(struct gw_fill *f, const struct gw_class *c)
 static struct err *
 fill_view_tables(struct gw_fill *f)
 {
-	return gw_each_class(f, "v", "view_name", emit_view_tables);
+	return gw_each_relation(f, "v", "view_name", emit_view_tables);
 }
 
 static struct err *
@@ -116,56 +116,51 @@ emit_view_columns(struct gw_fill *f, const struct gw_class *c)
 static struct err *
 fill_view_columns(struct gw_fill *f)
 {
-	return gw_each_class(f, "v", "view_name", emit_view_columns);
+	return gw_each_relation(f, "v", "view_name", emit_view_columns);
 }
 
 static const struct gw_relation relations[] = {
     {.oid = 13425,
 	.schema = INFORMATION,
 	.name = "tables",
-	.columns =
-	    TABLE_KEY
-	    "table_type varchar, self_referencing_column_name name, "
-	    "reference_generation varchar, "
-	    NAMED("user_defined_type")
-	    "is_insertable_into varchar, is_typed varchar, commit_action "
-	    "varchar",
+	.columns = TABLE_KEY
+	"table_type varchar, self_referencing_column_name name, "
+	"reference_generation varchar, " NAMED(
+	    "user_defined_type") "is_insertable_into varchar, is_typed "
+				 "varchar, commit_action "
+				 "varchar",
 	.fill = fill_tables},
     {.oid = 13483,
 	.schema = INFORMATION,
 	.name = "views",
-	.columns =
-	    TABLE_KEY
-	    "view_definition varchar, check_option varchar, is_updatable "
-	    "varchar, is_insertable_into varchar, is_trigger_updatable "
-	    "varchar, is_trigger_deletable varchar, "
-	    "is_trigger_insertable_into varchar",
+	.columns = TABLE_KEY
+	"view_definition varchar, check_option varchar, is_updatable "
+	"varchar, is_insertable_into varchar, is_trigger_updatable "
+	"varchar, is_trigger_deletable varchar, "
+	"is_trigger_insertable_into varchar",
 	.fill = fill_views},
     {.oid = 13478,
 	.schema = INFORMATION,
 	.name = "view_table_usage",
 	.columns =
-	    "view_catalog name, view_schema name, view_name name*, "
-	    NAMED("table"),
+	    "view_catalog name, view_schema name, view_name name*, " NAMED(
+		"table"),
 	.fill = fill_view_tables},
     {.oid = 13468,
 	.schema = INFORMATION,
 	.name = "view_column_usage",
 	.columns =
-	    "view_catalog name, view_schema name, view_name name*, "
-	    NAMED("table")
-	    "column_name name",
+	    "view_catalog name, view_schema name, view_name name*, " NAMED(
+		"table") "column_name name",
 	.fill = fill_view_columns},
     {.oid = 13382,
 	.schema = INFORMATION,
 	.name = "schemata",
 	.columns =
-	    "catalog_name name, schema_name name, schema_owner name, "
-	    NAMED("default_character_set")
-	    "sql_path varchar",
-	.query =
-	    "SELECT current_database() AS catalog_name, nspname AS "
-	    "schema_name, pg_get_userbyid(nspowner) AS schema_owner FROM "
-	    "pg_namespace WHERE has_schema_privilege(oid, 'USAGE')"},
+	    "catalog_name name, schema_name name, schema_owner name, " NAMED(
+		"default_character_set") "sql_path varchar",
+	.query = "SELECT current_database() AS catalog_name, nspname AS "
+		 "schema_name, pg_get_userbyid(nspowner) AS schema_owner FROM "
+		 "pg_namespace WHERE has_schema_privilege(oid, 'USAGE')"},
 };
 GW_RELATIONS(standard_tables);

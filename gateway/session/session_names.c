@@ -3,6 +3,7 @@
 #include "expr/func.h"
 #include "expr/type_impl.h"
 #include "gateway/pgcatalog/relation.h"
+#include "gateway/pgviews/dump.h"
 #include "gateway/session/session_int.h"
 
 /* Whether the text, put between parentheses, cannot close them. */
@@ -159,4 +160,4 @@ name_of(void *arg, uint32_t reg, uint32_t id)
 	return name;
 }
 
-const struct ex_names gw_session_names = {split, find, name_of};
+const struct ex_names gw_session_names = {split, find, name_of, gw_dump_type};

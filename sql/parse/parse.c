@@ -1,12 +1,13 @@
 #include "sql/parse/parse.h"
 #include "expr/text/charset.h"
+#include "sql/parse/annotation.h"
 #include "sql/parse/long_text.h"
 #include "sql/parse/pgparse.h"
 #include "sql/parse/prepass.h"
 #include "sql/sql.h"
 
-struct err *
-sql_parse(struct arena *a, struct str text, struct sql_stmt **stmts, size_t *n)
+static struct err *
+parse_text(struct arena *a, struct str text, struct sql_stmt **stmts, size_t *n)
 {
 	struct sql_text t;
 	struct sql_pg_input in = {.text = &t};
@@ -28,6 +29,18 @@ sql_parse(struct arena *a, struct str text, struct sql_stmt **stmts, size_t *n)
 	return e && err_is(e, ERRCODE_SYNTAX_ERROR)
 		   ? sql_prepass(a, &t, e, stmts, n)
 		   : e;
+}
+
+struct err *
+sql_parse(struct arena *a, struct str text, struct sql_stmt **stmts, size_t *n)
+{
+	struct err *e = parse_text(a, text, stmts, n);
+
+	for (size_t i = 0; !e && i < *n; i++)
+		e = sql_annotation_apply(a, &(*stmts)[i]);
+	if (e)
+		*n = 0;
+	return e;
 }
 
 struct err *

@@ -247,7 +247,8 @@ list_usage(const struct sql_print *how, struct sql_printer *p, struct err *e,
 			if (!use.relation || map_get(seen, MAP_KEY(&use)))
 				continue;
 			map_put(seen, MAP_KEY(&use), seen);
-			*out = arena_more(how->arena, *out, *n, &cap, sizeof use);
+			*out =
+			    arena_more(how->arena, *out, *n, &cap, sizeof use);
 			(*out)[(*n)++] = use;
 		}
 	return finish(how, p, e, &none);

@@ -1,0 +1,121 @@
+#include "gateway/pgviews/dump.h"
+
+#include "gateway/pgviews/objects.h"
+#include "gateway/session/session_int.h"
+#include "sql/parse/annotation.h"
+
+bool
+gw_session_dumps(const struct gw_session *s)
+{
+	return !strcmp(
+	    gw_setting_get(s->settings, "application_name"), "pg_dump");
+}
+
+static void
+put_columns(struct buf *b, const char *name, const struct cl_table *t,
+    const uint32_t *ids, uint32_t n)
+{
+	for (uint32_t i = 0; i < n; i++)
+		sql_annotation_put(
+		    b, i ? NULL : name, cl_table_column_id(t, ids[i])->name);
+}
+
+static void
+put_placement(
+    struct buf *b, const struct cl_catalog *c, const struct cl_table *t)
+{
+	const struct cl_placement *p =
+	    cl_catalog_placement(c, t->goes_to ? t->goes_to : t->placement);
+
+	if (p && p->kind == CL_PLACE_REPLICATION)
+		sql_annotation_put(b, "replication",
+		    str_c(arena_printf(b->arena, "%u", p->replication)));
+	for (uint32_t i = 0; p && p->kind == CL_PLACE_PINS && i < p->n_pins;
+	     i++) {
+		const struct cl_object *m = cl_find(c, CL_MEMBER, p->pins[i]);
+
+		sql_annotation_put(b, i ? NULL : "nodes",
+		    m && m->u.member.alias.len
+			? m->u.member.alias
+			: str_c(arena_printf(b->arena, "%u", p->pins[i])));
+	}
+	if (t->unmirrored)
+		sql_annotation_put(b, "witness", STR("false"));
+}
+
+static bool
+is_shown(const struct cl_column *c)
+{
+	return !(c->flags & (CL_COL_HIDDEN | CL_COL_DROPPED));
+}
+
+static const char *
+annotation(
+    struct arena *a, const struct cl_catalog *c, const struct cl_table *t)
+{
+	const char *distributes = "distribute_by", *untyped = "untyped";
+	struct buf b;
+
+	buf_init(&b, a);
+	if (t->open && cl_table_has_key(t)) {
+		put_columns(&b, "open", t, t->pkey, t->n_pkey);
+		sql_annotation_put(&b, "constraint", t->pkey_name);
+	}
+	for (uint32_t i = 0; t->open && i < t->n_columns; i++) {
+		if (!is_shown(&t->columns[i]) ||
+		    t->columns[i].type != EX_UNKNOWN)
+			continue;
+		sql_annotation_put(&b, untyped, t->columns[i].name);
+		untyped = NULL;
+	}
+	if (cl_table_has_key(t))
+		put_columns(&b, distributes, t, t->pkey, t->n_distribute);
+	for (uint32_t i = 0; !cl_table_has_key(t) && i < t->n_columns; i++) {
+		if (!(t->columns[i].flags & CL_COL_DISTRIBUTES))
+			continue;
+		sql_annotation_put(&b, distributes, t->columns[i].name);
+		distributes = NULL;
+	}
+	put_placement(&b, c, t);
+	return sql_annotation_text(&b);
+}
+
+static const struct cl_column *
+first_column(const struct cl_table *t)
+{
+	for (uint32_t i = 0; i < t->n_columns; i++)
+		if (is_shown(&t->columns[i]))
+			return &t->columns[i];
+	return NULL;
+}
+
+int32_t
+gw_dump_typmod(struct arena *a, const struct cl_catalog *catalog,
+    const struct cl_table *t, const struct cl_column *c)
+{
+	if (c == first_column(t) && *annotation(a, catalog, t))
+		return -(int32_t)cl_table_oid(t);
+	return c->domain ? -1 : c->typmod;
+}
+
+const char *
+gw_dump_type(void *session, struct arena *a, int32_t typmod)
+{
+	struct gw_session *s =
+	    TAKE(struct gw_session, session, GW_SESSION_MAGIC);
+	const struct cl_catalog *catalog =
+	    s->stmt ? s->stmt->catalog : gw_txn_catalog(s);
+	const struct cl_object *o =
+	    gw_session_dumps(s) ? cl_relation_by_oid(catalog, -(uint32_t)typmod)
+				: NULL;
+	const struct cl_column *c =
+	    o && o->kind == CL_TABLE ? first_column(&o->u.table) : NULL;
+
+	if (!c)
+		return NULL;
+	return arena_printf(a, "%s%s",
+	    c->domain               ? sql_print_type(a, c->domain, -1)
+	    : c->type == EX_UNKNOWN ? "text"
+				    : sql_print_type(a, c->type, c->typmod),
+	    annotation(a, catalog, &o->u.table));
+}

@@ -57,7 +57,6 @@ struct err *gw_alter_domain(struct gw_portal *p,
 /* ---- util_view.c ---- */
 
 struct err *gw_util_view(struct gw_session *s, struct gw_portal *p);
-struct err *gw_util_rename_view(struct gw_portal *p);
 
 /* ---- util_table_as.c ---- */
 

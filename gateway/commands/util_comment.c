@@ -2,6 +2,13 @@
 #include "gateway/commands/target.h"
 #include "gateway/ddl/checks.h"
 
+static const char *
+written(struct arena *a, const struct sql_name *n)
+{
+	return n->schema ? arena_printf(a, "%s.%s", n->schema, n->name)
+			 : n->name;
+}
+
 static struct cl_table
 columns_of(const struct cl_object *o)
 {
@@ -40,7 +47,7 @@ find_column(
 		return NULL;
 	return ERR(p->arena, ERRCODE_UNDEFINED_COLUMN,
 	    "column \"%s\" of relation \"%s\" does not exist", c->part,
-	    c->name.name);
+	    written(p->arena, &c->name));
 }
 
 static struct err *
@@ -57,7 +64,7 @@ find_domain_check(
 		return NULL;
 	return ERR(p->arena, ERRCODE_UNDEFINED_OBJECT,
 	    "constraint \"%s\" for domain %s does not exist", c->part,
-	    c->name.name);
+	    written(p->arena, &c->name));
 }
 
 static struct err *
@@ -106,7 +113,14 @@ find(struct gw_portal *p, const struct sql_comment *c, struct gw_target *t)
 		TRY(gw_target_check_kind(p, t, c->name.name, c->object));
 		return gw_target_must_own(p, t);
 	default:
-		TRY(gw_target_named(p, c->object, &c->name, t));
+		TRY(gw_target_named(p,
+		    c->object == SQL_OBJ_DOMAIN ? SQL_OBJ_TYPE : c->object,
+		    &c->name, t));
+		if (c->object == SQL_OBJ_DOMAIN &&
+		    t->object->u.type.form != CL_DOMAIN)
+			return ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE,
+			    "\"%s\" is not a domain",
+			    written(p->arena, &c->name));
 		return c->object == SQL_OBJ_ROLE
 			   ? may_comment_role(p, &t->object->u.role)
 			   : gw_target_must_own(p, t);

@@ -17,8 +17,6 @@ unsupported(
 struct err *
 gw_check_key(struct arena *a, const struct sql_constraint *c)
 {
-	if (c->deferrable && (c->kind == SQL_CON_PRIMARY_KEY || c->using_index))
-		return unsupported(a, c, "a DEFERRABLE primary key");
 	return gw_check_index(a, &c->options, c->tablespace);
 }
 

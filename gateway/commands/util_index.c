@@ -189,9 +189,3 @@ gw_util_alter_index(struct gw_session *s, struct gw_portal *p)
 	return changes ? gw_ddl_index_options(&p->stmt, p->arena, &change)
 		       : NULL;
 }
-
-struct err *
-gw_util_rename_index(struct gw_portal *p)
-{
-	return gw_util_rename_object(p->session, p);
-}

@@ -51,6 +51,8 @@ unique_of(struct arena *a, const struct cl_table *t, const struct cl_index *x)
 	c = key_of(a, t, ids, x->n_columns);
 	add_clauses(a, t, x->include, x->n_include, x->options, &c);
 	c.nulls_not_distinct = x->nulls_not_distinct;
+	c.deferrable = x->deferrable;
+	c.deferred = x->initially_deferred;
 	return c;
 }
 
@@ -85,6 +87,8 @@ read_indexes(struct gw_portal *p, const struct cl_table *t, struct gw_like *out)
 		keys[0] = key_of(p->arena, t, key.columns, key.n);
 		add_clauses(p->arena, t, t->pkey_include, t->n_pkey_include,
 		    t->pkey_options, &keys[0]);
+		if (key.index)
+			keys[0] = unique_of(p->arena, t, key.index);
 		keys[out->n_keys++].kind = SQL_CON_PRIMARY_KEY;
 	}
 	for (at = 0; (x = cl_index_each(c, t->id, &at));) {

@@ -1,4 +1,4 @@
-/* CREATE, ALTER and RENAME of sequences. */
+/* CREATE and ALTER SEQUENCE. */
 #include "gateway/commands/create.h"
 #include "gateway/sequence/sequence.h"
 #include "gateway/worker/access.h"
@@ -189,23 +189,6 @@ alter(struct gw_portal *p)
 
 	TRY(find_mine(p, &as->name, as->if_exists, &q));
 	return q ? gw_sequence_alter(p, q, &as->options) : NULL;
-}
-
-struct err *
-gw_util_rename_sequence(struct gw_portal *p)
-{
-	const struct sql_rename *r = &p->st->stmt->u.rename;
-	struct gw_sequence_change c = {.rename = str_c(r->to)};
-	const struct cl_sequence *q;
-
-	TRY(find_mine(p, &r->name, r->if_exists, &q));
-	if (!q)
-		return NULL;
-	if (str_eq(q->name, c.rename))
-		return ERR(p->arena, ERRCODE_DUPLICATE_TABLE,
-		    "relation \"%s\" already exists", r->to);
-	c.id = q->id;
-	return gw_ddl_alter_sequence(&p->stmt, p->arena, &c);
 }
 
 struct err *

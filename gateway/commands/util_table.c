@@ -516,6 +516,10 @@ make_key(struct making *m)
 {
 	uint32_t *pkey, n;
 
+	if (m->key && m->key->deferrable && m->t->open)
+		return unsupported(m,
+		    "a DEFERRABLE primary key of an open table",
+		    m->key->position);
 	if (!m->key && m->t->open)
 		return ERR(m->a, ERRCODE_INVALID_TABLE_DEFINITION,
 		    "an open table needs a PRIMARY KEY");
@@ -545,10 +549,24 @@ make_key(struct making *m)
 					m->key->columns[i]),
 				    m->key->position);
 	}
+	if (m->key->deferrable)
+		return NULL; /* see make_deferrable_key */
 	m->t->pkey = pkey;
 	m->t->n_pkey = n;
 	m->t->pkey_name = str_c(m->key->name);
 	return NULL;
+}
+
+/* Rows cannot be stored under a key that may have duplicates for a while, so a
+ * deferrable primary key is a unique index. */
+static struct err *
+make_deferrable_key(struct making *m, struct gw_unique_def *out)
+{
+	m->t->pkey_clauses = (struct gw_key_clauses){0};
+	return gw_unique_read(m->a, m->key,
+	    m->key_of_column ? arena_cstr(m->a, m->columns[m->key_column].name)
+			     : NULL,
+	    out);
 }
 
 static struct err *
@@ -558,6 +576,8 @@ make_uniques(struct making *m)
 	    NEW_N(m->a, struct gw_unique_def, m->n_uniques + 1);
 
 	m->t->uniques = list;
+	if (m->key && m->key->deferrable)
+		TRY(make_deferrable_key(m, &list[m->t->n_uniques++]));
 	for (uint32_t i = 0; i < m->n_uniques; i++) {
 		const struct unique *u = &m->uniques[i];
 		struct gw_unique_def def;

@@ -1,9 +1,8 @@
-/* CREATE VIEW, and ALTER VIEW ... RENAME TO. */
+/* CREATE VIEW. */
 #include "gateway/commands/create.h"
 #include "gateway/ddl/ddl_define.h"
 #include "gateway/ddl/depend.h"
 #include "gateway/sysview/virtual.h"
-#include "gateway/worker/access.h"
 #include "sql/bind/view.h"
 
 /* No view is writable, and a view's owner is the only role besides superusers
@@ -66,21 +65,4 @@ gw_util_view(struct gw_session *s, struct gw_portal *p)
 		    "relation \"%s\" already exists", cv->name.name);
 	TRY(gw_check_columns(p->arena, v->columns, v->n_columns));
 	return gw_ddl_create_view(&p->stmt, p->arena, v, cv->replace);
-}
-
-struct err *
-gw_util_rename_view(struct gw_portal *p)
-{
-	const struct sql_rename *r = &p->st->stmt->u.rename;
-	const struct cl_object *o;
-
-	TRY(gw_util_find(p, &r->name, r->if_exists, &o));
-	if (!o)
-		return NULL;
-	if (o->kind != CL_VIEW)
-		return ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE,
-		    "\"%s\" is not a view", r->name.name);
-	TRY(gw_must_own(
-	    &p->stmt, p->arena, o->u.view.owner, "view", o->u.view.name));
-	return gw_ddl_rename_defined(&p->stmt, p->arena, o, str_c(r->to));
 }

@@ -130,6 +130,7 @@ table_uniques(
 		gw_change_see(ch);
 		TRY(gw_unique_index(ch, t, &def->uniques[i], &x));
 		x.state = CL_INDEX_PUBLIC;
+		x.primary = def->uniques[i].primary;
 		gw_index_add(ch, t, &x);
 	}
 	return NULL;

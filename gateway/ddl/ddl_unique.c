@@ -270,6 +270,14 @@ use_index(struct gw_altering *x, void *arg)
 		return gone(x);
 	o = *old;
 	o.u.index.constraint = true;
+	o.u.index.deferrable = use->deferrable;
+	o.u.index.initially_deferred = use->initially_deferred;
+	if (use->deferrable && cl_is_referred(x->ch->catalog, o.id))
+		return ERR(x->ch->arena,
+		    ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+		    "cannot use a deferrable unique constraint for referenced "
+		    "table \"%.*s\"",
+		    STR_FMT(x->table->name));
 	TRY(rename_to(x, &o, use->name));
 	TRY(gw_constraint_name_free(x->ch, x->table, use->name));
 	if (use->primary)

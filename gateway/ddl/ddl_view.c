@@ -84,6 +84,7 @@ replace_view(struct gw_change *ch, const struct cl_object *old,
     const struct cl_view *now)
 {
 	struct cl_object o = *old;
+	struct cl_column *columns;
 
 	if (old->kind != CL_VIEW)
 		return ERR(ch->arena, ERRCODE_WRONG_OBJECT_TYPE,
@@ -98,7 +99,11 @@ replace_view(struct gw_change *ch, const struct cl_object *old,
 		    ch->arena, &o.u.view.columns[i], &now->columns[i]));
 	if (now->n_columns > o.u.view.n_columns)
 		TRY(check_row_type_unused(ch, &o.u.view));
-	o.u.view.columns = now->columns;
+	columns =
+	    arena_dup(ch->own, now->columns, now->n_columns * sizeof *columns);
+	for (uint32_t i = 0; i < o.u.view.n_columns; i++)
+		columns[i].comment = o.u.view.columns[i].comment;
+	o.u.view.columns = columns;
 	o.u.view.n_columns = now->n_columns;
 	o.u.view.definition = now->definition;
 	TRY(gw_dependencies_check(ch->arena, ch->catalog, &o));

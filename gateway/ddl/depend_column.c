@@ -44,7 +44,8 @@ index_uses(const struct cl_index *index, uint32_t column)
 	for (uint32_t i = 0; i < index->n_columns; i++)
 		if (index->columns[i].column == column)
 			return true;
-	return among(index->inputs, index->n_inputs, column);
+	return among(index->inputs, index->n_inputs, column) ||
+	       among(index->include, index->n_include, column);
 }
 
 /* `o` depends on the table as a whole. */

@@ -504,8 +504,6 @@ struct err *gw_util_truncate(struct gw_session *s, struct gw_portal *p);
 struct err *gw_util_vacuum(struct gw_session *s, struct gw_portal *p);
 struct err *gw_util_set_constraints(struct gw_session *s, struct gw_portal *p);
 struct err *gw_util_rename(struct gw_session *s, struct gw_portal *p);
-struct err *gw_util_rename_index(struct gw_portal *p);
-struct err *gw_util_rename_sequence(struct gw_portal *p);
 /* TABLESPACE x; USING x of what is a TABLE or an INDEX; COMPRESSION x of a
  * column. NULL: nothing was said. */
 struct err *gw_check_tablespace(struct arena *a, const char *name);

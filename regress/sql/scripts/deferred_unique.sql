@@ -71,4 +71,37 @@ UPDATE du_late SET a = NULL;
 SELECT count(*) FROM du_late WHERE a IS NULL;
 COMMIT;
 
-DROP TABLE du_seat, du_late;
+CREATE UNIQUE INDEX du_both ON du_late (b, a);
+ALTER TABLE du_late ADD UNIQUE USING INDEX du_both INITIALLY DEFERRED;
+
+-- A primary key, and a copy of it.
+CREATE TABLE du_key (id int PRIMARY KEY INITIALLY DEFERRED, v text);
+CREATE TABLE du_copy (LIKE du_key INCLUDING ALL);
+INSERT INTO du_key VALUES (NULL);
+INSERT INTO du_key VALUES (1, 'a'), (2, 'b');
+BEGIN;
+UPDATE du_key SET id = 2 WHERE v = 'a';
+INSERT INTO du_copy SELECT * FROM du_key;
+UPDATE du_key SET id = 1 WHERE v = 'b';
+SET CONSTRAINTS du_key_pkey IMMEDIATE;
+SELECT * FROM du_key ORDER BY id;
+COMMIT;
+SELECT id, v FROM du_key GROUP BY id;
+CREATE TABLE du_ref (id int REFERENCES du_key);
+ALTER TABLE du_key ADD PRIMARY KEY (v);
+ALTER TABLE du_key DROP CONSTRAINT du_key_pkey, ADD PRIMARY KEY (v) DEFERRABLE;
+UPDATE du_key SET v = 'a';
+
+-- The constraint stays deferrable when its table gets new storage.
+ALTER TABLE du_copy ALTER id TYPE bigint;
+BEGIN;
+SET CONSTRAINTS du_copy_pkey IMMEDIATE;
+TRUNCATE du_copy;
+INSERT INTO du_copy VALUES (1), (1);
+ROLLBACK;
+TRUNCATE du_copy;
+BEGIN;
+INSERT INTO du_copy VALUES (1), (1);
+COMMIT;
+
+DROP TABLE du_seat, du_late, du_key, du_copy;

@@ -104,15 +104,17 @@ def an_id_outlives_the_statement_that_asked_for_it():
 
 
 @claim
-def what_a_definition_committed_is_a_part():
-    for end, then in ("commit", "committed"), ("rollback", "unknown"):
+def schema_changes_share_the_outcome():
+    for end, then in ("commit", "committed"), ("rollback", "aborted"):
         c, q, txn = begun()
         q.execute("create table outc_%s (id int)" % end)
         equal(status(txn), "in progress")
         q.execute("insert into outc_%s values (1)" % end)
         q.execute(end)
         wait_for(lambda: status(txn) == then, 10, then)
-        q.execute("drop table outc_%s" % end)
+        equal(ask(c, "select to_regclass('outc_%s') is not null" % end),
+              end == "commit")
+        q.execute("drop table if exists outc_%s" % end)
 
 
 @claim

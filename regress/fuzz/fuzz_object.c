@@ -1,6 +1,6 @@
 /* Catalog objects: the first byte is the kind. What is accepted must encode to
  * the same bytes, and go into a snapshot. */
-#include "cluster/catalog.h"
+#include "cluster/pending.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -20,6 +20,36 @@ into_snapshot(const struct cl_object *o)
 	cl_catalog_unref(none);
 }
 
+/* The record of a transaction, beside a table that it may hold. */
+static void
+into_view(struct arena *a, const struct cl_object *o)
+{
+	static const struct cl_column column = {.id = 1, .type = 23};
+	static const uint32_t key = 1;
+	const struct cl_object table = {.kind = CL_TABLE,
+	    .id = 7,
+	    .u.table = {.n_columns = 1,
+		.columns = &column,
+		.n_pkey = 1,
+		.pkey = &key,
+		.next_column = 2}};
+	const struct cl_object *v[] = {&table, o};
+	struct cl_catalog *none, *c;
+	struct cl_pending record;
+	struct cl_hold hold;
+
+	if (o->kind == CL_PENDING)
+		(void)cl_pending_read(o, &record);
+	if (o->kind != CL_HOLD || !cl_hold_read(a, o, &hold))
+		return;
+	none = cl_catalog_new();
+	c = cl_catalog_apply(none, 1, v, 2);
+	cl_catalog_unref(cl_pending_view(c, 0));
+	cl_catalog_unref(cl_pending_view(c, hold.txn));
+	cl_catalog_unref(c);
+	cl_catalog_unref(none);
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -33,6 +63,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		cl_object_encode(&b, &o);
 		ASSERT(str_eq(buf_view(&b), bytes));
 		into_snapshot(&o);
+		into_view(a, &o);
 	}
 	if (size)
 		(void)cl_object_row_read(a, str_of(data, size / 2),

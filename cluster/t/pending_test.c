@@ -1,0 +1,121 @@
+/* The records of uncommitted schema changes, and the views that they give. */
+#include "cluster/pending.h"
+#include "cluster/t/vec.h"
+
+#define PENDING "01 0102030405060708090a0b0c0d0e0f10 05 01"
+#define HOLD    "01 09 08 05 0162 0161 01 03373a74 02 07 0a"
+
+static void
+records_have_their_vectors(void)
+{
+	static const struct str name = STR("7:t");
+	static const uint32_t uses[] = {7, 10};
+	const struct cl_pending p = {9,
+	    {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16}, 5, true};
+	const struct cl_hold h = {20, 9, CL_TABLE, true, false, true, false,
+	    STR("b"), STR("a"), 1, 2, &name, uses};
+	struct arena *a = vec_arena();
+	struct cl_object o = cl_pending_object(a, &p);
+	struct cl_pending p2;
+	struct cl_hold h2;
+
+	CHECK(str_eq(o.u.record.body, vec_unhex(PENDING)));
+	CHECK(cl_pending_read(&o, &p2));
+	CHECK(str_eq(cl_pending_object(a, &p2).u.record.body, o.u.record.body));
+	o = cl_hold_object(a, &h);
+	CHECK(str_eq(o.u.record.body, vec_unhex(HOLD)));
+	CHECK(cl_hold_read(a, &o, &h2));
+	CHECK(str_eq(cl_hold_object(a, &h2).u.record.body, o.u.record.body));
+}
+
+static void
+check_hold(struct str bytes)
+{
+	const struct cl_object o = {.kind = CL_HOLD, .u.record.body = bytes};
+	struct arena *a = arena_new(NULL, "hold");
+	struct cl_hold h;
+
+	if (cl_hold_read(a, &o, &h))
+		CHECK(str_eq(cl_hold_object(a, &h).u.record.body, bytes));
+	arena_free(a);
+}
+
+static void
+a_damaged_hold_is_refused_or_encodes_the_same(void)
+{
+	(void)vec_arena();
+	vec_hostile(vec_unhex(HOLD), check_hold);
+}
+
+static struct cl_object
+table(uint32_t id, const char *name, uint32_t version)
+{
+	static const struct cl_column column = {.id = 1, .type = 23};
+	static const uint32_t key = 1;
+
+	return (struct cl_object){.kind = CL_TABLE,
+	    .id = id,
+	    .u.table = {.id = id,
+		.schema = 7,
+		.name = str_c(name),
+		.version = version,
+		.n_columns = 1,
+		.columns = &column,
+		.n_pkey = 1,
+		.pkey = &key,
+		.next_column = 2}};
+}
+
+static struct str
+image(struct arena *a, struct cl_object o)
+{
+	struct buf b;
+
+	buf_init(&b, a);
+	cl_object_encode(&b, &o);
+	return buf_view(&b);
+}
+
+static uint32_t
+named(const struct cl_catalog *c, const char *name)
+{
+	const struct cl_object *o = cl_find_relation(c, 7, str_c(name));
+
+	return o ? o->id : 0;
+}
+
+/* Transaction 9 has renamed table t to u, and created another t. */
+static void
+only_its_transaction_sees_a_change(void)
+{
+	struct arena *a = vec_arena();
+	const struct cl_hold renamed = {20, 9, CL_TABLE,
+	    .before = image(a, table(20, "t", 1)),
+	    .after = image(a, table(20, "u", 1))};
+	const struct cl_hold created = {
+	    24, 9, CL_TABLE, true, .after = image(a, table(24, "t", 1))};
+	struct cl_object all[] = {table(20, "t", 2), table(24, "t", 1),
+	    cl_hold_object(a, &renamed), cl_hold_object(a, &created)};
+	const struct cl_object *list[] = {all, all + 1, all + 2, all + 3};
+	struct cl_catalog *none = cl_catalog_new(), *stored, *own, *other;
+
+	all[1].unnamed = true;
+	stored = cl_catalog_apply(none, 1, list, 4);
+	own = cl_pending_view(stored, 9);
+	other = cl_pending_view(stored, 0);
+	CHECK(named(own, "t") == 24 && named(own, "u") == 20);
+	CHECK(named(other, "t") == 20 && !named(other, "u"));
+	CHECK(!cl_catalog_table(other, 24));
+	/* Nodes accept only the version that the transaction sees. */
+	CHECK(cl_catalog_table(own, 20)->version == 2);
+	CHECK(cl_catalog_table(other, 20)->version == 1);
+	cl_catalog_unref(other);
+	cl_catalog_unref(own);
+	cl_catalog_unref(stored);
+	cl_catalog_unref(none);
+}
+
+CU_MAIN("pending", {"records_have_their_vectors", records_have_their_vectors},
+    {"a_damaged_hold_is_refused_or_encodes_the_same",
+	a_damaged_hold_is_refused_or_encodes_the_same},
+    {"only_its_transaction_sees_a_change", only_its_transaction_sees_a_change})

@@ -1,0 +1,137 @@
+#!/usr/bin/python3
+"""Uncommitted schema changes as other connections meet them."""
+import io
+import os
+import sys
+import threading
+
+from psycopg2 import errors
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)),
+                                "..", "lib"))
+from claims import check, claim, equal, main  # noqa: E402
+from sessions import Later, connect, one, table  # noqa: E402
+
+
+def run(c, *statements):
+    for sql in statements:
+        c.cursor().execute(sql)
+
+
+def error_of(c, sql):
+    return type(Later(c, sql).end())
+
+
+def block(*statements):
+    c = connect()
+    run(c, *statements)
+    return c
+
+
+@claim
+def other_connections_see_nothing_before_commit():
+    other = table("mig_old")
+    run(other, "drop table if exists mig_new", "drop type if exists mig_kind")
+    a = block("create table mig_new (id int)", "insert into mig_new values (1)",
+              "create type mig_kind as enum ('a')")
+    equal(error_of(other, "table mig_new"), errors.UndefinedTable)
+    equal(error_of(other, "select 'a'::mig_kind"), errors.UndefinedObject)
+    equal(one(other, "select count(*) from pg_class where relname = 'mig_new'"), 0)
+    a.commit()
+    equal(one(other, "select id || 'a'::mig_kind::text from mig_new"), "1a")
+
+
+@claim
+def a_writer_waits_and_then_meets_the_new_definition():
+    for end, error in ("commit", errors.CheckViolation), ("rollback", type(None)):
+        for autocommit in True, False:
+            writer = table("mig_held")
+            writer.autocommit = autocommit
+            a = block("alter table mig_held add check (id < 50) not valid")
+            insert = Later(writer, "insert into mig_held values (50, 0)")
+            check(insert.waits(), "the writer did not wait")
+            run(a, "update mig_held set n = 1")
+            getattr(a, end)()
+            equal(type(insert.end()), error)
+            writer.close()
+
+
+@claim
+def copy_waits_too():
+    other = table("mig_copy")
+    a = block("create index on mig_copy (n)")
+    copy = threading.Thread(target=other.cursor().copy_expert, args=(
+        "copy mig_copy from stdin", io.StringIO("9\t9\n")))
+    copy.start()
+    copy.join(0.3)
+    check(copy.is_alive(), "COPY did not wait")
+    a.commit()
+    copy.join()
+    equal(one(other, "select id from mig_copy where n = 9"), 9)
+
+
+@claim
+def a_name_goes_to_the_first_transaction_that_commits():
+    other = table("mig_name")
+    for end, fails in ("rollback", False), ("commit", True):
+        run(other, "drop table if exists mig_name")
+        a = block("create table mig_name (a int)")
+        second = Later(other, "create table mig_name (b int)")
+        check(second.waits(), "the name was not held")
+        getattr(a, end)()
+        equal(second.end() is not None, fails)
+
+
+@claim
+def what_an_uncommitted_object_needs_is_not_dropped():
+    other = table("mig_base")
+    a = block("create view mig_view as select n from mig_base")
+    drop = Later(other, "drop table mig_base")
+    check(drop.waits(), "the table was not held")
+    a.commit()
+    equal(type(drop.end()), errors.DependentObjectsStillExist)
+    run(other, "drop view mig_view")
+
+
+@claim
+def unrelated_migrations_do_not_wait_for_each_other():
+    other = table("mig_left")
+    table("mig_right")
+    a = block("create index on mig_left (n)", "create table mig_a (k serial)")
+    b = block("create index on mig_right (n)", "create table mig_b (k serial)")
+    b.commit()
+    a.rollback()
+    run(other, "drop table mig_b", "create table mig_a (k int)", "drop table mig_a")
+
+
+@claim
+def migrations_that_wait_for_each_other_are_a_deadlock():
+    a, b = block("create table mig_x (k int)"), block("create table mig_y (k int)")
+    first = Later(a, "create table mig_y (k int)")
+    second = Later(b, "create table mig_x (k int)")
+    equal({type(first.end()), type(second.end())},
+          {errors.DeadlockDetected, type(None)})
+    a.rollback()
+    b.rollback()
+
+
+@claim
+def lock_timeout_ends_the_wait():
+    other = table("mig_timeout")
+    a = block("drop table mig_timeout")
+    run(other, "set lock_timeout = 50")
+    equal(error_of(other, "delete from mig_timeout"), errors.LockNotAvailable)
+    equal(error_of(other, "drop table mig_timeout"), errors.LockNotAvailable)
+    a.rollback()
+
+
+@claim
+def a_closed_connection_leaves_nothing():
+    other = table("mig_closed")
+    block("delete from mig_closed where id = 1", "drop table mig_closed",
+          "create table mig_closed (other text)").close()
+    run(other, "update mig_closed set n = 1")
+    equal(one(other, "select sum(n) from mig_closed"), 4)
+
+
+main()

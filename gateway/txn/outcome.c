@@ -144,7 +144,7 @@ gw_outcome_lock(const struct gw_stmt *s, struct arena *a,
 
 /* ---- other sessions ---- */
 
-/* Other sessions that probe the lock hold it for a moment. */
+/* A transaction that has just ended holds its lock for another moment. */
 #define LOOKS   5
 #define LOOK_US 20000u
 
@@ -175,7 +175,9 @@ write_aborted(struct gw_stmt *s, struct arena *a, const uint8_t id[16],
 	return NULL;
 }
 
-/* Leaves the key locked if it finds no final outcome and no other lock. */
+/* Leaves the key locked if it finds no final outcome and no owner. The probe
+ * conflicts only with the owner's lock, and not with that of a session that has
+ * waited for the owner and whose UNLOCK was lost. */
 static struct err *
 probe(struct gw_stmt *s, struct arena *a, struct str key, enum gw_outcome *out)
 {
@@ -187,7 +189,7 @@ probe(struct gw_stmt *s, struct arena *a, struct str key, enum gw_outcome *out)
 		TRY(look(s, a, key, SQL_ROW_FREE, SQL_ROW_WAIT, out));
 		if (*out == GW_OUTCOME_COMMITTED || *out == GW_OUTCOME_ABORTED)
 			return NULL;
-		e = look(s, a, key, SQL_ROW_UPDATE, SQL_ROW_NOWAIT, out);
+		e = look(s, a, key, SQL_ROW_KEY_SHARE, SQL_ROW_NOWAIT, out);
 		if (!e || !err_is(e, ERRCODE_LOCK_NOT_AVAILABLE))
 			return e;
 		if (fiber_sleep(w, world_mono_us(w) + LOOK_US) == WAKE_CANCEL)

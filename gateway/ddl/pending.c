@@ -43,11 +43,12 @@ gw_pending_view(struct gw_pending *p)
 }
 
 void
-gw_pending_enter(
-    struct gw_pending *p, uint32_t database, struct gw_overlay *block)
+gw_pending_enter(struct gw_pending *p, uint32_t database,
+    struct gw_overlay *block, struct gw_reads *reads)
 {
 	p->database = database;
 	p->block = block;
+	p->reads = reads;
 }
 
 void
@@ -182,6 +183,8 @@ gw_pending_follow(
 {
 	if (p->block)
 		gw_overlay_follow(p->block, from, to);
+	if (p->reads)
+		gw_reads_follow(p->reads, from, to);
 }
 
 /* ---- ROLLBACK TO ---- */

@@ -8,6 +8,8 @@
 #include "gateway/worker/stmt.h"
 #include "sql/sql.h"
 
+struct gw_reads;
+
 /* ---- for statements ---- */
 
 /* Whether the cluster's feature level allows transactional DDL. */
@@ -32,10 +34,10 @@ struct sql_source *gw_stmt_source(
 struct gw_pending *gw_pending_new(
     struct gw_worker *w, struct arena *a, struct gw_ops *ops);
 struct gw_view *gw_pending_view(struct gw_pending *p);
-/* Tells it where the next statement runs: in the block with this write set, or
- * (NULL) alone. */
-void gw_pending_enter(
-    struct gw_pending *p, uint32_t database, struct gw_overlay *block);
+/* Tells it where the next statement runs: in the block with this write set and
+ * these reads, or (NULL) alone. */
+void gw_pending_enter(struct gw_pending *p, uint32_t database,
+    struct gw_overlay *block, struct gw_reads *reads);
 /* Gives the transaction the id of its outcome row and locks that row among
  * `locks`, unless it has one already. */
 struct err *gw_pending_identify(struct gw_pending *p, const struct gw_stmt *s,

@@ -120,10 +120,9 @@ gw_hold_note(struct arena *a, const struct cl_catalog *c,
 	}
 	if (gw_owner_of(o))
 		note_use(a, h, gw_owner_of(o));
-	needs = gw_dependencies_of(a, c);
+	needs = gw_dependencies_needed(a, c, o);
 	for (uint32_t i = 0; i < needs.n; i++)
-		if (needs.items[i].object->id == o->id)
-			note_use(a, h, needs.items[i].on->id);
+		note_use(a, h, needs.items[i].on->id);
 }
 
 /* ---- conflicts ---- */

@@ -20,6 +20,7 @@ struct gw_pending {
 	struct gw_view *view; /* its `txn` is the id of the CL_PENDING record */
 	uint32_t database;
 	struct gw_overlay *block; /* NULL outside blocks */
+	struct gw_reads *reads;   /* of a serializable block */
 	bool begun;               /* by gw_pending_begin */
 	bool identified;          /* `outcome` is set and locked */
 	uint8_t outcome[16];

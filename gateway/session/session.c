@@ -123,7 +123,7 @@ gw_session_begin(struct gw_session *s, struct gw_portal *p)
 	p->stmt.cancel = NULL; /* a cancel is the fiber's */
 	p->stmt.as_role = s->superuser ? 0 : s->role;
 	p->stmt.temp = s->temp;
-	gw_pending_enter(s->pending, s->database, s->overlay);
+	gw_pending_enter(s->pending, s->database, s->overlay, s->reads);
 	if (!gw_txn_changes_cluster(p->st->stmt)) {
 		p->stmt.pending = s->pending;
 		p->stmt.view = gw_pending_view(s->pending);

@@ -5,6 +5,7 @@
 #include "cluster/row.h"
 #include "gateway/kv/source_int.h"
 #include "gateway/kv/staged.h"
+#include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
 
 /* So many rows at most become conditions of COMMIT, which locks them. */
@@ -237,6 +238,32 @@ same_failure(struct looking *l, struct arena *a, const struct gw_read_range *r,
 	return NULL;
 }
 
+/* Another transaction's uncommitted change of the table does not count. */
+static bool
+has_version(const struct looking *l, const struct cl_table *t, uint64_t version)
+{
+	const struct cl_table *seen = cl_catalog_table(
+	    gw_view_now(l->stmt->view, l->stmt->worker), t->id);
+
+	return t->version == version || (seen && seen->version == version);
+}
+
+void
+gw_reads_follow(struct gw_reads *r, const struct cl_catalog *from,
+    const struct cl_catalog *to)
+{
+	LIST_FOREACH(at, &r->ranges)
+	{
+		struct gw_read_range *x =
+		    LIST_ENTRY(at, struct gw_read_range, link);
+		const struct cl_table *then = cl_catalog_table(from, x->table);
+		const struct cl_table *now = cl_catalog_table(to, x->table);
+
+		if (then && now && then->version == x->version)
+			x->version = now->version;
+	}
+}
+
 static struct err *
 look_at_range(struct looking *l, struct arena *a, const struct gw_read_range *r)
 {
@@ -257,7 +284,7 @@ look_at_range(struct looking *l, struct arena *a, const struct gw_read_range *r)
 	/* Opened, and nothing was taken from it. */
 	if (!r->whole && !r->n && !r->failed)
 		return NULL;
-	l->same = what.table && what.table->version == r->version &&
+	l->same = what.table && has_version(l, what.table, r->version) &&
 		  (what.index || !r->index);
 	if (!l->same)
 		return NULL;

@@ -52,6 +52,9 @@ size_t gw_reads_bytes(const struct gw_reads *r);
  * was so at one moment then, that at which this began. */
 struct err *gw_reads_verify(
     struct gw_reads *r, struct gw_stmt *s, struct arena *a);
+/* As gw_overlay_follow, for the tables that the transaction has scanned. */
+void gw_reads_follow(struct gw_reads *r, const struct cl_catalog *from,
+    const struct cl_catalog *to);
 /* How many scans there were so far; r may be NULL. */
 uint32_t gw_reads_scans(const struct gw_reads *r);
 /* For a statement that has scanned, and failed with `e`. Without a snapshot it

@@ -85,7 +85,8 @@ script(struct client *c, const struct migration *m)
 	struct buf b;
 
 	buf_init(&b, c->arena);
-	buf_printf(&b, "CREATE TABLE m%" PRIu64 " (k int PRIMARY KEY, u int);", id);
+	buf_printf(
+	    &b, "CREATE TABLE m%" PRIu64 " (k int PRIMARY KEY, u int);", id);
 	if (m->has_rows)
 		buf_printf(&b,
 		    "INSERT INTO m%" PRIu64 " VALUES (1, 1), (2, 2);"
@@ -94,7 +95,8 @@ script(struct client *c, const struct migration *m)
 	buf_printf(&b, "CREATE UNIQUE INDEX ON m%" PRIu64 " (u);", id);
 	if (rng_below(&c->rng, 2))
 		buf_printf(&b,
-		    "SAVEPOINT s;CREATE TABLE s%" PRIu64 " (k int);DROP TABLE kept;"
+		    "SAVEPOINT s;CREATE TABLE s%" PRIu64
+		    " (k int);DROP TABLE kept;"
 		    "ROLLBACK TO s;",
 		    id);
 	if (m->prize)
@@ -162,7 +164,8 @@ migrate(struct client *c)
 	if (!client_query(c, &r, &started, "BEGIN") || !client_went_well(c, &r))
 		return;
 	connection = c->connects;
-	s->all = arena_more(a, s->all, s->n, &s->cap, sizeof(struct migration *));
+	s->all =
+	    arena_more(a, s->all, s->n, &s->cap, sizeof(struct migration *));
 	s->all[s->n++] = m;
 	if (run_script(c, connection, script(c, m)) && rng_below(&c->rng, 5)) {
 		commit(c, connection, m);
@@ -195,13 +198,16 @@ observe(struct client *c, const struct migration *m)
 	bool due = m->fate == COMMITTED;
 	struct sim_pg_result r;
 
-	if (ask(c, arena_printf(c->arena, "SELECT 1 FROM log WHERE id = %" PRIu64,
-		       m->id),
+	if (ask(c,
+		arena_printf(
+		    c->arena, "SELECT 1 FROM log WHERE id = %" PRIu64, m->id),
 		&r))
 		due |= r.n_rows > 0;
-	if (!ask(c, arena_printf(c->arena, "SELECT k FROM m%" PRIu64, m->id), &r))
+	if (!ask(c, arena_printf(c->arena, "SELECT k FROM m%" PRIu64, m->id),
+		&r))
 		return;
-	if (r.status == SIM_PG_OK && (m->fate == OPEN || m->fate == ROLLED_BACK))
+	if (r.status == SIM_PG_OK &&
+	    (m->fate == OPEN || m->fate == ROLLED_BACK))
 		run_fail(c->run, "table m%" PRIu64 " is seen without a COMMIT",
 		    m->id);
 	if (due && (r.status != SIM_PG_OK || r.n_rows != (m->has_rows ? 2 : 0)))
@@ -236,7 +242,8 @@ work(struct client *c)
 
 /* ---- at the end ---- */
 
-/* The number of rows, or -1 if a relation is missing or a constraint refuses. */
+/* The number of rows, or -1 if a relation is missing or a constraint refuses.
+ */
 static int64_t
 count(struct client *c, const char *before, uint64_t id, const char *after)
 {
@@ -249,7 +256,8 @@ count(struct client *c, const char *before, uint64_t id, const char *after)
 		if (client_query(c, &r, &started, "%s", sql)) {
 			if (r.status == SIM_PG_OK)
 				return r.n_rows;
-			if (is(&r, "42P01") || is(&r, "23514") || is(&r, "23505"))
+			if (is(&r, "42P01") || is(&r, "23514") ||
+			    is(&r, "23505"))
 				return -1;
 		}
 		client_sleep(c, SECOND);
@@ -277,12 +285,14 @@ check_one(struct client *c, const struct migration *m)
 		wrong = "its view differs";
 	else if (count(c, "SELECT 1 FROM s", m->id, "") >= 0)
 		wrong = "ROLLBACK TO has left a table";
-	else if (there && count(c, "SELECT 1 FROM t WHERE v = ", m->id, "") != 0)
+	else if (there &&
+		 count(c, "SELECT 1 FROM t WHERE v = ", m->id, "") != 0)
 		wrong = "a row violates its check";
 	else if ((count(c, "INSERT INTO t VALUES (-1, ", m->id,
 		      ") ON CONFLICT (k) DO UPDATE SET v = 0") < 0) != there)
 		wrong = "its check differs";
-	else if (rows > 0 && count(c, "INSERT INTO m", m->id, " VALUES (3, 2)") >= 0)
+	else if (rows > 0 &&
+		 count(c, "INSERT INTO m", m->id, " VALUES (3, 2)") >= 0)
 		wrong = "its unique index allows a duplicate";
 	if (wrong)
 		run_fail(c->run, "migration %" PRIu64 " has %s table, but %s",
@@ -304,16 +314,18 @@ check(struct client *c)
 	client_sleep(c, STRAY_US);
 	w = c->run->fleet->gateways[c->gateway].worker;
 	if (w && cl_pending_any(gw_catalog_now(w->catalog)))
-		run_fail(c->run, "an abandoned transaction still has its holds");
-	client_insist(c, &r, "INSERT INTO t VALUES (-1, 0) ON CONFLICT DO NOTHING");
+		run_fail(
+		    c->run, "an abandoned transaction still has its holds");
+	client_insist(
+	    c, &r, "INSERT INTO t VALUES (-1, 0) ON CONFLICT DO NOTHING");
 	for (uint32_t i = 0; i < s->n; i++) {
 		const struct migration *m = s->all[i];
 
 		if (!check_one(c, m) || !m->prize)
 			continue;
 		if (map_get(won, MAP_KEY(&m->prize)))
-			run_fail(c->run, "two migrations created table p%" PRIu64,
-			    m->prize);
+			run_fail(c->run,
+			    "two migrations created table p%" PRIu64, m->prize);
 		map_put(won, MAP_KEY(&m->prize), won);
 	}
 }

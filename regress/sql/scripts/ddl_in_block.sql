@@ -140,3 +140,12 @@ create table s1 (k int) \; insert into s1 values (1) \; select 1 / 0;
 select * from s1;
 create table s2 as select 1 / (3 - g) from generate_series(1, 5) g;
 select * from s2;
+
+-- A serializable transaction may change a table that it has read.
+begin isolation level serializable;
+select count(*) from acct where n > 0;
+create index on acct (n);
+alter table acct add column extra int default 3;
+update acct set extra = 4 where id = 2;
+commit;
+select id, extra from acct where id < 5 order by id;

@@ -1,7 +1,10 @@
 /* The primary key and distribute_by of a rewritten table. */
+#include "cluster/oid.h"
 #include "gateway/ddl/ddl_alter.h"
 #include "gateway/ddl/index.h"
 #include "gateway/ddl/rewrite_int.h"
+#include "sql/bind/stored.h"
+#include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
 
 struct keying {
@@ -9,12 +12,24 @@ struct keying {
 	struct gw_rewrite *r;
 	struct cl_table *t;
 	struct cl_column *columns;
+	struct buf dependents; /* of the dropped key, one a line */
+	uint32_t n_dependents;
 };
 
 static struct cl_column *
 column_of(const struct keying *k, uint32_t id)
 {
 	return &k->columns[cl_table_column_id(k->t, id) - k->columns];
+}
+
+/* CLUSTER ON and REPLICA IDENTITY name an index by its OID. */
+static void
+replace_index_oid(struct cl_table *t, uint32_t old, uint32_t oid)
+{
+	if (t->cluster_index == old)
+		t->cluster_index = oid;
+	if (t->replica_index == old)
+		t->replica_index = oid;
 }
 
 /* ---- the hidden key ---- */
@@ -90,45 +105,111 @@ cascade_notice(struct arena *a, uint32_t n, const char *dependents)
 	return e;
 }
 
-static struct err *
-drop_references(struct keying *k)
+static void
+add_dependent(struct keying *k, const char *dependent, const char *needed)
 {
-	const struct cl_foreign *f;
-	struct buf lines;
-	uint32_t n = 0;
+	buf_str(&k->dependents, k->n_dependents++ ? STR("\n") : STR(""));
+	if (k->r->cascade)
+		buf_printf(&k->dependents, "drop cascades to %s", dependent);
+	else
+		buf_printf(&k->dependents, "%s depends on %s", dependent, needed);
+}
+
+/* Whether the view reads the table, and relies on its key for GROUP BY: then it
+ * no longer binds in `env`, where the table has no key. */
+static bool
+groups_by_key(
+    const struct keying *k, const struct sql_env *env, const struct cl_view *v)
+{
+	const struct cl_stored_sql *sql = &v->definition;
+	struct sql_stmt *stmts, select = {.kind = SQL_STMT_SELECT};
+	struct arena *a = k->ch->own;
+	struct sql_prepared *query;
+	bool reads = false;
+	size_t n;
+
+	for (uint32_t i = 0; i < sql->n_references; i++)
+		reads |= sql->references[i].kind == CL_TABLE &&
+			 sql->references[i].id == k->t->id;
+	if (!reads || sql_parse(a, sql->text, &stmts, &n) || n != 1 ||
+	    stmts[0].kind != SQL_STMT_CREATE_VIEW)
+		return false;
+	select.u.select = stmts[0].u.create_view->query;
+	return err_is(
+	    sql_prepare(a, sql_stored_env(a, env, sql), &select, NULL, 0, &query),
+	    ERRCODE_GROUPING_ERROR);
+}
+
+static struct err *
+drop_views(struct keying *k)
+{
+	struct gw_change *ch = k->ch;
+	struct cl_object keyless = *cl_find(ch->catalog, CL_TABLE, k->t->id);
+	struct gw_drop drop = {.kind = CL_VIEW, .cascade = true};
+	const struct cl_object *o = &keyless;
+	struct sql_env env = *k->r->env;
+	struct cl_catalog *without;
+	uint32_t *ids = NULL, cap = 0;
 	size_t at = 0;
 
-	buf_init(&lines, k->ch->own);
+	keyless.u.table = *k->t;
+	env.role = 0;
+	env.catalog = without =
+	    cl_catalog_apply(ch->catalog, cl_catalog_version(ch->catalog), &o, 1);
+	cl_catalog_keep(without, ch->own);
+	while ((o = cl_each(ch->catalog, CL_VIEW, &at))) {
+		if (!groups_by_key(k, &env, &o->u.view))
+			continue;
+		add_dependent(k,
+		    arena_printf(ch->own, "view %s", describe(k, CL_VIEW, o->id)),
+		    arena_printf(ch->own, "constraint %.*s on table %s",
+			STR_FMT(k->t->pkey_name), describe(k, CL_TABLE, k->t->id)));
+		drop.ids = ids = arena_more(ch->own, ids, drop.n, &cap, sizeof *ids);
+		ids[drop.n++] = o->id;
+	}
+	return drop.n ? gw_drop_objects(ch, &drop) : NULL;
+}
+
+static void
+drop_foreign_keys(struct keying *k)
+{
+	struct arena *a = k->ch->own;
+	const struct cl_foreign *f;
+	size_t at = 0;
+
 	while ((f = cl_foreign_to(k->ch->catalog, k->t->id, &at))) {
 		if (f->key)
 			continue;
-		buf_printf(&lines, "%s%sconstraint %.*s on table %s",
-		    n++ ? "\n" : "", k->r->cascade ? "drop cascades to " : "",
-		    STR_FMT(f->name), describe(k, CL_TABLE, f->table));
-		if (!k->r->cascade)
-			buf_printf(&lines, " depends on index %.*s",
-			    STR_FMT(k->t->pkey_name));
+		add_dependent(k,
+		    arena_printf(a, "constraint %.*s on table %s",
+			STR_FMT(f->name), describe(k, CL_TABLE, f->table)),
+		    arena_printf(a, "index %.*s", STR_FMT(k->t->pkey_name)));
 		gw_foreign_drop(k->ch, f->id);
 	}
-	if (n && !k->r->cascade)
-		return key_in_use(k, buf_cstr(&lines));
-	k->r->cascaded =
-	    n ? cascade_notice(k->r->arena, n, buf_cstr(&lines)) : NULL;
-	if (n)
-		gw_change_see(k->ch);
-	return NULL;
 }
 
 static struct err *
 drop_key(struct keying *k)
 {
+	struct gw_rewrite *r = k->r;
 	struct cl_table *t = k->t;
 
-	TRY(drop_references(k));
 	t->pkey_comment = t->pkey_index_comment = t->pkey_options = STR_NONE;
 	t->n_pkey_include = 0;
-	k->r->key_name = STR_NONE;
+	replace_index_oid(t, sql_pkey_oid(cl_table_oid(t)), 0);
 	add_hidden_key(k);
+	r->key_name = STR_NONE;
+	r->cascaded = NULL;
+	buf_init(&k->dependents, k->ch->own);
+	drop_foreign_keys(k);
+	TRY(drop_views(k));
+	if (!k->n_dependents)
+		return NULL;
+	if (!r->cascade)
+		return key_in_use(k, buf_cstr(&k->dependents));
+	r->cascaded =
+	    cascade_notice(r->arena, k->n_dependents, buf_cstr(&k->dependents));
+	gw_change_see(k->ch);
 	return NULL;
 }
 
@@ -198,6 +279,7 @@ add_key(struct keying *k)
 	t->n_pkey = n;
 	TRY(gw_pkey_clauses(k->ch, &r->key.clauses, t));
 	if (index) {
+		replace_index_oid(t, cl_index_oid(index), sql_pkey_oid(cl_table_oid(t)));
 		t->pkey_include = index->include;
 		t->n_pkey_include = index->n_include;
 		t->pkey_options = index->options;
@@ -264,7 +346,7 @@ struct err *
 gw_rewrite_key(struct gw_change *ch, struct gw_rewrite *r, struct cl_table *t,
     struct cl_column *columns)
 {
-	struct keying k = {ch, r, t, columns};
+	struct keying k = {.ch = ch, .r = r, .t = t, .columns = columns};
 
 	r->key_name = arena_str(r->arena, t->pkey_name);
 	for (uint32_t i = 0; i < t->n_distribute; i++)

@@ -291,7 +291,7 @@ sql_bind_index(struct arena *a, const struct sql_env *env,
     struct cl_index *out, struct str **names)
 {
 	struct indexing x = {
-	    .b = {.arena = a, .env = sql_recording_env(a, env)},
+	    .b = {.arena = a, .env = env->stored ? env : sql_recording_env(a, env)},
 	    .t = t,
 	    .out = out};
 	uint32_t *include = NEW_N(a, uint32_t, ci->n_including + 1);
@@ -326,7 +326,8 @@ sql_bind_index(struct arena *a, const struct sql_env *env,
 		x.names[at] = name_of(&x, &ci->including[i], at);
 	}
 	out->n_columns = ci->n_columns;
-	note_types(&x);
+	if (x.b.env->stored->recording)
+		note_types(&x);
 	out->include = include;
 	out->n_include = ci->n_including;
 	return NULL;

@@ -64,6 +64,24 @@ ALTER TABLE item DROP CONSTRAINT item_key, ADD PRIMARY KEY (code);
 SELECT * FROM item ORDER BY id, code;
 DROP VIEW dear;
 
+-- A view that groups by the key needs it.
+CREATE VIEW prices AS SELECT price FROM item GROUP BY id, code;
+ALTER TABLE item DROP CONSTRAINT item_key;
+ALTER TABLE item DROP CONSTRAINT item_key CASCADE;
+SELECT * FROM prices;
+
+-- An index keeps the types and labels that it names.
+CREATE SCHEMA other;
+CREATE TYPE other.state AS ENUM ('new', 'done');
+CREATE TABLE job (n int, state other.state);
+SET search_path = other, public;
+CREATE UNIQUE INDEX job_n ON job (n) WHERE state = 'new'::state;
+RESET search_path;
+ALTER TYPE other.state RENAME VALUE 'new' TO 'open';
+INSERT INTO job VALUES (1, 'open'), (1, 'done');
+ALTER TABLE job ALTER n TYPE bigint;
+INSERT INTO job VALUES (1, 'open');
+
 -- New values must satisfy the casts, checks and indexes.
 CREATE TABLE reading (id int PRIMARY KEY, raw text NOT NULL, n int UNIQUE CHECK (n < 100));
 CREATE INDEX reading_ratio ON reading ((100 / n));

@@ -110,6 +110,14 @@ check_drop(struct gw_change *ch, const struct gw_drop *d, uint32_t i)
 	return NULL;
 }
 
+/* TRUNCATE and rewrites give relations new ids. The error makes the statement
+ * look the name up again, and only then may IF EXISTS skip it. */
+static bool
+may_be_renumbered(const struct gw_drop *d)
+{
+	return d->env && cl_name_kind(d->kind) == CL_TABLE;
+}
+
 static struct err *
 decide_drop(struct gw_change *ch, void *arg)
 {
@@ -120,7 +128,7 @@ decide_drop(struct gw_change *ch, void *arg)
 		if (cl_find(ch->catalog, d->kind, d->ids[i])) {
 			TRY(check_drop(ch, d, i));
 			ch->nothing = false;
-		} else if (!d->if_exists) {
+		} else if (!d->if_exists || may_be_renumbered(d)) {
 			return drop_missing(ch, d, i);
 		}
 	}

@@ -195,20 +195,26 @@ check_read_only(struct gw_session *s, struct gw_portal *p)
 	    pr->verb ? pr->verb : sql_tag(p->st->stmt));
 }
 
-/* Utilities look names up themselves, before they change anything. */
+#define UTILITY_RETRIES 8u
+
+/* Utilities look names up themselves, before they change anything. They do so
+ * again if a table has got a new id or definition since, as by a rewrite. */
 static struct err *
 try_utility(struct gw_session *s, struct gw_portal *p)
 {
-	struct err *e = gw_utility(s, p);
+	for (unsigned tries = 0;; tries++) {
+		struct err *e = gw_utility(s, p);
 
-	if (!e || p->spent || p->stmt.remains)
-		return e;
-	TRY(gw_session_missing(
-	    s, p->arena, e, cl_catalog_version(p->plan->catalog)));
-	gw_portal_drop_inner(p);
-	TRY(renew_plan(s, p));
-	gw_session_env(s, p->plan->catalog, &p->ex, p->path, &p->env);
-	return gw_utility(s, p);
+		if (!e || p->spent || p->stmt.remains || tries == UTILITY_RETRIES)
+			return e;
+		if (!p->stmt.stale || p->st->stmt->kind != SQL_STMT_ALTER_TABLE)
+			TRY(gw_session_missing(s, p->arena, e,
+			    cl_catalog_version(p->plan->catalog)));
+		p->stmt.stale = false;
+		gw_portal_drop_inner(p);
+		TRY(renew_plan(s, p));
+		gw_session_env(s, p->plan->catalog, &p->ex, p->path, &p->env);
+	}
 }
 
 static struct err *

@@ -30,6 +30,9 @@ drop_column(struct gw_edit *e)
 static bool
 takes_key_along(struct gw_alter_run *x, const struct cl_column *c)
 {
+	for (uint32_t i = 0; i < x->t->n_pkey_include; i++)
+		if (x->t->pkey_include[i] == c->id)
+			return true;
 	for (uint32_t i = 0; i < x->t->n_pkey; i++) {
 		const struct cl_column *key =
 		    cl_table_column_id(x->t, x->t->pkey[i]);

@@ -36,7 +36,8 @@ void gw_rewrite_generated(struct gw_rewrite *r, const struct cl_column *def,
     const struct expr *value);
 
 /* Drops the key by which the rows are stored (cl_table_has_key).  Foreign keys
- * and views that need it are 2BP01, or with `cascade` are dropped with a notice. */
+ * and views that need it are 2BP01, or with `cascade` are dropped with a
+ * notice. */
 void gw_rewrite_drop_key(struct gw_rewrite *r, bool cascade);
 /* Adds a primary key, after the key is dropped and the columns are changed.
  * With `index`, that unique index becomes the key and def->columns is ignored.

@@ -225,13 +225,14 @@ rebind_index(struct arena *a, const struct sql_env *env,
 	struct cl_index_column *columns =
 	    arena_dup(a, x->columns, x->n_columns * sizeof *columns);
 	const struct cl_stored_sql names_used = {
-.references = x->references, .n_references = x->n_references};
+	    .references = x->references, .n_references = x->n_references};
 	struct sql_create_index statement;
 	struct cl_index bound = {.id = 0};
 	struct str *names;
 
 	TRY(index_statement(a, t, x, &statement));
-	TRY(sql_bind_index(a, sql_stored_env(a, env, &names_used), t, &statement, &bound, &names));
+	TRY(sql_bind_index(a, sql_stored_env(a, env, &names_used), t,
+	    &statement, &bound, &names));
 	for (uint32_t i = 0; i < x->n_columns; i++) {
 		columns[i].column = bound.columns[i].column;
 		columns[i].type = bound.columns[i].type;

@@ -112,7 +112,8 @@ add_dependent(struct keying *k, const char *dependent, const char *needed)
 	if (k->r->cascade)
 		buf_printf(&k->dependents, "drop cascades to %s", dependent);
 	else
-		buf_printf(&k->dependents, "%s depends on %s", dependent, needed);
+		buf_printf(
+		    &k->dependents, "%s depends on %s", dependent, needed);
 }
 
 /* Whether the view reads the table, and relies on its key for GROUP BY: then it
@@ -135,8 +136,8 @@ groups_by_key(
 	    stmts[0].kind != SQL_STMT_CREATE_VIEW)
 		return false;
 	select.u.select = stmts[0].u.create_view->query;
-	return err_is(
-	    sql_prepare(a, sql_stored_env(a, env, sql), &select, NULL, 0, &query),
+	return err_is(sql_prepare(a, sql_stored_env(a, env, sql), &select, NULL,
+			  0, &query),
 	    ERRCODE_GROUPING_ERROR);
 }
 
@@ -154,17 +155,20 @@ drop_views(struct keying *k)
 
 	keyless.u.table = *k->t;
 	env.role = 0;
-	env.catalog = without =
-	    cl_catalog_apply(ch->catalog, cl_catalog_version(ch->catalog), &o, 1);
+	env.catalog = without = cl_catalog_apply(
+	    ch->catalog, cl_catalog_version(ch->catalog), &o, 1);
 	cl_catalog_keep(without, ch->own);
 	while ((o = cl_each(ch->catalog, CL_VIEW, &at))) {
 		if (!groups_by_key(k, &env, &o->u.view))
 			continue;
 		add_dependent(k,
-		    arena_printf(ch->own, "view %s", describe(k, CL_VIEW, o->id)),
+		    arena_printf(
+			ch->own, "view %s", describe(k, CL_VIEW, o->id)),
 		    arena_printf(ch->own, "constraint %.*s on table %s",
-			STR_FMT(k->t->pkey_name), describe(k, CL_TABLE, k->t->id)));
-		drop.ids = ids = arena_more(ch->own, ids, drop.n, &cap, sizeof *ids);
+			STR_FMT(k->t->pkey_name),
+			describe(k, CL_TABLE, k->t->id)));
+		drop.ids = ids =
+		    arena_more(ch->own, ids, drop.n, &cap, sizeof *ids);
 		ids[drop.n++] = o->id;
 	}
 	return drop.n ? gw_drop_objects(ch, &drop) : NULL;
@@ -279,7 +283,8 @@ add_key(struct keying *k)
 	t->n_pkey = n;
 	TRY(gw_pkey_clauses(k->ch, &r->key.clauses, t));
 	if (index) {
-		replace_index_oid(t, cl_index_oid(index), sql_pkey_oid(cl_table_oid(t)));
+		replace_index_oid(
+		    t, cl_index_oid(index), sql_pkey_oid(cl_table_oid(t)));
 		t->pkey_include = index->include;
 		t->n_pkey_include = index->n_include;
 		t->pkey_options = index->options;

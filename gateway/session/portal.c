@@ -205,7 +205,8 @@ try_utility(struct gw_session *s, struct gw_portal *p)
 	for (unsigned tries = 0;; tries++) {
 		struct err *e = gw_utility(s, p);
 
-		if (!e || p->spent || p->stmt.remains || tries == UTILITY_RETRIES)
+		if (!e || p->spent || p->stmt.remains ||
+		    tries == UTILITY_RETRIES)
 			return e;
 		if (!p->stmt.stale || p->st->stmt->kind != SQL_STMT_ALTER_TABLE)
 			TRY(gw_session_missing(s, p->arena, e,

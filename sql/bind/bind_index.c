@@ -291,7 +291,8 @@ sql_bind_index(struct arena *a, const struct sql_env *env,
     struct cl_index *out, struct str **names)
 {
 	struct indexing x = {
-	    .b = {.arena = a, .env = env->stored ? env : sql_recording_env(a, env)},
+	    .b = {.arena = a,
+		.env = env->stored ? env : sql_recording_env(a, env)},
 	    .t = t,
 	    .out = out};
 	uint32_t *include = NEW_N(a, uint32_t, ci->n_including + 1);

@@ -70,6 +70,14 @@ ALTER TABLE item DROP CONSTRAINT item_key;
 ALTER TABLE item DROP CONSTRAINT item_key CASCADE;
 SELECT * FROM prices;
 
+-- The key goes with a column that it has or includes.
+ALTER TABLE item ADD PRIMARY KEY (id, code) INCLUDE (price);
+ALTER TABLE item DROP price;
+ALTER TABLE item ADD PRIMARY KEY (id, code);
+ALTER TABLE item DROP id;
+SELECT count(*) FROM pg_index WHERE indrelid = 'item'::regclass;
+SELECT attnum FROM pg_attribute WHERE attrelid = 'item'::regclass AND attname = 'code';
+
 -- An index keeps the types and labels that it names.
 CREATE SCHEMA other;
 CREATE TYPE other.state AS ENUM ('new', 'done');

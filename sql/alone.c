@@ -147,6 +147,12 @@ sql_insert_begin(struct arena *a, const struct sql_env *env,
 	return NULL;
 }
 
+static bool
+is_column_ev(const struct expr *e, void *position)
+{
+	return e->node == EX_COLUMN && e->u.col == *(const uint32_t *)position;
+}
+
 struct err *
 sql_insert_where(struct sql_inserter *in, const struct sql_expr *where)
 {
@@ -165,6 +171,13 @@ sql_insert_where(struct sql_inserter *in, const struct sql_expr *where)
 	if (b.n_params)
 		return ERR(in->arena, ERRCODE_UNDEFINED_PARAMETER,
 		    "there is no parameter $%u", b.n_params);
+	for (uint32_t i = 0; i < in->change.table->n_columns; i++)
+		if (in->change.table->columns[i].generated &&
+		    sql_expr_any(in->where, is_column_ev, &i))
+			return err_detail(ERR(in->arena, ERRCODE_INVALID_COLUMN_REFERENCE,
+				"generated columns are not supported in COPY FROM WHERE conditions"),
+			    "Column \"%.*s\" is a generated column.",
+			    STR_FMT(in->change.table->columns[i].name));
 	TRY(sql_coerce_bool(&b, in->where, "WHERE", &in->where));
 	in->where = sql_fold(in->exec, in->where);
 	return NULL;

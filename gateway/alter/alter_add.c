@@ -81,7 +81,7 @@ append_column(struct gw_edit *e)
 	*c = x->spec.column;
 	c->id = t->next_column++;
 	t->n_columns++;
-	TRY(gw_check_not_recursive(e->ch, t->id, c));
+	TRY(gw_check_not_recursive(e->a, e->ch->catalog, t->id, c));
 	TRY(define_value(e, x, c));
 	/* Stored values of the row type would lack the new field. */
 	return gw_row_type_unstored(

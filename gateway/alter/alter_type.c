@@ -116,7 +116,7 @@ check_users(struct gw_alter_run *x, const struct cl_column *c)
 	struct gw_dependencies users = gw_column_users(
 	    x->a, &all, env, table, (uint32_t)(c - x->t->columns));
 
-	for (uint32_t i = users.n; i-- > 0;) {
+	for (uint32_t i = 0; i < users.n; i++) {
 		const struct gw_dependency *d = &users.items[i];
 
 		if (d->object->kind == CL_VIEW)
@@ -155,6 +155,7 @@ declare(
 	TRY(gw_check_column_type(x->a, d->name, to->type));
 	if (x->t->open)
 		TRY(gw_declare_open(x->a, to));
+	TRY(gw_check_not_recursive(x->a, x->p->env.catalog, x->t->id, to));
 	return gw_is_identity(to) ? gw_check_identity_type(x->a, to) : NULL;
 }
 

@@ -2,6 +2,7 @@
 
 #include "gateway/ddl/checks.h"
 #include "gateway/ddl/ddl_int.h"
+#include "sql/change/column_expr.h"
 #include "sql/bind/user_type.h"
 
 /* A change of one object: `apply` edits a copy of its newest definition. */
@@ -47,6 +48,7 @@ rename_table(struct gw_change *ch, struct cl_table *t, struct str name)
 
 	if (gw_name_taken(ch, t->schema, name))
 		return gw_taken_error(ch, name);
+	TRY(sql_checks_rename_table(ch->arena, t, name));
 	t->name = name;
 	e = gw_row_type_name_free(ch, t->schema, name);
 	if (e)

@@ -29,15 +29,23 @@ struct growing {
 	bool changed;
 };
 
-/* Hidden ones are found, too: all of an open table are waiting to be seen. */
+/* Whether a write to that name means the column. A hidden one is waiting to be
+ * seen, unless it is the hidden key of a table whose primary key was dropped. */
+static bool
+answers_to(const struct cl_column *c, const char *name)
+{
+	return !(c->flags & CL_COL_DROPPED) &&
+	       (c->flags & CL_COL_SEEN || !(c->flags & CL_COL_HIDDEN)) &&
+	       str_eq(c->name, str_c(name));
+}
+
 static struct cl_column *
 growing_find(struct growing *g, const char *name)
 {
 	for (uint32_t i = 0; i < g->object.u.table.n_columns; i++) {
 		struct cl_column *c = &g->columns[i];
 
-		if (!(c->flags & CL_COL_DROPPED) &&
-		    str_eq(c->name, str_c(name)))
+		if (answers_to(c, name))
 			return c;
 	}
 	return NULL;
@@ -156,8 +164,7 @@ has_id(const struct cl_catalog *c, const struct sql_new_column *col)
 	const struct cl_object *o = cl_find(c, CL_TABLE, col->table);
 
 	for (uint32_t i = 0; o && i < o->u.table.n_columns; i++)
-		if (str_eq(o->u.table.columns[i].name, str_c(col->name)) &&
-		    !(o->u.table.columns[i].flags & CL_COL_DROPPED))
+		if (answers_to(&o->u.table.columns[i], col->name))
 			return true;
 	return false;
 }

@@ -61,6 +61,23 @@ sql_expr_rename_column(
 }
 
 const struct sql_expr *
+sql_expr_rename_table(struct arena *a, const struct sql_expr *e,
+    const char *from, const char *to)
+{
+	struct pending p = {0};
+	const struct sql_expr *root = push(a, &p, sql_expr_rename_column(a, e, from, to));
+	struct sql_expr *node;
+
+	while ((node = visit(a, &p))) {
+		if (node->kind != SQL_E_COLUMN || !node->u.column.star)
+			continue;
+		node->u.column.parts = arena_dup(a, &to, sizeof to);
+		node->u.column.n = 1;
+	}
+	return root;
+}
+
+const struct sql_expr *
 sql_expr_find_column(
     struct arena *a, const struct sql_expr *e, const char *name)
 {

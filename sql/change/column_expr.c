@@ -1,5 +1,6 @@
 #include "sql/change/column_expr.h"
 
+#include "expr/table.h"
 #include "sql/ast/columns.h"
 #include "sql/bind/bind_int.h"
 #include "sql/bind/check.h"
@@ -42,6 +43,9 @@ type_name(struct arena *a, const struct cl_column *c, int32_t typmod)
 
 /* ---- generated columns ---- */
 
+#define FN_TEXTANYCAT 2003u
+#define FN_ANYTEXTCAT 2004u
+
 #define GENERATION "column generation expressions"
 
 static struct err *
@@ -76,6 +80,19 @@ is_generated_ev(const struct expr *e, void *arg)
 	return e->node == EX_COLUMN && (*t)->columns[e->u.col].generated;
 }
 
+/* Concatenation with text is as mutable as the other operand's cast to text. */
+static bool
+is_mutable_ev(const struct expr *e, void *arg)
+{
+	const struct ex_func *f = e->node == EX_CALL ? e->u.func : NULL;
+
+	(void)arg;
+	if (f && (f->id == FN_TEXTANYCAT || f->id == FN_ANYTEXTCAT) &&
+	    !ex_find_cast(e->args[f->id == FN_TEXTANYCAT]->type, EX_TEXT, EX_EXPLICIT, &f))
+		return true;
+	return f && f->volatility != EX_IMMUTABLE;
+}
+
 struct err *
 sql_generated_define(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, const struct cl_column *column,
@@ -99,7 +116,7 @@ sql_generated_define(struct arena *a, const struct sql_env *env,
 			"its "
 			"own value."),
 		    sql_expr_position(e));
-	if (sql_expr_mutable(bound))
+	if (sql_expr_any(bound, is_mutable_ev, NULL))
 		return ERR(a, ERRCODE_INVALID_OBJECT_DEFINITION,
 		    "generation expression is not immutable");
 	if (!is_assignable(bound->type, column->type))
@@ -192,6 +209,34 @@ sql_conversion_bind(struct arena *a, const struct sql_env *env,
 	return assign(&b, to, out);
 }
 
+/* A default that is a bare literal was read as the column's old type, and gets
+ * a cast to that. An enum's label may have been renamed since. */
+static struct err *
+keep_literal_type(struct sql_bind *b, const struct cl_column *from,
+    const struct expr *bound, struct cl_column *to)
+{
+	const char *type = from->type == EX_BPCHAR ? "bpchar"
+			   : from->type == EX_BIT  ? "\"bit\""
+						   : ex_type_format(b->arena, from->type, -1);
+	const struct sql_expr *literal, *cast;
+	struct sql_pinned none;
+	struct str text;
+
+	TRY(sql_stored_expr(b->arena, from->default_sql, &literal));
+	if (literal->kind != SQL_E_STRING)
+		return NULL;
+	text = str_c(literal->u.text);
+	if (bound->type != EX_UNKNOWN && bound->node == EX_CONST) {
+		struct val v = bound->u.con;
+
+		TRY(ex_table_as_text(b->arena, &v));
+		text = v.u.s;
+	}
+	TRY(sql_stored_expr(b->arena, str_c(arena_printf(b->arena, "''::%s", type)), &cast));
+	cast->args[0]->u.text = arena_cstr(b->arena, text);
+	return sql_default_define(b->arena, b->env, cast, to, &none);
+}
+
 struct err *
 sql_default_convert(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, const struct cl_column *from,
@@ -215,17 +260,9 @@ sql_default_convert(struct arena *a, const struct sql_env *env,
 		    "type %s",
 		    from->generated ? "generation expression" : "default",
 		    STR_FMT(to->name), type_name(a, to, -1));
-	/* A bare literal keeps the type that it was read as. */
-	if (e->type == EX_UNKNOWN && !from->generated &&
-	    from->type != to->type &&
-	    ex_type_kind(from->type) == EX_KIND_BUILTIN)
-		to->default_sql = str_c(
-		    arena_printf(a, "%.*s::%s", STR_FMT(from->default_sql),
-			from->type == EX_BPCHAR ? "bpchar"
-			: from->type == EX_BIT
-			    ? "\"bit\""
-			    : ex_type_format(a, from->type, -1)));
-	return NULL;
+	if (from->generated || from->type == to->type)
+		return NULL;
+	return keep_literal_type(&b, from, e, to);
 }
 
 /* ---- defaults ---- */
@@ -255,5 +292,25 @@ sql_text_rename_column(
 	if (sql_expr_find_column(a, tree, from))
 		*text = str_c(
 		    sql_deparse(a, sql_expr_rename_column(a, tree, from, to)));
+	return NULL;
+}
+
+struct err *
+sql_checks_rename_table(struct arena *a, struct cl_table *t, struct str to)
+{
+	struct cl_check *checks = NEW_N(a, struct cl_check, t->n_checks + 1);
+	const char *bare = cl_table_column(t, t->name) ? NULL : arena_cstr(a, t->name);
+
+	for (uint32_t i = 0; i < t->n_checks; i++) {
+		const struct sql_expr *tree;
+
+		checks[i] = t->checks[i];
+		if (!sql_text_names(a, checks[i].condition.text, t->name))
+			continue;
+		TRY(sql_stored_expr(a, checks[i].condition.text, &tree));
+		checks[i].condition.text = str_c(sql_deparse(
+		    a, sql_expr_rename_table(a, tree, bare, arena_cstr(a, to))));
+	}
+	t->checks = checks;
 	return NULL;
 }

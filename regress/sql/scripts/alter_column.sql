@@ -105,3 +105,16 @@ insert into pairs values ('(1,2020-01-02)');
 alter type pair alter attribute b type text;
 alter type pair rename attribute b to n;
 select (p).n, to_json(p) from pairs;
+
+-- A table may have no columns.
+create table bare ();
+insert into bare default values;
+alter table bare add a int default 1;
+select * from bare;
+alter table bare drop a, add check (true) not valid, validate constraint bare_check;
+select * from bare;
+-- Checks on the whole row follow a new table name.
+create table whole (a int, b int, check (whole is not null), check (num_nulls(whole.*) = 0));
+alter table whole rename to entire;
+insert into entire values (1, 2);
+insert into entire values (1, null);

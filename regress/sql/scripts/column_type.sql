@@ -48,3 +48,7 @@ alter table day alter m drop default, alter m type mood using m::mood,
     alter m set default 'glad', alter later type text;
 insert into day default values;
 select *, later || '!' from day order by m;
+alter type mood rename value 'glad' to 'happy';
+alter table day alter m type text;
+insert into day default values returning m;
+alter table day alter added type day;

@@ -66,3 +66,8 @@ create table bad (a int generated always as (true) stored);
 create table bad (a int default 1 generated always as (1) stored);
 create table bad (a int generated always as identity generated always as (1) stored);
 create table bad (a int generated always as (1) stored generated always as (1) stored);
+create table bad (a date, b text generated always as (a || '!') stored);
+create table joined (a int, b text generated always as (a || '!') stored);
+insert into joined values (1) returning b;
+copy joined from stdin where b <> '';
+\.

@@ -174,8 +174,10 @@ sql_insert_where(struct sql_inserter *in, const struct sql_expr *where)
 	for (uint32_t i = 0; i < in->change.table->n_columns; i++)
 		if (in->change.table->columns[i].generated &&
 		    sql_expr_any(in->where, is_column_ev, &i))
-			return err_detail(ERR(in->arena, ERRCODE_INVALID_COLUMN_REFERENCE,
-				"generated columns are not supported in COPY FROM WHERE conditions"),
+			return err_detail(
+			    ERR(in->arena, ERRCODE_INVALID_COLUMN_REFERENCE,
+				"generated columns are not supported in COPY "
+				"FROM WHERE conditions"),
 			    "Column \"%.*s\" is a generated column.",
 			    STR_FMT(in->change.table->columns[i].name));
 	TRY(sql_coerce_bool(&b, in->where, "WHERE", &in->where));

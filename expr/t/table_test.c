@@ -2,6 +2,7 @@
 
 #include "cluster/msg.h"
 #include "cluster/row.h"
+#include "expr/pushdown/reader.h"
 #include "regress/lib/cu.h"
 
 #define COL(i, n, ty, fl)                                                      \
@@ -360,7 +361,56 @@ the_row_key_splits_into_its_parts(void)
 	arena_free(a);
 }
 
+/* Reads the last column of `t` by both decoders, which must agree. */
+static struct val
+last_column(
+    struct arena *a, const struct cl_table *t, struct str key, struct buf *row)
+{
+	const uint32_t *id = &t->columns[t->n_columns - 1].id;
+	struct val slow, fast;
+
+	MUST(!ex_table_read(a, t, key, buf_view(row), id, 1, &slow));
+	MUST(!ex_reader_read(
+	    ex_reader_new(a, t, id, 1, NULL), a, key, buf_view(row), &fast));
+	CHECK(slow.type == fast.type && slow.null == fast.null);
+	CHECK(slow.null || slow.u.i == fast.u.i);
+	return slow;
+}
+
+static void
+an_added_column_has_its_missing_value_unless_null_was_written(void)
+{
+	struct arena *a = arena_new(NULL, "test");
+	struct cl_column columns[5] = {[4] = COL(6, "added", EX_INT4, 0)};
+	struct val in[5] = {val_int(EX_INT4, 1), text("k"),
+	    val_null(EX_NUMERIC), val_null(EX_BOOL), val_null(EX_INT4)};
+	struct str key = key_of(a, &two, in);
+	struct cl_table wider = two;
+	struct buf row;
+
+	memcpy(columns, two_cols, sizeof two_cols);
+	columns[4].missing = ex_table_missing(a, val_int(EX_INT4, 7));
+	CHECK(str_eq(columns[4].missing, STR("\x02\x0e")));
+	wider.columns = columns;
+	wider.n_columns = 5;
+	buf_init(&row, a);
+	MUST(!ex_table_row(a, &two, in, 54000, &row));
+	CHECK(last_column(a, &wider, key, &row).u.i == 7);
+	row.len = 0;
+	MUST(!ex_table_row(a, &wider, in, 54000, &row));
+	CHECK(str_eq(
+	    str_skip(buf_view(&row), CL_ROW_HEADER), STR("\x06\x00\x00")));
+	CHECK(last_column(a, &wider, key, &row).null);
+	row.len = 0;
+	in[4] = val_int(EX_INT4, 8);
+	MUST(!ex_table_row(a, &wider, in, 54000, &row));
+	CHECK(last_column(a, &wider, key, &row).u.i == 8);
+	arena_free(a);
+}
+
 CU_MAIN("table",
+    {"an_added_column_has_its_missing_value_unless_null_was_written",
+	an_added_column_has_its_missing_value_unless_null_was_written},
     {"a_row_reads_back_what_was_written", a_row_reads_back_what_was_written},
     {"nulls_and_key_columns_take_no_room_in_the_row",
 	nulls_and_key_columns_take_no_room_in_the_row},

@@ -130,7 +130,9 @@ struct err *gw_alter_attributes(struct gw_portal *p);
 struct err *gw_field_unused(
     struct gw_change *ch, const struct cl_object *o, const char *field);
 /* 42P16 if the column would put the table or type `owner` inside itself. */
-struct err *gw_check_not_recursive(struct arena *a, const struct cl_catalog *catalog, uint32_t owner, const struct cl_column *c);
+struct err *gw_check_not_recursive(struct arena *a,
+    const struct cl_catalog *catalog, uint32_t owner,
+    const struct cl_column *c);
 /* Finds the composite type that the statement may alter. */
 struct err *gw_find_composite(struct gw_portal *p, const struct sql_name *n,
     const struct cl_object **out);

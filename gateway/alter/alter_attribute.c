@@ -154,7 +154,8 @@ apply(struct changing *x, const struct sql_alter_cmd *cmd, bool *skipped)
 /* Whether a value of the type has a value of the type with this id inside. Each
  * type is searched once. */
 static bool
-contains(struct arena *a, const struct cl_catalog *catalog, const struct cl_object *type, uint32_t id)
+contains(struct arena *a, const struct cl_catalog *catalog,
+    const struct cl_object *type, uint32_t id)
 {
 	struct gw_dependencies all = gw_dependencies_of(a, catalog);
 	uint32_t *pending = NEW_N(a, uint32_t, all.n + 1), n = 1;
@@ -179,7 +180,8 @@ contains(struct arena *a, const struct cl_catalog *catalog, const struct cl_obje
 }
 
 struct err *
-gw_check_not_recursive(struct arena *a, const struct cl_catalog *catalog, uint32_t owner, const struct cl_column *c)
+gw_check_not_recursive(struct arena *a, const struct cl_catalog *catalog,
+    uint32_t owner, const struct cl_column *c)
 {
 	const struct cl_object *type =
 	    sql_type_object(catalog, c->domain ? c->domain : c->type);
@@ -189,8 +191,8 @@ gw_check_not_recursive(struct arena *a, const struct cl_catalog *catalog, uint32
 		return NULL;
 	return ERR(a, ERRCODE_INVALID_TABLE_DEFINITION,
 	    "composite type %s cannot be made a member of itself",
-	    sql_object_name(a, catalog, NULL,
-		o ? o : cl_find(catalog, CL_TABLE, owner)));
+	    sql_object_name(
+		a, catalog, NULL, o ? o : cl_find(catalog, CL_TABLE, owner)));
 }
 
 static struct err *
@@ -218,7 +220,8 @@ decide(struct gw_change *ch, void *arg)
 			    drops)
 				TRY(apply(x, &at->cmds[i], &x->skipped[i]));
 	for (uint32_t i = 0; i < x->shape.n_columns; i++)
-		TRY(gw_check_not_recursive(ch->arena, ch->catalog, o.id, &x->fields[i]));
+		TRY(gw_check_not_recursive(
+		    ch->arena, ch->catalog, o.id, &x->fields[i]));
 	TRY(gw_row_type_unstored(ch->arena, ch->catalog, old));
 	TRY(gw_field_unused(ch, old, NULL));
 	o.u.type.fields = x->fields;

@@ -226,7 +226,8 @@ gw_edit_claim_name(struct gw_edit *e, const char *name)
 		    "column name \"%s\" conflicts with a system column name",
 		    name);
 	for (uint32_t i = 0; e->table->open && i < e->table->n_columns; i++)
-		if (e->columns[i].flags & CL_COL_SEEN && str_eq(e->columns[i].name, str_c(name)))
+		if (e->columns[i].flags & CL_COL_SEEN &&
+		    str_eq(e->columns[i].name, str_c(name)))
 			e->columns[i].flags |= CL_COL_DROPPED;
 	return NULL;
 }

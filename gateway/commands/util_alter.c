@@ -707,7 +707,9 @@ is_one_list(const struct gw_alter_run *x)
 
 		if (pass_of(x, cmd) == ROW_KEY ||
 		    (bind == drop_constraint && is_row_key(x, cmd->name)) ||
-		    ((has_storage_parameter(cmd) || (bind == validate_constraint && x->n_cmds > 1)) && has_query_level(x)))
+		    ((has_storage_parameter(cmd) ||
+			 (bind == validate_constraint && x->n_cmds > 1)) &&
+			has_query_level(x)))
 			return false;
 		if (bind != add_constraint && bind != drop_constraint &&
 		    bind != validate_constraint && bind != set_options &&

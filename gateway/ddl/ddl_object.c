@@ -2,8 +2,8 @@
 
 #include "gateway/ddl/checks.h"
 #include "gateway/ddl/ddl_int.h"
-#include "sql/change/column_expr.h"
 #include "sql/bind/user_type.h"
+#include "sql/change/column_expr.h"
 
 /* A change of one object: `apply` edits a copy of its newest definition. */
 struct edit {

@@ -30,7 +30,8 @@ struct growing {
 };
 
 /* Whether a write to that name means the column. A hidden one is waiting to be
- * seen, unless it is the hidden key of a table whose primary key was dropped. */
+ * seen, unless it is the hidden key of a table whose primary key was dropped.
+ */
 static bool
 answers_to(const struct cl_column *c, const char *name)
 {

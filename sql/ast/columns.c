@@ -61,11 +61,12 @@ sql_expr_rename_column(
 }
 
 const struct sql_expr *
-sql_expr_rename_table(struct arena *a, const struct sql_expr *e,
-    const char *from, const char *to)
+sql_expr_rename_table(
+    struct arena *a, const struct sql_expr *e, const char *from, const char *to)
 {
 	struct pending p = {0};
-	const struct sql_expr *root = push(a, &p, sql_expr_rename_column(a, e, from, to));
+	const struct sql_expr *root =
+	    push(a, &p, sql_expr_rename_column(a, e, from, to));
 	struct sql_expr *node;
 
 	while ((node = visit(a, &p))) {

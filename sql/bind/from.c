@@ -6,6 +6,40 @@
 
 /* ---- relations ---- */
 
+static struct sql_rel_col
+column_of(struct sql_bind *b, const struct cl_column *c)
+{
+	return (struct sql_rel_col){
+	    .name = arena_cstr(b->arena, c->name),
+	    .type = c->type == EX_UNKNOWN ? EX_TEXT : c->type,
+	    .typmod = c->typmod,
+	    .domain = c->domain,
+	    .collation = {.id = c->collation},
+	    .id = c->id,
+	    /* What nobody wrote compares with anything, too. */
+	    .mixed = c->flags & CL_COL_MIXED || c->type == EX_UNKNOWN,
+	};
+}
+
+/* Stored SQL cannot name the columns that its table has gained since, but they
+ * are part of the whole row. */
+static void
+add_later_columns(struct sql_bind *b, struct sql_rel *r)
+{
+	const struct cl_table *now =
+	    cl_catalog_table(b->env->catalog, r->table->id);
+
+	for (uint32_t i = 0; now && i < r->table->n_columns; i++) {
+		const struct cl_column *seen = &r->table->columns[i];
+		const struct cl_column *c = cl_table_column_id(now, seen->id);
+
+		if (seen->flags & CL_COL_HIDDEN && c && sql_column_visible(c)) {
+			r->cols[r->n_cols++] = column_of(b, c);
+			r->n_later++;
+		}
+	}
+}
+
 struct sql_rel *
 sql_rel_table(struct sql_bind *b, const struct cl_table *t, const char *alias)
 {
@@ -28,17 +62,10 @@ sql_rel_table(struct sql_bind *b, const struct cl_table *t, const char *alias)
 
 		if (!sql_column_visible(c))
 			continue;
-		r->cols[r->n_cols++] = (struct sql_rel_col){
-		    .name = arena_cstr(b->arena, c->name),
-		    .type = c->type == EX_UNKNOWN ? EX_TEXT : c->type,
-		    .typmod = c->typmod,
-		    .domain = c->domain,
-		    .collation = {.id = c->collation},
-		    .id = c->id,
-		    /* What nobody wrote compares with anything, too. */
-		    .mixed = c->flags & CL_COL_MIXED || c->type == EX_UNKNOWN,
-		};
+		r->cols[r->n_cols++] = column_of(b, c);
 	}
+	if (b->env->stored && r->row_type)
+		add_later_columns(b, r);
 	return r;
 }
 

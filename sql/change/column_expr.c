@@ -88,7 +88,8 @@ is_mutable_ev(const struct expr *e, void *arg)
 
 	(void)arg;
 	if (f && (f->id == FN_TEXTANYCAT || f->id == FN_ANYTEXTCAT) &&
-	    !ex_find_cast(e->args[f->id == FN_TEXTANYCAT]->type, EX_TEXT, EX_EXPLICIT, &f))
+	    !ex_find_cast(e->args[f->id == FN_TEXTANYCAT]->type, EX_TEXT,
+		EX_EXPLICIT, &f))
 		return true;
 	return f && f->volatility != EX_IMMUTABLE;
 }
@@ -216,8 +217,9 @@ keep_literal_type(struct sql_bind *b, const struct cl_column *from,
     const struct expr *bound, struct cl_column *to)
 {
 	const char *type = from->type == EX_BPCHAR ? "bpchar"
-			   : from->type == EX_BIT  ? "\"bit\""
-						   : ex_type_format(b->arena, from->type, -1);
+			   : from->type == EX_BIT
+			       ? "\"bit\""
+			       : ex_type_format(b->arena, from->type, -1);
 	const struct sql_expr *literal, *cast;
 	struct sql_pinned none;
 	struct str text;
@@ -232,7 +234,8 @@ keep_literal_type(struct sql_bind *b, const struct cl_column *from,
 		TRY(ex_table_as_text(b->arena, &v));
 		text = v.u.s;
 	}
-	TRY(sql_stored_expr(b->arena, str_c(arena_printf(b->arena, "''::%s", type)), &cast));
+	TRY(sql_stored_expr(
+	    b->arena, str_c(arena_printf(b->arena, "''::%s", type)), &cast));
 	cast->args[0]->u.text = arena_cstr(b->arena, text);
 	return sql_default_define(b->arena, b->env, cast, to, &none);
 }
@@ -299,7 +302,8 @@ struct err *
 sql_checks_rename_table(struct arena *a, struct cl_table *t, struct str to)
 {
 	struct cl_check *checks = NEW_N(a, struct cl_check, t->n_checks + 1);
-	const char *bare = cl_table_column(t, t->name) ? NULL : arena_cstr(a, t->name);
+	const char *bare =
+	    cl_table_column(t, t->name) ? NULL : arena_cstr(a, t->name);
 
 	for (uint32_t i = 0; i < t->n_checks; i++) {
 		const struct sql_expr *tree;
@@ -308,8 +312,8 @@ sql_checks_rename_table(struct arena *a, struct cl_table *t, struct str to)
 		if (!sql_text_names(a, checks[i].condition.text, t->name))
 			continue;
 		TRY(sql_stored_expr(a, checks[i].condition.text, &tree));
-		checks[i].condition.text = str_c(sql_deparse(
-		    a, sql_expr_rename_table(a, tree, bare, arena_cstr(a, to))));
+		checks[i].condition.text = str_c(sql_deparse(a,
+		    sql_expr_rename_table(a, tree, bare, arena_cstr(a, to))));
 	}
 	t->checks = checks;
 	return NULL;

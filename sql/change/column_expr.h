@@ -41,6 +41,7 @@ uint32_t sql_open_type(uint32_t type);
 struct err *sql_text_rename_column(
     struct arena *a, struct str *text, const char *from, const char *to);
 /* Makes the checks of t that read the whole row call it by the name `to`. */
-struct err *sql_checks_rename_table(struct arena *a, struct cl_table *t, struct str to);
+struct err *sql_checks_rename_table(
+    struct arena *a, struct cl_table *t, struct str to);
 
 #endif

@@ -89,3 +89,11 @@ insert into scratch values (3, null);
 select * from scratch order by a;
 alter table scratch add d int not null;
 select * from scratch where b = 'x' order by a;
+-- A view's whole row gains the column; its star does not.
+create table w (a int);
+insert into w values (1);
+create view whole as select w, to_json(w), w.* from w;
+create view either as select b from w natural join (select 1 a, 2 b) s;
+alter table w add b int default 3;
+select * from whole;
+select * from either;

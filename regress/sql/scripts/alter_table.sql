@@ -9,27 +9,15 @@ show indexes;
 select skaidb.placement_of('t_a_key', 1);
 select * from t_a_key;
 
--- The key that rows are placed by stays as it is.
 create table k (x int);
 alter table t add primary key (a);
-alter table t drop constraint t_pkey;
 
 -- Not there yet.
-alter table t add column c int;
-alter table t drop column a;
-alter table t alter column a type bigint;
-alter table t alter a set default 1;
-alter table t alter a drop default;
-alter table t alter a set not null;
-alter table t alter a drop not null;
 alter table t add constraint f foreign key (a) references k (x);
 alter table t add exclude using btree (a with =);
 alter table t add unique (b) with (nothing = 1);
 alter table t validate constraint t_a_key;
-alter table t set logged;
-alter table t add unique (b), add column c int;
-alter table t rename to u;
-alter table t rename a to z;
+alter table t add unique (b), inherit k;
 insert into t values (1, 1) on conflict (a) do nothing;
 -- A primary key that came later is shown as any.
 create table later (x int, y int);

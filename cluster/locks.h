@@ -87,7 +87,10 @@ enum cl_lock_state {
 enum cl_table_step {
 	CL_BLOCK_WRITERS = 0, /* and wait for those in progress */
 	CL_BLOCK_READERS = 1, /* the lock is granted: block reads too */
-	CL_AWAIT_READ = 2     /* only wait until the table can be read */
+	CL_AWAIT_READ = 2,    /* only wait until the table can be read */
+	/* The transaction has inserted rows without locking them.  Later
+	 * barriers wait for it, unless a barrier is already there. */
+	CL_NOTE_INSERT = 3
 };
 
 /* The last four bytes of a client session's id are its backend pid. */

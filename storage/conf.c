@@ -85,8 +85,14 @@ const struct conf_item st_conf_items[] = {
 	"Memory for the keys of transactions that are being committed, about "
 	"100 bytes and the key for each row; beyond, more are refused."},
     {"storage.row_locks_max", CONF_INT, "10000", 0, 1000000, "N",
-	"Rows that one transaction may lock at this node; beyond, others do "
-	"not wait for it, and it fails if they come first."},
+	"Maximum number of rows that the writes of one transaction lock on "
+	"this node. Further rows are not locked: other transactions do not "
+	"wait for them, and this transaction fails (40001) if another one "
+	"changes such a row first. 0 disables all row locks."},
+    {"storage.select_locks_max", CONF_INT, "1000000", 1, 1000000000, "N",
+	"Maximum number of row locks that one transaction may reach on this "
+	"node with FOR UPDATE or FOR SHARE. A statement that needs more fails "
+	"(53200). Each lock takes about 100 bytes."},
     {"storage.requests_max", CONF_INT, "1024", 1, 65536, "N",
 	"Requests under way per connection; beyond, it is not read from."},
     {"storage.connections_max", CONF_INT, "1024", 1, 65536, "N",
@@ -145,6 +151,7 @@ st_conf_defaults(struct st_conf *c)
 	    .sweep_interval_us = 5000000u,
 	    .lock_memory = 256u << 20,
 	    .row_locks_max = 10000,
+	    .select_locks_max = 1000000,
 	    .part_small = 32u << 10,
 	    .resolve_bytes = 1u << 20,
 	    .held_entries = 8192,
@@ -198,6 +205,8 @@ st_conf_read(const struct conf *c, struct st_conf *out)
 	    (uint64_t)conf_int(c, "storage.sweep_interval");
 	out->lock_memory = (uint64_t)conf_int(c, "storage.lock_memory");
 	out->row_locks_max = (uint32_t)conf_int(c, "storage.row_locks_max");
+	out->select_locks_max =
+	    (uint32_t)conf_int(c, "storage.select_locks_max");
 	out->requests_max = (uint32_t)conf_int(c, "storage.requests_max");
 	out->connections_max = (uint32_t)conf_int(c, "storage.connections_max");
 	out->drain_us = (uint64_t)conf_int(c, "storage.drain");

@@ -22,11 +22,14 @@
 #include "storage/runtime/conn.h"
 #include "storage/txn/coordinate.h"
 #include "storage/txn/decide.h"
+#include "storage/txn/locklist.h"
+#include "storage/txn/lockmgr.h"
 #include "storage/txn/prepare.h"
 #include "storage/txn/propose.h"
 #include "storage/txn/reach.h"
 #include "storage/txn/rowlocks.h"
 #include "storage/txn/staged.h"
+#include "storage/txn/tablelocks.h"
 
 static struct err *
 serve_ping(struct st_request *r, void *msg)
@@ -109,14 +112,36 @@ serve_propose(struct st_request *r, void *msg)
 	return NULL;
 }
 
+/* A transaction that has prepared does not wait for table locks. */
+static bool
+is_unreadable(const struct st_request *r, uint32_t table)
+{
+	return !r->as && st_table_unreadable(r->node, r->session, table);
+}
+
+/* Refuses the scan if another session has locked its table. */
+static bool
+refuse_scan(struct st_request *r, const struct cl_scan *m)
+{
+	struct cl_page out = {.reason = CL_REFUSE_LOCKED};
+
+	if (!is_unreadable(r, m->table))
+		return false;
+	st_reply(r, CL_MSG_PAGE, &out);
+	return true;
+}
+
 static struct err *
 serve_read(struct st_request *r, void *msg)
 {
 	struct st_read_ask ask = {
 	    r->node, r->arena, msg, r->frame.catalog, r->deadline_us, r->as};
-	struct cl_rows out;
+	const struct cl_read *m = msg;
+	struct cl_rows out = {.reason = CL_REFUSE_LOCKED};
 
-	TRY(st_read(&ask, &out));
+	if (!m->n_points ||
+	    !is_unreadable(r, st_table_of_key(m->points[0].key)))
+		TRY(st_read(&ask, &out));
 	st_reply(r, CL_MSG_ROWS, &out);
 	return NULL;
 }
@@ -139,6 +164,8 @@ serve_scan(struct st_request *r, void *msg)
 	struct st_scan_ask ask = scan_ask(r, msg, STR_NONE);
 	struct cl_page out;
 
+	if (refuse_scan(r, msg))
+		return NULL;
 	TRY(st_scan(&ask, &out));
 	st_reply(r, CL_MSG_PAGE, &out);
 	return NULL;
@@ -156,6 +183,8 @@ serve_scan_more(struct st_request *r, void *msg)
 		return ERR(r->arena, ERRCODE_PROTOCOL_VIOLATION,
 		    "malformed scan: no resume key");
 	TRY(cl_msg_decode(r->arena, CL_MSG_SCAN, m->scan, &scan));
+	if (refuse_scan(r, scan))
+		return NULL;
 	ask = scan_ask(r, scan, m->resume);
 	TRY(st_scan(&ask, &out));
 	st_reply(r, CL_MSG_PAGE, &out);
@@ -171,6 +200,8 @@ serve_scan_index(struct st_request *r, void *msg)
 	void *scan;
 
 	TRY(cl_msg_decode(r->arena, CL_MSG_SCAN, m->scan, &scan));
+	if (refuse_scan(r, scan))
+		return NULL;
 	ask = scan_ask(r, scan, m->resume);
 	TRY(st_scan_index(&ask, m->index, &out));
 	st_reply(r, CL_MSG_PAGE, &out);
@@ -186,6 +217,8 @@ serve_scan_plan(struct st_request *r, void *msg)
 	void *scan;
 
 	TRY(cl_msg_decode(r->arena, CL_MSG_SCAN, m->scan, &scan));
+	if (refuse_scan(r, scan))
+		return NULL;
 	ask = scan_ask(r, scan, m->resume);
 	ask.among = m->ranges;
 	ask.n_among = m->n_ranges;
@@ -211,8 +244,9 @@ serve_scan_among(struct st_request *r, void *msg)
 	return serve_scan_plan(r, &plan);
 }
 
+/* Serves the read that another message wraps. */
 static struct err *
-serve_within(struct st_request *r, void *msg)
+serve_inner(struct st_request *r, uint16_t kind, struct str body)
 {
 	static const struct {
 		uint16_t kind;
@@ -223,20 +257,42 @@ serve_within(struct st_request *r, void *msg)
 	    {CL_MSG_SCAN_MORE, serve_scan_more},
 	    {CL_MSG_SCAN_INDEX, serve_scan_index},
 	    {CL_MSG_SCAN_AMONG, serve_scan_among},
+	    {CL_MSG_SCAN_PLAN, serve_scan_plan},
 	};
-	const struct cl_read_within *m = msg;
-	struct st_reader as = {ST_MSG_TXN(m), m->age};
 	void *read;
 
 	for (size_t i = 0; i < sizeof reads / sizeof *reads; i++) {
-		if (reads[i].kind != m->kind)
+		if (reads[i].kind != kind ||
+		    (r->as && kind == CL_MSG_SCAN_PLAN))
 			continue;
-		TRY(cl_msg_decode(r->arena, m->kind, m->read, &read));
-		r->as = &as;
+		TRY(cl_msg_decode(r->arena, kind, body, &read));
 		return reads[i].serve(r, read);
 	}
 	return ERR(r->arena, ERRCODE_PROTOCOL_VIOLATION,
-	    "message of kind %u is no read", m->kind);
+	    "message of kind %u is no read", kind);
+}
+
+static struct err *
+serve_within(struct st_request *r, void *msg)
+{
+	const struct cl_read_within *m = msg;
+	struct st_reader *as = NEW(r->arena, struct st_reader);
+
+	*as = (struct st_reader){ST_MSG_TXN(m), m->age};
+	r->as = as;
+	return serve_inner(r, m->kind, m->read);
+}
+
+static struct err *
+serve_read_as(struct st_request *r, void *msg)
+{
+	const struct cl_read_as *m = msg;
+
+	if (m->session.len != 16)
+		return ERR(r->arena, ERRCODE_PROTOCOL_VIOLATION,
+		    "malformed read: no session");
+	r->session = (const uint8_t *)m->session.p;
+	return serve_inner(r, m->kind, m->read);
 }
 
 static struct err *
@@ -520,8 +576,39 @@ serve_waits(struct st_request *r, void *msg)
 {
 	struct cl_waits out;
 
-	st_waits_serve(r->node, msg, &out);
+	st_waits_serve(r->node, r->arena, msg, &out);
 	st_reply(r, CL_MSG_WAITS, &out);
+	return NULL;
+}
+
+static struct err *
+serve_objects_lock(struct st_request *r, void *msg)
+{
+	struct cl_objects_locked out;
+
+	TRY(st_lockmgr_serve(
+	    r->node, r->arena, msg, r->frame.catalog, r->deadline_us, &out));
+	st_reply(r, CL_MSG_OBJECTS_LOCKED, &out);
+	return NULL;
+}
+
+static struct err *
+serve_table_lock(struct st_request *r, void *msg)
+{
+	struct cl_objects_locked out;
+
+	TRY(st_table_lock_serve(r->node, r->arena, msg, &out));
+	st_reply(r, CL_MSG_OBJECTS_LOCKED, &out);
+	return NULL;
+}
+
+static struct err *
+serve_lock_list(struct st_request *r, void *msg)
+{
+	struct cl_lock_list out;
+
+	st_lock_list_serve(r->node, r->arena, msg, &out);
+	st_reply(r, CL_MSG_LOCK_LIST, &out);
 	return NULL;
 }
 
@@ -642,6 +729,10 @@ static const struct {
     {CL_MSG_LOCK, serve_lock},
     {CL_MSG_UNLOCK, serve_unlock},
     {CL_MSG_WAITS_GET, serve_waits},
+    {CL_MSG_OBJECTS_LOCK, serve_objects_lock},
+    {CL_MSG_TABLE_LOCK, serve_table_lock},
+    {CL_MSG_READ_AS, serve_read_as},
+    {CL_MSG_LOCK_LIST_GET, serve_lock_list},
     {CL_MSG_TXN_OPEN, serve_txn_open},
     {CL_MSG_TXN_COMMIT, serve_txn_commit},
     {CL_MSG_TXN_ABORT, serve_txn_abort},

@@ -10,6 +10,7 @@
 #include "storage/raft/log.h"
 #include "storage/state/txns.h"
 #include "storage/txn/expire.h"
+#include "storage/txn/lockmgr.h"
 #include "storage/txn/propose.h"
 #include "storage/txn/rowlocks.h"
 #include "storage/txn/settle.h"
@@ -245,6 +246,7 @@ st_sweep(struct st_node *n)
 	forget_results(n, a);
 	st_settle_sweep(n);
 	st_rowlocks_forget(n);
+	st_lockmgr_sweep(n);
 	st_expire(n, a);
 	st_purge(n, a);
 	st_log_trim_all(n);

@@ -1,6 +1,9 @@
 /* Utilities: statements that sql/ only parses. Each kind has one handler, which
  * leaves a tag, rows, or an inner portal behind. */
+#include "gateway/commands/create.h"
 #include "gateway/commands/target.h"
+#include "gateway/commands/util_lock.h"
+#include "gateway/kv/objlocks.h"
 #include "gateway/session/txn_deferred.h"
 
 #include <stdarg.h>
@@ -113,6 +116,7 @@ discard(struct gw_session *s, struct gw_portal *p)
 		return NULL;
 	gw_session_drop_portals(s, p, true);
 	gw_session_deallocate_all(s);
+	gw_objects_unlock_all(s->ops.objects);
 	gw_session_sequences_discard(s);
 	gw_settings_reset_all(s->settings);
 	return gw_notify_unlisten(s, p->arena, STR_NONE);
@@ -153,7 +157,7 @@ static handler *const handlers[] = {
     [SQL_STMT_FETCH] = gw_util_cursor,
     [SQL_STMT_CLOSE] = gw_util_cursor,
     [SQL_STMT_DISCARD] = discard,
-    [SQL_STMT_LOCK] = gw_util_not_yet,
+    [SQL_STMT_LOCK] = gw_util_lock,
     [SQL_STMT_VACUUM] = gw_util_vacuum,
     [SQL_STMT_LISTEN] = gw_util_notify,
     [SQL_STMT_UNLISTEN] = gw_util_notify,

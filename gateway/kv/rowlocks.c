@@ -2,8 +2,10 @@
 
 #include "base/map.h"
 #include "cluster/key.h"
+#include "gateway/kv/objlocks.h"
 #include "gateway/kv/propose.h"
 #include "gateway/kv/source.h"
+#include "gateway/kv/tablelock.h"
 #include "gateway/worker/worker.h"
 
 /* Nodes forget a session that they do not hear of for three times as long. */
@@ -18,12 +20,26 @@ struct gw_rowlocks {
 	uint32_t savepoint; /* the last one */
 	uint32_t asked;     /* the last one before nodes were asked for rows */
 	struct map *rows;   /* struct row, by table and key */
-	uint32_t members[CL_COPIES_MAX * 8];
-	uint32_t n;
-	struct cl_point watched; /* without a key: none */
+	uint32_t *members;
+	uint32_t n, cap;
+	struct table *tables;
+	uint32_t n_tables, cap_tables;
+	bool blocks_reads;
+	struct gw_object_locks *objects; /* NULL: the transaction has none */
+	struct cl_point watched;         /* without a key: none */
 	bool over;
 	bool kept; /* its fiber runs, and frees it */
 	struct cond wake;
+	struct cond noted; /* no fiber waits for these answers */
+};
+
+struct table {
+	uint32_t id;
+	enum cl_table_mode mode;
+	uint32_t savepoint;
+	bool implied; /* only by row locks */
+	bool barrier;
+	const struct gw_call *note; /* if set, its answer confirms the entry */
 };
 
 struct row {
@@ -51,6 +67,7 @@ gw_rowlocks_new(struct gw_worker *w, struct gw_ops *ops)
 	ops->age = l->age;
 	l->rows = map_new(a);
 	cond_init(&l->wake, w->world);
+	cond_init(&l->noted, w->world);
 	return l;
 }
 
@@ -88,6 +105,30 @@ tell_all(struct gw_rowlocks *l, uint16_t kind, const void *msg)
 	arena_free(a);
 }
 
+/* A node that has restarted has forgotten the barriers. */
+static void
+repeat_barriers(struct gw_rowlocks *l)
+{
+	for (uint32_t i = 0; i < l->n_tables && !l->over; i++) {
+		const struct table *t = &l->tables[i];
+		struct cl_table_lock m = {
+		    .session = str_of(l->session, sizeof l->session),
+		    .age = l->age,
+		    .savepoint = t->savepoint,
+		    .table = t->id,
+		    .mode = (uint8_t)t->mode,
+		    .step = t->mode == CL_ACCESS_EXCLUSIVE ? CL_BLOCK_READERS
+							   : CL_BLOCK_WRITERS};
+		uint64_t begun = world_mono_us(l->worker->world);
+
+		if (t->barrier && t->mode != CL_SCHEMA_CHANGE)
+			tell_all(l, CL_MSG_TABLE_LOCK, &m);
+		/* A node does not answer: do not delay the next renewal. */
+		if (world_mono_us(l->worker->world) >= begun + GIVE_UP_US)
+			return;
+	}
+}
+
 static void
 keep_fiber(void *arg)
 {
@@ -112,6 +153,7 @@ keep_fiber(void *arg)
 			    l->watched.key.len ? &watched : &still);
 		if (!l->over && l->watched.key.len)
 			tell_all(l, CL_MSG_LOCK, &still);
+		repeat_barriers(l);
 	}
 	tell_all(l, CL_MSG_UNLOCK, &end);
 	arena_free(l->arena);
@@ -120,13 +162,17 @@ keep_fiber(void *arg)
 void
 gw_rowlocks_end(struct gw_rowlocks *l)
 {
+	struct gw_object_locks *objects;
+
 	if (!l)
 		return;
+	objects = l->objects;
 	l->over = true;
 	if (l->kept)
 		cond_broadcast(&l->wake);
 	else
 		arena_free(l->arena);
+	gw_objects_rollback(objects, 0);
 }
 
 void
@@ -136,9 +182,9 @@ gw_rowlocks_at(struct gw_rowlocks *l, uint32_t member)
 	for (uint32_t i = 0; i < l->n; i++)
 		if (l->members[i] == member)
 			return;
-	/* What a node beyond that keeps ends by itself. */
-	if (l->n < sizeof l->members / sizeof *l->members)
-		l->members[l->n++] = member;
+	l->members =
+	    arena_more(l->arena, l->members, l->n, &l->cap, sizeof *l->members);
+	l->members[l->n++] = member;
 	if (l->kept)
 		return;
 	l->kept = true;
@@ -201,6 +247,155 @@ gw_rowlocks_has(const struct gw_rowlocks *l, uint32_t table, struct str key)
 	return r ? r->lock : SQL_ROW_FREE;
 }
 
+/* ---- table locks and advisory locks ---- */
+
+void
+gw_rowlocks_use_objects(struct gw_rowlocks *l, struct gw_object_locks *objects)
+{
+	l->objects = objects;
+}
+
+static bool
+is_confirmed(const struct table *t)
+{
+	const struct gw_call *c = t->note;
+
+	return !c || (c->state == GW_CALL_DONE && c->result == GW_OK &&
+			 c->reply_kind == CL_MSG_OBJECTS_LOCKED &&
+			 ((const struct cl_objects_locked *)c->reply)->state ==
+			     CL_LOCKS_OK);
+}
+
+static bool
+has_table(const struct gw_rowlocks *l, uint32_t table, enum cl_table_mode mode,
+    bool implied)
+{
+	for (uint32_t i = l->n_tables; i-- > 0;)
+		if (l->tables[i].id == table && l->tables[i].mode == mode &&
+		    l->tables[i].implied == implied && !l->tables[i].note)
+			return true;
+	return false;
+}
+
+bool
+gw_rowlocks_has_table(
+    const struct gw_rowlocks *l, uint32_t table, enum cl_table_mode mode)
+{
+	return has_table(l, table, mode, false);
+}
+
+static void
+add_table(struct gw_rowlocks *l, struct table t)
+{
+	if (has_table(l, t.id, t.mode, t.implied))
+		return;
+	l->tables = arena_more(l->arena, l->tables, l->n_tables, &l->cap_tables,
+	    sizeof *l->tables);
+	t.savepoint = l->savepoint;
+	l->tables[l->n_tables++] = t;
+}
+
+void
+gw_rowlocks_have_table(struct gw_rowlocks *l, uint32_t table,
+    enum cl_table_mode mode, bool barrier)
+{
+	add_table(
+	    l, (struct table){.id = table, .mode = mode, .barrier = barrier});
+	l->blocks_reads |= barrier && mode == CL_ACCESS_EXCLUSIVE;
+}
+
+void
+gw_rowlocks_imply(struct gw_rowlocks *l, uint32_t table, enum cl_row_lock lock)
+{
+	add_table(l, (struct table){.id = table,
+			 .mode = cl_mode_of_row_lock(lock),
+			 .implied = true});
+}
+
+static void
+abandon_call(void *call)
+{
+	gw_call_abandon(call, NULL);
+}
+
+void
+gw_rowlocks_note_insert(
+    struct gw_stmt *s, const struct cl_table *t, struct str key)
+{
+	const struct cl_catalog *c = gw_catalog_now(s->worker->catalog);
+	struct gw_rowlocks *l = s->locks;
+	struct cl_table_lock *m;
+	struct gw_peer *peer;
+	struct gw_call *call;
+	struct gw_route to;
+	uint32_t member;
+
+	if (!l || !gw_locks_available(s))
+		return;
+	for (uint32_t i = 0; i < l->n_tables; i++)
+		if (l->tables[i].id == t->id &&
+		    l->tables[i].mode >= CL_ROW_EXCLUSIVE)
+			return;
+	if (!gw_route_row(c, t, key, &to))
+		return;
+	/* Any node will do, and one that has row locks gets UNLOCK anyway. */
+	member =
+	    l->n ? l->members[0] : gw_leaders_find(s->worker->leaders, &to);
+	peer = gw_peers_member(s->worker->peers, c, member);
+	if (!peer)
+		return;
+	m = NEW(l->arena, struct cl_table_lock);
+	*m = (struct cl_table_lock){
+	    .session = str_of(l->session, sizeof l->session),
+	    .age = l->age,
+	    .savepoint = l->savepoint,
+	    .table = t->id,
+	    .step = CL_NOTE_INSERT};
+	call = NEW(l->arena, struct gw_call);
+	*call = (struct gw_call){.arena = l->arena, .wake = &l->noted};
+	arena_cleanup(l->arena, abandon_call, call);
+	add_table(l, (struct table){.id = t->id,
+			 .mode = CL_ROW_EXCLUSIVE,
+			 .implied = true,
+			 .note = call});
+	gw_rowlocks_at(l, member);
+	gw_call_begin(peer, call, CL_MSG_TABLE_LOCK, m);
+}
+
+/* A barrier whose mode conflicts with a lock of this transaction cannot have
+ * been granted yet. */
+uint8_t
+gw_rowlocks_passes(const struct gw_rowlocks *l, uint32_t table)
+{
+	uint32_t conflicts = 0;
+	uint8_t passes = 0;
+
+	for (uint32_t i = 0; i < l->n_tables; i++)
+		if (l->tables[i].id == table && is_confirmed(&l->tables[i]))
+			conflicts |= cl_mode_conflicts(l->tables[i].mode);
+	for (int mode = CL_SHARE; mode <= CL_ACCESS_EXCLUSIVE; mode++)
+		if (conflicts & CL_MODE_BIT(mode))
+			passes |= cl_lock_passes((enum cl_table_mode)mode);
+	return passes;
+}
+
+bool
+gw_rowlocks_blocks_reads(const struct gw_rowlocks *l)
+{
+	return l && l->blocks_reads;
+}
+
+static void
+forget_tables(struct gw_rowlocks *l, uint32_t savepoint)
+{
+	uint32_t kept = 0;
+
+	for (uint32_t i = 0; i < l->n_tables; i++)
+		if (l->tables[i].savepoint < savepoint)
+			l->tables[kept++] = l->tables[i];
+	l->n_tables = kept;
+}
+
 /* ---- savepoints ---- */
 
 uint32_t
@@ -235,6 +430,8 @@ gw_rowlocks_back(struct gw_rowlocks *l, uint32_t savepoint)
 	void *value;
 	size_t at = 0;
 
+	forget_tables(l, savepoint);
+	gw_objects_rollback(l->objects, savepoint);
 	if (l->asked < savepoint)
 		return;
 	while (map_next(l->rows, &at, &name, &value)) {

@@ -9,6 +9,7 @@
 #ifndef GATEWAY_KV_ROWLOCKS_H
 #define GATEWAY_KV_ROWLOCKS_H
 
+#include "cluster/locks.h"
 #include "gateway/worker/route.h"
 #include "gateway/worker/stmt.h"
 #include "sql/source.h"
@@ -18,7 +19,7 @@ struct gw_rowlocks;
 /* Of a block that begins now. */
 struct gw_rowlocks *gw_rowlocks_new(struct gw_worker *w, struct gw_ops *ops);
 /* The block is over, or has failed as a whole: they are given up in the
- * background. NULL is fine. */
+ * background. Yields if the block has table or advisory locks. NULL is fine. */
 void gw_rowlocks_end(struct gw_rowlocks *l);
 
 /* A savepoint is set: its number, the next one is higher. */
@@ -53,5 +54,30 @@ void gw_rowlocks_have(struct gw_rowlocks *l, uint32_t table, struct str key,
     enum sql_row_lock lock);
 enum sql_row_lock gw_rowlocks_has(
     const struct gw_rowlocks *l, uint32_t table, struct str key);
+
+/* ---- table locks and advisory locks ---- */
+
+/* The transaction has locks at the lock manager, which end with its row locks.
+ */
+void gw_rowlocks_use_objects(
+    struct gw_rowlocks *l, struct gw_object_locks *objects);
+/* Records the table lock that a row lock implies. */
+void gw_rowlocks_imply(
+    struct gw_rowlocks *l, uint32_t table, enum cl_row_lock lock);
+/* A block has inserted a row without locking it.  Notifies one node, so that
+ * table locks wait for the transaction.  Does not wait for the answer. */
+void gw_rowlocks_note_insert(
+    struct gw_stmt *s, const struct cl_table *t, struct str key);
+/* Records an explicit table lock.  With `barrier` it
+ * is repeated periodically for nodes that have restarted. */
+void gw_rowlocks_have_table(struct gw_rowlocks *l, uint32_t table,
+    enum cl_table_mode mode, bool barrier);
+bool gw_rowlocks_has_table(
+    const struct gw_rowlocks *l, uint32_t table, enum cl_table_mode mode);
+/* Returns the cl_lock_passes flags for a row lock request on the table. */
+uint8_t gw_rowlocks_passes(const struct gw_rowlocks *l, uint32_t table);
+/* Returns whether the transaction may have locked a table against readers.
+ * `l` may be NULL. */
+bool gw_rowlocks_blocks_reads(const struct gw_rowlocks *l);
 
 #endif

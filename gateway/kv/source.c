@@ -2,6 +2,7 @@
 
 #include "cluster/row.h"
 #include "expr/table.h"
+#include "gateway/kv/rowlocks.h"
 #include "gateway/kv/staged.h"
 #include "gateway/worker/stats.h"
 #include "gateway/worker/worker.h"
@@ -199,12 +200,21 @@ gw_source_call(struct gw_stmt *s, struct gw_peer *peer, struct gw_call *call,
 	struct cl_read_within *m;
 	struct buf read;
 
-	if (!t) {
+	if (!t && !gw_rowlocks_blocks_reads(s->locks)) {
 		gw_call_begin(peer, call, kind, msg);
 		return;
 	}
 	buf_init(&read, call->arena);
 	cl_msg_encode(&read, (enum cl_msg_kind)kind, msg);
+	if (!t) {
+		struct cl_read_as *as = NEW(call->arena, struct cl_read_as);
+
+		*as = (struct cl_read_as){
+		    str_of(s->ops->session, sizeof s->ops->session), kind,
+		    buf_view(&read)};
+		gw_call_begin(peer, call, CL_MSG_READ_AS, as);
+		return;
+	}
 	m = NEW(call->arena, struct cl_read_within);
 	*m = (struct cl_read_within){.txn_placement = t->id.decides.placement,
 	    .txn_slot = t->id.decides.slot,

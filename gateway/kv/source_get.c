@@ -8,6 +8,7 @@
 #include "expr/table.h"
 #include "gateway/kv/propose.h"
 #include "gateway/kv/rowlocks.h"
+#include "gateway/kv/tablelock.h"
 #include "gateway/kv/trace.h"
 #include "gateway/worker/worker.h"
 
@@ -34,6 +35,8 @@ struct want {
 
 /* How long a row is waited for while others are had. */
 #define TRY_US 5000u
+/* After this time pg_stat_activity shows a lock request as waiting. */
+#define SLOW_US 20000u
 
 struct get {
 	struct gw_source *src;
@@ -181,6 +184,11 @@ get_take(struct get *g, const struct batch *b, const struct cl_rows *in)
 		    (g->found[i] || g->what->lock_wait != SQL_ROW_THERE))
 			gw_rowlocks_have(g->locks, g->what->table->id,
 			    g->keys[i], g->what->lock);
+		if (g->locks && g->what->lock_wait != SQL_ROW_PEEK &&
+		    (g->found[i] ||
+			(b->lock.mode & CL_LOCK_MODE_MASK) == CL_LOCK_WAIT))
+			gw_rowlocks_imply(g->locks, g->what->table->id,
+			    (enum cl_row_lock)b->lock.strength);
 		g->wants[i].done = true;
 		g->left--;
 	}
@@ -289,11 +297,32 @@ get_locked(struct get *g, enum cl_refusal why)
 	return NULL;
 }
 
+/* Only the node knows whether a lock request waits. One that is slow to answer
+ * is reported as waiting. */
+static enum gw_result
+batch_await(const struct get *g, struct batch *b)
+{
+	struct gw_ops *ops = g->src->stmt->ops;
+	uint64_t deadline = batch_deadline(g, b), slow = b->sent_us + SLOW_US;
+	enum gw_result r;
+
+	if (!g->locks)
+		return gw_call_wait(&b->call, deadline);
+	while (b->call.state != GW_CALL_DONE && slow < deadline &&
+	       cond_wait(b->call.wake, slow) == WAKE_EVENT)
+		;
+	ops->wait_type = "Lock";
+	ops->wait_event = "transactionid";
+	r = gw_call_wait(&b->call, deadline);
+	ops->wait_type = ops->wait_event = NULL;
+	return r;
+}
+
 static struct err *
 get_answer(struct get *g, struct batch *b)
 {
 	struct gw_stmt *stmt = g->src->stmt;
-	enum gw_result r = gw_call_wait(&b->call, batch_deadline(g, b));
+	enum gw_result r = batch_await(g, b);
 	const struct cl_rows *in = b->call.reply;
 
 	get_trace(g, b);
@@ -310,6 +339,9 @@ get_answer(struct get *g, struct batch *b)
 		return gw_source_dropped(g->src, g->arena, g->what->table);
 	} else if (in->reason == CL_REFUSE_OLDER) {
 		return gw_source_older(g->arena);
+	} else if (in->reason == CL_REFUSE_LOCKED && !g->locks) {
+		return gw_table_await_read(
+		    stmt, g->arena, g->what->table->id, b->member);
 	} else if (in->reason == CL_REFUSE_LOCKED ||
 		   in->reason == CL_REFUSE_DEADLOCK) {
 		/* All of the batch again, at once. */
@@ -355,6 +387,17 @@ static const uint8_t lock_modes[] = {
     [SQL_ROW_PEEK] = CL_LOCK_PEEK,
 };
 
+static uint8_t
+lock_flags(const struct get *g)
+{
+	bool for_update = g->what->relies && g->what->untouched;
+
+	if (!gw_locks_available(g->src->stmt))
+		return 0;
+	return (uint8_t)(gw_rowlocks_passes(g->locks, g->what->table->id) |
+			 (for_update ? CL_LOCK_EVERY_ROW : 0));
+}
+
 static void
 batch_send(struct get *g, struct batch *b)
 {
@@ -373,7 +416,7 @@ batch_send(struct get *g, struct batch *b)
 	b->lock = (struct cl_lock){
 	    .session = str_of(ops->session, sizeof ops->session),
 	    .age = gw_rowlocks_age(g->locks),
-	    .mode = lock_modes[g->what->lock_wait],
+	    .mode = lock_modes[g->what->lock_wait] | lock_flags(g),
 	    .strength = (uint8_t)(g->what->lock - SQL_ROW_KEY_SHARE),
 	    .wait_us = lock_wait_us(g, b->sent_us),
 	    .savepoint = gw_rowlocks_savepoint_now(g->locks),

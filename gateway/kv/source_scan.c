@@ -15,6 +15,7 @@
 #include "expr/pushdown/program.h"
 #include "expr/table.h"
 #include "gateway/kv/propose.h"
+#include "gateway/kv/tablelock.h"
 #include "gateway/kv/trace.h"
 #include "gateway/worker/worker.h"
 
@@ -323,7 +324,8 @@ feed_begin_plan(struct feed *st, struct gw_peer *peer, struct str resume)
 	    .candidates = (struct cl_index_range *)(uintptr_t)what->candidates,
 	    .n_candidates = sc->n_candidates,
 	    .program = st->program ? sc->program : STR_NONE};
-	gw_call_begin(peer, &st->call, CL_MSG_SCAN_PLAN, &st->plan);
+	gw_source_call(
+	    st->scan->src->stmt, peer, &st->call, CL_MSG_SCAN_PLAN, &st->plan);
 }
 
 /* Sends for the next page: the first, or the one behind the resume key. */
@@ -729,6 +731,9 @@ feed_refused(struct feed *st, enum cl_refusal reason)
 		return gw_source_dropped(sc->src, sc->arena, sc->what->table);
 	if (reason == CL_REFUSE_OLDER)
 		return gw_source_older(sc->arena);
+	if (reason == CL_REFUSE_LOCKED)
+		TRY(gw_table_await_read(sc->src->stmt, sc->arena,
+		    sc->what->table->id, gw_peer_member(st->peer)));
 	if (reason == CL_REFUSE_CATALOG)
 		TRY(scan_fresh(sc));
 	metric_inc(M_GW_REFUSED);

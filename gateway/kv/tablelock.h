@@ -1,4 +1,6 @@
-/* Table locks: LOCK TABLE, and the locks of schema changes.
+/* Table locks: LOCK TABLE, and the locks of schema changes.  A mode that
+ * conflicts with writers first sets a barrier on every node and waits for the
+ * writers in progress.  Every mode then takes the lock at the lock manager.
  * See doc/internals/locking.md. */
 #ifndef GATEWAY_KV_TABLELOCK_H
 #define GATEWAY_KV_TABLELOCK_H
@@ -8,12 +10,30 @@
 
 /* Locks the table for the statement's transaction block, or outside a block
  * until the statement ends.  ROLLBACK TO releases the lock as it does row
- * locks.  Schema changes use CL_SCHEMA_CHANGE, which does nothing below
- * CL_LEVEL_QUERY.  Temporary tables need no lock.
+ * locks.  Temporary tables need no lock.
  *
  * Yields, so the table's definition may have changed on return.  Fails with
  * 55P03 (nowait or lock_timeout), 40P01 or 57014. */
 struct err *gw_table_lock(struct gw_stmt *s, struct arena *a,
     const struct cl_table *t, enum cl_table_mode mode, bool nowait);
+/* The same for a view or another relation without rows. */
+struct err *gw_relation_lock(struct gw_stmt *s, struct arena *a, uint32_t id,
+    struct str name, enum cl_table_mode mode, bool nowait);
+/* Takes CL_SCHEMA_CHANGE.  Waits for the holders of table locks without limit,
+ * and for transactions with row locks in the table for at most writers_us.
+ * Does nothing below CL_LEVEL_QUERY. */
+struct err *gw_table_lock_for_ddl(struct gw_stmt *s, struct arena *a,
+    const struct cl_table *t, uint64_t writers_us);
+
+/* Waits until the node, which has refused a read with CL_REFUSE_LOCKED, lets
+ * this session read the table. */
+struct err *gw_table_await_read(
+    struct gw_stmt *s, struct arena *a, uint32_t table, uint32_t member);
+
+/* Returns whether the cluster's feature level has table and advisory locks. */
+bool gw_locks_available(const struct gw_stmt *s);
+/* Fails with 55000 unless it has; `what` names the feature. */
+struct err *gw_locks_require(
+    const struct gw_stmt *s, struct arena *a, const char *what);
 
 #endif

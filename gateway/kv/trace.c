@@ -29,6 +29,7 @@ kind_text(uint16_t kind)
 	case CL_MSG_PROPOSE:
 		return "propose to";
 	case CL_MSG_READ:
+	case CL_MSG_READ_AS:
 		return "read from";
 	case CL_MSG_SCAN:
 		return "scan at";

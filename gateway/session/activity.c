@@ -5,6 +5,7 @@
 #include "base/metrics.h"
 #include "expr/datetime/datetime.h"
 #include "gateway/session/session_int.h"
+#include "gateway/session/session_locks.h"
 
 #define QUERY_MAX 1023u /* track_activity_query_size, less its terminator */
 #define PAGE_MAX  400u  /* sessions of one answer: below CL_RELAY_BODY_MAX */
@@ -37,6 +38,7 @@ gw_activity_start(struct gw_session *s)
 
 	gw_relay_await_number(v->relay);
 	s->cancel = gw_cancel_add(s->w, s->fiber, &s->pid, &s->secret);
+	gw_session_locks_open(s);
 	s->activity = t;
 	t->session = s;
 	t->ordinal = ++v->n_started;
@@ -47,6 +49,7 @@ gw_activity_start(struct gw_session *s)
 void
 gw_activity_end(struct gw_session *s)
 {
+	gw_objects_close(&s->ops);
 	if (s->activity)
 		list_del(&s->activity->link);
 }
@@ -102,6 +105,9 @@ gw_activity_terminate(struct gw_session *s, const char *sqlstate,
 struct err *
 gw_activity_ending(const struct gw_session *s)
 {
+	/* After a pause of the process, the lease's timer may not have run yet.
+	 */
+	(void)gw_objects_lost(s->ops.objects);
 	return s->activity ? s->activity->ending : NULL;
 }
 

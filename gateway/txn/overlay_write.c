@@ -322,6 +322,9 @@ write_one(struct writing *wr, struct sql_write *w)
 	c.unfenced = w->kind == SQL_DELETE && is_unfenced(wr, w->table);
 	TRY(gw_source_encode(&os->src, wr->arena, w, &c.value));
 	TRY(gw_overlay_put(os->overlay, &c));
+	if (w->kind == SQL_INSERT && os->rules.applied == GW_AT_COMMIT &&
+	    !cl_table_has_key(w->table))
+		gw_rowlocks_note_insert(os->src.stmt, w->table, w->key);
 	if (!os->rules.bytes_max ||
 	    gw_overlay_bytes(os->overlay) <= os->rules.bytes_max)
 		return NULL;

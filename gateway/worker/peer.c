@@ -274,6 +274,7 @@ lane_of(uint16_t kind)
 	case CL_MSG_SCAN_AMONG:
 	case CL_MSG_SCAN_PLAN:
 	case CL_MSG_READ_WITHIN:
+	case CL_MSG_READ_AS:
 	case CL_MSG_CATALOG_GET:
 	case CL_MSG_RELAY_POLL:
 	case CL_MSG_RELAY_SEND:

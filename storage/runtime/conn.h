@@ -24,6 +24,7 @@ struct st_request {
 	struct cl_frame frame; /* body: a copy in the arena */
 	uint64_t deadline_us;
 	const struct st_reader *as; /* of READ_WITHIN, or NULL */
+	const uint8_t *session;     /* of READ_AS, or NULL */
 };
 
 void st_conn_accept_ev(void *owner, struct net_conn *c);

@@ -459,17 +459,22 @@ st_locks_ahead(const struct st_locks *l, const struct st_lock_req *req)
 	return NULL;
 }
 
-const struct st_lock_owner *
-st_locks_blocker(struct st_locks *l, const struct st_lock_req *req)
+void
+st_locks_blockers(const struct st_locks *l, const struct st_lock_req *req,
+    void (*fn)(void *arg, const struct st_lock_owner *by), void *arg)
 {
 	for (uint32_t i = 0; i < req->n; i++) {
-		const struct st_lock_want *w = &req->wants[i], *x;
+		const struct st_lock_want *w = &req->wants[i];
+		struct list *at = bucket_of(l, w->hash)->next;
 
-		x = w->blocked ? blocker_of(bucket_of(l, w->hash), w) : NULL;
-		if (x && x->req->by)
-			return x->req->by;
+		for (; w->blocked && at != &w->link; at = at->next) {
+			const struct st_lock_want *x =
+			    LIST_ENTRY(at, struct st_lock_want, link);
+
+			if (x->req->by && conflict(x, w))
+				fn(arg, x->req->by);
+		}
 	}
-	return NULL;
 }
 
 bool

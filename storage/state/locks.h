@@ -118,9 +118,9 @@ struct st_locked_key {
 };
 uint32_t st_locks_list(const struct st_locks *l, struct str prefix,
     struct st_locked_key *out, uint32_t max);
-/* An owner that the waiting request waits for; NULL: none is known. */
-const struct st_lock_owner *st_locks_blocker(
-    struct st_locks *l, const struct st_lock_req *req);
+/* Calls fn for the owner of each request that the waiting one waits for. */
+void st_locks_blockers(const struct st_locks *l, const struct st_lock_req *req,
+    void (*fn)(void *arg, const struct st_lock_owner *by), void *arg);
 /* Gives up what the request holds, or its place in the queues, and grants
  * those behind it. Nothing happens when it is not queued. */
 void st_locks_release(struct st_locks *l, struct st_lock_req *req);

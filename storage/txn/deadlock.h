@@ -1,14 +1,25 @@
-/* Sessions that wait for each other's row locks in a circle.  Who has waited
- * for a while follows the trail: whom does the one wait for that is in my way,
- * and that one, asking every member, until it ends or comes back.  The youngest
- * of a circle goes; all others find that it is not them. */
+/* Deadlock detection for row, table and advisory locks.  A session that has
+ * waited for a while follows the waits-for graph, querying every node for the
+ * next edge.  If the path returns to the session, the youngest transaction in
+ * the cycle is the victim.  Where a session waits for several others, the path
+ * takes a random one, so repeated searches find every cycle. */
 #ifndef STORAGE_TXN_DEADLOCK_H
 #define STORAGE_TXN_DEADLOCK_H
 
 #include "storage/runtime/node_int.h"
 #include "storage/state/locks.h"
 
-/* In a fiber, of a request that waits: is it the one that has to go? */
-bool st_deadlock(struct st_node *n, const struct st_lock_req *req);
+#define ST_BLOCKERS_MAX 64u
+
+/* The sessions that one session waits for; further ones are omitted. */
+struct st_blockers {
+	struct st_lock_owner owners[ST_BLOCKERS_MAX];
+	uint32_t n;
+};
+void st_blockers_add(struct st_blockers *b, const struct st_lock_owner *by);
+
+/* Returns whether the session, which waits at this node, is a deadlock victim.
+ * Yields. */
+bool st_deadlock(struct st_node *n, const struct st_lock_owner *who);
 
 #endif

@@ -5,7 +5,8 @@
 #include "storage/raft/serving.h"
 #include "storage/read/read.h"
 #include "storage/txn/deadlock.h"
-#include "storage/txn/rowlocks_int.h"
+#include "storage/txn/lockmgr.h"
+#include "storage/txn/tablelocks.h"
 
 void
 st_rowlocks_open(struct st_node *n)
@@ -15,6 +16,9 @@ st_rowlocks_open(struct st_node *n)
 	st_locks_init(&r->locks, n->arena);
 	for (size_t i = 0; i < ST_HOLDER_LISTS; i++)
 		list_init(&r->holders[i]);
+	list_init(&r->barriers);
+	cond_init(&r->barrier_removed, n->world);
+	r->manager = st_lockmgr_new(n);
 	n->rowlocks = r;
 }
 
@@ -59,6 +63,23 @@ st_holder_waits(const struct st_holder *h)
 	return NULL;
 }
 
+static void
+add_blocker(void *arg, const struct st_lock_owner *by)
+{
+	st_blockers_add(arg, by);
+}
+
+void
+st_holder_blockers(
+    struct st_node *n, const struct st_holder *h, struct st_blockers *out)
+{
+	const struct st_lock_req *req = st_holder_waits(h);
+
+	if (req)
+		st_locks_blockers(&n->rowlocks->locks, req, add_blocker, out);
+	st_barriers_blockers(n, h, out);
+}
+
 /* Its request, if that still waits, learns of it. */
 static void
 let_go(struct st_node *n, struct st_holder *h, struct st_held *x)
@@ -66,7 +87,9 @@ let_go(struct st_node *n, struct st_holder *h, struct st_held *x)
 	if (x->over)
 		return;
 	x->over = true;
-	h->n -= x->req.n;
+	h->n -= x->rows;
+	if (x->use)
+		x->use->requests--;
 	list_del(&x->link);
 	if (x->req.n_blocked)
 		cond_signal(x->req.owner);
@@ -84,6 +107,7 @@ let_go_since(struct st_node *n, struct st_holder *h, uint32_t savepoint)
 		if (x->savepoint >= savepoint)
 			let_go(n, h, x);
 	}
+	st_barriers_remove(n, h, savepoint);
 }
 
 /* Its requests under way end it, if there are any. */
@@ -92,24 +116,24 @@ holder_end(struct st_node *n, struct st_holder *h)
 {
 	let_go_since(n, h, 0);
 	h->over = true;
-	if (h->running)
+	if (h->running) {
+		cond_broadcast(&n->rowlocks->barrier_removed);
 		return;
+	}
 	list_del(&h->link);
 	arena_free(h->arena);
 }
 
-/* The session's, for this transaction; what it had in an earlier one goes.
- * NULL: it has a later one by now. */
-static struct st_holder *
-holder_of(struct st_node *n, const struct cl_lock *m)
+/* What the session had in an earlier transaction is released. */
+struct st_holder *
+st_holder_enter(struct st_node *n, const uint8_t *session, uint64_t age)
 {
-	const uint8_t *session = (const uint8_t *)m->session.p;
 	struct st_holder *h = st_holder_find(n, session);
 	struct arena *a;
 
-	if (h && h->by.age > m->age)
+	if (h && h->by.age > age)
 		return NULL;
-	if (h && h->by.age < m->age) {
+	if (h && h->by.age < age) {
 		holder_end(n, h);
 		h = NULL;
 	}
@@ -118,12 +142,22 @@ holder_of(struct st_node *n, const struct cl_lock *m)
 		h = NEW(a, struct st_holder);
 		h->arena = a;
 		memcpy(h->by.session, session, sizeof h->by.session);
-		h->by.age = m->age;
+		h->by.age = age;
 		list_init(&h->held);
+		list_init(&h->tables);
 		list_push(list_of(n, session), &h->link);
 	}
 	h->until_us = world_mono_us(n->world) + ST_SESSION_GONE_US;
+	h->running++;
 	return h;
+}
+
+void
+st_holder_leave(struct st_node *n, struct st_holder *h)
+{
+	h->running--;
+	if (h->over || (!h->n && !h->n_barriers && !h->running))
+		holder_end(n, h);
 }
 
 void
@@ -170,7 +204,7 @@ look_and_wait(struct st_node *n, struct st_lock_req *req, struct cond *granted,
 		if (last)
 			return req->n_blocked ? CL_REFUSE_LOCKED
 					      : CL_REFUSE_NONE;
-		if (x && req->n_blocked && st_deadlock(n, req))
+		if (x && req->n_blocked && st_deadlock(n, req->by))
 			return CL_REFUSE_DEADLOCK;
 	}
 	return CL_REFUSE_NONE;
@@ -201,6 +235,12 @@ is_outcome(struct str key)
 	return cur_be32(&c) == CL_TABLE_OUTCOMES;
 }
 
+static enum cl_lock_mode
+mode_of(const struct cl_lock *m)
+{
+	return (enum cl_lock_mode)(m->mode & CL_LOCK_MODE_MASK);
+}
+
 /* Its lock may have been lost with who led before: its gateway asks for it
  * again, and waits for it; who only looks does not. */
 static bool
@@ -209,11 +249,44 @@ may_live(struct st_node *n, const struct cl_lock *m)
 	const struct cl_point *p = m->points;
 	const struct st_group *g;
 
-	if (m->mode != CL_LOCK_WAIT || m->wait_us || !m->n_points ||
+	if (mode_of(m) != CL_LOCK_WAIT || m->wait_us || !m->n_points ||
 	    !is_outcome(p->key))
 		return false;
 	g = st_group_find(n, p->placement, p->slot);
 	return g && world_mono_us(n->world) < g->led_us + ST_SESSION_HEARD_US;
+}
+
+/* Returns how many rows the session may lock.  It always gets one row of each
+ * table, so that table locks wait for it. */
+static uint32_t
+rows_allowed(const struct st_node *n, const struct st_holder *h,
+    const struct cl_lock *m, const struct st_table_use *use)
+{
+	uint32_t most = n->conf.row_locks_max;
+
+	if (most && (m->mode & CL_LOCK_EVERY_ROW))
+		return UINT32_MAX; /* check_room has looked */
+	return most && h->n >= most && use && !use->requests ? h->n + 1 : most;
+}
+
+static struct err *
+check_room(struct st_node *n, struct arena *a, const struct st_holder *h,
+    const struct cl_lock *m)
+{
+	uint32_t most = n->conf.select_locks_max, total = h->n;
+
+	if (!(m->mode & CL_LOCK_EVERY_ROW) || total + m->n_points <= most)
+		return NULL;
+	for (uint32_t i = 0; i < m->n_points; i++)
+		total += !st_locks_has(&n->rowlocks->locks, &h->by,
+		    m->points[i].key, (enum cl_row_lock)m->strength);
+	if (total == h->n || total <= most)
+		return NULL;
+	return err_hint(ERR(a, ERRCODE_OUT_OF_MEMORY,
+			    "a transaction cannot lock more than %u rows on "
+			    "one node",
+			    most),
+	    "Use LOCK TABLE, or raise storage.select_locks_max.");
 }
 
 /* Those of the points that the session does not have yet. */
@@ -224,14 +297,18 @@ held_new(struct st_node *n, struct st_holder *h, const struct cl_lock *m)
 	struct st_lock_want *wants =
 	    NEW_N(h->arena, struct st_lock_want, m->n_points + 1);
 	enum cl_row_lock lock = (enum cl_row_lock)m->strength;
-	uint32_t k = 0;
+	struct st_table_use *use =
+	    m->n_points ? st_table_use(h, st_table_of_key(m->points[0].key),
+			      cl_mode_of_row_lock(lock))
+			: NULL;
+	uint32_t k = 0, most = rows_allowed(n, h, m, use);
 
 	for (uint32_t i = 0; i < m->n_points; i++) {
 		struct str key = m->points[i].key;
 
 		if (st_locks_has(&n->rowlocks->locks, &h->by, key, lock))
 			continue;
-		if (h->n + k >= n->conf.row_locks_max && !is_outcome(key))
+		if (h->n + k >= most && !is_outcome(key))
 			break;
 		wants[k].lock = lock;
 		wants[k++].key = arena_str(h->arena, key);
@@ -240,9 +317,26 @@ held_new(struct st_node *n, struct st_holder *h, const struct cl_lock *m)
 	x->req.by = &h->by;
 	x->req.granted = granted_ev;
 	x->savepoint = m->savepoint;
-	h->n += x->req.n;
+	x->rows = x->req.n;
+	h->n += x->rows;
+	x->use = k ? use : NULL;
+	if (x->use)
+		x->use->requests++;
 	list_push(&h->held, &x->link);
 	return x;
+}
+
+void
+st_holder_writes(struct st_holder *h, uint32_t table, uint32_t savepoint)
+{
+	struct st_held *x = NEW(h->arena, struct st_held);
+
+	x->use = st_table_use(h, table, CL_ROW_EXCLUSIVE);
+	x->use->requests++;
+	x->savepoint = savepoint;
+	x->rows = 1;
+	h->n++;
+	list_push(&h->held, &x->link);
 }
 
 static enum cl_refusal
@@ -254,8 +348,10 @@ take(struct st_node *n, struct st_holder *h, struct st_held *x,
 
 	cond_init(&granted, n->world);
 	x->req.owner = &granted;
-	if (!st_locks_acquire(&n->rowlocks->locks, &x->req))
+	if (!st_locks_acquire(&n->rowlocks->locks, &x->req)) {
+		h->waits_since_us = world_mono_us(n->world);
 		why = wait_granted(n, &x->req, &granted, until_us, x);
+	}
 	if (x->over)
 		return CL_REFUSE_LOCKED;
 	if (why)
@@ -300,6 +396,15 @@ let_finish(struct st_node *n, struct arena *a, const struct cl_lock *m,
 	return true;
 }
 
+static uint64_t
+wait_end(struct st_node *n, const struct cl_lock *m, uint64_t deadline_us)
+{
+	uint64_t until_us = world_mono_us(n->world) + m->wait_us;
+
+	return until_us > deadline_us || until_us < m->wait_us ? deadline_us
+							       : until_us;
+}
+
 static struct err *
 lock_and_read(struct st_node *n, struct arena *a, struct st_holder *h,
     const struct cl_lock *m, uint64_t catalog, uint64_t deadline_us,
@@ -309,13 +414,12 @@ lock_and_read(struct st_node *n, struct arena *a, struct st_holder *h,
 	    .points = m->points,
 	    .n_points = m->n_points};
 	struct st_read_ask ask = {n, a, &read, catalog, deadline_us, NULL};
-	struct st_held *x = held_new(n, h, m);
-	uint64_t until_us = world_mono_us(n->world) + m->wait_us;
+	struct st_held *x;
 	struct err *e = NULL;
 
-	if (until_us > deadline_us || until_us < m->wait_us)
-		until_us = deadline_us;
-	out->reason = (uint8_t)take(n, h, x, until_us);
+	TRY(check_room(n, a, h, m));
+	x = held_new(n, h, m);
+	out->reason = (uint8_t)take(n, h, x, wait_end(n, m, deadline_us));
 	if (out->reason)
 		return NULL;
 	if (!let_finish(n, a, m, deadline_us))
@@ -383,6 +487,22 @@ some_rows(struct st_node *n, struct arena *a, struct st_holder *h,
 	return NULL;
 }
 
+/* Waits for the table locks of other sessions.  All rows of one request belong
+ * to one table. */
+static enum cl_refusal
+pass_barriers(struct st_node *n, struct st_holder *h, const struct cl_lock *m,
+    uint64_t deadline_us)
+{
+	struct st_table_wait what = {
+	    .mode = cl_mode_of_row_lock((enum cl_row_lock)m->strength),
+	    .passes = m->mode};
+
+	if (!m->n_points)
+		return CL_REFUSE_NONE;
+	what.table = st_table_of_key(m->points[0].key);
+	return st_barriers_await(n, h, &what, wait_end(n, m, deadline_us));
+}
+
 /* h: who asks; NULL: nothing is locked. */
 static struct err *
 serve(struct st_node *n, struct arena *a, struct st_holder *h,
@@ -392,20 +512,23 @@ serve(struct st_node *n, struct arena *a, struct st_holder *h,
 	bool *wanted = NEW_N(a, bool, m->n_points + 1);
 	struct st_lock_owner by = {.age = m->age};
 
-	if (m->mode == CL_LOCK_THERE) {
+	if (mode_of(m) == CL_LOCK_THERE) {
 		TRY(look(n, a, m, catalog, deadline_us, wanted, out));
 		if (out->reason)
 			return NULL;
 	}
+	if (h && (out->reason = (uint8_t)pass_barriers(n, h, m, deadline_us)))
+		return NULL;
 	if (h &&
 	    ((m->savepoint && m->savepoint <= h->back) || may_live(n, m))) {
 		out->reason = CL_REFUSE_LOCKED;
 		return NULL;
 	}
-	if (m->mode == CL_LOCK_WAIT)
+	if (mode_of(m) == CL_LOCK_WAIT)
 		return lock_and_read(n, a, h, m, catalog, deadline_us, out);
 	memcpy(by.session, m->session.p, sizeof by.session);
-	for (uint32_t i = 0; m->mode != CL_LOCK_THERE && i < m->n_points; i++)
+	for (uint32_t i = 0; mode_of(m) != CL_LOCK_THERE && i < m->n_points;
+	     i++)
 		wanted[i] = st_locks_free(&n->rowlocks->locks, &by,
 		    m->points[i].key, (enum cl_row_lock)m->strength);
 	return some_rows(n, a, h, m, catalog, deadline_us, wanted, out);
@@ -424,7 +547,7 @@ st_lock_serve(struct st_node *n, struct arena *a, const struct cl_lock *m,
 	struct err *e;
 
 	memset(out, 0, sizeof *out);
-	if (m->session.len != 16 || !m->age || m->mode > CL_LOCK_PEEK ||
+	if (m->session.len != 16 || !m->age || mode_of(m) > CL_LOCK_PEEK ||
 	    m->strength > CL_ROW_UPDATE)
 		return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
 		    "malformed request for row locks");
@@ -436,18 +559,15 @@ st_lock_serve(struct st_node *n, struct arena *a, const struct cl_lock *m,
 		out->n_elsewhere = on.n_elsewhere;
 		return NULL;
 	}
-	if (m->mode == CL_LOCK_PEEK)
+	if (mode_of(m) == CL_LOCK_PEEK)
 		return serve(n, a, NULL, m, catalog, deadline_us, out);
-	h = holder_of(n, m);
+	h = st_holder_enter(n, (const uint8_t *)m->session.p, m->age);
 	if (!h) {
 		out->reason = CL_REFUSE_LOCKED;
 		return NULL;
 	}
-	h->running++;
 	e = serve(n, a, h, m, catalog, deadline_us, out);
-	h->running--;
-	if (h->over || (!h->n && !h->running))
-		holder_end(n, h);
+	st_holder_leave(n, h);
 	return e;
 }
 
@@ -464,7 +584,7 @@ st_unlock_serve(struct st_node *n, const struct cl_unlock *m)
 	if (m->savepoint > h->back)
 		h->back = m->savepoint;
 	let_go_since(n, h, m->savepoint);
-	if (!h->n)
+	if (!h->n && !h->n_barriers)
 		holder_end(n, h);
 }
 
@@ -498,13 +618,29 @@ wants_of(const struct cl_propose *m, struct st_lock_want *wants)
 	return n;
 }
 
+/* The gateway waits for a table lock as it does for a locked row. */
+static bool
+is_barred(struct st_node *n, struct st_row_pass *p)
+{
+	for (uint32_t i = 0; i < p->req.n; i++) {
+		const struct st_lock_want *w = &p->req.wants[i];
+
+		if (!st_barriers_block(n, &p->by, w->key, w->lock))
+			continue;
+		p->held = w->key;
+		p->needs = w->lock;
+		return true;
+	}
+	return false;
+}
+
 bool
 st_rowlocks_pass(struct st_node *n, struct arena *a, struct st_row_pass *p,
     const struct cl_propose *m, uint64_t deadline_us)
 {
 	struct st_lock_want *wants;
 
-	if (!st_rowlocks_count(n))
+	if (!st_rowlocks_count(n) && list_empty(&n->rowlocks->barriers))
 		return true;
 	wants =
 	    NEW_N(a, struct st_lock_want, (size_t)m->n_conds + m->n_writes + 1);
@@ -513,9 +649,9 @@ st_rowlocks_pass(struct st_node *n, struct arena *a, struct st_row_pass *p,
 	p->req.by = &p->by;
 	p->req.granted = granted_ev;
 	p->req.owner = &p->granted;
-	if (st_locks_acquire(&n->rowlocks->locks, &p->req))
-		return true;
-	if (!wait_granted(n, &p->req, &p->granted, deadline_us, NULL))
+	if ((st_locks_acquire(&n->rowlocks->locks, &p->req) ||
+		!wait_granted(n, &p->req, &p->granted, deadline_us, NULL)) &&
+	    !is_barred(n, p))
 		return true;
 	for (uint32_t i = p->req.n; i-- > 0;)
 		if (p->req.wants[i].blocked) {
@@ -538,6 +674,7 @@ st_rowlocks_leave(struct st_node *n, struct st_row_pass *p, bool ended)
 	for (uint32_t i = 0; h && i < p->req.n && !has; i++)
 		has = st_locks_has(&n->rowlocks->locks, &h->by,
 		    p->req.wants[i].key, CL_ROW_NO_KEY_UPDATE);
-	if (has)
+	/* Table locks last until UNLOCK: a schema change commits in steps. */
+	if (has && !h->n_barriers)
 		holder_end(n, h);
 }

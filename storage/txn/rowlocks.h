@@ -31,8 +31,8 @@ void st_rowlocks_forget(struct st_node *n);
 /* Requests that have rows, or wait for them. */
 uint32_t st_rowlocks_count(const struct st_node *n);
 /* WAITS_GET. */
-void st_waits_serve(
-    struct st_node *n, const struct cl_waits_get *m, struct cl_waits *out);
+void st_waits_serve(struct st_node *n, struct arena *a,
+    const struct cl_waits_get *m, struct cl_waits *out);
 
 /* A writer's way past row locks of others: has the keys that it writes, or
  * refers to, as if it was a session, until st_rowlocks_leave. All zero at

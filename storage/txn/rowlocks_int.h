@@ -1,17 +1,37 @@
-/* Row locks from the inside: rowlocks.c, deadlock.c. */
+/* Row locks from the inside: rowlocks.c, tablelocks.c, deadlock.c. */
 #ifndef STORAGE_TXN_ROWLOCKS_INT_H
 #define STORAGE_TXN_ROWLOCKS_INT_H
 
+#include "cluster/locks.h"
+#include "storage/txn/deadlock.h"
 #include "storage/txn/rowlocks.h"
 
 #define ST_HOLDER_LISTS 64u
 /* deadlock_timeout: who waits so long looks for a circle, again and again. */
 #define ST_DEADLOCK_LOOK_US 1000000u
 
+/* Counts a session's row lock requests that imply one mode on one table. */
+struct st_table_use {
+	struct list link; /* st_holder.tables */
+	uint32_t table;
+	enum cl_table_mode mode;
+	uint32_t requests;
+};
+
+/* A wait for a barrier (modes below SHARE), or by a barrier for writers. */
+struct st_table_wait {
+	uint32_t table;
+	enum cl_table_mode mode;
+	uint8_t passes;    /* cl_lock_passes */
+	uint64_t until_us; /* the wait is over after this time */
+};
+
 /* What one request of a session has locked, or waits for. */
 struct st_held {
 	struct list link; /* st_holder.held */
 	struct st_lock_req req;
+	struct st_table_use *use; /* NULL: it implies no table lock */
+	uint32_t rows;            /* its share of st_holder.n */
 	uint32_t savepoint;
 	bool over; /* given up, maybe before it is granted */
 };
@@ -23,6 +43,10 @@ struct st_holder {
 	struct st_lock_owner by;
 	uint64_t until_us; /* then it is gone, unless it is heard of */
 	struct list held;
+	struct list tables; /* struct st_table_use */
+	struct st_table_wait wait;
+	uint64_t waits_since_us;
+	uint32_t n_barriers;
 	uint32_t n;       /* rows */
 	uint32_t running; /* requests of it that are served */
 	bool over;        /* its transaction is */
@@ -35,10 +59,23 @@ struct st_holder {
 struct st_rowlocks {
 	struct st_locks locks;
 	struct list holders[ST_HOLDER_LISTS];
+	struct list barriers; /* tablelocks.c */
+	struct cond barrier_removed;
+	struct st_lockmgr *manager;
 };
 
 struct st_holder *st_holder_find(struct st_node *n, const uint8_t *session);
 /* What it waits for; NULL: it does not. */
 const struct st_lock_req *st_holder_waits(const struct st_holder *h);
+/* Adds the sessions that it waits for at this node, for rows or tables. */
+void st_holder_blockers(
+    struct st_node *n, const struct st_holder *h, struct st_blockers *out);
+/* Returns the holder for a request of this transaction, and keeps it until
+ * st_holder_leave.  NULL: the session has begun a later transaction. */
+struct st_holder *st_holder_enter(
+    struct st_node *n, const uint8_t *session, uint64_t age);
+void st_holder_leave(struct st_node *n, struct st_holder *h);
+/* Counts the session as a writer of the table, as one row lock would. */
+void st_holder_writes(struct st_holder *h, uint32_t table, uint32_t savepoint);
 
 #endif

@@ -1,0 +1,260 @@
+#include "gateway/kv/tablelock.h"
+
+#include "cluster/oid.h"
+#include "gateway/kv/objlocks.h"
+#include "gateway/kv/rowlocks.h"
+#include "gateway/worker/worker.h"
+
+#define ANSWER_US 1500000u /* on top of the request's own wait */
+/* NOWAIT still lets writes in flight, and releases on their way, complete. */
+#define NOWAIT_US 50000u
+
+/* One TABLE_LOCK step at a set of nodes. */
+struct step {
+	struct gw_stmt *stmt;
+	struct arena *arena;
+	struct cl_table_lock msg;
+	uint32_t *members; /* that have not completed it */
+	uint32_t n;
+	uint64_t until_us;
+};
+
+bool
+gw_locks_available(const struct gw_stmt *s)
+{
+	const struct cl_cluster *c =
+	    cl_catalog_cluster(gw_catalog_now(s->worker->catalog));
+
+	return c && c->level >= CL_LEVEL_QUERY;
+}
+
+struct err *
+gw_locks_require(const struct gw_stmt *s, struct arena *a, const char *what)
+{
+	if (gw_locks_available(s))
+		return NULL;
+	return err_hint(ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+			    "%s needs feature level %u", what, CL_LEVEL_QUERY),
+	    "Upgrade all nodes, then use ALTER CLUSTER SET FEATURE LEVEL %u.",
+	    CL_LEVEL_QUERY);
+}
+
+static uint64_t
+now_us(const struct gw_stmt *s)
+{
+	return world_mono_us(s->worker->world);
+}
+
+/* Sends the step to the remaining nodes once, and keeps those that still wait.
+ * An unreachable node is dropped: it is about to lose its leadership. */
+static struct err *
+step_round(struct step *st, struct arena *a)
+{
+	struct gw_worker *w = st->stmt->worker;
+	struct gw_call *calls = NEW_N(a, struct gw_call, st->n);
+	uint64_t now = now_us(st->stmt), until;
+	uint32_t waiting = 0;
+	bool victim = false;
+	struct cond wake;
+
+	st->msg.wait_us = st->until_us > now ? st->until_us - now : 1;
+	if (st->msg.wait_us > CL_LOCK_RENEW_US)
+		st->msg.wait_us = CL_LOCK_RENEW_US;
+	until = now + st->msg.wait_us + ANSWER_US;
+	until = until < st->stmt->end_us ? until : st->stmt->end_us;
+	cond_init(&wake, w->world);
+	for (uint32_t i = 0; i < st->n; i++) {
+		struct gw_peer *p = gw_peers_member(
+		    w->peers, gw_catalog_now(w->catalog), st->members[i]);
+
+		calls[i] = (struct gw_call){.arena = a, .wake = &wake};
+		if (p && !gw_peer_lost(p, CL_MSG_TABLE_LOCK))
+			gw_call_begin(
+			    p, &calls[i], CL_MSG_TABLE_LOCK, &st->msg);
+	}
+	for (uint32_t i = 0; i < st->n; i++) {
+		const struct cl_objects_locked *in;
+
+		if (calls[i].state == GW_CALL_NEW ||
+		    gw_call_wait(&calls[i], victim ? 0 : until) != GW_OK ||
+		    calls[i].reply_kind != CL_MSG_OBJECTS_LOCKED)
+			continue;
+		in = calls[i].reply;
+		victim = victim || in->state == CL_LOCKS_DEADLOCK;
+		if (in->state == CL_LOCKS_WAITING)
+			st->members[waiting++] = st->members[i];
+	}
+	st->n = waiting;
+	gw_stmt_progress(st->stmt);
+	TRY(gw_stmt_check(st->stmt, st->arena));
+	return victim ? gw_deadlock_error(st->arena) : NULL;
+}
+
+/* Repeats the step until all nodes have completed it, or until st->until_us. */
+static struct err *
+step_run(struct step *st)
+{
+	struct gw_ops *ops = st->stmt->ops;
+	struct err *e;
+
+	st->msg.session = str_of(ops->session, sizeof ops->session);
+	ops->wait_type = "Lock";
+	ops->wait_event = "relation";
+	do {
+		struct arena *a = arena_new(st->arena, "table lock");
+
+		e = step_round(st, a);
+		arena_free(a);
+	} while (!e && st->n && now_us(st->stmt) < st->until_us);
+	ops->wait_type = ops->wait_event = NULL;
+	return e;
+}
+
+struct err *
+gw_table_await_read(
+    struct gw_stmt *s, struct arena *a, uint32_t table, uint32_t member)
+{
+	struct step st = {.stmt = s,
+	    .arena = a,
+	    .msg = {.age = s->ops->age ? s->ops->age : 1,
+		.table = table,
+		.step = CL_AWAIT_READ},
+	    .members = &member,
+	    .n = 1,
+	    .until_us = gw_lock_timeout_at(s)};
+
+	TRY(step_run(&st));
+	return st.n ? gw_lock_timeout_error(a) : NULL;
+}
+
+/* ---- locking ---- */
+
+struct locking {
+	struct gw_stmt *stmt;
+	struct arena *arena;
+	uint32_t id;
+	uint32_t oid; /* names the lock at the manager; survives TRUNCATE */
+	struct str name;
+	enum cl_table_mode mode;
+	bool has_rows, nowait;
+	uint64_t timeout_at_us;
+	uint64_t writers_until_us; /* then proceed in spite of them */
+};
+
+static struct err *
+not_obtained(const struct locking *k)
+{
+	if (!k->nowait)
+		return gw_lock_timeout_error(k->arena);
+	return ERR(k->arena, ERRCODE_LOCK_NOT_AVAILABLE,
+	    "could not obtain lock on relation \"%.*s\"", STR_FMT(k->name));
+}
+
+static struct err *
+set_barriers(const struct locking *k, enum cl_table_step step)
+{
+	struct gw_rowlocks *locks = k->stmt->locks;
+	const struct cl_catalog *c = gw_catalog_now(k->stmt->worker->catalog);
+	uint64_t fails_us =
+	    k->nowait ? now_us(k->stmt) + NOWAIT_US : k->timeout_at_us;
+	struct step st = {.stmt = k->stmt,
+	    .arena = k->arena,
+	    .msg = {.age = gw_rowlocks_age(locks),
+		.savepoint = gw_rowlocks_savepoint_now(locks),
+		.table = k->id,
+		.mode = (uint8_t)k->mode,
+		.step = (uint8_t)step},
+	    .until_us = fails_us < k->writers_until_us ? fails_us
+						       : k->writers_until_us};
+	const struct cl_object *o;
+	uint32_t cap = 0;
+	size_t at = 0;
+
+	while ((o = cl_each(c, CL_MEMBER, &at))) {
+		if (o->u.member.witness)
+			continue;
+		st.members = arena_more(
+		    k->arena, st.members, st.n, &cap, sizeof *st.members);
+		st.members[st.n++] = o->id;
+		gw_rowlocks_at(locks, o->id);
+	}
+	TRY(step_run(&st));
+	return st.n && st.until_us == fails_us ? not_obtained(k) : NULL;
+}
+
+static struct err *
+lock(struct locking *k)
+{
+	struct gw_stmt *s = k->stmt;
+	struct gw_rowlocks *locks = gw_rowlocks_of(s);
+	bool barrier = k->has_rows && k->mode >= CL_SHARE, granted;
+	struct gw_object_request r = {.lock = {.kind = CL_LOCK_ON_TABLE,
+					  .mode = (uint8_t)k->mode,
+					  .id = k->oid},
+	    .for_transaction = true,
+	    .nowait = k->nowait};
+
+	if (cl_id_is_temp(k->id) || !locks ||
+	    gw_rowlocks_has_table(locks, k->id, k->mode))
+		return NULL;
+	k->timeout_at_us = r.timeout_at_us = gw_lock_timeout_at(s);
+	r.savepoint = gw_rowlocks_savepoint_now(locks);
+	if (barrier)
+		TRY(set_barriers(k, CL_BLOCK_WRITERS));
+	gw_rowlocks_use_objects(locks, gw_objects_of(s));
+	TRY(gw_objects_acquire(s, k->arena, &r, &granted));
+	if (!granted)
+		return not_obtained(k);
+	gw_rowlocks_have_table(locks, k->id, k->mode, barrier);
+	return barrier && k->mode == CL_ACCESS_EXCLUSIVE
+		   ? set_barriers(k, CL_BLOCK_READERS)
+		   : NULL;
+}
+
+static struct locking
+locking_of(struct gw_stmt *s, struct arena *a, uint32_t id, struct str name,
+    enum cl_table_mode mode)
+{
+	return (struct locking){.stmt = s,
+	    .arena = a,
+	    .id = id,
+	    .oid = id,
+	    .name = arena_str(a, name),
+	    .mode = mode,
+	    .has_rows = true,
+	    .writers_until_us = WORLD_FOREVER};
+}
+
+struct err *
+gw_table_lock(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
+    enum cl_table_mode mode, bool nowait)
+{
+	struct locking k = locking_of(s, a, t->id, t->name, mode);
+
+	k.oid = cl_table_oid(t);
+	k.nowait = nowait;
+	return gw_locks_available(s) ? lock(&k) : NULL;
+}
+
+struct err *
+gw_relation_lock(struct gw_stmt *s, struct arena *a, uint32_t id,
+    struct str name, enum cl_table_mode mode, bool nowait)
+{
+	struct locking k = locking_of(s, a, id, name, mode);
+
+	k.nowait = nowait;
+	k.has_rows = false;
+	return gw_locks_available(s) ? lock(&k) : NULL;
+}
+
+struct err *
+gw_table_lock_for_ddl(struct gw_stmt *s, struct arena *a,
+    const struct cl_table *t, uint64_t writers_us)
+{
+	struct locking k = locking_of(s, a, t->id, t->name, CL_SCHEMA_CHANGE);
+
+	k.oid = cl_table_oid(t);
+	if (writers_us < WORLD_FOREVER - now_us(s))
+		k.writers_until_us = now_us(s) + writers_us;
+	return gw_locks_available(s) ? lock(&k) : NULL;
+}

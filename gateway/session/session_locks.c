@@ -1,0 +1,63 @@
+#include "gateway/session/session_locks.h"
+
+#include "gateway/kv/rowlocks.h"
+#include "gateway/kv/tablelock.h"
+#include "gateway/session/activity.h"
+#include "gateway/session/session_int.h"
+
+void
+gw_session_locks_open(struct gw_session *s)
+{
+	for (int i = 0; i < 4; i++)
+		s->ops.session[CL_SESSION_PID_AT + i] =
+		    (uint8_t)(s->pid >> (24 - 8 * i));
+}
+
+static void
+terminate(void *arg)
+{
+	gw_activity_terminate(TAKE(struct gw_session, arg, GW_SESSION_MAGIC),
+	    ERRCODE_CONNECTION_FAILURE,
+	    "terminating connection because its locks could not be renewed",
+	    "The catalog leader did not confirm the session's advisory and "
+	    "table locks in time, so other sessions may hold them now.");
+}
+
+struct err *
+gw_session_locks_begin(struct gw_session *s, struct arena *a, const char *what)
+{
+	if (!s->stmt)
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "%s is not available here", what);
+	if (gw_settings_derived(s->settings)->standby)
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "%s is not supported on a witness", what);
+	TRY(gw_locks_require(s->stmt, a, what));
+	gw_objects_on_loss(gw_objects_of(s->stmt), terminate, s);
+	return NULL;
+}
+
+struct err *
+gw_session_advisory_lock(struct gw_session *s, struct arena *a,
+    struct gw_object_request *r, bool *granted)
+{
+	struct gw_rowlocks *locks;
+
+	TRY(gw_session_locks_begin(s, a, "an advisory lock"));
+	/* This also gives a statement outside a block an age, by which deadlock
+	 * detection chooses its victim. */
+	locks = s->locks ? s->locks : gw_rowlocks_of(s->stmt);
+	if (!locks)
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "an advisory lock is not available here");
+	if (r->for_transaction)
+		gw_rowlocks_use_objects(locks, s->ops.objects);
+	/* Statements release row locks back to savepoints of their own, which
+	 * must not affect an advisory lock. */
+	if (s->n_savepoints)
+		r->savepoint =
+		    LIST_ENTRY(s->savepoints.prev, struct gw_savepoint, link)
+			->locks;
+	r->timeout_at_us = gw_lock_timeout_at(s->stmt);
+	return gw_objects_acquire(s->stmt, a, r, granted);
+}

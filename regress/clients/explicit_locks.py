@@ -1,0 +1,256 @@
+#!/usr/bin/python3
+"""Advisory locks, LOCK TABLE, pg_locks and pg_blocking_pids()."""
+import os
+import sys
+
+import psycopg2
+from psycopg2 import errors
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)),
+                                "..", "lib"))
+from claims import check, claim, equal, main, wait_for  # noqa: E402
+from sessions import Later, one, table  # noqa: E402
+
+MODES = ["access share", "row share", "row exclusive", "share update exclusive",
+         "share", "share row exclusive", "exclusive", "access exclusive"]
+# Row i has an x in column j if MODES[i] and MODES[j] conflict.
+CONFLICTS = [".......x", "......xx", "....xxxx", "...xxxxx",
+             "..xx.xxx", "..xxxxxx", ".xxxxxxx", "xxxxxxxx"]
+opened = []
+
+
+class Session(psycopg2.extensions.connection):
+    pid = None
+
+
+def session(dsn=""):
+    c = psycopg2.connect(dsn, connection_factory=Session)
+    c.autocommit = True
+    c.pid = c.get_backend_pid()
+    opened.append(c)
+    return c
+
+
+def close_all():
+    while opened:
+        opened.pop().close()
+
+
+def run(c, *statements):
+    for sql in statements:
+        c.cursor().execute(sql)
+    return c
+
+
+def rows(c, sql):
+    q = c.cursor()
+    q.execute(sql)
+    return q.fetchall()
+
+
+def fails(c, sql, error):
+    e = Later(c, sql).end()
+    check(isinstance(e, error), sql, "gave", repr(e))
+
+
+def blocked(c, sql, *by):
+    """Starts the statement, and returns it once it waits for these sessions."""
+    later, watcher = Later(c, sql), session()
+    wait_for(lambda: not later.thread.is_alive() or
+             sorted(one(watcher, "select pg_blocking_pids(%d)" % c.pid)) ==
+             sorted(b.pid for b in by), 20, sql + " waits")
+    check(later.thread.is_alive(), sql, "did not wait:", later.error)
+    return later
+
+
+def is_free(key, kind="", dsn=""):
+    return one(session(dsn), "select pg_try_advisory_xact_lock%s(%s)" % (kind, key))
+
+
+# ---- advisory locks ----
+
+@claim
+def a_session_lock_is_counted_and_outlives_a_rollback():
+    a = run(session(), "begin", "select pg_advisory_lock(101)", "rollback")
+    check(one(a, "select pg_try_advisory_lock(101)"))
+    for _ in range(2):
+        check(not is_free(101))
+        check(one(a, "select pg_advisory_unlock(101)"))
+    check(is_free(101))
+    check(not one(a, "select pg_advisory_unlock(101)"))
+    check("ExclusiveLock" in a.notices[-1], a.notices)
+
+
+@claim
+def key_forms_and_databases_have_separate_locks():
+    a = run(session(), "select pg_advisory_lock(102), pg_advisory_lock(-1, -2)")
+    check(is_free("0, 102") and is_free(-2) and is_free("-2, -1"))
+    check(not is_free("-1, -2"))
+    run(a, "drop database if exists xl_other", "create database xl_other")
+    check(is_free(102, dsn="dbname=xl_other"))
+    opened.pop().close()
+    run(a, "drop database xl_other")
+
+
+@claim
+def shared_holders_exclude_only_an_exclusive_request_which_queues():
+    a = run(session(), "select pg_advisory_lock_shared(103)")
+    b = run(session(), "select pg_advisory_lock_shared(103)")
+    writer = blocked(session(), "select pg_advisory_lock(103)", a, b)
+    check(not is_free(103, "_shared"), "a new reader overtook the queue")
+    check(one(a, "select pg_advisory_unlock_shared(103)"))
+    run(b, "select pg_advisory_lock(103)", "select pg_advisory_unlock_all()")
+    equal(writer.end(), None)
+
+
+@claim
+def a_transaction_lock_follows_savepoints_and_cannot_be_unlocked():
+    table("xl_idle")
+    a = run(session(), "begin", "select pg_advisory_xact_lock(104)", "savepoint s",
+            "select pg_advisory_xact_lock(104), pg_advisory_xact_lock(105)",
+            "select pg_advisory_lock(106)", "rollback to s",
+            "update xl_idle set n = 1 where id = 1 and not pg_try_advisory_xact_lock(107)")
+    equal([is_free(k) for k in (104, 105, 106, 107)], [False, True, False, False])
+    check(not one(a, "select pg_advisory_unlock(104)"))
+    run(a, "select pg_advisory_unlock_all()")
+    equal([is_free(k) for k in (104, 106)], [False, True])
+    fails(a, "select 1 / 0", errors.DivisionByZero)
+    equal([is_free(k) for k in (104, 107)], [False, True])
+    run(a, "rollback", "select pg_advisory_xact_lock(104)")
+    check(is_free(104))
+
+
+@claim
+def discard_all_and_disconnection_release_advisory_locks():
+    a = run(session(), "select pg_advisory_lock(108)", "discard all")
+    check(is_free(108))
+    run(a, "select count(pg_advisory_lock(g)) from generate_series(2000, 2300) g")
+    later = blocked(session(), "select pg_advisory_lock(2300)", a)
+    a.close()
+    equal(later.end(), None)
+
+
+@claim
+def a_wait_that_is_given_up_leaves_no_lock():
+    a, b = run(session(), "select pg_advisory_lock(109)"), session()
+    later = blocked(b, "select pg_advisory_lock(109)", a)
+    b.cancel()
+    check(isinstance(later.end(), errors.QueryCanceled))
+    run(b, "set lock_timeout = 20")
+    fails(b, "select pg_advisory_lock(109)", errors.LockNotAvailable)
+    run(b, "reset lock_timeout", "set statement_timeout = 50")
+    fails(b, "select pg_advisory_lock(109)", errors.QueryCanceled)
+    run(a, "select pg_advisory_unlock(109)")
+    wait_for(lambda: is_free(109), 5, "the lock is free")
+
+
+@claim
+def a_deadlock_across_advisory_table_and_row_locks_has_one_victim():
+    table("xl_row")
+    table("xl_table")
+    a = run(session(), "begin", "select pg_advisory_xact_lock(110)")
+    b = run(session(), "begin", "lock xl_table in share mode")
+    c = run(session(), "begin", "update xl_row set n = 1 where id = 1")
+    waits = [blocked(a, "insert into xl_table values (9, 9); commit", b),
+             blocked(b, "update xl_row set n = 2 where id = 1; commit", c),
+             Later(c, "select pg_advisory_xact_lock(110); commit")]
+    equal([type(w.error) for w in waits if w.end()], [errors.DeadlockDetected])
+
+
+# ---- LOCK TABLE ----
+
+@claim
+def the_eight_table_lock_modes_conflict_as_documented():
+    table("xl_modes")
+    a, b = session(), session()
+    for held, conflicts in zip(MODES, CONFLICTS):
+        run(a, "begin", "lock xl_modes in %s mode" % held)
+        got = ""
+        for wanted in MODES:
+            e = Later(b, "begin; lock xl_modes in %s mode nowait" % wanted).end()
+            got += "x" if isinstance(e, errors.LockNotAvailable) else "."
+            run(b, "rollback")
+        equal(got, conflicts, held)
+        run(a, "rollback")
+
+
+@claim
+def a_table_lock_waits_for_writers_which_can_finish_their_work():
+    table("xl_drain", 40)
+    a = run(session(), "begin", "update xl_drain set n = 1 where id = 1")
+    b = run(session(), "begin")
+    locker = blocked(b, "lock xl_drain in share mode", a)
+    newcomer = blocked(session(), "insert into xl_drain values (99, 1)", b)
+    run(a, "update xl_drain set n = 1", "lock xl_drain", "commit")
+    equal(locker.end(), None)
+    equal(one(b, "select sum(n) from xl_drain"), 40)
+    run(b, "commit")
+    equal(newcomer.end(), None)
+
+
+@claim
+def a_table_lock_waits_for_inserts_into_a_table_without_a_key():
+    a = run(session(), "drop table if exists xl_heap", "create table xl_heap (n int)",
+            "begin", "insert into xl_heap values (1)")
+    b = run(session(), "begin")
+    wait_for(lambda: rows(a, "select 1 from pg_locks where relation = 'xl_heap'::regclass"),
+             5, "the insert shows in pg_locks")
+    locker = blocked(b, "lock xl_heap in exclusive mode", a)
+    run(a, "insert into xl_heap select generate_series(2, 40)", "commit")
+    equal(locker.end(), None)
+    equal(one(b, "select count(*) from xl_heap"), 40)
+
+
+@claim
+def only_access_exclusive_blocks_readers_and_never_its_holder():
+    table("xl_read")
+    a = run(session(), "begin", "lock xl_read in exclusive mode", "savepoint s")
+    b = run(session(), "set lock_timeout = 30")
+    equal(one(b, "select count(*) from xl_read"), 4)
+    fails(b, "select * from xl_read for key share", errors.LockNotAvailable)
+    run(a, "lock xl_read", "update xl_read set n = 1")
+    equal(one(a, "select sum(n) from xl_read"), 4)
+    fails(b, "select * from xl_read where id = 1", errors.LockNotAvailable)
+    reader = blocked(session(), "select sum(n) from xl_read", a)
+    run(a, "rollback to s")
+    equal((reader.end(), reader.rows), (None, [(0,)]))
+    fails(b, "delete from xl_read", errors.LockNotAvailable)
+
+
+@claim
+def locking_a_view_locks_its_tables():
+    a = run(session(), "drop view if exists xl_view")
+    table("xl_base")
+    run(a, "create view xl_view as select * from xl_base", "begin",
+        "lock xl_view in share mode")
+    fails(run(session(), "begin"), "lock xl_base in row exclusive mode nowait",
+          errors.LockNotAvailable)
+    run(a, "rollback")
+    fails(a, "lock xl_base", errors.NoActiveSqlTransaction)
+    fails(run(a, "begin"), "lock xl_missing", errors.UndefinedTable)
+
+
+# ---- pg_locks ----
+
+@claim
+def pg_locks_shows_holders_and_waiters():
+    table("xl_shown")
+    a = run(session(), "select pg_advisory_lock(4294967298), pg_advisory_lock_shared(3, 4)",
+            "begin", "update xl_shown set n = 1 where id = 1")
+    b, w = session(), session()
+    later = blocked(b, "update xl_shown set n = 2 where id = 1", a)
+    equal(rows(w, "select classid, objid, objsubid, mode, granted from pg_locks l "
+                  "join pg_database d on d.oid = l.database and datname = current_database() "
+                  "where locktype = 'advisory' and pid = %d order by 1" % a.pid),
+          [(1, 2, 1, "ExclusiveLock", True), (3, 4, 2, "ShareLock", True)])
+    equal(rows(w, "select mode from pg_locks where relation = 'xl_shown'::regclass "
+                  "and pid = %d" % a.pid), [("RowExclusiveLock",)])
+    equal(rows(w, "select pid from pg_locks where not granted and pid in (%d, %d)"
+               % (a.pid, b.pid)), [(b.pid,)])
+    wait_for(lambda: one(w, "select wait_event_type from pg_stat_activity where pid = %d"
+                         % b.pid) == "Lock", 5, "pg_stat_activity shows the wait")
+    run(a, "commit")
+    equal(later.end(), None)
+
+
+main(after=close_all)

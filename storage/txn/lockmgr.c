@@ -1,0 +1,632 @@
+#include "storage/txn/lockmgr.h"
+
+#include "base/mutate.h"
+#include "storage/raft/config.h"
+#include "storage/raft/serving.h"
+#include "storage/txn/deadlock.h"
+#include "storage/txn/locklist.h"
+#include "storage/txn/propose.h"
+#include "storage/txn/rowlocks_int.h"
+
+#define BUCKETS     4096u
+#define ENTRIES_MAX 250000u
+#define CLIENTS_MAX 250000u
+/* A schema change is correct without its lock.  After a leader change it waits
+ * only until reachable holders have reported. */
+#define SHORT_RECOVERY_US (2 * CL_LOCK_RENEW_US)
+#define MARK_POLL_US      2000u
+
+/* A session.  It outlives its locks by one lease, so that the manager
+ * recognizes delayed requests. */
+struct client {
+	struct list bucket;
+	struct list by_expiry; /* or st_lockmgr.free_clients */
+	struct st_lock_owner by;
+	uint64_t sequence; /* of its last request */
+	uint64_t expires_us;
+	struct list entries;
+	struct entry *waiting; /* NULL: none */
+	uint64_t waits_since_us;
+	struct cond *wake; /* of the request that waits; or NULL */
+};
+
+/* One session's lock or request on one object in one mode. */
+struct entry {
+	struct list bucket;    /* in order of arrival */
+	struct list of_client; /* or st_lockmgr.free_entries */
+	struct client *client;
+	struct cl_object_lock lock;
+	bool granted;
+	bool reported; /* scratch for reconcile() */
+};
+
+struct st_lockmgr {
+	struct st_node *node;
+	struct st_ballot term; /* the state below belongs to it */
+	uint64_t led_us;
+	bool inherited; /* the term began with leases that may be valid */
+	bool unmarking; /* st_lockmgr_sweep is writing to the log */
+	struct list *objects, *sessions; /* hash buckets; NULL before use */
+	struct list clients;             /* by expiry */
+	struct list free_clients, free_entries;
+	uint32_t n_clients, n_entries, n_leased;
+};
+
+struct st_lockmgr *
+st_lockmgr_new(struct st_node *n)
+{
+	struct st_lockmgr *m = NEW(n->arena, struct st_lockmgr);
+
+	m->node = n;
+	list_init(&m->clients);
+	list_init(&m->free_clients);
+	list_init(&m->free_entries);
+	return m;
+}
+
+static uint64_t
+now_us(const struct st_lockmgr *m)
+{
+	return world_mono_us(m->node->world);
+}
+
+static bool
+is_leased(const struct cl_object_lock *l)
+{
+	return l->mode != CL_SCHEMA_CHANGE;
+}
+
+/* ---- the lock table ---- */
+
+static struct list *
+bucket_of(const struct st_lockmgr *m, const struct cl_object_lock *l)
+{
+	uint64_t hash = (l->id + l->database) * 0x9e3779b97f4a7c15u;
+
+	return &m->objects[(hash >> 40) % BUCKETS];
+}
+
+static bool
+same_object(const struct cl_object_lock *a, const struct cl_object_lock *b)
+{
+	return a->id == b->id && a->kind == b->kind &&
+	       a->database == b->database;
+}
+
+static struct entry *
+entry_find(const struct st_lockmgr *m, const struct client *c,
+    const struct cl_object_lock *l)
+{
+	LIST_FOREACH(at, bucket_of(m, l))
+	{
+		struct entry *e = LIST_ENTRY(at, struct entry, bucket);
+
+		if (e->client == c && same_object(&e->lock, l) &&
+		    e->lock.mode == l->mode)
+			return e;
+	}
+	return NULL;
+}
+
+static struct entry *
+entry_add(
+    struct st_lockmgr *m, struct client *c, const struct cl_object_lock *l)
+{
+	struct list *reused = list_pop(&m->free_entries);
+	struct entry *e = reused ? LIST_ENTRY(reused, struct entry, of_client)
+				 : NEW(m->node->arena, struct entry);
+
+	*e = (struct entry){.client = c, .lock = *l};
+	list_push(bucket_of(m, l), &e->bucket);
+	list_push(&c->entries, &e->of_client);
+	m->n_entries++;
+	m->n_leased += is_leased(l);
+	return e;
+}
+
+static uint32_t
+modes_held(const struct st_lockmgr *m, const struct entry *of)
+{
+	uint32_t modes = 0;
+
+	for (uint8_t mode = 1; mode <= CL_SCHEMA_CHANGE; mode++) {
+		struct cl_object_lock l = of->lock;
+		const struct entry *e;
+
+		l.mode = mode;
+		e = entry_find(m, of->client, &l);
+		if (e && e->granted)
+			modes |= CL_MODE_BIT(mode);
+	}
+	return modes;
+}
+
+/* Returns whether the request must wait: for a conflicting lock, or for an
+ * earlier conflicting request.  A session goes ahead of the first request that
+ * waits for one of its own locks.  `out` gets all blockers, and may be NULL. */
+static bool
+is_blocked(
+    const struct st_lockmgr *m, const struct entry *e, struct st_blockers *out)
+{
+	uint32_t conflicts = cl_mode_conflicts(e->lock.mode), held = 0;
+	bool blocked = false, ahead = true, held_known = false;
+
+	LIST_FOREACH(at, bucket_of(m, &e->lock))
+	{
+		const struct entry *x = LIST_ENTRY(at, struct entry, bucket);
+
+		ahead = ahead && x != e;
+		if (x->client == e->client || !same_object(&x->lock, &e->lock))
+			continue;
+		if (!x->granted && ahead) {
+			held = held_known ? held : modes_held(m, e);
+			held_known = true;
+			ahead = !(cl_mode_conflicts(x->lock.mode) & held);
+		}
+		if (!(conflicts & CL_MODE_BIT(x->lock.mode)) ||
+		    !(x->granted || ahead))
+			continue;
+		if (!out)
+			return true;
+		blocked = true;
+		st_blockers_add(out, &x->client->by);
+	}
+	return blocked;
+}
+
+/* Wakes the requests that can now be granted; each grants itself. */
+static void
+entry_remove(struct st_lockmgr *m, struct entry *e)
+{
+	list_del(&e->bucket);
+	list_del(&e->of_client);
+	list_push(&m->free_entries, &e->of_client);
+	m->n_entries--;
+	m->n_leased -= is_leased(&e->lock);
+	if (e->client->waiting == e)
+		e->client->waiting = NULL;
+	LIST_FOREACH(at, bucket_of(m, &e->lock))
+	{
+		const struct entry *x = LIST_ENTRY(at, struct entry, bucket);
+
+		if (x->granted || !same_object(&x->lock, &e->lock) ||
+		    !x->client->wake || is_blocked(m, x, NULL))
+			continue;
+		cond_signal(x->client->wake);
+	}
+}
+
+/* ---- sessions ---- */
+
+static struct list *
+session_bucket(const struct st_lockmgr *m, const uint8_t *session)
+{
+	return &m->sessions[(uint32_t)(session[0] << 8 | session[1]) % BUCKETS];
+}
+
+static struct client *
+client_find(const struct st_lockmgr *m, const uint8_t *session)
+{
+	if (!m->sessions)
+		return NULL;
+	LIST_FOREACH(at, session_bucket(m, session))
+	{
+		struct client *c = LIST_ENTRY(at, struct client, bucket);
+
+		if (memcmp(c->by.session, session, sizeof c->by.session) == 0)
+			return c;
+	}
+	return NULL;
+}
+
+static struct list *
+new_buckets(struct arena *a)
+{
+	struct list *buckets = NEW_N(a, struct list, BUCKETS);
+
+	for (uint32_t i = 0; i < BUCKETS; i++)
+		list_init(&buckets[i]);
+	return buckets;
+}
+
+static struct client *
+client_add(struct st_lockmgr *m, const uint8_t *session)
+{
+	struct list *reused = list_pop(&m->free_clients);
+	struct client *c = reused ? LIST_ENTRY(reused, struct client, by_expiry)
+				  : NEW(m->node->arena, struct client);
+
+	if (!m->sessions) {
+		m->sessions = new_buckets(m->node->arena);
+		m->objects = new_buckets(m->node->arena);
+	}
+	*c = (struct client){.sequence = 0};
+	memcpy(c->by.session, session, sizeof c->by.session);
+	list_init(&c->entries);
+	list_push(session_bucket(m, session), &c->bucket);
+	m->n_clients++;
+	return c;
+}
+
+/* Ends the wait of the session's previous request. */
+static void
+client_interrupt(struct client *c)
+{
+	if (c->wake)
+		cond_signal(c->wake);
+	c->wake = NULL;
+}
+
+static void
+client_remove(struct st_lockmgr *m, struct client *c)
+{
+	client_interrupt(c);
+	while (!list_empty(&c->entries))
+		entry_remove(
+		    m, LIST_ENTRY(c->entries.next, struct entry, of_client));
+	list_del(&c->bucket);
+	list_del(&c->by_expiry);
+	list_push(&m->free_clients, &c->by_expiry);
+	m->n_clients--;
+}
+
+static void
+expire(struct st_lockmgr *m, uint64_t now)
+{
+	while (!list_empty(&m->clients)) {
+		struct client *c =
+		    LIST_ENTRY(m->clients.next, struct client, by_expiry);
+
+		if (c->expires_us >= now)
+			return;
+		client_remove(m, c);
+	}
+}
+
+/* ---- terms ---- */
+
+static uint32_t
+mark_of(const struct st_group *g)
+{
+	return st_group_applied_schema(g, CL_TABLE_LOCKS);
+}
+
+/* Returns the catalog's group if this node leads it.  Discards the locks of an
+ * earlier term and those whose lease has expired. */
+static struct st_group *
+refresh(struct st_lockmgr *m)
+{
+	struct st_group *g = st_group_find(m->node, CL_PLACEMENT_CATALOG, 0);
+
+	if (!g || !st_group_leads(g, &g->ballot)) {
+		expire(m, WORLD_FOREVER);
+		m->term = (struct st_ballot){0};
+		return NULL;
+	}
+	if (st_ballot_cmp(&g->ballot, &m->term) != 0) {
+		expire(m, WORLD_FOREVER);
+		m->term = g->ballot;
+		m->led_us = g->led_us;
+		m->inherited = mark_of(g) % 2 == 1;
+	}
+	if (!mutate("lock_lease_endless"))
+		expire(m, now_us(m));
+	return g;
+}
+
+/* Returns when the holders of earlier terms have reported or lost their locks.
+ */
+static uint64_t
+recovery_end(const struct st_lockmgr *m, bool leased)
+{
+	if (!m->inherited)
+		return 0;
+	return m->led_us + (leased ? CL_LOCK_LEASE_US : SHORT_RECOVERY_US);
+}
+
+/* Returns whether every later leader will know that leases may exist. */
+static bool
+is_marked(const struct st_lockmgr *m, const struct st_group *g)
+{
+	return (!m->unmarking && mark_of(g) % 2 == 1 &&
+		   st_group_schema(g, CL_TABLE_LOCKS) == mark_of(g)) ||
+	       mutate("locks_unmarked");
+}
+
+/* Advances the mark by one, and waits until that is committed. */
+static bool
+flip_mark(struct st_group *g)
+{
+	struct st_entry e = {.kind = ST_ENTRY_SCHEMA,
+	    .table = CL_TABLE_LOCKS,
+	    .version = mark_of(g) + 1};
+
+	return st_propose_entry(g, &e);
+}
+
+void
+st_lockmgr_sweep(struct st_node *n)
+{
+	struct st_lockmgr *m = n->rowlocks->manager;
+	struct st_group *g = refresh(m);
+
+	if (!g || m->n_leased || now_us(m) < recovery_end(m, true) ||
+	    !is_marked(m, g) || mark_of(g) % 2 == 0)
+		return;
+	m->unmarking = true;
+	(void)flip_mark(g);
+	m->unmarking = false;
+}
+
+/* ---- requests ---- */
+
+struct request {
+	struct st_lockmgr *mgr;
+	const struct cl_objects_lock *msg;
+	const uint8_t *session;
+	struct st_ballot term;
+	uint64_t until_us;
+	struct cond wake;
+};
+
+/* Makes the session's entries match its complete list.  Returns false if the
+ * list has a lock that another session may have held in the meantime. */
+static bool
+reconcile(
+    struct st_lockmgr *m, struct client *c, const struct cl_objects_lock *msg)
+{
+	bool recovering = now_us(m) < recovery_end(m, true);
+	struct entry *e;
+
+	for (uint32_t i = 0; i < msg->n_held; i++) {
+		const struct cl_object_lock *l = &msg->held[i];
+
+		e = entry_find(m, c, l);
+		if (!(e && e->granted) && is_leased(l) && !recovering)
+			return false;
+		e = e ? e : entry_add(m, c, l);
+		e->granted = e->reported = true;
+		if (c->waiting == e)
+			c->waiting = NULL;
+	}
+	e = msg->n_wanted ? entry_find(m, c, msg->wanted) : NULL;
+	if (e)
+		e->reported = true;
+	LIST_FOREACH_SAFE(at, &c->entries)
+	{
+		e = LIST_ENTRY(at, struct entry, of_client);
+		if (!e->reported)
+			entry_remove(m, e);
+		e->reported = false;
+	}
+	return true;
+}
+
+static void
+apply_changes(
+    struct st_lockmgr *m, struct client *c, const struct cl_objects_lock *msg)
+{
+	for (uint32_t i = 0; i < msg->n_released; i++) {
+		struct entry *e = entry_find(m, c, &msg->released[i]);
+
+		if (e)
+			entry_remove(m, e);
+	}
+	if (c->waiting &&
+	    (!msg->n_wanted || entry_find(m, c, msg->wanted) != c->waiting))
+		entry_remove(m, c->waiting);
+}
+
+/* Renews the lease, applies what the session reports and queues its request.
+ * Does not yield. */
+static enum cl_lock_state
+admit(struct request *r)
+{
+	const struct cl_objects_lock *msg = r->msg;
+	struct st_lockmgr *m = r->mgr;
+	struct client *c = client_find(m, r->session);
+
+	if ((c && msg->sequence <= c->sequence) ||
+	    (msg->base && (!c || c->sequence != msg->base)))
+		return CL_LOCKS_RESEND;
+	if (!c && !msg->n_held && m->n_clients >= CLIENTS_MAX)
+		return CL_LOCKS_FULL;
+	c = c ? c : client_add(m, r->session);
+	client_interrupt(c);
+	c->sequence = msg->sequence;
+	c->by.age = msg->age;
+	c->expires_us = now_us(m) + CL_LOCK_LEASE_US;
+	list_del(&c->by_expiry);
+	list_push(&m->clients, &c->by_expiry);
+	if (msg->base) {
+		apply_changes(m, c, msg);
+	} else if (!reconcile(m, c, msg)) {
+		client_remove(m, c);
+		return CL_LOCKS_LOST;
+	}
+	if (msg->n_wanted && !entry_find(m, c, msg->wanted)) {
+		if (m->n_entries >= ENTRIES_MAX)
+			return CL_LOCKS_FULL;
+		c->waiting = entry_add(m, c, msg->wanted);
+		c->waits_since_us = now_us(m);
+	}
+	return c->waiting ? CL_LOCKS_WAITING : CL_LOCKS_OK;
+}
+
+/* After a wait: the request's session, or NULL if the term has ended or a later
+ * request has replaced this one. */
+static struct client *
+client_again(struct request *r, struct st_group **g)
+{
+	struct client *c;
+
+	*g = refresh(r->mgr);
+	c = client_find(r->mgr, r->session);
+	if (c && c->wake == &r->wake)
+		c->wake = NULL;
+	return *g && c && c->sequence == r->msg->sequence &&
+		       st_ballot_cmp(&r->term, &r->mgr->term) == 0
+		   ? c
+		   : NULL;
+}
+
+/* The wait is over and the lock is taken. */
+static enum cl_lock_state
+give_up(struct request *r, struct client *c)
+{
+	struct st_lock_owner me = c->by;
+	struct st_group *g;
+
+	if (!r->msg->wait_us) {
+		entry_remove(r->mgr, c->waiting);
+		return CL_LOCKS_WAITING;
+	}
+	if (r->msg->wait_us < ST_DEADLOCK_LOOK_US ||
+	    !st_deadlock(r->mgr->node, &me))
+		return CL_LOCKS_WAITING;
+	c = client_again(r, &g);
+	if (!c)
+		return CL_LOCKS_RESEND;
+	entry_remove(r->mgr, c->waiting);
+	return CL_LOCKS_DEADLOCK;
+}
+
+/* Grants the queued request as soon as possible. */
+static enum cl_lock_state
+grant(struct request *r)
+{
+	struct st_lockmgr *m = r->mgr;
+	bool leased = is_leased(r->msg->wanted);
+	struct st_group *g;
+	struct client *c;
+
+	while ((c = client_again(r, &g))) {
+		uint64_t now = now_us(m), until = r->until_us;
+		uint64_t recovered = recovery_end(m, leased);
+
+		if (is_blocked(m, c->waiting, NULL)) {
+			if (now >= until)
+				return give_up(r, c);
+		} else if (now < recovered && !mutate("locks_not_recovered")) {
+			if (now >= until)
+				return CL_LOCKS_RECOVERING;
+			until = recovered < until ? recovered : until;
+		} else if (!leased || is_marked(m, g)) {
+			c->waiting->granted = true;
+			c->waiting = NULL;
+			return CL_LOCKS_OK;
+		} else if (m->unmarking ||
+			   st_group_schema(g, CL_TABLE_LOCKS) != mark_of(g)) {
+			if (now >= until + CL_LOCK_RENEW_US)
+				return CL_LOCKS_RECOVERING;
+			until = now + MARK_POLL_US;
+		} else if (flip_mark(g)) {
+			continue;
+		} else {
+			break;
+		}
+		c->wake = &r->wake;
+		if (cond_wait(&r->wake, until) == WAKE_CANCEL) {
+			(void)client_again(r, &g);
+			break;
+		}
+	}
+	return CL_LOCKS_RESEND;
+}
+
+static bool
+are_valid(const struct cl_object_lock *locks, uint32_t n)
+{
+	for (uint32_t i = 0; i < n; i++)
+		if (locks[i].kind < CL_LOCK_ON_TABLE ||
+		    locks[i].kind > CL_LOCK_ON_PAIR ||
+		    locks[i].mode < CL_ACCESS_SHARE ||
+		    locks[i].mode > CL_SCHEMA_CHANGE)
+			return false;
+	return true;
+}
+
+struct err *
+st_lockmgr_serve(struct st_node *n, struct arena *a,
+    const struct cl_objects_lock *m, uint64_t catalog, uint64_t deadline_us,
+    struct cl_objects_locked *out)
+{
+	struct st_serving on = {.node = n,
+	    .arena = a,
+	    .consistency = CL_QUORUM,
+	    .gids = &st_catalog_gid,
+	    .n = 1,
+	    .deadline_us = deadline_us};
+	struct request r = {.mgr = n->rowlocks->manager,
+	    .msg = m,
+	    .session = (const uint8_t *)m->session.p};
+
+	*out = (struct cl_objects_locked){.reason = CL_REFUSE_LEADER};
+	if (m->session.len != 16 || m->base >= m->sequence ||
+	    m->wait_us > CL_LOCK_RENEW_US || !are_valid(m->held, m->n_held) ||
+	    !are_valid(m->released, m->n_released) ||
+	    !are_valid(m->wanted, m->n_wanted))
+		return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
+		    "malformed request for table or advisory locks");
+	if (n->witness)
+		return NULL;
+	if (!st_serving_begin(&on, catalog)) {
+		out->reason = (uint8_t)on.why;
+		out->leader = on.n_elsewhere ? on.elsewhere[0].leader : 0;
+		return NULL;
+	}
+	if (!refresh(r.mgr))
+		return NULL;
+	r.term = r.mgr->term;
+	r.until_us = now_us(r.mgr) + m->wait_us;
+	cond_init(&r.wake, n->world);
+	out->state = (uint8_t)admit(&r);
+	if (out->state == CL_LOCKS_WAITING)
+		out->state = (uint8_t)grant(&r);
+	/* A deposed leader must not extend a lease. */
+	if (st_serving_end(&on))
+		out->reason = CL_REFUSE_NONE;
+	return NULL;
+}
+
+/* ---- for deadlock detection and pg_locks ---- */
+
+void
+st_lockmgr_blockers(
+    struct st_node *n, const uint8_t *session, struct st_blockers *out)
+{
+	struct st_lockmgr *m = n->rowlocks->manager;
+	const struct client *c = refresh(m) ? client_find(m, session) : NULL;
+
+	if (c && c->waiting)
+		(void)is_blocked(m, c->waiting, out);
+}
+
+static void
+list_entry(
+    const struct st_lockmgr *m, struct entry *e, struct st_lock_listing *out)
+{
+	struct cl_lock_info *info =
+	    st_lock_listing_add(out, &e->client->by, &e->lock);
+	struct st_blockers blockers = {.n = 0};
+
+	if (!info || e->granted)
+		return;
+	(void)is_blocked(m, e, &blockers);
+	st_lock_listing_waits(out, info, e->client->waits_since_us, &blockers);
+}
+
+void
+st_lockmgr_list(struct st_node *n, struct st_lock_listing *out)
+{
+	struct st_lockmgr *m = n->rowlocks->manager;
+
+	if (!refresh(m) || !m->objects)
+		return;
+	for (uint32_t i = 0; i < BUCKETS; i++)
+		LIST_FOREACH(at, &m->objects[i])
+		{
+			list_entry(
+			    m, LIST_ENTRY(at, struct entry, bucket), out);
+		}
+}

@@ -1,0 +1,29 @@
+/* The lock manager for table locks and advisory locks.  It runs on the catalog
+ * leader and keeps the locks in memory, under one lease per session.  A new
+ * leader grants nothing until the leases of its predecessors have expired, and
+ * holders report their locks in that time.  See doc/internals/locking.md. */
+#ifndef STORAGE_TXN_LOCKMGR_H
+#define STORAGE_TXN_LOCKMGR_H
+
+#include "cluster/locks.h"
+#include "storage/runtime/node_int.h"
+
+struct st_lockmgr;
+struct st_blockers;
+struct st_lock_listing;
+
+struct st_lockmgr *st_lockmgr_new(struct st_node *n);
+/* Serves OBJECTS_LOCK, in a fiber.  An error means a malformed request. */
+struct err *st_lockmgr_serve(struct st_node *n, struct arena *a,
+    const struct cl_objects_lock *m, uint64_t catalog, uint64_t deadline_us,
+    struct cl_objects_locked *out);
+/* Expires leases, and records in the log when no leased lock is left.  In a
+ * fiber. */
+void st_lockmgr_sweep(struct st_node *n);
+
+/* Adds the sessions that this session waits for. */
+void st_lockmgr_blockers(
+    struct st_node *n, const uint8_t *session, struct st_blockers *out);
+void st_lockmgr_list(struct st_node *n, struct st_lock_listing *out);
+
+#endif

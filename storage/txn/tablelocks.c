@@ -1,0 +1,381 @@
+#include "storage/txn/tablelocks.h"
+
+#include "storage/raft/group.h"
+#include "storage/txn/deadlock.h"
+
+/* A new barrier polls for the end of the writers that were there first. */
+#define POLL_MIN_US 500u
+#define POLL_MAX_US 20000u
+/* A session's wait stays visible between two of its requests. */
+#define WAIT_GAP_US 200000u
+
+struct barrier {
+	struct list link; /* st_rowlocks.barriers */
+	struct st_holder *holder;
+	uint32_t table;
+	enum cl_table_mode mode;
+	uint32_t savepoint;
+	bool blocks_reads;
+};
+
+uint32_t
+st_table_of_key(struct str key)
+{
+	struct cur c = cur_of(key);
+
+	return key.len >= 4 ? cur_be32(&c) : 0;
+}
+
+/* ---- the tables in which a session has row locks ---- */
+
+struct st_table_use *
+st_table_use(struct st_holder *h, uint32_t table, enum cl_table_mode mode)
+{
+	struct st_table_use *u;
+
+	LIST_FOREACH(at, &h->tables)
+	{
+		u = LIST_ENTRY(at, struct st_table_use, link);
+		if (u->table == table && u->mode == mode)
+			return u;
+	}
+	u = NEW(h->arena, struct st_table_use);
+	u->table = table;
+	u->mode = mode;
+	list_push(&h->tables, &u->link);
+	return u;
+}
+
+static bool
+uses_against(const struct st_holder *h, uint32_t table, enum cl_table_mode mode)
+{
+	LIST_FOREACH(at, &h->tables)
+	{
+		const struct st_table_use *u =
+		    LIST_ENTRY(at, struct st_table_use, link);
+
+		if (u->table == table && u->requests &&
+		    (cl_mode_conflicts(mode) & CL_MODE_BIT(u->mode)))
+			return true;
+	}
+	return false;
+}
+
+/* Finds the sessions whose row locks conflict with the table lock: that of `by`
+ * if `own`, else all others.  `out` may be NULL. */
+static bool
+find_users(struct st_node *n, uint32_t table, enum cl_table_mode mode,
+    const struct st_lock_owner *by, bool own, struct st_blockers *out)
+{
+	bool found = false;
+
+	for (size_t i = 0; i < ST_HOLDER_LISTS; i++)
+		LIST_FOREACH(at, &n->rowlocks->holders[i])
+		{
+			const struct st_holder *h =
+			    LIST_ENTRY(at, struct st_holder, link);
+
+			if (st_lock_same_owner(&h->by, by) != own ||
+			    !uses_against(h, table, mode))
+				continue;
+			if (!out)
+				return true;
+			found = true;
+			st_blockers_add(out, &h->by);
+		}
+	return found;
+}
+
+/* ---- passing barriers ---- */
+
+/* A transaction passes a barrier that is waiting for it. */
+static bool
+blocks(struct st_node *n, const struct barrier *b,
+    const struct st_lock_owner *by, const struct st_table_wait *what)
+{
+	if (b->table != what->table || st_lock_same_owner(&b->holder->by, by))
+		return false;
+	if (what->mode == CL_ACCESS_SHARE)
+		return b->blocks_reads;
+	return (cl_mode_conflicts(b->mode) & CL_MODE_BIT(what->mode)) &&
+	       !(what->passes & cl_lock_passes(b->mode)) &&
+	       !find_users(n, b->table, b->mode, by, true, NULL);
+}
+
+static bool
+find_barriers(struct st_node *n, const struct st_lock_owner *by,
+    const struct st_table_wait *what, struct st_blockers *out)
+{
+	bool found = false;
+
+	LIST_FOREACH(at, &n->rowlocks->barriers)
+	{
+		const struct barrier *b = LIST_ENTRY(at, struct barrier, link);
+
+		if (!blocks(n, b, by, what))
+			continue;
+		if (!out)
+			return true;
+		found = true;
+		st_blockers_add(out, &b->holder->by);
+	}
+	return found;
+}
+
+bool
+st_barriers_block(struct st_node *n, const struct st_lock_owner *by,
+    struct str key, enum cl_row_lock lock)
+{
+	struct st_table_wait what = {
+	    .table = st_table_of_key(key), .mode = cl_mode_of_row_lock(lock)};
+
+	return find_barriers(n, by, &what, NULL);
+}
+
+bool
+st_table_unreadable(struct st_node *n, const uint8_t *session, uint32_t table)
+{
+	struct st_table_wait what = {.table = table, .mode = CL_ACCESS_SHARE};
+	struct st_lock_owner by = {.age = 0};
+
+	if (session)
+		memcpy(by.session, session, sizeof by.session);
+	return find_barriers(n, &by, &what, NULL);
+}
+
+static void
+begin_wait(struct st_node *n, struct st_holder *h,
+    const struct st_table_wait *what, uint64_t until_us)
+{
+	uint64_t now = world_mono_us(n->world);
+
+	if (h->wait.until_us < now)
+		h->waits_since_us = now;
+	h->wait = *what;
+	h->wait.until_us = until_us > now ? until_us + WAIT_GAP_US : 0;
+}
+
+enum cl_refusal
+st_barriers_await(struct st_node *n, struct st_holder *h,
+    const struct st_table_wait *what, uint64_t until_us)
+{
+	uint64_t check_us = world_mono_us(n->world) + ST_DEADLOCK_LOOK_US;
+	enum cl_refusal why = CL_REFUSE_NONE;
+
+	if (!find_barriers(n, &h->by, what, NULL))
+		return CL_REFUSE_NONE;
+	begin_wait(n, h, what, until_us);
+	while (!why && find_barriers(n, &h->by, what, NULL)) {
+		enum wake w = cond_wait(&n->rowlocks->barrier_removed,
+		    check_us < until_us ? check_us : until_us);
+		uint64_t now = world_mono_us(n->world);
+
+		if (w == WAKE_CANCEL || h->over) {
+			why = CL_REFUSE_LOCKED;
+			break;
+		}
+		if (now >= check_us) {
+			check_us = now + ST_DEADLOCK_LOOK_US;
+			st_rowlocks_forget(n);
+			if (st_deadlock(n, &h->by))
+				why = CL_REFUSE_DEADLOCK;
+		}
+		if (!why && now >= until_us &&
+		    find_barriers(n, &h->by, what, NULL))
+			why = CL_REFUSE_LOCKED;
+	}
+	h->wait.until_us = 0;
+	return !why && h->over ? CL_REFUSE_LOCKED : why;
+}
+
+void
+st_barriers_blockers(
+    struct st_node *n, const struct st_holder *h, struct st_blockers *out)
+{
+	const struct st_table_wait *w = &h->wait;
+
+	if (w->until_us < world_mono_us(n->world))
+		return;
+	if (w->mode >= CL_SHARE)
+		(void)find_users(n, w->table, w->mode, &h->by, false, out);
+	else
+		(void)find_barriers(n, &h->by, w, out);
+}
+
+/* ---- setting barriers ---- */
+
+static struct barrier *
+barrier_set(
+    struct st_node *n, struct st_holder *h, const struct cl_table_lock *m)
+{
+	struct barrier *b;
+
+	LIST_FOREACH(at, &n->rowlocks->barriers)
+	{
+		b = LIST_ENTRY(at, struct barrier, link);
+		if (b->holder == h && b->table == m->table &&
+		    b->mode == m->mode)
+			return b;
+	}
+	/* The request was delayed past a ROLLBACK TO. */
+	if ((m->savepoint && m->savepoint <= h->back) ||
+	    h->n_barriers >= CL_SESSION_LOCKS_MAX)
+		return NULL;
+	b = NEW(h->arena, struct barrier);
+	*b = (struct barrier){.holder = h,
+	    .table = m->table,
+	    .mode = (enum cl_table_mode)m->mode,
+	    .savepoint = m->savepoint};
+	list_push(&n->rowlocks->barriers, &b->link);
+	h->n_barriers++;
+	return b;
+}
+
+void
+st_barriers_remove(struct st_node *n, struct st_holder *h, uint32_t savepoint)
+{
+	h->wait.until_us = 0;
+	if (!h->n_barriers)
+		return;
+	LIST_FOREACH_SAFE(at, &n->rowlocks->barriers)
+	{
+		struct barrier *b = LIST_ENTRY(at, struct barrier, link);
+
+		if (b->holder != h || b->savepoint < savepoint)
+			continue;
+		list_del(&b->link);
+		h->n_barriers--;
+	}
+	cond_broadcast(&n->rowlocks->barrier_removed);
+}
+
+/* Returns whether a proposal or a prepared transaction has keys of the table.
+ */
+static bool
+has_writes_in_flight(struct st_node *n, uint32_t table)
+{
+	uint8_t prefix[] = {(uint8_t)(table >> 24), (uint8_t)(table >> 16),
+	    (uint8_t)(table >> 8), (uint8_t)table};
+	struct st_locked_key key;
+	struct str name;
+	size_t at = 0;
+	void *value;
+
+	while (map_next(n->groups, &at, &name, &value)) {
+		const struct st_group *g = value;
+
+		if (g->state == ST_GROUP_LEADING && g->locks.n_wants &&
+		    st_locks_list(
+			&g->locks, str_of(prefix, sizeof prefix), &key, 1))
+			return true;
+	}
+	return false;
+}
+
+/* A schema change orders itself against writes in flight by the table's
+ * version. */
+static bool
+is_drained(struct st_node *n, const struct barrier *b)
+{
+	return !find_users(n, b->table, b->mode, &b->holder->by, false, NULL) &&
+	       (b->mode == CL_SCHEMA_CHANGE ||
+		   !has_writes_in_flight(n, b->table));
+}
+
+/* Waits for the writers that were there before the barrier. */
+static enum cl_lock_state
+drain(struct st_node *n, const struct barrier *b, uint64_t wait_us)
+{
+	struct st_table_wait what = {.table = b->table, .mode = b->mode};
+	uint64_t until = world_mono_us(n->world) + wait_us, step = POLL_MIN_US;
+	struct st_holder *h = b->holder;
+
+	if (!wait_us)
+		return is_drained(n, b) ? CL_LOCKS_OK : CL_LOCKS_WAITING;
+	begin_wait(n, h, &what, until);
+	while (list_linked(&b->link) && !is_drained(n, b)) {
+		uint64_t now = world_mono_us(n->world);
+
+		if (now >= until) {
+			st_rowlocks_forget(n);
+			return wait_us >= ST_DEADLOCK_LOOK_US &&
+				       st_deadlock(n, &h->by)
+				   ? CL_LOCKS_DEADLOCK
+				   : CL_LOCKS_WAITING;
+		}
+		if (fiber_sleep(n->world, now + step) == WAKE_CANCEL)
+			return CL_LOCKS_WAITING;
+		step = step * 2 < POLL_MAX_US ? step * 2 : POLL_MAX_US;
+	}
+	if (!list_linked(&b->link))
+		return CL_LOCKS_WAITING;
+	h->wait.until_us = 0;
+	return CL_LOCKS_OK;
+}
+
+static enum cl_lock_state
+await_read(
+    struct st_node *n, struct st_holder *h, const struct cl_table_lock *m)
+{
+	struct st_table_wait what = {
+	    .table = m->table, .mode = CL_ACCESS_SHARE};
+	enum cl_refusal why = st_barriers_await(
+	    n, h, &what, world_mono_us(n->world) + m->wait_us);
+
+	if (why == CL_REFUSE_DEADLOCK)
+		return CL_LOCKS_DEADLOCK;
+	return why ? CL_LOCKS_WAITING : CL_LOCKS_OK;
+}
+
+static enum cl_lock_state
+note_insert(
+    struct st_node *n, struct st_holder *h, const struct cl_table_lock *m)
+{
+	struct st_table_wait what = {
+	    .table = m->table, .mode = CL_ROW_EXCLUSIVE};
+
+	if (find_barriers(n, &h->by, &what, NULL) ||
+	    (m->savepoint && m->savepoint <= h->back))
+		return CL_LOCKS_WAITING;
+	if (!st_table_use(h, m->table, CL_ROW_EXCLUSIVE)->requests)
+		st_holder_writes(h, m->table, m->savepoint);
+	return CL_LOCKS_OK;
+}
+
+static enum cl_lock_state
+run_step(struct st_node *n, struct st_holder *h, const struct cl_table_lock *m)
+{
+	struct barrier *b;
+
+	if (m->step == CL_AWAIT_READ)
+		return await_read(n, h, m);
+	if (m->step == CL_NOTE_INSERT)
+		return note_insert(n, h, m);
+	b = barrier_set(n, h, m);
+	if (!b)
+		return CL_LOCKS_LOST;
+	if (m->step == CL_BLOCK_WRITERS)
+		return drain(n, b, m->wait_us);
+	b->blocks_reads = true;
+	return CL_LOCKS_OK;
+}
+
+struct err *
+st_table_lock_serve(struct st_node *n, struct arena *a,
+    const struct cl_table_lock *m, struct cl_objects_locked *out)
+{
+	struct st_holder *h;
+
+	if (m->session.len != 16 || !m->age || m->step > CL_NOTE_INSERT ||
+	    m->wait_us > CL_LOCK_LEASE_US || m->mode > CL_SCHEMA_CHANGE ||
+	    (m->step < CL_AWAIT_READ && m->mode < CL_SHARE))
+		return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
+		    "malformed request for a table lock");
+	*out = (struct cl_objects_locked){.state = CL_LOCKS_LOST};
+	h = st_holder_enter(n, (const uint8_t *)m->session.p, m->age);
+	if (!h)
+		return NULL;
+	out->state = (uint8_t)run_step(n, h, m);
+	st_holder_leave(n, h);
+	return NULL;
+}

@@ -159,11 +159,27 @@ expression_name(struct arena *a, struct str text)
 	return strcmp(name, "?column?") == 0 ? STR("expr") : str_c(name);
 }
 
+/* INCLUDING COMMENTS, for the index `to` that was made after `from`. */
+static void
+copy_comments(struct gw_change *ch, const struct gw_like *like, uint32_t from,
+    uint32_t to)
+{
+	const struct cl_object *source = cl_find(ch->catalog, CL_INDEX, from);
+	struct cl_object o;
+
+	if (!source || !to || !like->clause->comments)
+		return;
+	o = *cl_ddl_find(ch->ddl, CL_INDEX, to);
+	o.comment = source->comment;
+	cl_ddl_replace(ch->ddl, &o);
+}
+
 /* Expressions read `inputs` by position, so they stay as they are. */
 static void
 copy_index(struct gw_change *ch, const struct gw_like *like, struct cl_table *t,
     struct cl_index x)
 {
+	const uint32_t source = x.id;
 	struct cl_index_column *columns =
 	    arena_dup(ch->own, x.columns, x.n_columns * sizeof *columns);
 	uint32_t *inputs = NEW_N(ch->own, uint32_t, x.n_inputs + 1);
@@ -193,16 +209,59 @@ copy_index(struct gw_change *ch, const struct gw_like *like, struct cl_table *t,
 	    gw_columns_name(ch->own, names, x.n_columns + x.n_include), "idx",
 	    NULL);
 	gw_index_add(ch, t, &x);
+	copy_comments(ch, like, source, x.id);
+}
+
+static bool
+is_copy_of(const struct gw_like *like, const struct cl_table *t,
+    const struct cl_index *to, const struct cl_index *from)
+{
+	bool same = to->constraint && from->constraint &&
+		    to->n_columns == from->n_columns;
+
+	for (uint32_t i = 0; same && i < to->n_columns; i++)
+		same = to->columns[i].column ==
+		       copied_column(like, t, from->columns[i].column);
+	return same;
+}
+
+/* The keys of a LIKE clause were created as if they had been written out. */
+static void
+copy_key_comments(
+    struct gw_change *ch, const struct gw_like *like, struct cl_table *t)
+{
+	const struct cl_table *source = cl_catalog_table(ch->catalog, like->id);
+	const struct cl_index *from, *to;
+	struct cl_object o;
+
+	if (!source || !t->id || !like->clause->comments ||
+	    !like->clause->indexes)
+		return;
+	gw_change_see(ch);
+	for (size_t i = 0; (from = cl_index_each(ch->catalog, like->id, &i));)
+		for (size_t k = 0;
+		     (to = cl_index_each(ch->catalog, t->id, &k));)
+			if (is_copy_of(like, t, to, from))
+				copy_comments(ch, like, from->id, to->id);
+	if (!cl_table_has_key(source))
+		return;
+	t->pkey_index_comment = source->pkey_index_comment;
+	o = *cl_ddl_find(ch->ddl, CL_TABLE, t->id);
+	o.u.table = *t;
+	cl_ddl_replace(ch->ddl, &o);
 }
 
 static void
 table_copied_indexes(
     struct gw_change *ch, const struct gw_table_def *def, struct cl_table *t)
 {
-	for (uint32_t i = 0; i < def->n_likes; i++)
-		for (uint32_t k = 0; k < def->likes[i].n_indexes; k++)
-			copy_index(
-			    ch, &def->likes[i], t, *def->likes[i].indexes[k]);
+	for (uint32_t i = 0; i < def->n_likes; i++) {
+		const struct gw_like *like = &def->likes[i];
+
+		copy_key_comments(ch, like, t);
+		for (uint32_t k = 0; k < like->n_indexes; k++)
+			copy_index(ch, like, t, *like->indexes[k]);
+	}
 }
 
 /* There are no rows either that would have to be looked at. */

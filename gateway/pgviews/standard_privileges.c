@@ -120,16 +120,12 @@ static const struct gw_relation relations[] = {
 	    "object") "object_type varchar, privilege_type varchar, "
 		      "is_grantable "
 		      "varchar",
-	.query = "SELECT grantor, grantee, is_grantable, current_database() AS"
-		 " object_catalog, nspname AS object_schema, o.name AS "
-		 "object_name, o.kind AS object_type, 'USAGE' AS "
-		 "privilege_type FROM (SELECT typname, typnamespace, typowner,"
-		 " 'DOMAIN' FROM pg_type WHERE typtype = 'd' UNION ALL SELECT "
-		 "relname, relnamespace, relowner, 'SEQUENCE' FROM pg_class "
-		 "WHERE relkind = 'S' AND pg_has_role(relowner, 'USAGE')) o "
-		 "(name, schema, owner, kind) JOIN pg_namespace n ON n.oid = "
-		 "o.schema, pg_get_userbyid(o.owner) grantor, " HOLDERS
-		 " WHERE o.kind = 'DOMAIN' OR grantee <> 'PUBLIC'"},
+	.query = "SELECT grantor, grantee, is_grantable, "
+"current_database() AS object_catalog, nspname AS object_schema, "
+"typname AS object_name, 'DOMAIN' AS object_type, "
+"'USAGE' AS privilege_type FROM pg_type "
+"JOIN pg_namespace n ON n.oid = typnamespace, "
+"pg_get_userbyid(typowner) grantor, " HOLDERS " WHERE typtype = 'd'"},
     {.oid = 13459,
 	.schema = INFORMATION,
 	.name = "role_usage_grants",

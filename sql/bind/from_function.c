@@ -51,7 +51,8 @@ find_shape(struct sql_bind *b, const struct sql_field_defs *defs,
 	const struct expr *e = c->call;
 	bool own = e->node == EX_CALL && e->u.func->columns.n > 1;
 
-	c->shape = own                          ? &e->u.func->columns
+	/* The call has the columns with their polymorphic types resolved. */
+	c->shape = own ? (e->shape ? e->shape : &e->u.func->columns)
 		   : ex_type_is_record(e->type) ? sql_shape_of(b, e)
 						: NULL;
 	if (!defs->n && e->type == EX_RECORD && !c->shape)

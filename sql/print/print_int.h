@@ -37,7 +37,7 @@ struct sql_phrase {
 	bool untyped;
 	const char *literal;
 	const char *name;             /* of a column */
-	struct sql_phrase *unlabeled; /* a constant without its ::type */
+	struct sql_phrase *unlabeled; /* a constant or row without ::type */
 	struct sql_phrase **fields;   /* of ROW(...) */
 	uint32_t n_fields;
 	struct sql_piece *pieces;

@@ -51,8 +51,9 @@ static struct sql_phrase *
 assigned(struct sql_printer *p, struct sql_phrase *x, struct sql_traced_type to)
 {
 	x = sql_print_settled(p, x, to.type);
-	if (x->fields && ex_type_is_record(to.type))
-		return sql_print_coerced(p, x, to.type);
+	if (x->fields && x->value.type == EX_RECORD && to.type != EX_RECORD &&
+	    ex_type_is_record(to.type))
+		return sql_print_coerced(p, x, to.type)->unlabeled;
 	if (x->value.type == to.type && x->value.domain == to.domain &&
 	    (to.typmod < 0 || x->value.typmod == to.typmod))
 		return x;

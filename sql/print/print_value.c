@@ -148,14 +148,16 @@ typed_row(struct sql_printer *p, const struct sql_phrase *row, uint32_t type)
 	struct sql_phrase **fields =
 	    NEW_N(p->arena, struct sql_phrase *, row->n_fields + 1);
 	struct ex_user_type t = {0};
-	struct sql_phrase *x;
+	struct sql_phrase *bare, *x;
 
 	(void)ex_user_type(p->arena, type, &t);
 	for (uint32_t i = 0; i < row->n_fields; i++)
 		fields[i] = sql_print_coerced(p, row->fields[i],
 		    i < t.shape.n ? t.shape.fields[i].type : 0);
-	x = sql_phrase(p, SQL_FORM_ATOM, "ROW(%l)::%s", fields, row->n_fields,
+	bare = sql_phrase(p, SQL_FORM_ATOM, "ROW(%l)", fields, row->n_fields);
+	x = sql_phrase(p, SQL_FORM_ATOM, "%p::%s", bare,
 	    sql_print_type(p->arena, type, -1));
+	x->unlabeled = bare;
 	x->value.type = type;
 	return x;
 }

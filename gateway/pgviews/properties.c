@@ -290,7 +290,8 @@ static const struct ex_func funcs[] = {
     {GW_SET_FUNCTION(2289, "pg_options_to_table", options_to_table, EX_RECORD,
 	 EX_TEXT_ARRAY),
 	FN_NAMES("options_array"),
-	FN_COLUMNS({"option_name", EX_TEXT, -1}, {"option_value", EX_TEXT, -1})},
+	FN_COLUMNS(
+	    {"option_name", EX_TEXT, -1}, {"option_value", EX_TEXT, -1})},
     {GW_SET_FUNCTION(1686, "pg_get_keywords", get_keywords, EX_RECORD),
 	FN_COLUMNS({"word", EX_TEXT, -1}, {"catcode", EX_CHAR, -1},
 	    {"barelabel", EX_BOOL, -1}, {"catdesc", EX_TEXT, -1},

@@ -120,12 +120,14 @@ static const struct gw_relation relations[] = {
 	    "object") "object_type varchar, privilege_type varchar, "
 		      "is_grantable "
 		      "varchar",
-	.query = "SELECT grantor, grantee, is_grantable, "
-"current_database() AS object_catalog, nspname AS object_schema, "
-"typname AS object_name, 'DOMAIN' AS object_type, "
-"'USAGE' AS privilege_type FROM pg_type "
-"JOIN pg_namespace n ON n.oid = typnamespace, "
-"pg_get_userbyid(typowner) grantor, " HOLDERS " WHERE typtype = 'd'"},
+	.query =
+	    "SELECT grantor, grantee, is_grantable, "
+	    "current_database() AS object_catalog, nspname AS object_schema, "
+	    "typname AS object_name, 'DOMAIN' AS object_type, "
+	    "'USAGE' AS privilege_type FROM pg_type "
+	    "JOIN pg_namespace n ON n.oid = typnamespace, "
+	    "pg_get_userbyid(typowner) grantor, " HOLDERS
+	    " WHERE typtype = 'd'"},
     {.oid = 13459,
 	.schema = INFORMATION,
 	.name = "role_usage_grants",

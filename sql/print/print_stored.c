@@ -87,15 +87,18 @@ print_expression(
 	return sql_phrase_text(p, x, out);
 }
 
-/* Defaults and indexes from before the catalog noted their types are resolved
- * by the session's search path. */
 static struct err *
 print(const struct sql_print *how, const struct expression *e, struct str *out)
 {
 	struct sql_printer p = start(how, &e->sql);
+	struct err *r = finish(how, &p, print_expression(&p, e, out), out);
 
-	p.bind.env->stored->recording = !e->sql.timezone.len;
-	p.bind.env->stored->cap = p.bind.env->stored->n;
+	if (!r || e->sql.timezone.len)
+		return r;
+	/* A default or index may have names without notes, such as a regclass
+	 * literal. The session's search path resolves those. */
+	p = start(how, &(struct cl_stored_sql){0});
+	p.bind.env->stored->recording = true;
 	return finish(how, &p, print_expression(&p, e, out), out);
 }
 

@@ -8,7 +8,7 @@ create table d (
   id serial primary key, a varchar(9) default 'x', b text default 'it''s', c int default -1,
   e bigint default 5000000000, f numeric(6,2) default 1.50, g numeric default 0, h float8 default 1e3,
   i boolean default 't', j timestamptz default now(), k timestamp default current_timestamp(3),
-  l date default '2020-1-2', m mood default 'ok', n int[] default '{ 1, 2 }', o text[] default array[]::text[],
+  l date default '2020-1-2', m mood default 'ok'::mood, n int[] default '{ 1, 2 }', o text[] default array[]::text[],
   p jsonb default '{"b":1, "a":2}', q uuid default gen_random_uuid(), r interval default '90 min',
   s char(2) default 'ab', t positive default 3, u pair default row(1, 'a'), v int default null,
   w varchar(3) default null, x bit(2) default b'01', y bytea default 'ab', z int default 1 + 2 * 3,
@@ -36,6 +36,7 @@ create table c (
 alter table c add constraint c09 check (id < 100) not valid;
 create index i1 on c (lower(name), id desc, n nulls first, (id + 1), (name::text)) where m = 'sad' and "Odd";
 create unique index i2 on c (b collate "C" text_pattern_ops, coalesce(n, 0)) include (id) with (fillfactor = 70);
+create index i4 on c (id) where m <> 'ok'::mood;
 create index i3 on c using hash (b);
 prepare constraints as select conname, pg_get_constraintdef(oid), pg_get_constraintdef(oid, true)
   from pg_constraint where connamespace <> 11 and connamespace::regnamespace::text <> 'information_schema' order by 1;

@@ -46,10 +46,11 @@ CREATE VIEW w5 AS SELECT (SELECT count(*) FROM u WHERE u.t_id = o.id) FROM (SELE
 CREATE VIEW w6 AS SELECT x.*, g FROM json_to_record('{"a": 1}') AS x (a int, b mood), CAST(1 AS int) c, generate_series(1, 2) g;
 ALTER TABLE u RENAME TO other;
 ALTER TABLE other RENAME note TO remark;
-SELECT format('SELECT count(*) AS %I FROM ((SELECT a::text FROM (%s) a EXCEPT ALL SELECT b::text FROM %I b)
-    UNION ALL (SELECT b::text FROM %3$I b EXCEPT ALL SELECT a::text FROM (%2$s) a)) d',
-    relname, rtrim(pg_get_viewdef(oid), ';'), relname)
-  FROM pg_class WHERE relname ~ '^[vw][0-9]' AND relname NOT IN ('v14', 'v15') ORDER BY relname \g /dev/null
+SELECT format('SELECT count(*) AS %I FROM (
+      (SELECT printed::text FROM (%s) printed EXCEPT ALL SELECT kept::text FROM %1$I kept)
+      UNION ALL (SELECT kept::text FROM %1$I kept EXCEPT ALL SELECT printed::text FROM (%2$s) printed)) d',
+    relname, rtrim(pg_get_viewdef(oid), ';'))
+  FROM pg_class WHERE relname ~ '^[vw][0-9]' AND relname <> 'v15' ORDER BY relname \g /dev/null
 \set ECHO none
 \gexec
 \set ECHO all

@@ -122,14 +122,25 @@ gw_tell_groups(
 }
 
 struct err *
-gw_await_old_writes(struct gw_stmt *s, struct arena *a, uint32_t id)
+gw_await_writes_of(
+    struct gw_stmt *s, struct arena *a, const uint32_t *ids, uint32_t n)
 {
-	struct err *e =
-	    gw_pending_is_new(s, id) ? NULL : gw_tell_groups(s, a, &id, 1);
+	uint32_t *shared = NEW_N(a, uint32_t, n + 1), n_shared = 0;
+	struct err *e;
 
+	for (uint32_t i = 0; i < n; i++)
+		if (!gw_pending_is_new(s, ids[i]))
+			shared[n_shared++] = ids[i];
+	e = gw_tell_groups(s, a, shared, n_shared);
 	if (!e || !err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN))
 		return e;
 	TRY(gw_stmt_check(s, a));
 	return gw_stmt_unreached(
 	    s, a, "a group did not confirm the new constraint");
+}
+
+struct err *
+gw_await_old_writes(struct gw_stmt *s, struct arena *a, uint32_t id)
+{
+	return gw_await_writes_of(s, a, &id, 1);
 }

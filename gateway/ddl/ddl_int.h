@@ -107,6 +107,9 @@ struct err *gw_tell_groups(
  * so a lost reply is a plain failure and not an unknown outcome. */
 struct err *gw_await_old_writes(
     struct gw_stmt *s, struct arena *a, uint32_t id);
+/* The same for several tables, in one round trip to each group. */
+struct err *gw_await_writes_of(
+    struct gw_stmt *s, struct arena *a, const uint32_t *ids, uint32_t n);
 /* What UNIQUE makes of a table: columns, name, state. */
 struct err *gw_unique_index(struct gw_change *ch, const struct cl_table *t,
     const struct gw_unique_def *def, struct cl_index *out);

@@ -13,6 +13,8 @@ struct running {
 	struct gw_stmt *stmt;
 	struct gw_rewrite *r;
 	bool online;        /* writers go on during the first pass */
+	uint32_t *held;     /* tables whose writers wait */
+	uint32_t n_held, held_cap;
 	struct sql_env env; /* with the catalog after the last change */
 };
 
@@ -26,6 +28,23 @@ change(struct running *x, struct err *(*decide)(struct gw_change *, void *))
 	cl_catalog_keep(now, x->r->arena);
 	x->stmt->catalog = x->env.catalog = now;
 	return NULL;
+}
+
+/* The foreign keys of the table, then those that reference it. */
+struct foreign_keys {
+	uint32_t table;
+	size_t of, to;
+};
+
+static const struct cl_foreign *
+next_foreign(const struct cl_catalog *c, struct foreign_keys *it)
+{
+	const struct cl_foreign *f = cl_foreign_of(c, it->table, &it->of);
+
+	while (!f && (f = cl_foreign_to(c, it->table, &it->to)))
+		if (f->table == it->table)
+			f = NULL;
+	return f;
 }
 
 /* ---- create and hold ---- */
@@ -49,8 +68,36 @@ find_old(
 	    ch->stmt->stale ? "changed" : "dropped");
 }
 
-/* Replacing the old table holds it: against other schema changes, and unless
- * the change is online, against writers too. */
+static void
+hold(struct gw_change *ch, struct running *x, struct cl_object table)
+{
+	for (uint32_t i = 0; i < x->n_held; i++)
+		if (x->held[i] == table.id)
+			return;
+	x->held = arena_more(
+	    x->r->arena, x->held, x->n_held, &x->held_cap, sizeof *x->held);
+	x->held[x->n_held++] = table.id;
+	table.u.table.version++;
+	cl_ddl_replace(ch->ddl, &table);
+}
+
+/* Parents and children are held too: their writers must not check a foreign key
+ * against the old rows once the new ones can change. */
+static void
+hold_writers(
+    struct gw_change *ch, struct running *x, const struct cl_object *old)
+{
+	struct foreign_keys it = {.table = old->id};
+	const struct cl_foreign *f;
+
+	x->n_held = 0;
+	hold(ch, x, *old);
+	while ((f = next_foreign(ch->catalog, &it)))
+		hold(ch, x, *cl_find(ch->catalog, CL_TABLE,
+			f->table == old->id ? f->parent : f->table));
+}
+
+/* An online change holds the old table against other schema changes only. */
 static struct err *
 decide_create(struct gw_change *ch, void *arg)
 {
@@ -60,8 +107,10 @@ decide_create(struct gw_change *ch, void *arg)
 	TRY(find_old(ch, x->r, &old));
 	TRY(gw_rewrite_create(ch, x->r, &old));
 	ch->online = x->online;
-	old.u.table.version += !x->online;
-	cl_ddl_replace(ch->ddl, &old);
+	if (x->online || !x->r->id)
+		cl_ddl_replace(ch->ddl, &old);
+	else
+		hold_writers(ch, x, &old);
 	return NULL;
 }
 
@@ -72,19 +121,18 @@ decide_hold(struct gw_change *ch, void *arg)
 	struct cl_object old;
 
 	TRY(find_old(ch, x->r, &old));
-	old.u.table.version++;
-	cl_ddl_replace(ch->ddl, &old);
+	hold_writers(ch, x, &old);
 	return NULL;
 }
 
 /* ---- copy ---- */
 
 static struct err *
-await_writes(struct running *x, uint32_t table)
+await_writes(struct running *x)
 {
 	return mutate("rewrite_unannounced")
 		   ? NULL
-		   : gw_await_old_writes(x->stmt, x->r->arena, table);
+		   : gw_await_writes_of(x->stmt, x->r->arena, x->held, x->n_held);
 }
 
 static struct err *
@@ -95,7 +143,7 @@ copy(struct running *x)
 	struct gw_copier *c;
 
 	if (!x->online) {
-		TRY(await_writes(x, x->r->bound->id));
+		TRY(await_writes(x));
 		TRY(gw_copier_new(
 		    s, x->r, &x->env, gw_stmt_source(s, a, &x->env), &c));
 		return gw_copy_all(c);
@@ -103,53 +151,11 @@ copy(struct running *x)
 	TRY(gw_copier_new(s, x->r, &x->env, gw_source_new(a, s), &c));
 	TRY(gw_copy_online(c));
 	TRY(change(x, decide_hold));
-	TRY(await_writes(x, x->r->bound->id));
+	TRY(await_writes(x));
 	return gw_copy_catch_up(c);
 }
 
 /* ---- swap ---- */
-
-/* The foreign keys of the table, then those that reference it. */
-struct foreign_keys {
-	uint32_t table;
-	size_t of, to;
-};
-
-static const struct cl_foreign *
-next_foreign(const struct cl_catalog *c, struct foreign_keys *it)
-{
-	const struct cl_foreign *f = cl_foreign_of(c, it->table, &it->of);
-
-	while (!f && (f = cl_foreign_to(c, it->table, &it->to)))
-		if (f->table == it->table)
-			f = NULL;
-	return f;
-}
-
-static uint32_t
-other_table(const struct cl_foreign *f, uint32_t table)
-{
-	return f->table == table ? f->parent : f->table;
-}
-
-/* A writer of a parent or child table must not check its foreign key against
- * the old rows once the new ones can change. */
-static void
-hold_related(struct gw_change *ch, uint32_t table)
-{
-	struct foreign_keys it = {.table = table};
-	const struct cl_foreign *f;
-
-	while ((f = next_foreign(ch->catalog, &it))) {
-		struct cl_object o =
-		    *cl_find(ch->catalog, CL_TABLE, other_table(f, table));
-
-		if (o.id == table)
-			continue;
-		o.u.table.version++;
-		cl_ddl_replace(ch->ddl, &o);
-	}
-}
 
 /* Foreign keys that referenced the index reference the primary key instead. */
 static void
@@ -199,7 +205,6 @@ decide_swap(struct gw_change *ch, void *arg)
 		    r->indexes[i].id);
 	gw_renumber_apply(m);
 	gw_change_see(ch);
-	hold_related(ch, r->id);
 	return name_key(ch, r);
 }
 
@@ -252,11 +257,8 @@ check_foreign_keys(struct running *x)
 	const struct cl_foreign *f;
 
 	while ((f = next_foreign(c, &it))) {
-		uint32_t other = other_table(f, it.table);
 		struct sql_foreign *k;
 
-		if (other != it.table)
-			TRY(await_writes(x, other));
 		if (!is_affected(x->r, f))
 			continue;
 		TRY(check_types(a, c, f));

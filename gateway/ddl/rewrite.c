@@ -12,8 +12,8 @@
 struct running {
 	struct gw_stmt *stmt;
 	struct gw_rewrite *r;
-	bool online;        /* writers go on during the first pass */
-	uint32_t *held;     /* tables whose writers wait */
+	bool online;    /* writers go on during the first pass */
+	uint32_t *held; /* tables whose writers wait */
 	uint32_t n_held, held_cap;
 	struct sql_env env; /* with the catalog after the last change */
 };
@@ -93,7 +93,8 @@ hold_writers(
 	x->n_held = 0;
 	hold(ch, x, *old);
 	while ((f = next_foreign(ch->catalog, &it)))
-		hold(ch, x, *cl_find(ch->catalog, CL_TABLE,
+		hold(ch, x,
+		    *cl_find(ch->catalog, CL_TABLE,
 			f->table == old->id ? f->parent : f->table));
 }
 
@@ -132,7 +133,8 @@ await_writes(struct running *x)
 {
 	return mutate("rewrite_unannounced")
 		   ? NULL
-		   : gw_await_writes_of(x->stmt, x->r->arena, x->held, x->n_held);
+		   : gw_await_writes_of(
+			 x->stmt, x->r->arena, x->held, x->n_held);
 }
 
 static struct err *

@@ -287,7 +287,8 @@ id_of(const struct scene *s, enum cl_kind kind, uint32_t in, struct str name)
 static void
 scene_begin(struct scene *s, struct bench *b)
 {
-	const struct gw_schema_def schema = {CL_DB_POSTGRES, STR("s"), false};
+	const struct gw_schema_def schema = {
+	    .database = CL_DB_POSTGRES, .name = STR("s")};
 	const struct gw_unique_def key = {
 	    .name = STR("k"), .columns = v_column, .n_columns = 1};
 	const struct gw_foreign_def own = {

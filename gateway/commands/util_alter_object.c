@@ -242,7 +242,13 @@ struct err *
 gw_util_alter_relation(struct gw_session *s, struct gw_portal *p)
 {
 	const struct sql_alter_table *at = &p->st->stmt->u.alter_table;
+	struct gw_target t;
 
+	/* Every sequence is durable, as every table is. */
+	if (at->object == SQL_OBJ_SEQUENCE && at->n_cmds == 1 &&
+	    (at->cmds->kind == SQL_ALTER_SET_LOGGED ||
+		at->cmds->kind == SQL_ALTER_SET_UNLOGGED))
+		return find(p, at->object, &at->table, at->if_exists, &t);
 	if (at->n_cmds != 1 || at->cmds->kind != SQL_ALTER_OWNER)
 		return at->object == SQL_OBJ_INDEX ? gw_util_alter_index(s, p)
 						   : gw_util_alter(s, p);

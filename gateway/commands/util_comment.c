@@ -146,6 +146,13 @@ gw_util_comment(struct gw_session *s, struct gw_portal *p)
 		gw_session_warn(s, p->arena, e->sqlstate, e->message);
 		return NULL;
 	}
+	/* Dumps of older PostgreSQL versions repeat this comment. */
+	if (c->object == SQL_OBJ_EXTENSION &&
+	    err_is(e, ERRCODE_FEATURE_NOT_SUPPORTED)) {
+		gw_session_warn(s, p->arena, ERRCODE_WARNING,
+		    "comments on built-in extensions are not stored");
+		return NULL;
+	}
 	TRY(e);
 	return gw_ddl_comment(&p->stmt, p->arena, &t, str_c(c->text));
 }

@@ -258,6 +258,16 @@ find_set(struct making *x)
 			    "action must be part of foreign key",
 			    STR_FMT(d->set[i]));
 	}
+	/* A column that is named twice counts once. */
+	x->f->n_set = 0;
+	for (uint32_t i = 0; i < d->n_set; i++) {
+		uint32_t k = 0;
+
+		while (x->set[k] != x->set[i])
+			k++;
+		if (k >= x->f->n_set)
+			x->set[x->f->n_set++] = x->set[i];
+	}
 	return NULL;
 }
 

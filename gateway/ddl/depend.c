@@ -201,7 +201,7 @@ by_target(const void *left, const void *right)
 	if (!r)
 		r = compare(is_indirect(x), is_indirect(y));
 	if (!r)
-		r = compare(y->object->id, x->object->id);
+		r = compare(cl_object_oid(y->object), cl_object_oid(x->object));
 	if (!r)
 		r = compare(y->part, x->part);
 	if (!r)

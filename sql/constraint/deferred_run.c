@@ -211,6 +211,7 @@ take_group(struct window *w, uint32_t first, struct group *g)
 static struct err *
 run_window(struct window *w, struct group *g)
 {
+	const struct ex_env *ex = g->env->ex;
 	struct err *oldest = NULL;
 
 	for (uint32_t i = 0; i < w->n; i++) {
@@ -226,7 +227,9 @@ run_window(struct window *w, struct group *g)
 			w->n = g->places[g->failed];
 		}
 	}
-	return oldest ? oldest : g->src->ops->check(g->src, g->arena);
+	if (oldest || !ex->breathe)
+		return oldest;
+	return ex->breathe(ex->arg, g->arena);
 }
 
 struct err *

@@ -45,6 +45,7 @@ ALTER TABLE IF EXISTS ao_a.thing SET SCHEMA ao_b;
 SELECT nextval('ao_b.thing_id_seq');
 DROP INDEX ao_b.item_m;
 ALTER SEQUENCE ao_a.counter SET SCHEMA ao_b;
+ALTER SEQUENCE ao_b.counter SET LOGGED;
 ALTER VIEW ao_a.labels SET SCHEMA ao_b;
 CREATE TYPE ao_b.mood AS (a int);
 ALTER TYPE ao_a.mood SET SCHEMA ao_b;

@@ -2,6 +2,8 @@
 
 #include "cluster/oid.h"
 #include "sql/bind/bind_int.h"
+#include "sql/bind/check.h"
+#include "sql/bind/column_use.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
 
@@ -291,4 +293,30 @@ sql_stored_table(const struct sql_env *env, const struct sql_name *n,
 	/* A column that an open table lacks now would stay NULL for good. */
 	copy->open = t->open && !s->recording;
 	return copy;
+}
+
+/* ---- the columns that a check reads ---- */
+
+static bool
+is_column_ev(const struct expr *e, void *arg)
+{
+	return e->node == EX_COLUMN && e->u.col == *(const uint32_t *)arg;
+}
+
+bool
+sql_check_reads_column(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, const struct cl_check *check, uint32_t position)
+{
+	struct arena *own;
+	struct expr *bound;
+	bool reads;
+
+	if (!env->ex)
+		return sql_text_names(
+		    a, check->condition.text, t->columns[position].name);
+	own = arena_new(a, "check");
+	reads = sql_check_bind(own, env, t, check, &bound) ||
+		sql_expr_any(bound, is_column_ev, &position);
+	arena_free(own);
+	return reads;
 }

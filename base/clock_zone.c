@@ -101,3 +101,77 @@ clock_zone_read(struct arena *a, struct str name, struct clock_zone *out)
 	out->name = str_skip(buf_view(&path), root + 1);
 	return ok;
 }
+
+/* ---- listing ---- */
+
+#define LIST_DEPTH 3 /* America/Argentina/Cordoba */
+#define LIST_MAX   4096u
+
+struct listing {
+	struct arena *arena;
+	size_t root; /* length of the database's path */
+	struct str *names;
+	uint32_t n, cap;
+};
+
+static bool
+is_zone_file(const char *path)
+{
+	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+	char magic[4];
+	bool is;
+
+	if (fd < 0)
+		return false;
+	is = read(fd, magic, sizeof magic) == (ssize_t)sizeof magic &&
+	     memcmp(magic, "TZif", sizeof magic) == 0;
+	close(fd);
+	return is;
+}
+
+/* The folders "posix" and "right" repeat all zones. */
+static void
+list_dir(struct listing *l, const char *path, unsigned depth)
+{
+	DIR *dir = depth ? opendir(path) : NULL;
+	const struct dirent *e;
+
+	if (!dir)
+		return;
+	while (l->n < LIST_MAX && (e = readdir(dir)) != NULL) {
+		const char *child;
+
+		if (!is_listed(e->d_name) || strcmp(e->d_name, "posix") == 0 ||
+		    strcmp(e->d_name, "right") == 0)
+			continue;
+		child = arena_printf(l->arena, "%s/%s", path, e->d_name);
+		if (!is_zone_file(child)) {
+			list_dir(l, child, depth - 1);
+			continue;
+		}
+		l->names = arena_more(
+		    l->arena, l->names, l->n, &l->cap, sizeof *l->names);
+		l->names[l->n++] = str_c(child + l->root + 1);
+	}
+	closedir(dir);
+}
+
+static int
+order_names(const void *x, const void *y)
+{
+	const struct str *a = x, *b = y;
+
+	return str_cmp(*a, *b);
+}
+
+uint32_t
+clock_zone_list(struct arena *a, struct str **names)
+{
+	struct listing l = {.arena = a, .root = strlen(database_dir())};
+
+	list_dir(&l, database_dir(), LIST_DEPTH);
+	if (l.n)
+		qsort(l.names, l.n, sizeof *l.names, order_names);
+	*names = l.names;
+	return l.n;
+}

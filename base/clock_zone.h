@@ -19,5 +19,7 @@ struct clock_zone {
  * name leads out of the database.  Returns false if there is no such regular
  * file of at most CLOCK_ZONE_FILE_MAX bytes. */
 bool clock_zone_read(struct arena *a, struct str name, struct clock_zone *out);
+/* Lists the zones of the database, sorted by name. Returns their number. */
+uint32_t clock_zone_list(struct arena *a, struct str **names);
 
 #endif

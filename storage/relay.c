@@ -151,6 +151,27 @@ remove_worker(struct st_relay *y, struct worker *w)
 	arena_free(w->arena);
 }
 
+/* The sender of notification `serial` was told that all listeners have it.
+ * `inherited`: an earlier relay told it so. */
+static void
+note_completed(struct st_relay *y, uint64_t serial, bool inherited)
+{
+	if (serial > y->completed)
+		y->completed = serial;
+	if (mutate("relay_hides_missed"))
+		return;
+	LIST_FOREACH(n, &y->workers)
+	{
+		struct worker *w = LIST_ENTRY(n, struct worker, link);
+
+		if (!w->had || serial <= w->had || serial <= w->missed ||
+		    (!inherited && serial > w->joined))
+			continue;
+		w->missed = serial;
+		cond_broadcast(&w->wake);
+	}
+}
+
 static void
 remove_silent(struct st_relay *y)
 {
@@ -167,6 +188,10 @@ remove_silent(struct st_relay *y)
 			continue;
 		LOG(y->node->world, LOG_INFO, "relay", "worker_left",
 		    "number=%u", w->number);
+		/* It may have been the only one to know of a notification that
+		 * the previous relay completed. */
+		if (!w->attached)
+			note_completed(y, ++y->serial, true);
 		remove_worker(y, w);
 		roster_changed(y);
 	}
@@ -288,28 +313,7 @@ wait_tick(struct st_relay *y, struct cond *c, uint64_t until_us)
 	(void)cond_wait(c, tick < until_us ? tick : until_us);
 }
 
-/* ---- missed notifications ---- */
-
-/* The sender of notification `serial` was told that all listeners have it.
- * `inherited`: an earlier relay told it so. */
-static void
-note_completed(struct st_relay *y, uint64_t serial, bool inherited)
-{
-	if (serial > y->completed)
-		y->completed = serial;
-	if (mutate("relay_hides_missed"))
-		return;
-	LIST_FOREACH(n, &y->workers)
-	{
-		struct worker *w = LIST_ENTRY(n, struct worker, link);
-
-		if (!w->had || serial <= w->had || serial <= w->missed ||
-		    (!inherited && serial > w->joined))
-			continue;
-		w->missed = serial;
-		cond_broadcast(&w->wake);
-	}
-}
+/* ---- RELAY_POLL ---- */
 
 /* Takes over what a worker knows from an earlier relay. */
 static void
@@ -328,8 +332,6 @@ inherit(struct st_relay *y, const struct cl_relay_poll *m)
 		y->settled_us = 0;
 	note_completed(y, m->completed, true);
 }
-
-/* ---- RELAY_POLL ---- */
 
 static enum cl_refusal
 attach(struct st_relay *y, const struct cl_relay_poll *m, struct worker **out)

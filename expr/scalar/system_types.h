@@ -5,8 +5,9 @@
 #include "expr/type.h"
 
 /* In u.i. */
-#define EX_XID 28u
-#define EX_CID 29u
+#define EX_XID  28u
+#define EX_CID  29u
+#define EX_XID8 5069u
 /* In u.s, as their binary forms of 6 and 8 bytes. */
 #define EX_TID    27u
 #define EX_PG_LSN 3220u

@@ -55,12 +55,6 @@ missing_part(const struct sql_stmt *stmt)
 	switch (stmt->kind) {
 	case SQL_STMT_RENAME:
 		return " ... RENAME";
-	case SQL_STMT_ALTER_ROLE_SET:
-	case SQL_STMT_ALTER_DATABASE_SET:
-		return stmt->u.alter_set.set.kind == SQL_SET_RESET ||
-			       stmt->u.alter_set.set.kind == SQL_SET_RESET_ALL
-			   ? " ... RESET"
-			   : " ... SET";
 	default:
 		return "";
 	}
@@ -136,8 +130,8 @@ static handler *const handlers[] = {
     [SQL_STMT_ALTER_TYPE] = gw_util_alter_type,
     [SQL_STMT_ALTER_SEQUENCE] = gw_util_sequence,
     [SQL_STMT_ALTER_ROLE] = gw_util_role,
-    [SQL_STMT_ALTER_ROLE_SET] = gw_util_not_yet,
-    [SQL_STMT_ALTER_DATABASE_SET] = gw_util_not_yet,
+    [SQL_STMT_ALTER_ROLE_SET] = gw_util_set_default,
+    [SQL_STMT_ALTER_DATABASE_SET] = gw_util_set_default,
     [SQL_STMT_ALTER_TABLE] = gw_util_alter_relation,
     [SQL_STMT_ALTER_OBJECT] = gw_util_alter_object,
     [SQL_STMT_RENAME] = gw_util_rename_object,
@@ -201,6 +195,8 @@ gw_utility_writes(const struct sql_stmt *stmt)
 	case SQL_STMT_ALTER_TYPE:
 	case SQL_STMT_ALTER_SEQUENCE:
 	case SQL_STMT_ALTER_ROLE:
+	case SQL_STMT_ALTER_ROLE_SET:
+	case SQL_STMT_ALTER_DATABASE_SET:
 	case SQL_STMT_ALTER_TABLE:
 	case SQL_STMT_ALTER_OBJECT:
 	case SQL_STMT_RENAME:

@@ -1,5 +1,6 @@
 /* SHOW TABLES, INDEXES, DATABASES, CLUSTER; DESCRIBE. Columns are only ever
  * appended: scripts rely on their order. */
+#include "gateway/pgcatalog/relation.h"
 #include "gateway/session/session_int.h"
 #include "gateway/sysview/counts.h"
 #include "gateway/sysview/facts.h"
@@ -68,8 +69,17 @@ gw_list_columns(const struct sql_stmt *stmt, uint32_t *n)
 	UNREACHABLE();
 }
 
+/* One listing, for SHOW or for the view of the same name. */
+struct listing {
+	struct gw_session *session;
+	struct gw_stmt *stmt;
+	const struct sql_env *env;
+	struct arena *arena;
+	struct gw_rows *rows;
+};
+
 static struct val
-text(struct gw_portal *p, struct str s)
+text(struct listing *p, struct str s)
 {
 	return val_str(EX_TEXT, arena_str(p->arena, s));
 }
@@ -82,7 +92,7 @@ number(uint64_t n)
 
 /* Names of columns, comma-separated; NULL without any. */
 static struct val
-column_names(struct gw_portal *p, const struct cl_table *t, const uint32_t *ids,
+column_names(struct listing *p, const struct cl_table *t, const uint32_t *ids,
     uint32_t n)
 {
 	struct buf b;
@@ -100,7 +110,7 @@ column_names(struct gw_portal *p, const struct cl_table *t, const uint32_t *ids,
 /* ---- tables ---- */
 
 static struct val
-pin_names(struct gw_portal *p, const struct cl_placement *pl)
+pin_names(struct listing *p, const struct cl_placement *pl)
 {
 	struct buf b;
 
@@ -109,7 +119,7 @@ pin_names(struct gw_portal *p, const struct cl_placement *pl)
 	buf_init(&b, p->arena);
 	for (uint32_t i = 0; i < pl->n_pins; i++) {
 		const struct cl_object *m =
-		    cl_find(p->env.catalog, CL_MEMBER, pl->pins[i]);
+		    cl_find(p->env->catalog, CL_MEMBER, pl->pins[i]);
 
 		buf_str(&b, i ? STR(", ") : STR(""));
 		if (m)
@@ -121,9 +131,9 @@ pin_names(struct gw_portal *p, const struct cl_placement *pl)
 }
 
 static uint64_t
-replication_of(struct gw_portal *p, const struct cl_placement *pl)
+replication_of(struct listing *p, const struct cl_placement *pl)
 {
-	const struct cl_cluster *c = cl_catalog_cluster(p->env.catalog);
+	const struct cl_cluster *c = cl_catalog_cluster(p->env->catalog);
 
 	switch (pl->kind) {
 	case CL_PLACE_REPLICATION:
@@ -137,20 +147,20 @@ replication_of(struct gw_portal *p, const struct cl_placement *pl)
 }
 
 static void
-table_row(struct gw_portal *p, const struct cl_table *t,
+table_row(struct listing *p, const struct cl_table *t,
     const struct gw_table_count *counts, uint32_t n)
 {
 	const struct cl_placement *pl =
-	    cl_catalog_placement(p->env.catalog, t->placement);
+	    cl_catalog_placement(p->env->catalog, t->placement);
 	const struct cl_placement *wanted =
-	    t->goes_to ? cl_catalog_placement(p->env.catalog, t->goes_to) : pl;
+	    t->goes_to ? cl_catalog_placement(p->env->catalog, t->goes_to) : pl;
 	const struct cl_object *schema =
-	    cl_find(p->env.catalog, CL_SCHEMA, t->schema);
+	    cl_find(p->env->catalog, CL_SCHEMA, t->schema);
 	struct val *v = gw_rows_add(p->rows);
 	uint32_t members[CL_COPIES_MAX];
 	struct cl_primary key;
 
-	(void)cl_table_primary(p->env.catalog, t, &key);
+	(void)cl_table_primary(p->env->catalog, t, &key);
 	v[0] = text(p, t->name);
 	v[1] = text(p, schema ? schema->u.schema.name : STR_NONE);
 	v[2] = column_names(p, t, key.columns, key.n);
@@ -169,23 +179,23 @@ table_row(struct gw_portal *p, const struct cl_table *t,
 }
 
 static struct err *
-list_tables(struct gw_session *s, struct gw_portal *p)
+list_tables(struct listing *p)
 {
 	struct gw_table_count *counts;
 	uint32_t n, missing;
 	const struct cl_object *o;
 	size_t at = 0;
 
-	TRY(gw_counts(&p->stmt, p->arena, &counts, &n, &missing));
+	TRY(gw_counts(p->stmt, p->arena, &counts, &n, &missing));
 	if (missing) {
 		struct err *e = ERR(p->arena, ERRCODE_WARNING,
 		    "rows and bytes lack %u nodes that do not answer", missing);
 
 		e->severity = ERR_WARNING;
-		gw_session_notice(s, e);
+		gw_session_notice(p->session, e);
 	}
-	while ((o = cl_each(p->env.catalog, CL_TABLE, &at)))
-		if (o->u.table.database == s->database &&
+	while ((o = cl_each(p->env->catalog, CL_TABLE, &at)))
+		if (o->u.table.database == p->env->database &&
 		    o->u.table.placement != CL_PLACEMENT_NOWHERE &&
 		    !cl_id_is_temp(o->id))
 			table_row(p, &o->u.table, counts, n);
@@ -193,10 +203,10 @@ list_tables(struct gw_session *s, struct gw_portal *p)
 }
 
 static struct val *
-index_row(struct gw_portal *p, const struct cl_table *t, struct str name)
+index_row(struct listing *p, const struct cl_table *t, struct str name)
 {
 	const struct cl_object *schema =
-	    cl_find(p->env.catalog, CL_SCHEMA, t->schema);
+	    cl_find(p->env->catalog, CL_SCHEMA, t->schema);
 	struct val *v = gw_rows_add(p->rows);
 
 	v[0] = text(p, name);
@@ -209,7 +219,7 @@ index_row(struct gw_portal *p, const struct cl_table *t, struct str name)
 }
 
 static void
-primary_row(struct gw_portal *p, const struct cl_table *t)
+primary_row(struct listing *p, const struct cl_table *t)
 {
 	struct val *v;
 
@@ -222,7 +232,7 @@ primary_row(struct gw_portal *p, const struct cl_table *t)
 
 static void
 secondary_row(
-    struct gw_portal *p, const struct cl_table *t, const struct cl_index *x)
+    struct listing *p, const struct cl_table *t, const struct cl_index *x)
 {
 	struct val *v = index_row(p, t, x->name);
 
@@ -241,33 +251,33 @@ secondary_row(
 }
 
 static void
-list_indexes(struct gw_session *s, struct gw_portal *p)
+list_indexes(struct listing *p)
 {
 	const struct cl_object *o;
 	size_t at = 0;
 
-	while ((o = cl_each(p->env.catalog, CL_TABLE, &at))) {
+	while ((o = cl_each(p->env->catalog, CL_TABLE, &at))) {
 		const struct cl_table *t = &o->u.table;
 		const struct cl_index *x;
 		size_t k = 0;
 
-		if (t->database != s->database || cl_id_is_temp(t->id))
+		if (t->database != p->env->database || cl_id_is_temp(t->id))
 			continue;
 		primary_row(p, t);
-		while ((x = cl_index_each(p->env.catalog, t->id, &k)))
+		while ((x = cl_index_each(p->env->catalog, t->id, &k)))
 			secondary_row(p, t, x);
 	}
 }
 
 static void
-list_databases(struct gw_portal *p)
+list_databases(struct listing *p)
 {
 	const struct cl_object *o;
 	size_t at = 0;
 
-	while ((o = cl_each(p->env.catalog, CL_DATABASE, &at))) {
+	while ((o = cl_each(p->env->catalog, CL_DATABASE, &at))) {
 		const struct cl_object *role =
-		    cl_find(p->env.catalog, CL_ROLE, o->u.database.owner);
+		    cl_find(p->env->catalog, CL_ROLE, o->u.database.owner);
 		struct val *v = gw_rows_add(p->rows);
 
 		v[0] = text(p, o->u.database.name);
@@ -321,7 +331,7 @@ info_of(const struct gw_member_info *infos, uint32_t n, uint32_t member)
 /* What only the member itself knows is NULL when it does not answer; so is what
  * nobody knows. */
 static void
-member_row(struct gw_portal *p, const struct cl_member *m,
+member_row(struct listing *p, const struct cl_member *m,
     const struct cl_member_info *info, const struct cl_member_seen *seen)
 {
 	struct val none = val_null(EX_INT8);
@@ -339,7 +349,7 @@ member_row(struct gw_portal *p, const struct cl_member *m,
 		       : m->witness     ? STR("witness")
 					: STR("up"));
 	v[6] = number(m->witness && info ? info->held
-					 : groups_held(p->env.catalog, m->id));
+					 : groups_held(p->env->catalog, m->id));
 	v[7] = info ? number(info->leading) : none;
 	v[8] = known ? number(seen->lag) : none;
 	v[9] = known
@@ -349,20 +359,21 @@ member_row(struct gw_portal *p, const struct cl_member *m,
 	v[11] = info ? number(info->bytes) : none;
 	v[12] =
 	    seen->heard_us == UINT64_MAX ? none : number(seen->heard_us / 1000);
-	v[13] = number(copies_moving(p->env.catalog, m->id));
+	v[13] = number(copies_moving(p->env->catalog, m->id));
 }
 
 static struct err *
-list_cluster(struct gw_session *s, struct gw_portal *p)
+list_cluster(struct listing *p)
 {
 	struct gw_member_info *infos;
 	const struct cl_object *o;
 	uint32_t n;
 	size_t at = 0;
 
-	gw_facts_infos(s->w, p->arena, gw_facts_deadline(&p->stmt), &infos, &n);
-	TRY(gw_stmt_check(&p->stmt, p->arena));
-	while ((o = cl_each(p->env.catalog, CL_MEMBER, &at))) {
+	gw_facts_infos(
+	    p->session->w, p->arena, gw_facts_deadline(p->stmt), &infos, &n);
+	TRY(gw_stmt_check(p->stmt, p->arena));
+	while ((o = cl_each(p->env->catalog, CL_MEMBER, &at))) {
 		struct cl_member_seen seen;
 
 		gw_facts_seen(infos, n, o->id, &seen);
@@ -372,7 +383,7 @@ list_cluster(struct gw_session *s, struct gw_portal *p)
 }
 
 static struct val
-default_text(struct gw_portal *p, const struct cl_column *c)
+default_text(struct listing *p, const struct cl_column *c)
 {
 	if (c->flags & CL_COL_ALWAYS)
 		return text(p, STR("generated always as identity"));
@@ -381,11 +392,11 @@ default_text(struct gw_portal *p, const struct cl_column *c)
 	if (!c->default_sql.len)
 		return val_null(EX_TEXT);
 	return val_str(
-	    EX_TEXT, sql_default_shown(p->arena, &p->env, c->default_sql));
+	    EX_TEXT, sql_default_shown(p->arena, p->env, c->default_sql));
 }
 
 static struct err *
-describe_virtual(struct gw_portal *p, const struct sql_virtual *t)
+describe_virtual(struct listing *p, const struct sql_virtual *t)
 {
 	for (uint32_t i = 0; i < t->n_columns; i++) {
 		struct val *v = gw_rows_add(p->rows);
@@ -400,10 +411,10 @@ describe_virtual(struct gw_portal *p, const struct sql_virtual *t)
 }
 
 static struct err *
-describe(struct gw_portal *p)
+describe(struct listing *p, const struct sql_name *name)
 {
 	const struct sql_virtual *system =
-	    sql_find_virtual(p->arena, &p->env, &p->st->stmt->u.describe);
+	    sql_find_virtual(p->arena, p->env, name);
 	struct cl_table view = {.id = 0};
 	const struct cl_table *t = &view;
 	const struct cl_object *o;
@@ -411,15 +422,14 @@ describe(struct gw_portal *p)
 
 	if (system)
 		return describe_virtual(p, system);
-	TRY(sql_find_relation(p->arena, &p->env, &p->st->stmt->u.describe, &o));
+	TRY(sql_find_relation(p->arena, p->env, name, &o));
 	if (o->kind == CL_VIEW) {
 		view.columns = o->u.view.columns;
 		view.n_columns = o->u.view.n_columns;
 	} else {
-		TRY(sql_find_table(
-		    p->arena, &p->env, &p->st->stmt->u.describe, &t));
+		TRY(sql_find_table(p->arena, p->env, name, &t));
 	}
-	(void)cl_table_primary(p->env.catalog, t, &key);
+	(void)cl_table_primary(p->env->catalog, t, &key);
 	for (uint32_t i = 0; i < t->n_columns; i++) {
 		const struct cl_column *c = &t->columns[i];
 		struct val *v;
@@ -443,27 +453,110 @@ describe(struct gw_portal *p)
 	return NULL;
 }
 
-struct err *
-gw_util_list(struct gw_session *s, struct gw_portal *p)
+static struct err *
+list(struct listing *p, enum sql_show_list what)
 {
-	const struct sql_stmt *stmt = p->st->stmt;
-	uint32_t n;
-
-	gw_list_columns(stmt, &n);
-	p->rows = gw_rows_new(p->arena, n);
-	if (stmt->kind == SQL_STMT_DESCRIBE)
-		return describe(p);
-	switch (stmt->u.show_list) {
+	switch (what) {
 	case SQL_SHOW_TABLES:
-		return list_tables(s, p);
+		return list_tables(p);
 	case SQL_SHOW_INDEXES:
-		list_indexes(s, p);
+		list_indexes(p);
 		return NULL;
 	case SQL_SHOW_CLUSTER:
-		return list_cluster(s, p);
+		return list_cluster(p);
 	case SQL_SHOW_DATABASES:
 		list_databases(p);
 		return NULL;
 	}
 	UNREACHABLE();
 }
+
+struct err *
+gw_util_list(struct gw_session *s, struct gw_portal *p)
+{
+	const struct sql_stmt *stmt = p->st->stmt;
+	struct listing l = {s, &p->stmt, &p->env, p->arena, NULL};
+	uint32_t n;
+
+	gw_list_columns(stmt, &n);
+	p->rows = l.rows = gw_rows_new(p->arena, n);
+	return stmt->kind == SQL_STMT_DESCRIBE ? describe(&l, &stmt->u.describe)
+					       : list(&l, stmt->u.show_list);
+}
+
+/* ---- the same as views in schema skaidb ---- */
+
+static struct err *
+fill_view(struct gw_fill *f, enum sql_show_list what)
+{
+	const struct sql_stmt show = {
+	    .kind = SQL_STMT_SHOW_LIST, .u.show_list = what};
+	uint32_t n;
+	const struct sql_column_out *columns = gw_list_columns(&show, &n);
+	struct listing l = {f->session, f->session->stmt, f->env, f->arena,
+	    gw_rows_new(f->arena, n)};
+
+	ASSERT(l.stmt && n == f->system->table.n_columns);
+	TRY(list(&l, what));
+	for (size_t i = 0; i < l.rows->n; i++) {
+		for (uint32_t k = 0; k < n; k++)
+			gw_set(f, columns[k].name, l.rows->rows[i][k]);
+		TRY(gw_emit(f));
+	}
+	return NULL;
+}
+
+static struct err *
+fill_tables(struct gw_fill *f)
+{
+	return fill_view(f, SQL_SHOW_TABLES);
+}
+
+static struct err *
+fill_indexes(struct gw_fill *f)
+{
+	return fill_view(f, SQL_SHOW_INDEXES);
+}
+
+static struct err *
+fill_cluster(struct gw_fill *f)
+{
+	return fill_view(f, SQL_SHOW_CLUSTER);
+}
+
+static struct err *
+fill_databases(struct gw_fill *f)
+{
+	return fill_view(f, SQL_SHOW_DATABASES);
+}
+
+static const struct gw_relation relations[] = {
+    {.oid = 14731,
+	.schema = "skaidb",
+	.name = "tables",
+	.columns = "name text, schema text, primary_key text, "
+		   "replication int8, nodes text, distribute_by text, "
+		   "copies int8, rows int8, bytes int8, transition bool",
+	.fill = fill_tables},
+    {.oid = 14732,
+	.schema = "skaidb",
+	.name = "indexes",
+	.columns = "name text, table text, schema text, columns text, "
+		   "unique bool, primary bool, state text, predicate text, "
+		   "failure text, global bool",
+	.fill = fill_indexes},
+    {.oid = 14733,
+	.schema = "skaidb",
+	.name = "cluster",
+	.columns = "id int8, alias text, address text, zone text, "
+		   "level int8, state text, groups int8, leading int8, "
+		   "lag_entries int8, lag_seconds float8, rows int8, "
+		   "bytes int8, last_heard_ms int8, moves int8",
+	.fill = fill_cluster},
+    {.oid = 14734,
+	.schema = "skaidb",
+	.name = "databases",
+	.columns = "name text, owner text",
+	.fill = fill_databases},
+};
+GW_RELATIONS(show);

@@ -47,6 +47,7 @@ gw_util_reparse(struct gw_portal *p, struct gw_statement *st)
 	if (stmts[0].kind == SQL_STMT_PREPARE) {
 		/* Parameters were counted over the whole of it. */
 		stmts[0].u.prepare.stmt->n_params = stmts[0].n_params;
+		stmts[0].u.prepare.stmt->text = stmts[0].text;
 		st->stmt = stmts[0].u.prepare.stmt;
 	}
 	return NULL;
@@ -68,6 +69,7 @@ prepare(struct gw_session *s, struct gw_portal *p)
 		    "too many prepared statements in one session");
 	st = gw_statement_new(s);
 	st->by_sql = true;
+	st->prepared_us = (int64_t)world_wall_us(s->world);
 	e = given_types(p, ps, st);
 	if (!e)
 		e = gw_util_reparse(p, st);

@@ -1,5 +1,5 @@
 /* SET, RESET, SHOW. */
-#include "gateway/session/session_int.h"
+#include "gateway/commands/util_session.h"
 
 /* Outside a block a LOCAL value would end with its own statement. */
 static struct err *
@@ -16,16 +16,29 @@ assign(struct gw_session *s, struct gw_portal *p, const char *name,
 
 /* The session's user cannot be changed; going back to it is nothing. */
 static bool
-is_identity(const struct sql_set *set)
+is_identity(const struct gw_session *s, const struct sql_set *set)
 {
-	bool who = strcmp(set->name, "session_authorization") == 0 ||
-		   strcmp(set->name, "role") == 0;
+	bool role = strcmp(set->name, "role") == 0;
 
-	return who &&
-	       (set->kind == SQL_SET_DEFAULT || set->kind == SQL_SET_RESET ||
-		   (set->args.n == 1 &&
-		       set->args.items[0]->kind == SQL_E_STRING &&
-		       strcmp(set->args.items[0]->u.text, "none") == 0));
+	if (!role && strcmp(set->name, "session_authorization") != 0)
+		return false;
+	if (set->kind != SQL_SET_VALUE)
+		return true;
+	return set->args.n == 1 && set->args.items[0]->kind == SQL_E_STRING &&
+	       (strcmp(set->args.items[0]->u.text, "none") == 0 ||
+		   str_eq(str_c(set->args.items[0]->u.text), s->user));
+}
+
+struct err *
+gw_util_current_value(
+    struct gw_session *s, struct arena *a, const char *name, const char **value)
+{
+	*value = gw_session_show(s, a, name);
+	if (!*value)
+		return ERR(a, ERRCODE_UNDEFINED_OBJECT,
+		    "unrecognized configuration parameter \"%s\"", name);
+	*value = arena_strdup(a, *value);
+	return NULL;
 }
 
 struct err *
@@ -45,14 +58,14 @@ gw_util_set(struct gw_session *s, struct gw_portal *p)
 		gw_settings_reset_all(s->settings);
 		return NULL;
 	case SQL_SET_CURRENT:
-		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "SET ... FROM CURRENT is not supported here");
+		TRY(gw_util_current_value(s, p->arena, set->name, &text));
+		return assign(s, p, set->name, text, set->is_local);
 	case SQL_SET_VALUE:
 	case SQL_SET_DEFAULT:
 	case SQL_SET_RESET:
 		break;
 	}
-	if (is_identity(set))
+	if (is_identity(s, set))
 		return NULL;
 	if (strcmp(set->name, "role") == 0)
 		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
@@ -97,10 +110,7 @@ gw_util_show(struct gw_session *s, struct gw_portal *p)
 		show_all(s, p);
 		return NULL;
 	}
-	value = gw_session_show(s, p->arena, name);
-	if (!value)
-		return ERR(p->arena, ERRCODE_UNDEFINED_OBJECT,
-		    "unrecognized configuration parameter \"%s\"", name);
+	TRY(gw_util_current_value(s, p->arena, name, &value));
 	p->rows = gw_rows_new(p->arena, 1);
 	*gw_rows_add(p->rows) = text(p->rows, value);
 	return NULL;

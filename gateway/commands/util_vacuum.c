@@ -1,5 +1,6 @@
 /* VACUUM and ANALYZE. The engine reclaims space by itself, so both only check
  * the statement and expire the planner's cached row counts. */
+#include "gateway/session/row_counts.h"
 #include "gateway/session/session_int.h"
 #include "gateway/worker/access.h"
 #include "gateway/worker/stats.h"
@@ -53,6 +54,14 @@ is_owner(const struct gw_portal *p, const struct cl_table *t)
 	       (db && db->u.database.owner == role);
 }
 
+/* Afterwards pg_class.reltuples includes the table's latest commits. */
+static void
+refresh(struct gw_session *s, const struct cl_table *t)
+{
+	gw_counts_await(s, t);
+	gw_stats_expire(s->w->stats, t->id);
+}
+
 struct err *
 gw_util_vacuum(struct gw_session *s, struct gw_portal *p)
 {
@@ -63,7 +72,7 @@ gw_util_vacuum(struct gw_session *s, struct gw_portal *p)
 
 	TRY(check_options(p, v));
 	while (!v->tables.n && (o = cl_each(p->env.catalog, CL_TABLE, &at)))
-		gw_stats_expire(s->w->stats, o->id);
+		refresh(s, &o->u.table);
 	for (uint32_t i = 0; i < v->tables.n; i++) {
 		const char *name = v->tables.items[i].name;
 
@@ -79,7 +88,7 @@ gw_util_vacuum(struct gw_session *s, struct gw_portal *p)
 				"only table or database owner can %s it",
 				verb));
 		else
-			gw_stats_expire(s->w->stats, o->id);
+			refresh(s, &o->u.table);
 	}
 	return NULL;
 }

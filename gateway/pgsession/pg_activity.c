@@ -1,5 +1,6 @@
 /* pg_stat_activity and the other views of sessions, signals, and the functions
  * about the session's own connection. */
+#include "expr/scalar/system_types.h"
 #include "gateway/pgsession/caller.h"
 #include "gateway/session/activity.h"
 
@@ -396,6 +397,9 @@ static const struct ex_func funcs[] = {
 	1941, "pg_stat_get_db_numbackends", db_numbackends, EX_INT4, EX_OID),
     FN_VOLATILE(2230, "pg_stat_clear_snapshot", clear_snapshot, EX_VOID),
     FN_VOLATILE(2137, "pg_stat_force_next_flush", clear_snapshot, EX_VOID),
+    FN_STABLE(5059, "pg_current_xact_id", xact_id, EX_XID8),
+    FN_STABLE(
+	5060, "pg_current_xact_id_if_assigned", xact_id_if_assigned, EX_XID8),
     FN_STABLE(2943, "txid_current", xact_id, EX_INT8),
     FN_STABLE(3348, "txid_current_if_assigned", xact_id_if_assigned, EX_INT8),
 };

@@ -22,8 +22,7 @@ struct gw_outbox {
 	size_t bytes;
 	uint64_t tickets, done; /* the last one given out, and sent */
 	uint64_t sequence;
-	uint32_t open;  /* transactions between open and close */
-	bool announced; /* every listening worker takes this one for open */
+	uint32_t open; /* transactions between open and close */
 	struct cond work, progress;
 };
 
@@ -83,7 +82,6 @@ batch_sent(struct gw_outbox *o, const struct cl_notify *m, uint64_t ticket)
 		list_del(n);
 		arena_free(p->arena);
 	}
-	o->announced = m->open;
 	o->done = ticket;
 	cond_broadcast(&o->progress);
 }
@@ -96,7 +94,6 @@ send_batch(struct gw_outbox *o, struct arena *a)
 	struct gw_letter letter = {.kind = CL_MSG_NOTIFY, .msg = &m};
 	uint64_t ticket = fill_batch(o, a, &m);
 
-	o->announced &= m.open;
 	while (!o->stop) {
 		arena_reset(attempt);
 		letter.deadline_us = world_mono_us(o->world) + ATTEMPT_US;
@@ -160,7 +157,7 @@ uint64_t
 gw_outbox_open(struct gw_outbox *o)
 {
 	o->open++;
-	return o->announced ? o->done : next_ticket(o);
+	return next_ticket(o);
 }
 
 void

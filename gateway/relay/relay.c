@@ -153,12 +153,12 @@ take_mail(struct gw_relay *r, struct arena *a, const struct cl_relay_poll *poll,
 	r->epoch = mail->epoch;
 	r->roster = mail->roster;
 	r->heard_us = world_watch_us(r->w->world);
-	if (!mail->n_workers)
-		return;
-	arena_reset(r->roster_arena);
-	r->known = arena_dup(
-	    r->roster_arena, mail->workers, mail->n_workers * sizeof *r->known);
-	r->n_known = mail->n_workers;
+	if (mail->n_workers) {
+		arena_reset(r->roster_arena);
+		r->known = arena_dup(r->roster_arena, mail->workers,
+		    mail->n_workers * sizeof *r->known);
+		r->n_known = mail->n_workers;
+	}
 	r->events.roster(r->events.arg);
 }
 

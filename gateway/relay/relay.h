@@ -17,7 +17,7 @@ struct gw_relay_events {
 	    void *arg, uint16_t kind, const void *msg, struct buf *answer);
 	/* This worker may have missed notifications. */
 	void (*missed)(void *arg);
-	/* The roster has changed. */
+	/* The roster is current; follows the letters of each poll. */
 	void (*roster)(void *arg);
 	void *arg;
 };

@@ -4,6 +4,7 @@
 
 #include "base/metrics.h"
 #include "expr/datetime/datetime.h"
+#include "gateway/session/row_counts.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/session_locks.h"
 
@@ -24,6 +25,7 @@ struct gw_activity {
 	uint64_t started_us, query_us, changed_us; /* wall clock */
 	struct err *ending;
 	uint64_t xid, xid_of; /* see gw_activity_xid */
+	struct gw_counts_cache *counts;
 	size_t query_len;
 	char query[QUERY_MAX];
 };
@@ -86,6 +88,7 @@ gw_activity_ready(struct gw_session *s)
 	if (t->active)
 		t->changed_us = world_wall_us(s->world);
 	t->active = false;
+	gw_counts_forget(&t->counts);
 }
 
 void
@@ -132,6 +135,12 @@ gw_activity_xid(struct gw_session *s, bool assign)
 	t->xid = v->xid_tick * CL_RELAY_NUMBERS + s->w->number;
 	t->xid_of = txn;
 	return t->xid;
+}
+
+struct gw_counts_cache **
+gw_activity_counts(struct gw_session *s)
+{
+	return &s->activity->counts;
 }
 
 /* ---- answering other workers ---- */

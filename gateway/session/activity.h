@@ -42,6 +42,9 @@ struct err *gw_activity_ending(const struct gw_session *s);
  * time. It is given out at the first call with `assign`; 0 before. */
 uint64_t gw_activity_xid(struct gw_session *s, bool assign);
 
+/* Where row_counts.c keeps its cache. */
+struct gw_counts_cache **gw_activity_counts(struct gw_session *s);
+
 /* ---- other sessions ---- */
 
 struct gw_sessions {

@@ -1,6 +1,7 @@
 /* From the first packet of a connection to its first ReadyForQuery. */
 #include "gateway/session/activity.h"
 #include "gateway/session/session_int.h"
+#include "gateway/session/settings_login.h"
 #include "wire/scram.h"
 
 /* A client that connects and says nothing holds a session no longer. */
@@ -282,13 +283,14 @@ gw_session_startup(struct gw_session *s)
 	s->settings = gw_settings_new(
 	    s->arena, &(struct gw_settings_facts){s->user, s->superuser,
 			  cl_catalog_is_mirror(gw_catalog_now(s->w->catalog))});
+	wire_auth_ok(&s->out);
+	gw_settings_login(s);
 	e = apply_settings(s, p.params, p.n_params);
 	if (e) {
 		fatal(s, e);
 		return false;
 	}
 	gw_activity_start(s);
-	wire_auth_ok(&s->out);
 	gw_session_report(s);
 	wire_backend_key(&s->out, s->pid, s->secret);
 	gw_session_ready(s);

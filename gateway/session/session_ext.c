@@ -2,6 +2,7 @@
  * After an error everything up to Sync is skipped. */
 #include "gateway/session/activity.h"
 #include "gateway/session/session_int.h"
+#include "gateway/session/session_names.h"
 
 static struct err *
 no_statement(struct gw_session *s, struct str name)
@@ -102,10 +103,12 @@ do_parse(struct gw_session *s, struct str body)
 		gw_statement_unref(st);
 		return e;
 	}
-	if (m.name.len)
+	if (m.name.len) {
+		st->prepared_us = (int64_t)world_wall_us(s->world);
 		map_put(s->statements, m.name, st);
-	else
+	} else {
 		s->unnamed = st;
+	}
 	wire_parse_complete(&s->out);
 	return NULL;
 }
@@ -155,6 +158,7 @@ bind_into(struct gw_session *s, struct gw_portal *p, const struct wire_bind *m)
 		    m->n_params, STR_FMT(m->statement), want);
 	p->ex = gw_settings_derived(s->settings)->ex;
 	p->ex.relation_id = gw_session_relation_id;
+	p->ex.names = &gw_session_names;
 	p->ex.arg = s;
 	p->params = NEW_N(p->arena, struct val, want + 1);
 	p->n_params = want;

@@ -19,6 +19,7 @@ struct value {
 	struct slot_text before;   /* at the start of the transaction */
 	struct slot_text kept;     /* what COMMIT leaves: without SET LOCAL */
 	struct slot_text reported; /* last told to the client */
+	const char *source;        /* of `reset`; NULL: the built-in default */
 	bool changed_in_txn;
 	uint64_t noted; /* the mark since which there is a gw_setting_was */
 };
@@ -34,6 +35,7 @@ struct gw_settings {
 	struct arena *arena;
 	struct value *values; /* by place in gw_setting_table */
 	struct map *custom;   /* "a.b" -> struct value *, lower case names */
+	const char *source;   /* gw_settings_source */
 	bool in_txn;
 	struct arena *notes; /* since the first mark; NULL: there is none */
 	const struct gw_setting_was *newest;
@@ -249,18 +251,29 @@ lower_case(struct arena *a, const char *name)
 
 /* Names with a dot that the table lacks are free for applications to use. */
 static struct err *
+check_custom(struct arena *a, const char *name)
+{
+	if (!strchr(name, '.') || strncasecmp(name, "skaidb.", 7) == 0)
+		return ERR(a, ERRCODE_UNDEFINED_OBJECT,
+		    "unrecognized configuration parameter \"%s\"", name);
+	/* The catalog's lists use both as separators. */
+	if (strpbrk(name, "=:"))
+		return err_detail(
+		    ERR(a, ERRCODE_INVALID_NAME,
+			"invalid configuration parameter name \"%s\"", name),
+		    "Custom parameter names must be two or more simple "
+		    "identifiers separated by dots.");
+	return NULL;
+}
+
+static struct err *
 set_custom(struct gw_settings *s, struct arena *a, const char *name,
-    const char *value, bool local)
+    const char *value, enum gw_set_scope scope)
 {
 	struct str key = lower_case(a, name);
 	struct value *v = map_get(s->custom, key);
 
-	if (!strchr(name, '.'))
-		return ERR(a, ERRCODE_UNDEFINED_OBJECT,
-		    "unrecognized configuration parameter \"%s\"", name);
-	if (strncasecmp(name, "skaidb.", 7) == 0)
-		return ERR(a, ERRCODE_UNDEFINED_OBJECT,
-		    "unrecognized configuration parameter \"%s\"", name);
+	TRY(check_custom(a, name));
 	if (map_count(s->custom) >= 1000 && !v)
 		return ERR(a, ERRCODE_CONFIGURATION_LIMIT_EXCEEDED,
 		    "too many custom parameters in one session");
@@ -270,8 +283,38 @@ set_custom(struct gw_settings *s, struct arena *a, const char *name,
 		put(s, &v->reset, "");
 		map_put(s->custom, key, v);
 	}
-	change(s, v, value ? value : v->reset.p, local);
+	change(s, v, value ? value : v->reset.p, scope == GW_SET_LOCAL);
+	if (scope == GW_SET_DEFAULT)
+		put(s, &v->reset, v->now.p);
 	return NULL;
+}
+
+/* *text is the canonical form of `value`, or the default if that is NULL. */
+static struct err *
+check_value(const struct gw_settings *s, struct arena *a, size_t i,
+    const char *value, const char **text)
+{
+	const struct setting *d = &gw_setting_table[i];
+
+	*text = s->values[i].reset.p;
+	if (d->flags & SETTING_READONLY)
+		return ERR(a, ERRCODE_CANT_CHANGE_RUNTIME_PARAM,
+		    "parameter \"%s\" cannot be changed", d->name);
+	if (!value)
+		return NULL;
+	return (d->check ? d->check : gw_setting_check)(
+	    a, d, value, s->values[i].now.p, text);
+}
+
+struct err *
+gw_setting_validate(const struct gw_settings *s, struct arena *a,
+    const char *name, const char *value)
+{
+	size_t i = find(name);
+	const char *text;
+
+	return i == SIZE_MAX ? check_custom(a, name)
+			     : check_value(s, a, i, value, &text);
 }
 
 struct err *
@@ -279,28 +322,55 @@ gw_setting_set(struct gw_settings *s, struct arena *a, const char *name,
     const char *value, enum gw_set_scope scope)
 {
 	size_t i = find(name);
-	const struct setting *d;
 	const char *text;
 
 	if (i == SIZE_MAX)
-		return set_custom(s, a, name, value, scope == GW_SET_LOCAL);
-	d = &gw_setting_table[i];
-	if (d->flags & SETTING_READONLY)
-		return ERR(a, ERRCODE_CANT_CHANGE_RUNTIME_PARAM,
-		    "parameter \"%s\" cannot be changed", d->name);
-	if (d->flags & SETTING_SUPERUSER && !on(s, "is_superuser"))
-		return ERR(a, ERRCODE_INSUFFICIENT_PRIVILEGE,
-		    "permission denied to set parameter \"%s\"", d->name);
-	if (value)
-		TRY((d->check ? d->check : gw_setting_check)(
-		    a, d, value, s->values[i].now.p, &text));
-	else
-		text = s->values[i].reset.p;
+		return set_custom(s, a, name, value, scope);
+	TRY(check_value(s, a, i, value, &text));
 	change(s, &s->values[i], text, scope == GW_SET_LOCAL);
-	if (scope == GW_SET_DEFAULT)
+	if (scope == GW_SET_DEFAULT) {
 		put(s, &s->values[i].reset, text);
+		s->values[i].source = s->source;
+	}
 	derive(s);
 	return NULL;
+}
+
+void
+gw_settings_source(struct gw_settings *s, const char *source)
+{
+	s->source = source;
+}
+
+void
+gw_setting_preset(struct gw_settings *s, const char *name, const char *value)
+{
+	size_t i = find(name);
+
+	ASSERT(i != SIZE_MAX && (gw_setting_table[i].flags & SETTING_READONLY));
+	put(s, &s->values[i].now, value);
+	put(s, &s->values[i].reset, value);
+	s->values[i].source = "override";
+}
+
+bool
+gw_setting_describe(const struct gw_settings *s, struct arena *a, size_t i,
+    struct gw_setting_info *out)
+{
+	const struct setting *d;
+	const struct value *v;
+
+	if (i >= gw_setting_count)
+		return false;
+	d = &gw_setting_table[i];
+	v = &s->values[i];
+	gw_setting_facts(a, d, out);
+	out->value = gw_setting_plain(a, d, v->now.p);
+	out->reset = gw_setting_plain(a, d, v->reset.p);
+	out->source = v->source ? v->source : "default";
+	if (strcmp(v->now.p, v->reset.p) != 0)
+		out->source = "session";
+	return true;
 }
 
 const char *

@@ -2,7 +2,7 @@
 #ifndef GATEWAY_SESSION_SETTINGS_INT_H
 #define GATEWAY_SESSION_SETTINGS_INT_H
 
-#include "gateway/session/settings.h"
+#include "gateway/session/settings_info.h"
 
 enum setting_kind {
 	SETTING_BOOL,
@@ -43,6 +43,12 @@ struct err *gw_setting_check(struct arena *a, const struct setting *d,
 /* The check of the numeric kinds. */
 struct err *gw_setting_number(struct arena *a, const struct setting *d,
     const char *text, const char **out);
+/* A canonical text as pg_settings shows it: a number in the base unit. */
+const char *gw_setting_plain(
+    struct arena *a, const struct setting *d, const char *text);
+/* Fills in what depends only on the table's row. */
+void gw_setting_facts(
+    struct arena *a, const struct setting *d, struct gw_setting_info *out);
 /* 22023: `text` is no value of the parameter. */
 struct err *gw_setting_invalid(
     struct arena *a, const struct setting *d, const char *text);

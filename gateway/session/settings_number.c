@@ -123,3 +123,60 @@ gw_setting_number(struct arena *a, const struct setting *d, const char *text,
 	    d->kind == SETTING_REAL ? arena_printf(a, "%g", v) : shown(a, m, v);
 	return NULL;
 }
+
+/* ---- for pg_settings ---- */
+
+static bool
+is_numeric(const struct setting *d)
+{
+	return d->kind >= SETTING_INT && d->kind <= SETTING_BLOCKS;
+}
+
+static const char *
+plain_number(struct arena *a, const struct setting *d, double v)
+{
+	return d->kind == SETTING_REAL ? arena_printf(a, "%g", v)
+				       : arena_printf(a, "%.0f", v);
+}
+
+const char *
+gw_setting_plain(struct arena *a, const struct setting *d, const char *text)
+{
+	double v;
+
+	if (!is_numeric(d) || read_number(a, d, text, &v))
+		return text;
+	return plain_number(a, d, v);
+}
+
+static const char *
+category_of(const struct setting *d)
+{
+	if (strchr(d->name, '.'))
+		return "Customized Options";
+	if (d->flags & SETTING_READONLY)
+		return "Preset Options";
+	return "Client Connection Defaults / Statement Behavior";
+}
+
+void
+gw_setting_facts(
+    struct arena *a, const struct setting *d, struct gw_setting_info *out)
+{
+	static const char *const types[SETTING_TEXT + 1] = {
+	    [SETTING_BOOL] = "bool",
+	    [SETTING_REAL] = "real",
+	    [SETTING_ENUM] = "enum",
+	    [SETTING_TEXT] = "string"};
+
+	*out = (struct gw_setting_info){.name = d->name,
+	    .unit = measures[d->kind].base.name,
+	    .category = category_of(d),
+	    .help = d->help,
+	    .context = d->flags & SETTING_READONLY ? "internal" : "user",
+	    .type = types[d->kind] ? types[d->kind] : "integer",
+	    .min = is_numeric(d) ? plain_number(a, d, d->min) : NULL,
+	    .max = is_numeric(d) ? plain_number(a, d, d->max) : NULL,
+	    .choices = d->choices,
+	    .boot = gw_setting_plain(a, d, d->dflt)};
+}

@@ -117,6 +117,16 @@ read_tag(struct arena *a, struct cur body, struct sim_pg_result *r)
 		(void)str_u64(str_c(blank + 1), &r->count);
 }
 
+static void
+read_notification(struct arena *a, struct cur body, struct sim_pg_result *r)
+{
+	r->notified = arena_more(a, r->notified, r->n_notified,
+	    &r->cap_notified, sizeof *r->notified);
+	(void)cur_be32(&body);
+	(void)cur_cstr(&body);
+	(void)str_u64(cur_cstr(&body), &r->notified[r->n_notified++]);
+}
+
 /* The codes by which a server says that it does not know. */
 static bool
 is_unknown(const char *sqlstate)
@@ -147,6 +157,12 @@ read_result(struct sim_pg *p, struct arena *a, uint64_t deadline_us,
 			break;
 		case 'E':
 			read_error(a, m.body, r);
+			break;
+		case 'N':
+			r->n_notices++;
+			break;
+		case 'A':
+			read_notification(a, m.body, r);
 			break;
 		case 'Z':
 			r->connected = true;

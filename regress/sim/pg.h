@@ -20,6 +20,9 @@ struct sim_pg_result {
 	const char *tag; /* "INSERT 0 1" */
 	uint64_t count;  /* the number at the end of the tag */
 	uint32_t n_cols, n_rows;
+	uint32_t n_notices;
+	uint64_t *notified; /* payloads of notifications, as numbers */
+	uint32_t n_notified, cap_notified;
 	struct str *values; /* by row; p NULL is NULL */
 };
 

@@ -23,6 +23,8 @@ extern const struct scenario scenario_block;
 extern const struct scenario scenario_consistency;
 extern const struct scenario scenario_ddl_race;
 extern const struct scenario scenario_failover;
+extern const struct scenario scenario_migration;
+extern const struct scenario scenario_notify;
 extern const struct scenario scenario_sequence;
 extern const struct scenario scenario_family;
 extern const struct scenario scenario_deferred;

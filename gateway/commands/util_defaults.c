@@ -1,0 +1,92 @@
+/* ALTER ROLE ... SET and ALTER DATABASE ... SET, and their RESET. */
+#include "gateway/commands/util_session.h"
+
+#include "gateway/ddl/ddl_settings.h"
+#include "gateway/session/settings_info.h"
+#include "gateway/worker/access.h"
+
+static bool
+means_self(const char *role)
+{
+	return strcmp(role, "current_user") == 0 ||
+	       strcmp(role, "current_role") == 0 ||
+	       strcmp(role, "session_user") == 0;
+}
+
+static struct err *
+find_role(struct gw_portal *p, const char *name, uint32_t *id)
+{
+	const struct gw_session *s = p->session;
+	const struct cl_object *me = cl_find(p->env.catalog, CL_ROLE, s->role);
+	const struct cl_object *o =
+	    means_self(name)
+		? me
+		: cl_find_name(p->env.catalog, CL_ROLE, 0, str_c(name));
+
+	if (!o)
+		return ERR(p->arena, ERRCODE_UNDEFINED_OBJECT,
+		    "role \"%s\" does not exist", name);
+	*id = o->id;
+	if (s->superuser)
+		return NULL;
+	if (o->u.role.superuser)
+		return ERR(p->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
+		    "must be superuser to alter superusers");
+	if (o == me || (me && me->u.role.createrole))
+		return NULL;
+	return ERR(
+	    p->arena, ERRCODE_INSUFFICIENT_PRIVILEGE, "permission denied");
+}
+
+static struct err *
+find_key(struct gw_portal *p, const struct sql_alter_set *x,
+    struct gw_defaults_key *key)
+{
+	const struct cl_object *o;
+
+	if (!x->role && !x->database)
+		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "ALTER ROLE ALL without IN DATABASE is not supported");
+	if (x->role)
+		TRY(find_role(p, x->role, &key->role));
+	if (!x->database)
+		return NULL;
+	o = cl_find_name(p->env.catalog, CL_DATABASE, 0, str_c(x->database));
+	if (!o)
+		return ERR(p->arena, ERRCODE_INVALID_CATALOG_NAME,
+		    "database \"%s\" does not exist", x->database);
+	key->database = o->id;
+	return x->role ? NULL
+		       : gw_must_own(&p->stmt, p->arena, o->u.database.owner,
+			     "database", o->u.database.name);
+}
+
+struct err *
+gw_util_set_default(struct gw_session *s, struct gw_portal *p)
+{
+	const struct sql_alter_set *x = &p->st->stmt->u.alter_set;
+	struct gw_defaults_key key = {0};
+	const char *name = x->set.name, *value = NULL;
+
+	TRY(find_key(p, x, &key));
+	switch (x->set.kind) {
+	case SQL_SET_RESET_ALL:
+		return gw_ddl_set_default(&p->stmt, p->arena, key, NULL, NULL);
+	case SQL_SET_VALUE:
+		TRY(gw_setting_text(p->arena, name, &x->set.args, &value));
+		break;
+	case SQL_SET_CURRENT:
+		TRY(gw_util_current_value(s, p->arena, name, &value));
+		break;
+	case SQL_SET_DEFAULT:
+	case SQL_SET_RESET:
+		break;
+	default:
+		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "this form of SET cannot be stored");
+	}
+	TRY(gw_setting_validate(s->settings, p->arena, name, value));
+	if (gw_setting_name(s->settings, name))
+		name = gw_setting_name(s->settings, name);
+	return gw_ddl_set_default(&p->stmt, p->arena, key, name, value);
+}

@@ -1,0 +1,27 @@
+/* Session parameters as pg_settings describes them. */
+#ifndef GATEWAY_SESSION_SETTINGS_INFO_H
+#define GATEWAY_SESSION_SETTINGS_INFO_H
+
+#include "gateway/session/settings.h"
+
+/* Numbers are in `unit`. What does not apply is NULL. */
+struct gw_setting_info {
+	const char *name, *value, *unit, *category, *help, *context, *type;
+	const char *source, *min, *max;
+	const char *choices; /* separated by commas */
+	const char *boot, *reset;
+};
+
+/* Describes the i-th parameter, in `a`; false past the end. */
+bool gw_setting_describe(const struct gw_settings *s, struct arena *a, size_t i,
+    struct gw_setting_info *out);
+/* The error that SET would give; a NULL value checks the name only. */
+struct err *gw_setting_validate(const struct gw_settings *s, struct arena *a,
+    const char *name, const char *value);
+/* Names where the following GW_SET_DEFAULT values come from; a literal. */
+void gw_settings_source(struct gw_settings *s, const char *source);
+/* Sets a read-only parameter to what the gateway is configured with. */
+void gw_setting_preset(
+    struct gw_settings *s, const char *name, const char *value);
+
+#endif

@@ -1,0 +1,60 @@
+/* The parameters that a session starts with. */
+#include "gateway/session/settings_login.h"
+
+#include "base/conf.h"
+#include "cluster/options.h"
+#include "gateway/ddl/ddl_settings.h"
+#include "gateway/session/session_int.h"
+#include "gateway/session/settings_info.h"
+
+static void
+apply_presets(struct gw_session *s, struct arena *a)
+{
+	const struct gw_worker *w = s->w;
+	const char *port = strrchr(stream_own_addr(s->stream), ':');
+	int64_t number, connections = (int64_t)w->conf->sessions_max * w->count;
+
+	if (w->settings) {
+		connections = conf_int(w->settings, "connections_max");
+		gw_setting_preset(s->settings, "listen_addresses",
+		    conf_text(w->settings, "listen"));
+	}
+	gw_setting_preset(s->settings, "max_connections",
+	    arena_printf(a, "%lld", (long long)connections));
+	if (port && str_i64(str_c(port + 1), &number))
+		gw_setting_preset(s->settings, "port", port + 1);
+}
+
+/* A stored value can have become invalid, such as a time zone that this host
+ * lacks. That must not lock the role out. */
+static void
+apply_defaults(struct gw_session *s, struct arena *a,
+    struct gw_defaults_key key, const char *source)
+{
+	struct str list = gw_defaults_of(a, gw_worker_catalog(s->w), key);
+	struct str name, value;
+
+	gw_settings_source(s->settings, source);
+	while (cl_options_next(&list, &name, &value)) {
+		struct err *e = gw_setting_set(s->settings, a,
+		    arena_cstr(a, name), arena_cstr(a, value), GW_SET_DEFAULT);
+
+		if (e)
+			gw_session_warn(s, a, e->sqlstate, e->message);
+	}
+}
+
+void
+gw_settings_login(struct gw_session *s)
+{
+	struct arena *a = arena_new(s->arena, "stored settings");
+
+	apply_presets(s, a);
+	apply_defaults(
+	    s, a, (struct gw_defaults_key){s->database, 0}, "database");
+	apply_defaults(s, a, (struct gw_defaults_key){0, s->role}, "user");
+	apply_defaults(s, a, (struct gw_defaults_key){s->database, s->role},
+	    "database user");
+	gw_settings_source(s->settings, "client");
+	arena_free(a);
+}

@@ -1,0 +1,79 @@
+/* Notifications through a relay that loses its state; see README.md.
+ *
+ * Transaction t sends batch 2t - 1, which announces its commit, and then batch
+ * 2t with its notification. A batch's number also serves as its serial. */
+#define BATCHES 4
+#define CHANGES 2
+
+byte batch = 1;		/* the one that the sender is sending */
+byte committed;		/* transactions */
+byte sender_knows;	/* the last batch that it was told is complete */
+bool alive = true, sender_attached = true;
+
+byte seen, received;	/* the listener's last batch; its notifications */
+bool open, dropped;
+
+byte changes, completed, posted;	/* the relay's */
+bool listed = true, attached = true;	/* the listener, there */
+bool sender_listed = true, delivered;
+bool inherited;		/* the listener came from an earlier relay */
+
+inline learn(serial) {
+	if :: serial > completed -> completed = serial :: else fi;
+	if :: attached && inherited && completed > seen -> dropped = true :: else fi
+}
+
+active proctype world() {
+	do
+	:: atomic { alive && batch <= BATCHES && batch % 2 == 0 && committed < batch / 2 ->
+		committed++ }
+	:: atomic { alive && sender_attached && !posted && batch <= BATCHES &&
+	    (batch % 2 || committed == batch / 2) ->
+		posted = batch; delivered = false }
+	:: atomic { posted && attached && !delivered ->
+		delivered = true;
+#ifndef NO_NUMBERS
+		if :: posted > seen ->
+#else
+		if :: true ->
+#endif
+			seen = posted; open = posted % 2;
+			if :: !open -> received++ :: else fi
+		:: else
+		fi }
+	/* The relay completes a batch; its reply can be lost. */
+	:: atomic { posted && (delivered || !listed) ->
+		completed = posted; posted = 0;
+		if :: alive -> sender_knows = batch; batch++ :: skip fi }
+	:: atomic { listed -> listed = false; attached = false }
+	:: atomic { !attached ->
+		attached = true; listed = true;
+#ifndef SILENT_EVICTION
+		if :: completed > seen -> dropped = true :: else fi
+#endif
+		}
+	:: atomic { changes < CHANGES ->
+		changes++; completed = 0; posted = 0;
+		attached = false; sender_attached = false; inherited = true }
+	:: atomic { alive && !sender_attached ->
+		sender_attached = true;
+#ifndef NOT_INHERITED
+		learn(sender_knows)
+#endif
+		}
+	:: atomic { alive -> alive = false }
+	/* A dead sender leaves the roster that the listener has. */
+	:: atomic { !alive && sender_listed && attached && !posted ->
+		sender_listed = false;
+#ifndef SILENT_DEATH
+		if :: !sender_attached -> dropped = true :: else fi;
+#endif
+#ifndef UNANNOUNCED
+		if :: open -> dropped = true :: else fi
+#endif
+		}
+	:: assert(received <= committed)
+	:: atomic { attached && (alive -> sender_attached && batch > BATCHES : !sender_listed) ->
+		assert(dropped || received == committed) }
+	od
+}

@@ -727,6 +727,9 @@ find_table(struct gw_alter_run *x, const struct sql_alter_table *at)
 	TRY(gw_util_find(x->p, &at->table, at->if_exists, &o));
 	if (!o)
 		return NULL;
+	if (o->kind == CL_VIEW &&
+	    commands[at->cmds[0].kind].bind == gw_alter_default)
+		return unsupported(x, "SET DEFAULT of a view's column", 0);
 	if (o->kind != CL_TABLE)
 		return err_detail(
 		    ERR(x->a, ERRCODE_WRONG_OBJECT_TYPE,

@@ -791,9 +791,23 @@ read_distribute(struct making *m, const struct sql_option *o)
 	return NULL;
 }
 
+/* Older tools write WITH (OIDS = FALSE). */
+static struct err *
+read_oids(struct making *m, const struct sql_option *o)
+{
+	bool wanted;
+
+	TRY(sql_option_bool(m->a, o, &wanted));
+	return wanted ? ERR(m->a, ERRCODE_FEATURE_NOT_SUPPORTED,
+			    "tables declared WITH OIDS are not supported")
+		      : NULL;
+}
+
 static struct err *
 read_option(struct making *m, const struct sql_option *o)
 {
+	if (!o->space && strcmp(o->name, "oids") == 0)
+		return read_oids(m, o);
 	return !o->space && strcmp(o->name, "distribute_by") == 0
 		   ? read_distribute(m, o)
 		   : gw_table_option(m->a, o, &m->t->place);

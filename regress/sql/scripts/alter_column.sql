@@ -107,7 +107,8 @@ alter type pair rename attribute b to n;
 select (p).n, to_json(p) from pairs;
 
 -- A table may have no columns.
-create table bare ();
+create table bare () with (oids = true);
+create table bare () with (oids = false);
 insert into bare default values;
 alter table bare add a int default 1;
 select * from bare;

@@ -24,4 +24,6 @@ alter table o add g int generated always as (1) stored;
 alter table o drop id;
 insert into o (z, __block) values (7, 'mine');
 select z, __block from o where z is not null order by z;
-drop table o;
+create table g (a int, b int generated always as (a + 1) stored);
+describe g;
+drop table o, g;

@@ -84,8 +84,13 @@ heap_del(struct sched *s, struct timer *t)
 static void
 arm(struct sched *s, uint64_t when_us)
 {
+	uint64_t due_us;
+
 	if (s->running || when_us >= s->armed_us)
 		return;
+	due_us = world_mono_us(s->world);
+	due_us = when_us > due_us ? when_us : due_us;
+	s->due_us = due_us < s->due_us ? due_us : s->due_us;
 	s->armed_us = when_us;
 	s->world->ops->arm(s->world, when_us);
 }
@@ -174,7 +179,7 @@ sched_new(struct world *w)
 	list_init(&s->fibers);
 	for (int i = 0; i < STACK_SIZES; i++)
 		list_init(&s->pool[i]);
-	s->armed_us = WORLD_FOREVER;
+	s->armed_us = s->due_us = WORLD_FOREVER;
 	/* So that freeing the world's arena is enough. */
 	arena_cleanup(a, destroy_ev, s);
 	w->sched = s;
@@ -238,32 +243,34 @@ run_fibers(struct sched *s, size_t budget)
 	return n;
 }
 
-/* Nobody looked at the sockets from then until now. */
-static void
-note_away(struct sched *s, uint64_t from_us, uint64_t now_us)
+/* For how long the turn that is due, or runs, has kept the loop from its
+ * sockets, beyond what a turn may take. */
+static uint64_t
+overdue(const struct sched *s, uint64_t now_us)
 {
-	if (now_us > from_us + AWAY_US)
-		s->away_us += now_us - from_us - AWAY_US;
+	return now_us > s->due_us && now_us - s->due_us > AWAY_US
+		   ? now_us - s->due_us - AWAY_US
+		   : 0;
 }
 
-/* A turn begins: it should have as soon as there was something to do. */
+/* Books the time away at the start or end of a turn; returns the present. */
 static uint64_t
-begin_turn(struct sched *s)
+note_away(struct sched *s)
 {
 	uint64_t now_us = world_mono_us(s->world);
 
-	ASSERT(s->magic == SCHED_MAGIC && !s->running && !fiber_self());
-	if (s->armed_us != WORLD_FOREVER)
-		note_away(s,
-		    s->armed_us > s->ended_us ? s->armed_us : s->ended_us,
-		    now_us);
+	s->away_us += overdue(s, now_us);
+	s->due_us = now_us;
 	return now_us;
 }
 
+/* It includes what is not booked yet, so that it never goes back. */
 uint64_t
 world_watch_us(struct world *w)
 {
-	return world_mono_us(w) - w->sched->away_us;
+	uint64_t now_us = world_mono_us(w);
+
+	return now_us - w->sched->away_us - overdue(w->sched, now_us);
 }
 
 void
@@ -271,8 +278,10 @@ sched_run(struct sched *s)
 {
 	size_t left = RUN_BUDGET;
 	uint64_t want_us = WORLD_FOREVER;
-	uint64_t start_us = begin_turn(s), end_us = start_us + RUN_TIME_US;
+	uint64_t end_us;
 
+	ASSERT(s->magic == SCHED_MAGIC && !s->running && !fiber_self());
+	end_us = note_away(s) + RUN_TIME_US;
 	s->running = true;
 	s->armed_us = WORLD_FOREVER;
 	while (left > 0) {
@@ -285,8 +294,8 @@ sched_run(struct sched *s)
 			break;
 	}
 	s->running = false;
-	s->ended_us = world_mono_us(s->world);
-	note_away(s, start_us, s->ended_us);
+	(void)note_away(s);
+	s->due_us = WORLD_FOREVER;
 	if (s->post_count > 0 || !list_empty(&s->ready))
 		want_us = 0;
 	else if (s->timers > 0)

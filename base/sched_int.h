@@ -61,7 +61,7 @@ struct sched {
 	struct list pool[STACK_SIZES];
 	size_t pool_count[STACK_SIZES];
 	uint64_t armed_us; /* what the world was asked for */
-	uint64_t ended_us; /* when the last turn did */
+	uint64_t due_us;   /* since when a turn is due, or runs; or FOREVER */
 	uint64_t away_us;  /* in all, longer than a turn may take */
 	bool running;
 };

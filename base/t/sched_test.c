@@ -168,6 +168,18 @@ time_away_from_the_sockets_is_not_watched(void)
 	fake_run(&fw);
 	CHECK(world_watch_us(w) >= from + 1000000);
 	CHECK(world_watch_us(w) < from + 1100000);
+	/* Waiting for the sockets counts, also when one of them ends it. */
+	from = world_watch_us(w);
+	fw.now_us += 700000;
+	world_post(w, take_ev, &none);
+	fake_run(&fw);
+	CHECK(world_watch_us(w) == from + 700000);
+	/* A reading between a stop and the next turn is not taken back. */
+	timer_set(w, &t, fw.now_us + 1000000, take_ev, &none);
+	fw.now_us += 9000000;
+	from = world_watch_us(w);
+	fake_run(&fw);
+	CHECK(world_watch_us(w) >= from);
 	fake_stop(&fw);
 }
 

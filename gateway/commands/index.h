@@ -32,4 +32,8 @@ struct err *gw_util_alter_index(struct gw_session *s, struct gw_portal *p);
 
 struct err *gw_util_reindex(struct gw_session *s, struct gw_portal *p);
 
+/* ---- util_extension.c ---- */
+
+struct err *gw_util_extension(struct gw_session *s, struct gw_portal *p);
+
 #endif

@@ -167,9 +167,6 @@ set_schema(struct gw_portal *p, const struct sql_alter_object *ao,
 		    ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE,
 			"cannot change schema of index \"%s\"", ao->name.name),
 		    "Change the schema of the table instead.");
-	if (t->object->kind == CL_EXTENSION)
-		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "ALTER EXTENSION ... SET SCHEMA is not supported yet");
 	TRY(check_unlinked(
 	    p, t->object, "cannot move an owned sequence into another schema"));
 	if (cl_id_is_temp(t->object->id) || to == CL_SCHEMA_TEMP ||

@@ -230,6 +230,7 @@ look_up(struct dropping *x, const struct sql_name *n, enum cl_kind *kind,
 	const struct cl_object *o = NULL;
 	struct err *e = NULL;
 	struct str name = str_c(n->name);
+	struct gw_target target;
 
 	*id = 0;
 	switch (x->d->object) {
@@ -266,6 +267,11 @@ look_up(struct dropping *x, const struct sql_name *n, enum cl_kind *kind,
 		o = cl_find_name(c, CL_ROLE, 0, name);
 		e = ERR(a, ERRCODE_UNDEFINED_OBJECT,
 		    "role \"%s\" does not exist", n->name);
+		break;
+	case SQL_OBJ_EXTENSION:
+		*kind = CL_EXTENSION;
+		TRY(gw_target_named(x->p, SQL_OBJ_EXTENSION, n, &target));
+		o = target.object;
 		break;
 	default:
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,

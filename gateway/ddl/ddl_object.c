@@ -167,6 +167,10 @@ apply_schema(struct gw_change *ch, struct cl_object *o, const struct edit *e)
 	if (!schema || !cl_object_name(o, &from, &name))
 		return dropped(ch, schema ? cl_kind_name(o->kind) : "schema");
 	to = &schema->u.schema;
+	if (o->kind == CL_EXTENSION) {
+		o->u.extension.schema = to->id;
+		return NULL;
+	}
 	ch->nothing = from == to->id;
 	if (ch->nothing)
 		return NULL;

@@ -5,6 +5,7 @@
 #include "cluster/oid.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/user_type.h"
+#include "sql/bind/system.h"
 
 struct collector {
 	struct arena *arena;
@@ -136,6 +137,7 @@ add_index(struct collector *x, const struct cl_index *index)
 	for (uint32_t i = 0; i < index->n_columns; i++)
 		if (!index->columns[i].column)
 			need_type(x, index->columns[i].type);
+	need_references(x, index->references, index->n_references);
 }
 
 static void
@@ -163,6 +165,11 @@ add_object(struct collector *x, const struct cl_object *o)
 		need(x, CL_TABLE, o->u.foreign.table, true);
 		need(x, CL_TABLE, o->u.foreign.parent, false);
 		need(x, CL_INDEX, o->u.foreign.key, false);
+		break;
+	case CL_EXTENSION:
+		need(x, CL_DATABASE, o->u.extension.database, true);
+		if (o->u.extension.schema != SQL_SCHEMA_CATALOG)
+			need(x, CL_SCHEMA, o->u.extension.schema, false);
 		break;
 	case CL_VIEW:
 		add_view(x, &o->u.view);
@@ -215,7 +222,7 @@ gw_dependencies_of(struct arena *a, const struct cl_catalog *c)
 {
 	struct collector x = {.arena = a, .catalog = c};
 
-	for (enum cl_kind kind = CL_SCHEMA; kind <= CL_TYPE; kind++) {
+	for (enum cl_kind kind = CL_SCHEMA; kind <= CL_EXTENSION; kind++) {
 		const struct cl_object *o;
 		size_t at = 0;
 

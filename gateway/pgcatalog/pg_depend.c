@@ -2,6 +2,7 @@
  * object has no row. */
 #include "gateway/pgcatalog/class.h"
 #include "sql/bind/user_type.h"
+#include "sql/bind/extension.h"
 
 enum { NORMAL = 'n', AUTOMATIC = 'a', INTERNAL = 'i', EXTENSION = 'e' };
 
@@ -73,6 +74,9 @@ on_references(struct gw_fill *f, struct address x, struct str sql,
 
 		if (r->kind == CL_TYPE && !cl_reference_is_label(r))
 			TRY(on_type(f, x, r->id));
+		else if (r->kind == CL_EXTENSION)
+			TRY(depend(
+			    f, x, object(GW_PG_EXTENSION, r->id), NORMAL));
 		else if (r->kind == CL_TABLE && o)
 			TRY(on_columns(f, x, &o->u.table, sql, NORMAL));
 		else if (r->kind != CL_TYPE && o)
@@ -262,10 +266,26 @@ of_type(struct gw_fill *f, const struct cl_object *o)
 }
 
 static struct err *
+of_extension_functions(struct gw_fill *f)
+{
+	for (size_t i = 0; i < ex_funcs_crypto.n; i++) {
+		const struct ex_func *func = &ex_funcs_crypto.p[i];
+		const struct cl_object *o =
+		    sql_extension_installed(f->env, sql_extension_of(func));
+
+		if (o)
+			TRY(depend(f, object(GW_PG_PROC, func->id),
+			    object(GW_PG_EXTENSION, o->id), EXTENSION));
+	}
+	return NULL;
+}
+
+static struct err *
 fill_depend(struct gw_fill *f)
 {
 	const struct cl_object *o;
 
+	TRY(of_extension_functions(f));
 	TRY(depend(f, object(GW_PG_LANGUAGE, GW_PLPGSQL_LANGUAGE),
 	    object(GW_PG_EXTENSION, GW_PLPGSQL_EXTENSION), EXTENSION));
 	for (size_t at = 0; (o = cl_each(f->catalog, CL_EXTENSION, &at));)

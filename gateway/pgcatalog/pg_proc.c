@@ -3,6 +3,7 @@
 #include "expr/scalar/reg.h"
 #include "expr/scalar/system_types.h"
 #include "gateway/pgcatalog/class.h"
+#include "sql/bind/extension.h"
 
 #define LANGUAGE_INTERNAL 12u
 #define SET_ROWS          1000
@@ -69,11 +70,14 @@ emit_function(struct gw_fill *f, const struct ex_func *func)
 	static const char volatility[] = {
 	    [EX_IMMUTABLE] = 'i', [EX_STABLE] = 's', [EX_VOLATILE] = 'v'};
 	const char *dot = strchr(func->name, '.');
+	const struct sql_extension_def *x = sql_extension_of(func);
+	const struct cl_object *o = x ? sql_extension_installed(f->env, x) : NULL;
+	uint32_t schema = dot ? SQL_SCHEMA_INFORMATION : SQL_SCHEMA_CATALOG;
 
-	if (str_has_prefix(str_c(func->name), STR("skaidb.")))
+	if (str_has_prefix(str_c(func->name), STR("skaidb.")) || (x && !o))
 		return NULL;
 	begin_routine(f, func->id, dot ? dot + 1 : func->name,
-	    dot ? SQL_SCHEMA_INFORMATION : SQL_SCHEMA_CATALOG, 'f');
+	    o ? o->u.extension.schema : schema, 'f');
 	gw_set_int(f, "prorows", func->set ? SET_ROWS : 0);
 	gw_set_bool(f, "proisstrict", func->strict);
 	gw_set_bool(f, "proretset", func->set != NULL);

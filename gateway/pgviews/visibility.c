@@ -3,6 +3,7 @@
 #include "expr/agg/agg.h"
 #include "gateway/pgviews/objects.h"
 #include "sql/bind/user_type.h"
+#include "sql/bind/extension.h"
 
 static bool
 has_relation(const struct cl_catalog *c, uint32_t schema, struct str name)
@@ -94,15 +95,24 @@ BODY(type_is_visible)
 	return NULL;
 }
 
-/* A function outside pg_catalog has its schema in its name. */
+/* A function outside pg_catalog has its schema or extension in its name. */
 BODY(function_is_visible)
 {
 	const struct ex_func *f = ex_func((uint32_t)args[0].u.i);
+	const struct sql_extension_def *x = f ? sql_extension_of(f) : NULL;
+	const struct cl_object *o;
+	struct gw_caller call;
 
-	UNUSED(ctx);
 	UNUSED(n);
-	if (f || ex_agg((uint32_t)args[0].u.i))
-		ex_set_bool(out, !f || !strchr(f->name, '.'));
+	if (!x) {
+		if (f || ex_agg((uint32_t)args[0].u.i))
+			ex_set_bool(out, !f || !strchr(f->name, '.'));
+		return NULL;
+	}
+	TRY(gw_caller_of(ctx, &call));
+	o = sql_extension_installed(&call.env, x);
+	if (o)
+		ex_set_bool(out, sql_extension_visible(&call.env, o));
 	return NULL;
 }
 

@@ -2,6 +2,7 @@
 #include "sql/bind/collate.h"
 #include "sql/bind/user_value.h"
 #include "sql/bind/value.h"
+#include "sql/bind/extension.h"
 
 /* This function reports the type of an unknown literal as it is. */
 #define FN_PG_TYPEOF 1410020
@@ -208,9 +209,10 @@ cast_or_field(struct sql_bind *b, const struct sql_expr *e, struct str name,
 	return sql_field_named(b, arg, e->u.call->name.name, e->position, out);
 }
 
+/* `member` is the function's name in an extension, or empty. */
 static struct err *
-bind_func(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
-    uint32_t n, struct expr **out)
+bind_func(struct sql_ectx *c, const struct sql_expr *e, struct str member,
+    struct expr **args, uint32_t n, struct expr **out)
 {
 	struct sql_bind *b = c->b;
 	const struct sql_call *call = e->u.call;
@@ -225,9 +227,14 @@ bind_func(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 	    .variadic = call->variadic,
 	};
 	const struct ex_func *f;
-	struct err *r = ex_find_call(b->arena, &form, &f);
+	struct ex_call_form in_extension = form;
+	struct err *r = NULL;
 
 	*out = NULL;
+	in_extension.name = member;
+	/* The error of the second search has the name as it was written. */
+	if (!member.len || ex_find_call(b->arena, &in_extension, &f))
+		r = ex_find_call(b->arena, &form, &f);
 	if (n == 1 && !form.names && !form.variadic)
 		TRY(cast_or_field(b, e, form.name, r ? NULL : f, args[0], out));
 	if (!*out && r)
@@ -254,10 +261,12 @@ sql_bind_call(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 {
 	const struct sql_call *call = e->u.call;
 	struct arena *a = c->b->arena;
+	struct sql_extension_call member;
 
 	TRY(check_names(c->b, e));
-	if (is_ours(&call->name))
-		return bind_func(c, e, args, n, out);
+	TRY(sql_extension_call(a, c->b->env, &call->name, &member));
+	if (is_ours(&call->name) || member.extension)
+		return bind_func(c, e, member.function, args, n, out);
 	if (call->name.schema && strcmp(call->name.schema, "pg_catalog") != 0 &&
 	    !cl_find_name(c->b->env->catalog, CL_SCHEMA, c->b->env->database,
 		str_c(call->name.schema)))
@@ -275,7 +284,7 @@ sql_bind_call(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 	}
 	if (!call->arg_names && sql_is_aggregate_call(e, n))
 		return sql_bind_aggregate(c, e, args, n, out);
-	return bind_func(c, e, args, n, out);
+	return bind_func(c, e, STR_NONE, args, n, out);
 }
 
 /* ---- CURRENT_DATE and its like ---- */

@@ -269,7 +269,7 @@ bind_method(struct indexing *x, const struct sql_create_index *ci)
 	return NULL;
 }
 
-/* Keeps the types and labels that the expressions name, which may be renamed.
+/* Keeps the types, labels and extensions that the expressions name.
  */
 static void
 note_types(struct indexing *x)
@@ -281,7 +281,8 @@ note_types(struct indexing *x)
 	x->out->references = types;
 	x->out->n_references = 0;
 	for (uint32_t i = 0; i < all.n_references; i++)
-		if (all.references[i].kind == CL_TYPE)
+		if (all.references[i].kind == CL_TYPE ||
+		    all.references[i].kind == CL_EXTENSION)
 			types[x->out->n_references++] = all.references[i];
 }
 

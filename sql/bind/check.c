@@ -175,7 +175,8 @@ sql_default_define(struct arena *a, const struct sql_env *env,
 	column->default_types = types;
 	column->n_default_types = 0;
 	for (uint32_t i = 0; i < b.env->stored->n; i++)
-		if (b.env->stored->references[i].kind == CL_TYPE)
+		if (b.env->stored->references[i].kind == CL_TYPE ||
+		    b.env->stored->references[i].kind == CL_EXTENSION)
 			types[column->n_default_types++] =
 			    b.env->stored->references[i];
 	return NULL;

@@ -202,6 +202,14 @@ sql_stored_note_type(const struct sql_env *env, const struct sql_name *n,
 }
 
 void
+sql_stored_note_extension(const struct sql_env *env, uint32_t id)
+{
+	if (env->stored && env->stored->recording)
+		append_note(env->stored, CL_EXTENSION, STR(""), STR(""))->id =
+		    id;
+}
+
+void
 sql_stored_note_column(
     const struct sql_env *env, const struct cl_table *t, uint32_t column)
 {

@@ -46,6 +46,8 @@ const struct cl_reference *sql_stored_find(
 /* Takes a note, if env is recording. */
 void sql_stored_note_relation(const struct sql_env *env,
     const struct sql_name *n, const struct cl_object *o);
+/* The text calls a function of this extension. The note has no name. */
+void sql_stored_note_extension(const struct sql_env *env, uint32_t id);
 void sql_stored_note_type(const struct sql_env *env, const struct sql_name *n,
     uint32_t oid, uint32_t schema);
 /* The text reads this column of `t`, which may be NULL. */

@@ -1,6 +1,8 @@
 /* Calls of functions and aggregates, windows and sort keys. */
 #include "expr/agg/agg.h"
 #include "sql/print/print_int.h"
+#include "sql/bind/extension.h"
+#include "sql/bind/system.h"
 
 /* ---- sort keys and windows ---- */
 
@@ -89,6 +91,32 @@ sql_print_window(struct sql_printer *p, const struct sql_window *w)
 
 /* ---- arguments ---- */
 
+static struct sql_extension_call
+member_called(struct sql_printer *p, const struct sql_call *c)
+{
+	struct sql_extension_call member;
+
+	(void)sql_extension_call(p->arena, p->bind.env, &c->name, &member);
+	return member;
+}
+
+/* The schema that the reader of the text needs before the name, or NULL. */
+static const char *
+schema_shown(struct sql_printer *p, const struct sql_call *c)
+{
+	const struct cl_object *o = member_called(p, c).extension;
+
+	if (!o)
+		return c->name.schema && strcmp(c->name.schema, "pg_catalog") != 0
+			   ? c->name.schema
+			   : NULL;
+	if (sql_extension_visible(p->session, o) &&
+	    strcmp(c->name.name, "gen_random_uuid") != 0)
+		return NULL;
+	return arena_cstr(p->arena,
+	    sql_schema_name(p->session->catalog, o->u.extension.schema));
+}
+
 /* The declared types of the arguments; false if no function or aggregate of
  * that name takes them. */
 static bool
@@ -100,7 +128,10 @@ declared_types(struct sql_printer *p, const struct sql_expr *e,
 	    str_c(c->name.name), types, e->n_args, c->arg_names, c->variadic};
 	const struct ex_func *f;
 	const struct ex_agg *g;
+	struct sql_extension_call member = member_called(p, c);
 
+	if (member.extension)
+		form.name = member.function;
 	if (!c->within_group && e->n_args <= EX_AGG_ARGS_MAX &&
 	    ex_agg_exists(form.name) &&
 	    !ex_find_agg(p->arena, form.name, types, e->n_args, &g)) {
@@ -259,12 +290,13 @@ sql_print_call(
 	bool system = c->name.schema && !strcmp(c->name.schema, "pg_catalog");
 	struct sql_phrase **given =
 	    arena_dup(p->arena, args, (e->n_args + 1) * sizeof *args);
-	const char *type = NULL;
+	const char *type = NULL, *schema;
 	struct sql_phrase *x;
 
 	if (c->form != SQL_CALL_FUNCTION)
 		return sql_phrase(
 		    p, SQL_FORM_CALL, "GROUPING(%l)", args, e->n_args);
+	schema = schema_shown(p, c);
 	if (!coerce_arguments(p, e, args) && !c->within_group)
 		type = type_called(p, e, args);
 	x = system ? special_syntax(p, e, given, args) : NULL;
@@ -272,9 +304,8 @@ sql_print_call(
 		return x;
 	if (type)
 		x = sql_phrase(p, SQL_FORM_CALL, "%s", type);
-	else if (c->name.schema && !system)
-		x = sql_phrase(
-		    p, SQL_FORM_CALL, "%i.%i", c->name.schema, c->name.name);
+	else if (schema)
+		x = sql_phrase(p, SQL_FORM_CALL, "%i.%i", schema, c->name.name);
 	else
 		x = sql_phrase(p, SQL_FORM_CALL, "%i", c->name.name);
 	add_arguments(p, x, e, args);

@@ -1,0 +1,166 @@
+/* CREATE EXTENSION and ALTER EXTENSION ... UPDATE. */
+#include "gateway/commands/index.h"
+#include "gateway/ddl/ddl_int.h"
+#include "gateway/worker/access.h"
+#include "sql/bind/extension.h"
+#include "sql/bind/system.h"
+#include "gateway/txn/temp.h"
+#include "gateway/worker/worker.h"
+
+struct request {
+	const struct sql_extension *stmt;
+	const char *schema, *version; /* NULL: not given */
+	struct cl_extension def;
+	bool created;
+};
+
+static struct err *
+read_options(struct arena *a, struct request *r)
+{
+	const struct sql_options *options = &r->stmt->options;
+
+	for (uint32_t i = 0; i < options->n; i++) {
+		const struct sql_option *o = &options->items[i];
+
+		if (sql_option_find(options, o->name) != o)
+			return err_at(ERR(a, ERRCODE_SYNTAX_ERROR,
+					  "conflicting or redundant options"),
+			    o->position);
+		if (strcmp(o->name, "schema") == 0)
+			TRY(sql_option_text(a, o, &r->schema));
+		if (strcmp(o->name, "new_version") == 0)
+			TRY(sql_option_text(a, o, &r->version));
+	}
+	return NULL;
+}
+
+static struct err *
+exists(struct arena *a, const struct request *r)
+{
+	return r->stmt->if_not_exists
+		   ? NULL
+		   : ERR(a, ERRCODE_DUPLICATE_OBJECT,
+			 "extension \"%s\" already exists", r->stmt->name);
+}
+
+static struct err *
+decide_create(struct gw_change *ch, void *arg)
+{
+	struct request *r = arg;
+	struct cl_object o = {.kind = CL_EXTENSION, .u.extension = r->def};
+
+	ch->nothing = cl_find_name(
+	    ch->catalog, CL_EXTENSION, r->def.database, r->def.name);
+	r->created = !ch->nothing;
+	if (ch->nothing)
+		return exists(ch->arena, r);
+	if (!cl_find(ch->catalog, CL_DATABASE, r->def.database) ||
+	    (r->def.schema != SQL_SCHEMA_CATALOG &&
+		!cl_find(ch->catalog, CL_SCHEMA, r->def.schema)))
+		return ERR(ch->arena, ERRCODE_INVALID_SCHEMA_NAME,
+		    "the schema was dropped");
+	o.id = o.u.extension.id = cl_ddl_ids(ch->ddl, 1);
+	cl_ddl_create(ch->ddl, &o);
+	return NULL;
+}
+
+static struct err *
+choose_schema(struct gw_portal *p, struct request *r)
+{
+	const struct sql_name name = {
+	    .schema = r->schema, .name = r->stmt->name};
+
+	if (r->schema && strcmp(r->schema, "pg_catalog") == 0) {
+		r->def.schema = SQL_SCHEMA_CATALOG;
+		return NULL;
+	}
+	TRY(gw_creation_schema(p, &name, false, &r->def.schema));
+	if (cl_id_is_temp(r->def.schema))
+		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "an extension cannot be created in a temporary schema");
+	return NULL;
+}
+
+static struct err *
+install(
+    struct gw_portal *p, struct request *r, const struct sql_extension_def *x)
+{
+	struct arena *a = p->arena;
+
+	if (r->version && strcmp(r->version, x->version) != 0)
+		return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+		    "extension \"%s\" has no installation script nor update "
+		    "path for version \"%s\"",
+		    x->name, r->version);
+	if (gw_may_create(&p->stmt, a, p->env.database, STR_NONE))
+		return err_hint(
+		    ERR(a, ERRCODE_INSUFFICIENT_PRIVILEGE,
+			"permission denied to create extension \"%s\"",
+			x->name),
+		    "Must have CREATE privilege on current database to create "
+		    "this extension.");
+	r->def = (struct cl_extension){
+	    .database = p->env.database, .name = str_c(x->name)};
+	TRY(choose_schema(p, r));
+	return gw_change_run(&p->stmt, a, decide_create, r);
+}
+
+/* An extension that this gateway's catalog shows may have been dropped through
+ * another gateway. */
+static bool
+is_installed(struct gw_portal *p, const struct sql_extension_def *x)
+{
+	if (x->always)
+		return true;
+	(void)gw_catalog_confirm(p->stmt.worker->catalog, p->stmt.deadline_us);
+	return cl_find_name(gw_temp_newest(&p->stmt), CL_EXTENSION,
+	    p->env.database, str_c(x->name));
+}
+
+static struct err *
+create(
+    struct gw_portal *p, struct request *r, const struct sql_extension_def *x)
+{
+	if (!x)
+		return err_hint(ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+				    "extension \"%s\" is not available",
+				    r->stmt->name),
+		    "The view pg_available_extensions lists the extensions "
+		    "that are built in.");
+	TRY(is_installed(p, x) ? exists(p->arena, r) : install(p, r, x));
+	if (!r->created)
+		gw_util_notice(p, ERRCODE_DUPLICATE_OBJECT,
+		    "extension \"%s\" already exists, skipping", x->name);
+	return NULL;
+}
+
+/* Each extension has one version. */
+static struct err *
+update(struct gw_portal *p, const struct request *r,
+    const struct sql_extension_def *x)
+{
+	if (!x || !is_installed(p, x))
+		return ERR(p->arena, ERRCODE_UNDEFINED_OBJECT,
+		    "extension \"%s\" does not exist", r->stmt->name);
+	if (r->version && strcmp(r->version, x->version) != 0)
+		return ERR(p->arena, ERRCODE_INVALID_PARAMETER_VALUE,
+		    "extension \"%s\" has no update path from version \"%s\" "
+		    "to version \"%s\"",
+		    x->name, x->version, r->version);
+	gw_util_notice(p, ERRCODE_SUCCESSFUL_COMPLETION,
+	    "version \"%s\" of extension \"%s\" is already installed",
+	    x->version, x->name);
+	return NULL;
+}
+
+struct err *
+gw_util_extension(struct gw_session *s, struct gw_portal *p)
+{
+	struct request r = {.stmt = &p->st->stmt->u.extension};
+	const struct sql_extension_def *x =
+	    sql_extension_named(str_c(r.stmt->name));
+
+	(void)s;
+	TRY(read_options(p->arena, &r));
+	return r.stmt->update ? update(p, &r, x) : create(p, &r, x);
+}

@@ -1,89 +1,65 @@
 /* pg_am, pg_opclass, pg_opfamily and pg_collation. */
 #include "base/map.h"
-#include "expr/scalar/oid.h"
 #include "expr/scalar/reg.h"
 #include "expr/scalar/system_types.h"
 #include "expr/text/collation.h"
 #include "gateway/pgcatalog/class.h"
+#include "sql/bind/opclass.h"
 
 #define ENCODING_ANY  (-1)
 #define ENCODING_UTF8 6
 
 /* ---- access methods ---- */
 
-static const struct {
-	uint32_t oid;
-	const char *name;
-} methods[] = {{GW_AM_HEAP, "heap"}, {GW_AM_BTREE, "btree"}, {405, "hash"},
-    {783, "gist"}, {2742, "gin"}, {3580, "brin"}, {4000, "spgist"}};
-#define N_METHODS (sizeof methods / sizeof *methods)
-
 uint32_t
 gw_am_oid(struct str name)
 {
-	for (size_t i = 0; name.len && i < N_METHODS; i++)
-		if (str_eq(name, str_c(methods[i].name)))
-			return methods[i].oid;
-	return GW_AM_BTREE;
+	const struct sql_index_method *m = sql_index_method(name);
+
+	return m ? m->oid : GW_AM_HEAP;
+}
+
+static struct err *
+emit_am(struct gw_fill *f, uint32_t oid, const char *name, char type)
+{
+	gw_set_int(f, "oid", oid);
+	gw_set_text(f, "amname", name);
+	gw_set_char(f, "amtype", type);
+	return gw_emit(f);
 }
 
 static struct err *
 fill_am(struct gw_fill *f)
 {
-	for (size_t i = 0; i < N_METHODS; i++) {
-		gw_set_int(f, "oid", methods[i].oid);
-		gw_set_text(f, "amname", methods[i].name);
-		gw_set_char(
-		    f, "amtype", methods[i].oid == GW_AM_HEAP ? 't' : 'i');
-		TRY(gw_emit(f));
-	}
+	const struct sql_index_method *m;
+
+	TRY(emit_am(f, GW_AM_HEAP, "heap", 't'));
+	for (size_t i = 0; (m = sql_index_method_at(i)); i++)
+		TRY(emit_am(f, m->oid, m->name, 'i'));
 	return NULL;
 }
 
 /* ---- operator classes ---- */
 
-static const struct opclass {
-	uint32_t oid, method;
-	const char *name;
-	uint32_t type;
-	bool is_default;
-	uint32_t family;
-	const char *family_name;
-} classes[] = {
-#define OPCLASS(...) {__VA_ARGS__},
-#include "gateway/pgcatalog/opclass.def"
-};
-#define N_CLASSES (sizeof classes / sizeof *classes)
-
-/* The type under which the default class of a type is listed. */
-static uint32_t
-class_type(uint32_t type)
-{
-	if (type == EX_VARCHAR)
-		return EX_TEXT;
-	if (type == EX_CIDR)
-		return EX_INET;
-	if (ex_is_oid_type(type))
-		return EX_OID;
-	return type == EX_INT2VECTOR ? EX_ANYARRAY : gw_type_family(type);
-}
-
 uint32_t
 gw_opclass_oid(uint32_t am, struct str name, uint32_t type)
 {
-	type = class_type(type);
-	for (const struct opclass *c = classes; c < classes + N_CLASSES; c++)
-		if (c->method == am &&
-		    (name.len ? str_eq(name, str_c(c->name))
-			      : c->is_default && c->type == type))
-			return c->oid;
-	return 0;
+	const struct sql_index_method *m;
+	const struct sql_opclass *c = NULL;
+
+	for (size_t i = 0; (m = sql_index_method_at(i)); i++)
+		if (m->oid == am)
+			c = name.len ? sql_opclass_named(m, name)
+				     : sql_default_opclass(m, type);
+	return c ? c->oid : 0;
 }
 
 static struct err *
 fill_opclass(struct gw_fill *f)
 {
-	for (const struct opclass *c = classes; c < classes + N_CLASSES; c++) {
+	const struct sql_opclass *c;
+
+	for (size_t i = 0; (c = sql_opclass_at(i)); i++) {
 		gw_set_int(f, "oid", c->oid);
 		gw_set_int(f, "opcmethod", c->method);
 		gw_set_text(f, "opcname", c->name);
@@ -100,8 +76,10 @@ fill_opclass(struct gw_fill *f)
 static struct err *
 fill_opfamily(struct gw_fill *f)
 {
-	for (const struct opclass *c = classes; c < classes + N_CLASSES; c++) {
-		if (c > classes && c[-1].family == c->family)
+	const struct sql_opclass *c;
+
+	for (size_t i = 0; (c = sql_opclass_at(i)); i++) {
+		if (i && sql_opclass_at(i - 1)->family == c->family)
 			continue;
 		gw_set_int(f, "oid", c->family);
 		gw_set_int(f, "opfmethod", c->method);

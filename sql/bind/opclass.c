@@ -1,5 +1,7 @@
 #include "sql/bind/opclass.h"
 
+#include "expr/scalar/oid.h"
+#include "expr/scalar/system_types.h"
 #include "expr/type.h"
 #include "expr/user_type.h"
 #include "sql/ast/ast_query.h"
@@ -23,8 +25,7 @@ static const struct sql_index_method methods[] = {
 };
 
 static const struct sql_opclass classes[] = {
-#define OPCLASS(oid, name, method, type, is_default)                           \
-	{oid, name, method, type, is_default},
+#define OPCLASS(...) {__VA_ARGS__},
 #include "sql/bind/opclass.def"
 #undef OPCLASS
 };
@@ -36,6 +37,12 @@ sql_index_method(struct str name)
 		if (!name.len || str_eq(name, str_c(methods[i].name)))
 			return &methods[i];
 	return NULL;
+}
+
+const struct sql_index_method *
+sql_index_method_at(size_t n)
+{
+	return n < sizeof methods / sizeof *methods ? &methods[n] : NULL;
 }
 
 const struct sql_opclass *
@@ -52,7 +59,7 @@ is_for(const struct sql_opclass *c, uint32_t type)
 		return true;
 	switch (c->type) {
 	case EX_ANYARRAY:
-		return ex_type_elem(type) != 0;
+		return ex_type_elem(type) || type == EX_INT2VECTOR;
 	case EX_ANYENUM:
 		return ex_type_kind(type) == EX_KIND_ENUM &&
 		       !ex_type_elem(type);
@@ -81,10 +88,7 @@ accepts(const struct sql_opclass *c, uint32_t type)
 	case EX_VARBIT:
 		return type == EX_BIT || type == EX_VARBIT;
 	case EX_OID:
-		return type == EX_OID || type == EX_INT4 ||
-		       (type < CL_ID_FIRST && ex_type(type) &&
-			   str_has_prefix(
-			       str_c(ex_type(type)->name), STR("reg")));
+		return type == EX_OID || type == EX_INT4 || ex_is_oid_type(type);
 	default:
 		return is_for(c, type);
 	}
@@ -106,8 +110,8 @@ sql_default_opclass(const struct sql_index_method *m, uint32_t type)
 	return compatible;
 }
 
-static const struct sql_opclass *
-class_named(const struct sql_index_method *m, struct str name)
+const struct sql_opclass *
+sql_opclass_named(const struct sql_index_method *m, struct str name)
 {
 	const struct sql_opclass *c;
 
@@ -115,18 +119,6 @@ class_named(const struct sql_index_method *m, struct str name)
 		if (c->method == m->oid && str_eq(name, str_c(c->name)))
 			break;
 	return c;
-}
-
-const struct sql_opclass *
-sql_index_opclass(const struct cl_index *x, uint32_t column)
-{
-	const struct sql_index_method *m = sql_index_method(x->method);
-	const struct cl_index_column *c = &x->columns[column];
-
-	if (!m)
-		return NULL;
-	return c->opclass.len ? class_named(m, c->opclass)
-			      : sql_default_opclass(m, c->type);
 }
 
 struct err *
@@ -149,7 +141,7 @@ sql_check_opclass(struct arena *a, const struct sql_index_method *m,
 	written = name->schema
 		      ? arena_printf(a, "%s.%s", name->schema, name->name)
 		      : name->name;
-	c = class_named(m, str_c(name->name));
+	c = sql_opclass_named(m, str_c(name->name));
 	if (!c || (name->schema && strcmp(name->schema, "pg_catalog") != 0))
 		return ERR(a, ERRCODE_UNDEFINED_OBJECT,
 		    "operator class \"%s\" does not exist for access method "

@@ -20,16 +20,19 @@ struct sql_opclass {
 	uint32_t method; /* OID */
 	uint32_t type;   /* may be polymorphic */
 	bool is_default;
+	uint32_t family;
+	const char *family_name;
 };
 
 /* An empty name means btree. Returns NULL if there is no such method. */
 const struct sql_index_method *sql_index_method(struct str name);
+/* Returns the n-th method, or NULL past the end. */
+const struct sql_index_method *sql_index_method_at(size_t n);
 /* Returns the n-th class, or NULL past the end. */
 const struct sql_opclass *sql_opclass_at(size_t n);
-/* Returns the class of a column of an index. It is NULL only for a column of an
- * open table whose type has no default class. */
-const struct sql_opclass *sql_index_opclass(
-    const struct cl_index *x, uint32_t column);
+/* Returns NULL if the method has no class of that name. */
+const struct sql_opclass *sql_opclass_named(
+    const struct sql_index_method *m, struct str name);
 /* Returns NULL if the type has no default class for the method. */
 const struct sql_opclass *sql_default_opclass(
     const struct sql_index_method *m, uint32_t type);

@@ -4,6 +4,7 @@
 #include <openssl/hmac.h>
 
 #include "expr/func_int.h"
+#include "expr/scalar/crypto.h"
 
 #define UUID_BYTES       16
 #define RANDOM_BYTES_MAX 1024
@@ -231,3 +232,9 @@ static const struct ex_func funcs[] = {
     NAMED(1474029, "uuid-ossp.uuid_generate_v5", uuid_sha1),
 };
 EX_FUNCS(ex_funcs_crypto);
+
+const struct ex_func *
+ex_extension_func_at(size_t n)
+{
+	return n < sizeof funcs / sizeof *funcs ? &funcs[n] : NULL;
+}

@@ -3,6 +3,7 @@
 #include "gateway/pgcatalog/class.h"
 #include "sql/bind/user_type.h"
 #include "sql/bind/extension.h"
+#include "expr/scalar/crypto.h"
 
 enum { NORMAL = 'n', AUTOMATIC = 'a', INTERNAL = 'i', EXTENSION = 'e' };
 
@@ -268,8 +269,9 @@ of_type(struct gw_fill *f, const struct cl_object *o)
 static struct err *
 of_extension_functions(struct gw_fill *f)
 {
-	for (size_t i = 0; i < ex_funcs_crypto.n; i++) {
-		const struct ex_func *func = &ex_funcs_crypto.p[i];
+	const struct ex_func *func;
+
+	for (size_t i = 0; (func = ex_extension_func_at(i)); i++) {
 		const struct cl_object *o =
 		    sql_extension_installed(f->env, sql_extension_of(func));
 

@@ -1,6 +1,6 @@
 #include "sql/bind/extension.h"
 
-#include "expr/func_int.h"
+#include "expr/scalar/crypto.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system.h"
 
@@ -63,10 +63,12 @@ sql_extension_visible(
 static const struct ex_func *
 function_named(const char *name)
 {
-	for (size_t i = 0; i < ex_funcs_crypto.n; i++)
-		if (!strcmp(strchr(ex_funcs_crypto.p[i].name, '.') + 1, name))
-			return &ex_funcs_crypto.p[i];
-	return NULL;
+	const struct ex_func *f;
+
+	for (size_t i = 0; (f = ex_extension_func_at(i)); i++)
+		if (!strcmp(strchr(f->name, '.') + 1, name))
+			break;
+	return f;
 }
 
 static bool

@@ -1,5 +1,6 @@
-/* The functions of the extensions pgcrypto and uuid-ossp. Their names start with
- * that of the extension; sql/bind/extension.h decides where they are visible. */
+/* The functions of the extensions pgcrypto and uuid-ossp. Their names start
+ * with that of the extension; sql/bind/extension.h decides where they are
+ * visible. */
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 

@@ -1,11 +1,11 @@
 /* CREATE EXTENSION and ALTER EXTENSION ... UPDATE. */
 #include "gateway/commands/index.h"
 #include "gateway/ddl/ddl_int.h"
+#include "gateway/txn/temp.h"
 #include "gateway/worker/access.h"
+#include "gateway/worker/worker.h"
 #include "sql/bind/extension.h"
 #include "sql/bind/system.h"
-#include "gateway/txn/temp.h"
-#include "gateway/worker/worker.h"
 
 struct request {
 	const struct sql_extension *stmt;
@@ -122,9 +122,9 @@ create(
     struct gw_portal *p, struct request *r, const struct sql_extension_def *x)
 {
 	if (!x)
-		return err_hint(ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-				    "extension \"%s\" is not available",
-				    r->stmt->name),
+		return err_hint(
+		    ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+			"extension \"%s\" is not available", r->stmt->name),
 		    "The view pg_available_extensions lists the extensions "
 		    "that are built in.");
 	TRY(is_installed(p, x) ? exists(p->arena, r) : install(p, r, x));

@@ -144,8 +144,8 @@ describe_object(const struct dropping *x, const struct cl_object *o)
 		    STR_FMT(o->u.foreign.name),
 		    name_of(x, cl_find(c, CL_TABLE, o->u.foreign.table)));
 	if (o->kind == CL_EXTENSION)
-		return arena_printf(x->ch->own, "extension %.*s",
-		    STR_FMT(o->u.extension.name));
+		return arena_printf(
+		    x->ch->own, "extension %.*s", STR_FMT(o->u.extension.name));
 	if (o->kind == CL_SCHEMA)
 		return arena_printf(
 		    x->ch->own, "schema %.*s", STR_FMT(o->u.schema.name));

@@ -4,8 +4,8 @@
 
 #include "cluster/oid.h"
 #include "sql/bind/stored.h"
-#include "sql/bind/user_type.h"
 #include "sql/bind/system.h"
+#include "sql/bind/user_type.h"
 
 struct collector {
 	struct arena *arena;

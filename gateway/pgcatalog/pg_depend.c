@@ -1,9 +1,9 @@
 /* pg_depend and pg_shdepend. As in PostgreSQL, a dependency on a built-in
  * object has no row. */
-#include "gateway/pgcatalog/class.h"
-#include "sql/bind/user_type.h"
-#include "sql/bind/extension.h"
 #include "expr/scalar/crypto.h"
+#include "gateway/pgcatalog/class.h"
+#include "sql/bind/extension.h"
+#include "sql/bind/user_type.h"
 
 enum { NORMAL = 'n', AUTOMATIC = 'a', INTERNAL = 'i', EXTENSION = 'e' };
 

@@ -72,8 +72,7 @@ static const struct gw_relation relations[] = {
 	.columns = "oid oid!, extname name!, extowner oid!, extnamespace oid!, "
 		   "extrelocatable bool!, extversion text!, extconfig oid[], "
 		   "extcondition text[]",
-	.fill = fill_extension,
-	.rows = 2},
+	.fill = fill_extension, .rows = 2},
     {.oid = 12081,
 	.name = "pg_available_extensions",
 	.columns = "name name, default_version text, installed_version text, "

@@ -71,7 +71,8 @@ emit_function(struct gw_fill *f, const struct ex_func *func)
 	    [EX_IMMUTABLE] = 'i', [EX_STABLE] = 's', [EX_VOLATILE] = 'v'};
 	const char *dot = strchr(func->name, '.');
 	const struct sql_extension_def *x = sql_extension_of(func);
-	const struct cl_object *o = x ? sql_extension_installed(f->env, x) : NULL;
+	const struct cl_object *o =
+	    x ? sql_extension_installed(f->env, x) : NULL;
 	uint32_t schema = dot ? SQL_SCHEMA_INFORMATION : SQL_SCHEMA_CATALOG;
 
 	if (str_has_prefix(str_c(func->name), STR("skaidb.")) || (x && !o))

@@ -2,8 +2,8 @@
  * returns NULL for an OID that is not of its kind. */
 #include "expr/agg/agg.h"
 #include "gateway/pgviews/objects.h"
-#include "sql/bind/user_type.h"
 #include "sql/bind/extension.h"
+#include "sql/bind/user_type.h"
 
 static bool
 has_relation(const struct cl_catalog *c, uint32_t schema, struct str name)

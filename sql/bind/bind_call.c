@@ -1,8 +1,8 @@
 /* Calls of functions. */
 #include "sql/bind/collate.h"
+#include "sql/bind/extension.h"
 #include "sql/bind/user_value.h"
 #include "sql/bind/value.h"
-#include "sql/bind/extension.h"
 
 /* This function reports the type of an unknown literal as it is. */
 #define FN_PG_TYPEOF 1410020

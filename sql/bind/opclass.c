@@ -88,7 +88,8 @@ accepts(const struct sql_opclass *c, uint32_t type)
 	case EX_VARBIT:
 		return type == EX_BIT || type == EX_VARBIT;
 	case EX_OID:
-		return type == EX_OID || type == EX_INT4 || ex_is_oid_type(type);
+		return type == EX_OID || type == EX_INT4 ||
+		       ex_is_oid_type(type);
 	default:
 		return is_for(c, type);
 	}

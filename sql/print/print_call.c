@@ -1,8 +1,8 @@
 /* Calls of functions and aggregates, windows and sort keys. */
 #include "expr/agg/agg.h"
-#include "sql/print/print_int.h"
 #include "sql/bind/extension.h"
 #include "sql/bind/system.h"
+#include "sql/print/print_int.h"
 
 /* ---- sort keys and windows ---- */
 
@@ -107,7 +107,8 @@ schema_shown(struct sql_printer *p, const struct sql_call *c)
 	const struct cl_object *o = member_called(p, c).extension;
 
 	if (!o)
-		return c->name.schema && strcmp(c->name.schema, "pg_catalog") != 0
+		return c->name.schema &&
+			       strcmp(c->name.schema, "pg_catalog") != 0
 			   ? c->name.schema
 			   : NULL;
 	if (sql_extension_visible(p->session, o) &&

@@ -32,6 +32,8 @@ typedef struct err *gw_alter_binder(
 
 /* ---- alter_run.c ---- */
 
+/* Sets x->t and the portal's snapshot to the newest ones. */
+struct err *gw_alter_refresh(struct gw_alter_run *x, uint32_t table);
 /* Makes the rest of the statement one transaction. */
 struct err *gw_alter_atomic(struct gw_alter_run *x);
 /* Runs the rewrite and the list, and updates x->t and the portal's snapshot. */
@@ -126,7 +128,7 @@ struct err *gw_rename_column(struct gw_portal *p);
 /* ALTER TYPE ... ADD, DROP and ALTER ATTRIBUTE. */
 struct err *gw_alter_attributes(struct gw_portal *p);
 /* 0A000 if stored SQL may select the field from a value of the row type of a
- * table, view or composite type. NULL stands for any field. */
+ * table, view or composite type. */
 struct err *gw_field_unused(
     struct gw_change *ch, const struct cl_object *o, const char *field);
 /* 42P16 if the column would put the table or type `owner` inside itself. */
@@ -136,6 +138,18 @@ struct err *gw_check_not_recursive(struct arena *a,
 /* Finds the composite type that the statement may alter. */
 struct err *gw_find_composite(struct gw_portal *p, const struct sql_name *n,
     const struct cl_object **out);
+
+/* ---- alter_reshape.c ---- */
+
+/* Plans the rewrites for a table or composite type `o` whose columns become
+ * those of `after`. *out is NULL if no table stores its values. 0A000 if stored
+ * SQL rests on the old fields. */
+struct gw_reshaping;
+struct err *gw_reshape_plan(struct gw_change *ch, const struct sql_env *env,
+    const struct cl_object *o, const struct cl_table *after,
+    struct gw_reshaping **out);
+/* Runs them, after that change and in its transaction. */
+struct err *gw_reshape_run(struct gw_portal *p, struct gw_reshaping *r);
 
 /* ---- alter_storage.c ---- */
 

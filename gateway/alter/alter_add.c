@@ -11,6 +11,7 @@ struct adding {
 	struct gw_column_spec spec;
 	bool rewrite; /* each row gets a value of its own, or must be checked */
 	bool skipped;
+	struct gw_reshaping *stored; /* values of the row type, or NULL */
 };
 
 static bool
@@ -62,6 +63,19 @@ define_value(struct gw_edit *e, struct adding *x, struct cl_column *c)
 	    e->a, &e->env, e->table, c, x->spec.generated, generated));
 }
 
+/* Stored values of the table's row type can gain only a NULL field. */
+static struct err *
+plan_row_type(struct gw_edit *e, struct adding *x, const struct cl_column *c)
+{
+	const struct cl_object *old =
+	    cl_find(e->ch->catalog, CL_TABLE, e->table->id);
+
+	if (x->rewrite || c->missing.len)
+		TRY(gw_row_type_unstored(e->a, e->ch->catalog, old));
+	TRY(gw_reshape_plan(e->ch, &e->env, old, e->table, &x->stored));
+	return x->stored ? gw_alter_atomic(e->run) : NULL;
+}
+
 static struct err *
 append_column(struct gw_edit *e)
 {
@@ -83,9 +97,7 @@ append_column(struct gw_edit *e)
 	t->n_columns++;
 	TRY(gw_check_not_recursive(e->a, e->ch->catalog, t->id, c));
 	TRY(define_value(e, x, c));
-	/* Stored values of the row type would lack the new field. */
-	return gw_row_type_unstored(
-	    e->a, e->ch->catalog, cl_find(e->ch->catalog, CL_TABLE, t->id));
+	return plan_row_type(e, x, c);
 }
 
 static struct err *
@@ -160,6 +172,10 @@ gw_alter_add_column(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 	TRY(gw_alter_edit(x, cmd, append_column, &add));
 	if (add.skipped)
 		return NULL;
+	if (add.stored) {
+		TRY(gw_reshape_run(x->p, add.stored));
+		TRY(gw_alter_refresh(x, x->t->id));
+	}
 	append_constraints(x, cmd->column);
 	if (add.rewrite)
 		return fill_rows(x, cmd->name);

@@ -1,8 +1,8 @@
-/* ADD, DROP and ALTER ATTRIBUTE of a composite type. Stored records list their
- * fields by position, so the type must not be in use. */
+/* ADD, DROP and ALTER ATTRIBUTE of a composite type. */
 #include "gateway/alter/alter.h"
 #include "gateway/ddl/ddl_define.h"
 #include "gateway/ddl/depend.h"
+#include "gateway/ddl/pending.h"
 #include "sql/bind/user_type.h"
 
 struct err *
@@ -52,7 +52,7 @@ names_field(struct arena *a, const struct cl_object *o, struct str field)
 }
 
 /* Returns an object that can reach values of the row type of `o` and has the
- * field's name in its text; with an empty name, any object but a type. */
+ * field's name in its text. */
 static const struct cl_object *
 find_user(struct gw_change *ch, const struct cl_object *o, struct str field)
 {
@@ -70,9 +70,7 @@ find_user(struct gw_change *ch, const struct cl_object *o, struct str field)
 			if ((id == o->id && !d->type) ||
 			    map_get(seen, MAP_KEY(&d->object->id)))
 				continue;
-			if (field.len ? names_field(ch->own, d->object, field)
-				      : d->object->kind != CL_TYPE ||
-					    d->object->u.type.n_checks)
+			if (names_field(ch->own, d->object, field))
 				return d->object;
 			map_put(seen, MAP_KEY(&d->object->id), seen);
 			pending[n++] = d->object->id;
@@ -106,6 +104,7 @@ struct changing {
 	struct cl_table shape; /* the type's name and fields */
 	struct cl_column *fields;
 	bool *skipped; /* by sub-command */
+	struct gw_reshaping *stored;
 };
 
 static struct err *
@@ -201,6 +200,7 @@ decide(struct gw_change *ch, void *arg)
 	struct changing *x = arg;
 	const struct sql_alter_table *at = &x->p->st->stmt->u.alter_table;
 	const struct cl_object *old = cl_find(ch->catalog, CL_TYPE, x->id);
+	struct sql_env env = x->p->env;
 	struct cl_object o;
 
 	if (!old)
@@ -222,8 +222,11 @@ decide(struct gw_change *ch, void *arg)
 	for (uint32_t i = 0; i < x->shape.n_columns; i++)
 		TRY(gw_check_not_recursive(
 		    ch->arena, ch->catalog, o.id, &x->fields[i]));
-	TRY(gw_row_type_unstored(ch->arena, ch->catalog, old));
-	TRY(gw_field_unused(ch, old, NULL));
+	for (uint32_t i = 0; i < at->n_cmds; i++)
+		if (at->cmds[i].kind == SQL_ALTER_COLUMN_TYPE)
+			TRY(gw_row_type_unstored(ch->arena, ch->catalog, old));
+	env.catalog = ch->catalog;
+	TRY(gw_reshape_plan(ch, &env, old, &x->shape, &x->stored));
 	o.u.type.fields = x->fields;
 	o.u.type.n_fields = x->shape.n_columns;
 	TRY(gw_dependencies_check(ch->arena, ch->catalog, &o));
@@ -241,7 +244,9 @@ gw_alter_attributes(struct gw_portal *p)
 
 	TRY(gw_find_composite(p, &at->table, &o));
 	x.id = o->id;
+	TRY(gw_pending_begin(&p->stmt, p->arena));
 	TRY(gw_change_run(&p->stmt, p->arena, decide, &x));
+	TRY(gw_reshape_run(p, x.stored));
 	for (uint32_t i = 0; i < at->n_cmds; i++)
 		if (x.skipped[i])
 			gw_util_notice(p, ERRCODE_SUCCESSFUL_COMPLETION,

@@ -15,8 +15,8 @@ dropped_meanwhile(struct arena *a)
 	    "the table was dropped while the statement ran");
 }
 
-static struct err *
-refresh(struct gw_alter_run *x, uint32_t id)
+struct err *
+gw_alter_refresh(struct gw_alter_run *x, uint32_t id)
 {
 	struct cl_catalog *now = cl_catalog_ref(gw_temp_newest(&x->p->stmt));
 	const struct cl_table *t = cl_catalog_table(now, id);
@@ -46,7 +46,7 @@ gw_alter_flush(struct gw_alter_run *x)
 	x->n = 0;
 	if (rewrite && gw_rewrite_wanted(rewrite)) {
 		TRY(gw_rewrite_run(&x->p->stmt, rewrite, &id));
-		TRY(refresh(x, id));
+		TRY(gw_alter_refresh(x, id));
 	}
 	if (!n)
 		return NULL;
@@ -55,7 +55,7 @@ gw_alter_flush(struct gw_alter_run *x)
 		gw_session_notice(x->p->session, x->cascaded);
 	x->cascaded = NULL;
 	/* Outside a transaction the change is complete, whatever follows it. */
-	(void)refresh(x, id);
+	(void)gw_alter_refresh(x, id);
 	return NULL;
 }
 
@@ -152,7 +152,7 @@ run_edit(struct editing *x)
 	TRY(gw_change_run(&run->p->stmt, run->a, decide_ev, x));
 	if (x->e.notice)
 		gw_session_notice(run->p->session, x->e.notice);
-	(void)refresh(run, run->t->id);
+	(void)gw_alter_refresh(run, run->t->id);
 	return NULL;
 }
 

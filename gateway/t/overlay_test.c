@@ -232,6 +232,7 @@ static struct sql_source *
 source_of(struct play *p)
 {
 	bench_stmt(p->b, 5000000);
+	p->env.catalog = p->b->stmt.catalog;
 	return gw_overlay_source_new(
 	    p->arena, &p->b->stmt, p->o, &p->rules, &p->env);
 }

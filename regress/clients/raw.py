@@ -314,6 +314,15 @@ def values_that_are_bound_to_declare_are_the_cursors():
 
 
 @claim
+def a_parameter_may_name_a_type_or_a_schema():
+    c = w.Conn()
+    c.send(w.parse("select $1::regtype::oid, $2::regnamespace::oid"),
+           w.bind(["text", "pg_catalog"]), w.execute(), w.SYNC)
+    got = c.until_ready()
+    equal((w.error(got), w.rows(got)), ({}, [[b"25", b"11"]]))
+
+
+@claim
 def parameters_in_prepare_are_not_the_clients():
     c = w.Conn()
     c.send(w.parse("prepare inside as select $1 + 1", "p"),

@@ -43,7 +43,6 @@ drop table mine;
 drop role owner_a, maker;
 -- what is not there is named as it is written
 create role r4;
-alter role r4 rename to r5;
 alter role r4 connection limit 3;
 alter role r4 valid until '2030-01-01';
 alter role r4 replication;

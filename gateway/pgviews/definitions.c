@@ -266,15 +266,16 @@ BODY(get_constraintdef)
 
 	TRY(gw_caller_of(ctx, &call));
 	buf_init(&b, ctx->arena);
-	c = gw_class_of(ctx->arena, &call.env, oid);
-	if (c.kind == 'i' && c.index->constraint) {
-		put_key_constraint(&b, c.table, c.index);
-	} else if ((check = sql_check_by_oid(call.catalog, oid, &o))) {
+	if ((check = sql_check_by_oid(call.catalog, oid, &o))) {
 		TRY(gw_check_condition(&p, o, check, &text));
 		buf_printf(&b, "CHECK (%.*s)%s", STR_FMT(text),
 		    check->validated ? "" : " NOT VALID");
 	} else if ((o = gw_foreign_by_oid(call.catalog, oid))) {
 		put_foreign_key(&p, &b, &o->u.foreign);
+	} else {
+		c = gw_class_of(ctx->arena, &call.env, oid);
+		if (c.kind == 'i' && c.index->constraint)
+			put_key_constraint(&b, c.table, c.index);
 	}
 	if (b.len)
 		ex_set_str(out, buf_view(&b));

@@ -1,6 +1,40 @@
 /* The views that list relations by name, and those about character sets. */
 #include "gateway/pgviews/standard.h"
 
+static struct err *
+emit_index(struct gw_fill *f, const struct gw_pg_class *c)
+{
+	struct sql_print p = {f->scratch, f->env, false};
+	struct str text;
+
+	gw_set_str(f, "schemaname", sql_schema_name(f->catalog, c->schema));
+	gw_set_str(f, "tablename", c->table->name);
+	gw_set_str(f, "indexname", c->name);
+	if (gw_wants(f, "indexdef")) {
+		TRY(gw_index_definition(&p, c->table,
+		    c->index ? c->index : gw_key_as_index(f->scratch, c->table), 0,
+		    &text));
+		gw_set_str(f, "indexdef", text);
+	}
+	return gw_emit(f);
+}
+
+static struct err *
+emit_indexes(struct gw_fill *f, const struct gw_class *c)
+{
+	struct gw_pg_class table;
+
+	if (!c->table || !gw_class_by_oid(f->env, cl_table_oid(c->table), &table))
+		return NULL;
+	return gw_each_index_of(f, &table, emit_index);
+}
+
+static struct err *
+fill_indexes(struct gw_fill *f)
+{
+	return gw_each_relation(f, "r", "tablename", emit_indexes);
+}
+
 #define CLASSES "FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace"
 
 static const struct gw_relation relations[] = {
@@ -27,13 +61,10 @@ static const struct gw_relation relations[] = {
     {.oid = 12043,
 	.name = "pg_indexes",
 	.columns =
-	    "schemaname name, tablename name, indexname name, tablespace "
+	    "schemaname name, tablename name*, indexname name, tablespace "
 	    "name, indexdef text",
-	.query = "SELECT nspname AS schemaname, c.relname AS tablename, "
-		 "x.relname AS indexname, pg_get_indexdef(indexrelid) AS "
-		 "indexdef " CLASSES
-		 " JOIN pg_index ON indrelid = c.oid JOIN pg_class x ON x.oid "
-		 "= indexrelid"},
+	.fill = fill_indexes,
+.rows = 2000},
     {.oid = 13227,
 	.schema = INFORMATION,
 	.name = "information_schema_catalog_name",

@@ -121,6 +121,7 @@ needs_parentheses(
 			return !precedence || x->precedence < precedence;
 		return !logic;
 	case SQL_FORM_TEST:
+	case SQL_FORM_SUBQUERY:
 		return !logic;
 	case SQL_FORM_AND:
 	case SQL_FORM_NOT:

@@ -11,7 +11,7 @@ sql_print_key(
     struct sql_printer *p, struct sql_phrase *x, const struct sql_order *o)
 {
 	bool bare = x->form == SQL_FORM_COLUMN ||
-		    x->form == SQL_FORM_CONSTANT ||
+		    x->form == SQL_FORM_CONSTANT || x->form == SQL_FORM_SUBQUERY ||
 		    (!p->pretty && x->form != SQL_FORM_CALL);
 
 	x = sql_phrase(p, SQL_FORM_ATOM, bare ? "%p" : "(%p)", x);
@@ -36,14 +36,23 @@ key_of(
 	    p, sql_print_settled(p, sql_print_expr(p, e), EX_TEXT), o);
 }
 
+/* With DISTINCT, a sort key must be written as the argument that it repeats. */
 static struct sql_phrase *
-order_by(struct sql_printer *p, const struct sql_orders *order)
+order_by(struct sql_printer *p, const struct sql_orders *order,
+    const struct sql_expr *call, struct sql_phrase *const *args)
 {
 	struct sql_phrase *x = sql_phrase(p, SQL_FORM_ATOM, "ORDER BY ");
 
-	for (uint32_t i = 0; i < order->n; i++)
-		sql_phrase_add(p, x, i ? ", %p" : "%p",
-		    key_of(p, order->items[i].expr, &order->items[i]));
+	for (uint32_t i = 0; i < order->n; i++) {
+		const struct sql_order *o = &order->items[i];
+		struct sql_phrase *key = NULL;
+
+		for (uint32_t k = 0; call && k < call->n_args; k++)
+			if (sql_expr_equal(o->expr, call->args[k]))
+				key = sql_print_key(p, args[k], o);
+		sql_phrase_add(
+		    p, x, i ? ", %p" : "%p", key ? key : key_of(p, o->expr, o));
+	}
 	return x;
 }
 
@@ -81,7 +90,7 @@ sql_print_window(struct sql_printer *p, const struct sql_window *w)
 		    key_of(p, w->partition.items[i], NULL));
 	if (w->order.n)
 		sql_phrase_add(
-		    p, x, x->n ? " %p" : "%p", order_by(p, &w->order));
+		    p, x, x->n ? " %p" : "%p", order_by(p, &w->order, NULL, NULL));
 	if (w->has_frame)
 		sql_phrase_add(p, x, "%s%s BETWEEN %p AND %p%s",
 		    x->n ? " " : "", units[w->frame.unit], frame_bound(p, w, 0),
@@ -279,7 +288,7 @@ add_arguments(struct sql_printer *p, struct sql_phrase *x,
 	if (c->order.n)
 		sql_phrase_add(p, x,
 		    c->within_group ? ") WITHIN GROUP (%p" : " %p",
-		    order_by(p, &c->order));
+		    order_by(p, &c->order, c->distinct ? e : NULL, args));
 	sql_phrase_add(p, x, ")");
 }
 

@@ -262,15 +262,17 @@ static struct sql_phrase *
 array(struct sql_printer *p, const struct sql_expr *e, struct sql_phrase **args)
 {
 	struct sql_traced_type whole = type_of(p, e);
+	uint32_t element = ex_type_elem(whole.type);
 
 	if (!e->n_args)
 		return sql_phrase(p, SQL_FORM_ATOM, "ARRAY[]::%s",
 		    sql_print_type(p->arena, whole.type, whole.typmod));
+	/* One array among them makes all of them rows of the result. */
+	for (uint32_t i = 0; i < e->n_args; i++)
+		if (ex_type_elem(args[i]->value.type))
+			element = whole.type;
 	for (uint32_t i = 0; whole.type && i < e->n_args; i++) {
-		struct sql_traced_type each = {.typmod = whole.typmod,
-		    .type = ex_type_elem(args[i]->value.type)
-				? whole.type
-				: ex_type_elem(whole.type)};
+		struct sql_traced_type each = {.type = element, .typmod = whole.typmod};
 
 		args[i] = each.typmod < 0 || whole.domain
 			      ? branch(p, args[i],
@@ -337,7 +339,7 @@ subquery(
 	const char *op = e->u.query.op.name ? e->u.query.op.name : "=";
 
 	if (e->kind == SQL_E_SUBQUERY)
-		return sql_phrase(p, SQL_FORM_TEST, "(%p)", q);
+		return sql_phrase(p, SQL_FORM_SUBQUERY, "(%p)", q);
 	if (e->kind == SQL_E_ARRAY_SUBQUERY)
 		return sql_phrase(p, SQL_FORM_TEST, "ARRAY(%p)", q);
 	if (e->kind == SQL_E_EXISTS)
@@ -388,7 +390,7 @@ node(struct sql_printer *p, const struct sql_expr *e, struct sql_phrase **args)
 	else if (e->kind <= SQL_E_VALUE_FUNC)
 		x = sql_phrase(
 		    p, SQL_FORM_CALL, "%s", sql_deparse(p->arena, e));
-	else if (sql_is_subquery(e))
+	else if (e->kind >= SQL_E_SUBQUERY)
 		x = subquery(p, e, args);
 	else
 		x = printers[e->kind](p, e, args);

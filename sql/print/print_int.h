@@ -16,7 +16,8 @@ enum sql_form {
 	SQL_FORM_SUBSCRIPT,
 	SQL_FORM_CAST,
 	SQL_FORM_OPERATOR,
-	SQL_FORM_TEST, /* IS ..., or a subquery */
+	SQL_FORM_TEST, /* IS ..., or a test on a subquery */
+	SQL_FORM_SUBQUERY,
 	SQL_FORM_AND,
 	SQL_FORM_OR,
 	SQL_FORM_NOT,
@@ -98,6 +99,9 @@ struct sql_phrase *sql_print_coerced(
 /* Gives a type only to a literal that has none. */
 struct sql_phrase *sql_print_settled(
     struct sql_printer *p, struct sql_phrase *x, uint32_t type);
+/* The same with a typmod, by which an interval literal is read. */
+struct sql_phrase *sql_print_settled_as(
+    struct sql_printer *p, struct sql_phrase *x, uint32_t type, int32_t typmod);
 struct sql_phrase *sql_print_cast(
     struct sql_printer *p, struct sql_phrase *x, struct sql_traced_type to);
 

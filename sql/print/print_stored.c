@@ -50,6 +50,8 @@ struct expression {
 static struct sql_phrase *
 assigned(struct sql_printer *p, struct sql_phrase *x, struct sql_traced_type to)
 {
+	if (x->untyped && to.type == EX_INTERVAL && !to.domain)
+		return sql_print_cast(p, x, to);
 	x = sql_print_settled(p, x, to.type);
 	if (x->fields && x->value.type == EX_RECORD && to.type != EX_RECORD &&
 	    ex_type_is_record(to.type))

@@ -55,15 +55,15 @@ stands_alone(uint32_t type, const char *text)
 }
 
 /* The value as the session writes it. The stored settings read the literal, and
- * its notes resolve enum labels and relation names. */
+ * its notes resolve enum labels and relation names. NULL if that fails. */
 static const char *
-normalized(struct sql_printer *p, const char *text, uint32_t type)
+normalized(struct sql_printer *p, const char *text, uint32_t type, int32_t typmod)
 {
 	struct buf b;
 	struct val v;
 
-	if (ex_in(p->arena, p->bind.env->ex, type, -1, str_c(text), &v))
-		return text;
+	if (ex_in(p->arena, p->bind.env->ex, type, typmod, str_c(text), &v))
+		return NULL;
 	if (type == EX_BOOL)
 		return v.u.b ? "true" : "false";
 	buf_init(&b, p->arena);
@@ -73,13 +73,14 @@ normalized(struct sql_printer *p, const char *text, uint32_t type)
 
 /* `text` is NULL for NULL. */
 static struct sql_phrase *
-typed_constant(struct sql_printer *p, const char *text, uint32_t type)
+typed_constant(struct sql_printer *p, const char *text, uint32_t type, int32_t typmod)
 {
+	const char *normal = text ? normalized(p, text, type, typmod) : NULL;
 	struct sql_phrase *bare, *x;
 	bool alone;
 
-	text = text ? normalized(p, text, type) : NULL;
-	alone = text && (type == EX_BOOL || stands_alone(type, text));
+	text = normal ? normal : text;
+	alone = normal && (type == EX_BOOL || stands_alone(type, text));
 	bare = sql_phrase(p, SQL_FORM_CONSTANT, "%s",
 	    !text   ? "NULL"
 	    : alone ? text
@@ -109,15 +110,15 @@ sql_print_constant(struct sql_printer *p, const struct sql_expr *e)
 {
 	switch (e->kind) {
 	case SQL_E_BOOL:
-		return typed_constant(p, e->u.boolean ? "t" : "f", EX_BOOL);
+		return typed_constant(p, e->u.boolean ? "t" : "f", EX_BOOL, -1);
 	case SQL_E_INT:
 		return typed_constant(p,
 		    arena_printf(p->arena, "%lld", (long long)e->u.integer),
-		    e->u.integer == (int32_t)e->u.integer ? EX_INT4 : EX_INT8);
+		    e->u.integer == (int32_t)e->u.integer ? EX_INT4 : EX_INT8, -1);
 	case SQL_E_NUMERIC:
-		return typed_constant(p, e->u.text, EX_NUMERIC);
+		return typed_constant(p, e->u.text, EX_NUMERIC, -1);
 	case SQL_E_BITS:
-		return typed_constant(p, e->u.text, EX_BIT);
+		return typed_constant(p, e->u.text, EX_BIT, -1);
 	default:
 		return untyped_constant(
 		    p, e->kind == SQL_E_STRING ? e->u.text : NULL);
@@ -134,11 +135,20 @@ is_concrete(uint32_t type)
 }
 
 struct sql_phrase *
-sql_print_settled(struct sql_printer *p, struct sql_phrase *x, uint32_t type)
+sql_print_settled_as(
+    struct sql_printer *p, struct sql_phrase *x, uint32_t type, int32_t typmod)
 {
+	bool interval = type == EX_INTERVAL || ex_type_elem(type) == EX_INTERVAL;
+
 	if (!x->untyped || !is_concrete(type))
 		return x;
-	return typed_constant(p, x->literal, type);
+	return typed_constant(p, x->literal, type, interval ? typmod : -1);
+}
+
+struct sql_phrase *
+sql_print_settled(struct sql_printer *p, struct sql_phrase *x, uint32_t type)
+{
+	return sql_print_settled_as(p, x, type, -1);
 }
 
 /* ROW(...) cast to a composite type: the fields are cast one by one. */
@@ -168,7 +178,7 @@ sql_print_cast(
 {
 	struct sql_phrase *cast;
 
-	x = sql_print_settled(p, x, to.type);
+	x = sql_print_settled_as(p, x, to.type, to.typmod);
 	if (x->fields && to.type != EX_RECORD && ex_type_is_record(to.type))
 		x = typed_row(p, x, to.type);
 	if (x->value.type == to.type && x->value.domain == to.domain &&

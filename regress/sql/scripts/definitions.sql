@@ -14,7 +14,7 @@ create table d (
   w varchar(3) default null, x bit(2) default b'01', y bytea default 'ab', z int default 1 + 2 * 3,
   aa timestamp default (now() at time zone 'utc'), ab smallint default '7', ac varchar(4)[] default array['a']::varchar[],
   ad bigint generated always as (c * 2) stored, ae text generated always as (upper(a) || b) stored,
-  af numeric default -2.5, ag text default 'a'::varchar(3), ah real default 0.5::real);
+  af numeric default -2.5, ai interval year default '2', ag text default 'a'::varchar(3), ah real default 0.5::real);
 prepare defaults as select attname, pg_get_expr(adbin, adrelid), pg_get_expr(adbin, adrelid, true)
   from pg_attrdef join pg_attribute on attrelid = adrelid and attnum = adnum
   where adrelid = $1::text::regclass order by adnum;

@@ -44,6 +44,8 @@ CREATE VIEW w3 AS (SELECT 1 AS a UNION SELECT 2) INTERSECT (SELECT 2 EXCEPT SELE
 CREATE VIEW w4 AS WITH other AS (SELECT 5 AS id) SELECT u.note, other.id, 1 AS one FROM u, other GROUP BY 1, 2, one ORDER BY one, 1;
 CREATE VIEW w5 AS SELECT (SELECT count(*) FROM u WHERE u.t_id = o.id) FROM (SELECT 1 AS id) o, LATERAL unnest(ARRAY[o.id], ARRAY['a']) z;
 CREATE VIEW w6 AS SELECT x.*, g FROM json_to_record('{"a": 1}') AS x (a int, b mood), CAST(1 AS int) c, generate_series(1, 2) g;
+CREATE VIEW w7 AS SELECT string_agg(DISTINCT label, ',' ORDER BY label), ARRAY[ARRAY[1], '{2}'] AS a, ARRAY['2']::interval year[] AS b,
+  (1, 'p') = (SELECT u_id, note FROM u WHERE u_id = 1) AS c FROM thing;
 ALTER TABLE u RENAME TO other;
 ALTER TABLE other RENAME note TO remark;
 SELECT format('SELECT count(*) AS %I FROM (

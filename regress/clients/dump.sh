@@ -1,0 +1,85 @@
+#!/usr/bin/env bash
+# pg_dump and pg_restore: a dump restores to an equal database.
+set -uo pipefail
+here=$(cd "$(dirname "$0")" && pwd)
+. "$here/../lib/claims.sh"
+dir=$(mktemp -d)
+trap 'rm -rf "$dir"' EXIT
+export PGOPTIONS='-c client_min_messages=error'
+
+q() { # DATABASE ARGS...
+	psql -X -A -t -q -v ON_ERROR_STOP=1 -d "$@" 2>&1
+}
+
+fresh() { # DATABASE
+	q postgres -c "drop database if exists $1" -c "create database $1"
+}
+
+# A plain dump with sorted lines: the order of rows depends on their placement,
+# and the \restrict lines have a random key.
+contents() { # DATABASE
+	pg_dump -d "$1" 2>&1 | grep -v '^\\\(un\)\?restrict' | sort
+}
+
+source_is_ready() {
+	[[ -s $dir/expected ]] && return
+	same "$(fresh dump_from && q dump_from -f "$here/dump.sql")" ''
+	contents dump_from >"$dir/expected"
+	same "$(grep -c '^COPY ' "$dir/expected")" 4
+}
+
+is_restored() { # DATABASE
+	same "$(contents "$1" | diff "$dir/expected" -)" ''
+}
+
+claim_a_plain_dump_restores_in_one_transaction() {
+	source_is_ready
+	pg_dump -d dump_from -f "$dir/plain.sql"
+	same "$(fresh dump_to && q dump_to -1 -f "$dir/plain.sql" -o /dev/null)" ''
+	is_restored dump_to
+	same "$(q dump_to -c "insert into shop.customer (name) values ('next') returning id" \
+		-c 'select * from shop.spending order by 1')" "3
+Ann|7.50"
+}
+
+claim_an_archive_restores_over_existing_objects() {
+	source_is_ready
+	pg_dump -d dump_from -Fc -f "$dir/archive"
+	same "$(fresh dump_to && pg_restore -e -d dump_to "$dir/archive" 2>&1)" ''
+	same "$(pg_restore -e --clean -d dump_to "$dir/archive" 2>&1)" ''
+	is_restored dump_to
+}
+
+claim_placement_and_open_tables_survive_a_dump() {
+	[[ -n ${CLIENTS_ORACLE:-} ]] && return
+	local show=(-c "select relname, reloptions from pg_class
+		where reloptions is not null order by 1"
+		-c 'show indexes' -c 'describe event' -c 'describe unused' -c 'table event')
+	same "$(fresh dump_placed && q dump_placed <<-'S'
+		create table line (tenant varchar(9), "n */ o" int, v int, primary key (tenant, "n */ o"))
+		  with (replication = 1, distribute_by = tenant, witness = false, fillfactor = 50);
+		create global index on line (v);
+		create table event (constraint "the key" primary key (id));
+		create table unused (primary key ("a, b", c));
+		insert into line values ('t', 1, 2);
+		insert into event (id, what) values (1, 'login');
+	S
+	)" ''
+	pg_dump -d dump_placed -f "$dir/placed.sql"
+	same "$(grep WITH "$dir/placed.sql")" "WITH (fillfactor='50');"
+	same "$(fresh dump_to && q dump_to -f "$dir/placed.sql" -o /dev/null)" ''
+	same "$(q dump_to "${show[@]}")" "$(q dump_placed "${show[@]}")"
+	same "$(q dump_to -c "insert into event (id, new) values (2, true) returning new")" t
+}
+
+claim_roles_are_dumped_with_their_passwords() {
+	q postgres -c 'drop role if exists dump_role' \
+		-c "create role dump_role login createdb password 'secret'"
+	pg_dumpall -g | grep dump_role >"$dir/roles.sql"
+	same "$(grep -c SCRAM-SHA-256 "$dir/roles.sql")" 1
+	same "$(q postgres -c 'drop role dump_role' -f "$dir/roles.sql")" ''
+	same "$(pg_dumpall -g | grep dump_role)" "$(cat "$dir/roles.sql")"
+	q postgres -c 'drop role dump_role'
+}
+
+claims_main "${1:-}"

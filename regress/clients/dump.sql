@@ -1,0 +1,44 @@
+-- One of each kind of object that dump.sh dumps.
+create schema shop;
+create extension "uuid-ossp";
+create type shop.state as enum ('new', 'paid');
+create type shop.point2 as (x int, y varchar(4));
+create type shop.span as range (subtype = float8);
+create domain shop.amount as numeric(8,2) default 0 not null check (value >= 0);
+create sequence shop.ticket as int start 10 increment 5 cache 2 cycle;
+create table shop.customer (
+	id int generated always as identity primary key,
+	name varchar(30) not null collate "C" check (name <> ''),
+	gone int,
+	token uuid default uuid_generate_v4(),
+	initial text generated always as (left(name, 1)) stored,
+	unique (name));
+alter table shop.customer drop column gone;
+create table shop."Order" (
+	id bigserial,
+	customer int references shop.customer on delete cascade deferrable initially deferred,
+	state shop.state default 'new',
+	total shop.amount,
+	ticket int default nextval('shop.ticket'),
+	at timestamptz(3) default '2020-01-01 00:00+02',
+	place shop.point2, during shop.span, tags text[], doc jsonb, raw bytea,
+	primary key (customer, id)) with (fillfactor = 80);
+alter table shop."Order" add constraint small check (total < 1000) not valid;
+create table log (line text, n float8);
+create table nothing ();
+create index on shop."Order" (state, at desc nulls last) include (total) where state <> 'paid';
+create unique index by_name on shop.customer (lower(name) text_pattern_ops);
+create view shop.spending as
+	select c.name, sum(total) from shop.customer c join shop."Order" o on o.customer = c.id group by c.id;
+create view recent (who) as select name from shop.spending order by sum desc limit 3;
+comment on schema shop is 'It''s a schema';
+comment on table shop.customer is 'a table';
+comment on column shop.customer.name is 'a column';
+comment on constraint small on shop."Order" is 'a check';
+comment on index shop.by_name is 'an index';
+comment on view recent is 'a view';
+comment on type shop.state is 'a type';
+insert into shop.customer (name) values ('Ann'), (E'B\tö\\b');
+insert into shop."Order" (customer, total, place, during, tags, doc, raw)
+	values (1, 7.5, (1, 'a b'), '[1,2.5)', '{x,NULL}', '{"k": [1]}', '\x00ff');
+insert into log values (E'two\nlines', 0.1), (null, 'NaN');

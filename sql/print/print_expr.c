@@ -74,7 +74,21 @@ field_of(struct sql_printer *p, struct sql_phrase *record, const char *name)
 static struct sql_phrase *
 field(struct sql_printer *p, const struct sql_expr *e, struct sql_phrase **args)
 {
-	return e->u.text ? field_of(p, args[0], e->u.text) : args[0];
+	const struct sql_traced_column *c =
+	    e->args[0]->kind == SQL_E_COLUMN && args[0]->form == SQL_FORM_WHOLE_ROW
+		? sql_traced_columns(p->trace, e->args[0])
+		: NULL;
+
+	if (!e->u.text)
+		return args[0];
+	/* A field of a whole row is a column, which may have a new name. */
+	for (uint32_t i = 0; c && i < c->item->n_cols; i++)
+		if (strcmp(c->item->cols[i].name, e->u.text) == 0)
+			return sql_print_column(p,
+			    &(struct sql_traced_column){.query = c->query,
+				.item = c->item,
+				.col = &c->item->cols[i]});
+	return field_of(p, args[0], e->u.text);
 }
 
 static void
@@ -117,6 +131,9 @@ sql_print_expanded(struct sql_printer *p, const struct sql_expr *e,
 {
 	if (e->kind == SQL_E_COLUMN && e->u.column.star)
 		expand_star(p, sql_traced_columns(p->trace, e), to);
+	else if (sql_is_field_star(e) && x->form == SQL_FORM_WHOLE_ROW &&
+		 e->args[0]->kind == SQL_E_COLUMN)
+		expand_star(p, sql_traced_columns(p->trace, e->args[0]), to);
 	else if (sql_is_field_star(e))
 		expand_fields(p, x, to);
 	else if (x->form == SQL_FORM_WHOLE_ROW)

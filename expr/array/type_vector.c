@@ -146,11 +146,26 @@ vector_row_dec(struct arena *a, struct str bytes, struct val *v)
 		.row_enc = ex_row_enc_bytes, .row_dec = vector_row_dec         \
 	}
 
+/* PostgreSQL stores a name as a vector of 64 bytes, padded with zeros. */
+BODY(name_byte)
+{
+	struct str name = args[0].u.s;
+	int64_t i = args[1].u.i;
+
+	UNUSED(ctx);
+	UNUSED(n);
+	if (i >= 0 && i < 64)
+		ex_set_str(out,
+		    (size_t)i < name.len ? str_of(name.p + i, 1) : STR(""));
+	return NULL;
+}
+
 static const struct ex_type *const types[] = {
     VECTOR(EX_INT2VECTOR, "int2vector", EX_INT2),
     VECTOR(EX_OIDVECTOR, "oidvector", EX_OID),
 };
 static const struct ex_func funcs[] = {
+    FN(EX_FN_NAME_BYTE, "skaidb_name_byte", name_byte, EX_CHAR, EX_NAME, EX_INT4),
     ORDER_FUNCS("oidvector", EX_OIDVECTOR, 679, 619, 677, 678, 681, 680),
     ORDER_FUNCS("int2vector", EX_INT2VECTOR, 1470000, 1470001, 1470002, 1470003,
 	1470004, 1470005),

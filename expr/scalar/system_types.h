@@ -24,6 +24,9 @@
 #define EX_OID_ARRAY     1028u
 #define EX_ACLITEM_ARRAY 1034u
 
+/* (name, i): byte i of a name, from 0, as "char". */
+#define EX_FN_NAME_BYTE 1471001u
+
 static inline bool
 ex_type_is_vector(uint32_t type)
 {

@@ -4,6 +4,7 @@
 #include <ctype.h>
 
 #include "expr/array/array.h"
+#include "expr/record/record.h"
 
 #define HEADER             4 /* that the typmod of a varying type counts in */
 #define UTF8_BYTES_MAX     4
@@ -146,6 +147,48 @@ BODY(index_position)
 	return NULL;
 }
 
+static struct val
+field_named(struct val record, const char *name)
+{
+	struct ex_record r = ex_record_open(record);
+	struct val v;
+
+	while (r.named && ex_record_next(&r, &v))
+		if (str_eq(r.name, str_c(name)))
+			return v;
+	return val_null(EX_UNKNOWN);
+}
+
+/* Takes a field from a row of pg_attribute, or from the row of pg_type that
+ * follows it if that describes a domain. */
+static struct err *
+through_domain(const struct ex_ctx *ctx, const struct val *rows,
+    const char *of_column, const char *of_domain, struct val *out)
+{
+	struct val kind = field_named(rows[1], "typtype");
+	bool domain =
+	    kind.type == EX_CHAR && !kind.null && str_eq(kind.u.s, STR("d"));
+	struct val v = field_named(rows[domain], domain ? of_domain : of_column);
+
+	if (kind.type != EX_CHAR || v.type != out->type)
+		return ERR(ctx->arena, ERRCODE_DATATYPE_MISMATCH,
+		    "arguments must be rows of pg_attribute and pg_type");
+	*out = v;
+	return NULL;
+}
+
+BODY(true_type)
+{
+	UNUSED(n);
+	return through_domain(ctx, args, "atttypid", "typbasetype", out);
+}
+
+BODY(true_typmod)
+{
+	UNUSED(n);
+	return through_domain(ctx, args, "atttypmod", "typtypmod", out);
+}
+
 #define NAME(x) "information_schema._pg_" x
 #define OF_TYPE(id, name, body, ret)                                           \
 	FN_STABLE(id, NAME(name), body, ret, EX_OID, EX_INT4)
@@ -155,6 +198,8 @@ static const struct ex_func funcs[] = {
 	FN_COLUMNS({"x", EX_ANYELEMENT, -1}, {"n", EX_INT4, -1})},
     FN_STABLE(13209, NAME("index_position"), index_position, EX_INT4, EX_OID,
 	EX_INT2),
+    FN_STABLE(13210, NAME("truetypid"), true_type, EX_OID, EX_RECORD, EX_RECORD),
+    FN_STABLE(13211, NAME("truetypmod"), true_typmod, EX_INT4, EX_RECORD, EX_RECORD),
     OF_TYPE(13212, "char_max_length", maximum_length, EX_INT4),
     OF_TYPE(13213, "char_octet_length", octet_length, EX_INT4),
     OF_TYPE(13215, "numeric_precision", numeric_precision, EX_INT4),

@@ -223,7 +223,12 @@ sql_bind_subscripts(struct sql_ectx *c, const struct sql_expr *e,
 {
 	struct sql_subscripts s;
 
-	(void)e;
+	if (args[0]->type == EX_NAME && n == 3 && !args[1]) {
+		TRY(array_subscript(c->b, args[2], &args[1]));
+		*out = sql_call_of(
+		    c->b, EX_FN_NAME_BYTE, EX_CHAR, args, 2, e->position);
+		return NULL;
+	}
 	TRY(sql_subscripts_of(c->b, args, n, &s));
 	*out = sql_subscript_get(c->b, args[0], &s);
 	return NULL;

@@ -166,7 +166,7 @@ apply_entry(struct arena *a, struct sql_stmt *s, const struct sql_option *o)
 			return sql_option_bool(
 			    a, o, &s->u.create_index->global);
 		add_option(a, &s->u.create_index->options, o);
-	} else if (!strcmp(o->name, "open")) {
+	} else if (!strcmp(o->name, "open") && !t->as) {
 		make_open(a, t, o->list);
 	} else if (!strcmp(o->name, "constraint") && t->open &&
 		   t->constraints.n) {

@@ -56,6 +56,7 @@ select p, pg_index_column_has_property('t_b', 1, p), pg_index_column_has_propert
 select pg_relation_is_updatable('t', false), pg_relation_is_updatable('q', false), pg_relation_is_publishable('t'),
   pg_relation_is_publishable('pg_class'), pg_get_replica_identity_index('t'), pg_partition_root('t'),
   (select count(*) from pg_partition_ancestors('t')), pg_tablespace_location(1663);
+select n[0], n[2], n[3] = '', n[64], n[-1], n[null], pg_typeof(n[0]) from (values ('_ab'::name)) v (n);
 select * from pg_options_to_table('{a=1,b,c=x=y}') order by 1;
 select catcode, barelabel, count(*), min(word collate "C") from pg_get_keywords() group by 1, 2 order by 1, 2;
 select pg_get_function_arguments(oid), pg_get_function_identity_arguments(oid), pg_get_function_result(oid)

@@ -60,6 +60,10 @@ select count(*) from information_schema.triggers;
 select * from information_schema._pg_expandarray(array['a', 'b']) order by n;
 select (information_schema._pg_expandarray(indkey)).n from pg_index where indexrelid = 's.p_pkey'::regclass order by 1;
 
+select attname::information_schema.sql_identifier, information_schema._pg_truetypid(a, t),
+    information_schema._pg_numeric_scale(information_schema._pg_truetypid(a.*, t.*), information_schema._pg_truetypmod(a.*, t.*))
+  from pg_attribute a join pg_type t on t.oid = atttypid where attrelid = 's.c'::regclass and attname in ('cost', 'id') order by 1;
+
 select * from pg_tables where schemaname = 's' order by 2;
 select * from pg_views where schemaname = 's';
 select * from pg_indexes where schemaname = 's' order by 3;

@@ -165,7 +165,8 @@ static const struct ex_type *const types[] = {
     VECTOR(EX_OIDVECTOR, "oidvector", EX_OID),
 };
 static const struct ex_func funcs[] = {
-    FN(EX_FN_NAME_BYTE, "skaidb_name_byte", name_byte, EX_CHAR, EX_NAME, EX_INT4),
+    FN(EX_FN_NAME_BYTE, "skaidb_name_byte", name_byte, EX_CHAR, EX_NAME,
+	EX_INT4),
     ORDER_FUNCS("oidvector", EX_OIDVECTOR, 679, 619, 677, 678, 681, 680),
     ORDER_FUNCS("int2vector", EX_INT2VECTOR, 1470000, 1470001, 1470002, 1470003,
 	1470004, 1470005),

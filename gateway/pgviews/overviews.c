@@ -12,8 +12,8 @@ emit_index(struct gw_fill *f, const struct gw_pg_class *c)
 	gw_set_str(f, "indexname", c->name);
 	if (gw_wants(f, "indexdef")) {
 		TRY(gw_index_definition(&p, c->table,
-		    c->index ? c->index : gw_key_as_index(f->scratch, c->table), 0,
-		    &text));
+		    c->index ? c->index : gw_key_as_index(f->scratch, c->table),
+		    0, &text));
 		gw_set_str(f, "indexdef", text);
 	}
 	return gw_emit(f);
@@ -24,7 +24,8 @@ emit_indexes(struct gw_fill *f, const struct gw_class *c)
 {
 	struct gw_pg_class table;
 
-	if (!c->table || !gw_class_by_oid(f->env, cl_table_oid(c->table), &table))
+	if (!c->table ||
+	    !gw_class_by_oid(f->env, cl_table_oid(c->table), &table))
 		return NULL;
 	return gw_each_index_of(f, &table, emit_index);
 }
@@ -64,7 +65,7 @@ static const struct gw_relation relations[] = {
 	    "schemaname name, tablename name*, indexname name, tablespace "
 	    "name, indexdef text",
 	.fill = fill_indexes,
-.rows = 2000},
+	.rows = 2000},
     {.oid = 13227,
 	.schema = INFORMATION,
 	.name = "information_schema_catalog_name",

@@ -168,7 +168,8 @@ through_domain(const struct ex_ctx *ctx, const struct val *rows,
 	struct val kind = field_named(rows[1], "typtype");
 	bool domain =
 	    kind.type == EX_CHAR && !kind.null && str_eq(kind.u.s, STR("d"));
-	struct val v = field_named(rows[domain], domain ? of_domain : of_column);
+	struct val v =
+	    field_named(rows[domain], domain ? of_domain : of_column);
 
 	if (kind.type != EX_CHAR || v.type != out->type)
 		return ERR(ctx->arena, ERRCODE_DATATYPE_MISMATCH,
@@ -198,8 +199,10 @@ static const struct ex_func funcs[] = {
 	FN_COLUMNS({"x", EX_ANYELEMENT, -1}, {"n", EX_INT4, -1})},
     FN_STABLE(13209, NAME("index_position"), index_position, EX_INT4, EX_OID,
 	EX_INT2),
-    FN_STABLE(13210, NAME("truetypid"), true_type, EX_OID, EX_RECORD, EX_RECORD),
-    FN_STABLE(13211, NAME("truetypmod"), true_typmod, EX_INT4, EX_RECORD, EX_RECORD),
+    FN_STABLE(
+	13210, NAME("truetypid"), true_type, EX_OID, EX_RECORD, EX_RECORD),
+    FN_STABLE(
+	13211, NAME("truetypmod"), true_typmod, EX_INT4, EX_RECORD, EX_RECORD),
     OF_TYPE(13212, "char_max_length", maximum_length, EX_INT4),
     OF_TYPE(13213, "char_octet_length", octet_length, EX_INT4),
     OF_TYPE(13215, "numeric_precision", numeric_precision, EX_INT4),

@@ -11,7 +11,8 @@ sql_print_key(
     struct sql_printer *p, struct sql_phrase *x, const struct sql_order *o)
 {
 	bool bare = x->form == SQL_FORM_COLUMN ||
-		    x->form == SQL_FORM_CONSTANT || x->form == SQL_FORM_SUBQUERY ||
+		    x->form == SQL_FORM_CONSTANT ||
+		    x->form == SQL_FORM_SUBQUERY ||
 		    (!p->pretty && x->form != SQL_FORM_CALL);
 
 	x = sql_phrase(p, SQL_FORM_ATOM, bare ? "%p" : "(%p)", x);
@@ -89,8 +90,8 @@ sql_print_window(struct sql_printer *p, const struct sql_window *w)
 		sql_phrase_add(p, x, i ? ", %p" : "PARTITION BY %p",
 		    key_of(p, w->partition.items[i], NULL));
 	if (w->order.n)
-		sql_phrase_add(
-		    p, x, x->n ? " %p" : "%p", order_by(p, &w->order, NULL, NULL));
+		sql_phrase_add(p, x, x->n ? " %p" : "%p",
+		    order_by(p, &w->order, NULL, NULL));
 	if (w->has_frame)
 		sql_phrase_add(p, x, "%s%s BETWEEN %p AND %p%s",
 		    x->n ? " " : "", units[w->frame.unit], frame_bound(p, w, 0),

@@ -75,7 +75,8 @@ static struct sql_phrase *
 field(struct sql_printer *p, const struct sql_expr *e, struct sql_phrase **args)
 {
 	const struct sql_traced_column *c =
-	    e->args[0]->kind == SQL_E_COLUMN && args[0]->form == SQL_FORM_WHOLE_ROW
+	    e->args[0]->kind == SQL_E_COLUMN &&
+		    args[0]->form == SQL_FORM_WHOLE_ROW
 		? sql_traced_columns(p->trace, e->args[0])
 		: NULL;
 
@@ -84,10 +85,10 @@ field(struct sql_printer *p, const struct sql_expr *e, struct sql_phrase **args)
 	/* A field of a whole row is a column, which may have a new name. */
 	for (uint32_t i = 0; c && i < c->item->n_cols; i++)
 		if (strcmp(c->item->cols[i].name, e->u.text) == 0)
-			return sql_print_column(p,
-			    &(struct sql_traced_column){.query = c->query,
-				.item = c->item,
-				.col = &c->item->cols[i]});
+			return sql_print_column(
+			    p, &(struct sql_traced_column){.query = c->query,
+				   .item = c->item,
+				   .col = &c->item->cols[i]});
 	return field_of(p, args[0], e->u.text);
 }
 
@@ -289,7 +290,8 @@ array(struct sql_printer *p, const struct sql_expr *e, struct sql_phrase **args)
 		if (ex_type_elem(args[i]->value.type))
 			element = whole.type;
 	for (uint32_t i = 0; whole.type && i < e->n_args; i++) {
-		struct sql_traced_type each = {.type = element, .typmod = whole.typmod};
+		struct sql_traced_type each = {
+		    .type = element, .typmod = whole.typmod};
 
 		args[i] = each.typmod < 0 || whole.domain
 			      ? branch(p, args[i],

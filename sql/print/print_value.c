@@ -57,7 +57,8 @@ stands_alone(uint32_t type, const char *text)
 /* The value as the session writes it. The stored settings read the literal, and
  * its notes resolve enum labels and relation names. NULL if that fails. */
 static const char *
-normalized(struct sql_printer *p, const char *text, uint32_t type, int32_t typmod)
+normalized(
+    struct sql_printer *p, const char *text, uint32_t type, int32_t typmod)
 {
 	struct buf b;
 	struct val v;
@@ -73,7 +74,8 @@ normalized(struct sql_printer *p, const char *text, uint32_t type, int32_t typmo
 
 /* `text` is NULL for NULL. */
 static struct sql_phrase *
-typed_constant(struct sql_printer *p, const char *text, uint32_t type, int32_t typmod)
+typed_constant(
+    struct sql_printer *p, const char *text, uint32_t type, int32_t typmod)
 {
 	const char *normal = text ? normalized(p, text, type, typmod) : NULL;
 	struct sql_phrase *bare, *x;
@@ -114,7 +116,8 @@ sql_print_constant(struct sql_printer *p, const struct sql_expr *e)
 	case SQL_E_INT:
 		return typed_constant(p,
 		    arena_printf(p->arena, "%lld", (long long)e->u.integer),
-		    e->u.integer == (int32_t)e->u.integer ? EX_INT4 : EX_INT8, -1);
+		    e->u.integer == (int32_t)e->u.integer ? EX_INT4 : EX_INT8,
+		    -1);
 	case SQL_E_NUMERIC:
 		return typed_constant(p, e->u.text, EX_NUMERIC, -1);
 	case SQL_E_BITS:
@@ -138,7 +141,8 @@ struct sql_phrase *
 sql_print_settled_as(
     struct sql_printer *p, struct sql_phrase *x, uint32_t type, int32_t typmod)
 {
-	bool interval = type == EX_INTERVAL || ex_type_elem(type) == EX_INTERVAL;
+	bool interval =
+	    type == EX_INTERVAL || ex_type_elem(type) == EX_INTERVAL;
 
 	if (!x->untyped || !is_concrete(type))
 		return x;

@@ -35,14 +35,18 @@ static struct sql_phrase *
 column(struct sql_printer *p, const struct sql_expr *e)
 {
 	const struct sql_traced_column *c = sql_traced_columns(p->trace, e);
+	uint32_t n = e->u.column.n;
 	struct sql_phrase *x;
 
 	if (c)
 		return sql_print_column(p, c);
-	/* A column that an open table does not have yet, or t.f for f(t). */
+	/* A system column. */
 	x = sql_phrase(p, SQL_FORM_COLUMN, "");
-	for (uint32_t i = 0; i < e->u.column.n; i++)
-		sql_phrase_add(p, x, i ? ".%i" : "%i", e->u.column.parts[i]);
+	if (n > 1 && !p->table)
+		sql_phrase_add(
+		    p, x, "%i.", sql_print_item_name(p, e->u.column.parts[n - 2]));
+	x->name = n ? e->u.column.parts[n - 1] : "";
+	sql_phrase_add(p, x, "%i", x->name);
 	x->reads_columns = true;
 	return x;
 }

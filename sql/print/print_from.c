@@ -19,7 +19,7 @@ shown(struct sql_printer *p, const struct sql_item *it)
 	if (x)
 		return x;
 	x = NEW(p->arena, struct sql_shown_item);
-	x->name = it->name;
+	x->name = x->written = it->name;
 	x->columns = NEW_N(p->arena, const char *, it->n_cols + 1);
 	for (uint32_t i = 0; i < it->n_cols; i++)
 		x->columns[i] = it->cols[i].name;
@@ -158,16 +158,25 @@ name_relation(
 		    sql_print_ident(p->arena, name));
 }
 
+static bool
+is_in_scope(const struct sql_printer *p, const char *name)
+{
+	for (uint32_t i = 0; i < p->n_scope; i++)
+		if (strcmp(p->scope[i]->name, name) == 0)
+			return true;
+	return false;
+}
+
 static void
 claim_name(struct sql_printer *p, struct sql_shown_item *x)
 {
 	const char *wanted = x->name;
 
-	for (uint32_t k = 1; is_listed(p->names, p->n_names, x->name); k++)
+	for (uint32_t k = 1; is_in_scope(p, x->name); k++)
 		x->name = numbered(p->arena, wanted, k);
-	p->names = arena_more(p->arena, p->names, p->n_names, &p->names_cap,
-	    sizeof(const char *));
-	p->names[p->n_names++] = x->name;
+	p->scope = arena_more(p->arena, p->scope, p->n_scope, &p->scope_cap,
+	    sizeof(const struct sql_shown_item *));
+	p->scope[p->n_scope++] = x;
 }
 
 /* The binder lists the items of FROM in post-order; *at follows it. */
@@ -201,6 +210,8 @@ name_item(struct sql_printer *p, const struct sql_query *q,
 		o = sequence_of(p, f, it->rel);
 		if (o)
 			name_relation(p, x, o);
+		if (o && !f->alias.name)
+			x->name = x->own_name;
 		x->aliases = f->alias.columns;
 		x->n_aliases = f->alias.n_columns;
 	}
@@ -222,15 +233,11 @@ sql_print_name_items(struct sql_printer *p, const struct sql_select *s,
 /* ---- references ---- */
 
 const char *
-sql_print_item_name(
-    struct sql_printer *p, const struct sql_query *q, const char *name)
+sql_print_item_name(const struct sql_printer *p, const char *name)
 {
-	for (uint32_t i = 0; i < q->items.n; i++) {
-		const struct sql_item *it = q->items.list[i];
-
-		if (it->name && strcmp(it->name, name) == 0)
-			return shown(p, it)->name;
-	}
+	for (uint32_t i = p->n_scope; i-- > 0;)
+		if (strcmp(p->scope[i]->written, name) == 0)
+			return p->scope[i]->name;
 	return name;
 }
 

@@ -48,6 +48,7 @@ struct sql_phrase {
 /* The names under which an item of FROM and its columns are printed. */
 struct sql_shown_item {
 	const char *name;
+	const char *written;  /* the name in the stored text */
 	const char *relation; /* a table or view, qualified as needed */
 	const char *own_name; /* of that relation */
 	const char **columns; /* by position in the item */
@@ -63,9 +64,10 @@ struct sql_printer {
 	bool pretty;
 	const struct cl_table *table; /* of an expression outside a query */
 	struct map *items;            /* sql_item to sql_shown_item */
-	/* The names of the items and WITH queries in scope. */
-	const char **names, **ctes;
-	uint32_t n_names, names_cap, n_ctes, ctes_cap;
+	/* The items and the names of the WITH queries in scope. */
+	const struct sql_shown_item **scope;
+	const char **ctes;
+	uint32_t n_scope, scope_cap, n_ctes, ctes_cap;
 	struct err *failure; /* the first; the text is void after it */
 };
 
@@ -151,9 +153,8 @@ struct sql_phrase *sql_print_column(
 /* Its `relation` is 0 unless the column is one of a table or view. */
 struct sql_column_use sql_print_use(
     const struct sql_printer *p, const struct sql_traced_column *c);
-/* The printed name of the item of q that the stored text calls `name`. */
-const char *sql_print_item_name(
-    struct sql_printer *p, const struct sql_query *q, const char *name);
+/* The printed name of the item in scope that the stored text calls `name`. */
+const char *sql_print_item_name(const struct sql_printer *p, const char *name);
 void sql_print_from(struct sql_printer *p, struct sql_phrase *to,
     const struct sql_select *s, const struct sql_query *q);
 

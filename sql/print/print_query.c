@@ -337,7 +337,7 @@ add_locking(struct printing *g, const struct sql_locking *l)
 	clause(g, 1, strengths[l->strength]);
 	for (uint32_t i = 0; i < l->of.n; i++)
 		sql_phrase_add(g->p, g->out, i ? ", %i" : " OF %i",
-		    sql_print_item_name(g->p, g->q, l->of.items[i].name));
+		    sql_print_item_name(g->p, l->of.items[i].name));
 	sql_phrase_add(g->p, g->out, "%s", waits[l->wait]);
 }
 
@@ -371,7 +371,7 @@ sql_print_query(
 {
 	struct printing g = {p, s, sql_traced_query(p->trace, s), w,
 	    sql_phrase(p, SQL_FORM_ATOM, ""), {0}};
-	uint32_t n_names = p->n_names, n_ctes = p->n_ctes;
+	uint32_t n_scope = p->n_scope, n_ctes = p->n_ctes;
 
 	if (!g.q && !p->failure)
 		p->failure = ERR(p->arena, ERRCODE_INTERNAL_ERROR,
@@ -396,7 +396,7 @@ sql_print_query(
 	else if (s->kind == SQL_SELECT_VALUES)
 		add_values(&g);
 	add_tail(&g);
-	p->n_names = n_names;
+	p->n_scope = n_scope;
 	p->n_ctes = n_ctes;
 	return g.out;
 }

@@ -46,7 +46,7 @@ CREATE VIEW w5 AS SELECT (SELECT count(*) FROM u WHERE u.t_id = o.id) FROM (SELE
 CREATE VIEW w6 AS SELECT x.*, g FROM json_to_record('{"a": 1}') AS x (a int, b mood), CAST(1 AS int) c, generate_series(1, 2) g;
 CREATE VIEW w7 AS SELECT string_agg(DISTINCT label, ',' ORDER BY label), ARRAY[ARRAY[1], '{2}'] AS a, ARRAY['2']::interval year[] AS b,
   (1, 'p') = (SELECT u_id, note FROM u WHERE u_id = 1) AS c FROM thing;
-CREATE VIEW w8 AS SELECT (u).note AS first, (u).* FROM u;
+CREATE VIEW w8 AS SELECT (u).note AS first, (u).*, u.tableoid::regclass FROM u;
 ALTER TABLE u RENAME TO other;
 ALTER TABLE other RENAME note TO remark;
 SELECT format('SELECT count(*) AS %I FROM (

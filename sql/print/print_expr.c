@@ -43,8 +43,8 @@ column(struct sql_printer *p, const struct sql_expr *e)
 	/* A system column. */
 	x = sql_phrase(p, SQL_FORM_COLUMN, "");
 	if (n > 1 && !p->table)
-		sql_phrase_add(
-		    p, x, "%i.", sql_print_item_name(p, e->u.column.parts[n - 2]));
+		sql_phrase_add(p, x, "%i.",
+		    sql_print_item_name(p, e->u.column.parts[n - 2]));
 	x->name = n ? e->u.column.parts[n - 1] : "";
 	sql_phrase_add(p, x, "%i", x->name);
 	x->reads_columns = true;

@@ -20,7 +20,8 @@ def tables():
     c = connect()
     c.autocommit = True
     run(c, "drop table if exists dfr_child, dfr_parent",
-        "create table dfr_parent (id int primary key, pos int unique initially deferred)",
+        "create table dfr_parent (id int primary key,"
+        " pos int unique initially deferred)",
         "create table dfr_child (id int primary key,"
         " p int constraint dfr_fk references dfr_parent initially deferred)",
         "insert into dfr_parent values (1, 1)")

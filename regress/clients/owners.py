@@ -25,7 +25,8 @@ def setup():
         "drop schema if exists own_a, own_b cascade",
         "drop role if exists own_role", "drop role if exists own_other",
         "create role own_role login password 'secret'", "create role own_other",
-        "create schema own_a authorization own_role create table p (id int primary key)",
+        "create schema own_a authorization own_role"
+        " create table p (id int primary key)",
         "create schema own_b create table t (id int primary key)")
     return admin, session("create table own_a.c (p int references own_a.p)",
                           user="own_role", password="secret")
@@ -40,12 +41,17 @@ def refused(c, *statements):
 @claim
 def a_role_changes_only_what_it_owns():
     _, c = setup()
-    c.cursor().execute("alter table own_a.p rename to q; comment on table own_a.q is 'mine'")
+    c.cursor().execute("alter table own_a.p rename to q")
+    c.cursor().execute("comment on table own_a.q is 'mine'")
     equal(one(c, "select obj_description('own_a.q'::regclass)"), "mine")
-    refused(c, "alter table own_b.t rename to u", "alter index own_b.t_pkey rename to k",
-            "alter table own_b.t set schema own_a", "alter table own_a.q set schema own_b",
-            "alter table own_b.t owner to own_role", "alter table own_a.q owner to own_other",
-            "alter schema own_b rename to own_c", "alter schema own_b owner to own_role",
+    refused(c, "alter table own_b.t rename to u",
+            "alter index own_b.t_pkey rename to k",
+            "alter table own_b.t set schema own_a",
+            "alter table own_a.q set schema own_b",
+            "alter table own_b.t owner to own_role",
+            "alter table own_a.q owner to own_other",
+            "alter schema own_b rename to own_c",
+            "alter schema own_b owner to own_role",
             "comment on column own_b.t.id is 'x'", "comment on role own_other is 'x'",
             "alter role own_other rename to own_third", "drop schema own_b cascade")
 
@@ -64,10 +70,12 @@ def only_a_superuser_switches_foreign_keys_off():
     admin, c = setup()
     refused(c, "set session_replication_role = replica",
             "select set_config('session_replication_role', 'replica', false)",
-            "alter table own_a.c disable trigger all", "alter table own_a.p disable trigger all")
+            "alter table own_a.c disable trigger all",
+            "alter table own_a.p disable trigger all")
     check(isinstance(Later(c, "insert into own_a.c values (1)").end(),
                      errors.ForeignKeyViolation))
-    admin.cursor().execute("drop schema own_a, own_b cascade; drop role own_role, own_other")
+    admin.cursor().execute("drop schema own_a, own_b cascade")
+    admin.cursor().execute("drop role own_role, own_other")
 
 
 main()

@@ -660,8 +660,9 @@ const struct scenario *const scenarios[] = {&durable, &counter, &race, &reg,
     &scenario_staged, &scenario_staged_takeover, &scenario_unique,
     &scenario_truncate, &scenario_rewrite, &scenario_move, &scenario_bank_move,
     &scenario_bank_wide, &scenario_bank_witness, &scenario_bank_witness_move,
-    &scenario_atomic_move, &scenario_retire, &scenario_replace,
-    &scenario_finalize, &scenario_bank_replace, &scenario_serial_open, NULL};
+    &scenario_atomic_move, &scenario_retire, &scenario_advisory,
+    &scenario_replace, &scenario_finalize, &scenario_bank_replace,
+    &scenario_serial_open, NULL};
 
 const struct scenario *
 scenario_named(const char *name)

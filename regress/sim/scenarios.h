@@ -10,6 +10,7 @@
 	(CHAOS_JUMP | CHAOS_DISK_FULL | CHAOS_DISK_STALL |                     \
 	    CHAOS_GATEWAY_CLOCK | CHAOS_WILD_DRIFT)
 
+extern const struct scenario scenario_advisory;
 extern const struct scenario scenario_atomic;
 extern const struct scenario scenario_atomic_move;
 extern const struct scenario scenario_bank;

@@ -390,8 +390,12 @@ reconcile(
 			c->waiting = NULL;
 	}
 	e = msg->n_wanted ? entry_find(m, c, msg->wanted) : NULL;
-	if (e)
+	if (e && !e->reported) {
+		/* Grant it anew: it may stem from a delayed report. */
 		e->reported = true;
+		e->granted = false;
+		c->waiting = e;
+	}
 	LIST_FOREACH_SAFE(at, &c->entries)
 	{
 		e = LIST_ENTRY(at, struct entry, of_client);

@@ -300,6 +300,9 @@ check_value(const struct gw_settings *s, struct arena *a, size_t i,
 	if (d->flags & SETTING_READONLY)
 		return ERR(a, ERRCODE_CANT_CHANGE_RUNTIME_PARAM,
 		    "parameter \"%s\" cannot be changed", d->name);
+	if (d->flags & SETTING_SUPERUSER && !on(s, "is_superuser"))
+		return ERR(a, ERRCODE_INSUFFICIENT_PRIVILEGE,
+		    "permission denied to set parameter \"%s\"", d->name);
 	if (!value)
 		return NULL;
 	return (d->check ? d->check : gw_setting_check)(

@@ -69,6 +69,7 @@ def a_new_owner_gets_the_table_and_its_sequence():
 def only_a_superuser_switches_foreign_keys_off():
     admin, c = setup()
     refused(c, "set session_replication_role = replica",
+            "alter role own_role set session_replication_role = replica",
             "select set_config('session_replication_role', 'replica', false)",
             "alter table own_a.c disable trigger all",
             "alter table own_a.p disable trigger all")

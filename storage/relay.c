@@ -488,13 +488,30 @@ serve_poll(
 	w = poller(t, m);
 	if (!w)
 		return CL_REFUSE_LEADER;
-	w->expires_us =
-	    world_watch_us(y->node->world) +
-	    (st_request_abandoned(t->request) ? CLOSED_US : SILENT_US);
+	w->expires_us = world_watch_us(y->node->world) + SILENT_US;
 	if (!verified)
 		return CL_REFUSE_LEADER;
 	fill_mail(y, w, t->request->arena, m, out);
 	return CL_REFUSE_NONE;
+}
+
+/* The request stays until the worker's next poll, to see its connection close.
+ */
+static void
+watch_connection(struct turn *t, const struct cl_relay_poll *m)
+{
+	struct worker *w;
+	uint64_t soon;
+
+	while (turn_lasts(t) && (w = poller(t, m))) {
+		if (!st_request_abandoned(t->request)) {
+			wait_tick(t->relay, &w->wake, WORLD_FOREVER);
+			continue;
+		}
+		soon = world_watch_us(t->relay->node->world) + CLOSED_US;
+		w->expires_us = soon < w->expires_us ? soon : w->expires_us;
+		return;
+	}
 }
 
 struct err *
@@ -510,6 +527,8 @@ st_relay_poll(struct st_request *r, void *msg)
 	if (why && t.serving.n_elsewhere)
 		out.leader = t.serving.elsewhere[0].leader;
 	st_reply(r, CL_MSG_RELAY_MAIL, &out);
+	if (!why)
+		watch_connection(&t, msg);
 	return NULL;
 }
 

@@ -377,6 +377,8 @@ drop(struct gw_session *s, struct gw_portal *p)
 	}
 	if (what.n)
 		TRY(gw_ddl_drop(&p->stmt, p->arena, &what));
+	if (what.n && what.kind == CL_DATABASE)
+		gw_activity_evict(s, p->arena, ids[0]);
 	if (cascaded)
 		gw_session_notice(s, cascaded);
 	return NULL;

@@ -352,6 +352,16 @@ BODY(clear_snapshot)
 	return NULL;
 }
 
+/* There are no triggers, and nothing is compiled. */
+BODY(zero)
+{
+	UNUSED(ctx);
+	UNUSED(args);
+	UNUSED(n);
+	*out = out->type == EX_BOOL ? val_bool(false) : val_int(EX_INT4, 0);
+	return NULL;
+}
+
 static struct err *
 transaction_id(const struct ex_ctx *ctx, bool assign, struct val *out)
 {
@@ -400,6 +410,8 @@ static const struct ex_func funcs[] = {
     FN_STABLE(5059, "pg_current_xact_id", xact_id, EX_XID8),
     FN_STABLE(
 	5060, "pg_current_xact_id_if_assigned", xact_id_if_assigned, EX_XID8),
+    FN_STABLE(3163, "pg_trigger_depth", zero, EX_INT4),
+    FN_VOLATILE(315, "pg_jit_available", zero, EX_BOOL),
     FN_STABLE(2943, "txid_current", xact_id, EX_INT8),
     FN_STABLE(3348, "txid_current_if_assigned", xact_id_if_assigned, EX_INT8),
 };

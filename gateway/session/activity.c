@@ -12,6 +12,7 @@
 #define PAGE_MAX  400u  /* sessions of one answer: below CL_RELAY_BODY_MAX */
 /* How long DROP DATABASE waits for other sessions to end. */
 #define VACATE_US      5000000u
+#define FORCE_US       1000000u
 #define RECHECK_US     2000u /* at first; it doubles */
 #define RECHECK_MAX_US 100000u
 /* Leaves 43 bits of a positive int8 for the milliseconds. */
@@ -410,8 +411,12 @@ gw_activity_vacate(struct gw_session *s, struct arena *a,
 	/* Below feature level 3 the sessions cannot be found. */
 	if (!gw_relay_possible(s->w->services->relay))
 		return NULL;
-	if (force)
+	/* A pool may reconnect at once; gw_activity_evict ends those sessions.
+	 */
+	if (force) {
 		TRY(terminate_all(s, a, id));
+		return gw_activity_await_exit(s, a, id, 0, FORCE_US, &left);
+	}
 	TRY(gw_activity_await_exit(s, a, id, 0, VACATE_US, &left));
 	if (!left)
 		return NULL;
@@ -423,4 +428,11 @@ gw_activity_vacate(struct gw_session *s, struct arena *a,
 		    e, "There is 1 other session using the database.");
 	return err_detail(
 	    e, "There are %u other sessions using the database.", left);
+}
+
+void
+gw_activity_evict(struct gw_session *s, struct arena *a, uint32_t database)
+{
+	/* The database is gone even if they cannot be reached. */
+	(void)gw_activity_signal(s, a, GW_SIGNAL_DATABASE, database);
 }

@@ -68,6 +68,9 @@ struct err *gw_activity_await_exit(struct gw_session *s, struct arena *a,
  * database. `force` terminates them first. */
 struct err *gw_activity_vacate(struct gw_session *s, struct arena *a,
     const struct cl_object *database, bool force);
+/* After DROP DATABASE: terminates the sessions that connected since then. */
+void gw_activity_evict(
+    struct gw_session *s, struct arena *a, uint32_t database);
 
 /* Handlers of the relay's letters. */
 void gw_activity_serve_list(

@@ -223,10 +223,12 @@ queue_full(struct arena *a)
 static bool
 commits_itself(struct gw_session *s)
 {
-	const struct gw_portal *p = CONTAINER(s->stmt, struct gw_portal, stmt);
+	const struct gw_portal *p;
 
-	return s->txn == GW_TXN_IDLE &&
-	       (p->plan->prepared->writes || gw_utility_writes(p->st->stmt));
+	if (s->txn != GW_TXN_IDLE || !s->running)
+		return false;
+	p = CONTAINER(s->stmt, struct gw_portal, stmt);
+	return p->plan->prepared->writes || gw_utility_writes(p->st->stmt);
 }
 
 struct err *

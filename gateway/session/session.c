@@ -115,6 +115,9 @@ gw_session_begin(struct gw_session *s, struct gw_portal *p)
 	if (!s->running)
 		gw_cancel_busy(s->cancel, true);
 	s->running = true;
+	/* Planning may have taken back the cancel that ends the session. */
+	if (gw_activity_ending(s))
+		fiber_cancel(s->fiber);
 	s->statements_run++;
 	gw_stmt_begin(
 	    &p->stmt, s->w, &s->ops, p->plan->catalog, d->statement_timeout_us);

@@ -2,6 +2,7 @@
 """One session watches, cancels and terminates another."""
 import os
 import sys
+import threading
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)),
                                 "..", "lib"))
@@ -130,6 +131,28 @@ def drop_database_with_force_ends_the_sessions() -> None:
           ["DROP DATABASE"])
     for c in users:
         is_terminated(c)
+
+
+@claim
+def force_wins_against_a_pool_that_reconnects() -> None:
+    admin.query("create database pooled")
+    members = [w.Conn(database="pooled") for _ in range(4)]
+
+    def reconnect(c: w.Conn) -> None:
+        try:
+            while True:
+                c.until("E")
+                c = w.Conn(database="pooled")
+        except (w.Closed, ConnectionError):
+            return
+
+    pool = [threading.Thread(target=reconnect, args=(c,)) for c in members]
+    for t in pool:
+        t.start()
+    equal(w.tags(admin.query("drop database pooled with (force)")),
+          ["DROP DATABASE"])
+    for t in pool:
+        t.join()
 
 
 main()

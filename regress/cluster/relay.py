@@ -2,7 +2,6 @@
 """Notifications, pg_stat_activity and signals across two gateways, also when the
 relay (the catalog leader) or a gateway fails."""
 import struct
-import time
 
 from lib import Cluster, Process, main
 from claims import check, claim, equal, wait_for
@@ -131,9 +130,7 @@ def a_killed_gateway_disturbs_no_other() -> None:
     notify(connect(1), "g", 1)
     cluster.gateways[1].kill()
     sender = connect(0)
-    began = time.monotonic()
     notify(sender, "g", 2)
-    print("NOTIFY waited %.1f s for the dead gateway" % (time.monotonic() - began))
     for c in here:
         equal([payload(c), payload(c)], [1, 2])
     equal(pids(sender) & {pid_of(c) for c in there}, set())

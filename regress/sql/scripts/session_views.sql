@@ -8,7 +8,7 @@ select datname = current_database() as here, usename = current_user as me,
   from pg_stat_activity where pid = pg_backend_pid();
 select numbackends >= 1 from pg_stat_database where datname = current_database();
 select gss_authenticated, encrypted from pg_stat_gssapi where pid = pg_backend_pid();
-select pg_postmaster_start_time() <= now();
+select pg_postmaster_start_time() <= now(), pg_trigger_depth();
 select pg_cancel_backend(0), pg_terminate_backend(-5), pg_cancel_backend(null);
 select pg_terminate_backend(1, -1);
 select pg_cancel_backend(pg_backend_pid()), pg_sleep(20);

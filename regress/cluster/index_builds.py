@@ -1,0 +1,88 @@
+#!/usr/bin/python3
+"""Index builds that are cancelled, dropped, shared or abandoned. A row lock
+keeps each unique backfill from finishing until the test releases it."""
+from lib import Cluster, main
+from claims import check, claim, equal, wait_for
+from sessions import Later
+
+cluster = None
+
+
+def before():
+    global cluster
+    if cluster is None:
+        cluster = Cluster(nodes=3, gateways=2)
+    cluster.wait_works()
+
+
+def state(index):
+    """The index's state, or None if it does not exist."""
+    rows = [r for r in cluster.query("show indexes") if r[0] == index]
+    return rows[0][6] if rows else None
+
+
+def held_build(table, values="(1, 1), (2, 2)"):
+    """Returns the session that holds the lock, and the waiting statement."""
+    cluster.query("create table %s (id int primary key, u int)" % table)
+    cluster.query("insert into %s values %s" % (table, values))
+    holder = cluster.connect()
+    holder.cursor().execute("begin; select * from %s for update" % table)
+    build = Later(cluster.connect(1),
+                  "create unique index %s_u on %s (u)" % (table, table))
+    wait_for(lambda: state(table + "_u") == "building", 10, "the build begins")
+    return holder, build
+
+
+@claim
+def a_cancelled_build_leaves_nothing():
+    holder, build = held_build("cancelled")
+    build.c.cancel()
+    equal(build.end().pgcode, "57014")
+    holder.close()
+    wait_for(lambda: state("cancelled_u") is None, 10, "the index is gone")
+    cluster.query("insert into cancelled values (3, 1)", gateway=1)
+
+
+@claim
+def a_dropped_index_is_not_built_again():
+    holder, build = held_build("dropped")
+    cluster.query("drop index dropped_u")
+    equal(build.end().pgcode, "42704")
+    holder.close()
+    equal(state("dropped_u"), None)
+
+
+@claim
+def a_name_is_reported_as_taken_once_its_index_is_enforced():
+    holder, build = held_build("shared")
+    second = Later(cluster.connect(),
+                   "create unique index if not exists shared_u on shared (u)")
+    check(second.waits(), "IF NOT EXISTS did not wait for the build")
+    holder.close()
+    equal((second.end(), build.end()), (None, None))
+    equal(state("shared_u"), "public")
+
+
+@claim
+def if_not_exists_does_not_accept_an_index_that_fails():
+    holder, build = held_build("twins", "(1, 7), (2, 7)")
+    second = Later(cluster.connect(),
+                   "create unique index if not exists twins_u on twins (u)")
+    check(second.waits(), "IF NOT EXISTS did not wait for the build")
+    holder.close()
+    equal(second.end().pgcode, "23505")
+    check(build.end() is not None, "a build with duplicates succeeded")
+    equal(state("twins_u"), None)
+
+
+@claim
+def a_build_outlives_its_gateway():
+    holder, build = held_build("orphan")
+    cluster.gateways[1].kill()
+    build.end()
+    holder.close()
+    wait_for(lambda: state("orphan_u") == "public", 20, "the build ends")
+    cluster.gateways[1].start()
+
+
+main(before)

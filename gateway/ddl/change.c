@@ -12,6 +12,10 @@
 #define NEWS_US 2000000u
 #define PAUSES  4 /* before tries that follow a lost race */
 
+/* How long a change waits for open transactions that have written its table.
+ * Their COMMIT fails with 40001 after that. */
+#define WRITERS_US 5000000u
+
 /* What one try has come to. */
 enum result { DONE, LOST_RACE, DECIDE_AGAIN };
 
@@ -52,13 +56,50 @@ gw_change_propose(struct gw_change *ch, struct cl_ddl *d, bool *again)
 	return e ? err_copy(ch->arena, e) : propose(ch, &m, again);
 }
 
+/* Whether the change makes a table's uncommitted writes fail. */
+static bool
+stops_writers(const struct gw_change *ch, const struct gw_claim *c, bool staged)
+{
+	const struct cl_table *old = cl_catalog_table(ch->stored, c->after->id);
+
+	if (c->after->kind != CL_TABLE || !old || ch->apart ||
+	    gw_pending_is_new(ch->stmt, old->id))
+		return false;
+	return (staged && (!ch->online || gw_pending_in_block(ch->stmt))) ||
+	       c->after->deleted || c->after->u.table.version != old->version;
+}
+
+/* Lets the open transactions that use the tables end first. */
+static struct err *
+lock_tables(struct gw_change *ch, const struct gw_claims *claims, bool staged)
+{
+	for (uint32_t i = 0; i < claims->n && ch->stmt->view; i++)
+		if (stops_writers(ch, &claims->items[i], staged))
+			TRY(gw_table_lock_for_ddl(ch->stmt, ch->arena,
+			    cl_catalog_table(
+				ch->stored, claims->items[i].after->id),
+			    WRITERS_US));
+	return NULL;
+}
+
+/* Outside a block the table locks have done their work once the change is
+ * applied, and writers need not wait for what follows, such as a backfill. */
 static struct err *
 apply(struct gw_change *ch, const struct cl_propose *m,
     const struct gw_claims *claims, bool *again)
 {
-	return gw_pending_takes(ch, claims)
-		   ? gw_pending_stage(ch, m, claims, again)
-		   : propose(ch, m, again);
+	struct gw_rowlocks *own =
+	    ch->stmt->alone && ch->stmt->view ? gw_rowlocks_of(ch->stmt) : NULL;
+	uint32_t before = own ? gw_rowlocks_savepoint(own) : 0;
+	bool staged = gw_pending_takes(ch, claims);
+	struct err *e = lock_tables(ch, claims, staged);
+
+	if (!e)
+		e = staged ? gw_pending_stage(ch, m, claims, again)
+			   : propose(ch, m, again);
+	if (own)
+		gw_rowlocks_back(own, before);
+	return e;
 }
 
 static struct err *

@@ -6,6 +6,7 @@
 #include "expr/table.h"
 #include "gateway/ddl/checks.h"
 #include "gateway/ddl/pending_int.h"
+#include "gateway/kv/rowlocks.h"
 #include "gateway/txn/overlay.h"
 #include "gateway/txn/temp.h"
 #include "gateway/worker/worker.h"
@@ -22,10 +23,13 @@ struct filling {
 };
 
 bool
-gw_pending_wrote(const struct gw_pending *p, uint32_t table)
+gw_pending_uses_rows(const struct gw_stmt *s, uint32_t table)
 {
-	return p->block && gw_overlay_from(gw_overlay_now(p->block), table,
-			       STR_NONE, false);
+	const struct gw_pending *p = s->pending;
+
+	return p->block && (p->reads || gw_rowlocks_in_table(s->locks, table) ||
+			       gw_overlay_count(gw_overlay_now(p->block), table,
+				   STR_NONE, STR_NONE));
 }
 
 static void

@@ -64,8 +64,9 @@ struct err *gw_pending_finish(struct gw_stmt *s, struct arena *a,
 
 /* ---- pending_index.c ---- */
 
-/* Whether the block has written rows of the table. */
-bool gw_pending_wrote(const struct gw_pending *p, uint32_t table);
+/* Whether the block may have written or locked rows of the table, or relies on
+ * their timestamps, which a backfill by the nodes would change. */
+bool gw_pending_uses_rows(const struct gw_stmt *s, uint32_t table);
 /* Brings the block's write set into line with an index that it has created.
  * The caller has waited for the writes of other sessions. */
 struct err *gw_pending_index_fill(

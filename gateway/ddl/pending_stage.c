@@ -153,7 +153,7 @@ plan_build(struct staging *x, struct cl_index *index)
 
 	if (index->state != CL_INDEX_BUILDING)
 		return;
-	if (gw_pending_wrote(x->pending, index->table)) {
+	if (gw_pending_uses_rows(x->ch->stmt, index->table)) {
 		x->indexes[x->n_indexes++] = *index;
 		index->entries_supplied = cl_index_has_entries(index);
 	}

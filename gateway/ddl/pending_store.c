@@ -2,7 +2,6 @@
  * object that a transaction creates is stored at once without a name, if nodes
  * need it.  A table that it changes is stored with the columns of both the old
  * and the new definition.  Everything else is stored when it is published. */
-#include "base/mutate.h"
 #include "gateway/ddl/pending_change.h"
 
 static void
@@ -83,7 +82,7 @@ store_table(struct cl_ddl *d, struct arena *a, const struct cl_hold *h,
 	if (is_undo)
 		go_back(t, &stored->u.table);
 	/* Nodes stop the writers of other sessions by the version. */
-	if (!h->created && !h->exposed && !mutate("ddl_hold_unfenced") &&
+	if (!h->created && !h->exposed &&
 	    t->version == decoded(a, h, h->before).u.table.version)
 		t->version++;
 	o.unnamed = stored->unnamed;

@@ -284,6 +284,15 @@ gw_rowlocks_has_table(
 	return has_table(l, table, mode, false);
 }
 
+bool
+gw_rowlocks_in_table(const struct gw_rowlocks *l, uint32_t table)
+{
+	for (uint32_t i = 0; i < l->n_tables; i++)
+		if (l->tables[i].id == table && l->tables[i].implied)
+			return true;
+	return false;
+}
+
 static void
 add_table(struct gw_rowlocks *l, struct table t)
 {

@@ -26,13 +26,15 @@ gw_txn_needs_block(const struct sql_stmt *stmt)
 	}
 }
 
-/* The statement may refer to columns that the block has brought to an open
- * table, so these become schema changes of the block. */
+/* Open cursors read their remaining rows while their tables are unchanged. The
+ * statement may refer to columns that the block has brought to an open table,
+ * so these become schema changes of the block. */
 struct err *
 gw_txn_schema_begin(struct gw_session *s, struct gw_portal *p)
 {
 	struct gw_txn_columns *c = &s->columns;
 
+	TRY(gw_session_keep_rows(s, p, true));
 	if (c->recorded == c->n)
 		return NULL;
 	TRY(gw_pending_register(

@@ -152,6 +152,21 @@ has_changes(struct gw_overlay *o, uint32_t table)
 	       0;
 }
 
+/* A transaction that wrote the table before another one took hold of it cannot
+ * commit, so it does not wait. */
+static struct err *
+may_write(struct writing *wr, const struct cl_table *t)
+{
+	struct gw_stmt *stmt = wr->os->src.stmt;
+	struct err *e = gw_view_may_write(stmt, wr->arena, t);
+
+	if (e && gw_overlay_count(wr->os->view, t->id, STR_NONE, STR_NONE)) {
+		stmt->view->blocker = 0;
+		stmt->stale = false;
+	}
+	return e;
+}
+
 /* The transaction's entry of the table, with a catalog that stays. */
 static struct err *
 table_of(struct writing *wr, const struct cl_table *t,
@@ -161,7 +176,7 @@ table_of(struct writing *wr, const struct cl_table *t,
 	struct cl_catalog *now = gw_catalog_now(stmt->worker->catalog);
 	const struct cl_table *newest = cl_catalog_table(now, t->id);
 
-	TRY(gw_view_may_write(stmt, wr->arena, t));
+	TRY(may_write(wr, t));
 	*out = gw_overlay_table(wr->os->overlay, t->id);
 	if (*out && (*out)->t->version != t->version &&
 	    !has_changes(wr->os->overlay, t->id))
@@ -343,7 +358,7 @@ write_check(struct writing *wr)
 		const struct gw_pinned *p;
 
 		TRY(gw_may_use(wr->os->src.stmt, wr->arena, w->table));
-		TRY(gw_view_may_write(wr->os->src.stmt, wr->arena, w->table));
+		TRY(may_write(wr, w->table));
 		TRY(gw_overlay_pinned(wr->os, wr->arena, w->table, &p));
 		if (p)
 			TRY(gw_pins_row(rules->pins, wr->arena, p, w->key));

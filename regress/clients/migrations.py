@@ -57,6 +57,17 @@ def a_writer_waits_and_then_meets_the_new_definition():
 
 
 @claim
+def a_change_lets_an_open_writer_commit_first():
+    other = table("mig_busy")
+    writer = block("update mig_busy set n = 7 where id = 1")
+    alter = Later(other, "alter table mig_busy add column extra int default 1")
+    check(alter.waits(), "the change did not wait")
+    writer.commit()
+    equal(alter.end(), None)
+    equal(one(other, "select n + extra from mig_busy where id = 1"), 8)
+
+
+@claim
 def copy_waits_too():
     other = table("mig_copy")
     a = block("create index on mig_copy (n)")

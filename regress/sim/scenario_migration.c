@@ -59,15 +59,16 @@ strike_fiber(void *arg)
 	struct client *c = arg;
 	struct fleet *f = c->run->fleet;
 	uint32_t node = (uint32_t)rng_below(&c->rng, f->conf.nodes);
+	uint64_t how = rng_below(&c->rng, 4);
 
 	(void)fiber_sleep(
 	    c->world, world_mono_us(c->world) + rng_exp(&c->rng, 6000));
 	if (c->run->phase != RUN_WORK)
 		return;
-	if (rng_below(&c->rng, 3))
+	if (how < 2)
 		fleet_crash_gateway(&f->gateways[c->gateway], false, 0);
 	else
-		fleet_crash_node(&f->nodes[node], false, 0);
+		fleet_crash_node(&f->nodes[node], how == 2, 0);
 }
 
 static void
@@ -138,6 +139,16 @@ commit(struct client *c, uint64_t connection, struct migration *m)
 {
 	struct sim_pg_result r;
 
+	/* A short timeout leaves the outcome unknown to a gateway that lives.
+	 */
+	if (!rng_below(&c->rng, 4) &&
+	    !step(c, connection,
+		arena_printf(c->arena, "SET LOCAL statement_timeout = %u",
+		    1 + (unsigned)rng_below(&c->rng, 30)))) {
+		m->fate = ROLLED_BACK;
+		client_leave(c);
+		return;
+	}
 	m->fate = COMMITTING;
 	maybe_strike(c, 5);
 	if (!client_in_block(c, connection, &r, "COMMIT"))
@@ -159,8 +170,8 @@ migrate(struct client *c)
 
 	m->id = client_value(c);
 	m->has_rows = rng_below(&c->rng, 3) != 0;
-	if (!rng_below(&c->rng, 3))
-		m->prize = 1 + sim_now(c->run->sim) / (2 * SECOND);
+	if (!rng_below(&c->rng, 2))
+		m->prize = 1 + sim_now(c->run->sim) / (SECOND / 2);
 	if (!client_query(c, &r, &started, "BEGIN") || !client_went_well(c, &r))
 		return;
 	connection = c->connects;
@@ -228,7 +239,9 @@ work(struct client *c)
 		m = s->all[s->n - 1 - rng_below(&c->rng, s->n > 1 ? 2 : 1)];
 	if (c->index < 2) {
 		migrate(c);
-		client_sleep(c, rng_exp(&c->rng, SECOND));
+		/* Both begin at the same moment, every half second. */
+		client_sleep(
+		    c, SECOND / 2 - sim_now(c->run->sim) % (SECOND / 2));
 	} else if (m && c->index < 4) {
 		observe(c, m);
 	} else if (m) {

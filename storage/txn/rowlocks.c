@@ -618,14 +618,37 @@ wants_of(const struct cl_propose *m, struct st_lock_want *wants)
 	return n;
 }
 
+/* A unique index's backfill touches the rows of a table that the transaction
+ * which creates the index may have locked. That changes no value. */
+static bool
+only_touches(const struct cl_propose *m, uint32_t table)
+{
+	bool touches = false;
+
+	for (uint32_t i = 0; i < m->n_writes; i++) {
+		if (st_table_of_key(m->writes[i].key) != table)
+			continue;
+		if (m->writes[i].kind != CL_WRITE_TOUCH)
+			return false;
+		touches = true;
+	}
+	return touches;
+}
+
 /* The gateway waits for a table lock as it does for a locked row. */
 static bool
-is_barred(struct st_node *n, struct st_row_pass *p)
+is_barred(struct st_node *n, struct st_row_pass *p, const struct cl_propose *m)
 {
+	uint32_t passed = 0;
+
 	for (uint32_t i = 0; i < p->req.n; i++) {
 		const struct st_lock_want *w = &p->req.wants[i];
 
-		if (!st_barriers_block(n, &p->by, w->key, w->lock))
+		if (st_table_of_key(w->key) == passed ||
+		    !st_barriers_block(n, &p->by, w->key, w->lock))
+			continue;
+		passed = st_table_of_key(w->key);
+		if (only_touches(m, passed))
 			continue;
 		p->held = w->key;
 		p->needs = w->lock;
@@ -651,7 +674,7 @@ st_rowlocks_pass(struct st_node *n, struct arena *a, struct st_row_pass *p,
 	p->req.owner = &p->granted;
 	if ((st_locks_acquire(&n->rowlocks->locks, &p->req) ||
 		!wait_granted(n, &p->req, &p->granted, deadline_us, NULL)) &&
-	    !is_barred(n, p))
+	    !is_barred(n, p, m))
 		return true;
 	for (uint32_t i = p->req.n; i-- > 0;)
 		if (p->req.wants[i].blocked) {

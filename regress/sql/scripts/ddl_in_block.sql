@@ -149,3 +149,13 @@ alter table acct add column extra int default 3;
 update acct set extra = 4 where id = 2;
 commit;
 select id, extra from acct where id < 5 order by id;
+
+-- Its own table lock and row locks do not hold up a transaction's index.
+begin;
+create unique index on acct (id, n);
+commit;
+begin;
+select id from acct where id = 2 for update;
+create unique index on acct (n, id);
+update acct set n = n + 100 where id = 2;
+commit;

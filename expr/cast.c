@@ -297,6 +297,12 @@ ex_coerce(struct arena *a, const struct ex_env *env, struct expr *e,
 	}
 	if (ex_type_is_polymorphic(type)) {
 		*out = e;
+		/* Some columns of pg_catalog have the type anyarray. */
+		if (type == EX_ANYARRAY && e->type == type)
+			return NULL;
+		if (type == EX_ANYARRAY && e->type == EX_UNKNOWN &&
+		    e->node == EX_CONST && e->u.con.null)
+			*out = retyped(&k, e);
 		return ex_polymorphic_fits(a, &type, &e->type, 1)
 			   ? NULL
 			   : cannot(&k, e);

@@ -3,6 +3,7 @@
 #include "gateway/commands/create.h"
 #include "gateway/commands/index.h"
 #include "gateway/ddl/checks.h"
+#include "gateway/sysview/virtual.h"
 #include "sql/bind/check.h"
 #include "sql/change/column_expr.h"
 
@@ -957,7 +958,7 @@ gw_util_table(struct gw_session *s, struct gw_portal *p)
 	m.t = NEW(m.a, struct gw_table_def);
 	TRY(refuse_features(&m));
 	TRY(choose_schema(&m));
-	if (sql_find_virtual(m.a, &p->env, &ct->table))
+	if (gw_virtual_find(m.a, &p->env, &ct->table))
 		return ERR(m.a, ERRCODE_DUPLICATE_TABLE,
 		    "relation \"%s\" already exists", ct->table.name);
 	if (!ct->if_not_exists || !cl_find_relation(p->env.catalog, m.t->schema,

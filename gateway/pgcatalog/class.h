@@ -9,6 +9,7 @@
 /* The OIDs of relations of pg_catalog. */
 enum {
 	GW_PG_TYPE = 1247,
+	GW_PG_PROC = 1255,
 	GW_PG_CLASS = 1259,
 	GW_PG_AUTHID = 1260,
 	GW_PG_DATABASE = 1262,
@@ -17,7 +18,6 @@ enum {
 	GW_PG_LANGUAGE = 2612,
 	GW_PG_NAMESPACE = 2615,
 	GW_PG_REWRITE = 2618,
-	GW_PG_PROC = 1255,
 	GW_PG_EXTENSION = 3079
 };
 #define GW_AM_HEAP           2u
@@ -91,10 +91,16 @@ void gw_set_tree(struct gw_fill *f, const char *column, const char *kind,
 
 /* ---- pg_constraint.c ---- */
 
-/* Lists the attnums of the columns that an expression names; returns how many.
- */
-uint32_t gw_named_columns(struct arena *a, const struct cl_table *t,
-    struct str sql, uint32_t **attnums);
+/* Lists, in `a`, the attnums of the columns that a check or generation
+ * expression of t reads. Returns their number; 0 if it cannot be bound. */
+uint32_t gw_used_columns(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, const struct cl_stored_sql *sql,
+    uint32_t **attnums);
+
+/* ---- pg_proc.c ---- */
+
+/* NULL if no language has the OID. */
+const char *gw_language_name(uint32_t oid);
 
 /* ---- type_io.c ---- */
 
@@ -107,21 +113,10 @@ struct gw_type_form {
 	int16_t length;
 	bool by_value;
 };
-/* The pseudo-type that stands for all arrays, enums, records, ranges or
- * multiranges; any other type stands for itself. */
-uint32_t gw_type_family(uint32_t type);
 /* How PostgreSQL describes the values of a type, which is not a domain. */
 struct gw_type_form gw_type_form(uint32_t type);
 /* The OID of the collation of a column that names this one; 0 if its type is
  * not collatable. */
 uint32_t gw_collation_oid(uint32_t type, uint32_t collation);
-
-/* ---- pg_opclass.c ---- */
-
-/* The OID of an access method; btree if the name is empty. */
-uint32_t gw_am_oid(struct str name);
-/* The operator class of this name, or else the default one of the type; 0 if
- * there is none. */
-uint32_t gw_opclass_oid(uint32_t am, struct str name, uint32_t type);
 
 #endif

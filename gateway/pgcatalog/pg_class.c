@@ -1,12 +1,10 @@
 /* pg_class, and what has one row for a relation of one kind: pg_index,
  * pg_sequence and pg_rewrite. */
-#include <stdlib.h>
-
 #include "cluster/options.h"
 #include "gateway/pgcatalog/class.h"
+#include "gateway/pgsession/sizes.h"
 #include "gateway/pgviews/dump.h"
-#include "gateway/session/session_int.h"
-#include "gateway/sysview/counts.h"
+#include "sql/bind/opclass.h"
 #include "sql/bind/user_type.h"
 
 #define PAGE_BYTES        8192u
@@ -90,51 +88,6 @@ options_of(struct gw_fill *f, const struct gw_pg_class *c)
 	return c->table ? table_options(f, c->table) : STR_NONE;
 }
 
-/* ---- sizes ---- */
-
-struct gw_sizes {
-	struct gw_table_count *tables; /* by id */
-	uint32_t n, missing;
-};
-
-static int
-by_table(const void *x, const void *y)
-{
-	const struct gw_table_count *p = x, *q = y;
-
-	return (p->table > q->table) - (p->table < q->table);
-}
-
-/* Asks the nodes once for all tables. Without all answers the size is unknown.
- */
-static struct err *
-set_size(struct gw_fill *f, const struct cl_table *t)
-{
-	const struct gw_table_count key = {.table = t->id}, *count = NULL;
-	struct gw_sizes *s = f->sizes;
-
-	if (cl_id_is_temp(t->id) || !f->session->stmt ||
-	    (!gw_wants(f, "relpages") && !gw_wants(f, "reltuples")))
-		return NULL;
-	if (!s) {
-		s = f->sizes = NEW(f->arena, struct gw_sizes);
-		TRY(gw_counts(f->session->stmt, f->arena, &s->tables, &s->n,
-		    &s->missing));
-		if (s->n)
-			qsort(s->tables, s->n, sizeof key, by_table);
-	}
-	if (s->missing)
-		return NULL;
-	if (s->n)
-		count = bsearch(&key, s->tables, s->n, sizeof key, by_table);
-	if (!count)
-		count = &key;
-	gw_set_int(f, "relpages",
-	    (int64_t)((count->bytes + PAGE_BYTES - 1) / PAGE_BYTES));
-	gw_set_int(f, "reltuples", (int64_t)count->rows);
-	return NULL;
-}
-
 /* ---- pg_class ---- */
 
 static uint32_t
@@ -163,15 +116,30 @@ static uint32_t
 method_of(const struct gw_pg_class *c)
 {
 	if (c->kind == 'i')
-		return gw_am_oid(c->index ? c->index->method : STR_NONE);
+		return sql_index_method(c->index ? c->index->method : STR_NONE)
+		    ->oid;
 	return c->kind == 'r' ? GW_AM_HEAP : 0;
 }
 
+/* The index of a table's key is the table itself, and takes no more space. */
+static void
+set_size(struct gw_fill *f, const struct gw_pg_class *c)
+{
+	uint64_t rows, bytes;
+
+	if (!gw_wants(f, "relpages") && !gw_wants(f, "reltuples"))
+		return;
+	gw_relation_estimate(f->session, c->object, &rows, &bytes);
+	if (c->kind == 'r' || c->index)
+		gw_set_int(f, "relpages",
+		    (int64_t)((bytes + PAGE_BYTES - 1) / PAGE_BYTES));
+	gw_set_int(f, "reltuples", (int64_t)rows);
+}
+
 /* Foreign keys count as triggers: psql lists them only if a table has any. */
-static struct err *
+static void
 describe_table(struct gw_fill *f, const struct cl_table *t)
 {
-	TRY(set_size(f, t));
 	if (gw_wants(f, "relhasindex"))
 		gw_set_bool(f, "relhasindex",
 		    cl_table_has_key(t) ||
@@ -184,7 +152,6 @@ describe_table(struct gw_fill *f, const struct cl_table *t)
 	    t->replica_identity ? (char)t->replica_identity : 'd');
 	gw_set_int(f, "relfrozenxid", sql_catalog_xid(f->catalog));
 	gw_set_int(f, "relminmxid", 1);
-	return NULL;
 }
 
 static struct err *
@@ -220,7 +187,9 @@ emit_class(struct gw_fill *f, const struct gw_pg_class *c)
 	if (gw_wants(f, "reloptions"))
 		gw_set_options(f, "reloptions", options_of(f, c));
 	if (c->kind == 'r' && c->table)
-		TRY(describe_table(f, c->table));
+		describe_table(f, c->table);
+	if (c->table)
+		set_size(f, c);
 	return gw_emit(f);
 }
 
@@ -231,6 +200,19 @@ fill_class(struct gw_fill *f)
 }
 
 /* ---- pg_index ---- */
+
+static uint32_t
+class_oid(const struct gw_pg_class *c, uint32_t i, uint32_t type)
+{
+	const struct sql_index_method *m =
+	    sql_index_method(c->index ? c->index->method : STR_NONE);
+	struct str name = c->index ? c->index->columns[i].opclass : STR_NONE;
+	const struct sql_opclass *found = name.len
+					      ? sql_opclass_named(m, name)
+					      : sql_default_opclass(m, type);
+
+	return found ? found->oid : 0;
+}
 
 static void
 set_index_columns(struct gw_fill *f, const struct gw_pg_class *c)
@@ -248,9 +230,8 @@ set_index_columns(struct gw_fill *f, const struct gw_pg_class *c)
 		attnums[i] = x.attnum;
 		collations[i] = gw_collation_oid(x.type,
 		    x.key && x.key->collation ? x.key->collation : collation);
-		if (classes_wanted)
-			classes[i] = gw_opclass_oid(method_of(c),
-			    x.key ? x.key->opclass : STR_NONE, x.type);
+		if (classes_wanted && i < n_keys)
+			classes[i] = class_oid(c, i, x.type);
 		if (x.key)
 			options[i] = (x.key->desc ? INDOPTION_DESC : 0) |
 				     (x.key->nulls_first ? INDOPTION_NULLS : 0);

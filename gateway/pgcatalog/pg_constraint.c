@@ -2,6 +2,7 @@
 #include "expr/scalar/reg.h"
 #include "gateway/pgcatalog/class.h"
 #include "sql/bind/user_type.h"
+#include "sql/print/print.h"
 
 /* Sets what all kinds of constraint have. */
 static void
@@ -45,20 +46,20 @@ emit_key(struct gw_fill *f, const struct gw_pg_class *c)
 /* ---- CHECK ---- */
 
 uint32_t
-gw_named_columns(struct arena *a, const struct cl_table *t, struct str sql,
+gw_used_columns(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, const struct cl_stored_sql *sql,
     uint32_t **attnums)
 {
-	uint32_t n = 0, attnum = 0;
+	struct sql_print how = {arena_new(a, "expression"), env, false};
+	struct sql_column_use *uses = NULL;
+	uint32_t n;
 
-	*attnums = NEW_N(a, uint32_t, t->n_columns + 1);
-	for (uint32_t i = 0; i < t->n_columns; i++) {
-		const struct cl_column *c = &t->columns[i];
-
-		attnum += !(c->flags & CL_COL_HIDDEN);
-		if (!(c->flags & (CL_COL_HIDDEN | CL_COL_DROPPED)) &&
-		    sql_text_names(a, sql, c->name))
-			(*attnums)[n++] = attnum;
-	}
+	if (sql_expression_usage(&how, t, sql, &uses, &n))
+		n = 0;
+	*attnums = NEW_N(a, uint32_t, n + 1);
+	for (uint32_t i = 0; i < n; i++)
+		(*attnums)[i] = gw_attnum(t, uses[i].column);
+	arena_free(how.arena);
 	return n;
 }
 
@@ -76,8 +77,8 @@ emit_checks(struct gw_fill *f, const struct cl_object *o, uint32_t schema,
 		else
 			gw_set_int(f, "contypid", sql_type_oid(o));
 		if (o->kind == CL_TABLE && gw_wants(f, "conkey"))
-			n_columns = gw_named_columns(f->scratch, &o->u.table,
-			    checks[i].condition.text, &attnums);
+			n_columns = gw_used_columns(f->scratch, f->env,
+			    &o->u.table, &checks[i].condition, &attnums);
 		if (n_columns)
 			gw_set_ints(f, "conkey", attnums, n_columns);
 		gw_set_tree(f, "conbin", "CHECK", o->id, i);

@@ -4,6 +4,7 @@
 #include "gateway/pgcatalog/class.h"
 #include "sql/bind/extension.h"
 #include "sql/bind/user_type.h"
+#include "sql/print/print.h"
 
 enum { NORMAL = 'n', AUTOMATIC = 'a', INTERNAL = 'i', EXTENSION = 'e' };
 
@@ -52,24 +53,33 @@ on_column_type(struct gw_fill *f, struct address x, const struct cl_column *c)
 	return on_type(f, x, c->domain ? c->domain : c->type);
 }
 
-/* On the columns that the text names, or else on the whole table. */
+/* On the columns of t that an expression reads. */
 static struct err *
 on_columns(struct gw_fill *f, struct address x, const struct cl_table *t,
-    struct str sql, char kind)
+    const struct cl_stored_sql *sql)
 {
-	uint32_t *attnums, n = gw_named_columns(f->scratch, t, sql, &attnums);
+	uint32_t *attnums,
+	    n = gw_used_columns(f->arena, f->env, t, sql, &attnums);
+	bool check = x.catalog == GW_PG_CONSTRAINT;
 
-	attnums = arena_dup(f->arena, attnums, (n + 1) * sizeof *attnums);
-	for (uint32_t i = 0; i < n || i == 0; i++)
-		TRY(depend(f, x, relation(cl_table_oid(t), attnums[i]), kind));
+	if (check && !n)
+		return depend(f, x, relation(cl_table_oid(t), 0), AUTOMATIC);
+	for (uint32_t i = 0; i < n; i++) {
+		struct address column = relation(cl_table_oid(t), attnums[i]);
+
+		if (check)
+			TRY(depend(f, x, column, AUTOMATIC));
+		TRY(depend(f, x, column, NORMAL));
+	}
 	return NULL;
 }
 
 static struct err *
-on_references(struct gw_fill *f, struct address x, struct str sql,
+on_references(struct gw_fill *f, struct address x,
     const struct cl_reference *references, uint32_t n)
 {
-	for (const struct cl_reference *r = references; n--; r++) {
+	for (uint32_t i = 0; i < n; i++) {
+		const struct cl_reference *r = &references[i];
 		const struct cl_object *o =
 		    cl_relation_by_id(f->catalog, r->id);
 
@@ -78,8 +88,6 @@ on_references(struct gw_fill *f, struct address x, struct str sql,
 		else if (r->kind == CL_EXTENSION)
 			TRY(depend(
 			    f, x, object(GW_PG_EXTENSION, r->id), NORMAL));
-		else if (r->kind == CL_TABLE && o)
-			TRY(on_columns(f, x, &o->u.table, sql, NORMAL));
 		else if (r->kind != CL_TYPE && o)
 			TRY(depend(
 			    f, x, relation(cl_object_oid(o), 0), NORMAL));
@@ -90,7 +98,16 @@ on_references(struct gw_fill *f, struct address x, struct str sql,
 static struct err *
 on_stored(struct gw_fill *f, struct address x, const struct cl_stored_sql *s)
 {
-	return on_references(f, x, s->text, s->references, s->n_references);
+	return on_references(f, x, s->references, s->n_references);
+}
+
+/* Binding stored SQL is slow, and is skipped if its rows are not wanted. */
+static bool
+is_wanted(const struct gw_fill *f, uint32_t catalog)
+{
+	uint32_t key;
+
+	return !gw_key_oid(f, "classid", &key) || key == catalog;
 }
 
 static struct err *
@@ -103,8 +120,7 @@ on_default(struct gw_fill *f, struct address x, const struct cl_column *c)
 		TRY(depend(f, x, relation(oid, 0), NORMAL));
 	if (c->generated)
 		return on_stored(f, x, c->generated);
-	return on_references(
-	    f, x, c->default_sql, c->default_types, c->n_default_types);
+	return on_references(f, x, c->default_types, c->n_default_types);
 }
 
 /* ---- relations ---- */
@@ -128,6 +144,8 @@ of_columns(struct gw_fill *f, const struct gw_pg_class *c)
 		TRY(depend(f, value, relation(c->oid, attnum),
 		    column->generated ? INTERNAL : AUTOMATIC));
 		TRY(on_default(f, value, column));
+		if (column->generated && is_wanted(f, GW_PG_ATTRDEF))
+			TRY(on_columns(f, value, c->table, column->generated));
 	}
 	return NULL;
 }
@@ -136,13 +154,13 @@ static struct err *
 of_checks(struct gw_fill *f, const struct cl_object *o,
     const struct cl_check *checks, uint32_t n)
 {
-	for (uint32_t i = 0; i < n; i++) {
+	for (uint32_t i = 0; i < n && is_wanted(f, GW_PG_CONSTRAINT); i++) {
 		struct address x =
 		    object(GW_PG_CONSTRAINT, sql_check_oid(o, i));
 
 		if (o->kind == CL_TABLE)
-			TRY(on_columns(f, x, &o->u.table,
-			    checks[i].condition.text, AUTOMATIC));
+			TRY(on_columns(
+			    f, x, &o->u.table, &checks[i].condition));
 		else
 			TRY(depend(f, x, object(GW_PG_TYPE, sql_type_oid(o)),
 			    AUTOMATIC));
@@ -186,6 +204,67 @@ of_sequence(struct gw_fill *f, uint32_t oid, const struct cl_sequence *q)
 	    q->identity ? INTERNAL : AUTOMATIC);
 }
 
+/* On the columns of one relation that a view reads, or else on the relation. */
+static struct err *
+on_used(struct gw_fill *f, struct address x, const struct cl_object *o,
+    const struct sql_column_use *uses, uint32_t n)
+{
+	bool any = false;
+
+	for (uint32_t i = 0; i < n; i++) {
+		uint32_t attnum = uses[i].column;
+
+		if (uses[i].relation != o->id)
+			continue;
+		if (o->kind == CL_TABLE)
+			attnum = gw_attnum(&o->u.table, attnum);
+		TRY(depend(f, x, relation(cl_object_oid(o), attnum), NORMAL));
+		any = true;
+	}
+	return any ? NULL : depend(f, x, relation(cl_object_oid(o), 0), NORMAL);
+}
+
+static struct err *
+of_references(struct gw_fill *f, const struct cl_view *v,
+    const struct sql_column_use *uses, uint32_t n)
+{
+	const struct cl_reference *all = v->definition.references;
+	struct address x = object(GW_PG_REWRITE, v->id);
+
+	for (uint32_t i = 0; i < v->definition.n_references; i++) {
+		const struct cl_object *o =
+		    cl_relation_by_id(f->catalog, all[i].id);
+		bool skip = cl_reference_is_label(&all[i]);
+
+		for (uint32_t k = 0; k < i; k++)
+			skip |= all[k].id == all[i].id &&
+				!cl_reference_is_label(&all[k]);
+		if (skip)
+			continue;
+		if (o && all[i].kind != CL_TYPE)
+			TRY(on_used(f, x, o, uses, n));
+		else
+			TRY(on_references(f, x, &all[i], 1));
+	}
+	return NULL;
+}
+
+/* A view whose query cannot be bound depends on whole relations. */
+static struct err *
+of_rule(struct gw_fill *f, const struct cl_view *v)
+{
+	struct sql_print how = {arena_new(f->arena, "view"), f->env, false};
+	struct sql_column_use *uses = NULL;
+	struct err *e;
+	uint32_t n;
+
+	if (sql_view_usage(&how, v, &uses, &n))
+		n = 0;
+	e = of_references(f, v, uses, n);
+	arena_free(how.arena);
+	return e;
+}
+
 static struct err *
 of_array(struct gw_fill *f, uint32_t type)
 {
@@ -215,9 +294,10 @@ of_class(struct gw_fill *f, const struct gw_pg_class *c)
 	if (c->table)
 		return of_checks(
 		    f, c->object, c->table->checks, c->table->n_checks);
+	if (!is_wanted(f, GW_PG_REWRITE))
+		return NULL;
 	TRY(depend(f, object(GW_PG_REWRITE, c->oid), x, INTERNAL));
-	return on_stored(
-	    f, object(GW_PG_REWRITE, c->oid), &c->object->u.view.definition);
+	return of_rule(f, &c->object->u.view);
 }
 
 /* ---- other objects ---- */
@@ -350,7 +430,7 @@ fill_shdepend(struct gw_fill *f)
 static const struct gw_relation relations[] = {
     {GW_TABLE(2608, "pg_depend", 10051, 10050), .fill = fill_depend,
 	.rows = 10000,
-	.columns = "classid oid!, objid oid!, objsubid int4!, "
+	.columns = "classid oid!*, objid oid!, objsubid int4!, "
 		   "refclassid oid!, refobjid oid!, refobjsubid int4!, "
 		   "deptype char!"},
     {GW_TABLE(1214, "pg_shdepend", 10060, 10059), .fill = fill_shdepend,

@@ -11,14 +11,6 @@
 
 /* ---- access methods ---- */
 
-uint32_t
-gw_am_oid(struct str name)
-{
-	const struct sql_index_method *m = sql_index_method(name);
-
-	return m ? m->oid : GW_AM_HEAP;
-}
-
 static struct err *
 emit_am(struct gw_fill *f, uint32_t oid, const char *name, char type)
 {
@@ -40,19 +32,6 @@ fill_am(struct gw_fill *f)
 }
 
 /* ---- operator classes ---- */
-
-uint32_t
-gw_opclass_oid(uint32_t am, struct str name, uint32_t type)
-{
-	const struct sql_index_method *m;
-	const struct sql_opclass *c = NULL;
-
-	for (size_t i = 0; (m = sql_index_method_at(i)); i++)
-		if (m->oid == am)
-			c = name.len ? sql_opclass_named(m, name)
-				     : sql_default_opclass(m, type);
-	return c ? c->oid : 0;
-}
 
 static struct err *
 fill_opclass(struct gw_fill *f)

@@ -188,18 +188,27 @@ fill_cast(struct gw_fill *f)
 
 /* ---- pg_language ---- */
 
+static const struct {
+	uint32_t oid;
+	const char *name;
+	bool trusted;
+} languages[] = {{LANGUAGE_INTERNAL, "internal", false}, {13, "c", false},
+    {14, "sql", true}, {GW_PLPGSQL_LANGUAGE, "plpgsql", true}};
+#define N_LANGUAGES (sizeof languages / sizeof *languages)
+
+const char *
+gw_language_name(uint32_t oid)
+{
+	for (size_t i = 0; i < N_LANGUAGES; i++)
+		if (languages[i].oid == oid)
+			return languages[i].name;
+	return NULL;
+}
+
 static struct err *
 fill_language(struct gw_fill *f)
 {
-	static const struct {
-		uint32_t oid;
-		const char *name;
-		bool trusted;
-	} languages[] = {{LANGUAGE_INTERNAL, "internal", false},
-	    {13, "c", false}, {14, "sql", true},
-	    {GW_PLPGSQL_LANGUAGE, "plpgsql", true}};
-
-	for (size_t i = 0; i < sizeof languages / sizeof *languages; i++) {
+	for (size_t i = 0; i < N_LANGUAGES; i++) {
 		gw_set_int(f, "oid", languages[i].oid);
 		gw_set_text(f, "lanname", languages[i].name);
 		gw_set_int(f, "lanowner", CL_ROLE_POSTGRES);

@@ -1,6 +1,7 @@
 /* pg_type, pg_enum and pg_range. */
 #include "expr/scalar/system_types.h"
 #include "gateway/pgcatalog/class.h"
+#include "sql/bind/opclass.h"
 #include "sql/bind/user_type.h"
 
 #define NAME_MAX_BYTES 63u
@@ -234,13 +235,15 @@ fill_enum(struct gw_fill *f)
 static struct err *
 emit_range(struct gw_fill *f, uint32_t oid, const struct cl_column *of)
 {
+	const struct sql_opclass *order =
+	    sql_default_opclass(sql_index_method(STR_NONE), of->type);
+
 	gw_set_int(f, "rngtypid", oid);
 	gw_set_int(f, "rngsubtype", of->domain ? of->domain : of->type);
 	gw_set_int(f, "rngmultitypid", ex_range_multirange(oid));
 	gw_set_int(
 	    f, "rngcollation", gw_collation_oid(of->type, of->collation));
-	gw_set_int(
-	    f, "rngsubopc", gw_opclass_oid(GW_AM_BTREE, STR_NONE, of->type));
+	gw_set_int(f, "rngsubopc", order ? order->oid : 0);
 	return gw_emit(f);
 }
 

@@ -4,6 +4,7 @@
 
 #include "expr/register.h"
 #include "gateway/pgcatalog/relation.h"
+#include "gateway/session/session_int.h"
 #include "gateway/sysview/virtual.h"
 #include "sql/bind/stored.h"
 
@@ -211,5 +212,11 @@ gw_system_find(
 		if (schema || strcmp(name->schema, "skaidb") == 0)
 			s = gw_system_by_name(schema, str_c(name->name));
 	}
-	return s ? &s->table : gw_virtual_find(a, env, name);
+	if (!s)
+		return gw_virtual_find(a, env, name);
+	if (s->table.is_table || s->table.query ||
+	    s->schema == SQL_SCHEMA_INFORMATION)
+		TAKE(struct gw_session, env->ex->arg, GW_SESSION_MAGIC)
+		    ->names_catalog = true;
+	return &s->table;
 }

@@ -90,9 +90,8 @@ struct gw_fill {
 	struct sql_source *source;
 	struct arena *arena;   /* lasts as long as the rows; for errors, too */
 	struct arena *scratch; /* gw_emit resets it */
-	/* What class.c and pg_class.c compute once for all keys. */
+	/* What class.c computes once for all keys. */
 	struct map *state;
-	struct gw_sizes *sizes;
 	/* The rest belongs to fill.c. */
 	const struct gw_system *system;
 	struct sql_virtual_rows *out;

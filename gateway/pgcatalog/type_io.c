@@ -24,8 +24,8 @@ static const struct {
 #undef IO_SEND
 };
 
-uint32_t
-gw_type_family(uint32_t type)
+static uint32_t
+family_of(uint32_t type)
 {
 	if (ex_type_is_vector(type))
 		return type;
@@ -45,7 +45,7 @@ gw_type_form(uint32_t type)
 {
 	const struct ex_type *t = ex_type(type);
 	struct gw_type_form form = {.align = 'i', .storage = 'p'};
-	uint32_t family = gw_type_family(type);
+	uint32_t family = family_of(type);
 
 	for (size_t i = 0; i < sizeof forms / sizeof *forms; i++) {
 		if (forms[i].type != family)

@@ -41,6 +41,7 @@ struct gw_plan {
 	struct sql_prepared *prepared;
 	const struct sql_column_out *columns; /* NULL: returns no rows */
 	uint32_t n_columns;
+	bool reads_catalog;
 };
 
 /* A prepared statement: kept by its name, by portals, or by a simple query. */
@@ -188,6 +189,10 @@ struct gw_session {
 	struct gw_settings *settings;
 	bool sets_config; /* outside a block: the statement has changed them */
 	uint64_t uses;    /* how often USE was said */
+	/* The statement being bound reads a relation that shows the catalog. */
+	bool names_catalog;
+	/* Until then such a statement does not ask the catalog leader. */
+	uint64_t catalog_silent_us;
 	struct gw_cancel *cancel; /* NULL before authentication */
 	uint32_t pid, secret;
 	struct gw_activity *activity; /* NULL before authentication */

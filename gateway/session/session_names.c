@@ -28,6 +28,17 @@ stays_enclosed(struct str text)
 	return !depth && !quoted;
 }
 
+/* 0 unless the name is that of a system relation with a row type. */
+static uint32_t
+system_row_type(
+    struct arena *a, const struct sql_env *env, const struct sql_typename *t)
+{
+	const struct sql_virtual *v = gw_system_find(a, env, &t->name);
+	const struct gw_system *s = v ? gw_system_by_oid(v->oid) : NULL;
+
+	return s && !t->dims && !t->n_mods ? s->def->row_type : 0;
+}
+
 /* The parser reads the name as the target of a cast, which is never run. */
 static struct err *
 find_type(struct gw_session *s, struct arena *a, struct str text, uint32_t *id)
@@ -38,6 +49,7 @@ find_type(struct gw_session *s, struct arena *a, struct str text, uint32_t *id)
 	struct ex_env ex;
 	uint32_t path[16];
 	struct sql_declared type;
+	struct err *e;
 	size_t n;
 
 	if (!ex_trim(text).len || !stays_enclosed(text))
@@ -50,9 +62,11 @@ find_type(struct gw_session *s, struct arena *a, struct str text, uint32_t *id)
 	cast = stmts->u.select->targets.items[0].expr;
 	ASSERT(cast->kind == SQL_E_CAST);
 	gw_session_env(s, gw_txn_catalog(s), &ex, path, &env);
-	TRY(sql_type_find(a, &env, cast->u.type, &type));
+	e = sql_type_find(a, &env, cast->u.type, &type);
 	*id = type.domain ? type.domain : type.type;
-	return NULL;
+	if (e)
+		*id = system_row_type(a, &env, cast->u.type);
+	return *id ? NULL : e;
 }
 
 static struct err *

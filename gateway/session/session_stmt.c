@@ -9,6 +9,10 @@
 /* How long news of the catalog are waited for before an error is told: longer
  * than it takes to leave a node that hangs. */
 #define NEWS_US 3000000u
+/* How long a query of pg_catalog waits for the catalog leader, and for how long
+ * the session does not ask again if there is no answer. */
+#define NEWEST_US 1000000u
+#define SILENT_US 5000000u
 /* A longer text takes longer to parse than others should have to wait. */
 #define PARSE_HERE_MAX (32u * 1024)
 
@@ -333,7 +337,9 @@ plan_now(struct gw_session *s, struct gw_statement *st, struct arena *a)
 	gw_session_env(s, p->catalog, &ex, path, &env);
 	env.no_params = st->no_params;
 	env.for_cursor = st->for_cursor;
+	s->names_catalog = false;
 	e = gw_session_prepare(s, &env, st, p);
+	p->reads_catalog = s->names_catalog;
 	/* Who sent a simple query has not been told of columns yet. */
 	if (!e && st->plan && !st->no_params &&
 	    !same_columns(st->plan->prepared, p->prepared))
@@ -386,6 +392,21 @@ gw_session_missing(
 	return gw_catalog_version(c) > version ? NULL : e;
 }
 
+/* A query of pg_catalog shows every change that committed before it, through
+ * any gateway. Without a catalog leader it shows the cached catalog. */
+static struct err *
+plan_with_newest(struct gw_session *s, struct gw_statement *st, struct arena *a)
+{
+	uint64_t now = world_mono_us(s->world);
+
+	if (now < s->catalog_silent_us)
+		return NULL;
+	if (!gw_catalog_confirm(s->w->catalog, now + NEWEST_US))
+		s->catalog_silent_us = now + SILENT_US;
+	(void)gw_pending_catch_up(s->pending, s->database);
+	return plan_now(s, st, a);
+}
+
 struct err *
 gw_statement_plan(
     struct gw_session *s, struct gw_statement *st, struct arena *a)
@@ -397,7 +418,9 @@ gw_statement_plan(
 	version = gw_catalog_version(s->w->catalog);
 	e = plan_now(s, st, a);
 	if (!e)
-		return NULL;
+		return st->plan && st->plan->reads_catalog
+			   ? plan_with_newest(s, st, a)
+			   : NULL;
 	TRY(gw_session_missing(s, a, e, version));
 	return plan_now(s, st, a);
 }

@@ -288,6 +288,29 @@ refuse(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 	    c->b->arena, e->position, "expressions of this kind");
 }
 
+/* Parameters of type void are no arguments: JDBC sends one for each OUT
+ * parameter of a CallableStatement. */
+static struct err *
+bind_call(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
+    uint32_t n, struct expr **out)
+{
+	struct sql_expr *call = NULL;
+
+	for (uint32_t i = n; i-- > 0;) {
+		if (args[i]->node != EX_PARAM || args[i]->type != EX_VOID ||
+		    e->u.call->arg_names || n != e->n_args)
+			continue;
+		e = call = arena_dup(c->b->arena, e, sizeof *e);
+		call->args =
+		    arena_dup(c->b->arena, e->args, n * sizeof *e->args);
+		call->n_args = --n;
+		memmove(args + i, args + i + 1, (n - i) * sizeof *args);
+		memmove(call->args + i, call->args + i + 1,
+		    (n - i) * sizeof *e->args);
+	}
+	return sql_bind_call(c, e, args, n, out);
+}
+
 static sql_combine_fn *
 combine(enum sql_expr_kind kind)
 {
@@ -319,7 +342,7 @@ combine(enum sql_expr_kind kind)
 	case SQL_E_NULLIF:
 		return sql_bind_nullif;
 	case SQL_E_CALL:
-		return sql_bind_call;
+		return bind_call;
 	case SQL_E_CAST:
 		return bind_cast;
 	case SQL_E_COLLATE:

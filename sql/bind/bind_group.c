@@ -303,6 +303,10 @@ depends_on_key(const struct sql_bind *b, const struct sql_query *q,
 {
 	struct cl_primary key;
 
+	if (r->virtual && r->virtual->is_table &&
+	    strcmp(r->virtual->columns[0].name, "oid") == 0)
+		return r->cols[0].pos &&
+		       is_always_grouped(q, r->cols[0].pos - 1);
 	if (r->kind != SQL_REL_TABLE ||
 	    !cl_table_primary(b->env->catalog, r->table, &key) ||
 	    (key.index && key.index->deferrable))

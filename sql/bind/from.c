@@ -247,9 +247,12 @@ bind_table(struct sql_bind *b, const struct sql_from *f, struct sql_rel **out)
 	if (*out)
 		return NULL;
 	v = sql_find_virtual(b->arena, b->env, name);
-	if (v && v->query && !name->catalog)
+	if (name->catalog &&
+	    !str_eq(b->env->ex->database, str_c(name->catalog)))
+		v = NULL;
+	if (v && v->query)
 		return sql_bind_system_view(b, v, out);
-	if (v && !name->catalog) {
+	if (v) {
 		*out = rel_virtual(b, v, f->alias.name);
 		return NULL;
 	}

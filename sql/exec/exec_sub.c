@@ -93,7 +93,7 @@ static struct err *
 collect_array(const struct sql_sub *sub, struct sql_node *n, struct arena *a,
     struct val *out)
 {
-	bool of_arrays = sub->query->outs[0].expr->type == sub->func.ret;
+	bool of_arrays = ex_type_elem(sub->query->outs[0].expr->type) != 0;
 	struct ex_dims dims = {0};
 	struct ex_array_builder b;
 	struct val *row;

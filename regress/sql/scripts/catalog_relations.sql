@@ -67,6 +67,13 @@ select refobjid::regclass::text, refobjsubid, deptype from pg_depend d join pg_r
 where classid = 'pg_rewrite'::regclass and refclassid = 'pg_class'::regclass
     and ev_class = 'shop.cheap'::regclass and refobjid <> ev_class order by 1, 2;
 
+create view shop.every as select * from shop.note, shop.cheap;
+select o, r, deptype from pg_depend, pg_describe_object(classid, objid, objsubid) o,
+    pg_describe_object(refclassid, refobjid, refobjsubid) r
+where o ~ 'shop' and o !~ 'toast|trigger|function|cast|note_lower|item_made|span' and not (o ~ '^rule' and deptype = 'n' and refobjsubid = 0)
+order by 1, 2, 3;
+select case when atthasmissing then attmissingval else null end from pg_attribute where attname = 'relpartbound';
+
 -- Lookups by key return what a scan returns.
 select count(*) from pg_class where oid in ('shop.item'::regclass, 'shop.item'::regclass, null, 0);
 select relname from pg_class where relname = any ('{item,item,note,nosuch}'::text[]) order by 1;
@@ -102,10 +109,13 @@ alter type shop.mood add value 'none' before 'low';
 truncate shop.maker, shop.article, shop.note restart identity;
 select count(*) from ((table earlier except all table numbers) union all (table numbers except all table earlier)) d;
 
+select relname, count(*) from pg_class c join pg_index on indrelid = c.oid where relname = 'note' group by c.oid;
+
 -- Names.
+select 'pg_class'::regtype::oid, format_type(71, null);
 select 'pg_class'::regclass::oid, 1247::regclass, 'pg_catalog.pg_proc'::regclass, 'shop.maker_pkey'::regclass,
     'shop.pair'::regclass, to_regclass('maker_pkey'), to_regclass('pg_catalog.nosuch'), 'array_in'::regproc::oid;
-create view pg_am as select 1 as mine where false;
+create table pg_am (mine int);
 select 'public.pg_am'::regclass, count(*) > 1 as system from pg_am;
 set search_path = shop, public, pg_catalog;
 select 'pg_catalog.pg_am'::regclass, 'shop.maker_pkey'::regclass, current_schemas(false), count(*) from pg_am;

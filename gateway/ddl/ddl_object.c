@@ -228,6 +228,7 @@ uint32_t
 gw_object_owner(const struct cl_catalog *c, const struct cl_object *o)
 {
 	struct cl_object holder;
+	const uint32_t *field;
 
 	if (o->kind == CL_INDEX)
 		o = cl_find(c, CL_TABLE, o->u.index.table);
@@ -240,7 +241,17 @@ gw_object_owner(const struct cl_catalog *c, const struct cl_object *o)
 	if (!o)
 		return 0;
 	holder = *o;
-	return owner_field(&holder) ? *owner_field(&holder) : 0;
+	field = owner_field(&holder);
+	return field ? *field : 0;
+}
+
+static void
+set_owner(struct cl_object *o, uint32_t role)
+{
+	uint32_t *field = owner_field(o);
+
+	ASSERT(field);
+	*field = role;
 }
 
 static struct err *
@@ -257,7 +268,7 @@ give(struct gw_change *ch, const struct cl_object *old, uint32_t role)
 {
 	struct cl_object o = *old;
 
-	*owner_field(&o) = role;
+	set_owner(&o, role);
 	cl_ddl_replace(ch->ddl, &o);
 }
 
@@ -297,7 +308,7 @@ apply_owner(struct gw_change *ch, struct cl_object *o, const struct edit *e)
 		give_sequences(ch, o->id, e->id);
 	if (o->kind == CL_DATABASE)
 		keep_schemas(ch, &o->u.database);
-	*owner_field(o) = e->id;
+	set_owner(o, e->id);
 	return NULL;
 }
 

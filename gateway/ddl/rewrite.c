@@ -2,7 +2,7 @@
  * one transaction of schema changes (pending.h), which undoes them on failure.
  */
 #include "base/mutate.h"
-#include "gateway/ddl/pending.h"
+#include "gateway/ddl/pending_int.h"
 #include "gateway/ddl/renumber.h"
 #include "gateway/ddl/rewrite_int.h"
 #include "gateway/kv/source.h"
@@ -12,6 +12,7 @@
 struct running {
 	struct gw_stmt *stmt;
 	struct gw_rewrite *r;
+	bool created;   /* the new table */
 	bool online;    /* writers go on during the first pass */
 	uint32_t *held; /* tables whose writers wait */
 	uint32_t n_held, held_cap;
@@ -27,7 +28,10 @@ change(struct running *x, struct err *(*decide)(struct gw_change *, void *))
 	now = cl_catalog_ref(gw_temp_newest(x->stmt));
 	cl_catalog_keep(now, x->r->arena);
 	x->stmt->catalog = x->env.catalog = now;
-	return NULL;
+	x->created = x->r->id != 0;
+	return x->created && !cl_catalog_table(now, x->r->id)
+		   ? gw_pending_lost(x->r->arena)
+		   : NULL;
 }
 
 /* The foreign keys of the table, then those that reference it. */
@@ -309,6 +313,10 @@ gw_rewrite_run(struct gw_stmt *s, struct gw_rewrite *r, uint32_t *id)
 	s->as_role = 0;
 	s->consistency = CL_QUORUM;
 	e = run(&x);
+	/* Only the undoing of the transaction, by another gateway that has
+	 * taken this one for dead, can drop either table. */
+	if (x.created && s->stale && err_is(e, ERRCODE_UNDEFINED_TABLE))
+		e = gw_pending_lost(r->arena);
 	s->as_role = before.as_role;
 	s->consistency = before.consistency;
 	s->catalog = before.catalog;

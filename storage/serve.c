@@ -112,11 +112,13 @@ serve_propose(struct st_request *r, void *msg)
 	return NULL;
 }
 
-/* A transaction that has prepared does not wait for table locks. */
+/* Table locks do not block a transaction that has prepared, or the work of
+ * other nodes. */
 static bool
 is_unreadable(const struct st_request *r, uint32_t table)
 {
-	return !r->as && st_table_unreadable(r->node, r->session, table);
+	return !r->as && !st_request_member(r) &&
+	       st_table_unreadable(r->node, r->session, table);
 }
 
 /* Refuses the scan if another session has locked its table. */

@@ -514,8 +514,6 @@ struct err *gw_util_rename(struct gw_session *s, struct gw_portal *p);
 struct err *gw_check_tablespace(struct arena *a, const char *name);
 struct err *gw_check_method(
     struct arena *a, const char *name, const char *type);
-struct err *gw_check_compression(
-    struct arena *a, const char *name, uint32_t type);
 /* WITH (...) and TABLESPACE of an index, or of a key. */
 struct err *gw_check_index(
     struct arena *a, const struct sql_options *o, const char *tablespace);

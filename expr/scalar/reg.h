@@ -22,6 +22,10 @@ struct ex_names {
 	/* format_type for a typmod below -1, which only pg_dump gets to see
 	 * (gateway/pgviews/dump.h); NULL if it means nothing. */
 	const char *(*dumped_type)(void *arg, struct arena *a, int32_t typmod);
+	/* The id of the extension's function that a name with these argument
+	 * types (NULL: any) finds. Returns how many it finds. */
+	unsigned (*in_extension)(void *arg, struct arena *a, const char *schema,
+	    const char *name, const uint32_t *types, uint32_t n, uint32_t *id);
 };
 
 /* regproc, regprocedure, regoper and regoperator.  The writer appends nothing

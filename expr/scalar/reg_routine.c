@@ -1,6 +1,7 @@
 /* The names of functions and operators, with and without argument types. */
 #include "expr/agg/agg.h"
 #include "expr/resolve_int.h"
+#include "expr/scalar/crypto.h"
 #include "expr/scalar/reg.h"
 #include "expr/type_impl.h"
 
@@ -156,6 +157,9 @@ ex_routine_find(struct arena *a, const struct ex_env *env, uint32_t reg,
 	if (!schema || strcmp(schema, "pg_catalog") == 0)
 		count = count_matches(
 		    reg, name, has_arguments(reg) ? types : NULL, n, id);
+	if (!count && !is_operator)
+		count = env->names->in_extension(env->arg, a, schema, name,
+		    has_arguments(reg) ? types : NULL, n, id);
 	if (count > 1)
 		return ERR(a, ERRCODE_AMBIGUOUS_FUNCTION,
 		    is_operator ? "more than one operator named %.*s"
@@ -175,18 +179,22 @@ void
 ex_routine_put(struct buf *b, uint32_t reg, uint32_t id)
 {
 	struct walk w = walk_of(reg);
+	const char *member = NULL;
 	struct routine r;
 
 	do {
 		if (!next_routine(&w, &r))
 			return;
 	} while (r.id != id);
+	for (size_t i = 0; ex_extension_func_at(i); i++)
+		if (ex_extension_func_at(i)->id == id)
+			member = strchr(r.name, '.') + 1;
 	if (!has_arguments(reg) && count_matches(reg, r.name, NULL, 0, &id) > 1)
 		buf_str(b, STR("pg_catalog."));
 	if (w.operators)
 		buf_str(b, str_c(r.name));
 	else
-		ex_put_ident(b, str_c(r.name));
+		ex_put_ident(b, str_c(member ? member : r.name));
 	if (!has_arguments(reg))
 		return;
 	buf_u8(b, '(');

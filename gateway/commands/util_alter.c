@@ -62,9 +62,17 @@ find_unique(const struct gw_alter_run *x, const char *name)
 	return NULL;
 }
 
+static bool
+sorts_by_default(const struct cl_table *t, const struct cl_index_column *c)
+{
+	return !c->desc && !c->nulls_first && !c->opclass.len &&
+	       (!c->collation ||
+		   c->collation == cl_table_column_id(t, c->column)->collation);
+}
+
 /* Why it cannot stand behind a constraint; NULL: it can. */
 static const char *
-why_unfit(struct arena *a, const struct cl_index *i)
+why_unfit(struct arena *a, const struct cl_table *t, const struct cl_index *i)
 {
 	if (!i->unique)
 		return arena_printf(
@@ -78,7 +86,7 @@ why_unfit(struct arena *a, const struct cl_index *i)
 		return arena_printf(
 		    a, "\"%.*s\" is a partial index", STR_FMT(i->name));
 	for (uint32_t k = 0; k < i->n_columns; k++)
-		if (i->columns[k].desc || i->columns[k].nulls_first)
+		if (!sorts_by_default(t, &i->columns[k]))
 			return arena_printf(a,
 			    "index \"%.*s\" column number %u does not have "
 			    "default sorting behavior",
@@ -90,7 +98,7 @@ static struct err *
 check_usable(struct gw_alter_run *x, const struct cl_index *i)
 {
 	const char *state = ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE;
-	const char *why = why_unfit(x->a, i);
+	const char *why = why_unfit(x->a, x->t, i);
 
 	if (i->constraint)
 		return ERR(x->a, state,

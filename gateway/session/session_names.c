@@ -1,10 +1,12 @@
 #include "gateway/session/session_names.h"
 
 #include "expr/func.h"
+#include "expr/scalar/crypto.h"
 #include "expr/type_impl.h"
 #include "gateway/pgcatalog/relation.h"
 #include "gateway/pgviews/dump.h"
 #include "gateway/session/session_int.h"
+#include "sql/bind/extension.h"
 
 /* Whether the text, put between parentheses, cannot close them. */
 static bool
@@ -174,4 +176,32 @@ name_of(void *arg, uint32_t reg, uint32_t id)
 	return name;
 }
 
-const struct ex_names gw_session_names = {split, find, name_of, gw_dump_type};
+static unsigned
+in_extension(void *arg, struct arena *a, const char *schema, const char *name,
+    const uint32_t *types, uint32_t n, uint32_t *id)
+{
+	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
+	const struct sql_name written = {.schema = schema, .name = name};
+	struct sql_extension_call call;
+	const struct ex_func *f;
+	unsigned count = 0;
+	struct sql_env env;
+	struct ex_env ex;
+	uint32_t path[16];
+
+	gw_session_env(s, gw_txn_catalog(s), &ex, path, &env);
+	if (sql_extension_call(a, &env, &written, &call) || !call.extension)
+		return 0;
+	for (size_t i = 0; (f = ex_extension_func_at(i)); i++) {
+		if (!str_eq(call.function, str_c(f->name)) ||
+		    (types && (f->n_args != n || memcmp(f->args, types,
+						     n * sizeof *types) != 0)))
+			continue;
+		*id = f->id;
+		count++;
+	}
+	return count;
+}
+
+const struct ex_names gw_session_names = {
+    split, find, name_of, gw_dump_type, in_extension};

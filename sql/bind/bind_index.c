@@ -163,6 +163,7 @@ bind_column(struct indexing *x, const struct sql_index_elem *el,
     struct cl_index_column *out)
 {
 	const struct cl_column *col = NULL;
+	const struct sql_expr *tree;
 	struct expr *e;
 
 	if (el->column) {
@@ -181,8 +182,15 @@ bind_column(struct indexing *x, const struct sql_index_elem *el,
 		out->type = col->type;
 	} else {
 		out->type = e->type;
+		if (e->type == EX_RECORD)
+			return ERR(x->b.arena, ERRCODE_INVALID_TABLE_DEFINITION,
+			    "column \"%s\" has pseudo-type record",
+			    sql_figure_colname(el->expr));
 		TRY(encode(x, e, "index expression", &out->expr));
-		out->expr_sql = str_c(sql_deparse(x->b.arena, el->expr));
+		/* The column records the collation. */
+		for (tree = el->expr; tree->kind == SQL_E_COLLATE;)
+			tree = tree->args[0];
+		out->expr_sql = str_c(sql_deparse(x->b.arena, tree));
 	}
 	return bind_options(x, el, out);
 }

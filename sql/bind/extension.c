@@ -42,6 +42,7 @@ const struct cl_object *
 sql_extension_installed(
     const struct sql_env *env, const struct sql_extension_def *x)
 {
+	ASSERT(x);
 	return cl_find_name(
 	    env->catalog, CL_EXTENSION, env->database, str_c(x->name));
 }

@@ -48,6 +48,8 @@ select extname, extnamespace::regnamespace, extrelocatable, extversion
     from pg_extension order by extname;
 select proname, pronamespace::regnamespace, pg_function_is_visible(oid)
     from pg_proc where proname in ('uuid_nil', 'gen_random_bytes') order by 1;
+select 'digest(text,text)'::regprocedure, 'public.gen_random_bytes'::regproc,
+    to_regproc('uuid_nil'), to_regproc('ext.uuid_nil') is null;
 
 -- Stored expressions keep their functions wherever the extension moves.
 set search_path = public, ext;

@@ -30,6 +30,10 @@ create index on ixo (d text_pattern_ops);
 create index on ixo (b nope_ops);
 create index on ixo (doc jsonb_path_ops);
 create index on ixo (j);
+create index on ixo ((row(a, b)));
+create unique index ixo_lower on ixo ((lower(b) collate "C"));
+create unique index ixo_pattern on ixo (b text_pattern_ops);
+alter table ixo add unique using index ixo_pattern;
 
 create index ixo_hash on ixo using hash (b);
 select id from ixo where b = 'abd';
@@ -83,5 +87,7 @@ alter index nope set (fillfactor = 80);
 alter index if exists nope set (fillfactor = 80);
 
 create table ixo_copy (like ixo including indexes);
+select pg_get_indexdef(indexrelid) from pg_index
+    where indrelid = 'ixo_copy'::regclass order by 1;
 insert into ixo_copy (id, a, c) values (1, 1, 'x'), (2, 2, 'x');
 drop table ixo_copy, ixo;

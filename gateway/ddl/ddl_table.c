@@ -112,8 +112,8 @@ name_key(struct gw_change *ch, const struct gw_table_def *def,
 				    gw_name_taken(ch, t->schema, t->pkey_name)))
 		return gw_taken_error(ch, t->pkey_name);
 	if (!t->pkey_name.len && def->n_pkey)
-		t->pkey_name = str_c(arena_printf(ch->own, "%.*s_pkey",
-		    name.len > 58 ? 58 : (int)name.len, name.p));
+		t->pkey_name = gw_relation_name(
+		    ch, t->schema, name, STR_NONE, "pkey", taken);
 	if (t->pkey_name.len)
 		map_put(taken, t->pkey_name, t);
 	return NULL;

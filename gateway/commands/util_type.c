@@ -3,6 +3,7 @@
 #include "gateway/commands/create.h"
 #include "gateway/ddl/ddl_define.h"
 #include "gateway/worker/access.h"
+#include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
 #include "sql/parse/lex.h"
 
@@ -161,11 +162,16 @@ multirange_name(struct arena *a, const char *name)
 
 /* subtype_diff only helps PostgreSQL's GiST indexes, and changes no result. */
 static struct err *
-range_option(struct arena *a, const struct sql_option *o, struct cl_type *t)
+range_option(struct arena *a, const struct sql_option *o, struct str schema,
+    struct cl_type *t)
 {
 	const char *text;
 
 	TRY(sql_option_text(a, o, &text));
+	/* pg_dump qualifies the multirange with the schema of the range. */
+	if (strcmp(o->name, "multirange_type_name") == 0 &&
+	    str_has_prefix(str_c(text), schema) && text[schema.len] == '.')
+		text += schema.len + 1;
 	if (strcmp(o->name, "multirange_type_name") == 0 &&
 	    !strchr(text, '.')) {
 		t->multirange = str_c(text);
@@ -203,7 +209,7 @@ define_range(
 			return err_at(ERR(a, ERRCODE_SYNTAX_ERROR,
 					  "conflicting or redundant options"),
 			    o->position);
-		TRY(range_option(a, o, t));
+		TRY(range_option(a, o, sql_schema_name(p->env.catalog, t->schema), t));
 	}
 	if (!ct->base)
 		return ERR(a, ERRCODE_SYNTAX_ERROR,

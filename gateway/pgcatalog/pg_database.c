@@ -1,5 +1,6 @@
 /* pg_database, pg_authid and pg_tablespace. */
 #include "gateway/pgcatalog/class.h"
+#include "gateway/pgviews/objects.h"
 
 #define ENCODING_UTF8      6
 #define TABLESPACE_DEFAULT 1663u
@@ -33,7 +34,7 @@ fill_authid(struct gw_fill *f)
 {
 	const struct cl_object *o;
 
-	for (size_t at = 0; (o = cl_each(f->catalog, CL_ROLE, &at));) {
+	for (size_t at = 0; (o = gw_each_role(f->catalog, &at));) {
 		const struct cl_role *r = &o->u.role;
 
 		gw_set_int(f, "oid", o->id);

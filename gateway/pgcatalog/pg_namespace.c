@@ -1,14 +1,26 @@
 /* pg_namespace, and the functions about the search path. */
 #include "expr/array/array.h"
 #include "expr/scalar/system_types.h"
-#include "gateway/pgcatalog/relation.h"
+#include "gateway/pgviews/objects.h"
+
+static bool
+is_public(const struct gw_fill *f, uint32_t id)
+{
+	return str_eq(sql_schema_name(f->catalog, id), STR("public"));
+}
 
 static struct err *
 emit_schema(struct gw_fill *f, uint32_t id, uint32_t owner)
 {
+	struct val acl;
+
 	gw_set_int(f, "oid", id);
 	gw_set_str(f, "nspname", sql_schema_name(f->catalog, id));
 	gw_set_int(f, "nspowner", owner);
+	if (is_public(f, id) && gw_wants(f, "nspacl")) {
+		TRY(gw_public_schema_acl(f->scratch, f->catalog, owner, &acl));
+		gw_set(f, "nspacl", acl);
+	}
 	return gw_emit(f);
 }
 
@@ -29,6 +41,7 @@ fill_namespace(struct gw_fill *f)
 		if (o->u.schema.database == database->id)
 			TRY(emit_schema(f, o->id,
 			    o->u.schema.owner ? o->u.schema.owner
+ : is_public(f, o->id) ? GW_ROLE_DATABASE_OWNER
 					      : database->u.database.owner));
 	return NULL;
 }

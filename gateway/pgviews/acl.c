@@ -57,6 +57,16 @@ item(struct arena *a, const struct cl_catalog *c, uint32_t grantee,
 	return val_str(EX_ACLITEM, buf_view(&b));
 }
 
+struct err *
+gw_public_schema_acl(
+    struct arena *a, const struct cl_catalog *c, uint32_t owner, struct val *out)
+{
+	struct val items[] = {
+	    item(a, c, owner, "UC", owner), item(a, c, 0, "U", owner)};
+
+	return ex_array_make(a, EX_ACLITEM, items, 2, out);
+}
+
 BODY(acldefault)
 {
 	static const struct {
@@ -100,7 +110,7 @@ take_role(struct arena *a, const struct cl_catalog *c, struct str *text,
 	bool quoted = false;
 	uint64_t number = 0;
 	struct buf name;
-	size_t i;
+	size_t i, at = 0;
 
 	buf_init(&name, a);
 	for (i = 0; i < text->len && (quoted || text->p[i] != end); i++) {
@@ -111,7 +121,9 @@ take_role(struct arena *a, const struct cl_catalog *c, struct str *text,
 			quoted = !quoted;
 	}
 	*text = str_skip(*text, i < text->len ? i + 1 : i);
-	o = cl_find_name(c, CL_ROLE, 0, buf_view(&name));
+	while ((o = gw_each_role(c, &at)) &&
+	       !str_eq(o->u.role.name, buf_view(&name)))
+		continue;
 	if (!o && name.len && !str_u64(buf_view(&name), &number))
 		return ERR(a, ERRCODE_UNDEFINED_OBJECT,
 		    "role \"%s\" does not exist", buf_cstr(&name));

@@ -123,10 +123,29 @@ gw_no_such_object(const struct ex_ctx *ctx, const struct val *args, uint32_t n,
 	return NULL;
 }
 
+static const struct cl_object database_owner = {.kind = CL_ROLE,
+    .id = GW_ROLE_DATABASE_OWNER,
+    .u.role = {.id = GW_ROLE_DATABASE_OWNER,
+	.name = {"pg_database_owner", sizeof "pg_database_owner" - 1}}};
+
+const struct cl_object *
+gw_each_role(const struct cl_catalog *c, size_t *at)
+{
+	const struct cl_object *o;
+
+	if (*at == SIZE_MAX)
+		return NULL;
+	o = cl_each(c, CL_ROLE, at);
+	if (!o)
+		*at = SIZE_MAX;
+	return o ? o : &database_owner;
+}
+
 struct str
 gw_role_name(const struct cl_catalog *c, uint32_t role)
 {
-	const struct cl_object *o = cl_find(c, CL_ROLE, role);
+	const struct cl_object *o =
+	    role == database_owner.id ? &database_owner : cl_find(c, CL_ROLE, role);
 
 	return o ? o->u.role.name : STR_NONE;
 }

@@ -48,6 +48,14 @@ oid_of(struct inquiry *q, uint32_t reg, uint32_t *oid)
 	return gw_caller_of(q->ctx, &q->call);
 }
 
+/* Whether the object is the one with this name and OID. */
+static bool
+is(const struct inquiry *q, const char *name, uint32_t oid)
+{
+	return by_name(q) ? str_eq(q->object->u.s, str_c(name))
+			  : q->object->u.i == oid;
+}
+
 static struct err *
 missing(const struct inquiry *q, const char *sqlstate, const char *what)
 {
@@ -162,7 +170,7 @@ find_database(struct inquiry *q)
 	return NULL;
 }
 
-/* A role is a member of itself only. */
+/* A role is a member of itself, and perhaps of pg_database_owner. */
 static struct err *
 find_role(struct inquiry *q)
 {
@@ -171,6 +179,10 @@ find_role(struct inquiry *q)
 
 	q->exists = true;
 	q->owner = o ? o->id : 0;
+	if (is(q, "pg_database_owner", GW_ROLE_DATABASE_OWNER)) {
+		o = cl_find(q->call.catalog, CL_DATABASE, q->call.env.database);
+		q->owner = o ? o->u.database.owner : 0;
+	}
 	return o ? NULL : missing(q, ERRCODE_UNDEFINED_OBJECT, "role");
 }
 
@@ -197,14 +209,6 @@ find_type(struct inquiry *q)
 	q->owner = o && o->kind == CL_TYPE ? o->u.type.owner : 0;
 	q->open = ",USAGE,";
 	return NULL;
-}
-
-/* Whether the object is the one with this name and OID. */
-static bool
-is(const struct inquiry *q, const char *name, uint32_t oid)
-{
-	return by_name(q) ? str_eq(q->object->u.s, str_c(name))
-			  : q->object->u.i == oid;
 }
 
 static struct err *

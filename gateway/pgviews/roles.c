@@ -8,7 +8,7 @@ emit_role(struct gw_fill *f, const struct cl_object *o)
 {
 	const struct cl_role *r;
 
-	if (!o || o->unnamed)
+	if (o->unnamed)
 		return NULL;
 	r = &o->u.role;
 	gw_set_str(f, "rolname", r->name);
@@ -17,10 +17,10 @@ emit_role(struct gw_fill *f, const struct cl_object *o)
 	gw_set_bool(f, "rolcreaterole", r->createrole);
 	gw_set_bool(f, "rolcreatedb", r->createdb);
 	gw_set_bool(f, "rolcanlogin", r->login);
-	gw_set_bool(f, "rolreplication", false);
+	gw_set_bool(f, "rolreplication", r->id == CL_ROLE_POSTGRES);
 	gw_set_int(f, "rolconnlimit", -1);
 	gw_set_text(f, "rolpassword", HIDDEN_PASSWORD);
-	gw_set_bool(f, "rolbypassrls", false);
+	gw_set_bool(f, "rolbypassrls", r->id == CL_ROLE_POSTGRES);
 	gw_set_options(f, "rolconfig", r->settings);
 	gw_set_int(f, "oid", r->id);
 	return gw_emit(f);
@@ -30,14 +30,8 @@ static struct err *
 fill_roles(struct gw_fill *f)
 {
 	const struct cl_object *o;
-	struct str name;
-	uint32_t oid;
 
-	if (gw_key_oid(f, "oid", &oid))
-		return emit_role(f, cl_find(f->catalog, CL_ROLE, oid));
-	if (gw_key_name(f, "rolname", &name))
-		return emit_role(f, cl_find_name(f->catalog, CL_ROLE, 0, name));
-	for (size_t at = 0; (o = cl_each(f->catalog, CL_ROLE, &at));)
+	for (size_t at = 0; (o = gw_each_role(f->catalog, &at));)
 		TRY(emit_role(f, o));
 	return NULL;
 }
@@ -56,8 +50,8 @@ emit_users(struct gw_fill *f, bool with_passwords)
 		gw_set_int(f, "usesysid", r->id);
 		gw_set_bool(f, "usecreatedb", r->createdb);
 		gw_set_bool(f, "usesuper", r->superuser);
-		gw_set_bool(f, "userepl", false);
-		gw_set_bool(f, "usebypassrls", false);
+		gw_set_bool(f, "userepl", r->id == CL_ROLE_POSTGRES);
+		gw_set_bool(f, "usebypassrls", r->id == CL_ROLE_POSTGRES);
 		if (!with_passwords)
 			gw_set_text(f, "passwd", HIDDEN_PASSWORD);
 		else if (r->verifier.len)
@@ -84,10 +78,10 @@ static const struct gw_relation relations[] = {
     {.oid = 12000,
 	.name = "pg_roles",
 	.columns =
-	    "rolname name*, rolsuper bool, rolinherit bool, rolcreaterole"
+	    "rolname name, rolsuper bool, rolinherit bool, rolcreaterole"
 	    " bool, rolcreatedb bool, rolcanlogin bool, rolreplication "
 	    "bool, rolconnlimit int4, rolpassword text, rolvaliduntil "
-	    "timestamptz, rolbypassrls bool, rolconfig text[], oid oid*",
+	    "timestamptz, rolbypassrls bool, rolconfig text[], oid oid",
 	.fill = fill_roles,
 	.rows = 8},
     {.oid = 12014,

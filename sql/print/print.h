@@ -40,7 +40,11 @@ struct sql_column_use {
 };
 struct err *sql_view_usage(const struct sql_print *p, const struct cl_view *v,
     struct sql_column_use **out, uint32_t *n);
-/* The same for a check or a generation expression of `t`. */
+/* The ids of the tables by whose primary key the view groups, and of which it
+ * reads other columns. */
+struct err *sql_view_keys(const struct sql_print *p, const struct cl_view *v,
+    uint32_t **out, uint32_t *n);
+/* As sql_view_usage, for a check or a generation expression of `t`. */
 struct err *sql_expression_usage(const struct sql_print *p,
     const struct cl_table *t, const struct cl_stored_sql *sql,
     struct sql_column_use **out, uint32_t *n);

@@ -271,6 +271,39 @@ sql_view_usage(const struct sql_print *how, const struct cl_view *v,
 }
 
 struct err *
+sql_view_keys(const struct sql_print *how, const struct cl_view *v,
+    uint32_t **out, uint32_t *n)
+{
+	struct sql_printer p = start(how, &v->definition);
+	const struct sql_select *query;
+	struct err *e = bind_view(&p, v, &query);
+	struct map *seen = map_new(p.arena);
+	struct str key, none = STR_NONE;
+	uint32_t cap = 0;
+	size_t at = 0;
+	void *next;
+
+	*out = NULL;
+	*n = 0;
+	while (!e && map_next(p.trace->queries, &at, &key, &next)) {
+		const struct sql_query *q = next;
+
+		for (uint32_t i = q->n_groups - q->n_dependent; i < q->n_groups; i++) {
+			const struct sql_rel_col *col;
+			const struct sql_rel *r;
+
+			if (!sql_query_column(q, q->groups[i]->u.col, &r, &col) ||
+			    !r->table || map_get(seen, MAP_KEY(&r->table->id)))
+				continue;
+			map_put(seen, MAP_KEY(&r->table->id), seen);
+			*out = arena_more(how->arena, *out, *n, &cap, sizeof **out);
+			(*out)[(*n)++] = r->table->id;
+		}
+	}
+	return finish(how, &p, e, &none);
+}
+
+struct err *
 sql_expression_usage(const struct sql_print *how, const struct cl_table *t,
     const struct cl_stored_sql *sql, struct sql_column_use **out, uint32_t *n)
 {

@@ -95,7 +95,7 @@ set_option(struct gw_session *s, struct arena *a, struct cl_role *role,
 	    (strcmp(o->name, "connectionlimit") == 0 && o->integer == -1) ||
 	    ((strcmp(o->name, "isreplication") == 0 ||
 		 strcmp(o->name, "bypassrls") == 0) &&
-		!o->integer))
+		(!o->integer || role->id == CL_ROLE_POSTGRES)))
 		return NULL;
 	return refuse_option(a, o);
 }

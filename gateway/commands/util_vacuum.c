@@ -67,7 +67,7 @@ gw_util_vacuum(struct gw_session *s, struct gw_portal *p)
 {
 	const struct sql_vacuum *v = &p->st->stmt->u.vacuum;
 	const char *verb = v->analyze_only ? "analyze" : "vacuum";
-	const struct cl_object *o;
+	const struct cl_object *o = NULL;
 	size_t at = 0;
 
 	TRY(check_options(p, v));
@@ -75,9 +75,15 @@ gw_util_vacuum(struct gw_session *s, struct gw_portal *p)
 		refresh(s, &o->u.table);
 	for (uint32_t i = 0; i < v->tables.n; i++) {
 		const char *name = v->tables.items[i].name;
+		const struct sql_virtual *system =
+		    sql_find_virtual(p->arena, &p->env, &v->tables.items[i]);
 
-		TRY(gw_util_find(p, &v->tables.items[i], false, &o));
-		if (o->kind != CL_TABLE)
+		/* A table of pg_catalog stores nothing. */
+		if (system && system->is_table)
+			continue;
+		if (!system)
+			TRY(gw_util_find(p, &v->tables.items[i], false, &o));
+		if (system || o->kind != CL_TABLE)
 			skip(p, name,
 			    arena_printf(p->arena,
 				"cannot %s non-tables or special system tables",

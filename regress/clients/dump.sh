@@ -54,7 +54,8 @@ claim_placement_and_open_tables_survive_a_dump() {
 	[[ -n ${CLIENTS_ORACLE:-} ]] && return
 	local show=(-c "select relname, reloptions from pg_class
 		where reloptions is not null order by 1"
-		-c 'show indexes' -c 'describe event' -c 'describe unused' -c 'table event')
+		-c "select indexdef from pg_indexes where schemaname = 'public' order by 1"
+		-c 'describe event' -c 'describe unused' -c 'table event')
 	same "$(fresh dump_placed && q dump_placed <<-'S'
 		create table line (tenant varchar(9), "n */ o" int, v int, primary key (tenant, "n */ o"))
 		  with (replication = 1, distribute_by = tenant, witness = false, fillfactor = 50);
@@ -75,11 +76,15 @@ claim_placement_and_open_tables_survive_a_dump() {
 claim_roles_are_dumped_with_their_passwords() {
 	q postgres -c 'drop role if exists dump_role' \
 		-c "create role dump_role login createdb password 'secret'"
-	pg_dumpall -g | grep dump_role >"$dir/roles.sql"
-	same "$(grep -c SCRAM-SHA-256 "$dir/roles.sql")" 1
+	pg_dumpall -g | grep 'dump_role\|^ALTER ROLE postgres' >"$dir/roles.sql"
+	same "$(grep -c 'dump_role.*SCRAM-SHA-256' "$dir/roles.sql")" 1
 	same "$(q postgres -c 'drop role dump_role' -f "$dir/roles.sql")" ''
-	same "$(pg_dumpall -g | grep dump_role)" "$(cat "$dir/roles.sql")"
+	same "$(pg_dumpall -g | grep dump_role)" "$(grep dump_role "$dir/roles.sql")"
 	q postgres -c 'drop role dump_role'
+}
+
+claim_vacuumdb_passes_over_the_system_tables() {
+	same "$(fresh dump_to && vacuumdb -q -z dump_to 2>&1)" ''
 }
 
 claims_main "${1:-}"

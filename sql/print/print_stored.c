@@ -203,6 +203,22 @@ names_columns(const struct sql_select *s, const struct cl_view *v)
 	return true;
 }
 
+static struct sql_phrase *
+with_names(struct sql_printer *p, struct sql_phrase *query, const struct cl_view *v)
+{
+	struct sql_phrase *x = sql_phrase(p, SQL_FORM_ATOM, " SELECT ");
+	struct sql_phrases names = {0};
+
+	for (uint32_t i = 0; i < v->n_columns; i++) {
+		sql_phrases_add(p, &names,
+		    sql_phrase(p, SQL_FORM_ATOM, "%i",
+			arena_cstr(p->arena, v->columns[i].name)));
+		sql_phrase_add(p, x, i ? ",\n    v.%p" : "v.%p", names.items[i]);
+	}
+	sql_phrase_add(p, x, "\n   FROM (%p) v(%l)", query, names.items, names.n);
+	return x;
+}
+
 static struct err *
 print_view(struct sql_printer *p, const struct cl_view *v, struct str *out)
 {
@@ -212,13 +228,8 @@ print_view(struct sql_printer *p, const struct cl_view *v, struct str *out)
 	TRY(bind_view(p, v, &query));
 	x = sql_print_query(
 	    p, query, (struct sql_wanted){.columns = v->columns});
-	if (!names_columns(query, v)) {
-		x = sql_phrase(p, SQL_FORM_ATOM, " SELECT * FROM (%p) v", x);
-		for (uint32_t i = 0; i < v->n_columns; i++)
-			sql_phrase_add(p, x, i ? ", %i" : "(%i",
-			    arena_cstr(p->arena, v->columns[i].name));
-		sql_phrase_add(p, x, ")");
-	}
+	if (!names_columns(query, v))
+		x = with_names(p, x, v);
 	return sql_phrase_text(p, sql_phrase(p, SQL_FORM_ATOM, "%p;", x), out);
 }
 

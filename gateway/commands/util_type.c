@@ -209,7 +209,8 @@ define_range(
 			return err_at(ERR(a, ERRCODE_SYNTAX_ERROR,
 					  "conflicting or redundant options"),
 			    o->position);
-		TRY(range_option(a, o, sql_schema_name(p->env.catalog, t->schema), t));
+		TRY(range_option(
+		    a, o, sql_schema_name(p->env.catalog, t->schema), t));
 	}
 	if (!ct->base)
 		return ERR(a, ERRCODE_SYNTAX_ERROR,

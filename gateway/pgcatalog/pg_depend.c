@@ -249,6 +249,31 @@ of_references(struct gw_fill *f, const struct cl_view *v,
 	return NULL;
 }
 
+/* On each primary key that makes the view's GROUP BY valid. */
+static struct err *
+of_grouping(
+    struct gw_fill *f, const struct sql_print *how, const struct cl_view *v)
+{
+	uint32_t *tables = NULL, n;
+
+	if (!sql_text_names(how->arena, v->definition.text, STR("group")) ||
+	    sql_view_keys(how, v, &tables, &n))
+		return NULL;
+	for (uint32_t i = 0; i < n; i++) {
+		const struct cl_table *t =
+		    cl_catalog_table(f->catalog, tables[i]);
+		struct cl_primary key;
+
+		if (t && cl_table_primary(f->catalog, t, &key))
+			TRY(depend(f, object(GW_PG_REWRITE, v->id),
+			    object(GW_PG_CONSTRAINT,
+				key.index ? cl_index_oid(key.index)
+					  : sql_pkey_oid(cl_table_oid(t))),
+			    NORMAL));
+	}
+	return NULL;
+}
+
 /* A view whose query cannot be bound depends on whole relations. */
 static struct err *
 of_rule(struct gw_fill *f, const struct cl_view *v)
@@ -261,6 +286,8 @@ of_rule(struct gw_fill *f, const struct cl_view *v)
 	if (sql_view_usage(&how, v, &uses, &n))
 		n = 0;
 	e = of_references(f, v, uses, n);
+	if (!e)
+		e = of_grouping(f, &how, v);
 	arena_free(how.arena);
 	return e;
 }

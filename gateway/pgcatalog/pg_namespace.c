@@ -41,8 +41,9 @@ fill_namespace(struct gw_fill *f)
 		if (o->u.schema.database == database->id)
 			TRY(emit_schema(f, o->id,
 			    o->u.schema.owner ? o->u.schema.owner
- : is_public(f, o->id) ? GW_ROLE_DATABASE_OWNER
-					      : database->u.database.owner));
+			    : is_public(f, o->id)
+				? GW_ROLE_DATABASE_OWNER
+				: database->u.database.owner));
 	return NULL;
 }
 

@@ -58,8 +58,8 @@ item(struct arena *a, const struct cl_catalog *c, uint32_t grantee,
 }
 
 struct err *
-gw_public_schema_acl(
-    struct arena *a, const struct cl_catalog *c, uint32_t owner, struct val *out)
+gw_public_schema_acl(struct arena *a, const struct cl_catalog *c,
+    uint32_t owner, struct val *out)
 {
 	struct val items[] = {
 	    item(a, c, owner, "UC", owner), item(a, c, 0, "U", owner)};

@@ -144,8 +144,9 @@ gw_each_role(const struct cl_catalog *c, size_t *at)
 struct str
 gw_role_name(const struct cl_catalog *c, uint32_t role)
 {
-	const struct cl_object *o =
-	    role == database_owner.id ? &database_owner : cl_find(c, CL_ROLE, role);
+	const struct cl_object *o = role == database_owner.id
+					? &database_owner
+					: cl_find(c, CL_ROLE, role);
 
 	return o ? o->u.role.name : STR_NONE;
 }

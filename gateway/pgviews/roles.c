@@ -77,11 +77,10 @@ fill_shadow(struct gw_fill *f)
 static const struct gw_relation relations[] = {
     {.oid = 12000,
 	.name = "pg_roles",
-	.columns =
-	    "rolname name, rolsuper bool, rolinherit bool, rolcreaterole"
-	    " bool, rolcreatedb bool, rolcanlogin bool, rolreplication "
-	    "bool, rolconnlimit int4, rolpassword text, rolvaliduntil "
-	    "timestamptz, rolbypassrls bool, rolconfig text[], oid oid",
+	.columns = "rolname name, rolsuper bool, rolinherit bool, rolcreaterole"
+		   " bool, rolcreatedb bool, rolcanlogin bool, rolreplication "
+		   "bool, rolconnlimit int4, rolpassword text, rolvaliduntil "
+		   "timestamptz, rolbypassrls bool, rolconfig text[], oid oid",
 	.fill = fill_roles,
 	.rows = 8},
     {.oid = 12014,

@@ -5,6 +5,7 @@
 #include "expr/type_impl.h"
 #include "gateway/pgcatalog/relation.h"
 #include "gateway/pgviews/dump.h"
+#include "gateway/pgviews/objects.h"
 #include "gateway/session/session_int.h"
 #include "sql/bind/extension.h"
 
@@ -160,18 +161,18 @@ static struct str
 name_of(void *arg, uint32_t reg, uint32_t id)
 {
 	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
-	const struct cl_object *o = cl_find(
-	    gw_txn_catalog(s), reg == EX_REGROLE ? CL_ROLE : CL_SCHEMA, id);
+	const struct cl_object *o = cl_find(gw_txn_catalog(s), CL_SCHEMA, id);
 	struct str name;
 	uint32_t parent;
 
 	if (reg == EX_REGTYPE)
 		return row_type_name(id);
+	if (reg == EX_REGROLE)
+		return gw_role_name(gw_txn_catalog(s), id);
 	if (reg == EX_REGNAMESPACE &&
 	    (sql_schema_is_system(id) || id == CL_SCHEMA_TEMP))
 		return sql_schema_name(gw_txn_catalog(s), id);
-	if (!o || !cl_object_name(o, &parent, &name) ||
-	    (reg != EX_REGROLE && parent != s->database))
+	if (!o || !cl_object_name(o, &parent, &name) || parent != s->database)
 		return STR_NONE;
 	return name;
 }

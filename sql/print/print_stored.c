@@ -204,7 +204,8 @@ names_columns(const struct sql_select *s, const struct cl_view *v)
 }
 
 static struct sql_phrase *
-with_names(struct sql_printer *p, struct sql_phrase *query, const struct cl_view *v)
+with_names(
+    struct sql_printer *p, struct sql_phrase *query, const struct cl_view *v)
 {
 	struct sql_phrase *x = sql_phrase(p, SQL_FORM_ATOM, " SELECT ");
 	struct sql_phrases names = {0};
@@ -213,9 +214,11 @@ with_names(struct sql_printer *p, struct sql_phrase *query, const struct cl_view
 		sql_phrases_add(p, &names,
 		    sql_phrase(p, SQL_FORM_ATOM, "%i",
 			arena_cstr(p->arena, v->columns[i].name)));
-		sql_phrase_add(p, x, i ? ",\n    v.%p" : "v.%p", names.items[i]);
+		sql_phrase_add(
+		    p, x, i ? ",\n    v.%p" : "v.%p", names.items[i]);
 	}
-	sql_phrase_add(p, x, "\n   FROM (%p) v(%l)", query, names.items, names.n);
+	sql_phrase_add(
+	    p, x, "\n   FROM (%p) v(%l)", query, names.items, names.n);
 	return x;
 }
 
@@ -299,15 +302,18 @@ sql_view_keys(const struct sql_print *how, const struct cl_view *v,
 	while (!e && map_next(p.trace->queries, &at, &key, &next)) {
 		const struct sql_query *q = next;
 
-		for (uint32_t i = q->n_groups - q->n_dependent; i < q->n_groups; i++) {
+		for (uint32_t i = q->n_groups - q->n_dependent; i < q->n_groups;
+		     i++) {
 			const struct sql_rel_col *col;
 			const struct sql_rel *r;
 
-			if (!sql_query_column(q, q->groups[i]->u.col, &r, &col) ||
+			if (!sql_query_column(
+				q, q->groups[i]->u.col, &r, &col) ||
 			    !r->table || map_get(seen, MAP_KEY(&r->table->id)))
 				continue;
 			map_put(seen, MAP_KEY(&r->table->id), seen);
-			*out = arena_more(how->arena, *out, *n, &cap, sizeof **out);
+			*out = arena_more(
+			    how->arena, *out, *n, &cap, sizeof **out);
 			(*out)[(*n)++] = r->table->id;
 		}
 	}

@@ -109,7 +109,8 @@ def a_transaction_lock_follows_savepoints_and_cannot_be_unlocked():
     a = run(session(), "begin", "select pg_advisory_xact_lock(104)", "savepoint s",
             "select pg_advisory_xact_lock(104), pg_advisory_xact_lock(105)",
             "select pg_advisory_lock(106)", "rollback to s",
-            "update xl_idle set n = 1 where id = 1 and not pg_try_advisory_xact_lock(107)")
+            "update xl_idle set n = 1 "
+            "where id = 1 and not pg_try_advisory_xact_lock(107)")
     equal([is_free(k) for k in (104, 105, 106, 107)], [False, True, False, False])
     check(not one(a, "select pg_advisory_unlock(104)"))
     run(a, "select pg_advisory_unlock_all()")
@@ -193,7 +194,8 @@ def a_table_lock_waits_for_inserts_into_a_table_without_a_key():
     a = run(session(), "drop table if exists xl_heap", "create table xl_heap (n int)",
             "begin", "insert into xl_heap values (1)")
     b = run(session(), "begin")
-    wait_for(lambda: rows(a, "select 1 from pg_locks where relation = 'xl_heap'::regclass"),
+    wait_for(lambda: rows(a, "select 1 from pg_locks "
+                             "where relation = 'xl_heap'::regclass"),
              5, "the insert shows in pg_locks")
     locker = blocked(b, "lock xl_heap in exclusive mode", a)
     run(a, "insert into xl_heap select generate_series(2, 40)", "commit")
@@ -235,20 +237,23 @@ def locking_a_view_locks_its_tables():
 @claim
 def pg_locks_shows_holders_and_waiters():
     table("xl_shown")
-    a = run(session(), "select pg_advisory_lock(4294967298), pg_advisory_lock_shared(3, 4)",
+    a = run(session(),
+            "select pg_advisory_lock(4294967298), pg_advisory_lock_shared(3, 4)",
             "begin", "update xl_shown set n = 1 where id = 1")
     b, w = session(), session()
     later = blocked(b, "update xl_shown set n = 2 where id = 1", a)
     equal(rows(w, "select classid, objid, objsubid, mode, granted from pg_locks l "
-                  "join pg_database d on d.oid = l.database and datname = current_database() "
+                  "join pg_database d on d.oid = l.database "
+                  "and datname = current_database() "
                   "where locktype = 'advisory' and pid = %d order by 1" % a.pid),
           [(1, 2, 1, "ExclusiveLock", True), (3, 4, 2, "ShareLock", True)])
     equal(rows(w, "select mode from pg_locks where relation = 'xl_shown'::regclass "
                   "and pid = %d" % a.pid), [("RowExclusiveLock",)])
     equal(rows(w, "select pid from pg_locks where not granted and pid in (%d, %d)"
                % (a.pid, b.pid)), [(b.pid,)])
-    wait_for(lambda: one(w, "select wait_event_type from pg_stat_activity where pid = %d"
-                         % b.pid) == "Lock", 5, "pg_stat_activity shows the wait")
+    wait_for(lambda: one(w, "select wait_event_type from pg_stat_activity "
+                            "where pid = %d" % b.pid) == "Lock",
+             5, "pg_stat_activity shows the wait")
     run(a, "commit")
     equal(later.end(), None)
 

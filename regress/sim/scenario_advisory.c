@@ -193,6 +193,30 @@ check_survival(struct client *c)
 		run_fail(c->run, "a holder did not survive the catalog leader");
 }
 
+/* The holder's gateway is cut off from the nodes.  By the time that another
+ * session gets the locks, the holder's session must have ended. */
+static void
+check_isolation(struct client *c)
+{
+	struct fleet *f = c->run->fleet;
+	struct sim_pg *holder = c->pg;
+	struct sim_pg_result r;
+
+	for (uint32_t i = 0; i < f->conf.nodes; i++)
+		sim_net_block(
+		    f->gateways[c->gateway].host, f->nodes[i].host, true);
+	c->by_gateway = (c->gateway + 1) % f->conf.gateways + 1;
+	c->pg = NULL;
+	if (client_insist(c, &r, "SELECT pg_advisory_xact_lock(0)")) {
+		sim_pg_query(holder, c->arena, world_mono_us(c->world) + SECOND,
+		    &r, "SELECT 1");
+		if (r.status == SIM_PG_OK)
+			run_fail(c->run, "a session outlived its lock");
+	}
+	sim_pg_close(holder);
+	sim_net_heal(c->run->sim);
+}
+
 static void
 advisory_check(struct client *c)
 {
@@ -213,6 +237,8 @@ advisory_check(struct client *c)
 	if (client_insist(c, &r, "%s", lock_all) &&
 	    sim_now(c->run->sim) > crashed + FREED_US)
 		run_fail(c->run, "the locks of a dead gateway stayed too long");
+	if (c->pg && c->run->fleet->conf.gateways > 1)
+		check_isolation(c);
 }
 
 const struct scenario scenario_advisory = {

@@ -129,11 +129,11 @@ modes_held(const struct st_lockmgr *m, const struct entry *of)
 {
 	uint32_t modes = 0;
 
-	for (uint8_t mode = 1; mode <= CL_SCHEMA_CHANGE; mode++) {
+	for (int mode = 1; mode <= CL_SCHEMA_CHANGE; mode++) {
 		struct cl_object_lock l = of->lock;
 		const struct entry *e;
 
-		l.mode = mode;
+		l.mode = (uint8_t)mode;
 		e = entry_find(m, of->client, &l);
 		if (e && e->granted)
 			modes |= CL_MODE_BIT(mode);

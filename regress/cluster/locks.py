@@ -1,0 +1,80 @@
+#!/usr/bin/python3
+"""Advisory and table locks across two gateways, also when nodes or a gateway fail,
+and the limit of FOR UPDATE."""
+import os
+
+from lib import Cluster, main
+from claims import check, claim, equal, wait_for
+
+import pgwire as w
+
+
+def connect(gateway: int) -> w.Conn:
+    return w.Conn("127.0.0.1", cluster.port + gateway, user="postgres",
+                  database="postgres")
+
+
+def state(c: w.Conn, sql: str) -> str:
+    """The statement's SQLSTATE; empty if it succeeds."""
+    return str(w.error(c.query(sql)).get("C", ""))
+
+
+def is_free(key: int, gateway: int) -> bool:
+    return bool(cluster.query("select pg_try_advisory_xact_lock(%d)" % key,
+                              gateway=gateway)[0][0])
+
+
+@claim
+def locks_cross_gateways() -> None:
+    a, b = connect(0), connect(1)
+    equal(state(a, "select pg_advisory_lock(1); begin; lock works"), "")
+    check(not is_free(1, 1))
+    equal(state(b, "set lock_timeout = 50; select * from works"), "55P03")
+    equal(cluster.query("select locktype from pg_locks where granted order by 1",
+                        gateway=1), [("advisory",), ("relation",)])
+    a.close()
+    wait_for(lambda: is_free(1, 1), 10, "the lock is released")
+
+
+@claim
+def for_update_fails_at_its_limit_and_writes_do_not() -> None:
+    c = connect(0)
+    equal(state(c, "create table many (id int primary key, n int); "
+                   "insert into many select generate_series(1, 1000)"), "")
+    equal(state(c, "begin; select from many where id <= 100 for update"), "")
+    equal(state(c, "select from many where id <= 100 for update"), "")
+    equal(state(c, "select from many for update"), "53200")
+    equal(state(c, "rollback; begin; update many set n = 1; commit"), "")
+
+
+@claim
+def a_holder_survives_a_restart_of_all_nodes() -> None:
+    c = connect(0)
+    equal(state(c, "select pg_advisory_lock(2)"), "")
+    for node in cluster.nodes:
+        node.kill()
+    for node in cluster.nodes:
+        node.start()
+    # A restart that takes longer than the lease must end the holder instead.
+    free = is_free(2, 1)
+    if free:
+        equal(w.error([c.read()]).get("C"), "08006")
+    else:
+        equal(state(c, "select pg_advisory_unlock(2)"), "")
+
+
+@claim
+def a_paused_gateway_loses_its_locks_and_ends_their_sessions() -> None:
+    c = connect(0)
+    equal(state(c, "select pg_advisory_lock(3)"), "")
+    cluster.gateways[0].pause()
+    try:
+        wait_for(lambda: is_free(3, 1), 60, "the lease expires")
+    finally:
+        cluster.gateways[0].resume()
+    equal(w.error([c.read()]).get("C"), "08006")
+
+
+os.environ.update(SKAIDB_STORAGE_SELECT_LOCKS_MAX="100")
+cluster = Cluster(nodes=3, gateways=2)
+main(cluster.wait_works)

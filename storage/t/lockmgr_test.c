@@ -1,0 +1,196 @@
+/* The lock manager's protocol: leases, recovery, and delayed, malformed or
+ * arbitrary requests. */
+#include "regress/lib/cu.h"
+#include "storage/t/node_rig.h"
+#include "storage/txn/locklist.h"
+#include "storage/txn/lockmgr.h"
+#include "storage/txn/tablelocks.h"
+
+#define MALFORMED (-1)
+
+static struct node_rig nr;
+static struct cl_object_lock key = {CL_LOCK_ON_BIGINT, CL_EXCLUSIVE, 1, 7};
+
+static uint64_t
+now(void)
+{
+	return world_mono_us(nr.r.world);
+}
+
+static void
+pass(uint64_t us)
+{
+	(void)fiber_sleep(nr.r.world, now() + us);
+}
+
+/* Returns the state that the manager answers, or MALFORMED. */
+static int
+ask(uint8_t who, struct cl_objects_lock m)
+{
+	uint8_t session[16] = {who};
+	struct cl_objects_locked out;
+
+	m.session = str_of(session, sizeof session);
+	if (st_lockmgr_serve(
+		nr.node, nr.r.arena, &m, 0, now() + CL_LOCK_LEASE_US, &out))
+		return MALFORMED;
+	CHECK(out.reason == CL_REFUSE_NONE);
+	return out.state;
+}
+
+static int
+want(uint8_t who, uint64_t sequence)
+{
+	return ask(
+	    who, (struct cl_objects_lock){
+		     .sequence = sequence, .wanted = &key, .n_wanted = 1});
+}
+
+static int
+report(uint8_t who, uint64_t sequence, uint32_t n_held)
+{
+	return ask(
+	    who, (struct cl_objects_lock){
+		     .sequence = sequence, .held = &key, .n_held = n_held});
+}
+
+static void
+restart(void)
+{
+	nr_node_stop(&nr);
+	nr_node(&nr);
+}
+
+static void
+leases(struct rig *r)
+{
+	(void)r;
+	nr_node(&nr);
+	CHECK(want(1, 2) == CL_LOCKS_OK);
+	/* An overtaken request releases nothing. */
+	CHECK(report(1, 1, 0) == CL_LOCKS_RESEND);
+	CHECK(want(2, 1) == CL_LOCKS_WAITING);
+	pass(CL_LOCK_LEASE_US - CL_LOCK_RENEW_US);
+	CHECK(want(2, 2) == CL_LOCKS_WAITING);
+	pass(2 * CL_LOCK_RENEW_US);
+	CHECK(want(2, 3) == CL_LOCKS_OK);
+	CHECK(report(1, 3, 1) == CL_LOCKS_LOST);
+	/* Without locks in use, a new leader grants at once. */
+	CHECK(report(2, 4, 0) == CL_LOCKS_OK);
+	st_lockmgr_sweep(nr.node);
+	restart();
+	CHECK(want(3, 1) == CL_LOCKS_OK);
+	nr_node_stop(&nr);
+}
+
+static void
+a_lock_lasts_for_its_lease(void)
+{
+	nr_run(&nr, 1, leases);
+}
+
+static void
+recovery(struct rig *r)
+{
+	(void)r;
+	nr_node(&nr);
+	CHECK(want(1, 1) == CL_LOCKS_OK);
+	CHECK(report(1, 3, 0) == CL_LOCKS_OK);
+	CHECK(want(2, 1) == CL_LOCKS_OK);
+	restart();
+	CHECK(want(3, 1) == CL_LOCKS_RECOVERING);
+	CHECK(report(2, 2, 1) == CL_LOCKS_OK);
+	/* Session 1 sent this before it unlocked. */
+	CHECK(report(1, 2, 1) == CL_LOCKS_OK);
+	CHECK(want(1, 4) == CL_LOCKS_WAITING);
+	nr_node_stop(&nr);
+}
+
+static void
+a_delayed_report_grants_no_lock(void)
+{
+	nr_run(&nr, 1, recovery);
+}
+
+static uint8_t
+below(uint32_t n)
+{
+	static uint32_t state = 1;
+
+	state = state * 1103515245u + 12345u;
+	return (uint8_t)((state >> 16) % n);
+}
+
+static void
+check_no_conflict(void)
+{
+	struct cl_lock_list_get from = {.skip = 0};
+	struct cl_lock_list all;
+
+	st_lock_list_serve(nr.node, nr.r.arena, &from, &all);
+	for (uint32_t i = 0; i < all.n_locks; i++)
+		for (uint32_t k = 0; k < i; k++) {
+			const struct cl_lock_info *a = &all.locks[i];
+			const struct cl_lock_info *b = &all.locks[k];
+
+			if (a->granted && b->granted && a->pid != b->pid &&
+			    a->kind == CL_LOCK_ON_BIGINT &&
+			    b->kind == a->kind && a->id == b->id &&
+			    a->mode != CL_SCHEMA_CHANGE &&
+			    b->mode != CL_SCHEMA_CHANGE)
+				MUST(!(cl_mode_conflicts(a->mode) &
+				       CL_MODE_BIT(b->mode)));
+		}
+}
+
+static void
+arbitrary(struct rig *r)
+{
+	uint64_t sequence[4] = {0};
+	unsigned malformed = 0, granted = 0;
+
+	nr_node(&nr);
+	for (int i = 0; i < 3000; i++) {
+		uint8_t who = below(4), session[16] = {who, [15] = who};
+		struct cl_object_lock l[3];
+		struct cl_objects_lock m = {.session = str_of(session, 16),
+		    .base = below(4) ? sequence[who] : 0,
+		    .sequence = sequence[who] + below(8),
+		    .held = &l[0],
+		    .n_held = below(2),
+		    .released = &l[1],
+		    .n_released = below(2),
+		    .wanted = &l[2],
+		    .n_wanted = below(2),
+		    .wait_us = below(2)};
+		struct cl_table_lock t = {m.session, below(3), below(3),
+		    below(2), below(11), below(5), below(2)};
+		struct cl_objects_locked out;
+
+		for (int k = 0; k < 3; k++)
+			l[k] = (struct cl_object_lock){
+			    below(20) ? CL_LOCK_ON_BIGINT : below(6), below(11),
+			    0, below(2)};
+		malformed += !!st_table_lock_serve(nr.node, r->arena, &t, &out);
+		if (st_lockmgr_serve(
+			nr.node, r->arena, &m, 0, now() + 1000000, &out))
+			continue;
+		sequence[who] = m.sequence;
+		granted += m.n_wanted && out.state == CL_LOCKS_OK;
+		check_no_conflict();
+	}
+	CHECK(malformed > 100 && granted > 100);
+	CHECK(want(9, 0) == MALFORMED);
+	nr_node_stop(&nr);
+}
+
+static void
+arbitrary_requests_never_get_conflicting_locks(void)
+{
+	nr_run(&nr, 1, arbitrary);
+}
+
+CU_MAIN("lockmgr", {"a_lock_lasts_for_its_lease", a_lock_lasts_for_its_lease},
+    {"a_delayed_report_grants_no_lock", a_delayed_report_grants_no_lock},
+    {"arbitrary_requests_never_get_conflicting_locks",
+	arbitrary_requests_never_get_conflicting_locks})

@@ -323,8 +323,6 @@ inherit(struct st_relay *y, const struct cl_relay_poll *m)
 		y->serial = m->seen;
 	if (m->completed > y->serial)
 		y->serial = m->completed;
-	if (mutate("relay_forgets_roster"))
-		return;
 	for (uint32_t i = 0; i < m->n_known; i++)
 		if (!find_worker(y, m->known[i].id))
 			(void)add_worker(y, m->known[i].id, m->known[i].number);

@@ -32,6 +32,7 @@ struct notes {
 	struct note *items;
 	uint32_t n, cap;
 	struct listener listeners[LISTENERS];
+	struct timer strike;
 };
 
 static struct notes *
@@ -52,6 +53,27 @@ notify_setup(struct client *c)
 }
 
 static void
+strike_ev(void *arg)
+{
+	struct client *c = arg;
+
+	if (c->run->phase == RUN_WORK)
+		fleet_crash_gateway(
+		    &c->run->fleet->gateways[c->gateway], false, 0);
+}
+
+/* Random faults seldom fall between a commit and its notification. */
+static void
+aim_at_commit(struct client *c)
+{
+	if (c->index == LISTENERS && !c->run->opts.no_faults &&
+	    rng_below(&c->rng, 60) == 0)
+		timer_set(c->world, &notes_of(c->run)->strike,
+		    world_mono_us(c->world) + rng_below(&c->rng, 12000),
+		    strike_ev, c);
+}
+
+static void
 send_one(struct client *c)
 {
 	struct notes *all = notes_of(c->run);
@@ -67,6 +89,7 @@ send_one(struct client *c)
 	    &all->cap, sizeof *all->items);
 	v = ++all->n;
 	all->items[v - 1] = (struct note){c->index, .with_row = form > 0};
+	aim_at_commit(c);
 	if (form == 0)
 		sent = client_query(c, &r, &started, "NOTIFY c, '%u'", v);
 	else if (form == 1)

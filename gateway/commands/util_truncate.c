@@ -1,10 +1,9 @@
-/* TRUNCATE.  Outside of transaction blocks it is a change of the catalog
- * (ddl_truncate.c).  In a block that would stay when the block is rolled back:
- * there the rows are deleted, and sequences set, as part of what COMMIT
- * applies. */
+/* TRUNCATE is a change of the catalog (ddl_truncate.c).  In a block below
+ * CL_LEVEL_QUERY, which could not roll that back, it deletes the rows.  A block
+ * restarts sequences in its write set, so that other sessions wait for them. */
 #include "gateway/ddl/ddl.h"
 #include "gateway/sequence/sequence.h"
-#include "gateway/session/session_int.h"
+#include "gateway/session/txn_schema.h"
 
 static struct err *
 restart_sequences(
@@ -59,6 +58,7 @@ gw_util_truncate(struct gw_session *s, struct gw_portal *p)
 	    .env = &p->env,
 	    .cascade = st->cascade,
 	    .restart = st->restart};
+	bool deletes = !gw_pending_possible(&p->stmt);
 	struct gw_truncated list;
 
 	if (s->txn == GW_TXN_IDLE)
@@ -68,9 +68,15 @@ gw_util_truncate(struct gw_session *s, struct gw_portal *p)
 	/* ROLLBACK undoes changes of temporary definitions. */
 	if (all_temporary(&list))
 		return gw_ddl_truncate(&p->stmt, p->arena, &t);
+	t.restart = false;
+	if (!deletes) {
+		TRY(gw_txn_schema_begin(s, p));
+		TRY(gw_ddl_truncate(&p->stmt, p->arena, &t));
+	}
 	for (uint32_t i = 0; i < list.n; i++) {
-		TRY(delete_rows(s, p, list.tables[i]));
-		if (t.restart)
+		if (deletes)
+			TRY(delete_rows(s, p, list.tables[i]));
+		if (st->restart)
 			TRY(restart_sequences(s, p, list.tables[i]));
 	}
 	return NULL;

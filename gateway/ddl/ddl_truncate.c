@@ -5,6 +5,7 @@
  * table, and the nodes sweep those rows as they do those of a dropped one. */
 #include "base/mutate.h"
 #include "gateway/ddl/renumber.h"
+#include "gateway/ddl/pending.h"
 #include "gateway/worker/access.h"
 
 /* ---- which tables ---- */
@@ -192,6 +193,9 @@ gw_ddl_truncate(struct gw_stmt *s, struct arena *a, const struct gw_truncate *t)
 	e = gw_tell_groups(s, a, x.ids, x.n);
 	if (!e)
 		return NULL;
+	if (gw_pending_active(s))
+		return gw_stmt_unreached(
+		    s, a, "A group did not confirm the new table.");
 	return err_hint(
 	    err_detail(
 		ERR(a, ERRCODE_STATEMENT_COMPLETION_UNKNOWN,

@@ -185,7 +185,7 @@ gw_txn_source(struct gw_session *s, struct gw_portal *p, bool writes)
 	    p->arena, &p->stmt, shared_source(s, p, writes), &p->env);
 }
 
-/* In a block, TRUNCATE deletes rows. */
+/* TRUNCATE is left out, since it may delete rows instead. */
 static bool
 defines(const struct sql_stmt *stmt)
 {

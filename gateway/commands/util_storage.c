@@ -2,7 +2,7 @@
  * comes to the same is taken, and anything else is refused, as PostgreSQL does
  * with names that it does not know. */
 #include "gateway/commands/index.h"
-#include "sql/bind/opclass.h"
+#include "sql/constraint/opclass.h"
 
 struct err *
 gw_check_tablespace(struct arena *a, const char *name)

@@ -4,8 +4,8 @@
  * again: so whoever is still at work on the old rows cannot touch the new
  * table, and the nodes sweep those rows as they do those of a dropped one. */
 #include "base/mutate.h"
-#include "gateway/ddl/renumber.h"
 #include "gateway/ddl/pending.h"
+#include "gateway/ddl/renumber.h"
 #include "gateway/worker/access.h"
 
 /* ---- which tables ---- */

@@ -4,8 +4,8 @@
 #include "gateway/pgcatalog/class.h"
 #include "gateway/pgsession/sizes.h"
 #include "gateway/pgviews/dump.h"
-#include "sql/bind/opclass.h"
 #include "sql/bind/user_type.h"
+#include "sql/constraint/opclass.h"
 
 #define PAGE_BYTES        8192u
 #define TABLESPACE_GLOBAL 1664u

@@ -4,7 +4,7 @@
 #include "expr/scalar/system_types.h"
 #include "expr/text/collation.h"
 #include "gateway/pgcatalog/class.h"
-#include "sql/bind/opclass.h"
+#include "sql/constraint/opclass.h"
 
 #define ENCODING_ANY  (-1)
 #define ENCODING_UTF8 6

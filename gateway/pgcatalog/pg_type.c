@@ -1,8 +1,8 @@
 /* pg_type, pg_enum and pg_range. */
 #include "expr/scalar/system_types.h"
 #include "gateway/pgcatalog/class.h"
-#include "sql/bind/opclass.h"
 #include "sql/bind/user_type.h"
+#include "sql/constraint/opclass.h"
 
 #define NAME_MAX_BYTES 63u
 

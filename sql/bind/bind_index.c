@@ -2,8 +2,8 @@
 #include "expr/index.h"
 #include "expr/text/collation.h"
 #include "sql/bind/bind_int.h"
-#include "sql/bind/opclass.h"
 #include "sql/bind/stored.h"
+#include "sql/constraint/opclass.h"
 
 struct indexing {
 	struct sql_bind b;

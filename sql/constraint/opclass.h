@@ -1,8 +1,8 @@
 /* Index access methods and their operator classes, with PostgreSQL's names and
  * OIDs.  A class decides which types a method accepts. It does not change the
  * order of an index, which is always that of the type's stored keys. */
-#ifndef SQL_BIND_OPCLASS_H
-#define SQL_BIND_OPCLASS_H
+#ifndef SQL_CONSTRAINT_OPCLASS_H
+#define SQL_CONSTRAINT_OPCLASS_H
 
 #include "cluster/catalog.h"
 

@@ -1,4 +1,4 @@
-#include "sql/bind/opclass.h"
+#include "sql/constraint/opclass.h"
 
 #include "expr/scalar/oid.h"
 #include "expr/scalar/system_types.h"
@@ -26,7 +26,7 @@ static const struct sql_index_method methods[] = {
 
 static const struct sql_opclass classes[] = {
 #define OPCLASS(...) {__VA_ARGS__},
-#include "sql/bind/opclass.def"
+#include "sql/constraint/opclass.def"
 #undef OPCLASS
 };
 

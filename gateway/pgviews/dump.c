@@ -98,6 +98,22 @@ gw_dump_typmod(struct arena *a, const struct cl_catalog *catalog,
 	return c->domain ? -1 : c->typmod;
 }
 
+/* pg_dump --jobs asks for one. */
+BODY(export_snapshot)
+{
+	UNUSED(args);
+	UNUSED(n);
+	UNUSED(out);
+	return err_hint(ERR(ctx->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+			    "exported snapshots are not supported"),
+	    "Run pg_dump without --jobs.");
+}
+
+static const struct ex_func funcs[] = {
+    FN_VOLATILE(3809, "pg_export_snapshot", export_snapshot, EX_TEXT),
+};
+GW_FUNCTIONS(dump);
+
 const char *
 gw_dump_type(void *session, struct arena *a, int32_t typmod)
 {

@@ -154,6 +154,8 @@ sql_phrase_enclosed(struct sql_printer *p, struct sql_phrase *x)
  */
 #define INDENT_MAX 80
 
+#define STEPS_PER_BREATH 65536u
+
 struct writer {
 	struct buf out;
 	int level;
@@ -198,7 +200,8 @@ sql_phrase_text(
 		int level;
 	} *stack = NEW(p->arena, struct frame);
 	struct writer w = {.wrap = -1};
-	uint32_t n = 1, cap = 1;
+	const struct ex_env *ex = p->session->ex;
+	uint32_t n = 1, cap = 1, steps = 0;
 
 	TRY(p->failure);
 	buf_init(&w.out, p->arena);
@@ -210,6 +213,8 @@ sql_phrase_text(
 		if (w.out.len > SQL_TEXT_MAX)
 			return ERR(p->arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
 			    "definition is too long to be printed");
+		if (++steps % STEPS_PER_BREATH == 0 && ex->breathe)
+			TRY(ex->breathe(ex->arg, p->arena));
 		if (top->next == top->phrase->n) {
 			w.level = top->phrase->is_query ? top->level : w.level;
 			n--;

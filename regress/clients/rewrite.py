@@ -30,7 +30,8 @@ def run(c, *statements):
 
 def table():
     c = session()
-    run(c, "drop table if exists rw", "create table rw (id int primary key, v text unique)",
+    run(c, "drop table if exists rw",
+        "create table rw (id int primary key, v text unique)",
         "insert into rw select i, i from generate_series(1, %d) i" % ROWS)
     return c
 
@@ -72,8 +73,8 @@ def writes_during_the_copy_are_carried_over():
     equal(rewrite.end(), None)
     equal(one(c, sums), before)
     run(c, "insert into rw values (1, 2), (2, 301)")
-    check(isinstance(Later(c, "insert into rw values (3, -301)").end(), errors.UniqueViolation),
-          "an updated value is not unique")
+    error = Later(c, "insert into rw values (3, -301)").end()
+    check(isinstance(error, errors.UniqueViolation), repr(error))
     equal((one(c, "select id from rw where v = 601"), type_of_v(c)), (-601, "integer"))
 
 
@@ -112,8 +113,8 @@ def a_cancelled_rewrite_leaves_the_table_free():
 @claim
 def schema_changes_that_waited_find_the_new_table():
     c = table()
-    for sql, after in (("create index rw_id on rw (id)", "to_regclass('rw_id') is not null"),
-                       ("drop table if exists rw", "to_regclass('rw') is null")):
+    for sql, after in (("create index rw_i on rw (id)", "to_regclass('rw_i') notnull"),
+                       ("drop table if exists rw", "to_regclass('rw') isnull")):
         rewrite = PausedRewrite()
         later = Later(session(), sql)
         check(later.waits(), "it did not wait:", sql)

@@ -6,7 +6,6 @@
 #include "expr/table.h"
 #include "storage/index/unique_int.h"
 #include "storage/raft/link.h"
-#include "storage/read/read.h"
 #include "storage/runtime/peer.h"
 
 #define LOOKUP_US 1000000u
@@ -172,23 +171,46 @@ nearest_replica(const struct st_claims *c, uint16_t slot)
 	return cl_slot_leader(s);
 }
 
+struct local_read {
+	struct arena *arena; /* a root */
+	const struct cl_read *m;
+	struct cl_row *rows;
+};
+
+static void
+local_job(struct kv *kv, void *arg)
+{
+	struct local_read *r = arg;
+
+	for (uint32_t i = 0; i < r->m->n_points; i++) {
+		struct cl_row_head h;
+		struct str v;
+		bool live = kv_get(kv, KV_ROWS, r->m->points[i].key, &v) &&
+			    cl_row_head(v, &h) && !(h.flags & CL_ROW_TOMBSTONE);
+
+		r->rows[i].value = live ? arena_str(r->arena, v) : STR_NONE;
+	}
+}
+
 /* Returns NULL if the node did not answer. */
 static const struct cl_rows *
 read_at(struct st_claims *c, uint32_t member, const struct cl_read *m)
 {
 	struct st_node *n = c->node;
-	const struct st_read_ask ask = {.node = n,
-	    .arena = c->arena,
-	    .m = m,
-	    .catalog = cl_catalog_version(c->catalog),
-	    .deadline_us = world_mono_us(n->world) + LOOKUP_US};
-	struct cl_rows *rows = NEW(c->arena, struct cl_rows);
 	struct st_reply_msg reply;
 
-	if (member == n->id.member)
-		return st_read(&ask, rows) ? NULL : rows;
-	if (st_member_call(
-		n, c->arena, member, CL_MSG_READ, m, ask.deadline_us, &reply) ||
+	if (member == n->id.member) {
+		struct local_read r = {
+		    c->arena, m, NEW_N(c->arena, struct cl_row, m->n_points)};
+		const struct cl_rows rows = {
+		    .rows = r.rows, .n_rows = m->n_points};
+
+		engine_run(
+		    n->engine, ENGINE_LANE_ANY, ENGINE_READ, local_job, &r);
+		return arena_dup(c->arena, &rows, sizeof rows);
+	}
+	if (st_member_call(n, c->arena, member, CL_MSG_READ, m,
+		world_mono_us(n->world) + LOOKUP_US, &reply) ||
 	    reply.kind != CL_MSG_ROWS)
 		return NULL;
 	return reply.msg;

@@ -461,8 +461,9 @@ fill_slots(struct st_node *n, const struct cl_placement *p,
 		}
 }
 
-/* `slots_version` is that of the catalog `c`. */
-static void
+/* `slots_version` is that of the catalog `c`. Returns false if there was
+ * nothing to look at. */
+static bool
 fill_index(struct st_node *n, const struct cl_catalog *c,
     uint64_t slots_version, const struct cl_index *def)
 {
@@ -472,11 +473,11 @@ fill_index(struct st_node *n, const struct cl_catalog *c,
 
 	if ((s && s->whole && s->slots_version == slots_version) ||
 	    !cl_catalog_index(n->catalog.snap, def->id))
-		return;
+		return false;
 	t = cl_catalog_table(c, def->table);
 	p = t ? cl_catalog_placement(c, t->placement) : NULL;
 	if (!p || !p->n_slots)
-		return;
+		return false;
 	s = seen_of(n, def->id, p->n_slots);
 	fill_empty_slots(n, p, def, s);
 	fill_slots(n, p, def, s);
@@ -487,30 +488,42 @@ fill_index(struct st_node *n, const struct cl_catalog *c,
 		    s->slots[i] == SLOT_DONE ||
 		    !st_catalog_is_member(n,
 			(struct st_gid){p->id, (uint16_t)i, p->slots[i].epoch});
+	return true;
 }
 
-/* Indexes that are being built go first: statements wait for them. */
+static void
+fill_building(struct st_node *n)
+{
+	struct arena *a = arena_new(n->arena, "fill");
+	const struct cl_catalog *c = st_catalog_pin(n, a);
+	uint64_t slots_version = n->catalog.slots_version;
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(c, CL_INDEX, &at)) && n->state == ST_NODE_SERVING)
+		if (o->u.index.state == CL_INDEX_BUILDING)
+			(void)fill_index(n, c, slots_version, &o->u.index);
+	arena_free(a);
+}
+
+/* Statements wait for the indexes that are being built. So those go first, and
+ * also between the others, of which a migration may leave hundreds. */
 static void
 fill_all(struct st_node *n)
 {
-	static const enum cl_index_state order[] = {
-	    CL_INDEX_BUILDING, CL_INDEX_PUBLIC};
 	struct arena *a = arena_new(n->arena, "fill");
 	const struct cl_catalog *c = st_catalog_pin(n, a);
-	const struct cl_object *o;
 	uint64_t slots_version = n->catalog.slots_version;
-	size_t indexes = 0;
+	const struct cl_object *o;
+	size_t at = 0, indexes = 0;
 
-	for (size_t i = 0; i < sizeof order / sizeof *order; i++) {
-		size_t at = 0;
-
-		while ((o = cl_each(c, CL_INDEX, &at)) &&
-		       n->state == ST_NODE_SERVING) {
-			if (o->u.index.state != order[i])
-				continue;
-			indexes++;
-			fill_index(n, c, slots_version, &o->u.index);
-		}
+	fill_building(n);
+	while ((o = cl_each(c, CL_INDEX, &at)) && n->state == ST_NODE_SERVING) {
+		indexes++;
+		if (o->u.index.state == CL_INDEX_PUBLIC &&
+		    fill_index(n, c, slots_version, &o->u.index) &&
+		    n->fill.wanted)
+			fill_building(n);
 	}
 	if (map_count(n->fill.seen) > indexes)
 		forget_dropped(n);

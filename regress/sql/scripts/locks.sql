@@ -12,6 +12,10 @@ select pg_advisory_unlock_shared(7, -8), pg_advisory_unlock(7, -8), pg_advisory_
 select pg_advisory_unlock_all();
 select count(*) from lk_held;
 
+-- Keys from names.
+select n, hashtext(t), hashtextextended(t, 0), hashtextextended(t, -5000000000)
+from generate_series(0, 26) n, left('migrations of the schéma now', n) t order by n;
+
 -- A queue worker locks only the rows that it gets.
 begin;
 select id from (select id from lk_job order by id offset 0) j

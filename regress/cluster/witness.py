@@ -98,6 +98,9 @@ def a_witness_shows_what_the_cluster_has():
              [(True,)], 30, "it says up to when it has everything")
     equal(refused("insert into shown values (0, 'x')"), "25006")
     equal(refused("create table x (id int)"), "25006")
+    equal(refused("listen news"), "25006")
+    equal(ask("select pg_table_size('shown') > 0, state from pg_stat_activity "
+              "where pid = pg_backend_pid()"), [(True, "active")])
     equal(refused("select * from apart"), "0A000")
     equal([r for r in ask("show tables") if r[0] == "apart"], [])
     equal(ask("select * from skaidb.transitions"), [])

@@ -19,6 +19,7 @@
 #define SQL_PARAMS_MAX      65535u
 #define SQL_COLUMNS_OUT_MAX 1664u
 
+struct ex_func;
 struct sql_deferred;
 struct sql_stored_names;
 
@@ -34,6 +35,11 @@ struct sql_env {
 	 * May be NULL itself. */
 	const struct sql_virtual *(*find_virtual)(struct arena *a,
 	    const struct sql_env *env, const struct sql_name *name);
+	/* The next function of that name in pg_temp, made in `a`; *at starts at
+	 * 0. The hook is NULL where such functions may not be called. */
+	const struct ex_func *(*temp_function)(struct arena *a,
+	    const struct sql_env *env, const char *name, size_t *at);
+	void *temp_function_arg;
 	const struct ex_env *ex;
 	/* What results are converted to; NULL: they stay in UTF-8. */
 	const struct ex_charset *client_charset;

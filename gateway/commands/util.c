@@ -4,6 +4,7 @@
 #include "gateway/commands/target.h"
 #include "gateway/commands/util_lock.h"
 #include "gateway/kv/objlocks.h"
+#include "gateway/plpgsql/plpgsql.h"
 #include "gateway/session/txn_deferred.h"
 
 #include <stdarg.h>
@@ -159,6 +160,9 @@ static handler *const handlers[] = {
     [SQL_STMT_CHECKPOINT] = no_op,
     [SQL_STMT_REINDEX] = gw_util_reindex,
     [SQL_STMT_EXTENSION] = gw_util_extension,
+    [SQL_STMT_DO] = gw_pl_do,
+    [SQL_STMT_CREATE_FUNCTION] = gw_pl_create_function,
+    [SQL_STMT_DROP_FUNCTION] = gw_pl_drop_function,
     [SQL_STMT_USE] = use,
     [SQL_STMT_SHOW_LIST] = gw_util_list,
     [SQL_STMT_DESCRIBE] = gw_util_list,
@@ -205,6 +209,8 @@ gw_utility_writes(const struct sql_stmt *stmt)
 	case SQL_STMT_COMMENT:
 	case SQL_STMT_REINDEX:
 	case SQL_STMT_EXTENSION:
+	case SQL_STMT_CREATE_FUNCTION:
+	case SQL_STMT_DROP_FUNCTION:
 	case SQL_STMT_ALTER_CLUSTER:
 	case SQL_STMT_ALTER_NODE:
 		return true;

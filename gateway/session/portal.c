@@ -1,6 +1,7 @@
 /* Portals: a bound statement and how far its result has been sent. */
 #include "gateway/ddl/ddl.h"
 #include "gateway/kv/rowlocks.h"
+#include "gateway/session/nested.h"
 #include "gateway/session/txn_schema.h"
 #include "gateway/txn/reads.h"
 #include "gateway/worker/access.h"
@@ -381,18 +382,35 @@ ask(struct gw_portal *p, uint64_t rows)
 		sql_ask(p->cursor, rows);
 }
 
+/* What one run of a portal is to do. */
+struct request {
+	uint64_t max_rows; /* 0: all */
+	uint64_t end_us;   /* of the outer statement; 0: there is none */
+	const struct gw_sink *sink; /* NULL: rows go to the client */
+};
+
 static struct err *
-run_rows(
-    struct gw_session *s, struct gw_portal *p, uint64_t max_rows, bool *more)
+deliver(struct gw_portal *p, const struct gw_sink *sink, struct arena *row,
+    const struct val *vals)
+{
+	if (!sink)
+		return send_row(p->session, p, row, vals);
+	p->sent++;
+	return sink->row(sink->arg, row, p->plan, vals);
+}
+
+static struct err *
+run_rows(struct gw_session *s, struct gw_portal *p, const struct request *r,
+    bool *more)
 {
 	struct arena *row = arena_new(p->arena, "row");
 	struct err *e = NULL;
 
-	ask(p, max_rows);
+	ask(p, r->max_rows);
 	for (uint64_t n = 0;; n++) {
 		struct val *vals;
 
-		if (max_rows && n == max_rows) {
+		if (r->max_rows && n == r->max_rows) {
 			*more = true;
 			break;
 		}
@@ -403,7 +421,7 @@ run_rows(
 			finish(p, n);
 			break;
 		}
-		TRY_TO(out, e, send_row(s, p, row, vals));
+		TRY_TO(out, e, deliver(p, r->sink, row, vals));
 	}
 out:
 	if (e)
@@ -493,14 +511,15 @@ await_blocker(struct gw_portal *p, uint32_t blocker, uint32_t locks_before)
 }
 
 static struct err *
-run(struct gw_session *s, struct gw_portal *p, uint64_t max_rows, bool *more)
+run(struct gw_session *s, struct gw_portal *p, const struct request *r,
+    bool *more)
 {
 	uint32_t locks = s->locks ? gw_rowlocks_savepoint_now(s->locks) : 0;
 	struct gw_txn_mark before = gw_txn_mark(s);
 	/* FETCH may have taken rows of it, which would come once more. */
 	bool resumed = p->opened;
 
-	p->end_us = doer(p)->end_us = 0;
+	p->end_us = doer(p)->end_us = r->end_us;
 	for (unsigned tries = 0;; tries++) {
 		struct err *e = NULL;
 		uint32_t blocker;
@@ -510,7 +529,7 @@ run(struct gw_session *s, struct gw_portal *p, uint64_t max_rows, bool *more)
 		else
 			gw_session_begin(s, p);
 		if (!e)
-			e = run_rows(s, p, max_rows, more);
+			e = run_rows(s, p, r, more);
 		if (e)
 			gw_txn_cut(s, &before);
 		if (!e)
@@ -556,24 +575,50 @@ wants_none(const struct gw_portal *p)
 		   stmt->u.insert->conflict.action != SQL_CONFLICT_UPDATE);
 }
 
-struct err *
-gw_portal_run(
-    struct gw_session *s, struct gw_portal *p, uint64_t max_rows, bool *more)
+static struct err *
+run_statement(struct gw_session *s, struct gw_portal *p,
+    const struct request *r, bool *more)
 {
 	struct gw_rowlocks *locks = s->locks;
 	uint32_t before = locks ? gw_rowlocks_savepoint(locks) : 0;
 	uint32_t scans = gw_reads_scans(s->reads);
 	struct err *e;
 
-	*more = false;
-	if (!p->st->stmt || p->done)
-		return NULL;
-	e = gw_txn_statement_end(s, p, partly(p, run(s, p, max_rows, more)));
+	e = gw_txn_statement_end(s, p, partly(p, run(s, p, r, more)));
 	if (e && gw_reads_scans(s->reads) > scans)
 		e = gw_reads_blame(s->reads, &p->stmt, p->arena, e);
 	p->failed = e != NULL;
 	if (!e && p->idle && wants_none(p) && locks && locks == s->locks)
 		gw_rowlocks_back(locks, before);
+	return e;
+}
+
+struct err *
+gw_portal_run_nested(struct gw_session *s, struct gw_portal *p,
+    uint64_t max_rows, const struct gw_sink *sink)
+{
+	struct gw_stmt *outer = s->stmt;
+	struct request r = {max_rows, outer->end_us, sink};
+	struct err *e;
+	bool more;
+
+	ASSERT(s->txn == GW_TXN_BLOCK && s->n_savepoints);
+	e = run_statement(s, p, &r, &more);
+	s->stmt = outer;
+	gw_stmt_progress(outer);
+	return e;
+}
+
+struct err *
+gw_portal_run(
+    struct gw_session *s, struct gw_portal *p, uint64_t max_rows, bool *more)
+{
+	struct err *e;
+
+	*more = false;
+	if (!p->st->stmt || p->done)
+		return NULL;
+	e = run_statement(s, p, &(struct request){.max_rows = max_rows}, more);
 	gw_session_settings_end(s, !e);
 	gw_session_end(s);
 	return e;

@@ -200,6 +200,8 @@ struct gw_session {
 	bool running;             /* a statement: a cancel is for it */
 	struct gw_stmt *stmt;     /* that statement's; NULL between two */
 	struct gw_trace *trace;   /* NULL before it was first wanted */
+	bool writer_waits; /* a statement that changes rows has called PL/pgSQL
+			    */
 	uint64_t statements_run;
 	struct map *sequences;  /* id -> what this session was given of it */
 	uint32_t last_sequence; /* lastval()'s; 0: none yet */

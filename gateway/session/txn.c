@@ -6,6 +6,7 @@
  * and open.  Outside of blocks each statement is a transaction by itself. */
 #include "gateway/ddl/ddl.h"
 #include "gateway/kv/rowlocks.h"
+#include "gateway/session/nested.h"
 #include "gateway/session/notify.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/txn_deferred.h"
@@ -485,14 +486,13 @@ need_block(struct gw_session *s, struct gw_portal *p, const char *verb)
 }
 
 static struct err *
-savepoint(struct gw_session *s, struct gw_portal *p, const char *name)
+savepoint(struct gw_session *s, struct arena *a, const char *name)
 {
 	struct gw_savepoint *sp;
 	struct list *n;
 
-	TRY(need_block(s, p, "SAVEPOINT"));
 	if (s->n_savepoints >= GW_SAVEPOINTS_MAX)
-		return ERR(p->arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
+		return ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
 		    "too many savepoints in one transaction");
 	n = list_pop(&s->free_savepoints);
 	sp = n ? LIST_ENTRY(n, struct gw_savepoint, link)
@@ -517,13 +517,51 @@ savepoint(struct gw_session *s, struct gw_portal *p, const char *name)
 
 /* Other settings stay; READ ONLY was said of the part that ends here. */
 static struct err *
-release(struct gw_session *s, struct gw_portal *p, struct gw_savepoint *sp)
+release(struct gw_session *s, struct arena *a, struct gw_savepoint *sp)
 {
 	if (gw_settings_derived(s->settings)->read_only && !sp->read_only)
-		TRY(gw_setting_set(s->settings, p->arena,
-		    "transaction_read_only", "off", GW_SET_LOCAL));
+		TRY(gw_setting_set(s->settings, a, "transaction_read_only",
+		    "off", GW_SET_LOCAL));
 	drop_savepoints_from(s, &sp->link);
 	return NULL;
+}
+
+/* Undoes everything since the savepoint. The portal `keep` stays open. */
+static struct err *
+roll_back(struct gw_session *s, struct arena *a, struct gw_savepoint *sp,
+    const struct gw_portal *keep)
+{
+	TRY(gw_txn_schema_cut(s, a, sp->schema));
+	drop_savepoints_from(s, sp->link.next);
+	gw_session_drop_newer(s, keep, sp->portals);
+	gw_overlay_cut(s->overlay, sp->mark);
+	gw_txn_columns_cut(s, sp->columns);
+	sql_deferred_cut(s->deferred, sp->deferred);
+	gw_temp_cut(s->temp, &sp->temp);
+	gw_notify_cut(s, sp->notifications);
+	gw_rowlocks_back(s->locks, sp->locks);
+	gw_settings_back(s->settings, sp->settings);
+	return NULL;
+}
+
+struct err *
+gw_subtxn_begin(struct gw_session *s, struct arena *a)
+{
+	ASSERT(s->txn == GW_TXN_BLOCK);
+	return savepoint(s, a, "");
+}
+
+struct err *
+gw_subtxn_end(struct gw_session *s, struct arena *a, bool commit)
+{
+	struct gw_savepoint *sp =
+	    LIST_ENTRY(s->savepoints.prev, struct gw_savepoint, link);
+	struct err *e;
+
+	ASSERT(s->n_savepoints && !sp->name[0]);
+	e = commit ? NULL : roll_back(s, a, sp, NULL);
+	TRY(release(s, a, sp));
+	return e;
 }
 
 static struct err *
@@ -539,17 +577,8 @@ to_savepoint(
 		return ERR(p->arena, ERRCODE_INVALID_SAVEPOINT_SPECIFICATION,
 		    "savepoint \"%s\" does not exist", name);
 	if (!rollback)
-		return release(s, p, sp);
-	TRY(gw_txn_schema_cut(s, p->arena, sp->schema));
-	drop_savepoints_from(s, sp->link.next);
-	gw_session_drop_newer(s, p, sp->portals);
-	gw_overlay_cut(s->overlay, sp->mark);
-	gw_txn_columns_cut(s, sp->columns);
-	sql_deferred_cut(s->deferred, sp->deferred);
-	gw_temp_cut(s->temp, &sp->temp);
-	gw_notify_cut(s, sp->notifications);
-	gw_rowlocks_back(s->locks, sp->locks);
-	gw_settings_back(s->settings, sp->settings);
+		return release(s, p->arena, sp);
+	TRY(roll_back(s, p->arena, sp, p));
 	if (s->txn_stays && !sp->stays)
 		warn_what_stays(s, p);
 	s->txn = GW_TXN_BLOCK;
@@ -711,7 +740,8 @@ gw_txn_statement(struct gw_session *s, struct gw_portal *p)
 	case SQL_TXN_ROLLBACK:
 		return finish(s, p, t);
 	case SQL_TXN_SAVEPOINT:
-		return savepoint(s, p, t->name);
+		TRY(need_block(s, p, "SAVEPOINT"));
+		return savepoint(s, p->arena, t->name);
 	case SQL_TXN_RELEASE:
 		return to_savepoint(s, p, t->name, false);
 	case SQL_TXN_ROLLBACK_TO:

@@ -57,6 +57,9 @@ enum sql_stmt_kind {
 	SQL_STMT_CHECKPOINT,
 	SQL_STMT_REINDEX,
 	SQL_STMT_EXTENSION, /* CREATE, and ALTER ... UPDATE */
+	SQL_STMT_DO,
+	SQL_STMT_CREATE_FUNCTION,
+	SQL_STMT_DROP_FUNCTION,
 	/* the project's own */
 	SQL_STMT_USE,
 	SQL_STMT_SHOW_LIST, /* SHOW TABLES, INDEXES, CLUSTER, DATABASES */
@@ -298,6 +301,7 @@ struct sql_stmt {
 	int position;      /* of its first token, where known */
 	struct str text;   /* its part of the whole text, trimmed */
 	uint32_t n_params; /* the highest $n in it */
+	bool calls_temp;   /* it calls a function in pg_temp */
 	union {
 		struct sql_select *select;
 		struct sql_insert *insert;
@@ -337,8 +341,9 @@ struct sql_stmt {
 		struct sql_vacuum vacuum;
 		struct sql_reindex reindex;
 		struct sql_extension extension;
-		struct sql_notify notify; /* LISTEN, UNLISTEN too */
-		const char *use;          /* database */
+		struct sql_routine *routine; /* ast_routine.h */
+		struct sql_notify notify;    /* LISTEN, UNLISTEN too */
+		const char *use;             /* database */
 		enum sql_show_list show_list;
 		struct sql_name describe;
 		struct sql_name reclaim; /* name NULL: everything */

@@ -226,6 +226,10 @@ struct sql_expr {
 			const char **parts; /* [[[db.]schema.]table.]column */
 			uint32_t n;         /* without the star */
 			bool star;
+			/* In PL/pgSQL, the first so many parts may name this
+			 * variable (ast_routine.h); else NULL. */
+			uint8_t variable_parts;
+			struct sql_variable *variable;
 		} column;
 		struct {
 			bool operand;     /* args[0] is what is compared */

@@ -1,4 +1,5 @@
 /* Names of columns and relations. */
+#include "sql/bind/routine.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system_column.h"
 #include "sql/bind/trace.h"
@@ -484,6 +485,29 @@ row_function(struct sql_ectx *c, const struct found *f,
 	return sql_make_call(c->b, func, row, 1, e->position, out);
 }
 
+/* Binds e if it means a PL/pgSQL variable; otherwise *out is NULL. */
+static struct err *
+variable(struct sql_ectx *c, const struct sql_expr *e, struct expr **out)
+{
+	const char *const *parts = (const char *const *)e->u.column.parts;
+	uint32_t n = e->u.column.n;
+	struct found f = {0};
+	bool open = false;
+
+	*out = NULL;
+	if (!e->u.column.variable)
+		return NULL;
+	if (n == 1 && !e->u.column.star)
+		TRY(find_column(c, parts[0], e->position, &f, &open));
+	if (f.col || n > 2)
+		return sql_bind_variable(c->b, e, f.col != NULL, out);
+	TRY(search_item(c, NULL, parts[0], e->position, &f));
+	if (f.item && n == 2)
+		TRY(find_in_item(
+		    c->b->arena, f.item, parts[1], e->position, &f));
+	return sql_bind_variable(c->b, e, f.item && (n == 1 || f.col), out);
+}
+
 struct err *
 sql_scope_column(
     struct sql_ectx *c, const struct sql_expr *e, struct expr **out)
@@ -492,7 +516,9 @@ sql_scope_column(
 	const char *name = n ? e->u.column.parts[n - 1] : NULL;
 	struct found f = {0};
 
-	*out = NULL;
+	TRY(variable(c, e, out));
+	if (*out)
+		return NULL;
 	if (c->no_columns && !c->scope)
 		return no_columns(c, e->position);
 	if (!name)
@@ -537,6 +563,9 @@ struct err *
 sql_bind_row_argument(
     struct sql_ectx *c, const struct sql_expr *e, struct expr **out)
 {
+	TRY(variable(c, e, out));
+	if (*out)
+		return NULL;
 	if (c->no_columns && !c->scope)
 		return no_columns(c, e->position);
 	return bare_column(c, e->u.column.parts[0], true, e->position, out);
@@ -576,7 +605,11 @@ sql_scope_star(struct sql_ectx *c, const struct sql_expr *e,
 {
 	struct outs to = {outs, n, cap};
 	struct found f = {0};
+	struct expr *record;
 
+	TRY(variable(c, e, &record));
+	if (record)
+		return sql_expand_variable(c, e, outs, n, cap);
 	if (c->no_columns && !c->scope)
 		return no_columns(c, e->position);
 	if (e->u.column.n) {

@@ -6,6 +6,7 @@
  *   pgparse_query.inc  SELECT
  *   pgparse_change.inc INSERT, UPDATE, DELETE, MERGE
  *   pgparse_ddl.inc    CREATE, ALTER, DROP
+ *   pgparse_routine.inc DO and functions
  *   pgparse_stmt.inc   everything else, and which statement goes where
  *
  * The raw tree is converted without recursion: what is to be converted is a
@@ -13,6 +14,7 @@
  * C stack (a gateway's fibers have little) than a flat one. */
 #include "sql/parse/pgparse.h"
 #include "base/stack.h"
+#include "sql/ast/ast_routine.h"
 #include "sql/parse/lex.h"
 #include "sql/parse/parse.h"
 #include "sql/sql.h"
@@ -71,6 +73,7 @@ extern void pg_query_free_error(PgQueryError *error);
 #include "sql/parse/pgparse_query.inc"
 /* After the queries, which it uses. */
 #include "sql/parse/pgparse_change.inc"
+#include "sql/parse/pgparse_routine.inc"
 #include "sql/parse/pgparse_stmt.inc"
 
 /* The library reports text and position only; what PostgreSQL's own report
@@ -197,6 +200,7 @@ convert_one(struct conv *c, const RawStmt *raw, struct sql_stmt *s)
 	c->feature = NULL;
 	c->n_tasks = 0;
 	c->n_params = 0;
+	c->calls_temp = false;
 	c->depth = 0;
 	defer(c, TASK_STMT, raw->stmt, s);
 	run_tasks(c);
@@ -211,6 +215,7 @@ convert_one(struct conv *c, const RawStmt *raw, struct sql_stmt *s)
 	s->position = sql_text_position(
 	    c->in->text, (size_t)(text.p - c->in->text->text.p));
 	s->n_params = c->n_params;
+	s->calls_temp = c->calls_temp;
 	return NULL;
 }
 

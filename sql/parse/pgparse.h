@@ -22,7 +22,8 @@ struct sql_pg_input {
 	size_t base;     /* where in the text that piece starts */
 	const struct sql_lifted *lifted;
 	size_t n_lifted;
-	size_t used_lifted; /* out: how many found their option */
+	struct sql_exprs *columns; /* if set, gets all column references */
+	size_t used_lifted;        /* out: how many found their option */
 };
 
 /* Syntax errors have SQLSTATE, hint and position as PostgreSQL's. Deeper trees

@@ -26,6 +26,8 @@ struct conv {
 	size_t n_done;
 	uint32_t depth; /* of the task being done */
 	uint32_t n_params;
+	uint32_t columns_cap; /* of in->columns */
+	bool calls_temp;
 	/* The first thing that went wrong.  Conversion of what surrounds it
 	 * goes on to its end, with holes in the trees, so that no caller needs
 	 * to look; the tree is thrown away. */

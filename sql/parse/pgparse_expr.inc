@@ -175,6 +175,13 @@ column(struct conv *c, const ColumnRef *r)
 			parts[e->u.column.n++] = dup(c, strVal(f));
 	}
 	e->u.column.parts = parts;
+	if (c->in->columns) {
+		struct sql_exprs *all = c->in->columns;
+
+		all->items = arena_more(c->arena, all->items, all->n,
+		    &c->columns_cap, sizeof(struct sql_expr *));
+		all->items[all->n++] = e;
+	}
 	return e;
 }
 
@@ -214,6 +221,8 @@ call(struct conv *c, const FuncCall *f)
 	k->within_group = f->agg_within_group;
 	call_args(c, f->args, e, k);
 	k->name = name_of(c, f->funcname, f->location);
+	if (k->name.schema && strcmp(k->name.schema, "pg_temp") == 0)
+		c->calls_temp = true;
 	k->star = f->agg_star;
 	k->distinct = f->agg_distinct;
 	k->variadic = f->func_variadic;

@@ -263,7 +263,6 @@ static const struct {
 	NodeTag tag;
 	const char *feature;
 } unsupported[] = {
-    {T_CreateFunctionStmt, "CREATE FUNCTION"},
     {T_AlterFunctionStmt, "ALTER FUNCTION"},
     {T_CreateTrigStmt, "CREATE TRIGGER"},
     {T_CreateEventTrigStmt, "CREATE EVENT TRIGGER"},
@@ -316,7 +315,6 @@ static const struct {
     {T_ClusterStmt, "CLUSTER"},
     {T_RefreshMatViewStmt, "REFRESH MATERIALIZED VIEW"},
     {T_CallStmt, "CALL"},
-    {T_DoStmt, "DO"},
     {T_LoadStmt, "LOAD"},
 };
 
@@ -702,6 +700,6 @@ convert_stmt(struct conv *c, const Node *n, struct sql_stmt *s)
 	if (!convert_query(c, n, s) && !convert_session(c, n, s) &&
 	    !convert_cursor(c, n, s) && !convert_table(c, n, s) &&
 	    !convert_create(c, n, s) && !convert_alter(c, n, s) &&
-	    !convert_drop(c, n, s))
+	    !convert_routine(c, n, s) && !convert_drop(c, n, s))
 		refuse_stmt(c, n);
 }

@@ -200,9 +200,6 @@ objects_are_renamed_and_dropped(void)
 	CHECK(d->names.items[1].position == 14);
 	d = &one("drop database x with (force)", SQL_STMT_DROP)->u.drop;
 	CHECK(d->object == SQL_OBJ_DATABASE && d->force);
-	d = &one("drop function f(int)", SQL_STMT_DROP)->u.drop;
-	CHECK(d->object == SQL_OBJ_FUNCTION);
-	CHECK_STR(d->names.items[0].name, "f");
 	d = &one("drop cast (int as text)", SQL_STMT_DROP)->u.drop;
 	CHECK(d->object == SQL_OBJ_OTHER);
 	CHECK_STR(d->other, "CAST");
@@ -388,7 +385,8 @@ what_is_not_modelled_is_refused_by_name(void)
 	    {"create function f() returns int language sql begin atomic select "
 	     "1; end",
 		"CREATE FUNCTION is not supported", 0},
-	    {"do $$ x $$", "DO is not supported", 0},
+	    {"create procedure p() as 'x'", "CREATE PROCEDURE is not supported",
+		0},
 	    {"grant select on t to x", "GRANT is not supported", 0},
 	    {"revoke select on t from x", "REVOKE is not supported", 0},
 	    {"select * from t tablesample system (1)",

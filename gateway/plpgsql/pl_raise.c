@@ -1,0 +1,161 @@
+/* RAISE, ASSERT and GET DIAGNOSTICS. */
+#include "gateway/plpgsql/frame.h"
+
+#define NO_ACTIVE_HANDLER "0Z002"
+#define RAISE_EXCEPTION   "P0001"
+#define ASSERT_FAILURE    "P0004"
+
+struct err *
+gw_pl_context(struct err *e, const char *line)
+{
+	return e->context ? err_context(e, "%s\n%s", e->context, line)
+			  : err_context(e, "%s", line);
+}
+
+/* Where an error keeps an item other than its SQLSTATE. */
+static const char **
+item_of(struct err *e, int item)
+{
+	const char **items[] = {[PL_MESSAGE] = &e->message,
+	    [PL_DETAIL] = &e->detail,
+	    [PL_HINT] = &e->hint,
+	    [PL_COLUMN] = &e->column,
+	    [PL_CONSTRAINT] = &e->constraint,
+	    [PL_DATATYPE] = &e->datatype,
+	    [PL_TABLE] = &e->table,
+	    [PL_SCHEMA] = &e->schema,
+	    [PL_CONTEXT] = &e->context};
+
+	ASSERT(item >= PL_MESSAGE && item <= PL_CONTEXT);
+	return items[item];
+}
+
+static struct err *
+format(struct pl_frame *f, struct arena *a, const struct pl_stmt *s,
+    const char **out)
+{
+	struct buf text;
+	uint32_t next = 0;
+
+	buf_init(&text, a);
+	for (const char *c = s->raise->format; *c; c++) {
+		struct val v;
+
+		if (c[0] != '%' || c[1] == '%') {
+			buf_u8(&text, (uint8_t)*c);
+			c += *c == '%';
+			continue;
+		}
+		TRY(gw_pl_eval(f, a, s->args.items[next++], 0, &v));
+		buf_str(&text, str_c(gw_pl_text(f, a, v, "<NULL>")));
+	}
+	*out = buf_cstr(&text);
+	return NULL;
+}
+
+static struct err *
+evaluate_items(struct pl_frame *f, struct arena *a, const struct pl_stmt *s,
+    const char *items[PL_RAISE_OPTIONS])
+{
+	items[PL_SQLSTATE] = s->raise->condition;
+	if (s->raise->format)
+		TRY(format(f, a, s, &items[PL_MESSAGE]));
+	for (int i = 0; i < PL_RAISE_OPTIONS; i++) {
+		struct val v;
+
+		if (!s->raise->options[i])
+			continue;
+		TRY(gw_pl_eval(f, a, s->raise->options[i], 0, &v));
+		items[i] = gw_pl_text(f, a, v, NULL);
+		if (!items[i])
+			return ERR(a, ERRCODE_NULL_VALUE_NOT_ALLOWED,
+			    "RAISE statement option cannot be null");
+	}
+	return NULL;
+}
+
+static struct err *
+raise_again(struct pl_frame *f, struct arena *a)
+{
+	if (!f->handled)
+		return ERR(a, NO_ACTIVE_HANDLER,
+		    "RAISE without parameters cannot be used outside an "
+		    "exception handler");
+	f->located = true;
+	return err_copy(a, f->handled);
+}
+
+struct err *
+gw_pl_raise(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
+{
+	const char *items[PL_RAISE_OPTIONS] = {0}, *sqlstate;
+	enum pl_level level;
+	struct err *e;
+
+	if (!s->raise)
+		return raise_again(f, a);
+	level = s->raise->level;
+	sqlstate = level == PL_EXCEPTION ? RAISE_EXCEPTION
+		   : level == PL_WARNING ? ERRCODE_WARNING
+					 : ERRCODE_SUCCESSFUL_COMPLETION;
+	TRY(evaluate_items(f, a, s, items));
+	if (items[PL_SQLSTATE])
+		TRY(sql_pl_condition(a, items[PL_SQLSTATE], &sqlstate));
+	e = ERR(a, sqlstate, "%s",
+	    items[PL_SQLSTATE] ? items[PL_SQLSTATE] : sqlstate);
+	for (int i = PL_MESSAGE; i < PL_RAISE_OPTIONS; i++)
+		if (items[i])
+			*item_of(e, i) = items[i];
+	if (level == PL_EXCEPTION)
+		return e;
+	if (level == PL_LOG)
+		return NULL;
+	e->severity = level == PL_WARNING  ? ERR_WARNING
+		      : level == PL_NOTICE ? ERR_NOTICE
+					   : ERR_INFO;
+	gw_session_notice(f->session, e);
+	/* The client sees progress at once, and a slow one slows the loop. */
+	gw_session_flush(f->session);
+	return gw_session_push(f->session, a);
+}
+
+struct err *
+gw_pl_assert(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
+{
+	struct val message = val_null(EX_TEXT);
+	bool holds;
+
+	TRY(gw_pl_test(f, a, s->sql, &holds));
+	if (holds)
+		return NULL;
+	if (s->args.n)
+		TRY(gw_pl_eval(f, a, s->args.items[0], 0, &message));
+	return ERR(a, ASSERT_FAILURE, "%s",
+	    gw_pl_text(f, a, message, "assertion failed"));
+}
+
+struct err *
+gw_pl_diagnostics(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
+{
+	struct err *e;
+
+	if (!s->stacked) {
+		for (const struct pl_target *t = s->targets; t; t = t->next)
+			TRY(gw_pl_assign(
+			    f, a, t, val_int(EX_INT8, (int64_t)f->row_count)));
+		return NULL;
+	}
+	if (!f->handled)
+		return ERR(a, NO_ACTIVE_HANDLER,
+		    "GET STACKED DIAGNOSTICS cannot be used outside an "
+		    "exception handler");
+	e = err_copy(a, f->handled);
+	for (const struct pl_target *t = s->targets; t; t = t->next) {
+		const char *text =
+		    t->item == PL_SQLSTATE ? e->sqlstate : *item_of(e, t->item);
+
+		TRY(gw_pl_assign(
+		    f, a, t, val_str(EX_TEXT, str_c(text ? text : ""))));
+	}
+	return NULL;
+}

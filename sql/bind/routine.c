@@ -1,0 +1,168 @@
+#include "sql/bind/routine.h"
+
+#include "sql/ast/ast_routine.h"
+#include "sql/bind/user_value.h"
+
+/* ---- variables ---- */
+
+static struct err *
+ambiguous(struct arena *a, const struct sql_expr *e)
+{
+	struct buf name;
+
+	buf_init(&name, a);
+	for (uint32_t i = 0; i < e->u.column.n; i++)
+		buf_printf(&name, "%s%s", i ? "." : "", e->u.column.parts[i]);
+	return err_detail(
+	    ERR(a, ERRCODE_AMBIGUOUS_COLUMN,
+		"column reference \"%s\" is ambiguous", buf_cstr(&name)),
+	    "It could refer to either a PL/pgSQL variable or a table column.");
+}
+
+struct err *
+sql_bind_variable(struct sql_bind *b, const struct sql_expr *e, bool is_column,
+    struct expr **out)
+{
+	const struct sql_variable *v = e->u.column.variable;
+	uint32_t used = e->u.column.variable_parts;
+	const char *name = e->u.column.parts[used - 1];
+	struct sql_expr param = {
+	    .kind = SQL_E_PARAM, .position = e->position, .u.param = v->param};
+	struct expr *x;
+
+	*out = NULL;
+	if (is_column && v->conflict == SQL_NAME_COLUMN)
+		return NULL;
+	TRY(sql_param_ref(b, &param, &x));
+	x->typmod = v->typmod;
+	x->shape = v->shape;
+	if (used < e->u.column.n || e->u.column.star) {
+		if (!ex_type_is_record(x->type))
+			return NULL;
+		if (!is_column && !sql_shape_of(b, x))
+			return err_detail(
+			    ERR(b->arena,
+				ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+				"record \"%s\" is not assigned yet", name),
+			    "The tuple structure of a not-yet-assigned record "
+			    "is indeterminate.");
+	}
+	if (used < e->u.column.n) {
+		const char *field = e->u.column.parts[used];
+
+		TRY(sql_field_named(b, x, field, e->position, &x));
+		if (!x && !is_column)
+			return ERR(b->arena, ERRCODE_UNDEFINED_COLUMN,
+			    "record \"%s\" has no field \"%s\"", name, field);
+	}
+	if (x && is_column && v->conflict == SQL_NAME_AMBIGUOUS)
+		return ambiguous(b->arena, e);
+	*out = x;
+	return NULL;
+}
+
+struct err *
+sql_expand_variable(struct sql_ectx *c, const struct sql_expr *e,
+    struct sql_out **outs, uint32_t *n, uint32_t *cap)
+{
+	struct sql_expr *whole = arena_dup(c->b->arena, e, sizeof *e);
+	struct sql_expr fields = {.kind = SQL_E_FIELD,
+	    .position = e->position,
+	    .args = &whole,
+	    .n_args = 1};
+
+	return sql_expand_field_star(c, &fields, outs, n, cap);
+}
+
+/* ---- calls ---- */
+
+/* Returns -1 if f cannot take the arguments. Otherwise a higher number is a
+ * better match: exact types count first, then preferred types. */
+static int
+match(const struct ex_func *f, struct expr *const *args, uint32_t n)
+{
+	int score = 0;
+
+	if (f->n_args != n)
+		return -1;
+	for (uint32_t i = 0; i < n; i++) {
+		const struct ex_type *t = ex_type(f->args[i]);
+		uint32_t given = args[i]->type;
+		const struct ex_func *cast;
+
+		if (given == f->args[i])
+			score += 4 * EX_ARGS_MAX;
+		else if (given == EX_UNKNOWN)
+			score += t->category == 'S' ? 1 + t->preferred : 0;
+		else if (ex_type_passes_as(given, f->args[i]) ||
+			 (sql_is_row(args[i]) &&
+			     ex_type_is_record(f->args[i])) ||
+			 ex_find_cast(given, f->args[i], EX_IMPLICIT, &cast))
+			score += t->preferred;
+		else
+			return -1;
+	}
+	return score;
+}
+
+static struct err *
+no_function(struct arena *a, const struct sql_expr *e, struct expr *const *args,
+    bool several)
+{
+	struct buf types;
+	struct err *r;
+
+	buf_init(&types, a);
+	for (uint32_t i = 0; i < e->n_args; i++)
+		buf_printf(&types, "%s%s", i ? ", " : "",
+		    ex_type_format(a, args[i]->type, -1));
+	r = ERR(a,
+	    several ? ERRCODE_AMBIGUOUS_FUNCTION : ERRCODE_UNDEFINED_FUNCTION,
+	    "function pg_temp.%s(%s) %s", e->u.call->name.name,
+	    buf_cstr(&types), several ? "is not unique" : "does not exist");
+	err_hint(r, "%s You might need to add explicit type casts.",
+	    several ? "Could not choose a best candidate function."
+		    : "No function matches the given name and argument types.");
+	return err_at(r, e->position);
+}
+
+struct err *
+sql_bind_temp_call(struct sql_ectx *c, const struct sql_expr *e,
+    struct expr **args, uint32_t n, struct expr **out)
+{
+	struct sql_bind *b = c->b;
+	const struct ex_func *f, *best = NULL;
+	int best_score = -1;
+	bool several = false;
+	size_t at = 0;
+
+	if (!b->env->temp_function)
+		return sql_unsupported_at(
+		    b->arena, e->position, "temporary functions in this place");
+	if (e->u.call->arg_names || e->u.call->variadic)
+		return sql_unsupported_at(b->arena, e->position,
+		    "named and variadic arguments of temporary functions");
+	while ((f = b->env->temp_function(
+		    b->arena, b->env, e->u.call->name.name, &at))) {
+		int score = match(f, args, n);
+
+		if (score < 0 || score < best_score)
+			continue;
+		several = score == best_score;
+		best = f;
+		best_score = score;
+	}
+	*out = NULL;
+	if (!best)
+		TRY(sql_bind_type_call(b, e, args, n, out));
+	if (!best || several)
+		return *out ? NULL : no_function(b->arena, e, args, several);
+	TRY(sql_check_plain_call(c, e));
+	if (best->set && !c->sets)
+		return err_at(
+		    ERR(b->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+			"set-returning functions are not allowed in %s",
+			c->clause),
+		    e->position);
+	return sql_make_call(b, best, args, n, e->position, out);
+}

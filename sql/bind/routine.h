@@ -1,0 +1,18 @@
+/* Binds PL/pgSQL variables and calls of the session's own functions. */
+#ifndef SQL_BIND_ROUTINE_H
+#define SQL_BIND_ROUTINE_H
+
+#include "sql/bind/value.h"
+
+/* Binds a column reference that the PL/pgSQL parser has marked as a variable.
+ * `is_column` says that the query also has a column of this name. *out is NULL
+ * if the reference does not mean the variable after all. */
+struct err *sql_bind_variable(struct sql_bind *b, const struct sql_expr *e,
+    bool is_column, struct expr **out);
+/* Appends the fields of `variable.*` to a target list. */
+struct err *sql_expand_variable(struct sql_ectx *c, const struct sql_expr *e,
+    struct sql_out **outs, uint32_t *n, uint32_t *cap);
+/* Binds pg_temp.name(...). */
+sql_combine_fn sql_bind_temp_call;
+
+#endif

@@ -1,0 +1,89 @@
+/* Conversions of values that are assigned to variables. */
+#include "expr/domain.h"
+#include "expr/record/record.h"
+#include "sql/bind/value.h"
+#include "sql/plpgsql/program.h"
+
+static struct err *
+convert_scalar(struct arena *a, const struct ex_env *ex, struct val v,
+    struct sql_declared to, struct val *out)
+{
+	struct ex_ctx ctx = {.arena = a, .env = ex};
+	const struct ex_func *cast;
+	struct expr *e;
+
+	if (v.type != to.type &&
+	    !ex_find_cast(v.type, to.type, EX_ASSIGNMENT, &cast)) {
+		struct buf text;
+
+		buf_init(&text, a);
+		ex_out(&text, ex, v);
+		TRY(ex_in(a, ex, to.type, -1, buf_view(&text), &v));
+	}
+	TRY(ex_coerce(
+	    a, ex, ex_const(a, v), to.type, to.typmod, EX_ASSIGNMENT, &e));
+	return ex_eval(&ctx, e, out);
+}
+
+struct err *
+sql_pl_make_row(struct arena *a, const struct ex_env *ex, uint32_t type,
+    const struct val *vals, uint32_t n, struct val *out)
+{
+	struct ex_user_type t;
+	struct val *fields;
+
+	TRY(ex_user_type_get(a, type, &t));
+	fields = NEW_N(a, struct val, t.shape.n + 1);
+	for (uint32_t i = 0; i < t.shape.n; i++) {
+		const struct ex_field *f = &t.shape.fields[i];
+		struct sql_declared to = {
+		    f->type, f->typmod, t.domains ? t.domains[i] : 0};
+
+		TRY(sql_pl_convert(a, ex, i < n ? vals[i] : val_null(f->type),
+		    to, &fields[i]));
+	}
+	return ex_record_make(a, type, NULL, fields, t.shape.n, out);
+}
+
+struct err *
+sql_pl_convert(struct arena *a, const struct ex_env *ex, struct val v,
+    struct sql_declared to, struct val *out)
+{
+	if (v.null) {
+		*out = val_null(to.type);
+	} else if (v.type == to.type && to.typmod < 0) {
+		*out = v;
+	} else if (ex_type_is_record(v.type) && ex_type_is_record(to.type)) {
+		struct ex_shape shape = ex_record_shape(a, v);
+		uint32_t n;
+		const struct val *vals = ex_record_values(a, v, &n);
+
+		TRY(to.type == EX_RECORD
+			? ex_record_make(a, EX_RECORD, &shape, vals, n, out)
+			: sql_pl_make_row(a, ex, to.type, vals, n, out));
+	} else {
+		TRY(convert_scalar(a, ex, v, to, out));
+	}
+	return to.domain ? ex_domain_check(a, to.domain, *out) : NULL;
+}
+
+struct err *
+sql_pl_set_element(struct arena *a, const struct sql_env *env,
+    struct val *container, const struct val *subscripts, uint32_t n,
+    struct val value)
+{
+	struct sql_bind b = {.arena = a, .env = env};
+	struct ex_ctx ctx = {.arena = a, .env = env->ex};
+	struct expr **operands = NEW_N(a, struct expr *, 2 * n + 1);
+	struct sql_subscripts s;
+
+	operands[0] = ex_const(a, *container);
+	for (uint32_t i = 0; i < n; i++)
+		operands[2 * i + 2] = ex_const(a, subscripts[i]);
+	TRY(sql_subscripts_of(&b, operands, 2 * n + 1, &s));
+	TRY(sql_pl_convert(
+	    a, env->ex, value, (struct sql_declared){s.type, -1, 0}, &value));
+	return ex_eval(&ctx,
+	    sql_subscript_set(&b, operands[0], &s, ex_const(a, value)),
+	    container);
+}

@@ -1,0 +1,197 @@
+/* PL/pgSQL programs as parsed. Variables and labels are resolved; types and the
+ * names in SQL are resolved when the program runs (gateway/plpgsql). */
+#ifndef SQL_PLPGSQL_PROGRAM_H
+#define SQL_PLPGSQL_PROGRAM_H
+
+#include "sql/ast/ast_routine.h"
+#include "sql/sql.h"
+
+/* How deep statements may nest in one body; deeper ones are 54001. */
+#define PL_DEPTH_MAX 100u
+/* Variables of one body, and arguments of one function (54000, 54023). */
+#define PL_VARS_MAX 10000u
+#define PL_ARGS_MAX 100u
+
+/* Types are OIDs as declared, so they may be domains. */
+struct pl_arg {
+	const char *name; /* or NULL */
+	uint32_t type;
+	bool in, out;
+};
+
+struct pl_function {
+	const char *name; /* NULL: a DO block */
+	const char *body;
+	struct pl_arg *args;
+	uint32_t n_args;
+	uint32_t returns;
+	bool returns_set, strict, read_only;
+};
+
+enum pl_type_kind {
+	PL_TYPE_KNOWN,    /* oid */
+	PL_TYPE_NAMED,    /* name */
+	PL_TYPE_VARIABLE, /* variable%TYPE */
+	PL_TYPE_COLUMN,   /* table.column%TYPE */
+	PL_TYPE_ROW,      /* table%ROWTYPE */
+	PL_TYPE_ANY       /* that of the value: the operand of CASE */
+};
+
+struct pl_var {
+	const char *name;
+	uint32_t index; /* the function's arguments come first */
+	int line;
+	enum pl_type_kind kind;
+	uint32_t oid;
+	const struct sql_typename *type_name;
+	const struct pl_var *like;
+	struct sql_name table;
+	const char *column;
+	bool constant, not_null;
+	struct pl_sql *initial; /* or NULL */
+	struct pl_var *next;    /* of the same block */
+};
+
+/* Parameter i + 1 of a statement is the variable params[i]. */
+struct pl_param {
+	const struct pl_var *var;
+	struct sql_variable *binding;
+};
+
+/* An SQL statement, or an expression as a SELECT. */
+struct pl_sql {
+	uint32_t index; /* among those of the program */
+	const struct sql_stmt *stmt;
+	const char *text;
+	bool is_expression;
+	struct pl_param *params;
+	uint32_t n_params;
+};
+
+struct pl_exprs {
+	struct pl_sql **items;
+	uint32_t n, cap;
+};
+
+/* variable[.field][subscript]... */
+struct pl_target {
+	const struct pl_var *var;
+	const char *field; /* or NULL */
+	struct pl_exprs subscripts;
+	int item; /* GET DIAGNOSTICS: an enum pl_item */
+	struct pl_target *next;
+};
+
+/* Parts of an error, for RAISE ... USING and GET DIAGNOSTICS. */
+enum pl_item {
+	PL_SQLSTATE,
+	PL_MESSAGE,
+	PL_DETAIL,
+	PL_HINT,
+	PL_COLUMN,
+	PL_CONSTRAINT,
+	PL_DATATYPE,
+	PL_TABLE,
+	PL_SCHEMA,
+	PL_CONTEXT,
+	PL_ROW_COUNT
+};
+#define PL_RAISE_OPTIONS PL_CONTEXT
+
+enum pl_level { PL_LOG, PL_INFO, PL_NOTICE, PL_WARNING, PL_EXCEPTION };
+
+struct pl_raise {
+	enum pl_level level;
+	const char *condition; /* a name or an SQLSTATE, or NULL */
+	const char *format;    /* or NULL */
+	struct pl_sql *options[PL_RAISE_OPTIONS];
+};
+
+/* A branch of IF or CASE, or an exception handler. */
+struct pl_branch {
+	struct pl_sql *test; /* NULL: ELSE */
+	const char **conditions;
+	uint32_t n_conditions;
+	struct pl_stmt *body;
+	struct pl_branch *next;
+};
+
+enum pl_kind {
+	PL_BLOCK,       /* vars, body, branches, var (SQLSTATE, then SQLERRM) */
+	PL_ASSIGN,      /* targets, sql */
+	PL_IF,          /* branches */
+	PL_CASE,        /* branches; var and sql for an operand */
+	PL_LOOP,        /* body; sql for WHILE */
+	PL_FOR_INTEGER, /* var, args (from, to, [step]), reverse, body */
+	PL_FOR_QUERY,   /* targets, query, body */
+	PL_FOREACH,     /* targets, sql, body */
+	PL_EXIT,        /* leaves, [sql] */
+	PL_CONTINUE,    /* leaves, [sql] */
+	PL_RETURN,      /* [sql] */
+	PL_RETURN_NEXT, /* [sql] */
+	PL_RETURN_QUERY, /* query */
+	PL_RAISE,        /* raise (NULL: raise again), args */
+	PL_ASSERT,       /* sql, args (the message) */
+	PL_PERFORM,      /* query */
+	PL_SQL,          /* query, [targets], strict */
+	PL_DIAGNOSTICS,  /* targets, stacked */
+	PL_NULL
+};
+
+/* A query is `sql`. If `dynamic`, sql computes its text and args are USING. */
+struct pl_stmt {
+	enum pl_kind kind;
+	int line;
+	struct pl_sql *sql;
+	struct pl_exprs args;
+	struct pl_target *targets;
+	struct pl_var *vars, *var;
+	struct pl_branch *branches;
+	struct pl_stmt *body;
+	const struct pl_stmt *leaves;
+	struct pl_raise *raise;
+	bool dynamic, strict, reverse, stacked;
+	struct pl_stmt *next;
+};
+
+struct pl_program {
+	struct pl_stmt *block;
+	struct pl_var **vars;
+	uint32_t n_vars, n_sql;
+	const struct pl_var *found;
+};
+
+/* Parses f->body, which is valid UTF-8, and the SQL in it. 42601 for syntax
+ * errors, 0A000 for constructs that the interpreter lacks. */
+struct err *sql_pl_parse(
+    struct arena *a, const struct pl_function *f, struct pl_program **out);
+
+struct pl_function sql_pl_function_copy(
+    struct arena *a, const struct pl_function *f);
+uint32_t sql_pl_count_outputs(const struct pl_function *f);
+
+/* ---- conditions.c ---- */
+
+bool sql_pl_is_sqlstate(const char *text);
+/* The SQLSTATE of a condition name or SQLSTATE; 42704. */
+struct err *sql_pl_condition(
+    struct arena *a, const char *condition, const char **sqlstate);
+/* Whether a handler for the condition, or "others", catches this SQLSTATE. */
+bool sql_pl_catches(const char *condition, const char *sqlstate);
+
+/* ---- convert.c ---- */
+
+/* Converts a value as an assignment does: by an assignment cast, field by field
+ * for a row, and otherwise through its text form. */
+struct err *sql_pl_convert(struct arena *a, const struct ex_env *ex,
+    struct val v, struct sql_declared to, struct val *out);
+/* A value of a composite type from n values. Missing fields are NULL, and extra
+ * values are ignored. */
+struct err *sql_pl_make_row(struct arena *a, const struct ex_env *ex,
+    uint32_t type, const struct val *vals, uint32_t n, struct val *out);
+/* Replaces *container by a copy with `value` at the n subscripts. */
+struct err *sql_pl_set_element(struct arena *a, const struct sql_env *env,
+    struct val *container, const struct val *subscripts, uint32_t n,
+    struct val value);
+
+#endif

@@ -360,10 +360,10 @@ reserve(struct gw_session *s, const struct ex_sequence *call)
 /* One that the statement was planned with may have another in its place by now,
  * as after TRUNCATE ... RESTART IDENTITY. */
 static struct err *
-may_be_replaced(struct gw_session *s, uint32_t id, struct err *e)
+may_be_replaced(struct gw_session *s, uint32_t oid, struct err *e)
 {
 	if (e && err_is(e, ERRCODE_UNDEFINED_TABLE) &&
-	    cl_catalog_sequence(s->stmt->catalog, id))
+	    cl_relation_by_oid(s->stmt->catalog, oid))
 		s->stmt->stale = true;
 	return e;
 }

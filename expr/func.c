@@ -81,6 +81,16 @@ ex_func(uint32_t id)
 	return NULL;
 }
 
+unsigned
+ex_func_count(struct str name)
+{
+	unsigned n = 0;
+
+	for (uint32_t i = by_name[hash_name(name)]; i; i = next_name[i - 1])
+		n += str_eq(str_c(all[i - 1]->name), name);
+	return n;
+}
+
 const struct ex_func *
 ex_func_at(size_t n)
 {

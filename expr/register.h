@@ -1,4 +1,4 @@
-/* Functions that are defined outside expr/, because they need a session. */
+/* The registry of functions, as the system catalogs use it. */
 #ifndef EXPR_REGISTER_H
 #define EXPR_REGISTER_H
 
@@ -7,8 +7,11 @@
 /* A constructor with this priority runs after the types have been indexed. */
 #define EX_TYPES_READY 202
 
-/* Adds a function to the registry; only before main. It must not be immutable,
+/* Adds a function that needs a session, and so is defined outside expr/; only before main. It must not be immutable,
  * because nodes do not have it. */
 void ex_func_register(const struct ex_func *f);
+
+/* The number of functions with this name. */
+unsigned ex_func_count(struct str name);
 
 #endif

@@ -1,5 +1,6 @@
 /* The names of functions and operators, with and without argument types. */
 #include "expr/agg/agg.h"
+#include "expr/register.h"
 #include "expr/resolve_int.h"
 #include "expr/scalar/crypto.h"
 #include "expr/scalar/reg.h"
@@ -180,8 +181,15 @@ ex_routine_put(struct buf *b, uint32_t reg, uint32_t id)
 {
 	struct walk w = walk_of(reg);
 	const char *member = NULL;
+	const struct ex_func *f = reg == EX_REGPROC ? ex_func(id) : NULL;
 	struct routine r;
 
+	/* pg_type has several such values in each row. */
+	if (f && !strchr(f->name, '.') && ex_func_count(str_c(f->name)) == 1 &&
+	    !ex_agg_exists(str_c(f->name))) {
+		ex_put_ident(b, str_c(f->name));
+		return;
+	}
 	do {
 		if (!next_routine(&w, &r))
 			return;

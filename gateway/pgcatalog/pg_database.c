@@ -44,8 +44,6 @@ fill_authid(struct gw_fill *f)
 		gw_set_bool(f, "rolcreaterole", r->createrole);
 		gw_set_bool(f, "rolcreatedb", r->createdb);
 		gw_set_bool(f, "rolcanlogin", r->login);
-		gw_set_bool(f, "rolreplication", o->id == CL_ROLE_POSTGRES);
-		gw_set_bool(f, "rolbypassrls", o->id == CL_ROLE_POSTGRES);
 		gw_set_int(f, "rolconnlimit", -1);
 		if (r->verifier.len && !f->env->role)
 			gw_set_str(f, "rolpassword", r->verifier);

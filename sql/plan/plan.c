@@ -59,6 +59,9 @@ build_rel(const struct sql_planning *p, const struct sql_path *path,
 		bool marked =
 		    r->mark.pos && sql_expr_any(c.e, reads_mark, &r->mark.pos);
 
+		/* Folding sorts the list of a lookup join, for searching. */
+		if (r->virtual && c.e->node == EX_IN && !p->x->explain)
+			c.e = sql_fold(p->x, c.e);
 		sql_conjs_add(p->x, marked ? &late : &conjs, c);
 	}
 	switch (r->kind) {

@@ -2,6 +2,7 @@
 #include "gateway/commands/target.h"
 #include "gateway/session/activity.h"
 #include "gateway/worker/access.h"
+#include "sql/bind/system.h"
 
 /* ---- CREATE ---- */
 
@@ -220,6 +221,21 @@ look_up_relation(struct dropping *x, const struct sql_name *n,
 	return NULL;
 }
 
+static struct err *
+no_schema(struct dropping *x, struct str name)
+{
+	struct arena *a = x->p->arena;
+
+	if (sql_schema_is_system(
+		sql_schema_id(x->p->env.catalog, x->s->database, name)))
+		return ERR(a, ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST,
+		    "cannot drop schema %.*s because it is required by the "
+		    "database system",
+		    STR_FMT(name));
+	return ERR(a, ERRCODE_INVALID_SCHEMA_NAME,
+	    "schema \"%.*s\" does not exist", STR_FMT(name));
+}
+
 /* One name: the object, or NULL with the error that says it is not there. */
 static struct err *
 look_up(struct dropping *x, const struct sql_name *n, enum cl_kind *kind,
@@ -253,8 +269,7 @@ look_up(struct dropping *x, const struct sql_name *n, enum cl_kind *kind,
 	case SQL_OBJ_SCHEMA:
 		*kind = CL_SCHEMA;
 		o = cl_find_name(c, CL_SCHEMA, x->s->database, name);
-		e = ERR(a, ERRCODE_INVALID_SCHEMA_NAME,
-		    "schema \"%s\" does not exist", n->name);
+		e = no_schema(x, name);
 		break;
 	case SQL_OBJ_DATABASE:
 		*kind = CL_DATABASE;

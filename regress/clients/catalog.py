@@ -80,7 +80,8 @@ def other_databases_and_the_temporary_tables_of_others_are_not_listed():
 @claim
 def only_superusers_read_password_verifiers():
     c = session()
-    run(c, "drop role if exists cat_user", "create role cat_user login password 'secret'")
+    run(c, "drop role if exists cat_user",
+        "create role cat_user login password 'secret'")
     stored = one(c, "select rolpassword from pg_authid where rolname = 'cat_user'")
     check(stored.startswith("SCRAM-SHA-256$"), stored)
     user = session(user="cat_user", password="secret", dbname=c.info.dbname)
@@ -98,12 +99,14 @@ def only_superusers_read_password_verifiers():
 def vectors_have_the_binary_form_of_arrays_that_start_at_zero():
     two = struct.pack("!5iihih", 1, 0, 21, 2, 0, 2, 7, 2, 8)
     none = struct.pack("!5i", 1, 0, 26, 0, 0)
-    equal(extended("select '7 8'::int2vector, ''::oidvector", results=(1,)), [[two, none]])
+    equal(extended("select '7 8'::int2vector, ''::oidvector", results=(1,)),
+          [[two, none]])
 
 
 @claim
 def a_parameter_of_type_void_is_no_argument():
-    equal(extended("select * from upper($1, $2) as result", (VOID, 1043), (None, b"a")), [[b"A"]])
+    equal(extended("select * from upper($1, $2) as result",
+                   (VOID, 1043), (None, b"a")), [[b"A"]])
 
 
 main()

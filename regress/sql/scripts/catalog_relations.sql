@@ -122,6 +122,7 @@ select 'pg_catalog.pg_am'::regclass, 'shop.maker_pkey'::regclass, current_schema
 set search_path = pg_catalog;
 select current_schema;
 reset search_path;
+drop schema if exists pg_catalog cascade;
 select relpersistence, relnamespace = pg_my_temp_schema() from pg_class where oid = 'earlier'::regclass;
 
 -- System columns.

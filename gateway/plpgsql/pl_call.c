@@ -270,7 +270,8 @@ call(const struct ex_ctx *ctx, const struct val *args, struct pl_rows *results)
 	const struct callable *c = (const void *)ctx->call->u.func;
 
 	return invoke(TAKE(struct gw_session, ctx->env->arg, GW_SESSION_MAGIC),
-	    ctx->arena, &c->function, args, c->plan->prepared->writes, results);
+	    ctx->arena, &c->function, args,
+	    !c->plan || c->plan->prepared->writes, results);
 }
 
 static struct err *

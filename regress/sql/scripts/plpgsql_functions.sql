@@ -34,6 +34,8 @@ SELECT pg_temp.error_of(c) FROM (VALUES
     (1, $q$SELECT pg_temp.f(1000000)$q$)
 ) v (n, c) ORDER BY n;
 UPDATE member SET email = pg_temp.f(email) WHERE id = 1 RETURNING email;
+CREATE TEMP TABLE doubled AS SELECT pg_temp.f(email) FROM member;
+SELECT * FROM doubled ORDER BY f;
 CREATE FUNCTION pg_temp.wipe() RETURNS void STABLE LANGUAGE plpgsql AS 'BEGIN DELETE FROM member; END';
 SELECT pg_temp.wipe();
 CREATE FUNCTION pg_temp.silent() RETURNS int LANGUAGE plpgsql AS 'BEGIN END';

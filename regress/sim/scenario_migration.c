@@ -115,7 +115,7 @@ step(struct client *c, uint64_t connection, const char *sql)
 {
 	struct sim_pg_result r;
 
-	maybe_strike(c, 60);
+	maybe_strike(c, 120);
 	return client_in_block(c, connection, &r, sql) && !is(&r, "23514") &&
 	       !is(&r, "42P07") && client_went_well(c, &r);
 }
@@ -150,7 +150,7 @@ commit(struct client *c, uint64_t connection, struct migration *m)
 		return;
 	}
 	m->fate = COMMITTING;
-	maybe_strike(c, 5);
+	maybe_strike(c, 8);
 	if (!client_in_block(c, connection, &r, "COMMIT"))
 		m->fate = ROLLED_BACK;
 	else if (client_went_well(c, &r))
@@ -237,12 +237,12 @@ work(struct client *c)
 
 	if (s->n)
 		m = s->all[s->n - 1 - rng_below(&c->rng, s->n > 1 ? 2 : 1)];
-	if (c->index < 2) {
+	if (c->index <= 2) {
 		migrate(c);
 		/* Both begin at the same moment, every half second. */
 		client_sleep(
 		    c, SECOND / 2 - sim_now(c->run->sim) % (SECOND / 2));
-	} else if (m && c->index < 4) {
+	} else if (m && c->index <= 4) {
 		observe(c, m);
 	} else if (m) {
 		(void)ask(c,

@@ -276,4 +276,7 @@ struct str sql_default_renumber(
 struct str sql_default_shown(
     struct arena *a, const struct sql_env *env, struct str text);
 
+/* ---- small things ---- */
+bool sql_column_visible(const struct cl_column *c);
+
 #endif

@@ -185,7 +185,7 @@ struct cast {
 static struct cl_catalog *
 catalog_of(const struct cast *k)
 {
-	struct cl_object o[34];
+	static struct cl_object o[34];
 	const struct cl_object *v[34];
 	struct cl_catalog *none = cl_catalog_new(), *c;
 	size_t n = 1;

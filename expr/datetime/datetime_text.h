@@ -2,7 +2,7 @@
 #ifndef EXPR_DATETIME_DATETIME_TEXT_H
 #define EXPR_DATETIME_DATETIME_TEXT_H
 
-#include "expr/datetime/zone_int.h"
+#include "expr/datetime/zone_abbrev.h"
 
 /* How reading fails; the caller knows the text and the type. */
 enum dt_fail {

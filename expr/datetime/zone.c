@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "base/clock_zone.h"
-#include "expr/datetime/zone_int.h"
+#include "expr/datetime/zone_abbrev.h"
 #include "expr/datetime/zone_rules.h"
 
 #define OFFSET_END (168 * 3600)

@@ -1,6 +1,6 @@
 /* Time zone abbreviations that input understands, in minutes east of UTC: the
  * set and the meaning that PostgreSQL has by default.  Sorted. */
-#include "expr/datetime/zone_int.h"
+#include "expr/datetime/zone_abbrev.h"
 
 const struct dt_abbrev dt_abbrevs[] = {
     {"acdt", 630, true, NULL},

@@ -1,10 +1,10 @@
 /* Stored records list their fields by position. When a row type gains or loses
  * a field, every table that stores its values is rewritten. */
 #include "expr/array/array.h"
+#include "expr/func.h"
 #include "expr/record/record.h"
 #include "gateway/alter/alter.h"
 #include "gateway/ddl/depend.h"
-#include "sql/bind/bind_int.h"
 #include "sql/bind/user_type.h"
 
 #define NEW_FIELD UINT32_MAX

@@ -16,7 +16,7 @@
 #ifndef GATEWAY_PGCATALOG_RELATION_H
 #define GATEWAY_PGCATALOG_RELATION_H
 
-#include "expr/func_int.h"
+#include "expr/func_define.h"
 #include "sql/bind/system.h"
 
 struct gw_fill;
@@ -57,8 +57,8 @@ struct gw_relations {
 #define GW_RELATIONS(x)                                                        \
 	const struct gw_relations gw_relations_##x = {                         \
 	    relations, sizeof relations / sizeof *relations}
-/* Ends a file that has a table named `funcs` (expr/func_int.h). They are stable
- * or volatile. One outside pg_catalog is named "schema.function". */
+/* Ends a file that has a table named `funcs` (expr/func_define.h). They are
+ * stable or volatile. One outside pg_catalog is named "schema.function". */
 #define GW_FUNCTIONS(x) EX_FUNCS(gw_functions_##x)
 
 /* ---- the registry ---- */

@@ -1,6 +1,6 @@
 /* pg_timezone_names and pg_timezone_abbrevs, as of the transaction's start. */
 #include "base/clock_zone.h"
-#include "expr/datetime/zone_int.h"
+#include "expr/datetime/zone_abbrev.h"
 #include "gateway/pgcatalog/relation.h"
 
 static struct err *

@@ -327,8 +327,6 @@ bool sql_cast(struct arena *a, const struct ex_env *ex, struct val v,
 struct err *sql_bind_default(struct sql_bind *b, const struct cl_table *t,
     uint32_t index, struct expr **out);
 
-/* ---- small things ---- */
-bool sql_column_visible(const struct cl_column *c);
 /* Whether GROUP BY, DISTINCT and ORDER BY can work on the type. */
 bool sql_can_sort(uint32_t type);
 /* 0A000 "<features> are not supported". */

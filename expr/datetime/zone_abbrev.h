@@ -1,6 +1,6 @@
 /* Inside time zones: abbreviations. */
-#ifndef EXPR_DATETIME_ZONE_INT_H
-#define EXPR_DATETIME_ZONE_INT_H
+#ifndef EXPR_DATETIME_ZONE_ABBREV_H
+#define EXPR_DATETIME_ZONE_ABBREV_H
 
 #include "expr/datetime/datetime.h"
 

@@ -1,7 +1,6 @@
 /* What sessions do about the uncommitted schema changes of others: wait for
  * them, and publish or undo those that their own gateway has left behind. */
 #include "base/fiber.h"
-#include "base/mutate.h"
 #include "gateway/ddl/pending_int.h"
 #include "gateway/txn/outcome.h"
 #include "gateway/worker/worker.h"
@@ -26,8 +25,7 @@ resolve(struct gw_stmt *s, struct arena *a, const struct cl_pending *record)
 	struct err *e;
 	bool found;
 
-	e = gw_outcome_ask(
-	    s, a, record->outcome, !mutate("ddl_abort_unrecorded"), &outcome);
+	e = gw_outcome_ask(s, a, record->outcome, true, &outcome);
 	if (!e && outcome != GW_OUTCOME_RUNNING)
 		e = gw_pending_finish(s, a, record->outcome,
 		    outcome == GW_OUTCOME_COMMITTED, &found);

@@ -419,10 +419,10 @@ static const struct gw_relation relations[] = {
 				     "ordering_routine") "reference_type "
 							 "varchar, data_type "
 							 "varchar,"
-							 " " TYPE_LENGTHS
-							     NAMED("character_"
-								   "set") NAMED(
-								 "collation")
+							 " " TYPE_LENGTHS NAMED(
+							     "character_"
+							     "set")
+							     NAMED("collation")
 								 TYPE_NUMBERS
 	"source_dtd_identifier name, ref_dtd_identifier name",
 	.query = "SELECT current_database() AS user_defined_type_catalog, "

@@ -89,6 +89,11 @@ void gw_set_options(struct gw_fill *f, const char *column, struct str list);
 void gw_set_tree(struct gw_fill *f, const char *column, const char *kind,
     uint32_t id, uint32_t part);
 
+/* ---- pg_attribute.c ---- */
+
+/* Whether the relation has a column of this name, other than a system column. */
+bool gw_has_attribute(const struct gw_pg_class *c, struct str name);
+
 /* ---- pg_constraint.c ---- */
 
 /* Lists, in `a`, the attnums of the columns that a check or generation

@@ -89,21 +89,23 @@ expression_name(struct str sql)
 	return i == sql.len ? str_of(sql.p, len) : STR("expr");
 }
 
+static struct str
+index_column_name(struct gw_index_column x)
+{
+	return x.column ? x.column->name : expression_name(x.key ? x.key->expr_sql : STR_NONE);
+}
+
 static struct err *
 emit_index_columns(struct gw_fill *f, const struct gw_pg_class *index)
 {
 	for (uint32_t i = 0; i < gw_index_n_columns(index); i++) {
 		struct gw_index_column x = gw_index_column(index, i);
-		struct cl_column c = {.type = x.type, .typmod = -1};
+		struct cl_column c = {.name = index_column_name(x), .type = x.type, .typmod = -1};
 
 		if (x.column) {
-			c.name = x.column->name;
 			c.typmod = x.column->typmod;
 			c.domain = x.column->domain;
 			c.collation = x.column->collation;
-		} else {
-			c.name =
-			    expression_name(x.key ? x.key->expr_sql : STR_NONE);
 		}
 		if (x.key && x.key->collation)
 			c.collation = x.key->collation;
@@ -112,12 +114,33 @@ emit_index_columns(struct gw_fill *f, const struct gw_pg_class *index)
 	return NULL;
 }
 
+static const struct sql_virtual_column sequence[] = {
+	    {"last_value", EX_INT8}, {"log_cnt", EX_INT8},
+	    {"is_called", EX_BOOL}};
+
+bool
+gw_has_attribute(const struct gw_pg_class *c, struct str name)
+{
+	const struct gw_system *s = c->system;
+
+	for (uint32_t i = 0; c->kind == 'i' && i < gw_index_n_columns(c); i++)
+		if (str_eq(index_column_name(gw_index_column(c, i)), name))
+			return true;
+	for (uint32_t i = 0; c->kind != 'i' && i < c->n_columns; i++)
+		if (!(c->columns[i].flags & (CL_COL_HIDDEN | CL_COL_DROPPED)) && str_eq(c->columns[i].name, name))
+			return true;
+	for (uint32_t i = 0; s && i < s->table.n_columns; i++)
+		if (str_eq(str_c(s->table.columns[i].name), name))
+			return true;
+	for (uint32_t i = 0; c->kind == 'S' && i < 3; i++)
+		if (str_eq(str_c(sequence[i].name), name))
+			return true;
+	return false;
+}
+
 static struct err *
 emit_attributes(struct gw_fill *f, const struct gw_pg_class *c)
 {
-	static const struct sql_virtual_column sequence[] = {
-	    {"last_value", EX_INT8}, {"log_cnt", EX_INT8},
-	    {"is_called", EX_BOOL}};
 	const struct gw_system *s = c->system;
 	uint32_t attnum = 0;
 

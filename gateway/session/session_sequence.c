@@ -1,6 +1,7 @@
 /* Sequences as one session sees them: names, and the values it was given. */
 #include "cluster/oid.h"
 #include "expr/func.h"
+#include "gateway/pgcatalog/class.h"
 #include "gateway/pgcatalog/regclass.h"
 #include "gateway/sequence/sequence.h"
 #include "gateway/session/session_int.h"
@@ -87,6 +88,25 @@ gw_session_relation_name(void *arg, struct arena *a, uint32_t id)
 	return gw_regclass_text(a, &env, id);
 }
 
+/* Fails with 42703 unless the relation, of any kind, has the column. */
+static struct err *
+check_column(struct gw_session *s, struct arena *a, uint32_t oid, struct str column)
+{
+	struct sql_env env;
+	struct ex_env ex;
+	struct gw_pg_class c;
+	uint32_t path[16];
+
+	gw_session_env(s, gw_txn_catalog(s), &ex, path, &env);
+	if (!gw_class_by_oid(&env, oid, &c))
+		return no_relation(a, oid);
+	if (gw_has_attribute(&c, column))
+		return NULL;
+	return ERR(a, ERRCODE_UNDEFINED_COLUMN,
+	    "column \"%.*s\" of relation \"%.*s\" does not exist",
+	    STR_FMT(column), STR_FMT(c.name));
+}
+
 struct err *
 gw_session_serial(void *arg, struct arena *a, struct str table,
     struct str column, struct str *name)
@@ -102,13 +122,11 @@ gw_session_serial(void *arg, struct arena *a, struct str table,
 	TRY(gw_session_relation_id(s, a, table, &id));
 	c = gw_txn_catalog(s);
 	o = cl_relation_by_oid(c, id);
-	id = o ? o->id : 0;
 	col = o && o->kind == CL_TABLE ? cl_table_column(&o->u.table, column)
 				       : NULL;
 	if (!col)
-		return ERR(a, ERRCODE_UNDEFINED_COLUMN,
-		    "column \"%.*s\" of relation \"%.*s\" does not exist",
-		    STR_FMT(column), STR_FMT(table));
+		return check_column(s, a, id, column);
+	id = o->id;
 	while ((o = cl_each(c, CL_SEQUENCE, &at))) {
 		const struct cl_sequence *q = &o->u.sequence;
 

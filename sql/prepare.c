@@ -1,5 +1,6 @@
 /* Statements from tree to cursor: binding, result columns, running. */
 #include "sql/bind/user_type.h"
+#include "sql/exec/explain.h"
 #include "sql/exec/modify.h"
 
 /* ---- prepare ---- */
@@ -26,13 +27,12 @@ explain_format(struct arena *a, const struct sql_option *o)
 	const char *format;
 
 	TRY(sql_option_text(a, o, &format));
-	if (str_ieq(str_c(format), STR("text")))
+	if (str_ieq(str_c(format), STR("text")) || str_ieq(str_c(format), STR("json")))
 		return NULL;
-	if (str_ieq(str_c(format), STR("json")) ||
-	    str_ieq(str_c(format), STR("xml")) ||
+	if (str_ieq(str_c(format), STR("xml")) ||
 	    str_ieq(str_c(format), STR("yaml")))
 		return sql_unsupported_at(
-		    a, o->position, "formats of EXPLAIN other than text");
+		    a, o->position, "formats of EXPLAIN other than text and JSON");
 	return err_at(ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
 			  "unrecognized value for EXPLAIN option \"format\": "
 			  "\"%s\"",
@@ -111,6 +111,7 @@ describe_plan(struct arena *a, struct sql_prepared *p)
 		p->n_columns = 1;
 		p->columns = NEW(a, struct sql_column_out);
 		p->columns[0] = text_column("QUERY PLAN");
+		p->columns[0].type = sql_explain_type(a, p->stmt);
 	} else if (plan->query) {
 		set_columns(a, p, plan->query->outs, plan->query->n_visible);
 	} else {
@@ -398,12 +399,15 @@ sql_plan_root(struct sql_exec *x, struct sql_node **out)
 }
 
 static struct err *
-start(struct sql_exec *x, struct sql_node **out)
+start(struct sql_exec *x, const struct sql_prepared *p, struct sql_node **out)
 {
 	x->explain = x->plan->explain && !x->plan->analyze;
-	if (x->plan->explain)
-		return sql_explain_node(x, out);
-	return sql_plan_root(x, out);
+	if (!x->plan->explain)
+		return sql_plan_root(x, out);
+	TRY(sql_explain_node(x, out));
+	if (p->columns[0].type == EX_JSON)
+		sql_explain_as_json(*out);
+	return NULL;
 }
 
 struct err *
@@ -424,7 +428,7 @@ sql_open(struct arena *a, const struct sql_env *env,
 	c->arena = a;
 	c->prepared = p;
 	TRY(sql_exec_new(a, env, p->plan, params, src, &c->exec));
-	e = start(c->exec, &c->root);
+	e = start(c->exec, p, &c->root);
 	if (e) {
 		e = err_copy(a, e);
 		sql_exec_close(c->exec);

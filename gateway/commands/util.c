@@ -6,6 +6,7 @@
 #include "gateway/kv/objlocks.h"
 #include "gateway/plpgsql/plpgsql.h"
 #include "gateway/session/txn_deferred.h"
+#include "sql/exec/explain.h"
 
 #include <stdarg.h>
 
@@ -229,8 +230,10 @@ static const struct sql_column_out show_all[] = {
     {"description", EX_TEXT, -1, 0, 0, 0},
 };
 
-static const struct sql_column_out query_plan = {
-    "QUERY PLAN", EX_TEXT, -1, 0, 0, 0};
+static const struct sql_column_out query_plan[] = {
+    {"QUERY PLAN", EX_TEXT, -1, 0, 0, 0},
+    {"QUERY PLAN", EX_JSON, -1, 0, 0, 0},
+};
 
 static const struct sql_column_out *
 show_columns(
@@ -297,7 +300,7 @@ gw_utility_columns(struct gw_session *s, const struct sql_stmt *stmt,
 		return gw_reclaim_columns(n);
 	case SQL_STMT_EXPLAIN:
 		*n = 1;
-		return &query_plan;
+		return &query_plan[sql_explain_type(a, stmt) == EX_JSON];
 	case SQL_STMT_EXECUTE:
 		return columns_behind(s, stmt, a, n);
 	case SQL_STMT_FETCH:

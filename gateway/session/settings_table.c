@@ -309,6 +309,8 @@ const struct setting gw_setting_table[] = {
     UNUSED(REAL, "cursor_tuple_fraction", "0.1", 0, 1),
     SHOWN(BOOL, "data_checksums", "on",
 	"Always on: the storage engine checksums its pages."),
+    SHOWN(TEXT, "data_directory", "",
+	"Always empty: the nodes store the data, each in its own directory."),
     {"DateStyle", SETTING_TEXT, "ISO, MDY", SETTING_REPORT | SETTING_LIST, 0, 0,
 	NULL, check_datestyle,
 	"Sets the display format for date and time values."},

@@ -109,4 +109,52 @@ def a_parameter_of_type_void_is_no_argument():
                    (VOID, 1043), (None, b"a")), [[b"A"]])
 
 
+@claim
+def a_monitor_can_ask_for_the_data_directory():
+    c = session()
+    equal(one(c, "show data_directory"),
+          one(c, "select setting from pg_settings where name = 'data_directory'"))
+    try:
+        run(c, "set data_directory = 'elsewhere'")
+        check(False, "data_directory was set")
+    except errors.CantChangeRuntimeParam:
+        pass
+
+
+def nodes(plan):
+    return [plan] + [n for child in plan.get("Plans", []) for n in nodes(child)]
+
+
+@claim
+def a_driver_decodes_a_plan_in_json():
+    c = session()
+    run(c, "create temp table cat_plan (n int, t text)",
+        "insert into cat_plan values (1, 'a'), (2, 'b'), (3, 'c')",
+        "prepare cat_query as select n from cat_plan where t <> '\"' order by n")
+    [top] = one(c, "explain (analyze, format json) execute cat_query")
+    sort, scan = nodes(top["Plan"])
+    equal((sort["Node Type"], sort["Actual Rows"], sort["Actual Loops"]),
+          ("Sort", 3, 1))
+    equal(scan["Node Type"], "Seq Scan")
+    check("'\"'" in scan["Filter"], scan)
+
+
+@claim
+def a_plan_in_json_has_the_nodes_of_the_plan_in_text():
+    c = session()
+    run(c, "create temp table cat_tree (n int)", "insert into cat_tree values (1)")
+    for query in ("select 1", "update cat_tree set n = 2 where n < 0",
+                  "select * from cat_tree a full join cat_tree b using (n)"
+                  " union all select max(n) from cat_tree order by 1",
+                  "with w as materialized (select n from cat_tree order by n)"
+                  " select (select sum(n) from w where n > t.n) from cat_tree t"):
+        for analyze in ("on", "off"):
+            cur = c.cursor()
+            cur.execute("explain (analyze %s, format json, format text) %s"
+                        % (analyze, query))
+            arrows = sum("->" in line for (line,) in cur)
+            [top] = one(c, "explain (analyze %s, format json) %s" % (analyze, query))
+            equal(len(nodes(top["Plan"])), 1 + arrows)
+
+
 main()

@@ -1,4 +1,7 @@
-/* EXPLAIN: the tree of nodes as lines of text. */
+/* EXPLAIN: the tree of nodes as lines of text, or as JSON. */
+#include "sql/exec/explain.h"
+
+#include "expr/json/json_int.h"
 #include "sql/exec/nested.h"
 
 struct explain {
@@ -8,6 +11,9 @@ struct explain {
 	size_t at;
 	struct val line;
 	bool done;
+	bool json;
+	int open; /* JSON: nodes whose objects are not closed yet */
+	const char *subplan; /* JSON: the name of the next node's plan */
 };
 
 static void
@@ -106,6 +112,106 @@ show_node(struct buf *b, const struct sql_node *n, int depth,
 	}
 }
 
+/* ---- JSON ---- */
+
+static void
+json_line(struct buf *b, int level, const char *text)
+{
+	buf_printf(b, "\n%*s%s", 2 * level, "", text);
+}
+
+/* Starts a member, other than the first, of the innermost open node. */
+static void
+json_key(struct explain *e, const char *key)
+{
+	buf_u8(&e->text, ',');
+	json_line(&e->text, 2 * e->open + 1, "");
+	json_quote(&e->text, str_c(key));
+	buf_str(&e->text, STR(": "));
+}
+
+static void
+json_text(struct explain *e, const char *key, const char *text)
+{
+	json_key(e, key);
+	json_quote(&e->text, str_c(text));
+}
+
+static void
+json_count(struct explain *e, const char *key, uint64_t count)
+{
+	json_key(e, key);
+	buf_printf(&e->text, "%llu", (unsigned long long)count);
+}
+
+/* Closes the open nodes at `depth` and below. The list of plans that holds the
+ * node at `depth` stays open. */
+static void
+json_close(struct explain *e, int depth)
+{
+	while (e->open > depth) {
+		json_line(&e->text, 2 * e->open--, "}");
+		if (e->open > depth)
+			json_line(&e->text, 2 * e->open + 1, "]");
+	}
+	if (depth == 0)
+		json_line(&e->text, 1, "}");
+}
+
+/* Opens the object of a node. Nodes arrive in preorder. */
+static void
+json_open(struct explain *e, int depth)
+{
+	if (e->open > depth) {
+		json_close(e, depth);
+		buf_u8(&e->text, ',');
+	} else if (e->open > 0) {
+		json_key(e, "Plans");
+		buf_u8(&e->text, '[');
+	}
+	if (e->open++ == 0)
+		json_line(&e->text, 1, "{");
+	json_line(&e->text, 2 * e->open, e->open == 1 ? "\"Plan\": {" : "{");
+}
+
+/* A title without the relation and the index that it names. */
+static struct str
+node_type(const char *title)
+{
+	const char *end = title;
+
+	while (*end && strncmp(end, " on ", 4) != 0 &&
+	       strncmp(end, " using ", 7) != 0)
+		end++;
+	return str_of(title, (size_t)(end - title));
+}
+
+static void
+json_node(struct explain *e, const struct sql_node *n, int depth)
+{
+	const struct sql_plan *plan = e->node.x->plan;
+	uint64_t loops = n->loops ? n->loops : 1;
+
+	json_open(e, depth);
+	json_line(&e->text, 2 * e->open + 1, "\"Node Type\": ");
+	json_quote(&e->text, node_type(n->title));
+	json_text(e, "Description", n->title);
+	if (e->subplan && depth == 1)
+		json_text(e, "Subplan Name", e->subplan);
+	if (plan->analyze) {
+		/* Programs that read this key expect the mean of the loops. */
+		json_count(e, "Actual Rows", (n->rows + loops / 2) / loops);
+		json_count(e, "Actual Loops", n->loops);
+		if (plan->costs)
+			json_count(e, "Round Trips", n->round_trips);
+	}
+	for (const struct sql_prop *p = n->props; p; p = p->next)
+		if (p->text)
+			json_text(e, p->name, p->text);
+}
+
+/* ---- the plan in either format ---- */
+
 /* Nodes without a title show through. */
 static struct err *
 show(struct explain *e, const struct sql_node *n, int depth)
@@ -114,7 +220,9 @@ show(struct explain *e, const struct sql_node *n, int depth)
 	for (; n; n = n->sibling ? n->sibling : n->right) {
 		int below = depth + (n->title != NULL);
 
-		if (n->title)
+		if (n->title && e->json)
+			json_node(e, n, depth);
+		else if (n->title)
 			show_node(&e->text, n, depth, e->node.x->plan);
 		TRY(show(e, n->left, below));
 		if (n->sibling)
@@ -123,6 +231,16 @@ show(struct explain *e, const struct sql_node *n, int depth)
 			depth = below;
 	}
 	return NULL;
+}
+
+static struct err *
+show_subplan(struct explain *e, const char *name, const struct sql_node *n)
+{
+	if (e->json)
+		e->subplan = name;
+	else
+		buf_printf(&e->text, "  %s\n", name);
+	return show(e, n, 1);
 }
 
 /* Lists the WITH queries and subqueries under the plan: those that have run, or
@@ -144,19 +262,18 @@ show_nested(struct explain *e)
 	for (uint32_t i = 0; i < nested->n_ctes; i++) {
 		if (!states->shown_ctes[i])
 			continue;
-		buf_printf(&e->text, "  CTE %s\n", nested->ctes[i]->ast->name);
-		TRY(show(e, states->shown_ctes[i], 1));
+		TRY(show_subplan(e, arena_printf(x->arena, "CTE %s", nested->ctes[i]->ast->name), states->shown_ctes[i]));
 	}
 	for (uint32_t i = 0; i < nested->n_subs; i++) {
+		const char *name;
+
 		if (!states->shown_subs[i])
 			continue;
-		buf_printf(&e->text, "  SubPlan %u", i + 1);
+		name = arena_printf(x->arena, "SubPlan %u", i + 1);
 		if (x->explain && !nested->subs[i]->boundary->n_captures &&
 		    !nested->subs[i]->n_left)
-			buf_printf(
-			    &e->text, " (returns $%u)", x->n_params + i + 1);
-		buf_u8(&e->text, '\n');
-		TRY(show(e, states->shown_subs[i], 1));
+			name = arena_printf(x->arena, "%s (returns $%u)", name, x->n_params + i + 1);
+		TRY(show_subplan(e, name, states->shown_subs[i]));
 	}
 	return NULL;
 }
@@ -175,9 +292,16 @@ make(struct explain *e)
 		sql_close_nodes(x);
 	}
 	buf_init(&e->text, x->arena);
+	if (e->json)
+		buf_u8(&e->text, '[');
 	TRY(show(e, e->root, 0));
 	e->done = true;
-	return show_nested(e);
+	TRY(show_nested(e));
+	if (e->open)
+		json_close(e, 0);
+	if (e->json)
+		json_line(&e->text, 0, "]");
+	return NULL;
 }
 
 static struct err *
@@ -191,12 +315,17 @@ explain_next(struct sql_node *n, struct val **row)
 		TRY(make(e));
 	if (e->at == e->text.len)
 		return NULL;
+	*row = &e->line;
+	if (e->json) {
+		e->line = val_str(EX_JSON, buf_view(&e->text));
+		e->at = e->text.len;
+		return NULL;
+	}
 	line = (const char *)e->text.p + e->at;
 	end = memchr(line, '\n', e->text.len - e->at);
 	ASSERT(end != NULL);
 	e->line = val_str(EX_TEXT, str_of(line, (size_t)(end - line)));
 	e->at += (size_t)(end - line) + 1;
-	*row = &e->line;
 	return NULL;
 }
 
@@ -207,4 +336,24 @@ sql_explain_node(struct sql_exec *x, struct sql_node **out)
 
 	*out = &e->node;
 	return sql_plan_root(x, &e->root);
+}
+
+void
+sql_explain_as_json(struct sql_node *n)
+{
+	((struct explain *)(void *)n)->json = true;
+}
+
+uint32_t
+sql_explain_type(struct arena *a, const struct sql_stmt *stmt)
+{
+	const struct sql_options *o = &stmt->u.explain.options;
+	const char *format;
+
+	/* The last FORMAT counts. sql_prepare reports invalid ones. */
+	for (uint32_t i = o->n; i-- > 0;)
+		if (strcmp(o->items[i].name, "format") == 0 &&
+		    !sql_option_text(a, &o->items[i], &format))
+			return str_ieq(str_c(format), STR("json")) ? EX_JSON : EX_TEXT;
+	return EX_TEXT;
 }

@@ -27,12 +27,13 @@ explain_format(struct arena *a, const struct sql_option *o)
 	const char *format;
 
 	TRY(sql_option_text(a, o, &format));
-	if (str_ieq(str_c(format), STR("text")) || str_ieq(str_c(format), STR("json")))
+	if (str_ieq(str_c(format), STR("text")) ||
+	    str_ieq(str_c(format), STR("json")))
 		return NULL;
 	if (str_ieq(str_c(format), STR("xml")) ||
 	    str_ieq(str_c(format), STR("yaml")))
-		return sql_unsupported_at(
-		    a, o->position, "formats of EXPLAIN other than text and JSON");
+		return sql_unsupported_at(a, o->position,
+		    "formats of EXPLAIN other than text and JSON");
 	return err_at(ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
 			  "unrecognized value for EXPLAIN option \"format\": "
 			  "\"%s\"",

@@ -91,7 +91,8 @@ void gw_set_tree(struct gw_fill *f, const char *column, const char *kind,
 
 /* ---- pg_attribute.c ---- */
 
-/* Whether the relation has a column of this name, other than a system column. */
+/* Whether the relation has a column of this name, other than a system column.
+ */
 bool gw_has_attribute(const struct gw_pg_class *c, struct str name);
 
 /* ---- pg_constraint.c ---- */

@@ -92,7 +92,8 @@ expression_name(struct str sql)
 static struct str
 index_column_name(struct gw_index_column x)
 {
-	return x.column ? x.column->name : expression_name(x.key ? x.key->expr_sql : STR_NONE);
+	return x.column ? x.column->name
+			: expression_name(x.key ? x.key->expr_sql : STR_NONE);
 }
 
 static struct err *
@@ -100,7 +101,8 @@ emit_index_columns(struct gw_fill *f, const struct gw_pg_class *index)
 {
 	for (uint32_t i = 0; i < gw_index_n_columns(index); i++) {
 		struct gw_index_column x = gw_index_column(index, i);
-		struct cl_column c = {.name = index_column_name(x), .type = x.type, .typmod = -1};
+		struct cl_column c = {
+		    .name = index_column_name(x), .type = x.type, .typmod = -1};
 
 		if (x.column) {
 			c.typmod = x.column->typmod;
@@ -115,8 +117,7 @@ emit_index_columns(struct gw_fill *f, const struct gw_pg_class *index)
 }
 
 static const struct sql_virtual_column sequence[] = {
-	    {"last_value", EX_INT8}, {"log_cnt", EX_INT8},
-	    {"is_called", EX_BOOL}};
+    {"last_value", EX_INT8}, {"log_cnt", EX_INT8}, {"is_called", EX_BOOL}};
 
 bool
 gw_has_attribute(const struct gw_pg_class *c, struct str name)
@@ -127,7 +128,8 @@ gw_has_attribute(const struct gw_pg_class *c, struct str name)
 		if (str_eq(index_column_name(gw_index_column(c, i)), name))
 			return true;
 	for (uint32_t i = 0; c->kind != 'i' && i < c->n_columns; i++)
-		if (!(c->columns[i].flags & (CL_COL_HIDDEN | CL_COL_DROPPED)) && str_eq(c->columns[i].name, name))
+		if (!(c->columns[i].flags & (CL_COL_HIDDEN | CL_COL_DROPPED)) &&
+		    str_eq(c->columns[i].name, name))
 			return true;
 	for (uint32_t i = 0; s && i < s->table.n_columns; i++)
 		if (str_eq(str_c(s->table.columns[i].name), name))

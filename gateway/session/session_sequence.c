@@ -90,7 +90,8 @@ gw_session_relation_name(void *arg, struct arena *a, uint32_t id)
 
 /* Fails with 42703 unless the relation, of any kind, has the column. */
 static struct err *
-check_column(struct gw_session *s, struct arena *a, uint32_t oid, struct str column)
+check_column(
+    struct gw_session *s, struct arena *a, uint32_t oid, struct str column)
 {
 	struct sql_env env;
 	struct ex_env ex;

@@ -12,7 +12,7 @@ struct explain {
 	struct val line;
 	bool done;
 	bool json;
-	int open; /* JSON: nodes whose objects are not closed yet */
+	int open;            /* JSON: nodes whose objects are not closed yet */
 	const char *subplan; /* JSON: the name of the next node's plan */
 };
 
@@ -262,7 +262,10 @@ show_nested(struct explain *e)
 	for (uint32_t i = 0; i < nested->n_ctes; i++) {
 		if (!states->shown_ctes[i])
 			continue;
-		TRY(show_subplan(e, arena_printf(x->arena, "CTE %s", nested->ctes[i]->ast->name), states->shown_ctes[i]));
+		TRY(show_subplan(e,
+		    arena_printf(
+			x->arena, "CTE %s", nested->ctes[i]->ast->name),
+		    states->shown_ctes[i]));
 	}
 	for (uint32_t i = 0; i < nested->n_subs; i++) {
 		const char *name;
@@ -272,7 +275,8 @@ show_nested(struct explain *e)
 		name = arena_printf(x->arena, "SubPlan %u", i + 1);
 		if (x->explain && !nested->subs[i]->boundary->n_captures &&
 		    !nested->subs[i]->n_left)
-			name = arena_printf(x->arena, "%s (returns $%u)", name, x->n_params + i + 1);
+			name = arena_printf(x->arena, "%s (returns $%u)", name,
+			    x->n_params + i + 1);
 		TRY(show_subplan(e, name, states->shown_subs[i]));
 	}
 	return NULL;
@@ -354,6 +358,7 @@ sql_explain_type(struct arena *a, const struct sql_stmt *stmt)
 	for (uint32_t i = o->n; i-- > 0;)
 		if (strcmp(o->items[i].name, "format") == 0 &&
 		    !sql_option_text(a, &o->items[i], &format))
-			return str_ieq(str_c(format), STR("json")) ? EX_JSON : EX_TEXT;
+			return str_ieq(str_c(format), STR("json")) ? EX_JSON
+								   : EX_TEXT;
 	return EX_TEXT;
 }

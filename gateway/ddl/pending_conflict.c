@@ -62,7 +62,7 @@ gw_claims_of(struct gw_change *ch)
 
 		claim_tables_of(ch, &all, seen, o);
 		claim_tables_of(
-		    ch, &all, seen, cl_find(ch->catalog, o->kind, o->id));
+		    ch, &all, seen, cl_find(ch->stored, o->kind, o->id));
 	}
 	return all;
 }

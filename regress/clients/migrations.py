@@ -68,6 +68,22 @@ def a_change_lets_an_open_writer_commit_first():
 
 
 @claim
+def a_foreign_key_that_is_being_dropped_holds_its_parent():
+    other = connect()
+    other.autocommit = True
+    run(other, "drop table if exists mig_child")
+    table("mig_parent")
+    run(other, "create table mig_child (id int constraint k references mig_parent "
+               "on delete cascade)", "insert into mig_child values (1)")
+    a = block("alter table mig_child drop constraint k")
+    delete = Later(other, "delete from mig_parent where id = 1")
+    check(delete.waits(), "the parent was not held")
+    a.commit()
+    equal(delete.end(), None)
+    equal(one(other, "select count(*) from mig_child"), 1)
+
+
+@claim
 def copy_waits_too():
     other = table("mig_copy")
     a = block("create index on mig_copy (n)")

@@ -34,11 +34,12 @@ propose(struct gw_change *ch, const struct cl_propose *m, bool *again)
 	struct gw_proposal p = {.msg = *m};
 
 	gw_propose_run(ch->stmt, ch->own, &p, 1);
-	if (p.err)
-		return err_copy(ch->arena, p.err);
-	*again = p.outcome == GW_END_FALSE;
+	/* Only another catalog change can have locked a key of the catalog. */
+	*again = p.outcome == GW_END_FALSE || gw_proposal_held(&p);
 	if (*again)
 		return NULL;
+	if (p.err)
+		return err_copy(ch->arena, p.err);
 	ASSERT(p.outcome == GW_END_APPLIED);
 	/* The next statement of this session sees it. A deadline that passes
 	 * meanwhile does not undo it. */
@@ -56,9 +57,28 @@ gw_change_propose(struct gw_change *ch, struct cl_ddl *d, bool *again)
 	return e ? err_copy(ch->arena, e) : propose(ch, &m, again);
 }
 
+/* Whether the change drops an index of the table that has entry rows. */
+static bool
+drops_entries(
+    const struct gw_change *ch, const struct gw_claims *claims, uint32_t table)
+{
+	for (uint32_t i = 0; i < claims->n; i++) {
+		const struct cl_object *o = claims->items[i].after;
+
+		if (o->kind != CL_INDEX || !o->deleted)
+			continue;
+		o = cl_find(ch->stored, CL_INDEX, o->id);
+		if (o && o->u.index.table == table &&
+		    cl_index_has_entries(&o->u.index))
+			return true;
+	}
+	return false;
+}
+
 /* Whether the change makes a table's uncommitted writes fail. */
 static bool
-stops_writers(const struct gw_change *ch, const struct gw_claim *c, bool staged)
+stops_writers(const struct gw_change *ch, const struct gw_claims *claims,
+    const struct gw_claim *c, bool staged)
 {
 	const struct cl_table *old = cl_catalog_table(ch->stored, c->after->id);
 
@@ -66,7 +86,8 @@ stops_writers(const struct gw_change *ch, const struct gw_claim *c, bool staged)
 	    gw_pending_is_new(ch->stmt, old->id))
 		return false;
 	return (staged && (!ch->online || gw_pending_in_block(ch->stmt))) ||
-	       c->after->deleted || c->after->u.table.version != old->version;
+	       c->after->deleted || c->after->u.table.version != old->version ||
+	       drops_entries(ch, claims, old->id);
 }
 
 /* Lets the open transactions that use the tables end first. */
@@ -74,7 +95,7 @@ static struct err *
 lock_tables(struct gw_change *ch, const struct gw_claims *claims, bool staged)
 {
 	for (uint32_t i = 0; i < claims->n && ch->stmt->view; i++)
-		if (stops_writers(ch, &claims->items[i], staged))
+		if (stops_writers(ch, claims, &claims->items[i], staged))
 			TRY(gw_table_lock_for_ddl(ch->stmt, ch->arena,
 			    cl_catalog_table(
 				ch->stored, claims->items[i].after->id),

@@ -61,6 +61,7 @@ gw_claims_of(struct gw_change *ch)
 		const struct cl_object *o = all.items[i].after;
 
 		claim_tables_of(ch, &all, seen, o);
+		/* After gw_change_see, ch->catalog lacks a dropped object. */
 		claim_tables_of(
 		    ch, &all, seen, cl_find(ch->stored, o->kind, o->id));
 	}

@@ -372,6 +372,24 @@ a_change_whose_answer_was_lost_is_no_duplicate(void)
 	bench_run(2, NULL, lost_answer_body);
 }
 
+static void
+locked_body(struct bench *b)
+{
+	struct gw_table_def def = {.n_columns = 0};
+
+	b->store.nodes[0]->refuse = 1;
+	b->store.nodes[0]->reason = CL_REFUSE_LOCKED;
+	CHECK(!create(b, &def, STR("second")));
+	CHECK(b->store.nodes[0]->refuse == 0);
+	CHECK(table_named(b, STR("second")) != NULL);
+}
+
+static void
+a_change_behind_a_slow_one_is_retried(void)
+{
+	bench_run(1, NULL, locked_body);
+}
+
 /* ---- what a block has written ---- */
 
 static struct {
@@ -921,6 +939,8 @@ CU_MAIN("ddl",
 	of_racing_changes_one_wins_and_the_others_decide_anew},
     {"a_change_whose_answer_was_lost_is_no_duplicate",
 	a_change_whose_answer_was_lost_is_no_duplicate},
+    {"a_change_behind_a_slow_one_is_retried",
+	a_change_behind_a_slow_one_is_retried},
     {"a_block_is_settled_once_its_definition_is_sound",
 	a_block_is_settled_once_its_definition_is_sound},
     {"registering_columns_is_additive_and_idempotent",

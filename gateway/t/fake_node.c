@@ -504,6 +504,11 @@ on_propose(
 	n->last_deadline = m->deadline;
 	refused.reason = (uint8_t)refusal(n, &at, false);
 	refused.leader = at.leader;
+	if (refused.reason == CL_REFUSE_LOCKED && m->n_writes) {
+		refused.rows = NEW(n->store->arena, struct cl_row);
+		refused.rows->key = m->writes[0].key;
+		refused.n_rows = 1;
+	}
 	if (refused.reason)
 		conn_send(c, f->request, CL_MSG_PROPOSED, &refused);
 	else if (n->hold)

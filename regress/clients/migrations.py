@@ -57,6 +57,31 @@ def a_writer_waits_and_then_meets_the_new_definition():
 
 
 @claim
+def a_delete_waits_for_a_dropped_foreign_key_and_does_not_cascade():
+    run(connect(), "drop table if exists mig_child", "commit")
+    other = table("mig_parent")
+    run(other, "create table mig_child (p int references mig_parent on delete cascade)",
+        "insert into mig_child values (1)")
+    a = block("alter table mig_child drop constraint mig_child_p_fkey")
+    delete = Later(other, "delete from mig_parent where id = 1")
+    check(delete.waits(), "the delete did not wait")
+    a.commit()
+    equal(delete.end(), None)
+    equal(one(other, "select count(*) from mig_child"), 1)
+
+
+@claim
+def drop_index_lets_an_open_writer_commit_first():
+    other = table("mig_unique")
+    run(other, "create unique index mig_unique_n on mig_unique (n, id)")
+    writer = block("update mig_unique set n = 7 where id = 1")
+    drop = Later(other, "drop index mig_unique_n")
+    check(drop.waits(), "the drop did not wait")
+    writer.commit()
+    equal(drop.end(), None)
+
+
+@claim
 def a_change_lets_an_open_writer_commit_first():
     other = table("mig_busy")
     writer = block("update mig_busy set n = 7 where id = 1")

@@ -3,6 +3,7 @@
 #include "cluster/oid.h"
 #include "gateway/kv/objlocks.h"
 #include "gateway/kv/rowlocks.h"
+#include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
 
 #define ANSWER_US 1500000u /* on top of the request's own wait */
@@ -110,6 +111,25 @@ step_run(struct step *st)
 	return e;
 }
 
+/* A lock holder may have renamed or altered the table, so that the statement
+ * must be planned again. */
+static struct err *
+check_unchanged(struct gw_stmt *s, struct arena *a, uint32_t table)
+{
+	const struct cl_table *then = cl_catalog_table(s->catalog, table), *now;
+
+	(void)gw_catalog_confirm(s->worker->catalog, s->deadline_us);
+	now = cl_catalog_table(gw_view_now(s->view, s->worker), table);
+	if (!then || !now ||
+	    (now->version == then->version && now->schema == then->schema &&
+		str_eq(now->name, then->name)))
+		return NULL;
+	s->stale = true;
+	return err_hint(ERR(a, ERRCODE_SERIALIZATION_FAILURE,
+			    "the table was changed while the statement ran"),
+	    "Run the statement again.");
+}
+
 struct err *
 gw_table_await_read(
     struct gw_stmt *s, struct arena *a, uint32_t table, uint32_t member)
@@ -124,7 +144,7 @@ gw_table_await_read(
 	    .until_us = gw_lock_timeout_at(s)};
 
 	TRY(step_run(&st));
-	return st.n ? gw_lock_timeout_error(a) : NULL;
+	return st.n ? gw_lock_timeout_error(a) : check_unchanged(s, a, table);
 }
 
 /* ---- locking ---- */

@@ -220,6 +220,18 @@ def only_access_exclusive_blocks_readers_and_never_its_holder():
 
 
 @claim
+def a_reader_that_has_waited_looks_the_table_up_again():
+    for query in "select sum(n) from xl_swap", "select n from xl_swap where id = 1":
+        table("xl_swap")
+        a = run(session(), "drop table if exists xl_aside", "begin", "lock xl_swap")
+        reader = blocked(session(), query, a)
+        run(a, "alter table xl_swap rename to xl_aside",
+            "create table xl_swap (like xl_aside)",
+            "insert into xl_swap values (1, 9)", "commit")
+        equal((reader.end(), reader.rows), (None, [(9,)]))
+
+
+@claim
 def locking_a_view_locks_its_tables():
     a = run(session(), "drop view if exists xl_view")
     table("xl_base")

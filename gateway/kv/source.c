@@ -76,6 +76,27 @@ gw_source_fresh(
 	return gw_source_stale(src, a);
 }
 
+struct err *
+gw_source_columns_there(
+    struct gw_source *src, struct arena *a, const struct sql_scan_req *what)
+{
+	const struct cl_table *now = cl_catalog_table(
+	    gw_catalog_now(src->stmt->worker->catalog), what->table->id);
+
+	if (!now || now->version == what->table->version)
+		return NULL;
+	for (uint32_t i = 0; i < what->n_columns; i++) {
+		const struct cl_column *is =
+		    cl_table_column_id(now, what->columns[i]);
+		const struct cl_column *was =
+		    cl_table_column_id(what->table, what->columns[i]);
+
+		if (is && was && is->flags & ~was->flags & CL_COL_DROPPED)
+			return gw_source_stale(src, a);
+	}
+	return NULL;
+}
+
 /* An open table has taken another column or type since the statement was
  * planned: the catalog that says so exists, and is worth a short wait. */
 #define NEWS_US 1000000u

@@ -170,6 +170,7 @@ get_take(struct get *g, const struct batch *b, const struct cl_rows *in)
 	if (in->n_rows > b->msg.n_points)
 		return ERR(g->arena, ERRCODE_PROTOCOL_VIOLATION,
 		    "a node sent more rows than were asked for");
+	TRY(gw_source_columns_there(g->src, g->arena, g->what));
 	for (uint32_t r = 0; r < in->n_rows; r++) {
 		size_t i = b->keys[r];
 		struct gw_route to;

@@ -44,6 +44,10 @@ struct err *gw_source_there(
  * table by now than the statement was planned with. */
 struct err *gw_source_fresh(
     struct gw_source *src, struct arena *a, const struct cl_table *t);
+/* Fails as gw_source_stale if a wanted column has been dropped since the
+ * statement was planned: rows that were written after that lack its value. */
+struct err *gw_source_columns_there(
+    struct gw_source *src, struct arena *a, const struct sql_scan_req *what);
 /* The row of a write as nodes keep it, empty for DELETE; 54000 when it, or its
  * key, is too large. */
 struct err *gw_source_encode(struct gw_source *src, struct arena *a,

@@ -122,4 +122,26 @@ def schema_changes_that_waited_find_the_new_table():
         equal(one(c, "select " + after), True)
 
 
+@claim
+def a_cursor_fails_only_if_it_reads_a_column_that_was_dropped():
+    for query, error in (("select count(n) from rw_cursor", "40001"),
+                         ("select n from rw_cursor where id = 1", "40001"),
+                         ("select sum(id) from rw_cursor", None)):
+        other = session()
+        other.cursor().execute(
+            "drop table if exists rw_cursor;"
+            "create table rw_cursor (id int primary key, n int);"
+            "insert into rw_cursor values (1, 1)")
+        reader = connect()
+        reader.cursor().execute("declare c cursor for " + query)
+        other.cursor().execute("alter table rw_cursor drop n")
+        other.cursor().execute("update rw_cursor set id = id")
+        # A new statement makes the reader's gateway learn of the change.
+        wait_for(lambda: one(reader, "select count(*) from pg_attribute where "
+                             "attrelid = 'rw_cursor'::regclass and attisdropped"),
+                 30, "the dropped column")
+        equal(getattr(Later(reader, "fetch c").end(), "pgcode", None), error)
+        reader.close()
+
+
 main()

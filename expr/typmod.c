@@ -144,7 +144,7 @@ char *
 ex_type_format(struct arena *a, uint32_t oid, int32_t typmod)
 {
 	const struct ex_type *t = ex_type(oid);
-	int32_t n = typmod - VARHDRSZ;
+	int32_t n = typmod < 0 ? 0 : typmod - VARHDRSZ;
 	struct ex_user_type user;
 
 	if (ex_type_elem(oid) && !ex_type_is_vector(oid))

@@ -764,7 +764,8 @@ feed_poll(struct feed *st)
 	}
 	if (in->reason)
 		return feed_refused(st, (enum cl_refusal)in->reason);
-	TRY(gw_source_columns_there(st->scan->src, st->scan->arena, st->scan->what));
+	TRY(gw_source_columns_there(
+	    st->scan->src, st->scan->arena, st->scan->what));
 	return feed_take(st, in);
 }
 

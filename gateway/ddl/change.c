@@ -175,8 +175,8 @@ is_behind(const struct gw_stmt *s, uint64_t version)
 	       gw_catalog_version(catalog) > version;
 }
 
-/* Until what came first is known here. Who has lost often goes on without a
- * pause then: pauses that grow would let those win who have just come. */
+/* Waits until this worker knows the change that came first. After several lost
+ * races it no longer pauses, since growing pauses would favour newcomers. */
 static struct err *
 after_loss(struct gw_stmt *s, struct arena *a, unsigned tries, uint64_t version)
 {
@@ -219,8 +219,9 @@ gw_change_run(struct gw_stmt *s, struct arena *a,
 
 		begin_try(&ch);
 		e = decide(&ch, arg);
-		/* A proposal is refused if the snapshot is old. What is told or
-		 * settled without one, or before, has to rest on the newest. */
+		/* A proposal is refused if the snapshot is old. An answer
+		 * without a proposal, or a commit before it, needs the newest
+		 * one. */
 		if (!confirmed &&
 		    (e || ch.nothing ||
 			(s->settle && !cl_ddl_only_temp(ch.ddl)))) {

@@ -342,7 +342,7 @@ BODY(db_numbackends)
 	return NULL;
 }
 
-/* The views are read anew by each statement, so there is no snapshot. */
+/* The views are read again by each statement, so there is no snapshot. */
 BODY(clear_snapshot)
 {
 	UNUSED(ctx);

@@ -90,7 +90,8 @@ gw_pl_return(struct pl_frame *f, struct arena *a, const struct pl_sql *sql)
 		    "cannot return non-composite value from function returning "
 		    "composite type");
 	TRY(gw_pl_convert(f, a, type, &v));
-	/* A block's cleanup may fail after RETURN, and its handler return anew.
+	/* A block's cleanup may fail after RETURN, and its handler return
+	 * again.
 	 */
 	if (!f->function->returns_set)
 		f->results->first = f->results->last = NULL;

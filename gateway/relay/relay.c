@@ -202,7 +202,7 @@ call_poll(struct gw_relay *r, struct arena *a, struct gw_peer *p,
 	       !(r->interrupt && poll->wait_us) &&
 	       cond_wait(&r->wake, until) == WAKE_EVENT)
 		;
-	gw_call_abandon(&call, "poll given up");
+	gw_call_abandon(&call, "poll abandoned");
 	return call.result == GW_OK && call.reply_kind == CL_MSG_RELAY_MAIL
 		   ? call.reply
 		   : NULL;
@@ -354,7 +354,7 @@ gw_relay_unlisten(struct gw_relay *r)
 	r->listeners--;
 }
 
-/* One attempt, which is given up as soon as the worker loses that relay. */
+/* One attempt, which is abandoned as soon as the worker loses that relay. */
 static const struct cl_relay_sent *
 send_once(struct gw_relay *r, struct arena *a, struct cl_relay_send *m,
     uint64_t deadline_us)

@@ -391,7 +391,7 @@ reconcile(
 	}
 	e = msg->n_wanted ? entry_find(m, c, msg->wanted) : NULL;
 	if (e && !e->reported) {
-		/* Grant it anew: it may stem from a delayed report. */
+		/* Grant it again: it may stem from a delayed report. */
 		e->reported = true;
 		e->granted = false;
 		c->waiting = e;

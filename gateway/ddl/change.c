@@ -12,10 +12,6 @@
 #define NEWS_US 2000000u
 #define PAUSES  4 /* before tries that follow a lost race */
 
-/* How long a change waits for open transactions that have written its table.
- * Their COMMIT fails with 40001 after that. */
-#define WRITERS_US 5000000u
-
 /* What one try has come to. */
 enum result { DONE, LOST_RACE, DECIDE_AGAIN };
 
@@ -90,43 +86,47 @@ stops_writers(const struct gw_change *ch, const struct gw_claims *claims,
 	       drops_entries(ch, claims, old->id);
 }
 
+/* The table locks of a change outside a block. They outlast a lost race, or a
+ * change that has waited for writers might lose every race. They end with the
+ * change, so that writers do not wait for what follows, such as a backfill. */
+struct table_locks {
+	struct gw_rowlocks *of; /* NULL: none was taken */
+	uint32_t savepoint;
+};
+
+static void
+unlock_tables(struct table_locks *own)
+{
+	if (own->of)
+		gw_rowlocks_back(own->of, own->savepoint);
+	own->of = NULL;
+}
+
 /* Lets the open transactions that use the tables end first. */
 static struct err *
-lock_tables(struct gw_change *ch, const struct gw_claims *claims, bool staged)
+lock_tables(struct gw_change *ch, const struct gw_claims *claims, bool staged,
+    struct table_locks *own)
 {
-	for (uint32_t i = 0; i < claims->n && ch->stmt->view; i++)
-		if (stops_writers(ch, claims, &claims->items[i], staged))
-			TRY(gw_table_lock_for_ddl(ch->stmt, ch->arena,
-			    cl_catalog_table(
-				ch->stored, claims->items[i].after->id),
-			    WRITERS_US));
+	struct gw_stmt *s = ch->stmt;
+
+	for (uint32_t i = 0; i < claims->n && s->pending; i++) {
+		if (!stops_writers(ch, claims, &claims->items[i], staged))
+			continue;
+		if (s->alone && !own->of) {
+			own->of = gw_rowlocks_of(s);
+			own->savepoint = gw_rowlocks_savepoint(own->of);
+		}
+		TRY(gw_table_lock_for_ddl(s, ch->arena,
+		    cl_catalog_table(ch->stored, claims->items[i].after->id),
+		    s->pending->writers_us));
+	}
 	return NULL;
 }
 
-/* Outside a block the table locks have done their work once the change is
- * applied, and writers need not wait for what follows, such as a backfill. */
 static struct err *
-apply(struct gw_change *ch, const struct cl_propose *m,
-    const struct gw_claims *claims, bool *again)
+carry_out(struct gw_change *ch, struct table_locks *own, enum result *result)
 {
-	struct gw_rowlocks *own =
-	    ch->stmt->alone && ch->stmt->view ? gw_rowlocks_of(ch->stmt) : NULL;
-	uint32_t before = own ? gw_rowlocks_savepoint(own) : 0;
-	bool staged = gw_pending_takes(ch, claims);
-	struct err *e = lock_tables(ch, claims, staged);
-
-	if (!e)
-		e = staged ? gw_pending_stage(ch, m, claims, again)
-			   : propose(ch, m, again);
-	if (own)
-		gw_rowlocks_back(own, before);
-	return e;
-}
-
-static struct err *
-carry_out(struct gw_change *ch, enum result *result)
-{
-	bool only_temp = cl_ddl_only_temp(ch->ddl), again = false;
+	bool only_temp = cl_ddl_only_temp(ch->ddl), again = false, staged;
 	struct cl_propose m = {.placement = 0};
 	struct gw_claims claims = {0};
 	uint32_t blocker;
@@ -146,10 +146,14 @@ carry_out(struct gw_change *ch, enum result *result)
 	blocker = gw_claims_blocker(ch, &claims);
 	if (blocker) {
 		*result = DECIDE_AGAIN;
+		unlock_tables(own);
 		return gw_pending_await(ch->stmt, ch->arena, blocker);
 	}
 	TRY(gw_stmt_settle(ch->stmt, ch->arena));
-	TRY(apply(ch, &m, &claims, &again));
+	staged = gw_pending_takes(ch, &claims);
+	TRY(lock_tables(ch, &claims, staged, own));
+	TRY(staged ? gw_pending_stage(ch, &m, &claims, &again)
+		   : propose(ch, &m, &again));
 	if (again)
 		*result = LOST_RACE;
 	else
@@ -205,8 +209,8 @@ begin_try(struct gw_change *ch)
 		cl_ddl_allow_temp(ch->ddl, gw_temp_ids(s->temp));
 }
 
-struct err *
-gw_change_run(struct gw_stmt *s, struct arena *a,
+static struct err *
+run(struct gw_stmt *s, struct arena *a, struct table_locks *own,
     struct err *(*decide)(struct gw_change *ch, void *arg), void *arg)
 {
 	bool confirmed = false;
@@ -232,13 +236,24 @@ gw_change_run(struct gw_stmt *s, struct arena *a,
 			}
 		}
 		if (result == DONE && !e && !ch.nothing)
-			e = carry_out(&ch, &result);
+			e = carry_out(&ch, own, &result);
 		arena_free(ch.own);
 		if (e || result == DONE)
 			return e;
 		if (result == LOST_RACE)
 			TRY(after_loss(s, a, tries, version));
 	}
+}
+
+struct err *
+gw_change_run(struct gw_stmt *s, struct arena *a,
+    struct err *(*decide)(struct gw_change *ch, void *arg), void *arg)
+{
+	struct table_locks own = {0};
+	struct err *e = run(s, a, &own, decide, arg);
+
+	unlock_tables(&own);
+	return e;
 }
 
 void

@@ -33,7 +33,8 @@ reset(struct gw_pending *p)
 	*p = (struct gw_pending){.worker = p->worker,
 	    .arena = p->arena,
 	    .ops = p->ops,
-	    .view = p->view};
+	    .view = p->view,
+	    .writers_us = p->writers_us};
 }
 
 struct gw_view *
@@ -49,6 +50,12 @@ gw_pending_enter(struct gw_pending *p, uint32_t database,
 	p->database = database;
 	p->block = block;
 	p->reads = reads;
+}
+
+void
+gw_pending_wait_for_writers(struct gw_pending *p, uint64_t us)
+{
+	p->writers_us = us;
 }
 
 void

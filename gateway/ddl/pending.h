@@ -38,6 +38,10 @@ struct gw_view *gw_pending_view(struct gw_pending *p);
  * these reads, or (NULL) alone. */
 void gw_pending_enter(struct gw_pending *p, uint32_t database,
     struct gw_overlay *block, struct gw_reads *reads);
+/* Sets how long the next statement's changes wait for open transactions that
+ * have written their tables. The COMMIT of those fails with 40001 afterwards.
+ */
+void gw_pending_wait_for_writers(struct gw_pending *p, uint64_t us);
 /* Gives the transaction the id of its outcome row and locks that row among
  * `locks`, unless it has one already. */
 struct err *gw_pending_identify(struct gw_pending *p, const struct gw_stmt *s,

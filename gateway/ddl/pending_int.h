@@ -21,6 +21,7 @@ struct gw_pending {
 	uint32_t database;
 	struct gw_overlay *block; /* NULL outside blocks */
 	struct gw_reads *reads;   /* of a serializable block */
+	uint64_t writers_us;      /* gw_pending_wait_for_writers */
 	bool begun;               /* by gw_pending_begin */
 	bool identified;          /* `outcome` is set and locked */
 	uint8_t outcome[16];

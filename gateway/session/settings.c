@@ -142,6 +142,8 @@ derive(struct gw_settings *s)
 	    (uint64_t)gw_setting_ms(now(s, "statement_timeout")) * 1000;
 	d->lock_timeout_us =
 	    (uint64_t)gw_setting_ms(now(s, "lock_timeout")) * 1000;
+	d->ddl_wait_us =
+	    (uint64_t)gw_setting_ms(now(s, "skaidb.ddl_wait")) * 1000;
 	d->idle_in_txn_timeout_us =
 	    (uint64_t)gw_setting_ms(
 		now(s, "idle_in_transaction_session_timeout")) *

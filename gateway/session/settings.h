@@ -19,6 +19,7 @@ struct gw_derived {
 	struct ex_env ex; /* styles and zone; times are the statement's */
 	uint64_t statement_timeout_us; /* 0 = none */
 	uint64_t lock_timeout_us;      /* 0 = none */
+	uint64_t ddl_wait_us;
 	uint64_t idle_in_txn_timeout_us;
 	uint64_t idle_timeout_us;
 	const struct ex_charset *charset; /* client_encoding */

@@ -484,6 +484,9 @@ const struct setting gw_setting_table[] = {
 	"Always empty: no library can be loaded."),
     ENUM("skaidb.consistency", "quorum", 0, "one,quorum,all",
 	"Sets how many copies a read takes into account."),
+    MS("skaidb.ddl_wait", "5s",
+	"Sets how long DDL waits for transactions that have written its "
+	"table."),
     BOOL("skaidb.pushdown", "on",
 	"Lets storage nodes evaluate filters, aggregates, top-k and joins."),
     BOOL("skaidb.statement_atomicity", "on",

@@ -674,7 +674,7 @@ def a_change_runs_again_for_a_new_index_whatever_it_is_wrapped_in():
             run(b, "prepare u as " + change)
             later = Later(b, sql)
             check(later.waits(), sql)
-            run(watch, "create index on lck_exec (n)")
+            run(watch, "set skaidb.ddl_wait = 0", "create index on lck_exec (n)")
             a.rollback()
             equal((later.end(), later.rows), (None, rows), sql)
             b.commit()

@@ -9,7 +9,7 @@ from psycopg2 import errors
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)),
                                 "..", "lib"))
-from claims import check, claim, equal, main  # noqa: E402
+from claims import check, claim, equal, main, wait_for  # noqa: E402
 from sessions import Later, connect, one, table  # noqa: E402
 
 
@@ -90,6 +90,24 @@ def a_change_lets_an_open_writer_commit_first():
     writer.commit()
     equal(alter.end(), None)
     equal(one(other, "select n + extra from mig_busy where id = 1"), 8)
+
+
+@claim
+def a_change_outwaits_an_idle_writer_while_other_ddl_goes_on():
+    if os.environ.get("CLIENTS_ORACLE"):
+        return
+    other, busy = table("mig_idle"), table("mig_noise")
+    writer = block("update mig_idle set n = 1")
+    run(other, "set skaidb.ddl_wait = 200")
+    drop = Later(other, "drop table mig_idle")
+
+    def done():
+        run(busy, "comment on table mig_noise is 'changed'")
+        return not drop.thread.is_alive()
+
+    wait_for(done, 20, "DROP TABLE ends")
+    equal(drop.end(), None)
+    check(Later(writer, "commit").end(), "rows of a dropped table were committed")
 
 
 @claim

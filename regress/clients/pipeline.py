@@ -198,7 +198,8 @@ def a_commit_that_fails_is_told_at_sync():
     c = begin()
     c.send(insert(1), w.FLUSH)
     equal(w.tags(c.until("C")), ["INSERT 0 1"])
-    equal(w.tags(w.Conn().query("drop table pipe")), ["DROP TABLE"])
+    equal(w.tags(w.Conn().query("set skaidb.ddl_wait = 0; drop table pipe")),
+          ["SET", "DROP TABLE"])
     c.send(w.SYNC)
     got = c.until_ready()
     equal((w.types(got), w.error(got)["C"], got[-1][1]), ("EZ", "42P01", b"I"))

@@ -136,6 +136,7 @@ struct st_scan_slice {
 	struct arena *arena;   /* of bounds and ranges: child of the job's */
 	struct st_scan before; /* to start again from */
 	bool finished;         /* nothing is left in any slot */
+	uint64_t begun_us;     /* when the engine began to run it */
 	uint64_t until_us;
 	uint64_t rows_max;
 	unsigned attempts;

@@ -7,6 +7,7 @@
 #include "storage/rows/books.h"
 
 #define COUNTER_STEPS_MAX 12
+#define EXPENSIVE_US      50000u
 
 bool
 st_scan_page_ends(const struct st_scan *s)
@@ -227,11 +228,17 @@ st_scan_range_next(struct st_scan *s, struct st_scan_range *r)
 bool
 st_scan_slice_ends(const struct st_scan_slice *sl, uint64_t looked)
 {
-	if (st_scan_page_ends(sl->scan) || looked >= sl->rows_max)
+	const struct st_scan *s = sl->scan;
+
+	if (st_scan_page_ends(s) || looked >= sl->rows_max)
 		return true;
-	/* The first rows tell whether rows are expensive. */
-	return (looked % 64 == 63 || looked - 1 < 2) &&
-	       world_mono_us(sl->scan->node->world) >= sl->until_us;
+	if (looked % 64 == 63)
+		return world_mono_us(s->node->world) >= sl->until_us;
+	/* The first rows tell whether their expressions are expensive.
+	 * Otherwise a few rows are read at one moment, however long the slice
+	 * was queued. */
+	return looked - 1 < 2 && (s->filter || s->program) &&
+	       world_mono_us(s->node->world) - sl->begun_us >= EXPENSIVE_US;
 }
 
 void
@@ -439,6 +446,7 @@ st_scan_slice(struct kv *kv, void *arg)
 
 	take_back(s, &sl->before);
 	sl->finished = false;
+	sl->begun_us = world_mono_us(s->node->world);
 	sl->counters = (struct st_scan_counters){.cur = NULL};
 	s->spoiled = sl->attempts++ && s->program;
 	if (s->spoiled)

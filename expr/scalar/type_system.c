@@ -82,17 +82,17 @@ counter_key_dec(
 static void
 counter_row_enc(struct buf *b, struct val v)
 {
-	ex_type_def_oid.row_enc(b, v);
+	ex_type(EX_INT8)->row_enc(b, val_int(EX_INT8, v.u.i));
 }
 
 static bool
 counter_row_dec(struct arena *a, struct str bytes, struct val *v)
 {
-	struct val oid = val_int(EX_OID, 0);
-	bool ok = ex_type_def_oid.row_dec(a, bytes, &oid);
+	struct val wide = val_int(EX_INT8, 0);
+	bool ok = ex_type(EX_INT8)->row_dec(a, bytes, &wide);
 
-	v->u.i = oid.u.i;
-	return ok;
+	v->u.i = wide.u.i;
+	return ok && wide.u.i == (uint32_t)wide.u.i;
 }
 
 BODY(counter_eq)

@@ -49,6 +49,12 @@ struct whom {
 	bool paused; /* not before the feed's retry_us */
 };
 
+/* A row of a small result, which stays in its page. */
+struct small_row {
+	struct str order;
+	const struct cl_row *row;
+};
+
 struct sql_scan {
 	struct gw_source *src;
 	struct arena *arena;
@@ -67,6 +73,10 @@ struct sql_scan {
 	struct feed **heap; /* feeds with a row, the first one on top */
 	size_t n_heap;
 	uint64_t emitted;
+	/* A small result in no particular order is given out by key. */
+	enum { SIZE_UNKNOWN, SIZE_SMALL, SIZE_OTHER } size;
+	struct small_row *small;
+	uint32_t n_small, small_at;
 	/* Feeds without a row at hand that are not over, when last looked. */
 	size_t waiting;
 	bool look; /* something changed since */
@@ -83,5 +93,13 @@ uint8_t gw_scan_flags(const struct sql_scan *sc);
 struct err *gw_scan_turn(struct sql_scan *sc);
 /* Waits until another turn is due. */
 struct err *gw_scan_wait(struct sql_scan *sc, struct arena *a);
+
+/* ---- source_small.c ---- */
+
+/* Waits for the first pages. If they are the whole result and have few rows, it
+ * sorts these into `small`; either way it sets `size`. */
+struct err *gw_scan_gather_small(struct sql_scan *sc, struct arena *a);
+/* Returns the part of a row's key that an ordered scan sorts by. */
+struct str gw_scan_row_order(const struct sql_scan *sc, struct str key);
 
 #endif

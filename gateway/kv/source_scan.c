@@ -1087,6 +1087,22 @@ scan_has_row(const struct sql_scan *sc)
 	return sc->n_heap && !(sc->what->ordered && sc->waiting);
 }
 
+struct str
+gw_scan_row_order(const struct sql_scan *sc, struct str key)
+{
+	return row_order(sc, key);
+}
+
+static struct err *
+small_next(
+    struct sql_scan *sc, struct arena *a, struct sql_row *row, bool *more)
+{
+	while (!*more && sc->small_at < sc->n_small)
+		TRY(emit_stored(
+		    sc, a, sc->small[sc->small_at++].row, row, more));
+	return NULL;
+}
+
 struct err *
 gw_scan_next(
     struct sql_scan *sc, struct arena *a, struct sql_row *row, bool *more)
@@ -1097,6 +1113,10 @@ gw_scan_next(
 	/* The caller may have computed for long. */
 	if (sc->look || !scan_has_row(sc))
 		gw_stmt_progress(sc->src->stmt);
+	if (sc->size == SIZE_UNKNOWN)
+		TRY(gw_scan_gather_small(sc, a));
+	if (sc->size == SIZE_SMALL)
+		return small_next(sc, a, row, more);
 	while (!*more && !(limit && sc->emitted >= limit)) {
 		struct err *e = NULL;
 

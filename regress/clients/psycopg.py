@@ -165,6 +165,16 @@ def statement_timeout_ends_a_statement():
 
 
 @claim
+def a_small_result_without_order_by_comes_in_key_order():
+    c, cur = session()
+    cur.execute("create table few (id int primary key, n int)")
+    cur.execute("insert into few select g, g from generate_series(1, 300) g")
+    for where in "true", "id > 0", "n > 0":
+        cur.execute("select id from few where " + where)
+        equal(cur.fetchall(), [(i,) for i in range(1, 301)], where)
+
+
+@claim
 def alter_table_that_runs_out_of_time_has_done_nothing():
     c, cur = session()
     cur.execute("create table late_p (id int primary key)")

@@ -6,6 +6,7 @@
 
 #include "expr/expr.h"
 #include "expr/json/json_func.h"
+#include "expr/json/to_json.h"
 
 /* A loop over this many items inside another one checks for cancel. */
 #define JSON_LONG_LOOP 64
@@ -38,8 +39,6 @@ bool json_next(struct json_iter *it, struct str *key, struct str *val);
 
 /* The text of a raw string; false when malformed. */
 bool json_unquote(struct arena *a, struct str raw, struct str *out);
-/* Appends text as a JSON string. */
-void json_quote(struct buf *b, struct str text);
 
 /* The steps of '{a,0,"b c"}'; 22P02 when malformed. */
 struct json_path {

@@ -4,6 +4,8 @@
 
 #include "expr/expr.h"
 
+/* Appends text as a JSON string. */
+void json_quote(struct buf *b, struct str text);
 /* Appends any value, NULL included. 54000 if b grows too long. */
 struct err *ex_json_put(const struct ex_ctx *ctx, struct buf *b, struct val v);
 /* As ex_json_put, with a new line for each part of an array or record. */

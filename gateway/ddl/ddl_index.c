@@ -310,6 +310,7 @@ undo_create(struct gw_stmt *s, struct arena *a, struct create *c, struct err *e)
 		return e;
 	undo.cancel = NULL;
 	undo.settle = NULL;
+	undo.pending = NULL; /* so that it does not wait for open writers */
 	gw_stmt_end_by(&undo, grace_until(s));
 	fiber_uncancel(fiber_self());
 	stays = gw_change_run(&undo, a, decide_undo, c);

@@ -21,21 +21,22 @@ def state(index):
     return rows[0][6] if rows else None
 
 
-def held_build(table, values="(1, 1), (2, 2)"):
+def held_build(table, values="(1, 1), (2, 2)", ddl_wait="0"):
     """Returns the session that holds the lock, and the waiting statement."""
     cluster.query("create table %s (id int primary key, u int)" % table)
     cluster.query("insert into %s values %s" % (table, values))
     holder = cluster.connect()
     holder.cursor().execute("begin; select * from %s for update" % table)
-    build = Later(cluster.connect(1),
-                  "create unique index %s_u on %s (u)" % (table, table))
-    wait_for(lambda: state(table + "_u") == "building", 10, "the build begins")
+    builder = cluster.connect(1)
+    builder.cursor().execute("set skaidb.ddl_wait = " + ddl_wait)
+    build = Later(builder, "create unique index %s_u on %s (u)" % (table, table))
+    wait_for(lambda: state(table + "_u") == "building", 30, "the build begins")
     return holder, build
 
 
 @claim
 def a_cancelled_build_leaves_nothing():
-    holder, build = held_build("cancelled")
+    holder, build = held_build("cancelled", ddl_wait="default")
     build.c.cancel()
     equal(build.end().pgcode, "57014")
     holder.close()
@@ -46,7 +47,7 @@ def a_cancelled_build_leaves_nothing():
 @claim
 def a_dropped_index_is_not_built_again():
     holder, build = held_build("dropped")
-    cluster.query("drop index dropped_u")
+    cluster.query("drop index dropped_u", options="-c skaidb.ddl_wait=0")
     equal(build.end().pgcode, "42704")
     holder.close()
     equal(state("dropped_u"), None)

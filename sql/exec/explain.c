@@ -1,7 +1,7 @@
 /* EXPLAIN: the tree of nodes as lines of text, or as JSON. */
 #include "sql/exec/explain.h"
 
-#include "expr/json/json_int.h"
+#include "expr/json/to_json.h"
 #include "sql/exec/nested.h"
 
 struct explain {

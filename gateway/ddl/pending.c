@@ -184,6 +184,15 @@ gw_pending_lost(struct arena *a)
 	    "Nothing was applied; roll back and run the transaction again.");
 }
 
+struct err *
+gw_pending_check(const struct gw_pending *p, struct arena *a)
+{
+	if (!p->view->txn || cl_find(gw_catalog_now(p->worker->catalog),
+				 CL_PENDING, p->view->txn))
+		return NULL;
+	return gw_pending_lost(a);
+}
+
 void
 gw_pending_follow(
     struct gw_pending *p, const struct cl_catalog *from, struct cl_catalog *to)

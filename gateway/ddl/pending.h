@@ -53,6 +53,11 @@ struct err *gw_pending_register(struct gw_stmt *s, struct arena *a,
  * the placement of a table. */
 bool gw_pending_has_moved(const struct gw_pending *p);
 
+/* Fails with 40001 if another session has undone the transaction's changes,
+ * which happens when its lock is lost. What it sees is then no longer its own
+ * work. */
+struct err *gw_pending_check(const struct gw_pending *p, struct arena *a);
+
 uint32_t gw_pending_mark(const struct gw_pending *p);
 /* Undoes the changes since a mark. After an error the transaction cannot commit
  * any more. Neither a cancel nor statement_timeout ends it. */

@@ -389,6 +389,7 @@ gw_session_missing(
 			"the catalog does not answer whether it has what "
 			"this gateway does not know"),
 		    "By what this gateway knows: %s.", e->message);
+	TRY(gw_pending_check(s->pending, a));
 	return gw_catalog_version(c) > version ? NULL : e;
 }
 

@@ -297,8 +297,11 @@ struct err *
 gw_txn_statement_end(struct gw_session *s, struct gw_portal *p, struct err *e)
 {
 	struct err *unwritten = gw_types_check(s->types, p->arena);
+	struct err *lost = gw_pending_check(s->pending, p->arena);
 
 	e = e ? e : unwritten;
+	if (lost && !err_is(e, ERRCODE_QUERY_CANCELED))
+		e = lost;
 	if (s->txn != GW_TXN_IDLE)
 		return e;
 	if (!e)

@@ -214,6 +214,7 @@ aclitem_in(struct arena *a, const struct ex_env *env, struct str text,
 
 	(void)env;
 	(void)typmod;
+	TRY(ex_check_utf8(a, text));
 	text = ex_trim(text);
 	i = unquoted(text, '=');
 	if (i == text.len)

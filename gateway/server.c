@@ -20,10 +20,11 @@
 /* Between cancelling what runs and ending without it. */
 #define CANCEL_GRACE_US 3000000u
 
-/* RUNNING -> DRAINING -> CANCELLING -> ENDING -> STOPPED, where the middle two
- * are passed over when nothing is left to wait for. */
+/* RUNNING -> ANNOUNCING -> DRAINING -> CANCELLING -> ENDING -> STOPPED. Without
+ * a request to stop, the server stays in DRAINING or returns to RUNNING. */
 enum server_state {
 	SERVER_RUNNING,
+	SERVER_ANNOUNCING, /* not ready, but still serving */
 	SERVER_DRAINING,
 	SERVER_CANCELLING,
 	SERVER_ENDING,
@@ -51,6 +52,7 @@ struct gw_server {
 	struct stream_listener *listeners[LISTENERS_MAX];
 	uint32_t n_listeners;
 	enum server_state state;
+	bool stopping; /* the process is to end once it is drained */
 	struct timer timer;
 	void (*stopped)(void *arg);
 	void *stopped_arg;
@@ -64,6 +66,8 @@ gw_server_conf_read(const struct conf *c, struct gw_server_conf *out)
 	    .http = conf_text(c, "http_listen"),
 	    .threads = (uint32_t)conf_int(c, "threads"),
 	    .drain_us = (uint64_t)conf_int(c, "drain"),
+	    .drain_delay_us = (uint64_t)conf_int(c, "drain_delay"),
+	    .proxy_from = conf_text(c, "proxy_from"),
 	    .settings = c,
 	};
 	gw_conf_defaults(&out->worker);
@@ -147,13 +151,32 @@ forward_cancel(struct gw_worker *w, uint32_t pid, uint32_t secret)
 /* ---- stopping ---- */
 
 static void server_timer_ev(void *arg);
+static void worker_drained(struct gw_worker *w);
 
 static void
 seat_drain_ev(void *arg)
 {
 	struct seat *seat = arg;
 
-	gw_worker_drain(seat->worker);
+	gw_worker_drain(seat->worker, true);
+}
+
+static void
+seat_resume_ev(void *arg)
+{
+	struct seat *seat = arg;
+
+	gw_worker_drain(seat->worker, false);
+}
+
+/* Only a stop waits for the workers, so only then do they report. */
+static void
+seat_stop_ev(void *arg)
+{
+	struct seat *seat = arg;
+
+	seat->worker->drained = worker_drained;
+	gw_worker_drain(seat->worker, true);
 }
 
 static void
@@ -243,23 +266,76 @@ worker_drained(struct gw_worker *w)
 	world_real_call(seat->server->world, seat_drained_ev, seat);
 }
 
-void
-gw_server_stop(struct gw_server *s, void (*stopped)(void *arg), void *arg)
+static void
+drain_ev(void *arg)
 {
-	if (s->state != SERVER_RUNNING)
-		return;
+	struct gw_server *s = TAKE(struct gw_server, arg, SERVER_MAGIC);
+
 	s->state = SERVER_DRAINING;
-	s->stopped = stopped;
-	s->stopped_arg = arg;
+	LOG(s->world, LOG_INFO, "server", "draining", "threads=%u",
+	    s->conf.threads);
+	if (!s->stopping) {
+		seats_call(s, seat_drain_ev);
+		return;
+	}
 	s->control->stopping = true;
 	for (uint32_t i = 0; i < s->n_listeners; i++)
 		stream_unlisten(s->listeners[i]);
 	s->n_listeners = 0;
-	LOG(s->world, LOG_INFO, "server", "draining", "threads=%u",
-	    s->conf.threads);
-	seats_call(s, seat_drain_ev);
+	seats_call(s, seat_stop_ev);
 	timer_set(s->world, &s->timer,
 	    world_mono_us(s->world) + s->conf.drain_us, server_timer_ev, s);
+}
+
+static void
+announce_drain(struct gw_server *s)
+{
+	ASSERT(s->state == SERVER_RUNNING);
+	if (!s->conf.drain_delay_us) {
+		drain_ev(s);
+		return;
+	}
+	s->state = SERVER_ANNOUNCING;
+	LOG(s->world, LOG_INFO, "server", "not_ready", "drain_delay_ms=%u",
+	    (unsigned)(s->conf.drain_delay_us / 1000));
+	timer_set(s->world, &s->timer,
+	    world_mono_us(s->world) + s->conf.drain_delay_us, drain_ev, s);
+}
+
+void
+gw_server_drain(struct gw_server *s, bool on)
+{
+	if (s->stopping || on == gw_server_draining(s))
+		return;
+	if (on) {
+		announce_drain(s);
+		return;
+	}
+	timer_clear(s->world, &s->timer);
+	s->state = SERVER_RUNNING;
+	LOG(s->world, LOG_INFO, "server", "resumed", "threads=%u",
+	    s->conf.threads);
+	seats_call(s, seat_resume_ev);
+}
+
+bool
+gw_server_draining(const struct gw_server *s)
+{
+	return s->state != SERVER_RUNNING;
+}
+
+void
+gw_server_stop(struct gw_server *s, void (*stopped)(void *arg), void *arg)
+{
+	if (s->stopping)
+		return;
+	s->stopping = true;
+	s->stopped = stopped;
+	s->stopped_arg = arg;
+	if (s->state == SERVER_RUNNING)
+		announce_drain(s);
+	else if (s->state == SERVER_DRAINING)
+		drain_ev(s);
 }
 
 /* ---- starting ---- */
@@ -290,7 +366,6 @@ seat_start(struct gw_server *s, uint32_t i)
 	gw_stats_share(seat->worker->stats, s->writes);
 	seat->worker->forward_cancel = forward_cancel;
 	seat->worker->forward_arg = seat;
-	seat->worker->drained = worker_drained;
 	seat->worker->settings = s->conf.settings;
 	world_real_thread(name, seat_thread, seat, &seat->thread);
 }

@@ -14,7 +14,9 @@ struct gw_server_conf {
 	const char *http;   /* address, or "" */
 	uint32_t threads;
 	bool with_node;    /* one runs in this process */
-	uint64_t drain_us; /* how long running statements may finish */
+	uint64_t drain_us; /* how long open transactions may take to finish */
+	uint64_t drain_delay_us; /* from /readyz failing to sessions ending */
+	const char *proxy_from;
 	const struct conf *settings;
 };
 
@@ -50,7 +52,15 @@ struct gw_server_conf {
 	    {"trust_local", CONF_BOOL, "on", 0, 0, NULL,                       \
 		"Clients on loopback and unix sockets need no password."},     \
 	    {"drain", CONF_DURATION, "10s", 0, 3600ll * 1000000, "TIME",       \
-		"How long a stop waits for running statements."},              \
+		"How long a stopping gateway waits for open transactions "     \
+		"before it cancels them."},                                    \
+	    {"drain_delay", CONF_DURATION, "0", 0, 3600ll * 1000000, "TIME",   \
+		"How long a gateway keeps serving after /readyz starts to "    \
+		"fail, "                                                       \
+		"so that load balancers notice a stop or a drain first."},     \
+	    {"proxy_from", CONF_TEXT, "", 0, 0, "ADDRS",                       \
+		"Load balancers that must send a PROXY protocol header: IP "   \
+		"addresses, networks or the word unix, separated by commas."}, \
 	{                                                                      \
 		"storage.statement_timeout_secs", CONF_INT, "30", 1, 290,      \
 		    "SECONDS",                                                 \
@@ -66,15 +76,20 @@ struct gw_server;
  * the server. stopped(arg) runs on w's loop, once, after gw_server_stop. */
 struct err *gw_server_start(struct world *w, struct arena *a,
     const struct gw_server_conf *conf, struct gw_server **out);
-/* Stops listening, lets running statements finish for a while, cancels the
- * rest, ends the threads. Idempotent. */
+/* Drains, stops listening, cancels what outlasts drain_us, and ends the
+ * threads. Idempotent. */
 void gw_server_stop(struct gw_server *s, void (*stopped)(void *arg), void *arg);
+/* Starts or ends draining, on the main thread; the process keeps running. The
+ * gateway is at once not ready. After drain_delay_us it refuses new sessions,
+ * and ends the others between transactions. Does nothing during a stop. */
+void gw_server_drain(struct gw_server *s, bool on);
+bool gw_server_draining(const struct gw_server *s);
 
 /* The worker of the main thread: it serves no clients, but knows the
  * cluster. */
 struct gw_worker *gw_server_control(const struct gw_server *s);
 const struct gw_probe *gw_server_probe(const struct gw_server *s);
-/* Knows the catalog, and does not stop. */
+/* Knows the catalog, and is not draining. */
 bool gw_server_ready(const struct gw_server *s);
 /* The status page, as base/http.h wants it. */
 void gw_server_status(const struct gw_server *s, struct buf *json);

@@ -112,8 +112,6 @@ gw_session_begin(struct gw_session *s, struct gw_portal *p)
 {
 	const struct gw_derived *d = gw_settings_derived(s->settings);
 
-	if (!s->running)
-		gw_cancel_busy(s->cancel, true);
 	s->running = true;
 	/* Planning may have taken back the cancel that ends the session. */
 	if (gw_activity_ending(s))
@@ -158,7 +156,6 @@ gw_session_end(struct gw_session *s)
 	gw_rowlocks_end(s->ops.locks);
 	s->ops.locks = NULL;
 	gw_trace_tell(s->trace, gw_session_notice, s);
-	gw_cancel_busy(s->cancel, false);
 	/* A cancel that came too late is for nobody. */
 	if (!gw_activity_ending(s))
 		fiber_uncancel(s->fiber);
@@ -186,20 +183,42 @@ next_message(
 			return GW_READ_GONE;
 		r = gw_session_read(s, deadline_us, type, body, e);
 		if (!gw_notify_awake(s, r == GW_READ_OK) || r != GW_READ_STOP ||
-		    gw_worker_stopping(s->w))
+		    gw_worker_stopping(s->w) || s->w->draining)
 			return gw_activity_ending(s) ? GW_READ_GONE : r;
 	}
 }
 
-/* One message; false ends the session. */
-static bool
-turn(struct gw_session *s)
+/* Waits like next_message. If the session is `idle`, which means between two
+ * transactions, a draining worker ends it before it starts the next one. */
+static enum gw_read
+next_unless_drained(struct gw_session *s, bool idle, uint8_t *type,
+    struct str *body, struct err **e)
 {
-	uint8_t type;
-	struct str body;
-	struct err *e;
+	enum gw_read r = GW_READ_STOP;
 
-	switch (next_message(s, &type, &body, &e)) {
+	if (!idle)
+		return next_message(s, type, body, e);
+	if (!s->w->draining) {
+		gw_cancel_idle(s->cancel, true);
+		r = next_message(s, type, body, e);
+		gw_cancel_idle(s->cancel, false);
+	}
+	if (!s->w->draining || r == GW_READ_GONE)
+		return r;
+	stopped(s);
+	return GW_READ_GONE;
+}
+
+/* Handles one message, and returns false if the session is to end. *idle says
+ * whether the session is between two transactions. */
+static bool
+turn(struct gw_session *s, bool *idle)
+{
+	uint8_t type = 0;
+	struct str body = STR_NONE;
+	struct err *e = NULL;
+
+	switch (next_unless_drained(s, *idle, &type, &body, &e)) {
 	case GW_READ_OK:
 		break;
 	case GW_READ_GONE:
@@ -231,8 +250,9 @@ turn(struct gw_session *s)
 		    "was lost");
 		return false;
 	}
-	if (gw_worker_stopping(s->w) && !s->skip_to_sync &&
-	    s->txn == GW_TXN_IDLE &&
+	*idle = !s->skip_to_sync && s->txn == GW_TXN_IDLE &&
+		(type == WIRE_QUERY || type == WIRE_SYNC);
+	if (gw_worker_stopping(s->w) &&
 	    (type == WIRE_QUERY || type == WIRE_SYNC)) {
 		stopped(s);
 		return false;
@@ -278,10 +298,11 @@ session_fiber(void *arg)
 {
 	struct start *st = arg;
 	struct gw_session *s = session_new(st->w, st->stream);
+	bool idle = true;
 
 	arena_free(st->arena);
 	if (gw_session_startup(s))
-		while (turn(s))
+		while (turn(s, &idle))
 			;
 	session_close(s);
 }

@@ -16,7 +16,6 @@ gw_session_prepare(struct gw_session *s, const struct sql_env *env,
 		gw_stmt_begin(&binding, s->w, &s->ops, p->catalog,
 		    gw_settings_derived(s->settings)->statement_timeout_us);
 		s->stmt = &binding;
-		gw_cancel_busy(s->cancel, true);
 	}
 	e = sql_prepare(p->arena, &with_functions, st->stmt, st->given,
 	    st->n_given, &p->prepared);
@@ -24,7 +23,6 @@ gw_session_prepare(struct gw_session *s, const struct sql_env *env,
 		if (!e && gw_stmt_cancelled(&binding))
 			e = gw_stmt_check(&binding, p->arena);
 		s->stmt = NULL;
-		gw_cancel_busy(s->cancel, false);
 		fiber_uncancel(s->fiber);
 	}
 	return e;

@@ -44,8 +44,6 @@ gw_session_parse(struct gw_session *s, struct arena *a, struct str text,
 	p.arena = arena_new(NULL, "long statement");
 	arena_limit(p.arena, gw_worker_session_memory(s->w));
 	arena_spill(p.arena, &s->w->conf->spill);
-	if (idle)
-		gw_cancel_busy(s->cancel, true);
 	fiber_compute(s->world, parse_run, &p);
 	arena_adopt(a, p.arena);
 	*stmts = p.stmts;
@@ -53,10 +51,8 @@ gw_session_parse(struct gw_session *s, struct arena *a, struct str text,
 	if (idle && fiber_cancelled(s->fiber) && !p.e)
 		p.e = ERR(a, ERRCODE_QUERY_CANCELED,
 		    "canceling statement due to user request");
-	if (idle) {
-		gw_cancel_busy(s->cancel, false);
+	if (idle)
 		fiber_uncancel(s->fiber);
-	}
 	return p.e;
 }
 

@@ -115,14 +115,14 @@ gw_worker_left(struct gw_worker *w)
 	ASSERT(w->sessions > 0);
 	w->sessions--;
 	metric_move(M_GW_SESSIONS, -1);
-	if (w->stopping && !w->sessions && w->drained)
+	if (w->draining && !w->sessions && w->drained)
 		w->drained(w);
 }
 
 struct err *
 gw_worker_admit(struct gw_worker *w, struct arena *a, uint64_t deadline_us)
 {
-	if (w->stopping)
+	if (w->stopping || w->draining)
 		return ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
 		    "the database system is shutting down");
 	if (w->sessions > w->conf->sessions_max ||
@@ -179,7 +179,7 @@ struct gw_cancel {
 	struct arena *arena;
 	struct fiber *fiber;
 	uint32_t pid, secret;
-	bool busy;
+	bool idle;
 };
 
 static struct gw_cancel *
@@ -228,9 +228,9 @@ gw_cancel_remove(struct gw_worker *w, struct gw_cancel *c)
 }
 
 void
-gw_cancel_busy(struct gw_cancel *c, bool busy)
+gw_cancel_idle(struct gw_cancel *c, bool idle)
 {
-	c->busy = busy;
+	c->idle = idle;
 }
 
 void
@@ -264,15 +264,17 @@ cancel_some(struct gw_worker *w, bool busy_too)
 	{
 		struct gw_cancel *c = LIST_ENTRY(n, struct gw_cancel, link);
 
-		if (busy_too || !c->busy)
+		if (busy_too || c->idle)
 			fiber_cancel(c->fiber);
 	}
 }
 
 void
-gw_worker_drain(struct gw_worker *w)
+gw_worker_drain(struct gw_worker *w, bool on)
 {
-	w->stopping = true;
+	w->draining = on;
+	if (!on)
+		return;
 	cancel_some(w, false);
 	if (!w->sessions && w->drained)
 		w->drained(w);
@@ -281,5 +283,6 @@ gw_worker_drain(struct gw_worker *w)
 void
 gw_worker_cancel_all(struct gw_worker *w)
 {
+	w->stopping = true;
 	cancel_some(w, true);
 }

@@ -19,9 +19,10 @@ struct gw_conf {
 	uint64_t answer_us; /* how long a send may stay without an answer before
 			     * the next one; doubles */
 	size_t row_size_max;
-	uint32_t sessions_max; /* of one worker */
-	size_t session_memory; /* cap of a session's arena */
-	struct spill spill;    /* of the writes of a transaction */
+	uint32_t sessions_max;            /* of one worker */
+	size_t session_memory;            /* cap of a session's arena */
+	struct spill spill;               /* of the writes of a transaction */
+	const struct gw_proxies *proxies; /* may be NULL */
 	bool trust_local;      /* no password on loopback and unix sockets */
 	size_t page_bytes;     /* of one scan page of one node */
 	size_t insert_batch;   /* rows that COPY and INSERT gather */
@@ -50,7 +51,8 @@ struct gw_worker {
 	uint32_t n_pids;       /* handed out so far */
 	struct list cancels;   /* struct gw_cancel */
 	uint32_t sessions;     /* connections being served */
-	bool stopping;         /* take no new work; sessions end */
+	bool draining;         /* sessions end between transactions */
+	bool stopping;         /* sessions end, also in a transaction */
 	char secret[33];       /* see gw_worker_secret */
 
 	/* Services that span gateways. The first session starts them, and sets
@@ -68,7 +70,7 @@ struct gw_worker {
 	void (*forward_cancel)(
 	    struct gw_worker *w, uint32_t pid, uint32_t secret);
 	void *forward_arg;
-	/* The last session of a stopping worker ended. */
+	/* A draining worker has no session left. */
 	void (*drained)(struct gw_worker *w);
 	/* What this program was started with, for SHOW; may be NULL. */
 	const struct conf *settings;
@@ -114,9 +116,9 @@ struct gw_cancel;
 struct gw_cancel *gw_cancel_add(
     struct gw_worker *w, struct fiber *f, uint32_t *pid, uint32_t *secret);
 void gw_cancel_remove(struct gw_worker *w, struct gw_cancel *c);
-/* A statement runs (from its first message to its end): a stopping worker lets
- * it. Not busy, it wakes the session, which finds gw_worker_stopping. */
-void gw_cancel_busy(struct gw_cancel *c, bool busy);
+/* Marks a session that waits for its next transaction. Draining wakes only
+ * such sessions. */
+void gw_cancel_idle(struct gw_cancel *c, bool idle);
 /* From a CancelRequest, of any worker: finds the session and cancels its
  * fiber; a wrong secret does nothing. */
 void gw_cancel_request(struct gw_worker *w, uint32_t pid, uint32_t secret);
@@ -125,9 +127,10 @@ void gw_cancel_here(struct gw_worker *w, uint32_t pid, uint32_t secret);
 
 /* ---- stopping ---- */
 
-/* Idle sessions end now, others after their statement. */
-void gw_worker_drain(struct gw_worker *w);
-/* Cancels what still runs. */
+/* While on, the worker refuses new sessions. Idle sessions end at once, and the
+ * others when their transaction ends. */
+void gw_worker_drain(struct gw_worker *w, bool on);
+/* Cancels the running statements and ends all sessions. */
 void gw_worker_cancel_all(struct gw_worker *w);
 
 #endif

@@ -91,6 +91,7 @@ struct sql_row_key {
 	uint32_t at;
 };
 
+struct sql_need;
 struct sql_plan;
 
 struct sql_prepared {
@@ -118,6 +119,8 @@ struct sql_prepared {
 	uint32_t n_row_keys;
 	struct sql_plan *plan;
 	struct expr **pins; /* of BEGIN ATOMIC PARTITION */
+	/* The privileges that each execution requires (bind/privilege.h). */
+	const struct sql_need *needs;
 };
 
 /* `given` are the client's parameter types (0 = infer). The prepared statement

@@ -60,6 +60,8 @@ enum sql_stmt_kind {
 	SQL_STMT_DO,
 	SQL_STMT_CREATE_FUNCTION,
 	SQL_STMT_DROP_FUNCTION,
+	SQL_STMT_GRANT, /* on objects; REVOKE and ALTER DEFAULT PRIVILEGES too
+			 */
 	/* the project's own */
 	SQL_STMT_USE,
 	SQL_STMT_SHOW_LIST, /* SHOW TABLES, INDEXES, CLUSTER, DATABASES */
@@ -342,6 +344,7 @@ struct sql_stmt {
 		struct sql_reindex reindex;
 		struct sql_extension extension;
 		struct sql_routine *routine; /* ast_routine.h */
+		struct sql_grant *grant;     /* ast_grant.h */
 		struct sql_notify notify;    /* LISTEN, UNLISTEN too */
 		const char *use;             /* database */
 		enum sql_show_list show_list;

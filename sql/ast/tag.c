@@ -1,4 +1,4 @@
-#include "sql/ast/ast.h"
+#include "sql/ast/ast_grant.h"
 
 static const char *const tags[] = {
     [SQL_STMT_SELECT] = "SELECT",
@@ -136,6 +136,10 @@ sql_tag(const struct sql_stmt *s)
 	case SQL_STMT_EXTENSION:
 		return s->u.extension.update ? "ALTER EXTENSION"
 					     : "CREATE EXTENSION";
+	case SQL_STMT_GRANT:
+		if (s->u.grant->target == SQL_GRANT_DEFAULTS)
+			return "ALTER DEFAULT PRIVILEGES";
+		return s->u.grant->revoke ? "REVOKE" : "GRANT";
 	case SQL_STMT_UNSUPPORTED:
 		return s->u.unsupported.feature;
 	default:

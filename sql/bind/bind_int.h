@@ -155,6 +155,10 @@ struct sql_bind {
 	struct sql_new_column *new_columns;
 	const char *locks; /* "FOR UPDATE": the first that is about a table */
 	struct map *literals; /* see literal.h; NULL: none are noted */
+	/* The privileges required so far (privilege.h), and the role that needs
+	 * them at this place: a view's owner, or 0 for the current role. */
+	struct sql_need *needs, *last_need;
+	uint32_t definer;
 };
 
 /* Where an expression stands. */

@@ -105,6 +105,7 @@ struct sql_rel {
 	enum sql_row_lock lock;
 	enum sql_row_wait lock_wait;
 	uint32_t lock_pos;
+	struct sql_need *need; /* of a table or view that is named; else NULL */
 };
 
 enum sql_join_kind {

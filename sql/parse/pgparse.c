@@ -6,6 +6,7 @@
  *   pgparse_query.inc  SELECT
  *   pgparse_change.inc INSERT, UPDATE, DELETE, MERGE
  *   pgparse_ddl.inc    CREATE, ALTER, DROP
+ *   pgparse_grant.inc  privileges on objects
  *   pgparse_routine.inc DO and functions
  *   pgparse_stmt.inc   everything else, and which statement goes where
  *
@@ -14,6 +15,7 @@
  * C stack (a gateway's fibers have little) than a flat one. */
 #include "sql/parse/pgparse.h"
 #include "base/stack.h"
+#include "sql/ast/ast_grant.h"
 #include "sql/ast/ast_routine.h"
 #include "sql/parse/lex.h"
 #include "sql/parse/parse.h"
@@ -73,6 +75,7 @@ extern void pg_query_free_error(PgQueryError *error);
 #include "sql/parse/pgparse_query.inc"
 /* After the queries, which it uses. */
 #include "sql/parse/pgparse_change.inc"
+#include "sql/parse/pgparse_grant.inc"
 #include "sql/parse/pgparse_routine.inc"
 #include "sql/parse/pgparse_stmt.inc"
 

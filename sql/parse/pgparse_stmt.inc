@@ -301,9 +301,7 @@ static const struct {
     {T_AlterStatsStmt, "ALTER STATISTICS"},
     {T_RuleStmt, "CREATE RULE"},
     {T_SecLabelStmt, "SECURITY LABEL"},
-    {T_GrantStmt, "GRANT"},
     {T_GrantRoleStmt, "GRANT ROLE"},
-    {T_AlterDefaultPrivilegesStmt, "ALTER DEFAULT PRIVILEGES"},
     {T_DropOwnedStmt, "DROP OWNED"},
     {T_ReassignOwnedStmt, "REASSIGN OWNED"},
     {T_AlterDatabaseRefreshCollStmt, "ALTER DATABASE"},
@@ -324,10 +322,6 @@ refuse_stmt(struct conv *c, const Node *n)
 	if (IsA(n, DefineStmt)) {
 		refuse(c, -1,
 		    feature_of(c, "CREATE", ((const DefineStmt *)n)->kind));
-		return;
-	}
-	if (IsA(n, GrantStmt) && !((const GrantStmt *)n)->is_grant) {
-		refuse(c, -1, "REVOKE");
 		return;
 	}
 	if (IsA(n, GrantRoleStmt) && !((const GrantRoleStmt *)n)->is_grant) {
@@ -695,7 +689,8 @@ convert_view_or_type(struct conv *c, const Node *n, struct sql_stmt *s)
 static void
 convert_stmt(struct conv *c, const Node *n, struct sql_stmt *s)
 {
-	if (convert_table_as(c, n, s) || convert_view_or_type(c, n, s))
+	if (convert_table_as(c, n, s) || convert_view_or_type(c, n, s) ||
+	    convert_grant(c, n, s))
 		return;
 	if (!convert_query(c, n, s) && !convert_session(c, n, s) &&
 	    !convert_cursor(c, n, s) && !convert_table(c, n, s) &&

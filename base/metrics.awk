@@ -7,6 +7,14 @@ sub(/^METRIC\([A-Z0-9_]+, /, "") {
 	sub(/"\)$/, "")
 	at = match($0, /", "/)
 	name = substr($0, 1, at - 1)
-	gsub(/\\"/, "\"", name)
+	if (kind == "value" || kind == "info" || kind == "peak")
+		kind = "gauge"
+	else if (kind == "by member")
+		kind = "gauge, by member"
+	else if (kind == "by class")
+		kind = "counter, by class"
+	if (substr($0, at + 4) == "")
+		next
+	sub(/[{].*/, "", name)
 	printf ".TP\n\\fB%s\\fR (%s)\n%s.\n", name, kind, substr($0, at + 4)
 }

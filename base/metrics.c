@@ -11,13 +11,34 @@
 #define HIST_BOUNDS 27
 #define HIST_SUM    (HIST_BOUNDS + 1)
 
-enum kind { COUNTER, GAUGE, PEAK, HISTOGRAM, BY_MEMBER };
+/* The SQLSTATE classes of errors. PL/pgSQL can raise any code: the last entry
+ * counts those of other classes. */
+static const char *const classes[] = {"08", "0A", "21", "22", "23", "24", "25",
+    "26", "28", "2B", "2D", "2F", "34", "39", "3B", "3D", "3F", "40", "42",
+    "44", "53", "54", "55", "57", "58", "F0", "P0", "XX", "other"};
+#define CLASSES (sizeof classes / sizeof *classes)
+
+/* Gauges that are set in milliseconds and shown in seconds, with the names
+ * under which they were first released. */
+static const struct {
+	enum metric metric;
+	const char *name;
+} in_milliseconds[] = {
+    {M_NODE_LAG_TIME, "skaidb_node_member_lag_milliseconds"},
+    {M_NODE_GROUP_AGE, "skaidb_node_group_age_milliseconds"},
+};
+#define RENAMED (sizeof in_milliseconds / sizeof *in_milliseconds)
+
+enum kind { COUNTER, GAUGE, PEAK, VALUE, HISTOGRAM, BY_MEMBER, BY_CLASS, INFO };
 
 #define SLOTS_COUNTER   1
 #define SLOTS_GAUGE     1
 #define SLOTS_PEAK      1
 #define SLOTS_HISTOGRAM (HIST_SUM + 1)
 #define SLOTS_BY_MEMBER 1 /* unused */
+#define SLOTS_VALUE     1
+#define SLOTS_BY_CLASS  CLASSES
+#define SLOTS_INFO      1 /* unused */
 
 enum {
 #define METRIC(id, kind, name, help)                                           \
@@ -29,11 +50,12 @@ enum {
 
 static const struct {
 	enum kind kind;
-	unsigned at;
+	unsigned at, slots;
 	const char *name;
 	const char *help;
 } defs[METRIC_COUNT] = {
-#define METRIC(id, kind, name, help) [id] = {kind, AT_##id, name, help},
+#define METRIC(id, kind, name, help)                                           \
+	[id] = {kind, AT_##id, SLOTS_##kind, name, help},
 #include "base/metrics.def"
 #undef METRIC
 };
@@ -48,7 +70,7 @@ struct metric_block {
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct metric_block *blocks; /* of living threads */
-static struct metric_block dead;    /* counters of ended ones */
+static struct metric_block dead;    /* counters of ended ones, and each VALUE */
 /* What is known of members: few, and set now and then, so one lock does. */
 #define BY_MEMBER_MAX 4096u
 static struct by_member {
@@ -93,13 +115,13 @@ retire(void *arg)
 	if (*at)
 		*at = b->next;
 	for (int m = 0; m < METRIC_COUNT; m++) {
-		unsigned n = defs[m].kind == HISTOGRAM ? SLOTS_HISTOGRAM : 1;
-
-		for (unsigned i = defs[m].at; i < defs[m].at + n; i++)
-			if (defs[m].kind != GAUGE)
-				put(&dead, i,
-				    merge(get(&dead, i), get(b, i),
-					defs[m].kind == PEAK));
+		if (defs[m].kind == GAUGE || defs[m].kind == VALUE)
+			continue;
+		for (unsigned i = defs[m].at; i < defs[m].at + defs[m].slots;
+		     i++)
+			put(&dead, i,
+			    merge(get(&dead, i), get(b, i),
+				defs[m].kind == PEAK));
 	}
 	pthread_mutex_unlock(&lock);
 	b->registered = false;
@@ -146,7 +168,7 @@ metric_add(enum metric m, uint64_t n)
 void
 metric_set(enum metric m, int64_t v)
 {
-	put(block(), defs[m].at, (uint64_t)v);
+	put(defs[m].kind == VALUE ? &dead : block(), defs[m].at, (uint64_t)v);
 }
 
 void
@@ -179,6 +201,18 @@ metric_set_member(enum metric m, uint32_t member, int64_t v)
 	if (x)
 		*x = (struct by_member){m, member, v};
 	pthread_mutex_unlock(&lock);
+}
+
+void
+metric_count_sqlstate(enum metric m, const char *sqlstate)
+{
+	struct metric_block *b = block();
+	unsigned i = 0;
+
+	ASSERT(defs[m].kind == BY_CLASS);
+	while (i < CLASSES - 1 && strncmp(sqlstate, classes[i], 2) != 0)
+		i++;
+	put(b, defs[m].at + i, get(b, defs[m].at + i) + 1);
 }
 
 void
@@ -215,35 +249,20 @@ sum(unsigned at, bool peak)
 	return total;
 }
 
-static uint64_t
-histogram_count(const uint64_t *slots)
-{
-	uint64_t n = 0;
-
-	for (unsigned i = 0; i <= HIST_BOUNDS; i++)
-		n += slots[i];
-	return n;
-}
-
-static void
-read_slots(enum metric m, uint64_t *slots)
-{
-	unsigned n = defs[m].kind == HISTOGRAM ? SLOTS_HISTOGRAM : 1;
-
-	for (unsigned i = 0; i < n; i++)
-		slots[i] = sum(defs[m].at + i, defs[m].kind == PEAK);
-}
-
 uint64_t
 metric_total(enum metric m)
 {
-	uint64_t slots[SLOTS_HISTOGRAM];
+	unsigned n = defs[m].kind == HISTOGRAM ? HIST_SUM : defs[m].slots;
+	uint64_t total = 0;
 
 	pthread_mutex_lock(&lock);
-	read_slots(m, slots);
+	for (unsigned i = 0; i < n; i++)
+		total += sum(defs[m].at + i, defs[m].kind == PEAK);
 	pthread_mutex_unlock(&lock);
-	return defs[m].kind == HISTOGRAM ? histogram_count(slots) : slots[0];
+	return total;
 }
+
+/* ---- printing, under the lock ---- */
 
 /* A name may carry labels: foo_total{kind="a"}. */
 static struct str
@@ -255,64 +274,137 @@ bare(const char *name)
 static void
 print_head(struct buf *out, enum metric m)
 {
-	static const char *const types[] = {
-	    "counter", "gauge", "gauge", "histogram", "gauge"};
 	struct str name = bare(defs[m].name);
+	enum kind k = defs[m].kind;
 
 	if (m > 0 && str_eq(name, bare(defs[m - 1].name)))
 		return;
 	buf_printf(out, "# HELP %.*s %s\n# TYPE %.*s %s\n", STR_FMT(name),
-	    defs[m].help, STR_FMT(name), types[defs[m].kind]);
+	    defs[m].help, STR_FMT(name),
+	    k == COUNTER || k == BY_CLASS ? "counter"
+	    : k == HISTOGRAM              ? "histogram"
+					  : "gauge");
 }
 
 static void
-print_members(struct buf *out, enum metric m)
+print_value(struct buf *out, int64_t v, bool thousandths)
 {
+	if (thousandths)
+		buf_printf(out, " %.3f\n", (double)v / 1000);
+	else
+		buf_printf(out, " %" PRId64 "\n", v);
+}
+
+static void
+print_gauge(struct buf *out, enum metric m, const char *name, bool thousandths)
+{
+	if (defs[m].kind != BY_MEMBER) {
+		buf_printf(out, "%s", name);
+		print_value(out, (int64_t)sum(defs[m].at, false), thousandths);
+		return;
+	}
 	for (uint32_t i = 0; i < n_by_member; i++) {
-		if (by_member[i].metric == m)
-			buf_printf(out, "%s{member=\"%u\"} %" PRId64 "\n",
-			    defs[m].name, by_member[i].member,
-			    by_member[i].value);
+		if (by_member[i].metric != m)
+			continue;
+		buf_printf(out, "%s{member=\"%u\"}", name, by_member[i].member);
+		print_value(out, by_member[i].value, thousandths);
 	}
 }
 
 static void
-print_histogram(struct buf *out, const char *name, const uint64_t *slots)
+print_histogram(struct buf *out, enum metric m)
 {
+	struct str name = bare(defs[m].name);
+	const char *labels = defs[m].name + name.len;
 	uint64_t n = 0;
 
-	for (unsigned i = 0; i < HIST_BOUNDS; i++) {
-		n += slots[i];
-		buf_printf(out, "%s_bucket{le=\"%.6f\"} %" PRIu64 "\n", name,
-		    (double)(UINT64_C(1) << i) / 1e6, n);
+	for (unsigned i = 0; i <= HIST_BOUNDS; i++) {
+		n += sum(defs[m].at + i, false);
+		buf_printf(out, "%.*s_bucket{", STR_FMT(name));
+		if (*labels)
+			buf_printf(
+			    out, "%.*s,", (int)strlen(labels) - 2, labels + 1);
+		if (i < HIST_BOUNDS)
+			buf_printf(out, "le=\"%.6f\"",
+			    (double)(UINT64_C(1) << i) / 1e6);
+		else
+			buf_printf(out, "le=\"+Inf\"");
+		buf_printf(out, "} %" PRIu64 "\n", n);
 	}
-	n += slots[HIST_BOUNDS];
-	buf_printf(out, "%s_bucket{le=\"+Inf\"} %" PRIu64 "\n", name, n);
-	buf_printf(out, "%s_sum %.6f\n%s_count %" PRIu64 "\n", name,
-	    (double)slots[HIST_SUM] / 1e6, name, n);
+	buf_printf(out, "%.*s_sum%s %.6f\n", STR_FMT(name), labels,
+	    (double)sum(defs[m].at + HIST_SUM, false) / 1e6);
+	buf_printf(out, "%.*s_count%s %" PRIu64 "\n", STR_FMT(name), labels, n);
+}
+
+static bool
+is_in_milliseconds(enum metric m)
+{
+	for (size_t i = 0; i < RENAMED; i++)
+		if (in_milliseconds[i].metric == m)
+			return true;
+	return false;
+}
+
+static void
+print_metric(struct buf *out, enum metric m)
+{
+	const char *name = defs[m].name;
+
+	print_head(out, m);
+	switch (defs[m].kind) {
+	case COUNTER:
+	case PEAK:
+		buf_printf(out, "%s %" PRIu64 "\n", name,
+		    sum(defs[m].at, defs[m].kind == PEAK));
+		break;
+	case GAUGE:
+	case VALUE:
+	case BY_MEMBER:
+		print_gauge(out, m, name, is_in_milliseconds(m));
+		break;
+	case HISTOGRAM:
+		print_histogram(out, m);
+		break;
+	case BY_CLASS:
+		for (unsigned i = 0; i < CLASSES; i++)
+			buf_printf(out, "%s{class=\"%s\"} %" PRIu64 "\n", name,
+			    classes[i], sum(defs[m].at + i, false));
+		break;
+	case INFO:
+		buf_printf(
+		    out, "%s{version=\"%s\"} 1\n", name, PACKAGE_VERSION);
+		break;
+	}
+}
+
+static void
+print_all(struct buf *out, bool deprecated)
+{
+	pthread_mutex_lock(&lock);
+	for (int i = 0; i < METRIC_COUNT; i++)
+		print_metric(out, (enum metric)i);
+	for (size_t i = 0; deprecated && i < RENAMED; i++) {
+		enum metric m = in_milliseconds[i].metric;
+		const char *name = in_milliseconds[i].name;
+
+		buf_printf(out,
+		    "# HELP %s Replication lag in milliseconds; deprecated, "
+		    "use %s\n"
+		    "# TYPE %s gauge\n",
+		    name, defs[m].name, name);
+		print_gauge(out, m, name, false);
+	}
+	pthread_mutex_unlock(&lock);
 }
 
 void
 metrics_print(struct buf *out)
 {
-	uint64_t slots[SLOTS_HISTOGRAM];
+	print_all(out, false);
+}
 
-	pthread_mutex_lock(&lock);
-	for (int i = 0; i < METRIC_COUNT; i++) {
-		enum metric m = (enum metric)i;
-
-		read_slots(m, slots);
-		print_head(out, m);
-		if (defs[m].kind == HISTOGRAM)
-			print_histogram(out, defs[m].name, slots);
-		else if (defs[m].kind == BY_MEMBER)
-			print_members(out, m);
-		else if (defs[m].kind == GAUGE)
-			buf_printf(out, "%s %" PRId64 "\n", defs[m].name,
-			    (int64_t)slots[0]);
-		else
-			buf_printf(
-			    out, "%s %" PRIu64 "\n", defs[m].name, slots[0]);
-	}
-	pthread_mutex_unlock(&lock);
+void
+metrics_print_with_deprecated(struct buf *out)
+{
+	print_all(out, true);
 }

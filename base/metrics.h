@@ -15,12 +15,15 @@ enum metric {
 
 void metric_add(enum metric m, uint64_t n);
 #define metric_inc(m) metric_add((m), 1)
-void metric_set(enum metric m, int64_t v);  /* gauge of this thread */
+/* GAUGE: sets this thread's share. VALUE: sets it for the process. */
+void metric_set(enum metric m, int64_t v);
 void metric_move(enum metric m, int64_t d); /* gauge up or down */
 /* Histogram of microseconds: powers of two from 1 us to 64 s. */
 void metric_time(enum metric m, uint64_t us);
 /* BY_MEMBER: the value of one member, of the whole process. */
 void metric_set_member(enum metric m, uint32_t member, int64_t v);
+/* BY_CLASS: counts one error with this SQLSTATE. */
+void metric_count_sqlstate(enum metric m, const char *sqlstate);
 /* PEAK: raises the highest value seen. */
 void metric_peak(enum metric m, uint64_t v);
 /* Sum over threads (PEAK: the highest; HISTOGRAM: how many values; BY_MEMBER:
@@ -28,5 +31,8 @@ void metric_peak(enum metric m, uint64_t v);
 uint64_t metric_total(enum metric m);
 /* Prometheus text format 0.0.4. */
 void metrics_print(struct buf *out);
+/* The same, followed by the former names of renamed metrics. These break
+ * Prometheus's naming rules, so `promtool check metrics` objects to them. */
+void metrics_print_with_deprecated(struct buf *out);
 
 #endif

@@ -227,6 +227,7 @@ st_facts_measure(struct st_node *n)
 		metric_set_member(
 		    M_NODE_LAG_TIME, m->member, (int64_t)(m->lag_us / 1000));
 	}
+	metric_set(M_NODE_MEMBERS, count + 1);
 	metric_set(M_NODE_MEMBERS_ALIVE, alive);
 	metric_set(M_NODE_GROUP_AGE, (int64_t)(age_us / 1000));
 	metric_set(M_NODE_GROUPS_HELD, st_facts_held(n));

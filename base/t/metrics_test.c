@@ -77,7 +77,7 @@ the_text_is_prometheus(void)
 	metrics_print(&b);
 	metric_set(M_FIBERS, 0);
 	text = buf_cstr(&b);
-	CHECK(has(text, "# HELP skaidb_net_frames_in_total Node frames"));
+	CHECK(has(text, "# HELP skaidb_net_frames_in_total Cluster protocol"));
 	CHECK(has(text, "# TYPE skaidb_net_frames_in_total counter\n"
 			"skaidb_net_frames_in_total 3\n"));
 	CHECK(has(text, "# TYPE skaidb_fibers gauge\nskaidb_fibers -2\n"));
@@ -112,10 +112,58 @@ members_have_a_line_each(void)
 	arena_free(a);
 }
 
+static void
+set_value(void *arg)
+{
+	metric_set(M_TLS_CERT_EXPIRY, *(int64_t *)arg);
+}
+
+static void
+a_value_belongs_to_the_process(void)
+{
+	int64_t v = 9;
+	void *thread;
+
+	metric_set(M_TLS_CERT_EXPIRY, 5);
+	world_real_thread("other", set_value, &v, &thread);
+	world_real_join(thread);
+	CHECK(metric_total(M_TLS_CERT_EXPIRY) == 9);
+}
+
+static void
+labels_and_former_names(void)
+{
+	struct arena *a = arena_new(NULL, "t");
+	const char *text;
+	struct buf b;
+
+	metric_time(M_GW_INSERT_TIME, 2);
+	metric_count_sqlstate(M_GW_ERRORS, "42P01");
+	metric_count_sqlstate(M_GW_ERRORS, "ZZ123");
+	metric_set(M_NODE_GROUP_AGE, 1500);
+	metric_set_member(M_NODE_LAG_TIME, 2, 25);
+	buf_init(&b, a);
+	metrics_print_with_deprecated(&b);
+	text = buf_cstr(&b);
+	CHECK(
+	    has(text, "_seconds_bucket{kind=\"insert\",le=\"0.000002\"} 1\n"));
+	CHECK(has(text, "_seconds_count{kind=\"insert\"} 1\n"));
+	CHECK(has(text, "_errors_total{class=\"42\"} 1\n"));
+	CHECK(has(text, "_errors_total{class=\"other\"} 1\n"));
+	CHECK(metric_total(M_GW_ERRORS) == 2);
+	CHECK(has(text, "\nskaidb_node_group_age_seconds 1.500\n"));
+	CHECK(has(text, "\nskaidb_node_group_age_milliseconds 1500\n"));
+	CHECK(has(text, "_lag_seconds{member=\"2\"} 0.025\n"));
+	CHECK(has(text, "_lag_milliseconds{member=\"2\"} 25\n"));
+	arena_free(a);
+}
+
 /* The first needs counters at zero. */
 CU_MAIN("metrics", {"the_text_is_prometheus", the_text_is_prometheus},
     {"counters_add_up", counters_add_up},
     {"an_ended_thread_leaves_counts_but_no_gauges",
 	an_ended_thread_leaves_counts_but_no_gauges},
+    {"a_value_belongs_to_the_process", a_value_belongs_to_the_process},
+    {"labels_and_former_names", labels_and_former_names},
     {"gauges_move_both_ways", gauges_move_both_ways},
     {"members_have_a_line_each", members_have_a_line_each})

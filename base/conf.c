@@ -376,6 +376,15 @@ conf_load(struct arena *a, const char *program, const struct conf_item *items,
 	return NULL;
 }
 
+bool
+conf_is_secret(const char *name)
+{
+	struct str all = str_c(name), end = STR("password");
+
+	return all.len >= end.len &&
+	       str_eq(str_skip(all, all.len - end.len), end);
+}
+
 enum conf_action
 conf_action(const struct conf *c)
 {

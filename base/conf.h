@@ -42,6 +42,10 @@ void conf_show(const struct conf *c, enum conf_action action);
 /* On standard output, so that man(7) takes none of it for a macro. */
 void conf_manual_text(const char *s);
 
+/* True for a setting whose value must never be shown: its name ends in
+ * "password". */
+bool conf_is_secret(const char *name);
+
 /* The name must be in the table with the right kind. */
 const char *conf_text(const struct conf *c, const char *name);
 int64_t conf_int(const struct conf *c, const char *name);

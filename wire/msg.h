@@ -129,7 +129,10 @@ struct wire_column {
 };
 
 void wire_auth_ok(struct buf *b);
+void wire_auth_cleartext(struct buf *b);
 void wire_auth_sasl(struct buf *b);
+/* Also offers SCRAM-SHA-256-PLUS. */
+void wire_auth_sasl_plus(struct buf *b);
 void wire_auth_sasl_continue(struct buf *b, struct str data);
 void wire_auth_sasl_final(struct buf *b, struct str data);
 /* What is spoken instead of the newer protocol asked for, and the options that

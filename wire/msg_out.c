@@ -85,6 +85,18 @@ wire_auth_sasl(struct buf *b)
 }
 
 void
+wire_auth_sasl_plus(struct buf *b)
+{
+	auth(b, 10, STR("SCRAM-SHA-256-PLUS\0SCRAM-SHA-256\0\0"));
+}
+
+void
+wire_auth_cleartext(struct buf *b)
+{
+	auth(b, 3, STR_NONE);
+}
+
+void
 wire_auth_sasl_continue(struct buf *b, struct str data)
 {
 	auth(b, 11, data);

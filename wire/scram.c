@@ -1,15 +1,11 @@
 #include "wire/scram.h"
 
 #include <openssl/crypto.h>
-#include <openssl/evp.h>
-#include <openssl/hmac.h>
 #include <openssl/sha.h>
-#include <unicode/usprep.h>
-#include <unicode/ustring.h>
 
 #include "base/buf.h"
 
-#define KEY SHA256_DIGEST_LENGTH
+#define KEY VERIFIER_KEY
 
 struct wire_scram {
 	struct arena *arena;
@@ -22,148 +18,16 @@ struct wire_scram {
 	struct str our_nonce;
 	struct str first_bare; /* client-first-message-bare */
 	struct str server_first;
-	struct str gs2; /* client's gs2-header */
+	struct str gs2;     /* client's gs2-header */
+	struct str offered; /* the channel's binding data, or empty */
+	bool bound;         /* the client chose SCRAM-SHA-256-PLUS */
 };
-
-static struct str
-base64(struct arena *a, const void *p, size_t n)
-{
-	char *out = arena_alloc(a, (n + 2) / 3 * 4 + 1);
-	int len = EVP_EncodeBlock((unsigned char *)out, p, (int)n);
-
-	return str_of(out, (size_t)len);
-}
-
-/* Exactly `want` bytes, or false. */
-static bool
-unbase64(struct str s, uint8_t *out, size_t want)
-{
-	uint8_t tmp[96];
-	size_t pad = 0;
-	int n;
-
-	if (s.len % 4 || s.len > 128 || !s.len)
-		return false;
-	while (pad < 2 && s.p[s.len - 1 - pad] == '=')
-		pad++;
-	n = EVP_DecodeBlock(tmp, (const unsigned char *)s.p, (int)s.len);
-	if (n < 0 || (size_t)n - pad != want)
-		return false;
-	memcpy(out, tmp, want);
-	return true;
-}
-
-static bool
-hmac(const uint8_t *key, struct str data, uint8_t out[KEY])
-{
-	unsigned len = KEY;
-
-	return HMAC(EVP_sha256(), key, KEY, (const uint8_t *)data.p, data.len,
-		   out, &len) != NULL;
-}
-
-/* Up to `end`, which is skipped; false when it does not come. */
-static bool
-take_until(struct str *rest, char end, struct str *out)
-{
-	const char *at = rest->len ? memchr(rest->p, end, rest->len) : NULL;
-
-	if (!at)
-		return false;
-	*out = str_of(rest->p, (size_t)(at - rest->p));
-	*rest = str_skip(*rest, out->len + 1);
-	return true;
-}
-
-static bool
-derive(struct str password, const uint8_t *salt, size_t n_salt, int iterations,
-    uint8_t stored[KEY], uint8_t server[KEY])
-{
-	uint8_t salted[KEY], client[KEY];
-	bool ok =
-	    PKCS5_PBKDF2_HMAC(password.p, (int)password.len, salt, (int)n_salt,
-		iterations, EVP_sha256(), KEY, salted) == 1 &&
-	    hmac(salted, STR("Client Key"), client) &&
-	    hmac(salted, STR("Server Key"), server);
-
-	if (ok)
-		SHA256(client, KEY, stored);
-	OPENSSL_cleanse(salted, KEY);
-	OPENSSL_cleanse(client, KEY);
-	return ok;
-}
-
-static bool
-ascii(struct str s)
-{
-	for (size_t i = 0; i < s.len; i++)
-		if (s.p[i] & 0x80)
-			return false;
-	return true;
-}
-
-/* SASLprep (RFC 4013): the one form of a password that can be typed in several.
- * Clients do the same, and take the password as it is when that fails. */
-static struct str
-prepared(struct arena *a, struct str password)
-{
-	int32_t cap = (int32_t)password.len * 6 + 1; /* U+FDFA */
-	UChar *in = NEW_N(a, UChar, password.len + 1);
-	UChar *out = NEW_N(a, UChar, (size_t)cap);
-	char *utf8 = arena_alloc(a, (size_t)cap * 3);
-	UErrorCode e = U_ZERO_ERROR;
-	UStringPrepProfile *profile;
-	int32_t n = 0;
-
-	if (ascii(password))
-		return password;
-	profile = usprep_openByType(USPREP_RFC4013_SASLPREP, &e);
-	(void)u_strFromUTF8(in, (int32_t)password.len + 1, &n, password.p,
-	    (int32_t)password.len, &e);
-	n = usprep_prepare(profile, in, n, out, cap, USPREP_DEFAULT, NULL, &e);
-	(void)u_strToUTF8(utf8, cap * 3, &n, out, n, &e);
-	usprep_close(profile);
-	return U_SUCCESS(e) && n ? str_of(utf8, (size_t)n) : password;
-}
 
 char *
 wire_scram_verifier(
     struct arena *a, struct str password, const uint8_t salt[WIRE_SCRAM_SALT])
 {
-	uint8_t stored[KEY], server[KEY];
-	struct str salt64, stored64, server64;
-
-	if (password.len > 4096 ||
-	    !derive(prepared(a, password), salt, WIRE_SCRAM_SALT,
-		WIRE_SCRAM_ITERATIONS, stored, server))
-		return NULL;
-	salt64 = base64(a, salt, WIRE_SCRAM_SALT);
-	stored64 = base64(a, stored, KEY);
-	server64 = base64(a, server, KEY);
-	return arena_printf(a, "SCRAM-SHA-256$%d:%.*s$%.*s:%.*s",
-	    WIRE_SCRAM_ITERATIONS, STR_FMT(salt64), STR_FMT(stored64),
-	    STR_FMT(server64));
-}
-
-struct verifier {
-	uint64_t iterations;
-	struct str salt64;
-	uint8_t stored[KEY];
-	uint8_t server[KEY];
-};
-
-static bool
-parse_verifier(struct str s, struct verifier *v)
-{
-	struct str scheme, iterations, stored;
-
-	return take_until(&s, '$', &scheme) &&
-	       str_eq(scheme, STR("SCRAM-SHA-256")) &&
-	       take_until(&s, ':', &iterations) &&
-	       str_u64(iterations, &v->iterations) && v->iterations > 0 &&
-	       v->iterations <= 10000000 && take_until(&s, '$', &v->salt64) &&
-	       v->salt64.len && take_until(&s, ':', &stored) &&
-	       unbase64(stored, v->stored, KEY) && unbase64(s, v->server, KEY);
+	return verifier_make(a, password, salt);
 }
 
 bool
@@ -171,7 +35,7 @@ wire_scram_is_verifier(struct str s)
 {
 	struct verifier v;
 
-	return parse_verifier(s, &v);
+	return verifier_parse(s, &v);
 }
 
 struct wire_scram *
@@ -182,19 +46,19 @@ wire_scram_new(struct arena *a, struct str verifier, struct str mock,
 	struct verifier v;
 
 	s->arena = a;
-	s->our_nonce = base64(a, nonce, WIRE_SCRAM_NONCE);
-	if (parse_verifier(verifier, &v)) {
-		s->iterations = (uint32_t)v.iterations;
+	s->our_nonce = verifier_base64(a, nonce, WIRE_SCRAM_NONCE);
+	if (verifier_parse(verifier, &v)) {
+		s->iterations = v.iterations;
 		s->salt64 = arena_str(a, v.salt64);
-		memcpy(s->stored_key, v.stored, KEY);
-		memcpy(s->server_key, v.server, KEY);
+		memcpy(s->stored_key, v.stored_key, KEY);
+		memcpy(s->server_key, v.server_key, KEY);
 	} else {
 		uint8_t salt[KEY];
 
 		SHA256((const uint8_t *)mock.p, mock.len, salt);
 		s->doomed = true;
 		s->iterations = WIRE_SCRAM_ITERATIONS;
-		s->salt64 = base64(a, salt, WIRE_SCRAM_SALT);
+		s->salt64 = verifier_base64(a, salt, WIRE_SCRAM_SALT);
 	}
 	return s;
 }
@@ -207,21 +71,60 @@ malformed(struct wire_scram *s, const char *detail)
 	    "%s", detail);
 }
 
-/* gs2-header: "n,," or "y,,"; an authorization identity is not used. */
+struct err *
+wire_scram_choose(
+    struct wire_scram *s, struct str mechanism, struct str binding)
+{
+	s->offered = arena_str(s->arena, binding);
+	s->bound = binding.len && str_eq(mechanism, STR("SCRAM-SHA-256-PLUS"));
+	if (s->bound || str_eq(mechanism, STR("SCRAM-SHA-256")))
+		return NULL;
+	return ERR(s->arena, ERRCODE_PROTOCOL_VIOLATION,
+	    "client selected an invalid SASL authentication mechanism");
+}
+
+/* "n": the client cannot bind; "y": it could, but saw no offer; "p=": it binds.
+ */
+static struct err *
+check_binding_flag(struct wire_scram *s, struct str flag)
+{
+	bool binds = str_has_prefix(flag, STR("p="));
+
+	if (!binds && !str_eq(flag, STR("n")) && !str_eq(flag, STR("y")))
+		return malformed(s, "Unexpected channel-binding flag.");
+	if (binds && !s->bound)
+		return malformed(s,
+		    "The client selected SCRAM-SHA-256 without channel "
+		    "binding, but the SCRAM message includes channel binding "
+		    "data.");
+	if (!binds && s->bound)
+		return malformed(s,
+		    "The client selected SCRAM-SHA-256-PLUS, but the SCRAM "
+		    "message does not include channel binding data.");
+	if (binds && !str_eq(flag, STR("p=tls-server-end-point")))
+		return ERR(s->arena, ERRCODE_PROTOCOL_VIOLATION,
+		    "unsupported SCRAM channel-binding type");
+	/* The offer was removed on its way to the client. */
+	if (str_eq(flag, STR("y")) && s->offered.len)
+		return err_detail(
+		    ERR(s->arena, ERRCODE_INVALID_AUTHORIZATION_SPECIFICATION,
+			"SCRAM channel binding negotiation error"),
+		    "The client supports SCRAM channel binding but thinks the "
+		    "server does not.  However, this server does support "
+		    "channel binding.");
+	return NULL;
+}
+
+/* The gs2-header: a channel-binding flag, and no authorization identity. */
 static struct err *
 read_gs2(struct wire_scram *s, struct str in, struct str *bare)
 {
 	struct str rest = in, flag, authzid;
 
-	if (!take_until(&rest, ',', &flag) || !take_until(&rest, ',', &authzid))
+	if (!verifier_take(&rest, ',', &flag) ||
+	    !verifier_take(&rest, ',', &authzid))
 		return malformed(s, "The message has no GS2 header.");
-	if (str_has_prefix(flag, STR("p=")))
-		return malformed(s,
-		    "The client selected SCRAM-SHA-256 without channel "
-		    "binding, but the SCRAM message includes channel binding "
-		    "data.");
-	if (!str_eq(flag, STR("n")) && !str_eq(flag, STR("y")))
-		return malformed(s, "Unexpected channel-binding flag.");
+	TRY(check_binding_flag(s, flag));
 	if (authzid.len)
 		return ERR(s->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "client uses authorization identity, but it is not "
@@ -245,7 +148,7 @@ wire_scram_first(struct wire_scram *s, struct str in, struct str *out)
 		    "client requires an unsupported SCRAM extension");
 	/* The name is that of the startup packet: this one is ignored, as
 	 * PostgreSQL does. */
-	if (!take_until(&rest, ',', &name) ||
+	if (!verifier_take(&rest, ',', &name) ||
 	    !str_has_prefix(name, STR("n=")) ||
 	    !str_has_prefix(rest, STR("r=")))
 		return malformed(s, "Attribute expected: user name or nonce.");
@@ -271,7 +174,7 @@ verify(const struct wire_scram *s, struct str auth, const uint8_t proof[KEY])
 {
 	uint8_t sig[KEY], client[KEY], hash[KEY];
 
-	if (!hmac(s->stored_key, auth, sig))
+	if (!verifier_hmac(s->stored_key, auth, sig))
 		return false;
 	for (size_t i = 0; i < KEY; i++)
 		client[i] = proof[i] ^ sig[i];
@@ -280,41 +183,57 @@ verify(const struct wire_scram *s, struct str auth, const uint8_t proof[KEY])
 	return CRYPTO_memcmp(hash, s->stored_key, KEY) == 0;
 }
 
+static struct err *
+check_binding(struct wire_scram *s, struct str given)
+{
+	struct buf b;
+
+	buf_init(&b, s->arena);
+	buf_str(&b, s->gs2);
+	if (s->bound)
+		buf_str(&b, s->offered);
+	if (str_eq(given, verifier_base64(s->arena, b.p, b.len)))
+		return NULL;
+	if (s->bound)
+		return ERR(s->arena,
+		    ERRCODE_INVALID_AUTHORIZATION_SPECIFICATION,
+		    "SCRAM channel binding check failed");
+	return malformed(s, "Unexpected channel-binding attribute.");
+}
+
 struct err *
 wire_scram_final(struct wire_scram *s, struct str in, struct str *out, bool *ok)
 {
 	struct str rest = in, binding, nonce, auth, without = in;
-	struct str expected = base64(s->arena, s->gs2.p, s->gs2.len);
 	uint8_t proof[KEY], sig[KEY];
 
 	*out = STR_NONE;
 	*ok = false;
 	ASSERT(s->server_first.len);
-	if (!take_until(&rest, ',', &binding) ||
+	if (!verifier_take(&rest, ',', &binding) ||
 	    !str_has_prefix(binding, STR("c=")) ||
-	    !take_until(&rest, ',', &nonce) ||
+	    !verifier_take(&rest, ',', &nonce) ||
 	    !str_has_prefix(nonce, STR("r=")))
 		return malformed(s, "Attribute expected: channel binding.");
-	if (!str_eq(str_skip(binding, 2), expected))
-		return malformed(s, "Unexpected channel-binding attribute.");
+	TRY(check_binding(s, str_skip(binding, 2)));
 	if (!str_eq(str_skip(nonce, 2), s->nonce))
 		return malformed(s, "The nonce does not match.");
 	/* Extensions may stand before the proof, which is last. */
 	while (!str_has_prefix(rest, STR("p="))) {
 		struct str skipped;
 
-		if (!take_until(&rest, ',', &skipped))
+		if (!verifier_take(&rest, ',', &skipped))
 			return malformed(s, "The proof is missing.");
 	}
 	without.len = (size_t)(rest.p - in.p) - 1;
-	if (!unbase64(str_skip(rest, 2), proof, KEY))
+	if (!verifier_key_parse(str_skip(rest, 2), proof))
 		return malformed(s, "The proof is malformed.");
 	auth = str_c(
 	    arena_printf(s->arena, "%.*s,%.*s,%.*s", STR_FMT(s->first_bare),
 		STR_FMT(s->server_first), STR_FMT(without)));
 	*ok = verify(s, auth, proof) && !s->doomed;
-	if (*ok && hmac(s->server_key, auth, sig)) {
-		struct str sig64 = base64(s->arena, sig, KEY);
+	if (*ok && verifier_hmac(s->server_key, auth, sig)) {
+		struct str sig64 = verifier_base64(s->arena, sig, KEY);
 
 		*out = str_c(arena_printf(s->arena, "v=%.*s", STR_FMT(sig64)));
 	}

@@ -1,15 +1,14 @@
-/* SCRAM-SHA-256, the server's side (RFC 5802, 7677), without channel binding.
- *
- * A verifier is what the catalog keeps instead of a password:
- *   SCRAM-SHA-256$<iterations>:<salt>$<StoredKey>:<ServerKey>   (base64)
- * Random bytes are handed in, so that a run can be replayed. */
+/* The server's side of SCRAM-SHA-256 and SCRAM-SHA-256-PLUS (RFC 5802, 7677),
+ * with the channel binding tls-server-end-point (RFC 5929). The caller supplies
+ * the random bytes, so that a run can be replayed. */
 #ifndef WIRE_SCRAM_H
 #define WIRE_SCRAM_H
 
 #include "base/err.h"
+#include "base/verifier.h"
 
-#define WIRE_SCRAM_ITERATIONS 4096
-#define WIRE_SCRAM_SALT       16
+#define WIRE_SCRAM_ITERATIONS VERIFIER_ITERATIONS
+#define WIRE_SCRAM_SALT       VERIFIER_SALT
 #define WIRE_SCRAM_NONCE      18
 
 /* The verifier of a password; NULL when the crypto library fails. */
@@ -26,6 +25,11 @@ struct wire_scram;
  * cluster and role. */
 struct wire_scram *wire_scram_new(struct arena *a, struct str verifier,
     struct str mock, const uint8_t nonce[WIRE_SCRAM_NONCE]);
+/* Takes the client's choice of mechanism. `binding` is the hash of the server's
+ * certificate if SCRAM-SHA-256-PLUS was offered, else empty. Without this call
+ * the mechanism is SCRAM-SHA-256. */
+struct err *wire_scram_choose(
+    struct wire_scram *s, struct str mechanism, struct str binding);
 /* client-first-message in, server-first-message out. 08P01 on malformed
  * ones. */
 struct err *wire_scram_first(

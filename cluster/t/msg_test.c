@@ -404,6 +404,11 @@ static const struct cl_relay_sent relay_sent_msg = {1, 2, relay_answers, 1};
 static const struct cl_notify notify_msg = {1, 2, 1, notifications, 1};
 static const struct cl_sessions_get sessions_get_msg = {1, 2, 3};
 static const struct cl_sessions sessions_msg = {9, session_infos, 1};
+static const struct cl_sessions_tls_get sessions_tls_get_msg = {1};
+static const struct cl_session_tls session_tls = {
+    1, 2, {"v", 1}, {"c", 1}, {"d", 1}, {"s", 1}, {"i", 1}};
+static const struct cl_sessions_tls sessions_tls_msg = {
+    .next = 9, .items = &session_tls, .n_items = 1};
 static const struct cl_signal signal_msg = {1, 2, 3};
 static struct cl_key_lock key_locks[] = {{{"k", 1}, 1, 2, 3, 4}};
 static struct cl_object_lock object_locks[] = {{1, 8, 2, 3}, {2, 7, 4, 5}};
@@ -663,6 +668,9 @@ static const struct sample {
 	"0500000000000000 0600000000000000 0700000000000000 "
 	"0800000000000000 0161 0163 0174 0165 0171"},
     {CL_MSG_SIGNAL, &signal_msg, "01 02000000 03000000"},
+    {CL_MSG_SESSIONS_TLS_GET, &sessions_tls_get_msg, "0100000000000000"},
+    {CL_MSG_SESSIONS_TLS, &sessions_tls_msg,
+	"0900000000000000 01 01000000 0200 0176 0163 0164 0173 0169"},
     {CL_MSG_OBJECTS_LOCK, &objects_lock_msg,
 	"0173 0100000000000000 0300000000000000 0200000000000000 "
 	"01 01 08 02000000 0300000000000000 00 "

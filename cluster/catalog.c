@@ -7,6 +7,7 @@
 
 #include "base/map.h"
 #include "cluster/msg.h"
+#include "cluster/roles.h"
 
 #define CATALOG_MAGIC 0x43544c47u
 /* Deleted objects remembered, newest first; who is further behind fetches a
@@ -414,6 +415,8 @@ cl_find(const struct cl_catalog *c, enum cl_kind kind, uint32_t id)
 {
 	const struct entry *e = search_exact(c->entries, c->n, kind, id);
 
+	if (!e && kind == CL_ROLE)
+		return cl_predefined_role(id);
 	return e && !e->o.deleted ? &e->o : NULL;
 }
 
@@ -452,6 +455,8 @@ cl_find_name(const struct cl_catalog *c, enum cl_kind kind, uint32_t parent,
 {
 	const struct cl_object *o = find_name(c, kind, parent, name);
 
+	if (!o && kind == CL_ROLE)
+		return cl_predefined_role_named(name);
 	return o && o->kind == kind ? o : NULL;
 }
 

@@ -154,19 +154,42 @@ struct cl_placement {
 /* The `options` and `settings` below are lists of "name=value" entries, each
  * followed by a zero byte (cluster/options.h). */
 
+/* A role's direct membership in another role. */
+struct cl_membership {
+	uint32_t role;
+	uint32_t grantor; /* may have been dropped */
+	bool admin;       /* WITH ADMIN OPTION */
+};
+
+#define CL_MEMBERSHIPS_MAX 10000u /* direct ones of one role */
+
 struct cl_role {
 	uint32_t id;
 	struct str name;
 	bool superuser, login, createdb, createrole;
 	struct str verifier; /* SCRAM-SHA-256$... ; empty: no password */
 	struct str settings; /* ALTER ROLE ... SET */
+	bool noinherit;
+	/* Both are stored inverted for CL_ROLE_POSTGRES, which starts with
+	 * them.
+	 */
+	bool replication, bypassrls;
+	uint32_t connection_limit; /* CONNECTION LIMIT plus 1; 0: none */
+	bool expires;              /* it has a VALID UNTIL */
+	int64_t valid_until;       /* a timestamptz value */
+	uint32_t n_member_of;
+	const struct cl_membership *member_of; /* by role */
+	struct str default_acl; /* ALTER DEFAULT PRIVILEGES; cluster/acl.h */
 };
 
 struct cl_database {
 	uint32_t id;
 	uint32_t owner;
 	struct str name;
-	struct str settings; /* ALTER DATABASE ... SET */
+	struct str settings;       /* ALTER DATABASE ... SET */
+	uint32_t connection_limit; /* CONNECTION LIMIT plus 1; 0: none */
+	bool no_connections;       /* ALLOW_CONNECTIONS false */
+	struct str acl; /* cluster/acl.h; empty: the default privileges */
 };
 
 struct cl_schema {
@@ -174,6 +197,7 @@ struct cl_schema {
 	uint32_t database;
 	struct str name;
 	uint32_t owner; /* 0: the owner of the database */
+	struct str acl; /* cluster/acl.h; empty: the default privileges */
 };
 
 /* An installed extension. Names are unique within a database. */
@@ -271,6 +295,7 @@ struct cl_column {
 	uint32_t storage;     /* 'p', 'e', 'm' or 'x'; 0: that of the type */
 	uint32_t compression; /* 'p' or 'l'; 0: the default */
 	struct str options;
+	struct str acl; /* cluster/acl.h; empty: no column privileges */
 };
 
 #define CL_COLUMNS_MAX     1600
@@ -316,6 +341,7 @@ struct cl_table {
 	uint32_t replica_identity;        /* 'n', 'f' or 'i'; 0: the default */
 	uint32_t replica_index, cluster_index; /* OIDs; 0: none */
 	bool unlogged;
+	struct str acl; /* cluster/acl.h; empty: the default privileges */
 };
 
 /* Its definition.  Its value is a row of the default placement, keyed by the
@@ -332,6 +358,7 @@ struct cl_sequence {
 	bool identity; /* made for an identity column, and part of it */
 	uint32_t table, column; /* OWNED BY; 0: nobody */
 	uint32_t oid;           /* 0: its id (cluster/oid.h) */
+	struct str acl; /* cluster/acl.h; empty: the default privileges */
 };
 
 #define CL_INDEX_COLUMNS_MAX 32
@@ -437,6 +464,7 @@ struct cl_view {
 	const struct cl_column *columns; /* ids are 1, 2, ... */
 	struct cl_stored_sql definition; /* the CREATE VIEW statement */
 	struct str options;
+	struct str acl; /* cluster/acl.h; empty: the default privileges */
 };
 
 enum cl_type_form { /* numbers are on disk, and those of enum ex_type_kind */
@@ -469,6 +497,7 @@ struct cl_type {
 	struct str multirange; /* of a range: the name of its multirange */
 	uint32_t n_checks;     /* of a domain, by name */
 	const struct cl_check *checks;
+	struct str acl; /* cluster/acl.h; empty: the default privileges */
 };
 
 struct cl_object {
@@ -522,6 +551,8 @@ struct err *cl_object_row_read(
 /* The types, functions, expression nodes, catalog kinds and messages that the
  * builds of level 2 lack (level.h). */
 #define CL_LEVEL_QUERY 3u
+/* Privileges, role membership, connection limits and password expiry. */
+#define CL_LEVEL_ACCESS 4u
 uint32_t cl_object_level(const struct cl_object *o);
 
 /* What a CATALOG message carries (msg.h): the body is the encoding, empty for a

@@ -13,10 +13,12 @@ enum { ANY_OBJECT = CL_KIND_MAX + 1, COLUMN, CHECK, INDEX_COLUMN, LABEL };
 enum form {
 	FLAG,   /* bool; the entry has no value */
 	NUMBER, /* uint32_t */
+	BIG,    /* int64_t */
 	TEXT,   /* struct str */
 	VALUE,  /* struct str that begins with an enum cl_tag */
 	IDS,    /* const uint32_t *, with a count at `count_at` */
 	NAMES,  /* const struct cl_reference *, with a count at `count_at` */
+	ROLES,  /* const struct cl_membership *, with a count at `count_at` */
 	SQL     /* const struct cl_stored_sql * */
 };
 
@@ -78,7 +80,28 @@ static const struct field fields[] = {
 	IN_OBJECT(u.index.n_references)},
     [42] = {CHECK, NUMBER, offsetof(struct cl_check, number), 0},
     [43] = {LABEL, NUMBER, offsetof(struct cl_label, number), 0},
+    /* From here on, CL_LEVEL_ACCESS. */
+    [44] = {CL_ROLE, FLAG, IN_OBJECT(u.role.noinherit), 0},
+    [45] = {CL_ROLE, FLAG, IN_OBJECT(u.role.replication), 0},
+    [46] = {CL_ROLE, FLAG, IN_OBJECT(u.role.bypassrls), 0},
+    [47] = {CL_ROLE, NUMBER, IN_OBJECT(u.role.connection_limit), 0},
+    [48] = {CL_ROLE, FLAG, IN_OBJECT(u.role.expires), 0},
+    [49] = {CL_ROLE, BIG, IN_OBJECT(u.role.valid_until), 0},
+    [50] = {CL_ROLE, ROLES, IN_OBJECT(u.role.member_of),
+	IN_OBJECT(u.role.n_member_of)},
+    [51] = {CL_ROLE, TEXT, IN_OBJECT(u.role.default_acl), 0},
+    [52] = {CL_DATABASE, NUMBER, IN_OBJECT(u.database.connection_limit), 0},
+    [53] = {CL_DATABASE, FLAG, IN_OBJECT(u.database.no_connections), 0},
+    [54] = {CL_DATABASE, TEXT, IN_OBJECT(u.database.acl), 0},
+    [55] = {CL_SCHEMA, TEXT, IN_OBJECT(u.schema.acl), 0},
+    [56] = {CL_TABLE, TEXT, IN_OBJECT(u.table.acl), 0},
+    [57] = {CL_VIEW, TEXT, IN_OBJECT(u.view.acl), 0},
+    [58] = {COLUMN, TEXT, IN_COLUMN(acl), 0},
+    [59] = {CL_SEQUENCE, TEXT, IN_OBJECT(u.sequence.acl), 0},
+    [60] = {CL_TYPE, TEXT, IN_OBJECT(u.type.acl), 0},
 };
+
+#define FIRST_ACCESS_TAG 44
 
 #define N_TAGS (sizeof fields / sizeof *fields)
 
@@ -137,8 +160,11 @@ is_set(const struct field *f, struct holders h, uint32_t element)
 		return *(const bool *)p;
 	case NUMBER:
 		return *(const uint32_t *)p;
+	case BIG:
+		return *(const int64_t *)p;
 	case IDS:
 	case NAMES:
+	case ROLES:
 		return *(const uint32_t *)member(h, element, f->count_at);
 	case SQL:
 		return *(const struct cl_stored_sql *const *)p;
@@ -147,10 +173,10 @@ is_set(const struct field *f, struct holders h, uint32_t element)
 	}
 }
 
-bool
-cl_optional_any(const struct cl_object *o)
+static bool
+any_from(const struct cl_object *o, size_t tag)
 {
-	for (const struct field *f = fields + 1; f < fields + N_TAGS; f++) {
+	for (const struct field *f = fields + tag; f < fields + N_TAGS; f++) {
 		struct holders h = holders_of(o, f->holder);
 
 		for (uint32_t i = 0; i < h.n; i++)
@@ -160,6 +186,46 @@ cl_optional_any(const struct cl_object *o)
 	return false;
 }
 
+bool
+cl_optional_any(const struct cl_object *o)
+{
+	return any_from(o, 1);
+}
+
+bool
+cl_optional_any_access(const struct cl_object *o)
+{
+	return any_from(o, FIRST_ACCESS_TAG);
+}
+
+static void
+put_memberships(struct buf *b, const struct cl_membership *list, uint32_t n)
+{
+	buf_varint(b, n);
+	for (uint32_t i = 0; i < n; i++) {
+		buf_varint(b, list[i].role);
+		buf_varint(b, list[i].grantor);
+		buf_varint(b, list[i].admin);
+	}
+}
+
+static const struct cl_membership *
+read_memberships(struct reader *r, uint32_t *n)
+{
+	struct cl_membership *list;
+
+	*n = read_count(r, CL_MEMBERSHIPS_MAX, 3);
+	list = NEW_N(r->arena, struct cl_membership, *n);
+	for (uint32_t i = 0; i < *n; i++) {
+		list[i].role = read_u32(r);
+		list[i].grantor = read_u32(r);
+		list[i].admin = read_flags(r, 1);
+		if (list[i].role <= (i ? list[i - 1].role : 0))
+			r->c.bad = true;
+	}
+	return list;
+}
+
 static void
 put_value(struct buf *b, const struct field *f, struct holders h, uint32_t i)
 {
@@ -167,6 +233,11 @@ put_value(struct buf *b, const struct field *f, struct holders h, uint32_t i)
 
 	if (f->form == NUMBER) {
 		buf_varint(b, *(const uint32_t *)p);
+	} else if (f->form == BIG) {
+		put_i64(b, *(const int64_t *)p);
+	} else if (f->form == ROLES) {
+		put_memberships(b, *(const struct cl_membership *const *)p,
+		    *(const uint32_t *)member(h, i, f->count_at));
 	} else if (f->form == IDS) {
 		uint32_t n = *(const uint32_t *)member(h, i, f->count_at);
 
@@ -210,6 +281,11 @@ read_value(
 		*(bool *)p = true;
 	} else if (f->form == NUMBER) {
 		*(uint32_t *)p = read_u32(r);
+	} else if (f->form == BIG) {
+		*(int64_t *)p = read_i64(r);
+	} else if (f->form == ROLES) {
+		*(const struct cl_membership **)p =
+		    read_memberships(r, member(h, i, f->count_at));
 	} else if (f->form == IDS) {
 		uint32_t n = read_count(r, CL_COLUMNS_MAX, 1);
 		uint32_t *ids = NEW_N(r->arena, uint32_t, n);

@@ -2,6 +2,7 @@
 
 #include "base/map.h"
 #include "base/mutate.h"
+#include "cluster/roles.h"
 #include "cluster/row.h"
 
 struct cl_ddl {
@@ -15,6 +16,7 @@ struct cl_ddl {
 	struct cl_counter counter;
 	bool counted;          /* the counter is among the writes */
 	const char *exhausted; /* what there are no more ids of */
+	struct str predefined; /* a predefined role that it tried to change */
 };
 
 static void
@@ -176,6 +178,8 @@ cl_ddl_require(struct cl_ddl *d, enum cl_kind kind, uint32_t id)
 {
 	struct str key = object_key(d, kind, id);
 
+	if (kind == CL_ROLE && cl_predefined_role(id))
+		return;
 	add_cond(d, CL_COND_STAMP, key, current(d, key, kind, id)->stamp);
 }
 
@@ -197,6 +201,10 @@ cl_ddl_replace(struct cl_ddl *d, const struct cl_object *o)
 	const struct cl_object *old = current(d, key, o->kind, o->id);
 	bool renamed = !same_name(old, o);
 
+	if (o->kind == CL_ROLE && cl_predefined_role(o->id)) {
+		d->predefined = old->u.role.name;
+		return;
+	}
 	add_cond(d, CL_COND_STAMP, key, old->stamp);
 	if (renamed)
 		delete_name(d, old);
@@ -527,6 +535,10 @@ cl_ddl_propose(struct cl_ddl *d, struct cl_propose *p)
 	if (d->exhausted)
 		return ERR(d->arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
 		    "the cluster has no %s ids left", d->exhausted);
+	if (d->predefined.len)
+		return ERR(d->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "changing the predefined role \"%.*s\" is not supported",
+		    STR_FMT(d->predefined));
 	TRY(check_level(d));
 	put_counter(d);
 	p->placement = CL_PLACEMENT_CATALOG;

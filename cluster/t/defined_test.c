@@ -77,7 +77,7 @@ static const struct sample {
 	"01 05 07 0178"},
     /* Optional fields. */
     {{.kind = CL_SCHEMA,
-	 .u.schema = {0, 5, STR("s"), 10},
+	 .u.schema = {0, 5, STR("s"), .owner = 10},
 	 .comment = STR("c"),
 	 .unnamed = true},
 	"81 05 0173  01 00 0163  02 00  1f 00 0a  00"},

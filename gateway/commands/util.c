@@ -165,6 +165,8 @@ static handler *const handlers[] = {
     [SQL_STMT_CREATE_FUNCTION] = gw_pl_create_function,
     [SQL_STMT_DROP_FUNCTION] = gw_pl_drop_function,
     [SQL_STMT_GRANT] = gw_util_not_yet,
+    [SQL_STMT_GRANT_ROLE] = gw_util_not_yet,
+    [SQL_STMT_OWNED] = gw_util_not_yet,
     [SQL_STMT_USE] = use,
     [SQL_STMT_SHOW_LIST] = gw_util_list,
     [SQL_STMT_DESCRIBE] = gw_util_list,
@@ -214,6 +216,8 @@ gw_utility_writes(const struct sql_stmt *stmt)
 	case SQL_STMT_CREATE_FUNCTION:
 	case SQL_STMT_DROP_FUNCTION:
 	case SQL_STMT_GRANT:
+	case SQL_STMT_GRANT_ROLE:
+	case SQL_STMT_OWNED:
 	case SQL_STMT_ALTER_CLUSTER:
 	case SQL_STMT_ALTER_NODE:
 		return true;

@@ -219,7 +219,7 @@ decide_schema(struct gw_change *ch, void *arg)
 	cl_ddl_require(ch->ddl, CL_DATABASE, c->def.database);
 	o.id = cl_ddl_ids(ch->ddl, 1);
 	o.u.schema = (struct cl_schema){
-	    o.id, c->def.database, c->def.name, c->def.owner};
+	    o.id, c->def.database, c->def.name, .owner = c->def.owner};
 	cl_ddl_create(ch->ddl, &o);
 	c->created = true;
 	return NULL;

@@ -206,9 +206,12 @@ struct gw_session {
 	struct map *sequences;  /* id -> what this session was given of it */
 	uint32_t last_sequence; /* lastval()'s; 0: none yet */
 	struct gw_ops ops;      /* operation ids */
+	/* The current role. identity.c recomputes these for each statement. */
 	uint32_t role;
 	struct str user;
 	bool superuser;
+	struct gw_identity *identity; /* NULL before authentication */
+	struct gw_login *login;       /* session_auth.c */
 	uint32_t database;
 	struct str database_name;
 	enum gw_txn txn;

@@ -74,6 +74,10 @@ struct gw_worker {
 	void (*drained)(struct gw_worker *w);
 	/* What this program was started with, for SHOW; may be NULL. */
 	const struct conf *settings;
+	/* When a session last asked the catalog leader for changes to roles,
+	 * and since when that has failed; 0: it succeeded (session/identity.c).
+	 */
+	uint64_t rights_asked_us, rights_unconfirmed_us;
 };
 
 /* `conf` must outlive the worker. Starts following the catalog. */

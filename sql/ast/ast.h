@@ -62,6 +62,8 @@ enum sql_stmt_kind {
 	SQL_STMT_DROP_FUNCTION,
 	SQL_STMT_GRANT, /* on objects; REVOKE and ALTER DEFAULT PRIVILEGES too
 			 */
+	SQL_STMT_GRANT_ROLE, /* REVOKE too */
+	SQL_STMT_OWNED,      /* REASSIGN OWNED, DROP OWNED */
 	/* the project's own */
 	SQL_STMT_USE,
 	SQL_STMT_SHOW_LIST, /* SHOW TABLES, INDEXES, CLUSTER, DATABASES */
@@ -124,6 +126,7 @@ struct sql_set {
 struct sql_alter_set {
 	const char *role;     /* NULL: ALL, or ALTER DATABASE */
 	const char *database; /* NULL: every database */
+	bool special;         /* the role is current_user or its like */
 	struct sql_set set;
 };
 
@@ -343,10 +346,12 @@ struct sql_stmt {
 		struct sql_vacuum vacuum;
 		struct sql_reindex reindex;
 		struct sql_extension extension;
-		struct sql_routine *routine; /* ast_routine.h */
-		struct sql_grant *grant;     /* ast_grant.h */
-		struct sql_notify notify;    /* LISTEN, UNLISTEN too */
-		const char *use;             /* database */
+		struct sql_routine *routine;       /* ast_routine.h */
+		struct sql_grant *grant;           /* ast_grant.h */
+		struct sql_grant_role *grant_role; /* ast_role.h */
+		struct sql_owned *owned;
+		struct sql_notify notify; /* LISTEN, UNLISTEN too */
+		const char *use;          /* database */
 		enum sql_show_list show_list;
 		struct sql_name describe;
 		struct sql_name reclaim; /* name NULL: everything */

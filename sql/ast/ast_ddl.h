@@ -379,6 +379,7 @@ struct sql_role {
 			   * and set special */
 	bool special;
 	struct sql_options options;
+	struct sql_role_lists *lists; /* ast_role.h */
 };
 
 struct sql_comment {

@@ -1,4 +1,4 @@
-#include "sql/ast/ast_grant.h"
+#include "sql/ast/ast_role.h"
 
 static const char *const tags[] = {
     [SQL_STMT_SELECT] = "SELECT",
@@ -140,6 +140,10 @@ sql_tag(const struct sql_stmt *s)
 		if (s->u.grant->target == SQL_GRANT_DEFAULTS)
 			return "ALTER DEFAULT PRIVILEGES";
 		return s->u.grant->revoke ? "REVOKE" : "GRANT";
+	case SQL_STMT_GRANT_ROLE:
+		return s->u.grant_role->revoke ? "REVOKE ROLE" : "GRANT ROLE";
+	case SQL_STMT_OWNED:
+		return s->u.owned->reassign ? "REASSIGN OWNED" : "DROP OWNED";
 	case SQL_STMT_UNSUPPORTED:
 		return s->u.unsupported.feature;
 	default:

@@ -7,6 +7,7 @@
  *   pgparse_change.inc INSERT, UPDATE, DELETE, MERGE
  *   pgparse_ddl.inc    CREATE, ALTER, DROP
  *   pgparse_grant.inc  privileges on objects
+ *   pgparse_role.inc   roles and their members
  *   pgparse_routine.inc DO and functions
  *   pgparse_stmt.inc   everything else, and which statement goes where
  *
@@ -15,7 +16,7 @@
  * C stack (a gateway's fibers have little) than a flat one. */
 #include "sql/parse/pgparse.h"
 #include "base/stack.h"
-#include "sql/ast/ast_grant.h"
+#include "sql/ast/ast_role.h"
 #include "sql/ast/ast_routine.h"
 #include "sql/parse/lex.h"
 #include "sql/parse/parse.h"
@@ -76,6 +77,7 @@ extern void pg_query_free_error(PgQueryError *error);
 /* After the queries, which it uses. */
 #include "sql/parse/pgparse_change.inc"
 #include "sql/parse/pgparse_grant.inc"
+#include "sql/parse/pgparse_role.inc"
 #include "sql/parse/pgparse_routine.inc"
 #include "sql/parse/pgparse_stmt.inc"
 

@@ -134,6 +134,9 @@ drop_role(struct conv *c, const DropRoleStmt *q, struct sql_drop *s)
 	foreach (lc, q->roles) {
 		const RoleSpec *r = lfirst_node(RoleSpec, lc);
 
+		if (r->roletype != ROLESPEC_CSTRING)
+			fail(c, -1, "22023",
+			    "cannot use special role specifier in DROP ROLE");
 		s->names.items[s->names.n++] = (struct sql_name){
 		    .name = role_name(c, r), .position = at(c, r->location)};
 	}
@@ -866,7 +869,7 @@ alter_sequence(struct conv *c, const AlterSeqStmt *q, struct sql_sequence *s)
 	s->options = options(c, q->options);
 }
 
-/* ---- databases, schemas, roles ---- */
+/* ---- databases and schemas ---- */
 
 static void
 create_schema(
@@ -884,26 +887,4 @@ create_schema(
 		s->elements[s->n_elements] = NEW(c->arena, struct sql_stmt);
 		defer(c, TASK_STMT, lfirst(lc), s->elements[s->n_elements++]);
 	}
-}
-
-static void
-create_role(struct conv *c, const CreateRoleStmt *q, struct sql_role *s)
-{
-	s->word = q->stmt_type == ROLESTMT_USER    ? SQL_ROLE_USER
-		  : q->stmt_type == ROLESTMT_GROUP ? SQL_ROLE_GROUP
-						   : SQL_ROLE;
-	s->name = dup(c, q->role);
-	s->options = options(c, q->options);
-}
-
-static void
-alter_role(struct conv *c, const AlterRoleStmt *q, struct sql_role *s)
-{
-	s->name = role_name(c, q->role);
-	s->special = q->role->roletype != ROLESPEC_CSTRING;
-	s->options = options(c, q->options);
-	if (sql_option_find(&s->options, "rolemembers"))
-		refuse(c, -1,
-		    q->action < 0 ? "ALTER GROUP DROP USER"
-				  : "ALTER GROUP ADD USER");
 }

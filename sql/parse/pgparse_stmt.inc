@@ -253,6 +253,7 @@ alter_role_set(
     struct conv *c, const AlterRoleSetStmt *q, struct sql_alter_set *s)
 {
 	s->role = role_name(c, q->role);
+	s->special = is_session_role(q->role);
 	s->database = dup(c, q->database);
 	set(c, q->setstmt, &s->set);
 }
@@ -301,9 +302,6 @@ static const struct {
     {T_AlterStatsStmt, "ALTER STATISTICS"},
     {T_RuleStmt, "CREATE RULE"},
     {T_SecLabelStmt, "SECURITY LABEL"},
-    {T_GrantRoleStmt, "GRANT ROLE"},
-    {T_DropOwnedStmt, "DROP OWNED"},
-    {T_ReassignOwnedStmt, "REASSIGN OWNED"},
     {T_AlterDatabaseRefreshCollStmt, "ALTER DATABASE"},
     {T_AlterSystemStmt, "ALTER SYSTEM"},
     {T_AlterCollationStmt, "ALTER COLLATION"},
@@ -322,10 +320,6 @@ refuse_stmt(struct conv *c, const Node *n)
 	if (IsA(n, DefineStmt)) {
 		refuse(c, -1,
 		    feature_of(c, "CREATE", ((const DefineStmt *)n)->kind));
-		return;
-	}
-	if (IsA(n, GrantRoleStmt) && !((const GrantRoleStmt *)n)->is_grant) {
-		refuse(c, -1, "REVOKE ROLE");
 		return;
 	}
 	if (IsA(n, CreateTableAsStmt) &&
@@ -690,7 +684,7 @@ static void
 convert_stmt(struct conv *c, const Node *n, struct sql_stmt *s)
 {
 	if (convert_table_as(c, n, s) || convert_view_or_type(c, n, s) ||
-	    convert_grant(c, n, s))
+	    convert_grant(c, n, s) || convert_role(c, n, s))
 		return;
 	if (!convert_query(c, n, s) && !convert_session(c, n, s) &&
 	    !convert_cursor(c, n, s) && !convert_table(c, n, s) &&

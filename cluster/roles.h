@@ -1,0 +1,85 @@
+/* Role membership and the predefined roles.
+ *
+ * A role lists the roles that it is a direct member of. The predefined roles
+ * are not stored: cl_find and cl_find_name return them from every catalog, at
+ * every feature level, and cl_each does not. They cannot be changed. */
+#ifndef CLUSTER_ROLES_H
+#define CLUSTER_ROLES_H
+
+#include "cluster/catalog.h"
+
+/* PostgreSQL's OIDs. */
+#define CL_ROLE_MONITOR                3373u
+#define CL_ROLE_READ_ALL_SETTINGS      3374u
+#define CL_ROLE_READ_ALL_STATS         3375u
+#define CL_ROLE_STAT_SCAN_TABLES       3377u
+#define CL_ROLE_SIGNAL_BACKEND         4200u
+#define CL_ROLE_CHECKPOINT             4544u
+#define CL_ROLE_READ_SERVER_FILES      4569u
+#define CL_ROLE_WRITE_SERVER_FILES     4570u
+#define CL_ROLE_EXECUTE_SERVER_PROGRAM 4571u
+#define CL_ROLE_DATABASE_OWNER         6171u
+#define CL_ROLE_READ_ALL_DATA          6181u
+#define CL_ROLE_WRITE_ALL_DATA         6182u
+
+/* Return the predefined role with this id or name, or NULL. */
+const struct cl_object *cl_predefined_role(uint32_t id);
+const struct cl_object *cl_predefined_role_named(struct str name);
+/* Returns the predefined roles and then the stored ones; *at starts at 0. */
+const struct cl_object *cl_role_each(const struct cl_catalog *c, size_t *at);
+
+/* Returns the role, or NULL if there is none. */
+const struct cl_role *cl_catalog_role(const struct cl_catalog *c, uint32_t id);
+/* Returns the direct membership of `member` in `role`, or NULL. */
+const struct cl_membership *cl_role_membership(
+    const struct cl_role *member, uint32_t role);
+
+/* In the predicates below, member 0 stands for a superuser. A member that does
+ * not exist belongs to no role and has no privileges. */
+
+bool cl_role_is_superuser(const struct cl_catalog *c, uint32_t member);
+/* Whether `member` is a superuser, is `role`, or inherits from `role`. */
+bool cl_role_has_privileges_of(
+    const struct cl_catalog *c, uint32_t member, uint32_t role);
+/* Whether `member` is a superuser, is `role`, or belongs to `role` directly or
+ * indirectly, with or without inheritance. SET ROLE requires this. */
+bool cl_role_is_member(
+    const struct cl_catalog *c, uint32_t member, uint32_t role);
+/* The same two within a database, whose owner belongs to pg_database_owner. */
+bool cl_role_has_privileges_in(const struct cl_catalog *c, uint32_t database,
+    uint32_t member, uint32_t role);
+bool cl_role_is_member_in(const struct cl_catalog *c, uint32_t database,
+    uint32_t member, uint32_t role);
+/* As cl_role_is_member, without the exception for superusers. */
+bool cl_role_reaches(
+    const struct cl_catalog *c, uint32_t member, uint32_t role);
+/* Whether `member` is a superuser, or it or a role that it belongs to holds
+ * `role` WITH ADMIN OPTION. */
+bool cl_role_is_admin(
+    const struct cl_catalog *c, uint32_t member, uint32_t role);
+/* Whether `member` has the privileges of pg_monitor. */
+bool cl_role_may_monitor(const struct cl_catalog *c, uint32_t member);
+
+/* Returns `member` and the roles that it belongs to, nearest first, in `a`.
+ * With `inherited`, only those whose privileges it has. Superusers get no
+ * special treatment, and pg_database_owner is not included. */
+const uint32_t *cl_role_closure(struct arena *a, const struct cl_catalog *c,
+    uint32_t member, bool inherited, uint32_t *n);
+
+/* The CONNECTION LIMIT; -1 if there is none. */
+static inline int32_t
+cl_role_connection_limit(const struct cl_role *r)
+{
+	return (int32_t)(r->connection_limit - 1);
+}
+
+static inline int32_t
+cl_database_connection_limit(const struct cl_database *d)
+{
+	return (int32_t)(d->connection_limit - 1);
+}
+
+/* Whether the role's password has expired at this Unix time. */
+bool cl_role_expired(const struct cl_role *r, int64_t unix_us);
+
+#endif

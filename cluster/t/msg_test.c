@@ -409,6 +409,12 @@ static const struct cl_session_tls session_tls = {
     1, 2, {"v", 1}, {"c", 1}, {"d", 1}, {"s", 1}, {"i", 1}};
 static const struct cl_sessions_tls sessions_tls_msg = {
     .next = 9, .items = &session_tls, .n_items = 1};
+static const struct cl_statements_get statements_get_msg = {1, 2};
+static struct cl_statement_stats statement_stats[] = {
+    {1, 2, 3, 4, 5, 6, 7, 8, 9, {"q", 1}}};
+static const struct cl_statements statements_msg = {
+    1, 2, 3, 4, statement_stats, 1};
+static const struct cl_statements_reset statements_reset_msg = {1, 2, 3, 4};
 static const struct cl_signal signal_msg = {1, 2, 3};
 static struct cl_key_lock key_locks[] = {{{"k", 1}, 1, 2, 3, 4}};
 static struct cl_object_lock object_locks[] = {{1, 8, 2, 3}, {2, 7, 4, 5}};
@@ -667,6 +673,14 @@ static const struct sample {
 	"0900000000000000 01 01000000 02000000 03000000 04 "
 	"0500000000000000 0600000000000000 0700000000000000 "
 	"0800000000000000 0161 0163 0174 0165 0171"},
+    {CL_MSG_STATEMENTS_GET, &statements_get_msg, "0100000000000000 02"},
+    {CL_MSG_STATEMENTS, &statements_msg,
+	"0100000000000000 0200000000000000 0300000000000000 0400000000000000 "
+	"01 0100000000000000 02000000 03000000 0400000000000000 "
+	"0500000000000000 0600000000000000 0700000000000000 0800000000000000 "
+	"0900000000000000 0171"},
+    {CL_MSG_STATEMENTS_RESET, &statements_reset_msg,
+	"0100000000000000 02000000 03000000 0400000000000000"},
     {CL_MSG_SIGNAL, &signal_msg, "01 02000000 03000000"},
     {CL_MSG_SESSIONS_TLS_GET, &sessions_tls_get_msg, "0100000000000000"},
     {CL_MSG_SESSIONS_TLS, &sessions_tls_msg,

@@ -60,6 +60,7 @@ struct gw_statement {
 	bool for_cursor; /* the query of DECLARE */
 	bool no_params;  /* of a simple query */
 	int64_t prepared_us;
+	uint64_t query_id; /* for pg_stat_statements; 0: not computed yet */
 };
 
 /* Rows that a utility made all at once. */
@@ -113,7 +114,9 @@ struct gw_portal {
 	struct arena *keys_arena;
 	bool binary;   /* DECLARE ... BINARY */
 	uint64_t sent; /* rows sent so far */
-	bool untold;   /* of a simple query: columns come before the rows */
+	/* Running time that pg_stat_statements has not counted yet. */
+	uint64_t uncounted_us;
+	bool untold; /* of a simple query: columns come before the rows */
 	bool opened;
 	bool done;
 	bool failed;     /* it cannot be run any more */

@@ -40,6 +40,8 @@ struct gw_derived {
 	size_t statement_bytes;      /* statement_size_limit */
 	size_t work_mem;
 	bool statement_atomicity;
+	uint64_t slow_us; /* log_min_duration_statement; UINT64_MAX: off */
+	bool track_statements, track_utilities; /* pg_stat_statements */
 };
 
 /* Facts that some read-only parameters show. */

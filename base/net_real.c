@@ -203,14 +203,14 @@ static void
 readable(void *arg)
 {
 	struct net_conn *c = TAKE(struct net_conn, arg, CONN_MAGIC);
-	enum sock_result r = sock_fill(&c->sock);
+	enum sock_result r = c->sock.input;
 
 	if (!take_frames(c, r == SOCK_OK ? FRAMES_PER_TURN : INT32_MAX))
 		return;
 	if (r == SOCK_EOF)
 		lost(c, "closed by peer");
 	else if (r == SOCK_ERROR)
-		lost(c, strerror(c->sock.error));
+		lost(c, c->sock.why);
 	else
 		update_reading(c);
 }
@@ -248,7 +248,7 @@ flush(struct net_conn *c)
 {
 	metric_inc(M_NET_WRITES);
 	if (sock_flush(&c->sock) == SOCK_ERROR) {
-		lost(c, strerror(c->sock.error));
+		lost(c, c->sock.why);
 		return;
 	}
 	if (c->over && sock_unsent(&c->sock) < NET_BACKLOG_HIGH / 2) {

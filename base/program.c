@@ -1,11 +1,28 @@
 #include "base/program.h"
 
 #include <errno.h>
+#include <signal.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <unistd.h>
 
 #include "base/log.h"
+#include "base/metrics.h"
+#include "base/tls.h"
 #include "base/world_real.h"
+
+#define RELOAD_HOOKS_MAX 8
+
+static struct {
+	bool starting; /* hooks may be added */
+	int n;
+	struct {
+		void (*fn)(void *arg);
+		void *arg;
+	} hooks[RELOAD_HOOKS_MAX];
+	struct world *_Atomic world; /* once the program has started */
+	atomic_bool requested;
+} reload;
 
 void
 program_error(const struct program *p, const struct err *e)
@@ -49,20 +66,84 @@ pid_write(struct arena *a, const char *path)
 			strerror(errno));
 }
 
+void
+program_on_reload(void (*fn)(void *arg), void *arg)
+{
+	if (!reload.starting)
+		return;
+	ASSERT(reload.n < RELOAD_HOOKS_MAX);
+	reload.hooks[reload.n].fn = fn;
+	reload.hooks[reload.n++].arg = arg;
+}
+
+static void
+reload_ev(void *world)
+{
+	struct arena *a = arena_new(NULL, "reload");
+	struct err *e;
+
+	atomic_store(&reload.requested, false);
+	LOG(world, LOG_INFO, "main", "reload", "%s", "");
+	e = tls_process_reload(a);
+	if (e) {
+		/* A quote would end the value. */
+		char *why = arena_strdup(a, e->message);
+
+		for (char *q = strchr(why, '"'); q; q = strchr(q, '"'))
+			*q = '\'';
+		metric_inc(M_RELOADS_FAILED);
+		LOG(world, LOG_ERROR, "tls", "reload-failed",
+		    "why=\"%s\" hint=\"the previous TLS files stay in use\"",
+		    why);
+	}
+	arena_free(a);
+	for (int i = 0; i < reload.n; i++)
+		reload.hooks[i].fn(reload.hooks[i].arg);
+}
+
+void
+program_request_reload(void)
+{
+	struct world *w = atomic_load(&reload.world);
+
+	if (w && !atomic_exchange(&reload.requested, true))
+		world_real_call(w, reload_ev, w);
+}
+
 static void
 signal_ev(void *arg, int sig)
 {
 	struct program *p = arg;
 
+	if (sig == SIGHUP) {
+		program_request_reload();
+		return;
+	}
 	LOG(p->world, LOG_INFO, "main", "signal", "number=%d", sig);
 	p->stop(p);
+}
+
+static bool
+has_item(const struct program *p, const char *name)
+{
+	for (const struct conf_item *it = p->items; it->name; it++)
+		if (strcmp(it->name, name) == 0)
+			return true;
+	return false;
 }
 
 static struct err *
 start(struct program *p, struct arena *a, const struct conf *c)
 {
+	/* Until there is a loop to handle it, SIGHUP must not end the process.
+	 */
+	(void)signal(SIGHUP, SIG_IGN);
+	TRY(tls_process_setup(a, c, has_item(p, "tls.clients")));
+	reload.starting = true;
 	TRY(p->start(p, a, c));
+	reload.starting = false;
 	ASSERT(p->world);
+	atomic_store(&reload.world, p->world);
 	TRY(pid_write(a, conf_text(c, "pid_file")));
 	world_real_on_signal(p->world, signal_ev, p);
 	return NULL;

@@ -10,7 +10,8 @@
 
 struct program {
 	const char *name;
-	const struct conf_item *items; /* with log_level and pid_file */
+	const struct conf_item
+	    *items; /* with log_level, pid_file and TLS_CONF_ITEMS */
 	/* Makes `world`, whose loop the main thread then runs, and all on it.
 	 * On an error the process ends; threads may still run. */
 	struct err *(*start)(
@@ -27,5 +28,12 @@ struct program {
 noreturn void program_main(struct program *p, int argc, char **argv);
 /* To standard error. */
 void program_error(const struct program *p, const struct err *e);
+
+/* fn(arg) runs on the main thread's loop at every SIGHUP, after the TLS files
+ * were reloaded.  Call this while the program starts.  Outside program_main it
+ * does nothing. */
+void program_on_reload(void (*fn)(void *arg), void *arg);
+/* From any thread: reloads soon, as SIGHUP does. */
+void program_request_reload(void);
 
 #endif

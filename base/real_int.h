@@ -12,6 +12,9 @@
 
 struct event;
 struct evbuffer;
+struct bufferevent;
+struct ssl_st;
+struct tls_context;
 
 /* ---- addresses (addr.c) ---- */
 
@@ -68,40 +71,54 @@ void compute_end(struct computer *c);
 
 /* ---- sockets (sock.c) ---- */
 
-/* A connected socket with a buffer each way.  Plain events and evbuffers: the
- * bufferevents of libevent 2.1 read at most 4 KiB a time, with two system
- * calls, and write only from the loop. */
+enum sock_result { SOCK_OK, SOCK_EOF, SOCK_ERROR };
+
+/* A connected socket with a buffer each way, on a bufferevent: plain at first,
+ * OpenSSL's after sock_start_tls.  See doc/internals/transport.md. */
 struct sock {
 	uint32_t magic;
 	int fd;
-	int error; /* errno of the first failure */
-	struct event *rd;
-	struct event *wr;
+	struct world *world;
+	struct bufferevent *bev;
 	struct evbuffer *in;
-	struct evbuffer *out;
-	size_t read_size; /* adapts to what arrives */
+	struct evbuffer *out;   /* waits for sock_flush */
+	enum sock_result input; /* other than SOCK_OK: nothing follows `in` */
+	bool broken;            /* nothing can be sent any more */
 	bool reading;
-	bool writing; /* waiting to be writable */
-	/* Called from the loop; each may close the sock. */
-	void (*readable)(void *arg);
-	void (*writable)(void *arg);
+	const char *why;    /* of the first failure; a static string */
+	struct timer later; /* reports what no event of the socket will */
+	/* TLS */
+	struct ssl_st *ssl;
+	bool handshaking;
+	size_t handshake_budget; /* bytes that the peer may send for it */
+	unsigned long tls_error; /* OpenSSL's code for the failure, or 0 */
+	/* Called from the loop; each may call sock_stop. */
+	void (*readable)(void *arg); /* `in` grew, or `input` changed */
+	void (*writable)(void *arg); /* sock_flush can send more */
+	/* The handshake is over: with success if `input` is SOCK_OK. */
+	void (*secured)(void *arg);
 	void *arg;
 };
-
-enum sock_result { SOCK_OK, SOCK_EOF, SOCK_ERROR };
 
 /* Takes the descriptor over; not reading yet. The callbacks and arg are set by
  * the caller before. */
 void sock_open(struct sock *s, struct world *w, int fd);
+/* Starts a handshake, which ends with `secured`; until then nothing is sent or
+ * read.  `host` is what the peer's certificate must name; NULL accepts.  The
+ * caller sets the deadline. */
+void sock_start_tls(
+    struct sock *s, struct tls_context *ctx, const char *host, size_t budget);
 /* Closes the descriptor; what is buffered stays readable. */
 void sock_stop(struct sock *s);
-/* Everything. Idempotent; zeroed counts as closed. */
+/* Everything, but not from a callback. Idempotent; zeroed counts as closed. */
 void sock_close(struct sock *s);
 void sock_reading(struct sock *s, bool on);
-/* One read of what is there. */
-enum sock_result sock_fill(struct sock *s);
 /* Writes what the system takes; asks for `writable` if not all. */
 enum sock_result sock_flush(struct sock *s);
+/* Sends the end of file, after everything else was sent. */
+void sock_shutdown(struct sock *s);
+/* Bytes that have left `out` but are not sent yet. */
+size_t sock_in_transit(const struct sock *s);
 size_t sock_unsent(const struct sock *s);
 
 /* ---- listeners (listener.c) ---- */

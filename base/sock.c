@@ -1,35 +1,27 @@
+/* Sockets on libevent's bufferevents, with or without TLS.  The bufferevents
+ * of libevent 2.1 write only from the loop and read little in each turn of it,
+ * so this file writes through them while the socket has room, and reads on
+ * when more is waiting (doc/internals/transport.md). */
 #include <errno.h>
 #include <event2/buffer.h>
+#include <event2/bufferevent.h>
+#include <event2/bufferevent_ssl.h>
 #include <event2/event.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <sys/uio.h>
+#include <openssl/err.h>
 #include <unistd.h>
 
 #include "base/real_int.h"
+#include "base/tls_int.h"
 
-#define SOCK_MAGIC    0x534f434bu
-#define READ_SIZE_MIN 4096u
-#define READ_SIZE_MAX 65536u
-
-static void
-readable_ev(evutil_socket_t fd, short what, void *arg)
-{
-	struct sock *s = TAKE(struct sock, arg, SOCK_MAGIC);
-
-	(void)fd, (void)what;
-	s->readable(s->arg);
-}
-
-static void
-writable_ev(evutil_socket_t fd, short what, void *arg)
-{
-	struct sock *s = TAKE(struct sock, arg, SOCK_MAGIC);
-
-	(void)fd, (void)what;
-	s->writing = false;
-	s->writable(s->arg);
-}
+#define SOCK_MAGIC 0x534f434bu
+/* The most that a plain bufferevent reads in one turn of the loop. */
+#define PLAIN_READ 4096u
+#define RECORD     16384u /* the largest TLS record */
+/* The most that one step reads or writes: whole records that fit, with its
+ * header, into an evbuffer chain of 64 KiB. */
+#define PIECE (3 * RECORD)
 
 /* TCP_NODELAY, keepalive; nothing for unix sockets. */
 static void
@@ -51,45 +43,124 @@ tune(int fd)
 		    &options[i].value, sizeof options[i].value);
 }
 
-void
-sock_open(struct sock *s, struct world *w, int fd)
-{
-	struct event_base *base = world_real_base(w);
+/* ---- failures ---- */
 
-	ASSERT(s->magic == 0 && s->readable && s->writable);
-	s->magic = SOCK_MAGIC;
-	s->fd = fd;
-	s->read_size = READ_SIZE_MIN;
-	s->rd = event_new(base, fd, EV_READ | EV_PERSIST, readable_ev, s);
-	s->wr = event_new(base, fd, EV_WRITE, writable_ev, s);
-	s->in = evbuffer_new();
-	s->out = evbuffer_new();
-	ASSERT(s->rd && s->wr && s->in && s->out);
-	evutil_make_socket_nonblocking(fd);
-	tune(fd);
+static void later_ev(void *arg);
+
+static void
+call_later(struct sock *s)
+{
+	timer_set(s->world, &s->later, 0, later_ev, s);
 }
 
-void
-sock_stop(struct sock *s)
+static void
+fail(struct sock *s, const char *why)
 {
-	if (s->fd < 0)
-		return;
-	event_free(s->rd);
-	event_free(s->wr);
-	close(s->fd);
-	s->fd = -1;
-	s->reading = s->writing = false;
+	if (!s->why)
+		s->why = why;
+	s->input = SOCK_ERROR;
+	s->broken = true;
 }
 
-void
-sock_close(struct sock *s)
+/* `code` is OpenSSL's, or 0 if `error`, the system's, says more. */
+static void
+fail_tls(struct sock *s, unsigned long code, int error)
 {
-	if (s->magic != SOCK_MAGIC)
-		return;
-	sock_stop(s);
-	evbuffer_free(s->in);
-	evbuffer_free(s->out);
-	s->magic = 0;
+	long verdict = SSL_get_verify_result(s->ssl);
+
+	if (!s->why)
+		s->tls_error = code;
+	if (code != 0 && verdict != X509_V_OK)
+		fail(s, X509_verify_cert_error_string(verdict));
+	else if (code != 0)
+		fail(s, tls_error_text(code));
+	else
+		fail(s, strerror(error ? error : ECONNRESET));
+}
+
+/* After SSL_read or SSL_write returned `result`, which is not positive. */
+static void
+tls_stopped(struct sock *s, int result, bool writing)
+{
+	int error = errno, kind = SSL_get_error(s->ssl, result);
+
+	if (kind == SSL_ERROR_ZERO_RETURN && !writing)
+		s->input = SOCK_EOF;
+	else if (kind != SSL_ERROR_WANT_READ && kind != SSL_ERROR_WANT_WRITE)
+		fail_tls(s, ERR_peek_error(), error);
+	ERR_clear_error();
+}
+
+/* ---- reading ---- */
+
+/* Up to n bytes without waiting; 0 for none, with `input` saying why. */
+static size_t
+read_now(struct sock *s, void *p, size_t n)
+{
+	ssize_t got;
+
+	if (s->ssl) {
+		ERR_clear_error();
+		got = SSL_read(s->ssl, p, (int)n);
+		if (got <= 0)
+			tls_stopped(s, (int)got, false);
+	} else {
+		got = read(s->fd, p, n);
+		if (got == 0)
+			s->input = SOCK_EOF;
+		else if (got < 0 && errno != EAGAIN && errno != EINTR)
+			fail(s, strerror(errno));
+	}
+	return got > 0 ? (size_t)got : 0;
+}
+
+static size_t
+read_into_buffer(struct sock *s, size_t n)
+{
+	struct evbuffer_iovec v;
+
+	ASSERT(evbuffer_reserve_space(s->in, (ev_ssize_t)n, &v, 1) == 1);
+	v.iov_len = read_now(s, v.iov_base, n);
+	ASSERT(evbuffer_commit_space(s->in, &v, 1) == 0);
+	return v.iov_len;
+}
+
+/* OpenSSL reads ahead, and the socket signals nothing for the records that it
+ * holds. */
+static void
+read_held_records(struct sock *s)
+{
+	size_t total = 0, got = 1;
+
+	while (got > 0 && s->input == SOCK_OK && SSL_has_pending(s->ssl)) {
+		if (total >= PIECE) {
+			call_later(s);
+			return;
+		}
+		got = read_into_buffer(s, PLAIN_READ);
+		total += got;
+	}
+}
+
+static void
+read_ev(struct bufferevent *bev, void *arg)
+{
+	struct sock *s = TAKE(struct sock, arg, SOCK_MAGIC);
+	struct evbuffer *got = bufferevent_get_input(bev);
+	size_t n = evbuffer_get_length(got);
+
+	/* Small pieces are copied: each would keep a whole chain alive. */
+	if (n < PLAIN_READ / 2 && evbuffer_get_length(s->in) > 0) {
+		ASSERT(evbuffer_add(s->in, evbuffer_pullup(got, -1), n) == 0);
+		evbuffer_drain(got, n);
+	} else {
+		ASSERT(evbuffer_add_buffer(s->in, got) == 0);
+	}
+	if (s->ssl)
+		read_held_records(s);
+	else if (n >= PLAIN_READ)
+		(void)read_into_buffer(s, PIECE);
+	s->readable(s->arg);
 }
 
 void
@@ -98,72 +169,273 @@ sock_reading(struct sock *s, bool on)
 	if (s->reading == on)
 		return;
 	s->reading = on;
-	if (on)
-		ASSERT(event_add(s->rd, NULL) == 0);
+	if (s->handshaking)
+		return;
+	if (on && s->input == SOCK_OK)
+		ASSERT(bufferevent_enable(s->bev, EV_READ) == 0);
 	else
-		event_del(s->rd);
+		bufferevent_disable(s->bev, EV_READ);
+	if (on && (s->input != SOCK_OK || (s->ssl && SSL_has_pending(s->ssl))))
+		call_later(s);
 }
 
-static enum sock_result
-failed(struct sock *s, int error)
+/* ---- writing ---- */
+
+/* A peer that refuses the connection sends an alert and closes.  The alert
+ * says more than the write that then fails. */
+static void
+prefer_alert(struct sock *s)
 {
-	if (error == EAGAIN || error == EINTR)
-		return SOCK_OK;
-	s->error = error;
-	return SOCK_ERROR;
+	char byte;
+
+	if (s->tls_error == 0 && SSL_peek(s->ssl, &byte, 1) <= 0 &&
+	    ERR_GET_LIB(ERR_peek_error()) == ERR_LIB_SSL &&
+	    ERR_GET_REASON(ERR_peek_error()) > SSL_AD_REASON_OFFSET) {
+		s->tls_error = ERR_peek_error();
+		s->why = tls_error_text(s->tls_error);
+	}
+	ERR_clear_error();
 }
 
-enum sock_result
-sock_fill(struct sock *s)
+/* Sends from the front of `out`; false if the socket took nothing. */
+static bool
+write_now(struct sock *s, size_t n)
 {
-	struct evbuffer_iovec v[2];
-	ssize_t got;
-	size_t left;
-	int n;
+	int sent;
 
-	n = evbuffer_reserve_space(s->in, (ev_ssize_t)s->read_size, v, 2);
-	ASSERT(n > 0);
-	got = readv(s->fd, v, n);
-	if (got <= 0) {
-		v[0].iov_len = 0;
-		evbuffer_commit_space(s->in, v, 1);
-		return got == 0 ? SOCK_EOF : failed(s, errno);
+	if (!s->ssl) {
+		sent = evbuffer_write(s->out, s->fd);
+		if (sent <= 0 && errno != EAGAIN && errno != EINTR)
+			fail(s, strerror(errno));
+		return sent > 0;
 	}
-	if ((size_t)got >= s->read_size && s->read_size < READ_SIZE_MAX)
-		s->read_size *= 2;
-	else if ((size_t)got < s->read_size / 4 && s->read_size > READ_SIZE_MIN)
-		s->read_size /= 2;
-	left = (size_t)got;
-	for (int i = 0; i < n; i++) {
-		if (v[i].iov_len > left)
-			v[i].iov_len = left;
-		left -= v[i].iov_len;
-	}
-	ASSERT(left == 0 && evbuffer_commit_space(s->in, v, n) == 0);
-	return SOCK_OK;
+	/* In one piece, so that small messages share a record. */
+	ERR_clear_error();
+	sent =
+	    SSL_write(s->ssl, evbuffer_pullup(s->out, (ev_ssize_t)n), (int)n);
+	if (sent > 0)
+		evbuffer_drain(s->out, (size_t)sent);
+	else
+		tls_stopped(s, sent, true);
+	if (s->broken)
+		prefer_alert(s);
+	return sent > 0;
+}
+
+/* The bufferevent sends the next n bytes when the socket has room.  They are in
+ * one chain, since OpenSSL must be given the same bytes again. */
+static void
+write_later(struct sock *s, size_t n)
+{
+	const void *p = evbuffer_pullup(s->out, (ev_ssize_t)n);
+
+	ASSERT(evbuffer_expand(bufferevent_get_output(s->bev), n) == 0);
+	ASSERT(bufferevent_write(s->bev, p, n) == 0);
+	evbuffer_drain(s->out, n);
 }
 
 enum sock_result
 sock_flush(struct sock *s)
 {
-	if (s->writing)
-		return SOCK_OK;
-	while (evbuffer_get_length(s->out) > 0) {
-		int n = evbuffer_write(s->out, s->fd);
+	while (!s->broken && !s->handshaking && sock_in_transit(s) == 0 &&
+	       evbuffer_get_length(s->out) > 0) {
+		size_t n = evbuffer_get_length(s->out);
 
-		if (n > 0)
-			continue;
-		if (failed(s, errno) == SOCK_ERROR)
-			return SOCK_ERROR;
-		s->writing = true;
-		ASSERT(event_add(s->wr, NULL) == 0);
-		break;
+		if (n > PIECE)
+			n = PIECE;
+		if (!write_now(s, n) && !s->broken)
+			write_later(s, n);
 	}
-	return SOCK_OK;
+	return s->broken ? SOCK_ERROR : SOCK_OK;
+}
+
+static void
+write_ev(struct bufferevent *bev, void *arg)
+{
+	struct sock *s = TAKE(struct sock, arg, SOCK_MAGIC);
+
+	(void)bev;
+	s->writable(s->arg);
+}
+
+size_t
+sock_in_transit(const struct sock *s)
+{
+	return s->bev ? evbuffer_get_length(bufferevent_get_output(s->bev)) : 0;
 }
 
 size_t
 sock_unsent(const struct sock *s)
 {
-	return evbuffer_get_length(s->out);
+	return evbuffer_get_length(s->out) + sock_in_transit(s);
+}
+
+void
+sock_shutdown(struct sock *s)
+{
+	if (s->ssl && !s->handshaking && !s->broken) {
+		(void)SSL_shutdown(s->ssl);
+		ERR_clear_error();
+	}
+	shutdown(s->fd, SHUT_WR);
+}
+
+/* ---- events ---- */
+
+/* Libevent can report an end of file before the data that it read in the same
+ * step, so the owner is notified here, afterwards. */
+static void
+later_ev(void *arg)
+{
+	struct sock *s = TAKE(struct sock, arg, SOCK_MAGIC);
+
+	if (s->handshaking) {
+		s->handshaking = false;
+		s->secured(s->arg);
+		return;
+	}
+	if (s->reading && s->ssl)
+		read_held_records(s);
+	/* The end of the input stopped OpenSSL's bufferevent both ways. */
+	if (s->input == SOCK_EOF && sock_in_transit(s) > 0)
+		ASSERT(bufferevent_enable(s->bev, EV_WRITE) == 0);
+	if (s->reading)
+		s->readable(s->arg);
+	if (s->broken && s->fd >= 0)
+		s->writable(s->arg);
+}
+
+/* The first of OpenSSL's codes.  Libevent also records results of
+ * SSL_get_error, which name no library. */
+static unsigned long
+first_tls_error(struct bufferevent *bev)
+{
+	unsigned long code, first = 0;
+
+	while ((code = bufferevent_get_openssl_error(bev)) != 0)
+		if (ERR_GET_LIB(code) != 0)
+			first = code;
+	return first;
+}
+
+static void
+event_ev(struct bufferevent *bev, short what, void *arg)
+{
+	struct sock *s = TAKE(struct sock, arg, SOCK_MAGIC);
+	int error = errno;
+
+	if (what & BEV_EVENT_CONNECTED) {
+		BIO *in = SSL_get_rbio(s->ssl);
+
+		BIO_set_callback_ex(in, NULL);
+		s->handshake_budget -= BIO_number_read(in);
+		bufferevent_disable(bev, EV_READ);
+	} else if ((what & BEV_EVENT_EOF) && !(what & BEV_EVENT_WRITING)) {
+		if (s->input == SOCK_OK)
+			s->input = SOCK_EOF;
+	} else if (s->ssl) {
+		fail_tls(s, first_tls_error(bev), error);
+	} else {
+		fail(s, strerror(error));
+	}
+	call_later(s);
+}
+
+/* ---- birth and death ---- */
+
+static void
+attach(struct sock *s, struct bufferevent *bev)
+{
+	ASSERT(bev);
+	s->bev = bev;
+	bufferevent_setcb(bev, read_ev, write_ev, event_ev, s);
+	bufferevent_set_max_single_write(bev, PIECE);
+}
+
+static void
+detach(struct sock *s)
+{
+	s->reading = false;
+	bufferevent_disable(s->bev, EV_READ | EV_WRITE);
+	bufferevent_free(s->bev);
+	s->bev = NULL;
+}
+
+void
+sock_open(struct sock *s, struct world *w, int fd)
+{
+	ASSERT(s->magic == 0 && s->readable && s->writable);
+	s->magic = SOCK_MAGIC;
+	s->world = w;
+	s->fd = fd;
+	s->in = evbuffer_new();
+	s->out = evbuffer_new();
+	ASSERT(s->in && s->out);
+	evutil_make_socket_nonblocking(fd);
+	tune(fd);
+	attach(s, bufferevent_socket_new(world_real_base(w), fd, 0));
+}
+
+/* Runs before and after each operation on the socket during the handshake. */
+static long
+within_budget(BIO *in, int operation, const char *p, size_t len, int argi,
+    long argl, int result, size_t *done) /* NOLINT: OpenSSL's signature */
+{
+	struct sock *s =
+	    TAKE(struct sock, (void *)BIO_get_callback_arg(in), SOCK_MAGIC);
+
+	(void)p, (void)len, (void)argi, (void)argl, (void)done;
+	if (operation != (BIO_CB_READ | BIO_CB_RETURN) ||
+	    BIO_number_read(in) <= s->handshake_budget)
+		return result;
+	fail(s, "the TLS handshake is too large");
+	return -1;
+}
+
+void
+sock_start_tls(
+    struct sock *s, struct tls_context *ctx, const char *host, size_t budget)
+{
+	ASSERT(!s->ssl && s->secured && s->input == SOCK_OK);
+	ASSERT(sock_unsent(s) == 0 && evbuffer_get_length(s->in) == 0);
+	detach(s);
+	timer_clear(s->world, &s->later);
+	s->handshaking = true;
+	s->handshake_budget = budget;
+	s->ssl = tls_ssl_new(ctx, host);
+	/* One system call for a record's header and body, or many records. */
+	SSL_set_read_ahead(s->ssl, 1);
+	ASSERT(SSL_set_fd(s->ssl, s->fd) == 1);
+	BIO_set_callback_arg(SSL_get_rbio(s->ssl), (char *)s);
+	BIO_set_callback_ex(SSL_get_rbio(s->ssl), within_budget);
+	attach(s,
+	    bufferevent_openssl_socket_new(world_real_base(s->world), s->fd,
+		s->ssl,
+		host ? BUFFEREVENT_SSL_CONNECTING : BUFFEREVENT_SSL_ACCEPTING,
+		0));
+	bufferevent_openssl_set_allow_dirty_shutdown(s->bev, 1);
+}
+
+void
+sock_stop(struct sock *s)
+{
+	if (s->fd < 0)
+		return;
+	timer_clear(s->world, &s->later);
+	detach(s);
+	close(s->fd);
+	s->fd = -1;
+	s->broken = true;
+}
+
+void
+sock_close(struct sock *s)
+{
+	if (s->magic != SOCK_MAGIC)
+		return;
+	sock_stop(s);
+	SSL_free(s->ssl);
+	evbuffer_free(s->in);
+	evbuffer_free(s->out);
+	s->magic = 0;
 }

@@ -2,6 +2,7 @@
 
 #include <event2/buffer.h>
 
+#include "base/real_int.h"
 #include "base/stream_int.h"
 
 /* Unsent bytes above which a flush waits, and how far it waits. */
@@ -17,7 +18,7 @@ stream_init(struct stream *s, struct world *w, struct arena *a,
 	s->world = w;
 	s->arena = a;
 	s->want = STREAM_READ_AHEAD;
-	s->peer = s->own = "";
+	s->peer = s->own = s->tls_error = "";
 	cond_init(&s->readable, w);
 	cond_init(&s->writable, w);
 }
@@ -38,8 +39,8 @@ stream_room(const struct stream *s)
 	return evbuffer_get_length(s->in) < s->want;
 }
 
-static enum stream_status
-status_of(enum wake w)
+enum stream_status
+stream_status_of(enum wake w)
 {
 	switch (w) {
 	case WAKE_EVENT:
@@ -66,7 +67,7 @@ fill(struct stream *s, size_t need, uint64_t deadline_us)
 			break;
 		if (s->eof)
 			return s->failed ? STREAM_ERROR : STREAM_EOF;
-		r = status_of(cond_wait(&s->readable, deadline_us));
+		r = stream_status_of(cond_wait(&s->readable, deadline_us));
 	}
 	return r;
 }
@@ -130,6 +131,13 @@ stream_write(struct stream *s, struct str data)
 	ASSERT(evbuffer_add(s->out, data.p, data.len) == 0);
 }
 
+static size_t
+unsent(const struct stream *s)
+{
+	return evbuffer_get_length(s->out) +
+	       (s->ops->in_transit ? s->ops->in_transit(s) : 0);
+}
+
 enum stream_status
 stream_flush(struct stream *s, uint64_t deadline_us)
 {
@@ -138,10 +146,10 @@ stream_flush(struct stream *s, uint64_t deadline_us)
 	ASSERT(s->magic == STREAM_MAGIC);
 	if (!s->failed)
 		s->ops->push(s);
-	if (!s->failed && evbuffer_get_length(s->out) > WRITE_HIGH)
-		while (!s->failed && r == STREAM_OK &&
-		       evbuffer_get_length(s->out) > WRITE_LOW)
-			r = status_of(cond_wait(&s->writable, deadline_us));
+	if (!s->failed && unsent(s) > WRITE_HIGH)
+		while (!s->failed && r == STREAM_OK && unsent(s) > WRITE_LOW)
+			r = stream_status_of(
+			    cond_wait(&s->writable, deadline_us));
 	return s->failed ? STREAM_ERROR : r;
 }
 
@@ -170,4 +178,27 @@ bool
 stream_peer_is_local(const struct stream *s)
 {
 	return s->local;
+}
+
+void
+stream_set_peer(struct stream *s, const char *peer, const char *own)
+{
+	struct addr at;
+
+	s->peer = arena_strdup(s->arena, peer);
+	s->own = arena_strdup(s->arena, own);
+	s->local = s->local && addr_parse(peer, &at) &&
+		   addr_is_local((const struct sockaddr *)&at.ss);
+}
+
+const struct tls_info *
+stream_tls(const struct stream *s)
+{
+	return s->tls;
+}
+
+const char *
+stream_tls_error(const struct stream *s)
+{
+	return s->tls_error;
 }

@@ -8,6 +8,8 @@
 
 struct stream;
 struct stream_listener;
+struct tls_context;
+struct tls_info;
 
 enum stream_status {
 	STREAM_OK,
@@ -40,6 +42,24 @@ const char *stream_peer(const struct stream *s);
 /* The address that the peer connected to. */
 const char *stream_own_addr(const struct stream *s);
 bool stream_peer_is_local(const struct stream *s); /* loopback or unix */
+/* The user id of the process at the other end of a unix socket; false for
+ * other streams. */
+bool stream_peer_uid(const struct stream *s, uint32_t *uid);
+/* Replaces both addresses ("host:port"; copied) with those that a proxy
+ * reports.  The stream stays local only if the new peer is local too. */
+void stream_set_peer(struct stream *s, const char *peer, const char *own);
+
+/* Sends what is queued in plaintext, then accepts a TLS handshake (base/tls.h).
+ * Do not flush or wait between the write that invites the peer and this call:
+ * input that is already buffered is an error.  After any result but STREAM_OK
+ * the stream can only be closed.  Fails on an in-memory stream.  The peer may
+ * send at most *budget bytes, and *budget is reduced by what it sent. */
+enum stream_status stream_start_tls(struct stream *s, struct tls_context *ctx,
+    size_t *budget, uint64_t deadline_us);
+/* NULL unless the stream is encrypted; valid until stream_close. */
+const struct tls_info *stream_tls(const struct stream *s);
+/* Why stream_start_tls failed, for the log. */
+const char *stream_tls_error(const struct stream *s);
 
 /* Real: accepts on host:port or unix:/path. accept_ev runs on the loop and
  * usually spawns a fiber. */

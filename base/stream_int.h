@@ -17,6 +17,8 @@ struct stream_ops {
 	/* Sends what it can of `out`. */
 	void (*push)(struct stream *s);
 	void (*close)(struct stream *s);
+	/* Bytes that have left `out` but are not sent yet.  May be NULL. */
+	size_t (*in_transit)(const struct stream *s);
 };
 
 struct stream {
@@ -31,6 +33,8 @@ struct stream {
 	struct cond writable;
 	const char *peer;
 	const char *own;
+	const struct tls_info *tls;
+	const char *tls_error;
 	bool local;
 	bool eof;
 	bool failed;
@@ -42,5 +46,6 @@ void stream_init(struct stream *s, struct world *w, struct arena *a,
 /* The peer is gone, by its end of file or by an error. */
 void stream_gone(struct stream *s, bool failed);
 bool stream_room(const struct stream *s);
+enum stream_status stream_status_of(enum wake w);
 
 #endif

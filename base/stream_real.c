@@ -1,8 +1,10 @@
 #include <event2/buffer.h>
 #include <sys/socket.h>
 
+#include "base/metrics.h"
 #include "base/real_int.h"
 #include "base/stream_int.h"
+#include "base/tls_int.h"
 
 #define STREAM_LIST_MAGIC 0x534c5354u
 /* How long a closed stream may take to send the rest and to hear the peer
@@ -70,7 +72,7 @@ close_step(struct real_stream *r)
 	}
 	if (!r->said_end) {
 		r->said_end = true;
-		shutdown(r->sock.fd, SHUT_WR);
+		sock_shutdown(&r->sock);
 	}
 	sock_reading(&r->sock, true);
 }
@@ -88,7 +90,7 @@ readable(void *arg)
 {
 	struct stream *s = TAKE(struct stream, arg, STREAM_MAGIC);
 	struct real_stream *r = real_of(s);
-	enum sock_result got = sock_fill(&r->sock);
+	enum sock_result got = r->sock.input;
 
 	if (got != SOCK_OK) {
 		sock_reading(&r->sock, false);
@@ -149,11 +151,91 @@ real_close(struct stream *s)
 	close_step(r);
 }
 
+static size_t
+in_transit(const struct stream *s)
+{
+	const struct real_stream *r = (const void *)s;
+
+	return sock_in_transit(&r->sock);
+}
+
 static const struct stream_ops real_ops = {
     .refill = refill,
     .push = push,
     .close = real_close,
+    .in_transit = in_transit,
 };
+
+bool
+stream_peer_uid(const struct stream *s, uint32_t *uid)
+{
+	const struct real_stream *r = (const void *)s;
+	struct ucred peer;
+	socklen_t len = sizeof peer;
+
+	if (s->ops != &real_ops || strncmp(s->peer, "unix", 4) != 0 ||
+	    getsockopt(r->sock.fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) != 0)
+		return false;
+	*uid = peer.uid;
+	return true;
+}
+
+/* ---- TLS ---- */
+
+static void
+secured(void *arg)
+{
+	cond_broadcast(&TAKE(struct stream, arg, STREAM_MAGIC)->readable);
+}
+
+static enum stream_status
+tls_failed(struct stream *s, enum stream_status r, const char *why)
+{
+	if (r == STREAM_DEADLINE)
+		why = "the TLS handshake timed out";
+	else if (r == STREAM_CANCEL)
+		why = "the TLS handshake was canceled";
+	s->tls_error = why ? why : "the peer closed the connection";
+	metric_inc(M_TLS_HANDSHAKES_FAILED);
+	evbuffer_drain(s->in, evbuffer_get_length(s->in));
+	stream_gone(s, true);
+	return r;
+}
+
+enum stream_status
+stream_start_tls(struct stream *s, struct tls_context *ctx, size_t *budget,
+    uint64_t deadline_us)
+{
+	enum stream_status r = STREAM_OK;
+	struct sock *sock;
+
+	ASSERT(s->magic == STREAM_MAGIC && !s->tls);
+	if (s->ops != &real_ops)
+		return tls_failed(s, STREAM_ERROR, "the stream has no socket");
+	sock = &real_of(s)->sock;
+	/* It would pass for data that had been encrypted. */
+	if (evbuffer_get_length(s->in) > 0)
+		return tls_failed(s, STREAM_ERROR,
+		    "received unencrypted data after SSL request");
+	sock_reading(sock, false);
+	push(s);
+	while (r == STREAM_OK && !s->eof && sock_unsent(sock) > 0)
+		r = stream_status_of(cond_wait(&s->writable, deadline_us));
+	if (r == STREAM_OK && !s->eof)
+		sock_start_tls(sock, ctx, NULL, *budget);
+	while (r == STREAM_OK && sock->handshaking)
+		r = stream_status_of(cond_wait(&s->readable, deadline_us));
+	if (r == STREAM_OK && sock->input != SOCK_OK)
+		r = sock->input == SOCK_EOF ? STREAM_EOF : STREAM_ERROR;
+	if (r == STREAM_OK && s->failed)
+		r = STREAM_ERROR;
+	if (r != STREAM_OK)
+		return tls_failed(s, r, sock->why);
+	*budget = sock->handshake_budget;
+	s->tls = tls_describe(s->arena, sock->ssl);
+	refill(s);
+	return STREAM_OK;
+}
 
 /* ---- birth ---- */
 
@@ -168,6 +250,7 @@ stream_of_fd(struct world *w, int fd)
 	stream_init(&r->s, w, a, &real_ops);
 	r->sock.readable = readable;
 	r->sock.writable = writable;
+	r->sock.secured = secured;
 	r->sock.arg = &r->s;
 	sock_open(&r->sock, w, fd);
 	r->s.in = r->sock.in;

@@ -13,6 +13,8 @@
 #include "base/metrics.h"
 #include "base/real_int.h"
 
+#define SIGNALS 3
+
 struct call {
 	void (*fn)(void *arg);
 	void *arg;
@@ -59,7 +61,7 @@ struct real_world {
 	struct event *alarm_ev;
 	uint64_t alarm_us; /* when it rings; WORLD_FOREVER = not set */
 	struct event *call_ev;
-	struct event *signals[2];
+	struct event *signals[SIGNALS];
 	void (*signal_fn)(void *arg, int sig);
 	void *signal_arg;
 	struct world_ops ops;
@@ -307,7 +309,7 @@ world_real_free(struct world *w)
 
 	addr_lookups_join(&r->lookups);
 	compute_end(r->computer);
-	for (int i = 0; i < 2; i++)
+	for (int i = 0; i < SIGNALS; i++)
 		if (r->signals[i])
 			event_free(r->signals[i]);
 	event_free(r->call_ev);
@@ -350,12 +352,12 @@ signal_ev(evutil_socket_t sig, short what, void *arg)
 void
 world_real_on_signal(struct world *w, void (*fn)(void *arg, int sig), void *arg)
 {
-	static const int sigs[2] = {SIGTERM, SIGINT};
+	static const int sigs[SIGNALS] = {SIGTERM, SIGINT, SIGHUP};
 	struct real_world *r = real(w);
 
 	r->signal_fn = fn;
 	r->signal_arg = arg;
-	for (int i = 0; i < 2; i++) {
+	for (int i = 0; i < SIGNALS; i++) {
 		ASSERT(!r->signals[i]);
 		r->signals[i] = evsignal_new(r->base, sigs[i], signal_ev, r);
 		ASSERT(r->signals[i] && event_add(r->signals[i], NULL) == 0);

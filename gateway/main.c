@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/program.h"
+#include "base/tls.h"
 #include "base/world_real.h"
 #include "cluster/handshake.h"
 #include "gateway/server.h"
@@ -15,6 +16,8 @@ static const struct conf_item items[] = {
     {"cluster.key_file", CONF_TEXT, "cluster.key", 0, 0, "FILE",
 	"File with the cluster key, as the first node made it."},
     GW_SERVER_ITEMS,
+    TLS_CONF_ITEMS,
+    TLS_CLIENT_CONF_ITEMS,
     {NULL, CONF_TEXT, NULL, 0, 0, NULL, NULL},
 };
 

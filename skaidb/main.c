@@ -4,6 +4,7 @@
  * of its own, as has each worker.  A stop drains the gateway, then the node.
  * Exit status also ENGINE_WT_EXIT, when the engine failed. */
 #include "base/program.h"
+#include "base/tls.h"
 #include "base/world_real.h"
 #include "gateway/server.h"
 #include "storage/engine/datadir.h"
@@ -22,6 +23,8 @@ static const struct conf_item items[] = {
 	"Superuser and database made, beside postgres, in a cluster being "
 	"formed."},
     GW_SERVER_ITEMS,
+    TLS_CONF_ITEMS,
+    TLS_CLIENT_CONF_ITEMS,
     {"storage.cache", CONF_BYTES, "64MB", 16 << 20, 1ll << 42, "SIZE",
 	"Memory for the engine's cache."},
     {"storage.disk_reserve", CONF_BYTES, "0", 0, 1ll << 50, "SIZE",

@@ -1,4 +1,5 @@
 #include "base/conf.h"
+#include "base/tls.h"
 #include "cluster/msg.h"
 #include "storage/node.h"
 
@@ -119,6 +120,7 @@ const struct conf_item st_conf_items[] = {
 	"TIME",
 	"How often the copies of each group are compared; 0: only by REPAIR "
 	"CLUSTER."},
+    TLS_CONF_ITEMS,
     {NULL, CONF_TEXT, NULL, 0, 0, NULL, NULL},
 };
 

@@ -1,0 +1,30 @@
+/* What sockets need of TLS contexts. */
+#ifndef BASE_TLS_INT_H
+#define BASE_TLS_INT_H
+
+#include <openssl/ssl.h>
+
+#include "base/tls.h"
+
+#define TLS_RELOAD_MAX 3
+
+/* A connection with the context's current files.  `host` is the name or IP
+ * address that the peer's certificate must carry; NULL on the accepting
+ * side. */
+SSL *tls_ssl_new(struct tls_context *ctx, const char *host);
+/* After the handshake. */
+const struct tls_info *tls_describe(struct arena *a, SSL *ssl);
+/* OpenSSL's error code in words; a static string. */
+const char *tls_error_text(unsigned long code);
+/* Reloads all of the n contexts, or none. */
+struct err *tls_contexts_reload(
+    struct arena *a, struct tls_context *const *v, int n);
+/* When the context's certificate expires, in seconds since 1970. */
+int64_t tls_context_expiry(struct tls_context *ctx);
+/* The same for the first of its authorities to expire; 0 without any. */
+int64_t tls_context_ca_expiry(struct tls_context *ctx);
+/* NULL, or why a peer with the same authorities would refuse the context's
+ * own certificate, as a server's or as a client's. */
+const char *tls_context_self_check(struct tls_context *ctx);
+
+#endif

@@ -51,6 +51,11 @@ struct gw_server_conf {
 		"Largest row; beyond, 54000."},                                \
 	    {"trust_local", CONF_BOOL, "on", 0, 0, NULL,                       \
 		"Clients on loopback and unix sockets need no password."},     \
+	    {"privilege_cache_timeout", CONF_DURATION, "5min", 0,              \
+		86400ll * 1000000, "TIME",                                     \
+		"How long the gateway trusts its cached roles and privileges " \
+		"while it cannot reach the catalog leader; afterwards only "   \
+		"the role postgres can run statements. 0: no limit."},         \
 	    {"drain", CONF_DURATION, "10s", 0, 3600ll * 1000000, "TIME",       \
 		"How long a stopping gateway waits for open transactions "     \
 		"before it cancels them."},                                    \

@@ -5,6 +5,7 @@
 #include "gateway/commands/util_lock.h"
 #include "gateway/kv/objlocks.h"
 #include "gateway/plpgsql/plpgsql.h"
+#include "gateway/session/identity.h"
 #include "gateway/session/txn_deferred.h"
 #include "sql/exec/explain.h"
 
@@ -115,6 +116,7 @@ discard(struct gw_session *s, struct gw_portal *p)
 	gw_objects_unlock_all(s->ops.objects);
 	gw_session_sequences_discard(s);
 	gw_settings_reset_all(s->settings);
+	TRY(gw_identity_reset(s, p->arena));
 	return gw_notify_unlisten(s, p->arena, STR_NONE);
 }
 

@@ -1,5 +1,6 @@
 /* CREATE SCHEMA, and the statements inside it. */
 #include "gateway/commands/target.h"
+#include "gateway/session/identity.h"
 #include "gateway/worker/access.h"
 #include "sql/parse/lex.h"
 
@@ -136,15 +137,14 @@ create_elements(struct gw_portal *p, const char *schema, uint32_t owner)
 	struct gw_session *s = p->session;
 	const char *path = arena_strdup(
 	    p->arena, gw_settings_derived(s->settings)->search_path);
-	uint32_t role = s->role;
 	struct err *e, *restoring;
 
 	p->spent = true;
 	TRY(gw_setting_set(s->settings, p->arena, "search_path",
 	    path_with(p->arena, schema, path), GW_SET_LOCAL));
-	s->role = owner;
+	gw_identity_act_as(s, owner);
 	e = run_elements(p, &p->st->stmt->u.create_schema);
-	s->role = role;
+	gw_identity_act_as(s, 0);
 	restoring = gw_setting_set(
 	    s->settings, p->arena, "search_path", path, GW_SET_LOCAL);
 	return e ? e : restoring;

@@ -14,21 +14,6 @@ assign(struct gw_session *s, struct gw_portal *p, const char *name,
 	return gw_session_set(s, p->arena, name, value, local);
 }
 
-/* The session's user cannot be changed; going back to it is nothing. */
-static bool
-is_identity(const struct gw_session *s, const struct sql_set *set)
-{
-	bool role = strcmp(set->name, "role") == 0;
-
-	if (!role && strcmp(set->name, "session_authorization") != 0)
-		return false;
-	if (set->kind != SQL_SET_VALUE)
-		return true;
-	return set->args.n == 1 && set->args.items[0]->kind == SQL_E_STRING &&
-	       (strcmp(set->args.items[0]->u.text, "none") == 0 ||
-		   str_eq(str_c(set->args.items[0]->u.text), s->user));
-}
-
 struct err *
 gw_util_current_value(
     struct gw_session *s, struct arena *a, const char *name, const char **value)
@@ -65,14 +50,6 @@ gw_util_set(struct gw_session *s, struct gw_portal *p)
 	case SQL_SET_RESET:
 		break;
 	}
-	if (is_identity(s, set))
-		return NULL;
-	if (strcmp(set->name, "role") == 0)
-		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "SET ROLE is not supported");
-	if (strcmp(set->name, "session_authorization") == 0)
-		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "SET SESSION AUTHORIZATION is not supported");
 	if (set->kind != SQL_SET_VALUE)
 		return assign(s, p, set->name, NULL, set->is_local);
 	TRY(gw_setting_text(p->arena, set->name, &set->args, &text));

@@ -1,8 +1,10 @@
 /* pg_stat_activity and the other views of sessions, signals, and the functions
  * about the session's own connection. */
+#include "cluster/roles.h"
 #include "expr/scalar/system_types.h"
 #include "gateway/pgsession/caller.h"
 #include "gateway/session/activity.h"
+#include "gateway/session/identity.h"
 
 /* ---- addresses ---- */
 
@@ -100,7 +102,8 @@ set_details(struct gw_fill *f, const struct cl_session_info *x)
 static bool
 may_see(const struct gw_fill *f, const struct cl_session_info *x)
 {
-	return f->session->superuser || x->role == f->session->role;
+	return gw_identity_has(f->session, x->role) ||
+	       gw_identity_has(f->session, CL_ROLE_READ_ALL_STATS);
 }
 
 static struct err *

@@ -3,7 +3,9 @@
 #include <stdlib.h>
 
 #include "base/metrics.h"
+#include "cluster/roles.h"
 #include "expr/datetime/datetime.h"
+#include "gateway/session/identity.h"
 #include "gateway/session/row_counts.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/session_locks.h"
@@ -165,7 +167,7 @@ describe(const struct gw_activity *t)
 	    gw_setting_get(s->settings, "application_name");
 	struct cl_session_info info = {.pid = s->pid,
 	    .database = s->database,
-	    .role = s->role,
+	    .role = gw_identity_login_role(s),
 	    .state = (uint8_t)state_of(t),
 	    .started = t->started_us,
 	    .query_started = t->query_us,
@@ -340,7 +342,8 @@ gw_activity_may_signal(struct gw_session *s, struct arena *a,
 		    "must be a superuser to %s",
 		    cancel ? "cancel superuser query"
 			   : "terminate superuser process");
-	if (target->role == s->role)
+	if (gw_identity_has(s, target->role) ||
+	    gw_identity_has(s, CL_ROLE_SIGNAL_BACKEND))
 		return NULL;
 	return ERR(a, ERRCODE_INSUFFICIENT_PRIVILEGE,
 	    "must be a member of the role whose %s or member of "

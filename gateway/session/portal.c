@@ -1,6 +1,7 @@
 /* Portals: a bound statement and how far its result has been sent. */
 #include "gateway/ddl/ddl.h"
 #include "gateway/kv/rowlocks.h"
+#include "gateway/session/identity.h"
 #include "gateway/session/nested.h"
 #include "gateway/session/txn_schema.h"
 #include "gateway/txn/reads.h"
@@ -526,7 +527,7 @@ run(struct gw_session *s, struct gw_portal *p, const struct request *r,
 
 		if (!p->opened)
 			e = gw_portal_open(s, p);
-		else
+		else if (!(e = gw_identity_check(s, p->arena, p->st->stmt)))
 			gw_session_begin(s, p);
 		if (!e)
 			e = run_rows(s, p, r, more);

@@ -1,6 +1,7 @@
 /* Prepared statements: parsed once, bound again whenever the catalog moved. */
 #include "expr/datetime/datetime.h"
 #include "gateway/pgcatalog/relation.h"
+#include "gateway/session/identity.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/session_names.h"
 #include "gateway/session/session_prepare.h"
@@ -216,7 +217,8 @@ gw_session_env(struct gw_session *s, const struct cl_catalog *c,
 	ex->txn_id = gw_session_txn_id;
 	ex->txn_status = gw_session_txn_status;
 	ex->arg = s;
-	ex->user = ex->session_user = s->user;
+	ex->user = s->user;
+	ex->session_user = gw_identity_session_user(s);
 	ex->database = s->database_name;
 	ex->backend_pid = s->pid;
 	ex->version =
@@ -412,6 +414,7 @@ gw_statement_plan(
 	struct err *e;
 
 	(void)gw_pending_catch_up(s->pending, s->database);
+	TRY(gw_identity_check(s, a, st->stmt));
 	version = gw_catalog_version(s->w->catalog);
 	e = plan_now(s, st, a);
 	if (!e)

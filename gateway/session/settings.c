@@ -5,6 +5,7 @@
 #include "base/buf.h"
 #include "base/conf.h"
 #include "base/map.h"
+#include "gateway/session/settings_identity.h"
 
 /* A text that is written over in place while it fits, so that a session that
  * sets the same parameter a million times does not grow. */
@@ -42,6 +43,11 @@ struct gw_settings {
 	uint64_t marks;
 	struct gw_derived derived;
 	struct slot_text path; /* that derived.path_version is of */
+	struct value roles[GW_ROLE_SETTINGS]; /* ids, in decimal */
+	const struct gw_role_hooks *hooks;
+	void *hook_arg;
+	bool superuser;
+	bool trusted; /* gw_settings_trust */
 };
 
 static void
@@ -182,6 +188,7 @@ gw_settings_new(struct arena *a, const struct gw_settings_facts *facts)
 	const char *role = arena_cstr(a, facts->role);
 
 	s->arena = a;
+	s->superuser = facts->superuser;
 	s->custom = map_new(a);
 	s->values = NEW_N(a, struct value, gw_setting_count);
 	for (size_t i = 0; i < gw_setting_count; i++) {
@@ -198,6 +205,10 @@ gw_settings_new(struct arena *a, const struct gw_settings_facts *facts)
 			v = facts->standby ? "on" : "off";
 		put(s, &s->values[i].now, v);
 		put(s, &s->values[i].reset, v);
+	}
+	for (size_t i = 0; i < GW_ROLE_SETTINGS; i++) {
+		put(s, &s->roles[i].now, "0");
+		put(s, &s->roles[i].reset, "0");
 	}
 	derive(s);
 	return s;
@@ -291,6 +302,83 @@ set_custom(struct gw_settings *s, struct arena *a, const char *name,
 	return NULL;
 }
 
+/* ---- the session's roles ---- */
+
+static const char *const role_settings[GW_ROLE_SETTINGS] = {
+    [GW_SESSION_ROLE] = "session_authorization", [GW_CURRENT_ROLE] = "role"};
+
+static bool
+names_role(const struct gw_settings *s, size_t i, enum gw_role_setting *which)
+{
+	for (*which = 0; s->hooks && *which < GW_ROLE_SETTINGS; (*which)++)
+		if (!strcmp(gw_setting_table[i].name, role_settings[*which]))
+			return true;
+	return false;
+}
+
+/* A NULL text is the default. */
+static void
+assign(struct gw_settings *s, struct value *v, const char *text,
+    enum gw_set_scope scope)
+{
+	change(s, v, text ? text : v->reset.p, scope == GW_SET_LOCAL);
+	if (scope == GW_SET_DEFAULT)
+		put(s, &v->reset, v->now.p);
+}
+
+static struct err *
+set_role(struct gw_settings *s, struct arena *a, enum gw_role_setting which,
+    const char *name, enum gw_set_scope scope)
+{
+	uint32_t id = 0;
+
+	if (name && (which != GW_CURRENT_ROLE || strcmp(name, "none") != 0))
+		TRY(s->hooks->resolve(s->hook_arg, a, which, name, &id));
+	assign(s, &s->values[find(role_settings[which])], name, scope);
+	assign(s, &s->roles[which], name ? arena_printf(a, "%u", id) : NULL,
+	    scope);
+	if (which == GW_SESSION_ROLE) {
+		assign(s, &s->values[find("role")], "none", scope);
+		assign(s, &s->roles[GW_CURRENT_ROLE], "0", scope);
+	}
+	s->hooks->changed(s->hook_arg);
+	return NULL;
+}
+
+void
+gw_settings_on_role(
+    struct gw_settings *s, const struct gw_role_hooks *hooks, void *arg)
+{
+	s->hooks = hooks;
+	s->hook_arg = arg;
+}
+
+uint32_t
+gw_settings_role(const struct gw_settings *s, enum gw_role_setting which)
+{
+	uint64_t id = 0;
+
+	(void)str_u64(str_c(s->roles[which].now.p), &id);
+	return (uint32_t)id;
+}
+
+void
+gw_settings_show_superuser(struct gw_settings *s, bool superuser)
+{
+	if (s->superuser == superuser)
+		return;
+	s->superuser = superuser;
+	put(s, &s->values[find("is_superuser")].now, superuser ? "on" : "off");
+}
+
+void
+gw_settings_trust(struct gw_settings *s, bool trusted)
+{
+	s->trusted = trusted;
+}
+
+/* ---- setting and showing ---- */
+
 /* *text is the canonical form of `value`, or the default if that is NULL. */
 static struct err *
 check_value(const struct gw_settings *s, struct arena *a, size_t i,
@@ -302,7 +390,7 @@ check_value(const struct gw_settings *s, struct arena *a, size_t i,
 	if (d->flags & SETTING_READONLY)
 		return ERR(a, ERRCODE_CANT_CHANGE_RUNTIME_PARAM,
 		    "parameter \"%s\" cannot be changed", d->name);
-	if (d->flags & SETTING_SUPERUSER && !on(s, "is_superuser"))
+	if (d->flags & SETTING_SUPERUSER && !s->superuser && !s->trusted)
 		return ERR(a, ERRCODE_INSUFFICIENT_PRIVILEGE,
 		    "permission denied to set parameter \"%s\"", d->name);
 	if (!value)
@@ -316,10 +404,14 @@ gw_setting_validate(const struct gw_settings *s, struct arena *a,
     const char *name, const char *value)
 {
 	size_t i = find(name);
+	enum gw_role_setting which;
 	const char *text;
 
-	return i == SIZE_MAX ? check_custom(a, name)
-			     : check_value(s, a, i, value, &text);
+	if (i == SIZE_MAX)
+		return check_custom(a, name);
+	/* Whether a session may become the role is checked at its login. */
+	return names_role(s, i, &which) ? NULL
+					: check_value(s, a, i, value, &text);
 }
 
 struct err *
@@ -327,10 +419,13 @@ gw_setting_set(struct gw_settings *s, struct arena *a, const char *name,
     const char *value, enum gw_set_scope scope)
 {
 	size_t i = find(name);
+	enum gw_role_setting which;
 	const char *text;
 
 	if (i == SIZE_MAX)
 		return set_custom(s, a, name, value, scope);
+	if (names_role(s, i, &which))
+		return set_role(s, a, which, value, scope);
 	TRY(check_value(s, a, i, value, &text));
 	change(s, &s->values[i], text, scope == GW_SET_LOCAL);
 	if (scope == GW_SET_DEFAULT) {
@@ -459,6 +554,7 @@ gw_settings_txn_end(struct gw_settings *s, bool committed)
 	struct str name;
 	void *value;
 	size_t at = 0;
+	bool roles_changed = s->roles[GW_CURRENT_ROLE].changed_in_txn;
 
 	s->in_txn = false;
 	gw_settings_unmark(s);
@@ -466,7 +562,11 @@ gw_settings_txn_end(struct gw_settings *s, bool committed)
 		end_value(s, &s->values[i], committed);
 	while (map_next(s->custom, &at, &name, &value))
 		end_value(s, value, committed);
+	for (size_t i = 0; i < GW_ROLE_SETTINGS; i++)
+		end_value(s, &s->roles[i], committed);
 	derive(s);
+	if (roles_changed)
+		s->hooks->changed(s->hook_arg);
 }
 
 const struct gw_setting_was *
@@ -489,6 +589,8 @@ gw_settings_back(struct gw_settings *s, const struct gw_setting_was *mark)
 	}
 	s->marks++;
 	derive(s);
+	if (s->roles[GW_CURRENT_ROLE].changed_in_txn)
+		s->hooks->changed(s->hook_arg);
 }
 
 void

@@ -4,7 +4,9 @@
 #include "base/conf.h"
 #include "cluster/options.h"
 #include "gateway/ddl/ddl_settings.h"
+#include "gateway/session/identity.h"
 #include "gateway/session/session_int.h"
+#include "gateway/session/settings_identity.h"
 #include "gateway/session/settings_info.h"
 
 static void
@@ -48,13 +50,17 @@ void
 gw_settings_login(struct gw_session *s)
 {
 	struct arena *a = arena_new(s->arena, "stored settings");
+	uint32_t login = s->role;
 
+	gw_identity_start(s);
 	apply_presets(s, a);
+	gw_settings_trust(s->settings, true);
 	apply_defaults(
 	    s, a, (struct gw_defaults_key){s->database, 0}, "database");
-	apply_defaults(s, a, (struct gw_defaults_key){0, s->role}, "user");
-	apply_defaults(s, a, (struct gw_defaults_key){s->database, s->role},
+	apply_defaults(s, a, (struct gw_defaults_key){0, login}, "user");
+	apply_defaults(s, a, (struct gw_defaults_key){s->database, login},
 	    "database user");
+	gw_settings_trust(s->settings, false);
 	gw_settings_source(s->settings, "client");
 	arena_free(a);
 }

@@ -1,0 +1,297 @@
+#include "gateway/session/identity.h"
+
+#include "base/conf.h"
+#include "cluster/roles.h"
+#include "gateway/session/session_int.h"
+#include "gateway/session/settings_identity.h"
+#include "gateway/worker/view.h"
+
+/* A worker asks the catalog leader for changes this often, and waits this long
+ * for the answer. */
+#define ASK_EVERY_US 1000000u
+#define ASK_US       200000u
+/* The wait before a statement is refused for lack of an answer. */
+#define LAST_ASK_US 2000000u
+/* Of a worker without a configuration. */
+#define DEFAULT_TIMEOUT_US 300000000u
+
+struct gw_identity {
+	uint32_t login, session;
+	uint32_t acting; /* gw_identity_act_as */
+	struct str login_name, session_name;
+	/* Every name that it has had. Open portals still point to old ones. */
+	struct map *names;
+};
+
+static const struct cl_catalog *
+catalog_of(struct gw_session *s)
+{
+	return gw_view_now(gw_pending_view(s->pending), s->w);
+}
+
+/* The role's present name, or `last` if it was dropped. */
+static struct str
+name_of(struct gw_session *s, uint32_t id, struct str last)
+{
+	const struct cl_role *r = cl_catalog_role(catalog_of(s), id);
+	struct str *name;
+
+	if (!r || str_eq(r->name, last))
+		return last;
+	name = map_get(s->identity->names, r->name);
+	if (!name) {
+		name = NEW(s->arena, struct str);
+		*name = arena_str(s->arena, r->name);
+		map_put(s->identity->names, *name, name);
+	}
+	return *name;
+}
+
+/* ---- what the session may be ---- */
+
+static bool
+may_be_session_role(struct gw_session *s, uint32_t role)
+{
+	uint32_t login = s->identity->login;
+
+	return cl_catalog_role(catalog_of(s), role) &&
+	       (role == login || cl_role_is_superuser(catalog_of(s), login));
+}
+
+static bool
+may_be_current_role(struct gw_session *s, uint32_t role)
+{
+	uint32_t session = s->identity->session;
+
+	return may_be_session_role(s, session) &&
+	       cl_catalog_role(catalog_of(s), role) &&
+	       cl_role_is_member_in(catalog_of(s), s->database, session, role);
+}
+
+/* Returns whether the session may still act as its roles. If it may not, it
+ * does not fall back to the login role, which might have more privileges. */
+static bool
+recompute(struct gw_session *s)
+{
+	struct gw_identity *id = s->identity;
+	uint32_t session = gw_settings_role(s->settings, GW_SESSION_ROLE);
+	uint32_t role = gw_settings_role(s->settings, GW_CURRENT_ROLE);
+	struct str user;
+	bool valid, superuser;
+
+	id->session = session ? session : id->login;
+	role = role ? role : id->session;
+	valid = may_be_current_role(s, role);
+	superuser = valid && cl_role_is_superuser(catalog_of(s), role);
+	if (id->acting)
+		role = id->acting;
+	user = name_of(s, role, s->user);
+	/* Plans depend on the role, and on its name through "$user". */
+	if (role != s->role || superuser != s->superuser ||
+	    !str_eq(user, s->user))
+		s->uses++;
+	id->session_name = name_of(s, id->session, id->session_name);
+	s->role = role;
+	s->user = user;
+	s->superuser = superuser;
+	gw_settings_show_superuser(s->settings, superuser);
+	return valid;
+}
+
+static struct err *
+lost_role(struct gw_session *s, struct arena *a)
+{
+	const struct gw_identity *id = s->identity;
+	const struct cl_catalog *c = catalog_of(s);
+	bool current = may_be_session_role(s, id->session);
+	const char *name = gw_setting_get(
+	    s->settings, current ? "role" : "session_authorization");
+	struct err *e;
+
+	if (!cl_catalog_role(c, id->login))
+		return err_hint(
+		    ERR(a, ERRCODE_INSUFFICIENT_PRIVILEGE,
+			"permission denied: role \"%.*s\" has been dropped",
+			STR_FMT(id->login_name)),
+		    "Connect as another role.");
+	e = ERR(a, ERRCODE_INSUFFICIENT_PRIVILEGE,
+	    cl_catalog_role(c, current ? s->role : id->session)
+		? "permission denied: the session may no longer act as role "
+		  "\"%s\""
+		: "permission denied: role \"%s\" has been dropped",
+	    name);
+	return err_hint(e, "Use %s.",
+	    current ? "SET ROLE NONE" : "RESET SESSION AUTHORIZATION");
+}
+
+/* ---- how new the catalog is ---- */
+
+static uint64_t
+cache_timeout_us(const struct gw_worker *w)
+{
+	return w->settings
+		   ? (uint64_t)conf_int(w->settings, "privilege_cache_timeout")
+		   : DEFAULT_TIMEOUT_US;
+}
+
+static bool
+ask_leader(struct gw_session *s, uint64_t wait_us)
+{
+	struct gw_worker *w = s->w;
+	uint64_t now = world_mono_us(s->world);
+	bool answered;
+
+	w->rights_asked_us = now;
+	answered = gw_catalog_confirm(w->catalog, now + wait_us);
+	if (answered)
+		w->rights_unconfirmed_us = 0;
+	else if (!w->rights_unconfirmed_us && !fiber_cancelled(s->fiber))
+		w->rights_unconfirmed_us = now;
+	return answered;
+}
+
+/* Changes normally arrive by themselves, but the node that the worker follows
+ * may be cut off from the leader. The bootstrap superuser cannot lose its
+ * privileges, and has to work during an outage. */
+static struct err *
+confirm_rights(struct gw_session *s, struct arena *a)
+{
+	const struct gw_worker *w = s->w;
+	uint64_t now = world_mono_us(s->world), limit;
+
+	if (s->identity->login == CL_ROLE_POSTGRES && s->superuser)
+		return NULL;
+	limit = w->rights_unconfirmed_us ? cache_timeout_us(w) : 0;
+	if (!limit || now - w->rights_unconfirmed_us < limit) {
+		if (now - w->rights_asked_us >= ASK_EVERY_US)
+			(void)ask_leader(s, ASK_US);
+		return NULL;
+	}
+	if (ask_leader(s, LAST_ASK_US))
+		return NULL;
+	return err_hint(
+	    err_detail(ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
+			   "could not reach the catalog leader to verify the "
+			   "privileges of role \"%.*s\"",
+			   STR_FMT(s->user)),
+		"The roles and privileges cached by this gateway are older "
+		"than privilege_cache_timeout."),
+	    "Connect to another gateway, or retry when a majority of the "
+	    "catalog's replicas is reachable.");
+}
+
+static bool
+needs_no_privileges(const struct sql_stmt *stmt)
+{
+	return !stmt || stmt->kind == SQL_STMT_TRANSACTION ||
+	       stmt->kind == SQL_STMT_SET || stmt->kind == SQL_STMT_DISCARD;
+}
+
+struct err *
+gw_identity_check(
+    struct gw_session *s, struct arena *a, const struct sql_stmt *stmt)
+{
+	if (needs_no_privileges(stmt)) {
+		(void)recompute(s);
+		return NULL;
+	}
+	TRY(confirm_rights(s, a));
+	return recompute(s) ? NULL : lost_role(s, a);
+}
+
+/* ---- SET ROLE and SET SESSION AUTHORIZATION ---- */
+
+static struct err *
+find_allowed(struct gw_session *s, struct arena *a, enum gw_role_setting which,
+    const char *name, uint32_t *role)
+{
+	const struct cl_object *o =
+	    cl_find_name(catalog_of(s), CL_ROLE, 0, str_c(name));
+
+	if (!o)
+		return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+		    "role \"%s\" does not exist", name);
+	*role = o->id;
+	if (which == GW_CURRENT_ROLE ? may_be_current_role(s, o->id)
+				     : may_be_session_role(s, o->id))
+		return NULL;
+	return ERR(a, ERRCODE_INSUFFICIENT_PRIVILEGE,
+	    "permission denied to set %s \"%s\"",
+	    which == GW_CURRENT_ROLE ? "role" : "session authorization", name);
+}
+
+/* Another gateway may just have created or granted the role. */
+static struct err *
+resolve(void *arg, struct arena *a, enum gw_role_setting which,
+    const char *name, uint32_t *role)
+{
+	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
+	struct err *e;
+
+	(void)recompute(s);
+	e = find_allowed(s, a, which, name, role);
+	if (!e || !ask_leader(s, LAST_ASK_US))
+		return e;
+	(void)gw_pending_catch_up(s->pending, s->database);
+	return find_allowed(s, a, which, name, role);
+}
+
+static void
+changed(void *arg)
+{
+	(void)recompute(TAKE(struct gw_session, arg, GW_SESSION_MAGIC));
+}
+
+void
+gw_identity_start(struct gw_session *s)
+{
+	static const struct gw_role_hooks hooks = {resolve, changed};
+
+	s->identity = NEW(s->arena, struct gw_identity);
+	*s->identity = (struct gw_identity){.login = s->role,
+	    .session = s->role,
+	    .login_name = s->user,
+	    .session_name = s->user,
+	    .names = map_new(s->arena)};
+	gw_settings_on_role(s->settings, &hooks, s);
+}
+
+struct err *
+gw_identity_reset(struct gw_session *s, struct arena *a)
+{
+	TRY(gw_setting_set(
+	    s->settings, a, "session_authorization", NULL, GW_SET_SESSION));
+	return gw_setting_set(s->settings, a, "role", NULL, GW_SET_SESSION);
+}
+
+void
+gw_identity_act_as(struct gw_session *s, uint32_t role)
+{
+	s->identity->acting = role;
+	(void)recompute(s);
+}
+
+uint32_t
+gw_identity_login_role(const struct gw_session *s)
+{
+	return s->identity->login;
+}
+
+uint32_t
+gw_identity_session_role(const struct gw_session *s)
+{
+	return s->identity->session;
+}
+
+struct str
+gw_identity_session_user(const struct gw_session *s)
+{
+	return s->identity->session_name;
+}
+
+bool
+gw_identity_has(struct gw_session *s, uint32_t role)
+{
+	return s->superuser || cl_role_has_privileges_in(
+				   catalog_of(s), s->database, s->role, role);
+}

@@ -1,0 +1,35 @@
+/* The roles that a session acts as. The login role has authenticated. The
+ * session role is the login role, or that of SET SESSION AUTHORIZATION. The
+ * current role is the session role, or that of SET ROLE.
+ *
+ * A session remembers only the ids of these roles. Their names, and whether it
+ * may still act as them, come from the catalog before every statement. */
+#ifndef GATEWAY_SESSION_IDENTITY_H
+#define GATEWAY_SESSION_IDENTITY_H
+
+#include "base/err.h"
+#include "base/str.h"
+
+struct gw_session;
+struct sql_stmt;
+
+/* Makes s->role the login role. The session must have its settings. */
+void gw_identity_start(struct gw_session *s);
+/* Recomputes s->role, s->user and s->superuser before a statement. Returns
+ * 42501 if the session may no longer act as its roles, and 57P03 if the gateway
+ * has been cut off from the catalog for too long. Statements that end a
+ * transaction or change settings always pass. It can yield. */
+struct err *gw_identity_check(
+    struct gw_session *s, struct arena *a, const struct sql_stmt *stmt);
+/* DISCARD ALL: goes back to the roles that the session started with. */
+struct err *gw_identity_reset(struct gw_session *s, struct arena *a);
+/* Makes `role` the current role, without any check, until a call with 0. */
+void gw_identity_act_as(struct gw_session *s, uint32_t role);
+
+uint32_t gw_identity_login_role(const struct gw_session *s);
+uint32_t gw_identity_session_role(const struct gw_session *s);
+struct str gw_identity_session_user(const struct gw_session *s);
+/* Whether the current role has the privileges of `role`. */
+bool gw_identity_has(struct gw_session *s, uint32_t role);
+
+#endif

@@ -1,5 +1,7 @@
 #include "gateway/worker/access.h"
 
+#include "cluster/privilege.h"
+
 struct err *
 gw_may_use(const struct gw_stmt *s, struct arena *a, const struct cl_table *t)
 {
@@ -63,4 +65,16 @@ gw_may_create_database(const struct gw_stmt *s, struct arena *a)
 		return NULL;
 	return ERR(a, ERRCODE_INSUFFICIENT_PRIVILEGE,
 	    "permission denied to create database");
+}
+
+struct err *
+gw_may_connect(struct arena *a, const struct cl_catalog *c, uint32_t role,
+    const struct cl_database *db)
+{
+	if (cl_may(c, role, CL_DATABASE, db->id, CL_CONNECT))
+		return NULL;
+	return err_detail(
+	    ERR(a, ERRCODE_INSUFFICIENT_PRIVILEGE,
+		"permission denied for database \"%.*s\"", STR_FMT(db->name)),
+	    "User does not have CONNECT privilege.");
 }

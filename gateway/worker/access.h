@@ -22,5 +22,9 @@ struct err *gw_must_own(const struct gw_stmt *s, struct arena *a,
 struct err *gw_may_create(const struct gw_stmt *s, struct arena *a,
     uint32_t database, struct str schema);
 struct err *gw_may_create_database(const struct gw_stmt *s, struct arena *a);
+/* CONNECT, at login and for USE. `role` is the role's id, also of a superuser.
+ */
+struct err *gw_may_connect(struct arena *a, const struct cl_catalog *c,
+    uint32_t role, const struct cl_database *db);
 
 #endif

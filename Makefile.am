@@ -17,7 +17,9 @@ nodist_man_MANS =
 BUILT_SOURCES =
 CLEANFILES =
 EXTRA_DIST = COPYING NEWS README.md .ci/run .clang-format .clang-tidy \
-    .flake8 .shellcheckrc
+    .flake8 .shellcheckrc debian/changelog debian/control debian/copyright \
+    debian/rules debian/skaidb.docs debian/skaidb.postinst debian/skaidb.postrm \
+    debian/skaidb.prerm debian/source
 TESTS = $(check_PROGRAMS)
 
 # A manual page from PAGE.in, its options as the program of that name knows them.

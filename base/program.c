@@ -8,6 +8,7 @@
 
 #include "base/log.h"
 #include "base/metrics.h"
+#include "base/supervisor.h"
 #include "base/tls.h"
 #include "base/world_real.h"
 
@@ -159,6 +160,7 @@ run(struct program *p, struct arena *a, const struct conf *c)
 		program_error(p, e);
 		return 1;
 	}
+	supervisor_ready();
 	world_real_run(p->world);
 	if (*pid_file)
 		(void)remove(pid_file);

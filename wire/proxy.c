@@ -25,7 +25,8 @@ invalid(struct arena *a, const char *reason)
 static bool
 may_be(struct str data, struct str signature)
 {
-	return str_has_prefix(data, signature) || str_has_prefix(signature, data);
+	return str_has_prefix(data, signature) ||
+	       str_has_prefix(signature, data);
 }
 
 static void
@@ -121,7 +122,8 @@ v2_addresses(
 	if (body.len < 2 * size + 4)
 		return invalid(a, "the addresses are truncated");
 	print_endpoint(out->source, family, body.p, cur_be16(&ports));
-	print_endpoint(out->destination, family, body.p + size, cur_be16(&ports));
+	print_endpoint(
+	    out->destination, family, body.p + size, cur_be16(&ports));
 	return NULL;
 }
 
@@ -173,6 +175,7 @@ wire_proxy_read(struct arena *a, struct str data, struct wire_proxy *out)
 			    "the connection did not begin with a PROXY "
 			    "protocol header"),
 	    "This client's address is listed in the gateway's setting "
-	    "proxy_from. Connect through the load balancer, and configure it to "
+	    "proxy_from. Connect through the load balancer, and configure it "
+	    "to "
 	    "send the header.");
 }

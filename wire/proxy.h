@@ -15,8 +15,8 @@ struct wire_proxy {
 	/* If complete, the length of the header. Otherwise the number of bytes
 	 * to have before the next call; it never reaches past the header. */
 	size_t len;
-	/* As "host:port" or "[host]:port". Both are empty if the header names no
-	 * TCP client, as in a health check. */
+	/* As "host:port" or "[host]:port". Both are empty if the header names
+	 * no TCP client, as in a health check. */
 	char source[WIRE_PROXY_ENDPOINT];
 	char destination[WIRE_PROXY_ENDPOINT];
 };

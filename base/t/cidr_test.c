@@ -8,7 +8,8 @@ contains(const char *network, const char *endpoint)
 	struct cidr n, address;
 
 	return cidr_parse(str_c(network), &n) &&
-	       cidr_of_endpoint(endpoint, &address) && cidr_contains(&n, &address);
+	       cidr_of_endpoint(endpoint, &address) &&
+	       cidr_contains(&n, &address);
 }
 
 static void

@@ -46,7 +46,8 @@ is_listed(const struct gw_proxies *p, const char *peer)
 	if (!p)
 		return false;
 	if (!cidr_of_endpoint(peer, &address))
-		return p->unix_sockets && str_has_prefix(str_c(peer), STR("unix"));
+		return p->unix_sockets &&
+		       str_has_prefix(str_c(peer), STR("unix"));
 	for (size_t i = 0; i < p->n; i++) {
 		if (cidr_contains(&p->networks[i], &address))
 			return true;
@@ -99,10 +100,11 @@ gw_proxy_accept(const struct gw_proxies *proxies, struct stream *s,
 	if (stream_peek(s, 4, deadline_us, &data) != STREAM_OK)
 		return false;
 	if (wire_proxy_begins(data))
-		*e = err_hint(ERR(a, ERRCODE_PROTOCOL_VIOLATION,
-				  "PROXY protocol header from %s, which is not a "
-				  "configured load balancer",
-				  stream_peer(s)),
+		*e = err_hint(
+		    ERR(a, ERRCODE_PROTOCOL_VIOLATION,
+			"PROXY protocol header from %s, which is not a "
+			"configured load balancer",
+			stream_peer(s)),
 		    "Add the load balancer's address to the gateway's setting "
 		    "proxy_from.");
 	return !*e;

@@ -24,7 +24,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	}
 	if (!e && whole.complete) {
 		ASSERT(!step_error && stepwise.complete);
-		ASSERT(whole.len == stepwise.len && whole.len <= WIRE_PROXY_MAX);
+		ASSERT(
+		    whole.len == stepwise.len && whole.len <= WIRE_PROXY_MAX);
 		ASSERT(strcmp(whole.source, stepwise.source) == 0);
 		ASSERT(!*whole.source ||
 		       (cidr_of_endpoint(whole.source, &address) &&

@@ -4,7 +4,10 @@
 
 #define V2 "\r\n\r\n\0\r\nQUIT\n"
 #define V6 "\xfd\0\0\0\0\0\0\0\0\0\0\0\0\0\0"
-#define BYTES(literal) {literal, sizeof(literal) - 1}
+#define BYTES(literal)                                                         \
+	{                                                                      \
+		literal, sizeof(literal) - 1                                   \
+	}
 
 static const struct {
 	struct str header;

@@ -101,7 +101,7 @@ const claims = {
 		const c = new Client({ statement_timeout: 100,
 			application_name: 'claims' });
 		await c.connect();
-		let r = await c.query('show application_name');
+		const r = await c.query('show application_name');
 		assert.strictEqual(r.rows[0].application_name, 'claims');
 		const e = await failure(c.query('select pg_sleep(60)'));
 		assert.strictEqual(e.code, '57014');

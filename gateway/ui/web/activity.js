@@ -1,0 +1,186 @@
+// The Activity tab: lock waits, sessions and transactions.
+import { ApiError, administer, number, select } from './api.js';
+import { confirmAction } from './dialog.js';
+import { button, h, update } from './dom.js';
+import { NONE, bytes, count, duration } from './format.js';
+import { poll } from './poll.js';
+import { badge, empty, figures, loaded, note, panel, statement, table } from './widgets.js';
+
+/** @typedef {import('./api.js').Row} Row */
+/** @typedef {import('./poll.js').Latest<Row[]>} Part */
+
+const MOST_SESSIONS = 500;
+// The gateway computes all ages, because the browser's clock may differ.
+const SESSIONS = `SELECT pid, usename, datname, application_name, host(client_addr) AS client, state,
+    wait_event_type, query, extract(epoch FROM now() - xact_start) AS transaction_age,
+    extract(epoch FROM now() - state_change) AS state_age
+  FROM pg_stat_activity WHERE pid <> pg_backend_pid() ORDER BY xact_start, pid`;
+const WAITS = `SELECT l.pid, locktype, mode, relation, datname,
+    extract(epoch FROM now() - waitstart) AS age, array_to_string(pg_blocking_pids(l.pid), ' ') AS blockers
+  FROM (SELECT * FROM pg_locks WHERE NOT granted ORDER BY waitstart LIMIT 50) l
+  LEFT JOIN pg_database d ON d.oid = l.database ORDER BY waitstart`;
+const RELATION_NAMES = 'SELECT oid, oid::regclass::text AS name FROM pg_class WHERE oid = ANY ($1::oid[])';
+const TRANSACTIONS = 'SELECT * FROM skaidb.transactions ORDER BY age_ms DESC LIMIT 100';
+
+/**
+ * A refusal of one query does not hide the results of the others.
+ * @param {Promise<Row[]>} rows
+ * @returns {Promise<Part>}
+ */
+async function part(rows) {
+  try {
+    return { value: await rows };
+  } catch (error) {
+    if (error instanceof ApiError) return { error };
+    throw error;
+  }
+}
+
+/**
+ * The lock waits, with the names of tables in the databases that the role may use.
+ * @param {AbortSignal} signal
+ */
+async function loadWaits(signal) {
+  const waits = await select(WAITS, signal);
+  for (const db of new Set(waits.map(({ datname }) => datname))) {
+    const here = waits.filter((wait) => wait.datname === db && wait.relation);
+    if (!db || here.length === 0) continue;
+    const params = [`{${here.map(({ relation }) => relation).join()}}`];
+    const names = await part(select(RELATION_NAMES, signal, { db, params }));
+    for (const wait of here) {
+      wait.relation = names.value?.find(({ oid }) => oid === wait.relation)?.name ?? `OID ${wait.relation}`;
+    }
+  }
+  return waits;
+}
+
+/**
+ * The queries run one after the other, so that they do not list each other.
+ * @param {AbortSignal} signal
+ */
+async function load(signal) {
+  const sessions = await select(SESSIONS, signal);
+  return { sessions, waits: await part(loadWaits(signal)), transactions: await part(select(TRANSACTIONS, signal)) };
+}
+
+/**
+ * @param {Row} session
+ * @param {boolean} terminate
+ * @param {string} label
+ */
+function signalButton({ pid, usename, datname, query }, terminate, label) {
+  const target = `session ${pid}${usename ? ` of ${usename}` : ''}`;
+  const title = terminate ? `Terminate ${target}` : `Cancel the statement in ${target}`;
+  return button(label, () => confirmAction({
+    title: `${title}?`,
+    effect: terminate ? `The connection to database ${datname} is closed, and its open transaction is rolled back.`
+      : 'The statement that the session is running fails with SQLSTATE 57014. The connection stays open.',
+    detail: query ?? undefined,
+    verb: terminate ? 'Terminate' : 'Cancel statement',
+    dangerous: true,
+    run: async () => {
+      await administer('cancel', { pid: Number(pid), terminate });
+      return `The request was sent to session ${pid}`;
+    },
+  }), { class: terminate ? 'small risky' : 'small', title });
+}
+
+/**
+ * @param {Row[]} waits
+ * @param {Row[]} sessions
+ */
+function waitList(waits, sessions) {
+  if (waits.length === 0) return empty('No session is waiting for a lock.');
+  /**
+   * @param {string | null | undefined} pid
+   * @param {boolean} blocker
+   */
+  const describe = (pid, blocker) => {
+    const session = sessions.find((row) => row.pid === pid);
+    return h('div', { class: 'party' },
+      h('div', {}, h('b', {}, pid),
+        session && h('span', { class: 'muted' }, ` ${session.usename} · ${session.state ?? 'details hidden'}`),
+        h('div', {}, h('code', {}, statement(session?.query)))),
+      blocker && session && signalButton(session, true, 'Terminate'));
+  };
+  /** @param {Row} wait */
+  const object = ({ locktype, relation }) => {
+    if (locktype === 'advisory') return 'advisory lock';
+    return `${locktype === 'tuple' ? 'row of' : 'table'} ${relation}`;
+  };
+  return table('Lock waits', [
+    { title: 'Waiting session', look: 'wrap', cell: (wait) => describe(wait.pid, false) },
+    { title: 'Waits for', look: 'wrap', cell: (wait) => [object(wait), note(wait.mode)] },
+    { title: 'Waiting', look: 'number', cell: (wait) => duration(number(wait.age)) },
+    { title: 'Blocked by', look: 'wrap', cell: (wait) => wait.blockers?.match(/\d+/g)?.map((p) => describe(p, true)) },
+  ], waits, { key: (wait) => wait.pid });
+}
+
+/** @param {Row} session */
+function stateBadge({ state, wait_event_type: waiting }) {
+  if (!state) return badge('plain', 'hidden');
+  if (waiting === 'Lock') return badge('bad', 'waiting for a lock');
+  if (state === 'active') return badge('good', state);
+  return badge(state === 'idle' ? 'plain' : 'warn', state);
+}
+
+/** @param {Row[]} sessions */
+function sessionList(sessions) {
+  if (sessions.length === 0) return empty('There are no other sessions.');
+  /** @param {Row} s */
+  const client = (s) => [s.application_name, s.client].filter(Boolean).join(' · ');
+  return table('Sessions', [
+    { title: 'Session', look: 'wrap', cell: (s) => [h('b', {}, s.pid), note(client(s))] },
+    { title: 'Role', cell: (s) => [s.usename, note(s.datname)] },
+    { title: 'State', cell: (s) => [stateBadge(s), note(s.state_age && `for ${duration(number(s.state_age))}`)] },
+    { title: 'Transaction', look: 'number', cell: (s) => duration(number(s.transaction_age)) },
+    { title: 'Latest statement', look: 'statement', cell: (s) => statement(s.query) },
+    { title: 'Actions', look: 'number', cell: (s) => h('div', { class: 'buttons' },
+      s.state === 'active' && signalButton(s, false, 'Cancel'), signalButton(s, true, 'Terminate')) },
+  ], sessions.slice(0, MOST_SESSIONS), { key: (s) => s.pid, look: 'tall' });
+}
+
+/** @param {Row[]} transactions */
+function transactionList(transactions) {
+  if (transactions.length === 0) return empty('No transaction holds row locks or is committing.');
+  return table('Transactions', [
+    { title: 'State', cell: (t) => badge(t.state === 'waiting' ? 'bad' : 'info', t.state ?? NONE) },
+    { title: 'ID', cell: (t) => t.id ?? t.name ?? NONE },
+    { title: 'Age', look: 'number', cell: (t) => duration(Number(t.age_ms) / 1000) },
+    { title: 'Locked keys', look: 'number', cell: (t) => count(number(t.keys)) },
+    { title: 'Raft groups', look: 'number', cell: (t) => count(number(t.groups)) },
+    { title: 'Size', look: 'number', cell: (t) => bytes(number(t.bytes)) },
+    { title: 'Writers waiting for it', look: 'number', cell: (t) => count(number(t.waiting)) },
+  ], transactions, { look: 'tall' });
+}
+
+/** @param {{sessions: Row[], waits: Part, transactions: Part}} activity */
+function show({ sessions, waits, transactions }) {
+  const open = sessions.filter((s) => s.transaction_age);
+  const idle = open.filter((s) => s.state !== 'active');
+  const longestWait = waits.value?.[0];
+  return [
+    figures([
+      ['Sessions', count(sessions.length), `${count(sessions.filter((s) => s.state === 'active').length)} active`],
+      ['Open transactions', count(open.length), `${count(idle.length)} idle in transaction`],
+      ['Oldest transaction', duration(number(open[0]?.transaction_age)),
+        open[0] ? `Session ${open[0].pid}` : 'None is open'],
+      ['Longest lock wait', duration(number(longestWait?.age)),
+        longestWait ? `Session ${longestWait.pid}` : 'No session waits'],
+    ]),
+    panel('Lock waits', 'Longest first', loaded(waits, (rows) => waitList(rows, sessions))),
+    panel('Sessions', `Oldest transaction first${sessions.length > MOST_SESSIONS ? `; ${MOST_SESSIONS} shown` : ''}`,
+      sessionList(sessions)),
+    panel('Transactions', 'Those that hold row locks or are committing, oldest first',
+      loaded(transactions, transactionList)),
+  ];
+}
+
+/** @type {import('./main.js').Tab} */
+export function activityTab() {
+  return (root, signal) => {
+    const draw = () => update(root, loaded(activity, show));
+    const activity = poll(signal, 2000, load, draw);
+    draw();
+  };
+}

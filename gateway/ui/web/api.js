@@ -1,0 +1,176 @@
+// Requests to the admin API of the gateway that served the page. The types
+// follow gateway/admin/openapi.json.
+
+/** @typedef {{name: string, superuser: boolean, monitor: boolean, database: string}} User */
+/**
+ * @typedef {object} Member
+ * @property {number} id
+ * @property {string} alias
+ * @property {string} address
+ * @property {string | null} zone
+ * @property {number} level
+ * @property {'up' | 'down' | 'joining' | 'leaving' | 'witness'} state
+ * @property {number} groups
+ * @property {number | null} leading
+ * @property {number | null} lag_seconds
+ * @property {number | null} bytes
+ * @property {number | null} last_heard_ms
+ * @property {number} moves
+ * @property {{total_bytes: number, free_bytes: number, writable: boolean} | null} disk
+ */
+/**
+ * @typedef {object} Cluster
+ * @property {string} cluster
+ * @property {number} replication_factor
+ * @property {number} slots
+ * @property {number} level
+ * @property {{version: string, ready: boolean, draining: boolean, sessions: number}} gateway
+ * @property {User} user
+ * @property {Member[]} members
+ * @property {{code: string, message: string, hint: string}[]} warnings
+ */
+/** @typedef {{database: string, schema: string, name: string}} TableName */
+/**
+ * @typedef {object} TableFacts
+ * @property {string} kind
+ * @property {string | null} distribute_by
+ * @property {'cluster' | 'replication' | 'nodes'} placement
+ * @property {number} replication
+ * @property {string[] | null} nodes
+ * @property {number} copies
+ * @property {number} rows
+ * @property {number} bytes
+ * @property {{name: string, state: 'public' | 'building' | 'failed'}[]} indexes
+ * @property {{id: number, share: number, target_share: number}[]} replicas
+ * @property {boolean} transition
+ * @property {number} copies_missing
+ * @property {string[]} missing
+ */
+/** @typedef {TableName & TableFacts} Table */
+/**
+ * @typedef {TableName & {slots: number, slots_done: number, progress: number,
+ *   waits_for: string | null, eta_seconds: number | null}} Transition
+ */
+/** @typedef {{name: string, value: string, default: string, source: string, description: string}} Setting */
+/** @typedef {{severity: string, message: string, detail?: string, hint?: string}} Notice */
+/**
+ * @typedef {{error?: string, sqlstate?: string, detail?: string, hint?: string, context?: string,
+ *   position?: number, outcome?: 'unknown', notices?: Notice[]}} Problem
+ */
+/** @typedef {{columns?: string[], types?: string[], rows?: (string | null)[][], command?: string}} Result */
+/** @typedef {Result & Problem & {more?: Result[]}} QueryAnswer */
+/** @typedef {{result?: Record<string, unknown>, notices?: Notice[]}} ActionAnswer */
+/** @typedef {Record<string, string | null>} Row */
+/**
+ * @typedef {{cluster: Cluster, tables: {tables: Table[], notices?: Notice[]},
+ *   transitions: {transitions: Transition[]}, config: {settings: Setting[]}}} Pages
+ */
+
+const CREDENTIALS = 'skaidb.credentials';
+
+/** The gateway answered with an error. Any other Error means that it did not answer. */
+export class ApiError extends Error {
+  /**
+   * @param {number} status of the HTTP response
+   * @param {Problem} problem
+   */
+  constructor(status, problem) {
+    super(problem.error ?? `The server answered with HTTP status ${status}`);
+    this.status = status;
+    this.problem = problem;
+  }
+}
+
+/** Receives the event "refused" when the gateway rejects the credentials. */
+export const events = new EventTarget();
+
+/**
+ * Keeps the credentials until the browser tab closes or forgetSession() runs.
+ * @param {string} role
+ * @param {string} password
+ */
+export function setCredentials(role, password) {
+  const utf8 = new TextEncoder().encode(`${role}:${password}`);
+  sessionStorage.setItem(CREDENTIALS, btoa(String.fromCharCode(...utf8)));
+}
+
+export function hasCredentials() {
+  return sessionStorage.getItem(CREDENTIALS) !== null;
+}
+
+/** Drops the credentials and the console's history. */
+export function forgetSession() {
+  sessionStorage.clear();
+}
+
+/**
+ * Sends a GET request, or a POST request if there is a body.
+ * @param {string} route without the leading slash
+ * @param {AbortSignal | null} signal
+ * @param {object} [body]
+ * @returns {Promise<Response>} a successful response
+ */
+export async function request(route, signal, body) {
+  const response = await fetch(`../${route}`, {
+    method: body ? 'POST' : 'GET',
+    body: body ? JSON.stringify(body) : null,
+    headers: {
+      Authorization: `Basic ${sessionStorage.getItem(CREDENTIALS) ?? ''}`,
+      // Keeps the browser's own password prompt closed.
+      'X-Requested-With': 'skaidb-ui',
+      ...(body && { 'Content-Type': 'application/json' }),
+    },
+    cache: 'no-store',
+    signal,
+  });
+  if (response.ok) return response;
+  if (response.status === 401) events.dispatchEvent(new Event('refused'));
+  /** @type {Problem | null} */
+  const problem = await response.json().catch(() => null);
+  // A load balancer may give up on a request that the gateway still runs.
+  const unknown = body !== undefined && response.status >= 500;
+  throw new ApiError(response.status, problem ?? (unknown ? { outcome: 'unknown' } : {}));
+}
+
+/**
+ * @template {keyof Pages} R
+ * @param {R} route
+ * @param {AbortSignal | null} signal
+ * @returns {Promise<Pages[R]>}
+ */
+export async function get(route, signal) {
+  return (await request(route, signal)).json();
+}
+
+/**
+ * @param {'repair' | 'reclaim' | 'add-node' | 'remove-node' | 'drain' | 'cancel'} action
+ * @param {object} body
+ * @returns {Promise<ActionAnswer>}
+ */
+export async function administer(action, body) {
+  return (await request(`admin/${action}`, null, body)).json();
+}
+
+/**
+ * Runs a query with a small result, and returns its rows by column name.
+ * @param {string} sql
+ * @param {AbortSignal} signal
+ * @param {{db?: string, params?: string[]}} options
+ * @returns {Promise<Row[]>}
+ */
+export async function select(sql, signal, options = {}) {
+  const response = await request('query', signal, { sql, format: 'text', ...options });
+  /** @type {QueryAnswer} */
+  const answer = await response.json();
+  if (answer.error !== undefined) throw new ApiError(response.status, answer);
+  const { columns = [], rows = [] } = answer;
+  return rows.map((row) => Object.fromEntries(columns.map((name, i) => [name, row[i] ?? null])));
+}
+
+/**
+ * The value of a numeric column; null for NULL.
+ * @param {string | null | undefined} text
+ */
+export function number(text) {
+  return typeof text === 'string' ? Number(text) : null;
+}

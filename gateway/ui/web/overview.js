@@ -1,0 +1,89 @@
+// The Overview tab: the health of the cluster, and a card for each node.
+import { get } from './api.js';
+import { h, update } from './dom.js';
+import { NONE, bytes, count, duration, plural } from './format.js';
+import { poll } from './poll.js';
+import { badge, figures, loaded, note, notice } from './widgets.js';
+
+/** @typedef {import('./api.js').Cluster} Cluster */
+/** @typedef {import('./api.js').Member} Member */
+
+/** @type {Record<Member['state'], import('./widgets.js').Tone>} */
+const STATE_TONES = { up: 'good', down: 'bad', joining: 'info', leaving: 'warn', witness: 'info' };
+const SEVERE_WARNINGS = ['node_down', 'no_quorum', 'disk_full'];
+const DISK_WARNING_SHARE = 0.9;
+
+/** @param {Cluster} cluster */
+function health({ warnings, members }) {
+  if (warnings.length > 0) {
+    return warnings.map(({ code, message, hint }) => notice(SEVERE_WARNINGS.includes(code) ? 'bad' : 'warn',
+      message.charAt(0).toUpperCase() + message.slice(1), hint));
+  }
+  return [notice('good', 'The cluster is healthy',
+    members.length === 1 ? 'Its only node answers.' : `All ${members.length} nodes answer.`)];
+}
+
+/** @param {Member['disk']} disk */
+function diskUse(disk) {
+  if (!disk?.total_bytes) return note('Disk use is unknown');
+  const share = 1 - disk.free_bytes / disk.total_bytes;
+  const tone = disk.writable ? (share > DISK_WARNING_SHARE ? 'warn' : 'info') : 'bad';
+  return h('div', {},
+    note(`Disk${disk.writable ? '' : ' full'}: ${bytes(disk.free_bytes)} free of ${bytes(disk.total_bytes)}`),
+    h('progress', { class: tone, value: share.toFixed(3), 'aria-label': 'Disk space used' }));
+}
+
+/** @param {Member} node */
+function nodeCard(node) {
+  const tone = STATE_TONES[node.state];
+  const down = node.state === 'down';
+  const facts = {
+    Zone: node.zone ?? NONE,
+    Data: bytes(node.bytes),
+    'Feature level': count(node.level),
+    'Raft groups': count(node.groups),
+    Leader: typeof node.leading === 'number' ? `of ${count(node.leading)}` : NONE,
+    Lag: duration(node.lag_seconds),
+  };
+  const heard = node.last_heard_ms === null ? 'Does not answer'
+    : `Last heard ${duration(Math.round(node.last_heard_ms / 1000) || 1)} ago`;
+  return h('article', { class: `card node stack ${tone}`, 'data-key': node.id, 'aria-label': node.alias },
+    h('div', {},
+      h('header', {},
+        h('div', {}, h('h3', {}, node.alias), note(`Node ${node.id} · ${node.address}`)),
+        badge(tone, node.state)),
+      h('dl', { class: 'facts' }, Object.entries(facts).map(([label, value]) =>
+        h('div', {}, h('dt', {}, label), h('dd', {}, value))))),
+    down ? note(heard) : diskUse(node.disk),
+    node.moves > 0 && note(`${plural(node.moves, 'replica')} to receive or hand over`));
+}
+
+/** @param {Cluster} cluster */
+function overview(cluster) {
+  const { members, gateway } = cluster;
+  const down = members.filter(({ state }) => state === 'down').length;
+  const stored = members.reduce((total, node) => total + (node.bytes ?? 0), 0);
+  const service = gateway.draining ? 'Draining' : (gateway.ready ? 'Ready' : 'Not ready');
+  return [
+    h('div', { class: 'stack', id: 'health', role: 'status' }, health(cluster)),
+    figures([
+      ['Nodes up', `${members.length - down} of ${members.length}`, down ? `${down} down` : 'None down'],
+      ['Replication factor', count(cluster.replication_factor), plural(cluster.slots, 'shard')],
+      ['Data stored', bytes(stored), down ? 'On the nodes that answer' : 'Counting all replicas'],
+      ['This gateway', service, plural(gateway.sessions, 'session')],
+      ['Version', gateway.version, `Feature level ${cluster.level}`],
+    ]),
+    h('h2', {}, 'Nodes'),
+    h('div', { class: 'grid' }, members.map(nodeCard)),
+    note(`Cluster ID ${cluster.cluster}`),
+  ];
+}
+
+/** @type {import('./main.js').Tab} */
+export function overviewTab() {
+  return (root, signal) => {
+    const draw = () => update(root, loaded(cluster, overview));
+    const cluster = poll(signal, 2000, (s) => get('cluster', s), draw);
+    draw();
+  };
+}

@@ -7,10 +7,14 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/real_int.h"
+#include "base/tls.h"
 
 /*      CONNECTING ------> OPEN
  *           |               |
  *           +----> DEAD <---+
+ *
+ * CONNECTING covers the name lookup, connect(), the wait for the first bytes
+ * of an accepted connection that may be TLS, and the TLS handshake.
  *
  * Dying closes the socket at once; the struct and its buffers go at a later
  * step of the loop, so that callbacks on the way here still find them, and a
@@ -19,6 +23,9 @@
 #define CONN_MAGIC       0x434f4e4eu
 #define NET_LIST_MAGIC   0x4e4c5354u
 #define CONNECT_LIMIT_US 5000000u
+#define HANDSHAKE_BYTES  65536u
+/* Pause before looking again at an opening that is too short to tell. */
+#define PEEK_AGAIN_US 10000u
 /* Frames handed over before other sockets get their turn. */
 #define FRAMES_PER_TURN 256
 
@@ -38,11 +45,15 @@ struct net_conn {
 	bool over;         /* the backlog was above the high mark */
 	bool flush_posted; /* sends of one turn go out together */
 	bool more_posted;
+	bool accepted;
+	bool heard; /* the peer's first bytes were a frame */
+	enum tls_mode tls_mode;
+	struct tls_context *tls;
 	/* connecting */
 	struct lookup *lookup;
 	struct addrs found;
 	int next_addr;
-	int fd; /* being connected, or -1 */
+	int fd; /* being connected or peeked at, or -1 */
 	struct event *connect_ev;
 	struct timer limit;
 	const char *why;
@@ -55,6 +66,8 @@ struct net_listener {
 	struct listener *listener;
 	void (*accept_ev)(void *owner, struct net_conn *c);
 	void *owner;
+	enum tls_mode tls_mode;
+	struct tls_context *tls;
 };
 
 /* ---- death ---- */
@@ -97,10 +110,9 @@ static void
 die(struct net_conn *c)
 {
 	ASSERT(c->state != CONN_DEAD);
-	if (c->state == CONN_OPEN)
+	if (c->sock.magic)
 		sock_stop(&c->sock);
-	else
-		stop_connecting(c);
+	stop_connecting(c);
 	c->state = CONN_DEAD;
 	world_post(c->world, reap, c);
 }
@@ -113,6 +125,23 @@ lost(struct net_conn *c, const char *why)
 	die(c);
 	if (ev)
 		ev->closed(c->owner, why);
+}
+
+static void
+refused(struct net_conn *c, enum net_refusal kind, const char *detail)
+{
+	lost(c, net_tls_refused(c->world, c->peer, c->accepted, kind, detail));
+}
+
+/* In TLS 1.3 the connecting side learns only after its own handshake that its
+ * certificate was refused. */
+static void
+sock_failed(struct net_conn *c)
+{
+	if (c->sock.tls_error && !c->heard)
+		refused(c, net_tls_diagnose(&c->sock), c->sock.why);
+	else
+		lost(c, c->sock.why);
 }
 
 void
@@ -154,6 +183,26 @@ hand_over(struct net_conn *c, size_t len)
 		evbuffer_drain(c->sock.in, len);
 }
 
+/* False when the connection died, because the peer speaks TLS and this end
+ * does not. */
+static bool
+check_opening(struct net_conn *c)
+{
+	uint8_t head[NET_OPENING_BYTES];
+	enum net_opening opening;
+
+	ASSERT(evbuffer_copyout(c->sock.in, head, sizeof head) == sizeof head);
+	opening = net_opening_of(head, sizeof head);
+	c->heard = true;
+	if (c->sock.ssl || opening == NET_OPENS_FRAME)
+		return true;
+	refused(c,
+	    opening == NET_OPENS_TLS_HELLO ? NET_PEER_WANTS_TLS
+					   : NET_PEER_DEMANDS_TLS,
+	    NULL);
+	return false;
+}
+
 /* False when the connection died. */
 static bool
 take_frames(struct net_conn *c, int max)
@@ -163,6 +212,8 @@ take_frames(struct net_conn *c, int max)
 
 		if (len == 0 && evbuffer_get_length(c->sock.in) < 4)
 			break;
+		if (!c->heard && !check_opening(c))
+			return false;
 		if (len < NET_FRAME_MIN || len > NET_FRAME_MAX) {
 			metric_inc(M_NET_REFUSED);
 			LOG(c->world, LOG_WARN, "net", "frame-refused",
@@ -210,7 +261,7 @@ readable(void *arg)
 	if (r == SOCK_EOF)
 		lost(c, "closed by peer");
 	else if (r == SOCK_ERROR)
-		lost(c, c->sock.why);
+		sock_failed(c);
 	else
 		update_reading(c);
 }
@@ -248,7 +299,7 @@ flush(struct net_conn *c)
 {
 	metric_inc(M_NET_WRITES);
 	if (sock_flush(&c->sock) == SOCK_ERROR) {
-		lost(c, c->sock.why);
+		sock_failed(c);
 		return;
 	}
 	if (c->over && sock_unsent(&c->sock) < NET_BACKLOG_HIGH / 2) {
@@ -317,41 +368,166 @@ conn_new(struct world *w)
 	return c;
 }
 
-static void
-take_socket(struct net_conn *c, int fd)
-{
-	struct sockaddr_storage ss;
-	socklen_t len = sizeof ss;
+static void secured(void *arg);
+static void try_next(struct net_conn *c);
 
-	c->state = CONN_OPEN;
+/* From the descriptor of a connection that is being made to its socket. */
+static void
+take_socket(struct net_conn *c)
+{
+	if (c->connect_ev)
+		event_free(c->connect_ev);
+	c->connect_ev = NULL;
 	c->sock.readable = readable;
 	c->sock.writable = writable;
+	c->sock.secured = secured;
 	c->sock.arg = c;
-	sock_open(&c->sock, c->world, fd);
-	if (getpeername(fd, (struct sockaddr *)&ss, &len) == 0 && !*c->peer)
-		c->peer = addr_text(c->arena, (struct sockaddr *)&ss, len);
+	sock_open(&c->sock, c->world, c->fd);
+	c->fd = -1;
 }
 
+static void
+opened(struct net_conn *c)
+{
+	stop_connecting(c);
+	c->state = CONN_OPEN;
+	if (c->early.len > 0) {
+		evbuffer_add(c->sock.out, c->early.p, c->early.len);
+		post_flush(c);
+	}
+	update_reading(c);
+	if (!c->accepted)
+		c->ev->opened(c->owner);
+}
+
+static void
+secured(void *arg)
+{
+	struct net_conn *c = TAKE(struct net_conn, arg, CONN_MAGIC);
+	enum net_refusal kind;
+
+	if (c->sock.input == SOCK_OK) {
+		opened(c);
+		return;
+	}
+	kind = net_tls_diagnose(&c->sock);
+	/* Only a peer without TLS gets plaintext, never one whose certificate
+	 * or whose verdict on ours was bad. */
+	if (kind != NET_PEER_HUNG_UP || c->accepted ||
+	    c->tls_mode != TLS_OPTIONAL) {
+		refused(c, kind, c->sock.why);
+		return;
+	}
+	sock_close(&c->sock);
+	c->sock = (struct sock){0};
+	c->tls_mode = TLS_OFF;
+	c->next_addr--;
+	try_next(c);
+}
+
+static void
+limit_ev(void *arg)
+{
+	struct net_conn *c = TAKE(struct net_conn, arg, CONN_MAGIC);
+
+	if (c->sock.handshaking)
+		refused(c, NET_TLS_FAILED, "timed out");
+	else
+		lost(c, "connect timed out");
+}
+
+/* ---- accepting ---- */
+
+static void peek_ev(evutil_socket_t fd, short what, void *arg);
+
+/* Waits for input, or with `pause` for that time. */
+static void
+peek_later(struct net_conn *c, const struct timeval *pause)
+{
+	if (c->connect_ev)
+		event_free(c->connect_ev);
+	c->connect_ev = event_new(
+	    world_real_base(c->world), c->fd, pause ? 0 : EV_READ, peek_ev, c);
+	ASSERT(c->connect_ev && event_add(c->connect_ev, pause) == 0);
+}
+
+/* The connecting side always sends first, which shows whether it uses TLS. */
+static void
+peek_ev(evutil_socket_t fd, short what, void *arg)
+{
+	static const struct timeval pause = {0, PEEK_AGAIN_US};
+	struct net_conn *c = TAKE(struct net_conn, arg, CONN_MAGIC);
+	uint8_t head[NET_OPENING_BYTES];
+	ssize_t n = recv(fd, head, sizeof head, MSG_PEEK | MSG_DONTWAIT);
+	enum net_opening opening = net_opening_of(head, n > 0 ? (size_t)n : 0);
+
+	(void)what;
+	if (n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR)) {
+		lost(c, n == 0 ? "closed by peer" : strerror(errno));
+	} else if (opening == NET_OPENS_UNKNOWN) {
+		peek_later(c, &pause);
+	} else if (opening != NET_OPENS_FRAME) {
+		take_socket(c);
+		sock_start_tls(&c->sock, c->tls, NULL, HANDSHAKE_BYTES);
+	} else if (c->tls_mode == TLS_REQUIRED) {
+		net_tls_demand(fd);
+		refused(c, NET_PEER_LACKS_TLS, NULL);
+	} else {
+		take_socket(c);
+		opened(c);
+	}
+}
+
+/* The owner gets the connection before any handshake, so that its limit on
+ * connections covers those that never finish one. */
 static void
 accepted(void *arg, int fd)
 {
 	struct net_listener *l = TAKE(struct net_listener, arg, NET_LIST_MAGIC);
 	struct net_conn *c = conn_new(l->world);
+	struct sockaddr_storage ss;
+	socklen_t len = sizeof ss;
 
-	take_socket(c, fd);
+	c->state = CONN_CONNECTING;
+	c->accepted = true;
+	c->fd = fd;
+	c->tls_mode = l->tls_mode;
+	c->tls = l->tls;
+	if (getpeername(fd, (struct sockaddr *)&ss, &len) == 0)
+		c->peer = addr_text(c->arena, (struct sockaddr *)&ss, len);
+	if (c->tls_mode == TLS_OFF) {
+		take_socket(c);
+		opened(c);
+	} else {
+		peek_later(c, NULL);
+		timer_set(c->world, &c->limit,
+		    world_mono_us(c->world) + CONNECT_LIMIT_US, limit_ev, c);
+	}
 	l->accept_ev(l->owner, c);
 	/* Nobody wanted it. */
-	if (c->state == CONN_OPEN && !c->ev)
+	if (c->state != CONN_DEAD && !c->ev)
 		die(c);
 }
 
 void
 real_net_adopt(struct net_conn *c, const struct net_events *ev, void *owner)
 {
-	ASSERT(c->magic == CONN_MAGIC && c->state == CONN_OPEN && !c->ev);
+	ASSERT(c->magic == CONN_MAGIC && c->state != CONN_DEAD && !c->ev);
 	c->ev = ev;
 	c->owner = owner;
-	update_reading(c);
+	if (c->state == CONN_OPEN)
+		update_reading(c);
+}
+
+/* Unix sockets do not leave the machine. */
+static enum tls_mode
+tls_mode_for(const char *addr)
+{
+	struct addr at;
+
+	if (addr_parse(addr, &at) && at.ss.ss_family == AF_UNIX)
+		return TLS_OFF;
+	return tls_process()->cluster_mode;
 }
 
 struct err *
@@ -368,6 +544,8 @@ real_net_listen(struct world *w, struct arena *a, const char *addr,
 	l->arena = own;
 	l->accept_ev = accept_ev;
 	l->owner = owner;
+	l->tls_mode = tls_mode_for(addr);
+	l->tls = tls_process()->cluster;
 	e = listener_open(w, a, addr, accepted, l, &l->listener);
 	if (e) {
 		arena_free(own);
@@ -394,22 +572,22 @@ real_net_unlisten(struct net_listener *l)
 
 /* ---- connecting ---- */
 
-static void try_next(struct net_conn *c);
-
 static void
-opened(struct net_conn *c)
+connected(struct net_conn *c)
 {
-	int fd = c->fd;
+	char host[ADDR_HOST_MAX];
+	const char *port, *why;
 
-	c->fd = -1;
-	stop_connecting(c);
-	take_socket(c, fd);
-	if (c->early.len > 0) {
-		evbuffer_add(c->sock.out, c->early.p, c->early.len);
-		post_flush(c);
+	take_socket(c);
+	if (c->tls_mode == TLS_OFF) {
+		opened(c);
+		return;
 	}
-	update_reading(c);
-	c->ev->opened(c->owner);
+	why = addr_split(c->peer, host, &port);
+	if (why)
+		lost(c, why);
+	else
+		sock_start_tls(&c->sock, c->tls, host, HANDSHAKE_BYTES);
 }
 
 static void
@@ -423,19 +601,11 @@ connect_ev(evutil_socket_t fd, short what, void *arg)
 	if (getsockopt((int)fd, SOL_SOCKET, SO_ERROR, &error, &len) != 0)
 		error = errno;
 	if (error == 0) {
-		opened(c);
+		connected(c);
 		return;
 	}
 	c->why = strerror(error);
 	try_next(c);
-}
-
-static void
-limit_ev(void *arg)
-{
-	struct net_conn *c = TAKE(struct net_conn, arg, CONN_MAGIC);
-
-	lost(c, "connect timed out");
 }
 
 /* False with c->why when this address failed at once. */
@@ -505,6 +675,8 @@ real_net_connect(struct world *w, struct arena *a, const char *addr,
 	c->ev = ev;
 	c->owner = owner;
 	c->peer = arena_strdup(c->arena, addr);
+	c->tls_mode = tls_mode_for(addr);
+	c->tls = tls_process()->cluster;
 	if (addr_parse(addr, &c->found.v[0])) {
 		c->found.n = 1;
 		world_post(w, try_first_ev, c);

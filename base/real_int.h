@@ -132,6 +132,41 @@ struct err *listener_open(struct world *w, struct arena *a, const char *addr,
     void (*accept_ev)(void *arg, int fd), void *arg, struct listener **out);
 void listener_close(struct listener *l);
 
+/* ---- TLS for frames (net_tls.c) ---- */
+
+#define NET_OPENING_BYTES 3
+
+enum net_opening {
+	NET_OPENS_UNKNOWN, /* only with fewer than NET_OPENING_BYTES */
+	NET_OPENS_FRAME,
+	NET_OPENS_TLS_HELLO,
+	NET_OPENS_TLS_ALERT
+};
+
+/* What the first n bytes of a connection begin. */
+enum net_opening net_opening_of(const uint8_t *p, size_t n);
+/* Answers a plaintext peer with a TLS alert, before the caller closes. */
+void net_tls_demand(int fd);
+
+enum net_refusal {
+	NET_PEER_LACKS_TLS,   /* it sent a frame where TLS is required */
+	NET_PEER_WANTS_TLS,   /* it sent a TLS hello where TLS is off */
+	NET_PEER_DEMANDS_TLS, /* it answered a frame with net_tls_demand */
+	NET_PEER_HUNG_UP,     /* it did not answer a TLS hello */
+	NET_PEER_MISNAMED,
+	NET_PEER_OUTDATED,
+	NET_PEER_UNTRUSTED,
+	NET_PEER_DISTRUSTS,
+	NET_TLS_FAILED
+};
+
+/* Why the handshake on `s` failed. */
+enum net_refusal net_tls_diagnose(const struct sock *s);
+/* Counts and logs the refusal, and returns its reason as a static string.
+ * `detail` may be NULL. */
+const char *net_tls_refused(struct world *w, const char *peer, bool accepted,
+    enum net_refusal kind, const char *detail);
+
 /* ---- frames (net_real.c) ---- */
 
 struct err *real_net_connect(struct world *w, struct arena *a, const char *addr,

@@ -7,6 +7,7 @@
 #include "base/world_real.h"
 #include "cluster/handshake.h"
 #include "gateway/server.h"
+#include "gateway/worker/pin.h"
 
 #define KEY_FILE_MAX 4096
 
@@ -15,6 +16,9 @@ static const struct conf_item items[] = {
 	"Addresses of nodes to learn the cluster from, separated by commas."},
     {"cluster.key_file", CONF_TEXT, "cluster.key", 0, 0, "FILE",
 	"File with the cluster key, as the first node made it."},
+    {"cluster.id", CONF_TEXT, "", 0, 0, "ID",
+	"Id of the cluster to serve, 32 hexadecimal digits; nodes of other "
+	"clusters are refused. Empty: the cluster that most seeds belong to."},
     GW_SERVER_ITEMS,
     TLS_CONF_ITEMS,
     TLS_CLIENT_CONF_ITEMS,
@@ -46,6 +50,19 @@ key_load(struct arena *a, const char *path, struct str *key)
 }
 
 static struct err *
+pin_cluster(struct arena *a, const char *setting, struct gw_pin **pin)
+{
+	uint8_t id[CL_CLUSTER_ID];
+
+	*pin = gw_pin_new(a);
+	if (!*setting)
+		return NULL;
+	TRY(cl_cluster_id_parse(a, setting, id));
+	(void)gw_pin_set(*pin, id);
+	return NULL;
+}
+
+static struct err *
 start(struct program *p, struct arena *a, const struct conf *c)
 {
 	struct gateway *g = (void *)p;
@@ -56,6 +73,7 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	if (!*sc.worker.seeds)
 		return ERR(a, ERRCODE_CONFIG_FILE_ERROR, "no seeds are named");
 	TRY(key_load(a, conf_text(c, "cluster.key_file"), &sc.worker.peer.key));
+	TRY(pin_cluster(a, conf_text(c, "cluster.id"), &sc.worker.peer.pin));
 	p->world = world_real_new("gateway", NULL);
 	return gw_server_start(p->world, a, &sc, &g->server);
 }

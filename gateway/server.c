@@ -464,5 +464,6 @@ gw_server_probe(const struct gw_server *s)
 bool
 gw_server_ready(const struct gw_server *s)
 {
-	return s->state == SERVER_RUNNING && gw_worker_ready(s->control);
+	return s->state == SERVER_RUNNING && gw_worker_ready(s->control) &&
+	       !gw_probe_out_of_disk(s->probe);
 }

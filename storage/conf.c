@@ -54,6 +54,9 @@ const struct conf_item st_conf_items[] = {
     {"cluster.key_file", CONF_TEXT, "", 0, 0, "FILE",
 	"File with the cluster key, 64 hexadecimal digits or more; empty: "
 	"cluster.key in the data directory. --init makes it if missing."},
+    {"cluster.id", CONF_TEXT, "", 0, 0, "ID",
+	"Id of the cluster that this node belongs to, 32 hexadecimal digits. "
+	"If it is set, the node joins no other cluster and refuses --init."},
     {"storage.cache", CONF_BYTES, "64MB", 16 << 20, 1ll << 42, "SIZE",
 	"Memory for the engine's cache."},
     {"storage.log_file", CONF_BYTES, "8MB", 1 << 20, 1ll << 31, "SIZE",
@@ -134,6 +137,7 @@ st_conf_defaults(struct st_conf *c)
 	    .zone = "",
 	    .level = CL_FEATURE_LEVEL,
 	    .join = "",
+	    .cluster_id = "",
 	    .witness_databases = "",
 	    .slots = 256,
 	    .replication = 1,
@@ -182,6 +186,7 @@ st_conf_read(const struct conf *c, struct st_conf *out)
 		out->level = (uint32_t)conf_int(c, "feature_level");
 	out->init = conf_bool(c, "init");
 	out->join = conf_text(c, "join");
+	out->cluster_id = conf_text(c, "cluster.id");
 	out->witness = conf_bool(c, "witness");
 	out->rebuild = conf_bool(c, "rebuild");
 	out->rebuild_anyway = conf_bool(c, "rebuild_anyway");

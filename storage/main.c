@@ -33,7 +33,7 @@ stopped_ev(void *arg)
 static bool
 page_ready(void *arg)
 {
-	return st_node_ready(arg);
+	return st_node_ready(arg) && !st_node_out_of_disk(arg);
 }
 
 static void

@@ -3,6 +3,8 @@
 #include <inttypes.h>
 
 #include "base/log.h"
+#include "cluster/identity.h"
+#include "cluster/redundancy.h"
 #include "cluster/token.h"
 #include "storage/index/build.h"
 #include "storage/index/fill.h"
@@ -11,6 +13,7 @@
 #include "storage/member/join.h"
 #include "storage/member/mirrored.h"
 #include "storage/member/rebuild.h"
+#include "storage/member/seeds.h"
 #include "storage/member/witness.h"
 #include "storage/placement/balance.h"
 #include "storage/placement/leave.h"
@@ -242,6 +245,7 @@ start(struct st_node *n, struct arena *a)
 {
 	world_random(n->world, n->life, sizeof n->life);
 	TRY(st_identity_load(n, a));
+	TRY(st_seeds_check(n, a));
 	if (n->conf.rebuild || n->conf.rebuild_anyway || n->id.rebuilds)
 		TRY(st_rebuild(n, a));
 	st_lives_load(n);
@@ -261,8 +265,10 @@ static void
 voters_fiber(void *arg)
 {
 	struct st_node *n = TAKE(struct st_node, arg, ST_NODE_MAGIC);
+	bool warned = false;
 
 	while (n->state <= ST_NODE_SERVING) {
+		cl_single_replica_warn(n->world, n->catalog.snap, &warned);
 		st_move_voters(n);
 		cond_wait(&n->catalog.changed,
 		    world_mono_us(n->world) + VOTERS_CHECK_US);
@@ -326,8 +332,8 @@ start_fiber(void *arg)
 		st_background(n, "refresh", refresh_fiber, n);
 		st_background(n, "voters", voters_fiber, n);
 		LOG(n->world, LOG_INFO, "node", "serving",
-		    "member=%u catalog=%" PRIu64, n->id.member,
-		    cl_catalog_version(n->catalog.snap));
+		    "member=%u catalog=%" PRIu64 " cluster=%s", n->id.member,
+		    cl_catalog_version(n->catalog.snap), cl_cluster_id_text(a, n->id.cluster));
 		if (n->events.ready)
 			n->events.ready(n->events.arg);
 	}
@@ -524,6 +530,12 @@ bool
 st_node_ready(const struct st_node *n)
 {
 	return n->state == ST_NODE_SERVING;
+}
+
+bool
+st_node_out_of_disk(const struct st_node *n)
+{
+	return n->state <= ST_NODE_SERVING && !engine_writable(n->engine);
 }
 
 uint32_t

@@ -33,6 +33,8 @@ struct st_conf {
 	bool init;
 	bool init_if_empty;
 	const char *join;
+	const char *cluster_id; /* the only cluster to belong to; "" = any */
+	bool one_cluster;    /* no other exists, so seeds are not compared */
 	bool invited;        /* there, by one of them: invite.h */
 	bool witness;        /* there, to mirror the others: witness.h */
 	bool rebuild;        /* a cluster of what this witness has: rebuild.h */
@@ -131,6 +133,8 @@ struct err *st_node_start(struct world *w, struct arena *a,
 void st_node_stop(struct st_node *n);
 
 bool st_node_ready(const struct st_node *n);
+/* True while the node refuses writes for lack of disk space. */
+bool st_node_out_of_disk(const struct st_node *n);
 /* One JSON object: version, member, cluster, catalog, groups, tables... Fields
  * are only ever added. */
 void st_node_status(struct st_node *n, struct buf *json);

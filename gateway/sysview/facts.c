@@ -3,13 +3,17 @@
 #include <stdlib.h>
 
 #include <jansson.h>
+#include <sys/statvfs.h>
 
 #include "base/fiber.h"
 #include "base/map.h"
+#include "base/log.h"
 #include "base/metrics.h"
+#include "cluster/redundancy.h"
 #include "gateway/sysview/pages.h"
 
-#define PROBE_EVERY_US  5000000u
+#define TEMP_FREE_MIN (1u << 20)
+#define PROBE_EVERY_US  1000000u
 #define PROBE_ANSWER_US 2000000u
 #define INFO_ANSWER_US  1000000u
 
@@ -255,6 +259,8 @@ struct gw_probe {
 	struct gw_worker *worker;
 	struct cond wake;
 	bool stop;
+	bool out_of_disk;
+	bool warned; /* of a single replica */
 	struct arena *arena; /* of the facts; replaced with them */
 	struct gw_member_fact *facts;
 	uint32_t n;
@@ -282,6 +288,60 @@ sum_up(struct gw_probe *p, const struct gw_member_fact *f)
 		c->last[i] = now;
 	}
 	json_decref(all);
+}
+
+static bool
+all_nodes_full(const struct gw_probe *p)
+{
+	const struct cl_catalog *c = gw_catalog_now(p->worker->catalog);
+	bool any = false;
+
+	for (uint32_t i = 0; i < p->n; i++) {
+		const struct gw_member_fact *f = &p->facts[i];
+		const struct cl_object *o = cl_find(c, CL_MEMBER, f->member);
+		json_t *status;
+		bool full;
+
+		if (!f->up || !o || o->u.member.witness)
+			continue;
+		status = json_loadb(f->json.p, f->json.len, 0, NULL);
+		full = json_is_false(json_object_get(status, "writable"));
+		json_decref(status);
+		if (!full)
+			return false;
+		any = true;
+	}
+	return any;
+}
+
+static bool
+temp_directory_full(const char *dir)
+{
+	struct statvfs fs;
+
+	return dir && statvfs(dir, &fs) == 0 && fs.f_blocks &&
+	       (uint64_t)fs.f_bavail * fs.f_frsize < TEMP_FREE_MIN;
+}
+
+static void
+look_at_disks(struct gw_probe *p)
+{
+	const char *why = NULL;
+
+	if (all_nodes_full(p))
+		why = "every reachable node is out of disk space";
+	else if (temp_directory_full(p->worker->conf->spill.dir))
+		why = "the file system of temp_directory is full";
+	if (why && !p->out_of_disk)
+		LOG(p->worker->world, LOG_WARN, "server", "out_of_disk",
+		    "why=\"%s\"", why);
+	p->out_of_disk = why != NULL;
+}
+
+bool
+gw_probe_out_of_disk(const struct gw_probe *p)
+{
+	return p->out_of_disk;
 }
 
 static void
@@ -314,6 +374,9 @@ probe_fiber(void *arg)
 		uint64_t until = world_mono_us(w) + PROBE_EVERY_US;
 
 		probe_once(p);
+		look_at_disks(p);
+		cl_single_replica_warn(
+		    w, gw_catalog_now(p->worker->catalog), &p->warned);
 		while (!p->stop && cond_wait(&p->wake, until) == WAKE_EVENT)
 			;
 	}

@@ -69,6 +69,9 @@ const struct gw_group_fact *gw_facts_group(
 struct gw_probe;
 struct gw_probe *gw_probe_start(struct gw_worker *w, bool sums);
 void gw_probe_stop(struct gw_probe *p);
+/* True if every node that answers refuses writes for lack of disk space, or if
+ * this gateway's temp_directory is full. Sessions are admitted regardless. */
+bool gw_probe_out_of_disk(const struct gw_probe *p);
 /* NULL: not asked yet. */
 const struct gw_member_fact *gw_probe_member(
     const struct gw_probe *p, uint32_t member);

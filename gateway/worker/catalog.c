@@ -2,6 +2,7 @@
 
 #include "base/log.h"
 #include "base/metrics.h"
+#include "gateway/worker/pin.h"
 
 #define CATALOG_MAGIC 0x63617467u
 /* How long a node holds a poll without news. */
@@ -309,6 +310,7 @@ catalog_fiber(void *arg)
 {
 	struct gw_catalog *c = TAKE(struct gw_catalog, arg, CATALOG_MAGIC);
 
+	gw_pin_choose(c->peers, c->seeds, c->n_seeds, &c->stop);
 	while (!c->stop) {
 		uint64_t before = gw_catalog_version(c);
 		bool ok;

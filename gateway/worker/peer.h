@@ -21,7 +21,12 @@ enum gw_result {
 	GW_FAILED    /* answered by FAIL: failure */
 };
 
+struct gw_pin;
+
 struct gw_peer_conf {
+	/* The cluster of the process (pin.h). NULL for a worker that is alone:
+	 * the first node that answers decides. */
+	struct gw_pin *pin;
 	struct str key;      /* the cluster key */
 	uint64_t greet_us;   /* connect and handshake, each */
 	uint64_t ping_us;    /* silence, with requests waiting, before PING */

@@ -61,6 +61,9 @@ struct gw_peer {
 	uint32_t member;      /* who answered last */
 	struct gw_peer *next; /* at the same address: one who lost its disk,
 			       * and who came after it */
+	bool voted;   /* `vote` is its cluster: pin.h */
+	bool foreign; /* it was logged as a node of another cluster */
+	uint8_t vote[16];
 	struct gw_clock_node clock;
 	struct gw_link links[GW_LANES];
 };
@@ -79,7 +82,7 @@ struct gw_peers {
 	struct timer ask;      /* those who say nothing */
 	uint32_t id;           /* of this gateway worker, random */
 	uint8_t cluster[16];
-	bool cluster_known; /* from the first node that proved itself */
+	bool cluster_known; /* see gw_peer_conf.pin */
 	uint64_t catalog;
 	void (*on_catalog)(void *arg, uint64_t version);
 	void *on_catalog_arg;

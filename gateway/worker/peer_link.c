@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "base/metrics.h"
+#include "cluster/identity.h"
 
 static const struct net_events link_events;
 
@@ -275,19 +276,19 @@ welcome_refused(struct gw_link *l, const struct cl_welcome *m)
 	struct gw_peers *all = l->peer->all;
 
 	if (m->format != CL_FORMAT)
-		return "speaks another frame format";
+		return "uses an incompatible version of the cluster protocol";
 	if (m->nonce.len != CL_NONCE)
 		return "sent a malformed welcome";
 	if (!cl_proof_ok(all->conf.key, 's', l->nonce,
 		(const uint8_t *)m->nonce.p, m->proof))
 		return "does not know the cluster key";
-	if (m->cluster.len != sizeof all->cluster)
+	if (m->cluster.len != sizeof all->cluster || !m->id)
 		return "does not belong to a cluster yet";
 	if (all->cluster_known &&
 	    memcmp(all->cluster, m->cluster.p, sizeof all->cluster) != 0)
 		return "belongs to another cluster";
 	if (l->peer->expect && m->id != l->peer->expect)
-		return "is another member than the catalog says";
+		return "is not the node that the catalog lists at this address";
 	return NULL;
 }
 
@@ -306,6 +307,13 @@ link_welcome(struct gw_link *l, const struct cl_welcome *m)
 		gw_link_break(l, refused);
 		return;
 	}
+	if (all->conf.pin && !all->cluster_known) {
+		memcpy(l->peer->vote, m->cluster.p, sizeof l->peer->vote);
+		l->peer->voted = true;
+		gw_link_close(l, "the gateway has not chosen its cluster yet");
+		return;
+	}
+	l->peer->foreign = false;
 	memcpy(all->cluster, m->cluster.p, sizeof all->cluster);
 	all->cluster_known = true;
 	l->peer->member = m->id;
@@ -343,6 +351,23 @@ link_ready(struct gw_link *l)
 	link_ping(l);
 }
 
+/* Logged once for each node, even if its link has failed before. */
+static void
+log_foreign(struct gw_peer *p)
+{
+	struct gw_peers *all = p->all;
+
+	metric_inc(M_GW_WRONG_CLUSTER);
+	if (p->foreign)
+		return;
+	p->foreign = true;
+	LOG(all->world, LOG_ERROR, "peer", "other_cluster",
+	    "addr=%s cluster=%s why=\"the node at this address belongs to "
+	    "another cluster than this gateway and is not used; it may have "
+	    "been initialized again with --init\"",
+	    p->addr, cl_cluster_id_text(all->in, all->cluster));
+}
+
 /* A frame of the handshake; anything but the one awaited breaks the link. */
 static void
 link_greet_frame(struct gw_link *l, const struct cl_frame *f)
@@ -358,6 +383,10 @@ link_greet_frame(struct gw_link *l, const struct cl_frame *f)
 	if (f->kind == CL_MSG_FAIL) {
 		const struct cl_fail *fail = m;
 
+		if (l->state == GW_LINK_GREETING && all->cluster_known &&
+		    str_eq(fail->sqlstate,
+			STR(ERRCODE_INVALID_AUTHORIZATION_SPECIFICATION)))
+			log_foreign(l->peer);
 		gw_link_break(l, arena_cstr(all->in, fail->message));
 	} else if (l->state == GW_LINK_GREETING && f->kind == CL_MSG_WELCOME) {
 		link_welcome(l, m);

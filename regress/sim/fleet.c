@@ -263,6 +263,7 @@ boot_node(void *arg, struct world *w)
 		c.held_entries = 16;
 	c.rebuild = n->fleet->rebuilds;
 	c.init_if_empty = n->index == n->fleet->conf.witness && n->wiped == 0;
+	c.one_cluster = true;
 	c.join = c.init_if_empty ? "" : n->others;
 	n->ready = false;
 	n->node = NULL;

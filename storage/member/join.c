@@ -6,6 +6,7 @@
 #include "base/mutate.h"
 #include "cluster/ddl.h"
 #include "cluster/row.h"
+#include "storage/member/seeds.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/config.h"
 #include "storage/raft/elect.h"
@@ -233,9 +234,14 @@ static struct err *
 try_seeds(struct st_node *n, struct arena *a, const struct cl_join *m,
     struct st_reply_msg *reply)
 {
-	struct str seeds = str_c(n->conf.join), addr;
-	struct err *last = NULL;
+	struct str seeds, addr;
+	struct err *last = st_seeds_to_join(n, a, &seeds);
 
+	if (last && !is_final(last))
+		LOG(n->world, LOG_WARN, "node", "join_failed",
+		    "seed=%s why=\"%s\"", n->conf.join, last->message);
+	if (last)
+		return last;
 	while ((addr = str_next_item(&seeds)).len) {
 		last = ask_to_join(n, a, addr, m, reply);
 		if (!last || is_final(last))

@@ -46,6 +46,7 @@ struct peer {
 	char *addr;
 	bool urgent;     /* for heartbeats and votes */
 	uint32_t member; /* at the other end, and its process */
+	uint8_t cluster[16];
 	uint32_t incarnation;
 	uint8_t life[ST_LIFE];
 	struct net_conn *net;
@@ -153,11 +154,13 @@ on_welcome(struct peer *p, struct arena *a, const struct cl_welcome *w)
 	uint8_t proof[CL_PROOF];
 	struct cl_prove prove;
 
-	if (w->nonce.len != CL_NONCE || w->format != CL_FORMAT)
+	if (w->nonce.len != CL_NONCE || w->format != CL_FORMAT ||
+	    w->cluster.len != sizeof p->cluster)
 		return ERR(a, ERRCODE_PROTOCOL_VIOLATION, "malformed WELCOME");
 	memcpy(p->nonce, w->nonce.p, CL_NONCE);
 	TRY(st_life_check(n, a, w->id, w->incarnation, w->life));
 	p->member = w->id;
+	memcpy(p->cluster, w->cluster.p, sizeof p->cluster);
 	p->incarnation = w->incarnation;
 	memcpy(p->life, w->life.p, ST_LIFE);
 	if (!cl_proof_ok(n->conf.key, 's', p->own_nonce, p->nonce, w->proof))
@@ -412,6 +415,22 @@ st_peer_call(struct st_node *n, struct arena *a, struct str addr,
     struct st_reply_msg *out)
 {
 	return call_at(n, a, addr, 0, kind, msg, deadline_us, out);
+}
+
+struct err *
+st_peer_cluster(struct st_node *n, struct arena *a, struct str addr,
+    uint64_t deadline_us, uint8_t cluster[16])
+{
+	struct peer *p = find_or_make(n, addr, false);
+
+	TRY(connect_peer(p, a, deadline_us));
+	if (!p->member) {
+		drop(p, "it was no member");
+		return ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
+		    "node %s is not yet part of a cluster", p->addr);
+	}
+	memcpy(cluster, p->cluster, sizeof p->cluster);
+	return NULL;
 }
 
 /* The catalog says it; a node that has none yet, and may need this member to

@@ -1,0 +1,26 @@
+/* The one cluster that a gateway process serves.  All its workers share a pin,
+ * which is set once: by the setting cluster.id, or by a vote of the seeds.
+ * From then on no link to a node of another cluster comes up. */
+#ifndef GATEWAY_WORKER_PIN_H
+#define GATEWAY_WORKER_PIN_H
+
+#include "cluster/identity.h"
+#include "gateway/worker/peer.h"
+
+struct gw_pin;
+
+/* The pin must outlive the workers. Any thread may use it. */
+struct gw_pin *gw_pin_new(struct arena *a);
+/* Returns false, and changes nothing, if the pin is set already. */
+bool gw_pin_set(struct gw_pin *pin, const uint8_t id[CL_CLUSTER_ID]);
+/* Returns false if the pin is not set yet. */
+bool gw_pin_get(const struct gw_pin *pin, uint8_t id[CL_CLUSTER_ID]);
+
+/* In a fiber: asks the seeds for their cluster until the pin is set, by this
+ * worker or another, or until *stop is true. A majority of the seeds decides at
+ * once. Otherwise the seeds that answer within a short time decide, unless they
+ * are tied. */
+void gw_pin_choose(struct gw_peers *ps, const struct str *seeds,
+    size_t n_seeds, const bool *stop);
+
+#endif

@@ -73,7 +73,8 @@ cl_seeds_text(struct arena *a, const struct cl_seed *seeds, size_t n)
 
 	buf_init(&b, a);
 	for (size_t i = 0; i < n; i++) {
-		buf_printf(&b, "%s%.*s ", i ? ", " : "", STR_FMT(seeds[i].addr));
+		buf_printf(
+		    &b, "%s%.*s ", i ? ", " : "", STR_FMT(seeds[i].addr));
 		if (seeds[i].answered)
 			buf_printf(&b, "is in cluster %s",
 			    cl_cluster_id_text(a, seeds[i].cluster));

@@ -21,6 +21,8 @@ const struct conf_item st_conf_items[] = {
 	"this one."},
     {"init", CONF_BOOL, "off", 0, 0, NULL,
 	"Form a new cluster in an empty data directory; on exactly one node."},
+    {"init_only", CONF_BOOL, "off", 0, 0, NULL,
+	"Create a new cluster as --init does, and then exit."},
     {"join", CONF_TEXT, "", 0, 0, "ADDRS",
 	"Addresses of members, separated by commas, to join by from an empty "
 	"data directory."},
@@ -184,7 +186,7 @@ st_conf_read(const struct conf *c, struct st_conf *out)
 	out->zone = conf_text(c, "zone");
 	if (conf_int(c, "feature_level"))
 		out->level = (uint32_t)conf_int(c, "feature_level");
-	out->init = conf_bool(c, "init");
+	out->init = conf_bool(c, "init") || conf_bool(c, "init_only");
 	out->join = conf_text(c, "join");
 	out->cluster_id = conf_text(c, "cluster.id");
 	out->witness = conf_bool(c, "witness");

@@ -23,6 +23,14 @@ failed_ev(void *arg, const struct err *e)
 }
 
 static void
+initialized_ev(void *arg)
+{
+	struct storage *s = arg;
+
+	st_node_stop(s->node);
+}
+
+static void
 stopped_ev(void *arg)
 {
 	struct storage *s = arg;
@@ -68,6 +76,8 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	struct st_conf sc;
 
 	st_conf_read(c, &sc);
+	if (conf_bool(c, "init_only"))
+		ev.ready = initialized_ev;
 	p->world = world_real_new("storage", engine_wt_open);
 	TRY(load_key(p->world, a, c, &sc));
 	TRY(st_node_start(p->world, a, &sc, &ev, &s->node));

@@ -333,7 +333,8 @@ start_fiber(void *arg)
 		st_background(n, "voters", voters_fiber, n);
 		LOG(n->world, LOG_INFO, "node", "serving",
 		    "member=%u catalog=%" PRIu64 " cluster=%s", n->id.member,
-		    cl_catalog_version(n->catalog.snap), cl_cluster_id_text(a, n->id.cluster));
+		    cl_catalog_version(n->catalog.snap),
+		    cl_cluster_id_text(a, n->id.cluster));
 		if (n->events.ready)
 			n->events.ready(n->events.arg);
 	}

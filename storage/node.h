@@ -34,9 +34,9 @@ struct st_conf {
 	bool init_if_empty;
 	const char *join;
 	const char *cluster_id; /* the only cluster to belong to; "" = any */
-	bool one_cluster;    /* no other exists, so seeds are not compared */
-	bool invited;        /* there, by one of them: invite.h */
-	bool witness;        /* there, to mirror the others: witness.h */
+	bool one_cluster;       /* no other exists, so seeds are not compared */
+	bool invited;           /* there, by one of them: invite.h */
+	bool witness;           /* there, to mirror the others: witness.h */
 	bool rebuild;        /* a cluster of what this witness has: rebuild.h */
 	bool rebuild_anyway; /* also if that is not whole */
 	const char *witness_databases; /* only these, by comma; "" = all */

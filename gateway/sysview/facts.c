@@ -6,13 +6,13 @@
 #include <sys/statvfs.h>
 
 #include "base/fiber.h"
-#include "base/map.h"
 #include "base/log.h"
+#include "base/map.h"
 #include "base/metrics.h"
 #include "cluster/redundancy.h"
 #include "gateway/sysview/pages.h"
 
-#define TEMP_FREE_MIN (1u << 20)
+#define TEMP_FREE_MIN   (1u << 20)
 #define PROBE_EVERY_US  1000000u
 #define PROBE_ANSWER_US 2000000u
 #define INFO_ANSWER_US  1000000u
@@ -260,7 +260,7 @@ struct gw_probe {
 	struct cond wake;
 	bool stop;
 	bool out_of_disk;
-	bool warned; /* of a single replica */
+	bool warned;         /* of a single replica */
 	struct arena *arena; /* of the facts; replaced with them */
 	struct gw_member_fact *facts;
 	uint32_t n;

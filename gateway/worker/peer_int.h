@@ -61,8 +61,8 @@ struct gw_peer {
 	uint32_t member;      /* who answered last */
 	struct gw_peer *next; /* at the same address: one who lost its disk,
 			       * and who came after it */
-	bool voted;   /* `vote` is its cluster: pin.h */
-	bool foreign; /* it was logged as a node of another cluster */
+	bool voted;           /* `vote` is its cluster: pin.h */
+	bool foreign;         /* it was logged as a node of another cluster */
 	uint8_t vote[16];
 	struct gw_clock_node clock;
 	struct gw_link links[GW_LANES];

@@ -79,7 +79,8 @@ decide(struct vote *v, const struct cl_seed_vote *r)
 
 	if (!gw_pin_set(v->peers->conf.pin, r->cluster))
 		return;
-	LOG(w, r->votes == r->answers && 2 * r->votes > v->n ? LOG_INFO : LOG_WARN,
+	LOG(w,
+	    r->votes == r->answers && 2 * r->votes > v->n ? LOG_INFO : LOG_WARN,
 	    "peer", "cluster_chosen", "cluster=%s seeds=\"%s\"",
 	    cl_cluster_id_text(v->arena, r->cluster),
 	    cl_seeds_text(v->arena, v->seeds, v->n));

@@ -20,7 +20,7 @@ bool gw_pin_get(const struct gw_pin *pin, uint8_t id[CL_CLUSTER_ID]);
  * worker or another, or until *stop is true. A majority of the seeds decides at
  * once. Otherwise the seeds that answer within a short time decide, unless they
  * are tied. */
-void gw_pin_choose(struct gw_peers *ps, const struct str *seeds,
-    size_t n_seeds, const bool *stop);
+void gw_pin_choose(struct gw_peers *ps, const struct str *seeds, size_t n_seeds,
+    const bool *stop);
 
 #endif

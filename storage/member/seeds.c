@@ -19,16 +19,16 @@ survey(struct st_node *n, struct arena *a, struct survey *s)
 	struct str list = str_c(n->conf.join), addr;
 
 	*s = (struct survey){.n = 0};
-	while ((addr = str_next_item(&list)).len &&
-	       n->state == ST_NODE_STARTING) {
+	while (
+	    (addr = str_next_item(&list)).len && n->state == ST_NODE_STARTING) {
 		struct cl_seed seed = {.addr = addr};
 		struct err *e = st_peer_cluster(n, a, addr,
 		    world_mono_us(n->world) + ANSWER_US, seed.cluster);
 
 		seed.answered = !e;
 		/* A wrong key is worth more than a refused connection. */
-		if (e && (!s->failure ||
-			     !err_is(e, ERRCODE_CONNECTION_FAILURE)))
+		if (e &&
+		    (!s->failure || !err_is(e, ERRCODE_CONNECTION_FAILURE)))
 			s->failure = e;
 		s->seeds =
 		    arena_more(a, s->seeds, s->n, &s->cap, sizeof *s->seeds);
@@ -128,7 +128,8 @@ st_seeds_to_join(struct st_node *n, struct arena *a, struct str *out)
 			    STR_FMT(seed->addr));
 		else
 			LOG(n->world, LOG_WARN, "node", "other_cluster",
-			    "seed=%.*s cluster=%s why=\"this address belongs to "
+			    "seed=%.*s cluster=%s why=\"this address belongs "
+			    "to "
 			    "another cluster and is ignored\"",
 			    STR_FMT(seed->addr),
 			    cl_cluster_id_text(a, seed->cluster));

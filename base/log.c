@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/log_text.h"
 #include "base/metrics.h"
 
 #define LINE_MAX_BYTES 2048
@@ -120,8 +121,8 @@ admit(const char *file, int line, uint64_t now_us, uint64_t *before)
 }
 
 struct line {
-	char text[LINE_MAX_BYTES];
-	size_t len;
+	char *text;
+	size_t len, cap;
 };
 
 static void put(struct line *l, const char *fmt, ...)
@@ -130,7 +131,7 @@ static void put(struct line *l, const char *fmt, ...)
 __attribute__((format(printf, 2, 0))) static void
 vput(struct line *l, const char *fmt, va_list ap)
 {
-	size_t room = sizeof l->text - 1 - l->len; /* 1 for the newline */
+	size_t room = l->cap - 1 - l->len; /* 1 for the newline */
 	int n = vsnprintf(l->text + l->len, room, fmt, ap);
 
 	if (n > 0)
@@ -157,6 +158,16 @@ put_time(struct line *l, uint64_t wall_us)
 	put(l, "t=%04d-%02d-%02dT%02d:%02d:%02d.%06uZ", tm.tm_year + 1900,
 	    tm.tm_mon + 1, tm.tm_mday, tm.tm_hour, tm.tm_min, tm.tm_sec,
 	    (unsigned)(wall_us % 1000000));
+}
+
+static void
+put_head(struct line *l, const struct world *w, uint64_t wall_us,
+    enum log_level level, const char *area, const char *event)
+{
+	put_time(l, wall_us);
+	put(l, " level=%s area=%s event=%s", names[level], area, event);
+	if (w && w->name)
+		put(l, " world=%s", w->name);
 }
 
 /* One event is one line whatever a peer put into a value. */
@@ -195,17 +206,13 @@ log_at(struct world *w, enum log_level level, const char *area,
 {
 	uint64_t now_us = w ? world_wall_us(w) : clock_wall_us();
 	uint64_t before;
-	struct line l;
+	char text[LINE_MAX_BYTES];
+	struct line l = {.text = text, .cap = sizeof text};
 	va_list ap;
 
 	pthread_mutex_lock(&lock);
 	if (admit(file, line, now_us, &before)) {
-		l.len = 0;
-		put_time(&l, now_us);
-		put(&l, " level=%s area=%s event=%s", names[level], area,
-		    event);
-		if (w && w->name)
-			put(&l, " world=%s", w->name);
+		put_head(&l, w, now_us, level, area, event);
 		if (before)
 			put(&l, " left_out=%llu", (unsigned long long)before);
 		put(&l, " ");
@@ -216,4 +223,62 @@ log_at(struct world *w, enum log_level level, const char *area,
 		emit(&l);
 	}
 	pthread_mutex_unlock(&lock);
+}
+
+void
+log_always(struct world *w, const char *area, const char *event,
+    const struct buf *fields)
+{
+	struct line l = {.cap = LINE_MAX_BYTES + fields->len};
+
+	l.text = arena_alloc_raw(fields->arena, l.cap);
+	put_head(&l, w, w ? world_wall_us(w) : clock_wall_us(), LOG_INFO, area, event);
+	put(&l, "%.*s", STR_FMT(buf_view(fields)));
+	finish(&l);
+	pthread_mutex_lock(&lock);
+	emit(&l);
+	pthread_mutex_unlock(&lock);
+}
+
+/* Appends the first character of the text, and returns its length there. */
+static size_t
+put_escaped(struct buf *b, struct str text)
+{
+	uint8_t c = (uint8_t)text.p[0];
+	size_t n = c < 0x80 ? 1 : c < 0xe0 ? 2 : c < 0xf0 ? 3 : 4, bad;
+
+	if (c >= 0x80 && (n > text.len || !str_utf8(str_of(text.p, n), &bad))) {
+		buf_str(b, STR("\\ufffd"));
+		return 1;
+	}
+	if (c == '"' || c == '\\')
+		buf_printf(b, "\\%c", c);
+	else if (c == '\n' || c == '\r' || c == '\t')
+		buf_printf(b, "\\%c", c == '\n' ? 'n' : c == '\r' ? 'r' : 't');
+	else if (c < ' ' || c == 0x7f)
+		buf_printf(b, "\\u%04x", c);
+	else if (c == 0xc2 && (uint8_t)text.p[1] < 0xa0) /* C1 controls */
+		buf_printf(b, "\\u%04x", (uint8_t)text.p[1]);
+	else
+		buf_put(b, text.p, n);
+	return n;
+}
+
+void
+log_put_text(struct buf *fields, const char *key, struct str text, size_t max)
+{
+	size_t end;
+
+	buf_printf(fields, " %s=\"", key);
+	for (end = fields->len + max; text.len;) {
+		size_t before = fields->len;
+
+		text = str_skip(text, put_escaped(fields, text));
+		if (fields->len > end) {
+			fields->len = before;
+			buf_str(fields, STR("..."));
+			break;
+		}
+	}
+	buf_u8(fields, '"');
 }

@@ -8,6 +8,7 @@
 #include "cluster/handshake.h"
 #include "gateway/server.h"
 #include "gateway/worker/pin.h"
+#include "gateway/session/timing.h"
 
 #define KEY_FILE_MAX 4096
 
@@ -20,6 +21,7 @@ static const struct conf_item items[] = {
 	"Id of the cluster to serve, 32 hexadecimal digits; nodes of other "
 	"clusters are refused. Empty: the cluster that most seeds belong to."},
     GW_SERVER_ITEMS,
+    GW_TIMING_ITEMS,
     TLS_CONF_ITEMS,
     TLS_CLIENT_CONF_ITEMS,
     {NULL, CONF_TEXT, NULL, 0, 0, NULL, NULL},

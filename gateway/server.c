@@ -12,6 +12,7 @@
 #include "expr/text/are.h"
 #include "expr/text/collation.h"
 #include "expr/text/regex.h"
+#include "gateway/session/timing.h"
 #include "gateway/worker/stats.h"
 #include "sql/parse/parse.h"
 
@@ -431,6 +432,7 @@ gw_server_start(struct world *w, struct arena *a,
 	ASSERT(conf->threads > 0);
 	*out = s;
 	TRY(sql_parser_selftest(a));
+	TRY(gw_timing_check(a, conf->settings));
 	s->magic = SERVER_MAGIC;
 	s->world = w;
 	s->conf = *conf;

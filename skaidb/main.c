@@ -7,6 +7,7 @@
 #include "base/tls.h"
 #include "base/world_real.h"
 #include "gateway/server.h"
+#include "gateway/session/timing.h"
 #include "storage/engine/datadir.h"
 #include "storage/engine/engine_wt.h"
 #include "storage/node.h"
@@ -23,6 +24,7 @@ static const struct conf_item items[] = {
 	"Superuser and database made, beside postgres, in a cluster being "
 	"formed."},
     GW_SERVER_ITEMS,
+    GW_TIMING_ITEMS,
     TLS_CONF_ITEMS,
     TLS_CLIENT_CONF_ITEMS,
     {"storage.cache", CONF_BYTES, "64MB", 16 << 20, 1ll << 42, "SIZE",

@@ -1,6 +1,7 @@
 #include "base/log.h"
 
 #include "base/buf.h"
+#include "base/log_text.h"
 #include "base/metrics.h"
 #include "base/t/fake_world.h"
 #include "regress/lib/cu.h"
@@ -127,7 +128,30 @@ hostile_values_stay_one_line(void)
 	end();
 }
 
+static void
+a_users_text_is_escaped_bounded_and_always_written(void)
+{
+	struct buf fields;
+
+	begin();
+	log_set_level(LOG_ERROR);
+	buf_init(&fields, fw.w.arena);
+	log_put_text(&fields, "a", STR("\"\\\n\033\xc2\x85\xff\xc3\xa9"), 99);
+	log_put_text(&fields, "b", STR("1\xc3\xa9\xc3\xa9"), 4);
+	log_put_text(&fields, "c", STR("12\""), 3);
+	log_always(&fw.w, "sql", "slow", &fields);
+	CHECK_STR(buf_cstr(&out),
+	    "t=2026-12-01T05:36:04.000250Z level=info area=sql event=slow "
+	    "world=fake a=\"\\\"\\\\\\n\\u001b\\u0085\\ufffd\xc3\xa9\" "
+	    "b=\"1\xc3\xa9...\" c=\"12...\"\n");
+	for (int i = 0; i < 2 * LOG_RATE_DEFAULT; i++)
+		log_always(&fw.w, "sql", "slow", &fields);
+	CHECK(lines == 2 * LOG_RATE_DEFAULT + 1);
+	end();
+}
+
 CU_MAIN("log",
+    {"a_users_text_is_escaped_bounded_and_always_written", a_users_text_is_escaped_bounded_and_always_written},
     {"a_line_says_when_where_and_what", a_line_says_when_where_and_what},
     {"levels_above_the_chosen_cost_nothing",
 	levels_above_the_chosen_cost_nothing},

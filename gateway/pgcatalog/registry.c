@@ -7,6 +7,7 @@
 #include "gateway/session/session_int.h"
 #include "gateway/sysview/virtual.h"
 #include "sql/bind/stored.h"
+#include "sql/bind/extension.h"
 
 #define RELATIONS(x) extern const struct gw_relations gw_relations_##x;
 #define FUNCTIONS(x) extern const struct ex_funcs gw_functions_##x;
@@ -209,6 +210,8 @@ gw_system_find(
 	} else {
 		schema = sql_schema_id(
 		    env->catalog, env->database, str_c(name->schema));
+		if (sql_extension_aliases(env, name))
+			schema = SQL_SCHEMA_CATALOG;
 		if (schema || strcmp(name->schema, "skaidb") == 0)
 			s = gw_system_by_name(schema, str_c(name->name));
 	}

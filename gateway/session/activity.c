@@ -9,6 +9,7 @@
 #include "gateway/session/row_counts.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/session_locks.h"
+#include "sql/parse/normalize.h"
 
 #define QUERY_MAX 1023u /* track_activity_query_size, less its terminator */
 #define PAGE_MAX  400u  /* sessions of one answer: below CL_RELAY_BODY_MAX */
@@ -159,8 +160,18 @@ state_of(const struct gw_activity *t)
 						: GW_ACTIVITY_IN_TXN;
 }
 
+static struct str
+shown_query(struct arena *a, const struct gw_activity *t)
+{
+	struct buf b;
+
+	buf_init(&b, a);
+	sql_put_redacted(&b, str_of(t->query, t->query_len));
+	return buf_view(&b);
+}
+
 static struct cl_session_info
-describe(const struct gw_activity *t)
+describe(struct arena *a, const struct gw_activity *t)
 {
 	const struct gw_session *s = t->session;
 	const char *application =
@@ -174,7 +185,7 @@ describe(const struct gw_activity *t)
 	    .state_changed = t->changed_us,
 	    .application = clip(str_c(application), 63),
 	    .client = clip(str_c(stream_peer(s->stream)), CL_NAME_MAX),
-	    .query = str_of(t->query, t->query_len)};
+	    .query = shown_query(a, t)};
 
 	if (s->txn == GW_TXN_BLOCK)
 		info.txn_started =
@@ -217,7 +228,7 @@ gw_activity_serve_list(
 		}
 		page.items = arena_more(
 		    a, page.items, page.n_items, &cap, sizeof *page.items);
-		page.items[page.n_items++] = describe(t);
+		page.items[page.n_items++] = describe(a, t);
 	}
 	if (page.n_items)
 		cl_msg_encode(answer, CL_MSG_SESSIONS, &page);

@@ -3,6 +3,7 @@
 #include "gateway/kv/rowlocks.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/nested.h"
+#include "gateway/session/timing.h"
 #include "gateway/session/txn_schema.h"
 #include "gateway/txn/reads.h"
 #include "gateway/worker/access.h"
@@ -29,6 +30,7 @@ gw_portal_free(struct gw_portal *p)
 {
 	if (!p || --p->refs)
 		return;
+	gw_timing_close(p);
 	if (p->cursor)
 		sql_close(p->cursor);
 	gw_portal_drop_inner(p);

@@ -1,6 +1,7 @@
 #include "gateway/session/services.h"
 
 #include "gateway/session/activity.h"
+#include "gateway/session/statement_stats.h"
 
 /* A CancelRequest needs no login, so few are relayed at a time, and briefly. */
 #define CANCELS_MAX 16u
@@ -15,6 +16,10 @@ letter_ev(void *arg, uint16_t kind, const void *msg, struct buf *answer)
 		gw_inbox_receive(v->inbox, msg);
 	else if (kind == CL_MSG_SESSIONS_GET)
 		gw_activity_serve_list(v, msg, answer);
+	else if (kind == CL_MSG_STATEMENTS_GET)
+		gw_statement_stats_serve(v->statements, msg, answer);
+	else if (kind == CL_MSG_STATEMENTS_RESET)
+		gw_statement_stats_serve_reset(v->statements, msg);
 	else if (kind == CL_MSG_SIGNAL)
 		gw_activity_serve_signal(v, msg);
 }
@@ -91,6 +96,7 @@ gw_services_of(struct gw_worker *w)
 	w->cancel_elsewhere = cancel_elsewhere;
 	v->w = w;
 	list_init(&v->sessions);
+	v->statements = gw_statement_stats_new(w->world);
 	v->relay = gw_relay_start(
 	    w, &(struct gw_relay_events){letter_ev, missed_ev, roster_ev, v});
 	v->inbox = gw_inbox_new(w->world);

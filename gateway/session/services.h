@@ -11,6 +11,7 @@ struct gw_services {
 	struct gw_relay *relay;
 	struct gw_inbox *inbox;
 	struct gw_outbox *outbox;
+	struct gw_statement_stats *statements;
 	struct list sessions; /* struct gw_activity, oldest first */
 	uint64_t n_started;   /* sessions so far */
 	uint64_t xid_tick;    /* of the last transaction number */

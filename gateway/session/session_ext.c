@@ -3,6 +3,7 @@
 #include "gateway/session/activity.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/session_names.h"
+#include "gateway/session/timing.h"
 
 static struct err *
 no_statement(struct gw_session *s, struct str name)
@@ -259,7 +260,9 @@ static struct err *
 do_execute(struct gw_session *s, struct str body)
 {
 	struct wire_execute m;
+	struct gw_timing t;
 	struct gw_portal *p;
+	struct err *e;
 	bool more;
 
 	TRY(wire_execute_read(s->msg_arena, body, &m));
@@ -274,7 +277,10 @@ do_execute(struct gw_session *s, struct str body)
 		return run_again(s, p, m.portal);
 	gw_activity_query(s, p->st->stmt->text);
 	TRY(gw_txn_pipeline(s, p->st->stmt));
-	TRY(gw_portal_run(s, p, m.max_rows, &more));
+	t = gw_timing_start(s);
+	e = gw_timing_run(&t, p, m.max_rows, &more);
+	gw_timing_log(&t, s, p->st->stmt->text, e);
+	TRY(e);
 	if (more)
 		wire_portal_suspended(&s->out);
 	else
@@ -304,10 +310,20 @@ do_close(struct gw_session *s, struct str body)
 	return NULL;
 }
 
+static struct err *
+commit_pipeline(struct gw_session *s)
+{
+	struct gw_timing t = gw_timing_start(s);
+	struct err *e = gw_timing_implicit_end(&t, s, NULL);
+
+	gw_timing_log(&t, s, STR("COMMIT /* implicit */"), e);
+	return e;
+}
+
 static void
 do_sync(struct gw_session *s)
 {
-	struct err *e = gw_txn_implicit_end(s, NULL);
+	struct err *e = s->implicit ? commit_pipeline(s) : NULL;
 
 	if (e)
 		gw_session_error(s, e);

@@ -1,3 +1,4 @@
+#include "base/metrics.h"
 #include "gateway/session/activity.h"
 #include "gateway/session/notify.h"
 #include "gateway/session/session_int.h"
@@ -227,6 +228,8 @@ gw_session_error(struct gw_session *s, const struct err *e)
 	/* The error that ends the session replaces that of its statement. */
 	if (e->severity == ERR_ERROR && gw_activity_ending(s))
 		return;
+	if (e->severity == ERR_ERROR || e->severity == ERR_FATAL)
+		metric_count_sqlstate(M_GW_ERRORS, e->sqlstate);
 	gw_charset_error(&s->out, gw_session_charset(s), e);
 }
 

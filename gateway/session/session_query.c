@@ -1,9 +1,10 @@
 /* Simple queries: a string of statements, each run to its end. */
 #include "gateway/session/activity.h"
 #include "gateway/session/session_int.h"
+#include "gateway/session/timing.h"
 
 static struct err *
-run_one(struct gw_session *s, struct gw_statement *st)
+run_one(struct gw_session *s, struct gw_timing *t, struct gw_statement *st)
 {
 	struct gw_portal *p;
 	struct err *e;
@@ -14,7 +15,7 @@ run_one(struct gw_session *s, struct gw_statement *st)
 	TRY(gw_statement_plan(s, st, s->msg_arena));
 	p = gw_portal_new(s, st);
 	p->untold = true;
-	e = gw_portal_run(s, p, 0, &more);
+	e = gw_timing_run(t, p, 0, &more);
 	if (e)
 		e = err_copy(s->msg_arena, e);
 	else
@@ -24,14 +25,14 @@ run_one(struct gw_session *s, struct gw_statement *st)
 }
 
 static struct err *
-run_statement(struct gw_session *s, const struct sql_stmt *stmt)
+run_statement(struct gw_session *s, struct gw_timing *t, const struct sql_stmt *stmt)
 {
 	struct gw_statement *st = gw_statement_new(s);
 	struct err *e;
 
 	st->stmt = stmt;
 	st->no_params = stmt->kind != SQL_STMT_PREPARE;
-	e = run_one(s, st);
+	e = run_one(s, t, st);
 	gw_statement_unref(st);
 	gw_session_report(s);
 	return e;
@@ -40,11 +41,11 @@ run_statement(struct gw_session *s, const struct sql_stmt *stmt)
 /* Several statements in one string are one transaction, as far as they do not
  * say otherwise themselves. */
 static struct err *
-run_together(struct gw_session *s, const struct sql_stmt *stmts, size_t n)
+run_together(struct gw_session *s, struct gw_timing *t, const struct sql_stmt *stmts, size_t n)
 {
 	for (size_t i = 0; i < n; i++) {
 		TRY(gw_txn_string(s, &stmts[i], n == 1));
-		TRY(run_statement(s, &stmts[i]));
+		TRY(run_statement(s, t, &stmts[i]));
 	}
 	return NULL;
 }
@@ -52,9 +53,8 @@ run_together(struct gw_session *s, const struct sql_stmt *stmts, size_t n)
 /* Every statement of the string has been parsed before the first one runs, so a
  * syntax error anywhere stops all, as in PostgreSQL. */
 static struct err *
-run_all(struct gw_session *s, struct str text)
+run_all(struct gw_session *s, struct gw_timing *t, struct arena *trees, struct str text)
 {
-	struct arena *trees = arena_new(s->arena, "query");
 	struct sql_stmt *stmts;
 	size_t n;
 	struct err *e;
@@ -64,17 +64,16 @@ run_all(struct gw_session *s, struct str text)
 	if (!e && n == 0)
 		wire_empty_query(&s->out);
 	if (!e)
-		e = run_together(s, stmts, n);
-	if (e)
-		e = err_copy(s->msg_arena, e);
-	arena_free(trees);
-	return e;
+		e = run_together(s, t, stmts, n);
+	return e ? err_copy(s->msg_arena, e) : NULL;
 }
 
 void
 gw_session_query(struct gw_session *s, struct str body)
 {
-	struct str text;
+	struct arena *trees = arena_new(s->arena, "query");
+	struct gw_timing t = gw_timing_start(s);
+	struct str text, logged = STR_NONE;
 	struct err *e = wire_query_read(s->msg_arena, body, &text);
 
 	/* A simple query ends the unnamed portal and statement. */
@@ -84,12 +83,18 @@ gw_session_query(struct gw_session *s, struct str body)
 	s->unnamed = NULL;
 	if (!e)
 		e = gw_session_decode(s, &text);
-	if (!e)
-		e = run_all(s, text);
+	if (!e) {
+		/* The data of a COPY replace the message that has the text. */
+		logged = arena_str(trees, gw_timing_clip(text));
+		e = run_all(s, &t, trees, text);
+	}
+	/* Also of what Execute did before, without Sync. */
+	if (!gw_activity_ending(s))
+		e = gw_timing_implicit_end(&t, s, e);
+	gw_timing_log(&t, s, logged, e);
+	arena_free(trees);
 	if (gw_activity_ending(s))
 		return;
-	/* Also of what Execute did before, without Sync. */
-	e = gw_txn_implicit_end(s, e);
 	if (e) {
 		gw_session_error(s, e);
 		gw_txn_failed(s);

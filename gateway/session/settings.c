@@ -130,6 +130,12 @@ is_serializable(const char *level)
 	       strcmp(level, "repeatable read") == 0;
 }
 
+static uint64_t
+slow_us(const char *text)
+{
+	return text[0] == '-' ? UINT64_MAX : (uint64_t)gw_setting_ms(text) * 1000;
+}
+
 static void
 derive(struct gw_settings *s)
 {
@@ -177,6 +183,9 @@ derive(struct gw_settings *s)
 	d->validate_writes = now(s, "skaidb.validate_writes");
 	d->transaction_bytes = bytes(s, "transaction_size_limit");
 	d->statement_bytes = bytes(s, "statement_size_limit");
+	d->slow_us = slow_us(now(s, "log_min_duration_statement"));
+	d->track_statements = strcmp(now(s, "pg_stat_statements.track"), "none") != 0;
+	d->track_utilities = on(s, "pg_stat_statements.track_utility");
 	d->work_mem = bytes(s, "work_mem");
 	d->statement_atomicity = on(s, "skaidb.statement_atomicity");
 }

@@ -8,6 +8,7 @@
 #include "gateway/session/session_int.h"
 #include "gateway/session/settings_identity.h"
 #include "gateway/session/settings_info.h"
+#include "gateway/session/timing.h"
 
 static void
 apply_presets(struct gw_session *s, struct arena *a)
@@ -55,6 +56,7 @@ gw_settings_login(struct gw_session *s)
 	gw_identity_start(s);
 	apply_presets(s, a);
 	gw_settings_trust(s->settings, true);
+	gw_timing_login(s, a);
 	apply_defaults(
 	    s, a, (struct gw_defaults_key){s->database, 0}, "database");
 	apply_defaults(s, a, (struct gw_defaults_key){0, login}, "user");

@@ -10,6 +10,7 @@
 #include "base/map.h"
 #include "base/metrics.h"
 #include "cluster/redundancy.h"
+#include "gateway/sysview/health.h"
 #include "gateway/sysview/pages.h"
 
 #define TEMP_FREE_MIN   (1u << 20)
@@ -358,6 +359,7 @@ probe_once(struct gw_probe *p)
 	p->arena = a;
 	p->facts = facts;
 	p->n = n;
+	gw_health_measure(gw_worker_catalog(p->worker), facts, n);
 	for (uint32_t i = 0; i < n && p->counted; i++)
 		if (facts[i].up)
 			sum_up(p, &facts[i]);

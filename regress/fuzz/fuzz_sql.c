@@ -4,6 +4,7 @@
  * what binds says of which types its parameters and results are. */
 #include "base/coro.h"
 #include "base/fiber.h"
+#include "sql/parse/normalize.h"
 #include "sql/parse/parse.h"
 #include "sql/t/fixture.h"
 

@@ -5,6 +5,7 @@
 #include "sql/bind/system.h"
 
 static const struct sql_extension_def extensions[] = {
+    {"pg_stat_statements", "1.10", "execution statistics of SQL statements", false},
     {"pgcrypto", "1.3", "hashes, HMAC and random bytes", false},
     {"plpgsql", "1.0", "the language of stored functions", true},
     {"uuid-ossp", "1.1", "UUIDs of versions 1, 3, 4 and 5", false},
@@ -57,6 +58,19 @@ sql_extension_visible(
 		if (path[i] == extension->u.extension.schema)
 			return true;
 	return false;
+}
+
+bool
+sql_extension_aliases(const struct sql_env *env, const struct sql_name *name)
+{
+	struct str extension = STR("pg_stat_statements");
+	const struct cl_object *o;
+
+	if (!name->schema || !str_has_prefix(str_c(name->name), extension))
+		return false;
+	o = sql_extension_installed(env, sql_extension_named(extension));
+	return o && sql_schema_id(env->catalog, env->database,
+			str_c(name->schema)) == o->u.extension.schema;
 }
 
 /* ---- calls ---- */
@@ -120,6 +134,11 @@ sql_extension_call(struct arena *a, const struct sql_env *env,
 	const struct cl_object *o;
 
 	*out = (struct sql_extension_call){.extension = NULL};
+	if (sql_extension_aliases(env, name)) {
+		o = sql_extension_installed(env, sql_extension_named(STR("pg_stat_statements")));
+		*out = (struct sql_extension_call){o, str_c(name->name)};
+		return NULL;
+	}
 	if (!f && !is_missing_from_pgcrypto(name->name))
 		return NULL;
 	o = sql_extension_installed(env,

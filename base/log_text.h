@@ -1,0 +1,19 @@
+/* Log lines that carry a user's text, such as those of slow statements. */
+#ifndef BASE_LOG_TEXT_H
+#define BASE_LOG_TEXT_H
+
+#include "base/buf.h"
+#include "base/world.h"
+
+/* Appends ` key="text"`. Quotes, backslashes and control characters are
+ * escaped as in JSON, and bytes that are not UTF-8 become U+FFFD. A text whose
+ * escaped form exceeds `max` bytes is cut between characters and ends in "...".
+ */
+void log_put_text(struct buf *fields, const char *key, struct str text, size_t max);
+
+/* Writes a line at level info, whatever the log level and the rate limit are:
+ * the operator has asked for each such line. Each field starts with a space. */
+void log_always(struct world *w, const char *area, const char *event,
+    const struct buf *fields);
+
+#endif

@@ -1,0 +1,27 @@
+/* Statement text for logs and statistics: without constants or passwords. */
+#ifndef SQL_PARSE_NORMALIZE_H
+#define SQL_PARSE_NORMALIZE_H
+
+#include "base/buf.h"
+
+/* What stands for a password and for all text after it. */
+#define SQL_REDACTED " <redacted>"
+
+/* Returns a hash of the tokens of a query, in which constants are replaced by
+ * parameters numbered from n_params + 1. Comments, white space and the case of
+ * unquoted words do not affect it, and it is the same on every machine. If
+ * `out` is not NULL, it receives the text with those parameters. Both cover
+ * only the first SQL_NORMALIZE_TOKENS tokens. */
+#define SQL_NORMALIZE_TOKENS 16384u
+uint64_t sql_normalize(struct str text, uint32_t n_params, struct buf *out);
+/* Returns a hash of the text as it is. */
+uint64_t sql_hash_text(struct str text);
+
+/* Returns the part of the text that may be shown: all of it, or the part up to
+ * and including the word PASSWORD if a password may follow. The text need not
+ * be valid SQL, and the statement may be inside a string or a function body. */
+struct str sql_before_password(struct str text);
+/* Appends that part, and SQL_REDACTED if it is not the whole text. */
+void sql_put_redacted(struct buf *out, struct str text);
+
+#endif

@@ -1,0 +1,104 @@
+#include "sql/parse/normalize.h"
+
+#include <stdio.h>
+
+#include "regress/lib/cu.h"
+
+static bool
+is(struct buf *b, const char *want)
+{
+	bool same = str_eq(buf_view(b), str_c(want));
+
+	if (!same)
+		printf("got:  %s\nwant: %s\n", buf_cstr(b), want);
+	return same;
+}
+
+static uint64_t
+id_of(const char *text)
+{
+	return sql_normalize(str_c(text), 0, NULL);
+}
+
+static void
+constants_become_parameters(void)
+{
+	static const char *const cases[][2] = {
+	    {"SELECT 1, 'a', E'\\'', $x$ b $x$, 1.5e3, x'ff'",
+		"SELECT $1, $2, $3, $4, $5, $6"},
+	    {"select -1, a - 2, (b) -3, c * -4 where -5 < d",
+		"select $1, a - $2, (b) -$3, c * $4 where $5 < d"},
+	    {"select null, TRUE, not false, a is null, b IS NOT true, t.null",
+		"select $1, $2, not $3, a is null, b IS NOT true, t.null"},
+	    {"select 5 from t group by 1, 2 order by 2 desc, 1 + a, f(1, 2) "
+	     "limit 3",
+		"select $1 from t group by 1, 2 order by 2 desc, $2 + a, "
+		"f($3, $4) limit $5"},
+	    {"select (select a from t order by 1), 2",
+		"select (select a from t order by 1), $1"},
+	    {"select a from t group by 1 union select 2, 3",
+		"select a from t group by 1 union select $1, $2"},
+	    {"select 1::numeric(10, 2), 3, cast(a as varchar(4))",
+		"select $1::numeric(10, 2), $2, cast(a as varchar(4))"},
+	    {"select 'a'\n'b', interval '1 day' /* 7 */, \"8\", c9",
+		"select $1, interval $2 /* 7 */, \"8\", c9"},
+	    {"", ""},
+	};
+	struct arena *a = arena_new(NULL, "t");
+	struct buf b;
+
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		buf_init(&b, a);
+		CHECK(sql_normalize(str_c(cases[i][0]), 0, &b) == id_of(cases[i][1]));
+		CHECK(is(&b, cases[i][1]));
+	}
+	buf_init(&b, a);
+	(void)sql_normalize(STR("select 7, $2, 8"), 2, &b);
+	CHECK(is(&b, "select $3, $2, $4"));
+	arena_free(a);
+}
+
+static void
+the_id_depends_on_the_tokens(void)
+{
+	CHECK(id_of("SELECT a FROM t WHERE b = 1") ==
+	      id_of("select A /* x */ from T\nwhere b=-2.5"));
+	CHECK(id_of("select a from t") != id_of("select \"A\" from t"));
+	CHECK(id_of("select a b") != id_of("select ab"));
+	CHECK(id_of("select a order by 1") != id_of("select a order by 2"));
+	/* Gateways of different releases add up their entries by it. */
+	CHECK(id_of("select 1") == UINT64_C(0xb4e7a581fa8e2f98));
+}
+
+static void
+passwords_are_cut_off(void)
+{
+	static const char *const cases[][2] = {
+	    {"CREATE ROLE a PASSWORD 'x' LOGIN", "CREATE ROLE a PASSWORD <redacted>"},
+	    {"alter user a password\"x\"", "alter user a password <redacted>"},
+	    {"alter role a password x", "alter role a password <redacted>"},
+	    {"altr role a password 'x", "altr role a password <redacted>"},
+	    {"alter/* x */role a password/**/$$x$$",
+		"alter/* x */role a password <redacted>"},
+	    {"alter/* x */role a password'x'",
+		"alter/* x */role a password <redacted>"},
+	    {"do $$ begin execute format('alter role a password %L', 'x'); end $$",
+		"do $$ begin execute format('alter role a password <redacted>"},
+	    {"create table users (password text)", NULL},
+	    {"select password, 'password', 'x' from t", NULL},
+	    {"create role password_admin", NULL},
+	};
+	struct arena *a = arena_new(NULL, "t");
+	struct buf b;
+
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		buf_init(&b, a);
+		sql_put_redacted(&b, str_c(cases[i][0]));
+		CHECK(is(&b, cases[i][cases[i][1] != NULL]));
+	}
+	arena_free(a);
+}
+
+CU_MAIN("normalize", {"constants_become_parameters", constants_become_parameters},
+    {"the_id_depends_on_the_tokens", the_id_depends_on_the_tokens},
+    {"passwords_are_cut_off", passwords_are_cut_off})

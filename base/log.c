@@ -232,7 +232,8 @@ log_always(struct world *w, const char *area, const char *event,
 	struct line l = {.cap = LINE_MAX_BYTES + fields->len};
 
 	l.text = arena_alloc_raw(fields->arena, l.cap);
-	put_head(&l, w, w ? world_wall_us(w) : clock_wall_us(), LOG_INFO, area, event);
+	put_head(&l, w, w ? world_wall_us(w) : clock_wall_us(), LOG_INFO, area,
+	    event);
 	put(&l, "%.*s", STR_FMT(buf_view(fields)));
 	finish(&l);
 	pthread_mutex_lock(&lock);

@@ -9,7 +9,8 @@
  * escaped as in JSON, and bytes that are not UTF-8 become U+FFFD. A text whose
  * escaped form exceeds `max` bytes is cut between characters and ends in "...".
  */
-void log_put_text(struct buf *fields, const char *key, struct str text, size_t max);
+void log_put_text(
+    struct buf *fields, const char *key, struct str text, size_t max);
 
 /* Writes a line at level info, whatever the log level and the rate limit are:
  * the operator has asked for each such line. Each field starts with a space. */

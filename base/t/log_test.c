@@ -151,7 +151,8 @@ a_users_text_is_escaped_bounded_and_always_written(void)
 }
 
 CU_MAIN("log",
-    {"a_users_text_is_escaped_bounded_and_always_written", a_users_text_is_escaped_bounded_and_always_written},
+    {"a_users_text_is_escaped_bounded_and_always_written",
+	a_users_text_is_escaped_bounded_and_always_written},
     {"a_line_says_when_where_and_what", a_line_says_when_where_and_what},
     {"levels_above_the_chosen_cost_nothing",
 	levels_above_the_chosen_cost_nothing},

@@ -6,8 +6,8 @@
 #include "gateway/pgcatalog/relation.h"
 #include "gateway/session/session_int.h"
 #include "gateway/sysview/virtual.h"
-#include "sql/bind/stored.h"
 #include "sql/bind/extension.h"
+#include "sql/bind/stored.h"
 
 #define RELATIONS(x) extern const struct gw_relations gw_relations_##x;
 #define FUNCTIONS(x) extern const struct ex_funcs gw_functions_##x;

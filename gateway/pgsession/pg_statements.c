@@ -28,12 +28,12 @@
 	X(jit_emission_time, float8)
 /* clang-format on */
 
-#define TYPE_oid     EX_OID
-#define TYPE_bool    EX_BOOL
-#define TYPE_int8    EX_INT8
-#define TYPE_text    EX_TEXT
-#define TYPE_float8  EX_FLOAT8
-#define TYPE_numeric EX_NUMERIC
+#define TYPE_oid             EX_OID
+#define TYPE_bool            EX_BOOL
+#define TYPE_int8            EX_INT8
+#define TYPE_text            EX_TEXT
+#define TYPE_float8          EX_FLOAT8
+#define TYPE_numeric         EX_NUMERIC
 #define AS_INDEX(name, type) AT_##name,
 #define AS_FIELD(name, type) {#name, TYPE_##type, -1},
 #define AS_FIRST(name, type) #name " " #type
@@ -50,11 +50,15 @@ struct reading {
 };
 
 static struct err *
-reading_start(struct reading *r, struct gw_session *s, struct arena *a, bool texts)
+reading_start(
+    struct reading *r, struct gw_session *s, struct arena *a, bool texts)
 {
-	*r = (struct reading){.role = s->role, .sees_all = cl_role_has_privileges_of(gw_worker_catalog(s->w), s->role, CL_ROLE_READ_ALL_STATS), .texts = texts};
-	return gw_statement_stats_collect(
-	    s, a, texts ? GW_STATEMENTS_TEXTS : GW_STATEMENTS_COUNTERS, &r->all);
+	*r = (struct reading){.role = s->role,
+	    .sees_all = cl_role_has_privileges_of(
+		gw_worker_catalog(s->w), s->role, CL_ROLE_READ_ALL_STATS),
+	    .texts = texts};
+	return gw_statement_stats_collect(s, a,
+	    texts ? GW_STATEMENTS_TEXTS : GW_STATEMENTS_COUNTERS, &r->all);
 }
 
 static struct val
@@ -75,19 +79,22 @@ next_row(struct reading *r, struct arena *a, struct val *row)
 	row[AT_userid] = val_int(EX_OID, x->role);
 	row[AT_dbid] = val_int(EX_OID, x->database);
 	row[AT_toplevel] = val_bool(true);
-	row[AT_queryid] =
-	    visible ? val_int(EX_INT8, (int64_t)x->query_id) : val_null(EX_INT8);
-	row[AT_query] =
-	    val_str(EX_TEXT, visible ? x->query : STR("<insufficient privilege>"));
+	row[AT_queryid] = visible ? val_int(EX_INT8, (int64_t)x->query_id)
+				  : val_null(EX_INT8);
+	row[AT_query] = val_str(
+	    EX_TEXT, visible ? x->query : STR("<insufficient privilege>"));
 	row[AT_query].null = !r->texts;
 	row[AT_calls] = val_int(EX_INT8, (int64_t)x->calls);
 	row[AT_total_exec_time] = milliseconds((double)x->total_us);
 	row[AT_min_exec_time] = milliseconds((double)x->min_us);
 	row[AT_max_exec_time] = milliseconds((double)x->max_us);
-	row[AT_mean_exec_time] = milliseconds((double)x->total_us / (double)x->calls);
-	row[AT_stddev_exec_time] = milliseconds(gw_statement_stats_deviation(x));
+	row[AT_mean_exec_time] =
+	    milliseconds((double)x->total_us / (double)x->calls);
+	row[AT_stddev_exec_time] =
+	    milliseconds(gw_statement_stats_deviation(x));
 	row[AT_rows] = val_int(EX_INT8, (int64_t)x->rows);
-	return ex_in(a, &ex_env_default, EX_NUMERIC, -1, STR("0"), &row[AT_wal_bytes]);
+	return ex_in(
+	    a, &ex_env_default, EX_NUMERIC, -1, STR("0"), &row[AT_wal_bytes]);
 }
 
 static struct err *
@@ -112,7 +119,8 @@ fill_info(struct gw_fill *f)
 {
 	struct cl_statements all;
 
-	TRY(gw_statement_stats_collect(f->session, f->arena, GW_STATEMENTS_INFO, &all));
+	TRY(gw_statement_stats_collect(
+	    f->session, f->arena, GW_STATEMENTS_INFO, &all));
 	gw_set_int(f, "dealloc", (int64_t)all.evicted);
 	if (all.started)
 		gw_set_int(f, "stats_reset",
@@ -152,7 +160,8 @@ SET_NEXT(statements_next)
 	return *done ? NULL : next_row(r, ctx->arena, out);
 }
 
-static const struct ex_set statements = {statements_open, statements_next, NULL};
+static const struct ex_set statements = {
+    statements_open, statements_next, NULL};
 
 BODY(reset)
 {
@@ -174,7 +183,8 @@ static const struct ex_func funcs[] = {
     {FN_HEAD(1477000, "pg_stat_statements", EX_RECORD, EX_BOOL),
 	.set = &statements, .strict = true, .volatility = EX_VOLATILE,
 	FN_NAMES("showtext"), .columns = {N_COLUMNS, fields}},
-    {FN_HEAD(1477001, "pg_stat_statements_reset", EX_VOID, EX_OID, EX_OID, EX_INT8),
+    {FN_HEAD(
+	 1477001, "pg_stat_statements_reset", EX_VOID, EX_OID, EX_OID, EX_INT8),
 	.fn = reset, .strict = true, .volatility = EX_VOLATILE,
 	FN_NAMES("userid", "dbid", "queryid"), FN_DEFAULTS("0", "0", "0")},
 };

@@ -25,7 +25,8 @@ run_one(struct gw_session *s, struct gw_timing *t, struct gw_statement *st)
 }
 
 static struct err *
-run_statement(struct gw_session *s, struct gw_timing *t, const struct sql_stmt *stmt)
+run_statement(
+    struct gw_session *s, struct gw_timing *t, const struct sql_stmt *stmt)
 {
 	struct gw_statement *st = gw_statement_new(s);
 	struct err *e;
@@ -41,7 +42,8 @@ run_statement(struct gw_session *s, struct gw_timing *t, const struct sql_stmt *
 /* Several statements in one string are one transaction, as far as they do not
  * say otherwise themselves. */
 static struct err *
-run_together(struct gw_session *s, struct gw_timing *t, const struct sql_stmt *stmts, size_t n)
+run_together(struct gw_session *s, struct gw_timing *t,
+    const struct sql_stmt *stmts, size_t n)
 {
 	for (size_t i = 0; i < n; i++) {
 		TRY(gw_txn_string(s, &stmts[i], n == 1));
@@ -53,7 +55,8 @@ run_together(struct gw_session *s, struct gw_timing *t, const struct sql_stmt *s
 /* Every statement of the string has been parsed before the first one runs, so a
  * syntax error anywhere stops all, as in PostgreSQL. */
 static struct err *
-run_all(struct gw_session *s, struct gw_timing *t, struct arena *trees, struct str text)
+run_all(struct gw_session *s, struct gw_timing *t, struct arena *trees,
+    struct str text)
 {
 	struct sql_stmt *stmts;
 	size_t n;

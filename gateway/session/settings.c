@@ -133,7 +133,8 @@ is_serializable(const char *level)
 static uint64_t
 slow_us(const char *text)
 {
-	return text[0] == '-' ? UINT64_MAX : (uint64_t)gw_setting_ms(text) * 1000;
+	return text[0] == '-' ? UINT64_MAX
+			      : (uint64_t)gw_setting_ms(text) * 1000;
 }
 
 static void
@@ -184,7 +185,8 @@ derive(struct gw_settings *s)
 	d->transaction_bytes = bytes(s, "transaction_size_limit");
 	d->statement_bytes = bytes(s, "statement_size_limit");
 	d->slow_us = slow_us(now(s, "log_min_duration_statement"));
-	d->track_statements = strcmp(now(s, "pg_stat_statements.track"), "none") != 0;
+	d->track_statements =
+	    strcmp(now(s, "pg_stat_statements.track"), "none") != 0;
 	d->track_utilities = on(s, "pg_stat_statements.track_utility");
 	d->work_mem = bytes(s, "work_mem");
 	d->statement_atomicity = on(s, "skaidb.statement_atomicity");

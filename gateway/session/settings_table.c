@@ -415,8 +415,10 @@ const struct setting gw_setting_table[] = {
     UNUSED_ENUM("log_error_verbosity", "default", "terse,default,verbose"),
     UNUSED_BOOL("log_lock_waits", "off"),
     UNUSED(MS, "log_min_duration_sample", "-1", -1, INT32_MAX),
-    {"log_min_duration_statement", SETTING_MS, "-1", SETTING_SUPERUSER, -1, INT32_MAX, NULL, NULL,
-	"Sets the running time from which a statement is logged; 0 logs all statements and -1 none."},
+    {"log_min_duration_statement", SETTING_MS, "-1", SETTING_SUPERUSER, -1,
+	INT32_MAX, NULL, NULL,
+	"Sets the running time from which a statement is logged; 0 logs all "
+	"statements and -1 none."},
     UNUSED_ENUM("log_min_error_statement", "error", LOG_LEVELS),
     UNUSED_ENUM("log_min_messages", "warning", LOG_LEVELS),
     UNUSED(INT, "log_parameter_max_length", "-1", -1, 1073741823),
@@ -455,14 +457,18 @@ const struct setting gw_setting_table[] = {
     ENUM("password_encryption", "scram-sha-256", 0, "scram-sha-256",
 	"Chooses the algorithm for encrypting passwords."),
     SHOWN(INT, "pg_stat_statements.max", "5000",
-	"Shows how many statements pg_stat_statements tracks in each worker thread of a gateway."),
+	"Shows how many statements pg_stat_statements tracks in each worker "
+	"thread of a gateway."),
     SHOWN(BOOL, "pg_stat_statements.save", "off",
 	"Always off: a gateway's statement statistics are lost when it stops."),
     ENUM("pg_stat_statements.track", "top", SETTING_SUPERUSER, "none,top,all",
-	"Selects whether pg_stat_statements counts the session's statements; all has the same effect as top."),
+	"Selects whether pg_stat_statements counts the session's statements; "
+	"all has the same effect as top."),
     UNUSED_BOOL("pg_stat_statements.track_planning", "off"),
-    {"pg_stat_statements.track_utility", SETTING_BOOL, "on", SETTING_SUPERUSER, 0, 0, NULL, NULL,
-	"Selects whether pg_stat_statements counts statements other than SELECT, INSERT, UPDATE, DELETE and MERGE."},
+    {"pg_stat_statements.track_utility", SETTING_BOOL, "on", SETTING_SUPERUSER,
+	0, 0, NULL, NULL,
+	"Selects whether pg_stat_statements counts statements other than "
+	"SELECT, INSERT, UPDATE, DELETE and MERGE."},
     UNUSED_ENUM(
 	"plan_cache_mode", "auto", "auto,force_generic_plan,force_custom_plan"),
     SHOWN(INT, "port", "5432",

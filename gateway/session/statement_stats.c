@@ -112,10 +112,9 @@ clip(struct str text)
 static uint64_t
 query_id_of(const struct sql_stmt *stmt)
 {
-	uint64_t id =
-	    is_utility(stmt)
-		? sql_hash_text(sql_before_password(clip(stmt->text)))
-		: sql_normalize(stmt->text, stmt->n_params, NULL);
+	uint64_t id = is_utility(stmt)
+			  ? sql_hash_text(sql_before_password(clip(stmt->text)))
+			  : sql_normalize(stmt->text, stmt->n_params, NULL);
 
 	return id ? id : 1;
 }
@@ -150,7 +149,8 @@ drop(struct gw_statement_stats *t, struct entry *e)
 }
 
 static struct entry *
-entry_new(struct gw_statement_stats *t, struct key key, const struct sql_stmt *stmt)
+entry_new(
+    struct gw_statement_stats *t, struct key key, const struct sql_stmt *stmt)
 {
 	struct arena *a = arena_new(t->arena, "statement entry");
 	struct entry *e = NEW(a, struct entry);
@@ -228,7 +228,8 @@ gw_statement_stats_serve(const struct gw_statement_stats *t,
 		if (m->detail != GW_STATEMENTS_TEXTS)
 			x.query = STR_NONE;
 		bytes += sizeof x + x.query.len;
-		page.items = arena_more(a, page.items, page.n_items, &cap, sizeof x);
+		page.items =
+		    arena_more(a, page.items, page.n_items, &cap, sizeof x);
 		page.items[page.n_items++] = x;
 	}
 	cl_msg_encode(answer, CL_MSG_STATEMENTS, &page);
@@ -322,7 +323,8 @@ add_worker(struct gw_session *s, struct collection *c,
 		void *msg;
 
 		if (!answer->omitted) {
-			TRY(cl_msg_decode(c->arena, CL_MSG_STATEMENTS, answer->body, &msg));
+			TRY(cl_msg_decode(
+			    c->arena, CL_MSG_STATEMENTS, answer->body, &msg));
 			page = msg;
 			add_page(c, page);
 			if (page->next <= get.after)
@@ -348,7 +350,9 @@ gw_statement_stats_collect(struct gw_session *s, struct arena *a,
 	void *sum;
 
 	*out = (struct cl_statements){0};
-	TRY(ask(s, a, (struct gw_letter){.kind = CL_MSG_STATEMENTS_GET, .msg = &get}, &sent));
+	TRY(ask(s, a,
+	    (struct gw_letter){.kind = CL_MSG_STATEMENTS_GET, .msg = &get},
+	    &sent));
 	for (uint32_t i = 0; i < sent->n_answers; i++)
 		TRY(add_worker(s, &c, get, &sent->answers[i]));
 	out->items = NEW_N(a, struct cl_statement_stats, map_count(c.sums) + 1);
@@ -364,5 +368,7 @@ gw_statement_stats_reset(
 	const struct cl_relay_sent *sent;
 
 	which->at = world_wall_us(s->world);
-	return ask(s, a, (struct gw_letter){.kind = CL_MSG_STATEMENTS_RESET, .msg = which}, &sent);
+	return ask(s, a,
+	    (struct gw_letter){.kind = CL_MSG_STATEMENTS_RESET, .msg = which},
+	    &sent);
 }

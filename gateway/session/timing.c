@@ -11,8 +11,8 @@
 #include "gateway/session/statement_stats.h"
 #include "sql/parse/normalize.h"
 
-#define THRESHOLD "log_min_duration_statement"
-#define TEXT_MAX 8192u /* bytes of a statement that the log shows */
+#define THRESHOLD      "log_min_duration_statement"
+#define TEXT_MAX       8192u /* bytes of a statement that the log shows */
 #define NAME_MAX_BYTES 256u
 
 struct err *
@@ -65,8 +65,8 @@ lap(struct gw_timing *t, const struct gw_session *s)
 static bool
 is_ddl(const struct sql_stmt *stmt)
 {
-	static const char *const verbs[] = {"CREATE", "ALTER", "DROP", "TRUNCATE",
-	    "COMMENT", "GRANT", "REVOKE", "REASSIGN", "REINDEX"};
+	static const char *const verbs[] = {"CREATE", "ALTER", "DROP",
+	    "TRUNCATE", "COMMENT", "GRANT", "REVOKE", "REASSIGN", "REINDEX"};
 	struct str tag = str_c(sql_tag(stmt));
 
 	for (size_t i = 0; i < sizeof verbs / sizeof *verbs; i++)
@@ -187,9 +187,11 @@ gw_timing_log(const struct gw_timing *t, struct gw_session *s, struct str text,
 	    (unsigned)(us % 1000), s->pid);
 	log_put_text(&fields, "user", s->user, NAME_MAX_BYTES);
 	log_put_text(&fields, "database", s->database_name, NAME_MAX_BYTES);
-	log_put_text(&fields, "client", str_c(stream_peer(s->stream)), NAME_MAX_BYTES);
+	log_put_text(
+	    &fields, "client", str_c(stream_peer(s->stream)), NAME_MAX_BYTES);
 	log_put_text(&fields, "application",
-	    str_c(gw_setting_get(s->settings, "application_name")), NAME_MAX_BYTES);
+	    str_c(gw_setting_get(s->settings, "application_name")),
+	    NAME_MAX_BYTES);
 	buf_printf(&fields, " rows=%" PRIu64 " sqlstate=%s", t->rows,
 	    e ? e->sqlstate : ERRCODE_SUCCESSFUL_COMPLETION);
 	log_put_text(&fields, "statement", buf_view(&shown), TEXT_MAX);

@@ -31,8 +31,8 @@ struct gw_timing {
 
 struct gw_timing gw_timing_start(const struct gw_session *s);
 /* As gw_portal_run, and counts the time since t->last_us for the statement. */
-struct err *gw_timing_run(struct gw_timing *t, struct gw_portal *p,
-    uint64_t max_rows, bool *more);
+struct err *gw_timing_run(
+    struct gw_timing *t, struct gw_portal *p, uint64_t max_rows, bool *more);
 /* As gw_txn_implicit_end, and counts a commit as a statement. */
 struct err *gw_timing_implicit_end(
     struct gw_timing *t, struct gw_session *s, struct err *e);

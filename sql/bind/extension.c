@@ -5,7 +5,8 @@
 #include "sql/bind/system.h"
 
 static const struct sql_extension_def extensions[] = {
-    {"pg_stat_statements", "1.10", "execution statistics of SQL statements", false},
+    {"pg_stat_statements", "1.10", "execution statistics of SQL statements",
+	false},
     {"pgcrypto", "1.3", "hashes, HMAC and random bytes", false},
     {"plpgsql", "1.0", "the language of stored functions", true},
     {"uuid-ossp", "1.1", "UUIDs of versions 1, 3, 4 and 5", false},
@@ -135,7 +136,8 @@ sql_extension_call(struct arena *a, const struct sql_env *env,
 
 	*out = (struct sql_extension_call){.extension = NULL};
 	if (sql_extension_aliases(env, name)) {
-		o = sql_extension_installed(env, sql_extension_named(STR("pg_stat_statements")));
+		o = sql_extension_installed(
+		    env, sql_extension_named(STR("pg_stat_statements")));
 		*out = (struct sql_extension_call){o, str_c(name->name)};
 		return NULL;
 	}

@@ -25,7 +25,8 @@ bool sql_extension_visible(
 
 /* The views and functions of pg_stat_statements are always in pg_catalog.
  * Returns whether the name is one of theirs in the extension's schema. */
-bool sql_extension_aliases(const struct sql_env *env, const struct sql_name *name);
+bool sql_extension_aliases(
+    const struct sql_env *env, const struct sql_name *name);
 
 /* What the name in a call means, if that is a function of an extension. */
 struct sql_extension_call {

@@ -40,7 +40,8 @@ is_word(const struct normalizer *z, struct sql_token t, const char *word)
 }
 
 static bool
-is_among(const struct normalizer *z, struct sql_token t, const char *const *words)
+is_among(
+    const struct normalizer *z, struct sql_token t, const char *const *words)
 {
 	if (t.kind != SQL_TOK_WORD)
 		return false;
@@ -63,8 +64,8 @@ expects_operand(const struct normalizer *z)
 {
 	static const char *const keywords[] = {"and", "between", "by", "case",
 	    "distinct", "else", "for", "from", "having", "limit", "not",
-	    "offset", "on", "or", "returning", "select", "then", "when", "where",
-	    NULL};
+	    "offset", "on", "or", "returning", "select", "then", "when",
+	    "where", NULL};
 
 	if (z->last.kind == SQL_TOK_CHAR)
 		return !is_char(z, z->last, ')') && !is_char(z, z->last, ']');
@@ -77,8 +78,8 @@ is_syntax(const struct normalizer *z)
 {
 	static const char *const types[] = {"bit", "bpchar", "char",
 	    "character", "decimal", "float", "interval", "numeric", "time",
-	    "timestamp", "timestamptz", "timetz", "varbit", "varchar", "varying",
-	    NULL};
+	    "timestamp", "timestamptz", "timetz", "varbit", "varchar",
+	    "varying", NULL};
 	struct sql_token next;
 
 	if (z->by_depth != z->depth + 1)

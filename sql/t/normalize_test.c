@@ -49,7 +49,8 @@ constants_become_parameters(void)
 
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		buf_init(&b, a);
-		CHECK(sql_normalize(str_c(cases[i][0]), 0, &b) == id_of(cases[i][1]));
+		CHECK(sql_normalize(str_c(cases[i][0]), 0, &b) ==
+		      id_of(cases[i][1]));
 		CHECK(is(&b, cases[i][1]));
 	}
 	buf_init(&b, a);
@@ -74,7 +75,8 @@ static void
 passwords_are_cut_off(void)
 {
 	static const char *const cases[][2] = {
-	    {"CREATE ROLE a PASSWORD 'x' LOGIN", "CREATE ROLE a PASSWORD <redacted>"},
+	    {"CREATE ROLE a PASSWORD 'x' LOGIN",
+		"CREATE ROLE a PASSWORD <redacted>"},
 	    {"alter user a password\"x\"", "alter user a password <redacted>"},
 	    {"alter role a password x", "alter role a password <redacted>"},
 	    {"altr role a password 'x", "altr role a password <redacted>"},
@@ -82,7 +84,8 @@ passwords_are_cut_off(void)
 		"alter/* x */role a password <redacted>"},
 	    {"alter/* x */role a password'x'",
 		"alter/* x */role a password <redacted>"},
-	    {"do $$ begin execute format('alter role a password %L', 'x'); end $$",
+	    {"do $$ begin execute format('alter role a password %L', 'x'); end "
+	     "$$",
 		"do $$ begin execute format('alter role a password <redacted>"},
 	    {"create table users (password text)", NULL},
 	    {"select password, 'password', 'x' from t", NULL},
@@ -99,6 +102,7 @@ passwords_are_cut_off(void)
 	arena_free(a);
 }
 
-CU_MAIN("normalize", {"constants_become_parameters", constants_become_parameters},
+CU_MAIN("normalize",
+    {"constants_become_parameters", constants_become_parameters},
     {"the_id_depends_on_the_tokens", the_id_depends_on_the_tokens},
     {"passwords_are_cut_off", passwords_are_cut_off})

@@ -7,8 +7,8 @@
 #include "base/world_real.h"
 #include "cluster/handshake.h"
 #include "gateway/server.h"
-#include "gateway/worker/pin.h"
 #include "gateway/session/timing.h"
+#include "gateway/worker/pin.h"
 
 #define KEY_FILE_MAX 4096
 

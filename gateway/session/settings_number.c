@@ -173,7 +173,9 @@ gw_setting_facts(
 	    .unit = measures[d->kind].base.name,
 	    .category = category_of(d),
 	    .help = d->help,
-	    .context = d->flags & SETTING_READONLY ? "internal" : "user",
+	    .context = d->flags & SETTING_READONLY    ? "internal"
+		       : d->flags & SETTING_SUPERUSER ? "superuser"
+						      : "user",
 	    .type = types[d->kind] ? types[d->kind] : "integer",
 	    .min = is_numeric(d) ? plain_number(a, d, d->min) : NULL,
 	    .max = is_numeric(d) ? plain_number(a, d, d->max) : NULL,

@@ -164,6 +164,17 @@ expand(struct arena *a, struct str text)
 	return buf_view(&b);
 }
 
+/* Logs and statistics also show text that does not parse. */
+static void
+check_shown(struct arena *a, struct str text)
+{
+	struct buf normal;
+
+	buf_init(&normal, a);
+	ASSERT(sql_normalize(text, 0, &normal) == sql_normalize(text, 0, NULL));
+	ASSERT(sql_before_password(text).len <= text.len);
+}
+
 static void
 run_input(void *arg)
 {
@@ -173,6 +184,7 @@ run_input(void *arg)
 	struct err *e;
 	size_t n;
 
+	check_shown(a, text);
 	e = sql_parse(a, text, &s, &n);
 	if (e)
 		check_error(e, text);

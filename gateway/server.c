@@ -12,6 +12,7 @@
 #include "expr/text/are.h"
 #include "expr/text/collation.h"
 #include "expr/text/regex.h"
+#include "gateway/auth/auth.h"
 #include "gateway/session/timing.h"
 #include "gateway/worker/stats.h"
 #include "sql/parse/parse.h"
@@ -72,8 +73,6 @@ gw_server_conf_read(const struct conf *c, struct gw_server_conf *out)
 	    .settings = c,
 	};
 	gw_conf_defaults(&out->worker);
-	out->worker.sessions_max =
-	    (uint32_t)conf_int(c, "connections_max") / out->threads + 1;
 	out->worker.session_memory = (size_t)conf_int(c, "session_memory_max");
 	out->worker.spill =
 	    (struct spill){.dir = conf_text(c, "temp_directory"),
@@ -83,7 +82,6 @@ gw_server_conf_read(const struct conf *c, struct gw_server_conf *out)
 		out->worker.spill.dir = NULL;
 	out->worker.insert_batch = (size_t)conf_int(c, "insert_batch");
 	out->worker.row_size_max = (size_t)conf_int(c, "row_size_max");
-	out->worker.trust_local = conf_bool(c, "trust_local");
 	out->worker.statement_timeout_us =
 	    (uint64_t)conf_int(c, "storage.statement_timeout_secs") * 1000000;
 }
@@ -436,6 +434,7 @@ gw_server_start(struct world *w, struct arena *a,
 	s->magic = SERVER_MAGIC;
 	s->world = w;
 	s->conf = *conf;
+	TRY(gw_auth_open(a, conf->settings, &s->conf.worker.auth));
 	s->control = gw_worker_new(w, &s->conf.worker, 0, 1);
 	s->control->settings = conf->settings;
 	s->probe = gw_probe_start(s->control, !s->conf.with_node);

@@ -5,6 +5,7 @@
 #define GATEWAY_SERVER_H
 
 #include "base/conf.h"
+#include "gateway/auth/auth_conf.h"
 #include "gateway/sysview/facts.h"
 #include "gateway/worker/worker.h"
 
@@ -34,8 +35,7 @@ struct gw_server_conf {
 		"error, warn, info or trace."},                                \
 	    {"threads", CONF_INT, "2", 1, 64, "N",                             \
 		"Worker threads that serve clients."},                         \
-	    {"connections_max", CONF_INT, "1000", 1, 1000000, "N",             \
-		"Client connections, over all threads; beyond, 53300."},       \
+	    GW_AUTH_ITEMS,                                                     \
 	    {"session_memory_max", CONF_BYTES, "512MB", 1 << 20, 1ll << 40,    \
 		"SIZE", "Memory of one client session; beyond, 53200."},       \
 	    {"temp_directory", CONF_TEXT, "/var/tmp", 0, 0, "DIR",             \
@@ -49,13 +49,6 @@ struct gw_server_conf {
 		"Rows that COPY and INSERT gather before they write them."},   \
 	    {"row_size_max", CONF_BYTES, "1MB", 1024, 2 << 20, "SIZE",         \
 		"Largest row; beyond, 54000."},                                \
-	    {"trust_local", CONF_BOOL, "on", 0, 0, NULL,                       \
-		"Clients on loopback and unix sockets need no password."},     \
-	    {"privilege_cache_timeout", CONF_DURATION, "5min", 0,              \
-		86400ll * 1000000, "TIME",                                     \
-		"How long the gateway trusts its cached roles and privileges " \
-		"while it cannot reach the catalog leader; afterwards only "   \
-		"the role postgres can run statements. 0: no limit."},         \
 	    {"drain", CONF_DURATION, "10s", 0, 3600ll * 1000000, "TIME",       \
 		"How long a stopping gateway waits for open transactions "     \
 		"before it cancels them."},                                    \

@@ -6,6 +6,7 @@
 #include "gateway/kv/objlocks.h"
 #include "gateway/plpgsql/plpgsql.h"
 #include "gateway/session/identity.h"
+#include "gateway/session/login.h"
 #include "gateway/session/txn_deferred.h"
 #include "sql/exec/explain.h"
 
@@ -92,7 +93,7 @@ use(struct gw_session *s, struct gw_portal *p)
 	if (!o)
 		return ERR(p->arena, ERRCODE_INVALID_CATALOG_NAME,
 		    "database \"%.*s\" does not exist", STR_FMT(name));
-	s->database = o->id;
+	TRY(gw_login_use(s, p->arena, name));
 	s->database_name = arena_str(s->arena, name);
 	s->uses++;
 	if (gw_temp_in_use(s->temp))

@@ -1,5 +1,6 @@
 #include "gateway/kv/rowlocks.h"
 #include "gateway/session/activity.h"
+#include "gateway/session/login.h"
 #include "gateway/session/notify.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/txn_schema.h"
@@ -196,7 +197,7 @@ next_unless_drained(struct gw_session *s, bool idle, uint8_t *type,
 {
 	enum gw_read r = GW_READ_STOP;
 
-	if (!idle)
+	if (!idle || s->login->http)
 		return next_message(s, type, body, e);
 	if (!s->w->draining) {
 		gw_cancel_idle(s->cancel, true);
@@ -291,6 +292,7 @@ struct start {
 	struct gw_worker *w;
 	struct stream *stream;
 	struct arena *arena;
+	const struct gw_http_client *http; /* NULL for a SQL client */
 };
 
 static void
@@ -300,6 +302,7 @@ session_fiber(void *arg)
 	struct gw_session *s = session_new(st->w, st->stream);
 	bool idle = true;
 
+	gw_login_new(s, st->http);
 	arena_free(st->arena);
 	if (gw_session_startup(s))
 		while (turn(s, &idle))
@@ -307,14 +310,31 @@ session_fiber(void *arg)
 	session_close(s);
 }
 
-void
-gw_session_serve(struct gw_worker *w, struct stream *stream)
+static void
+spawn(struct gw_worker *w, struct stream *stream,
+    const struct gw_http_client *http)
 {
 	struct world *world = gw_worker_world(w);
 	struct arena *a = arena_new(world->arena, "session start");
 	struct start *st = NEW(a, struct start);
 
-	*st = (struct start){w, stream, a};
+	*st = (struct start){
+	    w, stream, a, http ? arena_dup(a, http, sizeof *http) : NULL};
 	(void)fiber_spawn(
 	    world, "session", FIBER_STACK_GATEWAY, session_fiber, st);
+}
+
+void
+gw_session_serve(struct gw_worker *w, struct stream *stream)
+{
+	spawn(w, stream, NULL);
+}
+
+void
+gw_session_serve_http(struct gw_worker *w, struct stream *stream,
+    const struct gw_http_client *client)
+{
+	gw_worker_joined(w);
+	stream_set_peer(stream, client->peer, "");
+	spawn(w, stream, client);
 }

@@ -1,194 +1,271 @@
 /* From the first packet of a connection to its first ReadyForQuery. */
+#include "base/cidr.h"
+#include "base/log.h"
+#include "base/metrics.h"
+#include "base/tls.h"
 #include "gateway/session/activity.h"
-#include "gateway/session/session_int.h"
+#include "gateway/session/login.h"
+#include "gateway/session/session_proxy.h"
 #include "gateway/session/settings_login.h"
-#include "wire/scram.h"
 
-/* A client that connects and says nothing holds a session no longer. */
-#define STARTUP_TIMEOUT_US (60 * UINT64_C(1000000))
 /* How long a client waits for a gateway that has just started. */
 #define CATALOG_WAIT_US (10 * UINT64_C(1000000))
-/* How long the catalog's leader is waited for. */
-#define NEWS_US (UINT64_C(1000000))
+/* How long a login waits for the catalog leader. */
+#define CONFIRM_US (UINT64_C(1000000))
 /* SSLRequest and GSSENCRequest, each answered once. */
 #define REQUESTS_MAX 4
+/* The most that gw_proxy_accept consumes. */
+#define PROXY_BYTES 4096u
 
 static void
-fatal(struct gw_session *s, struct err *e)
+leave(void *arg)
 {
-	e->severity = ERR_FATAL;
-	gw_session_error(s, e);
-	gw_session_flush(s);
+	struct gw_login *l = arg;
+
+	gw_auth_leave(l->auth, &l->occupant);
 }
 
-/* Skips encryption requests (answered N) until a real packet comes. */
-static bool
-first_packet(struct gw_session *s, uint64_t deadline, struct wire_startup *p)
+void
+gw_login_new(struct gw_session *s, const struct gw_http_client *http)
 {
-	for (int i = 0; i < REQUESTS_MAX; i++) {
-		struct str body;
-		struct err *e;
+	struct gw_login *l = s->login = NEW(s->arena, struct gw_login);
 
-		if (gw_session_read_packet(s, deadline, &body, &e) !=
-		    GW_READ_OK)
-			return false;
-		if (!e)
-			e = wire_startup_read(s->msg_arena, body, p);
-		if (e) {
-			fatal(s, e);
-			return false;
-		}
-		if (p->protocol != WIRE_SSL_REQUEST &&
-		    p->protocol != WIRE_GSSENC_REQUEST)
-			return true;
-		/* What follows the request unasked could have been put there by
-		 * somebody in between: nothing may be buffered. */
-		if (stream_buffered(s->stream)) {
-			fatal(s, ERR(s->msg_arena, ERRCODE_PROTOCOL_VIOLATION,
-				     "received unencrypted data after an "
-				     "encryption request"));
-			return false;
-		}
-		buf_u8(&s->out, 'N');
-		gw_session_flush(s);
-	}
-	return false;
+	l->auth = s->w->auth;
+	l->http = http != NULL;
+	l->encrypted = http && http->encrypted;
+	l->deadline_us =
+	    world_mono_us(s->world) + gw_auth_conf(l->auth)->timeout_us;
+	l->bytes_left = GW_HANDSHAKE_BYTES;
+	l->arena = arena_new(s->arena, "login");
+	arena_cleanup(s->arena, leave, l);
 }
 
-static bool
-read_password(struct gw_session *s, uint64_t deadline, struct str *body)
+/* ---- reading, within the handshake's limits ---- */
+
+/* The error for a wait that has ended with this status. */
+static struct err *
+interrupted(struct gw_session *s, enum stream_status status)
 {
-	uint8_t type;
-	struct err *e;
+	struct gw_login *l = s->login;
+
+	if (status == STREAM_OK)
+		return NULL;
+	if (status == STREAM_DEADLINE)
+		return ERR(l->arena, ERRCODE_QUERY_CANCELED,
+		    "canceling authentication due to timeout");
+	if (status == STREAM_CANCEL && l->handshake.evicted)
+		return err_detail(ERR(l->arena, ERRCODE_TOO_MANY_CONNECTIONS,
+				      "sorry, too many clients already"),
+		    "Too many connections are waiting to log in, and this one "
+		    "has "
+		    "waited longest.");
+	if (status == STREAM_CANCEL)
+		return ERR(l->arena, ERRCODE_CANNOT_CONNECT_NOW,
+		    "the database system is shutting down");
+	s->broken = true;
+	return ERR(
+	    l->arena, ERRCODE_CONNECTION_FAILURE, "connection to client lost");
+}
+
+/* Takes a message whose header has `header` bytes and ends with the length. */
+static struct err *
+read_message(struct gw_session *s, size_t header, struct str *body)
+{
+	struct gw_login *l = s->login;
+	bool startup = header == 4;
+	struct str data;
+	struct cur in;
+	size_t len;
 
 	gw_session_flush(s);
-	if (gw_session_read(s, deadline, &type, body, &e) != GW_READ_OK)
-		return false;
-	if (!e && type == WIRE_PASSWORD)
-		return true;
-	if (!e)
-		e = ERR(s->msg_arena, ERRCODE_PROTOCOL_VIOLATION,
-		    "expected password response, got message type %u", type);
-	fatal(s, e);
-	return false;
+	TRY(interrupted(
+	    s, stream_peek(s->stream, header, l->deadline_us, &data)));
+	if (!startup && data.p[0] == WIRE_TERMINATE)
+		return interrupted(s, STREAM_EOF);
+	if (!startup && data.p[0] != WIRE_PASSWORD)
+		return ERR(l->arena, ERRCODE_PROTOCOL_VIOLATION,
+		    "expected password response, got message type %u",
+		    (uint8_t)data.p[0]);
+	in = cur_of(str_skip(data, header - 4));
+	len = cur_be32(&in);
+	if (startup && (len < 8 || len > WIRE_STARTUP_MAX))
+		return ERR(l->arena, ERRCODE_PROTOCOL_VIOLATION,
+		    "invalid length of startup packet");
+	if (len < 4)
+		return ERR(l->arena, ERRCODE_PROTOCOL_VIOLATION,
+		    "invalid message length");
+	len += header - 4;
+	if (len > l->bytes_left)
+		return err_detail(ERR(l->arena, ERRCODE_PROTOCOL_VIOLATION,
+				      "invalid message length"),
+		    "A client may send at most %u bytes before it has logged "
+		    "in.",
+		    GW_HANDSHAKE_BYTES);
+	l->bytes_left -= len;
+	TRY(interrupted(s, stream_peek(s->stream, len, l->deadline_us, &data)));
+	*body = arena_str(l->arena, str_of(data.p + header, len - header));
+	stream_consume(s->stream, len);
+	return NULL;
+}
+
+struct err *
+gw_login_read(struct gw_session *s, struct str *body)
+{
+	return read_message(s, 5, body);
+}
+
+/* ---- the handshake ---- */
+
+static bool
+over_tcp(const struct gw_session *s)
+{
+	struct cidr address;
+
+	return !s->login->http &&
+	       cidr_of_endpoint(stream_peer(s->stream), &address);
 }
 
 static struct err *
-wrong_password(struct gw_session *s)
+read_proxy_header(struct gw_session *s)
 {
-	return ERR(s->msg_arena, ERRCODE_INVALID_PASSWORD,
-	    "password authentication failed for user \"%.*s\"",
-	    STR_FMT(s->user));
-}
-
-static bool
-scram(struct gw_session *s, uint64_t deadline, const struct cl_role *role)
-{
-	struct arena *a = arena_new(s->arena, "scram");
-	struct wire_scram *x;
-	struct str body, mechanism, data, reply;
-	uint8_t nonce[WIRE_SCRAM_NONCE];
-	struct buf mock;
+	struct gw_login *l = s->login;
+	const struct gw_proxies *proxies = s->w->conf->proxies;
 	struct err *e = NULL;
-	bool ok = false;
 
-	world_random(s->world, nonce, sizeof nonce);
-	buf_init(&mock, a);
-	buf_str(&mock, gw_worker_secret(s->w));
-	buf_str(&mock, s->user);
-	x = wire_scram_new(
-	    a, role ? role->verifier : STR_NONE, buf_view(&mock), nonce);
-	wire_auth_sasl(&s->out);
-	if (!read_password(s, deadline, &body))
-		goto out;
-	TRY_TO(fail, e, wire_sasl_first_read(a, body, &mechanism, &data));
-	if (!str_eq(mechanism, STR("SCRAM-SHA-256"))) {
-		e = ERR(a, ERRCODE_PROTOCOL_VIOLATION,
-		    "client selected an invalid SASL authentication "
-		    "mechanism");
-		goto fail;
-	}
-	TRY_TO(fail, e, wire_scram_first(x, data, &reply));
-	wire_auth_sasl_continue(&s->out, reply);
-	if (!read_password(s, deadline, &body))
-		goto out;
-	TRY_TO(fail, e, wire_scram_final(x, body, &reply, &ok));
-	if (ok)
-		wire_auth_sasl_final(&s->out, reply);
-	else
-		e = wrong_password(s);
-fail:
+	if (l->http)
+		return NULL;
+	if (proxies)
+		l->bytes_left -= PROXY_BYTES;
+	if (gw_proxy_accept(proxies, s->stream, l->arena, l->deadline_us, &e))
+		return NULL;
 	if (e) {
-		ok = false;
-		fatal(s, e);
+		metric_inc(M_GW_PROXY_REFUSED);
+		return e;
 	}
-out:
-	arena_free(a);
-	return ok;
+	if (fiber_cancelled(s->fiber))
+		return interrupted(s, STREAM_CANCEL);
+	return interrupted(s, world_mono_us(s->world) < l->deadline_us
+				  ? STREAM_EOF
+				  : STREAM_DEADLINE);
 }
 
-/* Whether this client may be this role: trusted on loopback, by password
- * elsewhere. */
-static bool
-authenticate(struct gw_session *s, uint64_t deadline)
+static struct err *
+start_tls(struct gw_session *s)
 {
-	const struct cl_catalog *c = gw_worker_catalog(s->w);
-	const struct cl_object *o = cl_find_name(c, CL_ROLE, 0, s->user);
-	const struct cl_role *role = o ? &o->u.role : NULL;
-	struct cl_role copy = {0};
+	struct gw_login *l = s->login;
 
-	if (role) {
-		copy = *role;
-		copy.verifier = arena_str(s->arena, role->verifier);
-	}
-	if (!gw_worker_trusts(s->w, s->stream) &&
-	    !scram(s, deadline, role ? &copy : NULL))
-		return false;
-	if (!role) {
-		fatal(s,
-		    ERR(s->arena, ERRCODE_INVALID_AUTHORIZATION_SPECIFICATION,
-			"role \"%.*s\" does not exist", STR_FMT(s->user)));
-		return false;
-	}
-	if (!copy.login) {
-		fatal(s,
-		    ERR(s->arena, ERRCODE_INVALID_AUTHORIZATION_SPECIFICATION,
-			"role \"%.*s\" is not permitted to log in",
-			STR_FMT(s->user)));
-		return false;
-	}
-	s->role = copy.id;
-	s->superuser = copy.superuser;
-	return true;
+	stream_write(s->stream, STR("S"));
+	l->encrypted = stream_start_tls(s->stream, tls_process()->clients,
+			   &l->bytes_left, l->deadline_us) == STREAM_OK;
+	if (l->encrypted)
+		return NULL;
+	s->broken = true;
+	l->reason = stream_tls_error(s->stream);
+	return ERR(l->arena, ERRCODE_PROTOCOL_VIOLATION,
+	    "could not accept SSL connection");
 }
 
-/* A role or database that another gateway has just made: see
- * gw_session_missing. Who may log in is decided by what is known then. */
+static struct err *
+answer_request(struct gw_session *s, uint32_t request)
+{
+	/* A man in the middle could have added what follows the request. */
+	if (stream_buffered(s->stream))
+		return ERR(s->login->arena, ERRCODE_PROTOCOL_VIOLATION,
+		    "received unencrypted data after %s request",
+		    request == WIRE_SSL_REQUEST ? "SSL" : "GSSAPI encryption");
+	if (s->login->encrypted)
+		return ERR(s->login->arena, ERRCODE_PROTOCOL_VIOLATION,
+		    "received an encryption request on an encrypted "
+		    "connection");
+	if (request == WIRE_SSL_REQUEST && tls_process()->clients &&
+	    over_tcp(s))
+		return start_tls(s);
+	buf_u8(&s->out, 'N');
+	return NULL;
+}
+
+/* Answers encryption requests until another packet comes. */
+static struct err *
+first_packet(struct gw_session *s, struct wire_startup *p)
+{
+	struct arena *a = s->login->arena;
+
+	for (int i = 0; i < REQUESTS_MAX; i++) {
+		struct str body = STR_NONE;
+
+		TRY(read_message(s, 4, &body));
+		TRY(wire_startup_read(a, body, p));
+		if (p->protocol != WIRE_SSL_REQUEST &&
+		    p->protocol != WIRE_GSSENC_REQUEST)
+			return NULL;
+		TRY(answer_request(s, p->protocol));
+	}
+	return ERR(
+	    a, ERRCODE_PROTOCOL_VIOLATION, "too many encryption requests");
+}
+
+static uint64_t
+within_deadline(const struct gw_session *s, uint64_t us)
+{
+	uint64_t until = world_mono_us(s->world) + us;
+
+	return until < s->login->deadline_us ? until : s->login->deadline_us;
+}
+
+/* Another gateway may just have changed the role or the database. If the
+ * catalog leader does not answer, the cached catalog decides. A trusted client
+ * that this catalog admits does not wait for the leader. */
 static void
-ask_for_news(struct gw_session *s)
+confirm_catalog(struct gw_session *s)
 {
 	const struct cl_catalog *c = gw_worker_catalog(s->w);
+	const struct cl_object *role = cl_find_name(c, CL_ROLE, 0, s->user);
 
-	if (!cl_find_name(c, CL_ROLE, 0, s->user) ||
+	if (!gw_login_trusted(s) || !role || !role->u.role.superuser ||
+	    !role->u.role.login ||
 	    !cl_find_name(c, CL_DATABASE, 0, s->database_name))
 		(void)gw_catalog_confirm(
-		    s->w->catalog, world_mono_us(s->world) + NEWS_US);
+		    s->w->catalog, within_deadline(s, CONFIRM_US));
 }
 
-static bool
-choose_database(struct gw_session *s)
+static struct err *
+authenticate(struct gw_session *s, const struct wire_startup *p)
 {
-	const struct cl_object *o = cl_find_name(
-	    gw_worker_catalog(s->w), CL_DATABASE, 0, s->database_name);
+	struct gw_login *l = s->login;
+	struct err *e;
 
-	if (o) {
-		s->database = o->id;
-		return true;
+	if (!str_utf8(p->user, NULL) || !str_utf8(p->database, NULL))
+		return ERR(l->arena, ERRCODE_CHARACTER_NOT_IN_REPERTOIRE,
+		    "invalid byte sequence for encoding \"UTF8\" in startup "
+		    "packet");
+	l->user = s->user = arena_str(s->arena, p->user);
+	s->database_name = arena_str(s->arena, p->database);
+	if (p->protocol != WIRE_PROTOCOL_3 || p->n_unknown)
+		wire_negotiate(&s->out, p->unknown, p->n_unknown);
+	if (tls_process()->clients_mode == TLS_REQUIRED && over_tcp(s) &&
+	    !l->encrypted)
+		return err_hint(
+		    ERR(l->arena, ERRCODE_INVALID_AUTHORIZATION_SPECIFICATION,
+			"this server requires SSL encryption (TLS)"),
+		    "Connect with sslmode=require or sslmode=verify-full.");
+	/* The admin API must be able to end the draining. */
+	if (s->w->draining && !l->http)
+		return interrupted(s, STREAM_CANCEL);
+	e = gw_worker_admit(
+	    s->w, l->arena, within_deadline(s, CATALOG_WAIT_US));
+	if (!e) {
+		confirm_catalog(s);
+		e = gw_login_authenticate(s);
 	}
-	fatal(s,
-	    ERR(s->arena, ERRCODE_INVALID_CATALOG_NAME,
-		"database \"%.*s\" does not exist", STR_FMT(s->database_name)));
-	return false;
+	return fiber_cancelled(s->fiber) ? interrupted(s, STREAM_CANCEL) : e;
+}
+
+static struct err *
+handshake(struct gw_session *s, struct wire_startup *p)
+{
+	TRY(read_proxy_header(s));
+	TRY(first_packet(s, p));
+	return p->protocol == WIRE_CANCEL_REQUEST ? NULL : authenticate(s, p);
 }
 
 static struct err *
@@ -219,80 +296,91 @@ apply_settings(struct gw_session *s, const struct wire_param_pair *p, size_t n)
 	return NULL;
 }
 
-/* The message arena is reset by each read: what is needed later is copied. */
+static struct err *
+open_session(struct gw_session *s, const struct wire_startup *p)
+{
+	struct gw_login *l = s->login;
+
+	l->occupant.role = l->role;
+	l->occupant.superuser = s->superuser;
+	s->settings = gw_settings_new(
+	    s->arena, &(struct gw_settings_facts){s->user, s->superuser,
+			  cl_catalog_is_mirror(gw_catalog_now(s->w->catalog))});
+	TRY(gw_login_choose_database(s));
+	gw_settings_login(s);
+	TRY(apply_settings(s, p->params, p->n_params));
+	TRY(gw_login_enter(s, l->arena, s->database_name));
+	gw_session_report(s);
+	wire_backend_key(&s->out, s->pid, s->secret);
+	gw_session_ready(s);
+	return NULL;
+}
+
+/* ---- the log ---- */
+
+static const char *
+describe_client(const struct gw_session *s)
+{
+	const struct gw_login *l = s->login;
+	const char *text = arena_printf(l->arena,
+	    "client=\"%s\" user=\"%s\" database=\"%s\" protocol=%s tls=%s",
+	    gw_auth_loggable(l->arena, str_c(stream_peer(s->stream))),
+	    gw_auth_loggable(l->arena, l->user),
+	    gw_auth_loggable(l->arena, s->database_name),
+	    l->http ? "http" : "sql", l->encrypted ? "on" : "off");
+
+	return l->rule.line ? arena_printf(l->arena, "%s hba_line=%u", text,
+				  l->rule.line)
+			    : text;
+}
+
 static void
-keep(struct gw_session *s, struct wire_startup *p)
+refuse(struct gw_session *s, struct err *e)
 {
-	struct arena *a = s->arena;
+	struct gw_login *l = s->login;
+	const char *why = e->message;
 
-	s->user = arena_str(a, p->user);
-	s->database_name = arena_str(a, p->database);
-	p->params =
-	    arena_dup(a, p->params, (p->n_params + 1) * sizeof *p->params);
-	for (size_t i = 0; i < p->n_params; i++) {
-		p->params[i].name = arena_str(a, p->params[i].name);
-		p->params[i].value = arena_str(a, p->params[i].value);
-	}
-}
-
-static bool
-utf8_packet(struct gw_session *s, const struct wire_startup *p)
-{
-	if (str_utf8(p->user, NULL) && str_utf8(p->database, NULL))
-		return true;
-	fatal(s, ERR(s->arena, ERRCODE_CHARACTER_NOT_IN_REPERTOIRE,
-		     "invalid byte sequence for encoding \"UTF8\" in startup "
-		     "packet"));
-	return false;
-}
-
-/* Catalog known, room for one more, not stopping. */
-static bool
-admit(struct gw_session *s, uint64_t deadline)
-{
-	struct err *e = gw_worker_admit(s->w, s->arena, deadline);
-
-	if (e)
-		fatal(s, e);
-	return !e;
+	/* Clients disconnect to ask for a password, and so do health checks. */
+	if (s->broken && !l->reason)
+		return;
+	if (l->reason)
+		why = arena_printf(l->arena, "%s: %s", why, l->reason);
+	if (str_has_prefix(str_c(e->sqlstate), STR("28")))
+		metric_inc(M_GW_LOGINS_FAILED);
+	if (err_is(e, ERRCODE_TOO_MANY_CONNECTIONS))
+		metric_inc(M_GW_CONNECTIONS_REFUSED);
+	if (!err_is(e, ERRCODE_CANNOT_CONNECT_NOW))
+		LOG(s->world, LOG_WARN, "auth", "login_failed",
+		    "%s sqlstate=%s reason=\"%s\"", describe_client(s),
+		    e->sqlstate, gw_auth_loggable(l->arena, str_c(why)));
+	e->severity = ERR_FATAL;
+	gw_session_error(s, e);
+	gw_session_flush(s);
 }
 
 bool
 gw_session_startup(struct gw_session *s)
 {
-	uint64_t deadline = world_mono_us(s->world) + STARTUP_TIMEOUT_US;
-	struct wire_startup p;
+	struct gw_login *l = s->login;
+	struct wire_startup p = {0};
 	struct err *e;
 
-	if (!first_packet(s, deadline, &p))
-		return false;
-	if (p.protocol == WIRE_CANCEL_REQUEST) {
+	gw_handshake_begin(s->w, &l->handshake);
+	e = handshake(s, &p);
+	gw_handshake_end(s->w, &l->handshake);
+	if (!e && p.protocol == WIRE_CANCEL_REQUEST) {
 		gw_cancel_request(s->w, p.cancel_pid, p.cancel_secret);
 		return false;
 	}
-	if (!utf8_packet(s, &p))
-		return false;
-	keep(s, &p);
-	if (p.protocol != WIRE_PROTOCOL_3 || p.n_unknown)
-		wire_negotiate(&s->out, p.unknown, p.n_unknown);
-	if (!admit(s, world_mono_us(s->world) + CATALOG_WAIT_US))
-		return false;
-	ask_for_news(s);
-	if (!authenticate(s, deadline) || !choose_database(s))
-		return false;
-	s->settings = gw_settings_new(
-	    s->arena, &(struct gw_settings_facts){s->user, s->superuser,
-			  cl_catalog_is_mirror(gw_catalog_now(s->w->catalog))});
-	wire_auth_ok(&s->out);
-	gw_settings_login(s);
-	e = apply_settings(s, p.params, p.n_params);
-	if (e) {
-		fatal(s, e);
-		return false;
-	}
-	gw_activity_start(s);
-	gw_session_report(s);
-	wire_backend_key(&s->out, s->pid, s->secret);
-	gw_session_ready(s);
-	return !s->broken;
+	if (!e)
+		e = open_session(s, &p);
+	if (e)
+		refuse(s, e);
+	else if (gw_auth_conf(l->auth)->log_connections)
+		LOG(s->world, LOG_INFO, "auth", "login", "%s method=%s pid=%u",
+		    describe_client(s), gw_hba_method_name(l->rule.method),
+		    s->pid);
+	arena_free(l->arena);
+	l->arena = NULL;
+	return !e && !s->broken;
 }

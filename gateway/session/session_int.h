@@ -257,9 +257,6 @@ enum gw_read { GW_READ_OK, GW_READ_GONE, GW_READ_IDLE, GW_READ_STOP };
  * message, the next call continues with that message. */
 enum gw_read gw_session_read(struct gw_session *s, uint64_t deadline_us,
     uint8_t *type, struct str *body, struct err **e);
-/* The packet without type that opens a connection. */
-enum gw_read gw_session_read_packet(struct gw_session *s, uint64_t deadline_us,
-    struct str *body, struct err **e);
 /* Whether Sync is next, or comes after nothing but Close: waits for the client
  * to say so. An error when it went away or cancelled instead. */
 struct err *gw_session_sync_next(struct gw_session *s, bool *yes);

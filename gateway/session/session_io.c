@@ -105,29 +105,6 @@ gw_session_sync_next(struct gw_session *s, bool *yes)
 }
 
 enum gw_read
-gw_session_read_packet(struct gw_session *s, uint64_t deadline_us,
-    struct str *body, struct err **e)
-{
-	struct str data;
-	enum gw_read r = peek(s, 4, deadline_us, &data);
-	uint32_t len;
-
-	*e = NULL;
-	arena_reset(s->msg_arena);
-	if (r != GW_READ_OK)
-		return r;
-	len = be32(data.p);
-	if (len < 8 || len > WIRE_STARTUP_MAX) {
-		*e = ERR(s->msg_arena, ERRCODE_PROTOCOL_VIOLATION,
-		    "invalid length of startup packet");
-		return GW_READ_OK;
-	}
-	stream_consume(s->stream, 4);
-	begin_body(s, 0, len - 4);
-	return take_body(s, deadline_us, body);
-}
-
-enum gw_read
 gw_session_read(struct gw_session *s, uint64_t deadline_us, uint8_t *type,
     struct str *body, struct err **e)
 {

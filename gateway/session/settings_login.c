@@ -3,6 +3,7 @@
 
 #include "base/conf.h"
 #include "cluster/options.h"
+#include "gateway/auth/auth.h"
 #include "gateway/ddl/ddl_settings.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/session_int.h"
@@ -15,15 +16,16 @@ apply_presets(struct gw_session *s, struct arena *a)
 {
 	const struct gw_worker *w = s->w;
 	const char *port = strrchr(stream_own_addr(s->stream), ':');
-	int64_t number, connections = (int64_t)w->conf->sessions_max * w->count;
+	const struct gw_auth_conf *auth = gw_auth_conf(w->auth);
+	int64_t number;
 
-	if (w->settings) {
-		connections = conf_int(w->settings, "connections_max");
+	if (w->settings)
 		gw_setting_preset(s->settings, "listen_addresses",
 		    conf_text(w->settings, "listen"));
-	}
 	gw_setting_preset(s->settings, "max_connections",
-	    arena_printf(a, "%lld", (long long)connections));
+	    arena_printf(a, "%u", auth->connections_max));
+	gw_setting_preset(s->settings, "superuser_reserved_connections",
+	    arena_printf(a, "%u", auth->reserved));
 	if (port && str_i64(str_c(port + 1), &number))
 		gw_setting_preset(s->settings, "port", port + 1);
 }

@@ -5,6 +5,7 @@
 #include "base/metrics.h"
 #include "base/stream.h"
 #include "cluster/handshake.h"
+#include "gateway/auth/auth.h"
 #include "gateway/sequence/sequence.h"
 #include "gateway/session/session.h"
 #include "gateway/worker/stats.h"
@@ -24,9 +25,7 @@ gw_conf_defaults(struct gw_conf *c)
 	    .statement_timeout_us = 30u * 1000000u,
 	    .answer_us = 2u * 1000000u,
 	    .row_size_max = 1u << 20,
-	    .sessions_max = 1000,
 	    .session_memory = 512u << 20,
-	    .trust_local = true,
 	    .page_bytes = 256u << 10,
 	    .insert_batch = 8u << 20,
 	    .proposal_bytes = 1u << 20,
@@ -70,6 +69,8 @@ gw_worker_new(
 	k->count = count;
 	k->started_us = world_wall_us(w);
 	list_init(&k->cancels);
+	list_init(&k->handshakes);
+	k->auth = conf->auth ? conf->auth : gw_auth_new(w->arena);
 	secret_make(k);
 	k->peers = gw_peers_new(w, &conf->peer);
 	k->leaders = gw_leaders_new(w->arena);
@@ -101,11 +102,17 @@ gw_worker_ready(const struct gw_worker *w)
 /* ---- sessions ---- */
 
 void
-gw_worker_serve(struct gw_worker *w, struct stream *s)
+gw_worker_joined(struct gw_worker *w)
 {
 	w->sessions++;
 	metric_move(M_GW_SESSIONS, 1);
 	metric_inc(M_GW_SESSIONS_TOTAL);
+}
+
+void
+gw_worker_serve(struct gw_worker *w, struct stream *s)
+{
+	gw_worker_joined(w);
 	gw_session_serve(w, s);
 }
 
@@ -119,14 +126,41 @@ gw_worker_left(struct gw_worker *w)
 		w->drained(w);
 }
 
+/* The oldest handshake makes room: an honest client finishes long before it
+ * becomes the oldest. */
+void
+gw_handshake_begin(struct gw_worker *w, struct gw_handshake *h)
+{
+	if (w->n_handshakes >
+	    gw_auth_conf(w->auth)->handshakes_max / w->count) {
+		struct gw_handshake *oldest =
+		    LIST_ENTRY(w->handshakes.next, struct gw_handshake, link);
+
+		gw_handshake_end(w, oldest);
+		oldest->evicted = true;
+		fiber_cancel(oldest->fiber);
+	}
+	h->fiber = fiber_self();
+	list_push(&w->handshakes, &h->link);
+	w->n_handshakes++;
+}
+
+void
+gw_handshake_end(struct gw_worker *w, struct gw_handshake *h)
+{
+	if (h->evicted)
+		return;
+	list_del(&h->link);
+	w->n_handshakes--;
+}
+
 struct err *
 gw_worker_admit(struct gw_worker *w, struct arena *a, uint64_t deadline_us)
 {
-	if (w->stopping || w->draining)
+	if (w->stopping)
 		return ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
 		    "the database system is shutting down");
-	if (w->sessions > w->conf->sessions_max ||
-	    w->sessions >= PIDS_PER_WORKER / w->count)
+	if (w->sessions >= PIDS_PER_WORKER / w->count)
 		return ERR(a, ERRCODE_TOO_MANY_CONNECTIONS,
 		    "sorry, too many clients already");
 	if (gw_catalog_wait(w->catalog, 1, deadline_us))
@@ -164,12 +198,6 @@ const struct cl_catalog *
 gw_worker_catalog(const struct gw_worker *w)
 {
 	return gw_catalog_now(w->catalog);
-}
-
-bool
-gw_worker_trusts(const struct gw_worker *w, const struct stream *s)
-{
-	return w->conf->trust_local && stream_peer_is_local(s);
 }
 
 /* ---- cancel requests ---- */
@@ -266,6 +294,13 @@ cancel_some(struct gw_worker *w, bool busy_too)
 
 		if (busy_too || c->idle)
 			fiber_cancel(c->fiber);
+	}
+	/* Only a stop waits for the last connection. */
+	if (!busy_too && !w->drained)
+		return;
+	LIST_FOREACH(n, &w->handshakes)
+	{
+		fiber_cancel(LIST_ENTRY(n, struct gw_handshake, link)->fiber);
 	}
 }
 

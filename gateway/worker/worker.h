@@ -19,13 +19,12 @@ struct gw_conf {
 	uint64_t answer_us; /* how long a send may stay without an answer before
 			     * the next one; doubles */
 	size_t row_size_max;
-	uint32_t sessions_max;            /* of one worker */
-	size_t session_memory;            /* cap of a session's arena */
-	struct spill spill;               /* of the writes of a transaction */
+	struct gw_auth *auth;  /* of all workers; NULL: the defaults */
+	size_t session_memory; /* cap of a session's arena */
+	struct spill spill;    /* of the writes of a transaction */
 	const struct gw_proxies *proxies; /* may be NULL */
-	bool trust_local;      /* no password on loopback and unix sockets */
-	size_t page_bytes;     /* of one scan page of one node */
-	size_t insert_batch;   /* rows that COPY and INSERT gather */
+	size_t page_bytes;                /* of one scan page of one node */
+	size_t insert_batch;              /* rows that COPY and INSERT gather */
 	size_t proposal_bytes; /* above which a group's rows are split */
 	size_t transact_bytes; /* above which a transaction goes in stages */
 	size_t staged_bytes;   /* of its parts under way at once, about */
@@ -45,6 +44,9 @@ struct gw_worker {
 	struct gw_catalog *catalog;
 	struct gw_sequences *sequences;
 	struct gw_stats *stats;
+	struct gw_auth *auth;
+	struct list handshakes; /* struct gw_handshake, oldest first */
+	uint32_t n_handshakes;
 	struct gw_view *view;  /* of sessions without schema changes */
 	bool sweeping;         /* a fiber looks for abandoned schema changes */
 	uint32_t index, count; /* which of how many */
@@ -93,9 +95,21 @@ bool gw_worker_ready(const struct gw_worker *w);
 /* Serves a client connection, by gw_session_serve, whose fiber says
  * gw_worker_left at its end. */
 void gw_worker_serve(struct gw_worker *w, struct stream *s);
+void gw_worker_joined(struct gw_worker *w);
 void gw_worker_left(struct gw_worker *w);
+
+/* A connection that has not logged in yet. The worker cancels its fiber when it
+ * stops, or to make room for a newer one. */
+struct gw_handshake {
+	struct list link;
+	struct fiber *fiber;
+	bool evicted;
+};
+void gw_handshake_begin(struct gw_worker *w, struct gw_handshake *h);
+void gw_handshake_end(struct gw_worker *w, struct gw_handshake *h);
+
 /* Waits until the catalog is known: 57P03 when that takes too long or the
- * gateway stops, 53300 when it has too many sessions. */
+ * gateway stops, 53300 when no process id is left. */
 struct err *gw_worker_admit(
     struct gw_worker *w, struct arena *a, uint64_t deadline_us);
 struct world *gw_worker_world(const struct gw_worker *w);
@@ -108,9 +122,6 @@ bool gw_worker_stopping(const struct gw_worker *w);
 struct str gw_worker_secret(const struct gw_worker *w);
 /* Borrowed: ref it to keep it across a wait. */
 const struct cl_catalog *gw_worker_catalog(const struct gw_worker *w);
-/* This client needs no password: on loopback or a unix socket, where the
- * gateway was told to trust these. */
-bool gw_worker_trusts(const struct gw_worker *w, const struct stream *s);
 
 /* ---- cancel requests ---- */
 

@@ -1,0 +1,58 @@
+/* A session's login: shared by session_auth.c, which runs the handshake,
+ * login_method.c and login_limits.c. */
+#ifndef GATEWAY_SESSION_LOGIN_H
+#define GATEWAY_SESSION_LOGIN_H
+
+#include "gateway/auth/auth.h"
+#include "gateway/session/session_int.h"
+
+/* What a client may send before it has logged in. */
+#define GW_HANDSHAKE_BYTES (64u * 1024)
+
+struct gw_login {
+	struct gw_auth *auth;
+	bool http;      /* a request of the admin API */
+	bool encrypted; /* by TLS or HTTPS */
+	struct str user;
+
+	/* Only during the handshake. */
+	struct gw_handshake handshake;
+	uint64_t deadline_us;
+	size_t bytes_left;
+	struct arena *arena;
+	const char *reason; /* of a failure: for the log, not for the client */
+
+	/* How the client has authenticated. */
+	uint32_t role;           /* 0: not yet */
+	struct gw_hba_rule rule; /* without its lists of names */
+	struct gw_occupant occupant;
+};
+
+/* ---- session_auth.c ---- */
+/* Prepares s->login; `http` is NULL for a SQL client. */
+void gw_login_new(struct gw_session *s, const struct gw_http_client *http);
+/* Reads the client's next authentication message. */
+struct err *gw_login_read(struct gw_session *s, struct str *body);
+
+/* ---- login_method.c ---- */
+/* Authenticates the client as login->user, by the first rule that matches. */
+struct err *gw_login_authenticate(struct gw_session *s);
+/* Whether the client needs neither a rule nor a password. */
+bool gw_login_trusted(const struct gw_session *s);
+/* 28000 unless the rules admit the client to this other database by the
+ * authentication that it has passed. */
+struct err *gw_login_recheck(
+    struct gw_session *s, struct arena *a, struct str database);
+
+/* ---- login_limits.c ---- */
+/* Sets s->database, if the login role may connect to s->database_name. */
+struct err *gw_login_choose_database(struct gw_session *s);
+/* Checks that the login role may connect to the database, and counts the
+ * session against the limits. Lists the session, if it is not listed yet. */
+struct err *gw_login_enter(
+    struct gw_session *s, struct arena *a, struct str database);
+/* For USE: runs the checks of a login, and moves the session. */
+struct err *gw_login_use(
+    struct gw_session *s, struct arena *a, struct str database);
+
+#endif

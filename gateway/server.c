@@ -4,7 +4,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/http.h"
 #include "base/log.h"
 #include "base/stream.h"
 #include "base/world_real.h"
@@ -13,6 +12,7 @@
 #include "expr/text/collation.h"
 #include "expr/text/regex.h"
 #include "gateway/auth/auth.h"
+#include "gateway/server_http.h"
 #include "gateway/session/timing.h"
 #include "gateway/worker/stats.h"
 #include "sql/parse/parse.h"
@@ -21,6 +21,7 @@
 #define LISTENERS_MAX 16
 /* Between cancelling what runs and ending without it. */
 #define CANCEL_GRACE_US 3000000u
+#define LINGER_POLL_US  10000u
 
 /* RUNNING -> ANNOUNCING -> DRAINING -> CANCELLING -> ENDING -> STOPPED. Without
  * a request to stop, the server stays in DRAINING or returns to RUNNING. */
@@ -53,6 +54,9 @@ struct gw_server {
 	uint32_t next; /* whose turn it is */
 	struct stream_listener *listeners[LISTENERS_MAX];
 	uint32_t n_listeners;
+	struct http_server *http; /* NULL without http_listen */
+	uint32_t next_http;       /* the seat of the next HTTP request */
+	struct timer linger;      /* while the last HTTP replies are sent */
 	enum server_state state;
 	bool stopping; /* the process is to end once it is drained */
 	struct timer timer;
@@ -207,6 +211,9 @@ server_end(struct gw_server *s)
 {
 	s->state = SERVER_ENDING;
 	timer_clear(s->world, &s->timer);
+	timer_clear(s->world, &s->linger);
+	if (s->http)
+		http_stop_handlers(s->http);
 	seats_call(s, seat_end_ev);
 	for (uint32_t i = 0; i < s->conf.threads; i++) {
 		world_real_join(s->seats[i].thread);
@@ -253,7 +260,12 @@ seat_drained_ev(void *arg)
 		if (!s->seats[i].drained)
 			return;
 	}
-	server_end(s);
+	if (s->http && http_busy(s->http))
+		timer_set(s->world, &s->linger,
+		    world_mono_us(s->world) + LINGER_POLL_US, seat_drained_ev,
+		    seat);
+	else
+		server_end(s);
 }
 
 /* On the worker's thread. */
@@ -397,18 +409,6 @@ server_listen(struct gw_server *s, struct arena *a)
 	return NULL;
 }
 
-static bool
-page_ready(void *arg)
-{
-	return gw_server_ready(arg);
-}
-
-static void
-page_status(void *arg, struct buf *out)
-{
-	gw_server_status(arg, out);
-}
-
 /* Only large transactions need it: no reason not to start. */
 static void
 look_at_directory(const struct gw_server *s)
@@ -425,7 +425,6 @@ gw_server_start(struct world *w, struct arena *a,
     const struct gw_server_conf *conf, struct gw_server **out)
 {
 	struct gw_server *s = NEW(w->arena, struct gw_server);
-	struct http_pages pages = {page_ready, page_status, s};
 
 	ASSERT(conf->threads > 0);
 	*out = s;
@@ -444,7 +443,7 @@ gw_server_start(struct world *w, struct arena *a,
 	/* A taken port is found before there are threads to end. */
 	TRY(server_listen(s, a));
 	if (*conf->http)
-		TRY(http_serve(w, a, conf->http, &pages));
+		TRY(gw_server_http_start(s, a, &s->http));
 	for (uint32_t i = 0; i < conf->threads; i++)
 		seat_start(s, i);
 	return NULL;
@@ -454,6 +453,16 @@ struct gw_worker *
 gw_server_control(const struct gw_server *s)
 {
 	return s->control;
+}
+
+void
+gw_server_next_worker(
+    struct gw_server *s, struct gw_worker **worker, struct world **world)
+{
+	const struct seat *seat = &s->seats[s->next_http++ % s->conf.threads];
+
+	*worker = seat->worker;
+	*world = seat->world;
 }
 
 const struct gw_probe *

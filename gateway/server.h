@@ -5,6 +5,7 @@
 #define GATEWAY_SERVER_H
 
 #include "base/conf.h"
+#include "base/http.h"
 #include "gateway/auth/auth_conf.h"
 #include "gateway/sysview/facts.h"
 #include "gateway/worker/worker.h"
@@ -27,8 +28,10 @@ struct gw_server_conf {
 	    "Addresses to listen on for clients, separated by commas: "        \
 	    "host:port, [v6]:port or unix:/path."},                            \
 	    {"http_listen", CONF_TEXT, "", 0, 0, "ADDR",                       \
-		"Address of /healthz, /readyz, /metrics and /status; empty: "  \
-		"none."},                                                      \
+		"Address (host:port) of the HTTP server for /healthz, "        \
+		"/readyz, /metrics, /status, the admin API and the web UI; "   \
+		"empty: none."},                                               \
+	    HTTP_CONF_ITEMS,                                                   \
 	    {"pid_file", CONF_TEXT, "", 0, 0, "FILE",                          \
 		"File to write the process id to."},                           \
 	    {"log_level", CONF_TEXT, "info", 0, 0, "LEVEL",                    \

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/metrics.h"
+#include "cluster/move_phase.h"
 
 static json_t *
 text(struct str s)
@@ -73,24 +74,49 @@ name_of(const struct cl_catalog *c, enum cl_kind kind, uint32_t id)
 }
 
 static json_t *
+table_json(const struct cl_catalog *c, const struct cl_object *o)
+{
+	json_t *t = json_object();
+
+	json_object_set_new(t, "id", json_integer(o->id));
+	json_object_set_new(
+	    t, "database", text(name_of(c, CL_DATABASE, o->u.table.database)));
+	json_object_set_new(
+	    t, "schema", text(name_of(c, CL_SCHEMA, o->u.table.schema)));
+	json_object_set_new(t, "name", text(o->u.table.name));
+	json_object_set_new(t, "placement", json_integer(o->u.table.placement));
+	json_object_set_new(t, "open", json_boolean(o->u.table.open));
+	return t;
+}
+
+static json_t *
 tables_json(const struct cl_catalog *c)
 {
 	json_t *list = json_array();
 	const struct cl_object *o;
 	size_t at = 0;
 
-	while ((o = cl_each(c, CL_TABLE, &at))) {
-		json_t *t = json_object();
+	while ((o = cl_each(c, CL_TABLE, &at)))
+		json_array_append_new(list, table_json(c, o));
+	return list;
+}
 
-		json_object_set_new(t, "id", json_integer(o->id));
-		json_object_set_new(t, "database",
-		    text(name_of(c, CL_DATABASE, o->u.table.database)));
-		json_object_set_new(t, "schema",
-		    text(name_of(c, CL_SCHEMA, o->u.table.schema)));
-		json_object_set_new(t, "name", text(o->u.table.name));
-		json_object_set_new(
-		    t, "placement", json_integer(o->u.table.placement));
-		json_object_set_new(t, "open", json_boolean(o->u.table.open));
+/* GET /transitions has the progress, which only the nodes know. */
+static json_t *
+transitions_json(const struct cl_catalog *c)
+{
+	json_t *list = json_array();
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(c, CL_TABLE, &at))) {
+		const char *phase = cl_table_move_phase(c, &o->u.table);
+		json_t *t;
+
+		if (!phase)
+			continue;
+		t = table_json(c, o);
+		json_object_set_new(t, "phase", json_string(phase));
 		json_array_append_new(list, t);
 	}
 	return list;
@@ -133,8 +159,7 @@ status_json(const struct gw_server *s)
 	    json_integer((json_int_t)metric_total(M_GW_SESSIONS)));
 	json_object_set_new(j, "members", members_json(s, c));
 	json_object_set_new(j, "tables", tables_json(c));
-	/* Placements under change: none until they can. */
-	json_object_set_new(j, "transitions", json_array());
+	json_object_set_new(j, "transitions", transitions_json(c));
 	return j;
 }
 

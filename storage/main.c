@@ -2,10 +2,12 @@
  * failed. */
 #include "base/http.h"
 #include "base/program.h"
+#include "base/tls.h"
 #include "base/world_real.h"
 #include "storage/engine/datadir.h"
 #include "storage/engine/engine_wt.h"
 #include "storage/node.h"
+#include "storage/status.h"
 
 struct storage {
 	struct program program;
@@ -69,10 +71,11 @@ static struct err *
 start(struct program *p, struct arena *a, const struct conf *c)
 {
 	struct storage *s = (void *)p;
-	const char *http = conf_text(c, "http_listen");
 	struct st_events ev = {
 	    .failed = failed_ev, .stopped = stopped_ev, .arg = s};
-	struct http_pages pages = {page_ready, page_status, NULL};
+	struct http_pages pages = {
+	    page_ready, page_status, NULL, st_status_authorize, NULL};
+	struct http_conf http;
 	struct st_conf sc;
 
 	st_conf_read(c, &sc);
@@ -82,7 +85,12 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	TRY(load_key(p->world, a, c, &sc));
 	TRY(st_node_start(p->world, a, &sc, &ev, &s->node));
 	pages.arg = s->node;
-	return *http ? http_serve(p->world, a, http, &pages) : NULL;
+	http = (struct http_conf){.addr = conf_text(c, "http_listen"),
+	    .tls = tls_process()->http,
+	    .timeout_us = 30000000,
+	    .body_max = 4096,
+	    .connections_max = 256};
+	return *http.addr ? http_serve(p->world, a, &http, &pages, NULL) : NULL;
 }
 
 static void

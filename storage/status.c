@@ -4,12 +4,16 @@
 #include <jansson.h>
 
 #include "base/fiber.h"
+#include "base/http.h"
 #include "base/metrics.h"
+#include "cluster/monitor_login.h"
+#include "cluster/move_phase.h"
 #include "storage/facts.h"
 #include "storage/member/join.h"
 #include "storage/raft/group.h"
 #include "storage/raft/link.h"
 #include "storage/runtime/node_int.h"
+#include "storage/status.h"
 
 #define TABLES_SHOWN 1000u
 
@@ -163,8 +167,9 @@ transactions(void)
 	return totals(shown, sizeof shown / sizeof *shown);
 }
 
+/* All tables, or those whose rows are moving. */
 static json_t *
-tables(const struct st_node *n)
+tables(const struct st_node *n, bool moving)
 {
 	json_t *list = json_array();
 	const struct cl_object *o;
@@ -173,12 +178,19 @@ tables(const struct st_node *n)
 	while (json_array_size(list) < TABLES_SHOWN &&
 	       (o = cl_each(n->catalog.snap, CL_TABLE, &at))) {
 		const struct cl_table *t = &o->u.table;
-		json_t *j = json_object();
+		const char *phase =
+		    moving ? cl_table_move_phase(n->catalog.snap, t) : NULL;
+		json_t *j;
 
+		if (moving && !phase)
+			continue;
+		j = json_object();
 		json_object_set_new(j, "id", json_integer(t->id));
 		json_object_set_new(j, "database", json_integer(t->database));
 		json_object_set_new(j, "name", text(t->name));
 		json_object_set_new(j, "placement", json_integer(t->placement));
+		if (phase)
+			json_object_set_new(j, "phase", json_string(phase));
 		json_array_append_new(list, j);
 	}
 	return list;
@@ -198,6 +210,20 @@ cluster(const struct st_node *n)
 	return j;
 }
 
+static json_t *
+disk(const struct st_node *n)
+{
+	static const struct shown shown[] = {
+	    {"total_bytes", M_ENGINE_DISK_SIZE},
+	    {"free_bytes", M_ENGINE_DISK_FREE},
+	};
+	json_t *j = totals(shown, sizeof shown / sizeof *shown);
+
+	json_object_set_new(
+	    j, "writable", json_boolean(engine_writable(n->engine)));
+	return j;
+}
+
 void
 st_node_status(struct st_node *n, struct buf *out)
 {
@@ -214,8 +240,8 @@ st_node_status(struct st_node *n, struct buf *out)
 	json_object_set_new(j, "catalog",
 	    json_integer((json_int_t)cl_catalog_version(n->catalog.snap)));
 	json_object_set_new(j, "members", members(n, out->arena));
-	json_object_set_new(j, "tables", tables(n));
-	json_object_set_new(j, "transitions", json_array());
+	json_object_set_new(j, "tables", tables(n, false));
+	json_object_set_new(j, "transitions", tables(n, true));
 	json_object_set_new(j, "groups", groups(n));
 	json_object_set_new(j, "replication", replication());
 	json_object_set_new(j, "transactions", transactions());
@@ -225,8 +251,19 @@ st_node_status(struct st_node *n, struct buf *out)
 	json_object_set_new(j, "writable",
 	    json_boolean(
 		n->state <= ST_NODE_SERVING && engine_writable(n->engine)));
+	if (n->state <= ST_NODE_SERVING)
+		json_object_set_new(j, "disk", disk(n));
 	len = json_dumpb(j, NULL, 0, JSON_COMPACT);
 	buf_reserve(out, len + 1);
 	out->len += json_dumpb(j, (char *)out->p + out->len, len, JSON_COMPACT);
 	json_decref(j);
+}
+
+struct err *
+st_status_authorize(void *node, struct arena *a, const struct http_login *login)
+{
+	struct st_node *n = node;
+
+	return cl_monitor_login(
+	    n->world, a, n->catalog.snap, login->user, login->password);
 }

@@ -32,9 +32,14 @@ status(void *arg, struct buf *out)
 static struct err *
 serve(const char *at)
 {
-	struct http_pages pages = {ready, status, &is_ready};
+	struct http_pages pages = {
+	    .ready = ready, .status = status, .arg = &is_ready};
+	struct http_conf conf = {.addr = at,
+	    .timeout_us = 30000000,
+	    .body_max = 4096,
+	    .connections_max = 8};
 
-	return http_serve(w, scratch, at, &pages);
+	return http_serve(w, scratch, &conf, &pages, NULL);
 }
 
 static void

@@ -1,6 +1,7 @@
 #include "gateway/sysview/counts.h"
 
-#include "gateway/worker/worker.h"
+#include "base/map.h"
+#include "gateway/sysview/facts.h"
 
 /* A node that does not answer holds SHOW TABLES no longer than this. */
 #define WAIT_US (2u * 1000000u)
@@ -9,43 +10,24 @@ struct sums {
 	struct arena *arena;
 	struct gw_table_count *items;
 	uint32_t n, cap;
+	struct map *places; /* from a table's id to its index in `items` */
 };
 
 static void
 add(struct sums *s, const struct cl_table_count *c)
 {
-	for (uint32_t i = 0; i < s->n; i++)
-		if (s->items[i].table == c->table) {
-			s->items[i].rows += c->rows;
-			s->items[i].bytes += c->bytes;
-			return;
-		}
+	uint32_t *at = map_get(s->places, MAP_KEY(&c->table));
+
+	if (at) {
+		s->items[*at].rows += c->rows;
+		s->items[*at].bytes += c->bytes;
+		return;
+	}
+	map_put(s->places, MAP_KEY(&c->table),
+	    arena_dup(s->arena, &s->n, sizeof s->n));
 	s->items =
 	    arena_more(s->arena, s->items, s->n, &s->cap, sizeof *s->items);
 	s->items[s->n++] = (struct gw_table_count){c->table, c->rows, c->bytes};
-}
-
-static bool
-ask(struct gw_stmt *s, struct sums *sums, struct gw_peer *peer)
-{
-	static const struct cl_counts_get all = {.table = 0};
-	struct gw_call_opts o = {.kind = CL_MSG_COUNTS_GET,
-	    .msg = &all,
-	    .expect = CL_MSG_COUNTS,
-	    .deadline_us = world_mono_us(s->worker->world) + WAIT_US,
-	    .arena = sums->arena};
-	const struct cl_counts *counts;
-	const char *why;
-	void *reply;
-
-	if (o.deadline_us > s->deadline_us)
-		o.deadline_us = s->deadline_us;
-	if (gw_call(peer, &o, &reply, &why) != GW_OK)
-		return false;
-	counts = reply;
-	for (uint32_t i = 0; i < counts->n_tables; i++)
-		add(sums, &counts->tables[i]);
-	return true;
 }
 
 static bool
@@ -101,34 +83,48 @@ count_once(struct gw_stmt *s, struct sums *sums, const uint32_t *heard,
 }
 
 struct err *
-gw_counts(struct gw_stmt *s, struct arena *a, struct gw_table_count **counts,
-    uint32_t *n, uint32_t *missing)
+gw_counts_by(struct gw_stmt *s, struct arena *a, uint64_t deadline_us,
+    struct gw_table_count **counts, uint32_t *n, uint32_t *missing)
 {
-	struct sums sums = {.arena = a};
-	const struct cl_object *o;
-	uint32_t *heard, n_heard = 0, members = 0;
-	size_t at = 0;
+	static const struct cl_counts_get all = {.table = 0};
+	struct gw_question q = {
+	    CL_MSG_COUNTS_GET, CL_MSG_COUNTS, &all, deadline_us};
+	struct sums sums = {.arena = a, .places = map_new(a)};
+	uint32_t *heard, n_heard = 0, members;
+	struct gw_asked *asked = gw_facts_ask(s->worker, a, &q, &members);
 
-	*missing = 0;
-	while (cl_each(s->catalog, CL_MEMBER, &at))
-		members++;
+	TRY(gw_stmt_check(s, a));
 	heard = NEW_N(a, uint32_t, members + 1);
-	at = 0;
-	while ((o = cl_each(s->catalog, CL_MEMBER, &at))) {
-		struct gw_peer *peer =
-		    gw_peers_member(s->worker->peers, s->catalog, o->id);
+	*missing = 0;
+	for (uint32_t i = 0; i < members; i++) {
+		const struct cl_object *o =
+		    cl_find(s->catalog, CL_MEMBER, asked[i].member);
+		const struct cl_counts *reply = asked[i].call.reply;
 
-		TRY(gw_stmt_check(s, a));
 		/* No slot lists a witness, but for its own gateways. */
-		if (o->u.member.witness && members > 1)
+		if (!o || (o->u.member.witness && members > 1))
 			continue;
-		if (peer && ask(s, &sums, peer))
-			heard[n_heard++] = o->id;
-		else
+		if (!gw_facts_answered(&asked[i], &q)) {
 			++*missing;
+			continue;
+		}
+		heard[n_heard++] = o->id;
+		for (uint32_t k = 0; k < reply->n_tables; k++)
+			add(&sums, &reply->tables[k]);
 	}
 	count_once(s, &sums, heard, n_heard);
 	*counts = sums.items;
 	*n = sums.n;
 	return NULL;
+}
+
+struct err *
+gw_counts(struct gw_stmt *s, struct arena *a, struct gw_table_count **counts,
+    uint32_t *n, uint32_t *missing)
+{
+	uint64_t deadline_us = world_mono_us(s->worker->world) + WAIT_US;
+
+	return gw_counts_by(s, a,
+	    deadline_us < s->deadline_us ? deadline_us : s->deadline_us, counts,
+	    n, missing);
 }

@@ -14,6 +14,10 @@ struct gw_table_count {
  * is how many do not. In `a`. */
 struct err *gw_counts(struct gw_stmt *s, struct arena *a,
     struct gw_table_count **counts, uint32_t *n, uint32_t *missing);
+/* The same, waiting for the members until `deadline_us` at most. */
+struct err *gw_counts_by(struct gw_stmt *s, struct arena *a,
+    uint64_t deadline_us, struct gw_table_count **counts, uint32_t *n,
+    uint32_t *missing);
 
 /* What one copy has when the copies that these members hold of the placement
  * have `sum` together: exact where all copies are equal and all were heard. */

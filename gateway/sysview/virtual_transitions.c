@@ -1,4 +1,5 @@
 /* skaidb.transitions: tables whose rows are on their way to other nodes. */
+#include "cluster/move_phase.h"
 #include "gateway/kv/source_int.h"
 #include "gateway/sysview/counts.h"
 #include "gateway/sysview/transition.h"
@@ -98,10 +99,10 @@ add_table(struct sql_virtual_rows *out, struct arena *a, const struct known *k,
 	const struct cl_catalog *c = k->catalog;
 	const struct cl_placement *p =
 	    cl_catalog_placement(c, t->goes_to ? t->goes_to : t->placement);
+	const char *phase = cl_table_move_phase(c, t);
 	struct val *v;
 
-	if (t->placement == CL_PLACEMENT_NOWHERE ||
-	    (!t->goes_to && !cl_placement_moves(p)))
+	if (!phase)
 		return;
 	v = sql_virtual_add(out);
 	v[DATABASE] = val_str(EX_TEXT,
@@ -110,9 +111,7 @@ add_table(struct sql_virtual_rows *out, struct arena *a, const struct known *k,
 	v[SCHEMA] = val_str(EX_TEXT,
 	    arena_str(a, cl_find(c, CL_SCHEMA, t->schema)->u.schema.name));
 	v[NAME] = val_str(EX_TEXT, arena_str(a, t->name));
-	v[PHASE] = val_str(EX_TEXT, t->goes_to     ? STR("leaves its groups")
-				    : p->finalized ? STR("finalized")
-						   : STR("moves"));
+	v[PHASE] = val_str(EX_TEXT, str_c(phase));
 	count_slots(v, a, k, p);
 	count_rows(v, k, t->id);
 }
@@ -130,6 +129,8 @@ fill(const struct sql_virtual *t, const struct sql_env *env,
 
 	(void)t;
 	(void)env;
+	if (!cl_catalog_moves_tables(stmt->catalog))
+		return NULL;
 	gw_facts_groups(stmt->worker, a, gw_facts_deadline(stmt), &k.groups);
 	TRY(gw_stmt_check(stmt, a));
 	TRY(gw_counts(stmt, a, &k.counts, &k.n_counts, &missing));

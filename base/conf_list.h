@@ -1,0 +1,16 @@
+/* The settings of a program as a list, for showing them. */
+#ifndef BASE_CONF_LIST_H
+#define BASE_CONF_LIST_H
+
+#include "base/conf.h"
+
+struct conf_entry {
+	const struct conf_item *item;
+	const char *value;
+	const char *source; /* "default", a variable, a flag, or file:line */
+};
+
+/* Gives the n-th setting, or returns false if there are fewer. Thread-safe. */
+bool conf_entry_at(const struct conf *c, size_t n, struct conf_entry *out);
+
+#endif

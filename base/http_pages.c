@@ -1,0 +1,91 @@
+/* /healthz, /readyz, /metrics and /status. */
+#include "base/http_int.h"
+
+#include "base/log.h"
+#include "base/metrics.h"
+
+#define TEXT "text/plain; charset=utf-8"
+
+/* Prometheus gets the former names of metrics by default, so that existing
+ * dashboards keep working. Others do not, because promtool objects to them. */
+static bool
+wants_deprecated(const struct http_request *r, struct arena *a)
+{
+	struct str query = r->query, name, value;
+
+	while (query.len)
+		if (!http_query_next(a, &query, &name, &value) &&
+		    str_eq(name, STR("deprecated")))
+			return !str_eq(value, STR("off"));
+	return r->from_prometheus;
+}
+
+static void
+report(struct http_server *s, struct http_exchange *x, struct arena *a)
+{
+	struct buf b;
+
+	buf_init(&b, a);
+	if (str_eq(http_request_of(x)->path, STR("/metrics"))) {
+		metric_set(M_READY, s->pages.ready(s->pages.arg));
+		if (wants_deprecated(http_request_of(x), a))
+			metrics_print_with_deprecated(&b);
+		else
+			metrics_print(&b);
+		http_reply(x, 200, "text/plain; version=0.0.4; charset=utf-8",
+		    buf_view(&b));
+		return;
+	}
+	s->pages.status(s->pages.arg, &b);
+	buf_u8(&b, '\n');
+	http_reply(x, 200, HTTP_JSON, buf_view(&b));
+}
+
+static void
+report_after_login(struct http_exchange *x, struct arena *a, void *arg)
+{
+	const struct http_request *r = http_request_of(x);
+	struct http_server *s = arg;
+	struct http_login login;
+	struct err *e = http_login_of(r, a, &login);
+
+	if (!e)
+		e = s->pages.authorize(s->pages.arg, a, &login);
+	if (!e) {
+		report(s, x, a);
+		return;
+	}
+	if (r->authorization.p)
+		LOG(s->world, LOG_WARN, "http", "login-failed",
+		    "peer=%s sqlstate=%s", r->peer, e->sqlstate);
+	http_fail(x, http_status_of(e), e);
+}
+
+bool
+http_page(struct http_server *s, struct http_exchange *x)
+{
+	const struct http_request *r = http_request_of(x);
+	bool health = str_eq(r->path, STR("/healthz"));
+	bool readiness = str_eq(r->path, STR("/readyz"));
+
+	if (!health && !readiness && !str_eq(r->path, STR("/metrics")) &&
+	    !str_eq(r->path, STR("/status")))
+		return false;
+	if (r->method == HTTP_POST) {
+		http_header(x, "Allow", "GET, HEAD");
+		http_fail(x, 405,
+		    ERR(http_arena(x), ERRCODE_PROTOCOL_VIOLATION,
+			"this path requires the method GET"));
+	} else if (health)
+		http_reply(x, 200, TEXT, STR("ok\n"));
+	else if (readiness && s->pages.ready(s->pages.arg))
+		http_reply(x, 200, TEXT, STR("ready\n"));
+	else if (readiness)
+		http_reply(x, 503, TEXT, STR("not ready\n"));
+	else if (s->conf.auth)
+		http_exchange_spawn(
+		    x, HTTP_KIND_PAGE, s->world, report_after_login, s);
+	else
+		report(s, x, http_arena(x));
+	return true;
+}

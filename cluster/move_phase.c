@@ -1,0 +1,28 @@
+#include "cluster/move_phase.h"
+
+const char *
+cl_table_move_phase(const struct cl_catalog *c, const struct cl_table *t)
+{
+	const struct cl_placement *p;
+
+	if (t->placement == CL_PLACEMENT_NOWHERE)
+		return NULL;
+	if (t->goes_to)
+		return "leaves its groups";
+	p = cl_catalog_placement(c, t->placement);
+	if (!p || !cl_placement_moves(p))
+		return NULL;
+	return p->finalized ? "finalized" : "moves";
+}
+
+bool
+cl_catalog_moves_tables(const struct cl_catalog *c)
+{
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(c, CL_TABLE, &at)))
+		if (cl_table_move_phase(c, &o->u.table))
+			return true;
+	return false;
+}

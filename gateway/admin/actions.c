@@ -1,0 +1,139 @@
+/* POST /admin/... */
+#include "gateway/admin/call.h"
+
+#include "base/log.h"
+#include "gateway/worker/worker.h"
+
+/* Appends a string literal or a quoted identifier. The session has
+ * standard_conforming_strings on, so backslashes mean nothing. */
+static void
+put_quoted(struct buf *b, char quote, struct str s)
+{
+	buf_u8(b, (uint8_t)quote);
+	for (size_t i = 0; i < s.len; i++) {
+		if (s.p[i] == quote)
+			buf_u8(b, (uint8_t)quote);
+		buf_u8(b, (uint8_t)s.p[i]);
+	}
+	buf_u8(b, (uint8_t)quote);
+}
+
+static struct buf
+statement(struct gw_admin_call *c, const char *start)
+{
+	struct buf sql;
+
+	buf_init(&sql, c->arena);
+	buf_str(&sql, str_c(start));
+	return sql;
+}
+
+/* The statement returns one row at most. */
+static struct err *
+run(struct gw_admin_call *c, struct buf *sql)
+{
+	struct buf row;
+	struct err *e;
+
+	buf_init(&row, c->arena);
+	e = gw_admin_objects(c, &row, buf_cstr(sql), NULL);
+	if (e) {
+		e->position = 0; /* the client has not seen the text */
+		return e;
+	}
+	buf_str(&c->out, STR("\"ok\":true"));
+	if (row.len) {
+		buf_str(&c->out, STR(",\"result\":"));
+		buf_str(&c->out, buf_view(&row));
+	}
+	return NULL;
+}
+
+struct err *
+gw_admin_repair(struct gw_admin_call *c)
+{
+	struct buf sql = statement(c, "REPAIR CLUSTER");
+
+	return run(c, &sql);
+}
+
+struct err *
+gw_admin_reclaim(struct gw_admin_call *c)
+{
+	struct buf sql = statement(c, "RECLAIM");
+
+	if (c->in.schema.p && !c->in.table.p)
+		return ERR(c->arena, ERRCODE_INVALID_PARAMETER_VALUE,
+		    "argument \"schema\" requires argument \"table\"");
+	if (c->in.table.p) {
+		buf_str(&sql, STR(" TABLE "));
+		put_quoted(
+		    &sql, '"', c->in.schema.p ? c->in.schema : STR("public"));
+		buf_u8(&sql, '.');
+		put_quoted(&sql, '"', c->in.table);
+	}
+	return run(c, &sql);
+}
+
+struct err *
+gw_admin_add_node(struct gw_admin_call *c)
+{
+	struct buf sql = statement(c, "ALTER CLUSTER ADD NODE ");
+
+	if (c->in.alias.p) {
+		put_quoted(&sql, '\'', c->in.alias);
+		buf_str(&sql, STR(" ("));
+	}
+	put_quoted(&sql, '\'', c->in.address);
+	if (c->in.alias.p)
+		buf_u8(&sql, ')');
+	return run(c, &sql);
+}
+
+struct err *
+gw_admin_remove_node(struct gw_admin_call *c)
+{
+	struct buf sql = statement(c, "ALTER CLUSTER REMOVE NODE ");
+
+	if (!c->in.node.p == !c->in.alias.p)
+		return ERR(c->arena, ERRCODE_INVALID_PARAMETER_VALUE,
+		    "exactly one of the arguments \"node\" and \"alias\" is "
+		    "required");
+	put_quoted(&sql, '\'', c->in.node.p ? c->in.node : c->in.alias);
+	return run(c, &sql);
+}
+
+struct err *
+gw_admin_drain(struct gw_admin_call *c)
+{
+	if (!c->client.superuser)
+		return ERR(c->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
+		    "must be superuser to drain or resume a gateway");
+	LOG(c->host->worker->world, LOG_INFO, "http",
+	    c->in.resume ? "resume-requested" : "drain-requested", "peer=%s",
+	    http_request_of(c->exchange)->peer);
+	c->host->drain(c->host->arg, !c->in.resume);
+	buf_printf(&c->out, "\"ok\":true,\"draining\":%s",
+	    c->in.resume ? "false" : "true");
+	return NULL;
+}
+
+struct err *
+gw_admin_cancel(struct gw_admin_call *c)
+{
+	struct str pid = str_c(arena_printf(c->arena, "%d", c->in.pid));
+	struct buf found;
+
+	buf_init(&found, c->arena);
+	TRY(gw_admin_objects(c, &found,
+	    c->in.terminate ? "SELECT pg_terminate_backend($1) AS found"
+			    : "SELECT pg_cancel_backend($1) AS found",
+	    &pid));
+	if (!str_eq(buf_view(&found), STR("{\"found\":true}"))) {
+		c->status = 404;
+		return ERR(c->arena, ERRCODE_UNDEFINED_OBJECT,
+		    "there is no session with PID %d", c->in.pid);
+	}
+	buf_str(&c->out, STR("\"ok\":true"));
+	return NULL;
+}

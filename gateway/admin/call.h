@@ -1,0 +1,50 @@
+/* One API request on its worker thread, and the functions of the routes. */
+#ifndef GATEWAY_ADMIN_CALL_H
+#define GATEWAY_ADMIN_CALL_H
+
+#include "gateway/admin/admin.h"
+#include "gateway/admin/client.h"
+
+struct gw_admin_call {
+	const struct gw_admin_host *host;
+	struct http_exchange *exchange;
+	struct arena *arena;
+	struct gw_admin_input in;
+	struct http_login login;
+	struct str database;
+	struct gw_admin_client client; /* logged in */
+
+	/* The members of the reply's object, after its opening brace. */
+	struct buf out;
+	bool streaming;     /* a part of the reply has been sent */
+	uint32_t completed; /* statements, before an error */
+	int status;         /* of an error; 0: by its SQLSTATE */
+};
+
+/* Appends a comma, unless a member or an element would be the first. */
+void gw_admin_comma(struct gw_admin_call *c);
+/* Sends the reply so far, once it is large. May wait for the client. */
+void gw_admin_stream(struct gw_admin_call *c);
+/* Runs a statement and appends its rows to `b` as JSON objects, separated by
+ * commas. `param` is $1, or NULL if there are no parameters. */
+struct err *gw_admin_objects(struct gw_admin_call *c, struct buf *b,
+    const char *sql, const struct str *param);
+/* Whether the role is a superuser or has the privileges of this one. */
+bool gw_admin_has_role(const struct gw_admin_call *c, uint32_t role);
+
+/* The routes. Each appends members to c->out. After an error of a streaming
+ * reply, c->out must be ready for further members. */
+struct err *gw_admin_query(struct gw_admin_call *c);
+struct err *gw_admin_cluster(struct gw_admin_call *c);
+struct err *gw_admin_tables(struct gw_admin_call *c);
+struct err *gw_admin_transitions(struct gw_admin_call *c);
+struct err *gw_admin_sessions(struct gw_admin_call *c);
+struct err *gw_admin_config(struct gw_admin_call *c);
+struct err *gw_admin_repair(struct gw_admin_call *c);
+struct err *gw_admin_reclaim(struct gw_admin_call *c);
+struct err *gw_admin_add_node(struct gw_admin_call *c);
+struct err *gw_admin_remove_node(struct gw_admin_call *c);
+struct err *gw_admin_drain(struct gw_admin_call *c);
+struct err *gw_admin_cancel(struct gw_admin_call *c);
+
+#endif

@@ -1,0 +1,491 @@
+#include "gateway/admin/client.h"
+
+#include "base/stream.h"
+#include "expr/type.h"
+#include "gateway/session/session.h"
+#include "gateway/worker/worker.h"
+#include "wire/msg.h"
+
+#define NOTICES_MAX      100u
+#define NOTICE_BYTES_MAX (1u << 20) /* of all together */
+/* A cancel that arrives between two statements is lost, so it is repeated. */
+#define CANCEL_EVERY_US 100000u
+#define AUTH_CLEARTEXT  3u
+#define HEADER          5u /* type and length of a message */
+
+/* ---- writing ---- */
+
+/* Returns where the length goes, for message_end. */
+static size_t
+message_begin(struct gw_admin_client *c, uint8_t type)
+{
+	if (type)
+		buf_u8(&c->out, type);
+	buf_be32(&c->out, 0);
+	return c->out.len - 4;
+}
+
+static void
+message_end(struct gw_admin_client *c, size_t at)
+{
+	size_t end = c->out.len;
+
+	c->out.len = at;
+	buf_be32(&c->out, (uint32_t)(end - at));
+	c->out.len = end;
+}
+
+static void
+put_cstr(struct gw_admin_client *c, struct str s)
+{
+	buf_str(&c->out, s);
+	buf_u8(&c->out, 0);
+}
+
+static void
+put_message(struct gw_admin_client *c, uint8_t type, struct str body)
+{
+	size_t at = message_begin(c, type);
+
+	buf_str(&c->out, body);
+	message_end(c, at);
+}
+
+static void
+put_text_message(struct gw_admin_client *c, uint8_t type, struct str text)
+{
+	size_t at = message_begin(c, type);
+
+	put_cstr(c, text);
+	message_end(c, at);
+}
+
+/* If the session has ended, the next read reports that. */
+static void
+flush(struct gw_admin_client *c)
+{
+	stream_write(c->stream, buf_view(&c->out));
+	(void)stream_flush(c->stream, WORLD_FOREVER);
+	c->out.len = 0;
+}
+
+/* ---- reading ---- */
+
+static void
+cancel_if_abandoned(struct gw_admin_client *c, uint64_t now_us)
+{
+	if (!c->cancels || !c->pid || now_us < c->next_cancel_us ||
+	    !http_abandoned(c->exchange))
+		return;
+	c->next_cancel_us = now_us + CANCEL_EVERY_US;
+	gw_cancel_request(c->worker, c->pid, c->secret);
+}
+
+/* Waits for `need` unread bytes. Returns false if the session ends first. */
+static bool
+fill(struct gw_admin_client *c, size_t need)
+{
+	while (c->in.len - c->in_used < need) {
+		uint64_t now_us = world_mono_us(c->worker->world);
+		enum stream_status r;
+		struct str data;
+
+		if (c->in_used) {
+			c->in.len -= c->in_used;
+			memmove(c->in.p, c->in.p + c->in_used, c->in.len);
+			c->in_used = 0;
+		}
+		cancel_if_abandoned(c, now_us);
+		r = stream_peek(c->stream, 1, now_us + CANCEL_EVERY_US, &data);
+		if (r == STREAM_DEADLINE)
+			continue;
+		if (r != STREAM_OK)
+			return false;
+		buf_str(&c->in, data);
+		stream_consume(c->stream, data.len);
+	}
+	return true;
+}
+
+/* The field of an ErrorResponse or NoticeResponse; p NULL if it is absent. */
+static struct str
+field_of(struct cur body, uint8_t code)
+{
+	uint8_t found;
+
+	while ((found = cur_u8(&body))) {
+		struct str value = cur_cstr(&body);
+
+		if (found == code)
+			return value;
+	}
+	return STR_NONE;
+}
+
+static const char *
+copy_field(struct arena *a, struct cur body, uint8_t code)
+{
+	struct str value = field_of(body, code);
+
+	return value.p ? arena_cstr(a, value) : NULL;
+}
+
+static struct err *
+error_of(struct arena *a, struct cur body)
+{
+	struct err *e = ERR(a, arena_cstr(a, field_of(body, 'C')), "%.*s",
+	    STR_FMT(field_of(body, 'M')));
+	uint64_t position;
+
+	if (str_eq(field_of(body, 'S'), STR("FATAL")))
+		e->severity = ERR_FATAL;
+	e->detail = copy_field(a, body, 'D');
+	e->hint = copy_field(a, body, 'H');
+	e->context = copy_field(a, body, 'W');
+	e->schema = copy_field(a, body, 's');
+	e->table = copy_field(a, body, 't');
+	e->column = copy_field(a, body, 'c');
+	e->constraint = copy_field(a, body, 'n');
+	if (str_u64(field_of(body, 'P'), &position))
+		e->position = (int)position;
+	return e;
+}
+
+static void
+keep_notice(struct gw_admin_client *c, struct cur body)
+{
+	static const struct {
+		uint8_t code;
+		const char *name;
+	} members[] = {{'S', "severity"}, {'C', "sqlstate"}, {'M', "message"},
+	    {'D', "detail"}, {'H', "hint"}};
+	struct buf *b = &c->notices;
+
+	if (c->n_notices == NOTICES_MAX || b->len > NOTICE_BYTES_MAX)
+		return;
+	buf_str(b, c->n_notices++ ? STR(",{") : STR("{"));
+	for (size_t i = 0; i < sizeof members / sizeof *members; i++) {
+		struct str value = field_of(body, members[i].code);
+
+		if (!value.p)
+			continue;
+		buf_printf(b, "%s\"%s\":", i ? "," : "", members[i].name);
+		http_json_string(b, value);
+	}
+	buf_u8(b, '}');
+}
+
+/* Returns the type of the next message, or 0 at the end of the session. The
+ * body is valid until the next call. */
+static uint8_t
+next_message(struct gw_admin_client *c, struct cur *body)
+{
+	struct cur head;
+	uint8_t type;
+	size_t len;
+
+	if (!fill(c, HEADER))
+		return 0;
+	head = cur_of(str_of(c->in.p + c->in_used, HEADER));
+	type = cur_u8(&head);
+	len = (size_t)cur_be32(&head) + 1;
+	ASSERT(len >= HEADER);
+	if (!fill(c, len))
+		return 0;
+	*body = cur_of(str_of(c->in.p + c->in_used + HEADER, len - HEADER));
+	c->in_used += len;
+	if (type == 'N')
+		keep_notice(c, *body);
+	return type;
+}
+
+static struct err *
+session_ended(struct gw_admin_client *c)
+{
+	return ERR(c->arena, ERRCODE_CONNECTION_FAILURE,
+	    "the session ended unexpectedly");
+}
+
+/* ---- logging in and out ---- */
+
+static void
+put_startup(struct gw_admin_client *c, struct str user, struct str database,
+    const char *const *settings)
+{
+	size_t at = message_begin(c, 0);
+
+	buf_be32(&c->out, WIRE_PROTOCOL_3);
+	put_cstr(c, STR("user"));
+	put_cstr(c, user);
+	put_cstr(c, STR("database"));
+	put_cstr(c, database);
+	for (; *settings; settings++)
+		put_cstr(c, str_c(*settings));
+	buf_u8(&c->out, 0);
+	message_end(c, at);
+}
+
+struct err *
+gw_admin_connect(struct gw_admin_client *c, const struct http_login *login,
+    struct str database, const char *const *settings)
+{
+	const struct http_request *r = http_request_of(c->exchange);
+	struct stream *far;
+	struct cur body;
+	uint8_t type;
+
+	buf_init(&c->in, c->arena);
+	buf_init(&c->out, c->arena);
+	buf_init(&c->notices, c->arena);
+	stream_pair(c->worker->world, &c->stream, &far);
+	gw_session_serve_http(c->worker, far,
+	    &(struct gw_http_client){
+		.peer = r->peer, .encrypted = r->encrypted});
+	put_startup(c, login->user, database, settings);
+	flush(c);
+	while ((type = next_message(c, &body)) != 'Z') {
+		if (!type)
+			return session_ended(c);
+		if (type == 'E')
+			return error_of(c->arena, body);
+		if (type == 'R' && cur_be32(&body) == AUTH_CLEARTEXT) {
+			put_text_message(c, WIRE_PASSWORD, login->password);
+			flush(c);
+		} else if (type == 'S' &&
+			   str_eq(cur_cstr(&body), STR("is_superuser"))) {
+			c->superuser = str_eq(cur_cstr(&body), STR("on"));
+		} else if (type == 'K') {
+			c->pid = cur_be32(&body);
+			c->secret = cur_be32(&body);
+		}
+	}
+	return NULL;
+}
+
+void
+gw_admin_disconnect(struct gw_admin_client *c)
+{
+	struct cur body;
+
+	if (!c->stream)
+		return;
+	c->cancels = false;
+	put_message(c, WIRE_TERMINATE, STR(""));
+	flush(c);
+	while (next_message(c, &body))
+		;
+	stream_close(c->stream);
+	c->stream = NULL;
+}
+
+/* ---- statements ---- */
+
+/* The replies up to one ReadyForQuery. */
+struct replies {
+	struct gw_admin_client *client;
+	const struct gw_admin_sink *sink; /* NULL: only describing */
+	struct arena *arena;              /* of the current result */
+	struct gw_admin_column *columns;
+	struct str *values;
+	uint32_t n_columns;
+	uint32_t *param_types;
+	uint32_t n_params;
+	bool extended, binary_copy;
+	struct err *error; /* the first */
+};
+
+static void
+new_result(struct replies *r, uint32_t n)
+{
+	arena_reset(r->arena);
+	r->n_columns = n;
+	r->columns = NEW_N(r->arena, struct gw_admin_column, n + 1);
+	r->values = NEW_N(r->arena, struct str, n + 1);
+}
+
+static void
+announce_columns(struct replies *r)
+{
+	if (r->sink && r->sink->columns)
+		r->sink->columns(r->sink->arg, r->columns, r->n_columns);
+}
+
+static void
+on_description(struct replies *r, struct cur body)
+{
+	new_result(r, cur_be16(&body));
+	for (uint32_t i = 0; i < r->n_columns; i++) {
+		r->columns[i].name = arena_str(r->arena, cur_cstr(&body));
+		(void)cur_bytes(&body, 6); /* table and column */
+		r->columns[i].type = cur_be32(&body);
+		(void)cur_be16(&body); /* length */
+		r->columns[i].typmod = (int32_t)cur_be32(&body);
+		(void)cur_be16(&body); /* format */
+	}
+	announce_columns(r);
+}
+
+static void
+on_row(struct replies *r, struct cur body)
+{
+	ASSERT(r->sink && cur_be16(&body) == r->n_columns);
+	for (uint32_t i = 0; i < r->n_columns; i++) {
+		uint32_t len = cur_be32(&body);
+
+		r->values[i] =
+		    len == UINT32_MAX ? STR_NONE : cur_bytes(&body, len);
+	}
+	ASSERT(cur_done(&body));
+	r->sink->row(r->sink->arg, r->columns, r->values, r->n_columns);
+}
+
+static void
+on_copy_out(struct replies *r, struct cur body)
+{
+	r->binary_copy = cur_u8(&body) != 0;
+	new_result(r, 1);
+	r->columns[0] = (struct gw_admin_column){
+	    STR("line"), r->binary_copy ? EX_BYTEA : EX_TEXT, -1};
+	announce_columns(r);
+}
+
+static void
+on_copy_data(struct replies *r, struct cur body)
+{
+	struct str line = cur_bytes(&body, body.left);
+	struct buf *hex = &r->client->out;
+
+	ASSERT(r->sink);
+	if (r->binary_copy) {
+		buf_str(hex, STR("\\x"));
+		for (size_t i = 0; i < line.len; i++)
+			buf_printf(hex, "%02x", (unsigned)(uint8_t)line.p[i]);
+		line = buf_view(hex);
+	} else if (line.len && line.p[line.len - 1] == '\n') {
+		line.len--;
+	}
+	r->sink->row(r->sink->arg, r->columns, &line, 1);
+	hex->len = 0;
+}
+
+static void
+on_copy_in(struct replies *r)
+{
+	struct gw_admin_client *c = r->client;
+
+	r->error = err_hint(ERR(c->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+				"COPY FROM STDIN is not supported over HTTP"),
+	    "Use INSERT with parameters, or a PostgreSQL client.");
+	put_text_message(c, WIRE_COPY_FAIL, STR("not supported over HTTP"));
+	if (r->extended)
+		put_message(c, WIRE_SYNC, STR(""));
+	flush(c);
+}
+
+static void
+on_message(struct replies *r, uint8_t type, struct cur body)
+{
+	if (type == 'D')
+		on_row(r, body);
+	else if (type == 'T')
+		on_description(r, body);
+	else if (type == 'C' && r->sink && r->sink->done)
+		r->sink->done(r->sink->arg, cur_cstr(&body));
+	else if (type == 'E' && !r->error)
+		r->error = error_of(r->client->arena, body);
+	else if (type == 'H')
+		on_copy_out(r, body);
+	else if (type == 'd')
+		on_copy_data(r, body);
+	else if (type == 'G')
+		on_copy_in(r);
+	else if (type == 't' && cur_be16(&body) == r->n_params)
+		for (uint32_t i = 0; i < r->n_params; i++)
+			r->param_types[i] = cur_be32(&body);
+}
+
+/* The session ended before ReadyForQuery, maybe after a commit. */
+static struct err *
+session_lost(struct replies *r)
+{
+	struct gw_admin_client *c = r->client;
+	struct err *e = r->error ? r->error : session_ended(c);
+
+	if (!c->writes || !r->sink || (r->error && e->severity != ERR_FATAL))
+		return e;
+	return err_detail(
+	    ERR(c->arena, ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN,
+		"the session ended before it reported the outcome"),
+	    "%s: %s.", e->sqlstate, e->message);
+}
+
+static struct err *
+read_replies(struct replies *r)
+{
+	struct gw_admin_client *c = r->client;
+	struct cur body;
+	uint8_t type;
+
+	flush(c);
+	r->arena = arena_new(c->arena, "result");
+	while ((type = next_message(c, &body)) && type != 'Z')
+		on_message(r, type, body);
+	arena_free(r->arena);
+	if (!type)
+		return session_lost(r);
+	c->in_transaction = cur_u8(&body) != 'I';
+	return r->error;
+}
+
+static void
+put_bind(struct gw_admin_client *c, const struct gw_admin_param *params,
+    const uint32_t *types, uint32_t n)
+{
+	size_t at = message_begin(c, WIRE_BIND);
+
+	/* Unnamed portal and statement; all parameters are text. */
+	buf_str(&c->out, STR("\0\0\0\0"));
+	buf_be16(&c->out, (uint16_t)n);
+	for (uint32_t i = 0; i < n; i++) {
+		bool is_json = types[i] == EX_JSON || types[i] == EX_JSONB;
+		struct str v = params[i].array.p && !is_json ? params[i].array
+							     : params[i].text;
+
+		buf_be32(&c->out, v.p ? (uint32_t)v.len : UINT32_MAX);
+		buf_str(&c->out, v);
+	}
+	buf_be16(&c->out, 0); /* so are the results */
+	message_end(c, at);
+}
+
+struct err *
+gw_admin_run(struct gw_admin_client *c, struct str sql,
+    const struct gw_admin_param *params, uint32_t n_params,
+    const struct gw_admin_sink *sink)
+{
+	struct replies r = {.client = c, .n_params = n_params};
+	size_t at;
+
+	if (!n_params) {
+		put_text_message(c, WIRE_QUERY, sql);
+		r.sink = sink;
+		return read_replies(&r);
+	}
+	r.extended = true;
+	r.param_types = NEW_N(c->arena, uint32_t, n_params);
+	at = message_begin(c, WIRE_PARSE);
+	put_cstr(c, STR(""));
+	put_cstr(c, sql);
+	buf_be16(&c->out, 0);
+	message_end(c, at);
+	put_text_message(c, WIRE_DESCRIBE, STR("S"));
+	put_message(c, WIRE_SYNC, STR(""));
+	TRY(read_replies(&r));
+
+	put_bind(c, params, r.param_types, n_params);
+	put_text_message(c, WIRE_DESCRIBE, STR("P"));
+	put_message(c, WIRE_EXECUTE, STR("\0\0\0\0\0"));
+	put_message(c, WIRE_SYNC, STR(""));
+	r.sink = sink;
+	return read_replies(&r);
+}

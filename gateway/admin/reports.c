@@ -1,0 +1,88 @@
+/* GET /tables, /transitions, /sessions and /config. */
+#include "gateway/admin/call.h"
+
+#include "base/conf_list.h"
+#include "cluster/roles.h"
+#include "gateway/worker/worker.h"
+
+/* $1 is the argument "db". */
+static struct err *
+list(struct gw_admin_call *c, const char *name, const char *sql)
+{
+	buf_printf(&c->out, "\"%s\":[", name);
+	TRY(gw_admin_objects(c, &c->out, sql, &c->in.db));
+	buf_u8(&c->out, ']');
+	return NULL;
+}
+
+struct err *
+gw_admin_tables(struct gw_admin_call *c)
+{
+	return list(c, "tables",
+	    "SELECT * FROM skaidb.placements "
+	    "WHERE $1::text IS NULL OR database = $1 ORDER BY 1, 2, 3");
+}
+
+struct err *
+gw_admin_transitions(struct gw_admin_call *c)
+{
+	return list(c, "transitions",
+	    "SELECT *, slots_done::float8 / greatest(slots, 1) AS progress "
+	    "FROM skaidb.transitions "
+	    "WHERE $1::text IS NULL OR database = $1 ORDER BY 1, 2, 3");
+}
+
+struct err *
+gw_admin_sessions(struct gw_admin_call *c)
+{
+	return list(c, "sessions",
+	    "SELECT pid, datname AS database, usename AS \"user\", "
+	    "application_name, client_addr, client_port, "
+	    "to_json(backend_start) AS backend_start, "
+	    "to_json(xact_start) AS xact_start, "
+	    "to_json(query_start) AS query_start, "
+	    "state, wait_event_type, wait_event, query FROM pg_stat_activity "
+	    "WHERE $1::text IS NULL OR datname = $1 ORDER BY pid");
+}
+
+static bool
+is_secret(const struct conf_entry *e)
+{
+	const char *name = e->item->name;
+
+	return e->item->kind == CONF_TEXT && e->value && *e->value &&
+	       (conf_is_secret(name) || strstr(name, "password_file") ||
+		   strstr(name, "key_file"));
+}
+
+static void
+put_member(struct gw_admin_call *c, const char *name, const char *value)
+{
+	gw_admin_comma(c);
+	buf_printf(&c->out, "\"%s\":", name);
+	http_json_string(&c->out, str_c(value));
+}
+
+struct err *
+gw_admin_config(struct gw_admin_call *c)
+{
+	struct conf_entry e;
+
+	if (!gw_admin_has_role(c, CL_ROLE_READ_ALL_SETTINGS))
+		return ERR(c->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
+		    "must be superuser or have privileges of "
+		    "pg_read_all_settings to read the gateway's settings");
+	buf_str(&c->out, STR("\"settings\":["));
+	for (size_t i = 0; conf_entry_at(c->host->worker->settings, i, &e);
+	     i++) {
+		buf_str(&c->out, i ? STR(",\n{") : STR("{"));
+		put_member(c, "name", e.item->name);
+		put_member(c, "value", is_secret(&e) ? "********" : e.value);
+		put_member(c, "default", e.item->dflt);
+		put_member(c, "source", e.source);
+		put_member(c, "description", e.item->help);
+		buf_u8(&c->out, '}');
+	}
+	buf_u8(&c->out, ']');
+	return NULL;
+}

@@ -1,0 +1,512 @@
+#!/usr/bin/python3
+"""The admin API and the HTTP server: every route against openapi.json, logins
+and privileges, hostile input, streaming, and clients that misbehave."""
+import base64
+import decimal
+import http.client
+import json
+import os
+import re
+import resource
+import socket
+import ssl
+import threading
+import time
+
+from lib import TOP, Cluster, Process, free_ports, main
+from claims import check, claim, equal, wait_for
+
+ROOT = ("postgres", "sécret:1")
+HOSTILE = "x\"; DROP TABLE t; --'\\<b>é"
+with open(os.path.join(TOP, "gateway", "admin", "openapi.json")) as source:
+    SPEC = json.load(source)
+KINDS = {"object": dict, "array": list, "string": str, "boolean": bool,
+         "integer": int, "number": (int, decimal.Decimal)}
+
+
+def resolve(node):
+    if "$ref" not in node:
+        return node
+    target = SPEC
+    for step in node["$ref"].split("/")[1:]:
+        target = target[step]
+    return target
+
+
+def conforms(value, schema, where):
+    """Also requires that the schema describes every member of an object."""
+    schema = resolve(schema)
+    if value is None:
+        check(schema.get("nullable"), where, "is null")
+        return
+    check(isinstance(value, KINDS.get(schema.get("type"), object)),
+          where, "is", value)
+    check(value in schema.get("enum", [value]), where, "is", value)
+    for item in value if "items" in schema else ():
+        conforms(item, schema["items"], where + "[]")
+    for name in schema.get("required", ()):
+        check(name in value, where, "lacks", name)
+    for name in value if "properties" in schema else ():
+        check(name in schema["properties"], where, "has undescribed", name)
+        conforms(value[name], schema["properties"][name], where + "." + name)
+
+
+def basic(login):
+    return "Basic " + base64.b64encode(":".join(login).encode()).decode()
+
+
+class Server(Cluster):
+    """A cluster with HTTP ports, whose superuser has a password."""
+
+    def __init__(self, nodes, *options, **settings):
+        self.http, self.context = free_ports(), None
+        added = {"SKAIDB_" + k.upper(): v for k, v in settings.items()}
+        os.environ.update(added)
+        try:
+            super().__init__(nodes, 1, options=(
+                "--http-port", str(self.http)) + options)
+        finally:
+            for name in added:
+                del os.environ[name]
+        if "--tls" in options:
+            self.context = ssl.create_default_context(
+                cafile=os.path.join(self.dir, "tls", "ca.crt"))
+        self.process = self.gateways[0]
+        self.query("alter role postgres password %s", (ROOT[1],))
+
+    def _process(self, kind, i):
+        if self.shape[0]:
+            return super()._process(kind, i)
+        pid_file, = (n for n in os.listdir(self.dir) if n.endswith(".pid"))
+        return Process(os.path.join(self.dir, pid_file))
+
+    def send(self, path, body=None, login=ROOT, headers=(), offset=0):
+        """Returns the connection, on which the request has been sent."""
+        at = ("127.0.0.1", self.http + offset)
+        c = (http.client.HTTPSConnection(*at, timeout=60, context=self.context)
+             if self.context else http.client.HTTPConnection(*at, timeout=60))
+        sent = {"Authorization": basic(login)} if login else {}
+        if body is not None:
+            sent["Content-Type"] = "application/json"
+        if isinstance(body, dict):
+            body = json.dumps(body).encode()
+        c.request("GET" if body is None else "POST", path, body,
+                  {**sent, **dict(headers)})
+        return c
+
+    def ask(self, path, body=None, **more):
+        return answer(self.send(path, body, **more), path, body)
+
+    def status(self, path, body=None, **more):
+        return self.ask(path, body, **more).status
+
+    def ok(self, path, body=None, **more):
+        r = self.ask(path, body, **more)
+        equal(r.status, 200, "status of %s: %s" % (path, r.body[:300]))
+        return r.json
+
+    def fails(self, status, sqlstate, path, body=None, **more):
+        r = self.ask(path, body, **more)
+        equal((r.status, r.json.get("sqlstate")), (status, sqlstate),
+              "%s %s: %s" % (path, body, r.body[:300]))
+        return r.json
+
+    def sql(self, sql, *params, **more):
+        return self.ok("/query", {"sql": sql, "params": params, **more})
+
+    def pids(self, text):
+        return [r[0] for r in self.query(
+            "select pid from pg_stat_activity where state = 'active' and "
+            "query = %s", (text,))]
+
+    def raw(self, data=b""):
+        s = socket.create_connection(("127.0.0.1", self.http), 30)
+        s.sendall(data)
+        return s
+
+
+def answer(connection, path, body=None):
+    """Reads the response, and checks it against openapi.json."""
+    r = connection.getresponse()
+    r.body, r.json = r.read(), None
+    connection.close()
+    if r.getheader("Content-Type") == "application/json":
+        r.json = json.loads(r.body, parse_float=decimal.Decimal)
+    operation = SPEC["paths"].get(path.split("?")[0], {}).get(
+        "get" if body is None else "post")
+    if operation and r.json is not None:
+        described = operation["responses"]
+        response = resolve(described.get(str(r.status)) or described["default"])
+        conforms(r.json, response["content"]["application/json"]["schema"], path)
+    return r
+
+
+def is_closed(s):
+    """Reads until the server closes the connection."""
+    try:
+        while s.recv(1 << 20):
+            pass
+    except ConnectionResetError:
+        pass
+    return True
+
+
+def warnings(server):
+    return {w["code"] for w in server.ok("/cluster")["warnings"]}
+
+
+one = None
+
+
+def embedded():
+    global one
+    if one is None:
+        one = Server(0)
+        one.query("create role ann login password 'a'; "
+                  "create role mon login password 'm' in role pg_monitor")
+    return one
+
+
+@claim
+def every_route_is_described_and_needs_a_login():
+    s = embedded()
+    with open(os.path.join(TOP, "gateway", "admin", "routes.c")) as f:
+        routes = re.findall(r'\{"(/\S+)", (true|false), "(\S*)"', f.read())
+    equal({p for p, item in SPEC["paths"].items()
+           if "security" not in item.get("get", {})}, {r[0] for r in routes})
+    equal(s.ok("/openapi.json", login=None), SPEC)
+    for path, post, arguments in routes:
+        body = {} if post == "true" else None
+        item = SPEC["paths"][path]["get" if body is None else "post"]
+        names = ({p["name"] for p in item.get("parameters", ())} if body is None
+                 else resolve(item["requestBody"]["content"]["application/json"]
+                              ["schema"])["properties"])
+        equal(set(names), set(re.findall(r"\w+", arguments)), path)
+        r = s.ask(path, body, login=None)
+        equal((r.status, r.getheader("WWW-Authenticate")[:5]), (401, "Basic"))
+        s.fails(401, "28P01", path, body, login=("postgres", "wrong"))
+        equal(s.status(path, {} if body is None else None), 405)
+        if body is None:
+            s.ok(path)
+    for path in ("/healthz", "/readyz", "/metrics", "/status", "/ui/"):
+        equal(s.status(path, login=None), 200, path)
+    for path in ("/", "/ui"):
+        equal(s.ask(path, login=None).getheader("Location"), "/ui/")
+    for path in ("/admin/", "/ui/../admin/openapi.json", "/cluster/"):
+        equal(s.status(path), 404, path)
+    page = s.ask("/ui/", login=None)
+    check("frame-ancestors 'none'" in page.getheader("Content-Security-Policy"))
+    equal(page.getheader("X-Content-Type-Options"), "nosniff")
+
+
+@claim
+def queries_return_typed_values():
+    s = embedded()
+    r = s.sql("select 9223372036854775807, 123456789012345678901234567890.10, "
+              "'NaN'::float8, 1e100::float8, true, null, '{\"a\": [1.50]}'::jsonb,"
+              "array[['a\"b\\', null], ['NULL', '{']], '[0:1]={1,2}'::int[], "
+              "'\\x00ff'::bytea, e'\\x01\\n', date '2020-02-29' as \"d\"\"\"")
+    equal(r["rows"], [[
+        2 ** 63 - 1, decimal.Decimal("123456789012345678901234567890.10"), "NaN",
+        decimal.Decimal("1e100"), True, None, {"a": [decimal.Decimal("1.50")]},
+        [["a\"b\\", None], ["NULL", "{"]], [1, 2], "\\x00ff", "\x01\n",
+        "2020-02-29"]])
+    equal((r["columns"][-1], r["types"][:2]), ('d"', ["bigint", "numeric"]))
+    equal(s.sql("select 1, true, null", format="text")["rows"], [["1", "t", None]])
+    values = [HOSTILE, None, True, [[HOSTILE, None], ["", "NULL"]], [1, {"a": 2}],
+              10 ** 40 + 1, [], [{"a": [1]}, {}]]
+    equal(s.sql("select $1, $2::int, $3::bool, $4::text[], $5::jsonb, $6::numeric,"
+                "$7::int[], $8::json[]", *values)["rows"], [values])
+    equal(s.sql("show skaidb.consistency", consistency="ONE")["rows"], [["one"]])
+    equal(s.sql(""), {})
+    s.sql("create type mood as enum ('a b')")
+    r = s.sql("select array['a b'::mood]")
+    equal((r["types"], r["rows"]), (["mood[]"], [[["a b"]]]))
+
+
+@claim
+def statements_are_applied_whole_or_reported():
+    s = embedded()
+    s.sql("create table w (id int primary key)")
+    equal(s.sql("insert into w values ($1), ($2)", 1, 2)["affected"], 2)
+    e = s.fails(409, "23505", "/query",
+                {"sql": "insert into w values (3); insert into w values (1)"})
+    equal((e["statement"], e["constraint"]), (2, "w_pkey"))
+    check("affected" not in e)
+    s.fails(400, "25001", "/query", {"sql": "begin; insert into w values (4)"})
+    s.fails(400, "0A000", "/query", {"sql": "copy w from stdin"})
+    equal(s.fails(400, "42P01", "/query", {"sql": "table nope"})["position"], 7)
+    s.fails(400, "42601", "/query", {"sql": "select $1; select 2", "params": [1]})
+    s.fails(400, "08P01", "/query", {"sql": "select $1", "params": [1, 2]})
+    s.fails(404, "3D000", "/query", {"sql": "select 1", "db": HOSTILE})
+    r = s.sql("begin; insert into w values (5); commit; table w order by 1; "
+              "drop table if exists nope")
+    equal([r["command"]] + [m["command"] for m in r["more"]],
+          ["BEGIN", "INSERT 0 1", "COMMIT", "SELECT 3", "DROP TABLE"])
+    equal(r["more"][2]["rows"], [[1], [2], [5]])
+    equal(r["notices"][0]["severity"], "NOTICE")
+    equal(s.sql("copy (select 1, 'a') to stdout csv")["rows"], [["1,a"]])
+    check(s.sql("copy w to stdout binary")["rows"][0][0].startswith("\\x5047"))
+    for before in ("", "select 1; "):
+        r = s.sql(before + "select repeat('x', 100), 1 / (3000 - i) "
+                  "from generate_series(1, 3000) i")
+        equal((r["sqlstate"], len(r.get("more", [r])[0]["rows"])), ("22012", 2999))
+
+
+@claim
+def invalid_requests_are_refused():
+    s = embedded()
+    for body in (b"{", b"[]", b"{}", b'{"sql": 1}', b'{"sql": "\\u0000"}',
+                 b'{"sql": "\xff"}', b'{"sql": "", "sql": ""}', b"[" * 100000,
+                 b'{"sql": "", "parms": []}', b'{"sql": "", "params": {}}',
+                 b'{"sql": "", "consistency": "two"}', b'{"sql": "", "format": ""}',
+                 b'{"sql": "", "params": [1\0]}'):
+        equal(s.status("/query", body), 400, body[:40])
+    for path in ("/tables?db=%zz", "/tables?db=%00", "/tables?x=1"):
+        equal(s.status(path), 400, path)
+    query = {"sql": "select 1"}
+    equal(s.status("/query", query, headers={"Content-Type": "text/plain"}), 415)
+    equal(s.status("/query", b" " * (5 << 20)), 413)
+    equal(s.sql("select length($1)", "x" * (3 << 20))["rows"], [[3 << 20]])
+    for origin in ("http://elsewhere.test", "null", "http://127.0.0.1:1"):
+        s.fails(403, "42501", "/query", query, headers={"Origin": origin})
+    s.ok("/query", query, headers={"Origin": "http://127.0.0.1:%d" % s.http})
+    for value in ("Basic", "Basic !!!!", "Bearer x", "Basic YQ==", "Basic YQA6YQ=="):
+        s.fails(401, "28000", "/cluster", headers={"Authorization": value})
+    equal(s.status("/cluster", login=("x" * 11000, "")) // 100, 4)
+    r = s.ask("/cluster", login=("nobody", ""), headers={"X-Requested-With": "x"})
+    equal((r.status, r.getheader("WWW-Authenticate")), (401, None))
+
+
+@claim
+def roles_have_their_sql_privileges():
+    s, ann, mon = embedded(), ("ann", "a"), ("mon", "m")
+    s.query("create database closed")
+    s.query("revoke connect on database closed from public")
+    s.sql('create table "%s" (a int primary key, b int unique)'
+          % HOSTILE.replace('"', '""'), db="closed")
+    s.sql("create table private (a int)")
+    table, = s.ok("/tables?db=closed")["tables"]
+    equal((table["name"], len(table["indexes"]), table["replicas"][0]["share"]),
+          (HOSTILE, 2, 1))
+    s.ok("/admin/reclaim", {"db": "closed", "table": HOSTILE})
+    equal({t["database"] for t in s.ok("/tables", login=ann)["tables"]}, {"postgres"})
+    for path, body in (
+            ("/tables?db=closed", None), ("/config", None), ("/admin/drain", {}),
+            ("/query", {"sql": "table private"}), ("/admin/repair", {}),
+            ("/admin/reclaim", {}), ("/admin/add-node", {"address": "127.0.0.1:1"}),
+            ("/admin/remove-node", {"node": 1})):
+        s.fails(403, "42501", path, body, login=ann)
+    s.fails(400, "42704", "/admin/remove-node", {"node": HOSTILE})
+    settings = {x["name"]: x for x in s.ok("/config", login=mon)["settings"]}
+    equal(settings["http_listen"]["value"], "127.0.0.1:%d" % s.http)
+    equal(s.ok("/cluster", login=mon)["user"], {
+        "name": "mon", "superuser": False, "monitor": True, "database": "postgres"})
+    s.query("create role old login password 'o' valid until '2000-01-01'; "
+            "create role grp password 'g'; create role nopass login; "
+            "create role few login password 'f' connection limit 1")
+    for login in (("old", "o"), ("grp", "g"), ("nopass", "")):
+        equal(s.status("/cluster", login=login), 401, login)
+    for _ in range(5):
+        s.ok("/cluster", login=("few", "f"))
+
+
+@claim
+def statements_can_be_cancelled():
+    s, text = embedded(), "select pg_sleep(100)"
+    for how in ("close", "cancel", "terminate"):
+        c = s.send("/query", {"sql": text})
+        wait_for(lambda: s.pids(text), 30, "the statement runs")
+        pid, = s.pids(text)
+        equal([x["query"] for x in s.ok("/sessions")["sessions"]
+               if x["pid"] == pid], [text])
+        s.fails(403, "42501", "/admin/cancel", {"pid": pid}, login=("ann", "a"))
+        if how == "close":
+            c.close()
+        else:
+            s.ok("/admin/cancel", {"pid": pid, "terminate": how == "terminate"})
+            r = answer(c, "/query", {})
+            equal((r.status, r.json["sqlstate"], r.json.get("outcome")),
+                  (400, "57014", None) if how == "cancel"
+                  else (504, "08007", "unknown"))
+        wait_for(lambda: not s.pids(text), 30, "the statement ends")
+    s.fails(404, "42704", "/admin/cancel", {"pid": pid})
+
+
+@claim
+def a_drained_gateway_can_be_resumed():
+    s = embedded()
+    equal(s.ok("/admin/drain", {})["draining"], True)
+    equal((s.status("/readyz"), warnings(s)), (503, {"draining"}))
+    check(s.refusal("select 1"))
+    equal(s.sql("select 1")["rows"], [[1]])
+    s.ok("/admin/drain", {"resume": True})
+    equal((s.status("/readyz"), s.query("select 1")), (200, [(1,)]))
+
+
+LARGE = "select repeat('x', 10000) from generate_series(1, 30000)"
+
+
+@claim
+def a_large_result_streams_in_constant_memory():
+    s = embedded()
+    s.process.reset_peak()
+    before = s.process.status_kb("VmRSS")
+    r = s.send("/query", {"sql": LARGE}).getresponse()
+    for _ in range(200):  # time for a gateway without back-pressure to run ahead
+        equal(s.status("/readyz"), 200)
+    size = sum(map(len, iter(lambda: r.read(1 << 20), b"")))
+    check(size > 300e6, size)
+    grown = s.process.status_kb("VmHWM") - before
+    check(grown < 32000 or os.environ.get("SKAIDB_VARIANT") == "asan", grown, "kB")
+    body = b'{"sql": "select repeat(\'x\', 100000)"}'
+    with s.raw(("POST /query HTTP/1.0\r\nConnection: keep-alive\r\nAuthorization: %s"
+                "\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n"
+                % (basic(ROOT), len(body))).encode() + body) as old:
+        reply = old.makefile("rb").read().split(b"\r\n\r\n")[1]
+    equal(len(json.loads(reply)["rows"][0][0]), 100000)
+
+
+@claim
+def slow_and_numerous_clients_are_cut_off():
+    with Server(0, http_timeout="1s", http_connections_max="8") as s:
+        reader = s.send("/query", {"sql": LARGE})
+        reader.sock.recv(1)
+        with s.raw(b"GET /healthz HTTP/1.1\r\nX: ") as sender:
+            def refused():
+                try:
+                    sender.send(b"x")
+                    return False
+                except OSError:
+                    return True
+            wait_for(refused, 30, "a slow sender is cut off")
+        wait_for(lambda: not s.pids(LARGE), 30, "a stalled reader is cut off")
+        # The timeout does not apply to statements, nor in the middle of a reply.
+        r = s.sql("select repeat('x', 200000); select pg_sleep(1.5)")
+        check("error" not in r and r["more"])
+        text = "select pg_sleep(100)"
+        busy = [s.send("/query", {"sql": text}) for _ in range(4)]
+        wait_for(lambda: len(s.pids(text)) == 4, 30, "four statements run")
+        s.fails(503, "53300", "/cluster")
+        idle = [s.raw() for _ in range(30)]
+        equal(s.status("/readyz"), 200)
+        check(all(map(is_closed, idle)))
+        equal(len(s.pids(text)), 4)
+        for c in busy:
+            c.close()
+        s.quiet_logs()
+
+
+@claim
+def the_listener_backs_off_without_descriptors():
+    s = embedded()
+
+    def failures():
+        return int(re.search(rb"\nskaidb_accept_failures_total (\d+)",
+                             s.ask("/metrics").body)[1])
+
+    def logged():
+        return sum("accept-failed" in x
+                   for x in s.log_lines(os.path.basename(s.process.log)))
+
+    pid, began = s.process.pid, time.monotonic()
+    limits = resource.prlimit(pid, resource.RLIMIT_NOFILE)
+    resource.prlimit(pid, resource.RLIMIT_NOFILE, (3, limits[1]))
+    try:
+        waiting = s.send("/healthz")
+        wait_for(lambda: logged() >= 3, 30, "accepting fails")
+    finally:
+        resource.prlimit(pid, resource.RLIMIT_NOFILE, limits)
+    equal(answer(waiting, "/healthz").status, 200)
+    check(3 <= failures() <= 2 + 10 * (time.monotonic() - began), failures())
+
+
+@claim
+def a_stopping_gateway_sends_its_last_replies():
+    with Server(0) as s:
+        text = "select pg_sleep(1), repeat('x', 5000000)"
+        c = s.send("/query", {"sql": text})
+        wait_for(lambda: s.pids(text), 30, "the statement runs")
+        stop = threading.Thread(target=s.process.terminate)
+        stop.start()
+        r = answer(c, "/query", {})
+        stop.join()
+        equal((r.json.get("error"), len(r.json["rows"][0][1])), (None, 5000000))
+        s.quiet_logs()
+
+
+@claim
+def nodes_are_added_and_removed_and_moves_are_shown():
+    with Server(3, "--replication", "1") as s:
+        s.wait_voters(3)
+        equal(warnings(s) - {"disk_low"}, {"single_replica"})
+        check(all(0 < m["disk"]["free_bytes"] <= m["disk"]["total_bytes"]
+                  for m in s.ok("/admin/status", {})["members"]))
+        node = s.new_node(4)
+        s.nodes.append(node)
+        node.start()
+        wait_for(node.listens, 30, "the new node listens")
+        s.ok("/admin/add-node", {"address": node.option("listen"), "alias": "new"})
+        equal(s.ok("/cluster")["members"][3]["alias"], "new")
+        s.ok("/admin/remove-node", {"node": "new"})
+        wait_for(lambda: len(s.ok("/cluster")["members"]) == 3, 60, "it has left")
+        node.wait_end()
+        equal(s.ok("/admin/repair", {})["result"]["differences"], 0)
+
+        s.sql("create table t (id int primary key) with (nodes = ['skai1'])")
+        s.sql("insert into t select generate_series(1, 100)")
+        s.nodes[2].kill()
+        s.sql("alter table t set (nodes = ['skai1', 'skai2', 'skai3'])")
+        wait_for(lambda: [t["waits_for"] for t in s.ok("/transitions")["transitions"]]
+                 == ["skai3"], 60, "the move waits for the node")
+        equal([t["name"] for t in s.ok("/status")["transitions"]], ["t"])
+        equal([t["name"] for t in s.ok("/status", offset=1)["transitions"]], ["t"])
+        table, = s.ok("/tables")["tables"]
+        equal((table["transition"], table["rows"], table["nodes"]),
+              (True, 100, ["skai1", "skai2", "skai3"]))
+        equal([(r["share"], r["target_share"]) for r in table["replicas"]],
+              [(1, 1), (0, 1), (0, 1)])
+        wait_for(lambda: s.status("/query", {
+            "sql": "alter table t set (placement_finalized = true)"}) == 200,
+            60, "the move is finalized")
+        wait_for(lambda: [(t["transition"], t["placement_finalized"], t["missing"])
+                          for t in s.ok("/tables")["tables"]]
+                 == [(False, True, ["skai3"])], 60, "the missing replica is named")
+        check("node_down" in warnings(s))
+
+
+@claim
+def protected_pages_survive_the_loss_of_quorum():
+    with Server(3, "--tls", http_auth="on", connections_max="10") as s:
+        s.wait_voters(3)
+        s.query("create role ann login password 'a'; "
+                "create role old login password 'o' superuser valid until '2000-1-1';"
+                "create role grp password 'g' superuser; "
+                "create role mon login password 'm' in role pg_monitor")
+        for offset in (0, 1):
+            wait_for(lambda: s.status("/metrics", login=("mon", "m"), offset=offset)
+                     == 200, 30, "the role is known")
+        settings = {x["name"]: x["value"] for x in s.ok("/config")["settings"]}
+        equal(settings["tls.key_file"], "********")
+        equal(len(s.sql("select repeat('x', 3000000)")["rows"][0][0]), 3000000)
+        with s.raw(b"GET /healthz HTTP/1.0\r\n\r\n") as plain:
+            try:
+                check(b"HTTP" not in plain.recv(100))
+            except ConnectionResetError:
+                pass
+        s.nodes[1].kill()
+        s.nodes[2].kill()
+        check({"no_quorum", "node_down"} <= warnings(s))
+        held = [s.connect() for _ in range(10)]
+        s.fails(503, "53300", "/cluster")
+        for offset in (0, 1):
+            equal(s.status("/healthz", login=None, offset=offset), 200)
+            for path in ("/metrics", "/status"):
+                equal([s.status(path, login=login, offset=offset) for login in (
+                    None, ("mon", "x"), ("old", "o"), ("grp", "g"), ("ann", "a"),
+                    ("mon", "m"), ROOT)], [401, 401, 401, 401, 403, 200, 200])
+        for c in held:
+            c.close()
+
+
+main()

@@ -5,13 +5,13 @@
 #include <sys/resource.h>
 
 #include "base/log.h"
+#include "base/log_text.h"
 #include "base/metrics.h"
 #include "base/program.h"
 #include "base/tls.h"
 
 #define HANDSHAKES_MIN 128u
-/* Bytes of a name or a message in the log. */
-#define LOGGED_MAX 400u
+#define LOGGED_MAX 1000u
 
 struct loaded {
 	struct gw_rules rules;
@@ -26,27 +26,6 @@ struct gw_auth {
 	struct list occupants;
 	uint32_t n_occupants;
 };
-
-const char *
-gw_auth_loggable(struct arena *a, struct str text)
-{
-	struct buf b;
-
-	buf_init(&b, a);
-	for (size_t i = 0; i < text.len; i++) {
-		uint8_t c = (uint8_t)text.p[i];
-
-		if (b.len >= LOGGED_MAX && (c & 0xc0) != 0x80)
-			break;
-		if (c == '"' || c == '\\')
-			buf_u8(&b, '\\');
-		if (c < ' ' || c == 0x7f)
-			buf_printf(&b, "\\x%02x", c);
-		else
-			buf_u8(&b, c);
-	}
-	return buf_cstr(&b);
-}
 
 /* ---- rules ---- */
 
@@ -177,12 +156,14 @@ reload_ev(void *auth)
 {
 	struct arena *a = arena_new(NULL, "reload");
 	struct err *e = gw_auth_reload(auth, a);
+	struct buf why;
 
 	if (e) {
+		buf_init(&why, a);
+		log_put_text(&why, "why", str_c(e->message), LOGGED_MAX);
 		metric_inc(M_RELOADS_FAILED);
 		LOG(NULL, LOG_ERROR, "auth", "reload_failed",
-		    "why=\"%s\" hint=\"the previous rules stay in effect\"",
-		    gw_auth_loggable(a, str_c(e->message)));
+		    "hint=\"the previous rules stay in effect\"%s", buf_cstr(&why));
 	}
 	arena_free(a);
 }

@@ -27,8 +27,6 @@ struct gw_auth *gw_auth_new(struct arena *a);
 struct err *gw_auth_open(
     struct arena *a, const struct conf *c, struct gw_auth **out);
 const struct gw_auth_conf *gw_auth_conf(const struct gw_auth *auth);
-/* Escapes and shortens text, so that it can stand in quotes in a log line. */
-const char *gw_auth_loggable(struct arena *a, struct str text);
 
 /* ---- rules ---- */
 

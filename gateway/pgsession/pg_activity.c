@@ -1,6 +1,7 @@
 /* pg_stat_activity and the other views of sessions, signals, and the functions
  * about the session's own connection. */
 #include "cluster/roles.h"
+#include "cluster/level.h"
 #include "expr/scalar/system_types.h"
 #include "gateway/pgsession/caller.h"
 #include "gateway/session/activity.h"
@@ -136,9 +137,49 @@ fill_activity(struct gw_fill *f)
 	return NULL;
 }
 
-/* No connection is encrypted: `first` and `second` (or NULL) are false. */
 static struct err *
-fill_transport(struct gw_fill *f, const char *first, const char *second)
+set_tls(struct gw_fill *f, const struct cl_session_tls *x)
+{
+	struct val serial;
+
+	gw_set_str(f, "version", x->version);
+	gw_set_str(f, "cipher", x->cipher);
+	gw_set_int(f, "bits", x->bits);
+	if (!x->client_serial.len)
+		return NULL;
+	gw_set_str(f, "client_dn", x->client_dn);
+	TRY(ex_in(f->arena, &ex_env_default, EX_NUMERIC, -1, x->client_serial, &serial));
+	gw_set(f, "client_serial", serial);
+	gw_set_str(f, "issuer_dn", x->issuer_dn);
+	return NULL;
+}
+
+static struct err *
+fill_ssl(struct gw_fill *f)
+{
+	struct gw_sessions all;
+	struct map *by_pid;
+
+	TRY(gw_activity_list(f->session, f->arena, 0, 0, &all));
+	TRY(gw_activity_list_tls(f->session, f->arena, &by_pid));
+	for (uint32_t i = 0; i < all.n; i++) {
+		const uint32_t *pid = &all.items[i].pid;
+		const struct cl_session_tls *x = map_get(by_pid, str_of(pid, sizeof *pid));
+
+		/* A session that is missing has ended, unless its gateway is too old for TLS. */
+		if (!may_see(f, &all.items[i]) || (!x && cl_catalog_level(f->catalog) >= CL_LEVEL_ACCESS))
+			continue;
+		gw_set_int(f, "pid", *pid);
+		gw_set_bool(f, "ssl", x && x->version.len);
+		if (x && x->version.len)
+			TRY(set_tls(f, x));
+		TRY(gw_emit(f));
+	}
+	return NULL;
+}
+
+static struct err *
+fill_gssapi(struct gw_fill *f)
 {
 	struct gw_sessions all;
 
@@ -147,24 +188,11 @@ fill_transport(struct gw_fill *f, const char *first, const char *second)
 		if (!may_see(f, &all.items[i]))
 			continue;
 		gw_set_int(f, "pid", all.items[i].pid);
-		gw_set_bool(f, first, false);
-		if (second)
-			gw_set_bool(f, second, false);
+		gw_set_bool(f, "gss_authenticated", false);
+		gw_set_bool(f, "encrypted", false);
 		TRY(gw_emit(f));
 	}
 	return NULL;
-}
-
-static struct err *
-fill_ssl(struct gw_fill *f)
-{
-	return fill_transport(f, "ssl", NULL);
-}
-
-static struct err *
-fill_gssapi(struct gw_fill *f)
-{
-	return fill_transport(f, "gss_authenticated", "encrypted");
 }
 
 static struct err *

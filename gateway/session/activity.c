@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/metrics.h"
+#include "base/tls.h"
 #include "cluster/roles.h"
 #include "expr/datetime/datetime.h"
 #include "gateway/session/identity.h"
@@ -235,6 +236,46 @@ gw_activity_serve_list(
 	arena_free(a);
 }
 
+/* The version is empty if the session is not encrypted. */
+static struct cl_session_tls
+describe_tls(const struct gw_session *s)
+{
+	const struct tls_info *tls = stream_tls(s->stream);
+
+	if (!tls)
+		return (struct cl_session_tls){.pid = s->pid};
+	return (struct cl_session_tls){.pid = s->pid,
+	    .bits = (uint16_t)tls->bits,
+	    .version = clip(str_c(tls->version), CL_NAME_MAX),
+	    .cipher = clip(str_c(tls->cipher), CL_NAME_MAX),
+	    .client_dn = clip(str_c(tls->peer_dn), CL_NAME_MAX),
+	    .client_serial = clip(str_c(tls->peer_serial), CL_NAME_MAX),
+	    .issuer_dn = clip(str_c(tls->issuer_dn), CL_NAME_MAX)};
+}
+
+void
+gw_activity_serve_tls(struct gw_services *v, const struct cl_sessions_tls_get *m, struct buf *answer)
+{
+	struct arena *a = arena_new(v->w->world->arena, "sessions");
+	struct cl_sessions_tls page = {.items = NEW_N(a, struct cl_session_tls, PAGE_MAX)};
+
+	LIST_FOREACH(n, &v->sessions)
+	{
+		const struct gw_activity *t = LIST_ENTRY(n, struct gw_activity, link);
+
+		if (t->ordinal < m->after)
+			continue;
+		if (page.n_items == PAGE_MAX) {
+			page.next = t->ordinal;
+			break;
+		}
+		page.items[page.n_items++] = describe_tls(t->session);
+	}
+	if (page.n_items)
+		cl_msg_encode(answer, CL_MSG_SESSIONS_TLS, &page);
+	arena_free(a);
+}
+
 static void
 deliver_signal(struct gw_session *s, const struct cl_signal *m)
 {
@@ -335,6 +376,51 @@ gw_activity_list(struct gw_session *s, struct arena *a, uint32_t database,
 		TRY(add_pages(s, a, get, &sent->answers[i], out));
 	if (out->n)
 		qsort(out->items, out->n, sizeof *out->items, by_pid);
+	return NULL;
+}
+
+static struct err *
+add_tls_pages(struct gw_session *s, struct arena *a, const struct cl_relay_answer *answer, struct map *out)
+{
+	struct cl_sessions_tls_get get = {0};
+	struct gw_letter letter = {.to = answer->id, .kind = CL_MSG_SESSIONS_TLS_GET, .msg = &get};
+
+	for (;;) {
+		const struct cl_relay_sent *sent;
+		struct cl_sessions_tls *page;
+		void *msg;
+
+		if (!answer->omitted) {
+			TRY(cl_msg_decode(a, CL_MSG_SESSIONS_TLS, answer->body, &msg));
+			page = msg;
+			for (uint32_t i = 0; i < page->n_items; i++) {
+				struct cl_session_tls *x = &page->items[i];
+
+				map_put(out, str_of(&x->pid, sizeof x->pid), x);
+			}
+			if (page->next <= get.after)
+				return NULL;
+			get.after = page->next;
+		}
+		TRY(arena_check(a));
+		TRY(ask(s, a, &letter, &sent));
+		if (!sent->n_answers)
+			return NULL;
+		answer = &sent->answers[0];
+	}
+}
+
+struct err *
+gw_activity_list_tls(struct gw_session *s, struct arena *a, struct map **out)
+{
+	struct cl_sessions_tls_get get = {0};
+	struct gw_letter letter = {.kind = CL_MSG_SESSIONS_TLS_GET, .msg = &get};
+	const struct cl_relay_sent *sent;
+
+	*out = map_new(a);
+	TRY(ask(s, a, &letter, &sent));
+	for (uint32_t i = 0; i < sent->n_answers; i++)
+		TRY(add_tls_pages(s, a, &sent->answers[i], *out));
 	return NULL;
 }
 

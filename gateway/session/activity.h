@@ -55,6 +55,11 @@ struct gw_sessions {
  * feature level 3. */
 struct err *gw_activity_list(struct gw_session *s, struct arena *a,
     uint32_t database, uint32_t pid, struct gw_sessions *out);
+/* Lists the encryption of the sessions on all gateways, as a map from the bytes
+ * of a pid to its struct cl_session_tls. Below feature level 4, gateways of an
+ * older release may be missing. */
+struct map;
+struct err *gw_activity_list_tls(struct gw_session *s, struct arena *a, struct map **out);
 /* Checks the session's right to cancel or terminate `target` (42501). */
 struct err *gw_activity_may_signal(struct gw_session *s, struct arena *a,
     const struct cl_session_info *target, enum gw_signal action);
@@ -75,6 +80,7 @@ void gw_activity_evict(
 /* Handlers of the relay's letters. */
 void gw_activity_serve_list(
     struct gw_services *v, const struct cl_sessions_get *m, struct buf *answer);
+void gw_activity_serve_tls(struct gw_services *v, const struct cl_sessions_tls_get *m, struct buf *answer);
 void gw_activity_serve_signal(struct gw_services *v, const struct cl_signal *m);
 
 #endif

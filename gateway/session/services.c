@@ -20,6 +20,8 @@ letter_ev(void *arg, uint16_t kind, const void *msg, struct buf *answer)
 		gw_statement_stats_serve(v->statements, msg, answer);
 	else if (kind == CL_MSG_STATEMENTS_RESET)
 		gw_statement_stats_serve_reset(v->statements, msg);
+	else if (kind == CL_MSG_SESSIONS_TLS_GET)
+		gw_activity_serve_tls(v, msg, answer);
 	else if (kind == CL_MSG_SIGNAL)
 		gw_activity_serve_signal(v, msg);
 }

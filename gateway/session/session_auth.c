@@ -1,6 +1,7 @@
 /* From the first packet of a connection to its first ReadyForQuery. */
 #include "base/cidr.h"
 #include "base/log.h"
+#include "base/log_text.h"
 #include "base/metrics.h"
 #include "base/tls.h"
 #include "gateway/session/activity.h"
@@ -16,6 +17,8 @@
 #define REQUESTS_MAX 4
 /* The most that gw_proxy_accept consumes. */
 #define PROXY_BYTES 4096u
+/* Bytes of a name or a message in the log. */
+#define LOGGED_MAX 400u
 
 static void
 leave(void *arg)
@@ -318,41 +321,54 @@ open_session(struct gw_session *s, const struct wire_startup *p)
 
 /* ---- the log ---- */
 
-static const char *
-describe_client(const struct gw_session *s)
+static struct buf
+client_fields(const struct gw_session *s)
 {
 	const struct gw_login *l = s->login;
-	const char *text = arena_printf(l->arena,
-	    "client=\"%s\" user=\"%s\" database=\"%s\" protocol=%s tls=%s",
-	    gw_auth_loggable(l->arena, str_c(stream_peer(s->stream))),
-	    gw_auth_loggable(l->arena, l->user),
-	    gw_auth_loggable(l->arena, s->database_name),
-	    l->http ? "http" : "sql", l->encrypted ? "on" : "off");
+	struct buf b;
 
-	return l->rule.line ? arena_printf(l->arena, "%s hba_line=%u", text,
-				  l->rule.line)
-			    : text;
+	buf_init(&b, l->arena);
+	log_put_text(&b, "client", str_c(stream_peer(s->stream)), LOGGED_MAX);
+	log_put_text(&b, "user", l->user, LOGGED_MAX);
+	log_put_text(&b, "database", s->database_name, LOGGED_MAX);
+	buf_printf(&b, " protocol=%s tls=%s", l->http ? "http" : "sql", l->encrypted ? "on" : "off");
+	if (l->rule.line)
+		buf_printf(&b, " hba_line=%u", l->rule.line);
+	return b;
+}
+
+static void
+log_success(const struct gw_session *s)
+{
+	struct buf b = client_fields(s);
+
+	buf_printf(&b, " method=%s pid=%u", gw_hba_method_name(s->login->rule.method), s->pid);
+	log_always(s->world, "auth", "login", &b);
+}
+
+static void
+log_failure(const struct gw_session *s, const struct err *e)
+{
+	const struct gw_login *l = s->login;
+	struct buf b = client_fields(s);
+	const char *why = l->reason ? arena_printf(l->arena, "%s: %s", e->message, l->reason) : e->message;
+
+	log_put_text(&b, "reason", str_c(why), LOGGED_MAX);
+	LOG(s->world, LOG_WARN, "auth", "login_failed", "sqlstate=%s%s", e->sqlstate, buf_cstr(&b));
 }
 
 static void
 refuse(struct gw_session *s, struct err *e)
 {
-	struct gw_login *l = s->login;
-	const char *why = e->message;
-
 	/* Clients disconnect to ask for a password, and so do health checks. */
-	if (s->broken && !l->reason)
+	if (s->broken && !s->login->reason)
 		return;
-	if (l->reason)
-		why = arena_printf(l->arena, "%s: %s", why, l->reason);
 	if (str_has_prefix(str_c(e->sqlstate), STR("28")))
 		metric_inc(M_GW_LOGINS_FAILED);
 	if (err_is(e, ERRCODE_TOO_MANY_CONNECTIONS))
 		metric_inc(M_GW_CONNECTIONS_REFUSED);
 	if (!err_is(e, ERRCODE_CANNOT_CONNECT_NOW))
-		LOG(s->world, LOG_WARN, "auth", "login_failed",
-		    "%s sqlstate=%s reason=\"%s\"", describe_client(s),
-		    e->sqlstate, gw_auth_loggable(l->arena, str_c(why)));
+		log_failure(s, e);
 	e->severity = ERR_FATAL;
 	gw_session_error(s, e);
 	gw_session_flush(s);
@@ -377,9 +393,7 @@ gw_session_startup(struct gw_session *s)
 	if (e)
 		refuse(s, e);
 	else if (gw_auth_conf(l->auth)->log_connections)
-		LOG(s->world, LOG_INFO, "auth", "login", "%s method=%s pid=%u",
-		    describe_client(s), gw_hba_method_name(l->rule.method),
-		    s->pid);
+		log_success(s);
 	arena_free(l->arena);
 	l->arena = NULL;
 	return !e && !s->broken;

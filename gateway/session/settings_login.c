@@ -2,6 +2,7 @@
 #include "gateway/session/settings_login.h"
 
 #include "base/conf.h"
+#include "base/tls.h"
 #include "cluster/options.h"
 #include "gateway/auth/auth.h"
 #include "gateway/ddl/ddl_settings.h"
@@ -12,20 +13,31 @@
 #include "gateway/session/timing.h"
 
 static void
+preset_authentication(struct gw_session *s, struct arena *a)
+{
+	const struct gw_auth_conf *c = gw_auth_conf(s->w->auth);
+	uint32_t seconds = (uint32_t)((c->timeout_us + 999999) / 1000000);
+
+	gw_setting_preset(s->settings, "max_connections", arena_printf(a, "%u", c->connections_max));
+	gw_setting_preset(s->settings, "superuser_reserved_connections", arena_printf(a, "%u", c->reserved));
+	gw_setting_preset(s->settings, "authentication_timeout", seconds % 60 ? arena_printf(a, "%us", seconds) : arena_printf(a, "%umin", seconds / 60));
+	gw_setting_preset(s->settings, "hba_file", c->hba_file);
+	gw_setting_preset(s->settings, "ident_file", c->ident_file);
+	gw_setting_preset(s->settings, "log_connections", c->log_connections ? "on" : "off");
+	gw_setting_preset(s->settings, "ssl", tls_process()->clients ? "on" : "off");
+}
+
+static void
 apply_presets(struct gw_session *s, struct arena *a)
 {
 	const struct gw_worker *w = s->w;
 	const char *port = strrchr(stream_own_addr(s->stream), ':');
-	const struct gw_auth_conf *auth = gw_auth_conf(w->auth);
 	int64_t number;
 
 	if (w->settings)
 		gw_setting_preset(s->settings, "listen_addresses",
 		    conf_text(w->settings, "listen"));
-	gw_setting_preset(s->settings, "max_connections",
-	    arena_printf(a, "%u", auth->connections_max));
-	gw_setting_preset(s->settings, "superuser_reserved_connections",
-	    arena_printf(a, "%u", auth->reserved));
+	preset_authentication(s, a);
 	if (port && str_i64(str_c(port + 1), &number))
 		gw_setting_preset(s->settings, "port", port + 1);
 }

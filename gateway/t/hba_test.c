@@ -1,0 +1,208 @@
+/* The rule file and the user name map: syntax, errors and matching. */
+#include "gateway/auth/hba.h"
+
+#include "gateway/auth/ident.h"
+#include "regress/lib/cu.h"
+
+#define COUNT(array) (sizeof(array) / sizeof *(array))
+
+static const char *main_text;
+
+static struct err *
+read_file(struct arena *a, const char *path, struct str *text)
+{
+	static const char *const files[][2] = {
+	    {"/etc/names", "ann, bob # two\n@sub/more\n"},
+	    {"/etc/sub/more", "\"all\" +staff\n"}, {"/etc/empty", "# none\n"},
+	    {"/etc/loop", "@loop"}};
+
+	*text = strcmp(path, "/etc/hba") == 0 ? str_c(main_text) : STR_NONE;
+	for (size_t i = 0; i < COUNT(files); i++)
+		if (strcmp(path, files[i][0]) == 0)
+			*text = str_c(files[i][1]);
+	return text->p ? NULL : ERR(a, ERRCODE_CONFIG_FILE_ERROR, "no %s", path);
+}
+
+static struct gw_lines
+lines_of(struct arena *a, const char *text)
+{
+	struct gw_lines lines;
+
+	main_text = text;
+	MUST(!gw_lines_read(a, read_file, "/etc/hba", &lines));
+	return lines;
+}
+
+/* Only sue is a member of staff. */
+static bool
+in_role(void *user, struct str role)
+{
+	const struct str *name = user;
+
+	return str_eq(role, *name) ||
+	       (str_eq(role, STR("staff")) && str_eq(*name, STR("sue")));
+}
+
+static const struct {
+	const char *rules, *from, *database, *user;
+	bool tls;
+	uint32_t line; /* of the rule that matches */
+} matches[] = {
+    {"host all all all trust\nlocal all all trust", NULL, "d", "u", 0, 2},
+    {"local all all trust\nhost all all all trust", "::1", "d", "u", 0, 2},
+    {"hostssl all all all trust\nhostnossl all all all trust", "::1", "d", "u", 0, 2},
+    {"hostnossl all all all trust\nhostssl all all all trust", "::1", "d", "u", 1, 2},
+    {"hostgssenc all all all trust\nhostnogssenc all all all trust", "::1", "d", "u", 1, 2},
+    {"host all all 10.0.0.0/9 trust", "10.127.0.1", "d", "u", 0, 1},
+    {"host all all 10.0.0.0/9 trust", "10.128.0.1", "d", "u", 0, 0},
+    {"host all all 10.9.9.9 255.128.0.0 trust", "10.127.0.1", "d", "u", 0, 1},
+    {"host all all 10.9.9.9 255.128.0.0 trust", "10.128.0.1", "d", "u", 0, 0},
+    {"host all all 10.0.0.0/8 trust", "::ffff:10.0.0.1", "d", "u", 0, 1},
+    {"host all all ::/0 trust\nhost all all 0.0.0.0/0 trust", "10.0.0.1", "d", "u", 0, 2},
+    {"host all all 0.0.0.0/0 trust\nhost all all fd00:: ff00:: trust", "fd12::1", "d", "u", 0, 2},
+    {"host all all localhost trust", "::1", "d", "u", 0, 1},
+    {"host all all localhost trust", "127.0.0.2", "d", "u", 0, 0},
+    {"host all all samehost trust\nhost all all samenet trust", "127.0.0.2", "d", "u", 0, 2},
+    {"host all all samehost trust", "127.0.0.1", "d", "u", 0, 1},
+    {"local sameuser all trust", NULL, "u", "u", 0, 1},
+    {"local sameuser all trust", NULL, "sameuser", "u", 0, 0},
+    {"local samerole all trust", NULL, "staff", "sue", 0, 1},
+    {"local samerole all trust", NULL, "staff", "u", 0, 0},
+    {"local replication all trust\nlocal \"replication\" all trust", NULL, "replication", "u", 0, 2},
+    {"local \"all\" all trust\nlocal all \"all\" trust", NULL, "d", "u", 0, 0},
+    {"local a,b, d x,\"u\" trust", NULL, "d", "u", 0, 1},
+    {"local \"a, #\"\"b\" all trust", NULL, "a, #\"b", "u", 0, 1},
+    {"local all \"+staff\" trust\nlocal all +staff trust", NULL, "d", "sue", 0, 2},
+    {"local all U trust", NULL, "d", "u", 0, 0},
+    {"local all @names trust", NULL, "d", "bob", 0, 1},
+    {"local all @names trust", NULL, "d", "sue", 0, 1},
+    {"local all @names trust", NULL, "d", "u", 0, 0},
+    {"local all @empty trust\nlocal all @empty,u trust", NULL, "d", "u", 0, 2},
+    {"\xef\xbb\xbf# c\r\n\r\nlocal\tall \\\r\n x trust\r\nlocal all u trust#c", NULL, "d", "u", 0, 5},
+    {"# continued \\\nlocal all all trust", NULL, "d", "u", 0, 0},
+};
+
+static void
+the_first_matching_rule_is_found(void)
+{
+	for (size_t i = 0; i < COUNT(matches); i++) {
+		struct arena *a = arena_new(NULL, "test");
+		struct gw_lines lines = lines_of(a, matches[i].rules);
+		struct gw_hba_client c = {.unix_socket = !matches[i].from,
+		    .encrypted = matches[i].tls,
+		    .database = str_c(matches[i].database),
+		    .user = str_c(matches[i].user),
+		    .in_role = in_role,
+		    .arg = &c.user};
+		const struct gw_hba_rule *r;
+		struct gw_hba hba;
+
+		MUST(c.unix_socket || cidr_parse(str_c(matches[i].from), &c.address));
+		gw_hba_parse(a, &lines, &hba);
+		r = gw_hba_match(&hba, &c);
+		CHECK_STR(arena_printf(a, "%zu: %u", i, r ? r->line : 0),
+		    arena_printf(a, "%zu: %u", i, matches[i].line));
+		arena_free(a);
+	}
+}
+
+static const char *const errors[][2] = {
+    {"hots all all all trust", "invalid connection type \"hots\""},
+    {"host,local all all trust", "multiple values specified for connection type"},
+    {"local", "end-of-line before database specification"},
+    {"local all", "end-of-line before role specification"},
+    {"host all all", "end-of-line before IP address specification"},
+    {"host all all 10.0.0.1", "end-of-line before netmask specification"},
+    {"host all all all", "end-of-line before authentication method"},
+    {"host all all 10.0.0.1 trust", "invalid IP mask \"trust\""},
+    {"host all all 10.0.0.1 255.0.255.0 trust", "invalid IP mask"},
+    {"host all all ::1 255.0.0.0 trust", "IP address and mask do not match"},
+    {"host all all 10.0.0.0/33 trust", "invalid CIDR mask in address"},
+    {"host all all 10.0.0.256/8 trust", "invalid IP address \"10.0.0.256\""},
+    {"host all all db.example trust", "host name \"db.example\" is not supported"},
+    {"host all all all TRUST", "invalid authentication method \"TRUST\""},
+    {"host all all all ldap", "invalid authentication method \"ldap\": not supported"},
+    {"host all all all peer", "peer authentication is only supported on local"},
+    {"host all all all cert", "cert authentication is only supported on hostssl"},
+    {"host all all all md5 clientcert=verify-ca", "clientcert can only be configured"},
+    {"hostssl all all all md5 clientcert=1", "invalid value for clientcert: \"1\""},
+    {"hostssl all all all cert clientcert=verify-ca", "clientcert can only be set to"},
+    {"hostssl all all all cert clientname=cn", "invalid value for clientname"},
+    {"local all all md5 map=m", "authentication option \"map\" is only valid"},
+    {"local all all md5 x=1", "unrecognized authentication option name: \"x\""},
+    {"local all all md5 x", "authentication option not in name=value format: x"},
+    {"local all \"x trust", "unterminated quoted string"},
+    {"local all \xff trust", "the line is not valid UTF-8"},
+    {"local all @missing trust", "no /etc/missing"},
+    {"local all @loop trust", "/etc/loop:1: /etc/loop:1: "},
+};
+
+static void
+a_bad_line_has_its_own_error(void)
+{
+	for (size_t i = 0; i < COUNT(errors); i++) {
+		struct arena *a = arena_new(NULL, "test");
+		struct gw_lines lines = lines_of(
+		    a, arena_printf(a, "\n%s\nlocal all all trust", errors[i][0]));
+		struct gw_hba hba;
+
+		gw_hba_parse(a, &lines, &hba);
+		MUST(hba.n == 2 && hba.rules[0].error && !hba.rules[1].error);
+		CHECK(hba.rules[0].line == 2);
+		CHECK_STR(arena_printf(a, "%.*s", (int)strlen(errors[i][1]),
+			      hba.rules[0].error),
+		    errors[i][1]);
+		arena_free(a);
+	}
+}
+
+static void
+trust_of_loopback_is_noticed(void)
+{
+	struct arena *a = arena_new(NULL, "test");
+	struct gw_lines lines = lines_of(a, "host all all all trust\n"
+					    "host d u 127.0.0.9/32 trust\n"
+					    "hostssl all all ::/0 trust\n"
+					    "host all all 0.0.0.0/0 trust\n"
+					    "host all all 10.0.0.0/8 trust\n"
+					    "host all all ::1/128 md5\n"
+					    "local all all trust\n");
+	struct gw_hba hba;
+
+	gw_hba_parse(a, &lines, &hba);
+	MUST(hba.n == 7);
+	for (uint32_t i = 0; i < hba.n; i++)
+		CHECK(gw_hba_trusts_loopback(&hba.rules[i]) == (i < 4));
+	arena_free(a);
+}
+
+static void
+maps_translate_names(void)
+{
+	struct arena *a = arena_new(NULL, "test");
+	struct gw_lines lines =
+	    lines_of(a, "m root postgres\nm /^(\\w+)@x$ app_\\1\nn ann bob");
+	struct gw_ident m;
+
+	gw_ident_parse(a, &lines, &m);
+	CHECK(gw_ident_allows(&m, a, STR("m"), STR("root"), STR("postgres")));
+	CHECK(gw_ident_allows(&m, a, STR("m"), STR("ann@x"), STR("app_ann")));
+	CHECK(!gw_ident_allows(&m, a, STR("m"), STR("ann@x"), STR("app_bob")));
+	CHECK(!gw_ident_allows(&m, a, STR("m"), STR("ann@xy"), STR("app_ann")));
+	CHECK(!gw_ident_allows(&m, a, STR("m"), STR("ann"), STR("bob")));
+	CHECK(!gw_ident_allows(&m, a, STR("m"), STR("ann"), STR("ann")));
+	CHECK(gw_ident_allows(&m, a, STR(""), STR("ann"), STR("ann")));
+	CHECK(!gw_ident_allows(&m, a, STR(""), STR("root"), STR("postgres")));
+	lines = lines_of(a, "m root\nm a b c\nm a,b c\nm /( x\nm /a \\1");
+	gw_ident_parse(a, &lines, &m);
+	MUST(m.n == 5);
+	for (uint32_t i = 0; i < m.n; i++)
+		CHECK(m.entries[i].error != NULL);
+	arena_free(a);
+}
+
+CU_MAIN("gateway/hba",
+    {"the_first_matching_rule_is_found", the_first_matching_rule_is_found},
+    {"a_bad_line_has_its_own_error", a_bad_line_has_its_own_error},
+    {"trust_of_loopback_is_noticed", trust_of_loopback_is_noticed},
+    {"maps_translate_names", maps_translate_names})

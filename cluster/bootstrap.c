@@ -45,7 +45,7 @@ create_placements(struct cl_ddl *d)
 }
 
 static void
-create_role(struct cl_ddl *d, uint32_t id, struct str name)
+create_role(struct cl_ddl *d, uint32_t id, struct str name, struct str verifier)
 {
 	struct cl_object o = {.kind = CL_ROLE, .id = id};
 
@@ -54,7 +54,8 @@ create_role(struct cl_ddl *d, uint32_t id, struct str name)
 	    .superuser = true,
 	    .login = true,
 	    .createdb = true,
-	    .createrole = true};
+	    .createrole = true,
+	    .verifier = verifier};
 	cl_ddl_create(d, &o);
 }
 
@@ -82,13 +83,13 @@ cl_catalog_bootstrap(
 
 	create_cluster(d, how);
 	create_placements(d);
-	create_role(d, CL_ROLE_POSTGRES, STR("postgres"));
+	create_role(d, CL_ROLE_POSTGRES, STR("postgres"), how->verifier);
 	create_database(d,
 	    &(struct cl_database){
 		CL_DB_POSTGRES, CL_ROLE_POSTGRES, .name = STR("postgres")},
 	    CL_SCHEMA_PUBLIC);
 	if (how->user.len && !str_eq(how->user, STR("postgres"))) {
-		create_role(d, next, how->user);
+		create_role(d, next, how->user, how->verifier);
 		create_database(d,
 		    &(struct cl_database){next + 1, next, .name = how->user},
 		    next + 2);

@@ -92,6 +92,7 @@ struct cl_bootstrap {
 	uint32_t level;       /* the cluster's, and that of member 1 */
 	struct str alias, addr, zone;
 	struct str user; /* empty, or a superuser with a database of its name */
+	struct str verifier; /* of the superusers' password, or empty */
 };
 /* Counter, cluster, member 1, the catalog's placement (on member 1) and the
  * default one (slots not handed out), role postgres, database postgres with

@@ -3,9 +3,14 @@
  * thread has the gateway's listeners, signals and HTTP; the node has a thread
  * of its own, as has each worker.  A stop drains the gateway, then the node.
  * Exit status also ENGINE_WT_EXIT, when the engine failed. */
+#include <unistd.h>
+
+#include "base/log.h"
 #include "base/program.h"
 #include "base/tls.h"
 #include "base/world_real.h"
+#include "cluster/secrets.h"
+#include "gateway/auth/auth.h"
 #include "gateway/server.h"
 #include "gateway/session/timing.h"
 #include "storage/engine/datadir.h"
@@ -23,6 +28,7 @@ static const struct conf_item items[] = {
     {"bootstrap_user", CONF_TEXT, "", 0, 0, "NAME",
 	"Superuser and database made, beside postgres, in a cluster being "
 	"formed."},
+    CL_BOOTSTRAP_PASSWORD_ITEMS,
     GW_SERVER_ITEMS,
     GW_TIMING_ITEMS,
     TLS_CONF_ITEMS,
@@ -151,11 +157,32 @@ start_node(struct skaidb *s, struct arena *a, const struct st_conf *sc)
 }
 
 static struct err *
+bootstrap_password(
+    struct world *w, struct arena *a, const struct conf *c, struct st_conf *sc)
+{
+	bool creating =
+	    access(arena_printf(a, "%s/VERSION", sc->dir), F_OK) != 0;
+
+	TRY(cl_bootstrap_verifier(w, a, c, creating, &sc->bootstrap_verifier));
+	if (creating && !sc->bootstrap_verifier.len &&
+	    !conf_bool(c, "trust_local") && !*conf_text(c, "hba_file"))
+		LOG(w, LOG_WARN, "auth", "no_password",
+		    "message=\"%s\" hint=\"%s\"",
+		    "no client can log in: trust_local is off, and the new "
+		    "cluster has no password",
+		    "Restart with --trust-local=on and set one with ALTER "
+		    "ROLE, or create the cluster with "
+		    "--bootstrap-password-file.");
+	return NULL;
+}
+
+static struct err *
 start(struct program *p, struct arena *a, const struct conf *c)
 {
 	struct skaidb *s = (void *)p;
 	const char *dir = conf_text(c, "dir");
 	const char *socket = arena_printf(a, "unix:%s/node.sock", dir);
+	const char *key_file = arena_printf(a, "%s/cluster.key", dir);
 	struct gw_server_conf gc;
 	struct st_conf sc;
 	uint8_t random[32];
@@ -163,10 +190,12 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	p->world = world_real_new("skaidb", NULL);
 	node_conf(c, a, socket, &sc);
 	world_random(p->world, random, sizeof random);
-	TRY(st_datadir_make(a, dir));
-	TRY(st_keyfile_load(
-	    a, arena_printf(a, "%s/cluster.key", dir), true, random, &sc.key));
 	gw_server_conf_read(c, &gc);
+	/* A bad file is found before a cluster is created. */
+	TRY(bootstrap_password(p->world, a, c, &sc));
+	cl_key_file_check(p->world, key_file);
+	TRY(st_datadir_make(a, dir));
+	TRY(st_keyfile_load(a, key_file, true, random, &sc.key));
 	gc.with_node = true;
 	gc.worker.seeds = socket;
 	gc.worker.peer.key = sc.key;

@@ -42,8 +42,9 @@ struct st_conf {
 	const char *witness_databases; /* only these, by comma; "" = all */
 	uint32_t slots;                /* of a cluster being formed */
 	uint32_t replication;
-	const char *bootstrap_user; /* also a role and database of a cluster
-				     * being formed; "" = none */
+	const char *bootstrap_user;    /* also a role and database of a cluster
+					* being formed; "" = none */
+	struct str bootstrap_verifier; /* cluster/secrets.h */
 
 	uint64_t cache_bytes;
 	uint64_t log_file_bytes;

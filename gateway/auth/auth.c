@@ -11,7 +11,7 @@
 #include "base/tls.h"
 
 #define HANDSHAKES_MIN 128u
-#define LOGGED_MAX 1000u
+#define LOGGED_MAX     1000u
 
 struct loaded {
 	struct gw_rules rules;
@@ -163,7 +163,8 @@ reload_ev(void *auth)
 		log_put_text(&why, "why", str_c(e->message), LOGGED_MAX);
 		metric_inc(M_RELOADS_FAILED);
 		LOG(NULL, LOG_ERROR, "auth", "reload_failed",
-		    "hint=\"the previous rules stay in effect\"%s", buf_cstr(&why));
+		    "hint=\"the previous rules stay in effect\"%s",
+		    buf_cstr(&why));
 	}
 	arena_free(a);
 }

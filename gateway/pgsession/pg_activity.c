@@ -1,7 +1,6 @@
 /* pg_stat_activity and the other views of sessions, signals, and the functions
  * about the session's own connection. */
 #include "cluster/roles.h"
-#include "cluster/level.h"
 #include "expr/scalar/system_types.h"
 #include "gateway/pgsession/caller.h"
 #include "gateway/session/activity.h"
@@ -148,7 +147,8 @@ set_tls(struct gw_fill *f, const struct cl_session_tls *x)
 	if (!x->client_serial.len)
 		return NULL;
 	gw_set_str(f, "client_dn", x->client_dn);
-	TRY(ex_in(f->arena, &ex_env_default, EX_NUMERIC, -1, x->client_serial, &serial));
+	TRY(ex_in(f->arena, &ex_env_default, EX_NUMERIC, -1, x->client_serial,
+	    &serial));
 	gw_set(f, "client_serial", serial);
 	gw_set_str(f, "issuer_dn", x->issuer_dn);
 	return NULL;
@@ -164,10 +164,14 @@ fill_ssl(struct gw_fill *f)
 	TRY(gw_activity_list_tls(f->session, f->arena, &by_pid));
 	for (uint32_t i = 0; i < all.n; i++) {
 		const uint32_t *pid = &all.items[i].pid;
-		const struct cl_session_tls *x = map_get(by_pid, str_of(pid, sizeof *pid));
+		const struct cl_session_tls *x =
+		    map_get(by_pid, str_of(pid, sizeof *pid));
 
-		/* A session that is missing has ended, unless its gateway is too old for TLS. */
-		if (!may_see(f, &all.items[i]) || (!x && cl_catalog_level(f->catalog) >= CL_LEVEL_ACCESS))
+		/* A session that is missing has ended, unless its gateway is
+		 * too old for TLS. */
+		if (!may_see(f, &all.items[i]) ||
+		    (!x && cl_catalog_cluster(f->catalog)->level >=
+			       CL_LEVEL_ACCESS))
 			continue;
 		gw_set_int(f, "pid", *pid);
 		gw_set_bool(f, "ssl", x && x->version.len);

@@ -254,14 +254,17 @@ describe_tls(const struct gw_session *s)
 }
 
 void
-gw_activity_serve_tls(struct gw_services *v, const struct cl_sessions_tls_get *m, struct buf *answer)
+gw_activity_serve_tls(struct gw_services *v,
+    const struct cl_sessions_tls_get *m, struct buf *answer)
 {
 	struct arena *a = arena_new(v->w->world->arena, "sessions");
-	struct cl_sessions_tls page = {.items = NEW_N(a, struct cl_session_tls, PAGE_MAX)};
+	struct cl_sessions_tls page = {
+	    .items = NEW_N(a, struct cl_session_tls, PAGE_MAX)};
 
 	LIST_FOREACH(n, &v->sessions)
 	{
-		const struct gw_activity *t = LIST_ENTRY(n, struct gw_activity, link);
+		const struct gw_activity *t =
+		    LIST_ENTRY(n, struct gw_activity, link);
 
 		if (t->ordinal < m->after)
 			continue;
@@ -380,10 +383,12 @@ gw_activity_list(struct gw_session *s, struct arena *a, uint32_t database,
 }
 
 static struct err *
-add_tls_pages(struct gw_session *s, struct arena *a, const struct cl_relay_answer *answer, struct map *out)
+add_tls_pages(struct gw_session *s, struct arena *a,
+    const struct cl_relay_answer *answer, struct map *out)
 {
 	struct cl_sessions_tls_get get = {0};
-	struct gw_letter letter = {.to = answer->id, .kind = CL_MSG_SESSIONS_TLS_GET, .msg = &get};
+	struct gw_letter letter = {
+	    .to = answer->id, .kind = CL_MSG_SESSIONS_TLS_GET, .msg = &get};
 
 	for (;;) {
 		const struct cl_relay_sent *sent;
@@ -391,7 +396,8 @@ add_tls_pages(struct gw_session *s, struct arena *a, const struct cl_relay_answe
 		void *msg;
 
 		if (!answer->omitted) {
-			TRY(cl_msg_decode(a, CL_MSG_SESSIONS_TLS, answer->body, &msg));
+			TRY(cl_msg_decode(
+			    a, CL_MSG_SESSIONS_TLS, answer->body, &msg));
 			page = msg;
 			for (uint32_t i = 0; i < page->n_items; i++) {
 				struct cl_session_tls *x = &page->items[i];
@@ -414,7 +420,8 @@ struct err *
 gw_activity_list_tls(struct gw_session *s, struct arena *a, struct map **out)
 {
 	struct cl_sessions_tls_get get = {0};
-	struct gw_letter letter = {.kind = CL_MSG_SESSIONS_TLS_GET, .msg = &get};
+	struct gw_letter letter = {
+	    .kind = CL_MSG_SESSIONS_TLS_GET, .msg = &get};
 	const struct cl_relay_sent *sent;
 
 	*out = map_new(a);

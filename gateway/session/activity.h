@@ -59,7 +59,8 @@ struct err *gw_activity_list(struct gw_session *s, struct arena *a,
  * of a pid to its struct cl_session_tls. Below feature level 4, gateways of an
  * older release may be missing. */
 struct map;
-struct err *gw_activity_list_tls(struct gw_session *s, struct arena *a, struct map **out);
+struct err *gw_activity_list_tls(
+    struct gw_session *s, struct arena *a, struct map **out);
 /* Checks the session's right to cancel or terminate `target` (42501). */
 struct err *gw_activity_may_signal(struct gw_session *s, struct arena *a,
     const struct cl_session_info *target, enum gw_signal action);
@@ -80,7 +81,8 @@ void gw_activity_evict(
 /* Handlers of the relay's letters. */
 void gw_activity_serve_list(
     struct gw_services *v, const struct cl_sessions_get *m, struct buf *answer);
-void gw_activity_serve_tls(struct gw_services *v, const struct cl_sessions_tls_get *m, struct buf *answer);
+void gw_activity_serve_tls(struct gw_services *v,
+    const struct cl_sessions_tls_get *m, struct buf *answer);
 void gw_activity_serve_signal(struct gw_services *v, const struct cl_signal *m);
 
 #endif

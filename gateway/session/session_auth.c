@@ -331,7 +331,8 @@ client_fields(const struct gw_session *s)
 	log_put_text(&b, "client", str_c(stream_peer(s->stream)), LOGGED_MAX);
 	log_put_text(&b, "user", l->user, LOGGED_MAX);
 	log_put_text(&b, "database", s->database_name, LOGGED_MAX);
-	buf_printf(&b, " protocol=%s tls=%s", l->http ? "http" : "sql", l->encrypted ? "on" : "off");
+	buf_printf(&b, " protocol=%s tls=%s", l->http ? "http" : "sql",
+	    l->encrypted ? "on" : "off");
 	if (l->rule.line)
 		buf_printf(&b, " hba_line=%u", l->rule.line);
 	return b;
@@ -342,7 +343,8 @@ log_success(const struct gw_session *s)
 {
 	struct buf b = client_fields(s);
 
-	buf_printf(&b, " method=%s pid=%u", gw_hba_method_name(s->login->rule.method), s->pid);
+	buf_printf(&b, " method=%s pid=%u",
+	    gw_hba_method_name(s->login->rule.method), s->pid);
 	log_always(s->world, "auth", "login", &b);
 }
 
@@ -351,10 +353,13 @@ log_failure(const struct gw_session *s, const struct err *e)
 {
 	const struct gw_login *l = s->login;
 	struct buf b = client_fields(s);
-	const char *why = l->reason ? arena_printf(l->arena, "%s: %s", e->message, l->reason) : e->message;
+	const char *why =
+	    l->reason ? arena_printf(l->arena, "%s: %s", e->message, l->reason)
+		      : e->message;
 
 	log_put_text(&b, "reason", str_c(why), LOGGED_MAX);
-	LOG(s->world, LOG_WARN, "auth", "login_failed", "sqlstate=%s%s", e->sqlstate, buf_cstr(&b));
+	LOG(s->world, LOG_WARN, "auth", "login_failed", "sqlstate=%s%s",
+	    e->sqlstate, buf_cstr(&b));
 }
 
 static void

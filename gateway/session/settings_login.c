@@ -18,13 +18,19 @@ preset_authentication(struct gw_session *s, struct arena *a)
 	const struct gw_auth_conf *c = gw_auth_conf(s->w->auth);
 	uint32_t seconds = (uint32_t)((c->timeout_us + 999999) / 1000000);
 
-	gw_setting_preset(s->settings, "max_connections", arena_printf(a, "%u", c->connections_max));
-	gw_setting_preset(s->settings, "superuser_reserved_connections", arena_printf(a, "%u", c->reserved));
-	gw_setting_preset(s->settings, "authentication_timeout", seconds % 60 ? arena_printf(a, "%us", seconds) : arena_printf(a, "%umin", seconds / 60));
+	gw_setting_preset(s->settings, "max_connections",
+	    arena_printf(a, "%u", c->connections_max));
+	gw_setting_preset(s->settings, "superuser_reserved_connections",
+	    arena_printf(a, "%u", c->reserved));
+	gw_setting_preset(s->settings, "authentication_timeout",
+	    seconds % 60 ? arena_printf(a, "%us", seconds)
+			 : arena_printf(a, "%umin", seconds / 60));
 	gw_setting_preset(s->settings, "hba_file", c->hba_file);
 	gw_setting_preset(s->settings, "ident_file", c->ident_file);
-	gw_setting_preset(s->settings, "log_connections", c->log_connections ? "on" : "off");
-	gw_setting_preset(s->settings, "ssl", tls_process()->clients ? "on" : "off");
+	gw_setting_preset(
+	    s->settings, "log_connections", c->log_connections ? "on" : "off");
+	gw_setting_preset(
+	    s->settings, "ssl", tls_process()->clients ? "on" : "off");
 }
 
 static void

@@ -376,8 +376,10 @@ const struct setting gw_setting_table[] = {
     UNUSED(INT, "gin_fuzzy_search_limit", "0", 0, INT32_MAX),
     UNUSED(KB, "gin_pending_list_limit", "4MB", 64, INT32_MAX),
     UNUSED(REAL, "hash_mem_multiplier", "2", 1, 1000),
-    SHOWN(TEXT, "hba_file", "", "Shows this gateway's file of client authentication rules."),
-    SHOWN(TEXT, "ident_file", "", "Shows this gateway's file of user name maps."),
+    SHOWN(TEXT, "hba_file", "",
+	"Shows this gateway's file of client authentication rules."),
+    SHOWN(
+	TEXT, "ident_file", "", "Shows this gateway's file of user name maps."),
     MS("idle_in_transaction_session_timeout", "0",
 	"Sets the maximum allowed idle time between queries, when in a "
 	"transaction."),
@@ -415,7 +417,8 @@ const struct setting gw_setting_table[] = {
     UNUSED_BOOL("lo_compat_privileges", "off"),
     MS("lock_timeout", "0",
 	"Sets the maximum allowed duration of any wait for a lock."),
-    SHOWN(BOOL, "log_connections", "off", "Shows whether this gateway logs successful logins."),
+    SHOWN(BOOL, "log_connections", "off",
+	"Shows whether this gateway logs successful logins."),
     UNUSED_BOOL("log_duration", "off"),
     UNUSED_ENUM("log_error_verbosity", "default", "terse,default,verbose"),
     UNUSED_BOOL("log_lock_waits", "off"),

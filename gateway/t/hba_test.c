@@ -20,7 +20,8 @@ read_file(struct arena *a, const char *path, struct str *text)
 	for (size_t i = 0; i < COUNT(files); i++)
 		if (strcmp(path, files[i][0]) == 0)
 			*text = str_c(files[i][1]);
-	return text->p ? NULL : ERR(a, ERRCODE_CONFIG_FILE_ERROR, "no %s", path);
+	return text->p ? NULL
+		       : ERR(a, ERRCODE_CONFIG_FILE_ERROR, "no %s", path);
 }
 
 static struct gw_lines
@@ -50,35 +51,44 @@ static const struct {
 } matches[] = {
     {"host all all all trust\nlocal all all trust", NULL, "d", "u", 0, 2},
     {"local all all trust\nhost all all all trust", "::1", "d", "u", 0, 2},
-    {"hostssl all all all trust\nhostnossl all all all trust", "::1", "d", "u", 0, 2},
-    {"hostnossl all all all trust\nhostssl all all all trust", "::1", "d", "u", 1, 2},
-    {"hostgssenc all all all trust\nhostnogssenc all all all trust", "::1", "d", "u", 1, 2},
+    {"hostssl all all all trust\nhostnossl all all all trust", "::1", "d", "u",
+	0, 2},
+    {"hostnossl all all all trust\nhostssl all all all trust", "::1", "d", "u",
+	1, 2},
+    {"hostgssenc all all all trust\nhostnogssenc all all all trust", "::1", "d",
+	"u", 1, 2},
     {"host all all 10.0.0.0/9 trust", "10.127.0.1", "d", "u", 0, 1},
     {"host all all 10.0.0.0/9 trust", "10.128.0.1", "d", "u", 0, 0},
     {"host all all 10.9.9.9 255.128.0.0 trust", "10.127.0.1", "d", "u", 0, 1},
     {"host all all 10.9.9.9 255.128.0.0 trust", "10.128.0.1", "d", "u", 0, 0},
     {"host all all 10.0.0.0/8 trust", "::ffff:10.0.0.1", "d", "u", 0, 1},
-    {"host all all ::/0 trust\nhost all all 0.0.0.0/0 trust", "10.0.0.1", "d", "u", 0, 2},
-    {"host all all 0.0.0.0/0 trust\nhost all all fd00:: ff00:: trust", "fd12::1", "d", "u", 0, 2},
+    {"host all all ::/0 trust\nhost all all 0.0.0.0/0 trust", "10.0.0.1", "d",
+	"u", 0, 2},
+    {"host all all 0.0.0.0/0 trust\nhost all all fd00:: ff00:: trust",
+	"fd12::1", "d", "u", 0, 2},
     {"host all all localhost trust", "::1", "d", "u", 0, 1},
     {"host all all localhost trust", "127.0.0.2", "d", "u", 0, 0},
-    {"host all all samehost trust\nhost all all samenet trust", "127.0.0.2", "d", "u", 0, 2},
+    {"host all all samehost trust\nhost all all samenet trust", "127.0.0.2",
+	"d", "u", 0, 2},
     {"host all all samehost trust", "127.0.0.1", "d", "u", 0, 1},
     {"local sameuser all trust", NULL, "u", "u", 0, 1},
     {"local sameuser all trust", NULL, "sameuser", "u", 0, 0},
     {"local samerole all trust", NULL, "staff", "sue", 0, 1},
     {"local samerole all trust", NULL, "staff", "u", 0, 0},
-    {"local replication all trust\nlocal \"replication\" all trust", NULL, "replication", "u", 0, 2},
+    {"local replication all trust\nlocal \"replication\" all trust", NULL,
+	"replication", "u", 0, 2},
     {"local \"all\" all trust\nlocal all \"all\" trust", NULL, "d", "u", 0, 0},
     {"local a,b, d x,\"u\" trust", NULL, "d", "u", 0, 1},
     {"local \"a, #\"\"b\" all trust", NULL, "a, #\"b", "u", 0, 1},
-    {"local all \"+staff\" trust\nlocal all +staff trust", NULL, "d", "sue", 0, 2},
+    {"local all \"+staff\" trust\nlocal all +staff trust", NULL, "d", "sue", 0,
+	2},
     {"local all U trust", NULL, "d", "u", 0, 0},
     {"local all @names trust", NULL, "d", "bob", 0, 1},
     {"local all @names trust", NULL, "d", "sue", 0, 1},
     {"local all @names trust", NULL, "d", "u", 0, 0},
     {"local all @empty trust\nlocal all @empty,u trust", NULL, "d", "u", 0, 2},
-    {"\xef\xbb\xbf# c\r\n\r\nlocal\tall \\\r\n x trust\r\nlocal all u trust#c", NULL, "d", "u", 0, 5},
+    {"\xef\xbb\xbf# c\r\n\r\nlocal\tall \\\r\n x trust\r\nlocal all u trust#c",
+	NULL, "d", "u", 0, 5},
     {"# continued \\\nlocal all all trust", NULL, "d", "u", 0, 0},
 };
 
@@ -97,7 +107,8 @@ the_first_matching_rule_is_found(void)
 		const struct gw_hba_rule *r;
 		struct gw_hba hba;
 
-		MUST(c.unix_socket || cidr_parse(str_c(matches[i].from), &c.address));
+		MUST(c.unix_socket ||
+		     cidr_parse(str_c(matches[i].from), &c.address));
 		gw_hba_parse(a, &lines, &hba);
 		r = gw_hba_match(&hba, &c);
 		CHECK_STR(arena_printf(a, "%zu: %u", i, r ? r->line : 0),
@@ -108,7 +119,8 @@ the_first_matching_rule_is_found(void)
 
 static const char *const errors[][2] = {
     {"hots all all all trust", "invalid connection type \"hots\""},
-    {"host,local all all trust", "multiple values specified for connection type"},
+    {"host,local all all trust",
+	"multiple values specified for connection type"},
     {"local", "end-of-line before database specification"},
     {"local all", "end-of-line before role specification"},
     {"host all all", "end-of-line before IP address specification"},
@@ -119,18 +131,25 @@ static const char *const errors[][2] = {
     {"host all all ::1 255.0.0.0 trust", "IP address and mask do not match"},
     {"host all all 10.0.0.0/33 trust", "invalid CIDR mask in address"},
     {"host all all 10.0.0.256/8 trust", "invalid IP address \"10.0.0.256\""},
-    {"host all all db.example trust", "host name \"db.example\" is not supported"},
+    {"host all all db.example trust",
+	"host name \"db.example\" is not supported"},
     {"host all all all TRUST", "invalid authentication method \"TRUST\""},
-    {"host all all all ldap", "invalid authentication method \"ldap\": not supported"},
+    {"host all all all ldap",
+	"invalid authentication method \"ldap\": not supported"},
     {"host all all all peer", "peer authentication is only supported on local"},
-    {"host all all all cert", "cert authentication is only supported on hostssl"},
-    {"host all all all md5 clientcert=verify-ca", "clientcert can only be configured"},
-    {"hostssl all all all md5 clientcert=1", "invalid value for clientcert: \"1\""},
-    {"hostssl all all all cert clientcert=verify-ca", "clientcert can only be set to"},
+    {"host all all all cert",
+	"cert authentication is only supported on hostssl"},
+    {"host all all all md5 clientcert=verify-ca",
+	"clientcert can only be configured"},
+    {"hostssl all all all md5 clientcert=1",
+	"invalid value for clientcert: \"1\""},
+    {"hostssl all all all cert clientcert=verify-ca",
+	"clientcert can only be set to"},
     {"hostssl all all all cert clientname=cn", "invalid value for clientname"},
     {"local all all md5 map=m", "authentication option \"map\" is only valid"},
     {"local all all md5 x=1", "unrecognized authentication option name: \"x\""},
-    {"local all all md5 x", "authentication option not in name=value format: x"},
+    {"local all all md5 x",
+	"authentication option not in name=value format: x"},
     {"local all \"x trust", "unterminated quoted string"},
     {"local all \xff trust", "the line is not valid UTF-8"},
     {"local all @missing trust", "no /etc/missing"},
@@ -142,8 +161,8 @@ a_bad_line_has_its_own_error(void)
 {
 	for (size_t i = 0; i < COUNT(errors); i++) {
 		struct arena *a = arena_new(NULL, "test");
-		struct gw_lines lines = lines_of(
-		    a, arena_printf(a, "\n%s\nlocal all all trust", errors[i][0]));
+		struct gw_lines lines = lines_of(a,
+		    arena_printf(a, "\n%s\nlocal all all trust", errors[i][0]));
 		struct gw_hba hba;
 
 		gw_hba_parse(a, &lines, &hba);

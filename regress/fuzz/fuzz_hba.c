@@ -59,8 +59,8 @@ try_lines(struct arena *a, const struct gw_lines *lines)
 		else
 			try_rule(&hba.rules[i]);
 		if (!one.entries->error)
-			(void)gw_ident_allows(
-			    &one, a, one.entries->map, STR("ann@x"), STR("ann"));
+			(void)gw_ident_allows(&one, a, one.entries->map,
+			    STR("ann@x"), STR("ann"));
 	}
 }
 

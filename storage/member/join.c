@@ -155,7 +155,8 @@ write_first_catalog(struct st_node *n, struct arena *a)
 	    .addr = st_own_addr(n),
 	    .zone = str_c(n->conf.zone),
 	    .level = n->conf.level,
-	    .user = str_c(n->conf.bootstrap_user)};
+	    .user = str_c(n->conf.bootstrap_user),
+	    .verifier = n->conf.bootstrap_verifier};
 	struct cl_propose m = {.placement = 0};
 	struct cl_proposed out;
 

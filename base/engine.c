@@ -42,10 +42,16 @@ engine_close(struct engine *e)
 	e->ops->close(e);
 }
 
+enum engine_room
+engine_room(const struct engine *e)
+{
+	return e->ops->room(e);
+}
+
 bool
 engine_writable(const struct engine *e)
 {
-	return e->ops->writable(e);
+	return engine_room(e) == ENGINE_ROOM_OK;
 }
 
 static void

@@ -27,6 +27,14 @@ enum engine_result {
 	ENGINE_FULL   /* refused: disk space below the guard */
 };
 
+/* How much disk space is left, from most to least. */
+enum engine_room {
+	ENGINE_ROOM_OK,
+	ENGINE_ROOM_LOW,   /* leaders refuse writes that add data */
+	ENGINE_ROOM_TIGHT, /* followers and background work stop adding, too */
+	ENGINE_ROOM_NONE   /* every writing job gets ENGINE_FULL */
+};
+
 enum engine_kind { ENGINE_READ, ENGINE_WRITE };
 
 struct engine_config {
@@ -38,6 +46,9 @@ struct engine_config {
 	bool inline_reads;     /* reads of ENGINE_LANE_ANY run on the loop */
 	bool inline_writes;    /* light jobs of an idle engine, too */
 	uint64_t disk_reserve; /* bytes kept free; 0 = computed */
+	/* How long a job is retried after conflicts before the process ends;
+	 * 0 = a minute. */
+	uint64_t conflict_us;
 };
 
 struct kv;     /* one engine transaction; valid inside a job */
@@ -64,6 +75,9 @@ bool kv_next(struct kv_cur *c, struct str *k, struct str *v);
 void kv_close(struct kv_cur *c);
 /* The job's changes are dropped; done gets ENGINE_ABORT. */
 void kv_abort(struct kv *kv);
+/* Tells the engine that this job deletes data, so that it is worth compacting a
+ * full disk afterwards. */
+void kv_freed(struct kv *kv);
 /* True once an engine conflict happened: leave soon, the job is run again. */
 bool kv_failed(const struct kv *kv);
 
@@ -92,7 +106,7 @@ struct engine_ops {
 	void (*flush)(struct engine *e, void (*done)(void *arg), void *arg);
 	/* Stops taking jobs, finishes those taken, closes cleanly. */
 	void (*close)(struct engine *e);
-	bool (*writable)(const struct engine *e);
+	enum engine_room (*room)(const struct engine *e);
 	uint64_t (*disk_bytes)(const struct engine *e);
 };
 
@@ -107,7 +121,8 @@ struct err *engine_open(struct world *w, struct arena *a,
 void engine_submit(struct engine *e, struct engine_job *job);
 void engine_flush(struct engine *e, void (*done)(void *arg), void *arg);
 void engine_close(struct engine *e);
-/* False below the disk-space guard. */
+enum engine_room engine_room(const struct engine *e);
+/* True with ENGINE_ROOM_OK. */
 bool engine_writable(const struct engine *e);
 
 /* In a fiber: submit and wait. Not cancellable (short by contract). */

@@ -63,7 +63,7 @@ const struct conf_item st_conf_items[] = {
 	"Memory for the engine's cache."},
     {"storage.log_file", CONF_BYTES, "8MB", 1 << 20, 1ll << 31, "SIZE",
 	"Size of one file of the engine's log."},
-    {"storage.checkpoint_log", CONF_BYTES, "32MB", 1 << 20, 1ll << 36, "SIZE",
+    {"storage.checkpoint_log", CONF_BYTES, "32MB", 1 << 20, 1ll << 31, "SIZE",
 	"Log written between two checkpoints; bounds recovery."},
     {"storage.disk_reserve", CONF_BYTES, "0", 0, 1ll << 50, "SIZE",
 	"Free disk space below which writes are refused; 0: the larger of 5 % "

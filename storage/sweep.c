@@ -15,8 +15,9 @@
 #include "storage/txn/rowlocks.h"
 #include "storage/txn/settle.h"
 
-#define SLICE_ROWS   1000u
-#define LEAD_WAIT_US 5000000u
+#define SLICE_ROWS         1000u
+#define LEAD_WAIT_US       5000000u
+#define FULL_TOMBSTONE_AGE CL_STAMP_OF_MS(2000)
 
 /* ---- tombstones ---- */
 
@@ -120,6 +121,10 @@ drop_tombstones(struct st_node *n, struct arena *a)
 	cl_stamp now = st_now(n);
 	struct str from = STR("T");
 
+	/* The tombstones of short rows are as large as the rows were. */
+	if (engine_room(n->engine) != ENGINE_ROOM_OK &&
+	    age > FULL_TOMBSTONE_AGE)
+		age = FULL_TOMBSTONE_AGE;
 	if (now <= age)
 		return;
 	while (n->state == ST_NODE_SERVING) {

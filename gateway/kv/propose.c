@@ -122,8 +122,12 @@ event_refused(struct run *r, struct gw_proposal *p, struct gw_event *ev)
 	ev->stale = proposal_stale(r, p);
 	p->why = gw_refusal_text(ev->reason);
 	p->sqlstate = NULL;
-	if (ev->reason == CL_REFUSE_FULL)
+	p->fail_hint = NULL;
+	if (ev->reason == CL_REFUSE_FULL) {
 		p->sqlstate = ERRCODE_DISK_FULL;
+		p->fail_hint = "Free space with DROP, TRUNCATE or DELETE, or "
+			       "enlarge the disk. Writes resume automatically.";
+	}
 	if (ev->reason == CL_REFUSE_MEMORY)
 		p->sqlstate = ERRCODE_OUT_OF_MEMORY;
 	if (ev->reason == CL_REFUSE_DROPPED)

@@ -1,14 +1,17 @@
 #!/usr/bin/python3
 """A node whose disk fills up: it refuses writes with 53100 before the engine
 could fail, goes on reading, loses nothing, and takes writes again when there
-is room; with three copies, nobody waits for it.  The disk is a small tmpfs, so this
-takes root."""
+is room; with three copies, nobody waits for it.  DROP, TRUNCATE and DELETE make
+that room.  The disk is a small tmpfs, so this takes root."""
 import os
 import subprocess
 import sys
 import tempfile
+import urllib.error
+import urllib.request
+from unittest import mock
 
-from lib import Cluster, Workload
+from lib import Cluster, Process, Workload, ask, free_ports, program
 from claims import check, claim, equal, main, wait_for
 
 import psycopg2
@@ -152,6 +155,165 @@ def a_full_disk_of_three_copies_loses_nothing():
         load.wait_all_writers()
         load.stop()
         load.verify_copies()
+
+
+# ---- freeing space ----
+
+SMALL = ("--storage-cache=16MB", "--storage-disk-reserve=80MB")
+FAMILY = """
+create table big (id serial primary key, u int unique, k int, t text);
+create index on big (k);
+create table child (id int primary key, big int references big on delete cascade);
+create table loose (id int primary key, big int references big on delete set null);
+insert into big (u, k, t) values (-1, 0, '');
+insert into child values (1, 1);
+insert into loose values (1, 1)"""
+MORE = ("insert into big (k, t) select 1, repeat(md5(random()::text), 2000) "
+        "from generate_series(1, 16)")
+WAYS = ["drop table big cascade",
+        "truncate big restart identity cascade",
+        "delete from big",
+        "begin; select pg_current_xact_id(); delete from big where id % 4 = 1; "
+        "delete from big where id % 4 = 2; commit",
+        "begin; drop index big_k_idx; truncate big cascade; commit"]
+
+
+def state(port, sql, database="postgres"):
+    """None, or 53100; other errors are raised."""
+    c = psycopg2.connect(host="127.0.0.1", port=port, user="postgres",
+                         dbname=database, options="-c statement_timeout=60s")
+    c.autocommit = True
+    try:
+        c.cursor().execute(sql)
+    except psycopg2.Error as e:
+        if e.pgcode != "53100":
+            raise
+        check("TRUNCATE" in (e.diag.message_hint or ""), e)
+        return e.pgcode
+    finally:
+        c.close()
+    return None
+
+
+def ready(process):
+    url = "http://%s/readyz" % process.option("http-listen")
+    try:
+        return urllib.request.urlopen(url, timeout=10).status == 200
+    except (urllib.error.URLError, ConnectionError):
+        return False
+
+
+def fill_up(disk, port, database="postgres"):
+    """With rows; and further, so that no checkpoint alone makes room."""
+    if os.path.exists(disk.ballast):
+        disk.give_back()
+    equal(state(port, "drop table if exists big, child, loose"), None)
+    equal(state(port, FAMILY, database), None)
+    for _ in range(1000):
+        if state(port, MORE, database):
+            disk.fill(leave=48 << 20)
+            return
+    check(False, "the disk never got full")
+
+
+def takes_writes(port, processes):
+    wait_for(lambda: all(map(ready, processes)), 90, "all are ready again")
+    equal(state(port, "insert into kept select max(id) + 1 from kept"), None)
+
+
+def with_http(dir):
+    return Cluster(nodes=3, gateways=1, dir=dir,
+                   options=("--http-port", str(free_ports())))
+
+
+class Embedded:
+    def __init__(self, disk):
+        self.process = Process(os.path.join(disk.dir, "skaidb.pid"), [
+            program("skaidb"), "--dir=" + disk.path, "--slots=4", *SMALL,
+            "--listen=127.0.0.1:%d" % free_ports(1),
+            "--http-listen=127.0.0.1:%d" % free_ports(1)])
+        self.port = self.process.port()
+
+    def start(self):
+        self.process.start()
+        wait_for(self.process.listens, 60, "the server listens")
+
+    def __enter__(self):
+        self.start()
+        ask(self.port, "create table kept as select 1 as id")
+        return self
+
+    def __exit__(self, kind, *_):
+        if self.process.alive():
+            self.process.kill()
+        if kind is not None:
+            with open(self.process.log) as f:
+                print("".join(f.readlines()[-15:]))
+
+
+@claim
+def every_way_of_deleting_frees_a_full_disk():
+    with Disk(300) as disk, Embedded(disk) as s:
+        for way in WAYS:
+            fill_up(disk, s.port)
+            wait_for(lambda: not ready(s.process), 30, "it is not ready")
+            equal(state(s.port, "update big set t = t || 'x' where id = 1"),
+                  "53100")
+            equal(state(s.port, "create index on big (k, u)"), "53100")
+            equal((way, state(s.port, way)), (way, None))
+            takes_writes(s.port, [s.process])
+        equal(ask(s.port, "select count(*) from kept"), [(len(WAYS) + 1,)])
+
+
+@claim
+def a_disk_that_others_filled_is_freed_after_a_restart():
+    with Disk(260) as disk, Embedded(disk) as s:
+        ask(s.port, "create database other")
+        fill_up(disk, s.port, "other")
+        s.process.terminate()
+        disk.give_back()
+        disk.fill(leave=0)
+        s.start()
+        equal(state(s.port, "insert into kept values (2)"), "53100")
+        wait_for(lambda: not ready(s.process), 30, "it is not ready")
+        equal(state(s.port, "drop database other"), None)
+        takes_writes(s.port, [s.process])
+
+
+@claim
+def three_full_nodes_are_freed():
+    small = {"SKAIDB_STORAGE_DISK_RESERVE": "80MB",
+             "SKAIDB_STORAGE_LOG_FILE": "2MB",
+             "SKAIDB_STORAGE_CHECKPOINT_LOG": "4MB",
+             "SKAIDB_STORAGE_CACHE": "16MB"}
+    with Disk(360) as disk, mock.patch.dict(os.environ, small), \
+            with_http(disk.path) as c:
+        c.wait_works()
+        c.query("create table kept as select 1 as id")
+        everything = c.nodes + c.gateways
+        for way in WAYS[:3]:
+            fill_up(disk, c.port)
+            wait_for(lambda: not any(map(ready, everything)), 30,
+                     "nothing is ready")
+            equal((way, state(c.port, way)), (way, None))
+            takes_writes(c.port, everything)
+        c.same_copies(["kept"])
+
+
+@claim
+def a_follower_with_a_smaller_disk_recovers_by_a_drop():
+    with Disk(200) as disk, with_http(disk.dir) as c:
+        c.wait_works()
+        c.query("create table kept as select 1 as id")
+        equal(state(c.port, FAMILY), None)
+        one = MORE.replace("1, 16", "1, 1").replace("2000", "20000")
+        for _ in range(400):
+            state(c.port, one)
+        check(not ready(c.nodes[1]), "the full node is ready")
+        check(ready(c.gateways[0]), "the gateway is not ready")
+        equal(state(c.port, WAYS[0]), None)
+        takes_writes(c.port, c.nodes)
+        c.same_copies(["kept"])
 
 
 if os.getuid() != 0:

@@ -535,13 +535,16 @@ mem_flush(struct engine *base, void (*done)(void *arg), void *arg)
 
 /* ---- the rest ---- */
 
-static bool
-mem_writable(const struct engine *base)
+static enum engine_room
+mem_room(const struct engine *base)
 {
 	const struct engine_mem *e = engine_mem(base);
+	enum engine_mem_space space =
+	    e->hooks.space ? e->hooks.space(e->hooks.arg) : ENGINE_MEM_ROOM;
 
-	return !e->hooks.space ||
-	       e->hooks.space(e->hooks.arg) == ENGINE_MEM_ROOM;
+	if (space == ENGINE_MEM_ROOM)
+		return ENGINE_ROOM_OK;
+	return space == ENGINE_MEM_LOW ? ENGINE_ROOM_LOW : ENGINE_ROOM_NONE;
 }
 
 static uint64_t
@@ -563,7 +566,7 @@ static const struct engine_ops mem_engine_ops = {
     .submit = mem_submit,
     .flush = mem_flush,
     .close = mem_close,
-    .writable = mem_writable,
+    .room = mem_room,
     .disk_bytes = mem_disk_bytes,
 };
 

@@ -7,7 +7,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <wiredtiger.h>
@@ -19,13 +18,16 @@
 #include "storage/engine/datadir.h"
 #include "storage/engine/kv.h"
 #include "storage/engine/salvage.h"
+#include "storage/engine/space.h"
 #include "storage/engine/wal_check.h"
 
-#define ENGINE_MAGIC  0x454e5754u
-#define THREADS_MAX   16
-#define DISK_CHECK_US 1000000u
-#define DONE_BATCH    64
-#define INLINE_MAX    8 /* light writes in one turn of the loop */
+#define ENGINE_MAGIC      0x454e5754u
+#define THREADS_MAX       16
+#define CONFLICT_US       60000000u
+#define CONFLICTS_AT_ONCE 10u /* retries without a pause */
+#define PAUSE_MAX_US      100000u
+#define DONE_BATCH        64
+#define INLINE_MAX        8 /* light writes in one turn of the loop */
 #define TABLE_OPTIONS                                                          \
 	"key_format=u,value_format=u,checksum=on,leaf_page_max=16KB"
 
@@ -119,10 +121,10 @@ struct engine_wt {
 	size_t outstanding;
 	size_t away;       /* jobs of the workers: handed over, or to be */
 	unsigned n_inline; /* light writes in in_inline */
-	struct timer disk_timer;
-	uint64_t reserve;
-	bool writable; /* below the guard nothing new is accepted */
-	bool full;     /* below half of it not even what was accepted */
+	struct st_space *space;
+
+	struct st_horizon_writer horizon; /* of the thread that flushes */
+	_Atomic bool committed;           /* something, since the last mark */
 };
 
 static void
@@ -403,7 +405,7 @@ attempt(struct wt_kv *kv, const struct engine_job *job)
 
 	if (r != 0)
 		die(kv->engine, "begin", r);
-	kv->kv.failed = kv->kv.aborted = false;
+	kv->kv.failed = kv->kv.aborted = kv->kv.freed = false;
 	job->run(&kv->kv, job->arg);
 	close_cursors(kv);
 	/* Commit's own verdict is worthless after a conflict: it says 0 when
@@ -423,18 +425,47 @@ attempt(struct wt_kv *kv, const struct engine_job *job)
 	}
 	if (r != 0)
 		die(kv->engine, "commit", r);
+	atomic_store(&kv->engine->committed, true);
+	if (kv->kv.freed)
+		st_space_freed(kv->engine->space);
 	return true;
+}
+
+/* A job may apply a committed entry, so it can neither fail nor be skipped. It
+ * has changed nothing so far, and the next process finds the entry in the log.
+ */
+static void
+give_up(struct engine_wt *e, unsigned tries)
+{
+	LOG(NULL, LOG_ERROR, "engine", "panic",
+	    "what=conflict tries=%u error=\"the storage engine keeps rolling "
+	    "back a transaction; raise storage.cache and start the node "
+	    "again\" dir=%s",
+	    tries, e->dir);
+	_exit(ENGINE_WT_EXIT);
 }
 
 static void
 run_job(struct wt_kv *kv, struct engine_job *job)
 {
+	struct engine_wt *e = kv->engine;
+	uint64_t limit =
+	    e->conf.conflict_us ? e->conf.conflict_us : CONFLICT_US;
+	uint64_t paused = 0;
+	unsigned pause = 1000;
+
 	metric_inc(M_ENGINE_JOBS);
-	for (unsigned n = 0; !attempt(kv, job); n++) {
+	for (unsigned tries = 1; !attempt(kv, job); tries++) {
 		metric_inc(M_ENGINE_RETRIES);
+		if (tries <= CONFLICTS_AT_ONCE)
+			continue;
+		if (paused >= limit)
+			give_up(e, tries);
 		/* The cache may need a moment to make room. */
-		if (n > 10)
-			usleep(1000);
+		usleep(pause);
+		paused += pause;
+		if (pause < PAUSE_MAX_US)
+			pause += pause / 8;
 	}
 	job->result = kv->kv.aborted ? ENGINE_ABORT : ENGINE_OK;
 }
@@ -443,10 +474,18 @@ static void
 flush_now(struct engine_wt *e, WT_SESSION *s)
 {
 	uint64_t from = world_mono_us(e->base.world);
-	int r = s->log_flush(s, "sync=on");
+	bool marked = atomic_exchange(&e->committed, false);
+	int r = 0;
 
+	if (marked)
+		r = s->log_printf(s, ST_HORIZON_MARK "%" PRIu64,
+		    st_horizon_next(&e->horizon));
+	if (r == 0)
+		r = s->log_flush(s, "sync=on");
 	if (r != 0)
 		die(e, "flush", r);
+	if (marked)
+		st_horizon_flushed(&e->horizon);
 	metric_inc(M_ENGINE_FLUSHES);
 	metric_time(M_ENGINE_FLUSH_TIME, world_mono_us(e->base.world) - from);
 }
@@ -741,7 +780,8 @@ wt_submit(struct engine *base, struct engine_job *job)
 	ASSERT(!e->stop);
 	e->outstanding++;
 	job->result = ENGINE_OK;
-	if (job->kind == ENGINE_WRITE && e->full)
+	if (job->kind == ENGINE_WRITE &&
+	    st_space_now(e->space) == ENGINE_ROOM_NONE)
 		job->result = ENGINE_FULL;
 	if (runs_inline(e, job)) {
 		e->n_inline += job->light;
@@ -779,82 +819,79 @@ wt_flush(struct engine *base, void (*done)(void *arg), void *arg)
 	post(e, e->n_workers == 0);
 }
 
-static bool
-wt_writable(const struct engine *base)
+static enum engine_room
+wt_room(const struct engine *base)
 {
-	return engine_wt(base)->writable;
+	return st_space_now(engine_wt(base)->space);
 }
 
 static uint64_t
 wt_disk_bytes(const struct engine *base)
 {
 	const struct engine_wt *e = engine_wt(base);
+	uint64_t all = st_dir_bytes(e->dir, "");
+	uint64_t spare = st_dir_bytes(e->dir, ST_SPARE_FILE);
 
-	return st_dir_bytes(e->dir);
+	return all > spare ? all - spare : 0;
 }
 
-/* ---- disk space ---- */
+/* ---- reclaiming disk space ---- */
 
-uint64_t
-engine_wt_reserve(const struct engine_config *conf, uint64_t total)
+static uint64_t
+reusable_in(WT_SESSION *s, const char *statistics)
 {
-	uint64_t need = conf->cache_bytes + 4 * conf->log_file_bytes +
-			conf->checkpoint_log_bytes;
+	const char *name, *text;
+	int64_t bytes = 0;
+	WT_CURSOR *c;
 
-	if (conf->disk_reserve)
-		return conf->disk_reserve;
-	return need > total / 20 ? need : total / 20;
+	if (s->open_cursor(s, statistics, NULL, "statistics=(fast)", &c) != 0)
+		return 0;
+	c->set_key(c, WT_STAT_DSRC_BLOCK_REUSE_BYTES);
+	if (c->search(c) != 0 || c->get_value(c, &name, &text, &bytes) != 0)
+		bytes = 0;
+	(void)c->close(c);
+	return bytes > 0 ? (uint64_t)bytes : 0;
 }
 
+/* Blocks become free at the second checkpoint after their deletion. Compaction
+ * moves blocks from the end of a file into free ones, and does nothing unless
+ * that saves a tenth of the file. What it leaves undone is still reusable. */
 static void
-check_disk(struct engine_wt *e)
+compact(struct engine_wt *e, WT_SESSION *s)
 {
-	struct statvfs fs;
-	uint64_t unused;
-	bool ok;
+	int r = e->conn->reconfigure(e->conn, "statistics=(fast)");
 
-	if (statvfs(e->dir, &fs) != 0)
-		return;
-	unused = (uint64_t)fs.f_bavail * fs.f_frsize;
-	e->reserve =
-	    engine_wt_reserve(&e->conf, (uint64_t)fs.f_blocks * fs.f_frsize);
-	metric_set(M_ENGINE_DISK_FREE, (int64_t)unused);
-	/* A little more is asked for coming back than for staying. */
-	ok = e->writable ? unused >= e->reserve
-			 : unused >= e->reserve + e->reserve / 10;
-	e->full = unused < e->reserve / 2;
-	if (ok == e->writable)
-		return;
-	e->writable = ok;
-	LOG(e->base.world, ok ? LOG_INFO : LOG_ERROR, "engine",
-	    ok ? "disk_space_back" : "disk_full",
-	    "free=%" PRIu64 " reserve=%" PRIu64 " dir=%s", unused, e->reserve,
-	    e->dir);
+	for (int i = 0; r == 0 && i < 2; i++)
+		r = s->checkpoint(s, "force=true");
+	for (int f = 0; r == 0 && f < KV_FILES; f++) {
+		if (st_space_stopping(e->space))
+			return;
+		r = s->compact(s, uris[f], "timeout=5");
+		if (r != ETIMEDOUT && r != EBUSY)
+			continue;
+		st_space_freed(e->space); /* to be continued */
+		r = 0;
+	}
+	if (r != 0)
+		LOG(NULL, LOG_WARN, "engine", "compact_failed", "error=\"%s\"",
+		    wiredtiger_strerror(r));
 }
 
-static void
-disk_ev(void *arg)
+static uint64_t
+reclaim(void *arg, bool compact_first)
 {
 	struct engine_wt *e = TAKE(struct engine_wt, arg, ENGINE_MAGIC);
+	uint64_t bytes;
+	WT_SESSION *s;
 
-	check_disk(e);
-	timer_set(e->base.world, &e->disk_timer,
-	    world_mono_us(e->base.world) + DISK_CHECK_US, disk_ev, e);
-}
-
-/* Recovery writes too, and what it cannot write it destroys. */
-static struct err *
-refuse_full_disk(struct engine_wt *e, struct arena *a)
-{
-	e->writable = true;
-	check_disk(e);
-	if (!e->full)
-		return NULL;
-	return err_hint(ERR(a, ERRCODE_DISK_FULL,
-			    "not enough free disk space to open data directory "
-			    "\"%s\": %" PRIu64 " bytes are kept in reserve",
-			    e->dir, e->reserve),
-	    "Free some space, or lower storage.disk_reserve.");
+	if (e->conn->open_session(e->conn, NULL, NULL, &s) != 0)
+		return 0;
+	if (compact_first)
+		compact(e, s);
+	bytes = reusable_in(s, "statistics:file:rows.wt") +
+		reusable_in(s, "statistics:file:index.wt");
+	(void)s->close(s, NULL);
+	return bytes;
 }
 
 /* ---- opening and closing ---- */
@@ -984,10 +1021,11 @@ create_files(struct engine_wt *e, struct arena *a)
 static struct err *
 open_engine(struct engine_wt *e, struct arena *a)
 {
+	struct st_horizon last = {0, 0};
 	int r;
 
-	TRY(refuse_full_disk(e, a));
-	TRY(st_wal_check(a, e->dir));
+	TRY(st_space_open(e->base.world, a, &e->conf, &e->space));
+	TRY(st_wal_check(a, e->dir, &last));
 	r = try_open(e, a, "");
 	if (r == WT_TRY_SALVAGE)
 		TRY(open_by_salvage(e, a));
@@ -997,7 +1035,8 @@ open_engine(struct engine_wt *e, struct arena *a)
 		return ERR(a, ERRCODE_DATA_CORRUPTED,
 		    "the engine reports damage in data directory \"%s\"",
 		    e->dir);
-	return create_files(e, a);
+	TRY(create_files(e, a));
+	return st_horizon_open(a, e->dir, last, &e->horizon);
 }
 
 static void
@@ -1046,9 +1085,10 @@ wt_close(struct engine *base)
 	int r;
 
 	ASSERT(e->outstanding == 0);
-	timer_clear(e->base.world, &e->disk_timer);
+	st_space_stop(e->space);
 	flush_now(e, e->loop_kv.session);
 	stop_threads(e);
+	st_horizon_close(&e->horizon);
 	r = e->conn->close(e->conn, NULL);
 	if (r != 0)
 		die(e, "close", r);
@@ -1060,7 +1100,7 @@ static const struct engine_ops wt_engine_ops = {
     .submit = wt_submit,
     .flush = wt_flush,
     .close = wt_close,
-    .writable = wt_writable,
+    .room = wt_room,
     .disk_bytes = wt_disk_bytes,
 };
 
@@ -1111,7 +1151,7 @@ engine_wt_open(struct world *w, struct arena *a,
 		return err;
 	}
 	start_threads(e);
-	disk_ev(e);
+	st_space_start(e->space, reclaim, e);
 	*out = &e->base;
 	return NULL;
 }

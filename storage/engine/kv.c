@@ -67,6 +67,12 @@ kv_abort(struct kv *kv)
 	kv->aborted = true;
 }
 
+void
+kv_freed(struct kv *kv)
+{
+	kv->freed = true;
+}
+
 bool
 kv_failed(const struct kv *kv)
 {

@@ -28,6 +28,7 @@ struct kv {
 	const struct kv_ops *ops;
 	bool aborted;
 	bool failed;
+	bool freed; /* see kv_freed */
 };
 
 struct kv_cur {

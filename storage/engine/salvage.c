@@ -86,7 +86,7 @@ st_salvage_keep(struct arena *a, const char *dir)
 }
 
 uint64_t
-st_dir_bytes(const char *dir)
+st_dir_bytes(const char *dir, const char *prefix)
 {
 	DIR *d = opendir(dir);
 	const struct dirent *ent;
@@ -96,7 +96,8 @@ st_dir_bytes(const char *dir)
 	if (!d)
 		return 0;
 	while ((ent = readdir(d)))
-		if (fstatat(dirfd(d), ent->d_name, &st, 0) == 0 &&
+		if (strncmp(ent->d_name, prefix, strlen(prefix)) == 0 &&
+		    fstatat(dirfd(d), ent->d_name, &st, 0) == 0 &&
 		    S_ISREG(st.st_mode))
 			sum += (uint64_t)st.st_blocks * 512;
 	closedir(d);

@@ -10,6 +10,6 @@
 struct err *st_salvage_keep(struct arena *a, const char *dir);
 
 /* Bytes that the directory's files occupy; kept copies are not counted. */
-uint64_t st_dir_bytes(const char *dir);
+uint64_t st_dir_bytes(const char *dir, const char *prefix);
 
 #endif

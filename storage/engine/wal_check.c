@@ -2,18 +2,23 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/buf.h"
 
 /* A record starts at a multiple of 128: length (itself a multiple of 128),
  * checksum over the record with the checksum field zero, flags, content. */
-#define ALIGN      128u
-#define LOG_PREFIX "WiredTigerLog."
-#define RECORD_MAX (1u << 30)
-#define PAGE       4096u /* the least that the system writes */
+#define ALIGN           128u
+#define HEADER          16u
+#define MARK_AT         (HEADER + 1) /* behind the type of the record */
+#define RECORD_SYSTEM   4u
+#define OP_PREVIOUS_END 8u
+#define RECORD_MAX      (1u << 30)
+#define PAGE            4096u /* the least that the system writes */
 /* The engine's note of where its metadata is, and so the last checkpoint. */
 #define NOTE     "WiredTiger.turtle"
 #define NOTE_MAX 65536
@@ -46,8 +51,16 @@ struct check {
 	/* The first place that does not hold a valid record. */
 	const struct log_file *bad_file;
 	uint64_t bad_at;
-	/* What follows was not flushed, and counts for nothing. */
-	bool over;
+	bool torn; /* a power loss could have left that place so */
+	uint32_t marks_behind;
+	uint64_t intact_mark; /* the last one before that place */
+	struct st_horizon horizon;
+	/* Where the last intact record ends. */
+	const struct log_file *end_file;
+	uint64_t end_at;
+	/* The same when the present file was begun. */
+	const struct log_file *before;
+	uint64_t before_end;
 };
 
 static bool
@@ -79,21 +92,39 @@ record_at(const uint8_t *p, size_t left)
 	return got == le32toh(crc) ? len : 0;
 }
 
+/* The number of the flush mark that a valid record is; 0 for other records. */
+static uint64_t
+mark_of(const uint8_t *p, uint32_t len)
+{
+	const size_t prefix = sizeof ST_HORIZON_MARK - 1;
+	const char *digits = (const char *)p + MARK_AT + prefix;
+	int64_t n;
+
+	if (len != ALIGN || memcmp(p + MARK_AT, ST_HORIZON_MARK, prefix) != 0 ||
+	    !str_i64(str_of(digits, strnlen(digits, 20)), &n) || n < 0)
+		return 0;
+	return (uint64_t)n;
+}
+
+static struct err *
+damaged_at(struct arena *a, const struct log_file *f, uint64_t at)
+{
+	return err_hint(ERR(a, ERRCODE_DATA_CORRUPTED,
+			    "the log of the data directory is damaged in file "
+			    "\"%s\" at byte %llu",
+			    f->name, (unsigned long long)at),
+	    "Check the disk. Keep the directory, and replace this node with "
+	    "one that has an empty directory; it fetches the data from the "
+	    "other replicas.");
+}
+
 static struct err *
 damaged(const struct check *c, const struct log_file *f, uint64_t at)
 {
-	struct err *e = ERR(c->arena, ERRCODE_DATA_CORRUPTED,
-	    "the log of the data directory is damaged in file \"%s\" at byte "
-	    "%llu",
-	    c->bad_file->name, (unsigned long long)c->bad_at);
-
-	err_detail(e,
-	    "A valid record follows in file \"%s\" at byte %llu; opening it "
-	    "would drop that and all later ones.",
+	return err_detail(damaged_at(c->arena, c->bad_file, c->bad_at),
+	    "A valid record follows in file \"%s\" at byte %llu. Opening the "
+	    "directory would drop that record and all later ones.",
 	    f->name, (unsigned long long)at);
-	return err_hint(e,
-	    "Check the disk. Keep the directory, and let this node join with "
-	    "an empty one.");
 }
 
 /* Until a flush, pages reach the disk in any order: one may be missing that has
@@ -118,27 +149,92 @@ is_torn(const uint8_t *p, size_t at, size_t size)
 	return false;
 }
 
+/* An unsigned integer as WiredTiger packs it. */
+static uint64_t
+unpack(struct cur *c)
+{
+	unsigned first = cur_u8(c);
+	uint64_t v = 0;
+
+	if ((first & 0xc0) == 0x80)
+		return first & 0x3f;
+	if ((first & 0xe0) == 0xc0)
+		return ((first & 0x1f) << 8 | cur_u8(c)) + 64u;
+	for (unsigned i = 0; i < (first & 0x0f); i++)
+		v = v << 8 | cur_u8(c);
+	return v + 8256u;
+}
+
+static uint32_t
+number_of(const char *name)
+{
+	return (uint32_t)strtoul(name + strlen(ST_LOG_PREFIX), NULL, 10);
+}
+
+/* Zeros at the end of a file look like its unused rest. The second record of
+ * the next file, at p, says where the records of that file really ended. */
+static void
+find_lost_tail(struct check *c, const uint8_t *p)
+{
+	struct cur at = cur_of(str_of(p + HEADER, ALIGN - HEADER));
+	uint64_t file, end;
+
+	if (!c->before || unpack(&at) != RECORD_SYSTEM ||
+	    unpack(&at) != OP_PREVIOUS_END)
+		return;
+	(void)unpack(&at); /* the operation's size */
+	file = unpack(&at);
+	end = unpack(&at);
+	if (!cur_ok(&at) || file != number_of(c->before->name) ||
+	    end <= c->before_end)
+		return;
+	c->bad_file = c->before;
+	c->bad_at = c->before_end;
+	c->torn = true;
+}
+
+/* Returns false if this valid record shows that the log before it is damaged.
+ */
+static bool
+take_record(struct check *c, uint64_t mark)
+{
+	if (!c->bad_file) {
+		c->intact_mark = mark ? mark : c->intact_mark;
+		return true;
+	}
+	if (!c->torn)
+		return false;
+	return !mark || (mark > c->horizon.mark && ++c->marks_behind < 2);
+}
+
 /* The engine begins a file while it flushes the one before, but answers no
- * flush until that is done: so `unflushed`, there may be some in the last two
- * files. */
+ * flush until that is done. So the last two files may be `unflushed` in part.
+ */
 static struct err *
 check_bytes(struct check *c, const struct log_file *f, bool unflushed,
     const uint8_t *p, size_t size)
 {
 	size_t at = 0;
 
+	c->before = c->end_file;
+	c->before_end = c->end_at;
 	while (at + ALIGN <= size) {
 		uint32_t len = record_at(p + at, size - at);
+		uint64_t mark = len ? mark_of(p + at, len) : 0;
 
-		if (len && c->bad_file)
+		if (len && at == ALIGN && !c->bad_file)
+			find_lost_tail(c, p + at);
+		if (len && !take_record(c, mark))
 			return damaged(c, f, at);
+		if (len && !c->bad_file) {
+			c->end_file = f;
+			c->end_at = at + len;
+		}
 		if (!len && !c->bad_file) {
 			/* Files are made longer than what they will have. */
 			if (is_zero(p + at, size - at))
 				return NULL;
-			c->over = unflushed && is_torn(p, at, size);
-			if (c->over)
-				return NULL;
+			c->torn = unflushed && is_torn(p, at, size);
 			c->bad_file = f;
 			c->bad_at = at;
 		}
@@ -201,7 +297,8 @@ list_files(struct arena *a, const char *dir, struct log_file **files, size_t *n)
 	if (!d)
 		return io_error(a, "read directory", dir);
 	while ((ent = readdir(d))) {
-		if (strncmp(ent->d_name, LOG_PREFIX, strlen(LOG_PREFIX)) != 0)
+		if (strncmp(
+			ent->d_name, ST_LOG_PREFIX, strlen(ST_LOG_PREFIX)) != 0)
 			continue;
 		if (*n == cap) {
 			size_t more = cap ? cap * 2 : 16;
@@ -253,12 +350,12 @@ missing(struct arena *a, uint32_t number)
 	return err_hint(
 	    err_detail(ERR(a, ERRCODE_DATA_CORRUPTED,
 			   "the log of the data directory is incomplete: file "
-			   "\"" LOG_PREFIX "%010u\" is missing",
+			   "\"" ST_LOG_PREFIX "%010u\" is missing",
 			   number),
 		"Opening it would drop what was written since the last "
 		"checkpoint."),
-	    "Put the file back. If it is lost, keep the directory, and let "
-	    "this node join with an empty one.");
+	    "Put the file back. If it is lost, keep the directory, and replace "
+	    "this node with one that has an empty directory.");
 }
 
 /* The engine takes no logs for an empty one, and cuts it at a gap. */
@@ -273,7 +370,7 @@ check_all_there(
 		return NULL;
 	next = first;
 	for (size_t i = 0; i < n; i++) {
-		const char *digits = files[i].name + strlen(LOG_PREFIX);
+		const char *digits = files[i].name + strlen(ST_LOG_PREFIX);
 		unsigned long number = strtoul(digits, NULL, 10);
 
 		if (number > next)
@@ -283,16 +380,60 @@ check_all_there(
 	return next > first ? NULL : missing(a, first);
 }
 
-struct err *
-st_wal_check(struct arena *a, const char *dir)
+/* A checkpoint may have removed the file that had the horizon's mark. */
+static struct err *
+check_horizon(const struct check *c, const struct log_file *files, size_t n)
 {
-	struct check c = {.arena = a};
+	const struct st_horizon *h = &c->horizon;
+
+	if (c->intact_mark >= h->mark ||
+	    (n && !c->intact_mark && h->log_file < number_of(files[0].name)))
+		return NULL;
+	if (!n || h->log_file > number_of(files[n - 1].name))
+		return missing(c->arena, h->log_file);
+	return err_detail(
+	    c->bad_file ? damaged_at(c->arena, c->bad_file, c->bad_at)
+			: damaged_at(c->arena,
+			      c->end_file ? c->end_file : files, c->end_at),
+	    "The log was flushed beyond that point. Opening the directory "
+	    "would drop acknowledged writes.");
+}
+
+struct err *
+st_wal_check(struct arena *a, const char *dir, struct st_horizon *last)
+{
+	struct check c = {.arena = a, .horizon = st_horizon_read(a, dir)};
 	struct log_file *files;
 	size_t n;
 
 	TRY(list_files(a, dir, &files, &n));
 	TRY(check_all_there(a, dir, files, n));
-	for (size_t i = 0; i < n && !c.over; i++)
+	for (size_t i = 0; i < n; i++)
 		TRY(check_file(&c, &files[i], i + 2 >= n));
+	TRY(check_horizon(&c, files, n));
+	if (last)
+		last->mark = c.intact_mark > c.horizon.mark ? c.intact_mark
+							    : c.horizon.mark;
 	return NULL;
+}
+
+uint32_t
+st_wal_newest(int dir_fd)
+{
+	int fd = openat(dir_fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	DIR *d = fd < 0 ? NULL : fdopendir(fd);
+	const struct dirent *ent;
+	uint32_t newest = 0;
+
+	if (!d) {
+		if (fd >= 0)
+			close(fd);
+		return 0;
+	}
+	while ((ent = readdir(d)))
+		if (str_has_prefix(str_c(ent->d_name), STR(ST_LOG_PREFIX)) &&
+		    number_of(ent->d_name) > newest)
+			newest = number_of(ent->d_name);
+	closedir(d);
+	return newest;
 }

@@ -326,7 +326,9 @@ one_slice(struct st_group *g, uint32_t table, uint32_t index)
 			    ? ST_LANE_META
 			    : st_group_lane(g->gid);
 	enum engine_result r =
-	    engine_run(n->engine, lane, ENGINE_WRITE, slice_job, &s);
+	    engine_room(n->engine) == ENGINE_ROOM_TIGHT
+		? ENGINE_FULL
+		: engine_run(n->engine, lane, ENGINE_WRITE, slice_job, &s);
 	bool ended = r == ENGINE_OK && s.r.state >= ST_INDEX_WHOLE;
 
 	if (r == ENGINE_OK)

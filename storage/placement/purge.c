@@ -119,6 +119,8 @@ purge_job(struct kv *kv, void *arg)
 		}
 		p->next = arena_str(p->arena, k);
 		kv_del(kv, what->file, p->next);
+		if (what->file != KV_META)
+			kv_freed(kv);
 		if (what->record && id != last)
 			kv_del_range(kv, KV_META,
 			    id_prefix(p->arena, what->record, id),

@@ -6,6 +6,7 @@
 #include "base/mutate.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
+#include "storage/raft/room.h"
 #include "storage/repair/resync.h"
 
 #define WAIT_US 1000000u
@@ -100,7 +101,8 @@ take_entry(
 		if (!*ok)
 			return NULL; /* the leader sends again */
 	}
-	return st_group_take(g, a, bytes);
+	*ok = st_room_to_follow(g, a, bytes);
+	return *ok ? st_group_take(g, a, bytes) : NULL;
 }
 
 /* What the leader says of its commit index holds for what is known to be its

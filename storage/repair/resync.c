@@ -14,6 +14,7 @@
 #include "storage/raft/config.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/link.h"
+#include "storage/raft/room.h"
 #include "storage/repair/throttle.h"
 #include "storage/rows/books.h"
 #include "storage/rows/slice.h"
@@ -169,8 +170,10 @@ run_write(struct pull *p, void (*job)(struct kv *kv, void *arg), void *arg,
 	for (;;) {
 		if (catalog)
 			*catalog = st_catalog_of(p->group, p->arena);
-		*r = engine_run(n->engine, st_group_lane(p->group->gid),
-		    ENGINE_WRITE, job, arg);
+		*r = st_room_to_copy(p->group)
+			 ? engine_run(n->engine, st_group_lane(p->group->gid),
+			       ENGINE_WRITE, job, arg)
+			 : ENGINE_FULL;
 		if (*r != ENGINE_FULL)
 			return true;
 		if (is_over(n))

@@ -147,6 +147,7 @@ st_books_put(struct st_books *b, struct str key, struct str value)
 	kv_put(b->kv, KV_ROWS, key, value);
 	d->n.digest += cl_row_digest(key, h.flags, h.stamp);
 	if (dead) {
+		kv_freed(b->kv);
 		tombstone_key(b, &k, h.stamp, key);
 		kv_put(b->kv, KV_META, buf_view(&k), STR_NONE);
 		return;
@@ -190,6 +191,7 @@ st_books_drop(struct st_books *b, struct str key)
 		return;
 	st_indexes_change(&d->indexes, b->kv, key, was, STR_NONE);
 	kv_del(b->kv, KV_ROWS, key);
+	kv_freed(b->kv);
 }
 
 void

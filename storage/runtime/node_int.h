@@ -47,12 +47,13 @@ struct st_clock {
 
 /* The append pipeline, one for all groups: see log.h. */
 struct st_log {
-	struct list queue;   /* items: to be written */
-	bool busy;           /* a batch is being appended and flushed */
-	struct list applied; /* groups applied since the last flush */
-	struct list trims;   /* groups with entries to drop */
-	struct cond more;    /* queue or trims */
-	uint64_t bytes;      /* of entries that are kept, about */
+	struct list queue;    /* items: to be written */
+	bool busy;            /* a batch is being appended and flushed */
+	struct list applied;  /* groups applied since the last flush */
+	struct list trims;    /* groups with entries to drop */
+	struct cond more;     /* queue or trims */
+	uint64_t bytes;       /* of entries that are kept, about */
+	uint64_t tight_bytes; /* of rows accepted on a full disk: room.h */
 };
 
 struct st_catalog_state {

@@ -5,11 +5,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "regress/lib/cu.h"
 #include "storage/engine/datadir.h"
 #include "storage/engine/engine_wt.h"
+#include "storage/engine/kv.h"
+#include "storage/engine/space.h"
 #include "storage/engine/wal_check.h"
 #include "storage/runtime/identity.h"
 #include "storage/t/rig.h"
@@ -94,37 +97,37 @@ a_torn_tail_passes_and_damage_before_a_record_does_not(void)
 	static uint8_t log[8192];
 
 	begin();
-	CHECK(st_wal_check(arena, dir) == NULL); /* no log at all */
+	CHECK(st_wal_check(arena, dir, NULL) == NULL); /* no log at all */
 	memset(log, 0, sizeof log);
 	put_record(log, 128);
 	put_record(log + 128, 256);
 	put_record(log + 384, 128);
 	write_file("WiredTigerLog.0000000001", log, sizeof log);
-	CHECK(st_wal_check(arena, dir) == NULL);
+	CHECK(st_wal_check(arena, dir, NULL) == NULL);
 	/* The last record is torn. */
 	log[400] ^= 1;
 	write_file("WiredTigerLog.0000000001", log, sizeof log);
-	CHECK(st_wal_check(arena, dir) == NULL);
+	CHECK(st_wal_check(arena, dir, NULL) == NULL);
 	log[400] ^= 1;
 	/* One in the middle is damaged. */
 	log[200] ^= 1;
 	write_file("WiredTigerLog.0000000001", log, sizeof log);
-	CHECK(err_is(st_wal_check(arena, dir), ERRCODE_DATA_CORRUPTED));
+	CHECK(err_is(st_wal_check(arena, dir, NULL), ERRCODE_DATA_CORRUPTED));
 	log[200] ^= 1;
 	/* A hole that nothing was ever written to, in the newest file. */
 	memset(log + 128, 0, 256);
 	write_file("WiredTigerLog.0000000001", log, sizeof log);
-	CHECK(st_wal_check(arena, dir) == NULL);
+	CHECK(st_wal_check(arena, dir, NULL) == NULL);
 	/* The same when the engine had gone on to the next file. */
 	write_file("WiredTigerLog.0000000002", log, 128);
-	CHECK(st_wal_check(arena, dir) == NULL);
+	CHECK(st_wal_check(arena, dir, NULL) == NULL);
 	/* The one before these was flushed: it is damage. */
 	write_file("WiredTigerLog.0000000003", log, 128);
-	CHECK(err_is(st_wal_check(arena, dir), ERRCODE_DATA_CORRUPTED));
+	CHECK(err_is(st_wal_check(arena, dir, NULL), ERRCODE_DATA_CORRUPTED));
 	/* A whole file with zeros behind is not. */
 	put_record(log + 128, 256);
 	write_file("WiredTigerLog.0000000001", log, sizeof log);
-	CHECK(st_wal_check(arena, dir) == NULL);
+	CHECK(st_wal_check(arena, dir, NULL) == NULL);
 	end();
 }
 
@@ -140,21 +143,21 @@ a_page_that_was_never_written_is_no_damage(void)
 	put_record(log + 12160, 128);
 	memset(log + 8192, 0, 3968);
 	write_file("WiredTigerLog.0000000001", log, sizeof log);
-	CHECK(err_is(st_wal_check(arena, dir), ERRCODE_DATA_CORRUPTED));
+	CHECK(err_is(st_wal_check(arena, dir, NULL), ERRCODE_DATA_CORRUPTED));
 	memset(log + 8192, 0, 4096);
 	put_record(log + 12288, 128);
 	write_file("WiredTigerLog.0000000001", log, sizeof log);
-	CHECK(st_wal_check(arena, dir) == NULL);
+	CHECK(st_wal_check(arena, dir, NULL) == NULL);
 	/* Zeros behind the bad record say nothing about it. */
 	put_record(log + 128, 12032);
 	log[8192] ^= 1;
 	memset(log + 12160, 0, sizeof log - 12160);
 	put_record(log + 20480, 128);
 	write_file("WiredTigerLog.0000000001", log, sizeof log);
-	CHECK(err_is(st_wal_check(arena, dir), ERRCODE_DATA_CORRUPTED));
+	CHECK(err_is(st_wal_check(arena, dir, NULL), ERRCODE_DATA_CORRUPTED));
 	memset(log + 128, 0xa5, 64);
 	write_file("WiredTigerLog.0000000001", log, sizeof log);
-	CHECK(err_is(st_wal_check(arena, dir), ERRCODE_DATA_CORRUPTED));
+	CHECK(err_is(st_wal_check(arena, dir, NULL), ERRCODE_DATA_CORRUPTED));
 	end();
 }
 
@@ -206,14 +209,14 @@ a_damaged_log_is_not_opened(void)
 	rig_open(&r);
 	rig_run(&r, write_rows);
 	copy_files(r.dir);
-	CHECK(st_wal_check(arena, dir) == NULL);
+	CHECK(st_wal_check(arena, dir, NULL) == NULL);
 	rig_close(&r);
 	/* A bad byte in the middle, with acknowledged writes behind it. */
 	fd = open(in_dir("WiredTigerLog.0000000001"), O_RDWR);
 	MUST(fd >= 0);
 	MUST(pwrite(fd, "X", 1, 200000) == 1);
 	close(fd);
-	CHECK(err_is(st_wal_check(arena, dir), ERRCODE_DATA_CORRUPTED));
+	CHECK(err_is(st_wal_check(arena, dir, NULL), ERRCODE_DATA_CORRUPTED));
 	r.conf.dir = dir;
 	err = engine_open(r.world, arena, &r.conf, &e);
 	CHECK(err && err_is(err, ERRCODE_DATA_CORRUPTED));
@@ -267,6 +270,12 @@ read_first(struct rig *r)
 	    r->engine, ENGINE_LANE_ANY, ENGINE_READ, find_named, &named_found);
 }
 
+static void
+rename_in(const char *from, const char *to)
+{
+	MUST(rename(in_dir(from), in_dir(to)) == 0);
+}
+
 /* What was flushed is in the first log; of the second, `damage` leaves some. */
 static void
 open_damaged(void (*damage)(int fd), bool repaired)
@@ -278,9 +287,13 @@ open_damaged(void (*damage)(int fd), bool repaired)
 	rig_start(&r, RIG_WT);
 	rig_open(&r);
 	rig_run(&r, write_first);
+	copy_files(r.dir);
+	rename_in(ST_HORIZON_FILE, "before");
 	rig_run(&r, write_late);
 	copy_files(r.dir);
 	rig_close(&r);
+	/* The power fails during the second flush. */
+	rename_in("before", ST_HORIZON_FILE);
 	fd = open(in_dir("WiredTigerLog.0000000002"), O_RDWR);
 	MUST(fd >= 0);
 	damage(fd);
@@ -335,6 +348,145 @@ a_log_torn_behind_what_was_flushed_loses_nothing_that_was(void)
 }
 
 static void
+write_flushed(struct rig *r)
+{
+	for (int i = 0; i < 50; i++) {
+		engine_run(r->engine, 1, ENGINE_WRITE, put_rows, NULL);
+		engine_sync(r->engine);
+	}
+}
+
+/* Whether the log check refuses a file with zeros from `at` on. */
+static bool
+refuses_zeros(const char *name, off_t at, size_t n)
+{
+	char *was = arena_alloc(arena, n), *zeros = NEW_N(arena, char, n);
+	int fd = open(in_dir(name), O_RDWR);
+	ssize_t got = pread(fd, was, n, at);
+	struct err *e;
+
+	MUST(got > 0 && pwrite(fd, zeros, (size_t)got, at) == got);
+	e = st_wal_check(arena, dir, NULL);
+	MUST(pwrite(fd, was, (size_t)got, at) == got);
+	close(fd);
+	return e && err_is(e, ERRCODE_DATA_CORRUPTED);
+}
+
+static void
+zeros_in_what_was_flushed_are_damage(void)
+{
+	const char *older = "WiredTigerLog.0000000002";
+	const char *newest = "WiredTigerLog.0000000003";
+	struct rig r;
+
+	begin();
+	rig_start(&r, RIG_WT);
+	rig_open(&r);
+	rig_run(&r, write_flushed);
+	copy_files(r.dir);
+	rig_close(&r);
+	MUST(access(in_dir(newest), F_OK) == 0);
+	MUST(access(in_dir("WiredTigerLog.0000000004"), F_OK) != 0);
+	CHECK(st_wal_check(arena, dir, NULL) == NULL);
+	/* The end of the log, and the newest file as a whole. */
+	CHECK(refuses_zeros(newest, 8192, 2u << 20));
+	rename_in(newest, "away");
+	CHECK(err_is(st_wal_check(arena, dir, NULL), ERRCODE_DATA_CORRUPTED));
+	rename_in("away", newest);
+	/* After a power loss the marks in the log may be all there is. */
+	for (int i = 0; i < 2; i++) {
+		CHECK(refuses_zeros(newest, 8192, 4096));
+		CHECK(refuses_zeros(older, 8192, 4096));
+		CHECK(refuses_zeros(older, 256, 2u << 20));
+		CHECK(st_wal_check(arena, dir, NULL) == NULL);
+		write_file(ST_HORIZON_FILE, "", 0);
+	}
+	rig_stop(&r);
+	end();
+}
+
+static void
+the_horizon_has_its_format(void)
+{
+	static const uint8_t golden[16] = {
+	    1, 0, 0, 0, 2, 1, 0, 0, 0, 0, 0, 0, 7, 0, 0, 0};
+	struct st_horizon h = {258, 7};
+	uint8_t bytes[ST_HORIZON_BYTES];
+
+	begin();
+	st_horizon_encode(&h, bytes);
+	CHECK(memcmp(bytes, golden, sizeof golden) == 0);
+	write_file(ST_HORIZON_FILE, bytes, sizeof bytes);
+	h = st_horizon_read(arena, dir);
+	CHECK(h.mark == 258 && h.log_file == 7);
+	bytes[4] ^= 1;
+	write_file(ST_HORIZON_FILE, bytes, sizeof bytes);
+	CHECK(st_horizon_read(arena, dir).mark == 0);
+	end();
+}
+
+static void
+always_conflicts(struct kv *kv, void *arg)
+{
+	kv_put(kv, KV_ROWS, STR("first"), STR("half"));
+	kv->failed = true;
+	(void)arg;
+}
+
+static void
+conflict_for_ever(struct rig *r)
+{
+	char second[] = "second";
+
+	engine_run_durable(r->engine, 1, put_named, second);
+	engine_run(r->engine, 1, ENGINE_WRITE, always_conflicts, NULL);
+}
+
+static void
+a_job_that_always_conflicts_ends_the_process_and_changes_nothing(void)
+{
+	struct rig r;
+	int status;
+	pid_t child;
+
+	begin();
+	child = fork();
+	rig_start(&r, RIG_WT);
+	r.conf.dir = dir;
+	r.conf.conflict_us = 20000;
+	if (child == 0) {
+		(void)rmdir(r.dir);
+		rig_open(&r);
+		rig_run(&r, conflict_for_ever);
+		_exit(0);
+	}
+	MUST(child > 0 && waitpid(child, &status, 0) == child);
+	CHECK(WIFEXITED(status) && WEXITSTATUS(status) == ENGINE_WT_EXIT);
+	rig_open(&r);
+	rig_run(&r, read_first);
+	CHECK(named_found == 1);
+	rig_close(&r);
+	rig_stop(&r);
+	end();
+}
+
+static void
+the_guard_has_four_levels(void)
+{
+	struct engine_config conf = {
+	    .cache_bytes = 64, .log_file_bytes = 8, .checkpoint_log_bytes = 32};
+	struct st_space_limits l = st_space_limits(&conf, 1000);
+
+	CHECK(l.reserve == 128 && l.floor == 24 && l.spare == 32);
+	CHECK(st_space_room(&l, ENGINE_ROOM_OK, 128, 0) == ENGINE_ROOM_OK);
+	CHECK(st_space_room(&l, ENGINE_ROOM_OK, 127, 0) == ENGINE_ROOM_LOW);
+	CHECK(st_space_room(&l, ENGINE_ROOM_LOW, 139, 0) == ENGINE_ROOM_LOW);
+	CHECK(st_space_room(&l, ENGINE_ROOM_LOW, 100, 40) == ENGINE_ROOM_OK);
+	CHECK(st_space_room(&l, ENGINE_ROOM_OK, 63, 999) == ENGINE_ROOM_TIGHT);
+	CHECK(st_space_room(&l, ENGINE_ROOM_OK, 23, 999) == ENGINE_ROOM_NONE);
+}
+
+static void
 move(const char *files, const char *from, const char *to)
 {
 	char *command = arena_printf(arena,
@@ -382,13 +534,16 @@ a_disk_that_is_nearly_full_is_not_opened(void)
 	struct rig r;
 	struct engine *e;
 	struct err *err;
+	uint64_t cache;
 
 	begin();
 	rig_start(&r, RIG_WT);
-	r.conf.disk_reserve = 1ull << 60;
+	cache = r.conf.cache_bytes;
+	r.conf.disk_reserve = r.conf.cache_bytes = 1ull << 60;
 	err = engine_open(r.world, arena, &r.conf, &e);
 	CHECK(err && err_is(err, ERRCODE_DISK_FULL));
 	r.conf.disk_reserve = 0;
+	r.conf.cache_bytes = cache;
 	CHECK(engine_wt_reserve(&r.conf, 1000) ==
 	      r.conf.cache_bytes + 4 * r.conf.log_file_bytes +
 		  r.conf.checkpoint_log_bytes);
@@ -516,6 +671,12 @@ CU_MAIN("disk", {"the_checksum_is_crc32c", the_checksum_is_crc32c},
     {"a_page_that_was_never_written_is_no_damage",
 	a_page_that_was_never_written_is_no_damage},
     {"a_damaged_log_is_not_opened", a_damaged_log_is_not_opened},
+    {"zeros_in_what_was_flushed_are_damage",
+	zeros_in_what_was_flushed_are_damage},
+    {"the_horizon_has_its_format", the_horizon_has_its_format},
+    {"a_job_that_always_conflicts_ends_the_process_and_changes_nothing",
+	a_job_that_always_conflicts_ends_the_process_and_changes_nothing},
+    {"the_guard_has_four_levels", the_guard_has_four_levels},
     {"a_log_torn_behind_what_was_flushed_loses_nothing_that_was",
 	a_log_torn_behind_what_was_flushed_loses_nothing_that_was},
     {"a_log_without_all_of_its_files_is_not_opened",

@@ -11,6 +11,7 @@
 #include "storage/raft/lease.h"
 #include "storage/raft/link.h"
 #include "storage/runtime/clock.h"
+#include "storage/txn/full.h"
 #include "storage/txn/propose_int.h"
 #include "storage/txn/settle.h"
 
@@ -270,7 +271,7 @@ st_prop_now(const struct st_prop *p)
 		return CL_REFUSE_STOPPING;
 	if (!st_group_leads(p->group, &p->ballot))
 		return CL_REFUSE_LEADER;
-	if (!engine_writable(p->node->engine))
+	if (st_full_refuses(p))
 		return CL_REFUSE_FULL;
 	why = st_prop_tables(p);
 	return why ? why : check_schemas(p);
@@ -462,6 +463,7 @@ st_prop_conditions(struct st_prop *p)
 	struct cond_read r;
 	uint32_t n_keys = 0;
 
+	st_full_compare(p);
 	for (uint32_t i = 0; i < p->m->n_conds; i++)
 		n_keys += p->m->conds[i].kind != CL_COND_SCHEMA;
 	if (!n_keys)

@@ -21,6 +21,7 @@ struct st_prop {
 	struct st_row_pass rows; /* past the row locks of sessions */
 	struct st_lock_req locks;
 	struct cond granted;
+	bool grows; /* it was found to add data to a full disk: full.h */
 };
 
 /* Is the message well-formed? */

@@ -1,0 +1,46 @@
+/* The flush horizon: how far WiredTiger's log is known to have reached the
+ * disk.
+ *
+ * Before each flush the engine appends a numbered mark to the log.  After the
+ * flush it writes the mark's number to the file FLUSHED, which it never flushes
+ * itself.  That file may therefore lag behind after a power loss, but it is
+ * never ahead of the log.  wal_check.h uses both.
+ *
+ * The file has 20 bytes, little-endian:
+ *
+ *   format 4 | mark 8 | log file 4 | CRC-32C of the bytes before 4 */
+#ifndef STORAGE_ENGINE_HORIZON_H
+#define STORAGE_ENGINE_HORIZON_H
+
+#include "base/err.h"
+
+#define ST_HORIZON_FILE  "FLUSHED"
+#define ST_HORIZON_BYTES 20
+/* The text of a mark, before its decimal number. */
+#define ST_HORIZON_MARK "skaidb flush "
+#define ST_LOG_PREFIX   "WiredTigerLog."
+
+struct st_horizon {
+	uint64_t mark;     /* 0: none is known */
+	uint32_t log_file; /* the mark is in this log file or a later one */
+};
+
+void st_horizon_encode(const struct st_horizon *h, uint8_t *out);
+/* A missing, torn or unknown file gives mark 0. */
+struct st_horizon st_horizon_read(struct arena *a, const char *dir);
+
+/* Used by one thread at a time. */
+struct st_horizon_writer {
+	int dir_fd, fd;
+	struct st_horizon now;
+};
+/* `last` has the highest mark so far, and a log file that exists or did. */
+struct err *st_horizon_open(struct arena *a, const char *dir,
+    struct st_horizon last, struct st_horizon_writer *w);
+/* Returns the number of the mark to append next. */
+uint64_t st_horizon_next(struct st_horizon_writer *w);
+/* Records that this mark was flushed. */
+void st_horizon_flushed(struct st_horizon_writer *w);
+void st_horizon_close(struct st_horizon_writer *w);
+
+#endif

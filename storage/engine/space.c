@@ -1,0 +1,282 @@
+#include "storage/engine/space.h"
+
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdatomic.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "base/log.h"
+#include "base/metrics.h"
+#include "base/world_real.h"
+#include "storage/engine/engine_wt.h"
+#include "storage/engine/salvage.h"
+
+#define CHECK_US   100000u
+#define RECLAIM_US 500000u /* between two runs of the thread */
+#define SPARE_MAX  (1ull << 30)
+
+struct st_space {
+	struct world *world;
+	const struct engine_config *conf;
+	const char *spare_path;
+	struct st_space_limits limits;
+	uint64_t unused;
+	enum engine_room room;
+	bool has_spare;
+	bool cannot_spare; /* the file system does not preallocate */
+	struct timer timer;
+
+	st_space_reclaim_fn *reclaim;
+	void *reclaim_arg;
+	void *thread; /* NULL while none runs */
+	bool compact; /* what the thread is to do */
+	bool reclaimed;
+	uint64_t next_us;
+	_Atomic bool freed, done, stopping;
+	_Atomic uint64_t reusable;
+};
+
+static uint64_t
+lesser(uint64_t a, uint64_t b)
+{
+	return a < b ? a : b;
+}
+
+uint64_t
+engine_wt_reserve(const struct engine_config *conf, uint64_t total)
+{
+	uint64_t need = conf->cache_bytes + 4 * conf->log_file_bytes +
+			conf->checkpoint_log_bytes;
+
+	if (conf->disk_reserve)
+		return conf->disk_reserve;
+	return need > total / 20 ? need : total / 20;
+}
+
+struct st_space_limits
+st_space_limits(const struct engine_config *conf, uint64_t disk_size)
+{
+	struct st_space_limits l = {
+	    .reserve = engine_wt_reserve(conf, disk_size)};
+
+	/* Two more log files, and the pages that deletions change between two
+	 * checkpoints of the reclaiming thread. */
+	l.floor = lesser(
+	    l.reserve / 2, 2 * conf->log_file_bytes + conf->cache_bytes / 8);
+	l.spare = lesser(
+	    lesser(l.reserve / 2, SPARE_MAX), l.floor + conf->log_file_bytes);
+	return l;
+}
+
+enum engine_room
+st_space_room(const struct st_space_limits *l, enum engine_room was,
+    uint64_t unused, uint64_t reusable)
+{
+	uint64_t want = l->reserve;
+
+	if (was != ENGINE_ROOM_OK)
+		want += l->reserve / 10;
+	if (unused < l->floor)
+		return ENGINE_ROOM_NONE;
+	if (unused < l->reserve / 2)
+		return ENGINE_ROOM_TIGHT;
+	return unused >= want / 2 && unused + reusable >= want
+		   ? ENGINE_ROOM_OK
+		   : ENGINE_ROOM_LOW;
+}
+
+/* Keeps the last figures if the file system gives none. */
+static void
+measure(struct st_space *s)
+{
+	struct statvfs fs;
+	uint64_t size;
+
+	if (statvfs(s->conf->dir, &fs) != 0)
+		return;
+	size = (uint64_t)fs.f_blocks * fs.f_frsize;
+	s->unused = (uint64_t)fs.f_bavail * fs.f_frsize;
+	s->limits = st_space_limits(s->conf, size);
+	metric_set(M_ENGINE_DISK_FREE, (int64_t)s->unused);
+	metric_set(M_ENGINE_DISK_SIZE, (int64_t)size);
+	metric_set(M_ENGINE_DISK_RESERVE, (int64_t)s->limits.reserve);
+}
+
+/* ---- the spare file ---- */
+
+static void
+spare_make(struct st_space *s)
+{
+	int fd;
+
+	if (s->has_spare || s->cannot_spare || !s->limits.spare ||
+	    s->unused < s->limits.reserve + 3 * s->limits.spare)
+		return;
+	fd = open(s->spare_path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+	s->has_spare =
+	    fd >= 0 && fallocate(fd, 0, 0, (off_t)s->limits.spare) == 0;
+	if (fd < 0)
+		return;
+	close(fd);
+	s->cannot_spare = !s->has_spare;
+	if (s->cannot_spare)
+		(void)unlink(s->spare_path);
+}
+
+static void
+spare_release_below(struct st_space *s, uint64_t bytes)
+{
+	if (!s->has_spare || s->unused >= bytes)
+		return;
+	s->has_spare = false;
+	(void)unlink(s->spare_path);
+	LOG(s->world, LOG_WARN, "engine", "spare_released",
+	    "free=%" PRIu64 " dir=%s", s->unused, s->conf->dir);
+	measure(s);
+}
+
+/* ---- reclaiming ---- */
+
+static void
+reclaim_main(void *arg)
+{
+	struct st_space *s = arg;
+
+	atomic_store(&s->reusable, s->reclaim(s->reclaim_arg, s->compact));
+	atomic_store(&s->done, true);
+}
+
+/* Only deletions start a compaction: a node that won a little space by
+ * housekeeping alone would flap between refusing and accepting writes. */
+static void
+reclaim_step(struct st_space *s)
+{
+	uint64_t now = world_mono_us(s->world);
+
+	if (s->thread && atomic_exchange(&s->done, false)) {
+		world_real_join(s->thread);
+		s->thread = NULL;
+		s->next_us = now + RECLAIM_US;
+	}
+	if (s->thread || now < s->next_us)
+		return;
+	s->compact =
+	    atomic_exchange(&s->freed, false) && s->room != ENGINE_ROOM_OK;
+	s->reclaimed |= s->compact;
+	if (s->compact || (s->reclaimed && s->unused / 2 < s->limits.reserve))
+		world_real_thread(
+		    "skaidb-reclaim", reclaim_main, s, &s->thread);
+	else
+		atomic_store(&s->reusable, 0);
+}
+
+/* ---- the guard ---- */
+
+static void
+judge(struct st_space *s)
+{
+	bool was_ok = s->room == ENGINE_ROOM_OK, ok;
+
+	s->room = st_space_room(
+	    &s->limits, s->room, s->unused, atomic_load(&s->reusable));
+	ok = s->room == ENGINE_ROOM_OK;
+	metric_set(M_ENGINE_DISK_FULL, !ok);
+	if (ok == was_ok)
+		return;
+	LOG(s->world, ok ? LOG_INFO : LOG_ERROR, "engine",
+	    ok ? "disk_space_back" : "disk_full",
+	    "free=%" PRIu64 " reserve=%" PRIu64 " dir=%s%s", s->unused,
+	    s->limits.reserve, s->conf->dir,
+	    ok ? ""
+	       : " why=\"writes that add data are refused until DROP, TRUNCATE "
+		 "or DELETE frees space, or the disk grows\"");
+}
+
+static void
+check_ev(void *arg)
+{
+	struct st_space *s = arg;
+
+	measure(s);
+	spare_release_below(s, s->limits.floor);
+	spare_make(s);
+	judge(s);
+	reclaim_step(s);
+	timer_set(s->world, &s->timer, world_mono_us(s->world) + CHECK_US,
+	    check_ev, s);
+}
+
+/* Recovery writes the pages that the log has changed. */
+static uint64_t
+needed_to_open(const struct st_space *s)
+{
+	uint64_t log = st_dir_bytes(s->conf->dir, "WiredTigerLog.");
+
+	log -= lesser(log, s->conf->log_file_bytes);
+	return lesser(s->limits.reserve / 2, s->limits.floor + 2 * log);
+}
+
+struct err *
+st_space_open(struct world *w, struct arena *a,
+    const struct engine_config *conf, struct st_space **out)
+{
+	struct st_space *s = NEW(w->arena, struct st_space);
+	uint64_t need;
+
+	*out = s;
+	s->world = w;
+	s->conf = conf;
+	s->spare_path = arena_printf(w->arena, "%s/" ST_SPARE_FILE, conf->dir);
+	s->has_spare = access(s->spare_path, F_OK) == 0;
+	measure(s);
+	need = needed_to_open(s);
+	spare_release_below(s, need);
+	if (s->unused >= need)
+		return NULL;
+	return err_hint(
+	    ERR(a, ERRCODE_DISK_FULL,
+		"not enough free disk space to open data directory \"%s\": "
+		"recovery may need %" PRIu64 " kB, and %" PRIu64 " kB are free",
+		conf->dir, need >> 10, s->unused >> 10),
+	    "Enlarge the file system or remove other files from it. Never "
+	    "remove files from the data directory.");
+}
+
+void
+st_space_start(struct st_space *s, st_space_reclaim_fn *fn, void *arg)
+{
+	s->reclaim = fn;
+	s->reclaim_arg = arg;
+	/* The last process may have ended before it could compact. */
+	atomic_store(&s->freed, true);
+	check_ev(s);
+}
+
+void
+st_space_stop(struct st_space *s)
+{
+	timer_clear(s->world, &s->timer);
+	atomic_store(&s->stopping, true);
+	if (s->thread)
+		world_real_join(s->thread);
+	s->thread = NULL;
+}
+
+enum engine_room
+st_space_now(const struct st_space *s)
+{
+	return s->room;
+}
+
+void
+st_space_freed(struct st_space *s)
+{
+	atomic_store(&s->freed, true);
+}
+
+bool
+st_space_stopping(const struct st_space *s)
+{
+	return atomic_load(&s->stopping);
+}

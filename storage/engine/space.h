@@ -1,0 +1,50 @@
+/* The disk-space guard.  WiredTiger does not survive ENOSPC, so the guard
+ * watches the free space and tells the node how much it may still write (enum
+ * engine_room).
+ *
+ * The guard keeps a spare file, and deletes it when something else has filled
+ * the disk: dropping a table needs some space before it frees any.  After rows
+ * were deleted on a full disk, a thread compacts the engine's files. */
+#ifndef STORAGE_ENGINE_SPACE_H
+#define STORAGE_ENGINE_SPACE_H
+
+#include "base/engine.h"
+
+#define ST_SPARE_FILE "SPARE"
+
+/* Thresholds of free space, in bytes. */
+struct st_space_limits {
+	uint64_t reserve; /* below it: ENGINE_ROOM_LOW; below half, _TIGHT */
+	uint64_t floor;   /* below it: ENGINE_ROOM_NONE */
+	uint64_t spare;   /* size of the spare file */
+};
+struct st_space_limits st_space_limits(
+    const struct engine_config *conf, uint64_t disk_size);
+/* `unused` bytes are free in the file system, and `reusable` bytes inside the
+ * engine's files. Returning to ENGINE_ROOM_OK takes a tenth more than staying
+ * there. */
+enum engine_room st_space_room(const struct st_space_limits *l,
+    enum engine_room was, uint64_t unused, uint64_t reusable);
+
+/* Runs on a thread of its own. With `compact` it first shrinks the engine's
+ * files. Returns the bytes inside them that new rows can reuse. */
+typedef uint64_t st_space_reclaim_fn(void *arg, bool compact);
+
+struct st_space;
+
+/* Returns 53100 if the engine's recovery might run out of space, which would
+ * destroy its log. `conf` must outlive the guard. */
+struct err *st_space_open(struct world *w, struct arena *a,
+    const struct engine_config *conf, struct st_space **out);
+void st_space_start(struct st_space *s, st_space_reclaim_fn *fn, void *arg);
+/* Waits for the reclaiming thread. */
+void st_space_stop(struct st_space *s);
+
+enum engine_room st_space_now(const struct st_space *s);
+/* Any thread: a transaction that deleted rows or index entries has committed.
+ */
+void st_space_freed(struct st_space *s);
+/* Any thread: true once st_space_stop waits. */
+bool st_space_stopping(const struct st_space *s);
+
+#endif

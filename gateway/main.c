@@ -7,6 +7,7 @@
 #include "base/world_real.h"
 #include "cluster/handshake.h"
 #include "cluster/secrets.h"
+#include "gateway/auth/auth.h"
 #include "gateway/server.h"
 #include "gateway/session/timing.h"
 #include "gateway/worker/pin.h"
@@ -79,6 +80,7 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	TRY(pin_cluster(a, conf_text(c, "cluster.id"), &sc.worker.peer.pin));
 	p->world = world_real_new("gateway", NULL);
 	cl_key_file_check(p->world, conf_text(c, "cluster.key_file"));
+	TRY(gw_auth_open(a, c, &sc.worker.auth));
 	return gw_server_start(p->world, a, &sc, &g->server);
 }
 

@@ -433,7 +433,6 @@ gw_server_start(struct world *w, struct arena *a,
 	s->magic = SERVER_MAGIC;
 	s->world = w;
 	s->conf = *conf;
-	TRY(gw_auth_open(a, conf->settings, &s->conf.worker.auth));
 	s->control = gw_worker_new(w, &s->conf.worker, 0, 1);
 	s->control->settings = conf->settings;
 	s->probe = gw_probe_start(s->control, !s->conf.with_node);

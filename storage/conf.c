@@ -1,6 +1,7 @@
 #include "base/conf.h"
 #include "base/tls.h"
 #include "cluster/msg.h"
+#include "cluster/secrets.h"
 #include "storage/node.h"
 
 const struct conf_item st_conf_items[] = {
@@ -45,6 +46,7 @@ const struct conf_item st_conf_items[] = {
     {"bootstrap_user", CONF_TEXT, "", 0, 0, "NAME",
 	"Superuser and database made, beside postgres, in a cluster being "
 	"formed."},
+    CL_BOOTSTRAP_PASSWORD_ITEMS,
     {"http_listen", CONF_TEXT, "", 0, 0, "ADDR",
 	"Address of /healthz, /readyz, /metrics and /status; empty: none."},
     {"pid_file", CONF_TEXT, "", 0, 0, "FILE",

@@ -4,6 +4,7 @@
 #include "base/program.h"
 #include "base/tls.h"
 #include "base/world_real.h"
+#include "cluster/secrets.h"
 #include "storage/engine/datadir.h"
 #include "storage/engine/engine_wt.h"
 #include "storage/node.h"
@@ -64,6 +65,7 @@ load_key(
 	if (sc->init)
 		TRY(st_datadir_make(a, sc->dir));
 	world_random(w, random, sizeof random);
+	cl_key_file_check(w, path);
 	return st_keyfile_load(a, path, sc->init, random, &sc->key);
 }
 
@@ -82,6 +84,8 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	if (conf_bool(c, "init_only"))
 		ev.ready = initialized_ev;
 	p->world = world_real_new("storage", engine_wt_open);
+	TRY(cl_bootstrap_verifier(
+	    p->world, a, c, sc.init, &sc.bootstrap_verifier));
 	TRY(load_key(p->world, a, c, &sc));
 	TRY(st_node_start(p->world, a, &sc, &ev, &s->node));
 	pages.arg = s->node;

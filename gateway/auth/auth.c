@@ -11,6 +11,7 @@
 #include "base/tls.h"
 
 #define HANDSHAKES_MIN 128u
+#define SPARE_FILES    192u
 #define LOGGED_MAX     1000u
 
 struct loaded {
@@ -206,25 +207,25 @@ gw_auth_new(struct arena *a)
 	    .trust_local = true,
 	    .timeout_us = 60 * UINT64_C(1000000),
 	    .connections_max = 1000,
-	    .handshakes_max = 1000};
+	    .handshakes_max = 1000,
+	    .sockets_max = UINT32_MAX};
 	ASSERT(pthread_mutex_init(&auth->lock, NULL) == 0);
 	list_init(&auth->occupants);
 	arena_cleanup(a, destroy, auth);
 	return auth;
 }
 
-/* All permitted clients may connect at once, but unfinished handshakes must not
- * use up the file descriptors of the process. */
+/* Unfinished handshakes must not use up the process's file descriptors. */
 static uint32_t
-handshakes_max(uint32_t connections_max)
+sockets_max(void)
 {
-	uint32_t n =
-	    connections_max > HANDSHAKES_MIN ? connections_max : HANDSHAKES_MIN;
 	struct rlimit files;
 
-	if (getrlimit(RLIMIT_NOFILE, &files) == 0 && files.rlim_cur / 3 < n)
-		n = (uint32_t)(files.rlim_cur / 3);
-	return n;
+	if (getrlimit(RLIMIT_NOFILE, &files) != 0 ||
+	    files.rlim_cur > UINT32_MAX)
+		return UINT32_MAX;
+	return (uint32_t)(files.rlim_cur > 256 ? files.rlim_cur - SPARE_FILES
+					       : files.rlim_cur / 4);
 }
 
 struct err *
@@ -240,7 +241,10 @@ gw_auth_open(struct arena *a, const struct conf *c, struct gw_auth **out)
 	to->timeout_us = (uint64_t)conf_int(c, "authentication_timeout");
 	to->connections_max = (uint32_t)conf_int(c, "connections_max");
 	to->reserved = (uint32_t)conf_int(c, "superuser_reserved_connections");
-	to->handshakes_max = handshakes_max(to->connections_max);
+	to->handshakes_max = to->connections_max > HANDSHAKES_MIN
+				 ? to->connections_max
+				 : HANDSHAKES_MIN;
+	to->sockets_max = sockets_max();
 	if (to->reserved >= to->connections_max)
 		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
 		    "superuser_reserved_connections (%u) must be less than "

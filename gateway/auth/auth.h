@@ -18,6 +18,8 @@ struct gw_auth_conf {
 	uint64_t timeout_us;
 	uint32_t connections_max, reserved;
 	uint32_t handshakes_max; /* connections that have not logged in yet */
+	uint32_t
+	    sockets_max; /* above which handshakes make room for each other */
 };
 
 /* With the default settings, and no files. It lives as long as `a`. */

@@ -14,6 +14,9 @@
 /* A pid is the worker's number times this, plus a part of its own. */
 #define PIDS_PER_WORKER (0x80000000u / CL_RELAY_NUMBERS)
 
+/* A worker always has room for this many handshakes. */
+#define HANDSHAKES_KEPT 4u
+
 #define WORKER_MAGIC 0x776f726bu
 /* A source silent for longer: the worker is not ready. */
 #define READY_AGE_US (30u * 1000000u)
@@ -126,13 +129,22 @@ gw_worker_left(struct gw_worker *w)
 		w->drained(w);
 }
 
+static bool
+too_many_handshakes(const struct gw_worker *w)
+{
+	const struct gw_auth_conf *c = gw_auth_conf(w->auth);
+
+	return w->n_handshakes >= HANDSHAKES_KEPT &&
+	       (w->n_handshakes > c->handshakes_max / w->count ||
+		   w->sessions > c->sockets_max / w->count);
+}
+
 /* The oldest handshake makes room: an honest client finishes long before it
  * becomes the oldest. */
 void
 gw_handshake_begin(struct gw_worker *w, struct gw_handshake *h)
 {
-	if (w->n_handshakes >
-	    gw_auth_conf(w->auth)->handshakes_max / w->count) {
+	if (too_many_handshakes(w)) {
 		struct gw_handshake *oldest =
 		    LIST_ENTRY(w->handshakes.next, struct gw_handshake, link);
 

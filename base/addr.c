@@ -24,12 +24,18 @@ parse_unix(const char *path, struct addr *out)
 }
 
 bool
+addr_is_unix(const char *text)
+{
+	return strncmp(text, UNIX_PREFIX, strlen(UNIX_PREFIX)) == 0;
+}
+
+bool
 addr_parse(const char *text, struct addr *out)
 {
 	int len = sizeof out->ss;
 
 	memset(out, 0, sizeof *out);
-	if (strncmp(text, UNIX_PREFIX, strlen(UNIX_PREFIX)) == 0)
+	if (addr_is_unix(text))
 		return parse_unix(text + strlen(UNIX_PREFIX), out);
 	if (evutil_parse_sockaddr_port(
 		text, (struct sockaddr *)&out->ss, &len) != 0)
@@ -121,7 +127,7 @@ resolve(const char *text, struct addrs *out)
 		out->n = 1;
 		return NULL;
 	}
-	if (strncmp(text, UNIX_PREFIX, strlen(UNIX_PREFIX)) == 0)
+	if (addr_is_unix(text))
 		return "bad path";
 	why = addr_split(text, host, &port);
 	if (why)

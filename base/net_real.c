@@ -523,11 +523,7 @@ real_net_adopt(struct net_conn *c, const struct net_events *ev, void *owner)
 static enum tls_mode
 tls_mode_for(const char *addr)
 {
-	struct addr at;
-
-	if (addr_parse(addr, &at) && at.ss.ss_family == AF_UNIX)
-		return TLS_OFF;
-	return tls_process()->cluster_mode;
+	return addr_is_unix(addr) ? TLS_OFF : tls_process()->cluster_mode;
 }
 
 struct err *
@@ -571,6 +567,17 @@ real_net_unlisten(struct net_listener *l)
 }
 
 /* ---- connecting ---- */
+
+/* Written before threads start. */
+static const char *shortcut_from, *shortcut_to;
+
+void
+world_real_shortcut(const char *addr, const char *unix_addr)
+{
+	ASSERT(addr_is_unix(unix_addr));
+	shortcut_from = addr;
+	shortcut_to = unix_addr;
+}
 
 static void
 connected(struct net_conn *c)
@@ -675,6 +682,8 @@ real_net_connect(struct world *w, struct arena *a, const char *addr,
 	c->ev = ev;
 	c->owner = owner;
 	c->peer = arena_strdup(c->arena, addr);
+	if (shortcut_from && strcmp(addr, shortcut_from) == 0)
+		addr = shortcut_to;
 	c->tls_mode = tls_mode_for(addr);
 	c->tls = tls_process()->cluster;
 	if (addr_parse(addr, &c->found.v[0])) {

@@ -32,6 +32,7 @@ struct addrs {
 
 /* "unix:/path", "1.2.3.4:5" or "[::1]:5". */
 bool addr_parse(const char *text, struct addr *out);
+bool addr_is_unix(const char *text);
 /* Also names, by asking the resolver, which may block: for start-up. */
 struct err *addr_resolve(struct arena *a, const char *text, struct addrs *out);
 /* "host:port" or "[host]:port" into its parts; NULL, or why not. */

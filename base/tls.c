@@ -18,11 +18,14 @@
  * ciphers of TLS 1.3 have. */
 #define CIPHERS "ECDHE+AESGCM:ECDHE+CHACHA20"
 
+#define HOST_FLAGS X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS
+
 #define BAD_FILE(a, ...) ERR((a), ERRCODE_CONFIG_FILE_ERROR, __VA_ARGS__)
 
 struct tls_context {
 	uint32_t magic;
 	struct tls_files files;
+	const char *host;     /* that the certificate must name, or NULL */
 	pthread_mutex_t lock; /* of `current` */
 	SSL_CTX *current;     /* each connection holds a reference of its own */
 };
@@ -94,6 +97,26 @@ load_certificate(struct arena *a, SSL_CTX *c, const char *path)
 			path, time_text(a, from)),
 		    "Check the clock of this machine.");
 	return NULL;
+}
+
+static struct err *
+check_host(struct arena *a, SSL_CTX *c, const char *path, const char *host)
+{
+	X509 *cert = SSL_CTX_get0_certificate(c);
+	int fits = X509_check_ip_asc(cert, host, 0);
+
+	/* -2: it is not an IP address. */
+	if (fits == -2)
+		fits = X509_check_host(cert, host, 0, HOST_FLAGS, NULL);
+	if (fits == 1)
+		return NULL;
+	return err_hint(
+	    BAD_FILE(a,
+		"server certificate \"%s\" is not valid for \"%s\", the "
+		"address that this node advertises",
+		path, host),
+	    "Add the address to the certificate's subject alternative names, "
+	    "or advertise an address that they list.");
 }
 
 static struct err *
@@ -288,8 +311,12 @@ tls_contexts_reload(struct arena *a, struct tls_context *const *v, int n)
 	struct err *e = NULL;
 
 	ASSERT(n <= TLS_RELOAD_MAX);
-	for (int i = 0; i < n && !e; i++)
+	for (int i = 0; i < n && !e; i++) {
 		e = load(a, &v[i]->files, &fresh[i]);
+		if (!e && v[i]->host)
+			e = check_host(
+			    a, fresh[i], v[i]->files.cert, v[i]->host);
+	}
 	for (int i = 0; i < n; i++)
 		SSL_CTX_free(e ? fresh[i] : exchange(v[i], fresh[i]));
 	return e;
@@ -299,6 +326,14 @@ struct err *
 tls_context_reload(struct arena *a, struct tls_context *ctx)
 {
 	return tls_contexts_reload(a, &ctx, 1);
+}
+
+struct err *
+tls_context_require_host(
+    struct arena *a, struct tls_context *ctx, const char *host)
+{
+	ctx->host = host;
+	return check_host(a, ctx->current, ctx->files.cert, host);
 }
 
 /* ---- connections ---- */
@@ -312,8 +347,7 @@ expect_host(SSL *ssl, const char *host)
 		return;
 	/* An empty name would switch the check off. */
 	ASSERT(*host);
-	X509_VERIFY_PARAM_set_hostflags(
-	    param, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
+	X509_VERIFY_PARAM_set_hostflags(param, HOST_FLAGS);
 	ASSERT(X509_VERIFY_PARAM_set1_host(param, host, 0) == 1);
 }
 

@@ -50,6 +50,9 @@ const struct tls_process *tls_process(void);
  * `serves_clients`: the settings include TLS_CLIENT_CONF_ITEMS. */
 struct err *tls_process_setup(
     struct arena *a, const struct conf *c, bool serves_clients);
+/* For a node, before threads start: fails, as later reloads do, unless the
+ * certificate is valid for the first of `addrs`, where peers will connect. */
+struct err *tls_process_advertise(struct arena *a, const char *addrs);
 /* Loads the files of all contexts again.  After an error none has changed. */
 struct err *tls_process_reload(struct arena *a);
 /* Replaces the whole; for tests. */

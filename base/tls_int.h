@@ -19,6 +19,9 @@ const char *tls_error_text(unsigned long code);
 /* Reloads all of the n contexts, or none. */
 struct err *tls_contexts_reload(
     struct arena *a, struct tls_context *const *v, int n);
+/* From now on the certificate must be valid for `host`, which is not copied. */
+struct err *tls_context_require_host(
+    struct arena *a, struct tls_context *ctx, const char *host);
 /* When the context's certificate expires, in seconds since 1970. */
 int64_t tls_context_expiry(struct tls_context *ctx);
 /* The same for the first of its authorities to expire; 0 without any. */

@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/metrics.h"
+#include "base/real_int.h"
 
 #define DAY_SECS       86400
 #define WARN_DAYS_LEFT 14
@@ -155,6 +156,20 @@ tls_process_setup(struct arena *a, const struct conf *c, bool serves_clients)
 	process = p;
 	report("certificate-loaded");
 	return NULL;
+}
+
+struct err *
+tls_process_advertise(struct arena *a, const char *addrs)
+{
+	const char *first = arena_cstr(a, str_of(addrs, strcspn(addrs, ",")));
+	char *host = arena_alloc(a, ADDR_HOST_MAX);
+	const char *port;
+
+	/* The listener reports a malformed address. */
+	if (!process.cluster || addr_is_unix(first) ||
+	    addr_split(first, host, &port))
+		return NULL;
+	return tls_context_require_host(a, process.cluster, host);
 }
 
 struct err *

@@ -24,6 +24,9 @@ void world_real_free(struct world *w);
  * (SIGPIPE is ignored from the first world_real_new on.) */
 void world_real_on_signal(
     struct world *w, void (*fn)(void *arg, int sig), void *arg);
+/* Before threads start: this process reaches the node at `addr` through a unix
+ * socket, and so without TLS.  The strings are not copied. */
+void world_real_shortcut(const char *addr, const char *unix_addr);
 /* For http.c, which uses evhttp directly. */
 struct event_base *world_real_base(struct world *w);
 /* Starts a thread; the name shows in ps. Never fails (ends the process). */

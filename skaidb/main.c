@@ -189,6 +189,8 @@ start(struct program *p, struct arena *a, const struct conf *c)
 
 	p->world = world_real_new("skaidb", NULL);
 	node_conf(c, a, socket, &sc);
+	TRY(tls_process_advertise(a, sc.advertise));
+	world_real_shortcut(sc.advertise, socket);
 	world_random(p->world, random, sizeof random);
 	gw_server_conf_read(c, &gc);
 	/* A bad file is found before a cluster is created. */

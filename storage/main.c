@@ -81,6 +81,7 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	struct st_conf sc;
 
 	st_conf_read(c, &sc);
+	TRY(tls_process_advertise(a, *sc.advertise ? sc.advertise : sc.listen));
 	if (conf_bool(c, "init_only"))
 		ev.ready = initialized_ev;
 	p->world = world_real_new("storage", engine_wt_open);

@@ -341,7 +341,8 @@ writes_to_a_stalled_client(void)
 {
 	accept_tls();
 	server_writes(0, BIG);
-	CHECK(stream_flush(server, world_mono_us(w) + 20000) == STREAM_DEADLINE);
+	CHECK(
+	    stream_flush(server, world_mono_us(w) + 20000) == STREAM_DEADLINE);
 	atomic_store(&go, true);
 	CHECK(stream_flush(server, until_us) == STREAM_OK);
 }
@@ -703,7 +704,10 @@ a_proxied_peer_is_local_only_if_the_proxy_is(void)
 	end();
 }
 
-#define CASE(fn) {#fn, fn}
+#define CASE(fn)                                                               \
+	{                                                                      \
+#fn, fn                                                        \
+	}
 
 CU_MAIN("tls", CASE(a_stream_describes_its_connection),
     CASE(large_transfers_pass_with_bounded_buffers),

@@ -7,6 +7,7 @@ import shutil
 import signal
 import socket
 import ssl
+import struct
 import subprocess
 import time
 import urllib.request
@@ -114,6 +115,14 @@ def serial_at(address):
             return s.getpeercert()["serialNumber"]
 
 
+def sql_serial(port):
+    with socket.create_connection(("127.0.0.1", port), 10) as plain:
+        plain.sendall(struct.pack("!ii", 8, 80877103))  # SSLRequest
+        equal(plain.recv(1), b"S")
+        with trusting().wrap_socket(plain, server_hostname="localhost") as s:
+            return s.getpeercert()["serialNumber"]
+
+
 @claim
 def contrib_start_encrypts_every_port():
     cluster.wait_works()
@@ -127,6 +136,11 @@ def contrib_start_encrypts_every_port():
     cur.execute("select t from wide order by id")
     check([r[0] for r in cur.fetchall()] == texts, "large rows come back")
     c.close()
+    try:
+        cluster.connect(sslmode="disable")
+        check(False, "a client without TLS was admitted")
+    except psycopg2.OperationalError as e:
+        check("SSL" in str(e) or "TLS" in str(e), e)
     for node in cluster.nodes:
         check(serial_at(node.option("listen")))
     for p in cluster.nodes + cluster.gateways:
@@ -172,7 +186,7 @@ def a_plaintext_peer_is_refused_and_does_not_spin():
     rate = (metric(node, FAILURES) - failures) / (time.monotonic() - began)
     check(rate < 200, rate, "attempts a second")
     check(len(lines(g, "peer-refused")) <= 1 + (time.monotonic() - began) / 10)
-    check(not serves(g))
+    equal(lines(g, "event=up"), [])
 
 
 @claim
@@ -195,14 +209,19 @@ def a_certificate_of_another_authority_is_refused():
     g = gateway("wary", {"--seeds": node.option("listen"), "--tls-cluster": "optional"})
     logged(g, "certificate is not trusted", "tls.ca_file")
     logged(node, "refused this program's TLS certificate")
-    check(not serves(g))
+    equal(lines(g, "event=up"), [])
 
 
 @claim
 def a_certificate_for_another_host_is_refused():
-    node = lone_node("misnamed", make("misnamed", "db.example", "127.0.0.9"))
+    files = make("misnamed", "db.example", "127.0.0.9")
+    status, out = cluster.nodes[0].run(replace=files)
+    check(status == 1 and 'is not valid for "127.0.0.1"' in out, status, out)
+    port = free_ports(1)
+    node = lone_node("misnamed", {
+        **files, "--listen": "127.0.0.9:%d,127.0.0.1:%d" % (port, port)})
     for host, said in ("127.0.0.1", "IP address mismatch"), ("localhost", "hostname mismatch"):
-        g = gateway("to-" + host, {"--seeds": "%s:%d" % (host, node.port())})
+        g = gateway("to-" + host, {"--seeds": "%s:%d" % (host, port)})
         logged(g, "not valid for its address", said)
     logged(node, "refused this program's TLS certificate")
 
@@ -249,14 +268,16 @@ def certificates_are_replaced_under_load():
     load.wait_more(30)
     old = serial_at(addresses[0])
 
-    shutil.copy(path("skaidb-server.crt"), path("kept.crt"))
     with open(path("skaidb-server.crt"), "w") as f:
         f.write("not a certificate\n")
     for p in everyone:
         p.signal(signal.SIGHUP)
         logged(p, "reload-failed", "skaidb-server.crt")
         equal(metric(p, "skaidb_reload_failures_total"), 1, p.name)
-    shutil.copy(path("kept.crt"), path("skaidb-server.crt"))
+    make("skaidb-server", "db.example")
+    for p in cluster.nodes:
+        p.signal(signal.SIGHUP)
+        logged(p, "reload-failed", "that this node advertises")
     equal({serial_at(a) for a in addresses}, {old})
 
     make("skaidb-server", "localhost", "127.0.0.1", days=100)
@@ -266,6 +287,7 @@ def certificates_are_replaced_under_load():
         equal(round((metric(p, EXPIRY) - time.time()) / 86400), 100, p.name)
     new = {serial_at(a) for a in addresses}
     check(len(new) == 1 and old not in new, new)
+    equal(sql_serial(cluster.port), new.pop())
     load.wait_all_writers()
     load.stop()
     load.only()
@@ -294,7 +316,7 @@ def the_embedded_server_needs_no_tls_for_its_own_node():
     like = [a for a in cluster.gateways[0].argv if a.startswith("--tls-")]
     p = start("embedded", [program("skaidb")] + like, {
         "--dir": os.path.join(cluster.dir, "embedded"), "--node-listen": listen,
-        **make("embedded", "db.example")})
+        **make("embedded", "127.0.0.1", dir="elsewhere")})
     wait_for(lambda: serves(p), 30, "it serves")
     ask(p.port(), "create table t as select 1 as n")
     equal(ask(p.port(), "select n from t"), [(1,)])

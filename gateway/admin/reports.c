@@ -32,10 +32,14 @@ gw_admin_transitions(struct gw_admin_call *c)
 	    "WHERE $1::text IS NULL OR database = $1 ORDER BY 1, 2, 3");
 }
 
+/* The catalog leader collects the sessions, and there may be no leader. */
 struct err *
 gw_admin_sessions(struct gw_admin_call *c)
 {
-	return list(c, "sessions",
+	struct err *e;
+
+	TRY(gw_admin_objects(c, &c->out, "SET statement_timeout = '5s'", NULL));
+	e = list(c, "sessions",
 	    "SELECT pid, datname AS database, usename AS \"user\", "
 	    "application_name, client_addr, client_port, "
 	    "to_json(backend_start) AS backend_start, "
@@ -43,6 +47,11 @@ gw_admin_sessions(struct gw_admin_call *c)
 	    "to_json(query_start) AS query_start, "
 	    "state, wait_event_type, wait_event, query FROM pg_stat_activity "
 	    "WHERE $1::text IS NULL OR datname = $1 ORDER BY pid");
+	if (e && err_is(e, ERRCODE_QUERY_CANCELED))
+		return err_hint(ERR(c->arena, ERRCODE_CANNOT_CONNECT_NOW,
+		    "the sessions could not be listed in time"),
+		    "Listing them needs a quorum of the catalog's replicas.");
+	return e;
 }
 
 static bool

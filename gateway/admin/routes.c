@@ -37,7 +37,7 @@ static bool
 may_connect(struct arena *a, const struct cl_catalog *catalog,
     const struct cl_object *role, const struct cl_object *database)
 {
-	return database &&
+	return database && !database->u.database.no_connections &&
 	       !gw_may_connect(a, catalog, role->id, &database->u.database);
 }
 

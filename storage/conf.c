@@ -1,4 +1,5 @@
 #include "base/conf.h"
+#include "base/http.h"
 #include "base/tls.h"
 #include "cluster/msg.h"
 #include "cluster/secrets.h"
@@ -49,6 +50,7 @@ const struct conf_item st_conf_items[] = {
     CL_BOOTSTRAP_PASSWORD_ITEMS,
     {"http_listen", CONF_TEXT, "", 0, 0, "ADDR",
 	"Address of /healthz, /readyz, /metrics and /status; empty: none."},
+    HTTP_CONF_ITEMS,
     {"pid_file", CONF_TEXT, "", 0, 0, "FILE",
 	"File to write the process id to."},
     {"log_level", CONF_TEXT, "info", 0, 0, "LEVEL",

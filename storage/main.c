@@ -90,11 +90,7 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	TRY(load_key(p->world, a, c, &sc));
 	TRY(st_node_start(p->world, a, &sc, &ev, &s->node));
 	pages.arg = s->node;
-	http = (struct http_conf){.addr = conf_text(c, "http_listen"),
-	    .tls = tls_process()->http,
-	    .timeout_us = 30000000,
-	    .body_max = 4096,
-	    .connections_max = 256};
+	http_conf_read(c, &http);
 	return *http.addr ? http_serve(p->world, a, &http, &pages, NULL) : NULL;
 }
 

@@ -49,7 +49,7 @@ gw_admin_sessions(struct gw_admin_call *c)
 	    "WHERE $1::text IS NULL OR datname = $1 ORDER BY pid");
 	if (e && err_is(e, ERRCODE_QUERY_CANCELED))
 		return err_hint(ERR(c->arena, ERRCODE_CANNOT_CONNECT_NOW,
-		    "the sessions could not be listed in time"),
+				    "the sessions could not be listed in time"),
 		    "Listing them needs a quorum of the catalog's replicas.");
 	return e;
 }

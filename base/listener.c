@@ -1,6 +1,8 @@
 #include <errno.h>
 #include <event2/listener.h>
 #include <event2/util.h>
+#include <fcntl.h>
+#include <sys/resource.h>
 #include <sys/un.h>
 #include <unistd.h>
 
@@ -11,6 +13,9 @@
 #define BACKLOG        1024
 /* After an accept failed, most likely for want of descriptors. */
 #define PAUSE_US 100000u
+/* Descriptors that connections leave to the rest of the process: the storage
+ * engine ends the process if it cannot open a file. */
+#define SPARE_FILES 64u
 
 struct listener {
 	uint32_t magic;
@@ -23,14 +28,21 @@ struct listener {
 	void *arg;
 };
 
-static void
-accepted_ev(struct evconnlistener *ev, evutil_socket_t fd, struct sockaddr *sa,
-    int len, void *arg)
+/* A new descriptor gets the lowest free number, which tells how many are used. */
+static bool
+short_of_files(const struct listener *l)
 {
-	struct listener *l = TAKE(struct listener, arg, LISTENER_MAGIC);
+	int next = fcntl(evconnlistener_get_fd(l->ev), F_DUPFD_CLOEXEC, 0);
+	struct rlimit files;
+	rlim_t spare;
 
-	(void)ev, (void)sa, (void)len;
-	l->accept_ev(l->arg, (int)fd);
+	if (next < 0)
+		return true;
+	close(next);
+	if (getrlimit(RLIMIT_NOFILE, &files) != 0)
+		return false;
+	spare = files.rlim_cur / 8 < SPARE_FILES ? files.rlim_cur / 8 : SPARE_FILES;
+	return (rlim_t)next >= files.rlim_cur - spare;
 }
 
 static void
@@ -38,20 +50,38 @@ resume_ev(void *arg)
 {
 	struct listener *l = TAKE(struct listener, arg, LISTENER_MAGIC);
 
-	evconnlistener_enable(l->ev);
+	if (short_of_files(l))
+		timer_set(l->world, &l->resume, world_mono_us(l->world) + PAUSE_US, resume_ev, l);
+	else
+		evconnlistener_enable(l->ev);
+}
+
+static void
+pause_accepting(struct listener *l, const char *why)
+{
+	LOG(l->world, LOG_WARN, "net", "accept-failed", "why=\"%s\"", why);
+	evconnlistener_disable(l->ev);
+	timer_set(l->world, &l->resume, world_mono_us(l->world) + PAUSE_US,
+	    resume_ev, l);
+}
+
+static void
+accepted_ev(struct evconnlistener *ev, evutil_socket_t fd, struct sockaddr *sa,
+    int len, void *arg)
+{
+	struct listener *l = TAKE(struct listener, arg, LISTENER_MAGIC);
+
+	(void)ev, (void)sa, (void)len;
+	if (short_of_files(l))
+		pause_accepting(l, "the process is close to its limit of open files");
+	l->accept_ev(l->arg, (int)fd);
 }
 
 static void
 error_ev(struct evconnlistener *ev, void *arg)
 {
-	struct listener *l = TAKE(struct listener, arg, LISTENER_MAGIC);
-	int error = errno;
-
-	LOG(l->world, LOG_WARN, "net", "accept-failed", "why=\"%s\"",
-	    strerror(error));
-	evconnlistener_disable(ev);
-	timer_set(l->world, &l->resume, world_mono_us(l->world) + PAUSE_US,
-	    resume_ev, l);
+	(void)ev;
+	pause_accepting(TAKE(struct listener, arg, LISTENER_MAGIC), strerror(errno));
 }
 
 static void

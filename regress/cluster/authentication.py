@@ -375,6 +375,18 @@ def connections_max_counts_logged_in_sessions_of_all_threads():
 
 
 @claim
+def silent_connections_do_not_use_up_the_file_descriptors():
+    with server() as s:
+        s.process.prefix = ["prlimit", "--nofile=300"]
+        s.start()
+        silent = [s.socket() for _ in range(400)]
+        wait_for(lambda: "limit of open files" in s.log(), 20, "accepting pauses")
+        check(len(os.listdir("/proc/%d/fd" % s.process.pid)) < 280, "no reserve")
+        s.sql("create table t as select 1 as a", host="127.0.0.1")
+        expect_fatal(silent[0], b"53300")
+
+
+@claim
 def changes_and_limits_of_roles_hold_at_every_gateway():
     with tempfile.NamedTemporaryFile("w") as file:
         file.write("boot\n")

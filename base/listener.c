@@ -28,7 +28,8 @@ struct listener {
 	void *arg;
 };
 
-/* A new descriptor gets the lowest free number, which tells how many are used. */
+/* A new descriptor gets the lowest free number, which tells how many are used.
+ */
 static bool
 short_of_files(const struct listener *l)
 {
@@ -41,7 +42,8 @@ short_of_files(const struct listener *l)
 	close(next);
 	if (getrlimit(RLIMIT_NOFILE, &files) != 0)
 		return false;
-	spare = files.rlim_cur / 8 < SPARE_FILES ? files.rlim_cur / 8 : SPARE_FILES;
+	spare =
+	    files.rlim_cur / 8 < SPARE_FILES ? files.rlim_cur / 8 : SPARE_FILES;
 	return (rlim_t)next >= files.rlim_cur - spare;
 }
 
@@ -51,7 +53,8 @@ resume_ev(void *arg)
 	struct listener *l = TAKE(struct listener, arg, LISTENER_MAGIC);
 
 	if (short_of_files(l))
-		timer_set(l->world, &l->resume, world_mono_us(l->world) + PAUSE_US, resume_ev, l);
+		timer_set(l->world, &l->resume,
+		    world_mono_us(l->world) + PAUSE_US, resume_ev, l);
 	else
 		evconnlistener_enable(l->ev);
 }
@@ -73,7 +76,8 @@ accepted_ev(struct evconnlistener *ev, evutil_socket_t fd, struct sockaddr *sa,
 
 	(void)ev, (void)sa, (void)len;
 	if (short_of_files(l))
-		pause_accepting(l, "the process is close to its limit of open files");
+		pause_accepting(
+		    l, "the process is close to its limit of open files");
 	l->accept_ev(l->arg, (int)fd);
 }
 
@@ -81,7 +85,8 @@ static void
 error_ev(struct evconnlistener *ev, void *arg)
 {
 	(void)ev;
-	pause_accepting(TAKE(struct listener, arg, LISTENER_MAGIC), strerror(errno));
+	pause_accepting(
+	    TAKE(struct listener, arg, LISTENER_MAGIC), strerror(errno));
 }
 
 static void

@@ -162,6 +162,12 @@ stream_close(struct stream *s)
 	s->ops->close(s);
 }
 
+void
+stream_end_input(struct stream *s)
+{
+	stream_gone(s, false);
+}
+
 const char *
 stream_peer(const struct stream *s)
 {

@@ -38,6 +38,9 @@ void stream_write(struct stream *s, struct str data);
 enum stream_status stream_flush(struct stream *s, uint64_t deadline_us);
 /* Sends what is queued, then closes; the handle dies. */
 void stream_close(struct stream *s);
+/* Ends the input, so that stream_close frees the socket without waiting for the
+ * peer to close. */
+void stream_end_input(struct stream *s);
 const char *stream_peer(const struct stream *s);
 /* The address that the peer connected to. */
 const char *stream_own_addr(const struct stream *s);

@@ -389,6 +389,8 @@ gw_session_startup(struct gw_session *s)
 	gw_handshake_begin(s->w, &l->handshake);
 	e = handshake(s, &p);
 	gw_handshake_end(s->w, &l->handshake);
+	if (l->handshake.evicted)
+		stream_end_input(s->stream);
 	if (!e && p.protocol == WIRE_CANCEL_REQUEST) {
 		gw_cancel_request(s->w, p.cancel_pid, p.cancel_secret);
 		return false;

@@ -380,10 +380,15 @@ def silent_connections_do_not_use_up_the_file_descriptors():
         s.process.prefix = ["prlimit", "--nofile=300"]
         s.start()
         silent = [s.socket() for _ in range(400)]
-        wait_for(lambda: "limit of open files" in s.log(), 20, "accepting pauses")
-        check(len(os.listdir("/proc/%d/fd" % s.process.pid)) < 280, "no reserve")
         s.sql("create table t as select 1 as a", host="127.0.0.1")
         expect_fatal(silent[0], b"53300")
+        # Sessions are not evicted, so the listener has to stop accepting.
+        sessions, logged = [s.connect()], len(s.log())
+        rows(sessions[0], "select a from t")
+        while "limit of open files" not in s.log()[logged:]:
+            sessions.append(s.connect())
+        check(len(os.listdir("/proc/%d/fd" % s.process.pid)) < 280, "no reserve")
+        equal(rows(sessions[0], "select a from t"), [(1,)])
 
 
 @claim

@@ -9,14 +9,18 @@ import os
 import re
 import resource
 import socket
+import signal
 import ssl
+import struct
 import threading
 import time
 
 from lib import TOP, Cluster, Process, free_ports, main
 from claims import check, claim, equal, wait_for
+from hosts import own_network, sh
 
 ROOT = ("postgres", "sécret:1")
+REMOTE = "192.0.2.1"  # not loopback, but in this program's own network
 HOSTILE = "x\"; DROP TABLE t; --'\\<b>é"
 with open(os.path.join(TOP, "gateway", "admin", "openapi.json")) as source:
     SPEC = json.load(source)
@@ -80,11 +84,13 @@ class Server(Cluster):
         pid_file, = (n for n in os.listdir(self.dir) if n.endswith(".pid"))
         return Process(os.path.join(self.dir, pid_file))
 
-    def send(self, path, body=None, login=ROOT, headers=(), offset=0):
+    def send(self, path, body=None, login=ROOT, headers=(), offset=0,
+             source="127.0.0.1"):
         """Returns the connection, on which the request has been sent."""
         at = ("127.0.0.1", self.http + offset)
         c = (http.client.HTTPSConnection(*at, timeout=60, context=self.context)
              if self.context else http.client.HTTPConnection(*at, timeout=60))
+        c.source_address = (source, 0)
         sent = {"Authorization": basic(login)} if login else {}
         if body is not None:
             sent["Content-Type"] = "application/json"
@@ -398,6 +404,76 @@ def slow_and_numerous_clients_are_cut_off():
 
 
 @claim
+def one_connection_serves_many_requests():
+    s = embedded()
+    body = b'{"sql": "select repeat(\'x\', 100000)"}'
+    login = "Authorization: %s\r\n" % basic(ROOT)
+    post = ("POST /query HTTP/1.1\r\n%sContent-Type: application/json\r\n"
+            "Transfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n0\r\n\r\n"
+            % (login, len(body), body.decode()))
+    head = "HEAD /cluster HTTP/1.1\r\n%s\r\n" % login
+    last = "GET /healthz HTTP/1.1\r\nConnection: close\r\n\r\n"
+    with s.raw(((post + head) * 2 + last).encode()) as c:
+        replies = c.makefile("rb").read().split(b"HTTP/1.1 200 OK\r\n")[1:]
+    equal([(b'"SELECT 1"' in r, b"members" in r) for r in replies],
+          [(True, False), (False, False)] * 2 + [(False, False)])
+    check(replies[-1].endswith(b"ok\n"))
+
+
+def abandon_requests(s):
+    """Closes and resets connections at each stage of a request."""
+    def descriptors():
+        return len(os.listdir("/proc/%d/fd" % s.process.pid))
+
+    for _ in range(4):  # until each worker has its links
+        s.ok("/tables")
+    before = descriptors()
+    for i in range(24):
+        s.raw(b"POST /query HTTP/1.1\r\nContent-Length: 9\r\n\r\n{"[:i * 2]).close()
+        c = s.send("/query", {"sql": LARGE if i % 3 else "select pg_sleep(100)"})
+        if i % 3 == 2:
+            c.sock.recv(1)
+        c.sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER,
+                          struct.pack("ii", i % 2, 0))
+        c.close()
+        wait_for(lambda: s.status("/cluster") == 200, 30, "a session is free")
+    wait_for(lambda: len(s.ok("/sessions")["sessions"]) == 1, 30, "sessions end")
+    wait_for(lambda: descriptors() <= before, 30, "descriptors are closed")
+
+
+@claim
+def abandoned_requests_leave_nothing_behind():
+    abandon_requests(embedded())
+
+
+@claim
+def passwords_from_other_hosts_need_https():
+    s = embedded()
+    s.fails(403, "42501", "/cluster", source=REMOTE)
+    equal(s.status("/metrics", login=None, source=REMOTE), 200)
+    with Server(0, http_insecure_passwords="on") as s:
+        equal(s.ok("/query", {"sql": "select inet_client_addr()"},
+                   source=REMOTE)["rows"], [[REMOTE]])
+    with Server(0, "--tls") as s:
+        s.ok("/cluster", source=REMOTE)
+        abandon_requests(s)
+        other = os.path.join(s.dir, "other")
+        with Server(0, "--tls") as donor:
+            os.rename(os.path.join(donor.dir, "tls"), other)
+        for name in ("ca.crt", "skaidb-server.crt", "skaidb-server.key"):
+            os.replace(os.path.join(other, name), os.path.join(s.dir, "tls", name))
+        s.process.signal(signal.SIGHUP)
+        s.context = donor.context
+
+        def has_new_certificate():
+            try:
+                return s.status("/healthz") == 200
+            except ssl.SSLCertVerificationError:
+                return False
+        wait_for(has_new_certificate, 30, "the certificate is reloaded")
+
+
+@claim
 def the_listener_backs_off_without_descriptors():
     s = embedded()
 
@@ -510,4 +586,7 @@ def protected_pages_survive_the_loss_of_quorum():
             c.close()
 
 
+own_network()
+sh("ip", "link", "set", "lo", "up")
+sh("ip", "address", "add", REMOTE + "/32", "dev", "lo")
 main()

@@ -464,6 +464,12 @@ gw_server_next_worker(
 	*world = seat->world;
 }
 
+bool
+gw_server_stopping(const struct gw_server *s)
+{
+	return s->stopping;
+}
+
 const struct gw_probe *
 gw_server_probe(const struct gw_server *s)
 {

@@ -51,6 +51,8 @@ route(void *arg, struct http_exchange *x)
 {
 	struct gw_admin_host host = {.ready = gw_server_ready(arg),
 	    .draining = gw_server_draining(arg),
+	    .stopping = gw_server_stopping(arg),
+	    .closed = gw_server_control(arg)->stopping,
 	    .drain = request_drain,
 	    .arg = arg};
 

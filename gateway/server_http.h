@@ -11,6 +11,8 @@ struct gw_worker;
 struct err *gw_server_http_start(
     struct gw_server *s, struct arena *a, struct http_server **out);
 
+/* Whether gw_server_stop has been called. Defined in server.c. */
+bool gw_server_stopping(const struct gw_server *s);
 /* Gives the worker threads in turn. It does not touch them, so they may have
  * ended. Defined in server.c. */
 void gw_server_next_worker(

@@ -109,6 +109,9 @@ gw_admin_drain(struct gw_admin_call *c)
 	if (!c->client.superuser)
 		return ERR(c->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
 		    "must be superuser to drain or resume a gateway");
+	if (c->in.resume && c->host->stopping)
+		return ERR(c->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+		    "cannot resume a gateway that is shutting down");
 	LOG(c->host->worker->world, LOG_INFO, "http",
 	    c->in.resume ? "resume-requested" : "drain-requested", "peer=%s",
 	    http_request_of(c->exchange)->peer);

@@ -16,6 +16,8 @@ struct gw_admin_host {
 	struct gw_worker *worker; /* serves the request */
 	struct world *world;      /* the worker's */
 	bool ready, draining;
+	bool stopping; /* the draining cannot be ended */
+	bool closed;   /* it has stopped accepting SQL clients for good */
 	/* Starts or ends draining. Called on the worker's thread. */
 	void (*drain)(void *arg, bool on);
 	void *arg;

@@ -196,6 +196,9 @@ start(const struct gw_admin_host *host, struct http_exchange *x,
 	struct http_login login;
 	struct err *e = http_login_of(r, a, &login);
 
+	if (!e && host->closed)
+		e = ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
+		    "the database system is shutting down");
 	if (!http_same_origin(r))
 		e = err_hint(ERR(a, ERRCODE_INSUFFICIENT_PRIVILEGE,
 				 "cross-origin requests are not allowed"),

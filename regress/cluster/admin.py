@@ -12,7 +12,6 @@ import socket
 import signal
 import ssl
 import struct
-import threading
 import time
 
 from lib import TOP, Cluster, Process, free_ports, main
@@ -239,6 +238,10 @@ def statements_are_applied_whole_or_reported():
                 {"sql": "insert into w values (3); insert into w values (1)"})
     equal((e["statement"], e["constraint"]), (2, "w_pkey"))
     check("affected" not in e)
+    s.sql("create table child (id int references w initially deferred)")
+    for body in ({"sql": "insert into child values (9)"},
+                 {"sql": "insert into child values ($1)", "params": [9]}):
+        check(not {"statement", "affected"} & set(s.fails(409, "23503", "/query", body)))
     s.fails(400, "25001", "/query", {"sql": "begin; insert into w values (4)"})
     s.fails(400, "0A000", "/query", {"sql": "copy w from stdin"})
     equal(s.fails(400, "42P01", "/query", {"sql": "table nope"})["position"], 7)
@@ -500,14 +503,14 @@ def the_listener_backs_off_without_descriptors():
 @claim
 def a_stopping_gateway_sends_its_last_replies():
     with Server(0) as s:
-        text = "select pg_sleep(1), repeat('x', 5000000)"
-        c = s.send("/query", {"sql": text})
-        wait_for(lambda: s.pids(text), 30, "the statement runs")
-        stop = threading.Thread(target=s.process.terminate)
-        stop.start()
+        c = s.send("/query", {"sql": "select repeat('x', 30000000)"})
+        c.sock.recv(1, socket.MSG_PEEK)
+        s.process.signal(signal.SIGTERM)
+        wait_for(lambda: s.status("/readyz") == 503, 30, "the gateway stops")
+        s.fails(503, "57P03", "/admin/drain", {"resume": True})
         r = answer(c, "/query", {})
-        stop.join()
-        equal((r.json.get("error"), len(r.json["rows"][0][1])), (None, 5000000))
+        s.process.wait_end()
+        equal((r.json.get("error"), len(r.json["rows"][0][0])), (None, 30000000))
         s.quiet_logs()
 
 

@@ -405,7 +405,7 @@ static const struct cl_notify notify_msg = {1, 2, 1, notifications, 1};
 static const struct cl_sessions_get sessions_get_msg = {1, 2, 3};
 static const struct cl_sessions sessions_msg = {9, session_infos, 1};
 static const struct cl_sessions_tls_get sessions_tls_get_msg = {1};
-static const struct cl_session_tls session_tls = {
+static struct cl_session_tls session_tls = {
     1, 2, {"v", 1}, {"c", 1}, {"d", 1}, {"s", 1}, {"i", 1}};
 static const struct cl_sessions_tls sessions_tls_msg = {
     .next = 9, .items = &session_tls, .n_items = 1};

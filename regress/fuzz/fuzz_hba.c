@@ -1,5 +1,6 @@
 /* The rule file and the user name map. The input is the file; every @file that
  * it names is the text after the input's first form feed. */
+#include "expr/text/are.h"
 #include "gateway/auth/hba.h"
 #include "gateway/auth/ident.h"
 
@@ -75,6 +76,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	other_file = cut ? str_of(cut + 1, size - main_file.len - 1) : STR("");
 	if (!gw_lines_read(a, read_input, "dir/main", &lines))
 		try_lines(a, &lines);
+	ex_are_fini();
 	arena_free(a);
 	return 0;
 }

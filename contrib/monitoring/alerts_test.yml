@@ -1,0 +1,367 @@
+# For each rule of alerts.yml, the instance "bad" triggers it and "good" does not.
+
+rule_files:
+  - alerts.yml
+
+evaluation_interval: 1m
+
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="skaidb-storage",instance="bad"}', values: '0x40'}
+      - {series: 'up{job="skaidb-storage",instance="good"}', values: '1x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbNodeDown
+        exp_alerts:
+          - exp_labels: {severity: critical, job: skaidb-storage, instance: bad}
+            exp_annotations:
+              summary: "Storage node bad does not answer."
+
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="skaidb-gateway",instance="bad"}', values: '0x40'}
+      - {series: 'up{job="skaidb-gateway",instance="good"}', values: '1x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbGatewayDown
+        exp_alerts:
+          - exp_labels: {severity: critical, job: skaidb-gateway, instance: bad}
+            exp_annotations:
+              summary: "Gateway bad does not answer."
+
+  - interval: 1m
+    input_series:
+      - {series: 'skaidb_ready{job="skaidb-gateway",instance="bad"}', values: '0x40'}
+      - {series: 'skaidb_ready{job="skaidb-gateway",instance="good"}', values: '1x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbNotReady
+        exp_alerts:
+          - exp_labels: {severity: warning, job: skaidb-gateway, instance: bad}
+            exp_annotations:
+              summary: "bad has not been ready for five minutes."
+
+  - interval: 1m
+    input_series:
+      - {series: 'skaidb_node_members_alive{job="skaidb-storage",instance="bad"}', values: '2x40'}
+      - {series: 'skaidb_node_members_alive{job="skaidb-storage",instance="good"}', values: '3x40'}
+      - {series: 'skaidb_node_members{job="skaidb-storage",instance="bad"}', values: '3x40'}
+      - {series: 'skaidb_node_members{job="skaidb-storage",instance="good"}', values: '3x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbNodeUnreachable
+        exp_alerts:
+          - exp_labels: {severity: warning, job: skaidb-storage, instance: bad}
+            exp_annotations:
+              summary: "Node bad cannot reach all other nodes."
+
+  - interval: 1m
+    input_series:
+      - {series: 'skaidb_cluster_groups_without_quorum{job="skaidb-gateway",instance="bad"}', values: '4x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbNoQuorum
+        exp_alerts:
+          - exp_labels: {severity: critical, job: skaidb-gateway}
+            exp_annotations:
+              summary: "Some shards have no quorum and no leader; statements that need them fail."
+
+  - interval: 1m
+    input_series:
+      - {series: 'skaidb_cluster_groups_without_quorum{job="skaidb-gateway",instance="good"}', values: '0x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbNoQuorum
+        exp_alerts: []
+
+  - interval: 1m
+    input_series:
+      - {series: 'skaidb_node_elections_total{job="skaidb-storage",instance="bad"}', values: '0+60x40'}
+      - {series: 'skaidb_node_elections_total{job="skaidb-storage",instance="good"}', values: '0 64x39'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbLeadershipUnstable
+        exp_alerts:
+          - exp_labels: {severity: warning, job: skaidb-storage, instance: bad}
+            exp_annotations:
+              summary: "Node bad keeps winning elections, so leadership keeps changing."
+
+  - interval: 1m
+    input_series:
+      - {series: 'skaidb_node_clock_wrong{job="skaidb-storage",instance="bad"}', values: '1x40'}
+      - {series: 'skaidb_node_clock_wrong{job="skaidb-storage",instance="good"}', values: '0x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbClockSkew
+        exp_alerts:
+          - exp_labels: {severity: critical, job: skaidb-storage, instance: bad}
+            exp_annotations:
+              summary: "The clock of node bad differs from the other nodes' clocks; it leads no shard."
+
+  - interval: 1m
+    input_series:
+      - {series: 'skaidb_cluster_groups_under_replicated{job="skaidb-gateway",instance="bad"}', values: '4x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbUnderReplicated
+        exp_alerts:
+          - exp_labels: {severity: warning, job: skaidb-gateway}
+            exp_annotations:
+              summary: "Some shards have a replica on an unreachable node."
+
+  - interval: 1m
+    input_series:
+      - {series: 'skaidb_cluster_groups_under_replicated{job="skaidb-gateway",instance="good"}', values: '0x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbUnderReplicated
+        exp_alerts: []
+
+  - interval: 1m
+    input_series:
+      - {series: 'skaidb_cluster_groups_single_replica{job="skaidb-gateway",instance="bad"}', values: '4x40'}
+      - {series: 'skaidb_cluster_nodes{job="skaidb-gateway",instance="bad"}', values: '3x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbSingleReplica
+        exp_alerts:
+          - exp_labels: {severity: warning, job: skaidb-gateway}
+            exp_annotations:
+              summary: "The cluster has several nodes, but some shards have only one replica."
+
+  - interval: 1m
+    input_series:
+      - {series: 'skaidb_cluster_groups_single_replica{job="skaidb-gateway",instance="good"}', values: '4x40'}
+      - {series: 'skaidb_cluster_nodes{job="skaidb-gateway",instance="good"}', values: '1x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbSingleReplica
+        exp_alerts: []
+
+  - interval: 1m
+    input_series:
+      - {series: 'skaidb_node_group_age_seconds{job="skaidb-storage",instance="bad"}', values: '11x40'}
+      - {series: 'skaidb_node_group_age_seconds{job="skaidb-storage",instance="good"}', values: '1x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbReplicationLag
+        exp_alerts:
+          - exp_labels: {severity: warning, job: skaidb-storage, instance: bad}
+            exp_annotations:
+              summary: "A follower of node bad has been behind for more than ten seconds."
+
+  - interval: 1m
+    input_series:
+      - {series: 'skaidb_node_groups_incomplete{job="skaidb-storage",instance="bad"}', values: '2x40'}
+      - {series: 'skaidb_node_groups_incomplete{job="skaidb-storage",instance="good"}', values: '2x10 0x29'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbReplicasIncomplete
+        exp_alerts:
+          - exp_labels: {severity: warning, job: skaidb-storage, instance: bad}
+            exp_annotations:
+              summary: "Node bad has been resynchronizing replicas for 30 minutes."
+
+  - interval: 1m
+    input_series:
+      - {series: 'skaidb_node_scrub_differences_total{job="skaidb-storage",instance="bad"}', values: '0x10 1x29'}
+      - {series: 'skaidb_node_scrub_differences_total{job="skaidb-storage",instance="good"}', values: '0x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbReplicaDiverged
+        exp_alerts:
+          - exp_labels: {severity: critical, job: skaidb-storage, instance: bad}
+            exp_annotations:
+              summary: "Node bad found a replica that differed from the others."
+
+  - interval: 1m
+    input_series:
+      - {series: 'skaidb_cluster_groups_moving{job="skaidb-gateway",instance="bad"}', values: '5x40'}
+      - {series: 'skaidb_node_resync_bytes_total{job="skaidb-gateway",instance="bad"}', values: '9x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbTransitionStuck
+        exp_alerts:
+          - exp_labels: {severity: warning, job: skaidb-gateway}
+            exp_annotations:
+              summary: "Replicas are being relocated, but the relocation makes no progress."
+
+  - interval: 1m
+    input_series:
+      - {series: 'skaidb_cluster_groups_moving{job="skaidb-gateway",instance="good"}', values: '5x40'}
+      - {series: 'skaidb_node_resync_bytes_total{job="skaidb-gateway",instance="good"}', values: '0+999x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbTransitionStuck
+        exp_alerts: []
+
+  - interval: 1m
+    input_series:
+      - {series: 'skaidb_node_mirrored_seconds{job="skaidb-storage",instance="bad"}', values: '60x40'}
+      - {series: 'skaidb_node_mirrored_seconds{job="skaidb-storage",instance="good"}', values: '0+60x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbWitnessBehind
+        exp_alerts:
+          - exp_labels: {severity: warning, job: skaidb-storage, instance: bad}
+            exp_annotations:
+              summary: "Witness bad is more than five minutes behind the cluster."
+
+  - interval: 1m
+    input_series:
+      - {series: 'skaidb_engine_disk_free_bytes{job="skaidb-storage",instance="bad"}', values: '140x40'}
+      - {series: 'skaidb_engine_disk_free_bytes{job="skaidb-storage",instance="good"}', values: '160x40'}
+      - {series: 'skaidb_engine_disk_reserve_bytes{job="skaidb-storage",instance="bad"}', values: '50x40'}
+      - {series: 'skaidb_engine_disk_reserve_bytes{job="skaidb-storage",instance="good"}', values: '50x40'}
+      - {series: 'skaidb_engine_disk_size_bytes{job="skaidb-storage",instance="bad"}', values: '1000x40'}
+      - {series: 'skaidb_engine_disk_size_bytes{job="skaidb-storage",instance="good"}', values: '1000x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbDiskNearlyFull
+        exp_alerts:
+          - exp_labels: {severity: warning, job: skaidb-storage, instance: bad}
+            exp_annotations:
+              summary: "Node bad can use less than another tenth of its disk before it refuses writes."
+
+  - interval: 1m
+    input_series:
+      - {series: 'skaidb_engine_disk_full{job="skaidb-storage",instance="bad"}', values: '1x40'}
+      - {series: 'skaidb_engine_disk_full{job="skaidb-storage",instance="good"}', values: '0x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbDiskFull
+        exp_alerts:
+          - exp_labels: {severity: critical, job: skaidb-storage, instance: bad}
+            exp_annotations:
+              summary: "Node bad refuses writes because its disk is full."
+
+  - interval: 1m
+    input_series:
+      - {series: 'skaidb_tls_certificate_expiry_timestamp_seconds{job="skaidb-gateway",instance="bad"}', values: '864000x40'}
+      - {series: 'skaidb_tls_certificate_expiry_timestamp_seconds{job="skaidb-gateway",instance="good"}', values: '0x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbCertificateExpiresSoon
+        exp_alerts:
+          - exp_labels: {severity: warning, job: skaidb-gateway, instance: bad}
+            exp_annotations:
+              summary: "The TLS certificate of bad expires within three weeks."
+
+  - interval: 1m
+    input_series:
+      - {series: 'skaidb_tls_certificate_expiry_timestamp_seconds{job="skaidb-gateway",instance="bad"}', values: '86400x40'}
+      - {series: 'skaidb_tls_certificate_expiry_timestamp_seconds{job="skaidb-gateway",instance="good"}', values: '864000x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbCertificateExpiring
+        exp_alerts:
+          - exp_labels: {severity: critical, job: skaidb-gateway, instance: bad}
+            exp_annotations:
+              summary: "The TLS certificate of bad has expired or expires within three days."
+
+  - interval: 1m
+    input_series:
+      - {series: 'skaidb_tls_ca_expiry_timestamp_seconds{job="skaidb-gateway",instance="bad"}', values: '864000x40'}
+      - {series: 'skaidb_tls_ca_expiry_timestamp_seconds{job="skaidb-gateway",instance="good"}', values: '8640000x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbCAExpiresSoon
+        exp_alerts:
+          - exp_labels: {severity: warning, job: skaidb-gateway, instance: bad}
+            exp_annotations:
+              summary: "A CA certificate that bad trusts expires within 60 days."
+
+  - interval: 1m
+    input_series:
+      - {series: 'skaidb_reload_failures_total{job="skaidb-gateway",instance="bad"}', values: '0x10 1x29'}
+      - {series: 'skaidb_reload_failures_total{job="skaidb-gateway",instance="good"}', values: '0x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbReloadFailed
+        exp_alerts:
+          - exp_labels: {severity: warning, job: skaidb-gateway, instance: bad}
+            exp_annotations:
+              summary: "bad could not reload its certificates or authentication rules."
+
+  - interval: 1m
+    input_series:
+      - {series: 'skaidb_gateway_sessions{job="skaidb-gateway",instance="bad"}', values: '81x40'}
+      - {series: 'skaidb_gateway_sessions{job="skaidb-gateway",instance="good"}', values: '80x40'}
+      - {series: 'skaidb_gateway_sessions_max{job="skaidb-gateway",instance="bad"}', values: '100x40'}
+      - {series: 'skaidb_gateway_sessions_max{job="skaidb-gateway",instance="good"}', values: '100x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbConnectionsNearLimit
+        exp_alerts:
+          - exp_labels: {severity: warning, job: skaidb-gateway, instance: bad}
+            exp_annotations:
+              summary: "Gateway bad uses more than 80% of connections_max."
+
+  - interval: 1m
+    input_series:
+      - {series: 'skaidb_gateway_errors_total{job="skaidb-gateway",instance="bad",class="57"}', values: '0+600x40'}
+      - {series: 'skaidb_gateway_errors_total{job="skaidb-gateway",instance="good",class="57"}', values: '0+60x40'}
+      - {series: 'skaidb_gateway_errors_total{job="skaidb-gateway",instance="bad",class="23"}', values: '0x40'}
+      - {series: 'skaidb_gateway_errors_total{job="skaidb-gateway",instance="good",class="23"}', values: '0+3000x40'}
+      - {series: 'skaidb_gateway_statement_duration_seconds_count{job="skaidb-gateway",instance="bad",kind="select"}', values: '0+6000x40'}
+      - {series: 'skaidb_gateway_statement_duration_seconds_count{job="skaidb-gateway",instance="good",kind="select"}', values: '0+6000x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbErrorRateHigh
+        exp_alerts:
+          - exp_labels: {severity: warning, job: skaidb-gateway, instance: bad}
+            exp_annotations:
+              summary: "More than 5% of the statements on gateway bad fail with server errors or conflicts."
+
+  - interval: 1m
+    input_series:
+      - {series: 'skaidb_gateway_outcomes_unknown_total{job="skaidb-gateway",instance="bad"}', values: '0x30 1x9'}
+      - {series: 'skaidb_gateway_outcomes_unknown_total{job="skaidb-gateway",instance="good"}', values: '0x5 1x34'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbOutcomesUnknown
+        exp_alerts:
+          - exp_labels: {severity: warning, job: skaidb-gateway, instance: bad}
+            exp_annotations:
+              summary: "Gateway bad could not tell clients whether their writes were applied (40003)."
+
+  - interval: 1m
+    input_series:
+      - {series: 'skaidb_gateway_statement_duration_seconds_bucket{job="skaidb-gateway",instance="bad",kind="select",le="0.524288"}', values: '0+90x40'}
+      - {series: 'skaidb_gateway_statement_duration_seconds_bucket{job="skaidb-gateway",instance="good",kind="select",le="0.524288"}', values: '0+100x40'}
+      - {series: 'skaidb_gateway_statement_duration_seconds_bucket{job="skaidb-gateway",instance="bad",kind="select",le="4.194304"}', values: '0+100x40'}
+      - {series: 'skaidb_gateway_statement_duration_seconds_bucket{job="skaidb-gateway",instance="good",kind="select",le="4.194304"}', values: '0+100x40'}
+      - {series: 'skaidb_gateway_statement_duration_seconds_bucket{job="skaidb-gateway",instance="bad",kind="select",le="+Inf"}', values: '0+100x40'}
+      - {series: 'skaidb_gateway_statement_duration_seconds_bucket{job="skaidb-gateway",instance="good",kind="select",le="+Inf"}', values: '0+100x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbLatencyHigh
+        exp_alerts:
+          - exp_labels: {severity: warning, job: skaidb-gateway, instance: bad}
+            exp_annotations:
+              summary: "More than 1% of the queries and commits on gateway bad take over a second."
+
+  - interval: 1m
+    input_series:
+      - {series: 'skaidb_node_prepared_oldest_seconds{job="skaidb-storage",instance="bad"}', values: '61x40'}
+      - {series: 'skaidb_node_prepared_oldest_seconds{job="skaidb-storage",instance="good"}', values: '2x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbTransactionInDoubt
+        exp_alerts:
+          - exp_labels: {severity: warning, job: skaidb-storage, instance: bad}
+            exp_annotations:
+              summary: "A two-phase commit on node bad has been undecided for over a minute and blocks its rows."
+
+  - interval: 1m
+    input_series:
+      - {series: 'skaidb_gateway_authentication_failures_total{job="skaidb-gateway",instance="bad"}', values: '0+60x40'}
+      - {series: 'skaidb_gateway_authentication_failures_total{job="skaidb-gateway",instance="good"}', values: '0+1x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbLoginFailures
+        exp_alerts:
+          - exp_labels: {severity: warning, job: skaidb-gateway, instance: bad}
+            exp_annotations:
+              summary: "More than 30 logins a minute fail on gateway bad."

@@ -21,6 +21,9 @@
 #define SWEEP_US    100000u
 /* After accept failed, most likely for lack of descriptors. */
 #define PAUSE_US 100000u
+/* Connections that are allowed even when descriptors are short, so that health
+ * checks get an answer. */
+#define CONNECTIONS_MIN 4u
 /* Each byte of a request extends its deadline, which suits 32 kB a second. */
 #define US_PER_BYTE 30u
 /* Incomplete requests may together hold this many bodies of the largest size.
@@ -57,6 +60,26 @@ sweep_in(struct http_server *s, uint64_t us)
 {
 	timer_set(
 	    s->world, &s->sweep, world_mono_us(s->world) + us, sweep_ev, s);
+}
+
+static void
+resume_ev(void *arg)
+{
+	struct http_server *s = arg;
+
+	(void)evconnlistener_enable(s->listener);
+}
+
+static void
+pause_accepting(struct http_server *s, const char *why)
+{
+	metric_inc(M_ACCEPT_FAILED);
+	LOG(s->world, LOG_WARN, "http", "accept-failed", "why=\"%s\"", why);
+	(void)evconnlistener_disable(s->listener);
+	timer_set(s->world, &s->resume, world_mono_us(s->world) + PAUSE_US,
+	    resume_ev, s);
+	s->short_of_files = true;
+	sweep_in(s, 0);
 }
 
 static bool
@@ -171,6 +194,10 @@ connected_ev(struct event_base *base, void *arg)
 	ASSERT(c->on_input && c->on_output);
 	list_push(&s->connections, &c->link);
 	s->n_connections++;
+	if (s->n_connections > CONNECTIONS_MIN &&
+	    listener_short_of_files(s->listener))
+		pause_accepting(
+		    s, "the process is close to its limit of open files");
 	sweep_in(s, 0);
 	return c->bev;
 }
@@ -256,7 +283,10 @@ sweep_ev(void *arg)
 {
 	struct http_server *s = arg;
 	uint64_t now_us = world_mono_us(s->world);
+	uint32_t max =
+	    s->short_of_files ? CONNECTIONS_MIN : s->conf.connections_max;
 
+	s->short_of_files = false;
 	LIST_FOREACH_SAFE(n, &s->connections)
 	{
 		struct http_connection *c =
@@ -274,7 +304,7 @@ sweep_ev(void *arg)
 		struct http_connection *c =
 		    LIST_ENTRY(n, struct http_connection, link);
 
-		if (s->n_connections > s->conf.connections_max && !c->exchange)
+		if (s->n_connections > max && !c->exchange)
 			connection_close(c);
 	}
 	while (receives_too_much(s))
@@ -311,31 +341,17 @@ http_stop_handlers(struct http_server *s)
 /* ---- the listener ---- */
 
 static void
-resume_ev(void *arg)
-{
-	struct http_server *s = arg;
-
-	(void)evconnlistener_enable(s->listener);
-}
-
-static void
 accept_failed_ev(struct evconnlistener *listener, void *arg)
 {
 	int error = errno;
 
 	(void)arg;
-	metric_inc(M_ACCEPT_FAILED);
 	LIST_FOREACH(n, &servers)
 	{
 		struct http_server *s = LIST_ENTRY(n, struct http_server, link);
 
-		if (s->listener != listener)
-			continue;
-		LOG(s->world, LOG_WARN, "http", "accept-failed", "why=\"%s\"",
-		    strerror(error));
-		(void)evconnlistener_disable(listener);
-		timer_set(s->world, &s->resume,
-		    world_mono_us(s->world) + PAUSE_US, resume_ev, s);
+		if (s->listener == listener)
+			pause_accepting(s, strerror(error));
 	}
 }
 

@@ -30,7 +30,8 @@ struct http_server {
 	uint32_t n_connections;
 	size_t received; /* sum over the connections */
 	uint32_t handlers[HTTP_KINDS];
-	bool stopped; /* the worlds of handlers may be gone */
+	bool short_of_files; /* the next sweep closes idle connections */
+	bool stopped;        /* the worlds of handlers may be gone */
 };
 
 struct http_connection {

@@ -30,10 +30,10 @@ struct listener {
 
 /* A new descriptor gets the lowest free number, which tells how many are used.
  */
-static bool
-short_of_files(const struct listener *l)
+bool
+listener_short_of_files(struct evconnlistener *ev)
 {
-	int next = fcntl(evconnlistener_get_fd(l->ev), F_DUPFD_CLOEXEC, 0);
+	int next = fcntl(evconnlistener_get_fd(ev), F_DUPFD_CLOEXEC, 0);
 	struct rlimit files;
 	rlim_t spare;
 
@@ -52,7 +52,7 @@ resume_ev(void *arg)
 {
 	struct listener *l = TAKE(struct listener, arg, LISTENER_MAGIC);
 
-	if (short_of_files(l))
+	if (listener_short_of_files(l->ev))
 		timer_set(l->world, &l->resume,
 		    world_mono_us(l->world) + PAUSE_US, resume_ev, l);
 	else
@@ -75,7 +75,7 @@ accepted_ev(struct evconnlistener *ev, evutil_socket_t fd, struct sockaddr *sa,
 	struct listener *l = TAKE(struct listener, arg, LISTENER_MAGIC);
 
 	(void)ev, (void)sa, (void)len;
-	if (short_of_files(l))
+	if (listener_short_of_files(l->ev))
 		pause_accepting(
 		    l, "the process is close to its limit of open files");
 	l->accept_ev(l->arg, (int)fd);

@@ -12,6 +12,7 @@
 
 struct event;
 struct evbuffer;
+struct evconnlistener;
 struct bufferevent;
 struct ssl_st;
 struct tls_context;
@@ -132,6 +133,8 @@ struct err *listener_failed(
 struct err *listener_open(struct world *w, struct arena *a, const char *addr,
     void (*accept_ev)(void *arg, int fd), void *arg, struct listener **out);
 void listener_close(struct listener *l);
+/* Whether only the descriptors are left that the process needs for files. */
+bool listener_short_of_files(struct evconnlistener *ev);
 
 /* ---- TLS for frames (net_tls.c) ---- */
 

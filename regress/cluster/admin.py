@@ -241,7 +241,8 @@ def statements_are_applied_whole_or_reported():
     s.sql("create table child (id int references w initially deferred)")
     for body in ({"sql": "insert into child values (9)"},
                  {"sql": "insert into child values ($1)", "params": [9]}):
-        check(not {"statement", "affected"} & set(s.fails(409, "23503", "/query", body)))
+        e = s.fails(409, "23503", "/query", body)
+        check("statement" not in e and "affected" not in e, e)
     s.fails(400, "25001", "/query", {"sql": "begin; insert into w values (4)"})
     s.fails(400, "0A000", "/query", {"sql": "copy w from stdin"})
     equal(s.fails(400, "42P01", "/query", {"sql": "table nope"})["position"], 7)
@@ -498,6 +499,16 @@ def the_listener_backs_off_without_descriptors():
         resource.prlimit(pid, resource.RLIMIT_NOFILE, limits)
     equal(answer(waiting, "/healthz").status, 200)
     check(3 <= failures() <= 2 + 10 * (time.monotonic() - began), failures())
+    # Idle connections leave the storage engine its descriptors.
+    resource.prlimit(pid, resource.RLIMIT_NOFILE, (128, limits[1]))
+    try:
+        idle = [s.raw() for _ in range(200)]
+        equal(s.status("/readyz"), 200)
+        check(len(os.listdir("/proc/%d/fd" % pid)) < 120)
+    finally:
+        resource.prlimit(pid, resource.RLIMIT_NOFILE, limits)
+    for c in idle:
+        c.close()
 
 
 @claim

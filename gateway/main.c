@@ -80,7 +80,7 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	TRY(pin_cluster(a, conf_text(c, "cluster.id"), &sc.worker.peer.pin));
 	p->world = world_real_new("gateway", NULL);
 	cl_key_file_check(p->world, conf_text(c, "cluster.key_file"));
-	TRY(gw_auth_open(a, c, &sc.worker.auth));
+	TRY(gw_auth_open(p->world, a, c, &sc.worker.auth));
 	return gw_server_start(p->world, a, &sc, &g->server);
 }
 

@@ -195,7 +195,7 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	gw_server_conf_read(c, &gc);
 	/* A bad file is found before a cluster is created. */
 	TRY(bootstrap_password(p->world, a, c, &sc));
-	TRY(gw_auth_open(a, c, &gc.worker.auth));
+	TRY(gw_auth_open(p->world, a, c, &gc.worker.auth));
 	cl_key_file_check(p->world, key_file);
 	TRY(st_datadir_make(a, dir));
 	TRY(st_keyfile_load(a, key_file, true, random, &sc.key));

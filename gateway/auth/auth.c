@@ -22,6 +22,8 @@ struct loaded {
 
 struct gw_auth {
 	struct gw_auth_conf conf;
+	struct world *world; /* of the main thread */
+	_Atomic uint64_t reloaded_us;
 	pthread_mutex_t lock; /* for the fields below */
 	struct loaded *loaded;
 	struct list occupants;
@@ -153,8 +155,9 @@ gw_auth_reload(struct gw_auth *auth, struct arena *a)
 }
 
 static void
-reload_ev(void *auth)
+reload_ev(void *arg)
 {
+	struct gw_auth *auth = arg;
 	struct arena *a = arena_new(NULL, "reload");
 	struct err *e = gw_auth_reload(auth, a);
 	struct buf why;
@@ -168,6 +171,13 @@ reload_ev(void *auth)
 		    buf_cstr(&why));
 	}
 	arena_free(a);
+	atomic_store(&auth->reloaded_us, world_wall_us(auth->world));
+}
+
+uint64_t
+gw_auth_reloaded_us(struct gw_auth *auth)
+{
+	return atomic_load(&auth->reloaded_us);
 }
 
 const struct gw_rules *
@@ -229,11 +239,13 @@ sockets_max(void)
 }
 
 struct err *
-gw_auth_open(struct arena *a, const struct conf *c, struct gw_auth **out)
+gw_auth_open(struct world *w, struct arena *a, const struct conf *c,
+    struct gw_auth **out)
 {
 	struct gw_auth *auth = *out = gw_auth_new(a);
 	struct gw_auth_conf *to = &auth->conf;
 
+	auth->world = w;
 	to->hba_file = conf_text(c, "hba_file");
 	to->ident_file = conf_text(c, "ident_file");
 	to->trust_local = conf_bool(c, "trust_local");

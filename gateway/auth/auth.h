@@ -5,7 +5,7 @@
 #define GATEWAY_AUTH_AUTH_H
 
 #include "base/conf.h"
-#include "base/list.h"
+#include "base/world.h"
 #include "gateway/auth/hba.h"
 #include "gateway/auth/ident.h"
 
@@ -26,8 +26,8 @@ struct gw_auth_conf {
 struct gw_auth *gw_auth_new(struct arena *a);
 /* With the settings of GW_AUTH_ITEMS. Fails if a file has an error. SIGHUP
  * reloads the files. */
-struct err *gw_auth_open(
-    struct arena *a, const struct conf *c, struct gw_auth **out);
+struct err *gw_auth_open(struct world *w, struct arena *a, const struct conf *c,
+    struct gw_auth **out);
 const struct gw_auth_conf *gw_auth_conf(const struct gw_auth *auth);
 
 /* ---- rules ---- */
@@ -42,6 +42,8 @@ const char *gw_auth_rule_error(
     const struct gw_auth_conf *c, const struct gw_hba_rule *r);
 /* Reads the files again. After an error the old rules stay in effect. */
 struct err *gw_auth_reload(struct gw_auth *auth, struct arena *a);
+/* The wall clock at the end of the last reload of the process; 0: none yet. */
+uint64_t gw_auth_reloaded_us(struct gw_auth *auth);
 /* The rules in effect, which stay valid until `a` is reset or freed. Returns
  * NULL if there is no rule file. */
 const struct gw_rules *gw_auth_rules(struct gw_auth *auth, struct arena *a);

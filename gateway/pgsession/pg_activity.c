@@ -437,7 +437,6 @@ static const struct ex_func funcs[] = {
 	.fn = terminate_backend, .strict = true, .volatility = EX_VOLATILE,
 	FN_NAMES("pid", "timeout"), FN_DEFAULTS("0")},
     FN_STABLE(2560, "pg_postmaster_start_time", start_time, EX_TIMESTAMPTZ),
-    FN_STABLE(2034, "pg_conf_load_time", start_time, EX_TIMESTAMPTZ),
     FN_STABLE(
 	1941, "pg_stat_get_db_numbackends", db_numbackends, EX_INT4, EX_OID),
     FN_VOLATILE(2230, "pg_stat_clear_snapshot", clear_snapshot, EX_VOID),

@@ -157,7 +157,21 @@ BODY(reload_conf)
 	return NULL;
 }
 
+BODY(conf_load_time)
+{
+	struct gw_caller call;
+	uint64_t us;
+
+	UNUSED(args);
+	UNUSED(n);
+	TRY(gw_caller_of(ctx, &call));
+	us = gw_auth_reloaded_us(call.session->w->auth);
+	ex_set_int(out, gw_timestamp_of(us ? us : call.session->w->started_us));
+	return NULL;
+}
+
 static const struct ex_func funcs[] = {
+    FN_STABLE(2034, "pg_conf_load_time", conf_load_time, EX_TIMESTAMPTZ),
     FN_VOLATILE(2621, "pg_reload_conf", reload_conf, EX_BOOL),
 };
 GW_FUNCTIONS(auth);

@@ -260,8 +260,10 @@ def a_reload_keeps_the_old_rules_if_the_new_ones_are_bad():
         for text in ("select pg_reload_conf()", "table pg_hba_file_rules"):
             fails("permission denied", rows, ann, text)
         s.write("hba", ADMIN)
+        (before,), = s.sql("select now()")
         equal(s.sql("select pg_reload_conf()"), [(True,)])
-        wait_for(lambda: s.log().count("rules_loaded") == 3, 20, "the reload")
+        wait_for(lambda: s.sql("select pg_conf_load_time()")[0][0] > before, 20,
+                 "the reload")
         s.refuses("no pg_hba.conf entry", "ann")
         equal(rows(ann, "select 1"), [(1,)])
 

@@ -48,6 +48,12 @@ engine_room(const struct engine *e)
 	return e->ops->room(e);
 }
 
+uint64_t
+engine_headroom(const struct engine *e)
+{
+	return e->ops->headroom ? e->ops->headroom(e) : UINT64_MAX;
+}
+
 bool
 engine_writable(const struct engine *e)
 {

@@ -107,6 +107,7 @@ struct engine_ops {
 	/* Stops taking jobs, finishes those taken, closes cleanly. */
 	void (*close)(struct engine *e);
 	enum engine_room (*room)(const struct engine *e);
+	uint64_t (*headroom)(const struct engine *e); /* NULL: unlimited */
 	uint64_t (*disk_bytes)(const struct engine *e);
 };
 
@@ -122,6 +123,8 @@ void engine_submit(struct engine *e, struct engine_job *job);
 void engine_flush(struct engine *e, void (*done)(void *arg), void *arg);
 void engine_close(struct engine *e);
 enum engine_room engine_room(const struct engine *e);
+/* The free bytes above ENGINE_ROOM_TIGHT. */
+uint64_t engine_headroom(const struct engine *e);
 /* True with ENGINE_ROOM_OK. */
 bool engine_writable(const struct engine *e);
 

@@ -82,6 +82,21 @@ invite(struct gw_portal *p, const struct cl_invite *m)
 		       "no node of the cluster answers");
 }
 
+/* True if a node at this address is being removed, and a new node that waits
+ * there was added. */
+static bool
+replaces(struct gw_portal *p, const struct cl_invite *m)
+{
+	const struct cl_catalog *c = gw_catalog_now(p->stmt.worker->catalog);
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(c, CL_MEMBER, &at)))
+		if (o->u.member.leaves && str_eq(o->u.member.addr, m->addr))
+			return !invite(p, m);
+	return false;
+}
+
 /* One that is being removed stays, after all. */
 static struct err *
 add_node(struct gw_portal *p, const struct sql_alter_cluster *c)
@@ -91,6 +106,10 @@ add_node(struct gw_portal *p, const struct sql_alter_cluster *c)
 	struct gw_catalog *catalog = p->stmt.worker->catalog;
 	bool was;
 
+	if (replaces(p, &m)) {
+		(void)gw_catalog_confirm(catalog, p->stmt.deadline_us);
+		return NULL;
+	}
 	TRY(gw_ddl_keep_node(&p->stmt, p->arena, m.addr, &was));
 	if (was)
 		return NULL;
@@ -125,8 +144,8 @@ remove_node(struct gw_portal *p, const struct sql_alter_cluster *c)
 {
 	TRY(gw_ddl_remove_node(&p->stmt, p->arena, str_c(c->ref)));
 	gw_util_notice(p, ERRCODE_SUCCESSFUL_COMPLETION,
-	    "node \"%s\" gives its copies to the others; it is removed when "
-	    "SHOW CLUSTER does not list it any more",
+	    "the replicas of node \"%s\" are moving to other nodes; it is "
+	    "removed when SHOW CLUSTER does not list it any more",
 	    c->ref);
 	return NULL;
 }

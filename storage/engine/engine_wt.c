@@ -826,6 +826,12 @@ wt_room(const struct engine *base)
 }
 
 static uint64_t
+wt_headroom(const struct engine *base)
+{
+	return st_space_headroom(engine_wt(base)->space);
+}
+
+static uint64_t
 wt_disk_bytes(const struct engine *base)
 {
 	const struct engine_wt *e = engine_wt(base);
@@ -1101,6 +1107,7 @@ static const struct engine_ops wt_engine_ops = {
     .flush = wt_flush,
     .close = wt_close,
     .room = wt_room,
+    .headroom = wt_headroom,
     .disk_bytes = wt_disk_bytes,
 };
 

@@ -14,7 +14,9 @@
 
 #define CHECK_US   100000u
 #define RECLAIM_US 500000u /* between two runs of the thread */
-#define SPARE_MAX  (1ull << 30)
+/* Compaction goes on for so long after a deletion: Raft logs shrink later. */
+#define AFTERMATH_US 20000000u
+#define SPARE_MAX    (1ull << 30)
 
 struct st_space {
 	struct world *world;
@@ -33,6 +35,7 @@ struct st_space {
 	bool compact; /* what the thread is to do */
 	bool reclaimed;
 	uint64_t next_us;
+	uint64_t compact_until_us;
 	_Atomic bool freed, done, stopping;
 	_Atomic uint64_t reusable;
 };
@@ -161,8 +164,11 @@ reclaim_step(struct st_space *s)
 	}
 	if (s->thread || now < s->next_us)
 		return;
-	s->compact =
-	    atomic_exchange(&s->freed, false) && s->room != ENGINE_ROOM_OK;
+	if (atomic_exchange(&s->freed, false))
+		s->compact_until_us = now + AFTERMATH_US;
+	if (s->room == ENGINE_ROOM_OK)
+		s->compact_until_us = 0;
+	s->compact = now < s->compact_until_us;
 	s->reclaimed |= s->compact;
 	if (s->compact || (s->reclaimed && s->unused / 2 < s->limits.reserve))
 		world_real_thread(
@@ -267,6 +273,12 @@ enum engine_room
 st_space_now(const struct st_space *s)
 {
 	return s->room;
+}
+
+uint64_t
+st_space_headroom(const struct st_space *s)
+{
+	return s->unused - lesser(s->unused, s->limits.reserve / 2);
 }
 
 void

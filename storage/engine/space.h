@@ -41,6 +41,7 @@ void st_space_start(struct st_space *s, st_space_reclaim_fn *fn, void *arg);
 void st_space_stop(struct st_space *s);
 
 enum engine_room st_space_now(const struct st_space *s);
+uint64_t st_space_headroom(const struct st_space *s);
 /* Any thread: a transaction that deleted rows or index entries has committed.
  */
 void st_space_freed(struct st_space *s);

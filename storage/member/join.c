@@ -458,7 +458,9 @@ check_new(struct st_node *n, struct arena *a, const struct cl_join *m)
 		return err_hint(ERR(a, ERRCODE_DUPLICATE_OBJECT,
 				    "a member with alias \"%.*s\" exists",
 				    STR_FMT(m->alias)),
-		    "Choose another alias.");
+		    "Choose another alias. To replace a lost node under its "
+		    "name, first run ALTER NODE '%.*s' SET NAME 'lost'.",
+		    STR_FMT(m->alias));
 	if ((m->how & CL_JOIN_WITNESS) && is_full_of_witnesses(n->catalog.snap))
 		return ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
 		    "the cluster has %u witnesses already", CL_WITNESSES_MAX);

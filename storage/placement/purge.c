@@ -199,7 +199,8 @@ st_purge(struct st_node *n, struct arena *a)
 {
 	uint64_t version = cl_catalog_version(n->catalog.snap);
 
-	if (n->purge_version == version && ++n->purge_skipped < PURGE_EVERY)
+	if (n->purge_version == version && ++n->purge_skipped < PURGE_EVERY &&
+	    engine_writable(n->engine))
 		return;
 	n->purge_version = version;
 	n->purge_skipped = 0;

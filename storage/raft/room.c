@@ -6,11 +6,54 @@
  * this many bytes: no deletion could commit behind them otherwise. */
 #define IN_FLIGHT_BYTES (4u << 20)
 
-bool
-st_room_to_copy(const struct st_group *g)
+/* A row is written to the Raft log and to its table, each through the engine's
+ * own log, and the free space shows that only later. */
+#define AMPLIFICATION 4u
+#define WAIT_US       100000u
+#define WINDOW_US     1000000u
+
+/* The bytes of rows that may still be taken in the present window. */
+static uint64_t
+allowance(struct st_node *n)
 {
-	return engine_room(g->node->engine) != ENGINE_ROOM_TIGHT ||
-	       g->gid.placement == CL_PLACEMENT_CATALOG;
+	uint64_t all = engine_headroom(n->engine) / AMPLIFICATION;
+	uint64_t now = world_mono_us(n->world);
+	struct st_log *log = &n->log;
+
+	if (now - log->window_us >= WINDOW_US) {
+		log->window_us = now;
+		log->window_bytes = 0;
+		if (all >= IN_FLIGHT_BYTES)
+			log->excess_bytes = 0;
+	}
+	return all > log->window_bytes ? all - log->window_bytes : 0;
+}
+
+static bool
+take(const struct st_group *g, size_t bytes)
+{
+	if (g->gid.placement == CL_PLACEMENT_CATALOG)
+		return true;
+	if (allowance(g->node) < bytes)
+		return false;
+	g->node->log.window_bytes += bytes;
+	return true;
+}
+
+bool
+st_room_wait(const struct st_group *g, const struct cl_resync_page *page)
+{
+	struct st_node *n = g->node;
+	size_t bytes = 0;
+
+	for (uint32_t i = 0; i < page->n_rows; i++)
+		bytes += page->rows[i].key.len + page->rows[i].value.len;
+	while (!take(g, bytes)) {
+		if (n->state > ST_NODE_SERVING)
+			return false;
+		fiber_sleep(n->world, world_mono_us(n->world) + WAIT_US);
+	}
+	return true;
 }
 
 static size_t
@@ -35,14 +78,12 @@ st_room_to_follow(struct st_group *g, struct arena *a, struct str entry)
 	struct st_entry e;
 	size_t bytes;
 
-	if (engine_room(g->node->engine) < ENGINE_ROOM_TIGHT)
-		log->tight_bytes = 0;
 	/* The caller reports a malformed entry. */
-	if (st_room_to_copy(g) || st_entry_decode(a, entry, &e))
+	if (take(g, entry.len) || st_entry_decode(a, entry, &e))
 		return true;
 	bytes = row_bytes(&e);
-	if (bytes && log->tight_bytes >= IN_FLIGHT_BYTES)
+	if (bytes && log->excess_bytes >= IN_FLIGHT_BYTES)
 		return false;
-	log->tight_bytes += bytes;
+	log->excess_bytes += bytes;
 	return true;
 }

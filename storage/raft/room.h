@@ -1,7 +1,7 @@
-/* What a follower still accepts when its disk is nearly full
- * (ENGINE_ROOM_TIGHT).  Leaders with more space keep sending rows.  The
- * follower falls behind instead of storing them, and keeps its last space for
- * the catalog and for deletions, so that a DROP can still reach it. */
+/* What a follower still accepts as its free space nears ENGINE_ROOM_TIGHT.
+ * Leaders with more space keep sending rows.  The follower falls behind instead
+ * of storing them, and keeps its last space for the catalog and for deletions,
+ * so that a DROP can still reach it. */
 #ifndef STORAGE_RAFT_ROOM_H
 #define STORAGE_RAFT_ROOM_H
 
@@ -9,7 +9,8 @@
 
 /* Whether to append this encoded entry of the group's leader. */
 bool st_room_to_follow(struct st_group *g, struct arena *a, struct str entry);
-/* Whether to store the next page of a snapshot. */
-bool st_room_to_copy(const struct st_group *g);
+/* In a fiber: waits until this page of a snapshot fits. Returns false if the
+ * node stops first. */
+bool st_room_wait(const struct st_group *g, const struct cl_resync_page *page);
 
 #endif

@@ -170,10 +170,8 @@ run_write(struct pull *p, void (*job)(struct kv *kv, void *arg), void *arg,
 	for (;;) {
 		if (catalog)
 			*catalog = st_catalog_of(p->group, p->arena);
-		*r = st_room_to_copy(p->group)
-			 ? engine_run(n->engine, st_group_lane(p->group->gid),
-			       ENGINE_WRITE, job, arg)
-			 : ENGINE_FULL;
+		*r = engine_run(n->engine, st_group_lane(p->group->gid),
+		    ENGINE_WRITE, job, arg);
 		if (*r != ENGINE_FULL)
 			return true;
 		if (is_over(n))
@@ -773,7 +771,8 @@ install(struct pull *p, struct install *x)
 		    x->gid.slot, p->source);
 		return GOING_AGAIN;
 	}
-	if (!clear(p, x) || !run_write(p, install_job, x, &x->catalog, &r))
+	if (!clear(p, x) || !st_room_wait(p->group, x->page) ||
+	    !run_write(p, install_job, x, &x->catalog, &r))
 		return GOING_AGAIN;
 	return GOING_ON;
 }

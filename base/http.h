@@ -20,6 +20,7 @@ struct http_conf {
 	struct tls_context *tls; /* NULL: plain HTTP */
 	bool auth;               /* /status and /metrics need a login */
 	bool insecure_passwords; /* accepted unencrypted from other hosts */
+	bool deprecated_metrics; /* /metrics has the former names by default */
 	uint64_t timeout_us;
 	size_t body_max;
 	uint32_t connections_max;
@@ -33,6 +34,10 @@ struct http_conf {
 	    {"http_insecure_passwords", CONF_BOOL, "off", 0, 0, NULL,          \
 		"Accept passwords over unencrypted HTTP from other hosts, "    \
 		"for example from a proxy that terminates TLS."},              \
+	    {"metrics_deprecated_names", CONF_BOOL, "off", 0, 0, NULL,         \
+		"Include the deprecated metric names that end in "             \
+		"_milliseconds in /metrics for every client, not only for "    \
+		"Prometheus. promtool check metrics rejects those names."},    \
 	    {"http_timeout", CONF_DURATION, "30s", 100000, 3600ll * 1000000,   \
 		"TIME",                                                        \
 		"How long an HTTP client may take to send a request, and how " \

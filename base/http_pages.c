@@ -9,7 +9,8 @@
 /* Prometheus gets the former names of metrics by default, so that existing
  * dashboards keep working. Others do not, because promtool objects to them. */
 static bool
-wants_deprecated(const struct http_request *r, struct arena *a)
+wants_deprecated(
+    const struct http_server *s, const struct http_request *r, struct arena *a)
 {
 	struct str query = r->query, name, value;
 
@@ -17,7 +18,7 @@ wants_deprecated(const struct http_request *r, struct arena *a)
 		if (!http_query_next(a, &query, &name, &value) &&
 		    str_eq(name, STR("deprecated")))
 			return !str_eq(value, STR("off"));
-	return r->from_prometheus;
+	return r->from_prometheus || s->conf.deprecated_metrics;
 }
 
 static void
@@ -28,7 +29,7 @@ report(struct http_server *s, struct http_exchange *x, struct arena *a)
 	buf_init(&b, a);
 	if (str_eq(http_request_of(x)->path, STR("/metrics"))) {
 		metric_set(M_READY, s->pages.ready(s->pages.arg));
-		if (wants_deprecated(http_request_of(x), a))
+		if (wants_deprecated(s, http_request_of(x), a))
 			metrics_print_with_deprecated(&b);
 		else
 			metrics_print(&b);

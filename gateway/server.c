@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "base/log.h"
+#include "base/metrics.h"
 #include "base/stream.h"
 #include "base/world_real.h"
 #include "expr/datetime/datetime.h"
@@ -302,6 +303,7 @@ static void
 announce_drain(struct gw_server *s)
 {
 	ASSERT(s->state == SERVER_RUNNING);
+	metric_set(M_GW_DRAINING, 1);
 	if (!s->conf.drain_delay_us) {
 		drain_ev(s);
 		return;
@@ -324,6 +326,7 @@ gw_server_drain(struct gw_server *s, bool on)
 	}
 	timer_clear(s->world, &s->timer);
 	s->state = SERVER_RUNNING;
+	metric_set(M_GW_DRAINING, 0);
 	LOG(s->world, LOG_INFO, "server", "resumed", "threads=%u",
 	    s->conf.threads);
 	seats_call(s, seat_resume_ev);
@@ -430,6 +433,9 @@ gw_server_start(struct world *w, struct arena *a,
 	*out = s;
 	TRY(sql_parser_selftest(a));
 	TRY(gw_timing_check(a, conf->settings));
+	if (conf->settings)
+		metric_set(M_GW_CONNECTIONS_MAX,
+		    conf_int(conf->settings, "connections_max"));
 	s->magic = SERVER_MAGIC;
 	s->world = w;
 	s->conf = *conf;

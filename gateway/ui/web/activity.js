@@ -131,7 +131,7 @@ function sessionList(sessions) {
   const client = (s) => [s.application_name, s.client].filter(Boolean).join(' · ');
   return table('Sessions', [
     { title: 'Session', look: 'wrap', cell: (s) => [h('b', {}, s.pid), note(client(s))] },
-    { title: 'Role', cell: (s) => [s.usename, note(s.datname)] },
+    { title: 'Role', cell: (s) => [s.usename, note(s.datname && `in ${s.datname}`)] },
     { title: 'State', cell: (s) => [stateBadge(s), note(s.state_age && `for ${duration(number(s.state_age))}`)] },
     { title: 'Transaction', look: 'number', cell: (s) => duration(number(s.transaction_age)) },
     { title: 'Latest statement', look: 'statement', cell: (s) => statement(s.query) },

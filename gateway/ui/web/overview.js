@@ -42,7 +42,7 @@ function nodeCard(node) {
     Data: bytes(node.bytes),
     'Feature level': count(node.level),
     'Raft groups': count(node.groups),
-    Leader: typeof node.leading === 'number' ? `of ${count(node.leading)}` : NONE,
+    'Groups led': count(node.leading),
     Lag: duration(node.lag_seconds),
   };
   const heard = node.last_heard_ms === null ? 'Does not answer'
@@ -58,14 +58,17 @@ function nodeCard(node) {
     node.moves > 0 && note(`${plural(node.moves, 'replica')} to receive or hand over`));
 }
 
-/** @param {Cluster} cluster */
-function overview(cluster) {
+/**
+ * @param {Cluster} cluster
+ * @param {boolean} stale the latest request failed, so the health is unknown
+ */
+function overview(cluster, stale) {
   const { members, gateway } = cluster;
   const down = members.filter(({ state }) => state === 'down').length;
   const stored = members.reduce((total, node) => total + (node.bytes ?? 0), 0);
   const service = gateway.draining ? 'Draining' : (gateway.ready ? 'Ready' : 'Not ready');
   return [
-    h('div', { class: 'stack', id: 'health', role: 'status' }, health(cluster)),
+    h('div', { class: 'stack', id: 'health', role: 'status' }, !stale && health(cluster)),
     figures([
       ['Nodes up', `${members.length - down} of ${members.length}`, down ? `${down} down` : 'None down'],
       ['Replication factor', count(cluster.replication_factor), plural(cluster.slots, 'shard')],
@@ -82,7 +85,7 @@ function overview(cluster) {
 /** @type {import('./main.js').Tab} */
 export function overviewTab() {
   return (root, signal) => {
-    const draw = () => update(root, loaded(cluster, overview));
+    const draw = () => update(root, loaded(cluster, (value) => overview(value, Boolean(cluster.error))));
     const cluster = poll(signal, 2000, (s) => get('cluster', s), draw);
     draw();
   };

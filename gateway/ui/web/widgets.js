@@ -59,7 +59,7 @@ export function notice(tone, title, ...lines) {
  */
 export function failure(error, unanswered, ...more) {
   if (!(error instanceof ApiError)) {
-    return notice('bad', 'The gateway does not answer', unanswered);
+    return notice('bad', 'The gateway does not answer', unanswered, ...more);
   }
   const { sqlstate, detail, hint, context, outcome } = error.problem;
   return notice(error.status === 403 ? 'warn' : 'bad', error.message,

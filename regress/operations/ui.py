@@ -1,0 +1,316 @@
+#!/usr/bin/python3
+"""The web UI in Chromium, against three nodes."""
+import os
+import sys
+import threading
+import time
+
+from selenium.webdriver.common.keys import Keys
+from selenium.webdriver.support.select import Select
+
+sys.dont_write_bytecode = True
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)),
+                                "..", "cluster"))
+import lib  # noqa: E402
+from browser import Browser  # noqa: E402
+from claims import check, claim, equal, wait_for  # noqa: E402
+
+PASSWORD = "pä:ss wörd"
+MARKUP = "<img src=x onerror=alert(1)><i>'&amp;"
+MARKER = "→ moving"
+TABLES = "[aria-label=Tables] tbody tr"
+cluster = page = None
+
+
+def sign_in(role="postgres", password=PASSWORD):
+    if page.texts("nav"):
+        page.click("button", "Sign out")
+    page.type("[name=username]", role)
+    page.type("[name=password]", password, Keys.ENTER)
+
+
+def tab(title):
+    page.click("nav a", title)
+    page.sees("h1", title)
+
+
+def run(sql):
+    page.script("arguments[0].value = arguments[1]", page.find("textarea"), sql)
+    page.find("textarea").send_keys(Keys.CONTROL, Keys.ENTER)
+
+
+def confirm(verb, *outcome):
+    page.click("dialog button", verb)
+    page.sees("dialog .notice.good", *outcome)
+    page.click("dialog button", "Close")
+
+
+def sessions_running(sql):
+    return cluster.query("select count(*) from pg_stat_activity where "
+                         "state = 'active' and query = %s", (sql,))[0][0]
+
+
+def before():
+    global cluster, page
+    if not cluster:
+        http = lib.free_ports()
+        cluster = lib.Cluster(gateways=1, options=("--http-port", str(http)))
+        cluster.wait_voters(3)
+        cluster.query("alter role postgres password %s", (PASSWORD,))
+        page = Browser("http://127.0.0.1:%d/" % http)
+    for node in cluster.nodes:
+        if not node.alive():
+            node.start()
+    page.driver.get(page.origin + "ui/")
+    page.find("h1")
+    if page.texts(".account b") != ["postgres"]:
+        sign_in()
+    page.sees("h1", "Overview")
+
+
+def after():
+    equal(page.errors(), [], "the browser's console")
+    urls = page.requests()
+    check(urls, "no request was recorded")
+    equal([url for url in urls if not url.startswith(page.origin)], [],
+          "requests to other origins")
+    equal(page.script("return document.querySelectorAll("
+                      "'i, img:not([src=\"logo.svg\"])').length"), 0,
+          "elements made from names or values")
+
+
+@claim
+def only_the_right_password_signs_in_and_a_link_opens_its_tab():
+    sign_in(password="wrong")
+    page.sees("[role=alert]", "password")
+    equal(page.texts("nav"), [], "tabs before signing in")
+    page.driver.get(page.origin + "ui/#activity")
+    sign_in()
+    page.sees("h1", "Activity")
+    page.driver.refresh()
+    page.sees("h1", "Activity")
+    page.click("button", "Sign out")
+    page.sees("h1", "Sign in")
+    equal(page.script("return sessionStorage.length"), 0, "stored items")
+
+
+@claim
+def a_role_without_privileges_is_told_so_and_leaves_with_its_password():
+    cluster.query("create role plain login password 'plain'")
+    sign_in("plain", "plain")
+    tab("Admin")
+    page.sees(".notice", "need a superuser")
+    page.sees("[aria-label=Settings] .notice", "42501")
+    check(not page.find(".action button").is_enabled(), "an action is offered")
+    cluster.query("alter role plain password 'other'")
+    page.sees(".login .notice", "no longer accepts")
+
+
+@claim
+def a_lost_node_shows_and_a_move_to_it_is_marked_until_it_ends():
+    page.sees("#health", "healthy")
+    cluster.query("create table mover (id int primary key) "
+                  "with (nodes = ['skai1'])")
+    cluster.query("insert into mover select generate_series(1, 20)")
+    cluster.nodes[2].kill()
+    page.sees(".node", "skai3", "down")
+    page.sees("#health", "skai3")
+    page.sees(".figures", "2 of 3")
+    tab("Data")
+    check(MARKER not in page.sees(TABLES, "mover", "pinned to skai1", "20"),
+          "a table at rest is marked")
+    cluster.query("alter table mover set (nodes = ['skai3'])")
+    page.sees(TABLES, "mover", MARKER, "waiting for skai3")
+    page.find(TABLES + " progress")
+    polls = []
+    page.wait(lambda: polls.extend(url for url in page.requests()
+                                   if url.endswith("/tables"))
+              or len(polls) >= 5, "the tab polls")
+    check(MARKER in page.sees(TABLES, "mover"), "the marker did not stay")
+    cluster.nodes[2].start()
+    wait_for(lambda: cluster.query("select not transition from skaidb.tables "
+                                   "where name = 'mover'")[0][0], 60,
+             "the move ends")
+    ended = time.monotonic()
+    page.wait(lambda: MARKER not in page.sees(TABLES, "mover"),
+              "the marker goes")
+    print("   the marker went %.1f s after the move ended"
+          % (time.monotonic() - ended))
+    equal(page.find(".holders").get_attribute("aria-label"),
+          "skai1: 0%, skai2: 0%, skai3: 100%")
+    cluster.query("drop table mover")
+
+
+@claim
+def a_finalized_move_names_the_missing_replicas():
+    cluster.query("create table fin (id int primary key) "
+                  "with (nodes = ['skai1'])")
+    cluster.nodes[2].kill()
+    cluster.query("alter table fin set (nodes = ['skai1', 'skai2', 'skai3'])")
+    tab("Data")
+    page.sees(TABLES, "fin", MARKER)
+    wait_for(lambda: not cluster.refusal(
+        "alter table fin set (placement_finalized = true)"), 60, "finalized")
+    check(MARKER not in page.sees(TABLES, "fin", "missing on skai3"),
+          "a finalized table is marked as moving")
+    cluster.nodes[2].start()
+    page.sees(TABLES, "fin", "in place")
+
+
+@claim
+def names_and_values_stay_text():
+    cluster.query('create table "{0}" ("{0}" text primary key)'.format(MARKUP))
+    cluster.query('insert into "%s" values (%%s)' % MARKUP, (MARKUP,))
+    session = cluster.connect(application_name=MARKUP)
+    session.cursor().execute("select %s", (MARKUP,))
+    tab("Data")
+    page.type("[type=search]", "<img")
+    page.wait(lambda: page.texts(TABLES + " b") == [MARKUP], "one table")
+    page.sees(".legend", MARKUP)
+    after()
+    tab("Activity")
+    page.sees("[aria-label=Sessions] tr", MARKUP, "select")
+    after()
+    tab("SQL console")
+    run('select * from "%s"' % MARKUP)
+    page.sees("#output th", MARKUP)
+    equal(page.texts("#output td"), [MARKUP])
+    after()
+    run('select "%s"' % MARKUP)
+    page.sees("#output .notice", MARKUP, "42703")
+    session.close()
+
+
+@claim
+def the_console_shows_exact_values_errors_and_history():
+    cluster.query("create database other")
+    tab("SQL console")
+    run("select 9007199254740993, 1.10, null::text, 'NULL', ''; select 'two'")
+    page.sees("#output td", "two")
+    equal(page.texts("#output td"),
+          ["9007199254740993", "1.10", "NULL", "NULL", "", "two"])
+    equal(page.texts("#output td:nth-child(3) .null"), page.texts(".null"))
+    equal(len(page.texts(".null")), 1, "cells that are NULL")
+    run("select '😀',\n  '😀', nope")
+    page.sees("#output .notice", "42703", "Line 2, column 8")
+    equal(page.texts("mark"), ["n"])
+    page.sees("[name=database] option", "other")
+    Select(page.find("[name=database]")).select_by_value("other")
+    run("select current_database()")
+    page.sees("#output td", "other")
+    run("alter role postgres password '%s'" % PASSWORD)
+    page.sees("#output .notice", "ALTER ROLE")
+    equal(page.texts(".history button")[0], "select current_database()")
+
+
+@claim
+def the_console_stops_an_endless_result_and_cancels_a_statement():
+    tab("SQL console")
+    Select(page.find("[name=limit]")).select_by_value("100")
+    endless = """select n, ']"[\\' from generate_series(1, 1e12::bigint) n"""
+    for sql in (endless, "select 1; " + endless):
+        run(sql)
+        page.sees("#output", "stopped reading")
+        equal(len(page.texts("#output tbody tr")), 100)
+        wait_for(lambda: not sessions_running(sql), 30, "the query ends")
+    run("select generate_series(1, 101)")
+    page.sees("#output", "First 100 of 101 rows")
+    sleep = "select pg_sleep(600)"
+    run(sleep)
+    wait_for(lambda: sessions_running(sleep), 30, "the statement runs")
+    page.click("button", "Cancel")
+    page.sees("#output", "Cancelled")
+    wait_for(lambda: not sessions_running(sleep), 30, "the statement ends")
+
+
+@claim
+def a_lock_wait_names_its_blocker_which_can_be_terminated():
+    cluster.query("create table locked (id int primary key, n int)")
+    cluster.query("insert into locked values (1, 0)")
+    holder, waiter = cluster.connect(), cluster.connect()
+    holder.cursor().execute("begin; update locked set n = 1 where id = 1")
+    update = threading.Thread(
+        target=waiter.cursor().execute, daemon=True,
+        args=("update locked set n = n + 2 where id = 1",))
+    update.start()
+    tab("Activity")
+    waits = "[aria-label='Lock waits'] tbody "
+    pid = str(holder.get_backend_pid())
+    page.sees(waits + "td:first-child", str(waiter.get_backend_pid()))
+    page.sees(waits + "td:last-child", pid, "idle in transaction")
+    page.sees(waits + "td", "row of locked")
+    page.click(waits + "button", "Terminate")
+    page.sees("dialog h2", pid)
+    check(update.is_alive(), "the blocker ended without a confirmation")
+    confirm("Terminate", pid)
+    update.join(30)
+    equal(cluster.query("select n from locked"), [(2,)])
+    page.sees("[aria-label='Lock waits']", "No session is waiting")
+    holder.close()
+    waiter.close()
+
+
+@claim
+def charts_get_points():
+    cluster.query("create table charted (n serial primary key)")
+    tab("Metrics")
+
+    def drawn():
+        cluster.query("insert into charted default values")
+        cluster.refusal("select 1 / 0")
+        return page.script("""
+            const charts = [...document.querySelectorAll('.chart')];
+            return charts.length && charts.every(
+                (chart) => chart.querySelector('.line[d*=L]'))""")
+    page.wait(drawn, "every chart has a line")
+    page.sees(".chart", "Statements per second", "insert")
+    page.sees(".chart", "Errors per second", "22")
+    page.sees("[aria-label='Top statements'] tr", "insert into charted")
+    equal(page.driver.execute_async_script("""
+        import('./prometheus.js').then(({parse, quantile, rate}) => {
+          const at = (time, a, b, c) => parse(`h{le="1"} ${a}\\nh{le="3"} ${b}
+h{le="+Inf"} ${c}\\nn ${c}`, time, ['h', 'n']);
+          const [x, y] = [at(0, 5, 5, 5), at(2000, 7, 13, 15)];
+          arguments[0]([0.1, 0.5, 0.99].map((q) => quantile(x, y, 'h', q)).concat(
+            [quantile(x, x, 'h', 0.5), rate(x, y, 'n'), rate(y, x, 'n')]));
+        })"""), [0.5, 2, 3, None, 5, None], "quantiles and rates")
+
+
+@claim
+def an_action_runs_only_after_a_confirmation_that_names_its_target():
+    tab("Admin")
+    page.sees("[aria-label=Settings] tr", "http_listen")
+    page.sees("[name=node] option", "skai2")
+    Select(page.find("[name=node]")).select_by_value("2")
+    page.click("button", "Remove…")
+    page.sees("dialog h2", "Remove node skai2")
+    page.driver.switch_to.active_element.send_keys(Keys.ENTER)
+    page.wait(lambda: not page.texts("dialog"), "Enter goes back")
+    page.click("button", "Drain…")
+    page.sees("dialog h2", page.origin.split("/")[2])
+    equal([url for url in page.requests() if "/admin/" in url], [],
+          "actions before a confirmation")
+    confirm("Drain", "draining")
+    page.click("button", "Resume…")
+    confirm("Resume", "accepts clients")
+    page.click("button", "Reclaim…")
+    confirm("Reclaim", "copies kept")
+    equal(cluster.members()[2][1], "up")
+
+
+@claim
+def a_gateway_that_stops_answering_is_reported_until_it_returns():
+    page.sees(".node", "skai1")
+    cluster.gateways[0].kill()
+    page.sees("[role=alert]", "does not answer", "last answer")
+    equal(page.texts("#health .notice"), [], "health without an answer")
+    cluster.gateways[0].start()
+    page.wait(lambda: not page.texts("[role=alert]"), "the alert goes")
+
+
+if __name__ == "__main__":
+    try:
+        lib.main(before, after)
+    finally:
+        if page:
+            page.close()

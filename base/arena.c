@@ -411,7 +411,7 @@ arena_check(struct arena *a)
 			return err_detail(
 			    ERR(a, ERRCODE_OUT_OF_MEMORY,
 				"memory limit of %s exceeded", up->name),
-			    "It holds %zu bytes, the limit is %zu bytes.",
+			    "%zu bytes are in use, and the limit is %zu bytes.",
 			    up->bytes, up->limit);
 	return NULL;
 }

@@ -99,8 +99,9 @@ conf_set(struct conf *c, const struct conf_item *item, const char *text,
 	if ((item->min || item->max) && item->kind != CONF_TEXT &&
 	    (n < item->min || n > item->max))
 		return ERR(c->arena, ERRCODE_CONFIG_FILE_ERROR,
-		    "%s: value \"%s\" of %s is outside %lld .. %lld", source,
-		    text, item->name, (long long)item->min,
+		    "%s: value \"%s\" for %s is outside the valid range (%lld "
+		    ".. %lld)",
+		    source, text, item->name, (long long)item->min,
 		    (long long)item->max);
 	v->text = arena_strdup(c->arena, text);
 	v->number = n;

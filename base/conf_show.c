@@ -13,10 +13,10 @@ arg_of(const struct conf_item *i)
 static void
 show_help(const struct conf *c)
 {
-	printf("Usage: %s [OPTION]...\n\n"
-	       "Each option is also a setting of the --config file and an "
-	       "environment\nvariable: an option overrides the variable, "
-	       "that the file, that the default.\n\n",
+	printf(
+	    "Usage: %s [OPTION]...\n\nEach option can also be set in the "
+	    "--config file or by an environment variable.\nAn option overrides "
+	    "the variable, and the variable overrides the file.\n\n",
 	    c->program);
 	printf("  --config FILE\n      Read settings from this file.\n");
 	for (const struct conf_item *i = c->items; i->name; i++) {
@@ -28,11 +28,11 @@ show_help(const struct conf *c)
 			printf(" (default: %s)", i->dflt);
 		printf("\n");
 	}
-	printf("  --print-config\n      Print the settings in effect as a "
-	       "file, and where each came from.\n"
-	       "  --print-manual\n      Print the options for the manual "
-	       "page.\n"
-	       "  --version\n  --help\n");
+	printf("  --print-config\n      Print the effective settings and their "
+	       "sources as a configuration file, and exit.\n  --print-manual\n "
+	       "     Print the options in the format of a manual page, and "
+	       "exit.\n  --version\n      Print the version and exit.\n  "
+	       "--help\n      Print this help and exit.\n");
 }
 
 /* Section of a name, with its dot. */

@@ -125,8 +125,8 @@ listener_failed(struct arena *a, const char *what, const char *addr, int error)
 				    "could not %s on \"%s\": "
 				    "address already in use",
 				    what, addr),
-		    "Another server runs there; stop it or choose another "
-		    "port.");
+		    "Another server uses that address. Stop it or choose "
+		    "another port.");
 	return ERR(a, ERRCODE_SYSTEM_ERROR, "could not %s on \"%s\": %s", what,
 	    addr, strerror(error));
 }

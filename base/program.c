@@ -44,7 +44,7 @@ set_log_level(struct arena *a, const struct conf *c)
 		return err_hint(
 		    ERR(a, ERRCODE_CONFIG_FILE_ERROR,
 			"unknown log_level \"%s\"", conf_text(c, "log_level")),
-		    "It is error, warn, info or trace.");
+		    "Valid values are error, warn, info and trace.");
 	log_set_level(level);
 	return NULL;
 }

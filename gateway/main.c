@@ -16,9 +16,11 @@
 
 static const struct conf_item items[] = {
     {"seeds", CONF_TEXT, "127.0.0.1:7433", 0, 0, "ADDRS",
-	"Addresses of nodes to learn the cluster from, separated by commas."},
+	"Addresses (host:port) of storage nodes to contact first, separated by "
+	"commas. The gateway discovers the other nodes through them."},
     {"cluster.key_file", CONF_TEXT, "cluster.key", 0, 0, "FILE",
-	"File with the cluster key, as the first node made it."},
+	"File with the cluster's shared secret key, which the first node "
+	"created. The gateway uses it to authenticate to nodes."},
     {"cluster.id", CONF_TEXT, "", 0, 0, "ID",
 	"Id of the cluster to serve, 32 hexadecimal digits; nodes of other "
 	"clusters are refused. Empty: the cluster that most seeds belong to."},
@@ -45,9 +47,9 @@ key_load(struct arena *a, const char *path, struct str *key)
 		return err_hint(
 		    ERR(a, ERRCODE_CONFIG_FILE_ERROR,
 			"could not read the cluster key file \"%s\": %s", path,
-			*path ? strerror(errno) : "none is named"),
-		    "Copy the file that the first node made, and name it "
-		    "with --cluster-key-file.");
+			*path ? strerror(errno) : "no file name is set"),
+		    "Copy the key file from the cluster's first node, and pass "
+		    "its path with --cluster-key-file.");
 	n = fread(text, 1, sizeof text, f);
 	(void)fclose(f);
 	return cl_cluster_key_parse(a, path, str_of(text, n), key);
@@ -75,7 +77,8 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	gw_server_conf_read(c, &sc);
 	sc.worker.seeds = conf_text(c, "seeds");
 	if (!*sc.worker.seeds)
-		return ERR(a, ERRCODE_CONFIG_FILE_ERROR, "no seeds are named");
+		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
+		    "no storage nodes to contact: the setting seeds is empty");
 	TRY(key_load(a, conf_text(c, "cluster.key_file"), &sc.worker.peer.key));
 	TRY(pin_cluster(a, conf_text(c, "cluster.id"), &sc.worker.peer.pin));
 	p->world = world_real_new("gateway", NULL);

@@ -33,25 +33,32 @@ struct gw_server_conf {
 		"empty: none."},                                               \
 	    HTTP_CONF_ITEMS,                                                   \
 	    {"pid_file", CONF_TEXT, "", 0, 0, "FILE",                          \
-		"File to write the process id to."},                           \
+		"File to which the program writes its process id; empty: "     \
+		"none."},                                                      \
 	    {"log_level", CONF_TEXT, "info", 0, 0, "LEVEL",                    \
-		"error, warn, info or trace."},                                \
+		"Least severe level of messages that are logged: error, "      \
+		"warn, info or trace."},                                       \
 	    {"threads", CONF_INT, "2", 1, 64, "N",                             \
-		"Worker threads that serve clients."},                         \
+		"Number of worker threads that serve client connections."},    \
 	    GW_AUTH_ITEMS,                                                     \
 	    {"session_memory_max", CONF_BYTES, "512MB", 1 << 20, 1ll << 40,    \
-		"SIZE", "Memory of one client session; beyond, 53200."},       \
+		"SIZE",                                                        \
+		"Maximum memory of one client session. A statement that "      \
+		"needs more fails with SQLSTATE 53200."},                      \
 	    {"temp_directory", CONF_TEXT, "/var/tmp", 0, 0, "DIR",             \
-		"Where queries put what exceeds work_mem, and transactions "   \
-		"the writes that take more than an eighth of "                 \
-		"session_memory_max; empty: nowhere."},                        \
+		"Directory for temporary files: sorts and hash tables that "   \
+		"exceed work_mem, and uncommitted writes that exceed an "      \
+		"eighth of session_memory_max. Empty: no temporary files are " \
+		"used."},                                                      \
 	    {"temp_file_limit", CONF_BYTES, "4GB", 0, 1ll << 50, "SIZE",       \
-		"Disk space for the writes of one transaction, and for the "   \
-		"temporary file of one statement."},                           \
+		"Maximum size of the temporary files of one statement, and "   \
+		"of those that hold one transaction's uncommitted writes."},   \
 	    {"insert_batch", CONF_BYTES, "8MB", 1 << 16, 1 << 28, "SIZE",      \
-		"Rows that COPY and INSERT gather before they write them."},   \
+		"Amount of row data that COPY and INSERT buffer before they "  \
+		"write it as one batch."},                                     \
 	    {"row_size_max", CONF_BYTES, "1MB", 1024, 2 << 20, "SIZE",         \
-		"Largest row; beyond, 54000."},                                \
+		"Maximum size of one row. Writing a larger row fails with "    \
+		"SQLSTATE 54000."},                                            \
 	    {"drain", CONF_DURATION, "10s", 0, 3600ll * 1000000, "TIME",       \
 		"How long a stopping gateway waits for open transactions "     \
 		"before it cancels them."},                                    \
@@ -65,8 +72,10 @@ struct gw_server_conf {
 	{                                                                      \
 		"storage.statement_timeout_secs", CONF_INT, "30", 1, 290,      \
 		    "SECONDS",                                                 \
-		    "How long a statement may take without getting ahead; "    \
-		    "statement_timeout is for the whole of it."                \
+		    "Number of seconds after which a statement that makes no " \
+		    "progress fails, for example while nodes are "             \
+		    "unreachable. The session parameter statement_timeout "    \
+		    "limits its total time."                                   \
 	}
 /* Fills everything but seeds and the cluster key. */
 void gw_server_conf_read(const struct conf *c, struct gw_server_conf *out);

@@ -132,15 +132,16 @@ bad_flags_are_named(void)
 	    "--workers: invalid value \"many\" for workers: "
 	    "expected a whole number");
 	CHECK_STR(load_message("--workers=65", NULL),
-	    "--workers: value \"65\" of workers is outside 1 .. 64");
+	    "--workers: value \"65\" for workers is outside the valid range (1 "
+	    ".. 64)");
 	CHECK_STR(load_message("--no-trace=on", NULL),
 	    "option --no-trace takes no value");
 	CHECK_STR(
 	    load_message("--no-workers", NULL), "unknown option --no-workers");
 	setenv("SKAIDB_STORAGE_CACHE", "1kB", 1);
 	CHECK_STR(load_message(NULL, NULL),
-	    "SKAIDB_STORAGE_CACHE: value \"1kB\" of storage.cache is outside "
-	    "1048576 .. 1099511627776");
+	    "SKAIDB_STORAGE_CACHE: value \"1kB\" for storage.cache is outside "
+	    "the valid range (1048576 .. 1099511627776)");
 	end();
 }
 

@@ -130,8 +130,8 @@ check_not_null(struct gw_alter_run *x, const struct cl_index *i)
 			    ERR(x->a, ERRCODE_FEATURE_NOT_SUPPORTED,
 				"ADD PRIMARY KEY USING INDEX of columns that "
 				"may be null is not supported yet"),
-			    "ADD PRIMARY KEY (columns) makes an index of its "
-			    "own.");
+			    "Use ADD PRIMARY KEY (columns), which builds its "
+			    "own index.");
 	}
 	return NULL;
 }
@@ -284,8 +284,8 @@ add_check(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 	struct gw_alter_check *check = NEW(x->a, struct gw_alter_check);
 
 	if (x->t->open)
-		return unsupported(
-		    x, "ADD CHECK of an open table", cmd->position);
+		return unsupported(x, "ADD CHECK on an open (schemaless) table",
+		    cmd->position);
 	*check = (struct gw_alter_check){.table = x->t->id,
 	    .name = str_c(c->name),
 	    .not_valid = c->not_valid,
@@ -525,7 +525,8 @@ add_place(struct gw_alter_run *x, struct gw_placing *place)
 	for (uint32_t i = 0; i < x->n; i++)
 		if (x->list[i].op == &gw_alter_place)
 			return ERR(x->a, ERRCODE_INVALID_PARAMETER_VALUE,
-			    "the placement of table \"%.*s\" is changed twice",
+			    "cannot change the placement of table \"%.*s\" "
+			    "twice in one statement",
 			    STR_FMT(x->t->name));
 	add(x, &gw_alter_place, place);
 	return NULL;
@@ -550,8 +551,8 @@ set_options(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 	}
 	if (place->unmirrored != x->t->unmirrored && names_witness(cmd))
 		return ERR(x->a, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "whether witnesses mirror table \"%.*s\" is fixed when it "
-		    "is created",
+		    "cannot change whether witnesses mirror table \"%.*s\" "
+		    "after it has been created",
 		    STR_FMT(x->t->name));
 	if (place->replication || place->n_nodes)
 		TRY(add_place(x, place));

@@ -33,7 +33,7 @@ set_options(struct gw_portal *p, const struct sql_options *options)
 		if (change.replication > CL_COPIES_MAX)
 			return gw_option_error(p->arena, o,
 			    arena_printf(p->arena,
-				"replication must be %d at most",
+				"replication must be at most %d",
 				CL_COPIES_MAX));
 	}
 	return gw_ddl_cluster(&p->stmt, p->arena, &change);
@@ -79,7 +79,7 @@ invite(struct gw_portal *p, const struct cl_invite *m)
 		return NULL;
 	return e ? e
 		 : ERR(p->arena, ERRCODE_CANNOT_CONNECT_NOW,
-		       "no node of the cluster answers");
+		       "no node of the cluster is reachable");
 }
 
 /* True if a node at this address is being removed, and a new node that waits
@@ -114,14 +114,14 @@ add_node(struct gw_portal *p, const struct sql_alter_cluster *c)
 	if (was)
 		return NULL;
 	if (m.alias.len && !cl_member_named(m.alias))
-		return err_at(
-		    ERR(p->arena, ERRCODE_INVALID_NAME,
-			"\"%s\" cannot be the name of a node", c->ref),
+		return err_at(ERR(p->arena, ERRCODE_INVALID_NAME,
+				  "invalid node name \"%s\"", c->ref),
 		    c->ref_position);
 	if (m.addr.len > CL_NAME_MAX || !memchr(m.addr.p, ':', m.addr.len))
-		return err_at(ERR(p->arena, ERRCODE_INVALID_PARAMETER_VALUE,
-				  "\"%s\" is no address of the form host:port",
-				  c->address),
+		return err_at(
+		    ERR(p->arena, ERRCODE_INVALID_PARAMETER_VALUE,
+			"invalid node address \"%s\": expected host:port",
+			c->address),
 		    c->address_position);
 	TRY(invite(p, &m));
 	/* The next statement sees it. */
@@ -144,8 +144,8 @@ remove_node(struct gw_portal *p, const struct sql_alter_cluster *c)
 {
 	TRY(gw_ddl_remove_node(&p->stmt, p->arena, str_c(c->ref)));
 	gw_util_notice(p, ERRCODE_SUCCESSFUL_COMPLETION,
-	    "the replicas of node \"%s\" are moving to other nodes; it is "
-	    "removed when SHOW CLUSTER does not list it any more",
+	    "the replicas of node \"%s\" are moving to other nodes; the "
+	    "removal is complete when SHOW CLUSTER no longer lists it",
 	    c->ref);
 	return NULL;
 }

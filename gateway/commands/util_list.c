@@ -189,7 +189,8 @@ list_tables(struct listing *p)
 	TRY(gw_counts(p->stmt, p->arena, &counts, &n, &missing));
 	if (missing) {
 		struct err *e = ERR(p->arena, ERRCODE_WARNING,
-		    "rows and bytes lack %u nodes that do not answer", missing);
+		    "row counts and sizes do not include %u unreachable nodes",
+		    missing);
 
 		e->severity = ERR_WARNING;
 		gw_session_notice(p->session, e);

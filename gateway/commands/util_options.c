@@ -76,14 +76,16 @@ read_nodes(
 
 	TRY(gw_option_names(a, o, &names, &n));
 	if (n > CL_COPIES_MAX)
-		return gw_option_error(a, o, "too many nodes");
+		return gw_option_error(
+		    a, o, "option \"nodes\" lists too many nodes");
 	nodes = NEW_N(a, struct str, n);
 	for (uint32_t i = 0; i < n; i++) {
 		nodes[i] = str_c(names[i]);
 		for (uint32_t k = 0; k < i; k++)
 			if (str_eq(nodes[k], nodes[i]))
-				return gw_option_error(
-				    a, o, "a node is named twice");
+				return gw_option_error(a, o,
+				    "option \"nodes\" lists a node more than "
+				    "once");
 	}
 	place->nodes = nodes;
 	place->n_nodes = n;
@@ -107,8 +109,10 @@ gw_table_option(
 		return gw_option_unknown(a, o);
 	if (place->replication || place->n_nodes)
 		return err_hint(gw_option_error(a, o,
-				    "replication and nodes exclude each other"),
-		    "Give one of them, once: each node named has a copy.");
+				    "options \"replication\" and \"nodes\" "
+				    "cannot be combined"),
+		    "Specify only one of them, once. With \"nodes\", each "
+		    "listed node stores a replica.");
 	return nodes ? read_nodes(a, o, place)
 		     : gw_option_replication(a, o, &place->replication);
 }

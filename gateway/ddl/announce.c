@@ -136,7 +136,7 @@ gw_await_writes_of(
 		return e;
 	TRY(gw_stmt_check(s, a));
 	return gw_stmt_unreached(
-	    s, a, "a group did not confirm the new constraint");
+	    s, a, "a shard's leader did not confirm the new constraint");
 }
 
 struct err *

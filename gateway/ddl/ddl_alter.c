@@ -211,7 +211,8 @@ undo_step(struct undoing *u, unsigned step)
 			continue;
 		name = one->op->begun(one->arg);
 		buf_printf(&u->stays,
-		    "%sConstraint \"%.*s\" was begun and may be in force: %s.",
+		    "%sConstraint \"%.*s\" was partly added and may be in "
+		    "force: %s.",
 		    u->stays.len ? "\n" : "", STR_FMT(name), e->message);
 		buf_printf(&u->drops, "%sDROP CONSTRAINT IF EXISTS %.*s",
 		    u->drops.len ? ", " : "", STR_FMT(name));

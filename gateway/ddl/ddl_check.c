@@ -94,7 +94,8 @@ undo_add(struct gw_change *ch, void *arg)
 
 	if (!old)
 		return ERR(ch->arena, ERRCODE_UNDEFINED_TABLE,
-		    "the table was truncated or dropped");
+		    "the table was truncated or dropped while the statement "
+		    "ran");
 	o = *old;
 	gw_checks_remove(
 	    ch->own, &o.u.table.checks, &o.u.table.n_checks, add->added.begun);

@@ -293,7 +293,8 @@ decide_undo(struct gw_change *ch, void *arg)
 	    (x->table != c->def->index->table || !str_eq(x->name, c->name)))
 		return NULL;
 	if (c->unknown && x->state == CL_INDEX_PUBLIC)
-		return ERR(ch->arena, ERRCODE_OBJECT_IN_USE, "it is in use");
+		return ERR(ch->arena, ERRCODE_OBJECT_IN_USE,
+		    "the index is already in use");
 	return drop_index(ch, x);
 }
 
@@ -327,7 +328,7 @@ undo_create(struct gw_stmt *s, struct arena *a, struct create *c, struct err *e)
 	err_detail(e, "Index \"%.*s\" could not be removed: %s.",
 	    STR_FMT(c->name), stays->message);
 	return err_hint(
-	    e, "DROP INDEX IF EXISTS %.*s removes it.", STR_FMT(c->name));
+	    e, "Use DROP INDEX IF EXISTS %.*s to remove it.", STR_FMT(c->name));
 }
 
 static struct err *

@@ -42,8 +42,9 @@ check_members(struct gw_change *ch, uint32_t level)
 	return err_hint(
 	    err_detail(ERR(ch->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 			   "not all nodes support feature level %u", level),
-		"Nodes of older builds: %.*s.", STR_FMT(old)),
-	    "Upgrade or remove them, and wait until SHOW CLUSTER says so.");
+		"These nodes run an older version: %.*s.", STR_FMT(old)),
+	    "Upgrade or remove those nodes, and wait until SHOW CLUSTER shows "
+	    "the change.");
 }
 
 /* A placement has no name: one of its tables stands for it. */
@@ -59,7 +60,7 @@ name_placement(struct gw_change *ch, uint32_t id)
 			    "the move of table \"%.*s\"",
 			    STR_FMT(o->u.table.name));
 	return id == CL_PLACEMENT_DEFAULT
-		   ? "a move of copies"
+		   ? "a relocation of replicas"
 		   : "the removal of a dropped table's groups";
 }
 
@@ -77,11 +78,13 @@ needs_level(struct gw_change *ch, const struct cl_object *o)
 		what = "auto_join = off";
 		hint = "Use ALTER CLUSTER SET (auto_join = on).";
 	} else if (o->kind == CL_MEMBER) {
-		hint = o->u.member.leaves ? "Wait until it is removed."
-					  : "It is a witness: remove it.";
+		hint = o->u.member.leaves
+			   ? "Wait until the node has been removed."
+			   : "Remove this witness node first.";
 	} else if (o->kind == CL_PLACEMENT) {
 		what = name_placement(ch, o->id);
-		hint = "Wait until that is over; start nodes that are down.";
+		hint = "Start any nodes that are down, and wait until the "
+		       "operation has finished.";
 	}
 	return err_hint(
 	    ERR(ch->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
@@ -120,10 +123,11 @@ check_logs(struct gw_change *ch)
 			return err_hint(
 			    ERR(ch->arena,
 				ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-				"logs that node \"%.*s\" has yet to apply need "
-				"feature level %u",
+				"node \"%.*s\" has not yet applied log entries "
+				"that need feature level %u",
 				STR_FMT(m->u.member.alias), CL_LEVEL_MOVES),
-			    "Let it catch up, with the newer build.");
+			    "Run that node with the newer version until it has "
+			    "caught up.");
 	}
 	return NULL;
 }
@@ -136,7 +140,7 @@ decide_level(struct gw_change *ch, void *arg)
 
 	if (*level < 1 || *level > CL_FEATURE_LEVEL)
 		return ERR(ch->arena, ERRCODE_INVALID_PARAMETER_VALUE,
-		    "this build knows feature levels 1 to %d",
+		    "this version supports feature levels 1 to %d",
 		    CL_FEATURE_LEVEL);
 	TRY(check_members(ch, *level));
 	TRY(check_objects(ch, *level));
@@ -228,7 +232,8 @@ check_removal(struct gw_change *ch, const struct cl_object *m)
 		others += o->id != m->id && cl_member_stays(&o->u.member);
 	if (!others && !m->u.member.witness)
 		return ERR(ch->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-		    "node \"%.*s\" is the last one, and cannot be removed",
+		    "cannot remove node \"%.*s\" because it is the last node "
+		    "of the cluster",
 		    STR_FMT(m->u.member.alias));
 	if (!tables.len)
 		return NULL;
@@ -321,7 +326,7 @@ decide_renaming(struct gw_change *ch, void *arg)
 	TRY(find(ch, r->ref, &m));
 	if (!cl_member_named(r->alias))
 		return ERR(ch->arena, ERRCODE_INVALID_NAME,
-		    "\"%.*s\" cannot be the name of a node", STR_FMT(r->alias));
+		    "invalid node name \"%.*s\"", STR_FMT(r->alias));
 	other = cl_find_name(ch->catalog, CL_MEMBER, 0, r->alias);
 	if (other && other != m)
 		return ERR(ch->arena, ERRCODE_DUPLICATE_OBJECT,

@@ -87,7 +87,7 @@ column_add(struct growing *g, const struct sql_new_column *col, enum how how)
 		    ERR(g->arena, ERRCODE_TOO_MANY_COLUMNS,
 			"table \"%.*s\" cannot have more than %d columns",
 			STR_FMT(t->name), OPEN_COLUMNS_MAX),
-		    "Keep what varies in a jsonb column.");
+		    "Store the varying attributes in a jsonb column.");
 	g->columns[t->n_columns++] = (struct cl_column){.id = t->next_column++,
 	    .name = str_c(col->name),
 	    .type = col->type,

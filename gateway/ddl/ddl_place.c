@@ -38,8 +38,8 @@ pins_wanted(struct gw_change *ch, const struct gw_placing *how,
 			return gw_member_leaves(ch, m);
 		if (m->u.member.witness)
 			return ERR(ch->arena, ERRCODE_INVALID_PARAMETER_VALUE,
-			    "node \"%.*s\" is a witness, which has a copy of "
-			    "every table and counts for none",
+			    "cannot place a table on node \"%.*s\" because it "
+			    "is a witness (non-voting read replica)",
 			    STR_FMT(m->u.member.alias));
 		pins[i] = m->id;
 		cl_ddl_require(ch->ddl, CL_MEMBER, m->id);
@@ -49,7 +49,7 @@ pins_wanted(struct gw_change *ch, const struct gw_placing *how,
 	for (uint32_t i = 1; i < how->n_nodes; i++)
 		if (pins[i] == pins[i - 1])
 			return ERR(ch->arena, ERRCODE_INVALID_PARAMETER_VALUE,
-			    "node %u is named twice", pins[i]);
+			    "node %u is listed more than once", pins[i]);
 	return NULL;
 }
 
@@ -179,7 +179,7 @@ with_progress(struct err *e, const struct gw_transition *how)
 {
 	return err_detail(e, "%u of %u slots have moved%s%.*s.", how->done,
 	    how->slots,
-	    how->incomplete.len ? "; copies are incomplete on " : "",
+	    how->incomplete.len ? "; replicas are incomplete on " : "",
 	    STR_FMT(how->incomplete));
 }
 
@@ -188,13 +188,13 @@ is_moving(struct gw_change *ch, const struct cl_table *t)
 {
 	struct gw_transition how = transition_of(ch, t);
 	struct err *e = ERR(ch->arena, ERRCODE_OBJECT_IN_USE,
-	    "table \"%.*s\" is still moving to where it was sent last",
+	    "a previous move of table \"%.*s\" is still in progress",
 	    STR_FMT(t->name));
 
 	return err_hint(with_progress(e, &how),
-	    "It is in skaidb.transitions until that is over%s.",
+	    "The view skaidb.transitions shows its progress%s.",
 	    placement_of(ch, t)->u.placement.former
-		? "; ALTER TABLE ... CANCEL MOVE calls it off"
+		? "; ALTER TABLE ... CANCEL MOVE cancels it"
 		: "");
 }
 
@@ -283,12 +283,13 @@ check_former(struct gw_change *ch, const struct cl_placement *former)
 		if (!m)
 			return ERR(ch->arena,
 			    ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-			    "node %u, where the table was, has been removed",
+			    "cannot move the table back because node %u has "
+			    "been removed",
 			    id);
 		if (m->u.member.leaves)
 			return err_hint(gw_member_leaves(ch, m),
-			    "The table was there: ALTER CLUSTER ADD NODE keeps "
-			    "the node.");
+			    "The table would move back to that node. Use ALTER "
+			    "CLUSTER ADD NODE to keep the node.");
 		cl_ddl_require(ch->ddl, CL_MEMBER, id);
 	}
 	return NULL;
@@ -309,9 +310,8 @@ call_back(struct gw_altering *x, void *arg)
 		    ERR(ch->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 			"there is no move of table \"%.*s\" to cancel",
 			STR_FMT(x->table->name)),
-		    "Only a move that ALTER TABLE began can be cancelled, "
-		    "until "
-		    "it is over.");
+		    "Only an unfinished move that ALTER TABLE started can be "
+		    "canceled.");
 	TRY(check_former(ch, p->former));
 	cl_ddl_require(ch->ddl, CL_CLUSTER, 0); /* members stay those */
 	cl_placement_call_back(ch->own, ch->catalog, p);
@@ -355,13 +355,13 @@ finalize(struct gw_altering *x, void *arg)
 		return err_hint(
 		    with_progress(
 			ERR(ch->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-			    "too few of the new copies of table \"%.*s\" are "
+			    "too few of the new replicas of table \"%.*s\" are "
 			    "complete",
 			    STR_FMT(x->table->name)),
 			&how),
-		    "Each slot needs a majority. Wait, start nodes that are "
-		    "down, or "
-		    "use ALTER TABLE ... CANCEL MOVE.");
+		    "Each shard needs a majority of complete replicas. Wait, "
+		    "start nodes that are down, or use ALTER TABLE ... CANCEL "
+		    "MOVE.");
 	cl_placement_finalize(p);
 	cl_ddl_replace(ch->ddl, &o);
 	ch->nothing = false;

@@ -98,7 +98,7 @@ decide(struct gw_change *ch, void *arg)
 
 	if (!old)
 		return ERR(ch->arena, ERRCODE_UNDEFINED_OBJECT,
-		    "the %s was dropped",
+		    "the %s was dropped while the statement ran",
 		    x->key.database ? "database" : "role");
 	o = *old;
 	list = x->key.database ? &o.u.database.settings : &o.u.role.settings;

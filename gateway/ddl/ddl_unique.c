@@ -200,7 +200,8 @@ undo_add(struct gw_change *ch, void *arg)
 
 	if (!t && gw_name_taken(ch, add->schema, add->name.begun))
 		return ERR(ch->arena, ERRCODE_UNDEFINED_TABLE,
-		    "the table was truncated or made anew");
+		    "the table was truncated or re-created while the statement "
+		    "ran");
 	if (cl_catalog_index(ch->catalog, add->index))
 		TRY(gw_drop_objects(ch, &drop));
 	if (t && add->n_nullable)

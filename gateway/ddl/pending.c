@@ -180,8 +180,8 @@ gw_pending_lost(struct arena *a)
 	return err_hint(
 	    err_detail(ERR(a, ERRCODE_SERIALIZATION_FAILURE,
 			   "the transaction's schema changes were lost"),
-		"Its gateway lost contact with the cluster for a time."),
-	    "Nothing was applied; roll back and run the transaction again.");
+		"The gateway temporarily lost contact with the cluster."),
+	    "Nothing was applied. Roll back and retry the transaction.");
 }
 
 struct err *
@@ -251,7 +251,8 @@ gw_pending_prepare(struct gw_stmt *s, struct arena *a)
 		return NULL;
 	e = gw_pending_seal(s, a);
 	if (is_unknown(e) || err_is(e, ERRCODE_CANNOT_CONNECT_NOW))
-		return gw_commit_retry(a, "the catalog did not answer", NULL);
+		return gw_commit_retry(
+		    a, "the catalog leader did not answer", NULL);
 	TRY(e);
 	p->by_rows = true;
 	if (mutate("ddl_outcome_unwritten"))

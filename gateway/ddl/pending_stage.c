@@ -251,7 +251,7 @@ check_size(const struct staging *x)
 	if (bytes <= PUBLISH_BYTES_MAX)
 		return NULL;
 	return err_hint(ERR(x->ch->arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
-			    "the transaction changes too many definitions"),
+			    "too many schema changes in one transaction"),
 	    "Split it into several transactions.");
 }
 
@@ -304,8 +304,8 @@ static struct err *
 unanswered(struct gw_change *ch)
 {
 	ch->stmt->pending->doomed = true;
-	return gw_stmt_unreached(
-	    ch->stmt, ch->arena, "The catalog did not confirm the change.");
+	return gw_stmt_unreached(ch->stmt, ch->arena,
+	    "The catalog leader did not confirm the change.");
 }
 
 static struct err *

@@ -52,10 +52,11 @@ gw_renumber_check(
 		if (x->state != CL_INDEX_PUBLIC)
 			return err_hint(
 			    ERR(ch->arena, ERRCODE_OBJECT_IN_USE,
-				"cannot %s \"%.*s\" because index \"%.*s\" "
-				"of it is being built",
+				"cannot %s \"%.*s\" because its index \"%.*s\" "
+				"is being built",
 				verb, STR_FMT(t->name), STR_FMT(x->name)),
-			    "Wait until it is, or drop it.");
+			    "Wait until the index is built, or drop the "
+			    "index.");
 	return NULL;
 }
 

@@ -166,8 +166,8 @@ write_target(struct gw_copier *c, struct sql_write *w, uint32_t n)
 	if (!e || !err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN))
 		return e;
 	TRY(gw_stmt_check(c->stmt, c->batch));
-	return gw_stmt_unreached(
-	    c->stmt, c->batch, "a group did not confirm the copied rows");
+	return gw_stmt_unreached(c->stmt, c->batch,
+	    "a shard's leader did not confirm the copied rows");
 }
 
 static struct err *

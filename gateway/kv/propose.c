@@ -165,7 +165,7 @@ event_proposed(struct run *r, struct gw_proposal *p, struct gw_event *ev)
 	case CL_UNKNOWN:
 		ev->kind = GW_EVENT_UNKNOWN;
 		p->why = arena_printf(r->arena,
-		    "lost the group while the %s was under way",
+		    "lost the shard's leadership while the %s was in progress",
 		    p->errand ? p->errand->what : "write");
 		break;
 	default:
@@ -216,7 +216,7 @@ event_of_call(struct run *r, struct gw_proposal *p)
 	else if (p->answer)
 		event_proposed(r, p, &ev);
 	else if (p->call->result == GW_OK)
-		p->why = "answered with a message of another kind";
+		p->why = "sent a reply of an unexpected type";
 	return ev;
 }
 
@@ -508,11 +508,11 @@ proposal_lost(struct run *r, struct gw_proposal *p)
 	return err_hint(
 	    err_detail(ERR(r->arena, state, "the outcome of the %s is unknown",
 			   p->errand ? p->errand->what : "statement"),
-		"%s was sent and not answered; the last one asked, node "
-		"%u, %s.",
+		"%s was sent but not confirmed. On the last attempt, node %u "
+		"%s.",
 		p->errand ? "It" : "A write", p->aim.asked,
 		p->why ? p->why : "did not answer in time"),
-	    "It may have been applied: look before running it again.");
+	    "It may have been applied. Check the data before you retry.");
 }
 
 static void

@@ -202,7 +202,7 @@ gw_source_row(struct gw_source *src, struct arena *a,
 		return NULL;
 	if (!cl_row_head(in->value, &head))
 		return ERR(a, ERRCODE_DATA_CORRUPTED,
-		    "a node sent a row of an unknown format");
+		    "a node sent a row in an unknown format");
 	if (head.flags & CL_ROW_TOMBSTONE)
 		return NULL;
 	out->key = in->key;

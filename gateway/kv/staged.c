@@ -289,7 +289,7 @@ note_part(struct gw_staged *t, const struct gw_transact_part *p)
 		    t->stmt, t->arena, "The catalog knows no group for a row.");
 	if (t->n_groups == CL_PARTS_MAX)
 		return ERR(t->arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
-		    "a transaction changes rows in more than %u slots",
+		    "a transaction cannot change rows in more than %u shards",
 		    CL_PARTS_MAX);
 	t->groups = arena_more(t->arena, t->groups, t->n_groups, &t->cap_groups,
 	    sizeof *t->groups);
@@ -555,7 +555,7 @@ gw_staged_again(struct gw_staged *t)
 	    gw_stmt_backoff(s, ++t->tries))
 		return true;
 	t->err = gw_stmt_unreached(s, t->arena,
-	    "Other transactions had the same rows, or the group that decides "
-	    "changed its leader, until it was too late.");
+	    "The commit timed out after repeated conflicts with other "
+	    "transactions or changes of the coordinator's leader.");
 	return false;
 }

@@ -142,7 +142,7 @@ put_answer(struct buf *b, const struct gw_call *c)
 			put_rows(b, page->n_rows);
 		break;
 	default:
-		buf_printf(b, "answered with a message of another kind");
+		buf_printf(b, "sent a reply of an unexpected type");
 	}
 }
 

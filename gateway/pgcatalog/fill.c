@@ -248,7 +248,7 @@ gw_caller_of(const struct ex_ctx *ctx, struct gw_caller *out)
 
 	if (!ctx->env || !ctx->env->names)
 		return ERR(ctx->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "system functions are not available here");
+		    "system functions cannot be used in this context");
 	s = TAKE(struct gw_session, ctx->env->arg, GW_SESSION_MAGIC);
 	out->session = s;
 	out->catalog = s->stmt ? s->stmt->catalog : gw_txn_catalog(s);

@@ -100,7 +100,7 @@ collect(struct gw_session *s, struct arena *a, const struct cl_catalog *c,
 	*out = (struct locks){.arena = a, .catalog = c};
 	if (!s->stmt)
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "pg_locks is not available here");
+		    "pg_locks cannot be read in this context");
 	TRY(gw_locks_require(s->stmt, a, "pg_locks"));
 	gw_stmt_progress(s->stmt);
 	gw_pages_ask(s->w, a, gw_facts_deadline(s->stmt), &what);

@@ -18,7 +18,7 @@ gw_running_session(const struct ex_ctx *ctx, struct gw_session **out)
 	return call.session->stmt
 		   ? NULL
 		   : ERR(ctx->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-			 "this function is not available here");
+			 "this function cannot be called in this context");
 }
 
 /* A wall clock reading as a timestamptz. */

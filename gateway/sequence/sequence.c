@@ -444,7 +444,8 @@ gw_sequence_draw(struct gw_stmt *s, struct arena *a, uint32_t id, uint64_t want,
 		    a, ERRCODE_ADMIN_SHUTDOWN, "the gateway is shutting down");
 	if (q->n_waiting >= s->worker->conf->draws_max)
 		return ERR(a, ERRCODE_CONFIGURATION_LIMIT_EXCEEDED,
-		    "too many statements wait for values of one sequence");
+		    "too many statements are waiting for values of the same "
+		    "sequence");
 	cond_init(&w.wake, s->worker->world);
 	list_push(&q->waiting, &w.link);
 	q->n_waiting++;

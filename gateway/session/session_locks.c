@@ -28,7 +28,7 @@ gw_session_locks_begin(struct gw_session *s, struct arena *a, const char *what)
 {
 	if (!s->stmt)
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "%s is not available here", what);
+		    "%s cannot be used in this context", what);
 	if (gw_settings_derived(s->settings)->standby)
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "%s is not supported on a witness", what);
@@ -49,7 +49,7 @@ gw_session_advisory_lock(struct gw_session *s, struct arena *a,
 	locks = s->locks ? s->locks : gw_rowlocks_of(s->stmt);
 	if (!locks)
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "an advisory lock is not available here");
+		    "advisory locks cannot be used in this context");
 	if (r->for_transaction)
 		gw_rowlocks_use_objects(locks, s->ops.objects);
 	/* Statements release row locks back to savepoints of their own, which

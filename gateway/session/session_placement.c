@@ -41,8 +41,8 @@ placing_key(struct arena *a, const struct sql_env *env,
 
 	if (p->n < n || p->n > t->n_pkey)
 		return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
-		    "a row of table \"%.*s\" is placed by the first %u of the "
-		    "%u columns of its key, %u values were given",
+		    "table \"%.*s\" is distributed by the first %u of its %u "
+		    "primary key columns, but %u values were given",
 		    STR_FMT(t->name), n, t->n_pkey, p->n);
 	for (uint32_t i = 0; i < n; i++) {
 		const struct cl_column *c = cl_table_column_id(t, t->pkey[i]);
@@ -52,8 +52,8 @@ placing_key(struct arena *a, const struct sql_env *env,
 		TRY(sql_key_values(a, env, t, &kv));
 		if (!kv.n)
 			return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
-			    "no value of column \"%.*s\" equals what was "
-			    "given",
+			    "the given value is not a possible value of column "
+			    "\"%.*s\"",
 			    STR_FMT(c->name));
 		pk[i] = kv.vals[0];
 	}
@@ -95,7 +95,7 @@ gw_session_placement(void *arg, struct arena *a, struct ex_placement *p)
 	TRY(placing_key(a, &env, t, p, &key));
 	if (!gw_route_row(now, t, buf_view(&key), &to))
 		return ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
-		    "the catalog knows no group for the row");
+		    "the catalog assigns no shard to the row");
 	p->json = route_json(a, &to);
 	return NULL;
 }

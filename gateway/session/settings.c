@@ -649,7 +649,8 @@ arg_text(struct arena *a, const struct sql_expr *e, const char **out)
 		return NULL;
 	default:
 		return ERR(a, ERRCODE_SYNTAX_ERROR,
-		    "a parameter takes constants only");
+		    "the value of a configuration parameter must be a "
+		    "constant");
 	}
 }
 

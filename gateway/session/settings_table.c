@@ -502,32 +502,36 @@ const struct setting gw_setting_table[] = {
 	"Sets the session user name."),
     ENUM("session_replication_role", "origin", SETTING_SUPERUSER,
 	"origin,replica,local",
-	"With replica, the session's writes ignore foreign keys."),
+	"Sets whether the session's writes enforce foreign keys: with replica "
+	"they do not."),
     SHOWN(BLOCKS, "shared_buffers", "128MB", NO_EFFECT),
     SHOWN(TEXT, "shared_preload_libraries", "",
 	"Always empty: no library can be loaded."),
     ENUM("skaidb.consistency", "quorum", 0, "one,quorum,all",
-	"Sets how many copies a read takes into account."),
+	"Sets the read consistency: one reads any replica and may be stale, "
+	"quorum reads from the leader, and all also waits for every replica."),
     MS("skaidb.ddl_wait", "5s",
-	"Sets how long DDL waits for transactions that have written its "
-	"table."),
+	"Sets how long a schema change waits for open transactions that have "
+	"written to its table."),
     BOOL("skaidb.pushdown", "on",
 	"Lets storage nodes evaluate filters, aggregates, top-k and joins."),
     BOOL("skaidb.statement_atomicity", "on",
-	"Applies a statement that changes several rows as a whole, or not at "
-	"all."),
+	"Makes each multi-row statement atomic; with off, a large statement "
+	"outside a transaction block commits in batches."),
     BOOL("skaidb.trace", "off",
-	"Shows each request to a node as a notice after the statement."),
+	"Reports each request from the gateway to a storage node as a notice "
+	"after the statement."),
     ENUM("skaidb.validate_writes", "plain", 0, "off,plain,on",
-	"Sets in which transactions COMMIT fails when a row that it changes "
-	"was changed by others."),
+	"Sets which transactions fail with a serialization error if a row that "
+	"they changed was changed concurrently: none (off), ordinary ones "
+	"(plain), or also BEGIN ATOMIC (on)."),
     SHOWN(BOOL, "ssl", "off", "Shows whether connections can be encrypted."),
     {"standard_conforming_strings", SETTING_BOOL, "on", SETTING_REPORT, 0, 0,
 	NULL, check_fixed,
 	"Causes '...' strings to treat backslashes literally."},
     KB("statement_size_limit", "256MB", 0, 0x1p40,
-	"Sets the most that the writes of a statement, or of a plain "
-	"transaction block, may take."),
+	"Sets the maximum size of the uncommitted writes of a statement or of "
+	"an ordinary transaction block."),
     MS("statement_timeout", "0",
 	"Sets the maximum allowed duration of any statement."),
     UNUSED_ENUM("stats_fetch_consistency", "cache", "none,cache,snapshot"),
@@ -562,7 +566,8 @@ const struct setting gw_setting_table[] = {
     BOOL("transaction_read_only", "off",
 	"Sets the current transaction's read-only status."),
     KB("transaction_size_limit", "8MB", 0, 0x1p40,
-	"Sets the most that the writes of BEGIN ATOMIC may take until COMMIT."),
+	"Sets the maximum size of the uncommitted writes of a BEGIN ATOMIC "
+	"transaction."),
     FIXED(BOOL, "transform_null_equals", "off"),
     UNUSED(MS, "vacuum_cost_delay", "0", 0, 100),
     UNUSED(INT, "vacuum_cost_limit", "200", 1, 10000),

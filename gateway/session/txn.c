@@ -317,14 +317,14 @@ static struct err *
 read_too_much(struct gw_session *s, struct gw_portal *p, bool writes)
 {
 	if (writes)
-		return err_hint(
-		    ERR(p->arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
-			"the transaction has read too much to be serializable"),
-		    "Nothing was applied. Read less, or run it as READ "
+		return err_hint(ERR(p->arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
+				    "the transaction has read too many rows to "
+				    "verify serializability"),
+		    "Nothing was applied. Read fewer rows, or use READ "
 		    "COMMITTED.");
 	gw_session_warn(s, p->arena, ERRCODE_WARNING,
-	    "the transaction has read too much for one snapshot: others may "
-	    "have changed rows between its statements");
+	    "the transaction has read too many rows to verify its snapshot; "
+	    "its statements may have seen concurrent changes");
 	return NULL;
 }
 
@@ -393,8 +393,8 @@ tell_that_it_stays(struct gw_session *s, struct gw_portal *p)
 	struct err *e = ERR(p->arena, ERRCODE_SUCCESSFUL_COMPLETION,
 	    "%s is not part of the transaction", sql_tag(p->st->stmt));
 
-	err_detail(e, "It takes effect at once, and so does what the "
-		      "transaction has written before it.");
+	err_detail(e, "It takes effect immediately, and commits the "
+		      "transaction's earlier writes.");
 	e->severity = ERR_NOTICE;
 	gw_session_notice(s, e);
 }
@@ -445,9 +445,10 @@ warn_what_stays(struct gw_session *s, struct gw_portal *p)
 {
 	gw_session_warn(s, p->arena, ERRCODE_WARNING,
 	    gw_pending_possible(&p->stmt)
-		? "changes of placement and of the cluster are not rolled back"
-		: "changes of definitions, and what was written before them, "
-		  "are not rolled back");
+		? "changes to table placement and to the cluster are not "
+		  "rolled back"
+		: "schema changes, and the writes that preceded them, are not "
+		  "rolled back");
 }
 
 static void

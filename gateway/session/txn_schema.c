@@ -55,8 +55,8 @@ gw_txn_schema_end(struct gw_session *s, struct gw_portal *p)
 	s->txn_stays = true;
 	e = ERR(p->arena, ERRCODE_SUCCESSFUL_COMPLETION,
 	    "%s is not part of the transaction", sql_tag(p->st->stmt));
-	err_detail(e, "Changes of placement and of the cluster take effect at "
-		      "once.");
+	err_detail(e, "Changes to table placement and to the cluster take "
+		      "effect immediately.");
 	e->severity = ERR_NOTICE;
 	gw_session_notice(s, e);
 }

@@ -63,7 +63,7 @@ unplaced(
 		return gw_stmt_unreached(sh->stmt, sh->arena,
 		    "The catalog knows no group for a row.");
 	return ERR(sh->arena, ERRCODE_UNDEFINED_TABLE,
-	    "table \"%.*s\" was dropped since the transaction wrote to it",
+	    "table \"%.*s\" was dropped after the transaction wrote to it",
 	    STR_FMT(t->name));
 }
 
@@ -242,7 +242,7 @@ gw_commit_parts(struct gw_stmt *s, struct arena *parent,
 
 /* ---- what came of it ---- */
 
-#define NOTHING_HINT "Nothing was applied; run the transaction again."
+#define NOTHING_HINT "Nothing was applied. Retry the transaction."
 
 /* The key columns of the row that an INSERT would have made. */
 static struct err *
@@ -435,7 +435,7 @@ end_failed(struct gw_stmt *s, struct arena *a, const struct gw_commit *c,
 	if (err_is(e, ERRCODE_SERIALIZATION_FAILURE) ||
 	    (err_is(e, ERRCODE_UNDEFINED_TABLE) && is_replaced(s, c)))
 		return gw_commit_retry(a,
-		    "a table was changed since the transaction wrote to it",
+		    "a table was altered after the transaction wrote to it",
 		    NULL);
 	return err_hint(err_copy(a, e), "%s",
 	    err_is(e, ERRCODE_LOCK_NOT_AVAILABLE) ? NOTHING_HINT
@@ -450,9 +450,8 @@ gw_commit_unknown(struct arena *a, const struct err *e)
 
 	if (e->detail)
 		err_detail(out, "%s", e->detail);
-	return err_hint(out,
-	    "All of the transaction may have been applied, or nothing: look "
-	    "before running it again.");
+	return err_hint(out, "The transaction was either fully committed or "
+			     "not at all. Check the data before you retry.");
 }
 
 /* ---- carrying it out ---- */

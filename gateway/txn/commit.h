@@ -60,6 +60,7 @@ struct err *gw_commit_run(
 struct err *gw_commit_statement(
     struct gw_stmt *s, struct arena *a, struct gw_commit *c, bool *lost);
 #define GW_BIT_BY_BIT_HINT                                                     \
-	"SET skaidb.statement_atomicity = off applies a statement bit by bit."
+	"Use SET skaidb.statement_atomicity = off to apply the statement "     \
+	"non-atomically, in batches."
 
 #endif

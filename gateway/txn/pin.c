@@ -114,7 +114,7 @@ not_so_distributed(
 				"table \"%.*s\" is not distributed by the "
 				"columns of the transaction's partition",
 				STR_FMT(t->name))),
-	    "BEGIN ATOMIC without PARTITION takes rows of any table.");
+	    "Use BEGIN ATOMIC without PARTITION to change rows of any table.");
 }
 
 /* ---- a table's part of the partition ---- */
@@ -193,9 +193,9 @@ gw_pins_table(const struct gw_pins *pins, struct arena *a,
 		if (!m.cols[i].n)
 			return refused(pins, t,
 			    ERR(a, ERRCODE_INVALID_TRANSACTION_STATE,
-				"no value of column \"%.*s\" of table "
-				"\"%.*s\" equals that of the transaction's "
-				"partition",
+				"the transaction's PARTITION value is not a "
+				"possible value of column \"%.*s\" of table "
+				"\"%.*s\"",
 				STR_FMT(c->name), STR_FMT(t->name)));
 	}
 	*out = make(&m);
@@ -243,8 +243,8 @@ gw_pins_reach(const struct gw_pins *pins, struct arena *a,
 				"the statement may reach rows of table "
 				"\"%.*s\" outside the transaction's partition",
 				STR_FMT(p->t->name))),
-	    "Say in WHERE, for each such table, what the partition's columns "
-	    "are equal to.");
+	    "For each such table, add an equality condition on every partition "
+	    "column to the WHERE clause.");
 }
 
 struct err *

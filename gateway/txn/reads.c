@@ -67,7 +67,7 @@ gw_reads_changed(struct arena *a)
 	return err_hint(
 	    ERR(a, ERRCODE_SERIALIZATION_FAILURE,
 		"could not serialize access due to concurrent update"),
-	    "Nothing was applied; run the transaction again.");
+	    "Nothing was applied. Retry the transaction.");
 }
 
 static bool
@@ -337,8 +337,8 @@ take_newest_catalog(struct looking *l)
 	if (!mutate("shapes_unconfirmed") &&
 	    !gw_catalog_confirm(w->catalog, until))
 		return gw_stmt_unreached(l->stmt, l->arena,
-		    "The catalog does not answer whether an open table has new "
-		    "columns.");
+		    "Could not reach the catalog leader to check whether an "
+		    "open (schemaless) table has new columns.");
 	take_catalog(l);
 	return NULL;
 }

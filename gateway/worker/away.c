@@ -91,9 +91,10 @@ gw_stmt_away_error(struct gw_stmt *s, struct arena *a)
 	}
 	return err_detail(
 	    ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
-		"%s cannot be reached: %u of the %u nodes that have it %s down",
+		"%s cannot be reached: %u of the %u nodes that store it %s "
+		"down",
 		t ? arena_printf(a, "table \"%.*s\"", STR_FMT(t->name))
 		  : "the data",
 		away->n, away->of, away->n == 1 ? "is" : "are"),
-	    "Down: %s.", buf_cstr(&names));
+	    "Unreachable nodes: %s.", buf_cstr(&names));
 }

@@ -396,7 +396,7 @@ gw_call_begin(
 		return;
 	}
 	if (l->n_waiting >= p->all->conf.waiting_max) {
-		call_end(c, GW_NOT_SENT, "too many requests wait for it");
+		call_end(c, GW_NOT_SENT, "has too many pending requests");
 		return;
 	}
 	c->state = GW_CALL_WAITING;
@@ -492,7 +492,7 @@ gw_call(struct gw_peer *p, const struct gw_call_opts *o, void **reply,
 	r = gw_call_wait(&c, o->deadline_us);
 	*why = c.why;
 	if (r == GW_OK && c.reply_kind != o->expect) {
-		*why = "answered with a message of another kind";
+		*why = "sent a reply of an unexpected type";
 		return GW_UNKNOWN;
 	}
 	*reply = c.reply;

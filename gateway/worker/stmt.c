@@ -155,13 +155,13 @@ gw_stmt_unreached(struct gw_stmt *s, struct arena *a, const char *why)
 		return cancelled_error(a);
 	if (is_out_of_time(s))
 		return err_detail(timeout_error(a), "%s", why);
-	return err_hint(s->away.n
-			    ? gw_stmt_away_error(s, a)
-			    : err_detail(ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
-					     "the data could not be reached "
-					     "in time"),
-				  "%s", why),
-	    "Nothing was changed by this part of the statement; try again.");
+	return err_hint(
+	    s->away.n
+		? gw_stmt_away_error(s, a)
+		: err_detail(ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
+				 "could not reach the storage nodes in time"),
+		      "%s", why),
+	    "The failed request changed no data. Retry the statement.");
 }
 
 const char *

@@ -270,7 +270,7 @@ def builds_of_two_levels_work_together():
     cluster.query("create table missed (id int primary key)")
     cluster.nodes[0].kill()
     cluster.query("alter table missed set (replication = 3)")
-    wait_for(lambda: "has yet to apply" in str(
+    wait_for(lambda: "has not yet applied" in str(
         cluster.refusal("alter cluster set feature level 1")), 60,
              "the logs are in the way")
     cluster.nodes[0].start()

@@ -181,7 +181,7 @@ def nor_when_the_table_was_sent_away_from_there_too_late():
     alter("alter table late set (nodes = '1')")
     for sql in "select count(*) from late", "insert into late values (1)":
         e = cluster.refusal(sql)
-        check(e.pgcode == "57P03" and "Down: skai4" in str(e), e)
+        check(e.pgcode == "57P03" and "Unreachable nodes: skai4" in str(e), e)
     cluster.nodes[3].start()
     cluster.query("drop table late")
 

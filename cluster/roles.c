@@ -114,7 +114,7 @@ cl_role_closure(struct arena *a, const struct cl_catalog *c, uint32_t member,
 	for (uint32_t next = 0; next < *n; next++) {
 		const struct cl_role *r = cl_catalog_role(c, found[next]);
 
-		if (inherited && r->noinherit)
+		if (!r || (inherited && r->noinherit))
 			continue;
 		for (uint32_t i = 0; i < r->n_member_of; i++) {
 			uint32_t id = r->member_of[i].role;
@@ -227,8 +227,9 @@ cl_role_is_admin(const struct cl_catalog *c, uint32_t member, uint32_t role)
 	a = arena_new(NULL, "role membership");
 	all = cl_role_closure(a, c, member, false, &n);
 	for (uint32_t i = 0; i < n && !found; i++) {
+		const struct cl_role *r = cl_catalog_role(c, all[i]);
 		const struct cl_membership *m =
-		    cl_role_membership(cl_catalog_role(c, all[i]), role);
+		    r ? cl_role_membership(r, role) : NULL;
 
 		found = m && m->admin;
 	}

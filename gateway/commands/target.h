@@ -32,9 +32,9 @@ struct err *gw_check_schema_name(struct arena *a, const char *name);
 /* ---- util_comment.c, util_schema.c, util_object.c ---- */
 struct err *gw_util_comment(struct gw_session *s, struct gw_portal *p);
 struct err *gw_util_create_schema(struct gw_session *s, struct gw_portal *p);
-/* 0A000 for an option of ALTER DATABASE that would change something. */
-struct err *gw_check_database_change(
-    struct gw_portal *p, const struct sql_options *options);
+/* ALTER DATABASE ... WITH. */
+struct err *gw_alter_database(
+    struct gw_portal *p, uint32_t id, const struct sql_options *options);
 
 /* ---- util_alter_object.c ---- */
 /* SET SCHEMA, OWNER TO of what is no relation, and ALTER DATABASE. */

@@ -5,6 +5,7 @@
 #include "gateway/commands/util_lock.h"
 #include "gateway/kv/objlocks.h"
 #include "gateway/plpgsql/plpgsql.h"
+#include "gateway/roles/role_commands.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/login.h"
 #include "gateway/session/txn_deferred.h"
@@ -168,8 +169,8 @@ static handler *const handlers[] = {
     [SQL_STMT_CREATE_FUNCTION] = gw_pl_create_function,
     [SQL_STMT_DROP_FUNCTION] = gw_pl_drop_function,
     [SQL_STMT_GRANT] = gw_util_not_yet,
-    [SQL_STMT_GRANT_ROLE] = gw_util_not_yet,
-    [SQL_STMT_OWNED] = gw_util_not_yet,
+    [SQL_STMT_GRANT_ROLE] = gw_util_grant_role,
+    [SQL_STMT_OWNED] = gw_util_owned,
     [SQL_STMT_USE] = use,
     [SQL_STMT_SHOW_LIST] = gw_util_list,
     [SQL_STMT_DESCRIBE] = gw_util_list,

@@ -3,6 +3,7 @@
 #include "gateway/commands/target.h"
 #include "gateway/ddl/ddl_alter.h"
 #include "gateway/ddl/ddl_define.h"
+#include "gateway/roles/role_commands.h"
 #include "gateway/session/activity.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/system.h"
@@ -115,26 +116,6 @@ rename_database(struct gw_portal *p, const struct sql_rename *r)
 	return gw_ddl_rename(&p->stmt, p->arena, t.object, str_c(r->to));
 }
 
-static struct err *
-rename_role(struct gw_portal *p, const struct sql_rename *r)
-{
-	struct gw_role_change change = {.rename = str_c(r->to)};
-	struct gw_target t;
-
-	TRY(gw_target_named(p, r->object, &r->name, &t));
-	change.id = t.object->id;
-	if (change.id == p->session->role)
-		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "session user cannot be renamed");
-	if (strcmp(r->name.name, r->to) == 0)
-		return ERR(p->arena, ERRCODE_DUPLICATE_OBJECT,
-		    "role \"%s\" already exists", r->to);
-	if (!p->session->superuser)
-		return ERR(p->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
-		    "permission denied to rename role");
-	return gw_ddl_alter_role(&p->stmt, p->arena, &change);
-}
-
 struct err *
 gw_util_rename_object(struct gw_session *s, struct gw_portal *p)
 {
@@ -146,7 +127,7 @@ gw_util_rename_object(struct gw_session *s, struct gw_portal *p)
 	case SQL_OBJ_DATABASE:
 		return rename_database(p, r);
 	case SQL_OBJ_ROLE:
-		return rename_role(p, r);
+		return gw_util_rename_role(p);
 	default:
 		return is_relation(r->object) ? rename_relation(p, r)
 					      : gw_util_rename(s, p);
@@ -223,7 +204,7 @@ alter_object(struct gw_portal *p, const struct sql_alter_object *ao)
 	case SQL_OBJECT_OWNER:
 		return set_owner(p, ao, &t);
 	case SQL_OBJECT_OPTIONS:
-		return gw_check_database_change(p, &ao->options);
+		return gw_alter_database(p, t.object->id, &ao->options);
 	}
 	UNREACHABLE();
 }

@@ -2,27 +2,26 @@
 #include "gateway/commands/util_session.h"
 
 #include "gateway/ddl/ddl_settings.h"
+#include "gateway/session/identity.h"
 #include "gateway/session/settings_info.h"
 #include "gateway/worker/access.h"
 
-static bool
-means_self(const char *role)
-{
-	return strcmp(role, "current_user") == 0 ||
-	       strcmp(role, "current_role") == 0 ||
-	       strcmp(role, "session_user") == 0;
-}
-
 static struct err *
-find_role(struct gw_portal *p, const char *name, uint32_t *id)
+find_role(struct gw_portal *p, const struct sql_alter_set *x, uint32_t *id)
 {
 	const struct gw_session *s = p->session;
+	const char *name = x->role;
 	const struct cl_object *me = cl_find(p->env.catalog, CL_ROLE, s->role);
 	const struct cl_object *o =
-	    means_self(name)
-		? me
-		: cl_find_name(p->env.catalog, CL_ROLE, 0, str_c(name));
+	    !x->special ? cl_find_name(p->env.catalog, CL_ROLE, 0, str_c(name))
+	    : strcmp(name, "session_user") == 0
+		? cl_find(p->env.catalog, CL_ROLE, gw_identity_session_role(s))
+		: me;
 
+	if (strncmp(name, "pg_", 3) == 0)
+		return err_detail(ERR(p->arena, ERRCODE_RESERVED_NAME,
+				      "role name \"%s\" is reserved", name),
+		    "Cannot alter reserved roles.");
 	if (!o)
 		return ERR(p->arena, ERRCODE_UNDEFINED_OBJECT,
 		    "role \"%s\" does not exist", name);
@@ -48,7 +47,7 @@ find_key(struct gw_portal *p, const struct sql_alter_set *x,
 		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "ALTER ROLE ALL without IN DATABASE is not supported");
 	if (x->role)
-		TRY(find_role(p, x->role, &key->role));
+		TRY(find_role(p, x, &key->role));
 	if (!x->database)
 		return NULL;
 	o = cl_find_name(p->env.catalog, CL_DATABASE, 0, str_c(x->database));

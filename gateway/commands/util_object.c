@@ -1,5 +1,7 @@
 /* CREATE DATABASE, the options of ALTER DATABASE, and DROP. */
 #include "gateway/commands/target.h"
+#include "gateway/ddl/ddl_int.h"
+#include "gateway/roles/role_commands.h"
 #include "gateway/session/activity.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/system.h"
@@ -20,8 +22,6 @@ static const struct {
     {"icu_locale", {NULL}},
     {"locale_provider", {"libc"}},
     {"collation_version", {NULL}},
-    {"allow_connections", {"true", "on", "1"}},
-    {"connection_limit", {"-1"}},
     {"is_template", {"false", "off", "0"}},
     {"oid", {NULL}},
 };
@@ -86,16 +86,38 @@ check_template(struct gw_portal *p, const char *name)
 }
 
 static struct err *
+read_connection_limit(
+    struct arena *a, const struct sql_option *o, struct cl_database *db)
+{
+	int64_t limit = -1;
+
+	if (o->kind != SQL_OPT_NONE)
+		TRY(sql_option_int(a, o, &limit));
+	if (limit < -1 || limit > INT32_MAX)
+		return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+		    "invalid connection limit: %lld", (long long)limit);
+	db->connection_limit = (uint32_t)(limit + 1);
+	return NULL;
+}
+
+static struct err *
 database_option(
-    struct gw_portal *p, const struct sql_option *o, uint32_t *owner)
+    struct gw_portal *p, const struct sql_option *o, struct cl_database *db)
 {
 	const char *text = NULL;
-	bool same = false;
+	bool same = false, allowed;
 
+	if (strcmp(o->name, "connection_limit") == 0)
+		return read_connection_limit(p->arena, o, db);
+	if (strcmp(o->name, "allow_connections") == 0) {
+		TRY(sql_option_bool(p->arena, o, &allowed));
+		db->no_connections = !allowed;
+		return NULL;
+	}
 	if (o->kind != SQL_OPT_NONE)
 		TRY(sql_option_text(p->arena, o, &text));
 	if (strcmp(o->name, "owner") == 0)
-		return gw_new_owner(p, text, !text, owner);
+		return gw_new_owner(p, text, !text, &db->owner);
 	if (strcmp(o->name, "tablespace") == 0)
 		return gw_check_tablespace(p->arena, text);
 	if (text && strcmp(o->name, "encoding") == 0)
@@ -116,12 +138,28 @@ check_once(
 	    o->position);
 }
 
-struct err *
-gw_check_database_change(struct gw_portal *p, const struct sql_options *options)
+struct database_change {
+	struct gw_portal *p;
+	uint32_t id;
+	const struct sql_options *options;
+};
+
+static struct err *
+decide_database_change(struct gw_change *ch, void *arg)
 {
+	const struct database_change *x = arg;
+	const struct sql_options *options = x->options;
+	const struct cl_object *old = cl_find(ch->catalog, CL_DATABASE, x->id);
+	struct gw_portal *p = x->p;
+	struct cl_object changed;
+	struct cl_database *db = &changed.u.database;
+
+	if (!old)
+		return ERR(p->arena, ERRCODE_INVALID_CATALOG_NAME,
+		    "the database was dropped");
+	changed = *old;
 	for (uint32_t i = 0; i < options->n; i++) {
 		const struct sql_option *o = &options->items[i];
-		uint32_t owner;
 
 		TRY(check_once(p->arena, options, o));
 		if (strcmp(o->name, "allow_connections") != 0 &&
@@ -132,24 +170,39 @@ gw_check_database_change(struct gw_portal *p, const struct sql_options *options)
 			    ERR(p->arena, ERRCODE_SYNTAX_ERROR,
 				"option \"%s\" not recognized", o->name),
 			    o->position);
-		TRY(database_option(p, o, &owner));
+		TRY(database_option(p, o, db));
 	}
+	ch->nothing = db->no_connections == old->u.database.no_connections &&
+		      db->connection_limit == old->u.database.connection_limit;
+	if (db->no_connections && !old->u.database.no_connections &&
+	    x->id == p->env.database)
+		return ERR(p->arena, ERRCODE_INVALID_PARAMETER_VALUE,
+		    "cannot disallow connections for current database");
+	cl_ddl_replace(ch->ddl, &changed);
 	return NULL;
+}
+
+struct err *
+gw_alter_database(
+    struct gw_portal *p, uint32_t id, const struct sql_options *options)
+{
+	struct database_change x = {p, id, options};
+
+	return gw_change_run(&p->stmt, p->arena, decide_database_change, &x);
 }
 
 static struct err *
 create_database(struct gw_session *s, struct gw_portal *p)
 {
 	const struct sql_create_database *cd = &p->st->stmt->u.create_database;
-	uint32_t owner = s->role;
+	struct cl_database db = {.owner = s->role, .name = str_c(cd->name)};
 
 	for (uint32_t i = 0; i < cd->options.n; i++) {
 		TRY(check_once(p->arena, &cd->options, &cd->options.items[i]));
-		TRY(database_option(p, &cd->options.items[i], &owner));
+		TRY(database_option(p, &cd->options.items[i], &db));
 	}
 	TRY(gw_may_create_database(&p->stmt, p->arena));
-	return gw_ddl_create_database(
-	    &p->stmt, p->arena, str_c(cd->name), owner);
+	return gw_ddl_create_database(&p->stmt, p->arena, &db);
 }
 
 /* ---- DROP ---- */
@@ -277,12 +330,6 @@ look_up(struct dropping *x, const struct sql_name *n, enum cl_kind *kind,
 		e = ERR(a, ERRCODE_INVALID_CATALOG_NAME,
 		    "database \"%s\" does not exist", n->name);
 		break;
-	case SQL_OBJ_ROLE:
-		*kind = CL_ROLE;
-		o = cl_find_name(c, CL_ROLE, 0, name);
-		e = ERR(a, ERRCODE_UNDEFINED_OBJECT,
-		    "role \"%s\" does not exist", n->name);
-		break;
 	case SQL_OBJ_EXTENSION:
 		*kind = CL_EXTENSION;
 		TRY(gw_target_named(x->p, SQL_OBJ_EXTENSION, n, &target));
@@ -302,8 +349,7 @@ must_own(struct dropping *x, enum cl_kind kind, uint32_t id)
 	const struct gw_target t = {
 	    .object = cl_find(x->p->env.catalog, kind, id)};
 
-	return t.object && kind != CL_ROLE ? gw_target_must_own(x->p, &t)
-					   : NULL;
+	return t.object ? gw_target_must_own(x->p, &t) : NULL;
 }
 
 static struct err *
@@ -317,12 +363,6 @@ check_drop(struct dropping *x, enum cl_kind kind, uint32_t id)
 	if (kind == CL_SCHEMA && cl_id_is_temp(id))
 		return ERR(a, ERRCODE_INVALID_SCHEMA_NAME,
 		    "schema \"pg_temp\" does not exist");
-	if (kind == CL_ROLE && id == x->s->role)
-		return ERR(
-		    a, ERRCODE_OBJECT_IN_USE, "current user cannot be dropped");
-	if (kind == CL_ROLE && !x->s->superuser)
-		return ERR(a, ERRCODE_INSUFFICIENT_PRIVILEGE,
-		    "permission denied to drop role");
 	return NULL;
 }
 
@@ -408,6 +448,8 @@ gw_util_object(struct gw_session *s, struct gw_portal *p)
 	case SQL_STMT_CREATE_SCHEMA:
 		return gw_util_create_schema(s, p);
 	default:
-		return drop(s, p);
+		return p->st->stmt->u.drop.object == SQL_OBJ_ROLE
+			   ? gw_util_drop_role(p)
+			   : drop(s, p);
 	}
 }

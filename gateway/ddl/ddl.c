@@ -51,26 +51,6 @@ gw_owner_of(const struct cl_object *o)
 	}
 }
 
-/* What the role owns, by name, or NULL. */
-static const char *
-owned_by(struct gw_change *ch, uint32_t role)
-{
-	for (enum cl_kind kind = CL_DATABASE; kind <= CL_TYPE; kind++) {
-		const struct cl_object *o;
-		uint32_t parent;
-		struct str name;
-		size_t at = 0;
-
-		while ((o = cl_each(ch->catalog, kind, &at)))
-			if (gw_owner_of(o) == role &&
-			    cl_object_name(o, &parent, &name))
-				return arena_printf(ch->arena,
-				    "owner of %s %.*s", cl_kind_name(kind),
-				    STR_FMT(name));
-	}
-	return NULL;
-}
-
 /* An index that a constraint stands on goes with that. */
 static struct err *
 check_constraint(struct gw_change *ch, uint32_t index)
@@ -89,27 +69,6 @@ check_constraint(struct gw_change *ch, uint32_t index)
 	    STR_FMT(x->name), STR_FMT(t->name));
 }
 
-static struct err *
-check_drop(struct gw_change *ch, const struct gw_drop *d, uint32_t i)
-{
-	const char *owns;
-
-	if (d->kind == CL_INDEX && !d->constraints)
-		TRY(check_constraint(ch, d->ids[i]));
-	if (d->kind == CL_ROLE) {
-		owns = owned_by(ch, d->ids[i]);
-		if (owns)
-			return err_detail(
-			    ERR(ch->arena,
-				ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST,
-				"role \"%.*s\" cannot be dropped because some "
-				"objects depend on it",
-				STR_FMT(d->names[i])),
-			    "%s", owns);
-	}
-	return NULL;
-}
-
 /* TRUNCATE and rewrites give relations new ids. The error makes the statement
  * look the name up again, and only then may IF EXISTS skip it. */
 static bool
@@ -126,7 +85,8 @@ decide_drop(struct gw_change *ch, void *arg)
 	ch->nothing = true;
 	for (uint32_t i = 0; i < d->n; i++) {
 		if (cl_find(ch->catalog, d->kind, d->ids[i])) {
-			TRY(check_drop(ch, d, i));
+			if (d->kind == CL_INDEX && !d->constraints)
+				TRY(check_constraint(ch, d->ids[i]));
 			ch->nothing = false;
 		} else if (!d->if_exists || may_be_renumbered(d)) {
 			return drop_missing(ch, d, i);
@@ -145,15 +105,10 @@ gw_ddl_drop(struct gw_stmt *s, struct arena *a, const struct gw_drop *drop)
 
 /* ---- databases and schemas ---- */
 
-struct database_def {
-	struct str name;
-	uint32_t owner;
-};
-
 static struct err *
 decide_database(struct gw_change *ch, void *arg)
 {
-	const struct database_def *def = arg;
+	const struct cl_database *def = arg;
 	struct cl_object db = {.kind = CL_DATABASE};
 	struct cl_object schema = {.kind = CL_SCHEMA};
 
@@ -161,8 +116,8 @@ decide_database(struct gw_change *ch, void *arg)
 		return ERR(ch->arena, ERRCODE_DUPLICATE_DATABASE,
 		    "database \"%.*s\" already exists", STR_FMT(def->name));
 	db.id = cl_ddl_ids(ch->ddl, 2);
-	db.u.database =
-	    (struct cl_database){db.id, def->owner, .name = def->name};
+	db.u.database = *def;
+	db.u.database.id = db.id;
 	schema.id = db.id + 1;
 	schema.u.schema =
 	    (struct cl_schema){schema.id, db.id, .name = STR("public")};
@@ -173,9 +128,9 @@ decide_database(struct gw_change *ch, void *arg)
 
 struct err *
 gw_ddl_create_database(
-    struct gw_stmt *s, struct arena *a, struct str name, uint32_t owner)
+    struct gw_stmt *s, struct arena *a, const struct cl_database *db)
 {
-	struct database_def def = {name, owner};
+	struct cl_database def = *db;
 
 	return gw_change_run(s, a, decide_database, &def);
 }
@@ -234,75 +189,4 @@ gw_ddl_create_schema(struct gw_stmt *s, struct arena *a,
 
 	*created = c.created && !e;
 	return e;
-}
-
-/* ---- roles ---- */
-
-static struct err *
-decide_role(struct gw_change *ch, void *arg)
-{
-	const struct cl_role *role = arg;
-	struct cl_object o = {.kind = CL_ROLE};
-
-	TRY(check_reserved(ch, "role", role->name));
-	if (cl_find_name(ch->catalog, CL_ROLE, 0, role->name))
-		return ERR(ch->arena, ERRCODE_DUPLICATE_OBJECT,
-		    "role \"%.*s\" already exists", STR_FMT(role->name));
-	o.u.role = *role;
-	o.u.role.id = o.id = cl_ddl_ids(ch->ddl, 1);
-	cl_ddl_create(ch->ddl, &o);
-	return NULL;
-}
-
-struct err *
-gw_ddl_create_role(
-    struct gw_stmt *s, struct arena *a, const struct cl_role *role)
-{
-	struct cl_role copy = *role;
-
-	return gw_change_run(s, a, decide_role, &copy);
-}
-
-static void
-flag_change(bool *flag, enum gw_flag change)
-{
-	if (change != GW_KEEP)
-		*flag = change == GW_SET;
-}
-
-static struct err *
-decide_alter_role(struct gw_change *ch, void *arg)
-{
-	const struct gw_role_change *c = arg;
-	const struct cl_object *old = cl_find(ch->catalog, CL_ROLE, c->id);
-	struct cl_object o;
-
-	if (!old)
-		return ERR(ch->arena, ERRCODE_UNDEFINED_OBJECT,
-		    "the role was dropped");
-	o = *old;
-	flag_change(&o.u.role.superuser, c->superuser);
-	flag_change(&o.u.role.login, c->login);
-	flag_change(&o.u.role.createdb, c->createdb);
-	flag_change(&o.u.role.createrole, c->createrole);
-	if (c->set_verifier)
-		o.u.role.verifier = c->verifier;
-	if (c->rename.len && !str_eq(c->rename, old->u.role.name)) {
-		TRY(check_reserved(ch, "role", c->rename));
-		if (cl_find_name(ch->catalog, CL_ROLE, 0, c->rename))
-			return ERR(ch->arena, ERRCODE_DUPLICATE_OBJECT,
-			    "role \"%.*s\" already exists", STR_FMT(c->rename));
-		o.u.role.name = c->rename;
-	}
-	cl_ddl_replace(ch->ddl, &o);
-	return NULL;
-}
-
-struct err *
-gw_ddl_alter_role(
-    struct gw_stmt *s, struct arena *a, const struct gw_role_change *change)
-{
-	struct gw_role_change c = *change;
-
-	return gw_change_run(s, a, decide_alter_role, &c);
 }

@@ -256,9 +256,9 @@ struct err *gw_ddl_reserve(struct gw_stmt *s, struct arena *a,
 struct cl_catalog *gw_ddl_with_columns(const struct cl_catalog *c,
     const struct sql_new_column *columns, uint32_t n);
 
-/* With schema public. 42P04. */
+/* With schema public. The id in `db` is ignored. 42P04. */
 struct err *gw_ddl_create_database(
-    struct gw_stmt *s, struct arena *a, struct str name, uint32_t owner);
+    struct gw_stmt *s, struct arena *a, const struct cl_database *db);
 /* 42P06 (*created false with if_not_exists), 42939 for pg_*. */
 struct gw_schema_def {
 	uint32_t database;
@@ -268,19 +268,6 @@ struct gw_schema_def {
 };
 struct err *gw_ddl_create_schema(struct gw_stmt *s, struct arena *a,
     const struct gw_schema_def *def, bool *created);
-
-/* The id in `role` is not looked at. 42710, 42939 for pg_*. */
-struct err *gw_ddl_create_role(
-    struct gw_stmt *s, struct arena *a, const struct cl_role *role);
-struct gw_role_change {
-	uint32_t id;
-	enum gw_flag superuser, login, createdb, createrole;
-	bool set_verifier;
-	struct str verifier; /* empty: no password */
-	struct str rename;   /* empty: keep the name */
-};
-struct err *gw_ddl_alter_role(
-    struct gw_stmt *s, struct arena *a, const struct gw_role_change *change);
 
 /* For rows of no table: hands out the slots of the cluster's own placement,
  * unless a table has done so. It is no definition to the statement's block. */

@@ -409,6 +409,21 @@ gw_drop_objects(struct gw_change *ch, const struct gw_drop *d)
 }
 
 struct err *
+gw_drop_listed(struct gw_change *ch, const struct gw_drop *how,
+    const struct cl_object *const *objects)
+{
+	struct dropping x = {.ch = ch,
+	    .d = how,
+	    .all = gw_dependencies_of(ch->own, ch->catalog),
+	    .seen = map_new(ch->own)};
+
+	for (uint32_t i = 0; i < how->n; i++)
+		collect(&x, objects[i], GW_WHOLE, 0);
+	TRY(report(&x));
+	return remove_all(&x);
+}
+
+struct err *
 gw_drop_column(struct gw_change *ch, struct cl_table *t, uint32_t column,
     const struct gw_drop *how)
 {

@@ -321,6 +321,14 @@ gw_ddl_set_owner(struct gw_stmt *s, struct arena *a, const struct cl_object *o,
 	return gw_change_run(s, a, decide, &e);
 }
 
+struct err *
+gw_change_owner(struct gw_change *ch, const struct cl_object *o, uint32_t role)
+{
+	struct edit e = {.target.object = o, .apply = apply_owner, .id = role};
+
+	return decide(ch, &e);
+}
+
 static struct err *
 alter_owner(struct gw_altering *x, void *arg)
 {

@@ -30,6 +30,10 @@ struct err *gw_ddl_set_schema(struct gw_stmt *s, struct arena *a,
 /* A table takes its sequences along. */
 struct err *gw_ddl_set_owner(struct gw_stmt *s, struct arena *a,
     const struct cl_object *o, uint32_t role);
+/* The same as a step of a larger change. */
+struct gw_change;
+struct err *gw_change_owner(
+    struct gw_change *ch, const struct cl_object *o, uint32_t role);
 /* An empty text removes the comment. */
 struct err *gw_ddl_comment(struct gw_stmt *s, struct arena *a,
     const struct gw_target *t, struct str text);

@@ -1,4 +1,4 @@
-/* Dropping one column together with what depends on it. */
+/* Dropping one column, or objects of several kinds, with their dependents. */
 #ifndef GATEWAY_DDL_DEPEND_DROP_H
 #define GATEWAY_DDL_DEPEND_DROP_H
 
@@ -10,5 +10,9 @@
  * Of `how`, only env, cascade and notice are used. */
 struct err *gw_drop_column(struct gw_change *ch, struct cl_table *t,
     uint32_t column, const struct gw_drop *how);
+/* Drops how->n objects of the change's snapshot. Of the rest of `how`, only
+ * env, cascade and notice are used. */
+struct err *gw_drop_listed(struct gw_change *ch, const struct gw_drop *how,
+    const struct cl_object *const *objects);
 
 #endif

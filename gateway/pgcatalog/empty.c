@@ -11,9 +11,6 @@ static const struct gw_relation relations[] = {
     {GW_TABLE(2603, "pg_amproc", 10019, 10018),
 	.columns = "oid oid!, amprocfamily oid!, amproclefttype oid!, "
 		   "amprocrighttype oid!, amprocnum int2!, amproc regproc!"},
-    {GW_TABLE(1261, "pg_auth_members", 2843, 10058), .shared = true,
-	.columns = "roleid oid!, member oid!, grantor oid!, "
-		   "admin_option bool!"},
     {GW_TABLE(2607, "pg_conversion", 10049, 10048),
 	.columns = "oid oid!, conname name!, connamespace oid!, "
 		   "conowner oid!, conforencoding int4!, "

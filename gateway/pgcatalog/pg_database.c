@@ -1,4 +1,5 @@
-/* pg_database, pg_authid and pg_tablespace. */
+/* pg_database and pg_tablespace. */
+#include "cluster/roles.h"
 #include "gateway/pgcatalog/class.h"
 #include "gateway/pgviews/objects.h"
 
@@ -17,36 +18,14 @@ fill_database(struct gw_fill *f)
 		gw_set_int(f, "datdba", o->u.database.owner);
 		gw_set_int(f, "encoding", ENCODING_UTF8);
 		gw_set_char(f, "datlocprovider", 'c');
-		gw_set_bool(f, "datallowconn", true);
-		gw_set_int(f, "datconnlimit", -1);
+		gw_set_bool(f, "datallowconn", !o->u.database.no_connections);
+		gw_set_int(f, "datconnlimit",
+		    cl_database_connection_limit(&o->u.database));
 		gw_set_int(f, "datfrozenxid", sql_catalog_xid(f->catalog));
 		gw_set_int(f, "datminmxid", 1);
 		gw_set_int(f, "dattablespace", TABLESPACE_DEFAULT);
 		gw_set_text(f, "datcollate", "C");
 		gw_set_text(f, "datctype", "C");
-		TRY(gw_emit(f));
-	}
-	return NULL;
-}
-
-static struct err *
-fill_authid(struct gw_fill *f)
-{
-	const struct cl_object *o;
-
-	for (size_t at = 0; (o = gw_each_role(f->catalog, &at));) {
-		const struct cl_role *r = &o->u.role;
-
-		gw_set_int(f, "oid", o->id);
-		gw_set_str(f, "rolname", r->name);
-		gw_set_bool(f, "rolsuper", r->superuser);
-		gw_set_bool(f, "rolinherit", true);
-		gw_set_bool(f, "rolcreaterole", r->createrole);
-		gw_set_bool(f, "rolcreatedb", r->createdb);
-		gw_set_bool(f, "rolcanlogin", r->login);
-		gw_set_int(f, "rolconnlimit", -1);
-		if (r->verifier.len && !f->env->role)
-			gw_set_str(f, "rolpassword", r->verifier);
 		TRY(gw_emit(f));
 	}
 	return NULL;
@@ -77,14 +56,6 @@ static const struct gw_relation relations[] = {
 		   "datfrozenxid xid!, datminmxid xid!, dattablespace oid!, "
 		   "datcollate text!, datctype text!, daticulocale text, "
 		   "datcollversion text, datacl aclitem[]"},
-    {GW_TABLE(1260, "pg_authid", 2842, 10057), .fill = fill_authid, .rows = 3,
-	.shared = true, .restricted = true,
-	.columns = "oid oid!, rolname name!, rolsuper bool!, "
-		   "rolinherit bool!, rolcreaterole bool!, "
-		   "rolcreatedb bool!, rolcanlogin bool!, "
-		   "rolreplication bool!, rolbypassrls bool!, "
-		   "rolconnlimit int4!, rolpassword text, "
-		   "rolvaliduntil timestamptz"},
     {GW_TABLE(1213, "pg_tablespace", 10056, 10055), .fill = fill_tablespace,
 	.rows = 2, .shared = true,
 	.columns = "oid oid!, spcname name!, spcowner oid!, "

@@ -107,3 +107,11 @@ gw_deferred_allow(struct gw_session *s, struct gw_portal *p)
 		return NULL;
 	}
 }
+
+struct err *
+gw_deferred_allow_drop(struct gw_portal *p, const struct cl_table *t)
+{
+	return sql_deferred_mark(p->session->deferred)
+		   ? check_table(p, t->id, "DROP TABLE")
+		   : NULL;
+}

@@ -14,5 +14,8 @@ struct err *gw_deferred_check(
 /* 55006 if p's statement would alter, index, truncate or drop a table that has
  * open checks. */
 struct err *gw_deferred_allow(struct gw_session *s, struct gw_portal *p);
+/* The same for a table that the statement drops without naming it. */
+struct err *gw_deferred_allow_drop(
+    struct gw_portal *p, const struct cl_table *t);
 
 #endif

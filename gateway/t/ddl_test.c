@@ -528,10 +528,12 @@ container_body(struct bench *b)
 	struct err *e;
 	bool created;
 
-	CHECK(!gw_ddl_create_database(
-	    &b->stmt, b->arena, STR("db"), CL_ROLE_POSTGRES));
-	e = gw_ddl_create_database(
-	    &b->stmt, b->arena, STR("db"), CL_ROLE_POSTGRES);
+	CHECK(!gw_ddl_create_database(&b->stmt, b->arena,
+	    &(struct cl_database){
+		.name = STR("db"), .owner = CL_ROLE_POSTGRES}));
+	e = gw_ddl_create_database(&b->stmt, b->arena,
+	    &(struct cl_database){
+		.name = STR("db"), .owner = CL_ROLE_POSTGRES});
 	CHECK(e && err_is(e, ERRCODE_DUPLICATE_DATABASE));
 	db = id_of(b, CL_DATABASE, 0, STR("db"));
 	CHECK(id_of(b, CL_SCHEMA, db, STR("public")) != 0);
@@ -560,36 +562,6 @@ static void
 containers_go_with_what_is_in_them_or_not_at_all(void)
 {
 	bench_run(1, NULL, container_body);
-}
-
-static void
-role_body(struct bench *b)
-{
-	struct cl_role role = {.name = STR("ann"), .login = true};
-	struct gw_role_change change = {.superuser = GW_SET,
-	    .login = GW_CLEAR,
-	    .set_verifier = true,
-	    .verifier = STR("SCRAM")};
-	const struct cl_object *o;
-	struct err *e;
-
-	CHECK(!gw_ddl_create_role(&b->stmt, b->arena, &role));
-	e = gw_ddl_create_role(&b->stmt, b->arena, &role);
-	CHECK(e && err_is(e, ERRCODE_DUPLICATE_OBJECT));
-	change.id = id_of(b, CL_ROLE, 0, STR("ann"));
-	CHECK(!gw_ddl_alter_role(&b->stmt, b->arena, &change));
-	o = cl_find(now(b), CL_ROLE, change.id);
-	CHECK(o && o->u.role.superuser && !o->u.role.login &&
-	      str_eq(o->u.role.verifier, STR("SCRAM")));
-	e = drop(b, CL_ROLE, CL_ROLE_POSTGRES, false);
-	CHECK(e && err_is(e, ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST));
-	CHECK(!drop(b, CL_ROLE, change.id, false));
-}
-
-static void
-roles_are_made_changed_and_dropped(void)
-{
-	bench_run(1, NULL, role_body);
 }
 
 /* ---- indexes ---- */
@@ -947,7 +919,6 @@ CU_MAIN("ddl",
 	registering_columns_is_additive_and_idempotent},
     {"containers_go_with_what_is_in_them_or_not_at_all",
 	containers_go_with_what_is_in_them_or_not_at_all},
-    {"roles_are_made_changed_and_dropped", roles_are_made_changed_and_dropped},
     {"an_index_is_public_when_its_statement_ends",
 	an_index_is_public_when_its_statement_ends},
     {"an_index_that_cannot_be_built_goes_with_its_statement",

@@ -13,8 +13,6 @@ create database refused_2 template nosuch;
 create database refused_2 encoding 'LATIN1';
 create database refused_2 lc_collate 'fr_FR.UTF-8';
 create database refused_2 locale_provider icu;
-create database refused_2 connection limit 5;
-create database refused_2 allow_connections false;
 drop database refused_2;
 drop table t;
 -- types
@@ -30,8 +28,6 @@ create type pair as (a int);
 create view one as select 1 a;
 create table counted (id int generated always as identity);
 drop trigger if exists tr on counted;
-set role other;
-set session authorization other;
 select jsonb_path_query('"2024 100"', '$.datetime("YYYY DDD")');
 drop table counted;
 drop view one;

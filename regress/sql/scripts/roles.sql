@@ -43,13 +43,6 @@ drop table mine;
 drop role owner_a, maker;
 -- what is not there is named as it is written
 create role r4;
-alter role r4 connection limit 3;
-alter role r4 valid until '2030-01-01';
-alter role r4 replication;
-create role r5 in role r4;
-create role r5 role r4;
-alter group r4 add user r4;
-alter group r4 drop user r4;
 alter role r4 password 'md50123456789abcdef0123456789abcdef';
 alter role r4 password 'md5 is not what it was';
 alter role r4 password 'SCRAM-SHA-256$4096:MDEyMzQ1Njc4OWFiY2RlZg==$HPRT1oLtC7flm+gwIYJjTaQ5MC0uoQE0cy9Vhm6HFdU=:Q6DMu+xLd3KWoV7yQ4FyD+kmhXT7vbFSCEzlOnRXUR8=';

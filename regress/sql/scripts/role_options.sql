@@ -1,0 +1,82 @@
+-- The options of roles, and which role may change which.
+create role ro_plain;
+create user ro_full with createdb createrole noinherit replication bypassrls connection limit 3 valid until '2031-02-03 04:05:06+00' password 'x';
+create group ro_group sysid 7;
+create role ro_admin login createrole;
+create role ro_super superuser;
+set timezone = 'UTC';
+select rolname, rolsuper, rolinherit, rolcreaterole, rolcreatedb, rolcanlogin, rolreplication, rolbypassrls, rolconnlimit, rolvaliduntil from pg_roles where rolname like 'ro\_%' order by 1;
+select usename, userepl, usebypassrls, passwd, valuntil from pg_user where usename like 'ro\_%' order by 1;
+select rolname, rolreplication, rolbypassrls, rolinherit, left(rolpassword, 13) from pg_authid where rolname = 'ro_full' order by 1;
+select oid, rolname, rolcanlogin, rolinherit from pg_roles where rolname like 'pg\_%' order by 1;
+alter role ro_plain connection limit 0 valid until 'infinity';
+alter role ro_group valid until '2000-01-01 00:00+00';
+\du ro_*
+alter role ro_plain connection limit -2;
+alter role ro_plain valid until 'soon';
+alter role ro_plain login nologin;
+alter role ro_missing login;
+alter role pg_monitor login;
+alter role pg_monitor set work_mem = '1MB';
+alter role pg_monitor rename to ro_other;
+alter role ro_plain rename to pg_other;
+alter role ro_plain rename to ro_full;
+alter role ro_plain rename to ro_plain;
+create role pg_other;
+drop role pg_monitor;
+drop role current_user;
+drop role if exists ro_missing, ro_group;
+-- All of it is transactional.
+begin;
+create role ro_brief;
+alter role ro_plain connection limit 9;
+savepoint s;
+drop role ro_plain;
+rollback to s;
+select rolname, rolconnlimit from pg_roles where rolname in ('ro_brief', 'ro_plain') order by 1;
+rollback;
+select rolname, rolconnlimit from pg_roles where rolname in ('ro_brief', 'ro_plain') order by 1;
+-- CREATEROLE
+set session authorization ro_admin;
+create role ro_made login createdb;
+create role ro_no superuser;
+create role ro_no replication;
+create role ro_no bypassrls;
+alter role ro_made nologin createrole connection limit 1;
+alter role ro_made superuser;
+alter role ro_made bypassrls;
+alter role ro_full nologin;
+alter role ro_super password 'x';
+alter role ro_super rename to ro_no;
+alter role ro_super set work_mem = '1MB';
+alter role ro_admin rename to ro_no;
+alter role ro_made rename to ro_renamed;
+drop role ro_super;
+drop role ro_admin;
+drop role ro_renamed;
+-- A role without attributes
+set session authorization ro_plain;
+alter role ro_plain password 'mine';
+alter role current_user password null;
+alter role session_user set work_mem = '2MB';
+alter role ro_plain password 'mine' valid until 'infinity';
+alter role ro_plain createdb;
+alter role ro_admin password 'theirs';
+alter role ro_admin rename to ro_no;
+create role ro_no;
+drop role if exists ro_missing;
+select count(*) from pg_authid;
+select count(*) from pg_shadow;
+set session_replication_role = replica;
+reset session authorization;
+-- Connection limits of databases
+create database ro_db connection limit 4 allow_connections false;
+select datconnlimit, datallowconn from pg_database where datname = 'ro_db';
+alter database ro_db connection limit 0;
+alter database ro_db allow_connections true;
+select datconnlimit, datallowconn from pg_database where datname = 'ro_db';
+alter database ro_db connection limit -5;
+select current_database() as here \gset
+alter database :"here" allow_connections false;
+drop database ro_db;
+drop role ro_plain, ro_full, ro_admin, ro_super;

@@ -85,6 +85,26 @@ expected(const struct conf_item *item)
 	UNREACHABLE();
 }
 
+/* A bound of the item, in the largest unit that divides it. */
+static const char *
+bound_text(struct arena *a, const struct conf_item *item, int64_t n)
+{
+	static const struct unit {
+		enum conf_kind kind;
+		int64_t size;
+		const char *name;
+	} units[] = {{CONF_BYTES, 1ll << 40, "TB"}, {CONF_BYTES, 1 << 30, "GB"},
+	    {CONF_BYTES, 1 << 20, "MB"}, {CONF_BYTES, 1 << 10, "kB"},
+	    {CONF_DURATION, 3600000000, "h"}, {CONF_DURATION, 60000000, "min"},
+	    {CONF_DURATION, 1000000, "s"}, {CONF_DURATION, 1000, "ms"}};
+
+	for (size_t i = 0; n && i < sizeof units / sizeof *units; i++)
+		if (units[i].kind == item->kind && n % units[i].size == 0)
+			return arena_printf(a, "%lld%s",
+			    (long long)(n / units[i].size), units[i].name);
+	return arena_printf(a, "%lld", (long long)n);
+}
+
 static struct err *
 conf_set(struct conf *c, const struct conf_item *item, const char *text,
     const char *source)
@@ -99,10 +119,11 @@ conf_set(struct conf *c, const struct conf_item *item, const char *text,
 	if ((item->min || item->max) && item->kind != CONF_TEXT &&
 	    (n < item->min || n > item->max))
 		return ERR(c->arena, ERRCODE_CONFIG_FILE_ERROR,
-		    "%s: value \"%s\" for %s is outside the valid range (%lld "
-		    ".. %lld)",
-		    source, text, item->name, (long long)item->min,
-		    (long long)item->max);
+		    "%s: value \"%s\" for %s is outside the valid range (%s .. "
+		    "%s)",
+		    source, text, item->name,
+		    bound_text(c->arena, item, item->min),
+		    bound_text(c->arena, item, item->max));
 	v->text = arena_strdup(c->arena, text);
 	v->number = n;
 	v->source = arena_strdup(c->arena, source);
@@ -127,6 +148,7 @@ read_line(char *to, int max, void *arg)
 {
 	struct file *file = arg;
 	char line[LINE_LEN_MAX + 2];
+	const char *start;
 
 	if (file->err || !fgets(line, sizeof line, file->f))
 		return NULL;
@@ -136,8 +158,41 @@ read_line(char *to, int max, void *arg)
 		return NULL;
 	}
 	ASSERT((size_t)max > strlen(line));
-	memcpy(to, line, strlen(line) + 1);
+	/* inih would append an indented line to the value before it. */
+	start = line + strspn(line, " \t");
+	memcpy(to, start, strlen(start) + 1);
 	return to;
+}
+
+/* Takes quotes and a trailing # comment off a value, as in postgresql.conf.
+ * Returns NULL if the quotes do not match. */
+static const char *
+plain_value(struct arena *a, const char *value)
+{
+	const char *end = value;
+	struct buf b;
+
+	if (*value != '\'' && *value != '"') {
+		for (const char *p = value; *p; p++) {
+			if (*p == '#' && p > value && strchr(" \t", p[-1]))
+				break;
+			if (*p != ' ' && *p != '\t')
+				end = p + 1;
+		}
+		/* inih has removed the blank in "name = # comment". */
+		if (value[0] == '#' && (!value[1] || value[1] == ' '))
+			end = value;
+		return arena_cstr(a, str_of(value, (size_t)(end - value)));
+	}
+	buf_init(&b, a);
+	for (end++; *end && (*end != *value || end[1] == *value); end++) {
+		end += *end == *value; /* a doubled quote */
+		buf_u8(&b, (uint8_t)*end);
+	}
+	if (!*end)
+		return NULL;
+	end += 1 + strspn(end + 1, " \t");
+	return !*end || *end == '#' ? arena_cstr(a, buf_view(&b)) : NULL;
 }
 
 static struct err *
@@ -155,6 +210,11 @@ file_item(struct file *file, struct str name, const char *value)
 		return ERR(c->arena, ERRCODE_CONFIG_FILE_ERROR,
 		    "%s: setting %s is given twice", source, item->name);
 	file->seen[item - c->items] = true;
+	value = plain_value(c->arena, value);
+	if (!value)
+		return ERR(c->arena, ERRCODE_CONFIG_FILE_ERROR,
+		    "%s: the quotes in the value of %s do not match", source,
+		    item->name);
 	return conf_set(c, item, value, source);
 }
 

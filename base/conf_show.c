@@ -44,6 +44,25 @@ section_of(const char *name)
 	return str_of(name, dot ? (size_t)(dot - name) + 1 : 0);
 }
 
+/* In quotes where the file's parser would not read it back otherwise. */
+static const char *
+quoted(struct arena *a, const char *text)
+{
+	struct buf b;
+
+	if (!strchr(text, '#') && *text != '\'' && *text != '"')
+		return text;
+	buf_init(&b, a);
+	buf_u8(&b, '\'');
+	for (; *text; text++) {
+		if (*text == '\'')
+			buf_u8(&b, '\'');
+		buf_u8(&b, (uint8_t)*text);
+	}
+	buf_u8(&b, '\'');
+	return arena_cstr(a, buf_view(&b));
+}
+
 static void
 show_item(const struct conf *c, size_t at, struct str section)
 {
@@ -56,7 +75,8 @@ show_item(const struct conf *c, size_t at, struct str section)
 	else if (conf_is_secret(name))
 		printf("; from %s\n; %s is not shown\n", v->source, name);
 	else
-		printf("; from %s\n%s = %s\n", v->source, name, v->text);
+		printf("; from %s\n%s = %s\n", v->source, name,
+		    quoted(c->arena, v->text));
 }
 
 /* A file that has the same effect. Items outside sections must come first. */

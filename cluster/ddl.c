@@ -493,9 +493,11 @@ level_error(struct cl_ddl *d, uint32_t need, uint32_t level)
 	if (!old.len)
 		return err_hint(
 		    e, "Use ALTER CLUSTER SET FEATURE LEVEL %u.", need);
-	return err_hint(
-	    err_detail(e, "Nodes of older builds: %.*s.", STR_FMT(old)),
-	    "Upgrade these, and use ALTER CLUSTER SET FEATURE LEVEL %u.", need);
+	return err_hint(err_detail(e, "These nodes run an older release: %.*s.",
+			    STR_FMT(old)),
+	    "Upgrade those nodes, and then use ALTER CLUSTER SET FEATURE LEVEL "
+	    "%u.",
+	    need);
 }
 
 struct err *

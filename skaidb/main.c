@@ -19,25 +19,35 @@
 
 static const struct conf_item items[] = {
     {"dir", CONF_TEXT, "./data", 0, 0, "DIR",
-	"Data directory; made, with a cluster in it, when missing."},
+	"Data directory. If it is missing or empty, a new cluster is "
+	"created in it."},
     {"node_listen", CONF_TEXT, "", 0, 0, "ADDR",
-	"Address for other gateways and nodes, host:port; empty: none."},
-    {"alias", CONF_TEXT, "skai1", 0, 0, "NAME", "Name of the node."},
+	"Address (host:port) to listen on for other nodes and gateways, to "
+	"grow this server into a cluster; empty: none."},
+    {"alias", CONF_TEXT, "skai1", 0, 0, "NAME",
+	"Name of this server's node in SHOW CLUSTER and ALTER CLUSTER."},
     {"slots", CONF_INT, "256", 1, 4096, "N",
-	"Slots of a cluster being formed: a power of two, fixed for ever."},
+	"Number of shards (hash slots) of a new cluster: a power of two "
+	"that cannot be changed later."},
     {"bootstrap_user", CONF_TEXT, "", 0, 0, "NAME",
-	"Superuser and database made, beside postgres, in a cluster being "
-	"formed."},
+	"Name of a superuser and of a database that a new cluster gets in "
+	"addition to postgres."},
     CL_BOOTSTRAP_PASSWORD_ITEMS,
     GW_SERVER_ITEMS,
     GW_TIMING_ITEMS,
     TLS_CONF_ITEMS,
     TLS_CLIENT_CONF_ITEMS,
     {"storage.cache", CONF_BYTES, "64MB", 16 << 20, 1ll << 42, "SIZE",
-	"Memory for the engine's cache."},
+	"Memory for the storage engine's page cache, comparable to "
+	"shared_buffers."},
     {"storage.disk_reserve", CONF_BYTES, "0", 0, 1ll << 50, "SIZE",
-	"Free disk space below which writes are refused; 0: computed."},
-    {"storage.threads", CONF_INT, "2", 0, 16, "N", "Engine threads."},
+	"Free disk space below which writes that add data fail (53100); "
+	"DROP, TRUNCATE and DELETE still work. 0: 5 % of the file system, "
+	"or the sum of the cache, four log files and the log between "
+	"checkpoints if that is more."},
+    {"storage.threads", CONF_INT, "2", 0, 16, "N",
+	"Number of threads that read and write stored rows; 0: the network "
+	"thread does that work."},
     {NULL, CONF_TEXT, NULL, 0, 0, NULL, NULL},
 };
 

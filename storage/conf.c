@@ -7,46 +7,53 @@
 
 const struct conf_item st_conf_items[] = {
     {"listen", CONF_TEXT, "127.0.0.1:7433", 0, 0, "ADDR",
-	"Addresses to listen on for gateways and nodes, separated by commas: "
-	"host:port, [v6]:port or unix:/path."},
+	"Addresses to listen on for gateways and other nodes, separated by "
+	"commas: host:port, [v6]:port or unix:/path."},
     {"advertise", CONF_TEXT, "", 0, 0, "ADDR",
-	"Address that gateways and other nodes connect to; empty: the first "
-	"one listened on."},
-    {"dir", CONF_TEXT, "./data", 0, 0, "DIR", "Data directory."},
+	"Address at which gateways and other nodes reach this node; empty: "
+	"the first address in listen."},
+    {"dir", CONF_TEXT, "./data", 0, 0, "DIR", "Data directory of this node."},
     {"alias", CONF_TEXT, "", 0, 0, "NAME",
-	"Name of this member; empty: skai and its number."},
+	"Name of this node in SHOW CLUSTER and ALTER CLUSTER, used when it "
+	"first joins; empty: \"skai\" followed by its node number."},
     {"zone", CONF_TEXT, "", 0, 0, "NAME",
-	"Where this node stands (rack, room, region): copies are spread over "
-	"zones."},
+	"Failure domain of this node, such as a rack or a data center. The "
+	"replicas of a row are spread over different zones."},
     {"feature_level", CONF_INT, "0", 0, CL_FEATURE_LEVEL, "N",
-	"Feature level to take part with, as an older build would; 0: that of "
-	"this one."},
+	"Highest feature level that this node announces, to behave like an "
+	"older release; 0: the highest level of this release."},
     {"init", CONF_BOOL, "off", 0, 0, NULL,
-	"Form a new cluster in an empty data directory; on exactly one node."},
+	"Create a new cluster in an empty data directory. Use it once, on "
+	"one node only."},
     {"init_only", CONF_BOOL, "off", 0, 0, NULL,
-	"Create a new cluster as --init does, and then exit."},
+	"Create a new cluster in an empty data directory, as --init does, "
+	"and then exit."},
     {"join", CONF_TEXT, "", 0, 0, "ADDRS",
-	"Addresses of members, separated by commas, to join by from an empty "
-	"data directory."},
+	"Addresses of nodes of the cluster to join, separated by commas. A "
+	"node joins only if its data directory is empty."},
     {"witness", CONF_BOOL, "off", 0, 0, NULL,
-	"Join as a witness: it mirrors the cluster, and no majority counts "
-	"it."},
+	"Join as a witness: a read-only replica of the whole cluster that "
+	"counts towards no quorum."},
     {"witness_databases", CONF_TEXT, "", 0, 0, "NAMES",
-	"Databases that a witness mirrors, separated by commas; empty: all. As "
-	"at its first start."},
+	"Databases that a witness replicates, separated by commas; empty: "
+	"all. The list cannot change after the first start."},
     {"rebuild", CONF_BOOL, "off", 0, 0, NULL,
-	"At a witness, when all other nodes are lost: make a new cluster of "
-	"what it has, once."},
+	"Create a new cluster from the data of this witness. Use it once, "
+	"after all other nodes are lost."},
     {"rebuild_anyway", CONF_BOOL, "off", 0, 0, NULL,
-	"The same when it had yet to catch up: rows may be missing, and "
-	"transactions be there by halves."},
+	"Create a new cluster from the data of this witness even if the "
+	"witness had not caught up. Rows may be missing, and transactions "
+	"may be partial."},
     {"slots", CONF_INT, "256", 1, 4096, "N",
-	"Slots of a cluster being formed: a power of two, fixed for ever."},
+	"Number of shards (hash slots) of a new cluster: a power of two "
+	"that cannot be changed later."},
     {"replication", CONF_INT, "1", 1, 16, "N",
-	"Copies of each row in a cluster being formed."},
+	"Number of replicas of each row in a new cluster. Use 3 to survive "
+	"the loss of a node. ALTER CLUSTER SET (replication = N) changes it "
+	"later."},
     {"bootstrap_user", CONF_TEXT, "", 0, 0, "NAME",
-	"Superuser and database made, beside postgres, in a cluster being "
-	"formed."},
+	"Name of a superuser and of a database that a new cluster gets in "
+	"addition to postgres."},
     CL_BOOTSTRAP_PASSWORD_ITEMS,
     {"http_listen", CONF_TEXT, "", 0, 0, "ADDR",
 	"Address of /healthz, /readyz, /metrics and /status; empty: none."},
@@ -54,46 +61,64 @@ const struct conf_item st_conf_items[] = {
     {"pid_file", CONF_TEXT, "", 0, 0, "FILE",
 	"File to write the process id to."},
     {"log_level", CONF_TEXT, "info", 0, 0, "LEVEL",
-	"error, warn, info or trace."},
+	"Least severe messages to log: error, warn, info or trace."},
     {"max_clock_skew", CONF_DURATION, "500ms", 500000, 500000, "TIME",
-	"Largest difference between clocks of the cluster; fixed."},
+	"Largest tolerated difference between the clocks of two nodes. It "
+	"cannot be changed."},
     {"cluster.key_file", CONF_TEXT, "", 0, 0, "FILE",
-	"File with the cluster key, 64 hexadecimal digits or more; empty: "
-	"cluster.key in the data directory. --init makes it if missing."},
+	"File with the secret key that all nodes and gateways of a cluster "
+	"share, at least 64 hexadecimal digits; empty: cluster.key in the "
+	"data directory. --init creates the file if it is missing."},
     {"cluster.id", CONF_TEXT, "", 0, 0, "ID",
 	"Id of the cluster that this node belongs to, 32 hexadecimal digits. "
 	"If it is set, the node joins no other cluster and refuses --init."},
     {"storage.cache", CONF_BYTES, "64MB", 16 << 20, 1ll << 42, "SIZE",
-	"Memory for the engine's cache."},
+	"Memory for the storage engine's page cache, comparable to "
+	"shared_buffers."},
     {"storage.log_file", CONF_BYTES, "8MB", 1 << 20, 1ll << 31, "SIZE",
-	"Size of one file of the engine's log."},
+	"Size of each file of the storage engine's write-ahead log, from "
+	"1MB to 2GB."},
     {"storage.checkpoint_log", CONF_BYTES, "32MB", 1 << 20, 1ll << 31, "SIZE",
-	"Log written between two checkpoints; bounds recovery."},
+	"Amount of write-ahead log after which a checkpoint starts, from "
+	"1MB to 2GB. Larger values make recovery after a crash slower."},
     {"storage.disk_reserve", CONF_BYTES, "0", 0, 1ll << 50, "SIZE",
-	"Free disk space below which writes are refused; 0: the larger of 5 % "
-	"of the disk and what the engine may need at once."},
+	"Free disk space below which writes that add data fail (53100); "
+	"DROP, TRUNCATE and DELETE still work. 0: 5 % of the file system, "
+	"or the sum of the cache, four log files and the log between "
+	"checkpoints if that is more."},
     {"storage.threads", CONF_INT, "2", 0, 16, "N",
-	"Engine threads; 0: everything on the network thread."},
+	"Number of threads that read and write stored rows; 0: the network "
+	"thread does that work."},
     {"storage.inline_reads", CONF_BOOL, "on", 0, 0, NULL,
-	"Read by key on the network thread: faster when the cache holds the "
-	"data, but a read from disk holds up everything else."},
+	"Read rows by key on the network thread. This is faster while the "
+	"cache holds the data, but a read from disk then delays all other "
+	"requests."},
     {"storage.inline_writes", CONF_BOOL, "on", 0, 0, NULL,
-	"Apply a row's change on the network thread while the engine threads "
-	"have nothing to do."},
+	"Apply small writes on the network thread while the storage threads "
+	"are idle. Turn it off if the data is much larger than the cache "
+	"and the disk is slow."},
     {"storage.statement_timeout_secs", CONF_INT, "30", 1, 3600, "SECONDS",
-	"Upper bound of any request's work."},
+	"Longest time that this node works on one request of a gateway."},
     {"storage.retry_window", CONF_DURATION, "10min", 2000000, 86400ll * 1000000,
-	"TIME", "How long results of operations are kept for repeated sends."},
+	"TIME",
+	"How long this node remembers the result of a write, so that a "
+	"gateway's retry does not apply the write twice."},
     {"storage.tombstone_age", CONF_DURATION, "60s", 0, 86400ll * 1000000,
-	"TIME", "How long the mark of a deleted row stays."},
+	"TIME",
+	"How long the marker of a deleted row is kept before its space is "
+	"freed. A node with a full disk shortens this to 2 seconds."},
     {"storage.transaction_status_retention", CONF_DURATION, "24h",
 	24 * 3600ll * 1000000, 366ll * 86400 * 1000000, "TIME",
-	"How long it is known what became of a transaction."},
+	"How long the outcome of a transaction is kept for clients that ask "
+	"for it after a lost connection."},
     {"storage.sweep_interval", CONF_DURATION, "5s", 10000, 3600ll * 1000000,
-	"TIME", "Pause between rounds of housekeeping."},
+	"TIME",
+	"Time between background cleanups, which remove the rows of dropped "
+	"tables, old deletion markers and old log entries."},
     {"storage.lock_memory", CONF_BYTES, "256MB", 1 << 20, 1ll << 40, "SIZE",
-	"Memory for the keys of transactions that are being committed, about "
-	"100 bytes and the key for each row; beyond, more are refused."},
+	"Memory for the row locks of transactions that are committing: "
+	"about 100 bytes plus the key for each row. Beyond it, further "
+	"commits fail (53200)."},
     {"storage.row_locks_max", CONF_INT, "10000", 0, 1000000, "N",
 	"Maximum number of rows that the writes of one transaction lock on "
 	"this node. Further rows are not locked: other transactions do not "
@@ -104,31 +129,34 @@ const struct conf_item st_conf_items[] = {
 	"node with FOR UPDATE or FOR SHARE. A statement that needs more fails "
 	"(53200). Each lock takes about 100 bytes."},
     {"storage.requests_max", CONF_INT, "1024", 1, 65536, "N",
-	"Requests under way per connection; beyond, it is not read from."},
+	"Maximum number of concurrent requests on one connection from a "
+	"gateway or node. Further requests wait."},
     {"storage.connections_max", CONF_INT, "1024", 1, 65536, "N",
-	"Connections of gateways and nodes."},
+	"Maximum number of connections from gateways and other nodes."},
     {"storage.drain", CONF_DURATION, "10s", 0, 3600ll * 1000000, "TIME",
-	"How long a stop waits for requests under way."},
+	"How long a shutdown waits for running requests to finish."},
     {"storage.leader_lease", CONF_DURATION, "600ms", 0, 60000000, "TIME",
-	"How long a leader may answer reads alone after it heard from a "
-	"majority; 0: a majority confirms each batch of reads. The same on all "
+	"How long a shard's leader may answer reads on its own after it "
+	"last heard from a quorum. Failover takes at least this long. 0: a "
+	"quorum confirms every batch of reads. Use the same value on all "
 	"nodes."},
     {"storage.heartbeat", CONF_DURATION, "100ms", 10000, 10000000, "TIME",
-	"Pause between two heartbeats of a pair of nodes that share groups; of "
-	"others ten times that."},
+	"Time between heartbeats of two nodes that hold replicas of the "
+	"same shard. Other pairs of nodes use ten times this value."},
     {"storage.log_retention", CONF_BYTES, "64MB", 1 << 20, 1ll << 40, "SIZE",
-	"Log kept for members that are behind; a member behind more is copied "
-	"anew."},
+	"Amount of replication log that this node keeps for replicas that "
+	"lag. A replica that lags further is resynchronized from a "
+	"snapshot."},
     {"storage.resync_rate", CONF_BYTES, "32MB", 1 << 10, 1ll << 40, "SIZE",
-	"Bytes of rows per second that this node fetches to make its copies "
-	"equal to the others' again."},
+	"Maximum number of bytes per second that this node fetches to "
+	"resynchronize replicas that lag or are corrupt."},
     {"storage.move_rate", CONF_BYTES, "32MB", 1 << 10, 1ll << 40, "SIZE",
-	"Bytes of rows per second that this node fetches of slots that move to "
-	"it."},
+	"Maximum number of bytes per second that this node fetches for "
+	"replicas that move to it, for example after it joins."},
     {"storage.scrub_interval", CONF_DURATION, "1h", 0, 366ll * 86400 * 1000000,
 	"TIME",
-	"How often the copies of each group are compared; 0: only by REPAIR "
-	"CLUSTER."},
+	"Time between background comparisons of the checksums of each "
+	"shard's replicas; 0: compare them only on REPAIR CLUSTER."},
     TLS_CONF_ITEMS,
     {NULL, CONF_TEXT, NULL, 0, 0, NULL, NULL},
 };

@@ -157,7 +157,7 @@ check_conf(struct arena *a, const struct st_conf *c)
 		    "replication must be between 1 and %d", CL_COPIES_MAX);
 	if (!c->dir[0] || !c->listen[0])
 		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
-		    "a data directory and an address to listen on are needed");
+		    "the settings dir and listen must not be empty");
 	return NULL;
 }
 
@@ -204,7 +204,7 @@ first_catalog(struct st_node *n, struct arena *a)
 	if (n->catalog.holds &&
 	    !st_group_open(n, st_catalog_gid, 0, WORLD_FOREVER, &why))
 		return ERR(a, ERRCODE_DATA_CORRUPTED,
-		    "this node's copy of the catalog cannot be read");
+		    "could not read this node's replica of the catalog");
 	if (n->id.rebuilds)
 		TRY(st_rebuild_catalog(n, a));
 	if (has_to_found(n))
@@ -217,9 +217,9 @@ first_catalog(struct st_node *n, struct arena *a)
 	if (n->outdated)
 		return err_hint(
 		    ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-			"another member refuses this one: %s", n->outdated),
-		    "Put its newest directory back, or let it join as a new "
-		    "member with an empty one.");
+			"the cluster refuses this node: %s", n->outdated),
+		    "Restore the node's latest data directory, or let it join "
+		    "as a new node with an empty directory.");
 	return NULL;
 }
 
@@ -235,7 +235,7 @@ check_level(struct st_node *n, struct arena *a)
 			    "the cluster is at feature level %u, this node "
 			    "supports level %u",
 			    c->level, n->conf.level),
-	    "Start a newer build, or lower the level with ALTER CLUSTER SET "
+	    "Upgrade this node, or lower the level with ALTER CLUSTER SET "
 	    "FEATURE LEVEL %u.",
 	    n->conf.level);
 }

@@ -371,7 +371,7 @@ member(struct st_request *r, uint32_t *id)
 	return *id && *id != r->node->id.member
 		   ? NULL
 		   : ERR(r->arena, ERRCODE_PROTOCOL_VIOLATION,
-			 "only members may send this");
+			 "only nodes of the cluster may send this request");
 }
 
 static struct err *
@@ -428,7 +428,7 @@ serve_lead(struct st_request *r, void *msg)
 	TRY(member(r, &from));
 	if (!st_lead_serve(r->node, from, msg))
 		return ERR(r->arena, ERRCODE_CANNOT_CONNECT_NOW,
-		    "this node does not know the group yet");
+		    "this node does not know the shard yet");
 	st_reply(r, CL_MSG_PONG, &out);
 	return NULL;
 }

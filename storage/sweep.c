@@ -17,6 +17,9 @@
 
 #define SLICE_ROWS         1000u
 #define LEAD_WAIT_US       5000000u
+#define BULKY_NODE_LOG     (4u << 20)
+#define BULKY_LOG          (16u << 10)
+#define BULKY_AGE          CL_STAMP_OF_MS(2000)
 #define FULL_TOMBSTONE_AGE CL_STAMP_OF_MS(2000)
 
 /* ---- tombstones ---- */
@@ -148,6 +151,20 @@ drop_tombstones(struct st_node *n, struct arena *a)
 
 /* ---- results ---- */
 
+/* The log keeps a group's last entry, however large it is. Empty entries let
+ * the replicas of an idle group trim it. */
+static bool
+log_is_bulky(const struct st_group *g)
+{
+	if (g->node->log.bytes < BULKY_NODE_LOG || g->log_bytes < BULKY_LOG ||
+	    g->last_stamp + BULKY_AGE > st_now(g->node))
+		return false;
+	for (uint32_t i = 0; i < g->n_peers; i++)
+		if (g->peers[i].match < g->last)
+			return false;
+	return g->n_peers > 0;
+}
+
 /* A group with traffic forgets by its entries; an idle one gets one entry, a
  * retry window after its last. */
 static void
@@ -166,11 +183,11 @@ forget_results(struct st_node *n, struct arena *a)
 	for (size_t i = 0; i < count; i++) {
 		struct st_group *g = all[i];
 
-		if (g->state != ST_GROUP_LEADING || g->applied != g->last ||
-		    !st_results_sessions(g->results) ||
-		    g->last_stamp + window > st_now(n))
+		if (g->state != ST_GROUP_LEADING || g->applied != g->last)
 			continue;
-		st_propose_entry(g, &empty);
+		if (log_is_bulky(g) || (st_results_sessions(g->results) &&
+					   g->last_stamp + window <= st_now(n)))
+			st_propose_entry(g, &empty);
 	}
 }
 

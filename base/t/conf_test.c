@@ -141,7 +141,7 @@ bad_flags_are_named(void)
 	setenv("SKAIDB_STORAGE_CACHE", "1kB", 1);
 	CHECK_STR(load_message(NULL, NULL),
 	    "SKAIDB_STORAGE_CACHE: value \"1kB\" for storage.cache is outside "
-	    "the valid range (1048576 .. 1099511627776)");
+	    "the valid range (1MB .. 1TB)");
 	end();
 }
 
@@ -181,6 +181,32 @@ a_last_line_may_lack_its_newline(void)
 	write_file("workers = 7");
 	MUST(!load("--config=" FILE_PATH, NULL, NULL, NULL));
 	CHECK(conf_int(c, "workers") == 7);
+	end();
+}
+
+static void
+quotes_comments_and_indentation_are_read_as_in_postgresql_conf(void)
+{
+	static const char *const cases[][2] = {{"a#b  # comment", "a#b"},
+	    {"'a # b'  # comment", "a # b"}, {"\"a b\"", "a b"},
+	    {"'it''s'", "it's"}, {"''", ""}, {"# comment", ""}};
+	char text[128];
+
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		begin();
+		snprintf(text, sizeof text,
+		    "\xef\xbb\xbfworkers = '7' \r\n  listen = %s \r\n",
+		    cases[i][0]);
+		write_file(text);
+		MUST(!load("--config=" FILE_PATH, NULL, NULL, NULL));
+		CHECK(conf_int(c, "workers") == 7);
+		CHECK_STR(conf_text(c, "listen"), cases[i][1]);
+		end();
+	}
+	begin();
+	write_file("listen = 'a\n");
+	CHECK_STR(load_message("--config=" FILE_PATH, NULL),
+	    FILE_PATH ":1: the quotes in the value of listen do not match");
 	end();
 }
 
@@ -283,6 +309,8 @@ CU_MAIN("conf",
     {"a_flag_beats_a_variable_beats_the_file",
 	a_flag_beats_a_variable_beats_the_file},
     {"bad_flags_are_named", bad_flags_are_named},
+    {"quotes_comments_and_indentation_are_read_as_in_postgresql_conf",
+	quotes_comments_and_indentation_are_read_as_in_postgresql_conf},
     {"bad_files_are_named_with_their_line",
 	bad_files_are_named_with_their_line},
     {"a_last_line_may_lack_its_newline", a_last_line_may_lack_its_newline},

@@ -508,7 +508,7 @@ what_older_builds_do_not_read_needs_the_level_for_it(void)
 	cl_ddl_replace(d, &o);
 	e = cl_ddl_propose(d, &p);
 	MUST(e && err_is(e, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE));
-	CHECK_STR(e->detail, "Nodes of older builds: \"skai1\".");
+	CHECK_STR(e->detail, "These nodes run an older release: \"skai1\".");
 	/* Nor does anything move by itself. */
 	CHECK(!cl_ddl_follow(ddl(&g)));
 	raise_level(&g, CL_LEVEL_MOVES);

@@ -120,14 +120,13 @@ gw_refusal_text(enum cl_refusal r)
 	case CL_REFUSE_NONE:
 		return "refused without a reason";
 	case CL_REFUSE_EPOCH:
-		return "does not serve this slot, or serves another epoch of "
-		       "it";
+		return "holds no current replica of this shard";
 	case CL_REFUSE_LEADER:
-		return "does not lead this slot, or not yet";
+		return "is not the leader of this shard";
 	case CL_REFUSE_CATALOG:
 		return "has a newer catalog";
 	case CL_REFUSE_DEADLINE:
-		return "got the request too late";
+		return "received the request after its deadline";
 	case CL_REFUSE_CLOCK:
 		return "has a clock that differs too much";
 	case CL_REFUSE_FULL:
@@ -137,21 +136,23 @@ gw_refusal_text(enum cl_refusal r)
 	case CL_REFUSE_STOPPING:
 		return "is stopping";
 	case CL_REFUSE_ANSWERED:
-		return "was told that this operation is over";
+		return "received a retry of a write that has already ended";
 	case CL_REFUSE_DROPPED:
 		return "no longer has this table";
 	case CL_REFUSE_INDEX:
-		return "has not filled in the index yet";
+		return "has not finished building the index";
 	case CL_REFUSE_LOCKED:
 		return "has the row locked for another transaction";
 	case CL_REFUSE_DEADLOCK:
-		return "found a circle of transactions that wait";
+		return "detected a deadlock";
 	case CL_REFUSE_MEMORY:
-		return "has no memory for more rows of open transactions";
+		return "has reached storage.lock_memory, its limit for the "
+		       "rows of committing transactions";
 	case CL_REFUSE_LEFT:
-		return "has let the table go to another group";
+		return "no longer holds this table, which has moved";
 	case CL_REFUSE_OLDER:
-		return "has a row of an older transaction";
+		return "has the row locked for an older transaction that is "
+		       "committing";
 	}
 	return "refused for a reason unknown to this version";
 }

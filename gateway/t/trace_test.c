@@ -89,7 +89,7 @@ legs_body(struct bench *b)
 	CHECK(!bench_insert(b, t, 0, 40));
 	gw_trace_tell(trace, say, &said);
 	CHECK(has(&said, "trace: propose to node 1 slot ",
-	    ": refused, it does not lead this slot, or not yet "
+	    ": refused, it is not the leader of this shard "
 	    "(node 2 leads) in "));
 	CHECK(has(&said, "trace: propose to node 2 slot ", ": applied in "));
 	said.n = 0;

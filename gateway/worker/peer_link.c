@@ -393,7 +393,7 @@ link_greet_frame(struct gw_link *l, const struct cl_frame *f)
 	} else if (l->state == GW_LINK_PROVING && f->kind == CL_MSG_READY) {
 		link_ready(l);
 	} else {
-		gw_link_break(l, "broke the rules of the handshake");
+		gw_link_break(l, "violated the handshake protocol");
 	}
 }
 

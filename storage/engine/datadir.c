@@ -297,7 +297,7 @@ st_keyfile_load(struct arena *a, const char *path, bool create,
 		return err_hint(
 		    ERR(a, ERRCODE_CONFIG_FILE_ERROR,
 			"cluster key file \"%s\" does not exist", path),
-		    "Copy it from another member, or form a cluster with "
-		    "--init.");
+		    "Copy it from another node of the cluster, or create a new "
+		    "cluster with --init.");
 	return cl_cluster_key_parse(a, path, str_of(text, (size_t)n), key);
 }

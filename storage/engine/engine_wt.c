@@ -1001,7 +1001,7 @@ open_by_salvage(struct engine_wt *e, struct arena *a)
 	TRY(st_salvage_keep(a, e->dir));
 	r = try_open(e, a, ",salvage=true");
 	if (r != 0)
-		return wt_err(e, a, "salvage the log", r);
+		return wt_err(e, a, "repair the write-ahead log", r);
 	TRY(verify_all(e, a));
 	atomic_store(&e->alarm, false);
 	LOG(e->base.world, LOG_WARN, "engine", "salvaged", "dir=%s", e->dir);
@@ -1036,10 +1036,11 @@ open_engine(struct engine_wt *e, struct arena *a)
 	if (r == WT_TRY_SALVAGE)
 		TRY(open_by_salvage(e, a));
 	else if (r != 0)
-		return wt_err(e, a, "open the engine", r);
+		return wt_err(e, a, "open the storage engine", r);
 	if (atomic_load(&e->alarm))
 		return ERR(a, ERRCODE_DATA_CORRUPTED,
-		    "the engine reports damage in data directory \"%s\"",
+		    "the storage engine reports corruption in data directory "
+		    "\"%s\"",
 		    e->dir);
 	TRY(create_files(e, a));
 	return st_horizon_open(a, e->dir, last, &e->horizon);

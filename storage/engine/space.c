@@ -13,9 +13,9 @@
 #include "storage/engine/salvage.h"
 
 #define CHECK_US   100000u
-#define RECLAIM_US 500000u /* between two runs of the thread */
+#define RECLAIM_US 1000000u /* between two runs of the thread */
 /* Compaction goes on for so long after a deletion: Raft logs shrink later. */
-#define AFTERMATH_US 20000000u
+#define AFTERMATH_US 60000000u
 #define SPARE_MAX    (1ull << 30)
 
 struct st_space {

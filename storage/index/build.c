@@ -231,8 +231,10 @@ propose_end(struct st_rounds *r)
 	o = *now;
 	o.u.index.state = r->failed ? CL_INDEX_FAILED : CL_INDEX_PUBLIC;
 	if (r->failed)
-		o.u.index.failure =
-		    b->failure.len ? b->failure : STR("22000 a row has no key");
+		o.u.index.failure = b->failure.len
+					? b->failure
+					: STR("22000 the index key of a row "
+					      "could not be computed");
 	cl_ddl_replace(d, &o);
 	if (!st_propose_ddl(n, r->arena, d))
 		return;

@@ -71,7 +71,8 @@ accept(struct st_node *n, struct arena *a, const struct cl_invite *m,
 	if (i->is_over)
 		return i->err ? err_copy(a, i->err) : NULL;
 	return ERR(a, ERRCODE_QUERY_CANCELED,
-	    "the node is still joining: SHOW CLUSTER lists it when it has");
+	    "the node is still joining; SHOW CLUSTER lists it once it has "
+	    "joined");
 }
 
 /* ---- a member that asks it ---- */
@@ -88,7 +89,8 @@ pass_on(struct st_node *n, struct arena *a, const struct cl_invite *m,
 	if (str_has_prefix(own, STR("unix:")) &&
 	    !str_has_prefix(m->addr, STR("unix:")))
 		return err_hint(ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-				    "this node listens for no other nodes"),
+				    "this server does not listen for "
+				    "connections from other nodes"),
 		    "Start it with --node-listen HOST:PORT.");
 	ask.seeds = str_c(arena_printf(a, "%.*s%s%.*s", STR_FMT(own),
 	    others.len ? "," : "", STR_FMT(others)));
@@ -118,7 +120,8 @@ st_invite_serve(struct st_node *n, struct arena *a, const struct cl_invite *m,
 		/* Those it asks may never have been there. */
 		n->conf.join = arena_cstr(n->arena, m->seeds);
 		return ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
-		    "the node is joining: SHOW CLUSTER lists it when it has");
+		    "the node is already joining; SHOW CLUSTER lists it once "
+		    "it has joined");
 	}
 	if (!n->waits || !m->seeds.len)
 		return ERR(a, ERRCODE_CANNOT_CONNECT_NOW,

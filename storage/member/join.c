@@ -128,8 +128,8 @@ propose(struct st_node *n, struct arena *a, struct cl_propose *m,
 			pause_us(n, RETRY_MIN_US);
 	} while (!stopping(n) && world_mono_us(n->world) < until);
 	return ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
-	    "the catalog is not available: no majority of its members "
-	    "answered");
+	    "the catalog is not available: a majority of the nodes that store "
+	    "it did not answer");
 }
 
 /* ---- forming ---- */
@@ -166,7 +166,8 @@ write_first_catalog(struct st_node *n, struct arena *a)
 	if (out.outcome == CL_APPLIED)
 		return NULL;
 	return ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
-	    "the first catalog was not written: outcome %u, reason %u",
+	    "could not write the catalog of the new cluster (outcome code %u, "
+	    "reason code %u)",
 	    out.outcome, out.reason);
 }
 
@@ -178,7 +179,8 @@ st_catalog_found(struct st_node *n, struct arena *a)
 	if (!st_group_lead(n, st_catalog_gid, 0,
 		world_mono_us(n->world) + 60000000u, &why))
 		return ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
-		    "could not open the catalog group: reason %u",
+		    "could not open this node's replica of the catalog (reason "
+		    "code %u)",
 		    (unsigned)why.why);
 	if (cl_catalog_version(n->catalog.snap))
 		return NULL;
@@ -252,7 +254,7 @@ try_seeds(struct st_node *n, struct arena *a, const struct cl_join *m,
 	}
 	return last ? last
 		    : ERR(a, ERRCODE_CONFIG_FILE_ERROR,
-			  "the list of seeds to join is empty");
+			  "the setting join names no address");
 }
 
 /* Kept until it is a member: one that dies while it joins is not to be two, of
@@ -407,7 +409,7 @@ check_join(struct st_node *n, struct arena *a, const struct cl_join *m)
 		addr = why.leader ? st_link_addr(n, why.leader)
 				  : str_next_item(&list);
 		e = ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
-		    "this node does not lead the catalog");
+		    "this node is not the catalog's leader");
 		return addr.len ? err_detail(e, "%.*s", STR_FMT(addr)) : e;
 	}
 	cluster = cl_catalog_cluster(n->catalog.snap);
@@ -440,10 +442,10 @@ check_new(struct st_node *n, struct arena *a, const struct cl_join *m)
 
 	if (m->level < cluster->level)
 		return err_hint(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-				    "the cluster is at feature level %u, the "
-				    "joining build supports level %u",
+				    "the cluster is at feature level %u, but "
+				    "the joining node supports only level %u",
 				    cluster->level, m->level),
-		    "Join with a newer build.");
+		    "Upgrade the joining node.");
 	if (!(m->how & CL_JOIN_INVITED) && cluster->closed)
 		return err_hint(
 		    ERR(a, ERRCODE_INVALID_AUTHORIZATION_SPECIFICATION,
@@ -492,11 +494,12 @@ st_join_serve(struct st_node *n, struct arena *a, const struct cl_join *m,
 		TRY(add_member(n, a, m, key, &done));
 		if (done.outcome == CL_REFUSED)
 			return ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
-			    "the catalog is not available: reason %u",
+			    "the catalog's leader refused the change (reason "
+			    "code %u)",
 			    done.reason);
 	}
 	return ERR(a, ERRCODE_SERIALIZATION_FAILURE,
-	    "could not join: the catalog changes too fast");
+	    "could not join the cluster because of concurrent catalog changes");
 }
 
 /* ---- following ---- */
@@ -540,7 +543,8 @@ fetch_changes(struct st_node *n, struct arena *a, const struct teller *t,
 		p = reply.msg;
 		if (p->version < get.since)
 			return ERR(a, ERRCODE_CONNECTION_FAILURE,
-			    "its catalog is older than this node's");
+			    "the other node's catalog is older than this "
+			    "node's");
 		if (p->version != get.version)
 			count = 0; /* a new one: from its start */
 		all = arena_grow(a, all, count * sizeof *all,
@@ -634,7 +638,7 @@ st_catalog_fresh(struct st_node *n, struct arena *a, bool may_ask)
 {
 	uint64_t until = world_mono_us(n->world) + FRESH_US;
 	struct err *e = ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
-	    "this node cannot tell what the catalog is now");
+	    "this node could not reach the catalog's leader");
 	struct st_refusal why;
 	struct teller t = {.member = 0};
 
@@ -661,8 +665,8 @@ follow_voters(struct st_node *n, struct arena *a)
 	    cl_catalog_placement(c, CL_PLACEMENT_CATALOG);
 	const struct st_group *g = st_group_exactly(n, st_catalog_gid);
 	uint32_t count = p ? p->slots[0].n : 0, first = 0;
-	struct err *e = ERR(
-	    a, ERRCODE_CONNECTION_FAILURE, "no voter of the catalog is known");
+	struct err *e = ERR(a, ERRCODE_CONNECTION_FAILURE,
+	    "this node knows no node that stores the catalog");
 
 	/* Who is taken out hears that from the leader, by no entry. */
 	for (uint32_t i = 0; g && i < count; i++)
@@ -788,7 +792,7 @@ st_member_refresh(struct st_node *n, struct arena *a)
 		/* It was raised since this node looked at it. */
 		if (cl_catalog_cluster(c)->level > n->conf.level) {
 			st_life_refused(n, "the cluster's feature level is "
-					   "above that of its build");
+					   "higher than this node supports");
 			return NULL;
 		}
 		o = *own;

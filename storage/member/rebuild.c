@@ -151,14 +151,16 @@ check_whole(struct st_node *n, struct arena *a)
 	    n->engine, ST_LANE_META, ENGINE_READ, incomplete_job, &incomplete);
 	if (incomplete)
 		e = err_detail(ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-				   "this witness was still being filled"),
-		    "Its copies of %u slots are incomplete.", incomplete);
+				   "this witness had not finished its initial "
+				   "copy of the data"),
+		    "Its replicas of %u shards are incomplete.", incomplete);
 	else if (st_record_get(n, STR("H"), a, &v))
-		e = err_detail(ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-				   "this witness had yet to catch up"),
-		    "It may lack rows, and have transactions by halves.");
-	return e ? err_hint(e, "If there is nothing better, start it with "
-			       "--rebuild-anyway.")
+		e = err_detail(
+		    ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+			"this witness had not caught up with the cluster"),
+		    "Rows may be missing, and transactions may be partial.");
+	return e ? err_hint(e, "If no better copy of the data exists, start it "
+			       "with --rebuild-anyway.")
 		 : NULL;
 }
 
@@ -291,7 +293,8 @@ st_rebuild_catalog(struct st_node *n, struct arena *a)
 	TRY(e);
 	if (!st_group_lead(n, st_catalog_gid, 0, until, &why))
 		return ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
-		    "could not open the catalog group: reason %u",
+		    "could not open this node's replica of the catalog (reason "
+		    "code %u)",
 		    (unsigned)why.why);
 	d = cl_ddl_new(a, st_catalog_pin(n, a));
 	cluster = *cl_find(n->catalog.snap, CL_CLUSTER, 0);

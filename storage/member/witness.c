@@ -388,9 +388,9 @@ st_witness_check(struct st_node *n, struct arena *a)
 	if (str_eq(was, now))
 		return NULL;
 	return err_hint(ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-			    "this witness has mirrored other databases: "
-			    "\"%.*s\"",
+			    "witness_databases differs from its value at this "
+			    "witness's first start: \"%.*s\"",
 			    STR_FMT(was)),
-	    "Start it with witness_databases as it was; or remove it, empty "
-	    "its directory, and let it join anew.");
+	    "Restore the setting, or remove the witness from the cluster, "
+	    "empty its data directory, and let it join again.");
 }

@@ -440,7 +440,7 @@ st_catalog_get(struct st_node *n, struct arena *a,
 	out->version = cl_catalog_version(c);
 	if (out->version == 0)
 		return ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
-		    "this node does not know the catalog yet");
+		    "this node has not received the catalog yet");
 	if (since >= out->version)
 		return NULL;
 	out->full = since == 0 || since < cl_catalog_floor(c);

@@ -126,7 +126,7 @@ take_sessions(struct st_group *g, struct arena *a, const struct load *l)
 
 		if (id.len != 16)
 			return ERR(a, ERRCODE_DATA_CORRUPTED,
-			    "a record of kept results is malformed");
+			    "a stored record of write results is corrupt");
 		TRY(st_results_load(
 		    a, g->results, (const uint8_t *)id.p, p->value));
 	}
@@ -144,7 +144,7 @@ take_schemas(struct st_group *g, struct arena *a, const struct load *l)
 
 		if (!cur_done(&k) || !cur_done(&v))
 			return ERR(a, ERRCODE_DATA_CORRUPTED,
-			    "a record of a schema version is malformed");
+			    "a stored record of a schema version is corrupt");
 		st_group_set_schema(g, table, version);
 	}
 	return NULL;
@@ -192,7 +192,7 @@ take_promise(struct st_group *g, struct arena *a, const struct load *l)
 
 	if (l->promise.len && !st_promise_get(l->promise, &b))
 		return ERR(a, ERRCODE_DATA_CORRUPTED,
-		    "the promise of slot %u is malformed", g->gid.slot);
+		    "the stored vote of slot %u is corrupt", g->gid.slot);
 	g->promise =
 	    st_ballot_cmp(&b, &g->last_ballot) > 0 ? b : g->last_ballot;
 	g->rounds_seen = g->promise.round;
@@ -258,7 +258,8 @@ load_group(struct st_group *g, struct arena *a)
 	engine_run(
 	    g->node->engine, st_group_lane(g->gid), ENGINE_READ, load_job, &l);
 	if (l.purged.len && !mutate("vote_in_purged_group"))
-		return ERR(a, ERRCODE_UNDEFINED_OBJECT, "the group is no more");
+		return ERR(
+		    a, ERRCODE_UNDEFINED_OBJECT, "the Raft group was removed");
 	if (l.record.len && !st_group_record_get(l.record, &r))
 		return ERR(a, ERRCODE_DATA_CORRUPTED,
 		    "the state record of slot %u is malformed", g->gid.slot);

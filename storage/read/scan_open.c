@@ -161,7 +161,7 @@ check_time(void *arg, struct arena *a)
 	if (world_mono_us(s->node->world) < s->slice_us + ST_SCAN_CALL_US)
 		return NULL;
 	return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-	    "the expression takes too long to evaluate at a node");
+	    "the expression takes too long to evaluate on a storage node");
 }
 
 static void

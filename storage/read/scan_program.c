@@ -121,5 +121,6 @@ st_scan_program_end(struct st_scan *s)
 	if (s->bytes <= ST_SCAN_BYTES_MAX && s->n_rows <= CL_PAGE_ROWS_MAX)
 		return NULL;
 	return ERR(s->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-	    "the computed rows are too large for a page");
+	    "the rows that a storage node computed are too large to send to "
+	    "the gateway");
 }

@@ -224,8 +224,8 @@ mend_indexes(struct st_group *g, const struct recount_job *j)
 {
 	for (uint32_t i = 0; i < j->n_indexes; i++) {
 		LOG(g->node->world, LOG_ERROR, "scrub", "index",
-		    "placement=%u slot=%u index=%u: entries are not those of "
-		    "the rows",
+		    "placement=%u slot=%u index=%u: the index entries do not "
+		    "match the rows",
 		    g->gid.placement, g->gid.slot, j->indexes[i]);
 		metric_inc(M_NODE_INDEX_MENDED);
 		st_fill_again(g, j->indexes[i]);
@@ -313,7 +313,8 @@ digests_of(struct st_group *g, struct arena *a, const struct cl_digest_get *m,
 	out->index = why || !m->index ? g->applied : m->index;
 	if (wrong)
 		LOG(g->node->world, LOG_ERROR, "scrub", "recount",
-		    "placement=%u slot=%u: rows are not what was counted",
+		    "placement=%u slot=%u: the rows do not match their stored "
+		    "count and checksum",
 		    g->gid.placement, g->gid.slot);
 }
 

@@ -94,7 +94,7 @@ wait_for_bound(struct st_node *n)
 	crash = ms <= CL_STAMP_AHEAD_MS;
 	LOG(n->world, crash ? LOG_INFO : LOG_WARN, "clock", "start_waits",
 	    "seconds=%" PRIu64 " why=\"%s\"", ms / 1000 + 1,
-	    crash ? "it was not stopped cleanly"
+	    crash ? "the node was not stopped cleanly"
 		  : "this machine's clock was ahead when the node ran last, or "
 		    "is behind now");
 	while (n->state == ST_NODE_STARTING &&

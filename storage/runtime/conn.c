@@ -202,11 +202,11 @@ check_hello(struct st_conn *c, struct arena *a, const struct cl_hello *h)
 	if (h->format_min > CL_FORMAT || h->format_max < CL_FORMAT)
 		return err_hint(
 		    ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-			"this node speaks frame format %u, the "
-			"caller formats %u to %u",
+			"this node uses version %u of the cluster protocol, "
+			"but the connecting program supports versions %u to %u",
 			(unsigned)CL_FORMAT, (unsigned)h->format_min,
 			(unsigned)h->format_max),
-		    "Upgrade the older of the two.");
+		    "Upgrade the older of the two programs.");
 	if (h->role < CL_PEER_MEMBER || h->role > CL_PEER_JOINER ||
 	    h->nonce.len != CL_NONCE)
 		return ERR(a, ERRCODE_PROTOCOL_VIOLATION, "malformed HELLO");
@@ -221,9 +221,9 @@ check_hello(struct st_conn *c, struct arena *a, const struct cl_hello *h)
 	    !str_eq(h->cluster, str_of(n->id.cluster, sizeof n->id.cluster)))
 		return err_hint(
 		    ERR(a, ERRCODE_INVALID_AUTHORIZATION_SPECIFICATION,
-			"this node belongs to another cluster"),
-		    "Check the address, and the data directory of the "
-		    "caller.");
+			"the two programs belong to different clusters"),
+		    "Check the address. One of the nodes may have been "
+		    "initialized again with --init.");
 	return NULL;
 }
 
@@ -278,7 +278,7 @@ on_prove(struct st_conn *c, struct arena *a, const struct cl_frame *f)
 		n->conf.key, 'c', c->caller_nonce, c->own_nonce, p->proof))
 		return err_hint(
 		    ERR(a, ERRCODE_INVALID_AUTHORIZATION_SPECIFICATION,
-			"the caller does not know the cluster key"),
+			"the connecting program does not know the cluster key"),
 		    "All programs of a cluster need the same "
 		    "cluster.key_file.");
 	move(c, CONN_OPEN);
@@ -387,7 +387,7 @@ frame_ev(void *owner, struct str bytes)
 	if (c->state != CONN_OPEN)
 		handshake(c, &f);
 	else if (f.flags & CL_FLAG_REPLY)
-		give_up(c, "an answer to nothing");
+		give_up(c, "received a reply without a request");
 	else
 		start_request(c, &f);
 }
@@ -413,7 +413,8 @@ drained_ev(void *owner)
 static void
 silent_ev(void *arg)
 {
-	give_up(TAKE(struct st_conn, arg, CONN_MAGIC), "no handshake in time");
+	give_up(
+	    TAKE(struct st_conn, arg, CONN_MAGIC), "the handshake timed out");
 }
 
 static const struct net_events events = {

@@ -123,7 +123,7 @@ st_life_check(struct st_node *n, struct arena *a, uint32_t member,
 
 	if (life.len != ST_LIFE)
 		return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
-		    "a member that does not say which process it is");
+		    "malformed handshake: the node's process id is missing");
 	if (!member)
 		return NULL; /* it waits to become one */
 	if (st_life_removed(n, member))
@@ -135,14 +135,13 @@ st_life_check(struct st_node *n, struct arena *a, uint32_t member,
 		return NULL;
 	return err_hint(
 	    ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-		"member %u has an older copy of its data "
-		"directory: it was met as incarnation %u and comes "
-		"as %s %u",
+		"member %u has an older copy of its data directory: it was "
+		"last seen as incarnation %u and now connects as %s %u",
 		member, l->met_incarnation,
 		incarnation == l->met_incarnation ? "another" : "incarnation",
 		incarnation),
-	    "Put its newest directory back, or let it join as a new member "
-	    "with an empty one.");
+	    "Restore the node's latest data directory, or let it join as a new "
+	    "node with an empty directory.");
 }
 
 void
@@ -176,7 +175,7 @@ void
 st_life_look(struct st_node *n)
 {
 	if (st_life_removed(n, n->id.member))
-		st_life_refused(n, "it was removed from the cluster");
+		st_life_refused(n, "this node was removed from the cluster");
 }
 
 void

@@ -165,7 +165,7 @@ on_welcome(struct peer *p, struct arena *a, const struct cl_welcome *w)
 	memcpy(p->life, w->life.p, ST_LIFE);
 	if (!cl_proof_ok(n->conf.key, 's', p->own_nonce, p->nonce, w->proof))
 		return ERR(a, ERRCODE_INVALID_AUTHORIZATION_SPECIFICATION,
-		    "it does not know the cluster key");
+		    "the other node does not know the cluster key");
 	cl_proof(n->conf.key, 'c', p->own_nonce, p->nonce, proof);
 	prove.proof = str_of(proof, CL_PROOF);
 	p->state = PEER_PROVING;
@@ -300,9 +300,9 @@ connect_peer(struct peer *p, struct arena *a, uint64_t deadline_us)
 			    p->why_text);
 		if (cond_wait(&p->changed, deadline_us) == WAKE_EVENT)
 			continue;
-		drop(p, "no handshake in time");
+		drop(p, "the handshake timed out");
 		return ERR(a, ERRCODE_CONNECTION_FAILURE,
-		    "could not connect to node %s in time", p->addr);
+		    "could not connect to node %s: timed out", p->addr);
 	}
 	return NULL;
 }
@@ -377,13 +377,14 @@ call_at(struct st_node *n, struct arena *a, struct str addr, uint32_t member,
 	memset(out, 0, sizeof *out);
 	/* It was invited by this connection, and has joined since. */
 	if (member && !p->member && p->state == PEER_OPEN)
-		drop(p, "it was no member");
+		drop(p, "the other node had not joined a cluster");
 	TRY(connect_peer(p, a, deadline_us));
 	/* A member that lost its disk may be there again as another one: what
 	 * it says must not count for who it was. */
 	if (member && p->member != member)
 		return ERR(a, ERRCODE_CONNECTION_FAILURE,
-		    "at %s is member %u, not %u", p->addr, p->member, member);
+		    "the node at %s is node %u, not node %u", p->addr,
+		    p->member, member);
 	sent_us = world_mono_us(n->world);
 	cond_init(&c.done, n->world);
 	c.request = ++n->next_request;
@@ -425,7 +426,7 @@ st_peer_cluster(struct st_node *n, struct arena *a, struct str addr,
 
 	TRY(connect_peer(p, a, deadline_us));
 	if (!p->member) {
-		drop(p, "it was no member");
+		drop(p, "the other node had not joined a cluster");
 		return ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
 		    "node %s is not yet part of a cluster", p->addr);
 	}
@@ -474,6 +475,6 @@ st_peers_close(struct st_node *n)
 		struct peer *p = LIST_ENTRY(at, struct peer, link);
 
 		if (p->state != PEER_CLOSED)
-			drop(p, "this node closes its connections");
+			drop(p, "this node closed its connections");
 	}
 }

@@ -401,7 +401,7 @@ unknown(struct arena *a, const char *what, unsigned v)
 			    "the log holds an entry of %s %u, which this "
 			    "build does not know",
 			    what, v),
-	    "Start the build that wrote it.");
+	    "Start the release that wrote the log, or a newer one.");
 }
 
 struct err *

@@ -392,11 +392,11 @@ st_results_load(struct arena *a, struct st_results *r, const uint8_t *session,
 
 	if (!cur_ok(&c) || format != FORMAT || find(r, session))
 		return ERR(a, ERRCODE_DATA_CORRUPTED,
-		    "a record of kept results is malformed");
+		    "a stored record of write results is corrupt");
 	s = add(r, session);
 	if (!load(r, s, &c))
 		return ERR(a, ERRCODE_DATA_CORRUPTED,
-		    "a record of kept results is malformed");
+		    "a stored record of write results is corrupt");
 	return NULL;
 }
 

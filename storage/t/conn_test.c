@@ -119,7 +119,7 @@ bad_callers(struct rig *r)
 	struct cl_hello h;
 	struct cl_ping ping = {1};
 	struct cl_ready ready = {1};
-	uint8_t junk[200];
+	uint8_t junk[200] = {0};
 	struct cl_prove p = {str_of(junk, 32)};
 
 	nr_node(&nr);
@@ -134,7 +134,7 @@ bad_callers(struct rig *r)
 	h.cluster = STR("0123456789abcdef");
 	send_msg(&c, CL_MSG_HELLO, &h);
 	CHECK(c.closed);
-	CHECK_STR(c.text, "this node belongs to another cluster");
+	CHECK_STR(c.text, "the two programs belong to different clusters");
 	/* Another format. */
 	call_in(&c);
 	h = hello_of(&c);

@@ -26,12 +26,11 @@ st_part_check(struct arena *a, const struct cl_prepare *m)
 		bytes += m->conds[i].key.len + 16;
 	for (uint32_t i = 0; i < m->n_writes; i++)
 		bytes += m->writes[i].key.len + m->writes[i].value.len + 16;
-	return bytes <= CL_PART_MAX
-		   ? NULL
-		   : ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
-			 "a transaction changes too much in one slot: %zu "
-			 "bytes",
-			 bytes);
+	return bytes <= CL_PART_MAX ? NULL
+				    : ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
+					  "the transaction writes too much "
+					  "data to one shard: %zu bytes",
+					  bytes);
 }
 
 /* Until an entry before is applied; false: the group was lost first. */

@@ -101,7 +101,8 @@ check_size(struct arena *a, const struct cl_propose *m)
 	return bytes <= CL_ENTRY_MAX
 		   ? NULL
 		   : ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
-			 "a proposal of %zu bytes is too large", bytes);
+			 "a write of %zu bytes is too large for one shard",
+			 bytes);
 }
 
 struct err *

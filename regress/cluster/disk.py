@@ -11,7 +11,8 @@ import urllib.error
 import urllib.request
 from unittest import mock
 
-from lib import Cluster, Process, Workload, ask, free_ports, program
+from lib import (Cluster, Process, Workload, ask, free_ports, long_claim,
+                 program)
 from claims import check, claim, equal, main, wait_for
 
 import psycopg2
@@ -291,7 +292,7 @@ def a_disk_that_others_filled_is_freed_after_a_restart():
         takes_writes(s.port, [s.process])
 
 
-@claim
+@long_claim
 def three_full_nodes_are_freed():
     small = {"SKAIDB_STORAGE_DISK_RESERVE": "80MB",
              "SKAIDB_STORAGE_LOG_FILE": "2MB",
@@ -310,7 +311,7 @@ def three_full_nodes_are_freed():
         c.same_copies(["kept"])
 
 
-@claim
+@long_claim
 def a_follower_with_a_smaller_disk_recovers_by_a_drop():
     with Disk(200) as disk, with_http(disk.dir) as c:
         c.wait_works()

@@ -28,6 +28,11 @@ START = os.path.join(TOP, "contrib", "start")
 LONG = os.environ.get("SKAIDB_LONG") == "1"
 
 
+def long_claim(function):
+    """A claim that only contrib/check --long runs."""
+    return claims.claim(function) if LONG else function
+
+
 def ask(port, sql, user="postgres"):
     """The rows of one statement, on a connection of its own; None: no query."""
     c = psycopg2.connect(host="127.0.0.1", port=port, user=user, dbname=user,

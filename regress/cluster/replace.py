@@ -3,7 +3,7 @@
 doc/manual/replacing-a-node.md."""
 import shutil
 
-from lib import Cluster, Workload, main
+from lib import Cluster, Workload, long_claim, main
 from claims import check, claim, equal, wait_for
 
 
@@ -67,7 +67,7 @@ def the_first_node_is_replaced_at_its_address_under_its_name():
         equal(c.members()[4][0], "skai1")
 
 
-@claim
+@long_claim
 def a_node_is_replaced_at_a_new_address():
     with cluster() as c:
         load = Workload(c)
@@ -81,7 +81,7 @@ def a_node_is_replaced_at_a_new_address():
         finish(c, load, [1, 3, 4])
 
 
-@claim
+@long_claim
 def add_node_after_remove_node_adds_the_new_node_at_the_old_address():
     with cluster() as c:
         load = Workload(c)

@@ -198,7 +198,7 @@ st_clock_watch(struct st_node *n)
 		LOG(n->world, LOG_WARN, "clock", "wrong",
 		    "ahead_ms=%" PRId64
 		    " why=\"most other members' clocks differ from this "
-		    "node's: it leads nothing until that is over\"",
+		    "node's: it leads no shard until the clocks agree\"",
 		    -v.nearest_ms);
 	else
 		LOG(n->world, LOG_INFO, "clock", "contradicted_no_more",

@@ -140,7 +140,7 @@ bad_callers(struct rig *r)
 	h = hello_of(&c);
 	h.format_min = h.format_max = 9;
 	send_msg(&c, CL_MSG_HELLO, &h);
-	CHECK(c.closed && strstr(c.text, "format"));
+	CHECK(c.closed && strstr(c.text, "of the cluster protocol"));
 	/* A wrong proof. */
 	call_in(&c);
 	h = hello_of(&c);

@@ -438,6 +438,18 @@ def check_roles(cluster):
     fails('too many connections for database "shop"', login, 0, dbname="shop")
     login(0).close()
 
+    def attempt(i):
+        try:
+            return login(i % 2, "b", user="bob")
+        except psycopg2.OperationalError as e:
+            check("too many connections for role" in str(e), e)
+
+    rows(admin, "create user bob password 'b' connection limit 3")
+    with concurrent.futures.ThreadPoolExecutor(12) as pool:
+        equal(len([c for c in list(pool.map(attempt, range(12))) if c]), 3)
+    rows(admin, "drop role bob")
+    fails("password authentication failed", login, 1, "b", user="bob")
+
 
 if __name__ == "__main__":
     main()

@@ -1,5 +1,6 @@
 /* Statements from tree to cursor: binding, result columns, running. */
 #include "sql/bind/user_type.h"
+#include "sql/access/need.h"
 #include "sql/exec/explain.h"
 #include "sql/exec/modify.h"
 
@@ -193,6 +194,7 @@ prepare_query(
 		p->params[i] = b->params[i].type;
 	p->plan->n_params = b->n_params;
 	p->plan->nested = b->nest.found;
+	p->needs = b->needs;
 	p->n_new = b->n_new;
 	p->new_columns = b->new_columns;
 	note_effects(b, inner, p);
@@ -426,6 +428,7 @@ sql_open(struct arena *a, const struct sql_env *env,
 		    "bind message supplies %u parameters, but prepared "
 		    "statement requires %u",
 		    n, p->n_params);
+	TRY(sql_needs_check(a, env, p->needs));
 	c->arena = a;
 	c->prepared = p;
 	TRY(sql_exec_new(a, env, p->plan, params, src, &c->exec));

@@ -1,6 +1,7 @@
 /* Functions of sequences.  What a sequence is, the environment knows: each call
  * goes there, and may wait. */
 #include "expr/func_int.h"
+#include "expr/scalar/identity.h"
 
 static struct err *
 call(const struct ex_ctx *ctx, struct ex_sequence *s, struct val *out)
@@ -21,6 +22,27 @@ BODY(nextval)
 
 	UNUSED(n);
 	return call(ctx, &s, out);
+}
+
+BODY(next_identity)
+{
+	struct ex_sequence s = {
+	    EX_NEXTVAL, (uint32_t)args[0].u.i, EX_DRAW_FOR_IDENTITY, false};
+
+	UNUSED(n);
+	return call(ctx, &s, out);
+}
+
+void
+ex_draw_for_identity(struct arena *a, struct expr *e)
+{
+	struct ex_func *f;
+
+	if (e->node != EX_CALL || e->u.func->fn != nextval)
+		return;
+	f = arena_dup(a, e->u.func, sizeof *f);
+	f->fn = next_identity;
+	e->u.func = f;
 }
 
 /* The only argument that is no constant, else NULL. */
@@ -49,7 +71,8 @@ ex_draws(const struct expr *e)
 
 	while ((in = only_argument(e)))
 		e = in;
-	if (e->node != EX_CALL || e->u.func->fn != nextval ||
+	if (e->node != EX_CALL ||
+(e->u.func->fn != nextval && e->u.func->fn != next_identity) ||
 	    e->args[0]->node != EX_CONST || e->args[0]->u.con.null)
 		return 0;
 	return (uint32_t)e->args[0]->u.con.u.i;

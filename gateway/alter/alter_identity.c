@@ -1,6 +1,7 @@
 /* ADD, SET and DROP of a column's identity. */
 #include "cluster/oid.h"
 #include "gateway/alter/alter.h"
+#include "gateway/ddl/ddl_grant.h"
 
 const struct cl_sequence *
 gw_identity_sequence(
@@ -37,6 +38,7 @@ gw_edit_add_sequence(
 	q->table = t->id;
 	q->column = c->id;
 	c->default_sql = str_c(sql_default_sequence(e->a, o.id));
+	gw_grant_initial(e->ch, &o);
 	cl_ddl_create(e->ch->ddl, &o);
 	return NULL;
 }

@@ -58,6 +58,7 @@ gw_creation_schema(struct gw_portal *p, const struct sql_name *n,
 	if (n->schema ? strcmp(n->schema, "pg_temp") == 0 ||
 			    strcmp(n->schema, SQL_TEMP_SCHEMA_NAME) == 0
 		      : temporary || path_starts_with_temp(s)) {
+		TRY(gw_may_create_temp(&p->stmt, p->arena, s->database));
 		gw_temp_open_schema(s->temp, s->database);
 		*schema = CL_SCHEMA_TEMP;
 		return NULL;
@@ -68,9 +69,7 @@ gw_creation_schema(struct gw_portal *p, const struct sql_name *n,
 		return ERR(p->arena, ERRCODE_INVALID_TABLE_DEFINITION,
 		    "cannot create temporary relation in non-temporary schema");
 	*schema = o->id;
-	if (o->u.schema.owner == s->role)
-		return NULL;
-	return gw_may_create(&p->stmt, p->arena, s->database, o->u.schema.name);
+	return gw_may(&p->stmt, p->arena, CL_SCHEMA, o->id, CL_CREATE);
 }
 
 struct err *
@@ -104,6 +103,21 @@ gw_kind_plural(enum cl_kind kind)
 }
 
 struct err *
+gw_may_use_types(
+    struct gw_portal *p, const struct cl_column *columns, uint32_t n)
+{
+	for (const struct cl_column *c = columns; c < columns + n; c++) {
+		const struct cl_object *o = sql_type_object(
+		    p->env.catalog, c->domain ? c->domain : c->type);
+
+		if (o && o->kind == CL_TYPE)
+			TRY(gw_may(
+			    &p->stmt, p->arena, CL_TYPE, o->id, CL_USAGE));
+	}
+	return NULL;
+}
+
+struct err *
 gw_declare_column(
     struct gw_portal *p, const struct sql_typename *t, struct cl_column *column)
 {
@@ -116,7 +130,7 @@ gw_declare_column(
 	column->domain = declared.domain;
 	domain = sql_type_object(p->env.catalog, declared.domain);
 	column->collation = domain ? domain->u.type.base.collation : 0;
-	return NULL;
+	return gw_may_use_types(p, column, 1);
 }
 
 /* Below feature level 3 a column cannot record that its collation is "C",

@@ -25,6 +25,9 @@ gw_without_position(struct err *e)
 		e->position = 0;
 	return e;
 }
+/* 42501 without USAGE on the type of each column. */
+struct err *gw_may_use_types(
+    struct gw_portal *p, const struct cl_column *columns, uint32_t n);
 /* Resolves the type of a column, of a field, or the base of a domain. */
 struct err *gw_declare_column(struct gw_portal *p, const struct sql_typename *t,
     struct cl_column *column);

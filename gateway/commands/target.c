@@ -3,6 +3,9 @@
 #include "gateway/ddl/checks.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/system.h"
+#include "cluster/roles.h"
+#include "gateway/session/identity.h"
+#include "sql/access/need.h"
 
 /* ---- relations ---- */
 
@@ -49,7 +52,8 @@ gw_target_relation(struct gw_portal *p, const struct sql_name *n,
 	*out = (struct gw_target){
 	    .object = find_key(&p->env, n), .part = GW_TARGET_KEY_INDEX};
 	if (out->object)
-		return NULL;
+		return sql_require_schema(
+		    p->arena, &p->env, out->object->u.table.schema);
 	out->part = GW_TARGET_WHOLE;
 	if (n->schema && !if_exists &&
 	    !sql_schema_id(p->env.catalog, p->env.database, str_c(n->schema)) &&
@@ -156,24 +160,32 @@ gw_target_named(struct gw_portal *p, enum sql_object kind,
 
 /* ---- privileges ---- */
 
-/* The owner of a database counts as an owner of its schemas. */
+/* A schema without an ACL also belongs to the owner of its database. */
+bool
+gw_target_owns(const struct gw_portal *p, const struct cl_object *o)
+{
+	const struct gw_stmt *s = &p->stmt;
+	uint32_t database = p->env.database;
+
+	return gw_owns(s, database, gw_object_owner(p->env.catalog, o)) ||
+	       (o->kind == CL_SCHEMA && !o->u.schema.acl.len &&
+		   gw_owns(s, o->u.schema.database, CL_ROLE_DATABASE_OWNER));
+}
+
 struct err *
 gw_target_must_own(struct gw_portal *p, const struct gw_target *t)
 {
-	const struct cl_catalog *c = p->env.catalog;
-	const struct cl_object *o = t->object, *db;
+	const struct cl_object *o = t->object;
+	bool key = t->part == GW_TARGET_KEY_INDEX;
 	struct str name = STR_NONE;
 	uint32_t parent;
 
-	(void)cl_object_name(o, &parent, &name);
-	db = o->kind == CL_SCHEMA ? cl_find(c, CL_DATABASE, parent) : NULL;
-	if (db && db->u.database.owner == p->stmt.as_role)
+	if (gw_target_owns(p, o))
 		return NULL;
-	if (t->part == GW_TARGET_KEY_INDEX)
-		return gw_must_own(&p->stmt, p->arena, o->u.table.owner,
-		    "index", o->u.table.pkey_name);
-	return gw_must_own(&p->stmt, p->arena, gw_object_owner(c, o),
-	    cl_kind_name(o->kind), name);
+	(void)cl_object_name(o, &parent, &name);
+	return ERR(p->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
+	    "must be owner of %s %.*s", key ? "index" : cl_kind_name(o->kind),
+	    STR_FMT(key ? o->u.table.pkey_name : name));
 }
 
 struct err *
@@ -184,15 +196,40 @@ gw_new_owner(
 	struct gw_target t;
 
 	*role = s->role;
-	if (special)
+	if (special && (!name || strcmp(name, "session_user") != 0))
 		return NULL;
+	if (special)
+		name = arena_cstr(p->arena, gw_identity_session_user(s));
 	TRY(gw_target_named(
 	    p, SQL_OBJ_ROLE, &(struct sql_name){.name = name}, &t));
 	*role = t.object->id;
-	if (s->superuser || *role == s->role)
+	if (cl_role_is_member_in(
+		p->env.catalog, p->env.database, p->env.role, *role))
 		return NULL;
 	return ERR(p->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
 	    "must be member of role \"%s\"", name);
+}
+
+struct err *
+gw_may_give(struct gw_portal *p, const struct cl_object *o, uint32_t owner)
+{
+	struct str name;
+	uint32_t parent;
+
+	if (!p->env.role || !cl_object_name(o, &parent, &name))
+		return NULL;
+	if (o->kind == CL_SCHEMA)
+		return gw_may(
+		    &p->stmt, p->arena, CL_DATABASE, parent, CL_CREATE);
+	if (o->kind == CL_DATABASE)
+		return gw_may_create_database(&p->stmt, p->arena)
+			   ? ERR(p->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
+				 "permission denied to change owner of database")
+			   : NULL;
+	return parent == CL_SCHEMA_TEMP
+		   ? NULL
+		   : cl_require(p->arena, p->env.catalog, owner, CL_SCHEMA,
+			 parent, CL_CREATE);
 }
 
 struct err *

@@ -20,12 +20,18 @@ struct err *gw_target_named(struct gw_portal *p, enum sql_object kind,
 /* A constraint of a table; false if it has none of that name. */
 bool gw_target_constraint(const struct cl_catalog *c,
     const struct cl_object *table, struct str name, struct gw_target *out);
-/* 42501 unless the session owns the object. */
+/* Whether the current role has the privileges of the object's owner. */
+bool gw_target_owns(const struct gw_portal *p, const struct cl_object *o);
+/* 42501 unless it has. */
 struct err *gw_target_must_own(struct gw_portal *p, const struct gw_target *t);
 /* The role of OWNER TO and AUTHORIZATION; `special` is current_user or its
- * like. 42704, or 42501 unless the session is that role or a superuser. */
+ * like. 42704, or 42501 unless the current role is a member of it. */
 struct err *gw_new_owner(
     struct gw_portal *p, const char *name, bool special, uint32_t *role);
+/* What OWNER TO requires besides: that the new owner could have created the
+ * object, or for a schema or database that the current role could. */
+struct err *gw_may_give(
+    struct gw_portal *p, const struct cl_object *o, uint32_t owner);
 /* 42939 for the names of system schemas. */
 struct err *gw_check_schema_name(struct arena *a, const char *name);
 

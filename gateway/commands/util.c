@@ -2,6 +2,7 @@
  * leaves a tag, rows, or an inner portal behind. */
 #include "gateway/commands/create.h"
 #include "gateway/commands/target.h"
+#include "gateway/commands/util_grant.h"
 #include "gateway/commands/util_lock.h"
 #include "gateway/kv/objlocks.h"
 #include "gateway/plpgsql/plpgsql.h"
@@ -168,7 +169,7 @@ static handler *const handlers[] = {
     [SQL_STMT_DO] = gw_pl_do,
     [SQL_STMT_CREATE_FUNCTION] = gw_pl_create_function,
     [SQL_STMT_DROP_FUNCTION] = gw_pl_drop_function,
-    [SQL_STMT_GRANT] = gw_util_not_yet,
+    [SQL_STMT_GRANT] = gw_util_grant,
     [SQL_STMT_GRANT_ROLE] = gw_util_grant_role,
     [SQL_STMT_OWNED] = gw_util_owned,
     [SQL_STMT_USE] = use,

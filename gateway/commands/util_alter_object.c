@@ -94,7 +94,7 @@ rename_schema(struct gw_portal *p, const struct sql_rename *r)
 	struct gw_target t;
 
 	TRY(find(p, r->object, &r->name, false, &t));
-	TRY(gw_may_create(&p->stmt, p->arena, p->env.database, STR_NONE));
+	TRY(gw_may(&p->stmt, p->arena, CL_DATABASE, p->env.database, CL_CREATE));
 	TRY(gw_check_schema_name(p->arena, r->to));
 	return gw_ddl_rename(&p->stmt, p->arena, t.object, str_c(r->to));
 }
@@ -180,6 +180,7 @@ set_owner(struct gw_portal *p, const struct sql_alter_object *ao,
 		    arena_printf(p->arena,
 			"cannot change owner of sequence \"%s\"",
 			ao->name.name)));
+		TRY(gw_may_give(p, t->object, role));
 		return gw_ddl_set_owner(&p->stmt, p->arena, t->object, role);
 	}
 	e = err_hint(ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE,

@@ -3,7 +3,6 @@
 #include "gateway/commands/index.h"
 #include "gateway/ddl/ddl.h"
 #include "gateway/session/session_int.h"
-#include "gateway/worker/access.h"
 
 static struct err *
 unsupported(
@@ -169,7 +168,7 @@ find_parent(struct gw_portal *p, const struct sql_name *n,
 		return ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE,
 		    "referenced relation \"%s\" is not a table", n->name);
 	*id = o->id;
-	return gw_may_use(&p->stmt, p->arena, &o->u.table);
+	return NULL;
 }
 
 struct err *

@@ -1,7 +1,7 @@
 /* COPY table FROM STDIN, COPY table or (query) TO STDOUT. */
 #include "gateway/commands/copy_options.h"
 #include "gateway/session/session_int.h"
-#include "gateway/worker/access.h"
+#include "sql/access/need.h"
 
 /* PostgreSQL gives COPY's table no position. */
 static struct err *
@@ -315,7 +315,6 @@ register_keys(struct copy_from *c)
 			    arena_cstr(a, c->cols[i]->name), EX_TEXT};
 	if (!pr.n_new)
 		return NULL;
-	TRY(gw_may_use(&c->p->stmt, a, c->table));
 	return gw_txn_columns_add(c->s, c->p, &pr);
 }
 
@@ -330,6 +329,8 @@ copy_from(
 
 	TRY(find_table(p, copy, &c.table));
 	TRY(copy_columns(&c));
+	TRY(sql_require_columns(
+	    a, &p->env, c.table->id, c.ids, c.n, CL_INSERT));
 	TRY(register_keys(&c));
 	c.in = wire_copy_in_new(a, &c.format.opts, c.n);
 	c.line = arena_new(a, "copy line");

@@ -95,7 +95,7 @@ install(
 		    "extension \"%s\" has no installation script nor update "
 		    "path for version \"%s\"",
 		    x->name, r->version);
-	if (gw_may_create(&p->stmt, a, p->env.database, STR_NONE))
+	if (gw_may(&p->stmt, a, CL_DATABASE, p->env.database, CL_CREATE))
 		return err_hint(
 		    ERR(a, ERRCODE_INSUFFICIENT_PRIVILEGE,
 			"permission denied to create extension \"%s\"",

@@ -3,7 +3,6 @@
 #include "gateway/commands/create.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/user_type.h"
-#include "sql/bind/view.h"
 
 /* The constraint as it would be written, without a name. */
 static struct sql_constraint
@@ -105,7 +104,7 @@ read_indexes(struct gw_portal *p, const struct cl_table *t, struct gw_like *out)
 static struct err *
 read_table(struct gw_portal *p, const struct cl_table *t, struct gw_like *out)
 {
-	TRY(gw_may_use(&p->stmt, p->arena, t));
+	TRY(gw_may(&p->stmt, p->arena, CL_TABLE, t->id, CL_SELECT));
 	if (t->open)
 		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "LIKE of an open table is not supported");
@@ -146,11 +145,11 @@ gw_like_read(
 	case CL_VIEW:
 		out->columns = o->u.view.columns;
 		out->n_columns = o->u.view.n_columns;
-		return sql_may_read_view(p->arena, &p->env, &o->u.view);
+		return gw_may(&p->stmt, p->arena, CL_VIEW, o->id, CL_SELECT);
 	case CL_TYPE:
 		out->columns = o->u.type.fields;
 		out->n_columns = o->u.type.n_fields;
-		return NULL;
+		return gw_may(&p->stmt, p->arena, CL_TYPE, o->id, CL_USAGE);
 	default:
 		return err_at(
 		    err_detail(ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE,

@@ -3,6 +3,8 @@
 #include "gateway/kv/tablelock.h"
 #include "gateway/session/session_locks.h"
 #include "sql/bind/stored.h"
+#include "gateway/worker/access.h"
+#include "sql/access/need.h"
 
 /* After a wait this long, another gateway may have changed the catalog. */
 #define WAITED_US 10000u
@@ -27,6 +29,39 @@ add_target(struct arena *a, struct targets *t, const struct cl_object *o)
 }
 
 static struct err *
+may_lock(struct gw_portal *p, const struct cl_object *o, uint32_t role)
+{
+	int mode = p->st->stmt->u.lock.mode;
+	uint32_t any = CL_UPDATE | CL_DELETE | CL_TRUNCATE;
+
+	if (mode == CL_ACCESS_SHARE)
+		any = CL_SELECT;
+	else if (mode == CL_ROW_EXCLUSIVE)
+		any |= CL_INSERT;
+	return cl_require(p->arena, p->env.catalog, role, o->kind, o->id, any);
+}
+
+/* Locking a view locks what it reads, with the privileges of its definer. */
+static struct err *
+add_view_targets(
+    struct gw_portal *p, struct targets *t, const struct cl_view *v)
+{
+	uint32_t definer = sql_view_definer(p->env.catalog, v);
+
+	for (uint32_t i = 0; i < v->definition.n_references; i++) {
+		const struct cl_reference *r = &v->definition.references[i];
+		const struct cl_object *o =
+		    r->kind == CL_TYPE ? NULL
+				       : sql_stored_relation(p->env.catalog, r);
+
+		if (o && (o->kind == CL_TABLE || o->kind == CL_VIEW))
+			TRY(may_lock(p, o, definer ? definer : p->stmt.as_role));
+		add_target(p->arena, t, o);
+	}
+	return NULL;
+}
+
+static struct err *
 check_target(struct gw_portal *p, const struct cl_object *o)
 {
 	bool view = o->kind == CL_VIEW;
@@ -42,12 +77,7 @@ check_target(struct gw_portal *p, const struct cl_object *o)
 		    o->kind == CL_INDEX      ? "indexes"
 		    : o->kind == CL_SEQUENCE ? "sequences"
 					     : "composite types");
-	if (!p->stmt.as_role ||
-	    p->stmt.as_role == (view ? o->u.view.owner : o->u.table.owner))
-		return NULL;
-	return ERR(p->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
-	    "permission denied for %s %.*s", view ? "view" : "table",
-	    STR_FMT(name));
+	return may_lock(p, o, p->stmt.as_role);
 }
 
 static struct err *
@@ -77,16 +107,9 @@ lock_once(struct gw_portal *p, const struct sql_name *name, uint32_t *id)
 	*id = o->id;
 	add_target(p->arena, &t, o);
 	for (uint32_t i = 0; i < t.n; i++) {
-		const struct cl_stored_sql *query =
-		    t.items[i]->kind == CL_VIEW ? &t.items[i]->u.view.definition
-						: NULL;
-
 		TRY(lock_target(p, t.items[i]));
-		for (uint32_t k = 0; query && k < query->n_references; k++)
-			if (query->references[k].kind != CL_TYPE)
-				add_target(p->arena, &t,
-				    sql_stored_relation(
-					p->env.catalog, &query->references[k]));
+		if (t.items[i]->kind == CL_VIEW)
+			TRY(add_view_targets(p, &t, &t.items[i]->u.view));
 	}
 	return NULL;
 }

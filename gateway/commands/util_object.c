@@ -257,6 +257,8 @@ look_up_relation(struct dropping *x, const struct sql_name *n,
 
 	if (e && kind == CL_INDEX && !gw_target_relation(x->p, n, false, &key))
 		return key_needs_index(a, &key.object->u.table);
+	if (err_is(e, ERRCODE_INSUFFICIENT_PRIVILEGE))
+		return gw_without_position(e);
 	if (e && err_is(e, ERRCODE_WRONG_OBJECT_TYPE))
 		return e;
 	if (e)
@@ -348,7 +350,17 @@ must_own(struct dropping *x, enum cl_kind kind, uint32_t id)
 {
 	const struct gw_target t = {
 	    .object = cl_find(x->p->env.catalog, kind, id)};
+	const struct cl_object *schema = NULL;
+	uint32_t parent;
+	struct str name;
 
+	/* The owner of a schema may drop the relations in it. */
+	if (t.object && cl_name_kind(kind) == CL_TABLE &&
+	    cl_object_name(t.object, &parent, &name) && !cl_id_is_temp(parent))
+		schema = cl_find(x->p->env.catalog, CL_SCHEMA, parent);
+	if (schema && gw_owns(&x->p->stmt, x->s->database,
+			  gw_object_owner(x->p->env.catalog, schema)))
+		return NULL;
 	return t.object ? gw_target_must_own(x->p, &t) : NULL;
 }
 

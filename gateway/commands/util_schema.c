@@ -169,7 +169,7 @@ gw_util_create_schema(struct gw_session *s, struct gw_portal *p)
 	struct err *e;
 
 	TRY(gw_new_owner(p, cs->owner, cs->special || !cs->owner, &owner));
-	TRY(gw_may_create(&p->stmt, p->arena, s->database, STR_NONE));
+	TRY(gw_may(&p->stmt, p->arena, CL_DATABASE, s->database, CL_CREATE));
 	for (uint32_t i = 0; i < cs->n_elements; i++)
 		TRY(check_element(p->arena, cs->elements[i], name));
 	/* Below feature level 3 every schema is its database's owner's. */

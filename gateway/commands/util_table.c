@@ -648,7 +648,7 @@ copy_identity(struct making *m, const struct gw_like *like, uint32_t from)
 		if (!q.identity || q.table != like->id || q.column != from)
 			continue;
 		q.first = q.start;
-		q.name = STR_NONE;
+		q.name = q.acl = STR_NONE;
 		q.oid = 0;
 		m->sequences[m->t->n_sequences++] =
 		    (struct gw_column_sequence){m->t->n_columns, q};
@@ -671,7 +671,7 @@ copy_column(
 	*c = *from;
 	c->id = m->t->n_columns + 1;
 	c->flags &= CL_COL_NOT_NULL;
-	c->missing = c->options = STR_NONE;
+	c->missing = c->options = c->acl = STR_NONE;
 	c->statistics = 0;
 	c->generated = like->clause->generated ? c->generated : NULL;
 	c->comment = like->clause->comments ? c->comment : STR_NONE;

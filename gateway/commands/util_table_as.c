@@ -91,7 +91,8 @@ gw_table_query_bind(struct gw_portal *p, const struct sql_table_as *as,
 		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "%s cannot add columns to an open table",
 		    sql_tag(p->st->stmt));
-	return derive_columns(p->arena, as, out->prepared, def);
+	TRY(derive_columns(p->arena, as, out->prepared, def));
+	return gw_may_use_types(p, def->columns, def->n_columns);
 }
 
 /* ---- the rows ---- */

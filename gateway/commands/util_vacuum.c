@@ -48,10 +48,9 @@ is_owner(const struct gw_portal *p, const struct cl_table *t)
 {
 	const struct cl_object *db =
 	    cl_find(p->env.catalog, CL_DATABASE, t->database);
-	uint32_t role = p->stmt.as_role;
 
-	return !role || t->owner == role ||
-	       (db && db->u.database.owner == role);
+	return gw_owns(&p->stmt, t->database, t->owner) ||
+	       (db && gw_owns(&p->stmt, t->database, db->u.database.owner));
 }
 
 /* Afterwards pg_class.reltuples includes the table's latest commits. */

@@ -4,19 +4,22 @@
 #include "gateway/ddl/depend.h"
 #include "gateway/sysview/virtual.h"
 #include "sql/bind/view.h"
+#include "cluster/options.h"
 
-/* No view is writable, and a view's owner is the only role besides superusers
- * that can read it, so the options that PostgreSQL knows change nothing. */
+/* Adds the option to *list. security_barrier is only recorded. */
 static struct err *
-check_option(struct arena *a, const struct sql_option *o)
+check_option(struct arena *a, const struct sql_option *o, struct str *list)
 {
 	const char *text;
 	bool on;
 
 	if (!o->space && (strcmp(o->name, "security_barrier") == 0 ||
 			     strcmp(o->name, "security_invoker") == 0)) {
-		if (!sql_option_bool(a, o, &on))
+		if (!sql_option_bool(a, o, &on)) {
+			*list = cl_options_set(a, *list, str_c(o->name),
+			    on ? STR("true") : STR("false"));
 			return NULL;
+		}
 		TRY(sql_option_text(a, o, &text));
 		return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
 		    "invalid value for boolean option \"%s\": %s", o->name,
@@ -30,7 +33,8 @@ check_option(struct arena *a, const struct sql_option *o)
 }
 
 static struct err *
-check_clauses(struct arena *a, const struct sql_create_view *cv)
+check_clauses(struct arena *a, const struct sql_create_view *cv,
+    struct str *options)
 {
 	const struct sql_option check = {.name = "check_option"};
 
@@ -39,8 +43,8 @@ check_clauses(struct arena *a, const struct sql_create_view *cv)
 		    "views cannot be unlogged because they do not have "
 		    "storage");
 	for (uint32_t i = 0; i < cv->options.n; i++)
-		TRY(check_option(a, &cv->options.items[i]));
-	return cv->check_option ? check_option(a, &check) : NULL;
+		TRY(check_option(a, &cv->options.items[i], options));
+	return cv->check_option ? check_option(a, &check, options) : NULL;
 }
 
 struct err *
@@ -53,7 +57,7 @@ gw_util_view(struct gw_session *s, struct gw_portal *p)
 	bool temporary = cv->temporary;
 
 	TRY(sql_view_define(p->arena, &p->env, p->st->stmt, v));
-	TRY(check_clauses(p->arena, cv));
+	TRY(check_clauses(p->arena, cv, &v->options));
 	if (!temporary && gw_needs_temporary(p->arena, p->env.catalog, &o)) {
 		gw_util_notice(p, ERRCODE_SUCCESSFUL_COMPLETION,
 		    "view \"%s\" will be a temporary view", cv->name.name);
@@ -64,5 +68,6 @@ gw_util_view(struct gw_session *s, struct gw_portal *p)
 		return ERR(p->arena, ERRCODE_DUPLICATE_TABLE,
 		    "relation \"%s\" already exists", cv->name.name);
 	TRY(gw_check_columns(p->arena, v->columns, v->n_columns));
+	TRY(gw_may_use_types(p, v->columns, v->n_columns));
 	return gw_ddl_create_view(&p->stmt, p->arena, v, cv->replace);
 }

@@ -1,4 +1,5 @@
 #include "gateway/ddl/ddl_int.h"
+#include "gateway/ddl/ddl_grant.h"
 
 /* ---- dropping ---- */
 
@@ -175,6 +176,7 @@ decide_schema(struct gw_change *ch, void *arg)
 	o.id = cl_ddl_ids(ch->ddl, 1);
 	o.u.schema = (struct cl_schema){
 	    o.id, c->def.database, c->def.name, .owner = c->def.owner};
+	gw_grant_initial(ch, &o);
 	cl_ddl_create(ch->ddl, &o);
 	c->created = true;
 	return NULL;

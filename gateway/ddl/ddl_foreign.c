@@ -9,6 +9,7 @@
 #include "gateway/txn/temp.h"
 #include "gateway/worker/worker.h"
 #include "sql/constraint/foreign.h"
+#include "sql/access/need.h"
 
 struct making {
 	struct gw_change *ch;
@@ -130,6 +131,19 @@ find_refs(struct making *x)
 				    "foreign key referenced-columns list must "
 				    "not contain duplicates");
 	return find_key(x);
+}
+
+/* A table that is being created is not in the catalog yet. */
+static struct err *
+check_privilege(const struct making *x)
+{
+	const struct sql_env env = {
+	    .catalog = x->ch->catalog, .role = x->ch->stmt->as_role};
+
+	if (!cl_find(env.catalog, CL_TABLE, x->parent->id))
+		return NULL;
+	return sql_require_columns(x->ch->arena, &env, x->parent->id, x->refs,
+	    x->def->n_columns, CL_REFERENCES);
 }
 
 static bool
@@ -451,6 +465,7 @@ gw_foreign_add(struct gw_change *ch, struct cl_table *t,
 	TRY(find_columns(&x, t, def->columns, def->n_columns, x.columns));
 	TRY(find_set(&x));
 	TRY(find_refs(&x));
+	TRY(check_privilege(&x));
 	TRY(check_generated(&x));
 	TRY(check_types(&x));
 	make_index(&x);

@@ -4,6 +4,7 @@
 #include "gateway/ddl/ddl_int.h"
 #include "sql/bind/user_type.h"
 #include "sql/change/column_expr.h"
+#include "cluster/privilege.h"
 
 /* A change of one object: `apply` edits a copy of its newest definition. */
 struct edit {
@@ -246,11 +247,12 @@ gw_object_owner(const struct cl_catalog *c, const struct cl_object *o)
 }
 
 static void
-set_owner(struct cl_object *o, uint32_t role)
+set_owner(struct gw_change *ch, struct cl_object *o, uint32_t role)
 {
 	uint32_t *field = owner_field(o);
 
 	ASSERT(field);
+	cl_object_acls_give(ch->own, ch->catalog, o, role);
 	*field = role;
 }
 
@@ -268,7 +270,7 @@ give(struct gw_change *ch, const struct cl_object *old, uint32_t role)
 {
 	struct cl_object o = *old;
 
-	set_owner(&o, role);
+	set_owner(ch, &o, role);
 	cl_ddl_replace(ch->ddl, &o);
 }
 
@@ -308,7 +310,7 @@ apply_owner(struct gw_change *ch, struct cl_object *o, const struct edit *e)
 		give_sequences(ch, o->id, e->id);
 	if (o->kind == CL_DATABASE)
 		keep_schemas(ch, &o->u.database);
-	set_owner(o, e->id);
+	set_owner(ch, o, e->id);
 	return NULL;
 }
 
@@ -332,13 +334,18 @@ gw_change_owner(struct gw_change *ch, const struct cl_object *o, uint32_t role)
 static struct err *
 alter_owner(struct gw_altering *x, void *arg)
 {
+	struct cl_object o = {.kind = CL_TABLE, .u.table = *x->table};
 	uint32_t role = *(const uint32_t *)arg;
 
 	if (x->table->owner == role)
 		return NULL;
 	TRY(require_role(x->ch, role));
+	if (x->ch->stmt->as_role && !cl_id_is_temp(x->table->id))
+		TRY(cl_require(x->ch->arena, x->ch->catalog, role, CL_SCHEMA,
+		    x->table->schema, CL_CREATE));
 	give_sequences(x->ch, x->table->id, role);
-	x->table->owner = role;
+	set_owner(x->ch, &o, role);
+	*x->table = o.u.table;
 	x->changed = true;
 	return NULL;
 }

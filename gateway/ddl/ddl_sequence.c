@@ -1,5 +1,6 @@
 /* Sequences: making and changing them, and what goes with them. */
 #include "gateway/ddl/ddl_int.h"
+#include "gateway/ddl/ddl_grant.h"
 
 /* ---- names ---- */
 
@@ -82,6 +83,7 @@ decide_create(struct gw_change *ch, void *arg)
 		TRY(gw_place_default(ch));
 	o.u.sequence = *q;
 	o.u.sequence.id = o.id = cl_ddl_ids_in(ch->ddl, q->schema, 1);
+	gw_grant_initial(ch, &o);
 	cl_ddl_create(ch->ddl, &o);
 	c->created = true;
 	return NULL;

@@ -4,6 +4,7 @@
 #include "gateway/ddl/index.h"
 #include "gateway/worker/worker.h"
 #include "sql/bind/stored.h"
+#include "gateway/ddl/ddl_grant.h"
 
 /* ---- CREATE TABLE ---- */
 
@@ -94,6 +95,7 @@ table_sequences(struct gw_change *ch, const struct gw_table_def *def,
 			 gw_name_taken(ch, t->schema, s->def.name))
 			return gw_taken_error(ch, s->def.name);
 		col->default_sql = str_c(sql_default_sequence(ch->own, o.id));
+		gw_grant_initial(ch, &o);
 		cl_ddl_create(ch->ddl, &o);
 	}
 	return NULL;
@@ -334,6 +336,7 @@ table_make(struct gw_change *ch, const struct gw_table_def *def,
 	TRY(name_key(ch, def, t, taken));
 	TRY(gw_pkey_clauses(ch, &def->pkey_clauses, t));
 	TRY(table_sequences(ch, def, t, taken));
+	gw_grant_initial(ch, &o);
 	cl_ddl_create(ch->ddl, &o);
 	TRY(table_uniques(ch, def, t));
 	table_copied_indexes(ch, def, t);

@@ -32,7 +32,7 @@ list(struct listing *l, const struct cl_table *t)
 {
 	struct gw_truncated *out = l->out;
 
-	TRY(gw_may_use(l->stmt, l->arena, t));
+	TRY(cl_require(l->arena, l->catalog, l->stmt->as_role, CL_TABLE, t->id, CL_TRUNCATE));
 	if (is_listed(out, t->id))
 		return NULL;
 	out->tables = arena_more(l->arena, out->tables, out->n, &l->cap,
@@ -89,6 +89,20 @@ notice(struct gw_stmt *s, struct arena *a, const struct cl_table *t)
 		s->ops->notice(s->ops->notice_arg, e);
 }
 
+/* RESTART IDENTITY requires ownership of the sequences. */
+static struct err *
+check_sequences(const struct listing *l)
+{
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while (l->stmt->as_role && (o = cl_each(l->catalog, CL_SEQUENCE, &at)))
+		if (is_listed(l->out, o->u.sequence.table))
+			TRY(gw_must_own(l->stmt, l->arena, o->u.sequence.owner,
+			    "sequence", o->u.sequence.name));
+	return NULL;
+}
+
 struct err *
 gw_truncate_list(struct gw_stmt *s, struct arena *a, const struct cl_catalog *c,
     const struct gw_truncate *t, struct gw_truncated *out)
@@ -116,7 +130,7 @@ gw_truncate_list(struct gw_stmt *s, struct arena *a, const struct cl_catalog *c,
 			TRY(list(&l, child));
 		}
 	}
-	return NULL;
+	return t->restart ? check_sequences(&l) : NULL;
 }
 
 /* ---- new ids ---- */

@@ -3,6 +3,7 @@
 #include "gateway/ddl/ddl_int.h"
 #include "gateway/ddl/depend.h"
 #include "sql/bind/user_type.h"
+#include "gateway/ddl/ddl_grant.h"
 
 /* ---- CREATE ---- */
 
@@ -28,6 +29,7 @@ decide_create(struct gw_change *ch, void *arg)
 	TRY(gw_dependencies_check(ch->arena, ch->catalog, &o));
 	if (t->form == CL_RANGE)
 		TRY(type_name_free(ch, t->schema, t->multirange));
+	gw_grant_initial(ch, &o);
 	cl_ddl_create(ch->ddl, &o);
 	return NULL;
 }

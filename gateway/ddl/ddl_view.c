@@ -4,6 +4,7 @@
 #include "gateway/ddl/depend.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/user_type.h"
+#include "gateway/ddl/ddl_grant.h"
 
 struct err *
 gw_row_type_name_free(struct gw_change *ch, uint32_t schema, struct str name)
@@ -101,8 +102,11 @@ replace_view(struct gw_change *ch, const struct cl_object *old,
 		TRY(check_row_type_unused(ch, &o.u.view));
 	columns =
 	    arena_dup(ch->own, now->columns, now->n_columns * sizeof *columns);
-	for (uint32_t i = 0; i < o.u.view.n_columns; i++)
+	for (uint32_t i = 0; i < o.u.view.n_columns; i++) {
 		columns[i].comment = o.u.view.columns[i].comment;
+		columns[i].acl = o.u.view.columns[i].acl;
+	}
+	o.u.view.options = now->options;
 	o.u.view.columns = columns;
 	o.u.view.n_columns = now->n_columns;
 	o.u.view.definition = now->definition;
@@ -125,6 +129,7 @@ decide_create(struct gw_change *ch, void *arg)
 	TRY(view_name_free(ch, v->schema, v->name));
 	o.id = o.u.view.id = cl_ddl_ids_in(ch->ddl, v->schema, 1);
 	TRY(gw_dependencies_check(ch->arena, ch->catalog, &o));
+	gw_grant_initial(ch, &o);
 	cl_ddl_create(ch->ddl, &o);
 	return NULL;
 }

@@ -5,6 +5,7 @@
 #include "base/mutate.h"
 #include "gateway/ddl/depend.h"
 #include "gateway/ddl/pending_change.h"
+#include "cluster/privilege.h"
 
 /* ---- what a change claims ---- */
 
@@ -104,6 +105,37 @@ note_use(struct arena *a, struct cl_hold *h, uint32_t id)
 	h->uses = uses;
 }
 
+static void
+note_acl(struct arena *a, struct cl_hold *h, struct str acl)
+{
+	struct cl_grant g;
+
+	for (uint32_t i = 0; cl_acl_entry(acl, i, &g); i++) {
+		note_use(a, h, g.grantor);
+		if (g.grantee != CL_PUBLIC)
+			note_use(a, h, g.grantee);
+	}
+}
+
+/* An object needs the roles that its ACLs name. */
+static void
+note_acls(struct arena *a, const struct cl_catalog *c,
+    const struct cl_object *o, struct cl_hold *h)
+{
+	struct cl_default_acl d;
+	struct cl_securable s;
+	size_t at = 0;
+
+	while (o->kind == CL_ROLE &&
+	       cl_defaults_next(o->u.role.default_acl, &at, &d))
+		note_acl(a, h, d.acl);
+	if (!cl_securable_of(c, o, &s))
+		return;
+	note_acl(a, h, s.stored);
+	for (uint32_t i = 0; i < s.n_columns; i++)
+		note_acl(a, h, s.columns[i].acl);
+}
+
 void
 gw_hold_note(struct arena *a, const struct cl_catalog *c,
     const struct cl_object *o, struct cl_hold *h)
@@ -121,6 +153,7 @@ gw_hold_note(struct arena *a, const struct cl_catalog *c,
 	}
 	if (gw_owner_of(o))
 		note_use(a, h, gw_owner_of(o));
+	note_acls(a, c, o, h);
 	needs = gw_dependencies_needed(a, c, o);
 	for (uint32_t i = 0; i < needs.n; i++)
 		note_use(a, h, needs.items[i].on->id);

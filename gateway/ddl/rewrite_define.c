@@ -159,6 +159,8 @@ merge_columns(struct arena *a, const struct gw_rewrite *r, struct cl_table *t)
 		    cl_table_column_id(r->bound, c->id);
 
 		columns[i] = seen && c->flags & CL_COL_HIDDEN ? *seen : *c;
+		if (i < t->n_columns && t->columns[i].id == c->id)
+			columns[i].acl = t->columns[i].acl;
 	}
 	if (r->computes)
 		t->next_column = r->table.next_column;

@@ -2,7 +2,6 @@
  * group, until all have answered. Rows that are locked are locked in the order
  * of their keys. */
 #include "gateway/kv/source_int.h"
-#include "gateway/worker/access.h"
 
 #include "base/metrics.h"
 #include "expr/table.h"
@@ -661,7 +660,6 @@ gw_source_get(struct sql_source *s, struct arena *a,
 	struct gw_source *src = gw_source_of(s);
 	struct get g = {src, a, what, keys, n, rows, found, .left = n};
 
-	TRY(gw_may_use(src->stmt, a, what->table));
 	for (size_t i = 0; i < n; i++)
 		if (!can_exist(keys[i]))
 			return get_possible(&g);

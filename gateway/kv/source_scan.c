@@ -4,7 +4,6 @@
  * have moved or are led by others, or the node is away, what a feed had left is
  * shared out anew. */
 #include "gateway/kv/scan_int.h"
-#include "gateway/worker/access.h"
 
 #include "base/fiber.h"
 #include "base/metrics.h"
@@ -1009,15 +1008,9 @@ struct err *
 gw_scan_open_some(struct sql_source *s, struct arena *a,
     const struct sql_scan_req *what, uint32_t stride, struct sql_scan **out)
 {
-	struct gw_stmt *stmt = gw_source_of(s)->stmt;
 	struct err *e;
 
 	*out = NULL;
-	TRY(gw_may_use(stmt, a, what->table));
-	if (what->program && what->program->join.table)
-		TRY(gw_may_use(stmt, a,
-		    cl_catalog_table(
-			stmt->catalog, what->program->join.table)));
 	e = scan_new(gw_source_of(s), a, what, stride, out);
 	if (e) {
 		gw_scan_close(*out);

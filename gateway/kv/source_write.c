@@ -3,7 +3,6 @@
  * does nothing at all: its rows whose condition held are proposed again without
  * the others, so that in the end each row has its own result. */
 #include "gateway/kv/source_int.h"
-#include "gateway/worker/access.h"
 
 #include "base/map.h"
 #include "expr/table.h"
@@ -337,8 +336,6 @@ gw_source_write(
 	if (n > 1)
 		wr.taken = map_new(own);
 	TRY_TO(out, e, gw_stmt_check(src->stmt, a));
-	for (size_t i = 0; i < n; i++)
-		TRY_TO(out, e, gw_may_use(src->stmt, a, w[i].table));
 	for (size_t i = 0; i < n; i++)
 		TRY_TO(out, e, gw_view_may_write(src->stmt, a, w[i].table));
 	for (size_t i = 0; i < n; i++)

@@ -19,7 +19,7 @@ read_state(struct gw_session *s, struct arena *a, const struct cl_sequence *q,
 /* ---- functions ---- */
 
 static struct err *
-state_of(const struct ex_ctx *ctx, struct val oid, struct gw_seq_value *out)
+state_of(const struct ex_ctx *ctx, struct val oid, uint32_t privileges, struct gw_seq_value *out)
 {
 	struct gw_caller call;
 	struct gw_class c;
@@ -32,7 +32,7 @@ state_of(const struct ex_ctx *ctx, struct val oid, struct gw_seq_value *out)
 	if (c.kind != 'S')
 		return ERR(ctx->arena, ERRCODE_WRONG_OBJECT_TYPE,
 		    "\"%.*s\" is not a sequence", STR_FMT(c.name));
-	TRY(gw_may_draw(call.session->stmt, ctx->arena, &c.object->u.sequence));
+	TRY(cl_require(ctx->arena, call.catalog, call.env.role, CL_SEQUENCE, c.object->id, privileges));
 	return read_state(call.session, ctx->arena, &c.object->u.sequence, out);
 }
 
@@ -41,7 +41,7 @@ BODY(last_value)
 	struct gw_seq_value v = {0};
 
 	UNUSED(n);
-	TRY(state_of(ctx, args[0], &v));
+	TRY(state_of(ctx, args[0], CL_SELECT | CL_USAGE, &v));
 	if (v.called)
 		ex_set_int(out, v.last);
 	return NULL;
@@ -53,7 +53,7 @@ SET_OPEN(sequence_state)
 	struct gw_seq_value v = {0};
 
 	UNUSED(n);
-	TRY(state_of(ctx, args[0], &v));
+	TRY(state_of(ctx, args[0], CL_SELECT, &v));
 	*state = gw_row_list_new(ctx->arena, 3);
 	gw_row_list_add(ctx->arena, *state,
 	    (struct val[]){val_int(EX_INT8, v.last), val_int(EX_INT8, 0),
@@ -80,7 +80,7 @@ emit_pg_sequence(struct gw_fill *f, const struct gw_class *c)
 	struct gw_seq_value v = {0};
 
 	if (gw_wants(f, "last_value") &&
-	    (!f->env->role || f->env->role == q->owner))
+	    cl_may(f->catalog, f->env->role, CL_SEQUENCE, q->id, CL_SELECT | CL_USAGE))
 		TRY(read_state(f->session, f->scratch, q, &v));
 	gw_set_str(f, "schemaname", sql_schema_name(f->catalog, c->schema));
 	gw_set_str(f, "sequencename", c->name);

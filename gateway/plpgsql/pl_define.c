@@ -3,6 +3,7 @@
 #include "gateway/plpgsql/frame.h"
 #include "gateway/plpgsql/plpgsql.h"
 #include "gateway/txn/temp_functions.h"
+#include "gateway/worker/access.h"
 
 #define DUPLICATE_FUNCTION "42723"
 #define INVALID_DEFINITION "42P13"
@@ -196,6 +197,7 @@ gw_pl_create_function(struct gw_session *s, struct gw_portal *p)
 	if (old)
 		TRY(may_replace(p->arena, r, old, &fn));
 	TRY(sql_pl_parse(p->arena, &fn, &program));
+	TRY(gw_may_create_temp(&p->stmt, p->arena, s->database));
 	gw_temp_open_schema(s->temp, s->database);
 	if (old)
 		gw_functions_drop(log, old);

@@ -6,7 +6,7 @@
 #include "gateway/session/timing.h"
 #include "gateway/session/txn_schema.h"
 #include "gateway/txn/reads.h"
-#include "gateway/worker/access.h"
+#include "sql/access/need.h"
 #include "gateway/worker/view.h"
 
 struct gw_portal *
@@ -127,7 +127,6 @@ may_register(struct gw_session *s, struct gw_portal *p, uint32_t table)
 	const struct cl_table *t = cl_catalog_table(p->plan->catalog, table);
 	struct gw_pinned *pinned;
 
-	TRY(gw_may_use(&p->stmt, p->arena, t));
 	if (!s->pins)
 		return NULL;
 	gw_session_env(s, p->plan->catalog, &p->ex, p->path, &p->env);
@@ -239,6 +238,25 @@ run_utility(struct gw_session *s, struct gw_portal *p)
 	return e;
 }
 
+/* Checks the privileges before the statement has any effect. A denial may rest
+ * on a catalog that lacks the latest GRANT, so it asks for a newer one. */
+static struct err *
+authorize(struct gw_session *s, struct gw_portal *p)
+{
+	for (bool last = false;; last = true) {
+		const struct sql_env env = {.catalog = p->plan->catalog,
+		    .role = s->superuser ? 0 : s->role};
+		struct err *e =
+		    sql_needs_check(p->arena, &env, p->plan->prepared->needs);
+
+		if (!e || last)
+			return e;
+		TRY(gw_session_missing(
+		    s, p->arena, e, cl_catalog_version(env.catalog)));
+		TRY(renew_plan(s, p));
+	}
+}
+
 struct err *
 gw_portal_open(struct gw_session *s, struct gw_portal *p)
 {
@@ -247,6 +265,7 @@ gw_portal_open(struct gw_session *s, struct gw_portal *p)
 	TRY(renew_plan(s, p));
 	TRY(check_read_only(s, p));
 	TRY(gw_txn_may_run(s, p->arena, p->st->stmt));
+	TRY(authorize(s, p));
 	gw_session_begin(s, p);
 	/* Whoever has lost a race locks its rows, as a block does. */
 	if (p->contended_us)

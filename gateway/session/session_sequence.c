@@ -7,6 +7,7 @@
 #include "gateway/session/session_int.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/system.h"
+#include "expr/scalar/identity.h"
 
 /* What a session remembers of a sequence.  Values last + increment, ... cached
  * are its own and not used yet. */
@@ -217,20 +218,30 @@ find_by_oid(struct gw_session *s, uint32_t oid)
 	return o;
 }
 
-/* The definition as it is now; what another gateway has just made is asked
- * for. */
+static struct err *
+may_use(struct gw_session *s, struct arena *a, const struct cl_object *o,
+    uint32_t privileges)
+{
+	return privileges ? cl_require(a, gw_txn_catalog(s), s->stmt->as_role,
+				CL_SEQUENCE, o->id, privileges)
+			  : NULL;
+}
+
+/* The definition as it is now, if the role has one of the privileges, or none
+ * is required. What another gateway has just created or granted is asked for. */
 static struct err *
 definition(struct gw_session *s, struct arena *a, uint32_t id,
-    const struct cl_object **out)
+    uint32_t privileges, const struct cl_object **out)
 {
 	struct gw_catalog *c = s->w->catalog;
 	const struct cl_object *o = find_by_oid(s, id);
 	uint64_t version = gw_catalog_version(c);
 	uint32_t schema;
 	struct str name;
+	struct err *e = !o ? no_relation(a, id) : o->kind == CL_SEQUENCE ? may_use(s, a, o, privileges) : NULL;
 
-	if (!o) {
-		TRY(gw_session_missing(s, a, no_relation(a, id), version));
+	if (e) {
+		TRY(gw_session_missing(s, a, e, version));
 		o = find_by_oid(s, id);
 	}
 	if (!o)
@@ -240,7 +251,7 @@ definition(struct gw_session *s, struct arena *a, uint32_t id,
 		return ERR(a, ERRCODE_WRONG_OBJECT_TYPE,
 		    "\"%.*s\" is not a sequence", STR_FMT(name));
 	*out = o;
-	return gw_may_draw(s->stmt, a, &o->u.sequence);
+	return e ? may_use(s, a, o, privileges) : NULL;
 }
 
 /* How many to draw: what the statement is known to want, by whole caches. */
@@ -290,7 +301,8 @@ nextval(struct gw_session *s, struct arena *a, struct ex_sequence *call)
 	struct seq_state *st;
 
 	TRY(check_writable(s, a, "nextval"));
-	TRY(definition(s, a, call->id, &o));
+	TRY(definition(s, a, call->id,
+	    call->value == EX_DRAW_FOR_IDENTITY ? 0 : CL_USAGE | CL_UPDATE, &o));
 	st = state_of(s, call->id);
 	drop_ahead(s, st);
 	if (st->last != st->cached)
@@ -311,7 +323,7 @@ currval(struct gw_session *s, struct arena *a, struct ex_sequence *call)
 	const struct cl_object *o;
 	const struct seq_state *st;
 
-	TRY(definition(s, a, call->id, &o));
+	TRY(definition(s, a, call->id, CL_USAGE | CL_SELECT, &o));
 	st = map_get(s->sequences, MAP_KEY(&call->id));
 	if (!st || !st->valid)
 		return ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
@@ -331,7 +343,7 @@ lastval(struct gw_session *s, struct arena *a, struct ex_sequence *call)
 	if (!call->id || !find_by_oid(s, call->id))
 		return ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 		    "lastval is not yet defined in this session");
-	TRY(definition(s, a, call->id, &o));
+	TRY(definition(s, a, call->id, CL_USAGE | CL_SELECT, &o));
 	call->value = state_of(s, call->id)->last;
 	return NULL;
 }
@@ -346,7 +358,7 @@ setval(struct gw_session *s, struct arena *a, struct ex_sequence *call)
 	bool own;
 
 	TRY(check_writable(s, a, "setval"));
-	TRY(definition(s, a, call->id, &o));
+	TRY(definition(s, a, call->id, CL_UPDATE, &o));
 	q = &o->u.sequence;
 	if (call->value < q->min || call->value > q->max)
 		return ERR(a, ERRCODE_NUMERIC_VALUE_OUT_OF_RANGE,

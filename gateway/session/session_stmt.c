@@ -6,6 +6,7 @@
 #include "gateway/session/session_names.h"
 #include "gateway/session/session_prepare.h"
 #include "gateway/session/txn_deferred.h"
+#include "cluster/privilege.h"
 
 /* How long news of the catalog are waited for before an error is told: longer
  * than it takes to leave a node that hangs. */
@@ -93,8 +94,8 @@ gw_plan_unref(struct gw_plan *p)
 		arena_free(p->arena);
 }
 
-/* Schema ids of search_path in this database; "$user" and unknown names fall
- * away, as in PostgreSQL. */
+/* Schema ids of search_path in this database; unknown names and schemas
+ * without USAGE fall away, as in PostgreSQL. */
 static uint32_t
 resolve_path(struct gw_session *s, const struct cl_catalog *c, uint32_t *path)
 {
@@ -122,7 +123,8 @@ resolve_path(struct gw_session *s, const struct cl_catalog *c, uint32_t *path)
 		for (uint32_t i = 0; i < n; i++)
 			if (path[i] == id)
 				id = 0;
-		if (id)
+		if (id && (s->superuser || !cl_find(c, CL_SCHEMA, id) ||
+ cl_may(c, s->role, CL_SCHEMA, id, CL_USAGE)))
 			path[n++] = id;
 	}
 	return n;
@@ -378,6 +380,13 @@ gw_session_missing(
 {
 	struct gw_catalog *c = s->w->catalog;
 
+	/* So is what it has just granted. */
+	if (err_is(e, ERRCODE_INSUFFICIENT_PRIVILEGE))
+		return gw_catalog_confirm(
+			   c, world_mono_us(s->world) + NEWEST_US) &&
+			       gw_catalog_version(c) > version
+			   ? NULL
+			   : e;
 	if (!e || !is_missing(e))
 		return e;
 	if (!gw_catalog_confirm(c, world_mono_us(s->world) + NEWS_US) ||

@@ -3,7 +3,6 @@
 
 #include "expr/index.h"
 #include "gateway/txn/overlay_int.h"
-#include "gateway/worker/access.h"
 #include "gateway/worker/worker.h"
 
 #include <stdlib.h>
@@ -152,7 +151,6 @@ overlay_get(struct sql_source *s, struct arena *a,
 	    .found = found};
 	const struct gw_pinned *p;
 
-	TRY(gw_may_use(os->src.stmt, a, what->table));
 	TRY(confined(os, a, what, &p));
 	for (size_t i = 0; i < n; i++) {
 		const struct gw_row_change *c =

@@ -4,7 +4,6 @@
 #include "gateway/kv/rowlocks.h"
 #include "gateway/txn/commit.h"
 #include "gateway/txn/overlay_int.h"
-#include "gateway/worker/access.h"
 #include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
 #include "sql/constraint/foreign.h"
@@ -357,7 +356,6 @@ write_check(struct writing *wr)
 		const struct sql_write *w = &wr->w[i];
 		const struct gw_pinned *p;
 
-		TRY(gw_may_use(wr->os->src.stmt, wr->arena, w->table));
 		TRY(may_write(wr, w->table));
 		TRY(gw_overlay_pinned(wr->os, wr->arena, w->table, &p));
 		if (p)

@@ -1,58 +1,49 @@
 #include "gateway/worker/access.h"
 
-#include "cluster/privilege.h"
+#include "cluster/roles.h"
 
 struct err *
-gw_may_use(const struct gw_stmt *s, struct arena *a, const struct cl_table *t)
+gw_may(const struct gw_stmt *s, struct arena *a, enum cl_kind kind, uint32_t id,
+    uint32_t privileges)
 {
-	if (!s->as_role || t->owner == s->as_role)
-		return NULL;
-	return ERR(a, ERRCODE_INSUFFICIENT_PRIVILEGE,
-	    "permission denied for table %.*s", STR_FMT(t->name));
-}
-
-struct err *
-gw_may_draw(
-    const struct gw_stmt *s, struct arena *a, const struct cl_sequence *q)
-{
-	if (!s->as_role || q->owner == s->as_role)
-		return NULL;
-	return ERR(a, ERRCODE_INSUFFICIENT_PRIVILEGE,
-	    "permission denied for sequence %.*s", STR_FMT(q->name));
+	return cl_require(a, s->catalog, s->as_role, kind, id, privileges);
 }
 
 struct err *
 gw_may_look(const struct gw_stmt *s, struct arena *a, const char *view)
 {
-	if (!s->as_role)
+	if (cl_role_may_monitor(s->catalog, s->as_role))
 		return NULL;
 	return ERR(a, ERRCODE_INSUFFICIENT_PRIVILEGE,
 	    "permission denied for view %s", view);
+}
+
+bool
+gw_owns(const struct gw_stmt *s, uint32_t database, uint32_t owner)
+{
+	return cl_role_has_privileges_in(
+	    s->catalog, database, s->as_role, owner);
 }
 
 struct err *
 gw_must_own(const struct gw_stmt *s, struct arena *a, uint32_t owner,
     const char *what, struct str name)
 {
-	if (!s->as_role || owner == s->as_role)
+	if (gw_owns(s, 0, owner))
 		return NULL;
 	return ERR(a, ERRCODE_INSUFFICIENT_PRIVILEGE,
 	    "must be owner of %s %.*s", what, STR_FMT(name));
 }
 
 struct err *
-gw_may_create(const struct gw_stmt *s, struct arena *a, uint32_t database,
-    struct str schema)
+gw_may_create_temp(const struct gw_stmt *s, struct arena *a, uint32_t database)
 {
 	const struct cl_object *o = cl_find(s->catalog, CL_DATABASE, database);
 
-	if (!s->as_role || (o && o->u.database.owner == s->as_role))
+	if (cl_may(s->catalog, s->as_role, CL_DATABASE, database, CL_TEMPORARY))
 		return NULL;
-	if (schema.len)
-		return ERR(a, ERRCODE_INSUFFICIENT_PRIVILEGE,
-		    "permission denied for schema %.*s", STR_FMT(schema));
 	return ERR(a, ERRCODE_INSUFFICIENT_PRIVILEGE,
-	    "permission denied for database %.*s",
+	    "permission denied to create temporary tables in database \"%.*s\"",
 	    STR_FMT(o ? o->u.database.name : STR_NONE));
 }
 

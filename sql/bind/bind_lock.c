@@ -1,5 +1,6 @@
 /* FOR UPDATE, FOR SHARE: whose rows a query locks. */
 #include "sql/bind/bind_int.h"
+#include "sql/bind/privilege.h"
 
 static const enum sql_row_lock locks[] = {
     [SQL_LOCK_KEY_SHARE] = SQL_ROW_KEY_SHARE,
@@ -100,6 +101,8 @@ lock_rel(struct sql_bind *b, const struct sql_query *q,
 
 	if (r->cte || (!table && r->kind != SQL_REL_QUERY))
 		return at ? no_rows_of_its_own(b, r, name, at->position) : NULL;
+	if (r->need)
+		r->need->privileges |= CL_UPDATE;
 	if (table && !b->locks)
 		b->locks = name;
 	if (table)

@@ -1,5 +1,6 @@
 /* Binds FROM: the list, and its tables and subqueries. */
 #include "sql/bind/bind_int.h"
+#include "sql/bind/privilege.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/view.h"
@@ -261,6 +262,7 @@ bind_table(struct sql_bind *b, const struct sql_from *f, struct sql_rel **out)
 		return NULL;
 	TRY(sql_find_table(b->arena, b->env, name, &t));
 	*out = sql_rel_table(b, t, f->alias.name);
+	(*out)->need = sql_bind_need(b, CL_TABLE, t->id, CL_SELECT);
 	if (!b->nest.found.tables)
 		b->nest.found.tables = map_new(b->arena);
 	map_put(b->nest.found.tables, MAP_KEY(&t->id), *out);

@@ -1,5 +1,6 @@
 /* Names of types and tables. */
 #include "expr/text/collation.h"
+#include "sql/access/need.h"
 #include "sql/bind/bind_int.h"
 
 #include <ctype.h>
@@ -163,19 +164,26 @@ sql_visible_relation(const struct sql_env *env, struct str name)
 }
 
 /* a.b: schema a of this database, or else database a. */
-static const struct cl_object *
-qualified(const struct sql_env *env, const struct sql_name *n)
+static struct err *
+qualified(struct arena *a, const struct sql_env *env, const struct sql_name *n,
+    const struct cl_object **out)
 {
 	const struct cl_catalog *c = env->catalog;
 	uint32_t schema = sql_schema_id(c, env->database, str_c(n->schema));
-	const struct cl_object *o;
+	const struct cl_object *o =
+	    schema ? NULL : cl_find_name(c, CL_DATABASE, 0, str_c(n->schema));
+	struct err *e = NULL;
 
-	if (schema)
-		return relation_in(c, schema, n->name);
-	o = cl_find_name(c, CL_DATABASE, 0, str_c(n->schema));
-	if (o)
-		o = cl_find_name(c, CL_SCHEMA, o->id, STR("public"));
-	return o ? relation_in(c, o->id, n->name) : NULL;
+	if (o && o->id != env->database)
+		e = cl_require(a, c, env->role, CL_DATABASE, o->id, CL_CONNECT);
+	if (o && (o = cl_find_name(c, CL_SCHEMA, o->id, STR("public"))))
+		schema = o->id;
+	if (!e)
+		e = sql_require_schema(a, env, schema);
+	if (e)
+		return err_at(e, n->position);
+	*out = schema ? relation_in(c, schema, n->name) : NULL;
+	return NULL;
 }
 
 static struct err *
@@ -233,8 +241,10 @@ sql_find_relation(struct arena *a, const struct sql_env *env,
 	}
 	if (sql_find_virtual(a, env, n))
 		return is_virtual(a, n);
-	*out = n->schema ? qualified(env, n)
-			 : sql_visible_relation(env, str_c(n->name));
+	if (n->schema)
+		TRY(qualified(a, env, n, out));
+	else
+		*out = sql_visible_relation(env, str_c(n->name));
 	if (!*out)
 		return no_table(a, n);
 	sql_stored_note_relation(env, n, *out);

@@ -1,5 +1,6 @@
 /* Names of columns and relations. */
 #include "sql/bind/routine.h"
+#include "sql/bind/privilege.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system_column.h"
 #include "sql/bind/trace.h"
@@ -51,6 +52,8 @@ sql_rel_expr(struct sql_bind *b, struct sql_query *q, struct sql_rel *r,
 	struct expr *e = ex_column(b->arena, rel_use(b, q, r, col),
 	    r->cols[col].type, r->cols[col].typmod);
 
+	/* A view's columns have ids from 1, and a query's from 0. */
+	sql_need_column(r->need, r->cols[col].id + !r->table, CL_SELECT);
 	e->shape = r->cols[col].shape;
 	e->collation = r->cols[col].collation;
 	e->domain = r->cols[col].domain;
@@ -393,6 +396,7 @@ system_column(struct sql_ectx *c, const struct found *f, const char *name,
 	struct expr **args = NEW_N(b->arena, struct expr *, 2), *e;
 
 	TRY(sql_system_column(b, f->item->rel, name, position, &e));
+	sql_need_column(f->item->rel->need, 0, CL_SELECT);
 	if (f->item->nullable) {
 		args[0] = has_row(b, f->scope->query, f->item);
 		args[1] = e;

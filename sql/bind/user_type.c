@@ -1,4 +1,5 @@
 #include "sql/bind/user_type.h"
+#include "sql/access/need.h"
 
 #include "expr/domain.h"
 #include "expr/range/range.h"
@@ -113,6 +114,7 @@ sql_user_type_find(struct arena *a, const struct sql_env *env,
 		if (!schema && strcmp(name->schema, "pg_temp") != 0)
 			return ERR(a, ERRCODE_INVALID_SCHEMA_NAME,
 			    "schema \"%s\" does not exist", name->schema);
+		TRY(sql_require_schema(a, env, schema));
 		*oid = type_or_array(env->catalog, schema, str_c(name->name));
 	} else {
 		*oid = visible_type(env, str_c(name->name), &schema);

@@ -3,6 +3,7 @@
 #include "cluster/oid.h"
 #include "sql/bind/bind_int.h"
 #include "sql/bind/column_use.h"
+#include "sql/bind/privilege.h"
 #include "sql/bind/stored.h"
 
 /* ---- CREATE VIEW ---- */
@@ -56,18 +57,8 @@ sql_view_define(struct arena *a, const struct sql_env *env,
 
 /* ---- reading ---- */
 
-struct err *
-sql_may_read_view(
-    struct arena *a, const struct sql_env *env, const struct cl_view *v)
-{
-	if (!env->role || env->role == v->owner)
-		return NULL;
-	return ERR(a, ERRCODE_INSUFFICIENT_PRIVILEGE,
-	    "permission denied for view %.*s", STR_FMT(v->name));
-}
-
 static struct err *
-check_readable(const struct sql_bind *b, const struct cl_view *v)
+check_recursion(const struct sql_bind *b, const struct cl_view *v)
 {
 	const struct sql_stored_names *s = b->env->stored;
 
@@ -77,7 +68,7 @@ check_readable(const struct sql_bind *b, const struct cl_view *v)
 			    "infinite recursion detected in rules for "
 			    "relation \"%.*s\"",
 			    STR_FMT(v->name));
-	return sql_may_read_view(b->arena, b->env, v);
+	return NULL;
 }
 
 static struct err *
@@ -98,6 +89,7 @@ bind_definition(
 	struct sql_env *own = sql_stored_env(b->arena, b->env, &v->definition);
 	const struct sql_ctes *ctes = b->ctes;
 	const struct sql_env *env = b->env;
+	uint32_t definer = b->definer;
 	struct sql_stmt *stmts;
 	struct err *e;
 	size_t n;
@@ -113,7 +105,9 @@ bind_definition(
 	own->stored->view = v->id;
 	b->env = own;
 	b->ctes = NULL;
+	b->definer = sql_view_definer(env->catalog, v);
 	e = sql_bind_select(b, NULL, stmts[0].u.create_view->query, out);
+	b->definer = definer;
 	b->env = env;
 	b->ctes = ctes;
 	TRY(e);
@@ -217,6 +211,7 @@ bind_sequence(struct sql_bind *b, const struct sql_name *name,
 {
 	struct sql_query *q;
 
+	(void)sql_bind_need(b, CL_SEQUENCE, o->id, CL_SELECT);
 	TRY(bind_builtin(b,
 	    arena_printf(b->arena, "SELECT * FROM skaidb.sequence_state(%u)",
 		cl_object_oid(o)),
@@ -232,6 +227,7 @@ sql_bind_view(
     struct sql_bind *b, const struct sql_name *name, struct sql_rel **out)
 {
 	const struct cl_object *o, *schema;
+	struct sql_need *need;
 	struct sql_query *q;
 	struct err *e;
 
@@ -241,7 +237,8 @@ sql_bind_view(
 		return bind_sequence(b, name, o, out);
 	if (o->kind != CL_VIEW)
 		return NULL;
-	TRY(check_readable(b, &o->u.view));
+	TRY(check_recursion(b, &o->u.view));
+	need = sql_bind_need(b, CL_VIEW, o->id, CL_SELECT);
 	e = bind_definition(b, &o->u.view, &q);
 	if (e) {
 		e->position = 0; /* it is one in the view's text */
@@ -251,6 +248,7 @@ sql_bind_view(
 	*out = sql_rel_query(b, q, name->name);
 	schema = cl_find(b->env->catalog, CL_SCHEMA, o->u.view.schema);
 	(*out)->aliased = false;
+	(*out)->need = need;
 	(*out)->row_type = EX_USER_TYPE(EX_KIND_TABLE_ROW, o->id);
 	(*out)->schema =
 	    schema ? arena_cstr(b->arena, schema->u.schema.name) : NULL;

@@ -12,10 +12,6 @@ struct sql_rel;
 struct err *sql_view_define(struct arena *a, const struct sql_env *env,
     const struct sql_stmt *stmt, struct cl_view *out);
 
-/* 42501 unless the role of env may read the view. */
-struct err *sql_may_read_view(
-    struct arena *a, const struct sql_env *env, const struct cl_view *v);
-
 /* The relation for a system view that is defined by SQL text. */
 struct err *sql_bind_system_view(
     struct sql_bind *b, const struct sql_virtual *v, struct sql_rel **out);

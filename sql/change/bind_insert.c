@@ -1,5 +1,6 @@
 /* INSERT. */
 #include "sql/bind/change.h"
+#include "sql/bind/privilege.h"
 
 /* A column named in the statement; col NULL: an open table's new one. */
 struct named {
@@ -57,6 +58,17 @@ count_matches(struct sql_bind *b, const struct sql_insert *s,
 			"INSERT has more target columns than expressions"),
 		    cols[n].position);
 	return NULL;
+}
+
+/* The first n columns get a value. A new column of an open table requires the
+ * privilege on the table. */
+static void
+need_columns(struct sql_need *need, const struct named *cols, uint32_t n)
+{
+	need->privileges |= CL_INSERT;
+	for (uint32_t i = 0; i < n; i++)
+		sql_need_column(
+		    need, cols[i].col ? cols[i].col->id : 0, CL_INSERT);
 }
 
 #define IS_IDENTITY (CL_COL_ALWAYS | CL_COL_IDENTITY)
@@ -290,16 +302,13 @@ as_select(struct arena *a, const struct sql_insert *s)
 }
 
 static struct err *
-insert_source(
-    struct sql_bind *b, struct sql_change *ch, const struct sql_insert *s)
+insert_source(struct sql_bind *b, struct sql_change *ch,
+    const struct sql_insert *s, const struct named *cols, uint32_t n_cols)
 {
 	struct sql_query *none = NEW(b->arena, struct sql_query);
 	struct sql_scope scope = {.query = none};
 	struct sql_ectx c = {.b = b, .scope = &scope, .clause = "VALUES"};
-	struct named *cols;
-	uint32_t n_cols;
 
-	TRY(insert_columns(b, ch->table, s, &cols, &n_cols));
 	ch->targets = NEW_N(b->arena, uint32_t, n_cols + 1);
 	for (uint32_t i = 0; i < n_cols; i++)
 		ch->targets[i] =
@@ -336,6 +345,8 @@ conflict_update(
 	uint32_t k = 0, n = ch->table->n_columns;
 
 	TRY(sql_query_of_table(b, ch->table, s->alias, &q));
+	sql_rel_guard(b, q->rels[0]);
+	excluded->need = q->rels[0]->need;
 	for (uint32_t i = 0; i < n; i++)
 		if (sql_column_visible(&ch->table->columns[i]))
 			excluded->cols[k++].pos = n + i + 1;
@@ -410,6 +421,7 @@ sql_bind_merge_insert(
 	TRY(count_matches(c->b, w->insert, cols, n, row->n,
 	    row->n > n ? sql_expr_position(row->items[n]) : 0));
 	TRY(insert_row(c, ch, w->insert, cols, row, values));
+	need_columns(sql_target_need(c->scope), cols, row->n);
 	for (uint32_t i = 0; i < row->n; i++)
 		if (cols[i].col)
 			ch->defaults[cols[i].col - t->columns] = values[i];
@@ -425,9 +437,16 @@ static struct err *
 bind_insert(
     struct sql_bind *b, const struct sql_insert *s, struct sql_change *ch)
 {
+	struct sql_need *need;
+	struct named *cols;
+	uint32_t n_cols;
+
 	TRY(sql_find_target(b->arena, b->env, &s->table, &ch->table));
+	need = sql_bind_need(b, CL_TABLE, ch->table->id, CL_INSERT);
 	TRY(bind_defaults(b, ch));
-	TRY(insert_source(b, ch, s));
+	TRY(insert_columns(b, ch->table, s, &cols, &n_cols));
+	TRY(insert_source(b, ch, s, cols, n_cols));
+	need_columns(need, cols, ch->n_targets);
 	TRY(bind_conflict(b, ch, s));
 	return sql_bind_returning(b, ch, s->alias, &s->returning);
 }

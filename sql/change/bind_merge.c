@@ -1,5 +1,6 @@
 /* Binds MERGE. */
 #include "sql/bind/change.h"
+#include "sql/bind/privilege.h"
 
 static struct err *
 check_reachable(struct sql_bind *b, const struct sql_merge *s)
@@ -53,6 +54,11 @@ bind_action(struct sql_bind *b, const struct sql_change *ch,
 		TRY(sql_coerce_bool(
 		    b, out->condition, "WHEN", &out->condition));
 	}
+	if (w->action == SQL_ACTION_DELETE)
+		sql_target_need(&scope)->privileges |= CL_DELETE;
+	else if (w->action != SQL_ACTION_UPDATE &&
+		 w->action != SQL_ACTION_INSERT)
+		sql_target_need(&scope)->privileges |= CL_SELECT;
 	c.clause = w->matched ? "UPDATE" : "VALUES";
 	if (w->action == SQL_ACTION_UPDATE)
 		return sql_bind_set(&c, out->change, &w->set);

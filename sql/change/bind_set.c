@@ -1,5 +1,6 @@
 /* Binds the SET clause of UPDATE, ON CONFLICT DO UPDATE and MERGE. */
 #include "sql/bind/change.h"
+#include "sql/bind/privilege.h"
 #include "sql/bind/value.h"
 
 /* The state of binding one clause. */
@@ -205,6 +206,8 @@ sql_bind_set(
 		    cl_table_column(t, str_c(a->column));
 		struct expr *value;
 
+		sql_need_column(
+		    sql_target_need(c->scope), col ? col->id : 0, CL_UPDATE);
 		TRY(bind_value(&s, a, &value));
 		if (col)
 			TRY(set_column(

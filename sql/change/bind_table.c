@@ -3,7 +3,9 @@
 
 #include <stdarg.h>
 
+#include "expr/scalar/identity.h"
 #include "sql/bind/check.h"
+#include "sql/bind/privilege.h"
 #include "sql/change/column_expr.h"
 
 struct err *
@@ -159,6 +161,9 @@ sql_bind_default(struct sql_bind *b, const struct cl_table *t, uint32_t index,
     struct expr **out)
 {
 	TRY(sql_default_bind(b, &t->columns[index], out));
+	if (*out &&
+	    t->columns[index].flags & (CL_COL_ALWAYS | CL_COL_IDENTITY))
+		ex_draw_for_identity(b->arena, *out);
 	return *out ? sql_assign(b, t, index, *out, out) : NULL;
 }
 
@@ -228,7 +233,9 @@ sql_bind_returning(struct sql_bind *b, struct sql_change *ch, const char *alias,
 {
 	struct sql_query *q = NULL;
 
-	if (t->n)
-		TRY(sql_query_of_table(b, ch->table, alias, &q));
+	if (!t->n)
+		return NULL;
+	TRY(sql_query_of_table(b, ch->table, alias, &q));
+	sql_rel_guard(b, q->rels[0]);
 	return sql_bind_returning_over(b, ch, q, t);
 }

@@ -1,5 +1,6 @@
 /* Binds UPDATE and DELETE. */
 #include "sql/bind/change.h"
+#include "sql/bind/privilege.h"
 #include "sql/constraint/foreign.h"
 #include "sql/constraint/unique.h"
 
@@ -10,7 +11,9 @@ sql_bind_target(struct sql_bind *b, const struct sql_name *name,
 	struct sql_change *ch = *out = NEW(b->arena, struct sql_change);
 
 	TRY(sql_find_target(b->arena, b->env, name, &ch->table));
-	return sql_query_of_table(b, ch->table, alias, &ch->query);
+	TRY(sql_query_of_table(b, ch->table, alias, &ch->query));
+	sql_rel_guard(b, ch->query->rels[0]);
+	return NULL;
 }
 
 /* ---- the columns that a change reads ---- */
@@ -236,6 +239,7 @@ sql_bind_delete(
 	    .returning = s->returning};
 
 	TRY(bind_rows(&c, &rows, SQL_ACTION_DELETE, out));
+	sql_target_need(&scope)->privileges |= CL_DELETE;
 	if ((*out)->joining)
 		return sql_settle_joining(b, *out);
 	read_only_these(

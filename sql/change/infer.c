@@ -3,6 +3,7 @@
  * any order, that is not partial or whose predicate the target's WHERE
  * implies. */
 #include "expr/json/json_func.h"
+#include "sql/bind/privilege.h"
 #include "expr/text/retired.h"
 #include "sql/plan/plan_int.h"
 
@@ -264,6 +265,8 @@ find_constraint(struct inferring *x, struct sql_arbiters *out)
 		return ERR(x->b->arena, ERRCODE_UNDEFINED_OBJECT,
 		    "constraint \"%s\" for table \"%.*s\" does not exist",
 		    x->oc->constraint, STR_FMT(x->t->name));
+	sql_need_key(sql_bind_need(x->b, CL_TABLE, x->t->id, CL_SELECT), x->t,
+	    out->pkey ? NULL : out->indexes[0]);
 	return NULL;
 }
 
@@ -284,6 +287,7 @@ find_arbiters(struct sql_bind *b, const struct cl_table *t,
 	    .arena = b->arena, .env = b->env, .plan = &no_plan};
 	x.targets = NEW_N(b->arena, struct expr *, oc->n_target);
 	TRY(sql_query_of_table(b, t, s->alias, &x.scope.query));
+	sql_rel_guard(b, x.scope.query->rels[0]);
 	for (uint32_t i = 0; i < oc->n_target; i++)
 		TRY(bind_target(&x, &oc->target[i], &x.targets[i]));
 	TRY(bind_where(&x));

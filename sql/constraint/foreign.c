@@ -1,5 +1,7 @@
 #include "sql/constraint/foreign.h"
 
+#include "sql/access/need.h"
+
 #include <stdlib.h>
 
 #include "base/map.h"
@@ -612,6 +614,9 @@ sql_orphan_error(struct arena *a, const struct sql_env *env,
 	if (sql_foreign_refers(k, row) == SQL_REFERS_IN_PART)
 		err_detail(e, "MATCH FULL does not allow mixing of null and "
 			      "nonnull key values.");
+	else if (!sql_may_see(env, k->child->id, k->f->columns, k->f->n_columns))
+		err_detail(e, "Key is not present in table \"%.*s\".",
+		    STR_FMT(k->parent->name));
 	else
 		err_detail(e, "Key %s is not present in table \"%.*s\".",
 		    key_text(
@@ -630,6 +635,10 @@ sql_referenced_error(struct arena *a, const struct sql_env *env,
 	    STR_FMT(k->parent->name), STR_FMT(k->f->name),
 	    STR_FMT(k->child->name));
 
+	if (!sql_may_see(env, k->parent->id, k->f->refs, k->f->n_columns))
+		err_detail(e, "Key is still referenced from table \"%.*s\".",
+		    STR_FMT(k->child->name));
+	else
 	err_detail(e, "Key %s is still referenced from table \"%.*s\".",
 	    key_text(a, env->ex, k->parent, k->ref_at, vals, k->f->n_columns),
 	    STR_FMT(k->child->name));

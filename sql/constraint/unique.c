@@ -1,5 +1,7 @@
 #include "sql/constraint/unique.h"
 
+#include "sql/access/need.h"
+
 #include "base/mutate.h"
 #include "expr/index.h"
 #include "sql/bind/bind_int.h"
@@ -164,7 +166,9 @@ sql_unique_error(struct arena *a, const struct sql_env *env,
 		e->schema = arena_cstr(a, schema->u.schema.name);
 	e->table = arena_cstr(a, entries->name);
 	e->constraint = arena_cstr(a, name);
-	return err_detail(e, "%s already exists.", buf_cstr(&b));
+	if (sql_may_see_key(env, entries->index))
+		err_detail(e, "%s already exists.", buf_cstr(&b));
+	return e;
 }
 
 bool

@@ -1,6 +1,7 @@
 /* What INSERT, UPDATE and DELETE share: whole rows, their checks and errors,
  * and the rows kept for RETURNING. */
 #include "expr/index.h"
+#include "sql/access/need.h"
 #include "expr/record/record.h"
 #include "expr/table.h"
 #include "sql/exec/exec_check.h"
@@ -61,24 +62,51 @@ show_value(struct buf *b, const struct sql_env *env, struct val v)
 	buf_str(b, STR("..."));
 }
 
-/* Adds the failing row and its table to the error of a constraint. */
+/* Whether the statement itself gives column `index` of t its value. */
+static bool
+is_given(const struct sql_exec *x, const struct cl_table *t, uint32_t index)
+{
+	const struct sql_change *ch = x->plan ? x->plan->change : NULL;
+
+	if (!ch || ch->table->id != t->id || t->columns[index].generated)
+		return false;
+	for (uint32_t i = 0; i < ch->n_targets; i++)
+		if (ch->targets[i] == index)
+			return true;
+	for (uint32_t i = 0; i < ch->n_set; i++)
+		if (ch->set[i].index == index)
+			return true;
+	return false;
+}
+
+/* Adds the failing row and its table to the error of a constraint. The row has
+ * only the columns that the role may read or has assigned. */
 static struct err *
 with_row(struct sql_exec *x, const struct cl_table *t, const struct val *vals,
     struct err *e)
 {
-	struct arena *a = x->arena;
-	bool first = true;
-	struct buf b;
+	bool all = sql_may_see(x->env, t->id, NULL, 0);
+	struct buf names, b;
 
-	buf_init(&b, a);
+	buf_init(&names, x->arena);
+	buf_init(&b, x->arena);
 	for (uint32_t i = 0; i < t->n_columns; i++) {
-		if (!sql_column_visible(&t->columns[i]))
+		const struct cl_column *c = &t->columns[i];
+
+		if (!sql_column_visible(c) ||
+		    !(all || is_given(x, t, i) ||
+			sql_may_see(x->env, t->id, &c->id, 1)))
 			continue;
-		buf_str(&b, first ? STR("") : STR(", "));
+		buf_str(&b, names.len ? STR(", ") : STR(""));
+		buf_str(&names, names.len ? STR(", ") : STR(""));
+		buf_str(&names, c->name);
 		show_value(&b, x->env, vals[i]);
-		first = false;
 	}
-	err_detail(e, "Failing row contains (%s).", buf_cstr(&b));
+	if (all)
+		err_detail(e, "Failing row contains (%s).", buf_cstr(&b));
+	else if (names.len)
+		err_detail(e, "Failing row contains (%s) = (%s).",
+		    buf_cstr(&names), buf_cstr(&b));
 	name_table(e, x->env, t);
 	return e;
 }
@@ -155,6 +183,7 @@ sql_duplicate_error(struct arena *a, const struct sql_env *env,
 		buf_str(&values, i ? STR(", ") : STR(""));
 		ex_out(&values, env->ex, vals[col]);
 	}
+	if (sql_may_see(env, t->id, t->pkey, t->n_pkey))
 	err_detail(e, "Key (%s)=(%s) already exists.", buf_cstr(&names),
 	    buf_cstr(&values));
 	name_table(e, env, t);

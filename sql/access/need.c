@@ -1,0 +1,159 @@
+#include "sql/access/need.h"
+
+#include "cluster/options.h"
+
+#define OF_COLUMNS (CL_SELECT | CL_INSERT | CL_UPDATE | CL_REFERENCES)
+
+struct sql_need *
+sql_need_new(
+    struct arena *a, const struct cl_catalog *c, enum cl_kind kind, uint32_t id)
+{
+	const struct cl_object *o = cl_find(c, kind, id);
+	struct sql_need *need = NEW(a, struct sql_need);
+
+	need->kind = kind;
+	need->id = id;
+	if (o && kind == CL_TABLE)
+		need->n_columns = o->u.table.next_column;
+	else if (o && kind == CL_VIEW)
+		need->n_columns = o->u.view.n_columns + 1;
+	need->columns = NEW_N(a, uint8_t, need->n_columns + 1);
+	return need;
+}
+
+void
+sql_need_column(struct sql_need *need, uint32_t column, uint32_t privilege)
+{
+	ASSERT(privilege & OF_COLUMNS);
+	if (!need)
+		return;
+	need->privileges |= privilege;
+	if (column && column < need->n_columns)
+		need->columns[column] |= (uint8_t)privilege;
+	else
+		need->whole |= privilege;
+}
+
+void
+sql_need_key(
+    struct sql_need *need, const struct cl_table *t, const struct cl_index *x)
+{
+	for (uint32_t i = 0; i < (x ? x->n_columns : t->n_pkey); i++)
+		sql_need_column(
+		    need, x ? x->columns[i].column : t->pkey[i], CL_SELECT);
+}
+
+/* ---- checks ---- */
+
+/* `missing` are the privileges that the role lacks on the relation. One for
+ * which the statement names no column must be held on some column. */
+static bool
+columns_suffice(const struct sql_need *need, const struct cl_securable *s,
+    uint32_t role, uint32_t missing)
+{
+	uint32_t anywhere = 0;
+
+	if (missing & (need->whole | ~OF_COLUMNS))
+		return false;
+	for (uint32_t i = 0; i < s->n_columns; i++) {
+		const struct cl_column *col = &s->columns[i];
+		uint32_t rights = cl_column_rights(s, col, role);
+
+		anywhere |= rights;
+		if (col->id < need->n_columns &&
+		    need->columns[col->id] & missing & ~rights)
+			return false;
+	}
+	return !(missing & ~anywhere);
+}
+
+struct err *
+sql_needs_check(
+    struct arena *a, const struct sql_env *env, const struct sql_need *needs)
+{
+	for (const struct sql_need *n = needs; n; n = n->next) {
+		uint32_t role = n->role ? n->role : env->role, missing;
+		const struct cl_object *o;
+		struct cl_securable s;
+
+		if (!role || !n->privileges)
+			continue;
+		o = cl_find(env->catalog, n->kind, n->id);
+		if (!o || !cl_securable_of(env->catalog, o, &s))
+			return cl_require(a, env->catalog, role, n->kind, n->id,
+			    n->privileges);
+		missing = n->privileges & ~cl_securable_rights(&s, role);
+		if (missing && !columns_suffice(n, &s, role, missing))
+			return cl_denied(a, &s);
+	}
+	return NULL;
+}
+
+struct err *
+sql_require_columns(struct arena *a, const struct sql_env *env, uint32_t table,
+    const uint32_t *columns, uint32_t n, uint32_t privilege)
+{
+	struct sql_need *need = sql_need_new(a, env->catalog, CL_TABLE, table);
+
+	need->privileges = privilege;
+	for (uint32_t i = 0; i < n; i++)
+		sql_need_column(need, columns[i], privilege);
+	return sql_needs_check(a, env, need);
+}
+
+bool
+sql_may_see(const struct sql_env *env, uint32_t table, const uint32_t *columns,
+    uint32_t n)
+{
+	const struct cl_object *o = cl_find(env->catalog, CL_TABLE, table);
+	struct cl_securable s;
+
+	if (cl_may(env->catalog, env->role, CL_TABLE, table, CL_SELECT))
+		return true;
+	if (!o || !cl_securable_of(env->catalog, o, &s))
+		return false;
+	for (uint32_t i = 0; i < n; i++) {
+		const struct cl_column *col =
+		    cl_table_column_id(&o->u.table, columns[i]);
+
+		if (!col || !(cl_column_rights(&s, col, env->role) & CL_SELECT))
+			return false;
+	}
+	return n > 0;
+}
+
+bool
+sql_may_see_key(const struct sql_env *env, const struct cl_index *x)
+{
+	uint32_t columns[CL_INDEX_COLUMNS_MAX];
+
+	ASSERT(x->n_columns <= CL_INDEX_COLUMNS_MAX);
+	for (uint32_t i = 0; i < x->n_columns; i++)
+		columns[i] = x->columns[i].column;
+	return sql_may_see(env, x->table, columns, x->n_columns);
+}
+
+struct err *
+sql_require_schema(struct arena *a, const struct sql_env *env, uint32_t schema)
+{
+	/* The system schemas are not in the catalog, and are open to all. */
+	if (!env->role || !cl_find(env->catalog, CL_SCHEMA, schema))
+		return NULL;
+	return cl_require(
+	    a, env->catalog, env->role, CL_SCHEMA, schema, CL_USAGE);
+}
+
+uint32_t
+sql_view_definer(const struct cl_catalog *c, const struct cl_view *v)
+{
+	const struct cl_cluster *cluster = cl_catalog_cluster(c);
+	struct str list = v->options, name, value;
+
+	if (!cluster || cluster->level < CL_LEVEL_ACCESS)
+		return 0;
+	while (cl_options_next(&list, &name, &value))
+		if (str_eq(name, STR("security_invoker")) &&
+		    str_eq(value, STR("true")))
+			return 0;
+	return v->owner;
+}

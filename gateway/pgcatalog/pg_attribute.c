@@ -3,6 +3,7 @@
 
 #include "gateway/pgcatalog/class.h"
 #include "gateway/pgviews/dump.h"
+#include "gateway/pgviews/acl.h"
 
 /* ---- pg_attribute ---- */
 
@@ -50,6 +51,8 @@ emit_attribute(struct gw_fill *f, const struct cl_table *t, uint32_t oid,
 	gw_set_bool(f, "attisdropped", dropped);
 	gw_set_bool(f, "attislocal", true);
 	gw_set_int(f, "attcollation", gw_collation_oid(c->type, c->collation));
+	if (!dropped)
+		TRY(gw_set_acl(f, "attacl", c->acl));
 	gw_set_options(f, "attoptions", c->options);
 	if (dropped)
 		gw_set_int(f, "atttypid", 0);

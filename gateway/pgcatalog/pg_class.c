@@ -6,6 +6,7 @@
 #include "gateway/pgviews/dump.h"
 #include "sql/bind/user_type.h"
 #include "sql/constraint/opclass.h"
+#include "gateway/pgviews/acl.h"
 
 #define PAGE_BYTES        8192u
 #define TABLESPACE_GLOBAL 1664u
@@ -158,6 +159,7 @@ static struct err *
 emit_class(struct gw_fill *f, const struct gw_pg_class *c)
 {
 	bool shared = c->system && c->system->def->shared;
+	struct cl_securable s;
 	struct str name;
 
 	if (gw_key_name(f, "relname", &name) && !str_eq(name, c->name))
@@ -184,6 +186,9 @@ emit_class(struct gw_fill *f, const struct gw_pg_class *c)
 	gw_set_bool(f, "relhasrules", c->kind == 'v');
 	gw_set_bool(f, "relispopulated", true);
 	gw_set_char(f, "relreplident", 'n');
+	if (c->object && strchr("rvS", c->kind) &&
+	    cl_securable_of(f->catalog, c->object, &s))
+		TRY(gw_set_acl(f, "relacl", s.stored));
 	if (gw_wants(f, "reloptions"))
 		gw_set_options(f, "reloptions", options_of(f, c));
 	if (c->kind == 'r' && c->table)

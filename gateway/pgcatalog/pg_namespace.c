@@ -1,26 +1,19 @@
 /* pg_namespace, and the functions about the search path. */
 #include "expr/array/array.h"
 #include "expr/scalar/system_types.h"
-#include "gateway/pgviews/objects.h"
-
-static bool
-is_public(const struct gw_fill *f, uint32_t id)
-{
-	return str_eq(sql_schema_name(f->catalog, id), STR("public"));
-}
+#include "gateway/pgviews/acl.h"
 
 static struct err *
-emit_schema(struct gw_fill *f, uint32_t id, uint32_t owner)
+emit_schema(struct gw_fill *f, uint32_t id, const struct cl_securable *s)
 {
-	struct val acl;
+	struct cl_acl acl = cl_securable_acl(f->scratch, s);
 
 	gw_set_int(f, "oid", id);
 	gw_set_str(f, "nspname", sql_schema_name(f->catalog, id));
-	gw_set_int(f, "nspowner", owner);
-	if (is_public(f, id) && gw_wants(f, "nspacl")) {
-		TRY(gw_public_schema_acl(f->scratch, f->catalog, owner, &acl));
-		gw_set(f, "nspacl", acl);
-	}
+	gw_set_int(f, "nspowner", s->context.owner);
+	/* An empty field grants more than a NULL here would say. */
+	if (!str_eq(s->stored, CL_ACL_MARKED_DEFAULT) && id != CL_SCHEMA_TEMP)
+		TRY(gw_set_acl_list(f, "nspacl", &acl));
 	return gw_emit(f);
 }
 
@@ -31,19 +24,18 @@ fill_namespace(struct gw_fill *f)
 	    SQL_SCHEMA_TOAST, SQL_SCHEMA_CATALOG, SQL_SCHEMA_INFORMATION};
 	const struct cl_object *o,
 	    *database = cl_find(f->catalog, CL_DATABASE, f->env->database);
+	struct cl_securable s = {{f->catalog, 0, CL_ROLE_POSTGRES},
+	    CL_ACL_SCHEMA, .stored = CL_ACL_MARKED_DEFAULT};
 	size_t at = 0;
 
 	for (size_t i = 0; i < sizeof system / sizeof *system; i++)
 		if (sql_schema_id(f->catalog, f->env->database,
 			sql_schema_name(f->catalog, system[i])) == system[i])
-			TRY(emit_schema(f, system[i], CL_ROLE_POSTGRES));
+			TRY(emit_schema(f, system[i], &s));
 	while (database && (o = cl_each(f->catalog, CL_SCHEMA, &at)))
-		if (o->u.schema.database == database->id)
-			TRY(emit_schema(f, o->id,
-			    o->u.schema.owner ? o->u.schema.owner
-			    : is_public(f, o->id)
-				? GW_ROLE_DATABASE_OWNER
-				: database->u.database.owner));
+		if (o->u.schema.database == database->id &&
+		    cl_securable_of(f->catalog, o, &s))
+			TRY(emit_schema(f, o->id, &s));
 	return NULL;
 }
 

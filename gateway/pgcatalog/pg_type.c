@@ -3,6 +3,7 @@
 #include "gateway/pgcatalog/class.h"
 #include "sql/bind/user_type.h"
 #include "sql/constraint/opclass.h"
+#include "gateway/pgviews/acl.h"
 
 #define NAME_MAX_BYTES 63u
 
@@ -16,6 +17,7 @@ struct type_row {
 	uint32_t relation, element, array;
 	uint32_t collation;
 	const struct cl_type *domain;
+	struct str acl;
 };
 
 static void
@@ -66,6 +68,7 @@ emit_type(struct gw_fill *f, const struct type_row *r)
 	gw_set_int(f, "typcollation", gw_collation_oid(r->like, r->collation));
 	if (r->domain)
 		set_domain(f, r->domain);
+	TRY(gw_set_acl(f, "typacl", r->acl));
 	return gw_emit(f);
 }
 
@@ -132,6 +135,7 @@ static void
 describe_defined(const struct cl_type *t, struct type_row *r)
 {
 	r->owner = t->owner;
+	r->acl = t->acl;
 	if (t->form == CL_COMPOSITE)
 		return;
 	r->relation = 0;
@@ -168,6 +172,7 @@ emit_object(struct gw_fill *f, const struct cl_object *o)
 	r.array = r.oid | EX_USER_ARRAY;
 	r.name = o->u.type.multirange;
 	r.kind = 'm';
+	r.acl = STR_NONE;
 	return emit_with_array(f, &r);
 }
 

@@ -1,8 +1,10 @@
 /* Access control lists, and the names of roles. */
+#include "gateway/pgviews/acl.h"
+
 #include <ctype.h>
 
+#include "cluster/roles.h"
 #include "expr/array/array.h"
-#include "gateway/pgviews/objects.h"
 
 /* In the order in which an aclitem lists them. */
 static const char letters[] = "arwdDxtXUCTcsA";
@@ -23,6 +25,32 @@ BODY(get_userbyid)
 	    name.len ? arena_str(ctx->arena, name)
 		     : str_c(arena_printf(ctx->arena, "unknown (OID=%u)", id)));
 	return NULL;
+}
+
+bool
+gw_acts_for(const struct sql_env *env, uint32_t role)
+{
+	return cl_role_has_privileges_in(
+	    env->catalog, env->database, env->role, role);
+}
+
+struct cl_securable
+gw_class_securable(
+    struct arena *a, const struct sql_env *env, const struct gw_class *c)
+{
+	struct cl_securable s = {{env->catalog, env->database, c->owner},
+	    CL_ACL_RELATION, "table", .name = c->name};
+	struct cl_acl acl;
+
+	if (c->object && c->kind != 'i' && c->kind != 'c')
+		(void)cl_securable_of(env->catalog, c->object, &s);
+	if (c->system && !c->system->def->restricted) {
+		acl = cl_securable_acl(a, &s);
+		cl_acl_add(
+		    a, &acl, (struct cl_grant){CL_PUBLIC, c->owner, CL_SELECT});
+		s.stored = cl_acl_encode(a, &acl);
+	}
+	return s;
 }
 
 /* ---- writing ---- */
@@ -57,14 +85,69 @@ item(struct arena *a, const struct cl_catalog *c, uint32_t grantee,
 	return val_str(EX_ACLITEM, buf_view(&b));
 }
 
-struct err *
-gw_public_schema_acl(struct arena *a, const struct cl_catalog *c,
-    uint32_t owner, struct val *out)
+static struct val
+item_of(struct arena *a, const struct cl_catalog *c, struct cl_grant g)
 {
-	struct val items[] = {
-	    item(a, c, owner, "UC", owner), item(a, c, 0, "U", owner)};
+	char modes[2 * sizeof letters], *at = modes;
 
-	return ex_array_make(a, EX_ACLITEM, items, 2, out);
+	for (uint32_t i = 0; letters[i]; i++) {
+		if (g.rights >> i & 1)
+			*at++ = letters[i];
+		if (CL_OPTIONS_OF(g.rights) >> i & 1)
+			*at++ = '*';
+	}
+	*at = '\0';
+	return item(a, c, g.grantee, modes, g.grantor);
+}
+
+struct err *
+gw_set_acl_list(struct gw_fill *f, const char *column, const struct cl_acl *acl)
+{
+	struct val *items, array;
+	struct err *e;
+
+	if (!gw_wants(f, column))
+		return NULL;
+	items = NEW_N(f->scratch, struct val, acl->n + 1);
+	for (uint32_t i = 0; i < acl->n; i++)
+		items[i] = item_of(f->scratch, f->catalog, acl->items[i]);
+	e = ex_array_make(f->scratch, EX_ACLITEM, items, acl->n, &array);
+	if (e)
+		return err_copy(f->arena, e);
+	gw_set(f, column, array);
+	return NULL;
+}
+
+struct err *
+gw_set_acl(struct gw_fill *f, const char *column, struct str stored)
+{
+	struct cl_acl acl;
+
+	if (cl_acl_is_default(stored))
+		return NULL;
+	acl = cl_acl_decode(f->scratch, stored);
+	return gw_set_acl_list(f, column, &acl);
+}
+
+BODY(makeaclitem)
+{
+	struct cl_grant g = {(uint32_t)args[0].u.i, (uint32_t)args[1].u.i, 0};
+	struct gw_caller call;
+
+	UNUSED(n);
+	TRY(gw_caller_of(ctx, &call));
+	for (uint32_t i = 0; letters[i]; i++)
+		if (str_ieq(args[2].u.s, str_c(words[i])))
+			g.rights = 1u << i;
+	if (str_ieq(args[2].u.s, STR("TEMP")))
+		g.rights = CL_TEMPORARY;
+	if (!g.rights)
+		return ERR(ctx->arena, ERRCODE_INVALID_PARAMETER_VALUE,
+		    "unrecognized privilege type: \"%.*s\"",
+		    STR_FMT(args[2].u.s));
+	g.rights |= args[3].u.b ? CL_GRANT_OPTION(g.rights) : 0;
+	ex_set_str(out, item_of(ctx->arena, call.catalog, g).u.s);
+	return NULL;
 }
 
 BODY(acldefault)
@@ -179,6 +262,7 @@ static const struct ex_func funcs[] = {
     FN_STABLE(1642, "pg_get_userbyid", get_userbyid, EX_NAME, EX_OID),
     FN_STABLE(
 	3943, "acldefault", acldefault, EX_ACLITEM_ARRAY, EX_CHAR, EX_OID),
+    FN_STABLE(1365, "makeaclitem", makeaclitem, EX_ACLITEM, EX_OID, EX_OID, EX_TEXT, EX_BOOL),
     {GW_SET_FUNCTION(
 	 1689, "aclexplode", aclexplode, EX_RECORD, EX_ACLITEM_ARRAY),
 	FN_COLUMNS({"grantor", EX_OID, -1}, {"grantee", EX_OID, -1},

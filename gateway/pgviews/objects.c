@@ -1,5 +1,7 @@
 #include "gateway/pgviews/objects.h"
 
+#include "cluster/roles.h"
+
 const struct cl_index *
 gw_key_as_index(struct arena *a, const struct cl_table *t)
 {
@@ -123,43 +125,18 @@ gw_no_such_object(const struct ex_ctx *ctx, const struct val *args, uint32_t n,
 	return NULL;
 }
 
-static const struct cl_object database_owner = {.kind = CL_ROLE,
-    .id = GW_ROLE_DATABASE_OWNER,
-    .u.role = {.id = GW_ROLE_DATABASE_OWNER,
-	.name = {"pg_database_owner", sizeof "pg_database_owner" - 1}}};
-
 const struct cl_object *
 gw_each_role(const struct cl_catalog *c, size_t *at)
 {
-	const struct cl_object *o;
-
-	if (*at == SIZE_MAX)
-		return NULL;
-	o = cl_each(c, CL_ROLE, at);
-	if (!o)
-		*at = SIZE_MAX;
-	return o ? o : &database_owner;
+	return cl_role_each(c, at);
 }
 
 struct str
 gw_role_name(const struct cl_catalog *c, uint32_t role)
 {
-	const struct cl_object *o = role == database_owner.id
-					? &database_owner
-					: cl_find(c, CL_ROLE, role);
+	const struct cl_object *o = cl_find(c, CL_ROLE, role);
 
 	return o ? o->u.role.name : STR_NONE;
-}
-
-uint32_t
-gw_schema_owner(const struct sql_env *env, uint32_t schema)
-{
-	const struct cl_object *o = cl_find(env->catalog, CL_SCHEMA, schema);
-
-	if (o && o->u.schema.owner)
-		return o->u.schema.owner;
-	o = o ? cl_find(env->catalog, CL_DATABASE, o->u.schema.database) : NULL;
-	return o ? o->u.database.owner : CL_ROLE_POSTGRES;
 }
 
 const char *

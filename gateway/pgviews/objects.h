@@ -44,18 +44,10 @@ const struct cl_object *gw_foreign_by_oid(
 struct err *gw_no_such_object(const struct ex_ctx *ctx, const struct val *args,
     uint32_t n, struct val *out);
 
-/* pg_database_owner, the owner of schema public as long as no other role has
- * been given it. It stands for the owner of the database and exists only in the
- * system relations. pg_dump knows it by this OID. */
-#define GW_ROLE_DATABASE_OWNER 6171u
-/* As cl_each for roles, with that one last. */
+/* As cl_each for roles, with the predefined ones. */
 const struct cl_object *gw_each_role(const struct cl_catalog *c, size_t *at);
-/* The ACL of schema public, on which every role has USAGE. */
-struct err *gw_public_schema_acl(struct arena *a, const struct cl_catalog *c,
-    uint32_t owner, struct val *out);
 /* Empty if there is no such role. */
 struct str gw_role_name(const struct cl_catalog *c, uint32_t role);
-uint32_t gw_schema_owner(const struct sql_env *env, uint32_t schema);
 /* schema.name, each quoted as needed. */
 const char *gw_qualified_name(struct arena *a, const struct cl_catalog *c,
     uint32_t schema, struct str name);

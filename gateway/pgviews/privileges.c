@@ -1,12 +1,11 @@
-/* has_*_privilege and pg_has_role. There is no GRANT: a superuser and the owner
- * of an object have every privilege on it, and other roles have what is open to
- * all (worker/access.h). */
+/* has_*_privilege and pg_has_role. */
 #include <strings.h>
 
+#include "cluster/roles.h"
 #include "expr/agg/agg.h"
 #include "expr/scalar/reg.h"
 #include "expr/type_impl.h"
-#include "gateway/pgviews/objects.h"
+#include "gateway/pgviews/acl.h"
 #include "sql/bind/user_type.h"
 
 #define TABLESPACE_DEFAULT 1663u
@@ -18,8 +17,10 @@ struct inquiry {
 	const struct val *object; /* its name or OID, then perhaps a column */
 	/* What a lookup finds out. */
 	bool exists;
-	uint32_t owner;
-	const char *open; /* the privileges of all roles, in the list's form */
+	uint32_t role;    /* whose privileges are asked for, or CL_PUBLIC */
+	uint32_t rights;  /* that it has on an object with an ACL */
+	const char *open; /* others that it has, in the list's form */
+	bool admin;       /* of a role: it may grant membership */
 };
 
 struct kind {
@@ -65,34 +66,55 @@ missing(const struct inquiry *q, const char *sqlstate, const char *what)
 	    STR_FMT(q->object->u.s));
 }
 
+static void
+note_rights(struct inquiry *q, const struct cl_object *o)
+{
+	struct cl_securable s;
+
+	if (cl_securable_of(q->call.catalog, o, &s))
+		q->rights = cl_securable_rights(&s, q->role);
+}
+
 static struct err *
-find_class(struct inquiry *q, struct gw_class *c)
+find_class(struct inquiry *q, struct gw_class *c, struct cl_securable *s)
 {
 	uint32_t oid;
 
 	TRY(oid_of(q, EX_REGCLASS, &oid));
 	*c = gw_class_of(q->ctx->arena, &q->call.env, oid);
 	q->exists = c->kind != 0;
-	q->owner = c->owner;
-	if (c->system && !c->system->def->restricted)
-		q->open = ",SELECT,";
+	*s = gw_class_securable(q->ctx->arena, &q->call.env, c);
+	q->rights = cl_securable_rights(s, q->role);
 	return NULL;
 }
 
 static struct err *
 find_table(struct inquiry *q)
 {
+	struct cl_securable s;
 	struct gw_class c;
 
-	return find_class(q, &c);
+	return find_class(q, &c, &s);
+}
+
+static struct err *
+find_any_column(struct inquiry *q)
+{
+	struct cl_securable s;
+	struct gw_class c;
+
+	TRY(find_class(q, &c, &s));
+	q->rights |= cl_any_column_rights(&s, q->role);
+	return NULL;
 }
 
 static struct err *
 find_sequence(struct inquiry *q)
 {
+	struct cl_securable s;
 	struct gw_class c;
 
-	TRY(find_class(q, &c));
+	TRY(find_class(q, &c, &s));
 	if (!c.kind || c.kind == 'S')
 		return NULL;
 	return ERR(q->ctx->arena, ERRCODE_WRONG_OBJECT_TYPE,
@@ -104,6 +126,8 @@ column_name(const struct gw_class *c, int64_t attnum)
 {
 	const struct cl_column *column = gw_class_column(c, attnum);
 
+	if (c->kind == 'r' && attnum < 0 && attnum >= -SQL_SYSTEM_COLUMNS)
+		return str_c(sql_system_columns[-attnum - 1].name);
 	if (c->system && attnum > 0 && attnum <= c->system->table.n_columns)
 		return str_c(c->system->table.columns[attnum - 1].name);
 	return column ? column->name : STR_NONE;
@@ -112,24 +136,30 @@ column_name(const struct gw_class *c, int64_t attnum)
 static struct err *
 find_column(struct inquiry *q)
 {
-	struct val column = q->object[1];
+	struct val given = q->object[1];
+	int64_t attnum = given.type == EX_INT2 ? given.u.i : 0;
+	const struct cl_column *column;
+	struct cl_securable s;
 	struct gw_class c;
 
-	TRY(find_class(q, &c));
+	TRY(find_class(q, &c, &s));
 	if (!c.kind)
 		return NULL;
-	if (column.type == EX_INT2) {
-		q->exists =
-		    column_name(&c, column.u.i).len ||
-		    (c.kind == 'r' && column.u.i < 0 && column.u.i > -7);
-		return NULL;
+	if (given.type != EX_INT2) {
+		for (int64_t i = -SQL_SYSTEM_COLUMNS;
+		     !attnum && given.u.s.len && i <= CL_COLUMNS_MAX; i++)
+			if (str_eq(column_name(&c, i), given.u.s))
+				attnum = i;
+		if (!attnum)
+			return ERR(q->ctx->arena, ERRCODE_UNDEFINED_COLUMN,
+			    "column \"%.*s\" of relation \"%.*s\" does not exist",
+			    STR_FMT(given.u.s), STR_FMT(c.name));
 	}
-	for (int64_t i = 1; column.u.s.len && i <= CL_COLUMNS_MAX; i++)
-		if (str_eq(column_name(&c, i), column.u.s))
-			return NULL;
-	return ERR(q->ctx->arena, ERRCODE_UNDEFINED_COLUMN,
-	    "column \"%.*s\" of relation \"%.*s\" does not exist",
-	    STR_FMT(column.u.s), STR_FMT(c.name));
+	q->exists = column_name(&c, attnum).len != 0;
+	column = gw_class_column(&c, attnum);
+	if (column)
+		q->rights |= cl_column_rights(&s, column, q->role);
+	return NULL;
 }
 
 static struct err *
@@ -139,12 +169,17 @@ find_schema(struct inquiry *q)
 	uint32_t id = by_name(q) ? sql_schema_id(env->catalog, env->database,
 				       q->object->u.s)
 				 : (uint32_t)q->object->u.i;
+	const struct cl_object *o = cl_find(env->catalog, CL_SCHEMA, id);
 
 	q->exists = sql_schema_name(env->catalog, id).len != 0;
-	q->owner = gw_schema_owner(env, id);
-	q->open = id == CL_SCHEMA_TEMP     ? ",USAGE,CREATE,"
-		  : id == SQL_SCHEMA_TOAST ? ""
-					   : ",USAGE,";
+	if (id == CL_SCHEMA_TEMP) {
+		note_rights(q, cl_find(env->catalog, CL_DATABASE, env->database));
+		q->rights = CL_USAGE | (q->rights & CL_TEMPORARY ? CL_CREATE : 0);
+	} else if (o) {
+		note_rights(q, o);
+	} else if (id != SQL_SCHEMA_TOAST) {
+		q->rights = CL_USAGE;
+	}
 	return q->exists ? NULL
 			 : missing(q, ERRCODE_INVALID_SCHEMA_NAME, "schema");
 }
@@ -165,23 +200,26 @@ find_database(struct inquiry *q)
 	if (!o)
 		return missing(q, ERRCODE_INVALID_CATALOG_NAME, "database");
 	q->exists = true;
-	q->owner = o->u.database.owner;
-	q->open = ",CONNECT,TEMPORARY,TEMP,";
+	note_rights(q, o);
 	return NULL;
 }
 
-/* A role is a member of itself, and perhaps of pg_database_owner. */
 static struct err *
 find_role(struct inquiry *q)
 {
 	const struct cl_object *o =
 	    cluster_object(q->call.catalog, CL_ROLE, *q->object);
+	const struct sql_env *env = &q->call.env;
 
 	q->exists = true;
-	q->owner = o ? o->id : 0;
-	if (is(q, "pg_database_owner", GW_ROLE_DATABASE_OWNER)) {
-		o = cl_find(q->call.catalog, CL_DATABASE, q->call.env.database);
-		q->owner = o ? o->u.database.owner : 0;
+	if (o && q->role != CL_PUBLIC) {
+		if (cl_role_has_privileges_in(
+			env->catalog, env->database, q->role, o->id))
+			q->open = ",USAGE,MEMBER,";
+		else if (cl_role_is_member_in(
+			     env->catalog, env->database, q->role, o->id))
+			q->open = ",MEMBER,";
+		q->admin = cl_role_is_admin(env->catalog, q->role, o->id);
 	}
 	return o ? NULL : missing(q, ERRCODE_UNDEFINED_OBJECT, "role");
 }
@@ -206,8 +244,10 @@ find_type(struct inquiry *q)
 	TRY(oid_of(q, EX_REGTYPE, &oid));
 	o = sql_type_object(q->call.catalog, oid);
 	q->exists = ex_type_exists(q->ctx->arena, oid);
-	q->owner = o && o->kind == CL_TYPE ? o->u.type.owner : 0;
-	q->open = ",USAGE,";
+	if (o && o->kind == CL_TYPE)
+		note_rights(q, o);
+	else
+		q->rights = CL_USAGE;
 	return NULL;
 }
 
@@ -273,6 +313,15 @@ take_suffix(struct str *word, const char *suffix)
 	return true;
 }
 
+static uint32_t
+privilege_named(struct str word)
+{
+	for (uint32_t bit = 1; bit & CL_PRIVILEGES; bit <<= 1)
+		if (str_ieq(word, str_c(cl_privilege_name(bit))))
+			return bit;
+	return str_ieq(word, STR("TEMP")) ? CL_TEMPORARY : 0;
+}
+
 /* Whether the role, which is NULL for PUBLIC, has any of the privileges. */
 static struct err *
 has_any(const struct inquiry *q, const struct kind *k,
@@ -293,10 +342,10 @@ has_any(const struct inquiry *q, const struct kind *k,
 			    ERRCODE_INVALID_PARAMETER_VALUE,
 			    "unrecognized privilege type: \"%.*s\"",
 			    STR_FMT(whole));
-		*has |=
-		    (role && role->superuser) ||
-		    (role && role->id == q->owner && !(of_role && to_grant)) ||
-		    (!to_grant && is_listed(q->open, word));
+		*has |= (role && role->superuser) ||
+			(to_grant ? CL_OPTIONS_OF(q->rights) : q->rights) &
+			    privilege_named(word) ||
+			(to_grant ? q->admin : is_listed(q->open, word));
 	}
 	return NULL;
 }
@@ -310,13 +359,14 @@ has_privilege(const struct ex_ctx *ctx, const struct kind *k,
 	bool has;
 
 	TRY(gw_caller_of(ctx, &q.call));
-	TRY(k->find(&q));
 	role = cluster_object(q.call.catalog, CL_ROLE,
 	    q.object == args ? val_str(EX_NAME, ctx->env->user) : args[0]);
 	if (!role && q.object != args && args[0].type == EX_NAME &&
 	    !str_eq(args[0].u.s, STR("public")))
 		return ERR(ctx->arena, ERRCODE_UNDEFINED_OBJECT,
 		    "role \"%.*s\" does not exist", STR_FMT(args[0].u.s));
+	q.role = role ? role->id : CL_PUBLIC;
+	TRY(k->find(&q));
 	TRY(has_any(&q, k, role ? &role->u.role : NULL, args[n - 1].u.s, &has));
 	if (q.exists)
 		ex_set_bool(out, has);
@@ -331,7 +381,7 @@ has_privilege(const struct ex_ctx *ctx, const struct kind *k,
 	}
 #define OF_COLUMNS ",SELECT,INSERT,UPDATE,REFERENCES,"
 KIND(of_table, find_table, 1, OF_COLUMNS "DELETE,TRUNCATE,TRIGGER,")
-KIND(of_any_column, find_table, 1, OF_COLUMNS)
+KIND(of_any_column, find_any_column, 1, OF_COLUMNS)
 KIND(of_column, find_column, 2, OF_COLUMNS)
 KIND(of_sequence, find_sequence, 1, ",USAGE,SELECT,UPDATE,")
 KIND(of_schema, find_schema, 1, ",USAGE,CREATE,")

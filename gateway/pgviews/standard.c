@@ -1,19 +1,33 @@
 #include "gateway/pgviews/standard.h"
 
+#include "gateway/pgviews/acl.h"
+
 struct walk {
 	struct gw_fill *f;
 	const char *kinds;
 	gw_class_fn *fn;
-	uint32_t role; /* 0: every relation counts */
+	bool all; /* every relation counts */
+	uint32_t privileges; /* one of these counts, and so does ownership */
 };
+
+static bool
+is_shown(const struct walk *w, const struct gw_class *c)
+{
+	const struct sql_env *env = w->f->env;
+	struct cl_securable s;
+
+	if (w->all || c->kind == 'c' || gw_acts_for(env, c->owner))
+		return true;
+	s = gw_class_securable(w->f->scratch, env, c);
+	return (cl_securable_rights(&s, env->role) |
+		   cl_any_column_rights(&s, env->role)) &
+	       w->privileges;
+}
 
 static struct err *
 visit(const struct walk *w, struct gw_class c)
 {
-	if (!c.kind || !strchr(w->kinds, c.kind))
-		return NULL;
-	if (w->role && w->role != c.owner && c.kind != 'c' &&
-	    (!c.system || c.system->def->restricted))
+	if (!c.kind || !strchr(w->kinds, c.kind) || !is_shown(w, &c))
 		return NULL;
 	return w->fn(w->f, &c);
 }
@@ -52,14 +66,21 @@ struct err *
 gw_each_relation(
     struct gw_fill *f, const char *kinds, const char *key, gw_class_fn *fn)
 {
-	return walk_classes(&(struct walk){f, kinds, fn, 0}, key);
+	return walk_classes(&(struct walk){f, kinds, fn, true, 0}, key);
 }
 
 struct err *
 gw_each_usable_relation(
     struct gw_fill *f, const char *kinds, const char *key, gw_class_fn *fn)
 {
-	return walk_classes(&(struct walk){f, kinds, fn, f->env->role}, key);
+	return walk_classes(&(struct walk){f, kinds, fn, false, CL_PRIVILEGES}, key);
+}
+
+struct err *
+gw_each_table_with(
+    struct gw_fill *f, uint32_t privileges, const char *key, gw_class_fn *fn)
+{
+	return walk_classes(&(struct walk){f, "r", fn, false, privileges}, key);
 }
 
 const struct cl_object *
@@ -72,6 +93,7 @@ gw_each_domain(struct gw_fill *f, size_t *at)
 		    cl_find(f->catalog, CL_SCHEMA, o->u.type.schema);
 
 		if (o->u.type.form == CL_DOMAIN && !o->unnamed && schema &&
+(gw_acts_for(f->env, o->u.type.owner) || cl_may(f->catalog, f->env->role, CL_TYPE, o->id, CL_USAGE)) &&
 		    schema->u.schema.database == f->env->database)
 			break;
 	}

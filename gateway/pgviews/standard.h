@@ -25,7 +25,10 @@ struct err *gw_each_relation(
 /* The same for those on which the session's role has a privilege. */
 struct err *gw_each_usable_relation(
     struct gw_fill *f, const char *kinds, const char *key, gw_class_fn *fn);
-/* The next domain of the session's database; *at from 0. */
+/* The same for tables that the role owns, or has one of the privileges on. */
+struct err *gw_each_table_with(
+    struct gw_fill *f, uint32_t privileges, const char *key, gw_class_fn *fn);
+/* The next domain of the database that the role may use; *at from 0. */
 const struct cl_object *gw_each_domain(struct gw_fill *f, size_t *at);
 
 /* Sets the three columns NAMED(prefix). */

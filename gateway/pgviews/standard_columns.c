@@ -3,6 +3,7 @@
 #include "gateway/pgviews/standard.h"
 #include "gateway/pgviews/standard_types.h"
 #include "sql/bind/user_type.h"
+#include "gateway/pgviews/acl.h"
 
 /* ---- types ---- */
 
@@ -90,6 +91,21 @@ set_default(struct gw_fill *f, const char *column, const struct cl_table *t,
 typedef struct err *column_fn(struct gw_fill *f, const struct gw_class *c,
     const struct cl_column *column, uint32_t attnum);
 
+/* Whether the role owns the relation or has a privilege on the column. */
+static bool
+is_usable(struct gw_fill *f, const struct gw_class *c,
+    const struct cl_column *column)
+{
+	struct cl_securable s;
+
+	if (c->kind == 'c' || gw_acts_for(f->env, c->owner))
+		return true;
+	s = gw_class_securable(f->scratch, f->env, c);
+	return (cl_securable_rights(&s, f->env->role) |
+		   cl_column_rights(&s, column, f->env->role)) &
+	       cl_acl_privileges(CL_ACL_COLUMN);
+}
+
 static struct err *
 each_column(struct gw_fill *f, const struct gw_class *c, column_fn *fn)
 {
@@ -119,7 +135,7 @@ each_column(struct gw_fill *f, const struct gw_class *c, column_fn *fn)
 		n = c->object->u.type.n_fields;
 	}
 	for (uint32_t i = 0; i < n; i++) {
-		if (columns[i].flags & (CL_COL_HIDDEN | CL_COL_DROPPED))
+		if (columns[i].flags & (CL_COL_HIDDEN | CL_COL_DROPPED) || !is_usable(f, c, &columns[i]))
 			continue;
 		attnum =
 		    c->table ? cl_column_attnum(c->table, &columns[i]) : i + 1;
@@ -227,7 +243,7 @@ emit_dependencies(struct gw_fill *f, const struct gw_class *c)
 static struct err *
 fill_dependencies(struct gw_fill *f)
 {
-	return gw_each_usable_relation(f, "r", "table_name", emit_dependencies);
+	return gw_each_table_with(f, 0, "table_name", emit_dependencies);
 }
 
 /* ---- attributes and domains ---- */

@@ -1,5 +1,6 @@
 /* information_schema: constraints. A NOT NULL column counts as a check. */
 #include "gateway/pgviews/standard.h"
+#include "gateway/pgviews/acl.h"
 
 struct constraint {
 	const struct gw_class *of;
@@ -98,7 +99,7 @@ emit_constraints(struct gw_fill *f, const struct gw_class *c)
 static struct err *
 fill_constraints(struct gw_fill *f)
 {
-	return gw_each_usable_relation(f, "r", "table_name", emit_constraints);
+	return gw_each_table_with(f, CL_PRIVILEGES & ~CL_SELECT, "table_name", emit_constraints);
 }
 
 /* ---- keys ---- */
@@ -190,7 +191,7 @@ emit_references(struct gw_fill *f, const struct gw_class *c)
 static struct err *
 fill_references(struct gw_fill *f)
 {
-	return gw_each_usable_relation(f, "r", NULL, emit_references);
+	return gw_each_table_with(f, CL_PRIVILEGES & ~CL_SELECT, NULL, emit_references);
 }
 
 /* ---- what constraints use; for a foreign key that is its parent ---- */
@@ -202,7 +203,7 @@ used_table(const struct gw_fill *f, const struct constraint *k)
 	const struct cl_table *t =
 	    k->foreign ? parent_of(f, k->foreign) : k->of->table;
 
-	return !f->env->role || f->env->role == t->owner ? t : NULL;
+	return gw_acts_for(f->env, t->owner) ? t : NULL;
 }
 
 static struct err *
@@ -312,7 +313,7 @@ static struct err *
 fill_checks(struct gw_fill *f)
 {
 	TRY(each_domain_check(f, emit_check));
-	return gw_each_usable_relation(f, "r", NULL, emit_checks);
+	return gw_each_table_with(f, 0, NULL, emit_checks);
 }
 
 static struct err *

@@ -1,41 +1,115 @@
-/* information_schema: privileges. There is no GRANT, so an owner holds all of
- * them, and PUBLIC holds those that are open to every role. */
+/* information_schema: privileges. */
+#include "gateway/pgviews/acl.h"
 #include "gateway/pgviews/standard.h"
 
+/* Emits a row for each privilege of each entry that concerns the role. */
 static struct err *
-emit_privilege(struct gw_fill *f, const struct gw_class *c, bool public,
-    const char *privilege)
+emit_entries(struct gw_fill *f, const struct gw_class *c,
+    const struct cl_column *column, const struct cl_acl *acl)
 {
-	struct str owner = gw_role_name(f->catalog, c->owner);
+	const struct cl_acl_context x = {f->catalog, f->env->database, c->owner};
+	uint32_t shown =
+	    cl_acl_privileges(column ? CL_ACL_COLUMN : CL_ACL_RELATION);
 
-	gw_set_str(f, "grantor", owner);
-	gw_set_str(f, "grantee", public ? STR("PUBLIC") : owner);
-	GW_SET_NAME(f, "table", c->schema, c->name);
-	gw_set_text(f, "privilege_type", privilege);
-	gw_set_yes(f, "is_grantable", !public);
-	gw_set_yes(f, "with_hierarchy", strcmp(privilege, "SELECT") == 0);
-	return gw_emit(f);
+	for (uint32_t i = 0; i < acl->n; i++) {
+		struct cl_grant g = acl->items[i];
+
+		if (g.grantee != CL_PUBLIC && !gw_acts_for(f->env, g.grantee) &&
+		    !gw_acts_for(f->env, g.grantor))
+			continue;
+		for (uint32_t bit = 1; bit <= shown; bit <<= 1) {
+			if (!(g.rights & shown & bit))
+				continue;
+			gw_set_str(
+			    f, "grantor", gw_role_name(f->catalog, g.grantor));
+			gw_set_str(f, "grantee",
+			    g.grantee ? gw_role_name(f->catalog, g.grantee)
+				      : STR("PUBLIC"));
+			GW_SET_NAME(f, "table", c->schema, c->name);
+			if (column)
+				gw_set_str(f, "column_name", column->name);
+			gw_set_text(
+			    f, "privilege_type", cl_privilege_name(bit));
+			gw_set_yes(f, "is_grantable",
+			    g.rights & CL_GRANT_OPTION(bit) ||
+				cl_acl_applies(&x, g.grantee, c->owner));
+			if (!column)
+				gw_set_yes(
+				    f, "with_hierarchy", bit == CL_SELECT);
+			TRY(gw_emit(f));
+		}
+	}
+	return NULL;
 }
 
 static struct err *
-emit_privileges(struct gw_fill *f, const struct gw_class *c)
+emit_table_privileges(struct gw_fill *f, const struct gw_class *c)
 {
-	static const char *const all[] = {"INSERT", "SELECT", "UPDATE",
-	    "DELETE", "TRUNCATE", "REFERENCES", "TRIGGER"};
+	struct cl_securable s = gw_class_securable(f->arena, f->env, c);
+	struct cl_acl acl = cl_securable_acl(f->arena, &s);
 
-	if (!f->env->role || f->env->role == c->owner)
-		for (size_t i = 0; i < sizeof all / sizeof *all; i++)
-			TRY(emit_privilege(f, c, false, all[i]));
-	if (c->system && !c->system->def->restricted)
-		TRY(emit_privilege(f, c, true, "SELECT"));
-	return NULL;
+	return emit_entries(f, c, NULL, &acl);
 }
 
 static struct err *
 fill_table_privileges(struct gw_fill *f)
 {
-	return gw_each_usable_relation(f, "rv", "table_name", emit_privileges);
+	return gw_each_relation(f, "rv", "table_name", emit_table_privileges);
 }
+
+/* A column has the privileges on its relation, too. */
+static struct err *
+emit_column(struct gw_fill *f, const struct gw_class *c,
+    const struct cl_securable *s, const struct cl_column *column)
+{
+	struct arena *a = arena_new(f->arena, "column privileges");
+	struct cl_acl acl = cl_securable_acl(a, s);
+	struct cl_grant g;
+	struct err *e;
+
+	for (uint32_t i = 0; cl_acl_entry(column->acl, i, &g); i++)
+		cl_acl_add(a, &acl, g);
+	e = emit_entries(f, c, column, &acl);
+	arena_free(a);
+	return e;
+}
+
+static struct err *
+emit_column_privileges(struct gw_fill *f, const struct gw_class *c)
+{
+	struct cl_securable s = gw_class_securable(f->arena, f->env, c);
+
+	for (uint32_t i = 0; c->system && i < c->system->table.n_columns; i++)
+		TRY(emit_column(f, c, &s,
+		    &(struct cl_column){
+			.name = str_c(c->system->table.columns[i].name)}));
+	for (uint32_t i = 0; i < s.n_columns; i++)
+		if (sql_column_visible(&s.columns[i]))
+			TRY(emit_column(f, c, &s, &s.columns[i]));
+	return NULL;
+}
+
+static struct err *
+fill_column_privileges(struct gw_fill *f)
+{
+	return gw_each_relation(f, "rv", "table_name", emit_column_privileges);
+}
+
+/* The USAGE entries that concern the role, of the objects in a subquery with
+ * the columns name, schema, owner, acl and kind. */
+#define USAGE_OF(objects)                                                      \
+	"pg_get_userbyid(e.grantor) AS grantor, CASE e.grantee WHEN 0 THEN "   \
+	"'PUBLIC' ELSE pg_get_userbyid(e.grantee) END AS grantee, CASE WHEN "  \
+	"e.is_grantable OR pg_has_role(e.grantee, o.owner, 'USAGE') THEN "     \
+	"'YES' ELSE 'NO' END AS is_grantable FROM (" objects ") o (name, "     \
+	"schema, owner, acl, kind) JOIN pg_namespace n ON n.oid = o.schema, "  \
+	"aclexplode(o.acl) e WHERE e.privilege_type = 'USAGE' AND (e.grantee " \
+	"= 0 OR pg_has_role(e.grantee, 'USAGE') OR pg_has_role(e.grantor, "    \
+	"'USAGE'))"
+#define TYPES(kind, word)                                                      \
+	"SELECT typname, typnamespace, typowner, coalesce(typacl, "            \
+	"acldefault('T', typowner)), '" word "' FROM pg_type WHERE typtype "   \
+	"= '" kind "'"
 
 /* The owner of an object, which is also its `grantor`, and PUBLIC. */
 #define HOLDERS                                                                \
@@ -64,14 +138,10 @@ static const struct gw_relation relations[] = {
     {.oid = 13285,
 	.schema = INFORMATION,
 	.name = "column_privileges",
-	.columns = "grantor name, grantee name, " NAMED(
-	    "table") "column_name name, privilege_type varchar, is_grantable "
-		     "varchar",
-	.query = "SELECT p.*, column_name FROM "
-		 "information_schema.table_privileges p JOIN "
-		 "information_schema.columns USING (table_schema, table_name) "
-		 "WHERE privilege_type NOT IN ('DELETE', 'TRUNCATE', "
-		 "'TRIGGER')"},
+	.columns = "grantor name, grantee name, " TABLE_KEY
+	"column_name name, privilege_type varchar, is_grantable varchar",
+	.fill = fill_column_privileges,
+	.rows = 10000},
     {.oid = 13344,
 	.schema = INFORMATION,
 	.name = "role_column_grants",
@@ -100,12 +170,9 @@ static const struct gw_relation relations[] = {
 	.name = "udt_privileges",
 	.columns = "grantor name, grantee name, " NAMED(
 	    "udt") "privilege_type varchar, is_grantable varchar",
-	.query = "SELECT grantor, grantee, is_grantable, current_database() AS"
-		 " udt_catalog, nspname AS udt_schema, typname AS udt_name, "
-		 "'TYPE USAGE' AS privilege_type FROM pg_type JOIN "
-		 "pg_namespace n ON n.oid = typnamespace, "
-		 "pg_get_userbyid(typowner) grantor, " HOLDERS
-		 " WHERE typtype = 'c'"},
+	.query = "SELECT current_database() AS udt_catalog, nspname AS "
+		 "udt_schema, o.name AS udt_name, 'TYPE USAGE' AS "
+		 "privilege_type, " USAGE_OF(TYPES("c", "TYPE"))},
     {.oid = 13450,
 	.schema = INFORMATION,
 	.name = "role_udt_grants",
@@ -120,14 +187,12 @@ static const struct gw_relation relations[] = {
 	    "object") "object_type varchar, privilege_type varchar, "
 		      "is_grantable "
 		      "varchar",
-	.query =
-	    "SELECT grantor, grantee, is_grantable, "
-	    "current_database() AS object_catalog, nspname AS object_schema, "
-	    "typname AS object_name, 'DOMAIN' AS object_type, "
-	    "'USAGE' AS privilege_type FROM pg_type "
-	    "JOIN pg_namespace n ON n.oid = typnamespace, "
-	    "pg_get_userbyid(typowner) grantor, " HOLDERS
-	    " WHERE typtype = 'd'"},
+	.query = "SELECT current_database() AS object_catalog, nspname AS "
+		 "object_schema, o.name AS object_name, o.kind AS object_type, "
+		 "e.privilege_type, " USAGE_OF(TYPES("d", "DOMAIN") " UNION ALL SELECT "
+		 "relname, relnamespace, relowner, coalesce(relacl, "
+		 "acldefault('r', relowner)), 'SEQUENCE' FROM pg_class WHERE "
+		 "relkind = 'S'")},
     {.oid = 13459,
 	.schema = INFORMATION,
 	.name = "role_usage_grants",

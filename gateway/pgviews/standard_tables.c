@@ -1,5 +1,6 @@
 /* information_schema: schemas, tables and views. */
 #include "gateway/pgviews/standard.h"
+#include "gateway/pgviews/acl.h"
 
 static struct err *
 emit_table(struct gw_fill *f, const struct gw_class *c)
@@ -27,7 +28,7 @@ emit_view(struct gw_fill *f, const struct gw_class *c)
 	struct str query;
 
 	GW_SET_NAME(f, "table", c->schema, c->name);
-	if (c->object && gw_wants(f, "view_definition")) {
+	if (c->object && gw_wants(f, "view_definition") && gw_acts_for(f->env, c->owner)) {
 		TRY(sql_print_view(&p, &c->object->u.view, &query));
 		gw_set_str(f, "view_definition", query);
 	}
@@ -58,7 +59,7 @@ set_usage(struct gw_fill *f, const struct gw_class *view, uint32_t id)
 
 	if (o && (o->kind == CL_TABLE || o->kind == CL_VIEW))
 		c = gw_class_of_object(f->env, o);
-	if (!c.kind || (f->env->role && f->env->role != c.owner))
+	if (!c.kind || !gw_acts_for(f->env, c.owner))
 		return (struct gw_class){0};
 	GW_SET_NAME(f, "view", view->schema, view->name);
 	GW_SET_NAME(f, "table", c.schema, c.name);
@@ -161,6 +162,7 @@ static const struct gw_relation relations[] = {
 		"default_character_set") "sql_path varchar",
 	.query = "SELECT current_database() AS catalog_name, nspname AS "
 		 "schema_name, pg_get_userbyid(nspowner) AS schema_owner FROM "
-		 "pg_namespace WHERE has_schema_privilege(oid, 'USAGE')"},
+		 "pg_namespace WHERE pg_has_role(nspowner, 'USAGE') OR "
+"has_schema_privilege(oid, 'CREATE, USAGE')"},
 };
 GW_RELATIONS(standard_tables);

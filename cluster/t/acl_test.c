@@ -1,0 +1,131 @@
+/* Access control lists: their stored form, and the rules of GRANT and REVOKE. */
+#include "cluster/privilege.h"
+
+#include "cluster/t/vec.h"
+
+#define OWNER 20000u
+#define ANN   20001u
+#define BO    20002u
+#define DB    20010u
+
+static const struct cl_grant entries[] = {
+    {OWNER, OWNER, CL_SELECT | CL_INSERT},
+    {ANN, OWNER, CL_SELECT | CL_GRANT_OPTION(CL_SELECT)},
+    {CL_PUBLIC, ANN, CL_SELECT}};
+#define STORED                                                                 \
+	"\x01\x00"                                                             \
+	"\x20\x4e\0\0\x20\x4e\0\0\x03\0\0\0"                                   \
+	"\x21\x4e\0\0\x20\x4e\0\0\x02\0\x02\0"                                 \
+	"\0\0\0\0\x21\x4e\0\0\x02\0\0\0"
+
+/* Three roles, and a database that OWNER owns. */
+static struct cl_catalog *
+catalog(struct arena *a)
+{
+	const struct cl_object objects[] = {
+	    {.kind = CL_ROLE, .id = OWNER, .u.role = {OWNER, .name = STR("o")}},
+	    {.kind = CL_ROLE, .id = ANN, .u.role = {ANN, .name = STR("ann")}},
+	    {.kind = CL_ROLE, .id = BO, .u.role = {BO, .name = STR("bo")}},
+	    {.kind = CL_DATABASE,
+		.id = DB,
+		.u.database = {DB, OWNER, .name = STR("d")}}};
+	const struct cl_object *all[] = {
+	    &objects[0], &objects[1], &objects[2], &objects[3]};
+	struct cl_catalog *empty = cl_catalog_new();
+	struct cl_catalog *c = cl_catalog_apply(empty, 1, all, 4);
+
+	cl_catalog_unref(empty);
+	cl_catalog_keep(c, a);
+	return c;
+}
+
+static void
+the_stored_forms_do_not_change(void)
+{
+	struct arena *a = arena_new(NULL, "test");
+	struct cl_acl acl = cl_acl_copy(a, entries, 3);
+	struct cl_acl read = cl_acl_decode(a, STR(STORED));
+	struct cl_default_acl d = {DB, 7, CL_ACL_RELATION, STR(STORED)};
+	struct str defaults = cl_defaults_put(a, STR_NONE, &d);
+
+	CHECK(str_eq(cl_acl_encode(a, &acl), STR(STORED)));
+	CHECK(cl_acl_valid(STR(STORED)) && cl_acl_equal(&acl, &read));
+	CHECK(str_eq(defaults, STR("\x01\x2a\x4e\0\0\x07\0\0\0r\x26" STORED)));
+	CHECK(cl_defaults_valid(defaults));
+	CHECK(str_eq(cl_defaults_find(defaults, &d), STR(STORED)));
+	d.acl = STR_NONE;
+	CHECK(!cl_defaults_put(a, defaults, &d).len);
+	arena_free(a);
+}
+
+static void
+a_damaged_list_grants_nothing(void)
+{
+	struct arena *a = arena_new(NULL, "test");
+	const struct str damaged[] = {STR("\x02\x00"), STR(STORED "\0"),
+	    STR("\x01"), str_of(STORED, sizeof STORED - 2)};
+	struct cl_securable s = {
+	    {catalog(a), DB, OWNER}, CL_ACL_RELATION, .stored = STR(STORED)};
+
+	CHECK(cl_securable_rights(&s, BO) == CL_SELECT);
+	for (size_t i = 0; i < sizeof damaged / sizeof *damaged; i++) {
+		s.stored = damaged[i];
+		CHECK(!cl_acl_valid(s.stored));
+		CHECK(!cl_securable_rights(&s, BO));
+	}
+	arena_free(a);
+}
+
+static void
+a_schema_of_an_earlier_release_keeps_its_meaning(void)
+{
+	struct arena *a = arena_new(NULL, "test");
+	struct cl_object o = {.kind = CL_SCHEMA,
+	    .u.schema = {.database = DB, .name = STR("s"), .owner = ANN}};
+	struct cl_catalog *c = catalog(a);
+	struct cl_securable s;
+
+	CHECK(cl_securable_of(c, &o, &s));
+	CHECK(cl_securable_rights(&s, ANN) & CL_CREATE);
+	CHECK(cl_securable_rights(&s, OWNER) == (CL_USAGE | CL_CREATE));
+	CHECK(cl_securable_rights(&s, BO) == CL_USAGE);
+	s.stored = CL_ACL_MARKED_DEFAULT;
+	CHECK(cl_securable_rights(&s, ANN) & CL_CREATE);
+	CHECK(!cl_securable_rights(&s, OWNER) && !cl_securable_rights(&s, BO));
+	arena_free(a);
+}
+
+static void
+a_long_chain_of_grants_is_revoked_and_the_size_is_limited(void)
+{
+	const uint32_t rights = CL_SELECT | CL_GRANT_OPTION(CL_SELECT);
+	struct arena *a = arena_new(NULL, "test");
+	const struct cl_acl_context x = {catalog(a), DB, OWNER};
+	struct cl_acl chain = {0}, acl;
+
+	for (uint32_t i = 0; i < 300; i++)
+		cl_acl_add(a, &chain,
+		    (struct cl_grant){OWNER + i + 1, OWNER + i, rights});
+	acl = cl_acl_copy(a, chain.items, chain.n);
+	CHECK(err_is(cl_acl_grant(a, &x, &acl, (struct cl_grant){ANN, BO, rights}),
+	    CL_INVALID_GRANT));
+	CHECK(err_is(cl_acl_revoke(a, &x, &acl, chain.items[0], false),
+	    ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST));
+	CHECK(!cl_acl_revoke(a, &x, &chain, chain.items[0], true) && !chain.n);
+	for (uint32_t i = 1; i <= CL_ACL_ENTRIES_MAX; i++)
+		CHECK(!cl_acl_grant(a, &x, &chain,
+		    (struct cl_grant){OWNER + i, OWNER, CL_SELECT}));
+	CHECK(cl_acl_valid(cl_acl_encode(a, &chain)));
+	CHECK(err_is(cl_acl_grant(a, &x, &chain,
+			 (struct cl_grant){CL_PUBLIC, OWNER, CL_SELECT}),
+	    ERRCODE_PROGRAM_LIMIT_EXCEEDED));
+	arena_free(a);
+}
+
+CU_MAIN("acl",
+    {"the_stored_forms_do_not_change", the_stored_forms_do_not_change},
+    {"a_damaged_list_grants_nothing", a_damaged_list_grants_nothing},
+    {"a_schema_of_an_earlier_release_keeps_its_meaning",
+	a_schema_of_an_earlier_release_keeps_its_meaning},
+    {"a_long_chain_of_grants_is_revoked_and_the_size_is_limited",
+	a_long_chain_of_grants_is_revoked_and_the_size_is_limited})

@@ -1,0 +1,123 @@
+#!/usr/bin/python3
+"""Privileges as open connections on two gateways see them, and in a dump."""
+import subprocess
+
+import psycopg2
+from lib import Cluster, main
+from claims import check, claim, equal, wait_for
+
+
+def session(user, gateway=0, database="postgres"):
+    c = psycopg2.connect(host="127.0.0.1", port=cluster.port + gateway, user=user,
+                         dbname=database)
+    c.autocommit = True
+    return c.cursor()
+
+
+def state(cursor, sql):
+    try:
+        cursor.execute(sql)
+    except psycopg2.Error as e:
+        return e.pgcode
+    return "00000"
+
+
+@claim
+def grants_and_revocations_reach_open_connections():
+    cluster.query("create role reader login; create table report (n int primary key);"
+                  "create sequence ticket")
+    reader = session("reader", gateway=1)
+    reader.execute("prepare q as select * from report")
+    for _ in range(10):
+        for what, sql in [("report", "execute q"), ("ticket", "select nextval('ticket')")]:
+            cluster.query("grant all on %s to reader" % what)
+            equal(state(reader, sql), "00000")
+            cluster.query("revoke all on %s from reader" % what)
+            wait_for(lambda: state(reader, sql) == "42501", 5, "the revocation arrives")
+
+
+@claim
+def a_grant_does_not_disturb_an_open_writer():
+    cluster.query("create role clerk login; create table ledger (n int primary key);"
+                  "grant insert on ledger to clerk")
+    clerk = session("clerk", gateway=1)
+    clerk.execute("begin; insert into ledger values (1)")
+    cluster.query("grant select on ledger to clerk")
+    clerk.execute("insert into ledger values (2); commit")
+    equal(cluster.query("select count(*) from ledger"), [(2,)])
+
+
+@claim
+def an_uncommitted_grant_is_invisible_and_holds_its_grantee():
+    cluster.query("create role guest login; create table menu (n int primary key)")
+    owner, other, guest = session("postgres"), session("postgres", 1), session("guest", 1)
+    owner.execute("begin; grant select on menu to guest")
+    equal(state(guest, "select * from menu"), "42501")
+    other.execute("set lock_timeout = '200ms'")
+    equal(state(other, "drop role guest"), "55P03")
+    owner.execute("commit")
+    equal(state(guest, "select * from menu"), "00000")
+    equal(state(other, "drop role guest"), "2BP01")
+
+
+@claim
+def only_a_table_privilege_adds_columns_to_an_open_table():
+    cluster.query("create role sensor login")
+    cluster.query("create table reading (primary key (id))")
+    cluster.query("insert into reading (id, a) values (1, 1)")
+    cluster.query("grant insert (id, a) on reading to sensor")
+    sensor = session("sensor")
+    equal(state(sensor, "insert into reading (id, a) values (2, 2)"), "00000")
+    equal(state(sensor, "insert into reading (id, b) values (3, 3)"), "42501")
+    equal(cluster.query("select * from reading where id = 1"), [(1, 1)])
+    cluster.query("grant insert on reading to sensor")
+    equal(state(sensor, "insert into reading (id, b) values (3, 3)"), "00000")
+
+
+@claim
+def another_database_needs_connect_and_temporary_tables_need_temp():
+    cluster.query("create role visitor login")
+    cluster.query("create database vault")
+    vault = session("postgres", database="vault")
+    vault.execute("create table gold (n int); grant select on gold to public;"
+                  "revoke temp on database vault from public")
+    equal(state(session("visitor"), "select * from vault.gold"), "00000")
+    equal(state(session("visitor", database="vault"), "create temp table t ()"), "42501")
+    vault.execute("revoke connect on database vault from public")
+    visitor = session("visitor")
+    wait_for(lambda: state(visitor, "select * from vault.gold") == "42501", 5,
+             "the other database is closed")
+
+
+@claim
+def a_dump_restores_privileges():
+    def run(program, *args, text=None):
+        return subprocess.run(
+            [program, "-h", "127.0.0.1", "-p", str(cluster.port), "-U", "postgres", *args],
+            input=text, text=True, stdout=subprocess.PIPE, check=True).stdout
+
+    def dump(database):
+        lines = run("pg_dump", database).splitlines(keepends=True)
+        return "".join(x for x in lines if "restrict " not in x)
+
+    cluster.query("create role lead; create role staff")
+    cluster.query("create database original")
+    cluster.query("create database restored")
+    session("postgres", database="original").execute("""
+        create schema s; create table s.t (a serial, b int); create domain s.d as int;
+        revoke all on schema public from public; revoke all on domain s.d from public;
+        grant usage on schema s to lead; grant usage on s.t_a_seq to staff;
+        grant select on s.t to lead with grant option; grant update (b) on s.t to staff;
+        alter default privileges in schema s grant insert on tables to staff;
+        set role lead; grant select on s.t to staff""")
+    text = dump("original")
+    for line in ["GRANT UPDATE(b) ON TABLE s.t TO staff", "SET SESSION AUTHORIZATION lead",
+                 "REVOKE USAGE ON SCHEMA public FROM PUBLIC", "ALTER DEFAULT PRIVILEGES",
+                 "REVOKE ALL ON TYPE s.d FROM PUBLIC", "GRANT USAGE ON SEQUENCE"]:
+        check(line in text, line)
+    run("psql", "-Xq", "-v", "ON_ERROR_STOP=1", "restored", text=text)
+    equal(dump("restored"), text)
+
+
+cluster = Cluster(nodes=1, gateways=2)
+main()

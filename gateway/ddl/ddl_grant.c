@@ -164,6 +164,23 @@ no_column(struct arena *a, const struct cl_object *o,
 	    STR_FMT(name), STR_FMT(s->name));
 }
 
+/* The system columns and the columns of a sequence have no ACL, but a REVOKE on
+ * their relation warns of them as of any other column. */
+static struct err *
+revoke_fixed_columns(
+    struct granting *x, const struct cl_securable *s, uint32_t privileges)
+{
+	static const char *const names[] = {"tableoid", "cmax", "xmax", "cmin",
+	    "xmin", "ctid", "last_value", "log_cnt", "is_called"};
+	size_t n = s->kind == CL_ACL_SEQUENCE ? sizeof names / sizeof *names
+					      : SQL_SYSTEM_COLUMNS;
+
+	for (size_t i = 0; i < n; i++)
+		TRY(change_column(x, s,
+		    &(struct cl_column){.name = str_c(names[i])}, privileges));
+	return NULL;
+}
+
 /* `implied` is revoked on every column, because it is on the relation. */
 static struct err *
 change_columns(struct granting *x, struct cl_object *o,
@@ -183,13 +200,6 @@ change_columns(struct granting *x, struct cl_object *o,
 			return no_column(x->ch->arena, o, s, given->name);
 		named[col - s->columns] |= given->privileges;
 	}
-	/* The system columns have no ACL, but they cause warnings. */
-	for (uint32_t i = SQL_SYSTEM_COLUMNS;
-	     implied && o->kind == CL_TABLE && i-- > 0;)
-		TRY(change_column(x, s,
-		    &(struct cl_column){
-			.name = str_c(sql_system_columns[i].name)},
-		    implied));
 	for (uint32_t i = 0; i < s->n_columns; i++)
 		if ((named[i] | implied) && sql_column_visible(&columns[i]))
 			TRY(change_column(
@@ -280,6 +290,8 @@ change_object(struct granting *x, const struct cl_object *named)
 	}
 	implied =
 	    x->g->revoke ? c.privileges & cl_acl_privileges(CL_ACL_COLUMN) : 0;
+	if (implied && o.kind != CL_VIEW)
+		TRY(revoke_fixed_columns(x, &s, implied));
 	if (s.kind == CL_ACL_RELATION && (implied || x->g->n_columns))
 		TRY(change_columns(x, &o, &s, implied));
 	return store(ch, old, &o);

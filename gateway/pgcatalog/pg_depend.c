@@ -1,6 +1,7 @@
 /* pg_depend and pg_shdepend. As in PostgreSQL, a dependency on a built-in
  * object has no row. */
 #include "expr/scalar/crypto.h"
+#include "cluster/privilege.h"
 #include "gateway/pgcatalog/class.h"
 #include "sql/bind/extension.h"
 #include "sql/bind/user_type.h"
@@ -410,29 +411,63 @@ fill_depend(struct gw_fill *f)
 	return gw_each_class(f, NULL, of_class);
 }
 
-/* ---- pg_shdepend: owners ---- */
+/* ---- pg_shdepend: owners, and the roles in ACLs ---- */
 
 static struct err *
-owned(struct gw_fill *f, struct address x, uint32_t owner)
+needs_role(struct gw_fill *f, struct address x, uint32_t column, uint32_t role,
+    char type)
 {
-	if (!owner || owner == CL_ROLE_POSTGRES)
+	/* Built-in roles cannot be dropped. */
+	if (role < CL_ID_FIRST)
 		return NULL;
 	gw_set_int(
 	    f, "dbid", x.catalog == GW_PG_DATABASE ? 0 : f->env->database);
 	gw_set_int(f, "classid", x.catalog);
 	gw_set_int(f, "objid", x.oid);
+	gw_set_int(f, "objsubid", column);
 	gw_set_int(f, "refclassid", GW_PG_AUTHID);
-	gw_set_int(f, "refobjid", owner);
-	gw_set_char(f, "deptype", 'o');
+	gw_set_int(f, "refobjid", role);
+	gw_set_char(f, "deptype", type);
 	return gw_emit(f);
 }
 
 static struct err *
-owned_class(struct gw_fill *f, const struct gw_pg_class *c)
+needs_grantees(struct gw_fill *f, struct address x, uint32_t column,
+    uint32_t owner, struct str acl)
+{
+	const struct cl_object *o;
+
+	for (size_t at = 0; acl.len && (o = cl_each(f->catalog, CL_ROLE, &at));)
+		if (o->id != owner && cl_acl_names(acl, o->id))
+			TRY(needs_role(f, x, column, o->id, 'a'));
+	return NULL;
+}
+
+static struct err *
+needs_roles(struct gw_fill *f, struct address x, const struct cl_object *o)
+{
+	struct cl_securable s;
+
+	if (!o || !cl_securable_of(f->catalog, o, &s))
+		return NULL;
+	TRY(needs_role(f, x, 0, s.context.owner, 'o'));
+	TRY(needs_grantees(f, x, 0, s.context.owner, s.stored));
+	for (uint32_t i = 0; i < s.n_columns; i++)
+		if (s.columns[i].acl.len && sql_column_visible(&s.columns[i]))
+			TRY(needs_grantees(f, x,
+			    o->kind == CL_VIEW
+				? i + 1
+				: cl_column_attnum(&o->u.table, &s.columns[i]),
+			    s.context.owner, s.columns[i].acl));
+	return NULL;
+}
+
+static struct err *
+class_needs_roles(struct gw_fill *f, const struct gw_pg_class *c)
 {
 	return c->kind == 'i' || c->kind == 'c'
 		   ? NULL
-		   : owned(f, relation(c->oid, 0), c->owner);
+		   : needs_roles(f, relation(c->oid, 0), c->object);
 }
 
 static struct err *
@@ -441,17 +476,15 @@ fill_shdepend(struct gw_fill *f)
 	const struct cl_object *o;
 
 	for (size_t at = 0; (o = cl_each(f->catalog, CL_DATABASE, &at));)
-		TRY(owned(
-		    f, object(GW_PG_DATABASE, o->id), o->u.database.owner));
+		TRY(needs_roles(f, object(GW_PG_DATABASE, o->id), o));
 	for (size_t at = 0; (o = cl_each(f->catalog, CL_SCHEMA, &at));)
-		if (gw_schema_is_local(f->env, o->id))
-			TRY(owned(f, object(GW_PG_NAMESPACE, o->id),
-			    o->u.schema.owner));
+		if (gw_schema_is_local(f->env, o->id) && !cl_id_is_temp(o->id))
+			TRY(needs_roles(f, object(GW_PG_NAMESPACE, o->id), o));
 	for (size_t at = 0; (o = cl_each(f->catalog, CL_TYPE, &at));)
 		if (gw_schema_is_local(f->env, o->u.type.schema))
-			TRY(owned(f, object(GW_PG_TYPE, sql_type_oid(o)),
-			    o->u.type.owner));
-	return gw_each_class(f, NULL, owned_class);
+			TRY(needs_roles(
+			    f, object(GW_PG_TYPE, sql_type_oid(o)), o));
+	return gw_each_class(f, NULL, class_needs_roles);
 }
 
 static const struct gw_relation relations[] = {

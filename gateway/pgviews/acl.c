@@ -269,3 +269,45 @@ static const struct ex_func funcs[] = {
 	    {"privilege_type", EX_TEXT, -1}, {"is_grantable", EX_BOOL, -1})},
 };
 GW_FUNCTIONS(acl);
+
+/* ---- pg_default_acl ---- */
+
+/* An entry has no id of its own, so the rows are numbered from here. */
+#define FIRST_DEFAULT_OID 0x0f000000u
+
+static struct err *
+emit_default(struct gw_fill *f, uint32_t oid, uint32_t role,
+    const struct cl_default_acl *d)
+{
+	gw_set_int(f, "oid", oid);
+	gw_set_int(f, "defaclrole", role);
+	gw_set_int(f, "defaclnamespace", d->schema);
+	gw_set_char(f, "defaclobjtype",
+	    (char)(d->kind == CL_ACL_SEQUENCE ? 'S' : d->kind));
+	TRY(gw_set_acl(f, "defaclacl", d->acl));
+	return gw_emit(f);
+}
+
+static struct err *
+fill_defaults(struct gw_fill *f)
+{
+	uint32_t oid = FIRST_DEFAULT_OID;
+	const struct cl_object *o;
+	struct cl_default_acl d;
+
+	for (size_t i = 0; (o = cl_each(f->catalog, CL_ROLE, &i));)
+		for (size_t at = 0;
+		     cl_defaults_next(o->u.role.default_acl, &at, &d);)
+			if (d.database == f->env->database &&
+			    cl_defaults_live(f->catalog, &d))
+				TRY(emit_default(f, oid++, o->id, &d));
+	return NULL;
+}
+
+static const struct gw_relation relations[] = {
+    {GW_TABLE(826, "pg_default_acl", 10088, 10087), .fill = fill_defaults,
+	.rows = 5,
+	.columns = "oid oid!, defaclrole oid!, defaclnamespace oid!, "
+		   "defaclobjtype char!, defaclacl aclitem[]!"},
+};
+GW_RELATIONS(acl);

@@ -354,9 +354,7 @@ struct err *
 cl_acl_grant(struct arena *a, const struct cl_acl_context *x,
     struct cl_acl *acl, struct cl_grant g)
 {
-	if (CL_OPTIONS_OF(g.rights) && g.grantee == CL_PUBLIC)
-		return ERR(a, CL_INVALID_GRANT,
-		    "grant options can only be granted to roles");
+	ASSERT(g.grantee != CL_PUBLIC || !CL_OPTIONS_OF(g.rights));
 	if (CL_OPTIONS_OF(g.rights) && g.grantor != x->owner &&
 	    is_circular(a, x, acl, g))
 		return ERR(a, CL_INVALID_GRANT,

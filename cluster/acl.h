@@ -112,7 +112,7 @@ uint32_t cl_acl_rights(
  * `rights` are those of `privileges` that this grantor may grant. */
 struct cl_grant cl_acl_grantor(const struct cl_acl_context *x,
     const struct cl_acl *acl, uint32_t role, uint32_t privileges);
-/* GRANT. 0LP01 for a grant option that goes to PUBLIC or back to its source,
+/* GRANT. 0LP01 for a grant option that goes back to its source,
  * 54000 beyond CL_ACL_ENTRIES_MAX. */
 struct err *cl_acl_grant(struct arena *a, const struct cl_acl_context *x,
     struct cl_acl *acl, struct cl_grant g);

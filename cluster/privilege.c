@@ -388,7 +388,7 @@ cl_object_acls_give(struct arena *a, const struct cl_catalog *c,
 	struct cl_column *columns;
 	struct cl_securable s;
 
-	if (!cl_securable_of(c, o, &s))
+	if (!cl_securable_of(c, o, &s) || s.context.owner == owner)
 		return;
 	if (!cl_acl_is_default(s.stored) ||
 	    (o->kind == CL_SCHEMA && !s.stored.len &&

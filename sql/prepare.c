@@ -1,6 +1,6 @@
 /* Statements from tree to cursor: binding, result columns, running. */
-#include "sql/bind/user_type.h"
 #include "sql/access/need.h"
+#include "sql/bind/user_type.h"
 #include "sql/exec/explain.h"
 #include "sql/exec/modify.h"
 

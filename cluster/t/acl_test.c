@@ -1,4 +1,5 @@
-/* Access control lists: their stored form, and the rules of GRANT and REVOKE. */
+/* Access control lists: their stored form, and the rules of GRANT and REVOKE.
+ */
 #include "cluster/privilege.h"
 
 #include "cluster/t/vec.h"
@@ -8,8 +9,7 @@
 #define BO    20002u
 #define DB    20010u
 
-static const struct cl_grant entries[] = {
-    {OWNER, OWNER, CL_SELECT | CL_INSERT},
+static const struct cl_grant entries[] = {{OWNER, OWNER, CL_SELECT | CL_INSERT},
     {ANN, OWNER, CL_SELECT | CL_GRANT_OPTION(CL_SELECT)},
     {CL_PUBLIC, ANN, CL_SELECT}};
 #define STORED                                                                 \
@@ -107,7 +107,8 @@ a_long_chain_of_grants_is_revoked_and_the_size_is_limited(void)
 		cl_acl_add(a, &chain,
 		    (struct cl_grant){OWNER + i + 1, OWNER + i, rights});
 	acl = cl_acl_copy(a, chain.items, chain.n);
-	CHECK(err_is(cl_acl_grant(a, &x, &acl, (struct cl_grant){ANN, BO, rights}),
+	CHECK(err_is(
+	    cl_acl_grant(a, &x, &acl, (struct cl_grant){ANN, BO, rights}),
 	    CL_INVALID_GRANT));
 	CHECK(err_is(cl_acl_revoke(a, &x, &acl, chain.items[0], false),
 	    ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST));

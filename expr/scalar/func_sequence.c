@@ -72,7 +72,7 @@ ex_draws(const struct expr *e)
 	while ((in = only_argument(e)))
 		e = in;
 	if (e->node != EX_CALL ||
-(e->u.func->fn != nextval && e->u.func->fn != next_identity) ||
+	    (e->u.func->fn != nextval && e->u.func->fn != next_identity) ||
 	    e->args[0]->node != EX_CONST || e->args[0]->u.con.null)
 		return 0;
 	return (uint32_t)e->args[0]->u.con.u.i;

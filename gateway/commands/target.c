@@ -1,11 +1,11 @@
 #include "gateway/commands/target.h"
 
-#include "gateway/ddl/checks.h"
-#include "gateway/worker/access.h"
-#include "sql/bind/system.h"
 #include "cluster/roles.h"
+#include "gateway/ddl/checks.h"
 #include "gateway/session/identity.h"
+#include "gateway/worker/access.h"
 #include "sql/access/need.h"
+#include "sql/bind/system.h"
 
 /* ---- relations ---- */
 
@@ -224,7 +224,8 @@ gw_may_give(struct gw_portal *p, const struct cl_object *o, uint32_t owner)
 	if (o->kind == CL_DATABASE)
 		return gw_may_create_database(&p->stmt, p->arena)
 			   ? ERR(p->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
-				 "permission denied to change owner of database")
+				 "permission denied to change owner of "
+				 "database")
 			   : NULL;
 	return parent == CL_SCHEMA_TEMP
 		   ? NULL

@@ -94,7 +94,8 @@ rename_schema(struct gw_portal *p, const struct sql_rename *r)
 	struct gw_target t;
 
 	TRY(find(p, r->object, &r->name, false, &t));
-	TRY(gw_may(&p->stmt, p->arena, CL_DATABASE, p->env.database, CL_CREATE));
+	TRY(gw_may(
+	    &p->stmt, p->arena, CL_DATABASE, p->env.database, CL_CREATE));
 	TRY(gw_check_schema_name(p->arena, r->to));
 	return gw_ddl_rename(&p->stmt, p->arena, t.object, str_c(r->to));
 }

@@ -105,8 +105,8 @@ read_privilege(struct arena *a, const char *name, uint32_t allowed,
 		    "unrecognized privilege type \"%s\"", name);
 	return *out & allowed
 		   ? NULL
-		   : ERR(a, CL_INVALID_GRANT, "invalid privilege type %s for %s",
-			 shown, of);
+		   : ERR(a, CL_INVALID_GRANT,
+			 "invalid privilege type %s for %s", shown, of);
 }
 
 static struct err *

@@ -2,9 +2,9 @@
 
 #include "gateway/kv/tablelock.h"
 #include "gateway/session/session_locks.h"
-#include "sql/bind/stored.h"
 #include "gateway/worker/access.h"
 #include "sql/access/need.h"
+#include "sql/bind/stored.h"
 
 /* After a wait this long, another gateway may have changed the catalog. */
 #define WAITED_US 10000u
@@ -55,7 +55,8 @@ add_view_targets(
 				       : sql_stored_relation(p->env.catalog, r);
 
 		if (o && (o->kind == CL_TABLE || o->kind == CL_VIEW))
-			TRY(may_lock(p, o, definer ? definer : p->stmt.as_role));
+			TRY(may_lock(
+			    p, o, definer ? definer : p->stmt.as_role));
 		add_target(p->arena, t, o);
 	}
 	return NULL;

@@ -2,6 +2,7 @@
  * rows again (gateway/ddl/rewrite.h). */
 #include "expr/index.h"
 #include "gateway/commands/index.h"
+#include "gateway/commands/target.h"
 #include "gateway/ddl/rewrite.h"
 #include "gateway/txn/temp.h"
 #include "gateway/worker/access.h"
@@ -158,9 +159,8 @@ reindex_schema(
 	if (!id)
 		return ERR(p->arena, ERRCODE_INVALID_SCHEMA_NAME,
 		    "schema \"%.*s\" does not exist", STR_FMT(name));
-	TRY(gw_must_own(&p->stmt, p->arena,
-	    o && o->u.schema.owner ? o->u.schema.owner : db->owner, "schema",
-	    name));
+	TRY(o ? gw_target_must_own(p, &(struct gw_target){.object = o})
+	      : gw_must_own(&p->stmt, p->arena, db->owner, "schema", name));
 	return reindex_all(x, id);
 }
 

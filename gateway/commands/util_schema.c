@@ -177,6 +177,8 @@ gw_util_create_schema(struct gw_session *s, struct gw_portal *p)
 	    (cs->owner ||
 		cl_catalog_cluster(p->env.catalog)->level >= CL_LEVEL_QUERY))
 		def.owner = owner;
+	if (cl_catalog_cluster(p->env.catalog)->level >= CL_LEVEL_ACCESS)
+		def.owner = owner;
 	e = gw_check_schema_name(p->arena, name);
 	if (e && !(cs->if_not_exists && err_is(e, ERRCODE_DUPLICATE_SCHEMA)))
 		return e;

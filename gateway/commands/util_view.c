@@ -1,10 +1,10 @@
 /* CREATE VIEW. */
+#include "cluster/options.h"
 #include "gateway/commands/create.h"
 #include "gateway/ddl/ddl_define.h"
 #include "gateway/ddl/depend.h"
 #include "gateway/sysview/virtual.h"
 #include "sql/bind/view.h"
-#include "cluster/options.h"
 
 /* Adds the option to *list. security_barrier is only recorded. */
 static struct err *
@@ -33,8 +33,8 @@ check_option(struct arena *a, const struct sql_option *o, struct str *list)
 }
 
 static struct err *
-check_clauses(struct arena *a, const struct sql_create_view *cv,
-    struct str *options)
+check_clauses(
+    struct arena *a, const struct sql_create_view *cv, struct str *options)
 {
 	const struct sql_option check = {.name = "check_option"};
 

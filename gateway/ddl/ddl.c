@@ -1,5 +1,5 @@
-#include "gateway/ddl/ddl_int.h"
 #include "gateway/ddl/ddl_grant.h"
+#include "gateway/ddl/ddl_int.h"
 
 /* ---- dropping ---- */
 

@@ -8,8 +8,8 @@
 #include "gateway/kv/source.h"
 #include "gateway/txn/temp.h"
 #include "gateway/worker/worker.h"
-#include "sql/constraint/foreign.h"
 #include "sql/access/need.h"
+#include "sql/constraint/foreign.h"
 
 struct making {
 	struct gw_change *ch;

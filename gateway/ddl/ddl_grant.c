@@ -75,6 +75,9 @@ apply(const struct granting *x, const struct cl_acl_context *context,
 		struct err *e;
 
 		by.grantee = g->grantees[i];
+		if (by.grantee == CL_PUBLIC && g->grant_option && !g->revoke)
+			return ERR(x->ch->arena, CL_INVALID_GRANT,
+			    "grant options can only be granted to roles");
 		e = g->revoke ? cl_acl_revoke(a, context, acl, by, g->cascade)
 			      : cl_acl_grant(a, context, acl, by);
 		if (e)
@@ -128,10 +131,11 @@ change_acl(struct granting *x, const struct change *c, struct cl_acl *acl)
 	if (!by.rights)
 		TRY(check_any_right(x, c));
 	if (!by.rights || (!c->all && by.rights != c->privileges))
-		warn(x, ERR(a, x->g->revoke ? NOT_REVOKED : NOT_GRANTED,
-			    "%s privileges %s for %s", by.rights ? "not all" : "no",
-			    x->g->revoke ? "could be revoked" : "were granted",
-			    subject(a, c)));
+		warn(x,
+		    ERR(a, x->g->revoke ? NOT_REVOKED : NOT_GRANTED,
+			"%s privileges %s for %s", by.rights ? "not all" : "no",
+			x->g->revoke ? "could be revoked" : "were granted",
+			subject(a, c)));
 	return apply(x, context, acl, by);
 }
 
@@ -288,6 +292,10 @@ change_object(struct granting *x, const struct cl_object *named)
 		    !cl_acl_equal(&acl, &c.held))
 			*cl_acl_field(&o) = cl_acl_encode(ch->own, &acl);
 	}
+	/* Entries name their grantor, so the owner can no longer be implicit.
+	 */
+	if (o.kind == CL_SCHEMA && o.u.schema.acl.len)
+		o.u.schema.owner = s.context.owner;
 	implied =
 	    x->g->revoke ? c.privileges & cl_acl_privileges(CL_ACL_COLUMN) : 0;
 	if (implied && o.kind != CL_VIEW)

@@ -24,7 +24,8 @@ struct gw_grant {
 };
 
 /* Changes the ACLs of the objects in one step, and then sends the warnings.
- * 42501 if the role has no right at all on one of them; 42P01 if one is gone. */
+ * 42501 if the role has no right at all on one of them; 42P01 if one is gone.
+ */
 struct err *gw_ddl_grant(struct gw_stmt *s, struct arena *a,
     const struct gw_grant *g, const struct cl_object *const *objects,
     uint32_t n);

@@ -1,10 +1,10 @@
 #include "gateway/ddl/ddl_object.h"
 
+#include "cluster/privilege.h"
 #include "gateway/ddl/checks.h"
 #include "gateway/ddl/ddl_int.h"
 #include "sql/bind/user_type.h"
 #include "sql/change/column_expr.h"
-#include "cluster/privilege.h"
 
 /* A change of one object: `apply` edits a copy of its newest definition. */
 struct edit {

@@ -1,6 +1,6 @@
 /* Sequences: making and changing them, and what goes with them. */
-#include "gateway/ddl/ddl_int.h"
 #include "gateway/ddl/ddl_grant.h"
+#include "gateway/ddl/ddl_int.h"
 
 /* ---- names ---- */
 

@@ -1,10 +1,10 @@
 /* Tables: creating them. */
+#include "gateway/ddl/ddl_grant.h"
 #include "gateway/ddl/ddl_int.h"
 #include "gateway/ddl/depend.h"
 #include "gateway/ddl/index.h"
 #include "gateway/worker/worker.h"
 #include "sql/bind/stored.h"
-#include "gateway/ddl/ddl_grant.h"
 
 /* ---- CREATE TABLE ---- */
 

@@ -32,7 +32,8 @@ list(struct listing *l, const struct cl_table *t)
 {
 	struct gw_truncated *out = l->out;
 
-	TRY(cl_require(l->arena, l->catalog, l->stmt->as_role, CL_TABLE, t->id, CL_TRUNCATE));
+	TRY(cl_require(l->arena, l->catalog, l->stmt->as_role, CL_TABLE, t->id,
+	    CL_TRUNCATE));
 	if (is_listed(out, t->id))
 		return NULL;
 	out->tables = arena_more(l->arena, out->tables, out->n, &l->cap,

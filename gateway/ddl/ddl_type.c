@@ -1,9 +1,9 @@
 /* Types and domains: creating and changing them. */
 #include "gateway/ddl/ddl_define.h"
+#include "gateway/ddl/ddl_grant.h"
 #include "gateway/ddl/ddl_int.h"
 #include "gateway/ddl/depend.h"
 #include "sql/bind/user_type.h"
-#include "gateway/ddl/ddl_grant.h"
 
 /* ---- CREATE ---- */
 

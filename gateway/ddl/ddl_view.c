@@ -1,10 +1,10 @@
 /* Views: creating, replacing and renaming them. */
 #include "gateway/ddl/ddl_define.h"
+#include "gateway/ddl/ddl_grant.h"
 #include "gateway/ddl/ddl_int.h"
 #include "gateway/ddl/depend.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/user_type.h"
-#include "gateway/ddl/ddl_grant.h"
 
 struct err *
 gw_row_type_name_free(struct gw_change *ch, uint32_t schema, struct str name)

@@ -3,9 +3,9 @@
  * one changes an object that the other needs.  Without conflicts, publishing a
  * transaction cannot fail. */
 #include "base/mutate.h"
+#include "cluster/privilege.h"
 #include "gateway/ddl/depend.h"
 #include "gateway/ddl/pending_change.h"
-#include "cluster/privilege.h"
 
 /* ---- what a change claims ---- */
 

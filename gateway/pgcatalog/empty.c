@@ -15,9 +15,6 @@ static const struct gw_relation relations[] = {
 	.columns = "oid oid!, conname name!, connamespace oid!, "
 		   "conowner oid!, conforencoding int4!, "
 		   "contoencoding int4!, conproc regproc!, condefault bool!"},
-    {GW_TABLE(826, "pg_default_acl", 10088, 10087),
-	.columns = "oid oid!, defaclrole oid!, defaclnamespace oid!, "
-		   "defaclobjtype char!, defaclacl aclitem[]!"},
     {GW_TABLE(3466, "pg_event_trigger", 10039, 10038),
 	.columns = "oid oid!, evtname name!, evtevent name!, evtowner oid!, "
 		   "evtfoid oid!, evtenabled char!, evttags text[]"},

@@ -2,8 +2,8 @@
 #include <ctype.h>
 
 #include "gateway/pgcatalog/class.h"
-#include "gateway/pgviews/dump.h"
 #include "gateway/pgviews/acl.h"
+#include "gateway/pgviews/dump.h"
 
 /* ---- pg_attribute ---- */
 

@@ -3,10 +3,10 @@
 #include "cluster/options.h"
 #include "gateway/pgcatalog/class.h"
 #include "gateway/pgsession/sizes.h"
+#include "gateway/pgviews/acl.h"
 #include "gateway/pgviews/dump.h"
 #include "sql/bind/user_type.h"
 #include "sql/constraint/opclass.h"
-#include "gateway/pgviews/acl.h"
 
 #define PAGE_BYTES        8192u
 #define TABLESPACE_GLOBAL 1664u

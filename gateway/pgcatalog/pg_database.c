@@ -1,7 +1,7 @@
 /* pg_database and pg_tablespace. */
 #include "cluster/roles.h"
 #include "gateway/pgcatalog/class.h"
-#include "gateway/pgviews/objects.h"
+#include "gateway/pgviews/acl.h"
 
 #define ENCODING_UTF8      6
 #define TABLESPACE_DEFAULT 1663u
@@ -26,6 +26,7 @@ fill_database(struct gw_fill *f)
 		gw_set_int(f, "dattablespace", TABLESPACE_DEFAULT);
 		gw_set_text(f, "datcollate", "C");
 		gw_set_text(f, "datctype", "C");
+		TRY(gw_set_acl(f, "datacl", o->u.database.acl));
 		TRY(gw_emit(f));
 	}
 	return NULL;

@@ -1,7 +1,7 @@
 /* pg_depend and pg_shdepend. As in PostgreSQL, a dependency on a built-in
  * object has no row. */
-#include "expr/scalar/crypto.h"
 #include "cluster/privilege.h"
+#include "expr/scalar/crypto.h"
 #include "gateway/pgcatalog/class.h"
 #include "sql/bind/extension.h"
 #include "sql/bind/user_type.h"

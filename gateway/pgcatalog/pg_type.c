@@ -1,9 +1,9 @@
 /* pg_type, pg_enum and pg_range. */
 #include "expr/scalar/system_types.h"
 #include "gateway/pgcatalog/class.h"
+#include "gateway/pgviews/acl.h"
 #include "sql/bind/user_type.h"
 #include "sql/constraint/opclass.h"
-#include "gateway/pgviews/acl.h"
 
 #define NAME_MAX_BYTES 63u
 

@@ -262,7 +262,8 @@ static const struct ex_func funcs[] = {
     FN_STABLE(1642, "pg_get_userbyid", get_userbyid, EX_NAME, EX_OID),
     FN_STABLE(
 	3943, "acldefault", acldefault, EX_ACLITEM_ARRAY, EX_CHAR, EX_OID),
-    FN_STABLE(1365, "makeaclitem", makeaclitem, EX_ACLITEM, EX_OID, EX_OID, EX_TEXT, EX_BOOL),
+    FN_STABLE(1365, "makeaclitem", makeaclitem, EX_ACLITEM, EX_OID, EX_OID,
+	EX_TEXT, EX_BOOL),
     {GW_SET_FUNCTION(
 	 1689, "aclexplode", aclexplode, EX_RECORD, EX_ACLITEM_ARRAY),
 	FN_COLUMNS({"grantor", EX_OID, -1}, {"grantee", EX_OID, -1},

@@ -6,7 +6,8 @@
 #include "gateway/pgviews/objects.h"
 
 /* Sets an aclitem[] column to a stored ACL. The default ACL leaves it NULL. */
-struct err *gw_set_acl(struct gw_fill *f, const char *column, struct str stored);
+struct err *gw_set_acl(
+    struct gw_fill *f, const char *column, struct str stored);
 struct err *gw_set_acl_list(
     struct gw_fill *f, const char *column, const struct cl_acl *acl);
 

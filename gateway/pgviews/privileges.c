@@ -152,7 +152,8 @@ find_column(struct inquiry *q)
 				attnum = i;
 		if (!attnum)
 			return ERR(q->ctx->arena, ERRCODE_UNDEFINED_COLUMN,
-			    "column \"%.*s\" of relation \"%.*s\" does not exist",
+			    "column \"%.*s\" of relation \"%.*s\" does not "
+			    "exist",
 			    STR_FMT(given.u.s), STR_FMT(c.name));
 	}
 	q->exists = column_name(&c, attnum).len != 0;
@@ -173,8 +174,10 @@ find_schema(struct inquiry *q)
 
 	q->exists = sql_schema_name(env->catalog, id).len != 0;
 	if (id == CL_SCHEMA_TEMP) {
-		note_rights(q, cl_find(env->catalog, CL_DATABASE, env->database));
-		q->rights = CL_USAGE | (q->rights & CL_TEMPORARY ? CL_CREATE : 0);
+		note_rights(
+		    q, cl_find(env->catalog, CL_DATABASE, env->database));
+		q->rights =
+		    CL_USAGE | (q->rights & CL_TEMPORARY ? CL_CREATE : 0);
 	} else if (o) {
 		note_rights(q, o);
 	} else if (id != SQL_SCHEMA_TOAST) {

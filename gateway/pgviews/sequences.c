@@ -19,7 +19,8 @@ read_state(struct gw_session *s, struct arena *a, const struct cl_sequence *q,
 /* ---- functions ---- */
 
 static struct err *
-state_of(const struct ex_ctx *ctx, struct val oid, uint32_t privileges, struct gw_seq_value *out)
+state_of(const struct ex_ctx *ctx, struct val oid, uint32_t privileges,
+    struct gw_seq_value *out)
 {
 	struct gw_caller call;
 	struct gw_class c;
@@ -32,7 +33,8 @@ state_of(const struct ex_ctx *ctx, struct val oid, uint32_t privileges, struct g
 	if (c.kind != 'S')
 		return ERR(ctx->arena, ERRCODE_WRONG_OBJECT_TYPE,
 		    "\"%.*s\" is not a sequence", STR_FMT(c.name));
-	TRY(cl_require(ctx->arena, call.catalog, call.env.role, CL_SEQUENCE, c.object->id, privileges));
+	TRY(cl_require(ctx->arena, call.catalog, call.env.role, CL_SEQUENCE,
+	    c.object->id, privileges));
 	return read_state(call.session, ctx->arena, &c.object->u.sequence, out);
 }
 
@@ -80,7 +82,8 @@ emit_pg_sequence(struct gw_fill *f, const struct gw_class *c)
 	struct gw_seq_value v = {0};
 
 	if (gw_wants(f, "last_value") &&
-	    cl_may(f->catalog, f->env->role, CL_SEQUENCE, q->id, CL_SELECT | CL_USAGE))
+	    cl_may(f->catalog, f->env->role, CL_SEQUENCE, q->id,
+		CL_SELECT | CL_USAGE))
 		TRY(read_state(f->session, f->scratch, q, &v));
 	gw_set_str(f, "schemaname", sql_schema_name(f->catalog, c->schema));
 	gw_set_str(f, "sequencename", c->name);

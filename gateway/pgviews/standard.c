@@ -6,7 +6,7 @@ struct walk {
 	struct gw_fill *f;
 	const char *kinds;
 	gw_class_fn *fn;
-	bool all; /* every relation counts */
+	bool all;            /* every relation counts */
 	uint32_t privileges; /* one of these counts, and so does ownership */
 };
 
@@ -73,7 +73,8 @@ struct err *
 gw_each_usable_relation(
     struct gw_fill *f, const char *kinds, const char *key, gw_class_fn *fn)
 {
-	return walk_classes(&(struct walk){f, kinds, fn, false, CL_PRIVILEGES}, key);
+	return walk_classes(
+	    &(struct walk){f, kinds, fn, false, CL_PRIVILEGES}, key);
 }
 
 struct err *
@@ -93,7 +94,9 @@ gw_each_domain(struct gw_fill *f, size_t *at)
 		    cl_find(f->catalog, CL_SCHEMA, o->u.type.schema);
 
 		if (o->u.type.form == CL_DOMAIN && !o->unnamed && schema &&
-(gw_acts_for(f->env, o->u.type.owner) || cl_may(f->catalog, f->env->role, CL_TYPE, o->id, CL_USAGE)) &&
+		    (gw_acts_for(f->env, o->u.type.owner) ||
+			cl_may(f->catalog, f->env->role, CL_TYPE, o->id,
+			    CL_USAGE)) &&
 		    schema->u.schema.database == f->env->database)
 			break;
 	}

@@ -1,9 +1,9 @@
 /* information_schema: columns, attributes, domains and their types. */
 #include "expr/text/collation.h"
+#include "gateway/pgviews/acl.h"
 #include "gateway/pgviews/standard.h"
 #include "gateway/pgviews/standard_types.h"
 #include "sql/bind/user_type.h"
-#include "gateway/pgviews/acl.h"
 
 /* ---- types ---- */
 
@@ -93,8 +93,8 @@ typedef struct err *column_fn(struct gw_fill *f, const struct gw_class *c,
 
 /* Whether the role owns the relation or has a privilege on the column. */
 static bool
-is_usable(struct gw_fill *f, const struct gw_class *c,
-    const struct cl_column *column)
+is_usable(
+    struct gw_fill *f, const struct gw_class *c, const struct cl_column *column)
 {
 	struct cl_securable s;
 
@@ -135,7 +135,8 @@ each_column(struct gw_fill *f, const struct gw_class *c, column_fn *fn)
 		n = c->object->u.type.n_fields;
 	}
 	for (uint32_t i = 0; i < n; i++) {
-		if (columns[i].flags & (CL_COL_HIDDEN | CL_COL_DROPPED) || !is_usable(f, c, &columns[i]))
+		if (columns[i].flags & (CL_COL_HIDDEN | CL_COL_DROPPED) ||
+		    !is_usable(f, c, &columns[i]))
 			continue;
 		attnum =
 		    c->table ? cl_column_attnum(c->table, &columns[i]) : i + 1;

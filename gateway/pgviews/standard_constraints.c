@@ -1,6 +1,6 @@
 /* information_schema: constraints. A NOT NULL column counts as a check. */
-#include "gateway/pgviews/standard.h"
 #include "gateway/pgviews/acl.h"
+#include "gateway/pgviews/standard.h"
 
 struct constraint {
 	const struct gw_class *of;
@@ -99,7 +99,8 @@ emit_constraints(struct gw_fill *f, const struct gw_class *c)
 static struct err *
 fill_constraints(struct gw_fill *f)
 {
-	return gw_each_table_with(f, CL_PRIVILEGES & ~CL_SELECT, "table_name", emit_constraints);
+	return gw_each_table_with(
+	    f, CL_PRIVILEGES & ~CL_SELECT, "table_name", emit_constraints);
 }
 
 /* ---- keys ---- */
@@ -191,7 +192,8 @@ emit_references(struct gw_fill *f, const struct gw_class *c)
 static struct err *
 fill_references(struct gw_fill *f)
 {
-	return gw_each_table_with(f, CL_PRIVILEGES & ~CL_SELECT, NULL, emit_references);
+	return gw_each_table_with(
+	    f, CL_PRIVILEGES & ~CL_SELECT, NULL, emit_references);
 }
 
 /* ---- what constraints use; for a foreign key that is its parent ---- */

@@ -7,7 +7,8 @@ static struct err *
 emit_entries(struct gw_fill *f, const struct gw_class *c,
     const struct cl_column *column, const struct cl_acl *acl)
 {
-	const struct cl_acl_context x = {f->catalog, f->env->database, c->owner};
+	const struct cl_acl_context x = {
+	    f->catalog, f->env->database, c->owner};
 	uint32_t shown =
 	    cl_acl_privileges(column ? CL_ACL_COLUMN : CL_ACL_RELATION);
 
@@ -138,8 +139,9 @@ static const struct gw_relation relations[] = {
     {.oid = 13285,
 	.schema = INFORMATION,
 	.name = "column_privileges",
-	.columns = "grantor name, grantee name, " TABLE_KEY
-	"column_name name, privilege_type varchar, is_grantable varchar",
+	.columns =
+	    "grantor name, grantee name, " TABLE_KEY
+	    "column_name name, privilege_type varchar, is_grantable varchar",
 	.fill = fill_column_privileges,
 	.rows = 10000},
     {.oid = 13344,
@@ -187,12 +189,15 @@ static const struct gw_relation relations[] = {
 	    "object") "object_type varchar, privilege_type varchar, "
 		      "is_grantable "
 		      "varchar",
-	.query = "SELECT current_database() AS object_catalog, nspname AS "
-		 "object_schema, o.name AS object_name, o.kind AS object_type, "
-		 "e.privilege_type, " USAGE_OF(TYPES("d", "DOMAIN") " UNION ALL SELECT "
-		 "relname, relnamespace, relowner, coalesce(relacl, "
-		 "acldefault('r', relowner)), 'SEQUENCE' FROM pg_class WHERE "
-		 "relkind = 'S'")},
+	.query =
+	    "SELECT current_database() AS object_catalog, nspname AS "
+	    "object_schema, o.name AS object_name, o.kind AS object_type, "
+	    "e.privilege_type, " USAGE_OF(TYPES("d",
+		"DOMAIN") " UNION ALL SELECT "
+			  "relname, relnamespace, relowner, coalesce(relacl, "
+			  "acldefault('r', relowner)), 'SEQUENCE' FROM "
+			  "pg_class WHERE "
+			  "relkind = 'S'")},
     {.oid = 13459,
 	.schema = INFORMATION,
 	.name = "role_usage_grants",

@@ -1,6 +1,6 @@
 /* information_schema: schemas, tables and views. */
-#include "gateway/pgviews/standard.h"
 #include "gateway/pgviews/acl.h"
+#include "gateway/pgviews/standard.h"
 
 static struct err *
 emit_table(struct gw_fill *f, const struct gw_class *c)
@@ -28,7 +28,8 @@ emit_view(struct gw_fill *f, const struct gw_class *c)
 	struct str query;
 
 	GW_SET_NAME(f, "table", c->schema, c->name);
-	if (c->object && gw_wants(f, "view_definition") && gw_acts_for(f->env, c->owner)) {
+	if (c->object && gw_wants(f, "view_definition") &&
+	    gw_acts_for(f->env, c->owner)) {
 		TRY(sql_print_view(&p, &c->object->u.view, &query));
 		gw_set_str(f, "view_definition", query);
 	}
@@ -163,6 +164,6 @@ static const struct gw_relation relations[] = {
 	.query = "SELECT current_database() AS catalog_name, nspname AS "
 		 "schema_name, pg_get_userbyid(nspowner) AS schema_owner FROM "
 		 "pg_namespace WHERE pg_has_role(nspowner, 'USAGE') OR "
-"has_schema_privilege(oid, 'CREATE, USAGE')"},
+		 "has_schema_privilege(oid, 'CREATE, USAGE')"},
 };
 GW_RELATIONS(standard_tables);

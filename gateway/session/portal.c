@@ -6,8 +6,8 @@
 #include "gateway/session/timing.h"
 #include "gateway/session/txn_schema.h"
 #include "gateway/txn/reads.h"
-#include "sql/access/need.h"
 #include "gateway/worker/view.h"
+#include "sql/access/need.h"
 
 struct gw_portal *
 gw_portal_new(struct gw_session *s, struct gw_statement *st)

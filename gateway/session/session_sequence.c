@@ -1,13 +1,13 @@
 /* Sequences as one session sees them: names, and the values it was given. */
 #include "cluster/oid.h"
 #include "expr/func.h"
+#include "expr/scalar/identity.h"
 #include "gateway/pgcatalog/class.h"
 #include "gateway/pgcatalog/regclass.h"
 #include "gateway/sequence/sequence.h"
 #include "gateway/session/session_int.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/system.h"
-#include "expr/scalar/identity.h"
 
 /* What a session remembers of a sequence.  Values last + increment, ... cached
  * are its own and not used yet. */
@@ -228,7 +228,8 @@ may_use(struct gw_session *s, struct arena *a, const struct cl_object *o,
 }
 
 /* The definition as it is now, if the role has one of the privileges, or none
- * is required. What another gateway has just created or granted is asked for. */
+ * is required. What another gateway has just created or granted is asked for.
+ */
 static struct err *
 definition(struct gw_session *s, struct arena *a, uint32_t id,
     uint32_t privileges, const struct cl_object **out)
@@ -238,7 +239,9 @@ definition(struct gw_session *s, struct arena *a, uint32_t id,
 	uint64_t version = gw_catalog_version(c);
 	uint32_t schema;
 	struct str name;
-	struct err *e = !o ? no_relation(a, id) : o->kind == CL_SEQUENCE ? may_use(s, a, o, privileges) : NULL;
+	struct err *e = !o                       ? no_relation(a, id)
+			: o->kind == CL_SEQUENCE ? may_use(s, a, o, privileges)
+						 : NULL;
 
 	if (e) {
 		TRY(gw_session_missing(s, a, e, version));
@@ -302,7 +305,8 @@ nextval(struct gw_session *s, struct arena *a, struct ex_sequence *call)
 
 	TRY(check_writable(s, a, "nextval"));
 	TRY(definition(s, a, call->id,
-	    call->value == EX_DRAW_FOR_IDENTITY ? 0 : CL_USAGE | CL_UPDATE, &o));
+	    call->value == EX_DRAW_FOR_IDENTITY ? 0 : CL_USAGE | CL_UPDATE,
+	    &o));
 	st = state_of(s, call->id);
 	drop_ahead(s, st);
 	if (st->last != st->cached)

@@ -1,4 +1,5 @@
 /* Prepared statements: parsed once, bound again whenever the catalog moved. */
+#include "cluster/privilege.h"
 #include "expr/datetime/datetime.h"
 #include "gateway/pgcatalog/relation.h"
 #include "gateway/session/identity.h"
@@ -6,7 +7,6 @@
 #include "gateway/session/session_names.h"
 #include "gateway/session/session_prepare.h"
 #include "gateway/session/txn_deferred.h"
-#include "cluster/privilege.h"
 
 /* How long news of the catalog are waited for before an error is told: longer
  * than it takes to leave a node that hangs. */
@@ -124,7 +124,7 @@ resolve_path(struct gw_session *s, const struct cl_catalog *c, uint32_t *path)
 			if (path[i] == id)
 				id = 0;
 		if (id && (s->superuser || !cl_find(c, CL_SCHEMA, id) ||
- cl_may(c, s->role, CL_SCHEMA, id, CL_USAGE)))
+			      cl_may(c, s->role, CL_SCHEMA, id, CL_USAGE)))
 			path[n++] = id;
 	}
 	return n;

@@ -17,21 +17,23 @@ struct sql_need {
 	uint32_t id;
 	uint32_t role; /* the owner of the view that names it; 0: the caller */
 	uint32_t privileges;
-	uint32_t whole; /* those of them for which column privileges do not do */
+	uint32_t
+	    whole; /* those of them for which column privileges do not do */
 	uint8_t *columns; /* by column id: the privileges needed there */
 	uint32_t n_columns;
 };
 
 /* A need of the relation without privileges so far. */
-struct sql_need *sql_need_new(
-    struct arena *a, const struct cl_catalog *c, enum cl_kind kind, uint32_t id);
+struct sql_need *sql_need_new(struct arena *a, const struct cl_catalog *c,
+    enum cl_kind kind, uint32_t id);
 /* Adds SELECT, INSERT, UPDATE or REFERENCES on the column with this id. Column
  * 0 asks for the privilege on the relation itself. `need` may be NULL. */
-void sql_need_column(struct sql_need *need, uint32_t column, uint32_t privilege);
+void sql_need_column(
+    struct sql_need *need, uint32_t column, uint32_t privilege);
 /* Adds SELECT on the columns of an index, or of the primary key if x is NULL.
  */
-void sql_need_key(struct sql_need *need, const struct cl_table *t,
-    const struct cl_index *x);
+void sql_need_key(
+    struct sql_need *need, const struct cl_table *t, const struct cl_index *x);
 /* Checks a list of needs: 42501. */
 struct err *sql_needs_check(
     struct arena *a, const struct sql_env *env, const struct sql_need *needs);

@@ -1,7 +1,7 @@
 /* Binds FROM: the list, and its tables and subqueries. */
 #include "sql/bind/bind_int.h"
-#include "sql/bind/privilege.h"
 #include "sql/bind/collate.h"
+#include "sql/bind/privilege.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/view.h"
 

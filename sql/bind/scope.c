@@ -1,6 +1,6 @@
 /* Names of columns and relations. */
-#include "sql/bind/routine.h"
 #include "sql/bind/privilege.h"
+#include "sql/bind/routine.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system_column.h"
 #include "sql/bind/trace.h"

@@ -161,8 +161,7 @@ sql_bind_default(struct sql_bind *b, const struct cl_table *t, uint32_t index,
     struct expr **out)
 {
 	TRY(sql_default_bind(b, &t->columns[index], out));
-	if (*out &&
-	    t->columns[index].flags & (CL_COL_ALWAYS | CL_COL_IDENTITY))
+	if (*out && t->columns[index].flags & (CL_COL_ALWAYS | CL_COL_IDENTITY))
 		ex_draw_for_identity(b->arena, *out);
 	return *out ? sql_assign(b, t, index, *out, out) : NULL;
 }

@@ -3,8 +3,8 @@
  * any order, that is not partial or whose predicate the target's WHERE
  * implies. */
 #include "expr/json/json_func.h"
-#include "sql/bind/privilege.h"
 #include "expr/text/retired.h"
+#include "sql/bind/privilege.h"
 #include "sql/plan/plan_int.h"
 
 struct inferring {

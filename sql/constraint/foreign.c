@@ -614,7 +614,8 @@ sql_orphan_error(struct arena *a, const struct sql_env *env,
 	if (sql_foreign_refers(k, row) == SQL_REFERS_IN_PART)
 		err_detail(e, "MATCH FULL does not allow mixing of null and "
 			      "nonnull key values.");
-	else if (!sql_may_see(env, k->child->id, k->f->columns, k->f->n_columns))
+	else if (!sql_may_see(
+		     env, k->child->id, k->f->columns, k->f->n_columns))
 		err_detail(e, "Key is not present in table \"%.*s\".",
 		    STR_FMT(k->parent->name));
 	else
@@ -639,8 +640,9 @@ sql_referenced_error(struct arena *a, const struct sql_env *env,
 		err_detail(e, "Key is still referenced from table \"%.*s\".",
 		    STR_FMT(k->child->name));
 	else
-	err_detail(e, "Key %s is still referenced from table \"%.*s\".",
-	    key_text(a, env->ex, k->parent, k->ref_at, vals, k->f->n_columns),
-	    STR_FMT(k->child->name));
+		err_detail(e, "Key %s is still referenced from table \"%.*s\".",
+		    key_text(a, env->ex, k->parent, k->ref_at, vals,
+			k->f->n_columns),
+		    STR_FMT(k->child->name));
 	return name_it(e, env, k);
 }

@@ -1,9 +1,9 @@
 /* What INSERT, UPDATE and DELETE share: whole rows, their checks and errors,
  * and the rows kept for RETURNING. */
 #include "expr/index.h"
-#include "sql/access/need.h"
 #include "expr/record/record.h"
 #include "expr/table.h"
+#include "sql/access/need.h"
 #include "sql/exec/exec_check.h"
 #include "sql/exec/modify.h"
 #include "sql/exec/store.h"
@@ -184,8 +184,8 @@ sql_duplicate_error(struct arena *a, const struct sql_env *env,
 		ex_out(&values, env->ex, vals[col]);
 	}
 	if (sql_may_see(env, t->id, t->pkey, t->n_pkey))
-	err_detail(e, "Key (%s)=(%s) already exists.", buf_cstr(&names),
-	    buf_cstr(&values));
+		err_detail(e, "Key (%s)=(%s) already exists.", buf_cstr(&names),
+		    buf_cstr(&values));
 	name_table(e, env, t);
 	e->constraint = arena_cstr(a, t->pkey_name);
 	return e;

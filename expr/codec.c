@@ -210,7 +210,7 @@ get_node(struct decoder *d, struct expr **out)
 	if (!ex_type((uint32_t)type))
 		return unknown(d, "type", type);
 	if (++d->n_nodes > EX_NODES_MAX)
-		return malformed(d, "too many nodes");
+		return malformed(d, "option \"nodes\" lists too many nodes");
 	e->node = node;
 	e->type = (uint32_t)type;
 	e->typmod = (int32_t)((int64_t)typmod - 1);

@@ -11,7 +11,7 @@ ex_domain_check(struct arena *a, uint32_t domain, struct val v)
 
 	if (!hook || !hook->check_domain)
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "domains are not available here");
+		    "domains cannot be used in this context");
 	return hook->check_domain(hook->arg, a, domain, v);
 }
 

@@ -9,7 +9,7 @@ ask(const struct ex_ctx *ctx, struct ex_setting *s, struct val *out)
 
 	if (!env || !env->setting)
 		return ERR(ctx->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "session parameters are not available here");
+		    "session parameters cannot be used in this context");
 	TRY(env->setting(env->arg, ctx->arena, s));
 	if (s->value)
 		ex_set_str(out, str_c(s->value));

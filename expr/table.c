@@ -305,8 +305,8 @@ present(struct arena *a, const struct cl_table *t, const struct cl_column *c,
 	if (!ex_in(a, &ex_env_default, type, -1, v->u.s, v))
 		return NULL;
 	e = ERR(a, ERRCODE_SERIALIZATION_FAILURE,
-	    "column \"%.*s\" holds a value of type %s, which is newer than "
-	    "what is known of the table",
+	    "column \"%.*s\" holds a value of type %s that the cached "
+	    "definition of the table does not have yet",
 	    STR_FMT(c->name), ex_type(stored.type)->sql_name);
 	e->table = arena_cstr(a, t->name);
 	e->column = arena_cstr(a, c->name);

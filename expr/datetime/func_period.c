@@ -103,7 +103,7 @@ wall_clock(const struct ex_ctx *ctx, int64_t *us)
 	*us = 0;
 	if (!ctx->env || !ctx->env->clock_us)
 		return ERR(ctx->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "the clock is not available here");
+		    "the current time cannot be read in this context");
 	*us = ctx->env->clock_us(ctx->env->arg);
 	return NULL;
 }

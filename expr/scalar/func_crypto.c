@@ -18,7 +18,7 @@ random_bytes(const struct ex_ctx *ctx, size_t n, uint8_t **out)
 	*out = arena_alloc(ctx->arena, n);
 	if (!ctx->env || !ctx->env->random)
 		return ERR(ctx->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "random values are not available here");
+		    "random values cannot be generated in this context");
 	ctx->env->random(ctx->env->arg, *out, n);
 	return NULL;
 }

@@ -13,7 +13,7 @@ static struct err *
 not_here(const struct ex_ctx *ctx, const char *what)
 {
 	return ERR(ctx->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-	    "%s is not available here", what);
+	    "%s cannot be used in this context", what);
 }
 
 BODY(version)

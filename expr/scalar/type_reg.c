@@ -78,7 +78,7 @@ find(
 
 	if (!env->names)
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "names of type %s cannot be looked up here",
+		    "names of type %s cannot be looked up in this context",
 		    ex_type(reg)->name);
 	if (reg == EX_REGCLASS)
 		TRY(env->relation_id(env->arg, a, text, &id));

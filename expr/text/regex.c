@@ -499,8 +499,8 @@ ex_regex_match(const struct ex_ctx *ctx, struct ex_regex *re, struct str s,
 	}
 	return w.err ? w.err
 		     : ERR(ctx->arena, ERRCODE_STATEMENT_TOO_COMPLEX,
-			   "regular expression failed: it takes too many "
-			   "steps");
+			   "regular expression failed: matching exceeded the "
+			   "step limit");
 }
 
 void

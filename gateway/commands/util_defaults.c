@@ -70,7 +70,8 @@ gw_util_set_default(struct gw_session *s, struct gw_portal *p)
 	TRY(find_key(p, x, &key));
 	switch (x->set.kind) {
 	case SQL_SET_RESET_ALL:
-		return gw_ddl_set_default(&p->stmt, p->arena, key, NULL, NULL);
+		return gw_ddl_reset_defaults(&p->stmt, p->arena, key,
+		    s->superuser ? NULL : gw_setting_needs_superuser);
 	case SQL_SET_VALUE:
 		TRY(gw_setting_text(p->arena, name, &x->set.args, &value));
 		break;
@@ -82,7 +83,8 @@ gw_util_set_default(struct gw_session *s, struct gw_portal *p)
 		break;
 	default:
 		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "this form of SET cannot be stored");
+		    "this form of SET cannot be stored as a default for a role "
+		    "or database");
 	}
 	TRY(gw_setting_validate(s->settings, p->arena, name, value));
 	if (gw_setting_name(s->settings, name))

@@ -58,6 +58,7 @@ gw_defaults_of(
 struct assignment {
 	struct gw_defaults_key key;
 	const char *name, *value;
+	bool (*keeps)(struct str name); /* without a name; may be NULL */
 };
 
 /* An entry keeps its place. Those of dropped roles go. */
@@ -75,7 +76,7 @@ assign(struct gw_change *ch, struct str list, const struct assignment *x)
 
 		if (role && !cl_find(ch->catalog, CL_ROLE, role))
 			continue;
-		if (role != own ||
+		if (role != own || (x->keeps && x->keeps(name)) ||
 		    (x->name && !str_ieq(name, str_c(x->name)))) {
 			put_entry(&b, role, name, value);
 		} else if (due) {
@@ -119,8 +120,17 @@ struct err *
 gw_ddl_set_default(struct gw_stmt *s, struct arena *a,
     struct gw_defaults_key key, const char *name, const char *value)
 {
-	struct assignment x = {key, name, name ? value : NULL};
+	struct assignment x = {key, name, value, NULL};
 
 	ASSERT(key.database || key.role);
+	return gw_change_run(s, a, decide, &x);
+}
+
+struct err *
+gw_ddl_reset_defaults(struct gw_stmt *s, struct arena *a,
+    struct gw_defaults_key key, bool (*keeps)(struct str name))
+{
+	struct assignment x = {.key = key, .keeps = keeps};
+
 	return gw_change_run(s, a, decide, &x);
 }

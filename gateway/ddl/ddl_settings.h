@@ -14,11 +14,14 @@ struct gw_defaults_key {
 	uint32_t database, role;
 };
 
-/* Stores a default. A NULL value removes it; a NULL name removes all. */
+/* Stores a default. A NULL value removes it. */
 struct err *gw_ddl_set_default(struct gw_stmt *s, struct arena *a,
     struct gw_defaults_key key, const char *name, const char *value);
 /* Returns the defaults under this key as a list (cluster/options.h). */
 struct str gw_defaults_of(
     struct arena *a, const struct cl_catalog *c, struct gw_defaults_key key);
+/* Removes all settings, except those for which `keeps` (or NULL) is true. */
+struct err *gw_ddl_reset_defaults(struct gw_stmt *s, struct arena *a,
+    struct gw_defaults_key key, bool (*keeps)(struct str name));
 
 #endif

@@ -128,7 +128,7 @@ gw_refusal_text(enum cl_refusal r)
 	case CL_REFUSE_DEADLINE:
 		return "received the request after its deadline";
 	case CL_REFUSE_CLOCK:
-		return "has a clock that differs too much";
+		return "has a clock that differs too much from the cluster's";
 	case CL_REFUSE_FULL:
 		return "is out of disk space";
 	case CL_REFUSE_BUSY:

@@ -40,14 +40,14 @@ set_password(struct gw_session *s, struct arena *a, struct cl_role *role,
 		return err_at(
 		    err_hint(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 				 "MD5-hashed passwords are not supported"),
-			"Give the password itself, or its SCRAM-SHA-256 "
-			"verifier."),
+			"Specify the password in plain text or as a "
+			"SCRAM-SHA-256 verifier."),
 		    o->position);
 	world_random(s->world, salt, sizeof salt);
 	verifier = wire_scram_verifier(a, str_c(text), salt);
 	if (!verifier)
 		return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
-		    "the password cannot be used");
+		    "could not compute a SCRAM verifier for the password");
 	role->verifier = str_c(verifier);
 	return NULL;
 }

@@ -447,6 +447,15 @@ gw_setting_set(struct gw_settings *s, struct arena *a, const char *name,
 	return NULL;
 }
 
+bool
+gw_setting_needs_superuser(struct str name)
+{
+	for (size_t i = 0; i < gw_setting_count; i++)
+		if (str_ieq(name, str_c(gw_setting_table[i].name)))
+			return gw_setting_table[i].flags & SETTING_SUPERUSER;
+	return false;
+}
+
 void
 gw_settings_source(struct gw_settings *s, const char *source)
 {

@@ -18,6 +18,8 @@ bool gw_setting_describe(const struct gw_settings *s, struct arena *a, size_t i,
 /* The error that SET would give; a NULL value checks the name only. */
 struct err *gw_setting_validate(const struct gw_settings *s, struct arena *a,
     const char *name, const char *value);
+/* Whether only superusers may set the parameter. */
+bool gw_setting_needs_superuser(struct str name);
 /* Names where the following GW_SET_DEFAULT values come from; a literal. */
 void gw_settings_source(struct gw_settings *s, const char *source);
 /* Sets a read-only parameter to what the gateway is configured with. */

@@ -278,7 +278,7 @@ welcome_refused(struct gw_link *l, const struct cl_welcome *m)
 	if (m->format != CL_FORMAT)
 		return "uses an incompatible version of the cluster protocol";
 	if (m->nonce.len != CL_NONCE)
-		return "sent a malformed welcome";
+		return "sent a malformed handshake reply";
 	if (!cl_proof_ok(all->conf.key, 's', l->nonce,
 		(const uint8_t *)m->nonce.p, m->proof))
 		return "does not know the cluster key";

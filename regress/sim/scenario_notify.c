@@ -222,6 +222,22 @@ notify_work(struct client *c)
 		send_one(c);
 }
 
+/* The relay also carries the counters of pg_stat_statements. */
+static void
+check_statistics(struct client *c)
+{
+	static const char find[] = "SELECT calls FROM pg_stat_statements "
+				   "WHERE query = 'SELECT v FROM n'";
+	struct sim_pg_result r;
+
+	if (client_insist(c, &r, find) && r.n_rows != 1)
+		run_fail(c->run, "pg_stat_statements has %u rows for one query",
+		    r.n_rows);
+	if (client_insist(c, &r, "SELECT pg_stat_statements_reset()") &&
+	    client_insist(c, &r, find) && r.n_rows)
+		run_fail(c->run, "pg_stat_statements kept a row after a reset");
+}
+
 /* No notification came of a transaction whose row is missing. */
 static void
 notify_check(struct client *c)
@@ -242,6 +258,7 @@ notify_check(struct client *c)
 				run_fail(c->run,
 				    "%" PRIu64 " was delivered without its row",
 				    v);
+	check_statistics(c);
 }
 
 const struct scenario scenario_notify = {

@@ -89,9 +89,8 @@ no_column(struct indexing *x, const struct sql_index_elem *el)
 	    "column \"%s\" does not exist", el->column);
 
 	if (x->t->open)
-		err_hint(e,
-		    "A column of an open table exists once a row has had a "
-		    "value in it.");
+		err_hint(e, "A column of an open (schemaless) table is created "
+			    "when a row first stores a value in it.");
 	return e;
 }
 

@@ -125,8 +125,8 @@ check_exchange(struct sql_exec *x, const struct sql_gone *g)
 		return NULL;
 	return err_hint(
 	    err_detail(ERR(x->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-			   "rows cannot exchange keys that table \"%.*s\" "
-			   "follows",
+			   "rows cannot exchange key values that a cascading "
+			   "foreign key of table \"%.*s\" references",
 			   STR_FMT(k->child->name)),
 		g->next ? "Two of its foreign keys cascade to one column."
 			: "The statement also deletes referenced rows."),

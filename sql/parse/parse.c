@@ -71,8 +71,8 @@ sql_parser_selftest(struct arena *a)
 			    sql_deparse(a, s->u.select->targets.items[j].expr));
 		if (strcmp(buf_cstr(&b), cases[i].shape) != 0)
 			return ERR(a, ERRCODE_INTERNAL_ERROR,
-			    "the parser library is not the one this program "
-			    "was built for");
+			    "the installed libpg_query is not the version that "
+			    "this program was built with");
 	}
 	return NULL;
 }

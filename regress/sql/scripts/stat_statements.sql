@@ -66,6 +66,15 @@ GRANT pg_read_all_stats TO counted_reader;
 SET ROLE counted_reader;
 SELECT query FROM pg_stat_statements WHERE query LIKE 'GRANT%counted_reader';
 RESET ROLE;
+
+-- A role cannot remove the logging that a superuser has set for it.
+ALTER ROLE counted_reader SET log_min_duration_statement = '1s';
+ALTER ROLE counted_reader SET work_mem = '8MB';
+SET ROLE counted_reader;
+ALTER ROLE counted_reader RESET log_min_duration_statement;
+ALTER ROLE counted_reader RESET ALL;
+RESET ROLE;
+SELECT rolconfig FROM pg_roles WHERE rolname = 'counted_reader';
 DROP ROLE counted_reader;
 
 SET log_min_duration_statement = 60000;

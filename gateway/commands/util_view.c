@@ -6,7 +6,7 @@
 #include "gateway/sysview/virtual.h"
 #include "sql/bind/view.h"
 
-/* Adds the option to *list. security_barrier is only recorded. */
+/* Adds the option to *list. */
 static struct err *
 check_option(struct arena *a, const struct sql_option *o, struct str *list)
 {

@@ -143,17 +143,24 @@ sql_require_schema(struct arena *a, const struct sql_env *env, uint32_t schema)
 	    a, env->catalog, env->role, CL_SCHEMA, schema, CL_USAGE);
 }
 
+bool
+sql_view_has_option(const struct cl_view *v, struct str option)
+{
+	struct str list = v->options, name, value;
+
+	while (cl_options_next(&list, &name, &value))
+		if (str_eq(name, option))
+			return str_eq(value, STR("true"));
+	return false;
+}
+
 uint32_t
 sql_view_definer(const struct cl_catalog *c, const struct cl_view *v)
 {
 	const struct cl_cluster *cluster = cl_catalog_cluster(c);
-	struct str list = v->options, name, value;
 
-	if (!cluster || cluster->level < CL_LEVEL_ACCESS)
+	if (!cluster || cluster->level < CL_LEVEL_ACCESS ||
+	    sql_view_has_option(v, STR("security_invoker")))
 		return 0;
-	while (cl_options_next(&list, &name, &value))
-		if (str_eq(name, STR("security_invoker")) &&
-		    str_eq(value, STR("true")))
-			return 0;
 	return v->owner;
 }

@@ -50,6 +50,7 @@ bool sql_may_see_key(const struct sql_env *env, const struct cl_index *x);
 /* USAGE on a schema that a name is looked up in: 42501. */
 struct err *sql_require_schema(
     struct arena *a, const struct sql_env *env, uint32_t schema);
+bool sql_view_has_option(const struct cl_view *v, struct str option);
 /* The role whose privileges count inside the view; 0: the caller's. */
 uint32_t sql_view_definer(const struct cl_catalog *c, const struct cl_view *v);
 

@@ -136,6 +136,19 @@ keep_types(struct sql_bind *b, const struct cl_view *v, struct sql_query **q)
 	return NULL;
 }
 
+/* A reader's expressions must not see the rows that a security_barrier view
+ * filters out. An OFFSET keeps them from being moved into its query. */
+static struct err *
+add_barrier(struct sql_bind *b, const struct cl_view *v, struct sql_query **q)
+{
+	if (!b->env->role || b->env->role == v->owner ||
+	    !sql_view_has_option(v, STR("security_barrier")))
+		return NULL;
+	TRY(sql_wrap_query(b, q));
+	(*q)->offset = ex_const(b->arena, val_int(EX_INT8, 0));
+	return NULL;
+}
+
 /* Another view sees only the columns that this one had when it was created. */
 static void
 name_columns(struct sql_bind *b, const struct sql_name *name,
@@ -245,6 +258,7 @@ sql_bind_view(
 		return e;
 	}
 	TRY(keep_types(b, &o->u.view, &q));
+	TRY(add_barrier(b, &o->u.view, &q));
 	*out = sql_rel_query(b, q, name->name);
 	schema = cl_find(b->env->catalog, CL_SCHEMA, o->u.view.schema);
 	(*out)->aliased = false;

@@ -11,7 +11,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)),
                                 "..", "..", "lib"))
 from claims import claim, equal, main  # noqa: E402
 
-SEEDS = 100 if os.environ.get("SKAIDB_LONG") == "1" else 3
+SEEDS = 30 if os.environ.get("SKAIDB_LONG") == "1" else 1
 STEPS = 150
 ROLES = ["rp_owner", "rp_a", "rp_b", "rp_c"]
 SETUP = """

@@ -138,6 +138,19 @@ SELECT rich FROM names;
 SELECT name FROM names FOR UPDATE;
 SELECT name FROM invoked;
 
+-- A reader's conditions do not see the rows behind a security barrier.
+SET ROLE pv_owner;
+INSERT INTO staff VALUES (2, '22', 1);
+CREATE VIEW junior WITH (security_barrier) AS SELECT id, name FROM staff s
+    WHERE EXISTS (SELECT FROM generate_series(1, 5) g WHERE g = s.pay);
+GRANT SELECT ON junior TO pv_user;
+SET ROLE pv_user;
+SELECT * FROM junior WHERE name::int > 0;
+SELECT * FROM junior JOIN (VALUES (1), (22)) v (n) ON n = name::int;
+SET ROLE pv_owner;
+DELETE FROM staff WHERE id = 2;
+SET ROLE pv_user;
+
 -- A prepared statement is checked at each execution.
 PREPARE q AS SELECT name FROM names;
 EXECUTE q;

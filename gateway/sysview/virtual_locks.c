@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster/privilege.h"
 #include "gateway/kv/source_int.h"
 #include "gateway/sysview/facts.h"
 #include "gateway/sysview/pages.h"
@@ -101,12 +102,15 @@ fill(const struct sql_virtual *t, const struct sql_env *env,
 	    .take = take,
 	    .arg = &locks};
 	struct sql_foreign *k;
+	bool readable;
 
 	TRY(gw_may_look(stmt, a, t->name));
 	if (!o)
 		return ERR(a, ERRCODE_UNDEFINED_TABLE,
 		    "relation \"%s\" does not exist", t->name);
 	TRY(sql_foreign_open(a, env->ex, stmt->catalog, &o->u.foreign, &k));
+	/* Keys are table data, which pg_monitor alone does not show. */
+	readable = cl_may(stmt->catalog, stmt->as_role, CL_TABLE, o->u.foreign.parent, CL_SELECT);
 	first.table = k->key->id;
 	gw_pages_ask(stmt->worker, a, gw_facts_deadline(stmt), &what);
 	TRY(gw_stmt_check(stmt, a));
@@ -117,7 +121,7 @@ fill(const struct sql_virtual *t, const struct sql_env *env,
 		const char *key;
 
 		TRY(sql_foreign_key_text(a, env->ex, k, l->key, &key));
-		v[REFERENCED] = val_str(EX_TEXT, str_c(key));
+		v[REFERENCED] = readable ? val_str(EX_TEXT, str_c(key)) : val_null(EX_TEXT);
 		v[SHARED] = gw_virtual_number(l->shared);
 		v[EXCLUSIVE] = gw_virtual_number(l->exclusive);
 		v[WAITING] = gw_virtual_number(l->waiting);

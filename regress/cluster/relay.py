@@ -174,7 +174,7 @@ def feature_level_2_has_no_relay() -> None:
     for sql in "listen l", "notify l", "table pg_stat_activity":
         equal(w.error(c.query(sql)).get("C"), "55000", sql)
     for sql in ("unlisten *", "discard all", "create database old",
-                "drop database old", "alter cluster set feature level 3"):
+                "drop database old", "alter cluster set feature level 4"):
         equal(w.error(c.query(sql)), {}, sql)
     equal(w.types(c.query("listen l; notify l")), "CCAZ")
 

@@ -27,7 +27,7 @@ def below_level_3_ddl_commits_what_its_block_has_written():
     check("not part of the transaction" in cur.connection.notices[0])
     wait_for(lambda: cluster.query("select skaidb.txn_status(%s)", (txn,))
              == [("unknown",)], 20, "its outcome is neither of the two")
-    cluster.query("alter cluster set feature level 3")
+    cluster.query("alter cluster set feature level 4")
 
 
 @claim

@@ -20,7 +20,7 @@ from lib import LONG, Cluster, Workload, main, program
 HERE = Path(__file__).resolve().parent
 PREVIOUS = os.environ["SKAIDB_PREVIOUS"]
 FULL = LONG or os.environ.get("SKAIDB_FULL") == "1"
-NEW_LEVEL = 3
+NEW_LEVEL = 4
 NEEDS_NEW_LEVEL = "create table tagged (id int primary key, tags int[])"
 ARCHIVES = {0: HERE / "embedded.tar.xz", 3: HERE / "three-nodes.tar.xz"}
 # Nodes know each other by address, so the nodes of an archive listen on the ports
@@ -84,6 +84,7 @@ def raise_level(cluster):
         cluster.query("alter cluster set feature level %d" % NEW_LEVEL)
     cluster.query(NEEDS_NEW_LEVEL)
     cluster.query("insert into tagged values (1, '{4,5}')")
+    cluster.query("create role watcher in role pg_monitor")
 
 
 def accepts(cluster, user, password):
@@ -199,6 +200,25 @@ def a_current_gateway_works_with_previous_nodes():
         equal(refusal and refusal.pgcode, "55000", "with nodes of the old level")
 
 
+def a_previous_gateway_is_refused_at_the_new_level():
+    with mock.patch.dict(os.environ, SKAIDB_BIN=PREVIOUS):
+        cluster = Cluster(nodes=1, gateways=2)
+    with cluster:
+        cluster.query("create table t (k int primary key)")
+        restart_with_current_build(cluster.gateways[0])
+        restart_with_current_build(cluster.nodes[0])
+        wait_for(lambda: not cluster.refusal("create role m in role pg_monitor"), 60,
+                 "the single node raises the level")
+        wait_for(lambda: "the gateway supports only level 2" in
+                 "".join(cluster.log_lines("gateway2")), 60, "the gateway is refused")
+        try:
+            cluster.query("set statement_timeout = '1s'; insert into t values (1)",
+                          gateway=1)
+        except psycopg2.Error:
+            pass
+        equal(cluster.query("select count(*) from t"), [(0,)])
+
+
 def record():
     """Writes the expected answers and the archives with the previous release."""
     with previous_cluster(0) as cluster:
@@ -233,6 +253,7 @@ def choose_claims():
         claim(the_archive_of_a_killed_embedded_server_is_upgraded)
         claim(the_archive_of_three_killed_nodes_is_upgraded)
     if FULL and PREVIOUS:
+        claim(a_previous_gateway_is_refused_at_the_new_level)
         claim(a_rolling_upgrade_under_load_loses_nothing)
         claim(a_current_gateway_works_with_previous_nodes)
 

@@ -54,7 +54,8 @@ fields_have_golden_encodings_and_need_level_4(void)
 		buf_init(&b, a);
 		cl_object_encode(&b, &s->o);
 		GOLDEN(&b, s->hex);
-		MUST(!cl_object_decode(a, s->o.kind, 1, vec_unhex(s->hex), &back));
+		MUST(!cl_object_decode(
+		    a, s->o.kind, 1, vec_unhex(s->hex), &back));
 		buf_init(&b, a);
 		cl_object_encode(&b, &back);
 		GOLDEN(&b, s->hex);
@@ -121,3 +122,8 @@ membership_is_transitive(void)
 	cl_catalog_unref(none);
 }
 
+CU_MAIN("roles",
+    {"fields_have_golden_encodings_and_need_level_4",
+	fields_have_golden_encodings_and_need_level_4},
+    {"malformed_memberships_are_refused", malformed_memberships_are_refused},
+    {"membership_is_transitive", membership_is_transitive})

@@ -1,5 +1,7 @@
 /* COPY table FROM STDIN, COPY table or (query) TO STDOUT. */
+#include "cluster/roles.h"
 #include "gateway/commands/copy_options.h"
+#include "gateway/session/identity.h"
 #include "gateway/session/session_int.h"
 #include "sql/access/need.h"
 
@@ -551,11 +553,33 @@ copy_to(struct gw_session *s, struct gw_portal *p, const struct sql_copy *copy)
 	return e;
 }
 
+static struct err *
+may_use_server(
+    struct gw_session *s, struct arena *a, const struct sql_copy *copy)
+{
+	uint32_t role = copy->is_program ? CL_ROLE_EXECUTE_SERVER_PROGRAM
+			: copy->from     ? CL_ROLE_READ_SERVER_FILES
+					 : CL_ROLE_WRITE_SERVER_FILES;
+
+	if (gw_identity_has(s, role))
+		return NULL;
+	return err_hint(ERR(a, ERRCODE_INSUFFICIENT_PRIVILEGE,
+			    "must be superuser or have privileges of the %.*s "
+			    "role to COPY %s",
+			    STR_FMT(cl_predefined_role(role)->u.role.name),
+			    copy->is_program ? "to or from an external program"
+			    : copy->from     ? "from a file"
+					     : "to a file"),
+	    "Use COPY FROM STDIN or COPY TO STDOUT; psql's \\copy does.");
+}
+
 struct err *
 gw_util_copy(struct gw_session *s, struct gw_portal *p)
 {
 	const struct sql_copy *copy = &p->st->stmt->u.copy;
 
+	if (copy->file || copy->is_program)
+		TRY(may_use_server(s, p->arena, copy));
 	if (copy->file || copy->is_program)
 		return err_hint(
 		    ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,

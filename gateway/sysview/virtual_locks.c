@@ -110,7 +110,8 @@ fill(const struct sql_virtual *t, const struct sql_env *env,
 		    "relation \"%s\" does not exist", t->name);
 	TRY(sql_foreign_open(a, env->ex, stmt->catalog, &o->u.foreign, &k));
 	/* Keys are table data, which pg_monitor alone does not show. */
-	readable = cl_may(stmt->catalog, stmt->as_role, CL_TABLE, o->u.foreign.parent, CL_SELECT);
+	readable = cl_may(stmt->catalog, stmt->as_role, CL_TABLE,
+	    o->u.foreign.parent, CL_SELECT);
 	first.table = k->key->id;
 	gw_pages_ask(stmt->worker, a, gw_facts_deadline(stmt), &what);
 	TRY(gw_stmt_check(stmt, a));
@@ -121,7 +122,8 @@ fill(const struct sql_virtual *t, const struct sql_env *env,
 		const char *key;
 
 		TRY(sql_foreign_key_text(a, env->ex, k, l->key, &key));
-		v[REFERENCED] = readable ? val_str(EX_TEXT, str_c(key)) : val_null(EX_TEXT);
+		v[REFERENCED] =
+		    readable ? val_str(EX_TEXT, str_c(key)) : val_null(EX_TEXT);
 		v[SHARED] = gw_virtual_number(l->shared);
 		v[EXCLUSIVE] = gw_virtual_number(l->exclusive);
 		v[WAITING] = gw_virtual_number(l->waiting);

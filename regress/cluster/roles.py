@@ -143,7 +143,7 @@ def a_monitor_sees_the_cluster_but_no_rows_and_changes_nothing():
 def roles_survive_a_dump():
     def dump():
         text = subprocess.check_output(["pg_dumpall", "--roles-only", *where], text=True)
-        return [x for x in text.splitlines() if "dumped_" in x]
+        return [x for x in text.splitlines() if "dumped_" in x and x[0] != "-"]
 
     where = ["-h", "127.0.0.1", "-p", str(cluster.port), "-U", "postgres"]
     cluster.query("create role dumped_group noinherit in role pg_monitor;"
@@ -178,7 +178,9 @@ def a_gateway_without_the_catalog_stops_trusting_its_cache():
     cluster.query("create role cut_off login")
     cluster.gateways[1].terminate()
     cluster.gateways[1].start("--privilege-cache-timeout=1s")
-    wait_for(lambda: cluster.works(1), 60, "the gateway serves")
+    wait_for(lambda: subprocess.call(["pg_isready", "-q", "-h", "127.0.0.1", "-p",
+                                      str(cluster.port + 1)]) == 0,
+             60, "the gateway serves")
     cur, admin = session("cut_off"), session()
     cluster.nodes[0].pause()
     try:

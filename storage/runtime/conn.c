@@ -30,6 +30,7 @@ struct st_conn {
 	const char *peer;
 	uint8_t role;
 	uint32_t id;
+	uint32_t level;       /* the feature level of the caller's build */
 	uint32_t incarnation; /* of a member */
 	uint8_t life[ST_LIFE];
 	uint8_t caller_nonce[CL_NONCE];
@@ -227,6 +228,26 @@ check_hello(struct st_conn *c, struct arena *a, const struct cl_hello *h)
 	return NULL;
 }
 
+/* A gateway of an older build would go on with the last catalog that it could
+ * read, and would not enforce privileges. */
+static struct err *
+check_gateway_level(const struct st_conn *c, struct arena *a)
+{
+	const struct cl_cluster *cluster;
+
+	if (c->role != CL_PEER_GATEWAY || c->level >= CL_FEATURE_LEVEL)
+		return NULL;
+	cluster = cl_catalog_cluster(c->node->catalog.snap);
+	if (!cluster || cluster->level < CL_LEVEL_ACCESS ||
+	    c->level >= cluster->level)
+		return NULL;
+	return err_hint(ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+			    "the cluster is at feature level %u, but the "
+			    "gateway supports only level %u",
+			    cluster->level, c->level),
+	    "Upgrade the gateway.");
+}
+
 static struct err *
 on_hello(struct st_conn *c, struct arena *a, const struct cl_frame *f)
 {
@@ -241,6 +262,8 @@ on_hello(struct st_conn *c, struct arena *a, const struct cl_frame *f)
 	TRY(check_hello(c, a, h));
 	c->role = h->role;
 	c->id = h->id;
+	c->level = h->level;
+	TRY(check_gateway_level(c, a));
 	if (c->role == CL_PEER_MEMBER) {
 		TRY(st_life_check(n, a, h->id, h->incarnation, h->life));
 		c->incarnation = h->incarnation;
@@ -376,6 +399,8 @@ frame_ev(void *owner, struct str bytes)
 	struct cl_frame f;
 	struct err *e = cl_frame_read(a, bytes, &f);
 
+	if (!e && c->state == CONN_OPEN)
+		e = check_gateway_level(c, a);
 	if (e) {
 		metric_inc(M_NET_REFUSED);
 		send_fail(c, 0, e);

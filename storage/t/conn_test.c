@@ -93,7 +93,7 @@ hello_of(struct caller *c)
 	    .id = 1,
 	    .format_min = CL_FORMAT,
 	    .format_max = CL_FORMAT,
-	    .level = 1,
+	    .level = CL_FEATURE_LEVEL,
 	    .nonce = str_of(c->nonce, 32)};
 }
 

@@ -4,6 +4,8 @@
 #include "base/http_int.h"
 
 #include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 
 #include <event2/buffer.h>
@@ -374,6 +376,9 @@ server_free(void *arg)
 static void
 server_start(struct http_server *s)
 {
+	/* Connections inherit this. A reply takes several writes, and Nagle's
+	 * algorithm would delay the last one. */
+	(void)setsockopt(evconnlistener_get_fd(s->listener), IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
 	s->ev = evhttp_new(world_real_base(s->world));
 	ASSERT(s->ev);
 	ASSERT(evhttp_bind_listener(s->ev, s->listener));

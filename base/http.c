@@ -378,7 +378,8 @@ server_start(struct http_server *s)
 {
 	/* Connections inherit this. A reply takes several writes, and Nagle's
 	 * algorithm would delay the last one. */
-	(void)setsockopt(evconnlistener_get_fd(s->listener), IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
+	(void)setsockopt(evconnlistener_get_fd(s->listener), IPPROTO_TCP,
+	    TCP_NODELAY, &(int){1}, sizeof(int));
 	s->ev = evhttp_new(world_real_base(s->world));
 	ASSERT(s->ev);
 	ASSERT(evhttp_bind_listener(s->ev, s->listener));

@@ -36,8 +36,9 @@ struct http_exchange {
 	 * the reply is queued. */
 	struct http_connection *connection;
 	struct evhttp_request *ev;
-	bool started; /* the headers are sent */
-	bool sending; /* a piece is not sent completely */
+	bool started;  /* the headers are sent */
+	bool sending;  /* a piece is not sent completely */
+	bool returned; /* the handler is done */
 
 	/* The handler's, until it hands over the first piece. */
 	int status;
@@ -101,6 +102,8 @@ leave_connection(struct http_exchange *x)
 	return req;
 }
 
+static void complete(struct http_exchange *x);
+
 void
 http_exchange_detach(struct http_exchange *x)
 {
@@ -112,7 +115,10 @@ http_exchange_detach(struct http_exchange *x)
 	pthread_mutex_lock(&x->lock);
 	x->closed = true;
 	pthread_mutex_unlock(&x->lock);
-	wake_handler(x);
+	if (x->returned)
+		complete(x);
+	else
+		wake_handler(x);
 }
 
 static void
@@ -148,7 +154,10 @@ sent_ev(struct evhttp_connection *ev, void *arg)
 
 	(void)ev;
 	x->sending = false;
-	pump_ev(x);
+	if (x->returned)
+		complete(x);
+	else
+		pump_ev(x);
 }
 
 static void
@@ -209,14 +218,25 @@ retire_ev(void *arg)
 }
 
 static void
-returned_ev(void *arg)
+complete(struct http_exchange *x)
 {
-	struct http_exchange *x = arg;
-
 	x->server->handlers[x->kind]--;
 	finish(x);
 	if (!x->server->stopped)
 		world_real_call(x->world, retire_ev, x);
+}
+
+/* The end of the reply waits for the previous piece. With TLS, libevent reports
+ * an empty buffer late; evhttp would take that report for the end of the reply,
+ * and never send what was added in between. */
+static void
+returned_ev(void *arg)
+{
+	struct http_exchange *x = arg;
+
+	x->returned = true;
+	if (!x->ev || !x->sending)
+		complete(x);
 }
 
 /* ---- the handler's side ---- */

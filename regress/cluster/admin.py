@@ -460,6 +460,8 @@ def passwords_from_other_hosts_need_https():
                    source=REMOTE)["rows"], [[REMOTE]])
     with Server(0, "--tls") as s:
         s.ok("/cluster", source=REMOTE)
+        for size in range(100000, 3000000, 100000):
+            equal(len(s.sql("select repeat('x', $1)", size)["rows"][0][0]), size)
         abandon_requests(s)
         other = os.path.join(s.dir, "other")
         with Server(0, "--tls") as donor:
@@ -578,7 +580,6 @@ def protected_pages_survive_the_loss_of_quorum():
                      == 200, 30, "the role is known")
         settings = {x["name"]: x["value"] for x in s.ok("/config")["settings"]}
         equal(settings["tls.key_file"], "********")
-        equal(len(s.sql("select repeat('x', 3000000)")["rows"][0][0]), 3000000)
         with s.raw(b"GET /healthz HTTP/1.0\r\n\r\n") as plain:
             try:
                 check(b"HTTP" not in plain.recv(100))

@@ -264,7 +264,7 @@ def charts_get_points():
                 (chart) => chart.querySelector('.line[d*=L]'))""")
     page.wait(drawn, "every chart has a line")
     page.sees(".chart", "Statements per second", "insert")
-    page.sees(".chart", "Errors per second", "22")
+    page.sees(".chart", "Errors per second", "class 22")
     page.sees("[aria-label='Top statements'] tr", "insert into charted")
     equal(page.driver.execute_async_script("""
         import('./prometheus.js').then(({parse, quantile, rate}) => {
@@ -295,7 +295,30 @@ def an_action_runs_only_after_a_confirmation_that_names_its_target():
     confirm("Resume", "accepts clients")
     page.click("button", "Reclaim…")
     confirm("Reclaim", "copies kept")
+    page.click("button", "Repair…")
+    confirm("Repair", "differences: 0")
     equal(cluster.members()[2][1], "up")
+
+
+@claim
+def a_node_is_added_and_removed():
+    node = cluster.new_node(4)
+    cluster.nodes.append(node)
+    node.start()
+    wait_for(node.listens, 30, "the new node listens")
+    tab("Admin")
+    page.sees("[name=node] option", "skai1")
+    page.type("[name=address]", node.option("listen"))
+    page.type("[name=alias]", "guest", Keys.ENTER)
+    page.sees("dialog h2", "guest", node.option("listen"))
+    confirm("Add node", "is a member")
+    option = page.sees("[name=node] option", "guest")
+    Select(page.find("[name=node]")).select_by_visible_text(option)
+    page.click("button", "Remove…")
+    confirm("Remove node", "guest")
+    node.wait_end(120)
+    cluster.nodes.remove(node)
+    equal(sorted(cluster.members()), [1, 2, 3])
 
 
 @claim

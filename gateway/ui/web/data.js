@@ -1,7 +1,7 @@
 // The Data tab: each table's placement, size and move.
 import { get } from './api.js';
 import { button, h, update } from './dom.js';
-import { NONE, bytes, count, duration, plural } from './format.js';
+import { NONE, bytes, count, duration, plural, sentence } from './format.js';
 import { holders, holdings } from './holdings.js';
 import { poll } from './poll.js';
 import { badge, empty, loaded, note, notice, panel, table } from './widgets.js';
@@ -11,6 +11,8 @@ import { badge, empty, loaded, note, notice, panel, table } from './widgets.js';
 /** @typedef {import('./api.js').Transition} Transition */
 
 const MOST_ROWS = 2000;
+// These are painted before the browser lays out the others.
+const FIRST_ROWS = 50;
 // The end of a move must show within two seconds.
 const PERIOD_MS = 800;
 const collator = new Intl.Collator('en', { numeric: true });
@@ -84,9 +86,9 @@ function status(t, move, nodes) {
  * @param {Table[]} tables
  * @param {Transition[]} transitions
  * @param {Member[]} nodes
- * @param {{order: string, sortBy: (order: string) => void}} sorting
+ * @param {{order: string, sortBy: (order: string) => void, limit: number}} view
  */
-function tableList(tables, transitions, nodes, { order, sortBy }) {
+function tableList(tables, transitions, nodes, { order, sortBy, limit }) {
   const moves = new Map(transitions.map((move) => [keyOf(move), move]));
   /**
    * @param {string} title
@@ -108,7 +110,7 @@ function tableList(tables, transitions, nodes, { order, sortBy }) {
     { title: 'Indexes', look: 'number', cell: indexes },
   ];
   return [
-    table('Tables', columns, rows.slice(0, MOST_ROWS), { key: keyOf }),
+    table('Tables', columns, rows.slice(0, limit), { key: keyOf }),
     rows.length > MOST_ROWS && empty(`The first ${count(MOST_ROWS)} tables are shown. Filter to find others.`),
   ];
 }
@@ -122,6 +124,7 @@ export function dataTab() {
   return (root, signal) => {
     const content = h('div', { class: 'stack' });
     let drawn = '';
+    let limit = FIRST_ROWS;
     /** @param {string} column */
     const sortBy = (column) => {
       order = column;
@@ -133,7 +136,7 @@ export function dataTab() {
       const shown = all.filter((t) => `${t.database}.${t.schema}.${t.name}`.toLowerCase().includes(word));
       const nodes = cluster.value?.members ?? [];
       const warnings = h('div', { class: 'stack' },
-        [...new Set(notices.map(({ message }) => message))].map((message) => notice('warn', message)));
+        [...new Set(notices.map(({ message }) => sentence(message)))].map((message) => notice('warn', message)));
       if (shown.length === 0) {
         return [warnings, panel('Tables', null, empty(all.length > 0 ? 'No table matches the filter.'
           : 'There are no tables yet. Create one in the SQL console.'))];
@@ -143,14 +146,20 @@ export function dataTab() {
         panel('Which node holds what', 'Estimated from each node’s share of the shards',
           loaded(cluster, () => holdings(shown, nodes))),
         panel('Tables', `${total} · ${bytes(shown.reduce((sum, t) => sum + t.bytes, 0))} in one replica`,
-          tableList(shown, transitions.value?.transitions ?? [], nodes, { order, sortBy }))];
+          tableList(shown, transitions.value?.transitions ?? [], nodes, { order, sortBy, limit }))];
     };
     const draw = () => {
       // Building a thousand rows costs more than noticing that nothing changed.
-      const state = JSON.stringify([tables, transitions.value, filter.value, order, cluster.error?.message,
+      const state = JSON.stringify([tables, transitions.value, filter.value, order, limit, cluster.error?.message,
         cluster.value?.members.map((node) => [node.id, node.alias, node.state])]);
       if (state !== drawn) update(content, loaded(tables, show));
       drawn = state;
+      if (tables.value && limit === FIRST_ROWS) {
+        requestAnimationFrame(() => setTimeout(() => {
+          limit = MOST_ROWS;
+          draw();
+        }));
+      }
     };
     const tables = poll(signal, PERIOD_MS, (s) => get('tables', s), draw);
     const transitions = poll(signal, PERIOD_MS, (s) => get('transitions', s), draw);

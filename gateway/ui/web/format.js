@@ -65,6 +65,14 @@ export function clock(milliseconds) {
 }
 
 /**
+ * Starts a message of the server with a capital letter.
+ * @param {string} message
+ */
+export function sentence(message) {
+  return message.charAt(0).toUpperCase() + message.slice(1);
+}
+
+/**
  * Cuts a long text and marks the cut.
  * @param {string} text
  * @param {number} limit

@@ -39,7 +39,7 @@ function measure(before, after) {
   }
   values.set('errors', new Map([['all', rate(before, after, ERRORS)],
     ...labelValues(after, ERRORS, 'class').map((name) =>
-      /** @type {const} */ ([name, rate(before, after, ERRORS, { class: name })]))]));
+      /** @type {const} */ ([`class ${name}`, rate(before, after, ERRORS, { class: name })]))]));
   values.set('sessions', new Map([['open', sum(after, SESSIONS)]]));
   values.set('connects', new Map([['accepted', rate(before, after, CONNECTS)]]));
   return { time: after.time, values };

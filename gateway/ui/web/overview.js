@@ -1,7 +1,7 @@
 // The Overview tab: the health of the cluster, and a card for each node.
 import { get } from './api.js';
 import { h, update } from './dom.js';
-import { NONE, bytes, count, duration, plural } from './format.js';
+import { NONE, bytes, count, duration, plural, sentence } from './format.js';
 import { poll } from './poll.js';
 import { badge, figures, loaded, note, notice } from './widgets.js';
 
@@ -17,7 +17,7 @@ const DISK_WARNING_SHARE = 0.9;
 function health({ warnings, members }) {
   if (warnings.length > 0) {
     return warnings.map(({ code, message, hint }) => notice(SEVERE_WARNINGS.includes(code) ? 'bad' : 'warn',
-      message.charAt(0).toUpperCase() + message.slice(1), hint));
+      sentence(message), hint));
   }
   return [notice('good', 'The cluster is healthy',
     members.length === 1 ? 'Its only node answers.' : `All ${members.length} nodes answer.`)];

@@ -142,6 +142,24 @@ struct file {
 	struct err *err; /* the first */
 };
 
+/* Characters that look like a line end or a blank, and are neither to inih. */
+static struct err *
+check_characters(const struct file *file, const char *line)
+{
+	const char *cr = strchr(line, '\r'), *what = NULL;
+	char first = line[strspn(line, " \t")];
+
+	if (cr && cr[strspn(cr, "\r\n")])
+		what = "a carriage return without a line feed";
+	else if (first != '#' && first != ';' && strstr(line, "\xc2\xa0") &&
+		 !strpbrk(line, "'\""))
+		what = "a no-break space";
+	return what ? ERR(file->conf->arena, ERRCODE_CONFIG_FILE_ERROR,
+			  "%s:%d: the line contains %s", file->path, file->line,
+			  what)
+		    : NULL;
+}
+
 /* inih asks for lines; counting them here tells where an item stands. */
 static char *
 read_line(char *to, int max, void *arg)
@@ -158,6 +176,9 @@ read_line(char *to, int max, void *arg)
 		return NULL;
 	}
 	ASSERT((size_t)max > strlen(line));
+	file->err = check_characters(file, line);
+	if (file->err)
+		return NULL;
 	/* inih would append an indented line to the value before it. */
 	start = line + strspn(line, " \t");
 	memcpy(to, start, strlen(start) + 1);

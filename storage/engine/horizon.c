@@ -59,7 +59,7 @@ st_horizon_open(struct arena *a, const char *dir, struct st_horizon last,
 	w->dir_fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (w->dir_fd >= 0)
 		w->fd = openat(w->dir_fd, ST_HORIZON_FILE,
-		    O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+		    O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	if (w->fd >= 0)
 		return NULL;
 	e = ERR(a, ERRCODE_IO_ERROR,

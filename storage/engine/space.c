@@ -116,7 +116,7 @@ spare_make(struct st_space *s)
 	if (s->has_spare || s->cannot_spare || !s->limits.spare ||
 	    s->unused < s->limits.reserve + 3 * s->limits.spare)
 		return;
-	fd = open(s->spare_path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+	fd = open(s->spare_path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	s->has_spare =
 	    fd >= 0 && fallocate(fd, 0, 0, (off_t)s->limits.spare) == 0;
 	if (fd < 0)

@@ -222,7 +222,7 @@ check_hello(struct st_conn *c, struct arena *a, const struct cl_hello *h)
 	    !str_eq(h->cluster, str_of(n->id.cluster, sizeof n->id.cluster)))
 		return err_hint(
 		    ERR(a, ERRCODE_INVALID_AUTHORIZATION_SPECIFICATION,
-			"the two programs belong to different clusters"),
+			"this node belongs to another cluster"),
 		    "Check the address. One of the nodes may have been "
 		    "initialized again with --init.");
 	return NULL;

@@ -134,7 +134,7 @@ bad_callers(struct rig *r)
 	h.cluster = STR("0123456789abcdef");
 	send_msg(&c, CL_MSG_HELLO, &h);
 	CHECK(c.closed);
-	CHECK_STR(c.text, "the two programs belong to different clusters");
+	CHECK_STR(c.text, "this node belongs to another cluster");
 	/* Another format. */
 	call_in(&c);
 	h = hello_of(&c);

@@ -77,7 +77,8 @@ malformed_memberships_are_refused(void)
 	for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
 		struct arena *a = vec_arena();
 
-		CHECK(cl_object_decode(a, CL_ROLE, 1, vec_unhex(bad[i]), &o));
+		CHECK(cl_object_decode(a, CL_ROLE, 1, vec_unhex(bad[i]), &o) !=
+		      NULL);
 	}
 }
 

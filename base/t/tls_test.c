@@ -38,6 +38,7 @@ path(const char *name)
 	return arena_printf(a, "%s/%s", dir, name);
 }
 
+/* It is valid for the two days that end in `seconds` from now. */
 static void
 make_certificate(const char *cn, long serial, long seconds)
 {
@@ -51,7 +52,7 @@ make_certificate(const char *cn, long serial, long seconds)
 	MUST(key && hosts && crt && pem);
 	X509_set_version(x, X509_VERSION_3);
 	ASN1_INTEGER_set(X509_get_serialNumber(x), serial);
-	X509_gmtime_adj(X509_getm_notBefore(x), -2 * DAY);
+	X509_gmtime_adj(X509_getm_notBefore(x), seconds - 2L * DAY);
 	X509_gmtime_adj(X509_getm_notAfter(x), seconds);
 	X509_NAME_add_entry_by_txt(
 	    name, "O", MBSTRING_UTF8, (const uint8_t *)"Test", -1, -1, 0);
@@ -544,6 +545,9 @@ a_reload_affects_only_new_connections(void)
 	make_certificate("carol", 3, -DAY);
 	e = tls_context_reload(a, ctx);
 	CHECK(e && strstr(e->message, "expired on"));
+	make_certificate("dave", 4, 3L * DAY);
+	e = tls_context_reload(a, ctx);
+	CHECK(e && strstr(e->message, "not valid before"));
 	talk(accept_tls, handshake, (struct client){0});
 	CHECK(client.serial == 2);
 	end();

@@ -42,12 +42,20 @@ def path(name, dir="tls"):
     return os.path.join(cluster.dir, dir, name)
 
 
-def make(name, *hosts, dir="tls", days=825, prefix=()):
+def make(name, *hosts, dir="tls", days=825):
     """The options of a program that uses a new certificate."""
-    subprocess.run([*prefix, MAKE, "--days", str(days), path("", dir), name, *hosts],
+    subprocess.run([MAKE, "--days", str(days), path("", dir), name, *hosts],
                    check=True, stdout=subprocess.DEVNULL)
     return {"--tls-cert-file": path(name + ".crt", dir),
             "--tls-key-file": path(name + ".key", dir)}
+
+
+def make_expired(name):
+    files = make(name, "127.0.0.1")
+    subprocess.run(["openssl", "x509", "-in", name + ".crt", "-out", name + ".old",
+                    "-days", "-1", "-CA", "ca.crt", "-CAkey", "ca.key"],
+                   cwd=path(""), check=True)
+    return {**files, "--tls-cert-file": path(name + ".old")}
 
 
 def with_options(argv, options):
@@ -151,15 +159,12 @@ def contrib_start_encrypts_every_port():
 @claim
 def bad_files_and_settings_stop_the_start():
     other = make("other", "127.0.0.1")
-    old = make("old", "127.0.0.1", days=1, prefix=("faketime", "-f", "-3d"))
-    early = make("early", "127.0.0.1", prefix=("faketime", "-f", "+3d"))
     shutil.copy(path("skaidb-server.key"), path("open.key"))
     os.chmod(path("open.key"), 0o644)
     subprocess.run(["openssl", "pkey", "-in", path("skaidb-server.key"), "-aes128",
                     "-passout", "pass:secret", "-out", path("locked.key")], check=True)
     for options, said in (
-            (old, "expired on"),
-            (early, "is not valid before"),
+            (make_expired("old"), "expired on"),
             ({"--tls-key-file": other["--tls-key-file"]}, "does not match"),
             ({"--tls-key-file": path("open.key")}, "has group or world access"),
             ({"--tls-key-file": path("locked.key")}, "passphrase"),
@@ -220,7 +225,8 @@ def a_certificate_for_another_host_is_refused():
     port = free_ports(1)
     node = lone_node("misnamed", {
         **files, "--listen": "127.0.0.9:%d,127.0.0.1:%d" % (port, port)})
-    for host, said in ("127.0.0.1", "IP address mismatch"), ("localhost", "hostname mismatch"):
+    for host, said in (("127.0.0.1", "IP address mismatch"),
+                       ("localhost", "hostname mismatch")):
         g = gateway("to-" + host, {"--seeds": "%s:%d" % (host, port)})
         logged(g, "not valid for its address", said)
     logged(node, "refused this program's TLS certificate")
@@ -229,7 +235,7 @@ def a_certificate_for_another_host_is_refused():
 @claim
 def an_expired_certificate_is_refused():
     """A program refuses to start with one, so the peer here is a bare client."""
-    files = make("expired", "127.0.0.1", days=1, prefix=("faketime", "-f", "-3d"))
+    files = make_expired("expired")
     context = trusting()
     context.load_cert_chain(files["--tls-cert-file"], files["--tls-key-file"])
     with socket.create_connection(("127.0.0.1", cluster.nodes[0].port()), 10) as plain:
@@ -248,7 +254,8 @@ def a_revoked_certificate_is_refused():
         f.write("[ca]\ndefault_ca = ours\n[ours]\ndatabase = index\n"
                 "default_md = sha256\ncertificate = ca.crt\nprivate_key = ca.key\n")
     open(path("index"), "w").close()
-    for step in ["-revoke", "revoked.crt"], ["-gencrl", "-crldays", "9", "-out", "ca.crl"]:
+    for step in (["-revoke", "revoked.crt"],
+                 ["-gencrl", "-crldays", "9", "-out", "ca.crl"]):
         subprocess.run(["openssl", "ca", "-config", "ca.conf", *step], cwd=path(""),
                        check=True, stderr=subprocess.DEVNULL)
     node = lone_node("revoking", {"--tls-crl-file": path("ca.crl")})

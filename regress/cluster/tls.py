@@ -52,9 +52,12 @@ def make(name, *hosts, dir="tls", days=825):
 
 def make_expired(name):
     files = make(name, "127.0.0.1")
-    subprocess.run(["openssl", "x509", "-in", name + ".crt", "-out", name + ".old",
-                    "-days", "-1", "-CA", "ca.crt", "-CAkey", "ca.key"],
-                   cwd=path(""), check=True)
+    for step in (["-in", name + ".crt", "-x509toreq", "-key", name + ".key",
+                  "-out", "request"],
+                 ["-in", "request", "-req", "-days", "-1", "-CA", "ca.crt",
+                  "-CAkey", "ca.key", "-out", name + ".old"]):
+        subprocess.run(["openssl", "x509", *step], cwd=path(""), check=True,
+                       stderr=subprocess.DEVNULL)
     return {**files, "--tls-cert-file": path(name + ".old")}
 
 

@@ -59,6 +59,11 @@ struct gw_server_conf {
 	    {"row_size_max", CONF_BYTES, "1MB", 1024, 2 << 20, "SIZE",         \
 		"Maximum size of one row. Writing a larger row fails with "    \
 		"SQLSTATE 54000."},                                            \
+	    {"privilege_cache_timeout", CONF_DURATION, "5min", 0,              \
+		86400ll * 1000000, "TIME",                                     \
+		"How long the gateway trusts its cached roles and privileges " \
+		"while it cannot reach the catalog leader; afterwards only "   \
+		"the role postgres can run statements. 0: no limit."},         \
 	    {"drain", CONF_DURATION, "10s", 0, 3600ll * 1000000, "TIME",       \
 		"How long a stopping gateway waits for open transactions "     \
 		"before it cancels them."},                                    \

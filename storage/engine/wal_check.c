@@ -382,12 +382,16 @@ check_all_there(
 
 /* A checkpoint may have removed the file that had the horizon's mark. */
 static struct err *
-check_horizon(const struct check *c, const struct log_file *files, size_t n)
+check_horizon(const struct check *c, const char *dir,
+    const struct log_file *files, size_t n)
 {
 	const struct st_horizon *h = &c->horizon;
+	uint32_t first;
 
-	if (c->intact_mark >= h->mark ||
-	    (n && !c->intact_mark && h->log_file < number_of(files[0].name)))
+	if (c->intact_mark >= h->mark)
+		return NULL;
+	TRY(first_needed(c->arena, dir, &first));
+	if (h->log_file < first)
 		return NULL;
 	if (!n || h->log_file > number_of(files[n - 1].name))
 		return missing(c->arena, h->log_file);
@@ -410,7 +414,7 @@ st_wal_check(struct arena *a, const char *dir, struct st_horizon *last)
 	TRY(check_all_there(a, dir, files, n));
 	for (size_t i = 0; i < n; i++)
 		TRY(check_file(&c, &files[i], i + 2 >= n));
-	TRY(check_horizon(&c, files, n));
+	TRY(check_horizon(&c, dir, files, n));
 	if (last)
 		last->mark = c.intact_mark > c.horizon.mark ? c.intact_mark
 							    : c.horizon.mark;

@@ -152,6 +152,15 @@ create_elements(struct gw_portal *p, const char *schema, uint32_t owner)
 
 /* ---- the statement ---- */
 
+/* The name of the role that current_user or its like stands for. */
+static const char *
+special_name(struct gw_portal *p, const char *word)
+{
+	return arena_cstr(p->arena, strcmp(word, "session_user") == 0
+					? gw_identity_session_user(p->session)
+					: p->session->user);
+}
+
 struct err *
 gw_util_create_schema(struct gw_session *s, struct gw_portal *p)
 {
@@ -159,7 +168,7 @@ gw_util_create_schema(struct gw_session *s, struct gw_portal *p)
 	const struct cl_object *db =
 	    cl_find(p->env.catalog, CL_DATABASE, s->database);
 	const char *name = cs->name      ? cs->name
-			   : cs->special ? arena_cstr(p->arena, s->user)
+			   : cs->special ? special_name(p, cs->owner)
 					 : cs->owner;
 	struct gw_schema_def def = {.database = s->database,
 	    .name = str_c(name),

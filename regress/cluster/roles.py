@@ -108,10 +108,12 @@ def the_superusers_cannot_all_be_lost():
 
 @claim
 def a_monitor_sees_the_cluster_but_no_rows_and_changes_nothing():
-    cluster.query("create role watcher login in role pg_monitor; create role plain login;"
+    cluster.query("create role watcher login in role pg_monitor;"
+                  "create role plain login;"
                   "create role stopper login in role pg_signal_backend;"
                   "create table parent (k text primary key);"
-                  "create table child (k text primary key constraint up references parent);"
+                  "create table child (k text primary key"
+                  " constraint up references parent);"
                   "insert into parent values ('hidden')")
     watcher, plain, writer = session("watcher"), session("plain"), session()
     writer.execute("begin; insert into child values ('hidden')")
@@ -142,7 +144,8 @@ def a_monitor_sees_the_cluster_but_no_rows_and_changes_nothing():
 @claim
 def roles_survive_a_dump():
     def dump():
-        text = subprocess.check_output(["pg_dumpall", "--roles-only", *where], text=True)
+        text = subprocess.check_output(["pg_dumpall", "--roles-only", *where],
+                                       text=True)
         return [x for x in text.splitlines() if "dumped_" in x and x[0] != "-"]
 
     where = ["-h", "127.0.0.1", "-p", str(cluster.port), "-U", "postgres"]
@@ -167,7 +170,8 @@ def the_level_stays_while_the_catalog_needs_it():
         own.query("revoke pg_monitor from member")
         own.query("alter cluster set feature level 3")
         own.query("alter role member login noinherit createdb connection limit -1")
-        for sql in ("grant pg_monitor to member", "alter role member connection limit 1",
+        for sql in ("grant pg_monitor to member",
+                    "alter role member connection limit 1",
                     "alter database postgres connection limit 9"):
             equal(own.refusal(sql).pgcode, "55000", sql)
         equal(own.query("set role member; select current_user"), [("member",)])

@@ -86,6 +86,15 @@ show is_superuser;
 create role rm_no;
 select * from owned;
 reset role;
+do $$ begin
+  begin
+    set local role rm_team;
+    raise notice '%', current_user;
+    perform from owned;
+  exception when insufficient_privilege then
+    raise notice '%', current_user = session_user;
+  end;
+end $$;
 -- A stored role applies at login.
 alter role rm_bob set role = rm_top;
 \set first :USER

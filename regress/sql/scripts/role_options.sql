@@ -55,10 +55,14 @@ drop role ro_super;
 drop role ro_admin;
 drop role ro_renamed;
 -- A role without attributes
+reset session authorization;
+alter role ro_plain set session_replication_role = local;
 set session authorization ro_plain;
 alter role ro_plain password 'mine';
 alter role current_user password null;
 alter role session_user set work_mem = '2MB';
+alter role ro_plain reset all;
+select rolconfig from pg_roles where rolname = current_user;
 alter role ro_plain password 'mine' valid until 'infinity';
 alter role ro_plain createdb;
 alter role ro_admin password 'theirs';

@@ -29,7 +29,8 @@ def grants_and_revocations_reach_open_connections():
     reader = session("reader", gateway=1)
     reader.execute("prepare q as select * from report")
     for _ in range(10):
-        for what, sql in [("report", "execute q"), ("ticket", "select nextval('ticket')")]:
+        for what, sql in [("report", "execute q"),
+                          ("ticket", "select nextval('ticket')")]:
             cluster.query("grant all on %s to reader" % what)
             equal(state(reader, sql), "00000")
             cluster.query("revoke all on %s from reader" % what)
@@ -50,7 +51,8 @@ def a_grant_does_not_disturb_an_open_writer():
 @claim
 def an_uncommitted_grant_is_invisible_and_holds_its_grantee():
     cluster.query("create role guest login; create table menu (n int primary key)")
-    owner, other, guest = session("postgres"), session("postgres", 1), session("guest", 1)
+    owner, other = session("postgres"), session("postgres", 1)
+    guest = session("guest", 1)
     owner.execute("begin; grant select on menu to guest")
     equal(state(guest, "select * from menu"), "42501")
     other.execute("set lock_timeout = '200ms'")
@@ -82,7 +84,8 @@ def another_database_needs_connect_and_temporary_tables_need_temp():
     vault.execute("create table gold (n int); grant select on gold to public;"
                   "revoke temp on database vault from public")
     equal(state(session("visitor"), "select * from vault.gold"), "00000")
-    equal(state(session("visitor", database="vault"), "create temp table t ()"), "42501")
+    inside = session("visitor", database="vault")
+    equal(state(inside, "create temp table t ()"), "42501")
     vault.execute("revoke connect on database vault from public")
     visitor = session("visitor")
     wait_for(lambda: state(visitor, "select * from vault.gold") == "42501", 5,
@@ -93,7 +96,8 @@ def another_database_needs_connect_and_temporary_tables_need_temp():
 def a_dump_restores_privileges():
     def run(program, *args, text=None):
         return subprocess.run(
-            [program, "-h", "127.0.0.1", "-p", str(cluster.port), "-U", "postgres", *args],
+            [program, "-h", "127.0.0.1", "-p", str(cluster.port), "-U", "postgres",
+             *args],
             input=text, text=True, stdout=subprocess.PIPE, check=True).stdout
 
     def dump(database):
@@ -111,8 +115,9 @@ def a_dump_restores_privileges():
         alter default privileges in schema s grant insert on tables to staff;
         set role lead; grant select on s.t to staff""")
     text = dump("original")
-    for line in ["GRANT UPDATE(b) ON TABLE s.t TO staff", "SET SESSION AUTHORIZATION lead",
-                 "REVOKE USAGE ON SCHEMA public FROM PUBLIC", "ALTER DEFAULT PRIVILEGES",
+    for line in ["GRANT UPDATE(b) ON TABLE s.t TO staff", "ALTER DEFAULT PRIVILEGES",
+                 "SET SESSION AUTHORIZATION lead",
+                 "REVOKE USAGE ON SCHEMA public FROM PUBLIC",
                  "REVOKE ALL ON TYPE s.d FROM PUBLIC", "GRANT USAGE ON SEQUENCE"]:
         check(line in text, line)
     run("psql", "-Xq", "-v", "ON_ERROR_STOP=1", "restored", text=text)

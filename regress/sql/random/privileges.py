@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Random GRANT and REVOKE statements, mixed with statements that need privileges, on
-PostgreSQL and on skaidb; see run. Results, SQLSTATEs, warnings and ACLs must be equal."""
+PostgreSQL and on skaidb; see run. Results, SQLSTATEs, warnings and ACLs must
+be equal."""
 import os
 import random
 import sys
@@ -19,8 +20,9 @@ SETUP = """
     SET ROLE rp_owner; CREATE TABLE rp.t (k int PRIMARY KEY, x int, y int);
     CREATE SEQUENCE rp.s; INSERT INTO rp.t VALUES (1, 1, 1);
     SET ROLE rp_a; CREATE VIEW rp.v AS SELECT k, x FROM rp.t; RESET ROLE"""
-OBJECTS = 4 * [("rp.t", ["SELECT", "INSERT", "UPDATE", "DELETE", "ALL", "SELECT, UPDATE",
-                         "SELECT (k)", "SELECT (k, x)", "UPDATE (y)", "ALL (x)"])] + [
+OBJECTS = 4 * [("rp.t", ["SELECT", "INSERT", "UPDATE", "DELETE", "ALL", "ALL (x)",
+                         "SELECT, UPDATE", "SELECT (k)", "SELECT (k, x)",
+                         "UPDATE (y)"])] + [
     ("rp.v", ["SELECT", "UPDATE", "SELECT (k)", "ALL"]),
     ("SEQUENCE rp.s", ["USAGE", "SELECT", "UPDATE", "ALL"]),
     ("ALL TABLES IN SCHEMA rp", ["SELECT", "ALL"])]
@@ -44,8 +46,8 @@ USES = [
 ACLS = """
     SELECT relname::text, relacl::text, attname::text, attacl::text
     FROM pg_class c JOIN pg_attribute ON attrelid = c.oid
-    WHERE relnamespace = 'rp'::regnamespace AND relname IN ('t', 'v', 's') AND attnum > 0
-    ORDER BY 1, 3"""
+    WHERE relnamespace = 'rp'::regnamespace AND relname IN ('t', 'v', 's')
+    AND attnum > 0 ORDER BY 1, 3"""
 
 
 def change(r):
@@ -53,7 +55,8 @@ def change(r):
     what = "%s ON %s" % (r.choice(privileges), target)
     grantee = r.choice(ROLES[1:] * 3 + ["PUBLIC", "rp_owner"])
     if r.random() < 0.6:
-        return "GRANT %s TO %s%s" % (what, grantee, r.choice(["", " WITH GRANT OPTION"]))
+        option = r.choice(["", " WITH GRANT OPTION"])
+        return "GRANT %s TO %s%s" % (what, grantee, option)
     return "REVOKE %s%s FROM %s%s" % (r.choice(["", "", "GRANT OPTION FOR "]), what,
                                       grantee, r.choice(["", " CASCADE"]))
 

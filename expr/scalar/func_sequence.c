@@ -10,7 +10,7 @@ call(const struct ex_ctx *ctx, struct ex_sequence *s, struct val *out)
 
 	if (!env->sequence)
 		return ERR(ctx->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "sequences are not available here");
+		    "sequences cannot be used in this context");
 	TRY(env->sequence(env->arg, ctx->arena, s));
 	ex_set_int(out, s->value);
 	return NULL;
@@ -111,7 +111,7 @@ BODY(serial_sequence)
 	UNUSED(n);
 	if (!env->serial)
 		return ERR(ctx->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "pg_get_serial_sequence() is not available here");
+		    "pg_get_serial_sequence() cannot be called in this context");
 	TRY(env->serial(env->arg, ctx->arena, args[0].u.s, args[1].u.s, &name));
 	if (name.len)
 		ex_set_str(out, name);

@@ -58,7 +58,7 @@ decide_create(struct gw_change *ch, void *arg)
 	    (r->def.schema != SQL_SCHEMA_CATALOG &&
 		!cl_find(ch->catalog, CL_SCHEMA, r->def.schema)))
 		return ERR(ch->arena, ERRCODE_INVALID_SCHEMA_NAME,
-		    "the schema was dropped");
+		    "the schema was dropped while the statement ran");
 	/* Earlier releases do not know this extension. */
 	if (str_eq(r->def.name, STR("pg_stat_statements")))
 		TRY(cl_ddl_need(ch->ddl, CL_LEVEL_ACCESS));

@@ -156,7 +156,7 @@ decide_database_change(struct gw_change *ch, void *arg)
 
 	if (!old)
 		return ERR(p->arena, ERRCODE_INVALID_CATALOG_NAME,
-		    "the database was dropped");
+		    "the database was dropped while the statement ran");
 	changed = *old;
 	for (uint32_t i = 0; i < options->n; i++) {
 		const struct sql_option *o = &options->items[i];

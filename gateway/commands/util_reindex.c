@@ -179,7 +179,7 @@ gw_util_reindex(struct gw_session *s, struct gw_portal *p)
 		return reindex_named_table(&x, &r->name);
 	if (!db)
 		return ERR(p->arena, ERRCODE_INVALID_CATALOG_NAME,
-		    "the database was dropped");
+		    "the database was dropped while the statement ran");
 	if (r->object == SQL_OBJ_SCHEMA)
 		return reindex_schema(&x, &db->u.database, str_c(r->name.name));
 	if (!str_eq(db->u.database.name, str_c(r->name.name)))

@@ -523,7 +523,7 @@ make_key(struct making *m)
 		    m->key->position);
 	if (!m->key && m->t->open)
 		return ERR(m->a, ERRCODE_INVALID_TABLE_DEFINITION,
-		    "an open table needs a PRIMARY KEY");
+		    "an open (schemaless) table needs a PRIMARY KEY");
 	if (!m->key)
 		return NULL;
 	n = m->key_of_column ? 1 : m->key->n_columns;
@@ -622,7 +622,7 @@ make_checks(struct making *m)
 
 		if (m->t->open)
 			return unsupported(
-			    m, "CHECK of an open table", c->position);
+			    m, "CHECK on an open (schemaless) table", c->position);
 		TRY(sql_check_define(m->a, &m->p->env, &shape, c->expr,
 		    &check.condition, &column));
 		if (!c->name)
@@ -785,8 +785,7 @@ read_distribute(struct making *m, const struct sql_option *o)
 			    gw_option_error(m->a, o,
 				"distribute_by must be a leading prefix of "
 				"the primary key"),
-			    "Name the first columns of the primary key, in "
-			    "its order.");
+			    "List the first columns of the primary key, in the same order.");
 	}
 	m->t->n_distribute = n == m->t->n_pkey ? 0 : n;
 	return NULL;

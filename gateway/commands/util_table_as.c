@@ -210,7 +210,7 @@ gw_table_query_run(
 	if (err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN) ||
 	    err_is(e, ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN))
 		return err_hint(
-		    e, "The table exists, with all its rows or none.");
+		    e, "The table exists, and contains either all of the rows or none.");
 	if (e)
 		return drop_again(p, table, e);
 	p->tag =

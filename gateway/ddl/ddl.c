@@ -163,7 +163,7 @@ decide_schema(struct gw_change *ch, void *arg)
 	TRY(check_reserved(ch, "schema", c->def.name));
 	if (!cl_find(ch->catalog, CL_DATABASE, c->def.database))
 		return ERR(ch->arena, ERRCODE_INVALID_CATALOG_NAME,
-		    "the database was dropped");
+		    "the database was dropped while the statement ran");
 	if (cl_find_name(
 		ch->catalog, CL_SCHEMA, c->def.database, c->def.name)) {
 		ch->nothing = c->def.if_not_exists;

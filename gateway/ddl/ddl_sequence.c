@@ -72,7 +72,7 @@ decide_create(struct gw_change *ch, void *arg)
 	c->created = false;
 	if (!cl_find(ch->catalog, CL_SCHEMA, q->schema))
 		return ERR(ch->arena, ERRCODE_INVALID_SCHEMA_NAME,
-		    "the schema was dropped");
+		    "the schema was dropped while the statement ran");
 	if (cl_find_relation(ch->catalog, q->schema, q->name)) {
 		ch->nothing = c->def->if_not_exists;
 		return ch->nothing ? NULL : gw_taken_error(ch, q->name);

@@ -295,7 +295,7 @@ table_check(struct gw_change *ch, const struct gw_table_def *def)
 	for (uint32_t i = 0; i < def->n_uses; i++) {
 		if (!cl_catalog_sequence(ch->catalog, def->uses[i]))
 			return ERR(ch->arena, ERRCODE_UNDEFINED_TABLE,
-			    "a sequence that a default draws from was dropped");
+			    "a sequence used by a column default was dropped while the statement ran");
 		cl_ddl_require(ch->ddl, CL_SEQUENCE, def->uses[i]);
 	}
 	return NULL;
@@ -354,7 +354,7 @@ decide_create_table(struct gw_change *ch, void *arg)
 	c->created = false;
 	if (!schema)
 		return ERR(ch->arena, ERRCODE_INVALID_SCHEMA_NAME,
-		    "the schema was dropped");
+		    "the schema was dropped while the statement ran");
 	TRY(table_name_free(ch, c, &is_free));
 	ch->nothing = !is_free;
 	if (ch->nothing)
@@ -384,9 +384,9 @@ warn_few_copies(
 		return;
 	e = err_detail(
 	    ERR(a, ERRCODE_WARNING,
-		"table \"%.*s\" has copies on %u nodes instead of %u",
+		"table \"%.*s\" has replicas on %u nodes instead of %u",
 		STR_FMT(def->name), p->slots[0].n, wanted),
-	    "The cluster had no more members when its first table was made.");
+	    "The cluster had only that many nodes when its first table was created.");
 	e->severity = ERR_WARNING;
 	s->ops->notice(s->ops->notice_arg, e);
 }

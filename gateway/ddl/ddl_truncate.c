@@ -210,12 +210,12 @@ gw_ddl_truncate(struct gw_stmt *s, struct arena *a, const struct gw_truncate *t)
 		return NULL;
 	if (gw_pending_active(s))
 		return gw_stmt_unreached(
-		    s, a, "A group did not confirm the new table.");
+		    s, a, "A shard's leader did not confirm the new table.");
 	return err_hint(
 	    err_detail(
 		ERR(a, ERRCODE_STATEMENT_COMPLETION_UNKNOWN,
-		    "the tables are empty, but not every node could be told"),
-		"What others write to them meanwhile may be lost: %s.",
+		    "tables were truncated, but not all nodes could be notified"),
+		"Concurrent writes to these tables may be lost: %s.",
 		e->detail ? e->detail : e->message),
-	    "Run the statement again.");
+	    "Retry the statement.");
 }

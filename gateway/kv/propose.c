@@ -309,7 +309,7 @@ proposal_send(struct run *r, struct gw_proposal *p)
 	p->until_us = p->sent_us + wait;
 	if (!p->peer || !msg)
 		call_none(p->call, kind_of(p),
-		    "the catalog knows no node for the slot");
+		    "the catalog assigns no node to the shard");
 	else if (others && gw_peer_lost(p->peer, kind_of(p)))
 		call_none(p->call, kind_of(p), peer_why(r, p->peer));
 	else
@@ -494,7 +494,7 @@ proposal_stale_error(struct run *r, struct gw_proposal *p)
 		    "the table was dropped while the statement ran");
 	return err_hint(ERR(r->arena, ERRCODE_SERIALIZATION_FAILURE,
 			    "the table was changed while the statement ran"),
-	    "Run the statement again.");
+	    "Retry the statement.");
 }
 
 static struct err *

@@ -32,7 +32,7 @@ gw_source_stale(struct gw_source *src, struct arena *a)
 	src->stmt->stale = true;
 	return err_hint(ERR(a, ERRCODE_SERIALIZATION_FAILURE,
 			    "the table was changed while the statement ran"),
-	    "Run the statement again.");
+	    "Retry the statement.");
 }
 
 struct err *

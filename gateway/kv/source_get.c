@@ -131,7 +131,7 @@ get_route(struct get *g, struct arena *a, size_t i)
 
 	if (!gw_route_row(gw_catalog_now(g->src->stmt->worker->catalog),
 		g->what->table, g->keys[i], &to)) {
-		g->why = "The catalog knows no node for the slot.";
+		g->why = "The catalog assigns no node to the shard.";
 		g->wants[i].aim.rounds++;
 		g->wants[i].paused = true;
 		return;
@@ -285,7 +285,7 @@ get_locked(struct get *g, enum cl_refusal why)
 	if (why == CL_REFUSE_DEADLOCK)
 		return err_hint(ERR(g->arena, ERRCODE_DEADLOCK_DETECTED,
 				    "deadlock detected"),
-		    "Others of the circle go on. Run the transaction again.");
+		    "This transaction was aborted so that the others can proceed. Retry the transaction.");
 	if (g->what->lock_wait == SQL_ROW_NOWAIT || g->tries)
 		return ERR(g->arena, ERRCODE_LOCK_NOT_AVAILABLE,
 		    "could not obtain lock on row in relation \"%.*s\"",
@@ -329,7 +329,7 @@ get_answer(struct get *g, struct batch *b)
 	if (r == GW_FAILED)
 		return gw_source_failure(g->arena, b->call.failure);
 	if (r == GW_OK && b->call.reply_kind != CL_MSG_ROWS) {
-		get_why(g, b->member, "answered with another kind");
+		get_why(g, b->member, "sent a reply of an unexpected type");
 		b->call.result = GW_UNKNOWN;
 	} else if (r != GW_OK) {
 		/* A slow answer at the deadline is a statement timeout. */
@@ -353,7 +353,7 @@ get_answer(struct get *g, struct batch *b)
 	} else if (in->n_rows) {
 		return get_take(g, b, in);
 	} else {
-		get_why(g, b->member, "sent none of the rows");
+		get_why(g, b->member, "returned none of the requested rows");
 	}
 	get_missed_all(g, b);
 	return NULL;

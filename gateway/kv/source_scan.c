@@ -399,7 +399,7 @@ feed_ask(struct feed *st)
 		st->call.state = GW_CALL_DONE;
 		st->call.result = GW_NOT_SENT;
 		st->call.why = lost ? "cannot be reached"
-				    : "the catalog knows no node for the slot";
+				    : "the catalog assigns no node to the shard";
 		return;
 	}
 	++*sc->src->base.round_trips;
@@ -569,7 +569,7 @@ feed_failed(struct feed *st)
 
 	if (st->program && err_is(e, ERRCODE_FEATURE_NOT_SUPPORTED)) {
 		sc->program = STR_NONE;
-		feed_retry(st, "a node could not run the program", 0);
+		feed_retry(st, "a node could not run the part of the query that was pushed down to it", 0);
 		return NULL;
 	}
 	if (!st->msg.filter.len || !err_is(e, ERRCODE_FEATURE_NOT_SUPPORTED))
@@ -578,7 +578,7 @@ feed_failed(struct feed *st)
 	st->msg.filter = STR_NONE;
 	st->msg.limit = 0;
 	st->msg.flags = gw_scan_flags(sc);
-	feed_retry(st, "a node could not evaluate the filter",
+	feed_retry(st, "a node could not evaluate the filter that was pushed down to it",
 	    gw_stmt_retry_at(sc->src->stmt, 1));
 	return NULL;
 }
@@ -614,7 +614,7 @@ page_check(const struct feed *st, struct arena *a, const struct cl_page *in)
 	    (st->program ? !cl_resume_get(in->resume, st->msg.n_slots, &at)
 			 : !in->resume.len))
 		return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
-		    "a node sent a page that cannot be continued");
+		    "a node sent scan results without a valid position to continue from");
 	return NULL;
 }
 
@@ -755,7 +755,7 @@ feed_poll(struct feed *st)
 		return feed_failed(st);
 	if (st->call.result == GW_OK && st->call.reply_kind != CL_MSG_PAGE) {
 		st->call.result = GW_UNKNOWN;
-		st->call.why = "answered with another kind";
+		st->call.why = "sent a reply of an unexpected type";
 	}
 	if (st->call.result != GW_OK) {
 		feed_missed(st, st->call.why);
@@ -994,7 +994,7 @@ scan_new(struct gw_source *src, struct arena *a,
 	TRY(gw_source_there(src, a, what->table));
 	if (!p)
 		return gw_stmt_unreached(src->stmt, a,
-		    "The catalog has no placement of the table yet.");
+		    "The table has not been assigned to nodes yet.");
 	scan_aim(sc, p->n_slots);
 	wanted = wanted_slots(own, what, p->n_slots);
 	for (uint32_t slot = 0; slot < p->n_slots; slot += stride)

@@ -99,7 +99,7 @@ gw_source_encode(struct gw_source *src, struct arena *a,
 	*value = STR_NONE;
 	if (key > CL_KEY_MAX)
 		return ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
-		    "a key of %zu bytes is larger than %u", key, CL_KEY_MAX);
+		    "key size of %zu bytes exceeds the maximum of %u bytes", key, CL_KEY_MAX);
 	if (w->kind == SQL_DELETE)
 		return NULL;
 	buf_init(&b, a);
@@ -120,7 +120,7 @@ write_add(struct writing *wr, struct sql_write *w)
 
 	if (!gw_route_row(now, w->table, w->key, &to))
 		return gw_stmt_unreached(
-		    stmt, wr->arena, "The catalog knows no group for a row.");
+		    stmt, wr->arena, "The catalog assigns no shard to a row.");
 	arena_reset(wr->row);
 	buf_init(&key, wr->row);
 	ex_table_row_key(&key, w->table, to.slot, w->key);
@@ -247,7 +247,7 @@ part_false(struct writing *wr, struct part *p, const struct cl_proposed *answer)
 	}
 	if (left == p->n)
 		return ERR(wr->arena, ERRCODE_PROTOCOL_VIOLATION,
-		    "a node refused a write without saying which row");
+		    "a node rejected a write without identifying the conflicting row");
 	p->n = left;
 	return NULL;
 }

@@ -127,7 +127,7 @@ check_unchanged(struct gw_stmt *s, struct arena *a, uint32_t table)
 	s->stale = true;
 	return err_hint(ERR(a, ERRCODE_SERIALIZATION_FAILURE,
 			    "the table was changed while the statement ran"),
-	    "Run the statement again.");
+	    "Retry the statement.");
 }
 
 struct err *

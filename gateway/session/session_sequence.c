@@ -410,7 +410,7 @@ gw_session_sequence(void *arg, struct arena *a, struct ex_sequence *call)
 
 	if (!s->stmt)
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "sequences are not available here");
+		    "sequences cannot be used in this context");
 	switch (call->op) {
 	case EX_NEXTVAL:
 		return may_be_replaced(s, call->id, nextval(s, a, call));

@@ -171,7 +171,7 @@ sleep_for(void *arg, double seconds)
 
 	if (!s->stmt)
 		return ERR(s->msg_arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "pg_sleep() is not available here");
+		    "pg_sleep() cannot be called in this context");
 	/* A statement ends long before a billion seconds. */
 	if (seconds > 0)
 		until += (uint64_t)((seconds < 1e9 ? seconds : 1e9) * 1e6);
@@ -393,9 +393,8 @@ gw_session_missing(
 	    !gw_pending_catch_up(s->pending, s->database))
 		return err_detail(
 		    ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
-			"the catalog does not answer whether it has what "
-			"this gateway does not know"),
-		    "By what this gateway knows: %s.", e->message);
+			"could not reach the catalog leader to check whether the object exists"),
+		    "According to this gateway's cached catalog: %s.", e->message);
 	TRY(gw_pending_check(s->pending, a));
 	return gw_catalog_version(c) > version ? NULL : e;
 }

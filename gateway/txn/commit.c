@@ -61,7 +61,7 @@ unplaced(
 {
 	if (!cl_placement_gone(now, t->placement))
 		return gw_stmt_unreached(sh->stmt, sh->arena,
-		    "The catalog knows no group for a row.");
+		    "The catalog assigns no shard to a row.");
 	return ERR(sh->arena, ERRCODE_UNDEFINED_TABLE,
 	    "table \"%.*s\" was dropped after the transaction wrote to it",
 	    STR_FMT(t->name));

@@ -183,10 +183,9 @@ table_of(struct writing *wr, const struct cl_table *t,
 	if (*out && (*out)->t->version != t->version)
 		return err_hint(
 		    ERR(wr->arena, ERRCODE_SERIALIZATION_FAILURE,
-			"table \"%.*s\" was changed since the transaction "
-			"wrote to it",
+			"table \"%.*s\" was altered after the transaction wrote to it",
 			STR_FMT(t->name)),
-		    "Roll back, and run the transaction again.");
+		    "Roll back and retry the transaction.");
 	if (*out)
 		return NULL;
 	if (!newest || newest->version != t->version)
@@ -294,8 +293,7 @@ too_much(const struct writing *wr)
 
 	return err_hint(e, "%s",
 	    rules->applied == GW_AT_COMMIT
-		? "The statement was not done; the transaction has what it had "
-		  "before."
+		? "The statement had no effect. The transaction's earlier writes are kept."
 		: GW_BIT_BY_BIT_HINT);
 }
 

@@ -67,5 +67,5 @@ gw_view_may_write(struct gw_stmt *s, struct arena *a, const struct cl_table *t)
 	    ERR(a, ERRCODE_SERIALIZATION_FAILURE,
 		"table \"%.*s\" is being changed by another transaction",
 		STR_FMT(t->name)),
-	    "Run the statement again.");
+	    "Retry the statement.");
 }

@@ -111,7 +111,8 @@ BODY(serial_sequence)
 	UNUSED(n);
 	if (!env->serial)
 		return ERR(ctx->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "pg_get_serial_sequence() cannot be called in this context");
+		    "pg_get_serial_sequence() cannot be called in this "
+		    "context");
 	TRY(env->serial(env->arg, ctx->arena, args[0].u.s, args[1].u.s, &name));
 	if (name.len)
 		ex_set_str(out, name);

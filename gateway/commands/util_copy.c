@@ -570,7 +570,7 @@ may_use_server(
 			    copy->is_program ? "to or from an external program"
 			    : copy->from     ? "from a file"
 					     : "to a file"),
-	    "Use COPY FROM STDIN or COPY TO STDOUT; psql's \\copy does.");
+	    "Use COPY FROM STDIN, COPY TO STDOUT, or psql's \\copy.");
 }
 
 struct err *
@@ -581,11 +581,9 @@ gw_util_copy(struct gw_session *s, struct gw_portal *p)
 	if (copy->file || copy->is_program)
 		TRY(may_use_server(s, p->arena, copy));
 	if (copy->file || copy->is_program)
-		return err_hint(
-		    ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-			"COPY to or from a file of the server is not "
-			"supported"),
-		    "Use COPY FROM STDIN or COPY TO STDOUT; psql's \\copy "
-		    "does.");
+		return err_hint(ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+				    "COPY to or from a file on the server is "
+				    "not supported"),
+		    "Use COPY FROM STDIN, COPY TO STDOUT, or psql's \\copy.");
 	return copy->from ? copy_from(s, p, copy) : copy_to(s, p, copy);
 }

@@ -621,8 +621,8 @@ make_checks(struct making *m)
 		struct str column;
 
 		if (m->t->open)
-			return unsupported(
-			    m, "CHECK on an open (schemaless) table", c->position);
+			return unsupported(m,
+			    "CHECK on an open (schemaless) table", c->position);
 		TRY(sql_check_define(m->a, &m->p->env, &shape, c->expr,
 		    &check.condition, &column));
 		if (!c->name)
@@ -785,7 +785,8 @@ read_distribute(struct making *m, const struct sql_option *o)
 			    gw_option_error(m->a, o,
 				"distribute_by must be a leading prefix of "
 				"the primary key"),
-			    "List the first columns of the primary key, in the same order.");
+			    "List the first columns of the primary key, in the "
+			    "same order.");
 	}
 	m->t->n_distribute = n == m->t->n_pkey ? 0 : n;
 	return NULL;

@@ -209,8 +209,8 @@ gw_table_query_run(
 	/* The table may hold the only copy of rows that the query deleted. */
 	if (err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN) ||
 	    err_is(e, ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN))
-		return err_hint(
-		    e, "The table exists, and contains either all of the rows or none.");
+		return err_hint(e, "The table exists, and contains either all "
+				   "of the rows or none.");
 	if (e)
 		return drop_again(p, table, e);
 	p->tag =

@@ -295,7 +295,8 @@ table_check(struct gw_change *ch, const struct gw_table_def *def)
 	for (uint32_t i = 0; i < def->n_uses; i++) {
 		if (!cl_catalog_sequence(ch->catalog, def->uses[i]))
 			return ERR(ch->arena, ERRCODE_UNDEFINED_TABLE,
-			    "a sequence used by a column default was dropped while the statement ran");
+			    "a sequence used by a column default was dropped "
+			    "while the statement ran");
 		cl_ddl_require(ch->ddl, CL_SEQUENCE, def->uses[i]);
 	}
 	return NULL;
@@ -386,7 +387,8 @@ warn_few_copies(
 	    ERR(a, ERRCODE_WARNING,
 		"table \"%.*s\" has replicas on %u nodes instead of %u",
 		STR_FMT(def->name), p->slots[0].n, wanted),
-	    "The cluster had only that many nodes when its first table was created.");
+	    "The cluster had only that many nodes when its first table was "
+	    "created.");
 	e->severity = ERR_WARNING;
 	s->ops->notice(s->ops->notice_arg, e);
 }

@@ -212,9 +212,9 @@ gw_ddl_truncate(struct gw_stmt *s, struct arena *a, const struct gw_truncate *t)
 		return gw_stmt_unreached(
 		    s, a, "A shard's leader did not confirm the new table.");
 	return err_hint(
-	    err_detail(
-		ERR(a, ERRCODE_STATEMENT_COMPLETION_UNKNOWN,
-		    "tables were truncated, but not all nodes could be notified"),
+	    err_detail(ERR(a, ERRCODE_STATEMENT_COMPLETION_UNKNOWN,
+			   "tables were truncated, but not all nodes could be "
+			   "notified"),
 		"Concurrent writes to these tables may be lost: %s.",
 		e->detail ? e->detail : e->message),
 	    "Retry the statement.");

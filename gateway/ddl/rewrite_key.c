@@ -304,7 +304,8 @@ not_a_prefix(const struct keying *k)
 	    ERR(k->ch->arena, ERRCODE_INVALID_PARAMETER_VALUE,
 		"distribute_by must be a leading prefix of the primary key"),
 	    k->r->distributes
-		? "List the first columns of the primary key, in the same order."
+		? "List the first columns of the primary key, in the same "
+		  "order."
 		: "Begin the key with the columns of distribute_by, or use "
 		  "ALTER TABLE ... RESET (distribute_by).");
 }

@@ -285,7 +285,8 @@ get_locked(struct get *g, enum cl_refusal why)
 	if (why == CL_REFUSE_DEADLOCK)
 		return err_hint(ERR(g->arena, ERRCODE_DEADLOCK_DETECTED,
 				    "deadlock detected"),
-		    "This transaction was aborted so that the others can proceed. Retry the transaction.");
+		    "This transaction was aborted so that the others can "
+		    "proceed. Retry the transaction.");
 	if (g->what->lock_wait == SQL_ROW_NOWAIT || g->tries)
 		return ERR(g->arena, ERRCODE_LOCK_NOT_AVAILABLE,
 		    "could not obtain lock on row in relation \"%.*s\"",

@@ -398,8 +398,9 @@ feed_ask(struct feed *st)
 		st->call.kind = CL_MSG_SCAN;
 		st->call.state = GW_CALL_DONE;
 		st->call.result = GW_NOT_SENT;
-		st->call.why = lost ? "cannot be reached"
-				    : "the catalog assigns no node to the shard";
+		st->call.why = lost
+				   ? "cannot be reached"
+				   : "the catalog assigns no node to the shard";
 		return;
 	}
 	++*sc->src->base.round_trips;
@@ -569,7 +570,10 @@ feed_failed(struct feed *st)
 
 	if (st->program && err_is(e, ERRCODE_FEATURE_NOT_SUPPORTED)) {
 		sc->program = STR_NONE;
-		feed_retry(st, "a node could not run the part of the query that was pushed down to it", 0);
+		feed_retry(st,
+		    "a node could not run the part of the query that was "
+		    "pushed down to it",
+		    0);
 		return NULL;
 	}
 	if (!st->msg.filter.len || !err_is(e, ERRCODE_FEATURE_NOT_SUPPORTED))
@@ -578,7 +582,8 @@ feed_failed(struct feed *st)
 	st->msg.filter = STR_NONE;
 	st->msg.limit = 0;
 	st->msg.flags = gw_scan_flags(sc);
-	feed_retry(st, "a node could not evaluate the filter that was pushed down to it",
+	feed_retry(st,
+	    "a node could not evaluate the filter that was pushed down to it",
 	    gw_stmt_retry_at(sc->src->stmt, 1));
 	return NULL;
 }
@@ -614,7 +619,8 @@ page_check(const struct feed *st, struct arena *a, const struct cl_page *in)
 	    (st->program ? !cl_resume_get(in->resume, st->msg.n_slots, &at)
 			 : !in->resume.len))
 		return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
-		    "a node sent scan results without a valid position to continue from");
+		    "a node sent scan results without a valid position to "
+		    "continue from");
 	return NULL;
 }
 

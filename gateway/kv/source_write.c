@@ -99,7 +99,8 @@ gw_source_encode(struct gw_source *src, struct arena *a,
 	*value = STR_NONE;
 	if (key > CL_KEY_MAX)
 		return ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
-		    "key size of %zu bytes exceeds the maximum of %u bytes", key, CL_KEY_MAX);
+		    "key size of %zu bytes exceeds the maximum of %u bytes",
+		    key, CL_KEY_MAX);
 	if (w->kind == SQL_DELETE)
 		return NULL;
 	buf_init(&b, a);
@@ -247,7 +248,8 @@ part_false(struct writing *wr, struct part *p, const struct cl_proposed *answer)
 	}
 	if (left == p->n)
 		return ERR(wr->arena, ERRCODE_PROTOCOL_VIOLATION,
-		    "a node rejected a write without identifying the conflicting row");
+		    "a node rejected a write without identifying the "
+		    "conflicting row");
 	p->n = left;
 	return NULL;
 }

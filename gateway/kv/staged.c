@@ -285,8 +285,8 @@ note_part(struct gw_staged *t, const struct gw_transact_part *p)
 			return NULL;
 		}
 	if (!gw_route_slot(now, p->placement, p->slot, &to))
-		return gw_stmt_unreached(
-		    t->stmt, t->arena, "The catalog assigns no shard to a row.");
+		return gw_stmt_unreached(t->stmt, t->arena,
+		    "The catalog assigns no shard to a row.");
 	if (t->n_groups == CL_PARTS_MAX)
 		return ERR(t->arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
 		    "a transaction cannot change rows in more than %u shards",

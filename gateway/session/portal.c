@@ -144,7 +144,8 @@ register_columns(struct gw_session *s, struct gw_portal *p)
 
 		if (tries == 8)
 			return ERR(p->arena, ERRCODE_SERIALIZATION_FAILURE,
-			    "the table's columns are being changed by concurrent transactions");
+			    "the table's columns are being changed by "
+			    "concurrent transactions");
 		for (uint32_t i = 0; i < pr->n_new; i++)
 			TRY(may_register(s, p, pr->new_columns[i].table));
 		TRY(gw_txn_columns_add(s, p, pr));
@@ -232,7 +233,8 @@ run_utility(struct gw_session *s, struct gw_portal *p)
 	if (!e)
 		gw_txn_schema_end(s, p);
 	if (e && p->committed && !e->detail)
-		err_detail(e, "The transaction's earlier writes have been committed.");
+		err_detail(
+		    e, "The transaction's earlier writes have been committed.");
 	return e;
 }
 
@@ -576,7 +578,8 @@ partly(struct gw_portal *p, struct err *e)
 	const struct gw_portal *at = doer(p);
 
 	return e && !e->detail && at->stmt.applied
-		   ? err_detail(e, "The rows that the statement wrote before the error have been committed.")
+		   ? err_detail(e, "The rows that the statement wrote before "
+				   "the error have been committed.")
 		   : e;
 }
 

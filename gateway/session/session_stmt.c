@@ -391,10 +391,11 @@ gw_session_missing(
 		return e;
 	if (!gw_catalog_confirm(c, world_mono_us(s->world) + NEWS_US) ||
 	    !gw_pending_catch_up(s->pending, s->database))
-		return err_detail(
-		    ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
-			"could not reach the catalog leader to check whether the object exists"),
-		    "According to this gateway's cached catalog: %s.", e->message);
+		return err_detail(ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
+				      "could not reach the catalog leader to "
+				      "check whether the object exists"),
+		    "According to this gateway's cached catalog: %s.",
+		    e->message);
 	TRY(gw_pending_check(s->pending, a));
 	return gw_catalog_version(c) > version ? NULL : e;
 }

@@ -181,10 +181,10 @@ table_of(struct writing *wr, const struct cl_table *t,
 	    !has_changes(wr->os->overlay, t->id))
 		*out = NULL; /* what it wrote was cut */
 	if (*out && (*out)->t->version != t->version)
-		return err_hint(
-		    ERR(wr->arena, ERRCODE_SERIALIZATION_FAILURE,
-			"table \"%.*s\" was altered after the transaction wrote to it",
-			STR_FMT(t->name)),
+		return err_hint(ERR(wr->arena, ERRCODE_SERIALIZATION_FAILURE,
+				    "table \"%.*s\" was altered after the "
+				    "transaction wrote to it",
+				    STR_FMT(t->name)),
 		    "Roll back and retry the transaction.");
 	if (*out)
 		return NULL;
@@ -293,7 +293,8 @@ too_much(const struct writing *wr)
 
 	return err_hint(e, "%s",
 	    rules->applied == GW_AT_COMMIT
-		? "The statement had no effect. The transaction's earlier writes are kept."
+		? "The statement had no effect. The transaction's earlier "
+		  "writes are kept."
 		: GW_BIT_BY_BIT_HINT);
 }
 

@@ -143,7 +143,8 @@ sql_foreign_open(struct arena *a, const struct ex_env *ex,
 	    !places(a, k->parent, f->refs, f->n_columns, &k->ref_at) ||
 	    !key_pairs(a, k))
 		return ERR(a, ERRCODE_DATA_CORRUPTED,
-		    "foreign key \"%.*s\" does not match the current definitions of its tables",
+		    "foreign key \"%.*s\" does not match the current "
+		    "definitions of its tables",
 		    STR_FMT(f->name));
 	choose_order(a, c, k);
 	return NULL;

@@ -17,7 +17,8 @@ sql_lost_race(struct arena *a)
 	return err_hint(ERR(a, ERRCODE_SERIALIZATION_FAILURE,
 			    "could not serialize access due to concurrent "
 			    "update"),
-	    "Concurrent transactions kept changing the row. Retry the statement.");
+	    "Concurrent transactions kept changing the row. Retry the "
+	    "statement.");
 }
 
 struct err *

@@ -231,7 +231,7 @@ wrong_member_body(struct bench *b)
 
 	b->store.nodes[1]->member = 7;
 	CHECK(ask(b, 2, SECOND, &why) == GW_NOT_SENT);
-	CHECK(why && strstr(why, "another member"));
+	CHECK(why && strstr(why, "not the node that the catalog lists"));
 }
 
 static void
@@ -255,7 +255,8 @@ same_address_body(struct bench *b)
 		struct gw_peer *lost = gw_peers_at(ps, addr, 1);
 
 		CHECK(ask_peer(b, lost, SECOND, &why) == GW_NOT_SENT);
-		CHECK(why && strstr(why, "another member"));
+		CHECK(
+		    why && strstr(why, "not the node that the catalog lists"));
 		CHECK_STR(gw_peer_state(peer_of(b, 2)), "up");
 		CHECK(ask(b, 2, SECOND, &why) == GW_OK);
 	}

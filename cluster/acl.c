@@ -357,7 +357,7 @@ cl_acl_grant(struct arena *a, const struct cl_acl_context *x,
 	ASSERT(g.grantee != CL_PUBLIC || !CL_OPTIONS_OF(g.rights));
 	if (CL_OPTIONS_OF(g.rights) && g.grantor != x->owner &&
 	    is_circular(a, x, acl, g))
-		return ERR(a, CL_INVALID_GRANT,
+		return ERR(a, ERRCODE_INVALID_GRANT_OPERATION,
 		    "grant options cannot be granted back to your own grantor");
 	cl_acl_add(a, acl, g);
 	if (acl->n <= CL_ACL_ENTRIES_MAX)

@@ -28,7 +28,6 @@
 #define CL_OPTIONS_OF(rights)       ((uint32_t)(rights) >> 16)
 #define CL_ALL_RIGHTS               (CL_PRIVILEGES | CL_GRANT_OPTION(CL_PRIVILEGES))
 
-#define CL_INVALID_GRANT   "0LP01" /* SQLSTATE invalid_grant_operation */
 #define CL_PUBLIC          0u      /* as a grantee */
 #define CL_ACL_ENTRIES_MAX 4096u
 

@@ -109,7 +109,7 @@ a_long_chain_of_grants_is_revoked_and_the_size_is_limited(void)
 	acl = cl_acl_copy(a, chain.items, chain.n);
 	CHECK(err_is(
 	    cl_acl_grant(a, &x, &acl, (struct cl_grant){ANN, BO, rights}),
-	    CL_INVALID_GRANT));
+	    ERRCODE_INVALID_GRANT_OPERATION));
 	CHECK(err_is(cl_acl_revoke(a, &x, &acl, chain.items[0], false),
 	    ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST));
 	CHECK(!cl_acl_revoke(a, &x, &chain, chain.items[0], true) && !chain.n);

@@ -105,7 +105,7 @@ read_privilege(struct arena *a, const char *name, uint32_t allowed,
 		    "unrecognized privilege type \"%s\"", name);
 	return *out & allowed
 		   ? NULL
-		   : ERR(a, CL_INVALID_GRANT,
+		   : ERR(a, ERRCODE_INVALID_GRANT_OPERATION,
 			 "invalid privilege type %s for %s", shown, of);
 }
 
@@ -116,10 +116,10 @@ read_columns(struct command *c, const struct sql_privilege *item,
 	uint32_t privileges = cl_acl_privileges(CL_ACL_COLUMN);
 
 	if (c->tree->target == SQL_GRANT_DEFAULTS)
-		return ERR(c->a, CL_INVALID_GRANT,
+		return ERR(c->a, ERRCODE_INVALID_GRANT_OPERATION,
 		    "default privileges cannot be set for columns");
 	if (c->tree->object != SQL_OBJ_TABLE)
-		return ERR(c->a, CL_INVALID_GRANT,
+		return ERR(c->a, ERRCODE_INVALID_GRANT_OPERATION,
 		    "column privileges are only valid for relations");
 	if (item->name)
 		TRY(read_privilege(
@@ -216,7 +216,7 @@ add_type(struct command *c, const struct sql_name *n)
 	oid = found.domain ? found.domain : found.type;
 	o = sql_type_object(c->p->env.catalog, oid);
 	if (o && oid & EX_USER_ARRAY)
-		return err_hint(ERR(c->a, CL_INVALID_GRANT,
+		return err_hint(ERR(c->a, ERRCODE_INVALID_GRANT_OPERATION,
 				    "cannot set privileges of array types"),
 		    "Set the privileges of the element type instead.");
 	if (c->tree->object == SQL_OBJ_DOMAIN && !found.domain)
@@ -327,7 +327,7 @@ alter_defaults(struct command *c)
 		schemas[i] = t.object->id;
 	}
 	if (names->n && scope.kind == CL_ACL_SCHEMA)
-		return ERR(c->a, CL_INVALID_GRANT,
+		return ERR(c->a, ERRCODE_INVALID_GRANT_OPERATION,
 		    "cannot use IN SCHEMA clause when using GRANT/REVOKE ON "
 		    "SCHEMAS");
 	return gw_ddl_grant_defaults(&c->p->stmt, c->a, &c->grant, &scope);

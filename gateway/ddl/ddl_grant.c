@@ -4,8 +4,6 @@
 #include "gateway/ddl/ddl_int.h"
 #include "sql/bind/system.h"
 
-#define NOT_REVOKED "01006" /* SQLSTATEs of warnings */
-#define NOT_GRANTED "01007"
 
 struct granting {
 	const struct gw_grant *g;
@@ -76,7 +74,7 @@ apply(const struct granting *x, const struct cl_acl_context *context,
 
 		by.grantee = g->grantees[i];
 		if (by.grantee == CL_PUBLIC && g->grant_option && !g->revoke)
-			return ERR(x->ch->arena, CL_INVALID_GRANT,
+			return ERR(x->ch->arena, ERRCODE_INVALID_GRANT_OPERATION,
 			    "grant options can only be granted to roles");
 		e = g->revoke ? cl_acl_revoke(a, context, acl, by, g->cascade)
 			      : cl_acl_grant(a, context, acl, by);
@@ -132,7 +130,7 @@ change_acl(struct granting *x, const struct change *c, struct cl_acl *acl)
 		TRY(check_any_right(x, c));
 	if (!by.rights || (!c->all && by.rights != c->privileges))
 		warn(x,
-		    ERR(a, x->g->revoke ? NOT_REVOKED : NOT_GRANTED,
+		    ERR(a, x->g->revoke ? ERRCODE_WARNING_PRIVILEGE_NOT_REVOKED : ERRCODE_WARNING_PRIVILEGE_NOT_GRANTED,
 			"%s privileges %s for %s", by.rights ? "not all" : "no",
 			x->g->revoke ? "could be revoked" : "were granted",
 			subject(a, c)));
@@ -227,9 +225,9 @@ privileges_for(
 	if (!(x->g->privileges & ~known))
 		return NULL;
 	if (s->kind != CL_ACL_SEQUENCE)
-		return ERR(a, CL_INVALID_GRANT,
+		return ERR(a, ERRCODE_INVALID_GRANT_OPERATION,
 		    "invalid privilege type USAGE for table");
-	warn(x, ERR(a, CL_INVALID_GRANT,
+	warn(x, ERR(a, ERRCODE_INVALID_GRANT_OPERATION,
 		    "sequence \"%.*s\" only supports USAGE, SELECT, and UPDATE "
 		    "privileges",
 		    STR_FMT(s->name)));

@@ -67,7 +67,7 @@ add_member(struct gw_roles *x, const struct cl_role *role,
 		    "role \"%.*s\" cannot be a member of any role",
 		    STR_FMT(m->name));
 	if (cl_role_reaches(x->ch->catalog, role->id, m->id))
-		return ERR(x->arena, CL_INVALID_GRANT,
+		return ERR(x->arena, ERRCODE_INVALID_GRANT_OPERATION,
 		    "role \"%.*s\" is a member of role \"%.*s\"",
 		    STR_FMT(role->name), STR_FMT(m->name));
 	if (had && (had->admin || !entry->admin)) {

@@ -28,7 +28,7 @@
 #define CL_OPTIONS_OF(rights)       ((uint32_t)(rights) >> 16)
 #define CL_ALL_RIGHTS               (CL_PRIVILEGES | CL_GRANT_OPTION(CL_PRIVILEGES))
 
-#define CL_PUBLIC          0u      /* as a grantee */
+#define CL_PUBLIC          0u /* as a grantee */
 #define CL_ACL_ENTRIES_MAX 4096u
 
 /* What an ACL belongs to. The letters are on disk, and are acldefault's. */

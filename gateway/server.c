@@ -14,8 +14,8 @@
 #include "expr/text/regex.h"
 #include "gateway/auth/auth.h"
 #include "gateway/server_http.h"
-#include "gateway/session/timing.h"
 #include "gateway/session/session_proxy.h"
+#include "gateway/session/timing.h"
 #include "gateway/worker/stats.h"
 #include "sql/parse/parse.h"
 
@@ -440,7 +440,8 @@ gw_server_start(struct world *w, struct arena *a,
 	s->magic = SERVER_MAGIC;
 	s->world = w;
 	s->conf = *conf;
-	TRY(gw_proxies_parse(w->arena, conf->proxy_from, &s->conf.worker.proxies));
+	TRY(gw_proxies_parse(
+	    w->arena, conf->proxy_from, &s->conf.worker.proxies));
 	s->control = gw_worker_new(w, &s->conf.worker, 0, 1);
 	s->control->settings = conf->settings;
 	s->probe = gw_probe_start(s->control, !s->conf.with_node);

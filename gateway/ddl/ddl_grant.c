@@ -4,7 +4,6 @@
 #include "gateway/ddl/ddl_int.h"
 #include "sql/bind/system.h"
 
-
 struct granting {
 	const struct gw_grant *g;
 	const struct cl_object *const *objects;
@@ -74,7 +73,8 @@ apply(const struct granting *x, const struct cl_acl_context *context,
 
 		by.grantee = g->grantees[i];
 		if (by.grantee == CL_PUBLIC && g->grant_option && !g->revoke)
-			return ERR(x->ch->arena, ERRCODE_INVALID_GRANT_OPERATION,
+			return ERR(x->ch->arena,
+			    ERRCODE_INVALID_GRANT_OPERATION,
 			    "grant options can only be granted to roles");
 		e = g->revoke ? cl_acl_revoke(a, context, acl, by, g->cascade)
 			      : cl_acl_grant(a, context, acl, by);
@@ -130,7 +130,9 @@ change_acl(struct granting *x, const struct change *c, struct cl_acl *acl)
 		TRY(check_any_right(x, c));
 	if (!by.rights || (!c->all && by.rights != c->privileges))
 		warn(x,
-		    ERR(a, x->g->revoke ? ERRCODE_WARNING_PRIVILEGE_NOT_REVOKED : ERRCODE_WARNING_PRIVILEGE_NOT_GRANTED,
+		    ERR(a,
+			x->g->revoke ? ERRCODE_WARNING_PRIVILEGE_NOT_REVOKED
+				     : ERRCODE_WARNING_PRIVILEGE_NOT_GRANTED,
 			"%s privileges %s for %s", by.rights ? "not all" : "no",
 			x->g->revoke ? "could be revoked" : "were granted",
 			subject(a, c)));

@@ -35,8 +35,11 @@ def restart(*options):
 def readyz():
     try:
         url = "http://127.0.0.1:%d/readyz" % http_port
-        return urllib.request.build_opener(
-            urllib.request.ProxyHandler({})).open(url, timeout=10).status
+        return (
+            urllib.request.build_opener(urllib.request.ProxyHandler({}))
+            .open(url, timeout=10)
+            .status
+        )
     except urllib.error.HTTPError as e:
         return e.code
     except OSError:
@@ -48,12 +51,13 @@ class Through(pgwire.Conn):
 
     def __init__(self, header, source=BALANCER):
         self.sock = socket.create_connection(
-            ("127.0.0.1", cluster.port), 30, source_address=(source, 0))
+            ("127.0.0.1", cluster.port), 30, source_address=(source, 0)
+        )
         self.buf = b""
         self.send(header, pgwire.startup_packet("postgres", "postgres"))
 
     def greeting(self):
-        """"trusted", "password", or the SQLSTATE of the refusal."""
+        """ "trusted", "password", or the SQLSTATE of the refusal."""
         kind, body = self.read()
         if kind == "E":
             return pgwire.fields(body)["C"]
@@ -61,10 +65,18 @@ class Through(pgwire.Conn):
 
     def address(self):
         self.until_ready()
-        self.send(pgwire.message("Q", pgwire.string(
-            "select host(client_addr) || ' ' || client_port from pg_stat_activity "
-            "where pid = pg_backend_pid()")))
-        return next(body[6:].decode() for kind, body in self.until_ready() if kind == "D")
+        self.send(
+            pgwire.message(
+                "Q",
+                pgwire.string(
+                    "select host(client_addr) || ' ' || client_port "
+                    "from pg_stat_activity where pid = pg_backend_pid()"
+                ),
+            )
+        )
+        return next(
+            body[6:].decode() for kind, body in self.until_ready() if kind == "D"
+        )
 
 
 def v1(client):
@@ -72,8 +84,12 @@ def v1(client):
 
 
 def v2(client):
-    return (b"\r\n\r\n\0\r\nQUIT\n\x21\x11\0\x0c" + socket.inet_aton(client) +
-            socket.inet_aton("127.0.0.1") + struct.pack("!HH", 4711, 5433))
+    return (
+        b"\r\n\r\n\0\r\nQUIT\n\x21\x11\0\x0c"
+        + socket.inet_aton(client)
+        + socket.inet_aton("127.0.0.1")
+        + struct.pack("!HH", 4711, 5433)
+    )
 
 
 @claim
@@ -117,16 +133,22 @@ def draining_ends_sessions_between_transactions():
     block = raw("begin", "insert into drained values (1)")
     # An extended query is a transaction until its Sync.
     batch = raw()
-    batch.send(pgwire.message("P", b"\0insert into drained values (2)\0\0\0"),
-               pgwire.message("B", bytes(8)), pgwire.message("E", bytes(5)),
-               pgwire.message("H"))
+    batch.send(
+        pgwire.message("P", b"\0insert into drained values (2)\0\0\0"),
+        pgwire.message("B", bytes(8)),
+        pgwire.message("E", bytes(5)),
+        pgwire.message("H"),
+    )
     equal([batch.read()[0] for _ in range(3)], ["1", "2", "C"])
     gateway.signal(signal.SIGTERM)
     ends_with_57P01(idle)
     equal(readyz(), 503)
     run(block, pgwire.message("Q", b"insert into drained values (3)\0"))
-    run(block, pgwire.message("Q", b"commit\0"),
-        pgwire.message("Q", b"insert into drained values (4)\0"))
+    run(
+        block,
+        pgwire.message("Q", b"commit\0"),
+        pgwire.message("Q", b"insert into drained values (4)\0"),
+    )
     ends_with_57P01(block)
     run(batch, pgwire.message("S"))
     ends_with_57P01(batch)

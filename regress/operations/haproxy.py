@@ -7,7 +7,9 @@ import subprocess
 import sys
 import threading
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../cluster"))
+sys.path.insert(
+    0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../cluster")
+)
 from lib import TOP, Cluster, free_ports, main  # noqa: E402
 from claims import check, claim, equal, wait_for  # noqa: E402
 
@@ -42,8 +44,11 @@ class Balanced(Cluster):
         text = text.replace("global\n", "global\n\tstats socket %s/stats\n" % self.dir)
         text = text.replace("10.0.0.21:5433", "127.0.0.1:%d" % self.front)
         for i in range(2):
-            text = text.replace("10.0.0.1%d:5433" % (i + 1), "127.0.0.1:%d port %d source %s"
-                                % (self.port + i, self.http + i, SOURCE))
+            text = text.replace(
+                "10.0.0.1%d:5433" % (i + 1),
+                "127.0.0.1:%d port %d source %s"
+                % (self.port + i, self.http + i, SOURCE),
+            )
         check("10.0.0." not in text, text)
         return text
 
@@ -59,11 +64,18 @@ class Balanced(Cluster):
         return row["status"], row["check_status"]
 
     def wait_up(self, i):
-        wait_for(lambda: self.state(i) == ("UP", "L7OK"), 60, "HAProxy uses the gateway")
+        wait_for(
+            lambda: self.state(i) == ("UP", "L7OK"), 60, "HAProxy uses the gateway"
+        )
 
     def client(self):
-        return psycopg2.connect(host="127.0.0.1", port=self.front, user="postgres",
-                                dbname="postgres", connect_timeout=30)
+        return psycopg2.connect(
+            host="127.0.0.1",
+            port=self.front,
+            user="postgres",
+            dbname="postgres",
+            connect_timeout=30,
+        )
 
     def stop(self):
         if self.haproxy:
@@ -100,21 +112,27 @@ class Client(threading.Thread):
             self.error = e
 
     def insert(self, cur, half):
-        cur.execute("insert into pair values (%s, %s, %s)",
-                    (self.number, self.committed, half))
+        cur.execute(
+            "insert into pair values (%s, %s, %s)", (self.number, self.committed, half)
+        )
 
 
 def wait_progress(clients):
     had = [c.committed for c in clients]
-    wait_for(lambda: all(c.error or c.committed > n + 5 for c, n in zip(clients, had)),
-             60, "every client commits")
+    wait_for(
+        lambda: all(c.error or c.committed > n + 5 for c, n in zip(clients, had)),
+        60,
+        "every client commits",
+    )
     equal([c.error for c in clients if c.error], [])
 
 
 @claim
 def a_rolling_restart_costs_clients_only_reconnects():
     with Balanced() as cluster:
-        cluster.query("create table pair (c int, n int, half int, primary key (c, n, half))")
+        cluster.query(
+            "create table pair (c int, n int, half int, primary key (c, n, half))"
+        )
         clients = [Client(cluster, i) for i in range(8)]
         for i, gateway in enumerate(cluster.gateways):
             wait_progress(clients)
@@ -127,8 +145,10 @@ def a_rolling_restart_costs_clients_only_reconnects():
             c.join(60)
             equal(c.error, None)
             check(1 <= c.reconnects <= 2, c.reconnects, "reconnects for two restarts")
-        equal(cluster.query("select c, count(*) from pair group by c order by c"),
-              [(c.number, 2 * c.committed) for c in clients])
+        equal(
+            cluster.query("select c, count(*) from pair group by c order by c"),
+            [(c.number, 2 * c.committed) for c in clients],
+        )
 
 
 @claim
@@ -138,15 +158,28 @@ def the_gateway_sees_the_client_and_gets_its_cancel_request():
             c = pgwire.Conn("127.0.0.1", cluster.front, user="postgres")
             key = next(body for kind, body in c.hello if kind == "K")
             c.send(pgwire.message("Q", b"select pg_sleep(300)\0"))
-            equal(wait_for(lambda: cluster.query(
-                "select host(client_addr), client_port from pg_stat_activity "
-                "where query = 'select pg_sleep(300)'"), 30, "the statement runs"),
-                [c.sock.getsockname()])
+            equal(
+                wait_for(
+                    lambda: cluster.query(
+                        "select host(client_addr), client_port from pg_stat_activity "
+                        "where query = 'select pg_sleep(300)'"
+                    ),
+                    30,
+                    "the statement runs",
+                ),
+                [c.sock.getsockname()],
+            )
             # The other gateway has fewer connections, so it gets this one.
             with pgwire.connect("127.0.0.1", cluster.front) as s:
                 s.sendall(pgwire.packet((80877102).to_bytes(4, "big") + key))
-                equal([pgwire.fields(body)["C"] for kind, body in c.until_ready()
-                       if kind == "E"], ["57014"])
+                equal(
+                    [
+                        pgwire.fields(body)["C"]
+                        for kind, body in c.until_ready()
+                        if kind == "E"
+                    ],
+                    ["57014"],
+                )
 
 
 main()

@@ -11,8 +11,12 @@ sys.path.insert(0, os.path.join(os.path.dirname(HERE), "cluster"))
 from hosts import Host, sh  # noqa: E402
 from claims import Failed, wait_for  # noqa: E402
 
-ENVIRONMENT = {"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
-               "HOME": "/root", "LANG": "C.UTF-8", "DEBIAN_FRONTEND": "noninteractive"}
+ENVIRONMENT = {
+    "PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
+    "HOME": "/root",
+    "LANG": "C.UTF-8",
+    "DEBIAN_FRONTEND": "noninteractive",
+}
 
 
 def make_bridge(address):
@@ -39,24 +43,46 @@ class Machine(Host):
         self.cgroup = tempfile.mkdtemp(prefix="skaidb-machine.", dir=own_cgroup())
         self.init = None
         self.process = subprocess.Popen(
-            ["sh", "-c", 'echo $$ >"$0/cgroup.procs" && exec "$@"', self.cgroup,
-             "nsenter", "--net=/run/netns/" + name, "unshare", "--pid", "--mount", "--uts",
-             "--ipc", "--cgroup", "--kill-child", os.path.join(HERE, "boot"), self.dir, name],
-            stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
+            [
+                "sh",
+                "-c",
+                'echo $$ >"$0/cgroup.procs" && exec "$@"',
+                self.cgroup,
+                "nsenter",
+                "--net=/run/netns/" + name,
+                "unshare",
+                "--pid",
+                "--mount",
+                "--uts",
+                "--ipc",
+                "--cgroup",
+                "--kill-child",
+                os.path.join(HERE, "boot"),
+                self.dir,
+                name,
+            ],
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.PIPE,
+        )
         Machine.running.append(self)
         wait_for(self.booted, 120, name + " boots")
 
     def booted(self):
         pid = self.process.pid
         if self.process.poll() is not None:
-            raise Failed("%s could not boot: %s" % (self.name, self.process.stderr.read()))
+            raise Failed(
+                "%s could not boot: %s" % (self.name, self.process.stderr.read())
+            )
         with open("/proc/%d/task/%d/children" % (pid, pid)) as f:
             children = f.read().split()
         if not children:
             return False
         self.init = int(children[0])
         with open("/proc/%d/comm" % self.init) as f:
-            return f.read() == "systemd\n" and self.can("systemctl is-active machine.target")
+            return f.read() == "systemd\n" and self.can(
+                "systemctl is-active machine.target"
+            )
 
     def path(self, name):
         """The name under which this program can open a file of the machine."""
@@ -65,10 +91,27 @@ class Machine(Host):
     def shell(self, script, seconds=180):
         """Runs a script as root, and returns its standard output."""
         p = subprocess.run(
-            ["nsenter", "--target", str(self.init), "--net", "--mount", "--pid", "--uts", "--ipc",
-             "bash", "-eo", "pipefail", "-c", "cd; " + script],
-            stdin=subprocess.DEVNULL, capture_output=True, text=True, env=ENVIRONMENT,
-            timeout=seconds)
+            [
+                "nsenter",
+                "--target",
+                str(self.init),
+                "--net",
+                "--mount",
+                "--pid",
+                "--uts",
+                "--ipc",
+                "bash",
+                "-eo",
+                "pipefail",
+                "-c",
+                "cd; " + script,
+            ],
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            env=ENVIRONMENT,
+            timeout=seconds,
+        )
         if p.returncode != 0:
             raise Failed("%s: %s\n%s%s" % (self.name, script, p.stdout, p.stderr))
         return p.stdout
@@ -97,5 +140,8 @@ class Machine(Host):
 def destroy_all(show_logs=False):
     for m in list(Machine.running):
         if show_logs and m.can("true"):
-            print("-- %s\n%s" % (m.name, m.shell("journalctl -q -n 20 --no-pager || true")))
+            print(
+                "-- %s\n%s"
+                % (m.name, m.shell("journalctl -q -n 20 --no-pager || true"))
+            )
         m.destroy()

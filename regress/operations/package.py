@@ -18,8 +18,18 @@ from claims import Failed, check, claim, equal, wait_for
 
 import psycopg2
 
-ADDRESSES = {"node1": 1, "node2": 2, "node3": 3, "node4": 4, "gateway1": 11, "gateway2": 12,
-             "balancer": 21, "monitor": 22, "workstation": 30, "single": 40}
+ADDRESSES = {
+    "node1": 1,
+    "node2": 2,
+    "node3": 3,
+    "node4": 4,
+    "gateway1": 11,
+    "gateway2": 12,
+    "balancer": 21,
+    "monitor": 22,
+    "workstation": 30,
+    "single": 40,
+}
 ROW_TEXT = "this row is confidential"
 # The machines have no sshd and no package mirror. This scp leaves files in /tmp/outbox
 # for deliver(), and this apt-get installs only local files.
@@ -59,13 +69,18 @@ def machine(name):
 def serves_psql(m, etc):
     """The embedded server, started as the installation page says."""
     m.shell("systemctl enable --now skaidb")
-    m.shell("cd /; runuser -u skaidb -- psql -h /run/skaidb -p 5433 -c "
-            "'create table t as select 42 as n'")
+    m.shell(
+        "cd /; runuser -u skaidb -- psql -h /run/skaidb -p 5433 -c "
+        "'create table t as select 42 as n'"
+    )
     m.shell("systemctl reload skaidb; systemctl restart skaidb")
     query = "psql -w -h 127.0.0.1 -p 5433 -U skaidb -Atc 'select n from t'"
     equal(m.shell("PGPASSWORD=$(cat %s/bootstrap.password) %s" % (etc, query)), "42\n")
     check(not m.can(query), "loopback is trusted")
-    equal(m.shell("curl -so /dev/null -w '%{http_code}' http://127.0.0.1:7480/metrics"), "401")
+    equal(
+        m.shell("curl -so /dev/null -w '%{http_code}' http://127.0.0.1:7480/metrics"),
+        "401",
+    )
     check(m.can("test -f /var/lib/skaidb/data/VERSION -a ! -e /data"), "misplaced data")
     status = m.shell("cat /proc/$(systemctl show -P MainPID skaidb)/status")
     check("NoNewPrivs:\t1" in status and "Seccomp:\t2" in status, "no sandbox:", status)
@@ -80,16 +95,24 @@ def the_package_serves_psql_and_a_purge_keeps_the_data():
     m.shell("dpkg --purge skaidb")
     check(not m.can("pgrep skaidb"), "the server outlived its package")
     m.shell("dpkg -i skaidb_test.deb; systemctl start skaidb")
-    equal(m.shell("cd /; runuser -u skaidb -- psql -h /run/skaidb -p 5433 -Atc "
-                  "'select n from t'"), "42\n")
+    equal(
+        m.shell(
+            "cd /; runuser -u skaidb -- psql -h /run/skaidb -p 5433 -Atc "
+            "'select n from t'"
+        ),
+        "42\n",
+    )
 
 
 @claim
 def an_installation_from_a_git_url_serves_psql():
     m = machine("single")
     shutil.copytree(clone("source"), m.path("/root/source"), symlinks=True)
-    m.shell("cd source; autoreconf -fi; mkdir build; cd build; ../configure; "
-            "make -j$(nproc); make install; skaidb-setup; cd; rm -rf source", 1800)
+    m.shell(
+        "cd source; autoreconf -fi; mkdir build; cd build; ../configure; "
+        "make -j$(nproc); make install; skaidb-setup; cd; rm -rf source",
+        1800,
+    )
     serves_psql(m, "/usr/local/etc/skaidb")
 
 
@@ -100,10 +123,13 @@ class Deployment(Cluster):
         with open(os.path.join(TOP, "doc", "manual", "deployment.md")) as f:
             sections = f.read().split("\n## ")[1:]
         # For each section: (the machines as the page names them, the commands).
-        self.steps = [re.findall(r"```sh\n# On (.*?):\n(.*?)```", s, re.S) for s in sections]
+        self.steps = [
+            re.findall(r"```sh\n# On (.*?):\n(.*?)```", s, re.S) for s in sections
+        ]
         check(all(self.steps), "a section of the page has no commands")
-        self.machines = {name: machine(name) for name in ADDRESSES
-                         if name not in ("node4", "single")}
+        self.machines = {
+            name: machine(name) for name in ADDRESSES if name not in ("node4", "single")
+        }
 
     def follow(self, block, only=None):
         where, script = block
@@ -117,8 +143,12 @@ class Deployment(Cluster):
         outbox = sender.path("/tmp/outbox")
         for folder, _, names in os.walk(outbox):
             for name in names:
-                to, path = os.path.relpath(os.path.join(folder, name), outbox).split("/", 1)
-                shutil.copy(os.path.join(folder, name), self.machines[to].path("/" + path))
+                to, path = os.path.relpath(os.path.join(folder, name), outbox).split(
+                    "/", 1
+                )
+                shutil.copy(
+                    os.path.join(folder, name), self.machines[to].path("/" + path)
+                )
         shutil.rmtree(outbox, ignore_errors=True)
 
     def secret(self, name):
@@ -126,10 +156,17 @@ class Deployment(Cluster):
             return f.read().strip()
 
     def connect(self, gateway=0, user="app", **more):
-        how = dict(host="10.0.0.21", port=5433, user=user, dbname="app", connect_timeout=10,
-                   password=self.secret(user.replace("postgres", "bootstrap") + ".password"),
-                   sslmode="verify-full", channel_binding="require",
-                   sslrootcert=self.machines["workstation"].path("/root/secrets/ca.crt"))
+        how = dict(
+            host="10.0.0.21",
+            port=5433,
+            user=user,
+            dbname="app",
+            connect_timeout=10,
+            password=self.secret(user.replace("postgres", "bootstrap") + ".password"),
+            sslmode="verify-full",
+            channel_binding="require",
+            sslrootcert=self.machines["workstation"].path("/root/secrets/ca.crt"),
+        )
         c = psycopg2.connect(**dict(how, **more))
         c.autocommit = True
         return c
@@ -143,21 +180,38 @@ class Deployment(Cluster):
 
     def wait_members(self, *names):
         want = [(name, "up", 0) for name in names]
-        wait_for(lambda: want == sorted((r[1], r[5], r[13]) for r in self.query(
-            "show cluster", user="postgres")), 300, "the members are %s" % (names,))
+        wait_for(
+            lambda: want
+            == sorted(
+                (r[1], r[5], r[13]) for r in self.query("show cluster", user="postgres")
+            ),
+            300,
+            "the members are %s" % (names,),
+        )
 
     def prometheus(self, path):
         try:
-            return json.loads(self.machines["monitor"].shell(
-                "curl -sfg 'http://127.0.0.1:9090/api/v1/%s'" % path))["data"]
+            return json.loads(
+                self.machines["monitor"].shell(
+                    "curl -sfg 'http://127.0.0.1:9090/api/v1/%s'" % path
+                )
+            )["data"]
         except Failed:
             return {"result": [], "alerts": []}
 
     def wait_scraped(self, *names):
-        want = {self.machines[name].address for name in names + ("gateway1", "gateway2")}
-        wait_for(lambda: want == {r["metric"]["instance"].split(":")[0] for r in
-                                  self.prometheus("query?query=up==1")["result"]},
-                 120, "Prometheus scrapes %s" % sorted(want))
+        want = {
+            self.machines[name].address for name in names + ("gateway1", "gateway2")
+        }
+        wait_for(
+            lambda: want
+            == {
+                r["metric"]["instance"].split(":")[0]
+                for r in self.prometheus("query?query=up==1")["result"]
+            },
+            120,
+            "Prometheus scrapes %s" % sorted(want),
+        )
 
     def stop(self):
         pass
@@ -169,8 +223,22 @@ class Capture:
     def __init__(self):
         self.path = os.path.join(work.name, "capture")
         self.tcpdump = subprocess.Popen(
-            ["tcpdump", "-i", "bridge", "-Z", "root", "-B", "262144", "-U", "--immediate-mode",
-             "-w", self.path], stderr=subprocess.PIPE, text=True)
+            [
+                "tcpdump",
+                "-i",
+                "bridge",
+                "-Z",
+                "root",
+                "-B",
+                "262144",
+                "-U",
+                "--immediate-mode",
+                "-w",
+                self.path,
+            ],
+            stderr=subprocess.PIPE,
+            text=True,
+        )
         check("listening on" in self.tcpdump.stderr.readline(), "tcpdump did not start")
 
     def contains(self, text):
@@ -179,7 +247,9 @@ class Capture:
     def end(self, sender):
         """Sends a control text between two machines; the capture must show it."""
         sender.shell("echo 'this text is public' >/dev/udp/10.0.0.11/9")
-        wait_for(lambda: self.contains("this text is public"), 60, "the control is captured")
+        wait_for(
+            lambda: self.contains("this text is public"), 60, "the control is captured"
+        )
         self.tcpdump.send_signal(signal.SIGINT)
         report = self.tcpdump.communicate()[1]
         check(re.search(r"^0 packets dropped by kernel", report, re.M), report)
@@ -189,16 +259,24 @@ def replace_node1(d, load):
     d.machines.pop("node1").destroy()
     load.wait_all_writers()
     load.wait_more(500)
-    wait_for(lambda: any("Down" in a["labels"]["alertname"]
-                         for a in d.prometheus("alerts")["alerts"]), 180, "an alert is raised")
+    wait_for(
+        lambda: any(
+            "Down" in a["labels"]["alertname"] for a in d.prometheus("alerts")["alerts"]
+        ),
+        180,
+        "an alert is raised",
+    )
     d.machines["node4"] = machine("node4")
     secrets, remove, scrape = d.steps[9]
     d.follow(d.steps[0][0], "node4")
     d.follow(secrets)
     d.follow(d.steps[2][0], "node4")
     d.follow(d.steps[4][0], "node4")
-    wait_for(lambda: any(r[1] == "node4" for r in d.query("show cluster", user="postgres")),
-             120, "node4 joins")
+    wait_for(
+        lambda: any(r[1] == "node4" for r in d.query("show cluster", user="postgres")),
+        120,
+        "node4 joins",
+    )
     d.follow(remove)
     d.wait_members("node2", "node3", "node4")
     d.follow(scrape)
@@ -212,7 +290,9 @@ def deploy_and_replace(d, capture):
     d.wait_members("node1", "node2", "node3")
     d.wait_scraped("node1", "node2", "node3")
     check(d.refuses(password="wrong"), "a wrong password is accepted")
-    check(d.refuses(sslmode="disable", channel_binding="disable"), "plaintext is accepted")
+    check(
+        d.refuses(sslmode="disable", channel_binding="disable"), "plaintext is accepted"
+    )
     equal(d.query("select host(inet_client_addr())"), [("10.0.0.100",)])
 
     d.gateways = [None]  # Workload's clients know only the balancer.
@@ -223,8 +303,13 @@ def deploy_and_replace(d, capture):
     for name in ("gateway1", "gateway2"):
         m = d.machines[name]
         m.shell("systemctl restart skaidb-gateway")
-        wait_for(lambda: d.machines["balancer"].can(
-            "curl -sf --cacert ca.crt https://%s:7480/readyz" % m.address), 60, "it is ready")
+        wait_for(
+            lambda: d.machines["balancer"].can(
+                "curl -sf --cacert ca.crt https://%s:7480/readyz" % m.address
+            ),
+            60,
+            "it is ready",
+        )
         load.wait_more(2000)
     # Now the replacement must hold its share: no majority exists without it.
     d.machines.pop("node2").destroy()
@@ -235,8 +320,13 @@ def deploy_and_replace(d, capture):
     equal(d.query("select distinct t from load"), [(ROW_TEXT,)])
 
     capture.end(d.machines["node3"])
-    for text in (ROW_TEXT, "insert into", d.secret("app.password"), "Authorization",
-                 d.secret("cluster.key")):
+    for text in (
+        ROW_TEXT,
+        "insert into",
+        d.secret("app.password"),
+        "Authorization",
+        d.secret("cluster.key"),
+    ):
         check(not capture.contains(text), "the capture shows", text)
     print("   %d MB captured" % (os.path.getsize(capture.path) >> 20))
 

@@ -290,7 +290,7 @@ struct replies {
 	uint32_t n_columns;
 	uint32_t *param_types;
 	uint32_t n_params;
-	bool extended, binary_copy;
+	bool extended;
 	struct err *error; /* the first */
 };
 
@@ -320,9 +320,42 @@ on_description(struct replies *r, struct cur body)
 		r->columns[i].type = cur_be32(&body);
 		(void)cur_be16(&body); /* length */
 		r->columns[i].typmod = (int32_t)cur_be32(&body);
-		(void)cur_be16(&body); /* format */
+		r->columns[i].binary = cur_be16(&body) != 0;
+		if (r->columns[i].binary) {
+			r->columns[i].type = EX_BYTEA;
+			r->columns[i].typmod = -1;
+		}
 	}
 	announce_columns(r);
+}
+
+static struct str
+bytea_text(struct arena *a, struct str bytes)
+{
+	struct buf hex;
+
+	buf_init(&hex, a);
+	buf_str(&hex, STR("\\x"));
+	for (size_t i = 0; i < bytes.len; i++)
+		buf_printf(&hex, "%02x", (unsigned)(uint8_t)bytes.p[i]);
+	return buf_view(&hex);
+}
+
+static void
+pass_row(struct replies *r)
+{
+	struct arena *a = NULL;
+
+	for (uint32_t i = 0; i < r->n_columns; i++) {
+		if (!r->columns[i].binary || !r->values[i].p)
+			continue;
+		if (!a)
+			a = arena_new(r->arena, "binary row");
+		r->values[i] = bytea_text(a, r->values[i]);
+	}
+	r->sink->row(r->sink->arg, r->columns, r->values, r->n_columns);
+	if (a)
+		arena_free(a);
 }
 
 static void
@@ -336,16 +369,17 @@ on_row(struct replies *r, struct cur body)
 		    len == UINT32_MAX ? STR_NONE : cur_bytes(&body, len);
 	}
 	ASSERT(cur_done(&body));
-	r->sink->row(r->sink->arg, r->columns, r->values, r->n_columns);
+	pass_row(r);
 }
 
 static void
 on_copy_out(struct replies *r, struct cur body)
 {
-	r->binary_copy = cur_u8(&body) != 0;
+	bool binary = cur_u8(&body) != 0;
+
 	new_result(r, 1);
 	r->columns[0] = (struct gw_admin_column){
-	    STR("line"), r->binary_copy ? EX_BYTEA : EX_TEXT, -1};
+	    STR("line"), binary ? EX_BYTEA : EX_TEXT, -1, binary};
 	announce_columns(r);
 }
 
@@ -353,19 +387,12 @@ static void
 on_copy_data(struct replies *r, struct cur body)
 {
 	struct str line = cur_bytes(&body, body.left);
-	struct buf *hex = &r->client->out;
 
 	ASSERT(r->sink);
-	if (r->binary_copy) {
-		buf_str(hex, STR("\\x"));
-		for (size_t i = 0; i < line.len; i++)
-			buf_printf(hex, "%02x", (unsigned)(uint8_t)line.p[i]);
-		line = buf_view(hex);
-	} else if (line.len && line.p[line.len - 1] == '\n') {
+	if (!r->columns[0].binary && line.len && line.p[line.len - 1] == '\n')
 		line.len--;
-	}
-	r->sink->row(r->sink->arg, r->columns, &line, 1);
-	hex->len = 0;
+	r->values[0] = line;
+	pass_row(r);
 }
 
 static void

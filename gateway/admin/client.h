@@ -35,6 +35,7 @@ struct gw_admin_column {
 	struct str name;
 	uint32_t type;
 	int32_t typmod;
+	bool binary; /* its values are passed on as the text of a bytea */
 };
 
 /* Receives the results. What a callback gets is valid during the call, and the

@@ -521,6 +521,7 @@ copy_out(struct gw_session *s, struct gw_portal *p, const struct sql_copy *copy)
 	for (uint32_t i = 0; i < cols.n; i++)
 		cols.names[i] = in->plan->columns[i].name;
 	TRY(gw_copy_options(p->arena, copy, &cols, &c.format));
+	TRY(gw_settings_check_charset(s->settings, p->arena, c.format.charset));
 	c.row = arena_new(in->arena, "copy row");
 	TRY(put_rows(&c));
 	wire_copy_done(&s->out);

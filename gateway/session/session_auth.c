@@ -312,6 +312,8 @@ open_session(struct gw_session *s, const struct wire_startup *p)
 	TRY(gw_login_choose_database(s));
 	gw_settings_login(s);
 	TRY(apply_settings(s, p->params, p->n_params));
+	if (l->http)
+		gw_settings_pin_utf8(s->settings);
 	TRY(gw_login_enter(s, l->arena, s->database_name));
 	gw_session_report(s);
 	wire_backend_key(&s->out, s->pid, s->secret);

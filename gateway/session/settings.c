@@ -48,6 +48,7 @@ struct gw_settings {
 	void *hook_arg;
 	bool superuser;
 	bool trusted; /* gw_settings_trust */
+	bool utf8_only; /* gw_settings_pin_utf8 */
 };
 
 static void
@@ -388,6 +389,23 @@ gw_settings_trust(struct gw_settings *s, bool trusted)
 	s->trusted = trusted;
 }
 
+void
+gw_settings_pin_utf8(struct gw_settings *s)
+{
+	s->utf8_only = true;
+}
+
+struct err *
+gw_settings_check_charset(
+    const struct gw_settings *s, struct arena *a, const struct ex_charset *c)
+{
+	if (!s->utf8_only || !c || c == ex_charset_find(STR("UTF8")))
+		return NULL;
+	return err_hint(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+			    "encoding \"%s\" is not supported over HTTP", c->name),
+	    "JSON responses are always in UTF-8.");
+}
+
 /* ---- setting and showing ---- */
 
 /* *text is the canonical form of `value`, or the default if that is NULL. */
@@ -406,6 +424,8 @@ check_value(const struct gw_settings *s, struct arena *a, size_t i,
 		    "permission denied to set parameter \"%s\"", d->name);
 	if (!value)
 		return NULL;
+	if (strcmp(d->name, "client_encoding") == 0)
+		TRY(gw_settings_check_charset(s, a, ex_charset_find(str_c(value))));
 	return (d->check ? d->check : gw_setting_check)(
 	    a, d, value, s->values[i].now.p, text);
 }

@@ -55,6 +55,11 @@ struct gw_settings_facts {
 struct gw_settings *gw_settings_new(
     struct arena *a, const struct gw_settings_facts *facts);
 const struct gw_derived *gw_settings_derived(const struct gw_settings *s);
+/* For sessions of the admin API, whose results become JSON: from now on,
+ * gw_settings_check_charset refuses every encoding but UTF-8 with 0A000. */
+void gw_settings_pin_utf8(struct gw_settings *s);
+struct err *gw_settings_check_charset(
+    const struct gw_settings *s, struct arena *a, const struct ex_charset *c);
 
 enum gw_set_scope {
 	GW_SET_DEFAULT, /* of the session: what RESET goes back to */

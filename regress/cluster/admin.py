@@ -224,6 +224,14 @@ def queries_return_typed_values():
                 "$7::int[], $8::json[]", *values)["rows"], [values])
     equal(s.sql("show skaidb.consistency", consistency="ONE")["rows"], [["one"]])
     equal(s.sql(""), {})
+    r = s.sql("begin; declare c binary cursor for select 1, null::int, 'a'; "
+              "fetch c; commit")["more"][1]
+    equal((r["types"], r["rows"]), (["bytea"] * 3, [["\\x00000001", None, "\\x61"]]))
+    for sql in ("set client_encoding = latin1", "set names 'latin1'",
+                "select set_config('client_encoding', 'latin1', true)",
+                "copy (select 1) to stdout (encoding 'latin1')"):
+        s.fails(400, "0A000", "/query", {"sql": sql})
+    s.sql("set client_encoding = 'utf-8'")
     s.sql("create type mood as enum ('a b')")
     r = s.sql("select array['a b'::mood]")
     equal((r["types"], r["rows"]), (["mood[]"], [[["a b"]]]))

@@ -27,6 +27,7 @@ struct sql_virtual {
 	/* The rest is zero outside the system schemas. */
 	uint32_t oid;
 	bool is_table;     /* it has system columns */
+	bool restricted;   /* only superusers may read it */
 	const char *query; /* a view in SQL text; `fill` is not called */
 	uint64_t keys;     /* columns that `fill` can look up, as bits */
 	uint32_t rows;     /* typical number; 0: unknown */

@@ -3,6 +3,7 @@
 #include "expr/scalar/system_types.h"
 #include "gateway/pgcatalog/relation.h"
 #include "gateway/session/session_int.h"
+#include "sql/access/need.h"
 
 #define ROWS_PER_BREATH 256u
 
@@ -223,10 +224,7 @@ gw_system_fill(const struct sql_virtual *t, const struct sql_env *env,
 	    .out = out};
 	struct err *e;
 
-	if (f.system->def->restricted && env->role)
-		return ERR(a, ERRCODE_INSUFFICIENT_PRIVILEGE,
-		    "permission denied for %s %s",
-		    t->is_table ? "table" : "view", t->name);
+	TRY(sql_require_virtual(a, env->catalog, env->role, t));
 	if (!f.system->def->fill)
 		return NULL;
 	f.scratch = arena_new(a, "catalog row");

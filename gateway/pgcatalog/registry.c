@@ -79,6 +79,7 @@ add_relation(const struct gw_relation *def)
 	    .fill = gw_system_fill,
 	    .oid = def->oid,
 	    .is_table = def->is_table,
+	    .restricted = def->restricted,
 	    .query = def->query,
 	    .rows = def->fill ? def->rows : 1};
 	if (strcmp(s->table.schema, "pg_catalog") == 0)

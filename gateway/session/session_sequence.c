@@ -218,13 +218,16 @@ find_by_oid(struct gw_session *s, uint32_t oid)
 	return o;
 }
 
+/* The session's role counts, not the statement's: ALTER TABLE reads rows with
+ * all privileges, but evaluates the user's expressions on them. */
 static struct err *
 may_use(struct gw_session *s, struct arena *a, const struct cl_object *o,
     uint32_t privileges)
 {
-	return privileges ? cl_require(a, gw_txn_catalog(s), s->stmt->as_role,
-				CL_SEQUENCE, o->id, privileges)
-			  : NULL;
+	if (!privileges || s->superuser)
+		return NULL;
+	return cl_require(
+	    a, gw_txn_catalog(s), s->role, CL_SEQUENCE, o->id, privileges);
 }
 
 /* The definition as it is now, if the role has one of the privileges, or none

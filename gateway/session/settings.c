@@ -47,7 +47,7 @@ struct gw_settings {
 	const struct gw_role_hooks *hooks;
 	void *hook_arg;
 	bool superuser;
-	bool trusted; /* gw_settings_trust */
+	bool trusted;   /* gw_settings_trust */
 	bool utf8_only; /* gw_settings_pin_utf8 */
 };
 
@@ -401,8 +401,9 @@ gw_settings_check_charset(
 {
 	if (!s->utf8_only || !c || c == ex_charset_find(STR("UTF8")))
 		return NULL;
-	return err_hint(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-			    "encoding \"%s\" is not supported over HTTP", c->name),
+	return err_hint(
+	    ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		"encoding \"%s\" is not supported over HTTP", c->name),
 	    "JSON responses are always in UTF-8.");
 }
 
@@ -425,7 +426,8 @@ check_value(const struct gw_settings *s, struct arena *a, size_t i,
 	if (!value)
 		return NULL;
 	if (strcmp(d->name, "client_encoding") == 0)
-		TRY(gw_settings_check_charset(s, a, ex_charset_find(str_c(value))));
+		TRY(gw_settings_check_charset(
+		    s, a, ex_charset_find(str_c(value))));
 	return (d->check ? d->check : gw_setting_check)(
 	    a, d, value, s->values[i].now.p, text);
 }

@@ -68,6 +68,22 @@ columns_suffice(const struct sql_need *need, const struct cl_securable *s,
 }
 
 struct err *
+sql_require_virtual(struct arena *a, const struct cl_catalog *c, uint32_t role,
+    const struct sql_virtual *v)
+{
+	const struct cl_object *o;
+
+	if (!v->restricted || !role)
+		return NULL;
+	o = cl_find(c, CL_ROLE, role);
+	if (o && o->u.role.superuser)
+		return NULL;
+	return ERR(a, ERRCODE_INSUFFICIENT_PRIVILEGE,
+	    "permission denied for %s %s", v->is_table ? "table" : "view",
+	    v->name);
+}
+
+struct err *
 sql_needs_check(
     struct arena *a, const struct sql_env *env, const struct sql_need *needs)
 {
@@ -76,6 +92,9 @@ sql_needs_check(
 		const struct cl_object *o;
 		struct cl_securable s;
 
+		if (n->system)
+			TRY(sql_require_virtual(
+			    a, env->catalog, role, n->system));
 		if (!role || !n->privileges)
 			continue;
 		o = cl_find(env->catalog, n->kind, n->id);

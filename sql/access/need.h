@@ -21,6 +21,8 @@ struct sql_need {
 	    whole; /* those of them for which column privileges do not do */
 	uint8_t *columns; /* by column id: the privileges needed there */
 	uint32_t n_columns;
+	/* If set, the need is of this system relation instead. */
+	const struct sql_virtual *system;
 };
 
 /* A need of the relation without privileges so far. */
@@ -47,6 +49,9 @@ bool sql_may_see(const struct sql_env *env, uint32_t table,
 /* The same for the key of an index. */
 bool sql_may_see_key(const struct sql_env *env, const struct cl_index *x);
 
+/* Refuses a restricted system relation unless `role` is 0 or a superuser. */
+struct err *sql_require_virtual(struct arena *a, const struct cl_catalog *c,
+    uint32_t role, const struct sql_virtual *v);
 /* USAGE on a schema that a name is looked up in: 42501. */
 struct err *sql_require_schema(
     struct arena *a, const struct sql_env *env, uint32_t schema);

@@ -251,6 +251,8 @@ bind_table(struct sql_bind *b, const struct sql_from *f, struct sql_rel **out)
 	if (name->catalog &&
 	    !str_eq(b->env->ex->database, str_c(name->catalog)))
 		v = NULL;
+	if (v && v->restricted)
+		sql_bind_need(b, CL_VIEW, 0, 0)->system = v;
 	if (v && v->query)
 		return sql_bind_system_view(b, v, out);
 	if (v) {

@@ -203,6 +203,34 @@ SELECT 1::pv.amount;
 SELECT 'pv.names'::regclass;
 DROP VIEW IF EXISTS pv.names;
 
+-- ALTER evaluates expressions with the privileges of its user.
+SET ROLE pv_owner;
+GRANT ALL ON SCHEMA pv TO pv_user;
+CREATE SEQUENCE guarded;
+SET ROLE pv_user;
+CREATE DOMAIN drawn AS bigint DEFAULT nextval('guarded');
+CREATE DOMAIN plain AS int;
+CREATE TABLE altered (a bigint, b plain);
+INSERT INTO altered VALUES (1, 1);
+ALTER TABLE altered ALTER a TYPE bigint USING setval('guarded', 50);
+ALTER TABLE altered ADD c bigint DEFAULT nextval('guarded');
+ALTER TABLE altered ADD c drawn;
+ALTER TABLE altered ADD CHECK (nextval('guarded') > 0);
+ALTER DOMAIN plain ADD CHECK (nextval('guarded') > 0);
+ALTER TABLE altered ADD s serial, ADD i int GENERATED ALWAYS AS IDENTITY;
+SELECT * FROM altered;
+
+-- A superuser does not lend its privileges to the view that it reads.
+CREATE VIEW verifiers AS SELECT rolpassword FROM pg_authid;
+CREATE VIEW shadows AS SELECT (SELECT max(passwd) FROM pg_shadow);
+SELECT 1 FROM pg_authid LIMIT 0;
+RESET ROLE;
+SELECT last_value, is_called FROM guarded;
+SELECT count(*) > 0 FROM verifiers;
+SELECT * FROM shadows;
+ALTER VIEW verifiers OWNER TO CURRENT_USER;
+SELECT count(*) > 0 FROM verifiers;
+
 -- Owners can lose their own privileges, and grant them again.
 SET ROLE pv_owner;
 REVOKE ALL ON staff FROM pv_owner;

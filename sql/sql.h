@@ -47,6 +47,10 @@ struct sql_env {
 	 * It is called with ex->arg. NULL: there are no cursors. */
 	struct err *(*current_of)(void *arg, struct arena *a,
 	    const char *cursor, const struct cl_table *t, struct str *key);
+	/* Whether the client may use the objects of another database, apart
+	 * from privileges. It is called with ex->arg. NULL: it may. */
+	struct err *(*may_visit)(
+	    void *arg, struct arena *a, const struct cl_database *db);
 	bool for_cursor;   /* a query gets sql_prepared.row_keys */
 	size_t row_max;    /* row_size_max */
 	bool no_params;    /* a simple query: $1 does not exist */

@@ -51,6 +51,9 @@ struct err *gw_login_choose_database(struct gw_session *s);
  * session against the limits. Lists the session, if it is not listed yet. */
 struct err *gw_login_enter(
     struct gw_session *s, struct arena *a, struct str database);
+/* sql_env.may_visit: applies the rule file and ALLOW_CONNECTIONS. */
+struct err *gw_login_may_visit(
+    void *session, struct arena *a, const struct cl_database *db);
 /* For USE: runs the checks of a login, and moves the session. */
 struct err *gw_login_use(
     struct gw_session *s, struct arena *a, struct str database);

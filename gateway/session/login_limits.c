@@ -25,6 +25,16 @@ struct admission {
 };
 
 static struct err *
+check_open(struct arena *a, const struct cl_database *db)
+{
+	if (!db->no_connections)
+		return NULL;
+	return ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+	    "database \"%.*s\" is not currently accepting connections",
+	    STR_FMT(db->name));
+}
+
+static struct err *
 check_rights(struct gw_session *s, struct arena *a, struct str name,
     struct admission *out)
 {
@@ -38,10 +48,7 @@ check_rights(struct gw_session *s, struct arena *a, struct str name,
 	if (!o)
 		return ERR(a, ERRCODE_INVALID_CATALOG_NAME,
 		    "database \"%.*s\" does not exist", STR_FMT(name));
-	if (o->u.database.no_connections)
-		return ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-		    "database \"%.*s\" is not currently accepting connections",
-		    STR_FMT(name));
+	TRY(check_open(a, &o->u.database));
 	TRY(gw_may_connect(a, c, role->id, &o->u.database));
 	*out = (struct admission){o->id, {-1, -1}};
 	if (role->superuser)
@@ -177,6 +184,16 @@ gw_login_enter(struct gw_session *s, struct arena *a, struct str database)
 	}
 	s->ops.wait_type = s->ops.wait_event = NULL;
 	return refusal(s, a, v, database);
+}
+
+struct err *
+gw_login_may_visit(void *session, struct arena *a, const struct cl_database *db)
+{
+	struct gw_session *s =
+	    TAKE(struct gw_session, session, GW_SESSION_MAGIC);
+
+	TRY(gw_login_recheck(s, a, db->name));
+	return check_open(a, db);
 }
 
 struct err *

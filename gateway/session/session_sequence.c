@@ -5,6 +5,7 @@
 #include "gateway/pgcatalog/class.h"
 #include "gateway/pgcatalog/regclass.h"
 #include "gateway/sequence/sequence.h"
+#include "gateway/session/login.h"
 #include "gateway/session/session_int.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/system.h"
@@ -224,10 +225,21 @@ static struct err *
 may_use(struct gw_session *s, struct arena *a, const struct cl_object *o,
     uint32_t privileges)
 {
-	if (!privileges || s->superuser)
+	const struct cl_catalog *c = gw_txn_catalog(s);
+	uint32_t role = s->superuser ? 0 : s->role;
+	const struct cl_object *in, *db;
+
+	if (!privileges)
 		return NULL;
-	return cl_require(
-	    a, gw_txn_catalog(s), s->role, CL_SEQUENCE, o->id, privileges);
+	/* An OID may be that of a sequence in another database. */
+	in = cl_find(c, CL_SCHEMA, o->u.sequence.schema);
+	if (in && in->id != CL_SCHEMA_TEMP &&
+	    in->u.schema.database != s->database &&
+	    (db = cl_find(c, CL_DATABASE, in->u.schema.database))) {
+		TRY(cl_require(a, c, role, CL_DATABASE, db->id, CL_CONNECT));
+		TRY(gw_login_may_visit(s, a, &db->u.database));
+	}
+	return cl_require(a, c, role, CL_SEQUENCE, o->id, privileges);
 }
 
 /* The definition as it is now, if the role has one of the privileges, or none

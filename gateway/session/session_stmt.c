@@ -3,6 +3,7 @@
 #include "expr/datetime/datetime.h"
 #include "gateway/pgcatalog/relation.h"
 #include "gateway/session/identity.h"
+#include "gateway/session/login.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/session_names.h"
 #include "gateway/session/session_prepare.h"
@@ -234,6 +235,7 @@ gw_session_env(struct gw_session *s, const struct cl_catalog *c,
 	ex->schema = env->n_path ? sql_schema_name(c, path[0]) : STR_NONE;
 	env->find_virtual = gw_system_find;
 	env->current_of = gw_session_current_of;
+	env->may_visit = gw_login_may_visit;
 	env->ex = ex;
 	env->row_max = s->w->conf->row_size_max;
 	env->batch_bytes = batch_bytes(s->w->conf);

@@ -241,6 +241,36 @@ def the_first_matching_rule_decides():
 
 
 @claim
+def objects_of_another_database_need_the_right_to_connect():
+    with server() as s:
+        rules = ADMIN + "host postgres all all trust\nhost vault all all %s\n"
+        s.start("--hba-file=" + s.write("hba", rules % "trust"))
+        s.sql("create user ann")
+        s.sql("create database vault")
+        [(oid,)] = s.sql("create table t (id serial); grant all on t, t_id_seq to ann;"
+                         "select 't_id_seq'::regclass::oid", dbname="vault")
+        uses = ("table vault.t", "insert into vault.t default values",
+                "truncate vault.t", "create temp view v as table vault.t",
+                "select nextval('vault.t_id_seq')", "select setval(%d, 9)" % oid)
+
+        def all_fail(message):
+            for text in uses:
+                fails(message, s.sql, text, "ann", host="127.0.0.1")
+
+        for text in uses:
+            s.sql(text, "ann", host="127.0.0.1")
+        s.reload(rules % "reject")
+        all_fail("rejects connection")
+        s.reload(rules % "scram-sha-256")
+        all_fail("requires a different authentication")
+        s.reload(rules % "trust")
+        s.sql("alter database vault allow_connections false")
+        all_fail("not currently accepting connections")
+        s.sql("revoke connect on database vault from public")
+        all_fail("permission denied for database vault")
+
+
+@claim
 def a_reload_keeps_the_old_rules_if_the_new_ones_are_bad():
     with server() as s:
         s.start("--hba-file=" + s.write("hba", ADMIN))

@@ -153,6 +153,15 @@ sql_may_see_key(const struct sql_env *env, const struct cl_index *x)
 }
 
 struct err *
+sql_require_database(
+    struct arena *a, const struct sql_env *env, const struct cl_database *db)
+{
+	TRY(cl_require(
+	    a, env->catalog, env->role, CL_DATABASE, db->id, CL_CONNECT));
+	return env->may_visit ? env->may_visit(env->ex->arg, a, db) : NULL;
+}
+
+struct err *
 sql_require_schema(struct arena *a, const struct sql_env *env, uint32_t schema)
 {
 	/* The system schemas are not in the catalog, and are open to all. */

@@ -52,6 +52,10 @@ bool sql_may_see_key(const struct sql_env *env, const struct cl_index *x);
 /* Refuses a restricted system relation unless `role` is 0 or a superuser. */
 struct err *sql_require_virtual(struct arena *a, const struct cl_catalog *c,
     uint32_t role, const struct sql_virtual *v);
+/* For using an object of another database than the session's: CONNECT, and
+ * the rules of authentication. */
+struct err *sql_require_database(
+    struct arena *a, const struct sql_env *env, const struct cl_database *db);
 /* USAGE on a schema that a name is looked up in: 42501. */
 struct err *sql_require_schema(
     struct arena *a, const struct sql_env *env, uint32_t schema);

@@ -175,7 +175,7 @@ qualified(struct arena *a, const struct sql_env *env, const struct sql_name *n,
 	struct err *e = NULL;
 
 	if (o && o->id != env->database)
-		e = cl_require(a, c, env->role, CL_DATABASE, o->id, CL_CONNECT);
+		e = sql_require_database(a, env, &o->u.database);
 	if (o && (o = cl_find_name(c, CL_SCHEMA, o->id, STR("public"))))
 		schema = o->id;
 	if (!e)

@@ -14,6 +14,7 @@
 #include "expr/text/regex.h"
 #include "gateway/auth/auth.h"
 #include "gateway/server_http.h"
+#include "gateway/session/services.h"
 #include "gateway/session/session_proxy.h"
 #include "gateway/session/timing.h"
 #include "gateway/worker/stats.h"
@@ -137,6 +138,7 @@ cancel_ev(void *arg)
 	struct cancel_note copy = *n;
 
 	arena_free(n->arena);
+	gw_services_allow_cancels(copy.seat->worker);
 	gw_cancel_here(copy.seat->worker, copy.pid, copy.secret);
 }
 

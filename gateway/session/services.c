@@ -105,3 +105,10 @@ gw_services_of(struct gw_worker *w)
 	v->outbox = gw_outbox_new(w->world, v->relay);
 	return v;
 }
+
+void
+gw_services_allow_cancels(struct gw_worker *w)
+{
+	if (!w->stopping && gw_catalog_version(w->catalog) > 0)
+		(void)gw_services_of(w);
+}

@@ -19,5 +19,7 @@ struct gw_services {
 };
 
 struct gw_services *gw_services_of(struct gw_worker *w);
+/* Lets a worker that has had no session yet relay a CancelRequest. */
+void gw_services_allow_cancels(struct gw_worker *w);
 
 #endif

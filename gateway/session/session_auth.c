@@ -394,6 +394,7 @@ gw_session_startup(struct gw_session *s)
 	if (l->handshake.evicted)
 		stream_end_input(s->stream);
 	if (!e && p.protocol == WIRE_CANCEL_REQUEST) {
+		gw_services_allow_cancels(s->w);
 		gw_cancel_request(s->w, p.cancel_pid, p.cancel_secret);
 		return false;
 	}

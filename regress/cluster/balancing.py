@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """What a load balancer needs from a gateway: the PROXY protocol and draining."""
+import select
 import signal
 import socket
 import struct
@@ -106,6 +107,26 @@ def a_proxy_header_counts_only_from_a_listed_address():
     equal(Through(b"", "127.0.0.8").greeting(), "trusted")
     status, said = cluster.gateways[0].run("--proxy-from=balancer.example")
     check(status != 0 and "proxy_from" in said, status, said)
+
+
+@claim
+def a_gateway_without_sessions_forwards_a_cancel_request():
+    with Cluster(nodes=1, gateways=2) as two:
+        c = pgwire.Conn("127.0.0.1", two.port, user="postgres", database="postgres")
+        key = next(body for kind, body in c.hello if kind == "K")
+        two.gateways[1].terminate()
+        two.gateways[1].start()
+        c.send(pgwire.message("Q", b"select pg_sleep(300)\0"))
+
+        def cancelled():
+            if two.gateways[1].listens():
+                with pgwire.connect("127.0.0.1", two.port + 1) as s:
+                    s.sendall(pgwire.packet(struct.pack("!I", 80877102) + key))
+            return select.select([c.sock], [], [], 0.1)[0]
+
+        wait_for(cancelled, 30, "the statement ends")
+        errors = [pgwire.fields(body) for kind, body in c.until_ready() if kind == "E"]
+        equal([e["C"] for e in errors], ["57014"])
 
 
 def ends_with_57P01(c):

@@ -7,6 +7,9 @@
 
 #include "gateway/kv/trace.h"
 
+/* How long a draining worker waits for the next request of an idle session. */
+#define NEXT_REQUEST_US 250000u
+
 static struct gw_session *
 session_new(struct gw_worker *w, struct stream *stream)
 {
@@ -189,6 +192,21 @@ next_message(
 	}
 }
 
+/* libpq treats an error that arrives together with ReadyForQuery as a notice, and
+ * its next statement then fails with an unknown outcome. An active client
+ * therefore gets 57P01 as the answer to that statement. */
+static void
+await_next_request(struct gw_session *s)
+{
+	struct str data;
+
+	if (gw_worker_stopping(s->w))
+		return;
+	fiber_uncancel(s->fiber);
+	(void)stream_peek(
+	    s->stream, 1, world_mono_us(s->world) + NEXT_REQUEST_US, &data);
+}
+
 /* Waits like next_message. If the session is `idle`, which means between two
  * transactions, a draining worker ends it before it starts the next one. */
 static enum gw_read
@@ -206,6 +224,8 @@ next_unless_drained(struct gw_session *s, bool idle, uint8_t *type,
 	}
 	if (!s->w->draining || r == GW_READ_GONE)
 		return r;
+	if (r != GW_READ_OK)
+		await_next_request(s);
 	stopped(s);
 	return GW_READ_GONE;
 }

@@ -14,7 +14,6 @@ from lib import TOP, Cluster, free_ports, main  # noqa: E402
 from claims import check, claim, equal, wait_for  # noqa: E402
 
 import pgwire  # noqa: E402
-import psycopg2  # noqa: E402
 
 SOURCE = "127.0.0.9"  # HAProxy connects to the gateways from here.
 OPTIONS = ["--proxy-from=" + SOURCE, "--drain-delay=3s"]
@@ -69,13 +68,7 @@ class Balanced(Cluster):
         )
 
     def client(self):
-        return psycopg2.connect(
-            host="127.0.0.1",
-            port=self.front,
-            user="postgres",
-            dbname="postgres",
-            connect_timeout=30,
-        )
+        return pgwire.Conn("127.0.0.1", self.front, user="postgres")
 
     def stop(self):
         if self.haproxy:
@@ -96,25 +89,25 @@ class Client(threading.Thread):
 
     def run(self):
         try:
-            cur = self.cluster.client().cursor()
+            c = self.cluster.client()
             while not self.over:
-                try:
-                    self.insert(cur, 1)
-                except psycopg2.Error as e:
-                    check("administrator command" in str(e), e)
+                c.send(pgwire.message("Q", b"begin\0"))
+                kind, body = c.read()
+                if kind == "E":
+                    equal(pgwire.fields(body)["C"], "57P01")
                     self.reconnects += 1
-                    cur = self.cluster.client().cursor()
+                    c = self.cluster.client()
                     continue
-                self.insert(cur, 2)
-                cur.connection.commit()
+                c.until_ready()
+                row = "insert into pair values (%d, %d, " % (
+                    self.number,
+                    self.committed,
+                )
+                for sql in (row + "1)", row + "2)", "commit"):
+                    equal(pgwire.types(c.query(sql)), "CZ", sql)
                 self.committed += 1
         except Exception as e:
             self.error = e
-
-    def insert(self, cur, half):
-        cur.execute(
-            "insert into pair values (%s, %s, %s)", (self.number, self.committed, half)
-        )
 
 
 def wait_progress(clients):

@@ -96,9 +96,9 @@ sql_work_check(struct sql_exec *x)
 
 	if (!e)
 		return NULL;
-	return err_hint(
-	    e, "A sort, grouping or join needs more memory than one statement "
-	       "may use. Select fewer rows or columns, or use LIMIT.");
+	return err_hint(e,
+	    "A sort, grouping or join needs more memory than one statement "
+	    "may use. Select fewer rows or columns, or use LIMIT.");
 }
 
 /* ---- rows ---- */

@@ -376,6 +376,7 @@ load_flag(struct conf *c, const struct flag *f, const char *next, bool *used)
 {
 	const char *value = f->value;
 	const struct conf_item *item;
+	int64_t ignored;
 	bool negated;
 
 	*used = false;
@@ -387,7 +388,10 @@ load_flag(struct conf *c, const struct flag *f, const char *next, bool *used)
 	if (item && negated && value)
 		return ERR(c->arena, ERRCODE_CONFIG_FILE_ERROR,
 		    "option %.*s takes no value", STR_FMT(f->name));
-	if (item && item->kind == CONF_BOOL && !value)
+	/* A boolean option takes the next argument only if that is a boolean.
+	 */
+	if (item && item->kind == CONF_BOOL && !value &&
+	    (negated || !next || !parse_bool(next, &ignored)))
 		value = negated ? "off" : "on";
 	if (!value) {
 		value = next;

@@ -23,6 +23,8 @@ show_help(const struct conf *c)
 		printf("  %s", conf_flag(c->arena, i->name));
 		if (i->kind != CONF_BOOL)
 			printf(" %s", arg_of(i));
+		else
+			printf("[=%s]", arg_of(i));
 		printf("\n      %s", i->help);
 		if (i->dflt && *i->dflt)
 			printf(" (default: %s)", i->dflt);

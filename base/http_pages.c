@@ -57,7 +57,7 @@ report_after_login(struct http_exchange *x, struct arena *a, void *arg)
 		return;
 	}
 	if (r->authorization.p)
-		LOG(s->world, LOG_WARN, "http", "login-failed",
+		LOG(s->world, LOG_WARN, "http", "login_failed",
 		    "peer=%s sqlstate=%s", r->peer, e->sqlstate);
 	http_fail(x, http_status_of(e), e);
 }

@@ -141,7 +141,7 @@ net_tls_refused(struct world *w, const char *peer, bool accepted,
 		who.len = (size_t)(colon - peer);
 	metric_inc(M_TLS_HANDSHAKES_FAILED);
 	if (may_log(w, who, kind))
-		LOG(w, LOG_WARN, "tls", "peer-refused",
+		LOG(w, LOG_WARN, "tls", "peer_refused",
 		    "%s=%s why=\"%s%s%s\" hint=\"%s\"",
 		    accepted ? "from" : "to", peer, texts[kind].why,
 		    detail ? ": " : "", detail ? detail : "", texts[kind].hint);

@@ -93,7 +93,7 @@ reload_ev(void *world)
 		for (char *q = strchr(why, '"'); q; q = strchr(q, '"'))
 			*q = '\'';
 		metric_inc(M_RELOADS_FAILED);
-		LOG(world, LOG_ERROR, "tls", "reload-failed",
+		LOG(world, LOG_ERROR, "tls", "reload_failed",
 		    "why=\"%s\" hint=\"the previous TLS files stay in use\"",
 		    why);
 	}

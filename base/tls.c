@@ -133,8 +133,8 @@ check_key_file(struct arena *a, const char *path)
 		    a, "private key file \"%s\" is not a regular file", path);
 	if (st.st_uid != geteuid() && st.st_uid != 0)
 		return BAD_FILE(a,
-		    "private key file \"%s\" must be owned by the database "
-		    "user or root",
+		    "private key file \"%s\" must be owned by root or by "
+		    "the user that runs the program",
 		    path);
 	if (st.st_mode & (st.st_uid == 0 ? 0037 : 0077))
 		return err_hint(

@@ -71,13 +71,13 @@ report(const char *event)
 	metric_set(M_TLS_CA_EXPIRY, first_ca_expiry(v, n));
 	LOG(NULL, LOG_INFO, "tls", event, "days_left=%lld", (long long)days);
 	if (days < WARN_DAYS_LEFT)
-		LOG(NULL, LOG_WARN, "tls", "certificate-expires-soon",
+		LOG(NULL, LOG_WARN, "tls", "certificate_expires_soon",
 		    "days_left=%lld hint=\"replace tls.cert_file and "
 		    "tls.key_file, then send SIGHUP\"",
 		    (long long)days);
 	why = process.cluster ? tls_context_self_check(process.cluster) : NULL;
 	if (why)
-		LOG(NULL, LOG_WARN, "tls", "certificate-not-trusted",
+		LOG(NULL, LOG_WARN, "tls", "certificate_not_trusted",
 		    "why=\"%s\" hint=\"peers will refuse tls.cert_file unless "
 		    "an authority in their tls.ca_file signed it for both "
 		    "server and client use\"",
@@ -149,7 +149,7 @@ tls_process_setup(struct arena *a, const struct conf *c, bool serves_clients)
 		f.mutual = true;
 		TRY(make(a, "tls.cluster", &f, &p.cluster));
 	} else if (*conf_text(c, "tls.ca_file")) {
-		LOG(NULL, LOG_WARN, "tls", "cluster-not-encrypted",
+		LOG(NULL, LOG_WARN, "tls", "cluster_not_encrypted",
 		    "hint=\"%s\"",
 		    "tls.ca_file has no effect while tls.cluster is off");
 	}
@@ -179,6 +179,6 @@ tls_process_reload(struct arena *a)
 	int n = contexts(v);
 
 	TRY(tls_contexts_reload(a, v, n));
-	report("certificate-reloaded");
+	report("certificate_reloaded");
 	return NULL;
 }

@@ -117,6 +117,8 @@ a_flag_beats_a_variable_beats_the_file(void)
 	MUST(!load("--trace", "--storage-cache", "4MB", "--trace=off"));
 	CHECK(conf_int(c, "storage.cache") == 4 << 20);
 	CHECK(!conf_bool(c, "trace"));
+	MUST(!load("--trace", "off", "--workers", "5"));
+	CHECK(!conf_bool(c, "trace"));
 	end();
 }
 
@@ -248,7 +250,7 @@ one_table_makes_help_and_manual(void)
 	text = shown(CONF_HELP);
 	CHECK(strstr(text, "--storage-cache SIZE\n      Memory of the engine. "
 			   "(default: 64MB)") != NULL);
-	CHECK(strstr(text, "--trace\n") != NULL);
+	CHECK(strstr(text, "--trace[=on|off]\n") != NULL);
 	text = shown(CONF_MANUAL);
 	CHECK(strstr(text, "\n\\fB\\-\\-storage\\-idle\\-limit\\fR "
 			   "\\fITIME\\fR\n") != NULL);

@@ -192,8 +192,8 @@ next_message(
 	}
 }
 
-/* libpq treats an error that arrives together with ReadyForQuery as a notice, and
- * its next statement then fails with an unknown outcome. An active client
+/* libpq treats an error that arrives together with ReadyForQuery as a notice,
+ * and its next statement then fails with an unknown outcome. An active client
  * therefore gets 57P01 as the answer to that statement. */
 static void
 await_next_request(struct gw_session *s)

@@ -156,7 +156,7 @@ def contrib_start_encrypts_every_port():
         check(serial_at(node.option("listen")))
     for p in cluster.nodes + cluster.gateways:
         equal(round((metric(p, EXPIRY) - time.time()) / 86400), 825, p.name)
-        equal(lines(p, "peer-refused"), [], p.name)
+        equal(lines(p, "peer_refused"), [], p.name)
 
 
 @claim
@@ -193,7 +193,7 @@ def a_plaintext_peer_is_refused_and_does_not_spin():
     wait_for(lambda: metric(node, FAILURES) >= failures + 15, 60, "it retries")
     rate = (metric(node, FAILURES) - failures) / (time.monotonic() - began)
     check(rate < 200, rate, "attempts a second")
-    check(len(lines(g, "peer-refused")) <= 1 + (time.monotonic() - began) / 10)
+    check(len(lines(g, "peer_refused")) <= 1 + (time.monotonic() - began) / 10)
     equal(lines(g, "event=up"), [])
 
 
@@ -209,7 +209,7 @@ def a_node_without_tls_is_refused():
 def a_certificate_of_another_authority_is_refused():
     foreign = make("foreign", "127.0.0.1", dir="elsewhere")
     g = gateway("foreign", foreign)
-    logged(g, "certificate-not-trusted")
+    logged(g, "certificate_not_trusted")
     logged(g, "refused this program's TLS certificate")
     logged(cluster.nodes[0], "certificate is not trusted", "tls.ca_file")
     # Nor does "optional" fall back to plaintext then.
@@ -282,18 +282,18 @@ def certificates_are_replaced_under_load():
         f.write("not a certificate\n")
     for p in everyone:
         p.signal(signal.SIGHUP)
-        logged(p, "reload-failed", "skaidb-server.crt")
+        logged(p, "reload_failed", "skaidb-server.crt")
         equal(metric(p, "skaidb_reload_failures_total"), 1, p.name)
     make("skaidb-server", "db.example")
     for p in cluster.nodes:
         p.signal(signal.SIGHUP)
-        logged(p, "reload-failed", "that this node advertises")
+        logged(p, "reload_failed", "that this node advertises")
     equal({serial_at(a) for a in addresses}, {old})
 
     make("skaidb-server", "localhost", "127.0.0.1", days=100)
     for p in everyone:
         p.signal(signal.SIGHUP)
-        logged(p, "certificate-reloaded")
+        logged(p, "certificate_reloaded")
         equal(round((metric(p, EXPIRY) - time.time()) / 86400), 100, p.name)
     new = {serial_at(a) for a in addresses}
     check(len(new) == 1 and old not in new, new)
@@ -330,7 +330,7 @@ def the_embedded_server_needs_no_tls_for_its_own_node():
     wait_for(lambda: serves(p), 30, "it serves")
     ask(p.port(), "create table t as select 1 as n")
     equal(ask(p.port(), "select n from t"), [(1,)])
-    equal(lines(p, "peer-refused"), [])
+    equal(lines(p, "peer_refused"), [])
 
 
 @claim

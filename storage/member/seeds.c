@@ -109,6 +109,9 @@ st_seeds_to_join(struct st_node *n, struct arena *a, struct str *out)
 	    (!n->conf.cluster_id[0] && !strchr(n->conf.join, ',')))
 		return NULL;
 	survey(n, a, &s);
+	if (n->state != ST_NODE_STARTING)
+		return ERR(a, ERRCODE_ADMIN_SHUTDOWN,
+		    "the node was stopped before it joined the cluster");
 	if (!s.vote.answers) {
 		*out = STR("");
 		return s.failure;

@@ -269,9 +269,16 @@ static struct err *
 call(const struct ex_ctx *ctx, const struct val *args, struct pl_rows *results)
 {
 	const struct callable *c = (const void *)ctx->call->u.func;
+	struct gw_session *s =
+	    TAKE(struct gw_session, ctx->env->arg, GW_SESSION_MAGIC);
 
-	return invoke(TAKE(struct gw_session, ctx->env->arg, GW_SESSION_MAGIC),
-	    ctx->arena, &c->function, args,
+	if (c->function.security_definer && c->function.owner != s->role)
+		return ERR(ctx->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "calling the SECURITY DEFINER function \"%s\" as another "
+		    "role "
+		    "than its owner is not supported",
+		    c->function.name);
+	return invoke(s, ctx->arena, &c->function, args,
 	    !c->plan || c->plan->prepared->writes, results);
 }
 

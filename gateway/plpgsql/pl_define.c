@@ -181,8 +181,11 @@ gw_pl_create_function(struct gw_session *s, struct gw_portal *p)
 {
 	const struct sql_routine *r = p->st->stmt->u.routine;
 	struct gw_functions *log = gw_temp_functions(s->temp);
-	struct pl_function fn = {
-	    .body = r->body, .strict = r->strict, .read_only = r->read_only};
+	struct pl_function fn = {.body = r->body,
+	    .owner = s->role,
+	    .strict = r->strict,
+	    .read_only = r->read_only,
+	    .security_definer = r->security_definer};
 	const struct pl_function *old;
 	struct pl_program *program;
 
@@ -194,6 +197,11 @@ gw_pl_create_function(struct gw_session *s, struct gw_portal *p)
 	TRY(check_args(p->arena, &fn));
 	TRY(read_result(p, r, &fn));
 	old = find(log, &fn);
+	if (old && r->replace) {
+		TRY(gw_must_own(&p->stmt, p->arena, old->owner, "function",
+		    str_c(fn.name)));
+		fn.owner = old->owner;
+	}
 	if (old)
 		TRY(may_replace(p->arena, r, old, &fn));
 	TRY(sql_pl_parse(p->arena, &fn, &program));
@@ -293,6 +301,8 @@ drop_one(struct gw_portal *p, const struct sql_signature *sig, bool if_exists)
 				    !err_is(e, ERRCODE_INVALID_SCHEMA_NAME))))
 		return e;
 	if (fn) {
+		TRY(gw_must_own(&p->stmt, p->arena, fn->owner, "function",
+		    str_c(written(p->arena, sig, &like, false))));
 		gw_functions_drop(gw_temp_functions(p->session->temp), fn);
 		return NULL;
 	}

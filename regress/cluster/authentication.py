@@ -271,6 +271,25 @@ def objects_of_another_database_need_the_right_to_connect():
 
 
 @claim
+def temporary_functions_belong_to_their_role():
+    with server() as s:
+        s.start()
+        c = s.connect()
+        define = ("create or replace function pg_temp.%s() returns text security %s "
+                  "language plpgsql as 'begin return current_user; end'")
+        rows(c, "create role ann; create role bo; set role ann")
+        rows(c, define % ("d", "definer") + ";" + define % ("i", "invoker"))
+        equal(rows(c, "select pg_temp.d()"), [("ann",)])
+        rows(c, "set role bo")
+        equal(rows(c, "select pg_temp.i()"), [("bo",)])
+        fails("must be owner of function", rows, c, define % ("i", "invoker"))
+        fails("must be owner of function", rows, c, "drop function pg_temp.i")
+        rows(c, "reset role;" + define % ("d", "definer"))
+        fails("another role than its owner", rows, c, "select pg_temp.d()")
+        rows(c, "set role ann; drop function pg_temp.d, pg_temp.i")
+
+
+@claim
 def a_reload_keeps_the_old_rules_if_the_new_ones_are_bad():
     with server() as s:
         s.start("--hba-file=" + s.write("hba", ADMIN))

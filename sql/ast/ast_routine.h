@@ -25,6 +25,7 @@ struct sql_routine {
 	const struct sql_typename *returns; /* or NULL */
 	bool replace, if_exists;
 	bool strict;
+	bool security_definer;
 	bool read_only; /* STABLE or IMMUTABLE */
 };
 

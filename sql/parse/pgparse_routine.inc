@@ -15,11 +15,11 @@ routine_option(struct conv *c, const DefElem *d, struct sql_routine *r)
 		r->strict = boolVal(d->arg);
 	else if (strcmp(name, "volatility") == 0)
 		r->read_only = strcmp(strVal(d->arg), "volatile") != 0;
-	/* Only its owner can call a temporary function, and the planner needs
-	 * no hints for it. */
-	else if (strcmp(name, "security") != 0 && strcmp(name, "cost") != 0 &&
-		 strcmp(name, "rows") != 0 && strcmp(name, "parallel") != 0 &&
-		 strcmp(name, "leakproof") != 0)
+	else if (strcmp(name, "security") == 0)
+		r->security_definer = boolVal(d->arg);
+	/* The planner needs no hints for a temporary function. */
+	else if (strcmp(name, "cost") != 0 && strcmp(name, "rows") != 0 &&
+		 strcmp(name, "parallel") != 0 && strcmp(name, "leakproof") != 0)
 		refuse(c, d->location, "function options of this kind");
 }
 

@@ -25,7 +25,8 @@ struct pl_function {
 	struct pl_arg *args;
 	uint32_t n_args;
 	uint32_t returns;
-	bool returns_set, strict, read_only;
+	uint32_t owner; /* a role; 0 for a DO block */
+	bool returns_set, strict, read_only, security_definer;
 };
 
 enum pl_type_kind {

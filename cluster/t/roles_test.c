@@ -40,6 +40,24 @@ static const struct sample {
 	     .acl = STR("A")}},
 	"81 00 00 00 0174 00 00 00 00 01 01 0161 17 00 00 00 00 00 02"
 	"3800 0141  3a00 0143  00"},
+    {{.kind = CL_VIEW,
+	 .u.view = {0, 7, 10, STR("v"), .definition = {STR("q")},
+	     .acl = STR("A")}},
+	"81 07 0a 0176 00  0171 00 00 00 00 00  3900 0141  00"},
+    {{.kind = CL_SEQUENCE,
+	 .u.sequence = {.name = STR("s"),
+	     .type = 21,
+	     .increment = 1,
+	     .min = 1,
+	     .max = 2,
+	     .start = 1,
+	     .cache = 1,
+	     .first = 1,
+	     .acl = STR("A")}},
+	"81 00 00 0173 15 02 02 04 02 02 02 00 00 00  3b00 0141  00"},
+    {{.kind = CL_TYPE,
+	 .u.type = {0, 7, 10, STR("e"), CL_ENUM, .acl = STR("A")}},
+	"81 07 0a 0165 01 00  3c00 0141  00"},
 };
 
 static void

@@ -67,12 +67,12 @@ invite(struct gw_portal *p, const struct cl_invite *m)
 	bool passed_on = false; /* perhaps */
 	size_t at = 0;
 
+	cl_catalog_keep(c, p->arena);
 	while (
 	    r != GW_OK && r != GW_FAILED && (o = cl_each(c, CL_MEMBER, &at))) {
 		r = invite_by(p, gw_peers_member(w->peers, c, o->id), m, &e);
 		passed_on |= r == GW_UNKNOWN;
 	}
-	cl_catalog_unref(c);
 	TRY(gw_stmt_check(&p->stmt, p->arena));
 	if (r == GW_OK ||
 	    (passed_on && e && err_is(e, ERRCODE_DUPLICATE_OBJECT)))

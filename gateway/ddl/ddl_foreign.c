@@ -515,6 +515,7 @@ validate(
 	struct sql_foreign *k;
 	struct err *e;
 
+	cl_catalog_keep(c, a);
 	s->as_role = 0;
 	e = o ? sql_foreign_open(a, env->ex, c, &o->u.foreign, &k) : gone(a);
 	if (o && !e)
@@ -522,10 +523,7 @@ validate(
 	if (o && !e)
 		e = sql_foreign_validate(a, env, k, gw_stmt_source(s, a, env));
 	s->as_role = role;
-	if (e)
-		e = err_copy(a, e);
-	cl_catalog_unref(c);
-	return e;
+	return e ? err_copy(a, e) : NULL;
 }
 
 static struct err *

@@ -86,6 +86,7 @@ struct sock {
 	struct evbuffer *out;   /* waits for sock_flush */
 	enum sock_result input; /* other than SOCK_OK: nothing follows `in` */
 	bool broken;            /* nothing can be sent any more */
+	bool notify_unsent;     /* close_notify waits for room in the socket */
 	bool reading;
 	const char *why;    /* of the first failure; a static string */
 	struct timer later; /* reports what no event of the socket will */

@@ -21,7 +21,8 @@
 #define RECORD     16384u /* the largest TLS record */
 /* The most that one step reads or writes: whole records that fit, with its
  * header, into an evbuffer chain of 64 KiB. */
-#define PIECE (3 * RECORD)
+#define PIECE           (3 * RECORD)
+#define NOTIFY_RETRY_US 10000u
 
 /* TCP_NODELAY, keepalive; nothing for unix sockets. */
 static void
@@ -273,11 +274,19 @@ sock_unsent(const struct sock *s)
 void
 sock_shutdown(struct sock *s)
 {
+	s->notify_unsent = false;
 	if (s->ssl && !s->handshaking && !s->broken) {
-		(void)SSL_shutdown(s->ssl);
+		ERR_clear_error();
+		s->notify_unsent =
+		    SSL_shutdown(s->ssl) < 0 && SSL_want_write(s->ssl);
 		ERR_clear_error();
 	}
-	shutdown(s->fd, SHUT_WR);
+	/* The bufferevent reports room only for its own output, so poll. */
+	if (s->notify_unsent)
+		timer_set(s->world, &s->later,
+		    world_mono_us(s->world) + NOTIFY_RETRY_US, later_ev, s);
+	else
+		shutdown(s->fd, SHUT_WR);
 }
 
 /* ---- events ---- */
@@ -294,6 +303,8 @@ later_ev(void *arg)
 		s->secured(s->arg);
 		return;
 	}
+	if (s->notify_unsent)
+		sock_shutdown(s);
 	if (s->reading && s->ssl)
 		read_held_records(s);
 	/* The end of the input stopped OpenSSL's bufferevent both ways. */

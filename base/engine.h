@@ -67,11 +67,12 @@ void kv_del_range(
 #define KV_CURSORS_MAX 4100 /* one for each slot, and a few more */
 struct kv_cur *kv_open(struct kv *kv, enum kv_file f);
 /* First key >= key; last key < key. On true *k, *v are valid until the cursor
- * moves. */
+ * moves. In KV_ROWS and KV_INDEX, keys are in the order of cl_key_cmp. */
 bool kv_seek(struct kv_cur *c, struct str key, struct str *k, struct str *v);
 bool kv_seek_before(
     struct kv_cur *c, struct str key, struct str *k, struct str *v);
 bool kv_next(struct kv_cur *c, struct str *k, struct str *v);
+bool kv_prev(struct kv_cur *c, struct str *k, struct str *v);
 void kv_close(struct kv_cur *c);
 /* The job's changes are dropped; done gets ENGINE_ABORT. */
 void kv_abort(struct kv *kv);

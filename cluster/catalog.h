@@ -26,6 +26,7 @@
 #define CL_TABLE_OBJECTS     1u
 #define CL_TABLE_NAMES       2u
 #define CL_TABLE_OUTCOMES    3u /* of transactions: gateway/txn_status.c */
+#define CL_TABLE_SHAPE       4u /* no rows: see st_group_span */
 #define CL_DB_POSTGRES       5u
 #define CL_ROLE_POSTGRES     10u
 #define CL_SCHEMA_PUBLIC     2200u /* of the first database */
@@ -79,8 +80,9 @@ struct cl_cluster {
 	uint8_t id[16];
 	uint32_t slots;
 	uint32_t replication;
-	uint32_t level; /* feature level */
-	bool closed;    /* nodes join only when they are invited */
+	uint32_t level;      /* feature level */
+	bool closed;         /* nodes join only when they are invited */
+	uint32_t min_groups; /* of a ranged placement; 0: one */
 };
 
 #define CL_ALIAS_MAX     63u
@@ -149,6 +151,10 @@ struct cl_placement {
 	/* Its last table is gone, and none comes any more (storage/retire.h).
 	 */
 	bool retired;
+	/* Its groups own ranges of slots, and n_slots counts the groups
+	 * (shape.h). */
+	bool ranged;
+	uint32_t splits_to; /* above n_slots, or 0: groups it is to have */
 };
 
 /* The `options` and `settings` below are lists of "name=value" entries, each
@@ -553,6 +559,8 @@ struct err *cl_object_row_read(
 #define CL_LEVEL_QUERY 3u
 /* Privileges, role membership, connection limits and password expiry. */
 #define CL_LEVEL_ACCESS 4u
+/* Ranged placements and their splits, and more work at the leaders. */
+#define CL_LEVEL_RANGES 5u
 uint32_t cl_object_level(const struct cl_object *o);
 
 /* What a CATALOG message carries (msg.h): the body is the encoding, empty for a
@@ -729,6 +737,19 @@ bool cl_placement_gone(const struct cl_catalog *c, uint32_t id);
 bool cl_placement_retired(const struct cl_catalog *c, uint32_t id);
 /* How many tables are in a placement, or on their way there. */
 uint32_t cl_placement_tables(const struct cl_catalog *c, uint32_t placement);
+/* Gives a placement without slots its layout and its first groups. */
+void cl_placement_create(
+    struct arena *a, const struct cl_catalog *c, struct cl_placement *p);
+/* The fewest groups with which a ranged placement spreads its rows evenly over
+ * the nodes that it is to use. */
+uint32_t cl_placement_groups_needed(
+    const struct cl_catalog *c, const struct cl_placement *p);
+/* Whether its groups keep their members and ranges for now, because rows are
+ * passing between groups. */
+bool cl_placement_hands_over(
+    const struct cl_catalog *c, const struct cl_placement *p);
+/* Adds the group that has split off. */
+void cl_placement_split(struct arena *a, struct cl_placement *p);
 /* Its groups are to go on with a table of others. */
 void cl_placement_continue(struct arena *a, struct cl_placement *p);
 /* They do, and may move now. */

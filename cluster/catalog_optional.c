@@ -99,9 +99,14 @@ static const struct field fields[] = {
     [58] = {COLUMN, TEXT, IN_COLUMN(acl), 0},
     [59] = {CL_SEQUENCE, TEXT, IN_OBJECT(u.sequence.acl), 0},
     [60] = {CL_TYPE, TEXT, IN_OBJECT(u.type.acl), 0},
+    /* From here on, CL_LEVEL_RANGES. */
+    [61] = {CL_PLACEMENT, FLAG, IN_OBJECT(u.placement.ranged), 0},
+    [62] = {CL_PLACEMENT, NUMBER, IN_OBJECT(u.placement.splits_to), 0},
+    [63] = {CL_CLUSTER, NUMBER, IN_OBJECT(u.cluster.min_groups), 0},
 };
 
 #define FIRST_ACCESS_TAG 44
+#define FIRST_RANGES_TAG 61
 
 #define N_TAGS (sizeof fields / sizeof *fields)
 
@@ -196,6 +201,12 @@ bool
 cl_optional_any_access(const struct cl_object *o)
 {
 	return any_from(o, FIRST_ACCESS_TAG);
+}
+
+bool
+cl_optional_any_ranges(const struct cl_object *o)
+{
+	return any_from(o, FIRST_RANGES_TAG);
 }
 
 static void

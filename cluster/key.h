@@ -113,6 +113,22 @@ bool cl_key_read_num(
 void cl_key_prefix(struct buf *b, uint32_t table, uint16_t slot);
 bool cl_key_split(
     struct str key, uint32_t *table, uint16_t *slot, struct str *rest);
+/* In the slot field: the engine stores the keys of all slots in one order
+ * (shape.h, storage/engine/kv.c). */
+#define CL_SLOT_INTERLEAVED 0x8000u
+static inline bool
+cl_key_is_interleaved(struct str key)
+{
+	return key.len >= CL_KEY_PREFIX && (uint8_t)key.p[4] & 0x80;
+}
+/* The slot field of a key that has a whole prefix. */
+static inline uint16_t
+cl_key_slot_of(struct str key)
+{
+	return (uint16_t)((uint8_t)key.p[4] << 8 | (uint8_t)key.p[5]);
+}
+/* Compares row or index keys in the order of the engine's cursors. */
+int cl_key_cmp(struct str a, struct str b);
 /* The smallest key above this one. */
 struct str cl_key_after(struct arena *a, struct str key);
 /* The smallest key above every key that starts with `prefix`; empty when there

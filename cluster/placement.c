@@ -3,6 +3,8 @@
 
 #include <stdlib.h>
 
+#include "cluster/shape.h"
+
 /* All members that are to stay, on one ring; *n: how many. */
 static struct cl_ring *
 ring_of(struct arena *a, const struct cl_catalog *c, size_t *n)
@@ -156,13 +158,27 @@ cl_placement_assign(
 	struct cl_slot_map *slots;
 
 	ASSERT(cluster);
-	p->n_slots = p->id == CL_PLACEMENT_CATALOG ? 1 : cluster->slots;
+	if (!p->ranged)
+		p->n_slots = p->id == CL_PLACEMENT_CATALOG ? 1 : cluster->slots;
 	slots = NEW_N(a, struct cl_slot_map, p->n_slots);
 	if (p->kind == CL_PLACE_PINS)
 		assign_pins(p, slots);
 	else
 		assign_ring(a, c, p, slots);
 	p->slots = slots;
+}
+
+void
+cl_placement_create(
+    struct arena *a, const struct cl_catalog *c, struct cl_placement *p)
+{
+	const char *n = getenv("SKAIDB_TEST_RANGED");
+
+	p->ranged = n && cl_catalog_cluster(c)->level >= CL_LEVEL_RANGES;
+	p->n_slots = p->ranged ? (uint32_t)strtoul(n, NULL, 10) : 0;
+	if (p->n_slots > cl_catalog_cluster(c)->slots)
+		p->n_slots = cl_catalog_cluster(c)->slots;
+	cl_placement_assign(a, c, p);
 }
 
 /* ---- moving ---- */

@@ -42,6 +42,7 @@ struct st_conf {
 	const char *witness_databases; /* only these, by comma; "" = all */
 	uint32_t slots;                /* of a cluster being formed */
 	uint32_t replication;
+	uint32_t min_groups;
 	const char *bootstrap_user;    /* also a role and database of a cluster
 					* being formed; "" = none */
 	struct str bootstrap_verifier; /* cluster/secrets.h */
@@ -80,6 +81,9 @@ struct st_conf {
 	uint64_t move_rate;         /* the same of slots that move here */
 	uint32_t resync_page;       /* bytes of rows at once */
 	uint64_t scrub_interval_us; /* 0 = never by itself */
+	uint64_t split_bytes;       /* of a group's rows; 0 = no limit */
+	uint64_t split_after_us;    /* of uneven load; 0 = never */
+	uint32_t split_rate;        /* keys per second that count as load */
 
 	const struct st_observer *observer; /* NULL outside tests */
 };

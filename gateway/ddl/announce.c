@@ -4,7 +4,7 @@
  * definition.  So each group gets a proposal that changes no row but leaves the
  * versions in its log.  The current leader must know them to accept it, and a
  * later leader finds that its catalog lacks them (storage/raft/elect.c). */
-#include "cluster/key.h"
+#include "cluster/shape.h"
 #include "gateway/ddl/ddl_int.h"
 #include "gateway/ddl/pending.h"
 #include "gateway/kv/propose.h"
@@ -20,7 +20,7 @@ struct telling {
 
 static struct cl_cond
 condition(struct arena *a, enum cl_cond_kind kind, const struct cl_table *t,
-    uint32_t slot)
+    uint16_t key_slot)
 {
 	struct buf key;
 
@@ -28,7 +28,7 @@ condition(struct arena *a, enum cl_cond_kind kind, const struct cl_table *t,
 	if (kind == CL_COND_SCHEMA)
 		buf_be32(&key, t->id);
 	else
-		cl_key_prefix(&key, t->id, (uint16_t)slot);
+		cl_key_prefix(&key, t->id, key_slot);
 	return (struct cl_cond){(uint8_t)kind, buf_view(&key),
 	    kind == CL_COND_SCHEMA ? t->version : 0};
 }
@@ -40,15 +40,18 @@ tell_slot(const struct telling *x, const struct cl_table *first, uint32_t slot,
     struct cl_propose *m)
 {
 	struct cl_cond *conds = NEW_N(x->arena, struct cl_cond, x->n + 1);
+	struct cl_span span = cl_group_span(
+	    cl_catalog_placement(x->catalog, first->placement), (uint16_t)slot);
 
 	*m = (struct cl_propose){.placement = first->placement,
 	    .slot = (uint16_t)slot,
 	    .conds = conds};
-	conds[m->n_conds++] = condition(x->arena, CL_COND_ABSENT, first, slot);
+	conds[m->n_conds++] =
+	    condition(x->arena, CL_COND_ABSENT, first, span.first);
 	for (uint32_t i = 0; i < x->n; i++)
 		if (x->tables[i]->placement == first->placement)
 			conds[m->n_conds++] = condition(
-			    x->arena, CL_COND_SCHEMA, x->tables[i], slot);
+			    x->arena, CL_COND_SCHEMA, x->tables[i], span.first);
 }
 
 /* *again: a table was changed meanwhile. */

@@ -104,7 +104,7 @@ gw_place(struct gw_change *ch, const struct gw_placing *how, uint32_t *id)
 	o.u.placement = p ? p->u.placement : want;
 	o.id = p ? p->id : cl_ddl_placement_ids(ch->ddl, 1);
 	o.u.placement.id = *id = o.id;
-	cl_placement_assign(ch->own, ch->catalog, &o.u.placement);
+	cl_placement_create(ch->own, ch->catalog, &o.u.placement);
 	if (p)
 		cl_ddl_replace(ch->ddl, &o);
 	else

@@ -113,7 +113,7 @@ gw_copier_new(struct gw_stmt *s, const struct gw_rewrite *r,
 	    .batch = arena_new(a, "batch"),
 	    .temp = sql_temp_new(a, env)};
 	p = cl_catalog_placement(env->catalog, c->to->placement);
-	c->n_slots = p ? p->n_slots : 1;
+	c->n_slots = p && !p->ranged ? p->n_slots : 1;
 	c->columns = NEW_N(a, uint32_t, c->to->n_columns);
 	for (uint32_t i = 0; i < c->to->n_columns; i++)
 		c->columns[i] = c->to->columns[i].id;

@@ -145,7 +145,7 @@ get_route(struct get *g, struct arena *a, size_t i)
 	if (to.n > 1 && !g->locks)
 		batch_wait(g, b, &g->wants[i].aim);
 	buf_init(&key, a);
-	ex_table_row_key(&key, g->what->table, to.slot, g->keys[i]);
+	ex_table_row_key(&key, g->what->table, to.key_slot, g->keys[i]);
 	b->keys[b->msg.n_points] = i;
 	b->msg.points[b->msg.n_points++] =
 	    (struct cl_point){to.placement, to.slot, to.epoch, buf_view(&key)};

@@ -124,7 +124,7 @@ write_add(struct writing *wr, struct sql_write *w)
 		    stmt, wr->arena, "The catalog assigns no shard to a row.");
 	arena_reset(wr->row);
 	buf_init(&key, wr->row);
-	ex_table_row_key(&key, w->table, to.slot, w->key);
+	ex_table_row_key(&key, w->table, to.key_slot, w->key);
 	/* The same key again in this statement: the first one has it. */
 	if (wr->taken && !w->distinct) {
 		if (map_get(wr->taken, buf_view(&key)) &&

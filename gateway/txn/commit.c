@@ -21,7 +21,8 @@ struct group {
 	uint32_t placement;
 	uint16_t slot;
 	const struct gw_row_change **changes;
-	uint32_t n, cap;
+	uint16_t *key_slots; /* of the changes */
+	uint32_t n, cap, cap_slots;
 	uint32_t n_tables; /* changes come by table */
 };
 
@@ -88,17 +89,21 @@ share_ev(void *arg, const struct gw_row_change *c)
 	g = group_of(sh, &to);
 	g->changes = arena_more(
 	    sh->arena, g->changes, g->n, &g->cap, sizeof *g->changes);
+	g->key_slots = arena_more(
+	    sh->arena, g->key_slots, g->n, &g->cap_slots, sizeof *g->key_slots);
+	g->key_slots[g->n] = to.key_slot;
 	g->n_tables += !g->n || g->changes[g->n - 1]->table != c->table;
 	g->changes[g->n++] = c;
 }
 
 static struct str
-row_key(struct arena *a, const struct group *g, const struct gw_row_change *c)
+row_key(struct arena *a, const struct group *g, uint32_t i)
 {
+	const struct gw_row_change *c = g->changes[i];
 	struct buf b;
 
 	buf_init(&b, a);
-	ex_table_row_key(&b, c->table->t, g->slot, c->key);
+	ex_table_row_key(&b, c->table->t, g->key_slots[i], c->key);
 	return buf_view(&b);
 }
 
@@ -167,7 +172,7 @@ part_of(struct arena *a, const struct group *g, struct gw_fence *fence,
 	p->tables = NEW_N(a, const struct gw_overlay_table *, g->n_tables);
 	part_schemas(a, g, p);
 	for (uint32_t i = 0; i < g->n; i++) {
-		struct str key = row_key(a, g, g->changes[i]);
+		struct str key = row_key(a, g, i);
 		bool fenced;
 
 		part_change(p, g->changes[i], key);

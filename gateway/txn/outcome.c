@@ -136,7 +136,7 @@ gw_outcome_lock(const struct gw_stmt *s, struct arena *a,
 		gw_catalog_now(s->worker->catalog), &outcomes, key, &to))
 		return NULL;
 	buf_init(&b, a);
-	ex_table_row_key(&b, &outcomes, to.slot, key);
+	ex_table_row_key(&b, &outcomes, to.key_slot, key);
 	row = (struct cl_point){to.placement, to.slot, to.epoch, buf_view(&b)};
 	gw_rowlocks_watch(locks, &to, &row);
 	return NULL;

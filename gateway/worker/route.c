@@ -1,5 +1,6 @@
 #include "gateway/worker/route.h"
 
+#include "cluster/shape.h"
 #include "expr/table.h"
 
 bool
@@ -12,6 +13,7 @@ gw_route_slot(const struct cl_catalog *c, uint32_t placement, uint16_t slot,
 		return false;
 	*out = (struct gw_route){.placement = placement,
 	    .slot = slot,
+	    .key_slot = cl_group_span(p, slot).first,
 	    .epoch = p->slots[slot].epoch,
 	    .leader = cl_slot_leader(&p->slots[slot]),
 	    .members = p->slots[slot].members,
@@ -33,7 +35,16 @@ gw_route_row(const struct cl_catalog *c, const struct cl_table *t,
     struct str pk, struct gw_route *out)
 {
 	const struct cl_cluster *cluster = cl_catalog_cluster(c);
+	const struct cl_placement *p =
+	    cl_catalog_placement(c, gw_route_placement(c, t));
+	uint16_t key_slot;
 
-	return cluster && gw_route_slot(c, gw_route_placement(c, t),
-			      ex_table_slot(t, cluster->slots, pk), out);
+	if (!cluster || !p || !p->n_slots)
+		return false;
+	key_slot = cl_key_slot(
+	    p, ex_table_slot(t, cluster->slots, pk), cluster->slots);
+	if (!gw_route_slot(c, p->id, cl_group_of(key_slot, p->n_slots), out))
+		return false;
+	out->key_slot = key_slot;
+	return true;
 }

@@ -9,6 +9,9 @@
 struct gw_route {
 	uint32_t placement;
 	uint16_t slot;
+	/* The slot field of the row's key, or the group's first
+	 * (cluster/shape.h). */
+	uint16_t key_slot;
 	uint32_t epoch;
 	uint32_t leader;         /* members[0] */
 	const uint32_t *members; /* of the catalog's snapshot: good until the

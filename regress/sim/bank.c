@@ -136,7 +136,7 @@ add_change(struct job *j, const struct change *x)
 	p = part_for(j, &to);
 	add_schema(j, p, x->table);
 	buf_init(&key, j->arena);
-	ex_table_row_key(&key, x->table, to.slot, x->key);
+	ex_table_row_key(&key, x->table, to.key_slot, x->key);
 	p->conds[p->n_conds] = x->cond;
 	p->conds[p->n_conds++].key = buf_view(&key);
 	if (!x->vals)

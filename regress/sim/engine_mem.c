@@ -277,6 +277,12 @@ op_next(struct kv_cur *base, struct str *k, struct str *v)
 	    k, v);
 }
 
+static bool
+op_prev(struct kv_cur *base, struct str *k, struct str *v)
+{
+	return op_seek_before(base, mem_cur(base)->key, k, v);
+}
+
 static void
 op_close(struct kv_cur *base)
 {
@@ -301,6 +307,7 @@ static const struct kv_ops mem_ops = {
     .seek = op_seek,
     .seek_before = op_seek_before,
     .next = op_next,
+    .prev = op_prev,
     .close = op_close,
 };
 
@@ -313,6 +320,7 @@ attempt(struct mem_kv *kv, struct engine_mem *e, const struct engine_job *job)
 	job->run(&kv->kv, job->arg);
 	while (kv->cursors)
 		op_close(&kv->cursors->cur);
+	kv_end(&kv->kv);
 }
 
 static void

@@ -278,6 +278,16 @@ op_next(struct kv_cur *base, struct str *k, struct str *v)
 }
 
 static bool
+op_prev(struct kv_cur *base, struct str *k, struct str *v)
+{
+	struct wt_cur *c = wt_cur(base);
+
+	if (c->kv->kv.failed)
+		return false;
+	return found(c, "prev", c->c->prev(c->c), k, v);
+}
+
+static bool
 op_seek(struct kv_cur *base, struct str key, struct str *k, struct str *v)
 {
 	struct wt_cur *c = wt_cur(base);
@@ -354,6 +364,7 @@ static const struct kv_ops wt_ops = {
     .seek = op_seek,
     .seek_before = op_seek_before,
     .next = op_next,
+    .prev = op_prev,
     .close = op_close,
 };
 
@@ -408,6 +419,7 @@ attempt(struct wt_kv *kv, const struct engine_job *job)
 	kv->kv.failed = kv->kv.aborted = kv->kv.freed = false;
 	job->run(&kv->kv, job->arg);
 	close_cursors(kv);
+	kv_end(&kv->kv);
 	/* Commit's own verdict is worthless after a conflict: it says 0 when
 	 * nothing was written. */
 	if (kv->kv.failed || kv->kv.aborted || job->kind == ENGINE_READ) {

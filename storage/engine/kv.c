@@ -1,17 +1,82 @@
+/* The kv_ calls, for any engine.
+ *
+ * An interleaved key (cluster/key.h) of a row or an index entry is stored with
+ * the slot field CL_SLOT_INTERLEAVED, and its slot field precedes the value. So
+ * a table has one key order, and a split of a Raft group moves nothing. */
 #include "storage/engine/kv.h"
+
+#include "cluster/key.h"
+
+#define SLOT_AT    4u
+#define SLOT_BYTES 2u
+
+static bool
+has_slots(enum kv_file f)
+{
+	return f == KV_ROWS || f == KV_INDEX;
+}
+
+/* Empties the buffer, which is in the job's scratch arena from now on. */
+static struct buf *
+emptied(struct kv *kv, struct buf *b)
+{
+	if (!kv->scratch)
+		kv->scratch = arena_new(NULL, "stored keys");
+	if (!b->arena)
+		buf_init(b, kv->scratch);
+	b->len = 0;
+	return b;
+}
+
+void
+kv_end(struct kv *kv)
+{
+	if (!kv->scratch)
+		return;
+	arena_free(kv->scratch);
+	kv->scratch = NULL;
+	kv->key = kv->value = (struct buf){.len = 0};
+}
+
+static struct str
+stored_key(struct kv *kv, struct buf *b, struct str key)
+{
+	buf_str(emptied(kv, b), key);
+	b->p[SLOT_AT] = CL_SLOT_INTERLEAVED >> 8;
+	b->p[SLOT_AT + 1] = 0;
+	return buf_view(b);
+}
+
+/* A value that is too short for its slot is corrupt, and reads as empty. */
+static struct str
+without_slot(struct str val)
+{
+	return val.len >= SLOT_BYTES ? str_skip(val, SLOT_BYTES) : STR_NONE;
+}
 
 bool
 kv_get(struct kv *kv, enum kv_file f, struct str key, struct str *val)
 {
 	ASSERT(f < KV_FILES && key.len > 0);
 	*val = STR_NONE;
-	return kv->ops->get(kv, f, key, val);
+	if (!has_slots(f) || !cl_key_is_interleaved(key))
+		return kv->ops->get(kv, f, key, val);
+	if (!kv->ops->get(kv, f, stored_key(kv, &kv->key, key), val))
+		return false;
+	*val = without_slot(*val);
+	return true;
 }
 
 void
 kv_put(struct kv *kv, enum kv_file f, struct str key, struct str val)
 {
 	ASSERT(f < KV_FILES && key.len > 0);
+	if (has_slots(f) && cl_key_is_interleaved(key)) {
+		buf_be16(emptied(kv, &kv->value), cl_key_slot_of(key));
+		buf_str(&kv->value, val);
+		val = buf_view(&kv->value);
+		key = stored_key(kv, &kv->key, key);
+	}
 	kv->ops->put(kv, f, key, val);
 }
 
@@ -19,6 +84,8 @@ void
 kv_del(struct kv *kv, enum kv_file f, struct str key)
 {
 	ASSERT(f < KV_FILES && key.len > 0);
+	if (has_slots(f) && cl_key_is_interleaved(key))
+		key = stored_key(kv, &kv->key, key);
 	kv->ops->del(kv, f, key);
 }
 
@@ -26,6 +93,10 @@ void
 kv_del_range(struct kv *kv, enum kv_file f, struct str from, struct str to)
 {
 	ASSERT(f < KV_FILES && from.len > 0 && to.len > 0);
+	if (has_slots(f) && cl_key_is_interleaved(from))
+		from = stored_key(kv, &kv->key, from);
+	if (has_slots(f) && cl_key_is_interleaved(to))
+		to = stored_key(kv, &kv->value, to);
 	if (str_cmp(from, to) < 0)
 		kv->ops->del_range(kv, f, from, to);
 }
@@ -33,26 +104,63 @@ kv_del_range(struct kv *kv, enum kv_file f, struct str from, struct str to)
 struct kv_cur *
 kv_open(struct kv *kv, enum kv_file f)
 {
+	struct kv_cur *c;
+
 	ASSERT(f < KV_FILES);
-	return kv->ops->open(kv, f);
+	c = kv->ops->open(kv, f);
+	c->kv = kv;
+	c->has_slots = has_slots(f);
+	c->key = (struct buf){.len = 0};
+	return c;
+}
+
+/* Gives the key at which the cursor has arrived its slot back. */
+static bool
+restore(struct kv_cur *c, struct str *k, struct str *v)
+{
+	if (!c->has_slots || !cl_key_is_interleaved(*k))
+		return true;
+	buf_str(emptied(c->kv, &c->key), *k);
+	if (v->len >= SLOT_BYTES) {
+		c->key.p[SLOT_AT] |= (uint8_t)v->p[0];
+		c->key.p[SLOT_AT + 1] = (uint8_t)v->p[1];
+	}
+	*k = buf_view(&c->key);
+	*v = without_slot(*v);
+	return true;
+}
+
+static struct str
+seek_key(struct kv_cur *c, struct str key)
+{
+	return c->has_slots && cl_key_is_interleaved(key)
+		   ? stored_key(c->kv, &c->kv->key, key)
+		   : key;
 }
 
 bool
 kv_seek(struct kv_cur *c, struct str key, struct str *k, struct str *v)
 {
-	return c->ops->seek(c, key, k, v);
+	return c->ops->seek(c, seek_key(c, key), k, v) && restore(c, k, v);
 }
 
 bool
 kv_seek_before(struct kv_cur *c, struct str key, struct str *k, struct str *v)
 {
-	return c->ops->seek_before(c, key, k, v);
+	return c->ops->seek_before(c, seek_key(c, key), k, v) &&
+	       restore(c, k, v);
 }
 
 bool
 kv_next(struct kv_cur *c, struct str *k, struct str *v)
 {
-	return c->ops->next(c, k, v);
+	return c->ops->next(c, k, v) && restore(c, k, v);
+}
+
+bool
+kv_prev(struct kv_cur *c, struct str *k, struct str *v)
+{
+	return c->ops->prev(c, k, v) && restore(c, k, v);
 }
 
 void

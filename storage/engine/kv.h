@@ -4,6 +4,7 @@
 #ifndef STORAGE_ENGINE_KV_H
 #define STORAGE_ENGINE_KV_H
 
+#include "base/buf.h"
 #include "base/engine.h"
 
 struct kv_ops {
@@ -20,6 +21,7 @@ struct kv_ops {
 	bool (*seek_before)(
 	    struct kv_cur *c, struct str key, struct str *k, struct str *v);
 	bool (*next)(struct kv_cur *c, struct str *k, struct str *v);
+	bool (*prev)(struct kv_cur *c, struct str *k, struct str *v);
 	void (*close)(struct kv_cur *c);
 };
 
@@ -29,10 +31,20 @@ struct kv {
 	bool aborted;
 	bool failed;
 	bool freed; /* see kv_freed */
+	/* For the stored forms of interleaved keys; NULL until a job needs it.
+	 */
+	struct arena *scratch;
+	struct buf key, value;
 };
 
 struct kv_cur {
 	const struct kv_ops *ops;
+	struct kv *kv;
+	bool has_slots; /* its file may have interleaved keys */
+	struct buf key; /* the present key with its slot */
 };
+
+/* An engine calls this after each attempt of a job. */
+void kv_end(struct kv *kv);
 
 #endif

@@ -161,7 +161,8 @@ st_group_next(const struct st_node *n, size_t *at)
 static bool
 is_of_schemas(const struct st_entry *e)
 {
-	return e->kind == ST_ENTRY_SCHEMA || e->kind == ST_ENTRY_LEAVE;
+	return e->kind == ST_ENTRY_SCHEMA || e->kind == ST_ENTRY_LEAVE ||
+	       e->kind == ST_ENTRY_SPLIT;
 }
 
 void
@@ -207,7 +208,8 @@ add_pending(struct st_group *g, struct st_pending *p, bool write)
 	g->last_ballot = e->ballot;
 	g->last_stamp = e->stamp;
 	g->born = true;
-	if (e->kind == ST_ENTRY_MEMBERS || e->kind == ST_ENTRY_LEAVE)
+	if (e->kind == ST_ENTRY_MEMBERS || e->kind == ST_ENTRY_LEAVE ||
+	    e->kind == ST_ENTRY_SPLIT)
 		g->moved_at = e->index;
 	g->log_bytes += p->bytes.len;
 	g->node->log.bytes += p->bytes.len;
@@ -625,7 +627,8 @@ is_dropped_before(const struct st_group *g, uint32_t table, uint32_t by)
 	uint32_t placement;
 
 	/* One that this node has yet to hear of is not there either. */
-	return counter && table < by && table < counter->u.counter.next_id &&
+	return counter && table != CL_TABLE_SHAPE && table < by &&
+	       table < counter->u.counter.next_id &&
 	       !cl_catalog_rows_of(c, table, &placement);
 }
 
@@ -668,6 +671,22 @@ st_group_left(const struct st_group *g, uint32_t table)
 	return st_group_applied_schema(g, table) == ST_SCHEMA_LEFT;
 }
 
+struct cl_span
+st_group_span(const struct st_group *g)
+{
+	const struct cl_placement *p =
+	    cl_catalog_placement(g->node->catalog.snap, g->gid.placement);
+	uint32_t groups = st_group_applied_schema(g, CL_TABLE_SHAPE);
+
+	if (g->gid.placement == CL_PLACEMENT_CATALOG)
+		return (struct cl_span){0, 0};
+	if (!p || g->gid.slot >= p->n_slots)
+		return CL_SPAN_NONE;
+	if (groups < p->n_slots || groups > CL_SLOTS_MAX)
+		groups = p->n_slots;
+	return cl_group_span_at(p, g->gid.slot, groups);
+}
+
 uint32_t
 st_group_schema(const struct st_group *g, uint32_t table)
 {
@@ -677,7 +696,8 @@ st_group_schema(const struct st_group *g, uint32_t table)
 	     i++) {
 		const struct st_entry *e = &st_group_pending(g, i)->entry;
 
-		if (e->kind == ST_ENTRY_SCHEMA && e->table == table)
+		if ((e->kind == ST_ENTRY_SCHEMA || e->kind == ST_ENTRY_SPLIT) &&
+		    e->table == table)
 			version = e->version;
 		for (uint32_t k = 0; k < e->n_leaves; k++)
 			if (e->leaves[k].table == table)

@@ -20,6 +20,7 @@
 #ifndef STORAGE_RAFT_GROUP_H
 #define STORAGE_RAFT_GROUP_H
 
+#include "cluster/shape.h"
 #include "storage/raft/log.h"
 #include "storage/runtime/node_int.h"
 #include "storage/state/entry.h"
@@ -195,6 +196,15 @@ struct st_group {
 	uint32_t cap_schemas;
 	uint32_t n_schemas_ahead; /* in entries not applied yet */
 	uint32_t n_proposals;
+	/* A split is waiting for the prepared parts to end: new Prepares wait
+	 * until then. */
+	uint64_t split_until_us;
+	/* Requests served as leader since the last look (placement/hot.c). */
+	struct st_load {
+		uint64_t single;    /* within one slot */
+		uint64_t wide;      /* a split would make these dearer */
+		uint64_t halves[2]; /* of `single`, by half of its range */
+	} load;
 
 	struct st_progress peers[CL_COPIES_MAX + CL_WITNESSES_MAX];
 	uint32_t n_peers;  /* of the others, learners included */
@@ -287,6 +297,10 @@ uint32_t st_group_schema(const struct st_group *g, uint32_t table);
 uint32_t st_group_applied_schema(const struct st_group *g, uint32_t table);
 /* Are rows of it another group's by now, by what is applied here? */
 bool st_group_left(const struct st_group *g, uint32_t table);
+/* The slots that it owns, by the catalog and the applied entries. A split is
+ * recorded as a schema version of CL_TABLE_SHAPE: the placement's number of
+ * groups after that split. */
+struct cl_span st_group_span(const struct st_group *g);
 /* Whether the schema entry `by` removes g->schemas[at]: the version of an older
  * table that is gone, such as TRUNCATE leaves behind. The newest version stays
  * (campaign.c, knows_tables). */

@@ -1,6 +1,7 @@
 #include "storage/read/read.h"
 
 #include "base/metrics.h"
+#include "base/mutate.h"
 #include "cluster/row.h"
 #include "storage/raft/catalog.h"
 #include "storage/rows/books.h"
@@ -53,7 +54,7 @@ st_read_groups(struct arena *a, const struct cl_point *points, uint32_t n,
 		struct str rest;
 
 		if (!cl_key_split(p->key, &table, &slot, &rest) ||
-		    slot != p->slot)
+		    (slot != p->slot && !(slot & CL_SLOT_INTERLEAVED)))
 			return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
 			    "malformed read: a key is of another slot");
 		gids[i] = (struct st_gid){p->placement, p->slot, p->epoch};
@@ -71,14 +72,19 @@ copy_rows(struct arena *a, const struct read_job *j, struct cl_rows *out)
 		    j->rows[i].key, arena_str(a, j->rows[i].value)};
 }
 
-/* Of a table that goes to another placement: that may have newer ones. */
+/* Of a table that goes to another placement, or of slots that were split off:
+ * another group may have newer rows. */
 static bool
 any_left(const struct st_serving *on, const struct cl_read *m)
 {
 	for (uint32_t i = 0; i < m->n_points; i++) {
 		struct cur key = cur_of(m->points[i].key);
+		uint32_t table = cur_be32(&key);
 
-		if (st_group_left(on->groups[i], cur_be32(&key)))
+		if (st_group_left(on->groups[i], table) ||
+		    (!cl_span_has(
+			 st_group_span(on->groups[i]), cur_be16(&key)) &&
+			!mutate("read_after_split")))
 			return true;
 	}
 	return false;
@@ -186,7 +192,10 @@ is_copy(const struct counts_job *j, uint32_t table, uint16_t slot)
 	if (!cl_catalog_rows_of(j->catalog, table, &id))
 		return true; /* being purged */
 	p = cl_catalog_placement(j->catalog, id);
-	return p && slot < p->n_slots &&
+	if (!p || !p->n_slots)
+		return false;
+	slot = cl_group_of(slot, p->n_slots);
+	return slot < p->n_slots &&
 	       (j->witness || cl_placement_counts(p, slot, j->member));
 }
 

@@ -1,5 +1,6 @@
 #include "storage/state/entry.h"
 
+#include "cluster/catalog.h"
 #include "cluster/row.h"
 
 #define LIST_MAX 65536u
@@ -179,6 +180,9 @@ st_entry_encode(struct buf *b, const struct st_entry *e)
 		break;
 	case ST_ENTRY_LEAVE:
 		put_leave(b, e);
+		break;
+	case ST_ENTRY_SPLIT:
+		buf_le32(b, e->version);
 		break;
 	}
 }
@@ -453,6 +457,11 @@ st_entry_decode(struct arena *a, struct str bytes, struct st_entry *e)
 		break;
 	case ST_ENTRY_LEAVE:
 		ok = get_leave(a, &c, e);
+		break;
+	case ST_ENTRY_SPLIT:
+		e->table = CL_TABLE_SHAPE;
+		e->version = cur_le32(&c);
+		ok = e->version >= 2 && e->version <= CL_SLOTS_MAX;
 		break;
 	default:
 		if (cur_ok(&c))

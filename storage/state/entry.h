@@ -18,6 +18,7 @@
  *             that it resolves
  *   members:  count | { member 4 }
  *   leave:    placement 4 | count | { table 4 | version 4 }
+ *   split:    groups 4
  *
  * little-endian; counts and sequences are varints, keys and values have a
  * varint length; groups and transactions are as in keys (ids.h).  A row's value
@@ -45,8 +46,11 @@ enum st_entry_kind {           /* on disk */
 	ST_ENTRY_SETTLED = 8, /* every participant has resolved these */
 	ST_ENTRY_RESOLVE_SOME = 9, /* the first parts of a large one */
 	ST_ENTRY_MEMBERS = 10,     /* who the group's members are (config.h) */
-	ST_ENTRY_LEAVE = 11        /* tables that are another group's from here
+	ST_ENTRY_LEAVE = 11,       /* tables that are another group's from here
 				    * on (leave.h) */
+	/* The upper half of its slots is a new group's (split.h). `table` is
+	 * CL_TABLE_SHAPE, and `version` the number of groups from here on. */
+	ST_ENTRY_SPLIT = 12,
 };
 
 static inline bool

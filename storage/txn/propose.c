@@ -59,7 +59,8 @@ check_key(struct arena *a, const struct cl_propose *m, struct str key)
 
 	if (!cl_key_split(key, &table, &slot, &rest))
 		return malformed(a, "a key is too short");
-	if (slot != m->slot)
+	/* A ranged group checks its keys once it is known: st_prop_tables. */
+	if (slot != m->slot && !(slot & CL_SLOT_INTERLEAVED))
 		return malformed(a, "a key is of another slot");
 	return NULL;
 }
@@ -189,10 +190,36 @@ check_table(const struct st_prop *p, uint32_t table)
 		   : CL_REFUSE_CATALOG;
 }
 
+/* The slots that the group may write, by its newest entry. */
+static struct cl_span
+writable_span(const struct st_group *g)
+{
+	uint32_t groups = st_group_schema(g, CL_TABLE_SHAPE);
+	const struct cl_placement *p =
+	    cl_catalog_placement(g->node->catalog.snap, g->gid.placement);
+
+	if (!p || groups <= p->n_slots || mutate("split_by_apply"))
+		return st_group_span(g);
+	return cl_group_span_at(p, g->gid.slot, groups);
+}
+
+/* For a key outside those slots; as refuse_closed. */
+static enum cl_refusal
+refuse_split_off(const struct st_group *g, uint16_t slot)
+{
+	uint32_t groups = st_group_applied_schema(g, CL_TABLE_SHAPE);
+
+	return (groups && cl_group_of(slot, groups) != g->gid.slot) ||
+		       mutate("split_off_by_append")
+		   ? CL_REFUSE_LEFT
+		   : CL_REFUSE_CATALOG;
+}
+
 enum cl_refusal
 st_prop_tables(const struct st_prop *p)
 {
 	const struct cl_propose *m = p->m;
+	struct cl_span span = writable_span(p->group);
 	uint32_t table, last = 0;
 	uint16_t slot;
 	struct str rest;
@@ -205,11 +232,11 @@ st_prop_tables(const struct st_prop *p)
 		if (i < m->n_conds && m->conds[i].kind == CL_COND_SCHEMA)
 			continue;
 		cl_key_split(key, &table, &slot, &rest);
-		if (table == last)
-			continue;
-		why = check_table(p, table);
+		why = table == last ? CL_REFUSE_NONE : check_table(p, table);
 		if (why)
 			return why;
+		if (!cl_span_has(span, slot))
+			return refuse_split_off(p->group, slot);
 		last = table;
 	}
 	return CL_REFUSE_NONE;

@@ -86,7 +86,8 @@ struct st_progress {
 	uint64_t behind_us; /* ... committed then; 0: it lacks none */
 	uint64_t acked_us; /* when it was known to have acknowledged the ballot;
 			    * 0: not yet */
-	uint64_t confirm;  /* latest round that it confirmed */
+	uint64_t current_us; /* it has all entries that were appended by then */
+	uint64_t confirm;    /* latest round that it confirmed */
 	uint64_t confirm_sent; /* latest round that was sent */
 	struct list dirty;     /* link.dirty: there is something to send */
 	struct list news;      /* link.news: the commit index moved */
@@ -218,6 +219,7 @@ struct st_group {
 	struct list applied_link; /* log.applied */
 	struct list trim_link;    /* log.trims */
 	uint64_t durable_next;    /* what the flush under way makes durable */
+	struct st_pace *pace;     /* pace.c; NULL until it is needed */
 };
 
 uint64_t st_group_lane(struct st_gid gid);

@@ -14,6 +14,14 @@
 
 #define ST_LINK_MAGIC 0x53544c4bu
 
+/* How soon what waits for a link is to be sent (pace.h). */
+enum st_urgency {
+	ST_SEND_NOTHING,
+	ST_SEND_SPARE,  /* a quorum is expected without this member */
+	ST_SEND_NEEDED, /* a commit waits for it */
+	ST_SEND_NOW
+};
+
 struct st_link {
 	uint32_t magic;
 	struct st_node *node;
@@ -41,6 +49,11 @@ struct st_link {
 	uint32_t frames; /* under way */
 	uint64_t pause_until_us;
 	uint64_t pause_us;
+	enum st_urgency urgency;
+	size_t waiting_bytes;    /* of entries appended since the last frame */
+	uint64_t sent_us;        /* the last frame */
+	uint64_t waits_since_us; /* for an answer, while frames are under way */
+	uint64_t round_trip_us;  /* of frames, as a moving average */
 
 	/* Leases that it grants. */
 	uint64_t grant_sent_us; /* when the heartbeat left that it answered */

@@ -31,6 +31,9 @@ struct st_log_item {
 void st_log_start(struct st_node *n);
 /* Queues an entry that has its index and bytes; takes over a reference. */
 void st_log_add(struct st_node *n, struct st_log_item *item);
+/* A leader's entries wait in the queue for the frame that takes them to a
+ * follower. This begins their batch. */
+void st_log_hurry(struct st_node *n);
 void st_log_cut(struct st_group *g, uint64_t from);
 /* Queues the group's present promise; st_log_promised waits for it. */
 void st_log_promise(struct st_group *g);

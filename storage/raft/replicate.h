@@ -25,6 +25,8 @@ bool st_replicate_learner(struct st_group *g, uint32_t member);
 bool st_replicate_keeps_up(const struct st_group *g, uint32_t member);
 /* There is something to send to all of them. */
 void st_replicate_wake(struct st_group *g);
+/* An entry of that size was appended. */
+void st_replicate_appended(struct st_group *g, size_t bytes);
 /* Own or others' logs grew: moves the commit index. */
 void st_replicate_matched(struct st_group *g);
 struct st_progress *st_replicate_peer(struct st_group *g, uint32_t member);

@@ -47,12 +47,14 @@ struct st_clock {
 
 /* The append pipeline, one for all groups: see log.h. */
 struct st_log {
-	struct list queue;   /* items: to be written */
-	bool busy;           /* a batch is being appended and flushed */
-	struct list applied; /* groups applied since the last flush */
-	struct list trims;   /* groups with entries to drop */
-	struct cond more;    /* queue or trims */
-	uint64_t bytes;      /* of entries that are kept, about */
+	struct list queue;     /* items: to be written */
+	bool busy;             /* a batch is being appended and flushed */
+	bool due;              /* the queue is to be written at once */
+	struct list applied;   /* groups applied since the last flush */
+	struct list trims;     /* groups with entries to drop */
+	struct cond more;      /* queue or trims */
+	uint64_t bytes;        /* of entries that are kept, about */
+	uint64_t cached_bytes; /* of applied entries in memory: pace.h */
 	/* Bytes of rows taken from other nodes (room.c): */
 	uint64_t window_us, window_bytes; /* since then */
 	uint64_t excess_bytes;            /* beyond the free space */

@@ -1,6 +1,6 @@
 /* Names of groups and terms, and the keys of what a node keeps beside rows.
  *
- *   KV_LOG   group (10 bytes) index (8, big-endian)  -> entry (entry.h)
+ *   KV_LOG   group (10 bytes) index (8, big-endian)  -> entries (logrun.h)
  *   KV_META  one letter, then:
  *     I                          -> identity
  *     J                          -> token of its JOIN (16 bytes)

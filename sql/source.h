@@ -139,6 +139,7 @@ struct sql_write {
 	enum sql_write_result result; /* out */
 };
 
+struct sql_ahead;
 struct sql_scan;
 struct sql_source;
 
@@ -181,6 +182,11 @@ struct sql_source_ops {
 	 */
 	struct err *(*finish)(struct sql_source *s, struct arena *a,
 	    struct sql_write *w, size_t n);
+	/* A hint that names the next writes and the parents that they need, so
+	 * that the source can lock all of them with one request. May be NULL.
+	 */
+	void (*ahead)(struct sql_source *s, struct arena *a,
+	    const struct sql_ahead *next);
 	/* Fills the hidden key of a table without a primary key, for the i-th
 	 * row of a statement. */
 	void (*hidden_key)(struct sql_source *s, const struct cl_table *t,

@@ -429,6 +429,9 @@ static const struct cl_objects_lock objects_lock_msg = {.session = {"s", 1},
     .wait_us = 6};
 static const struct cl_objects_locked objects_locked_msg = {1, 2, 3};
 static const struct cl_table_lock table_lock_msg = {{"s", 1}, 1, 2, 3, 4, 1, 6};
+static const struct cl_lock_all lock_all_msg = {
+    {"s", 1}, 1, 2, {"\3", 1}, points, 1};
+static const struct cl_watch watch_msg = {1, 2, 3, writes + 1, 1};
 static const struct cl_read_as read_as_msg = {{"s", 1}, 22, {"r", 1}};
 static struct cl_lock_info lock_infos[] = {{1, 2, 3, 4, 5, 1, 7, {"abcd", 4}}};
 static const struct cl_lock_list_get lock_list_get_msg = {.skip = 2};
@@ -620,6 +623,9 @@ static const struct sample {
     {CL_MSG_LOCK, &lock_msg,
 	"10 30313233343536373839616263646566 0100000000000000 01 01 "
 	"0200000000000000 03000000 01 01000000 0200 03000000 016b"},
+    {CL_MSG_LOCK_ALL, &lock_all_msg,
+	"0173 0100000000000000 02000000 0103 01 01000000 0200 03000000 016b"},
+    {CL_MSG_WATCH, &watch_msg, "01000000 0200 03000000 01 02 026b6b 00"},
     {CL_MSG_UNLOCK, &unlock_msg,
 	"10 30313233343536373839616263646566 0200000000000000 03000000"},
     {CL_MSG_WAITS_GET, &waits_get_msg, "10 30313233343536373839616263646566"},

@@ -105,6 +105,15 @@ bound_text(struct arena *a, const struct conf_item *item, int64_t n)
 	return arena_printf(a, "%lld", (long long)n);
 }
 
+/* A default of 0 may lie outside the range: the program chooses the value. */
+static bool
+in_range(const struct conf_item *item, int64_t n)
+{
+	return item->kind == CONF_TEXT || (!item->min && !item->max) ||
+	       (n >= item->min && n <= item->max) ||
+	       (n == 0 && strcmp(item->dflt, "0") == 0);
+}
+
 static struct err *
 conf_set(struct conf *c, const struct conf_item *item, const char *text,
     const char *source)
@@ -116,8 +125,7 @@ conf_set(struct conf *c, const struct conf_item *item, const char *text,
 		return ERR(c->arena, ERRCODE_CONFIG_FILE_ERROR,
 		    "%s: invalid value \"%s\" for %s: expected %s", source,
 		    text, item->name, expected(item));
-	if ((item->min || item->max) && item->kind != CONF_TEXT &&
-	    (n < item->min || n > item->max))
+	if (!in_range(item, n))
 		return ERR(c->arena, ERRCODE_CONFIG_FILE_ERROR,
 		    "%s: value \"%s\" for %s is outside the valid range (%s .. "
 		    "%s)",

@@ -15,6 +15,7 @@
 #include "gateway/session/timing.h"
 #include "storage/engine/datadir.h"
 #include "storage/engine/engine_wt.h"
+#include "storage/engine/sizing.h"
 #include "storage/node.h"
 
 static const struct conf_item items[] = {
@@ -37,14 +38,7 @@ static const struct conf_item items[] = {
     GW_TIMING_ITEMS,
     TLS_CONF_ITEMS,
     TLS_CLIENT_CONF_ITEMS,
-    {"storage.cache", CONF_BYTES, "64MB", 16 << 20, 1ll << 42, "SIZE",
-	"Memory for the storage engine's page cache, comparable to "
-	"shared_buffers."},
-    {"storage.disk_reserve", CONF_BYTES, "0", 0, 1ll << 50, "SIZE",
-	"Free disk space below which writes that add data fail (53100); "
-	"DROP, TRUNCATE and DELETE still work. 0: 5 % of the file system, "
-	"or the sum of the cache, four log files and the log between "
-	"checkpoints if that is more."},
+    ST_SIZING_ITEMS,
     {"storage.threads", CONF_INT, "2", 0, 16, "N",
 	"Number of threads that read and write stored rows; 0: the network "
 	"thread does that work."},
@@ -147,7 +141,8 @@ node_conf(const struct conf *c, struct arena *a, const char *socket,
 	out->init = out->init_if_empty = true;
 	out->slots = (uint32_t)conf_int(c, "slots");
 	out->bootstrap_user = conf_text(c, "bootstrap_user");
-	out->cache_bytes = (uint64_t)conf_int(c, "storage.cache");
+	out->cache_bytes = st_conf_cache(c);
+	out->checkpoint_log_bytes = 0; /* follows the cache */
 	out->disk_reserve = (uint64_t)conf_int(c, "storage.disk_reserve");
 	out->engine_threads = (int)conf_int(c, "storage.threads");
 	out->statement_timeout_us =

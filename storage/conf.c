@@ -3,6 +3,7 @@
 #include "base/tls.h"
 #include "cluster/msg.h"
 #include "cluster/secrets.h"
+#include "storage/engine/sizing.h"
 #include "storage/node.h"
 
 const struct conf_item st_conf_items[] = {
@@ -72,20 +73,15 @@ const struct conf_item st_conf_items[] = {
     {"cluster.id", CONF_TEXT, "", 0, 0, "ID",
 	"Id of the cluster that this node belongs to, 32 hexadecimal digits. "
 	"If it is set, the node joins no other cluster and refuses --init."},
-    {"storage.cache", CONF_BYTES, "64MB", 16 << 20, 1ll << 42, "SIZE",
-	"Memory for the storage engine's page cache, comparable to "
-	"shared_buffers."},
+    ST_SIZING_ITEMS,
     {"storage.log_file", CONF_BYTES, "8MB", 1 << 20, 1ll << 31, "SIZE",
 	"Size of each file of the storage engine's write-ahead log, from "
 	"1MB to 2GB."},
-    {"storage.checkpoint_log", CONF_BYTES, "32MB", 1 << 20, 1ll << 31, "SIZE",
+    {"storage.checkpoint_log", CONF_BYTES, "0", 1 << 20, 1ll << 31, "SIZE",
 	"Amount of write-ahead log after which a checkpoint starts, from "
-	"1MB to 2GB. Larger values make recovery after a crash slower."},
-    {"storage.disk_reserve", CONF_BYTES, "0", 0, 1ll << 50, "SIZE",
-	"Free disk space below which writes that add data fail (53100); "
-	"DROP, TRUNCATE and DELETE still work. 0: 5 % of the file system, "
-	"or the sum of the cache, four log files and the log between "
-	"checkpoints if that is more."},
+	"1MB to 2GB. Larger values make recovery after a crash slower. 0: a "
+	"quarter of storage.cache, from 32MB to 256MB, and less on a small "
+	"file system."},
     {"storage.threads", CONF_INT, "2", 0, 16, "N",
 	"Number of threads that read and write stored rows; 0: the network "
 	"thread does that work."},
@@ -228,7 +224,7 @@ st_conf_read(const struct conf *c, struct st_conf *out)
 	out->slots = (uint32_t)conf_int(c, "slots");
 	out->replication = (uint32_t)conf_int(c, "replication");
 	out->bootstrap_user = conf_text(c, "bootstrap_user");
-	out->cache_bytes = (uint64_t)conf_int(c, "storage.cache");
+	out->cache_bytes = st_conf_cache(c);
 	out->log_file_bytes = (uint64_t)conf_int(c, "storage.log_file");
 	out->checkpoint_log_bytes =
 	    (uint64_t)conf_int(c, "storage.checkpoint_log");

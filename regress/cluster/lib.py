@@ -701,6 +701,8 @@ class Workload:
 
 def main(before=None, after=None):
     """As that of claims; the clusters that are left end with it."""
+    # Many clusters run at once, and a small cache makes the engine evict.
+    os.environ.setdefault("SKAIDB_STORAGE_CACHE", "64MB")
     try:
         claims.main(before, after)
     finally:

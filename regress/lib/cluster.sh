@@ -7,6 +7,8 @@
 
 : "${TEST_TMP:=$(mktemp -d "${TMPDIR:-/tmp}/skaidb-test.XXXXXX")}"
 export TEST_TMP
+# Many clusters run at once, and a small cache makes the engine evict.
+export SKAIDB_STORAGE_CACHE=${SKAIDB_STORAGE_CACHE:-64MB}
 cluster_top=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 declare -A cluster_dirs=()
 

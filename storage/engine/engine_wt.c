@@ -428,7 +428,7 @@ attempt(struct wt_kv *kv, const struct engine_job *job)
 			die(kv->engine, "rollback", r);
 		return !kv->kv.failed || kv->kv.aborted;
 	}
-	r = s->commit_transaction(s, "sync=off");
+	r = s->commit_transaction(s, NULL);
 	if (r == WT_ROLLBACK) {
 		r = s->rollback_transaction(s, NULL);
 		if (r != 0)
@@ -954,26 +954,24 @@ on_message(WT_EVENT_HANDLER *h, WT_SESSION *s, const char *message)
 	return 0;
 }
 
-/* The engine starts to write changed pages at 5 % of the cache by default. Keys
- * are hashes over many groups, so that every write changes other pages, each of
- * which then reached the disk for almost every change. Checkpoints write a page
- * once for all of its changes, and come after a bounded number of these. */
-#define EVICTION                                                               \
-	"eviction_dirty_target=40,eviction_dirty_trigger=60,"                  \
-	"eviction=(threads_min=1,threads_max=2)"
-
+/* By default the engine starts to write changed pages at 5 % of the cache, so
+ * that with scattered keys a page reaches the disk for almost every change. A
+ * checkpoint writes a page once for all of its changes. */
 static int
 try_open(struct engine_wt *e, struct arena *a, const char *more)
 {
 	const struct engine_config *c = &e->conf;
+	uint64_t dirty = st_space_dirty_max(e->space);
 	const char *config = arena_printf(a,
 	    "create,config_base=false,use_environment=false,"
 	    "cache_size=%" PRIu64 ",session_max=%d,"
 	    "log=(enabled=true,file_max=%" PRIu64 "),"
-	    "transaction_sync=(enabled=true,method=fsync),"
-	    "checkpoint=(wait=60,log_size=%" PRIu64 ")," EVICTION "%s",
+	    "transaction_sync=(enabled=false),"
+	    "checkpoint=(wait=300,log_size=%" PRIu64 "),"
+	    "eviction_dirty_target=%" PRIu64 ",eviction_dirty_trigger=%" PRIu64
+	    ",eviction=(threads_min=1,threads_max=2)%s",
 	    c->cache_bytes, THREADS_MAX + 32, c->log_file_bytes,
-	    c->checkpoint_log_bytes, more);
+	    c->checkpoint_log_bytes, dirty / 4 * 3, dirty, more);
 
 	return wiredtiger_open(e->dir, &e->handler.h, config, &e->conn);
 }
@@ -1170,6 +1168,9 @@ engine_wt_open(struct world *w, struct arena *a,
 		e->magic = 0;
 		return err;
 	}
+	LOG(w, LOG_INFO, "engine", "sizes",
+	    "cache_mb=%" PRIu64 " checkpoint_log_mb=%" PRIu64,
+	    e->conf.cache_bytes >> 20, e->conf.checkpoint_log_bytes >> 20);
 	start_threads(e);
 	st_space_start(e->space, reclaim, e);
 	*out = &e->base;

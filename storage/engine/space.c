@@ -11,19 +11,22 @@
 #include "base/world_real.h"
 #include "storage/engine/engine_wt.h"
 #include "storage/engine/salvage.h"
+#include "storage/engine/sizing.h"
 
 #define CHECK_US   100000u
 #define RECLAIM_US 1000000u /* between two runs of the thread */
 /* Compaction goes on for so long after a deletion: Raft logs shrink later. */
 #define AFTERMATH_US 60000000u
 #define SPARE_MAX    (1ull << 30)
+/* So much of the cache may hold changed pages on any disk. */
+#define SMALL_CACHE (64ull << 20)
 
 struct st_space {
 	struct world *world;
 	const struct engine_config *conf;
 	const char *spare_path;
 	struct st_space_limits limits;
-	uint64_t unused;
+	uint64_t disk_size, unused;
 	enum engine_room room;
 	bool has_spare;
 	bool cannot_spare; /* the file system does not preallocate */
@@ -49,8 +52,8 @@ lesser(uint64_t a, uint64_t b)
 uint64_t
 engine_wt_reserve(const struct engine_config *conf, uint64_t total)
 {
-	uint64_t need = conf->cache_bytes + 4 * conf->log_file_bytes +
-			conf->checkpoint_log_bytes;
+	uint64_t need = lesser(conf->cache_bytes, SMALL_CACHE) +
+			4 * conf->log_file_bytes + conf->checkpoint_log_bytes;
 
 	if (conf->disk_reserve)
 		return conf->disk_reserve;
@@ -62,13 +65,17 @@ st_space_limits(const struct engine_config *conf, uint64_t disk_size)
 {
 	struct st_space_limits l = {
 	    .reserve = engine_wt_reserve(conf, disk_size)};
+	uint64_t small = lesser(conf->cache_bytes, SMALL_CACHE);
 
 	/* Two more log files, and the pages that deletions change between two
 	 * checkpoints of the reclaiming thread. */
-	l.floor = lesser(
-	    l.reserve / 2, 2 * conf->log_file_bytes + conf->cache_bytes / 8);
+	l.floor = lesser(l.reserve / 2, 2 * conf->log_file_bytes + small / 8);
 	l.spare = lesser(
 	    lesser(l.reserve / 2, SPARE_MAX), l.floor + conf->log_file_bytes);
+	/* They must fit into the half of the reserve that no write takes. */
+	l.dirty = lesser(conf->cache_bytes / 4 * 3, l.reserve / 10 * 3);
+	if (l.dirty < small / 10 * 6)
+		l.dirty = small / 10 * 6;
 	return l;
 }
 
@@ -99,6 +106,7 @@ measure(struct st_space *s)
 	if (statvfs(s->conf->dir, &fs) != 0)
 		return;
 	size = (uint64_t)fs.f_blocks * fs.f_frsize;
+	s->disk_size = size;
 	s->unused = (uint64_t)fs.f_bavail * fs.f_frsize;
 	s->limits = st_space_limits(s->conf, size);
 	metric_set(M_ENGINE_DISK_FREE, (int64_t)s->unused);
@@ -224,8 +232,8 @@ needed_to_open(const struct st_space *s)
 }
 
 struct err *
-st_space_open(struct world *w, struct arena *a,
-    const struct engine_config *conf, struct st_space **out)
+st_space_open(struct world *w, struct arena *a, struct engine_config *conf,
+    struct st_space **out)
 {
 	struct st_space *s = NEW(w->arena, struct st_space);
 	uint64_t need;
@@ -236,6 +244,11 @@ st_space_open(struct world *w, struct arena *a,
 	s->spare_path = arena_printf(w->arena, "%s/" ST_SPARE_FILE, conf->dir);
 	s->has_spare = access(s->spare_path, F_OK) == 0;
 	measure(s);
+	if (!conf->checkpoint_log_bytes) {
+		conf->checkpoint_log_bytes =
+		    st_default_checkpoint_log(conf->cache_bytes, s->disk_size);
+		measure(s);
+	}
 	need = needed_to_open(s);
 	spare_release_below(s, need);
 	if (s->unused >= need)
@@ -267,6 +280,12 @@ st_space_stop(struct st_space *s)
 	if (s->thread)
 		world_real_join(s->thread);
 	s->thread = NULL;
+}
+
+uint64_t
+st_space_dirty_max(const struct st_space *s)
+{
+	return s->limits.dirty;
 }
 
 enum engine_room

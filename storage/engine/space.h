@@ -17,6 +17,7 @@ struct st_space_limits {
 	uint64_t reserve; /* below it: ENGINE_ROOM_LOW; below half, _TIGHT */
 	uint64_t floor;   /* below it: ENGINE_ROOM_NONE */
 	uint64_t spare;   /* size of the spare file */
+	uint64_t dirty;   /* most bytes of changed pages in the cache */
 };
 struct st_space_limits st_space_limits(
     const struct engine_config *conf, uint64_t disk_size);
@@ -33,13 +34,15 @@ typedef uint64_t st_space_reclaim_fn(void *arg, bool compact);
 struct st_space;
 
 /* Returns 53100 if the engine's recovery might run out of space, which would
- * destroy its log. `conf` must outlive the guard. */
+ * destroy its log. `conf` must outlive the guard. If its checkpoint_log_bytes
+ * is 0, the guard sets the default there. */
 struct err *st_space_open(struct world *w, struct arena *a,
-    const struct engine_config *conf, struct st_space **out);
+    struct engine_config *conf, struct st_space **out);
 void st_space_start(struct st_space *s, st_space_reclaim_fn *fn, void *arg);
 /* Waits for the reclaiming thread. */
 void st_space_stop(struct st_space *s);
 
+uint64_t st_space_dirty_max(const struct st_space *s);
 enum engine_room st_space_now(const struct st_space *s);
 uint64_t st_space_headroom(const struct st_space *s);
 /* Any thread: a transaction that deleted rows or index entries has committed.

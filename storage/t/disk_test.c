@@ -534,16 +534,16 @@ a_disk_that_is_nearly_full_is_not_opened(void)
 	struct rig r;
 	struct engine *e;
 	struct err *err;
-	uint64_t cache;
+	uint64_t log_file;
 
 	begin();
 	rig_start(&r, RIG_WT);
-	cache = r.conf.cache_bytes;
-	r.conf.disk_reserve = r.conf.cache_bytes = 1ull << 60;
+	log_file = r.conf.log_file_bytes;
+	r.conf.disk_reserve = r.conf.log_file_bytes = 1ull << 60;
 	err = engine_open(r.world, arena, &r.conf, &e);
 	CHECK(err && err_is(err, ERRCODE_DISK_FULL));
 	r.conf.disk_reserve = 0;
-	r.conf.cache_bytes = cache;
+	r.conf.log_file_bytes = log_file;
 	CHECK(engine_wt_reserve(&r.conf, 1000) ==
 	      r.conf.cache_bytes + 4 * r.conf.log_file_bytes +
 		  r.conf.checkpoint_log_bytes);

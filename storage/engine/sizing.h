@@ -1,0 +1,35 @@
+/* The default sizes of the storage engine, which follow the machine. */
+#ifndef STORAGE_ENGINE_SIZING_H
+#define STORAGE_ENGINE_SIZING_H
+
+#include "base/conf.h"
+
+/* The settings that skaidb-storage and the embedded server share. */
+/* clang-format off */
+#define ST_SIZING_ITEMS                                                        \
+	{"storage.cache", CONF_BYTES, "0", 16 << 20, 1ll << 42, "SIZE",        \
+	 "Memory for the storage engine's page cache, comparable to "          \
+	 "shared_buffers. 0: a third of the machine's memory, or of the "      \
+	 "cgroup's limit if that is less, divided by "                         \
+	 "storage.nodes_per_machine."},                                        \
+	{"storage.nodes_per_machine", CONF_INT, "1", 1, 4096, "N",             \
+	 "Number of nodes that share this machine's memory. It divides the "   \
+	 "default of storage.cache."},                                         \
+	{"storage.disk_reserve", CONF_BYTES, "0", 0, 1ll << 50, "SIZE",        \
+	 "Free disk space below which writes that add data fail (53100); "     \
+	 "DROP, TRUNCATE and DELETE still work. 0: 5 % of the file system, "   \
+	 "and with default settings at least 128MB."}
+/* clang-format on */
+
+/* The bytes of memory that this process may use: the least of the machine's
+ * memory and the limits of its cgroups (v1 and v2) and their ancestors; 0 if
+ * none is known. `root` precedes every path, and is "" outside tests. */
+uint64_t st_memory_limit(const char *root);
+/* The default cache of each of `nodes` nodes that share `memory` bytes. */
+uint64_t st_default_cache(uint64_t memory, uint32_t nodes);
+/* storage.cache, or its default on this machine. */
+uint64_t st_conf_cache(const struct conf *c);
+/* The default of storage.checkpoint_log on a file system of `disk` bytes. */
+uint64_t st_default_checkpoint_log(uint64_t cache, uint64_t disk);
+
+#endif

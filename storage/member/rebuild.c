@@ -8,6 +8,7 @@
 #include "storage/raft/catalog.h"
 #include "storage/raft/config.h"
 #include "storage/raft/elect.h"
+#include "storage/raft/logfile.h"
 #include "storage/runtime/identity.h"
 #include "storage/runtime/record.h"
 #include "storage/txn/propose.h"
@@ -43,17 +44,12 @@ static void
 cut_group(struct kv *kv, struct slice *s, struct st_gid gid)
 {
 	struct st_group_record r = {.applied = 0};
-	struct buf from, all, members;
+	struct buf members;
 	struct str v;
 
 	if (kv_get(kv, KV_META, record_key(s->arena, st_key_group, gid), &v))
 		st_group_record_get(v, &r);
-	buf_init(&from, s->arena);
-	st_key_log(&from, gid, r.applied + 1);
-	buf_init(&all, s->arena);
-	st_gid_put(&all, gid);
-	kv_del_range(kv, KV_LOG, buf_view(&from),
-	    cl_key_after_prefix(s->arena, buf_view(&all)));
+	st_logfile_truncate(kv, s->arena, gid, r.applied + 1);
 	/* Nobody is there to complete it. */
 	kv_del(kv, KV_META, record_key(s->arena, st_key_pass, gid));
 	/* Who votes about the catalog is said there. */

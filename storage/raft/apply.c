@@ -17,9 +17,9 @@
 #define BATCH_BYTES   (1u << 20)
 #define BATCH_ENTRIES 512u
 #define FULL_PAUSE_US 100000u
-/* What is no more than this is a light job: a row or two, as most are. */
-#define LIGHT_WRITES 4u
-#define LIGHT_BYTES  8192u
+/* A job of no more than this is light: one batch of single-row writes. */
+#define LIGHT_WRITES 64u
+#define LIGHT_BYTES  (32u << 10)
 
 void
 st_group_record_put(struct buf *b, const struct st_group_record *r)

@@ -117,10 +117,11 @@ take_commit(struct part *p)
 		g->matched = p->upto;
 	if (index > g->matched)
 		index = g->matched;
-	if (index > g->committed) {
+	if (p->head->applied > g->want_all)
+		g->want_all = p->head->applied;
+	if (index > g->committed)
 		g->committed = index;
-		st_group_committed(g);
-	}
+	st_group_committed(g);
 	if (p->head->keep > g->keep)
 		g->keep = p->head->keep;
 }

@@ -12,6 +12,7 @@
 #include "storage/raft/catalog.h"
 #include "storage/raft/config.h"
 #include "storage/raft/link.h"
+#include "storage/raft/pace.h"
 #include "storage/raft/replicate.h"
 #include "storage/state/txns.h"
 
@@ -236,6 +237,17 @@ new_pending(struct st_group *g)
 	return p;
 }
 
+/* Room for most entries, so that encoding does not move them. */
+static size_t
+size_about(const struct st_entry *e)
+{
+	size_t size = 80;
+
+	for (uint32_t i = 0; i < e->n_writes; i++)
+		size += e->writes[i].key.len + e->writes[i].value.len + 6;
+	return size;
+}
+
 struct st_pending *
 st_group_append(struct st_group *g, const struct st_entry *entry)
 {
@@ -249,6 +261,7 @@ st_group_append(struct st_group *g, const struct st_entry *entry)
 	e.index = g->last + 1;
 	e.ballot = g->ballot;
 	buf_init(&b, p->arena);
+	buf_reserve(&b, size_about(&e));
 	st_entry_encode(&b, &e);
 	p->bytes = buf_view(&b);
 	/* What is applied is what the log says, not what was handed in. */
@@ -258,7 +271,7 @@ st_group_append(struct st_group *g, const struct st_entry *entry)
 	add_pending(g, p, true);
 	if (st_entry_of_txn(e.kind))
 		st_txns_begin(st_group_txns(g), &p->entry);
-	st_replicate_wake(g);
+	st_replicate_appended(g, p->bytes.len);
 	return p;
 }
 
@@ -394,6 +407,7 @@ retire(struct st_group *g, uint64_t to)
 
 		observe_applied(g, p);
 		g->n_schemas_ahead -= is_of_schemas(&p->entry);
+		st_pace_keep(p);
 		g->applied_ballot = p->entry.ballot;
 		g->applied++;
 		end_pending(p, ST_APPLIED);
@@ -418,15 +432,19 @@ may_apply(struct st_group *g)
 	return g->node->witness ? st_witness_may_apply(g, index) : index;
 }
 
-/* Follows the commit index; ends when nothing is left to apply. */
+/* Follows the commit index; ends when nothing is left to apply for now. */
 static void
 apply_fiber(void *arg)
 {
 	struct st_group *g = TAKE(struct st_group, arg, ST_GROUP_MAGIC);
+	uint64_t due = may_apply(g);
 
-	while (g->applied < may_apply(g)) {
-		uint64_t applied = st_apply(g, may_apply(g));
+	while (g->applied < may_apply(g) &&
+	       (g->applied < due || !st_pace_apply_later(g))) {
+		uint64_t applied;
 
+		due = may_apply(g);
+		applied = st_apply(g, due);
 		if (applied == g->applied)
 			break; /* the node stopped */
 		st_results_applied(g->results, applied);
@@ -451,7 +469,7 @@ apply_fiber(void *arg)
 void
 st_group_committed(struct st_group *g)
 {
-	if (g->applying || g->applied >= may_apply(g))
+	if (g->applying || g->applied >= may_apply(g) || st_pace_apply_later(g))
 		return;
 	g->applying = true;
 	st_background(g->node, "apply", apply_fiber, g);
@@ -787,6 +805,10 @@ st_groups_close(struct st_node *n)
 	size_t at = 0;
 	void *v;
 
-	while (map_next(n->groups, &at, NULL, &v))
-		st_group_step_down(TAKE(struct st_group, v, ST_GROUP_MAGIC));
+	while (map_next(n->groups, &at, NULL, &v)) {
+		struct st_group *g = TAKE(struct st_group, v, ST_GROUP_MAGIC);
+
+		st_group_step_down(g);
+		st_pace_stop(g);
+	}
 }

@@ -7,6 +7,7 @@
 #include "storage/raft/apply.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/config.h"
+#include "storage/raft/logfile.h"
 #include "storage/repair/resync.h"
 #include "storage/state/pass.h"
 #include "storage/state/txns.h"
@@ -24,6 +25,8 @@ struct load {
 	struct piece *sessions, *schemas, *entries;
 	struct piece *txns[3]; /* decisions, resolved ones, parts */
 	uint64_t first;        /* index of the oldest entry kept; 0 = none */
+	struct piece **tail;   /* of `entries` */
+	bool sound;            /* the records of the log */
 };
 
 static void
@@ -58,28 +61,27 @@ load_meta(struct kv *kv, struct load *l, char letter, struct piece **out)
 	load_prefix(kv, l, KV_META, buf_view(&b), buf_view(&b), out);
 }
 
+static bool
+load_entry(void *arg, uint64_t index, struct str bytes)
+{
+	struct load *l = arg;
+	struct piece *p = NEW(l->arena, struct piece);
+
+	(void)index;
+	p->value = arena_str(l->arena, bytes);
+	*l->tail = p;
+	l->tail = &p->next;
+	return true;
+}
+
 static void
 load_log(struct kv *kv, struct load *l, uint64_t applied)
 {
-	struct buf prefix, from;
-	struct kv_cur *c;
-	struct str k, v;
-
-	buf_init(&prefix, l->arena);
-	st_gid_put(&prefix, l->gid);
-	buf_init(&from, l->arena);
-	st_key_log(&from, l->gid, applied + 1);
-	load_prefix(
-	    kv, l, KV_LOG, buf_view(&prefix), buf_view(&from), &l->entries);
-	c = kv_open(kv, KV_LOG);
-	l->first = 0;
-	if (kv_seek(c, buf_view(&prefix), &k, &v) &&
-	    str_has_prefix(k, buf_view(&prefix))) {
-		struct cur at = cur_of(str_skip(k, ST_GID_LEN));
-
-		l->first = cur_be64(&at);
-	}
-	kv_close(c);
+	l->entries = NULL;
+	l->tail = &l->entries;
+	l->sound =
+	    st_logfile_read(kv, l->arena, l->gid, applied + 1, load_entry, l);
+	l->first = st_logfile_first(kv, l->arena, l->gid);
 }
 
 static struct str
@@ -174,13 +176,14 @@ take_txns(struct st_group *g, struct arena *a, const struct load *l)
 static struct err *
 take_entries(struct st_group *g, struct arena *a, const struct load *l)
 {
-	for (const struct piece *x = l->entries; x; x = x->next) {
-		if (st_group_restore(g, a, x->value))
-			return ERR(a, ERRCODE_DATA_CORRUPTED,
-			    "the log of slot %u is damaged after entry "
-			    "%" PRIu64,
-			    g->gid.slot, g->last);
-	}
+	const struct piece *x = l->entries;
+
+	while (x && !st_group_restore(g, a, x->value))
+		x = x->next;
+	if (x || !l->sound)
+		return ERR(a, ERRCODE_DATA_CORRUPTED,
+		    "the log of slot %u is damaged after entry %" PRIu64,
+		    g->gid.slot, g->last);
 	return NULL;
 }
 

@@ -2,13 +2,23 @@
 
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "storage/raft/logfile.h"
+#include "storage/state/logrun.h"
 
 #define BATCH_BYTES   (1u << 20)
-#define BATCH_ENTRIES 1024u
+#define BATCH_ENTRIES 4096u
 #define TRIMS_MAX     64u
-/* A log is trimmed when this many applied entries are in it. */
+/* A run of entries in one record ends at this size. A larger entry is a record
+ * by itself, and is not copied. */
+#define RUN_BYTES (32u << 10)
+/* So many steps are searched for the run that an entry continues. */
+#define RUNS_OPEN 16u
+/* A log is trimmed when it has so many applied entries, or so many bytes. */
 #define TRIM_AT       256u
+#define TRIM_BYTES    (1u << 20)
 #define FULL_PAUSE_US 100000u
+/* The longest wait for a batch that something else begins. */
+#define LINGER_US 5000u
 
 struct trim {
 	struct str from, to;
@@ -17,16 +27,29 @@ struct trim {
 /* One change of the log or of a promise, as the engine makes it. */
 struct step {
 	enum st_log_kind kind;
-	struct str key, value; /* of a cut: the first key, and the one behind */
+	struct st_group *group; /* not for the job */
+	struct st_gid gid;
+	uint64_t index; /* of a run's last entry; of the first that is cut */
+	uint32_t count; /* of a run's entries */
+	size_t bytes;
+	struct buf run;
+	struct str key, value;
+};
+
+/* An item of a batch, and the step that writes it. */
+struct taken {
+	struct st_log_item *item;
+	uint32_t step;
 };
 
 struct batch {
 	struct arena *arena;
-	struct st_log_item **items;
+	bool runs; /* may a record hold several entries? */
+	struct taken *items;
 	struct step *steps;
-	uint32_t n;
-	struct trim trims[TRIMS_MAX];
-	uint32_t n_trims;
+	uint32_t n, cap, n_steps, cap_steps;
+	struct trim *trims;
+	uint32_t n_trims, cap_trims;
 };
 
 /* Runs on an engine thread. */
@@ -35,11 +58,11 @@ append_job(struct kv *kv, void *arg)
 {
 	const struct batch *b = arg;
 
-	for (uint32_t i = 0; i < b->n; i++) {
+	for (uint32_t i = 0; i < b->n_steps; i++) {
 		const struct step *s = &b->steps[i];
 
 		if (s->kind == ST_LOG_CUT)
-			kv_del_range(kv, KV_LOG, s->key, s->value);
+			st_logfile_truncate(kv, b->arena, s->gid, s->index);
 		else
 			kv_put(kv, s->kind == ST_LOG_ENTRY ? KV_LOG : KV_META,
 			    s->key, s->value);
@@ -58,32 +81,86 @@ log_key(struct arena *a, struct st_gid gid, uint64_t index)
 	return buf_view(&b);
 }
 
-static size_t
-make_step(struct arena *a, struct st_log_item *item, struct step *s)
+static struct str
+bytes_of(struct st_log_item *item)
 {
-	struct st_gid gid = item->group->gid;
+	return item->kind == ST_LOG_ENTRY
+		   ? CONTAINER(item, struct st_pending, item)->bytes
+		   : STR_NONE;
+}
+
+/* The group's latest step, if the item is the next entry of that run. */
+static struct step *
+run_before(const struct batch *b, struct st_log_item *item)
+{
+	if (!b->runs || item->kind != ST_LOG_ENTRY)
+		return NULL;
+	for (uint32_t i = b->n_steps; i-- > 0 && b->n_steps - i <= RUNS_OPEN;) {
+		struct step *s = &b->steps[i];
+
+		if (s->group != item->group)
+			continue;
+		return s->kind == ST_LOG_ENTRY && s->index + 1 == item->index &&
+			       s->bytes + bytes_of(item).len <= RUN_BYTES
+			   ? s
+			   : NULL;
+	}
+	return NULL;
+}
+
+static void
+take_item(struct batch *b, struct st_log_item *item)
+{
+	struct step *s = run_before(b, item);
+
+	if (!s) {
+		b->steps = arena_more(b->arena, b->steps, b->n_steps,
+		    &b->cap_steps, sizeof *b->steps);
+		s = &b->steps[b->n_steps++];
+		s->kind = item->kind;
+		s->group = item->group;
+		s->gid = item->group->gid;
+	}
+	s->index = item->index;
+	s->count++;
+	s->bytes += bytes_of(item).len;
+	b->items =
+	    arena_more(b->arena, b->items, b->n, &b->cap, sizeof *b->items);
+	b->items[b->n++] = (struct taken){item, (uint32_t)(s - b->steps)};
+}
+
+static void
+encode_promise(struct arena *a, struct step *s, const struct st_ballot *ballot)
+{
 	struct buf key, value;
 
-	s->kind = item->kind;
-	switch (item->kind) {
-	case ST_LOG_ENTRY:
-		s->key = log_key(a, gid, item->index);
-		s->value = CONTAINER(item, struct st_pending, item)->bytes;
-		break;
-	case ST_LOG_CUT:
-		s->key = log_key(a, gid, item->index);
-		s->value = log_key(a, gid, UINT64_MAX);
-		break;
-	case ST_LOG_PROMISE:
-		buf_init(&key, a);
-		st_key_promise(&key, gid);
-		buf_init(&value, a);
-		st_promise_put(&value, &item->ballot);
-		s->key = buf_view(&key);
-		s->value = buf_view(&value);
-		break;
+	buf_init(&key, a);
+	st_key_promise(&key, s->gid);
+	buf_init(&value, a);
+	st_promise_put(&value, ballot);
+	s->key = buf_view(&key);
+	s->value = buf_view(&value);
+}
+
+static void
+encode_entry(struct arena *a, struct step *s, struct str bytes)
+{
+	bool first = !s->key.len;
+
+	if (first)
+		s->key = log_key(a, s->gid, s->index);
+	if (s->count == 1) {
+		s->value = bytes;
+		return;
 	}
-	return s->value.len;
+	if (first) {
+		buf_init(&s->run, a);
+		/* Lengths below RUN_BYTES take three bytes at most. */
+		buf_reserve(&s->run, s->bytes + 3 * (s->count + 2));
+		st_run_begin(&s->run, s->count);
+	}
+	st_run_add(&s->run, bytes);
+	s->value = buf_view(&s->run);
 }
 
 static void
@@ -91,15 +168,23 @@ take_items(struct st_log *l, struct batch *b)
 {
 	size_t bytes = 0;
 
-	b->items = NEW_N(b->arena, struct st_log_item *, BATCH_ENTRIES);
-	b->steps = NEW_N(b->arena, struct step, BATCH_ENTRIES);
 	while (!list_empty(&l->queue) && b->n < BATCH_ENTRIES &&
 	       bytes < BATCH_BYTES) {
 		struct st_log_item *item =
 		    LIST_ENTRY(list_pop(&l->queue), struct st_log_item, link);
 
-		bytes += make_step(b->arena, item, &b->steps[b->n]);
-		b->items[b->n++] = item;
+		bytes += bytes_of(item).len;
+		take_item(b, item);
+	}
+	l->due = !list_empty(&l->queue);
+	for (uint32_t i = 0; i < b->n; i++) {
+		struct st_log_item *item = b->items[i].item;
+		struct step *s = &b->steps[b->items[i].step];
+
+		if (item->kind == ST_LOG_ENTRY)
+			encode_entry(b->arena, s, bytes_of(item));
+		else if (item->kind == ST_LOG_PROMISE)
+			encode_promise(b->arena, s, &item->ballot);
 	}
 }
 
@@ -170,7 +255,10 @@ take_trims(struct st_log *l, struct batch *b)
 		if (!st_group_loaded(g) || to <= g->trimmed)
 			continue;
 		ASSERT(to <= g->durable && g->durable <= g->applied);
+		b->trims = arena_more(b->arena, b->trims, b->n_trims,
+		    &b->cap_trims, sizeof *b->trims);
 		t = &b->trims[b->n_trims++];
+		/* A run that goes on above `to` stays, and so does its key. */
 		t->from = log_key(b->arena, g->gid, g->trimmed + 1);
 		t->to = log_key(b->arena, g->gid, to + 1);
 		drop_log_bytes(g, to - g->trimmed);
@@ -217,7 +305,7 @@ applied_are_durable(struct st_node *n, struct list *flushing)
 		/* It was applied again meanwhile. */
 		if (g->applied > g->durable)
 			list_push(&n->log.applied, &g->applied_link);
-		want_trim(n, g, TRIM_AT);
+		want_trim(n, g, g->log_bytes < TRIM_BYTES ? TRIM_AT : 1);
 	}
 }
 
@@ -267,11 +355,21 @@ flushed(struct st_log_item *item)
 	}
 }
 
+/* A cluster that has not reached the level may go back to an older build, which
+ * reads one entry per record. */
+static bool
+may_write_runs(const struct st_node *n)
+{
+	const struct cl_cluster *c = cl_catalog_cluster(n->catalog.snap);
+
+	return c && c->level >= CL_LEVEL_RANGES;
+}
+
 static void
 run_batch(struct st_node *n)
 {
 	struct st_scratch *s = st_scratch_new(n, "append");
-	struct batch b = {.arena = s->arena};
+	struct batch b = {.arena = s->arena, .runs = may_write_runs(n)};
 	struct list groups;
 
 	list_init(&groups);
@@ -284,7 +382,7 @@ run_batch(struct st_node *n)
 	metric_add(M_NODE_ENTRIES, b.n);
 	metric_inc(M_NODE_FLUSHES);
 	for (uint32_t i = 0; i < b.n; i++)
-		flushed(b.items[i]);
+		flushed(b.items[i].item);
 	applied_are_durable(n, &groups);
 	st_scratch_free(s);
 }
@@ -294,12 +392,19 @@ log_fiber(void *arg)
 {
 	struct st_node *n = TAKE(struct st_node, arg, ST_NODE_MAGIC);
 	struct st_log *l = &n->log;
+	uint64_t until = 0;
 
 	while (n->state < ST_NODE_STOPPED) {
-		if (list_empty(&l->queue) && list_empty(&l->trims))
+		if (list_empty(&l->queue) && list_empty(&l->trims)) {
 			cond_wait_hard(&l->more);
-		else
-			run_batch(n);
+			continue;
+		}
+		if (!l->due && !until)
+			until = world_mono_us(n->world) + LINGER_US;
+		if (!l->due && cond_wait(&l->more, until) == WAKE_EVENT)
+			continue;
+		until = 0;
+		run_batch(n);
 	}
 	st_background_end(n);
 }
@@ -313,7 +418,23 @@ st_log_start(struct st_node *n)
 void
 st_log_add(struct st_node *n, struct st_log_item *item)
 {
+	const struct st_group *g = item->group;
+	bool first = list_empty(&n->log.queue);
+
 	list_push(&n->log.queue, &item->link);
+	if (item->kind != ST_LOG_ENTRY || g->state != ST_GROUP_LEADING ||
+	    g->n_members == 1)
+		st_log_hurry(n);
+	else if (first)
+		cond_signal(&n->log.more);
+}
+
+void
+st_log_hurry(struct st_node *n)
+{
+	if (list_empty(&n->log.queue))
+		return;
+	n->log.due = true;
 	cond_signal(&n->log.more);
 }
 

@@ -6,29 +6,42 @@
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "storage/raft/elect.h"
+#include "storage/raft/logfile.h"
+#include "storage/raft/pace.h"
 #include "storage/runtime/peer.h"
 
 #define FRAME_BYTES  (1u << 20)
 #define FRAME_HEADS  512u
 #define FRAME_COUNT  4096u /* entries */
 #define FRAMES_MAX   16u   /* under way to one member */
-#define READ_ENTRIES 256u  /* from disk at once */
+#define READ_ENTRIES 2048u /* from disk at once */
 #define CALL_US      2000000u
 #define PAUSE_MIN_US 50000u
 #define PAUSE_MAX_US 1000000u
-/* Entries that a member which keeps up may lack. */
-#define NEAR 64u
+/* A member keeps up if it lacks no more than so many entries, or only those of
+ * so short a time. */
+#define NEAR    64u
+#define NEAR_US 30000u
 /* Bytes of a log that is sent from its beginning to where its slot moves. */
 #define WHOLE_LOG_MAX 4096u
 
 /* ---- who gets what ---- */
 
 static void
-mark(struct st_progress *p)
+mark_as(struct st_progress *p, enum st_urgency u, size_t bytes)
 {
+	/* What made it urgent may have been taken off the list. */
+	if (list_empty(&p->link->dirty))
+		p->link->urgency = ST_SEND_NOTHING;
 	if (!list_linked(&p->dirty))
 		list_push(&p->link->dirty, &p->dirty);
-	cond_signal(&p->link->work);
+	st_pace_want(p->link, u, bytes);
+}
+
+static void
+mark(struct st_progress *p)
+{
+	mark_as(p, ST_SEND_NOW, 0);
 }
 
 static void
@@ -150,6 +163,19 @@ st_replicate_stop(struct st_group *g)
 		list_del(&g->peers[i].news);
 	}
 	g->n_peers = 0;
+	st_pace_release(g);
+}
+
+void
+st_replicate_appended(struct st_group *g, size_t bytes)
+{
+	for (uint32_t i = 0; i < g->n_peers; i++) {
+		struct st_progress *p = &g->peers[i];
+
+		/* The answer to the probe brings it back. */
+		if (!p->probing || !p->probe_out)
+			mark_as(p, st_pace_urgency(p), bytes);
+	}
 }
 
 void
@@ -180,7 +206,9 @@ st_replicate_keeps_up(const struct st_group *g, uint32_t member)
 		if (p->member == member)
 			return st_link_alive(g->node, member) && p->match &&
 			       !p->resyncing && !p->probing &&
-			       p->match + NEAR >= g->committed;
+			       (p->match + NEAR >= g->committed ||
+				   p->current_us + NEAR_US >
+				       world_mono_us(g->node->world));
 	}
 	return member == g->node->id.member;
 }
@@ -273,6 +301,7 @@ st_replicate_applied_here(struct st_group *g)
 		if (!g->peers[i].witness && g->peers[i].applied < least)
 			least = g->peers[i].applied;
 	note_all_applied(g, least);
+	st_pace_release(g);
 }
 
 void
@@ -372,6 +401,7 @@ struct part {
 	uint64_t prev;
 	uint64_t upto;
 	uint64_t confirm;
+	uint64_t current_us; /* when it was made, if it ends the log; else 0 */
 };
 
 struct frame {
@@ -381,6 +411,7 @@ struct frame {
 	uint32_t cap_entries;
 	struct part *parts;
 	size_t bytes;
+	uint64_t sent_us;
 };
 
 /* Entries that are applied here, and so only on disk. */
@@ -391,36 +422,31 @@ struct fetch {
 	uint32_t max;
 	struct str *bytes;
 	uint32_t n;
+	size_t size;
 };
+
+/* Takes at least one entry behind the one before the first to send, however
+ * large that one is. */
+static bool
+fetch_entry(void *arg, uint64_t index, struct str bytes)
+{
+	struct fetch *f = arg;
+
+	if (index != f->from + f->n)
+		return false;
+	f->size += bytes.len;
+	f->bytes[f->n++] = arena_str(f->arena, bytes);
+	return f->n < f->max && (f->n < 2 || f->size < FRAME_BYTES / 2);
+}
 
 static void
 fetch_job(struct kv *kv, void *arg)
 {
 	struct fetch *f = arg;
-	struct kv_cur *c = kv_open(kv, KV_LOG);
-	struct buf from;
-	struct str k, v;
-	size_t bytes = 0;
-	bool more;
 
 	f->n = 0;
-	buf_init(&from, f->arena);
-	st_key_log(&from, f->gid, f->from);
-	more = kv_seek(c, buf_view(&from), &k, &v);
-	/* At least one behind the entry before the first to send, be that one
-	 * as large as it may. */
-	while (more && f->n < f->max && (f->n < 2 || bytes < FRAME_BYTES / 2)) {
-		struct cur at = cur_of(k);
-		struct st_gid gid;
-
-		if (!st_gid_get(&at, &gid) || !st_gid_eq(gid, f->gid) ||
-		    cur_be64(&at) != f->from + f->n)
-			break;
-		bytes += v.len;
-		f->bytes[f->n++] = arena_str(f->arena, v);
-		more = kv_next(c, &k, &v);
-	}
-	kv_close(c);
+	f->size = 0;
+	st_logfile_read(kv, f->arena, f->gid, f->from, fetch_entry, f);
 }
 
 static void
@@ -458,7 +484,7 @@ prev_in_memory(
 		b = st_group_pending(g, prev)->entry.ballot;
 	else if (prev == g->applied)
 		b = g->applied_ballot;
-	else
+	else if (!st_pace_kept(g, prev + 1, &b))
 		return false; /* and so is what follows */
 	h->prev = prev;
 	h->prev_round = b.round;
@@ -506,13 +532,18 @@ fill_from_disk(struct frame *f, struct st_progress *p, struct cl_append_head *h)
 	return ok;
 }
 
-/* Pieces of it are views into entries: to be encoded before the next wait. */
 static void
 fill_from_memory(
     struct frame *f, struct st_progress *p, struct cl_append_head *h)
 {
 	struct st_group *g = p->group;
+	struct st_ballot before;
 
+	for (const struct st_pending *x = st_pace_kept(g, p->next, &before);
+	     x && has_room(f); x = st_pace_kept_next(x)) {
+		add_entry(f, h, arena_str(f->arena, x->bytes));
+		p->next++;
+	}
 	while (p->next > g->applied && p->next <= g->last && has_room(f)) {
 		struct str b = st_group_pending(g, p->next)->bytes;
 
@@ -552,8 +583,9 @@ finish_head(struct frame *f, struct st_progress *p, struct cl_append_head *h)
 	p->commit = g->committed;
 	p->probe_out = true;
 	list_del(&p->news);
-	*part = (struct part){
-	    g, g->ballot, h->prev, h->prev + h->count + h->behind, g->confirm};
+	*part =
+	    (struct part){g, g->ballot, h->prev, h->prev + h->count + h->behind,
+		g->confirm, h->prev + h->count == g->last ? f->sent_us : 0};
 	f->msg.groups[f->msg.n_groups++] = *h;
 	f->bytes += sizeof *h;
 	if (p->next <= g->last && !p->probing)
@@ -600,6 +632,7 @@ add_group(struct frame *f, struct st_progress *p)
 	}
 	fill_from_memory(f, p, &h);
 	finish_head(f, p, &h);
+	st_pace_release(g);
 }
 
 /* ---- answers ---- */
@@ -711,6 +744,8 @@ take_ack(
 	}
 	switch (a->result) {
 	case CL_APPEND_OK:
+		if (part->current_us > p->current_us && a->last >= part->upto)
+			p->current_us = part->current_us;
 		on_ok(g, p, a);
 		st_replicate_applied(g, p, a->applied);
 		break;
@@ -731,8 +766,9 @@ take_ack(
 	}
 	if (!st_group_is_leader(g))
 		return;
-	if (p->next <= g->last || p->confirm_sent < g->confirm ||
-	    p->applied < g->want_all)
+	/* Entries that are marked already have their urgency. */
+	if ((p->next <= g->last && !list_linked(&p->dirty)) ||
+	    p->confirm_sent < g->confirm || p->applied < g->want_all)
 		mark(p);
 	else if (p->applied < g->committed && !list_linked(&p->news))
 		/* Beats ask until it has applied what it was told. */
@@ -779,6 +815,7 @@ frame_lost(struct frame *f)
 		if (p->next > p->match + 1)
 			p->next = p->match + 1;
 		mark(p);
+		st_pace_release(g);
 	}
 	l->pause_us = l->pause_us ? l->pause_us * 2 : PAUSE_MIN_US;
 	if (l->pause_us > PAUSE_MAX_US)
@@ -815,6 +852,7 @@ call_fiber(void *arg)
 	const struct cl_appended *out = reply.msg;
 	const char *why;
 
+	st_pace_frame_ended(l, f->sent_us);
 	if (!e)
 		st_link_incarnation(l, reply.incarnation);
 	why = unanswered(f, e, &reply);
@@ -846,14 +884,19 @@ send_frame(struct st_link *l)
 	LIST_FOREACH(at, &l->dirty)
 	if (++heads == FRAME_HEADS)
 		break;
+	st_pace_frame_begun(l);
 	f->arena = a;
 	f->link = l;
+	f->sent_us = l->sent_us;
 	f->parts = NEW_N(a, struct part, heads);
 	f->msg.groups = NEW_N(a, struct cl_append_head, heads);
 	/* Each that waits now once: one that comes back waits for the next. */
 	while (!list_empty(&l->dirty) && has_room(f) && heads-- > 0)
 		add_group(f,
 		    LIST_ENTRY(list_pop(&l->dirty), struct st_progress, dirty));
+	/* The frame is full, or a fetch from disk waited. */
+	if (!list_empty(&l->dirty))
+		l->urgency = ST_SEND_NOW;
 	if (!f->msg.n_groups) {
 		arena_free(a);
 		return;
@@ -877,6 +920,8 @@ st_replicate_sender(void *link)
 			cond_wait(&l->work, l->pause_until_us);
 		else if (list_empty(&l->dirty) || l->frames >= FRAMES_MAX)
 			cond_wait_hard(&l->work);
+		else if (st_pace_frame_due(l) > now)
+			cond_wait(&l->work, st_pace_frame_due(l));
 		else
 			send_frame(l);
 	}

@@ -1,0 +1,276 @@
+#include "storage/raft/pace.h"
+
+/* While a frame is unanswered, the next one waits this long for the answer. */
+#define BUSY_US 2000u
+/* Between two frames to a follower that the quorum does not need. */
+#define SPARE_US 5000u
+/* Waiting does not pay for a frame of this size. */
+#define FULL_BYTES (64u << 10)
+/* Of the applied entries that all groups of a node keep in memory. */
+#define CACHED_BYTES (8u << 20)
+/* Between two applies of a follower. */
+#define APPLY_US 10000u
+/* The weight of the newest round trip in a link's average is one in this. */
+#define AVERAGE_OF 8u
+
+struct st_pace {
+	/* Consecutive entries up to the applied one, by item.link, which the
+	 * log has finished with; item.ballot is that of the entry before. */
+	struct list kept;
+	uint64_t apply_after_us;
+	struct timer apply;
+	bool apply_set;
+};
+
+static struct st_pace *
+pace_of(struct st_group *g)
+{
+	if (!g->pace) {
+		g->pace = NEW(g->node->arena, struct st_pace);
+		list_init(&g->pace->kept);
+	}
+	return g->pace;
+}
+
+/* ---- the leader's frames ---- */
+
+/* How long the member takes to answer. One that stalls falls back at once, not
+ * only when its answer comes. */
+static uint64_t
+slowness(const struct st_link *l, uint64_t now)
+{
+	uint64_t waited = l->frames ? now - l->waits_since_us : 0;
+
+	return waited > l->round_trip_us ? waited : l->round_trip_us;
+}
+
+static bool
+is_ahead(const struct st_progress *a, const struct st_progress *b, uint64_t now)
+{
+	uint64_t x = slowness(a->link, now), y = slowness(b->link, now);
+
+	if (a->learner || a->probing || a->resyncing)
+		return false;
+	return x != y ? x < y : a->member < b->member;
+}
+
+enum st_urgency
+st_pace_urgency(const struct st_progress *p)
+{
+	const struct st_group *g = p->group;
+	const struct st_node *n = g->node;
+	uint32_t enough = st_group_rank(g, n->id.member) < g->n_members;
+	uint64_t now;
+
+	if (g->gid.placement == CL_PLACEMENT_CATALOG || p->probing ||
+	    g->state != ST_GROUP_LEADING || n->state != ST_NODE_SERVING)
+		return ST_SEND_NOW;
+	if (p->learner)
+		return ST_SEND_SPARE;
+	now = world_mono_us(n->world);
+	for (uint32_t i = 0; i < g->n_peers; i++)
+		enough += is_ahead(&g->peers[i], p, now);
+	return enough * 2 > g->n_members ? ST_SEND_SPARE : ST_SEND_NEEDED;
+}
+
+void
+st_pace_want(struct st_link *l, enum st_urgency u, size_t bytes)
+{
+	l->waiting_bytes += bytes;
+	if (l->waiting_bytes >= FULL_BYTES)
+		u = ST_SEND_NOW;
+	if (u <= l->urgency)
+		return;
+	l->urgency = u;
+	cond_signal(&l->work);
+}
+
+uint64_t
+st_pace_frame_due(const struct st_link *l)
+{
+	switch (l->urgency) {
+	case ST_SEND_SPARE:
+		return l->sent_us + SPARE_US;
+	case ST_SEND_NEEDED:
+		return l->frames ? l->sent_us + BUSY_US : 0;
+	case ST_SEND_NOTHING:
+	case ST_SEND_NOW:
+		break;
+	}
+	return 0;
+}
+
+void
+st_pace_frame_begun(struct st_link *l)
+{
+	/* The leader's own flush takes the same entries, in parallel. */
+	if (l->urgency != ST_SEND_SPARE)
+		st_log_hurry(l->node);
+	l->sent_us = world_mono_us(l->node->world);
+	if (!l->frames)
+		l->waits_since_us = l->sent_us;
+	l->urgency = ST_SEND_NOTHING;
+	l->waiting_bytes = 0;
+}
+
+void
+st_pace_frame_ended(struct st_link *l, uint64_t sent_us)
+{
+	uint64_t now = world_mono_us(l->node->world), took = now - sent_us;
+
+	l->round_trip_us =
+	    l->round_trip_us
+		? (l->round_trip_us * (AVERAGE_OF - 1) + took) / AVERAGE_OF
+		: took;
+	l->waits_since_us = now;
+}
+
+/* ---- applied entries that a follower has yet to be sent ---- */
+
+static struct st_pending *
+pending_at(struct list *at)
+{
+	return LIST_ENTRY(at, struct st_pending, item.link);
+}
+
+/* The lowest index from `first` on that a streaming follower is sent next. */
+static uint64_t
+lowest_wanted(const struct st_group *g, uint64_t first)
+{
+	uint64_t lowest = UINT64_MAX;
+
+	for (uint32_t i = 0; i < g->n_peers; i++) {
+		const struct st_progress *p = &g->peers[i];
+
+		if (!p->probing && p->next >= first && p->next < lowest)
+			lowest = p->next;
+	}
+	return lowest;
+}
+
+static void
+release_below(struct st_group *g, uint64_t index)
+{
+	struct list *kept = &g->pace->kept;
+
+	while (
+	    !list_empty(kept) && pending_at(kept->next)->entry.index < index) {
+		struct st_pending *p = pending_at(list_pop(kept));
+
+		g->node->log.cached_bytes -= arena_bytes(p->arena);
+		st_pending_unref(p);
+	}
+}
+
+void
+st_pace_release(struct st_group *g)
+{
+	if (g->pace && !list_empty(&g->pace->kept))
+		release_below(
+		    g, lowest_wanted(
+			   g, pending_at(g->pace->kept.next)->entry.index));
+}
+
+void
+st_pace_keep(struct st_pending *p)
+{
+	struct st_group *g = p->group;
+	struct st_log *log = &g->node->log;
+	struct list *kept;
+
+	if (!g->n_peers)
+		return;
+	kept = &pace_of(g)->kept;
+	if (list_empty(kept) &&
+	    lowest_wanted(g, p->entry.index) > p->entry.index)
+		return;
+	/* The follower is sent these entries from disk. */
+	if (log->cached_bytes + arena_bytes(p->arena) > CACHED_BYTES) {
+		release_below(g, UINT64_MAX);
+		return;
+	}
+	p->refs++;
+	p->item.ballot = g->applied_ballot;
+	log->cached_bytes += arena_bytes(p->arena);
+	list_push(kept, &p->item.link);
+}
+
+const struct st_pending *
+st_pace_kept(const struct st_group *g, uint64_t index, struct st_ballot *before)
+{
+	if (!g->pace)
+		return NULL;
+	LIST_FOREACH(at, &g->pace->kept)
+	{
+		const struct st_pending *p = pending_at(at);
+
+		if (p->entry.index > index)
+			break;
+		if (p->entry.index == index) {
+			*before = p->item.ballot;
+			return p;
+		}
+	}
+	return NULL;
+}
+
+const struct st_pending *
+st_pace_kept_next(const struct st_pending *p)
+{
+	struct list *next = p->item.link.next;
+
+	return next == &p->group->pace->kept ? NULL : pending_at(next);
+}
+
+/* ---- a follower's applies ---- */
+
+static void
+apply_ev(void *arg)
+{
+	struct st_group *g = TAKE(struct st_group, arg, ST_GROUP_MAGIC);
+
+	g->pace->apply_set = false;
+	if (st_group_loaded(g) && g->node->state == ST_NODE_SERVING)
+		st_group_committed(g);
+}
+
+/* Whether only reads of consistency ONE would notice the delay. */
+static bool
+can_wait(const struct st_group *g)
+{
+	return g->state == ST_GROUP_FOLLOWING &&
+	       g->gid.placement != CL_PLACEMENT_CATALOG && !g->node->witness &&
+	       g->node->state == ST_NODE_SERVING && !g->incomplete &&
+	       !g->stop_at && g->applied >= g->want_all &&
+	       g->applied >= g->moved_at;
+}
+
+bool
+st_pace_apply_later(struct st_group *g)
+{
+	struct st_pace *p;
+	uint64_t now;
+
+	if (!can_wait(g))
+		return false;
+	p = pace_of(g);
+	now = world_mono_us(g->node->world);
+	if (now >= p->apply_after_us) {
+		p->apply_after_us = now + APPLY_US;
+		return false;
+	}
+	if (!p->apply_set)
+		timer_set(
+		    g->node->world, &p->apply, p->apply_after_us, apply_ev, g);
+	p->apply_set = true;
+	return true;
+}
+
+void
+st_pace_stop(struct st_group *g)
+{
+	if (!g->pace)
+		return;
+	timer_clear(g->node->world, &g->pace->apply);
+	g->pace->apply_set = false;
+}

@@ -140,6 +140,17 @@ struct sql_write {
 };
 
 struct sql_ahead;
+/* A change of one row that the source evaluates where the row is stored. */
+struct sql_row_change {
+	const struct cl_table *table;
+	struct str key;     /* primary-key bytes */
+	struct str program; /* expr/pushdown/change.h */
+	/* Out. */
+	bool declined;       /* nothing was done: read and write the row */
+	bool done;           /* a row was written or deleted */
+	struct str returned; /* done: a row value with the columns asked for */
+};
+
 struct sql_scan;
 struct sql_source;
 
@@ -187,6 +198,12 @@ struct sql_source_ops {
 	 */
 	void (*ahead)(struct sql_source *s, struct arena *a,
 	    const struct sql_ahead *next);
+	/* Whether change_row may be called for the table. May be NULL: no. */
+	bool (*changes_rows)(struct sql_source *s, const struct cl_table *t);
+	/* Carries out the statement's only write and commits it, in place of
+	 * `finish`, unless it declines. */
+	struct err *(*change_row)(
+	    struct sql_source *s, struct arena *a, struct sql_row_change *c);
 	/* Fills the hidden key of a table without a primary key, for the i-th
 	 * row of a statement. */
 	void (*hidden_key)(struct sql_source *s, const struct cl_table *t,

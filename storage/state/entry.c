@@ -5,13 +5,35 @@
 
 #define LIST_MAX 65536u
 
+void
+st_outcome_put(struct buf *b, uint8_t outcome, struct str reply)
+{
+	ASSERT(reply.len <= ST_REPLY_MAX);
+	buf_u8(b, (uint8_t)(outcome | (reply.len ? ST_OUTCOME_REPLY : 0)));
+	if (reply.len)
+		buf_lenstr(b, reply);
+}
+
+bool
+st_outcome_get(struct cur *c, uint8_t *outcome, struct str *reply)
+{
+	unsigned byte = cur_u8(c);
+
+	*outcome = (uint8_t)(byte & ~ST_OUTCOME_REPLY);
+	*reply = STR_NONE;
+	if (!(byte & ST_OUTCOME_REPLY))
+		return cur_ok(c);
+	*reply = cur_lenstr(c);
+	return cur_ok(c) && reply->len && reply->len <= ST_REPLY_MAX;
+}
+
 static void
 put_op(struct buf *b, const struct st_op *op)
 {
 	buf_put(b, op->session, sizeof op->session);
 	buf_varint(b, op->sequence);
 	buf_varint(b, op->answered);
-	buf_u8(b, op->outcome);
+	st_outcome_put(b, op->outcome, op->reply);
 }
 
 static void
@@ -209,8 +231,7 @@ get_op(struct cur *c, struct st_op *op)
 
 	op->sequence = cur_varint(c);
 	op->answered = cur_varint(c);
-	op->outcome = cur_u8(c);
-	if (!cur_ok(c))
+	if (!st_outcome_get(c, &op->outcome, &op->reply))
 		return false;
 	memcpy(op->session, session.p, sizeof op->session);
 	return op->outcome == CL_APPLIED || op->outcome == CL_FALSE;

@@ -3,7 +3,8 @@
  *
  *   format 1 | kind 1 | round 8 | member 4 | incarnation 4 | index 8 | stamp 8
  *   proposal: session 16 | sequence | answered | outcome 1 | count |
- *             { kind 1 | key | value }
+ *             { kind 1 | key | value }; from CL_LEVEL_RANGES on, an outcome
+ *             with ST_OUTCOME_REPLY is followed by the reply, with its length
  *   schema:   table 4 | version 4
  *   forget:   floor 8 | count | { key | stamp 8 }
  *   prepare:  txn 22 | part | age 8 | coordinator's ballot 16 | group that
@@ -80,12 +81,21 @@ void st_members_put(struct buf *b, const struct st_members *m);
 /* False: none, too many, or one of them twice. */
 bool st_members_get(struct cur *c, struct st_members *m);
 
+#define ST_OUTCOME_REPLY 0x80u
+#define ST_REPLY_MAX     4096u
+
 struct st_op {
 	uint8_t session[16];
 	uint64_t sequence;
 	uint64_t answered; /* sequences below need no answer */
 	uint8_t outcome;   /* CL_APPLIED or CL_FALSE */
+	struct str reply;  /* the row that a retry gets back; may be empty */
 };
+
+/* The outcome and the reply, as entries and deduplication records have them.
+ * False: the bytes are malformed. */
+void st_outcome_put(struct buf *b, uint8_t outcome, struct str reply);
+bool st_outcome_get(struct cur *c, uint8_t *outcome, struct str *reply);
 
 struct st_forget {
 	struct str key;

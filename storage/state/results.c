@@ -7,6 +7,8 @@
 
 struct result {
 	struct st_result res;
+	uint8_t *room; /* for the reply; kept when the struct is reused */
+	size_t room_size;
 	struct list link;
 };
 
@@ -148,6 +150,14 @@ add_result(struct st_results *r, struct session *s, const struct st_result *res)
 				 : NEW(r->arena, struct result);
 
 	x->res = *res;
+	if (res->reply.len > x->room_size) {
+		x->room_size = 2 * res->reply.len;
+		x->room = arena_alloc_raw(r->arena, x->room_size);
+	}
+	if (res->reply.len) {
+		memcpy(x->room, res->reply.p, res->reply.len);
+		x->res.reply = str_of(x->room, res->reply.len);
+	}
 	x->link = (struct list){NULL, NULL};
 	list_push(&s->results, &x->link);
 	s->n++;
@@ -198,8 +208,9 @@ st_results_begin(struct st_results *r, const struct st_op *op, uint64_t index,
 	if (!s)
 		s = add(r, op->session);
 	ASSERT(!find_result(s, op->sequence));
-	add_result(
-	    r, s, &(struct st_result){op->sequence, index, stamp, op->outcome});
+	add_result(r, s,
+	    &(struct st_result){
+		op->sequence, index, stamp, op->outcome, op->reply});
 }
 
 /* Forgets what is applied of a session. What is under way stays, as it would at
@@ -269,8 +280,8 @@ st_results_apply(struct st_results *r, const struct st_entry *e)
 		s = add(r, e->op.session);
 	if (!find_result(s, e->op.sequence))
 		add_result(r, s,
-		    &(struct st_result){
-			e->op.sequence, e->index, e->stamp, e->op.outcome});
+		    &(struct st_result){e->op.sequence, e->index, e->stamp,
+			e->op.outcome, e->op.reply});
 	if (e->op.answered > s->answered)
 		s->answered = e->op.answered;
 	s->last = e->stamp;
@@ -302,7 +313,7 @@ encode(const struct session *s, struct buf *b)
 		buf_varint(b, x->sequence);
 		buf_varint(b, x->index);
 		buf_le64(b, x->stamp);
-		buf_u8(b, x->outcome);
+		st_outcome_put(b, x->outcome, x->reply);
 	}
 }
 
@@ -375,9 +386,9 @@ load(struct st_results *r, struct session *s, struct cur *c)
 		x.sequence = cur_varint(c);
 		x.index = cur_varint(c);
 		x.stamp = cur_le64(c);
-		x.outcome = cur_u8(c);
-		if (cur_ok(c))
-			add_result(r, s, &x);
+		if (!st_outcome_get(c, &x.outcome, &x.reply))
+			return false;
+		add_result(r, s, &x);
 	}
 	return cur_done(c);
 }

@@ -33,6 +33,7 @@ struct st_result {
 	uint64_t index;
 	cl_stamp stamp;
 	uint8_t outcome;
+	struct str reply; /* valid until the results next change */
 };
 
 struct st_results *st_results_new(struct arena *a, cl_stamp retry_window);

@@ -12,7 +12,7 @@
 /* Where a scan stands: everything before it is done. */
 struct cl_resume {
 	uint64_t returned; /* rows, over all pages: for the limit */
-	uint32_t slot;     /* index in the list of slots */
+	uint32_t slot;     /* index in the list of slots; 0 if it has ranges */
 	bool begun;        /* key is the last one seen, in that slot */
 	bool by_rows;      /* in that slot no index is of use */
 	/* Without its prefix: of the index when that gives the order, else a

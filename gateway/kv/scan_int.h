@@ -11,10 +11,18 @@ struct page {
 	uint32_t at; /* next row */
 };
 
+/* Where the part of the scan for a slot, or a range of slots, goes. */
+struct whom {
+	struct gw_aim aim;
+	bool paused; /* not before the feed's retry_us */
+};
+
 struct feed {
 	struct sql_scan *scan;
 	uint32_t leader;
 	struct cl_scan msg;
+	struct whom *whom; /* for each of msg.slots */
+	uint32_t cap_slots, cap_whom;
 	struct cl_scan_more more;
 	struct cl_scan_index by_index;
 	struct cl_scan_among among;
@@ -24,8 +32,8 @@ struct feed {
 	bool resumed; /* pages came: ask for more with the resume key */
 	/* How far its pages have come, for another feed to go on from there: in
 	 * no order, the slots before `slot` are done, and in that one the
-	 * primary keys up to `last` (empty: none); in order, all keys up to
-	 * `last`. */
+	 * primary keys up to `last` (empty: none); in order, or in a ranged
+	 * placement, all keys up to `last`. */
 	bool advanced;
 	uint16_t slot;
 	struct buf last;
@@ -41,12 +49,6 @@ struct feed {
 	bool missed; /* no node served it so far, and one was asked */
 	uint64_t retry_us;
 	uint64_t count;
-};
-
-/* Where a slot's part of the scan goes. */
-struct whom {
-	struct gw_aim aim;
-	bool paused; /* not before the feed's retry_us */
 };
 
 /* A row of a small result, which stays in its page. */
@@ -66,8 +68,7 @@ struct sql_scan {
 	    n_candidates; /* of what->candidates that are sent: all or none */
 	const struct ex_reader *reader; /* NULL: of an open table */
 	enum tally { ROWS, DIGESTS, CHANGES } tally; /* what counts are of */
-	struct whom *whom;                           /* by slot */
-	uint32_t n_whom;
+	bool ranged; /* its feeds name ranges of slots (cluster/shape.h) */
 	struct feed **feeds;
 	size_t n, cap;
 	struct feed **heap; /* feeds with a row, the first one on top */
@@ -84,7 +85,7 @@ struct sql_scan {
 	const char *why;
 };
 
-/* As gw_scan_open, of one in `stride` slots. */
+/* As gw_scan_open, of one in `stride` slots of a plain placement. */
 struct err *gw_scan_open_some(struct sql_source *s, struct arena *a,
     const struct sql_scan_req *what, uint32_t stride, struct sql_scan **out);
 /* Returns the flags of the scan's requests. */

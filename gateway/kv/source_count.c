@@ -117,7 +117,9 @@ gw_scan_changes(struct sql_source *s, struct arena *a,
 	return count(s, a, &where, CHANGES, changes);
 }
 
-/* Rows are spread evenly over the slots only if their whole key is hashed. */
+/* Rows are spread evenly over the slots only if their whole key is hashed. In a
+ * ranged placement, leaving out slots saves nothing: the nodes count keys in
+ * their order, up to the limit, and read no row for an index entry. */
 struct err *
 gw_scan_sample(struct sql_source *s, struct arena *a,
     const struct sql_scan_req *what, uint64_t *n)
@@ -125,7 +127,7 @@ gw_scan_sample(struct sql_source *s, struct arena *a,
 	const struct cl_table *t = what->table;
 	const struct cl_placement *p =
 	    cl_catalog_placement(gw_source_of(s)->stmt->catalog, t->placement);
-	bool even = p && p->n_slots >= SAMPLE_STRIDE && !what->n_places &&
+	bool even = p && !p->ranged && p->n_slots >= SAMPLE_STRIDE && !what->n_places &&
 		    cl_table_has_key(t) && cl_table_placing(t) == t->n_pkey;
 	uint32_t stride = even ? SAMPLE_STRIDE : 1;
 	struct sql_scan_req req = *what;
@@ -135,6 +137,7 @@ gw_scan_sample(struct sql_source *s, struct arena *a,
 
 	*n = 0;
 	req.count_only = true;
+	req.ordered = p && p->ranged;
 	req.limit = what->limit / stride + 1;
 	TRY(gw_scan_open_some(s, a, &req, stride, &sc));
 	e = count_sum(sc, a, n, &local);

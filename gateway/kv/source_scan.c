@@ -11,6 +11,7 @@
 #include "cluster/key.h"
 #include "cluster/resume.h"
 #include "cluster/row.h"
+#include "cluster/shape.h"
 #include "expr/pushdown/program.h"
 #include "expr/table.h"
 #include "gateway/kv/propose.h"
@@ -107,14 +108,12 @@ gw_scan_flags(const struct sql_scan *sc)
 {
 	static const uint8_t of[] = {
 	    [DIGESTS] = CL_SCAN_DIGEST, [CHANGES] = CL_SCAN_CHANGES};
-	uint8_t flags = 0;
+	uint8_t flags = sc->what->ordered ? CL_SCAN_ORDERED : 0;
 
 	if (sc->what->count_only && !sc->local_filter)
-		return (uint8_t)(CL_SCAN_COUNT | CL_SCAN_SOME | of[sc->tally]);
+		return (uint8_t)(flags | CL_SCAN_COUNT | CL_SCAN_SOME | of[sc->tally]);
 	if (!(sc->what->rewrites && sc->what->table->open))
 		flags |= CL_SCAN_SOME;
-	if (sc->what->ordered)
-		flags |= CL_SCAN_ORDERED;
 	if (sc->what->reverse)
 		flags |= CL_SCAN_REVERSE;
 	return flags;
@@ -135,8 +134,14 @@ scan_add(struct sql_scan *sc, struct feed *st)
 	sc->feeds[sc->n++] = st;
 }
 
+/* The keys that some slots have left, and the feeds that may take such slots. */
+struct share {
+	size_t first; /* that feed, and those after it */
+	struct str start, end, after;
+};
+
 static struct feed *
-feed_new(struct sql_scan *sc, uint32_t leader, struct str start, struct str end)
+feed_new(struct sql_scan *sc, uint32_t leader, const struct share *keys)
 {
 	const struct sql_scan_req *what = sc->what;
 	struct feed *st = NEW(sc->arena, struct feed);
@@ -148,9 +153,9 @@ feed_new(struct sql_scan *sc, uint32_t leader, struct str start, struct str end)
 	buf_init(&st->last, sc->arena);
 	st->msg.table = what->table->id;
 	st->msg.consistency = (uint8_t)sc->src->stmt->consistency;
-	st->msg.slots = NEW_N(sc->arena, struct cl_slot_ref, sc->n_whom);
-	st->msg.start = start;
-	st->msg.end = end;
+	st->msg.start = keys->start;
+	st->msg.end = keys->end;
+	st->msg.after = keys->after;
 	st->msg.flags = gw_scan_flags(sc);
 	st->msg.filter = sc->local_filter ? STR_NONE : sc->filter;
 	st->msg.limit = sc->local_filter ? 0 : what->limit;
@@ -175,23 +180,46 @@ scan_placement(const struct sql_scan *sc)
 	    gw_catalog_now(sc->src->stmt->worker->catalog), sc->what->table);
 }
 
-static bool
-scan_route(const struct sql_scan *sc, uint16_t slot, struct gw_route *to)
+static const struct cl_placement *
+scan_groups(const struct sql_scan *sc)
 {
-	return gw_route_slot(gw_catalog_now(sc->src->stmt->worker->catalog),
-	    scan_placement(sc), slot, to);
+	return cl_catalog_placement(
+	    gw_catalog_now(sc->src->stmt->worker->catalog), scan_placement(sc));
 }
 
-/* Who is to be asked for a slot now; 0, with *to empty, when the catalog does
- * not know. */
+/* The group that has the first slot of a range. */
+static bool
+scan_route(const struct sql_scan *sc, uint16_t range, struct gw_route *to)
+{
+	const struct cl_placement *p = scan_groups(sc);
+
+	return p && p->n_slots && p->ranged == sc->ranged &&
+	       gw_route_slot(gw_catalog_now(sc->src->stmt->worker->catalog),
+		   p->id, cl_group_of(cl_range_span(range).first, p->n_slots), to);
+}
+
+/* Whether the range belongs to several groups by now. */
+static bool
+is_divided(const struct sql_scan *sc, uint16_t range)
+{
+	const struct cl_placement *p = sc->ranged ? scan_groups(sc) : NULL;
+	struct cl_span span = cl_range_span(range);
+
+	return p && p->ranged && p->n_slots &&
+	       !cl_span_covers(
+		   cl_group_span(p, cl_group_of(span.first, p->n_slots)), span);
+}
+
+/* The node to ask for a range now; 0, with *to empty, when the catalog does not
+ * know. */
 static uint32_t
-scan_whom(struct sql_scan *sc, uint16_t slot, struct gw_route *to)
+scan_whom(struct sql_scan *sc, uint16_t range, struct whom *whom,
+    struct gw_route *to)
 {
 	*to = (struct gw_route){.epoch = 0};
-	if (!scan_route(sc, slot, to))
+	if (!scan_route(sc, range, to))
 		return 0;
-	return gw_aim_at(
-	    &sc->whom[slot].aim, sc->src->stmt->worker->leaders, to);
+	return gw_aim_at(&whom->aim, sc->src->stmt->worker->leaders, to);
 }
 
 /* A feed that may take more slots that `leader` serves. */
@@ -207,30 +235,50 @@ feed_open(const struct sql_scan *sc, size_t first, uint32_t leader, bool paused)
 	return NULL;
 }
 
-/* Shares slots out to the nodes that serve them now; feeds from the first-th
- * on are open for more slots. */
+/* Gives a range to a feed to the node that serves it now. */
 static void
-share_slot(struct sql_scan *sc, size_t first, uint16_t slot, struct str start,
-    struct str end)
+share_whole(struct sql_scan *sc, const struct share *keys, uint16_t range,
+    struct whom whom)
 {
 	struct gw_route to;
 	/* Unknown: a feed of its own that asks again. */
-	uint32_t leader = scan_whom(sc, slot, &to);
-	struct whom *whom = &sc->whom[slot];
-	struct feed *st = feed_open(sc, first, leader, whom->paused);
+	uint32_t leader = scan_whom(sc, range, &whom, &to), n;
+	struct feed *st = feed_open(sc, keys->first, leader, whom.paused);
 
 	if (!st) {
-		st = feed_new(sc, leader, start, end);
-		if (whom->paused) {
+		st = feed_new(sc, leader, keys);
+		if (whom.paused) {
 			st->failed = true;
 			st->retry_us = gw_stmt_retry_at(
-			    sc->src->stmt, gw_aim_pace(&whom->aim));
+			    sc->src->stmt, gw_aim_pace(&whom.aim));
 		}
 	}
-	whom->paused = false;
-	st->missed |= whom->aim.tried || whom->aim.rounds;
+	whom.paused = false;
+	st->missed |= whom.aim.tried || whom.aim.rounds;
 	st->others |= to.n > 1;
-	st->msg.slots[st->msg.n_slots++] = (struct cl_slot_ref){slot, to.epoch};
+	n = st->msg.n_slots++;
+	st->msg.slots = arena_more(
+	    sc->arena, st->msg.slots, n, &st->cap_slots, sizeof *st->msg.slots);
+	st->whom =
+	    arena_more(sc->arena, st->whom, n, &st->cap_whom, sizeof *st->whom);
+	st->msg.slots[n] = (struct cl_slot_ref){range, to.epoch};
+	st->whom[n] = whom;
+}
+
+/* The same for each part of a range that was split. A range can be halved twelve
+ * times at most. */
+static void
+share_range(struct sql_scan *sc, const struct share *keys, uint16_t range,
+    struct whom whom)
+{
+	struct whom anew = {.aim = {.any = whom.aim.any, .spread = whom.aim.spread}};
+
+	if (!is_divided(sc, range)) {
+		share_whole(sc, keys, range, whom);
+		return;
+	}
+	share_range(sc, keys, cl_range_half(range, false), anew);
+	share_range(sc, keys, cl_range_half(range, true), anew);
 }
 
 /* True when the slots are to be asked for elsewhere than the feed does. */
@@ -240,39 +288,35 @@ feed_moved(const struct feed *st)
 	struct gw_route to;
 
 	for (uint32_t i = 0; i < st->msg.n_slots; i++) {
-		uint32_t leader =
-		    scan_whom(st->scan, st->msg.slots[i].slot, &to);
+		uint16_t range = st->msg.slots[i].slot;
+		uint32_t leader = scan_whom(st->scan, range, &st->whom[i], &to);
 
 		if (leader && (leader != st->leader ||
-				  to.epoch != st->msg.slots[i].epoch))
+				  to.epoch != st->msg.slots[i].epoch ||
+				  is_divided(st->scan, range)))
 			return true;
 	}
 	return false;
 }
 
-/* What an unordered feed, which goes slot by slot, has left: the rest of the
- * slot where it stands, and the slots after it. */
-static void
-share_rest_by_slot(struct feed *st)
+/* The keys that are left of the slots in which the feed stands. */
+static struct share
+keys_left(const struct feed *st)
 {
 	struct sql_scan *sc = st->scan;
+	struct share keys = {sc->n, st->msg.start, st->msg.end, st->msg.after};
 	struct str last = buf_view(&st->last);
-	size_t first;
-	uint32_t i = 0;
 
-	while (i < st->msg.n_slots && st->msg.slots[i].slot != st->slot)
-		i++;
-	ASSERT(i < st->msg.n_slots);
-	share_slot(sc, sc->n, st->slot,
-	    sc->what->index || !last.len ? st->msg.start
-					 : cl_key_after(sc->arena, last),
-	    st->msg.end);
-	if (sc->what->index)
-		sc->feeds[sc->n - 1]->msg.after = arena_str(sc->arena, last);
-	first = sc->n;
-	for (i++; i < st->msg.n_slots; i++)
-		share_slot(sc, first, st->msg.slots[i].slot, st->msg.start,
-		    st->msg.end);
+	if (!st->advanced || !last.len ||
+	    (sc->ranged && mutate("range_scanned_from_start")))
+		return keys;
+	if (sc->what->index && !sc->what->ordered)
+		keys.after = arena_str(sc->arena, last);
+	else if (sc->what->reverse)
+		keys.end = arena_str(sc->arena, last);
+	else
+		keys.start = cl_key_after(sc->arena, last);
+	return keys;
 }
 
 /* Ends this feed's asking; its pages at hand stay good. */
@@ -280,27 +324,22 @@ static void
 feed_reroute(struct feed *st)
 {
 	struct sql_scan *sc = st->scan;
-	struct str start = st->msg.start, end = st->msg.end;
-	struct str last = buf_view(&st->last);
-	size_t first = sc->n;
+	struct share keys = keys_left(st);
+	uint32_t i = 0;
 
 	st->done = true;
 	st->count = 0;
-	if (st->advanced) {
-		if (!sc->what->ordered) {
-			share_rest_by_slot(st);
-			return;
-		}
-		if (sc->what->reverse)
-			end = arena_str(sc->arena, last);
-		else
-			start = cl_key_after(sc->arena, last);
+	/* In no order, the slots of a plain placement come one by one: those
+	 * after the present one have all their keys left. */
+	if (st->advanced && !sc->what->ordered && !sc->ranged) {
+		while (i < st->msg.n_slots && st->msg.slots[i].slot != st->slot)
+			i++;
+		ASSERT(i < st->msg.n_slots);
+		share_range(sc, &keys, st->slot, st->whom[i++]);
+		keys = (struct share){sc->n, st->msg.start, st->msg.end, STR_NONE};
 	}
-	for (uint32_t i = 0; i < st->msg.n_slots; i++)
-		share_slot(sc, first, st->msg.slots[i].slot, start, end);
-	/* Who has that has one slot. */
-	if (st->msg.after.len)
-		sc->feeds[first]->msg.after = st->msg.after;
+	for (; i < st->msg.n_slots; i++)
+		share_range(sc, &keys, st->msg.slots[i].slot, st->whom[i]);
 }
 
 /* ---- pages ---- */
@@ -457,7 +496,7 @@ slot_missed(struct feed *st, uint32_t i, bool listed)
 	struct gw_leaders *l = sc->src->stmt->worker->leaders;
 	const struct cl_page *in = st->call.reply;
 	uint16_t slot = st->msg.slots[i].slot;
-	struct gw_aim *aim = &sc->whom[slot].aim;
+	struct gw_aim *aim = &st->whom[i].aim;
 	struct gw_route to;
 	uint32_t hint;
 
@@ -506,7 +545,7 @@ feed_away(const struct feed *st)
 	for (uint32_t i = 0; i < st->msg.n_slots; i++)
 		if (scan_route(sc, st->msg.slots[i].slot, &to) &&
 		    gw_stmt_away(sc->src->stmt, &to, sc->what->table->id,
-			sc->whom[to.slot].aim.rounds))
+			st->whom[i].aim.rounds))
 			return true;
 	return false;
 }
@@ -524,7 +563,7 @@ feed_missed(struct feed *st, const char *why)
 	unsigned pace = 1;
 
 	for (uint32_t i = 0; i < st->msg.n_slots; i++) {
-		struct whom *whom = &sc->whom[st->msg.slots[i].slot];
+		struct whom *whom = &st->whom[i];
 
 		whom->paused = !slot_missed(st, i, listed);
 		if (whom->paused && gw_aim_pace(&whom->aim) > pace)
@@ -533,7 +572,7 @@ feed_missed(struct feed *st, const char *why)
 	}
 	if (paused == st->msg.n_slots) {
 		for (uint32_t i = 0; i < st->msg.n_slots; i++)
-			sc->whom[st->msg.slots[i].slot].paused = false;
+			st->whom[i].paused = false;
 		feed_retry(st, why, gw_stmt_retry_at(stmt, pace));
 		/* The whole scan waits for it. */
 		if (feed_away(st))
@@ -556,7 +595,7 @@ feed_served(struct feed *st)
 		uint16_t slot = st->msg.slots[i].slot;
 
 		if (scan_route(sc, slot, &to))
-			gw_aim_served(&sc->whom[slot].aim, l, &to);
+			gw_aim_served(&st->whom[i].aim, l, &to);
 	}
 }
 
@@ -593,7 +632,7 @@ static bool
 feed_has(const struct feed *st, uint16_t slot)
 {
 	for (uint32_t i = 0; i < st->msg.n_slots; i++) {
-		if (st->msg.slots[i].slot == slot)
+		if (cl_span_has(cl_range_span(st->msg.slots[i].slot), slot))
 			return true;
 	}
 	return false;
@@ -625,14 +664,14 @@ page_check(const struct feed *st, struct arena *a, const struct cl_page *in)
 }
 
 /* Of a page with rows. Unordered, it has those of its last slot up to some
- * primary key, in whatever order. */
+ * primary key, in whatever order; in a ranged placement, in the order of these. */
 static struct str
 page_furthest(const struct sql_scan *sc, const struct cl_page *in)
 {
 	struct str best = in->rows[in->n_rows - 1].key;
 	struct str slot = str_of(best.p, CL_KEY_PREFIX);
 
-	if (sc->what->ordered || !sc->what->index ||
+	if (sc->what->ordered || !sc->what->index || sc->ranged ||
 	    mutate("resumed_by_last_entry"))
 		return best;
 	for (uint32_t i = in->n_rows;
@@ -920,32 +959,46 @@ gw_scan_wait(struct sql_scan *sc, struct arena *a)
 }
 
 /* With consistency ONE any member answers: scans are spread over them. */
-static void
-scan_aim(struct sql_scan *sc, uint32_t n_slots)
+static struct whom
+first_whom(const struct gw_stmt *stmt)
 {
-	struct gw_stmt *stmt = sc->src->stmt;
-	uint32_t spread;
+	struct whom whom = {.aim.any = stmt->consistency == CL_ONE};
 
-	sc->whom = NEW_N(sc->arena, struct whom, n_slots);
-	sc->n_whom = n_slots;
-	if (stmt->consistency != CL_ONE)
-		return;
-	spread = (uint32_t)world_random_below(stmt->worker->world, 1u << 16);
-	for (uint32_t i = 0; i < n_slots; i++)
-		sc->whom[i].aim =
-		    (struct gw_aim){.any = true, .spread = spread};
+	if (whom.aim.any)
+		whom.aim.spread =
+		    (uint32_t)world_random_below(stmt->worker->world, 1u << 16);
+	return whom;
 }
 
-/* By slot: may rows that are wanted be there? */
-static const bool *
-wanted_slots(struct arena *a, const struct sql_scan_req *what, uint32_t n)
+/* Makes the first feeds: for every stride-th group, or for the slots of the
+ * wanted partitions. */
+static void
+share_all(struct sql_scan *sc, const struct cl_catalog *c,
+    const struct cl_placement *p, uint32_t stride)
 {
-	bool *out = NEW_N(a, bool, n);
+	const struct sql_scan_req *what = sc->what;
+	struct share keys = {0, what->start, what->end, STR_NONE};
+	struct whom whom = first_whom(sc->src->stmt);
+	/* The placement as it would be with a group for each slot. */
+	struct cl_placement fine = {.ranged = p->ranged,
+	    .n_slots = p->ranged ? cl_catalog_cluster(c)->slots : p->n_slots};
+	bool *wanted;
 
-	memset(out, what->n_places == 0, n);
-	for (uint32_t i = 0; i < what->n_places; i++)
-		out[ex_table_slot(what->table, n, what->places[i])] = true;
-	return out;
+	if (!what->n_places) {
+		for (uint32_t i = 0; i < p->n_slots; i += stride)
+			share_whole(sc, &keys, cl_range_id(p, (uint16_t)i), whom);
+		return;
+	}
+	wanted = NEW_N(sc->arena, bool, fine.n_slots);
+	for (uint32_t i = 0; i < what->n_places; i++) {
+		uint16_t slot =
+		    ex_table_slot(what->table, fine.n_slots, what->places[i]);
+
+		wanted[cl_group_of(cl_key_slot(p, slot, fine.n_slots), fine.n_slots)] = true;
+	}
+	for (uint32_t i = 0; i < fine.n_slots; i++)
+		if (wanted[i])
+			share_whole(sc, &keys, cl_range_id(&fine, (uint16_t)i), whom);
 }
 
 /* Encodes what the nodes are to evaluate. */
@@ -987,7 +1040,6 @@ scan_new(struct gw_source *src, struct arena *a,
 	    cl_catalog_placement(now, gw_route_placement(now, what->table));
 	struct arena *own = arena_new(a, "scan");
 	struct sql_scan *sc = NEW(own, struct sql_scan);
-	const bool *wanted;
 
 	*out = sc;
 	sc->src = src;
@@ -1001,12 +1053,8 @@ scan_new(struct gw_source *src, struct arena *a,
 	if (!p)
 		return gw_stmt_unreached(src->stmt, a,
 		    "The table has not been assigned to nodes yet.");
-	scan_aim(sc, p->n_slots);
-	wanted = wanted_slots(own, what, p->n_slots);
-	for (uint32_t slot = 0; slot < p->n_slots; slot += stride)
-		if (wanted[slot])
-			share_slot(
-			    sc, 0, (uint16_t)slot, what->start, what->end);
+	sc->ranged = p->ranged;
+	share_all(sc, now, p, stride);
 	return NULL;
 }
 

@@ -19,7 +19,7 @@ may_be_small(const struct sql_scan *sc, uint32_t *n)
 
 		if (f->cur.arena && (!f->done || f->ahead.arena))
 			return false;
-		if (f->missed && sc->whom[f->msg.slots[0].slot].aim.rounds)
+		if (f->missed && f->whom[0].aim.rounds)
 			return false;
 		*n += f->cur.arena ? f->cur.in->n_rows : 0;
 	}

@@ -9,7 +9,6 @@
 #include "storage/raft/catalog.h"
 #include "storage/read/read.h"
 #include "storage/read/scan_int.h"
-#include "storage/txn/settle.h"
 
 #define SLICE_ROWS 1000u
 /* Of a scan that sends few of the rows that it reads. */
@@ -25,7 +24,7 @@ read_resume(struct st_scan *s, struct str resume)
 {
 	s->at.key = s->m->after;
 	s->at.begun = s->at.key.len > 0;
-	if (resume.len && !cl_resume_get(resume, s->m->n_slots, &s->at))
+	if (resume.len && !cl_resume_get(resume, s->n_walks, &s->at))
 		return st_scan_malformed(s->arena, "a resume key of no page");
 	return NULL;
 }
@@ -125,7 +124,7 @@ run_slices(struct st_scan *s, bool *finished)
 	struct st_scan_slice sl = {
 	    .scan = s, .arena = arena_new(s->job, "slice")};
 	uint64_t from = world_mono_us(n->world);
-	bool reduced = !s->index && (s->program || s->m->flags & CL_SCAN_COUNT);
+	bool reduced = s->entries_only || (!s->index && (s->program || s->m->flags & CL_SCAN_COUNT));
 	uint64_t rows_max = PAGE_ROWS;
 
 	/* A program may never fill a page: it reads as many rows as a page has
@@ -222,11 +221,11 @@ scan_page(struct st_scan *s, struct st_serving *on, struct cl_page *out)
 	run_page(s, on->deadline_us, &finished);
 	if (!st_serving_end(on))
 		out->reason = (uint8_t)on->why;
-	else if (any_left(on, s->m->table))
-		out->reason = CL_REFUSE_EPOCH;
-	else if (s->unready)
+	else
+		out->reason = (uint8_t)st_scan_check_owners(s, on);
+	if (!out->reason && s->unready)
 		out->reason = CL_REFUSE_INDEX;
-	else if (s->spoiled)
+	if (!out->reason && s->spoiled)
 		out->reason = CL_REFUSE_BUSY;
 	if (find_again(s))
 		out->reason = (uint8_t)find_again(s);
@@ -240,56 +239,29 @@ scan_page(struct st_scan *s, struct st_serving *on, struct cl_page *out)
 	return e;
 }
 
-/* Until no prepared write is in the range, in any of the slots; by an index: in
- * all of the table there, since a row's place in it may be a new one. */
-static bool
-wait_for_prepared(
-    struct st_scan *s, struct st_serving *on, uint32_t table, bool all)
-{
-	struct st_key_range *r;
-
-	if (!st_settle_needed(on))
-		return true;
-	r = NEW_N(s->arena, struct st_key_range, on->n);
-	for (uint32_t i = 0; i < s->m->n_slots; i++) {
-		struct buf from, to;
-
-		buf_init(&from, s->arena);
-		cl_key_prefix(&from, table, s->m->slots[i].slot);
-		buf_init(&to, s->arena);
-		buf_str(&to, buf_view(&from));
-		if (!all) {
-			buf_str(&from, s->m->start);
-			buf_str(&to, s->m->end);
-		}
-		r[i].from = buf_view(&from);
-		r[i].to = !all && s->m->end.len
-			      ? buf_view(&to)
-			      : cl_key_after_prefix(s->arena, buf_view(&to));
-	}
-	return st_settle_ranges(on, r);
-}
-
+/* By an index it waits for all of the table, since a row's place in the index
+ * may be a new one. */
 static bool
 wait_for_tables(struct st_scan *s, struct st_serving *on, bool by_index)
 {
 	uint32_t joined = s->program ? s->program->join.table : 0;
 
-	return wait_for_prepared(s, on, s->m->table, by_index) &&
-	       (!joined || wait_for_prepared(s, on, joined, true));
+	return st_scan_wait_for_prepared(s, on, s->m->table, by_index) &&
+	       (!joined || st_scan_wait_for_prepared(s, on, joined, true));
 }
 
 static void
 tell_changes(
     const struct st_scan *s, struct st_serving *on, struct cl_page *out)
 {
+	enum cl_refusal why;
+
 	for (size_t i = 0; i < on->n; i++)
 		out->count += st_group_changes(on->groups[i], s->m->table);
 	out->done = 1;
-	if (!st_serving_end(on))
-		*out = (struct cl_page){.reason = (uint8_t)on->why};
-	else if (any_left(on, s->m->table))
-		*out = (struct cl_page){.reason = CL_REFUSE_EPOCH};
+	why = st_serving_end(on) ? st_scan_check_owners(s, on) : on->why;
+	if (why)
+		*out = (struct cl_page){.reason = (uint8_t)why};
 }
 
 /* In order and apart, so that a cursor meets each once. */
@@ -325,6 +297,7 @@ read_request(struct st_scan *s, const struct st_scan_ask *ask, uint32_t index)
 	s->program = program;
 	s->candidates = ask->candidates;
 	s->n_candidates = ask->n_candidates;
+	TRY(st_scan_read_slots(s));
 	TRY(read_resume(s, ask->resume));
 	return read_ranges(s, ask);
 }
@@ -348,12 +321,10 @@ scan(const struct st_scan_ask *ask, uint32_t index, struct cl_page *out)
 	struct arena *a = ask->arena;
 	const struct cl_scan *m = ask->m;
 	struct st_scan *s = NEW(a, struct st_scan);
-	struct st_gid *gids = NEW_N(a, struct st_gid, m->n_slots + 1);
 	struct st_serving on = {.node = n,
 	    .arena = a,
 	    .as = ask->as,
 	    .consistency = m->consistency,
-	    .gids = gids,
 	    .n = m->n_slots,
 	    .deadline_us = ask->deadline_us};
 	enum cl_refusal why;
@@ -362,15 +333,13 @@ scan(const struct st_scan_ask *ask, uint32_t index, struct cl_page *out)
 	s->node = n;
 	s->arena = a;
 	s->m = m;
-	for (uint32_t i = 0; i < m->n_slots; i++)
-		gids[i] = (struct st_gid){
-		    m->placement, m->slots[i].slot, m->slots[i].epoch};
 	TRY(read_request(s, ask, index));
 	if (!m->n_slots) {
 		out->done = 1;
 		return NULL;
 	}
-	if (!st_serving_begin(&on, ask->catalog) ||
+	on.why = st_scan_find_groups(s, &on, ask->catalog);
+	if (on.why || !st_serving_begin(&on, ask->catalog) ||
 	    (!(m->flags & CL_SCAN_CHANGES) &&
 		!wait_for_tables(s, &on, index != 0))) {
 		out->reason = (uint8_t)on.why;
@@ -379,6 +348,8 @@ scan(const struct st_scan_ask *ask, uint32_t index, struct cl_page *out)
 		return NULL;
 	}
 	why = find_table(s, ask->catalog, ask->deadline_us);
+	if (!why && s->ranged)
+		why = st_scan_check_owners(s, &on);
 	if (!why && index)
 		why = find_index(s, index);
 	if (!why)

@@ -24,28 +24,28 @@ struct keys {
 };
 
 static struct str
-prefixed(struct st_scan *s, struct arena *a, uint32_t id, struct str rest)
+prefixed(struct st_scan *s, struct arena *a, uint32_t id, uint16_t slot, struct str rest)
 {
 	struct buf b;
 
 	buf_init(&b, a);
-	cl_key_prefix(&b, id ? id : s->m->table, s->m->slots[s->at.slot].slot);
+	cl_key_prefix(&b, id ? id : s->m->table, slot);
 	buf_str(&b, rest);
 	return buf_view(&b);
 }
 
 /* Returns false if there are too many keys. */
 static bool
-offer(struct st_scan *s, struct keys *k, struct str pk)
+offer(struct st_scan *s, struct keys *k, uint16_t slot, struct str pk)
 {
 	if (++k->seen > k->seen_max || k->bytes > KEY_BYTES_MAX)
 		return false;
 	if ((s->at.begun && str_cmp(pk, s->at.key) <= 0) ||
-	    !st_scan_in_ranges(s, pk))
+	    !st_scan_asks_for(s, slot) || !st_scan_in_ranges(s, pk))
 		return true;
 	k->items =
 	    arena_more(k->arena, k->items, k->n, &k->cap, sizeof *k->items);
-	k->items[k->n++] = prefixed(s, k->arena, 0, pk);
+	k->items[k->n++] = prefixed(s, k->arena, 0, slot, pk);
 	k->bytes += pk.len;
 	return true;
 }
@@ -57,9 +57,9 @@ collect_range(struct st_scan *s, struct kv_cur *c,
 	struct str from, key, value;
 
 	arena_reset(s->row);
-	from = prefixed(s, s->row, r->index, r->start);
+	from = prefixed(s, s->row, r->index, st_scan_walk_slot(s, s->at.slot), r->start);
 	for (bool more = kv_seek(c, from, &key, &value);
-	     more && str_has_prefix(key, str_of(from.p, CL_KEY_PREFIX));
+	     more && st_scan_same_walk(s, key, from);
 	     more = kv_next(c, &key, &value)) {
 		struct str rest = str_skip(key, CL_KEY_PREFIX);
 		size_t columns = 0;
@@ -67,7 +67,7 @@ collect_range(struct st_scan *s, struct kv_cur *c,
 		if (r->end.len && str_cmp(rest, r->end) >= 0)
 			break;
 		if ((r->index && !st_scan_columns(s, key, value, &columns)) ||
-		    !offer(s, k, str_skip(rest, columns)))
+		    !offer(s, k, cl_key_slot_of(key), str_skip(rest, columns)))
 			return false;
 	}
 	return true;
@@ -76,10 +76,10 @@ collect_range(struct st_scan *s, struct kv_cur *c,
 static bool
 is_complete(struct st_scan *s, struct kv *kv, uint32_t index)
 {
-	struct st_index_record record;
+	struct str text;
 
-	st_index_read(kv, s->row, index, s->m->slots[s->at.slot].slot, &record);
-	return record.state == ST_INDEX_WHOLE;
+	return st_scan_index_state(s, kv, index, s->at.slot, &text) ==
+	       ST_INDEX_WHOLE;
 }
 
 static bool

@@ -1,5 +1,5 @@
 /* The inside of scans: scan.c (pages), scan_open.c (what a request asks for),
- * scan_walk.c (slices over the slots' ranges), scan_keys.c (an index' rows by
+ * scan_slots.c (its groups and slots), scan_walk.c (slices over the slots' ranges), scan_keys.c (an index' rows by
  * primary key), scan_candidates.c (rows that several indexes name), scan_row.c
  * (what becomes of a row), scan_program.c and scan_join.c (pushed-down work).
  */
@@ -7,9 +7,11 @@
 #define STORAGE_READ_SCAN_INT_H
 
 #include "cluster/resume.h"
+#include "cluster/shape.h"
 #include "expr/pushdown/filter.h"
 #include "expr/pushdown/program.h"
 #include "expr/pushdown/reader.h"
+#include "storage/raft/serving.h"
 #include "storage/rows/index.h"
 #include "storage/runtime/node_int.h"
 
@@ -35,6 +37,12 @@ struct st_scan {
 	const struct cl_scan *m;
 	const struct cl_table *table; /* NULL: a system table */
 	const struct cl_index *index; /* NULL: by primary key */
+	const struct st_gid *gids;    /* of each of m->slots */
+	bool ranged;                  /* m->slots are ranges of slots */
+	/* How many runs of keys it reads: one for each slot, or one in all. */
+	uint32_t n_walks;
+	/* By st_scan_slot_index; NULL: every key of a walk is asked for. */
+	const uint8_t *asked;
 	const struct cl_key_range *among;
 	uint32_t n_among; /* 0: all is wanted */
 	/* Of each range: 1 + the only slot that it has keys in, or 0. May be
@@ -47,6 +55,7 @@ struct st_scan {
 	const struct st_scan_join *join;
 	const struct ex_reader *reader; /* NULL: rows are not decoded */
 	bool check_types; /* values may have other types than are expected */
+	bool entries_only; /* it counts index entries, and reads no row */
 	bool whole_rows;  /* every column is wanted */
 	const struct ex_env *env;
 	uint64_t slice_us; /* when the current slice began */
@@ -72,6 +81,58 @@ struct st_scan {
 	bool tentative;
 	bool spoiled; /* a slice was run again: the page is of no use */
 };
+
+/* Checks m->slots, and sets ranged, n_walks and asked. */
+struct err *st_scan_read_slots(struct st_scan *s);
+/* Sets the gids of both. It may wait for that version of the catalog. */
+enum cl_refusal st_scan_find_groups(
+    struct st_scan *s, struct st_serving *on, uint64_t catalog);
+/* Refuses if another group may have newer rows of the table in those slots. */
+enum cl_refusal st_scan_check_owners(
+    const struct st_scan *s, const struct st_serving *on);
+/* Waits until no prepared write to the table is in the scan's slots and, unless
+ * `all` is set, between its bounds. */
+bool st_scan_wait_for_prepared(
+    struct st_scan *s, struct st_serving *on, uint32_t table, bool all);
+/* In a job: ST_INDEX_WHOLE if the index is complete in all groups of a walk,
+ * else the state and text of one record that says otherwise. */
+enum st_index_state st_scan_index_state(struct st_scan *s, struct kv *kv,
+    uint32_t index, uint32_t walk, struct str *text);
+/* In a job: the rows that this node has of a ranged table, in all slots or in
+ * those asked for; UINT64_MAX: not known. */
+uint64_t st_scan_sum_counters(
+    const struct st_scan *s, struct kv *kv, bool asked_only);
+
+/* Maps the slot field of an interleaved key to a number below CL_SLOTS_MAX. */
+static inline uint32_t
+st_scan_slot_index(uint16_t key_slot)
+{
+	return (key_slot & ~CL_SLOT_INTERLEAVED) /
+	       (CL_SLOT_INTERLEAVED / CL_SLOTS_MAX);
+}
+
+static inline bool
+st_scan_asks_for(const struct st_scan *s, uint16_t key_slot)
+{
+	return !s->asked || s->asked[st_scan_slot_index(key_slot)];
+}
+
+/* The slot field for the bounds of a walk. The engine ignores that of an
+ * interleaved key; with the highest, cl_key_after_prefix passes the table. */
+static inline uint16_t
+st_scan_walk_slot(const struct st_scan *s, uint32_t walk)
+{
+	return s->ranged ? UINT16_MAX : s->m->slots[walk].slot;
+}
+
+/* Whether a key is of the same walk as `bound`. */
+static inline bool
+st_scan_same_walk(const struct st_scan *s, struct str key, struct str bound)
+{
+	return key.len >= CL_KEY_PREFIX &&
+	       (s->ranged ? memcmp(key.p, bound.p, sizeof(uint32_t))
+			  : memcmp(key.p, bound.p, CL_KEY_PREFIX)) == 0;
+}
 
 /* Sets up columns, filter and program once the table is known; a refusal in
  * *why. */
@@ -148,15 +209,13 @@ bool st_scan_page_ends(const struct st_scan *s);
 /* A job, with the slice as argument; begins by undoing an earlier attempt. */
 void st_scan_slice(struct kv *kv, void *arg);
 
-/* One slot's range, with a cursor on its next row. */
+/* The keys of one walk, with a cursor on its next row. */
 struct st_scan_range {
 	struct kv_cur *cur;
-	uint32_t slot; /* index */
-	struct str lo, hi;
+	uint32_t slot; /* the number of the walk */
+	struct str lo;
 	struct str key, value;
-	struct buf spare; /* room for a key */
 	bool live;
-	uint64_t rows; /* of the table in that slot; UINT64_MAX: not known */
 };
 /* Opens it on the first key of the slot, behind `from` unless that is NULL;
  * `taken`: this slot had that very key. The caller closes the cursor. */
@@ -178,10 +237,10 @@ bool st_scan_by_keys(struct kv *kv, struct st_scan_slice *sl);
  * has to be read in full. */
 bool st_scan_candidates(
     struct kv *kv, struct st_scan_slice *sl, uint64_t *looked);
-/* The table's rows in a slot, by its index; UINT64_MAX: not known. */
+/* The table's rows among the keys of a walk; UINT64_MAX: not known. */
 uint64_t st_scan_slot_rows(
-    struct st_scan_slice *sl, struct kv *kv, uint32_t slot);
-/* For qsort, of struct str. */
+    struct st_scan_slice *sl, struct kv *kv, uint32_t walk);
+/* For qsort, of row keys as struct str: by primary key. */
 int st_scan_by_bytes(const void *x, const void *y);
 
 #endif

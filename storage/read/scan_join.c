@@ -70,14 +70,18 @@ find_matches(
 	bool sound = true;
 
 	for (bool more = kv_seek(c, prefix, &key, &value);
-	     more && str_has_prefix(key, prefix);
+	     more && st_scan_same_walk(s, key, prefix) &&
+ str_has_prefix(str_skip(key, CL_KEY_PREFIX), str_skip(prefix, CL_KEY_PREFIX));
 	     more = kv_next(c, &key, &value)) {
 		sound = cl_row_head(value, &h);
 		bytes += key.len + value.len;
 		m->too_many = ++seen > MATCHES_MAX || bytes > MATCH_BYTES_MAX;
 		if (!sound || m->too_many)
 			break;
-		if (h.flags & CL_ROW_TOMBSTONE)
+		/* A row of another slot matches only if the prefix is not of
+		 * the outer row's partition. */
+		if (h.flags & CL_ROW_TOMBSTONE ||
+		    cl_key_slot_of(key) != cl_key_slot_of(prefix))
 			continue;
 		m->rows =
 		    arena_more(s->row, m->rows, m->n, &m->cap, sizeof *m->rows);
@@ -133,7 +137,7 @@ st_scan_join(struct st_scan *s, struct kv *kv, const struct st_scan_found *f)
 
 	buf_init(&prefix, s->row);
 	cl_key_prefix(
-	    &prefix, s->join->table->id, s->m->slots[s->at.slot].slot);
+	    &prefix, s->join->table->id, cl_key_slot_of(f->key));
 	TRY(ex_program_prefix(&s->program->join, &ctx, &prefix, &null));
 	m.too_many =
 	    s->bytes >= ST_SCAN_BYTES_MAX / 2 || s->n_rows >= ST_SCAN_ROWS_FULL;

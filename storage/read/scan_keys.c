@@ -6,6 +6,7 @@
  * Each slice walks all of the ranges for the lowest keys that are left. Where
  * that costs too much, the slot's rows are read instead, and asked for their
  * places. */
+#include <endian.h>
 #include <stdlib.h>
 
 #include "cluster/key.h"
@@ -24,16 +25,17 @@
 struct lowest {
 	struct arena *arena;
 	struct str after;
-	struct str *keys; /* room for twice as many as are wanted */
+	struct str *keys; /* of rows; room for twice as many as are wanted */
 	uint32_t n, wanted;
 	struct str bound; /* none above it is needed; empty: all are */
+	struct buf value; /* the columns of the last entry, if it was of no use */
 	uint64_t steps, steps_max;
 };
 
 int
 st_scan_by_bytes(const void *x, const void *y)
 {
-	return str_cmp(*(const struct str *)x, *(const struct str *)y);
+	return str_cmp(str_skip(*(const struct str *)x, CL_KEY_PREFIX), str_skip(*(const struct str *)y, CL_KEY_PREFIX));
 }
 
 static void
@@ -43,20 +45,37 @@ prune(struct lowest *l)
 	if (l->n < l->wanted)
 		return;
 	l->n = l->wanted;
-	l->bound = l->keys[l->n - 1];
+	l->bound = str_skip(l->keys[l->n - 1], CL_KEY_PREFIX);
 }
 
-/* Below 0: the key is done; above: it is for a later slice; 0: it is kept. */
+static struct str
+row_key(const struct st_scan *s, struct arena *a, uint16_t slot, struct str pk)
+{
+	uint8_t *key = arena_alloc_raw(a, CL_KEY_PREFIX + pk.len);
+	uint32_t table = htobe32(s->m->table);
+
+	slot = htobe16(slot);
+	memcpy(key, &table, sizeof table);
+	memcpy(key + sizeof table, &slot, sizeof slot);
+	if (pk.len)
+		memcpy(key + CL_KEY_PREFIX, pk.p, pk.len);
+	return str_of(key, CL_KEY_PREFIX + pk.len);
+}
+
+/* Below 0: the key is done; above: it is for a later slice; 0: it is kept, if
+ * its slot is asked for. */
 static int
-offer(struct lowest *l, struct str pk)
+offer(const struct st_scan *s, struct lowest *l, uint16_t slot, struct str pk)
 {
 	l->steps++;
 	if (str_cmp(pk, l->after) <= 0)
 		return -1;
 	if (l->bound.len && str_cmp(pk, l->bound) > 0)
 		return 1;
+	if (!st_scan_asks_for(s, slot))
+		return 0;
 	l->steps += pk.len / STEP_BYTES;
-	l->keys[l->n++] = arena_str(l->arena, pk);
+	l->keys[l->n++] = row_key(s, l->arena, slot, pk);
 	if (l->n == (l->bound.len ? 2 : 1) * l->wanted)
 		prune(l);
 	return 0;
@@ -72,7 +91,8 @@ skip_value(struct st_scan *s, struct st_scan_range *r, const struct lowest *l,
 
 	arena_reset(s->row);
 	buf_init(&to, s->row);
-	buf_str(&to, buf_view(&r->spare));
+	buf_put(&to, r->lo.p, CL_KEY_PREFIX);
+	buf_str(&to, buf_view(&l->value));
 	if (!all)
 		buf_str(&to, l->after);
 	st_scan_range_seek(s, r,
@@ -92,15 +112,16 @@ gather(struct st_scan *s, struct st_scan_range *r, struct lowest *l)
 		if (l->steps > l->steps_max ||
 		    !st_scan_columns(s, r->key, r->value, &columns))
 			return false;
-		value = str_of(r->key.p, CL_KEY_PREFIX + columns);
-		use = offer(l, str_skip(r->key, value.len));
-		if (use && str_eq(value, buf_view(&r->spare))) {
+		value = str_of(r->key.p + CL_KEY_PREFIX, columns);
+		use = offer(s, l, cl_key_slot_of(r->key),
+		    str_skip(r->key, CL_KEY_PREFIX + columns));
+		if (use && value.len && str_eq(value, buf_view(&l->value))) {
 			l->steps += ROWS_A_STEP;
 			skip_value(s, r, l, use > 0);
 			continue;
 		}
-		r->spare.len = 0;
-		buf_str(&r->spare, use ? value : STR_NONE);
+		l->value.len = 0;
+		buf_str(&l->value, use ? value : STR_NONE);
 		st_scan_range_next(s, r);
 	}
 	prune(l);
@@ -123,7 +144,8 @@ find_lowest(struct kv *kv, struct st_scan_slice *sl, struct lowest *l)
 	st_scan_range_open(kv, sl, &r, NULL, false);
 	l->arena = sl->arena;
 	l->after = s->at.begun ? s->at.key : STR_NONE;
-	l->steps_max = at_most(r.rows / ROWS_A_STEP, STEPS_MAX);
+	buf_init(&l->value, sl->arena);
+	l->steps_max = at_most(st_scan_slot_rows(sl, kv, r.slot) / ROWS_A_STEP, STEPS_MAX);
 	l->wanted =
 	    (uint32_t)at_most(sl->rows_max + l->steps_max / SLICES, KEYS_MAX);
 	l->keys = NEW_N(sl->arena, struct str, 2 * l->wanted);
@@ -132,29 +154,17 @@ find_lowest(struct kv *kv, struct st_scan_slice *sl, struct lowest *l)
 	return found;
 }
 
-/* The key of a row in the slot, in `b`. */
-static struct str
-row_key(const struct st_scan *s, struct buf *b, struct str pk)
-{
-	b->len = 0;
-	cl_key_prefix(b, s->m->table, s->m->slots[s->at.slot].slot);
-	buf_str(b, pk);
-	return buf_view(b);
-}
-
 static bool
 take_lowest(struct kv *kv, struct st_scan_slice *sl,
     const struct ex_index *keys, const struct lowest *l)
 {
 	struct st_scan *s = sl->scan;
-	struct buf b;
 
 	/* The walk is not to be repeated for a few rows. */
 	sl->rows_max = l->wanted;
 	sl->until_us = world_mono_us(s->node->world) + ST_SCAN_SLICE_US;
-	buf_init(&b, sl->arena);
 	for (uint32_t i = 0; i < l->n; i++) {
-		struct str key = row_key(s, &b, l->keys[i]), row;
+		struct str key = l->keys[i], row;
 
 		if (kv_get(kv, KV_ROWS, key, &row))
 			st_scan_take_if(s, kv, keys, key, row);
@@ -173,18 +183,16 @@ take_all(struct kv *kv, struct st_scan_slice *sl, const struct ex_index *keys)
 {
 	struct st_scan *s = sl->scan;
 	struct kv_cur *c = kv_open(kv, KV_ROWS);
-	struct str slot, k, v;
+	struct str from = row_key(s, sl->arena, st_scan_walk_slot(s, s->at.slot),
+	    s->at.begun ? s->at.key : STR_NONE);
 	uint64_t looked = 0;
-	struct buf from;
+	struct str k, v;
 	bool more;
 
-	buf_init(&from, sl->arena);
-	row_key(s, &from, s->at.begun ? s->at.key : STR_NONE);
 	if (s->at.begun)
-		buf_u8(&from, 0);
-	slot = str_of(from.p, CL_KEY_PREFIX);
-	more = kv_seek(c, buf_view(&from), &k, &v);
-	while ((more = more && str_has_prefix(k, slot))) {
+		from = cl_key_after(sl->arena, from);
+	more = kv_seek(c, from, &k, &v);
+	while ((more = more && st_scan_same_walk(s, k, from))) {
 		st_scan_take_if(s, kv, keys, k, v);
 		if (st_scan_slice_ends(sl, ++looked)) {
 			st_scan_stand_at(s, s->at.slot, k);

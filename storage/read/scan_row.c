@@ -243,12 +243,25 @@ take_entry(struct st_scan *s, struct kv *kv, struct str key, struct str value)
 		s->astray += !kv_failed(kv);
 }
 
+/* An entry has its row (rows/index.h). */
+static void
+count_entry(struct st_scan *s)
+{
+	s->count++;
+	s->at.returned++;
+	s->end |= s->m->limit && s->at.returned >= s->m->limit;
+}
+
 void
 st_scan_take(struct st_scan *s, struct kv *kv, struct str key, struct str value)
 {
 	s->scanned++;
+	if (!st_scan_asks_for(s, cl_key_slot_of(key)))
+		return;
 	arena_reset(s->row);
-	if (s->index)
+	if (s->entries_only)
+		count_entry(s);
+	else if (s->index)
 		take_entry(s, kv, key, value);
 	else
 		take_row(s, kv, key, str_skip(key, CL_KEY_PREFIX), value);
@@ -275,6 +288,8 @@ st_scan_take_if(struct st_scan *s, struct kv *kv, const struct ex_index *keys,
 	bool in;
 
 	s->scanned++;
+	if (!st_scan_asks_for(s, cl_key_slot_of(key)))
+		return;
 	if (!cl_key_split(key, &table, &slot, &pk) || !cl_row_head(value, &h)) {
 		s->err = malformed(s, "a row");
 		return;

@@ -4,9 +4,7 @@
 
 #include "base/mutate.h"
 #include "cluster/key.h"
-#include "storage/rows/books.h"
 
-#define COUNTER_STEPS_MAX 12
 #define EXPENSIVE_US      50000u
 
 bool
@@ -31,7 +29,7 @@ range_key(struct st_scan *s, uint32_t slot, struct str rest)
 
 	buf_init(&b, s->row);
 	cl_key_prefix(
-	    &b, s->index ? s->index->id : s->m->table, s->m->slots[slot].slot);
+	    &b, s->index ? s->index->id : s->m->table, st_scan_walk_slot(s, slot));
 	buf_str(&b, rest);
 	return buf_view(&b);
 }
@@ -41,63 +39,54 @@ range_key(struct st_scan *s, uint32_t slot, struct str rest)
 static bool
 is_ready(struct st_scan *s, struct kv *kv, uint32_t slot)
 {
-	struct st_index_record r;
+	enum st_index_state state;
+	struct str text;
 
 	if (!s->index || mutate("index_served_incomplete"))
 		return true;
-	st_index_read(kv, s->row, s->index->id, s->m->slots[slot].slot, &r);
-	if (r.state == ST_INDEX_FAILED)
+	state = st_scan_index_state(s, kv, s->index->id, slot, &text);
+	if (state == ST_INDEX_FAILED)
 		s->err = err_hint(
 		    ERR(s->job, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 			"index \"%.*s\" cannot be used: %.*s",
-			STR_FMT(s->index->name), STR_FMT(r.text)),
+			STR_FMT(s->index->name), STR_FMT(text)),
 		    "Drop the index and create it again.");
-	else if (r.state != ST_INDEX_WHOLE)
+	else if (state != ST_INDEX_WHOLE)
 		s->unready = true;
-	return r.state == ST_INDEX_WHOLE;
+	return state == ST_INDEX_WHOLE;
 }
 
-/* Bounds of what is left of a slot; `from` (may be NULL) is the last key seen,
- * `taken` whether this slot had it. */
-static void
-set_bounds(struct st_scan *s, struct st_scan_range *r, const struct str *from,
-    bool taken)
+/* Where the cursor is to begin: at that key or, backwards, below it. `from` (may
+ * be NULL) is the last key seen, `taken` whether this slot had it. */
+static struct str
+first_key(struct st_scan *s, const struct st_scan_range *r,
+    const struct str *from, bool taken)
 {
-	struct str seen;
+	bool reverse = s->m->flags & CL_SCAN_REVERSE;
+	struct str bound = r->lo, seen;
 
-	r->lo = range_key(s, r->slot, s->m->start);
-	r->hi = s->m->end.len ? range_key(s, r->slot, s->m->end)
-			      : cl_key_after_prefix(
-				    s->row, range_key(s, r->slot, STR_NONE));
+	if (reverse)
+		bound = range_key(s, r->slot, s->m->end);
+	if (reverse && !s->m->end.len)
+		bound = cl_key_after_prefix(s->row, bound);
 	if (!from)
-		return;
+		return bound;
 	seen = range_key(s, r->slot, *from);
-	if (s->m->flags & CL_SCAN_REVERSE) {
-		if (!taken)
-			seen = cl_key_after(s->row, seen);
-		if (str_cmp(seen, r->hi) < 0)
-			r->hi = seen;
-	} else {
-		if (taken)
-			seen = cl_key_after(s->row, seen);
-		if (str_cmp(seen, r->lo) > 0)
-			r->lo = seen;
-	}
+	if (taken != reverse)
+		seen = cl_key_after(s->row, seen);
+	return (str_cmp(seen, bound) < 0) == reverse ? seen : bound;
 }
 
 static inline void
 check_bounds(const struct st_scan *s, struct st_scan_range *r)
 {
-	if (!r->live)
-		return;
-	/* Forwards to the end of the slot, the prefix tells. */
-	if (!s->m->end.len && !(s->m->flags & CL_SCAN_REVERSE)) {
-		r->live = r->key.len >= CL_KEY_PREFIX &&
-			  memcmp(r->key.p, r->lo.p, CL_KEY_PREFIX) == 0;
-		return;
-	}
-	r->live = s->m->flags & CL_SCAN_REVERSE ? str_cmp(r->key, r->lo) >= 0
-						: str_cmp(r->key, r->hi) < 0;
+	const struct cl_scan *m = s->m;
+
+	r->live = r->live && st_scan_same_walk(s, r->key, r->lo);
+	if (r->live && m->flags & CL_SCAN_REVERSE)
+		r->live = str_cmp(str_skip(r->key, CL_KEY_PREFIX), m->start) >= 0;
+	else if (r->live && m->end.len)
+		r->live = str_cmp(str_skip(r->key, CL_KEY_PREFIX), m->end) < 0;
 }
 
 static bool
@@ -137,43 +126,6 @@ skip_gaps(struct st_scan *s, struct st_scan_range *r)
 	}
 }
 
-/* Slots are asked for in rising order, and their counters are adjacent: a few
- * steps cost less than a search. */
-static bool
-find_counter(struct st_scan_slice *sl, struct kv *kv, struct str key)
-{
-	struct st_scan_counters *c = &sl->counters;
-	int order = c->live ? str_cmp(c->key, key) : 1;
-
-	for (int i = 0; order < 0 && i < COUNTER_STEPS_MAX; i++) {
-		c->live = kv_next(c->cur, &c->key, &c->value);
-		if (!c->live || (order = str_cmp(c->key, key)) > 0)
-			return false;
-	}
-	if (order == 0)
-		return true;
-	if (!c->cur)
-		c->cur = kv_open(kv, KV_META);
-	c->live = kv_seek(c->cur, key, &c->key, &c->value);
-	return c->live && str_eq(c->key, key);
-}
-
-uint64_t
-st_scan_slot_rows(struct st_scan_slice *sl, struct kv *kv, uint32_t slot)
-{
-	const struct st_scan *s = sl->scan;
-	struct st_count n;
-	struct buf key;
-
-	buf_init(&key, s->row);
-	st_key_count(&key, s->m->table, s->m->slots[slot].slot);
-	if (!find_counter(sl, kv, buf_view(&key)))
-		return 0;
-	if (!st_count_get(sl->counters.value, &n))
-		return UINT64_MAX;
-	return n.rows > 0 ? (uint64_t)n.rows : 0;
-}
-
 void
 st_scan_range_seek(struct st_scan *s, struct st_scan_range *r, struct str key)
 {
@@ -187,21 +139,19 @@ st_scan_range_open(struct kv *kv, struct st_scan_slice *sl,
     struct st_scan_range *r, const struct str *from, bool taken)
 {
 	struct st_scan *s = sl->scan;
+	struct str first;
 
 	r->cur = kv_open(kv, file_of(s));
-	set_bounds(s, r, from, taken);
-	buf_init(&r->spare, sl->arena);
-	r->lo = arena_str(sl->arena, r->lo);
-	r->hi = arena_str(sl->arena, r->hi);
-	r->rows = st_scan_slot_rows(sl, kv, r->slot);
+	r->lo = arena_str(sl->arena, range_key(s, r->slot, s->m->start));
 	r->live = false;
 	/* Where all rows are gone the engine passes by each deleted key, those
 	 * of the slots behind it too, to find that there is none. */
-	if (!r->rows)
+	if (!s->ranged && !st_scan_slot_rows(sl, kv, r->slot))
 		return;
+	first = first_key(s, r, from, taken);
 	r->live = s->m->flags & CL_SCAN_REVERSE
-		      ? kv_seek_before(r->cur, r->hi, &r->key, &r->value)
-		      : kv_seek(r->cur, r->lo, &r->key, &r->value);
+		      ? kv_seek_before(r->cur, first, &r->key, &r->value)
+		      : kv_seek(r->cur, first, &r->key, &r->value);
 	check_bounds(s, r);
 	skip_gaps(s, r);
 }
@@ -209,15 +159,9 @@ st_scan_range_open(struct kv *kv, struct st_scan_slice *sl,
 void
 st_scan_range_next(struct st_scan *s, struct st_scan_range *r)
 {
-	if (!(s->m->flags & CL_SCAN_REVERSE)) {
-		r->live = kv_next(r->cur, &r->key, &r->value);
-	} else {
-		/* The cursor's own key does not survive its move. */
-		r->spare.len = 0;
-		buf_str(&r->spare, r->key);
-		r->live = kv_seek_before(
-		    r->cur, buf_view(&r->spare), &r->key, &r->value);
-	}
+	r->live = s->m->flags & CL_SCAN_REVERSE
+		      ? kv_prev(r->cur, &r->key, &r->value)
+		      : kv_next(r->cur, &r->key, &r->value);
 	check_bounds(s, r);
 	if (s->n_among)
 		skip_gaps(s, r);
@@ -331,14 +275,14 @@ slice_by_slot(struct kv *kv, struct st_scan_slice *sl)
 	struct st_scan *s = sl->scan;
 	uint64_t looked = 0;
 
-	while (s->at.slot < s->m->n_slots) {
+	while (s->at.slot < s->n_walks) {
 		if (!is_ready(s, kv, s->at.slot) || !walk(kv, sl, &looked) ||
 		    kv_failed(kv))
 			return;
 		s->at.slot++;
 		s->at.begun = s->at.by_rows = false;
 		/* Many ranges take their time, also when they are empty. */
-		if (s->at.slot < s->m->n_slots &&
+		if (s->at.slot < s->n_walks &&
 		    (looked >= sl->rows_max || st_scan_page_ends(s) ||
 			((s->n_among || s->n_candidates ||
 			     (s->index && looked)) &&
@@ -410,7 +354,7 @@ open_ranges(
 }
 
 static void
-slice_ordered(struct kv *kv, struct st_scan_slice *sl)
+slice_merged(struct kv *kv, struct st_scan_slice *sl)
 {
 	struct st_scan *s = sl->scan;
 	struct st_scan_range **heap =
@@ -418,9 +362,6 @@ slice_ordered(struct kv *kv, struct st_scan_slice *sl)
 	uint32_t n = open_ranges(kv, sl, heap);
 	uint64_t looked = 0;
 
-	/* The first rows by an index are of one moment, however slow it is. */
-	if (s->index && !s->at.begun)
-		sl->until_us = WORLD_FOREVER;
 	while (n && !kv_failed(kv)) {
 		struct st_scan_range *r = heap[0];
 
@@ -436,6 +377,42 @@ slice_ordered(struct kv *kv, struct st_scan_slice *sl)
 			sift_down(s, heap, n, 0);
 	}
 	sl->finished = !kv_failed(kv) && !st_scan_page_ends(s);
+}
+
+/* Interleaved keys are in order already. */
+static void
+slice_ordered(struct kv *kv, struct st_scan_slice *sl)
+{
+	struct st_scan *s = sl->scan;
+	uint64_t looked = 0;
+
+	/* The first rows by an index are of one moment, however slow it is. */
+	if (s->index && !s->at.begun)
+		sl->until_us = WORLD_FOREVER;
+	if (!s->ranged)
+		slice_merged(kv, sl);
+	else if (is_ready(s, kv, 0))
+		sl->finished = walk_slot(kv, sl, &looked) && !kv_failed(kv);
+}
+
+/* Answers count(*) of a whole table from the row counters, if it can. */
+static bool
+slice_counted(struct kv *kv, struct st_scan_slice *sl)
+{
+	struct st_scan *s = sl->scan;
+	const struct cl_scan *m = s->m;
+	uint64_t rows;
+
+	if (!s->ranged || (m->flags & ~CL_SCAN_SOME) != CL_SCAN_COUNT ||
+	    s->index || s->filter || s->n_among || s->n_candidates ||
+	    m->start.len || m->end.len || m->limit || s->at.begun)
+		return false;
+	rows = st_scan_sum_counters(s, kv, true);
+	if (rows == UINT64_MAX)
+		return false;
+	s->count = rows;
+	sl->finished = !kv_failed(kv);
+	return true;
 }
 
 void
@@ -455,6 +432,6 @@ st_scan_slice(struct kv *kv, void *arg)
 	arena_reset(s->row);
 	if (s->m->flags & CL_SCAN_ORDERED)
 		slice_ordered(kv, sl);
-	else
+	else if (!slice_counted(kv, sl))
 		slice_by_slot(kv, sl);
 }

@@ -113,11 +113,58 @@ first_from(const struct st_lock_req *r, struct str from)
 	return lo;
 }
 
+/* As first_from, for the key `from` with another slot. */
+static uint32_t
+first_in_slot(const struct st_lock_req *r, struct str from, uint32_t slot)
+{
+	uint8_t prefix[CL_KEY_PREFIX] = {
+	    [4] = (uint8_t)(slot >> 8), [5] = (uint8_t)slot};
+	uint32_t lo = 0, hi = r->n;
+
+	memcpy(prefix, from.p, sizeof(uint32_t));
+	while (lo < hi) {
+		uint32_t mid = lo + (hi - lo) / 2;
+		struct str key = r->wants[mid].key;
+		bool same = str_has_prefix(key, str_of(prefix, sizeof prefix));
+
+		if (same ? cl_key_cmp(key, from) < 0
+			 : str_cmp(key, str_of(prefix, sizeof prefix)) < 0)
+			lo = mid + 1;
+		else
+			hi = mid;
+	}
+	return lo;
+}
+
+/* The keys are sorted by slot first, so each slot's are searched in turn. */
+static bool
+writes_interleaved(const struct st_lock_req *r, struct str from, struct str to)
+{
+	uint32_t i = first_from(r, from);
+
+	while (i < r->n && r->wants[i].key.len >= CL_KEY_PREFIX &&
+	       memcmp(r->wants[i].key.p, to.p, CL_KEY_PREFIX) <= 0) {
+		struct str key = r->wants[i].key;
+		uint32_t slot = cl_key_slot_of(key);
+
+		if (to.len > CL_KEY_PREFIX && cl_key_cmp(key, to) >= 0)
+			i = slot < UINT16_MAX ? first_in_slot(r, from, slot + 1)
+					      : r->n;
+		else if (cl_key_cmp(key, from) < 0)
+			i = first_in_slot(r, from, slot);
+		else if (r->wants[i++].writes)
+			return true;
+	}
+	return false;
+}
+
 bool
 st_part_writes(const struct st_part *p, struct str from, struct str to)
 {
 	const struct st_lock_req *r = &p->locks;
 
+	if (cl_key_is_interleaved(from) && cl_key_is_interleaved(to))
+		return writes_interleaved(r, from, to);
 	for (uint32_t i = first_from(r, from); i < r->n; i++) {
 		if (to.len && str_cmp(r->wants[i].key, to) >= 0)
 			return false;

@@ -1,0 +1,201 @@
+/* The groups and slots that a scan asks for.
+ *
+ * In a plain placement each slot is a group with keys of its own, and the scan
+ * walks one after the other. In a ranged placement the request names ranges of
+ * slots (cluster/shape.h). Their keys are interleaved, so that one walk serves
+ * them all and passes over the keys of other slots. */
+#include "base/mutate.h"
+#include "storage/raft/catalog.h"
+#include "storage/read/scan_int.h"
+#include "storage/rows/books.h"
+#include "storage/txn/settle.h"
+
+#define COUNTER_STEPS_MAX 12
+
+struct err *
+st_scan_read_slots(struct st_scan *s)
+{
+	const struct cl_scan *m = s->m;
+	bool all = false;
+	uint8_t *asked;
+
+	s->ranged = m->n_slots && m->slots[0].slot & CL_SLOT_INTERLEAVED;
+	s->n_walks = s->ranged ? 1 : m->n_slots;
+	for (uint32_t i = 0; i < m->n_slots; i++) {
+		struct cl_span span = cl_range_span(m->slots[i].slot);
+
+		if (s->ranged != !!(m->slots[i].slot & CL_SLOT_INTERLEAVED) ||
+		    (s->ranged && span.first > span.last))
+			return st_scan_malformed(
+			    s->arena, "an unknown range of slots");
+		all |= span.first == CL_SLOT_INTERLEAVED &&
+		       span.last == UINT16_MAX;
+	}
+	if (!s->ranged || all || mutate("scan_takes_other_slots"))
+		return NULL;
+	asked = NEW_N(s->arena, uint8_t, CL_SLOTS_MAX);
+	for (uint32_t i = 0; i < m->n_slots; i++) {
+		struct cl_span span = cl_range_span(m->slots[i].slot);
+		uint32_t first = st_scan_slot_index(span.first);
+
+		memset(
+		    asked + first, 1, st_scan_slot_index(span.last) - first + 1);
+	}
+	s->asked = asked;
+	return NULL;
+}
+
+enum cl_refusal
+st_scan_find_groups(struct st_scan *s, struct st_serving *on, uint64_t catalog)
+{
+	const struct cl_scan *m = s->m;
+	struct st_gid *gids = NEW_N(s->arena, struct st_gid, m->n_slots);
+	const struct cl_placement *p = NULL;
+
+	if (s->ranged) {
+		st_catalog_wait(s->node, catalog, on->deadline_us);
+		p = cl_catalog_placement(s->node->catalog.snap, m->placement);
+		if (!p || !p->ranged || !p->n_slots)
+			return CL_REFUSE_EPOCH;
+	}
+	for (uint32_t i = 0; i < m->n_slots; i++) {
+		uint16_t group = m->slots[i].slot;
+
+		if (p)
+			group =
+			    cl_group_of(cl_range_span(group).first, p->n_slots);
+		gids[i] =
+		    (struct st_gid){m->placement, group, m->slots[i].epoch};
+	}
+	s->gids = on->gids = gids;
+	return CL_REFUSE_NONE;
+}
+
+enum cl_refusal
+st_scan_check_owners(const struct st_scan *s, const struct st_serving *on)
+{
+	for (size_t i = 0; i < on->n; i++) {
+		if (st_group_left(on->groups[i], s->m->table))
+			return CL_REFUSE_EPOCH;
+		if (!cl_span_covers(st_group_span(on->groups[i]),
+			cl_range_span(s->m->slots[i].slot)) &&
+		    !mutate("scan_after_split"))
+			return CL_REFUSE_LEFT;
+	}
+	return CL_REFUSE_NONE;
+}
+
+bool
+st_scan_wait_for_prepared(
+    struct st_scan *s, struct st_serving *on, uint32_t table, bool all)
+{
+	struct st_key_range *r;
+
+	if (!st_settle_needed(on))
+		return true;
+	r = NEW_N(s->arena, struct st_key_range, on->n);
+	for (uint32_t i = 0; i < s->m->n_slots; i++) {
+		struct cl_span span = cl_range_span(s->m->slots[i].slot);
+		struct buf from, to;
+
+		buf_init(&from, s->arena);
+		cl_key_prefix(&from, table, span.first);
+		buf_init(&to, s->arena);
+		cl_key_prefix(&to, table, span.last);
+		if (!all) {
+			buf_str(&from, s->m->start);
+			buf_str(&to, s->m->end);
+		}
+		r[i].from = buf_view(&from);
+		r[i].to = s->ranged || to.len > CL_KEY_PREFIX
+			      ? buf_view(&to)
+			      : cl_key_after_prefix(s->arena, buf_view(&to));
+	}
+	return st_settle_ranges(on, r);
+}
+
+enum st_index_state
+st_scan_index_state(struct st_scan *s, struct kv *kv, uint32_t index,
+    uint32_t walk, struct str *text)
+{
+	uint32_t end = s->ranged ? s->m->n_slots : walk + 1;
+	struct st_index_record r = {.state = ST_INDEX_WHOLE};
+
+	for (uint32_t i = walk; i < end && r.state == ST_INDEX_WHOLE; i++)
+		if (i == walk || s->gids[i].slot != s->gids[i - 1].slot)
+			st_index_read(kv, s->row, index, s->gids[i].slot, &r);
+	*text = r.text;
+	return r.state;
+}
+
+/* ---- row counters ---- */
+
+/* Slots are asked for in rising order, and their counters are adjacent: a few
+ * steps cost less than a search. */
+static bool
+find_counter(struct st_scan_slice *sl, struct kv *kv, struct str key)
+{
+	struct st_scan_counters *c = &sl->counters;
+	int order = c->live ? str_cmp(c->key, key) : 1;
+
+	for (int i = 0; order < 0 && i < COUNTER_STEPS_MAX; i++) {
+		c->live = kv_next(c->cur, &c->key, &c->value);
+		if (!c->live || (order = str_cmp(c->key, key)) > 0)
+			return false;
+	}
+	if (order == 0)
+		return true;
+	if (!c->cur)
+		c->cur = kv_open(kv, KV_META);
+	c->live = kv_seek(c->cur, key, &c->key, &c->value);
+	return c->live && str_eq(c->key, key);
+}
+
+static uint64_t
+counted_rows(struct str counter)
+{
+	struct st_count n;
+
+	if (!st_count_get(counter, &n))
+		return UINT64_MAX;
+	return n.rows > 0 ? (uint64_t)n.rows : 0;
+}
+
+uint64_t
+st_scan_sum_counters(const struct st_scan *s, struct kv *kv, bool asked_only)
+{
+	struct kv_cur *c = kv_open(kv, KV_META);
+	struct str table, k, v;
+	uint64_t sum = 0;
+	struct buf first;
+
+	buf_init(&first, s->row);
+	st_key_count(&first, s->m->table, CL_SLOT_INTERLEAVED);
+	table = str_of(first.p, first.len - sizeof(uint16_t));
+	for (bool more = kv_seek(c, buf_view(&first), &k, &v);
+	     more && sum != UINT64_MAX && str_has_prefix(k, table);
+	     more = kv_next(c, &k, &v)) {
+		struct cur slot = cur_of(str_skip(k, table.len));
+		uint64_t rows = counted_rows(v);
+
+		if (!asked_only || st_scan_asks_for(s, cur_be16(&slot)))
+			sum = rows == UINT64_MAX ? rows : sum + rows;
+	}
+	kv_close(c);
+	return sum;
+}
+
+uint64_t
+st_scan_slot_rows(struct st_scan_slice *sl, struct kv *kv, uint32_t walk)
+{
+	const struct st_scan *s = sl->scan;
+	struct buf key;
+
+	if (s->ranged)
+		return st_scan_sum_counters(s, kv, false);
+	buf_init(&key, s->row);
+	st_key_count(&key, s->m->table, s->m->slots[walk].slot);
+	return find_counter(sl, kv, buf_view(&key))
+		   ? counted_rows(sl->counters.value)
+		   : 0;
+}

@@ -127,8 +127,9 @@ gw_scan_sample(struct sql_source *s, struct arena *a,
 	const struct cl_table *t = what->table;
 	const struct cl_placement *p =
 	    cl_catalog_placement(gw_source_of(s)->stmt->catalog, t->placement);
-	bool even = p && !p->ranged && p->n_slots >= SAMPLE_STRIDE && !what->n_places &&
-		    cl_table_has_key(t) && cl_table_placing(t) == t->n_pkey;
+	bool even = p && !p->ranged && p->n_slots >= SAMPLE_STRIDE &&
+		    !what->n_places && cl_table_has_key(t) &&
+		    cl_table_placing(t) == t->n_pkey;
 	uint32_t stride = even ? SAMPLE_STRIDE : 1;
 	struct sql_scan_req req = *what;
 	struct sql_scan *sc;

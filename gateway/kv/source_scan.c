@@ -111,7 +111,8 @@ gw_scan_flags(const struct sql_scan *sc)
 	uint8_t flags = sc->what->ordered ? CL_SCAN_ORDERED : 0;
 
 	if (sc->what->count_only && !sc->local_filter)
-		return (uint8_t)(flags | CL_SCAN_COUNT | CL_SCAN_SOME | of[sc->tally]);
+		return (uint8_t)(flags | CL_SCAN_COUNT | CL_SCAN_SOME |
+				 of[sc->tally]);
 	if (!(sc->what->rewrites && sc->what->table->open))
 		flags |= CL_SCAN_SOME;
 	if (sc->what->reverse)
@@ -134,7 +135,8 @@ scan_add(struct sql_scan *sc, struct feed *st)
 	sc->feeds[sc->n++] = st;
 }
 
-/* The keys that some slots have left, and the feeds that may take such slots. */
+/* The keys that some slots have left, and the feeds that may take such slots.
+ */
 struct share {
 	size_t first; /* that feed, and those after it */
 	struct str start, end, after;
@@ -195,7 +197,8 @@ scan_route(const struct sql_scan *sc, uint16_t range, struct gw_route *to)
 
 	return p && p->n_slots && p->ranged == sc->ranged &&
 	       gw_route_slot(gw_catalog_now(sc->src->stmt->worker->catalog),
-		   p->id, cl_group_of(cl_range_span(range).first, p->n_slots), to);
+		   p->id, cl_group_of(cl_range_span(range).first, p->n_slots),
+		   to);
 }
 
 /* Whether the range belongs to several groups by now. */
@@ -213,8 +216,8 @@ is_divided(const struct sql_scan *sc, uint16_t range)
 /* The node to ask for a range now; 0, with *to empty, when the catalog does not
  * know. */
 static uint32_t
-scan_whom(struct sql_scan *sc, uint16_t range, struct whom *whom,
-    struct gw_route *to)
+scan_whom(
+    struct sql_scan *sc, uint16_t range, struct whom *whom, struct gw_route *to)
 {
 	*to = (struct gw_route){.epoch = 0};
 	if (!scan_route(sc, range, to))
@@ -265,13 +268,14 @@ share_whole(struct sql_scan *sc, const struct share *keys, uint16_t range,
 	st->whom[n] = whom;
 }
 
-/* The same for each part of a range that was split. A range can be halved twelve
- * times at most. */
+/* The same for each part of a range that was split. A range can be halved
+ * twelve times at most. */
 static void
 share_range(struct sql_scan *sc, const struct share *keys, uint16_t range,
     struct whom whom)
 {
-	struct whom anew = {.aim = {.any = whom.aim.any, .spread = whom.aim.spread}};
+	struct whom anew = {
+	    .aim = {.any = whom.aim.any, .spread = whom.aim.spread}};
 
 	if (!is_divided(sc, range)) {
 		share_whole(sc, keys, range, whom);
@@ -336,7 +340,8 @@ feed_reroute(struct feed *st)
 			i++;
 		ASSERT(i < st->msg.n_slots);
 		share_range(sc, &keys, st->slot, st->whom[i++]);
-		keys = (struct share){sc->n, st->msg.start, st->msg.end, STR_NONE};
+		keys =
+		    (struct share){sc->n, st->msg.start, st->msg.end, STR_NONE};
 	}
 	for (; i < st->msg.n_slots; i++)
 		share_range(sc, &keys, st->msg.slots[i].slot, st->whom[i]);
@@ -664,7 +669,8 @@ page_check(const struct feed *st, struct arena *a, const struct cl_page *in)
 }
 
 /* Of a page with rows. Unordered, it has those of its last slot up to some
- * primary key, in whatever order; in a ranged placement, in the order of these. */
+ * primary key, in whatever order; in a ranged placement, in the order of these.
+ */
 static struct str
 page_furthest(const struct sql_scan *sc, const struct cl_page *in)
 {
@@ -986,7 +992,8 @@ share_all(struct sql_scan *sc, const struct cl_catalog *c,
 
 	if (!what->n_places) {
 		for (uint32_t i = 0; i < p->n_slots; i += stride)
-			share_whole(sc, &keys, cl_range_id(p, (uint16_t)i), whom);
+			share_whole(
+			    sc, &keys, cl_range_id(p, (uint16_t)i), whom);
 		return;
 	}
 	wanted = NEW_N(sc->arena, bool, fine.n_slots);
@@ -994,11 +1001,13 @@ share_all(struct sql_scan *sc, const struct cl_catalog *c,
 		uint16_t slot =
 		    ex_table_slot(what->table, fine.n_slots, what->places[i]);
 
-		wanted[cl_group_of(cl_key_slot(p, slot, fine.n_slots), fine.n_slots)] = true;
+		wanted[cl_group_of(
+		    cl_key_slot(p, slot, fine.n_slots), fine.n_slots)] = true;
 	}
 	for (uint32_t i = 0; i < fine.n_slots; i++)
 		if (wanted[i])
-			share_whole(sc, &keys, cl_range_id(&fine, (uint16_t)i), whom);
+			share_whole(
+			    sc, &keys, cl_range_id(&fine, (uint16_t)i), whom);
 }
 
 /* Encodes what the nodes are to evaluate. */

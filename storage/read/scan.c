@@ -124,7 +124,9 @@ run_slices(struct st_scan *s, bool *finished)
 	struct st_scan_slice sl = {
 	    .scan = s, .arena = arena_new(s->job, "slice")};
 	uint64_t from = world_mono_us(n->world);
-	bool reduced = s->entries_only || (!s->index && (s->program || s->m->flags & CL_SCAN_COUNT));
+	bool reduced =
+	    s->entries_only ||
+	    (!s->index && (s->program || s->m->flags & CL_SCAN_COUNT));
 	uint64_t rows_max = PAGE_ROWS;
 
 	/* A program may never fill a page: it reads as many rows as a page has

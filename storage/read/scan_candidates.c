@@ -24,7 +24,8 @@ struct keys {
 };
 
 static struct str
-prefixed(struct st_scan *s, struct arena *a, uint32_t id, uint16_t slot, struct str rest)
+prefixed(struct st_scan *s, struct arena *a, uint32_t id, uint16_t slot,
+    struct str rest)
 {
 	struct buf b;
 
@@ -57,7 +58,8 @@ collect_range(struct st_scan *s, struct kv_cur *c,
 	struct str from, key, value;
 
 	arena_reset(s->row);
-	from = prefixed(s, s->row, r->index, st_scan_walk_slot(s, s->at.slot), r->start);
+	from = prefixed(
+	    s, s->row, r->index, st_scan_walk_slot(s, s->at.slot), r->start);
 	for (bool more = kv_seek(c, from, &key, &value);
 	     more && st_scan_same_walk(s, key, from);
 	     more = kv_next(c, &key, &value)) {

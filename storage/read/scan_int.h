@@ -1,7 +1,8 @@
 /* The inside of scans: scan.c (pages), scan_open.c (what a request asks for),
- * scan_slots.c (its groups and slots), scan_walk.c (slices over the slots' ranges), scan_keys.c (an index' rows by
- * primary key), scan_candidates.c (rows that several indexes name), scan_row.c
- * (what becomes of a row), scan_program.c and scan_join.c (pushed-down work).
+ * scan_slots.c (its groups and slots), scan_walk.c (slices over the slots'
+ * ranges), scan_keys.c (an index' rows by primary key), scan_candidates.c (rows
+ * that several indexes name), scan_row.c (what becomes of a row),
+ * scan_program.c and scan_join.c (pushed-down work).
  */
 #ifndef STORAGE_READ_SCAN_INT_H
 #define STORAGE_READ_SCAN_INT_H
@@ -54,9 +55,9 @@ struct st_scan {
 	const struct ex_program *program;
 	const struct st_scan_join *join;
 	const struct ex_reader *reader; /* NULL: rows are not decoded */
-	bool check_types; /* values may have other types than are expected */
+	bool check_types;  /* values may have other types than are expected */
 	bool entries_only; /* it counts index entries, and reads no row */
-	bool whole_rows;  /* every column is wanted */
+	bool whole_rows;   /* every column is wanted */
 	const struct ex_env *env;
 	uint64_t slice_us; /* when the current slice began */
 	struct val *vals;  /* of the present row */

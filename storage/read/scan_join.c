@@ -71,7 +71,8 @@ find_matches(
 
 	for (bool more = kv_seek(c, prefix, &key, &value);
 	     more && st_scan_same_walk(s, key, prefix) &&
- str_has_prefix(str_skip(key, CL_KEY_PREFIX), str_skip(prefix, CL_KEY_PREFIX));
+	     str_has_prefix(
+		 str_skip(key, CL_KEY_PREFIX), str_skip(prefix, CL_KEY_PREFIX));
 	     more = kv_next(c, &key, &value)) {
 		sound = cl_row_head(value, &h);
 		bytes += key.len + value.len;
@@ -136,8 +137,7 @@ st_scan_join(struct st_scan *s, struct kv *kv, const struct st_scan_found *f)
 	bool null;
 
 	buf_init(&prefix, s->row);
-	cl_key_prefix(
-	    &prefix, s->join->table->id, cl_key_slot_of(f->key));
+	cl_key_prefix(&prefix, s->join->table->id, cl_key_slot_of(f->key));
 	TRY(ex_program_prefix(&s->program->join, &ctx, &prefix, &null));
 	m.too_many =
 	    s->bytes >= ST_SCAN_BYTES_MAX / 2 || s->n_rows >= ST_SCAN_ROWS_FULL;

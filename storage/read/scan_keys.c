@@ -28,14 +28,16 @@ struct lowest {
 	struct str *keys; /* of rows; room for twice as many as are wanted */
 	uint32_t n, wanted;
 	struct str bound; /* none above it is needed; empty: all are */
-	struct buf value; /* the columns of the last entry, if it was of no use */
+	struct buf
+	    value; /* the columns of the last entry, if it was of no use */
 	uint64_t steps, steps_max;
 };
 
 int
 st_scan_by_bytes(const void *x, const void *y)
 {
-	return str_cmp(str_skip(*(const struct str *)x, CL_KEY_PREFIX), str_skip(*(const struct str *)y, CL_KEY_PREFIX));
+	return str_cmp(str_skip(*(const struct str *)x, CL_KEY_PREFIX),
+	    str_skip(*(const struct str *)y, CL_KEY_PREFIX));
 }
 
 static void
@@ -145,7 +147,8 @@ find_lowest(struct kv *kv, struct st_scan_slice *sl, struct lowest *l)
 	l->arena = sl->arena;
 	l->after = s->at.begun ? s->at.key : STR_NONE;
 	buf_init(&l->value, sl->arena);
-	l->steps_max = at_most(st_scan_slot_rows(sl, kv, r.slot) / ROWS_A_STEP, STEPS_MAX);
+	l->steps_max =
+	    at_most(st_scan_slot_rows(sl, kv, r.slot) / ROWS_A_STEP, STEPS_MAX);
 	l->wanted =
 	    (uint32_t)at_most(sl->rows_max + l->steps_max / SLICES, KEYS_MAX);
 	l->keys = NEW_N(sl->arena, struct str, 2 * l->wanted);
@@ -183,8 +186,9 @@ take_all(struct kv *kv, struct st_scan_slice *sl, const struct ex_index *keys)
 {
 	struct st_scan *s = sl->scan;
 	struct kv_cur *c = kv_open(kv, KV_ROWS);
-	struct str from = row_key(s, sl->arena, st_scan_walk_slot(s, s->at.slot),
-	    s->at.begun ? s->at.key : STR_NONE);
+	struct str from =
+	    row_key(s, sl->arena, st_scan_walk_slot(s, s->at.slot),
+		s->at.begun ? s->at.key : STR_NONE);
 	uint64_t looked = 0;
 	struct str k, v;
 	bool more;

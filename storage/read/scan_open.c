@@ -142,8 +142,8 @@ place_ranges(struct st_scan *s, const struct cl_catalog *c)
 	const struct cl_table *t = s->table;
 	uint32_t *slots;
 
-	if (s->index || !s->n_among || s->ranged || s->m->n_slots < 2 || !t || t->open ||
-	    !cl_table_has_key(t) || !p || !p->n_slots)
+	if (s->index || !s->n_among || s->ranged || s->m->n_slots < 2 || !t ||
+	    t->open || !cl_table_has_key(t) || !p || !p->n_slots)
 		return;
 	slots = NEW_N(s->arena, uint32_t, s->n_among);
 	for (uint32_t i = 0; i < s->n_among; i++)
@@ -201,8 +201,9 @@ st_scan_open(
 		s->bytes_max = PAGE_BYTES_MAX;
 	TRY(read_columns(s, width, why));
 	s->whole_rows = wants_all(s);
-	s->entries_only = s->ranged && s->index && !m->filter.len &&
-			  (m->flags & (CL_SCAN_COUNT | CL_SCAN_DIGEST)) == CL_SCAN_COUNT;
+	s->entries_only =
+	    s->ranged && s->index && !m->filter.len &&
+	    (m->flags & (CL_SCAN_COUNT | CL_SCAN_DIGEST)) == CL_SCAN_COUNT;
 	place_ranges(s, c);
 	if ((!m->filter.len && !s->program) || *why)
 		return NULL;

@@ -38,8 +38,8 @@ st_scan_read_slots(struct st_scan *s)
 		struct cl_span span = cl_range_span(m->slots[i].slot);
 		uint32_t first = st_scan_slot_index(span.first);
 
-		memset(
-		    asked + first, 1, st_scan_slot_index(span.last) - first + 1);
+		memset(asked + first, 1,
+		    st_scan_slot_index(span.last) - first + 1);
 	}
 	s->asked = asked;
 	return NULL;

@@ -5,7 +5,7 @@
 #include "base/mutate.h"
 #include "cluster/key.h"
 
-#define EXPENSIVE_US      50000u
+#define EXPENSIVE_US 50000u
 
 bool
 st_scan_page_ends(const struct st_scan *s)
@@ -28,8 +28,8 @@ range_key(struct st_scan *s, uint32_t slot, struct str rest)
 	struct buf b;
 
 	buf_init(&b, s->row);
-	cl_key_prefix(
-	    &b, s->index ? s->index->id : s->m->table, st_scan_walk_slot(s, slot));
+	cl_key_prefix(&b, s->index ? s->index->id : s->m->table,
+	    st_scan_walk_slot(s, slot));
 	buf_str(&b, rest);
 	return buf_view(&b);
 }
@@ -56,8 +56,8 @@ is_ready(struct st_scan *s, struct kv *kv, uint32_t slot)
 	return state == ST_INDEX_WHOLE;
 }
 
-/* Where the cursor is to begin: at that key or, backwards, below it. `from` (may
- * be NULL) is the last key seen, `taken` whether this slot had it. */
+/* Where the cursor is to begin: at that key or, backwards, below it. `from`
+ * (may be NULL) is the last key seen, `taken` whether this slot had it. */
 static struct str
 first_key(struct st_scan *s, const struct st_scan_range *r,
     const struct str *from, bool taken)
@@ -84,7 +84,8 @@ check_bounds(const struct st_scan *s, struct st_scan_range *r)
 
 	r->live = r->live && st_scan_same_walk(s, r->key, r->lo);
 	if (r->live && m->flags & CL_SCAN_REVERSE)
-		r->live = str_cmp(str_skip(r->key, CL_KEY_PREFIX), m->start) >= 0;
+		r->live =
+		    str_cmp(str_skip(r->key, CL_KEY_PREFIX), m->start) >= 0;
 	else if (r->live && m->end.len)
 		r->live = str_cmp(str_skip(r->key, CL_KEY_PREFIX), m->end) < 0;
 }

@@ -153,6 +153,8 @@ struct st_node {
 	struct st_relay *relay; /* NULL until a gateway uses it */
 	bool scrubbing;
 	struct list scratches;
+	struct st_gaps *gaps; /* key ranges without live rows (rows/gaps.h) */
+	struct st_scan_lists *scan_lists; /* NULL until a scan keeps one */
 	uint64_t next_request;
 	uint64_t purge_version; /* of the catalog, by which rows were purged */
 	uint32_t purge_skipped; /* sweeps since */

@@ -36,9 +36,9 @@ void st_part_written(struct st_part *p);
 /* Does it keep a key locked that a foreign key refers to, and that it does not
  * write? */
 bool st_part_guards(const struct st_part *p, const struct cl_catalog *c);
-/* Does it write a key in [from, to)? `to` empty: no bound. Interleaved bounds of
- * one table give the first and the last slot, and the range of primary keys in
- * each; there, a `to` without a primary key is no bound. */
+/* Does it write a key in [from, to)? `to` empty: no bound. Interleaved bounds
+ * of one table give the first and the last slot, and the range of primary keys
+ * in each; there, a `to` without a primary key is no bound. */
 bool st_part_writes(const struct st_part *p, struct str from, struct str to);
 
 #endif

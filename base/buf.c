@@ -29,10 +29,16 @@ buf_reserve(struct buf *b, size_t n)
 	return b->p + b->len;
 }
 
+static inline uint8_t *
+room(struct buf *b, size_t n)
+{
+	return n <= b->cap - b->len ? b->p + b->len : buf_reserve(b, n);
+}
+
 void
 buf_put(struct buf *b, const void *p, size_t n)
 {
-	void *to = buf_reserve(b, n);
+	void *to = b->p ? room(b, n) : buf_reserve(b, n);
 
 	if (n > 0)
 		memcpy(to, p, n);
@@ -72,12 +78,6 @@ buf_printf(struct buf *b, const char *fmt, ...)
 	va_start(ap, fmt);
 	buf_vprintf(b, fmt, ap);
 	va_end(ap);
-}
-
-static inline uint8_t *
-room(struct buf *b, size_t n)
-{
-	return n <= b->cap - b->len ? b->p + b->len : buf_reserve(b, n);
 }
 
 static inline void
@@ -147,7 +147,7 @@ buf_be64(struct buf *b, uint64_t v)
 void
 buf_varint(struct buf *b, uint64_t v)
 {
-	uint8_t *p = buf_reserve(b, 10);
+	uint8_t *p = room(b, 10);
 	size_t n = 0;
 
 	while (v >= 0x80) {

@@ -27,8 +27,8 @@ clock_wall_us(void)
 	return read_us(CLOCK_REALTIME);
 }
 
-void
-clock_random(void *p, size_t n)
+static void
+ask_kernel(void *p, size_t n)
 {
 	char *to = p;
 
@@ -41,4 +41,24 @@ clock_random(void *p, size_t n)
 		to += r;
 		n -= (size_t)r;
 	}
+}
+
+/* Writes and transactions each draw a number, so numbers come from a pool that
+ * one system call fills. Keys, nonces and ids are longer, and never wait in
+ * memory before their use. */
+void
+clock_random(void *p, size_t n)
+{
+	static _Thread_local uint64_t pool[32];
+	static _Thread_local size_t left;
+
+	if (n != sizeof *pool) {
+		ask_kernel(p, n);
+		return;
+	}
+	if (left == 0) {
+		ask_kernel(pool, sizeof pool);
+		left = sizeof pool / sizeof *pool;
+	}
+	memcpy(p, &pool[--left], n);
 }

@@ -19,7 +19,7 @@ cur_done(const struct cur *c)
 }
 
 /* The one place that moves the cursor: n bytes, or NULL and bad for ever. */
-static const uint8_t *
+static inline const uint8_t *
 take(struct cur *c, size_t n)
 {
 	const uint8_t *p = c->p;
@@ -35,25 +35,32 @@ take(struct cur *c, size_t n)
 	return p;
 }
 
-static uint64_t
+/* With a constant n, the compiler makes one load of each loop. */
+static inline uint64_t
 take_le(struct cur *c, size_t n)
 {
 	const uint8_t *p = take(c, n);
 	uint64_t v = 0;
 
-	for (size_t i = 0; p && i < n; i++)
+	if (!p)
+		return 0;
+#pragma GCC unroll 8
+	for (size_t i = 0; i < n; i++)
 		v |= (uint64_t)p[i] << (8 * i);
 	return v;
 }
 
-static uint64_t
+static inline uint64_t
 take_be(struct cur *c, size_t n)
 {
 	const uint8_t *p = take(c, n);
 	uint64_t v = 0;
 
-	for (size_t i = 0; p && i < n; i++)
-		v = v << 8 | p[i];
+	if (!p)
+		return 0;
+#pragma GCC unroll 8
+	for (size_t i = 0; i < n; i++)
+		v |= (uint64_t)p[i] << (8 * (n - 1 - i));
 	return v;
 }
 
@@ -113,7 +120,7 @@ cur_varint(struct cur *c)
 	uint64_t v = 0;
 
 	for (unsigned shift = 0; shift < 64; shift += 7) {
-		uint64_t byte = cur_u8(c);
+		uint64_t byte = take_le(c, 1);
 
 		if (c->bad)
 			return 0;

@@ -82,6 +82,8 @@ struct sock {
 	int fd;
 	struct world *world;
 	struct bufferevent *bev;
+	struct event *plain; /* reads in place of `bev`; NULL with TLS */
+	size_t read_size;    /* what the next plain read makes room for */
 	struct evbuffer *in;
 	struct evbuffer *out;   /* waits for sock_flush */
 	enum sock_result input; /* other than SOCK_OK: nothing follows `in` */

@@ -1,7 +1,7 @@
 /* Sockets on libevent's bufferevents, with or without TLS.  The bufferevents
- * of libevent 2.1 write only from the loop and read little in each turn of it,
- * so this file writes through them while the socket has room, and reads on
- * when more is waiting (doc/internals/transport.md). */
+ * of libevent 2.1 write only from the loop, and take two system calls to read
+ * little, so this file writes past them while the socket has room, and reads
+ * plaintext itself (doc/internals/transport.md). */
 #include <errno.h>
 #include <event2/buffer.h>
 #include <event2/bufferevent.h>
@@ -16,8 +16,10 @@
 #include "base/tls_int.h"
 
 #define SOCK_MAGIC 0x534f434bu
-/* The most that a plain bufferevent reads in one turn of the loop. */
-#define PLAIN_READ 4096u
+/* An evbuffer chain for this many bytes comes from malloc's per-thread cache.
+ */
+#define SMALL_READ 960u
+#define TLS_READ   4096u
 #define RECORD     16384u /* the largest TLS record */
 /* The most that one step reads or writes: whole records that fit, with its
  * header, into an evbuffer chain of 64 KiB. */
@@ -106,8 +108,8 @@ read_now(struct sock *s, void *p, size_t n)
 		if (got <= 0)
 			tls_stopped(s, (int)got, false);
 	} else {
-		got = read(s->fd, p, n);
-		if (got == 0)
+		got = recv(s->fd, p, n, 0);
+		if (got == 0 && s->input == SOCK_OK)
 			s->input = SOCK_EOF;
 		else if (got < 0 && errno != EAGAIN && errno != EINTR)
 			fail(s, strerror(errno));
@@ -138,30 +140,62 @@ read_held_records(struct sock *s)
 			call_later(s);
 			return;
 		}
-		got = read_into_buffer(s, PLAIN_READ);
+		got = read_into_buffer(s, TLS_READ);
 		total += got;
 	}
 }
 
 static void
-read_ev(struct bufferevent *bev, void *arg)
+plain_read_ev(evutil_socket_t fd, short what, void *arg)
+{
+	struct sock *s = TAKE(struct sock, arg, SOCK_MAGIC);
+	size_t got = read_into_buffer(s, s->read_size);
+
+	(void)fd, (void)what;
+	if (got == s->read_size && got < PIECE)
+		got += read_into_buffer(s, PIECE - got);
+	s->read_size = got + got / 2;
+	if (s->read_size < SMALL_READ)
+		s->read_size = SMALL_READ;
+	if (s->read_size > PIECE)
+		s->read_size = PIECE;
+	if (s->input != SOCK_OK) {
+		event_del(s->plain);
+		call_later(s);
+	} else if (got > 0) {
+		s->readable(s->arg);
+	}
+}
+
+static void
+tls_read_ev(struct bufferevent *bev, void *arg)
 {
 	struct sock *s = TAKE(struct sock, arg, SOCK_MAGIC);
 	struct evbuffer *got = bufferevent_get_input(bev);
 	size_t n = evbuffer_get_length(got);
 
 	/* Small pieces are copied: each would keep a whole chain alive. */
-	if (n < PLAIN_READ / 2 && evbuffer_get_length(s->in) > 0) {
+	if (n < TLS_READ / 2 && evbuffer_get_length(s->in) > 0) {
 		ASSERT(evbuffer_add(s->in, evbuffer_pullup(got, -1), n) == 0);
 		evbuffer_drain(got, n);
 	} else {
 		ASSERT(evbuffer_add_buffer(s->in, got) == 0);
 	}
-	if (s->ssl)
-		read_held_records(s);
-	else if (n >= PLAIN_READ)
-		(void)read_into_buffer(s, PIECE);
+	read_held_records(s);
 	s->readable(s->arg);
+}
+
+static void
+watch_input(struct sock *s, bool on)
+{
+	if (s->plain && on)
+		ASSERT(event_add(s->plain, NULL) == 0);
+	else if (s->plain)
+		event_del(s->plain);
+	else if (on)
+		ASSERT(bufferevent_enable(s->bev, EV_READ) == 0);
+	else
+		bufferevent_disable(s->bev, EV_READ);
 }
 
 void
@@ -172,10 +206,7 @@ sock_reading(struct sock *s, bool on)
 	s->reading = on;
 	if (s->handshaking)
 		return;
-	if (on && s->input == SOCK_OK)
-		ASSERT(bufferevent_enable(s->bev, EV_READ) == 0);
-	else
-		bufferevent_disable(s->bev, EV_READ);
+	watch_input(s, on && s->input == SOCK_OK);
 	if (on && (s->input != SOCK_OK || (s->ssl && SSL_has_pending(s->ssl))))
 		call_later(s);
 }
@@ -198,6 +229,21 @@ prefer_alert(struct sock *s)
 	ERR_clear_error();
 }
 
+/* send() takes a shorter way through the kernel than libevent's writev(). */
+static int
+write_plain(struct sock *s, size_t n)
+{
+	ssize_t sent;
+
+	if (n < evbuffer_get_length(s->out) ||
+	    evbuffer_get_contiguous_space(s->out) < n)
+		return evbuffer_write(s->out, s->fd);
+	sent = send(s->fd, evbuffer_pullup(s->out, -1), n, MSG_NOSIGNAL);
+	if (sent > 0)
+		evbuffer_drain(s->out, (size_t)sent);
+	return (int)sent;
+}
+
 /* Sends from the front of `out`; false if the socket took nothing. */
 static bool
 write_now(struct sock *s, size_t n)
@@ -205,7 +251,7 @@ write_now(struct sock *s, size_t n)
 	int sent;
 
 	if (!s->ssl) {
-		sent = evbuffer_write(s->out, s->fd);
+		sent = write_plain(s, n);
 		if (sent <= 0 && errno != EAGAIN && errno != EINTR)
 			fail(s, strerror(errno));
 		return sent > 0;
@@ -359,7 +405,7 @@ attach(struct sock *s, struct bufferevent *bev)
 {
 	ASSERT(bev);
 	s->bev = bev;
-	bufferevent_setcb(bev, read_ev, write_ev, event_ev, s);
+	bufferevent_setcb(bev, tls_read_ev, write_ev, event_ev, s);
 	bufferevent_set_max_single_write(bev, PIECE);
 }
 
@@ -367,6 +413,9 @@ static void
 detach(struct sock *s)
 {
 	s->reading = false;
+	if (s->plain)
+		event_free(s->plain);
+	s->plain = NULL;
 	bufferevent_disable(s->bev, EV_READ | EV_WRITE);
 	bufferevent_free(s->bev);
 	s->bev = NULL;
@@ -385,6 +434,10 @@ sock_open(struct sock *s, struct world *w, int fd)
 	evutil_make_socket_nonblocking(fd);
 	tune(fd);
 	attach(s, bufferevent_socket_new(world_real_base(w), fd, 0));
+	s->plain = event_new(
+	    world_real_base(w), fd, EV_READ | EV_PERSIST, plain_read_ev, s);
+	ASSERT(s->plain);
+	s->read_size = SMALL_READ;
 }
 
 /* Runs before and after each operation on the socket during the handshake. */

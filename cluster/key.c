@@ -42,8 +42,11 @@ cl_key_body(struct buf *b, bool desc, const uint8_t *p, size_t n)
 {
 	uint8_t *to = buf_reserve(b, n);
 
-	for (size_t i = 0; i < n; i++)
-		to[i] = desc ? (uint8_t)~p[i] : p[i];
+	if (desc)
+		for (size_t i = 0; i < n; i++)
+			to[i] = (uint8_t)~p[i];
+	else if (n)
+		memcpy(to, p, n);
 	b->len += n;
 }
 

@@ -4,6 +4,7 @@
 #include "expr/array/array.h"
 #include "expr/array/item.h"
 #include "expr/expr_int.h"
+#include "expr/op.h"
 
 /* A list with fewer items is scanned. */
 #define SORTED_MIN 9
@@ -84,12 +85,9 @@ ex_in_search(const struct expr *e, struct val x, struct val *out)
 static bool
 is_operator(const struct ex_func *f, const char *name)
 {
-	const struct ex_op *op;
+	const struct ex_op *op = ex_op_of(f);
 
-	for (size_t i = 0; (op = ex_op_at(i)) != NULL; i++)
-		if (op->func == f->id)
-			return strcmp(op->name, name) == 0;
-	return false;
+	return op && strcmp(op->name, name) == 0;
 }
 
 static bool

@@ -1,3 +1,5 @@
+#include "expr/op.h"
+
 #include "expr/func_int.h"
 #include "expr/resolve_int.h"
 
@@ -8,12 +10,14 @@ static const struct ex_op core[] = {
 #undef OP
 
 /* The core operators and those of all areas, chained by the first byte of the
- * name: written before main, then only read. */
-#define OPS_MAX 2048
+ * name and by function: written before main, then only read. */
+#define OPS_MAX      2048
+#define FUNC_BUCKETS 1021u
 
 static struct ex_op ops[OPS_MAX];
 static size_t n_ops;
 static uint16_t first_op[256], next_op[OPS_MAX];
+static uint16_t first_of_func[FUNC_BUCKETS], next_of_func[OPS_MAX];
 
 static void
 add_ops(const struct ex_op *more, size_t n)
@@ -33,7 +37,10 @@ index_ops(void)
 		add_ops(area->ops, area->n_ops);
 	for (size_t i = n_ops; i-- > 0;) {
 		uint8_t c = (uint8_t)ops[i].name[0];
+		uint32_t bucket = ops[i].func % FUNC_BUCKETS;
 
+		next_of_func[i] = first_of_func[bucket];
+		first_of_func[bucket] = (uint16_t)(i + 1);
 		next_op[i] = first_op[c];
 		first_op[c] = (uint16_t)(i + 1);
 	}
@@ -43,6 +50,16 @@ const struct ex_op *
 ex_op_at(size_t n)
 {
 	return n < n_ops ? &ops[n] : NULL;
+}
+
+const struct ex_op *
+ex_op_of(const struct ex_func *f)
+{
+	for (uint32_t i = first_of_func[f->id % FUNC_BUCKETS]; i;
+	     i = next_of_func[i - 1])
+		if (ops[i - 1].func == f->id)
+			return &ops[i - 1];
+	return NULL;
 }
 
 static uint32_t

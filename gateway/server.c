@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/cpus.h"
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/stream.h"
@@ -18,6 +19,7 @@
 #include "gateway/session/session_proxy.h"
 #include "gateway/session/timing.h"
 #include "gateway/worker/stats.h"
+#include "gateway/worker/threads.h"
 #include "sql/parse/parse.h"
 
 #define SERVER_MAGIC  0x73727672u
@@ -432,7 +434,6 @@ gw_server_start(struct world *w, struct arena *a,
 {
 	struct gw_server *s = NEW(w->arena, struct gw_server);
 
-	ASSERT(conf->threads > 0);
 	*out = s;
 	TRY(sql_parser_selftest(a));
 	TRY(gw_timing_check(a, conf->settings));
@@ -442,19 +443,22 @@ gw_server_start(struct world *w, struct arena *a,
 	s->magic = SERVER_MAGIC;
 	s->world = w;
 	s->conf = *conf;
+	if (!conf->threads)
+		s->conf.threads =
+		    gw_threads_automatic(cpus_available(), conf->worker.seeds);
 	TRY(gw_proxies_parse(
 	    w->arena, conf->proxy_from, &s->conf.worker.proxies));
 	s->control = gw_worker_new(w, &s->conf.worker, 0, 1);
 	s->control->settings = conf->settings;
 	s->probe = gw_probe_start(s->control, !s->conf.with_node);
 	s->writes = gw_write_counts_new(w->arena);
-	s->seats = NEW_N(w->arena, struct seat, conf->threads);
+	s->seats = NEW_N(w->arena, struct seat, s->conf.threads);
 	look_at_directory(s);
 	/* A taken port is found before there are threads to end. */
 	TRY(server_listen(s, a));
 	if (*conf->http)
 		TRY(gw_server_http_start(s, a, &s->http));
-	for (uint32_t i = 0; i < conf->threads; i++)
+	for (uint32_t i = 0; i < s->conf.threads; i++)
 		seat_start(s, i);
 	return NULL;
 }

@@ -14,9 +14,9 @@ struct gw_server_conf {
 	struct gw_conf worker;
 	const char *listen; /* addresses for clients, separated by commas */
 	const char *http;   /* address, or "" */
-	uint32_t threads;
-	bool with_node;    /* one runs in this process */
-	uint64_t drain_us; /* how long open transactions may take to finish */
+	uint32_t threads;   /* 0: by the number of processors */
+	bool with_node;     /* one runs in this process */
+	uint64_t drain_us;  /* how long open transactions may take to finish */
 	uint64_t drain_delay_us; /* from /readyz failing to sessions ending */
 	const char *proxy_from;
 	const struct conf *settings;
@@ -38,8 +38,10 @@ struct gw_server_conf {
 	    {"log_level", CONF_TEXT, "info", 0, 0, "LEVEL",                    \
 		"Least severe level of messages that are logged: error, "      \
 		"warn, info or trace."},                                       \
-	    {"threads", CONF_INT, "2", 1, 64, "N",                             \
-		"Number of worker threads that serve client connections."},    \
+	    {"threads", CONF_INT, "0", 0, 64, "N",                             \
+		"Number of worker threads that serve client connections. "     \
+		"0: one for each processor, or for every second one if a "     \
+		"storage node is reached on this machine; at most 8."},        \
 	    GW_AUTH_ITEMS,                                                     \
 	    {"session_memory_max", CONF_BYTES, "512MB", 1 << 20, 1ll << 40,    \
 		"SIZE",                                                        \

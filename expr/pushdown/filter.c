@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "expr/func.h"
+#include "expr/op.h"
 
 #define SEARCH_MIN 8u /* constants of an IN list that are worth sorting */
 
@@ -38,12 +38,9 @@ ex_is_int_ordered(uint32_t type)
 static const char *
 operator_name(const struct ex_func *f)
 {
-	const struct ex_op *op;
+	const struct ex_op *op = ex_op_of(f);
 
-	for (size_t i = 0; (op = ex_op_at(i)) != NULL; i++)
-		if (op->func == f->id && op->left)
-			return op->name;
-	return "";
+	return op && op->left ? op->name : "";
 }
 
 /* Recognizes `column op constant`. */

@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#include "expr/op.h"
 #include "regress/lib/cu.h"
 
 struct row {
@@ -53,6 +54,10 @@ every_operator_has_its_function(void)
 		CHECK(f->n_args == (o->left ? 2 : 1));
 		CHECK(f->args[f->n_args - 1] == o->right);
 		CHECK(!o->left || f->args[0] == o->left);
+		/* The first of the function's operators is this one or earlier.
+		 */
+		MUST(ex_op_of(f) != NULL);
+		CHECK(ex_op_of(f)->func == f->id && ex_op_of(f) <= o);
 	}
 }
 

@@ -15,12 +15,20 @@
 /* Of a worker without a configuration. */
 #define DEFAULT_TIMEOUT_US 300000000u
 
+/* Everything that the session's roles are computed from. */
+struct basis {
+	uint64_t catalog; /* its version; 0: it shows uncommitted changes */
+	uint32_t session, role, acting, database;
+};
+
 struct gw_identity {
 	uint32_t login, session;
 	uint32_t acting; /* gw_identity_act_as */
 	struct str login_name, session_name;
 	/* Every name that it has had. Open portals still point to old ones. */
 	struct map *names;
+	struct basis basis; /* of the last computation */
+	bool valid;         /* its result */
 };
 
 static const struct cl_catalog *
@@ -71,11 +79,9 @@ may_be_current_role(struct gw_session *s, uint32_t role)
 /* Returns whether the session may still act as its roles. If it may not, it
  * does not fall back to the login role, which might have more privileges. */
 static bool
-recompute(struct gw_session *s)
+compute(struct gw_session *s, uint32_t session, uint32_t role)
 {
 	struct gw_identity *id = s->identity;
-	uint32_t session = gw_settings_role(s->settings, GW_SESSION_ROLE);
-	uint32_t role = gw_settings_role(s->settings, GW_CURRENT_ROLE);
 	struct str user;
 	bool valid, superuser;
 
@@ -96,6 +102,27 @@ recompute(struct gw_session *s)
 	s->superuser = superuser;
 	gw_settings_show_superuser(s->settings, superuser);
 	return valid;
+}
+
+/* As compute, which runs only if its result may have changed. */
+static bool
+recompute(struct gw_session *s)
+{
+	struct gw_identity *id = s->identity;
+	const struct cl_catalog *c = catalog_of(s);
+	struct basis now = {.catalog = c == gw_catalog_now(s->w->catalog)
+					   ? cl_catalog_version(c)
+					   : 0,
+	    .session = gw_settings_role(s->settings, GW_SESSION_ROLE),
+	    .role = gw_settings_role(s->settings, GW_CURRENT_ROLE),
+	    .acting = id->acting,
+	    .database = s->database};
+
+	if (!now.catalog || memcmp(&now, &id->basis, sizeof now) != 0) {
+		id->basis = now;
+		id->valid = compute(s, now.session, now.role);
+	}
+	return id->valid;
 }
 
 static struct err *

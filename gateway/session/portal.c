@@ -348,6 +348,24 @@ gw_portal_next(struct gw_portal *p, struct arena *row, struct val **vals)
 			: gw_portal_forward(p, row, vals);
 }
 
+/* "SELECT 3". Nearly every statement needs one, and printf is slow. */
+static const char *
+tag_with_count(struct arena *a, const char *verb, uint64_t n)
+{
+	char digits[24];
+	size_t at = sizeof digits;
+	struct buf tag;
+
+	do
+		digits[--at] = (char)('0' + n % 10);
+	while (n /= 10);
+	digits[--at] = ' ';
+	buf_init(&tag, a);
+	buf_str(&tag, str_c(verb));
+	buf_put(&tag, digits + at, sizeof digits - at);
+	return buf_cstr(&tag);
+}
+
 const char *
 gw_portal_tag(const struct gw_portal *p, uint64_t n)
 {
@@ -359,8 +377,7 @@ gw_portal_tag(const struct gw_portal *p, uint64_t n)
 		return gw_portal_tag(p->inner, n);
 	if (!counts && !p->inner)
 		return p->tag ? p->tag : sql_tag(stmt);
-	return arena_printf(p->arena, "%s %llu",
-	    p->inner ? sql_tag(stmt) : pr->tag, (unsigned long long)n);
+	return tag_with_count(p->arena, p->inner ? sql_tag(stmt) : pr->tag, n);
 }
 
 /* n: rows sent by the run that came to the end, which is what a client is told

@@ -38,6 +38,8 @@ struct gw_settings {
 	struct map *custom;   /* "a.b" -> struct value *, lower case names */
 	const char *source;   /* gw_settings_source */
 	bool in_txn;
+	bool changed_in_txn; /* any value */
+	bool reported;       /* no text has changed since gw_settings_report */
 	struct arena *notes; /* since the first mark; NULL: there is none */
 	const struct gw_setting_was *newest;
 	uint64_t marks;
@@ -61,6 +63,7 @@ put(struct gw_settings *s, struct slot_text *t, const char *text)
 		t->p = arena_alloc(s->arena, t->cap);
 	}
 	memmove(t->p, text, n);
+	s->reported = false;
 }
 
 static size_t
@@ -254,7 +257,7 @@ change(struct gw_settings *s, struct value *v, const char *text, bool local)
 	if (s->in_txn && !v->changed_in_txn) {
 		put(s, &v->before, v->now.p);
 		put(s, &v->kept, v->now.p);
-		v->changed_in_txn = true;
+		s->changed_in_txn = v->changed_in_txn = true;
 	}
 	if (s->in_txn)
 		note(s, v);
@@ -460,6 +463,10 @@ gw_setting_set(struct gw_settings *s, struct arena *a, const char *name,
 	if (names_role(s, i, &which))
 		return set_role(s, a, which, value, scope);
 	TRY(check_value(s, a, i, value, &text));
+	/* Every BEGIN sets the transaction's properties, rarely to new values.
+	 */
+	if (scope == GW_SET_LOCAL && strcmp(text, s->values[i].now.p) == 0)
+		return NULL;
 	change(s, &s->values[i], text, scope == GW_SET_LOCAL);
 	if (scope == GW_SET_DEFAULT) {
 		put(s, &s->values[i].reset, text);
@@ -600,6 +607,9 @@ gw_settings_txn_end(struct gw_settings *s, bool committed)
 
 	s->in_txn = false;
 	gw_settings_unmark(s);
+	if (!s->changed_in_txn)
+		return;
+	s->changed_in_txn = false;
 	for (size_t i = 0; i < gw_setting_count; i++)
 		end_value(s, &s->values[i], committed);
 	while (map_next(s->custom, &at, &name, &value))
@@ -648,6 +658,8 @@ void
 gw_settings_report(struct gw_settings *s,
     void (*send)(void *arg, const char *name, const char *value), void *arg)
 {
+	if (s->reported)
+		return;
 	for (size_t i = 0; i < gw_setting_count; i++) {
 		struct value *v = &s->values[i];
 
@@ -658,6 +670,7 @@ gw_settings_report(struct gw_settings *s,
 		send(arg, gw_setting_table[i].name, v->now.p);
 		put(s, &v->reported, v->now.p);
 	}
+	s->reported = true;
 }
 
 /* One value of SET as text. */

@@ -70,7 +70,10 @@ gw_txn_allow(struct gw_session *s, struct arena *a, const struct sql_stmt *stmt)
 /* ---- what is kept until COMMIT ---- */
 
 static const char *const properties[] = {
-    "isolation", "read_only", "deferrable"};
+    "transaction_isolation", "transaction_read_only", "transaction_deferrable"};
+static const char *const default_properties[] = {
+    "default_transaction_isolation", "default_transaction_read_only",
+    "default_transaction_deferrable"};
 #define N_PROPERTIES (sizeof properties / sizeof *properties)
 
 /* What a transaction is like: one after AND CHAIN is as the one before it. */
@@ -602,16 +605,14 @@ check_atomic(
 	    "BEGIN ATOMIC cannot run inside a transaction block");
 }
 
-/* As the settings have them now, or (`whose` is "default_") for new ones. */
+/* `names` is `properties`, or `default_properties` for a new transaction. */
 static void
-read_properties(
-    struct gw_session *s, struct arena *a, const char *whose, struct kind *k)
+read_properties(struct gw_session *s, struct arena *a, const char *const *names,
+    struct kind *k)
 {
 	for (size_t i = 0; i < N_PROPERTIES; i++)
 		k->properties[i] =
-		    arena_strdup(a, gw_setting_get(s->settings,
-					arena_printf(a, "%stransaction_%s",
-					    whose, properties[i])));
+		    arena_strdup(a, gw_setting_get(s->settings, names[i]));
 }
 
 static struct err *
@@ -623,8 +624,7 @@ start(struct gw_session *s, struct gw_portal *p, const struct kind *k)
 	s->txn_start_us = p->ex.statement_us;
 	s->txn_stays = false;
 	for (size_t i = 0; i < N_PROPERTIES; i++)
-		TRY(gw_setting_set(s->settings, p->arena,
-		    arena_printf(p->arena, "transaction_%s", properties[i]),
+		TRY(gw_setting_set(s->settings, p->arena, properties[i],
 		    k->properties[i], GW_SET_LOCAL));
 	return NULL;
 }
@@ -653,7 +653,7 @@ begin(
 	if (t->n_pins)
 		TRY(gw_pins_new(
 		    p->arena, &p->env, p->plan->prepared, p->params, &k.pins));
-	read_properties(s, p->arena, "default_", &k);
+	read_properties(s, p->arena, default_properties, &k);
 	TRY(start(s, p, &k));
 	TRY(gw_txn_modes(s, p->arena, m));
 	return NULL;
@@ -723,7 +723,7 @@ finish(
 		p->tag = arena_strdup(p->arena, "ROLLBACK");
 	if (t->chain) {
 		k.pins = s->pins ? gw_pins_copy(p->arena, s->pins) : NULL;
-		read_properties(s, p->arena, "", &k);
+		read_properties(s, p->arena, properties, &k);
 	}
 	end_block(s, p, commit && !e);
 	gw_notify_end(s, commit && !e, e);

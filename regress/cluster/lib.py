@@ -703,6 +703,8 @@ def main(before=None, after=None):
     """As that of claims; the clusters that are left end with it."""
     # Many clusters run at once, and a small cache makes the engine evict.
     os.environ.setdefault("SKAIDB_STORAGE_CACHE", "64MB")
+    # A small machine would get one worker, and test nothing between workers.
+    os.environ.setdefault("SKAIDB_THREADS", "2")
     try:
         claims.main(before, after)
     finally:

@@ -9,6 +9,8 @@
 export TEST_TMP
 # Many clusters run at once, and a small cache makes the engine evict.
 export SKAIDB_STORAGE_CACHE=${SKAIDB_STORAGE_CACHE:-64MB}
+# A small machine would get one worker, and test nothing between workers.
+export SKAIDB_THREADS=${SKAIDB_THREADS:-2}
 cluster_top=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 declare -A cluster_dirs=()
 

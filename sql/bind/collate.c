@@ -1,6 +1,7 @@
 #include "sql/bind/collate.h"
 
 #include "base/map.h"
+#include "expr/op.h"
 #include "expr/text/collation.h"
 #include "sql/bind/user_type.h"
 #include "sql/bind/value.h"
@@ -338,12 +339,9 @@ is_one_of(const char *name, const char *list)
 static const char *
 operation_of(const struct ex_func *f)
 {
-	const struct ex_op *op;
+	const struct ex_op *op = ex_op_of(f);
 
-	for (size_t i = 0; (op = ex_op_at(i)); i++)
-		if (op->func == f->id)
-			return op->name;
-	return f->name;
+	return op ? op->name : f->name;
 }
 
 static struct err *

@@ -422,12 +422,14 @@ set_title(struct scan *s)
 {
 	struct arena *a = s->node.x->arena;
 	const struct cl_table *t = s->rel->table;
-	const char *alias =
-	    s->rel->aliased ? arena_printf(a, " %s", s->rel->name) : "";
 	struct str key = s->access.index ? s->access.index->name : t->pkey_name;
 	bool keyed = s->access.index || s->access.points || s->req.ordered ||
 		     s->access.n_index_cond > 0;
+	const char *alias;
 
+	if (!s->node.x->plan->explain)
+		return;
+	alias = s->rel->aliased ? arena_printf(a, " %s", s->rel->name) : "";
 	if (s->access.empty)
 		s->node.title = "Result";
 	else if (keyed && key.len)

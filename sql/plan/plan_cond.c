@@ -1,18 +1,14 @@
 /* What conditions say of the columns of a key: values, bounds, NULL. */
+#include "expr/op.h"
 #include "expr/scalar/oid.h"
 #include "sql/plan/plan_int.h"
 
 const char *
 sql_op_name(const struct ex_func *f)
 {
-	const struct ex_op *op;
+	const struct ex_op *op = f->n_args == 2 ? ex_op_of(f) : NULL;
 
-	if (f->n_args != 2)
-		return NULL;
-	for (size_t i = 0; (op = ex_op_at(i)) != NULL; i++)
-		if (op->func == f->id && op->left)
-			return op->name;
-	return NULL;
+	return op ? op->name : NULL;
 }
 
 /* ---- recognising columns ---- */

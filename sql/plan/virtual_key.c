@@ -3,6 +3,7 @@
 #include <math.h>
 
 #include "expr/array/array.h"
+#include "expr/op.h"
 #include "sql/plan/condition.h"
 
 #define ROWS_UNKNOWN 1000.0
@@ -65,10 +66,8 @@ is_equality(const struct expr *e)
 		return true;
 	if (!is_text(e->args[0]->type) || !is_text(e->args[1]->type))
 		return false;
-	for (size_t i = 0; (op = ex_op_at(i)); i++)
-		if (op->func == e->u.func->id)
-			return strcmp(op->name, "=") == 0;
-	return false;
+	op = ex_op_of(e->u.func);
+	return op && strcmp(op->name, "=") == 0;
 }
 
 /* A parameter stands for a value while a plan is only priced. */

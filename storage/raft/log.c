@@ -3,6 +3,7 @@
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "storage/raft/logfile.h"
+#include "storage/state/gather.h"
 #include "storage/state/logrun.h"
 
 #define BATCH_BYTES   (1u << 20)
@@ -366,19 +367,61 @@ may_write_runs(const struct st_node *n)
 }
 
 static void
-run_batch(struct st_node *n)
+note_sessions(struct st_gather *gather, const struct batch *b, uint64_t now)
 {
+	for (uint32_t i = 0; i < b->n; i++) {
+		struct st_log_item *item = b->items[i].item;
+		const struct st_entry *e;
+
+		if (item->kind != ST_LOG_ENTRY)
+			continue;
+		e = &CONTAINER(item, struct st_pending, item)->entry;
+		if (e->kind == ST_ENTRY_PROPOSAL || e->with_op)
+			st_gather_session(gather, e->op.session, now);
+	}
+}
+
+/* Whether the queue is to wait for more entries (gather.h). Batches of groups
+ * with several replicas follow their frames instead. */
+static bool
+gathers(const struct st_node *n, const struct st_gather *gather)
+{
+	uint32_t count = 0;
+	size_t bytes = 0;
+
+	if (!gather->wanted || world_mono_us(n->world) >= gather->until_us)
+		return false;
+	LIST_FOREACH(at, &n->log.queue)
+	{
+		struct st_log_item *item =
+		    LIST_ENTRY(at, struct st_log_item, link);
+
+		bytes += bytes_of(item).len;
+		if (item->kind != ST_LOG_ENTRY || item->group->n_members != 1 ||
+		    !st_group_is_leader(item->group) ||
+		    ++count >= gather->wanted || bytes >= RUN_BYTES)
+			return false;
+	}
+	return true;
+}
+
+static void
+run_batch(struct st_node *n, struct st_gather *gather)
+{
+	uint64_t begun = world_mono_us(n->world);
 	struct st_scratch *s = st_scratch_new(n, "append");
 	struct batch b = {.arena = s->arena, .runs = may_write_runs(n)};
 	struct list groups;
 
 	list_init(&groups);
 	take_items(&n->log, &b);
+	note_sessions(gather, &b, begun);
 	take_trims(&n->log, &b);
 	note_applied(&n->log, &groups);
 	n->log.busy = true;
 	append_and_flush(n, &b);
 	n->log.busy = false;
+	st_gather_flushed(gather, b.n, begun, world_mono_us(n->world));
 	metric_add(M_NODE_ENTRIES, b.n);
 	metric_inc(M_NODE_FLUSHES);
 	for (uint32_t i = 0; i < b.n; i++)
@@ -392,6 +435,7 @@ log_fiber(void *arg)
 {
 	struct st_node *n = TAKE(struct st_node, arg, ST_NODE_MAGIC);
 	struct st_log *l = &n->log;
+	struct st_gather gather = {.wanted = 0};
 	uint64_t until = 0;
 
 	while (n->state < ST_NODE_STOPPED) {
@@ -403,8 +447,11 @@ log_fiber(void *arg)
 			until = world_mono_us(n->world) + LINGER_US;
 		if (!l->due && cond_wait(&l->more, until) == WAKE_EVENT)
 			continue;
+		if (gathers(n, &gather) &&
+		    cond_wait(&l->more, gather.until_us) == WAKE_EVENT)
+			continue;
 		until = 0;
-		run_batch(n);
+		run_batch(n, &gather);
 	}
 	st_background_end(n);
 }

@@ -74,6 +74,10 @@ cl_lock_passes(enum cl_table_mode mode)
 	return (uint8_t)(0x10u << (mode - CL_SHARE));
 }
 
+/* In `failed` of the answer to a COMMIT that was applied: the transaction has
+ * no locks left at the node that answers, so it needs no UNLOCK there. */
+#define CL_COMMIT_UNLOCKED UINT32_MAX
+
 enum cl_lock_state {
 	CL_LOCKS_OK = 0,        /* renewed, and the wanted lock is granted */
 	CL_LOCKS_WAITING = 1,   /* renewed; the wanted lock is not granted */

@@ -30,6 +30,7 @@
 #include "storage/txn/rowlocks.h"
 #include "storage/txn/staged.h"
 #include "storage/txn/tablelocks.h"
+#include "storage/txn/watch.h"
 
 static struct err *
 serve_ping(struct st_request *r, void *msg)
@@ -564,6 +565,27 @@ serve_lock(struct st_request *r, void *msg)
 }
 
 static struct err *
+serve_lock_all(struct st_request *r, void *msg)
+{
+	struct cl_rows out;
+
+	TRY(st_lock_all_serve(
+	    r->node, r->arena, msg, r->frame.catalog, r->deadline_us, &out));
+	st_reply(r, CL_MSG_ROWS, &out);
+	return NULL;
+}
+
+static struct err *
+serve_watch(struct st_request *r, void *msg)
+{
+	struct cl_proposed out;
+
+	st_watch_serve(r->node, msg, r->frame.catalog, r->deadline_us, &out);
+	st_reply(r, CL_MSG_PROPOSED, &out);
+	return NULL;
+}
+
+static struct err *
 serve_unlock(struct st_request *r, void *msg)
 {
 	struct cl_pong out = {0};
@@ -729,6 +751,8 @@ static const struct {
     {CL_MSG_RESOLVE, serve_resolve},
     {CL_MSG_OUTCOME_GET, serve_outcome},
     {CL_MSG_LOCK, serve_lock},
+    {CL_MSG_LOCK_ALL, serve_lock_all},
+    {CL_MSG_WATCH, serve_watch},
     {CL_MSG_UNLOCK, serve_unlock},
     {CL_MSG_WAITS_GET, serve_waits},
     {CL_MSG_OBJECTS_LOCK, serve_objects_lock},

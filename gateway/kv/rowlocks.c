@@ -11,6 +11,8 @@
 /* Nodes forget a session that they do not hear of for three times as long. */
 #define KEEP_US    5000000u
 #define GIVE_UP_US 2000000u
+/* Of the locked rows that a transaction remembers. */
+#define VALUES_BYTES (256u << 10)
 
 struct gw_rowlocks {
 	struct gw_worker *worker;
@@ -20,15 +22,19 @@ struct gw_rowlocks {
 	uint32_t savepoint; /* the last one */
 	uint32_t asked;     /* the last one before nodes were asked for rows */
 	struct map *rows;   /* struct row, by table and key */
+	struct buf *name;   /* scratch for its keys */
+	size_t value_bytes;
 	uint32_t *members;
 	uint32_t n, cap;
 	struct table *tables;
 	uint32_t n_tables, cap_tables;
 	bool blocks_reads;
+	bool had_barrier;
 	struct gw_object_locks *objects; /* NULL: the transaction has none */
 	struct cl_point watched;         /* without a key: none */
 	bool over;
-	bool kept; /* its fiber runs, and frees it */
+	struct timer first_renewal; /* starts the fiber */
+	bool kept;                  /* its fiber runs, and frees it */
 	struct cond wake;
 	struct cond noted; /* no fiber waits for these answers */
 };
@@ -46,7 +52,18 @@ struct row {
 	enum sql_row_lock lock;
 	uint32_t savepoint; /* the last one before it was locked so */
 	struct row *weaker; /* how it was locked before that; or NULL */
+	bool known;       /* `value` is the row that came with the lock, ... */
+	uint64_t version; /* ... at this version of its table */
+	struct str value;
 };
+
+static void
+clear_timer(void *arg)
+{
+	struct gw_rowlocks *l = arg;
+
+	timer_clear(l->worker->world, &l->first_renewal);
+}
 
 struct gw_rowlocks *
 gw_rowlocks_new(struct gw_worker *w, struct gw_ops *ops)
@@ -66,8 +83,11 @@ gw_rowlocks_new(struct gw_worker *w, struct gw_ops *ops)
 		l->age = ops->age + 1;
 	ops->age = l->age;
 	l->rows = map_new(a);
+	l->name = NEW(a, struct buf);
+	buf_init(l->name, a);
 	cond_init(&l->wake, w->world);
 	cond_init(&l->noted, w->world);
+	arena_cleanup(a, clear_timer, l);
 	return l;
 }
 
@@ -144,19 +164,32 @@ keep_fiber(void *arg)
 	struct cl_unlock end = {.session = session, .age = l->age};
 
 	while (!l->over) {
-		uint64_t next = world_mono_us(l->worker->world) + KEEP_US;
+		uint64_t next;
 
-		while (!l->over && cond_wait(&l->wake, next) == WAKE_EVENT)
-			;
-		if (!l->over)
-			tell_all(l, CL_MSG_LOCK,
-			    l->watched.key.len ? &watched : &still);
+		tell_all(
+		    l, CL_MSG_LOCK, l->watched.key.len ? &watched : &still);
 		if (!l->over && l->watched.key.len)
 			tell_all(l, CL_MSG_LOCK, &still);
 		repeat_barriers(l);
+		next = world_mono_us(l->worker->world) + KEEP_US;
+		while (!l->over && cond_wait(&l->wake, next) == WAKE_EVENT)
+			;
 	}
 	tell_all(l, CL_MSG_UNLOCK, &end);
 	arena_free(l->arena);
+}
+
+/* Most transactions end before the first renewal, and their commit releases
+ * their locks: they never need the fiber. */
+static void
+start_fiber(void *arg)
+{
+	struct gw_rowlocks *l = arg;
+
+	clear_timer(l);
+	l->kept = true;
+	fiber_spawn(
+	    l->worker->world, "row locks", FIBER_STACK_NODE, keep_fiber, l);
 }
 
 void
@@ -170,6 +203,8 @@ gw_rowlocks_end(struct gw_rowlocks *l)
 	l->over = true;
 	if (l->kept)
 		cond_broadcast(&l->wake);
+	else if (l->n)
+		start_fiber(l);
 	else
 		arena_free(l->arena);
 	gw_objects_rollback(objects, 0);
@@ -185,11 +220,26 @@ gw_rowlocks_at(struct gw_rowlocks *l, uint32_t member)
 	l->members =
 	    arena_more(l->arena, l->members, l->n, &l->cap, sizeof *l->members);
 	l->members[l->n++] = member;
-	if (l->kept)
+	if (l->n == 1 && !l->kept)
+		timer_set(l->worker->world, &l->first_renewal,
+		    world_mono_us(l->worker->world) + KEEP_US, start_fiber, l);
+}
+
+void
+gw_rowlocks_released(struct gw_rowlocks *l, uint32_t member)
+{
+	/* A renewal may have overtaken the answer and taken a lock again. */
+	if (l->kept || l->had_barrier)
 		return;
-	l->kept = true;
-	fiber_spawn(
-	    l->worker->world, "row locks", FIBER_STACK_NODE, keep_fiber, l);
+	for (uint32_t i = 0; i < l->n; i++)
+		if (l->members[i] == member)
+			l->members[i] = l->members[--l->n];
+}
+
+bool
+gw_rowlocks_any(const struct gw_rowlocks *l)
+{
+	return l->n > 0;
 }
 
 void
@@ -205,38 +255,50 @@ gw_rowlocks_watch(struct gw_rowlocks *l, const struct gw_route *to,
 	l->asked = asked;
 }
 
+/* The result is valid until the next call. */
 static struct str
-row_name(struct arena *a, uint32_t table, struct str key)
+row_name(const struct gw_rowlocks *l, uint32_t table, struct str key)
 {
-	struct buf b;
-
-	buf_init(&b, a);
-	buf_be32(&b, table);
-	buf_str(&b, key);
-	return buf_view(&b);
+	l->name->len = 0;
+	buf_be32(l->name, table);
+	buf_str(l->name, key);
+	return buf_view(l->name);
 }
 
 static struct row *
 row_of(const struct gw_rowlocks *l, uint32_t table, struct str key)
 {
-	struct arena *a = arena_new(l->arena, "name");
-	struct row *r = map_get(l->rows, row_name(a, table, key));
+	return map_count(l->rows) ? map_get(l->rows, row_name(l, table, key))
+				  : NULL;
+}
 
-	arena_free(a);
-	return r;
+/* The transaction's own schema changes may rewrite rows that it has locked.
+ * They set barriers. */
+bool
+gw_rowlocks_keeps_values(const struct gw_rowlocks *l)
+{
+	return !l->had_barrier && l->value_bytes < VALUES_BYTES;
 }
 
 void
-gw_rowlocks_have(struct gw_rowlocks *l, uint32_t table, struct str key,
-    enum sql_row_lock lock)
+gw_rowlocks_have(struct gw_rowlocks *l, const struct cl_table *t,
+    struct str key, enum sql_row_lock lock, struct str value)
 {
-	struct row *has = row_of(l, table, key), *r;
+	struct row *r = row_of(l, t->id, key);
 
-	if (has && has->lock >= lock)
-		return;
-	r = NEW(l->arena, struct row);
-	*r = (struct row){lock, l->savepoint, has};
-	map_put(l->rows, row_name(l->arena, table, key), r);
+	if (!r || r->lock < lock) {
+		struct row *weaker = r;
+
+		r = NEW(l->arena, struct row);
+		*r = (struct row){
+		    .lock = lock, .savepoint = l->savepoint, .weaker = weaker};
+		map_put(l->rows, row_name(l, t->id, key), r);
+	}
+	r->known = gw_rowlocks_keeps_values(l) && value.len <= VALUES_BYTES;
+	r->version = t->version;
+	r->value =
+	    r->known && value.len ? arena_str(l->arena, value) : STR_NONE;
+	l->value_bytes += r->value.len;
 }
 
 enum sql_row_lock
@@ -245,6 +307,18 @@ gw_rowlocks_has(const struct gw_rowlocks *l, uint32_t table, struct str key)
 	const struct row *r = row_of(l, table, key);
 
 	return r ? r->lock : SQL_ROW_FREE;
+}
+
+enum sql_row_lock
+gw_rowlocks_value(const struct gw_rowlocks *l, const struct cl_table *t,
+    struct str key, struct str *value)
+{
+	const struct row *r = row_of(l, t->id, key);
+
+	*value = r ? r->value : STR_NONE;
+	return r && r->known && r->version == t->version && !l->had_barrier
+		   ? r->lock
+		   : SQL_ROW_FREE;
 }
 
 /* ---- table locks and advisory locks ---- */
@@ -310,6 +384,7 @@ gw_rowlocks_have_table(struct gw_rowlocks *l, uint32_t table,
 {
 	add_table(
 	    l, (struct table){.id = table, .mode = mode, .barrier = barrier});
+	l->had_barrier |= barrier;
 	l->blocks_reads |= barrier && mode == CL_ACCESS_EXCLUSIVE;
 }
 
@@ -470,21 +545,59 @@ gw_rowlocks_of(struct gw_stmt *s)
 	return s->locks;
 }
 
+/* Returns the table of the row that is `held`, or NULL. */
+static const struct cl_table *
+held_row(
+    const struct gw_stmt *s, const struct cl_proposed *held, struct str *pk)
+{
+	uint32_t table;
+	uint16_t slot;
+
+	return cl_key_split(held->rows[0].key, &table, &slot, pk)
+		   ? cl_catalog_table(s->catalog, table)
+		   : NULL;
+}
+
+/* The statement's privileges have been checked. */
+static struct err *
+get_held(struct gw_stmt *s, struct arena *a, const struct sql_scan_req *what,
+    struct str pk, bool *found)
+{
+	struct sql_source *src = gw_source_new(a, s);
+	enum cl_consistency consistency = s->consistency;
+	uint32_t role = s->as_role;
+	struct sql_row row;
+	struct err *e;
+
+	s->as_role = 0;
+	s->consistency = CL_QUORUM;
+	e = src->ops->get(src, a, what, &pk, 1, &row, found);
+	s->as_role = role;
+	s->consistency = consistency;
+	return e;
+}
+
+bool
+gw_rowlocks_parent_missing(
+    struct gw_stmt *s, struct arena *a, const struct cl_proposed *held)
+{
+	struct str pk;
+	struct sql_scan_req what = {.table = held_row(s, held, &pk)};
+	bool found;
+
+	return held->failed == CL_ROW_KEY_SHARE && what.table &&
+	       !get_held(s, a, &what, pk, &found) && !found;
+}
+
 struct err *
 gw_rowlocks_await(
     struct gw_stmt *s, struct arena *a, const struct cl_proposed *held)
 {
-	struct sql_source *src = gw_source_new(a, s);
-	struct sql_scan_req what = {.lock = SQL_ROW_UPDATE};
-	uint32_t table, role = s->as_role;
-	struct sql_row row;
-	struct err *e;
 	struct str pk;
-	uint16_t slot;
+	struct sql_scan_req what = {
+	    .table = held_row(s, held, &pk), .lock = SQL_ROW_UPDATE};
 	bool found;
 
-	if (cl_key_split(held->rows[0].key, &table, &slot, &pk))
-		what.table = cl_catalog_table(s->catalog, table);
 	if (held->failed <= CL_ROW_UPDATE)
 		what.lock =
 		    (enum sql_row_lock)(SQL_ROW_KEY_SHARE + held->failed);
@@ -493,9 +606,5 @@ gw_rowlocks_await(
 			   ? NULL
 			   : gw_stmt_unreached(
 				 s, a, gw_refusal_text(CL_REFUSE_LOCKED));
-	/* Whether it may be written has been looked at. */
-	s->as_role = 0;
-	e = src->ops->get(src, a, &what, &pk, 1, &row, &found);
-	s->as_role = role;
-	return e;
+	return get_held(s, a, &what, pk, &found);
 }

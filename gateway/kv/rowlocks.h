@@ -44,16 +44,31 @@ struct gw_rowlocks *gw_rowlocks_of(struct gw_stmt *s);
  * as sql_source's get. */
 struct err *gw_rowlocks_await(
     struct gw_stmt *s, struct arena *a, const struct cl_proposed *held);
+/* Returns whether the row that is `held` is a parent that does not exist. The
+ * write must not wait for a transaction that is only inserting it. */
+bool gw_rowlocks_parent_missing(
+    struct gw_stmt *s, struct arena *a, const struct cl_proposed *held);
 
 /* How old the transaction is. */
 cl_stamp gw_rowlocks_age(const struct gw_rowlocks *l);
 /* The member is asked for some. */
 void gw_rowlocks_at(struct gw_rowlocks *l, uint32_t member);
-/* A row is locked, by table and primary key; and how is it? */
-void gw_rowlocks_have(struct gw_rowlocks *l, uint32_t table, struct str key,
-    enum sql_row_lock lock);
+/* The member has committed the transaction and released its locks. */
+void gw_rowlocks_released(struct gw_rowlocks *l, uint32_t member);
+/* Returns whether the transaction may have locks at any node. */
+bool gw_rowlocks_any(const struct gw_rowlocks *l);
+/* Records a row's lock by primary key, with the row that the node returned
+ * (empty: none). */
+void gw_rowlocks_have(struct gw_rowlocks *l, const struct cl_table *t,
+    struct str key, enum sql_row_lock lock, struct str value);
 enum sql_row_lock gw_rowlocks_has(
     const struct gw_rowlocks *l, uint32_t table, struct str key);
+/* As gw_rowlocks_has, but SQL_ROW_FREE unless the row that came with the lock
+ * is still known. *value lives as long as `l`. */
+enum sql_row_lock gw_rowlocks_value(const struct gw_rowlocks *l,
+    const struct cl_table *t, struct str key, struct str *value);
+/* Returns whether the rows that come with further locks would be kept. */
+bool gw_rowlocks_keeps_values(const struct gw_rowlocks *l);
 
 /* ---- table locks and advisory locks ---- */
 

@@ -181,14 +181,13 @@ get_take(struct get *g, const struct batch *b, const struct cl_rows *in)
 		if (batch_group(g, b, r, &to))
 			gw_aim_served(&g->wants[i].aim, l, &to);
 		if (g->locks && g->what->lock_wait != SQL_ROW_PEEK &&
-		    (g->found[i] || g->what->lock_wait != SQL_ROW_THERE))
-			gw_rowlocks_have(g->locks, g->what->table->id,
-			    g->keys[i], g->what->lock);
-		if (g->locks && g->what->lock_wait != SQL_ROW_PEEK &&
 		    (g->found[i] ||
-			(b->lock.mode & CL_LOCK_MODE_MASK) == CL_LOCK_WAIT))
+			(b->lock.mode & CL_LOCK_MODE_MASK) == CL_LOCK_WAIT)) {
+			gw_rowlocks_have(g->locks, g->what->table, g->keys[i],
+			    g->what->lock, row.value);
 			gw_rowlocks_imply(g->locks, g->what->table->id,
 			    (enum cl_row_lock)b->lock.strength);
+		}
 		g->wants[i].done = true;
 		g->left--;
 	}

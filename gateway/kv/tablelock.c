@@ -21,12 +21,18 @@ struct step {
 };
 
 bool
-gw_locks_available(const struct gw_stmt *s)
+gw_has_level(const struct gw_stmt *s, uint32_t level)
 {
 	const struct cl_cluster *c =
 	    cl_catalog_cluster(gw_catalog_now(s->worker->catalog));
 
-	return c && c->level >= CL_LEVEL_QUERY;
+	return c && c->level >= level;
+}
+
+bool
+gw_locks_available(const struct gw_stmt *s)
+{
+	return gw_has_level(s, CL_LEVEL_QUERY);
 }
 
 struct err *

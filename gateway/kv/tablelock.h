@@ -32,6 +32,8 @@ struct err *gw_table_await_read(
 
 /* Returns whether the cluster's feature level has table and advisory locks. */
 bool gw_locks_available(const struct gw_stmt *s);
+/* Returns whether the cluster has at least that feature level. */
+bool gw_has_level(const struct gw_stmt *s, uint32_t level);
 /* Fails with 55000 unless it has; `what` names the feature. */
 struct err *gw_locks_require(
     const struct gw_stmt *s, struct arena *a, const char *what);

@@ -44,7 +44,10 @@ kind_text(uint16_t kind)
 	case CL_MSG_READ_WITHIN:
 		return "look again at";
 	case CL_MSG_LOCK:
+	case CL_MSG_LOCK_ALL:
 		return "lock at";
+	case CL_MSG_WATCH:
+		return "watch parent keys at";
 	case CL_MSG_TXN_OPEN:
 		return "open a transaction at";
 	case CL_MSG_PREPARE:

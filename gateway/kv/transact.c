@@ -3,7 +3,14 @@
 #include "base/mutate.h"
 #include "gateway/kv/rowlocks.h"
 #include "gateway/kv/staged.h"
+#include "gateway/kv/tablelock.h"
 #include "gateway/worker/worker.h"
+
+/* With more keys, one would too often share its mark with another write's. */
+#define WATCHED_MAX 1024u
+
+/* A precondition failure that names no row. */
+static const struct cl_proposed no_rows;
 
 cl_stamp
 gw_transact_age(const struct gw_stmt *s)
@@ -196,6 +203,112 @@ run_several(struct gw_stmt *s, struct arena *a, struct gw_transact *c)
 	p.msg.n_conds = x.m.n_conds;
 	gw_propose_run(s, a, &p, 1);
 	end_as(c, &p);
+	if (c->last && s->locks && p.outcome == GW_END_APPLIED &&
+	    p.answer->failed == CL_COMMIT_UNLOCKED)
+		gw_rowlocks_released(s->locks, p.aim.asked);
+}
+
+/* A COMMIT of one group is a proposal that also releases the row locks. */
+static void
+run_message(struct gw_stmt *s, struct arena *a, struct gw_transact *c)
+{
+	if (c->n_parts == 1 &&
+	    !(c->last && s->locks && gw_rowlocks_any(s->locks)))
+		run_one(s, a, c);
+	else
+		run_several(s, a, c);
+}
+
+/* ---- one group, with parent keys that go (storage/txn/watch.h) ---- */
+
+struct watching {
+	struct gw_errand errand;
+	struct cl_watch m;
+};
+
+static const void *
+watch_message_ev(struct gw_errand *e, const struct cl_propose *p,
+    const struct cl_catalog *now)
+{
+	struct cl_watch *m = &CONTAINER(e, struct watching, errand)->m;
+
+	(void)now;
+	m->epoch = p->epoch;
+	return m;
+}
+
+/* Adds a precondition for each key of `keys` to `part`. Returns false if the
+ * leader gave no token. */
+static bool
+watch(struct gw_stmt *s, struct arena *a, const struct gw_transact_part *keys,
+    struct gw_transact_part *part)
+{
+	struct watching x = {.errand = {.kind = CL_MSG_WATCH,
+				 .what = "transaction",
+				 .message = watch_message_ev,
+				 .stage = true},
+	    .m = {.placement = part->placement,
+		.slot = part->slot,
+		.keys = keys->writes,
+		.n_keys = keys->n_writes}};
+	struct gw_proposal p = {
+	    .msg = {.placement = part->placement, .slot = part->slot},
+	    .errand = &x.errand};
+	struct cl_cond *conds;
+
+	gw_propose_run(s, a, &p, 1);
+	if (p.outcome != GW_END_APPLIED)
+		return false;
+	conds =
+	    NEW_N(a, struct cl_cond, (size_t)part->n_conds + keys->n_writes);
+	for (uint32_t i = 0; i < part->n_conds; i++)
+		conds[i] = part->conds[i];
+	for (uint32_t i = 0; i < keys->n_writes; i++)
+		conds[part->n_conds++] = (struct cl_cond){
+		    CL_COND_WATCHED, keys->writes[i].key, p.answer->stamp};
+	part->conds = conds;
+	return true;
+}
+
+static bool
+may_watch(const struct gw_stmt *s, const struct gw_transact *c)
+{
+	/* These mutants break rules of the commit in stages. */
+	if (mutate("children_read_first") || mutate("own_group_unlocked"))
+		return false;
+	return c->n_parts == 1 && c->first->n_writes <= WATCHED_MAX &&
+	       gw_has_level(s, CL_LEVEL_RANGES);
+}
+
+/* Returns false if nothing was applied and the write set has to be committed in
+ * stages, which lock the keys instead. */
+static bool
+run_watched(struct gw_stmt *s, struct arena *a, struct gw_transact *c)
+{
+	struct gw_staged reader = {
+	    .stmt = s, .arena = a, .age = c->age ? c->age : gw_transact_age(s)};
+	struct gw_transact_part part = c->parts[0];
+	struct gw_transact one = *c;
+	enum gw_staged_end end;
+
+	one.parts = &part;
+	if (!may_watch(s, c) || !watch(s, a, c->first, &part) || !fits(s, &one))
+		return false;
+	end = gw_staged_look(&reader, &c->look);
+	if (end == GW_STAGED_FALSE) {
+		c->outcome = GW_END_FALSE;
+		c->answer = &no_rows;
+		return true;
+	}
+	if (end != GW_STAGED_DONE)
+		return false;
+	gw_stmt_progress(s);
+	run_message(s, a, &one);
+	if (one.outcome == GW_END_FALSE && !one.answer->n_rows)
+		return false;
+	one.parts = c->parts;
+	*c = one;
+	return true;
 }
 
 /* ---- in stages ---- */
@@ -312,6 +425,12 @@ run_staged(struct gw_stmt *s, struct arena *a, struct gw_transact *c)
 static bool
 await_row(struct gw_stmt *s, struct arena *a, struct gw_transact *c)
 {
+	if (gw_rowlocks_parent_missing(s, a, c->held)) {
+		c->outcome = GW_END_FALSE;
+		c->answer = &no_rows;
+		c->err = NULL;
+		return false;
+	}
 	c->err = gw_rowlocks_await(s, a, c->held);
 	if (s->locks)
 		c->age = gw_rowlocks_age(s->locks);
@@ -326,11 +445,10 @@ gw_transact_run(struct gw_stmt *s, struct arena *a, struct gw_transact *c)
 		c->answer = NULL;
 		c->err = NULL;
 		c->held = NULL;
-		if (c->n_first || c->look_again.look || !fits(s, c))
+		if (c->look_again.look || !fits(s, c) ||
+		    (c->n_first && !run_watched(s, a, c)))
 			run_staged(s, a, c);
-		else if (c->n_parts == 1)
-			run_one(s, a, c);
-		else
-			run_several(s, a, c);
+		else if (!c->n_first)
+			run_message(s, a, c);
 	} while (c->held && await_row(s, a, c));
 }

@@ -49,6 +49,7 @@ struct gw_transact {
 	struct gw_staged_look look_again;
 	size_t looks_at; /* by both, in bytes or what takes as long */
 	cl_stamp age;    /* when its transaction began, or 0: now */
+	bool last;       /* its transaction needs no row locks after it */
 	/* What an unknown outcome is called: NULL = a statement's. */
 	const char *unknown_sqlstate;
 

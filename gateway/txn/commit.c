@@ -553,6 +553,7 @@ gw_commit_run(
 		return NULL;
 	*open = false;
 	t = transact_of(s, a, c, ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN);
+	t.last = true;
 	carry_out(s, a, c, &t);
 	if (has_moved(s, c, &t))
 		return NULL;

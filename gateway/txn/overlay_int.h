@@ -16,6 +16,9 @@ struct gw_overlay_source {
 	const struct sql_env *env;
 	struct gw_pinned *pinned; /* of tables met so far */
 	bool wrote; /* in an earlier call, what is not committed yet */
+	/* Foreign key checks report parents as found without reading them, and
+	 * the commit checks them. A statement tries that once. */
+	bool assumes, has_assumed;
 };
 
 static inline bool

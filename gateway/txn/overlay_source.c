@@ -2,6 +2,7 @@
 #include "cluster/key.h"
 
 #include "expr/index.h"
+#include "gateway/txn/ahead.h"
 #include "gateway/txn/overlay_int.h"
 #include "gateway/worker/worker.h"
 
@@ -99,6 +100,16 @@ relies(const struct getting *g)
 	       g->os->rules.validate;
 }
 
+static void
+assume_found(const struct getting *g, struct sql_row *rows, bool *found)
+{
+	ASSERT(!g->what->n_columns);
+	for (size_t i = 0; i < g->n; i++) {
+		rows[i].key = g->keys[i];
+		found[i] = true;
+	}
+}
+
 static struct err *
 get_below(const struct getting *g)
 {
@@ -108,8 +119,11 @@ get_below(const struct getting *g)
 
 	if (!g->n)
 		return NULL;
-	TRY(below->ops->get(
-	    below, g->arena, g->what, g->keys, g->n, rows, found));
+	if (g->os->assumes && g->what->stays)
+		assume_found(g, rows, found);
+	else
+		TRY(below->ops->get(
+		    below, g->arena, g->what, g->keys, g->n, rows, found));
 	for (size_t i = 0; i < g->n; i++) {
 		g->rows[g->at[i]] = rows[i];
 		g->found[g->at[i]] = found[i];
@@ -621,6 +635,38 @@ overlay_scan_count(struct sql_source *s, struct arena *a,
 
 /* ---- the rest ---- */
 
+/* A commit that fails cannot be repeated in place after earlier writes. */
+static bool
+may_assume(const struct gw_overlay_source *os, const struct sql_ahead *next)
+{
+	for (uint32_t i = 0; i < next->n_parents; i++)
+		if (CL_KEY_PREFIX + next->parents[i].key.len > CL_KEY_MAX)
+			return false;
+	return next->retries && os->rules.applied == GW_AT_ITS_END &&
+	       !os->src.base.bit_by_bit && !os->wrote && !os->has_assumed &&
+	       !os->src.stmt->locks;
+}
+
+static void
+overlay_ahead(
+    struct sql_source *s, struct arena *a, const struct sql_ahead *next)
+{
+	struct gw_overlay_source *os = gw_overlay_source_of(s);
+
+	os->assumes = may_assume(os, next);
+	os->has_assumed |= os->assumes;
+	if (os->rules.applied == GW_AT_COMMIT)
+		gw_ahead_lock(os->src.stmt, a, os->overlay, next);
+}
+
+static struct err *
+overlay_finish(
+    struct sql_source *s, struct arena *a, struct sql_write *w, size_t n)
+{
+	gw_overlay_source_of(s)->assumes = false;
+	return gw_overlay_finish(s, a, w, n);
+}
+
 static void
 overlay_hidden_key(struct sql_source *s, const struct cl_table *t,
     uint64_t *block, uint32_t *counter)
@@ -667,7 +713,8 @@ static const struct sql_source_ops overlay_ops = {
     .scan_count = overlay_scan_count,
     .changes = gw_scan_changes,
     .write = gw_overlay_write,
-    .finish = gw_overlay_finish,
+    .finish = overlay_finish,
+    .ahead = overlay_ahead,
     .hidden_key = overlay_hidden_key,
     .reach = overlay_reach,
     .check = overlay_check,
@@ -688,7 +735,9 @@ gw_overlay_source_new(struct arena *a, struct gw_stmt *s, struct gw_overlay *o,
 {
 	struct gw_overlay_source *os = NEW(a, struct gw_overlay_source);
 
-	os->below = os->cluster = gw_source_new(a, s);
+	os->below = os->cluster = rules->applied == GW_AT_COMMIT
+				      ? gw_ahead_source(a, s)
+				      : gw_source_new(a, s);
 	if (rules->reads)
 		os->below = gw_reads_source(a, os->below, rules->reads);
 	os->src = *gw_source_of(os->below);

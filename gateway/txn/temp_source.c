@@ -3,6 +3,7 @@
  * session's rows that has an empty source beneath it. */
 #include "gateway/txn/overlay_int.h"
 #include "gateway/txn/temp.h"
+#include "sql/constraint/ahead.h"
 
 struct router {
 	struct gw_source src; /* first: system views take any source for one */
@@ -272,6 +273,16 @@ route_finish(
 	return r->shared->ops->finish(r->shared, a, w, n);
 }
 
+static void
+route_ahead(struct sql_source *s, struct arena *a, const struct sql_ahead *next)
+{
+	struct sql_source *shared = router_of(s)->shared;
+
+	if (shared->ops->ahead && next->n_writes &&
+	    !cl_id_is_temp(next->writes[0].table->id))
+		shared->ops->ahead(shared, a, next);
+}
+
 /* Rising keys keep the rows of a table without a key in insertion order. */
 static void
 route_hidden_key(struct sql_source *s, const struct cl_table *t,
@@ -296,6 +307,7 @@ static const struct sql_source_ops router_ops = {
     .changes = route_changes,
     .write = route_write,
     .finish = route_finish,
+    .ahead = route_ahead,
     .hidden_key = route_hidden_key,
     .reach = route_reach,
     .check = route_check,

@@ -337,6 +337,79 @@ sql_ties_up_only(const struct sql_ties *ties)
 	return !ties->n_down && !ties->n_late;
 }
 
+/* Whether the row leaves the foreign key's children and parents as they are. */
+static bool
+keeps_key(
+    struct arena *a, const struct sql_foreign *k, const struct sql_edit *e)
+{
+	struct str was, is;
+
+	if (!e->old)
+		return k->child->id != k->parent->id;
+	return e->next && !sql_foreign_of_parent(a, k, e->old, &was) &&
+	       !sql_foreign_of_parent(a, k, e->next, &is) && str_eq(was, is) &&
+	       (!was.len || stays_same(a, k, e->old, e->next));
+}
+
+bool
+sql_ties_only_need(const struct sql_ties *ties, struct arena *a,
+    struct sql_edit *const *es, uint32_t n)
+{
+	for (uint32_t k = 0; k < ties->n_up; k++)
+		/* Only the parent's side of the constraint is disabled. */
+		if (ties->up[k]->k->f->parent_disabled &&
+		    ties->up[k]->k->parent->id == ties->table->id)
+			return false;
+	for (uint32_t k = 0; k < ties->n_down; k++)
+		for (uint32_t i = 0; i < n; i++)
+			if (!keeps_key(a, ties->down[k]->k, es[i]))
+				return false;
+	return !ties->n_late;
+}
+
+/* Returns false if the row cannot have a parent. *key is empty if the statement
+ * looks up none, as in note_up. */
+static bool
+parent_of(struct arena *a, const struct sql_tie *t, const struct sql_edit *e,
+    struct str *key)
+{
+	enum sql_refers refers = e->done && e->next && !t->waits
+				     ? sql_foreign_refers(t->k, e->next)
+				     : SQL_REFERS_NOT;
+
+	*key = STR_NONE;
+	if (refers != SQL_REFERS)
+		return refers == SQL_REFERS_NOT;
+	if (e->old && str_eq(e->key, e->next_key) &&
+	    refers_alike(t->k, e->old, e->next))
+		return true;
+	return !sql_foreign_of_child(a, t->k, e->next, key) && key->len;
+}
+
+bool
+sql_ties_parents(const struct sql_ties *ties, struct arena *a,
+    struct sql_edit *const *es, uint32_t n, struct sql_ahead *out)
+{
+	uint32_t cap = 0;
+
+	for (uint32_t k = 0; k < ties->n_up; k++) {
+		struct str last = STR_NONE, key;
+
+		for (uint32_t i = 0; i < n; i++) {
+			if (!parent_of(a, ties->up[k], es[i], &key))
+				return false;
+			if (!key.len || str_eq(key, last))
+				continue;
+			out->parents = arena_more(a, out->parents,
+			    out->n_parents, &cap, sizeof *out->parents);
+			out->parents[out->n_parents++] =
+			    (struct sql_parent){ties->up[k]->k->key, key};
+			last = key;
+		}
+	}
+	return true;
+}
+
 bool
 sql_ties_let_alone(
     const struct sql_ties *ties, struct sql_edit *const *es, uint32_t n)

@@ -4,6 +4,7 @@
 #include "base/map.h"
 #include "expr/table.h"
 #include "sql/exec/modify.h"
+#include "sql/exec/ties_int.h"
 
 /* ---- rows as they are now ---- */
 
@@ -124,6 +125,7 @@ struct writing {
 	/* What may take a key or a value comes after who gives it up or keeps
 	 * it. */
 	struct gathered first, then;
+	struct gathered all; /* both, in that order */
 	/* What ON CONFLICT's rows touch in this call; of others, the values
 	 * that they take while an index is being built. */
 	struct map *claims;
@@ -262,17 +264,19 @@ add_edits(struct writing *wr, struct sql_edit *const *es, uint32_t n)
 	return NULL;
 }
 
-static struct err *
-write_all(struct writing *wr, bool last, struct gathered *all)
+static void
+gather(struct writing *wr)
 {
 	uint32_t n = wr->first.n + wr->then.n;
-	struct sql_source *src = wr->x->src;
+	struct gathered *all = &wr->all;
 
+	if (!wr->first.n || !wr->then.n) {
+		*all = wr->first.n ? wr->first : wr->then;
+		return;
+	}
 	*all = (struct gathered){.n = n,
-	    .w = NEW_N(wr->arena, struct sql_write, n + 1),
-	    .of = NEW_N(wr->arena, struct sql_edit *, n + 1)};
-	if (!n && !last)
-		return NULL;
+	    .w = NEW_N(wr->arena, struct sql_write, n),
+	    .of = NEW_N(wr->arena, struct sql_edit *, n)};
 	for (uint32_t i = 0; i < n; i++) {
 		bool first = i < wr->first.n;
 		const struct gathered *g = first ? &wr->first : &wr->then;
@@ -281,15 +285,41 @@ write_all(struct writing *wr, bool last, struct gathered *all)
 		all->w[i] = g->w[k];
 		all->of[i] = g->of[k];
 	}
+}
+
+/* `last`: the parents are looked up right before or after the writes. */
+static void
+announce(struct writing *wr, struct sql_edit *const *es, uint32_t n, bool last,
+    bool retries)
+{
+	struct sql_ahead next = {.writes = wr->all.w, .n_writes = wr->all.n};
+	struct sql_source *src = wr->x->src;
+
+	if (!src->ops->ahead)
+		return;
+	if (last && wr->ties)
+		next.retries =
+		    sql_ties_parents(wr->ties, wr->arena, es, n, &next) &&
+		    retries;
+	src->ops->ahead(src, wr->arena, &next);
+}
+
+static struct err *
+write_all(struct writing *wr, bool last)
+{
+	struct sql_source *src = wr->x->src;
+
+	if (!wr->all.n && !last)
+		return NULL;
 	return (last ? src->ops->finish : src->ops->write)(
-	    src, wr->arena, all->w, n);
+	    src, wr->arena, wr->all.w, wr->all.n);
 }
 
 /* Those that were not done stay in the list, in their order. */
 static struct err *
-settle(struct writing *wr, const struct gathered *all, struct sql_edit **es,
-    uint32_t *n)
+settle(struct writing *wr, struct sql_edit **es, uint32_t *n)
 {
+	const struct gathered *all = &wr->all;
 	struct sql_exec *x = wr->x;
 	uint32_t left = 0;
 
@@ -375,13 +405,11 @@ static struct err *
 write_tied(struct writing *wr, struct sql_edit **es, uint32_t *n, bool last,
     bool *taken)
 {
-	struct gathered all;
-
-	TRY(write_all(wr, last, &all));
+	TRY(write_all(wr, last));
 	*taken = true;
-	for (uint32_t i = 0; i < all.n; i++)
-		*taken = *taken && all.w[i].result == SQL_WRITE_DONE;
-	return settle(wr, &all, es, n);
+	for (uint32_t i = 0; i < wr->all.n; i++)
+		*taken = *taken && wr->all.w[i].result == SQL_WRITE_DONE;
+	return settle(wr, es, n);
 }
 
 /* Parents are looked for before the rows are written, which saves a look at
@@ -448,23 +476,27 @@ sql_write_edits(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 {
 	struct writing wr = {.x = x, .table = t, .arena = a};
 	struct sql_changed *c;
-	struct gathered all;
+	bool early;
 
 	TRY(changed_of(x, t, &c));
 	wr.unique = c->unique;
 	wr.ties = c->ties;
 	TRY(add_edits(&wr, es, *n));
+	gather(&wr);
 	/* Rows that wait for others are yet to come; of those that are alone,
 	 * each round is a transaction. */
 	for (uint32_t i = 0; i < *n && !x->alone; i++)
 		last = last && es[i]->done;
 	/* What parents_first may have to forget must be about its own rows. */
-	if (wr.ties && last && sql_ties_up_only(wr.ties) && !sql_ties_noted(x))
+	early = wr.ties && last && !sql_ties_noted(x) &&
+		sql_ties_only_need(wr.ties, a, es, *n);
+	announce(&wr, es, *n, last, early);
+	if (early)
 		return parents_first(&wr, es, n);
 	if (wr.ties)
 		return rows_first(&wr, es, n, last);
-	TRY(write_all(&wr, last, &all));
-	return settle(&wr, &all, es, n);
+	TRY(write_all(&wr, last));
+	return settle(&wr, es, n);
 }
 
 struct err *

@@ -3,6 +3,7 @@
 #ifndef SQL_EXEC_TIES_INT_H
 #define SQL_EXEC_TIES_INT_H
 
+#include "sql/constraint/ahead.h"
 #include "sql/constraint/deferred.h"
 #include "sql/exec/exec_int.h"
 
@@ -94,6 +95,14 @@ sql_acts(const struct cl_foreign *f)
 /* Queues a check of the foreign key for COMMIT. */
 struct err *sql_tie_defer(struct sql_exec *x, const struct sql_tie *t,
     enum sql_check_kind kind, struct str key);
+/* Returns whether the parents of these rows can be looked up before the rows
+ * are written: the rows give up no key, and cannot be parents of each other. */
+bool sql_ties_only_need(const struct sql_ties *ties, struct arena *a,
+    struct sql_edit *const *es, uint32_t n);
+/* Adds the parents that the statement will look up for the edits that are done.
+ * Returns false if one of the rows cannot have a parent. */
+bool sql_ties_parents(const struct sql_ties *ties, struct arena *a,
+    struct sql_edit *const *es, uint32_t n, struct sql_ahead *out);
 
 /* ---- exec_gone.c ---- */
 /* Keys of one foreign key that are looked after together. */

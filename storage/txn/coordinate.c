@@ -13,6 +13,7 @@
 
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "cluster/locks.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
 #include "storage/txn/decide.h"
@@ -429,6 +430,19 @@ coordinate(struct commit *c, uint64_t catalog)
 	return NULL;
 }
 
+/* A gateway sends the writes of one group as COMMIT to end its transaction.
+ * Their entry is all that the commit takes. */
+static struct err *
+commit_alone(struct commit *c, uint64_t catalog, struct cl_proposed *out)
+{
+	TRY(st_propose(c->node, c->arena, &c->own, catalog, out));
+	if (out->outcome == CL_APPLIED &&
+	    st_rowlocks_committed(
+		c->node, (const uint8_t *)c->m->session.p, c->m->age))
+		out->failed = CL_COMMIT_UNLOCKED;
+	return NULL;
+}
+
 struct err *
 st_commit(struct st_node *n, struct arena *a, const struct cl_commit *m,
     uint64_t catalog, struct cl_proposed *out)
@@ -441,9 +455,8 @@ st_commit(struct st_node *n, struct arena *a, const struct cl_commit *m,
 	c->m = m;
 	c->age = m->age ? m->age : st_now(n);
 	TRY(take_message(c));
-	/* One group: its entry is all there is to it. */
 	if (!c->n)
-		return st_propose(n, a, &c->own, catalog, out);
+		return commit_alone(c, catalog, out);
 	c->o.participants = c->gids;
 	c->o.n_participants = c->n;
 	c->o.p = (struct st_prop){.node = n,

@@ -14,6 +14,7 @@
 #include "storage/txn/full.h"
 #include "storage/txn/propose_int.h"
 #include "storage/txn/settle.h"
+#include "storage/txn/watch.h"
 
 /* Rows of an answer, so that it fits a frame whatever they are. */
 #define ROWS_BYTES   (NET_FRAME_MAX - CL_VALUE_MAX - (64u << 10))
@@ -114,7 +115,7 @@ st_prop_message(struct arena *a, const struct cl_propose *m)
 	for (uint32_t i = 0; i < m->n_conds; i++) {
 		const struct cl_cond *c = &m->conds[i];
 
-		if (c->kind < CL_COND_ABSENT || c->kind > CL_COND_SCHEMA)
+		if (c->kind < CL_COND_ABSENT || c->kind > CL_COND_WATCHED)
 			return malformed(a, "unknown kind of condition");
 		if (c->kind == CL_COND_SCHEMA && c->key.len != 4)
 			return malformed(a, "a table id has four bytes");
@@ -492,6 +493,8 @@ st_prop_conditions(struct st_prop *p)
 	uint32_t n_keys = 0;
 
 	st_full_compare(p);
+	if (!st_watch_holds(p))
+		return false;
 	for (uint32_t i = 0; i < p->m->n_conds; i++)
 		n_keys += p->m->conds[i].kind != CL_COND_SCHEMA;
 	if (!n_keys)

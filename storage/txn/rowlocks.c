@@ -7,6 +7,7 @@
 #include "storage/txn/deadlock.h"
 #include "storage/txn/lockmgr.h"
 #include "storage/txn/tablelocks.h"
+#include "storage/txn/watch.h"
 
 void
 st_rowlocks_open(struct st_node *n)
@@ -19,6 +20,7 @@ st_rowlocks_open(struct st_node *n)
 	list_init(&r->barriers);
 	cond_init(&r->barrier_removed, n->world);
 	r->manager = st_lockmgr_new(n);
+	r->watches = st_watches_new(n->arena);
 	n->rowlocks = r;
 }
 
@@ -426,9 +428,19 @@ lock_and_read(struct st_node *n, struct arena *a, struct st_holder *h,
 		out->reason = CL_REFUSE_LOCKED;
 	else
 		e = st_read(&ask, out);
-	if (e || out->reason)
+	if (e || out->reason ||
+	    (mode_of(m) == CL_LOCK_THERE && out->n_rows == 1 &&
+		m->n_points == 1 && !out->rows[0].value.len))
 		let_go(n, h, x);
 	return e;
+}
+
+static bool
+is_free(struct st_node *n, const struct st_holder *h, struct str key,
+    enum cl_row_lock lock)
+{
+	return st_locks_free(&n->rowlocks->locks, &h->by, key, lock) &&
+	       !st_barriers_block(n, &h->by, key, lock);
 }
 
 static struct err *
@@ -511,8 +523,13 @@ serve(struct st_node *n, struct arena *a, struct st_holder *h,
 {
 	bool *wanted = NEW_N(a, bool, m->n_points + 1);
 	struct st_lock_owner by = {.age = m->age};
+	/* One read does for a row that needs no wait. */
+	bool at_once =
+	    mode_of(m) == CL_LOCK_WAIT ||
+	    (mode_of(m) == CL_LOCK_THERE && m->n_points == 1 &&
+		is_free(n, h, m->points[0].key, (enum cl_row_lock)m->strength));
 
-	if (mode_of(m) == CL_LOCK_THERE) {
+	if (mode_of(m) == CL_LOCK_THERE && !at_once) {
 		TRY(look(n, a, m, catalog, deadline_us, wanted, out));
 		if (out->reason)
 			return NULL;
@@ -524,7 +541,7 @@ serve(struct st_node *n, struct arena *a, struct st_holder *h,
 		out->reason = CL_REFUSE_LOCKED;
 		return NULL;
 	}
-	if (mode_of(m) == CL_LOCK_WAIT)
+	if (at_once)
 		return lock_and_read(n, a, h, m, catalog, deadline_us, out);
 	memcpy(by.session, m->session.p, sizeof by.session);
 	for (uint32_t i = 0; mode_of(m) != CL_LOCK_THERE && i < m->n_points;
@@ -534,8 +551,10 @@ serve(struct st_node *n, struct arena *a, struct st_holder *h,
 	return some_rows(n, a, h, m, catalog, deadline_us, wanted, out);
 }
 
-struct err *
-st_lock_serve(struct st_node *n, struct arena *a, const struct cl_lock *m,
+/* The leader of a group has its locks. Sets out->reason if this node does not
+ * lead all of them. */
+static struct err *
+check_leading(struct st_node *n, struct arena *a, const struct cl_lock *m,
     uint64_t catalog, uint64_t deadline_us, struct cl_rows *out)
 {
 	struct st_serving on = {.node = n,
@@ -543,22 +562,37 @@ st_lock_serve(struct st_node *n, struct arena *a, const struct cl_lock *m,
 	    .consistency = CL_QUORUM,
 	    .n = m->n_points,
 	    .deadline_us = deadline_us};
+
+	TRY(st_read_groups(a, m->points, m->n_points, &on.gids));
+	if (!st_serving_begin(&on, catalog)) {
+		out->reason = (uint8_t)on.why;
+		out->elsewhere = on.elsewhere;
+		out->n_elsewhere = on.n_elsewhere;
+	}
+	return NULL;
+}
+
+static struct err *
+malformed(struct arena *a)
+{
+	return ERR(
+	    a, ERRCODE_PROTOCOL_VIOLATION, "malformed request for row locks");
+}
+
+struct err *
+st_lock_serve(struct st_node *n, struct arena *a, const struct cl_lock *m,
+    uint64_t catalog, uint64_t deadline_us, struct cl_rows *out)
+{
 	struct st_holder *h;
 	struct err *e;
 
 	memset(out, 0, sizeof *out);
 	if (m->session.len != 16 || !m->age || mode_of(m) > CL_LOCK_PEEK ||
 	    m->strength > CL_ROW_UPDATE)
-		return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
-		    "malformed request for row locks");
-	TRY(st_read_groups(a, m->points, m->n_points, &on.gids));
-	/* Who leads a group has its locks. */
-	if (!st_serving_begin(&on, catalog)) {
-		out->reason = (uint8_t)on.why;
-		out->elsewhere = on.elsewhere;
-		out->n_elsewhere = on.n_elsewhere;
+		return malformed(a);
+	TRY(check_leading(n, a, m, catalog, deadline_us, out));
+	if (out->reason)
 		return NULL;
-	}
 	if (mode_of(m) == CL_LOCK_PEEK)
 		return serve(n, a, NULL, m, catalog, deadline_us, out);
 	h = st_holder_enter(n, (const uint8_t *)m->session.p, m->age);
@@ -569,6 +603,103 @@ st_lock_serve(struct st_node *n, struct arena *a, const struct cl_lock *m,
 	e = serve(n, a, h, m, catalog, deadline_us, out);
 	st_holder_leave(n, h);
 	return e;
+}
+
+/* ---- LOCK_ALL ---- */
+
+static enum cl_row_lock
+strength_at(const struct cl_lock_all *m, uint32_t i)
+{
+	return (enum cl_row_lock)(uint8_t)m->strengths.p[i];
+}
+
+static bool
+all_free(
+    struct st_node *n, const struct st_holder *h, const struct cl_lock_all *m)
+{
+	uint32_t most = n->conf.row_locks_max;
+
+	if ((m->savepoint && m->savepoint <= h->back) ||
+	    (most && (uint64_t)h->n + m->n_points > most))
+		return false;
+	for (uint32_t i = 0; i < m->n_points; i++)
+		if (!is_free(n, h, m->points[i].key, strength_at(m, i)))
+			return false;
+	return true;
+}
+
+/* Takes the free locks of the points from `at` on that have the same table and
+ * strength; *next is the first point after them. */
+static struct st_held *
+take_alike(struct st_node *n, struct st_holder *h, const struct cl_lock_all *m,
+    uint32_t at, uint32_t *next)
+{
+	uint32_t table = st_table_of_key(m->points[at].key);
+	struct cl_lock some = {.strength = (uint8_t)strength_at(m, at),
+	    .savepoint = m->savepoint,
+	    .points = &m->points[at]};
+	struct st_held *x;
+	bool granted;
+
+	for (*next = at; *next < m->n_points &&
+			 strength_at(m, *next) == strength_at(m, at) &&
+			 st_table_of_key(m->points[*next].key) == table;
+	     ++*next)
+		some.n_points++;
+	x = held_new(n, h, &some);
+	granted = st_locks_acquire(&n->rowlocks->locks, &x->req);
+	ASSERT(granted);
+	return x;
+}
+
+struct err *
+st_lock_all_serve(struct st_node *n, struct arena *a,
+    const struct cl_lock_all *m, uint64_t catalog, uint64_t deadline_us,
+    struct cl_rows *out)
+{
+	struct cl_lock all = {.points = m->points, .n_points = m->n_points};
+	struct st_held **held = NEW_N(a, struct st_held *, m->n_points + 1);
+	struct err *e = NULL;
+	struct st_holder *h;
+	uint32_t n_held = 0;
+
+	memset(out, 0, sizeof *out);
+	if (m->session.len != 16 || !m->age || m->strengths.len != m->n_points)
+		return malformed(a);
+	for (uint32_t i = 0; i < m->n_points; i++)
+		if (strength_at(m, i) > CL_ROW_UPDATE)
+			return malformed(a);
+	TRY(check_leading(n, a, &all, catalog, deadline_us, out));
+	if (out->reason)
+		return NULL;
+	out->reason = CL_REFUSE_LOCKED;
+	h = st_holder_enter(n, (const uint8_t *)m->session.p, m->age);
+	if (!h)
+		return NULL;
+	if (all_free(n, h, m)) {
+		for (uint32_t at = 0; at < m->n_points;)
+			held[n_held++] = take_alike(n, h, m, at, &at);
+		if (let_finish(n, a, &all, deadline_us))
+			e = only_read(n, a, &all, catalog, deadline_us, out);
+	}
+	while ((e || out->reason) && n_held)
+		let_go(n, h, held[--n_held]);
+	st_holder_leave(n, h);
+	return e;
+}
+
+/* ---- the end of a transaction ---- */
+
+bool
+st_rowlocks_committed(struct st_node *n, const uint8_t *session, uint64_t age)
+{
+	struct st_holder *h = st_holder_find(n, session);
+
+	if (h && (h->by.age != age || h->n_barriers))
+		return false;
+	if (h)
+		holder_end(n, h);
+	return true;
 }
 
 void
@@ -657,8 +788,8 @@ is_barred(struct st_node *n, struct st_row_pass *p, const struct cl_propose *m)
 	return false;
 }
 
-bool
-st_rowlocks_pass(struct st_node *n, struct arena *a, struct st_row_pass *p,
+static bool
+pass(struct st_node *n, struct arena *a, struct st_row_pass *p,
     const struct cl_propose *m, uint64_t deadline_us)
 {
 	struct st_lock_want *wants;
@@ -685,10 +816,21 @@ st_rowlocks_pass(struct st_node *n, struct arena *a, struct st_row_pass *p,
 	return false;
 }
 
+bool
+st_rowlocks_pass(struct st_node *n, struct arena *a, struct st_row_pass *p,
+    const struct cl_propose *m, uint64_t deadline_us)
+{
+	if (!pass(n, a, p, m, deadline_us))
+		return false;
+	st_watch_mark(n, a, m);
+	return true;
+}
+
 void
 st_rowlocks_leave(struct st_node *n, struct st_row_pass *p, bool ended)
 {
-	struct st_holder *h = ended ? st_holder_find(n, p->by.session) : NULL;
+	struct st_holder *h =
+	    ended && !p->goes_on ? st_holder_find(n, p->by.session) : NULL;
 	bool has = false;
 
 	if (!p->req.queued)

@@ -24,6 +24,15 @@ void st_rowlocks_open(struct st_node *n);
 struct err *st_lock_serve(struct st_node *n, struct arena *a,
     const struct cl_lock *m, uint64_t catalog, uint64_t deadline_us,
     struct cl_rows *out);
+/* LOCK_ALL: as st_lock_serve, but it waits for no session. It takes all the
+ * locks, or none (CL_REFUSE_LOCKED). */
+struct err *st_lock_all_serve(struct st_node *n, struct arena *a,
+    const struct cl_lock_all *m, uint64_t catalog, uint64_t deadline_us,
+    struct cl_rows *out);
+/* The transaction has committed: releases its row locks, unless it has table
+ * locks. Returns whether it has nothing left at this node. */
+bool st_rowlocks_committed(
+    struct st_node *n, const uint8_t *session, uint64_t age);
 /* UNLOCK: the session's transaction is over, or is back at a savepoint. */
 void st_unlock_serve(struct st_node *n, const struct cl_unlock *m);
 /* Ends those whose gateway is not heard of any more. */
@@ -43,6 +52,7 @@ struct st_row_pass {
 	struct st_lock_owner by;
 	struct st_lock_req req;
 	struct cond granted;
+	bool goes_on; /* its transaction commits again if this write fails */
 };
 /* In a fiber: false at the deadline. Keys live until st_rowlocks_leave. */
 bool st_rowlocks_pass(struct st_node *n, struct arena *a, struct st_row_pass *p,

@@ -62,6 +62,7 @@ struct st_rowlocks {
 	struct list barriers; /* tablelocks.c */
 	struct cond barrier_removed;
 	struct st_lockmgr *manager;
+	struct st_watches *watches;
 };
 
 struct st_holder *st_holder_find(struct st_node *n, const uint8_t *session);

@@ -27,6 +27,7 @@
 #define CL_TABLE_NAMES       2u
 #define CL_TABLE_OUTCOMES    3u /* of transactions: gateway/txn_status.c */
 #define CL_TABLE_SHAPE       4u /* no rows: see st_group_span */
+#define CL_TABLE_ADOPTIONS   5u /* no rows: see storage/placement/adopt.h */
 #define CL_DB_POSTGRES       5u
 #define CL_ROLE_POSTGRES     10u
 #define CL_SCHEMA_PUBLIC     2200u /* of the first database */
@@ -131,6 +132,15 @@ struct cl_slot_map {
 	uint16_t from, to;
 };
 
+/* The tables that a placement's groups take over from other groups, one at a
+ * time (adoption.h). Adoptions are numbered from 1. */
+struct cl_adoptions {
+	uint32_t begun;  /* the number of the latest one */
+	uint32_t table;  /* the table of that one */
+	uint32_t done;   /* the latest whose table has arrived ... */
+	uint32_t groups; /* ... and the number of groups at that time */
+};
+
 struct cl_placement {
 	uint32_t id;
 	enum cl_placement_kind kind;
@@ -155,6 +165,7 @@ struct cl_placement {
 	 * (shape.h). */
 	bool ranged;
 	uint32_t splits_to; /* above n_slots, or 0: groups it is to have */
+	struct cl_adoptions adoptions;
 };
 
 /* The `options` and `settings` below are lists of "name=value" entries, each
@@ -320,7 +331,7 @@ struct cl_table {
 	uint32_t version; /* schema version: raised by ALTER, not by
 			   * registering columns */
 	uint32_t placement;
-	uint32_t goes_to;     /* another placement, for it alone; 0: it stays */
+	uint32_t goes_to;     /* the placement it passes to; 0: it stays */
 	struct str pkey_name; /* constraint name, "t_pkey" */
 	uint32_t n_columns;
 	const struct cl_column *columns; /* by id */

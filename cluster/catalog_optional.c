@@ -103,6 +103,10 @@ static const struct field fields[] = {
     [61] = {CL_PLACEMENT, FLAG, IN_OBJECT(u.placement.ranged), 0},
     [62] = {CL_PLACEMENT, NUMBER, IN_OBJECT(u.placement.splits_to), 0},
     [63] = {CL_CLUSTER, NUMBER, IN_OBJECT(u.cluster.min_groups), 0},
+    [64] = {CL_PLACEMENT, NUMBER, IN_OBJECT(u.placement.adoptions.begun), 0},
+    [65] = {CL_PLACEMENT, NUMBER, IN_OBJECT(u.placement.adoptions.table), 0},
+    [66] = {CL_PLACEMENT, NUMBER, IN_OBJECT(u.placement.adoptions.done), 0},
+    [68] = {CL_PLACEMENT, NUMBER, IN_OBJECT(u.placement.adoptions.groups), 0},
 };
 
 #define FIRST_ACCESS_TAG 44

@@ -26,6 +26,7 @@ struct gw_change {
 	bool unseen; /* out: it is applied, but not yet in this worker's catalog
 		      */
 	bool unchecked; /* it changes holds, so it does not wait for them */
+	bool waited;    /* out: for a newer catalog, by which to decide again */
 };
 
 struct err *gw_change_run(struct gw_stmt *s, struct arena *a,

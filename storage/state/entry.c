@@ -150,14 +150,29 @@ st_members_put(struct buf *b, const struct st_members *m)
 }
 
 static void
+put_tables(struct buf *b, const struct st_schema *list, uint32_t n)
+{
+	buf_varint(b, n);
+	for (uint32_t i = 0; i < n; i++) {
+		buf_le32(b, list[i].table);
+		buf_le32(b, list[i].version);
+	}
+}
+
+static void
 put_leave(struct buf *b, const struct st_entry *e)
 {
 	buf_le32(b, e->goes_to);
-	buf_varint(b, e->n_leaves);
-	for (uint32_t i = 0; i < e->n_leaves; i++) {
-		buf_le32(b, e->leaves[i].table);
-		buf_le32(b, e->leaves[i].version);
-	}
+	put_tables(b, e->leaves, e->n_leaves);
+}
+
+static void
+put_adopt(struct buf *b, const struct st_entry *e)
+{
+	buf_le32(b, e->version);
+	buf_le64(b, e->floor);
+	buf_le32(b, e->comes_from);
+	put_tables(b, e->adopted, e->n_adopted);
 }
 
 void
@@ -202,6 +217,9 @@ st_entry_encode(struct buf *b, const struct st_entry *e)
 		break;
 	case ST_ENTRY_LEAVE:
 		put_leave(b, e);
+		break;
+	case ST_ENTRY_ADOPT:
+		put_adopt(b, e);
 		break;
 	case ST_ENTRY_SPLIT:
 		buf_le32(b, e->version);
@@ -400,13 +418,12 @@ get_members(struct arena *a, struct cur *c, struct st_entry *e)
 }
 
 static bool
-get_leave(struct arena *a, struct cur *c, struct st_entry *e)
+get_tables(struct arena *a, struct cur *c, const struct st_schema **out,
+    uint32_t *count)
 {
 	struct st_schema *list;
-	uint64_t n;
+	uint64_t n = cur_varint(c);
 
-	e->goes_to = cur_le32(c);
-	n = cur_varint(c);
 	if (!cur_ok(c) || !n || n > c->left / 8)
 		return false;
 	list = NEW_N(a, struct st_schema, n);
@@ -414,9 +431,26 @@ get_leave(struct arena *a, struct cur *c, struct st_entry *e)
 		list[i].table = cur_le32(c);
 		list[i].version = cur_le32(c);
 	}
-	e->leaves = list;
-	e->n_leaves = (uint32_t)n;
+	*out = list;
+	*count = (uint32_t)n;
 	return true;
+}
+
+static bool
+get_leave(struct arena *a, struct cur *c, struct st_entry *e)
+{
+	e->goes_to = cur_le32(c);
+	return get_tables(a, c, &e->leaves, &e->n_leaves);
+}
+
+static bool
+get_adopt(struct arena *a, struct cur *c, struct st_entry *e)
+{
+	e->table = CL_TABLE_ADOPTIONS;
+	e->version = cur_le32(c);
+	e->floor = cur_le64(c);
+	e->comes_from = cur_le32(c);
+	return get_tables(a, c, &e->adopted, &e->n_adopted) && e->version;
 }
 
 static struct err *
@@ -478,6 +512,9 @@ st_entry_decode(struct arena *a, struct str bytes, struct st_entry *e)
 		break;
 	case ST_ENTRY_LEAVE:
 		ok = get_leave(a, &c, e);
+		break;
+	case ST_ENTRY_ADOPT:
+		ok = get_adopt(a, &c, e);
 		break;
 	case ST_ENTRY_SPLIT:
 		e->table = CL_TABLE_SHAPE;

@@ -20,6 +20,8 @@
  *   members:  count | { member 4 }
  *   leave:    placement 4 | count | { table 4 | version 4 }
  *   split:    groups 4
+ *   adopt:    number 4 | floor 8 | placement 4 | count | { table 4 | version 4
+ * }
  *
  * little-endian; counts and sequences are varints, keys and values have a
  * varint length; groups and transactions are as in keys (ids.h).  A row's value
@@ -52,6 +54,9 @@ enum st_entry_kind {           /* on disk */
 	/* The upper half of its slots is a new group's (split.h). `table` is
 	 * CL_TABLE_SHAPE, and `version` the number of groups from here on. */
 	ST_ENTRY_SPLIT = 12,
+	/* The group takes over the frozen rows of a table (adopt.h). `table` is
+	 * CL_TABLE_ADOPTIONS, and `version` the adoption's number. */
+	ST_ENTRY_ADOPT = 13,
 };
 
 static inline bool
@@ -136,6 +141,9 @@ struct st_entry {
 	uint32_t goes_to; /* leave: the same slot of that placement */
 	const struct st_schema *leaves;
 	uint32_t n_leaves;
+	uint32_t comes_from; /* adopt: the placement that had the rows */
+	const struct st_schema *adopted;
+	uint32_t n_adopted;
 };
 
 /* Puts the entry's stamp into every row value it carries. */

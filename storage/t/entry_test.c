@@ -139,6 +139,18 @@ encodings_are_what_they_were(void)
 			 "01"
 			 "00400000"
 			 "05000000");
+	e = base(ST_ENTRY_ADOPT);
+	e.version = 2;
+	e.floor = 9;
+	e.comes_from = 7;
+	e.adopted = &(struct st_schema){16384, 5};
+	e.n_adopted = 1;
+	check_golden(&e, "010d" HEAD "02000000"
+			 "0900000000000000"
+			 "07000000"
+			 "01"
+			 "00400000"
+			 "05000000");
 	e = proposal(w, row);
 	/* The row's stamp is the entry's. */
 	check_golden(&e, "0102" HEAD "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"

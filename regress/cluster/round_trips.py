@@ -1,0 +1,207 @@
+#!/usr/bin/python3
+"""Counts the requests and the log entries of transactions whose keys lie in
+one Raft group, and checks that saving requests changes no error and no wait."""
+import http.client
+import itertools
+
+from lib import Cluster, free_ports, main
+from claims import check, claim, equal
+from sessions import Later
+
+import psycopg2
+
+cluster = http_port = None
+numbers = itertools.count(1000, 10)
+
+TABLES = """
+create table region (id int primary key, visits int default 0);
+create table client (id int primary key, mail text unique, phone int unique,
+                     region int references region, visits int default 0);
+create table bill (id int primary key,
+                   client int references client on delete cascade,
+                   region int references region);
+create table note (words text);
+insert into region values (1), (2);
+"""
+CLIENT = "insert into client values ({n}, 'm{n}', {n}, 1)"
+BILL = "insert into bill values ({n}, {n}, 2)"
+
+
+def before():
+    global cluster, http_port
+    if cluster is None:
+        http_port = free_ports()
+        cluster = Cluster(nodes=1, gateways=1,
+                          options=("--http-port", str(http_port)))
+        cluster.wait_works()
+        cluster.query(TABLES)
+
+
+def metric(port, name):
+    c = http.client.HTTPConnection("127.0.0.1", port, timeout=10)
+    c.request("GET", "/metrics")
+    lines = c.getresponse().read().decode().splitlines()
+    c.close()
+    return sum(int(float(x.split()[1])) for x in lines
+               if x.startswith(name + " "))
+
+
+def counters():
+    return (metric(http_port, "skaidb_gateway_requests_total"),
+            metric(http_port + 1, "skaidb_node_entries_total"))
+
+
+def costs(requests, entries, *statements, setup=()):
+    """Background work can only add to the counters, so the least of several
+    runs counts. {n} is a new number in each run."""
+    c = cluster.connect()
+    cur = c.cursor()
+    seen = []
+    while len(seen) < 20:
+        n = next(numbers)
+        for sql in setup:
+            cur.execute(sql.format(n=n))
+        was = counters()
+        for sql in statements:
+            cur.execute(sql.format(n=n))
+        seen.append([x - y for x, y in zip(counters(), was)])
+        least = [min(column) for column in zip(*seen)]
+        if least[0] <= requests and least[1] <= entries:
+            break
+    c.close()
+    equal(least, [requests, entries], statements)
+
+
+def code_of(cur, sql):
+    try:
+        cur.execute(sql)
+    except psycopg2.Error as e:
+        return e.pgcode, e.diag.constraint_name
+    return None
+
+
+@claim
+def a_single_statement_is_one_entry():
+    costs(1, 1, CLIENT)
+    costs(1, 1, BILL, setup=[CLIENT])
+    costs(2, 1, "update client set region = 2, mail = 'n{n}' where id = {n}",
+          setup=[CLIENT])
+    costs(2, 1, CLIENT + " on conflict (id) do update set visits = 1",
+          setup=[CLIENT])
+
+
+@claim
+def a_block_is_one_request_a_statement_and_one_entry():
+    costs(0, 0, "begin", "commit")
+    costs(1, 0, "begin", "select * from region where id = 1", "commit")
+    costs(3, 1, "begin", CLIENT, BILL, "commit")
+    costs(2, 1, "begin", "insert into note values ('{n}')", "commit")
+    costs(2, 1, "begin", "insert into bill select {n} + g, {n}, 1 + g % 2 "
+          "from generate_series(1, 9) g", "commit", setup=[CLIENT])
+    costs(2, 1, "begin", "update region set visits = visits + 1 where id = 1",
+          "select visits from region where id = 1",
+          "update region set visits = visits + 1 where id = 1", "commit")
+
+
+@claim
+def a_locked_row_is_not_read_again():
+    lock = "select * from client where id = {n} for update"
+    costs(3, 1, "begin", lock, "update client set visits = 1 where id = {n}",
+          "commit", setup=[CLIENT])
+
+
+@claim
+def deleting_a_parent_is_one_entry():
+    c = cluster.connect()
+    cur = c.cursor()
+    cur.execute("set skaidb.trace = on")
+    for block in (False, True):
+        n = next(numbers)
+        cur.execute(CLIENT.format(n=n))
+        cur.execute(BILL.format(n=n))
+        del c.notices[:]
+        cur.execute("begin" if block else "select")
+        cur.execute("delete from client where id = %s", (n,))
+        cur.execute("commit" if block else "select")
+        writes = [x.split()[2] for x in c.notices
+                  if x.split()[2] in ("open", "prepare", "propose", "commit")]
+        equal(len(writes), 1, c.notices)
+        equal(cluster.query("select * from bill where id = %s", (n,)), [])
+    c.close()
+
+
+@claim
+def errors_come_at_their_statement():
+    n = next(numbers)
+    cluster.query(CLIENT.format(n=n))
+    c = cluster.connect()
+    cur = c.cursor()
+    for values, error in (
+            ((n, "new", 1, 99), ("23505", "client_pkey")),
+            ((1, "m%d" % n, 1, 99), ("23505", "client_mail_key")),
+            ((1, "new", n, 1), ("23505", "client_phone_key")),
+            ((1, "new", 1, 99), ("23503", "client_region_fkey"))):
+        sql = "insert into client values %r" % (values,)
+        equal(code_of(cur, sql), error)
+        cur.execute("begin")
+        equal(code_of(cur, sql), error)
+        cur.execute("rollback")
+    equal(cluster.query("select * from client where id = 1"), [])
+    c.close()
+
+
+@claim
+def a_statement_waits_for_any_of_its_keys():
+    for held in ("insert into client values ({n}, 'other', 1, 2)",
+                 "insert into client values (1, 'm{n}', 1, 2)",
+                 "select * from region where id = 1 for update",
+                 "lock table region in exclusive mode"):
+        n = next(numbers)
+        holder, waiter = cluster.connect(), cluster.connect()
+        holder.cursor().execute("begin; " + held.format(n=n))
+        waiter.cursor().execute("begin")
+        insert = Later(waiter, CLIENT.format(n=n))
+        check(insert.waits(), "it does not wait for", held)
+        holder.cursor().execute("rollback")
+        equal(insert.end(), None)
+        waiter.cursor().execute("commit")
+        equal(cluster.query("select phone from client where id = %s", (n,)),
+              [(n,)])
+        holder.close()
+        waiter.close()
+
+
+@claim
+def a_statement_does_not_wait_for_an_uncommitted_parent():
+    holder, c = cluster.connect(), cluster.connect()
+    holder.cursor().execute("begin; insert into region values (77)")
+    equal(code_of(c.cursor(), "insert into bill values (1, null, 77)"),
+          ("23503", "bill_region_fkey"))
+    holder.close()
+    c.close()
+
+
+@claim
+def a_row_that_changed_before_its_lock_is_read_again():
+    """The UPDATE finds the row by a scan. It locks the row together with its
+    unique values only after another session has changed the row."""
+    n = next(numbers)
+    cluster.query(CLIENT.format(n=n))
+    holder, c = cluster.connect(), cluster.connect()
+    holder.cursor().execute("select pg_advisory_lock(1)")
+    c.cursor().execute("begin")
+    update = Later(c, "update client set visits = visits + 1, mail = "
+                   "'x%d' || pg_advisory_xact_lock(1)::text "
+                   "where id between %d and %d" % (n, n, n + 1))
+    check(update.waits(), "the UPDATE does not wait")
+    holder.cursor().execute("update client set visits = 10 where id = %s",
+                            (n,))
+    holder.close()
+    equal(update.end(), None)
+    c.cursor().execute("commit")
+    equal(cluster.query("select visits from client where id = %s", (n,)),
+          [(11,)])
+    c.close()
+
+
+main(before)

@@ -34,6 +34,11 @@ PKG_CHECK_MODULES([GMP], [gmp])
 PKG_CHECK_MODULES([CUNIT], [cunit])
 SK_LIB([PGQUERY], [pg_query], [pg_query_raw_parse], [libpg-query-dev])
 SK_PG_SERVER_HEADERS
+dnl The sanitizers bring an allocator of their own.
+AC_ARG_WITH([jemalloc],
+    [AS_HELP_STRING([--without-jemalloc], [use the C library's malloc in nodes])])
+AS_IF([test "$with_jemalloc" != no && test "$enable_sanitizers" = no &&
+    test "$enable_fuzzing" = no], [PKG_CHECK_MODULES([JEMALLOC], [jemalloc])])
 
 AC_ARG_WITH([systemdsystemunitdir],
     [AS_HELP_STRING([--with-systemdsystemunitdir=DIR], [where units go])],

@@ -14,6 +14,12 @@
 
 #define RELOAD_HOOKS_MAX 8
 
+/* Programs with a storage engine use jemalloc, which reads this variable. Its
+ * own thread returns free pages to the system, also while the program is idle.
+ */
+const char *malloc_conf =
+    "background_thread:true,max_background_threads:1,dirty_decay_ms:2000";
+
 static struct {
 	bool starting; /* hooks may be added */
 	int n;

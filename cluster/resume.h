@@ -2,6 +2,9 @@
  *
  *   format (1) begun (1) by_rows (1) returned (varint) slot (varint) key
  *
+ * Format 3, for ranged placements only, has list (8, little-endian) before the
+ * key.
+ *
  * The node writes it and gets it back. From CL_LEVEL_QUERY on the gateway reads
  * it too, to continue a scan with a program at another node. */
 #ifndef CLUSTER_RESUME_H
@@ -15,6 +18,7 @@ struct cl_resume {
 	uint32_t slot;     /* index in the list of slots; 0 if it has ranges */
 	bool begun;        /* key is the last one seen, in that slot */
 	bool by_rows;      /* in that slot no index is of use */
+	uint64_t list;     /* of keys that the node may still have; 0: none */
 	/* Without its prefix: of the index when that gives the order, else a
 	 * primary key. */
 	struct str key;

@@ -1,3 +1,4 @@
+#include "storage/rows/gaps.h"
 #include "storage/runtime/node_int.h"
 
 #include <inttypes.h>
@@ -348,6 +349,7 @@ init_node(struct st_node *n)
 	struct world *w = n->world;
 
 	list_init(&n->scratches);
+	n->gaps = st_gaps_new(n->arena);
 	list_init(&n->listeners);
 	list_init(&n->conns);
 	list_init(&n->peers);

@@ -162,9 +162,10 @@ feed_new(struct sql_scan *sc, uint32_t leader, const struct share *keys)
 	st->msg.filter = sc->local_filter ? STR_NONE : sc->filter;
 	st->msg.limit = sc->local_filter ? 0 : what->limit;
 	st->msg.bytes = (uint32_t)sc->src->stmt->worker->conf->page_bytes;
-	/* An index keeps the full page: only one page is read at one moment. */
-	if (what->few && !what->index && !st->msg.limit &&
-	    st->msg.bytes > FEW_PAGE_BYTES)
+	/* An index keeps the full page, since only one page is read at one
+	 * moment. SKIP LOCKED does not promise to find every row. */
+	if (what->few && (!what->index || what->lock_wait == SQL_ROW_SKIP) &&
+	    !st->msg.limit && st->msg.bytes > FEW_PAGE_BYTES)
 		st->msg.bytes = FEW_PAGE_BYTES;
 	st->msg.columns =
 	    NEW_N(sc->arena, struct cl_column_ref, what->n_columns + 1);
@@ -451,13 +452,24 @@ feed_ask(struct feed *st)
 	feed_begin(st, peer);
 }
 
-/* Keeps one page ahead of the reader. */
+/* Whether the feed has all the pages that it is to have at hand: one ahead of
+ * the reader, unless that will probably stop within the present one. */
+static bool
+feed_is_stocked(const struct feed *st)
+{
+	const struct sql_scan *sc = st->scan;
+
+	return st->ahead.arena ||
+	       (st->cur.arena && sc->what->few &&
+		   st->msg.bytes < sc->src->stmt->worker->conf->page_bytes);
+}
+
 static void
 feed_pull(struct feed *st)
 {
 	struct world *w = st->scan->src->stmt->worker->world;
 
-	if (st->done || st->call_arena || st->ahead.arena ||
+	if (st->done || st->call_arena || feed_is_stocked(st) ||
 	    world_mono_us(w) < st->retry_us)
 		return;
 	if (st->failed && feed_moved(st))
@@ -930,7 +942,7 @@ scan_next_turn(const struct sql_scan *sc)
 		/* It may have been over when it began. */
 		if (st->call_arena && st->call.state == GW_CALL_DONE)
 			return 0;
-		if (!st->done && !st->call_arena && !st->ahead.arena &&
+		if (!st->done && !st->call_arena && !feed_is_stocked(st) &&
 		    st->retry_us < next)
 			next = st->retry_us;
 	}

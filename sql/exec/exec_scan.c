@@ -1,6 +1,7 @@
 /* Rows of a table: by keys, or by one or more ranges of keys. */
 #include <stdlib.h>
 
+#include "base/map.h"
 #include "base/mutate.h"
 #include "expr/table.h"
 #include "sql/exec/pushdown.h"
@@ -24,6 +25,7 @@ struct scan {
 	struct expr
 	    *whole; /* all conditions, if rows are looked for by entries */
 	bool probed;
+	struct map *seen; /* primary keys, if a row may come twice; or NULL */
 	struct sql_prop *probing; /* EXPLAIN: for how many values */
 	struct sql_prop *asked;   /* EXPLAIN VERBOSE: how many places */
 	struct sql_prop *pushed;  /* EXPLAIN: what the nodes compute */
@@ -165,6 +167,10 @@ ranges_next(struct scan *s, bool *more)
 		}
 		arena_reset(s->node.scratch);
 		TRY(ops->scan_next(s->open, s->node.scratch, &s->cur, more));
+		if (*more && s->seen && map_get(s->seen, s->cur.key))
+			continue;
+		if (*more && s->seen)
+			map_put(s->seen, s->cur.key, s);
 		if (*more)
 			return NULL;
 		ops->scan_close(s->open);
@@ -663,7 +669,8 @@ sql_scan_order(struct sql_node *n, const struct sql_query *q)
 		return false;
 	s->req.ordered = true;
 	s->req.reverse = reverse;
-	s->req.few = q->limit != NULL;
+	if (q->limit)
+		sql_scan_expect_few(n);
 	set_title(s);
 	return true;
 }
@@ -688,10 +695,22 @@ sql_scan_rewrites(struct sql_node *n)
 	scan_of(n)->req.rewrites = true;
 }
 
+/* With SKIP LOCKED the scan follows its key in small pages, so that a claim
+ * costs the same however many rows wait. Between two pages a row may move in an
+ * index, and come again. */
 void
 sql_scan_expect_few(struct sql_node *n)
 {
-	scan_of(n)->req.few = true;
+	struct scan *s = scan_of(n);
+
+	s->req.few = true;
+	if (!s->rel->lock || s->rel->lock_wait != SQL_ROW_SKIP ||
+	    s->access.points || s->access.n_candidates)
+		return;
+	s->req.ordered = true;
+	s->req.lock_wait = SQL_ROW_SKIP;
+	if (s->req.index && !s->seen)
+		s->seen = map_new(n->x->arena);
 }
 
 void

@@ -77,6 +77,8 @@ push_into_scan(struct planning *p)
 		return;
 	if (!p->sorted && q->n_rels == 1)
 		p->sorted = sql_scan_order(p->node, q);
+	if (q->n_locked && p->sorted && wanted(p))
+		sql_scan_expect_few(p->node);
 	if (q->distinct || q->n_distinct_on || q->n_locked)
 		return;
 	if (p->sorted)

@@ -60,6 +60,7 @@ struct job {
 	struct arena *arena; /* a root: the job's while it runs */
 	struct st_gid gid;
 	const struct cl_catalog *catalog; /* pinned; says which indexes */
+	struct st_gaps *gaps;
 	struct step *steps;
 	uint32_t n_steps, cap_steps;
 	uint32_t n_entries;
@@ -197,7 +198,7 @@ apply_rows(struct kv *kv, struct job *j)
 	const struct st_pass *p = read_pass(kv, j);
 	struct st_books b;
 
-	st_books_open(&b, kv, j->arena, j->catalog, j->gid);
+	st_books_open(&b, kv, j->arena, j->catalog, j->gid, j->gaps);
 	for (uint32_t i = 0; i < j->n_steps; i++) {
 		const struct step *s = &j->steps[i];
 		const struct st_entry *e =
@@ -575,6 +576,7 @@ run(struct st_group *g, struct job *j, bool rows, bool record)
 {
 	struct st_node *n = g->node;
 
+	j->gaps = n->gaps;
 	j->with_rows = rows;
 	j->with_record = record;
 	for (;;) {

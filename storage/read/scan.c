@@ -1,5 +1,5 @@
 /* Scans: pages over the slots asked for, in the order of primary keys or of an
- * index.  Nothing is kept between pages but what the resume key says. */
+ * index.  The resume key is all that the next page needs. */
 #include <inttypes.h>
 
 #include "base/log.h"
@@ -135,6 +135,7 @@ run_slices(struct st_scan *s, bool *finished)
 		rows_max = s->m->bytes;
 	do {
 		s->slice_us = world_mono_us(n->world);
+		s->gaps_version = st_gaps_version(n->gaps);
 		sl.before = *s;
 		sl.attempts = 0;
 		sl.until_us = s->slice_us + ST_SCAN_SLICE_US;
@@ -143,6 +144,8 @@ run_slices(struct st_scan *s, bool *finished)
 			sl.rows_max = rows_max;
 		engine_run(n->engine, ENGINE_LANE_ANY, ENGINE_READ,
 		    st_scan_slice, &sl);
+		if (s->long_run)
+			st_scan_record_gap(s);
 	} while (!sl.finished && !st_scan_page_ends(s) &&
 		 s->scanned < rows_max &&
 		 world_mono_us(n->world) - from < PAGE_US);
@@ -165,7 +168,10 @@ give_page(struct st_scan *s, bool finished, struct cl_page *out)
 	out->n_rows = s->n_rows;
 	out->rows = s->rows;
 	out->done = finished;
-	return finished ? NULL : write_resume(s, out);
+	if (finished)
+		return NULL;
+	st_scan_list_keep(s);
+	return write_resume(s, out);
 }
 
 /* The page; waits a little for an index that is being filled in. */
@@ -220,6 +226,8 @@ scan_page(struct st_scan *s, struct st_serving *on, struct cl_page *out)
 
 	s->job = scratch->arena;
 	s->row = arena_new(s->job, "row");
+	s->run = NEW(s->job, struct st_scan_run);
+	st_scan_list_open(s);
 	run_page(s, on->deadline_us, &finished);
 	if (!st_serving_end(on))
 		out->reason = (uint8_t)on->why;

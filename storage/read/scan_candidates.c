@@ -1,39 +1,22 @@
 /* An unordered scan by primary key that visits only candidate rows: those that
  * have a key in one of some ranges of the primary key or of local indexes.
  *
- * Each slice collects a slot's candidates from all indexes and reads their rows
- * in one engine transaction, in primary key order. So a row that moves between
- * two of the ranges is found exactly once. If the candidates are many, or an
- * index is not complete here, the slot is read in full. */
-#include <stdlib.h>
-
+ * One engine transaction lists a slot's candidates from all indexes, and their
+ * rows are read in primary key order. So a row that moves between two of the
+ * ranges is found exactly once. If the candidates are many, or an index is not
+ * complete here, the slot is read in full. */
 #include "cluster/key.h"
 #include "storage/read/scan_int.h"
 
-#define KEYS_MAX       16384u
-#define KEY_BYTES_MAX  (4u << 20)
+#define KEYS_MAX       (1u << 18)
+#define KEY_BYTES_MAX  (16u << 20)
 #define KEYS_FREE      16u /* however few rows the slot has */
 #define ROWS_PER_POINT 4u  /* read in sequence for the cost of one by key */
 
 struct keys {
-	struct arena *arena;
-	struct str *items;
-	uint32_t n, cap;
 	uint64_t seen, seen_max;
 	size_t bytes;
 };
-
-static struct str
-prefixed(struct st_scan *s, struct arena *a, uint32_t id, uint16_t slot,
-    struct str rest)
-{
-	struct buf b;
-
-	buf_init(&b, a);
-	cl_key_prefix(&b, id ? id : s->m->table, slot);
-	buf_str(&b, rest);
-	return buf_view(&b);
-}
 
 /* Returns false if there are too many keys. */
 static bool
@@ -41,13 +24,8 @@ offer(struct st_scan *s, struct keys *k, uint16_t slot, struct str pk)
 {
 	if (++k->seen > k->seen_max || k->bytes > KEY_BYTES_MAX)
 		return false;
-	if ((s->at.begun && str_cmp(pk, s->at.key) <= 0) ||
-	    !st_scan_asks_for(s, slot) || !st_scan_in_ranges(s, pk))
-		return true;
-	k->items =
-	    arena_more(k->arena, k->items, k->n, &k->cap, sizeof *k->items);
-	k->items[k->n++] = prefixed(s, k->arena, 0, slot, pk);
-	k->bytes += pk.len;
+	if (st_scan_in_ranges(s, pk) && !st_scan_list_offer(s, slot, pk))
+		k->bytes += pk.len;
 	return true;
 }
 
@@ -56,10 +34,14 @@ collect_range(struct st_scan *s, struct kv_cur *c,
     const struct cl_index_range *r, struct keys *k)
 {
 	struct str from, key, value;
+	struct buf b;
 
 	arena_reset(s->row);
-	from = prefixed(
-	    s, s->row, r->index, st_scan_walk_slot(s, s->at.slot), r->start);
+	buf_init(&b, s->row);
+	cl_key_prefix(&b, r->index ? r->index : s->m->table,
+	    st_scan_walk_slot(s, s->at.slot));
+	buf_str(&b, r->start);
+	from = buf_view(&b);
 	for (bool more = kv_seek(c, from, &key, &value);
 	     more && st_scan_same_walk(s, key, from);
 	     more = kv_next(c, &key, &value)) {
@@ -104,46 +86,26 @@ collect(struct st_scan *s, struct kv *kv, struct keys *k)
 	return ok;
 }
 
-/* Returns true when the slot is done. */
-static bool
-take_keys(struct st_scan *s, struct kv *kv, const struct keys *k)
-{
-	for (uint32_t i = 0; i < k->n; i++) {
-		struct str row;
-
-		if (i && str_eq(k->items[i - 1], k->items[i]))
-			continue;
-		if (kv_get(kv, KV_ROWS, k->items[i], &row))
-			st_scan_take(s, kv, k->items[i], row);
-		if (st_scan_page_ends(s)) {
-			st_scan_stand_at(s, s->at.slot, k->items[i]);
-			return false;
-		}
-	}
-	return true;
-}
-
 bool
 st_scan_candidates(struct kv *kv, struct st_scan_slice *sl, uint64_t *looked)
 {
 	struct st_scan *s = sl->scan;
-	uint64_t rows = st_scan_slot_rows(sl, kv, s->at.slot);
-	struct keys k = {.seen_max = KEYS_FREE + rows / ROWS_PER_POINT};
-	bool done = false;
+	struct keys k = {.seen_max = KEYS_FREE};
+	uint64_t rows, taken = 0;
+	bool done;
 
-	if (!rows)
-		return true;
-	if (k.seen_max > KEYS_MAX)
-		k.seen_max = KEYS_MAX;
-	k.arena = arena_new(sl->arena, "candidates");
-	s->at.by_rows =
-	    s->n_candidates > rows + KEYS_FREE || !collect(s, kv, &k);
-	if (!s->at.by_rows) {
-		if (k.n > 1)
-			qsort(k.items, k.n, sizeof *k.items, st_scan_by_bytes);
-		done = take_keys(s, kv, &k);
+	if (!st_scan_list_goes_on(s)) {
+		rows = st_scan_slot_rows(sl, kv, s->at.slot);
+		if (!rows)
+			return true;
+		k.seen_max += rows / ROWS_PER_POINT;
+		if (k.seen_max > KEYS_MAX)
+			k.seen_max = KEYS_MAX;
+		st_scan_list_begin(s, UINT32_MAX);
+		s->at.by_rows =
+		    s->n_candidates > rows + KEYS_FREE || !collect(s, kv, &k);
 	}
+	done = !s->at.by_rows && st_scan_list_take(kv, sl, NULL, &taken);
 	*looked += k.seen;
-	arena_free(k.arena);
 	return done;
 }

@@ -1,18 +1,20 @@
 /* The inside of scans: scan.c (pages), scan_open.c (what a request asks for),
- * scan_slots.c (its groups and slots), scan_walk.c (slices over the slots'
- * ranges), scan_keys.c (an index' rows by primary key), scan_candidates.c (rows
- * that several indexes name), scan_row.c (what becomes of a row),
- * scan_program.c and scan_join.c (pushed-down work).
- */
+ * scan_slots.c (its groups and slots), scan_walk.c (slices), scan_gaps.c (runs
+ * of tombstones), scan_keys.c (an index' rows by primary key),
+ * scan_candidates.c (rows that several indexes name), scan_list.c (the keys
+ * that these two collect), scan_row.c (what becomes of a row), scan_program.c
+ * and scan_join.c (pushed-down work). */
 #ifndef STORAGE_READ_SCAN_INT_H
 #define STORAGE_READ_SCAN_INT_H
 
 #include "cluster/resume.h"
+#include "cluster/row.h"
 #include "cluster/shape.h"
 #include "expr/pushdown/filter.h"
 #include "expr/pushdown/program.h"
 #include "expr/pushdown/reader.h"
 #include "storage/raft/serving.h"
+#include "storage/rows/gaps.h"
 #include "storage/rows/index.h"
 #include "storage/runtime/node_int.h"
 
@@ -28,6 +30,26 @@ struct st_scan_wanted {
 	uint32_t *types;
 	uint32_t n;
 	uint64_t bits[CL_COLUMNS_MAX / 64 + 1]; /* ids to return */
+};
+
+/* The run of tombstones in which a scan stands. */
+struct st_scan_run {
+	struct st_gap_key from; /* one of its first keys */
+	unsigned records;       /* gaps that this page has recorded */
+};
+
+/* Row keys that are still to be read, as a heap. */
+struct st_scan_list {
+	struct arena *arena; /* a root; NULL: there is no list */
+	struct str *keys;
+	uint32_t n, cap, max;
+	uint32_t walk;
+	struct str done; /* the primary key before the first one */
+	bool partial;    /* it had room only for the lowest keys */
+	bool sorted;     /* it is complete, with the lowest key on top */
+	/* Between two pages. */
+	uint64_t id, kept_us;
+	uint32_t table;
 };
 
 struct st_scan {
@@ -63,6 +85,11 @@ struct st_scan {
 	struct val *vals;  /* of the present row */
 	struct st_scan_wanted wanted;
 	uint32_t bytes_max;
+	/* A page with rows ends once it has read so many. */
+	uint64_t scanned_max;
+	struct st_scan_run *run;
+	struct st_scan_list *list;
+	uint64_t gaps_version; /* before the current slice */
 
 	/* Of the page; a slice that is run again starts from `at` and the
 	 * counts that it found. */
@@ -71,7 +98,9 @@ struct st_scan {
 	uint32_t n_rows, cap_rows;
 	uint64_t bytes;
 	uint64_t count, scanned;
-	uint64_t astray; /* entries of an index without a row */
+	uint64_t astray;     /* entries of an index without a row */
+	uint32_t tombstones; /* since the last live row */
+	bool long_run;       /* the slice ended for st_scan_record_gap */
 	bool end, full;
 	bool mismatch; /* a value is not of the type the filter expects */
 	bool unready;  /* the index is not filled in here */
@@ -241,7 +270,42 @@ bool st_scan_candidates(
 /* The table's rows among the keys of a walk; UINT64_MAX: not known. */
 uint64_t st_scan_slot_rows(
     struct st_scan_slice *sl, struct kv *kv, uint32_t walk);
-/* For qsort, of row keys as struct str: by primary key. */
-int st_scan_by_bytes(const void *x, const void *y);
+
+/* ---- scan_gaps.c ---- */
+
+static inline bool
+st_scan_is_tombstone(struct str row)
+{
+	return row.len >= CL_ROW_HEADER && row.p[1] & CL_ROW_TOMBSTONE;
+}
+
+enum st_scan_passed {
+	ST_SCAN_STEP,  /* the caller moves the cursor as usual */
+	ST_SCAN_MOVED, /* it was moved past a gap; its bounds are not checked */
+	ST_SCAN_PAUSE  /* the slice is to end at this key */
+};
+/* Counts the interleaved tombstone at which the cursor stands. */
+enum st_scan_passed st_scan_pass_tombstone(
+    struct st_scan *s, struct st_scan_range *r);
+/* In a fiber, after a slice that ended with long_run. */
+void st_scan_record_gap(struct st_scan *s);
+
+/* ---- scan_list.c ---- */
+
+/* Before a page: sets s->list, to the kept one if the resume key names it. */
+void st_scan_list_open(struct st_scan *s);
+/* After a page that is an answer: keeps the list, and names it in s->at. */
+void st_scan_list_keep(struct st_scan *s);
+/* Whether the list has the keys that follow the scan's position. */
+bool st_scan_list_goes_on(const struct st_scan *s);
+/* Begins a list of the `max` lowest keys after that position. */
+void st_scan_list_begin(struct st_scan *s, uint32_t max);
+/* Returns a negative number if the key is done, a positive one if it is for a
+ * later list, and 0 if it is kept or of a slot that is not asked for. */
+int st_scan_list_offer(struct st_scan *s, uint16_t slot, struct str pk);
+/* Takes in the list's rows until the slice ends; true when the walk is done.
+ * With `index`, only those that are still in the scan's ranges of it. */
+bool st_scan_list_take(struct kv *kv, struct st_scan_slice *sl,
+    const struct ex_index *index, uint64_t *looked);
 
 #endif

@@ -4,6 +4,8 @@
 #define PAGE_BYTES_DEFAULT (256u << 10)
 #define PAGE_BYTES_MIN     1024u
 #define PAGE_BYTES_MAX     (768u << 10) /* and one row: still one frame */
+#define PAGE_BYTES_FEW     (16u << 10)
+#define BYTES_PER_ROW_READ 16u
 
 struct err *
 st_scan_malformed(struct arena *a, const char *what)
@@ -199,6 +201,11 @@ st_scan_open(
 		s->bytes_max = PAGE_BYTES_MIN;
 	if (s->bytes_max > PAGE_BYTES_MAX)
 		s->bytes_max = PAGE_BYTES_MAX;
+	/* A small page is asked for when its first rows will probably do. */
+	s->scanned_max = s->bytes_max <= PAGE_BYTES_FEW && !s->program &&
+				 (!s->index || m->flags & CL_SCAN_ORDERED)
+			     ? s->bytes_max / BYTES_PER_ROW_READ
+			     : UINT64_MAX;
 	TRY(read_columns(s, width, why));
 	s->whole_rows = wants_all(s);
 	s->entries_only =

@@ -205,6 +205,7 @@ take_row(struct st_scan *s, struct kv *kv, struct str key, struct str pk,
 	e = take_live(s, kv, &f, h.stamp);
 	if (e)
 		s->err = err_copy(s->job, e);
+	s->full |= s->n_rows && s->scanned >= s->scanned_max;
 	/* One row may have many matches. */
 	if (s->join)
 		s->full |= s->scanned >= s->bytes_max;

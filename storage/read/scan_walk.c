@@ -100,7 +100,7 @@ is_elsewhere(const struct st_scan *s, const struct st_scan_range *r, uint32_t i)
 /* On to the next key that is wanted: what lies between two ranges is not looked
  * at, and ranges without a key cost nothing. */
 static void
-skip_gaps(struct st_scan *s, struct st_scan_range *r)
+skip_unwanted(struct st_scan *s, struct st_scan_range *r)
 {
 	bool reverse = s->m->flags & CL_SCAN_REVERSE;
 
@@ -132,7 +132,7 @@ st_scan_range_seek(struct st_scan *s, struct st_scan_range *r, struct str key)
 {
 	r->live = kv_seek(r->cur, key, &r->key, &r->value);
 	check_bounds(s, r);
-	skip_gaps(s, r);
+	skip_unwanted(s, r);
 }
 
 void
@@ -154,7 +154,7 @@ st_scan_range_open(struct kv *kv, struct st_scan_slice *sl,
 		      ? kv_seek_before(r->cur, first, &r->key, &r->value)
 		      : kv_seek(r->cur, first, &r->key, &r->value);
 	check_bounds(s, r);
-	skip_gaps(s, r);
+	skip_unwanted(s, r);
 }
 
 void
@@ -165,7 +165,7 @@ st_scan_range_next(struct st_scan *s, struct st_scan_range *r)
 		      : kv_next(r->cur, &r->key, &r->value);
 	check_bounds(s, r);
 	if (s->n_among)
-		skip_gaps(s, r);
+		skip_unwanted(s, r);
 }
 
 /* ---- slices ---- */
@@ -206,6 +206,25 @@ take_back(struct st_scan *s, const struct st_scan *before)
 	s->cap_rows = cap;
 }
 
+/* Moves on from a key that is done. Returns false if the slice ends there. */
+static inline bool
+advance(struct st_scan *s, struct st_scan_range *r)
+{
+	enum st_scan_passed passed = ST_SCAN_STEP;
+
+	if (s->ranged && !s->index && st_scan_is_tombstone(r->value))
+		passed = st_scan_pass_tombstone(s, r);
+	else
+		s->tombstones = 0;
+	if (passed == ST_SCAN_STEP) {
+		st_scan_range_next(s, r);
+	} else if (passed == ST_SCAN_MOVED) {
+		check_bounds(s, r);
+		skip_unwanted(s, r);
+	}
+	return passed != ST_SCAN_PAUSE;
+}
+
 /* In the order of the file's keys; true when the slot is done. */
 static bool
 walk_slot(struct kv *kv, struct st_scan_slice *sl, uint64_t *looked)
@@ -213,11 +232,10 @@ walk_slot(struct kv *kv, struct st_scan_slice *sl, uint64_t *looked)
 	struct st_scan *s = sl->scan;
 	struct st_scan_range r = {.slot = s->at.slot};
 
-	for (st_scan_range_open(
-		 kv, sl, &r, s->at.begun ? &s->at.key : NULL, true);
-	     r.live; st_scan_range_next(s, &r)) {
+	st_scan_range_open(kv, sl, &r, s->at.begun ? &s->at.key : NULL, true);
+	while (r.live) {
 		st_scan_take(s, kv, r.key, r.value);
-		if (st_scan_slice_ends(sl, ++*looked)) {
+		if (st_scan_slice_ends(sl, ++*looked) || !advance(s, &r)) {
 			st_scan_stand_at(s, r.slot, r.key);
 			break;
 		}

@@ -27,9 +27,10 @@ st_count_put(struct buf *b, const struct st_count *n)
 
 void
 st_books_open(struct st_books *b, struct kv *kv, struct arena *a,
-    const struct cl_catalog *c, struct st_gid gid)
+    const struct cl_catalog *c, struct st_gid gid, struct st_gaps *gaps)
 {
-	*b = (struct st_books){.kv = kv, .arena = a, .catalog = c, .gid = gid};
+	*b = (struct st_books){
+	    .kv = kv, .arena = a, .catalog = c, .gid = gid, .gaps = gaps};
 }
 
 static struct st_delta *
@@ -142,6 +143,8 @@ st_books_put(struct st_books *b, struct str key, struct str value)
 		return;
 	dead = h.flags & CL_ROW_TOMBSTONE;
 	make_room(b, d, key, &was);
+	if (!dead && !was.len)
+		st_gaps_insert(b->gaps, key);
 	st_indexes_change(
 	    &d->indexes, b->kv, key, was, dead ? STR_NONE : value);
 	kv_put(b->kv, KV_ROWS, key, value);

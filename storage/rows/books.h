@@ -6,6 +6,7 @@
 #define STORAGE_ROWS_BOOKS_H
 
 #include "base/engine.h"
+#include "storage/rows/gaps.h"
 #include "storage/rows/index.h"
 
 /* Of a table in a slot. Equal content has equal digests, in whatever order it
@@ -37,6 +38,7 @@ struct st_books {
 	struct arena *arena;
 	const struct cl_catalog *catalog;
 	struct st_gid gid;
+	struct st_gaps *gaps; /* the node's */
 	struct st_delta *deltas;
 	uint32_t n, cap;
 };
@@ -44,7 +46,7 @@ struct st_books {
 /* The catalog says which indexes there are: the node's newest when the job was
  * handed in. */
 void st_books_open(struct st_books *b, struct kv *kv, struct arena *a,
-    const struct cl_catalog *c, struct st_gid gid);
+    const struct cl_catalog *c, struct st_gid gid, struct st_gaps *gaps);
 /* Writes a row, live or tombstone, whose value has its stamp. */
 void st_books_put(struct st_books *b, struct str key, struct str value);
 void st_books_delete(struct st_books *b, struct str key, cl_stamp stamp);

@@ -1,0 +1,237 @@
+/* Key lists: the rows that indexes named at one moment, which a scan then reads
+ * in the order of their primary keys over several slices.
+ *
+ * A node keeps a few lists from one page to the next. That only saves work: a
+ * page whose list is gone collects the remaining keys again. */
+#include <endian.h>
+
+#include "storage/read/scan_int.h"
+
+#define KEPT_MAX       8u
+#define KEPT_BYTES_MAX (32u << 20)
+#define KEPT_US        10000000u
+/* What a resume key holds besides the primary key. */
+#define RESUME_ROOM 32u
+
+struct st_scan_lists {
+	struct st_scan_list kept[KEPT_MAX];
+};
+
+static struct str
+pk_of(struct str key)
+{
+	return str_of(key.p + CL_KEY_PREFIX, key.len - CL_KEY_PREFIX);
+}
+
+/* `sign` is 1 in a heap with the lowest key on top, -1 with the highest. */
+static void
+sift_down(struct st_scan_list *l, uint32_t at, int sign)
+{
+	struct str *keys = l->keys, key = keys[at];
+
+	for (uint32_t kid; (kid = 2 * at + 1) < l->n; at = kid) {
+		if (kid + 1 < l->n &&
+		    sign * str_cmp(pk_of(keys[kid + 1]), pk_of(keys[kid])) < 0)
+			kid++;
+		if (sign * str_cmp(pk_of(keys[kid]), pk_of(key)) >= 0)
+			break;
+		keys[at] = keys[kid];
+	}
+	keys[at] = key;
+}
+
+static void
+heapify(struct st_scan_list *l, int sign)
+{
+	for (uint32_t i = l->n / 2; i-- > 0;)
+		sift_down(l, i, sign);
+}
+
+static void
+drop(void *arg)
+{
+	struct st_scan_list *l = arg;
+
+	arena_free(l->arena);
+	*l = (struct st_scan_list){.arena = NULL};
+}
+
+static struct str
+position(const struct st_scan *s)
+{
+	return s->at.begun ? s->at.key : STR_NONE;
+}
+
+bool
+st_scan_list_goes_on(const struct st_scan *s)
+{
+	const struct st_scan_list *l = s->list;
+
+	return l->arena && l->sorted && l->walk == s->at.slot &&
+	       str_eq(l->done, position(s));
+}
+
+void
+st_scan_list_begin(struct st_scan *s, uint32_t max)
+{
+	struct st_scan_list *l = s->list;
+
+	drop(l);
+	l->arena = arena_new(NULL, "key list");
+	l->walk = s->at.slot;
+	l->max = max;
+	l->done = arena_str(l->arena, position(s));
+}
+
+static struct str
+row_key(const struct st_scan *s, uint16_t slot, struct str pk)
+{
+	uint8_t *key = arena_alloc_raw(s->list->arena, CL_KEY_PREFIX + pk.len);
+	uint32_t table = htobe32(s->m->table);
+
+	slot = htobe16(slot);
+	memcpy(key, &table, sizeof table);
+	memcpy(key + sizeof table, &slot, sizeof slot);
+	memcpy(key + CL_KEY_PREFIX, pk.p, pk.len);
+	return str_of(key, CL_KEY_PREFIX + pk.len);
+}
+
+int
+st_scan_list_offer(struct st_scan *s, uint16_t slot, struct str pk)
+{
+	struct st_scan_list *l = s->list;
+
+	if (str_cmp(pk, l->done) <= 0)
+		return -1;
+	if (l->partial && str_cmp(pk, pk_of(l->keys[0])) > 0)
+		return 1;
+	if (!st_scan_asks_for(s, slot))
+		return 0;
+	if (l->partial) {
+		l->keys[0] = row_key(s, slot, pk);
+		sift_down(l, 0, -1);
+		return 0;
+	}
+	l->keys = arena_more(l->arena, l->keys, l->n, &l->cap, sizeof *l->keys);
+	l->keys[l->n++] = row_key(s, slot, pk);
+	l->partial = l->n == l->max;
+	if (l->partial)
+		heapify(l, -1);
+	return 0;
+}
+
+bool
+st_scan_list_take(struct kv *kv, struct st_scan_slice *sl,
+    const struct ex_index *index, uint64_t *looked)
+{
+	struct st_scan *s = sl->scan;
+	struct st_scan_list *l = s->list;
+	bool fresh = !l->sorted; /* of this transaction */
+	struct str key = STR_NONE, row;
+	bool ends = false;
+
+	if (fresh)
+		heapify(l, 1);
+	l->sorted = true;
+	while (l->n && !ends) {
+		key = l->keys[0];
+		l->keys[0] = l->keys[--l->n];
+		sift_down(l, 0, 1);
+		if (str_eq(pk_of(key), l->done))
+			continue;
+		l->done = pk_of(key);
+		if (!kv_get(kv, KV_ROWS, key, &row))
+			s->astray += index && fresh && !kv_failed(kv);
+		else if (index)
+			st_scan_take_if(s, kv, index, key, row);
+		else
+			st_scan_take(s, kv, key, row);
+		ends = st_scan_slice_ends(sl, ++*looked);
+	}
+	if (!ends && !l->partial)
+		return true;
+	st_scan_stand_at(s, s->at.slot, key);
+	if (!l->n && l->partial)
+		drop(l);
+	return false;
+}
+
+/* ---- between pages ---- */
+
+static void
+drop_all(void *arg)
+{
+	struct st_scan_lists *all = arg;
+
+	for (uint32_t i = 0; i < KEPT_MAX; i++)
+		drop(&all->kept[i]);
+}
+
+void
+st_scan_list_open(struct st_scan *s)
+{
+	struct st_scan_lists *all = s->node->scan_lists;
+	uint64_t now = all ? world_mono_us(s->node->world) : 0;
+
+	s->list = NEW(s->job, struct st_scan_list);
+	arena_cleanup(s->job, drop, s->list);
+	for (uint32_t i = 0; all && i < KEPT_MAX; i++) {
+		struct st_scan_list *l = &all->kept[i];
+
+		if (l->arena && l->id == s->at.list &&
+		    l->table == s->m->table) {
+			*s->list = *l;
+			*l = (struct st_scan_list){.arena = NULL};
+		} else if (l->arena && l->kept_us + KEPT_US < now) {
+			drop(l);
+		}
+	}
+	s->at.list = 0;
+}
+
+/* Drops the oldest lists until there is room for so many bytes. */
+static struct st_scan_list *
+make_room(struct st_scan_lists *all, size_t bytes)
+{
+	for (;;) {
+		struct st_scan_list *vacant = NULL, *oldest = NULL;
+		size_t total = bytes;
+
+		for (struct st_scan_list *l = all->kept;
+		     l < all->kept + KEPT_MAX; l++) {
+			if (!l->arena) {
+				vacant = l;
+				continue;
+			}
+			total += arena_bytes(l->arena);
+			if (!oldest || l->kept_us < oldest->kept_us)
+				oldest = l;
+		}
+		if (!oldest)
+			return all->kept;
+		if (vacant && total <= KEPT_BYTES_MAX)
+			return vacant;
+		drop(oldest);
+	}
+}
+
+void
+st_scan_list_keep(struct st_scan *s)
+{
+	struct st_node *n = s->node;
+	struct st_scan_list *l = s->list;
+
+	if (!s->ranged || !st_scan_list_goes_on(s) ||
+	    arena_bytes(l->arena) > KEPT_BYTES_MAX ||
+	    s->at.key.len + RESUME_ROOM > CL_KEY_MAX)
+		return;
+	if (!n->scan_lists) {
+		n->scan_lists = NEW(n->arena, struct st_scan_lists);
+		arena_cleanup(n->arena, drop_all, n->scan_lists);
+	}
+	s->at.list = l->id = world_random_u64(n->world) | 1;
+	l->table = s->m->table;
+	l->kept_us = world_mono_us(n->world);
+	*make_room(n->scan_lists, arena_bytes(l->arena)) = *l;
+	*l = (struct st_scan_list){.arena = NULL};
+}

@@ -11,6 +11,7 @@
 #include "storage/raft/config.h"
 #include "storage/raft/lease.h"
 #include "storage/raft/link.h"
+#include "storage/state/logrun.h"
 
 #define NODE_PORT    7433
 #define GATEWAY_PORT 5433
@@ -122,14 +123,54 @@ elected_ev(void *arg, const struct st_observed *o)
 		n->fleet->elected(n->fleet->elected_arg, n->index, o);
 }
 
+struct logged {
+	const struct inv_event *e;
+	bool found;
+};
+
+static bool
+logged_ev(void *arg, struct str key, struct str record)
+{
+	struct logged *l = arg;
+	struct cur c = cur_of(key);
+	struct st_gid gid;
+	struct st_run run;
+	struct str entry;
+
+	if (!st_gid_get(&c, &gid) || !st_gid_eq(gid, l->e->gid) ||
+	    !st_run_open(&run, cur_be64(&c), record))
+		return false;
+	while (run.index <= l->e->index && st_run_next(&run, &entry))
+		l->found = str_eq(entry, l->e->entry);
+	return false;
+}
+
+static bool
+is_logged(const struct fleet_node *n, const struct inv_event *e)
+{
+	struct arena *a = arena_new(NULL, "log key");
+	struct logged l = {.e = e};
+	struct buf key;
+
+	buf_init(&key, a);
+	st_key_log(&key, e->gid, e->index);
+	engine_mem_each(n->disk.disk, KV_LOG, buf_view(&key), logged_ev, &l);
+	arena_free(a);
+	return l.found;
+}
+
 static void
 applied_ev(void *arg, const struct st_observed *o)
 {
 	struct fleet_node *n = arg;
 	struct inv_event e;
 
-	if (is_watched(n, o, &e))
-		invariants_applied(n->fleet->invariants, &e);
+	if (!is_watched(n, o, &e))
+		return;
+	/* A group that begins with another's rows has a first entry of no
+	 * ballot, which is in no log. */
+	e.unlogged = e.ballot.round && !is_logged(n, &e);
+	invariants_applied(n->fleet->invariants, &e);
 }
 
 static void

@@ -417,6 +417,8 @@ invariants_applied(struct invariants *v, const struct inv_event *e)
 	if (!is_next(c, e))
 		complain(v, e, "applied after index %" PRIu64 "%s", c->applied,
 		    e->boot == c->boot ? "" : ", before a crash");
+	if (e->unlogged)
+		complain(v, e, "applied an entry that its log on disk lacks");
 	c->applied = e->index;
 	c->boot = e->boot;
 	if (e->index == 0)

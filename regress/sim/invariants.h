@@ -7,6 +7,7 @@
  *    ballots and stamps rise along a log.
  *  - A member applies index after index; only a crash takes it back, and only a
  *    resync lets it skip, to what others have applied.
+ *  - A member applies only entries that are in the log on its own disk.
  *  - Who is elected has everything that was applied before (leader
  *    completeness).
  *  - An operation id is in a log once.
@@ -26,6 +27,7 @@ struct inv_event {
 	struct st_ballot ballot;
 	uint64_t index;
 	struct str entry; /* of an applied one */
+	bool unlogged;    /* ... that the log on the member's disk lacks */
 };
 
 /* Lives in `a`; fail(arg, text) is told of each violation. */

@@ -166,15 +166,41 @@ st_replicate_stop(struct st_group *g)
 	st_pace_release(g);
 }
 
+/* The client of a transaction has its answer before the Resolve entries. Only
+ * requests that meet the prepared writes wait for them. */
+static bool
+is_awaited(const struct st_group *g, const struct st_entry *e)
+{
+	return e->kind != ST_ENTRY_RESOLVE || !list_empty(&g->locks.waiting) ||
+	       !list_empty(&g->settled.waiters);
+}
+
 void
 st_replicate_appended(struct st_group *g, size_t bytes)
 {
+	bool awaited = is_awaited(g, &st_group_pending(g, g->last)->entry);
+
 	for (uint32_t i = 0; i < g->n_peers; i++) {
 		struct st_progress *p = &g->peers[i];
 
 		/* The answer to the probe brings it back. */
 		if (!p->probing || !p->probe_out)
-			mark_as(p, st_pace_urgency(p), bytes);
+			mark_as(p, awaited ? st_pace_urgency(p) : ST_SEND_SPARE,
+			    bytes);
+	}
+}
+
+void
+st_replicate_hurry(struct st_group *g)
+{
+	if (g->state != ST_GROUP_LEADING || g->committed == g->last)
+		return;
+	st_log_hurry(g->node);
+	for (uint32_t i = 0; i < g->n_peers; i++) {
+		struct st_progress *p = &g->peers[i];
+
+		if (!p->probing && p->next <= g->last)
+			mark_as(p, st_pace_urgency(p), 0);
 	}
 }
 

@@ -27,6 +27,9 @@ bool st_replicate_keeps_up(const struct st_group *g, uint32_t member);
 void st_replicate_wake(struct st_group *g);
 /* An entry of that size was appended. */
 void st_replicate_appended(struct st_group *g, size_t bytes);
+/* A request is about to wait for a prepared write. Its Resolve entry may be in
+ * the log already, waiting to travel with the next batch. */
+void st_replicate_hurry(struct st_group *g);
 /* Own or others' logs grew: moves the commit index. */
 void st_replicate_matched(struct st_group *g);
 struct st_progress *st_replicate_peer(struct st_group *g, uint32_t member);

@@ -6,6 +6,7 @@
 #include "storage/read/read.h"
 #include "storage/txn/deadlock.h"
 #include "storage/txn/lockmgr.h"
+#include "storage/txn/settle.h"
 #include "storage/txn/tablelocks.h"
 #include "storage/txn/watch.h"
 
@@ -823,6 +824,7 @@ st_rowlocks_pass(struct st_node *n, struct arena *a, struct st_row_pass *p,
 	if (!pass(n, a, p, m, deadline_us))
 		return false;
 	st_watch_mark(n, a, m);
+	st_settle_for_write(n, m);
 	return true;
 }
 

@@ -2,6 +2,7 @@
 
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "storage/raft/replicate.h"
 #include "storage/state/txns.h"
 #include "storage/txn/decide.h"
 #include "storage/txn/propose.h"
@@ -275,6 +276,32 @@ st_settle_tell_abort(struct st_node *n, const struct st_txn *txn,
 		tell(n, txn, CL_ABORT, deadline, gids[i], UINT32_MAX);
 }
 
+/* ---- writers ---- */
+
+static bool
+must_wait(struct st_group *g, const struct cl_propose *m)
+{
+	for (uint32_t i = 0; i < m->n_conds; i++)
+		if (!st_locks_free(
+			&g->locks, NULL, m->conds[i].key, CL_ROW_KEY_SHARE))
+			return true;
+	for (uint32_t i = 0; i < m->n_writes; i++)
+		if (!st_locks_free(
+			&g->locks, NULL, m->writes[i].key, CL_ROW_UPDATE))
+			return true;
+	return false;
+}
+
+void
+st_settle_for_write(struct st_node *n, const struct cl_propose *m)
+{
+	struct st_group *g = st_group_find(n, m->placement, m->slot);
+
+	if (g && g->txns && !list_empty(st_txns_parts(g->txns)) &&
+	    must_wait(g, m))
+		st_replicate_hurry(g);
+}
+
 /* ---- readers ---- */
 
 struct look {
@@ -353,6 +380,7 @@ wait_until_free(const struct look *l)
 			return false;
 		}
 		metric_inc(M_NODE_TXN_WAITS);
+		st_replicate_hurry(g);
 		why = cond_wait(&g->settled,
 		    look < on->deadline_us ? look : on->deadline_us);
 		if (why == WAKE_CANCEL) {

@@ -20,6 +20,10 @@ void st_settle_tell(struct st_group *g, const struct st_txn *txn);
 void st_settle_tell_abort(struct st_node *n, const struct st_txn *txn,
     cl_stamp deadline, const struct st_gid *gids, uint32_t count);
 
+/* The write is about to lock its keys. If it will have to wait, the group's
+ * Resolve entries no longer wait for the next batch. */
+void st_settle_for_write(struct st_node *n, const struct cl_propose *m);
+
 /* Has any of the groups of a read seen a transaction? */
 bool st_settle_needed(const struct st_serving *on);
 /* In a fiber, before a read of groups that are led here: until no prepared

@@ -6,6 +6,7 @@
 #include "base/mutate.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
+#include "storage/raft/pace.h"
 #include "storage/raft/room.h"
 #include "storage/repair/resync.h"
 
@@ -135,6 +136,11 @@ take_entries(struct part *p, struct arena *a)
 	if (!has_prev(g, h)) {
 		answer(p, CL_APPEND_GAP,
 		    h->prev > g->last ? g->last : g->committed);
+		return NULL;
+	}
+	/* The leader sends them again after its next heartbeat. */
+	if (h->count && st_pace_is_swamped(g)) {
+		answer(p, CL_APPEND_REFUSED, 0);
 		return NULL;
 	}
 	for (uint32_t i = 0; i < h->count; i++) {

@@ -724,6 +724,32 @@ st_group_schema(const struct st_group *g, uint32_t table)
 	return version;
 }
 
+/* Keys that may_be_written examines before it assumes the worst. */
+#define KEYS_EXAMINED 4096u
+
+/* May an entry that is committed, and not counted as applied, write the table?
+ * Readers may see its rows already. */
+static bool
+may_be_written(const struct st_group *g, uint32_t table)
+{
+	uint32_t examined = 0;
+
+	for (uint64_t i = g->applied + 1; i <= g->committed; i++) {
+		const struct st_entry *e = &st_group_pending(g, i)->entry;
+
+		examined += 1 + e->n_writes;
+		if (e->kind != ST_ENTRY_PROPOSAL || examined > KEYS_EXAMINED)
+			return true;
+		for (uint32_t k = 0; k < e->n_writes; k++) {
+			struct cur key = cur_of(e->writes[k].key);
+
+			if (cur_be32(&key) == table)
+				return true;
+		}
+	}
+	return false;
+}
+
 uint64_t
 st_group_changes(const struct st_group *g, uint32_t table)
 {
@@ -734,8 +760,7 @@ st_group_changes(const struct st_group *g, uint32_t table)
 
 	_Static_assert(sizeof x == 3 * sizeof(uint64_t),
 	    "hashed by its bytes: no padding");
-	/* What is being applied may be seen already, and is not counted yet. */
-	if (g->applying || g->applied < g->committed)
+	if (may_be_written(g, table) && !mutate("changes_of_applied"))
 		return world_random_u64(g->node->world);
 	return XXH3_64bits_withSeed(&x, sizeof x, table);
 }

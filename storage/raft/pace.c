@@ -10,6 +10,10 @@
 #define CACHED_BYTES (8u << 20)
 /* Between two applies of a follower. */
 #define APPLY_US 10000u
+/* Of the committed entries that a follower has yet to apply, estimated from so
+ * many of them. */
+#define BACKLOG_BYTES   (128u << 20)
+#define BACKLOG_SAMPLES 32u
 /* The weight of the newest round trip in a link's average is one in this. */
 #define AVERAGE_OF 8u
 
@@ -264,6 +268,23 @@ st_pace_apply_later(struct st_group *g)
 		    g->node->world, &p->apply, p->apply_after_us, apply_ev, g);
 	p->apply_set = true;
 	return true;
+}
+
+/* A witness, or a copy that is being resynchronized, may need further entries
+ * before it can apply those that it has. */
+bool
+st_pace_is_swamped(const struct st_group *g)
+{
+	uint64_t count = g->committed - g->applied, bytes = 0;
+
+	if (count < BACKLOG_SAMPLES || g->node->witness || g->incomplete)
+		return false;
+	for (uint64_t i = 0; i < BACKLOG_SAMPLES; i++) {
+		uint64_t index = g->committed - i * count / BACKLOG_SAMPLES;
+
+		bytes += arena_bytes(st_group_pending(g, index)->arena);
+	}
+	return bytes / BACKLOG_SAMPLES * count > BACKLOG_BYTES;
 }
 
 void

@@ -39,7 +39,10 @@ void st_pace_release(struct st_group *g);
 /* True if the group is to apply its committed entries later; a timer then calls
  * st_group_committed. */
 bool st_pace_apply_later(struct st_group *g);
-/* The node stops: clears that timer. */
+/* True if so many committed entries wait in memory to be applied that the
+ * follower is to accept no more for now. */
+bool st_pace_is_swamped(const struct st_group *g);
+/* The node stops: clears the timer of st_pace_apply_later. */
 void st_pace_stop(struct st_group *g);
 
 #endif

@@ -204,6 +204,58 @@ the_fastest_quorum_is_served_first(void)
 	nr_run(&nr, SLOTS, urgencies);
 }
 
+/* ---- entries that are committed and not applied ---- */
+
+static void
+unapplied(struct rig *r)
+{
+	const struct cl_table *t;
+	struct cl_write w = {.kind = CL_WRITE_DELETE};
+	struct st_entry e = {.kind = ST_ENTRY_PROPOSAL,
+	    .op = {.sequence = 1, .outcome = CL_APPLIED},
+	    .writes = &w,
+	    .n_writes = 1};
+	struct st_group *g;
+	uint64_t own, other;
+	uint16_t slot;
+
+	nr_node(&nr);
+	t = nr_table(&nr, "t");
+	MUST(NR_DO(&nr, .table = t, .id = 1, .v = "a") == CL_APPLIED);
+	w.key = nr_key(&nr, t, 1, &slot);
+	g = st_group_find(nr.node, t->placement, slot);
+	own = st_group_changes(g, t->id);
+	other = st_group_changes(g, t->id + 1);
+	st_group_hold(g);
+	st_pending_unref(st_propose_begin(g, &e));
+	while (g->committed < g->last)
+		rig_sleep(r, 1000);
+	CHECK(st_group_changes(g, t->id) != own);
+	CHECK(st_group_changes(g, t->id + 1) == other);
+	CHECK(!st_pace_is_swamped(g));
+	/* The estimate goes by the memory of the entries. */
+	for (uint32_t i = 0; i < 40; i++) {
+		struct st_pending *p = st_propose_begin(
+		    g, &(struct st_entry){.kind = ST_ENTRY_EMPTY});
+
+		(void)arena_alloc_raw(p->arena, 4u << 20);
+		st_pending_unref(p);
+	}
+	while (g->committed < g->last)
+		rig_sleep(r, 1000);
+	CHECK(st_pace_is_swamped(g));
+	st_group_release(g);
+	while (g->applied < g->last)
+		rig_sleep(r, 1000);
+	CHECK(!st_pace_is_swamped(g));
+}
+
+static void
+a_backlog_counts_by_its_tables_and_its_size(void)
+{
+	nr_run(&nr, SLOTS, unapplied);
+}
+
 /* ---- three replicas ---- */
 
 #define BURST 200u
@@ -292,5 +344,7 @@ CU_MAIN("log", {"a_run_has_its_golden_bytes", a_run_has_its_golden_bytes},
     {"only_many_sessions_wait_for_each_other",
 	only_many_sessions_wait_for_each_other},
     {"the_fastest_quorum_is_served_first", the_fastest_quorum_is_served_first},
+    {"a_backlog_counts_by_its_tables_and_its_size",
+	a_backlog_counts_by_its_tables_and_its_size},
     {"a_burst_reaches_every_replica_in_few_records",
 	a_burst_reaches_every_replica_in_few_records})

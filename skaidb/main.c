@@ -39,6 +39,7 @@ static const struct conf_item items[] = {
     TLS_CONF_ITEMS,
     TLS_CLIENT_CONF_ITEMS,
     ST_SIZING_ITEMS,
+    ST_COMPRESSION_ITEM,
     {"storage.threads", CONF_INT, "2", 0, 16, "N",
 	"Number of threads that read and write stored rows; 0: the network "
 	"thread does that work."},
@@ -204,6 +205,8 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	cl_key_file_check(p->world, key_file);
 	TRY(st_datadir_make(a, dir));
 	TRY(st_keyfile_load(a, key_file, true, random, &sc.key));
+	TRY(st_datadir_choose_format(
+	    a, dir, conf_text(c, "storage.compression")));
 	gc.with_node = true;
 	gc.worker.seeds = socket;
 	gc.worker.peer.key = sc.key;

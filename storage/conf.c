@@ -3,6 +3,7 @@
 #include "base/tls.h"
 #include "cluster/msg.h"
 #include "cluster/secrets.h"
+#include "storage/engine/datadir.h"
 #include "storage/engine/sizing.h"
 #include "storage/node.h"
 
@@ -74,6 +75,7 @@ const struct conf_item st_conf_items[] = {
 	"Id of the cluster that this node belongs to, 32 hexadecimal digits. "
 	"If it is set, the node joins no other cluster and refuses --init."},
     ST_SIZING_ITEMS,
+    ST_COMPRESSION_ITEM,
     {"storage.log_file", CONF_BYTES, "8MB", 1 << 20, 1ll << 31, "SIZE",
 	"Size of each file of the storage engine's write-ahead log, from "
 	"1MB to 2GB."},

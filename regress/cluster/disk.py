@@ -4,6 +4,7 @@ could fail, goes on reading, loses nothing, and takes writes again when there
 is room; with three copies, nobody waits for it.  DROP, TRUNCATE and DELETE make
 that room.  The disk is a small tmpfs, so this takes root."""
 import os
+import random
 import subprocess
 import sys
 import tempfile
@@ -103,7 +104,7 @@ def a_disk_filled_by_rows_keeps_all_that_were_acknowledged():
         c.wait_works()
         c.query("create table fill (id int primary key, t text)")
         acked, seen, i = set(), None, 0
-        text = "".join(chr(33 + n * 7 % 90) for n in range(200_000))
+        text = random.Random(1).randbytes(100_000).hex()  # does not compress
         while seen != "53100":
             i += 1
             check(i < 5000, "the disk never got full:", disk.free())
@@ -169,8 +170,8 @@ create table loose (id int primary key, big int references big on delete set nul
 insert into big (u, k, t) values (-1, 0, '');
 insert into child values (1, 1);
 insert into loose values (1, 1)"""
-MORE = ("insert into big (k, t) select 1, repeat(md5(random()::text), 2000) "
-        "from generate_series(1, 16)")
+MORE = ("insert into big (k, t) select 1, string_agg(md5(random()::text), '') "
+        "from generate_series(1, 16) r, generate_series(1, 2000) n group by r")
 WAYS = ["drop table big cascade",
         "truncate big restart identity cascade",
         "delete from big",

@@ -105,7 +105,7 @@ def lose_power(c, chances=(0, 0.2, 0.5)):
 
 class LongRows(Writer):
     """Of some pages each, so that one can reach the disk in part."""
-    text = "x" * 10_000
+    text = random.Random(1).randbytes(5_000).hex()  # does not compress
 
 
 def before():

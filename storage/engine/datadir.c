@@ -213,7 +213,7 @@ has_engine_files(const char *dir, bool *main_file)
 }
 
 static struct err *
-check_version(struct arena *a, const char *dir)
+check_version(struct arena *a, const char *dir, const char *if_new)
 {
 	const char *path = arena_printf(a, "%s/VERSION", dir);
 	bool main_file, any = has_engine_files(dir, &main_file);
@@ -222,18 +222,17 @@ check_version(struct arena *a, const char *dir)
 
 	TRY(read_small(a, path, text, sizeof text, &n));
 	if (n < 0)
-		return create_whole(a, path, STR(ST_DATA_VERSION));
-	if (strcmp(text, ST_DATA_VERSION) != 0) {
+		return create_whole(a, path, str_c(if_new));
+	if (strcmp(text, ST_DATA_VERSION) != 0 &&
+	    strcmp(text, ST_DATA_VERSION_PLAIN) != 0) {
 		text[strcspn(text, "\r\n")] = 0;
 		return err_detail(
 		    ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 			"data directory \"%s\" has a format that this build "
 			"does not read",
 			dir),
-		    "Its VERSION says \"%.60s\"; this build reads \"%.*s\".",
-		    text,
-		    STR_FMT(
-			str_of(ST_DATA_VERSION, strlen(ST_DATA_VERSION) - 1)));
+		    "Its VERSION says \"%.60s\"; this build reads formats 3 and 4.",
+		    text);
 	}
 	if (any && !main_file)
 		return ERR(a, ERRCODE_DATA_CORRUPTED,
@@ -243,20 +242,65 @@ check_version(struct arena *a, const char *dir)
 	return NULL;
 }
 
-struct err *
-st_datadir_open(struct arena *a, const char *dir, int *lock_fd)
+static struct err *
+open_dir(struct arena *a, const char *dir, const char *if_new, int *lock_fd)
 {
 	struct err *e;
 
 	*lock_fd = -1;
 	TRY(st_datadir_make(a, dir));
 	TRY(take_lock(a, dir, lock_fd));
-	e = check_version(a, dir);
+	e = check_version(a, dir, if_new);
 	if (e) {
 		st_datadir_close(*lock_fd);
 		*lock_fd = -1;
 	}
 	return e;
+}
+
+struct err *
+st_datadir_open(struct arena *a, const char *dir, int *lock_fd)
+{
+	return open_dir(a, dir, ST_DATA_VERSION, lock_fd);
+}
+
+struct err *
+st_datadir_choose_format(
+    struct arena *a, const char *dir, const char *compression)
+{
+	bool on = strcmp(compression, "on") == 0, is_compressed;
+	struct err *e;
+	int lock_fd;
+
+	if (strcmp(compression, "auto") == 0)
+		return NULL;
+	if (!on && strcmp(compression, "off") != 0)
+		return err_hint(
+		    ERR(a, ERRCODE_CONFIG_FILE_ERROR,
+			"invalid value \"%s\" for storage.compression",
+			compression),
+		    "Valid values are auto, on and off.");
+	TRY(open_dir(
+	    a, dir, on ? ST_DATA_VERSION : ST_DATA_VERSION_PLAIN, &lock_fd));
+	e = st_datadir_is_compressed(a, dir, &is_compressed);
+	if (!e && on && !is_compressed)
+		e = create_whole(a, arena_printf(a, "%s/VERSION", dir),
+		    STR(ST_DATA_VERSION));
+	st_datadir_close(lock_fd);
+	return e;
+}
+
+struct err *
+st_datadir_is_compressed(struct arena *a, const char *dir, bool *out)
+{
+	char text[128];
+	ssize_t n;
+
+	*out = false;
+	TRY(read_small(
+	    a, arena_printf(a, "%s/VERSION", dir), text, sizeof text, &n));
+	*out = n > 0 && strcmp(text, ST_DATA_VERSION) == 0;
+	return NULL;
 }
 
 void

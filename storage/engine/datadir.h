@@ -6,7 +6,19 @@
 #include "base/err.h"
 #include "base/str.h"
 
-#define ST_DATA_VERSION "skaidb data format 3\n"
+/* Format 4 differs from 3 only in that pages and log records may be
+ * compressed. */
+#define ST_DATA_VERSION       "skaidb data format 4\n"
+#define ST_DATA_VERSION_PLAIN "skaidb data format 3\n"
+
+/* clang-format off */
+#define ST_COMPRESSION_ITEM                                                    \
+	{"storage.compression", CONF_TEXT, "auto", 0, 0, "MODE",               \
+	 "Whether stored pages are compressed. auto: in a new data "           \
+	 "directory. on: also in an existing one, which older releases then "  \
+	 "cannot open. off: not even in a new one. Once a directory is "       \
+	 "compressed, it stays so."}
+/* clang-format on */
 
 /* Creates the directory, 0700, unless it is there. One that has entries but is
  * no data directory is refused. */
@@ -16,6 +28,12 @@ struct err *st_datadir_make(struct arena *a, const char *dir);
  * directory is used. */
 struct err *st_datadir_open(struct arena *a, const char *dir, int *lock_fd);
 void st_datadir_close(int lock_fd);
+/* Applies storage.compression to the directory's VERSION, before the directory
+ * is opened. */
+struct err *st_datadir_choose_format(
+    struct arena *a, const char *dir, const char *compression);
+struct err *st_datadir_is_compressed(
+    struct arena *a, const char *dir, bool *out);
 
 /* Reads the cluster key: hexadecimal, 32 bytes or more. With `create` a missing
  * file is made with a random key and mode 0600; an existing one is never

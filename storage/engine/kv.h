@@ -31,6 +31,9 @@ struct kv {
 	bool aborted;
 	bool failed;
 	bool freed; /* see kv_freed */
+	/* Bytes of dropped tables and indexes that the job has removed. The job
+	 * counts them, so that the engine knows when to shrink its files. */
+	uint64_t dropped;
 	/* For the stored forms of interleaved keys; NULL until a job needs it.
 	 */
 	struct arena *scratch;

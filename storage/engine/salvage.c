@@ -3,6 +3,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <string.h>
 #include <sys/sendfile.h>
 #include <sys/stat.h>
@@ -86,7 +87,7 @@ st_salvage_keep(struct arena *a, const char *dir)
 }
 
 uint64_t
-st_dir_bytes(const char *dir, const char *prefix)
+st_dir_bytes(const char *dir, const char *pattern)
 {
 	DIR *d = opendir(dir);
 	const struct dirent *ent;
@@ -96,7 +97,7 @@ st_dir_bytes(const char *dir, const char *prefix)
 	if (!d)
 		return 0;
 	while ((ent = readdir(d)))
-		if (strncmp(ent->d_name, prefix, strlen(prefix)) == 0 &&
+		if (fnmatch(pattern, ent->d_name, 0) == 0 &&
 		    fstatat(dirfd(d), ent->d_name, &st, 0) == 0 &&
 		    S_ISREG(st.st_mode))
 			sum += (uint64_t)st.st_blocks * 512;

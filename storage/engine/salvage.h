@@ -9,7 +9,8 @@
  * flushed. */
 struct err *st_salvage_keep(struct arena *a, const char *dir);
 
-/* Bytes that the directory's files occupy; kept copies are not counted. */
-uint64_t st_dir_bytes(const char *dir, const char *prefix);
+/* Bytes occupied by the directory's files whose names match a shell pattern;
+ * kept copies are not counted. */
+uint64_t st_dir_bytes(const char *dir, const char *pattern);
 
 #endif

@@ -10,6 +10,7 @@
 #include "base/metrics.h"
 #include "base/world_real.h"
 #include "storage/engine/engine_wt.h"
+#include "storage/engine/horizon.h"
 #include "storage/engine/salvage.h"
 #include "storage/engine/sizing.h"
 
@@ -32,10 +33,13 @@ struct st_space {
 	bool cannot_spare; /* the file system does not preallocate */
 	struct timer timer;
 
-	st_space_reclaim_fn *reclaim;
-	void *reclaim_arg;
-	void *thread; /* NULL while none runs */
-	bool compact; /* what the thread is to do */
+	struct st_reclaimer reclaimer;
+	void *thread;          /* NULL while none runs */
+	bool compact, measure; /* what the thread is to do */
+	bool finished, shrank; /* what it has done */
+	struct st_tidy tidy;
+	_Atomic uint64_t written, dropped;
+	_Atomic bool trimmed;
 	bool reclaimed;
 	uint64_t next_us;
 	uint64_t compact_until_us;
@@ -149,36 +153,75 @@ spare_release_below(struct st_space *s, uint64_t bytes)
 
 /* ---- reclaiming ---- */
 
+static uint64_t
+file_bytes(const struct st_space *s)
+{
+	return st_dir_bytes(s->conf->dir, "*.wt");
+}
+
 static void
 reclaim_main(void *arg)
 {
 	struct st_space *s = arg;
+	const struct st_reclaimer *r = &s->reclaimer;
 
-	atomic_store(&s->reusable, s->reclaim(s->reclaim_arg, s->compact));
+	if (s->compact) {
+		uint64_t before = file_bytes(s);
+
+		s->finished = r->compact(r->arg);
+		s->shrank = file_bytes(s) < before - before / 100;
+	}
+	atomic_store(&s->reusable, s->measure ? r->reusable(r->arg) : 0);
 	atomic_store(&s->done, true);
 }
 
-/* Only deletions start a compaction: a node that won a little space by
- * housekeeping alone would flap between refusing and accepting writes. */
+static void
+join_reclaimer(struct st_space *s, uint64_t now)
+{
+	world_real_join(s->thread);
+	s->thread = NULL;
+	s->next_us = now + RECLAIM_US;
+	if (!s->compact)
+		return;
+	st_tidy_end(&s->tidy, s->finished, s->shrank);
+	if (!s->finished)
+		st_space_freed(s);
+}
+
+/* On a full disk only deletions start a compaction: a node that won a little
+ * space by housekeeping alone would flap between refusing and accepting writes.
+ */
+static bool
+wants_compaction(struct st_space *s, uint64_t now)
+{
+	if (atomic_exchange(&s->freed, false))
+		s->compact_until_us = now + AFTERMATH_US;
+	if (s->room != ENGINE_ROOM_OK) {
+		s->reclaimed |= now < s->compact_until_us;
+		return now < s->compact_until_us;
+	}
+	s->compact_until_us = 0;
+	return st_tidy_begin(
+	    &s->tidy, now, s->tidy.since.dropped ? file_bytes(s) : 0);
+}
+
 static void
 reclaim_step(struct st_space *s)
 {
 	uint64_t now = world_mono_us(s->world);
+	const struct st_churn churn = {
+	    .written = atomic_exchange(&s->written, 0),
+	    .dropped = atomic_exchange(&s->dropped, 0),
+	    .trimmed = atomic_exchange(&s->trimmed, false)};
 
-	if (s->thread && atomic_exchange(&s->done, false)) {
-		world_real_join(s->thread);
-		s->thread = NULL;
-		s->next_us = now + RECLAIM_US;
-	}
+	st_tidy_note(&s->tidy, now, &churn);
+	if (s->thread && atomic_exchange(&s->done, false))
+		join_reclaimer(s, now);
 	if (s->thread || now < s->next_us)
 		return;
-	if (atomic_exchange(&s->freed, false))
-		s->compact_until_us = now + AFTERMATH_US;
-	if (s->room == ENGINE_ROOM_OK)
-		s->compact_until_us = 0;
-	s->compact = now < s->compact_until_us;
-	s->reclaimed |= s->compact;
-	if (s->compact || (s->reclaimed && s->unused / 2 < s->limits.reserve))
+	s->compact = wants_compaction(s, now);
+	s->measure = s->reclaimed && s->unused / 2 < s->limits.reserve;
+	if (s->compact || s->measure)
 		world_real_thread(
 		    "skaidb-reclaim", reclaim_main, s, &s->thread);
 	else
@@ -225,7 +268,7 @@ check_ev(void *arg)
 static uint64_t
 needed_to_open(const struct st_space *s)
 {
-	uint64_t log = st_dir_bytes(s->conf->dir, "WiredTigerLog.");
+	uint64_t log = st_dir_bytes(s->conf->dir, ST_LOG_PREFIX "*");
 
 	log -= lesser(log, s->conf->log_file_bytes);
 	return lesser(s->limits.reserve / 2, s->limits.floor + 2 * log);
@@ -263,12 +306,12 @@ st_space_open(struct world *w, struct arena *a, struct engine_config *conf,
 }
 
 void
-st_space_start(struct st_space *s, st_space_reclaim_fn *fn, void *arg)
+st_space_start(struct st_space *s, const struct st_reclaimer *r)
 {
-	s->reclaim = fn;
-	s->reclaim_arg = arg;
+	s->reclaimer = *r;
 	/* The last process may have ended before it could compact. */
 	atomic_store(&s->freed, true);
+	atomic_store(&s->written, file_bytes(s));
 	check_ev(s);
 }
 
@@ -304,6 +347,16 @@ void
 st_space_freed(struct st_space *s)
 {
 	atomic_store(&s->freed, true);
+}
+
+void
+st_space_note(struct st_space *s, const struct st_churn *c)
+{
+	atomic_fetch_add(&s->written, c->written);
+	if (c->dropped)
+		atomic_fetch_add(&s->dropped, c->dropped);
+	if (c->trimmed)
+		atomic_store(&s->trimmed, true);
 }
 
 bool

@@ -3,12 +3,14 @@
  * engine_room).
  *
  * The guard keeps a spare file, and deletes it when something else has filled
- * the disk: dropping a table needs some space before it frees any.  After rows
- * were deleted on a full disk, a thread compacts the engine's files. */
+ * the disk: dropping a table needs some space before it frees any.  A thread
+ * compacts the engine's files after rows were deleted on a full disk, and
+ * otherwise when tidy.h says so. */
 #ifndef STORAGE_ENGINE_SPACE_H
 #define STORAGE_ENGINE_SPACE_H
 
 #include "base/engine.h"
+#include "storage/engine/tidy.h"
 
 #define ST_SPARE_FILE "SPARE"
 
@@ -27,9 +29,14 @@ struct st_space_limits st_space_limits(
 enum engine_room st_space_room(const struct st_space_limits *l,
     enum engine_room was, uint64_t unused, uint64_t reusable);
 
-/* Runs on a thread of its own. With `compact` it first shrinks the engine's
- * files. Returns the bytes inside them that new rows can reuse. */
-typedef uint64_t st_space_reclaim_fn(void *arg, bool compact);
+/* The guard calls these on a thread of its own. */
+struct st_reclaimer {
+	/* Shrinks the engine's files. False: there is more to do. */
+	bool (*compact)(void *arg);
+	/* The bytes inside the files that new rows can reuse. */
+	uint64_t (*reusable)(void *arg);
+	void *arg;
+};
 
 struct st_space;
 
@@ -38,7 +45,7 @@ struct st_space;
  * is 0, the guard sets the default there. */
 struct err *st_space_open(struct world *w, struct arena *a,
     struct engine_config *conf, struct st_space **out);
-void st_space_start(struct st_space *s, st_space_reclaim_fn *fn, void *arg);
+void st_space_start(struct st_space *s, const struct st_reclaimer *r);
 /* Waits for the reclaiming thread. */
 void st_space_stop(struct st_space *s);
 
@@ -48,6 +55,8 @@ uint64_t st_space_headroom(const struct st_space *s);
 /* Any thread: a transaction that deleted rows or index entries has committed.
  */
 void st_space_freed(struct st_space *s);
+/* Any thread: a transaction has committed. */
+void st_space_note(struct st_space *s, const struct st_churn *c);
 /* Any thread: true once st_space_stop waits. */
 bool st_space_stopping(const struct st_space *s);
 

@@ -1,10 +1,13 @@
 #include "storage/placement/purge.h"
 
 #include "base/metrics.h"
+#include "storage/engine/kv.h"
 #include "storage/placement/retire.h"
 #include "storage/raft/catalog.h"
 
-#define SLICE_ROWS  1000u
+#define SLICE_IDS   1000u
+#define SLICE_ROWS  4000u
+#define SLICE_BYTES (4u << 20)
 #define PURGE_EVERY 4u /* sweeps */
 
 /* What is kept under ids of one kind of thing, in one file. */
@@ -25,6 +28,7 @@ struct purge {
 	struct str next; /* where to go on */
 	bool done;
 	uint32_t removed;
+	size_t bytes;
 };
 
 /* One that this node has yet to hear of is not in its catalog either. */
@@ -94,7 +98,39 @@ id_of(const struct leavings *what, struct str k, uint32_t *id)
 	return cur_ok(&c);
 }
 
-/* One slice: either skips what exists, or removes some of what does not. */
+/* Removes the keys of a dropped id from `k`, where the cursor is, up to the end
+ * of the slice. One range lets the engine drop whole pages, with one record in
+ * its log. */
+static void
+remove_some(struct kv *kv, struct purge *p, struct kv_cur *c, uint32_t id,
+    struct str k, struct str v)
+{
+	const struct leavings *what = p->what;
+	struct str first = arena_str(p->arena, k);
+	struct str end = id_prefix(p->arena, what->letter, id + 1);
+	bool more;
+
+	do {
+		p->removed++;
+		p->bytes += k.len + v.len;
+		more = kv_next(c, &k, &v) && str_cmp(k, end) < 0;
+	} while (more && p->removed < SLICE_ROWS && p->bytes < SLICE_BYTES);
+	p->next = more ? arena_str(p->arena, k) : end;
+	kv_close(c);
+	kv_del_range(kv, what->file, first, p->next);
+	kv->dropped += p->bytes;
+	if (what->file != KV_META)
+		kv_freed(kv);
+	if (what->record)
+		kv_del_range(kv, KV_META, id_prefix(p->arena, what->record, id),
+		    id_prefix(p->arena, what->record, id + 1));
+	if (what->mark)
+		kv_put(
+		    kv, KV_META, id_prefix(p->arena, what->mark, id), STR("1"));
+}
+
+/* One slice: skips what exists, and removes some of the first thing that does
+ * not. */
 static void
 purge_job(struct kv *kv, void *arg)
 {
@@ -102,38 +138,22 @@ purge_job(struct kv *kv, void *arg)
 	const struct leavings *what = p->what;
 	struct kv_cur *c = kv_open(kv, what->file);
 	struct str k, v;
-	bool more = kv_seek(c, p->from, &k, &v);
-	uint32_t looked = 0, last = 0, id = 0;
+	uint32_t id = 0;
 
 	p->removed = 0;
-	p->done = false;
-	while (more && looked++ < SLICE_ROWS) {
-		if (!id_of(what, k, &id) || id == UINT32_MAX) {
-			more = false;
-			break;
+	p->bytes = 0;
+	p->next = p->from;
+	for (uint32_t skipped = 0; skipped < SLICE_IDS; skipped++) {
+		p->done = !kv_seek(c, p->next, &k, &v) ||
+			  !id_of(what, k, &id) || id == UINT32_MAX;
+		if (p->done)
+			return;
+		if (what->is_dropped(p->catalog, id)) {
+			remove_some(kv, p, c, id, k, v);
+			return;
 		}
-		if (!what->is_dropped(p->catalog, id)) {
-			p->next = id_prefix(p->arena, what->letter, id + 1);
-			more = kv_seek(c, p->next, &k, &v);
-			continue;
-		}
-		p->next = arena_str(p->arena, k);
-		kv_del(kv, what->file, p->next);
-		if (what->file != KV_META)
-			kv_freed(kv);
-		if (what->record && id != last)
-			kv_del_range(kv, KV_META,
-			    id_prefix(p->arena, what->record, id),
-			    id_prefix(p->arena, what->record, id + 1));
-		if (what->mark && id != last)
-			kv_put(kv, KV_META, id_prefix(p->arena, what->mark, id),
-			    STR("1"));
-		last = id;
-		p->removed++;
-		more = kv_next(c, &k, &v);
+		p->next = id_prefix(p->arena, what->letter, id + 1);
 	}
-	p->done = !more;
-	kv_close(c);
 }
 
 static void

@@ -12,6 +12,7 @@
 #include "storage/engine/datadir.h"
 #include "storage/engine/engine_wt.h"
 #include "storage/engine/kv.h"
+#include "storage/engine/salvage.h"
 #include "storage/engine/space.h"
 #include "storage/engine/wal_check.h"
 #include "storage/runtime/identity.h"
@@ -164,14 +165,19 @@ a_page_that_was_never_written_is_no_damage(void)
 static void
 put_rows(struct kv *kv, void *arg)
 {
+	uint64_t x = 1;
 	char value[1000];
 
 	(void)arg;
-	memset(value, 'v', sizeof value);
 	for (int i = 0; i < 100; i++) {
 		char key[16];
 		int n = snprintf(key, sizeof key, "key%d", i);
 
+		/* The log must grow although it is compressed. */
+		for (size_t k = 0; k < sizeof value; k++) {
+			x = x * 6364136223846793005u + 1442695040888963407u;
+			value[k] = (char)(x >> 56);
+		}
 		kv_put(kv, KV_ROWS, str_of(key, (size_t)n),
 		    str_of(value, sizeof value));
 	}
@@ -552,6 +558,88 @@ a_disk_that_is_nearly_full_is_not_opened(void)
 	end();
 }
 
+/* ---- compression ---- */
+
+static void
+put_plain_rows(struct kv *kv, void *arg)
+{
+	static const char zeros[200];
+
+	for (int i = 0; i < 10000; i++) {
+		char key[16];
+		int n = snprintf(key, sizeof key, "%s%d", (char *)arg, i);
+
+		kv_put(kv, KV_ROWS, str_of(key, (size_t)n),
+		    str_of(zeros, sizeof zeros));
+	}
+}
+
+static void
+count_rows(struct kv *kv, void *arg)
+{
+	struct kv_cur *c = kv_open(kv, KV_ROWS);
+	uint32_t *n = arg;
+	struct str k, v;
+
+	*n = 0;
+	for (bool more = kv_seek(c, STR_NONE, &k, &v); more;
+	     more = kv_next(c, &k, &v))
+		*n += v.len == 200;
+}
+
+static char row_prefix[2];
+
+static void
+add_plain_rows(struct rig *r)
+{
+	engine_run(r->engine, 1, ENGINE_WRITE, put_plain_rows, row_prefix);
+	engine_run(r->engine, 1, ENGINE_READ, count_rows, &named_found);
+	engine_sync(r->engine);
+}
+
+/* Adds 2 MB of rows; returns by how much the file grew. */
+static uint64_t
+growth(struct rig *r, const char *compression, char prefix)
+{
+	uint64_t before = st_dir_bytes(r->conf.dir, "rows.wt");
+
+	MUST(st_datadir_choose_format(arena, r->conf.dir, compression) == NULL);
+	row_prefix[0] = prefix;
+	rig_open(r);
+	rig_run(r, add_plain_rows);
+	if (prefix == 'b')
+		copy_files(r->dir);
+	rig_close(r);
+	return st_dir_bytes(r->conf.dir, "rows.wt") - before;
+}
+
+static void
+an_old_directory_is_compressed_on_request(void)
+{
+	bool compressed;
+	struct rig r;
+
+	begin();
+	rig_start(&r, RIG_WT);
+	CHECK(err_is(st_datadir_choose_format(arena, r.dir, "zip"),
+	    ERRCODE_CONFIG_FILE_ERROR));
+	CHECK(growth(&r, "off", 'a') > 2000000);
+	CHECK(growth(&r, "auto", 'b') > 2000000);
+	CHECK(!st_datadir_is_compressed(arena, r.dir, &compressed));
+	CHECK(!compressed);
+	/* The copy is as a crash left it: its log has the rows of 'b'. */
+	r.conf.dir = dir;
+	(void)growth(&r, "on", 'c');
+	CHECK(!st_datadir_is_compressed(arena, dir, &compressed) && compressed);
+	CHECK(growth(&r, "off", 'd') < 1000000);
+	CHECK(named_found == 40000);
+	rig_stop(&r);
+	rig_start(&r, RIG_WT);
+	CHECK(growth(&r, "auto", 'a') < 1000000);
+	rig_stop(&r);
+	end();
+}
+
 /* ---- directory ---- */
 
 static void
@@ -683,6 +771,8 @@ CU_MAIN("disk", {"the_checksum_is_crc32c", the_checksum_is_crc32c},
 	a_log_without_all_of_its_files_is_not_opened},
     {"a_disk_that_is_nearly_full_is_not_opened",
 	a_disk_that_is_nearly_full_is_not_opened},
+    {"an_old_directory_is_compressed_on_request",
+	an_old_directory_is_compressed_on_request},
     {"one_directory_has_one_owner", one_directory_has_one_owner},
     {"a_directory_of_another_format_is_refused",
 	a_directory_of_another_format_is_refused},

@@ -1,0 +1,377 @@
+/* WiredTiger's files: opening, repairing, tuning and compacting them. */
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/log.h"
+#include "storage/engine/datadir.h"
+#include "storage/engine/engine_wt_int.h"
+#include "storage/engine/salvage.h"
+#include "storage/engine/wal_check.h"
+
+/* It comes with the library, in a directory that the dynamic linker searches.
+ */
+#define SNAPPY_EXTENSION "libwiredtiger_snappy.so"
+/* A shutdown waits so long for a compaction. */
+#define COMPACT_SECONDS "10"
+
+const char *const st_wt_uris[KV_FILES] = {
+    [KV_ROWS] = "file:rows.wt",
+    [KV_INDEX] = "file:index.wt",
+    [KV_LOG] = "file:log.wt",
+    [KV_META] = "file:meta.wt",
+};
+
+void
+st_wt_die(const struct st_wt *e, const char *what, int r)
+{
+	LOG(NULL, LOG_ERROR, "engine", "panic", "what=%s error=\"%s\" dir=%s",
+	    what, wiredtiger_strerror(r), e->conf.dir);
+	_exit(ENGINE_WT_EXIT);
+}
+
+/* ---- reclaiming disk space ---- */
+
+static uint64_t
+reusable_in(WT_SESSION *s, const char *statistics)
+{
+	const char *name, *text;
+	int64_t bytes = 0;
+	WT_CURSOR *c;
+
+	if (s->open_cursor(s, statistics, NULL, "statistics=(fast)", &c) != 0)
+		return 0;
+	c->set_key(c, WT_STAT_DSRC_BLOCK_REUSE_BYTES);
+	if (c->search(c) != 0 || c->get_value(c, &name, &text, &bytes) != 0)
+		bytes = 0;
+	(void)c->close(c);
+	return bytes > 0 ? (uint64_t)bytes : 0;
+}
+
+/* Statistics slow every operation, so they are off until the disk is full. */
+static uint64_t
+reusable(void *arg)
+{
+	struct st_wt *e = arg;
+	uint64_t bytes;
+	WT_SESSION *s;
+
+	if (!e->has_statistics)
+		e->has_statistics =
+		    e->conn->reconfigure(e->conn, "statistics=(fast)") == 0;
+	if (!e->has_statistics ||
+	    e->conn->open_session(e->conn, NULL, NULL, &s) != 0)
+		return 0;
+	bytes = reusable_in(s, "statistics:file:rows.wt") +
+		reusable_in(s, "statistics:file:index.wt");
+	(void)s->close(s, NULL);
+	return bytes;
+}
+
+/* Blocks become free at the second checkpoint after their deletion, and each
+ * compaction begins with one. It moves blocks from the end of a file into free
+ * ones, and does nothing unless that saves a tenth of the file. Checkpoints
+ * also let WiredTiger remove its old log files. */
+static bool
+compact(void *arg)
+{
+	struct st_wt *e = arg;
+	bool finished = true;
+	WT_SESSION *s;
+	int r;
+
+	if (e->conn->open_session(e->conn, NULL, NULL, &s) != 0)
+		return true;
+	r = s->checkpoint(s, "force=true");
+	for (int f = 0; r == 0 && f < KV_FILES; f++) {
+		if (st_space_stopping(e->space))
+			break;
+		r = s->compact(s, st_wt_uris[f], "timeout=" COMPACT_SECONDS);
+		if (r != ETIMEDOUT && r != EBUSY)
+			continue;
+		finished = false;
+		r = 0;
+	}
+	if (r != 0)
+		LOG(NULL, LOG_WARN, "engine", "compact_failed", "error=\"%s\"",
+		    wiredtiger_strerror(r));
+	(void)s->close(s, NULL);
+	return finished;
+}
+
+/* ---- opening and closing ---- */
+
+static int
+on_error(WT_EVENT_HANDLER *h, WT_SESSION *s, int error, const char *message)
+{
+	(void)h;
+	(void)s;
+	/* A compaction that has used up its time is continued later. */
+	if (error == ETIMEDOUT)
+		return 0;
+	LOG(NULL, LOG_ERROR, "engine", "error", "code=%d message=\"%s\"", error,
+	    message);
+	if (error == WT_PANIC || strstr(message, "checksum error"))
+		_exit(ENGINE_WT_EXIT);
+	return 0;
+}
+
+/* Where the engine cuts its log, st_wal_check has seen that only a torn tail
+ * goes, of which the engine says the same as of damage. */
+static bool
+is_damage(const char *message)
+{
+	return (strstr(message, "corrupted") || strstr(message, "salvage:")) &&
+	       !strstr(message, "log file");
+}
+
+static int
+on_message(WT_EVENT_HANDLER *h, WT_SESSION *s, const char *message)
+{
+	struct st_wt *e = CONTAINER(h, struct st_wt, handler);
+
+	(void)s;
+	if (is_damage(message)) {
+		atomic_store(&e->alarm, true);
+		LOG(NULL, LOG_ERROR, "engine", "damage", "message=\"%s\"",
+		    message);
+	} else {
+		LOG(NULL, LOG_INFO, "engine", "message", "text=\"%s\"",
+		    message);
+	}
+	return 0;
+}
+
+/* By default the engine starts to write changed pages at 5 % of the cache, so
+ * that with scattered keys a page reaches the disk for almost every change. A
+ * checkpoint writes a page once for all of its changes. */
+static int
+try_open(struct st_wt *e, struct arena *a, const char *more)
+{
+	const struct engine_config *c = &e->conf;
+	uint64_t dirty = st_space_dirty_max(e->space);
+	const char *config = arena_printf(a,
+	    "create,config_base=false,use_environment=false,"
+	    "cache_size=%" PRIu64 ",session_max=%d,"
+	    "extensions=[" SNAPPY_EXTENSION "],"
+	    "log=(enabled=true,file_max=%" PRIu64 "%s),"
+	    "transaction_sync=(enabled=false),"
+	    "checkpoint=(wait=300,log_size=%" PRIu64 "),"
+	    "eviction_dirty_target=%" PRIu64 ",eviction_dirty_trigger=%" PRIu64
+	    ",eviction=(threads_min=1,threads_max=2)%s",
+	    c->cache_bytes, ST_WT_THREADS_MAX + 32, c->log_file_bytes,
+	    e->compressed ? ",compressor=snappy" : "",
+	    c->checkpoint_log_bytes, dirty / 4 * 3, dirty, more);
+
+	return wiredtiger_open(e->conf.dir, &e->handler, config, &e->conn);
+}
+
+static struct err *
+wt_err(struct st_wt *e, struct arena *a, const char *what, int r)
+{
+	return ERR(a, r == ENOSPC ? ERRCODE_DISK_FULL : ERRCODE_IO_ERROR,
+	    "could not %s in data directory \"%s\": %s", what, e->conf.dir,
+	    wiredtiger_strerror(r));
+}
+
+static struct err *
+verify_all(struct st_wt *e, struct arena *a)
+{
+	WT_SESSION *s;
+	int r = e->conn->open_session(e->conn, NULL, NULL, &s);
+
+	for (int f = 0; r == 0 && f < KV_FILES; f++) {
+		r = s->verify(s, st_wt_uris[f], NULL);
+		if (r == ENOENT)
+			r = 0; /* not made yet */
+		if (r != 0)
+			break;
+	}
+	return r == 0 ? NULL : wt_err(e, a, "verify files", r);
+}
+
+/* A normal outcome of a power loss, once the log check has passed: the engine's
+ * own files are put aside, and it is asked to repair them. */
+static struct err *
+open_by_salvage(struct st_wt *e, struct arena *a)
+{
+	int r;
+
+	LOG(e->world, LOG_WARN, "engine", "salvage", "dir=%s", e->conf.dir);
+	TRY(st_salvage_keep(a, e->conf.dir));
+	r = try_open(e, a, ",salvage=true");
+	if (r != 0)
+		return wt_err(e, a, "repair the write-ahead log", r);
+	TRY(verify_all(e, a));
+	atomic_store(&e->alarm, false);
+	LOG(e->world, LOG_WARN, "engine", "salvaged", "dir=%s", e->conf.dir);
+	return NULL;
+}
+
+/* ---- the options of the files ---- */
+
+/* Names and values, of which any file may change any at any time: each page
+ * says whether it is compressed. */
+static const char *const tuning[][2] = {
+    /* A page with more changes is split, so that searching them stays cheap. */
+    {"memory_page_max", "1MB"},
+    /* A point read that misses the cache decompresses no more than this. */
+    {"memory_page_image_max", "32KB"},
+    /* A checkpoint's final fsync must not hold up the flushes of the log. */
+    {"os_cache_dirty_max", "8MB"},
+};
+
+/* Replaces the value of an option that `config` has, as ",name=value". */
+static const char *
+with_option(
+    struct arena *a, const char *config, const char *name, const char *value)
+{
+	const char *key = arena_printf(a, ",%s=", name);
+	const char *at = strstr(config, key);
+
+	if (!at)
+		return arena_printf(a, "%s%s%s", config, key, value);
+	at += strlen(key);
+	return arena_printf(a, "%.*s%s%s", (int)(at - config), config, value,
+	    at + strcspn(at, ","));
+}
+
+static const char *
+tuned(const struct st_wt *e, struct arena *a, const char *config)
+{
+	for (size_t i = 0; i < sizeof tuning / sizeof *tuning; i++)
+		config = with_option(a, config, tuning[i][0], tuning[i][1]);
+	return e->compressed
+		   ? with_option(a, config, "block_compressor", "snappy")
+		   : config;
+}
+
+/* WT_SESSION.alter refuses most of the options, so this edits the file's record
+ * in the metadata. */
+static int
+tune_file(const struct st_wt *e, struct arena *a, WT_CURSOR *metadata,
+    const char *uri, bool *changed)
+{
+	const char *was, *now;
+	int r;
+
+	metadata->set_key(metadata, uri);
+	r = metadata->search(metadata);
+	if (r == 0)
+		r = metadata->get_value(metadata, &was);
+	if (r != 0)
+		return r;
+	now = tuned(e, a, was);
+	if (strcmp(was, now) == 0)
+		return 0;
+	*changed = true;
+	metadata->set_key(metadata, uri);
+	metadata->set_value(metadata, now);
+	return metadata->update(metadata);
+}
+
+/* Creates the files that are missing, and gives the others today's options.
+ * Those take effect when the engine is opened again, which *changed asks for.
+ */
+static struct err *
+prepare_files(struct st_wt *e, struct arena *a, bool *changed)
+{
+	const char *options = tuned(
+	    e, a, "key_format=u,value_format=u,checksum=on,leaf_page_max=16KB");
+	WT_CURSOR *metadata = NULL;
+	WT_SESSION *s;
+	int r = e->conn->open_session(e->conn, NULL, NULL, &s);
+
+	for (int f = 0; r == 0 && f < KV_FILES; f++)
+		r = s->create(s, st_wt_uris[f], options);
+	/* So that the files' existence does not hang on the log alone. It also
+	 * leaves nothing for a concurrent checkpoint to note in the metadata. */
+	if (r == 0)
+		r = s->checkpoint(s, NULL);
+	if (r == 0)
+		r = s->open_cursor(
+		    s, "metadata:", NULL, "readonly=false", &metadata);
+	for (int f = 0; r == 0 && f < KV_FILES; f++)
+		r = tune_file(e, a, metadata, st_wt_uris[f], changed);
+	if (r == 0)
+		r = s->close(s, NULL);
+	return r == 0 ? NULL : wt_err(e, a, "create files", r);
+}
+
+/* ---- all of it ---- */
+
+static struct err *
+reopen(struct st_wt *e, struct arena *a)
+{
+	int r = e->conn->close(e->conn, NULL);
+
+	e->conn = NULL;
+	if (r == 0)
+		r = try_open(e, a, "");
+	return r == 0 ? NULL : wt_err(e, a, "open the storage engine", r);
+}
+
+static struct err *
+open_files(struct st_wt *e, struct arena *a)
+{
+	struct st_horizon last = {0, 0};
+	bool changed = false;
+	int r;
+
+	TRY(st_datadir_is_compressed(a, e->conf.dir, &e->compressed));
+	TRY(st_space_open(e->world, a, &e->conf, &e->space));
+	TRY(st_wal_check(a, e->conf.dir, &last));
+	r = try_open(e, a, "");
+	if (r == WT_TRY_SALVAGE)
+		TRY(open_by_salvage(e, a));
+	else if (r != 0)
+		return wt_err(e, a, "open the storage engine", r);
+	if (atomic_load(&e->alarm))
+		return ERR(a, ERRCODE_DATA_CORRUPTED,
+		    "the storage engine reports corruption in data directory "
+		    "\"%s\"",
+		    e->conf.dir);
+	TRY(prepare_files(e, a, &changed));
+	if (changed)
+		TRY(reopen(e, a));
+	return st_horizon_open(a, e->conf.dir, last, &e->horizon);
+}
+
+struct err *
+st_wt_open(struct st_wt *e, struct arena *a)
+{
+	const struct st_reclaimer reclaimer = {compact, reusable, e};
+	struct err *err;
+
+	e->handler.handle_error = on_error;
+	e->handler.handle_message = on_message;
+	TRY(st_datadir_open(a, e->conf.dir, &e->lock_fd));
+	err = open_files(e, a);
+	if (err) {
+		if (e->conn)
+			(void)e->conn->close(e->conn, NULL);
+		st_datadir_close(e->lock_fd);
+		return err;
+	}
+	LOG(e->world, LOG_INFO, "engine", "opened",
+	    "cache_mb=%" PRIu64 " checkpoint_log_mb=%" PRIu64 " compression=%s",
+	    e->conf.cache_bytes >> 20, e->conf.checkpoint_log_bytes >> 20,
+	    e->compressed ? "on" : "off");
+	st_space_start(e->space, &reclaimer);
+	e->prefill = st_prefill_start(e->world, e->conf.dir);
+	return NULL;
+}
+
+void
+st_wt_close(struct st_wt *e)
+{
+	int r;
+
+	st_prefill_stop(e->prefill);
+	st_horizon_close(&e->horizon);
+	r = e->conn->close(e->conn, NULL);
+	if (r != 0)
+		st_wt_die(e, "close", r);
+	st_datadir_close(e->lock_fd);
+}

@@ -1,0 +1,78 @@
+/* What the parts of the WiredTiger engine share:
+ *
+ *   engine_wt.c        the threads, and the way of jobs to them and back
+ *   engine_wt_job.c    a job as a transaction, and the flush
+ *   engine_wt_files.c  opening, repairing and compacting the files */
+#ifndef STORAGE_ENGINE_ENGINE_WT_INT_H
+#define STORAGE_ENGINE_ENGINE_WT_INT_H
+
+#include <stdatomic.h>
+
+#include <wiredtiger.h>
+
+#include "storage/engine/engine_wt.h"
+#include "storage/engine/horizon.h"
+#include "storage/engine/kv.h"
+#include "storage/engine/prefill.h"
+#include "storage/engine/space.h"
+
+#define ST_WT_THREADS_MAX 16
+
+extern const char *const st_wt_uris[KV_FILES];
+
+/* An open data directory. */
+struct st_wt {
+	WT_EVENT_HANDLER handler;
+	struct world *world;
+	struct engine_config conf;
+	WT_CONNECTION *conn;
+	int lock_fd;
+	bool compressed;
+	struct st_space *space;
+	bool has_statistics; /* of the reclaiming thread */
+	_Atomic bool alarm; /* WiredTiger spoke of corruption while opening */
+
+	struct st_horizon_writer horizon; /* of the thread that flushes */
+	/* Bytes committed since the last mark; at least one for each job. */
+	_Atomic uint64_t committed;
+	struct st_prefill *prefill;
+};
+
+struct wt_cur;
+
+/* A session with its cursors: belongs to one thread. Reading and writing have
+ * cursors of their own, so that a value just read survives a write. */
+struct wt_kv {
+	struct kv kv;
+	struct st_wt *store;
+	struct arena *arena;
+	WT_SESSION *session;
+	WT_CURSOR *reader[KV_FILES];
+	bool has_read[KV_FILES];
+	WT_CURSOR *writer[KV_FILES];
+	struct wt_cur *idle[KV_FILES];
+	struct wt_cur *used;
+	uint32_t n_used;
+	struct st_churn churn; /* of the present attempt */
+};
+
+/* ---- engine_wt_files.c ---- */
+
+/* Locks and opens the directory that e->conf names, and starts the disk-space
+ * guard. The caller has set e->world and e->conf. */
+struct err *st_wt_open(struct st_wt *e, struct arena *a);
+/* The caller has stopped the guard and all threads. */
+void st_wt_close(struct st_wt *e);
+/* Logs WiredTiger's error `r` and ends the process. */
+_Noreturn void st_wt_die(const struct st_wt *e, const char *what, int r);
+
+/* ---- engine_wt_job.c ---- */
+
+/* Opens a session for the calling thread. Its cursors live in `a`. */
+void st_wt_session(struct st_wt *e, struct wt_kv *kv, struct arena *a);
+/* Runs the job until it meets no conflict, and sets its result. */
+void st_wt_run(struct wt_kv *kv, struct engine_job *job);
+/* Returns when everything that any thread has committed is on disk. */
+void st_wt_flush(struct wt_kv *kv);
+
+#endif

@@ -1,0 +1,400 @@
+/* A job as one WiredTiger transaction, and the flush that makes jobs durable. */
+#include <inttypes.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/log.h"
+#include "base/metrics.h"
+#include "storage/engine/engine_wt_int.h"
+
+#define CONFLICT_US       60000000u
+#define CONFLICTS_AT_ONCE 10u /* retries without a pause */
+#define PAUSE_MAX_US      100000u
+/* What a deleted key counts as: the size of its value is not known. */
+#define DELETED_BYTES 64u
+
+struct wt_cur {
+	struct kv_cur cur;
+	struct wt_kv *kv;
+	enum kv_file file;
+	WT_CURSOR *c;
+	struct wt_cur *next;
+};
+
+/* True when the call did its work; a conflict makes the job run again, and
+ * everything else is the end. */
+static bool
+fine(struct wt_kv *kv, const char *what, int r)
+{
+	if (r == 0)
+		return true;
+	if (r != WT_ROLLBACK)
+		st_wt_die(kv->store, what, r);
+	kv->kv.failed = true;
+	return false;
+}
+
+static struct wt_kv *
+wt_kv(struct kv *kv)
+{
+	return CONTAINER(kv, struct wt_kv, kv);
+}
+
+static struct wt_cur *
+wt_cur(struct kv_cur *c)
+{
+	return CONTAINER(c, struct wt_cur, cur);
+}
+
+static void
+set_key(WT_CURSOR *c, struct str key)
+{
+	WT_ITEM item = {.data = key.p, .size = key.len};
+
+	c->set_key(c, &item);
+}
+
+static void
+get_value(WT_CURSOR *c, struct str *val)
+{
+	WT_ITEM item = {0};
+
+	(void)c->get_value(c, &item);
+	*val = str_of(item.data, item.size);
+}
+
+/* ---- inside a job ---- */
+
+static bool
+op_get(struct kv *base, enum kv_file f, struct str key, struct str *val)
+{
+	struct wt_kv *kv = wt_kv(base);
+	WT_CURSOR *c = kv->reader[f];
+	int r;
+
+	if (base->failed)
+		return false;
+	kv->has_read[f] = true;
+	set_key(c, key);
+	r = c->search(c);
+	if (r == WT_NOTFOUND || !fine(kv, "search", r))
+		return false;
+	get_value(c, val);
+	return true;
+}
+
+static void
+op_put(struct kv *base, enum kv_file f, struct str key, struct str val)
+{
+	struct wt_kv *kv = wt_kv(base);
+	WT_CURSOR *c = kv->writer[f];
+	WT_ITEM item = {.data = val.p, .size = val.len};
+
+	if (base->failed)
+		return;
+	set_key(c, key);
+	c->set_value(c, &item);
+	kv->churn.written += key.len + val.len;
+	fine(kv, "insert", c->insert(c));
+}
+
+static void
+op_del(struct kv *base, enum kv_file f, struct str key)
+{
+	struct wt_kv *kv = wt_kv(base);
+	WT_CURSOR *c = kv->writer[f];
+	int r;
+
+	if (base->failed)
+		return;
+	set_key(c, key);
+	kv->churn.written += key.len + DELETED_BYTES;
+	r = c->remove(c);
+	if (r != WT_NOTFOUND)
+		fine(kv, "remove", r);
+}
+
+static struct kv_cur *
+op_open(struct kv *base, enum kv_file f)
+{
+	struct wt_kv *kv = wt_kv(base);
+	struct wt_cur *c = kv->idle[f];
+
+	ASSERT(kv->n_used < KV_CURSORS_MAX);
+	if (c) {
+		kv->idle[f] = c->next;
+	} else {
+		int r;
+
+		c = NEW(kv->arena, struct wt_cur);
+		c->kv = kv;
+		c->file = f;
+		c->cur.ops = base->ops;
+		r = kv->session->open_cursor(
+		    kv->session, st_wt_uris[f], NULL, NULL, &c->c);
+		if (r != 0)
+			st_wt_die(kv->store, "open cursor", r);
+	}
+	c->next = kv->used;
+	kv->used = c;
+	kv->n_used++;
+	return &c->cur;
+}
+
+static bool
+found(struct wt_cur *c, const char *what, int r, struct str *k, struct str *v)
+{
+	if (r == WT_NOTFOUND || !fine(c->kv, what, r))
+		return false;
+	/* For the format "u" these fields are what get_key and get_value
+	 * return, at a tenth of a scan's time. */
+	ASSERT(c->c->flags & WT_CURSTD_KEY_SET &&
+	       c->c->flags & WT_CURSTD_VALUE_SET);
+	*k = str_of(c->c->key.data, c->c->key.size);
+	*v = str_of(c->c->value.data, c->c->value.size);
+	return true;
+}
+
+static bool
+op_next(struct kv_cur *base, struct str *k, struct str *v)
+{
+	struct wt_cur *c = wt_cur(base);
+
+	if (c->kv->kv.failed)
+		return false;
+	return found(c, "next", c->c->next(c->c), k, v);
+}
+
+static bool
+op_prev(struct kv_cur *base, struct str *k, struct str *v)
+{
+	struct wt_cur *c = wt_cur(base);
+
+	if (c->kv->kv.failed)
+		return false;
+	return found(c, "prev", c->c->prev(c->c), k, v);
+}
+
+static bool
+op_seek(struct kv_cur *base, struct str key, struct str *k, struct str *v)
+{
+	struct wt_cur *c = wt_cur(base);
+	int exact = 0, r;
+
+	if (c->kv->kv.failed)
+		return false;
+	if (key.len == 0) {
+		fine(c->kv, "reset", c->c->reset(c->c));
+		return op_next(base, k, v);
+	}
+	set_key(c->c, key);
+	r = c->c->search_near(c->c, &exact);
+	if (r == 0 && exact < 0)
+		r = c->c->next(c->c);
+	return found(c, "seek", r, k, v);
+}
+
+static bool
+op_seek_before(
+    struct kv_cur *base, struct str key, struct str *k, struct str *v)
+{
+	struct wt_cur *c = wt_cur(base);
+	int exact = 0, r;
+
+	if (c->kv->kv.failed || key.len == 0)
+		return false;
+	set_key(c->c, key);
+	r = c->c->search_near(c->c, &exact);
+	if (r == 0 && exact >= 0)
+		r = c->c->prev(c->c);
+	return found(c, "seek before", r, k, v);
+}
+
+static void
+op_close(struct kv_cur *base)
+{
+	struct wt_cur *c = wt_cur(base), **at = &c->kv->used;
+
+	while (*at && *at != c)
+		at = &(*at)->next;
+	ASSERT(*at == c);
+	*at = c->next;
+	c->kv->n_used--;
+	c->next = c->kv->idle[c->file];
+	c->kv->idle[c->file] = c;
+	(void)c->c->reset(c->c);
+}
+
+static void
+op_del_range(struct kv *base, enum kv_file f, struct str from, struct str to)
+{
+	struct wt_kv *kv = wt_kv(base);
+	struct wt_cur *first = wt_cur(op_open(base, f));
+	struct wt_cur *last = wt_cur(op_open(base, f));
+	struct str k, v;
+
+	kv->churn.trimmed = true;
+	/* truncate takes both ends inclusive. */
+	if (op_seek(&first->cur, from, &k, &v) && str_cmp(k, to) < 0 &&
+	    op_seek_before(&last->cur, to, &k, &v) && str_cmp(k, from) >= 0)
+		fine(kv, "truncate",
+		    kv->session->truncate(
+			kv->session, NULL, first->c, last->c, NULL));
+	op_close(&last->cur);
+	op_close(&first->cur);
+}
+
+static const struct kv_ops wt_ops = {
+    .get = op_get,
+    .put = op_put,
+    .del = op_del,
+    .del_range = op_del_range,
+    .open = op_open,
+    .seek = op_seek,
+    .seek_before = op_seek_before,
+    .next = op_next,
+    .prev = op_prev,
+    .close = op_close,
+};
+
+/* ---- running a job ---- */
+
+void
+st_wt_session(struct st_wt *e, struct wt_kv *kv, struct arena *a)
+{
+	int r;
+
+	kv->kv.ops = &wt_ops;
+	kv->store = e;
+	kv->arena = a;
+	r = e->conn->open_session(
+	    e->conn, NULL, "isolation=snapshot", &kv->session);
+	if (r != 0)
+		st_wt_die(e, "open session", r);
+	for (int f = 0; f < KV_FILES; f++) {
+		r = kv->session->open_cursor(
+		    kv->session, st_wt_uris[f], NULL, NULL, &kv->reader[f]);
+		if (r == 0)
+			r = kv->session->open_cursor(
+			    kv->session, st_wt_uris[f], NULL, NULL, &kv->writer[f]);
+		if (r != 0)
+			st_wt_die(e, "open cursor", r);
+	}
+}
+
+/* A commit leaves cursors where they are, and each keeps its page from being
+ * split: in a new file, which is one page, from everybody, for as long as this
+ * session has nothing to do. */
+static void
+close_cursors(struct wt_kv *kv)
+{
+	while (kv->used)
+		op_close(&kv->used->cur);
+	for (int f = 0; f < KV_FILES; f++)
+		if (kv->has_read[f])
+			(void)kv->reader[f]->reset(kv->reader[f]);
+	memset(kv->has_read, 0, sizeof kv->has_read);
+}
+
+/* One attempt; false = an engine conflict, run it again. */
+static bool
+attempt(struct wt_kv *kv, const struct engine_job *job)
+{
+	WT_SESSION *s = kv->session;
+	int r = s->begin_transaction(s, NULL);
+
+	if (r != 0)
+		st_wt_die(kv->store, "begin", r);
+	kv->kv.failed = kv->kv.aborted = kv->kv.freed = false;
+	kv->kv.dropped = 0;
+	kv->churn = (struct st_churn){.written = 0};
+	job->run(&kv->kv, job->arg);
+	close_cursors(kv);
+	kv_end(&kv->kv);
+	/* Commit's own verdict is worthless after a conflict: it says 0 when
+	 * nothing was written. */
+	if (kv->kv.failed || kv->kv.aborted || job->kind == ENGINE_READ) {
+		r = s->rollback_transaction(s, NULL);
+		if (r != 0)
+			st_wt_die(kv->store, "rollback", r);
+		return !kv->kv.failed || kv->kv.aborted;
+	}
+	r = s->commit_transaction(s, NULL);
+	if (r == WT_ROLLBACK) {
+		r = s->rollback_transaction(s, NULL);
+		if (r != 0)
+			st_wt_die(kv->store, "rollback", r);
+		return false;
+	}
+	if (r != 0)
+		st_wt_die(kv->store, "commit", r);
+	atomic_fetch_add(&kv->store->committed, kv->churn.written + 1);
+	kv->churn.dropped = kv->kv.dropped;
+	st_space_note(kv->store->space, &kv->churn);
+	if (kv->kv.freed)
+		st_space_freed(kv->store->space);
+	return true;
+}
+
+/* A job may apply a committed entry, so it can neither fail nor be skipped. It
+ * has changed nothing so far, and the next process finds the entry in the log.
+ */
+static void
+give_up(struct st_wt *e, unsigned tries)
+{
+	LOG(NULL, LOG_ERROR, "engine", "panic",
+	    "what=conflict tries=%u error=\"the storage engine keeps rolling "
+	    "back a transaction; raise storage.cache and start the node "
+	    "again\" dir=%s",
+	    tries, e->conf.dir);
+	_exit(ENGINE_WT_EXIT);
+}
+
+void
+st_wt_run(struct wt_kv *kv, struct engine_job *job)
+{
+	struct st_wt *e = kv->store;
+	uint64_t limit =
+	    e->conf.conflict_us ? e->conf.conflict_us : CONFLICT_US;
+	uint64_t paused = 0;
+	unsigned pause = 1000;
+
+	metric_inc(M_ENGINE_JOBS);
+	for (unsigned tries = 1; !attempt(kv, job); tries++) {
+		metric_inc(M_ENGINE_RETRIES);
+		if (tries <= CONFLICTS_AT_ONCE)
+			continue;
+		if (paused >= limit)
+			give_up(e, tries);
+		/* The cache may need a moment to make room. */
+		usleep(pause);
+		paused += pause;
+		if (pause < PAUSE_MAX_US)
+			pause += pause / 8;
+	}
+	job->result = kv->kv.aborted ? ENGINE_ABORT : ENGINE_OK;
+}
+
+void
+st_wt_flush(struct wt_kv *kv)
+{
+	struct st_wt *e = kv->store;
+	WT_SESSION *s = kv->session;
+	uint64_t from = world_mono_us(e->world);
+	uint64_t bytes = atomic_exchange(&e->committed, 0);
+	bool marked = bytes > 0;
+	int r = 0;
+
+	if (marked)
+		r = s->log_printf(s, ST_HORIZON_MARK "%" PRIu64,
+		    st_horizon_next(&e->horizon));
+	if (r == 0)
+		r = s->log_flush(s, "sync=on");
+	if (r != 0)
+		st_wt_die(e, "flush", r);
+	if (marked)
+		st_horizon_flushed(&e->horizon);
+	st_prefill_flushed(e->prefill, bytes);
+	metric_inc(M_ENGINE_FLUSHES);
+	metric_time(M_ENGINE_FLUSH_TIME, world_mono_us(e->world) - from);
+}

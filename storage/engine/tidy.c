@@ -1,0 +1,54 @@
+#include "storage/engine/tidy.h"
+
+#define WORTH_BYTES  (8u << 20) /* less is not worth a checkpoint */
+#define DROPPED_PART 20u        /* of the files, to disturb a busy node */
+#define PURGE_END_US 300000u    /* without a further slice */
+#define QUIET_US     5000000u
+#define QUIET_BYTES  (256u << 10) /* written in that time, at most */
+#define AFTERMATH_US 60000000u
+
+void
+st_tidy_note(struct st_tidy *t, uint64_t now_us, const struct st_churn *c)
+{
+	t->since.written += c->written;
+	t->since.dropped += c->dropped;
+	t->since.trimmed |= c->trimmed;
+	if (c->dropped)
+		t->dropped_us = now_us;
+	t->quiet_written += c->written + c->dropped;
+	if (t->quiet_written > QUIET_BYTES) {
+		t->quiet_written = 0;
+		t->quiet_from_us = now_us;
+	}
+}
+
+bool
+st_tidy_begin(struct st_tidy *t, uint64_t now_us, uint64_t file_bytes)
+{
+	const struct st_churn *c = &t->since;
+	bool quiet = now_us >= t->quiet_from_us + QUIET_US;
+	bool much = c->written + c->dropped >= WORTH_BYTES;
+	bool dropped = c->dropped >= WORTH_BYTES &&
+		       c->dropped >= file_bytes / DROPPED_PART &&
+		       now_us >= t->dropped_us + PURGE_END_US;
+	bool trimmed = c->trimmed && now_us < t->aftermath_until_us;
+
+	/* On a busy node each checkpoint frees further blocks, so a compaction
+	 * could go on for ever. */
+	if (!dropped && !t->shrinking &&
+	    !(quiet && (much || trimmed || t->unfinished)))
+		return false;
+	if (much)
+		t->aftermath_until_us = now_us + AFTERMATH_US;
+	t->since = (struct st_churn){.written = 0};
+	t->quiet_from_us = t->unfinished ? t->quiet_from_us : now_us;
+	t->unfinished = t->shrinking = false;
+	return true;
+}
+
+void
+st_tidy_end(struct st_tidy *t, bool finished, bool shrank)
+{
+	t->unfinished = !finished;
+	t->shrinking = !finished && shrank;
+}

@@ -1,7 +1,11 @@
-/* VACUUM and ANALYZE. The engine reclaims space by itself, so both only check
- * the statement and expire the planner's cached row counts. */
+/* VACUUM and ANALYZE. The engine reuses the space of deleted rows by itself, so
+ * both only expire the planner's cached row counts. VACUUM FULL also rewrites
+ * the table, and the nodes return the space of the old one. */
+#include "gateway/ddl/pending.h"
+#include "gateway/ddl/rewrite.h"
 #include "gateway/session/row_counts.h"
 #include "gateway/session/session_int.h"
+#include "gateway/txn/temp.h"
 #include "gateway/worker/access.h"
 #include "gateway/worker/stats.h"
 #include "gateway/worker/worker.h"
@@ -61,6 +65,73 @@ refresh(struct gw_session *s, const struct cl_table *t)
 	gw_stats_expire(s->w->stats, t->id);
 }
 
+/* Each table has a transaction of its own, so that its writers and the purge of
+ * its old rows do not wait for the tables after it. `table` is gone if the
+ * statement has rewritten it already. */
+static struct err *
+rewrite(struct gw_session *s, struct gw_portal *p, uint32_t table)
+{
+	struct arena *a = arena_new(p->arena, "vacuum");
+	struct cl_catalog *c = cl_catalog_ref(gw_temp_newest(&p->stmt));
+	const struct cl_table *t = cl_catalog_table(c, table);
+	struct sql_env env = p->env;
+	struct err *e = NULL;
+
+	cl_catalog_keep(c, a);
+	env.catalog = c;
+	if (t) {
+		struct gw_rewrite *r = gw_rewrite_new(a, &env, t);
+
+		gw_rewrite_force(r);
+		e = gw_rewrite_run(&p->stmt, r, &table);
+		e = gw_pending_commit(s->pending, a, e);
+	}
+	e = e ? err_copy(p->arena, e) : NULL;
+	arena_free(a);
+	return e;
+}
+
+/* A table that is moving, or whose index is being built, has to wait for the
+ * next VACUUM FULL. */
+static struct err *
+rewrite_all(struct gw_session *s, struct gw_portal *p)
+{
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(p->env.catalog, CL_TABLE, &at))) {
+		const struct cl_table *t = &o->u.table;
+		struct err *e;
+
+		if (o->unnamed || t->database != p->env.database ||
+		    !is_owner(p, t) || !gw_counts_of(s, t->id).rows)
+			continue;
+		e = rewrite(s, p, t->id);
+		if (!err_is(e, ERRCODE_OBJECT_IN_USE))
+			TRY(e);
+		else
+			skip(p, arena_cstr(p->arena, t->name), e->message);
+	}
+	return NULL;
+}
+
+/* A cluster whose feature level has no rewrite gets a plain VACUUM. */
+static struct err *
+is_full(struct gw_portal *p, const struct sql_vacuum *v, bool *full)
+{
+	const struct sql_option *o = sql_option_find(&v->options, "full");
+	struct err *e;
+
+	*full = false;
+	e = o ? sql_option_bool(p->arena, o, full) : NULL;
+	if (e) {
+		e->position = 0;
+		return e;
+	}
+	*full = *full && gw_pending_possible(&p->stmt);
+	return NULL;
+}
+
 struct err *
 gw_util_vacuum(struct gw_session *s, struct gw_portal *p)
 {
@@ -68,10 +139,14 @@ gw_util_vacuum(struct gw_session *s, struct gw_portal *p)
 	const char *verb = v->analyze_only ? "analyze" : "vacuum";
 	const struct cl_object *o = NULL;
 	size_t at = 0;
+	bool full;
 
 	TRY(check_options(p, v));
+	TRY(is_full(p, v, &full));
 	while (!v->tables.n && (o = cl_each(p->env.catalog, CL_TABLE, &at)))
 		refresh(s, &o->u.table);
+	if (!v->tables.n && full)
+		return rewrite_all(s, p);
 	for (uint32_t i = 0; i < v->tables.n; i++) {
 		const char *name = v->tables.items[i].name;
 		const struct sql_virtual *system =
@@ -92,6 +167,8 @@ gw_util_vacuum(struct gw_session *s, struct gw_portal *p)
 			    arena_printf(p->arena,
 				"only table or database owner can %s it",
 				verb));
+		else if (full)
+			TRY(rewrite(s, p, o->id));
 		else
 			refresh(s, &o->u.table);
 	}

@@ -48,6 +48,9 @@ void gw_rewrite_add_key(
 void gw_rewrite_distribute(
     struct gw_rewrite *r, const struct str *names, uint32_t n);
 
+/* Copies the rows even if nothing else is requested. */
+void gw_rewrite_force(struct gw_rewrite *r);
+
 /* Makes the statement's DDL a transaction, and rewrites the table in it.  It
  * rebuilds the indexes, and enforces NOT NULL, domains, checks, unique indexes
  * and foreign keys on the new values.  *id is the table's new id: later changes

@@ -80,6 +80,12 @@ gw_rewrite_generated(
 }
 
 void
+gw_rewrite_force(struct gw_rewrite *r)
+{
+	r->forced = true;
+}
+
+void
 gw_rewrite_drop_key(struct gw_rewrite *r, bool cascade)
 {
 	ASSERT(cl_table_has_key(r->bound));
@@ -308,7 +314,7 @@ gw_rewrite_create(
 	if (t->n_columns > CL_COLUMNS_MAX)
 		return ERR(ch->arena, ERRCODE_TOO_MANY_COLUMNS,
 		    "tables can have at most %d columns", CL_COLUMNS_MAX - 2);
-	if (!r->computes && !r->drops_key && !r->keys_added &&
+	if (!r->forced && !r->computes && !r->drops_key && !r->keys_added &&
 	    t->n_distribute == old->u.table.n_distribute) {
 		*old = o;
 		return NULL;

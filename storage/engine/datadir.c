@@ -231,7 +231,8 @@ check_version(struct arena *a, const char *dir, const char *if_new)
 			"data directory \"%s\" has a format that this build "
 			"does not read",
 			dir),
-		    "Its VERSION says \"%.60s\"; this build reads formats 3 and 4.",
+		    "Its VERSION says \"%.60s\"; this build reads formats 3 "
+		    "and 4.",
 		    text);
 	}
 	if (any && !main_file)

@@ -9,8 +9,8 @@
 #include "storage/engine/salvage.h"
 
 #define ENGINE_MAGIC 0x454e5754u
-#define DONE_BATCH        64
-#define INLINE_MAX        8 /* light writes in one turn of the loop */
+#define DONE_BATCH   64
+#define INLINE_MAX   8 /* light writes in one turn of the loop */
 struct engine_wt;
 
 /* A wait for the flush barrier. */
@@ -419,7 +419,9 @@ wt_disk_bytes(const struct engine *base)
 static void
 start_threads(struct engine_wt *e)
 {
-	int n = e->store.conf.threads < ST_WT_THREADS_MAX ? e->store.conf.threads : ST_WT_THREADS_MAX;
+	int n = e->store.conf.threads < ST_WT_THREADS_MAX
+		    ? e->store.conf.threads
+		    : ST_WT_THREADS_MAX;
 
 	st_wt_session(&e->store, &e->loop_kv, e->arena);
 	if (n <= 0)

@@ -161,8 +161,8 @@ try_open(struct st_wt *e, struct arena *a, const char *more)
 	    "eviction_dirty_target=%" PRIu64 ",eviction_dirty_trigger=%" PRIu64
 	    ",eviction=(threads_min=1,threads_max=2)%s",
 	    c->cache_bytes, ST_WT_THREADS_MAX + 32, c->log_file_bytes,
-	    e->compressed ? ",compressor=snappy" : "",
-	    c->checkpoint_log_bytes, dirty / 4 * 3, dirty, more);
+	    e->compressed ? ",compressor=snappy" : "", c->checkpoint_log_bytes,
+	    dirty / 4 * 3, dirty, more);
 
 	return wiredtiger_open(e->conf.dir, &e->handler, config, &e->conn);
 }
@@ -286,7 +286,8 @@ prepare_files(struct st_wt *e, struct arena *a, bool *changed)
 	for (int f = 0; r == 0 && f < KV_FILES; f++)
 		r = s->create(s, st_wt_uris[f], options);
 	/* So that the files' existence does not hang on the log alone. It also
-	 * leaves nothing for a concurrent checkpoint to note in the metadata. */
+	 * leaves nothing for a concurrent checkpoint to note in the metadata.
+	 */
 	if (r == 0)
 		r = s->checkpoint(s, NULL);
 	if (r == 0)

@@ -30,7 +30,7 @@ struct st_wt {
 	bool compressed;
 	struct st_space *space;
 	bool has_statistics; /* of the reclaiming thread */
-	_Atomic bool alarm; /* WiredTiger spoke of corruption while opening */
+	_Atomic bool alarm;  /* WiredTiger spoke of corruption while opening */
 
 	struct st_horizon_writer horizon; /* of the thread that flushes */
 	/* Bytes committed since the last mark; at least one for each job. */

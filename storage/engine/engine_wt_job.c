@@ -1,4 +1,5 @@
-/* A job as one WiredTiger transaction, and the flush that makes jobs durable. */
+/* A job as one WiredTiger transaction, and the flush that makes jobs durable.
+ */
 #include <inttypes.h>
 #include <string.h>
 #include <unistd.h>
@@ -275,8 +276,8 @@ st_wt_session(struct st_wt *e, struct wt_kv *kv, struct arena *a)
 		r = kv->session->open_cursor(
 		    kv->session, st_wt_uris[f], NULL, NULL, &kv->reader[f]);
 		if (r == 0)
-			r = kv->session->open_cursor(
-			    kv->session, st_wt_uris[f], NULL, NULL, &kv->writer[f]);
+			r = kv->session->open_cursor(kv->session, st_wt_uris[f],
+			    NULL, NULL, &kv->writer[f]);
 		if (r != 0)
 			st_wt_die(e, "open cursor", r);
 	}

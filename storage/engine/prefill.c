@@ -42,8 +42,9 @@ fill_step(int fd, off_t at, size_t n)
 	ok = madvise(m, n, MADV_RANDOM) == 0 &&
 	     madvise(m, n, MADV_POPULATE_WRITE) == 0;
 	munmap(m, n);
-	return ok && sync_file_range(fd, at, (off_t)n,
-			 SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER) == 0;
+	return ok &&
+	       sync_file_range(fd, at, (off_t)n,
+		   SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER) == 0;
 }
 
 static void

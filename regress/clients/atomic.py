@@ -227,8 +227,9 @@ def each_request_of_a_statement_is_shown():
         return [w.fields(b)["M"].split()[1] for t, b in c.query(sql)
                 if t == "N"]
     equal(said("insert into traced values (0, 0)"), ["propose"])
-    check("commit" in said("insert into traced select g, g "
-                           "from generate_series(1, 40) g"))
+    # One request, whether the rows lie in one Raft group or in several.
+    check(said("insert into traced select g, g from generate_series(1, 40) g")
+          in (["propose"], ["commit"]))
     c.query("begin")
     check("lock" in said("select * from traced where id = 1 for update"))
     c.query("update traced set n = 0")

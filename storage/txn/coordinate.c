@@ -21,6 +21,7 @@
 #include "storage/txn/prepare.h"
 #include "storage/txn/propose.h"
 #include "storage/txn/reach.h"
+#include "storage/txn/rowlocks_int.h"
 #include "storage/txn/settle.h"
 
 #define PREPARE_US   6000000u
@@ -467,5 +468,9 @@ st_commit(struct st_node *n, struct arena *a, const struct cl_commit *m,
 	    .age = c->age};
 	cond_init(&c->o.p.granted, n->world);
 	cond_init(&c->ended, n->world);
-	return coordinate(c, catalog);
+	TRY(coordinate(c, catalog));
+	if (out->outcome == CL_APPLIED &&
+	    !st_holder_find(n, (const uint8_t *)m->session.p))
+		out->failed = CL_COMMIT_UNLOCKED;
+	return NULL;
 }

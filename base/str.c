@@ -96,15 +96,21 @@ utf8_char(const unsigned char *p, size_t left)
 	return n;
 }
 
-/* True when all 8 bytes are ASCII and none is zero. */
-static bool
-plain8(const char *p)
+/* True when all bytes of so many 8-byte words are ASCII and none is zero. */
+static inline bool
+plain_words(const char *p, size_t words)
 {
 	const uint64_t high = 0x8080808080808080u, ones = 0x0101010101010101u;
-	uint64_t v;
+	uint64_t any = 0;
 
-	memcpy(&v, p, sizeof v);
-	return !((v | (v - ones)) & high);
+#pragma GCC unroll 4
+	for (size_t i = 0; i < words; i++) {
+		uint64_t v;
+
+		memcpy(&v, p + i * sizeof v, sizeof v);
+		any |= v | (v - ones);
+	}
+	return !(any & high);
 }
 
 struct str
@@ -132,10 +138,17 @@ str_utf8(struct str s, size_t *bad)
 {
 	size_t i = 0;
 
+	while (s.len - i >= 32 && plain_words(s.p + i, 4))
+		i += 32;
+	while (s.len - i >= 8 && plain_words(s.p + i, 1))
+		i += 8;
+	/* The last word overlaps what was seen. */
+	if (i && s.len - i < 8 && plain_words(s.p + s.len - 8, 1))
+		return true;
 	while (i < s.len) {
 		size_t n;
 
-		if (s.len - i >= 8 && plain8(s.p + i)) {
+		if (s.len - i >= 8 && plain_words(s.p + i, 1)) {
 			i += 8;
 			continue;
 		}

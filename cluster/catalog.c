@@ -28,6 +28,22 @@ struct entry {
 	struct str name;
 };
 
+/* The ways from a table to the objects that name it. */
+enum relation {
+	INDEX_OF,
+	FOREIGN_OF,
+	FOREIGN_TO,
+	FOREIGN_TO_KEY, /* to a table, or to the entries of a unique index */
+	RELATIONS
+};
+
+/* Hash chains over the live objects of one kind, by table and in the order of
+ * their ids. A link is 1 + the place among that kind's entries; 0 ends. */
+struct chains {
+	uint32_t *first, *next;
+	uint32_t mask;
+};
+
 struct cl_catalog {
 	uint32_t magic;
 	size_t refs;
@@ -39,6 +55,10 @@ struct cl_catalog {
 	size_t n_deleted;
 	size_t n_names;
 	struct entry **names; /* live, named; by (kind, parent, name) */
+	/* Every statement looks objects up. With these it visits no others. */
+	uint32_t *ids;                /* of `entries` */
+	size_t from[CL_KIND_MAX + 2]; /* where each kind begins in them */
+	struct chains chains[RELATIONS];
 };
 
 /* ---- order ---- */
@@ -192,6 +212,112 @@ cl_catalog_count(const struct cl_catalog *c)
 	return c->n;
 }
 
+/* ---- access paths ---- */
+
+static enum cl_kind
+kind_of(enum relation r)
+{
+	return r == INDEX_OF ? CL_INDEX : CL_FOREIGN;
+}
+
+static uint32_t
+table_of(const struct cl_object *o, enum relation r)
+{
+	const struct cl_foreign *f = &o->u.foreign;
+
+	if (r == INDEX_OF)
+		return o->u.index.table;
+	if (r == FOREIGN_OF)
+		return f->table;
+	return r == FOREIGN_TO_KEY && f->key ? f->key : f->parent;
+}
+
+static uint32_t
+bucket_of(const struct chains *h, uint32_t table)
+{
+	return (uint32_t)(table * UINT64_C(0x9e3779b97f4a7c15) >> 32) & h->mask;
+}
+
+static void
+make_chains(struct cl_catalog *c, enum relation r)
+{
+	struct chains *h = &c->chains[r];
+	size_t from = c->from[kind_of(r)], n = c->from[kind_of(r) + 1] - from;
+
+	if (!n)
+		return;
+	while (h->mask < n)
+		h->mask = h->mask * 2 + 1;
+	h->first = NEW_N(c->arena, uint32_t, (size_t)h->mask + 1);
+	h->next = NEW_N(c->arena, uint32_t, n);
+	while (n-- > 0) {
+		const struct cl_object *o = &c->entries[from + n]->o;
+		uint32_t *first;
+
+		if (o->deleted)
+			continue;
+		first = &h->first[bucket_of(h, table_of(o, r))];
+		h->next[n] = *first;
+		*first = (uint32_t)n + 1;
+	}
+}
+
+/* The last step in making a snapshot. */
+static void
+make_paths(struct cl_catalog *c)
+{
+	c->ids = NEW_N(c->arena, uint32_t, c->n + 1);
+	for (size_t i = 0; i < c->n; i++)
+		c->ids[i] = c->entries[i]->o.id;
+	for (unsigned k = 0; k <= CL_KIND_MAX + 1; k++)
+		c->from[k] = search(c->entries, c->n, (enum cl_kind)k, 0);
+	for (enum relation r = 0; r < RELATIONS; r++)
+		make_chains(c, r);
+}
+
+static const struct entry *
+find_entry(const struct cl_catalog *c, enum cl_kind kind, uint32_t id)
+{
+	size_t lo, hi;
+
+	if ((unsigned)kind > CL_KIND_MAX)
+		return NULL;
+	for (lo = c->from[kind], hi = c->from[kind + 1]; lo < hi;) {
+		size_t mid = lo + (hi - lo) / 2;
+
+		if (c->ids[mid] == id)
+			return c->entries[mid];
+		if (c->ids[mid] < id)
+			lo = mid + 1;
+		else
+			hi = mid;
+	}
+	return NULL;
+}
+
+/* *at is the link of the object returned last; 0 before the first. */
+static const struct cl_object *
+next_related(
+    const struct cl_catalog *c, enum relation r, uint32_t table, size_t *at)
+{
+	const struct chains *h = &c->chains[r];
+	size_t from = c->from[kind_of(r)], n = c->from[kind_of(r) + 1] - from;
+	uint32_t link = 0;
+
+	if (n && *at <= n)
+		link = *at ? h->next[*at - 1] : h->first[bucket_of(h, table)];
+	for (; link; link = h->next[link - 1]) {
+		const struct cl_object *o = &c->entries[from + link - 1]->o;
+
+		if (table_of(o, r) == table) {
+			*at = link;
+			return o;
+		}
+	}
+	*at = SIZE_MAX;
+	return NULL;
+}
+
 /* ---- apply ---- */
 
 static void
@@ -318,15 +444,15 @@ derive_entries(struct cl_catalog *c, struct entry **v, size_t n)
 {
 	for (size_t i = 0; i < n; i++) {
 		struct cl_index *x = &v[i]->o.u.index;
-		const struct cl_object *t;
+		const struct entry *t;
 
 		if (v[i]->o.kind != CL_INDEX || v[i]->o.deleted ||
 		    !cl_index_has_entries(x) || x->state == CL_INDEX_FAILED)
 			continue;
-		t = cl_find(c, CL_TABLE, x->table);
-		if (t)
+		t = search_exact(c->entries, c->n, CL_TABLE, x->table);
+		if (t && !t->o.deleted)
 			x->entries = cl_index_entries(
-			    v[i]->batch->arena, &t->u.table, x);
+			    v[i]->batch->arena, &t->o.u.table, x);
 	}
 }
 
@@ -385,6 +511,7 @@ cl_catalog_apply(const struct cl_catalog *base, uint64_t version,
 	if (!n) {
 		merge_entries(c, base, NULL, 0);
 		merge_names(c, base, NULL, 0);
+		make_paths(c);
 		return c;
 	}
 	objects = with_indexes(c->arena, base, objects, &n);
@@ -393,6 +520,7 @@ cl_catalog_apply(const struct cl_catalog *base, uint64_t version,
 	derive_entries(c, v, k);
 	merge_names(c, base, v, k);
 	forget_deleted(c);
+	make_paths(c);
 	return c;
 }
 
@@ -413,7 +541,7 @@ cl_catalog_changes(const struct cl_catalog *c, uint64_t since,
 const struct cl_object *
 cl_find(const struct cl_catalog *c, enum cl_kind kind, uint32_t id)
 {
-	const struct entry *e = search_exact(c->entries, c->n, kind, id);
+	const struct entry *e = find_entry(c, kind, id);
 
 	if (!e && kind == CL_ROLE)
 		return cl_predefined_role(id);
@@ -495,9 +623,10 @@ cl_row_type_owner(const struct cl_catalog *c, uint32_t id)
 const struct cl_object *
 cl_each(const struct cl_catalog *c, enum cl_kind kind, size_t *at)
 {
+	ASSERT((unsigned)kind <= CL_KIND_MAX);
 	if (!*at)
-		*at = search(c->entries, c->n, kind, 0) + 1;
-	for (size_t i = *at - 1; i < c->n; i++) {
+		*at = c->from[kind] + 1;
+	for (size_t i = *at - 1; i < c->from[kind + 1]; i++) {
 		const struct cl_object *o = &c->entries[i]->o;
 
 		*at = i + 2;
@@ -564,47 +693,33 @@ cl_catalog_index(const struct cl_catalog *c, uint32_t id)
 const struct cl_index *
 cl_index_each(const struct cl_catalog *c, uint32_t table, size_t *at)
 {
-	const struct cl_object *o;
+	const struct cl_object *o = next_related(c, INDEX_OF, table, at);
 
-	while ((o = cl_each(c, CL_INDEX, at)) != NULL)
-		if (o->u.index.table == table)
-			return &o->u.index;
-	return NULL;
+	return o ? &o->u.index : NULL;
 }
 
 const struct cl_foreign *
 cl_foreign_of(const struct cl_catalog *c, uint32_t table, size_t *at)
 {
-	const struct cl_object *o;
+	const struct cl_object *o = next_related(c, FOREIGN_OF, table, at);
 
-	while ((o = cl_each(c, CL_FOREIGN, at)) != NULL)
-		if (o->u.foreign.table == table)
-			return &o->u.foreign;
-	return NULL;
+	return o ? &o->u.foreign : NULL;
 }
 
 const struct cl_foreign *
 cl_foreign_to(const struct cl_catalog *c, uint32_t parent, size_t *at)
 {
-	const struct cl_object *o;
+	const struct cl_object *o = next_related(c, FOREIGN_TO, parent, at);
 
-	while ((o = cl_each(c, CL_FOREIGN, at)) != NULL)
-		if (o->u.foreign.parent == parent)
-			return &o->u.foreign;
-	return NULL;
+	return o ? &o->u.foreign : NULL;
 }
 
 bool
 cl_is_referred(const struct cl_catalog *c, uint32_t table)
 {
-	const struct cl_object *o;
 	size_t at = 0;
 
-	while ((o = cl_each(c, CL_FOREIGN, &at)) != NULL)
-		if ((o->u.foreign.key ? o->u.foreign.key
-				      : o->u.foreign.parent) == table)
-			return true;
-	return false;
+	return next_related(c, FOREIGN_TO_KEY, table, &at) != NULL;
 }
 
 bool

@@ -134,10 +134,29 @@ the_first_bad_byte_is_told(void)
 	CHECK(str_utf8_len(STR_NONE) == 0);
 }
 
+static void
+a_bad_byte_is_found_at_every_place_of_a_long_text(void)
+{
+	char text[80];
+
+	for (size_t n = 1; n <= sizeof text; n++)
+		for (size_t at = 0; at < 2 * n; at++) {
+			size_t bad = SIZE_MAX;
+
+			memset(text, 'a', sizeof text);
+			CHECK(str_utf8(str_of(text, n), NULL));
+			text[at / 2] = at % 2 ? '\0' : '\x80';
+			CHECK(
+			    !str_utf8(str_of(text, n), &bad) && bad == at / 2);
+		}
+}
+
 CU_MAIN("str",
     {"order_is_memcmp_with_prefixes_first",
 	order_is_memcmp_with_prefixes_first},
     {"only_ascii_letters_fold", only_ascii_letters_fold},
     {"numbers_are_exact_or_refused", numbers_are_exact_or_refused},
     {"utf8_agrees_with_the_definition", utf8_agrees_with_the_definition},
+    {"a_bad_byte_is_found_at_every_place_of_a_long_text",
+	a_bad_byte_is_found_at_every_place_of_a_long_text},
     {"the_first_bad_byte_is_told", the_first_bad_byte_is_told})

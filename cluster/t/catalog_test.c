@@ -329,6 +329,61 @@ indexes_are_found_by_table_and_by_name(void)
 	cl_catalog_unref(c);
 }
 
+static struct cl_object
+a_foreign_key(uint32_t id, uint32_t child, uint32_t parent, uint32_t key)
+{
+	static const uint32_t columns[] = {1};
+	struct cl_object o = {.kind = CL_FOREIGN, .id = id, .version = id};
+
+	o.u.foreign = (struct cl_foreign){.id = id,
+	    .table = child,
+	    .name = STR("f"),
+	    .parent = parent,
+	    .key = key,
+	    .n_columns = 1,
+	    .columns = columns,
+	    .refs = columns};
+	return o;
+}
+
+static void
+check_foreign_keys(const struct cl_catalog *c, uint32_t t)
+{
+	const struct cl_object *o;
+	size_t at = 0, of = 0, to = 0;
+	bool referred = false;
+
+	while ((o = cl_each(c, CL_FOREIGN, &at))) {
+		const struct cl_foreign *f = &o->u.foreign;
+
+		if (f->table == t)
+			CHECK(cl_foreign_of(c, t, &of) == f);
+		if (f->parent == t)
+			CHECK(cl_foreign_to(c, t, &to) == f);
+		referred |= (f->key ? f->key : f->parent) == t;
+	}
+	CHECK(!cl_foreign_of(c, t, &of) && !cl_foreign_of(c, t, &of));
+	CHECK(!cl_foreign_to(c, t, &to) && !cl_foreign_to(c, t, &to));
+	CHECK(cl_is_referred(c, t) == referred);
+}
+
+/* Enough tables share a hash chain, at each size of the chains. */
+static void
+foreign_keys_of_a_table_are_those_that_a_scan_finds(void)
+{
+	struct cl_catalog *c = cl_catalog_new();
+
+	for (uint32_t id = 1000; id < 1150; id++) {
+		c = then(c, id % 5 == 4 ? deleted(CL_FOREIGN, id - 2, id)
+					: a_foreign_key(id, 1 + id * 7 % 61,
+					      1 + id * id % 67,
+					      id % 3 ? 0 : 70 + id % 11));
+		for (uint32_t t = 0; t < 85; t++)
+			check_foreign_keys(c, t);
+	}
+	cl_catalog_unref(c);
+}
+
 /* A table (a, b, c) with the key (a, b), distributed by `n` columns. */
 static struct cl_object
 keyed(uint32_t id, uint32_t n, uint32_t schema_version, uint64_t version)
@@ -556,6 +611,8 @@ CU_MAIN("catalog",
     {"random_changes_agree_with_a_model", random_changes_agree_with_a_model},
     {"indexes_are_found_by_table_and_by_name",
 	indexes_are_found_by_table_and_by_name},
+    {"foreign_keys_of_a_table_are_those_that_a_scan_finds",
+	foreign_keys_of_a_table_are_those_that_a_scan_finds},
     {"a_unique_index_has_a_table_of_its_entries",
 	a_unique_index_has_a_table_of_its_entries},
     {"entries_lie_with_their_rows_only_if_the_index_says_where",

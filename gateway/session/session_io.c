@@ -132,6 +132,14 @@ gw_session_read(struct gw_session *s, uint64_t deadline_us, uint8_t *type,
 		    "invalid message length");
 	if (*e)
 		return GW_READ_OK;
+	/* Most messages have arrived whole. */
+	if (len < data.len) {
+		*body = str_of(
+		    arena_cstr(s->msg_arena, str_of(data.p + 5, len - 4)),
+		    len - 4);
+		stream_consume(s->stream, 1 + (size_t)len);
+		return GW_READ_OK;
+	}
 	stream_consume(s->stream, 5);
 	begin_body(s, *type, len - 4);
 	return take_body(s, deadline_us, body);

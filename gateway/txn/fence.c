@@ -62,6 +62,8 @@ table_of(struct gw_fence *f, uint32_t id, const struct fenced_table **out)
 	t = NEW(f->arena, struct fenced_table);
 	map_put(f->tables, MAP_KEY(&id), t);
 	*out = t;
+	if (!cl_is_referred(f->catalog, id))
+		return NULL;
 	while (cl_each(f->catalog, CL_FOREIGN, &at))
 		n++;
 	t->keys = NEW_N(f->arena, struct sql_foreign *, n + 1);

@@ -202,7 +202,8 @@ sql_join_selectivity(const struct sql_planning *p, const struct sql_conjs *on,
 
 /* ---- lookups ---- */
 
-static void
+/* Returns whether a value leads to its rows without a scan. */
+static bool
 price_table_lookup(const struct sql_planning *p, const struct sql_rel *r,
     const struct sql_conjs *conjs, struct sql_lookup *lookup,
     struct sql_lookup_cost *out)
@@ -215,6 +216,7 @@ price_table_lookup(const struct sql_planning *p, const struct sql_rel *r,
 	sql_estimate_lookup(p->x, r, conjs->items, conjs->n, lookup, &many);
 	out->per_value = fmax(1, (many.cost - one.cost) / (LOOKUP_SAMPLE - 1));
 	out->fixed = fmax(0, one.cost - out->per_value);
+	return one.access == SQL_ACCESS_POINTS;
 }
 
 /* Prices a join or a subquery by planning it for one value. */
@@ -259,6 +261,7 @@ sql_price_lookup(const struct sql_planning *p, const struct sql_part *part,
 	struct sql_lookup lookup = {.exprs = exprs};
 	const struct sql_rel *table = only_table(p->q, whole->rels);
 	struct expr *sides[2];
+	bool direct = false;
 
 	*out = (struct sql_lookup_cost){0};
 	for (uint32_t i = 0; i < on->n; i++) {
@@ -271,11 +274,12 @@ sql_price_lookup(const struct sql_planning *p, const struct sql_part *part,
 	if (lookup.n_exprs == 0 || (!table && p->trials >= TRIAL_DEPTH_MAX))
 		return NULL;
 	if (table)
-		price_table_lookup(p, table, &part->conjs, &lookup, out);
+		direct =
+		    price_table_lookup(p, table, &part->conjs, &lookup, out);
 	else
 		TRY(price_part_lookup(p, part, &lookup, out));
 	/* Without a key or an index, each batch would read all rows. */
-	if (out->fixed + out->per_value < whole->cost / 2)
+	if (direct || out->fixed + out->per_value < whole->cost / 2)
 		out->rels = whole->rels;
 	return NULL;
 }

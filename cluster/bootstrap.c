@@ -11,6 +11,8 @@ create_cluster(struct cl_ddl *d, const struct cl_bootstrap *how)
 	o.u.cluster.slots = how->slots;
 	o.u.cluster.replication = how->replication;
 	o.u.cluster.level = how->level;
+	if (how->min_groups > 1 && how->level >= CL_LEVEL_RANGES)
+		o.u.cluster.min_groups = how->min_groups;
 	cl_ddl_create(d, &o);
 	m.u.member = (struct cl_member){.id = 1,
 	    .incarnation = how->incarnation,

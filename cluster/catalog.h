@@ -730,6 +730,7 @@ void cl_placement_assign(
  * one slot lists CL_COPIES_MAX at most, old and new. */
 bool cl_placement_follow(
     struct arena *a, const struct cl_catalog *c, struct cl_placement *p);
+/* Whether some of its groups are moving or splitting. */
 bool cl_placement_moves(const struct cl_placement *p);
 bool cl_placement_same_wish(
     const struct cl_placement *x, const struct cl_placement *y);
@@ -755,10 +756,14 @@ void cl_placement_create(
  * the nodes that it is to use. */
 uint32_t cl_placement_groups_needed(
     const struct cl_catalog *c, const struct cl_placement *p);
-/* Whether its groups keep their members and ranges for now, because rows are
- * passing between groups. */
-bool cl_placement_hands_over(
-    const struct cl_catalog *c, const struct cl_placement *p);
+/* The groups with which so many nodes can have even shares. */
+uint32_t cl_groups_for_nodes(uint32_t nodes);
+/* Sets splits_to, if the placement has fewer groups and can split now. */
+bool cl_placement_want_groups(
+    const struct cl_catalog *c, struct cl_placement *p, uint32_t groups);
+/* After a split: begins the move that has waited for the last one. */
+void cl_placement_go_on(
+    struct arena *a, const struct cl_catalog *c, struct cl_placement *p);
 /* Adds the group that has split off. */
 void cl_placement_split(struct arena *a, struct cl_placement *p);
 /* Its groups are to go on with a table of others. */

@@ -88,6 +88,7 @@ struct cl_bootstrap {
 	uint8_t cluster[16]; /* its id, random */
 	uint32_t slots;
 	uint32_t replication;
+	uint32_t min_groups;
 	uint32_t incarnation; /* of member 1 */
 	uint32_t level;       /* the cluster's, and that of member 1 */
 	struct str alias, addr, zone;

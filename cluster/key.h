@@ -127,6 +127,16 @@ cl_key_slot_of(struct str key)
 {
 	return (uint16_t)((uint8_t)key.p[4] << 8 | (uint8_t)key.p[5]);
 }
+/* Whether a key of a cursor is still under a prefix of cl_key_prefix. Under an
+ * interleaved one are the keys of all slots. */
+static inline bool
+cl_key_is_under(struct str key, struct str prefix)
+{
+	if (!cl_key_is_interleaved(prefix))
+		return str_has_prefix(key, prefix);
+	return cl_key_is_interleaved(key) &&
+	       memcmp(key.p, prefix.p, sizeof(uint32_t)) == 0;
+}
 /* Compares row or index keys in the order of the engine's cursors. */
 int cl_key_cmp(struct str a, struct str b);
 /* The smallest key above this one. */

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "cluster/shape.h"
+#include "cluster/spread.h"
 
 /* All members that are to stay, on one ring; *n: how many. */
 static struct cl_ring *
@@ -125,20 +126,53 @@ fair_share(size_t slots, size_t copies, size_t members)
 	    uint32_t)((slots * copies * 5 + members * 4 - 1) / (members * 4));
 }
 
+/* What was asked for stays in the catalog. */
+static uint32_t
+copies_of(const struct cl_catalog *c, const struct cl_placement *p)
+{
+	uint32_t copies = p->kind == CL_PLACE_CLUSTER
+			      ? cl_catalog_cluster(c)->replication
+			      : p->replication;
+
+	ASSERT(copies);
+	return copies < CL_COPIES_MAX ? copies : CL_COPIES_MAX;
+}
+
+static uint32_t
+staying_members(const struct cl_catalog *c)
+{
+	const struct cl_object *o;
+	uint32_t n = 0;
+	size_t at = 0;
+
+	while ((o = cl_each(c, CL_MEMBER, &at)))
+		n += cl_member_stays(&o->u.member);
+	return n;
+}
+
+/* It starts from the replicas before any move that is under way, so the result
+ * is the same throughout that move, and cancelling returns to them. */
+static void
+assign_ranges(struct arena *a, const struct cl_catalog *c,
+    const struct cl_placement *p, struct cl_slot_map *slots)
+{
+	for (uint32_t s = 0; s < p->n_slots; s++) {
+		slots[s].epoch = 1;
+		if (p->slots)
+			slots[s].n = (uint8_t)cl_slot_from(
+			    &p->slots[s], slots[s].members);
+	}
+	cl_spread(a, c, copies_of(c, p), slots, p->n_slots);
+	balance_leaders(a, slots, p->n_slots, staying_members(c));
+}
+
 static void
 assign_ring(struct arena *a, const struct cl_catalog *c,
     const struct cl_placement *p, struct cl_slot_map *slots)
 {
-	const struct cl_cluster *cluster = cl_catalog_cluster(c);
-	size_t members;
+	size_t members, copies = copies_of(c, p);
 	struct cl_ring *ring = ring_of(a, c, &members);
-	size_t copies =
-	    p->kind == CL_PLACE_CLUSTER ? cluster->replication : p->replication;
 
-	ASSERT(copies);
-	/* What was asked for stays in the catalog. */
-	if (copies > CL_COPIES_MAX)
-		copies = CL_COPIES_MAX;
 	if (members > FEW_MEMBERS)
 		cl_ring_limit(ring, fair_share(p->n_slots, copies, members));
 	for (uint32_t s = 0; s < p->n_slots; s++) {
@@ -163,6 +197,8 @@ cl_placement_assign(
 	slots = NEW_N(a, struct cl_slot_map, p->n_slots);
 	if (p->kind == CL_PLACE_PINS)
 		assign_pins(p, slots);
+	else if (p->ranged)
+		assign_ranges(a, c, p, slots);
 	else
 		assign_ring(a, c, p, slots);
 	p->slots = slots;
@@ -172,13 +208,39 @@ void
 cl_placement_create(
     struct arena *a, const struct cl_catalog *c, struct cl_placement *p)
 {
-	const char *n = getenv("SKAIDB_TEST_RANGED");
-
-	p->ranged = n && cl_catalog_cluster(c)->level >= CL_LEVEL_RANGES;
-	p->n_slots = p->ranged ? (uint32_t)strtoul(n, NULL, 10) : 0;
-	if (p->n_slots > cl_catalog_cluster(c)->slots)
-		p->n_slots = cl_catalog_cluster(c)->slots;
+	p->ranged = cl_catalog_cluster(c)->level >= CL_LEVEL_RANGES;
+	p->n_slots = p->ranged ? cl_placement_groups_needed(c, p) : 0;
+	p->slots = NULL;
 	cl_placement_assign(a, c, p);
+}
+
+/* With fewer, rounding alone could give a node half as much again as its share
+ * of the leaders. */
+#define GROUPS_PER_NODE 2.5
+
+uint32_t
+cl_groups_for_nodes(uint32_t nodes)
+{
+	uint32_t groups = 1;
+
+	while (nodes > 1 && groups < nodes * GROUPS_PER_NODE &&
+	       groups < CL_SLOTS_MAX)
+		groups *= 2;
+	return groups;
+}
+
+uint32_t
+cl_placement_groups_needed(
+    const struct cl_catalog *c, const struct cl_placement *p)
+{
+	const struct cl_cluster *cluster = cl_catalog_cluster(c);
+	uint32_t nodes = staying_members(c), groups = 1;
+
+	if (p->kind != CL_PLACE_PINS && copies_of(c, p) < nodes)
+		groups = cl_groups_for_nodes(nodes);
+	if (groups < cluster->min_groups)
+		groups = cluster->min_groups;
+	return groups < cluster->slots ? groups : cluster->slots;
 }
 
 /* ---- moving ---- */
@@ -418,8 +480,11 @@ cl_placement_follow(
 		set_wish(p, &(struct cl_placement){.kind = CL_PLACE_CLUSTER});
 		p->retired = true;
 		p->former = NULL;
+		p->splits_to = 0;
 		return true;
 	}
+	if (p->splits_to)
+		return false;
 	want = *p;
 	cl_placement_assign(a, c, &want);
 	ASSERT(want.n_slots == p->n_slots);
@@ -439,6 +504,58 @@ forget_former(struct cl_placement *p)
 		p->former = NULL;
 }
 
+bool
+cl_placement_want_groups(
+    const struct cl_catalog *c, struct cl_placement *p, uint32_t groups)
+{
+	if (groups > cl_catalog_cluster(c)->slots)
+		groups = cl_catalog_cluster(c)->slots;
+	if (!p->ranged || p->retired || groups <= p->n_slots ||
+	    groups <= p->splits_to || is_unused(c, p) || is_left(c, p->id) ||
+	    (cl_placement_moves(p) && !p->splits_to))
+		return false;
+	p->splits_to = groups;
+	return true;
+}
+
+/* After a change of the wish. The split that is next may have begun, and cannot
+ * be withdrawn. */
+static void
+plan_splits(const struct cl_catalog *c, struct cl_placement *p)
+{
+	if (p->splits_to)
+		p->splits_to = p->waits ? 0 : p->n_slots + 1;
+	if (p->ranged)
+		(void)cl_placement_want_groups(
+		    c, p, cl_placement_groups_needed(c, p));
+}
+
+void
+cl_placement_split(struct arena *a, struct cl_placement *p)
+{
+	struct cl_slot_map *slots =
+	    NEW_N(a, struct cl_slot_map, p->n_slots + 1);
+
+	ASSERT(p->ranged && p->n_slots < CL_SLOTS_MAX);
+	memcpy(slots, p->slots, p->n_slots * sizeof *slots);
+	slots[p->n_slots] = slots[cl_split_parent(p->n_slots)];
+	slots[p->n_slots++].epoch = CL_EPOCH_CONTINUED;
+	p->slots = slots;
+	if (p->splits_to <= p->n_slots)
+		p->splits_to = 0;
+}
+
+void
+cl_placement_go_on(
+    struct arena *a, const struct cl_catalog *c, struct cl_placement *p)
+{
+	if (p->splits_to)
+		return;
+	p->finalized = false;
+	(void)cl_placement_follow(a, c, p);
+	forget_former(p);
+}
+
 void
 cl_placement_send(struct arena *a, const struct cl_catalog *c,
     struct cl_placement *p, const struct cl_placement *want)
@@ -449,6 +566,7 @@ cl_placement_send(struct arena *a, const struct cl_catalog *c,
 	set_wish(p, want);
 	p->former = former;
 	p->finalized = false;
+	plan_splits(c, p);
 	(void)cl_placement_follow(a, c, p);
 	forget_former(p);
 }
@@ -460,6 +578,7 @@ cl_placement_call_back(
 	ASSERT(p->former);
 	set_wish(p, p->former);
 	p->former = NULL;
+	plan_splits(c, p);
 	(void)cl_placement_follow(a, c, p);
 }
 
@@ -477,7 +596,7 @@ cl_placement_moves(const struct cl_placement *p)
 	for (uint32_t i = 0; i < p->n_slots; i++)
 		if (p->slots[i].to)
 			return true;
-	return false;
+	return p->splits_to != 0;
 }
 
 void

@@ -30,6 +30,10 @@ static const struct conf_item items[] = {
     {"slots", CONF_INT, "256", 1, 4096, "N",
 	"Number of shards (hash slots) of a new cluster: a power of two "
 	"that cannot be changed later."},
+    {"min_groups", CONF_INT, "1", 1, 4096, "N",
+	"Fewest Raft groups of each placement in a new cluster, at most "
+	"--slots. More groups split off as they are needed. Transactions "
+	"within one group are the fastest."},
     {"bootstrap_user", CONF_TEXT, "", 0, 0, "NAME",
 	"Name of a superuser and of a database that a new cluster gets in "
 	"addition to postgres."},
@@ -141,6 +145,7 @@ node_conf(const struct conf *c, struct arena *a, const char *socket,
 	out->alias = conf_text(c, "alias");
 	out->init = out->init_if_empty = true;
 	out->slots = (uint32_t)conf_int(c, "slots");
+	out->min_groups = (uint32_t)conf_int(c, "min_groups");
 	out->bootstrap_user = conf_text(c, "bootstrap_user");
 	out->cache_bytes = st_conf_cache(c);
 	out->checkpoint_log_bytes = 0; /* follows the cache */

@@ -49,6 +49,10 @@ const struct conf_item st_conf_items[] = {
     {"slots", CONF_INT, "256", 1, 4096, "N",
 	"Number of shards (hash slots) of a new cluster: a power of two "
 	"that cannot be changed later."},
+    {"min_groups", CONF_INT, "1", 1, 4096, "N",
+	"Fewest Raft groups of each placement in a new cluster, at most "
+	"--slots. More groups split off as they are needed. Transactions "
+	"within one group are the fastest."},
     {"replication", CONF_INT, "1", 1, 16, "N",
 	"Number of replicas of each row in a new cluster. Use 3 to survive "
 	"the loss of a node. ALTER CLUSTER SET (replication = N) changes it "
@@ -155,6 +159,15 @@ const struct conf_item st_conf_items[] = {
 	"TIME",
 	"Time between background comparisons of the checksums of each "
 	"shard's replicas; 0: compare them only on REPAIR CLUSTER."},
+    {"storage.split_size", CONF_BYTES, "4GB", 0, 1ll << 50, "SIZE",
+	"Size of a Raft group's rows above which the groups of its "
+	"placement split in two; 0: never."},
+    {"storage.split_after", CONF_DURATION, "1min", 0, 86400ll * 1000000, "TIME",
+	"Time for which a leader must serve at least storage.split_rate "
+	"single-row requests before its groups split, so that other replicas "
+	"can lead some of them; 0: never."},
+    {"storage.split_rate", CONF_INT, "1000", 1, 100000000, "N",
+	"Requests per second that count as load for storage.split_after."},
     TLS_CONF_ITEMS,
     {NULL, CONF_TEXT, NULL, 0, 0, NULL, NULL},
 };
@@ -202,6 +215,9 @@ st_conf_defaults(struct st_conf *c)
 	    .resync_rate = 32u << 20,
 	    .move_rate = 32u << 20,
 	    .resync_page = 1u << 20,
+	    .split_bytes = 4ull << 30,
+	    .split_after_us = 60000000u,
+	    .split_rate = 1000,
 	    .scrub_interval_us = 3600000000u};
 }
 
@@ -254,6 +270,10 @@ st_conf_read(const struct conf *c, struct st_conf *out)
 	out->log_retention = (uint64_t)conf_int(c, "storage.log_retention");
 	out->resync_rate = (uint64_t)conf_int(c, "storage.resync_rate");
 	out->move_rate = (uint64_t)conf_int(c, "storage.move_rate");
+	out->min_groups = (uint32_t)conf_int(c, "min_groups");
+	out->split_bytes = (uint64_t)conf_int(c, "storage.split_size");
+	out->split_after_us = (uint64_t)conf_int(c, "storage.split_after");
+	out->split_rate = (uint32_t)conf_int(c, "storage.split_rate");
 	out->scrub_interval_us =
 	    (uint64_t)conf_int(c, "storage.scrub_interval");
 }

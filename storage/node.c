@@ -17,9 +17,11 @@
 #include "storage/member/seeds.h"
 #include "storage/member/witness.h"
 #include "storage/placement/balance.h"
+#include "storage/placement/grow.h"
 #include "storage/placement/leave.h"
 #include "storage/placement/move.h"
 #include "storage/placement/retire.h"
+#include "storage/placement/split.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/config.h"
 #include "storage/raft/elect.h"
@@ -327,6 +329,8 @@ start_fiber(void *arg)
 		st_build_start(n);
 		st_move_start(n);
 		st_leave_start(n);
+		st_split_start(n);
+		st_grow_start(n);
 		st_retire_start(n);
 		st_balance_start(n);
 		st_mirrored_start(n);

@@ -6,10 +6,12 @@
 #include "storage/member/invite.h"
 #include "storage/member/join.h"
 #include "storage/member/mirrored.h"
+#include "storage/placement/grow.h"
 #include "storage/placement/leave.h"
 #include "storage/placement/move.h"
 #include "storage/placement/retire.h"
 #include "storage/placement/rounds.h"
+#include "storage/placement/split.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/follow.h"
@@ -527,6 +529,24 @@ serve_leave(struct st_request *r, void *msg)
 }
 
 static struct err *
+serve_split(struct st_request *r, void *msg)
+{
+	return serve_slots(r, msg, st_split_serve);
+}
+
+static struct err *
+serve_split_wanted(struct st_request *r, void *msg)
+{
+	struct cl_pong out = {0};
+	uint32_t from;
+
+	TRY(member(r, &from));
+	st_grow_serve(r->node, r->arena, msg);
+	st_reply(r, CL_MSG_PONG, &out);
+	return NULL;
+}
+
+static struct err *
 serve_retire(struct st_request *r, void *msg)
 {
 	return serve_slots(r, msg, st_retire_serve);
@@ -744,6 +764,8 @@ static const struct {
     {CL_MSG_INDEX_BUILD, serve_index_build},
     {CL_MSG_MOVE, serve_move},
     {CL_MSG_LEAVE, serve_leave},
+    {CL_MSG_SPLIT, serve_split},
+    {CL_MSG_SPLIT_WANTED, serve_split_wanted},
     {CL_MSG_RETIRE, serve_retire},
     {CL_MSG_BATCH, serve_batch},
     {CL_MSG_COMMIT, serve_commit},

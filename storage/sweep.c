@@ -5,9 +5,12 @@
 #include "storage/member/witness.h"
 #include "storage/placement/move.h"
 #include "storage/placement/purge.h"
+#include "storage/placement/split.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/log.h"
+#include "storage/rows/books.h"
+#include "storage/rows/slice.h"
 #include "storage/state/txns.h"
 #include "storage/txn/expire.h"
 #include "storage/txn/lockmgr.h"
@@ -75,6 +78,66 @@ stones_job(struct kv *kv, void *arg)
 	kv_close(c);
 }
 
+/* A split or a table's leaving does not touch the list of tombstones. Each node
+ * files them under their new group when they become due. */
+struct refiling {
+	const struct cl_catalog *catalog;
+	const struct stones *stones;
+};
+
+static bool
+is_misfiled(const struct cl_catalog *c, const struct stones *s, uint32_t i)
+{
+	struct st_gid owner;
+
+	return st_slice_group_of(c, s->list[i].key, &owner) &&
+	       !st_gid_eq(owner, s->gid);
+}
+
+static void
+refile_job(struct kv *kv, void *arg)
+{
+	const struct refiling *r = arg;
+	const struct stones *s = r->stones;
+
+	for (uint32_t i = 0; i < s->n && !kv_failed(kv); i++) {
+		const struct st_forget *f = &s->list[i];
+		struct buf old;
+
+		if (!is_misfiled(r->catalog, s, i))
+			continue;
+		st_books_refile(kv, s->arena, r->catalog, f->key, f->stamp);
+		buf_init(&old, s->arena);
+		st_key_tombstone(&old, s->gid, f->stamp, f->key);
+		kv_del(kv, KV_META, buf_view(&old));
+	}
+}
+
+/* Returns whether it has moved any. */
+static bool
+refile(struct st_node *n, const struct stones *s)
+{
+	struct refiling r = {st_catalog_pin(n, s->arena), s};
+	uint32_t i = 0;
+
+	while (i < s->n && !is_misfiled(r.catalog, s, i))
+		i++;
+	return i < s->n && n->catalog.followed &&
+	       engine_run(n->engine, ST_LANE_META, ENGINE_WRITE, refile_job,
+		   &r) == ENGINE_OK;
+}
+
+/* The group's entries no longer drop a tombstone that a fence has frozen. */
+static bool
+is_frozen(const struct st_group *g, const struct st_forget *f)
+{
+	struct cur key = cur_of(f->key);
+	uint32_t table = cur_be32(&key);
+
+	return !cl_span_has(st_group_span(g), cur_be16(&key)) ||
+	       st_group_left(g, table);
+}
+
 static bool
 all_have_applied(const struct st_group *g, const struct st_forget *f)
 {
@@ -88,6 +151,7 @@ forget(struct st_node *n, const struct stones *s)
 	uint64_t until = world_mono_us(n->world) + LEAD_WAIT_US;
 	enum cl_refusal no;
 	struct st_refusal why;
+	bool frozen = false;
 	struct st_group *g = st_group_open(n, s->gid, 0, until, &no);
 
 	/* The leader does it, or who should become that. */
@@ -102,8 +166,10 @@ forget(struct st_node *n, const struct stones *s)
 		e.n_forget++;
 	if (!e.n_forget)
 		return false;
+	for (uint32_t i = 0; i < e.n_forget; i++)
+		frozen |= is_frozen(g, &s->list[i]);
 	e.floor = s->list[e.n_forget - 1].stamp;
-	return st_propose_entry(g, &e) && e.n_forget == s->n;
+	return st_propose_entry(g, &e) && e.n_forget == s->n && !frozen;
 }
 
 static struct str
@@ -140,7 +206,8 @@ drop_tombstones(struct st_node *n, struct arena *a)
 		engine_run(
 		    n->engine, ENGINE_LANE_ANY, ENGINE_READ, stones_job, &s);
 		/* A full slice: the same group again, else the next one. */
-		more = s.n && forget(n, &s) && s.n == SLICE_ROWS;
+		more = s.n &&
+		       (refile(n, &s) || (forget(n, &s) && s.n == SLICE_ROWS));
 		if (!more && s.any)
 			from = cl_key_after_prefix(a, stones_of(a, s.gid));
 		st_scratch_free(scratch);
@@ -270,6 +337,7 @@ st_sweep(struct st_node *n)
 	st_rowlocks_forget(n);
 	st_lockmgr_sweep(n);
 	st_expire(n, a);
+	st_split_sweep(n, a);
 	st_purge(n, a);
 	st_log_trim_all(n);
 	elect_headless(n, a);

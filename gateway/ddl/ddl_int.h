@@ -56,6 +56,9 @@ struct err *gw_place_check(struct gw_change *ch, const struct cl_table *t);
 /* Until it is there, which takes a moment: the session's next statement may
  * want that. */
 void gw_place_wait(struct gw_stmt *s, uint32_t table);
+/* For the new id of a table that is rewritten: replaces a placement
+ * of the old layout by a ranged one with the same options. */
+struct err *gw_place_copy(struct gw_change *ch, uint32_t *id);
 /* The default placement, with its slots handed out: sequences live there. */
 struct err *gw_place_default(struct gw_change *ch);
 /* Whether a relation or a primary key of the schema has the name by now. */

@@ -80,19 +80,26 @@ is_open_to(const struct cl_object *p, const struct cl_placement *want)
 	       cl_placement_same_wish(&p->u.placement, want);
 }
 
+/* From CL_LEVEL_RANGES on, new tables avoid placements of the old layout. */
+static bool
+has_present_layout(const struct cl_catalog *c, const struct cl_placement *p)
+{
+	return p->ranged || !p->n_slots ||
+	       cl_catalog_cluster(c)->level < CL_LEVEL_RANGES;
+}
+
 /* Tables with equal placement share groups. The first one hands out the
  * slots. */
-struct err *
-gw_place(struct gw_change *ch, const struct gw_placing *how, uint32_t *id)
+static struct err *
+place(struct gw_change *ch, struct cl_placement want, uint32_t *id)
 {
 	struct cl_object o = {.kind = CL_PLACEMENT};
 	const struct cl_object *p;
-	struct cl_placement want;
 	size_t at = 0;
 
-	TRY(placement_wanted(ch, how, &want));
 	while ((p = cl_each(ch->catalog, CL_PLACEMENT, &at)) &&
-	       !is_open_to(p, &want))
+	       !(is_open_to(p, &want) &&
+		   has_present_layout(ch->catalog, &p->u.placement)))
 		continue;
 	if (p && p->u.placement.n_slots) {
 		/* A table that is alone there may take it elsewhere. */
@@ -113,14 +120,27 @@ gw_place(struct gw_change *ch, const struct gw_placing *how, uint32_t *id)
 }
 
 struct err *
-gw_place_default(struct gw_change *ch)
+gw_place(struct gw_change *ch, const struct gw_placing *how, uint32_t *id)
 {
-	const struct gw_placing how = {.n_nodes = 0};
-	uint32_t id;
+	struct cl_placement want;
 
-	TRY(gw_place(ch, &how, &id));
-	ASSERT(id == CL_PLACEMENT_DEFAULT);
-	return NULL;
+	TRY(placement_wanted(ch, how, &want));
+	return place(ch, want, id);
+}
+
+struct err *
+gw_place_copy(struct gw_change *ch, uint32_t *id)
+{
+	const struct cl_placement *p = cl_catalog_placement(ch->catalog, *id);
+
+	if (!p || has_present_layout(ch->catalog, p) || cl_placement_moves(p))
+		return NULL;
+	return place(ch,
+	    (struct cl_placement){.kind = p->kind,
+		.replication = p->replication,
+		.n_pins = p->n_pins,
+		.pins = p->pins},
+	    id);
 }
 
 static bool
@@ -130,6 +150,19 @@ default_has_slots(const struct cl_catalog *c)
 	    cl_catalog_placement(c, CL_PLACEMENT_DEFAULT);
 
 	return p && p->n_slots;
+}
+
+struct err *
+gw_place_default(struct gw_change *ch)
+{
+	const struct gw_placing how = {.n_nodes = 0};
+	uint32_t id;
+
+	if (default_has_slots(ch->catalog))
+		return NULL;
+	TRY(gw_place(ch, &how, &id));
+	ASSERT(id == CL_PLACEMENT_DEFAULT);
+	return NULL;
 }
 
 static struct err *

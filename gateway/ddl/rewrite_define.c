@@ -324,6 +324,7 @@ gw_rewrite_create(
 	for (uint32_t i = 0; i < t->n_columns; i++)
 		columns[i].missing = STR_NONE;
 	TRY(gw_dependencies_check(ch->arena, ch->catalog, &o));
+	TRY(gw_place_copy(ch, &t->placement));
 	r->id = t->id = o.id = cl_ddl_ids_in(ch->ddl, old->id, GW_TABLE_IDS);
 	t->oid = t->row_type = 0;
 	t->pkey_name = STR_NONE;

@@ -99,13 +99,15 @@ proposal_stale(const struct run *r, const struct gw_proposal *p)
 	for (uint32_t i = 0; i < p->msg.n_conds + p->msg.n_writes; i++) {
 		const struct cl_cond *c =
 		    i < p->msg.n_conds ? &p->msg.conds[i] : NULL;
-		struct cur key =
-		    cur_of(c ? c->key : p->msg.writes[i - p->msg.n_conds].key);
-		const struct cl_table *t =
-		    cl_catalog_table(now, cur_be32(&key));
+		struct str key =
+		    c ? c->key : p->msg.writes[i - p->msg.n_conds].key;
+		struct cur id = cur_of(key);
+		const struct cl_table *t = cl_catalog_table(now, cur_be32(&id));
 
-		if (t ? here && t->placement != p->msg.placement
-		      : c && c->kind == CL_COND_SCHEMA)
+		if (here &&
+		    gw_route_elsewhere(now, key, p->msg.placement, p->msg.slot))
+			return true;
+		if (!t && c && c->kind == CL_COND_SCHEMA)
 			return true;
 		if (c && c->kind == CL_COND_SCHEMA && t->version != c->arg)
 			return true;

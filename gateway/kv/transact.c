@@ -122,12 +122,10 @@ message_ev(struct gw_errand *e, const struct cl_propose *p,
 }
 
 static bool
-is_elsewhere(const struct cl_catalog *now, struct str key, uint32_t placement)
+is_elsewhere(
+    const struct cl_catalog *now, struct str key, const struct cl_part_head *h)
 {
-	struct cur k = cur_of(key);
-	const struct cl_table *t = cl_catalog_table(now, cur_be32(&k));
-
-	return t && t->placement != placement;
+	return gw_route_elsewhere(now, key, h->placement, h->slot);
 }
 
 static bool
@@ -141,10 +139,10 @@ commit_moved(struct gw_errand *e, const struct cl_catalog *now)
 		const struct cl_part_head *h = &m->parts[i];
 
 		for (uint32_t k = 0; k < h->conds; k++)
-			if (is_elsewhere(now, (c++)->key, h->placement))
+			if (is_elsewhere(now, (c++)->key, h))
 				return true;
 		for (uint32_t k = 0; k < h->writes; k++)
-			if (is_elsewhere(now, (w++)->key, h->placement))
+			if (is_elsewhere(now, (w++)->key, h))
 				return true;
 	}
 	return false;

@@ -48,3 +48,20 @@ gw_route_row(const struct cl_catalog *c, const struct cl_table *t,
 	out->key_slot = key_slot;
 	return true;
 }
+
+bool
+gw_route_elsewhere(const struct cl_catalog *c, struct str key,
+    uint32_t placement, uint16_t slot)
+{
+	struct cur at = cur_of(key);
+	const struct cl_table *t = cl_catalog_table(c, cur_be32(&at));
+	const struct cl_placement *p;
+
+	if (t && t->placement != placement)
+		return true;
+	if (!cl_key_is_interleaved(key))
+		return false;
+	p = cl_catalog_placement(c, placement);
+	return p && slot < p->n_slots &&
+	       cl_group_of(cl_key_slot_of(key), p->n_slots) != slot;
+}

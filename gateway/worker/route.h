@@ -31,4 +31,9 @@ uint32_t gw_route_placement(
 bool gw_route_row(const struct cl_catalog *c, const struct cl_table *t,
     struct str pk, struct gw_route *out);
 
+/* Whether the catalog gives a row key to another group than that one, because
+ * its table has moved or its slot has been split off. */
+bool gw_route_elsewhere(const struct cl_catalog *c, struct str key,
+    uint32_t placement, uint16_t slot);
+
 #endif

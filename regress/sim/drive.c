@@ -1,4 +1,5 @@
 #include "regress/sim/drive.h"
+#include "cluster/catalog.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -681,6 +682,21 @@ set_replication(struct run *r, struct rng *shape, struct fleet_conf *fc)
 		fc->leader_lease_us = r->opts.lease_ms * 1000ull;
 }
 
+/* One run in eight has the placements of older releases, with a group for each
+ * slot. Three have as many ranged groups from the start. In the others groups
+ * split during the work, because a few bytes count as large. */
+static void
+set_groups(struct run *r, struct fleet_conf *fc)
+{
+	struct rng groups = sim_rng(r->sim, "groups");
+	uint64_t kind = rng_below(&groups, 8);
+
+	fc->level = kind ? 0 : CL_LEVEL_RANGES - 1;
+	fc->min_groups =
+	    kind < 4 ? CL_SLOTS_MAX : (uint32_t)rng_between(&groups, 1, 3);
+	fc->split_bytes = kind < 4 ? 0 : 1u << rng_below(&groups, 8);
+}
+
 static void
 set_shape(struct run *r, struct fleet_conf *fc)
 {
@@ -708,6 +724,7 @@ set_shape(struct run *r, struct fleet_conf *fc)
 	fc->resync_rate = r->opts.scenario->resync_rate;
 	if (r->opts.gateways)
 		fc->gateways = r->opts.gateways;
+	set_groups(r, fc);
 	if (r->opts.scenario->shape)
 		r->opts.scenario->shape(fc);
 }

@@ -3,6 +3,7 @@
 #include <xxhash.h>
 
 #include "base/map.h"
+#include "cluster/key.h"
 #include "regress/sim/mem_map.h"
 #include "storage/engine/kv.h"
 
@@ -652,15 +653,42 @@ engine_mem_unflushed(const struct engine_mem_disk *d)
 	return d->n_unflushed;
 }
 
+/* Translates an interleaved key as storage/engine/kv.c does: to its stored
+ * form, or back if the stored value is given. */
+static struct str
+with_slot(struct buf *b, enum kv_file f, struct str key, struct str *val)
+{
+	struct cur c = cur_of(val ? *val : STR_NONE);
+
+	if (f > KV_INDEX || !cl_key_is_interleaved(key))
+		return key;
+	b->len = 0;
+	buf_put(b, key.p, sizeof(uint32_t));
+	buf_be16(b, val ? cur_be16(&c) : CL_SLOT_INTERLEAVED);
+	buf_str(b, str_skip(key, CL_KEY_PREFIX));
+	if (val)
+		*val = cur_bytes(&c, c.left);
+	return buf_view(b);
+}
+
 void
 engine_mem_each(const struct engine_mem_disk *d, enum kv_file f,
     struct str from, bool (*fn)(void *arg, struct str key, struct str val),
     void *arg)
 {
-	const struct mem_node *n = mem_map_from(&d->files[f], from);
+	struct arena *a = arena_new(NULL, "keys");
+	const struct mem_node *n;
+	struct buf key;
 
-	while (n && fn(arg, n->key, n->val))
-		n = n->next[0];
+	buf_init(&key, a);
+	n = mem_map_from(&d->files[f], with_slot(&key, f, from, NULL));
+	for (; n; n = n->next[0]) {
+		struct str val = n->val, k = with_slot(&key, f, n->key, &val);
+
+		if (!fn(arg, k, val))
+			break;
+	}
+	arena_free(a);
 }
 
 void
@@ -675,9 +703,15 @@ void
 engine_mem_damage(
     struct engine_mem_disk *d, enum kv_file f, struct str key, size_t at)
 {
-	const struct mem_node *n = mem_map_find(&d->files[f], key);
+	struct arena *a = arena_new(NULL, "key");
+	const struct mem_node *n;
+	struct buf stored;
 	uint8_t *val;
 
+	buf_init(&stored, a);
+	n = mem_map_find(&d->files[f], with_slot(&stored, f, key, NULL));
+	at += stored.len ? sizeof(uint16_t) : 0;
+	arena_free(a);
 	ASSERT(n && at < n->val.len);
 	memcpy(&val, &n->val.p, sizeof val);
 	val[at] ^= 1;

@@ -279,6 +279,10 @@ boot_node(void *arg, struct world *w)
 	c.listen = n->addr;
 	c.key = str_of(cluster_key, sizeof cluster_key);
 	c.slots = n->fleet->conf.slots;
+	if (n->fleet->conf.level)
+		c.level = n->fleet->conf.level;
+	c.min_groups = n->fleet->conf.min_groups;
+	c.split_bytes = n->fleet->conf.split_bytes;
 	c.replication = n->fleet->conf.replication;
 	c.tombstone_age_us = n->fleet->conf.tombstone_age_us;
 	c.sweep_interval_us = n->fleet->conf.sweep_interval_us;

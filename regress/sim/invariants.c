@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "base/map.h"
+#include "cluster/shape.h"
 #include "storage/raft/group.h"
 
 /* An entry as whoever applied it first saw it. */
@@ -42,7 +43,9 @@ struct group {
 	size_t n_tops, cap_tops;
 	struct copy *copies;
 	struct map *ops;
-	struct map *closed; /* by table: the index at which it was */
+	uint64_t split_at;     /* the index of its last Split entry, or 0 */
+	uint32_t split_groups; /* of that entry */
+	struct map *closed;    /* by table: the index at which it was */
 };
 
 /* A transaction over several groups, as entries of any of them tell of it. */
@@ -299,14 +302,22 @@ check_scope(struct invariants *v, struct group *g, const struct inv_event *e,
 	    entry->version == ST_SCHEMA_CLOSED)
 		map_put(g->closed, MAP_KEY(&entry->table),
 		    arena_dup(v->arena, &e->index, sizeof e->index));
+	if (entry->kind == ST_ENTRY_SPLIT) {
+		g->split_at = e->index;
+		g->split_groups = entry->version;
+	}
 	for (uint32_t i = 0; i < entry->n_writes; i++) {
 		struct cur key = cur_of(entry->writes[i].key);
 		uint32_t table = cur_be32(&key);
+		uint16_t slot = cur_be16(&key);
 		const uint64_t *closed = map_get(g->closed, MAP_KEY(&table));
 
 		if (closed && *closed < e->index)
 			complain(v, e, "it writes table %u, which was closed",
 			    table);
+		if (g->split_at && g->split_at < e->index &&
+		    cl_group_of(slot, g->split_groups) != e->gid.slot)
+			complain(v, e, "it writes a slot that was split off");
 	}
 }
 

@@ -6,6 +6,7 @@
 #include "cluster/catalog.h"
 #include "cluster/key.h"
 #include "cluster/row.h"
+#include "cluster/shape.h"
 #include "expr/table.h"
 #include "storage/node.h"
 #include "storage/rows/index.h"
@@ -80,6 +81,37 @@ take_object(void *arg, struct str key, struct str val)
 
 /* ---- one copy of one slot of one table ---- */
 
+/* The keys of a table or index in the slots of one group. */
+struct walk {
+	struct str prefix;
+	struct cl_span span;
+	bool (*take)(void *arg, struct str key, struct str val);
+	void *arg;
+};
+
+static bool
+walk_ev(void *arg, struct str key, struct str val)
+{
+	struct walk *w = arg;
+
+	if (!cl_key_is_under(key, w->prefix))
+		return false;
+	return !cl_span_has(w->span, cl_key_slot_of(key)) ||
+	       w->take(w->arg, key, val);
+}
+
+static void
+walk(const struct fleet_node *n, enum kv_file f, struct arena *a, uint32_t id,
+    struct walk w)
+{
+	struct buf prefix;
+
+	buf_init(&prefix, a);
+	cl_key_prefix(&prefix, id, w.span.first);
+	w.prefix = buf_view(&prefix);
+	engine_mem_each(n->disk.disk, f, w.prefix, walk_ev, &w);
+}
+
 struct digest {
 	const struct view *view; /* the catalog; for versions */
 	struct str prefix;
@@ -101,14 +133,11 @@ take_row(void *arg, struct str key, struct str val)
 
 static void
 digest_slot(struct digest *d, const struct fleet_node *n, struct arena *a,
-    uint32_t table, uint16_t slot)
+    uint32_t table, struct cl_span span)
 {
-	struct buf prefix;
-
-	buf_init(&prefix, a);
-	cl_key_prefix(&prefix, table, slot);
-	*d = (struct digest){.prefix = buf_view(&prefix)};
-	engine_mem_each(n->disk.disk, KV_ROWS, d->prefix, take_row, d);
+	*d = (struct digest){.rows = 0};
+	walk(n, KV_ROWS, a, table,
+	    (struct walk){.span = span, .take = take_row, .arg = d});
 }
 
 static const struct fleet_node *
@@ -159,6 +188,7 @@ struct slot {
 	uint32_t table;
 	uint16_t slot;
 	const struct cl_slot_map *map;
+	struct cl_span span;
 };
 
 static const char *
@@ -174,10 +204,10 @@ slot_differs(const struct fleet *f, struct arena *a, const struct slot *s)
 			continue; /* its disk was lost */
 		if (!first) {
 			first = n;
-			digest_slot(&d0, n, a, s->table, s->slot);
+			digest_slot(&d0, n, a, s->table, s->span);
 			continue;
 		}
-		digest_slot(&d, n, a, s->table, s->slot);
+		digest_slot(&d, n, a, s->table, s->span);
 		if (d.rows != d0.rows || d.hash != d0.hash)
 			return arena_printf(a,
 			    "table %u, slot %u: node-%u has %" PRIu64
@@ -211,7 +241,8 @@ take_version(void *arg, struct str key, struct str val)
 
 	if (!str_has_prefix(key, d->prefix))
 		return false;
-	return !has_rows(d->view, table) || take_row(arg, key, val);
+	return (table != CL_TABLE_SHAPE && !has_rows(d->view, table)) ||
+	       take_row(arg, key, val);
 }
 
 /* What of a group is not rows: decisions, resolved ids, members, kept results,
@@ -339,7 +370,8 @@ table_differs(const struct fleet *f, struct view *v, struct arena *a,
 	if (o->deleted || o->stamp == 0)
 		return NULL;
 	for (uint32_t i = 0; i < p->n_slots; i++) {
-		struct slot s = {table, (uint16_t)i, &p->slots[i]};
+		struct slot s = {table, (uint16_t)i, &p->slots[i],
+		    cl_group_span(p, (uint16_t)i)};
 		const char *why = slot_differs(f, a, &s);
 
 		if (why)
@@ -354,7 +386,6 @@ table_differs(const struct fleet *f, struct view *v, struct arena *a,
  * table, and by the entries. */
 struct values {
 	struct arena *arena;
-	struct str prefix;
 	const struct cl_table *entries;
 	const struct ex_index *keys; /* NULL: these are the entries */
 	uint64_t n, sum;
@@ -382,8 +413,6 @@ take_value(void *arg, struct str key, struct str val)
 	struct ex_entry e;
 	struct val owner;
 
-	if (!str_has_prefix(key, x->prefix))
-		return false;
 	if (!cl_row_head(val, &h) || (h.flags & CL_ROW_TOMBSTONE))
 		return true;
 	if (!x->keys) {
@@ -404,17 +433,15 @@ sum_values(const struct fleet *f, struct values *x,
 {
 	for (uint32_t i = 0; i < p->n_slots; i++) {
 		const struct fleet_node *n = NULL;
-		struct buf b;
 
 		for (uint32_t m = 0; m < p->slots[i].n && !n; m++)
 			n = node_of(f, p->slots[i].members[m]);
 		if (!n)
 			continue;
-		buf_init(&b, x->arena);
-		cl_key_prefix(&b, table, (uint16_t)i);
-		x->prefix = buf_view(&b);
-		engine_mem_each(
-		    n->disk.disk, KV_ROWS, x->prefix, take_value, x);
+		walk(n, KV_ROWS, x->arena, table,
+		    (struct walk){.span = cl_group_span(p, (uint16_t)i),
+			.take = take_value,
+			.arg = x});
 	}
 }
 
@@ -453,10 +480,8 @@ values_wrong(const struct fleet *f, struct view *v, struct arena *a,
  * rows say it should have. */
 struct entries {
 	struct arena *arena;
-	struct str prefix;
 	const struct ex_index *keys;
 	uint32_t index;
-	uint16_t slot;
 	uint64_t n, sum;
 };
 
@@ -473,8 +498,6 @@ take_entry(void *arg, struct str key, struct str val)
 	struct entries *x = arg;
 	size_t columns;
 
-	if (!str_has_prefix(key, x->prefix))
-		return false;
 	if (st_index_value_get(key, val, &columns))
 		add_entry(x, key);
 	return true;
@@ -488,12 +511,10 @@ take_indexed(void *arg, struct str key, struct str val)
 	struct buf b;
 	bool in;
 
-	if (!str_has_prefix(key, x->prefix))
-		return false;
 	if (!cl_row_head(val, &h) || (h.flags & CL_ROW_TOMBSTONE))
 		return true;
 	buf_init(&b, x->arena);
-	cl_key_prefix(&b, x->index, x->slot);
+	cl_key_prefix(&b, x->index, cl_key_slot_of(key));
 	if (!ex_index_row_key(x->arena, x->keys, str_skip(key, CL_KEY_PREFIX),
 		val, &b, &in) &&
 	    in)
@@ -518,25 +539,22 @@ take_record(void *arg, struct str key, struct str val)
 
 static const char *
 entries_wrong(const struct fleet_node *n, struct arena *a,
-    const struct cl_index *def, const struct ex_index *keys, uint16_t slot)
+    const struct cl_index *def, const struct ex_index *keys,
+    const struct cl_placement *p, uint16_t slot)
 {
-	struct entries is = {.arena = a, .index = def->id, .slot = slot};
+	struct entries is = {.arena = a, .keys = keys, .index = def->id};
 	struct entries should = is;
 	struct record at = {.r.state = ST_INDEX_NONE};
-	struct buf b[3];
+	struct cl_span span = cl_group_span(p, slot);
+	struct buf key;
 
-	for (int i = 0; i < 3; i++)
-		buf_init(&b[i], a);
-	cl_key_prefix(&b[0], def->id, slot);
-	is.prefix = buf_view(&b[0]);
-	engine_mem_each(n->disk.disk, KV_INDEX, is.prefix, take_entry, &is);
-	cl_key_prefix(&b[1], def->table, slot);
-	should.prefix = buf_view(&b[1]);
-	should.keys = keys;
-	engine_mem_each(
-	    n->disk.disk, KV_ROWS, should.prefix, take_indexed, &should);
-	st_key_index(&b[2], def->id, slot);
-	at.key = buf_view(&b[2]);
+	walk(n, KV_INDEX, a, def->id,
+	    (struct walk){.span = span, .take = take_entry, .arg = &is});
+	walk(n, KV_ROWS, a, def->table,
+	    (struct walk){.span = span, .take = take_indexed, .arg = &should});
+	buf_init(&key, a);
+	st_key_index(&key, def->id, slot);
+	at.key = buf_view(&key);
 	engine_mem_each(n->disk.disk, KV_META, at.key, take_record, &at);
 	if (is.n == should.n && is.sum == should.sum &&
 	    at.r.state == ST_INDEX_WHOLE)
@@ -571,8 +589,8 @@ index_wrong(const struct fleet *f, struct view *v, struct arena *a,
 			    node_of(f, p->slots[i].members[m]);
 
 			if (n)
-				why =
-				    entries_wrong(n, a, def, keys, (uint16_t)i);
+				why = entries_wrong(
+				    n, a, def, keys, p, (uint16_t)i);
 		}
 	return why;
 }
@@ -704,6 +722,8 @@ is_member(const struct stones *s, uint32_t table, uint16_t slot)
 	o = object_find(s->view, CL_TABLE, o ? o->u.index.table : table);
 	o = object_find(s->view, CL_PLACEMENT,
 	    o ? o->u.table.placement : CL_PLACEMENT_DEFAULT);
+	if (o && o->u.placement.n_slots)
+		slot = cl_group_of(slot, o->u.placement.n_slots);
 	map = o && slot < o->u.placement.n_slots ? &o->u.placement.slots[slot]
 						 : NULL;
 	for (unsigned i = 0; map && i < map->n; i++)

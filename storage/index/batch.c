@@ -3,9 +3,11 @@
 #include "base/map.h"
 #include "base/mutate.h"
 #include "cluster/row.h"
+#include "cluster/shape.h"
 #include "expr/table.h"
 #include "storage/index/unique_int.h"
 #include "storage/raft/link.h"
+#include "storage/rows/slice.h"
 #include "storage/runtime/peer.h"
 
 #define LOOKUP_US 1000000u
@@ -16,7 +18,7 @@ struct reading {
 	struct st_claims *c;
 	struct ex_index *index;
 	struct map *values; /* entry keys of the batch */
-	uint32_t rows;
+	uint32_t rows, skipped;
 	size_t bytes;
 	bool full;
 };
@@ -50,6 +52,8 @@ add_row(struct reading *r, uint16_t slot, struct str key, struct str row)
 	const struct cl_table *entries = c->def->entries;
 	struct cl_row_head h;
 	struct ex_entry e;
+	uint32_t slots = cl_catalog_cluster(c->catalog)->slots;
+	uint16_t key_slot;
 	struct buf out;
 
 	if (!cl_row_head(row, &h) || (h.flags & CL_ROW_TOMBSTONE))
@@ -62,9 +66,11 @@ add_row(struct reading *r, uint16_t slot, struct str key, struct str row)
 	if (!e.in)
 		return check_nulls(c, e.vals);
 	k.vals = e.vals;
-	k.slot = ex_table_slot(entries, c->placement->n_slots, e.key);
+	key_slot = cl_key_slot(
+	    c->placement, ex_table_slot(entries, slots, e.key), slots);
+	k.slot = cl_group_of(key_slot, c->placement->n_slots);
 	buf_init(&out, c->arena);
-	ex_table_row_key(&out, entries, k.slot, e.key);
+	ex_table_row_key(&out, entries, key_slot, e.key);
 	k.entry_key = buf_view(&out);
 	/* The next batch finds the duplicate of an earlier row. */
 	r->full =
@@ -84,22 +90,25 @@ static struct err *
 read_span(struct reading *r, struct kv_cur *cur, struct st_span *s)
 {
 	struct st_claims *c = r->c;
+	struct cl_span slots = cl_group_span(c->placement, s->slot);
 	struct buf prefix;
 	struct str k, v;
 	bool more;
 
 	buf_init(&prefix, c->arena);
-	cl_key_prefix(&prefix, c->table->id, s->slot);
+	cl_key_prefix(&prefix, c->table->id, slots.first);
 	s->first = c->n;
 	more = kv_seek(cur,
 	    s->after.len ? cl_key_after(c->arena, s->after) : buf_view(&prefix),
 	    &k, &v);
-	while (more && str_has_prefix(k, buf_view(&prefix))) {
+	while (more && cl_key_is_under(k, buf_view(&prefix))) {
 		struct str key = arena_str(c->arena, k);
+		bool own = cl_span_has(slots, cl_key_slot_of(k));
 
-		r->full =
-		    r->rows++ >= c->rows_max || r->bytes >= ST_CLAIMS_BYTES;
-		if (!r->full)
+		r->full = own ? r->rows++ >= c->rows_max ||
+				    r->bytes >= ST_CLAIMS_BYTES
+			      : r->skipped++ >= 4 * ST_SLICE_SKIPS;
+		if (own && !r->full)
 			TRY(add_row(r, s->slot, key, v));
 		if (r->full)
 			return NULL;

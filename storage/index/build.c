@@ -226,7 +226,9 @@ propose_end(struct st_rounds *r)
 	    cl_find(n->catalog.snap, CL_INDEX, b->index);
 	struct cl_object o;
 
-	if (!now || now->u.index.state != CL_INDEX_BUILDING)
+	/* A group that has split off since was not asked. */
+	if (!now || now->u.index.state != CL_INDEX_BUILDING ||
+	    n->catalog.slots_version != r->slots_version)
 		return;
 	o = *now;
 	o.u.index.state = r->failed ? CL_INDEX_FAILED : CL_INDEX_PUBLIC;

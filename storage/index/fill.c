@@ -7,6 +7,7 @@
 #include "cluster/row.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
+#include "storage/rows/slice.h"
 
 #define SLICE_ROWS  500u
 #define TURN_SLICES 16u /* of one index, before the next one has its turn */
@@ -175,28 +176,8 @@ struct slice {
 static void
 clear_some(struct kv *kv, struct slice *s)
 {
-	struct kv_cur *c = kv_open(kv, KV_INDEX);
-	struct buf prefix, from;
-	struct str k, v;
-	bool more;
-	uint32_t n = 0;
-
-	buf_init(&prefix, s->arena);
-	cl_key_prefix(&prefix, s->index, s->gid.slot);
-	buf_init(&from, s->arena);
-	buf_str(&from, buf_view(&prefix));
-	buf_str(&from, s->r.upto);
-	for (more = kv_seek(c, buf_view(&from), &k, &v);
-	     more && str_has_prefix(k, buf_view(&prefix)) && n < SLICE_ROWS;
-	     more = kv_next(c, &k, &v), n++) {
-		struct str key = arena_str(s->arena, k);
-
-		s->r.upto = str_skip(key, CL_KEY_PREFIX);
-		kv_del(kv, KV_INDEX, key);
-	}
-	more = more && str_has_prefix(k, buf_view(&prefix));
-	kv_close(c);
-	if (!more)
+	if (!st_index_clear(kv, s->arena, s->index,
+		st_slice_span(s->catalog, s->gid), &s->r.upto))
 		s->r = (struct st_index_record){.state = ST_INDEX_FILL};
 }
 
@@ -225,31 +206,36 @@ fill_some(struct kv *kv, struct slice *s, struct st_indexes *x,
 	struct kv_cur *c = kv_open(kv, KV_ROWS);
 	struct buf prefix, from;
 	struct str k, v, last = STR_NONE;
-	size_t bytes = 0;
+	struct cl_span span = st_slice_span(s->catalog, s->gid);
+	size_t bytes = 0, skipped = 0;
 	bool more;
 
 	buf_init(&prefix, s->arena);
-	cl_key_prefix(&prefix, s->table, s->gid.slot);
+	cl_key_prefix(&prefix, s->table, span.first);
 	buf_init(&from, s->arena);
 	buf_str(&from, buf_view(&prefix));
 	buf_str(&from, s->r.upto);
 	if (s->r.upto.len)
 		buf_u8(&from, 0); /* behind it */
 	more = kv_seek(c, buf_view(&from), &k, &v);
-	while (more && str_has_prefix(k, buf_view(&prefix)) &&
-	       s->rows < SLICE_ROWS && bytes < s->bytes_max) {
-		if (!fill_row(kv, s, x, i, k, v)) {
+	while (more && cl_key_is_under(k, buf_view(&prefix)) &&
+	       s->rows < SLICE_ROWS && bytes < s->bytes_max &&
+	       skipped < ST_SLICE_SKIPS) {
+		if (!cl_span_has(span, cl_key_slot_of(k))) {
+			skipped++;
+		} else if (fill_row(kv, s, x, i, k, v)) {
+			s->rows++;
+			bytes += k.len + v.len;
+		} else {
 			kv_close(c);
 			return;
 		}
-		s->rows++;
-		bytes += k.len + v.len;
 		from.len = 0;
 		buf_str(&from, k);
 		last = buf_view(&from);
 		more = kv_next(c, &k, &v);
 	}
-	if (!more || !str_has_prefix(k, buf_view(&prefix)))
+	if (!more || !cl_key_is_under(k, buf_view(&prefix)))
 		s->r = (struct st_index_record){.state = ST_INDEX_WHOLE};
 	else
 		s->r = (struct st_index_record){.state = ST_INDEX_FILL,
@@ -369,6 +355,7 @@ open_slot(struct st_node *n, const struct cl_placement *p, uint32_t slot,
 
 struct empties {
 	struct arena *arena; /* a root */
+	const struct cl_placement *placement;
 	uint32_t table, index;
 	uint16_t *slots;
 	bool *empty;
@@ -390,10 +377,11 @@ empties_job(struct kv *kv, void *arg)
 		struct st_index_record r;
 
 		prefix.len = 0;
-		cl_key_prefix(&prefix, e->table, e->slots[i]);
-		if (more && (!i || str_cmp(k, buf_view(&prefix)) < 0))
+		cl_key_prefix(&prefix, e->table,
+		    cl_group_span(e->placement, e->slots[i]).first);
+		if (more && (!i || cl_key_cmp(k, buf_view(&prefix)) < 0))
 			more = kv_seek(c, buf_view(&prefix), &k, &v);
-		e->empty[i] = !more || !str_has_prefix(k, buf_view(&prefix));
+		e->empty[i] = !more || !cl_key_is_under(k, buf_view(&prefix));
 		if (!e->empty[i])
 			continue;
 		st_index_read(kv, e->arena, e->index, e->slots[i], &r);
@@ -410,7 +398,7 @@ fill_empty_slots(struct st_node *n, const struct cl_placement *p,
     const struct cl_index *def, struct st_seen *s)
 {
 	struct st_scratch *scratch = st_scratch_new(n, "fill");
-	struct empties e = {scratch->arena, def->table, def->id,
+	struct empties e = {scratch->arena, p, def->table, def->id,
 	    NEW_N(scratch->arena, uint16_t, p->n_slots),
 	    NEW_N(scratch->arena, bool, p->n_slots), 0};
 	struct st_group **groups =
@@ -561,6 +549,7 @@ struct again {
 	struct arena *arena;
 	uint32_t index;
 	uint16_t slot;
+	uint16_t splits_off; /* the group that may be splitting off it; or 0 */
 };
 
 static void
@@ -570,6 +559,8 @@ again_job(struct kv *kv, void *arg)
 	const struct st_index_record r = {.state = ST_INDEX_CLEAR};
 
 	st_index_write(kv, x->arena, x->index, x->slot, &r);
+	if (x->splits_off)
+		st_index_write(kv, x->arena, x->index, x->splits_off, &r);
 }
 
 void
@@ -577,9 +568,13 @@ st_fill_again(struct st_group *g, uint32_t index)
 {
 	struct st_node *n = g->node;
 	struct st_scratch *scratch = st_scratch_new(n, "fill again");
-	struct again x = {scratch->arena, index, g->gid.slot};
+	struct again x = {scratch->arena, index, g->gid.slot, 0};
+	const struct cl_placement *p =
+	    cl_catalog_placement(n->catalog.snap, g->gid.placement);
 	struct st_seen *s;
 
+	if (p && p->splits_to && cl_split_parent(p->n_slots) == x.slot)
+		x.splits_off = (uint16_t)p->n_slots;
 	engine_run(
 	    n->engine, st_group_lane(g->gid), ENGINE_WRITE, again_job, &x);
 	s = map_get(n->fill.seen, MAP_KEY(&index));

@@ -157,7 +157,7 @@ load_positions(struct st_claims *c, struct backfill *b)
 	struct positions p = positions_new(c->arena, b);
 
 	engine_run(c->node->engine, ENGINE_LANE_ANY, ENGINE_READ, load_job, &p);
-	for (uint32_t i = 0; i < b->n_slots; i++) {
+	for (uint32_t i = 0; i < c->placement->n_slots; i++) {
 		struct walk *w = &b->walks[i];
 
 		w->whole = p.records[i].state == ST_INDEX_WHOLE;
@@ -165,7 +165,8 @@ load_positions(struct st_claims *c, struct backfill *b)
 			cond_broadcast(&c->node->fill.done);
 		if (p.records[i].state != ST_INDEX_FILL)
 			continue;
-		cl_key_prefix(&w->upto, c->table->id, (uint16_t)i);
+		cl_key_prefix(&w->upto, c->table->id,
+		    cl_group_span(c->placement, (uint16_t)i).first);
 		buf_str(&w->upto, p.records[i].upto);
 	}
 	b->loaded = true;
@@ -225,7 +226,7 @@ may_begin(struct st_claims *c, uint16_t slot, struct walk *w)
 	struct st_group *g = st_group_find(c->node, c->placement->id, slot);
 	const struct list *parts;
 
-	if (!g || g->state != ST_GROUP_LEADING)
+	if (!g || g->state != ST_GROUP_LEADING || slot >= c->placement->n_slots)
 		return false;
 	if (w->clear)
 		return true;

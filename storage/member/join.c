@@ -7,6 +7,7 @@
 #include "cluster/ddl.h"
 #include "cluster/row.h"
 #include "storage/member/seeds.h"
+#include "storage/placement/grow.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/config.h"
 #include "storage/raft/elect.h"
@@ -150,6 +151,7 @@ write_first_catalog(struct st_node *n, struct arena *a)
 {
 	struct cl_bootstrap how = {.slots = n->conf.slots,
 	    .replication = n->conf.replication,
+	    .min_groups = n->conf.min_groups,
 	    .incarnation = n->id.incarnation,
 	    .alias = n->conf.alias[0] ? str_c(n->conf.alias) : STR("skai1"),
 	    .addr = st_own_addr(n),
@@ -388,6 +390,7 @@ add_member(struct st_node *n, struct arena *a, const struct cl_join *m,
 	    .witness = m->how & CL_JOIN_WITNESS};
 	cl_ddl_create(d, &o);
 	cl_ddl_members(d);
+	(void)st_grow_spread(n, d);
 	(void)cl_ddl_follow(d);
 	TRY(cl_ddl_propose(d, &p));
 	add_token(a, &p, key, o.id);

@@ -126,9 +126,10 @@ st_mirrored_catalog(struct st_node *n, bool removed)
 	size_t at = 0;
 
 	while ((o = cl_each(n->catalog.snap, CL_PLACEMENT, &at)))
-		continued +=
-		    !o->u.placement.waits && o->u.placement.n_slots &&
-		    o->u.placement.slots[0].epoch == CL_EPOCH_CONTINUED;
+		for (uint32_t i = 0; i < o->u.placement.n_slots; i++)
+			continued +=
+			    !o->u.placement.waits &&
+			    o->u.placement.slots[i].epoch == CL_EPOCH_CONTINUED;
 	at = 0;
 	while ((o = cl_each(n->catalog.snap, CL_INDEX, &at)))
 		if (o->u.index.state == CL_INDEX_PUBLIC && o->u.index.version &&
@@ -386,7 +387,7 @@ all_have_passed(const struct st_node *n)
 }
 
 /* Slots of all placements, each of which has a group: only a new placement
- * brings more. */
+ * or a split brings more. */
 static uint32_t
 count_slots(const struct st_node *n, bool waiting)
 {

@@ -261,7 +261,9 @@ replace_placements(struct st_node *n, struct arena *a, struct cl_ddl *d)
 			    .n_slots = p->n_slots,
 			    .slots = p->slots,
 			    .waits = p->waits,
-			    .retired = p->retired};
+			    .retired = p->retired,
+			    .ranged = p->ranged,
+			    .splits_to = p->splits_to};
 		cl_ddl_replace(d, &own);
 	}
 }

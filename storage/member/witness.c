@@ -277,6 +277,13 @@ is_in_catalog(const struct st_group *g, const struct st_entry *e)
 
 	if (!st_witness_has_catalog(g->node) || !counter)
 		return false;
+	if (e->kind == ST_ENTRY_SPLIT) {
+		const struct cl_placement *p =
+		    cl_catalog_placement(c, g->gid.placement);
+
+		return !p || p->retired || p->n_slots >= e->version ||
+		       p->splits_to >= e->version;
+	}
 	for (uint32_t i = 0; i < e->n_leaves; i++) {
 		t = cl_catalog_table(c, e->leaves[i].table);
 		if (t && !leaves(g, t))
@@ -302,7 +309,8 @@ splits(const struct st_group *g, const struct st_entry *e)
 
 	if (g->gid.placement == CL_PLACEMENT_CATALOG && removes_placement(e))
 		return true;
-	if (e->kind == ST_ENTRY_SCHEMA || e->kind == ST_ENTRY_LEAVE)
+	if (e->kind == ST_ENTRY_SCHEMA || e->kind == ST_ENTRY_LEAVE ||
+	    e->kind == ST_ENTRY_SPLIT)
 		return !is_in_catalog(g, e);
 	/* What it settles may be in the entries right before it: they come
 	 * first, and say who takes part. */

@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "base/mutate.h"
 #include "cluster/ddl.h"
+#include "storage/placement/grow.h"
 #include "storage/placement/rounds.h"
 #include "storage/raft/catalog.h"
 #include "storage/txn/propose.h"
@@ -49,13 +50,30 @@ look(struct st_node *n)
 	struct arena *a = arena_new(n->arena, "balance");
 	struct cl_catalog *c = st_catalog_pin(n, a);
 	struct cl_ddl *d = cl_ddl_new(a, c);
-	bool gone = take_off(c, d), moves = cl_ddl_follow(d);
+	bool gone = take_off(c, d), moves = st_grow_spread(n, d);
 
+	moves |= cl_ddl_follow(d);
 	if ((gone || moves) && st_propose_ddl(n, a, d))
 		LOG(n->world, LOG_INFO, "balance", "changed",
 		    "members=%d copies=%d", gone, moves);
 	arena_free(a);
 	return !gone && !moves;
+}
+
+/* Such a placement waits for a node to come up, which changes no catalog. */
+static bool
+lacks_groups(const struct cl_catalog *c)
+{
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(c, CL_PLACEMENT, &at))) {
+		const struct cl_placement *p = &o->u.placement;
+
+		if (p->ranged && p->n_slots < cl_placement_groups_needed(c, p))
+			return true;
+	}
+	return false;
 }
 
 static void
@@ -68,7 +86,8 @@ balance_fiber(void *arg)
 		uint64_t next = world_mono_us(n->world) + LOOK_US;
 		uint64_t version = cl_catalog_version(n->catalog.snap);
 
-		if (version != seen && st_leads_catalog(n) && look(n))
+		if (version != seen && st_leads_catalog(n) && look(n) &&
+		    !lacks_groups(n->catalog.snap))
 			seen = version;
 		st_rest_until(n, next);
 	}

@@ -3,12 +3,10 @@
 #include "base/log.h"
 #include "base/mutate.h"
 #include "cluster/ddl.h"
+#include "storage/placement/handover.h"
 #include "storage/placement/rounds.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
-#include "storage/raft/link.h"
-#include "storage/raft/replicate.h"
-#include "storage/runtime/peer.h"
 #include "storage/state/txns.h"
 #include "storage/txn/propose.h"
 #include "storage/txn/settle.h"
@@ -16,8 +14,6 @@
 /* What was prepared before is waited for so long, per question. */
 #define WAIT_US 1000000u
 #define LOOK_US 5000u
-/* Members that are there have applied the entry by then. */
-#define FOLLOW_US 200000u
 
 /* ---- at the leader of slots ---- */
 
@@ -187,173 +183,51 @@ let_go(struct leaving *x, const bool *clear)
 	wait_all(all, x->m->n_slots);
 }
 
-/* ---- has the new group begun? ----
- *
- * It begins with the entry, on members whose copy was whole then.  A majority
- * of them has to have that on disk before anybody opens it, if a majority still
- * can.  A member is DONE when it has, and has FAILED when it is past the entry
- * without. */
-
-struct begun_job {
-	struct arena *arena; /* a root */
-	const struct cl_table *table;
-	const struct cl_slot_ref *slots;
-	uint32_t n;
-	struct cl_slot_progress *out;
-};
-
-static enum cl_slot_state
-read_begun(struct kv *kv, const struct begun_job *j, struct st_gid old)
+static struct st_handover *
+handovers_of(const struct leaving *x)
 {
-	struct buf key;
-	struct cur version;
-	struct str v;
+	const struct cl_leave *m = x->m;
+	struct st_handover *list =
+	    NEW_N(x->arena, struct st_handover, m->n_slots + 1);
 
-	buf_init(&key, j->arena);
-	st_key_group(&key, st_leave_gid(old, j->table->goes_to));
-	if (kv_get(kv, KV_META, buf_view(&key), &v))
-		return CL_SLOT_DONE;
-	key.len = 0;
-	st_key_schema(&key, old, j->table->id);
-	if (!kv_get(kv, KV_META, buf_view(&key), &v))
-		return CL_SLOT_UNDER_WAY;
-	version = cur_of(v);
-	return cur_le32(&version) == ST_SCHEMA_LEFT ? CL_SLOT_FAILED
-						    : CL_SLOT_UNDER_WAY;
-}
+	for (uint32_t i = 0; i < m->n_slots; i++) {
+		struct st_gid from = {
+		    x->table->placement, m->slots[i].slot, m->slots[i].epoch};
 
-static void
-begun_job(struct kv *kv, void *arg)
-{
-	struct begun_job *j = arg;
-
-	for (uint32_t i = 0; i < j->n; i++) {
-		struct st_gid old = {
-		    j->table->placement, j->slots[i].slot, j->slots[i].epoch};
-
-		j->out[i].state = (uint8_t)read_begun(kv, j, old);
+		list[i] = (struct st_handover){
+		    from, st_leave_gid(from, x->table->goes_to), x->ids, x->n};
 	}
+	return list;
 }
 
-static void
-begun_here(const struct leaving *x, const struct cl_slot_ref *slots, uint32_t n,
-    struct cl_slot_progress *out)
+static const struct cl_progress *
+ask_to_start(const struct st_handover_poll *p, uint32_t member,
+    struct cl_slot_ref *slots, uint32_t n)
 {
-	struct st_scratch *s = st_scratch_new(x->node, "begun");
-	struct begun_job j = {s->arena, x->table, slots, n, out};
-
-	engine_run(
-	    x->node->engine, ENGINE_LANE_ANY, ENGINE_READ, begun_job, &j);
-	engine_sync(x->node->engine);
-	st_scratch_free(s);
-}
-
-/* One that is down is waited for, unless it is being removed. */
-static void
-begun_there(const struct leaving *x, const struct cl_member *member,
-    struct cl_slot_ref *slots, uint32_t n, struct cl_slot_progress *out)
-{
-	struct st_node *node = x->node;
-	struct cl_leave m = {.table = x->table->id,
+	const struct leaving *x = p->arg;
+	const struct cl_leave m = {.table = x->table->id,
 	    .wait_us = CL_LEAVE_BEGUN,
 	    .slots = slots,
 	    .n_slots = n};
-	bool alive = st_link_alive(node, member->id);
-	struct st_reply_msg reply;
-	const struct cl_progress *told;
 
-	for (uint32_t i = 0; i < n; i++)
-		out[i].state = !alive && member->leaves ? CL_SLOT_FAILED
-							: CL_SLOT_UNDER_WAY;
-	if (!alive ||
-	    st_member_call(node, x->arena, member->id, CL_MSG_LEAVE, &m,
-		world_mono_us(node->world) + FOLLOW_US, &reply) ||
-	    reply.kind != CL_MSG_PROGRESS)
-		return;
-	told = reply.msg;
-	for (uint32_t i = 0; i < n && told->n_slots == n; i++)
-		out[i].state = told->slots[i].state;
-}
-
-/* Members of one slot. */
-struct begun {
-	uint32_t have, never;
-};
-
-/* Of all slots that have let go here: asks one member after the other. */
-static void
-count_begun(const struct leaving *x, struct begun *counts)
-{
-	const struct cl_leave *m = x->m;
-	struct cl_slot_ref *slots =
-	    NEW_N(x->arena, struct cl_slot_ref, m->n_slots + 1);
-	uint32_t *at = NEW_N(x->arena, uint32_t, m->n_slots + 1);
-	struct cl_slot_progress *told =
-	    NEW_N(x->arena, struct cl_slot_progress, m->n_slots + 1);
-	const struct cl_catalog *c = st_catalog_pin(x->node, x->arena);
-	const struct cl_object *o;
-	size_t next = 0;
-
-	while ((o = cl_each(c, CL_MEMBER, &next))) {
-		uint32_t n = 0;
-
-		for (uint32_t i = 0; i < m->n_slots; i++) {
-			const struct st_group *g = x->groups[i];
-
-			if (!is_leading(g) ||
-			    !has_come_to(x, g, ST_SCHEMA_LEFT, true) ||
-			    st_group_rank(g, o->id) == g->n_members)
-				continue;
-			at[n] = i;
-			slots[n++] = m->slots[i];
-		}
-		if (n && o->id == x->node->id.member)
-			begun_here(x, slots, n, told);
-		else if (n)
-			begun_there(x, &o->u.member, slots, n, told);
-		for (uint32_t i = 0; i < n; i++) {
-			counts[at[i]].have += told[i].state == CL_SLOT_DONE;
-			counts[at[i]].never += told[i].state == CL_SLOT_FAILED;
-		}
-	}
-}
-
-/* Where no majority can begin, one member is enough: only such a one can lead
- * the new group, which commits nothing until it has given others their copies.
- */
-static bool
-are_enough(const struct begun *b, uint32_t members)
-{
-	if (b->have * 2 > members || (b->have && mutate("left_by_few")))
-		return true;
-	return b->have && b->never * 2 >= members &&
-	       !mutate("left_by_majority_only");
+	return st_handover_ask(p, member, CL_MSG_LEAVE, &m);
 }
 
 static void
 tell_left(struct leaving *x, struct cl_progress *out)
 {
-	uint64_t until = world_mono_us(x->node->world) + FOLLOW_US;
-	struct begun *counts = NEW_N(x->arena, struct begun, x->m->n_slots + 1);
-
-	for (uint32_t i = 0; i < x->m->n_slots; i++)
-		if (is_leading(x->groups[i]) &&
-		    has_come_to(x, x->groups[i], ST_SCHEMA_LEFT, true) &&
-		    !mutate("left_by_few"))
-			st_replicate_most(
-			    x->groups[i], x->groups[i]->applied, until);
-	count_begun(x, counts);
 	for (uint32_t i = 0; i < x->m->n_slots; i++) {
-		struct cl_slot_progress *p = &out->slots[i];
-		const struct st_group *g = x->groups[i];
-
-		p->leader = x->who[i].leader;
-		if (!is_leading(g))
+		out->slots[i].leader = x->who[i].leader;
+		if (!is_leading(x->groups[i]))
 			continue;
-		p->state = are_enough(&counts[i], g->n_members)
-			       ? CL_SLOT_DONE
-			       : CL_SLOT_UNDER_WAY;
+		out->slots[i].state = CL_SLOT_UNDER_WAY;
+		if (!has_come_to(x, x->groups[i], ST_SCHEMA_LEFT, true))
+			x->groups[i] = NULL;
 	}
+	st_handover_poll(
+	    &(struct st_handover_poll){x->node, x->arena, x->groups,
+		handovers_of(x), x->m->n_slots, ask_to_start, x},
+	    out->slots);
 }
 
 void
@@ -368,7 +242,8 @@ st_leave_serve(struct st_node *n, struct arena *a, const void *msg,
 	if (!find(&x, catalog, deadline_us))
 		return;
 	if (m->wait_us == CL_LEAVE_BEGUN) {
-		begun_here(&x, m->slots, m->n_slots, out->slots);
+		st_handover_start_late(
+		    n, handovers_of(&x), m->n_slots, out->slots);
 		return;
 	}
 	open_groups(&x, catalog, deadline_us);

@@ -1,13 +1,10 @@
 /* A table that shares its groups with others goes to groups of its own, so that
- * it can be moved without them (doc/internals/rebalancing.md, "Group splits").
+ * it can be moved without them (doc/internals/groups.md).
  *
- * Its rows stay where they are: the new groups have the same members.  In each
- * slot the old group takes no more writes of the table, lets those end that
- * were prepared, and says in its log that the rows are the new group's from
- * there on; with that entry every member has them in one state, and the new
- * group's beginning.  Once all slots have said so the catalog does.  In
- * between, a moment, nobody reads or writes the table; a member that misses it
- * gets the new group's copy as anybody does who was away. */
+ * Each old group first closes the table and waits for the parts that were
+ * prepared before. Its Leave entry is then the fence of a handover
+ * (handover.h). From the first closed group until the catalog gives the table
+ * its new placement, the table can be neither read nor written. */
 #ifndef STORAGE_PLACEMENT_LEAVE_H
 #define STORAGE_PLACEMENT_LEAVE_H
 

@@ -548,7 +548,7 @@ moves_still(const struct st_rounds *r)
 	const struct cl_placement *p =
 	    cl_catalog_placement(r->node->catalog.snap, r->placement->id);
 
-	return p && cl_placement_moves(p);
+	return p && cl_placement_moves(p) && !p->splits_to;
 }
 
 static const struct cl_progress *
@@ -622,6 +622,7 @@ next_moving(const struct cl_catalog *c, uint32_t after)
 
 	while ((o = cl_each(c, CL_PLACEMENT, &at)))
 		if (o->id > after && !o->u.placement.waits &&
+		    !o->u.placement.splits_to &&
 		    cl_placement_moves(&o->u.placement))
 			return o->id;
 	return 0;

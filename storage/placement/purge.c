@@ -4,6 +4,7 @@
 #include "storage/engine/kv.h"
 #include "storage/placement/retire.h"
 #include "storage/raft/catalog.h"
+#include "storage/rows/books.h"
 
 #define SLICE_IDS   1000u
 #define SLICE_ROWS  4000u
@@ -98,6 +99,20 @@ id_of(const struct leavings *what, struct str k, uint32_t *id)
 	return cur_ok(&c);
 }
 
+/* The table of a tombstone may have gone on in other groups. */
+static void
+keep_tombstone(struct kv *kv, struct purge *p, struct str record)
+{
+	struct cur c = cur_of(record);
+	cl_stamp stamp;
+
+	(void)cur_bytes(&c, 1 + ST_GID_LEN);
+	stamp = cur_be64(&c);
+	if (cur_ok(&c))
+		st_books_refile(
+		    kv, p->arena, p->catalog, cur_bytes(&c, c.left), stamp);
+}
+
 /* Removes the keys of a dropped id from `k`, where the cursor is, up to the end
  * of the slice. One range lets the engine drop whole pages, with one record in
  * its log. */
@@ -111,6 +126,8 @@ remove_some(struct kv *kv, struct purge *p, struct kv_cur *c, uint32_t id,
 	bool more;
 
 	do {
+		if (what->letter == 'T')
+			keep_tombstone(kv, p, arena_str(p->arena, k));
 		p->removed++;
 		p->bytes += k.len + v.len;
 		more = kv_next(c, &k, &v) && str_cmp(k, end) < 0;

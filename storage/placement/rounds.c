@@ -194,8 +194,11 @@ st_rounds_run(struct st_rounds *r)
 	r->slots_version = r->node->catalog.slots_version;
 	r->left = r->placement->n_slots;
 	r->slots = NEW_N(r->arena, struct st_round_slot, r->left + 1);
-	for (uint32_t i = 0; i < r->placement->n_slots; i++)
+	for (uint32_t i = 0; i < r->placement->n_slots; i++) {
 		r->slots[i].member = first_to_ask(r, i);
+		r->slots[i].done = r->only && r->only != i + 1;
+		r->left -= r->slots[i].done;
+	}
 	while (r->left && !r->failed) {
 		if (is_over(r) || world_mono_us(w) >= turn_us)
 			return ST_ROUNDS_OVER;

@@ -27,6 +27,7 @@ struct st_rounds {
 	/* Some slot waits for a node that is down: others are to have their
 	 * turn as soon as nothing gets done. */
 	bool waits;
+	uint32_t only; /* 1 + the only group to ask; 0: all */
 	/* In a fiber: the answer, in the order of the slots; NULL: none came.
 	 * `a` is freed once it is taken. */
 	const struct cl_progress *(*ask)(

@@ -5,7 +5,7 @@
 #include "base/mutate.h"
 #include "cluster/row.h"
 #include "storage/index/fill.h"
-#include "storage/placement/leave.h"
+#include "storage/placement/handover.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/config.h"
 #include "storage/rows/books.h"
@@ -67,12 +67,14 @@ struct job {
 	struct st_meta_op *ops; /* sessions, schemas, transactions */
 	uint32_t n_ops, cap_ops;
 	struct str record_key, record;
-	const struct st_entry *leave; /* the last in its job; or NULL */
-	bool begins; /* the group that the tables go to, unless it has */
+	const struct st_entry *fence; /* the last in its job; or NULL */
+	struct st_handover handover;  /* of the fence */
+	struct st_group_record at_fence;
+	bool may_start, started; /* the new group */
 	/* The table that was looked up last, and whether it has left. */
 	uint32_t table;
 	bool left;
-	cl_stamp floor;
+	struct cl_span span; /* by the catalog */
 	bool with_rows, with_record;
 	bool incomplete; /* the copy: some rows are not to be changed */
 	bool keeps;      /* tombstones, whatever entries say (a mutation) */
@@ -97,7 +99,8 @@ has_left(struct job *j, struct str key)
 			  placement != j->gid.placement &&
 			  !mutate("late_entries_written");
 	}
-	return j->left;
+	return j->left || (!cl_span_has(j->span, cur_be16(&c)) &&
+			      !mutate("late_entries_written"));
 }
 
 static void
@@ -128,11 +131,14 @@ apply_forget(struct job *j, struct st_books *b, const struct st_pass *p,
 	for (uint32_t i = 0; i < e->n_forget && !kv_failed(b->kv); i++) {
 		const struct st_forget *f = &e->forget[i];
 		struct cl_row_head h;
+		struct st_gid owner;
 		struct str row;
 		struct buf k;
 
 		if ((p && !st_pass_takes(p, f->key, e->index)) ||
-		    has_left(j, f->key))
+		    has_left(j, f->key) ||
+		    (st_slice_group_of(j->catalog, f->key, &owner) &&
+			st_handover_froze(b->kv, j->arena, j->gid, f->key)))
 			continue;
 		buf_init(&k, j->arena);
 		st_key_tombstone(&k, j->gid, f->stamp, f->key);
@@ -198,6 +204,7 @@ apply_rows(struct kv *kv, struct job *j)
 	const struct st_pass *p = read_pass(kv, j);
 	struct st_books b;
 
+	j->span = st_slice_span(j->catalog, j->gid);
 	st_books_open(&b, kv, j->arena, j->catalog, j->gid, j->gaps);
 	for (uint32_t i = 0; i < j->n_steps; i++) {
 		const struct step *s = &j->steps[i];
@@ -212,86 +219,6 @@ apply_rows(struct kv *kv, struct job *j)
 	st_books_close(&b);
 }
 
-/* Tombstones go along, to be dropped by the group that has the rows. */
-static void
-take_stones(struct kv *kv, struct job *j)
-{
-	struct st_gid to = st_leave_gid(j->gid, j->leave->goes_to);
-	struct kv_cur *c = kv_open(kv, KV_META);
-	struct buf prefix, moved;
-	struct str k, v;
-	bool more;
-
-	buf_init(&prefix, j->arena);
-	buf_u8(&prefix, 'T');
-	st_gid_put(&prefix, j->gid);
-	more = kv_seek(c, buf_view(&prefix), &k, &v);
-	while (more && str_has_prefix(k, buf_view(&prefix)) && !kv_failed(kv)) {
-		struct cur at = cur_of(str_skip(k, prefix.len));
-		cl_stamp stamp = cur_be64(&at);
-		struct cur row = at;
-		struct str row_key = cur_bytes(&row, row.left);
-		struct cur head = cur_of(row_key);
-		uint32_t table = cur_be32(&head);
-
-		for (uint32_t i = 0; i < j->leave->n_leaves; i++) {
-			if (j->leave->leaves[i].table != table)
-				continue;
-			buf_init(&moved, j->arena);
-			st_key_tombstone(
-			    &moved, to, stamp, cur_bytes(&at, at.left));
-			if (!has_left(j, row_key))
-				kv_put(kv, KV_META, buf_view(&moved), STR_NONE);
-			kv_del(kv, KV_META, arena_str(j->arena, k));
-			break;
-		}
-		more = kv_next(c, &k, &v);
-	}
-	kv_close(c);
-}
-
-static bool
-put_once(struct kv *kv, struct str key, const struct buf *value)
-{
-	struct str v;
-
-	if (kv_get(kv, KV_META, key, &v))
-		return false;
-	kv_put(kv, KV_META, key, buf_view(value));
-	return true;
-}
-
-/* The tables' rows are all here, in the state in which every member has them at
- * this entry: with that the other group begins. */
-static void
-begin_other(struct kv *kv, struct job *j)
-{
-	const struct st_entry *e = j->leave;
-	const struct st_group_record begin = {
-	    .applied = 1, .stamp = e->stamp, .floor = j->floor};
-	struct st_gid gid = st_leave_gid(j->gid, e->goes_to);
-	struct buf key, value;
-
-	buf_init(&key, j->arena);
-	buf_be32(&key, e->leaves[0].table);
-	if (has_left(j, buf_view(&key))) {
-		j->begins = false;
-		return;
-	}
-	for (uint32_t i = 0; i < e->n_leaves; i++) {
-		buf_init(&key, j->arena);
-		st_key_schema(&key, gid, e->leaves[i].table);
-		buf_init(&value, j->arena);
-		buf_le32(&value, e->leaves[i].version);
-		put_once(kv, buf_view(&key), &value);
-	}
-	buf_init(&key, j->arena);
-	st_key_group(&key, gid);
-	buf_init(&value, j->arena);
-	st_group_record_put(&value, &begin);
-	j->begins = put_once(kv, buf_view(&key), &value);
-}
-
 static void
 apply_job(struct kv *kv, void *arg)
 {
@@ -303,10 +230,8 @@ apply_job(struct kv *kv, void *arg)
 		apply_rows(kv, j);
 	if (!j->with_record)
 		return;
-	if (j->leave)
-		take_stones(kv, j);
-	if (j->begins)
-		begin_other(kv, j);
+	j->started = j->may_start && st_handover_start(kv, j->arena, j->catalog,
+					 &j->handover, &j->at_fence);
 	for (uint32_t i = 0; i < j->n_ops; i++)
 		if (j->ops[i].del)
 			kv_del(kv, KV_META, j->ops[i].key);
@@ -400,23 +325,21 @@ collect_members(struct st_group *g, struct job *j, const struct st_entry *e)
 }
 
 static void
-collect_leave(struct st_group *g, struct job *j, const struct st_entry *e,
+collect_fence(struct st_group *g, struct job *j, const struct st_entry *e,
     const struct st_group_record *r)
 {
-	const struct st_group *other =
-	    st_group_find(g->node, e->goes_to, g->gid.slot);
-
+	if (e->kind == ST_ENTRY_SPLIT)
+		put_schema(
+		    j, g->gid, &(struct st_schema){e->table, e->version});
 	for (uint32_t i = 0; i < e->n_leaves; i++) {
 		struct st_schema left = {e->leaves[i].table, ST_SCHEMA_LEFT};
 
 		put_schema(j, g->gid, &left);
 	}
-	j->leave = e;
-	j->floor = r->floor;
-	/* A copy that is not whole, or comes too late, is made by the others.
-	 */
-	j->begins =
-	    st_group_complete(g) && (!other || other->state == ST_GROUP_CLOSED);
+	j->fence = e;
+	j->at_fence = *r;
+	j->handover = st_handover_of(g->gid, e);
+	j->may_start = st_handover_may_start(g, &j->handover);
 }
 
 static bool
@@ -505,7 +428,10 @@ take_entry(struct st_group *g, struct job *j, const struct st_entry *e,
 	const struct st_entry *results = e;
 
 	ASSERT(e->index == r->applied + 1);
-	ASSERT(e->stamp > r->stamp || mutate("stamp_below_group"));
+	/* A group that was started late has a later first stamp (handover.c).
+	 */
+	ASSERT(e->stamp > r->stamp || mutate("stamp_below_group") ||
+	       (e->index == 2 && g->gid.epoch == CL_EPOCH_CONTINUED));
 	r->applied = e->index;
 	r->ballot = e->ballot;
 	r->stamp = e->stamp;
@@ -517,8 +443,8 @@ take_entry(struct st_group *g, struct job *j, const struct st_entry *e,
 		collect_schema(g, j, e);
 	if (e->kind == ST_ENTRY_MEMBERS)
 		collect_members(g, j, e);
-	if (e->kind == ST_ENTRY_LEAVE)
-		collect_leave(g, j, e, r);
+	if (st_entry_is_fence(e->kind))
+		collect_fence(g, j, e, r);
 	if (g->txns || st_entry_of_txn(e->kind))
 		take_txn(g, j, e, &results);
 	else
@@ -547,7 +473,7 @@ prepare(
 		if (!st_entry_of_txn(p->entry.kind))
 			j->n_changes += p->entry.n_writes + p->entry.n_forget;
 		take_entry(g, j, &p->entry, r);
-		if (j->leave)
+		if (j->fence)
 			break;
 	}
 	ASSERT(j->n_entries > 0);
@@ -565,7 +491,7 @@ submit(struct st_node *n, struct job *j)
 {
 	uint64_t lane = st_group_lane(j->gid);
 
-	if (!j->leave && j->n_changes <= LIGHT_WRITES &&
+	if (!j->fence && j->n_changes <= LIGHT_WRITES &&
 	    j->bytes <= LIGHT_BYTES)
 		return engine_run_light(n->engine, lane, apply_job, j);
 	return engine_run(n->engine, lane, ENGINE_WRITE, apply_job, j);
@@ -603,8 +529,10 @@ take_schema(struct st_group *g, const struct st_entry *e)
 }
 
 static void
-take_leave(struct st_group *g, const struct st_entry *e)
+take_fence(struct st_group *g, const struct st_entry *e)
 {
+	if (e->kind == ST_ENTRY_SPLIT)
+		st_group_set_schema(g, e->table, e->version);
 	for (uint32_t i = 0; i < e->n_leaves; i++)
 		st_group_set_schema(g, e->leaves[i].table, ST_SCHEMA_LEFT);
 }
@@ -622,30 +550,6 @@ count_writes(struct st_group *g, const struct step *s)
 	for (uint32_t i = 0; i < s->e->n_writes; i++)
 		if (cl_key_split(s->e->writes[i].key, &table, &slot, &rest))
 			g->writes[table % ST_GROUP_WRITES]++;
-}
-
-/* As if the group that takes over the tables had applied a first entry. */
-static void
-observe_begun(struct st_group *g, const struct st_entry *e)
-{
-	const struct st_observer *o = g->node->conf.observer;
-	const struct st_entry first = {
-	    .kind = ST_ENTRY_EMPTY, .index = 1, .stamp = e->stamp};
-	struct arena *a;
-	struct buf b;
-
-	if (!o || !o->applied)
-		return;
-	a = arena_new(g->arena, "begun");
-	buf_init(&b, a);
-	st_entry_encode(&b, &first);
-	o->applied(o->arg, &(struct st_observed){.member = g->node->id.member,
-			       .placement = e->goes_to,
-			       .slot = g->gid.slot,
-			       .epoch = CL_EPOCH_CONTINUED,
-			       .index = 1,
-			       .entry = buf_view(&b)});
-	arena_free(a);
 }
 
 uint64_t
@@ -671,20 +575,12 @@ st_apply(struct st_group *g, uint64_t upto)
 			count_writes(g, &j.steps[i]);
 			if (j.steps[i].e->kind == ST_ENTRY_SCHEMA)
 				take_schema(g, j.steps[i].e);
-			if (j.steps[i].e->kind == ST_ENTRY_LEAVE)
-				take_leave(g, j.steps[i].e);
+			if (st_entry_is_fence(j.steps[i].e->kind))
+				take_fence(g, j.steps[i].e);
 			st_config_applied(g, j.steps[i].e);
 		}
-		/* Others count on it, and no log brings it back. */
-		if (j.leave) {
-			engine_sync(g->node->engine);
-			LOG(g->node->world, LOG_TRACE, "group", "left",
-			    "placement=%u slot=%u to=%u begins=%d",
-			    g->gid.placement, g->gid.slot, j.leave->goes_to,
-			    j.begins);
-		}
-		if (j.begins)
-			observe_begun(g, j.leave);
+		if (j.started)
+			st_handover_started(g->node, &j.handover);
 		g->applied_stamp = r.stamp;
 		g->floor = r.floor;
 		g->catalog_version = r.catalog_version;

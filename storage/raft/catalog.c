@@ -42,35 +42,6 @@ st_catalog_pin(struct st_node *n, struct arena *a)
 	return c;
 }
 
-const struct cl_catalog *
-st_catalog_of(struct st_group *g, struct arena *a)
-{
-	struct cl_catalog *c = st_catalog_pin(g->node, a);
-	const struct cl_object **gone = NULL;
-	const struct cl_object *o;
-	uint32_t n = 0, cap = 0;
-	size_t at = 0;
-
-	while ((o = cl_each(c, CL_TABLE, &at))) {
-		struct cl_object *x;
-
-		if (!o->u.table.goes_to ||
-		    o->u.table.placement != g->gid.placement ||
-		    !st_group_left(g, o->id))
-			continue;
-		x = arena_dup(a, o, sizeof *o);
-		x->u.table.placement = o->u.table.goes_to;
-		x->u.table.goes_to = 0;
-		gone = arena_more(a, gone, n, &cap, sizeof *gone);
-		gone[n++] = x;
-	}
-	if (!n)
-		return c;
-	c = cl_catalog_apply(c, cl_catalog_version(c), gone, n);
-	cl_catalog_keep(c, a);
-	return c;
-}
-
 static uint64_t
 newest_of(const struct cl_catalog *c, enum cl_kind kind)
 {

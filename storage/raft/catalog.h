@@ -12,10 +12,6 @@ void st_catalog_init(struct st_node *n);
 
 /* The present snapshot, kept alive until `a` is freed. */
 struct cl_catalog *st_catalog_pin(struct st_node *n, struct arena *a);
-/* The same as the group's log has it: tables that have left the group are not
- * its any more, though the catalog has yet to say so (leave.h). What is here of
- * them is another group's beginning. */
-const struct cl_catalog *st_catalog_of(struct st_group *g, struct arena *a);
 /* Is this node a member of that group, by what it knows? */
 bool st_catalog_is_member(const struct st_node *n, struct st_gid gid);
 /* Has it a copy of a slot, or is it to get one? */

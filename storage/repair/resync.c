@@ -9,12 +9,14 @@
 #include "cluster/row.h"
 #include "storage/index/fill.h"
 #include "storage/member/mirrored.h"
+#include "storage/placement/handover.h"
 #include "storage/raft/apply.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/config.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/link.h"
 #include "storage/raft/room.h"
+#include "storage/repair/clear.h"
 #include "storage/repair/throttle.h"
 #include "storage/rows/books.h"
 #include "storage/rows/slice.h"
@@ -30,9 +32,7 @@
 #define FULL_US     100000u
 #define CATALOG_US  1000000u
 #define REACH_US    1000000u
-/* Rows removed in one engine transaction. */
-#define CLEAR_ROWS 1000u
-#define CALLS_MAX  10000u /* of one state */
+#define CALLS_MAX   10000u /* of one state */
 /* The first who is asked may only know who leads. */
 #define EMPTY_TRIES 3
 
@@ -169,7 +169,7 @@ run_write(struct pull *p, void (*job)(struct kv *kv, void *arg), void *arg,
 
 	for (;;) {
 		if (catalog)
-			*catalog = st_catalog_of(p->group, p->arena);
+			*catalog = st_handover_view(p->group, p->arena);
 		*r = engine_run(n->engine, st_group_lane(p->group->gid),
 		    ENGINE_WRITE, job, arg);
 		if (*r != ENGINE_FULL)
@@ -265,44 +265,6 @@ del_letter(struct kv *kv, struct state *s, char letter)
 	    cl_key_after_prefix(s->arena, buf_view(&from)));
 }
 
-/* From here on the books are those of the rows that are installed. */
-static void
-del_counts(struct kv *kv, struct state *s)
-{
-	uint32_t table;
-	size_t at = 0;
-
-	while (st_slice_each(s->catalog, s->gid, &at, &table)) {
-		struct buf key;
-
-		buf_init(&key, s->arena);
-		st_key_count(&key, table, s->gid.slot);
-		kv_del(kv, KV_META, buf_view(&key));
-	}
-}
-
-/* Of the rows that are here none counts any more: all that are installed bring
- * their entries, so an index is as whole as the copy when that is complete. */
-static void
-clear_indexes(struct kv *kv, struct state *s)
-{
-	const struct st_index_record whole = {.state = ST_INDEX_WHOLE};
-	const struct cl_index *def;
-	uint32_t table;
-	size_t at = 0;
-
-	while (st_slice_each(s->catalog, s->gid, &at, &table)) {
-		size_t i = 0;
-
-		while ((def = cl_index_each(s->catalog, table, &i)) != NULL) {
-			st_index_forget(kv, s->arena, def->id, s->gid.slot);
-			if (def->state != CL_INDEX_FAILED)
-				st_index_write(
-				    kv, s->arena, def->id, s->gid.slot, &whole);
-		}
-	}
-}
-
 static void
 put_group(struct kv *kv, struct state *s)
 {
@@ -330,9 +292,7 @@ adopt_job(struct kv *kv, void *arg)
 
 	for (const char *letter = "DEMSVY"; *letter; letter++)
 		del_letter(kv, s, *letter);
-	del_counts(kv, s);
-	if (!mutate("index_resync_kept"))
-		clear_indexes(kv, s);
+	st_clear_books(kv, s->arena, s->catalog, s->gid);
 	for (const struct piece *x = s->pieces; x && !kv_failed(kv);
 	     x = x->next) {
 		buf_init(&key, s->arena);
@@ -502,8 +462,15 @@ adopt(struct pull *p, struct state *s)
 	return ok;
 }
 
-/* Rows of this slot that were another group's: what that one is applying now
- * may be by a catalog that knows nothing of it, and must not come after. */
+static void
+no_job(struct kv *kv, void *arg)
+{
+	(void)kv;
+	(void)arg;
+}
+
+/* Rows of these slots may have been another group's. That group's jobs under
+ * way may go by an older catalog, and must not come after the new rows. */
 static void
 let_others_end(struct pull *p)
 {
@@ -511,15 +478,19 @@ let_others_end(struct pull *p)
 	const struct cl_object *o;
 	size_t at = 0;
 
-	while ((o = cl_each(c, CL_PLACEMENT, &at))) {
-		struct st_group *other =
-		    st_group_find(p->node, o->id, p->group->gid.slot);
+	while ((o = cl_each(c, CL_PLACEMENT, &at)))
+		for (uint32_t i = 0; i < o->u.placement.n_slots; i++) {
+			struct st_group *other;
 
-		if (!other || other == p->group || !st_group_loaded(other))
-			continue;
-		st_group_hold(other);
-		st_group_release(other);
-	}
+			if (!o->u.placement.ranged && i != p->group->gid.slot)
+				continue;
+			other = st_group_find(p->node, o->id, (uint16_t)i);
+			if (other && other != p->group &&
+			    st_group_loaded(other))
+				engine_run(p->node->engine,
+				    st_group_lane(other->gid), ENGINE_READ,
+				    no_job, NULL);
+		}
 }
 
 static enum going
@@ -551,7 +522,7 @@ take_state(struct pull *p)
 
 /* ---- rows ---- */
 
-enum { INSTALL_OK, INSTALL_OLD, INSTALL_CROWDED, INSTALL_UNKNOWN };
+enum { INSTALL_OK, INSTALL_OLD, INSTALL_CROWDED };
 
 struct install {
 	struct arena *arena; /* a root */
@@ -561,46 +532,7 @@ struct install {
 	const struct cl_resync_page *page;
 	struct str after;
 	int result;
-	uint32_t cleared;
-	uint64_t bytes; /* of them */
 };
-
-/* Removes rows of this copy in the page's range, up to a number: while it is
- * not installed nobody asks for them, and entries pass it by.  They are in no
- * books. */
-static void
-clear_job(struct kv *kv, void *arg)
-{
-	struct install *x = arg;
-	struct st_slice s;
-	struct str k, v;
-	bool more;
-
-	x->cleared = 0;
-	x->bytes = 0;
-	st_slice_open(&s, kv, x->arena, x->catalog, x->gid);
-	more = st_slice_seek(&s, x->after, &k, &v);
-	while (more && x->cleared < CLEAR_ROWS && !kv_failed(kv)) {
-		struct cl_row_head h;
-		struct str key;
-		struct buf b;
-
-		if (x->page->upto.len && str_cmp(k, x->page->upto) > 0)
-			break;
-		key = arena_str(x->arena, k);
-		if (cl_row_head(v, &h) && (h.flags & CL_ROW_TOMBSTONE)) {
-			buf_init(&b, x->arena);
-			st_key_tombstone(&b, x->gid, h.stamp, key);
-			kv_del(kv, KV_META, buf_view(&b));
-		}
-		x->bytes += key.len + v.len;
-		kv_del(kv, KV_ROWS, key);
-		x->cleared++;
-		more = st_slice_next(&s, &k, &v);
-	}
-	x->result = s.unknown ? INSTALL_UNKNOWN : INSTALL_OK;
-	st_slice_close(&s);
-}
 
 static bool
 read_pass(
@@ -701,26 +633,48 @@ is_page(const struct cl_resync_page *page, struct st_gid gid, struct str after)
 		const struct cl_row *r = &page->rows[i];
 
 		if (!cl_key_split(r->key, &table, &slot, &rest) ||
-		    slot != gid.slot || str_cmp(r->key, last) <= 0 ||
-		    !cl_row_head(r->value, &h))
+		    (slot != gid.slot && !(slot & CL_SLOT_INTERLEAVED)) ||
+		    cl_key_cmp(r->key, last) <= 0 || !cl_row_head(r->value, &h))
 			return false;
 		last = r->key;
 	}
-	return page->done || (page->n_rows && str_cmp(page->upto, last) >= 0 &&
+	return page->done || (cl_key_cmp(page->upto, after) > 0 &&
+				 cl_key_cmp(page->upto, last) >= 0 &&
 				 str_cmp(page->upto, ST_PASS_END) < 0);
 }
 
+/* Removes this replica's rows after one key and up to another. Before the first
+ * page that includes the index entries, since no row has been installed. */
 static bool
-clear(struct pull *p, struct install *x)
+clear(struct pull *p, struct str after, struct str upto, struct st_emptied *out)
 {
-	enum engine_result r;
+	struct st_clearing x = {.gid = p->group->gid,
+	    .upto = upto,
+	    .at = {.rows = after.len > 0, .key = after}};
+	struct buf position;
+	bool ok = true;
 
-	do
-		if (!run_write(p, clear_job, x, &x->catalog, &r) ||
-		    is_over(p->node))
-			return false;
-	while (x->cleared && x->result == INSTALL_OK);
-	return x->result == INSTALL_OK;
+	buf_init(&position, p->arena);
+	while (ok && !x.done) {
+		struct st_scratch *s = st_scratch_new(p->node, "clear");
+		struct arena *catalogs = arena_new(p->arena, "clear");
+		struct pull step = *p;
+		enum engine_result r;
+
+		step.arena = catalogs;
+		x.arena = s->arena;
+		ok = run_write(&step, st_clear_job, &x, &x.catalog, &r) &&
+		     !is_over(p->node) && !x.unknown;
+		out->rows += x.rows;
+		out->bytes += x.bytes;
+		x.at = x.next;
+		position.len = 0;
+		buf_str(&position, x.next.key);
+		x.at.key = buf_view(&position);
+		arena_free(catalogs);
+		st_scratch_free(s);
+	}
+	return ok;
 }
 
 static void
@@ -764,6 +718,7 @@ wait_applied(struct st_group *g, const struct st_pass *pass, uint64_t index)
 static enum going
 install(struct pull *p, struct install *x)
 {
+	struct st_emptied old = {.rows = 0};
 	enum engine_result r;
 
 	if (!is_page(x->page, x->gid, x->after)) {
@@ -772,7 +727,8 @@ install(struct pull *p, struct install *x)
 		    x->gid.slot, p->source);
 		return GOING_AGAIN;
 	}
-	if (!clear(p, x) || !st_room_wait(p->group, x->page) ||
+	if (!clear(p, x->after, x->page->upto, &old) ||
+	    !st_room_wait(p->group, x->page) ||
 	    !run_write(p, install_job, x, &x->catalog, &r))
 		return GOING_AGAIN;
 	return GOING_ON;
@@ -1089,29 +1045,6 @@ st_resync_resume(struct st_group *g)
 
 /* ---- copies that are not wanted any more ---- */
 
-/* In steps. What a crash leaves is found by its rows. */
-static bool
-remove_rows(struct pull *p, struct st_emptied *out)
-{
-	const struct cl_resync_page all = {.done = 1};
-	bool ok = true, more = true;
-
-	while (ok && more && !is_over(p->node)) {
-		struct st_scratch *s = st_scratch_new(p->node, "reclaim");
-		struct install x = {
-		    .arena = s->arena, .gid = p->group->gid, .page = &all};
-		enum engine_result r;
-
-		ok = run_write(p, clear_job, &x, &x.catalog, &r) &&
-		     x.result == INSTALL_OK;
-		more = x.cleared > 0;
-		out->rows += x.cleared;
-		out->bytes += x.bytes;
-		st_scratch_free(s);
-	}
-	return ok && !more;
-}
-
 bool
 st_resync_empty(struct st_group *g, uint32_t ask, struct st_emptied *out)
 {
@@ -1134,7 +1067,7 @@ st_resync_empty(struct st_group *g, uint32_t ask, struct st_emptied *out)
 	/* It may have come back meanwhile. */
 	note_away(g, !st_catalog_is_member(n, g->gid));
 	ok = ok && (g->resync.away || mutate("reclaimed_while_moving")) &&
-	     remove_rows(&p, out);
+	     clear(&p, STR_NONE, STR_NONE, out);
 	note_away(g, !st_catalog_is_member(n, g->gid));
 	g->resync.running = false;
 	if (g->incomplete && !g->resync.away)

@@ -62,19 +62,6 @@ struct digest_job {
 	bool incomplete;
 };
 
-static bool
-read_count(struct kv *kv, struct arena *a, uint32_t table, uint16_t slot,
-    struct st_count *out)
-{
-	struct buf key;
-	struct str v;
-
-	*out = (struct st_count){0, 0, 0};
-	buf_init(&key, a);
-	st_key_count(&key, table, slot);
-	return kv_get(kv, KV_META, buf_view(&key), &v) && st_count_get(v, out);
-}
-
 /* Is the copy incomplete, by what is on disk at this instant? Its digests are
  * of some rows then. */
 static bool
@@ -108,7 +95,8 @@ digest_job(struct kv *kv, void *arg)
 	j->applied = r.applied;
 	while (j->n < CL_OBJECTS_MAX &&
 	       st_slice_each(j->catalog, j->gid, &at, &table)) {
-		if (!read_count(kv, j->arena, table, j->gid.slot, &c))
+		c = st_count_sum(kv, table, st_slice_span(j->catalog, j->gid));
+		if (!c.rows && !c.digest)
 			continue;
 		j->list[j->n++] =
 		    (struct cl_table_digest){table, (uint64_t)c.rows, c.digest};
@@ -131,9 +119,9 @@ static void
 compare(struct kv *kv, struct recount_job *j, uint32_t table,
     const struct st_count *real)
 {
-	struct st_count kept;
+	struct st_count kept =
+	    st_count_sum(kv, table, st_slice_span(j->catalog, j->gid));
 
-	read_count(kv, j->arena, table, j->gid.slot, &kept);
 	j->wrong |= kept.rows != real->rows || kept.bytes != real->bytes ||
 		    kept.digest != real->digest;
 }
@@ -165,7 +153,7 @@ look_at_indexes(struct kv *kv, struct recount_job *j)
 		while ((def = cl_index_each(j->catalog, table, &i)) != NULL)
 			if (j->n_indexes < INDEXES_MAX &&
 			    !st_index_right(
-				kv, j->arena, j->catalog, def, j->gid.slot))
+				kv, j->arena, j->catalog, def, j->gid))
 				j->indexes[j->n_indexes++] = def->id;
 	}
 }
@@ -240,8 +228,7 @@ recount(struct st_group *g, bool *wrong)
 	    .gid = g->gid,
 	    .catalog = st_catalog_pin(g->node, s->arena)};
 
-	engine_run(
-	    g->node->engine, ENGINE_LANE_ANY, ENGINE_READ, recount_job, &j);
+	engine_run(g->node->engine, ST_LANE_META, ENGINE_READ, recount_job, &j);
 	mend_indexes(g, &j);
 	st_scratch_free(s);
 	metric_add(M_NODE_SCRUB_ROWS, j.rows);
@@ -528,6 +515,10 @@ judge(struct scrub *s, const struct cl_catalog *before, uint32_t *different)
 			world_mono_us(n->world) + REACH_US))
 			return SCRUB_SKIPPED;
 	after = st_catalog_pin(n, s->arena);
+	/* Across a split the replicas may have summed different slots. */
+	if (st_slice_span(before, s->group->gid).last !=
+	    st_slice_span(after, s->group->gid).last)
+		return SCRUB_SKIPPED;
 	for (uint32_t i = 0; i < s->n; i++)
 		o[i] = (struct st_opinion){.sum = sum_of(&s->askers[i].out,
 					       before, after, s->group->gid),

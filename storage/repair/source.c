@@ -34,6 +34,7 @@ struct read {
 	struct str after;
 	uint32_t max;
 	bool more, unknown;
+	struct str paused; /* the page ends at this row of another group */
 };
 
 /* A state that did not fit into one frame, kept until it is fetched. */
@@ -118,6 +119,7 @@ rows_job(struct kv *kv, void *arg)
 
 	read_record(kv, r);
 	st_slice_open(&s, kv, r->arena, r->catalog, r->gid);
+	s.skips_left = ST_SLICE_SKIPS;
 	r->more = st_slice_seek(&s, r->after, &k, &v);
 	while (r->more && r->n < CL_PAGE_ROWS_MAX &&
 	       (!r->n || r->bytes + k.len + v.len < r->max)) {
@@ -125,6 +127,7 @@ rows_job(struct kv *kv, void *arg)
 		r->more = st_slice_next(&s, &k, &v);
 	}
 	r->unknown = s.unknown;
+	r->paused = s.paused;
 	st_slice_close(&s);
 }
 
@@ -374,7 +377,8 @@ give_rows(struct giving *x)
 		put_record(&r, x->out);
 		put_pieces(&r, x->arena, STR_NONE, UINT32_MAX, x->out);
 		ASSERT(x->out->done);
-		x->out->done = !r.more;
+		x->out->done = !r.more && !r.paused.len;
+		x->out->upto = arena_str(x->arena, r.paused);
 		if (r.more)
 			x->out->upto = x->out->rows[x->out->n_rows - 1].key;
 		g->resync.rows += r.n;

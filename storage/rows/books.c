@@ -1,6 +1,7 @@
 #include "storage/rows/books.h"
 
 #include "cluster/row.h"
+#include "storage/rows/slice.h"
 
 /* After so many ascending new keys, one seek replaces the lookups of the rest.
  */
@@ -25,12 +26,112 @@ st_count_put(struct buf *b, const struct st_count *n)
 	buf_le64(b, n->digest);
 }
 
+#define COUNT_KEY_LEN 7u
+
+/* As st_key_count, in the caller's memory. */
+static struct str
+count_key(uint8_t *out, uint32_t table, uint16_t slot)
+{
+	out[0] = 'C';
+	for (int i = 0; i < 4; i++)
+		out[1 + i] = (uint8_t)(table >> (24 - 8 * i));
+	out[5] = (uint8_t)(slot >> 8);
+	out[6] = (uint8_t)slot;
+	return str_of(out, COUNT_KEY_LEN);
+}
+
+static void
+add_count(struct st_count *to, const struct st_count *n)
+{
+	to->rows += n->rows;
+	to->bytes += n->bytes;
+	to->digest += n->digest;
+}
+
+struct st_count
+st_count_sum(struct kv *kv, uint32_t table, struct cl_span span)
+{
+	uint8_t from[COUNT_KEY_LEN], to[COUNT_KEY_LEN];
+	struct str last = count_key(to, table, span.last), k, v;
+	struct kv_cur *c = kv_open(kv, KV_META);
+	struct st_count sum = {0, 0, 0}, n;
+
+	for (bool more = kv_seek(c, count_key(from, table, span.first), &k, &v);
+	     more && str_cmp(k, last) <= 0; more = kv_next(c, &k, &v))
+		if (st_count_get(v, &n))
+			add_count(&sum, &n);
+	kv_close(c);
+	return sum;
+}
+
+void
+st_count_forget(struct kv *kv, uint32_t table, struct cl_span span)
+{
+	uint8_t from[COUNT_KEY_LEN], behind[COUNT_KEY_LEN + 1] = {0};
+
+	(void)count_key(behind, table, span.last);
+	kv_del_range(kv, KV_META, count_key(from, table, span.first),
+	    str_of(behind, sizeof behind));
+}
+
+uint64_t
+st_books_bytes(struct kv *kv, const struct cl_catalog *c, struct st_gid gid)
+{
+	struct cl_span span = st_slice_span(c, gid);
+	int64_t bytes = 0;
+	uint32_t table;
+	size_t at = 0;
+
+	while (st_slice_each(c, gid, &at, &table))
+		bytes += st_count_sum(kv, table, span).bytes;
+	return bytes > 0 ? (uint64_t)bytes : 0;
+}
+
+void
+st_books_refile(struct kv *kv, struct arena *a, const struct cl_catalog *c,
+    struct str key, cl_stamp stamp)
+{
+	struct cl_row_head h;
+	struct st_gid owner;
+	struct str row;
+	struct buf k;
+
+	if (!st_slice_group_of(c, key, &owner) ||
+	    !kv_get(kv, KV_ROWS, key, &row) || !cl_row_head(row, &h) ||
+	    h.stamp != stamp || !(h.flags & CL_ROW_TOMBSTONE))
+		return;
+	buf_init(&k, a);
+	st_key_tombstone(&k, owner, stamp, key);
+	kv_put(kv, KV_META, buf_view(&k), STR_NONE);
+}
+
 void
 st_books_open(struct st_books *b, struct kv *kv, struct arena *a,
     const struct cl_catalog *c, struct st_gid gid, struct st_gaps *gaps)
 {
-	*b = (struct st_books){
-	    .kv = kv, .arena = a, .catalog = c, .gid = gid, .gaps = gaps};
+	*b = (struct st_books){.kv = kv,
+	    .arena = a,
+	    .catalog = c,
+	    .gid = gid,
+	    .gaps = gaps,
+	    .span = st_slice_span(c, gid)};
+}
+
+static struct st_count *
+tally_of(struct st_books *b, uint32_t table, uint16_t slot)
+{
+	struct st_tally **bucket =
+	    &b->tallies[(table ^ slot >> 7) % ST_TALLY_BUCKETS];
+	struct st_tally *t = *bucket;
+
+	while (t && (t->table != table || t->slot != slot))
+		t = t->next;
+	if (t)
+		return &t->n;
+	t = NEW(b->arena, struct st_tally);
+	*t = (struct st_tally){.table = table, .slot = slot, .next = *bucket};
+	*bucket = t;
+	return &t->n;
 }
 
 static struct st_delta *
@@ -41,7 +142,8 @@ delta_of(struct st_books *b, struct str key)
 	uint16_t slot;
 	struct str rest;
 
-	if (!cl_key_split(key, &table, &slot, &rest) || slot != b->gid.slot)
+	if (!cl_key_split(key, &table, &slot, &rest) ||
+	    !cl_span_has(b->span, slot))
 		return NULL; /* refused long before */
 	for (uint32_t i = 0; i < b->n; i++)
 		if (b->deltas[i].table == table)
@@ -56,7 +158,7 @@ delta_of(struct st_books *b, struct str key)
 	d = &b->deltas[b->n++];
 	*d = (struct st_delta){.table = table};
 	buf_init(&d->ascent.last, b->arena);
-	st_indexes_open(&d->indexes, b->arena, b->catalog, table, slot);
+	st_indexes_open(&d->indexes, b->arena, b->catalog, table, b->gid.slot);
 	return d;
 }
 
@@ -108,21 +210,21 @@ next_stored(struct st_books *b, struct str key)
 }
 
 /* As take_out, before the key is written. Only this group writes the keys of
- * its table and slot, so none lies between the last and the next of a run. */
+ * its table and slots, so none lies between the last and the next of a run. */
 static void
-make_room(
-    struct st_books *b, struct st_delta *d, struct str key, struct str *live)
+make_room(struct st_books *b, struct st_delta *d, struct st_count *n,
+    struct str key, struct str *live)
 {
 	struct st_ascent *run = &d->ascent;
 
-	if (str_cmp(key, buf_view(&run->last)) <= 0)
+	if (cl_key_cmp(key, buf_view(&run->last)) <= 0)
 		run->n = 0;
 	if (run->n == ASCENT_MIN)
 		run->next = next_stored(b, key);
 	*live = STR_NONE;
-	if (run->n >= ASCENT_MIN && str_cmp(key, run->next) < 0)
+	if (run->n >= ASCENT_MIN && cl_key_cmp(key, run->next) < 0)
 		run->n = ASCENT_MIN + 1;
-	else if (take_out(b, key, &d->n, live) || run->n >= ASCENT_MIN)
+	else if (take_out(b, key, n, live) || run->n >= ASCENT_MIN)
 		run->n = 0;
 	else
 		run->n++;
@@ -136,27 +238,29 @@ st_books_put(struct st_books *b, struct str key, struct str value)
 	struct st_delta *d = delta_of(b, key);
 	struct cl_row_head h;
 	struct str was;
+	struct st_count *n;
 	struct buf k;
 	bool dead;
 
 	if (!d || !cl_row_head(value, &h))
 		return;
 	dead = h.flags & CL_ROW_TOMBSTONE;
-	make_room(b, d, key, &was);
+	n = tally_of(b, d->table, cl_key_slot_of(key));
+	make_room(b, d, n, key, &was);
 	if (!dead && !was.len)
 		st_gaps_insert(b->gaps, key);
 	st_indexes_change(
 	    &d->indexes, b->kv, key, was, dead ? STR_NONE : value);
 	kv_put(b->kv, KV_ROWS, key, value);
-	d->n.digest += cl_row_digest(key, h.flags, h.stamp);
+	n->digest += cl_row_digest(key, h.flags, h.stamp);
 	if (dead) {
 		kv_freed(b->kv);
 		tombstone_key(b, &k, h.stamp, key);
 		kv_put(b->kv, KV_META, buf_view(&k), STR_NONE);
 		return;
 	}
-	d->n.rows++;
-	d->n.bytes += (int64_t)(key.len + value.len);
+	n->rows++;
+	n->bytes += (int64_t)(key.len + value.len);
 }
 
 void
@@ -190,33 +294,39 @@ st_books_drop(struct st_books *b, struct str key)
 	struct st_delta *d = delta_of(b, key);
 	struct str was;
 
-	if (!d || !take_out(b, key, &d->n, &was))
+	if (!d ||
+	    !take_out(b, key, tally_of(b, d->table, cl_key_slot_of(key)), &was))
 		return;
 	st_indexes_change(&d->indexes, b->kv, key, was, STR_NONE);
 	kv_del(b->kv, KV_ROWS, key);
 	kv_freed(b->kv);
 }
 
+static void
+write_tally(struct st_books *b, const struct st_tally *t, struct buf *value)
+{
+	uint8_t room[COUNT_KEY_LEN];
+	struct str key = count_key(room, t->table, t->slot), old;
+	struct st_count n = {0, 0, 0};
+
+	if (!t->n.rows && !t->n.bytes && !t->n.digest)
+		return;
+	if (kv_get(b->kv, KV_META, key, &old))
+		st_count_get(old, &n);
+	add_count(&n, &t->n);
+	value->len = 0;
+	st_count_put(value, &n);
+	kv_put(b->kv, KV_META, key, buf_view(value));
+}
+
 void
 st_books_close(struct st_books *b)
 {
-	for (uint32_t i = 0; i < b->n && !kv_failed(b->kv); i++) {
-		const struct st_count *d = &b->deltas[i].n;
-		struct st_count n = {0, 0, 0};
-		struct buf key, value;
-		struct str old;
+	struct buf value;
 
-		if (!d->rows && !d->bytes && !d->digest)
-			continue;
-		buf_init(&key, b->arena);
-		buf_init(&value, b->arena);
-		st_key_count(&key, b->deltas[i].table, b->gid.slot);
-		if (kv_get(b->kv, KV_META, buf_view(&key), &old))
-			st_count_get(old, &n);
-		n.rows += d->rows;
-		n.bytes += d->bytes;
-		n.digest += d->digest;
-		st_count_put(&value, &n);
-		kv_put(b->kv, KV_META, buf_view(&key), buf_view(&value));
-	}
+	buf_init(&value, b->arena);
+	for (uint32_t i = 0; i < ST_TALLY_BUCKETS; i++)
+		for (const struct st_tally *t = b->tallies[i];
+		     t && !kv_failed(b->kv); t = t->next)
+			write_tally(b, t, &value);
 }

@@ -6,6 +6,7 @@
 #define STORAGE_ROWS_BOOKS_H
 
 #include "base/engine.h"
+#include "cluster/shape.h"
 #include "storage/rows/gaps.h"
 #include "storage/rows/index.h"
 
@@ -19,6 +20,19 @@ struct st_count {
 bool st_count_get(struct str bytes, struct st_count *c);
 void st_count_put(struct buf *b, const struct st_count *c);
 
+/* In a job: the sum of a table's counters in those slots. */
+struct st_count st_count_sum(
+    struct kv *kv, uint32_t table, struct cl_span span);
+/* In a job: removes those counters. */
+void st_count_forget(struct kv *kv, uint32_t table, struct cl_span span);
+/* In a job: the bytes of a group's live rows. */
+uint64_t st_books_bytes(
+    struct kv *kv, const struct cl_catalog *c, struct st_gid gid);
+/* In a job: files a tombstone under the group that owns its row now, if the row
+ * is still that tombstone. The caller removes the old record. */
+void st_books_refile(struct kv *kv, struct arena *a, const struct cl_catalog *c,
+    struct str key, cl_stamp stamp);
+
 /* Follows a run of new keys in ascending order, as a bulk load writes them. */
 struct st_ascent {
 	struct buf last; /* key */
@@ -28,10 +42,19 @@ struct st_ascent {
 
 struct st_delta {
 	uint32_t table;
-	struct st_count n;
 	struct st_indexes indexes;
 	struct st_ascent ascent;
 };
+
+/* The change of one counter. */
+struct st_tally {
+	uint32_t table;
+	uint16_t slot;
+	struct st_count n;
+	struct st_tally *next; /* in its bucket */
+};
+
+#define ST_TALLY_BUCKETS 64u
 
 struct st_books {
 	struct kv *kv;
@@ -41,6 +64,8 @@ struct st_books {
 	struct st_gaps *gaps; /* the node's */
 	struct st_delta *deltas;
 	uint32_t n, cap;
+	struct cl_span span;
+	struct st_tally *tallies[ST_TALLY_BUCKETS];
 };
 
 /* The catalog says which indexes there are: the node's newest when the job was

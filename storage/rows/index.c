@@ -4,6 +4,10 @@
 #include "cluster/key.h"
 #include "cluster/msg.h"
 #include "cluster/row.h"
+#include "storage/rows/slice.h"
+
+/* Entries that one job removes at most. */
+#define CLEAR_ENTRIES 1000u
 
 /* ---- records ---- */
 
@@ -128,7 +132,7 @@ entry_of(struct st_indexes *x, const struct st_index *i, struct str key,
 	if (i->broken)
 		return i->broken;
 	buf_init(&b, x->row);
-	cl_key_prefix(&b, i->def->id, x->slot);
+	cl_key_prefix(&b, i->def->id, cl_key_slot_of(key));
 	TRY(ex_index_row_key(x->row, i->keys, pk, value, &b, &has));
 	if (!has)
 		return NULL;
@@ -217,6 +221,7 @@ struct look {
 	struct kv *kv;
 	struct st_indexes indexes;
 	const struct st_index *i;
+	struct cl_span span;
 	uint64_t entries; /* that rows have */
 	bool missing;
 };
@@ -253,7 +258,9 @@ each_of(struct look *l, enum kv_file f, struct str prefix)
 	bool more;
 
 	for (more = kv_seek(c, prefix, &k, &v);
-	     more && str_has_prefix(k, prefix); more = kv_next(c, &k, &v)) {
+	     more && cl_key_is_under(k, prefix); more = kv_next(c, &k, &v)) {
+		if (!cl_span_has(l->span, cl_key_slot_of(k)))
+			continue;
 		n++;
 		if (f == KV_ROWS)
 			look_at_row(l, k, v);
@@ -264,40 +271,75 @@ each_of(struct look *l, enum kv_file f, struct str prefix)
 
 bool
 st_index_right(struct kv *kv, struct arena *a, const struct cl_catalog *c,
-    const struct cl_index *def, uint16_t slot)
+    const struct cl_index *def, struct st_gid gid)
 {
-	struct look l = {.kv = kv};
+	struct look l = {.kv = kv, .span = st_slice_span(c, gid)};
 	struct st_index_record r;
 	struct buf rows, entries;
 
-	st_index_read(kv, a, def->id, slot, &r);
+	st_index_read(kv, a, def->id, gid.slot, &r);
 	if (r.state != ST_INDEX_WHOLE)
 		return true;
-	st_indexes_open(&l.indexes, a, c, def->table, slot);
+	st_indexes_open(&l.indexes, a, c, def->table, gid.slot);
 	for (uint32_t i = 0; i < l.indexes.n; i++)
 		if (l.indexes.list[i].def->id == def->id)
 			l.i = &l.indexes.list[i];
 	if (!l.i)
 		return true; /* it failed, and goes */
 	buf_init(&rows, a);
-	cl_key_prefix(&rows, def->table, slot);
+	cl_key_prefix(&rows, def->table, l.span.first);
 	each_of(&l, KV_ROWS, buf_view(&rows));
 	buf_init(&entries, a);
-	cl_key_prefix(&entries, def->id, slot);
+	cl_key_prefix(&entries, def->id, l.span.first);
 	return each_of(&l, KV_INDEX, buf_view(&entries)) == l.entries &&
 	       !l.missing;
 }
 
 void
-st_index_forget(struct kv *kv, struct arena *a, uint32_t index, uint16_t slot)
+st_index_forget(struct kv *kv, struct arena *a, uint32_t index, uint16_t slot,
+    struct cl_span span)
 {
 	struct buf b;
 
 	buf_init(&b, a);
+	st_key_index(&b, index, slot);
+	kv_del(kv, KV_META, buf_view(&b));
+	if (span.first & CL_SLOT_INTERLEAVED)
+		return;
+	b.len = 0;
 	cl_key_prefix(&b, index, slot);
 	kv_del_range(
 	    kv, KV_INDEX, buf_view(&b), cl_key_after_prefix(a, buf_view(&b)));
-	b.len = 0;
-	st_key_index(&b, index, slot);
-	kv_del(kv, KV_META, buf_view(&b));
+}
+
+bool
+st_index_clear(struct kv *kv, struct arena *a, uint32_t index,
+    struct cl_span span, struct str *at)
+{
+	struct kv_cur *c = kv_open(kv, KV_INDEX);
+	uint32_t removed = 0, skipped = 0;
+	struct str prefix, k, v;
+	struct buf from;
+	bool more;
+
+	buf_init(&from, a);
+	cl_key_prefix(&from, index, span.first);
+	buf_str(&from, *at);
+	prefix = str_of(from.p, CL_KEY_PREFIX);
+	for (more = kv_seek(c, buf_view(&from), &k, &v);
+	     more && cl_key_is_under(k, prefix); more = kv_next(c, &k, &v)) {
+		if (removed == CLEAR_ENTRIES || skipped == ST_SLICE_SKIPS)
+			break;
+		if (!cl_span_has(span, cl_key_slot_of(k))) {
+			skipped++;
+			continue;
+		}
+		kv_del(kv, KV_INDEX, arena_str(a, k));
+		removed++;
+	}
+	more = more && cl_key_is_under(k, prefix);
+	if (more)
+		*at = arena_str(a, str_skip(k, CL_KEY_PREFIX));
+	kv_close(c);
+	return more;
 }

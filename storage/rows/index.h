@@ -14,7 +14,7 @@
 #define STORAGE_ROWS_INDEX_H
 
 #include "base/engine.h"
-#include "cluster/catalog.h"
+#include "cluster/shape.h"
 #include "expr/index.h"
 #include "storage/state/ids.h"
 
@@ -66,7 +66,7 @@ struct st_index {
 struct st_indexes {
 	struct arena *arena; /* a job's */
 	struct arena *row;   /* of one row: emptied for each */
-	uint16_t slot;
+	uint16_t slot;       /* the group's number */
 	uint32_t n;
 	struct st_index *list;
 };
@@ -90,9 +90,15 @@ struct err *st_index_add(struct st_indexes *x, const struct st_index *i,
 /* Are the entries of an index, if it is whole, those of the rows? Reads all of
  * both. */
 bool st_index_right(struct kv *kv, struct arena *a, const struct cl_catalog *c,
-    const struct cl_index *def, uint16_t slot);
-/* All entries of an index in a slot, and its record: removed. */
-void st_index_forget(
-    struct kv *kv, struct arena *a, uint32_t index, uint16_t slot);
+    const struct cl_index *def, struct st_gid gid);
+/* Removes the record of an index, and its entries in the group's slots. Entries
+ * that are interleaved with those of other groups are left to st_index_clear.
+ */
+void st_index_forget(struct kv *kv, struct arena *a, uint32_t index,
+    uint16_t slot, struct cl_span span);
+/* Removes some of the entries in those slots, from *at (columns and primary
+ * key) on, and advances *at. Returns whether some may be left. */
+bool st_index_clear(struct kv *kv, struct arena *a, uint32_t index,
+    struct cl_span span, struct str *at);
 
 #endif

@@ -26,6 +26,39 @@ st_slice_has(const struct cl_catalog *c, struct st_gid gid, uint32_t table)
 	       placement == gid.placement;
 }
 
+struct cl_span
+st_slice_span(const struct cl_catalog *c, struct st_gid gid)
+{
+	const struct cl_placement *p = cl_catalog_placement(c, gid.placement);
+
+	if (!p || !p->ranged)
+		return (struct cl_span){gid.slot, gid.slot};
+	return gid.slot < p->n_slots ? cl_group_span(p, gid.slot)
+				     : CL_SPAN_NONE;
+}
+
+bool
+st_slice_group_of(
+    const struct cl_catalog *c, struct str key, struct st_gid *gid)
+{
+	const struct cl_placement *p;
+	uint32_t table, placement;
+	uint16_t slot;
+	struct str rest;
+
+	if (!cl_key_split(key, &table, &slot, &rest) ||
+	    st_slice_owner(c, table, &placement) != ST_OWNER_KNOWN)
+		return false;
+	p = cl_catalog_placement(c, placement);
+	if (!p || !p->n_slots)
+		return false;
+	slot = cl_group_of(slot, p->n_slots);
+	if (slot >= p->n_slots)
+		return false;
+	*gid = (struct st_gid){placement, slot, p->slots[slot].epoch};
+	return true;
+}
+
 bool
 st_slice_each(
     const struct cl_catalog *c, struct st_gid gid, size_t *at, uint32_t *table)
@@ -50,8 +83,12 @@ void
 st_slice_open(struct st_slice *s, struct kv *kv, struct arena *a,
     const struct cl_catalog *c, struct st_gid gid)
 {
-	*s = (struct st_slice){
-	    .cur = kv_open(kv, KV_ROWS), .arena = a, .catalog = c, .gid = gid};
+	*s = (struct st_slice){.cur = kv_open(kv, KV_ROWS),
+	    .arena = a,
+	    .catalog = c,
+	    .gid = gid,
+	    .span = st_slice_span(c, gid),
+	    .skips_left = UINT64_MAX};
 }
 
 static bool
@@ -60,40 +97,59 @@ seek_table(struct st_slice *s, uint32_t table, struct str *k, struct str *v)
 	struct buf b;
 
 	buf_init(&b, s->arena);
-	cl_key_prefix(&b, table, s->gid.slot);
+	cl_key_prefix(&b, table, s->span.first);
 	return kv_seek(s->cur, buf_view(&b), k, v);
+}
+
+/* Passes a row of one of the group's tables that is in another group's slot. */
+static bool
+skip_row(struct st_slice *s, struct str *k, struct str *v)
+{
+	if (s->skips_left--)
+		return kv_next(s->cur, k, v);
+	s->paused = arena_str(s->arena, *k);
+	return false;
 }
 
 /* From where the cursor stands to the next row of the group. */
 static bool
 settle(struct st_slice *s, bool more, struct str *k, struct str *v)
 {
+	bool ranged = s->span.first & CL_SLOT_INTERLEAVED;
 	uint32_t table, placement;
 	uint16_t slot;
 	struct str rest;
 
 	while (more && cl_key_split(*k, &table, &slot, &rest)) {
+		bool here =
+		    ranged ? slot & CL_SLOT_INTERLEAVED : slot == s->span.first;
 		enum st_owner owner;
 
-		if (slot == s->gid.slot && table == s->table)
-			return true;
+		if (s->upto.len && cl_key_cmp(*k, s->upto) > 0)
+			return false;
+		if (here && table == s->table) {
+			if (cl_span_has(s->span, slot))
+				return true;
+			more = skip_row(s, k, v);
+			continue;
+		}
 		/* The catalog's own tables come before all others. */
 		if (table >= CL_ID_FIRST &&
 		    s->gid.placement == CL_PLACEMENT_CATALOG)
 			return false;
-		owner = st_slice_owner(s->catalog, table, &placement);
-		if (slot < s->gid.slot) {
+		if (!here && slot < s->span.first) {
 			more = seek_table(s, table, k, v);
 			continue;
 		}
-		if (slot == s->gid.slot && owner == ST_OWNER_UNKNOWN) {
+		owner = st_slice_owner(s->catalog, table, &placement);
+		if (here && owner == ST_OWNER_UNKNOWN) {
 			s->unknown = true;
 			return false;
 		}
-		if (slot == s->gid.slot && owner == ST_OWNER_KNOWN &&
+		if (here && owner == ST_OWNER_KNOWN &&
 		    placement == s->gid.placement) {
 			s->table = table;
-			return true;
+			continue;
 		}
 		if (table == UINT32_MAX)
 			return false;

@@ -1,10 +1,10 @@
-/* The rows of a group: those of the tables with its placement, in its slot.
+/* The rows of a group: those of the tables with its placement, in its slots.
  * In the file of rows they lie between rows of other groups. */
 #ifndef STORAGE_ROWS_SLICE_H
 #define STORAGE_ROWS_SLICE_H
 
 #include "base/engine.h"
-#include "cluster/catalog.h"
+#include "cluster/shape.h"
 #include "storage/state/ids.h"
 
 enum st_owner {
@@ -20,9 +20,17 @@ enum st_owner st_slice_owner(
 bool st_slice_has(
     const struct cl_catalog *c, struct st_gid gid, uint32_t table);
 
+/* The slots of a group, by the catalog alone. */
+struct cl_span st_slice_span(const struct cl_catalog *c, struct st_gid gid);
+/* The group that owns a row key; false if the catalog does not tell. */
+bool st_slice_group_of(
+    const struct cl_catalog *c, struct str key, struct st_gid *gid);
 /* The tables of a group that the catalog has, one by one; *at from 0. */
 bool st_slice_each(
     const struct cl_catalog *c, struct st_gid gid, size_t *at, uint32_t *table);
+
+/* Rows of other groups that one job passes at most. */
+#define ST_SLICE_SKIPS 20000u
 
 /* Inside a job: walks the rows of a group in the order of their keys. */
 struct st_slice {
@@ -33,6 +41,11 @@ struct st_slice {
 	uint32_t table; /* the last one found to be the group's */
 	bool unknown;   /* ended at a table that the catalog does not know: what
 			 * is there may be the group's or not */
+	struct cl_span span;
+	/* The caller may set these two after st_slice_open. */
+	struct str upto;     /* the walk ends after this key; empty: never */
+	uint64_t skips_left; /* rows of other groups that it may pass */
+	struct str paused;   /* ended at this row, for lack of skips */
 };
 void st_slice_open(struct st_slice *s, struct kv *kv, struct arena *a,
     const struct cl_catalog *c, struct st_gid gid);

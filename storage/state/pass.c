@@ -1,6 +1,7 @@
 #include "storage/state/pass.h"
 
 #include "base/mutate.h"
+#include "cluster/key.h"
 
 #define FORMAT 2
 
@@ -47,7 +48,7 @@ bool
 st_pass_takes(const struct st_pass *p, struct str key, uint64_t index)
 {
 	for (uint32_t i = 0; i < p->n; i++)
-		if (str_cmp(key, p->ranges[i].upto) <= 0)
+		if (cl_key_cmp(key, p->ranges[i].upto) <= 0)
 			return index > p->ranges[i].index ||
 			       mutate("resync_page_any_index");
 	return false;

@@ -12,6 +12,7 @@ struct old {
 	struct arena *arena; /* a root */
 	struct str prefix, from;
 	cl_stamp before;
+	struct cl_span span;
 	struct cl_cond *conds; /* that they are still the same */
 	uint32_t n, cap;
 };
@@ -29,12 +30,14 @@ old_job(struct kv *kv, void *arg)
 	for (o->n = 0; more && o->n < SLICE_ROWS; more = kv_next(c, &k, &v)) {
 		struct cl_row_head h;
 
-		if (!str_has_prefix(k, o->prefix))
+		if (!cl_key_is_under(k, o->prefix))
 			break;
 		if (!cl_row_head(v, &h) || (h.flags & CL_ROW_TOMBSTONE))
 			continue;
 		if (h.stamp >= o->before)
 			break;
+		if (!cl_span_has(o->span, cl_key_slot_of(k)))
+			continue;
 		o->conds = arena_more(
 		    o->arena, o->conds, o->n, &o->cap, sizeof *o->conds);
 		o->conds[o->n++] = (struct cl_cond){
@@ -71,14 +74,15 @@ expire_group(struct st_group *g, struct arena *a, cl_stamp before)
 	struct str from;
 
 	buf_init(&prefix, a);
-	cl_key_prefix(&prefix, CL_TABLE_OUTCOMES, g->gid.slot);
+	cl_key_prefix(&prefix, CL_TABLE_OUTCOMES, st_group_span(g).first);
 	from = buf_view(&prefix);
 	while (from.len) {
 		struct st_scratch *s = st_scratch_new(g->node, "outcomes");
 		struct old o = {.arena = s->arena,
 		    .prefix = buf_view(&prefix),
 		    .from = from,
-		    .before = before};
+		    .before = before,
+		    .span = st_group_span(g)};
 
 		engine_run(
 		    g->node->engine, ENGINE_LANE_ANY, ENGINE_READ, old_job, &o);
@@ -106,16 +110,35 @@ next_slot_job(struct kv *kv, void *arg)
 	kv_close(c);
 }
 
+static void
+expire_ranges(
+    struct st_node *n, struct arena *a, uint32_t groups, cl_stamp before)
+{
+	for (uint32_t i = 0; i < groups && n->state == ST_NODE_SERVING; i++) {
+		struct st_group *g =
+		    st_group_find(n, CL_PLACEMENT_DEFAULT, (uint16_t)i);
+
+		if (g && g->state == ST_GROUP_LEADING)
+			expire_group(g, a, before);
+	}
+}
+
 void
 st_expire(struct st_node *n, struct arena *a)
 {
 	cl_stamp age = CL_STAMP_OF_MS(n->conf.txn_retention_us / 1000);
 	cl_stamp now = st_now(n);
+	const struct cl_placement *p =
+	    cl_catalog_placement(n->catalog.snap, CL_PLACEMENT_DEFAULT);
 
 	/* Its outcome row decides a schema change, however long ago that was.
 	 */
 	if (cl_pending_any(n->catalog.snap))
 		return;
+	if (p && p->ranged && now > age) {
+		expire_ranges(n, a, p->n_slots, now - age);
+		return;
+	}
 	for (uint16_t slot = 0; now > age; slot++) {
 		struct st_group *g;
 

@@ -2,6 +2,7 @@
 
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "storage/placement/split.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/lease.h"
@@ -290,6 +291,7 @@ st_prepare_serve(struct st_node *n, struct arena *a, const struct cl_prepare *m,
 	if (st_prop_tables(p) == CL_REFUSE_CATALOG)
 		st_catalog_wait(n, catalog, p->deadline_us);
 	p->ballot = p->group->ballot;
+	st_split_yield(p->group);
 	run(&x);
 	return NULL;
 }

@@ -6,6 +6,7 @@
 #include "cluster/ddl.h"
 #include "cluster/row.h"
 #include "storage/facts.h"
+#include "storage/placement/grow.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/lease.h"
@@ -771,6 +772,7 @@ st_propose(struct st_node *n, struct arena *a, const struct cl_propose *m,
 	if (st_prop_tables(&p) == CL_REFUSE_CATALOG)
 		st_catalog_wait(n, catalog, p.deadline_us);
 	p.ballot = p.group->ballot;
+	st_grow_note_writes(p.group, m->writes, m->n_writes);
 	run(&p);
 	metric_time(M_NODE_PROPOSE_TIME, world_mono_us(n->world) - from);
 	return NULL;

@@ -1,0 +1,287 @@
+#include "storage/placement/grow.h"
+
+#include "base/log.h"
+#include "storage/placement/rounds.h"
+#include "storage/raft/catalog.h"
+#include "storage/raft/link.h"
+#include "storage/rows/books.h"
+#include "storage/runtime/peer.h"
+#include "storage/txn/propose.h"
+
+#define LOOK_US 1000000u
+#define CALL_US 1000000u
+/* Looks between two measurements of the groups' sizes. */
+#define SIZE_EVERY 5u
+/* A split helps only if at most one request in so many needs several slots, and
+ * if each half of the range gets at least one in so many. */
+#define WIDE_SHARE 10u
+#define HALF_SHARE 5u
+
+/* ---- at the leader of the catalog ---- */
+
+static bool
+all_nodes_are_up(struct st_node *n)
+{
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(n->catalog.snap, CL_MEMBER, &at)))
+		if (!o->u.member.witness && o->id != n->id.member &&
+		    !st_link_alive(n, o->id))
+			return false;
+	return true;
+}
+
+static bool
+want_groups(struct cl_ddl *d, const struct cl_catalog *c,
+    const struct cl_object *placement, uint32_t groups)
+{
+	struct cl_object o = *placement;
+
+	if (!cl_placement_want_groups(c, &o.u.placement, groups))
+		return false;
+	/* A table that starts to leave the placement takes an id. */
+	cl_ddl_require(d, CL_COUNTER, 0);
+	cl_ddl_replace(d, &o);
+	return true;
+}
+
+bool
+st_grow_spread(struct st_node *n, struct cl_ddl *d)
+{
+	const struct cl_catalog *c = cl_ddl_outcome(d);
+	const struct cl_object *o;
+	bool some = false;
+	size_t at = 0;
+
+	if (!all_nodes_are_up(n))
+		return false;
+	while ((o = cl_each(c, CL_PLACEMENT, &at)))
+		if (o->u.placement.ranged)
+			some |= want_groups(d, c, o,
+			    cl_placement_groups_needed(c, &o->u.placement));
+	return some;
+}
+
+void
+st_grow_serve(
+    struct st_node *n, struct arena *a, const struct cl_split_wanted *m)
+{
+	struct cl_catalog *c = st_catalog_pin(n, a);
+	const struct cl_object *o = cl_find(c, CL_PLACEMENT, m->placement);
+	struct cl_ddl *d = cl_ddl_new(a, c);
+
+	if (st_leads_catalog(n) && o && want_groups(d, c, o, m->groups) &&
+	    st_propose_ddl(n, a, d))
+		LOG(n->world, LOG_INFO, "group", "splitting",
+		    "placement=%u groups=%u", m->placement, m->groups);
+}
+
+/* ---- at the leaders of groups ---- */
+
+void
+st_grow_note(struct st_group *g, struct str key)
+{
+	struct cl_span span;
+
+	if (!cl_key_is_interleaved(key)) {
+		g->load.wide++;
+		return;
+	}
+	span = st_group_span(g);
+	g->load.single++;
+	g->load.halves[cl_key_slot_of(key) > (span.first + span.last) / 2]++;
+}
+
+void
+st_grow_note_writes(
+    struct st_group *g, const struct cl_write *writes, uint32_t n)
+{
+	uint32_t same = 1;
+
+	if (!n)
+		return;
+	while (same < n && cl_key_slot_of(writes[same].key) ==
+			       cl_key_slot_of(writes[0].key))
+		same++;
+	st_grow_note(g, same == n ? writes[0].key : STR_NONE);
+}
+
+struct grower {
+	struct st_node *node;
+	struct arena *arena;
+	struct map *hot_since; /* by placement: a time in microseconds */
+	uint64_t looked_us;
+	uint32_t looks;
+};
+
+/* Tells every voter of the catalog. A wish that is lost is sent again. */
+static void
+send_wish(struct st_node *n, struct arena *a, uint32_t id, uint32_t groups)
+{
+	const struct cl_split_wanted m = {id, groups};
+	const struct cl_placement *voters =
+	    cl_catalog_placement(st_catalog_pin(n, a), CL_PLACEMENT_CATALOG);
+
+	if (st_leads_catalog(n)) {
+		st_grow_serve(n, a, &m);
+		return;
+	}
+	for (uint32_t i = 0; i < voters->slots[0].n; i++) {
+		uint32_t member = voters->slots[0].members[i];
+		struct st_reply_msg reply;
+
+		if (member != n->id.member && st_link_alive(n, member))
+			(void)st_member_call(n, a, member, CL_MSG_SPLIT_WANTED,
+			    &m, world_mono_us(n->world) + CALL_US, &reply);
+	}
+}
+
+static struct st_group *
+led_group(struct st_node *n, const struct cl_placement *p, uint32_t group)
+{
+	struct st_group *g = st_group_find(n, p->id, (uint16_t)group);
+
+	return g && g->state == ST_GROUP_LEADING ? g : NULL;
+}
+
+/* Sums and resets the load of the groups that this node leads. */
+static struct st_load
+take_load(struct st_node *n, const struct cl_placement *p)
+{
+	struct st_load sum = {.single = 0};
+
+	for (uint32_t i = 0; i < p->n_slots; i++) {
+		struct st_group *g = led_group(n, p, i);
+
+		if (!g)
+			continue;
+		sum.single += g->load.single;
+		sum.wide += g->load.wide;
+		sum.halves[0] += g->load.halves[0];
+		sum.halves[1] += g->load.halves[1];
+		g->load = (struct st_load){.single = 0};
+	}
+	return sum;
+}
+
+static bool
+is_shareable(const struct st_load *l, uint64_t least)
+{
+	return l->single && l->single >= least &&
+	       l->wide * WIDE_SHARE <= l->single &&
+	       l->halves[0] * HALF_SHARE >= l->single &&
+	       l->halves[1] * HALF_SHARE >= l->single;
+}
+
+/* The groups with which the placement's replicas could share the leading, or 0
+ * if its load gives no reason for them. */
+static uint32_t
+groups_for_load(struct grower *x, const struct cl_placement *p, uint64_t now)
+{
+	struct st_node *n = x->node;
+	struct st_load load = take_load(n, p);
+	uint32_t groups = cl_groups_for_nodes(p->slots[0].n);
+	uint64_t *since = map_get(x->hot_since, MAP_KEY(&p->id));
+
+	if (!n->conf.split_after_us || groups <= p->n_slots ||
+	    !is_shareable(
+		&load, n->conf.split_rate * (now - x->looked_us) / 1000000) ||
+	    !all_nodes_are_up(n)) {
+		if (since)
+			*since = 0;
+		return 0;
+	}
+	if (!since) {
+		since = NEW(x->arena, uint64_t);
+		map_put(x->hot_since, MAP_KEY(&p->id), since);
+	}
+	if (!*since)
+		*since = now;
+	return now - *since >= n->conf.split_after_us ? groups : 0;
+}
+
+struct size_job {
+	const struct cl_catalog *catalog;
+	struct st_gid gid;
+	uint64_t bytes;
+};
+
+static void
+size_job(struct kv *kv, void *arg)
+{
+	struct size_job *j = arg;
+
+	j->bytes = st_books_bytes(kv, j->catalog, j->gid);
+}
+
+/* Hashing keeps the groups equal in size, so one of them stands for all. Large
+ * partitions, which no split divides, do not change that. */
+static uint32_t
+groups_for_size(
+    struct st_node *n, const struct cl_catalog *c, const struct cl_placement *p)
+{
+	struct st_group *g = led_group(n, p, cl_split_parent(p->n_slots));
+	struct size_job j = {.catalog = c};
+	uint32_t groups = 1;
+
+	if (!g || !n->conf.split_bytes)
+		return 0;
+	j.gid = g->gid;
+	engine_run(n->engine, ST_LANE_META, ENGINE_READ, size_job, &j);
+	while (groups <= p->n_slots)
+		groups *= 2;
+	return j.bytes > n->conf.split_bytes ? groups : 0;
+}
+
+static void
+look(struct grower *x)
+{
+	struct st_node *n = x->node;
+	struct arena *a = arena_new(n->arena, "grow");
+	const struct cl_catalog *c = st_catalog_pin(n, a);
+	uint64_t now = world_mono_us(n->world);
+	bool sizes = ++x->looks % SIZE_EVERY == 0;
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(c, CL_PLACEMENT, &at)) &&
+	       n->state == ST_NODE_SERVING) {
+		const struct cl_placement *p = &o->u.placement;
+		uint32_t groups;
+
+		if (!p->ranged || p->n_slots >= cl_catalog_cluster(c)->slots)
+			continue;
+		groups = groups_for_load(x, p, now);
+		if (!groups && sizes)
+			groups = groups_for_size(n, c, p);
+		if (groups && !cl_placement_moves(p))
+			send_wish(n, a, p->id, groups);
+	}
+	x->looked_us = now;
+	arena_free(a);
+}
+
+static void
+grow_fiber(void *arg)
+{
+	struct st_node *n = TAKE(struct st_node, arg, ST_NODE_MAGIC);
+	struct grower x = {.node = n,
+	    .arena = arena_new(n->arena, "grower"),
+	    .looked_us = world_mono_us(n->world)};
+
+	x.hot_since = map_new(x.arena);
+	while (n->state <= ST_NODE_SERVING) {
+		st_rest_until(n, world_mono_us(n->world) + LOOK_US);
+		if (n->state == ST_NODE_SERVING)
+			look(&x);
+	}
+	arena_free(x.arena);
+	st_background_end(n);
+}
+
+void
+st_grow_start(struct st_node *n)
+{
+	st_background(n, "grow", grow_fiber, n);
+}

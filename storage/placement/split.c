@@ -1,0 +1,312 @@
+#include "storage/placement/split.h"
+
+#include "base/log.h"
+#include "base/mutate.h"
+#include "cluster/ddl.h"
+#include "storage/placement/handover.h"
+#include "storage/placement/rounds.h"
+#include "storage/raft/catalog.h"
+#include "storage/raft/elect.h"
+#include "storage/raft/link.h"
+#include "storage/raft/replicate.h"
+#include "storage/runtime/clock.h"
+#include "storage/state/txns.h"
+#include "storage/txn/propose.h"
+#include "storage/txn/settle.h"
+
+/* The longest that new Prepares wait for the earlier ones to end. */
+#define HOLD_US 100000u
+#define LOOK_US 2000u
+/* A part of this age is not expected to end within that time. */
+#define OLD_PART_MS 1000u
+/* After an attempt that came to nothing. */
+#define RETRY_US 300000u
+
+/* ---- at the leader of the parent ---- */
+
+static const struct st_part *
+oldest_part(const struct st_group *g)
+{
+	const struct list *parts = g->txns ? st_txns_parts(g->txns) : NULL;
+
+	if (!parts || list_empty(parts) || mutate("split_with_parts"))
+		return NULL;
+	return LIST_ENTRY(parts->next, struct st_part, link);
+}
+
+void
+st_split_yield(struct st_group *g)
+{
+	struct world *w = g->node->world;
+	uint64_t until = g->split_until_us;
+
+	while (g->split_until_us && world_mono_us(w) < until &&
+	       cond_wait(&g->changed, until) == WAKE_EVENT)
+		continue;
+}
+
+/* A prepared part writes its rows when it is resolved, so none may cross the
+ * fence. Returns whether there is none, without a wait after that look. */
+static bool
+drain_parts(struct st_group *g)
+{
+	struct world *w = g->node->world;
+	const struct st_part *oldest = oldest_part(g);
+	uint64_t until = world_mono_us(w) + HOLD_US;
+
+	if (!oldest)
+		return true;
+	if (oldest->e.stamp + CL_STAMP_OF_MS(OLD_PART_MS) < st_now(g->node)) {
+		st_settle_old(g);
+		return false;
+	}
+	g->split_until_us = until;
+	while (g->state == ST_GROUP_LEADING && oldest_part(g) &&
+	       world_mono_us(w) < until &&
+	       fiber_sleep(w, world_mono_us(w) + LOOK_US) != WAKE_CANCEL)
+		continue;
+	g->split_until_us = 0;
+	cond_broadcast(&g->changed);
+	return g->state == ST_GROUP_LEADING && !oldest_part(g);
+}
+
+/* The slots are unavailable from the fence until a quorum has started their new
+ * group. So the fence waits for a quorum that can do that at once. */
+static bool
+quorum_keeps_up(const struct st_group *g)
+{
+	uint32_t ready = 0;
+
+	for (uint32_t i = 0; i < g->n_members; i++)
+		ready += st_replicate_keeps_up(g, g->members[i]);
+	return ready * 2 > g->n_members;
+}
+
+/* st_propose_begin may wait for the clock, during which a part may come. */
+static struct st_pending *
+append_fence(struct st_group *g, const struct st_entry *fence)
+{
+	struct st_entry e = *fence;
+	enum cl_clock_state why;
+
+	if (g->node->state != ST_NODE_SERVING ||
+	    st_group_schema(g, CL_TABLE_SHAPE) >= e.version)
+		return NULL;
+	e.stamp = st_clock_next(g->node, g->last_stamp, &why);
+	if (e.stamp)
+		return st_group_append(g, &e);
+	if (why != CL_CLOCK_SKEW)
+		st_clock_wait(g->node);
+	return NULL;
+}
+
+static void
+fence(struct st_group *g, const struct st_entry *e)
+{
+	/* The first attempt may have to renew the clock's bound. */
+	for (int attempt = 0; attempt < 2; attempt++) {
+		struct st_pending *p;
+
+		if (g->state != ST_GROUP_LEADING ||
+		    st_group_schema(g, CL_TABLE_SHAPE) >= e->version)
+			return;
+		if (!quorum_keeps_up(g) || !drain_parts(g)) {
+			fiber_sleep(g->node->world,
+			    world_mono_us(g->node->world) + RETRY_US);
+			return;
+		}
+		p = append_fence(g, e);
+		if (p)
+			st_pending_wait(p);
+	}
+}
+
+static const struct cl_progress *
+ask_to_start(const struct st_handover_poll *p, uint32_t member,
+    struct cl_slot_ref *slots, uint32_t n)
+{
+	struct cl_split m = *(const struct cl_split *)p->arg;
+
+	ASSERT(n == 1 && slots[0].slot == cl_split_parent(m.group));
+	m.step = ST_SPLIT_START;
+	return st_handover_ask(p, member, CL_MSG_SPLIT, &m);
+}
+
+/* Whether the catalog wants exactly this split next. */
+static bool
+is_next(const struct cl_placement *p, uint32_t group)
+{
+	return p && p->ranged && !p->waits && p->n_slots == group &&
+	       p->splits_to > group;
+}
+
+void
+st_split_serve(struct st_node *n, struct arena *a, const void *msg,
+    uint64_t catalog, uint64_t deadline_us, struct cl_progress *out)
+{
+	const struct cl_split *m = msg;
+	const struct st_entry e = {.kind = ST_ENTRY_SPLIT,
+	    .table = CL_TABLE_SHAPE,
+	    .version = m->group + 1u};
+	struct cl_slot_ref parent = {
+	    m->group ? cl_split_parent(m->group) : 0, 0};
+	const struct cl_placement *p;
+	struct st_handover h;
+	struct st_refusal who;
+	struct st_group *g;
+
+	st_rounds_unknown(a, &parent, 1, out);
+	if (!m->group || !st_catalog_wait(n, catalog, deadline_us))
+		return;
+	p = cl_catalog_placement(n->catalog.snap, m->placement);
+	if (!is_next(p, m->group))
+		return;
+	h = st_handover_of(
+	    (struct st_gid){p->id, parent.slot, p->slots[parent.slot].epoch},
+	    &e);
+	if (m->step == ST_SPLIT_START) {
+		st_handover_start_late(n, &h, 1, out->slots);
+		return;
+	}
+	g = st_group_lead(n, h.from, catalog, deadline_us, &who);
+	out->slots[0].leader = g ? 0 : who.leader;
+	if (!g)
+		return;
+	out->slots[0].state = CL_SLOT_UNDER_WAY;
+	fence(g, &e);
+	if (st_group_applied_schema(g, CL_TABLE_SHAPE) == e.version)
+		st_handover_poll(&(struct st_handover_poll){n, a, &g, &h, 1,
+				     ask_to_start, m},
+		    out->slots);
+}
+
+/* ---- at the leader of the catalog ---- */
+
+static const struct cl_progress *
+ask(struct st_rounds *r, struct arena *a, const struct st_question *q)
+{
+	const struct cl_split m = {.placement = r->placement->id,
+	    .group = (uint16_t)r->placement->n_slots,
+	    .step = ST_SPLIT_LEAD};
+
+	return st_rounds_ask(r, a, q, CL_MSG_SPLIT, &m, st_split_serve);
+}
+
+/* After the last split the groups may move, which has waited for it. */
+static bool
+arrive(struct st_rounds *r)
+{
+	struct st_node *n = r->node;
+	struct cl_catalog *c = st_catalog_pin(n, r->arena);
+	struct cl_ddl *d = cl_ddl_new(r->arena, c);
+	const struct cl_object *now =
+	    cl_find(c, CL_PLACEMENT, r->placement->id);
+	uint32_t group = r->placement->n_slots;
+	struct cl_object o;
+
+	if (!now || !is_next(&now->u.placement, group))
+		return false;
+	o = *now;
+	cl_placement_split(r->arena, &o.u.placement);
+	cl_placement_go_on(r->arena, c, &o.u.placement);
+	cl_ddl_require(d, CL_CLUSTER, 0); /* the nodes stay the same */
+	cl_ddl_replace(d, &o);
+	if (!st_propose_ddl(n, r->arena, d))
+		return false;
+	LOG(n->world, LOG_INFO, "group", "split", "placement=%u groups=%u",
+	    o.id, group + 1);
+	return true;
+}
+
+/* Returns whether the placement has one more group. */
+static bool
+split_once(struct st_node *n, uint32_t id)
+{
+	struct arena *a = arena_new(n->arena, "split");
+	const struct cl_placement *p =
+	    cl_catalog_placement(st_catalog_pin(n, a), id);
+	struct st_rounds r = {
+	    .node = n, .arena = a, .placement = p, .ask = ask};
+	bool done = false;
+
+	if (p && is_next(p, p->n_slots)) {
+		r.only = 1u + cl_split_parent(p->n_slots);
+		done = st_rounds_run(&r) == ST_ROUNDS_DONE && arrive(&r);
+	}
+	arena_free(a);
+	return done;
+}
+
+static void
+split_placement(struct st_node *n, uint32_t id)
+{
+	while (split_once(n, id))
+		continue;
+}
+
+static uint32_t
+next_splitting(const struct cl_catalog *c, uint32_t after)
+{
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(c, CL_PLACEMENT, &at)))
+		if (o->id > after &&
+		    is_next(&o->u.placement, o->u.placement.n_slots))
+			return o->id;
+	return 0;
+}
+
+void
+st_split_start(struct st_node *n)
+{
+	static const struct st_rounds_work work = {
+	    next_splitting, split_placement};
+
+	st_rounds_start(n, "split driver", &work);
+}
+
+/* ---- schema versions of new groups ---- */
+
+static void
+announce_index(
+    struct st_node *n, const struct cl_placement *p, const struct cl_index *def)
+{
+	const struct st_entry e = {.kind = ST_ENTRY_SCHEMA,
+	    .table = def->table,
+	    .version = def->version};
+
+	for (uint32_t i = 1; i < p->n_slots; i++) {
+		struct st_group *g = st_group_find(n, p->id, (uint16_t)i);
+		enum cl_clock_state why;
+		struct st_entry stamped = e;
+
+		if (!g || g->state != ST_GROUP_LEADING ||
+		    g->gid.epoch != CL_EPOCH_CONTINUED ||
+		    st_group_schema(g, e.table) >= e.version)
+			continue;
+		stamped.stamp = st_clock_next(n, g->last_stamp, &why);
+		if (stamped.stamp)
+			st_pending_unref(st_group_append(g, &stamped));
+		else if (why != CL_CLOCK_SKEW)
+			st_clock_wait(n);
+	}
+}
+
+void
+st_split_sweep(struct st_node *n, struct arena *a)
+{
+	const struct cl_catalog *c = st_catalog_pin(n, a);
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(c, CL_INDEX, &at)) && n->state == ST_NODE_SERVING) {
+		const struct cl_table *t =
+		    cl_catalog_table(c, o->u.index.table);
+		const struct cl_placement *p =
+		    t ? cl_catalog_placement(c, t->placement) : NULL;
+
+		if (p && p->ranged && o->u.index.state == CL_INDEX_PUBLIC)
+			announce_index(n, p, &o->u.index);
+	}
+}

@@ -1,0 +1,111 @@
+#include "storage/repair/clear.h"
+
+#include "base/mutate.h"
+#include "cluster/row.h"
+#include "storage/rows/books.h"
+#include "storage/rows/slice.h"
+
+/* Rows removed in one engine transaction. */
+#define CLEAR_ROWS 1000u
+
+void
+st_clear_books(struct kv *kv, struct arena *a, const struct cl_catalog *c,
+    struct st_gid gid)
+{
+	/* Each installed row brings its entries. */
+	const struct st_index_record whole = {.state = ST_INDEX_WHOLE};
+	struct cl_span span = st_slice_span(c, gid);
+	const struct cl_index *def;
+	uint32_t table;
+	size_t at = 0;
+
+	while (st_slice_each(c, gid, &at, &table)) {
+		size_t i = 0;
+
+		st_count_forget(kv, table, span);
+		while (!mutate("index_resync_kept") &&
+		       (def = cl_index_each(c, table, &i))) {
+			st_index_forget(kv, a, def->id, gid.slot, span);
+			if (def->state != CL_INDEX_FAILED)
+				st_index_write(
+				    kv, a, def->id, gid.slot, &whole);
+		}
+	}
+}
+
+/* Returns false when no index has entries left. */
+static bool
+clear_entries(struct kv *kv, struct st_clearing *x)
+{
+	struct cl_span span = st_slice_span(x->catalog, x->gid);
+	const struct cl_object *o;
+	size_t at = 0;
+
+	if (!(span.first & CL_SLOT_INTERLEAVED) || mutate("index_resync_kept"))
+		return false;
+	while ((o = cl_each(x->catalog, CL_INDEX, &at))) {
+		if (o->id < x->at.index ||
+		    !st_slice_has(x->catalog, x->gid, o->u.index.table))
+			continue;
+		x->next.index = o->id;
+		x->next.key = o->id == x->at.index ? x->at.key : STR_NONE;
+		if (!st_index_clear(kv, x->arena, o->id, span, &x->next.key))
+			x->next =
+			    (struct st_clear_position){.index = o->id + 1};
+		return true;
+	}
+	return false;
+}
+
+static void
+remove_row(struct kv *kv, struct st_clearing *x, struct str key, struct str row)
+{
+	struct cl_row_head h;
+	struct buf b;
+
+	if (cl_row_head(row, &h) && (h.flags & CL_ROW_TOMBSTONE)) {
+		buf_init(&b, x->arena);
+		st_key_tombstone(&b, x->gid, h.stamp, key);
+		kv_del(kv, KV_META, buf_view(&b));
+	}
+	x->rows++;
+	x->bytes += key.len + row.len;
+	kv_del(kv, KV_ROWS, key);
+	kv_freed(kv);
+}
+
+static void
+clear_rows(struct kv *kv, struct st_clearing *x)
+{
+	struct st_slice s;
+	struct str k, v;
+	bool more;
+
+	x->next = (struct st_clear_position){.rows = true};
+	st_slice_open(&s, kv, x->arena, x->catalog, x->gid);
+	s.upto = x->upto;
+	s.skips_left = ST_SLICE_SKIPS;
+	more = st_slice_seek(&s, x->at.rows ? x->at.key : STR_NONE, &k, &v);
+	while (more && x->rows < CLEAR_ROWS && !kv_failed(kv)) {
+		x->next.key = arena_str(x->arena, k);
+		remove_row(kv, x, x->next.key, v);
+		more = st_slice_next(&s, &k, &v);
+	}
+	if (s.paused.len)
+		x->next.key = s.paused;
+	x->done = !more && !s.paused.len;
+	x->unknown = s.unknown;
+	st_slice_close(&s);
+}
+
+void
+st_clear_job(struct kv *kv, void *arg)
+{
+	struct st_clearing *x = arg;
+
+	x->next = (struct st_clear_position){.rows = false};
+	x->done = x->unknown = false;
+	x->rows = x->bytes = 0;
+	if (x->at.rows || !clear_entries(kv, x))
+		clear_rows(kv, x);
+}

@@ -195,11 +195,14 @@ placement_flags(const struct cl_placement *p)
 static unsigned
 placement_format(const struct cl_object *o)
 {
-	const struct cl_placement *p = &o->u.placement;
+	struct cl_placement p = o->u.placement;
 
-	if (!placement_flags(p) && !cl_placement_moves(p))
-		return OBJECT_FORMAT;
-	return p->former ? PLACEMENT_FORMAT_FORMER : PLACEMENT_FORMAT_MOVES;
+	p.splits_to = 0; /* an optional field, which is read later */
+	if (p.former)
+		return PLACEMENT_FORMAT_FORMER;
+	return placement_flags(&p) || cl_placement_moves(&p)
+		   ? PLACEMENT_FORMAT_MOVES
+		   : OBJECT_FORMAT;
 }
 
 static void

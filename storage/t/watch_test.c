@@ -94,14 +94,21 @@ static void
 in_flight_body(struct rig *r)
 {
 	struct node_rig *nr;
+	const struct st_group *g;
 	struct world *w;
+	uint16_t slot;
 
 	r->hooks.delay_us = slow_flush;
 	nr = start(r);
 	w = nr->node->world;
 	slow = true;
-	fiber_spawn(w, "child", FIBER_STACK_NODE, rely, nr);
+	(void)nr_key(nr, table, PARENT, &slot);
+	g = st_group_find(nr->node, CL_PLACEMENT_DEFAULT, slot);
+	for (int i = 0; i < 3; i++)
+		fiber_spawn(w, "child", FIBER_STACK_NODE, rely, nr);
 	fiber_sleep(w, world_mono_us(w) + SECOND / 2);
+	/* Children of one parent do not wait for each other's flush. */
+	CHECK(g->last == g->applied + 3);
 	CHECK(watch(nr).reason == CL_REFUSE_BUSY);
 	slow = false;
 	fiber_sleep(w, world_mono_us(w) + 5ull * SECOND);

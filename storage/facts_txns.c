@@ -123,11 +123,15 @@ add_txn(struct txns *t, const struct st_group *g, const struct st_txn *id)
 static struct str
 outcome_of(const struct st_lock_req *r)
 {
+	struct str key = r->n ? r->wants[0].key : STR_NONE;
 	uint32_t table;
 	uint16_t slot;
 	struct str pk;
 
-	if (!r->n || !cl_key_split(r->wants[0].key, &table, &slot, &pk) ||
+	for (uint32_t i = 0; i < r->n_runs; i++)
+		if (!i || str_cmp(r->runs[i].first, key) < 0)
+			key = r->runs[i].first;
+	if (!cl_key_split(key, &table, &slot, &pk) ||
 	    table != CL_TABLE_OUTCOMES || pk.len > CL_NAME_MAX)
 		return STR_NONE;
 	return pk;
@@ -151,7 +155,7 @@ add_parts(struct txns *t, const struct st_group *g, uint32_t most)
 		i->state = CL_TXN_PREPARED;
 		i->stamp = p->e.stamp;
 		i->age = p->e.age;
-		i->keys = p->locks.n;
+		i->keys = p->n_keys;
 		i->bytes = p->size;
 		i->waiting = waits_for(waits, &p->locks);
 		i->outcome = arena_str(t->arena, outcome_of(&p->locks));

@@ -60,13 +60,22 @@ by_key(const void *x, const void *y)
 	return str_cmp(a->key, b->key);
 }
 
+static bool
+is_sorted(const struct st_lock_want *wants, uint32_t n)
+{
+	for (uint32_t i = 1; i < n; i++)
+		if (by_key(&wants[i - 1], &wants[i]) > 0)
+			return false;
+	return true;
+}
+
 void
 st_lock_req_init(
     struct st_lock_req *req, struct st_lock_want *wants, uint32_t n)
 {
 	uint32_t kept = 0;
 
-	if (n > 1)
+	if (!is_sorted(wants, n))
 		qsort(wants, n, sizeof *wants, by_key);
 	for (uint32_t i = 0; i < n; i++) {
 		if (kept && str_eq(wants[kept - 1].key, wants[i].key)) {
@@ -85,6 +94,8 @@ st_lock_req_init(
 	}
 	req->wants = wants;
 	req->n = kept;
+	req->runs = NULL;
+	req->n_runs = 0;
 	req->n_blocked = 0;
 	req->queued = false;
 	req->wait = (struct list){NULL, NULL};
@@ -128,6 +139,30 @@ conflict(const struct st_lock_want *a, const struct st_lock_want *b)
 	       !same_txn(a->req, b->req);
 }
 
+static bool
+run_excludes(const struct st_run_search *s, const struct st_lock_want *w)
+{
+	return cl_row_lock_excludes(
+	    s->holds & ST_RUN_EXCLUSIVE ? CL_ROW_UPDATE : CL_ROW_KEY_SHARE,
+	    w->lock);
+}
+
+/* A request of another transaction whose run conflicts with w, or NULL. */
+static const struct st_lock_req *
+run_in_the_way(const struct st_locks *l, const struct st_lock_want *w)
+{
+	const struct st_key_run *run;
+	struct st_run_search s;
+
+	if (!l->runs.n)
+		return NULL;
+	s = st_run_search(&l->runs, w->key, w->hash);
+	while ((run = st_run_next(&s)))
+		if (!same_txn(run->req, w->req) && run_excludes(&s, w))
+			return run->req;
+	return NULL;
+}
+
 /* The first that stands before w and conflicts with it; w itself may be in the
  * queue or not. */
 static const struct st_lock_want *
@@ -147,9 +182,9 @@ blocker_of(const struct list *bucket, const struct st_lock_want *w)
 }
 
 static bool
-conflicts_with_earlier(const struct list *bucket, const struct st_lock_want *w)
+conflicts_with_earlier(const struct st_locks *l, const struct st_lock_want *w)
 {
-	return blocker_of(bucket, w) != NULL;
+	return blocker_of(bucket_of(l, w->hash), w) || run_in_the_way(l, w);
 }
 
 /* What w goes before: nobody, or, if its owner has a lock on the key or nobody
@@ -187,7 +222,9 @@ place_of(struct list *bucket, const struct st_lock_want *w)
 static void
 count(struct st_locks *l, struct st_lock_req *req)
 {
-	l->n_wants += req->n;
+	for (uint32_t i = 0; i < req->n_runs; i++)
+		st_run_index_add(&l->runs, l->arena, &req->runs[i]);
+	l->n_wants += req->n + req->n_runs;
 	l->n_reqs++;
 	if (req->n_blocked)
 		list_push(&l->waiting, &req->wait);
@@ -207,7 +244,7 @@ st_locks_acquire(struct st_locks *l, struct st_lock_req *req)
 
 		/* Pushing to the end before one is inserting there. */
 		list_push(place_of(bucket, w), &w->link);
-		w->blocked = conflicts_with_earlier(bucket, w);
+		w->blocked = conflicts_with_earlier(l, w);
 		req->n_blocked += w->blocked;
 	}
 	count(l, req);
@@ -238,6 +275,23 @@ own_place(const struct list *bucket, const struct st_lock_want *w)
 	return NULL;
 }
 
+/* The part of must_die that concerns runs; returns whether one is older. */
+static bool
+meets_older_run(const struct st_locks *l, struct st_lock_want *w)
+{
+	struct st_run_search s = st_run_search(&l->runs, w->key, w->hash);
+	const struct st_key_run *run;
+	bool older = false;
+
+	while ((run = st_run_next(&s))) {
+		if (same_txn(run->req, w->req))
+			continue;
+		w->blocked |= run_excludes(&s, w);
+		older |= run->req->age <= w->req->age;
+	}
+	return older;
+}
+
 /* Would the request wait, and is there a transaction before it that is not
  * younger? */
 static bool
@@ -252,6 +306,7 @@ must_die(struct st_locks *l, struct st_lock_req *req)
 		w->blocked = false;
 		if (own_place(bucket, w))
 			continue;
+		older |= l->runs.n && meets_older_run(l, w);
 		LIST_FOREACH(at, bucket)
 		{
 			const struct st_lock_want *x =
@@ -293,7 +348,7 @@ push_passing(struct st_locks *l, struct st_lock_want *w)
 		list_del(p);
 		list_push(&passed, p);
 	}
-	w->blocked = conflicts_with_earlier(bucket, w);
+	w->blocked = conflicts_with_earlier(l, w);
 	w->req->n_blocked += w->blocked;
 	list_push(bucket, &w->link);
 	while ((at = list_pop(&passed))) {
@@ -328,8 +383,12 @@ void
 st_locks_hand_over(
     struct st_locks *l, struct st_lock_req *from, struct st_lock_req *to)
 {
-	(void)l;
 	ASSERT(from->queued && !from->n_blocked && !to->queued);
+	if (to->n_runs) {
+		(void)st_locks_acquire(l, to);
+		st_locks_release(l, from);
+		return;
+	}
 	ASSERT(from->n == to->n);
 	for (uint32_t i = 0; i < from->n; i++) {
 		ASSERT(same_key(&from->wants[i], &to->wants[i]));
@@ -348,7 +407,12 @@ st_locks_prepared(struct st_locks *l, struct str key)
 	struct st_lock_want want = {
 	    .key = key, .hash = XXH3_64bits(key.p, key.len)};
 	const struct list *bucket = bucket_of(l, want.hash);
+	struct st_run_search s = st_run_search(&l->runs, key, want.hash);
+	const struct st_key_run *run;
 
+	while ((run = st_run_next(&s)))
+		if (s.holds & ST_RUN_WRITES)
+			return run->req;
 	LIST_FOREACH(at, bucket)
 	{
 		struct st_lock_want *x =
@@ -381,10 +445,22 @@ in_the_way(const struct ahead *a, const struct st_lock_req *req)
 	return a->one && (a->more || !same_txn(a->one, req));
 }
 
+static void
+grant(struct st_lock_want *w)
+{
+	w->blocked = false;
+	ASSERT(w->req->n_blocked > 0);
+	if (--w->req->n_blocked == 0) {
+		list_del(&w->req->wait);
+		w->req->granted(w->req);
+	}
+}
+
 /* Walks the queue of one key and frees who no longer has a conflict ahead. */
 static void
-unblock(struct list *bucket, const struct st_lock_want *gone)
+unblock(struct st_locks *l, const struct st_lock_want *gone)
 {
+	struct list *bucket = bucket_of(l, gone->hash);
 	struct ahead ahead[CL_ROW_UPDATE + 1] = {{NULL, false}}; /* by lock */
 
 	LIST_FOREACH(at, bucket)
@@ -400,14 +476,25 @@ unblock(struct list *bucket, const struct st_lock_want *gone)
 				       w->lock, (enum cl_row_lock)i) &&
 				   in_the_way(&ahead[i], w->req);
 		add_ahead(&ahead[w->lock], w->req);
-		if (!w->blocked || blocked)
-			continue;
-		w->blocked = false;
-		ASSERT(w->req->n_blocked > 0);
-		if (--w->req->n_blocked == 0) {
-			list_del(&w->req->wait);
-			w->req->granted(w->req);
-		}
+		if (w->blocked && !blocked && !run_in_the_way(l, w))
+			grant(w);
+	}
+}
+
+/* A run does not know its keys, so every waiting request is examined. */
+static void
+release_runs(struct st_locks *l, const struct st_lock_req *req)
+{
+	for (uint32_t i = 0; i < req->n_runs; i++)
+		st_run_index_remove(&l->runs, &req->runs[i]);
+	LIST_FOREACH_SAFE(at, &l->waiting)
+	{
+		struct st_lock_req *r = LIST_ENTRY(at, struct st_lock_req, wait);
+
+		for (uint32_t i = 0; i < r->n; i++)
+			if (r->wants[i].blocked &&
+			    !conflicts_with_earlier(l, &r->wants[i]))
+				grant(&r->wants[i]);
 	}
 }
 
@@ -420,9 +507,11 @@ st_locks_release(struct st_locks *l, struct st_lock_req *req)
 	list_del(&req->wait);
 	for (uint32_t i = 0; i < req->n; i++)
 		list_del(&req->wants[i].link);
-	for (uint32_t i = 0; i < req->n; i++)
-		unblock(bucket_of(l, req->wants[i].hash), &req->wants[i]);
-	l->n_wants -= req->n;
+	for (uint32_t i = 0; i < req->n && !list_empty(&l->waiting); i++)
+		unblock(l, &req->wants[i]);
+	if (req->n_runs)
+		release_runs(l, req);
+	l->n_wants -= req->n + req->n_runs;
 	l->n_reqs--;
 }
 
@@ -455,6 +544,8 @@ st_locks_ahead(const struct st_locks *l, const struct st_lock_req *req)
 		x = w->blocked ? blocker_of(bucket_of(l, w->hash), w) : NULL;
 		if (x)
 			return x->req;
+		if (w->blocked && run_in_the_way(l, w))
+			return run_in_the_way(l, w);
 	}
 	return NULL;
 }
@@ -559,5 +650,16 @@ st_locks_list(const struct st_locks *l, struct str prefix,
 			    locked_key(&l->buckets[i], w, &out[n]))
 				n++;
 		}
+	/* A run is listed by its first key. */
+	for (uint32_t i = 0; i < l->runs.n && n < max; i++) {
+		const struct st_key_run *run = l->runs.items[i].run;
+		bool exclusive = run->holds & ST_RUN_EXCLUSIVE;
+
+		if (str_has_prefix(run->first, prefix))
+			out[n++] = (struct st_locked_key){.key = run->first,
+			    .shared = !exclusive,
+			    .exclusive = exclusive,
+			    .age = run->req->age};
+	}
 	return n;
 }

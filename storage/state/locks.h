@@ -16,6 +16,9 @@
  * it longer, goes before others who wait for it. So does who need not wait: as
  * in PostgreSQL, a waiter is in nobody's way.
  *
+ * A large prepared part has runs (key_runs.h) in place of wants. They are granted
+ * from the start, and stand before every queue of their keys.
+ *
  * The structure holds no memory of its own but its hash table: a request's
  * wants are the caller's and stay until st_locks_release. */
 #ifndef STORAGE_STATE_LOCKS_H
@@ -25,6 +28,7 @@
 #include "base/list.h"
 #include "cluster/msg.h"
 #include "storage/state/ids.h"
+#include "storage/state/key_runs.h"
 
 struct st_lock_req;
 
@@ -51,6 +55,8 @@ struct st_lock_want {
 struct st_lock_req {
 	struct st_lock_want *wants;
 	uint32_t n;
+	struct st_key_run *runs; /* then it has no wants */
+	uint32_t n_runs;
 	uint32_t n_blocked; /* 0 = granted */
 	bool queued;
 	struct list wait;  /* st_locks.waiting */
@@ -67,7 +73,8 @@ struct st_locks {
 	struct arena *arena;
 	struct list *buckets;
 	uint32_t n_buckets; /* a power of two */
-	uint32_t n_wants;
+	uint32_t n_wants; /* a run counts as one */
+	struct st_run_index runs;
 	uint32_t n_reqs;
 	struct list waiting; /* requests that are not granted (st_lock_req.wait)
 			      */
@@ -92,7 +99,8 @@ enum st_locked {
 };
 enum st_locked st_locks_acquire_aged(
     struct st_locks *l, struct st_lock_req *req);
-/* `to` takes the places of `from`, which is granted and wants the same. */
+/* `to` takes the places of `from`, which is granted and wants the same, be it
+ * by runs. */
 void st_locks_hand_over(
     struct st_locks *l, struct st_lock_req *from, struct st_lock_req *to);
 /* Whose prepared write is on the key; NULL: none. */

@@ -9,61 +9,57 @@ granted_ev(struct st_lock_req *req)
 	(void)req;
 }
 
-static size_t
-key_bytes(const struct st_entry *e)
+size_t
+st_part_bytes(const struct st_entry *e)
 {
 	size_t bytes = 0;
 
 	for (uint32_t i = 0; i < e->n_shared; i++)
 		bytes += e->shared[i].len;
 	for (uint32_t i = 0; i < e->n_writes; i++)
-		bytes += e->writes[i].key.len;
+		bytes += e->writes[i].key.len + e->writes[i].value.len;
 	return bytes;
-}
-
-/* The key, as long as the part: `*room` is memory for it, or NULL when the
- * entry stays. */
-static struct str
-lasting(char **room, struct str key)
-{
-	char *at = *room;
-
-	if (!at)
-		return key;
-	memcpy(at, key.p, key.len);
-	*room += key.len;
-	return str_of(at, key.len);
 }
 
 static void
 make_wants(struct st_part *p)
 {
 	const struct st_entry *e = &p->e;
-	size_t count = (size_t)e->n_shared + e->n_writes, keys = key_bytes(e);
+	size_t count = (size_t)e->n_shared + e->n_writes;
 	struct st_lock_want *wants =
 	    NEW_N(p->arena, struct st_lock_want, count + 1);
-	char *room = p->large ? arena_alloc_raw(p->arena, keys + 1) : NULL;
 	uint32_t n = 0;
 
-	p->memory = count * sizeof *wants + (p->large ? keys : p->size);
-
 	for (uint32_t i = 0; i < e->n_shared; i++)
-		wants[n++].key = lasting(&room, e->shared[i]);
+		wants[n++].key = e->shared[i];
 	for (uint32_t i = 0; i < e->n_writes; i++) {
 		wants[n].lock = CL_ROW_UPDATE;
 		wants[n].writes = e->writes[i].kind != CL_WRITE_LOCK;
-		wants[n++].key = lasting(&room, e->writes[i].key);
+		wants[n++].key = e->writes[i].key;
 	}
 	st_lock_req_init(&p->locks, wants, n);
-	p->locks.granted = granted_ev;
-	p->locks.prepared = true;
-	p->locks.age = e->age;
-	p->locks.txn = e->txn;
-	p->locks.owner = p;
+	p->memory = count * sizeof *wants + p->size;
+	p->n_keys = p->locks.n;
+}
+
+static void
+make_runs(struct st_part *p, bool fingerprints)
+{
+	struct st_lock_req *r = &p->locks;
+
+	st_lock_req_init(r, NULL, 0);
+	p->memory = sizeof *p;
+	r->n_runs =
+	    st_key_runs_of(p->arena, &p->e, fingerprints, &r->runs, &p->memory);
+	for (uint32_t i = 0; i < r->n_runs; i++) {
+		r->runs[i].req = r;
+		p->n_keys += r->runs[i].n_keys;
+	}
 }
 
 struct st_part *
-st_part_new(struct arena *parent, const struct st_entry *e, size_t small)
+st_part_new(
+    struct arena *parent, const struct st_entry *e, enum st_part_form form)
 {
 	struct arena *a = arena_new(parent, "prepared part");
 	struct st_part *p = NEW(a, struct st_part);
@@ -76,10 +72,18 @@ st_part_new(struct arena *parent, const struct st_entry *e, size_t small)
 	st_entry_encode(&b, e);
 	p->bytes = buf_view(&b);
 	p->size = b.len;
-	p->large = p->size > small;
+	p->large = form != ST_PART_WHOLE;
 	err = st_entry_decode(p->rows, p->bytes, &p->e);
 	ASSERT(!err);
-	make_wants(p);
+	if (p->large)
+		make_runs(p, form == ST_PART_FINGERPRINTS);
+	else
+		make_wants(p);
+	p->locks.granted = granted_ev;
+	p->locks.prepared = true;
+	p->locks.age = e->age;
+	p->locks.txn = e->txn;
+	p->locks.owner = p;
 	return p;
 }
 
@@ -158,11 +162,24 @@ writes_interleaved(const struct st_lock_req *r, struct str from, struct str to)
 	return false;
 }
 
+static bool
+run_writes(const struct st_key_run *run, struct str from, struct str to)
+{
+	if (!(run->holds & ST_RUN_WRITES) || cl_key_cmp(run->last, from) < 0)
+		return false;
+	if (cl_key_is_interleaved(to) && to.len == CL_KEY_PREFIX)
+		return memcmp(run->first.p, to.p, sizeof(uint32_t)) <= 0;
+	return !to.len || cl_key_cmp(run->first, to) < 0;
+}
+
 bool
 st_part_writes(const struct st_part *p, struct str from, struct str to)
 {
 	const struct st_lock_req *r = &p->locks;
 
+	for (uint32_t i = 0; i < r->n_runs; i++)
+		if (run_writes(&r->runs[i], from, to))
+			return true;
 	if (cl_key_is_interleaved(from) && cl_key_is_interleaved(to))
 		return writes_interleaved(r, from, to);
 	for (uint32_t i = first_from(r, from); i < r->n; i++) {
@@ -174,11 +191,23 @@ st_part_writes(const struct st_part *p, struct str from, struct str to)
 	return false;
 }
 
+static bool
+run_guards(const struct st_key_run *run, const struct cl_catalog *c)
+{
+	struct cur key = cur_of(run->first);
+
+	return run->fences || ((run->holds & ST_RUN_SHARED) &&
+				  cl_is_referred(c, cur_be32(&key)));
+}
+
 bool
 st_part_guards(const struct st_part *p, const struct cl_catalog *c)
 {
 	uint32_t last = 0;
 
+	for (uint32_t i = 0; i < p->locks.n_runs; i++)
+		if (run_guards(&p->locks.runs[i], c))
+			return true;
 	for (uint32_t i = 0; i < p->locks.n; i++) {
 		const struct st_lock_want *w = &p->locks.wants[i];
 		uint32_t table;

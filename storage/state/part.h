@@ -2,8 +2,8 @@
  * the locks that it holds at the leader.
  *
  * Its record on disk has its rows, too.  Those of a large part are only there
- * once that is written, and only its keys stay in memory: a transaction may be
- * larger than what a node can spare.  No fiber, no clock. */
+ * once that is written, and its locks are escalated (key_runs.h): a transaction
+ * may be larger than what a node can spare.  No fiber, no clock. */
 #ifndef STORAGE_STATE_PART_H
 #define STORAGE_STATE_PART_H
 
@@ -21,16 +21,25 @@ struct st_part {
 	struct str bytes;   /* the record; as `rows` */
 	size_t size;        /* of the record */
 	bool large;         /* its rows do not stay in memory */
+	uint32_t n_keys;    /* that it locks */
 	size_t memory;      /* what it takes when that is written, about */
 	uint64_t gone;      /* the entry by which it is resolved; 0: none */
 	uint64_t since_us;  /* by the caller: when somebody waited first */
 	struct st_lock_req locks;
 };
 
-/* A copy of its own of the entry, large if that has more than `small` bytes;
- * locks are wanted, not taken. */
+/* What stays in memory of a part whose record is written. */
+enum st_part_form {
+	ST_PART_WHOLE,        /* its rows and a lock for each key */
+	ST_PART_FINGERPRINTS, /* runs with fingerprints */
+	ST_PART_RANGES        /* runs without */
+};
+
+/* Returns the size of the keys and values of a Prepare entry. */
+size_t st_part_bytes(const struct st_entry *e);
+/* A copy of its own of the entry; locks are wanted, not taken. */
 struct st_part *st_part_new(
-    struct arena *parent, const struct st_entry *e, size_t small);
+    struct arena *parent, const struct st_entry *e, enum st_part_form form);
 /* Its record is on disk. */
 void st_part_written(struct st_part *p);
 /* Does it keep a key locked that a foreign key refers to, and that it does not
@@ -38,7 +47,8 @@ void st_part_written(struct st_part *p);
 bool st_part_guards(const struct st_part *p, const struct cl_catalog *c);
 /* Does it write a key in [from, to)? `to` empty: no bound. Interleaved bounds
  * of one table give the first and the last slot, and the range of primary keys
- * in each; there, a `to` without a primary key is no bound. */
+ * in each; there, a `to` without a primary key is no bound. A large part is
+ * taken to write every key in the ranges of its runs. */
 bool st_part_writes(const struct st_part *p, struct str from, struct str to);
 
 #endif

@@ -188,6 +188,21 @@ st_txns_is_open(const struct st_tx *x)
 	return false;
 }
 
+cl_stamp
+st_txns_deadline(const struct st_tx *x, cl_stamp deadline)
+{
+	if (!x)
+		return deadline;
+	LIST_FOREACH(at, &x->parts)
+	{
+		const struct st_part *p = LIST_ENTRY(at, struct st_part, mate);
+
+		if (p->e.deadline > deadline)
+			deadline = p->e.deadline;
+	}
+	return deadline;
+}
+
 uint64_t
 st_txns_step(const struct st_tx *x, size_t bytes)
 {
@@ -200,9 +215,9 @@ st_txns_step(const struct st_tx *x, size_t bytes)
 
 		if (!is_open(x, p))
 			continue;
-		if (upto && sum + p->size > bytes)
+		sum += p->size + (size_t)p->n_keys * ST_KEY_WEIGHT;
+		if (upto && sum > bytes)
 			return upto;
-		sum += p->size;
 		upto = p->e.index;
 	}
 	return 0;
@@ -221,11 +236,24 @@ st_txns_asking(struct st_txns *t, const struct st_txn *id, bool asking)
 
 /* ---- parts ---- */
 
+/* Small parts add up when a large transaction is spread over many groups. */
+static enum st_part_form
+form_of(const struct st_txns *t, const struct st_tx *x, const struct st_entry *e)
+{
+	uint64_t most = t->conf.fingerprint_memory;
+	bool third = x->parts.next != x->parts.prev;
+
+	if (!third && st_part_bytes(e) <= t->conf.small)
+		return ST_PART_WHOLE;
+	return most && *t->conf.memory >= most ? ST_PART_RANGES
+					       : ST_PART_FINGERPRINTS;
+}
+
 struct st_part *
 st_txns_add_part(struct st_txns *t, const struct st_entry *e)
 {
 	struct st_tx *x = st_txns_add(t, &e->txn);
-	struct st_part *p = st_part_new(t->arena, e, t->conf.small);
+	struct st_part *p = st_part_new(t->arena, e, form_of(t, x, e));
 
 	*t->conf.memory += p->memory;
 	list_push(&t->parts, &p->link);

@@ -62,6 +62,9 @@ struct st_txns_conf {
 			   * that takes a look at all of them */
 	size_t small;     /* rows of a larger part do not stay in memory */
 	uint64_t *memory; /* what all parts take, of several of these */
+	/* Beyond this much of it, new large parts keep no fingerprints; 0: no
+	 * limit. */
+	uint64_t fingerprint_memory;
 };
 struct st_txns *st_txns_new(
     struct arena *parent, const struct st_txns_conf *conf);
@@ -87,8 +90,12 @@ struct st_part *st_txns_in_range(const struct st_txns *t, struct str from,
     struct str to, const struct st_txn *but);
 /* Has it a part here that no Resolve in the log is for? */
 bool st_txns_is_open(const struct st_tx *x);
+/* Returns the latest of `deadline` and those of its parts here. x may be NULL. */
+cl_stamp st_txns_deadline(const struct st_tx *x, cl_stamp deadline);
 /* At the leader: the parts that one more Resolve should be for, so that it is
- * not too much at once: up to this entry; 0: all that are left. */
+ * not too much at once: up to this entry; 0: all that are left. A key counts as
+ * ST_KEY_WEIGHT bytes beside its size. */
+#define ST_KEY_WEIGHT 96u
 uint64_t st_txns_step(const struct st_tx *x, size_t bytes);
 
 /* A fiber asks what became of it, or does so no more. */

@@ -9,6 +9,8 @@
 #include "storage/txn/reach.h"
 
 #define WAIT_US 2000000u
+/* An abort only deletes records, so its steps are this many times larger. */
+#define ABORT_STEP_FACTOR 8u
 
 static const struct st_decision *
 decision_of(const struct st_group *g, const struct st_txn *txn)
@@ -58,14 +60,19 @@ st_decide_abort(struct st_group *g, const struct st_ballot *b,
 }
 
 /* May the coordinator still decide it? Only in the ballot in which it was
- * begun, and not after the deadline. */
+ * begun, and not after the deadline, which a part in this group may have
+ * extended. */
 static bool
 may_commit(const struct st_group *g, const struct cl_outcome_get *m)
 {
 	struct st_ballot begun = {m->round, m->member, m->incarnation};
+	struct st_txn txn = ST_MSG_TXN(m);
+	const struct st_tx *x = g->txns && !mutate("extension_ignored")
+				    ? st_txns_find(g->txns, &txn)
+				    : NULL;
 
 	return st_ballot_cmp(&begun, &g->ballot) == 0 &&
-	       st_now(g->node) <= m->deadline;
+	       st_now(g->node) <= st_txns_deadline(x, m->deadline);
 }
 
 static void
@@ -141,21 +148,26 @@ static bool
 next_resolve(const struct st_group *g, const struct cl_resolve *m,
     const struct st_tx *x, struct st_entry *e)
 {
+	size_t step = g->node->conf.resolve_bytes;
+
 	if (x && x->resolved && !st_txns_is_open(x))
 		return false;
 	*e = (struct st_entry){.kind = ST_ENTRY_RESOLVE,
 	    .txn = ST_MSG_TXN(m),
 	    .outcome = m->outcome,
-	    .deadline = m->deadline};
-	/* An abort writes nothing. */
-	if (x && m->outcome == CL_COMMIT)
-		e->upto = st_txns_step(x, g->node->conf.resolve_bytes);
+	    /* The id must outlast a late copy of any part. */
+	    .deadline = st_txns_deadline(x, m->deadline)};
+	if (m->outcome != CL_COMMIT)
+		step *= ABORT_STEP_FACTOR;
+	if (x)
+		e->upto = st_txns_step(x, step);
 	if (e->upto)
 		e->kind = ST_ENTRY_RESOLVE_SOME;
 	return true;
 }
 
-/* One entry after the other, so that those of others come in between. */
+/* One entry after the other, so that those of others come in between. Of
+ * several requests for one transaction, one proposes and the others wait. */
 static bool
 resolve(struct st_group *g, const struct cl_resolve *m, uint64_t until)
 {
@@ -171,6 +183,11 @@ resolve(struct st_group *g, const struct cl_resolve *m, uint64_t until)
 
 		if (!next_resolve(g, m, x, &e))
 			return wait_applied(g, &ballot, x->newest, until);
+		if (x && x->newest > g->applied) {
+			if (!wait_applied(g, &ballot, x->newest, until))
+				return false;
+			continue;
+		}
 		if (!st_propose_entry(g, &e))
 			return false;
 		if (!e.upto || mutate("resolved_by_first_step"))

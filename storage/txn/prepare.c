@@ -3,6 +3,7 @@
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "storage/placement/split.h"
+#include "cluster/key.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/lease.h"
@@ -56,6 +57,7 @@ is_known(struct prepare *x)
 	    g->txns ? st_txns_find(g->txns, &x->txn) : NULL;
 	const struct st_part *part;
 	uint64_t index;
+	cl_stamp stamp;
 
 	if (!tx)
 		return false;
@@ -67,9 +69,11 @@ is_known(struct prepare *x)
 	if (!part)
 		return false;
 	index = part->e.index;
+	stamp = part->e.stamp;
 	if (wait_applied(x, index)) {
 		x->p.out->outcome = CL_APPLIED;
 		x->p.out->index = index;
+		x->p.out->stamp = stamp;
 	} else {
 		x->p.out->outcome = CL_UNKNOWN;
 	}
@@ -95,6 +99,28 @@ may_prepare(const struct prepare *x)
 	return st_prop_now(&x->p);
 }
 
+/* Lists the keys of the conditions, except those that the writes lock anyway,
+ * as far as one pass over both in key order finds them. */
+static uint32_t
+shared_keys(const struct cl_prepare *m, struct str *shared)
+{
+	uint32_t n = 0, w = 0;
+
+	for (uint32_t i = 0; i < m->n_conds; i++) {
+		struct str key = m->conds[i].key;
+
+		if (m->conds[i].kind == CL_COND_SCHEMA)
+			continue;
+		while (w < m->n_writes && cl_key_cmp(m->writes[w].key, key) < 0)
+			w++;
+		if (w < m->n_writes && str_eq(m->writes[w].key, key))
+			w++;
+		else
+			shared[n++] = key;
+	}
+	return n;
+}
+
 static struct st_pending *
 append(struct prepare *x, cl_stamp stamp)
 {
@@ -114,10 +140,8 @@ append(struct prepare *x, cl_stamp stamp)
 	    .n_writes = m->n_writes};
 	struct st_pending *pending;
 
-	for (uint32_t i = 0; i < m->n_conds; i++)
-		if (m->conds[i].kind != CL_COND_SCHEMA &&
-		    !mutate("prepare_unconditioned"))
-			shared[e.n_shared++] = m->conds[i].key;
+	if (!mutate("prepare_unconditioned"))
+		e.n_shared = shared_keys(m, shared);
 	pending = st_group_append(g, &e);
 	st_txns_hold(
 	    st_txns_part(g->txns, &x->txn, m->part), &g->locks, &x->p.locks);

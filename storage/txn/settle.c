@@ -99,7 +99,8 @@ ask_fiber(void *arg)
 	st_background_end(n);
 }
 
-static void
+/* Returns whether a question was sent. */
+static bool
 ask(struct st_group *g, const struct st_part *p)
 {
 	struct st_node *n = g->node;
@@ -109,7 +110,7 @@ ask(struct st_group *g, const struct st_part *p)
 	struct ask *q;
 
 	if (x->asking || !st_txns_is_open(x) || n->state > ST_NODE_SERVING)
-		return;
+		return false;
 	st_txns_asking(g->txns, &e->txn, true);
 	a = arena_new(n->arena, "ask");
 	q = NEW(a, struct ask);
@@ -128,6 +129,7 @@ ask(struct st_group *g, const struct st_part *p)
 	    .incarnation = e->coordinator.incarnation,
 	    .deadline = e->deadline};
 	st_background(n, "ask outcome", ask_fiber, q);
+	return true;
 }
 
 /* In a build with mutations: decided by the clock of whoever waits. */
@@ -162,8 +164,7 @@ ask_old(struct st_group *g, uint64_t age_us)
 			give_up_alone(g, p);
 			return;
 		}
-		ask(g, p);
-		if (++asked == ASKS_MAX)
+		if (ask(g, p) && ++asked == ASKS_MAX)
 			return;
 	}
 }

@@ -1,0 +1,337 @@
+#include "gateway/txn/large.h"
+
+#include "gateway/kv/rowlocks.h"
+#include "gateway/kv/source.h"
+#include "gateway/kv/staged.h"
+#include "gateway/worker/stats.h"
+#include "gateway/worker/worker.h"
+
+/* The size of a change that is only a precondition, without its key. */
+#define CONDITION_BYTES 64u
+/* Children are searched for with their parents' keys locked, which takes far
+ * longer than a write. A deleted key therefore counts as this many bytes. */
+#define DELETION_BYTES 256u
+/* A slice grows with the number of groups, so that parts do not get tiny. */
+#define GROUPS_PER_SLICE 16u
+#define SLICE_FACTOR_MAX 8u
+/* A commit returns when at most this many slices are not yet applied. */
+#define UNAPPLIED_SLICES 16u
+/* Attempts that made progress may run past the statement's first deadline. */
+#define LONG_TRIES_MAX 8u
+#define CHECK_KEYS     4096u
+
+bool
+gw_large_needed(const struct gw_stmt *s, struct gw_overlay_view v)
+{
+	size_t bytes = gw_overlay_view_bytes(v);
+	size_t most = s->worker->conf->staged_bytes;
+
+	return bytes > most ||
+	       (bytes && gw_overlay_size(v) * CONDITION_BYTES > most);
+}
+
+/* ---- slices ---- */
+
+struct slicing {
+	size_t end; /* a rank */
+	size_t room;
+	const struct gw_row_change *last_write;
+	bool matters; /* it has a change for COMMIT */
+};
+
+static bool
+measure_ev(void *arg, const struct gw_row_change *c)
+{
+	struct slicing *x = arg;
+	size_t bytes = c->idle ? c->key.len + CONDITION_BYTES
+			       : gw_change_bytes(c) +
+				     (c->value.len ? 0 : DELETION_BYTES);
+
+	x->end++;
+	x->matters |= gw_change_matters(c);
+	if (!c->idle)
+		x->last_write = c;
+	x->room -= bytes < x->room ? bytes : x->room;
+	return x->room || !x->matters;
+}
+
+/* The slice from rank `first` on, if the previous one had that many groups. */
+static struct slicing
+slice_at(const struct gw_stmt *s, struct gw_overlay_view v, size_t first,
+    size_t groups)
+{
+	size_t factor = 1 + groups / GROUPS_PER_SLICE;
+	struct slicing x = {.end = first,
+	    .room = s->worker->conf->staged_bytes *
+		    (factor < SLICE_FACTOR_MAX ? factor : SLICE_FACTOR_MAX)};
+
+	gw_overlay_walk(v, first, SIZE_MAX, measure_ev, &x);
+	return x;
+}
+
+struct err *
+gw_large_begin(struct gw_stmt *s, struct arena *a, struct gw_commit *c)
+{
+	return gw_commit_share(
+	    s, a, c->large, 0, slice_at(s, c->large, 0, 0).end, c);
+}
+
+/* ---- committing ---- */
+
+struct large {
+	struct gw_stmt *stmt;
+	struct gw_commit *commit;
+	struct gw_staged staged;
+	struct arena *slice; /* of the commit's parts */
+	/* A written key of each slice of this attempt. */
+	const struct gw_row_change **marks;
+	uint32_t n_marks, cap_marks;
+};
+
+/* Replaces the commit's parts, routed by the newest catalog. */
+static enum gw_staged_end
+load_slice(struct large *l, size_t *at)
+{
+	struct gw_commit *c = l->commit;
+	struct slicing x = slice_at(l->stmt, c->large, *at, *at ? c->n : 0);
+	struct err *e;
+
+	arena_reset(l->slice);
+	e = gw_commit_share(l->stmt, l->slice, c->large, *at, x.end, c);
+	if (e) {
+		c->n = 0;
+		l->staged.err = err_copy(l->staged.arena, e);
+		return GW_STAGED_FAILED;
+	}
+	gw_overlay_read(c->large, x.end - *at);
+	*at = x.end;
+	if (x.last_write) {
+		l->marks = arena_more(l->staged.arena, l->marks, l->n_marks,
+		    &l->cap_marks, sizeof(const struct gw_row_change *));
+		l->marks[l->n_marks++] = x.last_write;
+	}
+	return GW_STAGED_DONE;
+}
+
+/* The keys that go are locked before their children are searched for. */
+static enum gw_staged_end
+prepare_slice(struct large *l)
+{
+	struct gw_transact t =
+	    gw_commit_transact(l->stmt, l->slice, l->commit, NULL);
+	enum gw_staged_end end = GW_STAGED_DONE;
+
+	if (t.n_first)
+		end = gw_staged_prepare(&l->staged, t.first, t.n_first);
+	if (t.n_first && end == GW_STAGED_DONE)
+		end = gw_staged_look(&l->staged, &t.look);
+	return end == GW_STAGED_DONE
+		   ? gw_staged_prepare(&l->staged, t.parts, t.n_parts)
+		   : end;
+}
+
+static enum gw_staged_end
+prepare_all(struct large *l, const struct gw_transact *t)
+{
+	const struct gw_commit *c = l->commit;
+	size_t at = 0, size = gw_overlay_size(c->large);
+	enum gw_staged_end end;
+
+	l->n_marks = 0;
+	end = load_slice(l, &at);
+	if (end == GW_STAGED_DONE)
+		end = gw_staged_open(
+		    &l->staged, c->parts[0].msg.placement, c->parts[0].msg.slot);
+	while (end == GW_STAGED_DONE) {
+		end = prepare_slice(l);
+		if (end != GW_STAGED_DONE || at == size)
+			break;
+		if (l->staged.tries < LONG_TRIES_MAX)
+			l->staged.until_us = l->stmt->deadline_us;
+		end = load_slice(l, &at);
+	}
+	if (end == GW_STAGED_DONE && t->look_again.look)
+		end = gw_staged_look(&l->staged, &t->look_again);
+	return end;
+}
+
+static enum gw_staged_end
+attempt(struct large *l, const struct gw_transact *t)
+{
+	enum gw_staged_end end;
+
+	l->staged.held = NULL;
+	end = prepare_all(l, t);
+	if (end == GW_STAGED_DONE)
+		return gw_staged_commit(&l->staged);
+	gw_staged_abort(&l->staged);
+	return end;
+}
+
+/* Returns whether to make another attempt. */
+static bool
+may_retry(struct large *l, enum gw_staged_end end)
+{
+	struct gw_staged *t = &l->staged;
+	struct gw_stmt *s = l->stmt;
+
+	if (end == GW_STAGED_AGAIN)
+		return gw_staged_again(t);
+	if (end != GW_STAGED_FAILED || !t->held)
+		return false;
+	t->err = gw_rowlocks_await(s, t->arena, t->held);
+	if (s->locks)
+		t->age = gw_rowlocks_age(s->locks);
+	return !t->err;
+}
+
+static void
+count_writes(struct gw_stmt *s, struct gw_overlay_view v)
+{
+	size_t size = gw_overlay_size(v), n;
+
+	for (size_t at = 0; at < size; at += n) {
+		uint32_t table = gw_overlay_at(v, at)->table->t->id;
+
+		n = gw_overlay_count(v, table, STR_NONE, STR_NONE);
+		if (gw_overlay_from(v, table, STR_NONE, false))
+			gw_stats_wrote(s->worker->stats, table, n);
+	}
+	s->applied += size;
+}
+
+/* Readers wait for prepared rows, and would time out behind millions of them.
+ * So the statement itself waits, by reading one row of each slice. The commit
+ * stands even if a read fails. */
+static void
+await_applied(struct large *l)
+{
+	struct gw_stmt *s = l->stmt, saved = *s;
+	struct arena *a = arena_new(l->staged.arena, "applied");
+	struct err *e = NULL;
+
+	s->as_role = 0;
+	s->consistency = CL_QUORUM;
+	s->locks = NULL;
+	for (uint32_t i = 0; i + UNAPPLIED_SLICES < l->n_marks && !e; i++) {
+		struct sql_scan_req what = {.table = l->marks[i]->table->t};
+		struct sql_source *src = gw_source_new(a, s);
+		struct sql_row row;
+		bool found;
+
+		gw_stmt_progress(s);
+		e = src->ops->get(
+		    src, a, &what, &l->marks[i]->key, 1, &row, &found);
+		arena_reset(a);
+	}
+	gw_stmt_progress(s);
+	s->as_role = saved.as_role;
+	s->consistency = saved.consistency;
+	s->locks = saved.locks;
+	s->stale = saved.stale;
+	arena_free(a);
+}
+
+void
+gw_large_run(struct gw_stmt *s, struct arena *a, struct gw_commit *c,
+    struct gw_transact *t)
+{
+	struct large l = {.stmt = s,
+	    .commit = c,
+	    .staged = {.stmt = s,
+		.arena = a,
+		.age = t->age,
+		.bytes = gw_overlay_view_bytes(c->large) + t->looks_at,
+		.unknown_sqlstate = t->unknown_sqlstate},
+	    .slice = arena_new(a, "slice")};
+	enum gw_staged_end end;
+
+	do
+		end = attempt(&l, t);
+	while (may_retry(&l, end));
+	t->outcome = gw_staged_action(&l.staged, end);
+	t->answer = l.staged.answer;
+	t->err = l.staged.err;
+	if (end != GW_STAGED_DONE)
+		return;
+	count_writes(s, c->large);
+	await_applied(&l);
+}
+
+/* ---- finding the duplicate ---- */
+
+struct check {
+	const struct gw_row_change *changes[CHECK_KEYS]; /* of one table */
+	struct str keys[CHECK_KEYS];
+	struct sql_row rows[CHECK_KEYS];
+	bool found[CHECK_KEYS];
+	size_t n;
+	size_t at; /* the rank of the next change */
+	const struct gw_row_change *taken;
+};
+
+static bool
+collect_ev(void *arg, const struct gw_row_change *c)
+{
+	struct check *k = arg;
+
+	if (k->n == CHECK_KEYS || (k->n && k->changes[0]->table != c->table))
+		return false;
+	k->at++;
+	if (!gw_change_matters(c))
+		return true;
+	if (c->cond == GW_IF_STAMP || c->cond == GW_IF_STILL_ABSENT ||
+	    (c->cond == GW_IF_ABSENT && (!k->taken || c->seq < k->taken->seq))) {
+		k->keys[k->n] = c->key;
+		k->changes[k->n++] = c;
+	}
+	return true;
+}
+
+/* Returns false if a row has changed or could not be read. */
+static bool
+check_rows(struct gw_stmt *s, struct arena *a, struct check *k)
+{
+	struct sql_source *src = gw_source_new(a, s);
+	struct sql_scan_req what = {.table = k->changes[0]->table->t};
+
+	if (gw_stmt_breathe(s, a) ||
+	    src->ops->get(src, a, &what, k->keys, k->n, k->rows, k->found))
+		return false;
+	for (size_t i = 0; i < k->n; i++) {
+		const struct gw_row_change *c = k->changes[i];
+
+		if (c->cond == GW_IF_STAMP
+			? k->found[i] && k->rows[i].stamp == c->stamp
+			: !k->found[i])
+			continue;
+		if (c->cond != GW_IF_ABSENT)
+			return false;
+		if (!k->taken || c->seq < k->taken->seq)
+			k->taken = c;
+	}
+	return true;
+}
+
+const struct gw_row_change *
+gw_large_taken(struct gw_stmt *s, struct arena *a, struct gw_overlay_view v)
+{
+	struct arena *own = arena_new(a, "duplicates");
+	struct arena *rows = arena_new(own, "rows");
+	struct check *k = NEW(own, struct check);
+	const struct gw_row_change *taken;
+	uint32_t role = s->as_role;
+	bool unchanged = true;
+
+	s->as_role = 0; /* the role may write without being allowed to read */
+	while (unchanged && k->at < gw_overlay_size(v)) {
+		k->n = 0;
+		gw_overlay_walk(v, k->at, SIZE_MAX, collect_ev, k);
+		unchanged = !k->n || check_rows(s, rows, k);
+		arena_reset(rows);
+	}
+	s->as_role = role;
+	taken = unchanged ? k->taken : NULL;
+	arena_free(own);
+	return taken;
+}

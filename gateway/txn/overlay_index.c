@@ -1,0 +1,130 @@
+#include "gateway/txn/overlay_index.h"
+
+#include "cluster/key.h"
+#include "expr/index.h"
+
+#define BREATHE_CHANGES 1024u
+
+struct gw_own_index {
+	const struct sql_scan_req *what;
+	struct ex_index *index;
+	struct arena *scratch;
+	struct gw_overlay_view rows, entries;
+	const struct gw_row_change *entry; /* the last one; NULL: none yet */
+	uint32_t range;                    /* of the scan's, those done */
+};
+
+/* Computes the index key of a row, in the scratch arena; *key is empty if the
+ * index leaves the row out. */
+static struct err *
+key_of(struct gw_own_index *x, const struct gw_row_change *c, struct str *key)
+{
+	struct buf b;
+	bool in;
+
+	*key = STR_NONE;
+	arena_reset(x->scratch);
+	buf_init(&b, x->scratch);
+	TRY(ex_index_row_key(x->scratch, x->index, c->key, c->value, &b, &in));
+	if (in)
+		*key = buf_view(&b);
+	return NULL;
+}
+
+/* A version that the view does not show may be older than the index, and have
+ * no valid key. */
+static struct err *
+add_entry(struct gw_own_index *x, struct gw_overlay_index *to,
+    const struct gw_row_change *c)
+{
+	struct gw_row_change entry = {.table = c->table, .value = c->key};
+	struct err *e = key_of(x, c, &entry.key);
+
+	if (e)
+		return gw_overlay_find(x->rows, x->what->table->id, c->key) == c
+			   ? e
+			   : NULL;
+	return entry.key.len ? gw_overlay_put(to->entries, &entry) : NULL;
+}
+
+static struct err *
+catch_up(struct gw_own_index *x, struct gw_stmt *s, struct gw_overlay *o,
+    struct gw_overlay_index *to)
+{
+	const struct gw_row_change *newest = gw_overlay_newest(o);
+	uint32_t n = 0;
+
+	for (const struct gw_row_change *c = newest; c != to->newest;
+	     c = c->older) {
+		if (c->table->t->id == x->what->table->id && c->value.len)
+			TRY(add_entry(x, to, c));
+		if (++n % BREATHE_CHANGES == 0)
+			TRY(gw_stmt_breathe(s, x->scratch));
+	}
+	to->newest = newest;
+	return NULL;
+}
+
+struct err *
+gw_own_index_open(struct gw_stmt *s, struct arena *a, struct gw_overlay *o,
+    struct gw_overlay_view v, const struct sql_scan_req *what,
+    struct gw_own_index **out)
+{
+	struct gw_overlay_index *kept =
+	    gw_overlay_index(o, what->index->id, what->table->version);
+	struct gw_own_index *x = *out = NEW(a, struct gw_own_index);
+	struct err *e;
+
+	x->what = what;
+	x->scratch = arena_new(a, "index key");
+	x->rows = v;
+	TRY(ex_index_open(a, what->table, what->index, &x->index));
+	e = catch_up(x, s, o, kept);
+	x->entries = gw_overlay_now(kept->entries);
+	return e ? err_copy(a, e) : NULL;
+}
+
+/* The next entry in the present range, or NULL. */
+static const struct gw_row_change *
+step(const struct gw_own_index *x)
+{
+	const struct sql_scan_req *what = x->what;
+	struct cl_key_range r = {what->start, what->end};
+	const struct gw_row_change *c = x->entry;
+
+	if (what->n_among)
+		r = what->among[what->reverse ? what->n_among - 1 - x->range
+					      : x->range];
+	if (what->reverse)
+		c = gw_overlay_row_below(
+		    x->entries, what->table->id, c ? c->key : r.end);
+	else
+		c = gw_overlay_row_from(x->entries, what->table->id,
+		    c ? c->key : r.start, c != NULL);
+	return c && str_cmp(c->key, r.start) >= 0 &&
+		       (!r.end.len || str_cmp(c->key, r.end) < 0)
+		   ? c
+		   : NULL;
+}
+
+const struct gw_row_change *
+gw_own_index_next(struct gw_own_index *x, struct str *key)
+{
+	while (x->range < (x->what->n_among ? x->what->n_among : 1)) {
+		const struct gw_row_change *row;
+		struct str now;
+
+		x->entry = step(x);
+		if (!x->entry) {
+			x->range++;
+			continue;
+		}
+		*key = x->entry->key;
+		row = gw_overlay_find(
+		    x->rows, x->what->table->id, x->entry->value);
+		if (row && row->value.len && !key_of(x, row, &now) &&
+		    str_eq(now, *key))
+			return row;
+	}
+	return NULL;
+}

@@ -1,0 +1,27 @@
+/* Secondary indexes over the rows in a write buffer, so that a statement does
+ * not examine all of them for each index scan.
+ *
+ * An index is built by the first scan that needs it, and each later scan adds
+ * the changes since. It has the key of every version that a row ever had in the
+ * buffer. A reader checks each entry against its own view, so a rollback to a
+ * savepoint changes nothing here. */
+#ifndef GATEWAY_TXN_OVERLAY_INDEX_H
+#define GATEWAY_TXN_OVERLAY_INDEX_H
+
+#include "gateway/txn/overlay.h"
+#include "gateway/worker/stmt.h"
+#include "sql/source.h"
+
+struct gw_own_index;
+
+/* Opens a scan, in `a`, over the rows of the view that what->index has in the
+ * requested ranges. May yield. */
+struct err *gw_own_index_open(struct gw_stmt *s, struct arena *a,
+    struct gw_overlay *o, struct gw_overlay_view v,
+    const struct sql_scan_req *what, struct gw_own_index **out);
+/* Returns the next row in the scan's order, and its index key; NULL at the end.
+ */
+const struct gw_row_change *gw_own_index_next(
+    struct gw_own_index *x, struct str *key);
+
+#endif

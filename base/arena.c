@@ -4,7 +4,9 @@
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/mman.h>
 
+#include "base/arena_evict.h"
 #include "base/err.h"
 #include "base/sanitize.h"
 #include "base/spill.h"
@@ -395,6 +397,16 @@ size_t
 arena_spilled(const struct arena *a)
 {
 	return a->spilled;
+}
+
+void
+arena_evict(struct arena *a)
+{
+	for (struct block *b = a->spilled ? a->blocks : NULL, *next; b; b = next) {
+		next = b->next;
+		if (b->on_disk)
+			(void)madvise(b, b->size, MADV_DONTNEED);
+	}
 }
 
 void

@@ -52,7 +52,7 @@ struct gw_server_conf {
 		"exceed work_mem, and uncommitted writes that exceed an "      \
 		"eighth of session_memory_max. Empty: no temporary files are " \
 		"used."},                                                      \
-	    {"temp_file_limit", CONF_BYTES, "4GB", 0, 1ll << 50, "SIZE",       \
+	    {"temp_file_limit", CONF_BYTES, "64GB", 0, 1ll << 50, "SIZE",      \
 		"Maximum size of the temporary files of one statement, and "   \
 		"of those that hold one transaction's uncommitted writes."},   \
 	    {"insert_batch", CONF_BYTES, "8MB", 1 << 16, 1 << 28, "SIZE",      \

@@ -1,6 +1,7 @@
 #include "gateway/kv/staged.h"
 
 #include "base/mutate.h"
+#include "cluster/key.h"
 #include "gateway/worker/worker.h"
 
 /* How long until it is given up by the nodes, when this gateway is gone: for
@@ -9,7 +10,7 @@
 #define TIME_MB_US   1000000u
 #define ABORT_US     2000000u /* for telling that it is given up */
 #define ABORT_ONE_US 500000u
-#define PIECE_ROWS   8192u /* of one entry */
+#define PIECE_ROWS   4096u /* of one entry */
 
 /* ---- opening ---- */
 
@@ -155,6 +156,7 @@ gw_staged_open(struct gw_staged *t, uint32_t placement, uint16_t slot)
 	t->id.decides.slot = slot;
 	t->id.decides.epoch = x.m.epoch;
 	t->id.opened = *(const struct cl_txn_opened *)p.call->reply;
+	t->span = t->id.opened.deadline - t->id.opened.stamp;
 	return GW_STAGED_DONE;
 }
 
@@ -212,7 +214,7 @@ next_row(
 
 	*c = r->cond < p->n_conds ? &p->conds[r->cond] : NULL;
 	*w = r->write < p->n_writes ? &p->writes[r->write] : NULL;
-	order = !*w ? -1 : !*c ? 1 : str_cmp((*c)->key, (*w)->key);
+	order = !*w ? -1 : !*c ? 1 : cl_key_cmp((*c)->key, (*w)->key);
 	if (order > 0)
 		*c = NULL;
 	if (order < 0)
@@ -373,10 +375,39 @@ run_wave(struct gw_staged *t, struct rest *r)
 	gw_propose_run(t->stmt, w.arena, w.ps, w.n);
 	worst = worst_of(w.ps, w.n);
 	end = end_of(t, worst);
+	t->stamp = end == GW_STAGED_DONE ? worst->answer->stamp : 0;
 	t->part = CONTAINER(worst->errand, struct piece, errand)->of;
 	if (end == GW_STAGED_AGAIN && mutate("staged_part_missing"))
 		end = GW_STAGED_DONE;
 	arena_free(w.arena);
+	return end;
+}
+
+/* Once a quarter of its time has passed, a transaction moves its deadline by an
+ * empty part in the coordinator group. That counts only if the part's entry
+ * precedes the old deadline: after it, an abort may have been decided and
+ * forgotten. */
+static enum gw_staged_end
+extend(struct gw_staged *t)
+{
+	const struct gw_worker *w = t->stmt->worker;
+	struct gw_transact_part empty = {
+	    .placement = t->id.decides.placement, .slot = t->id.decides.slot};
+	struct rest r = {.parts = &empty, .n = 1};
+	cl_stamp old = t->id.opened.deadline;
+	cl_stamp now =
+	    gw_clock_now(gw_peers_clock(w->peers), world_mono_us(w->world));
+	enum gw_staged_end end;
+
+	if (!t->span || now + t->span < old + t->span / 4 ||
+	    cl_catalog_cluster(gw_catalog_now(w->catalog))->level <
+		CL_LEVEL_RANGES)
+		return GW_STAGED_DONE;
+	t->id.opened.deadline = now + t->span;
+	end = run_wave(t, &r);
+	if (end == GW_STAGED_DONE && (!t->stamp || t->stamp > old) &&
+	    !mutate("extended_too_late"))
+		return GW_STAGED_AGAIN;
 	return end;
 }
 
@@ -388,7 +419,9 @@ gw_staged_prepare(
 	enum gw_staged_end end = GW_STAGED_DONE;
 
 	while (r.at < n && end == GW_STAGED_DONE) {
-		end = run_wave(t, &r);
+		end = extend(t);
+		if (end == GW_STAGED_DONE)
+			end = run_wave(t, &r);
 		if (end == GW_STAGED_DONE)
 			gw_stmt_progress(t->stmt);
 	}
@@ -404,11 +437,14 @@ gw_staged_look(struct gw_staged *t, const struct gw_staged_look *l)
 {
 	static const struct cl_proposed nobody_says;
 	struct gw_stmt *s = t->stmt, saved = *s;
-	struct arena *a = arena_new(t->arena, "look");
-	enum gw_staged_end end = GW_STAGED_DONE;
+	enum gw_staged_end end = extend(t);
 	bool fine = false;
+	struct arena *a;
 	struct err *e;
 
+	if (end != GW_STAGED_DONE)
+		return end;
+	a = arena_new(t->arena, "look");
 	s->as_role = 0;
 	s->consistency = CL_QUORUM;
 	s->locks = NULL;
@@ -544,6 +580,23 @@ gw_staged_abort(struct gw_staged *t)
 	t->n_groups = 0;
 	if (cancelled)
 		fiber_cancel(fiber_self());
+}
+
+enum gw_action
+gw_staged_action(const struct gw_staged *t, enum gw_staged_end end)
+{
+	switch (end) {
+	case GW_STAGED_DONE:
+		return GW_END_APPLIED;
+	case GW_STAGED_FALSE:
+		return GW_END_FALSE;
+	case GW_STAGED_LOST:
+		return GW_END_LOST;
+	case GW_STAGED_AGAIN:
+	case GW_STAGED_FAILED:
+		break;
+	}
+	return t->stmt->stale ? GW_END_STALE : GW_END_FAILED;
 }
 
 bool

@@ -41,6 +41,8 @@ struct gw_staged {
 	struct cl_participant *groups; /* that may have parts */
 	uint32_t n_groups, cap_groups;
 	uint32_t n_parts; /* numbers that are used */
+	cl_stamp span;    /* from the opening to the first deadline */
+	cl_stamp stamp;   /* of the entry of a part of the last wave */
 	unsigned tries;
 	uint64_t until_us; /* no new try after that */
 };
@@ -66,5 +68,8 @@ void gw_staged_abort(struct gw_staged *t);
 /* After GW_STAGED_AGAIN: pauses, and then it may be opened again, as old as it
  * was. False: it is too late, and `err` says so. */
 bool gw_staged_again(struct gw_staged *t);
+/* Returns the outcome of the whole transaction, which has ended with `end`. */
+enum gw_action gw_staged_action(
+    const struct gw_staged *t, enum gw_staged_end end);
 
 #endif

@@ -311,23 +311,6 @@ run_watched(struct gw_stmt *s, struct arena *a, struct gw_transact *c)
 
 /* ---- in stages ---- */
 
-static enum gw_action
-action_of(const struct gw_staged *t, enum gw_staged_end end)
-{
-	switch (end) {
-	case GW_STAGED_DONE:
-		return GW_END_APPLIED;
-	case GW_STAGED_FALSE:
-		return GW_END_FALSE;
-	case GW_STAGED_LOST:
-		return GW_END_LOST;
-	case GW_STAGED_AGAIN:
-	case GW_STAGED_FAILED:
-		break;
-	}
-	return t->stmt->stale ? GW_END_STALE : GW_END_FAILED;
-}
-
 /* Those of the group that decides come first, if it has any. */
 static enum gw_staged_end
 lock_first(struct gw_staged *t, const struct gw_transact *c)
@@ -412,7 +395,7 @@ run_staged(struct gw_stmt *s, struct arena *a, struct gw_transact *c)
 		if (end == GW_STAGED_DONE)
 			end = gw_staged_commit(&t);
 	} while (end == GW_STAGED_AGAIN && gw_staged_again(&t));
-	c->outcome = action_of(&t, end);
+	c->outcome = gw_staged_action(&t, end);
 	c->answer = t.answer;
 	c->err = t.err;
 	c->held = t.held;

@@ -529,9 +529,9 @@ const struct setting gw_setting_table[] = {
     {"standard_conforming_strings", SETTING_BOOL, "on", SETTING_REPORT, 0, 0,
 	NULL, check_fixed,
 	"Causes '...' strings to treat backslashes literally."},
-    KB("statement_size_limit", "256MB", 0, 0x1p40,
+    KB("statement_size_limit", "0", 0, 0x1p40,
 	"Sets the maximum size of the uncommitted writes of a statement or of "
-	"an ordinary transaction block."),
+	"an ordinary transaction block; 0 means no limit."),
     MS("statement_timeout", "0",
 	"Sets the maximum allowed duration of any statement."),
     UNUSED_ENUM("stats_fetch_consistency", "cache", "none,cache,snapshot"),

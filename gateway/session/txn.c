@@ -87,7 +87,7 @@ static void
 keep_writes(struct gw_session *s, const struct kind *k)
 {
 	s->overlay = gw_overlay_new(
-	    s->txn_arena, world_random_u64(s->world), &s->w->conf->spill);
+	    s->txn_arena, &s->w->conf->spill);
 	s->pins = k->pins ? gw_pins_copy(gw_overlay_arena(s->overlay), k->pins)
 			  : NULL;
 	s->atomic = k->atomic;
@@ -151,7 +151,7 @@ own_transaction(
 
 	return gw_overlay_source_new(p->arena, &p->stmt,
 	    gw_overlay_new(
-		p->arena, world_random_u64(s->world), &s->w->conf->spill),
+		p->arena, &s->w->conf->spill),
 	    &rules, &p->env);
 }
 
@@ -377,7 +377,7 @@ begin_anew(struct gw_session *s)
 	gw_rowlocks_end(s->locks);
 	s->reads = NULL;
 	s->overlay = gw_overlay_new(
-	    s->txn_arena, world_random_u64(s->world), &s->w->conf->spill);
+	    s->txn_arena, &s->w->conf->spill);
 	s->locks = gw_rowlocks_new(s->w, &s->ops);
 	for (struct list *n = s->savepoints.next; n != &s->savepoints;
 	     n = n->next) {

@@ -21,7 +21,7 @@ struct txn {
 static void
 txn_begin(struct txn *x)
 {
-	x->o = gw_overlay_new(x->b->arena, 7, NULL);
+	x->o = gw_overlay_new(x->b->arena, NULL);
 }
 
 static uint16_t

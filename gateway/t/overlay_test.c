@@ -115,7 +115,7 @@ tree_step(struct gw_overlay *o, struct model *m, struct marks *s)
 static void
 tree_body(struct bench *b)
 {
-	struct gw_overlay *o = gw_overlay_new(b->arena, seed, NULL);
+	struct gw_overlay *o = gw_overlay_new(b->arena, NULL);
 	const struct cl_table *t = bench_table(b);
 	struct model *m = NEW(b->arena, struct model);
 	struct marks *s = NEW(b->arena, struct marks);
@@ -152,7 +152,7 @@ a_state_stays_what_it_was(void)
 static void
 large_body(struct bench *b)
 {
-	struct gw_overlay *o = gw_overlay_new(b->arena, 1, NULL);
+	struct gw_overlay *o = gw_overlay_new(b->arena, NULL);
 	const struct cl_table *t = bench_table(b);
 	struct gw_row_change c = {.value = STR("v")};
 	size_t bytes = 0;
@@ -212,7 +212,7 @@ play_init(struct play *p, struct bench *b)
 	*p = (struct play){.b = b,
 	    .arena = arena_new(b->arena, "sources"),
 	    .t = bench_table(b),
-	    .o = gw_overlay_new(b->arena, 1, NULL)};
+	    .o = gw_overlay_new(b->arena, NULL)};
 }
 
 static void
@@ -561,7 +561,7 @@ committed_body(struct bench *b)
 		commit_all(p);
 		arena_reset(p->arena);
 		gw_overlay_unref(p->o);
-		p->o = gw_overlay_new(b->arena, seed, NULL);
+		p->o = gw_overlay_new(b->arena, NULL);
 		check_reads(p, source_of(p), &p->rows);
 	}
 	play_end(p);

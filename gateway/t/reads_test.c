@@ -85,7 +85,7 @@ static void
 rows_by_key_become_conditions_body(struct bench *b)
 {
 	struct play p = begin(b, 100);
-	struct gw_overlay *o = gw_overlay_new(b->arena, 7, NULL);
+	struct gw_overlay *o = gw_overlay_new(b->arena, NULL);
 	const struct gw_row_change *c;
 	struct sql_row row;
 	bool found, look;
@@ -177,7 +177,7 @@ static void
 only_a_key_that_is_taken_is_read_by_an_insert_body(struct bench *b)
 {
 	struct play p = begin(b, 3);
-	struct gw_overlay *o = gw_overlay_new(NULL, 7, NULL);
+	struct gw_overlay *o = gw_overlay_new(NULL, NULL);
 	struct gw_overlay_rules rules = {
 	    .applied = GW_AT_COMMIT, .validate = true, .reads = p.reads};
 	struct sql_source *src =

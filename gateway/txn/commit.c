@@ -7,6 +7,7 @@
 #include "gateway/kv/source.h"
 #include "gateway/kv/transact.h"
 #include "gateway/txn/fence.h"
+#include "gateway/txn/large.h"
 #include "gateway/worker/route.h"
 #include "gateway/worker/stats.h"
 #include "gateway/worker/worker.h"
@@ -218,31 +219,35 @@ choose_coordinator(struct gw_commit *c, const struct cl_catalog *now)
 }
 
 struct err *
+gw_commit_share(struct gw_stmt *s, struct arena *a, size_t first, size_t end,
+    struct gw_commit *c)
+{
+	struct sharing sh = {.stmt = s, .arena = a, .by_key = map_new(a)};
+
+	c->n = 0;
+	gw_overlay_each(c->view, first, end, share_ev, &sh);
+	TRY(sh.err);
+	c->parts = NEW_N(a, struct gw_commit_part, sh.n + 1);
+	c->fence = gw_fence_new(s, a, c->env->ex, c->view);
+	for (; c->n < sh.n; c->n++)
+		TRY(part_of(a, sh.groups[c->n], c->fence, &c->parts[c->n]));
+	choose_coordinator(c, gw_catalog_now(s->worker->catalog));
+	return NULL;
+}
+
+struct err *
 gw_commit_parts(struct gw_stmt *s, struct arena *parent,
     const struct sql_env *env, struct gw_overlay_view v, struct gw_commit *out)
 {
 	struct arena *a = arena_new(parent, "commit");
-	struct sharing sh = {.stmt = s, .arena = a, .by_key = map_new(a)};
-	uint32_t writes = 0;
 
-	*out = (struct gw_commit){.env = env};
-	/* It grows with the write set. */
-	arena_spill(a, &s->worker->conf->spill);
-	gw_overlay_each(v, share_ev, &sh);
-	TRY(sh.err);
-	out->parts = NEW_N(a, struct gw_commit_part, sh.n + 1);
-	out->fence = gw_fence_new(s, a, env->ex, v);
-	for (; out->n < sh.n; out->n++) {
-		TRY(part_of(
-		    a, sh.groups[out->n], out->fence, &out->parts[out->n]));
-		writes += out->parts[out->n].msg.n_writes -
-			  out->parts[out->n].n_touched;
-	}
-	choose_coordinator(out, gw_catalog_now(s->worker->catalog));
-	/* What was only relied on matters to nobody. */
-	if (!writes)
-		out->n = 0;
-	return NULL;
+	*out = (struct gw_commit){
+	    .env = env, .view = v, .large = gw_large_needed(s, v)};
+	if (out->large)
+		return gw_large_begin(s, a, out);
+	/* What was only relied on needs no commit. */
+	return gw_overlay_view_bytes(v) ? gw_commit_share(s, a, 0, SIZE_MAX, out)
+					: NULL;
 }
 
 /* ---- what came of it ---- */
@@ -370,11 +375,14 @@ taken(struct gw_stmt *s, struct arena *a, const struct gw_commit *commit,
     const struct cl_proposed *answer)
 {
 	const struct gw_row_change *named = NULL, *first;
-	struct asked rows = asked_of(a, commit, GW_IF_STAMP);
-	struct asked gaps = asked_of(a, commit, GW_IF_STILL_ABSENT);
-	struct asked inserts = asked_of(a, commit, GW_IF_ABSENT);
+	struct asked rows, gaps, inserts;
 	uint32_t row = 0;
 
+	if (commit->large)
+		return gw_large_taken(s, a, commit->view);
+	rows = asked_of(a, commit, GW_IF_STAMP);
+	gaps = asked_of(a, commit, GW_IF_STILL_ABSENT);
+	inserts = asked_of(a, commit, GW_IF_ABSENT);
 	for (size_t i = 0; i < commit->n && !named && answer->n_rows; i++)
 		named = first_taken(&commit->parts[i], answer, &row);
 	if ((answer->n_rows && !named) || first_false(s, a, &rows, NULL) ||
@@ -462,8 +470,8 @@ gw_commit_unknown(struct arena *a, const struct err *e)
 /* ---- carrying it out ---- */
 
 /* Row locks of the transaction are known by its age. */
-static struct gw_transact
-transact_of(const struct gw_stmt *s, struct arena *a, const struct gw_commit *c,
+struct gw_transact
+gw_commit_transact(const struct gw_stmt *s, struct arena *a, const struct gw_commit *c,
     const char *unknown_sqlstate)
 {
 	struct gw_transact_part *parts =
@@ -498,9 +506,13 @@ transact_of(const struct gw_stmt *s, struct arena *a, const struct gw_commit *c,
 }
 
 static void
-carry_out(struct gw_stmt *s, struct arena *a, const struct gw_commit *c,
+carry_out(struct gw_stmt *s, struct arena *a, struct gw_commit *c,
     struct gw_transact *t)
 {
+	if (c->large) {
+		gw_large_run(s, a, c, t);
+		return;
+	}
 	gw_transact_run(s, a, t);
 	for (size_t i = 0; t->outcome == GW_END_APPLIED && i < c->n; i++) {
 		const struct cl_propose *m = &c->parts[i].msg;
@@ -552,7 +564,7 @@ gw_commit_run(
 	if (c->n == 0)
 		return NULL;
 	*open = false;
-	t = transact_of(s, a, c, ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN);
+	t = gw_commit_transact(s, a, c, ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN);
 	t.last = true;
 	carry_out(s, a, c, &t);
 	if (has_moved(s, c, &t))
@@ -584,7 +596,7 @@ gw_commit_statement(
 	*lost = false;
 	if (c->n == 0)
 		return NULL;
-	t = transact_of(s, a, c, NULL);
+	t = gw_commit_transact(s, a, c, NULL);
 	carry_out(s, a, c, &t);
 	if (t.outcome == GW_END_APPLIED || has_moved(s, c, &t))
 		return NULL;

@@ -2,7 +2,7 @@
 #ifndef GATEWAY_TXN_COMMIT_H
 #define GATEWAY_TXN_COMMIT_H
 
-#include "gateway/kv/propose.h"
+#include "gateway/kv/transact.h"
 #include "gateway/txn/overlay.h"
 #include "gateway/txn/reads.h"
 #include "sql/sql.h"
@@ -24,6 +24,8 @@ struct gw_commit_part {
 };
 struct gw_commit {
 	const struct sql_env *env;
+	struct gw_overlay_view view;
+	bool large;                   /* the parts are of one slice (large.h) */
 	struct gw_commit_part *parts; /* of one group each */
 	size_t n;
 	struct gw_fence *fence;
@@ -38,6 +40,13 @@ struct gw_commit {
  * `a`. 57P03 when it knows none for a row. */
 struct err *gw_commit_parts(struct gw_stmt *s, struct arena *a,
     const struct sql_env *env, struct gw_overlay_view v, struct gw_commit *out);
+
+/* For large.c: replaces c's parts by those of the changes with ranks in [first,
+ * end); and describes c's parts as an operation. */
+struct err *gw_commit_share(struct gw_stmt *s, struct arena *a, size_t first,
+    size_t end, struct gw_commit *c);
+struct gw_transact gw_commit_transact(const struct gw_stmt *s, struct arena *a,
+    const struct gw_commit *c, const char *unknown_sqlstate);
 
 /* 40001: surely nothing was applied, and another try is worth it. detail may be
  * NULL. */

@@ -34,7 +34,7 @@ gw_large_needed(const struct gw_stmt *s, struct gw_overlay_view v)
 
 struct slicing {
 	size_t end; /* a rank */
-	size_t room;
+	size_t bytes, most;
 	const struct gw_row_change *last_write;
 	bool matters; /* it has a change for COMMIT */
 };
@@ -51,8 +51,8 @@ measure_ev(void *arg, const struct gw_row_change *c)
 	x->matters |= gw_change_matters(c);
 	if (!c->idle)
 		x->last_write = c;
-	x->room -= bytes < x->room ? bytes : x->room;
-	return x->room || !x->matters;
+	x->bytes += bytes;
+	return x->bytes < x->most || !x->matters;
 }
 
 /* The slice from rank `first` on, if the previous one had that many groups. */
@@ -62,7 +62,7 @@ slice_at(const struct gw_stmt *s, struct gw_overlay_view v, size_t first,
 {
 	size_t factor = 1 + groups / GROUPS_PER_SLICE;
 	struct slicing x = {.end = first,
-	    .room = s->worker->conf->staged_bytes *
+	    .most = s->worker->conf->staged_bytes *
 		    (factor < SLICE_FACTOR_MAX ? factor : SLICE_FACTOR_MAX)};
 
 	gw_overlay_walk(v, first, SIZE_MAX, measure_ev, &x);
@@ -72,8 +72,7 @@ slice_at(const struct gw_stmt *s, struct gw_overlay_view v, size_t first,
 struct err *
 gw_large_begin(struct gw_stmt *s, struct arena *a, struct gw_commit *c)
 {
-	return gw_commit_share(
-	    s, a, c->large, 0, slice_at(s, c->large, 0, 0).end, c);
+	return gw_commit_share(s, a, 0, slice_at(s, c->view, 0, 0).end, c);
 }
 
 /* ---- committing ---- */
@@ -93,17 +92,16 @@ static enum gw_staged_end
 load_slice(struct large *l, size_t *at)
 {
 	struct gw_commit *c = l->commit;
-	struct slicing x = slice_at(l->stmt, c->large, *at, *at ? c->n : 0);
+	struct slicing x = slice_at(l->stmt, c->view, *at, *at ? c->n : 0);
 	struct err *e;
 
 	arena_reset(l->slice);
-	e = gw_commit_share(l->stmt, l->slice, c->large, *at, x.end, c);
+	e = gw_commit_share(l->stmt, l->slice, *at, x.end, c);
 	if (e) {
-		c->n = 0;
 		l->staged.err = err_copy(l->staged.arena, e);
 		return GW_STAGED_FAILED;
 	}
-	gw_overlay_read(c->large, x.end - *at);
+	gw_overlay_paged_in(gw_overlay_at(c->view, *at)->table->owner, x.bytes);
 	*at = x.end;
 	if (x.last_write) {
 		l->marks = arena_more(l->staged.arena, l->marks, l->n_marks,
@@ -134,7 +132,7 @@ static enum gw_staged_end
 prepare_all(struct large *l, const struct gw_transact *t)
 {
 	const struct gw_commit *c = l->commit;
-	size_t at = 0, size = gw_overlay_size(c->large);
+	size_t at = 0, size = gw_overlay_size(c->view);
 	enum gw_staged_end end;
 
 	l->n_marks = 0;
@@ -241,7 +239,7 @@ gw_large_run(struct gw_stmt *s, struct arena *a, struct gw_commit *c,
 	    .staged = {.stmt = s,
 		.arena = a,
 		.age = t->age,
-		.bytes = gw_overlay_view_bytes(c->large) + t->looks_at,
+		.bytes = gw_overlay_view_bytes(c->view) + t->looks_at,
 		.unknown_sqlstate = t->unknown_sqlstate},
 	    .slice = arena_new(a, "slice")};
 	enum gw_staged_end end;
@@ -254,7 +252,7 @@ gw_large_run(struct gw_stmt *s, struct arena *a, struct gw_commit *c,
 	t->err = l.staged.err;
 	if (end != GW_STAGED_DONE)
 		return;
-	count_writes(s, c->large);
+	count_writes(s, c->view);
 	await_applied(&l);
 }
 

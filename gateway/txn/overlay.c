@@ -1,33 +1,35 @@
-/* A treap with nodes that are never changed once somebody may hold them: a put
- * copies the way from the root to its key.  Nodes made since the last mark or
- * view are nobody else's yet and are changed in place, so a statement of many
- * rows copies a node once at most. */
+/* Changes are written once and never altered. The tree over them copies a node
+ * when a view or a mark may hold it, so a statement of many rows copies each
+ * node once at most. */
 #include "gateway/txn/overlay.h"
+
+#include "base/arena_evict.h"
+#include "gateway/txn/overlay_tree.h"
 
 /* What a write takes in a proposal besides its keys and value. */
 #define CHANGE_BYTES 64u
 /* Below this much memory nothing is tidied. */
 #define TIDY_MIN (1u << 20)
-
-struct gw_overlay_node {
-	struct gw_overlay_node *left, *right;
-	const struct gw_row_change *change;
-	size_t n;      /* nodes below, itself included */
-	size_t rows;   /* those of them that leave a row */
-	uint64_t turn; /* in which it was made */
-	uint32_t priority;
-};
+/* What a key takes here besides CHANGE_BYTES, generously. */
+#define KEY_OVERHEAD 256u
+/* Pages on disk are evicted after this many bytes of traffic, or this fraction
+ * of the whole, which bounds the cost of mapping them again. */
+#define EVICT_MIN      (32u << 20)
+#define EVICT_FRACTION 16u
 
 struct gw_overlay {
 	struct arena *arena;
-	struct arena *pool; /* nodes and changes */
+	struct arena *changes; /* with their keys and values */
+	struct arena *nodes;   /* NULL: they are with the changes, as yet */
+	struct arena *index_arena;
 	uint32_t refs;
 	struct gw_overlay_table *tables;
 	struct gw_overlay_node *root;
-	size_t bytes;
-	uint64_t turn; /* raised whenever somebody keeps the root */
+	const struct gw_row_change *newest;
+	struct gw_overlay_index *indexes;
+	uint64_t turn; /* raised whenever a caller keeps the root */
 	uint64_t seq;
-	uint64_t random;
+	size_t paged_in; /* bytes since the last eviction */
 	const struct spill *spill;
 };
 
@@ -41,16 +43,15 @@ pool_new(const struct gw_overlay *o)
 }
 
 struct gw_overlay *
-gw_overlay_new(struct arena *parent, uint64_t seed, const struct spill *spill)
+gw_overlay_new(struct arena *parent, const struct spill *spill)
 {
 	struct arena *a = arena_new(parent, "transaction");
 	struct gw_overlay *o = NEW(a, struct gw_overlay);
 
 	o->arena = a;
 	o->spill = spill;
-	o->pool = pool_new(o);
+	o->changes = pool_new(o);
 	o->refs = 1;
-	o->random = seed | 1;
 	return o;
 }
 
@@ -103,6 +104,7 @@ gw_overlay_add_table(
 	struct gw_overlay_table *mine = NEW(o->arena, struct gw_overlay_table);
 
 	mine->t = t;
+	mine->owner = o;
 	mine->held = cl_catalog_ref(held);
 	arena_cleanup(o->arena, release_table, mine);
 	mine->next = o->tables;
@@ -127,171 +129,58 @@ gw_overlay_follow(
 	}
 }
 
-/* ---- the tree ---- */
-
-static int
-compare(uint32_t table, struct str key, const struct gw_row_change *c)
-{
-	uint32_t other = c->table->t->id;
-
-	if (table != other)
-		return table < other ? -1 : 1;
-	return str_cmp(key, c->key);
-}
-
-static size_t
-count_of(const struct gw_overlay_node *n)
-{
-	return n ? n->n : 0;
-}
-
-static size_t
-rows_of(const struct gw_overlay_node *n)
-{
-	return n ? n->rows : 0;
-}
-
-static bool
-leaves_row(const struct gw_overlay_node *n)
-{
-	return n->change->value.len > 0;
-}
-
-static void
-recount(struct gw_overlay_node *n)
-{
-	n->n = count_of(n->left) + 1 + count_of(n->right);
-	n->rows = rows_of(n->left) + leaves_row(n) + rows_of(n->right);
-}
-
-/* xorshift: nobody outside can choose keys by it. */
-static uint32_t
-priority(struct gw_overlay *o)
-{
-	o->random ^= o->random << 13;
-	o->random ^= o->random >> 7;
-	o->random ^= o->random << 17;
-	return (uint32_t)(o->random >> 16);
-}
-
-static struct gw_overlay_node *
-node_new(struct gw_overlay *o, const struct gw_row_change *c)
-{
-	struct gw_overlay_node *n = NEW(o->pool, struct gw_overlay_node);
-
-	n->change = c;
-	recount(n);
-	n->turn = o->turn;
-	n->priority = priority(o);
-	return n;
-}
-
-/* n, or a copy that may be changed. */
-static struct gw_overlay_node *
-node_own(struct gw_overlay *o, struct gw_overlay_node *n)
-{
-	if (n->turn == o->turn)
-		return n;
-	n = arena_dup(o->pool, n, sizeof *n);
-	n->turn = o->turn;
-	return n;
-}
-
-/* The child, which is the caller's own, comes up if its priority says so. */
-static struct gw_overlay_node *
-lift_left(struct gw_overlay_node *n)
-{
-	struct gw_overlay_node *up = n->left;
-
-	if (up->priority <= n->priority) {
-		recount(n);
-		return n;
-	}
-	n->left = up->right;
-	up->right = n;
-	recount(n);
-	recount(up);
-	return up;
-}
-
-static struct gw_overlay_node *
-lift_right(struct gw_overlay_node *n)
-{
-	struct gw_overlay_node *up = n->right;
-
-	if (up->priority <= n->priority) {
-		recount(n);
-		return n;
-	}
-	n->right = up->left;
-	up->left = n;
-	recount(n);
-	recount(up);
-	return up;
-}
-
-/* As deep as the tree: some 60 levels for a million keys. */
-static struct gw_overlay_node *
-node_put(struct gw_overlay *o, struct gw_overlay_node *n,
-    const struct gw_row_change *c)
-{
-	int r;
-
-	if (!n)
-		return node_new(o, c);
-	r = compare(c->table->t->id, c->key, n->change);
-	n = node_own(o, n);
-	if (r == 0) {
-		n->change = c;
-		recount(n);
-		return n;
-	}
-	if (r < 0) {
-		n->left = node_put(o, n->left, c);
-		return lift_left(n);
-	}
-	n->right = node_put(o, n->right, c);
-	return lift_right(n);
-}
-
-static const struct gw_overlay_node *
-node_find(const struct gw_overlay_node *n, uint32_t table, struct str key)
-{
-	while (n) {
-		int r = compare(table, key, n->change);
-
-		if (r == 0)
-			return n;
-		n = r < 0 ? n->left : n->right;
-	}
-	return NULL;
-}
-
 /* ---- putting ---- */
 
-static size_t
-change_bytes(const struct gw_row_change *c)
+size_t
+gw_change_bytes(const struct gw_row_change *c)
 {
 	/* The key stands in the condition and in the write. */
 	return c->idle ? 0 : 2 * c->key.len + c->value.len + CHANGE_BYTES;
 }
 
+void
+gw_overlay_paged_in(struct gw_overlay *o, size_t bytes)
+{
+	o->paged_in += bytes;
+	if (o->paged_in < EVICT_MIN ||
+	    o->paged_in < arena_spilled(o->changes) / EVICT_FRACTION)
+		return;
+	o->paged_in = 0;
+	arena_evict(o->changes);
+}
+
+/* The nodes of a large tree get pages of their own, because only they are
+ * accessed at random. */
+static void
+store(struct gw_overlay *o, const struct gw_row_change *c, uint64_t seq)
+{
+	size_t size = sizeof *c + c->key.len + c->value.len;
+	struct gw_row_change *mine = arena_alloc_raw(o->changes, size);
+	char *key = (char *)(mine + 1), *value = key + c->key.len;
+
+	*mine = *c;
+	if (c->key.len)
+		memcpy(key, c->key.p, c->key.len);
+	if (c->value.len)
+		memcpy(value, c->value.p, c->value.len);
+	mine->key = str_of(key, c->key.len);
+	mine->value = str_of(value, c->value.len);
+	mine->seq = seq;
+	mine->older = o->newest;
+	o->newest = mine;
+	if (!o->nodes && arena_bytes(o->changes) >= TIDY_MIN)
+		o->nodes = pool_new(o);
+	o->root = gw_tree_put(
+	    o->nodes ? o->nodes : o->changes, o->turn, o->root, mine);
+	gw_overlay_paged_in(o, size);
+}
+
 struct err *
 gw_overlay_put(struct gw_overlay *o, const struct gw_row_change *c)
 {
-	const struct gw_overlay_node *old =
-	    node_find(o->root, c->table->t->id, c->key);
-	struct gw_row_change *mine = arena_dup(o->pool, c, sizeof *c);
-
 	ASSERT(!(c->idle && c->value.len));
-	mine->key = old ? old->change->key : arena_str(o->pool, c->key);
-	mine->value = arena_str(o->pool, c->value);
-	mine->seq = ++o->seq;
-	o->bytes += change_bytes(mine);
-	if (old)
-		o->bytes -= change_bytes(old->change);
-	o->root = node_put(o, o->root, mine);
-	return arena_check(o->pool);
+	store(o, c, ++o->seq);
+	return arena_check(o->changes);
 }
 
 const struct gw_row_change *
@@ -303,7 +192,40 @@ gw_overlay_get(const struct gw_overlay *o, uint32_t table, struct str key)
 size_t
 gw_overlay_bytes(const struct gw_overlay *o)
 {
-	return o->bytes;
+	return gw_tree_bytes(o->root);
+}
+
+size_t
+gw_overlay_view_bytes(struct gw_overlay_view v)
+{
+	return gw_tree_bytes(v.root);
+}
+
+/* ---- indexes ---- */
+
+const struct gw_row_change *
+gw_overlay_newest(const struct gw_overlay *o)
+{
+	return o->newest;
+}
+
+struct gw_overlay_index *
+gw_overlay_index(struct gw_overlay *o, uint32_t id, uint32_t version)
+{
+	struct gw_overlay_index *x = o->indexes;
+
+	while (x && (x->id != id || x->version != version))
+		x = x->next;
+	if (x)
+		return x;
+	if (!o->index_arena)
+		o->index_arena = arena_new(o->arena, "write set indexes");
+	x = NEW(o->index_arena, struct gw_overlay_index);
+	*x = (struct gw_overlay_index){.id = id,
+	    .version = version,
+	    .entries = gw_overlay_new(o->index_arena, o->spill),
+	    .next = o->indexes};
+	return o->indexes = x;
 }
 
 /* ---- states ---- */
@@ -318,7 +240,7 @@ gw_overlay_now(struct gw_overlay *o)
 struct gw_overlay_mark
 gw_overlay_mark(struct gw_overlay *o)
 {
-	return (struct gw_overlay_mark){gw_overlay_now(o), o->bytes};
+	return (struct gw_overlay_mark){gw_overlay_now(o), gw_overlay_bytes(o)};
 }
 
 void
@@ -327,41 +249,41 @@ gw_overlay_cut(struct gw_overlay *o, struct gw_overlay_mark m)
 	/* The tree is the overlay's own; views only keep others from
 	 * changing it. */
 	o->root = (struct gw_overlay_node *)(uintptr_t)m.view.root;
-	o->bytes = m.bytes;
 	o->turn++;
 }
 
-static struct gw_overlay_node *
-node_copy(struct arena *a, const struct gw_overlay_node *n)
+static size_t
+pool_size(const struct arena *pool)
 {
-	struct gw_overlay_node *copy;
-	struct gw_row_change *c;
+	return pool ? arena_bytes(pool) + arena_spilled(pool) : 0;
+}
 
-	if (!n)
-		return NULL;
-	copy = arena_dup(a, n, sizeof *n);
-	c = arena_dup(a, n->change, sizeof *c);
-	c->key = arena_str(a, c->key);
-	c->value = arena_str(a, c->value);
-	copy->change = c;
-	copy->left = node_copy(a, n->left);
-	copy->right = node_copy(a, n->right);
-	return copy;
+static bool
+copy_ev(void *arg, const struct gw_row_change *c)
+{
+	store(arg, c, c->seq);
+	return true;
 }
 
 void
 gw_overlay_tidy(struct gw_overlay *o)
 {
-	size_t used = arena_bytes(o->pool) + arena_spilled(o->pool);
-	struct arena *old = o->pool;
+	struct gw_overlay old = *o;
+	size_t used = pool_size(o->changes) + pool_size(o->nodes);
+	size_t keys = gw_tree_count(o->root, GW_TREE_ALL);
 
-	/* What lives takes its bytes, and a node and a change per key. */
 	if (o->refs > 1 || used < TIDY_MIN ||
-	    used < 4 * (o->bytes + count_of(o->root) * 256))
+	    used < 4 * (gw_overlay_bytes(o) + keys * KEY_OVERHEAD))
 		return;
-	o->pool = pool_new(o);
-	o->root = node_copy(o->pool, o->root);
-	arena_free(old);
+	o->changes = pool_new(o);
+	o->nodes = o->index_arena = NULL;
+	o->root = NULL;
+	o->newest = NULL;
+	o->indexes = NULL;
+	gw_tree_walk(old.root, GW_TREE_ALL, 0, keys, copy_ev, o);
+	arena_free(old.changes);
+	arena_free(old.nodes);
+	arena_free(old.index_arena);
 }
 
 /* ---- reading ---- */
@@ -369,102 +291,66 @@ gw_overlay_tidy(struct gw_overlay *o)
 const struct gw_row_change *
 gw_overlay_find(struct gw_overlay_view v, uint32_t table, struct str key)
 {
-	const struct gw_overlay_node *n = node_find(v.root, table, key);
+	const struct gw_row_change *c = gw_tree_find(v.root, table, key);
 
-	return n && !n->change->idle ? n->change : NULL;
+	return c && !c->idle ? c : NULL;
 }
 
 const struct gw_row_change *
 gw_overlay_any(const struct gw_overlay *o, uint32_t table, struct str key)
 {
-	const struct gw_overlay_node *n = node_find(o->root, table, key);
-
-	return n ? n->change : NULL;
+	return gw_tree_find(o->root, table, key);
 }
 
 static const struct gw_row_change *
-from(
-    const struct gw_overlay_node *n, uint32_t table, struct str key, bool above)
+within(uint32_t table, const struct gw_row_change *c)
 {
-	const struct gw_row_change *best = NULL;
-
-	while (n) {
-		int r = compare(table, key, n->change);
-
-		if (r < 0 || (r == 0 && !above)) {
-			best = n->change;
-			n = n->left;
-		} else {
-			n = n->right;
-		}
-	}
-	return best && best->table->t->id == table ? best : NULL;
+	return c && c->table->t->id == table ? c : NULL;
 }
 
 const struct gw_row_change *
 gw_overlay_from(
     struct gw_overlay_view v, uint32_t table, struct str key, bool above)
 {
-	const struct gw_row_change *c = from(v.root, table, key, above);
-
-	while (c && c->idle)
-		c = from(v.root, table, c->key, true);
-	return c;
+	return within(
+	    table, gw_tree_from(v.root, GW_TREE_WRITES, table, key, above));
 }
 
-/* The last one of the table below the key; an empty one is above all. */
-static const struct gw_row_change *
-below(const struct gw_overlay_node *n, uint32_t table, struct str to)
+const struct gw_row_change *
+gw_overlay_row_from(
+    struct gw_overlay_view v, uint32_t table, struct str key, bool above)
 {
-	const struct gw_row_change *best = NULL;
+	return within(
+	    table, gw_tree_from(v.root, GW_TREE_ROWS, table, key, above));
+}
 
-	while (n) {
-		uint32_t other = n->change->table->t->id;
-		bool under = other == table && !to.len
-				 ? true
-				 : compare(table, to, n->change) > 0;
-
-		if (under)
-			best = n->change;
-		n = under ? n->right : n->left;
-	}
-	return best && best->table->t->id == table ? best : NULL;
+/* An empty upper bound is the start of the next table. */
+static uint32_t
+table_of_end(uint32_t table, struct str end)
+{
+	return end.len ? table : table + 1;
 }
 
 const struct gw_row_change *
 gw_overlay_below(struct gw_overlay_view v, uint32_t table, struct str to)
 {
-	const struct gw_row_change *c = below(v.root, table, to);
-
-	while (c && c->idle)
-		c = below(v.root, table, c->key);
-	return c;
+	return within(table,
+	    gw_tree_below(v.root, GW_TREE_WRITES, table_of_end(table, to), to));
 }
 
-/* How many stand before the key. */
-static size_t
-rank(const struct gw_overlay_node *n, uint32_t table, struct str key)
+const struct gw_row_change *
+gw_overlay_row_below(struct gw_overlay_view v, uint32_t table, struct str to)
 {
-	size_t before = 0;
-
-	while (n) {
-		if (compare(table, key, n->change) <= 0) {
-			n = n->left;
-			continue;
-		}
-		before += count_of(n->left) + 1;
-		n = n->right;
-	}
-	return before;
+	return within(table,
+	    gw_tree_below(v.root, GW_TREE_ROWS, table_of_end(table, to), to));
 }
 
 size_t
 gw_overlay_count(
     struct gw_overlay_view v, uint32_t table, struct str start, struct str end)
 {
-	size_t lo = rank(v.root, table, start);
-	size_t hi = end.len ? rank(v.root, table, end)
-			    : rank(v.root, table + 1, STR_NONE);
+	size_t lo = gw_tree_rank(v.root, table, start);
+	size_t hi = gw_tree_rank(v.root, table_of_end(table, end), end);
 
 	return hi > lo ? hi - lo : 0;
 }
@@ -472,7 +358,7 @@ gw_overlay_count(
 size_t
 gw_overlay_size(struct gw_overlay_view v)
 {
-	return count_of(v.root);
+	return gw_tree_count(v.root, GW_TREE_ALL);
 }
 
 bool
@@ -482,45 +368,58 @@ gw_change_matters(const struct gw_row_change *c)
 	       (c->cond != GW_IF_ABSENT && c->cond != GW_IF_STILL_ABSENT);
 }
 
-static void
-each(const struct gw_overlay_node *n,
-    void (*fn)(void *arg, const struct gw_row_change *c), void *arg)
+void
+gw_overlay_walk(struct gw_overlay_view v, size_t first, size_t end,
+    bool (*fn)(void *arg, const struct gw_row_change *c), void *arg)
 {
-	if (!n)
-		return;
-	each(n->left, fn, arg);
-	if (gw_change_matters(n->change))
-		fn(arg, n->change);
-	each(n->right, fn, arg);
+	gw_tree_walk(v.root, GW_TREE_ALL, first, end, fn, arg);
+}
+
+static bool
+take_ev(void *arg, const struct gw_row_change *c)
+{
+	*(const struct gw_row_change **)arg = c;
+	return false;
+}
+
+const struct gw_row_change *
+gw_overlay_at(struct gw_overlay_view v, size_t rank)
+{
+	const struct gw_row_change *c = NULL;
+
+	gw_overlay_walk(v, rank, rank + 1, take_ev, (void *)&c);
+	ASSERT(c);
+	return c;
+}
+
+struct visit {
+	void (*fn)(void *arg, const struct gw_row_change *c);
+	void *arg;
+};
+
+static bool
+visit_ev(void *arg, const struct gw_row_change *c)
+{
+	const struct visit *v = arg;
+
+	if (gw_change_matters(c))
+		v->fn(v->arg, c);
+	return true;
 }
 
 void
-gw_overlay_each(struct gw_overlay_view v,
+gw_overlay_each(struct gw_overlay_view v, size_t first, size_t end,
     void (*fn)(void *arg, const struct gw_row_change *c), void *arg)
 {
-	each(v.root, fn, arg);
-}
-
-static void
-each_row(const struct gw_overlay_node *n, uint32_t table,
-    void (*fn)(void *arg, const struct gw_row_change *c), void *arg)
-{
-	uint32_t id;
-
-	if (!rows_of(n))
-		return;
-	id = n->change->table->t->id;
-	if (table <= id)
-		each_row(n->left, table, fn, arg);
-	if (table == id && leaves_row(n))
-		fn(arg, n->change);
-	if (table >= id)
-		each_row(n->right, table, fn, arg);
+	gw_overlay_walk(v, first, end, visit_ev, &(struct visit){fn, arg});
 }
 
 void
 gw_overlay_rows(struct gw_overlay_view v, uint32_t table,
     void (*fn)(void *arg, const struct gw_row_change *c), void *arg)
 {
-	each_row(v.root, table, fn, arg);
+	gw_tree_walk(v.root, GW_TREE_ROWS,
+	    gw_tree_rank(v.root, table, STR_NONE),
+	    gw_tree_rank(v.root, table + 1, STR_NONE), visit_ev,
+	    &(struct visit){fn, arg});
 }

@@ -16,6 +16,7 @@ struct spill;
 struct gw_overlay_table {
 	const struct cl_table *t;
 	struct cl_catalog *held; /* whose it is */
+	struct gw_overlay *owner;
 	struct gw_overlay_table *next;
 };
 
@@ -47,12 +48,13 @@ struct gw_row_change {
 	bool locked;
 	bool unfenced; /* it was written with foreign keys ignored */
 	uint64_t seq;  /* what its readers are told as its stamp */
+	const struct gw_row_change *older; /* the one put before, of any key */
 };
 
-/* With one reference; memory is counted in `parent`. `seed` is any number;
- * `spill` says what a large one keeps on disk. */
+/* With one reference; memory is counted in `parent`. `spill` says what a large
+ * one keeps on disk. */
 struct gw_overlay *gw_overlay_new(
-    struct arena *parent, uint64_t seed, const struct spill *spill);
+    struct arena *parent, const struct spill *spill);
 void gw_overlay_ref(struct gw_overlay *o);
 /* The last one frees it. NULL is fine. */
 void gw_overlay_unref(struct gw_overlay *o);
@@ -83,6 +85,23 @@ const struct gw_row_change *gw_overlay_any(
     const struct gw_overlay *o, uint32_t table, struct str key);
 /* About what the writes take when they are sent. */
 size_t gw_overlay_bytes(const struct gw_overlay *o);
+size_t gw_overlay_view_bytes(struct gw_overlay_view v);
+size_t gw_change_bytes(const struct gw_row_change *c);
+/* Reports that about so many bytes of the overlay were read, so that a pass over
+ * a large one does not leave all of it resident. */
+void gw_overlay_paged_in(struct gw_overlay *o, size_t bytes);
+
+/* Returns the change that was put last, even if it was cut since, or NULL. */
+const struct gw_row_change *gw_overlay_newest(const struct gw_overlay *o);
+/* Storage for overlay_index.c; gw_overlay_tidy may empty it. */
+struct gw_overlay_index {
+	uint32_t id, version;       /* of the index, and of its table */
+	struct gw_overlay *entries; /* primary keys by index key */
+	const struct gw_row_change *newest; /* that `entries` covers */
+	struct gw_overlay_index *next;
+};
+struct gw_overlay_index *gw_overlay_index(
+    struct gw_overlay *o, uint32_t id, uint32_t version);
 
 struct gw_overlay_view gw_overlay_now(struct gw_overlay *o);
 struct gw_overlay_mark gw_overlay_mark(struct gw_overlay *o);
@@ -101,6 +120,11 @@ const struct gw_row_change *gw_overlay_from(
     struct gw_overlay_view v, uint32_t table, struct str from, bool above);
 const struct gw_row_change *gw_overlay_below(
     struct gw_overlay_view v, uint32_t table, struct str to);
+/* The same for the changes that leave a row. */
+const struct gw_row_change *gw_overlay_row_from(
+    struct gw_overlay_view v, uint32_t table, struct str from, bool above);
+const struct gw_row_change *gw_overlay_row_below(
+    struct gw_overlay_view v, uint32_t table, struct str to);
 /* How many keys of the table are in [start, end), empty: no bound; idle ones
  * count. */
 size_t gw_overlay_count(
@@ -114,9 +138,15 @@ void gw_overlay_rows(struct gw_overlay_view v, uint32_t table,
 /* Has COMMIT to do with it? An INSERT that was deleted again asks nothing,
  * unless other writes went with it. */
 bool gw_change_matters(const struct gw_row_change *c);
-/* Each change that COMMIT has to do with, by table and key: idle ones are those
+/* The rank of a change is its position by table and key, idle ones included.
+ * Calls fn for the ranks in [first, end) until it returns false. */
+void gw_overlay_walk(struct gw_overlay_view v, size_t first, size_t end,
+    bool (*fn)(void *arg, const struct gw_row_change *c), void *arg);
+/* Returns the change of a rank below gw_overlay_size. */
+const struct gw_row_change *gw_overlay_at(struct gw_overlay_view v, size_t rank);
+/* Each change of these ranks that COMMIT has to do with: idle ones are those
  * that are relied on. */
-void gw_overlay_each(struct gw_overlay_view v,
+void gw_overlay_each(struct gw_overlay_view v, size_t first, size_t end,
     void (*fn)(void *arg, const struct gw_row_change *c), void *arg);
 
 #endif

@@ -1,12 +1,16 @@
 #include "gateway/txn/overlay_source.h"
 #include "cluster/key.h"
 
-#include "expr/index.h"
 #include "gateway/txn/ahead.h"
+#include "base/map.h"
+#include "gateway/txn/overlay_index.h"
 #include "gateway/txn/overlay_int.h"
 #include "gateway/worker/worker.h"
 
-#include <stdlib.h>
+/* A scan with a limit up to GUESS_LIMIT_MAX first assumes that the transaction
+ * hides at most GUESS_HIDDEN of the cluster's rows. */
+#define GUESS_LIMIT_MAX 4096u
+#define GUESS_HIDDEN    16u
 
 struct gw_overlay_source *
 gw_overlay_source_of(struct sql_source *s)
@@ -191,11 +195,6 @@ overlay_get(struct sql_source *s, struct arena *a,
 
 /* ---- scans ---- */
 
-struct own {
-	struct str order;
-	const struct gw_row_change *change;
-};
-
 /* Rows of the cluster that the overlay has not touched, merged with those that
  * it has. */
 struct sql_scan {
@@ -210,12 +209,16 @@ struct sql_scan {
 	struct arena *held_arena; /* of the row that waits for its turn */
 	struct sql_row held;
 	bool has_held;
-	/* The overlay's next row, and where it stands; by an index all of them,
-	 * in order. */
+	/* The overlay's next row, and its position in the scan's order. */
 	const struct gw_row_change *next;
 	struct str next_order;
-	struct own *own;
-	uint32_t n_own, own_at;
+	struct gw_own_index *own; /* of a scan by an index */
+	/* If the cluster's limit is a guess: the keys that it has returned, the
+	 * position of the last one, and the limit that is surely enough. */
+	struct map *seen;
+	struct str seen_order;
+	uint64_t n_seen, safe_limit;
+	bool reopened;
 	struct str prefix; /* of the pinned partition, where the range may be
 			    * more */
 	uint64_t emitted;
@@ -240,14 +243,13 @@ change_after(const struct sql_scan *sc, const struct gw_row_change *c)
 
 	do {
 		if (what->reverse)
-			c = gw_overlay_below(v, t, c ? c->key : what->end);
+			c = gw_overlay_row_below(v, t, c ? c->key : what->end);
 		else
-			c = gw_overlay_from(
+			c = gw_overlay_row_from(
 			    v, t, c ? c->key : what->start, c != NULL);
 		if (c && !in_range(sc, c->key))
 			c = NULL;
-	} while (c && (gw_change_deletes(c) ||
-			  !cl_ranges_have(what->among, what->n_among, c->key)));
+	} while (c && !cl_ranges_have(what->among, what->n_among, c->key));
 	return c;
 }
 
@@ -259,22 +261,22 @@ next_own(struct sql_scan *sc)
 		sc->next_order = sc->next ? sc->next->key : STR_NONE;
 		return;
 	}
-	sc->next = NULL;
-	if (sc->own_at == sc->n_own)
-		return;
-	sc->next = sc->own[sc->own_at].change;
-	sc->next_order = sc->own[sc->own_at++].order;
+	sc->next = sc->own ? gw_own_index_next(sc->own, &sc->next_order) : NULL;
 }
 
 /* Each key that the overlay has may hide a row that the cluster gives. */
-static uint64_t
-below_limit(uint64_t limit, size_t hidden)
+static void
+limit_below(struct sql_scan *sc, size_t hidden)
 {
-	uint64_t more;
+	uint64_t limit = sc->what->limit;
 
-	if (!limit || __builtin_add_overflow(limit, hidden, &more))
-		return 0;
-	return more;
+	if (!limit || __builtin_add_overflow(limit, hidden, &sc->safe_limit))
+		sc->safe_limit = 0;
+	sc->req.limit = sc->safe_limit;
+	if (!limit || limit > GUESS_LIMIT_MAX || hidden <= GUESS_HIDDEN)
+		return;
+	sc->req.limit = limit + GUESS_HIDDEN;
+	sc->seen = map_new(sc->arena);
 }
 
 static struct err *
@@ -288,71 +290,12 @@ scan_begin(struct sql_scan *sc, struct arena *a)
 	sc->through = mine == 0;
 	sc->req = *what;
 	if (!sc->through) {
-		sc->req.limit = below_limit(what->limit, mine);
+		limit_below(sc, mine);
 		sc->req.count_only = false;
 		next_own(sc);
 		sc->held_arena = arena_new(sc->arena, "row");
 	}
 	return os->below->ops->scan_open(os->below, a, &sc->req, &sc->below);
-}
-
-static int
-by_order(const void *a, const void *b)
-{
-	const struct own *x = a, *y = b;
-
-	return str_cmp(x->order, y->order);
-}
-
-struct gathering {
-	struct sql_scan *sc;
-	struct ex_index *index;
-	uint32_t cap;
-	struct err *err;
-};
-
-static void
-gather_ev(void *arg, const struct gw_row_change *c)
-{
-	struct gathering *g = arg;
-	struct sql_scan *sc = g->sc;
-	const struct sql_scan_req *what = sc->what;
-	struct buf key;
-	bool in;
-
-	if (!g->index && !g->err)
-		g->err = ex_index_open(
-		    sc->arena, what->table, what->index, &g->index);
-	buf_init(&key, sc->arena);
-	if (!g->err)
-		g->err = ex_index_row_key(
-		    sc->arena, g->index, c->key, c->value, &key, &in);
-	if (g->err || !in || !in_range(sc, buf_view(&key)) ||
-	    !cl_ranges_have(what->among, what->n_among, buf_view(&key)))
-		return;
-	sc->own =
-	    arena_more(sc->arena, sc->own, sc->n_own, &g->cap, sizeof *sc->own);
-	sc->own[sc->n_own++] = (struct own){buf_view(&key), c};
-}
-
-/* The transaction's rows that the index has in the range. */
-static struct err *
-gather_own(struct sql_scan *sc)
-{
-	const struct sql_scan_req *what = sc->what;
-	struct gathering g = {.sc = sc};
-
-	gw_overlay_rows(sc->view, what->table->id, gather_ev, &g);
-	if (g.err || !sc->n_own)
-		return g.err;
-	qsort(sc->own, sc->n_own, sizeof *sc->own, by_order);
-	for (uint32_t i = 0; what->reverse && i < sc->n_own / 2; i++) {
-		struct own x = sc->own[i];
-
-		sc->own[i] = sc->own[sc->n_own - 1 - i];
-		sc->own[sc->n_own - 1 - i] = x;
-	}
-	return NULL;
 }
 
 /* By a secondary index: its keys do not say whose partition a row is of. */
@@ -363,13 +306,17 @@ index_begin(struct sql_scan *sc, struct arena *a, const struct gw_pinned *p)
 	size_t touched =
 	    gw_overlay_count(sc->view, sc->what->table->id, STR_NONE, STR_NONE);
 
-	TRY(gather_own(sc));
+	if (gw_overlay_row_from(sc->view, sc->what->table->id, STR_NONE, false))
+		TRY(gw_own_index_open(os->src.stmt, sc->arena, os->overlay,
+		    sc->view, sc->what, &sc->own));
 	next_own(sc);
 	sc->req = *sc->what;
 	sc->through = !p && !touched;
 	if (!sc->through) {
 		sc->prefix = p ? p->prefix : STR_NONE;
-		sc->req.limit = p ? 0 : below_limit(sc->what->limit, touched);
+		sc->req.limit = 0;
+		if (!p)
+			limit_below(sc, touched);
 		sc->held_arena = arena_new(sc->arena, "row");
 	}
 	return os->below->ops->scan_open(os->below, a, &sc->req, &sc->below);
@@ -432,6 +379,7 @@ overlay_scan_open(struct sql_source *s, struct arena *a,
 	else if (!e)
 		e = scan_begin(sc, a);
 	if (e) {
+		e = err_copy(a, e);
 		overlay_scan_close(sc);
 		return e;
 	}
@@ -461,12 +409,60 @@ hidden(const struct sql_scan *sc, struct str key)
 	       gw_overlay_find(sc->view, sc->what->table->id, key);
 }
 
+/* The guessed limit has run out: starts again with the safe one. */
+static struct err *
+reopen(struct sql_scan *sc)
+{
+	struct sql_source *below = sc->os->below;
+
+	below->ops->scan_close(sc->below);
+	sc->below = NULL;
+	sc->req.limit = sc->safe_limit;
+	sc->reopened = true;
+	TRY(below->ops->scan_open(below, sc->arena, &sc->req, &sc->below));
+	sc->below_done = false;
+	return NULL;
+}
+
+/* Whether the scan has passed the row before it was reopened. */
+static bool
+is_passed(const struct sql_scan *sc, const struct sql_row *row)
+{
+	int order = sc->what->ordered ? str_cmp(row->order, sc->seen_order) : 0;
+
+	return (sc->what->reverse ? order > 0 : order < 0) ||
+	       map_get(sc->seen, row->key);
+}
+
+/* As below_next, past a guessed limit. */
+static struct err *
+below_all(struct sql_scan *sc, struct arena *a, struct sql_row *row, bool *more)
+{
+	if (!sc->seen)
+		return below_next(sc, a, row, more);
+	if (!sc->reopened) {
+		TRY(below_next(sc, a, row, more));
+		if (*more) {
+			map_put(sc->seen, row->key, sc);
+			sc->seen_order = arena_str(sc->arena, row->order);
+			sc->n_seen++;
+		}
+		if (*more || sc->n_seen < sc->req.limit)
+			return NULL;
+		TRY(reopen(sc));
+	}
+	do
+		TRY(below_next(sc, a, row, more));
+	while (*more && is_passed(sc, row));
+	return NULL;
+}
+
 /* The cluster's next row that is to be seen. */
 static struct err *
 untouched(struct sql_scan *sc, struct arena *a, struct sql_row *row, bool *more)
 {
 	do {
-		TRY(below_next(sc, a, row, more));
+		TRY(below_all(sc, a, row, more));
 	} while (*more && hidden(sc, row->key));
 	return NULL;
 }

@@ -271,7 +271,7 @@ put(struct putting *p, struct gw_overlay_node *n)
 
 struct gw_overlay_node *
 gw_tree_put(struct arena *pool, uint64_t turn, struct gw_overlay_node *root,
-    const struct gw_row_change *c, const struct gw_row_change **old)
+    const struct gw_row_change *c)
 {
 	struct probe probe = probe_of(c->table->t->id, c->key);
 	struct putting p = {.pool = pool,
@@ -282,7 +282,6 @@ gw_tree_put(struct arena *pool, uint64_t turn, struct gw_overlay_node *root,
 	struct gw_overlay_node *top;
 
 	root = put(&p, root ? root : node_new(&p, SLOTS_MIN, false));
-	*old = p.old;
 	if (!p.split)
 		return root;
 	top = node_new(&p, SLOTS_MIN, true);

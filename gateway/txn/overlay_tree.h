@@ -14,11 +14,9 @@ enum gw_tree_set {
 };
 
 /* Returns the root of a tree in which c is the change of its key. Nodes of this
- * `turn` are changed in place, and older ones are copied into `pool`. *old is
- * the change that c replaces, or NULL. */
+ * `turn` are changed in place, and older ones are copied into `pool`. */
 struct gw_overlay_node *gw_tree_put(struct arena *pool, uint64_t turn,
-    struct gw_overlay_node *root, const struct gw_row_change *c,
-    const struct gw_row_change **old);
+    struct gw_overlay_node *root, const struct gw_row_change *c);
 
 const struct gw_row_change *gw_tree_find(
     const struct gw_overlay_node *root, uint32_t table, struct str key);

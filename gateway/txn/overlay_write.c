@@ -8,6 +8,10 @@
 #include "gateway/worker/worker.h"
 #include "sql/constraint/foreign.h"
 
+/* A call with this many writes is part of a bulk load. */
+#define BULK_WRITES 1024u
+#define SAMPLE_KEYS 256u
+
 /* ---- writes ---- */
 
 /* One call's worth. */
@@ -21,6 +25,8 @@ struct writing {
 	bool *changed; /* rows that others changed before they were locked */
 	const struct cl_table *asked; /* of is_unfenced last, ... */
 	bool unfenced;                /* ... and its answer */
+	const struct cl_table *recent; /* written last, ... */
+	const struct gw_overlay_table *entry; /* ... and the transaction's entry */
 };
 
 static const struct gw_row_change *
@@ -329,7 +335,10 @@ write_one(struct writing *wr, struct sql_write *w)
 	if (c.idle && os->rules.reads)
 		TRY(gw_reads_row(
 		    os->rules.reads, wr->arena, w->table, w->key, 0));
-	TRY(table_of(wr, w->table, &c.table));
+	if (wr->recent != w->table)
+		TRY(table_of(wr, w->table, &wr->entry));
+	wr->recent = w->table;
+	c.table = wr->entry;
 	if (!old)
 		keep_asking(os->overlay, &c);
 	c.unfenced = w->kind == SQL_DELETE && is_unfenced(wr, w->table);
@@ -344,6 +353,22 @@ write_one(struct writing *wr, struct sql_write *w)
 	return too_much(wr);
 }
 
+/* The commit checks that the keys are free, so a load that is a transaction by
+ * itself looks up only its first few. These show at once if the data has been
+ * loaded before. A duplicate must still be reported before a missing parent. */
+static struct err *
+look_early(struct writing *wr)
+{
+	const struct gw_overlay_source *os = wr->os;
+	struct writing sample = *wr;
+
+	if (os->rules.applied != GW_AT_ITS_END || os->src.stmt->locks ||
+	    wr->n < BULK_WRITES || wr->w[0].whole)
+		return look_all(wr);
+	sample.n = os->wrote ? 0 : SAMPLE_KEYS;
+	return look_all(&sample);
+}
+
 /* All rows are looked at before the first one is kept. */
 static struct err *
 write_check(struct writing *wr)
@@ -355,7 +380,8 @@ write_check(struct writing *wr)
 		const struct sql_write *w = &wr->w[i];
 		const struct gw_pinned *p;
 
-		TRY(may_write(wr, w->table));
+		if (!i || w->table != w[-1].table)
+			TRY(may_write(wr, w->table));
 		TRY(gw_overlay_pinned(wr->os, wr->arena, w->table, &p));
 		if (p)
 			TRY(gw_pins_row(rules->pins, wr->arena, p, w->key));
@@ -365,7 +391,7 @@ write_check(struct writing *wr)
 	 * statement that is applied bit by bit has for its parents. */
 	return rules->applied == GW_AT_COMMIT || !wr->last ||
 		       (wr->os->src.stmt->locks && !wr->os->src.base.bit_by_bit)
-		   ? look_all(wr)
+		   ? look_early(wr)
 		   : NULL;
 }
 

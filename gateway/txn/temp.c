@@ -178,7 +178,7 @@ gw_temp_apply(
 static struct gw_overlay *
 overlay_new(const struct gw_temp *t)
 {
-	return gw_overlay_new(t->arena, world_random_u64(t->worker->world),
+	return gw_overlay_new(t->arena,
 	    &t->worker->conf->spill);
 }
 

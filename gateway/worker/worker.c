@@ -33,7 +33,7 @@ gw_conf_defaults(struct gw_conf *c)
 	    .insert_batch = 8u << 20,
 	    .proposal_bytes = 1u << 20,
 	    .transact_bytes = CL_BODY_MAX,
-	    .staged_bytes = 8u << 20,
+	    .staged_bytes = 4u << 20,
 	    .read_points = 512,
 	    .draws_max = 10000,
 	    .reads_max = 100000,

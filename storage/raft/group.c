@@ -775,7 +775,8 @@ st_group_txns(struct st_group *g)
 	    .retention = CL_STAMP_OF_MS(c->decision_age_us / 1000),
 	    .grain = CL_STAMP_OF_MS(FORGET_GRAIN_MS),
 	    .small = c->part_small,
-	    .memory = &g->node->lock_memory};
+	    .memory = &g->node->lock_memory,
+	    .fingerprint_memory = c->lock_memory / 4};
 
 	if (!g->txns) {
 		g->txns = st_txns_new(

@@ -146,7 +146,7 @@ st_key_runs_of(struct arena *a, const struct st_entry *e, bool fingerprints,
 
 /* Returns the number of runs that begin at or below the key. */
 static uint32_t
-count_upto(const struct st_run_index *x, struct str key)
+count_upto(const struct st_key_run_index *x, struct str key)
 {
 	uint32_t lo = 0, hi = x->n;
 
@@ -163,7 +163,7 @@ count_upto(const struct st_run_index *x, struct str key)
 
 /* Recomputes the reaches from item `from` on, until one is unchanged. */
 static void
-update_reaches(struct st_run_index *x, uint32_t from)
+update_reaches(struct st_key_run_index *x, uint32_t from)
 {
 	for (uint32_t i = from; i < x->n; i++) {
 		struct str reach = x->items[i].run->last;
@@ -177,21 +177,21 @@ update_reaches(struct st_run_index *x, uint32_t from)
 }
 
 void
-st_run_index_add(
-    struct st_run_index *x, struct arena *a, const struct st_key_run *run)
+st_key_run_index_add(
+    struct st_key_run_index *x, struct arena *a, const struct st_key_run *run)
 {
 	uint32_t at = count_upto(x, run->first);
 
 	x->items = arena_more(a, x->items, x->n, &x->cap, sizeof *x->items);
 	memmove(
 	    &x->items[at + 1], &x->items[at], (x->n - at) * sizeof *x->items);
-	x->items[at] = (struct st_indexed_run){.run = run};
+	x->items[at] = (struct st_indexed_key_run){.run = run};
 	x->n++;
 	update_reaches(x, at);
 }
 
 void
-st_run_index_remove(struct st_run_index *x, const struct st_key_run *run)
+st_key_run_index_remove(struct st_key_run_index *x, const struct st_key_run *run)
 {
 	uint32_t at = count_upto(x, run->first);
 
@@ -206,10 +206,10 @@ st_run_index_remove(struct st_run_index *x, const struct st_key_run *run)
 
 /* ---- searching ---- */
 
-struct st_run_search
-st_run_search(const struct st_run_index *x, struct str key, uint64_t hash)
+struct st_key_run_search
+st_key_run_search(const struct st_key_run_index *x, struct str key, uint64_t hash)
 {
-	return (struct st_run_search){
+	return (struct st_key_run_search){
 	    .index = x, .key = key, .hash = hash, .at = count_upto(x, key)};
 }
 
@@ -229,10 +229,10 @@ holds_of(const struct st_key_run *r, uint64_t hash)
 }
 
 const struct st_key_run *
-st_run_next(struct st_run_search *s)
+st_key_run_next(struct st_key_run_search *s)
 {
 	while (s->at && !mutate("escalated_locks_ignored")) {
-		const struct st_indexed_run *item = &s->index->items[--s->at];
+		const struct st_indexed_key_run *item = &s->index->items[--s->at];
 
 		if (cl_key_cmp(item->reach, s->key) < 0)
 			break;

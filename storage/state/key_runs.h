@@ -33,21 +33,21 @@ uint32_t st_key_runs_of(struct arena *a, const struct st_entry *e,
     bool fingerprints, struct st_key_run **out, size_t *bytes);
 
 /* The runs that hold locks in one group. */
-struct st_run_index {
-	struct st_indexed_run {
+struct st_key_run_index {
+	struct st_indexed_key_run {
 		const struct st_key_run *run;
 		struct str reach; /* the greatest last key up to this item */
 	} * items;                /* by first key */
 	uint32_t n, cap;
 };
 
-void st_run_index_add(
-    struct st_run_index *x, struct arena *a, const struct st_key_run *run);
-void st_run_index_remove(struct st_run_index *x, const struct st_key_run *run);
+void st_key_run_index_add(
+    struct st_key_run_index *x, struct arena *a, const struct st_key_run *run);
+void st_key_run_index_remove(struct st_key_run_index *x, const struct st_key_run *run);
 
 /* A search for the runs that hold a key. */
-struct st_run_search {
-	const struct st_run_index *index;
+struct st_key_run_search {
+	const struct st_key_run_index *index;
 	struct str key;
 	uint64_t hash;
 	uint32_t at;
@@ -55,9 +55,9 @@ struct st_run_search {
 };
 
 /* `hash` is XXH3_64bits of the key. */
-struct st_run_search st_run_search(
-    const struct st_run_index *x, struct str key, uint64_t hash);
+struct st_key_run_search st_key_run_search(
+    const struct st_key_run_index *x, struct str key, uint64_t hash);
 /* Returns the next run that holds the key, or NULL. */
-const struct st_key_run *st_run_next(struct st_run_search *s);
+const struct st_key_run *st_key_run_next(struct st_key_run_search *s);
 
 #endif

@@ -140,7 +140,7 @@ conflict(const struct st_lock_want *a, const struct st_lock_want *b)
 }
 
 static bool
-run_excludes(const struct st_run_search *s, const struct st_lock_want *w)
+run_excludes(const struct st_key_run_search *s, const struct st_lock_want *w)
 {
 	return cl_row_lock_excludes(
 	    s->holds & ST_RUN_EXCLUSIVE ? CL_ROW_UPDATE : CL_ROW_KEY_SHARE,
@@ -152,12 +152,12 @@ static const struct st_lock_req *
 run_in_the_way(const struct st_locks *l, const struct st_lock_want *w)
 {
 	const struct st_key_run *run;
-	struct st_run_search s;
+	struct st_key_run_search s;
 
 	if (!l->runs.n)
 		return NULL;
-	s = st_run_search(&l->runs, w->key, w->hash);
-	while ((run = st_run_next(&s)))
+	s = st_key_run_search(&l->runs, w->key, w->hash);
+	while ((run = st_key_run_next(&s)))
 		if (!same_txn(run->req, w->req) && run_excludes(&s, w))
 			return run->req;
 	return NULL;
@@ -223,7 +223,7 @@ static void
 count(struct st_locks *l, struct st_lock_req *req)
 {
 	for (uint32_t i = 0; i < req->n_runs; i++)
-		st_run_index_add(&l->runs, l->arena, &req->runs[i]);
+		st_key_run_index_add(&l->runs, l->arena, &req->runs[i]);
 	l->n_wants += req->n + req->n_runs;
 	l->n_reqs++;
 	if (req->n_blocked)
@@ -279,11 +279,11 @@ own_place(const struct list *bucket, const struct st_lock_want *w)
 static bool
 meets_older_run(const struct st_locks *l, struct st_lock_want *w)
 {
-	struct st_run_search s = st_run_search(&l->runs, w->key, w->hash);
+	struct st_key_run_search s = st_key_run_search(&l->runs, w->key, w->hash);
 	const struct st_key_run *run;
 	bool older = false;
 
-	while ((run = st_run_next(&s))) {
+	while ((run = st_key_run_next(&s))) {
 		if (same_txn(run->req, w->req))
 			continue;
 		w->blocked |= run_excludes(&s, w);
@@ -407,10 +407,10 @@ st_locks_prepared(struct st_locks *l, struct str key)
 	struct st_lock_want want = {
 	    .key = key, .hash = XXH3_64bits(key.p, key.len)};
 	const struct list *bucket = bucket_of(l, want.hash);
-	struct st_run_search s = st_run_search(&l->runs, key, want.hash);
+	struct st_key_run_search s = st_key_run_search(&l->runs, key, want.hash);
 	const struct st_key_run *run;
 
-	while ((run = st_run_next(&s)))
+	while ((run = st_key_run_next(&s)))
 		if (s.holds & ST_RUN_WRITES)
 			return run->req;
 	LIST_FOREACH(at, bucket)
@@ -486,7 +486,7 @@ static void
 release_runs(struct st_locks *l, const struct st_lock_req *req)
 {
 	for (uint32_t i = 0; i < req->n_runs; i++)
-		st_run_index_remove(&l->runs, &req->runs[i]);
+		st_key_run_index_remove(&l->runs, &req->runs[i]);
 	LIST_FOREACH_SAFE(at, &l->waiting)
 	{
 		struct st_lock_req *r = LIST_ENTRY(at, struct st_lock_req, wait);

@@ -74,7 +74,7 @@ struct st_locks {
 	struct list *buckets;
 	uint32_t n_buckets; /* a power of two */
 	uint32_t n_wants; /* a run counts as one */
-	struct st_run_index runs;
+	struct st_key_run_index runs;
 	uint32_t n_reqs;
 	struct list waiting; /* requests that are not granted (st_lock_req.wait)
 			      */

@@ -13,6 +13,7 @@
 #include "storage/raft/link.h"
 #include "storage/runtime/clock.h"
 #include "storage/txn/full.h"
+#include "storage/txn/probe.h"
 #include "storage/txn/propose_int.h"
 #include "storage/txn/settle.h"
 #include "storage/txn/watch.h"
@@ -443,7 +444,9 @@ static void
 cond_job(struct kv *kv, void *arg)
 {
 	struct cond_read *r = arg;
+	struct st_probe probe;
 
+	st_probe_open(&probe, kv, r->m->n_conds);
 	r->n_false = 0;
 	for (uint32_t i = 0; i < r->m->n_conds && !kv_failed(kv); i++) {
 		const struct cl_cond *c = &r->m->conds[i];
@@ -455,7 +458,7 @@ cond_job(struct kv *kv, void *arg)
 		r->holds[i] = true;
 		if (c->kind == CL_COND_SCHEMA)
 			continue;
-		live = kv_get(kv, KV_ROWS, c->key, &row) &&
+		live = st_probe_get(&probe, c->key, &row) &&
 		       cl_row_head(row, &h) && !(h.flags & CL_ROW_TOMBSTONE);
 		r->holds[i] = holds(c, live, h.stamp);
 		if (r->holds[i])

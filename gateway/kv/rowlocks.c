@@ -11,6 +11,8 @@
 /* Nodes forget a session that they do not hear of for three times as long. */
 #define KEEP_US    5000000u
 #define GIVE_UP_US 2000000u
+/* Further locks are not remembered here, and are requested again if needed. */
+#define KNOWN_ROWS_MAX 200000u
 /* Of the locked rows that a transaction remembers. */
 #define VALUES_BYTES (256u << 10)
 
@@ -286,6 +288,8 @@ gw_rowlocks_have(struct gw_rowlocks *l, const struct cl_table *t,
 {
 	struct row *r = row_of(l, t->id, key);
 
+	if (!r && map_count(l->rows) >= KNOWN_ROWS_MAX)
+		return;
 	if (!r || r->lock < lock) {
 		struct row *weaker = r;
 

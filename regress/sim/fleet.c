@@ -387,6 +387,9 @@ boot_gateway(void *arg, struct world *w)
 		/* Whatever its size, and each row is a part of its own. */
 		c->transact_bytes = 0;
 		c->proposal_bytes = 64;
+		/* A slice of a large commit has one row, or a few. */
+		if (g->index)
+			c->staged_bytes = g->index % 2 ? 64 : 256;
 	}
 	g->worker = gw_worker_new(w, c, 0, 1);
 	e = sim_tunnel_listen(w, w->arena, g->addr, client_ev, g);

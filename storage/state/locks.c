@@ -586,7 +586,7 @@ st_locks_free(struct st_locks *l, const struct st_lock_owner *by,
 		if (!x->blocked && conflict(x, &want))
 			return false;
 	}
-	return true;
+	return !run_in_the_way(l, &want);
 }
 
 /* ---- what there is ---- */

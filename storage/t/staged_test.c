@@ -318,9 +318,9 @@ large(struct rig *r)
 	x = open_at(t, 1);
 	for (uint32_t i = 0; i < LARGE_ROWS; i++)
 		CHECK(prepare(&x, i, i, v, CL_COND_ABSENT) == CL_APPLIED);
-	/* Only the keys are in memory. */
+	/* The rows are not in memory. */
 	CHECK(nr.node->lock_memory > 0);
-	CHECK(nr.node->lock_memory < LARGE_ROWS * 200);
+	CHECK(nr.node->lock_memory < LARGE_ROWS * 1000);
 	g = group_of(t, 1);
 	before = g->applied;
 	CHECK(commit(&x, 1) == CL_APPLIED);

@@ -297,8 +297,7 @@ static struct st_held *
 held_new(struct st_node *n, struct st_holder *h, const struct cl_lock *m)
 {
 	struct st_held *x = NEW(h->arena, struct st_held);
-	struct st_lock_want *wants =
-	    NEW_N(h->arena, struct st_lock_want, m->n_points + 1);
+	struct st_lock_want *wants = NULL;
 	enum cl_row_lock lock = (enum cl_row_lock)m->strength;
 	struct st_table_use *use =
 	    m->n_points ? st_table_use(h, st_table_of_key(m->points[0].key),
@@ -313,6 +312,10 @@ held_new(struct st_node *n, struct st_holder *h, const struct cl_lock *m)
 			continue;
 		if (h->n + k >= most && !is_outcome(key))
 			break;
+		/* A request beyond the limit takes no memory for its rows. */
+		if (!wants)
+			wants = NEW_N(
+			    h->arena, struct st_lock_want, m->n_points - i);
 		wants[k].lock = lock;
 		wants[k++].key = arena_str(h->arena, key);
 	}

@@ -402,7 +402,8 @@ arena_spilled(const struct arena *a)
 void
 arena_evict(struct arena *a)
 {
-	for (struct block *b = a->spilled ? a->blocks : NULL, *next; b; b = next) {
+	for (struct block *b = a->spilled ? a->blocks : NULL, *next; b;
+	     b = next) {
 		next = b->next;
 		if (b->on_disk)
 			(void)madvise(b, b->size, MADV_DONTNEED);

@@ -86,8 +86,7 @@ struct kind {
 static void
 keep_writes(struct gw_session *s, const struct kind *k)
 {
-	s->overlay = gw_overlay_new(
-	    s->txn_arena, &s->w->conf->spill);
+	s->overlay = gw_overlay_new(s->txn_arena, &s->w->conf->spill);
 	s->pins = k->pins ? gw_pins_copy(gw_overlay_arena(s->overlay), k->pins)
 			  : NULL;
 	s->atomic = k->atomic;
@@ -150,9 +149,7 @@ own_transaction(
 	    .bytes_name = "statement_size_limit"};
 
 	return gw_overlay_source_new(p->arena, &p->stmt,
-	    gw_overlay_new(
-		p->arena, &s->w->conf->spill),
-	    &rules, &p->env);
+	    gw_overlay_new(p->arena, &s->w->conf->spill), &rules, &p->env);
 }
 
 static struct sql_source *
@@ -376,8 +373,7 @@ begin_anew(struct gw_session *s)
 	gw_reads_unref(s->reads);
 	gw_rowlocks_end(s->locks);
 	s->reads = NULL;
-	s->overlay = gw_overlay_new(
-	    s->txn_arena, &s->w->conf->spill);
+	s->overlay = gw_overlay_new(s->txn_arena, &s->w->conf->spill);
 	s->locks = gw_rowlocks_new(s->w, &s->ops);
 	for (struct list *n = s->savepoints.next; n != &s->savepoints;
 	     n = n->next) {

@@ -20,8 +20,9 @@ below(uint32_t n)
 
 /* ---- the tree ---- */
 
-#define KEYS  300u
-#define MARKS 8u
+#define KEYS     3000u
+#define MARKS    8u
+#define KEY_SIZE 16
 
 struct model {
 	char value[KEYS]; /* 0: not there */
@@ -29,16 +30,17 @@ struct model {
 };
 
 static struct str
-tree_key(char buf[8], uint32_t k)
+tree_key(char buf[KEY_SIZE], uint32_t k)
 {
-	return str_of(buf, (size_t)snprintf(buf, 8, "k%05u", k));
+	/* Ten keys share the bytes that a node keeps of each. */
+	return str_of(buf, (size_t)snprintf(buf, KEY_SIZE, "k%012u", k));
 }
 
 static void
 tree_put(struct gw_overlay *o, struct model *m, uint32_t k)
 {
 	struct gw_row_change c = {.table = gw_overlay_table(o, 16384)};
-	char key[8], value[2] = {(char)('a' + below(26)), 0};
+	char key[KEY_SIZE], value[2] = {(char)('a' + below(26)), 0};
 
 	c.key = tree_key(key, k);
 	c.idle = below(5) == 0;
@@ -62,7 +64,7 @@ tree_check(
 {
 	const struct gw_row_change *up, *down;
 	uint32_t all = 0;
-	char a[8], b[8];
+	char a[KEY_SIZE], b[KEY_SIZE];
 
 	up = gw_overlay_from(v, 16384, tree_key(a, from), false);
 	for (uint32_t k = from; k < to; k++) {
@@ -107,6 +109,10 @@ tree_step(struct gw_overlay *o, struct model *m, struct marks *s)
 		gw_overlay_cut(o, s->at[k]);
 		*m = s->was[k];
 		s->n = k;
+	} else if (what == 2) {
+		k = below(KEYS - 40);
+		for (uint32_t i = 0; i < 40; i++)
+			tree_put(o, m, k + i);
 	} else {
 		tree_put(o, m, below(KEYS));
 	}
@@ -124,6 +130,8 @@ tree_body(struct bench *b)
 
 	CHECK(t->id == 16384);
 	gw_overlay_add_table(o, t, gw_catalog_now(b->worker->catalog));
+	for (uint32_t i = 0; i < KEYS / 2; i++)
+		tree_put(o, m, below(KEYS));
 	for (int i = 0; i < 4000; i++) {
 		uint32_t from = below(KEYS), n = below(KEYS - from) + 1;
 

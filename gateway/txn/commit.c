@@ -246,8 +246,9 @@ gw_commit_parts(struct gw_stmt *s, struct arena *parent,
 	if (out->large)
 		return gw_large_begin(s, a, out);
 	/* What was only relied on needs no commit. */
-	return gw_overlay_view_bytes(v) ? gw_commit_share(s, a, 0, SIZE_MAX, out)
-					: NULL;
+	return gw_overlay_view_bytes(v)
+		   ? gw_commit_share(s, a, 0, SIZE_MAX, out)
+		   : NULL;
 }
 
 /* ---- what came of it ---- */
@@ -471,8 +472,8 @@ gw_commit_unknown(struct arena *a, const struct err *e)
 
 /* Row locks of the transaction are known by its age. */
 struct gw_transact
-gw_commit_transact(const struct gw_stmt *s, struct arena *a, const struct gw_commit *c,
-    const char *unknown_sqlstate)
+gw_commit_transact(const struct gw_stmt *s, struct arena *a,
+    const struct gw_commit *c, const char *unknown_sqlstate)
 {
 	struct gw_transact_part *parts =
 	    NEW_N(a, struct gw_transact_part, c->n);

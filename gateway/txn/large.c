@@ -43,9 +43,9 @@ static bool
 measure_ev(void *arg, const struct gw_row_change *c)
 {
 	struct slicing *x = arg;
-	size_t bytes = c->idle ? c->key.len + CONDITION_BYTES
-			       : gw_change_bytes(c) +
-				     (c->value.len ? 0 : DELETION_BYTES);
+	size_t bytes =
+	    c->idle ? c->key.len + CONDITION_BYTES
+		    : gw_change_bytes(c) + (c->value.len ? 0 : DELETION_BYTES);
 
 	x->end++;
 	x->matters |= gw_change_matters(c);
@@ -138,8 +138,8 @@ prepare_all(struct large *l, const struct gw_transact *t)
 	l->n_marks = 0;
 	end = load_slice(l, &at);
 	if (end == GW_STAGED_DONE)
-		end = gw_staged_open(
-		    &l->staged, c->parts[0].msg.placement, c->parts[0].msg.slot);
+		end = gw_staged_open(&l->staged, c->parts[0].msg.placement,
+		    c->parts[0].msg.slot);
 	while (end == GW_STAGED_DONE) {
 		end = prepare_slice(l);
 		if (end != GW_STAGED_DONE || at == size)
@@ -279,7 +279,8 @@ collect_ev(void *arg, const struct gw_row_change *c)
 	if (!gw_change_matters(c))
 		return true;
 	if (c->cond == GW_IF_STAMP || c->cond == GW_IF_STILL_ABSENT ||
-	    (c->cond == GW_IF_ABSENT && (!k->taken || c->seq < k->taken->seq))) {
+	    (c->cond == GW_IF_ABSENT &&
+		(!k->taken || c->seq < k->taken->seq))) {
 		k->keys[k->n] = c->key;
 		k->changes[k->n++] = c;
 	}

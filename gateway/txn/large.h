@@ -1,6 +1,7 @@
 /* Commits a write set of any size with bounded memory
  * (doc/internals/large-writes.md). It is one gateway-coordinated transaction,
- * whose parts are made from the write buffer a slice at a time, in key order. */
+ * whose parts are made from the write buffer a slice at a time, in key order.
+ */
 #ifndef GATEWAY_TXN_LARGE_H
 #define GATEWAY_TXN_LARGE_H
 

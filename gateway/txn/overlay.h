@@ -87,16 +87,16 @@ const struct gw_row_change *gw_overlay_any(
 size_t gw_overlay_bytes(const struct gw_overlay *o);
 size_t gw_overlay_view_bytes(struct gw_overlay_view v);
 size_t gw_change_bytes(const struct gw_row_change *c);
-/* Reports that about so many bytes of the overlay were read, so that a pass over
- * a large one does not leave all of it resident. */
+/* Reports that about so many bytes of the overlay were read, so that a pass
+ * over a large one does not leave all of it resident. */
 void gw_overlay_paged_in(struct gw_overlay *o, size_t bytes);
 
 /* Returns the change that was put last, even if it was cut since, or NULL. */
 const struct gw_row_change *gw_overlay_newest(const struct gw_overlay *o);
 /* Storage for overlay_index.c; gw_overlay_tidy may empty it. */
 struct gw_overlay_index {
-	uint32_t id, version;       /* of the index, and of its table */
-	struct gw_overlay *entries; /* primary keys by index key */
+	uint32_t id, version;               /* of the index, and of its table */
+	struct gw_overlay *entries;         /* primary keys by index key */
 	const struct gw_row_change *newest; /* that `entries` covers */
 	struct gw_overlay_index *next;
 };
@@ -143,7 +143,8 @@ bool gw_change_matters(const struct gw_row_change *c);
 void gw_overlay_walk(struct gw_overlay_view v, size_t first, size_t end,
     bool (*fn)(void *arg, const struct gw_row_change *c), void *arg);
 /* Returns the change of a rank below gw_overlay_size. */
-const struct gw_row_change *gw_overlay_at(struct gw_overlay_view v, size_t rank);
+const struct gw_row_change *gw_overlay_at(
+    struct gw_overlay_view v, size_t rank);
 /* Each change of these ranks that COMMIT has to do with: idle ones are those
  * that are relied on. */
 void gw_overlay_each(struct gw_overlay_view v, size_t first, size_t end,

@@ -1,8 +1,8 @@
 #include "gateway/txn/overlay_source.h"
 #include "cluster/key.h"
 
-#include "gateway/txn/ahead.h"
 #include "base/map.h"
+#include "gateway/txn/ahead.h"
 #include "gateway/txn/overlay_index.h"
 #include "gateway/txn/overlay_int.h"
 #include "gateway/worker/worker.h"

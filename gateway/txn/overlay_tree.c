@@ -186,8 +186,8 @@ node_own(const struct putting *p, struct gw_overlay_node *n)
 
 	if (n->turn == p->turn && (n->n < n->cap || n->cap == FANOUT))
 		return n;
-	copy = node_new(p, n->n < FANOUT / 2 ? 2 * n->n + 1 : FANOUT,
-	    n->children != NULL);
+	copy = node_new(
+	    p, n->n < FANOUT / 2 ? 2 * n->n + 1 : FANOUT, n->children != NULL);
 	copy->totals = n->totals;
 	copy->n = n->n;
 	copy_slots(copy, 0, n, 0, n->n);
@@ -227,9 +227,9 @@ insert(struct putting *p, struct gw_overlay_node *n, uint32_t at,
 	else
 		place(right, at - stay, slot, child);
 	for (uint32_t i = 0; i < right->n; i++)
-		add_totals(&right->totals,
-		    child ? right->children[i]->totals
-			  : totals_of(right->slots[i].change));
+		add_totals(
+		    &right->totals, child ? right->children[i]->totals
+					  : totals_of(right->slots[i].change));
 	subtract_totals(&n->totals, right->totals);
 }
 
@@ -342,8 +342,8 @@ gw_tree_from(const struct gw_overlay_node *root, enum gw_tree_set set,
 }
 
 static const struct gw_row_change *
-last_below(
-    const struct gw_overlay_node *n, enum gw_tree_set set, const struct probe *p)
+last_below(const struct gw_overlay_node *n, enum gw_tree_set set,
+    const struct probe *p)
 {
 	const struct gw_row_change *c = NULL;
 	bool equal;

@@ -23,10 +23,11 @@ struct writing {
 	bool last;
 	bool *taken;   /* inserts whose key the cluster has */
 	bool *changed; /* rows that others changed before they were locked */
-	const struct cl_table *asked; /* of is_unfenced last, ... */
-	bool unfenced;                /* ... and its answer */
+	const struct cl_table *asked;  /* of is_unfenced last, ... */
+	bool unfenced;                 /* ... and its answer */
 	const struct cl_table *recent; /* written last, ... */
-	const struct gw_overlay_table *entry; /* ... and the transaction's entry */
+	const struct gw_overlay_table
+	    *entry; /* ... and the transaction's entry */
 };
 
 static const struct gw_row_change *

@@ -178,8 +178,7 @@ gw_temp_apply(
 static struct gw_overlay *
 overlay_new(const struct gw_temp *t)
 {
-	return gw_overlay_new(t->arena,
-	    &t->worker->conf->spill);
+	return gw_overlay_new(t->arena, &t->worker->conf->spill);
 }
 
 void

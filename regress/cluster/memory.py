@@ -43,7 +43,7 @@ def before():
     cluster.query("create table wide (id int primary key, t text)")
     loaded = Peaks()
     c = cluster.connect()
-    # More than statement_size_limit: applied as it comes.
+    # Applied as it comes.
     c.cursor().execute("set skaidb.statement_atomicity = off")
     c.cursor().copy_expert("copy wide from stdin", Lines(), 1 << 18)
     c.close()

@@ -14,6 +14,7 @@
 #define BOTH   3 /* a set of groups */
 /* Each group stamps its entries by a clock of its own. */
 #define DEADLINE 1 /* that the transaction has, as a stamp */
+#define EXTENDED 2 /* ... and the one that its gateway may move it to */
 #ifndef LATEST
 #define LATEST 2 /* when the world ends */
 #endif
@@ -22,6 +23,7 @@
 mtype = { undecided, commit, abort };
 
 typedef group {
+	byte deadline; /* of its Prepare; 0: not sent yet */
 	bit prepared;
 	bit knows;     /* that it was resolved here */
 	byte clock;
@@ -38,6 +40,10 @@ byte length;
 byte clock;
 bit same = 1;    /* its leader is still the one that began ... */
 bit changed;     /* ... and that alone has what it writes itself locked */
+byte deadline = DEADLINE; /* that the gateway goes by */
+byte logged = DEADLINE;   /* the latest of the parts in this group's log */
+byte kept_until;          /* an abort is not forgotten before */
+bit committing;           /* the gateway has sent COMMIT */
 byte yes;        /* groups that said they are prepared */
 bit told_commit; /* messages that were sent */
 bit told_abort;
@@ -55,7 +61,7 @@ bit retry;       /* ... or that surely nothing was applied */
 #ifdef NO_DEADLINE
 #define LATE(i) false
 #else
-#define LATE(i) (g[i].clock > DEADLINE)
+#define LATE(i) (g[i].clock > g[i].deadline)
 #endif
 
 /* ---- a group that has a part ---- */
@@ -63,7 +69,7 @@ bit retry;       /* ... or that surely nothing was applied */
 inline take_prepare(i)
 {
 	d_step {
-		!g[i].prepared ->
+		g[i].deadline && !g[i].prepared ->
 		if
 		:: g[i].knows || LATE(i) -> printf("%d: prepare is late\n", i)
 		:: else ->
@@ -95,6 +101,11 @@ inline take_outcome(i, what)
 	}
 }
 
+#ifdef EXTENSION_IGNORED
+#define EXPIRED(i) (clock > g[i].deadline)
+#else
+#define EXPIRED(i) (clock > g[i].deadline && clock > logged)
+#endif
 /* Somebody met what is prepared, and asks the group that decides. It answers what
  * is applied; if that is nothing, and nobody else can decide, it appends. */
 inline ask(i)
@@ -102,14 +113,14 @@ inline ask(i)
 	d_step {
 		g[i].prepared ->
 		if
-		:: decision == undecided && (!same || clock > DEADLINE) ->
+		:: decision == undecided && (!same || EXPIRED(i)) ->
 #ifdef UNRECORDED
 			told_abort = 1
 #else
-			append(abort)
+			append(abort, g[i].deadline)
 #endif
 #ifdef UNASKED
-		:: decision == undecided && same && clock <= DEADLINE ->
+		:: decision == undecided && same && !EXPIRED(i) ->
 			told_abort = 1
 #endif
 		:: decision == commit -> told_commit = 1
@@ -121,11 +132,15 @@ inline ask(i)
 
 /* ---- the group that decides ---- */
 
-inline append(what)
+inline append(what, until)
 {
 	if
 	:: length < 2 ->
 		printf("%e is appended\n", what);
+		if
+		:: decision == undecided && length == 0 -> kept_until = until
+		:: else
+		fi;
 		log[length] = what;
 		length++
 	:: else
@@ -135,7 +150,7 @@ inline append(what)
 #ifdef COMMITS_LATE
 #define IN_TIME true
 #else
-#define IN_TIME (clock <= DEADLINE)
+#define IN_TIME (clock <= deadline)
 #endif
 #ifdef NO_RESULT
 #define WAS_DONE (decision == commit)
@@ -148,6 +163,7 @@ inline decide()
 {
 	d_step {
 		yes == BOTH && length == 0 ->
+		committing = 1;
 		if
 		:: WAS_DONE -> success = 1
 		:: !WAS_DONE && decision == abort ->
@@ -155,8 +171,8 @@ inline decide()
 			retry = 1
 		:: !WAS_DONE && decision == undecided && BEGAN_IT && IN_TIME ->
 			assert(!changed);
-			append(commit)
-		:: else -> append(abort)
+			append(commit, deadline)
+		:: else -> append(abort, deadline)
 		fi;
 		check()
 	}
@@ -166,7 +182,29 @@ inline decide()
 inline give_up()
 {
 	d_step {
-		same && decision == undecided && length == 0 -> append(abort)
+		same && decision == undecided && length == 0 ->
+		append(abort, deadline)
+	}
+}
+
+#ifdef EXTENDED_LATE
+#define IS_EARLY true
+#else
+#define IS_EARLY (clock <= DEADLINE)
+#endif
+/* The gateway prepares a part with a later deadline in this group. It goes by
+ * that deadline only if the entry precedes the old one. */
+inline extend()
+{
+	d_step {
+		!committing && logged == DEADLINE && decision == undecided &&
+		    length == 0 ->
+		printf("the deadline is extended\n");
+		logged = EXTENDED;
+		if
+		:: IS_EARLY -> deadline = EXTENDED
+		:: else
+		fi
 	}
 }
 
@@ -223,7 +261,7 @@ inline take_over(kept)
 #ifdef ABORT_DROPPED
 #define IS_OVER true
 #else
-#define IS_OVER (clock > DEADLINE)
+#define IS_OVER (clock > kept_until)
 #endif
 inline forget()
 {
@@ -244,13 +282,14 @@ inline check()
 }
 
 #define STEPS(i)                                                               \
+	:: d_step { !g[i].deadline -> g[i].deadline = deadline }               \
 	:: take_prepare(i)                                                     \
 	:: ask(i)                                                              \
 	:: told_commit -> take_outcome(i, commit)                              \
 	:: told_abort -> take_outcome(i, abort)                                \
 	:: d_step { g[i].clock < LATEST -> g[i].clock++ }                      \
 	/* By an entry with a stamp above the deadline. */                     \
-	:: d_step { g[i].knows && g[i].clock > DEADLINE -> g[i].knows = 0 }
+	:: d_step { g[i].knows && g[i].clock > g[i].deadline -> g[i].knows = 0 }
 
 init
 {
@@ -259,6 +298,7 @@ init
 	STEPS(1)
 	:: decide()
 	:: give_up()
+	:: extend()
 	:: forget()
 	:: apply()
 	:: take_over(0)

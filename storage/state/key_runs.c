@@ -191,7 +191,8 @@ st_key_run_index_add(
 }
 
 void
-st_key_run_index_remove(struct st_key_run_index *x, const struct st_key_run *run)
+st_key_run_index_remove(
+    struct st_key_run_index *x, const struct st_key_run *run)
 {
 	uint32_t at = count_upto(x, run->first);
 
@@ -207,7 +208,8 @@ st_key_run_index_remove(struct st_key_run_index *x, const struct st_key_run *run
 /* ---- searching ---- */
 
 struct st_key_run_search
-st_key_run_search(const struct st_key_run_index *x, struct str key, uint64_t hash)
+st_key_run_search(
+    const struct st_key_run_index *x, struct str key, uint64_t hash)
 {
 	return (struct st_key_run_search){
 	    .index = x, .key = key, .hash = hash, .at = count_upto(x, key)};
@@ -232,7 +234,8 @@ const struct st_key_run *
 st_key_run_next(struct st_key_run_search *s)
 {
 	while (s->at && !mutate("escalated_locks_ignored")) {
-		const struct st_indexed_key_run *item = &s->index->items[--s->at];
+		const struct st_indexed_key_run *item =
+		    &s->index->items[--s->at];
 
 		if (cl_key_cmp(item->reach, s->key) < 0)
 			break;

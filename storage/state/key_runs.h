@@ -22,7 +22,8 @@ struct st_key_run {
 	uint32_t n_keys;
 	unsigned holds; /* the union over its keys */
 	bool fences;    /* it locks a key exclusively without writing it */
-	/* Bucket b of the fingerprints is prints[starts[b] .. starts[b + 1]). */
+	/* Bucket b of the fingerprints is prints[starts[b] .. starts[b + 1]).
+	 */
 	uint32_t n_buckets; /* 0: the range stands for the keys */
 	uint32_t *starts, *prints;
 };
@@ -43,7 +44,8 @@ struct st_key_run_index {
 
 void st_key_run_index_add(
     struct st_key_run_index *x, struct arena *a, const struct st_key_run *run);
-void st_key_run_index_remove(struct st_key_run_index *x, const struct st_key_run *run);
+void st_key_run_index_remove(
+    struct st_key_run_index *x, const struct st_key_run *run);
 
 /* A search for the runs that hold a key. */
 struct st_key_run_search {

@@ -279,7 +279,8 @@ own_place(const struct list *bucket, const struct st_lock_want *w)
 static bool
 meets_older_run(const struct st_locks *l, struct st_lock_want *w)
 {
-	struct st_key_run_search s = st_key_run_search(&l->runs, w->key, w->hash);
+	struct st_key_run_search s =
+	    st_key_run_search(&l->runs, w->key, w->hash);
 	const struct st_key_run *run;
 	bool older = false;
 
@@ -407,7 +408,8 @@ st_locks_prepared(struct st_locks *l, struct str key)
 	struct st_lock_want want = {
 	    .key = key, .hash = XXH3_64bits(key.p, key.len)};
 	const struct list *bucket = bucket_of(l, want.hash);
-	struct st_key_run_search s = st_key_run_search(&l->runs, key, want.hash);
+	struct st_key_run_search s =
+	    st_key_run_search(&l->runs, key, want.hash);
 	const struct st_key_run *run;
 
 	while ((run = st_key_run_next(&s)))
@@ -489,7 +491,8 @@ release_runs(struct st_locks *l, const struct st_lock_req *req)
 		st_key_run_index_remove(&l->runs, &req->runs[i]);
 	LIST_FOREACH_SAFE(at, &l->waiting)
 	{
-		struct st_lock_req *r = LIST_ENTRY(at, struct st_lock_req, wait);
+		struct st_lock_req *r =
+		    LIST_ENTRY(at, struct st_lock_req, wait);
 
 		for (uint32_t i = 0; i < r->n; i++)
 			if (r->wants[i].blocked &&

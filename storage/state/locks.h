@@ -16,8 +16,8 @@
  * it longer, goes before others who wait for it. So does who need not wait: as
  * in PostgreSQL, a waiter is in nobody's way.
  *
- * A large prepared part has runs (key_runs.h) in place of wants. They are granted
- * from the start, and stand before every queue of their keys.
+ * A large prepared part has runs (key_runs.h) in place of wants. They are
+ * granted from the start, and stand before every queue of their keys.
  *
  * The structure holds no memory of its own but its hash table: a request's
  * wants are the caller's and stay until st_locks_release. */
@@ -73,7 +73,7 @@ struct st_locks {
 	struct arena *arena;
 	struct list *buckets;
 	uint32_t n_buckets; /* a power of two */
-	uint32_t n_wants; /* a run counts as one */
+	uint32_t n_wants;   /* a run counts as one */
 	struct st_key_run_index runs;
 	uint32_t n_reqs;
 	struct list waiting; /* requests that are not granted (st_lock_req.wait)

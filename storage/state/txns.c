@@ -238,7 +238,8 @@ st_txns_asking(struct st_txns *t, const struct st_txn *id, bool asking)
 
 /* Small parts add up when a large transaction is spread over many groups. */
 static enum st_part_form
-form_of(const struct st_txns *t, const struct st_tx *x, const struct st_entry *e)
+form_of(
+    const struct st_txns *t, const struct st_tx *x, const struct st_entry *e)
 {
 	uint64_t most = t->conf.fingerprint_memory;
 	bool third = x->parts.next != x->parts.prev;

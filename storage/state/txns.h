@@ -90,7 +90,8 @@ struct st_part *st_txns_in_range(const struct st_txns *t, struct str from,
     struct str to, const struct st_txn *but);
 /* Has it a part here that no Resolve in the log is for? */
 bool st_txns_is_open(const struct st_tx *x);
-/* Returns the latest of `deadline` and those of its parts here. x may be NULL. */
+/* Returns the latest of `deadline` and those of its parts here. x may be NULL.
+ */
 cl_stamp st_txns_deadline(const struct st_tx *x, cl_stamp deadline);
 /* At the leader: the parts that one more Resolve should be for, so that it is
  * not too much at once: up to this entry; 0: all that are left. A key counts as

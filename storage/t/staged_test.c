@@ -351,6 +351,39 @@ a_large_share_of_one_group_is_resolved_in_steps(void)
 	}
 }
 
+/* The sweeper asks about the first part after its own deadline. */
+static void
+extended(struct rig *r)
+{
+	const struct cl_table *t;
+	struct txn x;
+
+	nr_node(&nr);
+	t = nr_table(&nr, "t");
+	x = open_at(t, 1);
+	CHECK(prepare(&x, 1, 2, "early", 0) == CL_APPLIED);
+	x.opened.deadline += CL_STAMP_OF_MS(30000);
+	CHECK(prepare(&x, 2, 1, "late", 0) == CL_APPLIED);
+	rig_sleep(r, 20 * SECOND);
+	CHECK(commit(&x, 1) == CL_APPLIED);
+	CHECK_STR(nr_get(&nr, t, 2), "early");
+	/* Without further parts it expires at the new deadline. */
+	x = open_at(t, 1);
+	CHECK(prepare(&x, 1, 2, "orphaned", 0) == CL_APPLIED);
+	x.opened.deadline += CL_STAMP_OF_MS(5000);
+	CHECK(prepare(&x, 2, 1, "orphaned", 0) == CL_APPLIED);
+	rig_sleep(r, 25 * SECOND);
+	CHECK(nr.node->lock_memory == 0);
+	CHECK_STR(nr_get(&nr, t, 1), "late");
+	nr_node_stop(&nr);
+}
+
+static void
+a_part_in_the_coordinator_group_extends_the_deadline(void)
+{
+	on_node(extended);
+}
+
 static void
 strange(struct rig *r)
 {
@@ -509,6 +542,8 @@ CU_MAIN("staged",
     {"what_is_over_is_not_committed", what_is_over_is_not_committed},
     {"a_large_share_of_one_group_is_resolved_in_steps",
 	a_large_share_of_one_group_is_resolved_in_steps},
+    {"a_part_in_the_coordinator_group_extends_the_deadline",
+	a_part_in_the_coordinator_group_extends_the_deadline},
     {"strange_messages_are_refused", strange_messages_are_refused},
     {"what_is_prepared_is_listed_until_it_is_settled",
 	what_is_prepared_is_listed_until_it_is_settled},

@@ -277,9 +277,10 @@ a_large_transaction_is_resolved_in_steps(void)
 	for (uint32_t i = 1; i <= 3; i++)
 		(void)take(prepare(i));
 	x = st_txns_find(txns, &t1);
-	size = st_txns_part(txns, &t1, 1)->size;
-	CHECK(st_txns_step(x, 3 * (size + ST_KEY_WEIGHT)) == 0);
-	CHECK(st_txns_step(x, 2 * (size + ST_KEY_WEIGHT)) == 2);
+	size = st_txns_part(txns, &t1, 1)->size +
+	       st_txns_part(txns, &t1, 1)->n_keys * (size_t)ST_KEY_WEIGHT;
+	CHECK(st_txns_step(x, 3 * size) == 0);
+	CHECK(st_txns_step(x, 2 * size) == 2);
 	CHECK(st_txns_step(x, 1) == 1);
 	some.kind = ST_ENTRY_RESOLVE_SOME;
 	some.upto = 2;

@@ -2,8 +2,8 @@
 
 #include "base/metrics.h"
 #include "base/mutate.h"
-#include "storage/placement/split.h"
 #include "cluster/key.h"
+#include "storage/placement/split.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/lease.h"

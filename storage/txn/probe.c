@@ -22,7 +22,8 @@ is_behind(const struct st_probe *p, struct str key)
 static bool
 follows(const struct st_probe *p, struct str key)
 {
-	return p->asked.len && memcmp(p->asked.p, key.p, sizeof(uint32_t)) == 0 &&
+	return p->asked.len &&
+	       memcmp(p->asked.p, key.p, sizeof(uint32_t)) == 0 &&
 	       cl_key_cmp(p->asked, key) <= 0;
 }
 

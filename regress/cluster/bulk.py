@@ -1,0 +1,101 @@
+#!/usr/bin/python3
+"""Write sets of many slices are atomic, and need little memory."""
+import psycopg2
+
+from lib import Cluster, main
+from claims import check, claim, equal
+
+ROWS = 60_000  # with PAD, five slices
+PAD = "repeat('x', 250)"
+MB = 1024
+
+cluster = None
+
+
+def before():
+    global cluster
+    if cluster:
+        return
+    cluster = Cluster(nodes=1, gateways=1)
+    gateway = cluster.gateways[0]
+    gateway.terminate()
+    gateway.start("--session-memory-max=48MB")
+    cluster.wait_works()
+
+
+def failure(sql):
+    try:
+        cluster.query(sql)
+    except psycopg2.Error as e:
+        return e.pgcode, e.diag.message_detail
+    return None
+
+
+def load(table, rows=ROWS):
+    return f"insert into {table} select g, g, {PAD} from generate_series(1, {rows}) g"
+
+
+@claim
+def a_late_duplicate_undoes_the_whole_load():
+    cluster.query("create table late (id int primary key, u int unique, t text)")
+    cluster.query("insert into late values (59000, 0), (-1, 58000)")
+    equal(failure(load("late")), ("23505", "Key (u)=(58000) already exists."))
+    equal(cluster.query("select count(*) from late"), [(2,)])
+    cluster.query("delete from late")
+    cluster.query(load("late"))
+    equal(cluster.query("select count(*), max(u) from late"), [(ROWS, ROWS)])
+
+
+@claim
+def a_savepoint_takes_back_rows_on_disk():
+    cluster.query("create table saved (id int primary key, u int, t text)")
+    cluster.query("create index on saved (u)")
+    c = cluster.connect()
+    c.autocommit = False
+    cur = c.cursor()
+    cur.execute(load("saved"))
+    cur.execute("savepoint a; update saved set u = -u")
+    cur.execute("select id from saved where u = -777")
+    equal(cur.fetchall(), [(777,)])
+    cur.execute("rollback to a; select id from saved where u in (-777, 778)")
+    equal(cur.fetchall(), [(778,)])
+    c.commit()
+    equal(cluster.query("select count(*), min(u) from saved"), [(ROWS, 1)])
+
+
+@claim
+def a_child_that_comes_before_the_commit_keeps_its_parent():
+    cluster.query("create table parent (id int primary key, u int, t text)")
+    cluster.query("create table child (id int primary key, up int references parent)")
+    cluster.query("create index on child (up)")
+    cluster.query(load("parent"))
+    c = cluster.connect()
+    c.autocommit = False
+    c.cursor().execute("delete from parent")
+    # Beyond storage.row_locks_max, so this does not wait.
+    cluster.query("insert into child values (1, 55000)")
+    try:
+        c.commit()
+        check(False, "the parent is gone")
+    except psycopg2.Error as e:
+        equal(e.pgcode, "40001")
+    equal(cluster.query("select count(*) from parent"), [(ROWS,)])
+    cluster.query("delete from child")
+    cluster.query("delete from parent")
+    equal(cluster.query("select count(*) from parent"), [(0,)])
+
+
+@claim
+def statements_write_more_than_the_session_may_hold():
+    rows = 4 * ROWS
+    cluster.query("create table big (id int primary key, u int, t text)")
+    cluster.query(load("big", rows))
+    cluster.query("update big set u = u + 1")
+    cluster.query(f"insert into big select id + {rows}, u, t from big")
+    cluster.query("update big set id = -id where id <= %s", (rows,))
+    equal(cluster.query("select count(*), min(id), min(u) from big"),
+          [(2 * rows, -rows, 2)])
+    check(cluster.gateways[0].status_kb("RssAnon") < 96 * MB, "it is in memory")
+
+
+main(before)

@@ -558,6 +558,7 @@ has_all(struct st_group *g, uint32_t member)
 
 	g->closed_until_us =
 	    world_mono_us(w) + (CLOSED_US << (g->offers < 4 ? g->offers : 4));
+	st_replicate_wake(g);
 	while (st_group_is_leader(g) &&
 	       st_ballot_cmp(&g->ballot, &ballot) == 0 &&
 	       world_mono_us(w) < g->closed_until_us) {

@@ -53,7 +53,9 @@ struct st_link {
 	size_t waiting_bytes;    /* of entries appended since the last frame */
 	uint64_t sent_us;        /* the last frame */
 	uint64_t waits_since_us; /* for an answer, while frames are under way */
-	uint64_t round_trip_us;  /* of frames, as a moving average */
+	uint64_t wanted_us;      /* since when something waits to be sent */
+	bool hedged; /* the answer is late, and other followers were hurried */
+	uint64_t round_trip_us; /* of frames, as a moving average */
 
 	/* Leases that it grants. */
 	uint64_t grant_sent_us; /* when the heartbeat left that it answered */

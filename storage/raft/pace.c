@@ -2,8 +2,13 @@
 
 /* While a frame is unanswered, the next one waits this long for the answer. */
 #define BUSY_US 2000u
-/* Between two frames to a follower that the quorum does not need. */
-#define SPARE_US 5000u
+/* Entries for a follower that the quorum does not need wait so long. */
+#define SPARE_US 20000u
+/* An answer is late after two round trips and this. */
+#define LATE_US 2000u
+/* A follower that is slower than the fastest by no more than a quarter and this
+ * counts as equally fast. */
+#define EQUAL_US 300u
 /* Waiting does not pay for a frame of this size. */
 #define FULL_BYTES (64u << 10)
 /* Of the applied entries that all groups of a node keep in memory. */
@@ -49,13 +54,42 @@ slowness(const struct st_link *l, uint64_t now)
 }
 
 static bool
-is_ahead(const struct st_progress *a, const struct st_progress *b, uint64_t now)
+can_acknowledge(const struct st_progress *p)
 {
-	uint64_t x = slowness(a->link, now), y = slowness(b->link, now);
+	return !p->learner && !p->probing && !p->resyncing;
+}
 
-	if (a->learner || a->probing || a->resyncing)
-		return false;
-	return x != y ? x < y : a->member < b->member;
+/* The follower's place in the order from which the quorum is chosen. Among
+ * equally fast ones a leader takes the next node ids after its own, so that its
+ * groups share frames and the load is spread. */
+static uint64_t
+place_of(const struct st_progress *p, uint64_t fastest, uint64_t now)
+{
+	uint64_t slow = slowness(p->link, now);
+
+	if (slow > fastest + fastest / 4 + EQUAL_US)
+		return ((uint64_t)1 << 32) + slow;
+	return (uint32_t)(p->member - p->group->node->id.member);
+}
+
+/* How many followers come before this one. */
+static uint32_t
+count_ahead(const struct st_progress *p)
+{
+	const struct st_group *g = p->group;
+	uint64_t now = world_mono_us(g->node->world), own;
+	uint64_t fastest = slowness(p->link, now);
+	uint32_t ahead = 0;
+
+	for (uint32_t i = 0; i < g->n_peers; i++)
+		if (can_acknowledge(&g->peers[i]) &&
+		    slowness(g->peers[i].link, now) < fastest)
+			fastest = slowness(g->peers[i].link, now);
+	own = place_of(p, fastest, now);
+	for (uint32_t i = 0; i < g->n_peers; i++)
+		ahead += can_acknowledge(&g->peers[i]) &&
+			 place_of(&g->peers[i], fastest, now) < own;
+	return ahead;
 }
 
 enum st_urgency
@@ -64,16 +98,13 @@ st_pace_urgency(const struct st_progress *p)
 	const struct st_group *g = p->group;
 	const struct st_node *n = g->node;
 	uint32_t enough = st_group_rank(g, n->id.member) < g->n_members;
-	uint64_t now;
 
 	if (g->gid.placement == CL_PLACEMENT_CATALOG || p->probing ||
 	    g->state != ST_GROUP_LEADING || n->state != ST_NODE_SERVING)
 		return ST_SEND_NOW;
 	if (p->learner)
 		return ST_SEND_SPARE;
-	now = world_mono_us(n->world);
-	for (uint32_t i = 0; i < g->n_peers; i++)
-		enough += is_ahead(&g->peers[i], p, now);
+	enough += count_ahead(p);
 	return enough * 2 > g->n_members ? ST_SEND_SPARE : ST_SEND_NEEDED;
 }
 
@@ -85,6 +116,8 @@ st_pace_want(struct st_link *l, enum st_urgency u, size_t bytes)
 		u = ST_SEND_NOW;
 	if (u <= l->urgency)
 		return;
+	if (l->urgency == ST_SEND_NOTHING)
+		l->wanted_us = world_mono_us(l->node->world);
 	l->urgency = u;
 	cond_signal(&l->work);
 }
@@ -94,7 +127,7 @@ st_pace_frame_due(const struct st_link *l)
 {
 	switch (l->urgency) {
 	case ST_SEND_SPARE:
-		return l->sent_us + SPARE_US;
+		return l->wanted_us + SPARE_US;
 	case ST_SEND_NEEDED:
 		return l->frames ? l->sent_us + BUSY_US : 0;
 	case ST_SEND_NOTHING:
@@ -104,6 +137,26 @@ st_pace_frame_due(const struct st_link *l)
 	return 0;
 }
 
+uint64_t
+st_pace_hedge(struct st_link *l)
+{
+	uint64_t late = l->waits_since_us + 2 * l->round_trip_us + LATE_US;
+
+	if (!l->frames || l->hedged)
+		return WORLD_FOREVER;
+	if (late > world_mono_us(l->node->world))
+		return late;
+	l->hedged = true;
+	LIST_FOREACH(at, &l->node->links)
+	{
+		struct st_link *other = LIST_ENTRY(at, struct st_link, link);
+
+		if (other != l && other->urgency == ST_SEND_SPARE)
+			st_pace_want(other, ST_SEND_NEEDED, 0);
+	}
+	return WORLD_FOREVER;
+}
+
 void
 st_pace_frame_begun(struct st_link *l)
 {
@@ -111,8 +164,13 @@ st_pace_frame_begun(struct st_link *l)
 	if (l->urgency != ST_SEND_SPARE)
 		st_log_hurry(l->node);
 	l->sent_us = world_mono_us(l->node->world);
-	if (!l->frames)
+	if (!l->frames) {
 		l->waits_since_us = l->sent_us;
+		/* No commit waits for the answer to a spare frame. */
+		l->hedged = l->urgency == ST_SEND_SPARE;
+	} else if (l->urgency != ST_SEND_SPARE) {
+		l->hedged = false;
+	}
 	l->urgency = ST_SEND_NOTHING;
 	l->waiting_bytes = 0;
 }

@@ -1,6 +1,6 @@
 /* When entries are sent and applied. A frame, a flush and an engine transaction
  * each cost far more than an entry, so a busy group works in batches. No rule
- * here affects safety, and none delays anything by more than 10 ms
+ * here affects safety, and none delays anything by more than 20 ms
  * (doc/internals/write-path.md). */
 #ifndef STORAGE_RAFT_PACE_H
 #define STORAGE_RAFT_PACE_H
@@ -16,6 +16,9 @@ enum st_urgency st_pace_urgency(const struct st_progress *p);
 void st_pace_want(struct st_link *l, enum st_urgency u, size_t bytes);
 /* The time from which the link's next frame may leave. */
 uint64_t st_pace_frame_due(const struct st_link *l);
+/* If the link's answer is late, the followers that were spare are needed after
+ * all. Returns the time at which to call again, or WORLD_FOREVER. */
+uint64_t st_pace_hedge(struct st_link *l);
 /* The sender begins a frame with all that is waiting. */
 void st_pace_frame_begun(struct st_link *l);
 /* A frame that left at `sent_us` was answered or lost. */

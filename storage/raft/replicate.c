@@ -21,7 +21,7 @@
 /* A member keeps up if it lacks no more than so many entries, or only those of
  * so short a time. */
 #define NEAR    64u
-#define NEAR_US 30000u
+#define NEAR_US 60000u
 /* Bytes of a log that is sent from its beginning to where its slot moves. */
 #define WHOLE_LOG_MAX 4096u
 
@@ -940,16 +940,16 @@ st_replicate_sender(void *link)
 	struct st_node *n = l->node;
 
 	while (n->state < ST_NODE_STOPPED) {
-		uint64_t now = world_mono_us(n->world);
+		uint64_t look = st_pace_hedge(l), due = st_pace_frame_due(l);
 
-		if (l->pause_until_us > now)
-			cond_wait(&l->work, l->pause_until_us);
-		else if (list_empty(&l->dirty) || l->frames >= FRAMES_MAX)
-			cond_wait_hard(&l->work);
-		else if (st_pace_frame_due(l) > now)
-			cond_wait(&l->work, st_pace_frame_due(l));
-		else
+		if (list_empty(&l->dirty) || l->frames >= FRAMES_MAX)
+			due = WORLD_FOREVER;
+		else if (due < l->pause_until_us)
+			due = l->pause_until_us;
+		if (due <= world_mono_us(n->world))
 			send_frame(l);
+		else
+			cond_wait(&l->work, due < look ? due : look);
 	}
 	st_background_end(n);
 }

@@ -167,9 +167,9 @@ only_many_sessions_wait_for_each_other(void)
 static void
 urgencies(struct rig *r)
 {
-	struct st_link links[4] = {{.round_trip_us = 900},
-	    {.round_trip_us = 300}, {.round_trip_us = 700},
-	    {.round_trip_us = 500}};
+	struct st_link links[4] = {{.round_trip_us = 9000},
+	    {.round_trip_us = 3000}, {.round_trip_us = 7000},
+	    {.round_trip_us = 5000}};
 	struct st_group *g = NEW(r->arena, struct st_group);
 	struct st_progress *p = g->peers;
 
@@ -190,18 +190,53 @@ urgencies(struct rig *r)
 	/* The fastest stalls: the next one takes its place. */
 	links[1].frames = 1;
 	links[1].waits_since_us = world_mono_us(r->world);
-	rig_sleep(r, 1000);
+	rig_sleep(r, 10000);
 	CHECK(st_pace_urgency(&p[2]) == ST_SEND_NEEDED);
 	CHECK(st_pace_urgency(&p[0]) == ST_SEND_SPARE);
 	/* One that cannot acknowledge makes no other spare. */
 	p[3].resyncing = true;
 	CHECK(st_pace_urgency(&p[0]) == ST_SEND_NEEDED);
+	/* Small differences do not count. */
+	p[3].resyncing = false;
+	for (uint32_t i = 0; i < 4; i++)
+		links[i] = (struct st_link){.round_trip_us = 500 - 50 * i};
+	for (uint32_t i = 0; i < 4; i++)
+		CHECK(st_pace_urgency(&p[i]) ==
+		      (i < 2 ? ST_SEND_NEEDED : ST_SEND_SPARE));
 }
 
 static void
 the_fastest_quorum_is_served_first(void)
 {
 	nr_run(&nr, SLOTS, urgencies);
+}
+
+static void
+late_answer(struct rig *r)
+{
+	struct st_link *needed, *spare;
+	uint64_t late;
+
+	nr_node(&nr);
+	needed = st_link_get(nr.node, 11);
+	spare = st_link_get(nr.node, 12);
+	st_pace_want(needed, ST_SEND_NEEDED, 100);
+	st_pace_want(spare, ST_SEND_SPARE, 100);
+	CHECK(st_pace_frame_due(needed) == 0);
+	st_pace_frame_begun(needed);
+	needed->frames++;
+	late = st_pace_hedge(needed);
+	CHECK(
+	    world_mono_us(r->world) < late && late < st_pace_frame_due(spare));
+	rig_sleep(r, late - world_mono_us(r->world));
+	CHECK(st_pace_hedge(needed) == WORLD_FOREVER);
+	CHECK(st_pace_frame_due(spare) == 0);
+}
+
+static void
+a_late_answer_hurries_the_other_followers(void)
+{
+	nr_run(&nr, SLOTS, late_answer);
 }
 
 /* ---- entries that are committed and not applied ---- */
@@ -344,6 +379,8 @@ CU_MAIN("log", {"a_run_has_its_golden_bytes", a_run_has_its_golden_bytes},
     {"only_many_sessions_wait_for_each_other",
 	only_many_sessions_wait_for_each_other},
     {"the_fastest_quorum_is_served_first", the_fastest_quorum_is_served_first},
+    {"a_late_answer_hurries_the_other_followers",
+	a_late_answer_hurries_the_other_followers},
     {"a_backlog_counts_by_its_tables_and_its_size",
 	a_backlog_counts_by_its_tables_and_its_size},
     {"a_burst_reaches_every_replica_in_few_records",

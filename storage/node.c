@@ -37,6 +37,7 @@
 #include "storage/runtime/life.h"
 #include "storage/runtime/peer.h"
 #include "storage/sweep.h"
+#include "storage/txn/draw.h"
 #include "storage/txn/rowlocks.h"
 
 #define STOP_CHECK_US    20000u
@@ -504,6 +505,10 @@ drain_fiber(void *arg)
 	st_relay_stop(n);
 	cond_broadcast(&n->catalog.changed);
 	quiet = wait_quiet(n);
+	if (quiet) {
+		st_sequences_stop(n);
+		quiet = wait_quiet(n);
+	}
 	st_groups_close(n);
 	st_links_leave(n);
 	st_conns_close(n);

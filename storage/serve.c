@@ -22,8 +22,10 @@
 #include "storage/repair/scrub.h"
 #include "storage/repair/source.h"
 #include "storage/runtime/conn.h"
+#include "storage/txn/change_row.h"
 #include "storage/txn/coordinate.h"
 #include "storage/txn/decide.h"
+#include "storage/txn/draw.h"
 #include "storage/txn/locklist.h"
 #include "storage/txn/lockmgr.h"
 #include "storage/txn/prepare.h"
@@ -111,6 +113,27 @@ serve_propose(struct st_request *r, void *msg)
 	struct cl_proposed out;
 
 	TRY(st_propose(r->node, r->arena, msg, r->frame.catalog, &out));
+	st_reply(r, CL_MSG_PROPOSED, &out);
+	return NULL;
+}
+
+static struct err *
+serve_change_row(struct st_request *r, void *msg)
+{
+	struct cl_proposed out;
+
+	TRY(st_change_row(r->node, r->arena, msg, r->frame.catalog, &out));
+	st_reply(r, CL_MSG_PROPOSED, &out);
+	return NULL;
+}
+
+static struct err *
+serve_draw(struct st_request *r, void *msg)
+{
+	struct cl_proposed out;
+
+	TRY(st_draw(
+	    r->node, r->arena, msg, r->frame.catalog, r->deadline_us, &out));
 	st_reply(r, CL_MSG_PROPOSED, &out);
 	return NULL;
 }
@@ -730,6 +753,8 @@ static const struct {
 	struct err *(*serve)(struct st_request *r, void *msg);
 } requests[] = {
     {CL_MSG_PROPOSE, serve_propose},
+    {CL_MSG_CHANGE_ROW, serve_change_row},
+    {CL_MSG_DRAW, serve_draw},
     {CL_MSG_READ, serve_read},
     {CL_MSG_SCAN, serve_scan},
     {CL_MSG_SCAN_MORE, serve_scan_more},

@@ -28,6 +28,10 @@ kind_text(uint16_t kind)
 	switch (kind) {
 	case CL_MSG_PROPOSE:
 		return "propose to";
+	case CL_MSG_CHANGE_ROW:
+		return "change the row at";
+	case CL_MSG_DRAW:
+		return "ask for the sequence at";
 	case CL_MSG_READ:
 	case CL_MSG_READ_AS:
 		return "read from";

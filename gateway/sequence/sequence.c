@@ -51,46 +51,17 @@ struct gw_sequences {
 
 /* ---- deciding ---- */
 
-/* How often the increment fits between v and the limit. */
-static uint64_t
-steps_left(const struct cl_sequence *q, int64_t v)
-{
-	if (q->increment > 0)
-		return v >= q->max ? 0
-				   : ((uint64_t)q->max - (uint64_t)v) /
-					 (uint64_t)q->increment;
-	return v <= q->min ? 0
-			   : ((uint64_t)v - (uint64_t)q->min) /
-				 (0 - (uint64_t)q->increment);
-}
-
-static int64_t
-step(const struct cl_sequence *q, int64_t v, uint64_t n)
-{
-	return (int64_t)((uint64_t)v + n * (uint64_t)q->increment);
-}
-
 bool
 gw_sequence_take(const struct cl_sequence *q, struct gw_seq_value *v,
     uint64_t want, struct gw_draw *out)
 {
-	int64_t first = v->last;
-	uint64_t left;
+	struct ex_seq_state s = {v->last, v->called};
+	int64_t first;
 
-	ASSERT(want > 0);
-	if (v->called) {
-		if (steps_left(q, v->last))
-			first = step(q, v->last, 1);
-		else if (q->cycle)
-			first = q->increment > 0 ? q->min : q->max;
-		else
-			return false;
-	}
-	left = steps_left(q, first);
-	*out = (struct gw_draw){first,
-	    step(q, first, want - 1 < left ? want - 1 : left), q->increment};
-	v->last = out->last;
-	v->called = true;
+	if (!ex_seq_take(q, &s, want, &first))
+		return false;
+	*out = (struct gw_draw){first, s.last, q->increment};
+	*v = (struct gw_seq_value){s.last, s.called};
 	return true;
 }
 
@@ -126,8 +97,8 @@ row_read(struct gw_stmt *s, struct arena *a, struct row *r)
 	struct gw_stmt own = *s;
 	struct sql_source *src = gw_source_new(a, &own);
 	struct sql_scan_req req = {.table = &r->at.table,
-	    .columns = gw_seq_columns,
-	    .n_columns = GW_SEQ_COLUMNS};
+	    .columns = ex_seq_columns,
+	    .n_columns = EX_SEQ_COLUMNS};
 	struct sql_row row = {0};
 
 	own.as_role = 0;
@@ -146,7 +117,7 @@ row_write(
 {
 	struct gw_stmt own = *s;
 	struct sql_source *src = gw_source_new(a, &own);
-	struct val vals[GW_SEQ_COLUMNS];
+	struct val vals[EX_SEQ_COLUMNS];
 	struct sql_write w = {.kind = r->found ? SQL_UPDATE : SQL_INSERT,
 	    .table = &r->at.table,
 	    .key = r->at.key,
@@ -170,25 +141,27 @@ gone(struct arena *a)
 	    "the sequence was dropped while the statement ran");
 }
 
-/* By the newest definition; its name, in messages, is a copy. */
+/* Copies the newest definition; its name, for messages, is in `a`. */
 static struct err *
-row_now(struct gw_stmt *s, struct arena *a, uint32_t id, struct row *r)
+definition_now(
+    struct gw_stmt *s, struct arena *a, uint32_t id, struct cl_sequence *out)
 {
 	const struct cl_sequence *now =
 	    cl_catalog_sequence(gw_catalog_now(s->worker->catalog), id);
-	struct cl_sequence copy;
 
 	if (!now)
 		return gone(a);
-	copy = *now;
-	copy.name = arena_str(a, now->name);
-	return row_of(a, &copy, r);
+	*out = *now;
+	out->name = arena_str(a, now->name);
+	return NULL;
 }
 
 struct err *
 gw_sequence_get(
     struct gw_stmt *s, struct arena *a, uint32_t id, struct gw_seq_value *out)
 {
+	const struct cl_proposed *answer;
+	struct cl_sequence def;
 	struct row r;
 
 	*out = (struct gw_seq_value){0, false};
@@ -196,7 +169,15 @@ gw_sequence_get(
 		*out = gw_sequence_temp_get(s, id);
 		return NULL;
 	}
-	TRY(row_now(s, a, id, &r));
+	TRY(definition_now(s, a, id, &def));
+	if (gw_sequence_at_leader(s)) {
+		gw_stmt_progress(s);
+		TRY(gw_sequence_ask(s, a, &def, 0, &answer));
+		*out = (struct gw_seq_value){
+		    (int64_t)answer->stamp, answer->index != 0};
+		return NULL;
+	}
+	TRY(row_of(a, &def, &r));
 	TRY(row_read(s, a, &r));
 	*out = r.value;
 	return NULL;
@@ -206,6 +187,7 @@ struct err *
 gw_sequence_set(
     struct gw_stmt *s, struct arena *a, uint32_t id, struct gw_seq_value to)
 {
+	struct cl_sequence def;
 	struct row r;
 	bool done;
 
@@ -213,7 +195,8 @@ gw_sequence_set(
 		gw_sequence_temp_set(s, id, to);
 		return NULL;
 	}
-	TRY(row_now(s, a, id, &r));
+	TRY(definition_now(s, a, id, &def));
+	TRY(row_of(a, &def, &r));
 	r.value = to;
 	TRY(row_write(s, a, &r, true, &done));
 	ASSERT(done);
@@ -268,6 +251,43 @@ share_out(struct seq *q, struct arena *a, const struct cl_sequence *def,
 	return any;
 }
 
+/* One request for all waiters. Those for which the values before the limit do
+ * not suffice stay for the next one. */
+static struct err *
+draw_at_leader(struct seq *q, struct gw_stmt *s, struct arena *a,
+    const struct cl_sequence *def)
+{
+	const struct cl_proposed *answer;
+	uint64_t want = 0, given = 0;
+
+	take_waiting(q);
+	LIST_FOREACH(n, &q->taken)
+	{
+		if (__builtin_add_overflow(
+			want, LIST_ENTRY(n, struct waiter, link)->want, &want))
+			want = UINT64_MAX;
+	}
+	metric_inc(M_GW_DRAWS);
+	TRY(gw_sequence_ask(s, a, def, want, &answer));
+	if (answer->outcome == CL_FALSE) {
+		end_taken(q, gw_sequence_limit(a, def));
+		return NULL;
+	}
+	while (given < answer->index && !list_empty(&q->taken)) {
+		struct waiter *w = LIST_ENTRY(q->taken.next, struct waiter, link);
+		int64_t first = ex_seq_step(def, (int64_t)answer->stamp, given);
+		uint64_t n = answer->index - given < w->want
+				 ? answer->index - given
+				 : w->want;
+
+		w->out = (struct gw_draw){
+		    first, ex_seq_step(def, first, n - 1), def->increment};
+		given += n;
+		waiter_end(w, NULL);
+	}
+	return NULL;
+}
+
 /* *again when somebody else moved it in between. */
 static struct err *
 draw_try(struct seq *q, struct gw_stmt *s, struct arena *a, bool *again)
@@ -279,6 +299,8 @@ draw_try(struct seq *q, struct gw_stmt *s, struct arena *a, bool *again)
 	*again = false;
 	if (!def)
 		return gone(a);
+	if (gw_sequence_at_leader(s))
+		return draw_at_leader(q, s, a, def);
 	TRY(row_of(a, def, &r));
 	TRY(row_read(s, a, &r));
 	take_waiting(q);

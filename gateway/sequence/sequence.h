@@ -1,8 +1,9 @@
-/* Values of sequences.  A sequence's value is a row of the default placement
- * (cluster/README.md), which every draw moves on by a compare-and-set: nothing
- * that two gateways do at once, and nothing that gets lost, makes a value come
- * twice.  Draws of one worker that come while one is under way share the next
- * proposal.  A draw whose outcome is unknown is made again: a gap at most. */
+/* Values of sequences.  A sequence's state is a row of the default placement
+ * (cluster/README.md).  The row's leader hands out the values
+ * (doc/internals/leader-evaluation.md); below CL_LEVEL_RANGES each draw moves
+ * the row on by a compare-and-set.  Draws of one worker that come while a
+ * request is in flight share the next one.  A draw whose outcome is unknown is
+ * made again, which leaves a gap at most. */
 #ifndef GATEWAY_SEQUENCE_SEQUENCE_H
 #define GATEWAY_SEQUENCE_SEQUENCE_H
 

@@ -3,12 +3,8 @@
 #ifndef GATEWAY_SEQUENCE_SEQUENCE_INT_H
 #define GATEWAY_SEQUENCE_SEQUENCE_INT_H
 
-#include "expr/val.h"
+#include "expr/seq_row.h"
 #include "gateway/sequence/sequence.h"
-
-/* Its key, its value and whether that was drawn. */
-#define GW_SEQ_COLUMNS 3u
-extern const uint32_t gw_seq_columns[GW_SEQ_COLUMNS];
 
 /* Where it is: in a table that has no other. */
 struct gw_seq_row {
@@ -19,10 +15,19 @@ struct err *gw_sequence_row(
     struct arena *a, const struct cl_sequence *q, struct gw_seq_row *out);
 
 void gw_sequence_vals(const struct gw_seq_row *r, struct gw_seq_value v,
-    struct val vals[GW_SEQ_COLUMNS]);
-struct gw_seq_value gw_sequence_value(const struct val vals[GW_SEQ_COLUMNS]);
+    struct val vals[EX_SEQ_COLUMNS]);
+struct gw_seq_value gw_sequence_value(const struct val vals[EX_SEQ_COLUMNS]);
 
 /* 2200H. */
 struct err *gw_sequence_limit(struct arena *a, const struct cl_sequence *q);
+
+/* ---- sequence_leader.c ---- */
+
+/* Whether to ask the row's leader. Otherwise the row itself counts, which may
+ * be ahead of the values that the leader has handed out. */
+bool gw_sequence_at_leader(const struct gw_stmt *s);
+/* In a fiber: sends DRAW and returns its answer, which is applied or false. */
+struct err *gw_sequence_ask(struct gw_stmt *s, struct arena *a,
+    const struct cl_sequence *q, uint64_t want, const struct cl_proposed **out);
 
 #endif

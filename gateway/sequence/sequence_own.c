@@ -15,7 +15,7 @@ put(struct arena *a, struct gw_overlay *o, const struct gw_seq_row *r,
 	struct gw_row_change c = {.table = gw_overlay_table(o, r->table.id),
 	    .key = r->key,
 	    .cond = GW_IF_ANY};
-	struct val vals[GW_SEQ_COLUMNS];
+	struct val vals[EX_SEQ_COLUMNS];
 	struct buf value;
 
 	gw_sequence_vals(r, v, vals);
@@ -57,13 +57,13 @@ value_of(struct arena *a, struct gw_overlay *o, const struct gw_seq_row *r,
 {
 	const struct gw_row_change *c =
 	    o ? gw_overlay_get(o, r->table.id, r->key) : NULL;
-	struct val vals[GW_SEQ_COLUMNS];
+	struct val vals[EX_SEQ_COLUMNS];
 
 	*own = c != NULL;
 	if (!c)
 		return NULL;
-	TRY(ex_table_read(a, &r->table, c->key, c->value, gw_seq_columns,
-	    GW_SEQ_COLUMNS, vals));
+	TRY(ex_table_read(a, &r->table, c->key, c->value, ex_seq_columns,
+	    EX_SEQ_COLUMNS, vals));
 	*v = gw_sequence_value(vals);
 	return NULL;
 }

@@ -6,6 +6,8 @@
 #include "cluster/handshake.h"
 #include "cluster/key.h"
 #include "cluster/row.h"
+#include "expr/seq_row.h"
+#include "expr/table.h"
 #include "expr/expr.h"
 #include "expr/index.h"
 #include "expr/table.h"
@@ -517,6 +519,50 @@ on_propose(
 		carry_out(c, f->request, m);
 }
 
+/* Writes the row for each draw, and reserves nothing. */
+static void
+on_draw(struct fake_conn *c, const struct cl_frame *f, const struct cl_draw *m)
+{
+	struct fake_node *n = c->node;
+	struct arena *a = n->store->arena;
+	struct cur key = cur_of(m->key);
+	const struct cl_sequence *q =
+	    cl_catalog_sequence(n->store->catalog, cur_be32(&key));
+	const struct fake_row *row = fake_find(n->store, m->key);
+	struct cl_write write = {CL_WRITE_PUT, m->key, STR_NONE};
+	struct cl_proposed out = {.outcome = CL_APPLIED};
+	struct ex_seq_state at = {(int64_t)m->first, false};
+	struct val vals[EX_SEQ_COLUMNS];
+	struct cl_table t;
+	struct buf value;
+	int64_t first;
+
+	ASSERT(q);
+	t = ex_seq_table(q);
+	if (row && !ex_table_read(a, &t, str_skip(m->key, CL_KEY_PREFIX),
+		       row->value, ex_seq_columns, EX_SEQ_COLUMNS, vals))
+		at = ex_seq_state_of(vals);
+	first = at.last;
+	out.index = m->want ? ex_seq_take(q, &at, m->want, &first) : at.called;
+	out.stamp = (uint64_t)first;
+	if (m->want && !out.index)
+		out.outcome = CL_FALSE;
+	ex_seq_vals(q->id, at, vals);
+	buf_init(&value, a);
+	ASSERT(!ex_table_row(a, &t, vals, SIZE_MAX, &value));
+	write.value = buf_view(&value);
+	store_apply(n->store, &(struct cl_propose){.placement = m->placement,
+				  .writes = &write,
+				  .n_writes = m->want > 0});
+	n->n_proposed++;
+	if (!n->cut_answers) {
+		conn_send(c, f->request, CL_MSG_PROPOSED, &out);
+		return;
+	}
+	n->cut_answers--;
+	conn_close(c);
+}
+
 /* All rows are in one store: the first part's group does it all. */
 static void
 on_commit(
@@ -920,6 +966,13 @@ on_request(struct fake_conn *c, const struct cl_frame *f, struct arena *a,
 		break;
 	case CL_MSG_PROPOSE:
 		on_propose(c, f, m);
+		break;
+	case CL_MSG_DRAW:
+		on_draw(c, f, m);
+		break;
+	case CL_MSG_CHANGE_ROW: /* declined */
+		conn_send(c, f->request, CL_MSG_PROPOSED,
+		    &(struct cl_proposed){.outcome = CL_FALSE});
 		break;
 	case CL_MSG_COMMIT:
 		on_commit(c, f, m);

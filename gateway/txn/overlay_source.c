@@ -4,6 +4,7 @@
 #include "base/map.h"
 #include "gateway/txn/ahead.h"
 #include "gateway/txn/overlay_index.h"
+#include "gateway/txn/overlay_change.h"
 #include "gateway/txn/overlay_int.h"
 #include "gateway/worker/worker.h"
 
@@ -717,6 +718,8 @@ static const struct sql_source_ops overlay_ops = {
     .scan_sample = gw_scan_sample,
     .runs_programs = overlay_runs_programs,
     .table_rows = overlay_table_rows,
+    .changes_rows = gw_overlay_changes_rows,
+    .change_row = gw_overlay_change_row,
 };
 
 static void

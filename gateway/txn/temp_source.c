@@ -184,6 +184,23 @@ route_runs_programs(struct sql_source *s, const struct cl_table *t)
 
 /* ---- writes ---- */
 
+static bool
+route_changes_rows(struct sql_source *s, const struct cl_table *t)
+{
+	struct sql_source *shared = router_of(s)->shared;
+
+	return shared->ops->changes_rows && shared->ops->changes_rows(shared, t);
+}
+
+static struct err *
+route_change_row(
+    struct sql_source *s, struct arena *a, struct sql_row_change *c)
+{
+	struct sql_source *shared = router_of(s)->shared;
+
+	return shared->ops->change_row(shared, a, c);
+}
+
 static enum sql_write_result
 judge(const struct sql_write *w, const struct gw_row_change *old)
 {
@@ -314,6 +331,8 @@ static const struct sql_source_ops router_ops = {
     .scan_sample = route_scan_sample,
     .runs_programs = route_runs_programs,
     .table_rows = route_table_rows,
+    .changes_rows = route_changes_rows,
+    .change_row = route_change_row,
 };
 
 struct sql_source *

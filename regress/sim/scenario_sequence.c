@@ -1,19 +1,26 @@
 /* Sequences: whatever happens to gateways, nodes and messages, no value is
  * given out twice.  Values come by nextval(), by a cache, and as the key of
- * rows, where a second one would be a duplicate key. */
+ * rows, where a second one would be a duplicate key.  Without a cache a value is
+ * above all that were acknowledged, or set, before it was asked for. */
 #include <inttypes.h>
 
 #include "base/map.h"
+#include "base/metrics.h"
 #include "regress/sim/scenarios.h"
 
 #define SECOND 1000000ull
 
-enum which { DRAWN, CACHED, SERIAL, N_SEQUENCES };
+enum which { DRAWN, CACHED, SERIAL, RARE, N_SEQUENCES };
 
-static const char *const names[] = {"s", "cached", "q_id_seq"};
+static const char *const names[] = {"s", "cached", "q_id_seq", "rare"};
 
 struct sequences {
 	struct map *given[N_SEQUENCES]; /* value -> something */
+	uint64_t highest[N_SEQUENCES];  /* acknowledged or set */
+	/* What `highest` was when each client sent its statement. */
+	uint64_t floors[RUN_CLIENTS_MAX][N_SEQUENCES];
+	bool set_in_doubt;     /* a setval() may still happen */
+	uint64_t draws_before; /* the metric at the start */
 	/* Keys of rows whose INSERT was acknowledged. */
 	uint64_t *rows;
 	uint32_t n_rows, cap_rows;
@@ -37,13 +44,22 @@ sequence_setup(struct client *c)
 {
 	struct sim_pg_result r;
 
-	(void)sequences_of(c->run);
+	sequences_of(c->run)->draws_before = metric_total(M_NODE_SEQUENCE_DRAWS);
 	if (client_insist(c, &r, "CREATE SEQUENCE IF NOT EXISTS s") &&
+	    client_insist(c, &r, "CREATE SEQUENCE IF NOT EXISTS rare") &&
 	    client_insist(c, &r,
 		"CREATE SEQUENCE IF NOT EXISTS cached INCREMENT 3 CACHE 7"))
 		(void)client_insist(c, &r,
 		    "CREATE TABLE IF NOT EXISTS q "
 		    "(id bigserial PRIMARY KEY, v bigint)");
+}
+
+static void
+note_floors(struct client *c)
+{
+	struct sequences *s = sequences_of(c->run);
+
+	memcpy(s->floors[c->index], s->highest, sizeof s->highest);
 }
 
 /* A value that somebody was told. */
@@ -63,6 +79,11 @@ given(struct client *c, enum which w, struct str text, uint64_t *value)
 		    "client %u by gateway-%u",
 		    names[w], *value, c->index, c->gateway + 1);
 	map_put(s->given[w], MAP_KEY(value), s);
+	if (w != CACHED && *value <= s->floors[c->index][w])
+		run_fail(c->run, "sequence %s gave %" PRIu64 " after %" PRIu64,
+		    names[w], *value, s->floors[c->index][w]);
+	if (*value > s->highest[w])
+		s->highest[w] = *value;
 	return true;
 }
 
@@ -72,6 +93,7 @@ draw(struct client *c, enum which w, const char *sql)
 	struct sim_pg_result r;
 	uint64_t started, value;
 
+	note_floors(c);
 	if (!client_query(c, &r, &started, "%s", sql))
 		return;
 	for (uint32_t i = 0; r.status == SIM_PG_OK && i < r.n_rows; i++)
@@ -87,6 +109,7 @@ insert(struct client *c, unsigned n)
 	struct sim_pg_result r;
 	uint64_t started, value;
 
+	note_floors(c);
 	if (!client_query(c, &r, &started,
 		"INSERT INTO q (v) SELECT i FROM generate_series(1, %u) i "
 		"RETURNING id",
@@ -107,9 +130,33 @@ insert(struct client *c, unsigned n)
 	}
 }
 
+/* Sets a sequence that has values reserved, and sometimes lets it become idle.
+ * Only one client uses it. */
+static void
+set_forward(struct client *c)
+{
+	struct sequences *s = sequences_of(c->run);
+	struct sim_pg_result r;
+	uint64_t started, to;
+
+	draw(c, RARE, "SELECT nextval('rare')");
+	to = s->highest[RARE] + 1000000;
+	if (!s->set_in_doubt && rng_below(&c->rng, 2) &&
+	    client_query(c, &r, &started, "SELECT setval('rare', %" PRIu64 ")", to)) {
+		s->set_in_doubt = r.status != SIM_PG_OK;
+		s->highest[RARE] = s->set_in_doubt ? s->highest[RARE] : to;
+	}
+	if (rng_below(&c->rng, 4) == 0)
+		client_sleep(c, 3 * SECOND / 2);
+}
+
 static void
 sequence_work(struct client *c)
 {
+	if (c->index == 0) {
+		set_forward(c);
+		return;
+	}
 	switch (rng_below(&c->rng, 8)) {
 	case 0:
 	case 1:
@@ -171,18 +218,21 @@ sequence_check(struct client *c)
 	client_sleep(c, 5 * SECOND);
 	for (int i = 0; i < 20; i++) {
 		arena_reset(c->arena);
+		note_floors(c);
 		if (!client_insist(c, &r, "SELECT nextval('s')") ||
 		    !given(c, DRAWN, sim_pg_value(&r, 0, 0), &value))
 			return;
 		insert(c, 3);
 		client_leave(c); /* the next one may be of another gateway */
 	}
+	if (metric_total(M_NODE_SEQUENCE_DRAWS) == sequences_of(c->run)->draws_before)
+		run_fail(c->run, "no leader handed out a value");
 }
 
 const struct scenario scenario_sequence = {
     .name = "sequence",
-    .claim = "no value of a sequence is given out twice",
-    .clients = 6,
+    .claim = "values of a sequence are unique and ascend",
+    .clients = 7,
     .faults_not = CHAOS_APART,
     .think_us = 30000,
     .setup = sequence_setup,

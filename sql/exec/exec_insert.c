@@ -37,6 +37,16 @@ keep_returning(struct sql_batch *b)
 	return NULL;
 }
 
+/* After a lost race, so that the next round does not lose again. */
+static struct err *
+lock_rows(struct sql_batch *b, struct sql_edit **es, uint32_t n)
+{
+	static const struct sql_scan_req how = {
+	    .lock = SQL_ROW_NO_KEY_UPDATE, .always = true};
+
+	return sql_read_edits(b->x, b->table, b->arena, es, n, &how);
+}
+
 /* A row that meets another one waits for the next round, so there may be as
  * many rounds as rows; those that write nothing were lost to others. */
 static struct err *
@@ -60,6 +70,8 @@ write_rows(struct sql_batch *b, bool last)
 		if (!n)
 			return keep_returning(b);
 		lost = n < before ? 0 : lost + 1;
+		if (lost == 1 && b->ch->conflict == SQL_DO_UPDATE)
+			TRY(lock_rows(b, left, n));
 	}
 	return sql_lost_race(b->x->arena);
 }
@@ -67,7 +79,11 @@ write_rows(struct sql_batch *b, bool last)
 static struct err *
 write_batch(struct sql_batch *b, bool last)
 {
-	if (b->n || last)
+	bool handled = false;
+
+	if (last && b->ch->conflict == SQL_DO_UPDATE)
+		TRY(sql_upsert_at_leader(b, &handled));
+	if (!handled && (b->n || last))
 		TRY(write_rows(b, last));
 	b->n = 0;
 	arena_reset(b->arena);

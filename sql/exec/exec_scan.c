@@ -4,6 +4,7 @@
 #include "base/map.h"
 #include "base/mutate.h"
 #include "expr/table.h"
+#include "sql/exec/modify.h"
 #include "sql/exec/pushdown.h"
 #include "sql/plan/plan_int.h"
 
@@ -687,6 +688,20 @@ sql_scan_lock(struct sql_node *n, enum sql_row_lock lock)
 	/* Rows that a range finds are locked when they are written. */
 	scan_of(n)->req.lock = lock;
 	scan_of(n)->req.lock_wait = SQL_ROW_THERE;
+}
+
+bool
+sql_scan_one_key(const struct sql_node *n, struct str *key, struct expr **rest)
+{
+	const struct scan *s = scan_of(n);
+	const struct sql_reach *r = &s->access;
+
+	if (r->empty || !r->points || r->index || r->probe || r->n_keys != 1 ||
+	    s->req.filter)
+		return false;
+	*key = r->keys[0];
+	*rest = s->residual;
+	return true;
 }
 
 void

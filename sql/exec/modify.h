@@ -28,6 +28,17 @@ struct sql_node *sql_statement_node(struct sql_exec *x, struct sql_node *root);
 struct err *sql_modify_node(
     struct sql_exec *x, const struct sql_change *ch, struct sql_node **out);
 
+/* ---- exec_update.c ---- */
+/* Lets the leader carry out an INSERT ON CONFLICT DO UPDATE of the batch's only
+ * row, as the statement's only write. *handled false: nothing was done. */
+struct err *sql_upsert_at_leader(struct sql_batch *b, bool *handled);
+
+/* ---- exec_scan.c ---- */
+/* Whether the scan reads exactly one primary key. *rest is then the condition
+ * on the base row that remains to be tested, or NULL. */
+bool sql_scan_one_key(
+    const struct sql_node *n, struct str *key, struct expr **rest);
+
 /* ---- exec_write.c ---- */
 /* Whether the statement has written the `old` row of one of the edits. `fresh`:
  * these rows were read with the statement's writes. */

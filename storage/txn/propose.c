@@ -42,6 +42,11 @@ answer(struct st_prop *p, const struct st_result *r)
 	p->out->outcome = r->outcome;
 	p->out->stamp = r->stamp;
 	p->out->index = r->index;
+	if (!r->reply.len)
+		return;
+	p->out->rows = NEW(p->arena, struct cl_row);
+	p->out->rows->value = arena_str(p->arena, r->reply);
+	p->out->n_rows = 1;
 }
 
 /* ---- is the message well-formed? ---- */
@@ -291,6 +296,13 @@ st_prop_deadline(const struct st_prop *p, cl_stamp now)
 	return p->m->deadline < now ? CL_REFUSE_DEADLINE : CL_REFUSE_NONE;
 }
 
+enum cl_refusal
+st_prop_owns(const struct st_prop *p)
+{
+	return st_group_leads(p->group, &p->ballot) ? st_prop_tables(p)
+						    : CL_REFUSE_LEADER;
+}
+
 /* Everything that may have changed while the proposal waited; asked at arrival
  * and again right before the append. */
 enum cl_refusal
@@ -514,6 +526,37 @@ st_prop_conditions(struct st_prop *p)
 	return r.n_false == 0;
 }
 
+struct row_read {
+	struct arena *arena; /* a root */
+	struct str key, row;
+};
+
+/* Runs on an engine thread. */
+static void
+row_job(struct kv *kv, void *arg)
+{
+	struct row_read *r = arg;
+	struct cl_row_head h;
+	struct str row;
+
+	r->row = STR_NONE;
+	if (kv_get(kv, KV_ROWS, r->key, &row) && cl_row_head(row, &h) &&
+	    !(h.flags & CL_ROW_TOMBSTONE))
+		r->row = arena_str(r->arena, row);
+}
+
+struct str
+st_prop_read(struct st_prop *p, struct str key)
+{
+	struct st_scratch *s = st_scratch_new(p->node, "row");
+	struct row_read r = {.arena = s->arena, .key = key};
+
+	engine_run(p->node->engine, ENGINE_LANE_ANY, ENGINE_READ, row_job, &r);
+	r.row = arena_str(p->arena, r.row);
+	st_scratch_free(s);
+	return r.row;
+}
+
 /* ---- the entry ---- */
 
 /* The schema versions that the group has not heard of come first. No wait. */
@@ -552,6 +595,7 @@ append(struct st_prop *p, cl_stamp stamp, bool applied)
 	if (applied) {
 		e.writes = p->m->writes;
 		e.n_writes = p->m->n_writes;
+		e.op.reply = mutate("reply_not_kept") ? STR_NONE : p->reply;
 	}
 	pending = st_group_append(p->group, &e);
 	if (!mutate("result_not_kept"))
@@ -608,48 +652,68 @@ st_prop_result(struct st_prop *p, bool *again)
 	UNREACHABLE();
 }
 
-/* Under the locks, conditions known: looks at everything that a wait may have
- * changed, then appends, with no wait in between. */
-static void
-decide(struct st_prop *p, bool applied)
+bool
+st_prop_may(struct st_prop *p)
 {
-	struct st_pending *pending;
-	cl_stamp stamp = 0;
-	uint64_t index;
+	enum cl_refusal why = st_prop_now(p);
 
-	for (;;) {
-		enum cl_refusal why = st_prop_now(p);
-		bool again;
+	if (why && !st_prop_done(p, &why))
+		st_prop_refuse(p, why);
+	return !why;
+}
 
-		if (!why && st_prop_result(p, &again))
-			return;
-		if (!why && again) {
-			fiber_sleep(p->node->world,
-			    world_mono_us(p->node->world) + REPEAT_WAIT_US);
-			continue;
-		}
-		if (!why)
-			why = st_prop_stamp(p, &stamp);
-		if (why) {
-			st_prop_refuse(p, why);
-			return;
-		}
-		if (stamp && st_prop_schemas(p, &stamp) &&
-		    (stamp <= p->m->deadline || mutate("deadline_unchecked")))
-			break;
+struct st_pending *
+st_prop_append(struct st_prop *p, bool applied)
+{
+	enum cl_refusal why;
+	cl_stamp stamp;
+	bool again;
+
+	if (!st_prop_may(p) || st_prop_result(p, &again))
+		return NULL;
+	if (again) {
+		fiber_sleep(p->node->world,
+		    world_mono_us(p->node->world) + REPEAT_WAIT_US);
+		return NULL;
 	}
-	pending = append(p, stamp, applied);
-	stamp = pending->entry.stamp;
-	index = pending->entry.index;
-	p->out->outcome = applied ? CL_APPLIED : CL_FALSE;
-	p->out->stamp = stamp;
-	p->out->index = index;
+	why = st_prop_stamp(p, &stamp);
+	if (why) {
+		st_prop_refuse(p, why);
+		return NULL;
+	}
+	return stamp && st_prop_schemas(p, &stamp) &&
+		       (stamp <= p->m->deadline || mutate("deadline_unchecked"))
+		   ? append(p, stamp, applied)
+		   : NULL;
+}
+
+void
+st_prop_await(struct st_prop *p, struct st_pending *pending)
+{
+	const struct st_entry *e = &pending->entry;
+
+	answer(p, &(struct st_result){.index = e->index,
+		      .stamp = e->stamp,
+		      .outcome = e->op.outcome,
+		      .reply = p->reply});
 	if (st_pending_wait(pending) == ST_APPLIED)
 		return;
 	/* Another leads now, and its log says whether this happened. */
 	p->out->outcome = CL_UNKNOWN;
 	p->out->leader = p->group->leader;
 	metric_inc(M_NODE_UNKNOWN);
+}
+
+/* Under the locks, with the conditions known. */
+static void
+decide(struct st_prop *p, bool applied)
+{
+	while (!p->out->outcome) {
+		struct st_pending *pending = st_prop_append(p, applied);
+
+		if (pending)
+			st_prop_await(p, pending);
+	}
 }
 
 /* Its locks are held. A false answer to a first send changes nothing, so it
@@ -680,21 +744,16 @@ run_locked(struct st_prop *p)
 	p->out->n_rows = p->out->outcome == CL_FALSE ? p->out->n_rows : 0;
 }
 
-static void
-lock_and_run(struct st_prop *p)
+bool
+st_prop_lock_or_refuse(struct st_prop *p)
 {
-	switch (st_prop_lock(p)) {
-	case ST_LOCKS_GRANTED:
-		run_locked(p);
-		break;
-	case ST_LOCKS_HELD:
+	enum st_locked got = st_prop_lock(p);
+
+	if (got == ST_LOCKS_HELD)
 		st_prop_held(p);
-		break;
-	case ST_LOCKS_WAITS:
-	case ST_LOCKS_BUSY:
+	else if (got != ST_LOCKS_GRANTED)
 		st_prop_refuse(p, CL_REFUSE_DEADLINE);
-		break;
-	}
+	return got == ST_LOCKS_GRANTED;
 }
 
 bool
@@ -714,29 +773,62 @@ st_prop_done(struct st_prop *p, enum cl_refusal *why)
 	return false;
 }
 
+bool
+st_prop_in_time(struct st_prop *p)
+{
+	enum cl_refusal why = st_prop_deadline(p, st_now(p->node));
+
+	if (why)
+		st_prop_refuse(p, why);
+	return !why;
+}
+
+bool
+st_prop_admit(struct st_prop *p)
+{
+	bool again;
+
+	if (!st_prop_may(p) || !st_prop_in_time(p))
+		return false;
+	if (p->group->n_proposals >= ST_PROPOSALS_MAX) {
+		st_prop_refuse(p, CL_REFUSE_BUSY);
+		return false;
+	}
+	if (st_prop_result(p, &again))
+		return false;
+	p->group->n_proposals++;
+	return true;
+}
+
+bool
+st_prop_open(struct st_prop *p, uint64_t catalog)
+{
+	struct st_gid gid = {p->m->placement, p->m->slot, p->m->epoch};
+	struct st_refusal why;
+
+	cond_init(&p->granted, p->node->world);
+	p->group = st_group_lead(p->node, gid, catalog, p->deadline_us, &why);
+	if (!p->group) {
+		p->out->leader = why.leader;
+		st_prop_refuse(p, why.why);
+		return false;
+	}
+	/* A table that the sender knows may be news here. */
+	if (st_prop_tables(p) == CL_REFUSE_CATALOG)
+		st_catalog_wait(p->node, catalog, p->deadline_us);
+	p->ballot = p->group->ballot;
+	return true;
+}
+
 static void
 run(struct st_prop *p)
 {
-	enum cl_refusal why = st_prop_now(p);
-	bool again;
-
-	if (st_prop_done(p, &why))
+	if (!st_prop_admit(p))
 		return;
-	if (!why)
-		why = st_prop_deadline(p, st_now(p->node));
-	if (!why && p->group->n_proposals >= ST_PROPOSALS_MAX)
-		why = CL_REFUSE_BUSY;
-	if (why) {
-		st_prop_refuse(p, why);
-		return;
-	}
-	if (st_prop_result(p, &again))
-		return;
-	p->group->n_proposals++;
 	if (mutate("conditions_unlocked") && !st_prop_conditions(p))
 		p->out->outcome = CL_FALSE;
-	else
-		lock_and_run(p);
+	else if (st_prop_lock_or_refuse(p))
+		run_locked(p);
 	st_prop_unlock(
 	    p, p->out->outcome == CL_APPLIED || p->out->outcome == CL_FALSE);
 	p->group->n_proposals--;
@@ -751,30 +843,14 @@ st_propose(struct st_node *n, struct arena *a, const struct cl_propose *m,
 	    .m = m,
 	    .out = out,
 	    .deadline_us = st_mono_of(n, m->deadline)};
-	struct st_gid gid = {m->placement, m->slot, m->epoch};
 	uint64_t from = world_mono_us(n->world);
-	struct st_refusal why;
 
 	memset(out, 0, sizeof *out);
 	TRY(st_prop_message(a, m));
 	if (m->placement == CL_PLACEMENT_CATALOG)
 		TRY(check_objects(a, m));
-	cond_init(&p.granted, n->world);
-	why.why = st_prop_deadline(&p, st_now(n));
-	if (why.why) {
-		st_prop_refuse(&p, why.why);
+	if (!st_prop_in_time(&p) || !st_prop_open(&p, catalog))
 		return NULL;
-	}
-	p.group = st_group_lead(n, gid, catalog, p.deadline_us, &why);
-	if (!p.group) {
-		out->leader = why.leader;
-		st_prop_refuse(&p, why.why);
-		return NULL;
-	}
-	/* A table that the sender knows may be news here. */
-	if (st_prop_tables(&p) == CL_REFUSE_CATALOG)
-		st_catalog_wait(n, catalog, p.deadline_us);
-	p.ballot = p.group->ballot;
 	st_grow_note_writes(p.group, m->writes, m->n_writes);
 	run(&p);
 	metric_time(M_NODE_PROPOSE_TIME, world_mono_us(n->world) - from);

@@ -22,6 +22,7 @@ struct st_prop {
 	struct st_row_pass rows; /* past the row locks of sessions */
 	struct st_lock_req locks;
 	struct cond granted;
+	struct str reply; /* the row that its answer has, also on a retry */
 	bool grows; /* it was found to add data to a full disk: full.h */
 };
 
@@ -31,6 +32,8 @@ struct err *st_prop_message(struct arena *a, const struct cl_propose *m);
 void st_prop_refuse(struct st_prop *p, enum cl_refusal why);
 /* Do the tables belong to this group? */
 enum cl_refusal st_prop_tables(const struct st_prop *p);
+/* Is this node still the leader, and does the group own the keys? */
+enum cl_refusal st_prop_owns(const struct st_prop *p);
 /* Everything that may have changed while it waited. */
 enum cl_refusal st_prop_now(const struct st_prop *p);
 /* Is `now`, or an entry's stamp, within its deadline? */
@@ -58,5 +61,28 @@ bool st_prop_done(struct st_prop *p, enum cl_refusal *why);
 /* An earlier send's result: true when it decides, and is the answer. *again: it
  * is under way. */
 bool st_prop_result(struct st_prop *p, bool *again);
+
+/* ---- whole steps; each returns false (or NULL) with the answer set ---- */
+
+/* Is the deadline of the request acceptable now? */
+bool st_prop_in_time(struct st_prop *p);
+/* In a fiber: finds the group, led here, and sets `group` and `ballot`. */
+bool st_prop_open(struct st_prop *p, uint64_t catalog);
+/* Checks st_prop_now. A refused retry gets the result of an earlier attempt, if
+ * there is one. */
+bool st_prop_may(struct st_prop *p);
+/* Checks a request at its arrival, and counts it in the group's n_proposals.
+ * The caller takes it off that count. */
+bool st_prop_admit(struct st_prop *p);
+/* In a fiber: st_prop_lock. The caller releases the locks in any case. */
+bool st_prop_lock_or_refuse(struct st_prop *p);
+/* Under the locks: checks everything again and appends the entry, without
+ * yielding. NULL with p->out->outcome still 0: it has yielded instead, and is
+ * to be called again. */
+struct st_pending *st_prop_append(struct st_prop *p, bool applied);
+/* In a fiber: waits for that entry's fate, and sets the answer. */
+void st_prop_await(struct st_prop *p, struct st_pending *pending);
+/* In a fiber: the applied row, in p->arena; empty if there is none. */
+struct str st_prop_read(struct st_prop *p, struct str key);
 
 #endif

@@ -1,0 +1,111 @@
+/* Asks the leader of a sequence's row for values, or for its position. */
+#include "expr/table.h"
+#include "gateway/kv/propose.h"
+#include "gateway/sequence/sequence_int.h"
+#include "gateway/worker/route.h"
+#include "gateway/worker/worker.h"
+
+struct sending {
+	struct gw_errand errand;
+	struct cl_draw m;
+};
+
+bool
+gw_sequence_at_leader(const struct gw_stmt *s)
+{
+	const struct cl_catalog *now = gw_catalog_now(s->worker->catalog);
+	const struct cl_cluster *cluster = cl_catalog_cluster(now);
+
+	return cluster && cluster->level >= CL_LEVEL_RANGES &&
+	       s->consistency != CL_ONE && !cl_catalog_is_mirror(now);
+}
+
+static const void *
+message_ev(struct gw_errand *e, const struct cl_propose *p,
+    const struct cl_catalog *now)
+{
+	struct cl_draw *m = &CONTAINER(e, struct sending, errand)->m;
+
+	(void)now;
+	m->placement = p->placement;
+	m->slot = p->slot;
+	m->epoch = p->epoch;
+	return m;
+}
+
+/* Whether a later request may succeed: the row has moved, or is locked. */
+static bool
+is_worth_retry(const struct gw_proposal *p)
+{
+	if (p->outcome == GW_END_STALE)
+		return err_is(p->err, ERRCODE_SERIALIZATION_FAILURE);
+	return p->answer && p->answer->outcome == CL_REFUSED &&
+	       (p->answer->reason == CL_REFUSE_LEFT ||
+		   p->answer->reason == CL_REFUSE_LOCKED ||
+		   p->answer->reason == CL_REFUSE_BUSY);
+}
+
+/* The request is a stage: it has no operation id, and a lost one leaves a gap
+ * at most. */
+static struct err *
+ask_once(struct gw_stmt *s, struct arena *a, const struct gw_seq_row *row,
+    struct sending *x, struct gw_proposal *p)
+{
+	struct cl_write *write = NEW(a, struct cl_write);
+	struct gw_route to;
+	struct buf key;
+
+	*p = (struct gw_proposal){.errand = &x->errand};
+	if (!gw_route_row(
+		gw_catalog_now(s->worker->catalog), &row->table, row->key, &to))
+		return gw_stmt_unreached(
+		    s, a, "The catalog assigns no shard to a row.");
+	buf_init(&key, a);
+	ex_table_row_key(&key, &row->table, to.key_slot, row->key);
+	x->m.key = write->key = buf_view(&key);
+	p->msg = (struct cl_propose){.placement = to.placement,
+	    .slot = to.slot,
+	    .writes = write,
+	    .n_writes = 1};
+	gw_propose_run(s, a, p, 1);
+	return p->err;
+}
+
+struct err *
+gw_sequence_ask(struct gw_stmt *s, struct arena *a, const struct cl_sequence *q,
+    uint64_t want, const struct cl_proposed **out)
+{
+	struct sending x = {.errand = {.kind = CL_MSG_DRAW,
+				.what = "request for sequence values",
+				.message = message_ev,
+				.stage = true},
+	    .m = {.want = want,
+		.increment = (uint64_t)q->increment,
+		.min = (uint64_t)q->min,
+		.max = (uint64_t)q->max,
+		.first = (uint64_t)q->first,
+		.cycle = q->cycle}};
+	struct gw_proposal p;
+	struct gw_seq_row row;
+	bool stale = s->stale;
+	unsigned tries = 0;
+	struct err *e;
+
+	*out = NULL;
+	TRY(gw_sequence_row(a, q, &row));
+	while ((e = ask_once(s, a, &row, &x, &p)) && is_worth_retry(&p)) {
+		s->stale = stale;
+		gw_catalog_refresh(s->worker->catalog);
+		if (!gw_stmt_backoff(s, ++tries))
+			return gw_stmt_unreached(
+			    s, a, gw_stmt_at_node(a, p.aim.asked, p.why));
+	}
+	if (e)
+		return e;
+	if (want && p.outcome == GW_END_APPLIED &&
+	    (!p.answer->index || p.answer->index > want))
+		return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
+		    "a node sent a wrong number of sequence values");
+	*out = p.answer;
+	return NULL;
+}

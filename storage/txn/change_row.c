@@ -1,0 +1,345 @@
+/* Row changes share the key's lock with each other, and exclude every other
+ * writer. Each one evaluates and appends without yielding in between, so their
+ * order is that of the log. The newest one whose entry is not applied yet is
+ * the row's *head*, and the next change is evaluated on the head's row. */
+#include "storage/txn/change_row.h"
+
+#include "base/metrics.h"
+#include "base/mutate.h"
+#include "cluster/row.h"
+#include "expr/index.h"
+#include "expr/pushdown/change.h"
+#include "storage/placement/grow.h"
+#include "storage/raft/lease.h"
+#include "storage/txn/propose_int.h"
+
+#define BUCKETS 512u
+/* The evaluation holds up the node's event loop. */
+#define EVALUATE_US 10000u
+
+/* All row changes lock in the name of this transaction, which does not exist.
+ */
+static const struct st_txn sharing = {.stamp = 1};
+
+struct bucket {
+	struct list heads; /* struct changing */
+	uint64_t appends;  /* by changes of the bucket's keys, ever */
+};
+
+struct st_row_heads {
+	struct bucket buckets[BUCKETS];
+};
+
+struct changing {
+	struct st_prop p;
+	const struct cl_change_row *m;
+	struct ex_change *change; /* NULL: this build cannot evaluate it */
+	uint32_t table;
+	struct str pk;
+
+	/* The equivalent proposal, for locks and checks. */
+	struct cl_propose as;
+	struct cl_cond conds[2];
+	struct cl_write write;
+
+	struct bucket *bucket;
+	struct str stored; /* the applied row; current while ... */
+	uint64_t stored_at; /* ... bucket->appends + 1 is this */
+	uint64_t begun_us;  /* of the evaluation */
+
+	struct list link; /* bucket.heads */
+	struct st_pending *pending;
+};
+
+/* ---- the newest version of the row ---- */
+
+static struct bucket *
+bucket_of(struct st_node *n, uint64_t hash)
+{
+	if (!n->row_heads) {
+		n->row_heads = NEW(n->arena, struct st_row_heads);
+		for (size_t i = 0; i < BUCKETS; i++)
+			list_init(&n->row_heads->buckets[i].heads);
+	}
+	return &n->row_heads->buckets[hash % BUCKETS];
+}
+
+/* Returns NULL if the newest version of the row is the applied one. */
+static struct changing *
+head_of(const struct changing *c)
+{
+	if (mutate("change_on_applied"))
+		return NULL;
+	LIST_FOREACH(at, &c->bucket->heads)
+	{
+		struct changing *x = LIST_ENTRY(at, struct changing, link);
+
+		if (x->p.group == c->p.group &&
+		    x->pending->fate == ST_UNDER_WAY &&
+		    str_eq(x->m->key, c->m->key))
+			return x;
+	}
+	return NULL;
+}
+
+/* Returns the row's head, or else NULL with the newest row in c->stored. May
+ * yield. Another change can be appended and applied during the read. */
+static struct changing *
+find_newest(struct changing *c)
+{
+	struct changing *head;
+
+	while (!(head = head_of(c)) && c->stored_at != c->bucket->appends + 1) {
+		c->stored_at = c->bucket->appends + 1;
+		c->stored = st_prop_read(&c->p, c->m->key);
+	}
+	return head;
+}
+
+/* ---- evaluating ---- */
+
+static struct err *
+check_time(void *arg, struct arena *a)
+{
+	struct changing *c = arg;
+	uint64_t now = world_mono_us(c->p.node->world);
+
+	if (!c->begun_us)
+		c->begun_us = now;
+	if (now - c->begun_us < EVALUATE_US)
+		return NULL;
+	return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+	    "the expression takes too long to evaluate on a storage node");
+}
+
+static bool
+index_reads(const struct cl_index *x, uint32_t column)
+{
+	for (uint32_t i = 0; i < x->n_columns; i++)
+		if (x->columns[i].column == column)
+			return true;
+	for (uint32_t i = 0; i < x->n_inputs; i++)
+		if (x->inputs[i] == column)
+			return true;
+	return false;
+}
+
+static bool
+changes_index(const struct ex_change *change, const struct cl_table *t,
+    const struct cl_index *x)
+{
+	for (uint32_t i = 0; i < change->n_sets; i++)
+		if (index_reads(x, t->columns[change->sets[i].column].id))
+			return true;
+	return false;
+}
+
+/* An updated row without a key in a local index would make that index fail. */
+static bool
+has_index_keys(
+    const struct changing *c, const struct cl_table *t, const struct val *vals)
+{
+	struct arena *a = c->p.arena;
+	const struct cl_index *x;
+	size_t at = 0;
+
+	while ((x = cl_index_each(c->p.node->catalog.snap, t->id, &at))) {
+		struct ex_index *open;
+		struct buf key;
+		bool in;
+
+		if (x->state == CL_INDEX_FAILED ||
+		    !changes_index(c->change, t, x))
+			continue;
+		buf_init(&key, a);
+		if (x->entries || ex_index_open(a, t, x, &open) ||
+		    ex_index_key(a, open, vals, c->pk, &key, &in))
+			return false;
+	}
+	return true;
+}
+
+/* Does not yield. With EX_CHANGE_WRITES the proposal has the new row. On a full
+ * disk only the gateway's proposal can show that a row does not grow. */
+static enum ex_change_result
+evaluate(struct changing *c, struct str old)
+{
+	const struct cl_table *t =
+	    cl_catalog_table(c->p.node->catalog.snap, c->table);
+	struct ex_env env = ex_env_default;
+	struct ex_ctx ctx = {.arena = c->p.arena, .env = &env};
+	enum ex_change_result result;
+	struct ex_changed to;
+
+	if (!c->change || !t ||
+	    (!c->change->deletes && !engine_writable(c->p.node->engine)))
+		return EX_CHANGE_DECLINED;
+	env.breathe = check_time;
+	env.arg = c;
+	c->begun_us = 0;
+	result = ex_change_run(&ctx, c->change, t, c->pk, old, &to);
+	if (result != EX_CHANGE_WRITES)
+		return result;
+	if (to.returned.len > ST_REPLY_MAX ||
+	    (old.len && to.row.len && !has_index_keys(c, t, to.vals)))
+		return EX_CHANGE_DECLINED;
+	c->write.value = to.row;
+	c->p.reply = to.returned;
+	return result;
+}
+
+/* ---- answering ---- */
+
+/* A first attempt that writes nothing needs no entry. "No row" rests on the
+ * version that was evaluated, which must be committed and the newest one. */
+static void
+answer_unlogged(
+    struct changing *c, enum ex_change_result result, struct changing *head)
+{
+	struct st_prop *p = &c->p;
+	bool holds = true;
+
+	if (result == EX_CHANGE_NO_ROW) {
+		if (head && !mutate("no_row_uncommitted")) {
+			head->pending->refs++;
+			holds = st_pending_wait(head->pending) == ST_APPLIED;
+		}
+		holds = holds &&
+			(mutate("false_unconfirmed") ||
+			    st_group_confirm(
+				p->group, &p->ballot, p->deadline_us));
+	}
+	if (!holds) {
+		st_prop_refuse(p, CL_REFUSE_LEADER);
+		return;
+	}
+	p->out->outcome = CL_FALSE;
+	p->out->failed = result;
+}
+
+static void
+await_as_head(struct changing *c, struct changing *previous)
+{
+	metric_inc(M_NODE_ROW_CHANGES);
+	if (previous) {
+		metric_inc(M_NODE_ROW_CHANGES_CHAINED);
+		list_del(&previous->link);
+	}
+	list_push(&c->bucket->heads, &c->link);
+	c->bucket->appends++;
+	st_prop_await(&c->p, c->pending);
+	list_del(&c->link);
+}
+
+/* Sets the answer, unless it had to wait and is to be called again. */
+static void
+try_change(struct changing *c)
+{
+	struct st_prop *p = &c->p;
+	struct changing *head = find_newest(c);
+	enum ex_change_result result;
+
+	if (!st_prop_may(p))
+		return;
+	p->reply = STR_NONE;
+	result = evaluate(c, head ? head->write.value : c->stored);
+	if (result != EX_CHANGE_WRITES &&
+	    (c->m->send == 1 || mutate("false_unrecorded"))) {
+		answer_unlogged(c, result, head);
+		return;
+	}
+	c->pending = st_prop_append(p, result == EX_CHANGE_WRITES);
+	if (!c->pending)
+		return;
+	if (result == EX_CHANGE_WRITES) {
+		await_as_head(c, head);
+		return;
+	}
+	st_prop_await(p, c->pending);
+	p->out->failed = result;
+}
+
+static void
+run(struct changing *c)
+{
+	struct st_prop *p = &c->p;
+
+	if (!st_prop_admit(p))
+		return;
+	if (st_prop_lock_or_refuse(p)) {
+		/* A session that locks the row now waits for the key's lock.
+		 * Keeping the row lock would make other changes take turns. */
+		st_rowlocks_leave(p->node, &p->rows, false);
+		c->bucket = bucket_of(p->node, p->locks.wants[0].hash);
+		while (!p->out->outcome)
+			try_change(c);
+	}
+	st_prop_unlock(p, false);
+	p->group->n_proposals--;
+}
+
+/* ---- the message ---- */
+
+/* The condition on the key is never tested. It marks the proposal as one that
+ * replaces a row (full.h). */
+static struct err *
+take_message(struct changing *c)
+{
+	static const uint8_t no_columns[CL_ROW_HEADER] = {CL_ROW_FORMAT};
+	const struct cl_change_row *m = c->m;
+	struct arena *a = c->p.arena;
+	struct err *e = ex_change_decode(a, m->program, &c->change);
+	uint16_t slot;
+
+	if (e && !err_is(e, ERRCODE_FEATURE_NOT_SUPPORTED))
+		return e;
+	if (e)
+		c->change = NULL;
+	if (!cl_key_split(m->key, &c->table, &slot, &c->pk) ||
+	    m->placement == CL_PLACEMENT_CATALOG)
+		return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
+		    "malformed row change: the key is not that of a row");
+	c->conds[0] = (struct cl_cond){
+	    CL_COND_SCHEMA, str_of(m->key.p, sizeof c->table), m->version};
+	c->conds[1] = (struct cl_cond){CL_COND_STAMP, m->key, 0};
+	c->write = c->change && c->change->deletes
+		       ? (struct cl_write){CL_WRITE_DELETE, m->key, STR_NONE}
+		       : (struct cl_write){CL_WRITE_PUT, m->key,
+			     str_of(no_columns, sizeof no_columns)};
+	c->as = (struct cl_propose){.placement = m->placement,
+	    .slot = m->slot,
+	    .epoch = m->epoch,
+	    .session = m->session,
+	    .sequence = m->sequence,
+	    .send = m->send,
+	    .deadline = m->deadline,
+	    .answered = m->sequence,
+	    .conds = c->conds,
+	    .n_conds = 2,
+	    .writes = &c->write,
+	    .n_writes = 1};
+	return st_prop_message(a, &c->as);
+}
+
+struct err *
+st_change_row(struct st_node *n, struct arena *a, const struct cl_change_row *m,
+    uint64_t catalog, struct cl_proposed *out)
+{
+	struct changing c = {.m = m,
+	    .p = {.node = n,
+		.arena = a,
+		.m = &c.as,
+		.out = out,
+		.deadline_us = st_mono_of(n, m->deadline),
+		.txn = sharing}};
+	uint64_t from = world_mono_us(n->world);
+
+	memset(out, 0, sizeof *out);
+	TRY(take_message(&c));
+	if (!st_prop_in_time(&c.p) || !st_prop_open(&c.p, catalog))
+		return NULL;
+	st_grow_note(c.p.group, m->key);
+	run(&c);
+	metric_time(M_NODE_PROPOSE_TIME, world_mono_us(n->world) - from);
+	return NULL;
+}

@@ -432,6 +432,9 @@ static const struct cl_objects_locked objects_locked_msg = {1, 2, 3};
 static const struct cl_table_lock table_lock_msg = {{"s", 1}, 1, 2, 3, 4, 1, 6};
 static const struct cl_lock_all lock_all_msg = {
     {"s", 1}, 1, 2, {"\3", 1}, points, 1};
+static const struct cl_change_row change_row_msg = {
+    1, 2, 3, {"s", 1}, 4, 5, 6, 7, {"k", 1}, {"p", 1}};
+static const struct cl_draw draw_msg = {1, 2, 3, {"k", 1}, 4, 5, 6, 7, 8, 1};
 static const struct cl_watch watch_msg = {1, 2, 3, writes + 1, 1};
 static const struct cl_read_as read_as_msg = {{"s", 1}, 22, {"r", 1}};
 static struct cl_lock_info lock_infos[] = {{1, 2, 3, 4, 5, 1, 7, {"abcd", 4}}};
@@ -628,6 +631,12 @@ static const struct sample {
 	"0200000000000000 03000000 01 01000000 0200 03000000 016b"},
     {CL_MSG_LOCK_ALL, &lock_all_msg,
 	"0173 0100000000000000 02000000 0103 01 01000000 0200 03000000 016b"},
+    {CL_MSG_CHANGE_ROW, &change_row_msg,
+	"01000000 0200 03000000 0173 0400000000000000 05000000 "
+	"0600000000000000 07000000 016b 0170"},
+    {CL_MSG_DRAW, &draw_msg,
+	"01000000 0200 03000000 016b 0400000000000000 0500000000000000 "
+	"0600000000000000 0700000000000000 0800000000000000 01"},
     {CL_MSG_WATCH, &watch_msg, "01000000 0200 03000000 01 02 026b6b 00"},
     {CL_MSG_UNLOCK, &unlock_msg,
 	"10 30313233343536373839616263646566 0200000000000000 03000000"},

@@ -130,8 +130,9 @@ ex_change_decode(struct arena *a, struct str bytes, struct ex_change **out)
 	TRY(get_lists(a, &c, ch));
 	ch->inserted = cur_lenstr(&c);
 	if (!cur_done(&c) ||
-	    (ch->inserted.len && (ch->deletes ||
-		!cl_row_head(ch->inserted, &head) || head.flags)))
+	    (ch->inserted.len &&
+		(ch->deletes || !cl_row_head(ch->inserted, &head) ||
+		    head.flags)))
 		return malformed(a);
 	return NULL;
 }
@@ -212,7 +213,8 @@ encode_row(struct arena *a, const struct cl_table *t, const struct val *vals,
 	struct buf b;
 
 	buf_init(&b, a);
-	if (ex_table_row(a, t, vals, max < CL_VALUE_MAX ? max : CL_VALUE_MAX, &b))
+	if (ex_table_row(
+		a, t, vals, max < CL_VALUE_MAX ? max : CL_VALUE_MAX, &b))
 		return false;
 	*out = buf_view(&b);
 	return true;

@@ -274,7 +274,8 @@ draw_at_leader(struct seq *q, struct gw_stmt *s, struct arena *a,
 		return NULL;
 	}
 	while (given < answer->index && !list_empty(&q->taken)) {
-		struct waiter *w = LIST_ENTRY(q->taken.next, struct waiter, link);
+		struct waiter *w =
+		    LIST_ENTRY(q->taken.next, struct waiter, link);
 		int64_t first = ex_seq_step(def, (int64_t)answer->stamp, given);
 		uint64_t n = answer->index - given < w->want
 				 ? answer->index - given

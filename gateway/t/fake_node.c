@@ -6,10 +6,9 @@
 #include "cluster/handshake.h"
 #include "cluster/key.h"
 #include "cluster/row.h"
-#include "expr/seq_row.h"
-#include "expr/table.h"
 #include "expr/expr.h"
 #include "expr/index.h"
+#include "expr/seq_row.h"
 #include "expr/table.h"
 
 struct fake_conn {

@@ -3,8 +3,8 @@
 
 #include "base/map.h"
 #include "gateway/txn/ahead.h"
-#include "gateway/txn/overlay_index.h"
 #include "gateway/txn/overlay_change.h"
+#include "gateway/txn/overlay_index.h"
 #include "gateway/txn/overlay_int.h"
 #include "gateway/worker/worker.h"
 

@@ -189,7 +189,8 @@ route_changes_rows(struct sql_source *s, const struct cl_table *t)
 {
 	struct sql_source *shared = router_of(s)->shared;
 
-	return shared->ops->changes_rows && shared->ops->changes_rows(shared, t);
+	return shared->ops->changes_rows &&
+	       shared->ops->changes_rows(shared, t);
 }
 
 static struct err *

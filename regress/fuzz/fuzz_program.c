@@ -1,7 +1,9 @@
 /* Scan programs as they come from the network: decoded, encoded again, and run
  * over a few rows. The same bytes also stand for a computed row and for a
- * stored row, which the column map must read as ex_table_read does. */
+ * stored row, which the column map must read as ex_table_read does, and for a
+ * row change. */
 #include "cluster/row.h"
+#include "expr/pushdown/change.h"
 #include "expr/pushdown/groups.h"
 #include "expr/pushdown/reader.h"
 #include "expr/pushdown/top.h"
@@ -142,6 +144,31 @@ try_row(struct arena *a, struct str bytes)
 			ex_type(plain[i].type)->cmp(mapped[i], plain[i]) == 0));
 }
 
+static void
+try_change(struct arena *a, struct str bytes)
+{
+	static const struct cl_column columns[] = {{.id = 1, .type = EX_TEXT},
+	    {.id = 2, .type = EX_INT4}, {.id = 3, .type = EX_INT8}};
+	static const struct cl_table t = {.n_columns = 3, .columns = columns};
+	struct val vals[] = {
+	    val_str(EX_TEXT, STR("a")), val_int(EX_INT4, 3), val_null(EX_INT8)};
+	struct ex_ctx ctx = {.arena = a, .env = &ex_env_default};
+	struct ex_changed to;
+	struct ex_change *c;
+	struct buf b;
+
+	if (ex_change_decode(a, bytes, &c))
+		return;
+	buf_init(&b, a);
+	ASSERT(ex_change_encode(&b, c));
+	(void)ex_change_run(&ctx, c, &t, STR_NONE, STR_NONE, &to);
+	b.len = 0;
+	ASSERT(!ex_table_row(a, &t, vals, SIZE_MAX, &b));
+	if (ex_change_run(&ctx, c, &t, STR_NONE, buf_view(&b), &to) ==
+	    EX_CHANGE_WRITES)
+		ASSERT(c->deletes == !to.row.len);
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -150,6 +177,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (size <= 1u << 14) {
 		try_program(a, str_of(data, size));
 		try_row(a, str_of(data, size));
+		try_change(a, str_of(data, size));
 	}
 	arena_free(a);
 	return 0;

@@ -36,7 +36,8 @@ setup(struct client *c)
 		"CREATE TABLE IF NOT EXISTS h (k int PRIMARY KEY, n bigint)") &&
 	    client_insist(c, &r, "CREATE INDEX IF NOT EXISTS h_n ON h (n)"))
 		(void)client_insist(c, &r,
-		    "INSERT INTO h VALUES (0, 0), (1, 0) ON CONFLICT DO NOTHING");
+		    "INSERT INTO h VALUES (0, 0), (1, 0) ON CONFLICT DO "
+		    "NOTHING");
 }
 
 static struct row *
@@ -135,7 +136,8 @@ look(struct client *c, int key)
 	uint64_t least = least_of(row_of(c, key)), started, n;
 	struct sim_pg_result r;
 
-	if (client_query(c, &r, &started, "SELECT n FROM h WHERE k = %d", key) &&
+	if (client_query(
+		c, &r, &started, "SELECT n FROM h WHERE k = %d", key) &&
 	    r.status == SIM_PG_OK)
 		(void)saw(c, key, &r, least, &n);
 }
@@ -153,7 +155,8 @@ work(struct client *c)
 	else if (way == 1)
 		increment(c, key, 0,
 		    arena_printf(a,
-			"UPDATE h SET n = n + 1 WHERE k = %d RETURNING n + 0", key));
+			"UPDATE h SET n = n + 1 WHERE k = %d RETURNING n + 0",
+			key));
 	else if (way < 4)
 		increment(c, key, 0,
 		    arena_printf(a,
@@ -171,7 +174,8 @@ work(struct client *c)
 	else
 		increment(c, key, 0,
 		    arena_printf(a,
-			"UPDATE h SET n = n + 1 WHERE k = %d RETURNING n", key));
+			"UPDATE h SET n = n + 1 WHERE k = %d RETURNING n",
+			key));
 }
 
 static void
@@ -182,10 +186,10 @@ check(struct client *c)
 	uint64_t n;
 
 	for (int key = 0; key < ROWS; key++)
-		if (client_insist(
-			c, &r, "SELECT n FROM h WHERE n >= 0 AND k + 0 = %d", key))
+		if (client_insist(c, &r,
+			"SELECT n FROM h WHERE n >= 0 AND k + 0 = %d", key))
 			(void)saw(c, key, &r, least_of(row_of(c, key)), &n);
-	if (all->rows[0].acked > 100 &&
+	if (!c->run->fleet->conf.level && all->rows[0].acked > 100 &&
 	    metric_total(M_NODE_ROW_CHANGES) == all->changes_before)
 		run_fail(c->run, "no leader evaluated a change");
 }

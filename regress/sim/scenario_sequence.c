@@ -1,7 +1,7 @@
 /* Sequences: whatever happens to gateways, nodes and messages, no value is
  * given out twice.  Values come by nextval(), by a cache, and as the key of
- * rows, where a second one would be a duplicate key.  Without a cache a value is
- * above all that were acknowledged, or set, before it was asked for. */
+ * rows, where a second one would be a duplicate key.  Without a cache a value
+ * is above all that were acknowledged, or set, before it was asked for. */
 #include <inttypes.h>
 
 #include "base/map.h"
@@ -44,7 +44,8 @@ sequence_setup(struct client *c)
 {
 	struct sim_pg_result r;
 
-	sequences_of(c->run)->draws_before = metric_total(M_NODE_SEQUENCE_DRAWS);
+	sequences_of(c->run)->draws_before =
+	    metric_total(M_NODE_SEQUENCE_DRAWS);
 	if (client_insist(c, &r, "CREATE SEQUENCE IF NOT EXISTS s") &&
 	    client_insist(c, &r, "CREATE SEQUENCE IF NOT EXISTS rare") &&
 	    client_insist(c, &r,
@@ -142,7 +143,8 @@ set_forward(struct client *c)
 	draw(c, RARE, "SELECT nextval('rare')");
 	to = s->highest[RARE] + 1000000;
 	if (!s->set_in_doubt && rng_below(&c->rng, 2) &&
-	    client_query(c, &r, &started, "SELECT setval('rare', %" PRIu64 ")", to)) {
+	    client_query(
+		c, &r, &started, "SELECT setval('rare', %" PRIu64 ")", to)) {
 		s->set_in_doubt = r.status != SIM_PG_OK;
 		s->highest[RARE] = s->set_in_doubt ? s->highest[RARE] : to;
 	}
@@ -225,7 +227,9 @@ sequence_check(struct client *c)
 		insert(c, 3);
 		client_leave(c); /* the next one may be of another gateway */
 	}
-	if (metric_total(M_NODE_SEQUENCE_DRAWS) == sequences_of(c->run)->draws_before)
+	if (!c->run->fleet->conf.level &&
+	    metric_total(M_NODE_SEQUENCE_DRAWS) ==
+		sequences_of(c->run)->draws_before)
 		run_fail(c->run, "no leader handed out a value");
 }
 

@@ -1,7 +1,7 @@
 /* UPDATE and DELETE: rows are read, changed, and written under the condition
  * that they still have the stamp that was read.  Where one has not, it is read
- * and judged again, as READ COMMITTED does.  A statement that changes one row by
- * its key may leave all that to the row's leader instead. */
+ * and judged again, as READ COMMITTED does.  A statement that changes one row
+ * by its key may leave all that to the row's leader instead. */
 #include "base/map.h"
 #include "expr/pushdown/change.h"
 #include "expr/table.h"
@@ -261,7 +261,8 @@ describe_sets(struct sending *s)
 	for (uint32_t i = 0; i < t->n_columns; i++) {
 		if (!t->columns[i].generated)
 			continue;
-		TRY(sql_generated_bind(x->arena, x->env, t, &t->columns[i], &e));
+		TRY(sql_generated_bind(
+		    x->arena, x->env, t, &t->columns[i], &e));
 		c->sets[c->n_sets++] =
 		    (struct ex_change_set){i, true, sql_fold(x, e)};
 	}

@@ -152,6 +152,15 @@ encodings_are_what_they_were(void)
 			 "00400000"
 			 "05000000");
 	e = proposal(w, row);
+	e.n_writes = 0;
+	e.op.reply = STR("row");
+	check_golden(&e, "0102" HEAD "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
+			 "ac02"
+			 "07"
+			 "81"
+			 "03726f77"
+			 "00");
+	e = proposal(w, row);
 	/* The row's stamp is the entry's. */
 	check_golden(&e, "0102" HEAD "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
 			 "ac02"

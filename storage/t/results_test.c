@@ -192,7 +192,27 @@ a_session_cannot_pile_up_results(void)
 	arena_free(arena);
 }
 
-CU_MAIN("results",
+static void
+a_record_keeps_the_reply(void)
+{
+	struct st_entry e;
+	struct st_result r;
+
+	start();
+	e = entry(1, 5, 5, 10);
+	e.op.reply = STR("row");
+	run(e);
+	CHECK(str_eq(records[1], STR("\1\5\12\0\0\0\0\0\0\0\1"
+				     "\5\1\12\0\0\0\0\0\0\0\201\3row")));
+	results = st_results_new(arena, WINDOW);
+	CHECK(!st_results_load(arena, results, e.op.session, records[1]));
+	st_results_loaded(results, e.index);
+	CHECK(st_results_find(results, e.op.session, 5, &r) == ST_RESULT_KEPT);
+	CHECK(r.outcome == CL_APPLIED && str_eq(r.reply, STR("row")));
+	arena_free(arena);
+}
+
+CU_MAIN("results", {"a_record_keeps_the_reply", a_record_keeps_the_reply},
     {"a_result_is_pending_until_it_is_applied",
 	a_result_is_pending_until_it_is_applied},
     {"below_the_watermark_is_answered", below_the_watermark_is_answered},

@@ -43,7 +43,7 @@ struct changing {
 	struct cl_write write;
 
 	struct bucket *bucket;
-	struct str stored; /* the applied row; current while ... */
+	struct str stored;  /* the applied row; current while ... */
 	uint64_t stored_at; /* ... bucket->appends + 1 is this */
 	uint64_t begun_us;  /* of the evaluation */
 
@@ -204,10 +204,9 @@ answer_unlogged(
 			head->pending->refs++;
 			holds = st_pending_wait(head->pending) == ST_APPLIED;
 		}
-		holds = holds &&
-			(mutate("false_unconfirmed") ||
-			    st_group_confirm(
-				p->group, &p->ballot, p->deadline_us));
+		holds = holds && (mutate("false_unconfirmed") ||
+				     st_group_confirm(
+					 p->group, &p->ballot, p->deadline_us));
 	}
 	if (!holds) {
 		st_prop_refuse(p, CL_REFUSE_LEADER);

@@ -29,8 +29,8 @@
 #define ENTRY_MS         10000u /* the deadline of an entry */
 
 struct reservation {
-	struct list chain; /* in its bucket, or among the spare ones */
-	struct list age;   /* st_sequences.by_use */
+	struct list chain;        /* in its bucket, or among the spare ones */
+	struct list age;          /* st_sequences.by_use */
 	struct cl_sequence rules; /* the id, and what DRAW has */
 	struct st_gid gid;
 	uint8_t key[KEY_MAX];
@@ -460,7 +460,8 @@ take_message(struct drawing *d, const struct cl_draw *m)
 	    .first = (int64_t)m->first,
 	    .cycle = m->cycle};
 	d->key = m->key;
-	if (m->key.len > KEY_MAX || !cl_key_split(m->key, &q->id, &slot, &rest) ||
+	if (m->key.len > KEY_MAX ||
+	    !cl_key_split(m->key, &q->id, &slot, &rest) ||
 	    m->placement != CL_PLACEMENT_DEFAULT || !q->increment ||
 	    q->min > q->max || q->id < CL_ID_FIRST ||
 	    cl_catalog_table(d->p.node->catalog.snap, q->id))
@@ -475,7 +476,8 @@ st_draw(struct st_node *n, struct arena *a, const struct cl_draw *m,
     uint64_t catalog, uint64_t deadline_us, struct cl_proposed *out)
 {
 	struct drawing d = {.all = sequences_of(n),
-	    .p = {.node = n, .arena = a, .out = out, .deadline_us = deadline_us}};
+	    .p = {
+		.node = n, .arena = a, .out = out, .deadline_us = deadline_us}};
 	struct st_prop *p = &d.p;
 	bool confirmed = false;
 	struct err *e = NULL;

@@ -23,7 +23,7 @@ struct st_prop {
 	struct st_lock_req locks;
 	struct cond granted;
 	struct str reply; /* the row that its answer has, also on a retry */
-	bool grows; /* it was found to add data to a full disk: full.h */
+	bool grows;       /* it was found to add data to a full disk: full.h */
 };
 
 /* Is the message well-formed? */

@@ -2,6 +2,7 @@
 
 #include "base/map.h"
 #include "base/mutate.h"
+#include "cluster/adoption.h"
 #include "cluster/roles.h"
 #include "cluster/row.h"
 
@@ -224,7 +225,8 @@ cl_ddl_drop(struct cl_ddl *d, enum cl_kind kind, uint32_t id)
 		cl_ddl_require(d, CL_COUNTER, 0);
 	add_cond(d, CL_COND_STAMP, key, old->stamp);
 	/* Nobody else is to come there. */
-	if (kind == CL_TABLE && old->u.table.goes_to)
+	if (kind == CL_TABLE && old->u.table.goes_to &&
+	    !cl_table_is_adopted(d->catalog, &old->u.table))
 		cl_ddl_drop(d, CL_PLACEMENT, old->u.table.goes_to);
 	delete_key(d, key);
 	delete_name(d, old);

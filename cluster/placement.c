@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "cluster/adoption.h"
 #include "cluster/shape.h"
 #include "cluster/spread.h"
 
@@ -184,18 +185,36 @@ assign_ring(struct arena *a, const struct cl_catalog *c,
 	balance_leaders(a, slots, p->n_slots, members);
 }
 
+/* A placement whose tables are to be adopted goes to the nodes of the groups
+ * that will take them. */
+static void
+assign_as(const struct cl_placement *target, const struct cl_placement *p,
+    struct cl_slot_map *slots)
+{
+	for (uint32_t s = 0; s < p->n_slots; s++) {
+		slots[s].epoch = 1;
+		slots[s].n = (uint8_t)cl_slot_to(
+		    &target->slots[cl_adopting_group(target, p, (uint16_t)s)],
+		    slots[s].members);
+	}
+}
+
 void
 cl_placement_assign(
     struct arena *a, const struct cl_catalog *c, struct cl_placement *p)
 {
 	const struct cl_cluster *cluster = cl_catalog_cluster(c);
+	const struct cl_placement *target =
+	    p->ranged && p->slots ? cl_adoption_target(c, p) : NULL;
 	struct cl_slot_map *slots;
 
 	ASSERT(cluster);
 	if (!p->ranged)
 		p->n_slots = p->id == CL_PLACEMENT_CATALOG ? 1 : cluster->slots;
 	slots = NEW_N(a, struct cl_slot_map, p->n_slots);
-	if (p->kind == CL_PLACE_PINS)
+	if (target && p->n_slots >= target->n_slots)
+		assign_as(target, p, slots);
+	else if (p->kind == CL_PLACE_PINS)
 		assign_pins(p, slots);
 	else if (p->ranged)
 		assign_ranges(a, c, p, slots);
@@ -234,10 +253,13 @@ cl_placement_groups_needed(
     const struct cl_catalog *c, const struct cl_placement *p)
 {
 	const struct cl_cluster *cluster = cl_catalog_cluster(c);
+	const struct cl_placement *target = cl_adoption_target(c, p);
 	uint32_t nodes = staying_members(c), groups = 1;
 
 	if (p->kind != CL_PLACE_PINS && copies_of(c, p) < nodes)
 		groups = cl_groups_for_nodes(nodes);
+	if (target && groups < target->n_slots)
+		groups = target->n_slots;
 	if (groups < cluster->min_groups)
 		groups = cluster->min_groups;
 	return groups < cluster->slots ? groups : cluster->slots;
@@ -389,8 +411,8 @@ cl_placement_tables(const struct cl_catalog *c, uint32_t placement)
 	return n;
 }
 
-/* Does a table go to groups of its own, which begin with the members of these?
- */
+/* Is a table passing out of these groups, or into them? The other groups have
+ * the same nodes. */
 static bool
 is_left(const struct cl_catalog *c, uint32_t placement)
 {
@@ -398,7 +420,9 @@ is_left(const struct cl_catalog *c, uint32_t placement)
 	size_t at = 0;
 
 	while ((o = cl_each(c, CL_TABLE, &at)))
-		if (o->u.table.placement == placement && o->u.table.goes_to)
+		if ((o->u.table.placement == placement && o->u.table.goes_to) ||
+		    (o->u.table.goes_to == placement &&
+			cl_table_is_adopted(c, &o->u.table)))
 			return true;
 	return false;
 }
@@ -625,6 +649,7 @@ cl_placement_continue(struct arena *a, struct cl_placement *p)
 		slots[i].epoch = CL_EPOCH_CONTINUED;
 	p->slots = slots;
 	p->waits = true;
+	p->adoptions = (struct cl_adoptions){0};
 }
 
 void

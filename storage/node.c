@@ -16,6 +16,7 @@
 #include "storage/member/rebuild.h"
 #include "storage/member/seeds.h"
 #include "storage/member/witness.h"
+#include "storage/placement/adopt.h"
 #include "storage/placement/balance.h"
 #include "storage/placement/grow.h"
 #include "storage/placement/leave.h"
@@ -330,6 +331,7 @@ start_fiber(void *arg)
 		st_build_start(n);
 		st_move_start(n);
 		st_leave_start(n);
+		st_adopt_start(n);
 		st_split_start(n);
 		st_grow_start(n);
 		st_retire_start(n);

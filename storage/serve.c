@@ -6,6 +6,7 @@
 #include "storage/member/invite.h"
 #include "storage/member/join.h"
 #include "storage/member/mirrored.h"
+#include "storage/placement/adopt.h"
 #include "storage/placement/grow.h"
 #include "storage/placement/leave.h"
 #include "storage/placement/move.h"
@@ -570,6 +571,12 @@ serve_split_wanted(struct st_request *r, void *msg)
 }
 
 static struct err *
+serve_adopt(struct st_request *r, void *msg)
+{
+	return serve_slots(r, msg, st_adopt_serve);
+}
+
+static struct err *
 serve_retire(struct st_request *r, void *msg)
 {
 	return serve_slots(r, msg, st_retire_serve);
@@ -791,6 +798,7 @@ static const struct {
     {CL_MSG_LEAVE, serve_leave},
     {CL_MSG_SPLIT, serve_split},
     {CL_MSG_SPLIT_WANTED, serve_split_wanted},
+    {CL_MSG_ADOPT, serve_adopt},
     {CL_MSG_RETIRE, serve_retire},
     {CL_MSG_BATCH, serve_batch},
     {CL_MSG_COMMIT, serve_commit},

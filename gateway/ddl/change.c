@@ -223,6 +223,11 @@ run(struct gw_stmt *s, struct arena *a, struct table_locks *own,
 
 		begin_try(&ch);
 		e = decide(&ch, arg);
+		if (e && ch.waited) {
+			arena_free(ch.own);
+			TRY(gw_stmt_check(s, a));
+			continue;
+		}
 		/* A proposal is refused if the snapshot is old. An answer
 		 * without a proposal, or a commit before it, needs the newest
 		 * one. */

@@ -174,6 +174,7 @@ decide_create(struct gw_change *ch, void *arg)
 		ch->nothing = def->if_not_exists;
 		return ch->nothing ? NULL : gw_taken_error(ch, def->name);
 	}
+	TRY(gw_place_await(ch, &t->u.table));
 	if (cl_index_has_entries(def->index))
 		TRY(gw_place_check(ch, &t->u.table));
 	make(ch, t, def, c);

@@ -53,6 +53,9 @@ struct err *gw_place(
 /* 55006 while the table is on its way to groups of its own: it may get no new
  * rows' tables then, as TRUNCATE and unique indexes make. */
 struct err *gw_place_check(struct gw_change *ch, const struct cl_table *t);
+/* While other groups are adopting the table, waits for that and returns an
+ * error with ch->waited set, so that the change is decided again. */
+struct err *gw_place_await(struct gw_change *ch, const struct cl_table *t);
 /* Until it is there, which takes a moment: the session's next statement may
  * want that. */
 void gw_place_wait(struct gw_stmt *s, uint32_t table);

@@ -2,6 +2,7 @@
 #include "gateway/ddl/ddl_alter.h"
 #include "gateway/ddl/ddl_int.h"
 
+#include "cluster/adoption.h"
 #include "gateway/sysview/transition.h"
 #include "gateway/worker/access.h"
 #include "gateway/worker/worker.h"
@@ -240,9 +241,29 @@ is_alone(const struct gw_change *ch, const struct cl_table *t)
 	       cl_placement_tables(ch->stored, t->placement) == 1;
 }
 
+/* No user has asked for an adoption, so it must not fail a statement unless it
+ * is stuck. */
+struct err *
+gw_place_await(struct gw_change *ch, const struct cl_table *t)
+{
+	const struct cl_table *now;
+
+	if (!cl_table_is_adopted(ch->catalog, t))
+		return NULL;
+	gw_place_wait(ch->stmt, t->id);
+	now =
+	    cl_catalog_table(gw_catalog_now(ch->stmt->worker->catalog), t->id);
+	ch->waited = !now || now->goes_to != t->goes_to;
+	return ch->waited
+		   ? ERR(ch->arena, ERRCODE_OBJECT_IN_USE,
+			 "table \"%.*s\" has just moved", STR_FMT(t->name))
+		   : is_moving(ch, t);
+}
+
 struct err *
 gw_place_check(struct gw_change *ch, const struct cl_table *t)
 {
+	TRY(gw_place_await(ch, t));
 	return t->goes_to ? is_moving(ch, t) : NULL;
 }
 

@@ -423,5 +423,45 @@ def transactions_and_constraints_hold_while_their_tables_leave():
               table)
 
 
+def entries_of(statements):
+    """Log entries of all groups but the catalog's for one transaction. Background
+    work can only add to them, so the least of several runs counts."""
+    def logged():
+        return cluster.query("select sum(last_index) from skaidb.groups "
+                             "where placement > 0")[0][0]
+    counts = []
+    for n in range(10):
+        before = logged()
+        cluster.query(statements.format(n=n))
+        counts.append(logged() - before)
+    return min(counts)
+
+
+@claim
+def a_table_that_returns_commits_with_the_others_in_one_entry():
+    both = ("begin; update stays set n = n + 1 where id = {n}; "
+            "update returns set n = n + 1 where id = {n}; commit")
+    placements = ("select count(distinct placement) from skaidb.groups "
+                  "where placement > 0")
+    for table in "stays", "returns":
+        cluster.query("create table %s (id int primary key, n int, "
+                      "code int unique) with (replication = 4)" % table)
+        cluster.query("create index on %s (n)" % table)
+        cluster.query("insert into %s select i, 0, i "
+                      "from generate_series(0, 999) i" % table)
+    equal(entries_of(both), 1, "entries before the move")
+    move("alter table returns set (replication = 1)")
+    check(entries_of(both) > 1, "one entry for two placements")
+    apart = cluster.query(placements)[0][0]
+    move("alter table returns set (replication = 4)")
+    wait_for(lambda: cluster.query(placements)[0][0] < apart and
+             entries_of(both.replace("n + 1", "n")) == 1, 60,
+             "one entry after the return")
+    equal(cluster.query("select count(*), sum(n) from returns where n > 0"),
+          [(10, 20)], "rows by the index")
+    equal(cluster.query("select id from returns where code = 500"), [(500,)],
+          "a row by its unique key")
+
+
 if __name__ == "__main__":
     main(before)

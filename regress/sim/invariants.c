@@ -302,6 +302,8 @@ check_scope(struct invariants *v, struct group *g, const struct inv_event *e,
 	    entry->version == ST_SCHEMA_CLOSED)
 		map_put(g->closed, MAP_KEY(&entry->table),
 		    arena_dup(v->arena, &e->index, sizeof e->index));
+	for (uint32_t i = 0; i < entry->n_adopted; i++)
+		map_del(g->closed, MAP_KEY(&entry->adopted[i].table));
 	if (entry->kind == ST_ENTRY_SPLIT) {
 		g->split_at = e->index;
 		g->split_groups = entry->version;

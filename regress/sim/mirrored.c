@@ -144,6 +144,9 @@ check_participant(struct watch *w, struct st_node *witness,
 	/* In between two states. */
 	if (!g || g->applying || !st_group_loaded(g))
 		return;
+	/* Its tables were dropped, or adopted with all their parts resolved. */
+	if (cl_placement_retired(witness->catalog.snap, gid.placement))
+		return;
 	x = g->txns ? st_txns_find(g->txns, &d->id) : NULL;
 	if (d->settled && x && !list_empty(&x->parts))
 		run_fail(w->run,

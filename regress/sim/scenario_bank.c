@@ -661,6 +661,37 @@ const struct scenario scenario_bank_move = {
     .apart = true,
 };
 
+static const char *const returning[] = {"a", "b", "l", "u"};
+
+static void
+return_work(struct client *c)
+{
+	if (c->index == 1)
+		leave_and_return(c, returning, 4);
+	else
+		work(c);
+}
+
+static void
+return_check(struct client *c)
+{
+	if (all_return(c, returning, 4))
+		check(c);
+}
+
+const struct scenario scenario_bank_return = {
+    .name = "bank_return",
+    .claim = "transfers are whole while their tables leave and return",
+    .clients = 6,
+    .faults_not = CHAOS_APART | CHAOS_DISK_LOSS,
+    .think_us = 20000,
+    .shape = shape_staged,
+    .setup = setup,
+    .work = return_work,
+    .check = return_check,
+    .apart = true,
+};
+
 static void
 replace_work(struct client *c)
 {

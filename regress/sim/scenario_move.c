@@ -231,8 +231,7 @@ is_lost(struct client *c, struct str id, struct str addr)
 	return false;
 }
 
-/* One of them. False: there is none. */
-static bool
+bool
 remove_lost(struct client *c)
 {
 	struct sim_pg_result r;

@@ -662,7 +662,7 @@ const struct scenario *const scenarios[] = {&durable, &counter, &race, &reg,
     &scenario_bank_wide, &scenario_bank_witness, &scenario_bank_witness_move,
     &scenario_atomic_move, &scenario_retire, &scenario_advisory,
     &scenario_replace, &scenario_finalize, &scenario_bank_replace,
-    &scenario_serial_open, NULL};
+    &scenario_serial_open, &scenario_return, &scenario_bank_return, NULL};
 
 const struct scenario *
 scenario_named(const char *name)

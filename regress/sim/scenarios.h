@@ -15,6 +15,7 @@ extern const struct scenario scenario_atomic;
 extern const struct scenario scenario_atomic_move;
 extern const struct scenario scenario_bank;
 extern const struct scenario scenario_bank_move;
+extern const struct scenario scenario_bank_return;
 extern const struct scenario scenario_bank_replace;
 extern const struct scenario scenario_bank_takeover;
 extern const struct scenario scenario_bank_wide;
@@ -36,6 +37,7 @@ extern const struct scenario scenario_index;
 extern const struct scenario scenario_late;
 extern const struct scenario scenario_lease;
 extern const struct scenario scenario_move;
+extern const struct scenario scenario_return;
 extern const struct scenario scenario_pages;
 extern const struct scenario scenario_pushdown;
 extern const struct scenario scenario_reinsert;
@@ -57,6 +59,13 @@ extern const struct scenario scenario_unique;
  */
 void move_somewhere(struct client *c, const char *const *what, uint32_t n);
 bool move_ends(struct client *c);
+/* Sends one of the tables out of the default placement and back. all_return
+ * waits until all of them share its groups again; false if the run has failed.
+ */
+void leave_and_return(struct client *c, const char *const *tables, uint32_t n);
+bool all_return(struct client *c, const char *const *tables, uint32_t n);
+/* Removes a node that has lost its disk; false if there is none. */
+bool remove_lost(struct client *c);
 /* The same where members are lost: they are removed, and others take over. */
 void replace_somebody(struct client *c);
 bool replace_ends(struct client *c);

@@ -131,6 +131,9 @@ st_mirrored_catalog(struct st_node *n, bool removed)
 			    !o->u.placement.waits &&
 			    o->u.placement.slots[i].epoch == CL_EPOCH_CONTINUED;
 	at = 0;
+	while ((o = cl_each(n->catalog.snap, CL_PLACEMENT, &at)))
+		continued += o->u.placement.adoptions.done;
+	at = 0;
 	while ((o = cl_each(n->catalog.snap, CL_INDEX, &at)))
 		if (o->u.index.state == CL_INDEX_PUBLIC && o->u.index.version &&
 		    o->version > indexed)

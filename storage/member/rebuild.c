@@ -1,6 +1,7 @@
 #include "storage/member/rebuild.h"
 
 #include "base/log.h"
+#include "cluster/adoption.h"
 #include "cluster/ddl.h"
 #include "cluster/key.h"
 #include "storage/member/witness.h"
@@ -13,8 +14,9 @@
 #include "storage/runtime/record.h"
 #include "storage/txn/propose.h"
 
-#define SLICE_GROUPS 256u
-#define LEAD_US      60000000u
+#define SLICE_GROUPS      256u
+#define ADOPTIONS_SKIPPED 1000u
+#define LEAD_US           60000000u
 /* What the catalog lacks may have used as many ids, and rows under them: none
  * of these is given out again. */
 #define IDS_SKIPPED 65536u
@@ -263,7 +265,17 @@ replace_placements(struct st_node *n, struct arena *a, struct cl_ddl *d)
 			    .waits = p->waits,
 			    .retired = p->retired,
 			    .ranged = p->ranged,
-			    .splits_to = p->splits_to};
+			    .splits_to = p->splits_to,
+			    .adoptions = p->adoptions};
+		/* No other replica is left to repair one that missed an
+		 * adoption. A log may also know of adoptions that the catalog
+		 * has lost. */
+		p->adoptions.groups = 0;
+		if (p->id != CL_PLACEMENT_CATALOG &&
+		    cl_catalog_cluster(n->catalog.snap)->level >=
+			CL_LEVEL_RANGES &&
+		    !cl_adoption_table(n->catalog.snap, p))
+			p->adoptions.begun += ADOPTIONS_SKIPPED;
 		cl_ddl_replace(d, &own);
 	}
 }

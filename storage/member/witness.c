@@ -277,6 +277,12 @@ is_in_catalog(const struct st_group *g, const struct st_entry *e)
 
 	if (!st_witness_has_catalog(g->node) || !counter)
 		return false;
+	if (e->kind == ST_ENTRY_ADOPT) {
+		const struct cl_placement *p =
+		    cl_catalog_placement(c, g->gid.placement);
+
+		return !p || p->adoptions.begun >= e->version;
+	}
 	if (e->kind == ST_ENTRY_SPLIT) {
 		const struct cl_placement *p =
 		    cl_catalog_placement(c, g->gid.placement);
@@ -310,7 +316,7 @@ splits(const struct st_group *g, const struct st_entry *e)
 	if (g->gid.placement == CL_PLACEMENT_CATALOG && removes_placement(e))
 		return true;
 	if (e->kind == ST_ENTRY_SCHEMA || e->kind == ST_ENTRY_LEAVE ||
-	    e->kind == ST_ENTRY_SPLIT)
+	    e->kind == ST_ENTRY_SPLIT || e->kind == ST_ENTRY_ADOPT)
 		return !is_in_catalog(g, e);
 	/* What it settles may be in the entries right before it: they come
 	 * first, and say who takes part. */

@@ -2,6 +2,7 @@
 
 #include "base/log.h"
 #include "base/mutate.h"
+#include "cluster/adoption.h"
 #include "storage/placement/leave.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
@@ -105,13 +106,14 @@ static bool
 has_arrived(const struct cl_catalog *c, const struct st_handover *h)
 {
 	const struct cl_placement *p;
-	uint32_t placement;
 
-	if (h->n_tables)
-		return st_slice_owner(c, h->tables[0].table, &placement) ==
-			   ST_OWNER_KNOWN &&
-		       placement != h->from.placement &&
+	/* The table may even have returned since. */
+	if (h->n_tables) {
+		p = cl_catalog_placement(c, h->to.placement);
+		return (p ? !p->waits
+			  : cl_placement_gone(c, h->to.placement)) &&
 		       !mutate("late_entries_written");
+	}
 	p = cl_catalog_placement(c, h->from.placement);
 	return !p || (p->n_slots > h->to.slot &&
 			 !mutate("split_started_after_arrival"));
@@ -123,7 +125,9 @@ st_handover_may_start(const struct st_group *g, const struct st_handover *h)
 	const struct st_group *next =
 	    st_group_find(g->node, h->to.placement, h->to.slot);
 
-	return (st_group_complete(g) || mutate("started_incomplete")) &&
+	/* The fence before an adoption names no placement. */
+	return h->to.placement != CL_PLACEMENT_CATALOG &&
+	       (st_group_complete(g) || mutate("started_incomplete")) &&
 	       (!next || next->state == ST_GROUP_CLOSED);
 }
 
@@ -319,6 +323,7 @@ view_tables(struct kv *kv, struct view *v)
 		struct cl_object *gone;
 
 		if (!t->goes_to || t->placement != v->gid.placement ||
+		    cl_table_is_adopted(v->catalog, t) ||
 		    !has_state(kv, v->arena, st_leave_gid(v->gid, t->goes_to)))
 			continue;
 		gone = change(v, o);

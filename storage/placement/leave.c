@@ -2,9 +2,11 @@
 
 #include "base/log.h"
 #include "base/mutate.h"
+#include "cluster/adoption.h"
 #include "cluster/ddl.h"
 #include "storage/placement/handover.h"
 #include "storage/placement/rounds.h"
+#include "storage/raft/adopted.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
 #include "storage/state/txns.h"
@@ -34,29 +36,18 @@ find(struct leaving *x, uint64_t catalog, uint64_t deadline_us)
 {
 	const struct cl_catalog *c;
 	const struct cl_placement *p;
-	const struct cl_index *i;
-	uint32_t cap = 0;
-	size_t at = 0;
 
 	if (!st_catalog_wait(x->node, catalog, deadline_us))
 		return false;
 	c = st_catalog_pin(x->node, x->arena);
 	x->table = cl_catalog_table(c, x->m->table);
 	p = x->table ? cl_catalog_placement(c, x->table->placement) : NULL;
-	if (!p || !x->table->goes_to)
+	if (!p || !x->table->goes_to || cl_table_is_adopted(c, x->table))
 		return false;
 	for (uint32_t k = 0; k < x->m->n_slots; k++)
 		if (x->m->slots[k].slot >= p->n_slots)
 			return false;
-	x->ids = arena_more(x->arena, x->ids, x->n, &cap, sizeof *x->ids);
-	x->ids[x->n++] = (struct st_schema){x->table->id, x->table->version};
-	while ((i = cl_index_each(c, x->table->id, &at))) {
-		if (!i->entries)
-			continue;
-		x->ids =
-		    arena_more(x->arena, x->ids, x->n, &cap, sizeof *x->ids);
-		x->ids[x->n++] = (struct st_schema){i->id, i->entries->version};
-	}
+	x->n = st_table_row_ids(x->arena, c, x->table, &x->ids);
 	return true;
 }
 
@@ -94,6 +85,17 @@ has_come_to(const struct leaving *x, const struct st_group *g, uint32_t version,
 	return true;
 }
 
+/* While the request waited, the table may have left and returned. */
+static bool
+still_leaves(const struct leaving *x)
+{
+	const struct cl_table *now =
+	    cl_catalog_table(x->node->catalog.snap, x->table->id);
+
+	return now && now->placement == x->table->placement &&
+	       now->goes_to == x->table->goes_to;
+}
+
 /* Waits for entries that were all appended first. */
 static void
 wait_all(struct st_pending **all, uint32_t n)
@@ -116,7 +118,7 @@ close_tables(struct leaving *x)
 			    .table = x->ids[k].table,
 			    .version = ST_SCHEMA_CLOSED};
 
-			if (is_leading(x->groups[i]) &&
+			if (is_leading(x->groups[i]) && still_leaves(x) &&
 			    st_group_schema(x->groups[i], e.table) < e.version)
 				all[n++] = st_propose_begin(x->groups[i], &e);
 		}
@@ -163,10 +165,10 @@ wait_clear(struct leaving *x, bool *clear)
 }
 
 static void
-let_go(struct leaving *x, const bool *clear)
+let_go(struct leaving *x, const bool *clear, uint32_t goes_to)
 {
 	const struct st_entry e = {.kind = ST_ENTRY_LEAVE,
-	    .goes_to = x->table->goes_to,
+	    .goes_to = goes_to,
 	    .leaves = x->ids,
 	    .n_leaves = x->n};
 	struct st_pending **all =
@@ -175,12 +177,35 @@ let_go(struct leaving *x, const bool *clear)
 	for (uint32_t i = 0; i < x->m->n_slots; i++) {
 		struct st_group *g = x->groups[i];
 
-		if (clear[i] && is_leading(g) &&
+		if (clear[i] && is_leading(g) && still_leaves(x) &&
 		    has_come_to(x, g, ST_SCHEMA_CLOSED, true) &&
 		    !has_come_to(x, g, ST_SCHEMA_LEFT, false))
 			all[i] = st_propose_begin(g, &e);
 	}
 	wait_all(all, x->m->n_slots);
+}
+
+/* `goes_to` is the placement whose groups the fence starts, or 0. */
+static void
+freeze(struct leaving *x, uint32_t goes_to)
+{
+	bool *clear = NEW_N(x->arena, bool, x->m->n_slots + 1);
+
+	close_tables(x);
+	wait_clear(x, clear);
+	let_go(x, clear, goes_to);
+}
+
+void
+st_leave_freeze(struct st_node *n, struct arena *a, const struct cl_catalog *c,
+    const struct cl_table *t, struct st_group **groups, uint32_t count)
+{
+	const struct cl_leave m = {.table = t->id, .n_slots = count};
+	struct leaving x = {
+	    .node = n, .arena = a, .m = &m, .table = t, .groups = groups};
+
+	x.n = st_table_row_ids(a, c, t, &x.ids);
+	freeze(&x, 0);
 }
 
 static struct st_handover *
@@ -236,7 +261,6 @@ st_leave_serve(struct st_node *n, struct arena *a, const void *msg,
 {
 	const struct cl_leave *m = msg;
 	struct leaving x = {.node = n, .arena = a, .m = m};
-	bool *clear = NEW_N(a, bool, m->n_slots + 1);
 
 	st_rounds_unknown(a, m->slots, m->n_slots, out);
 	if (!find(&x, catalog, deadline_us))
@@ -247,11 +271,8 @@ st_leave_serve(struct st_node *n, struct arena *a, const void *msg,
 		return;
 	}
 	open_groups(&x, catalog, deadline_us);
-	if (m->wait_us) {
-		close_tables(&x);
-		wait_clear(&x, clear);
-		let_go(&x, clear);
-	}
+	if (m->wait_us)
+		freeze(&x, x.table->goes_to);
 	tell_left(&x, out);
 }
 
@@ -332,7 +353,8 @@ next_leaving(const struct cl_catalog *c, uint32_t after)
 	size_t at = 0;
 
 	while ((o = cl_each(c, CL_TABLE, &at)))
-		if (o->id > after && o->u.table.goes_to)
+		if (o->id > after && o->u.table.goes_to &&
+		    !cl_table_is_adopted(c, &o->u.table))
 			return o->id;
 	return 0;
 }

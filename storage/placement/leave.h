@@ -19,6 +19,12 @@ st_leave_gid(struct st_gid from, uint32_t placement)
 
 void st_leave_start(struct st_node *n);
 
+/* In a fiber: fences a table that existing groups are to adopt (adopt.h), in
+ * those of `groups` that this node leads. No new group starts. */
+void st_leave_freeze(struct st_node *n, struct arena *a,
+    const struct cl_catalog *c, const struct cl_table *t,
+    struct st_group **groups, uint32_t count);
+
 /* LEAVE. */
 void st_leave_serve(struct st_node *n, struct arena *a, const void *msg,
     uint64_t catalog, uint64_t deadline_us, struct cl_progress *out);

@@ -6,6 +6,7 @@
 #include "cluster/row.h"
 #include "storage/index/fill.h"
 #include "storage/placement/handover.h"
+#include "storage/raft/adopted.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/config.h"
 #include "storage/rows/books.h"
@@ -342,6 +343,14 @@ collect_fence(struct st_group *g, struct job *j, const struct st_entry *e,
 	j->may_start = st_handover_may_start(g, &j->handover);
 }
 
+static void
+collect_adopted(struct st_group *g, struct job *j, const struct st_entry *e)
+{
+	put_schema(j, g->gid, &(struct st_schema){e->table, e->version});
+	for (uint32_t i = 0; i < e->n_adopted; i++)
+		put_schema(j, g->gid, &e->adopted[i]);
+}
+
 static bool
 changes_catalog(const struct st_group *g, const struct st_entry *e)
 {
@@ -435,7 +444,8 @@ take_entry(struct st_group *g, struct job *j, const struct st_entry *e,
 	r->applied = e->index;
 	r->ballot = e->ballot;
 	r->stamp = e->stamp;
-	if (e->kind == ST_ENTRY_FORGET && e->floor > r->floor)
+	if ((e->kind == ST_ENTRY_FORGET || e->kind == ST_ENTRY_ADOPT) &&
+	    e->floor > r->floor)
 		r->floor = e->floor;
 	if (changes_catalog(g, e))
 		r->catalog_version = e->index;
@@ -445,6 +455,8 @@ take_entry(struct st_group *g, struct job *j, const struct st_entry *e,
 		collect_members(g, j, e);
 	if (st_entry_is_fence(e->kind))
 		collect_fence(g, j, e, r);
+	if (e->kind == ST_ENTRY_ADOPT)
+		collect_adopted(g, j, e);
 	if (g->txns || st_entry_of_txn(e->kind))
 		take_txn(g, j, e, &results);
 	else
@@ -473,7 +485,8 @@ prepare(
 		if (!st_entry_of_txn(p->entry.kind))
 			j->n_changes += p->entry.n_writes + p->entry.n_forget;
 		take_entry(g, j, &p->entry, r);
-		if (j->fence)
+		/* Later entries depend on which tables are the group's. */
+		if (j->fence || p->entry.kind == ST_ENTRY_ADOPT)
 			break;
 	}
 	ASSERT(j->n_entries > 0);
@@ -577,6 +590,8 @@ st_apply(struct st_group *g, uint64_t upto)
 				take_schema(g, j.steps[i].e);
 			if (st_entry_is_fence(j.steps[i].e->kind))
 				take_fence(g, j.steps[i].e);
+			if (j.steps[i].e->kind == ST_ENTRY_ADOPT)
+				st_adopted_applied(g, j.steps[i].e);
 			st_config_applied(g, j.steps[i].e);
 		}
 		if (j.started)

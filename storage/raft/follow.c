@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "base/mutate.h"
+#include "storage/raft/adopted.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/pace.h"
@@ -19,6 +20,7 @@ struct part {
 	struct st_group *group;
 	struct st_ballot ballot;
 	struct cl_append_ack *ack;
+	struct st_adopted_frame frame;
 	uint64_t upto; /* to be flushed before it is acknowledged; 0: nothing */
 };
 
@@ -84,28 +86,6 @@ cut_from(struct part *p, uint64_t index)
 	return true;
 }
 
-static struct err *
-take_entry(
-    struct part *p, struct arena *a, struct str bytes, uint64_t index, bool *ok)
-{
-	struct st_group *g = p->group;
-	struct st_entry e;
-
-	*ok = true;
-	if (index <= g->committed)
-		return NULL;
-	if (index <= g->last) {
-		TRY(st_entry_decode(a, bytes, &e));
-		if (st_ballot_cmp(ballot_at(g, index), &e.ballot) == 0)
-			return NULL;
-		*ok = cut_from(p, index);
-		if (!*ok)
-			return NULL; /* the leader sends again */
-	}
-	*ok = st_room_to_follow(g, a, bytes);
-	return *ok ? st_group_take(g, a, bytes) : NULL;
-}
-
 /* What the leader says of its commit index holds for what is known to be its
  * log. */
 static void
@@ -125,6 +105,46 @@ take_commit(struct part *p)
 	st_group_committed(g);
 	if (p->head->keep > g->keep)
 		g->keep = p->head->keep;
+}
+
+/* An Adopt entry may have to wait until the entries before it are applied, so
+ * their commit index is taken even if it is refused. */
+static bool
+admits(struct part *p, struct str bytes, uint64_t index)
+{
+	enum st_adopted_verdict verdict =
+	    st_adopted_follow(p->group, &p->frame, bytes);
+
+	if (verdict == ST_ADOPTED_TAKE)
+		return true;
+	p->upto = index - 1;
+	take_commit(p);
+	p->upto = 0;
+	if (verdict == ST_ADOPTED_SNAPSHOT)
+		st_resync_want(p->group, index - 1);
+	return false;
+}
+
+static struct err *
+take_entry(
+    struct part *p, struct arena *a, struct str bytes, uint64_t index, bool *ok)
+{
+	struct st_group *g = p->group;
+	struct st_entry e;
+
+	*ok = true;
+	if (index <= g->committed)
+		return NULL;
+	if (index <= g->last) {
+		TRY(st_entry_decode(a, bytes, &e));
+		if (st_ballot_cmp(ballot_at(g, index), &e.ballot) == 0)
+			return NULL;
+		*ok = cut_from(p, index);
+		if (!*ok)
+			return NULL; /* the leader sends again */
+	}
+	*ok = admits(p, bytes, index) && st_room_to_follow(g, a, bytes);
+	return *ok ? st_group_take(g, a, bytes) : NULL;
 }
 
 static struct err *
@@ -228,6 +248,11 @@ begin_part(struct st_node *n, struct arena *a, uint32_t from, struct part *p,
 		return NULL;
 	}
 	p->group = g;
+	p->frame = st_adopted_prepare(g, p->entries, h->count, catalog);
+	if (!st_group_loaded(g) || g->ended) {
+		answer(p, CL_APPEND_REFUSED, 0);
+		return NULL;
+	}
 	if (!acknowledge(p, from))
 		return NULL;
 	if (g->resync.deaf) {

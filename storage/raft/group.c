@@ -210,7 +210,7 @@ add_pending(struct st_group *g, struct st_pending *p, bool write)
 	g->last_stamp = e->stamp;
 	g->born = true;
 	if (e->kind == ST_ENTRY_MEMBERS || e->kind == ST_ENTRY_LEAVE ||
-	    e->kind == ST_ENTRY_SPLIT)
+	    e->kind == ST_ENTRY_SPLIT || e->kind == ST_ENTRY_ADOPT)
 		g->moved_at = e->index;
 	g->log_bytes += p->bytes.len;
 	g->node->log.bytes += p->bytes.len;
@@ -645,7 +645,8 @@ is_dropped_before(const struct st_group *g, uint32_t table, uint32_t by)
 	uint32_t placement;
 
 	/* One that this node has yet to hear of is not there either. */
-	return counter && table != CL_TABLE_SHAPE && table < by &&
+	return counter && table != CL_TABLE_SHAPE &&
+	       table != CL_TABLE_ADOPTIONS && table < by &&
 	       table < counter->u.counter.next_id &&
 	       !cl_catalog_rows_of(c, table, &placement);
 }

@@ -2,6 +2,7 @@
 
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "storage/raft/adopted.h"
 #include "storage/raft/lease.h"
 #include "storage/raft/link.h"
 #include "storage/raft/replicate.h"
@@ -81,6 +82,9 @@ st_serving_begin(struct st_serving *s, uint64_t catalog)
 	if (ok && mutate("lease_unchecked_after") && s->consistency != CL_ONE)
 		ok = st_groups_confirm(
 		    s->groups, s->ballots, s->n, s->deadline_us);
+	for (size_t i = 0; ok && i < s->n; i++)
+		ok = !st_adopted_is_behind(s->groups[i]) ||
+		     mutate("read_before_adoption");
 	if (!ok && !s->why)
 		s->why = CL_REFUSE_LEADER;
 	if (!ok)

@@ -10,6 +10,7 @@
 #include "storage/index/fill.h"
 #include "storage/member/mirrored.h"
 #include "storage/placement/handover.h"
+#include "storage/raft/adopted.h"
 #include "storage/raft/apply.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/config.h"
@@ -508,7 +509,8 @@ take_state(struct pull *p)
 	}
 	/* Meanwhile the log does not grow, or it would always be ahead. */
 	g->resync.deaf = true;
-	ok = fetch_state(p, &s) && is_sound(p->node, &s);
+	ok = !st_adopted_relies_on(g) && fetch_state(p, &s) &&
+	     is_sound(p->node, &s);
 	if (mutate("resync_rows_only")) {
 		s.pieces = NULL;
 		s.record.floor = 0;

@@ -211,6 +211,12 @@ static void
 mend_indexes(struct st_group *g, const struct recount_job *j)
 {
 	for (uint32_t i = 0; i < j->n_indexes; i++) {
+		const struct cl_index *def =
+		    cl_catalog_index(j->catalog, j->indexes[i]);
+
+		/* Its next group has taken the index's state as it was. */
+		if (def && st_group_left(g, def->table))
+			continue;
 		LOG(g->node->world, LOG_ERROR, "scrub", "index",
 		    "placement=%u slot=%u index=%u: the index entries do not "
 		    "match the rows",

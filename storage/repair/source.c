@@ -3,12 +3,14 @@
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "cluster/key.h"
+#include "storage/raft/adopted.h"
 #include "storage/raft/apply.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/lease.h"
 #include "storage/raft/link.h"
 #include "storage/raft/replicate.h"
+#include "storage/repair/resync.h"
 #include "storage/rows/slice.h"
 
 #define WAIT_US  2000000u
@@ -325,6 +327,41 @@ end(struct giving *x)
 	return st_group_confirm(x->group, &x->ballot, x->until_us);
 }
 
+/* A leader that cannot commit without this learner may not know that its Adopt
+ * entry is committed, although the catalog has the arrival. The learner needs a
+ * state from after that entry. A leader that a quorum still follows has every
+ * committed entry, and a log has only one with that adoption's number. */
+static void
+learn_adoption(struct giving *x)
+{
+	struct st_group *g = x->group;
+	const struct st_entry *e = st_adopted_pending(g);
+	struct st_place at;
+	uint64_t round;
+
+	if (!e || mutate("adoption_not_inferred"))
+		return;
+	at = (struct st_place){e->ballot, e->index};
+	round = ++g->confirm;
+	st_replicate_wake(g);
+	while (still_leads(x) && !st_group_confirmed(g, round))
+		if (cond_wait(&g->changed, x->until_us) != WAKE_EVENT)
+			return;
+	if (still_leads(x))
+		st_resync_given(g, &at);
+	while (still_leads(x) && g->applied < at.index &&
+	       cond_wait(&g->changed, x->until_us) == WAKE_EVENT)
+		continue;
+}
+
+/* The catalog by which it was read lacks a table that the log has adopted. */
+static bool
+lacks_adopted(const struct giving *x, const struct read *r)
+{
+	return st_adopted_is_ahead(x->group, r->catalog, r->record.applied) &&
+	       !mutate("snapshot_without_adopted");
+}
+
 static void
 give_state(struct giving *x)
 {
@@ -342,8 +379,9 @@ give_state(struct giving *x)
 	r = &keep->read;
 	r->arena = s->arena;
 	r->gid = x->group->gid;
+	r->catalog = st_catalog_pin(x->node, x->arena);
 	engine_run(x->node->engine, ENGINE_LANE_ANY, ENGINE_READ, state_job, r);
-	if (!r->there || !end(x)) {
+	if (!r->there || !end(x) || lacks_adopted(x, r)) {
 		refuse(x->out, CL_REFUSE_LEADER, 0);
 		st_scratch_free(s);
 		return;
@@ -371,7 +409,7 @@ give_rows(struct giving *x)
 	engine_run(x->node->engine, ENGINE_LANE_ANY, ENGINE_READ, rows_job, &r);
 	if (!r.there || !end(x)) {
 		refuse(x->out, CL_REFUSE_LEADER, 0);
-	} else if (r.unknown) {
+	} else if (r.unknown || lacks_adopted(x, &r)) {
 		refuse(x->out, CL_REFUSE_CATALOG, 0);
 	} else {
 		put_record(&r, x->out);
@@ -411,6 +449,7 @@ st_source_serve(struct st_node *n, struct arena *a, uint32_t from,
 	}
 	if (!begin(&x, catalog))
 		return NULL;
+	learn_adoption(&x);
 	if (!reach(&x))
 		refuse(out, CL_REFUSE_BUSY, 0);
 	else if (m->what == CL_RESYNC_STATE)

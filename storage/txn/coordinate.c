@@ -465,6 +465,7 @@ st_commit(struct st_node *n, struct arena *a, const struct cl_commit *m,
 	    .m = &c->own,
 	    .out = out,
 	    .deadline_us = st_mono_of(n, m->deadline),
+	    .catalog = catalog,
 	    .age = c->age};
 	cond_init(&c->o.p.granted, n->world);
 	cond_init(&c->ended, n->world);

@@ -7,6 +7,7 @@
 #include "cluster/row.h"
 #include "storage/facts.h"
 #include "storage/placement/grow.h"
+#include "storage/raft/adopted.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/lease.h"
@@ -183,12 +184,16 @@ check_table(const struct st_prop *p, uint32_t table)
 		return table == CL_TABLE_OBJECTS || table == CL_TABLE_NAMES
 			   ? CL_REFUSE_NONE
 			   : CL_REFUSE_CATALOG;
+	if (st_adopted_refuses(p->group, p->catalog))
+		return CL_REFUSE_CATALOG;
 	if (cl_catalog_rows_of(c, table, &placement)) {
 		if ((mutate("closed_by_apply")
 			    ? st_group_applied_schema(p->group, table)
 			    : st_group_schema(p->group, table)) >=
 		    ST_SCHEMA_CLOSED)
-			return refuse_closed(p->group, table);
+			return cl_catalog_version(c) < p->catalog
+				   ? CL_REFUSE_CATALOG
+				   : refuse_closed(p->group, table);
 		return placement == p->m->placement ? CL_REFUSE_NONE
 						    : CL_REFUSE_CATALOG;
 	}
@@ -806,6 +811,7 @@ st_prop_open(struct st_prop *p, uint64_t catalog)
 	struct st_gid gid = {p->m->placement, p->m->slot, p->m->epoch};
 	struct st_refusal why;
 
+	p->catalog = catalog;
 	cond_init(&p->granted, p->node->world);
 	p->group = st_group_lead(p->node, gid, catalog, p->deadline_us, &why);
 	if (!p->group) {

@@ -1,0 +1,173 @@
+#include "cluster/adoption.h"
+
+#include "cluster/shape.h"
+
+/* A move that can still be cancelled would take the adopted table along. */
+static bool
+may_adopt(const struct cl_placement *p)
+{
+	return p->id != CL_PLACEMENT_CATALOG && p->n_slots && !p->retired &&
+	       !p->waits && !p->former;
+}
+
+const struct cl_placement *
+cl_adoption_target(const struct cl_catalog *c, const struct cl_placement *p)
+{
+	const struct cl_cluster *cluster = cl_catalog_cluster(c);
+	const struct cl_object *o;
+	size_t at = 0;
+
+	if (!cluster || cluster->level < CL_LEVEL_RANGES || p->retired)
+		return NULL;
+	while ((o = cl_each(c, CL_PLACEMENT, &at)) && o->id < p->id) {
+		const struct cl_placement *older = &o->u.placement;
+
+		if (may_adopt(older) && older->ranged == p->ranged &&
+		    cl_placement_same_wish(older, p))
+			return older;
+	}
+	return NULL;
+}
+
+uint16_t
+cl_adopting_group(const struct cl_placement *target,
+    const struct cl_placement *source, uint16_t group)
+{
+	ASSERT(source->n_slots >= target->n_slots);
+	return cl_group_of(cl_group_span(source, group).first, target->n_slots);
+}
+
+bool
+cl_adoption_is_quiet(const struct cl_catalog *c, const struct cl_placement *p)
+{
+	const struct cl_object *o;
+	size_t at = 0;
+
+	if (!may_adopt(p) || p->splits_to || cl_placement_moves(p))
+		return false;
+	while ((o = cl_each(c, CL_TABLE, &at)))
+		if (o->u.table.goes_to && (o->u.table.goes_to == p->id ||
+					      o->u.table.placement == p->id))
+			return false;
+	return true;
+}
+
+static bool
+is_on_same_nodes(
+    const struct cl_placement *target, const struct cl_placement *source)
+{
+	for (uint32_t i = 0; i < source->n_slots; i++) {
+		const struct cl_slot_map *from = &source->slots[i];
+		const struct cl_slot_map *to = &target->slots[cl_adopting_group(
+		    target, source, (uint16_t)i)];
+
+		if (from->n != to->n)
+			return false;
+		for (unsigned k = 0; k < from->n; k++)
+			if (!cl_slot_has(to, from->members[k]))
+				return false;
+	}
+	return true;
+}
+
+/* A schema change in progress may have a second table in the placement, for a
+ * rewrite, and expects both to stay there. */
+static bool
+has_schema_change(const struct cl_catalog *c, uint32_t placement)
+{
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(c, CL_HOLD, &at))) {
+		const struct cl_table *t = cl_catalog_table(c, o->id);
+
+		if (t && t->placement == placement)
+			return true;
+	}
+	return false;
+}
+
+static bool
+builds_index(const struct cl_catalog *c, uint32_t table)
+{
+	const struct cl_index *i;
+	size_t at = 0;
+
+	while ((i = cl_index_each(c, table, &at)))
+		if (i->state == CL_INDEX_BUILDING)
+			return true;
+	return false;
+}
+
+const struct cl_table *
+cl_adoption_next(const struct cl_catalog *c, const struct cl_placement *target,
+    const struct cl_placement *source)
+{
+	const struct cl_object *o;
+	size_t at = 0;
+
+	if (source->n_slots < target->n_slots ||
+	    !cl_adoption_is_quiet(c, source) ||
+	    !cl_adoption_is_quiet(c, target) ||
+	    !is_on_same_nodes(target, source) ||
+	    has_schema_change(c, source->id))
+		return NULL;
+	while ((o = cl_each(c, CL_TABLE, &at)))
+		if (o->u.table.placement == source->id &&
+		    !builds_index(c, o->id))
+			return &o->u.table;
+	return NULL;
+}
+
+const struct cl_table *
+cl_adoption_table(const struct cl_catalog *c, const struct cl_placement *target)
+{
+	const struct cl_table *t =
+	    target->adoptions.begun > target->adoptions.done
+		? cl_catalog_table(c, target->adoptions.table)
+		: NULL;
+
+	return t && t->goes_to == target->id ? t : NULL;
+}
+
+bool
+cl_table_is_adopted(const struct cl_catalog *c, const struct cl_table *t)
+{
+	const struct cl_placement *p =
+	    t->goes_to ? cl_catalog_placement(c, t->goes_to) : NULL;
+
+	return p && !p->waits;
+}
+
+void
+cl_adoption_begin(struct cl_ddl *d, uint32_t table, uint32_t target)
+{
+	struct cl_object t = *cl_ddl_find(d, CL_TABLE, table);
+	struct cl_object p = *cl_ddl_find(d, CL_PLACEMENT, target);
+
+	/* The checks of cl_adoption_next must still hold. */
+	cl_ddl_in_turn(d);
+	cl_ddl_require(d, CL_PLACEMENT, t.u.table.placement);
+	t.u.table.goes_to = target;
+	p.u.placement.adoptions.begun++;
+	p.u.placement.adoptions.table = table;
+	cl_ddl_replace(d, &t);
+	cl_ddl_replace(d, &p);
+}
+
+void
+cl_adoption_end(struct cl_ddl *d, uint32_t table)
+{
+	struct cl_object t = *cl_ddl_find(d, CL_TABLE, table);
+	struct cl_object p = *cl_ddl_find(d, CL_PLACEMENT, t.u.table.goes_to);
+	struct cl_adoptions *x = &p.u.placement.adoptions;
+
+	ASSERT(x->table == table);
+	cl_ddl_in_turn(d);
+	t.u.table.placement = p.id;
+	t.u.table.goes_to = 0;
+	x->done = x->begun;
+	x->groups = p.u.placement.n_slots;
+	cl_ddl_replace(d, &t);
+	cl_ddl_replace(d, &p);
+}

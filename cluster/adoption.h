@@ -1,0 +1,41 @@
+/* Adoption in the catalog: a table passes from a placement of its own (the
+ * source) into the groups of an older placement with the same options (the
+ * target). See doc/internals/groups.md, "Adoption". */
+#ifndef CLUSTER_ADOPTION_H
+#define CLUSTER_ADOPTION_H
+
+#include "cluster/ddl.h"
+
+/* The request of an ADOPT message. */
+enum cl_adopt_step {
+	CL_ADOPT_FREEZE = 1, /* source groups: fence the table */
+	CL_ADOPT_HOLDS = 2,  /* target groups: has this node the frozen rows? */
+	CL_ADOPT_TAKE = 3    /* target groups: log the adoption */
+};
+
+/* The placement that is to adopt the tables of `p`, or NULL. */
+const struct cl_placement *cl_adoption_target(
+    const struct cl_catalog *c, const struct cl_placement *p);
+/* The target's group that contains a group of the source. The source must have
+ * at least as many groups as the target. */
+uint16_t cl_adopting_group(const struct cl_placement *target,
+    const struct cl_placement *source, uint16_t group);
+/* Whether the placement's groups keep their replicas and ranges, and no table
+ * is passing in or out. */
+bool cl_adoption_is_quiet(
+    const struct cl_catalog *c, const struct cl_placement *p);
+/* A table of the source whose adoption can begin now, or NULL. */
+const struct cl_table *cl_adoption_next(const struct cl_catalog *c,
+    const struct cl_placement *target, const struct cl_placement *source);
+
+/* The table that the placement is adopting, or NULL. */
+const struct cl_table *cl_adoption_table(
+    const struct cl_catalog *c, const struct cl_placement *target);
+/* Whether the table's `goes_to` names groups that exist already. */
+bool cl_table_is_adopted(const struct cl_catalog *c, const struct cl_table *t);
+
+/* Record the intent, and the arrival. */
+void cl_adoption_begin(struct cl_ddl *d, uint32_t table, uint32_t target);
+void cl_adoption_end(struct cl_ddl *d, uint32_t table);
+
+#endif

@@ -1,0 +1,468 @@
+#include "storage/placement/adopt.h"
+
+#include "base/log.h"
+#include "base/mutate.h"
+#include "cluster/adoption.h"
+#include "storage/placement/leave.h"
+#include "storage/placement/rounds.h"
+#include "storage/raft/adopted.h"
+#include "storage/raft/catalog.h"
+#include "storage/raft/elect.h"
+#include "storage/raft/link.h"
+#include "storage/raft/replicate.h"
+#include "storage/runtime/clock.h"
+#include "storage/runtime/peer.h"
+#include "storage/txn/propose.h"
+
+/* A replica that misses the adoption needs a snapshot of the whole target
+ * group, so each step waits this long for the live ones. */
+#define STRAGGLER_US 1000000u
+#define LOOK_US      5000u
+
+/* One ADOPT request. */
+struct adopting {
+	struct st_node *node;
+	struct arena *arena;
+	const struct cl_adopt *m;
+	const struct cl_catalog *catalog;
+	const struct cl_table *table;
+	struct st_gid *gids;      /* of the groups in the request */
+	struct st_group **groups; /* NULL: this node has no replica */
+	struct st_schema *ids;
+	uint32_t n_ids;
+	uint64_t deadline_us;
+};
+
+static bool
+is_leading(const struct st_group *g)
+{
+	return g && g->state == ST_GROUP_LEADING;
+}
+
+/* False when the time is up. */
+static bool
+pause_until(struct st_node *n, uint64_t until_us)
+{
+	uint64_t now = world_mono_us(n->world);
+
+	return now < until_us && n->state == ST_NODE_SERVING &&
+	       fiber_sleep(n->world, now + LOOK_US) != WAKE_CANCEL;
+}
+
+/* The table of that adoption, while it is in progress. */
+static const struct cl_table *
+table_of(const struct cl_catalog *c, const struct cl_adopt *m)
+{
+	const struct cl_placement *p = cl_catalog_placement(c, m->placement);
+
+	return p && p->adoptions.begun == m->number ? cl_adoption_table(c, p)
+						    : NULL;
+}
+
+/* False if the request is not about the adoption in progress. */
+static bool
+open_request(struct adopting *x, uint64_t catalog)
+{
+	const struct cl_adopt *m = x->m;
+	enum cl_refusal why;
+
+	if (!st_catalog_wait(x->node, catalog, x->deadline_us))
+		return false;
+	x->catalog = st_catalog_pin(x->node, x->arena);
+	x->table = table_of(x->catalog, m);
+	if (!x->table)
+		return false;
+	x->n_ids = st_table_row_ids(x->arena, x->catalog, x->table, &x->ids);
+	x->gids = st_rounds_gids(x->arena,
+	    m->step == CL_ADOPT_FREEZE ? x->table->placement : m->placement,
+	    m->slots, m->n_slots);
+	x->groups = NEW_N(x->arena, struct st_group *, m->n_slots + 1);
+	for (uint32_t i = 0; i < m->n_slots; i++)
+		x->groups[i] = st_group_open(
+		    x->node, x->gids[i], catalog, x->deadline_us, &why);
+	return true;
+}
+
+/* ---- freezing the table, at the source's leaders ---- */
+
+static bool
+is_frozen(const struct adopting *x, const struct st_group *g)
+{
+	for (uint32_t i = 0; i < x->n_ids; i++)
+		if (!st_group_left(g, x->ids[i].table))
+			return false;
+	return true;
+}
+
+static void
+freeze(struct adopting *x)
+{
+	uint64_t until;
+
+	st_leave_freeze(
+	    x->node, x->arena, x->catalog, x->table, x->groups, x->m->n_slots);
+	until = world_mono_us(x->node->world) + STRAGGLER_US;
+	for (uint32_t i = 0; i < x->m->n_slots; i++)
+		if (is_leading(x->groups[i]) && is_frozen(x, x->groups[i]))
+			st_replicate_most(
+			    x->groups[i], x->groups[i]->applied, until);
+}
+
+/* ---- taking it over, at the target's leaders ---- */
+
+static bool
+is_taken(const struct adopting *x, const struct st_group *g)
+{
+	return st_adopted_number(
+		   g, mutate("adoption_by_append") ? g->last : g->applied) >=
+	       x->m->number;
+}
+
+static bool
+may_take(const struct adopting *x, const struct st_group *g)
+{
+	return is_leading(g) && st_adopted_number(g, g->last) < x->m->number;
+}
+
+/* The live replicas of one group. */
+struct holders {
+	uint32_t have, lack;
+	bool self;
+};
+
+static void
+ask_holder(const struct adopting *x, struct arena *a, uint32_t member,
+    struct holders *counts)
+{
+	struct cl_adopt m = {.placement = x->m->placement,
+	    .number = x->m->number,
+	    .step = CL_ADOPT_HOLDS,
+	    .slots = NEW_N(a, struct cl_slot_ref, x->m->n_slots + 1)};
+	uint32_t *at = NEW_N(a, uint32_t, x->m->n_slots + 1);
+	const struct cl_progress *told = NULL;
+	struct st_reply_msg reply;
+
+	for (uint32_t i = 0; i < x->m->n_slots; i++) {
+		const struct st_group *g = x->groups[i];
+
+		if (!may_take(x, g) || st_group_rank(g, member) == g->n_members)
+			continue;
+		at[m.n_slots] = i;
+		m.slots[m.n_slots++] = x->m->slots[i];
+	}
+	if (m.n_slots &&
+	    !st_member_call(x->node, a, member, CL_MSG_ADOPT, &m,
+		world_mono_us(x->node->world) + STRAGGLER_US, &reply) &&
+	    reply.kind == CL_MSG_PROGRESS)
+		told = reply.msg;
+	for (uint32_t i = 0; i < m.n_slots; i++) {
+		bool has = told && told->n_slots == m.n_slots &&
+			   told->slots[i].state == CL_SLOT_DONE;
+
+		counts[at[i]].have += has;
+		counts[at[i]].lack += !has;
+	}
+}
+
+/* Returns whether all live replicas hold the rows. */
+static bool
+count_holders(const struct adopting *x, struct holders *counts)
+{
+	struct arena *a = arena_new(x->arena, "holders");
+	const struct cl_object *o;
+	bool all = true;
+	size_t at = 0;
+
+	for (uint32_t i = 0; i < x->m->n_slots; i++) {
+		bool asked = may_take(x, x->groups[i]);
+		bool has = asked && st_adopted_check(x->groups[i]);
+
+		counts[i] = (struct holders){has, asked && !has, has};
+	}
+	while ((o = cl_each(x->catalog, CL_MEMBER, &at)))
+		if (o->id != x->node->id.member &&
+		    st_link_alive(x->node, o->id))
+			ask_holder(x, a, o->id, counts);
+	for (uint32_t i = 0; i < x->m->n_slots; i++)
+		all &= !counts[i].lack;
+	arena_free(a);
+	return all;
+}
+
+/* Returns NULL if this node may not append the entry now. Its timestamp is
+ * above that of every adopted row. */
+static struct st_pending *
+append(const struct adopting *x, struct st_group *g)
+{
+	struct st_entry e = {.kind = ST_ENTRY_ADOPT,
+	    .version = x->m->number,
+	    .comes_from = x->table->placement,
+	    .adopted = x->ids,
+	    .n_adopted = x->n_ids};
+
+	while (x->node->state == ST_NODE_SERVING && may_take(x, g) &&
+	       table_of(x->node->catalog.snap, x->m) && st_adopted_holds(g)) {
+		cl_stamp after = g->last_stamp;
+		enum cl_clock_state why;
+
+		st_adopted_stamps(g, &after, &e.floor);
+		e.stamp = st_clock_next(x->node, after, &why);
+		if (e.stamp)
+			return st_group_append(g, &e);
+		if (why == CL_CLOCK_SKEW)
+			break;
+		st_clock_wait(x->node);
+	}
+	return NULL;
+}
+
+/* Witnesses count too. */
+static bool
+has_straggler(const struct st_group *g, uint64_t index)
+{
+	for (uint32_t i = 0; is_leading(g) && i < g->n_peers; i++)
+		if (g->peers[i].match < index &&
+		    st_link_alive(g->node, g->peers[i].member))
+			return true;
+	return false;
+}
+
+/* An Adopt entry that no majority can append would stop the group's log, so the
+ * leader asks first. Safety does not depend on these answers. */
+static void
+take(struct adopting *x)
+{
+	struct st_node *n = x->node;
+	uint32_t count = x->m->n_slots;
+	struct holders *counts = NEW_N(x->arena, struct holders, count + 1);
+	uint64_t *index = NEW_N(x->arena, uint64_t, count + 1);
+	uint64_t until = world_mono_us(n->world) + STRAGGLER_US;
+
+	while (!count_holders(x, counts) && pause_until(n, until))
+		continue;
+	for (uint32_t i = 0; i < count; i++) {
+		struct st_group *g = x->groups[i];
+		struct st_pending *p =
+		    counts[i].self && counts[i].have * 2 > g->n_members
+			? append(x, g)
+			: NULL;
+
+		if (!p)
+			continue;
+		index[i] = p->entry.index;
+		st_pending_unref(p);
+	}
+	until = world_mono_us(n->world) + STRAGGLER_US;
+	for (uint32_t i = 0; i < count; i++)
+		while (index[i] && is_leading(x->groups[i]) &&
+		       (!is_taken(x, x->groups[i]) ||
+			   has_straggler(x->groups[i], index[i])) &&
+		       pause_until(n, until))
+			continue;
+}
+
+/* ---- answering ---- */
+
+/* An applied entry is committed, so any replica can report it. The group may be
+ * unable to elect a serving leader before the arrival. */
+static bool
+is_done(const struct adopting *x, const struct st_group *g)
+{
+	return g && st_group_loaded(g) &&
+	       (x->m->step == CL_ADOPT_FREEZE ? is_frozen(x, g)
+					      : is_taken(x, g));
+}
+
+static void
+lead_step(struct adopting *x, uint64_t catalog, struct cl_progress *out)
+{
+	uint32_t count = x->m->n_slots;
+	struct st_refusal *who = NEW_N(x->arena, struct st_refusal, count + 1);
+	bool all = true;
+
+	for (uint32_t i = 0; i < count; i++)
+		all &= is_done(x, x->groups[i]);
+	if (!all)
+		st_groups_lead(x->node, x->gids, count, catalog,
+		    world_mono_us(x->node->world) + STRAGGLER_US, who);
+	if (!all && x->m->wait_us && x->m->step == CL_ADOPT_FREEZE)
+		freeze(x);
+	if (!all && x->m->wait_us && x->m->step == CL_ADOPT_TAKE)
+		take(x);
+	for (uint32_t i = 0; i < count; i++) {
+		out->slots[i].leader = who[i].leader;
+		if (is_done(x, x->groups[i]))
+			out->slots[i].state = CL_SLOT_DONE;
+		else if (is_leading(x->groups[i]))
+			out->slots[i].state = CL_SLOT_UNDER_WAY;
+	}
+}
+
+void
+st_adopt_serve(struct st_node *n, struct arena *a, const void *msg,
+    uint64_t catalog, uint64_t deadline_us, struct cl_progress *out)
+{
+	const struct cl_adopt *m = msg;
+	struct adopting x = {
+	    .node = n, .arena = a, .m = m, .deadline_us = deadline_us};
+
+	st_rounds_unknown(a, m->slots, m->n_slots, out);
+	if (!open_request(&x, catalog))
+		return;
+	if (m->step == CL_ADOPT_FREEZE || m->step == CL_ADOPT_TAKE)
+		lead_step(&x, catalog, out);
+	for (uint32_t i = 0; m->step == CL_ADOPT_HOLDS && i < m->n_slots; i++)
+		if (x.groups[i] && st_adopted_check(x.groups[i]))
+			out->slots[i].state = CL_SLOT_DONE;
+}
+
+/* ---- at the catalog leader ---- */
+
+static bool
+is_wanted(const struct st_rounds *r)
+{
+	return table_of(r->node->catalog.snap, r->arg) != NULL;
+}
+
+static const struct cl_progress *
+ask(struct st_rounds *r, struct arena *a, const struct st_question *q)
+{
+	struct cl_adopt m = *(const struct cl_adopt *)r->arg;
+
+	m.wait_us = q->wait_us;
+	m.slots = q->slots;
+	m.n_slots = q->n;
+	return st_rounds_ask(r, a, q, CL_MSG_ADOPT, &m, st_adopt_serve);
+}
+
+static bool
+run_step(struct st_node *n, struct arena *a, const struct cl_placement *of,
+    struct cl_adopt *m, enum cl_adopt_step step)
+{
+	struct st_rounds r = {.node = n,
+	    .arena = a,
+	    .placement = of,
+	    .arg = m,
+	    .wanted = is_wanted,
+	    .together = step == CL_ADOPT_FREEZE,
+	    .ask = ask};
+
+	m->step = (uint8_t)step;
+	return st_rounds_run(&r) == ST_ROUNDS_DONE;
+}
+
+/* Takes the target's adoption in progress to its arrival. */
+static bool
+finish(struct st_node *n, struct arena *a, uint32_t target)
+{
+	struct cl_catalog *c = st_catalog_pin(n, a);
+	const struct cl_placement *p = cl_catalog_placement(c, target);
+	const struct cl_table *t = p ? cl_adoption_table(c, p) : NULL;
+	struct cl_adopt m = {
+	    .placement = target, .number = t ? p->adoptions.begun : 0};
+	struct cl_ddl *d;
+
+	if (!t ||
+	    !run_step(n, a, cl_catalog_placement(c, t->placement), &m,
+		CL_ADOPT_FREEZE) ||
+	    !run_step(n, a, p, &m, CL_ADOPT_TAKE))
+		return false;
+	c = st_catalog_pin(n, a);
+	if (!table_of(c, &m))
+		return false;
+	d = cl_ddl_new(a, c);
+	cl_adoption_end(d, t->id);
+	if (!st_propose_ddl(n, a, d))
+		return false;
+	LOG(n->world, LOG_INFO, "move", "adopted", "table=%u placement=%u",
+	    t->id, target);
+	return true;
+}
+
+/* The table is unavailable until the adoption ends, and nothing depends on it.
+ * So it begins only while all nodes concerned are up. */
+static bool
+all_are_up(struct st_node *n, const struct cl_placement *p)
+{
+	for (uint32_t i = 0; i < p->n_slots; i++)
+		for (unsigned k = 0; k < p->slots[i].n; k++)
+			if (p->slots[i].members[k] != n->id.member &&
+			    !st_link_alive(n, p->slots[i].members[k]))
+				return false;
+	return true;
+}
+
+/* Each group of the source must lie within one group of the target. */
+static void
+split_source(struct st_node *n, struct arena *a, struct cl_catalog *c,
+    struct cl_object source, uint32_t groups)
+{
+	struct cl_ddl *d = cl_ddl_new(a, c);
+
+	if (!cl_placement_want_groups(c, &source.u.placement, groups))
+		return;
+	cl_ddl_in_turn(d);
+	cl_ddl_replace(d, &source);
+	(void)st_propose_ddl(n, a, d);
+}
+
+/* One step for that placement, as a target or as a source. Returns true if the
+ * next step may follow at once. */
+static bool
+step(struct st_node *n, struct arena *a, uint32_t id)
+{
+	struct cl_catalog *c = st_catalog_pin(n, a);
+	const struct cl_object *o = cl_find(c, CL_PLACEMENT, id);
+	const struct cl_placement *p = o ? &o->u.placement : NULL, *target;
+	const struct cl_table *t;
+	struct cl_ddl *d = cl_ddl_new(a, c);
+
+	if (p && cl_adoption_table(c, p))
+		return finish(n, a, id);
+	target = p ? cl_adoption_target(c, p) : NULL;
+	if (!target || !all_are_up(n, p))
+		return false;
+	split_source(n, a, c, *o, target->n_slots);
+	t = cl_adoption_next(c, target, p);
+	if (!t)
+		return false;
+	cl_adoption_begin(d, t->id, target->id);
+	return st_propose_ddl(n, a, d) && finish(n, a, target->id);
+}
+
+static void
+adopt(struct st_node *n, uint32_t id)
+{
+	bool more = true;
+
+	while (more && st_leads_catalog(n)) {
+		struct arena *a = arena_new(n->arena, "adopt");
+
+		more = step(n, a, id);
+		arena_free(a);
+	}
+}
+
+static uint32_t
+next_adoption(const struct cl_catalog *c, uint32_t after)
+{
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(c, CL_PLACEMENT, &at))) {
+		const struct cl_placement *p = &o->u.placement;
+
+		if (o->id > after &&
+		    (cl_adoption_table(c, p) || cl_adoption_target(c, p)))
+			return o->id;
+	}
+	return 0;
+}
+
+void
+st_adopt_start(struct st_node *n)
+{
+	static const struct st_rounds_work work = {next_adoption, adopt};
+
+	st_rounds_start(n, "adoption driver", &work);
+}

@@ -1,0 +1,73 @@
+/* The rules by which a replica treats an Adopt entry (doc/internals/groups.md,
+ * "Adoption"; regress/model/adopt.pml).
+ *
+ * The entry stands for the frozen rows of a table, which it does not carry. A
+ * replica therefore appends it only if its node *holds* those rows in complete
+ * replicas of the source groups. Raft's commit of the entry then proves that a
+ * majority has them. The group's state records the number of its last adoption
+ * as the schema version of CL_TABLE_ADOPTIONS. */
+#ifndef STORAGE_RAFT_ADOPTED_H
+#define STORAGE_RAFT_ADOPTED_H
+
+#include "storage/raft/group.h"
+
+/* The ids under which a table has rows: its own and those of its unique
+ * indexes, each with its schema version. Returns their number. */
+uint32_t st_table_row_ids(struct arena *a, const struct cl_catalog *c,
+    const struct cl_table *t, struct st_schema **out);
+
+/* ---- a replica of the target ---- */
+
+/* In a fiber: loads this node's source groups, checks their indexes and flushes
+ * their rows. False if the node does not hold the rows of the adoption that its
+ * catalog has in progress. */
+bool st_adopted_check(struct st_group *g);
+/* Whether it still holds them. Does not yield. */
+bool st_adopted_holds(struct st_group *g);
+/* Raises *stamp and *floor to those of the source groups, which it holds. */
+void st_adopted_stamps(struct st_group *g, cl_stamp *stamp, cl_stamp *floor);
+
+/* What a follower knows of the frame whose entries it is taking. */
+struct st_adopted_frame {
+	uint64_t catalog; /* the leader's version */
+	bool checked;     /* st_adopted_check has succeeded */
+};
+/* In a fiber, before a frame's entries are taken. Yields only if the group is
+ * adopting a table. */
+struct st_adopted_frame st_adopted_prepare(struct st_group *g,
+    const struct cl_append_entry *entries, uint32_t n, uint64_t catalog);
+
+enum st_adopted_verdict {
+	ST_ADOPTED_TAKE,
+	ST_ADOPTED_LATER,   /* the leader is to send the entry again */
+	ST_ADOPTED_SNAPSHOT /* the table has arrived without this replica */
+};
+/* Whether a follower may append this entry next. Does not yield. */
+enum st_adopted_verdict st_adopted_follow(
+    struct st_group *g, const struct st_adopted_frame *f, struct str entry);
+
+/* The number of the last adoption in the log up to that index. */
+uint32_t st_adopted_number(const struct st_group *g, uint64_t index);
+/* Whether the node's catalog gives the group a table whose Adopt entry this
+ * replica has not applied. It then serves no request. */
+bool st_adopted_is_behind(const struct st_group *g);
+/* Whether the log up to that index adopts a table that catalog `c` does not
+ * give the group yet. A snapshot by that catalog would lack the table. */
+bool st_adopted_is_ahead(
+    const struct st_group *g, const struct cl_catalog *c, uint64_t index);
+/* The unapplied Adopt entry of a replica that is behind, or NULL. */
+const struct st_entry *st_adopted_pending(const struct st_group *g);
+/* Whether a write that a gateway routed by that catalog version must be refused
+ * for now. 0 stands for a write of this node. */
+bool st_adopted_refuses(const struct st_group *g, uint64_t catalog);
+
+/* Takes note of an applied Adopt entry. */
+void st_adopted_applied(struct st_group *g, const struct st_entry *e);
+
+/* ---- a replica of the source ---- */
+
+/* In a fiber: whether this node's replica of the target has appended an Adopt
+ * entry that relies on this replica's rows. A snapshot must then wait. */
+bool st_adopted_relies_on(struct st_group *source);
+
+#endif

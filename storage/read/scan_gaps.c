@@ -1,7 +1,5 @@
 /* Runs of tombstones: a scan seeks past those that the node knows as gaps
  * (rows/gaps.h), and records long ones that it does not know. */
-#include "base/mutate.h"
-#include "cluster/row.h"
 #include "storage/read/scan_int.h"
 
 /* A scan looks for a gap after every so many tombstones in a row, */
@@ -142,7 +140,7 @@ await_writers(const struct st_scan *s)
 		if (p && p->ranged)
 			lanes[count++] = st_group_lane(g->gid);
 	}
-	for (size_t i = 0; i < count && !mutate("gap_before_writers"); i++)
+	for (size_t i = 0; i < count; i++)
 		engine_run(n->engine, lanes[i], ENGINE_READ, no_work, NULL);
 }
 

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "cluster/row.h"
+#include "cluster/shape.h"
 #include "regress/lib/cu.h"
 #include "storage/raft/catalog.h"
 
@@ -137,6 +138,9 @@ hand_out_slots(struct node_rig *nr, struct cl_ddl *d)
 
 	if (o->u.placement.n_slots)
 		return;
+	p.u.placement.ranged = nr->groups > 0;
+	p.u.placement.n_slots = nr->groups;
+	p.u.placement.slots = NULL;
 	cl_placement_assign(nr->r.arena, c, &p.u.placement);
 	cl_ddl_replace(d, &p);
 }
@@ -249,20 +253,29 @@ nr_drop_index(struct node_rig *nr, uint32_t id)
 
 /* ---- rows ---- */
 
+static struct cl_placement
+shape_of(const struct node_rig *nr)
+{
+	return (struct cl_placement){.ranged = nr->groups > 0,
+	    .n_slots = nr->groups ? nr->groups : nr->conf.slots};
+}
+
 struct str
 nr_key(
     struct node_rig *nr, const struct cl_table *t, int64_t id, uint16_t *slot)
 {
 	struct val pk = val_int(EX_INT8, id);
+	struct cl_placement p = shape_of(nr);
 	struct buf b, whole;
 	struct err *e;
 
 	buf_init(&b, nr->r.arena);
 	e = ex_table_key(nr->r.arena, t, &pk, &b);
 	MUST(e == NULL);
-	*slot = ex_table_slot(t, nr->conf.slots, buf_view(&b));
+	*slot = cl_key_slot(&p, ex_table_slot(t, nr->conf.slots, buf_view(&b)), nr->conf.slots);
 	buf_init(&whole, nr->r.arena);
 	ex_table_row_key(&whole, t, *slot, buf_view(&b));
+	*slot = cl_group_of(*slot, p.n_slots);
 	return buf_view(&whole);
 }
 
@@ -407,13 +420,14 @@ take_page(struct node_rig *nr, struct nr_scan *s, const struct cl_page *p,
 uint32_t
 nr_scan(struct node_rig *nr, struct nr_scan *s)
 {
+	struct cl_placement shape = shape_of(nr);
 	struct cl_slot_ref *slots =
 	    NEW_N(nr->r.arena, struct cl_slot_ref, nr->conf.slots);
 	struct cl_column_ref *columns =
 	    NEW_N(nr->r.arena, struct cl_column_ref, s->n_columns + 1);
 	struct cl_scan m = {.placement = CL_PLACEMENT_DEFAULT,
 	    .slots = slots,
-	    .n_slots = nr->conf.slots,
+	    .n_slots = s->n_ranges ? s->n_ranges : shape.n_slots,
 	    .table = s->table->id,
 	    .start = s->start,
 	    .end = s->end,
@@ -426,8 +440,8 @@ nr_scan(struct node_rig *nr, struct nr_scan *s)
 	struct str resume = STR_NONE;
 	uint32_t rows = 0;
 
-	for (uint32_t i = 0; i < nr->conf.slots; i++)
-		slots[i] = (struct cl_slot_ref){(uint16_t)i, 1};
+	for (uint32_t i = 0; i < m.n_slots; i++)
+		slots[i] = (struct cl_slot_ref){s->n_ranges ? s->ranges[i] : cl_range_id(&shape, (uint16_t)i), 1};
 	for (uint32_t i = 0; i < s->n_columns; i++)
 		columns[i].id = s->columns[i];
 	s->pages = 0;

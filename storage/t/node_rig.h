@@ -24,6 +24,7 @@ struct node_rig {
 	struct st_node *node;
 	struct st_events events;
 	struct nr_news told;
+	uint32_t groups; /* of a ranged default placement; 0: it is plain */
 	uint64_t sequence;
 	uint8_t session[16];
 };
@@ -54,7 +55,7 @@ uint32_t nr_index(struct node_rig *nr, struct cl_index *x);
 enum cl_index_state nr_index_built(struct node_rig *nr, uint32_t id);
 void nr_drop_index(struct node_rig *nr, uint32_t id);
 
-/* Keys and rows of such a table. */
+/* Keys and rows of such a table. *slot is the key's group. */
 struct str nr_key(
     struct node_rig *nr, const struct cl_table *t, int64_t id, uint16_t *slot);
 struct str nr_row(struct node_rig *nr, const struct cl_table *t, int64_t id,
@@ -89,6 +90,8 @@ cl_stamp nr_stamp(struct node_rig *nr, const struct cl_table *t, int64_t id);
 struct nr_scan {
 	const struct cl_table *table;
 	uint32_t index; /* 0: by primary key */
+	const uint16_t *ranges; /* of slots, by id; none: all groups */
+	uint32_t n_ranges;
 	uint8_t flags;
 	struct str filter, start, end;
 	const struct cl_key_range *among;

@@ -1,0 +1,375 @@
+/* Scans of a ranged placement: ranges of slots, gaps of tombstones, and the key
+ * lists of scans by an index. */
+#include <stdlib.h>
+
+#include "base/metrics.h"
+#include "cluster/resume.h"
+#include "cluster/shape.h"
+#include "regress/lib/cu.h"
+#include "storage/rows/gaps.h"
+#include "storage/t/node_rig.h"
+
+#define SLOTS   16
+#define GROUPS  3
+#define ROWS    2000
+#define FORWARD CL_SCAN_ORDERED
+#define BACK    (CL_SCAN_ORDERED | CL_SCAN_REVERSE)
+/* The range of all slots. */
+#define WHOLE (CL_SLOT_INTERLEAVED | 1)
+
+static struct node_rig nr;
+static const struct cl_table *table;
+static int64_t ids[ROWS];
+static bool live[ROWS];
+static void (*body)(void);
+
+static void
+put(int64_t id, int64_t n)
+{
+	MUST(NR_DO(&nr, .table = table, .id = id, .v = "v", .n = n) == CL_APPLIED);
+	live[id] = true;
+}
+
+static void
+delete_from(int64_t id, int64_t end)
+{
+	for (; id < end && id < ROWS; id++) {
+		if (live[id])
+			MUST(NR_DO(&nr, .table = table, .id = id) == CL_APPLIED);
+		live[id] = false;
+	}
+}
+
+static void
+run_body(struct rig *r)
+{
+	(void)r;
+	nr_node(&nr);
+	table = nr_table(&nr, "t");
+	for (int64_t id = 0; id < ROWS; id++)
+		put(id, id * 7 % ROWS);
+	body();
+}
+
+static void
+on_filled(void (*fn)(void))
+{
+	body = fn;
+	nr_start(&nr, RIG_MEM, SLOTS);
+	nr.groups = GROUPS;
+	nr.conf.tombstone_age_us = 86400000000u;
+	rig_run(&nr.r, run_body);
+	nr_stop(&nr);
+}
+
+static struct nr_scan
+scan_of(uint8_t flags)
+{
+	return (struct nr_scan){
+	    .table = table, .flags = flags, .ids = ids, .max = ROWS};
+}
+
+static struct str
+bound(int64_t id)
+{
+	struct val v = val_int(EX_INT8, id);
+	struct buf b;
+
+	buf_init(&b, nr.r.arena);
+	ex_table_key_prefix(&b, table, &v, 1);
+	return buf_view(&b);
+}
+
+static bool
+is_wanted(const struct nr_scan *s, int64_t id)
+{
+	uint16_t group;
+	struct str key = nr_key(&nr, table, id, &group);
+	struct str pk = str_skip(key, CL_KEY_PREFIX);
+	bool asked = !s->n_ranges;
+
+	for (uint32_t i = 0; i < s->n_ranges; i++)
+		asked |= cl_span_has(
+		    cl_range_span(s->ranges[i]), cl_key_slot_of(key));
+	return asked && live[id] && str_cmp(pk, s->start) >= 0 &&
+	       (!s->end.len || str_cmp(pk, s->end) < 0);
+}
+
+/* Compares a scan by primary key with the model; returns the keys that it read. */
+static uint64_t
+check_scan(struct nr_scan *s)
+{
+	uint64_t before = metric_total(M_NODE_ROWS_SCANNED);
+	uint32_t n = nr_scan(&nr, s), at = 0;
+
+	MUST(!s->reason && !s->sqlstate[0]);
+	for (int64_t i = 0; i < ROWS && !(s->limit && at == s->limit); i++) {
+		int64_t id = s->flags & CL_SCAN_REVERSE ? ROWS - 1 - i : i;
+
+		if (!is_wanted(s, id))
+			continue;
+		if (!(s->flags & CL_SCAN_COUNT))
+			MUST(at < n && ids[at] == id);
+		at++;
+	}
+	CHECK(at == (s->flags & CL_SCAN_COUNT ? s->count : n));
+	return metric_total(M_NODE_ROWS_SCANNED) - before;
+}
+
+/* ---- ranges of slots ---- */
+
+static void
+ranges_of_slots(void)
+{
+	static const uint8_t flags[] = {0, FORWARD, BACK, CL_SCAN_COUNT};
+	uint16_t upper = cl_range_half(WHOLE, true);
+	uint16_t ranges[] = {cl_range_half(upper, true),
+	    cl_range_half(cl_range_half(WHOLE, false), true)};
+
+	delete_from(100, 110);
+	for (uint32_t i = 0; i < 24; i++) {
+		struct nr_scan s = scan_of(flags[i % 4]);
+
+		s.ranges = ranges;
+		s.n_ranges = i / 4 % 3;
+		if (i >= 12) {
+			s.start = bound(50);
+			s.end = bound(1500);
+			s.bytes = 1024;
+		}
+		check_scan(&s);
+	}
+}
+
+static void
+a_scan_returns_the_slots_that_it_names(void)
+{
+	on_filled(ranges_of_slots);
+}
+
+static void
+wrong_ranges(void)
+{
+	uint16_t ranges[] = {WHOLE, 1};
+	struct nr_scan s = scan_of(0);
+
+	s.ranges = ranges;
+	s.n_ranges = 1;
+	CHECK(nr_scan(&nr, &s) == 0 && s.reason == CL_REFUSE_LEFT);
+	s.n_ranges = 2;
+	nr_scan(&nr, &s);
+	CHECK_STR(s.sqlstate, ERRCODE_PROTOCOL_VIOLATION);
+	s.sqlstate[0] = 0;
+	s.n_ranges = 1;
+	ranges[0] = CL_SLOT_INTERLEAVED;
+	nr_scan(&nr, &s);
+	CHECK_STR(s.sqlstate, ERRCODE_PROTOCOL_VIOLATION);
+}
+
+static void
+a_range_of_several_groups_is_refused(void)
+{
+	on_filled(wrong_ranges);
+}
+
+static uint64_t
+keys_read_for_first(uint8_t flags)
+{
+	struct nr_scan s = scan_of(flags);
+
+	s.limit = 1;
+	return check_scan(&s);
+}
+
+static void
+ends_and_count(void)
+{
+	struct nr_scan s = scan_of(CL_SCAN_COUNT);
+
+	CHECK(keys_read_for_first(FORWARD) == 1);
+	CHECK(keys_read_for_first(BACK) == 1);
+	CHECK(check_scan(&s) == 0);
+}
+
+static void
+the_ends_take_one_key_and_the_count_none(void)
+{
+	on_filled(ends_and_count);
+}
+
+/* ---- gaps ---- */
+
+#define FEW_KEYS 64
+
+static void
+check_ends_are_cheap(void)
+{
+	keys_read_for_first(FORWARD);
+	keys_read_for_first(BACK);
+	CHECK(keys_read_for_first(FORWARD) < FEW_KEYS);
+	CHECK(keys_read_for_first(BACK) < FEW_KEYS);
+}
+
+static void
+deleted_ends(void)
+{
+	struct nr_scan s = scan_of(0);
+
+	delete_from(0, 700);
+	delete_from(1400, ROWS);
+	check_ends_are_cheap();
+	delete_from(700, 1100);
+	check_ends_are_cheap();
+	put(500, 0);
+	put(1700, 0);
+	check_ends_are_cheap();
+	delete_from(0, ROWS);
+	check_ends_are_cheap();
+	check_scan(&s);
+	CHECK(check_scan(&s) < FEW_KEYS);
+}
+
+static void
+later_scans_skip_deleted_rows(void)
+{
+	on_filled(deleted_ends);
+}
+
+static void
+random_changes(void)
+{
+	static const uint8_t flags[] = {0, FORWARD, BACK};
+
+	srand(11);
+	for (int i = 0; i < 150; i++) {
+		struct nr_scan s = scan_of(flags[rand() % 3]);
+		int64_t at = rand() % ROWS;
+
+		if (i % 4 == 0)
+			delete_from(at - at % 700, at + rand() % 900);
+		else if (i % 4 == 1)
+			put(at, 0);
+		if (rand() % 2)
+			s.start = bound(rand() % 600);
+		if (rand() % 2)
+			s.end = bound(ROWS - rand() % 600);
+		check_scan(&s);
+	}
+}
+
+static void
+a_gap_hides_no_row(void)
+{
+	on_filled(random_changes);
+}
+
+static bool
+finds(struct st_gaps *g, uint64_t version, const char *pk)
+{
+	struct st_gap_key end;
+
+	return st_gaps_find(g, version, 7, str_c(pk), false, &end);
+}
+
+static void
+a_gap_counts_inserts_from_its_watch_on(void)
+{
+	struct arena *a = arena_new(NULL, "test");
+	struct st_gaps *g = st_gaps_new(a);
+	struct st_gap_key from, to;
+	struct st_gap *watch;
+
+	st_gap_key_set(&from, STR("b"));
+	st_gap_key_set(&to, STR("x"));
+	watch = st_gaps_watch(g, 7, &from, false);
+	MUST(watch != NULL);
+	CHECK(!st_gaps_watch(g, 7, &from, true) && !finds(g, 1, "c"));
+	st_gaps_insert(g, STR("\0\0\0\7\x80\0m"));
+	st_gaps_insert(g, STR("\0\0\0\6\x80\0c"));
+	st_gaps_publish(g, watch, &to);
+	CHECK(st_gaps_version(g) == 1 && !finds(g, 0, "c"));
+	CHECK(finds(g, 1, "c") && finds(g, 1, "n"));
+	CHECK(!finds(g, 1, "b") && !finds(g, 1, "m") && !finds(g, 1, "x"));
+	arena_free(a);
+}
+
+/* ---- key lists ---- */
+
+#define INDEXED 200
+
+/* Moves some rows within the scanned range of the index. */
+static void
+shuffle(const struct nr_scan *s, uint32_t rows)
+{
+	(void)s;
+	for (int i = 0; i < 5; i++)
+		put(rand() % INDEXED, rand() % INDEXED);
+	/* The node drops a list that has waited this long. */
+	if (rows % 3 == 0)
+		rig_sleep(&nr.r, 11000000);
+}
+
+static void
+moving_rows(void)
+{
+	struct cl_index_column column = {.column = 3, .type = EX_INT8};
+	struct cl_index x = {.table = table->id,
+	    .name = STR("t_n"),
+	    .n_columns = 1,
+	    .columns = &column};
+	struct nr_scan s = scan_of(0);
+	bool met[INDEXED] = {false};
+
+	for (int64_t id = 0; id < ROWS; id++)
+		put(id, id < INDEXED ? id * 7 % INDEXED : id);
+	s.index = nr_index(&nr, &x);
+	MUST(nr_index_built(&nr, s.index) == CL_INDEX_PUBLIC);
+	s.end = bound(INDEXED);
+	s.bytes = 1024;
+	s.between = shuffle;
+	srand(5);
+	MUST(nr_scan(&nr, &s) == INDEXED && s.pages > 5);
+	for (int i = 0; i < INDEXED; i++) {
+		MUST(ids[i] < INDEXED && !met[ids[i]]);
+		met[ids[i]] = true;
+	}
+	s.flags = CL_SCAN_COUNT;
+	CHECK(nr_scan(&nr, &s) == 0 && s.count == INDEXED);
+}
+
+static void
+a_row_that_moves_in_the_index_is_met_once(void)
+{
+	on_filled(moving_rows);
+}
+
+static void
+the_resume_key_has_two_formats(void)
+{
+	struct arena *a = arena_new(NULL, "test");
+	struct cl_resume at = {.returned = 5, .begun = true, .key = STR("k")};
+	struct buf b;
+
+	buf_init(&b, a);
+	cl_resume_put(&b, &at);
+	CHECK(str_eq(buf_view(&b), STR("\2\1\0\5\0k")));
+	at.list = 0x0807060504030201;
+	b.len = 0;
+	cl_resume_put(&b, &at);
+	CHECK(str_eq(buf_view(&b), STR("\3\1\0\5\0\1\2\3\4\5\6\7\10k")));
+	at = (struct cl_resume){.list = 0};
+	CHECK(cl_resume_get(buf_view(&b), 1, &at));
+	CHECK(at.list == 0x0807060504030201 && str_eq(at.key, STR("k")));
+	CHECK(!cl_resume_get(str_of(b.p, 9), 1, &at));
+	arena_free(a);
+}
+
+CU_MAIN("ranged_scan",
+    {"a_scan_returns_the_slots_that_it_names", a_scan_returns_the_slots_that_it_names},
+    {"a_range_of_several_groups_is_refused", a_range_of_several_groups_is_refused},
+    {"the_ends_take_one_key_and_the_count_none", the_ends_take_one_key_and_the_count_none},
+    {"later_scans_skip_deleted_rows", later_scans_skip_deleted_rows},
+    {"a_gap_hides_no_row", a_gap_hides_no_row},
+    {"a_gap_counts_inserts_from_its_watch_on", a_gap_counts_inserts_from_its_watch_on},
+    {"a_row_that_moves_in_the_index_is_met_once", a_row_that_moves_in_the_index_is_met_once},
+    {"the_resume_key_has_two_formats", the_resume_key_has_two_formats})

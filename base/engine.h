@@ -84,6 +84,9 @@ bool kv_failed(const struct kv *kv);
 
 /* ---- outside ---- */
 #define ENGINE_LANE_ANY 0u
+/* For long reads: no order either, but never on the loop if there are threads.
+ */
+#define ENGINE_LANE_POOL (UINT64_C(1) << 63)
 
 struct engine_job {
 	struct list link;

@@ -365,7 +365,7 @@ wt_submit(struct engine *base, struct engine_job *job)
 	e->away += !job->durable;
 	if (job->durable)
 		list_push(&e->in_durables, &job->link);
-	else if (job->lane == ENGINE_LANE_ANY)
+	else if (job->lane == ENGINE_LANE_ANY || job->lane == ENGINE_LANE_POOL)
 		list_push(&e->in_shared, &job->link);
 	else
 		list_push(&e->workers[(mixed >> 32) % (unsigned)e->n_workers]

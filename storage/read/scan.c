@@ -11,12 +11,6 @@
 #include "storage/read/read.h"
 #include "storage/read/scan_int.h"
 
-#define SLICE_ROWS 1000u
-/* Of a scan that sends few of the rows that it reads. */
-#define SLICE_ROWS_REDUCED 16000u
-/* A page that finds nothing ends after this, so that its sender can look up. */
-#define PAGE_ROWS 200000u
-#define PAGE_US   200000u
 /* How long a request waits for an index that is being filled in here. */
 #define INDEX_US 1000000u
 
@@ -117,42 +111,6 @@ find_again(const struct st_scan *s)
 							: CL_REFUSE_CATALOG;
 }
 
-/* Slices until the page is full, the scan at its end, or time is up. */
-static void
-run_slices(struct st_scan *s, bool *finished)
-{
-	struct st_node *n = s->node;
-	struct st_scan_slice sl = {
-	    .scan = s, .arena = arena_new(s->job, "slice")};
-	uint64_t from = world_mono_us(n->world);
-	bool reduced =
-	    s->entries_only ||
-	    (!s->index && (s->program || s->m->flags & CL_SCAN_COUNT));
-	uint64_t rows_max = PAGE_ROWS;
-
-	/* A program may never fill a page: it reads as many rows as a page has
-	 * bytes. */
-	if (s->program && s->m->bytes && s->m->bytes < rows_max)
-		rows_max = s->m->bytes;
-	do {
-		s->slice_us = world_mono_us(n->world);
-		s->gaps_version = st_gaps_version(n->gaps);
-		sl.before = *s;
-		sl.attempts = 0;
-		sl.until_us = s->slice_us + ST_SCAN_SLICE_US;
-		sl.rows_max = reduced ? SLICE_ROWS_REDUCED : SLICE_ROWS;
-		if (sl.rows_max > rows_max)
-			sl.rows_max = rows_max;
-		engine_run(n->engine, ENGINE_LANE_ANY, ENGINE_READ,
-		    st_scan_slice, &sl);
-		if (s->long_run)
-			st_scan_record_gap(s);
-	} while (!sl.finished && !st_scan_page_ends(s) &&
-		 s->scanned < rows_max &&
-		 world_mono_us(n->world) - from < PAGE_US);
-	*finished = sl.finished || s->end;
-}
-
 static struct err *
 give_page(struct st_scan *s, bool finished, struct cl_page *out)
 {
@@ -189,7 +147,7 @@ run_page(struct st_scan *s, uint64_t deadline_us, bool *finished)
 		*s = first;
 		if (s->program)
 			st_scan_program_begin(s);
-		run_slices(s, finished);
+		*finished = st_scan_run(s);
 		metric_add(M_NODE_ROWS_SCANNED, s->scanned);
 	} while (s->unready && st_fill_wait(s->node, until));
 	if (s->astray)
@@ -225,10 +183,7 @@ scan_page(struct st_scan *s, struct st_serving *on, struct cl_page *out)
 	struct err *e = NULL;
 	bool finished = false;
 
-	s->job = scratch->arena;
-	s->row = arena_new(s->job, "row");
-	s->run = NEW(s->job, struct st_scan_run);
-	st_scan_list_open(s);
+	st_scan_begin(s, scratch->arena);
 	run_page(s, on->deadline_us, &finished);
 	if (!st_serving_end(on))
 		out->reason = (uint8_t)on->why;
@@ -306,6 +261,7 @@ read_request(struct st_scan *s, const struct st_scan_ask *ask, uint32_t index)
 	if (ask->program.len)
 		TRY(ex_program_decode(s->arena, ask->program, &program));
 	s->program = program;
+	s->program_bytes = ask->program;
 	s->candidates = ask->candidates;
 	s->n_candidates = ask->n_candidates;
 	TRY(st_scan_read_slots(s));
@@ -318,6 +274,7 @@ prepare(struct st_scan *s, enum cl_refusal *why)
 {
 	const struct cl_catalog *c = st_catalog_pin(s->node, s->arena);
 
+	s->catalog = c;
 	/* Candidates are a hint. */
 	if (!s->table || !has_candidate_indexes(s, c))
 		s->n_candidates = 0;

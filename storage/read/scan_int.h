@@ -1,9 +1,9 @@
 /* The inside of scans: scan.c (pages), scan_open.c (what a request asks for),
- * scan_slots.c (its groups and slots), scan_walk.c (slices), scan_gaps.c (runs
- * of tombstones), scan_keys.c (an index' rows by primary key),
- * scan_candidates.c (rows that several indexes name), scan_list.c (the keys
- * that these two collect), scan_row.c (what becomes of a row), scan_program.c
- * and scan_join.c (pushed-down work). */
+ * scan_slots.c (its groups and slots), scan_run.c and scan_walk.c (slices),
+ * scan_gaps.c (runs of tombstones), scan_keys.c (an index' rows by primary
+ * key), scan_candidates.c (rows that several indexes name), scan_list.c (the
+ * keys that these two collect), scan_row.c (what becomes of a row),
+ * scan_program.c and scan_join.c (pushed-down work). */
 #ifndef STORAGE_READ_SCAN_INT_H
 #define STORAGE_READ_SCAN_INT_H
 
@@ -57,11 +57,13 @@ struct st_scan {
 	struct arena *arena; /* the request's */
 	struct arena *job;   /* a root: an engine thread's during a slice */
 	struct arena *row;   /* its child, emptied for each row */
+	struct arena *slice; /* another, emptied for each slice */
 	const struct cl_scan *m;
-	const struct cl_table *table; /* NULL: a system table */
-	const struct cl_index *index; /* NULL: by primary key */
-	const struct st_gid *gids;    /* of each of m->slots */
-	bool ranged;                  /* m->slots are ranges of slots */
+	const struct cl_catalog *catalog; /* pinned by the request */
+	const struct cl_table *table;     /* NULL: a system table */
+	const struct cl_index *index;     /* NULL: by primary key */
+	const struct st_gid *gids;        /* of each of m->slots */
+	bool ranged;                      /* m->slots are ranges of slots */
 	/* How many runs of keys it reads: one for each slot, or one in all. */
 	uint32_t n_walks;
 	/* By st_scan_slot_index; NULL: every key of a walk is asked for. */
@@ -75,6 +77,7 @@ struct st_scan {
 	uint32_t n_candidates;
 	const struct ex_filter *filter;
 	const struct ex_program *program;
+	struct str program_bytes;
 	const struct st_scan_join *join;
 	const struct ex_reader *reader; /* NULL: rows are not decoded */
 	bool check_types;  /* values may have other types than are expected */
@@ -100,6 +103,7 @@ struct st_scan {
 	uint64_t count, scanned;
 	uint64_t astray;     /* entries of an index without a row */
 	uint32_t tombstones; /* since the last live row */
+	bool pooled;         /* its slices run in the engine's threads */
 	bool long_run;       /* the slice ended for st_scan_record_gap */
 	bool end, full;
 	bool mismatch; /* a value is not of the type the filter expects */
@@ -168,6 +172,14 @@ st_scan_same_walk(const struct st_scan *s, struct str key, struct str bound)
  * *why. */
 struct err *st_scan_open(
     struct st_scan *s, const struct cl_catalog *c, enum cl_refusal *why);
+/* Gives an open scan the memory for its page: a root arena. */
+void st_scan_begin(struct st_scan *s, struct arena *job);
+/* Returns a scan like s, with the bounds of m, that shares nothing mutable with
+ * it. It lives in the root arena `a`, and is ready to run. */
+struct st_scan *st_scan_copy(
+    const struct st_scan *s, struct arena *a, const struct cl_scan *m);
+/* In a fiber: reads a page, and returns whether the scan is at its end. */
+bool st_scan_run(struct st_scan *s);
 struct err *st_scan_malformed(struct arena *a, const char *what);
 
 /* A live row. `key` is its own, or that of the entry by which it was found. */
@@ -189,6 +201,8 @@ bool st_scan_in_ranges(const struct st_scan *s, struct str key);
 /* Around the rows of a page; the end appends the results to the page. */
 void st_scan_program_begin(struct st_scan *s);
 struct err *st_scan_program_end(struct st_scan *s);
+/* Whether its result takes more than a small part of a page already. */
+bool st_scan_program_is_large(const struct st_scan *s);
 /* Takes in the row that s->vals holds. Errors live in s->row. */
 struct err *st_scan_program_take(
     struct st_scan *s, struct kv *kv, const struct st_scan_found *f);

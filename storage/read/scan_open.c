@@ -230,3 +230,43 @@ st_scan_open(
 	prepare_decoding(s, width);
 	return NULL;
 }
+
+void
+st_scan_begin(struct st_scan *s, struct arena *job)
+{
+	s->job = job;
+	s->row = arena_new(job, "row");
+	s->slice = arena_new(job, "slice");
+	s->run = NEW(job, struct st_scan_run);
+	st_scan_list_open(s);
+}
+
+struct st_scan *
+st_scan_copy(const struct st_scan *s, struct arena *a, const struct cl_scan *m)
+{
+	struct st_scan *copy = NEW(a, struct st_scan);
+	struct ex_program *program = NULL;
+	enum cl_refusal why;
+	struct err *e = NULL;
+
+	if (s->program)
+		e = ex_program_decode(a, s->program_bytes, &program);
+	*copy = (struct st_scan){.node = s->node,
+	    .arena = a,
+	    .m = m,
+	    .catalog = s->catalog,
+	    .table = s->table,
+	    .gids = s->gids,
+	    .ranged = s->ranged,
+	    .n_walks = s->n_walks,
+	    .asked = s->asked,
+	    .program = program,
+	    .pooled = true};
+	if (!e)
+		e = st_scan_open(copy, s->catalog, &why);
+	ASSERT(!e && !why); /* it has succeeded for s */
+	st_scan_begin(copy, a);
+	if (program)
+		st_scan_program_begin(copy);
+	return copy;
+}

@@ -31,6 +31,13 @@ st_scan_program_begin(struct st_scan *s)
 		s->sink->keys = NEW_N(s->job, struct val, p->n_keys + 1);
 }
 
+bool
+st_scan_program_is_large(const struct st_scan *s)
+{
+	return s->sink->groups &&
+	       ex_groups_bytes(s->sink->groups) > 2 * (size_t)s->bytes_max;
+}
+
 static struct err *
 add_computed(struct st_scan *s, const struct ex_ctx *ctx)
 {

@@ -443,6 +443,11 @@ st_scan_slice(struct kv *kv, void *arg)
 	take_back(s, &sl->before);
 	sl->finished = false;
 	sl->begun_us = world_mono_us(s->node->world);
+	/* The wait for a thread is not the slice's time. */
+	if (s->pooled) {
+		s->slice_us = sl->begun_us;
+		sl->until_us = sl->begun_us + ST_SCAN_SLICE_US;
+	}
 	sl->counters = (struct st_scan_counters){.cur = NULL};
 	s->spoiled = sl->attempts++ && s->program;
 	if (s->spoiled)

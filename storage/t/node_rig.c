@@ -272,7 +272,8 @@ nr_key(
 	buf_init(&b, nr->r.arena);
 	e = ex_table_key(nr->r.arena, t, &pk, &b);
 	MUST(e == NULL);
-	*slot = cl_key_slot(&p, ex_table_slot(t, nr->conf.slots, buf_view(&b)), nr->conf.slots);
+	*slot = cl_key_slot(
+	    &p, ex_table_slot(t, nr->conf.slots, buf_view(&b)), nr->conf.slots);
 	buf_init(&whole, nr->r.arena);
 	ex_table_row_key(&whole, t, *slot, buf_view(&b));
 	*slot = cl_group_of(*slot, p.n_slots);
@@ -441,7 +442,10 @@ nr_scan(struct node_rig *nr, struct nr_scan *s)
 	uint32_t rows = 0;
 
 	for (uint32_t i = 0; i < m.n_slots; i++)
-		slots[i] = (struct cl_slot_ref){s->n_ranges ? s->ranges[i] : cl_range_id(&shape, (uint16_t)i), 1};
+		slots[i] = (struct cl_slot_ref){
+		    s->n_ranges ? s->ranges[i]
+				: cl_range_id(&shape, (uint16_t)i),
+		    1};
 	for (uint32_t i = 0; i < s->n_columns; i++)
 		columns[i].id = s->columns[i];
 	s->pages = 0;

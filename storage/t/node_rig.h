@@ -89,7 +89,7 @@ cl_stamp nr_stamp(struct node_rig *nr, const struct cl_table *t, int64_t id);
  * max). */
 struct nr_scan {
 	const struct cl_table *table;
-	uint32_t index; /* 0: by primary key */
+	uint32_t index;         /* 0: by primary key */
 	const uint16_t *ranges; /* of slots, by id; none: all groups */
 	uint32_t n_ranges;
 	uint8_t flags;

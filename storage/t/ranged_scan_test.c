@@ -5,6 +5,7 @@
 #include "base/metrics.h"
 #include "cluster/resume.h"
 #include "cluster/shape.h"
+#include "expr/func.h"
 #include "regress/lib/cu.h"
 #include "storage/rows/gaps.h"
 #include "storage/t/node_rig.h"
@@ -26,7 +27,8 @@ static void (*body)(void);
 static void
 put(int64_t id, int64_t n)
 {
-	MUST(NR_DO(&nr, .table = table, .id = id, .v = "v", .n = n) == CL_APPLIED);
+	MUST(NR_DO(&nr, .table = table, .id = id, .v = "v", .n = n) ==
+	     CL_APPLIED);
 	live[id] = true;
 }
 
@@ -35,7 +37,8 @@ delete_from(int64_t id, int64_t end)
 {
 	for (; id < end && id < ROWS; id++) {
 		if (live[id])
-			MUST(NR_DO(&nr, .table = table, .id = id) == CL_APPLIED);
+			MUST(
+			    NR_DO(&nr, .table = table, .id = id) == CL_APPLIED);
 		live[id] = false;
 	}
 }
@@ -95,7 +98,8 @@ is_wanted(const struct nr_scan *s, int64_t id)
 	       (!s->end.len || str_cmp(pk, s->end) < 0);
 }
 
-/* Compares a scan by primary key with the model; returns the keys that it read. */
+/* Compares a scan by primary key with the model; returns the keys that it read.
+ */
 static uint64_t
 check_scan(struct nr_scan *s)
 {
@@ -293,6 +297,73 @@ a_gap_counts_inserts_from_its_watch_on(void)
 	arena_free(a);
 }
 
+/* ---- sections ---- */
+
+#define MANY 44000
+
+/* n = 1, n being the only listed column. */
+static struct str
+n_is_one(void)
+{
+	struct arena *a = nr.r.arena;
+	struct expr *args[] = {
+	    ex_column(a, 0, EX_INT8, -1), ex_const(a, val_int(EX_INT8, 1))};
+	const struct ex_func *eq;
+	struct buf b;
+
+	MUST(!ex_find_op(a, STR("="), EX_INT8, EX_INT8, &eq));
+	buf_init(&b, a);
+	ex_encode(&b, ex_call(a, eq, args, 2));
+	return buf_view(&b);
+}
+
+/* The first rows promise a small page, and the middle ones overfill it. */
+static bool
+matches(int64_t id)
+{
+	return (id >= 20000 && id < 28000) || id % 100 == 0;
+}
+
+static void
+long_scans(void)
+{
+	static const uint32_t columns[] = {3};
+	static int64_t found[MANY];
+
+	for (int64_t id = 0; id < MANY; id++)
+		MUST(NR_DO(&nr, .table = table, .id = id, .v = "v",
+			 .n = matches(id),
+			 .answered = nr.sequence) == CL_APPLIED);
+	for (uint32_t i = 0; i < 6; i++) {
+		struct nr_scan s = {.table = table,
+		    .flags = i % 2 ? CL_SCAN_COUNT : 0,
+		    .filter = n_is_one(),
+		    .columns = columns,
+		    .n_columns = 1,
+		    .bytes = i < 2 ? 100000 : 700000,
+		    .ids = found,
+		    .max = MANY};
+		int64_t end = i < 4 ? MANY : MANY - 5000;
+		uint32_t n, at = 0;
+
+		s.end = end < MANY ? bound(end) : STR_NONE;
+		nr.node->conf.engine_threads = i < 4 ? 2 : 4;
+		n = nr_scan(&nr, &s);
+		for (int64_t id = 0; id < end; id++) {
+			if (matches(id) && !s.flags)
+				MUST(at < n && found[at] == id);
+			at += matches(id);
+		}
+		CHECK(at == (s.flags ? s.count : n));
+	}
+}
+
+static void
+sections_of_a_long_scan_add_up(void)
+{
+	on_filled(long_scans);
+}
+
 /* ---- key lists ---- */
 
 #define INDEXED 200
@@ -365,11 +436,17 @@ the_resume_key_has_two_formats(void)
 }
 
 CU_MAIN("ranged_scan",
-    {"a_scan_returns_the_slots_that_it_names", a_scan_returns_the_slots_that_it_names},
-    {"a_range_of_several_groups_is_refused", a_range_of_several_groups_is_refused},
-    {"the_ends_take_one_key_and_the_count_none", the_ends_take_one_key_and_the_count_none},
+    {"a_scan_returns_the_slots_that_it_names",
+	a_scan_returns_the_slots_that_it_names},
+    {"a_range_of_several_groups_is_refused",
+	a_range_of_several_groups_is_refused},
+    {"the_ends_take_one_key_and_the_count_none",
+	the_ends_take_one_key_and_the_count_none},
     {"later_scans_skip_deleted_rows", later_scans_skip_deleted_rows},
     {"a_gap_hides_no_row", a_gap_hides_no_row},
-    {"a_gap_counts_inserts_from_its_watch_on", a_gap_counts_inserts_from_its_watch_on},
-    {"a_row_that_moves_in_the_index_is_met_once", a_row_that_moves_in_the_index_is_met_once},
+    {"a_gap_counts_inserts_from_its_watch_on",
+	a_gap_counts_inserts_from_its_watch_on},
+    {"sections_of_a_long_scan_add_up", sections_of_a_long_scan_add_up},
+    {"a_row_that_moves_in_the_index_is_met_once",
+	a_row_that_moves_in_the_index_is_met_once},
     {"the_resume_key_has_two_formats", the_resume_key_has_two_formats})

@@ -1,0 +1,320 @@
+/* Runs the slices of a page.
+ *
+ * A page begins where short reads run, which is usually the node's loop. If it
+ * reads many interleaved rows and sends few, it goes on in the engine's
+ * threads, each with a section of the keys ahead. The sections' bounds are
+ * extrapolated from the keys read so far, so a poor estimate only costs time:
+ * the page ends in the first section that is not read to its end, and later
+ * ones are dropped.
+ */
+#include "base/fiber.h"
+#include "base/mutate.h"
+#include "storage/read/scan_int.h"
+
+#define SLICE_ROWS 1000u
+/* Of a scan that sends few of the rows that it reads. */
+#define SLICE_ROWS_REDUCED 16000u
+/* A page that finds nothing ends after this, so that its sender can look up. */
+#define PAGE_ROWS 200000u
+#define PAGE_US   200000u
+/* A page is long once it has read one in so many of the rows that it may. */
+#define LONG_SHARE   16u
+#define SECTIONS_MAX 4u
+
+struct section {
+	struct st_scan *scan;
+	struct sections *all;
+	struct cl_scan m; /* with the section's end */
+	struct str after; /* the key before its first */
+	bool finished;
+};
+
+struct sections {
+	struct section list[SECTIONS_MAX];
+	uint32_t n, running;
+	struct cond ended;
+	uint64_t rows_max, until_us;
+	bool dropped; /* the first one was not read to its end */
+};
+
+/* A program may never fill a page: it reads as many rows as a page has bytes.
+ */
+static uint64_t
+page_rows(const struct st_scan *s)
+{
+	return s->program && s->m->bytes && s->m->bytes < PAGE_ROWS
+		   ? s->m->bytes
+		   : PAGE_ROWS;
+}
+
+/* Returns whether the scan is at its end. */
+static bool
+run_slice(struct st_scan *s, uint64_t rows_max)
+{
+	struct st_node *n = s->node;
+	bool reduced =
+	    s->entries_only || s->pooled ||
+	    (!s->index && (s->program || s->m->flags & CL_SCAN_COUNT));
+	struct st_scan_slice sl = {.scan = s,
+	    .arena = s->slice,
+	    .rows_max = reduced ? SLICE_ROWS_REDUCED : SLICE_ROWS};
+
+	if (sl.rows_max > rows_max)
+		sl.rows_max = rows_max;
+	s->slice_us = world_mono_us(n->world);
+	s->gaps_version = st_gaps_version(n->gaps);
+	sl.before = *s;
+	sl.until_us = s->slice_us + ST_SCAN_SLICE_US;
+	engine_run(n->engine, s->pooled ? ENGINE_LANE_POOL : ENGINE_LANE_ANY,
+	    ENGINE_READ, st_scan_slice, &sl);
+	if (s->long_run)
+		st_scan_record_gap(s);
+	return sl.finished || s->end;
+}
+
+static bool
+may_go_on(const struct st_scan *s, uint64_t rows_max, uint64_t until_us)
+{
+	return !st_scan_page_ends(s) && s->scanned < rows_max &&
+	       world_mono_us(s->node->world) < until_us;
+}
+
+/* ---- the bounds of sections ---- */
+
+/* The first key of the page and the last of the scan. */
+struct ends {
+	const struct st_scan *scan;
+	struct str start;
+	struct str first, last;
+};
+
+static struct str
+key_at(const struct st_scan *s, struct str pk)
+{
+	struct buf b;
+
+	buf_init(&b, s->row);
+	cl_key_prefix(&b, s->m->table, st_scan_walk_slot(s, 0));
+	buf_str(&b, pk);
+	return buf_view(&b);
+}
+
+static void
+ends_job(struct kv *kv, void *arg)
+{
+	struct ends *e = arg;
+	const struct st_scan *s = e->scan;
+	struct kv_cur *c = kv_open(kv, KV_ROWS);
+	struct str end = key_at(s, s->m->end), k, v;
+
+	e->first = e->last = STR_NONE;
+	if (kv_seek(c, key_at(s, e->start), &k, &v) &&
+	    st_scan_same_walk(s, k, end))
+		e->first = arena_str(s->job, str_skip(k, CL_KEY_PREFIX));
+	if (kv_seek_before(c,
+		s->m->end.len ? end : cl_key_after_prefix(s->row, end), &k,
+		&v) &&
+	    st_scan_same_walk(s, k, end))
+		e->last = arena_str(s->job, str_skip(k, CL_KEY_PREFIX));
+}
+
+/* Eight bytes of a key from that offset on, as a number. */
+static uint64_t
+number_at(struct str key, size_t at)
+{
+	uint64_t n = 0;
+
+	for (size_t i = at; i < at + sizeof n; i++)
+		n = n << 8 | (i < key.len ? (uint8_t)key.p[i] : 0);
+	return n;
+}
+
+/* Sets `after` of all sections but the first; false if the keys that are left
+ * are too few, or cannot be divided. */
+static bool
+place_sections(struct st_scan *s, struct str start, struct sections *all)
+{
+	struct ends e = {.scan = s, .start = start};
+	uint64_t first, now, last, width;
+	double for_rows;
+	size_t same = 0;
+
+	engine_run(
+	    s->node->engine, ENGINE_LANE_POOL, ENGINE_READ, ends_job, &e);
+	if (!e.first.len || str_cmp(e.first, s->at.key) >= 0 ||
+	    str_cmp(s->at.key, e.last) >= 0)
+		return false;
+	while (same < e.first.len && e.first.p[same] == e.last.p[same])
+		same++;
+	first = number_at(e.first, same);
+	now = number_at(s->at.key, same);
+	last = number_at(e.last, same);
+	width = (last - now) / all->n;
+	for_rows = (double)(now - first) / (double)s->scanned *
+		   (double)page_rows(s) / 2;
+	if (for_rows < (double)width)
+		width = (uint64_t)for_rows;
+	if (!width || width < (now - first) / 4 ||
+	    same + sizeof width > CL_KEY_MAX / 2)
+		return false;
+	for (uint32_t i = 1; i < all->n; i++) {
+		uint64_t bound = now + i * width;
+		struct buf b;
+
+		buf_init(&b, s->arena);
+		buf_put(&b, e.first.p, same);
+		buf_be64(&b, bound);
+		all->list[i].after = buf_view(&b);
+	}
+	return true;
+}
+
+/* ---- sections ---- */
+
+static void
+run_section(struct section *sec)
+{
+	struct sections *all = sec->all;
+	bool last = sec == &all->list[all->n - 1];
+
+	/* The last one has no bound, and ends with the others. */
+	do
+		sec->finished =
+		    run_slice(sec->scan, all->rows_max / LONG_SHARE);
+	while (!sec->finished && !all->dropped &&
+	       !(last && all->running == 1) &&
+	       may_go_on(sec->scan, all->rows_max, all->until_us));
+	all->dropped |= sec == all->list && !sec->finished;
+	all->running--;
+	cond_broadcast(&all->ended);
+}
+
+static void
+section_fiber(void *arg)
+{
+	run_section(arg);
+}
+
+/* Adds a section's result to the page, if it fits. */
+static bool
+take_section(struct st_scan *s, struct st_scan *more)
+{
+	struct err *e = more->err;
+
+	if (!e && more->program && !more->mismatch && !more->spoiled)
+		e = st_scan_program_end(more);
+	if (s->bytes + more->bytes > 2 * (uint64_t)s->bytes_max ||
+	    s->n_rows + more->n_rows >= ST_SCAN_ROWS_FULL)
+		return false;
+	for (uint32_t i = 0; i < more->n_rows; i++)
+		st_scan_add(s, more->rows[i]);
+	s->count += more->count;
+	more->at.returned += s->at.returned;
+	s->at = more->at;
+	s->err = e;
+	s->mismatch = more->mismatch;
+	s->spoiled = more->spoiled;
+	return true;
+}
+
+/* Returns whether the scan is at its end. */
+static bool
+join_sections(struct st_scan *s, const struct sections *all)
+{
+	for (uint32_t i = 1; i < all->n; i++) {
+		const struct section *sec = &all->list[i];
+
+		if (!sec[-1].finished && !mutate("section_taken_past_hole"))
+			return false;
+		if (s->err || s->mismatch || s->spoiled)
+			return false;
+		s->at = (struct cl_resume){.returned = s->at.returned,
+		    .begun = true,
+		    .key = sec->after};
+		if (!take_section(s, sec->scan))
+			return false;
+	}
+	return all->list[all->n - 1].finished;
+}
+
+/* Returns whether the scan is at its end. */
+static bool
+run_sections(struct st_scan *s, struct sections *all)
+{
+	struct st_scratch *scratch[SECTIONS_MAX];
+	const struct cl_scan *whole = s->m;
+
+	all->running = all->n;
+	cond_init(&all->ended, s->node->world);
+	for (uint32_t i = all->n; i-- > 0;) {
+		struct section *sec = &all->list[i];
+
+		sec->all = all;
+		sec->m = *whole;
+		if (i + 1 < all->n)
+			sec->m.end = cl_key_after(s->arena, sec[1].after);
+		if (!i)
+			break;
+		scratch[i] = st_scratch_new(s->node, "section");
+		sec->scan = st_scan_copy(s, scratch[i]->arena, &sec->m);
+		sec->scan->at =
+		    (struct cl_resume){.begun = true, .key = sec->after};
+		fiber_spawn(s->node->world, "scan", FIBER_STACK_NODE,
+		    section_fiber, sec);
+	}
+	all->list[0].scan = s;
+	s->m = &all->list[0].m;
+	run_section(all->list);
+	while (all->running)
+		cond_wait_hard(&all->ended);
+	s->m = whole;
+	for (uint32_t i = 1; i < all->n; i++) {
+		s->scanned += all->list[i].scan->scanned;
+		list_del(&scratch[i]->link);
+		arena_adopt(s->arena, scratch[i]->arena);
+	}
+	return join_sections(s, all);
+}
+
+static bool
+may_be_long(const struct st_scan *s)
+{
+	return s->ranged && !s->index && !s->n_candidates && !s->n_among &&
+	       !s->m->limit && !(s->m->flags & CL_SCAN_REVERSE);
+}
+
+/* Whether the page will probably not be full before it has read its rows. */
+static bool
+sends_little(const struct st_scan *s)
+{
+	return s->bytes * LONG_SHARE <= s->bytes_max &&
+	       !(s->program && st_scan_program_is_large(s));
+}
+
+bool
+st_scan_run(struct st_scan *s)
+{
+	uint64_t until_us = world_mono_us(s->node->world) + PAGE_US;
+	struct str start = s->at.begun ? s->at.key : s->m->start;
+	uint32_t threads = (uint32_t)s->node->conf.engine_threads;
+	uint64_t rows_max = page_rows(s);
+	struct sections *all;
+
+	for (;;) {
+		if (run_slice(s, rows_max))
+			return true;
+		if (!may_go_on(s, rows_max, until_us))
+			return false;
+		if (s->pooled || !may_be_long(s) ||
+		    s->scanned < rows_max / LONG_SHARE)
+			continue;
+		s->pooled = true;
+		all = NEW(s->arena, struct sections);
+		all->n = threads < SECTIONS_MAX ? threads : SECTIONS_MAX;
+		all->rows_max = rows_max;
+		all->until_us = until_us;
+		if (all->n > 1 && sends_little(s) &&
+		    place_sections(s, start, all))
+			return run_sections(s, all);
+	}
+}

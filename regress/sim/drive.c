@@ -683,8 +683,9 @@ set_replication(struct run *r, struct rng *shape, struct fleet_conf *fc)
 }
 
 /* One run in eight has the placements of older releases, with a group for each
- * slot. Three have as many ranged groups from the start. In the others groups
- * split during the work, because a few bytes count as large. */
+ * slot. Two have as many ranged groups from the start. In the others groups
+ * split during the work, because a few bytes count as large: in three from one
+ * group on all nodes, and in two from groups that are spread already. */
 static void
 set_groups(struct run *r, struct fleet_conf *fc)
 {
@@ -692,9 +693,13 @@ set_groups(struct run *r, struct fleet_conf *fc)
 	uint64_t kind = rng_below(&groups, 8);
 
 	fc->level = kind ? 0 : CL_LEVEL_RANGES - 1;
-	fc->min_groups =
-	    kind < 4 ? CL_SLOTS_MAX : (uint32_t)rng_between(&groups, 1, 3);
-	fc->split_bytes = kind < 4 ? 0 : 1u << rng_below(&groups, 8);
+	fc->min_groups = kind < 3 ? CL_SLOTS_MAX : 1;
+	fc->split_bytes = kind < 3 ? 0 : 1u << rng_below(&groups, 6);
+	if (kind < 3)
+		return;
+	fc->slots = kind < 6 ? 4u << rng_below(&groups, 3) : 32;
+	if (kind < 6 && !r->opts.nodes && fc->replication > 1)
+		fc->nodes = fc->replication;
 }
 
 static void
@@ -780,8 +785,8 @@ run_print_faults(const struct run *r, FILE *f)
 	    r->fleet->lost_txns, r->fleet->refused_starts);
 	fprintf(f,
 	    "groups: n=%" PRIu64 " elections=%" PRIu64 " entries=%" PRIu64
-	    " resyncs=%" PRIu64 "\n",
-	    c.groups, c.elections, c.entries, c.resyncs);
+	    " resyncs=%" PRIu64 " splits=%" PRIu64 "\n",
+	    c.groups, c.elections, c.entries, c.resyncs, c.splits);
 	if (r->chaos)
 		chaos_print_steps(r->chaos, f);
 }

@@ -307,6 +307,7 @@ check_scope(struct invariants *v, struct group *g, const struct inv_event *e,
 	if (entry->kind == ST_ENTRY_SPLIT) {
 		g->split_at = e->index;
 		g->split_groups = entry->version;
+		v->counts.splits++;
 	}
 	for (uint32_t i = 0; i < entry->n_writes; i++) {
 		struct cur key = cur_of(entry->writes[i].key);

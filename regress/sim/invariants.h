@@ -40,7 +40,7 @@ void invariants_applied(struct invariants *v, const struct inv_event *e);
 void invariants_reset(struct invariants *v, const struct inv_event *e);
 
 struct inv_counts {
-	uint64_t groups, elections, entries, resyncs;
+	uint64_t groups, elections, entries, resyncs, splits;
 };
 void invariants_counts(const struct invariants *v, struct inv_counts *c);
 

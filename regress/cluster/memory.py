@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 """Large results stay small in memory: a client that reads slowly holds up the
 scan, not the gateway's or the node's memory."""
+import contextlib
+import random
 import threading
 
 from lib import Cluster, main
@@ -10,9 +12,9 @@ import pgwire as w
 
 ROWS, WIDTH = 300_000, 1000
 MB = 1024
-# What a program may have, while gigabytes pass through it. The node's engine
-# has a cache of 64 MB, and its own ideas beside that.
-GATEWAY_KB, NODE_KB = 96 * MB, 384 * MB
+# What a program may have, while gigabytes pass through it. For the node that is
+# its cache of 64 MB and the bound that doc/manual/memory.md states.
+GATEWAY_KB, NODE_KB = 96 * MB, (64 + 192) * MB
 
 cluster = loaded = None
 
@@ -176,6 +178,29 @@ def others_are_served_while_one_does_not_read():
 
 
 @claim
+def a_node_keeps_its_bound_under_32_writers():
+    """They change scattered pages of a table that is five times the cache."""
+    peaks = Peaks()
+    done = []
+
+    def write(number):
+        rng = random.Random(number)
+        with contextlib.closing(cluster.connect()) as c:
+            c.autocommit = True
+            for _ in range(300):
+                c.cursor().execute("update wide set t = reverse(t) where id = %s",
+                                   (rng.randrange(ROWS),))
+        done.append(number)
+    writers = [threading.Thread(target=write, args=(i,)) for i in range(32)]
+    for t in writers:
+        t.start()
+    for t in writers:
+        t.join()
+    equal(len(done), 32)
+    peaks.verify("32 writers")
+
+
+@claim
 def a_large_transaction_is_on_disk():
     """Its writes are three times of what a session may have in memory."""
     gateway, rows = cluster.gateways[0], 100_000
@@ -183,6 +208,7 @@ def a_large_transaction_is_on_disk():
     gateway.start("--session-memory-max=32MB")
     wait_for(gateway.listens, 30, "the gateway is back")
     cluster.query("create table large (id int primary key, t text)")
+    cluster.nodes[0].reset_peak()
     c = cluster.connect()
     c.autocommit = False
     cur = c.cursor()
@@ -194,6 +220,8 @@ def a_large_transaction_is_on_disk():
     c.commit()
     equal(cluster.query("select count(*), count(nullif(t, 'short')) from large"),
           [(rows, rows - rows // 1000)])
+    peak = cluster.nodes[0].status_kb("VmHWM")
+    check(peak < NODE_KB, "the node had", peak // MB, "MB")
 
 
 main(before)

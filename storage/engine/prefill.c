@@ -13,7 +13,7 @@
 #define SPARE_PREFIX "WiredTigerPreplog."
 #define CHECK_US     200000u
 #define FLUSHES_MIN  64u
-#define SMALL_FLUSH  (32u << 10)
+#define SMALL_FLUSH  (16u << 10)
 /* A flush of the log never waits behind more than this. */
 #define STEP_BYTES (1 << 20)
 

@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdatomic.h>
+#include <sys/resource.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -18,7 +19,9 @@
 #define RECLAIM_US 1000000u /* between two runs of the thread */
 /* Compaction goes on for so long after a deletion: Raft logs shrink later. */
 #define AFTERMATH_US 60000000u
-#define SPARE_MAX    (1ull << 30)
+/* Queries go first, but a checkpoint must not starve: it holds up eviction. */
+#define GENTLE_NICE 10
+#define SPARE_MAX   (1ull << 30)
 /* So much of the cache may hold changed pages on any disk. */
 #define SMALL_CACHE (64ull << 20)
 
@@ -36,6 +39,7 @@ struct st_space {
 	struct st_reclaimer reclaimer;
 	void *thread;          /* NULL while none runs */
 	bool compact, measure; /* what the thread is to do */
+	bool gentle;           /* and at a lower priority */
 	bool finished, shrank; /* what it has done */
 	struct st_tidy tidy;
 	_Atomic uint64_t written, dropped;
@@ -165,6 +169,9 @@ reclaim_main(void *arg)
 	struct st_space *s = arg;
 	const struct st_reclaimer *r = &s->reclaimer;
 
+	/* On Linux a priority belongs to one thread. */
+	if (s->gentle && getpriority(PRIO_PROCESS, 0) < GENTLE_NICE)
+		(void)setpriority(PRIO_PROCESS, 0, GENTLE_NICE);
 	if (s->compact) {
 		uint64_t before = file_bytes(s);
 
@@ -219,6 +226,8 @@ reclaim_step(struct st_space *s)
 		join_reclaimer(s, now);
 	if (s->thread || now < s->next_us)
 		return;
+	s->gentle = s->room == ENGINE_ROOM_OK && !s->reclaimed &&
+		    !s->tidy.since.dropped && !s->tidy.shrinking;
 	s->compact = wants_compaction(s, now);
 	s->measure = s->reclaimed && s->unused / 2 < s->limits.reserve;
 	if (s->compact || s->measure)

@@ -173,32 +173,77 @@ purge_job(struct kv *kv, void *arg)
 	}
 }
 
+/* The index of tombstones (books.h) is ordered by group and time, so this reads
+ * a slice of it, and removes the entries of dropped tables. */
 static void
-purge_kind(
-    struct st_node *n, const struct cl_catalog *c, const struct leavings *what)
+tombstones_job(struct kv *kv, void *arg)
+{
+	struct purge *p = arg;
+	struct kv_cur *c = kv_open(kv, KV_META);
+	struct str k, v;
+	bool more = kv_seek(c, p->from, &k, &v);
+
+	for (uint32_t i = 0; more && k.p[0] == 'T' && i < SLICE_ROWS; i++) {
+		struct cur at = cur_of(str_skip(k, 1));
+		struct st_gid gid;
+		uint32_t table;
+
+		(void)st_gid_get(&at, &gid);
+		(void)cur_be64(&at);
+		table = cur_be32(&at);
+		if (cur_ok(&at) && table_dropped(p->catalog, table)) {
+			kv->dropped += k.len;
+			kv_del(kv, KV_META, arena_str(p->arena, k));
+		}
+		more = kv_next(c, &k, &v);
+	}
+	p->done = !more || k.p[0] != 'T';
+	if (!p->done)
+		p->next = arena_str(p->arena, k);
+}
+
+/* Runs slices until one is the last. Returns whether they removed anything. */
+static bool
+run_slices(struct st_node *n, void (*job)(struct kv *, void *),
+    const struct purge *like)
 {
 	struct arena *a = arena_new(n->arena, "purge");
-	struct str from = id_prefix(a, what->letter, 1);
-	bool done = false;
+	struct str from = id_prefix(a, like->what->letter, 0);
+	bool done = false, any = false;
 
 	while (!done && n->state == ST_NODE_SERVING) {
 		struct st_scratch *s = st_scratch_new(n, "purge");
-		struct purge p = {.arena = s->arena,
-		    .catalog = c,
-		    .what = what,
-		    .from = from};
+		struct purge p = *like;
 
+		p.arena = s->arena;
+		p.from = from;
 		/* It makes room, but needs some first: with a full disk it
 		 * waits for the next round. */
-		done = engine_run(n->engine, ST_LANE_META, ENGINE_WRITE,
-			   purge_job, &p) != ENGINE_OK ||
+		done = engine_run(n->engine, ST_LANE_META, ENGINE_WRITE, job,
+			   &p) != ENGINE_OK ||
 		       p.done;
 		metric_add(M_NODE_PURGED, p.removed);
+		any |= p.removed > 0;
 		if (!done)
 			from = arena_str(a, p.next);
 		st_scratch_free(s);
 	}
 	arena_free(a);
+	return any;
+}
+
+static void
+purge_kind(
+    struct st_node *n, const struct cl_catalog *c, const struct leavings *what)
+{
+	static const struct leavings tombstones = {
+	    .file = KV_META, .letter = 'T'};
+	struct purge like = {.catalog = c, .what = what};
+
+	if (!run_slices(n, purge_job, &like) || what->file != KV_ROWS)
+		return;
+	like.what = &tombstones;
+	(void)run_slices(n, tombstones_job, &like);
 }
 
 /* Promises go, too. The mark keeps a process that starts with an older catalog

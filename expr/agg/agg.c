@@ -23,11 +23,11 @@ ex_agg_at(size_t n)
 const struct ex_agg *
 ex_agg(uint32_t id)
 {
-	const struct ex_agg *g;
-
-	for (size_t i = 0; (g = ex_agg_at(i)) && g->id != id; i++)
-		continue;
-	return g;
+	for (size_t i = 0; i < N_TABLES; i++)
+		for (size_t k = 0; k < tables[i]->n; k++)
+			if (tables[i]->p[k].id == id)
+				return &tables[i]->p[k];
+	return NULL;
 }
 
 static bool
@@ -47,25 +47,31 @@ ex_agg_exists(struct str name)
 	return false;
 }
 
+static void
+add_candidate(struct ex_candidates *c, const struct ex_agg *g, uint32_t n)
+{
+	bool variadic = g->kind == EX_AGG_HYPOTHETICAL;
+	uint32_t *want;
+
+	if (variadic ? n == 0 : g->n_args != n)
+		return;
+	want = ex_candidate_add(c, g);
+	for (uint32_t k = 0; k < n; k++)
+		want[k] = variadic ? EX_ANY : g->args[k];
+}
+
 struct err *
 ex_find_agg(struct arena *a, struct str name, const uint32_t *types, uint32_t n,
     const struct ex_agg **out)
 {
 	struct ex_candidates c;
-	const struct ex_agg *g;
 
 	*out = NULL;
 	ex_candidates_init(&c, a, n);
-	for (size_t i = 0; (g = ex_agg_at(i)); i++) {
-		bool variadic = g->kind == EX_AGG_HYPOTHETICAL;
-		uint32_t *want;
-
-		if (!is_named(g, name) || (variadic ? n == 0 : g->n_args != n))
-			continue;
-		want = ex_candidate_add(&c, g);
-		for (uint32_t k = 0; k < n; k++)
-			want[k] = variadic ? EX_ANY : g->args[k];
-	}
+	for (size_t i = 0; i < N_TABLES; i++)
+		for (size_t k = 0; k < tables[i]->n; k++)
+			if (is_named(&tables[i]->p[k], name))
+				add_candidate(&c, &tables[i]->p[k], n);
 	switch (ex_resolve(&c, types)) {
 	case EX_RESOLVED:
 		*out = c.best;

@@ -34,6 +34,16 @@ by_order(const void *left, const void *right)
 	return str_cmp(x->order, y->order);
 }
 
+/* The rows of one node usually arrive in order. */
+static bool
+is_sorted(const struct small_row *rows, uint32_t n)
+{
+	for (uint32_t i = 1; i < n; i++)
+		if (by_order(&rows[i - 1], &rows[i]) > 0)
+			return false;
+	return true;
+}
+
 static void
 sort_rows(struct sql_scan *sc, uint32_t n)
 {
@@ -48,7 +58,8 @@ sort_rows(struct sql_scan *sc, uint32_t n)
 			    gw_scan_row_order(sc, row->key), row};
 		}
 	}
-	qsort(sc->small, n, sizeof *sc->small, by_order);
+	if (!is_sorted(sc->small, n))
+		qsort(sc->small, n, sizeof *sc->small, by_order);
 	sc->size = SIZE_SMALL;
 }
 

@@ -1,10 +1,12 @@
 #include "gateway/session/identity.h"
 
 #include "base/conf.h"
+#include "cluster/privilege.h"
 #include "cluster/roles.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/settings_identity.h"
 #include "gateway/worker/view.h"
+#include "sql/bind/system.h"
 
 /* A worker asks the catalog leader for changes this often, and waits this long
  * for the answer. */
@@ -21,6 +23,14 @@ struct basis {
 	uint32_t session, role, acting, database;
 };
 
+/* The last search path, and what it was computed from. */
+struct path_cache {
+	uint64_t catalog; /* its version; 0: there is no path yet */
+	uint64_t uses, path_version;
+	uint32_t database;
+	uint32_t n, path[GW_PATH_MAX];
+};
+
 struct gw_identity {
 	uint32_t login, session;
 	uint32_t acting; /* gw_identity_act_as */
@@ -29,6 +39,7 @@ struct gw_identity {
 	struct map *names;
 	struct basis basis; /* of the last computation */
 	bool valid;         /* its result */
+	struct path_cache path;
 };
 
 static const struct cl_catalog *
@@ -321,4 +332,64 @@ gw_identity_has(struct gw_session *s, uint32_t role)
 {
 	return s->superuser || cl_role_has_privileges_in(
 				   catalog_of(s), s->database, s->role, role);
+}
+
+/* ---- the schemas that the current role sees ---- */
+
+static uint32_t
+resolve_path(struct gw_session *s, const struct cl_catalog *c, uint32_t *path)
+{
+	const char *p = gw_settings_derived(s->settings)->search_path;
+	uint32_t n = 0;
+
+	while (*p && n < GW_PATH_MAX) {
+		struct str name;
+		uint32_t id;
+		size_t len;
+
+		p += strspn(p, " ,");
+		if (*p == '"') {
+			len = strcspn(++p, "\"");
+			name = str_of(p, len);
+			p += len + (p[len] == '"');
+		} else {
+			len = strcspn(p, " ,");
+			name = str_of(p, len);
+			p += len;
+		}
+		if (str_eq(name, STR("$user")))
+			name = s->user;
+		id = name.len ? sql_schema_id(c, s->database, name) : 0;
+		for (uint32_t i = 0; i < n; i++)
+			if (path[i] == id)
+				id = 0;
+		if (id && (s->superuser || !cl_find(c, CL_SCHEMA, id) ||
+			      cl_may(c, s->role, CL_SCHEMA, id, CL_USAGE)))
+			path[n++] = id;
+	}
+	return n;
+}
+
+uint32_t
+gw_identity_search_path(struct gw_session *s, const struct cl_catalog *c,
+    uint32_t path[GW_PATH_MAX])
+{
+	struct path_cache *last = s->identity ? &s->identity->path : NULL;
+	uint64_t path_version = gw_settings_derived(s->settings)->path_version;
+
+	/* A catalog with uncommitted or temporary objects has the version of
+	 * the one that it is made from. */
+	if (!last || c != gw_catalog_now(s->w->catalog))
+		return resolve_path(s, c, path);
+	if (!last->catalog || last->catalog != cl_catalog_version(c) ||
+	    last->uses != s->uses || last->path_version != path_version ||
+	    last->database != s->database) {
+		*last = (struct path_cache){.catalog = cl_catalog_version(c),
+		    .uses = s->uses,
+		    .path_version = path_version,
+		    .database = s->database};
+		last->n = resolve_path(s, c, last->path);
+	}
+	memcpy(path, last->path, last->n * sizeof *path);
+	return last->n;
 }

@@ -10,6 +10,9 @@
 #include "base/err.h"
 #include "base/str.h"
 
+#define GW_PATH_MAX 16u
+
+struct cl_catalog;
 struct gw_session;
 struct sql_stmt;
 
@@ -31,5 +34,10 @@ uint32_t gw_identity_session_role(const struct gw_session *s);
 struct str gw_identity_session_user(const struct gw_session *s);
 /* Whether the current role has the privileges of `role`. */
 bool gw_identity_has(struct gw_session *s, uint32_t role);
+/* Fills `path` with the ids of the schemas of search_path, and returns their
+ * number. As in PostgreSQL, it leaves out unknown names and schemas on which
+ * the current role lacks USAGE. */
+uint32_t gw_identity_search_path(struct gw_session *s,
+    const struct cl_catalog *c, uint32_t path[GW_PATH_MAX]);
 
 #endif

@@ -1,5 +1,4 @@
 /* Prepared statements: parsed once, bound again whenever the catalog moved. */
-#include "cluster/privilege.h"
 #include "expr/datetime/datetime.h"
 #include "gateway/pgcatalog/relation.h"
 #include "gateway/session/identity.h"
@@ -93,42 +92,6 @@ gw_plan_unref(struct gw_plan *p)
 {
 	if (p && !--p->refs)
 		arena_free(p->arena);
-}
-
-/* Schema ids of search_path in this database; unknown names and schemas
- * without USAGE fall away, as in PostgreSQL. */
-static uint32_t
-resolve_path(struct gw_session *s, const struct cl_catalog *c, uint32_t *path)
-{
-	const char *p = gw_settings_derived(s->settings)->search_path;
-	uint32_t n = 0;
-
-	while (*p && n < 16) {
-		struct str name;
-		uint32_t id;
-		size_t len;
-
-		p += strspn(p, " ,");
-		if (*p == '"') {
-			len = strcspn(++p, "\"");
-			name = str_of(p, len);
-			p += len + (p[len] == '"');
-		} else {
-			len = strcspn(p, " ,");
-			name = str_of(p, len);
-			p += len;
-		}
-		if (str_eq(name, STR("$user")))
-			name = s->user;
-		id = name.len ? sql_schema_id(c, s->database, name) : 0;
-		for (uint32_t i = 0; i < n; i++)
-			if (path[i] == id)
-				id = 0;
-		if (id && (s->superuser || !cl_find(c, CL_SCHEMA, id) ||
-			      cl_may(c, s->role, CL_SCHEMA, id, CL_USAGE)))
-			path[n++] = id;
-	}
-	return n;
 }
 
 static int64_t
@@ -231,7 +194,7 @@ gw_session_env(struct gw_session *s, const struct cl_catalog *c,
 	env->database = s->database;
 	env->path = path;
 	env->role = s->superuser ? 0 : s->role;
-	env->n_path = resolve_path(s, c, path);
+	env->n_path = gw_identity_search_path(s, c, path);
 	ex->schema = env->n_path ? sql_schema_name(c, path[0]) : STR_NONE;
 	env->find_virtual = gw_system_find;
 	env->current_of = gw_session_current_of;

@@ -53,7 +53,8 @@ def counters():
 
 def costs(requests, entries, *statements, setup=()):
     """Background work can only add to the counters, so the least of several
-    runs counts. {n} is a new number in each run."""
+    runs counts. {n} is a new number in each run. With `requests` None, only
+    the entries are compared."""
     c = cluster.connect()
     cur = c.cursor()
     seen = []
@@ -66,7 +67,9 @@ def costs(requests, entries, *statements, setup=()):
             cur.execute(sql.format(n=n))
         seen.append([x - y for x, y in zip(counters(), was)])
         least = [min(column) for column in zip(*seen)]
-        if least[0] <= requests and least[1] <= entries:
+        if requests is None:
+            least[0] = None
+        if least == [requests, entries]:
             break
     c.close()
     equal(least, [requests, entries], statements)
@@ -111,23 +114,18 @@ def a_locked_row_is_not_read_again():
 
 
 @claim
+def a_block_with_a_table_lock_is_one_entry():
+    costs(None, 1, "begin", "lock table client in exclusive mode", CLIENT,
+          "commit")
+
+
+@claim
 def deleting_a_parent_is_one_entry():
-    c = cluster.connect()
-    cur = c.cursor()
-    cur.execute("set skaidb.trace = on")
-    for block in (False, True):
-        n = next(numbers)
-        cur.execute(CLIENT.format(n=n))
-        cur.execute(BILL.format(n=n))
-        del c.notices[:]
-        cur.execute("begin" if block else "select")
-        cur.execute("delete from client where id = %s", (n,))
-        cur.execute("commit" if block else "select")
-        writes = [x.split()[2] for x in c.notices
-                  if x.split()[2] in ("open", "prepare", "propose", "commit")]
-        equal(len(writes), 1, c.notices)
-        equal(cluster.query("select * from bill where id = %s", (n,)), [])
-    c.close()
+    delete = "delete from client where id = {n}"
+    costs(None, 1, delete, setup=[CLIENT, BILL])
+    costs(None, 1, "begin", delete, "commit", setup=[CLIENT, BILL])
+    equal(cluster.query("select count(*) from bill where client not in "
+                        "(select id from client)"), [(0,)])
 
 
 @claim

@@ -115,6 +115,21 @@ assume_found(const struct getting *g, struct sql_row *rows, bool *found)
 	}
 }
 
+/* Above READ COMMITTED, FOR UPDATE fails if the row changes while it waits for
+ * the lock. So the read set gets the row as it was before. */
+static struct err *
+read_before_lock(const struct getting *g, struct sql_row *rows, bool *found)
+{
+	struct sql_source *below = g->os->below;
+	struct sql_scan_req unlocked = {.table = g->what->table};
+
+	if (!g->os->rules.reads || !g->what->relies ||
+	    g->what->lock_wait != SQL_ROW_THERE)
+		return NULL;
+	return below->ops->get(
+	    below, g->arena, &unlocked, g->keys, g->n, rows, found);
+}
+
 static struct err *
 get_below(const struct getting *g)
 {
@@ -124,6 +139,7 @@ get_below(const struct getting *g)
 
 	if (!g->n)
 		return NULL;
+	TRY(read_before_lock(g, rows, found));
 	if (g->os->assumes && g->what->stays)
 		assume_found(g, rows, found);
 	else

@@ -109,7 +109,7 @@ def a_block_is_one_request_a_statement_and_one_entry():
 @claim
 def a_locked_row_is_not_read_again():
     lock = "select * from client where id = {n} for update"
-    costs(3, 1, "begin", lock, "update client set visits = 1 where id = {n}",
+    costs(2, 1, "begin", lock, "update client set visits = 1 where id = {n}",
           "commit", setup=[CLIENT])
 
 
@@ -177,6 +177,27 @@ def a_statement_does_not_wait_for_an_uncommitted_parent():
           ("23503", "bill_region_fkey"))
     holder.close()
     c.close()
+
+
+@claim
+def for_update_by_key_waits_for_the_holder():
+    for level, code in (("read committed", None),
+                        ("repeatable read", "40001")):
+        n = next(numbers)
+        cluster.query(CLIENT.format(n=n))
+        holder, c = cluster.connect(), cluster.connect()
+        holder.cursor().execute(
+            "begin; update client set visits = 5 where id = %s", (n,))
+        c.cursor().execute("begin isolation level " + level)
+        read = Later(c, "select visits from client where id = %d for update"
+                     % n)
+        check(read.waits(), "FOR UPDATE does not wait")
+        holder.cursor().execute("commit")
+        error = read.end()
+        equal((error and error.pgcode, read.rows),
+              (code, None if code else [(5,)]))
+        holder.close()
+        c.close()
 
 
 @claim

@@ -8,7 +8,7 @@
  * stay as they were read, or locked.  What the transaction itself has changed
  * since, between two FETCHes, is passed over, as in PostgreSQL. */
 #include "base/map.h"
-#include "sql/exec/exec_int.h"
+#include "sql/exec/modify.h"
 #include "sql/exec/store.h"
 
 /* A table whose rows are locked. */
@@ -301,6 +301,14 @@ lateral_inputs(struct arena *a, const struct sql_query *q)
 	return read;
 }
 
+static bool
+is_locked_below(const struct sql_node *n, const struct sql_rel *r)
+{
+	while (n && !sql_scan_locks(n, r))
+		n = n->left;
+	return n != NULL;
+}
+
 struct sql_node *
 sql_lock_node(struct sql_exec *x, const struct sql_query *q,
     struct sql_node *child, uint64_t wanted)
@@ -314,7 +322,7 @@ sql_lock_node(struct sql_exec *x, const struct sql_query *q,
 	l->lateral = lateral_inputs(x->arena, q);
 	l->tables = NEW_N(x->arena, struct locked, q->n_rels);
 	for (uint32_t i = 0; i < q->n_rels; i++)
-		if (q->rels[i]->lock)
+		if (q->rels[i]->lock && !is_locked_below(child, q->rels[i]))
 			l->tables[l->n_tables++] = lock_rel(x, q->rels[i]);
 	l->joins = NEW_N(x->arena, struct joined, q->n_rels);
 	add_joins(l, q->from);

@@ -705,6 +705,27 @@ sql_scan_one_key(const struct sql_node *n, struct str *key, struct expr **rest)
 }
 
 void
+sql_scan_lock_key(struct sql_node *n)
+{
+	struct scan *s = scan_of(n);
+	struct expr *rest;
+	struct str key;
+
+	if (!s->rel->lock || s->rel->lock_wait != SQL_ROW_WAIT ||
+	    !sql_scan_one_key(n, &key, &rest) || rest)
+		return;
+	sql_scan_lock(n, s->rel->lock);
+	s->req.fresh = s->req.untouched = s->req.relies = true;
+}
+
+bool
+sql_scan_locks(const struct sql_node *n, const struct sql_rel *rel)
+{
+	return sql_is_scan(n) && scan_of(n)->rel == rel &&
+	       scan_of(n)->req.relies;
+}
+
+void
 sql_scan_rewrites(struct sql_node *n)
 {
 	scan_of(n)->req.rewrites = true;

@@ -38,6 +38,11 @@ struct err *sql_upsert_at_leader(struct sql_batch *b, bool *handled);
  * on the base row that remains to be tested, or NULL. */
 bool sql_scan_one_key(
     const struct sql_node *n, struct str *key, struct expr **rest);
+/* For FOR UPDATE and the like: if the scan's only condition is one primary key,
+ * it locks the row as it reads it. */
+void sql_scan_lock_key(struct sql_node *n);
+/* Whether the node is such a scan of that relation. */
+bool sql_scan_locks(const struct sql_node *n, const struct sql_rel *rel);
 
 /* ---- exec_write.c ---- */
 /* Whether the statement has written the `old` row of one of the edits. `fresh`:

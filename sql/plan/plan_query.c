@@ -1,6 +1,7 @@
 /* Plans the steps of a query above FROM and WHERE, in this order: grouping,
  * HAVING, windows, the select list, DISTINCT, ORDER BY, DISTINCT ON, the
  * postponed part of the select list, row locks, and LIMIT. */
+#include "sql/exec/modify.h"
 #include "sql/exec/pushdown.h"
 
 /* With LIMIT, an output with more calls than this is computed after the sort.
@@ -79,6 +80,8 @@ push_into_scan(struct planning *p)
 		p->sorted = sql_scan_order(p->node, q);
 	if (q->n_locked && p->sorted && wanted(p))
 		sql_scan_expect_few(p->node);
+	if (q->n_locked && q->n_rels == 1)
+		sql_scan_lock_key(p->node);
 	if (q->distinct || q->n_distinct_on || q->n_locked)
 		return;
 	if (p->sorted)

@@ -155,7 +155,7 @@ set_forward(struct client *c)
 static void
 sequence_work(struct client *c)
 {
-	if (c->index == 0) {
+	if (c->index == 1) {
 		set_forward(c);
 		return;
 	}

@@ -63,6 +63,7 @@ struct stale {
 	uint64_t *acked; /* keys */
 	size_t n_acked, cap_acked;
 	uint64_t reads;
+	uint64_t drawn; /* the highest acknowledged value of the sequence */
 
 	/* The present script's. */
 	uint32_t a, b, c;
@@ -764,5 +765,56 @@ const struct scenario scenario_stale = {
     .shape = shape,
     .setup = setup,
     .work = work,
+    .check = check,
+};
+
+/* ---- the same scripts, with a sequence ---- */
+
+static void
+sequence_setup(struct client *c)
+{
+	struct sim_pg_result r;
+
+	setup(c);
+	(void)client_insist(c, &r, "CREATE SEQUENCE IF NOT EXISTS s");
+}
+
+/* One client draws at each gateway, so rarely that a deposed leader still has
+ * values reserved. */
+static void
+sequence_work(struct client *c)
+{
+	struct stale *s = stale_of(c->run);
+	uint64_t floor = s->drawn, started, value;
+	struct sim_pg_result r;
+
+	if (c->index != 2 && c->index != 1 + WRITERS + READERS) {
+		work(c);
+		return;
+	}
+	c->by_gateway = (c->index == 2 ? G2 : G1) - NODES + 1;
+	c->patience_us = WRITE_US;
+	if (client_query(c, &r, &started, "SELECT nextval('s')") &&
+	    r.status == SIM_PG_OK &&
+	    str_number(sim_pg_value(&r, 0, 0), &value)) {
+		if (value <= floor)
+			run_fail(c->run,
+			    "nextval gave %" PRIu64 " after %" PRIu64, value,
+			    floor);
+		s->drawn = value > s->drawn ? value : s->drawn;
+	}
+	client_sleep(c, 100 * MS);
+}
+
+const struct scenario scenario_stale_sequence = {
+    .name = "stale_sequence",
+    .claim = "a deposed leader hands out no value of a sequence",
+    .clients = 1 + WRITERS + READERS,
+    .faults_not = CHAOS_ALL,
+    .think_us = 2 * MS,
+    .replication = NODES,
+    .shape = shape,
+    .setup = sequence_setup,
+    .work = sequence_work,
     .check = check,
 };

@@ -653,16 +653,17 @@ const struct scenario *const scenarios[] = {&durable, &counter, &race, &reg,
     &scan, &ddl, &clocks, &disk, &scenario_ddl_race, &scenario_failover,
     &scenario_takeover, &scenario_lease, &scenario_consistency,
     &scenario_reinsert, &scenario_resync, &scenario_gateway_clocks,
-    &scenario_sequence, &scenario_change, &scenario_notify, &scenario_migration,
-    &scenario_late, &scenario_stale, &scenario_index, &scenario_atomic,
-    &scenario_bank, &scenario_bank_takeover, &scenario_block, &scenario_family,
-    &scenario_deferred, &scenario_pages, &scenario_pushdown, &scenario_serial,
-    &scenario_staged, &scenario_staged_takeover, &scenario_unique,
-    &scenario_truncate, &scenario_rewrite, &scenario_move, &scenario_bank_move,
-    &scenario_bank_wide, &scenario_bank_witness, &scenario_bank_witness_move,
-    &scenario_atomic_move, &scenario_retire, &scenario_advisory,
-    &scenario_replace, &scenario_finalize, &scenario_bank_replace,
-    &scenario_serial_open, &scenario_return, &scenario_bank_return, NULL};
+    &scenario_sequence, &scenario_stale_sequence, &scenario_change,
+    &scenario_notify, &scenario_migration, &scenario_late, &scenario_stale,
+    &scenario_index, &scenario_atomic, &scenario_bank, &scenario_bank_takeover,
+    &scenario_block, &scenario_family, &scenario_deferred, &scenario_pages,
+    &scenario_pushdown, &scenario_serial, &scenario_staged,
+    &scenario_staged_takeover, &scenario_unique, &scenario_truncate,
+    &scenario_rewrite, &scenario_move, &scenario_bank_move, &scenario_bank_wide,
+    &scenario_bank_witness, &scenario_bank_witness_move, &scenario_atomic_move,
+    &scenario_retire, &scenario_advisory, &scenario_replace, &scenario_finalize,
+    &scenario_bank_replace, &scenario_serial_open, &scenario_return,
+    &scenario_bank_return, NULL};
 
 const struct scenario *
 scenario_named(const char *name)

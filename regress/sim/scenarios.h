@@ -50,6 +50,7 @@ extern const struct scenario scenario_serial_open;
 extern const struct scenario scenario_staged;
 extern const struct scenario scenario_staged_takeover;
 extern const struct scenario scenario_stale;
+extern const struct scenario scenario_stale_sequence;
 extern const struct scenario scenario_takeover;
 extern const struct scenario scenario_truncate;
 extern const struct scenario scenario_unique;

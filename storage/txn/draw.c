@@ -369,8 +369,9 @@ reserve(struct drawing *d, struct ex_seq_state at)
 		return false;
 	stamp = pending->entry.stamp;
 	metric_inc(M_NODE_SEQUENCE_LOGGED);
-	if (st_pending_wait(pending) != ST_APPLIED &&
-	    !mutate("reserved_uncommitted")) {
+	if (mutate("reserved_uncommitted")) {
+		st_pending_unref(pending);
+	} else if (st_pending_wait(pending) != ST_APPLIED) {
 		st_prop_refuse(&d->p, CL_REFUSE_LEADER);
 		return false;
 	}

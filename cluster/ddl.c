@@ -347,6 +347,40 @@ cl_ddl_follow(struct cl_ddl *d)
 	return moves;
 }
 
+bool
+cl_ddl_split(
+    struct cl_ddl *d, const struct cl_object *placement, uint32_t groups)
+{
+	struct cl_object o = *placement;
+
+	if (!cl_placement_want_groups(cl_ddl_outcome(d), &o.u.placement, groups))
+		return false;
+	/* A table that starts to leave the placement takes an id. */
+	cl_ddl_require(d, CL_COUNTER, 0);
+	cl_ddl_replace(d, &o);
+	return true;
+}
+
+bool
+cl_ddl_spread(struct cl_ddl *d)
+{
+	const struct cl_catalog *c = cl_ddl_outcome(d);
+	const struct cl_object *o;
+	bool some = false;
+	size_t at = 0;
+
+	while ((o = cl_each(c, CL_PLACEMENT, &at))) {
+		uint32_t groups =
+		    o->u.placement.ranged
+			? cl_placement_groups_needed(c, &o->u.placement)
+			: 0;
+
+		if (groups > o->u.placement.n_slots)
+			some |= cl_ddl_split(d, o, groups);
+	}
+	return some;
+}
+
 void
 cl_ddl_members(struct cl_ddl *d)
 {

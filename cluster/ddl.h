@@ -69,6 +69,13 @@ struct cl_catalog *cl_ddl_outcome(struct cl_ddl *d);
 /* Sends copies to where members and settings want them, with this change's own
  * (cl_placement_follow). False: nothing moves because of it. */
 bool cl_ddl_follow(struct cl_ddl *d);
+/* Lets a placement split into that many groups; false if it cannot now. */
+bool cl_ddl_split(
+    struct cl_ddl *d, const struct cl_object *placement, uint32_t groups);
+/* Does that for every placement with too few groups for the nodes; call it
+ * before cl_ddl_follow. Groups do not merge, so callers leave it out while a
+ * node is down: a node that joins then is probably its replacement. */
+bool cl_ddl_spread(struct cl_ddl *d);
 /* The names of members whose builds lack that feature level, for a message; in
  * the change's arena. The change rests on all members staying as they are. */
 struct str cl_ddl_lagging(struct cl_ddl *d, uint32_t level);

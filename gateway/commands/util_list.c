@@ -316,6 +316,12 @@ copies_moving(const struct cl_catalog *c, uint32_t member)
 				n += s->members[k] == member &&
 				     ((s->from ^ s->to) >> k & 1);
 		}
+	/* A split comes before a move, whose nodes are not chosen yet. */
+	at = 0;
+	while ((o = cl_each(c, CL_PLACEMENT, &at)))
+		if (o->u.placement.splits_to &&
+		    cl_member_stays(&cl_find(c, CL_MEMBER, member)->u.member))
+			n += o->u.placement.splits_to - o->u.placement.n_slots;
 	return n;
 }
 

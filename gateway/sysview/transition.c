@@ -81,6 +81,8 @@ gw_transition_of(struct arena *a, const struct cl_catalog *c,
 		if (f && f->info.waits_for)
 			down = f->info.waits_for;
 	}
+	if (p->splits_to)
+		t.slots = p->splits_to;
 	t.incomplete = names_of(a, c, lacking);
 	t.waits_for = arena_str(a, name_of(c, down));
 	return t;

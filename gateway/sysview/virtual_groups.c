@@ -1,4 +1,5 @@
 /* skaidb.groups: a row per group, as its leader sees it. */
+#include "cluster/shape.h"
 #include "gateway/kv/source_int.h"
 #include "gateway/sysview/facts.h"
 #include "gateway/sysview/virtual_int.h"
@@ -94,3 +95,45 @@ fill_groups(const struct sql_virtual *t, const struct sql_env *env,
 
 const struct sql_virtual gw_virtual_groups = {
     "skaidb", "groups", GW_COLUMNS(groups_columns), fill_groups};
+
+/* ---- skaidb.ranges ---- */
+
+static const struct sql_virtual_column ranges_columns[] = {
+    {"placement", EX_INT8},
+    {"slot", EX_INT8},
+    {"first_hash_slot", EX_INT8},
+    {"last_hash_slot", EX_INT8},
+    {"can_split", EX_BOOL},
+};
+
+static struct err *
+fill_ranges(const struct sql_virtual *t, const struct sql_env *env,
+    struct sql_source *s, struct arena *a, struct sql_virtual_rows *out)
+{
+	const struct cl_catalog *c = gw_source_of(s)->stmt->catalog;
+	uint32_t slots = cl_catalog_cluster(c)->slots;
+	const struct cl_object *o;
+	size_t at = 0;
+
+	(void)t;
+	(void)env;
+	(void)a;
+	while ((o = cl_each(c, CL_PLACEMENT, &at)))
+		for (uint32_t i = 0; i < o->u.placement.n_slots; i++) {
+			struct cl_span span =
+			    cl_group_span(&o->u.placement, (uint16_t)i);
+			uint16_t first = cl_slot_number(span.first, slots);
+			uint16_t last = cl_slot_number(span.last, slots);
+			struct val *v = sql_virtual_add(out);
+
+			v[0] = gw_virtual_number(o->id);
+			v[1] = gw_virtual_number(i);
+			v[2] = gw_virtual_number(first);
+			v[3] = gw_virtual_number(last);
+			v[4] = val_bool(first < last);
+		}
+	return NULL;
+}
+
+const struct sql_virtual gw_virtual_ranges = {
+    "skaidb", "ranges", GW_COLUMNS(ranges_columns), fill_ranges};

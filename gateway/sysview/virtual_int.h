@@ -7,6 +7,7 @@
 #define GW_COLUMNS(a) .columns = (a), .n_columns = sizeof(a) / sizeof *(a)
 
 extern const struct sql_virtual gw_virtual_groups;
+extern const struct sql_virtual gw_virtual_ranges;
 extern const struct sql_virtual gw_virtual_transactions;
 extern const struct sql_virtual gw_virtual_transitions;
 extern const struct sql_virtual gw_virtual_txnlog;

@@ -51,6 +51,16 @@ def wait_answers(port, alive):
     return time.monotonic() - begin
 
 
+def cpu_seconds(pid):
+    """Of a process and its children that have ended; 0 if it is gone."""
+    try:
+        with open("/proc/%d/stat" % pid) as f:
+            fields = f.read().rsplit(")", 1)[1].split()
+    except OSError:
+        return 0
+    return sum(int(x) for x in fields[11:15]) / TICK
+
+
 class Cost:
     """What a server used since its start: processor seconds by kind of process;
     frames between its processes, their bytes, flushes, entries of logs (None: not
@@ -110,18 +120,8 @@ class Server:
             self.query(sql % {"together": self.together})
 
     def cpu(self):
-        total = {}
-        for kind, pids in self.pids().items():
-            for pid in pids:
-                try:
-                    with open("/proc/%d/stat" % pid) as f:
-                        v = f.read().rsplit(")", 1)[1].split()
-                except OSError:
-                    continue
-                # Children that ended are in their parent's sum.
-                total[kind] = total.get(kind, 0) + sum(
-                    int(x) for x in v[11:15]) / TICK
-        return total
+        return {kind: sum(map(cpu_seconds, pids))
+                for kind, pids in self.pids().items()}
 
     def memory(self):
         """(program, MB): its share of what is shared, too (PSS)."""
@@ -264,7 +264,7 @@ class Skaidb(Server):
     def __init__(self, name, nodes):
         self.name = name
         self.http = free_ports()
-        self.cluster = Cluster(nodes=nodes, gateways=1,
+        self.cluster = Cluster(nodes=nodes, gateways=1, groups=1,
                                options=("--http-port", str(self.http)))
         self.port = self.cluster.port
         self.cluster.wait_works()

@@ -188,7 +188,10 @@ class Process:
 class Cluster:
     running = []
 
-    def __init__(self, nodes=3, gateways=2, dir=None, options=()):
+    def __init__(self, nodes=3, gateways=2, dir=None, options=(), groups=16):
+        """`groups` is --min-groups. With the product's default of 1, three nodes
+        would rarely commit in two phases or have several leaders."""
+        self.groups = groups
         self.own_dir = dir is None
         self.dir = dir or tempfile.mkdtemp(prefix="skaidb-cluster.")
         self.port = free_ports()
@@ -206,7 +209,9 @@ class Cluster:
         return subprocess.run([START, "--no-build", "--dir", self.dir] +
                               list(more), stdin=subprocess.DEVNULL,
                               stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, timeout=180)
+                              stderr=subprocess.STDOUT, timeout=180,
+                              env={"SKAIDB_MIN_GROUPS": str(self.groups),
+                                   **os.environ})
 
     def start(self):
         nodes, gateways = self.shape

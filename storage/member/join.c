@@ -7,7 +7,6 @@
 #include "cluster/ddl.h"
 #include "cluster/row.h"
 #include "storage/member/seeds.h"
-#include "storage/placement/grow.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/config.h"
 #include "storage/raft/elect.h"
@@ -390,7 +389,8 @@ add_member(struct st_node *n, struct arena *a, const struct cl_join *m,
 	    .witness = m->how & CL_JOIN_WITNESS};
 	cl_ddl_create(d, &o);
 	cl_ddl_members(d);
-	(void)st_grow_spread(n, d);
+	if (st_links_all_alive(n))
+		(void)cl_ddl_spread(d);
 	(void)cl_ddl_follow(d);
 	TRY(cl_ddl_propose(d, &p));
 	add_token(a, &p, key, o.id);

@@ -3,9 +3,9 @@
 #include "base/log.h"
 #include "base/mutate.h"
 #include "cluster/ddl.h"
-#include "storage/placement/grow.h"
 #include "storage/placement/rounds.h"
 #include "storage/raft/catalog.h"
+#include "storage/raft/link.h"
 #include "storage/txn/propose.h"
 
 /* Between two looks. */
@@ -50,7 +50,7 @@ look(struct st_node *n)
 	struct arena *a = arena_new(n->arena, "balance");
 	struct cl_catalog *c = st_catalog_pin(n, a);
 	struct cl_ddl *d = cl_ddl_new(a, c);
-	bool gone = take_off(c, d), moves = st_grow_spread(n, d);
+	bool gone = take_off(c, d), moves = st_links_all_alive(n) && cl_ddl_spread(d);
 
 	moves |= cl_ddl_follow(d);
 	if ((gone || moves) && st_propose_ddl(n, a, d))

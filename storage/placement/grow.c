@@ -1,6 +1,7 @@
 #include "storage/placement/grow.h"
 
 #include "base/log.h"
+#include "cluster/ddl.h"
 #include "storage/placement/rounds.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/link.h"
@@ -10,58 +11,16 @@
 
 #define LOOK_US 1000000u
 #define CALL_US 1000000u
-/* Looks between two measurements of the groups' sizes. */
+/* Sizes are measured after so many looks, and one more for each SIZE_STEP of
+ * storage.split_size: a group grows by less than that in a second. */
 #define SIZE_EVERY 5u
+#define SIZE_STEP (64u << 20)
 /* A split helps only if at most one request in so many needs several slots, and
  * if each half of the range gets at least one in so many. */
 #define WIDE_SHARE 10u
 #define HALF_SHARE 5u
 
 /* ---- at the leader of the catalog ---- */
-
-static bool
-all_nodes_are_up(struct st_node *n)
-{
-	const struct cl_object *o;
-	size_t at = 0;
-
-	while ((o = cl_each(n->catalog.snap, CL_MEMBER, &at)))
-		if (!o->u.member.witness && o->id != n->id.member &&
-		    !st_link_alive(n, o->id))
-			return false;
-	return true;
-}
-
-static bool
-want_groups(struct cl_ddl *d, const struct cl_catalog *c,
-    const struct cl_object *placement, uint32_t groups)
-{
-	struct cl_object o = *placement;
-
-	if (!cl_placement_want_groups(c, &o.u.placement, groups))
-		return false;
-	/* A table that starts to leave the placement takes an id. */
-	cl_ddl_require(d, CL_COUNTER, 0);
-	cl_ddl_replace(d, &o);
-	return true;
-}
-
-bool
-st_grow_spread(struct st_node *n, struct cl_ddl *d)
-{
-	const struct cl_catalog *c = cl_ddl_outcome(d);
-	const struct cl_object *o;
-	bool some = false;
-	size_t at = 0;
-
-	if (!all_nodes_are_up(n))
-		return false;
-	while ((o = cl_each(c, CL_PLACEMENT, &at)))
-		if (o->u.placement.ranged)
-			some |= want_groups(d, c, o,
-			    cl_placement_groups_needed(c, &o->u.placement));
-	return some;
-}
 
 void
 st_grow_serve(
@@ -71,41 +30,13 @@ st_grow_serve(
 	const struct cl_object *o = cl_find(c, CL_PLACEMENT, m->placement);
 	struct cl_ddl *d = cl_ddl_new(a, c);
 
-	if (st_leads_catalog(n) && o && want_groups(d, c, o, m->groups) &&
+	if (st_leads_catalog(n) && o && cl_ddl_split(d, o, m->groups) &&
 	    st_propose_ddl(n, a, d))
 		LOG(n->world, LOG_INFO, "group", "splitting",
 		    "placement=%u groups=%u", m->placement, m->groups);
 }
 
 /* ---- at the leaders of groups ---- */
-
-void
-st_grow_note(struct st_group *g, struct str key)
-{
-	struct cl_span span;
-
-	if (!cl_key_is_interleaved(key)) {
-		g->load.wide++;
-		return;
-	}
-	span = st_group_span(g);
-	g->load.single++;
-	g->load.halves[cl_key_slot_of(key) > (span.first + span.last) / 2]++;
-}
-
-void
-st_grow_note_writes(
-    struct st_group *g, const struct cl_write *writes, uint32_t n)
-{
-	uint32_t same = 1;
-
-	if (!n)
-		return;
-	while (same < n && cl_key_slot_of(writes[same].key) ==
-			       cl_key_slot_of(writes[0].key))
-		same++;
-	st_grow_note(g, same == n ? writes[0].key : STR_NONE);
-}
 
 struct grower {
 	struct st_node *node;
@@ -187,7 +118,7 @@ groups_for_load(struct grower *x, const struct cl_placement *p, uint64_t now)
 	if (!n->conf.split_after_us || groups <= p->n_slots ||
 	    !is_shareable(
 		&load, n->conf.split_rate * (now - x->looked_us) / 1000000) ||
-	    !all_nodes_are_up(n)) {
+	    !st_links_all_alive(n)) {
 		if (since)
 			*since = 0;
 		return 0;
@@ -215,23 +146,29 @@ size_job(struct kv *kv, void *arg)
 	j->bytes = st_books_bytes(kv, j->catalog, j->gid);
 }
 
-/* Hashing keeps the groups equal in size, so one of them stands for all. Large
- * partitions, which no split divides, do not change that. */
+/* Goes by the mean of the groups that this node leads, so that one large
+ * partition, which no split divides, does not cause split after split. */
 static uint32_t
-groups_for_size(
-    struct st_node *n, const struct cl_catalog *c, const struct cl_placement *p)
+groups_for_size(struct st_node *n, const struct cl_catalog *c,
+    const struct cl_placement *p)
 {
-	struct st_group *g = led_group(n, p, cl_split_parent(p->n_slots));
-	struct size_job j = {.catalog = c};
+	uint64_t bytes = 0, led = 0;
 	uint32_t groups = 1;
 
-	if (!g || !n->conf.split_bytes)
-		return 0;
-	j.gid = g->gid;
-	engine_run(n->engine, ST_LANE_META, ENGINE_READ, size_job, &j);
+	for (uint32_t i = 0; i < p->n_slots && n->conf.split_bytes; i++) {
+		struct st_group *g = led_group(n, p, i);
+		struct size_job j = {.catalog = c};
+
+		if (!g || n->state != ST_NODE_SERVING)
+			continue;
+		j.gid = g->gid;
+		engine_run(n->engine, ST_LANE_META, ENGINE_READ, size_job, &j);
+		bytes += j.bytes;
+		led++;
+	}
 	while (groups <= p->n_slots)
 		groups *= 2;
-	return j.bytes > n->conf.split_bytes ? groups : 0;
+	return led && bytes / led >= n->conf.split_bytes ? groups : 0;
 }
 
 static void
@@ -241,7 +178,7 @@ look(struct grower *x)
 	struct arena *a = arena_new(n->arena, "grow");
 	const struct cl_catalog *c = st_catalog_pin(n, a);
 	uint64_t now = world_mono_us(n->world);
-	bool sizes = ++x->looks % SIZE_EVERY == 0;
+	bool sizes = ++x->looks % (SIZE_EVERY + n->conf.split_bytes / SIZE_STEP) == 0;
 	const struct cl_object *o;
 	size_t at = 0;
 

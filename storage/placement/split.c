@@ -34,17 +34,6 @@ oldest_part(const struct st_group *g)
 	return LIST_ENTRY(parts->next, struct st_part, link);
 }
 
-void
-st_split_yield(struct st_group *g)
-{
-	struct world *w = g->node->world;
-	uint64_t until = g->split_until_us;
-
-	while (g->split_until_us && world_mono_us(w) < until &&
-	       cond_wait(&g->changed, until) == WAKE_EVENT)
-		continue;
-}
-
 /* A prepared part writes its rows when it is resolved, so none may cross the
  * fence. Returns whether there is none, without a wait after that look. */
 static bool

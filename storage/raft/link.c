@@ -586,3 +586,16 @@ st_links_wake(struct st_node *n)
 		cond_signal(&l->turn);
 	}
 }
+
+bool
+st_links_all_alive(struct st_node *n)
+{
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(n->catalog.snap, CL_MEMBER, &at)))
+		if (!o->u.member.witness && o->id != n->id.member &&
+		    !st_link_alive(n, o->id))
+			return false;
+	return true;
+}

@@ -90,6 +90,8 @@ struct str st_link_addr(const struct st_node *n, uint32_t member);
 void st_link_use(struct st_node *n, uint32_t member);
 /* Heard of within a few beats? */
 bool st_link_alive(struct st_node *n, uint32_t member);
+/* Whether every other node is alive, witnesses aside. */
+bool st_links_all_alive(struct st_node *n);
 /* The same, and it would lead: a node whose clock is wrong does not. */
 bool st_link_leads(struct st_node *n, uint32_t member);
 /* Has a majority answered this member's heartbeats of late? One that is cut off

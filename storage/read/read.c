@@ -3,7 +3,7 @@
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "cluster/row.h"
-#include "storage/placement/grow.h"
+#include "storage/raft/demand.h"
 #include "storage/raft/catalog.h"
 #include "storage/rows/books.h"
 #include "storage/txn/settle.h"
@@ -142,9 +142,9 @@ st_read(const struct st_read_ask *ask, struct cl_rows *out)
 		return NULL;
 	}
 	if (m->n_points == 1)
-		st_grow_note(on.groups[0], m->points[0].key);
+		st_demand_note(on.groups[0], m->points[0].key);
 	else if (m->n_points)
-		st_grow_note(on.groups[0], STR_NONE);
+		st_demand_note(on.groups[0], STR_NONE);
 	s = st_scratch_new(n, "read");
 	j = (struct read_job){
 	    .arena = s->arena, .points = m->points, .n = m->n_points};

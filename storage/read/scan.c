@@ -6,7 +6,7 @@
 #include "base/metrics.h"
 #include "cluster/key.h"
 #include "storage/index/fill.h"
-#include "storage/placement/grow.h"
+#include "storage/raft/demand.h"
 #include "storage/raft/catalog.h"
 #include "storage/read/read.h"
 #include "storage/read/scan_int.h"
@@ -315,7 +315,7 @@ scan(const struct st_scan_ask *ask, uint32_t index, struct cl_page *out)
 		out->n_elsewhere = on.n_elsewhere;
 		return NULL;
 	}
-	st_grow_note(on.groups[0], STR_NONE);
+	st_demand_note(on.groups[0], STR_NONE);
 	why = find_table(s, ask->catalog, ask->deadline_us);
 	if (!why && s->ranged)
 		why = st_scan_check_owners(s, &on);

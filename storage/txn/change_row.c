@@ -9,7 +9,7 @@
 #include "cluster/row.h"
 #include "expr/index.h"
 #include "expr/pushdown/change.h"
-#include "storage/placement/grow.h"
+#include "storage/raft/demand.h"
 #include "storage/raft/lease.h"
 #include "storage/txn/propose_int.h"
 
@@ -337,7 +337,7 @@ st_change_row(struct st_node *n, struct arena *a, const struct cl_change_row *m,
 	TRY(take_message(&c));
 	if (!st_prop_in_time(&c.p) || !st_prop_open(&c.p, catalog))
 		return NULL;
-	st_grow_note(c.p.group, m->key);
+	st_demand_note(c.p.group, m->key);
 	run(&c);
 	metric_time(M_NODE_PROPOSE_TIME, world_mono_us(n->world) - from);
 	return NULL;

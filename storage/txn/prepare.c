@@ -3,7 +3,6 @@
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "cluster/key.h"
-#include "storage/placement/split.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/lease.h"
@@ -257,6 +256,18 @@ run(struct prepare *x)
 	p->group->n_proposals--;
 }
 
+/* A split needs a moment without prepared parts. */
+static void
+yield_to_split(struct st_group *g)
+{
+	struct world *w = g->node->world;
+	uint64_t until = g->split_until_us;
+
+	while (g->split_until_us && world_mono_us(w) < until &&
+	       cond_wait(&g->changed, until) == WAKE_EVENT)
+		continue;
+}
+
 static void
 as_proposal(struct prepare *x)
 {
@@ -315,7 +326,7 @@ st_prepare_serve(struct st_node *n, struct arena *a, const struct cl_prepare *m,
 	if (st_prop_tables(p) == CL_REFUSE_CATALOG)
 		st_catalog_wait(n, catalog, p->deadline_us);
 	p->ballot = p->group->ballot;
-	st_split_yield(p->group);
+	yield_to_split(p->group);
 	run(&x);
 	return NULL;
 }

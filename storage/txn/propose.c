@@ -6,7 +6,7 @@
 #include "cluster/ddl.h"
 #include "cluster/row.h"
 #include "storage/facts.h"
-#include "storage/placement/grow.h"
+#include "storage/raft/demand.h"
 #include "storage/raft/adopted.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
@@ -857,7 +857,7 @@ st_propose(struct st_node *n, struct arena *a, const struct cl_propose *m,
 		TRY(check_objects(a, m));
 	if (!st_prop_in_time(&p) || !st_prop_open(&p, catalog))
 		return NULL;
-	st_grow_note_writes(p.group, m->writes, m->n_writes);
+	st_demand_note_writes(p.group, m->writes, m->n_writes);
 	run(&p);
 	metric_time(M_NODE_PROPOSE_TIME, world_mono_us(n->world) - from);
 	return NULL;

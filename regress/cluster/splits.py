@@ -1,0 +1,106 @@
+#!/usr/bin/python3
+"""Placements start with one Raft group where every node has every row, and split
+online: when a node joins, when they grow, and under a lasting load."""
+import os
+import threading
+from unittest import mock
+
+from lib import Cluster, Workload, main
+from claims import check, claim, equal, wait_for
+
+
+def cluster_with(nodes, **settings):
+    names = {"SKAIDB_" + k.upper(): v for k, v in settings.items()}
+    with mock.patch.dict(os.environ, names):
+        c = Cluster(nodes=nodes, gateways=2 if nodes else 1, groups=1)
+    c.wait_works()
+    return c
+
+
+def ranges(c):
+    return c.query("select first_hash_slot, last_hash_slot from skaidb.ranges "
+                   "where placement = 1 order by 1")
+
+
+def is_settled(c):
+    return not any(row[9] for row in c.query("show tables"))
+
+
+def leaders(c):
+    return {r[0] for r in c.query("select leader from skaidb.groups "
+                                  "where placement = 1")}
+
+
+@claim
+def a_joining_node_gets_its_share_under_load():
+    with cluster_with(3) as c:
+        c.wait_voters(3)
+        load = Workload(c, writers=4, timeout="25s")
+        c.query("create index on load (s)")
+        load.wait_more(200)
+        equal(ranges(c), [(0, 255)])
+        node = c.new_node(4, "--join=127.0.0.1:%d" % c.nodes[0].port())
+        node.start()
+        c.nodes.append(node)
+        wait_for(lambda: len(ranges(c)) == 16 and is_settled(c), 90,
+                 "the group has split and moved")
+        equal(ranges(c), [(16 * i, 16 * i + 15) for i in range(16)])
+        equal(c.query("select count(*) from skaidb.groups where placement = 1 "
+                      "and members like '%4%'"), [(12,)])
+        load.wait_all_writers()
+        load.stop()
+        load.only()
+        load.verify()
+        load.verify_copies()
+        rows = c.rows("load", "all")
+        c.query("reclaim")
+        equal(c.rows("load", "all"), rows)
+        equal(c.query("select count(*) from load where s = 3"),
+              [(sum(r[1] == 3 for r in rows),)])
+        c.query("repair cluster")
+        c.quiet_logs()
+
+
+@claim
+def a_large_group_splits_up_to_the_number_of_slots():
+    with cluster_with(0, storage_split_size="1kB", slots="4") as c:
+        c.query("create table t (id int primary key, v int unique)")
+        c.query("insert into t select g, -g from generate_series(1, 3000) g")
+        c.query("delete from t where id % 3 = 0")
+        wait_for(lambda: len(ranges(c)) == 4, 60, "it has split twice")
+        equal(c.query("select count(*), min(v), max(id) from t"),
+              [(2000, -2999, 2999)])
+        equal(c.refusal("insert into t values (3, -1)").pgcode, "23505")
+        equal(c.query("select bool_or(can_split) from skaidb.ranges"), [(False,)])
+
+
+@claim
+def a_lasting_load_of_single_rows_gets_more_leaders():
+    with cluster_with(3, storage_split_after="1s", storage_split_rate="20") as c:
+        over = threading.Event()
+        wrong = []
+
+        def read():
+            connection = c.connect()
+            cur, n = connection.cursor(), 0
+            while not over.is_set():
+                n += 1
+                cur.execute("select id from works where id = %s", (n % 64,))
+                if cur.fetchall() != [(n % 64,)]:
+                    wrong.append(n)
+            connection.close()
+
+        reader = threading.Thread(target=read)
+        reader.start()
+        try:
+            wait_for(lambda: leaders(c) == {1, 2, 3}, 60, "every node leads")
+            check(reader.is_alive(), "a read failed")
+        finally:
+            over.set()
+            reader.join()
+        equal(wrong, [])
+        equal(len(ranges(c)), 8)
+
+
+if __name__ == "__main__":
+    main()

@@ -353,7 +353,8 @@ cl_ddl_split(
 {
 	struct cl_object o = *placement;
 
-	if (!cl_placement_want_groups(cl_ddl_outcome(d), &o.u.placement, groups))
+	if (!cl_placement_want_groups(
+		cl_ddl_outcome(d), &o.u.placement, groups))
 		return false;
 	/* A table that starts to leave the placement takes an id. */
 	cl_ddl_require(d, CL_COUNTER, 0);

@@ -151,19 +151,38 @@ staying_members(const struct cl_catalog *c)
 	return n;
 }
 
-/* It starts from the replicas before any move that is under way, so the result
- * is the same throughout that move, and cancelling returns to them. */
+/* Starts from the replicas that `base` lists; returns whether they stay. */
+static bool
+spread_from(struct arena *a, const struct cl_catalog *c,
+    const struct cl_placement *p, struct cl_slot_map *slots,
+    uint32_t (*base)(const struct cl_slot_map *s, uint32_t *out))
+{
+	const struct cl_slot_map *before;
+	bool same = true;
+
+	for (uint32_t s = 0; s < p->n_slots; s++) {
+		slots[s] = (struct cl_slot_map){.epoch = 1};
+		if (p->slots)
+			slots[s].n =
+			    (uint8_t)base(&p->slots[s], slots[s].members);
+	}
+	before = arena_dup(a, slots, p->n_slots * sizeof *slots);
+	cl_spread(a, c, copies_of(c, p), slots, p->n_slots);
+	for (uint32_t s = 0; s < p->n_slots; s++)
+		same &= slots[s].n == before[s].n &&
+			memcmp(slots[s].members, before[s].members,
+			    sizeof slots[s].members) == 0;
+	return same;
+}
+
+/* A move keeps its targets while they are right. Otherwise the choice starts
+ * from the replicas before the move, so that cancelling returns to them. */
 static void
 assign_ranges(struct arena *a, const struct cl_catalog *c,
     const struct cl_placement *p, struct cl_slot_map *slots)
 {
-	for (uint32_t s = 0; s < p->n_slots; s++) {
-		slots[s].epoch = 1;
-		if (p->slots)
-			slots[s].n = (uint8_t)cl_slot_from(
-			    &p->slots[s], slots[s].members);
-	}
-	cl_spread(a, c, copies_of(c, p), slots, p->n_slots);
+	if (!spread_from(a, c, p, slots, cl_slot_to))
+		(void)spread_from(a, c, p, slots, cl_slot_from);
 	balance_leaders(a, slots, p->n_slots, staying_members(c));
 }
 

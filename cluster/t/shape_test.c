@@ -54,7 +54,8 @@ a_split_halves_the_parent_and_changes_no_other_group(void)
 		MUST(lower.last + 1 == upper.first);
 		MUST(lower.last - lower.first == upper.last - upper.first);
 		MUST(cl_range_half(id, false) == cl_range_id(&after, parent));
-		MUST(cl_range_half(id, true) == cl_range_id(&after, (uint16_t)n));
+		MUST(cl_range_half(id, true) ==
+		     cl_range_id(&after, (uint16_t)n));
 		MUST(other == parent ||
 		     cl_range_id(&before, other) == cl_range_id(&after, other));
 	}
@@ -129,7 +130,8 @@ cluster_of(struct arena *a, uint32_t n, uint32_t replication, uint32_t zones)
 }
 
 static void
-finish_splits(struct arena *a, const struct cl_catalog *c, struct cl_placement *p)
+finish_splits(
+    struct arena *a, const struct cl_catalog *c, struct cl_placement *p)
 {
 	while (p->splits_to) {
 		cl_placement_split(a, p);
@@ -190,7 +192,8 @@ a_join_moves_replicas_only_to_the_new_node(void)
 			MUST(cl_placement_follow(a, c, &p));
 		for (uint32_t g = 0; g < p.n_slots; g++)
 			for (unsigned i = 0; i < p.slots[g].n; i++)
-				CHECK(!p.slots[g].to || p.slots[g].from >> i & 1 ||
+				CHECK(!p.slots[g].to ||
+				      p.slots[g].from >> i & 1 ||
 				      p.slots[g].members[i] == nodes);
 		CHECK(!cl_placement_follow(a, c, &p));
 		cl_placement_settle(a, &p);
@@ -219,8 +222,8 @@ replicas_stay_in_different_zones_as_nodes_come_and_go(void)
 
 			MUST(p.slots[g].n == 3);
 			MUST(m[0] <= nodes && m[1] <= nodes && m[2] <= nodes);
-			MUST((1u << m[0] % 3 | 1u << m[1] % 3 | 1u << m[2] % 3) ==
-			     7);
+			MUST((1u << m[0] % 3 | 1u << m[1] % 3 |
+				 1u << m[2] % 3) == 7);
 		}
 	}
 }
@@ -245,11 +248,19 @@ a_cancelled_move_finishes_the_split_that_may_have_begun(void)
 }
 
 CU_MAIN("shape",
-    {"every_slot_has_one_group_whose_range_contains_it", every_slot_has_one_group_whose_range_contains_it},
-    {"a_split_halves_the_parent_and_changes_no_other_group", a_split_halves_the_parent_and_changes_no_other_group},
-    {"slot_fields_and_range_ids_keep_their_values", slot_fields_and_range_ids_keep_their_values},
-    {"a_splitting_placement_keeps_its_encoding", a_splitting_placement_keeps_its_encoding},
-    {"a_placement_starts_with_one_group_where_all_nodes_have_all_rows", a_placement_starts_with_one_group_where_all_nodes_have_all_rows},
-    {"a_join_moves_replicas_only_to_the_new_node", a_join_moves_replicas_only_to_the_new_node},
-    {"replicas_stay_in_different_zones_as_nodes_come_and_go", replicas_stay_in_different_zones_as_nodes_come_and_go},
-    {"a_cancelled_move_finishes_the_split_that_may_have_begun", a_cancelled_move_finishes_the_split_that_may_have_begun})
+    {"every_slot_has_one_group_whose_range_contains_it",
+	every_slot_has_one_group_whose_range_contains_it},
+    {"a_split_halves_the_parent_and_changes_no_other_group",
+	a_split_halves_the_parent_and_changes_no_other_group},
+    {"slot_fields_and_range_ids_keep_their_values",
+	slot_fields_and_range_ids_keep_their_values},
+    {"a_splitting_placement_keeps_its_encoding",
+	a_splitting_placement_keeps_its_encoding},
+    {"a_placement_starts_with_one_group_where_all_nodes_have_all_rows",
+	a_placement_starts_with_one_group_where_all_nodes_have_all_rows},
+    {"a_join_moves_replicas_only_to_the_new_node",
+	a_join_moves_replicas_only_to_the_new_node},
+    {"replicas_stay_in_different_zones_as_nodes_come_and_go",
+	replicas_stay_in_different_zones_as_nodes_come_and_go},
+    {"a_cancelled_move_finishes_the_split_that_may_have_begun",
+	a_cancelled_move_finishes_the_split_that_may_have_begun})

@@ -12,7 +12,7 @@ from claims import check, claim, equal, wait_for
 def cluster_with(nodes, **settings):
     names = {"SKAIDB_" + k.upper(): v for k, v in settings.items()}
     with mock.patch.dict(os.environ, names):
-        c = Cluster(nodes=nodes, gateways=2 if nodes else 1, groups=1)
+        c = Cluster(nodes=nodes, gateways=2, groups=1)
     c.wait_works()
     return c
 
@@ -63,7 +63,7 @@ def a_joining_node_gets_its_share_under_load():
 
 @claim
 def a_large_group_splits_up_to_the_number_of_slots():
-    with cluster_with(0, storage_split_size="1kB", slots="4") as c:
+    with cluster_with(1, storage_split_size="1kB", slots="4") as c:
         c.query("create table t (id int primary key, v int unique)")
         c.query("insert into t select g, -g from generate_series(1, 3000) g")
         c.query("delete from t where id % 3 = 0")

@@ -50,7 +50,8 @@ look(struct st_node *n)
 	struct arena *a = arena_new(n->arena, "balance");
 	struct cl_catalog *c = st_catalog_pin(n, a);
 	struct cl_ddl *d = cl_ddl_new(a, c);
-	bool gone = take_off(c, d), moves = st_links_all_alive(n) && cl_ddl_spread(d);
+	bool gone = take_off(c, d),
+	     moves = st_links_all_alive(n) && cl_ddl_spread(d);
 
 	moves |= cl_ddl_follow(d);
 	if ((gone || moves) && st_propose_ddl(n, a, d))

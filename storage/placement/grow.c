@@ -14,7 +14,7 @@
 /* Sizes are measured after so many looks, and one more for each SIZE_STEP of
  * storage.split_size: a group grows by less than that in a second. */
 #define SIZE_EVERY 5u
-#define SIZE_STEP (64u << 20)
+#define SIZE_STEP  (64u << 20)
 /* A split helps only if at most one request in so many needs several slots, and
  * if each half of the range gets at least one in so many. */
 #define WIDE_SHARE 10u
@@ -30,8 +30,13 @@ st_grow_serve(
 	const struct cl_object *o = cl_find(c, CL_PLACEMENT, m->placement);
 	struct cl_ddl *d = cl_ddl_new(a, c);
 
-	if (st_leads_catalog(n) && o && cl_ddl_split(d, o, m->groups) &&
-	    st_propose_ddl(n, a, d))
+	if (!st_leads_catalog(n) || !o)
+		return;
+	/* The move after the split might wait for the node that is down. */
+	if (!st_links_all_alive(n) &&
+	    cl_placement_groups_needed(c, &o->u.placement) > 1)
+		return;
+	if (cl_ddl_split(d, o, m->groups) && st_propose_ddl(n, a, d))
 		LOG(n->world, LOG_INFO, "group", "splitting",
 		    "placement=%u groups=%u", m->placement, m->groups);
 }
@@ -149,8 +154,8 @@ size_job(struct kv *kv, void *arg)
 /* Goes by the mean of the groups that this node leads, so that one large
  * partition, which no split divides, does not cause split after split. */
 static uint32_t
-groups_for_size(struct st_node *n, const struct cl_catalog *c,
-    const struct cl_placement *p)
+groups_for_size(
+    struct st_node *n, const struct cl_catalog *c, const struct cl_placement *p)
 {
 	uint64_t bytes = 0, led = 0;
 	uint32_t groups = 1;
@@ -178,7 +183,8 @@ look(struct grower *x)
 	struct arena *a = arena_new(n->arena, "grow");
 	const struct cl_catalog *c = st_catalog_pin(n, a);
 	uint64_t now = world_mono_us(n->world);
-	bool sizes = ++x->looks % (SIZE_EVERY + n->conf.split_bytes / SIZE_STEP) == 0;
+	bool sizes =
+	    ++x->looks % (SIZE_EVERY + n->conf.split_bytes / SIZE_STEP) == 0;
 	const struct cl_object *o;
 	size_t at = 0;
 

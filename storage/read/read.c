@@ -3,8 +3,8 @@
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "cluster/row.h"
-#include "storage/raft/demand.h"
 #include "storage/raft/catalog.h"
+#include "storage/raft/demand.h"
 #include "storage/rows/books.h"
 #include "storage/txn/settle.h"
 

@@ -6,8 +6,8 @@
 #include "base/metrics.h"
 #include "cluster/key.h"
 #include "storage/index/fill.h"
-#include "storage/raft/demand.h"
 #include "storage/raft/catalog.h"
+#include "storage/raft/demand.h"
 #include "storage/read/read.h"
 #include "storage/read/scan_int.h"
 

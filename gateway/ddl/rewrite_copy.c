@@ -24,8 +24,9 @@
 /* After so many rows that cannot be copied the statement will most likely
  * fail, and the online pass stops. */
 #define FAILURES_MAX   1000u
-#define LOOKUP_ROWS    256u /* read by key at once */
-#define WINDOW_BATCHES 16u  /* a window's size, in insert_batch */
+#define LOOKUP_ROWS    256u    /* read by key at once */
+#define SORT_ROWS_MAX  500000u /* sorted without yielding */
+#define WINDOW_BATCHES 16u     /* a window's size, in insert_batch */
 
 /* A record of the log. */
 struct copied {
@@ -252,7 +253,10 @@ write_slot(struct gw_copier *c, const struct slot_rows *slot)
 
 	for (struct converted *row = slot->first; row; row = row->next_in_slot)
 		rows[--n] = row;
-	qsort(rows, slot->n, sizeof(struct converted *), by_new_key);
+	for (n = 1; n < slot->n && by_new_key(&rows[n - 1], &rows[n]) <= 0; n++)
+		;
+	if (n < slot->n)
+		qsort(rows, slot->n, sizeof(struct converted *), by_new_key);
 	for (uint32_t i = 0; i < slot->n; i++)
 		TRY(add_insertion(c, rows[i]));
 	return gw_stmt_breathe(c->stmt, c->batch);
@@ -308,7 +312,8 @@ is_full(const struct gw_copier *c)
 	const struct gw_conf *conf = c->stmt->worker->conf;
 	size_t memory = arena_bytes(c->window);
 
-	return memory >= conf->spill.memory + conf->insert_batch ||
+	return c->slots[0].n >= SORT_ROWS_MAX ||
+	       memory >= conf->spill.memory + conf->insert_batch ||
 	       memory + arena_spilled(c->window) >=
 		   WINDOW_BATCHES * conf->insert_batch;
 }

@@ -291,12 +291,24 @@ part_result(struct writing *wr, struct part *p, const struct gw_proposal *done)
 	return NULL;
 }
 
-/* One round: proposes what every part has left. */
+/* Returns how many parts to send together. A group applies its log in order, so
+ * other writers wait for all that is in flight. */
+static size_t
+round_size(const struct writing *wr)
+{
+	size_t most = wr->src->stmt->worker->conf->staged_bytes, bytes = 0, n;
+
+	for (n = 0; n < wr->n && bytes < most; n++)
+		bytes += wr->parts[n]->bytes;
+	return n;
+}
+
+/* One round: proposes what the first parts have left. */
 static struct err *
 write_round(struct writing *wr)
 {
 	struct arena *a = arena_new(wr->own, "proposals");
-	size_t n = wr->n; /* a split adds to the end */
+	size_t n = round_size(wr); /* a split adds to the end */
 	struct gw_proposal *ps = NEW_N(a, struct gw_proposal, n);
 	struct err *e = NULL;
 

@@ -152,7 +152,6 @@ part_change(
 	if (c->idle && !c->locked)
 		return;
 	if (c->idle) {
-		p->n_touched++;
 		m->writes[m->n_writes++] =
 		    (struct cl_write){CL_WRITE_TOUCH, key, STR_NONE};
 		return;
@@ -527,6 +526,18 @@ carry_out(struct gw_stmt *s, struct arena *a, struct gw_commit *c,
 	}
 }
 
+static bool
+is_elsewhere(const struct cl_catalog *now, const struct cl_propose *m)
+{
+	for (uint32_t i = 0; i < m->n_conds + m->n_writes; i++)
+		if (gw_route_elsewhere(now,
+			i < m->n_conds ? m->conds[i].key
+				       : m->writes[i - m->n_conds].key,
+			m->placement, m->slot))
+			return true;
+	return false;
+}
+
 /* Nothing was applied, and nothing is wrong with it: the tables are what they
  * were, in other groups. */
 static bool
@@ -547,8 +558,8 @@ has_moved(struct gw_stmt *s, struct gw_commit *c, const struct gw_transact *t)
 
 			if (!x || x->version != p->tables[k]->t->version)
 				return false;
-			c->moved |= x->placement != p->msg.placement;
 		}
+		c->moved |= is_elsewhere(now, &p->msg);
 	}
 	if (c->moved)
 		s->stale = false;

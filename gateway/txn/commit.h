@@ -19,8 +19,7 @@ struct gw_commit_part {
 	/* Keys that go and that foreign keys refer to: locked first. */
 	struct cl_write *fenced;
 	uint32_t n_fenced;
-	bool relies;        /* on rows that have to be there */
-	uint32_t n_touched; /* of the writes: rows that stay as they are */
+	bool relies; /* on rows that have to be there */
 };
 struct gw_commit {
 	const struct sql_env *env;

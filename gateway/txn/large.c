@@ -14,8 +14,8 @@
 /* A slice grows with the number of groups, so that parts do not get tiny. */
 #define GROUPS_PER_SLICE 16u
 #define SLICE_FACTOR_MAX 8u
-/* A commit returns when at most this many slices are not yet applied. */
-#define UNAPPLIED_SLICES 16u
+/* A commit returns when its remaining rows take about this long to apply. */
+#define UNAPPLIED_US 600000u
 /* Attempts that made progress may run past the statement's first deadline. */
 #define LONG_TRIES_MAX 8u
 #define CHECK_KEYS     4096u
@@ -198,25 +198,29 @@ count_writes(struct gw_stmt *s, struct gw_overlay_view v)
 	s->applied += size;
 }
 
-/* Readers wait for prepared rows, and would time out behind millions of them.
- * So the statement itself waits, by reading one row of each slice. The commit
- * stands even if a read fails. */
+/* Readers and writers wait for prepared rows. So that they need not wait long
+ * after the answer, the statement itself waits, by reading one row of each
+ * slice. The commit stands even if a read fails. */
 static void
 await_applied(struct large *l)
 {
 	struct gw_stmt *s = l->stmt, saved = *s;
 	struct arena *a = arena_new(l->staged.arena, "applied");
+	uint64_t begun = world_mono_us(s->worker->world);
 	struct err *e = NULL;
 
 	s->as_role = 0;
 	s->consistency = CL_QUORUM;
 	s->locks = NULL;
-	for (uint32_t i = 0; i + UNAPPLIED_SLICES < l->n_marks && !e; i++) {
+	for (uint32_t i = 0; i < l->n_marks && !e; i++) {
 		struct sql_scan_req what = {.table = l->marks[i]->table->t};
 		struct sql_source *src = gw_source_new(a, s);
 		struct sql_row row;
+		uint64_t spent = world_mono_us(s->worker->world) - begun;
 		bool found;
 
+		if (i && spent / i * (l->n_marks - i) < UNAPPLIED_US)
+			break;
 		gw_stmt_progress(s);
 		e = src->ops->get(
 		    src, a, &what, &l->marks[i]->key, 1, &row, &found);

@@ -422,8 +422,11 @@ keep(struct gw_overlay_source *os, struct arena *a, struct sql_write *w,
 	wr.taken = NEW_N(own, bool, n + 1);
 	wr.changed = NEW_N(own, bool, n + 1);
 	e = write_check(&wr);
-	for (size_t i = 0; i < n && !e; i++)
+	for (size_t i = 0; i < n && !e; i++) {
 		e = write_one(&wr, &w[i]);
+		if (!e && (i + 1) % BULK_WRITES == 0)
+			e = gw_stmt_breathe(os->src.stmt, own);
+	}
 	judge_again(w, n);
 	if (e)
 		e = err_copy(a, e);

@@ -19,7 +19,7 @@ def before():
     cluster = Cluster(nodes=1, gateways=1)
     gateway = cluster.gateways[0]
     gateway.terminate()
-    gateway.start("--session-memory-max=48MB")
+    gateway.start("--session-memory-max=48MB", "--insert-batch=1MB")
     cluster.wait_works()
 
 
@@ -95,6 +95,12 @@ def statements_write_more_than_the_session_may_hold():
     cluster.query("update big set id = -id where id <= %s", (rows,))
     equal(cluster.query("select count(*), min(id), min(u) from big"),
           [(2 * rows, -rows, 2)])
+    cluster.query(load("big", rows) + " on conflict (id) do update set u = 0")
+    cluster.query("create table leaf (id int primary key, up int references big)")
+    cluster.query("create index on leaf (up)")
+    cluster.query("insert into leaf select id, id from big where id < 0")
+    cluster.query("delete from big where id > 0")
+    equal(cluster.query("select count(*) from big"), [(rows,)])
     check(cluster.gateways[0].status_kb("RssAnon") < 96 * MB, "it is in memory")
 
 

@@ -1,5 +1,7 @@
 /* What INSERT, UPDATE and DELETE share: whole rows, their checks and errors,
  * and the rows kept for RETURNING. */
+#include "base/map.h"
+#include "base/spill.h"
 #include "expr/index.h"
 #include "expr/record/record.h"
 #include "expr/table.h"
@@ -19,6 +21,24 @@ sql_lost_race(struct arena *a)
 			    "update"),
 	    "Concurrent transactions kept changing the row. Retry the "
 	    "statement.");
+}
+
+struct map *
+sql_written_keys(struct sql_exec *x)
+{
+	struct arena *a = arena_new(x->work, "written keys");
+
+	arena_spill(a, x->env->spill);
+	return map_new(a);
+}
+
+bool
+sql_batch_must_end(const struct sql_exec *x, const struct arena *batch)
+{
+	const struct spill *spill = x->env->spill;
+
+	return spill && !x->src->bit_by_bit &&
+	       arena_bytes(batch) > spill->memory / 2;
 }
 
 struct err *

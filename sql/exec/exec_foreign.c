@@ -110,6 +110,7 @@ sql_ties_open(
 	if (!x->family) {
 		x->family = NEW(x->arena, struct sql_family);
 		x->family->arena = arena_new(x->work, "foreign keys");
+		arena_spill(x->family->arena, x->env->spill);
 	}
 	ties = arena_dup(x->arena, &found, sizeof found);
 	ties->up = NEW_N(x->arena, struct sql_tie *, up + 1);

@@ -271,6 +271,7 @@ sql_gone_take(struct sql_exec *x, struct sql_alike *out)
 	if (!f->any_gone)
 		return NULL;
 	a = arena_new(f->arena, "keys that go");
+	arena_spill(a, x->env->spill);
 	e = end_step(x, a);
 	while (f->round < f->n_rounds && !f->rounds[f->round].first)
 		f->round++;

@@ -4,6 +4,7 @@
 #include "expr/table.h"
 #include "sql/exec/exec_check.h"
 #include "sql/exec/modify.h"
+#include "sql/exec/store.h"
 
 void
 sql_batch_init(
@@ -13,7 +14,8 @@ sql_batch_init(
 	b->arena = arena_new(x->arena, "batch");
 	/* The source knows what earlier batches wrote. */
 	b->keys = map_new(b->arena);
-	b->touched = map_new(x->work);
+	b->touched = ch->conflict == SQL_DO_UPDATE ? sql_written_keys(x)
+						   : map_new(x->work);
 	b->bytes_max =
 	    x->env->batch_bytes ? x->env->batch_bytes : SQL_INSERT_BYTES;
 	if (ch->where)
@@ -275,7 +277,7 @@ struct insert {
 	/* It reads the table it writes to: all rows come before the first is
 	 * written, or it would meet its own. */
 	bool spools;
-	struct sql_kept spool;
+	struct sql_reader *spool;
 	bool done;
 };
 
@@ -312,29 +314,25 @@ static struct err *
 spool_all(struct insert *in)
 {
 	struct sql_exec *x = in->node.x;
-	struct sql_kept *k = &in->spool;
+	struct sql_store *rows =
+	    sql_store_new(sql_temp_of(x), x->work, in->ch->n_targets);
 	struct val *row;
 
+	in->spool = sql_reader_new(rows);
 	for (;;) {
 		TRY(sql_pull(in->node.left, &row));
 		if (!row)
 			return NULL;
-		k->rows = arena_more(
-		    x->work, k->rows, k->n, &k->cap, sizeof *k->rows);
-		k->rows[k->n++] = sql_row_copy(x->work, row, in->ch->n_targets);
-		TRY(sql_work_check(x));
+		TRY(sql_store_add(rows, row));
+		TRY(sql_tick(x));
 	}
 }
 
 static struct err *
 next_source(struct insert *in, struct val **row)
 {
-	struct sql_kept *k = &in->spool;
-
-	if (!in->spools)
-		return sql_pull(in->node.left, row);
-	*row = k->at < k->n ? k->rows[k->at++] : NULL;
-	return NULL;
+	return in->spools ? sql_reader_next(in->spool, row)
+			  : sql_pull(in->node.left, row);
 }
 
 static struct err *

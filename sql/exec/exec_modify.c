@@ -314,6 +314,8 @@ add(struct modify *m, const struct val *joined)
 		    .old = arena_dup(m->arena, it->row,
 			(m->ch->table->n_columns + 1) * sizeof *it->row)};
 	push(m, &m->batch, it);
+	if (m->one_batch && sql_batch_must_end(m->node.x, m->arena))
+		m->one_batch = false;
 	if (m->one_batch)
 		return sql_work_check(m->node.x);
 	if (m->batch.n < SQL_WRITE_BATCH &&
@@ -400,7 +402,7 @@ sql_modify_node(
 	/* A subquery of SET must not see the batches before. */
 	m->one_batch |=
 	    x->src && x->src->bit_by_bit && sql_also_reads(x, ch->table);
-	m->written = j->repeats ? map_new(x->work) : NULL;
+	m->written = j->repeats ? sql_written_keys(x) : NULL;
 	m->arena = arena_new(m->one_batch ? x->work : x->arena, "batch");
 	sql_returning_init(&m->returning, x, ch);
 	return sql_plan_query(x, ch->query, &m->node.left);

@@ -60,8 +60,12 @@ first_unmet(struct sql_exec *x, struct sql_tie *t, const struct sql_need **out)
 
 	*out = NULL;
 	for (uint32_t from = 0; from < t->n && !*out && !e;
-	     from += SQL_GET_BATCH)
+	     from += SQL_GET_BATCH) {
+		arena_reset(a);
 		e = first_of_batch(x, t, a, from, out);
+		if (!e && from && x->src->ops->check)
+			e = x->src->ops->check(x->src, a);
+	}
 	if (e)
 		e = err_copy(x->arena, e);
 	arena_free(a);

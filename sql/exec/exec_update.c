@@ -150,9 +150,11 @@ add(struct update *u)
 	*v = (struct sql_edit){.key = arena_str(u->arena, at->key),
 	    .stamp = at->stamp,
 	    .old = sql_scan_stored(u->node.left, u->arena)};
+	if (u->reads_first && sql_batch_must_end(u->node.x, u->arena))
+		u->reads_first = false;
 	if (u->reads_first)
 		return sql_work_check(u->node.x);
-	if (u->n == SQL_WRITE_BATCH || arena_bytes(u->arena) > SQL_WRITE_BYTES)
+	if (u->n >= SQL_WRITE_BATCH || arena_bytes(u->arena) > SQL_WRITE_BYTES)
 		return flush(u, false);
 	return NULL;
 }

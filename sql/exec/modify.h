@@ -66,4 +66,11 @@ struct err *sql_return_row(
 /* The next row that was kept; *row is NULL after the last. */
 struct err *sql_next_returned(struct sql_returning *r, struct val **row);
 
+/* An empty map for the keys that a statement has written; it can spill. */
+struct map *sql_written_keys(struct sql_exec *x);
+/* A statement that changes keys prefers to write all rows at once, so that they
+ * can take each other's keys. Returns whether the rows in `batch` are too many
+ * for that and have to be written now. Its scans will not see them. */
+bool sql_batch_must_end(const struct sql_exec *x, const struct arena *batch);
+
 #endif

@@ -5,6 +5,8 @@
 
 #include <xxhash.h>
 
+#include "cluster/key.h"
+
 #define BUCKETS_MIN 16u
 #define LOOK_MAX    100000u /* wants, by who lists them */
 
@@ -56,8 +58,9 @@ static int
 by_key(const void *x, const void *y)
 {
 	const struct st_lock_want *a = x, *b = y;
+	int order = cl_key_cmp(a->key, b->key);
 
-	return str_cmp(a->key, b->key);
+	return order ? order : str_cmp(a->key, b->key);
 }
 
 static bool

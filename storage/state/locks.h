@@ -82,8 +82,8 @@ struct st_locks {
 
 void st_locks_init(struct st_locks *l, struct arena *a);
 
-/* Sorts wants by key and merges equal keys (the stronger lock wins); n may
- * shrink. */
+/* Sorts wants by cl_key_cmp and merges equal keys (the stronger lock wins); n
+ * may shrink. */
 void st_lock_req_init(
     struct st_lock_req *req, struct st_lock_want *wants, uint32_t n);
 /* Queues the request; true when it is granted at once. */

@@ -109,7 +109,7 @@ first_from(const struct st_lock_req *r, struct str from)
 	while (lo < hi) {
 		uint32_t mid = lo + (hi - lo) / 2;
 
-		if (str_cmp(r->wants[mid].key, from) < 0)
+		if (cl_key_cmp(r->wants[mid].key, from) < 0)
 			lo = mid + 1;
 		else
 			hi = mid;
@@ -117,59 +117,21 @@ first_from(const struct st_lock_req *r, struct str from)
 	return lo;
 }
 
-/* As first_from, for the key `from` with another slot. */
-static uint32_t
-first_in_slot(const struct st_lock_req *r, struct str from, uint32_t slot)
-{
-	uint8_t prefix[CL_KEY_PREFIX] = {
-	    [4] = (uint8_t)(slot >> 8), [5] = (uint8_t)slot};
-	uint32_t lo = 0, hi = r->n;
-
-	memcpy(prefix, from.p, sizeof(uint32_t));
-	while (lo < hi) {
-		uint32_t mid = lo + (hi - lo) / 2;
-		struct str key = r->wants[mid].key;
-		bool same = str_has_prefix(key, str_of(prefix, sizeof prefix));
-
-		if (same ? cl_key_cmp(key, from) < 0
-			 : str_cmp(key, str_of(prefix, sizeof prefix)) < 0)
-			lo = mid + 1;
-		else
-			hi = mid;
-	}
-	return lo;
-}
-
-/* The keys are sorted by slot first, so each slot's are searched in turn. */
+/* As st_part_writes understands an upper bound. */
 static bool
-writes_interleaved(const struct st_lock_req *r, struct str from, struct str to)
+is_below(struct str key, struct str to)
 {
-	uint32_t i = first_from(r, from);
-
-	while (i < r->n && r->wants[i].key.len >= CL_KEY_PREFIX &&
-	       memcmp(r->wants[i].key.p, to.p, CL_KEY_PREFIX) <= 0) {
-		struct str key = r->wants[i].key;
-		uint32_t slot = cl_key_slot_of(key);
-
-		if (to.len > CL_KEY_PREFIX && cl_key_cmp(key, to) >= 0)
-			i = slot < UINT16_MAX ? first_in_slot(r, from, slot + 1)
-					      : r->n;
-		else if (cl_key_cmp(key, from) < 0)
-			i = first_in_slot(r, from, slot);
-		else if (r->wants[i++].writes)
-			return true;
-	}
-	return false;
-}
-
-static bool
-run_writes(const struct st_key_run *run, struct str from, struct str to)
-{
-	if (!(run->holds & ST_RUN_WRITES) || cl_key_cmp(run->last, from) < 0)
-		return false;
 	if (cl_key_is_interleaved(to) && to.len == CL_KEY_PREFIX)
-		return memcmp(run->first.p, to.p, sizeof(uint32_t)) <= 0;
-	return !to.len || cl_key_cmp(run->first, to) < 0;
+		return memcmp(key.p, to.p, sizeof(uint32_t)) <= 0;
+	return !to.len || cl_key_cmp(key, to) < 0;
+}
+
+static bool
+is_in_slots(struct str key, struct str from, struct str to)
+{
+	return !cl_key_is_interleaved(from) || !cl_key_is_interleaved(to) ||
+	       (cl_key_slot_of(from) <= cl_key_slot_of(key) &&
+		   cl_key_slot_of(key) <= cl_key_slot_of(to));
 }
 
 bool
@@ -178,16 +140,15 @@ st_part_writes(const struct st_part *p, struct str from, struct str to)
 	const struct st_lock_req *r = &p->locks;
 
 	for (uint32_t i = 0; i < r->n_runs; i++)
-		if (run_writes(&r->runs[i], from, to))
+		if ((r->runs[i].holds & ST_RUN_WRITES) &&
+		    cl_key_cmp(r->runs[i].last, from) >= 0 &&
+		    is_below(r->runs[i].first, to))
 			return true;
-	if (cl_key_is_interleaved(from) && cl_key_is_interleaved(to))
-		return writes_interleaved(r, from, to);
-	for (uint32_t i = first_from(r, from); i < r->n; i++) {
-		if (to.len && str_cmp(r->wants[i].key, to) >= 0)
-			return false;
-		if (r->wants[i].writes)
+	for (uint32_t i = first_from(r, from);
+	     i < r->n && is_below(r->wants[i].key, to); i++)
+		if (r->wants[i].writes &&
+		    is_in_slots(r->wants[i].key, from, to))
 			return true;
-	}
 	return false;
 }
 

@@ -397,6 +397,34 @@ st_prop_unlock(struct st_prop *p, bool ended)
 	st_rowlocks_leave(p->node, &p->rows, ended);
 }
 
+/* Merges conditions and writes, so that the wants need no sorting if both are
+ * in key order. */
+static uint32_t
+wants_of(const struct cl_propose *m, struct st_lock_want *wants)
+{
+	uint32_t n = 0, c = 0;
+
+	for (uint32_t w = 0; w <= m->n_writes; w++) {
+		struct str key = w < m->n_writes ? m->writes[w].key : STR_NONE;
+
+		for (; c < m->n_conds; c++) {
+			const struct cl_cond *cond = &m->conds[c];
+
+			if (cond->kind == CL_COND_SCHEMA ||
+			    str_eq(cond->key, key))
+				continue;
+			if (key.len && cl_key_cmp(cond->key, key) > 0)
+				break;
+			wants[n++].key = cond->key;
+		}
+		if (key.len) {
+			wants[n].lock = CL_ROW_UPDATE;
+			wants[n++].key = key;
+		}
+	}
+	return n;
+}
+
 enum st_locked
 st_prop_lock(struct st_prop *p)
 {
@@ -404,18 +432,10 @@ st_prop_lock(struct st_prop *p)
 	struct st_lock_want *wants =
 	    NEW_N(p->arena, struct st_lock_want, m->n_conds + m->n_writes + 1);
 	enum st_locked got = pass_rows(p);
-	uint32_t n = 0;
 
 	if (got != ST_LOCKS_GRANTED)
 		return got;
-	for (uint32_t i = 0; i < m->n_conds; i++)
-		if (m->conds[i].kind != CL_COND_SCHEMA)
-			wants[n++].key = m->conds[i].key;
-	for (uint32_t i = 0; i < m->n_writes; i++) {
-		wants[n].lock = CL_ROW_UPDATE;
-		wants[n++].key = m->writes[i].key;
-	}
-	st_lock_req_init(&p->locks, wants, n);
+	st_lock_req_init(&p->locks, wants, wants_of(m, wants));
 	p->locks.granted = granted_ev;
 	p->locks.owner = p;
 	p->locks.age = p->age;

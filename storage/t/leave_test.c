@@ -89,9 +89,9 @@ skip_leave(const struct scene *x, const struct second *s)
 	AWAIT(st_group_complete(g));
 }
 
-/* The second member will never begin the new group; the third still may. */
+/* Only the leader has applied the entry. */
 static void
-begin_scene(struct scene *x)
+let_go(struct scene *x)
 {
 	const struct cl_placement *p;
 	struct st_group *g;
@@ -113,6 +113,15 @@ begin_scene(struct scene *x)
 	st_group_hold(group_at(x->third.node, x->old));
 	send_table(x);
 	AWAIT(st_group_left(g, x->table));
+}
+
+/* Below CL_LEVEL_RANGES the second member will never begin the new group; the
+ * third still may. */
+static void
+begin_scene(struct scene *x)
+{
+	nr.conf.level = CL_LEVEL_RANGES - 1;
+	let_go(x);
 	skip_leave(x, &x->second);
 	CHECK(!is_done(x));
 }
@@ -161,6 +170,29 @@ static void
 a_table_leaves_though_most_copies_are_made_anew_meanwhile(void)
 {
 	on_cluster(both_skip);
+}
+
+static void
+both_skip_and_start_late(struct rig *r)
+{
+	struct scene x;
+	struct st_group *g;
+
+	(void)r;
+	let_go(&x);
+	CHECK(!is_done(&x));
+	skip_leave(&x, &x.second);
+	skip_leave(&x, &x.third);
+	AWAIT(!table_now(&x)->goes_to);
+	g = group_at(x.second.node, x.next);
+	CHECK(st_group_complete(g) && !g->resync.place.index);
+	end_scene(&x);
+}
+
+static void
+a_quorum_has_the_new_group_though_most_replicas_were_resynchronized(void)
+{
+	on_cluster(both_skip_and_start_late);
 }
 
 static void
@@ -213,6 +245,8 @@ who_is_down_and_may_yet_begin_is_waited_for_until_it_is_removed(void)
 }
 
 CU_MAIN("leave",
+    {"a_quorum_has_the_new_group_though_most_replicas_were_resynchronized",
+	a_quorum_has_the_new_group_though_most_replicas_were_resynchronized},
     {"a_damaged_copy_does_not_begin_the_new_group",
 	a_damaged_copy_does_not_begin_the_new_group},
     {"a_table_leaves_though_most_copies_are_made_anew_meanwhile",

@@ -1,0 +1,333 @@
+/* The only group of three nodes splits, while its followers apply nothing until
+ * a case releases them. */
+#include "storage/placement/split.h"
+
+#include "regress/lib/cu.h"
+#include "storage/placement/handover.h"
+#include "storage/raft/catalog.h"
+#include "storage/raft/elect.h"
+#include "storage/repair/resync.h"
+#include "storage/rows/books.h"
+#include "storage/rows/slice.h"
+#include "storage/t/cluster_rig.h"
+
+#define AWAIT(cond)                                                            \
+	do {                                                                   \
+		for (int i_ = 0; i_ < 30000 && !(cond); i_++)                  \
+			rig_sleep(&nr.r, 1000);                                \
+		MUST(cond);                                                    \
+	} while (0)
+
+#define ROWS 24
+
+static const struct st_gid parent = {CL_PLACEMENT_DEFAULT, 0, 1};
+static const struct st_gid child = {
+    CL_PLACEMENT_DEFAULT, 1, CL_EPOCH_CONTINUED};
+
+struct scene {
+	struct second second, third;
+	const struct cl_table *table;
+	int64_t lower, upper; /* a row of each half */
+	struct st_group *leader;
+};
+
+static const struct cl_placement *
+placement_at(const struct st_node *n)
+{
+	return cl_catalog_placement(n->catalog.snap, CL_PLACEMENT_DEFAULT);
+}
+
+static struct st_group *
+group_at(struct st_node *n, struct st_gid gid)
+{
+	enum cl_refusal why;
+	struct st_group *g = st_group_open(
+	    n, gid, st_node_catalog_version(nr.node), soon(), &why);
+
+	MUST(g != NULL);
+	return g;
+}
+
+static bool
+leads(struct st_gid gid)
+{
+	struct st_refusal why;
+
+	return st_group_lead(nr.node, gid, 0, soon(), &why) != NULL;
+}
+
+static bool
+has_fence(const struct st_group *g)
+{
+	return st_group_applied_schema(g, CL_TABLE_SHAPE) == 2;
+}
+
+/* What the leader tells the catalog leader. */
+static bool
+is_done(void)
+{
+	const struct cl_split m = {CL_PLACEMENT_DEFAULT, 1, ST_SPLIT_LEAD};
+	struct cl_progress out;
+
+	st_split_serve(nr.node, nr.r.arena, &m, 0, soon(), &out);
+	return placement_at(nr.node)->n_slots == 2 ||
+	       out.slots[0].state == CL_SLOT_DONE;
+}
+
+struct census {
+	uint32_t table;
+	int64_t rows;
+};
+
+static void
+census_job(struct kv *kv, void *arg)
+{
+	struct census *c = arg;
+	const struct cl_span all = {CL_SLOT_INTERLEAVED, UINT16_MAX};
+
+	c->rows = st_count_sum(kv, c->table, all).rows;
+}
+
+static int64_t
+rows_at(const struct scene *x, struct st_node *n)
+{
+	struct census c = {x->table->id, 0};
+
+	engine_run(n->engine, ENGINE_LANE_ANY, ENGINE_READ, census_job, &c);
+	return c.rows;
+}
+
+/* The followers have the rows in their logs only. */
+static void
+begin_scene(struct scene *x)
+{
+	nr.conf.replication = 3;
+	nr.groups = 1;
+	nr_node(&nr);
+	start_second(&x->second, "second", true);
+	start_second(&x->third, "third", true);
+	MUST(x->second.told.ready && x->third.told.ready);
+	x->table = nr_table(&nr, "t");
+	(void)st_catalog_pin(nr.node, nr.r.arena);
+	AWAIT(leads(parent));
+	x->leader = group_at(nr.node, parent);
+	AWAIT(group_at(x->second.node, parent)->applied == x->leader->last);
+	AWAIT(group_at(x->third.node, parent)->applied == x->leader->last);
+	st_group_hold(group_at(x->second.node, parent));
+	st_group_hold(group_at(x->third.node, parent));
+	for (int64_t id = 1; id <= ROWS; id++) {
+		uint16_t group;
+		struct str key = nr_key(&nr, x->table, id, &group);
+
+		*(cl_group_of(cl_key_slot_of(key), 2) ? &x->upper : &x->lower) =
+		    id;
+		MUST(NR_DO(&nr, .table = x->table, .id = id, .v = "v") ==
+		     CL_APPLIED);
+	}
+}
+
+static void
+want_split(void)
+{
+	struct cl_catalog *c = st_catalog_pin(nr.node, nr.r.arena);
+	struct cl_ddl *d = cl_ddl_new(nr.r.arena, c);
+
+	MUST(
+	    cl_ddl_split(d, cl_find(c, CL_PLACEMENT, CL_PLACEMENT_DEFAULT), 2));
+	nr_propose(&nr, d);
+}
+
+static void
+fence(struct scene *x)
+{
+	begin_scene(x);
+	want_split();
+	AWAIT(has_fence(x->leader));
+	MUST(!is_done());
+}
+
+static void
+release(struct second *s)
+{
+	st_group_release(group_at(s->node, parent));
+}
+
+static void
+end_scene(struct scene *x)
+{
+	struct second *followers[] = {&x->second, &x->third};
+
+	AWAIT(placement_at(nr.node)->n_slots == 2);
+	AWAIT(leads(child));
+	for (int i = 0; i < 2; i++) {
+		struct st_node *n = followers[i]->node;
+
+		AWAIT(st_group_complete(group_at(n, child)) &&
+		      st_group_complete(group_at(n, parent)) &&
+		      has_fence(group_at(n, parent)));
+		CHECK(rows_at(x, n) == ROWS);
+	}
+	stop_second(&x->third);
+	stop_second(&x->second);
+	nr_node_stop(&nr);
+}
+
+/* ---- the fence ---- */
+
+static enum cl_refusal
+write_refusal(const struct scene *x, int64_t id)
+{
+	struct cl_proposed out;
+
+	(void)nr_do(&nr,
+	    &(struct nr_op){
+		.table = x->table, .id = id, .v = "w", .deadline_ms = 2000},
+	    &out);
+	return out.outcome == CL_REFUSED ? out.reason : CL_REFUSE_NONE;
+}
+
+static enum cl_refusal
+read_refusal(const struct scene *x, int64_t id)
+{
+	uint16_t group;
+	struct cl_point point = {
+	    parent.placement, 0, 1, nr_key(&nr, x->table, id, &group)};
+	const struct cl_read m = {.points = &point, .n_points = 1};
+	const struct st_read_ask ask = {.node = nr.node,
+	    .arena = nr.r.arena,
+	    .m = &m,
+	    .deadline_us = soon()};
+	struct cl_rows out;
+
+	MUST(!st_read(&ask, &out));
+	return out.reason;
+}
+
+static void
+release_ev(void *arg)
+{
+	struct scene *x = arg;
+
+	rig_sleep(&nr.r, 500000);
+	st_group_release(x->leader);
+	st_background_end(nr.node);
+}
+
+static void
+fenced_rows(struct rig *r)
+{
+	struct scene x;
+
+	(void)r;
+	begin_scene(&x);
+	st_group_hold(x.leader);
+	want_split();
+	AWAIT(st_group_schema(x.leader, CL_TABLE_SHAPE) == 2);
+	/* A write that got in would wait for the hold to end. */
+	st_background(nr.node, "release", release_ev, &x);
+	CHECK(write_refusal(&x, x.upper) == CL_REFUSE_CATALOG);
+	AWAIT(has_fence(x.leader));
+	CHECK(write_refusal(&x, x.upper) == CL_REFUSE_LEFT);
+	CHECK(read_refusal(&x, x.upper) == CL_REFUSE_EPOCH);
+	CHECK(write_refusal(&x, x.lower) == CL_REFUSE_NONE);
+	CHECK(read_refusal(&x, x.lower) == CL_REFUSE_NONE);
+	release(&x.second);
+	release(&x.third);
+	end_scene(&x);
+}
+
+static void
+the_fence_stops_writes_and_reads_of_the_upper_half_only(void)
+{
+	on_cluster(fenced_rows);
+}
+
+/* ---- starting the new group ---- */
+
+static void
+both_miss_the_fence(struct rig *r)
+{
+	struct scene x;
+	struct st_group *g;
+
+	(void)r;
+	fence(&x);
+	g = group_at(x.second.node, parent);
+	st_resync_damaged(g);
+	AWAIT(has_fence(g));
+	release(&x.second);
+	AWAIT(placement_at(nr.node)->n_slots == 2);
+	/* It had the rows at the arrival, without a snapshot of the new group.
+	 */
+	g = group_at(x.second.node, child);
+	CHECK(st_group_complete(g) && !g->resync.place.index);
+	CHECK(rows_at(&x, x.second.node) == ROWS);
+	/* The third applies the fence only after the arrival. */
+	AWAIT(placement_at(x.third.node)->n_slots == 2);
+	release(&x.third);
+	end_scene(&x);
+}
+
+static void
+a_resynchronized_replica_starts_the_new_group_before_it_arrives(void)
+{
+	on_cluster(both_miss_the_fence);
+}
+
+static void
+second_is_damaged(struct rig *r)
+{
+	struct scene x;
+	struct st_group *g;
+
+	(void)r;
+	fence(&x);
+	g = group_at(x.second.node, parent);
+	AWAIT(g->committed >= x.leader->applied);
+	g->resync.damaged = true;
+	release(&x.second);
+	AWAIT(has_fence(g));
+	CHECK(!is_done());
+	st_resync_want(g, 0);
+	release(&x.third);
+	end_scene(&x);
+}
+
+static void
+a_damaged_replica_does_not_count_for_the_quorum(void)
+{
+	on_cluster(second_is_damaged);
+}
+
+static void
+views(struct rig *r)
+{
+	struct scene x;
+	struct cl_span started, waiting;
+
+	fence(&x);
+	started = st_slice_span(st_handover_view(x.leader, r->arena), parent);
+	waiting = st_slice_span(
+	    st_handover_view(group_at(x.second.node, parent), r->arena),
+	    parent);
+	CHECK(started.last == 0xbfff && waiting.last == 0xffff);
+	release(&x.second);
+	release(&x.third);
+	end_scene(&x);
+}
+
+static void
+a_resynchronization_leaves_alone_the_rows_of_a_started_group(void)
+{
+	on_cluster(views);
+}
+
+CU_MAIN("split",
+    {"the_fence_stops_writes_and_reads_of_the_upper_half_only",
+	the_fence_stops_writes_and_reads_of_the_upper_half_only},
+    {"a_resynchronized_replica_starts_the_new_group_before_it_arrives",
+	a_resynchronized_replica_starts_the_new_group_before_it_arrives},
+    {"a_damaged_replica_does_not_count_for_the_quorum",
+	a_damaged_replica_does_not_count_for_the_quorum},
+    {"a_resynchronization_leaves_alone_the_rows_of_a_started_group",
+	a_resynchronization_leaves_alone_the_rows_of_a_started_group})

@@ -472,7 +472,8 @@ sql_run_ahead(struct sql_exec *x, struct expr *e)
 	if (sub && sub->kind == SQL_SUB_ANY && e->n_args == 1 && !x->explain &&
 	    !sql_expr_volatile(e))
 		return list_ahead(x, e, sub);
-	if (sub || (e->node != EX_CALL && e->node != EX_IN))
+	if (sub || (e->node != EX_CALL && e->node != EX_IN &&
+		       (e->node != EX_ANY_OF || x->explain)))
 		return e;
 	copy = arena_dup(x->arena, e, sizeof *e);
 	copy->args = arena_dup(x->arena, e->args, e->n_args * sizeof *e->args);

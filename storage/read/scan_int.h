@@ -246,7 +246,9 @@ struct st_scan_slice {
 	uint64_t rows_max;
 	unsigned attempts;
 };
-#define ST_SCAN_SLICE_US 10000u
+/* Index entries that one engine transaction may pass. */
+#define ST_SCAN_STEPS_MAX (1u << 18)
+#define ST_SCAN_SLICE_US  10000u
 /* A call of a function that is still running this long into a slice fails. */
 #define ST_SCAN_CALL_US 50000u
 bool st_scan_page_ends(const struct st_scan *s);

@@ -9,8 +9,7 @@
 #include "cluster/key.h"
 #include "storage/read/scan_int.h"
 
-#define STEPS_MAX  (1u << 18) /* of one walk */
-#define STEP_BYTES 128u       /* of a key that is kept: one step more */
+#define STEP_BYTES 128u /* of a key that is kept: one step more */
 /* So many rows are read, one after the other, for what a row by its key costs.
  */
 #define ROWS_A_STEP 8u
@@ -83,9 +82,9 @@ list_lowest(struct kv *kv, struct st_scan_slice *sl)
 {
 	struct st_scan *s = sl->scan;
 	struct st_scan_range r = {.slot = s->at.slot};
-	struct lowest l = {
-	    .steps_max = at_most(
-		st_scan_slot_rows(sl, kv, r.slot) / ROWS_A_STEP, STEPS_MAX)};
+	struct lowest l = {.steps_max = at_most(
+			       st_scan_slot_rows(sl, kv, r.slot) / ROWS_A_STEP,
+			       ST_SCAN_STEPS_MAX)};
 	bool found;
 
 	buf_init(&l.value, sl->arena);

@@ -301,8 +301,13 @@ st_scan_run(struct st_scan *s)
 	struct sections *all;
 
 	for (;;) {
+		bool pooled = s->pooled;
+
 		if (run_slice(s, rows_max))
 			return true;
+		/* It has only found that it needs a thread. */
+		if (s->pooled != pooled)
+			continue;
 		if (!may_go_on(s, rows_max, until_us))
 			return false;
 		if (s->pooled || !may_be_long(s) ||

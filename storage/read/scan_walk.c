@@ -250,10 +250,15 @@ static bool
 walk_index(struct kv *kv, struct st_scan_slice *sl, uint64_t *looked)
 {
 	struct st_scan *s = sl->scan;
+	uint64_t rows_max = sl->rows_max, until_us = sl->until_us;
 
 	if (mutate("index_walked_in_pages"))
 		return walk_slot(kv, sl, looked);
-	if (!s->at.begun) {
+	if (s->pooled && s->entries_only && !s->at.begun) {
+		sl->rows_max = ST_SCAN_STEPS_MAX;
+		sl->until_us = WORLD_FOREVER;
+	}
+	if (!s->at.begun && (!s->pooled || s->entries_only)) {
 		const struct st_scan before = *s;
 		uint64_t own = 0;
 		bool done;
@@ -267,6 +272,13 @@ walk_index(struct kv *kv, struct st_scan_slice *sl, uint64_t *looked)
 			return done;
 		take_back(s, &before);
 	}
+	/* The rest takes too long for the node's loop. */
+	if (s->ranged && !s->pooled) {
+		s->pooled = true;
+		return false;
+	}
+	sl->rows_max = rows_max;
+	sl->until_us = until_us;
 	*looked = UINT64_MAX; /* that is work enough for one slice */
 	return st_scan_by_keys(kv, sl);
 }

@@ -54,6 +54,11 @@ class Disk:
         subprocess.run(["rm", "-rf", self.dir])
 
 
+def noise(n):
+    """Text of n bytes that does not compress."""
+    return random.Random(1).randbytes(n // 2).hex()
+
+
 def alone(disk):
     """Three nodes with a copy each of a third of the rows."""
     return Cluster(nodes=3, gateways=1, dir=disk.dir,
@@ -104,7 +109,7 @@ def a_disk_filled_by_rows_keeps_all_that_were_acknowledged():
         c.wait_works()
         c.query("create table fill (id int primary key, t text)")
         acked, seen, i = set(), None, 0
-        text = random.Random(1).randbytes(100_000).hex()  # does not compress
+        text = noise(200_000)
         while seen != "53100":
             i += 1
             check(i < 5000, "the disk never got full:", disk.free())
@@ -170,8 +175,7 @@ create table loose (id int primary key, big int references big on delete set nul
 insert into big (u, k, t) values (-1, 0, '');
 insert into child values (1, 1);
 insert into loose values (1, 1)"""
-MORE = ("insert into big (k, t) select 1, string_agg(md5(random()::text), '') "
-        "from generate_series(1, 16) r, generate_series(1, 2000) n group by r")
+MORE = "insert into big (k, t) select 1, '%s' from generate_series(1, 16)" % noise(64_000)
 WAYS = ["drop table big cascade",
         "truncate big restart identity cascade",
         "delete from big",
@@ -318,7 +322,7 @@ def a_follower_with_a_smaller_disk_recovers_by_a_drop():
         c.wait_works()
         c.query("create table kept as select 1 as id")
         equal(state(c.port, FAMILY), None)
-        one = MORE.replace("1, 16", "1, 1").replace("2000", "20000")
+        one = "insert into big (k, t) values (1, '%s')" % noise(640_000)
         for _ in range(400):
             state(c.port, one)
         check(not ready(c.nodes[1]), "the full node is ready")

@@ -23,6 +23,21 @@
 #define NOTE     "WiredTiger.turtle"
 #define NOTE_MAX 65536
 
+#ifdef __x86_64__
+/* The check reads all of the log since the last checkpoint at each start. */
+__attribute__((target("sse4.2"))) static uint32_t
+crc_of_words(uint32_t crc, const uint8_t *b, size_t n_words)
+{
+	for (size_t i = 0; i < n_words; i++) {
+		uint64_t word;
+
+		memcpy(&word, b + 8 * i, 8);
+		crc = (uint32_t)__builtin_ia32_crc32di(crc, word);
+	}
+	return crc;
+}
+#endif
+
 uint32_t
 st_wal_crc32c(uint32_t crc, const void *p, size_t n)
 {
@@ -31,9 +46,16 @@ st_wal_crc32c(uint32_t crc, const void *p, size_t n)
 	    0x82f63b78, 0x92a8fc17, 0xa24bb5a6, 0xb21572c9, 0xc38d26c4,
 	    0xd3d3e1ab, 0xe330a81a, 0xf36e6f75};
 	const uint8_t *b = p;
+	size_t i = 0;
 
 	crc = ~crc;
-	for (size_t i = 0; i < n; i++) {
+#ifdef __x86_64__
+	if (__builtin_cpu_supports("sse4.2")) {
+		crc = crc_of_words(crc, b, n / 8);
+		i = n / 8 * 8;
+	}
+#endif
+	for (; i < n; i++) {
 		crc ^= b[i];
 		crc = nibble[crc & 15] ^ (crc >> 4);
 		crc = nibble[crc & 15] ^ (crc >> 4);

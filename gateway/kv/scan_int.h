@@ -1,4 +1,4 @@
-/* The state of a scan, shared by source_scan.c and source_count.c. */
+/* The state of a scan, shared by source_{scan,share,small,count}.c. */
 #ifndef GATEWAY_KV_SCAN_INT_H
 #define GATEWAY_KV_SCAN_INT_H
 
@@ -94,6 +94,22 @@ uint8_t gw_scan_flags(const struct sql_scan *sc);
 struct err *gw_scan_turn(struct sql_scan *sc);
 /* Waits until another turn is due. */
 struct err *gw_scan_wait(struct sql_scan *sc, struct arena *a);
+
+/* ---- source_share.c ---- */
+
+/* The table's placement, by the newest catalog. */
+uint32_t gw_scan_placement(const struct sql_scan *sc);
+/* Finds the group that has the first slot of a range. */
+bool gw_scan_route(
+    const struct sql_scan *sc, uint16_t range, struct gw_route *to);
+/* Makes the first feeds: for every stride-th group, or for the slots of the
+ * wanted partitions. */
+void gw_scan_share_all(struct sql_scan *sc, const struct cl_catalog *c,
+    const struct cl_placement *p, uint32_t stride);
+/* Whether the feed's slots are to be requested elsewhere, or divided. */
+bool gw_feed_moved(const struct feed *st);
+/* Gives what the feed has left to new feeds. Its pages at hand stay valid. */
+void gw_feed_reroute(struct feed *st);
 
 /* ---- source_small.c ---- */
 

@@ -13,7 +13,6 @@
 #include "cluster/row.h"
 #include "cluster/shape.h"
 #include "expr/pushdown/program.h"
-#include "expr/table.h"
 #include "gateway/kv/propose.h"
 #include "gateway/kv/tablelock.h"
 #include "gateway/kv/trace.h"
@@ -21,9 +20,7 @@
 
 /* While rows are at hand, replies are looked for after so many rows. */
 #define TURN_ROWS 256u
-/* The first page of a scan that will probably stop early, and by what factor
- * each next page grows. */
-#define FEW_PAGE_BYTES  2048u
+/* Each next page of a scan that will probably stop early is so much larger. */
 #define FEW_PAGE_GROWTH 8u
 
 /* ---- keys ---- */
@@ -120,234 +117,6 @@ gw_scan_flags(const struct sql_scan *sc)
 	return flags;
 }
 
-static void
-scan_add(struct sql_scan *sc, struct feed *st)
-{
-	if (sc->n == sc->cap) {
-		size_t cap = sc->cap ? 2 * sc->cap : 8;
-
-		sc->feeds = arena_grow(sc->arena, sc->feeds,
-		    sc->cap * sizeof *sc->feeds, cap * sizeof *sc->feeds);
-		sc->heap = arena_grow(sc->arena, sc->heap,
-		    sc->cap * sizeof *sc->heap, cap * sizeof *sc->heap);
-		sc->cap = cap;
-	}
-	sc->feeds[sc->n++] = st;
-}
-
-/* The keys that some slots have left, and the feeds that may take such slots.
- */
-struct share {
-	size_t first; /* that feed, and those after it */
-	struct str start, end, after;
-};
-
-static struct feed *
-feed_new(struct sql_scan *sc, uint32_t leader, const struct share *keys)
-{
-	const struct sql_scan_req *what = sc->what;
-	struct feed *st = NEW(sc->arena, struct feed);
-
-	st->scan = sc;
-	st->leader = leader;
-	st->program = sc->program.len && !sc->local_filter;
-	buf_init(&st->resume, sc->arena);
-	buf_init(&st->last, sc->arena);
-	st->msg.table = what->table->id;
-	st->msg.consistency = (uint8_t)sc->src->stmt->consistency;
-	st->msg.start = keys->start;
-	st->msg.end = keys->end;
-	st->msg.after = keys->after;
-	st->msg.flags = gw_scan_flags(sc);
-	st->msg.filter = sc->local_filter ? STR_NONE : sc->filter;
-	st->msg.limit = sc->local_filter ? 0 : what->limit;
-	st->msg.bytes = (uint32_t)sc->src->stmt->worker->conf->page_bytes;
-	/* An index keeps the full page, since only one page is read at one
-	 * moment. SKIP LOCKED does not promise to find every row. */
-	if (what->few && (!what->index || what->lock_wait == SQL_ROW_SKIP) &&
-	    !st->msg.limit && st->msg.bytes > FEW_PAGE_BYTES)
-		st->msg.bytes = FEW_PAGE_BYTES;
-	st->msg.columns =
-	    NEW_N(sc->arena, struct cl_column_ref, what->n_columns + 1);
-	st->msg.n_columns = what->n_columns;
-	for (uint32_t i = 0; i < what->n_columns; i++)
-		st->msg.columns[i].id = what->columns[i];
-	scan_add(sc, st);
-	return st;
-}
-
-static uint32_t
-scan_placement(const struct sql_scan *sc)
-{
-	return gw_route_placement(
-	    gw_catalog_now(sc->src->stmt->worker->catalog), sc->what->table);
-}
-
-static const struct cl_placement *
-scan_groups(const struct sql_scan *sc)
-{
-	return cl_catalog_placement(
-	    gw_catalog_now(sc->src->stmt->worker->catalog), scan_placement(sc));
-}
-
-/* The group that has the first slot of a range. */
-static bool
-scan_route(const struct sql_scan *sc, uint16_t range, struct gw_route *to)
-{
-	const struct cl_placement *p = scan_groups(sc);
-
-	return p && p->n_slots && p->ranged == sc->ranged &&
-	       gw_route_slot(gw_catalog_now(sc->src->stmt->worker->catalog),
-		   p->id, cl_group_of(cl_range_span(range).first, p->n_slots),
-		   to);
-}
-
-/* Whether the range belongs to several groups by now. */
-static bool
-is_divided(const struct sql_scan *sc, uint16_t range)
-{
-	const struct cl_placement *p = sc->ranged ? scan_groups(sc) : NULL;
-	struct cl_span span = cl_range_span(range);
-
-	return p && p->ranged && p->n_slots &&
-	       !cl_span_covers(
-		   cl_group_span(p, cl_group_of(span.first, p->n_slots)), span);
-}
-
-/* The node to ask for a range now; 0, with *to empty, when the catalog does not
- * know. */
-static uint32_t
-scan_whom(
-    struct sql_scan *sc, uint16_t range, struct whom *whom, struct gw_route *to)
-{
-	*to = (struct gw_route){.epoch = 0};
-	if (!scan_route(sc, range, to))
-		return 0;
-	return gw_aim_at(&whom->aim, sc->src->stmt->worker->leaders, to);
-}
-
-/* A feed that may take more slots that `leader` serves. */
-static struct feed *
-feed_open(const struct sql_scan *sc, size_t first, uint32_t leader, bool paused)
-{
-	for (size_t i = first; i < sc->n; i++) {
-		struct feed *st = sc->feeds[i];
-
-		if (st->leader == leader && st->failed == paused)
-			return st;
-	}
-	return NULL;
-}
-
-/* Gives a range to a feed to the node that serves it now. */
-static void
-share_whole(struct sql_scan *sc, const struct share *keys, uint16_t range,
-    struct whom whom)
-{
-	struct gw_route to;
-	/* Unknown: a feed of its own that asks again. */
-	uint32_t leader = scan_whom(sc, range, &whom, &to), n;
-	struct feed *st = feed_open(sc, keys->first, leader, whom.paused);
-
-	if (!st) {
-		st = feed_new(sc, leader, keys);
-		if (whom.paused) {
-			st->failed = true;
-			st->retry_us = gw_stmt_retry_at(
-			    sc->src->stmt, gw_aim_pace(&whom.aim));
-		}
-	}
-	whom.paused = false;
-	st->missed |= whom.aim.tried || whom.aim.rounds;
-	st->others |= to.n > 1;
-	n = st->msg.n_slots++;
-	st->msg.slots = arena_more(
-	    sc->arena, st->msg.slots, n, &st->cap_slots, sizeof *st->msg.slots);
-	st->whom =
-	    arena_more(sc->arena, st->whom, n, &st->cap_whom, sizeof *st->whom);
-	st->msg.slots[n] = (struct cl_slot_ref){range, to.epoch};
-	st->whom[n] = whom;
-}
-
-/* The same for each part of a range that was split. A range can be halved
- * twelve times at most. */
-static void
-share_range(struct sql_scan *sc, const struct share *keys, uint16_t range,
-    struct whom whom)
-{
-	struct whom anew = {
-	    .aim = {.any = whom.aim.any, .spread = whom.aim.spread}};
-
-	if (!is_divided(sc, range)) {
-		share_whole(sc, keys, range, whom);
-		return;
-	}
-	share_range(sc, keys, cl_range_half(range, false), anew);
-	share_range(sc, keys, cl_range_half(range, true), anew);
-}
-
-/* True when the slots are to be asked for elsewhere than the feed does. */
-static bool
-feed_moved(const struct feed *st)
-{
-	struct gw_route to;
-
-	for (uint32_t i = 0; i < st->msg.n_slots; i++) {
-		uint16_t range = st->msg.slots[i].slot;
-		uint32_t leader = scan_whom(st->scan, range, &st->whom[i], &to);
-
-		if (leader && (leader != st->leader ||
-				  to.epoch != st->msg.slots[i].epoch ||
-				  is_divided(st->scan, range)))
-			return true;
-	}
-	return false;
-}
-
-/* The keys that are left of the slots in which the feed stands. */
-static struct share
-keys_left(const struct feed *st)
-{
-	struct sql_scan *sc = st->scan;
-	struct share keys = {sc->n, st->msg.start, st->msg.end, st->msg.after};
-	struct str last = buf_view(&st->last);
-
-	if (!st->advanced || !last.len ||
-	    (sc->ranged && mutate("range_scanned_from_start")))
-		return keys;
-	if (sc->what->index && !sc->what->ordered)
-		keys.after = arena_str(sc->arena, last);
-	else if (sc->what->reverse)
-		keys.end = arena_str(sc->arena, last);
-	else
-		keys.start = cl_key_after(sc->arena, last);
-	return keys;
-}
-
-/* Ends this feed's asking; its pages at hand stay good. */
-static void
-feed_reroute(struct feed *st)
-{
-	struct sql_scan *sc = st->scan;
-	struct share keys = keys_left(st);
-	uint32_t i = 0;
-
-	st->done = true;
-	st->count = 0;
-	/* In no order, the slots of a plain placement come one by one: those
-	 * after the present one have all their keys left. */
-	if (st->advanced && !sc->what->ordered && !sc->ranged) {
-		while (i < st->msg.n_slots && st->msg.slots[i].slot != st->slot)
-			i++;
-		ASSERT(i < st->msg.n_slots);
-		share_range(sc, &keys, st->slot, st->whom[i++]);
-		keys =
-		    (struct share){sc->n, st->msg.start, st->msg.end, STR_NONE};
-	}
-	for (; i < st->msg.n_slots; i++)
-		share_range(sc, &keys, st->msg.slots[i].slot, st->whom[i]);
-}
-
 /* ---- pages ---- */
 
 static void
@@ -438,7 +207,7 @@ feed_ask(struct feed *st)
 	st->call = (struct gw_call){.arena = st->call_arena, .wake = &sc->wake};
 	st->peer = peer;
 	st->sent_us = world_mono_us(w->world);
-	st->msg.placement = scan_placement(sc);
+	st->msg.placement = gw_scan_placement(sc);
 	if (!peer || lost) {
 		st->call.kind = CL_MSG_SCAN;
 		st->call.state = GW_CALL_DONE;
@@ -472,8 +241,8 @@ feed_pull(struct feed *st)
 	if (st->done || st->call_arena || feed_is_stocked(st) ||
 	    world_mono_us(w) < st->retry_us)
 		return;
-	if (st->failed && feed_moved(st))
-		feed_reroute(st);
+	if (st->failed && gw_feed_moved(st))
+		gw_feed_reroute(st);
 	else
 		feed_ask(st);
 }
@@ -517,7 +286,7 @@ slot_missed(struct feed *st, uint32_t i, bool listed)
 	struct gw_route to;
 	uint32_t hint;
 
-	if (!scan_route(sc, slot, &to)) {
+	if (!gw_scan_route(sc, slot, &to)) {
 		aim->rounds++;
 		return false;
 	}
@@ -546,7 +315,7 @@ feed_listed(const struct feed *st)
 	if (st->call.result != GW_OK)
 		return false;
 	for (uint32_t i = 0; i < st->msg.n_slots; i++) {
-		if (scan_route(st->scan, st->msg.slots[i].slot, &to) &&
+		if (gw_scan_route(st->scan, st->msg.slots[i].slot, &to) &&
 		    gw_source_hint(in->elsewhere, in->n_elsewhere, &to, &hint))
 			return true;
 	}
@@ -560,7 +329,7 @@ feed_away(const struct feed *st)
 	struct gw_route to;
 
 	for (uint32_t i = 0; i < st->msg.n_slots; i++)
-		if (scan_route(sc, st->msg.slots[i].slot, &to) &&
+		if (gw_scan_route(sc, st->msg.slots[i].slot, &to) &&
 		    gw_stmt_away(sc->src->stmt, &to, sc->what->table->id,
 			st->whom[i].aim.rounds))
 			return true;
@@ -597,7 +366,7 @@ feed_missed(struct feed *st, const char *why)
 		return;
 	}
 	feed_retry(st, why, now);
-	feed_reroute(st);
+	gw_feed_reroute(st);
 }
 
 /* The node answered for these slots. */
@@ -611,7 +380,7 @@ feed_served(struct feed *st)
 	for (uint32_t i = 0; i < st->msg.n_slots; i++) {
 		uint16_t slot = st->msg.slots[i].slot;
 
-		if (scan_route(sc, slot, &to))
+		if (gw_scan_route(sc, slot, &to))
 			gw_aim_served(&st->whom[i].aim, l, &to);
 	}
 }
@@ -976,52 +745,6 @@ gw_scan_wait(struct sql_scan *sc, struct arena *a)
 	return NULL;
 }
 
-/* With consistency ONE any member answers: scans are spread over them. */
-static struct whom
-first_whom(const struct gw_stmt *stmt)
-{
-	struct whom whom = {.aim.any = stmt->consistency == CL_ONE};
-
-	if (whom.aim.any)
-		whom.aim.spread =
-		    (uint32_t)world_random_below(stmt->worker->world, 1u << 16);
-	return whom;
-}
-
-/* Makes the first feeds: for every stride-th group, or for the slots of the
- * wanted partitions. */
-static void
-share_all(struct sql_scan *sc, const struct cl_catalog *c,
-    const struct cl_placement *p, uint32_t stride)
-{
-	const struct sql_scan_req *what = sc->what;
-	struct share keys = {0, what->start, what->end, STR_NONE};
-	struct whom whom = first_whom(sc->src->stmt);
-	/* The placement as it would be with a group for each slot. */
-	struct cl_placement fine = {.ranged = p->ranged,
-	    .n_slots = p->ranged ? cl_catalog_cluster(c)->slots : p->n_slots};
-	bool *wanted;
-
-	if (!what->n_places) {
-		for (uint32_t i = 0; i < p->n_slots; i += stride)
-			share_whole(
-			    sc, &keys, cl_range_id(p, (uint16_t)i), whom);
-		return;
-	}
-	wanted = NEW_N(sc->arena, bool, fine.n_slots);
-	for (uint32_t i = 0; i < what->n_places; i++) {
-		uint16_t slot =
-		    ex_table_slot(what->table, fine.n_slots, what->places[i]);
-
-		wanted[cl_group_of(
-		    cl_key_slot(p, slot, fine.n_slots), fine.n_slots)] = true;
-	}
-	for (uint32_t i = 0; i < fine.n_slots; i++)
-		if (wanted[i])
-			share_whole(
-			    sc, &keys, cl_range_id(&fine, (uint16_t)i), whom);
-}
-
 /* Encodes what the nodes are to evaluate. */
 static void
 scan_prepare(struct sql_scan *sc)
@@ -1075,7 +798,7 @@ scan_new(struct gw_source *src, struct arena *a,
 		return gw_stmt_unreached(src->stmt, a,
 		    "The table has not been assigned to nodes yet.");
 	sc->ranged = p->ranged;
-	share_all(sc, now, p, stride);
+	gw_scan_share_all(sc, now, p, stride);
 	return NULL;
 }
 

@@ -23,6 +23,14 @@ static const struct {
     {"SELECT sum(c.v * p.w) FROM p JOIN c ON c.p = p.id", 2 * SUM(ROWS)},
     {"SELECT sum(DISTINCT c.v * p.w) + count(*) FROM p JOIN c ON c.p = p.id",
 	2 * SUM(ROWS) + ROWS},
+    /* Rows that come to the gateway, and counts. */
+    {"SELECT sum(DISTINCT v) + count(*) FROM c", SUM(ROWS) + ROWS},
+    {"SELECT sum(DISTINCT v) + count(*) FROM c WHERE k < 100",
+	SUM(ROWS) + ROWS},
+    {"SELECT sum(v) FROM (SELECT v FROM c ORDER BY p DESC, v DESC LIMIT 999) x",
+	SUM(ROWS)},
+    {"SELECT count(*) FROM c", ROWS},
+    {"SELECT count(*) FROM c WHERE k < 100", ROWS},
 };
 #define N_QUERIES (sizeof queries / sizeof *queries)
 

@@ -321,7 +321,7 @@ n_is_one(void)
 static bool
 matches(int64_t id)
 {
-	return (id >= 20000 && id < 28000) || id % 100 == 0;
+	return (id >= 20000 && id < 28000) || id % 1000 == 0;
 }
 
 static void

@@ -18,7 +18,7 @@
 	do {                                                                   \
 		for (int i_ = 0; i_ < 20000 && !(cond); i_++)                  \
 			rig_sleep(&nr.r, 1000);                                \
-		MUST(cond);                                                    \
+		CHECK(cond);                                                   \
 	} while (0)
 
 enum { FIRST, SECOND, THIRD, NODES };
@@ -295,10 +295,7 @@ check_repair(struct scene *x)
 	st_group_release(g);
 	x->target[THIRD]->resync.running = false;
 	st_group_release(x->target[THIRD]);
-	for (int i = 0; i < 4 && !leads(g->node, x->to); i++)
-		continue;
-	MUST(g->state == ST_GROUP_LEADING);
-	AWAIT(answers_reads(x, THIRD));
+	AWAIT(g->state == ST_GROUP_LEADING && answers_reads(x, THIRD));
 	CHECK(stamp_at(x, SECOND) == x->stamp);
 	CHECK(stamp_at(x, THIRD) == x->stamp);
 }

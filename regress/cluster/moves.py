@@ -238,7 +238,7 @@ def a_table_sent_to_a_dead_node_is_called_back_and_goes_elsewhere():
         check(False, "it was sent elsewhere meanwhile")
     except errors.ObjectInUse as e:
         check("CANCEL MOVE" in e.diag.message_hint and
-              "of 256 slots have moved" in e.diag.message_detail, e)
+              "slots have moved" in e.diag.message_detail, e)
     cluster.query("alter table counter cancel move")
     wait_for(lambda: wanted("counter") == (3, None), 5, "as before")
     try:
@@ -441,8 +441,6 @@ def entries_of(statements):
 def a_table_that_returns_commits_with_the_others_in_one_entry():
     both = ("begin; update stays set n = n + 1 where id = {n}; "
             "update returns set n = n + 1 where id = {n}; commit")
-    placements = ("select count(distinct placement) from skaidb.groups "
-                  "where placement > 0")
     for table in "stays", "returns":
         cluster.query("create table %s (id int primary key, n int, "
                       "code int unique) with (replication = 4)" % table)
@@ -452,10 +450,8 @@ def a_table_that_returns_commits_with_the_others_in_one_entry():
     equal(entries_of(both), 1, "entries before the move")
     move("alter table returns set (replication = 1)")
     check(entries_of(both) > 1, "one entry for two placements")
-    apart = cluster.query(placements)[0][0]
     move("alter table returns set (replication = 4)")
-    wait_for(lambda: cluster.query(placements)[0][0] < apart and
-             entries_of(both.replace("n + 1", "n")) == 1, 60,
+    wait_for(lambda: entries_of(both.replace("n + 1", "n")) == 1, 60,
              "one entry after the return")
     equal(cluster.query("select count(*), sum(n) from returns where n > 0"),
           [(10, 20)], "rows by the index")

@@ -9,16 +9,22 @@
 
 /* A move may be in progress, or over already. */
 static void
-alter(struct client *c, const char *table, const char *how)
+command(struct client *c, const char *sql)
 {
 	struct sim_pg_result r;
 	uint64_t started;
 
 	if (c->run->phase == RUN_WORK &&
-	    client_query(c, &r, &started, "ALTER TABLE %s %s", table, how) &&
+	    client_query(c, &r, &started, "%s", sql) &&
 	    strcmp(r.sqlstate, "55000") != 0 &&
 	    strcmp(r.sqlstate, "55006") != 0)
 		client_expect_fair(c, &r);
+}
+
+static void
+alter(struct client *c, const char *table, const char *how)
+{
+	command(c, arena_printf(c->arena, "ALTER TABLE %s %s", table, how));
 }
 
 /* With the cluster's own replication factor the table leaves its groups, but
@@ -81,13 +87,22 @@ setup(struct client *c)
 		    c, &r, "CREATE UNIQUE INDEX IF NOT EXISTS c_n ON c (n, k)");
 }
 
+/* An index is also created and dropped while an adoption may be in progress. */
 static void
 work(struct client *c)
 {
-	if (c->index != 1)
+	if (c->index != 1) {
 		takeover_work(c);
-	else if (rng_below(&c->rng, 4) || !remove_lost(c))
-		leave_and_return(c, tables, 2);
+		return;
+	}
+	if (!rng_below(&c->rng, 4) && remove_lost(c))
+		return;
+	leave_and_return(c, tables, 2);
+	client_sleep(c, rng_exp(&c->rng, SECOND / 20));
+	if (!rng_below(&c->rng, 3))
+		command(c, rng_below(&c->rng, 2)
+			       ? "CREATE INDEX IF NOT EXISTS t_vk ON t (v, k)"
+			       : "DROP INDEX IF EXISTS t_vk");
 }
 
 static void

@@ -9,6 +9,7 @@
  */
 #include "base/fiber.h"
 #include "base/mutate.h"
+#include "expr/table.h"
 #include "storage/read/scan_int.h"
 
 #define SLICE_ROWS 1000u
@@ -118,7 +119,60 @@ ends_job(struct kv *kv, void *arg)
 		e->last = arena_str(s->job, str_skip(k, CL_KEY_PREFIX));
 }
 
-/* Eight bytes of a key from that offset on, as a number. */
+/* The page's first key, its position and the scan's last key as numbers, after
+ * the bytes that they share. */
+struct scale {
+	struct str prefix;
+	bool integers; /* the numbers are a column's values, with a bias */
+	uint64_t first, now, last;
+};
+
+#define BIAS (UINT64_C(1) << 63)
+
+/* Reads the first column of these bytes, if it is encoded as an integer. */
+static bool
+read_integer(const struct st_scan *s, struct str bytes, uint32_t type, uint64_t *out)
+{
+	struct cur as_type = cur_of(bytes), c = as_type;
+	struct cl_key_head head;
+	struct val v;
+	int64_t n;
+
+	if (!ex_key_get(&as_type, CL_KEY_ASC, s->row, type, &v) ||
+	    !cl_key_read_head(&c, CL_KEY_ASC, &head) ||
+	    !cl_key_read_int(&c, CL_KEY_ASC, &n) || c.left != as_type.left)
+		return false;
+	*out = (uint64_t)n ^ BIAS;
+	return true;
+}
+
+/* Integers have encodings of several lengths, so their bytes are no measure. This
+ * takes the first column that has changed during the page. */
+static bool
+scale_by_column(const struct st_scan *s, const struct ends *e, struct scale *to)
+{
+	const struct cl_table *t = s->table;
+	struct cur c = cur_of(e->first);
+
+	for (uint32_t i = 0; !t->open && i < t->n_pkey; i++) {
+		uint32_t type = cl_table_column_id(t, t->pkey[i])->type;
+		size_t at = e->first.len - c.left;
+		struct val v;
+
+		if (!ex_key_get(&c, CL_KEY_ASC, s->row, type, &v))
+			return false;
+		if (str_has_prefix(s->at.key, str_of(e->first.p, e->first.len - c.left)))
+			continue;
+		*to = (struct scale){str_of(e->first.p, at), true, .last = UINT64_MAX};
+		return read_integer(s, str_skip(e->first, at), type, &to->first) &&
+		       read_integer(s, str_skip(s->at.key, at), type, &to->now) &&
+		       (!str_has_prefix(e->last, to->prefix) ||
+			   read_integer(s, str_skip(e->last, at), type, &to->last));
+	}
+	return false;
+}
+
+/* Eight bytes of a key from that offset on. */
 static uint64_t
 number_at(struct str key, size_t at)
 {
@@ -129,42 +183,55 @@ number_at(struct str key, size_t at)
 	return n;
 }
 
+static struct scale
+scale_by_bytes(const struct st_scan *s, const struct ends *e)
+{
+	size_t same = 0;
+
+	while (same < e->first.len && e->first.p[same] == e->last.p[same])
+		same++;
+	return (struct scale){str_of(e->first.p, same), false,
+	    number_at(e->first, same), number_at(s->at.key, same),
+	    number_at(e->last, same)};
+}
+
 /* Sets `after` of all sections but the first; false if the keys that are left
  * are too few, or cannot be divided. */
 static bool
 place_sections(struct st_scan *s, struct str start, struct sections *all)
 {
 	struct ends e = {.scan = s, .start = start};
-	uint64_t first, now, last, width;
+	struct scale x;
+	uint64_t width;
 	double for_rows;
-	size_t same = 0;
 
-	engine_run(
-	    s->node->engine, ENGINE_LANE_POOL, ENGINE_READ, ends_job, &e);
-	if (!e.first.len || str_cmp(e.first, s->at.key) >= 0 ||
+	engine_run(s->node->engine, ENGINE_LANE_POOL, ENGINE_READ, ends_job, &e);
+	if (!s->table || !e.first.len || str_cmp(e.first, s->at.key) >= 0 ||
 	    str_cmp(s->at.key, e.last) >= 0)
 		return false;
-	while (same < e.first.len && e.first.p[same] == e.last.p[same])
-		same++;
-	first = number_at(e.first, same);
-	now = number_at(s->at.key, same);
-	last = number_at(e.last, same);
-	width = (last - now) / all->n;
-	for_rows = (double)(now - first) / (double)s->scanned *
-		   (double)page_rows(s) / 2;
+	if (!scale_by_column(s, &e, &x))
+		x = scale_by_bytes(s, &e);
+	width = (x.last - x.now) / all->n;
+	for_rows = (double)(x.now - x.first) / (double)s->scanned * (double)page_rows(s) / 2;
 	if (for_rows < (double)width)
 		width = (uint64_t)for_rows;
-	if (!width || width < (now - first) / 4 ||
-	    same + sizeof width > CL_KEY_MAX / 2)
+	if (!width || width < (x.now - x.first) / 4 || x.prefix.len > CL_KEY_MAX / 2)
 		return false;
 	for (uint32_t i = 1; i < all->n; i++) {
-		uint64_t bound = now + i * width;
+		uint64_t bound = x.now + i * width;
 		struct buf b;
 
 		buf_init(&b, s->arena);
-		buf_put(&b, e.first.p, same);
-		buf_be64(&b, bound);
+		buf_str(&b, x.prefix);
+		if (x.integers)
+			cl_key_int(&b, CL_TAG_NONE, CL_KEY_ASC, (int64_t)(bound ^ BIAS));
+		else
+			buf_be64(&b, bound);
 		all->list[i].after = buf_view(&b);
+		/* Whatever the estimate, sections must not overlap. */
+		if (str_cmp(all->list[i].after, i > 1 ? all->list[i - 1].after : s->at.key) <= 0 ||
+		    str_cmp(all->list[i].after, e.last) >= 0)
+			return false;
 	}
 	return true;
 }

@@ -706,7 +706,9 @@ on_scan_by(struct fake_conn *c, const struct cl_frame *f,
 		struct cl_group_at group = {
 		    m->placement, m->slots[i].slot, m->slots[i].epoch, 0};
 		enum cl_refusal why =
-		    refusal(n, &group, m->consistency == CL_ONE);
+		    fake_scan_group(&s, group.slot, &group.slot)
+			? refusal(n, &group, m->consistency == CL_ONE)
+			: CL_REFUSE_LEFT;
 
 		if (why == CL_REFUSE_LEADER)
 			page.elsewhere[page.n_elsewhere++] = group;

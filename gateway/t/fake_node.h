@@ -109,7 +109,11 @@ struct fake_scan {
 	struct cl_row *rows; /* all matches, in the scan's order */
 	uint32_t n;
 };
-void fake_scan_slot(struct fake_scan *s, uint16_t slot);
+/* Adds the rows of a slot, or of a range of slots. */
+void fake_scan_slot(struct fake_scan *s, uint16_t range);
+/* Sets the group of a range; false if that group does not have all of it. */
+bool fake_scan_group(
+    const struct fake_scan *s, uint16_t range, uint16_t *group);
 void fake_scan_order(struct fake_scan *s);
 /* Within a page, the rows of a slot come as the index has them. */
 void fake_scan_page(const struct fake_scan *s, struct cl_row *rows, uint32_t n);

@@ -1,7 +1,7 @@
 /* Which rows of a fake node's store a scan finds, and in which order. */
 #include <stdlib.h>
 
-#include "cluster/key.h"
+#include "cluster/shape.h"
 #include "expr/expr.h"
 #include "expr/index.h"
 #include "expr/table.h"
@@ -82,8 +82,27 @@ scan_among(const struct fake_scan *s, struct str order)
 	return in;
 }
 
+static bool
+is_ranged(const struct fake_scan *s)
+{
+	return s->m->n_slots && s->m->slots[0].slot & CL_SLOT_INTERLEAVED;
+}
+
+bool
+fake_scan_group(const struct fake_scan *s, uint16_t range, uint16_t *group)
+{
+	const struct cl_placement *p =
+	    cl_catalog_placement(s->store->catalog, s->m->placement);
+	struct cl_span span = cl_range_span(range);
+
+	if (!p || !p->ranged)
+		return true;
+	*group = cl_group_of(span.first, p->n_slots);
+	return cl_span_covers(cl_group_span(p, *group), span);
+}
+
 void
-fake_scan_slot(struct fake_scan *s, uint16_t slot)
+fake_scan_slot(struct fake_scan *s, uint16_t range)
 {
 	const struct fake_store *store = s->store;
 
@@ -94,10 +113,11 @@ fake_scan_slot(struct fake_scan *s, uint16_t slot)
 		struct str pk, key, order;
 
 		if (!cl_key_split(row->key, &table, &at, &pk) ||
-		    table != s->m->table || at != slot ||
-		    (slot == s->m->slots[0].slot &&
+		    table != s->m->table ||
+		    !cl_span_has(cl_range_span(range), at) ||
+		    ((is_ranged(s) || range == s->m->slots[0].slot) &&
 			str_cmp(pk, s->m->after) <= 0) ||
-		    !scan_key(s, row, slot, &key, &order) ||
+		    !scan_key(s, row, at, &key, &order) ||
 		    str_cmp(order, s->m->start) < 0 ||
 		    (s->m->end.len && str_cmp(order, s->m->end) >= 0) ||
 		    !scan_among(s, order) || !scan_passes(s, row))
@@ -106,11 +126,30 @@ fake_scan_slot(struct fake_scan *s, uint16_t slot)
 	}
 }
 
+static int
+by_indexed_pk(const void *x, const void *y)
+{
+	struct str pk[2];
+
+	for (int i = 0; i < 2; i++) {
+		struct str key = ((const struct cl_row *)(i ? y : x))->key;
+		struct cur c = cur_of(str_skip(key, key.len - 2));
+		size_t len = cur_be16(&c);
+
+		pk[i] = str_of(key.p + key.len - 2 - len, len);
+	}
+	return str_cmp(pk[0], pk[1]);
+}
+
 void
 fake_scan_order(struct fake_scan *s)
 {
-	if (!(s->m->flags & CL_SCAN_ORDERED))
+	if (!(s->m->flags & CL_SCAN_ORDERED)) {
+		if (is_ranged(s))
+			qsort(s->rows, s->n, sizeof *s->rows,
+			    s->index ? by_indexed_pk : by_pk);
 		return;
+	}
 	qsort(s->rows, s->n, sizeof *s->rows, by_pk);
 	for (uint32_t i = 0; s->m->flags & CL_SCAN_REVERSE && i < s->n / 2;
 	     i++) {
@@ -124,7 +163,7 @@ fake_scan_order(struct fake_scan *s)
 void
 fake_scan_page(const struct fake_scan *s, struct cl_row *rows, uint32_t n)
 {
-	if (!s->index || (s->m->flags & CL_SCAN_ORDERED))
+	if (!s->index || is_ranged(s) || (s->m->flags & CL_SCAN_ORDERED))
 		return;
 	for (uint32_t from = 0, to = 0; from < n; from = to) {
 		struct str slot = str_of(rows[from].key.p, CL_KEY_PREFIX);

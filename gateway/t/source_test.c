@@ -66,6 +66,22 @@ small_pages(struct bench *b)
 		b->store.nodes[i]->page_rows = 7;
 }
 
+/* The same, with one group for each slot. */
+static void
+plain_placement(struct bench *b)
+{
+	struct cl_object o =
+	    *cl_find(b->store.catalog, CL_PLACEMENT, CL_PLACEMENT_DEFAULT);
+	struct cl_ddl *d = cl_ddl_new(b->arena, b->store.catalog);
+	struct cl_propose p = {.placement = 0};
+
+	small_pages(b);
+	cl_placement_assign(b->arena, b->store.catalog, &o.u.placement);
+	cl_ddl_replace(d, &o);
+	CHECK(!cl_ddl_propose(d, &p));
+	fake_catalog(&b->store, &p);
+}
+
 /* ---- writing and reading by key ---- */
 
 static void
@@ -348,9 +364,7 @@ places_body(struct bench *b)
 {
 	const struct cl_table *t = bench_table(b);
 	struct str places[] = {bench_key(b, t, 7), bench_key(b, t, 9)};
-	uint32_t slots = cl_catalog_placement(
-	    gw_catalog_now(b->worker->catalog), t->placement)
-			     ->n_slots;
+	uint32_t slots = FAKE_SLOTS;
 	struct sql_scan_req req = scan_of(t);
 	size_t n = 0, there = 0;
 	struct err *e;
@@ -376,12 +390,14 @@ static void
 a_scan_asks_where_the_rows_can_be(void)
 {
 	bench_run(3, small_pages, places_body);
+	bench_run(3, plain_placement, places_body);
 }
 
 static void
 a_scan_merges_nodes_by_key(void)
 {
 	bench_run(3, small_pages, ordered_body);
+	bench_run(3, plain_placement, ordered_body);
 }
 
 static void
@@ -411,6 +427,7 @@ static void
 nodes_count_and_the_gateway_sums(void)
 {
 	bench_run(3, small_pages, counting_body);
+	bench_run(3, plain_placement, counting_body);
 }
 
 /* id < bound */
@@ -601,6 +618,7 @@ static void
 a_scan_by_an_index_merges_by_its_keys(void)
 {
 	bench_run(3, small_pages, by_index_body);
+	bench_run(3, plain_placement, by_index_body);
 }
 
 static void
@@ -635,6 +653,7 @@ static void
 a_scan_by_an_index_survives_trouble(void)
 {
 	bench_run(3, small_pages, index_trouble_body);
+	bench_run(3, plain_placement, index_trouble_body);
 }
 
 static void
@@ -683,6 +702,75 @@ static void
 a_scan_survives_moved_slots_and_broken_links(void)
 {
 	bench_run(3, small_pages, trouble_body);
+	bench_run(3, plain_placement, trouble_body);
+}
+
+static void
+split_group(struct bench *b)
+{
+	struct cl_object o =
+	    *cl_find(b->store.catalog, CL_PLACEMENT, CL_PLACEMENT_DEFAULT);
+	struct cl_ddl *d = cl_ddl_new(b->arena, b->store.catalog);
+	struct cl_propose p = {.placement = 0};
+
+	cl_placement_split(b->arena, &o.u.placement);
+	cl_ddl_replace(d, &o);
+	CHECK(!cl_ddl_propose(d, &p));
+	fake_catalog(&b->store, &p);
+}
+
+#define SPLIT_ROWS 100
+
+/* The group splits twice after every 30 rows. */
+static void
+scan_while_splitting(struct bench *b, const struct sql_scan_req *req)
+{
+	struct sql_source *src = gw_source_new(b->arena, &b->stmt);
+	bool met[SPLIT_ROWS] = {false}, more = true;
+	struct sql_scan *sc;
+	struct sql_row row;
+	size_t n = 0;
+
+	CHECK(!src->ops->scan_open(src, b->arena, req, &sc));
+	while (!src->ops->scan_next(sc, b->arena, &row, &more) && more) {
+		int64_t id = row.vals[0].u.i;
+
+		CHECK(!met[id]);
+		met[id] = true;
+		if (req->ordered && !req->index)
+			CHECK((size_t)id ==
+			      (req->reverse ? SPLIT_ROWS - 1 - n : n));
+		if (++n % 30 == 0) {
+			split_group(b);
+			split_group(b);
+		}
+	}
+	src->ops->scan_close(sc);
+	CHECK(n == SPLIT_ROWS);
+}
+
+static unsigned split_case;
+
+static void
+split_body(struct bench *b)
+{
+	const struct cl_table *t = bench_table(b);
+	struct sql_scan_req req = scan_of(t);
+
+	CHECK(!bench_insert(b, t, 0, SPLIT_ROWS));
+	bench_stmt(b, 5000000);
+	req.ordered = split_case % 3 > 0;
+	req.reverse = split_case % 3 > 1;
+	if (split_case >= 3)
+		req.index = index_on_v(b, t);
+	scan_while_splitting(b, &req);
+}
+
+static void
+a_scan_returns_each_row_once_across_splits(void)
+{
+	for (split_case = 0; split_case < 6; split_case++)
+		bench_run(1, small_pages, split_body);
 }
 
 static void
@@ -815,6 +903,8 @@ CU_MAIN("source",
 	a_dropped_index_makes_the_statement_stale},
     {"a_scan_survives_moved_slots_and_broken_links",
 	a_scan_survives_moved_slots_and_broken_links},
+    {"a_scan_returns_each_row_once_across_splits",
+	a_scan_returns_each_row_once_across_splits},
     {"writes_follow_the_slot_map", writes_follow_the_slot_map},
     {"a_scan_without_an_answer_times_out", a_scan_without_an_answer_times_out},
     {"a_cancel_ends_a_waiting_scan", a_cancel_ends_a_waiting_scan},

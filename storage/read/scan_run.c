@@ -131,7 +131,8 @@ struct scale {
 
 /* Reads the first column of these bytes, if it is encoded as an integer. */
 static bool
-read_integer(const struct st_scan *s, struct str bytes, uint32_t type, uint64_t *out)
+read_integer(
+    const struct st_scan *s, struct str bytes, uint32_t type, uint64_t *out)
 {
 	struct cur as_type = cur_of(bytes), c = as_type;
 	struct cl_key_head head;
@@ -146,8 +147,8 @@ read_integer(const struct st_scan *s, struct str bytes, uint32_t type, uint64_t 
 	return true;
 }
 
-/* Integers have encodings of several lengths, so their bytes are no measure. This
- * takes the first column that has changed during the page. */
+/* Integers have encodings of several lengths, so their bytes are no measure.
+ * This takes the first column that has changed during the page. */
 static bool
 scale_by_column(const struct st_scan *s, const struct ends *e, struct scale *to)
 {
@@ -161,13 +162,18 @@ scale_by_column(const struct st_scan *s, const struct ends *e, struct scale *to)
 
 		if (!ex_key_get(&c, CL_KEY_ASC, s->row, type, &v))
 			return false;
-		if (str_has_prefix(s->at.key, str_of(e->first.p, e->first.len - c.left)))
+		if (str_has_prefix(
+			s->at.key, str_of(e->first.p, e->first.len - c.left)))
 			continue;
-		*to = (struct scale){str_of(e->first.p, at), true, .last = UINT64_MAX};
-		return read_integer(s, str_skip(e->first, at), type, &to->first) &&
-		       read_integer(s, str_skip(s->at.key, at), type, &to->now) &&
+		*to = (struct scale){
+		    str_of(e->first.p, at), true, .last = UINT64_MAX};
+		return read_integer(
+			   s, str_skip(e->first, at), type, &to->first) &&
+		       read_integer(
+			   s, str_skip(s->at.key, at), type, &to->now) &&
 		       (!str_has_prefix(e->last, to->prefix) ||
-			   read_integer(s, str_skip(e->last, at), type, &to->last));
+			   read_integer(
+			       s, str_skip(e->last, at), type, &to->last));
 	}
 	return false;
 }
@@ -205,17 +211,20 @@ place_sections(struct st_scan *s, struct str start, struct sections *all)
 	uint64_t width;
 	double for_rows;
 
-	engine_run(s->node->engine, ENGINE_LANE_POOL, ENGINE_READ, ends_job, &e);
+	engine_run(
+	    s->node->engine, ENGINE_LANE_POOL, ENGINE_READ, ends_job, &e);
 	if (!s->table || !e.first.len || str_cmp(e.first, s->at.key) >= 0 ||
 	    str_cmp(s->at.key, e.last) >= 0)
 		return false;
 	if (!scale_by_column(s, &e, &x))
 		x = scale_by_bytes(s, &e);
 	width = (x.last - x.now) / all->n;
-	for_rows = (double)(x.now - x.first) / (double)s->scanned * (double)page_rows(s) / 2;
+	for_rows = (double)(x.now - x.first) / (double)s->scanned *
+		   (double)page_rows(s) / 2;
 	if (for_rows < (double)width)
 		width = (uint64_t)for_rows;
-	if (!width || width < (x.now - x.first) / 4 || x.prefix.len > CL_KEY_MAX / 2)
+	if (!width || width < (x.now - x.first) / 4 ||
+	    x.prefix.len > CL_KEY_MAX / 2)
 		return false;
 	for (uint32_t i = 1; i < all->n; i++) {
 		uint64_t bound = x.now + i * width;
@@ -224,12 +233,14 @@ place_sections(struct st_scan *s, struct str start, struct sections *all)
 		buf_init(&b, s->arena);
 		buf_str(&b, x.prefix);
 		if (x.integers)
-			cl_key_int(&b, CL_TAG_NONE, CL_KEY_ASC, (int64_t)(bound ^ BIAS));
+			cl_key_int(&b, CL_TAG_NONE, CL_KEY_ASC,
+			    (int64_t)(bound ^ BIAS));
 		else
 			buf_be64(&b, bound);
 		all->list[i].after = buf_view(&b);
 		/* Whatever the estimate, sections must not overlap. */
-		if (str_cmp(all->list[i].after, i > 1 ? all->list[i - 1].after : s->at.key) <= 0 ||
+		if (str_cmp(all->list[i].after,
+			i > 1 ? all->list[i - 1].after : s->at.key) <= 0 ||
 		    str_cmp(all->list[i].after, e.last) >= 0)
 			return false;
 	}

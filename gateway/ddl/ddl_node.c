@@ -74,7 +74,12 @@ needs_level(struct gw_change *ch, const struct cl_object *o)
 	(void)cl_object_name(o, &parent, &name);
 	what = arena_printf(
 	    ch->own, "%s \"%.*s\"", cl_kind_name(o->kind), STR_FMT(name));
-	if (o->kind == CL_CLUSTER) {
+	if ((o->kind == CL_CLUSTER && o->u.cluster.min_groups) ||
+	    (o->kind == CL_PLACEMENT && o->u.placement.ranged)) {
+		what = o->kind == CL_CLUSTER ? "--min-groups"
+					     : "the layout of the newer tables";
+		hint = "Restore a dump into a cluster of the lower level.";
+	} else if (o->kind == CL_CLUSTER) {
 		what = "auto_join = off";
 		hint = "Use ALTER CLUSTER SET (auto_join = on).";
 	} else if (o->kind == CL_MEMBER) {

@@ -1,5 +1,6 @@
 /* skaidb.placement_of(): where a row lies, or would. */
 #include "cluster/oid.h"
+#include "cluster/shape.h"
 #include "expr/table.h"
 #include "gateway/session/session_int.h"
 #include "gateway/worker/route.h"
@@ -62,7 +63,7 @@ placing_key(struct arena *a, const struct sql_env *env,
 }
 
 static struct str
-route_json(struct arena *a, const struct gw_route *to)
+route_json(struct arena *a, const struct gw_route *to, uint32_t slots)
 {
 	struct buf b;
 
@@ -72,7 +73,8 @@ route_json(struct arena *a, const struct gw_route *to)
 	buf_printf(&b, "\"members\": [");
 	for (uint32_t i = 0; i < to->n; i++)
 		buf_printf(&b, "%s%u", i ? ", " : "", to->members[i]);
-	buf_printf(&b, "]}");
+	buf_printf(
+	    &b, "], \"hash_slot\": %u}", cl_slot_number(to->key_slot, slots));
 	return buf_view(&b);
 }
 
@@ -96,6 +98,6 @@ gw_session_placement(void *arg, struct arena *a, struct ex_placement *p)
 	if (!gw_route_row(now, t, buf_view(&key), &to))
 		return ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
 		    "the catalog assigns no shard to the row");
-	p->json = route_json(a, &to);
+	p->json = route_json(a, &to, cl_catalog_cluster(now)->slots);
 	return NULL;
 }

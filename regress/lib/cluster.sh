@@ -44,11 +44,14 @@ P
 }
 
 cluster_start() {
-	local name=$1 dir=$TEST_TMP/$1 port
+	local name=$1 dir=$TEST_TMP/$1 port groups=1
 	shift
 	port=$(free_port)
 	cluster_dirs[$name]=$dir
-	"$cluster_top/contrib/start" --no-build --detach --dir "$dir" \
+	# Three nodes get many groups, so that two-phase commit is tested too.
+	[[ " $* " == *" --nodes 3 "* ]] && groups=16
+	SKAIDB_MIN_GROUPS=${SKAIDB_MIN_GROUPS:-$groups} \
+		"$cluster_top/contrib/start" --no-build --detach --dir "$dir" \
 		--port "$port" "$@" >"$TEST_TMP/$name.start.log" 2>&1 || {
 		cat "$TEST_TMP/$name.start.log" "$dir"/*.log 2>/dev/null
 		return 1

@@ -3,7 +3,9 @@
 create table g (id int primary key, v int);
 insert into g (id, v) select i, i from generate_series(1, 200) i;
 select count(*) > 1 as groups, count(leader) > 1 as led, min(epoch) from skaidb.groups;
-select placement, slot, epoch from skaidb.groups order by placement, slot limit 3;
+select placement, slot, epoch from skaidb.groups order by placement, slot limit 2;
+-- The groups of a placement share its hash slots.
+select sum(last_hash_slot - first_hash_slot + 1), min(first_hash_slot), bool_and(can_split) from skaidb.ranges where placement = 1;
 select placement, leader is not null as led from skaidb.groups where placement = 0;
 -- A group has one row.
 select placement, slot from skaidb.groups group by placement, slot having count(*) > 1;

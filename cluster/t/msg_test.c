@@ -263,6 +263,8 @@ static const struct cl_move move_msg = {
     .placement = 16385, .wait_us = 2, .slots = slots, .n_slots = 2};
 static const struct cl_leave leave_msg = {
     .table = 16384, .wait_us = 2, .slots = slots, .n_slots = 2};
+static const struct cl_split split_msg = {1, 258, 1};
+static const struct cl_split_wanted split_wanted_msg = {1, 16};
 static const struct cl_adopt adopt_msg = {1, 2, 3, 4, slots, 1};
 static const struct cl_lead lead_msg = {
     .placement = 1, .slot = 2, .epoch = 3, .round = 4, .incarnation = 5};
@@ -585,6 +587,8 @@ static const struct sample {
 	"01400000 0200000000000000 02 "
 	"0201 03000000 "
 	"0400 08070605"},
+    {CL_MSG_SPLIT, &split_msg, "01000000 0201 01"},
+    {CL_MSG_SPLIT_WANTED, &split_wanted_msg, "01000000 10000000"},
     {CL_MSG_ADOPT, &adopt_msg,
 	"01000000 02000000 03 0400000000000000 01 0201 03000000"},
     {CL_MSG_LEAVE, &leave_msg,

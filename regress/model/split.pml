@@ -152,7 +152,14 @@ inline elect(i)
 #else
 #define IN_TIME(i) (!m[i].knows)
 #endif
-#define MAY_START(i) (FENCED(i) && IS_WHOLE(i) && IN_TIME(i) && !m[i].started)
+/* A table that has left the group before, and returned, is fenced in a replica that
+ * has applied nothing since. */
+#ifdef EARLIER_FENCE
+#define HAS_FENCE(i) (FENCED(i) || !m[i].applied)
+#else
+#define HAS_FENCE(i) FENCED(i)
+#endif
+#define MAY_START(i) (HAS_FENCE(i) && IS_WHOLE(i) && IN_TIME(i) && !m[i].started)
 #ifdef LATE_WRITES
 #define WRITES(i) true
 #else

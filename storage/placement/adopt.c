@@ -91,7 +91,7 @@ is_frozen(const struct adopting *x, const struct st_group *g)
 	for (uint32_t i = 0; i < x->n_ids; i++)
 		if (!st_group_left(g, x->ids[i].table))
 			return false;
-	return true;
+	return !st_adopted_has_old_fence(g);
 }
 
 static void

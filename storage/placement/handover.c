@@ -4,6 +4,7 @@
 #include "base/mutate.h"
 #include "cluster/adoption.h"
 #include "storage/placement/leave.h"
+#include "storage/raft/adopted.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/link.h"
@@ -265,7 +266,8 @@ start_late(struct st_node *n, const struct st_handover *h)
 	    n, h->from, 0, world_mono_us(n->world) + FOLLOW_US, &why);
 	struct st_scratch *s = st_scratch_new(n, "late start");
 	struct late x = {s->arena, st_catalog_pin(n, s->arena), h,
-	    g && can_start_late(n) && n->catalog.followed &&
+	    g && can_start_late(n) && !st_adopted_has_old_fence(g) &&
+		n->catalog.followed &&
 		(!g->resync.running || mutate("started_incomplete")) &&
 		st_handover_may_start(g, h),
 	    false, false, false};

@@ -86,7 +86,8 @@ is_frozen(const struct sources *s, const struct st_group *source)
 	size_t at = 0;
 
 	if (!source || !st_group_loaded(source) || !st_group_complete(source) ||
-	    source->resync.deaf || !st_group_left(source, s->table->id))
+	    source->resync.deaf || st_adopted_has_old_fence(source) ||
+	    !st_group_left(source, s->table->id))
 		return false;
 	while ((i = cl_index_each(s->catalog, s->table->id, &at)))
 		if (i->entries && !st_group_left(source, i->id))
@@ -235,6 +236,12 @@ st_adopted_is_behind(const struct st_group *g)
 
 	return p && g->gid.slot < p->adoptions.groups &&
 	       st_adopted_number(g, g->applied) < p->adoptions.done;
+}
+
+bool
+st_adopted_has_old_fence(const struct st_group *g)
+{
+	return st_adopted_is_behind(g) && !mutate("fence_before_return");
 }
 
 bool

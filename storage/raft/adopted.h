@@ -51,6 +51,9 @@ uint32_t st_adopted_number(const struct st_group *g, uint64_t index);
 /* Whether the node's catalog gives the group a table whose Adopt entry this
  * replica has not applied. It then serves no request. */
 bool st_adopted_is_behind(const struct st_group *g);
+/* Whether its record that a table has left may be from before the table's
+ * return. The rows on this node are then not the frozen ones. */
+bool st_adopted_has_old_fence(const struct st_group *g);
 /* Whether the log up to that index adopts a table that catalog `c` does not
  * give the group yet. A snapshot by that catalog would lack the table. */
 bool st_adopted_is_ahead(

@@ -278,6 +278,9 @@ check_after_arrival(struct scene *x)
 	CHECK(!answers_reads(x, SECOND) && !answers_reads(x, THIRD));
 	CHECK(verdict_on(x->target[THIRD], ST_ENTRY_ADOPT, 0) ==
 	      ST_ADOPTED_SNAPSHOT);
+	CHECK(st_group_left(x->target[SECOND], x->table->id));
+	CHECK(st_adopted_has_old_fence(x->target[SECOND]));
+	CHECK(!st_adopted_has_old_fence(x->target[FIRST]));
 	CHECK(put(x, x->to, "delayed", x->old_catalog).outcome == CL_REFUSED);
 	CHECK(x->target[FIRST]->applied_stamp > x->stamp);
 }

@@ -118,9 +118,9 @@ const struct conf_item st_conf_items[] = {
 	"Time between background cleanups, which remove the rows of dropped "
 	"tables, old deletion markers and old log entries."},
     {"storage.lock_memory", CONF_BYTES, "256MB", 1 << 20, 1ll << 40, "SIZE",
-	"Memory for the row locks of transactions that are committing: "
-	"about 100 bytes plus the key for each row. Beyond it, further "
-	"commits fail (53200)."},
+	"Memory for the locks of transactions that are committing. A large "
+	"one takes about 5 bytes for each row, and locks key ranges instead "
+	"once a quarter is in use. Beyond it, further commits fail (53200)."},
     {"storage.row_locks_max", CONF_INT, "10000", 0, 1000000, "N",
 	"Maximum number of rows that the writes of one transaction lock on "
 	"this node. Further rows are not locked: other transactions do not "

@@ -3,6 +3,7 @@
 #include "gateway/kv/transact.h"
 
 #include "expr/table.h"
+#include "gateway/kv/staged.h"
 #include "gateway/t/bench_world.h"
 #include "regress/lib/cu.h"
 
@@ -283,6 +284,48 @@ a_large_one_goes_in_pieces(void)
 	bench_run(1, in_stages, pieces_body);
 }
 
+/* Lets time pass, also for the timestamps of the nodes. */
+static void
+pass_seconds(struct bench *b, uint64_t seconds)
+{
+	struct world *w = b->worker->world;
+
+	fiber_sleep(w, world_mono_us(w) + seconds * 1000 * MS);
+	b->store.stamp = gw_transact_age(&b->stmt);
+	gw_stmt_progress(&b->stmt);
+}
+
+static void
+slow_body(struct bench *b)
+{
+	const struct cl_table *t = bench_table(b);
+	struct fake_node *n = b->store.nodes[0];
+	struct gw_transact c = commit_of(b, t, 0);
+	struct gw_staged x = {.stmt = &b->stmt, .arena = b->arena};
+	cl_stamp first;
+
+	pass_seconds(b, 0);
+	MUST(gw_staged_open(&x, c.parts[0].placement, c.parts[0].slot) ==
+	     GW_STAGED_DONE);
+	first = x.id.opened.deadline;
+	CHECK(gw_staged_prepare(&x, &c.parts[0], 1) == GW_STAGED_DONE);
+	CHECK(n->n_prepared == 1 && x.id.opened.deadline == first);
+	pass_seconds(b, 8);
+	CHECK(gw_staged_prepare(&x, &c.parts[1], 1) == GW_STAGED_DONE);
+	CHECK(n->n_prepared == 3);
+	CHECK(x.id.opened.deadline > first + CL_STAMP_OF_MS(7000));
+	/* The node accepts the extension, but the deadline has passed. */
+	pass_seconds(b, 12);
+	CHECK(gw_staged_prepare(&x, &c.parts[2], 1) == GW_STAGED_AGAIN);
+	CHECK(n->n_aborted == 1 && rows_of(b, t) == 0);
+}
+
+static void
+a_deadline_is_extended_only_before_it_passes(void)
+{
+	bench_run(1, in_stages, slow_body);
+}
+
 static void
 busy_body(struct bench *b)
 {
@@ -365,6 +408,8 @@ CU_MAIN("commit", {"it_is_applied_or_false", it_is_applied_or_false},
     {"taken_and_never_answered_is_unknown",
 	taken_and_never_answered_is_unknown},
     {"the_leader_is_found", the_leader_is_found},
+    {"a_deadline_is_extended_only_before_it_passes",
+	a_deadline_is_extended_only_before_it_passes},
     {"a_large_one_goes_in_pieces", a_large_one_goes_in_pieces},
     {"who_is_in_the_way_makes_it_begin_again",
 	who_is_in_the_way_makes_it_begin_again},

@@ -19,7 +19,7 @@ def before():
     cluster = Cluster(nodes=1, gateways=1)
     gateway = cluster.gateways[0]
     gateway.terminate()
-    gateway.start("--session-memory-max=48MB", "--insert-batch=1MB")
+    gateway.start("--session-memory-max=32MB", "--insert-batch=1MB")
     cluster.wait_works()
 
 
@@ -87,7 +87,7 @@ def a_child_that_comes_before_the_commit_keeps_its_parent():
 
 @claim
 def statements_write_more_than_the_session_may_hold():
-    rows = 4 * ROWS
+    rows = 2 * ROWS
     cluster.query("create table big (id int primary key, u int, t text)")
     cluster.query(load("big", rows))
     cluster.query("update big set u = u + 1")

@@ -166,3 +166,23 @@ bench_insert(struct bench *b, const struct cl_table *t, int64_t from, int64_t n)
 	}
 	return src->ops->finish(src, b->arena, w, (size_t)n);
 }
+
+const struct cl_table *
+bench_split_table(struct bench *b)
+{
+	uint32_t id = bench_table(b)->id;
+	struct cl_object o =
+	    *cl_find(b->store.catalog, CL_PLACEMENT, CL_PLACEMENT_DEFAULT);
+	struct cl_ddl *d = cl_ddl_new(b->arena, b->store.catalog);
+	struct cl_propose p = {.placement = 0};
+
+	while (o.u.placement.n_slots < FAKE_SLOTS)
+		cl_placement_split(b->arena, &o.u.placement);
+	cl_ddl_replace(d, &o);
+	CHECK(!cl_ddl_propose(d, &p));
+	fake_catalog(&b->store, &p);
+	CHECK(gw_catalog_wait(b->worker->catalog,
+	    cl_catalog_version(b->store.catalog), b->stmt.deadline_us));
+	bench_stmt(b, 5000000);
+	return cl_catalog_table(b->stmt.catalog, id);
+}

@@ -35,5 +35,7 @@ struct str bench_key(struct bench *b, const struct cl_table *t, int64_t id);
 /* Writes n rows, from id `from` on. */
 struct err *bench_insert(
     struct bench *b, const struct cl_table *t, int64_t from, int64_t n);
+/* As bench_table, and then splits the groups until each slot has its own. */
+const struct cl_table *bench_split_table(struct bench *b);
 
 #endif

@@ -1,6 +1,7 @@
 #include <stdio.h>
 
 #include "base/mutate.h"
+#include "cluster/shape.h"
 #include "expr/table.h"
 #include "gateway/t/bench_world.h"
 #include "gateway/txn/commit.h"
@@ -35,7 +36,7 @@ txn_new(struct txn *x, struct bench *b)
 {
 	int n = 1;
 
-	*x = (struct txn){.b = b, .t = bench_table(b)};
+	*x = (struct txn){.b = b, .t = bench_split_table(b)};
 	x->env.catalog = b->stmt.catalog;
 	x->env.ex = &ex_env_default;
 	for (int64_t id = 1; n < 4; id++)
@@ -155,8 +156,10 @@ parts_body(struct bench *b)
 
 			CHECK(cl_key_split(
 			    p->msg.writes[k].key, &table, &slot, &pk));
-			CHECK(table == x.t->id && slot == p->msg.slot);
-			CHECK(slot == ex_table_slot(x.t, FAKE_SLOTS, pk));
+			CHECK(table == x.t->id);
+			CHECK(cl_group_of(slot, FAKE_SLOTS) == p->msg.slot);
+			CHECK(cl_slot_number(slot, FAKE_SLOTS) ==
+			      ex_table_slot(x.t, FAKE_SLOTS, pk));
 		}
 		for (uint32_t k = 1; k < p->msg.n_conds; k++) {
 			CHECK(p->msg.conds[k].kind == CL_COND_ABSENT);

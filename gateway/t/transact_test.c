@@ -42,7 +42,7 @@ commit_of(struct bench *b, const struct cl_table *t, int64_t id)
 			continue;
 		buf_init(&key, b->arena);
 		buf_init(&value, b->arena);
-		ex_table_row_key(&key, t, to.slot, pk);
+		ex_table_row_key(&key, t, to.key_slot, pk);
 		MUST(!ex_table_row(b->arena, t, vals, 1u << 20, &value));
 		p->placement = to.placement;
 		p->slot = to.slot;
@@ -76,7 +76,7 @@ rows_of(const struct bench *b, const struct cl_table *t)
 static void
 plain_body(struct bench *b)
 {
-	const struct cl_table *t = bench_table(b);
+	const struct cl_table *t = bench_split_table(b);
 	struct gw_transact c = commit_of(b, t, 0);
 	uint64_t sequence = b->ops.sequence;
 	int proposed = b->store.nodes[0]->n_proposed;
@@ -105,7 +105,7 @@ it_is_applied_or_false(void)
 static void
 lost_body(struct bench *b)
 {
-	const struct cl_table *t = bench_table(b);
+	const struct cl_table *t = bench_split_table(b);
 	struct gw_transact c = commit_of(b, t, 0);
 	struct fake_node *n = b->store.nodes[0];
 
@@ -129,7 +129,7 @@ a_lost_answer_is_asked_for_again(void)
 static void
 refused_body(struct bench *b)
 {
-	const struct cl_table *t = bench_table(b);
+	const struct cl_table *t = bench_split_table(b);
 	struct gw_transact c;
 	struct fake_node *n = b->store.nodes[0];
 
@@ -163,7 +163,7 @@ refused_to_the_end_is_failed(void)
 static void
 unknown_body(struct bench *b)
 {
-	const struct cl_table *t = bench_table(b);
+	const struct cl_table *t = bench_split_table(b);
 	struct gw_transact c;
 
 	bench_stmt(b, 300 * MS);
@@ -188,7 +188,7 @@ taken_and_never_answered_is_unknown(void)
 static void
 leader_body(struct bench *b)
 {
-	const struct cl_table *t = bench_table(b);
+	const struct cl_table *t = bench_split_table(b);
 	struct gw_transact c = commit_of(b, t, 0);
 
 	for (int i = 0; i < FAKE_SLOTS; i++)
@@ -246,7 +246,7 @@ large_of(struct bench *b, const struct cl_table *t, uint32_t rows)
 		p->placement = to.placement;
 		buf_init(&key, b->arena);
 		buf_init(&value, b->arena);
-		ex_table_row_key(&key, t, to.slot, pk);
+		ex_table_row_key(&key, t, to.key_slot, pk);
 		MUST(!ex_table_row(b->arena, t, vals, 1u << 20, &value));
 		p->conds[p->n_conds++] =
 		    (struct cl_cond){CL_COND_ABSENT, buf_view(&key), 0};
@@ -259,7 +259,7 @@ large_of(struct bench *b, const struct cl_table *t, uint32_t rows)
 static void
 pieces_body(struct bench *b)
 {
-	const struct cl_table *t = bench_table(b);
+	const struct cl_table *t = bench_split_table(b);
 	struct fake_node *n = b->store.nodes[0];
 	struct gw_transact c = large_of(b, t, 60);
 	uint64_t sequence = b->ops.sequence;
@@ -290,32 +290,33 @@ pass_seconds(struct bench *b, uint64_t seconds)
 {
 	struct world *w = b->worker->world;
 
-	fiber_sleep(w, world_mono_us(w) + seconds * 1000 * MS);
-	b->store.stamp = gw_transact_age(&b->stmt);
-	gw_stmt_progress(&b->stmt);
+	for (uint64_t i = 0; i < 10 * seconds; i++) {
+		fiber_sleep(w, world_mono_us(w) + 100 * MS);
+		b->store.stamp += CL_STAMP_OF_MS(100);
+	}
+	bench_stmt(b, 5000 * MS);
 }
 
 static void
 slow_body(struct bench *b)
 {
-	const struct cl_table *t = bench_table(b);
+	const struct cl_table *t = bench_split_table(b);
 	struct fake_node *n = b->store.nodes[0];
 	struct gw_transact c = commit_of(b, t, 0);
 	struct gw_staged x = {.stmt = &b->stmt, .arena = b->arena};
 	cl_stamp first;
 
-	pass_seconds(b, 0);
 	MUST(gw_staged_open(&x, c.parts[0].placement, c.parts[0].slot) ==
 	     GW_STAGED_DONE);
 	first = x.id.opened.deadline;
 	CHECK(gw_staged_prepare(&x, &c.parts[0], 1) == GW_STAGED_DONE);
 	CHECK(n->n_prepared == 1 && x.id.opened.deadline == first);
-	pass_seconds(b, 8);
+	pass_seconds(b, 6);
 	CHECK(gw_staged_prepare(&x, &c.parts[1], 1) == GW_STAGED_DONE);
 	CHECK(n->n_prepared == 3);
-	CHECK(x.id.opened.deadline > first + CL_STAMP_OF_MS(7000));
+	CHECK(x.id.opened.deadline > first + CL_STAMP_OF_MS(4000));
 	/* The node accepts the extension, but the deadline has passed. */
-	pass_seconds(b, 12);
+	pass_seconds(b, 14);
 	CHECK(gw_staged_prepare(&x, &c.parts[2], 1) == GW_STAGED_AGAIN);
 	CHECK(n->n_aborted == 1 && rows_of(b, t) == 0);
 }
@@ -329,7 +330,7 @@ a_deadline_is_extended_only_before_it_passes(void)
 static void
 busy_body(struct bench *b)
 {
-	const struct cl_table *t = bench_table(b);
+	const struct cl_table *t = bench_split_table(b);
 	struct fake_node *n = b->store.nodes[0];
 	struct gw_transact c = commit_of(b, t, 0);
 	uint64_t age;
@@ -365,7 +366,7 @@ who_is_in_the_way_makes_it_begin_again(void)
 static void
 staged_faults_body(struct bench *b)
 {
-	const struct cl_table *t = bench_table(b);
+	const struct cl_table *t = bench_split_table(b);
 	struct fake_node *n = b->store.nodes[0];
 	struct gw_transact c = commit_of(b, t, 0);
 

@@ -525,10 +525,13 @@ feed_trace(const struct feed *st)
 	    .begun_us = st->sent_us,
 	    .node = st->leader,
 	    .placement = st->msg.placement,
-	    .slot = st->msg.slots[0].slot,
 	    .n_slots = st->msg.n_slots};
+	struct gw_trace *trace = st->scan->src->stmt->trace;
+	struct gw_route to;
 
-	gw_trace_add(st->scan->src->stmt->trace, &span);
+	if (trace && gw_scan_route(st->scan, st->msg.slots[0].slot, &to))
+		span.slot = to.slot;
+	gw_trace_add(trace, &span);
 }
 
 /* 40001, and the statement is stale, when the table or the index is not what

@@ -92,7 +92,7 @@ read_keys(struct bench *b, const struct cl_table *t, int64_t n, size_t *found)
 static void
 hint_body(struct bench *b)
 {
-	const struct cl_table *t = bench_table(b);
+	const struct cl_table *t = bench_split_table(b);
 	uint64_t hops = metric_total(M_GW_HOPS);
 	size_t found;
 	int before;

@@ -98,7 +98,7 @@ legs_body(struct bench *b)
 	gw_trace_tell(trace, say, &said);
 	CHECK(said.n == 2);
 	CHECK(has(&said, "trace: read from node 2 slot ", ": 1 row in "));
-	CHECK(has(&said, "trace: scan at node 2 8 slots: 40 rows in ", "."));
+	CHECK(has(&said, "trace: scan at node 2 slot 0: 40 rows in ", "."));
 	/* Told once. */
 	gw_trace_tell(trace, say, &said);
 	CHECK(said.n == 2);

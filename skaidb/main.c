@@ -34,6 +34,9 @@ static const struct conf_item items[] = {
 	"Fewest Raft groups of each placement in a new cluster, at most "
 	"--slots. More groups split off as they are needed. Transactions "
 	"within one group are the fastest."},
+    {"feature_level", CONF_INT, "0", 0, CL_FEATURE_LEVEL, "N",
+	"Highest feature level to use, so that an older release can still "
+	"open the data; 0: the highest level of this release."},
     {"bootstrap_user", CONF_TEXT, "", 0, 0, "NAME",
 	"Name of a superuser and of a database that a new cluster gets in "
 	"addition to postgres."},
@@ -146,6 +149,8 @@ node_conf(const struct conf *c, struct arena *a, const char *socket,
 	out->init = out->init_if_empty = true;
 	out->slots = (uint32_t)conf_int(c, "slots");
 	out->min_groups = (uint32_t)conf_int(c, "min_groups");
+	if (conf_int(c, "feature_level"))
+		out->level = (uint32_t)conf_int(c, "feature_level");
 	out->bootstrap_user = conf_text(c, "bootstrap_user");
 	out->cache_bytes = st_conf_cache(c);
 	out->checkpoint_log_bytes = 0; /* follows the cache */
@@ -211,7 +216,7 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	TRY(st_datadir_make(a, dir));
 	TRY(st_keyfile_load(a, key_file, true, random, &sc.key));
 	TRY(st_datadir_choose_format(
-	    a, dir, conf_text(c, "storage.compression")));
+	    a, dir, st_compression_mode(c, sc.level)));
 	gc.with_node = true;
 	gc.worker.seeds = socket;
 	gc.worker.peer.key = sc.key;

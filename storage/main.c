@@ -4,10 +4,10 @@
 #include "base/program.h"
 #include "base/tls.h"
 #include "base/world_real.h"
-#include "cluster/catalog.h"
 #include "cluster/secrets.h"
 #include "storage/engine/datadir.h"
 #include "storage/engine/engine_wt.h"
+#include "storage/engine/sizing.h"
 #include "storage/node.h"
 #include "storage/status.h"
 
@@ -70,17 +70,6 @@ load_key(
 	return st_keyfile_load(a, path, sc->init, random, &sc->key);
 }
 
-/* A node that behaves like an older release leaves a directory that such a
- * release can open. */
-static const char *
-compression(const struct conf *c, const struct st_conf *sc)
-{
-	const char *mode = conf_text(c, "storage.compression");
-
-	return sc->level < CL_LEVEL_RANGES && strcmp(mode, "auto") == 0 ? "off"
-									: mode;
-}
-
 static struct err *
 start(struct program *p, struct arena *a, const struct conf *c)
 {
@@ -100,7 +89,7 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	TRY(cl_bootstrap_verifier(
 	    p->world, a, c, sc.init, &sc.bootstrap_verifier));
 	TRY(load_key(p->world, a, c, &sc));
-	TRY(st_datadir_choose_format(a, sc.dir, compression(c, &sc)));
+	TRY(st_datadir_choose_format(a, sc.dir, st_compression_mode(c, sc.level)));
 	TRY(st_node_start(p->world, a, &sc, &ev, &s->node));
 	pages.arg = s->node;
 	http_conf_read(c, &http);

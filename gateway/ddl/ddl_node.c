@@ -74,12 +74,7 @@ needs_level(struct gw_change *ch, const struct cl_object *o)
 	(void)cl_object_name(o, &parent, &name);
 	what = arena_printf(
 	    ch->own, "%s \"%.*s\"", cl_kind_name(o->kind), STR_FMT(name));
-	if ((o->kind == CL_CLUSTER && o->u.cluster.min_groups) ||
-	    (o->kind == CL_PLACEMENT && o->u.placement.ranged)) {
-		what = o->kind == CL_CLUSTER ? "--min-groups"
-					     : "the layout of the newer tables";
-		hint = "Restore a dump into a cluster of the lower level.";
-	} else if (o->kind == CL_CLUSTER) {
+	if (o->kind == CL_CLUSTER) {
 		what = "auto_join = off";
 		hint = "Use ALTER CLUSTER SET (auto_join = on).";
 	} else if (o->kind == CL_MEMBER) {
@@ -137,6 +132,22 @@ check_logs(struct gw_change *ch)
 	return NULL;
 }
 
+/* From CL_LEVEL_RANGES on, any write may leave log records and deduplication
+ * records that older builds cannot read, and the catalog does not show them. */
+static struct err *
+check_way_back(struct gw_change *ch, uint32_t from, uint32_t to)
+{
+	if (from < CL_LEVEL_RANGES || to >= CL_LEVEL_RANGES)
+		return NULL;
+	return err_hint(
+	    err_detail(ERR(ch->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+			   "cannot lower the feature level below %u",
+			   CL_LEVEL_RANGES),
+		"At this level the nodes store data in formats that older "
+		"versions cannot read."),
+	    "Restore a dump into a cluster of the lower level.");
+}
+
 static struct err *
 decide_level(struct gw_change *ch, void *arg)
 {
@@ -147,6 +158,7 @@ decide_level(struct gw_change *ch, void *arg)
 		return ERR(ch->arena, ERRCODE_INVALID_PARAMETER_VALUE,
 		    "this version supports feature levels 1 to %d",
 		    CL_FEATURE_LEVEL);
+	TRY(check_way_back(ch, o.u.cluster.level, *level));
 	TRY(check_members(ch, *level));
 	TRY(check_objects(ch, *level));
 	if (*level < CL_LEVEL_MOVES && *level < o.u.cluster.level)

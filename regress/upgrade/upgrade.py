@@ -20,7 +20,7 @@ from lib import LONG, Cluster, Workload, main, program
 HERE = Path(__file__).resolve().parent
 PREVIOUS = os.environ["SKAIDB_PREVIOUS"]
 FULL = LONG or os.environ.get("SKAIDB_FULL") == "1"
-NEW_LEVEL = 4
+OLD_LEVEL, NEW_LEVEL = 2, 5
 NEEDS_NEW_LEVEL = "create table tagged (id int primary key, tags int[])"
 ARCHIVES = {0: HERE / "embedded.tar.xz", 3: HERE / "three-nodes.tar.xz"}
 # Nodes know each other by address, so the nodes of an archive listen on the ports
@@ -87,6 +87,73 @@ def raise_level(cluster):
     cluster.query("create role watcher in role pg_monitor")
 
 
+def can_split(cluster, table):
+    """Whether the table is in a ranged placement. Such a group has many slots."""
+    return cluster.query(
+        "select bool_or(can_split) from skaidb.ranges where placement = "
+        "(skaidb.placement_of(%s, %s)::jsonb ->> 'placement')::int",
+        (table, "Oslo" if table in ("site", "desk", "lamp") else 1))[0][0]
+
+
+def fails(cluster, code, sql):
+    refusal = cluster.refusal(sql)
+    equal(refusal and refusal.pgcode, code, sql)
+
+
+def old_tables_work_beside_new_ones(cluster):
+    """Ends with the old rows that it began with, so verify.sql still holds."""
+    cluster.query("create table lamp (town text, id serial, site int, primary key "
+                  "(town, id), foreign key (town, site) references site on delete "
+                  "cascade) with (distribute_by = (town))")
+    equal((can_split(cluster, "site"), can_split(cluster, "lamp")), (False, True))
+    with contextlib.closing(cluster.connect()) as session:
+        for end, rows in ("rollback", 0), ("commit", 1):
+            for sql in ("begin atomic partition (town = 'Oslo')",
+                        "insert into site values ('Oslo', 7)",
+                        "insert into lamp (town, site) values ('Oslo', 7)", end):
+                session.cursor().execute(sql)
+            equal(cluster.query("select count(*) from site s full join lamp l on "
+                                "(s.town, s.id) = (l.town, l.site) where s.id = 7 "
+                                "or l.site = 7"), [(rows,)], end)
+    equal(cluster.query("table lamp"), [("Oslo", 2, 7)])
+    fails(cluster, "23503", "insert into lamp (town, site) values ('Oslo', 8)")
+    cluster.query("delete from site where town = 'Oslo' and id = 7")
+    equal(cluster.query("table lamp"), [])
+
+    # The old table as the child.
+    cluster.query("alter table cleared add constraint has_tags foreign key (id) "
+                  "references tagged not valid")
+    fails(cluster, "23503", "insert into cleared values (2)")
+    cluster.query("insert into cleared values (1)")
+    fails(cluster, "23503", "delete from tagged")
+    cluster.query("delete from cleared where id = 1")
+    cluster.query("alter table cleared drop constraint has_tags")
+
+
+def draw_receipt(cluster, after):
+    """The old sequences continue after `after`, a pair of their values."""
+    drawn, = cluster.query("insert into receipt (item) values ('more') "
+                           "returning id, number")
+    check(drawn[0] > after[0] and drawn[1] > after[1], drawn, "came after", after)
+    equal(cluster.query("update receipt set item = item || '!' where id = %s "
+                        "returning item", drawn[:1]), [("more!",)])
+    cluster.query("delete from receipt where id = %s", drawn[:1])
+    return drawn
+
+
+def vacuum_full_gives_old_tables_ranges(cluster):
+    """verify.sql tests their indexes and foreign keys, first while each foreign key
+    has one table of either kind."""
+    for tables in ("book", "loan", "desk"), ("annex.book", "member", "site"):
+        for table in tables:
+            rows = sorted(cluster.query("table " + table), key=str)
+            check(not can_split(cluster, table), table, "has ranges already")
+            cluster.query("vacuum full " + table)
+            check(can_split(cluster, table), table, "keeps its placement")
+            equal(sorted(cluster.query("table " + table), key=str), rows, table)
+        answers_as_recorded(cluster, "verify")
+
+
 def accepts(cluster, user, password):
     try:
         psycopg2.connect(host="127.0.0.1", port=cluster.port, dbname="branch",
@@ -102,6 +169,8 @@ def check_upgraded(cluster):
     answers_as_recorded(cluster, "verify")
     answers_as_recorded(cluster, "write")
     raise_level(cluster)
+    old_tables_work_beside_new_ones(cluster)
+    drawn = draw_receipt(cluster, (3, 702))
     equal(cluster.query("repair cluster")[0][2], 0, "replicas that differ")
 
     cluster.stop()
@@ -110,6 +179,8 @@ def check_upgraded(cluster):
     equal(cluster.query("select tags from tagged"), [([4, 5],)])
     wait_for(lambda: not cluster.query("select name from skaidb.transitions"), 60,
              "the move that the previous release began ends")
+    draw_receipt(cluster, drawn)
+    vacuum_full_gives_old_tables_ranges(cluster)
 
     gateway = cluster.gateways[0]
     gateway.terminate()
@@ -220,6 +291,40 @@ def a_previous_gateway_is_refused_at_the_new_level():
         equal(cluster.query("select count(*) from t"), [(0,)])
 
 
+def start_previous(cluster):
+    cluster.stop()
+    with mock.patch.dict(os.environ, SKAIDB_BIN=PREVIOUS):
+        cluster.start()
+
+
+def the_previous_release_takes_over_again_below_level_5():
+    for nodes in 0, 3:
+        with previous_cluster(nodes) as cluster:
+            cluster.stop()
+            # Three nodes stay at their level without being told to.
+            with mock.patch.dict(os.environ, SKAIDB_FEATURE_LEVEL="0" if nodes else "4"):
+                cluster.start()
+            wait_for(lambda: not cluster.refusal("alter cluster set feature level 4"),
+                     60, "the level is raised")
+            answers_as_recorded(cluster, "write")
+            drawn = draw_receipt(cluster, (3, 702))
+            cluster.query("alter cluster set feature level %d" % OLD_LEVEL)
+            start_previous(cluster)
+            answers_as_recorded(cluster, "verify")
+            draw_receipt(cluster, drawn)
+
+
+def level_5_is_not_lowered_even_without_new_tables():
+    with previous_cluster(0) as cluster:
+        cluster.stop()
+        cluster.start()
+        draw_receipt(cluster, (2, 701))
+        for level in OLD_LEVEL, NEW_LEVEL - 1:
+            refusal = cluster.refusal("alter cluster set feature level %d" % level)
+            equal(refusal and (refusal.pgcode, refusal.diag.message_primary),
+                  ("55000", "cannot lower the feature level below 5"))
+
+
 def record():
     """Writes the expected answers and the archives with the previous release."""
     with previous_cluster(0) as cluster:
@@ -255,6 +360,8 @@ def choose_claims():
         claim(the_archive_of_three_killed_nodes_is_upgraded)
     if FULL and PREVIOUS:
         claim(a_previous_gateway_is_refused_at_the_new_level)
+        claim(the_previous_release_takes_over_again_below_level_5)
+        claim(level_5_is_not_lowered_even_without_new_tables)
         claim(a_rolling_upgrade_under_load_loses_nothing)
         claim(a_current_gateway_works_with_previous_nodes)
 

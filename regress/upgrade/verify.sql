@@ -65,10 +65,12 @@ rollback;
 -- Placements.
 select * from desk order by town, id;
 select * from desk where town = 'Oslo' order by id;
-select skaidb.placement_of('site', 'Oslo')::jsonb -> 'slot' as site,
-    skaidb.placement_of('desk', 'Oslo')::jsonb -> 'slot' as desk,
+select coalesce(s -> 'hash_slot', s -> 'slot') as site,
+    coalesce(d -> 'hash_slot', d -> 'slot') as desk,
     jsonb_array_length(skaidb.placement_of('lone', 1)::jsonb -> 'members') as lone,
-    skaidb.placement_of('pinned', 1)::jsonb -> 'members' as pinned;
+    skaidb.placement_of('pinned', 1)::jsonb -> 'members' as pinned
+from (select skaidb.placement_of('site', 'Oslo')::jsonb as s,
+    skaidb.placement_of('desk', 'Oslo')::jsonb as d) p;
 select (select sum(id) from lone) as lone, (select sum(id) from pinned) as pinned,
     (select sum(id) from moved) as moved;
 insert into moved select * from moved on conflict do nothing returning id;

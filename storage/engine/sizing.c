@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster/catalog.h"
+
 #define MB             (UINT64_C(1) << 20)
 #define CACHE_MIN      (16 * MB)
 #define CACHE_UNKNOWN  (64 * MB) /* on a machine that hides its memory */
@@ -201,4 +203,14 @@ st_default_checkpoint_log(uint64_t cache, uint64_t disk)
 	if (bytes < CHECKPOINT_MIN)
 		return CHECKPOINT_MIN;
 	return bytes < CHECKPOINT_MAX ? bytes / MB * MB : CHECKPOINT_MAX;
+}
+
+const char *
+st_compression_mode(const struct conf *c, uint32_t level)
+{
+	const char *mode = conf_text(c, "storage.compression");
+
+	if (level < CL_LEVEL_RANGES && strcmp(mode, "auto") == 0)
+		return "off";
+	return mode;
 }

@@ -29,6 +29,9 @@ uint64_t st_memory_limit(const char *root);
 uint64_t st_default_cache(uint64_t memory, uint32_t nodes);
 /* storage.cache, or its default on this machine. */
 uint64_t st_conf_cache(const struct conf *c);
+/* storage.compression for a node of this feature level. A node that behaves
+ * like an older release leaves a directory that such a release can open. */
+const char *st_compression_mode(const struct conf *c, uint32_t level);
 /* The default of storage.checkpoint_log on a file system of `disk` bytes. */
 uint64_t st_default_checkpoint_log(uint64_t cache, uint64_t disk);
 

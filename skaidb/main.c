@@ -215,8 +215,7 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	cl_key_file_check(p->world, key_file);
 	TRY(st_datadir_make(a, dir));
 	TRY(st_keyfile_load(a, key_file, true, random, &sc.key));
-	TRY(st_datadir_choose_format(
-	    a, dir, st_compression_mode(c, sc.level)));
+	TRY(st_datadir_choose_format(a, dir, st_compression_mode(c, sc.level)));
 	gc.with_node = true;
 	gc.worker.seeds = socket;
 	gc.worker.peer.key = sc.key;

@@ -89,7 +89,8 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	TRY(cl_bootstrap_verifier(
 	    p->world, a, c, sc.init, &sc.bootstrap_verifier));
 	TRY(load_key(p->world, a, c, &sc));
-	TRY(st_datadir_choose_format(a, sc.dir, st_compression_mode(c, sc.level)));
+	TRY(st_datadir_choose_format(
+	    a, sc.dir, st_compression_mode(c, sc.level)));
 	TRY(st_node_start(p->world, a, &sc, &ev, &s->node));
 	pages.arg = s->node;
 	http_conf_read(c, &http);

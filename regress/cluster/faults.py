@@ -173,6 +173,27 @@ def all_killed_at_once_and_started_again_have_every_row():
 
 
 @claim
+def the_leader_of_the_only_group_is_not_missed():
+    """In the default shape, all rows are in one Raft group."""
+    with Cluster(nodes=3, gateways=2, groups=1) as c:
+        c.wait_voters(3)
+        load = Workload(c, timeout=PATIENT)
+        for _ in range(8 if LONG else 2):
+            load.wait_more(300)
+            node = c.leader("select n from counter where id = 0")
+            node.kill()
+            load.wait_all_writers()
+            load.wait_more(300)
+            node.start()
+            wait_for(lambda: not c.refusal("set consistency all; table counter"),
+                     60, "all members have caught up")
+        load.outage("the leader was killed")
+        load.stop()
+        load.only()
+        load.verify_copies()
+
+
+@claim
 def a_gateway_told_to_stop_lets_statements_finish():
     c = cluster.connect(gateway=1)
     idle = cluster.connect(gateway=1)

@@ -104,7 +104,8 @@ class NetCluster(Cluster):
         return into[-1]
 
     def start_node(self, h):
-        how = ["--init", "--replication=3"]
+        how = ["--init", "--replication=3",
+               "--min-groups=" + self.settings["SKAIDB_MIN_GROUPS"]]
         if self.nodes:
             how = ["--join=%s:7433" % self.node_hosts[0].address]
         h.zone = self.zones[len(self.nodes) % len(self.zones)]

@@ -188,10 +188,14 @@ class Process:
 class Cluster:
     running = []
 
-    def __init__(self, nodes=3, gateways=2, dir=None, options=(), groups=16):
+    def __init__(self, nodes=3, gateways=2, dir=None, options=(), groups=16,
+                 level=None):
         """`groups` is --min-groups. With the product's default of 1, three nodes
-        would rarely commit in two phases or have several leaders."""
-        self.groups = groups
+        would rarely commit in two phases or have several leaders. `level` is
+        --feature-level; below 5, each hash slot has its own group."""
+        self.settings = {"SKAIDB_MIN_GROUPS": str(groups)}
+        if level:
+            self.settings = {"SKAIDB_FEATURE_LEVEL": str(level)}
         self.own_dir = dir is None
         self.dir = dir or tempfile.mkdtemp(prefix="skaidb-cluster.")
         self.port = free_ports()
@@ -210,8 +214,7 @@ class Cluster:
                               list(more), stdin=subprocess.DEVNULL,
                               stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, timeout=180,
-                              env={"SKAIDB_MIN_GROUPS": str(self.groups),
-                                   **os.environ})
+                              env={**self.settings, **os.environ})
 
     def start(self):
         nodes, gateways = self.shape

@@ -161,13 +161,12 @@ def what_has_moved_away_is_reclaimed():
                   "with (replication = 3)")
     cluster.query("insert into big select g, repeat('x', 1000) "
                   "from generate_series(1, 3000) g")
+    cluster.rows("big", "all")  # no replica is behind when it is given up
     cluster.query("alter table big set (replication = 1)")
     still()
     nodes, copies, kept, rows, size = cluster.query("reclaim table big")[0]
     equal((nodes, kept), (len(cluster.nodes), 0))
-    # One of the copies may have been behind when it was given up.
-    check(copies > 256 and 3000 <= rows <= 6000 and size > 3000000,
-          copies, rows, size)
+    check(copies >= 2 * 16 and rows == 6000 and size > 6000000, copies, rows, size)
     equal(cluster.query("reclaim table big")[0][1:], (0, 0, 0, 0))
     # It comes back as anything that is copied.
     cluster.query("alter table big set (replication = 3)")
@@ -192,7 +191,7 @@ def a_move_keeps_to_its_rate_and_goes_on_after_a_kill():
     node.start("--storage-move-rate=100kB")
     begun = time.monotonic()
     cluster.query("alter table slow set (nodes = '%d')" % there)
-    wait_for(lambda: any(done >= 25 for done, _ in progress()), 60,
+    wait_for(lambda: any(10 * done >= slots for done, slots in progress()), 60,
              "a tenth has moved")
     check(time.monotonic() - begun > 3, "500 kB came too soon")
     equal(cluster.query("select rows from skaidb.transitions"), [(5000,)])
@@ -214,11 +213,13 @@ def who_returns_leads_its_share_again():
     load = Workload(cluster, timeout=PATIENT)
     load.wait_more(100)
     node, number = cluster.nodes[0], min(cluster.members())
-    share = 256 // len(cluster.nodes)
+    (groups,), = cluster.query("select count(*) from skaidb.groups "
+                               "where placement = 1")
+    share = groups // len(cluster.nodes)
     node.kill()
     load.wait_all_writers()
     node.start()
-    wait_for(lambda: leading(number) >= share - 5, 90, "it leads its share")
+    wait_for(lambda: leading(number) >= share - 1, 90, "it leads its share")
     load.wait_all_writers()
     load.outage("it was away and returned")
     load.stop()
@@ -263,8 +264,18 @@ def restart(node, option, value):
 
 @claim
 def builds_of_two_levels_work_together():
-    wait_for(lambda: not error("alter cluster set feature level 1"), 60,
-             "groups of dropped tables are gone")
+    global cluster
+    shared = cluster
+    try:
+        with Cluster(nodes=3, gateways=2, level=2) as cluster:
+            cluster.wait_voters(3)
+            lower_and_raise_the_level()
+    finally:
+        cluster = shared
+
+
+def lower_and_raise_the_level():
+    cluster.query("alter cluster set feature level 1")
     cluster.query("alter cluster set feature level 2")
     # A table goes to groups of its own while a member is away.
     cluster.query("create table missed (id int primary key)")

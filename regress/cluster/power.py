@@ -108,35 +108,48 @@ class LongRows(Writer):
     text = random.Random(1).randbytes(5_000).hex()  # does not compress
 
 
+def cluster_on_disks(**shape):
+    c = Cluster(nodes=3, gateways=2, **shape)
+    c.wait_voters(3)
+    c.disks = [Disk(node) for node in c.nodes]
+    for node in c.nodes:
+        node.start()
+    return c
+
+
 def before():
     global cluster
     if cluster is None:
         build_library()
-        cluster = Cluster(nodes=3, gateways=2)
-        cluster.wait_voters(3)
-        cluster.disks = [Disk(node) for node in cluster.nodes]
-        for node in cluster.nodes:
-            node.start()
+        cluster = cluster_on_disks()
     cluster.wait_works()
 
 
-def recovery_writes():
-    """More than the lock file."""
-    return any(os.path.getsize(disk.notes) > PAGE for disk in cluster.disks)
+def lose_power_under_load(c):
+    load = Workload(c, others=[LongRows] * 4)
+    for i in range(40 if LONG else 3):
+        load.wait_more(300)
+        lose_power(c)
+        if i % 2:
+            # Recovery writes more than the lock file.
+            wait_for(lambda: any(os.path.getsize(d.notes) > PAGE for d in c.disks),
+                     60, "a node recovers")
+            lose_power(c)
+        load.wait_all_writers(90)
+    load.stop()
+    load.verify_copies()
 
 
 @claim
 def power_lost_by_all_at_once_takes_no_acknowledged_row():
-    load = Workload(cluster, others=[LongRows] * 4)
-    for i in range(40 if LONG else 3):
-        load.wait_more(300)
-        lose_power(cluster)
-        if i % 2:
-            wait_for(recovery_writes, 60, "a node recovers")
-            lose_power(cluster)
-        load.wait_all_writers(90)
-    load.stop()
-    load.verify_copies()
+    lose_power_under_load(cluster)
+
+
+@claim
+def the_single_group_of_the_default_shape_survives_power_loss():
+    with cluster_on_disks(groups=1) as c:
+        c.wait_works()
+        lose_power_under_load(c)
 
 
 def program_with_mutations():

@@ -179,6 +179,6 @@ def feature_level_2_has_no_relay() -> None:
     equal(w.types(c.query("listen l; notify l")), "CCAZ")
 
 
-cluster = Cluster(nodes=3, gateways=2)
+cluster = Cluster(nodes=3, gateways=2, level=4)  # level 5 cannot be lowered
 cluster.wait_voters(3)
 main()

@@ -164,7 +164,7 @@ def roles_survive_a_dump():
 
 @claim
 def the_level_stays_while_the_catalog_needs_it():
-    with Cluster(nodes=0, gateways=1) as own:
+    with Cluster(nodes=1, gateways=1, level=4) as own:
         own.query("create role member in role pg_monitor")
         equal(own.refusal("alter cluster set feature level 3").pgcode, "55000")
         own.query("revoke pg_monitor from member")

@@ -31,7 +31,7 @@ def before():
     global cluster, http_port
     if cluster is None:
         http_port = free_ports()
-        cluster = Cluster(nodes=1, gateways=1,
+        cluster = Cluster(nodes=1, gateways=1, groups=1,
                           options=("--http-port", str(http_port)))
         cluster.wait_works()
         cluster.query(TABLES)

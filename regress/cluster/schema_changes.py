@@ -46,5 +46,5 @@ def the_migration_of_a_killed_gateway_is_undone():
     check(False, "COMMIT succeeded without its gateway")
 
 
-cluster = Cluster(nodes=1, gateways=2)
+cluster = Cluster(nodes=1, gateways=2, level=4)  # level 5 cannot be lowered
 main()

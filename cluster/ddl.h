@@ -95,12 +95,12 @@ struct cl_bootstrap {
 	uint8_t cluster[16]; /* its id, random */
 	uint32_t slots;
 	uint32_t replication;
-	uint32_t min_groups;
 	uint32_t incarnation; /* of member 1 */
 	uint32_t level;       /* the cluster's, and that of member 1 */
 	struct str alias, addr, zone;
 	struct str user; /* empty, or a superuser with a database of its name */
 	struct str verifier; /* of the superusers' password, or empty */
+	uint32_t min_groups;
 };
 /* Counter, cluster, member 1, the catalog's placement (on member 1) and the
  * default one (slots not handed out), role postgres, database postgres with

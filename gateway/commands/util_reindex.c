@@ -79,9 +79,12 @@ rebuild(const struct reindexing *x, uint32_t table)
 
 	cl_catalog_keep(c, a);
 	env.catalog = c;
-	if (t && has_entries(c, t))
-		e = gw_rewrite_run(
-		    &p->stmt, gw_rewrite_new(a, &env, t), &table);
+	if (t && has_entries(c, t)) {
+		struct gw_rewrite *r = gw_rewrite_new(a, &env, t);
+
+		gw_rewrite_force(r);
+		e = gw_rewrite_run(&p->stmt, r, &table);
+	}
 	e = e ? err_copy(p->arena, e) : NULL;
 	arena_free(a);
 	return e;

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "cluster/catalog.h"
 #include "cluster/row.h"
 #include "regress/lib/cu.h"
 
@@ -139,6 +140,10 @@ encodings_are_what_they_were(void)
 			 "01"
 			 "00400000"
 			 "05000000");
+	e = base(ST_ENTRY_SPLIT);
+	e.table = CL_TABLE_SHAPE;
+	e.version = 3;
+	check_golden(&e, "010c" HEAD "03000000");
 	e = base(ST_ENTRY_ADOPT);
 	e.version = 2;
 	e.floor = 9;

@@ -247,11 +247,6 @@ struct sql_node *sql_lock_node(struct sql_exec *x, const struct sql_query *q,
     struct sql_node *child, uint64_t wanted);
 
 /* ---- exec_change.c ---- */
-/* A list of rows kept until the statement returns them. */
-struct sql_kept {
-	struct val **rows;
-	uint32_t n, cap, at;
-};
 struct sql_returning {
 	uint32_t n;
 	struct expr **es;       /* folded */

@@ -1,5 +1,7 @@
 /* Commits the entries of a batch in one transaction. If a row is in the way,
  * the rows before it are committed first, and then that row is tried alone. */
+#include <stdlib.h>
+
 #include "base/map.h"
 #include "base/mutate.h"
 #include "cluster/row.h"
@@ -83,6 +85,25 @@ struct shard {
 	uint32_t row, entry;
 };
 
+static int
+by_entry_key(const void *left, const void *right)
+{
+	const struct st_claim *const *x = left, *const *y = right;
+
+	return cl_key_cmp((*x)->entry_key, (*y)->entry_key);
+}
+
+/* The engine checks and inserts keys faster in their order. */
+static struct st_claim **
+sorted_entries(const struct asking *x)
+{
+	size_t size = sizeof(struct st_claim *);
+	struct st_claim **all = arena_dup(x->c->arena, x->of, x->n * size);
+
+	qsort(all, x->n, size, by_entry_key);
+	return all;
+}
+
 /* The group of the first row is the coordinator: this node leads it. */
 static void
 make_message(struct asking *x)
@@ -91,12 +112,13 @@ make_message(struct asking *x)
 	const struct cl_placement *p = x->c->placement;
 	struct shard *shards = NEW_N(a, struct shard, p->n_slots);
 	uint32_t *next_entry = NEW_N(a, uint32_t, x->n + 1);
+	struct st_claim **entries = sorted_entries(x);
 	struct cl_commit *m = &x->m;
 
 	for (uint32_t i = x->n; i > 0; i--) {
-		const struct st_claim *k = x->of[i - 1];
+		const struct st_claim *k = entries[i - 1];
 
-		shards[k->row_slot].row = i;
+		shards[x->of[i - 1]->row_slot].row = i;
 		next_entry[i] = shards[k->slot].entry;
 		shards[k->slot].entry = i;
 	}
@@ -117,7 +139,7 @@ make_message(struct asking *x)
 		if (s->row)
 			add_rows(x, s->row - 1);
 		for (uint32_t e = s->entry; e; e = next_entry[e])
-			add_entry(x, x->of[e - 1]);
+			add_entry(x, entries[e - 1]);
 	}
 }
 

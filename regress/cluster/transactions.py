@@ -19,7 +19,7 @@ def before():
     global cluster, http_port
     if cluster is None:
         http_port = free_ports()
-        cluster = Cluster(nodes=NODES, gateways=GATEWAYS,
+        cluster = Cluster(nodes=NODES, gateways=GATEWAYS, groups=256,
                           options=("--http-port", str(http_port)))
         cluster.wait_works()
         cluster.query("create table parent (id int primary key, "

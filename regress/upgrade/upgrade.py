@@ -180,7 +180,8 @@ def check_upgraded(cluster):
     wait_for(lambda: not cluster.query("select name from skaidb.transitions"), 60,
              "the move that the previous release began ends")
     draw_receipt(cluster, drawn)
-    vacuum_full_gives_old_tables_ranges(cluster)
+    if FULL or not cluster.nodes:
+        vacuum_full_gives_old_tables_ranges(cluster)
 
     gateway = cluster.gateways[0]
     gateway.terminate()
@@ -302,7 +303,8 @@ def the_previous_release_takes_over_again_below_level_5():
         with previous_cluster(nodes) as cluster:
             cluster.stop()
             # Three nodes stay at their level without being told to.
-            with mock.patch.dict(os.environ, SKAIDB_FEATURE_LEVEL="0" if nodes else "4"):
+            highest = "0" if nodes else "4"
+            with mock.patch.dict(os.environ, SKAIDB_FEATURE_LEVEL=highest):
                 cluster.start()
             wait_for(lambda: not cluster.refusal("alter cluster set feature level 4"),
                      60, "the level is raised")

@@ -29,8 +29,8 @@ every_slot_has_one_group_whose_range_contains_it(void)
 			MUST(cl_span_has(cl_group_span(&p, group), field));
 			MUST(cl_slot_number(field, SLOTS) == slot);
 		}
-		for (uint16_t group = 0; group < n; group++) {
-			struct cl_span s = cl_group_span(&p, group);
+		for (uint32_t group = 0; group < n; group++) {
+			struct cl_span s = cl_group_span(&p, (uint16_t)group);
 
 			covered += s.last - s.first + 1u;
 		}

@@ -1,6 +1,9 @@
 /* The engine's default sizes, and when it shrinks its files. */
+#include <ftw.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
 
 #include "regress/lib/cu.h"
 #include "storage/engine/sizing.h"
@@ -12,10 +15,13 @@
 
 static char root[64];
 
-static void
-shell(const char *command)
+static int
+remove_ev(const char *path, const struct stat *st, int kind, struct FTW *at)
 {
-	MUST(system(command) == 0);
+	(void)st;
+	(void)kind;
+	(void)at;
+	return remove(path);
 }
 
 static void
@@ -24,9 +30,12 @@ put(const char *path, const char *text)
 	char line[256];
 	FILE *f;
 
-	snprintf(line, sizeof line, "mkdir -p $(dirname %s/%s)", root, path);
-	shell(line);
 	snprintf(line, sizeof line, "%s/%s", root, path);
+	for (char *p = line + strlen(root) + 1; (p = strchr(p, '/')); p++) {
+		*p = '\0';
+		(void)mkdir(line, 0700);
+		*p = '/';
+	}
 	f = fopen(line, "w");
 	MUST(f != NULL);
 	fputs(text, f);
@@ -47,10 +56,7 @@ begin(void)
 static void
 end(void)
 {
-	char line[128];
-
-	snprintf(line, sizeof line, "rm -r %s", root);
-	shell(line);
+	MUST(nftw(root, remove_ev, 8, FTW_DEPTH | FTW_PHYS) == 0);
 }
 
 static void

@@ -119,7 +119,7 @@ groups_body(struct bench *b)
 {
 	struct val *v;
 
-	bench_table(b);
+	bench_split_table(b);
 	bench_stmt(b, 5000000);
 	v = first_row(b, "SELECT count(*), count(leader), min(epoch), "
 			 "min(round), max(last_index), min(commit_index), "
@@ -135,7 +135,7 @@ groups_body(struct bench *b)
 			 "skaidb.groups WHERE placement = 1 AND leader IS NULL "
 			 "ORDER BY slot LIMIT 1");
 	CHECK(v[0].u.i <= 2 && v[1].null && !v[2].null && v[3].null);
-	CHECK(v[2].u.s.len == 5 && v[4].u.i == 1);
+	CHECK(v[2].u.s.len == 5 && !v[4].null);
 }
 
 static void
@@ -188,7 +188,7 @@ txns_body(struct bench *b)
 	    {TXN(6), IN(6), .state = CL_TXN_SETTLED},
 	};
 
-	bench_table(b);
+	bench_split_table(b);
 	bench_stmt(b, 5000000);
 	b->store.nodes[0]->txns = one;
 	b->store.nodes[0]->n_txns = 5;

@@ -28,6 +28,21 @@ is_known(const struct gw_rowlocks *l, const struct sql_scan_req *what,
 	       (what->stays && !what->n_columns && value->len);
 }
 
+/* Values that are computed from an old row could fail with 23505, which no
+ * client retries, before COMMIT finds the conflict. */
+static bool
+feeds_unique_values(const struct gw_stmt *s, const struct sql_scan_req *what)
+{
+	const struct cl_index *x;
+	size_t at = 0;
+
+	while (what->n_columns &&
+	       (x = cl_index_each(s->catalog, what->table->id, &at)))
+		if (x->unique)
+			return true;
+	return false;
+}
+
 /* A lock may have been lost. A write or a foreign key check that uses the old
  * row then fails at COMMIT. Other reads have no such check, so they always go
  * to the node. */
@@ -55,7 +70,8 @@ ahead_get(struct sql_source *s, struct arena *a,
 	struct gw_source *src = gw_source_of(s);
 	const struct gw_rowlocks *l = src->stmt->locks;
 
-	if (!all_known(l, what, keys, n))
+	if (!all_known(l, what, keys, n) ||
+	    feeds_unique_values(src->stmt, what))
 		return gw_source_get(s, a, what, keys, n, rows, found);
 	for (size_t i = 0; i < n; i++) {
 		struct gw_row_in in = {

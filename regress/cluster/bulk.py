@@ -47,6 +47,14 @@ def a_late_duplicate_undoes_the_whole_load():
 
 
 @claim
+def rows_take_each_others_keys_up_to_half_of_the_session_memory():
+    cluster.query("create table shifted (id int primary key, t text)")
+    cluster.query("insert into shifted select g, 'x' from generate_series(1, 15000) g")
+    equal(failure("update shifted set id = id + 1"), None)
+    equal(cluster.query("select count(*), min(id) from shifted"), [(15000, 2)])
+
+
+@claim
 def a_savepoint_takes_back_rows_on_disk():
     cluster.query("create table saved (id int primary key, u int, t text)")
     cluster.query("create index on saved (u)")

@@ -38,7 +38,7 @@ sql_batch_must_end(const struct sql_exec *x, const struct arena *batch)
 	const struct spill *spill = x->env->spill;
 
 	return spill && !x->src->bit_by_bit &&
-	       arena_bytes(batch) > spill->memory / 2;
+	       arena_bytes(batch) + arena_spilled(batch) > 4 * spill->memory;
 }
 
 struct err *

@@ -404,6 +404,8 @@ sql_modify_node(
 	    x->src && x->src->bit_by_bit && sql_also_reads(x, ch->table);
 	m->written = j->repeats ? sql_written_keys(x) : NULL;
 	m->arena = arena_new(m->one_batch ? x->work : x->arena, "batch");
+	if (m->one_batch)
+		arena_spill(m->arena, x->env->spill);
 	sql_returning_init(&m->returning, x, ch);
 	return sql_plan_query(x, ch->query, &m->node.left);
 }

@@ -474,5 +474,7 @@ sql_update_node(struct sql_exec *x, const struct sql_change *ch, bool is_delete,
 	    ch->key_set || (index && sql_index_is_set(index, ch)) ||
 	    (x->src && x->src->bit_by_bit && sql_also_reads(x, ch->table));
 	u->arena = arena_new(u->reads_first ? x->work : x->arena, "batch");
+	if (u->reads_first)
+		arena_spill(u->arena, x->env->spill);
 	return NULL;
 }

@@ -27,13 +27,7 @@ static const struct conf_item items[] = {
 	"grow this server into a cluster; empty: none."},
     {"alias", CONF_TEXT, "skai1", 0, 0, "NAME",
 	"Name of this server's node in SHOW CLUSTER and ALTER CLUSTER."},
-    {"slots", CONF_INT, "256", 1, 4096, "N",
-	"Number of shards (hash slots) of a new cluster: a power of two "
-	"that cannot be changed later."},
-    {"min_groups", CONF_INT, "1", 1, 4096, "N",
-	"Fewest Raft groups of each placement in a new cluster, at most "
-	"--slots. More groups split off as they are needed. Transactions "
-	"within one group are the fastest."},
+    ST_SHARD_CONF_ITEMS,
     {"feature_level", CONF_INT, "0", 0, CL_FEATURE_LEVEL, "N",
 	"Highest feature level to use, so that an older release can still "
 	"open the data; 0: the highest level of this release."},

@@ -46,13 +46,7 @@ const struct conf_item st_conf_items[] = {
 	"Create a new cluster from the data of this witness even if the "
 	"witness had not caught up. Rows may be missing, and transactions "
 	"may be partial."},
-    {"slots", CONF_INT, "256", 1, 4096, "N",
-	"Number of shards (hash slots) of a new cluster: a power of two "
-	"that cannot be changed later."},
-    {"min_groups", CONF_INT, "1", 1, 4096, "N",
-	"Fewest Raft groups of each placement in a new cluster, at most "
-	"--slots. More groups split off as they are needed. Transactions "
-	"within one group are the fastest."},
+    ST_SHARD_CONF_ITEMS,
     {"replication", CONF_INT, "1", 1, 16, "N",
 	"Number of replicas of each row in a new cluster. Use 3 to survive "
 	"the loss of a node. ALTER CLUSTER SET (replication = N) changes it "

@@ -113,6 +113,18 @@ struct st_observer {
 
 void st_conf_defaults(struct st_conf *c);
 
+/* Settings that the embedded server has too. */
+/* clang-format off */
+#define ST_SHARD_CONF_ITEMS \
+    {"slots", CONF_INT, "256", 1, 4096, "N", \
+	"Number of hash slots of a new cluster, and so the most shards of " \
+	"a table: a power of two that cannot be changed later."}, \
+    {"min_groups", CONF_INT, "1", 1, 4096, "N", \
+	"Fewest Raft groups of each placement in a new cluster, at most " \
+	"--slots. More groups split off as they are needed. Transactions " \
+	"within one group are the fastest."}
+/* clang-format on */
+
 /* The settings of skaidb-storage, ended by a NULL name; st_conf_read takes
  * them from a loaded conf. The cluster key is left to st_keyfile_load. */
 extern const struct conf_item st_conf_items[];

@@ -2,6 +2,7 @@
 
 #include "base/mutate.h"
 #include "cluster/row.h"
+#include "storage/engine/kv.h"
 #include "storage/rows/books.h"
 #include "storage/rows/slice.h"
 
@@ -60,6 +61,7 @@ clear_entries(struct kv *kv, struct st_clearing *x)
 static void
 remove_row(struct kv *kv, struct st_clearing *x, struct str key, struct str row)
 {
+	size_t bytes = key.len + row.len;
 	struct cl_row_head h;
 	struct buf b;
 
@@ -69,9 +71,11 @@ remove_row(struct kv *kv, struct st_clearing *x, struct str key, struct str row)
 		kv_del(kv, KV_META, buf_view(&b));
 	}
 	x->rows++;
-	x->bytes += key.len + row.len;
+	x->bytes += bytes;
 	kv_del(kv, KV_ROWS, key);
 	kv_freed(kv);
+	if (x->reclaims)
+		kv->dropped += bytes;
 }
 
 static void

@@ -25,6 +25,7 @@ struct st_clearing {
 	struct st_gid gid;
 	struct str upto; /* the last row key to remove; empty: all */
 	struct st_clear_position at;
+	bool reclaims; /* no rows will take their place */
 
 	/* Results of one job. */
 	struct st_clear_position next; /* its key is in `arena` */

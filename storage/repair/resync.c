@@ -652,6 +652,7 @@ clear(struct pull *p, struct str after, struct str upto, struct st_emptied *out)
 {
 	struct st_clearing x = {.gid = p->group->gid,
 	    .upto = upto,
+	    .reclaims = p->group->resync.away,
 	    .at = {.rows = after.len > 0, .key = after}};
 	struct buf position;
 	bool ok = true;

@@ -117,3 +117,22 @@ send_away(uint32_t member)
 	cl_ddl_replace(d, &o);
 	nr_propose(&nr, d);
 }
+
+struct st_group *
+group_at(struct st_node *n, struct st_gid gid)
+{
+	enum cl_refusal why;
+	struct st_group *g = st_group_open(
+	    n, gid, st_node_catalog_version(nr.node), soon(), &why);
+
+	MUST(g != NULL);
+	return g;
+}
+
+bool
+first_leads(struct st_gid gid)
+{
+	struct st_refusal why;
+
+	return st_group_lead(nr.node, gid, 0, soon(), &why) != NULL;
+}

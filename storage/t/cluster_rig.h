@@ -41,4 +41,9 @@ void send_away(uint32_t member);
  * nobody is left to take. */
 struct st_group *lead_alone(struct rig *r);
 
+/* Opens a group at a node, with a catalog as new as the first node's. */
+struct st_group *group_at(struct st_node *n, struct st_gid gid);
+/* Whether the first node leads the group, after an election if need be. */
+bool first_leads(struct st_gid gid);
+
 #endif

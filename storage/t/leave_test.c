@@ -29,25 +29,6 @@ table_now(const struct scene *x)
 	return cl_catalog_table(nr.node->catalog.snap, x->table);
 }
 
-static struct st_group *
-group_at(struct st_node *n, struct st_gid gid)
-{
-	enum cl_refusal why;
-	struct st_group *g = st_group_open(
-	    n, gid, st_node_catalog_version(nr.node), soon(), &why);
-
-	MUST(g != NULL);
-	return g;
-}
-
-static bool
-leads(struct st_gid gid)
-{
-	struct st_refusal why;
-
-	return st_group_lead(nr.node, gid, 0, soon(), &why) != NULL;
-}
-
 static void
 send_table(struct scene *x)
 {
@@ -107,7 +88,7 @@ let_go(struct scene *x)
 	x->old = (struct st_gid){p->id, 0, 1};
 	while (p->slots[x->old.slot].members[0] != 1)
 		x->old.slot++;
-	AWAIT(leads(x->old));
+	AWAIT(first_leads(x->old));
 	g = group_at(nr.node, x->old);
 	st_group_hold(group_at(x->second.node, x->old));
 	st_group_hold(group_at(x->third.node, x->old));
@@ -146,7 +127,7 @@ end_scene(struct scene *x)
 	AWAIT(!table_now(x)->goes_to);
 	if (!table_now(x)->goes_to) {
 		CHECK(!says_it_is_empty(x->second.node, x->next));
-		AWAIT(leads(x->next));
+		AWAIT(first_leads(x->next));
 		AWAIT(st_group_complete(group_at(x->second.node, x->next)));
 	}
 	if (!x->third.told.stopped)

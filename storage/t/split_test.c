@@ -37,25 +37,6 @@ placement_at(const struct st_node *n)
 	return cl_catalog_placement(n->catalog.snap, CL_PLACEMENT_DEFAULT);
 }
 
-static struct st_group *
-group_at(struct st_node *n, struct st_gid gid)
-{
-	enum cl_refusal why;
-	struct st_group *g = st_group_open(
-	    n, gid, st_node_catalog_version(nr.node), soon(), &why);
-
-	MUST(g != NULL);
-	return g;
-}
-
-static bool
-leads(struct st_gid gid)
-{
-	struct st_refusal why;
-
-	return st_group_lead(nr.node, gid, 0, soon(), &why) != NULL;
-}
-
 static bool
 has_fence(const struct st_group *g)
 {
@@ -109,7 +90,7 @@ begin_scene(struct scene *x)
 	MUST(x->second.told.ready && x->third.told.ready);
 	x->table = nr_table(&nr, "t");
 	(void)st_catalog_pin(nr.node, nr.r.arena);
-	AWAIT(leads(parent));
+	AWAIT(first_leads(parent));
 	x->leader = group_at(nr.node, parent);
 	AWAIT(group_at(x->second.node, parent)->applied == x->leader->last);
 	AWAIT(group_at(x->third.node, parent)->applied == x->leader->last);
@@ -158,7 +139,7 @@ end_scene(struct scene *x)
 	struct second *followers[] = {&x->second, &x->third};
 
 	AWAIT(placement_at(nr.node)->n_slots == 2);
-	AWAIT(leads(child));
+	AWAIT(first_leads(child));
 	for (int i = 0; i < 2; i++) {
 		struct st_node *n = followers[i]->node;
 

@@ -115,6 +115,23 @@ proposal_stale(const struct run *r, const struct gw_proposal *p)
 	return false;
 }
 
+/* Whether a group that it needs no longer exists. No node is left to refuse it
+ * then. */
+static bool
+proposal_orphaned(const struct run *r, const struct gw_proposal *p)
+{
+	const struct cl_catalog *now = gw_catalog_now(r->stmt->worker->catalog);
+	uint32_t placement = p->msg.placement, i = 0;
+	uint16_t slot;
+
+	do
+		if (cl_placement_gone(now, placement))
+			return true;
+	while (p->errand && p->errand->group &&
+	       p->errand->group(p->errand, i++, &placement, &slot));
+	return false;
+}
+
 static void
 event_refused(struct run *r, struct gw_proposal *p, struct gw_event *ev)
 {
@@ -212,7 +229,8 @@ event_of_call(struct run *r, struct gw_proposal *p)
 	p->answer = answer_of(r, p);
 	proposal_trace(r, p);
 	if (p->call->result == GW_NOT_SENT)
-		ev.kind = GW_EVENT_NOT_SENT;
+		ev = (struct gw_event){.kind = GW_EVENT_NOT_SENT,
+		    .stale = proposal_orphaned(r, p)};
 	else if (p->call->result == GW_FAILED)
 		event_failed(r, p, &ev);
 	else if (p->answer)
@@ -487,16 +505,23 @@ proposal_failed(struct run *r, struct gw_proposal *p)
 	return p->fail_hint ? err_hint(e, "%s", p->fail_hint) : e;
 }
 
+struct err *
+gw_propose_stale(struct gw_stmt *s, struct arena *a)
+{
+	s->stale = true;
+	return err_hint(ERR(a, ERRCODE_SERIALIZATION_FAILURE,
+			    "the table was changed while the statement ran"),
+	    "Retry the statement.");
+}
+
 static struct err *
 proposal_stale_error(struct run *r, struct gw_proposal *p)
 {
+	if (!p->sqlstate)
+		return gw_propose_stale(r->stmt, r->arena);
 	r->stmt->stale = true;
-	if (p->sqlstate)
-		return ERR(r->arena, p->sqlstate,
-		    "the table was dropped while the statement ran");
-	return err_hint(ERR(r->arena, ERRCODE_SERIALIZATION_FAILURE,
-			    "the table was changed while the statement ran"),
-	    "Retry the statement.");
+	return ERR(r->arena, p->sqlstate,
+	    "the table was dropped while the statement ran");
 }
 
 static struct err *

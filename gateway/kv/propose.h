@@ -37,7 +37,7 @@ struct gw_event {
 	enum cl_refusal reason;
 	bool proposed;
 	bool stale; /* the newest catalog no longer has the table at the version
-		     * the proposal names */
+		     * the proposal names; NOT_SENT: nor its placement */
 };
 
 enum gw_action {
@@ -119,5 +119,7 @@ void gw_propose_run(
  * one, to be waited for (gw_rowlocks_await) before it is proposed again. Or
  * NULL. */
 const struct cl_proposed *gw_proposal_held(const struct gw_proposal *p);
+/* Marks the statement as stale, and returns the error that says so. */
+struct err *gw_propose_stale(struct gw_stmt *s, struct arena *a);
 
 #endif

@@ -92,6 +92,9 @@ gw_propose_step(struct gw_op *op, const struct gw_event *ev)
 	case GW_EVENT_NOT_SENT:
 		ASSERT(op->sends > op->refused);
 		op->sends--;
+		/* Its placement is gone, so no later send can leave either. */
+		if (ev->stale)
+			return op_nothing_out(op) ? GW_END_STALE : GW_END_LOST;
 		return GW_DO_PAUSE;
 	case GW_EVENT_LOST:
 	case GW_EVENT_UNKNOWN:

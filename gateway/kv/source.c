@@ -2,6 +2,7 @@
 
 #include "cluster/row.h"
 #include "expr/table.h"
+#include "gateway/kv/propose.h"
 #include "gateway/kv/rowlocks.h"
 #include "gateway/kv/staged.h"
 #include "gateway/worker/stats.h"
@@ -29,10 +30,7 @@ gw_source_failure(struct arena *a, const struct cl_fail *f)
 struct err *
 gw_source_stale(struct gw_source *src, struct arena *a)
 {
-	src->stmt->stale = true;
-	return err_hint(ERR(a, ERRCODE_SERIALIZATION_FAILURE,
-			    "the table was changed while the statement ran"),
-	    "Retry the statement.");
+	return gw_propose_stale(src->stmt, a);
 }
 
 struct err *

@@ -286,6 +286,8 @@ note_part(struct gw_staged *t, const struct gw_transact_part *p)
 			t->groups[i].parts++;
 			return NULL;
 		}
+	if (cl_placement_gone(now, p->placement))
+		return gw_propose_stale(t->stmt, t->arena);
 	if (!gw_route_slot(now, p->placement, p->slot, &to))
 		return gw_stmt_unreached(t->stmt, t->arena,
 		    "The catalog assigns no shard to a row.");

@@ -17,6 +17,7 @@ static int n_ends[GW_END_LOST + 1];
 
 static const struct gw_event events[] = {
     {.kind = GW_EVENT_NOT_SENT},
+    {.kind = GW_EVENT_NOT_SENT, .stale = true},
     {.kind = GW_EVENT_LOST},
     {.kind = GW_EVENT_UNKNOWN},
     {.kind = GW_EVENT_APPLIED},

@@ -403,12 +403,59 @@ stages_are_followed_up(void)
 	bench_run(1, in_stages, staged_faults_body);
 }
 
+/* Returns the id of a placement that the catalog has given out and lacks. */
+static uint32_t
+removed_placement(struct bench *b)
+{
+	struct cl_ddl *d = cl_ddl_new(b->arena, b->store.catalog);
+	uint32_t id = cl_ddl_placement_ids(d, 1);
+	struct cl_propose p = {.placement = 0};
+
+	MUST(!cl_ddl_propose(d, &p));
+	fake_catalog(&b->store, &p);
+	MUST(gw_catalog_wait(b->worker->catalog,
+	    cl_catalog_version(b->store.catalog), b->stmt.deadline_us));
+	return id;
+}
+
+/* Each of the parts in turn, and then one part alone. */
+static void
+removed_body(struct bench *b)
+{
+	const struct cl_table *t = bench_split_table(b);
+	uint32_t removed = removed_placement(b);
+
+	for (uint32_t i = 0; i <= PARTS; i++) {
+		struct gw_transact c = commit_of(b, t, 0);
+		struct gw_transact_part *parts =
+		    arena_dup(b->arena, c.parts, PARTS * sizeof *parts);
+
+		parts[i % PARTS].placement = removed;
+		c.parts = parts;
+		c.n_parts = i < PARTS ? PARTS : 1;
+		b->stmt.stale = false;
+		gw_transact_run(&b->stmt, b->arena, &c);
+		CHECK(c.outcome == GW_END_STALE && b->stmt.stale);
+		CHECK(world_mono_us(b->world) < b->stmt.deadline_us);
+		CHECK(rows_of(b, t) == 0);
+	}
+}
+
+static void
+a_removed_placement_is_not_waited_for(void)
+{
+	bench_run(1, hurried, removed_body);
+	bench_run(1, in_stages, removed_body);
+}
+
 CU_MAIN("commit", {"it_is_applied_or_false", it_is_applied_or_false},
     {"a_lost_answer_is_asked_for_again", a_lost_answer_is_asked_for_again},
     {"refused_to_the_end_is_failed", refused_to_the_end_is_failed},
     {"taken_and_never_answered_is_unknown",
 	taken_and_never_answered_is_unknown},
     {"the_leader_is_found", the_leader_is_found},
+    {"a_removed_placement_is_not_waited_for",
+	a_removed_placement_is_not_waited_for},
     {"a_deadline_is_extended_only_before_it_passes",
 	a_deadline_is_extended_only_before_it_passes},
     {"a_large_one_goes_in_pieces", a_large_one_goes_in_pieces},

@@ -148,6 +148,12 @@ gw_staged_open(struct gw_staged *t, uint32_t placement, uint16_t slot)
 		t->age = gw_transact_age(t->stmt);
 	t->n_groups = t->n_parts = 0;
 	t->answer = NULL;
+	/* Other groups refuse every part for such a coordinator as "busy". */
+	if (cl_placement_retired(
+		gw_catalog_now(t->stmt->worker->catalog), placement)) {
+		t->err = gw_propose_stale(t->stmt, t->arena);
+		return GW_STAGED_FAILED;
+	}
 	gw_propose_run(t->stmt, t->arena, &p, 1);
 	end = end_of(t, &p);
 	if (end != GW_STAGED_DONE)

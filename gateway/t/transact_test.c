@@ -403,18 +403,25 @@ stages_are_followed_up(void)
 	bench_run(1, in_stages, staged_faults_body);
 }
 
-/* Returns the id of a placement that the catalog has given out and lacks. */
-static uint32_t
-removed_placement(struct bench *b)
+static void
+change_catalog(struct bench *b, struct cl_ddl *d)
 {
-	struct cl_ddl *d = cl_ddl_new(b->arena, b->store.catalog);
-	uint32_t id = cl_ddl_placement_ids(d, 1);
 	struct cl_propose p = {.placement = 0};
 
 	MUST(!cl_ddl_propose(d, &p));
 	fake_catalog(&b->store, &p);
 	MUST(gw_catalog_wait(b->worker->catalog,
 	    cl_catalog_version(b->store.catalog), b->stmt.deadline_us));
+}
+
+/* Returns the id of a placement that the catalog has given out and lacks. */
+static uint32_t
+removed_placement(struct bench *b)
+{
+	struct cl_ddl *d = cl_ddl_new(b->arena, b->store.catalog);
+	uint32_t id = cl_ddl_placement_ids(d, 1);
+
+	change_catalog(b, d);
 	return id;
 }
 
@@ -442,8 +449,25 @@ removed_body(struct bench *b)
 }
 
 static void
+retired_body(struct bench *b)
+{
+	struct gw_transact c = commit_of(b, bench_split_table(b), 0);
+	struct cl_object o =
+	    *cl_find(b->store.catalog, CL_PLACEMENT, c.parts[0].placement);
+	struct cl_ddl *d = cl_ddl_new(b->arena, b->store.catalog);
+
+	o.u.placement.retired = true;
+	cl_ddl_replace(d, &o);
+	change_catalog(b, d);
+	gw_transact_run(&b->stmt, b->arena, &c);
+	CHECK(c.outcome == GW_END_STALE);
+	CHECK(b->store.nodes[0]->n_opened == 0);
+}
+
+static void
 a_removed_placement_is_not_waited_for(void)
 {
+	bench_run(1, in_stages, retired_body);
 	bench_run(1, hurried, removed_body);
 	bench_run(1, in_stages, removed_body);
 }

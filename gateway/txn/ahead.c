@@ -103,6 +103,7 @@ struct want {
 	struct str key;
 	enum sql_row_lock lock;
 	cl_stamp stamp; /* that the row was read with; 0: none */
+	bool absent;    /* the key was read without a lock, and had no row */
 };
 
 struct wanting {
@@ -130,7 +131,7 @@ want_write(struct wanting *w, const struct sql_write *x)
 	bool touched = gw_overlay_get(w->overlay, x->table->id, x->key) != NULL;
 	enum sql_row_lock has =
 	    gw_rowlocks_has(w->stmt->locks, x->table->id, x->key);
-	struct want want = {x->table, x->key, SQL_ROW_UPDATE, 0};
+	struct want want = {x->table, x->key, SQL_ROW_UPDATE, 0, false};
 
 	if (x->kind == SQL_UPDATE && x->key_stays)
 		want.lock = SQL_ROW_NO_KEY_UPDATE;
@@ -140,8 +141,10 @@ want_write(struct wanting *w, const struct sql_write *x)
 	    (!cl_table_has_key(x->table) ||
 		(x->looked && has >= SQL_ROW_NO_KEY_UPDATE)))
 		return;
-	if (!touched)
+	if (!touched) {
 		want.stamp = x->stamp;
+		want.absent = x->kind == SQL_INSERT && x->looked;
+	}
 	add_want(w, want);
 }
 
@@ -150,8 +153,8 @@ want_parent(struct wanting *w, const struct sql_parent *p)
 {
 	if (!gw_overlay_get(w->overlay, p->table->id, p->key) &&
 	    !gw_rowlocks_has(w->stmt->locks, p->table->id, p->key))
-		add_want(
-		    w, (struct want){p->table, p->key, SQL_ROW_KEY_SHARE, 0});
+		add_want(w, (struct want){
+				p->table, p->key, SQL_ROW_KEY_SHARE, 0, false});
 }
 
 /* ---- asking ---- */
@@ -194,8 +197,8 @@ make_request(const struct wanting *w, struct arena *a, struct cl_lock_all *m)
 	return member;
 }
 
-/* A write compares stamps only when it lacks the lock. So the lock of a row
- * that has changed since it was read is not recorded. */
+/* A write checks what it has read only when it lacks the lock. So the lock of a
+ * row that has changed or appeared since the read is not recorded. */
 static void
 take_rows(const struct wanting *w, const struct cl_rows *in)
 {
@@ -208,6 +211,8 @@ take_rows(const struct wanting *w, const struct cl_rows *in)
 
 		gw_rowlocks_imply(l, x->table->id,
 		    (enum cl_row_lock)(x->lock - SQL_ROW_KEY_SHARE));
+		if (x->absent && value.len)
+			continue;
 		if (x->stamp &&
 		    (!cl_row_head(value, &head) || head.stamp != x->stamp))
 			continue;

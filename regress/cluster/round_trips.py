@@ -3,6 +3,7 @@
 one Raft group, and checks that saving requests changes no error and no wait."""
 import http.client
 import itertools
+from concurrent.futures import ThreadPoolExecutor
 
 from lib import Cluster, free_ports, main
 from claims import check, claim, equal
@@ -221,6 +222,27 @@ def a_row_that_changed_before_its_lock_is_read_again():
     equal(cluster.query("select visits from client where id = %s", (n,)),
           [(11,)])
     c.close()
+
+
+@claim
+def a_row_that_appeared_before_its_lock_is_a_conflict():
+    """DO NOTHING finds its keys free without a lock. Another session often
+    inserts them before the statement locks them, and COMMIT must not fail."""
+    first = next(numbers) * 1000
+
+    def insert_all(statement):
+        c = cluster.connect()
+        codes = {code_of(c.cursor(), statement % (CLIENT.format(n=n) +
+                                                  " on conflict do nothing"))
+                 for n in range(first, first + 150)}
+        c.close()
+        return codes
+
+    with ThreadPoolExecutor(4) as pool:
+        equal(list(pool.map(insert_all, ["%s", "begin; %s; commit"] * 2)),
+              [{None}] * 4)
+    equal(cluster.query("select count(*) from client where id >= %s",
+                        (first,)), [(150,)])
 
 
 main(before)

@@ -109,9 +109,9 @@ def a_block_is_one_request_a_statement_and_one_entry():
 
 @claim
 def a_locked_row_is_not_read_again():
-    lock = "select * from client where id = {n} for update"
-    costs(2, 1, "begin", lock, "update client set visits = 1 where id = {n}",
-          "commit", setup=[CLIENT])
+    """Rows of a table with a unique index are the exception."""
+    costs(2, 1, "begin", "select * from region where id = 2 for update",
+          "update region set visits = 1 where id = 2", "commit")
 
 
 @claim

@@ -70,13 +70,12 @@ small_pages(struct bench *b)
 static void
 plain_placement(struct bench *b)
 {
-	struct cl_object o =
-	    *cl_find(b->store.catalog, CL_PLACEMENT, CL_PLACEMENT_DEFAULT);
+	struct cl_object o = *cl_find(b->store.catalog, CL_CLUSTER, 0);
 	struct cl_ddl *d = cl_ddl_new(b->arena, b->store.catalog);
 	struct cl_propose p = {.placement = 0};
 
 	small_pages(b);
-	cl_placement_assign(b->arena, b->store.catalog, &o.u.placement);
+	o.u.cluster.level = CL_LEVEL_RANGES - 1;
 	cl_ddl_replace(d, &o);
 	CHECK(!cl_ddl_propose(d, &p));
 	fake_catalog(&b->store, &p);

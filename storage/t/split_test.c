@@ -225,6 +225,39 @@ the_fence_stops_writes_and_reads_of_the_upper_half_only(void)
 
 /* ---- starting the new group ---- */
 
+struct trial {
+	struct arena *arena;
+	const struct cl_catalog *catalog;
+	bool started;
+};
+
+/* As if the node had no state of the new group yet; changes nothing. */
+static void
+trial_job(struct kv *kv, void *arg)
+{
+	struct trial *t = arg;
+	const struct st_handover h = {.from = parent, .to = child};
+	const struct st_group_record at = {.applied = 1};
+	struct buf key;
+
+	buf_init(&key, t->arena);
+	st_key_group(&key, child);
+	kv_del(kv, KV_META, buf_view(&key));
+	t->started = st_handover_start(kv, t->arena, t->catalog, &h, &at);
+	kv_abort(kv);
+}
+
+static bool
+would_start(struct st_node *n)
+{
+	struct st_scratch *s = st_scratch_new(n, "trial");
+	struct trial t = {s->arena, st_catalog_pin(n, nr.r.arena), false};
+
+	engine_run(n->engine, st_group_lane(child), ENGINE_WRITE, trial_job, &t);
+	st_scratch_free(s);
+	return t.started;
+}
+
 static void
 both_miss_the_fence(struct rig *r)
 {
@@ -233,6 +266,7 @@ both_miss_the_fence(struct rig *r)
 
 	(void)r;
 	fence(&x);
+	CHECK(would_start(x.third.node));
 	g = group_at(x.second.node, parent);
 	st_resync_damaged(g);
 	AWAIT(has_fence(g));
@@ -245,6 +279,7 @@ both_miss_the_fence(struct rig *r)
 	CHECK(rows_at(&x, x.second.node) == ROWS);
 	/* The third applies the fence only after the arrival. */
 	AWAIT(placement_at(x.third.node)->n_slots == 2);
+	CHECK(!would_start(x.third.node));
 	release(&x.third);
 	end_scene(&x);
 }

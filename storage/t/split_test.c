@@ -253,7 +253,8 @@ would_start(struct st_node *n)
 	struct st_scratch *s = st_scratch_new(n, "trial");
 	struct trial t = {s->arena, st_catalog_pin(n, nr.r.arena), false};
 
-	engine_run(n->engine, st_group_lane(child), ENGINE_WRITE, trial_job, &t);
+	engine_run(
+	    n->engine, st_group_lane(child), ENGINE_WRITE, trial_job, &t);
 	st_scratch_free(s);
 	return t.started;
 }

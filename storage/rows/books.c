@@ -324,6 +324,8 @@ st_books_close(struct st_books *b)
 {
 	struct buf value;
 
+	for (uint32_t i = 0; i < b->n; i++)
+		st_indexes_flush(&b->deltas[i].indexes, b->kv);
 	buf_init(&value, b->arena);
 	for (uint32_t i = 0; i < ST_TALLY_BUCKETS; i++)
 		for (const struct st_tally *t = b->tallies[i];

@@ -80,7 +80,7 @@ void st_books_delete(struct st_books *b, struct str key, cl_stamp stamp);
 void st_books_touch(struct st_books *b, struct str key, cl_stamp stamp);
 /* Removes the row without a trace. The key is not a view into the engine. */
 void st_books_drop(struct st_books *b, struct str key);
-/* Writes the counters. */
+/* Writes the index entries and the counters. */
 void st_books_close(struct st_books *b);
 
 #endif

@@ -141,14 +141,14 @@ entry_of(struct st_indexes *x, const struct st_index *i, struct str key,
 	return NULL;
 }
 
-static void
-put_entry(struct st_indexes *x, struct kv *kv, struct str entry, size_t columns)
+static struct str
+entry_value(struct st_indexes *x, size_t columns)
 {
 	struct buf b;
 
 	buf_init(&b, x->row);
 	st_index_value_put(&b, columns);
-	kv_put(kv, KV_INDEX, entry, buf_view(&b));
+	return buf_view(&b);
 }
 
 struct str
@@ -169,7 +169,7 @@ fail(struct st_indexes *x, struct kv *kv, const struct st_index *i,
 }
 
 static void
-change_one(struct st_indexes *x, const struct st_index *i, struct kv *kv,
+change_one(struct st_indexes *x, struct st_index *i, struct kv *kv,
     struct str key, struct str was, struct str is)
 {
 	struct str old, new;
@@ -186,9 +186,9 @@ change_one(struct st_indexes *x, const struct st_index *i, struct kv *kv,
 	if (old.len && new.len && str_eq(old, new))
 		return;
 	if (old.len && !mutate("index_old_key_kept"))
-		kv_del(kv, KV_INDEX, old);
+		st_index_writes_add(&i->writes, x->arena, old, STR_NONE);
 	if (new.len)
-		put_entry(x, kv, new, columns);
+		st_index_writes_add(&i->writes, x->arena, new, entry_value(x, columns));
 }
 
 void
@@ -201,6 +201,13 @@ st_indexes_change(struct st_indexes *x, struct kv *kv, struct str key,
 	}
 }
 
+void
+st_indexes_flush(struct st_indexes *x, struct kv *kv)
+{
+	for (uint32_t i = 0; i < x->n; i++)
+		st_index_writes_flush(&x->list[i].writes, kv);
+}
+
 struct err *
 st_index_add(struct st_indexes *x, const struct st_index *i, struct kv *kv,
     struct str key, struct str value)
@@ -211,7 +218,7 @@ st_index_add(struct st_indexes *x, const struct st_index *i, struct kv *kv,
 	arena_reset(x->row);
 	TRY(entry_of(x, i, key, value, &entry, &columns));
 	if (entry.len)
-		put_entry(x, kv, entry, columns);
+		kv_put(kv, KV_INDEX, entry, entry_value(x, columns));
 	return NULL;
 }
 

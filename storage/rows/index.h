@@ -17,6 +17,7 @@
 #include "cluster/shape.h"
 #include "expr/index.h"
 #include "storage/state/ids.h"
+#include "storage/rows/index_writes.h"
 
 #define ST_INDEX_FORMAT 1
 
@@ -60,6 +61,7 @@ struct st_index {
 	const struct cl_index *def;
 	struct ex_index *keys; /* NULL: no row can have one, */
 	struct err *broken;    /* because of this */
+	struct st_index_writes writes;
 };
 
 /* The indexes of one table that are kept, in one slot. */
@@ -78,9 +80,10 @@ void st_indexes_open(struct st_indexes *x, struct arena *a,
 /* A row changes: `was` and `is` are its values, empty when there is none (a
  * tombstone is none). Keys as in KV_ROWS, of which `was` may be a view: nothing
  * here touches that file. A row that has no key in an index makes the index
- * failed here. */
+ * failed here. The entries change with st_indexes_flush. */
 void st_indexes_change(struct st_indexes *x, struct kv *kv, struct str key,
     struct str was, struct str is);
+void st_indexes_flush(struct st_indexes *x, struct kv *kv);
 /* What is kept of such an error: its SQLSTATE, a blank, its message. */
 struct str st_index_failure(struct arena *a, const struct err *e);
 /* Puts the entry of a row that is there; the error when it has no key. */

@@ -1,0 +1,59 @@
+#include "storage/rows/index_writes.h"
+
+#include <stdlib.h>
+
+#include "cluster/key.h"
+
+static uint64_t
+head_of(struct str key)
+{
+	struct str rest = str_skip(key, CL_KEY_PREFIX);
+	uint64_t head = 0;
+
+	for (size_t i = 0; i < sizeof head; i++)
+		head = head << 8 | (i < rest.len ? (uint8_t)rest.p[i] : 0);
+	return head;
+}
+
+void
+st_index_writes_add(struct st_index_writes *w, struct arena *a, struct str key,
+    struct str value)
+{
+	w->list = arena_more(a, w->list, w->n, &w->cap, sizeof *w->list);
+	w->list[w->n] = (struct st_index_write){.head = head_of(key),
+	    .key = arena_str(a, key),
+	    .value = arena_str(a, value),
+	    .order = w->n};
+	w->n++;
+}
+
+/* One job writes to one group, whose keys have one slot or are interleaved. So
+ * the bytes after the prefix decide the order in the file. */
+static int
+by_key(const void *left, const void *right)
+{
+	const struct st_index_write *a = left, *b = right;
+	int order;
+
+	if (a->head != b->head)
+		return a->head < b->head ? -1 : 1;
+	order = str_cmp(
+	    str_skip(a->key, CL_KEY_PREFIX), str_skip(b->key, CL_KEY_PREFIX));
+	return order ? order : (a->order > b->order) - (a->order < b->order);
+}
+
+void
+st_index_writes_flush(struct st_index_writes *w, struct kv *kv)
+{
+	if (w->n > 1)
+		qsort(w->list, w->n, sizeof *w->list, by_key);
+	for (uint32_t i = 0; i < w->n && !kv_failed(kv); i++) {
+		const struct st_index_write *x = &w->list[i];
+
+		if (x->value.len)
+			kv_put(kv, KV_INDEX, x->key, x->value);
+		else
+			kv_del(kv, KV_INDEX, x->key);
+	}
+	w->n = 0;
+}

@@ -15,6 +15,9 @@
 #define SNAPPY_EXTENSION "libwiredtiger_snappy.so"
 /* A shutdown waits so long for a compaction. */
 #define COMPACT_SECONDS "10"
+/* Most entries of the Raft log are deleted before a page of this size is full,
+ * and so never reach the file. WiredTiger lowers it for a small cache. */
+#define LOG_PAGE_MAX "32MB"
 
 const char *const st_wt_uris[KV_FILES] = {
     [KV_ROWS] = "file:rows.wt",
@@ -238,10 +241,12 @@ with_option(
 }
 
 static const char *
-tuned(const struct st_wt *e, struct arena *a, const char *config)
+tuned(const struct st_wt *e, struct arena *a, enum kv_file f, const char *config)
 {
 	for (size_t i = 0; i < sizeof tuning / sizeof *tuning; i++)
 		config = with_option(a, config, tuning[i][0], tuning[i][1]);
+	if (f == KV_LOG)
+		config = with_option(a, config, "memory_page_max", LOG_PAGE_MAX);
 	return e->compressed
 		   ? with_option(a, config, "block_compressor", "snappy")
 		   : config;
@@ -251,9 +256,9 @@ tuned(const struct st_wt *e, struct arena *a, const char *config)
  * in the metadata. */
 static int
 tune_file(const struct st_wt *e, struct arena *a, WT_CURSOR *metadata,
-    const char *uri, bool *changed)
+    enum kv_file f, bool *changed)
 {
-	const char *was, *now;
+	const char *uri = st_wt_uris[f], *was, *now;
 	int r;
 
 	metadata->set_key(metadata, uri);
@@ -262,7 +267,7 @@ tune_file(const struct st_wt *e, struct arena *a, WT_CURSOR *metadata,
 		r = metadata->get_value(metadata, &was);
 	if (r != 0)
 		return r;
-	now = tuned(e, a, was);
+	now = tuned(e, a, f, was);
 	if (strcmp(was, now) == 0)
 		return 0;
 	*changed = true;
@@ -277,14 +282,14 @@ tune_file(const struct st_wt *e, struct arena *a, WT_CURSOR *metadata,
 static struct err *
 prepare_files(struct st_wt *e, struct arena *a, bool *changed)
 {
-	const char *options = tuned(
-	    e, a, "key_format=u,value_format=u,checksum=on,leaf_page_max=16KB");
+	const char *options =
+	    "key_format=u,value_format=u,checksum=on,leaf_page_max=16KB";
 	WT_CURSOR *metadata = NULL;
 	WT_SESSION *s;
 	int r = e->conn->open_session(e->conn, NULL, NULL, &s);
 
 	for (int f = 0; r == 0 && f < KV_FILES; f++)
-		r = s->create(s, st_wt_uris[f], options);
+		r = s->create(s, st_wt_uris[f], tuned(e, a, f, options));
 	/* So that the files' existence does not hang on the log alone. It also
 	 * leaves nothing for a concurrent checkpoint to note in the metadata.
 	 */
@@ -294,7 +299,7 @@ prepare_files(struct st_wt *e, struct arena *a, bool *changed)
 		r = s->open_cursor(
 		    s, "metadata:", NULL, "readonly=false", &metadata);
 	for (int f = 0; r == 0 && f < KV_FILES; f++)
-		r = tune_file(e, a, metadata, st_wt_uris[f], changed);
+		r = tune_file(e, a, metadata, f, changed);
 	if (r == 0)
 		r = s->close(s, NULL);
 	return r == 0 ? NULL : wt_err(e, a, "create files", r);

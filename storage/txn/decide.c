@@ -11,6 +11,11 @@
 #define WAIT_US 2000000u
 /* An abort only deletes records, so its steps are this many times larger. */
 #define ABORT_STEP_FACTOR 8u
+/* Larger steps apply faster, because more of their index entries share a page.
+ * They are taken only while no other writer would wait for them, and only if
+ * the cache is many times their size. */
+#define LONE_STEP_FACTOR 4u
+#define CACHE_PER_STEP   128u
 
 static const struct st_decision *
 decision_of(const struct st_group *g, const struct st_txn *txn)
@@ -142,14 +147,26 @@ wait_applied(struct st_group *g, const struct st_ballot *b, uint64_t index,
 	return st_group_leads(g, b) && g->applied >= index;
 }
 
+/* The bytes of parts that the next entry resolves. */
+static size_t
+step_bytes(const struct st_group *g, const struct st_tx *x, bool commit)
+{
+	const struct st_conf *conf = &g->node->conf;
+	size_t lone = (size_t)conf->resolve_bytes * LONE_STEP_FACTOR;
+
+	if (!commit)
+		return (size_t)conf->resolve_bytes * ABORT_STEP_FACTOR;
+	if (x->newest == g->last && conf->cache_bytes / CACHE_PER_STEP >= lone)
+		return lone;
+	return conf->resolve_bytes;
+}
+
 /* The next entry for it, or none when each part has one. One entry is one go of
  * the engine. */
 static bool
 next_resolve(const struct st_group *g, const struct cl_resolve *m,
     const struct st_tx *x, struct st_entry *e)
 {
-	size_t step = g->node->conf.resolve_bytes;
-
 	if (x && x->resolved && !st_txns_is_open(x))
 		return false;
 	*e = (struct st_entry){.kind = ST_ENTRY_RESOLVE,
@@ -157,10 +174,8 @@ next_resolve(const struct st_group *g, const struct cl_resolve *m,
 	    .outcome = m->outcome,
 	    /* The id must outlast a late copy of any part. */
 	    .deadline = st_txns_deadline(x, m->deadline)};
-	if (m->outcome != CL_COMMIT)
-		step *= ABORT_STEP_FACTOR;
 	if (x)
-		e->upto = st_txns_step(x, step);
+		e->upto = st_txns_step(x, step_bytes(g, x, m->outcome == CL_COMMIT));
 	if (e->upto)
 		e->kind = ST_ENTRY_RESOLVE_SOME;
 	return true;

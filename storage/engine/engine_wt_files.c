@@ -1,6 +1,7 @@
 /* WiredTiger's files: opening, repairing, tuning and compacting them. */
 #include <errno.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -88,8 +89,10 @@ compact(void *arg)
 		return true;
 	r = s->checkpoint(s, "force=true");
 	for (int f = 0; r == 0 && f < KV_FILES; f++) {
-		if (st_space_stopping(e->space))
+		if (st_space_interrupted(e->space)) {
+			finished = false;
 			break;
+		}
 		r = s->compact(s, st_wt_uris[f], "timeout=" COMPACT_SECONDS);
 		if (r != ETIMEDOUT && r != EBUSY)
 			continue;
@@ -101,6 +104,50 @@ compact(void *arg)
 		    wiredtiger_strerror(r));
 	(void)s->close(s, NULL);
 	return finished;
+}
+
+/* By default the engine starts to write changed pages at 5 % of the cache, so
+ * that with scattered keys a page reaches the disk for almost every change. A
+ * checkpoint writes a page once for all of its changes. */
+static uint64_t
+dirty_target(const struct st_wt *e)
+{
+	return e->dirty_max / 4 * 3;
+}
+
+/* The value is a percentage of the cache up to 100, and bytes above. */
+static int
+set_dirty_target(struct st_wt *e, uint64_t value)
+{
+	char config[64];
+
+	snprintf(config, sizeof config, "eviction_dirty_target=%" PRIu64, value);
+	return e->conn->reconfigure(e->conn, config);
+}
+
+/* New keys stay in a page's skip lists until the page is evicted, which a large
+ * cache never does. Searches and checkpoints are several times slower there than
+ * in a packed page. With a low target the engine evicts the changed pages before
+ * the checkpoint, and keeps their packed images in the cache. */
+static void
+repack(void *arg)
+{
+	struct st_wt *e = arg;
+	WT_SESSION *s;
+	int r;
+
+	if (e->conn->open_session(e->conn, NULL, NULL, &s) != 0)
+		return;
+	r = set_dirty_target(e, 1);
+	if (r == 0)
+		r = s->checkpoint(s, NULL);
+	if (r != 0)
+		LOG(NULL, LOG_WARN, "engine", "checkpoint_failed",
+		    "error=\"%s\"", wiredtiger_strerror(r));
+	r = set_dirty_target(e, dirty_target(e));
+	if (r != 0)
+		st_wt_die(e, "reconfigure", r);
+	(void)s->close(s, NULL);
 }
 
 /* ---- opening and closing ---- */
@@ -146,14 +193,10 @@ on_message(WT_EVENT_HANDLER *h, WT_SESSION *s, const char *message)
 	return 0;
 }
 
-/* By default the engine starts to write changed pages at 5 % of the cache, so
- * that with scattered keys a page reaches the disk for almost every change. A
- * checkpoint writes a page once for all of its changes. */
 static int
 try_open(struct st_wt *e, struct arena *a, const char *more)
 {
 	const struct engine_config *c = &e->conf;
-	uint64_t dirty = st_space_dirty_max(e->space);
 	const char *config = arena_printf(a,
 	    "create,config_base=false,use_environment=false,"
 	    "cache_size=%" PRIu64 ",session_max=%d,"
@@ -165,7 +208,7 @@ try_open(struct st_wt *e, struct arena *a, const char *more)
 	    ",eviction=(threads_min=1,threads_max=2)%s",
 	    c->cache_bytes, ST_WT_THREADS_MAX + 32, c->log_file_bytes,
 	    e->compressed ? ",compressor=snappy" : "", c->checkpoint_log_bytes,
-	    dirty / 4 * 3, dirty, more);
+	    dirty_target(e), e->dirty_max, more);
 
 	return wiredtiger_open(e->conf.dir, &e->handler, config, &e->conn);
 }
@@ -327,6 +370,7 @@ open_files(struct st_wt *e, struct arena *a)
 
 	TRY(st_datadir_is_compressed(a, e->conf.dir, &e->compressed));
 	TRY(st_space_open(e->world, a, &e->conf, &e->space));
+	e->dirty_max = st_space_dirty_max(e->space);
 	TRY(st_wal_check(a, e->conf.dir, &last));
 	r = try_open(e, a, "");
 	if (r == WT_TRY_SALVAGE)
@@ -347,7 +391,7 @@ open_files(struct st_wt *e, struct arena *a)
 struct err *
 st_wt_open(struct st_wt *e, struct arena *a)
 {
-	const struct st_reclaimer reclaimer = {compact, reusable, e};
+	const struct st_reclaimer reclaimer = {compact, repack, reusable, e};
 	struct err *err;
 
 	e->handler.handle_error = on_error;

@@ -28,6 +28,7 @@ struct st_wt {
 	WT_CONNECTION *conn;
 	int lock_fd;
 	bool compressed;
+	uint64_t dirty_max; /* bytes of changed pages in the cache */
 	struct st_space *space;
 	bool has_statistics; /* of the reclaiming thread */
 	_Atomic bool alarm;  /* WiredTiger spoke of corruption while opening */

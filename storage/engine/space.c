@@ -21,6 +21,11 @@
 #define AFTERMATH_US 60000000u
 /* Queries go first, but a checkpoint must not starve: it holds up eviction. */
 #define GENTLE_NICE 10
+/* A job that writes this much belongs to a bulk load. */
+#define BULK_BYTES (64u << 10)
+/* Such jobs write a row three times, and the log compresses it. So the engine's
+ * own checkpoint would come after about three times storage.checkpoint_log. */
+#define BULK_PER_LOG 2u
 #define SPARE_MAX   (1ull << 30)
 /* So much of the cache may hold changed pages on any disk. */
 #define SMALL_CACHE (64ull << 20)
@@ -38,16 +43,18 @@ struct st_space {
 
 	struct st_reclaimer reclaimer;
 	void *thread;          /* NULL while none runs */
-	bool compact, measure; /* what the thread is to do */
+	bool repack, compact, measure; /* what the thread is to do */
 	bool gentle;           /* and at a lower priority */
 	bool finished, shrank; /* what it has done */
 	struct st_tidy tidy;
+	uint64_t began_us;     /* of the thread */
 	_Atomic uint64_t written, dropped;
+	_Atomic uint64_t bulk; /* written since the last repacking */
 	_Atomic bool trimmed;
 	bool reclaimed;
 	uint64_t next_us;
 	uint64_t compact_until_us;
-	_Atomic bool freed, done, stopping;
+	_Atomic bool freed, done, stopping, disturbed;
 	_Atomic uint64_t reusable;
 };
 
@@ -172,6 +179,8 @@ reclaim_main(void *arg)
 	/* On Linux a priority belongs to one thread. */
 	if (s->gentle && getpriority(PRIO_PROCESS, 0) < GENTLE_NICE)
 		(void)setpriority(PRIO_PROCESS, 0, GENTLE_NICE);
+	if (s->repack)
+		r->repack(r->arg);
 	if (s->compact) {
 		uint64_t before = file_bytes(s);
 
@@ -212,6 +221,20 @@ wants_compaction(struct st_space *s, uint64_t now)
 	    &s->tidy, now, s->tidy.since.dropped ? file_bytes(s) : 0);
 }
 
+/* During a bulk load, and when the node has become quiet after one. */
+static bool
+wants_repacking(struct st_space *s)
+{
+	uint64_t bulk = atomic_load(&s->bulk);
+
+	if (s->room != ENGINE_ROOM_OK ||
+	    (bulk < BULK_PER_LOG * s->conf->checkpoint_log_bytes &&
+		!(bulk && s->compact && s->gentle)))
+		return false;
+	atomic_fetch_sub(&s->bulk, bulk);
+	return true;
+}
+
 static void
 reclaim_step(struct st_space *s)
 {
@@ -224,13 +247,18 @@ reclaim_step(struct st_space *s)
 	st_tidy_note(&s->tidy, now, &churn);
 	if (s->thread && atomic_exchange(&s->done, false))
 		join_reclaimer(s, now);
+	if (s->thread && s->gentle && s->tidy.quiet_from_us > s->began_us)
+		atomic_store(&s->disturbed, true);
 	if (s->thread || now < s->next_us)
 		return;
 	s->gentle = s->room == ENGINE_ROOM_OK && !s->reclaimed &&
 		    !s->tidy.since.dropped && !s->tidy.shrinking;
 	s->compact = wants_compaction(s, now);
 	s->measure = s->reclaimed && s->unused / 2 < s->limits.reserve;
-	if (s->compact || s->measure)
+	s->repack = wants_repacking(s);
+	s->began_us = now;
+	atomic_store(&s->disturbed, false);
+	if (s->repack || s->compact || s->measure)
 		world_real_thread(
 		    "skaidb-reclaim", reclaim_main, s, &s->thread);
 	else
@@ -362,6 +390,8 @@ void
 st_space_note(struct st_space *s, const struct st_churn *c)
 {
 	atomic_fetch_add(&s->written, c->written);
+	if (c->written >= BULK_BYTES)
+		atomic_fetch_add(&s->bulk, c->written);
 	if (c->dropped)
 		atomic_fetch_add(&s->dropped, c->dropped);
 	if (c->trimmed)
@@ -369,7 +399,7 @@ st_space_note(struct st_space *s, const struct st_churn *c)
 }
 
 bool
-st_space_stopping(const struct st_space *s)
+st_space_interrupted(const struct st_space *s)
 {
-	return atomic_load(&s->stopping);
+	return atomic_load(&s->stopping) || atomic_load(&s->disturbed);
 }

@@ -5,7 +5,7 @@
  * The guard keeps a spare file, and deletes it when something else has filled
  * the disk: dropping a table needs some space before it frees any.  A thread
  * compacts the engine's files after rows were deleted on a full disk, and
- * otherwise when tidy.h says so. */
+ * otherwise when tidy.h says so.  It also makes the checkpoints of bulk loads. */
 #ifndef STORAGE_ENGINE_SPACE_H
 #define STORAGE_ENGINE_SPACE_H
 
@@ -33,6 +33,8 @@ enum engine_room st_space_room(const struct st_space_limits *l,
 struct st_reclaimer {
 	/* Shrinks the engine's files. False: there is more to do. */
 	bool (*compact)(void *arg);
+	/* Makes a checkpoint that also repacks the changed pages in the cache. */
+	void (*repack)(void *arg);
 	/* The bytes inside the files that new rows can reuse. */
 	uint64_t (*reusable)(void *arg);
 	void *arg;
@@ -57,7 +59,8 @@ uint64_t st_space_headroom(const struct st_space *s);
 void st_space_freed(struct st_space *s);
 /* Any thread: a transaction has committed. */
 void st_space_note(struct st_space *s, const struct st_churn *c);
-/* Any thread: true once st_space_stop waits. */
-bool st_space_stopping(const struct st_space *s);
+/* Any thread: true if a compaction is to end early, because st_space_stop waits
+ * or because writes have resumed on a node that was quiet. */
+bool st_space_interrupted(const struct st_space *s);
 
 #endif

@@ -163,9 +163,10 @@ check_participant(struct watch *w, struct st_node *witness,
 		    d->id.gid.slot, gid.slot);
 	if (!x)
 		run_fail(w->run,
-		    "the witness has a decision of slot %u and no part in slot "
-		    "%u",
-		    d->id.gid.slot, gid.slot);
+		    "the witness has the decision of transaction %" PRIu64
+		    " in group %u/%u and no part in group %u/%u",
+		    d->id.stamp, d->id.gid.placement, d->id.gid.slot,
+		    gid.placement, gid.slot);
 }
 
 static void

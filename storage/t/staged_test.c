@@ -7,6 +7,7 @@
 #include "storage/facts.h"
 #include "storage/state/txns.h"
 #include "storage/t/node_rig.h"
+#include "storage/txn/decide.h"
 #include "storage/txn/operation.h"
 #include "storage/txn/prepare.h"
 #include "storage/txn/reach.h"
@@ -351,6 +352,22 @@ a_large_share_of_one_group_is_resolved_in_steps(void)
 	}
 }
 
+static uint8_t
+outcome_asked(const struct txn *x, cl_stamp deadline)
+{
+	struct cl_outcome_get m = {.txn_placement = x->open.placement,
+	    .txn_slot = x->open.slot,
+	    .txn_epoch = x->open.epoch,
+	    .txn_stamp = x->opened.stamp,
+	    .txn_member = x->opened.member,
+	    .deadline = deadline};
+	struct cl_told out;
+
+	st_outcome_serve(nr.node, &m, 0, &out);
+	CHECK(out.reason == 0);
+	return out.outcome;
+}
+
 /* The sweeper asks about the first part after its own deadline. */
 static void
 extended(struct rig *r)
@@ -367,6 +384,9 @@ extended(struct rig *r)
 	rig_sleep(r, 20 * SECOND);
 	CHECK(commit(&x, 1) == CL_APPLIED);
 	CHECK_STR(nr_get(&nr, t, 2), "early");
+	/* No part is resolved with the first deadline. */
+	CHECK(outcome_asked(&x, x.open.deadline) == CL_UNDECIDED);
+	CHECK(outcome_asked(&x, x.opened.deadline) == CL_COMMIT);
 	/* Without further parts it expires at the new deadline. */
 	x = open_at(t, 1);
 	CHECK(prepare(&x, 1, 2, "orphaned", 0) == CL_APPLIED);

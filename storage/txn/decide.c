@@ -7,6 +7,7 @@
 #include "storage/state/txns.h"
 #include "storage/txn/propose.h"
 #include "storage/txn/reach.h"
+#include "storage/txn/settle.h"
 
 #define WAIT_US 2000000u
 /* An abort only deletes records, so its steps are this many times larger. */
@@ -80,6 +81,19 @@ may_commit(const struct st_group *g, const struct cl_outcome_get *m)
 	       st_now(g->node) <= st_txns_deadline(x, m->deadline);
 }
 
+/* A committing Resolve carries the deadline of its Decide, on which a witness
+ * relies. A participant that knows only an earlier one is sent RESOLVE. */
+static uint8_t
+outcome_for(struct st_group *g, const struct st_decision *d,
+    const struct cl_outcome_get *m)
+{
+	if (d->outcome != CL_COMMIT || d->deadline <= m->deadline ||
+	    mutate("resolved_with_old_deadline"))
+		return d->outcome;
+	st_settle_tell(g, &d->id);
+	return CL_UNDECIDED;
+}
+
 static void
 answer(struct st_group *g, const struct cl_outcome_get *m, uint64_t until,
     struct cl_told *out)
@@ -96,7 +110,7 @@ answer(struct st_group *g, const struct cl_outcome_get *m, uint64_t until,
 		}
 		if (d && (st_txns_is_applied(g->txns, d->index) ||
 			     mutate("decision_unapplied"))) {
-			out->outcome = d->outcome;
+			out->outcome = outcome_for(g, d, m);
 			return;
 		}
 		if (!d && may_commit(g, m)) {

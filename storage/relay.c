@@ -397,6 +397,21 @@ take_answers(struct worker *w, const struct cl_relay_poll *m)
 	}
 }
 
+/* The serial up to which the worker may consider its notifications complete. A
+ * worker of the inherited roster may still report one that it has missed. */
+static uint64_t
+vouched_serial(struct st_relay *y, const struct worker *w, uint64_t serial)
+{
+	if (!w->had || w->had >= serial || mutate("relay_vouches_early"))
+		return serial;
+	LIST_FOREACH(n, &y->workers)
+	{
+		if (!LIST_ENTRY(n, struct worker, link)->attached)
+			return w->had;
+	}
+	return serial;
+}
+
 static void
 fill_mail(struct st_relay *y, struct worker *w, struct arena *a,
     const struct cl_relay_poll *m, struct cl_relay_mail *out)
@@ -424,6 +439,7 @@ fill_mail(struct st_relay *y, struct worker *w, struct arena *a,
 		    a, out->letters, out->n_letters, &cap, sizeof *letter);
 		out->letters[out->n_letters++] = *letter;
 	}
+	out->serial = vouched_serial(y, w, out->serial);
 	if (m->epoch == y->epoch && m->roster == y->roster)
 		return;
 	out->workers = NEW_N(a, struct cl_relay_worker, y->n_workers);

@@ -117,7 +117,9 @@ answer_letters(
 		void *msg;
 
 		if (bytes > CL_RELAY_BODY_MAX)
-			return letter->serial - 1;
+			return letter->serial <= mail->serial
+				   ? letter->serial - 1
+				   : mail->serial;
 		buf_init(&answer, r->answers_arena);
 		/* A kind of letter from a later release gets no answer. */
 		if (!cl_msg_decode(a, letter->kind, letter->body, &msg))

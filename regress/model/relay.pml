@@ -18,6 +18,12 @@ bool listed = true, attached = true;	/* the listener, there */
 bool sender_listed = true, delivered;
 bool inherited;		/* the listener came from an earlier relay */
 
+#ifndef EARLY_SERIAL
+#define ALL_REPORTED (sender_attached || !sender_listed)
+#else
+#define ALL_REPORTED true
+#endif
+
 inline learn(serial) {
 	if :: serial > completed -> completed = serial :: else fi;
 	if :: attached && inherited && completed > seen -> dropped = true :: else fi
@@ -61,6 +67,9 @@ active proctype world() {
 		learn(sender_knows)
 #endif
 		}
+	/* The relay's own serial is above those of all earlier relays. */
+	:: atomic { attached && seen < sender_knows && !posted && ALL_REPORTED ->
+		seen = sender_knows }
 	:: atomic { alive -> alive = false }
 	/* A dead sender leaves the roster that the listener has. */
 	:: atomic { !alive && sender_listed && attached && !posted ->

@@ -119,6 +119,10 @@ cur_varint(struct cur *c)
 {
 	uint64_t v = 0;
 
+	if (!c->bad && c->left && *c->p < 0x80) {
+		c->left--;
+		return *c->p++;
+	}
 	for (unsigned shift = 0; shift < 64; shift += 7) {
 		uint64_t byte = take_le(c, 1);
 

@@ -2,6 +2,8 @@
 #include "storage/engine/engine_wt.h"
 
 #include <pthread.h>
+#include <sched.h>
+#include <stdatomic.h>
 
 #include "base/fiber.h"
 #include "base/world_real.h"
@@ -11,6 +13,12 @@
 #define ENGINE_MAGIC 0x454e5754u
 #define DONE_BATCH   64
 #define INLINE_MAX   8 /* light writes in one turn of the loop */
+/* The flush thread polls for POLL_US before it sleeps, if its last flush was of
+ * at most LONE_BYTES and it had waited at most LONE_GAP_US for that. */
+#define POLL_US     250u
+#define LONE_BYTES  2048u
+#define LONE_GAP_US 1000u
+
 struct engine_wt;
 
 /* A wait for the flush barrier. */
@@ -46,6 +54,7 @@ struct engine_wt {
 	bool waking; /* a wake-up of the loop is under way */
 	pthread_cond_t flush_wake;
 	void *flusher;
+	atomic_bool flush_wanted; /* a hint; the lists above decide */
 
 	/* The loop's. */
 	struct worker *workers;
@@ -193,6 +202,7 @@ take_flushes(struct engine_wt *e, struct list *jobs, struct list *flushes)
 	pthread_mutex_lock(&e->lock);
 	while (!e->stop && list_empty(&e->flushes) && list_empty(&e->durables))
 		pthread_cond_wait(&e->flush_wake, &e->lock);
+	atomic_store(&e->flush_wanted, false);
 	splice(jobs, &e->durables);
 	splice(flushes, &e->flushes);
 	pthread_mutex_unlock(&e->lock);
@@ -212,6 +222,16 @@ run_all(struct wt_kv *kv, struct list *jobs)
 	}
 }
 
+/* A lone client's next write follows its reply at once. Waking an idle
+ * processor for it takes a quarter of the round trip on a virtual machine. */
+static void
+poll_flushes(struct engine_wt *e, uint64_t since_us)
+{
+	while (!atomic_load(&e->flush_wanted) &&
+	       world_mono_us(e->base.world) - since_us < POLL_US)
+		sched_yield();
+}
+
 static void
 flusher_main(void *arg)
 {
@@ -219,14 +239,22 @@ flusher_main(void *arg)
 	struct arena *arena = arena_new(NULL, "flush thread");
 	struct list jobs, flushes;
 	struct wt_kv kv = {.session = NULL};
+	uint64_t idle_since = 0;
 
 	list_init(&jobs);
 	list_init(&flushes);
 	st_wt_session(&e->store, &kv, arena);
 	while (take_flushes(e, &jobs, &flushes)) {
+		bool lone =
+		    world_mono_us(e->base.world) - idle_since <= LONE_GAP_US;
+
 		run_all(&kv, &jobs);
+		lone &= atomic_load(&e->store.committed) <= LONE_BYTES;
 		st_wt_flush(&kv);
 		hand_back(e, &jobs, &flushes);
+		idle_since = world_mono_us(e->base.world);
+		if (lone)
+			poll_flushes(e, idle_since);
 	}
 	(void)kv.session->close(kv.session, NULL);
 	arena_free(arena);
@@ -280,6 +308,8 @@ hand_over(struct engine_wt *e)
 	}
 	splice(&e->shared, &e->in_shared);
 	flush = !list_empty(&e->in_flushes) || !list_empty(&e->in_durables);
+	if (flush)
+		atomic_store(&e->flush_wanted, true);
 	splice(&e->flushes, &e->in_flushes);
 	splice(&e->durables, &e->in_durables);
 	pthread_mutex_unlock(&e->lock);

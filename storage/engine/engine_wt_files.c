@@ -121,14 +121,15 @@ set_dirty_target(struct st_wt *e, uint64_t value)
 {
 	char config[64];
 
-	snprintf(config, sizeof config, "eviction_dirty_target=%" PRIu64, value);
+	snprintf(
+	    config, sizeof config, "eviction_dirty_target=%" PRIu64, value);
 	return e->conn->reconfigure(e->conn, config);
 }
 
 /* New keys stay in a page's skip lists until the page is evicted, which a large
- * cache never does. Searches and checkpoints are several times slower there than
- * in a packed page. With a low target the engine evicts the changed pages before
- * the checkpoint, and keeps their packed images in the cache. */
+ * cache never does. Searches and checkpoints are several times slower there
+ * than in a packed page. With a low target the engine evicts the changed pages
+ * before the checkpoint, and keeps their packed images in the cache. */
 static void
 repack(void *arg)
 {
@@ -284,12 +285,14 @@ with_option(
 }
 
 static const char *
-tuned(const struct st_wt *e, struct arena *a, enum kv_file f, const char *config)
+tuned(
+    const struct st_wt *e, struct arena *a, enum kv_file f, const char *config)
 {
 	for (size_t i = 0; i < sizeof tuning / sizeof *tuning; i++)
 		config = with_option(a, config, tuning[i][0], tuning[i][1]);
 	if (f == KV_LOG)
-		config = with_option(a, config, "memory_page_max", LOG_PAGE_MAX);
+		config =
+		    with_option(a, config, "memory_page_max", LOG_PAGE_MAX);
 	return e->compressed
 		   ? with_option(a, config, "block_compressor", "snappy")
 		   : config;

@@ -26,7 +26,7 @@
 /* Such jobs write a row three times, and the log compresses it. So the engine's
  * own checkpoint would come after about three times storage.checkpoint_log. */
 #define BULK_PER_LOG 2u
-#define SPARE_MAX   (1ull << 30)
+#define SPARE_MAX    (1ull << 30)
 /* So much of the cache may hold changed pages on any disk. */
 #define SMALL_CACHE (64ull << 20)
 
@@ -42,12 +42,12 @@ struct st_space {
 	struct timer timer;
 
 	struct st_reclaimer reclaimer;
-	void *thread;          /* NULL while none runs */
+	void *thread;                  /* NULL while none runs */
 	bool repack, compact, measure; /* what the thread is to do */
-	bool gentle;           /* and at a lower priority */
-	bool finished, shrank; /* what it has done */
+	bool gentle;                   /* and at a lower priority */
+	bool finished, shrank;         /* what it has done */
 	struct st_tidy tidy;
-	uint64_t began_us;     /* of the thread */
+	uint64_t began_us; /* of the thread */
 	_Atomic uint64_t written, dropped;
 	_Atomic uint64_t bulk; /* written since the last repacking */
 	_Atomic bool trimmed;

@@ -5,7 +5,8 @@
  * The guard keeps a spare file, and deletes it when something else has filled
  * the disk: dropping a table needs some space before it frees any.  A thread
  * compacts the engine's files after rows were deleted on a full disk, and
- * otherwise when tidy.h says so.  It also makes the checkpoints of bulk loads. */
+ * otherwise when tidy.h says so.  It also makes the checkpoints of bulk loads.
+ */
 #ifndef STORAGE_ENGINE_SPACE_H
 #define STORAGE_ENGINE_SPACE_H
 
@@ -33,7 +34,8 @@ enum engine_room st_space_room(const struct st_space_limits *l,
 struct st_reclaimer {
 	/* Shrinks the engine's files. False: there is more to do. */
 	bool (*compact)(void *arg);
-	/* Makes a checkpoint that also repacks the changed pages in the cache. */
+	/* Makes a checkpoint that also repacks the changed pages in the cache.
+	 */
 	void (*repack)(void *arg);
 	/* The bytes inside the files that new rows can reuse. */
 	uint64_t (*reusable)(void *arg);

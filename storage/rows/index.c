@@ -188,7 +188,8 @@ change_one(struct st_indexes *x, struct st_index *i, struct kv *kv,
 	if (old.len && !mutate("index_old_key_kept"))
 		st_index_writes_add(&i->writes, x->arena, old, STR_NONE);
 	if (new.len)
-		st_index_writes_add(&i->writes, x->arena, new, entry_value(x, columns));
+		st_index_writes_add(
+		    &i->writes, x->arena, new, entry_value(x, columns));
 }
 
 void

@@ -16,8 +16,8 @@
 #include "base/engine.h"
 #include "cluster/shape.h"
 #include "expr/index.h"
-#include "storage/state/ids.h"
 #include "storage/rows/index_writes.h"
+#include "storage/state/ids.h"
 
 #define ST_INDEX_FORMAT 1
 

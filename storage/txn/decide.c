@@ -189,7 +189,8 @@ next_resolve(const struct st_group *g, const struct cl_resolve *m,
 	    /* The id must outlast a late copy of any part. */
 	    .deadline = st_txns_deadline(x, m->deadline)};
 	if (x)
-		e->upto = st_txns_step(x, step_bytes(g, x, m->outcome == CL_COMMIT));
+		e->upto =
+		    st_txns_step(x, step_bytes(g, x, m->outcome == CL_COMMIT));
 	if (e->upto)
 		e->kind = ST_ENTRY_RESOLVE_SOME;
 	return true;

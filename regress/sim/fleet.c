@@ -185,19 +185,23 @@ reset_ev(void *arg, const struct st_observed *o)
 
 /* ---- nodes ---- */
 
+/* The gateways know only the former cluster. */
+static void
+end_rebuild(struct fleet *f)
+{
+	f->rebuilds = false;
+	for (uint32_t i = 0; i < f->conf.gateways; i++)
+		fleet_crash_gateway(&f->gateways[i], false, 0);
+}
+
 static void
 ready_ev(void *arg)
 {
 	struct fleet_node *n = arg;
-	struct fleet *f = n->fleet;
 
 	n->ready = true;
-	if (!f->rebuilds)
-		return;
-	/* What gateways know is another cluster. */
-	f->rebuilds = false;
-	for (uint32_t i = 0; i < f->conf.gateways; i++)
-		fleet_crash_gateway(&f->gateways[i], false, 0);
+	if (n->fleet->rebuilds)
+		end_rebuild(n->fleet);
 }
 
 static void
@@ -212,7 +216,7 @@ failed_ev(void *arg, const struct err *e)
 		n->wipe = true;
 	/* It is one no more: it died when that was done. */
 	if (strstr(e->message, "not the data directory of a witness"))
-		n->fleet->rebuilds = false;
+		end_rebuild(n->fleet);
 	n->failed_starts++;
 	n->fleet->refused_starts++;
 	sim_kill(n->host);

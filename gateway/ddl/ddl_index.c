@@ -249,8 +249,12 @@ gw_index_wait(struct gw_stmt *s, struct arena *a, uint32_t id)
 		    !cl_catalog_index(gw_catalog_now(c), id)) {
 			/* A retry would create the index again. */
 			s->remains = true;
-			return ERR(a, ERRCODE_UNDEFINED_OBJECT,
-			    "the index was dropped while it was being built");
+			return err_detail(ERR(a, ERRCODE_UNDEFINED_OBJECT,
+					      "the index was dropped while it "
+					      "was being built"),
+			    "Another session dropped it, or the build failed "
+			    "while this gateway could not reach the catalog "
+			    "leader.");
 		}
 		wait_news(s, version);
 	}

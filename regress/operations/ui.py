@@ -136,8 +136,8 @@ def a_lost_node_shows_and_a_move_to_it_is_marked_until_it_ends():
               "the marker goes")
     print("   the marker went %.1f s after the move ended"
           % (time.monotonic() - ended))
-    equal(page.find(".holders").get_attribute("aria-label"),
-          "skai1: 0%, skai2: 0%, skai3: 100%")
+    page.wait(lambda: page.find(".holders").get_attribute("aria-label")
+              == "skai1: 0%, skai2: 0%, skai3: 100%", "skai3 has all rows and is up")
     cluster.query("drop table mover")
 
 

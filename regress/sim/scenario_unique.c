@@ -324,6 +324,21 @@ probe(struct client *c, unsigned value, bool taken)
 		    taken ? "there" : "not there", taken ? "free" : "taken");
 }
 
+/* A gateway that is cut off may learn only that its failed index is gone. */
+static bool
+makes_index(struct client *c)
+{
+	struct sim_pg_result r;
+	uint64_t started;
+
+	if (!client_query(c, &r, &started, MAKE))
+		return false;
+	if (r.status == SIM_PG_ERROR && !c->run->opts.no_faults &&
+	    strcmp(r.sqlstate, ERRCODE_UNDEFINED_OBJECT) == 0)
+		return false;
+	return went_well(c, &r);
+}
+
 static void
 make(struct client *c)
 {
@@ -337,7 +352,7 @@ make(struct client *c)
 		return;
 	s->moving = true;
 	s->moved = false;
-	made = succeeds(c, MAKE);
+	made = makes_index(c);
 	while (s->moving && c->run->phase == RUN_WORK)
 		client_sleep(c, SECOND / 100);
 	if (!made || !s->moved)

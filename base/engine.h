@@ -19,7 +19,7 @@
 
 #include "base/world.h"
 
-enum kv_file { KV_ROWS, KV_INDEX, KV_LOG, KV_META, KV_FILES };
+enum kv_file { KV_ROWS, KV_INDEX, KV_LOG, KV_META, KV_HISTORY, KV_FILES };
 
 enum engine_result {
 	ENGINE_OK,

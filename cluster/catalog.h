@@ -572,6 +572,8 @@ struct err *cl_object_row_read(
 #define CL_LEVEL_ACCESS 4u
 /* Ranged placements and their splits, and more work at the leaders. */
 #define CL_LEVEL_RANGES 5u
+/* Commit timestamps, snapshot reads and backups. */
+#define CL_LEVEL_SNAPSHOTS 6u
 uint32_t cl_object_level(const struct cl_object *o);
 
 /* What a CATALOG message carries (msg.h): the body is the encoding, empty for a

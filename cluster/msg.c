@@ -8,6 +8,7 @@ enum field_kind {
 	FIELD_U16,
 	FIELD_U32,
 	FIELD_U64,
+	FIELD_OPT,
 	FIELD_BYTES,
 	FIELD_LIST
 };
@@ -49,6 +50,7 @@ struct layout {
 #define U16(f)         FIELD(FIELD_U16, f)
 #define U32(f)         FIELD(FIELD_U32, f)
 #define U64(f)         FIELD(FIELD_U64, f)
+#define OPT(f)         FIELD(FIELD_OPT, f)
 #define BYTES(f, max)  {FIELD_BYTES, #f, offsetof(self, f), 0, (max), NULL},
 #define LIST(f, rec, max)                                                      \
 	{FIELD_LIST, #f, offsetof(self, f), offsetof(self, n_##f), (max),      \
@@ -62,6 +64,7 @@ struct layout {
 #undef U16
 #undef U32
 #undef U64
+#undef OPT
 #undef BYTES
 #undef LIST
 
@@ -105,6 +108,7 @@ get_int(const struct field *f, const void *msg)
 	case FIELD_U32:
 		return *(const uint32_t *)p;
 	case FIELD_U64:
+	case FIELD_OPT:
 		return *(const uint64_t *)p;
 	case FIELD_BYTES:
 	case FIELD_LIST:
@@ -135,13 +139,25 @@ get_list(const struct field *f, const void *msg, uint32_t *n)
 	return first;
 }
 
+/* The fields that are sent: all but the optional zeros at the end. */
+static size_t
+fields_sent(const struct layout *l, const void *msg)
+{
+	size_t n = l->n;
+
+	while (l->fields[n - 1].kind == FIELD_OPT &&
+	       !get_int(&l->fields[n - 1], msg))
+		n--;
+	return n;
+}
+
 /* ---- encode ---- */
 
 /* Lists hold records without lists, so this recurses once. */
 static void
 encode(struct buf *b, const struct layout *l, const void *msg)
 {
-	for (size_t i = 0; i < l->n; i++) {
+	for (size_t i = 0, sent = fields_sent(l, msg); i < sent; i++) {
 		const struct field *f = &l->fields[i];
 		const struct layout *r;
 		const char *first;
@@ -158,6 +174,7 @@ encode(struct buf *b, const struct layout *l, const void *msg)
 			buf_le32(b, (uint32_t)get_int(f, msg));
 			break;
 		case FIELD_U64:
+		case FIELD_OPT:
 			buf_le64(b, get_int(f, msg));
 			break;
 		case FIELD_BYTES:
@@ -206,6 +223,7 @@ fixed_size(enum field_kind kind)
 	case FIELD_U32:
 		return 4;
 	case FIELD_U64:
+	case FIELD_OPT:
 		return 8;
 	case FIELD_BYTES:
 	case FIELD_LIST:
@@ -230,7 +248,7 @@ size_of(const struct layout *l, const void *msg)
 {
 	size_t size = 0;
 
-	for (size_t i = 0; i < l->n; i++) {
+	for (size_t i = 0, sent = fields_sent(l, msg); i < sent; i++) {
 		const struct field *f = &l->fields[i];
 		const struct layout *r;
 		const char *first;
@@ -286,6 +304,17 @@ decode_bytes(struct decoder *d, const struct field *f, void *to)
 		memcpy(to, &s, sizeof s);
 }
 
+/* A zero at the very end would be a second encoding of the same message. */
+static void
+decode_optional(struct decoder *d, uint64_t *to)
+{
+	if (!d->c.left)
+		return;
+	*to = cur_le64(&d->c);
+	if (!*to && !d->c.left)
+		d->c.bad = true;
+}
+
 /* Allocates for no more records than the bytes left can hold. */
 static void
 decode_list(struct decoder *d, const struct field *f, void *msg)
@@ -325,6 +354,9 @@ decode(struct decoder *d, const struct layout *l, void *msg)
 			break;
 		case FIELD_U64:
 			*(uint64_t *)to = cur_le64(&d->c);
+			break;
+		case FIELD_OPT:
+			decode_optional(d, to);
 			break;
 		case FIELD_BYTES:
 			decode_bytes(d, f, to);
@@ -417,7 +449,7 @@ print_list(struct buf *b, const struct field *f, const void *msg)
 static void
 print_fields(struct buf *b, const struct layout *l, const void *msg)
 {
-	for (size_t i = 0; i < l->n; i++) {
+	for (size_t i = 0, sent = fields_sent(l, msg); i < sent; i++) {
 		const struct field *f = &l->fields[i];
 
 		buf_printf(b, "%s%s=", i ? " " : "", f->name);

@@ -17,7 +17,7 @@
 #define CL_FORMAT        4
 #define CL_FRAME_HEADER  40
 #define CL_FRAME_TRAILER 8
-#define CL_FEATURE_LEVEL 5
+#define CL_FEATURE_LEVEL 6
 
 #define CL_KEY_MAX   8192u
 #define CL_VALUE_MAX (3u << 20)
@@ -38,6 +38,11 @@
 #define CL_RANGES_MAX    1024u /* of one scan */
 #define CL_PROJECT_MAX   1664u
 #define CL_PAGE_ROWS_MAX 65536u
+
+#define CL_NOTE_MAX  8192u /* bytes of a hold's note */
+#define CL_NOTES_MAX 256u  /* holds with a note, on one node */
+/* In place of a snapshot's stamp: the leader of the one group chooses it. */
+#define CL_SNAPSHOT_NEW 1u
 
 #define CL_RELAY_BODY_MAX    (1u << 20)
 #define CL_RELAY_WORKERS_MAX 4096u
@@ -141,7 +146,11 @@ enum cl_refusal {
 	CL_REFUSE_OLDER = 15,    /* an older transaction has it prepared */
 	/* The table goes to another group, or is there. No earlier send was
 	 * applied here either, and none will be. */
-	CL_REFUSE_LEFT = 16
+	CL_REFUSE_LEFT = 16,
+	/* A strict snapshot read has met a later version. */
+	CL_REFUSE_UNCERTAIN = 17,
+	/* The versions that the snapshot needs are gone. */
+	CL_REFUSE_TOO_OLD = 18
 };
 
 /* What a lock on a row is good for, as in PostgreSQL (its manual, "Row-Level
@@ -202,6 +211,8 @@ enum cl_group_told_state {
 /* With COUNT: no row is read. If `count` is the same twice, nothing was written
  * to the table in these slots between. */
 #define CL_SCAN_CHANGES 32u
+/* All versions above `since` up to `snapshot`, tombstones included. */
+#define CL_SCAN_VERSIONS 64u
 
 struct cl_frame {
 	uint16_t kind;
@@ -229,6 +240,7 @@ void cl_frame_end(struct buf *b);
 #define U16(f)        uint16_t f;
 #define U32(f)        uint32_t f;
 #define U64(f)        uint64_t f;
+#define OPT(f)        uint64_t f;
 #define BYTES(f, max) struct str f;
 #define LIST(f, rec, max)                                                      \
 	struct cl_##rec *f;                                                    \
@@ -248,6 +260,7 @@ void cl_frame_end(struct buf *b);
 #undef U16
 #undef U32
 #undef U64
+#undef OPT
 #undef BYTES
 #undef LIST
 

@@ -14,6 +14,26 @@ typedef uint64_t cl_stamp;
 /* How far ahead of the clock the flushed bound is set. */
 #define CL_STAMP_AHEAD_MS 1200
 
+/* A leader serves snapshots up to so far above its applied stamp. */
+#define CL_READ_BOUND CL_STAMP_OF_MS(200)
+
+/* The counter of a stamp starts from the microseconds within its millisecond.
+ * These convert from and to Unix microseconds. */
+#define CL_STAMPS_PER_US 65u
+static inline cl_stamp
+cl_stamp_of_us(uint64_t us)
+{
+	return CL_STAMP_OF_MS(us / 1000) + us % 1000 * CL_STAMPS_PER_US;
+}
+
+static inline uint64_t
+cl_stamp_us(cl_stamp s)
+{
+	uint64_t us = (s & 0xffff) / CL_STAMPS_PER_US;
+
+	return CL_STAMP_MS(s) * 1000 + (us < 1000 ? us : 999);
+}
+
 struct cl_clock {
 	cl_stamp last;  /* highest issued or observed */
 	cl_stamp bound; /* on disk: nothing above it may be issued */

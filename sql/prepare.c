@@ -159,6 +159,7 @@ note_effects(const struct sql_bind *b, const struct sql_stmt *inner,
 	p->writes = p->plan->change || p->plan->writing_ctes;
 	p->indivisible = p->plan->writing_ctes || inner->kind == SQL_STMT_MERGE;
 	p->locks = b->locks != NULL;
+	p->calls_volatile = b->calls_volatile;
 	if (p->writes)
 		p->verb =
 		    inner->kind == SQL_STMT_INSERT ? "INSERT" : sql_tag(inner);

@@ -80,6 +80,8 @@ struct sql_scan_req {
 	/* get, fresh: one that the transaction has written since the statement
 	 * began is not found. */
 	bool untouched;
+	/* The statement's snapshot is read, unless rows are locked. */
+	bool in_snapshot;
 	bool fresh;             /* with what the statement itself has written */
 	enum sql_row_lock lock; /* get */
 	enum sql_row_wait lock_wait;

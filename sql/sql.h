@@ -113,6 +113,7 @@ struct sql_prepared {
 	bool writes;
 	bool indivisible; /* its writes cannot be committed in batches */
 	bool locks;       /* FOR UPDATE or its like, of any query in it */
+	bool calls_volatile;
 	/* Either is refused in a read-only transaction, by this name. */
 	const char *verb;
 	/* Open tables: env->catalog has to have them before sql_open, for which

@@ -102,7 +102,12 @@ const struct conf_item st_conf_items[] = {
     {"storage.tombstone_age", CONF_DURATION, "60s", 0, 86400ll * 1000000,
 	"TIME",
 	"How long the marker of a deleted row is kept before its space is "
-	"freed. A node with a full disk shortens this to 2 seconds."},
+	"freed, or longer while old row versions are kept. A node with a full disk shortens this to 2 seconds."},
+    {"storage.history_retention", CONF_DURATION, "5min", 0,
+	30ll * 86400 * 1000000, "TIME",
+	"How long old row versions are kept for AS OF SYSTEM TIME. Open "
+	"snapshots, backups and the archive keep the versions that they need "
+	"for longer."},
     {"storage.transaction_status_retention", CONF_DURATION, "24h",
 	24 * 3600ll * 1000000, 366ll * 86400 * 1000000, "TIME",
 	"How long the outcome of a transaction is kept for clients that ask "
@@ -190,6 +195,8 @@ st_conf_defaults(struct st_conf *c)
 	    .statement_timeout_us = 30000000u,
 	    .retry_window_us = 600000000u,
 	    .tombstone_age_us = 60000000u,
+	    .history_retention_us = 300000000u,
+	    .history_grace_us = 10000000u,
 	    .txn_abort_after_us = 60000000u,
 	    .txn_retention_us = 24 * 3600000000u,
 	    .decision_age_us = 60000000u,
@@ -250,6 +257,8 @@ st_conf_read(const struct conf *c, struct st_conf *out)
 	out->tombstone_age_us = (uint64_t)conf_int(c, "storage.tombstone_age");
 	out->txn_retention_us =
 	    (uint64_t)conf_int(c, "storage.transaction_status_retention");
+	out->history_retention_us =
+	    (uint64_t)conf_int(c, "storage.history_retention");
 	out->sweep_interval_us =
 	    (uint64_t)conf_int(c, "storage.sweep_interval");
 	out->lock_memory = (uint64_t)conf_int(c, "storage.lock_memory");

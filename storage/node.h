@@ -58,6 +58,8 @@ struct st_conf {
 	uint64_t statement_timeout_us; /* upper bound of a request's work */
 	uint64_t retry_window_us;
 	uint64_t tombstone_age_us;
+	uint64_t history_retention_us;
+	uint64_t history_grace_us; /* kept beyond it, until a hold can arrive */
 	uint64_t txn_abort_after_us; /* then an undecided transaction is none */
 	uint64_t txn_retention_us;   /* of outcomes that clients may ask for */
 	uint64_t decision_age_us;    /* at least so long a decision is kept */

@@ -146,6 +146,10 @@ gw_refusal_text(enum cl_refusal r)
 		return "has not finished building the index";
 	case CL_REFUSE_LOCKED:
 		return "has the row locked for another transaction";
+	case CL_REFUSE_UNCERTAIN:
+		return "has rows that are newer than the snapshot";
+	case CL_REFUSE_TOO_OLD:
+		return "no longer has the row versions of the snapshot";
 	case CL_REFUSE_DEADLOCK:
 		return "detected a deadlock";
 	case CL_REFUSE_MEMORY:

@@ -90,6 +90,10 @@ struct gw_portal {
 	struct sql_env env;
 	struct gw_stmt stmt;
 	struct sql_source *source;
+	/* Its own or its block's, with a reference; or NULL (txn_snapshot.h). */
+	struct gw_snapshot *snapshot;
+	bool restartable; /* it runs to its end, and its rows can be taken back */
+	uint8_t restarts; /* for a newer snapshot */
 	struct val *params;
 	uint32_t n_params;
 	uint16_t *formats; /* result formats as bound */
@@ -222,6 +226,7 @@ struct gw_session {
 	bool txn_stays; /* it has changed what ROLLBACK does not undo */
 	struct gw_overlay *overlay; /* what the block has written; else NULL */
 	struct gw_reads *reads;     /* what it has read, if that matters */
+	struct gw_snapshot *snapshot; /* of the whole block; or NULL */
 	bool queried;               /* since it began */
 	struct gw_rowlocks *locks;  /* of a plain block */
 	struct gw_txn_columns columns;

@@ -11,6 +11,7 @@ struct gw_object_locks;
 struct gw_pending;
 struct gw_route;
 struct gw_rowlocks;
+struct gw_snapshot;
 struct gw_staged;
 struct gw_temp;
 struct gw_trace;
@@ -22,6 +23,8 @@ struct gw_ops {
 	uint8_t session[16];
 	uint64_t sequence; /* the last one used */
 	cl_stamp age;      /* of the last block: each has another one */
+	/* At or above all that it has read or written; its commits go above. */
+	cl_stamp seen;
 	/* Of the statement that runs outside of blocks, once it needs them. */
 	struct gw_rowlocks *locks;
 	/* Its table and advisory locks; NULL before the first one. */
@@ -71,6 +74,7 @@ struct gw_stmt {
 	bool alone; /* in no block: gw_rowlocks_of gives it some */
 	uint64_t lock_timeout_us;        /* 0: none */
 	enum cl_consistency consistency; /* of its reads */
+	struct gw_snapshot *snapshot;    /* NULL: all reads are of the newest rows */
 	struct gw_trace *trace;          /* NULL: nobody wants to know */
 	/* Reads are of this transaction, which has prepared: its own writes are
 	 * not seen, and 55P03 says that an older one is in the way. Or NULL. */

@@ -44,6 +44,7 @@ struct gw_worker {
 	struct gw_catalog *catalog;
 	struct gw_sequences *sequences;
 	struct gw_stats *stats;
+	struct gw_snapshots *snapshots; /* kv/holds.c; NULL before the first */
 	struct gw_auth *auth;
 	struct list handshakes; /* struct gw_handshake, oldest first */
 	uint32_t n_handshakes;

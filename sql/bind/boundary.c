@@ -19,6 +19,7 @@ sql_check_stack(struct arena *a, int position)
 void
 sql_note_volatile(struct sql_bind *b)
 {
+	b->calls_volatile = true;
 	if (b->nest.boundary)
 		b->nest.boundary->volatile_ = true;
 }

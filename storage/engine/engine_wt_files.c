@@ -25,6 +25,7 @@ const char *const st_wt_uris[KV_FILES] = {
     [KV_INDEX] = "file:index.wt",
     [KV_LOG] = "file:log.wt",
     [KV_META] = "file:meta.wt",
+    [KV_HISTORY] = "file:history.wt",
 };
 
 void

@@ -11,9 +11,9 @@
 #define SLOT_BYTES 2u
 
 static bool
-has_slots(enum kv_file f)
+has_slots(const struct kv *kv, enum kv_file f)
 {
-	return f == KV_ROWS || f == KV_INDEX;
+	return (f == KV_ROWS || f == KV_INDEX) && !kv->is_view;
 }
 
 /* Empties the buffer, which is in the job's scratch arena from now on. */
@@ -59,7 +59,7 @@ kv_get(struct kv *kv, enum kv_file f, struct str key, struct str *val)
 {
 	ASSERT(f < KV_FILES && key.len > 0);
 	*val = STR_NONE;
-	if (!has_slots(f) || !cl_key_is_interleaved(key))
+	if (!has_slots(kv, f) || !cl_key_is_interleaved(key))
 		return kv->ops->get(kv, f, key, val);
 	if (!kv->ops->get(kv, f, stored_key(kv, &kv->key, key), val))
 		return false;
@@ -71,7 +71,7 @@ void
 kv_put(struct kv *kv, enum kv_file f, struct str key, struct str val)
 {
 	ASSERT(f < KV_FILES && key.len > 0);
-	if (has_slots(f) && cl_key_is_interleaved(key)) {
+	if (has_slots(kv, f) && cl_key_is_interleaved(key)) {
 		buf_be16(emptied(kv, &kv->value), cl_key_slot_of(key));
 		buf_str(&kv->value, val);
 		val = buf_view(&kv->value);
@@ -84,7 +84,7 @@ void
 kv_del(struct kv *kv, enum kv_file f, struct str key)
 {
 	ASSERT(f < KV_FILES && key.len > 0);
-	if (has_slots(f) && cl_key_is_interleaved(key))
+	if (has_slots(kv, f) && cl_key_is_interleaved(key))
 		key = stored_key(kv, &kv->key, key);
 	kv->ops->del(kv, f, key);
 }
@@ -93,9 +93,9 @@ void
 kv_del_range(struct kv *kv, enum kv_file f, struct str from, struct str to)
 {
 	ASSERT(f < KV_FILES && from.len > 0 && to.len > 0);
-	if (has_slots(f) && cl_key_is_interleaved(from))
+	if (has_slots(kv, f) && cl_key_is_interleaved(from))
 		from = stored_key(kv, &kv->key, from);
-	if (has_slots(f) && cl_key_is_interleaved(to))
+	if (has_slots(kv, f) && cl_key_is_interleaved(to))
 		to = stored_key(kv, &kv->value, to);
 	if (str_cmp(from, to) < 0)
 		kv->ops->del_range(kv, f, from, to);
@@ -109,7 +109,7 @@ kv_open(struct kv *kv, enum kv_file f)
 	ASSERT(f < KV_FILES);
 	c = kv->ops->open(kv, f);
 	c->kv = kv;
-	c->has_slots = has_slots(f);
+	c->has_slots = has_slots(kv, f);
 	c->key = (struct buf){.len = 0};
 	return c;
 }

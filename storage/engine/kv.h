@@ -31,6 +31,8 @@ struct kv {
 	bool aborted;
 	bool failed;
 	bool freed; /* see kv_freed */
+	/* It lies over another one, and gets keys with their slots. */
+	bool is_view;
 	/* Bytes of dropped tables and indexes that the job has removed. The job
 	 * counts them, so that the engine knows when to shrink its files. */
 	uint64_t dropped;

@@ -150,6 +150,11 @@ struct st_group {
 	uint64_t rounds_seen;     /* no lower round can win */
 	uint32_t leader;          /* of the promise's ballot; 0: not known */
 
+	/* The last leader that handed over to this member, and the highest
+	 * snapshot that it had served. */
+	struct st_ballot handed_by;
+	cl_stamp served;
+
 	uint64_t term_start; /* index of this term's first entry */
 	uint64_t led_us;     /* since when this member leads it */
 	uint64_t last;       /* index of the newest entry */

@@ -22,6 +22,9 @@ struct st_serving {
 	const struct st_gid *gids;
 	size_t n;
 	uint64_t deadline_us;
+	/* Parts that were prepared above this stamp are not waited for; 0: all
+	 * are. */
+	cl_stamp prepared_upto;
 	/* Filled by begin. */
 	struct st_group **groups;
 	struct st_ballot *ballots;

@@ -154,6 +154,10 @@ struct st_node {
 	bool scrubbing;
 	struct list scratches;
 	struct st_gaps *gaps; /* key ranges without live rows (rows/gaps.h) */
+	struct st_history *history; /* rows/history.h */
+	struct st_holds *holds;     /* runtime/holds.h; NULL before the first */
+	struct st_dropped *dropped; /* tables that are kept; may be NULL */
+	cl_stamp newest_write;      /* at or above all writes in its logs */
 	struct st_scan_lists *scan_lists; /* NULL until a scan keeps one */
 	uint64_t next_request;
 	uint64_t purge_version; /* of the catalog, by which rows were purged */

@@ -26,7 +26,11 @@
  * little-endian; counts and sequences are varints, keys and values have a
  * varint length; groups and transactions are as in keys (ids.h).  A row's value
  * carries the entry's stamp already; one that is prepared gets that of the
- * entry by which it is resolved. */
+ * entry by which it is resolved.
+ *
+ * From CL_LEVEL_SNAPSHOTS on, a committing decide or resolve has the outcome
+ * with ST_OUTCOME_STAMPED, and after the deadline the commit stamp (8). The
+ * prepared rows get that stamp instead. */
 #ifndef STORAGE_STATE_ENTRY_H
 #define STORAGE_STATE_ENTRY_H
 
@@ -87,6 +91,7 @@ void st_members_put(struct buf *b, const struct st_members *m);
 bool st_members_get(struct cur *c, struct st_members *m);
 
 #define ST_OUTCOME_REPLY 0x80u
+#define ST_OUTCOME_STAMPED 0x40u
 #define ST_REPLY_MAX     4096u
 
 struct st_op {
@@ -124,6 +129,8 @@ struct st_entry {
 	struct st_txn txn; /* prepare, decide, resolve */
 	uint8_t outcome;   /* CL_COMMIT or CL_ABORT */
 	cl_stamp deadline; /* of its Prepares */
+	/* decide, resolve: the stamp of its rows; 0: that of each entry */
+	cl_stamp committed;
 	uint32_t part;     /* prepare */
 	cl_stamp age;
 	struct st_ballot coordinator;

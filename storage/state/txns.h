@@ -32,6 +32,7 @@ struct st_decision {
 	cl_stamp stamp;
 	uint8_t outcome;
 	cl_stamp deadline;
+	cl_stamp committed; /* as in the entry */
 	bool settled;
 	struct st_gid *participants;
 	uint32_t n_participants;

@@ -1,0 +1,81 @@
+/* Snapshots: the stamp as of which a statement or a transaction block reads
+ * (doc/internals/snapshots.md).
+ *
+ * A snapshot has no stamp at first. It gets one from its first read, or from
+ * gw_snapshot_take or gw_snapshot_fix. */
+#ifndef GATEWAY_KV_SNAPSHOT_H
+#define GATEWAY_KV_SNAPSHOT_H
+
+#include "gateway/kv/holds.h"
+#include "gateway/worker/route.h"
+#include "sql/source.h"
+
+struct gw_snapshot {
+	struct arena *arena;
+	uint32_t refs;
+	struct gw_worker *worker;
+	struct gw_kept kept; /* with its stamp; 0: it has none yet */
+
+	/* By the owner, before the first read. */
+	/* The statement can be restarted, so its first leader may choose the
+	 * stamp. */
+	bool lazy;
+	bool uncapped; /* it accepts a stamp that is ahead of cluster time */
+	/* It outlasts a statement, so the catalog may be newer than it. */
+	bool lasting;
+	bool past; /* AS OF SYSTEM TIME, or imported */
+
+	/* After a round: the shortest storage.history_retention. */
+	uint64_t retention_us;
+
+	/* Reads are strict where an acknowledged commit may be above the
+	 * stamp: in all groups but the anchor, or in these placements. */
+	bool open;
+	struct gw_anchor {
+		uint32_t placement;
+		uint16_t slot;
+		bool settled;
+	} anchor;
+	uint32_t *uncovered;
+	uint32_t n_uncovered;
+	bool outdated; /* a read was refused; a new snapshot may succeed */
+};
+
+/* Whether the cluster has CL_LEVEL_SNAPSHOTS, and the gateway reads no witness.
+ */
+bool gw_snapshots_possible(const struct gw_worker *w);
+
+/* With one reference. Its memory is counted in `parent`, which outlives it. */
+struct gw_snapshot *gw_snapshot_new(struct arena *parent, struct gw_worker *w);
+struct gw_snapshot *gw_snapshot_ref(struct gw_snapshot *snap);
+void gw_snapshot_unref(struct gw_snapshot *snap); /* NULL is fine */
+
+/* Asks the nodes for a stamp at or above every acknowledged commit and
+ * `at_least`. Yields. 57P03 if no node answers. Placements whose quorums were
+ * not reached are listed in `uncovered`. */
+struct err *gw_snapshot_take(struct gw_snapshot *snap, struct gw_stmt *s,
+    struct arena *a, cl_stamp at_least);
+/* Sets the stamp, or replaces it before any read. The caller sees to it that it
+ * is not in the future. */
+void gw_snapshot_fix(struct gw_snapshot *snap, cl_stamp stamp);
+
+/* ---- for the table source ---- */
+
+/* The fields of a READ or SCAN. */
+struct gw_as_of {
+	uint64_t snapshot, strict;
+};
+/* Called before each get or scan. `only` is the one group that it reads, or
+ * NULL. It may yield, to take the stamp. This is where a table that is newer
+ * than a lasting snapshot is refused, or read without it. */
+struct err *gw_snapshot_read(struct gw_stmt *s, struct arena *a,
+    const struct sql_scan_req *what, const struct gw_route *only,
+    struct gw_as_of *out);
+/* Takes the stamp that the leader of that group chose for CL_SNAPSHOT_NEW. */
+struct err *gw_snapshot_chosen(struct gw_stmt *s, struct arena *a,
+    const struct gw_anchor *group, cl_stamp stamp);
+/* The error for CL_REFUSE_UNCERTAIN (57P03) or CL_REFUSE_TOO_OLD (72000). */
+struct err *gw_snapshot_refused(struct gw_stmt *s, struct arena *a,
+    const struct cl_table *t, enum cl_refusal why);
+
+#endif

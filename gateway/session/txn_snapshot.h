@@ -1,0 +1,20 @@
+/* Which snapshot a statement reads: its own, or that of its block. */
+#ifndef GATEWAY_SESSION_TXN_SNAPSHOT_H
+#define GATEWAY_SESSION_TXN_SNAPSHOT_H
+
+#include "gateway/kv/snapshot.h"
+#include "gateway/session/session_int.h"
+
+/* Sets p->snapshot and p->stmt.snapshot for a portal that is being opened,
+ * unless snapshots are impossible or it reads with CONSISTENCY ONE. If
+ * s->snapshot is set, every statement of the block uses that. Above READ
+ * COMMITTED the first query takes it, which yields. A snapshot with `past` that
+ * the portal has already is kept. */
+struct err *gw_txn_snapshot(struct gw_session *s, struct gw_portal *p);
+/* Before rows leave for the client. Returns an error if the statement has to be
+ * restarted first, because its snapshot may still turn out to be too early. */
+struct err *gw_txn_snapshot_seal(struct gw_portal *p, struct arena *a);
+/* After an error: whether to run the statement again with a new snapshot. */
+bool gw_txn_snapshot_again(struct gw_portal *p);
+
+#endif

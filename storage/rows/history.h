@@ -1,0 +1,81 @@
+/* The history of a node's rows, in the engine file KV_HISTORY: what snapshot
+ * reads need beside the current rows (doc/internals/snapshots.md).
+ *
+ * Keys are big-endian, and begin with the id of a table or index and an epoch,
+ * which is a stamp divided by about two seconds:
+ *
+ *   id 4 | epoch 4 | 'R' | slot 2 | primary key | stamp 8
+ *        -> the row or tombstone that the version with that stamp replaced
+ *   id 4 | epoch 4 | 'I' | slot 2 | index key
+ *        -> slot 2 | stamp 8 | the value of the entry that was removed then
+ *   id 4 | epoch 4 | 'C' | highest stamp 8 | group 2 | log index 8
+ *        -> format 1 | { stamp 8 | slot 2 | primary key, with a varint length }:
+ *           a change list, with the rows that one job wrote
+ *   id 4 | 0 4 | 'H' -> stamp 8: the horizon of that id; of all ids, if it is 0
+ *
+ * A version without a record 'R' is its row's first. That holds only above the
+ * horizon. All functions may be called from any thread. */
+#ifndef STORAGE_ROWS_HISTORY_H
+#define STORAGE_ROWS_HISTORY_H
+
+#include "base/buf.h"
+#include "base/engine.h"
+#include "cluster/stamp.h"
+
+/* What a node has of its history in memory. */
+struct st_history;
+
+struct st_history *st_history_new(struct arena *a);
+/* In a job, at the start: no stored row is above `newest`. Unless `complete`, a
+ * release without history may have run since the last start. */
+void st_history_start(
+    struct st_history *h, struct kv *kv, cl_stamp newest, bool complete);
+/* A stamp at or above all versions of the table that a job sees, if it is asked
+ * for within that job. */
+cl_stamp st_history_newest(const struct st_history *h, uint32_t table);
+
+/* ---- writing, in a job ---- */
+
+/* The changes of one table in one job. */
+struct st_changes {
+	struct buf list;
+	cl_stamp newest;
+};
+void st_history_note(struct st_changes *c, struct str key, cl_stamp stamp);
+/* Keeps the version `old` of a row, which one with that stamp replaces. */
+void st_history_put_row(struct kv *kv, struct buf *scratch, struct str key,
+    struct str old, cl_stamp stamp);
+/* Keeps an entry of a local index that a row with that stamp removes. */
+void st_history_put_entry(struct kv *kv, struct buf *scratch, struct str key,
+    struct str value, cl_stamp stamp);
+/* Ends a job's changes of the table. `index` is that of the job's last entry in
+ * the group's log; with 0 no history was kept, and the horizon rises. */
+void st_history_end(struct st_history *h, struct kv *kv, uint32_t table,
+    const struct st_changes *c, uint16_t group, uint64_t index);
+
+/* ---- reading, in a job ---- */
+
+/* The history of that id is complete above this stamp. */
+cl_stamp st_history_horizon(
+    const struct st_history *h, struct kv *kv, uint32_t id);
+/* Finds the version that preceded the row's version `stamp`, which must be
+ * above the horizon. Returns false if there was none. *row is in `a`, and may be
+ * a tombstone. */
+bool st_history_before(struct kv *kv, struct arena *a, struct str key,
+    cl_stamp stamp, struct str *row);
+/* Calls `each` for every version of the table above `since`, which must not be
+ * below the horizon, in no order. */
+void st_history_changes(struct kv *kv, struct arena *a, uint32_t table,
+    cl_stamp since,
+    void (*each)(void *arg, uint16_t slot, struct str pk, cl_stamp stamp),
+    void *arg);
+
+/* ---- pruning, in a job ---- */
+
+/* Returns the first id from `id` on that has records; 0 if there is none. */
+uint32_t st_history_next_id(struct kv *kv, uint32_t id);
+/* Removes some records of the id that are below `cut`, and raises its horizon.
+ * With UINT64_MAX the horizon goes too. Returns whether more are left. */
+bool st_history_prune(struct kv *kv, struct arena *a, uint32_t id, cl_stamp cut);
+
+#endif

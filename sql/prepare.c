@@ -3,6 +3,7 @@
 #include "sql/bind/user_type.h"
 #include "sql/exec/explain.h"
 #include "sql/exec/modify.h"
+#include "sql/system_time.h"
 
 /* ---- prepare ---- */
 
@@ -313,7 +314,8 @@ static bool
 takes_params(const struct sql_stmt *s)
 {
 	return is_query(s) || s->kind == SQL_STMT_EXPLAIN || table_query(s) ||
-	       s->kind == SQL_STMT_TRANSACTION || s->kind == SQL_STMT_DECLARE;
+	       s->kind == SQL_STMT_TRANSACTION || s->kind == SQL_STMT_DECLARE ||
+	       s->as_of;
 }
 
 static struct err *
@@ -362,6 +364,8 @@ sql_prepare(struct arena *a, const struct sql_env *env,
 	    n_given);
 	if (stmt->kind == SQL_STMT_EXPLAIN)
 		inner = stmt->u.explain.stmt;
+	if (inner->as_of)
+		TRY(sql_bind_system_time(&b, inner->as_of, &p->as_of));
 	if (inner->kind == SQL_STMT_UNSUPPORTED || !is_query(inner)) {
 		if (inner != stmt && inner->kind != SQL_STMT_UNSUPPORTED &&
 		    inner->kind != SQL_STMT_EXECUTE)

@@ -51,6 +51,9 @@ struct sql_env {
 	 * from privileges. It is called with ex->arg. NULL: it may. */
 	struct err *(*may_visit)(
 	    void *arg, struct arena *a, const struct cl_database *db);
+	/* Whether the planner may read rows through the index. NULL: it may. */
+	bool (*may_use_index)(void *arg, const struct cl_index *index);
+	void *may_use_index_arg;
 	bool for_cursor;   /* a query gets sql_prepared.row_keys */
 	size_t row_max;    /* row_size_max */
 	bool no_params;    /* a simple query: $1 does not exist */
@@ -124,6 +127,7 @@ struct sql_prepared {
 	uint32_t n_row_keys;
 	struct sql_plan *plan;
 	struct expr **pins; /* of BEGIN ATOMIC PARTITION */
+	struct expr *as_of; /* for sql_system_time; NULL: no such clause */
 	/* The privileges that each execution requires (bind/privilege.h). */
 	const struct sql_need *needs;
 };

@@ -102,7 +102,8 @@ const struct conf_item st_conf_items[] = {
     {"storage.tombstone_age", CONF_DURATION, "60s", 0, 86400ll * 1000000,
 	"TIME",
 	"How long the marker of a deleted row is kept before its space is "
-	"freed, or longer while old row versions are kept. A node with a full disk shortens this to 2 seconds."},
+	"freed, or longer while old row versions are kept. A node with a full "
+	"disk shortens this to 2 seconds."},
     {"storage.history_retention", CONF_DURATION, "5min", 0,
 	30ll * 86400 * 1000000, "TIME",
 	"How long old row versions are kept for AS OF SYSTEM TIME. Open "

@@ -177,6 +177,7 @@ static handler *const handlers[] = {
     [SQL_STMT_DESCRIBE] = gw_util_list,
     [SQL_STMT_REPAIR_CLUSTER] = gw_util_repair,
     [SQL_STMT_RECLAIM] = gw_util_reclaim,
+    [SQL_STMT_BACKUP] = gw_util_not_yet,
     [SQL_STMT_ALTER_CLUSTER] = gw_util_cluster,
     [SQL_STMT_ALTER_NODE] = gw_util_node,
 };

@@ -90,9 +90,11 @@ struct gw_portal {
 	struct sql_env env;
 	struct gw_stmt stmt;
 	struct sql_source *source;
-	/* Its own or its block's, with a reference; or NULL (txn_snapshot.h). */
+	/* Its own or its block's, with a reference; or NULL (txn_snapshot.h).
+	 */
 	struct gw_snapshot *snapshot;
-	bool restartable; /* it runs to its end, and its rows can be taken back */
+	bool restartable; /* it runs to its end, and its rows can be taken back
+			   */
 	uint8_t restarts; /* for a newer snapshot */
 	struct val *params;
 	uint32_t n_params;
@@ -227,13 +229,14 @@ struct gw_session {
 	struct gw_overlay *overlay; /* what the block has written; else NULL */
 	struct gw_reads *reads;     /* what it has read, if that matters */
 	struct gw_snapshot *snapshot; /* of the whole block; or NULL */
-	bool queried;               /* since it began */
-	struct gw_rowlocks *locks;  /* of a plain block */
+	bool queried;                 /* since it began */
+	struct gw_rowlocks *locks;    /* of a plain block */
 	struct gw_txn_columns columns;
 	struct sql_deferred *deferred; /* checks that wait for COMMIT */
 	struct gw_pending *pending;
 	struct gw_temp *temp;
 	struct gw_types *types;
+	struct gw_travel *travel;   /* txn_travel.c; NULL until first needed */
 	const struct gw_pins *pins; /* BEGIN ATOMIC PARTITION; lives with it */
 	bool atomic;                /* BEGIN ATOMIC: an error leaves it open */
 	bool implicit;              /* nobody said BEGIN: txn_implicit.c */

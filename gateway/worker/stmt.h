@@ -74,8 +74,9 @@ struct gw_stmt {
 	bool alone; /* in no block: gw_rowlocks_of gives it some */
 	uint64_t lock_timeout_us;        /* 0: none */
 	enum cl_consistency consistency; /* of its reads */
-	struct gw_snapshot *snapshot;    /* NULL: all reads are of the newest rows */
-	struct gw_trace *trace;          /* NULL: nobody wants to know */
+	struct gw_snapshot
+	    *snapshot;          /* NULL: all reads are of the newest rows */
+	struct gw_trace *trace; /* NULL: nobody wants to know */
 	/* Reads are of this transaction, which has prepared: its own writes are
 	 * not seen, and 55P03 says that an older one is in the way. Or NULL. */
 	const struct gw_staged *within;

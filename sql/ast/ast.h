@@ -70,6 +70,7 @@ enum sql_stmt_kind {
 	SQL_STMT_DESCRIBE,
 	SQL_STMT_REPAIR_CLUSTER,
 	SQL_STMT_RECLAIM,
+	SQL_STMT_BACKUP,
 	SQL_STMT_ALTER_CLUSTER,
 	SQL_STMT_ALTER_NODE,
 	/* everything else */
@@ -296,6 +297,11 @@ struct sql_alter_node {
 	int alias_position;
 };
 
+struct sql_backup {
+	const char *directory;
+	int position; /* of the directory */
+};
+
 struct sql_unsupported {
 	const char *feature; /* "MERGE", "CREATE VIEW", "window functions" */
 	struct err *error;   /* 0A000, with position where known */
@@ -307,6 +313,9 @@ struct sql_stmt {
 	struct str text;   /* its part of the whole text, trimmed */
 	uint32_t n_params; /* the highest $n in it */
 	bool calls_temp;   /* it calls a function in pg_temp */
+	/* The argument of AS OF SYSTEM TIME, or NULL. Under EXPLAIN, PREPARE
+	 * and COPY, the inner statement has it. */
+	struct sql_expr *as_of;
 	union {
 		struct sql_select *select;
 		struct sql_insert *insert;
@@ -355,6 +364,7 @@ struct sql_stmt {
 		enum sql_show_list show_list;
 		struct sql_name describe;
 		struct sql_name reclaim; /* name NULL: everything */
+		struct sql_backup backup;
 		struct sql_alter_cluster alter_cluster;
 		struct sql_alter_node alter_node;
 		struct sql_unsupported unsupported;

@@ -172,6 +172,15 @@ parse_reclaim(struct own *o, struct sql_stmt *s)
 	return expect_relation(o, &s->u.reclaim);
 }
 
+/* TO 'directory' */
+static struct err *
+parse_backup(struct own *o, struct sql_stmt *s)
+{
+	s->kind = SQL_STMT_BACKUP;
+	TRY(expect_word(o, "to"));
+	return expect_string(o, &s->u.backup.directory, &s->u.backup.position);
+}
+
 /* SET [SESSION | LOCAL] CONSISTENCY [TO | =] ONE | QUORUM | ALL | DEFAULT */
 static struct err *
 parse_consistency(struct own *o, struct sql_stmt *s)
@@ -326,6 +335,7 @@ static const struct {
     {"desc", parse_describe},
     {"repair", parse_repair},
     {"reclaim", parse_reclaim},
+    {"backup", parse_backup},
 };
 
 /* SET (...) of a cluster is left to the grammar: see prepass.c. */

@@ -1,4 +1,5 @@
 #include "sql/parse/prepass.h"
+#include "sql/parse/as_of.h"
 #include "sql/parse/lex.h"
 #include "sql/parse/pgparse.h"
 
@@ -18,6 +19,7 @@ struct rewrite {
 	bool cluster; /* ALTER CLUSTER SET (...) */
 	bool atomic;  /* BEGIN ATOMIC */
 	struct sql_exprs pins;
+	struct sql_as_of as_of;
 	uint32_t n_params; /* in what was lifted or blanked */
 	bool foreign; /* something here is not what we thought: the grammar's
 		       * refusal stands */
@@ -26,8 +28,8 @@ struct rewrite {
 static bool
 touched(const struct rewrite *r)
 {
-	return !r->foreign &&
-	       (r->n_lifted || r->global || r->cluster || r->atomic);
+	return !r->foreign && (r->n_lifted || r->global || r->cluster ||
+				  r->atomic || r->as_of.found);
 }
 
 static struct str
@@ -330,6 +332,9 @@ rewrite(struct rewrite *r)
 
 	r->copy =
 	    arena_cstr(r->arena, str_of(whole(r).p + r->piece->start, len));
+	TRY(sql_as_of_find(r->arena, r->piece, &r->as_of));
+	if (r->as_of.found)
+		replace(r, r->as_of.start, r->as_of.end, r->as_of.filler);
 	if (sql_token_is_word(x.text, t, "begin"))
 		return rewrite_begin(r, &x);
 	if (sql_token_is_word(x.text, t, "create"))
@@ -390,6 +395,8 @@ restore(struct rewrite *r, struct sql_stmt *s)
 			return false;
 		set_cluster(s);
 	}
+	if (r->as_of.found)
+		sql_as_of_attach(r->arena, r->piece, &r->as_of, s);
 	return true;
 }
 

@@ -2,8 +2,8 @@
  *
  * Statements that are all our own (USE, RECLAIM, ...) are parsed here by token.
  * In the others the parts that are ours are lifted out (`nodes = ['a']`) or
- * blanked (BEGIN ATOMIC, GLOBAL), byte for byte, and the grammar parses the
- * rest; so positions stay those of the client's text. */
+ * blanked (BEGIN ATOMIC, GLOBAL, AS OF), byte for byte, and the grammar parses
+ * the rest; so positions stay those of the client's text. */
 #ifndef SQL_PARSE_PREPASS_H
 #define SQL_PARSE_PREPASS_H
 

@@ -267,9 +267,12 @@ sql_choose_key(struct sql_exec *x, struct sql_choice *c)
 	while (
 	    sql_key_rank(c->best) != UINT32_MAX &&
 	    (index = cl_index_each(x->env->catalog, c->rel->table->id, &at))) {
-		struct sql_key *k =
-		    key_of_index(x, c->rel, index, c->conjs, c->n);
+		struct sql_key *k;
 
+		if (x->env->may_use_index &&
+		    !x->env->may_use_index(x->env->may_use_index_arg, index))
+			continue;
+		k = key_of_index(x, c->rel, index, c->conjs, c->n);
 		if (k)
 			consider(k, c);
 	}

@@ -9,9 +9,9 @@
  *   id 4 | epoch 4 | 'I' | slot 2 | index key
  *        -> slot 2 | stamp 8 | the value of the entry that was removed then
  *   id 4 | epoch 4 | 'C' | highest stamp 8 | group 2 | log index 8
- *        -> format 1 | { stamp 8 | slot 2 | primary key, with a varint length }:
- *           a change list, with the rows that one job wrote
- *   id 4 | 0 4 | 'H' -> stamp 8: the horizon of that id; of all ids, if it is 0
+ *        -> format 1 | { stamp 8 | slot 2 | primary key, with a varint length
+ * }: a change list, with the rows that one job wrote id 4 | 0 4 | 'H' -> stamp
+ * 8: the horizon of that id; of all ids, if it is 0
  *
  * A version without a record 'R' is its row's first. That holds only above the
  * horizon. All functions may be called from any thread. */
@@ -59,8 +59,8 @@ void st_history_end(struct st_history *h, struct kv *kv, uint32_t table,
 cl_stamp st_history_horizon(
     const struct st_history *h, struct kv *kv, uint32_t id);
 /* Finds the version that preceded the row's version `stamp`, which must be
- * above the horizon. Returns false if there was none. *row is in `a`, and may be
- * a tombstone. */
+ * above the horizon. Returns false if there was none. *row is in `a`, and may
+ * be a tombstone. */
 bool st_history_before(struct kv *kv, struct arena *a, struct str key,
     cl_stamp stamp, struct str *row);
 /* Calls `each` for every version of the table above `since`, which must not be
@@ -76,6 +76,7 @@ void st_history_changes(struct kv *kv, struct arena *a, uint32_t table,
 uint32_t st_history_next_id(struct kv *kv, uint32_t id);
 /* Removes some records of the id that are below `cut`, and raises its horizon.
  * With UINT64_MAX the horizon goes too. Returns whether more are left. */
-bool st_history_prune(struct kv *kv, struct arena *a, uint32_t id, cl_stamp cut);
+bool st_history_prune(
+    struct kv *kv, struct arena *a, uint32_t id, cl_stamp cut);
 
 #endif

@@ -90,9 +90,9 @@ void st_members_put(struct buf *b, const struct st_members *m);
 /* False: none, too many, or one of them twice. */
 bool st_members_get(struct cur *c, struct st_members *m);
 
-#define ST_OUTCOME_REPLY 0x80u
+#define ST_OUTCOME_REPLY   0x80u
 #define ST_OUTCOME_STAMPED 0x40u
-#define ST_REPLY_MAX     4096u
+#define ST_REPLY_MAX       4096u
 
 struct st_op {
 	uint8_t session[16];
@@ -131,7 +131,7 @@ struct st_entry {
 	cl_stamp deadline; /* of its Prepares */
 	/* decide, resolve: the stamp of its rows; 0: that of each entry */
 	cl_stamp committed;
-	uint32_t part;     /* prepare */
+	uint32_t part; /* prepare */
 	cl_stamp age;
 	struct st_ballot coordinator;
 	struct st_gid decides;

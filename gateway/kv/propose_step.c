@@ -66,8 +66,10 @@ step_refused(struct gw_op *op, const struct gw_event *ev)
 	case CL_REFUSE_LEADER:
 	case CL_REFUSE_CLOCK:
 	case CL_REFUSE_STOPPING:
-	case CL_REFUSE_INDEX:    /* of scans */
-	case CL_REFUSE_OLDER:    /* of reads */
+	case CL_REFUSE_INDEX: /* of scans */
+	case CL_REFUSE_OLDER:
+	case CL_REFUSE_UNCERTAIN:
+	case CL_REFUSE_TOO_OLD:  /* of reads */
 	case CL_REFUSE_DEADLOCK: /* of row locks */
 		break;
 	}

@@ -1,0 +1,75 @@
+/* Raw scans, from which backups and the archive are made: the stored rows of
+ * one id as of a stamp, or all their versions within an interval of stamps.
+ * Rows are neither decoded nor copied (doc/internals/backup.md). */
+#ifndef GATEWAY_KV_SOURCE_VERSIONS_H
+#define GATEWAY_KV_SOURCE_VERSIONS_H
+
+#include "gateway/worker/stmt.h"
+
+/* An id under which rows are stored: a table, the entries of a unique or global
+ * index, a sequence, CL_TABLE_OUTCOMES, CL_TABLE_OBJECTS or CL_TABLE_NAMES. */
+struct gw_raw_table {
+	uint32_t id;
+	/* Where its rows were last known to be. A scan follows a table that has
+	 * moved since, so this matters only for one that has been dropped. */
+	uint32_t placement;
+};
+
+/* Returns all such ids of a catalog in rising order, allocated in `a`. The
+ * first two are the catalog's own tables. */
+struct gw_raw_table *gw_raw_tables(
+    struct arena *a, const struct cl_catalog *c, uint32_t *n);
+
+struct gw_raw_request {
+	struct gw_raw_table table;
+	cl_stamp until; /* not 0 */
+	/* 0: the live rows as of `until`. Otherwise every version with a stamp
+	 * in (since, until], tombstones included. */
+	cl_stamp since;
+};
+
+enum gw_raw_status {
+	GW_RAW_ROWS, /* the page has at least one row */
+	GW_RAW_END,  /* all rows have been returned */
+	/* The versions of one key do not fit into a page. The caller discards
+	 * what it has received, and uses a shorter interval. */
+	GW_RAW_TOO_MANY,
+	/* The result cannot be known any more, and a retry will not help: a
+	 * node lacks versions as of `until` or tombstones above `since`, or the
+	 * rows of a dropped table are gone. */
+	GW_RAW_LOST
+};
+
+struct gw_raw_page {
+	enum gw_raw_status status;
+	/* Whole keys with their slot field, and values with their header
+	 * (cluster/row.h). They are valid until the next call. Pages come in no
+	 * particular order. The versions of a key are adjacent in one page,
+	 * newest first. */
+	const struct cl_row *rows;
+	uint32_t n_rows;
+	/* The highest over all pages so far, so it is final at GW_RAW_END. 0:
+	 * no version is missing. Otherwise it is in (since, until]: versions
+	 * that were replaced at or before this stamp may be missing, so states
+	 * can be reconstructed for `since` and from this stamp on, but not in
+	 * between. */
+	cl_stamp exact_from;
+	const char *why; /* for GW_RAW_LOST: a clause for an error message */
+};
+
+struct gw_raw_scan;
+
+/* Begins a scan in a child of `a`, and sends its first requests, so several
+ * open scans wait for the nodes side by side. `s` outlives the scan and is used
+ * by one fiber; the scan takes its deadlines and its cancel flag from it, but
+ * neither its catalog nor its snapshot. Reads are always linearizable. */
+struct err *gw_raw_open(struct gw_stmt *s, struct arena *a,
+    const struct gw_raw_request *req, struct gw_raw_scan **out);
+/* Waits for the next page. After an error (57P03 if a group stays unreachable,
+ * 57014 after a cancel), which is allocated in `a`, or any status but
+ * GW_RAW_ROWS, the scan can only be closed. */
+struct err *gw_raw_next(
+    struct gw_raw_scan *scan, struct arena *a, struct gw_raw_page *page);
+void gw_raw_close(struct gw_raw_scan *scan);
+
+#endif

@@ -83,6 +83,7 @@ struct sql_scan {
 	bool look; /* something changed since */
 	struct cond wake;
 	const char *why;
+	struct gw_raw_scan *raw; /* NULL unless it is one */
 };
 
 /* As gw_scan_open, of one in `stride` slots of a plain placement. */
@@ -94,6 +95,15 @@ uint8_t gw_scan_flags(const struct sql_scan *sc);
 struct err *gw_scan_turn(struct sql_scan *sc);
 /* Waits until another turn is due. */
 struct err *gw_scan_wait(struct sql_scan *sc, struct arena *a);
+/* Drops the rest of the page on top of the heap. */
+void gw_scan_pass_page(struct sql_scan *sc);
+
+/* ---- source_versions.c ---- */
+
+/* Completes a request of a raw scan. */
+void gw_raw_prepare(struct gw_raw_scan *r, struct cl_scan *m);
+/* Checks a reply before the feed takes it in. An error ends the scan. */
+struct err *gw_raw_inspect(struct gw_raw_scan *r, const struct cl_page *in);
 
 /* ---- source_share.c ---- */
 

@@ -156,6 +156,8 @@ feed_begin(struct feed *st, struct gw_peer *peer)
 
 		st->msg.bytes = (uint32_t)(grown < full ? grown : full);
 	}
+	if (st->scan->raw)
+		gw_raw_prepare(st->scan->raw, &st->msg);
 	st->program = st->program && st->scan->program.len;
 	if (st->program || st->scan->n_candidates) {
 		feed_begin_plan(st, peer, resume);
@@ -568,7 +570,7 @@ feed_refused(struct feed *st, enum cl_refusal reason)
 	if (reason == CL_REFUSE_LOCKED)
 		TRY(gw_table_await_read(sc->src->stmt, sc->arena,
 		    sc->what->table->id, gw_peer_member(st->peer)));
-	if (reason == CL_REFUSE_CATALOG)
+	if (reason == CL_REFUSE_CATALOG && !sc->raw)
 		TRY(scan_fresh(sc));
 	metric_inc(M_GW_REFUSED);
 	feed_missed(st, gw_refusal_text(reason));
@@ -596,6 +598,8 @@ feed_poll(struct feed *st)
 		feed_missed(st, st->call.why);
 		return NULL;
 	}
+	if (st->scan->raw)
+		TRY(gw_raw_inspect(st->scan->raw, in));
 	if (in->reason)
 		return feed_refused(st, (enum cl_refusal)in->reason);
 	TRY(gw_source_columns_there(
@@ -680,6 +684,15 @@ feed_advance(struct feed *st)
 		heap_pop(sc);
 	else if (sc->what->ordered)
 		heap_down(sc, 0);
+}
+
+void
+gw_scan_pass_page(struct sql_scan *sc)
+{
+	struct feed *st = sc->heap[0];
+
+	st->cur.at = st->cur.in->n_rows - 1;
+	feed_advance(st);
 }
 
 /* ---- the scan ---- */

@@ -34,7 +34,7 @@ enum gw_raw_status {
 	/* The versions of one key do not fit into a page. The caller discards
 	 * what it has received, and uses a shorter interval. */
 	GW_RAW_TOO_MANY,
-	/* The result cannot be known any more, and a retry will not help: a
+	/* The result cannot be known any more: a
 	 * node lacks versions as of `until` or tombstones above `since`, or the
 	 * rows of a dropped table are gone. */
 	GW_RAW_LOST
@@ -55,6 +55,9 @@ struct gw_raw_page {
 	 * between. */
 	cl_stamp exact_from;
 	const char *why; /* for GW_RAW_LOST: a clause for an error message */
+	/* For GW_RAW_LOST: only `until` is too old, as after a replica's move.
+	 * A scan with the same `since` and a new `until` may succeed. */
+	bool too_old;
 };
 
 struct gw_raw_scan;

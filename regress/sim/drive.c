@@ -19,6 +19,8 @@
 /* Beyond the age of tombstones: rounds of sweeps, each a little. */
 #define SWEEPS   10u
 #define SWEEP_US (2 * SECOND)
+/* Beyond the history's retention: until the hold of a dead gateway expires. */
+#define HOLDS_US (90 * SECOND)
 /* What a client waits for: longer than any statement may take. */
 #define CONNECT_US   (5 * SECOND)
 #define STATEMENT_US (45 * SECOND)
@@ -194,8 +196,8 @@ client_insist(struct client *c, struct sim_pg_result *r, const char *fmt, ...)
 static bool
 is_fair(const char *sqlstate)
 {
-	static const char *const fair[] = {
-	    "57P03", "57P01", "57014", "40001", "40P01", "53", "08", NULL};
+	static const char *const fair[] = {"57P03", "57P01", "57014", "40001",
+	    "40P01", "53", "08", "72000", NULL};
 
 	for (int i = 0; fair[i]; i++)
 		if (strncmp(sqlstate, fair[i], strlen(fair[i])) == 0)
@@ -607,6 +609,12 @@ is_swept(const struct run *r)
 	return old_tombstones(r, 0) == 0;
 }
 
+static bool
+is_pruned(const struct run *r)
+{
+	return replicas_history(r->fleet, r->settling) == 0;
+}
+
 static void
 settle(struct run *r)
 {
@@ -614,6 +622,7 @@ settle(struct run *r)
 	    SWEEPS * (r->fleet->conf.sweep_interval_us + SWEEP_US);
 
 	enter(r, RUN_SETTLE);
+	r->settling = cl_stamp_of_us(sim_wall_us(r->sim));
 	if (!run_until(r, is_at_rest, REST_US)) {
 		run_fail(r, "transactions are left lying: %s",
 		    rest_left(r->fleet, sim_arena(r->sim)));
@@ -622,6 +631,14 @@ settle(struct run *r)
 	if (!run_until(r, is_equal, EQUAL_US)) {
 		run_fail(r, "copies differ at the end: %s",
 		    replicas_differ(r->fleet, sim_arena(r->sim)));
+		return;
+	}
+	if (!run_until(r, is_pruned,
+		r->fleet->conf.history_retention_us +
+		    r->fleet->conf.history_grace_us + HOLDS_US + sweeps)) {
+		run_fail(r,
+		    "%" PRIu64 " records of the history are never pruned",
+		    replicas_history(r->fleet, r->settling));
 		return;
 	}
 	/* A member that is gone for good never applies past them. */
@@ -702,6 +719,20 @@ set_groups(struct run *r, struct fleet_conf *fc)
 		fc->nodes = fc->replication;
 }
 
+/* History is short, so that nodes prune it during the work. One run in sixteen
+ * has the last feature level without snapshots. */
+static void
+set_history(struct run *r, struct fleet_conf *fc)
+{
+	struct rng history = sim_rng(r->sim, "history");
+
+	fc->history_retention_us =
+	    rng_below(&history, 2) ? rng_exp(&history, 4 * SECOND) : 0;
+	fc->history_grace_us = SECOND / 2 + rng_exp(&history, 2 * SECOND);
+	if (!fc->level && !rng_below(&history, 14))
+		fc->level = CL_LEVEL_SNAPSHOTS - 1;
+}
+
 static void
 set_shape(struct run *r, struct fleet_conf *fc)
 {
@@ -730,6 +761,7 @@ set_shape(struct run *r, struct fleet_conf *fc)
 	if (r->opts.gateways)
 		fc->gateways = r->opts.gateways;
 	set_groups(r, fc);
+	set_history(r, fc);
 	if (r->opts.scenario->shape)
 		r->opts.scenario->shape(fc);
 }

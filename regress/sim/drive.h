@@ -12,6 +12,7 @@
 #define REGRESS_SIM_DRIVE_H
 
 #include "base/buf.h"
+#include "cluster/stamp.h"
 #include "regress/sim/chaos.h"
 #include "regress/sim/fleet.h"
 #include "regress/sim/history.h"
@@ -103,7 +104,8 @@ struct run {
 	void *state;    /* the scenario's */
 	void *sessions; /* bank.c: of gateways, used by clients */
 	uint64_t acked, unknown, refused;
-	bool stop; /* of the present phase */
+	cl_stamp settling; /* when SETTLE began */
+	bool stop;         /* of the present phase */
 	struct buf failures;
 	uint32_t n_failures;
 };

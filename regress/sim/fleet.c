@@ -289,6 +289,9 @@ boot_node(void *arg, struct world *w)
 	c.split_bytes = n->fleet->conf.split_bytes;
 	c.replication = n->fleet->conf.replication;
 	c.tombstone_age_us = n->fleet->conf.tombstone_age_us;
+	c.history_retention_us = n->fleet->conf.history_retention_us;
+	if (n->fleet->conf.history_grace_us)
+		c.history_grace_us = n->fleet->conf.history_grace_us;
 	c.sweep_interval_us = n->fleet->conf.sweep_interval_us;
 	c.leader_lease_us = n->fleet->conf.leader_lease_us;
 	c.beat_us = n->fleet->conf.beat_us;
@@ -398,6 +401,8 @@ boot_gateway(void *arg, struct world *w)
 	g->worker = gw_worker_new(w, c, 0, 1);
 	e = sim_tunnel_listen(w, w->arena, g->addr, client_ev, g);
 	ASSERT(!e);
+	if (g->fleet->gateway_started)
+		g->fleet->gateway_started(g->fleet->gateway_arg, g);
 }
 
 static void
@@ -405,6 +410,8 @@ gateway_gone(void *arg)
 {
 	struct fleet_gateway *g = arg;
 
+	if (g->fleet->gateway_ended)
+		g->fleet->gateway_ended(g->fleet->gateway_arg, g);
 	g->worker = NULL;
 	boot_later(g->fleet, g->host, 0, &g->down_us);
 }

@@ -29,6 +29,8 @@ struct fleet_conf {
 	uint64_t log_retention; /* bytes, for members that are behind */
 	size_t page_bytes;      /* of one page of a scan, or of a resync */
 	uint64_t tombstone_age_us;
+	uint64_t history_retention_us;
+	uint64_t history_grace_us; /* 0 = as usual */
 	uint64_t sweep_interval_us;
 	bool witness;      /* the first node is one, and joins the others */
 	bool transactions; /* there are some over several groups */
@@ -85,6 +87,11 @@ struct fleet {
 	/* Is told of elections, in the middle of a turn; NULL = nobody. */
 	void (*elected)(void *arg, uint32_t node, const struct st_observed *o);
 	void *elected_arg;
+	/* Is called at each start of a gateway, in its process; may be NULL. */
+	void (*gateway_started)(void *arg, struct fleet_gateway *g);
+	/* Is called when a gateway's process ends; may be NULL. */
+	void (*gateway_ended)(void *arg, struct fleet_gateway *g);
+	void *gateway_arg;
 	const char *seeds; /* addresses of all nodes */
 	struct rng rng;
 	uint64_t asleep_until; /* nothing is booted before */

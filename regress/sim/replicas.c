@@ -768,3 +768,46 @@ replicas_tombstones(const struct fleet *f, cl_stamp before)
 	arena_free(a);
 	return s.n;
 }
+
+/* ---- history (storage/rows/history.h) ---- */
+
+struct old_history {
+	cl_stamp before;
+	uint64_t n;
+};
+
+static bool
+take_history(void *arg, struct str key, struct str val)
+{
+	struct old_history *h = arg;
+	struct cur c = cur_of(key);
+
+	(void)cur_be64(&c); /* id and epoch */
+	switch (cur_u8(&c)) {
+	case 'R':
+		c = cur_of(str_of(key.p + key.len - 8, 8));
+		break;
+	case 'I':
+		c = cur_of(val);
+		(void)cur_be16(&c);
+		break;
+	case 'C':
+		break;
+	default:
+		return true;
+	}
+	h->n += cur_be64(&c) < h->before;
+	return true;
+}
+
+uint64_t
+replicas_history(const struct fleet *f, cl_stamp before)
+{
+	struct old_history h = {.before = before};
+
+	for (uint32_t i = 0; i < f->conf.nodes; i++)
+		if (f->nodes[i].ready)
+			engine_mem_each(f->nodes[i].disk.disk, KV_HISTORY,
+			    STR_NONE, take_history, &h);
+	return h.n;
+}

@@ -13,5 +13,7 @@
 const char *replicas_differ(const struct fleet *f, struct arena *a);
 /* Tombstones with stamps below `before`, in copies of groups' members. */
 uint64_t replicas_tombstones(const struct fleet *f, cl_stamp before);
+/* Records of the history for writes below `before`, on nodes that serve. */
+uint64_t replicas_history(const struct fleet *f, cl_stamp before);
 
 #endif

@@ -1,0 +1,62 @@
+/* Writing an archive: bases, which are backups, and after each base one chain
+ * of segments with the row versions written since (format.h).
+ *
+ * The file HEAD is the commit point: a base or segment that it does not name is
+ * no part of the archive, and the next writer overwrites it.  The rules of
+ * backup.h for blocking, memory and errors apply.  After an error, free the
+ * archive and open it again. */
+#ifndef CLUSTER_BACKUP_ARCHIVE_H
+#define CLUSTER_BACKUP_ARCHIVE_H
+
+#include "cluster/backup/backup.h"
+
+struct cl_archive;
+struct cl_segment;
+
+/* Where the archive ends. All fields are zero before the first base. */
+struct cl_archive_state {
+	uint32_t base;     /* number of the newest base, from 1 */
+	cl_stamp from;     /* stamp of that base */
+	uint64_t segments; /* length of its chain */
+	cl_stamp until;    /* the archive is complete up to this stamp */
+};
+
+/* Opens an archive or an empty store, and locks it until cl_archive_free.
+ * 55006: it is locked. 55000: it holds other files or another cluster's
+ * archive. XX001: HEAD is damaged. */
+struct err *cl_archive_open(struct filestore *s, struct arena *a,
+    const uint8_t cluster[16], struct cl_archive **out);
+/* The caller frees an open base or segment first. */
+void cl_archive_free(struct cl_archive *ar);
+/* Does not block. */
+struct cl_archive_state cl_archive_state(const struct cl_archive *ar);
+
+/* Starts the next base. The caller fills it as any backup, calls
+ * cl_archive_base_finish instead of cl_backup_finish, and then cl_backup_free.
+ * The present chain may grow in the meantime. 55000: the stamp is below the
+ * archive's `until`. */
+struct err *cl_archive_base(struct cl_archive *ar, struct arena *a,
+    const struct cl_backup_source *source, struct cl_backup **out);
+/* Finishes the base and commits it. The next segment starts at its stamp. */
+struct err *cl_archive_base_finish(struct cl_archive *ar, struct arena *a,
+    struct cl_backup *b, struct cl_backup_totals *totals);
+
+/* Starts the segment for stamps above the archive's `until` and up to `to`.
+ * The archive must have a base, and `to` must be above `until`. Does not
+ * block. */
+struct cl_segment *cl_segment_begin(struct cl_archive *ar, cl_stamp to);
+/* Adds a version of a row, live or tombstone. Any order and duplicates are
+ * allowed. XX001: the row is malformed, or its stamp outside the interval. */
+struct err *cl_segment_add(
+    struct cl_segment *s, struct arena *a, struct str key, struct str value);
+/* Commits the segment. Without any version it only advances `until` in HEAD.
+ * `exact_from` is 0 if the segment has every version. Otherwise the state at
+ * stamps between the segment's start and `exact_from`, both excluded, cannot
+ * be restored. `totals` may be NULL. */
+struct err *cl_segment_finish(struct cl_segment *s, struct arena *a,
+    cl_stamp exact_from, struct cl_backup_totals *totals);
+/* Frees the writer. If the segment is not finished, removes its file, and the
+ * archive stays usable. */
+void cl_segment_free(struct cl_segment *s);
+
+#endif

@@ -1,0 +1,52 @@
+/* Writing a backup: all rows of a cluster as of one stamp (format.h).
+ *
+ * Functions block unless their comment says otherwise, so a fiber calls them
+ * through fiber_compute.  Writers own their memory; `a` is only for errors.
+ * After an error the only valid call is the one that frees the writer. */
+#ifndef CLUSTER_BACKUP_BACKUP_H
+#define CLUSTER_BACKUP_BACKUP_H
+
+#include "base/filestore.h"
+#include "cluster/stamp.h"
+
+/* The cluster and the stamp that a backup was taken from. */
+struct cl_backup_source {
+	uint8_t cluster[16];
+	uint32_t level; /* feature level */
+	cl_stamp stamp;
+};
+
+struct cl_backup_totals {
+	uint64_t rows;
+	uint64_t bytes;  /* of keys and values */
+	uint64_t stored; /* bytes in files */
+};
+
+#define CL_BACKUP_STREAMS_MAX 64u
+
+struct cl_backup;
+/* Writes its own files. Different streams may run on different threads. */
+struct cl_backup_stream;
+
+/* Starts a backup, and locks the store until cl_backup_free. 58P02: the store
+ * is not empty. 55006: it is locked. */
+struct err *cl_backup_begin(struct filestore *s, struct arena *a,
+    const struct cl_backup_source *source, struct cl_backup **out);
+/* Adds a stream, which ends with the backup. Does not block. */
+struct cl_backup_stream *cl_backup_stream(struct cl_backup *b);
+/* Adds a live row: its whole key, and its value with its stamp, which is at
+ * most the backup's. Rows may come in any order, but each key only once; a
+ * restore is fastest if they come in runs of ascending keys. Blocks about once
+ * a megabyte. XX001: the row is malformed or too new. */
+struct err *cl_backup_add(struct cl_backup_stream *s, struct arena *a,
+    struct str key, struct str value);
+/* Returns what the stream has been given so far. Does not block. */
+struct cl_backup_totals cl_backup_stream_totals(
+    const struct cl_backup_stream *s);
+/* Flushes all streams and then writes the manifest. `totals` may be NULL. */
+struct err *cl_backup_finish(
+    struct cl_backup *b, struct arena *a, struct cl_backup_totals *totals);
+/* Frees the writer. If the backup is not finished, removes its files. */
+void cl_backup_free(struct cl_backup *b);
+
+#endif

@@ -1,0 +1,57 @@
+/* Reading and verifying a backup or an archive (format.h).
+ *
+ * All functions block.  A file that is missing (58P01), damaged, truncated or
+ * from another backup (XX001), or of a newer format (0A000) is an error that
+ * names the file.  An archive may be read while its writer extends it. */
+#ifndef CLUSTER_BACKUP_READER_H
+#define CLUSTER_BACKUP_READER_H
+
+#include "base/buf.h"
+#include "cluster/backup/backup.h"
+
+/* The state of a cluster at one stamp. */
+struct cl_cut;
+
+#define CL_CUT_LATEST UINT64_MAX
+
+/* Opens the state at `until`, or the newest one for CL_CUT_LATEST. Reads and
+ * checks all segments that the state needs. The cut lives in `a`, and needs 24
+ * to 72 bytes for each row that those segments change. 22023: the state at that
+ * stamp cannot be restored; the detail lists the times that can. */
+struct err *cl_cut_open(
+    struct filestore *s, struct arena *a, cl_stamp until, struct cl_cut **out);
+/* Returns the source of the base, but with the stamp of the cut. */
+const struct cl_backup_source *cl_cut_source(const struct cl_cut *c);
+/* Gives the next live row; each key comes once. Rows of CL_TABLE_OBJECTS and
+ * CL_TABLE_NAMES come before all others. Rows of dropped tables may come too.
+ * The views are valid until the next call. At the end key->len is 0; only then
+ * have all files been checked. Errors live in the cut's arena. */
+struct err *cl_cut_next(struct cl_cut *c, struct str *key, struct str *value);
+
+/* Stamps that can be restored, both ends included. */
+struct cl_period {
+	cl_stamp from, to;
+};
+
+struct cl_backup_report {
+	bool is_archive;
+	struct cl_backup_source source; /* of the newest intact base */
+	uint32_t bases;                 /* intact ones; a backup has one */
+	uint32_t bases_removed; /* oldest ones whose folders were deleted */
+	uint64_t segments;
+	struct cl_backup_totals in_bases, in_segments;
+	size_t n_periods;
+	const struct cl_period *periods; /* ascending */
+};
+
+/* Reads and checks every file. Returns the first problem. The report is filled
+ * even then, with what can still be restored. */
+struct err *cl_backup_verify(
+    struct filestore *s, struct arena *a, struct cl_backup_report *r);
+/* Appends the report as lines of text. */
+void cl_backup_report_text(struct buf *b, const struct cl_backup_report *r);
+
+/* Formats a stamp as "2026-01-31 12:00:00.123456+00". */
+const char *cl_backup_time(struct arena *a, cl_stamp stamp);
+
+#endif

@@ -50,7 +50,9 @@ struct err *filestore_list(struct filestore *s, struct arena *a,
 /* Removes a file or an empty folder. A missing one is not an error. */
 struct err *filestore_remove(
     struct filestore *s, struct arena *a, const char *name);
-/* Creates or replaces a file atomically and durably. */
+/* Creates or replaces a file atomically and durably. A crash may leave a file
+ * whose name ends in FILESTORE_DRAFT. */
+#define FILESTORE_DRAFT ".new"
 struct err *filestore_replace(
     struct filestore *s, struct arena *a, const char *name, struct str bytes);
 

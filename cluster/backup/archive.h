@@ -1,5 +1,5 @@
 /* Writing an archive: bases, which are backups, and after each base one chain
- * of segments with the row versions written since (format.h).
+ * of segments with the row versions written since (cluster/README.md).
  *
  * The file HEAD is the commit point: a base or segment that it does not name is
  * no part of the archive, and the next writer overwrites it.  The rules of
@@ -49,7 +49,7 @@ struct cl_segment *cl_segment_begin(struct cl_archive *ar, cl_stamp to);
  * allowed. XX001: the row is malformed, or its stamp outside the interval. */
 struct err *cl_segment_add(
     struct cl_segment *s, struct arena *a, struct str key, struct str value);
-/* Commits the segment. Without any version it only advances `until` in HEAD.
+/* Commits the segment. An exact one without versions only advances `until`.
  * `exact_from` is 0 if the segment has every version. Otherwise the state at
  * stamps between the segment's start and `exact_from`, both excluded, cannot
  * be restored. `totals` may be NULL. */

@@ -1,4 +1,4 @@
-/* Writing a backup: all rows of a cluster as of one stamp (format.h).
+/* Writing a backup: all rows of a cluster as of one stamp (cluster/README.md).
  *
  * Functions block unless their comment says otherwise, so a fiber calls them
  * through fiber_compute.  Writers own their memory; `a` is only for errors.

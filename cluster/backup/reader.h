@@ -1,4 +1,4 @@
-/* Reading and verifying a backup or an archive (format.h).
+/* Reading and verifying a backup or an archive (cluster/README.md).
  *
  * All functions block.  A file that is missing (58P01), damaged, truncated or
  * from another backup (XX001), or of a newer format (0A000) is an error that
@@ -15,8 +15,8 @@ struct cl_cut;
 #define CL_CUT_LATEST UINT64_MAX
 
 /* Opens the state at `until`, or the newest one for CL_CUT_LATEST. Reads and
- * checks all segments that the state needs. The cut lives in `a`, and needs 24
- * to 72 bytes for each row that those segments change. 22023: the state at that
+ * checks all segments that the state needs. The cut lives in `a`, and needs 32
+ * to 96 bytes for each row that those segments change. 22023: the state at that
  * stamp cannot be restored; the detail lists the times that can. */
 struct err *cl_cut_open(
     struct filestore *s, struct arena *a, cl_stamp until, struct cl_cut **out);

@@ -1,0 +1,222 @@
+/* A file store on a real directory. */
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/filestore_int.h"
+
+#define DIRECTORY (O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+
+struct directory {
+	struct filestore store;
+	int fd;
+};
+
+static int
+fd_of(const struct filestore *s)
+{
+	return ((const struct directory *)(const void *)s)->fd;
+}
+
+static int
+code_of(int returned)
+{
+	return returned < 0 ? errno : 0;
+}
+
+/* Copies the folder part of a name; "." if it has none. */
+static void
+folder_of(const char *name, char out[NAME_MAX + 1])
+{
+	const char *slash = strchr(name, '/');
+
+	snprintf(out, NAME_MAX + 1, "%.*s", slash ? (int)(slash - name) : 1,
+	    slash ? name : ".");
+}
+
+static int
+sync_directory(int at, const char *name)
+{
+	int fd = openat(at, name, DIRECTORY), code;
+
+	if (fd < 0)
+		return errno;
+	code = code_of(fsync(fd));
+	close(fd);
+	return code;
+}
+
+static int
+sync_name(const struct filestore *s, const char *name)
+{
+	char folder[NAME_MAX + 1];
+
+	folder_of(name, folder);
+	return sync_directory(fd_of(s), folder);
+}
+
+static int
+dir_create(struct filestore_file *f)
+{
+	int at = fd_of(f->store);
+	char folder[NAME_MAX + 1];
+
+	/* A directory of another owner keeps its mode. */
+	(void)fchmod(at, 0700);
+	folder_of(f->name, folder);
+	if (mkdirat(at, folder, 0700) == 0 ? fsync(at) != 0 : errno != EEXIST)
+		return errno;
+	f->handle =
+	    openat(at, f->name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	return code_of(f->handle);
+}
+
+static int
+dir_append(struct filestore_file *f, struct str bytes)
+{
+	for (struct str left = bytes; left.len;) {
+		ssize_t n = write(f->handle, left.p, left.len);
+
+		if (n < 0 && errno != EINTR)
+			return errno;
+		if (n > 0)
+			left = str_skip(left, (size_t)n);
+	}
+	/* Starts the writeback, so that the final fsync does not hold up the
+	 * other writers of the disk. */
+	(void)sync_file_range(
+	    f->handle, (off_t)f->size, (off_t)bytes.len, SYNC_FILE_RANGE_WRITE);
+	return 0;
+}
+
+static int
+dir_close(struct filestore_file *f, bool durable)
+{
+	int code = durable ? code_of(fsync(f->handle)) : 0;
+
+	if (close(f->handle) != 0 && !code)
+		code = errno;
+	return code || !durable ? code : sync_name(f->store, f->name);
+}
+
+static int
+dir_size(struct filestore *s, const char *name, uint64_t *size)
+{
+	struct stat st;
+
+	if (fstatat(fd_of(s), name, &st, 0) != 0)
+		return errno;
+	*size = (uint64_t)st.st_size;
+	return S_ISREG(st.st_mode) ? 0 : S_ISDIR(st.st_mode) ? EISDIR : EINVAL;
+}
+
+static int
+dir_read(struct filestore *s, const char *name, uint64_t offset, void *to,
+    size_t len, size_t *got)
+{
+	/* Opening a FIFO must not wait for a writer. */
+	int fd = openat(fd_of(s), name, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+	int code = code_of(fd);
+
+	if (code)
+		return code;
+	while (!code && *got < len) {
+		ssize_t n = pread(
+		    fd, (char *)to + *got, len - *got, (off_t)(offset + *got));
+
+		if (n == 0)
+			break;
+		if (n > 0)
+			*got += (size_t)n;
+		else if (errno != EINTR)
+			code = errno;
+	}
+	close(fd);
+	return code;
+}
+
+static int
+dir_list(struct filestore *s, const char *folder, struct filestore_names *names)
+{
+	int fd = openat(fd_of(s), *folder ? folder : ".", DIRECTORY), code;
+	const struct dirent *e;
+	DIR *d;
+
+	if (fd < 0)
+		return errno;
+	d = fdopendir(fd);
+	if (!d) {
+		code = errno;
+		close(fd);
+		return code;
+	}
+	for (errno = 0; (e = readdir(d)); errno = 0)
+		if (strcmp(e->d_name, ".") != 0 &&
+		    strcmp(e->d_name, "..") != 0 &&
+		    strcmp(e->d_name, "lost+found") != 0)
+			filestore_names_add(names, str_c(e->d_name));
+	code = errno;
+	closedir(d);
+	return code;
+}
+
+static int
+dir_remove(struct filestore *s, const char *name)
+{
+	int code = code_of(unlinkat(fd_of(s), name, 0));
+
+	return code == EISDIR ? code_of(unlinkat(fd_of(s), name, AT_REMOVEDIR))
+			      : code;
+}
+
+static int
+dir_rename(struct filestore *s, const char *from, const char *to)
+{
+	return renameat(fd_of(s), from, fd_of(s), to) != 0 ? errno
+							   : sync_name(s, to);
+}
+
+static int
+dir_lock(struct filestore *s, bool take)
+{
+	return code_of(flock(fd_of(s), take ? LOCK_EX | LOCK_NB : LOCK_UN));
+}
+
+static void
+close_ev(void *arg)
+{
+	close(fd_of(arg));
+}
+
+struct err *
+filestore_open(
+    struct arena *a, const char *path, bool create, struct filestore **out)
+{
+	static const struct filestore_ops ops = {dir_create, dir_append,
+	    dir_close, dir_size, dir_read, dir_list, dir_remove, dir_rename,
+	    dir_lock};
+	struct directory *d = NEW(a, struct directory);
+	bool created = create && mkdir(path, 0700) == 0;
+	int code;
+
+	*out = NULL;
+	if (create && !created && errno != EEXIST)
+		return filestore_error(a, errno, "create directory", path);
+	d->fd = open(path, DIRECTORY);
+	if (d->fd < 0)
+		return filestore_error(a, errno, "open directory", path);
+	d->store.ops = &ops;
+	d->store.path = arena_strdup(a, path);
+	arena_cleanup(a, close_ev, d);
+	code = created ? sync_directory(d->fd, "..") : 0;
+	/* A parent that cannot be read cannot be flushed either. */
+	if (code && code != EACCES)
+		return filestore_error(a, code, "fsync the parent of", path);
+	*out = &d->store;
+	return NULL;
+}

@@ -1,0 +1,166 @@
+#include "cluster/backup/backup.h"
+
+#include "cluster/backup/blocks_int.h"
+
+#define FILES_PER_STREAM 2u /* the catalog's rows, and the others */
+
+struct cl_backup_stream {
+	struct arena *arena; /* a root, because it may change threads */
+	struct cl_rows_writer files[FILES_PER_STREAM];
+};
+
+struct cl_backup {
+	struct arena *arena; /* a root */
+	struct filestore *store;
+	uint32_t base; /* 0: a plain backup, which holds the lock */
+	struct cl_manifest manifest;
+	bool finished;
+	uint32_t n;
+	struct cl_backup_stream *streams[CL_BACKUP_STREAMS_MAX];
+};
+
+struct cl_backup *
+cl_backup_new(
+    struct filestore *s, uint32_t base, const struct cl_backup_source *source)
+{
+	struct arena *own = arena_new(NULL, "backup");
+	struct cl_backup *b = NEW(own, struct cl_backup);
+
+	b->arena = own;
+	b->store = s;
+	b->base = base;
+	b->manifest.source = *source;
+	return b;
+}
+
+struct err *
+cl_backup_begin(struct filestore *s, struct arena *a,
+    const struct cl_backup_source *source, struct cl_backup **out)
+{
+	const char **names;
+	struct err *e;
+	size_t n;
+
+	*out = NULL;
+	TRY(filestore_lock(s, a));
+	e = filestore_list(s, a, "", &names, &n);
+	if (!e && n)
+		e = err_hint(ERR(a, ERRCODE_DUPLICATE_FILE,
+				 "directory \"%s\" is not empty",
+				 filestore_path(s)),
+		    "Each backup needs a new or empty directory.");
+	if (e)
+		filestore_unlock(s);
+	else
+		*out = cl_backup_new(s, 0, source);
+	return e;
+}
+
+struct cl_backup_stream *
+cl_backup_stream(struct cl_backup *b)
+{
+	struct arena *own = arena_new(NULL, "backup stream");
+	struct cl_backup_stream *s = NEW(own, struct cl_backup_stream);
+
+	ASSERT(b->n < CL_BACKUP_STREAMS_MAX);
+	s->arena = own;
+	for (uint32_t i = 0; i < FILES_PER_STREAM; i++) {
+		enum cl_file_kind kind = i ? CL_FILE_ROWS : CL_FILE_CATALOG;
+
+		s->files[i] = (struct cl_rows_writer){.store = b->store,
+		    .arena = own,
+		    .name = cl_rows_name(own, b->base, kind, b->n),
+		    .limits = {kind, 0, b->manifest.source.stamp}};
+	}
+	b->streams[b->n++] = s;
+	return s;
+}
+
+struct err *
+cl_backup_add(struct cl_backup_stream *s, struct arena *a, struct str key,
+    struct str value)
+{
+	return cl_rows_write(&s->files[!cl_key_is_catalog(key)], a, key, value);
+}
+
+struct cl_backup_totals
+cl_backup_stream_totals(const struct cl_backup_stream *s)
+{
+	struct cl_backup_totals t = {0};
+
+	for (uint32_t i = 0; i < FILES_PER_STREAM; i++)
+		cl_rows_count(&s->files[i], &t);
+	return t;
+}
+
+struct err *
+cl_backup_finish(
+    struct cl_backup *b, struct arena *a, struct cl_backup_totals *totals)
+{
+	struct cl_manifest *m = &b->manifest;
+	struct cl_backup_totals sum = {0};
+
+	ASSERT(!m->files);
+	m->files = NEW_N(
+	    b->arena, struct cl_manifest_file, FILES_PER_STREAM * b->n + 1);
+	for (uint32_t i = 0; i < FILES_PER_STREAM; i++)
+		for (uint32_t stream = 0; stream < b->n; stream++) {
+			struct cl_rows_writer *w =
+			    &b->streams[stream]->files[i];
+
+			if (!w->trailer.rows)
+				continue;
+			TRY(cl_rows_finish(w, a));
+			cl_rows_count(w, &sum);
+			m->files[m->n++] =
+			    (struct cl_manifest_file){w->limits.kind, stream,
+				w->size, w->trailer.checksum};
+		}
+	TRY(cl_manifest_write(b->store, a, b->base, m));
+	b->finished = true;
+	if (totals)
+		*totals = sum;
+	return NULL;
+}
+
+struct cl_chain
+cl_backup_chain(const struct cl_backup *b)
+{
+	const struct cl_manifest *m = &b->manifest;
+
+	ASSERT(b->finished);
+	return (struct cl_chain){.base = b->base,
+	    .manifest = m->checksum,
+	    .from = m->source.stamp,
+	    .until = m->source.stamp,
+	    .last = m->checksum};
+}
+
+/* What cannot be removed stays: without a manifest it is no backup. */
+static void
+remove_files(struct cl_backup *b)
+{
+	if (b->manifest.files)
+		(void)filestore_remove(
+		    b->store, b->arena, cl_manifest_name(b->arena, b->base));
+	for (uint32_t stream = 0; stream < b->n; stream++)
+		for (uint32_t i = 0; i < FILES_PER_STREAM; i++)
+			cl_rows_discard(&b->streams[stream]->files[i]);
+	if (b->base)
+		(void)filestore_remove(
+		    b->store, b->arena, cl_base_folder(b->arena, b->base));
+}
+
+void
+cl_backup_free(struct cl_backup *b)
+{
+	if (!b)
+		return;
+	if (!b->finished)
+		remove_files(b);
+	for (uint32_t i = 0; i < b->n; i++)
+		arena_free(b->streams[i]->arena);
+	if (!b->base)
+		filestore_unlock(b->store);
+	arena_free(b->arena);
+}

@@ -1,0 +1,311 @@
+/* The state at one stamp: a base, with the newest version of each row that the
+ * segments change up to that stamp.
+ *
+ * A first pass over the segments notes the stamp of that version under a 128-bit
+ * hash of the key.  The base's rows without a note are given next, and a second
+ * pass gives the noted versions.  So no rows are kept in memory, except those of
+ * the catalog, which must come first. */
+#include <xxhash.h>
+
+#include "base/mutate.h"
+#include "cluster/backup/blocks_int.h"
+#include "cluster/backup/survey_int.h"
+#include "cluster/row.h"
+
+#define NOTES_MIN 1024u
+#define GIVEN     UINT64_MAX /* no version has this stamp */
+
+struct note {
+	XXH128_hash_t key;
+	cl_stamp stamp; /* 0: the place is free */
+};
+
+enum phase { BASE_CATALOG, CHANGED_CATALOG, BASE_ROWS, CHANGED_ROWS, DONE };
+
+struct cl_cut {
+	struct arena *arena;
+	struct cl_chain chain;
+	struct cl_manifest manifest;
+	struct cl_backup_source source;
+	struct cl_rows_reader reader;
+	uint64_t segments; /* that the cut needs */
+
+	struct arena *table; /* of `notes` */
+	struct note *notes;  /* open addressing */
+	size_t n_notes, cap;
+	struct buf catalog; /* versions from the segments */
+
+	enum phase phase;
+	bool file_open;
+	uint32_t next_file;
+	uint64_t segments_opened;
+	struct cur catalog_at;
+};
+
+/* ---- notes ---- */
+
+static struct note *
+place_of(const struct cl_cut *c, XXH128_hash_t key)
+{
+	size_t i = key.low64 & (c->cap - 1);
+
+	while (c->notes[i].stamp && !XXH128_isEqual(c->notes[i].key, key))
+		i = (i + 1) & (c->cap - 1);
+	return &c->notes[i];
+}
+
+/* The seed depends on all content, so that keys cannot be chosen to collide. */
+static XXH128_hash_t
+hash_of(const struct cl_cut *c, struct str key)
+{
+	return XXH3_128bits_withSeed(key.p, key.len, c->chain.last);
+}
+
+static void
+grow_notes(struct cl_cut *c)
+{
+	struct arena *old_table = c->table;
+	const struct note *old = c->notes;
+	size_t old_cap = c->cap;
+
+	c->cap = old_cap ? 2 * old_cap : NOTES_MIN;
+	c->table = arena_new(c->arena, "changed rows");
+	c->notes = NEW_N(c->table, struct note, c->cap);
+	for (size_t i = 0; i < old_cap; i++)
+		if (old[i].stamp)
+			*place_of(c, old[i].key) = old[i];
+	arena_free(old_table);
+}
+
+static struct cl_row_head
+head_of(struct str value)
+{
+	struct cl_row_head h;
+
+	ASSERT(cl_row_head(value, &h));
+	return h;
+}
+
+static void
+note_version(struct cl_cut *c, struct str key, struct str value)
+{
+	cl_stamp stamp = head_of(value).stamp;
+	XXH128_hash_t hash;
+	struct note *note;
+
+	if (stamp > c->source.stamp && !mutate("restore_whole_segment"))
+		return;
+	if (c->n_notes >= c->cap / 4 * 3)
+		grow_notes(c);
+	hash = hash_of(c, key);
+	note = place_of(c, hash);
+	if (stamp <= note->stamp)
+		return;
+	c->n_notes += !note->stamp;
+	*note = (struct note){hash, stamp};
+	if (cl_key_is_catalog(key)) {
+		buf_lenstr(&c->catalog, key);
+		buf_lenstr(&c->catalog, value);
+	}
+}
+
+/* Whether a version from a segment is in the cut. True only once for a key. */
+static bool
+take_version(struct cl_cut *c, struct str key, struct str value)
+{
+	struct cl_row_head h = head_of(value);
+	struct note *note;
+
+	if (!c->n_notes)
+		return false;
+	note = place_of(c, hash_of(c, key));
+	if (note->stamp != h.stamp)
+		return false;
+	note->stamp = GIVEN;
+	return !(h.flags & CL_ROW_TOMBSTONE);
+}
+
+/* ---- opening ---- */
+
+static struct err *
+refuse(struct filestore *s, struct arena *a, cl_stamp until, const char *reason)
+{
+	return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+	    "cannot restore \"%s\" to %s: %s", filestore_path(s),
+	    cl_backup_time(a, until), reason);
+}
+
+static struct err *
+note_segments(struct cl_cut *c)
+{
+	const struct cl_trailer *t = &c->reader.trailer;
+	cl_stamp until = c->source.stamp, reached = c->chain.from;
+	struct str key, value;
+
+	for (; c->segments < c->chain.segments && reached < until;
+	     c->segments++) {
+		TRY(cl_rows_open_segment(
+		    &c->reader, &c->chain, c->segments > 0));
+		if (t->from >= until)
+			break;
+		if (until < t->exact_from && !mutate("restore_inexact"))
+			return refuse(c->reader.file.store, c->arena, until,
+			    arena_printf(c->arena,
+				"file \"%s\" lacks the intermediate row "
+				"versions of that time",
+				c->reader.name));
+		for (;;) {
+			TRY(cl_rows_read(&c->reader, &key, &value));
+			if (!key.len)
+				break;
+			note_version(c, key, value);
+		}
+		reached = t->to;
+	}
+	return NULL;
+}
+
+static struct err *
+open_chain(struct filestore *s, struct arena *a, const struct cl_chain *chain,
+    cl_stamp until, struct cl_cut **out)
+{
+	struct cl_cut *c = NEW(a, struct cl_cut);
+
+	c->arena = a;
+	c->chain = *chain;
+	buf_init(&c->catalog, a);
+	cl_rows_reader_init(&c->reader, s, a);
+	TRY(cl_survey_manifest(s, a, chain, &c->manifest));
+	c->source = c->manifest.source;
+	c->source.stamp = until;
+	/* A missing file is found before the caller has done any work. */
+	for (uint32_t i = 0; i < c->manifest.n; i++)
+		TRY(cl_rows_open_listed(
+		    &c->reader, chain->base, &c->manifest, i));
+	TRY(note_segments(c));
+	c->catalog_at = cur_of(buf_view(&c->catalog));
+	*out = c;
+	return NULL;
+}
+
+static cl_stamp
+end_of(const struct cl_head *h)
+{
+	cl_stamp end = 0;
+
+	for (uint32_t i = 0; i < h->n; i++)
+		if (h->chains[i].until > end)
+			end = h->chains[i].until;
+	return end;
+}
+
+static const char *
+why_outside(const struct cl_head *h, cl_stamp until)
+{
+	if (!h->chains[0].base)
+		return "a backup holds only the state at its own time";
+	if (until < h->chains[0].from)
+		return "the archive begins later";
+	return until > end_of(h) ? "the archive ends earlier"
+				 : "the archive has a gap at that time";
+}
+
+/* Chains may overlap. The newest one that has the stamp is the shortest, and
+ * an older one may serve where that one fails. */
+static struct err *
+open_at(struct filestore *s, struct arena *a, const struct cl_head *h,
+    cl_stamp until, struct cl_cut **out)
+{
+	struct err *first = NULL;
+
+	for (uint32_t i = h->n; i > 0; i--) {
+		const struct cl_chain *chain = &h->chains[i - 1];
+		struct err *e;
+
+		if (until < chain->from || until > chain->until)
+			continue;
+		e = open_chain(s, a, chain, until, out);
+		if (!e)
+			return NULL;
+		first = first ? first : e;
+	}
+	return first ? first : refuse(s, a, until, why_outside(h, until));
+}
+
+struct err *
+cl_cut_open(
+    struct filestore *s, struct arena *a, cl_stamp until, struct cl_cut **out)
+{
+	struct cl_head h;
+	struct err *e;
+
+	*out = NULL;
+	TRY(cl_survey_chains(s, a, &h));
+	e = open_at(s, a, &h, until == CL_CUT_LATEST ? end_of(&h) : until, out);
+	/* The ends of a file do not show damage inside it. */
+	return e && !err_is(e, ERRCODE_DATA_CORRUPTED) ? cl_survey_explain(s, e)
+						       : e;
+}
+
+const struct cl_backup_source *
+cl_cut_source(const struct cl_cut *c)
+{
+	return &c->source;
+}
+
+/* ---- giving rows ---- */
+
+/* Opens the phase's next file, or goes on to the next phase. */
+static struct err *
+open_next(struct cl_cut *c)
+{
+	const struct cl_manifest *m = &c->manifest;
+	enum cl_file_kind kind =
+	    c->phase == BASE_CATALOG ? CL_FILE_CATALOG : CL_FILE_ROWS;
+
+	if (c->phase == CHANGED_ROWS && c->segments_opened < c->segments) {
+		TRY(cl_rows_open_segment(
+		    &c->reader, &c->chain, c->segments_opened++ > 0));
+		c->file_open = true;
+	} else if (c->next_file < m->n && m->files[c->next_file].kind == kind) {
+		TRY(cl_rows_open_listed(
+		    &c->reader, c->chain.base, m, c->next_file++));
+		c->file_open = true;
+	} else {
+		c->phase++;
+	}
+	return NULL;
+}
+
+/* Gives the next row or version of any phase. */
+static struct err *
+next_candidate(struct cl_cut *c, struct str *key, struct str *value)
+{
+	for (*key = STR_NONE; !key->len && c->phase != DONE;)
+		if (c->file_open) {
+			TRY(cl_rows_read(&c->reader, key, value));
+			c->file_open = key->len > 0;
+		} else if (c->phase != CHANGED_CATALOG) {
+			TRY(open_next(c));
+		} else if (c->catalog_at.left) {
+			*key = cur_lenstr(&c->catalog_at);
+			*value = cur_lenstr(&c->catalog_at);
+		} else {
+			c->phase++;
+		}
+	return NULL;
+}
+
+struct err *
+cl_cut_next(struct cl_cut *c, struct str *key, struct str *value)
+{
+	for (;;) {
+		TRY(next_candidate(c, key, value));
+		if (!key->len)
+			return NULL;
+		if (c->phase == CHANGED_CATALOG || c->phase == CHANGED_ROWS
+			? take_version(c, *key, *value)
+			: !c->n_notes || !place_of(c, hash_of(c, *key))->stamp)
+			return NULL;
+	}
+}

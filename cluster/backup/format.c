@@ -1,0 +1,309 @@
+/* Names, headers and trailers, and the small files: manifests and HEAD. */
+#include <inttypes.h>
+#include <xxhash.h>
+
+#include "cluster/backup/format_int.h"
+
+#define MAGIC          "skaidbBK"
+#define SMALL_FILE_MAX (1u << 20)
+
+/* ---- names ---- */
+
+const char *
+cl_base_folder(struct arena *a, uint32_t base)
+{
+	return arena_printf(a, "base-%06u", base);
+}
+
+static const char *
+in_base(struct arena *a, uint32_t base, const char *name)
+{
+	return base ? arena_printf(a, "%s/%s", cl_base_folder(a, base), name)
+		    : name;
+}
+
+const char *
+cl_manifest_name(struct arena *a, uint32_t base)
+{
+	return in_base(a, base, CL_MANIFEST_NAME);
+}
+
+const char *
+cl_rows_name(
+    struct arena *a, uint32_t base, enum cl_file_kind kind, uint32_t stream)
+{
+	return in_base(a, base,
+	    arena_printf(a, "%s-%02u",
+		kind == CL_FILE_CATALOG ? "catalog" : "rows", stream));
+}
+
+const char *
+cl_segment_name(struct arena *a, uint32_t base, uint64_t number)
+{
+	return in_base(a, base, arena_printf(a, "segment-%010" PRIu64, number));
+}
+
+/* ---- headers and trailers ---- */
+
+struct err *
+cl_file_damaged(const struct cl_file *f, const char *reason)
+{
+	return ERR(f->arena, ERRCODE_DATA_CORRUPTED,
+	    "invalid backup file \"%s/%s\": %s", filestore_path(f->store),
+	    f->name, reason);
+}
+
+void
+cl_header_put(struct buf *b, enum cl_file_kind kind)
+{
+	buf_str(b, STR(MAGIC));
+	buf_le16(b, CL_BACKUP_FORMAT);
+	buf_le16(b, (uint16_t)kind);
+}
+
+struct err *
+cl_header_check(
+    const struct cl_file *f, struct str bytes, enum cl_file_kind kind)
+{
+	struct cur c = cur_of(bytes);
+	struct str magic = cur_bytes(&c, sizeof MAGIC - 1);
+	unsigned format = cur_le16(&c), found = cur_le16(&c);
+
+	if (!cur_ok(&c))
+		return cl_file_damaged(f, "it is truncated");
+	if (!str_eq(magic, STR(MAGIC)) || !format)
+		return cl_file_damaged(f, "it has no valid header");
+	if (format > CL_BACKUP_FORMAT)
+		return ERR(f->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "backup file \"%s/%s\" has format %u, but this release "
+		    "reads only format %u",
+		    filestore_path(f->store), f->name, format,
+		    CL_BACKUP_FORMAT);
+	return found == (unsigned)kind
+		   ? NULL
+		   : cl_file_damaged(f, "its content does not match its name");
+}
+
+/* Appends the checksum of the bytes from `start` on, and returns it. */
+static uint64_t
+seal(struct buf *b, size_t start)
+{
+	uint64_t sum = XXH3_64bits(b->p + start, b->len - start);
+
+	buf_le64(b, sum);
+	return sum;
+}
+
+/* Checks what seal has appended, and opens the bytes before it. */
+static bool
+unseal(struct str bytes, struct cur *body, uint64_t *sum)
+{
+	struct cur end;
+
+	if (bytes.len < sizeof *sum)
+		return false;
+	*body = cur_of(str_of(bytes.p, bytes.len - sizeof *sum));
+	end = cur_of(str_skip(bytes, body->left));
+	*sum = cur_le64(&end);
+	return *sum == XXH3_64bits(body->p, body->left);
+}
+
+void
+cl_trailer_put(struct buf *b, struct cl_trailer *t)
+{
+	const uint64_t fields[] = {t->rows, t->bytes, t->base, t->number,
+	    t->previous, t->from, t->to, t->exact_from, t->blocks};
+	size_t start = b->len;
+
+	for (size_t i = 0; i < sizeof fields / sizeof *fields; i++)
+		buf_le64(b, fields[i]);
+	t->checksum = seal(b, start);
+}
+
+bool
+cl_trailer_get(struct str bytes, struct cl_trailer *t)
+{
+	uint64_t *const fields[] = {&t->rows, &t->bytes, &t->base, &t->number,
+	    &t->previous, &t->from, &t->to, &t->exact_from, &t->blocks};
+	struct cur c;
+
+	if (!unseal(bytes, &c, &t->checksum))
+		return false;
+	for (size_t i = 0; i < sizeof fields / sizeof *fields; i++)
+		*fields[i] = cur_le64(&c);
+	return cur_done(&c);
+}
+
+/* ---- small files ---- */
+
+/* One read, because HEAD may be replaced between two. */
+static struct err *
+read_small(const struct cl_file *f, enum cl_file_kind kind, struct cur *body,
+    uint64_t *sum)
+{
+	uint64_t size;
+	size_t room, got;
+	void *bytes;
+
+	TRY(filestore_size(f->store, f->arena, f->name, &size));
+	room = size < SMALL_FILE_MAX ? size + 4096 : SMALL_FILE_MAX;
+	bytes = arena_alloc_raw(f->arena, room);
+	TRY(filestore_read(f->store, f->arena, f->name, 0, bytes, room, &got));
+	TRY(cl_header_check(f, str_of(bytes, got), kind));
+	if (!unseal(str_of(bytes, got), body, sum))
+		return cl_file_damaged(f, "it is truncated or damaged");
+	(void)cur_bytes(body, CL_FILE_HEADER);
+	return NULL;
+}
+
+static void
+get_cluster(struct cur *c, uint8_t out[16])
+{
+	struct str id = cur_bytes(c, 16);
+
+	if (cur_ok(c))
+		memcpy(out, id.p, 16);
+}
+
+struct err *
+cl_manifest_write(
+    struct filestore *s, struct arena *a, uint32_t base, struct cl_manifest *m)
+{
+	struct buf b;
+
+	buf_init(&b, a);
+	cl_header_put(&b, CL_FILE_MANIFEST);
+	buf_put(&b, m->source.cluster, sizeof m->source.cluster);
+	buf_le32(&b, m->source.level);
+	buf_le64(&b, m->source.stamp);
+	buf_le32(&b, m->n);
+	for (uint32_t i = 0; i < m->n; i++) {
+		buf_u8(&b, (uint8_t)m->files[i].kind);
+		buf_u8(&b, (uint8_t)m->files[i].stream);
+		buf_le64(&b, m->files[i].size);
+		buf_le64(&b, m->files[i].checksum);
+	}
+	m->checksum = seal(&b, 0);
+	return filestore_replace(s, a, cl_manifest_name(a, base), buf_view(&b));
+}
+
+static bool
+get_manifest(struct cur *c, struct arena *a, struct cl_manifest *m)
+{
+	unsigned last = 0;
+
+	get_cluster(c, m->source.cluster);
+	m->source.level = cur_le32(c);
+	m->source.stamp = cur_le64(c);
+	m->n = cur_le32(c);
+	if (m->n > 2 * CL_BACKUP_STREAMS_MAX || m->source.stamp == UINT64_MAX)
+		return false;
+	m->files = NEW_N(a, struct cl_manifest_file, m->n + 1);
+	for (uint32_t i = 0; i < m->n; i++) {
+		struct cl_manifest_file *file = &m->files[i];
+		unsigned kind = cur_u8(c), stream = cur_u8(c);
+
+		if ((kind != CL_FILE_CATALOG && kind != CL_FILE_ROWS) ||
+		    (kind << 8 | stream) <= last)
+			return false;
+		last = kind << 8 | stream;
+		file->kind = (enum cl_file_kind)kind;
+		file->stream = stream;
+		file->size = cur_le64(c);
+		file->checksum = cur_le64(c);
+	}
+	return cur_done(c);
+}
+
+struct err *
+cl_manifest_read(
+    struct filestore *s, struct arena *a, uint32_t base, struct cl_manifest *m)
+{
+	const struct cl_file f = {s, a, cl_manifest_name(a, base)};
+	struct cur c;
+
+	TRY(read_small(&f, CL_FILE_MANIFEST, &c, &m->checksum));
+	return get_manifest(&c, a, m) ? NULL
+				      : cl_file_damaged(&f, "it is malformed");
+}
+
+struct err *
+cl_head_write(struct filestore *s, struct arena *a, const struct cl_head *h)
+{
+	struct buf b;
+
+	buf_init(&b, a);
+	cl_header_put(&b, CL_FILE_HEAD);
+	buf_put(&b, h->cluster, sizeof h->cluster);
+	buf_le32(&b, h->n);
+	for (uint32_t i = 0; i < h->n; i++) {
+		const struct cl_chain *chain = &h->chains[i];
+
+		buf_le32(&b, chain->base);
+		buf_le64(&b, chain->manifest);
+		buf_le64(&b, chain->from);
+		buf_le64(&b, chain->until);
+		buf_le64(&b, chain->segments);
+		buf_le64(&b, chain->last);
+	}
+	(void)seal(&b, 0);
+	return filestore_replace(s, a, CL_HEAD_NAME, buf_view(&b));
+}
+
+static bool
+get_head(struct cur *c, struct arena *a, struct cl_head *h)
+{
+	struct cl_chain before = {0};
+
+	get_cluster(c, h->cluster);
+	h->n = cur_le32(c);
+	if (h->n > CL_BASES_MAX || h->n > c->left)
+		return false;
+	h->chains = NEW_N(a, struct cl_chain, h->n + 1);
+	for (uint32_t i = 0; i < h->n; i++) {
+		struct cl_chain *chain = &h->chains[i];
+
+		chain->base = cur_le32(c);
+		chain->manifest = cur_le64(c);
+		chain->from = cur_le64(c);
+		chain->until = cur_le64(c);
+		chain->segments = cur_le64(c);
+		chain->last = cur_le64(c);
+		if (chain->base <= before.base || chain->base == UINT32_MAX ||
+		    chain->from < before.from || chain->until < chain->from ||
+		    chain->until == UINT64_MAX)
+			return false;
+		before = *chain;
+	}
+	return cur_done(c);
+}
+
+struct err *
+cl_head_read(struct filestore *s, struct arena *a, struct cl_head *h)
+{
+	const struct cl_file f = {s, a, CL_HEAD_NAME};
+	uint64_t sum;
+	struct cur c;
+
+	TRY(read_small(&f, CL_FILE_HEAD, &c, &sum));
+	return get_head(&c, a, h) ? NULL
+				  : cl_file_damaged(&f, "it is malformed");
+}
+
+struct err *
+cl_head_removed(
+    struct filestore *s, struct arena *a, const struct cl_head *h, uint32_t *n)
+{
+	const char **names;
+	size_t count;
+
+	TRY(filestore_list(s, a, "", &names, &count));
+	for (*n = 0; *n + 1 < h->n; ++*n) {
+		const char *folder = cl_base_folder(a, h->chains[*n].base);
+
+		for (size_t i = 0; i < count; i++)
+			if (strcmp(names[i], folder) == 0)
+				return NULL;
+	}
+	return NULL;
+}

@@ -1,0 +1,111 @@
+/* The files of backups and archives.  cluster/README.md describes the bytes. */
+#ifndef CLUSTER_BACKUP_FORMAT_INT_H
+#define CLUSTER_BACKUP_FORMAT_INT_H
+
+#include "base/buf.h"
+#include "cluster/backup/backup.h"
+
+#define CL_BACKUP_FORMAT 1u
+#define CL_FILE_HEADER   12u
+#define CL_FILE_TRAILER  80u
+#define CL_BASES_MAX     10000u
+
+#define CL_MANIFEST_NAME "MANIFEST"
+#define CL_HEAD_NAME     "HEAD"
+
+enum cl_file_kind { /* numbers are on disk */
+	CL_FILE_MANIFEST = 1,
+	CL_FILE_HEAD = 2,
+	CL_FILE_CATALOG = 3,
+	CL_FILE_ROWS = 4,
+	CL_FILE_SEGMENT = 5
+};
+
+/* The end of a file of rows. The fields from `base` to `exact_from` are zero
+ * except in segments. */
+struct cl_trailer {
+	uint64_t rows, bytes;
+	uint64_t base;     /* checksum of the base's manifest */
+	uint64_t number;   /* from 1 */
+	uint64_t previous; /* checksum of the previous segment, or `base` */
+	cl_stamp from, to, exact_from;
+	uint64_t blocks;   /* checksum of the last block */
+	uint64_t checksum; /* of the trailer, and so of the whole file */
+};
+
+struct cl_manifest_file {
+	enum cl_file_kind kind;
+	uint32_t stream;
+	uint64_t size, checksum;
+};
+
+struct cl_manifest {
+	struct cl_backup_source source;
+	uint32_t n;
+	struct cl_manifest_file *files; /* by kind, then by stream */
+	uint64_t checksum;
+};
+
+/* A base and its segments. A plain backup reads as base 0 without segments. */
+struct cl_chain {
+	uint32_t base;
+	uint64_t manifest; /* its checksum */
+	cl_stamp from, until;
+	uint64_t segments;
+	uint64_t last; /* checksum of the last segment, or `manifest` */
+};
+
+struct cl_head {
+	uint8_t cluster[16];
+	uint32_t n;
+	struct cl_chain *chains; /* by base */
+};
+
+/* ---- names ---- */
+
+const char *cl_base_folder(struct arena *a, uint32_t base);
+const char *cl_manifest_name(struct arena *a, uint32_t base);
+const char *cl_rows_name(
+    struct arena *a, uint32_t base, enum cl_file_kind kind, uint32_t stream);
+const char *cl_segment_name(struct arena *a, uint32_t base, uint64_t number);
+
+/* ---- bytes ---- */
+
+/* A file that is being read, and the arena for what is read and for errors. */
+struct cl_file {
+	struct filestore *store;
+	struct arena *arena;
+	const char *name;
+};
+
+/* Returns XX001 with the file's name and the reason. */
+struct err *cl_file_damaged(const struct cl_file *f, const char *reason);
+
+void cl_header_put(struct buf *b, enum cl_file_kind kind);
+struct err *cl_header_check(
+    const struct cl_file *f, struct str bytes, enum cl_file_kind kind);
+/* Both also set the `checksum` field. */
+void cl_trailer_put(struct buf *b, struct cl_trailer *t);
+bool cl_trailer_get(struct str bytes, struct cl_trailer *t);
+
+struct err *cl_manifest_write(
+    struct filestore *s, struct arena *a, uint32_t base, struct cl_manifest *m);
+struct err *cl_manifest_read(
+    struct filestore *s, struct arena *a, uint32_t base, struct cl_manifest *m);
+struct err *cl_head_write(
+    struct filestore *s, struct arena *a, const struct cl_head *h);
+struct err *cl_head_read(
+    struct filestore *s, struct arena *a, struct cl_head *h);
+/* Counts the oldest chains whose folders are gone; never the newest one. */
+struct err *cl_head_removed(
+    struct filestore *s, struct arena *a, const struct cl_head *h, uint32_t *n);
+
+/* ---- what the archive's writer needs of backup.c ---- */
+
+/* Starts a backup in the folder of a base. The caller has the lock. */
+struct cl_backup *cl_backup_new(
+    struct filestore *s, uint32_t base, const struct cl_backup_source *source);
+/* Describes a finished base. */
+struct cl_chain cl_backup_chain(const struct cl_backup *b);
+
+#endif

@@ -1,0 +1,267 @@
+/* Walks all files of a backup or an archive, to verify them and to find the
+ * times that can be restored. */
+#include <inttypes.h>
+#include <stdlib.h>
+#include <time.h>
+
+#include "cluster/backup/blocks_int.h"
+#include "cluster/backup/survey_int.h"
+#include "cluster/identity.h"
+
+#define PERIODS_SHOWN 20u /* in an error; the newest ones */
+
+struct survey {
+	struct filestore *store;
+	struct arena *arena;
+	bool reads_rows;
+	struct cl_rows_reader reader;
+	struct cl_backup_report *report;
+	struct cl_period *periods;
+	uint32_t n, cap;
+};
+
+static bool
+has_name(const char **names, size_t n, const char *prefix)
+{
+	for (size_t i = 0; i < n; i++)
+		if (str_has_prefix(str_c(names[i]), str_c(prefix)))
+			return true;
+	return false;
+}
+
+struct err *
+cl_survey_chains(struct filestore *s, struct arena *a, struct cl_head *h)
+{
+	struct cl_manifest m;
+	const char **names;
+	struct err *e;
+	size_t n;
+
+	TRY(filestore_list(s, a, "", &names, &n));
+	if (has_name(names, n, CL_HEAD_NAME) || has_name(names, n, "base-")) {
+		TRY(cl_head_read(s, a, h));
+		return h->n ? NULL
+			    : ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+				  "archive \"%s\" has no complete base backup "
+				  "yet",
+				  filestore_path(s));
+	}
+	e = cl_manifest_read(s, a, 0, &m);
+	if (e && err_is(e, ERRCODE_UNDEFINED_FILE))
+		return err_detail(e, "The directory holds neither a finished "
+				     "backup nor an archive.");
+	TRY(e);
+	memcpy(h->cluster, m.source.cluster, sizeof h->cluster);
+	h->n = 1;
+	h->chains = NEW(a, struct cl_chain);
+	h->chains->manifest = h->chains->last = m.checksum;
+	h->chains->from = h->chains->until = m.source.stamp;
+	return NULL;
+}
+
+struct err *
+cl_survey_manifest(struct filestore *s, struct arena *a,
+    const struct cl_chain *chain, struct cl_manifest *m)
+{
+	const struct cl_file f = {s, a, cl_manifest_name(a, chain->base)};
+
+	TRY(cl_manifest_read(s, a, chain->base, m));
+	return m->checksum == chain->manifest && m->source.stamp == chain->from
+		   ? NULL
+		   : cl_file_damaged(
+			 &f, "it is not the manifest that HEAD names");
+}
+
+/* ---- the walk ---- */
+
+static struct err *
+walk_file(struct survey *s, struct cl_backup_totals *t)
+{
+	struct str key, value;
+
+	while (s->reads_rows) {
+		TRY(cl_rows_read(&s->reader, &key, &value));
+		if (!key.len)
+			break;
+	}
+	t->rows += s->reader.trailer.rows;
+	t->bytes += s->reader.trailer.bytes;
+	t->stored += s->reader.size;
+	return NULL;
+}
+
+static void
+begin_period(struct survey *s, cl_stamp at)
+{
+	s->periods =
+	    arena_more(s->arena, s->periods, s->n, &s->cap, sizeof *s->periods);
+	s->periods[s->n++] = (struct cl_period){at, at};
+}
+
+static struct err *
+walk_chain(struct survey *s, const struct cl_chain *chain)
+{
+	const struct cl_trailer *t = &s->reader.trailer;
+	struct cl_backup_report *r = s->report;
+	struct cl_manifest m;
+
+	TRY(cl_survey_manifest(s->store, s->arena, chain, &m));
+	for (uint32_t i = 0; i < m.n; i++) {
+		TRY(cl_rows_open_listed(&s->reader, chain->base, &m, i));
+		TRY(walk_file(s, &r->in_bases));
+	}
+	r->source = m.source;
+	r->bases++;
+	begin_period(s, chain->from);
+	for (uint64_t i = 0; i < chain->segments; i++) {
+		TRY(cl_rows_open_segment(&s->reader, chain, i > 0));
+		s->periods[s->n - 1].to = t->from;
+		TRY(walk_file(s, &r->in_segments));
+		if (t->exact_from > t->from)
+			begin_period(s, t->exact_from);
+		s->periods[s->n - 1].to = t->to;
+		r->segments++;
+	}
+	s->periods[s->n - 1].to = chain->until;
+	return NULL;
+}
+
+static int
+compare_periods(const void *x, const void *y)
+{
+	const struct cl_period *p = x, *q = y;
+
+	return (p->from > q->from) - (p->from < q->from);
+}
+
+/* A chain may reach past the start of the next one. */
+static void
+merge_periods(struct survey *s)
+{
+	struct cl_period *p = s->periods;
+	size_t n = 0;
+
+	if (s->n)
+		qsort(p, s->n, sizeof *p, compare_periods);
+	for (uint32_t i = 0; i < s->n; i++)
+		if (!n || p[i].from > p[n - 1].to + 1)
+			p[n++] = p[i];
+		else if (p[i].to > p[n - 1].to)
+			p[n - 1].to = p[i].to;
+	s->report->periods = p;
+	s->report->n_periods = n;
+}
+
+static struct err *
+walk(struct filestore *store, struct arena *a, bool reads_rows,
+    struct cl_backup_report *r)
+{
+	struct survey s = {
+	    .store = store, .arena = a, .reads_rows = reads_rows, .report = r};
+	struct err *first = NULL;
+	struct cl_head h;
+
+	*r = (struct cl_backup_report){0};
+	TRY(cl_survey_chains(store, a, &h));
+	TRY(cl_head_removed(store, a, &h, &r->bases_removed));
+	r->is_archive = h.chains[0].base != 0;
+	cl_rows_reader_init(&s.reader, store, a);
+	for (uint32_t i = r->bases_removed; i < h.n; i++) {
+		struct err *e = walk_chain(&s, &h.chains[i]);
+
+		first = first ? first : e;
+	}
+	merge_periods(&s);
+	return first;
+}
+
+struct err *
+cl_backup_verify(
+    struct filestore *s, struct arena *a, struct cl_backup_report *r)
+{
+	return walk(s, a, true, r);
+}
+
+/* ---- as text ---- */
+
+static const char *
+time_text(struct arena *a, uint64_t us)
+{
+	time_t seconds = (time_t)(us / 1000000);
+	struct tm t = {0};
+
+	(void)gmtime_r(&seconds, &t);
+	return arena_printf(a, "%04d-%02d-%02d %02d:%02d:%02d.%06u+00",
+	    t.tm_year + 1900, t.tm_mon + 1, t.tm_mday, t.tm_hour, t.tm_min,
+	    t.tm_sec, (unsigned)(us % 1000000));
+}
+
+const char *
+cl_backup_time(struct arena *a, cl_stamp stamp)
+{
+	return time_text(a, (uint64_t)cl_stamp_us(stamp));
+}
+
+static void
+put_period(struct buf *b, const struct cl_period *p)
+{
+	buf_printf(b, "%s", cl_backup_time(b->arena, p->from));
+	if (cl_stamp_us(p->to) != cl_stamp_us(p->from))
+		buf_printf(b, " to %s", cl_backup_time(b->arena, p->to));
+}
+
+struct err *
+cl_survey_explain(struct filestore *s, struct err *e)
+{
+	struct cl_backup_report r;
+	struct err *problem = walk(s, e->arena, false, &r);
+	size_t first =
+	    r.n_periods > PERIODS_SHOWN ? r.n_periods - PERIODS_SHOWN : 0;
+	struct buf b;
+
+	if (problem && strcmp(problem->message, e->message) != 0)
+		err_hint(e, "Some times are lost: %s.", problem->message);
+	if (!r.n_periods)
+		return e;
+	buf_init(&b, e->arena);
+	for (size_t i = first; i < r.n_periods; i++) {
+		buf_str(&b, i > first ? STR(", ") : STR(""));
+		put_period(&b, &r.periods[i]);
+	}
+	return err_detail(e, "%s times that can be restored: %s.",
+	    first ? "The latest" : "The", buf_cstr(&b));
+}
+
+static void
+put_totals(struct buf *b, const char *what, const struct cl_backup_totals *t)
+{
+	buf_printf(b,
+	    "%-15s%" PRIu64 " (%" PRIu64 " bytes, stored in %" PRIu64 ")\n",
+	    what, t->rows, t->bytes, t->stored);
+}
+
+void
+cl_backup_report_text(struct buf *b, const struct cl_backup_report *r)
+{
+	if (!r->bases)
+		return;
+	buf_printf(b, "kind:          %s, format %u\n",
+	    r->is_archive ? "archive" : "backup", CL_BACKUP_FORMAT);
+	buf_printf(b, "cluster:       %s\n",
+	    cl_cluster_id_text(b->arena, r->source.cluster));
+	buf_printf(b, "feature level: %u\n", r->source.level);
+	if (r->is_archive)
+		buf_printf(b, "bases:         %u\n", r->bases);
+	if (r->bases_removed)
+		buf_printf(b, "deleted bases: %u\n", r->bases_removed);
+	put_totals(b, "rows:", &r->in_bases);
+	if (r->is_archive) {
+		buf_printf(b, "segments:      %" PRIu64 "\n", r->segments);
+		put_totals(b, "row changes:", &r->in_segments);
+	}
+	for (size_t i = 0; i < r->n_periods; i++) {
+		buf_str(b, STR("restorable:    "));
+		put_period(b, &r->periods[i]);
+		buf_u8(b, '\n');
+	}
+}

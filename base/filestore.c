@@ -10,9 +10,9 @@ sqlstate_of(int code)
 	switch (code) {
 	case ENOENT:
 	case ENOTDIR:
-		return ERRCODE_UNDEFINED_FILE;
+		return FILESTORE_MISSING;
 	case EEXIST:
-		return ERRCODE_DUPLICATE_FILE;
+		return FILESTORE_EXISTS;
 	case ENOSPC:
 	case EDQUOT:
 		return ERRCODE_DISK_FULL;

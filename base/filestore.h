@@ -14,6 +14,9 @@
 
 #include "base/err.h"
 
+#define FILESTORE_MISSING "58P01"
+#define FILESTORE_EXISTS  "58P02"
+
 struct filestore;
 struct filestore_file; /* open for writing */
 

@@ -59,8 +59,7 @@ load_head(struct cl_archive *ar, struct arena *a)
 	struct err *e = cl_head_read(ar->store, a, &found);
 
 	if (e)
-		return err_is(e, ERRCODE_UNDEFINED_FILE) ? create_head(ar, a)
-							 : e;
+		return err_is(e, FILESTORE_MISSING) ? create_head(ar, a) : e;
 	if (memcmp(found.cluster, ar->head.cluster, sizeof found.cluster) != 0)
 		return err_hint(
 		    ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
@@ -114,13 +113,13 @@ cl_archive_state(const struct cl_archive *ar)
 
 	if (!c)
 		return (struct cl_archive_state){0};
-	return (struct cl_archive_state){
-	    c->base, c->from, c->segments, c->until};
+	return (struct cl_archive_state){c->base, c->from, c->segments,
+	    c->until, c->base_stored, c->chain_stored};
 }
 
 /* ---- bases ---- */
 
-/* Removes what a writer that died has left of a base. */
+/* Removes the files of a base that HEAD does not name. */
 static struct err *
 clear_base(struct cl_archive *ar, struct arena *a, uint32_t base)
 {
@@ -129,24 +128,43 @@ clear_base(struct cl_archive *ar, struct arena *a, uint32_t base)
 	struct err *e = filestore_list(ar->store, a, folder, &names, &n);
 
 	if (e)
-		return err_is(e, ERRCODE_UNDEFINED_FILE) ? NULL : e;
+		return err_is(e, FILESTORE_MISSING) ? NULL : e;
 	for (size_t i = 0; i < n; i++)
 		TRY(filestore_remove(
 		    ar->store, a, arena_printf(a, "%s/%s", folder, names[i])));
-	return NULL;
+	return filestore_remove(ar->store, a, folder);
 }
 
-static struct err *
-forget_removed(struct cl_archive *ar, struct arena *a)
+static void
+forget_oldest(struct cl_head *h, uint32_t n)
+{
+	h->n -= n;
+	if (n)
+		memmove(h->chains, h->chains + n, h->n * sizeof *h->chains);
+}
+
+/* Also removes the folders that an interrupted call has left. */
+struct err *
+cl_archive_prune(struct cl_archive *ar, struct arena *a, cl_stamp keep_from)
 {
 	struct cl_head *h = &ar->head;
-	uint32_t removed;
+	const char **names;
+	uint32_t old = 0;
+	uint64_t base;
+	size_t n;
 
-	TRY(cl_head_removed(ar->store, a, h, &removed));
-	h->n -= removed;
-	if (removed)
-		memmove(
-		    h->chains, h->chains + removed, h->n * sizeof *h->chains);
+	while (old + 1 < h->n && h->chains[old + 1].from <= keep_from)
+		old++;
+	if (!old)
+		return NULL;
+	forget_oldest(h, old);
+	TRY(cl_head_write(ar->store, a, h));
+	TRY(filestore_list(ar->store, a, "", &names, &n));
+	for (size_t i = 0; i < n; i++)
+		if (str_has_prefix(str_c(names[i]), STR("base-")) &&
+		    str_u64(str_c(names[i] + strlen("base-")), &base) &&
+		    base < h->chains[0].base)
+			TRY(clear_base(ar, a, (uint32_t)base));
 	return NULL;
 }
 
@@ -155,6 +173,7 @@ cl_archive_base(struct cl_archive *ar, struct arena *a,
     const struct cl_backup_source *source, struct cl_backup **out)
 {
 	struct cl_archive_state state = cl_archive_state(ar);
+	uint32_t removed;
 
 	*out = NULL;
 	ASSERT(!memcmp(source->cluster, ar->head.cluster, 16));
@@ -162,7 +181,8 @@ cl_archive_base(struct cl_archive *ar, struct arena *a,
 		return ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 		    "archive \"%s\" ends after the time of the new base backup",
 		    filestore_path(ar->store));
-	TRY(forget_removed(ar, a));
+	TRY(cl_head_removed(ar->store, a, &ar->head, &removed));
+	forget_oldest(&ar->head, removed);
 	if (ar->head.n == CL_BASES_MAX)
 		return err_hint(ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
 				    "archive \"%s\" has %u base backups",
@@ -231,6 +251,7 @@ cl_segment_finish(struct cl_segment *s, struct arena *a, cl_stamp exact_from,
 		TRY(cl_rows_finish(&s->file, a));
 		chain->segments = t->number;
 		chain->last = t->checksum;
+		chain->chain_stored += s->file.size;
 	}
 	chain->until = t->to;
 	/* HEAD may name the segment even if writing HEAD fails. */

@@ -19,6 +19,8 @@ struct cl_archive_state {
 	cl_stamp from;     /* stamp of that base */
 	uint64_t segments; /* length of its chain */
 	cl_stamp until;    /* the archive is complete up to this stamp */
+	/* Bytes in the files of that base, and of its segments. */
+	uint64_t base_stored, chain_stored;
 };
 
 /* Opens an archive or an empty store, and locks it until cl_archive_free.
@@ -40,6 +42,11 @@ struct err *cl_archive_base(struct cl_archive *ar, struct arena *a,
 /* Finishes the base and commits it. The next segment starts at its stamp. */
 struct err *cl_archive_base_finish(struct cl_archive *ar, struct arena *a,
     struct cl_backup *b, struct cl_backup_totals *totals);
+
+/* Removes the oldest bases, with their segments, that no restore at or after
+ * `keep_from` needs; never the newest one. Does not block if there is none. */
+struct err *cl_archive_prune(
+    struct cl_archive *ar, struct arena *a, cl_stamp keep_from);
 
 /* Starts the segment for stamps above the archive's `until` and up to `to`.
  * The archive must have a base, and `to` must be above `until`. Does not

@@ -45,9 +45,9 @@ cl_backup_begin(struct filestore *s, struct arena *a,
 	TRY(filestore_lock(s, a));
 	e = filestore_list(s, a, "", &names, &n);
 	if (!e && n)
-		e = err_hint(ERR(a, ERRCODE_DUPLICATE_FILE,
-				 "directory \"%s\" is not empty",
-				 filestore_path(s)),
+		e = err_hint(
+		    ERR(a, FILESTORE_EXISTS, "directory \"%s\" is not empty",
+			filestore_path(s)),
 		    "Each backup needs a new or empty directory.");
 	if (e)
 		filestore_unlock(s);
@@ -127,13 +127,17 @@ struct cl_chain
 cl_backup_chain(const struct cl_backup *b)
 {
 	const struct cl_manifest *m = &b->manifest;
+	uint64_t stored = 0;
 
 	ASSERT(b->finished);
+	for (uint32_t i = 0; i < m->n; i++)
+		stored += m->files[i].size;
 	return (struct cl_chain){.base = b->base,
 	    .manifest = m->checksum,
 	    .from = m->source.stamp,
 	    .until = m->source.stamp,
-	    .last = m->checksum};
+	    .last = m->checksum,
+	    .base_stored = stored};
 }
 
 /* What cannot be removed stays: without a manifest it is no backup. */

@@ -7,7 +7,8 @@
 #include "cluster/catalog.h"
 #include "cluster/row.h"
 
-#define BLOCK_BYTES  (1u << 20) /* a block ends with the row that passes this */
+#define BLOCK_BYTES (1u << 20)  /* a block ends with the row that passes this  \
+				 */
 #define ROW_MAX      (8u << 20) /* key and value */
 #define BLOCK_MAX    (BLOCK_BYTES + ROW_MAX + 20u)
 #define BLOCK_HEADER 8u
@@ -249,9 +250,9 @@ cl_rows_open_segment(
 		return cl_file_damaged(
 		    &r->file, "it belongs to another base or archive");
 	if (t->number != number)
-		return cl_file_damaged(&r->file,
-		    arena_printf(r->file.arena, "it holds segment %" PRIu64,
-			t->number));
+		return cl_file_damaged(
+		    &r->file, arena_printf(r->file.arena,
+				  "it holds segment %" PRIu64, t->number));
 	if (t->previous != previous || t->from < start || t->to <= t->from ||
 	    t->exact_from > t->to)
 		return cl_file_damaged(
@@ -266,9 +267,9 @@ cl_rows_open_segment(
 static struct err *
 bad_block(const struct cl_rows_reader *r, const char *what)
 {
-	return cl_file_damaged(&r->file,
-	    arena_printf(r->file.arena, "the block at byte %" PRIu64 " %s",
-		r->offset, what));
+	return cl_file_damaged(
+	    &r->file, arena_printf(r->file.arena,
+			  "the block at byte %" PRIu64 " %s", r->offset, what));
 }
 
 static struct err *

@@ -1,10 +1,10 @@
 /* The state at one stamp: a base, with the newest version of each row that the
  * segments change up to that stamp.
  *
- * A first pass over the segments notes the stamp of that version under a 128-bit
- * hash of the key.  The base's rows without a note are given next, and a second
- * pass gives the noted versions.  So no rows are kept in memory, except those of
- * the catalog, which must come first. */
+ * A first pass over the segments notes the stamp of that version under a
+ * 128-bit hash of the key.  The base's rows without a note are given next, and
+ * a second pass gives the noted versions.  So no rows are kept in memory,
+ * except those of the catalog, which must come first. */
 #include <xxhash.h>
 
 #include "base/mutate.h"
@@ -245,6 +245,16 @@ cl_cut_open(
 	/* The ends of a file do not show damage inside it. */
 	return e && !err_is(e, ERRCODE_DATA_CORRUPTED) ? cl_survey_explain(s, e)
 						       : e;
+}
+
+struct err *
+cl_cut_open_time(
+    struct filestore *s, struct arena *a, uint64_t us, struct cl_cut **out)
+{
+	struct err *e = cl_cut_open(s, a, cl_stamp_of_us(us + 1) - 1, out);
+	cl_stamp end = e ? cl_survey_end_within(s, a, us) : 0;
+
+	return end ? cl_cut_open(s, a, end, out) : e;
 }
 
 const struct cl_backup_source *

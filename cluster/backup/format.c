@@ -245,6 +245,8 @@ cl_head_write(struct filestore *s, struct arena *a, const struct cl_head *h)
 		buf_le64(&b, chain->until);
 		buf_le64(&b, chain->segments);
 		buf_le64(&b, chain->last);
+		buf_le64(&b, chain->base_stored);
+		buf_le64(&b, chain->chain_stored);
 	}
 	(void)seal(&b, 0);
 	return filestore_replace(s, a, CL_HEAD_NAME, buf_view(&b));
@@ -269,6 +271,8 @@ get_head(struct cur *c, struct arena *a, struct cl_head *h)
 		chain->until = cur_le64(c);
 		chain->segments = cur_le64(c);
 		chain->last = cur_le64(c);
+		chain->base_stored = cur_le64(c);
+		chain->chain_stored = cur_le64(c);
 		if (chain->base <= before.base || chain->base == UINT32_MAX ||
 		    chain->from < before.from || chain->until < chain->from ||
 		    chain->until == UINT64_MAX)

@@ -53,6 +53,7 @@ struct cl_chain {
 	cl_stamp from, until;
 	uint64_t segments;
 	uint64_t last; /* checksum of the last segment, or `manifest` */
+	uint64_t base_stored, chain_stored; /* bytes in files */
 };
 
 struct cl_head {

@@ -20,6 +20,10 @@ struct cl_cut;
  * stamp cannot be restored; the detail lists the times that can. */
 struct err *cl_cut_open(
     struct filestore *s, struct arena *a, cl_stamp until, struct cl_cut **out);
+/* The same for the newest stamp within a Unix microsecond that can be restored.
+ */
+struct err *cl_cut_open_time(
+    struct filestore *s, struct arena *a, uint64_t us, struct cl_cut **out);
 /* Returns the source of the base, but with the stamp of the cut. */
 const struct cl_backup_source *cl_cut_source(const struct cl_cut *c);
 /* Gives the next live row; each key comes once. Rows of CL_TABLE_OBJECTS and

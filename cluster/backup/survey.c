@@ -47,7 +47,7 @@ cl_survey_chains(struct filestore *s, struct arena *a, struct cl_head *h)
 				  filestore_path(s));
 	}
 	e = cl_manifest_read(s, a, 0, &m);
-	if (e && err_is(e, ERRCODE_UNDEFINED_FILE))
+	if (e && err_is(e, FILESTORE_MISSING))
 		return err_detail(e, "The directory holds neither a finished "
 				     "backup nor an archive.");
 	TRY(e);
@@ -182,11 +182,24 @@ cl_backup_verify(
 	return walk(s, a, true, r);
 }
 
+cl_stamp
+cl_survey_end_within(struct filestore *s, struct arena *a, uint64_t us)
+{
+	struct cl_backup_report r;
+
+	(void)walk(s, a, false, &r);
+	for (size_t i = r.n_periods; i > 0; i--)
+		if (cl_stamp_us(r.periods[i - 1].to) == us)
+			return r.periods[i - 1].to;
+	return 0;
+}
+
 /* ---- as text ---- */
 
-static const char *
-time_text(struct arena *a, uint64_t us)
+const char *
+cl_backup_time(struct arena *a, cl_stamp stamp)
 {
+	uint64_t us = cl_stamp_us(stamp);
 	time_t seconds = (time_t)(us / 1000000);
 	struct tm t = {0};
 
@@ -194,12 +207,6 @@ time_text(struct arena *a, uint64_t us)
 	return arena_printf(a, "%04d-%02d-%02d %02d:%02d:%02d.%06u+00",
 	    t.tm_year + 1900, t.tm_mon + 1, t.tm_mday, t.tm_hour, t.tm_min,
 	    t.tm_sec, (unsigned)(us % 1000000));
-}
-
-const char *
-cl_backup_time(struct arena *a, cl_stamp stamp)
-{
-	return time_text(a, (uint64_t)cl_stamp_us(stamp));
 }
 
 static void

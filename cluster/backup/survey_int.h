@@ -12,6 +12,10 @@ struct err *cl_survey_chains(
 /* Reads the manifest of a chain's base, and checks it against the chain. */
 struct err *cl_survey_manifest(struct filestore *s, struct arena *a,
     const struct cl_chain *chain, struct cl_manifest *m);
+/* Returns the last stamp of a restorable period that ends within a Unix
+ * microsecond, or 0. */
+cl_stamp cl_survey_end_within(
+    struct filestore *s, struct arena *a, uint64_t us);
 /* Adds the times that can be restored to an error, as its detail. Reads only
  * the ends of files. */
 struct err *cl_survey_explain(struct filestore *s, struct err *e);

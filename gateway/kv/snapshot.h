@@ -23,7 +23,8 @@ struct gw_snapshot {
 	bool uncapped; /* it accepts a stamp that is ahead of cluster time */
 	/* It outlasts a statement, so the catalog may be newer than it. */
 	bool lasting;
-	bool past; /* AS OF SYSTEM TIME, or imported */
+	bool past;    /* AS OF SYSTEM TIME, or imported */
+	bool travels; /* AS OF SYSTEM TIME: it hides the session's own writes */
 
 	/* After a round: the shortest storage.history_retention. */
 	uint64_t retention_us;
@@ -38,6 +39,7 @@ struct gw_snapshot {
 	} anchor;
 	uint32_t *uncovered;
 	uint32_t n_uncovered;
+	struct map *checked; /* tables that snapshot_schema.c has looked up */
 	bool outdated; /* a read was refused; a new snapshot may succeed */
 };
 

@@ -236,7 +236,6 @@ struct gw_session {
 	struct gw_pending *pending;
 	struct gw_temp *temp;
 	struct gw_types *types;
-	struct gw_travel *travel;   /* txn_travel.c; NULL until first needed */
 	const struct gw_pins *pins; /* BEGIN ATOMIC PARTITION; lives with it */
 	bool atomic;                /* BEGIN ATOMIC: an error leaves it open */
 	bool implicit;              /* nobody said BEGIN: txn_implicit.c */

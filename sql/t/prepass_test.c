@@ -281,6 +281,8 @@ small_statements(void)
 	CHECK(
 	    one("describe s.t", SQL_STMT_DESCRIBE)->u.describe.position == 10);
 	one("repair cluster", SQL_STMT_REPAIR_CLUSTER);
+	CHECK_STR(one("backup to '/a''b'", SQL_STMT_BACKUP)->u.backup.directory,
+	    "/a'b");
 	CHECK(!one("reclaim", SQL_STMT_RECLAIM)->u.reclaim.name);
 	CHECK_STR(
 	    one("reclaim table t", SQL_STMT_RECLAIM)->u.reclaim.name, "t");
@@ -412,6 +414,80 @@ many_statements_take_linear_time(void)
 	arena_free(texts);
 }
 
+/* ---- AS OF SYSTEM TIME ---- */
+
+static const char *
+time_of(const struct sql_stmt *s)
+{
+	return s->as_of ? sql_deparse(arena, s->as_of) : "none";
+}
+
+static void
+as_of_follows_from_or_ends_the_statement(void)
+{
+	const struct sql_stmt *s =
+	    one("select a from t x as of system time '-1s' where b order by a",
+		SQL_STMT_SELECT);
+
+	CHECK_STR(time_of(s), "'-1s'");
+	CHECK(s->u.select->where && s->u.select->order.n == 1);
+	s = one("select $1 from t limit 1 AS /* x */ OF System TIME now() - $2",
+	    SQL_STMT_SELECT);
+	CHECK_STR(time_of(s), "(now() - $2)");
+	CHECK(s->n_params == 2 && s->u.select->limit);
+	s = one("explain table t as of system time 'a'", SQL_STMT_EXPLAIN);
+	CHECK_STR(time_of(s->u.explain.stmt), "'a'");
+	s = one(
+	    "copy (table t as of system time 'a') to stdout", SQL_STMT_COPY);
+	CHECK_STR(time_of(s->u.copy.query), "'a'");
+}
+
+static void
+as_of_is_a_transaction_mode(void)
+{
+	const struct sql_stmt *s =
+	    one("begin read only, as of system time 'a', isolation level "
+		"serializable",
+		SQL_STMT_TRANSACTION);
+
+	CHECK_STR(time_of(s), "'a'");
+	CHECK(s->u.txn.modes.isolation == SQL_SERIALIZABLE);
+	s = one("set transaction as of system time 'b'", SQL_STMT_SET);
+	CHECK_STR(time_of(s), "'b'");
+	CHECK(s->u.set.kind == SQL_SET_TRANSACTION);
+}
+
+static void
+quoted_text_is_no_as_of_clause(void)
+{
+	const struct sql_stmt *s = parsed(
+	    "select 'as of system time', $$as of system time$$, 1 \"as of "
+	    "system time\" /* as of system time 'a' */ -- as of system time\n;"
+	    "select 1 as of; select 'as of system time 1' as of system time "
+	    "'b'",
+	    3);
+
+	CHECK(!s[0].as_of && !s[1].as_of);
+	CHECK_STR(time_of(&s[2]), "'b'");
+}
+
+static void
+misplaced_as_of_is_refused(void)
+{
+	check_refused("table t as of system time", "42601", 26,
+	    "syntax error at end of input");
+	check_refused("table é as of system time 'a' x", "42601", 31,
+	    "syntax error at or near \"x\"");
+	check_refused("select from t as of system time 'a', u", "42601", 36,
+	    "syntax error at or near \",\"");
+	check_refused("table t as of system time 'a' as of system time 'a'",
+	    "42601", 31, "multiple AS OF SYSTEM TIME clauses not allowed");
+	one("select (table t as of system time 'a')", SQL_STMT_UNSUPPORTED);
+	one("create view v as table t as of system time 'a'",
+	    SQL_STMT_UNSUPPORTED);
+	one("begin atomic as of system time 'a'", SQL_STMT_UNSUPPORTED);
+}
+
 CU_MAIN("prepass",
     {"tokens_end_where_postgres_ends_them",
 	tokens_end_where_postgres_ends_them},
@@ -428,6 +504,11 @@ CU_MAIN("prepass",
     {"global_indexes_are_flagged", global_indexes_are_flagged},
     {"clusters_are_altered", clusters_are_altered},
     {"small_statements", small_statements},
+    {"as_of_follows_from_or_ends_the_statement",
+	as_of_follows_from_or_ends_the_statement},
+    {"as_of_is_a_transaction_mode", as_of_is_a_transaction_mode},
+    {"quoted_text_is_no_as_of_clause", quoted_text_is_no_as_of_clause},
+    {"misplaced_as_of_is_refused", misplaced_as_of_is_refused},
     {"a_move_is_cancelled_by_alter_table", a_move_is_cancelled_by_alter_table},
     {"errors_in_our_own_are_exact", errors_in_our_own_are_exact},
     {"ours_and_plain_ones_mix", ours_and_plain_ones_mix},

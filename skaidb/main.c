@@ -16,6 +16,7 @@
 #include "storage/engine/datadir.h"
 #include "storage/engine/engine_wt.h"
 #include "storage/engine/sizing.h"
+#include "storage/member/restore_options.h"
 #include "storage/node.h"
 
 static const struct conf_item items[] = {
@@ -27,6 +28,7 @@ static const struct conf_item items[] = {
 	"grow this server into a cluster; empty: none."},
     {"alias", CONF_TEXT, "skai1", 0, 0, "NAME",
 	"Name of this server's node in SHOW CLUSTER and ALTER CLUSTER."},
+    ST_RESTORE_CONF_ITEMS,
     ST_SHARD_CONF_ITEMS,
     {"feature_level", CONF_INT, "0", 0, CL_FEATURE_LEVEL, "N",
 	"Highest feature level to use, so that an older release can still "
@@ -171,6 +173,7 @@ bootstrap_password(
     struct world *w, struct arena *a, const struct conf *c, struct st_conf *sc)
 {
 	bool creating =
+	    !*conf_text(c, "restore") &&
 	    access(arena_printf(a, "%s/VERSION", sc->dir), F_OK) != 0;
 
 	TRY(cl_bootstrap_verifier(w, a, c, creating, &sc->bootstrap_verifier));
@@ -197,6 +200,7 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	struct st_conf sc;
 	uint8_t random[32];
 
+	TRY(st_verify_option(a, c));
 	p->world = world_real_new("skaidb", NULL);
 	node_conf(c, a, socket, &sc);
 	TRY(tls_process_advertise(a, sc.advertise));
@@ -207,6 +211,7 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	TRY(bootstrap_password(p->world, a, c, &sc));
 	TRY(gw_auth_open(p->world, a, c, &gc.worker.auth));
 	cl_key_file_check(p->world, key_file);
+	TRY(st_restore_option(a, c, &sc));
 	TRY(st_datadir_make(a, dir));
 	TRY(st_keyfile_load(a, key_file, true, random, &sc.key));
 	TRY(st_datadir_choose_format(a, dir, st_compression_mode(c, sc.level)));

@@ -5,6 +5,7 @@
 #include "cluster/secrets.h"
 #include "storage/engine/datadir.h"
 #include "storage/engine/sizing.h"
+#include "storage/member/restore_options.h"
 #include "storage/node.h"
 
 const struct conf_item st_conf_items[] = {
@@ -46,6 +47,7 @@ const struct conf_item st_conf_items[] = {
 	"Create a new cluster from the data of this witness even if the "
 	"witness had not caught up. Rows may be missing, and transactions "
 	"may be partial."},
+    ST_RESTORE_CONF_ITEMS,
     ST_SHARD_CONF_ITEMS,
     {"replication", CONF_INT, "1", 1, 16, "N",
 	"Number of replicas of each row in a new cluster. Use 3 to survive "

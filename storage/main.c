@@ -8,6 +8,7 @@
 #include "storage/engine/datadir.h"
 #include "storage/engine/engine_wt.h"
 #include "storage/engine/sizing.h"
+#include "storage/member/restore_options.h"
 #include "storage/node.h"
 #include "storage/status.h"
 
@@ -67,7 +68,8 @@ load_key(
 		TRY(st_datadir_make(a, sc->dir));
 	world_random(w, random, sizeof random);
 	cl_key_file_check(w, path);
-	return st_keyfile_load(a, path, sc->init, random, &sc->key);
+	return st_keyfile_load(
+	    a, path, sc->init || *conf_text(c, "restore"), random, &sc->key);
 }
 
 static struct err *
@@ -81,11 +83,13 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	struct http_conf http;
 	struct st_conf sc;
 
+	TRY(st_verify_option(a, c));
 	st_conf_read(c, &sc);
 	TRY(tls_process_advertise(a, *sc.advertise ? sc.advertise : sc.listen));
 	if (conf_bool(c, "init_only"))
 		ev.ready = initialized_ev;
 	p->world = world_real_new("storage", engine_wt_open);
+	TRY(st_restore_option(a, c, &sc));
 	TRY(cl_bootstrap_verifier(
 	    p->world, a, c, sc.init, &sc.bootstrap_verifier));
 	TRY(load_key(p->world, a, c, &sc));

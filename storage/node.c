@@ -14,6 +14,7 @@
 #include "storage/member/join.h"
 #include "storage/member/mirrored.h"
 #include "storage/member/rebuild.h"
+#include "storage/member/restore.h"
 #include "storage/member/seeds.h"
 #include "storage/member/witness.h"
 #include "storage/placement/adopt.h"
@@ -412,13 +413,10 @@ unlisten_all(struct st_node *n)
 		    n->world, LIST_ENTRY(at, struct listener, link)->net);
 }
 
-struct err *
-st_node_start(struct world *w, struct arena *a, const struct st_conf *conf,
-    const struct st_events *ev, struct st_node **out)
+struct engine_config
+st_engine_config(const struct st_conf *conf)
 {
-	struct arena *arena = arena_new(w->arena, "node");
-	struct st_node *n = NEW(arena, struct st_node);
-	struct engine_config ec = {.dir = conf->dir,
+	return (struct engine_config){.dir = conf->dir,
 	    .cache_bytes = conf->cache_bytes,
 	    .log_file_bytes = conf->log_file_bytes,
 	    .checkpoint_log_bytes = conf->checkpoint_log_bytes,
@@ -426,6 +424,15 @@ st_node_start(struct world *w, struct arena *a, const struct st_conf *conf,
 	    .threads = conf->engine_threads,
 	    .inline_reads = conf->inline_reads,
 	    .inline_writes = conf->inline_writes};
+}
+
+struct err *
+st_node_start(struct world *w, struct arena *a, const struct st_conf *conf,
+    const struct st_events *ev, struct st_node **out)
+{
+	struct arena *arena = arena_new(w->arena, "node");
+	struct st_node *n = NEW(arena, struct st_node);
+	struct engine_config ec = st_engine_config(conf);
 	struct err *e;
 
 	*out = NULL;

@@ -22,6 +22,9 @@ struct cl_backup_totals {
 	uint64_t stored; /* bytes in files */
 };
 
+/* Whether the key is of CL_TABLE_OBJECTS or CL_TABLE_NAMES. */
+bool cl_key_is_catalog(struct str key);
+
 #define CL_BACKUP_STREAMS_MAX 64u
 
 struct cl_backup;

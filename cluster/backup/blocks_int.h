@@ -11,8 +11,6 @@ struct cl_row_limits {
 	cl_stamp after, upto; /* `after` counts only in segments */
 };
 
-bool cl_key_is_catalog(struct str key);
-
 /* The caller sets the first four fields and zeroes the rest. The file is
  * created with its first block, and replaces one of the same name. */
 struct cl_rows_writer {

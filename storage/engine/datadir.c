@@ -3,6 +3,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,8 +13,11 @@
 
 #include "base/buf.h"
 #include "cluster/handshake.h"
+#include "storage/engine/horizon.h"
+#include "storage/engine/space.h"
 
-#define KEY_HEX_MAX 4096
+#define KEY_HEX_MAX  4096
+#define RESTORE_FILE "RESTORING"
 
 static struct err *
 io_error(struct arena *a, const char *what, const char *path)
@@ -148,7 +152,7 @@ static bool
 comes_first(const char *name)
 {
 	static const char *const names[] = {".", "..", "lost+found", "LOCK",
-	    "cluster.key", "cluster.key.tmp", "VERSION.tmp"};
+	    "cluster.key", "cluster.key.tmp", "VERSION.tmp", RESTORE_FILE};
 
 	for (size_t i = 0; i < sizeof names / sizeof *names; i++)
 		if (strcmp(name, names[i]) == 0)
@@ -309,6 +313,119 @@ st_datadir_close(int lock_fd)
 {
 	if (lock_fd >= 0)
 		close(lock_fd);
+}
+
+/* ---- restores ---- */
+
+static bool
+has_file(struct arena *a, const char *dir, const char *name)
+{
+	return access(arena_printf(a, "%s/%s", dir, name), F_OK) == 0;
+}
+
+struct err *
+st_datadir_check_finished(struct arena *a, const char *dir)
+{
+	if (!has_file(a, dir, RESTORE_FILE))
+		return NULL;
+	return err_hint(
+	    ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+		"the restore into data directory \"%s\" has not finished", dir),
+	    "Start again with --restore, or delete the directory.");
+}
+
+struct err *
+st_datadir_check_empty(struct arena *a, const char *dir)
+{
+	if (!has_file(a, dir, "VERSION") || has_file(a, dir, RESTORE_FILE))
+		return NULL;
+	return err_hint(ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+			    "cannot restore into data directory \"%s\": it "
+			    "already has data",
+			    dir),
+	    "To use that data, start without --restore. To restore, give a "
+	    "new directory.");
+}
+
+static bool
+is_data_file(const char *name)
+{
+	static const char *const patterns[] = {"WiredTiger*", "*.wt", "VERSION",
+	    ST_HORIZON_FILE "*", ST_SPARE_FILE "*"};
+
+	for (size_t i = 0; i < sizeof patterns / sizeof *patterns; i++)
+		if (fnmatch(patterns[i], name, 0) == 0)
+			return true;
+	return false;
+}
+
+static struct err *
+remove_data(struct arena *a, const char *dir)
+{
+	DIR *d = opendir(dir);
+	const struct dirent *ent;
+	struct err *e = NULL;
+
+	if (!d)
+		return io_error(a, "read directory", dir);
+	while (!e && (ent = readdir(d)))
+		if (is_data_file(ent->d_name) &&
+		    unlinkat(dirfd(d), ent->d_name, 0) != 0)
+			e = io_error(a, "remove",
+			    arena_printf(a, "%s/%s", dir, ent->d_name));
+	closedir(d);
+	return e;
+}
+
+/* The caller has the directory's lock. */
+static struct err *
+mark_restore(struct arena *a, const char *dir, int *marker)
+{
+	const char *path = arena_printf(a, "%s/" RESTORE_FILE, dir);
+
+	TRY(st_datadir_check_empty(a, dir));
+	*marker = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+	if (*marker < 0)
+		return io_error(a, "create", path);
+	if (flock(*marker, LOCK_EX | LOCK_NB) != 0)
+		return in_use(a, dir, *marker);
+	TRY(sync_dir_of(a, path));
+	return remove_data(a, dir);
+}
+
+struct err *
+st_datadir_begin_restore(struct arena *a, const char *dir, int *marker)
+{
+	struct err *e;
+	int lock_fd = -1;
+
+	*marker = -1;
+	if (!has_file(a, dir, RESTORE_FILE))
+		TRY(st_datadir_make(a, dir));
+	TRY(take_lock(a, dir, &lock_fd));
+	e = mark_restore(a, dir, marker);
+	st_datadir_close(lock_fd);
+	if (e)
+		st_datadir_close(*marker);
+	return e;
+}
+
+struct err *
+st_datadir_finish_restore(struct arena *a, const char *dir, int marker)
+{
+	const char *path = arena_printf(a, "%s/" RESTORE_FILE, dir);
+	struct err *e = unlink(path) == 0 ? sync_dir_of(a, path)
+					  : io_error(a, "remove", path);
+
+	close(marker);
+	return e;
+}
+
+void
+st_datadir_abandon_restore(struct arena *a, const char *dir, int marker)
+{
+	(void)remove_data(a, dir); /* the next restore tries again */
+	close(marker);
 }
 
 /* ---- the cluster key ---- */

@@ -35,6 +35,22 @@ struct err *st_datadir_choose_format(
 struct err *st_datadir_is_compressed(
     struct arena *a, const char *dir, bool *out);
 
+/* A restore keeps the file RESTORING in the directory until all data is on
+ * disk, and a lock on that file while it runs. */
+
+/* 55000: the directory has a restore that is not finished. */
+struct err *st_datadir_check_finished(struct arena *a, const char *dir);
+/* 55000: the directory has data, other than that of an unfinished restore. */
+struct err *st_datadir_check_empty(struct arena *a, const char *dir);
+/* Creates and marks the directory, and removes what an earlier restore has
+ * left. One of the two functions below then takes *marker. */
+struct err *st_datadir_begin_restore(
+    struct arena *a, const char *dir, int *marker);
+struct err *st_datadir_finish_restore(
+    struct arena *a, const char *dir, int marker);
+/* Removes the engine's files, and leaves the mark. */
+void st_datadir_abandon_restore(struct arena *a, const char *dir, int marker);
+
 /* Reads the cluster key: hexadecimal, 32 bytes or more. With `create` a missing
  * file is made with a random key and mode 0600; an existing one is never
  * changed. `random` are 32 bytes to make it from. */

@@ -1,0 +1,641 @@
+/* The format of backups and archives, on a store in memory. */
+#include <stdio.h>
+
+#include "cluster/backup/archive.h"
+#include "cluster/backup/reader.h"
+#include "cluster/catalog.h"
+#include "cluster/row.h"
+#include "cluster/t/vec.h"
+
+#define OK(call) MUST(is_ok(call))
+#define TABLE    CL_ID_FIRST
+#define KEYS     40u
+/* Stamps of the tests are whole milliseconds. */
+#define AT(ms) CL_STAMP_OF_MS(ms)
+
+static struct arena *a;
+static struct filestore *store;
+static const uint8_t cluster[16] = {1, 2, 3};
+
+static bool
+is_ok(const struct err *e)
+{
+	if (e)
+		printf("%s %s\n", e->sqlstate, e->message);
+	return !e;
+}
+
+static bool
+says(const struct err *e, const char *sqlstate, const char *text)
+{
+	bool found = e && err_is(e, sqlstate) && strstr(e->message, text);
+
+	if (!found)
+		printf("expected %s, got %s\n", text, e ? e->message : "none");
+	return found;
+}
+
+static void
+begin(void)
+{
+	a = vec_arena();
+	store = filestore_memory(a, "dir");
+}
+
+static struct cl_backup_source *
+source_at(uint64_t ms)
+{
+	struct cl_backup_source *s = NEW(a, struct cl_backup_source);
+
+	memcpy(s->cluster, cluster, sizeof cluster);
+	s->level = 6;
+	s->stamp = AT(ms);
+	return s;
+}
+
+/* Every fourth key is the catalog's. */
+static struct str
+key_of(uint32_t n)
+{
+	struct buf b;
+
+	buf_init(&b, a);
+	cl_key_prefix(&b, n % 4 ? TABLE : CL_TABLE_OBJECTS, 0);
+	buf_be32(&b, n);
+	return buf_view(&b);
+}
+
+/* A tombstone if `content` is empty. */
+static struct str
+row_of(uint64_t ms, struct str content)
+{
+	struct buf b;
+
+	buf_init(&b, a);
+	cl_row_begin(&b, (uint8_t)(content.len ? 0 : CL_ROW_TOMBSTONE));
+	cl_row_set_stamp(b.p, AT(ms));
+	if (content.len)
+		cl_row_col(&b, 1, CL_TAG_BYTEA, content);
+	return buf_view(&b);
+}
+
+static struct str
+content_of(const char *name)
+{
+	uint64_t size = 0;
+	size_t got;
+	void *p;
+
+	OK(filestore_size(store, a, name, &size));
+	p = arena_alloc(a, size + 1);
+	OK(filestore_read(store, a, name, 0, p, size, &got));
+	return str_of(p, got);
+}
+
+static bool
+has_file(const char *name)
+{
+	uint64_t size;
+
+	return !filestore_size(store, a, name, &size);
+}
+
+/* Reads a whole cut into rows[n], and checks the order. */
+static struct err *
+read_cut(cl_stamp until, struct str rows[KEYS])
+{
+	struct arena *own = arena_new(a, "cut");
+	bool past_catalog = false;
+	struct cl_cut *cut;
+	struct str key, value;
+	struct err *e = cl_cut_open(store, own, until, &cut);
+
+	memset(rows, 0, KEYS * sizeof *rows);
+	while (!e && !(e = cl_cut_next(cut, &key, &value)) && key.len) {
+		struct cur c = cur_of(str_skip(key, CL_KEY_PREFIX));
+		uint32_t n = cur_be32(&c);
+
+		MUST(n < KEYS && !rows[n].len);
+		MUST(!past_catalog || !cl_key_is_catalog(key));
+		past_catalog = !cl_key_is_catalog(key);
+		rows[n] = arena_str(a, value);
+	}
+	e = e ? err_copy(a, e) : NULL;
+	arena_free(own);
+	return e;
+}
+
+static struct err *
+restore(cl_stamp until)
+{
+	struct str rows[KEYS];
+
+	return read_cut(until, rows);
+}
+
+static struct err *
+verify(void)
+{
+	struct arena *own = arena_new(a, "verify");
+	struct cl_backup_report r;
+	struct err *e = cl_backup_verify(store, own, &r);
+
+	e = e ? err_copy(a, e) : NULL;
+	arena_free(own);
+	return e;
+}
+
+/* The restorable periods in milliseconds, such as "10-20 25-30 ". */
+static const char *
+periods(void)
+{
+	struct cl_backup_report r;
+	struct buf b;
+
+	(void)cl_backup_verify(store, a, &r);
+	buf_init(&b, a);
+	for (size_t i = 0; i < r.n_periods; i++)
+		buf_printf(&b, "%u-%u ",
+		    (unsigned)CL_STAMP_MS(r.periods[i].from),
+		    (unsigned)CL_STAMP_MS(r.periods[i].to));
+	return buf_cstr(&b);
+}
+
+/* Keys 0 and 1, with stamp 1. */
+static struct err *
+add_base(struct cl_archive *ar, uint64_t ms)
+{
+	struct cl_backup_stream *s;
+	struct cl_backup *b;
+	struct err *e;
+
+	TRY(cl_archive_base(ar, a, source_at(ms), &b));
+	s = cl_backup_stream(b);
+	OK(cl_backup_add(s, a, key_of(0), row_of(1, STR("c"))));
+	OK(cl_backup_add(s, a, key_of(1), row_of(1, STR("r"))));
+	e = cl_archive_base_finish(ar, a, b, NULL);
+	cl_backup_free(b);
+	return e;
+}
+
+/* One version of key 1, at the segment's end. */
+static struct err *
+add_segment(struct cl_archive *ar, uint64_t ms, uint64_t exact_from)
+{
+	struct cl_segment *s = cl_segment_begin(ar, AT(ms));
+	struct err *e;
+
+	OK(cl_segment_add(s, a, key_of(1), row_of(ms, STR("s"))));
+	e = cl_segment_finish(s, a, AT(exact_from), NULL);
+	cl_segment_free(s);
+	return e;
+}
+
+/* A base at `ms`, and segments to 10, 20 and 30 later. */
+static struct cl_archive *
+small_archive(uint64_t ms)
+{
+	struct cl_archive *ar;
+
+	OK(cl_archive_open(store, a, cluster, &ar));
+	OK(add_base(ar, ms));
+	for (uint64_t i = 1; i <= 3; i++)
+		OK(add_segment(ar, ms + 10 * i, 0));
+	return ar;
+}
+
+static const char *const small_files[] = {"HEAD", "base-000001/MANIFEST",
+    "base-000001/catalog-00", "base-000001/rows-00",
+    "base-000001/segment-0000000001", "base-000001/segment-0000000002",
+    "base-000001/segment-0000000003"};
+#define SMALL_FILES (sizeof small_files / sizeof *small_files)
+
+/* ---- backups ---- */
+
+static void
+a_backup_of_many_blocks_reads_back(void)
+{
+	struct cl_backup_stream *streams[3];
+	struct str rows[KEYS], got[KEYS];
+	struct cl_backup_totals totals;
+	struct cl_backup_report report;
+	struct cl_backup *b;
+
+	begin();
+	OK(cl_backup_begin(store, a, source_at(50), &b));
+	for (int i = 0; i < 3; i++)
+		streams[i] = cl_backup_stream(b);
+	for (uint32_t n = 0; n < KEYS; n++) {
+		size_t len = n == 7 ? 3u << 20 : 1 + vec_below(300000);
+		char *content = arena_alloc(a, len);
+
+		memset(content, (int)n, len);
+		rows[n] = row_of(n + 1, str_of(content, len));
+		OK(cl_backup_add(streams[n % 2], a, key_of(n), rows[n]));
+	}
+	CHECK(says(verify(), FILESTORE_MISSING, "dir/MANIFEST"));
+	OK(cl_backup_finish(b, a, &totals));
+	cl_backup_free(b);
+	CHECK(totals.rows == KEYS && totals.stored < totals.bytes / 100);
+	OK(read_cut(CL_CUT_LATEST, got));
+	for (uint32_t n = 0; n < KEYS; n++)
+		CHECK(str_eq(got[n], rows[n]));
+	OK(cl_backup_verify(store, a, &report));
+	CHECK(!report.is_archive && report.source.stamp == AT(50));
+	CHECK(memcmp(&report.in_bases, &totals, sizeof totals) == 0);
+	CHECK(says(restore(AT(49)), "22023", "only the state at its own time"));
+	CHECK(says(cl_backup_begin(store, a, source_at(60), &b),
+	    FILESTORE_EXISTS, "not empty"));
+}
+
+static void
+a_failed_backup_leaves_no_file(void)
+{
+	struct cl_backup_stream *s;
+	struct cl_backup *b, *other;
+	const char **names;
+	size_t n;
+
+	begin();
+	OK(cl_backup_begin(store, a, source_at(50), &b));
+	CHECK(says(
+	    cl_backup_begin(store, a, source_at(50), &other), "55006", "dir"));
+	s = cl_backup_stream(b);
+	OK(cl_backup_add(s, a, key_of(1),
+	    row_of(1, str_of(arena_alloc(a, 2u << 20), 2u << 20))));
+	CHECK(has_file("rows-00"));
+	CHECK(says(cl_backup_add(s, a, key_of(2), row_of(51, STR("x"))),
+	    "XX001", "newer"));
+	cl_backup_free(b);
+	OK(filestore_list(store, a, "", &names, &n));
+	CHECK(n == 0);
+}
+
+/* ---- archives ---- */
+
+#define END_MS 200u
+
+/* Each millisecond of the segment changes a few keys; some are idle. */
+static void
+add_random_segment(
+    struct cl_archive *ar, uint64_t from, uint64_t to, struct str (*at)[KEYS])
+{
+	struct cl_segment *s = cl_segment_begin(ar, AT(to));
+	bool idle = vec_below(4) == 0;
+
+	for (uint64_t ms = from + 1; ms <= to; ms++)
+		for (uint32_t n = 0; n < KEYS; n++)
+			at[ms][n] = idle || vec_below(8) ? at[ms - 1][n]
+				    : vec_below(3) ? row_of(ms, vec_bytes(9))
+						   : row_of(ms, STR_NONE);
+	/* In descending order, and some twice. */
+	for (uint64_t ms = to; ms > from; ms--)
+		for (uint32_t n = 0; n < KEYS; n++)
+			for (uint64_t i = vec_below(2); i < 2; i++)
+				if (at[ms][n].p != at[ms - 1][n].p)
+					OK(cl_segment_add(
+					    s, a, key_of(n), at[ms][n]));
+	OK(cl_segment_finish(s, a, 0, NULL));
+	cl_segment_free(s);
+}
+
+static void
+every_cut_matches_a_model(void)
+{
+	static struct str at[END_MS + 1][KEYS];
+	struct str got[KEYS];
+	struct cl_archive *ar;
+
+	begin();
+	at[1][0] = row_of(1, STR("c"));
+	at[1][1] = row_of(1, STR("r"));
+	OK(cl_archive_open(store, a, cluster, &ar));
+	OK(add_base(ar, 1));
+	for (uint64_t from = 1, to; from < END_MS; from = to) {
+		to = from + 1 + vec_below(20);
+		to = to < END_MS ? to : END_MS;
+		add_random_segment(ar, from, to, at);
+		cl_archive_free(ar);
+		OK(cl_archive_open(store, a, cluster, &ar));
+		CHECK(cl_archive_state(ar).until == AT(to));
+	}
+	cl_archive_free(ar);
+	CHECK_STR(periods(), "1-200 ");
+	for (uint64_t ms = 1; ms <= END_MS; ms++) {
+		OK(read_cut(AT(ms), got));
+		for (uint32_t n = 0; n < KEYS; n++)
+			CHECK(at[ms][n].len > CL_ROW_HEADER
+				  ? str_eq(got[n], at[ms][n])
+				  : !got[n].len);
+	}
+}
+
+static void
+a_segment_may_change_many_rows(void)
+{
+	struct str key, value;
+	struct cl_archive *ar;
+	struct cl_segment *s;
+	struct cl_cut *cut;
+	uint32_t rows = 0;
+
+	begin();
+	ar = small_archive(10);
+	s = cl_segment_begin(ar, AT(50));
+	for (uint32_t n = 0; n < 20000; n++)
+		OK(cl_segment_add(s, a, key_of(n % 10000),
+		    row_of(41 + n / 10000, n < 15000 ? STR("x") : STR_NONE)));
+	OK(cl_segment_finish(s, a, 0, NULL));
+	cl_segment_free(s);
+	cl_archive_free(ar);
+	OK(cl_cut_open(store, a, CL_CUT_LATEST, &cut));
+	while (is_ok(cl_cut_next(cut, &key, &value)) && key.len)
+		rows += str_eq(value, row_of(42, STR("x"))) ? 1 : 100000;
+	CHECK(rows == 5000);
+}
+
+static void
+times_that_are_not_covered_are_refused(void)
+{
+	struct cl_archive *ar;
+	struct cl_cut *cut;
+	struct err *e;
+
+	begin();
+	ar = small_archive(10);
+	OK(add_segment(ar, 50, 45));
+	OK(add_base(ar, 60));
+	OK(add_segment(ar, 70, 0));
+	cl_archive_free(ar);
+	CHECK_STR(periods(), "10-40 45-50 60-70 ");
+	CHECK(says(restore(AT(10) - 1), "22023", "begins later"));
+	CHECK(says(restore(AT(40) + 1), "22023", "segment-0000000004"));
+	CHECK(says(restore(AT(45) - 1), "22023", "segment-0000000004"));
+	CHECK(says(restore(AT(50) + 1), "22023", "gap"));
+	e = restore(AT(70) + 1);
+	MUST(says(e, "22023", "ends earlier"));
+	CHECK(strstr(e->detail, "1970-01-01 00:00:00.045000+00 to "
+				"1970-01-01 00:00:00.050000+00, ") != NULL);
+	/* The ends of the periods, as they are printed. */
+	for (const char *ms = "\x0a\x28\x2d\x32\x3c\x46"; *ms; ms++) {
+		OK(restore(AT(*ms)));
+		OK(cl_cut_open_time(store, a, 1000u * (uint8_t)*ms, &cut));
+		CHECK(cl_stamp_us(cl_cut_source(cut)->stamp) ==
+		      1000u * (uint8_t)*ms);
+	}
+	CHECK(says(cl_cut_open_time(store, a, 70001, &cut), "22023", "ends"));
+}
+
+static void
+pruning_keeps_the_bases_that_a_time_needs(void)
+{
+	struct cl_archive *ar;
+
+	begin();
+	ar = small_archive(10);
+	OK(add_base(ar, 40));
+	OK(add_segment(ar, 50, 0));
+	OK(add_base(ar, 50));
+	OK(cl_archive_prune(ar, a, AT(39)));
+	CHECK_STR(periods(), "10-50 ");
+	OK(cl_archive_prune(ar, a, AT(40)));
+	CHECK_STR(periods(), "40-50 ");
+	CHECK(!has_file("base-000001/rows-00"));
+	OK(cl_archive_prune(ar, a, AT(99)));
+	CHECK_STR(periods(), "50-50 ");
+	OK(verify());
+	cl_archive_free(ar);
+}
+
+static void
+the_oldest_base_may_be_deleted(void)
+{
+	struct cl_archive *ar;
+
+	begin();
+	ar = small_archive(10);
+	OK(add_base(ar, 40));
+	cl_archive_free(ar);
+	for (size_t i = 1; i < SMALL_FILES; i++)
+		OK(filestore_remove(store, a, small_files[i]));
+	OK(verify());
+	CHECK_STR(periods(), "40-40 ");
+	CHECK(says(restore(AT(20)), FILESTORE_MISSING, "base-000001/MANIFEST"));
+}
+
+static void
+an_archive_has_one_writer_and_one_cluster(void)
+{
+	static const uint8_t other[16] = {9};
+	struct cl_archive *ar, *second;
+	struct cl_backup *b;
+
+	begin();
+	ar = small_archive(10);
+	CHECK(
+	    says(cl_archive_open(store, a, cluster, &second), "55006", "use"));
+	CHECK(says(cl_archive_base(ar, a, source_at(39), &b), "55000", "ends"));
+	cl_archive_free(ar);
+	CHECK(says(cl_archive_open(store, a, other, &ar), "55000", "another"));
+	OK(filestore_remove(store, a, "HEAD"));
+	CHECK(says(cl_archive_open(store, a, cluster, &ar), "55000", "HEAD"));
+}
+
+/* The writer stops at each change of the store in turn. */
+static void
+an_interrupted_writer_loses_nothing_that_it_finished(void)
+{
+	bool failed = true;
+
+	for (uint64_t changes = 0; failed; changes++) {
+		struct cl_archive *ar;
+		uint64_t done = 40;
+
+		begin();
+		ar = small_archive(10);
+		filestore_memory_fail_after(store, changes);
+		done += add_segment(ar, 50, 0) ? 0 : 10;
+		done += done < 50 || add_base(ar, 60) ? 0 : 10;
+		failed = done < 60 || add_segment(ar, 70, 0);
+		done += failed ? 0 : 10;
+		cl_archive_free(ar);
+		filestore_memory_crash(store);
+		filestore_memory_fail_after(store, UINT64_MAX);
+		OK(verify());
+		OK(cl_archive_open(store, a, cluster, &ar));
+		CHECK(cl_archive_state(ar).until == AT(done));
+		OK(add_segment(ar, 80, 0));
+		OK(add_base(ar, 90));
+		cl_archive_free(ar);
+		OK(verify());
+		OK(restore(AT(75)));
+	}
+}
+
+/* ---- damage ---- */
+
+/* Writes the file, and expects the readers to name it. */
+static void
+refused_with(const char *name, struct str bytes)
+{
+	struct err *errors[2];
+
+	OK(filestore_replace(store, a, name, bytes));
+	errors[0] = verify();
+	errors[1] = restore(CL_CUT_LATEST);
+	for (int i = 0; i < 2; i++)
+		CHECK(says(errors[i],
+		    errors[i] && err_is(errors[i], "0A000") ? "0A000" : "XX001",
+		    name));
+}
+
+static void
+each_changed_or_missing_byte_is_refused_by_name(void)
+{
+	begin();
+	cl_archive_free(small_archive(10));
+	for (size_t f = 0; f < SMALL_FILES; f++) {
+		const char *name = small_files[f];
+		struct str whole = content_of(name);
+		char *copy = arena_cstr(a, whole);
+
+		for (size_t i = 0; i < whole.len; i++) {
+			copy[i] = (char)(whole.p[i] ^ 1 << vec_below(8));
+			refused_with(name, str_of(copy, whole.len));
+			copy[i] = whole.p[i];
+			refused_with(name, str_of(copy, i));
+		}
+		refused_with(name, str_of(copy, whole.len + 1));
+		OK(filestore_remove(store, a, name));
+		CHECK(says(verify(), FILESTORE_MISSING, name));
+		CHECK(says(restore(CL_CUT_LATEST), FILESTORE_MISSING, name));
+		OK(filestore_replace(store, a, name, whole));
+	}
+	OK(verify());
+}
+
+static void
+swapped_and_foreign_files_are_refused_by_name(void)
+{
+	struct str own[SMALL_FILES], foreign[SMALL_FILES];
+
+	begin();
+	cl_archive_free(small_archive(11));
+	for (size_t f = 0; f < SMALL_FILES; f++)
+		foreign[f] = content_of(small_files[f]);
+	store = filestore_memory(a, "dir");
+	cl_archive_free(small_archive(10));
+	for (size_t f = 0; f < SMALL_FILES; f++)
+		own[f] = content_of(small_files[f]);
+	for (size_t f = 1; f < SMALL_FILES; f++) {
+		for (size_t g = 0; g < SMALL_FILES; g++) {
+			if (g != f)
+				refused_with(small_files[f], own[g]);
+			if (!str_eq(foreign[g], own[f]))
+				refused_with(small_files[f], foreign[g]);
+		}
+		OK(filestore_replace(store, a, small_files[f], own[f]));
+	}
+}
+
+static void
+damage_loses_only_later_times(void)
+{
+	struct err *e;
+
+	begin();
+	cl_archive_free(small_archive(10));
+	OK(filestore_remove(store, a, "base-000001/segment-0000000002"));
+	CHECK_STR(periods(), "10-20 ");
+	OK(restore(AT(20)));
+	e = restore(AT(20) + 1);
+	MUST(says(e, FILESTORE_MISSING, "segment-0000000002"));
+	CHECK(strstr(e->detail, "to 1970-01-01 00:00:00.020000+00.") != NULL);
+}
+
+static void
+a_newer_format_is_refused(void)
+{
+	struct str head;
+	char *copy;
+
+	begin();
+	cl_archive_free(small_archive(10));
+	head = content_of("HEAD");
+	copy = arena_cstr(a, head);
+	copy[8] = 2;
+	OK(filestore_replace(store, a, "HEAD", str_of(copy, head.len)));
+	CHECK(says(verify(), "0A000", "dir/HEAD\" has format 2"));
+}
+
+/* ---- golden vectors ---- */
+
+/* A base at 10 and a segment to 20 that is exact from 15. Another version of
+ * zstd may write other bytes, so the vectors are only read. */
+static const char *const golden[] = {
+    "736b61696462424b010002000102030000000000000000000000000001000000"
+    "01000000a10ace77ac758c9a00000a0000000000000014000000000001000000"
+    "00000000fe2dea64ac915d1518010000000000008f00000000000000e182f9fc"
+    "2ced529c",
+    "736b61696462424b010001000102030000000000000000000000000006000000"
+    "00000a0000000000020000000300890000000000000029176f93e3dd6a180400"
+    "8f000000000000007e1ea985eebd2e8aa10ace77ac758c9a",
+    "736b61696462424b010003001d0000001a00000028b52ffd201aa50000600a00"
+    "000001000e010108016302002f852f5004c53821049f4ea56601000000000000"
+    "0018000000000000000000000000000000000000000000000000000000000000"
+    "00000000000000000000000000000000000000000000000000c53821049f4ea5"
+    "6629176f93e3dd6a18",
+    "736b61696462424b01000400230000001a00000028b52ffd201ad100000a0000"
+    "40000000000000010e0100000001000000000001080172e4bffa93fa2c102301"
+    "0000000000000018000000000000000000000000000000000000000000000000"
+    "00000000000000000000000000000000000000000000000000000000000000e4"
+    "bffa93fa2c10237e1ea985eebd2e8a",
+    "736b61696462424b01000500230000001a00000028b52ffd201ad100000a0000"
+    "40000000000000010e0100000014000000000001080173efa4700aeafe821c01"
+    "000000000000001800000000000000a10ace77ac758c9a0100000000000000a1"
+    "0ace77ac758c9a00000a0000000000000014000000000000000f0000000000ef"
+    "a4700aeafe821cfe2dea64ac915d15"};
+
+static void
+format_1_stays_readable(void)
+{
+	struct str rows[KEYS];
+	struct cl_backup_report r;
+
+	begin();
+	for (size_t f = 0; f < sizeof golden / sizeof *golden; f++)
+		OK(filestore_replace(
+		    store, a, small_files[f], vec_unhex(golden[f])));
+	OK(cl_backup_verify(store, a, &r));
+	CHECK(r.is_archive && r.bases == 1 && r.segments == 1);
+	CHECK(r.source.level == 6 && r.source.stamp == AT(10));
+	CHECK(memcmp(r.source.cluster, cluster, sizeof cluster) == 0);
+	CHECK_STR(periods(), "10-10 15-20 ");
+	OK(read_cut(AT(15), rows));
+	CHECK(str_eq(rows[1], row_of(1, STR("r"))));
+	OK(read_cut(AT(20), rows));
+	CHECK(str_eq(rows[0], row_of(1, STR("c"))));
+	CHECK(str_eq(rows[1], row_of(20, STR("s"))));
+}
+
+CU_MAIN("backup",
+    {"a_backup_of_many_blocks_reads_back", a_backup_of_many_blocks_reads_back},
+    {"a_failed_backup_leaves_no_file", a_failed_backup_leaves_no_file},
+    {"every_cut_matches_a_model", every_cut_matches_a_model},
+    {"a_segment_may_change_many_rows", a_segment_may_change_many_rows},
+    {"times_that_are_not_covered_are_refused",
+	times_that_are_not_covered_are_refused},
+    {"pruning_keeps_the_bases_that_a_time_needs",
+	pruning_keeps_the_bases_that_a_time_needs},
+    {"the_oldest_base_may_be_deleted", the_oldest_base_may_be_deleted},
+    {"an_archive_has_one_writer_and_one_cluster",
+	an_archive_has_one_writer_and_one_cluster},
+    {"an_interrupted_writer_loses_nothing_that_it_finished",
+	an_interrupted_writer_loses_nothing_that_it_finished},
+    {"each_changed_or_missing_byte_is_refused_by_name",
+	each_changed_or_missing_byte_is_refused_by_name},
+    {"swapped_and_foreign_files_are_refused_by_name",
+	swapped_and_foreign_files_are_refused_by_name},
+    {"damage_loses_only_later_times", damage_loses_only_later_times},
+    {"a_newer_format_is_refused", a_newer_format_is_refused},
+    {"format_1_stays_readable", format_1_stays_readable})

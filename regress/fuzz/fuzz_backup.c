@@ -1,0 +1,120 @@
+/* The files of an archive. The first byte picks a file of a valid archive, and
+ * the rest is XORed onto it. With the byte's top bit, the checksums are then
+ * corrected, so that the decoders behind them are reached. */
+#include <xxhash.h>
+
+#include "cluster/backup/archive.h"
+#include "cluster/backup/reader.h"
+#include "cluster/catalog.h"
+#include "cluster/row.h"
+
+#define HEADER  12u
+#define TRAILER 80u
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static const char *const names[] = {"HEAD", "base-000001/MANIFEST",
+    "base-000001/rows-00", "base-000001/segment-0000000001"};
+
+static void
+make_archive(struct filestore *s, struct arena *a)
+{
+	const struct cl_backup_source source = {.level = 6, .stamp = 10};
+	struct cl_segment *segment;
+	struct cl_archive *ar;
+	struct cl_backup *b;
+	struct buf key, row;
+
+	buf_init(&key, a);
+	buf_init(&row, a);
+	cl_key_prefix(&key, CL_ID_FIRST, 0);
+	cl_row_begin(&row, 0);
+	ASSERT(!cl_archive_open(s, a, source.cluster, &ar));
+	ASSERT(!cl_archive_base(ar, a, &source, &b));
+	ASSERT(!cl_backup_add(
+	    cl_backup_stream(b), a, buf_view(&key), buf_view(&row)));
+	ASSERT(!cl_archive_base_finish(ar, a, b, NULL));
+	cl_backup_free(b);
+	segment = cl_segment_begin(ar, 20);
+	cl_row_set_stamp(row.p, 15);
+	ASSERT(!cl_segment_add(segment, a, buf_view(&key), buf_view(&row)));
+	ASSERT(!cl_segment_finish(segment, a, 0, NULL));
+	cl_segment_free(segment);
+	cl_archive_free(ar);
+}
+
+/* Writes the checksum of the bytes from `from` to `to` after them. */
+static void
+seal(struct buf *file, size_t from, size_t to)
+{
+	uint64_t sum;
+
+	if (to + sizeof sum > file->len)
+		return;
+	sum = XXH3_64bits(file->p + from, to - from);
+	for (size_t i = 0; i < sizeof sum; i++)
+		file->p[to + i] = (uint8_t)(sum >> 8 * i);
+}
+
+static void
+change(struct filestore *s, struct arena *a, unsigned how, struct str mask)
+{
+	const char *name = names[how % 4];
+	struct buf file;
+	struct cur block;
+
+	buf_init(&file, a);
+	ASSERT(!filestore_read(
+	    s, a, name, 0, buf_reserve(&file, 4096), 4096, &file.len));
+	for (size_t i = 0; i < mask.len; i++) {
+		if (i == file.len)
+			buf_u8(&file, 0);
+		file.p[i] ^= (uint8_t)mask.p[i];
+	}
+	block = cur_of(str_skip(buf_view(&file), HEADER));
+	if (how & 0x80 && how % 4 < 2) {
+		seal(&file, 0, file.len - 8);
+	} else if (how & 0x80) {
+		seal(&file, HEADER, HEADER + 8 + (size_t)cur_le32(&block));
+		seal(&file, file.len - TRAILER, file.len - 8);
+	}
+	ASSERT(!filestore_replace(s, a, name, buf_view(&file)));
+}
+
+static struct err *
+read_cut(struct filestore *s, struct arena *a)
+{
+	struct str key, value;
+	struct cl_row_head h;
+	struct cl_cut *cut;
+
+	TRY(cl_cut_open(s, a, CL_CUT_LATEST, &cut));
+	for (;;) {
+		TRY(cl_cut_next(cut, &key, &value));
+		if (!key.len)
+			return NULL;
+		ASSERT(cl_row_head(value, &h) && !(h.flags & CL_ROW_TOMBSTONE));
+		ASSERT(h.stamp <= cl_cut_source(cut)->stamp);
+	}
+}
+
+int
+LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	struct arena *a = arena_new(NULL, "fuzz");
+	struct filestore *s = filestore_memory(a, "archive");
+	struct cl_backup_report report;
+	struct err *damage;
+	struct buf text;
+
+	make_archive(s, a);
+	if (size)
+		change(s, a, data[0], str_of(data + 1, size - 1));
+	damage = cl_backup_verify(s, a, &report);
+	buf_init(&text, a);
+	cl_backup_report_text(&text, &report);
+	/* What passes the verification can be restored. */
+	ASSERT(!read_cut(s, a) || damage);
+	arena_free(a);
+	return 0;
+}

@@ -1,0 +1,404 @@
+#include "storage/member/restore.h"
+
+#include <inttypes.h>
+
+#include "base/log.h"
+#include "base/map.h"
+#include "cluster/identity.h"
+#include "storage/member/restore_catalog.h"
+#include "storage/raft/apply.h"
+#include "storage/rows/books.h"
+#include "storage/rows/slice.h"
+#include "storage/runtime/identity.h"
+
+#define BATCH_BYTES (1u << 20)
+#define LANES       4u
+#define PROGRESS_US 10000000u
+
+struct restore;
+
+/* Rows for one engine job, each key and value with a varint length. */
+struct batch {
+	struct restore *restore;
+	struct arena *arena; /* a root, for the job's thread */
+	struct buf rows;
+	bool busy; /* the engine has it */
+	struct engine_job job;
+};
+
+/* A table's rows all take one lane, because concurrent jobs would conflict on
+ * its counters. One batch fills while the engine writes the other. */
+struct lane {
+	struct batch batches[2];
+	unsigned filling;
+};
+
+struct restore {
+	struct world *world;
+	struct arena *arena;
+	struct engine *engine;
+	struct st_restored_catalog made;
+	struct st_gaps *gaps;
+	struct lane lanes[LANES];
+	struct cond done;
+	bool full; /* the engine has refused a job */
+	uint64_t rows, bytes;
+	uint64_t report_us;
+};
+
+static struct err *
+disk_full(const struct restore *r)
+{
+	return ERR(r->arena, ERRCODE_DISK_FULL,
+	    "not enough disk space for the restore in data directory \"%s\"",
+	    r->made.conf->dir);
+}
+
+/* ---- rows ---- */
+
+static struct st_books *
+books_of(struct kv *kv, const struct restore *r, struct arena *a,
+    struct map *open, struct st_gid gid)
+{
+	uint64_t id = (uint64_t)gid.placement << 16 | gid.slot;
+	struct st_books *b = map_get(open, MAP_KEY(&id));
+
+	if (b)
+		return b;
+	b = NEW(a, struct st_books);
+	st_books_open(b, kv, a, r->made.catalog, gid, r->gaps);
+	map_put(open, MAP_KEY(&id), b);
+	return b;
+}
+
+static bool
+same_table(struct str key, struct str other)
+{
+	return other.len && memcmp(key.p, other.p, sizeof(uint32_t)) == 0;
+}
+
+static void
+rows_job(struct kv *kv, void *arg)
+{
+	const struct batch *batch = arg;
+	const struct restore *r = batch->restore;
+	struct arena *a = arena_new(batch->arena, "rows");
+	struct cur c = cur_of(buf_view(&batch->rows));
+	struct map *open = map_new(a);
+	struct st_books *books = NULL;
+	struct str before = STR_NONE;
+	size_t at = 0;
+	void *each;
+
+	while (c.left && !kv_failed(kv)) {
+		struct str key = cur_lenstr(&c), value = cur_lenstr(&c);
+		struct st_gid gid;
+
+		if (!books || !same_table(key, before) ||
+		    !cl_span_has(books->span, cl_key_slot_of(key))) {
+			ASSERT(st_slice_group_of(r->made.catalog, key, &gid));
+			books = books_of(kv, r, a, open, gid);
+		}
+		st_books_put(books, key, value);
+		before = key;
+	}
+	while (map_next(open, &at, NULL, &each))
+		st_books_close(each);
+	arena_free(a);
+}
+
+static void
+batch_done_ev(void *arg, enum engine_result result)
+{
+	struct batch *b = arg;
+
+	b->restore->full |= result != ENGINE_OK;
+	b->busy = false;
+	b->rows.len = 0;
+	cond_broadcast(&b->restore->done);
+}
+
+static void
+wait_for(struct restore *r, const struct batch *b)
+{
+	while (b->busy)
+		cond_wait_hard(&r->done);
+}
+
+static void
+report_progress(struct restore *r)
+{
+	if (world_mono_us(r->world) < r->report_us)
+		return;
+	r->report_us = world_mono_us(r->world) + PROGRESS_US;
+	LOG(r->world, LOG_INFO, "restore", "progress",
+	    "rows=%" PRIu64 " bytes=%" PRIu64, r->rows, r->bytes);
+}
+
+/* Hands the lane's batch to the engine, and waits until the other is free. */
+static struct err *
+submit(struct restore *r, struct lane *l)
+{
+	struct batch *b = &l->batches[l->filling];
+
+	if (r->full || engine_room(r->engine) >= ENGINE_ROOM_TIGHT)
+		return disk_full(r);
+	if (!b->rows.len)
+		return NULL;
+	b->busy = true;
+	b->job = (struct engine_job){.lane = (uint64_t)(l - r->lanes) + 1,
+	    .kind = ENGINE_WRITE,
+	    .run = rows_job,
+	    .done = batch_done_ev,
+	    .arg = b};
+	engine_submit(r->engine, &b->job);
+	fiber_yield(r->world); /* the loop passes the job on */
+	l->filling = !l->filling;
+	wait_for(r, &l->batches[l->filling]);
+	report_progress(r);
+	return NULL;
+}
+
+/* Leaves out the rows of tables that the catalog lacks. */
+static struct err *
+add_row(struct restore *r, struct str key, struct str value)
+{
+	const struct cl_catalog *c = r->made.catalog;
+	struct cur prefix = cur_of(key);
+	uint32_t table = cur_be32(&prefix), placement;
+	struct lane *l = &r->lanes[table % LANES];
+	struct buf *rows = &l->batches[l->filling].rows;
+	struct st_gid gid;
+
+	if (!st_slice_group_of(c, key, &gid) ||
+	    !cl_span_has(st_slice_span(c, gid), cl_key_slot_of(key)))
+		return st_slice_owner(c, table, &placement) != ST_OWNER_KNOWN
+			   ? NULL
+			   : ERR(r->arena, ERRCODE_DATA_CORRUPTED,
+				 "the backup has a row of table %u that "
+				 "belongs to none of the table's shards",
+				 table);
+	buf_lenstr(rows, key);
+	buf_lenstr(rows, value);
+	r->rows++;
+	r->bytes += key.len + value.len;
+	return rows->len < BATCH_BYTES ? NULL : submit(r, l);
+}
+
+/* ---- records ---- */
+
+struct records {
+	const struct restore *restore;
+	struct arena *arena; /* a root */
+	const struct cl_placement *placement;
+	const struct cl_index *index;
+};
+
+static struct st_gid
+gid_of(const struct cl_placement *p, uint32_t group)
+{
+	return (struct st_gid){p->id, (uint16_t)group, p->slots[group].epoch};
+}
+
+/* The groups continue above the cut, and have no tombstone from before it. */
+static void
+groups_job(struct kv *kv, void *arg)
+{
+	const struct records *j = arg;
+	const struct cl_placement *p = j->placement;
+	const struct st_group_record record = {
+	    .ballot = {1, ST_RESTORED_MEMBER, 1},
+	    .applied = ST_RESTORED_INDEX,
+	    .stamp = j->restore->made.stamp,
+	    .floor = j->restore->made.stamp,
+	    .catalog_version =
+		p->id == CL_PLACEMENT_CATALOG ? ST_RESTORED_INDEX : 0};
+	struct buf key, value;
+
+	buf_init(&key, j->arena);
+	buf_init(&value, j->arena);
+	st_group_record_put(&value, &record);
+	for (uint32_t i = 0; i < p->n_slots; i++) {
+		key.len = 0;
+		st_key_group(&key, gid_of(p, i));
+		kv_put(kv, KV_META, buf_view(&key), buf_view(&value));
+	}
+}
+
+/* The index is complete, because its entries are written with the rows. Other
+ * replicas backfill it only in a group that knows the table's schema version.
+ */
+static void
+index_job(struct kv *kv, void *arg)
+{
+	const struct st_index_record whole = {.state = ST_INDEX_WHOLE};
+	const struct records *j = arg;
+	const struct cl_table *t =
+	    cl_catalog_table(j->restore->made.catalog, j->index->table);
+	struct buf key, value;
+
+	buf_init(&key, j->arena);
+	buf_init(&value, j->arena);
+	buf_le32(&value, t->version);
+	for (uint32_t i = 0; i < j->placement->n_slots; i++) {
+		st_index_write(kv, j->arena, j->index->id, (uint16_t)i, &whole);
+		if (!j->index->version)
+			continue;
+		key.len = 0;
+		st_key_schema(&key, gid_of(j->placement, i), t->id);
+		kv_put(kv, KV_META, buf_view(&key), buf_view(&value));
+	}
+}
+
+/* The clock's bound, and the identity that makes the directory a node's. */
+static void
+node_job(struct kv *kv, void *arg)
+{
+	const struct records *j = arg;
+	const struct st_restored_catalog *made = &j->restore->made;
+	struct st_identity id = {.known = true,
+	    .member = ST_RESTORED_MEMBER,
+	    .incarnation = 1,
+	    .founder = true};
+	struct buf b;
+
+	buf_init(&b, j->arena);
+	buf_le64(&b, made->stamp);
+	kv_put(kv, KV_META, STR("B"), buf_view(&b));
+	memcpy(id.cluster, made->cluster, sizeof id.cluster);
+	b.len = 0;
+	st_identity_put(&b, &id);
+	kv_put(kv, KV_META, STR("I"), buf_view(&b));
+}
+
+static struct err *
+write_records(struct restore *r, void (*job)(struct kv *kv, void *arg),
+    const struct cl_placement *p, const struct cl_index *index)
+{
+	struct records j = {r, arena_new(NULL, "records"), p, index};
+	enum engine_result result =
+	    engine_run(r->engine, ST_LANE_META, ENGINE_WRITE, job, &j);
+
+	arena_free(j.arena);
+	return result == ENGINE_OK ? NULL : disk_full(r);
+}
+
+/* Before the rows, since a row without a key marks its index as failed. */
+static struct err *
+write_groups(struct restore *r)
+{
+	const struct cl_catalog *c = r->made.catalog;
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(c, CL_PLACEMENT, &at)))
+		TRY(write_records(r, groups_job, &o->u.placement, NULL));
+	at = 0;
+	while ((o = cl_each(c, CL_INDEX, &at))) {
+		const struct cl_table *t =
+		    cl_catalog_table(c, o->u.index.table);
+
+		if (t && o->u.index.state != CL_INDEX_FAILED)
+			TRY(write_records(r, index_job,
+			    cl_catalog_placement(c, t->placement),
+			    &o->u.index));
+	}
+	return NULL;
+}
+
+/* ---- all of it ---- */
+
+/* Leaves the first row after the catalog in *key and *value. */
+static struct err *
+read_catalog(
+    struct restore *r, struct cl_cut *cut, struct str *key, struct str *value)
+{
+	for (;;) {
+		TRY(cl_cut_next(cut, key, value));
+		if (!cl_key_is_catalog(*key))
+			return st_restored_catalog_finish(&r->made);
+		TRY(st_restored_catalog_add(&r->made, *key, *value));
+	}
+}
+
+static struct err *
+write_rows(struct restore *r, struct cl_cut *cut)
+{
+	struct str key, value;
+	struct cur catalog;
+
+	TRY(read_catalog(r, cut, &key, &value));
+	TRY(write_groups(r));
+	for (catalog = cur_of(buf_view(&r->made.rows)); catalog.left;) {
+		struct str object_key = cur_lenstr(&catalog);
+
+		TRY(add_row(r, object_key, cur_lenstr(&catalog)));
+	}
+	while (key.len) {
+		TRY(add_row(r, key, value));
+		TRY(cl_cut_next(cut, &key, &value));
+	}
+	for (uint32_t i = 0; i < LANES; i++)
+		TRY(submit(r, &r->lanes[i]));
+	return NULL;
+}
+
+static void
+free_root_ev(void *arg)
+{
+	arena_free(arg);
+}
+
+static struct restore *
+new_restore(struct world *w, struct arena *a, const struct st_conf *conf,
+    cl_stamp stamp)
+{
+	struct restore *r = NEW(a, struct restore);
+
+	r->world = w;
+	r->arena = a;
+	r->made = (struct st_restored_catalog){
+	    .world = w, .arena = a, .conf = conf, .stamp = stamp};
+	buf_init(&r->made.rows, a);
+	world_random(w, r->made.cluster, sizeof r->made.cluster);
+	r->gaps = st_gaps_new(a);
+	r->report_us = world_mono_us(w) + PROGRESS_US;
+	cond_init(&r->done, w);
+	for (uint32_t i = 0; i < 2 * LANES; i++) {
+		struct batch *b = &r->lanes[i / 2].batches[i % 2];
+
+		b->restore = r;
+		b->arena = arena_new(NULL, "restore batch");
+		arena_cleanup(a, free_root_ev, b->arena);
+		buf_init(&b->rows, b->arena);
+	}
+	return r;
+}
+
+struct err *
+st_restore(struct world *w, struct arena *a, const struct st_conf *conf,
+    struct cl_cut *cut)
+{
+	const struct cl_backup_source *source = cl_cut_source(cut);
+	const struct engine_config ec = st_engine_config(conf);
+	struct restore *r = new_restore(w, a, conf, source->stamp);
+	const char *time = cl_backup_time(a, source->stamp);
+	struct err *e;
+
+	LOG(w, LOG_INFO, "restore", "begun", "time=\"%s\" source_cluster=%s",
+	    time, cl_cluster_id_text(a, source->cluster));
+	TRY(engine_open(w, a, &ec, &r->engine));
+	e = write_rows(r, cut);
+	for (uint32_t i = 0; i < 2 * LANES; i++)
+		wait_for(r, &r->lanes[i / 2].batches[i % 2]);
+	if (!e)
+		e = r->full ? disk_full(r)
+			    : write_records(r, node_job, NULL, NULL);
+	engine_sync(r->engine);
+	engine_close(r->engine);
+	TRY(e);
+	LOG(w, LOG_INFO, "restore", "finished",
+	    "time=\"%s\" rows=%" PRIu64 " bytes=%" PRIu64 " cluster=%s", time,
+	    r->rows, r->bytes, cl_cluster_id_text(a, r->made.cluster));
+	return NULL;
+}

@@ -1,0 +1,22 @@
+/* Fills an empty data directory from a backup or an archive, as the only node
+ * of a new cluster (doc/manual/restore.md).
+ *
+ * No node runs meanwhile.  The result looks like a node that has formed a
+ * cluster and applied one entry in each group, with the stamp of the cut. */
+#ifndef STORAGE_MEMBER_RESTORE_H
+#define STORAGE_MEMBER_RESTORE_H
+
+#include "base/engine.h"
+#include "cluster/backup/reader.h"
+#include "storage/node.h"
+
+/* In a fiber: opens the engine in conf->dir, writes all rows of the cut, and
+ * closes the engine. The node's identity is written last. After an error or a
+ * crash the caller must discard the engine's files. */
+struct err *st_restore(struct world *w, struct arena *a,
+    const struct st_conf *conf, struct cl_cut *cut);
+
+/* The engine's settings, for a restore and for the node (node.c). */
+struct engine_config st_engine_config(const struct st_conf *conf);
+
+#endif

@@ -1,0 +1,292 @@
+#include "storage/member/restore_catalog.h"
+
+#include "base/log_text.h"
+#include "cluster/key.h"
+#include "cluster/row.h"
+
+#define LOGGED_MAX 1100u /* bytes of a name or a list of aliases */
+
+/* Aliases of the old nodes, and the tokens with which they joined. */
+static bool
+is_member_name(struct str key)
+{
+	struct cur c = cur_of(str_skip(key, CL_KEY_PREFIX));
+	struct cl_key_head head;
+	int64_t kind;
+
+	return cl_key_read_head(&c, CL_KEY_ASC, &head) && !head.null &&
+	       cl_key_read_int(&c, CL_KEY_ASC, &kind) && kind == CL_MEMBER;
+}
+
+static void
+add_object(struct st_restored_catalog *r, const struct cl_object *o)
+{
+	struct cl_object *own = arena_dup(r->arena, o, sizeof *o);
+
+	own->version = ST_RESTORED_INDEX;
+	r->objects = arena_more(
+	    r->arena, r->objects, r->n, &r->cap, sizeof(struct cl_object *));
+	r->objects[r->n++] = own;
+}
+
+struct err *
+st_restored_catalog_add(
+    struct st_restored_catalog *r, struct str key, struct str value)
+{
+	struct cur prefix = cur_of(key);
+	struct cl_object o = {0};
+
+	if (cur_be32(&prefix) == CL_TABLE_OBJECTS) {
+		TRY(cl_object_row_read(r->arena, key, value, &o));
+		add_object(r, &o);
+	} else if (!is_member_name(key)) {
+		buf_lenstr(&r->rows, key);
+		buf_lenstr(&r->rows, value);
+	}
+	return NULL;
+}
+
+/* Applies the collected objects to `base`, and starts a new collection. */
+static const struct cl_catalog *
+apply(struct st_restored_catalog *r, const struct cl_catalog *base)
+{
+	struct cl_catalog *c =
+	    cl_catalog_apply(base, ST_RESTORED_INDEX, r->objects, r->n);
+
+	cl_catalog_keep(c, r->arena);
+	r->objects = NULL;
+	r->n = r->cap = 0;
+	return c;
+}
+
+static void
+replace(struct st_restored_catalog *r, struct cl_object o)
+{
+	o.stamp = r->stamp;
+	add_object(r, &o);
+}
+
+static void
+drop(struct st_restored_catalog *r, const struct cl_object *o)
+{
+	replace(r,
+	    (struct cl_object){.kind = o->kind, .id = o->id, .deleted = true});
+}
+
+/* ---- the cluster and its node ---- */
+
+static struct str
+own_alias(const struct st_conf *c)
+{
+	return *c->alias ? str_c(c->alias) : STR("skai1");
+}
+
+static void
+replace_cluster(struct st_restored_catalog *r, const struct cl_catalog *old)
+{
+	const struct st_conf *conf = r->conf;
+	struct cl_object cluster = *cl_find(old, CL_CLUSTER, 0);
+	struct cl_object counter = *cl_find(old, CL_COUNTER, 0);
+	struct str listen = str_c(conf->listen);
+	const struct cl_object *o;
+	size_t at = 0;
+
+	memcpy(cluster.u.cluster.id, r->cluster, sizeof r->cluster);
+	replace(r, cluster);
+	counter.u.counter.next_member = ST_RESTORED_MEMBER + 1;
+	replace(r, counter);
+	while ((o = cl_each(old, CL_MEMBER, &at)))
+		if (o->id != ST_RESTORED_MEMBER)
+			drop(r, o);
+	replace(r, (struct cl_object){.kind = CL_MEMBER,
+		       .id = ST_RESTORED_MEMBER,
+		       .u.member = {.id = ST_RESTORED_MEMBER,
+			   .incarnation = 1,
+			   .alias = own_alias(conf),
+			   .addr = *conf->advertise ? str_c(conf->advertise)
+						    : str_next_item(&listen),
+			   .zone = str_c(conf->zone),
+			   .level = conf->level}});
+}
+
+/* ---- tables and placements ---- */
+
+/* Whether the pins name exactly one node, which had this node's alias. */
+static bool
+keeps_pin(const struct st_restored_catalog *r, const struct cl_catalog *old,
+    const struct cl_placement *p)
+{
+	const struct cl_object *node =
+	    p->n_pins == 1 ? cl_find(old, CL_MEMBER, p->pins[0]) : NULL;
+
+	return node && str_eq(node->u.member.alias, own_alias(r->conf));
+}
+
+static void
+log_unpinned(const struct st_restored_catalog *r, const struct cl_catalog *old,
+    const struct cl_table *t, const struct cl_placement *p)
+{
+	struct buf nodes, fields;
+
+	buf_init(&nodes, r->arena);
+	buf_init(&fields, r->arena);
+	for (uint32_t i = 0; i < p->n_pins; i++) {
+		const struct cl_object *node =
+		    cl_find(old, CL_MEMBER, p->pins[i]);
+
+		buf_str(&nodes, i ? STR(",") : STR(""));
+		buf_str(&nodes, node ? node->u.member.alias : STR("?"));
+	}
+	log_put_text(&fields, "table", t->name, LOGGED_MAX);
+	log_put_text(&fields, "former_nodes", buf_view(&nodes), LOGGED_MAX);
+	buf_printf(&fields, " replication=%u", p->n_pins);
+	log_always(r->world, "restore", "table_unpinned", &fields);
+}
+
+/* A table that was passing to other groups arrives there: all rows are here. */
+static struct err *
+settle_tables(struct st_restored_catalog *r, const struct cl_catalog *old)
+{
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(old, CL_TABLE, &at))) {
+		const struct cl_table *t = &o->u.table;
+		const struct cl_placement *p = cl_catalog_placement(
+		    old, t->goes_to ? t->goes_to : t->placement);
+		struct cl_object arrived = *o;
+
+		if (!p || p->id == CL_PLACEMENT_CATALOG)
+			return ERR(r->arena, ERRCODE_DATA_CORRUPTED,
+			    "table \"%.*s\" of the backup has no placement",
+			    STR_FMT(t->name));
+		if (p->kind == CL_PLACE_PINS && !keeps_pin(r, old, p))
+			log_unpinned(r, old, t, p);
+		if (!t->goes_to)
+			continue;
+		arrived.u.table.placement = t->goes_to;
+		arrived.u.table.goes_to = 0;
+		replace(r, arrived);
+	}
+	return NULL;
+}
+
+/* Keys of a ranged placement do not depend on its groups. So it starts again
+ * with the fewest groups, and splits as the new cluster needs. */
+static uint32_t
+groups_of(const struct cl_cluster *cluster, const struct cl_placement *p)
+{
+	if (!p->ranged || !p->n_slots)
+		return p->n_slots;
+	if (cluster->min_groups > cluster->slots)
+		return cluster->slots;
+	return cluster->min_groups ? cluster->min_groups : 1;
+}
+
+/* Only the wish and the layout of keys stay; no move, split or adoption. */
+static void
+replace_placement(struct st_restored_catalog *r, const struct cl_catalog *old,
+    const struct cl_placement *was)
+{
+	static const uint32_t own = ST_RESTORED_MEMBER;
+	struct cl_placement p = {.id = was->id,
+	    .kind = was->kind,
+	    .replication = was->replication,
+	    .n_slots = groups_of(cl_catalog_cluster(old), was),
+	    .ranged = was->ranged};
+	struct cl_slot_map *slots =
+	    NEW_N(r->arena, struct cl_slot_map, p.n_slots + 1);
+
+	for (uint32_t i = 0; i < p.n_slots; i++)
+		slots[i] =
+		    (struct cl_slot_map){.epoch = 1, .n = 1, .members = {own}};
+	p.slots = p.n_slots ? slots : NULL;
+	if (p.kind == CL_PLACE_PINS &&
+	    (p.id == CL_PLACEMENT_CATALOG || keeps_pin(r, old, was))) {
+		p.n_pins = 1;
+		p.pins = &own;
+	} else if (p.kind == CL_PLACE_PINS) {
+		p.kind = CL_PLACE_REPLICATION;
+		p.replication = was->n_pins;
+	}
+	replace(r, (struct cl_object){
+		       .kind = CL_PLACEMENT, .id = p.id, .u.placement = p});
+}
+
+/* `now` has the tables where they stay. */
+static void
+replace_placements(struct st_restored_catalog *r, const struct cl_catalog *old,
+    const struct cl_catalog *now)
+{
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(old, CL_PLACEMENT, &at)))
+		if (o->id <= CL_PLACEMENT_DEFAULT ||
+		    cl_placement_tables(now, o->id))
+			replace_placement(r, old, &o->u.placement);
+		else
+			drop(r, o);
+}
+
+/* ---- as rows ---- */
+
+static void
+put_row(struct st_restored_catalog *r, struct buf *key, struct buf *value,
+    cl_stamp stamp)
+{
+	cl_row_set_stamp(value->p, stamp);
+	buf_lenstr(&r->rows, buf_view(key));
+	buf_lenstr(&r->rows, buf_view(value));
+	key->len = value->len = 0;
+}
+
+static void
+put_rows(struct st_restored_catalog *r)
+{
+	struct buf key, value;
+
+	buf_init(&key, r->arena);
+	buf_init(&value, r->arena);
+	cl_name_key(&key, CL_MEMBER, 0, own_alias(r->conf));
+	cl_name_row(&value, ST_RESTORED_MEMBER);
+	put_row(r, &key, &value, r->stamp);
+	for (int kind = CL_COUNTER; kind <= CL_KIND_MAX; kind++) {
+		const struct cl_object *o;
+		size_t at = 0;
+
+		while ((o = cl_each(r->catalog, (enum cl_kind)kind, &at))) {
+			cl_object_key(&key, o->kind, o->id);
+			cl_object_row(&value, o);
+			put_row(r, &key, &value, o->stamp);
+		}
+	}
+}
+
+struct err *
+st_restored_catalog_finish(struct st_restored_catalog *r)
+{
+	struct cl_catalog *none = cl_catalog_new();
+	const struct cl_catalog *old = apply(r, none), *settled;
+
+	cl_catalog_unref(none);
+	if (!cl_find(old, CL_COUNTER, 0) || !cl_catalog_cluster(old) ||
+	    !cl_catalog_placement(old, CL_PLACEMENT_CATALOG) ||
+	    !cl_catalog_placement(old, CL_PLACEMENT_DEFAULT))
+		return ERR(r->arena, ERRCODE_DATA_CORRUPTED,
+		    "the backup has no complete catalog");
+	if (cl_catalog_cluster(old)->level > r->conf->level)
+		return err_hint(
+		    ERR(r->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+			"the backup is at feature level %u, this node supports "
+			"level %u",
+			cl_catalog_cluster(old)->level, r->conf->level),
+		    "Use a newer release, and do not set feature_level.");
+	replace_cluster(r, old);
+	TRY(settle_tables(r, old));
+	settled = apply(r, old);
+	replace_placements(r, old, settled);
+	r->catalog = apply(r, settled);
+	put_rows(r);
+	return NULL;
+}

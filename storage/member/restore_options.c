@@ -1,0 +1,153 @@
+#include "storage/member/restore_options.h"
+
+#include <stdio.h>
+#include <unistd.h>
+
+#include "base/fiber.h"
+#include "base/world_real.h"
+#include "expr/type.h"
+#include "storage/engine/datadir.h"
+#include "storage/engine/engine_wt.h"
+#include "storage/engine/sizing.h"
+#include "storage/member/restore.h"
+
+#define UNIX_US_OF_2000 INT64_C(946684800000000)
+#define UNIX_US_OF_9999 INT64_C(253370764800000000)
+
+struct err *
+st_verify_option(struct arena *a, const struct conf *c)
+{
+	const char *dir = conf_text(c, "verify_backup");
+	struct cl_backup_report report;
+	struct filestore *store;
+	struct buf text;
+	struct err *e;
+
+	if (!*dir)
+		return NULL;
+	if (*conf_text(c, "restore") || *conf_text(c, "until"))
+		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
+		    "--verify-backup cannot be combined with --restore or "
+		    "--until");
+	TRY(filestore_open(a, dir, false, &store));
+	e = cl_backup_verify(store, a, &report);
+	buf_init(&text, a);
+	cl_backup_report_text(&text, &report);
+	printf("%s%s", buf_cstr(&text), e ? "" : "all files are intact\n");
+	(void)fflush(stdout);
+	TRY(e);
+	_exit(0);
+}
+
+struct run {
+	struct world *world;
+	struct arena *arena;
+	const struct conf *settings;
+	const struct st_conf *conf;
+	struct err *error;
+};
+
+static struct err *
+parse_until(const struct run *r, const char *text, uint64_t *us)
+{
+	struct ex_env env = ex_env_default;
+	struct val v;
+	struct err *e;
+
+	env.now_us = (int64_t)world_wall_us(r->world) - UNIX_US_OF_2000;
+	e = ex_in(r->arena, &env, EX_TIMESTAMPTZ, -1, str_c(text), &v);
+	if (!e && v.u.i >= -UNIX_US_OF_2000 &&
+	    v.u.i < UNIX_US_OF_9999 - UNIX_US_OF_2000) {
+		*us = (uint64_t)(v.u.i + UNIX_US_OF_2000);
+		return NULL;
+	}
+	return err_hint(ERR(r->arena, ERRCODE_CONFIG_FILE_ERROR,
+			    "invalid value \"%s\" for --until", text),
+	    "Give a time after 1970, such as '2026-01-31 12:00:00.5+01'.");
+}
+
+static struct err *
+open_cut(const struct run *r, struct cl_cut **cut)
+{
+	const char *until = conf_text(r->settings, "until");
+	struct filestore *store;
+	uint64_t us = 0;
+
+	if (*until)
+		TRY(parse_until(r, until, &us));
+	TRY(filestore_open(
+	    r->arena, conf_text(r->settings, "restore"), false, &store));
+	return *until ? cl_cut_open_time(store, r->arena, us, cut)
+		      : cl_cut_open(store, r->arena, CL_CUT_LATEST, cut);
+}
+
+/* What can be refused early is refused before the data directory changes. */
+static struct err *
+restore(const struct run *r)
+{
+	const char *dir = r->conf->dir;
+	struct arena *a = r->arena;
+	struct cl_cut *cut;
+	struct err *e;
+	int marker;
+
+	TRY(st_datadir_check_empty(a, dir));
+	TRY(open_cut(r, &cut));
+	TRY(st_datadir_begin_restore(a, dir, &marker));
+	e = st_datadir_choose_format(
+	    a, dir, st_compression_mode(r->settings, r->conf->level));
+	if (!e)
+		e = st_restore(r->world, a, r->conf, cut);
+	if (!e)
+		return st_datadir_finish_restore(a, dir, marker);
+	st_datadir_abandon_restore(a, dir, marker);
+	return e;
+}
+
+static void
+restore_fiber(void *arg)
+{
+	struct run *r = arg;
+
+	r->error = restore(r);
+	world_real_stop(r->world);
+}
+
+static struct err *
+check_options(struct arena *a, const struct st_conf *conf)
+{
+	if (conf->witness || conf->rebuild || conf->rebuild_anyway ||
+	    *conf->cluster_id)
+		return err_detail(
+		    ERR(a, ERRCODE_CONFIG_FILE_ERROR,
+			"--restore cannot be combined with --witness, "
+			"--rebuild or --cluster-id"),
+		    "A restore creates a new cluster with a new id.");
+	if (!*conf->dir || !*conf->listen)
+		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
+		    "the settings dir and listen must not be empty");
+	return NULL;
+}
+
+struct err *
+st_restore_option(struct arena *a, const struct conf *c, struct st_conf *conf)
+{
+	struct run r = {.settings = c, .conf = conf};
+	struct err *e;
+
+	if (!*conf_text(c, "restore"))
+		return *conf_text(c, "until")
+			   ? ERR(a, ERRCODE_CONFIG_FILE_ERROR,
+				 "--until needs --restore")
+			   : st_datadir_check_finished(a, conf->dir);
+	TRY(check_options(a, conf));
+	r.world = world_real_new("restore", engine_wt_open);
+	r.arena = arena_new(NULL, "restore");
+	fiber_spawn(r.world, "restore", FIBER_STACK_NODE, restore_fiber, &r);
+	world_real_run(r.world);
+	e = r.error ? err_copy(a, r.error) : NULL;
+	arena_free(r.arena);
+	world_real_free(r.world);
+	conf->init = false;
+	return e;
+}

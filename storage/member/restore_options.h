@@ -1,0 +1,32 @@
+/* The options --restore, --until and --verify-backup of skaidb and
+ * skaidb-storage.  Real world only. */
+#ifndef STORAGE_MEMBER_RESTORE_OPTIONS_H
+#define STORAGE_MEMBER_RESTORE_OPTIONS_H
+
+#include "storage/node.h"
+
+/* clang-format off */
+#define ST_RESTORE_CONF_ITEMS \
+    {"restore", CONF_TEXT, "", 0, 0, "DIR", \
+	"Create a new cluster from the backup or archive in this directory, " \
+	"and then serve it. The data directory must be empty. Use it once, " \
+	"on one node only."}, \
+    {"until", CONF_TEXT, "", 0, 0, "TIME", \
+	"Time to which --restore restores an archive, such as '2026-01-31 " \
+	"12:00:00.5+01'. A time without a zone is UTC. Empty: the end of " \
+	"the archive."}, \
+    {"verify_backup", CONF_TEXT, "", 0, 0, "DIR", \
+	"Check every file of the backup or archive in this directory, print " \
+	"the times that can be restored, and exit: with status 0 if all " \
+	"files are intact, otherwise 1."}
+/* clang-format on */
+
+/* Carries out --verify-backup, if it is set. Ends the process if all files are
+ * intact, and otherwise returns the error. */
+struct err *st_verify_option(struct arena *a, const struct conf *c);
+/* Before the node starts: carries out --restore, if it is set, and then clears
+ * conf->init. Otherwise refuses a directory with an unfinished restore. */
+struct err *st_restore_option(
+    struct arena *a, const struct conf *c, struct st_conf *conf);
+
+#endif

@@ -1,4 +1,6 @@
+#include "storage/prune.h"
 #include "storage/rows/gaps.h"
+#include "storage/rows/history.h"
 #include "storage/runtime/node_int.h"
 
 #include <inttypes.h>
@@ -257,6 +259,7 @@ start(struct st_node *n, struct arena *a)
 	st_lives_load(n);
 	TRY(become(n, a));
 	n->introduced = true;
+	TRY(st_prune_start(n, a));
 	st_clock_start(n);
 	st_log_start(n);
 	st_lease_open(n);
@@ -358,6 +361,7 @@ init_node(struct st_node *n)
 
 	list_init(&n->scratches);
 	n->gaps = st_gaps_new(n->arena);
+	n->history = st_history_new(n->arena);
 	list_init(&n->listeners);
 	list_init(&n->conns);
 	list_init(&n->peers);

@@ -23,6 +23,7 @@
 #include "storage/repair/scrub.h"
 #include "storage/repair/source.h"
 #include "storage/runtime/conn.h"
+#include "storage/runtime/holds.h"
 #include "storage/txn/change_row.h"
 #include "storage/txn/coordinate.h"
 #include "storage/txn/decide.h"
@@ -322,6 +323,39 @@ serve_read_as(struct st_request *r, void *msg)
 		    "malformed read: no session");
 	r->session = (const uint8_t *)m->session.p;
 	return serve_inner(r, m->kind, m->read);
+}
+
+static struct err *
+serve_newest(struct st_request *r, void *msg)
+{
+	const struct st_node *n = r->node;
+	struct cl_newest out = {n->newest_write, n->conf.history_retention_us,
+	    n->catalog.snap ? cl_catalog_version(n->catalog.snap) : 0};
+
+	(void)msg;
+	st_reply(r, CL_MSG_NEWEST, &out);
+	return NULL;
+}
+
+static struct err *
+serve_hold(struct st_request *r, void *msg)
+{
+	struct cl_pong out = {0};
+
+	st_hold_serve(r->node, msg);
+	st_reply(r, CL_MSG_PONG, &out);
+	return NULL;
+}
+
+static struct err *
+serve_holds(struct st_request *r, void *msg)
+{
+	struct cl_holds out;
+
+	(void)msg;
+	st_holds_list(r->node, r->arena, &out);
+	st_reply(r, CL_MSG_HOLDS, &out);
+	return NULL;
 }
 
 static struct err *
@@ -769,6 +803,9 @@ static const struct {
     {CL_MSG_SCAN_AMONG, serve_scan_among},
     {CL_MSG_SCAN_PLAN, serve_scan_plan},
     {CL_MSG_READ_WITHIN, serve_within},
+    {CL_MSG_NEWEST_GET, serve_newest},
+    {CL_MSG_HOLD, serve_hold},
+    {CL_MSG_HOLDS_GET, serve_holds},
     {CL_MSG_CATALOG_GET, serve_catalog},
     {CL_MSG_RELAY_POLL, st_relay_poll},
     {CL_MSG_RELAY_SEND, st_relay_send},

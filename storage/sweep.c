@@ -6,11 +6,14 @@
 #include "storage/placement/move.h"
 #include "storage/placement/purge.h"
 #include "storage/placement/split.h"
+#include "storage/prune.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/log.h"
 #include "storage/rows/books.h"
 #include "storage/rows/slice.h"
+#include "storage/runtime/clock.h"
+#include "storage/runtime/holds.h"
 #include "storage/state/txns.h"
 #include "storage/txn/expire.h"
 #include "storage/txn/lockmgr.h"
@@ -196,6 +199,9 @@ drop_tombstones(struct st_node *n, struct arena *a)
 		age = FULL_TOMBSTONE_AGE;
 	if (now <= age)
 		return;
+	/* The history of a deleted row is found through its tombstone. */
+	if (st_has_snapshots(n) && now - age > st_holds_cut(n))
+		age = now - st_holds_cut(n);
 	while (n->state == ST_NODE_SERVING) {
 		struct st_scratch *scratch = st_scratch_new(n, "tombstones");
 		struct stones s = {
@@ -339,6 +345,7 @@ st_sweep(struct st_node *n)
 	st_expire(n, a);
 	st_split_sweep(n, a);
 	st_purge(n, a);
+	st_prune(n, a);
 	st_log_trim_all(n);
 	elect_headless(n, a);
 	st_move_leads(n);

@@ -62,6 +62,8 @@ struct job {
 	struct st_gid gid;
 	const struct cl_catalog *catalog; /* pinned; says which indexes */
 	struct st_gaps *gaps;
+	struct st_history *history;
+	uint64_t history_index; /* as for st_books_history */
 	struct step *steps;
 	uint32_t n_steps, cap_steps;
 	uint32_t n_entries;
@@ -207,6 +209,7 @@ apply_rows(struct kv *kv, struct job *j)
 
 	j->span = st_slice_span(j->catalog, j->gid);
 	st_books_open(&b, kv, j->arena, j->catalog, j->gid, j->gaps);
+	st_books_history(&b, j->history, j->history_index);
 	for (uint32_t i = 0; i < j->n_steps; i++) {
 		const struct step *s = &j->steps[i];
 		const struct st_entry *e =
@@ -392,7 +395,7 @@ add_writes(struct job *j, const struct st_entry *e, const struct st_effect *f)
 
 		w->kind = ST_ENTRY_PROPOSAL;
 		w->index = e->index;
-		w->stamp = e->stamp;
+		w->stamp = st_entry_row_stamp(e);
 		w->op.outcome = CL_APPLIED;
 		w->writes = r->writes;
 		w->n_writes = r->n_writes;
@@ -522,6 +525,10 @@ run(struct st_group *g, struct job *j, bool rows, bool record)
 		/* The newest each time: jobs that were handed in meanwhile know
 		 * no more than this one (index.h). */
 		j->catalog = st_catalog_pin(n, j->arena);
+		j->history = n->history;
+		/* On a full disk a deletion has to free space. */
+		j->history_index =
+		    engine_writable(n->engine) ? g->applied + j->n_entries : 0;
 		if (submit(n, j) != ENGINE_FULL)
 			return true;
 		if (n->state >= ST_NODE_STOPPED)

@@ -260,7 +260,7 @@ start_term(struct st_group *g)
 		if (g->state != ST_GROUP_ELECTED ||
 		    st_ballot_cmp(&g->ballot, &ballot) != 0)
 			return false;
-		e.stamp = st_clock_next(n, g->last_stamp, &why);
+		e.stamp = st_clock_next(n, st_group_term_floor(g), &why);
 		if (e.stamp)
 			break;
 		if (why == CL_CLOCK_SKEW) {
@@ -616,6 +616,10 @@ st_group_hand_over(struct st_group *g, uint32_t member)
 	b.round = g->promise.round > g->rounds_seen ? g->promise.round
 						    : g->rounds_seen;
 	m.round = ++b.round;
+	if (st_has_snapshots(n)) {
+		m.led_round = g->ballot.round;
+		m.served = mutate("served_not_handed_over") ? 0 : n->served;
+	}
 	/* A vote before it is asked for. This member leads no more by the time
 	 * that anybody else is told to. */
 	st_group_promise(g, &b);
@@ -640,6 +644,8 @@ st_lead_serve(struct st_node *n, uint32_t from, const struct cl_lead *m)
 	/* Others hear of it with the request for their votes, which their lease
 	 * to the former leader does not bind any more. */
 	note_promise(g, from, &b);
+	g->handed_by = (struct st_ballot){m->led_round, from, 0};
+	g->served = m->served;
 	if (g->promise.member == from && st_ballot_cmp(&b, &g->promise) > 0)
 		st_group_released(g);
 	/* It stands for just the ballot that it was promised. */

@@ -172,11 +172,29 @@ not_before(struct st_group *g, uint64_t asked_us)
 	return at;
 }
 
+cl_stamp
+st_group_term_floor(const struct st_group *g)
+{
+	const struct st_ballot *last = &g->last_ballot;
+	const struct st_node *n = g->node;
+
+	/* This process remembers what it has served (st_clock_serve). */
+	if (!st_has_snapshots(n) || !last->member ||
+	    (last->member == n->id.member &&
+		last->incarnation == n->id.incarnation) ||
+	    mutate("successor_below_bound"))
+		return g->last_stamp;
+	if (last->member == g->handed_by.member &&
+	    last->round == g->handed_by.round)
+		return g->served > g->last_stamp ? g->served : g->last_stamp;
+	return g->last_stamp + CL_READ_BOUND;
+}
+
 /* Its copy, its place in the group and its clock let it lead. */
 static bool
 is_eligible(struct st_group *g)
 {
-	return st_clock_may_stamp(g->node, g->last_stamp) &&
+	return st_clock_may_stamp(g->node, st_group_term_floor(g)) &&
 	       st_group_complete(g) && !g->resync.deaf && st_config_may_lead(g);
 }
 

@@ -194,6 +194,13 @@ grow_ring(struct st_group *g)
 	g->ring_size = size;
 }
 
+static void
+note_write(struct st_node *n, cl_stamp stamp)
+{
+	if (stamp > n->newest_write)
+		n->newest_write = stamp;
+}
+
 /* The entry is the group's newest from here on; `write` = it has yet to go to
  * disk. */
 static void
@@ -208,6 +215,9 @@ add_pending(struct st_group *g, struct st_pending *p, bool write)
 	g->last = e->index;
 	g->last_ballot = e->ballot;
 	g->last_stamp = e->stamp;
+	if (e->kind == ST_ENTRY_PROPOSAL || e->kind == ST_ENTRY_DECIDE ||
+	    e->committed)
+		note_write(g->node, st_entry_row_stamp(e));
 	g->born = true;
 	if (e->kind == ST_ENTRY_MEMBERS || e->kind == ST_ENTRY_LEAVE ||
 	    e->kind == ST_ENTRY_SPLIT || e->kind == ST_ENTRY_ADOPT)
@@ -571,6 +581,7 @@ st_group_reset(struct st_group *g, const struct st_group_record *r)
 	g->durable = g->trimmed = g->matched = g->moved_at = r->applied;
 	g->last_ballot = g->applied_ballot = r->ballot;
 	g->last_stamp = g->applied_stamp = r->stamp;
+	note_write(g->node, r->stamp);
 	g->floor = r->floor;
 	g->catalog_version = r->catalog_version;
 	st_txns_free(g->txns);

@@ -5,6 +5,7 @@
 #include "cluster/row.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/demand.h"
+#include "storage/read/snapshot.h"
 #include "storage/rows/books.h"
 #include "storage/txn/settle.h"
 
@@ -16,22 +17,40 @@ struct read_job {
 	uint32_t n;
 	struct cl_row *rows;
 	uint32_t n_rows;
+	struct st_as_of as_of;
 };
+
+/* Reads through a view only if a row is newer than the snapshot. */
+static bool
+read_live(struct kv *kv, struct read_job *j, struct kv **view, struct str key,
+    struct str *row)
+{
+	struct cl_row_head h;
+
+	if (!kv_get(kv, KV_ROWS, key, row) || !cl_row_head(*row, &h))
+		return false;
+	if (j->as_of.stamp && h.stamp > j->as_of.stamp) {
+		if (!*view)
+			*view = st_history_view(kv, j->arena, &j->as_of, 0);
+		if (!kv_get(*view, KV_ROWS, key, row) || !cl_row_head(*row, &h))
+			return false;
+	}
+	return !(h.flags & CL_ROW_TOMBSTONE);
+}
 
 /* Runs on an engine thread. */
 static void
 read_job(struct kv *kv, void *arg)
 {
 	struct read_job *j = arg;
+	struct kv *view = NULL;
 	size_t bytes = 0;
 
 	j->n_rows = 0;
+	j->as_of.why = CL_REFUSE_NONE;
 	while (j->n_rows < j->n && !kv_failed(kv)) {
 		struct str key = j->points[j->n_rows].key, row;
-		struct cl_row_head h;
-		bool live = kv_get(kv, KV_ROWS, key, &row) &&
-			    cl_row_head(row, &h) &&
-			    !(h.flags & CL_ROW_TOMBSTONE);
+		bool live = read_live(kv, j, &view, key, &row);
 
 		bytes += key.len + 8 + (live ? row.len : 0);
 		if (j->n_rows && bytes > ROWS_BYTES)
@@ -135,6 +154,7 @@ st_read(const struct st_read_ask *ask, struct cl_rows *out)
 	/* What is committed and not yet written is waited for before the
 	 * read. */
 	if (!st_serving_begin(&on, ask->catalog) ||
+	    !st_snapshot_fence(&on, m->snapshot, m->strict) ||
 	    !st_settle_points(&on, m->points, m->n_points)) {
 		out->reason = (uint8_t)on.why;
 		out->elsewhere = on.elsewhere;
@@ -148,6 +168,10 @@ st_read(const struct st_read_ask *ask, struct cl_rows *out)
 	s = st_scratch_new(n, "read");
 	j = (struct read_job){
 	    .arena = s->arena, .points = m->points, .n = m->n_points};
+	j.as_of =
+	    st_snapshot_begin(&on, m->snapshot, m->strict, &out->unsettled);
+	if (m->snapshot == CL_SNAPSHOT_NEW)
+		out->snapshot = j.as_of.stamp;
 	j.rows = NEW_N(s->arena, struct cl_row, m->n_points + 1);
 	engine_run(n->engine, ENGINE_LANE_ANY, ENGINE_READ, read_job, &j);
 	if (!st_serving_end(&on))
@@ -157,6 +181,8 @@ st_read(const struct st_read_ask *ask, struct cl_rows *out)
 	else if (any_left(&on, m))
 		out->reason = CL_REFUSE_EPOCH;
 	else
+		out->reason = (uint8_t)st_snapshot_end(&on, &j.as_of);
+	if (!out->reason)
 		copy_rows(a, &j, out);
 	metric_add(M_NODE_ROWS_READ, j.n_rows);
 	st_scratch_free(s);

@@ -10,6 +10,7 @@
 #include "storage/raft/demand.h"
 #include "storage/read/read.h"
 #include "storage/read/scan_int.h"
+#include "storage/read/snapshot.h"
 
 /* How long a request waits for an index that is being filled in here. */
 #define INDEX_US 1000000u
@@ -184,11 +185,15 @@ scan_page(struct st_scan *s, struct st_serving *on, struct cl_page *out)
 	bool finished = false;
 
 	st_scan_begin(s, scratch->arena);
+	if (s->m->snapshot == CL_SNAPSHOT_NEW)
+		out->snapshot = s->as_of.stamp;
 	run_page(s, on->deadline_us, &finished);
 	if (!st_serving_end(on))
 		out->reason = (uint8_t)on->why;
 	else
 		out->reason = (uint8_t)st_scan_check_owners(s, on);
+	if (!out->reason)
+		out->reason = (uint8_t)st_snapshot_end(on, &s->as_of);
 	if (!out->reason && s->unready)
 		out->reason = CL_REFUSE_INDEX;
 	if (!out->reason && s->spoiled)
@@ -214,6 +219,22 @@ wait_for_tables(struct st_scan *s, struct st_serving *on, bool by_index)
 
 	return st_scan_wait_for_prepared(s, on, s->m->table, by_index) &&
 	       (!joined || st_scan_wait_for_prepared(s, on, joined, true));
+}
+
+/* A stamp that this leader chooses must have no prepared part of either table
+ * below it. The wait for the second table may have let one of the first in. */
+static bool
+wait_for_snapshot(struct st_scan *s, struct st_serving *on, bool by_index)
+{
+	uint64_t applied;
+
+	do {
+		applied = on->groups[0]->applied;
+		if (!wait_for_tables(s, on, by_index))
+			return false;
+	} while (s->m->snapshot == CL_SNAPSHOT_NEW &&
+		 applied != on->groups[0]->applied);
+	return true;
 }
 
 static void
@@ -308,13 +329,17 @@ scan(const struct st_scan_ask *ask, uint32_t index, struct cl_page *out)
 	}
 	on.why = st_scan_find_groups(s, &on, ask->catalog);
 	if (on.why || !st_serving_begin(&on, ask->catalog) ||
+	    !st_snapshot_fence(&on, m->snapshot, m->strict) ||
 	    (!(m->flags & CL_SCAN_CHANGES) &&
-		!wait_for_tables(s, &on, index != 0))) {
+		!wait_for_snapshot(s, &on, index != 0))) {
 		out->reason = (uint8_t)on.why;
 		out->elsewhere = on.elsewhere;
 		out->n_elsewhere = on.n_elsewhere;
 		return NULL;
 	}
+	/* Nothing has yielded since the wait for prepared parts. */
+	s->as_of =
+	    st_snapshot_begin(&on, m->snapshot, m->strict, &out->unsettled);
 	st_demand_note(on.groups[0], STR_NONE);
 	why = find_table(s, ask->catalog, ask->deadline_us);
 	if (!why && s->ranged)

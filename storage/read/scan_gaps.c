@@ -9,7 +9,9 @@
 /* Recording waits for the node's writers, so a page does it rarely. */
 #define RECORDS_MAX 2u
 #define SLICE_KEYS  16000u
-#define RECORD_US   500000u
+/* A snapshot that is older than this would not use the gap. */
+#define RECORD_AGE CL_STAMP_OF_MS(1000)
+#define RECORD_US  500000u
 
 static bool
 is_reverse(const struct st_scan *s)
@@ -43,8 +45,9 @@ leave_gap(const struct st_scan *s, struct st_scan_range *r)
 {
 	struct st_gap_key end;
 
-	if (!st_gaps_find(s->node->gaps, s->gaps_version, s->m->table,
-		str_skip(r->key, CL_KEY_PREFIX), is_reverse(s), &end))
+	if (!st_gaps_find(s->node->gaps, s->gaps_version, s->as_of.stamp,
+		s->m->table, str_skip(r->key, CL_KEY_PREFIX), is_reverse(s),
+		&end))
 		return false;
 	r->live = seek_end(s, r, &end);
 	return true;
@@ -61,7 +64,10 @@ st_scan_pass_tombstone(struct st_scan *s, struct st_scan_range *r)
 		st_gap_key_set(&run->from, str_skip(r->key, CL_KEY_PREFIX));
 	if (leave_gap(s, r))
 		return ST_SCAN_MOVED;
-	s->long_run = s->tombstones >= RUN_MIN && run->records < RECORDS_MAX;
+	s->long_run = s->tombstones >= RUN_MIN && run->records < RECORDS_MAX &&
+		      (!s->differs ||
+			  s->as_of.stamp + RECORD_AGE >=
+			      st_history_newest(s->node->history, s->m->table));
 	return s->long_run ? ST_SCAN_PAUSE : ST_SCAN_STEP;
 }
 
@@ -164,5 +170,6 @@ st_scan_record_gap(struct st_scan *s)
 		engine_run(
 		    n->engine, ENGINE_LANE_ANY, ENGINE_READ, survey_job, &v);
 	} while (!v.over && world_mono_us(n->world) < until);
-	st_gaps_publish(n->gaps, watch, &v.to);
+	st_gaps_publish(
+	    n->gaps, watch, &v.to, st_history_newest(n->history, s->m->table));
 }

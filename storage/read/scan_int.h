@@ -16,6 +16,7 @@
 #include "storage/raft/serving.h"
 #include "storage/rows/gaps.h"
 #include "storage/rows/index.h"
+#include "storage/rows/view.h"
 #include "storage/runtime/node_int.h"
 
 /* A page ends at this many rows; a joined row may add some more. */
@@ -92,6 +93,11 @@ struct st_scan {
 	uint64_t scanned_max;
 	struct st_scan_run *run;
 	struct st_scan_list *list;
+	struct st_as_of as_of;
+	/* In the current slice: the table may have versions above the snapshot,
+	 * and then the keys of its index, to check entries against rows. */
+	bool differs;
+	const struct ex_index *index_keys;
 	uint64_t gaps_version; /* before the current slice */
 
 	/* Of the page; a slice that is run again starts from `at` and the

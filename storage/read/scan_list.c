@@ -141,7 +141,8 @@ st_scan_list_take(struct kv *kv, struct st_scan_slice *sl,
 			continue;
 		l->done = pk_of(key);
 		if (!kv_get(kv, KV_ROWS, key, &row))
-			s->astray += index && fresh && !kv_failed(kv);
+			s->astray +=
+			    index && fresh && !kv_failed(kv) && !s->differs;
 		else if (index)
 			st_scan_take_if(s, kv, index, key, row);
 		else

@@ -261,6 +261,7 @@ st_scan_copy(const struct st_scan *s, struct arena *a, const struct cl_scan *m)
 	    .n_walks = s->n_walks,
 	    .asked = s->asked,
 	    .program = program,
+	    .as_of = s->as_of,
 	    .pooled = true};
 	if (!e)
 		e = st_scan_open(copy, s->catalog, &why);

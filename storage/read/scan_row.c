@@ -1,5 +1,6 @@
 #include "storage/read/scan_int.h"
 
+#include "base/mutate.h"
 #include "cluster/key.h"
 #include "cluster/msg.h"
 #include "cluster/row.h"
@@ -199,7 +200,7 @@ take_row(struct st_scan *s, struct kv *kv, struct str key, struct str pk,
 		return;
 	}
 	if (h.flags & CL_ROW_TOMBSTONE) {
-		s->astray += s->index != NULL;
+		s->astray += s->index && !s->differs;
 		return;
 	}
 	e = take_live(s, kv, &f, h.stamp);
@@ -221,6 +222,21 @@ st_scan_columns(
 	return false;
 }
 
+/* In a view, an entry may be that of another version of the row. */
+static bool
+is_entry_of(struct st_scan *s, struct str key, struct str pk, struct str row)
+{
+	struct buf entry;
+	bool in;
+
+	if (!s->index_keys || st_scan_is_tombstone(row) ||
+	    mutate("entry_unchecked"))
+		return true;
+	buf_init(&entry, s->row);
+	return !ex_index_row_key(s->row, s->index_keys, pk, row, &entry, &in) &&
+	       in && str_eq(buf_view(&entry), str_skip(key, CL_KEY_PREFIX));
+}
+
 /* The row of an entry, as of the same moment. */
 static void
 take_entry(struct st_scan *s, struct kv *kv, struct str key, struct str value)
@@ -237,11 +253,11 @@ take_entry(struct st_scan *s, struct kv *kv, struct str key, struct str value)
 	buf_init(&b, s->row);
 	cl_key_prefix(&b, s->m->table, slot);
 	buf_str(&b, str_skip(rest, columns));
-	if (kv_get(kv, KV_ROWS, buf_view(&b), &row))
-		take_row(
-		    s, kv, key, str_skip(buf_view(&b), CL_KEY_PREFIX), row);
-	else
-		s->astray += !kv_failed(kv);
+	rest = str_skip(buf_view(&b), CL_KEY_PREFIX);
+	if (!kv_get(kv, KV_ROWS, buf_view(&b), &row))
+		s->astray += !kv_failed(kv) && !s->differs;
+	else if (is_entry_of(s, key, rest, row))
+		take_row(s, kv, key, rest, row);
 }
 
 /* An entry has its row (rows/index.h). */
@@ -260,7 +276,7 @@ st_scan_take(struct st_scan *s, struct kv *kv, struct str key, struct str value)
 	if (!st_scan_asks_for(s, cl_key_slot_of(key)))
 		return;
 	arena_reset(s->row);
-	if (s->entries_only)
+	if (s->entries_only && !s->differs)
 		count_entry(s);
 	else if (s->index)
 		take_entry(s, kv, key, value);

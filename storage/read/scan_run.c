@@ -292,6 +292,7 @@ take_section(struct st_scan *s, struct st_scan *more)
 	s->err = e;
 	s->mismatch = more->mismatch;
 	s->spoiled = more->spoiled;
+	s->as_of.why = more->as_of.why;
 	return true;
 }
 
@@ -304,7 +305,7 @@ join_sections(struct st_scan *s, const struct sections *all)
 
 		if (!sec[-1].finished && !mutate("section_taken_past_hole"))
 			return false;
-		if (s->err || s->mismatch || s->spoiled)
+		if (s->err || s->mismatch || s->spoiled || s->as_of.why)
 			return false;
 		s->at = (struct cl_resume){.returned = s->at.returned,
 		    .begun = true,

@@ -185,8 +185,8 @@ st_scan_sum_counters(const struct st_scan *s, struct kv *kv, bool asked_only)
 	return sum;
 }
 
-uint64_t
-st_scan_slot_rows(struct st_scan_slice *sl, struct kv *kv, uint32_t walk)
+static uint64_t
+rows_now(struct st_scan_slice *sl, struct kv *kv, uint32_t walk)
 {
 	const struct st_scan *s = sl->scan;
 	struct buf key;
@@ -198,4 +198,13 @@ st_scan_slot_rows(struct st_scan_slice *sl, struct kv *kv, uint32_t walk)
 	return find_counter(sl, kv, buf_view(&key))
 		   ? counted_rows(sl->counters.value)
 		   : 0;
+}
+
+/* The snapshot may have rows where there are none now. */
+uint64_t
+st_scan_slot_rows(struct st_scan_slice *sl, struct kv *kv, uint32_t walk)
+{
+	uint64_t rows = rows_now(sl, kv, walk);
+
+	return !rows && sl->scan->differs ? 1 : rows;
 }

@@ -11,7 +11,7 @@ bool
 st_scan_page_ends(const struct st_scan *s)
 {
 	return s->end || s->full || s->err || s->mismatch || s->unready ||
-	       s->spoiled;
+	       s->spoiled || s->as_of.why;
 }
 
 /* ---- the slots' ranges ---- */
@@ -268,7 +268,7 @@ walk_index(struct kv *kv, struct st_scan_slice *sl, uint64_t *looked)
 		*looked += own;
 		if (done && s->tentative)
 			st_scan_confirm(s, kv, before.n_rows, before.bytes);
-		if (done || s->end || s->err || s->mismatch)
+		if (done || s->end || s->err || s->mismatch || s->as_of.why)
 			return done;
 		take_back(s, &before);
 	}
@@ -436,7 +436,8 @@ slice_counted(struct kv *kv, struct st_scan_slice *sl)
 
 	if (!s->ranged || (m->flags & ~CL_SCAN_SOME) != CL_SCAN_COUNT ||
 	    s->index || s->filter || s->n_among || s->n_candidates ||
-	    m->start.len || m->end.len || m->limit || s->at.begun)
+	    m->start.len || m->end.len || m->limit || s->at.begun ||
+	    (s->differs && !mutate("counted_past_snapshot")))
 		return false;
 	rows = st_scan_sum_counters(s, kv, true);
 	if (rows == UINT64_MAX)
@@ -444,6 +445,26 @@ slice_counted(struct kv *kv, struct st_scan_slice *sl)
 	s->count = rows;
 	sl->finished = !kv_failed(kv);
 	return true;
+}
+
+/* Returns the transaction as the scan's snapshot sees it. */
+static struct kv *
+snapshot_view(struct kv *kv, struct st_scan_slice *sl)
+{
+	struct st_scan *s = sl->scan;
+	struct ex_index *keys = NULL;
+	struct err *e = NULL;
+
+	s->differs = st_as_of_differs(&s->as_of, s->m->table);
+	if (s->differs && s->index)
+		e = ex_index_open(sl->arena, s->table, s->index, &keys);
+	if (e)
+		s->err = err_copy(s->job, e);
+	s->index_keys = keys;
+	return s->differs || (s->join && st_as_of_differs(
+					     &s->as_of, s->program->join.table))
+		   ? st_history_view(kv, sl->arena, &s->as_of, s->m->table)
+		   : kv;
 }
 
 void
@@ -466,6 +487,9 @@ st_scan_slice(struct kv *kv, void *arg)
 		return;
 	arena_reset(sl->arena);
 	arena_reset(s->row);
+	kv = snapshot_view(kv, sl);
+	if (s->err)
+		return;
 	if (s->m->flags & CL_SCAN_ORDERED)
 		slice_ordered(kv, sl);
 	else if (!slice_counted(kv, sl))

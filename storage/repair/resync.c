@@ -530,6 +530,7 @@ struct install {
 	struct arena *arena; /* a root */
 	struct st_gid gid;
 	const struct cl_catalog *catalog;
+	struct st_history *history;
 	struct st_gaps *gaps;
 	const struct cl_resync_page *page;
 	struct str after;
@@ -573,6 +574,7 @@ put_rows(struct kv *kv, struct install *x)
 	bool ours = false;
 
 	st_books_open(&b, kv, x->arena, x->catalog, x->gid, x->gaps);
+	st_books_history(&b, x->history, 0);
 	for (uint32_t i = 0; i < x->page->n_rows && !kv_failed(kv); i++) {
 		const struct cl_row *r = &x->page->rows[i];
 
@@ -746,6 +748,7 @@ take_page(struct pull *p, struct st_scratch *s, const struct st_pass *pass)
 	struct str after = st_pass_end(pass);
 	struct cl_resync_get m = {.what = CL_RESYNC_ROWS, .after = after};
 	struct install x = {.arena = s->arena,
+	    .history = g->node->history,
 	    .gaps = g->node->gaps,
 	    .gid = g->gid,
 	    .after = after,

@@ -117,6 +117,14 @@ st_books_open(struct st_books *b, struct kv *kv, struct arena *a,
 	    .span = st_slice_span(c, gid)};
 }
 
+void
+st_books_history(struct st_books *b, struct st_history *h, uint64_t index)
+{
+	b->history = h;
+	b->index = index;
+	buf_init(&b->scratch, b->arena);
+}
+
 static struct st_count *
 tally_of(struct st_books *b, uint32_t table, uint16_t slot)
 {
@@ -158,6 +166,8 @@ delta_of(struct st_books *b, struct str key)
 	d = &b->deltas[b->n++];
 	*d = (struct st_delta){.table = table};
 	buf_init(&d->ascent.last, b->arena);
+	if (b->index)
+		buf_init(&d->changes.list, b->arena);
 	st_indexes_open(&d->indexes, b->arena, b->catalog, table, b->gid.slot);
 	return d;
 }
@@ -184,6 +194,8 @@ take_out(
 		return false;
 	if (!cl_row_head(old, &h))
 		return true;
+	if (b->replacing > h.stamp)
+		st_history_put_row(b->kv, &b->scratch, key, old, b->replacing);
 	n->digest -= cl_row_digest(key, h.flags, h.stamp);
 	if (h.flags & CL_ROW_TOMBSTONE) {
 		tombstone_key(b, &k, h.stamp, key);
@@ -246,9 +258,12 @@ st_books_put(struct st_books *b, struct str key, struct str value)
 		return;
 	dead = h.flags & CL_ROW_TOMBSTONE;
 	n = tally_of(b, d->table, cl_key_slot_of(key));
+	b->replacing = b->index ? h.stamp : 0;
+	st_history_note(&d->changes, key, h.stamp);
 	make_room(b, d, n, key, &was);
 	if (!dead && !was.len)
 		st_gaps_insert(b->gaps, key);
+	d->indexes.replacing = b->replacing;
 	st_indexes_change(
 	    &d->indexes, b->kv, key, was, dead ? STR_NONE : value);
 	kv_put(b->kv, KV_ROWS, key, value);
@@ -294,9 +309,11 @@ st_books_drop(struct st_books *b, struct str key)
 	struct st_delta *d = delta_of(b, key);
 	struct str was;
 
+	b->replacing = 0;
 	if (!d ||
 	    !take_out(b, key, tally_of(b, d->table, cl_key_slot_of(key)), &was))
 		return;
+	d->indexes.replacing = 0;
 	st_indexes_change(&d->indexes, b->kv, key, was, STR_NONE);
 	kv_del(b->kv, KV_ROWS, key);
 	kv_freed(b->kv);
@@ -324,8 +341,12 @@ st_books_close(struct st_books *b)
 {
 	struct buf value;
 
-	for (uint32_t i = 0; i < b->n; i++)
-		st_indexes_flush(&b->deltas[i].indexes, b->kv);
+	for (struct st_delta *d = b->deltas; d != b->deltas + b->n; d++) {
+		st_indexes_flush(&d->indexes, b->kv);
+		if (b->history)
+			st_history_end(b->history, b->kv, d->table, &d->changes,
+			    b->gid.slot, b->index);
+	}
 	buf_init(&value, b->arena);
 	for (uint32_t i = 0; i < ST_TALLY_BUCKETS; i++)
 		for (const struct st_tally *t = b->tallies[i];

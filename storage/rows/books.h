@@ -8,6 +8,7 @@
 #include "base/engine.h"
 #include "cluster/shape.h"
 #include "storage/rows/gaps.h"
+#include "storage/rows/history.h"
 #include "storage/rows/index.h"
 
 /* Of a table in a slot. Equal content has equal digests, in whatever order it
@@ -44,6 +45,7 @@ struct st_delta {
 	uint32_t table;
 	struct st_indexes indexes;
 	struct st_ascent ascent;
+	struct st_changes changes;
 };
 
 /* The change of one counter. */
@@ -65,6 +67,10 @@ struct st_books {
 	struct st_delta *deltas;
 	uint32_t n, cap;
 	struct cl_span span;
+	struct st_history *history; /* NULL: the node is not serving yet */
+	uint64_t index;             /* as for st_history_end */
+	cl_stamp replacing; /* the stamp being written, if history is kept */
+	struct buf scratch;
 	struct st_tally *tallies[ST_TALLY_BUCKETS];
 };
 
@@ -72,6 +78,9 @@ struct st_books {
  * handed in. */
 void st_books_open(struct st_books *b, struct kv *kv, struct arena *a,
     const struct cl_catalog *c, struct st_gid gid, struct st_gaps *gaps);
+/* Before the first write: the node's history is to know of the writes. With an
+ * `index` of 0 it keeps no old versions (st_history_end). */
+void st_books_history(struct st_books *b, struct st_history *h, uint64_t index);
 /* Writes a row, live or tombstone, whose value has its stamp. */
 void st_books_put(struct st_books *b, struct str key, struct str value);
 void st_books_delete(struct st_books *b, struct str key, cl_stamp stamp);

@@ -16,6 +16,7 @@ struct st_gap {
 	bool watched;   /* one of its bounds is not known yet: */
 	bool reverse;   /* the lower one */
 	uint64_t version, used;
+	cl_stamp newest; /* at or above its tombstones */
 	struct st_gap_key low, high;
 	struct st_gap_key first, last; /* empty: no row was inserted */
 };
@@ -177,10 +178,11 @@ absorb(struct st_gap *gap, struct st_gap *old)
 }
 
 void
-st_gaps_publish(
-    struct st_gaps *g, struct st_gap *gap, const struct st_gap_key *to)
+st_gaps_publish(struct st_gaps *g, struct st_gap *gap,
+    const struct st_gap_key *to, cl_stamp newest)
 {
 	pthread_mutex_lock(&g->lock);
+	gap->newest = newest;
 	*(gap->reverse ? &gap->low : &gap->high) = *to;
 	for (struct st_gap *old = g->all; old < g->all + GAPS_MAX; old++)
 		if (old != gap && old->table == gap->table)
@@ -202,8 +204,8 @@ st_gaps_version(const struct st_gaps *g)
 }
 
 bool
-st_gaps_find(struct st_gaps *g, uint64_t version, uint32_t table, struct str pk,
-    bool reverse, struct st_gap_key *end)
+st_gaps_find(struct st_gaps *g, uint64_t version, cl_stamp snapshot,
+    uint32_t table, struct str pk, bool reverse, struct st_gap_key *end)
 {
 	const struct st_gap_key *found = NULL;
 
@@ -212,7 +214,9 @@ st_gaps_find(struct st_gaps *g, uint64_t version, uint32_t table, struct str pk,
 	pthread_mutex_lock(&g->lock);
 	for (struct st_gap *gap = g->all; gap < g->all + GAPS_MAX && !found;
 	     gap++) {
-		if (gap->table != table || gap->version > version)
+		if (gap->table != table || gap->version > version ||
+		    (snapshot && gap->newest > snapshot &&
+			!mutate("gap_above_snapshot")))
 			continue;
 		found = end_of(gap, truncated(pk), reverse);
 		if (found) {

@@ -16,6 +16,7 @@
 #define STORAGE_ROWS_GAPS_H
 
 #include "base/buf.h"
+#include "cluster/stamp.h"
 
 /* Primary keys are compared by so many leading bytes. */
 #define ST_GAP_KEY_MAX 126u
@@ -38,17 +39,19 @@ void st_gaps_insert(struct st_gaps *g, struct str key);
  * watches that table, or too many watch others. */
 struct st_gap *st_gaps_watch(struct st_gaps *g, uint32_t table,
     const struct st_gap_key *from, bool reverse);
-/* Ends the watch: the walk found no live row between `from` and `to`. */
-void st_gaps_publish(
-    struct st_gaps *g, struct st_gap *watch, const struct st_gap_key *to);
+/* Ends the watch: the walk found no live row between `from` and `to`, and no
+ * tombstone above `newest`. */
+void st_gaps_publish(struct st_gaps *g, struct st_gap *watch,
+    const struct st_gap_key *to, cl_stamp newest);
 
 /* A reader takes this number before its transaction begins. A later gap may
  * cover rows that the transaction still sees. */
 uint64_t st_gaps_version(const struct st_gaps *g);
 /* If the primary key lies in a gap of that version or before, sets *end to the
  * key at which the gap ends in that direction. Rows that begin with *end are
- * outside the gap. */
-bool st_gaps_find(struct st_gaps *g, uint64_t version, uint32_t table,
-    struct str pk, bool reverse, struct st_gap_key *end);
+ * outside the gap. Unless `snapshot` is 0, the gap has no tombstone above it.
+ */
+bool st_gaps_find(struct st_gaps *g, uint64_t version, cl_stamp snapshot,
+    uint32_t table, struct str pk, bool reverse, struct st_gap_key *end);
 
 #endif

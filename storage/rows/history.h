@@ -38,7 +38,7 @@ cl_stamp st_history_newest(const struct st_history *h, uint32_t table);
 
 /* The changes of one table in one job. */
 struct st_changes {
-	struct buf list;
+	struct buf list; /* without an arena, no list is kept */
 	cl_stamp newest;
 };
 void st_history_note(struct st_changes *c, struct str key, cl_stamp stamp);

@@ -4,6 +4,7 @@
 #include "cluster/key.h"
 #include "cluster/msg.h"
 #include "cluster/row.h"
+#include "storage/rows/history.h"
 #include "storage/rows/slice.h"
 
 /* Entries that one job removes at most. */
@@ -173,9 +174,9 @@ change_one(struct st_indexes *x, struct st_index *i, struct kv *kv,
     struct str key, struct str was, struct str is)
 {
 	struct str old, new;
-	size_t columns = 0;
+	size_t columns = 0, old_columns = 0;
 	/* What had no key has no entry: it failed when it came. */
-	struct err *none = entry_of(x, i, key, was, &old, &columns);
+	struct err *none = entry_of(x, i, key, was, &old, &old_columns);
 	struct err *e;
 
 	if (none)
@@ -185,6 +186,13 @@ change_one(struct st_indexes *x, struct st_index *i, struct kv *kv,
 		fail(x, kv, i, e);
 	if (old.len && new.len && str_eq(old, new))
 		return;
+	if (old.len && x->replacing) {
+		struct buf scratch;
+
+		buf_init(&scratch, x->row);
+		st_history_put_entry(kv, &scratch, old,
+		    entry_value(x, old_columns), x->replacing);
+	}
 	if (old.len && !mutate("index_old_key_kept"))
 		st_index_writes_add(&i->writes, x->arena, old, STR_NONE);
 	if (new.len)

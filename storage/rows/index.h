@@ -71,6 +71,8 @@ struct st_indexes {
 	uint16_t slot;       /* the group's number */
 	uint32_t n;
 	struct st_index *list;
+	/* Removed entries go to the history with this stamp, unless it is 0. */
+	cl_stamp replacing;
 };
 
 /* Those that the catalog knows, but for failed ones. n 0, at no cost, for a

@@ -126,9 +126,13 @@ st_clock_stop(struct st_node *n)
 cl_stamp
 st_clock_next(struct st_node *n, cl_stamp floor, enum cl_clock_state *why)
 {
-	uint64_t wall_ms = st_wall_ms(n);
-	cl_stamp s;
+	uint64_t wall_us = world_wall_us(n->world), wall_ms = wall_us / 1000;
+	cl_stamp s = cl_stamp_of_us(wall_us);
 
+	if (floor < n->served && !mutate("stamped_below_served"))
+		floor = n->served;
+	if (floor + 1 < s)
+		floor = s - 1;
 	if (mutate("stamp_below_group"))
 		floor = 0;
 	if (st_clock_is_wrong(n)) {
@@ -143,6 +147,28 @@ st_clock_next(struct st_node *n, cl_stamp floor, enum cl_clock_state *why)
 	if (*why == CL_CLOCK_BOUND || cl_clock_want_bound(&n->clock.c, wall_ms))
 		cond_signal(&n->clock.want);
 	return s;
+}
+
+bool
+st_clock_serve(struct st_node *n, cl_stamp snapshot)
+{
+	if (snapshot <= n->served)
+		return true;
+	if (snapshot > n->clock.c.last &&
+	    CL_STAMP_MS(snapshot) > st_wall_ms(n) + CL_MAX_CLOCK_SKEW_MS &&
+	    !st_clock_is_wrong(n))
+		return false;
+	n->served = snapshot;
+	return true;
+}
+
+bool
+st_has_snapshots(const struct st_node *n)
+{
+	const struct cl_cluster *c =
+	    n->catalog.snap ? cl_catalog_cluster(n->catalog.snap) : NULL;
+
+	return c && c->level >= CL_LEVEL_SNAPSHOTS;
 }
 
 void
@@ -180,6 +206,8 @@ st_clock_is_wrong(const struct st_node *n)
 bool
 st_clock_may_stamp(const struct st_node *n, cl_stamp floor)
 {
+	if (floor < n->served)
+		floor = n->served;
 	return !st_clock_is_wrong(n) &&
 	       cl_clock_why(&n->clock.c, st_wall_ms(n), floor) != CL_CLOCK_SKEW;
 }

@@ -16,6 +16,11 @@ void st_clock_stop(struct st_node *n);
  * again; CL_CLOCK_SKEW: refuse. */
 cl_stamp st_clock_next(
     struct st_node *n, cl_stamp floor, enum cl_clock_state *why);
+/* Notes a snapshot that this node serves: all later stamps are above it. False
+ * if it is too far ahead of the clock. */
+bool st_clock_serve(struct st_node *n, cl_stamp snapshot);
+/* Whether this node's catalog has CL_LEVEL_SNAPSHOTS. */
+bool st_has_snapshots(const struct st_node *n);
 /* In a fiber: until a new bound is on disk (or the node stops). */
 void st_clock_wait(struct st_node *n);
 /* Do most of the members that were heard of lately contradict this node's clock

@@ -158,6 +158,8 @@ struct st_node {
 	struct st_holds *holds;     /* runtime/holds.h; NULL before the first */
 	struct st_dropped *dropped; /* tables that are kept; may be NULL */
 	cl_stamp newest_write;      /* at or above all writes in its logs */
+	cl_stamp served; /* the highest snapshot above a group's last stamp */
+	uint32_t prune_next;              /* the id at which pruning goes on */
 	struct st_scan_lists *scan_lists; /* NULL until a scan keeps one */
 	uint64_t next_request;
 	uint64_t purge_version; /* of the catalog, by which rows were purged */

@@ -1,5 +1,6 @@
 #include "storage/state/entry.h"
 
+#include "base/mutate.h"
 #include "cluster/catalog.h"
 #include "cluster/row.h"
 
@@ -78,8 +79,11 @@ static void
 put_outcome(struct buf *b, const struct st_entry *e)
 {
 	st_txn_put(b, &e->txn);
-	buf_u8(b, e->outcome);
+	buf_u8(
+	    b, (uint8_t)(e->outcome | (e->committed ? ST_OUTCOME_STAMPED : 0)));
 	buf_le64(b, e->deadline);
+	if (e->committed)
+		buf_le64(b, e->committed);
 }
 
 /* Flags of a decide. */
@@ -173,6 +177,13 @@ put_adopt(struct buf *b, const struct st_entry *e)
 	buf_le64(b, e->floor);
 	buf_le32(b, e->comes_from);
 	put_tables(b, e->adopted, e->n_adopted);
+}
+
+cl_stamp
+st_entry_row_stamp(const struct st_entry *e)
+{
+	return e->committed && !mutate("rows_stamped_by_resolve") ? e->committed
+								  : e->stamp;
 }
 
 void
@@ -309,6 +320,11 @@ get_outcome(struct cur *c, struct st_entry *e)
 	e->txn = st_txn_get(c);
 	e->outcome = cur_u8(c);
 	e->deadline = cur_le64(c);
+	if (e->outcome == (CL_COMMIT | ST_OUTCOME_STAMPED)) {
+		e->outcome = CL_COMMIT;
+		e->committed = cur_le64(c);
+		return e->committed && e->committed <= e->stamp;
+	}
 	return e->outcome == CL_COMMIT || e->outcome == CL_ABORT;
 }
 

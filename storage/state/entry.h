@@ -153,6 +153,8 @@ struct st_entry {
 	uint32_t n_adopted;
 };
 
+/* The stamp of the rows that the entry writes. */
+cl_stamp st_entry_row_stamp(const struct st_entry *e);
 /* Puts the entry's stamp into every row value it carries. */
 void st_entry_encode(struct buf *b, const struct st_entry *e);
 /* Lists live in `a`, byte fields are views into `bytes`. XX001 on malformed

@@ -9,6 +9,7 @@
  *     L                          -> longest lease ever granted (clock.h)
  *     N member                   -> its newest process (life.h)
  *     W                          -> which databases this witness mirrors
+ *     K                          -> its history has no gaps (prune.c)
  *     H                          -> this witness' groups may not fit together
  *     P group                    -> ballot voted for, or acknowledged
  *     G group                    -> state of the group: applied, stamp, floor
@@ -24,6 +25,7 @@
  *     C table (4) slot (2)       -> rows, bytes and digest (books.h)
  *     X index (4) slot (2)       -> how far the index is filled in (index.h)
  *     U index (4) slot (2)       -> position of the unique backfill (unique.c)
+ *   KV_HISTORY as in rows/history.h
  *   KV_INDEX as in cluster/README.md: local indexes (index.h)
  */
 #ifndef STORAGE_STATE_IDS_H

@@ -159,14 +159,16 @@ st_txns_n_unsettled(const struct st_txns *t)
 
 struct st_part *
 st_txns_in_range(const struct st_txns *t, struct str from, struct str to,
-    const struct st_txn *but)
+    const struct st_txn *but, cl_stamp upto)
 {
 	LIST_FOREACH(at, &t->parts)
 	{
 		struct st_part *p = LIST_ENTRY(at, struct st_part, link);
 
 		if (st_part_writes(p, from, to) &&
-		    !(but && st_txn_eq(&p->e.txn, but)))
+		    !(but && st_txn_eq(&p->e.txn, but)) &&
+		    !(upto &&
+			st_txns_prepared_at(st_txns_find(t, &p->e.txn)) > upto))
 			return p;
 	}
 	return NULL;
@@ -186,6 +188,14 @@ st_txns_is_open(const struct st_tx *x)
 	if (is_open(x, LIST_ENTRY(at, struct st_part, mate)))
 		return true;
 	return false;
+}
+
+cl_stamp
+st_txns_prepared_at(const struct st_tx *x)
+{
+	return x && !list_empty(&x->parts)
+		   ? LIST_ENTRY(x->parts.prev, struct st_part, mate)->e.stamp
+		   : 0;
 }
 
 cl_stamp
@@ -298,6 +308,7 @@ st_txns_add_decision(struct st_txns *t, const struct st_entry *e)
 	d->stamp = e->stamp;
 	d->outcome = e->outcome;
 	d->deadline = e->deadline;
+	d->committed = e->committed;
 	d->n_participants = e->n_participants;
 	d->participants = NEW_N(a, struct st_gid, e->n_participants + 1);
 	d->told = NEW_N(a, bool, e->n_participants + 1);
@@ -490,6 +501,8 @@ put_decision(struct arena *a, struct st_gid gid, const struct st_txn *id,
 	buf_varint(&value, d->n_participants);
 	for (uint32_t i = 0; i < d->n_participants; i++)
 		st_gid_put(&value, d->participants[i]);
+	if (d->committed)
+		buf_le64(&value, d->committed);
 	op->key = buf_view(&key);
 	op->value = buf_view(&value);
 }
@@ -536,8 +549,8 @@ rows_in_memory(
 		w->key = arena_str(a, p->e.writes[i].key);
 		w->value = arena_str(a, p->e.writes[i].value);
 		if (w->kind == CL_WRITE_PUT)
-			cl_row_set_stamp(
-			    (uint8_t *)(uintptr_t)w->value.p, e->stamp);
+			cl_row_set_stamp((uint8_t *)(uintptr_t)w->value.p,
+			    st_entry_row_stamp(e));
 	}
 	return (struct st_effect_rows){.writes = all,
 	    .n_writes = p->e.n_writes,

@@ -86,11 +86,15 @@ size_t st_txns_n_unsettled(const struct st_txns *t);
 struct st_decision *st_txns_unsettled(
     const struct st_txns *t, struct st_decision *d, struct st_txn *id);
 /* A prepared write in [from, to), not by the transaction `but` (may be NULL);
- * NULL: none. */
+ * NULL: none. Unless `upto` is 0, it must be able to commit at or below that.
+ */
 struct st_part *st_txns_in_range(const struct st_txns *t, struct str from,
-    struct str to, const struct st_txn *but);
+    struct str to, const struct st_txn *but, cl_stamp upto);
 /* Has it a part here that no Resolve in the log is for? */
 bool st_txns_is_open(const struct st_tx *x);
+/* The stamp of its last part here, which its commit stamp is not below; 0: it
+ * has none. x may be NULL. */
+cl_stamp st_txns_prepared_at(const struct st_tx *x);
 /* Returns the latest of `deadline` and those of its parts here. x may be NULL.
  */
 cl_stamp st_txns_deadline(const struct st_tx *x, cl_stamp deadline);

@@ -41,6 +41,8 @@ load_decision(struct arena *a, struct st_txns *t, const struct st_txn *id,
 		st_gid_get(&c, &list[i]);
 	e.participants = list;
 	e.n_participants = (uint32_t)n;
+	if (c.left)
+		e.committed = cur_le64(&c);
 	if (!cur_done(&c) || st_txns_add(t, id)->decision)
 		return false;
 	st_txns_add_decision(t, &e);

@@ -272,7 +272,7 @@ finds(struct st_gaps *g, uint64_t version, const char *pk)
 {
 	struct st_gap_key end;
 
-	return st_gaps_find(g, version, 7, str_c(pk), false, &end);
+	return st_gaps_find(g, version, 0, 7, str_c(pk), false, &end);
 }
 
 static void
@@ -290,7 +290,7 @@ a_gap_counts_inserts_from_its_watch_on(void)
 	CHECK(!st_gaps_watch(g, 7, &from, true) && !finds(g, 1, "c"));
 	st_gaps_insert(g, STR("\0\0\0\7\x80\0m"));
 	st_gaps_insert(g, STR("\0\0\0\6\x80\0c"));
-	st_gaps_publish(g, watch, &to);
+	st_gaps_publish(g, watch, &to, 0);
 	CHECK(st_gaps_version(g) == 1 && !finds(g, 0, "c"));
 	CHECK(finds(g, 1, "c") && finds(g, 1, "n"));
 	CHECK(!finds(g, 1, "b") && !finds(g, 1, "m") && !finds(g, 1, "x"));

@@ -135,9 +135,9 @@ a_commit_writes_the_prepared_rows(void)
 	f = take(prepare(1));
 	CHECK(f.n_rows == 0 && f.n_ops == 1 && f.ops[0].key.p[0] == 'Y');
 	CHECK(st_txns_part(txns, &t1, 1) != NULL);
-	CHECK(st_txns_in_range(txns, STR("p"), STR("pp"), NULL) != NULL);
-	CHECK(st_txns_in_range(txns, STR("q"), STR_NONE, NULL) != NULL);
-	CHECK(st_txns_in_range(txns, STR("r"), STR_NONE, NULL) == NULL);
+	CHECK(st_txns_in_range(txns, STR("p"), STR("pp"), NULL, 0) != NULL);
+	CHECK(st_txns_in_range(txns, STR("q"), STR_NONE, NULL, 0) != NULL);
+	CHECK(st_txns_in_range(txns, STR("r"), STR_NONE, NULL, 0) == NULL);
 	f = take(resolve(CL_COMMIT));
 	MUST(f.n_rows == 1 && f.rows[0].n_writes == 2);
 	CHECK(cl_row_head(f.rows[0].writes[0].value, &h));
@@ -320,8 +320,8 @@ rows_of_a_large_part_are_read_from_its_record(void)
 	MUST(f.n_ops == 1);
 	record = f.ops[0].key;
 	CHECK(st_txns_part(txns, &t1, 1)->rows == NULL);
-	CHECK(st_txns_in_range(txns, STR("r"), STR("s"), NULL) != NULL);
-	CHECK(st_txns_in_range(txns, STR("ra"), STR_NONE, NULL) == NULL);
+	CHECK(st_txns_in_range(txns, STR("r"), STR("s"), NULL, 0) != NULL);
+	CHECK(st_txns_in_range(txns, STR("ra"), STR_NONE, NULL, 0) == NULL);
 	f = take(resolve(CL_COMMIT));
 	MUST(f.n_rows == 1 && f.rows[0].n_writes == 0);
 	CHECK(str_eq(f.rows[0].record, record));

@@ -131,7 +131,8 @@ take_message(struct commit *c)
 	    .sequence = m->sequence,
 	    .send = m->send,
 	    .deadline = m->deadline,
-	    .answered = m->answered};
+	    .answered = m->answered,
+	    .after = m->after};
 	c->n = m->n_parts - 1;
 	c->parts = NEW_N(c->arena, struct part, m->n_parts);
 	c->gids = NEW_N(c->arena, struct st_gid, m->n_parts);
@@ -309,6 +310,19 @@ not_prepared(struct commit *c)
 	return end;
 }
 
+/* A reader waits only for parts that were prepared at or below its snapshot, so
+ * the commit stamp is above them all. */
+static void
+follow_parts(struct commit *c)
+{
+	for (uint32_t i = 0; i < c->n && !mutate("commit_below_prepare"); i++) {
+		const struct cl_proposed *a = c->parts[i].r.msg;
+
+		if (a->stamp > c->own.after)
+			c->own.after = a->stamp;
+	}
+}
+
 static enum try_end
 conclude(struct commit *c)
 {
@@ -319,6 +333,7 @@ conclude(struct commit *c)
 	if (!take_false(c)) {
 		if (!all_prepared(c))
 			return not_prepared(c);
+		follow_parts(c);
 		/* Under the own locks, which are held since before. */
 		if (st_prop_conditions(&c->o.p))
 			outcome = CL_APPLIED;

@@ -111,6 +111,7 @@ answer(struct st_group *g, const struct cl_outcome_get *m, uint64_t until,
 		if (d && (st_txns_is_applied(g->txns, d->index) ||
 			     mutate("decision_unapplied"))) {
 			out->outcome = outcome_for(g, d, m);
+			out->committed = d->committed;
 			return;
 		}
 		if (!d && may_commit(g, m)) {
@@ -188,6 +189,12 @@ next_resolve(const struct st_group *g, const struct cl_resolve *m,
 	    .outcome = m->outcome,
 	    /* The id must outlast a late copy of any part. */
 	    .deadline = st_txns_deadline(x, m->deadline)};
+	/* A gateway that did not know the feature level yet has named no stamp
+	 * above its parts. */
+	if (m->outcome == CL_COMMIT)
+		e->committed = m->committed;
+	if (e->committed && e->committed < st_txns_prepared_at(x))
+		e->committed = st_txns_prepared_at(x);
 	if (x)
 		e->upto =
 		    st_txns_step(x, step_bytes(g, x, m->outcome == CL_COMMIT));

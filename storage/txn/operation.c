@@ -142,6 +142,14 @@ in_time(const struct st_operation *o, cl_stamp stamp)
 	return stamp <= o->deadline && stamp <= o->p.m->deadline;
 }
 
+static cl_stamp
+commit_stamp(const struct st_operation *o, cl_stamp entry)
+{
+	if (o->committed)
+		return o->committed;
+	return st_has_snapshots(o->p.node) ? entry : 0;
+}
+
 static struct st_pending *
 append(struct st_operation *o, enum cl_outcome outcome, cl_stamp stamp)
 {
@@ -162,6 +170,7 @@ append(struct st_operation *o, enum cl_outcome outcome, cl_stamp stamp)
 	e.op.outcome = (uint8_t)outcome;
 	if (commit) {
 		e.participants = o->participants;
+		e.committed = commit_stamp(o, stamp);
 		e.parts = o->parts;
 		e.n_participants = o->n_participants;
 		e.writes = m->writes;

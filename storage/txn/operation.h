@@ -15,6 +15,7 @@ struct st_operation {
 	/* The transaction that is to carry it out. */
 	struct st_txn txn;
 	cl_stamp deadline;
+	cl_stamp committed; /* 0: the stamp of the Decide entry */
 	const struct st_gid *participants;
 	const uint32_t *parts; /* how many each has; NULL: one */
 	uint32_t n_participants;

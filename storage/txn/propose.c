@@ -629,6 +629,42 @@ append(struct st_prop *p, cl_stamp stamp, bool applied)
 	return pending;
 }
 
+/* The stamp of the catalog object whose rows have that id; 0: there is none. */
+static cl_stamp
+defined_at(const struct cl_catalog *c, uint32_t id)
+{
+	const struct cl_object *o = cl_find(c, CL_TABLE, id);
+
+	if (!o)
+		o = cl_find(c, CL_INDEX, id);
+	if (!o)
+		o = cl_find(c, CL_SEQUENCE, id);
+	return o ? o->stamp : 0;
+}
+
+/* The entry follows what its transaction has read, and the definitions of what
+ * it writes. */
+static cl_stamp
+stamp_floor(const struct st_prop *p)
+{
+	cl_stamp floor = p->group->last_stamp, defined;
+	uint32_t last = 0;
+
+	if (p->m->after > floor && !mutate("commit_below_reads"))
+		floor = p->m->after;
+	for (uint32_t i = 0; i < p->m->n_writes; i++) {
+		struct cur key = cur_of(p->m->writes[i].key);
+		uint32_t id = cur_be32(&key);
+
+		defined =
+		    id == last ? 0 : defined_at(p->node->catalog.snap, id);
+		if (defined > floor)
+			floor = defined;
+		last = id;
+	}
+	return floor;
+}
+
 /* A stamp for the append, or a refusal; *stamp 0 and none = it waited, and the
  * caller looks at everything again. */
 enum cl_refusal
@@ -636,7 +672,7 @@ st_prop_stamp(struct st_prop *p, cl_stamp *stamp)
 {
 	enum cl_clock_state why;
 
-	*stamp = st_clock_next(p->node, p->group->last_stamp, &why);
+	*stamp = st_clock_next(p->node, stamp_floor(p), &why);
 	if (*stamp && mutate("deadline_unchecked"))
 		return CL_REFUSE_NONE;
 	if (*stamp)
@@ -908,7 +944,9 @@ st_propose_begin(struct st_group *g, const struct st_entry *entry)
 		if (!st_group_leads(g, &ballot) ||
 		    g->node->state > ST_NODE_SERVING)
 			return NULL;
-		e.stamp = st_clock_next(g->node, g->last_stamp, &why);
+		e.stamp = st_clock_next(g->node,
+		    e.committed > g->last_stamp ? e.committed : g->last_stamp,
+		    &why);
 		if (e.stamp)
 			return st_group_append(g, &e);
 		if (why == CL_CLOCK_SKEW)

@@ -25,6 +25,7 @@ struct ask {
 	struct st_txn txn;
 	bool guards; /* it has locked rows that others refer to */
 	struct cl_outcome_get m;
+	cl_stamp committed; /* from the answer */
 };
 
 /* Still prepared? If not, it was resolved while the question was under way:
@@ -52,7 +53,8 @@ resolve(struct ask *q, uint8_t outcome)
 	    .txn_stamp = q->m.txn_stamp,
 	    .txn_member = q->m.txn_member,
 	    .outcome = outcome,
-	    .deadline = q->m.deadline};
+	    .deadline = q->m.deadline,
+	    .committed = outcome == CL_COMMIT ? q->committed : 0};
 	struct cl_resolved out;
 
 	st_resolve_serve(q->node, &m, 0, &out);
@@ -73,6 +75,7 @@ outcome_of(struct ask *q)
 	    r.kind != CL_MSG_OUTCOME)
 		return CL_UNDECIDED;
 	told = r.msg;
+	q->committed = told->committed;
 	return told->reason ? CL_UNDECIDED : (enum cl_decision)told->outcome;
 }
 
@@ -226,6 +229,8 @@ tell(struct st_node *n, const struct st_txn *txn, uint8_t outcome,
 {
 	struct arena *a = arena_new(n->arena, "tell");
 	struct tell *t = NEW(a, struct tell);
+	const struct st_decision *d =
+	    outcome == CL_COMMIT ? decision_of(n, txn) : NULL;
 
 	*t = (struct tell){n, a, *txn, to, number,
 	    {.placement = to.placement,
@@ -238,6 +243,8 @@ tell(struct st_node *n, const struct st_txn *txn, uint8_t outcome,
 		.txn_member = txn->member,
 		.outcome = outcome,
 		.deadline = deadline}};
+	if (d)
+		t->m.committed = d->committed;
 	st_background(n, "tell outcome", tell_fiber, t);
 }
 
@@ -326,7 +333,10 @@ in_the_way(const struct look *l, uint64_t *age)
 		    g->txns ? st_locks_prepared(&g->locks, l->points[i].key)
 			    : NULL;
 
-		if (!r || (own && st_txn_eq(&r->txn, own)))
+		if (!r || (own && st_txn_eq(&r->txn, own)) ||
+		    (on->prepared_upto &&
+			st_txns_prepared_at(st_txns_find(g->txns, &r->txn)) >
+			    on->prepared_upto))
 			continue;
 		*age = r->age;
 		return g;
@@ -335,7 +345,7 @@ in_the_way(const struct look *l, uint64_t *age)
 		struct st_group *g = on->groups[i];
 		const struct st_part *p =
 		    g->txns ? st_txns_in_range(g->txns, l->ranges[i].from,
-				  l->ranges[i].to, own)
+				  l->ranges[i].to, own, on->prepared_upto)
 			    : NULL;
 
 		if (!p)

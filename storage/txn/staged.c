@@ -156,7 +156,9 @@ take_message(struct ending *x, struct arena *a, const struct cl_txn_commit *m)
 	    .sequence = m->sequence,
 	    .send = m->send,
 	    .deadline = m->deadline,
-	    .answered = m->answered};
+	    .answered = m->answered,
+	    .after = m->committed};
+	x->o.committed = m->committed;
 	x->begun = (struct st_ballot){m->round, m->member, m->incarnation};
 	x->o.txn = ST_MSG_TXN(m);
 	x->o.deadline = m->txn_deadline;

@@ -1,0 +1,159 @@
+#include "storage/prune.h"
+
+#include "storage/raft/apply.h"
+#include "storage/rows/history.h"
+#include "storage/rows/slice.h"
+#include "storage/runtime/holds.h"
+#include "storage/runtime/record.h"
+#include "storage/state/logrun.h"
+
+/* The sweeper has other work too. */
+#define PRUNE_US 2000000u
+/* This record says that no release without history can open the directory. */
+#define COMPLETE STR("K")
+
+/* ---- the start ---- */
+
+struct start {
+	struct arena *arena; /* a root */
+	struct st_history *history;
+	bool complete;
+	cl_stamp newest;
+};
+
+static void
+note_stamp(struct start *s, cl_stamp stamp)
+{
+	if (stamp > s->newest)
+		s->newest = stamp;
+}
+
+static void
+read_applied(struct kv *kv, struct start *s)
+{
+	struct kv_cur *c = kv_open(kv, KV_META);
+	struct st_group_record r;
+	struct str k, v;
+
+	for (bool more = kv_seek(c, STR("G"), &k, &v); more && k.p[0] == 'G';
+	     more = kv_next(c, &k, &v))
+		if (st_group_record_get(v, &r))
+			note_stamp(s, r.stamp);
+	kv_close(c);
+}
+
+/* The last record of each group's log, from the last group to the first. */
+static void
+read_logs(struct kv *kv, struct start *s)
+{
+	struct kv_cur *c = kv_open(kv, KV_LOG);
+	struct str before = STR("\xff\xff\xff\xff\xff"), k, v, bytes;
+
+	while (kv_seek_before(c, before, &k, &v) && k.len > ST_GID_LEN) {
+		struct cur index = cur_of(str_skip(k, ST_GID_LEN));
+		struct st_entry e;
+		struct st_run run;
+
+		arena_reset(s->arena);
+		if (st_run_open(&run, cur_be64(&index), v))
+			while (st_run_next(&run, &bytes))
+				if (!st_entry_decode(s->arena, bytes, &e))
+					note_stamp(s, e.stamp);
+		before = arena_str(s->arena, str_of(k.p, ST_GID_LEN));
+	}
+	kv_close(c);
+}
+
+static void
+start_job(struct kv *kv, void *arg)
+{
+	struct start *s = arg;
+
+	read_applied(kv, s);
+	read_logs(kv, s);
+	st_history_start(s->history, kv, s->newest, s->complete);
+}
+
+struct err *
+st_prune_start(struct st_node *n, struct arena *a)
+{
+	struct st_scratch *scratch = st_scratch_new(n, "history");
+	struct start s = {
+	    arena_new(scratch->arena, "entries"), n->history, false, 0};
+	enum engine_result r;
+	struct str v;
+
+	s.complete = st_record_get(n, COMPLETE, a, &v);
+	r = engine_run(n->engine, ST_LANE_META,
+	    s.complete ? ENGINE_READ : ENGINE_WRITE, start_job, &s);
+	st_scratch_free(scratch);
+	if (r != ENGINE_OK)
+		return ERR(
+		    a, ERRCODE_DISK_FULL, "the data directory's disk is full");
+	if (s.newest > n->newest_write)
+		n->newest_write = s.newest;
+	return NULL;
+}
+
+/* ---- pruning ---- */
+
+struct pruning {
+	struct arena *arena; /* a root */
+	uint32_t id;
+	cl_stamp cut;
+	bool more;
+	uint32_t next; /* the id after it; 0: there is none */
+};
+
+static void
+prune_job(struct kv *kv, void *arg)
+{
+	struct pruning *p = arg;
+
+	p->more = p->id && st_history_prune(kv, p->arena, p->id, p->cut);
+	p->next = p->more ? p->id : st_history_next_id(kv, p->id + 1);
+}
+
+static bool
+is_dropped(struct st_node *n, uint32_t id)
+{
+	const struct cl_catalog *c = n->catalog.snap;
+	uint32_t placement;
+
+	return n->catalog.followed && id >= CL_ID_FIRST &&
+	       !cl_catalog_index(c, id) &&
+	       st_slice_owner(c, id, &placement) == ST_OWNER_GONE;
+}
+
+static void
+note_complete(struct st_node *n, struct arena *a)
+{
+	const struct cl_cluster *c = cl_catalog_cluster(n->catalog.snap);
+	struct str v;
+
+	if (c && c->level >= CL_LEVEL_SNAPSHOTS &&
+	    !st_record_get(n, COMPLETE, a, &v))
+		(void)st_record_put(n, COMPLETE, STR("\x01"));
+}
+
+void
+st_prune(struct st_node *n, struct arena *a)
+{
+	uint64_t until = world_mono_us(n->world) + PRUNE_US;
+	uint32_t id = n->prune_next;
+
+	note_complete(n, a);
+	do {
+		struct st_scratch *s = st_scratch_new(n, "prune");
+		struct pruning p = {.arena = s->arena,
+		    .id = id,
+		    .cut = is_dropped(n, id) ? UINT64_MAX : st_holds_cut(n)};
+		enum engine_result r = engine_run(
+		    n->engine, ST_LANE_META, ENGINE_WRITE, prune_job, &p);
+
+		st_scratch_free(s);
+		id = r == ENGINE_OK ? p.next : 0;
+	} while (id && n->state == ST_NODE_SERVING &&
+		 world_mono_us(n->world) < until);
+	n->prune_next = id;
+}

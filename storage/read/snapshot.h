@@ -1,0 +1,23 @@
+/* What a leader does around a snapshot read (doc/internals/snapshots.md):
+ *
+ *   st_serving_begin -> st_snapshot_fence -> wait for prepared parts
+ *     -> st_snapshot_begin -> read -> st_serving_end -> st_snapshot_end */
+#ifndef STORAGE_READ_SNAPSHOT_H
+#define STORAGE_READ_SNAPSHOT_H
+
+#include "storage/raft/serving.h"
+#include "storage/rows/view.h"
+
+/* In a fiber. Returns once no entry of the groups can be stamped at or below
+ * `snapshot` any more, and all such entries are applied. False, with on->why,
+ * if the read is refused. `snapshot` and `strict` are those of the message. */
+bool st_snapshot_fence(struct st_serving *on, uint64_t snapshot, bool strict);
+/* Returns what to read; for CL_SNAPSHOT_NEW it chooses the stamp. *unsettled:
+ * it did, and a transaction that another group decides is prepared here. */
+struct st_as_of st_snapshot_begin(const struct st_serving *on,
+    uint64_t snapshot, bool strict, uint64_t *unsettled);
+/* Returns why what was read is no answer, or CL_REFUSE_NONE. */
+enum cl_refusal st_snapshot_end(
+    const struct st_serving *on, const struct st_as_of *at);
+
+#endif

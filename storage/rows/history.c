@@ -1,0 +1,346 @@
+#include "storage/rows/history_int.h"
+
+#include <stdatomic.h>
+
+#include "base/mutate.h"
+#include "cluster/key.h"
+
+#define CHANGES_FORMAT 1u
+#define ID_BYTES       4u
+#define STAMP_BYTES    8u
+/* Tables share an entry of `newest` if their ids are equal modulo this. */
+#define NEWEST_SLOTS  4096u
+#define PRUNE_RECORDS 2000u
+#define PRUNE_BYTES   (1u << 20)
+
+struct st_history {
+	cl_stamp horizon; /* of all ids; it changes only at the start */
+	_Atomic cl_stamp newest[NEWEST_SLOTS];
+};
+
+/* ---- keys ---- */
+
+void
+st_history_head(
+    struct buf *b, uint32_t id, uint32_t epoch, enum st_history_kind kind)
+{
+	b->len = 0;
+	buf_be32(b, id);
+	buf_be32(b, epoch);
+	buf_u8(b, (uint8_t)kind);
+}
+
+static uint32_t
+id_of(struct str key)
+{
+	struct cur c = cur_of(key);
+
+	return cur_be32(&c);
+}
+
+static cl_stamp
+stamp_at(struct str bytes, size_t at)
+{
+	struct cur c = cur_of(at <= bytes.len ? str_skip(bytes, at) : STR_NONE);
+
+	return cur_be64(&c);
+}
+
+static void
+put_be(uint8_t *out, uint64_t v, unsigned bytes)
+{
+	for (unsigned i = 0; i < bytes; i++)
+		out[i] = (uint8_t)(v >> 8 * (bytes - 1 - i));
+}
+
+/* The beginning of a key, in the caller's memory. */
+static struct str
+head_in(uint8_t *out, uint32_t id, uint32_t epoch, enum st_history_kind kind)
+{
+	put_be(out, id, ID_BYTES);
+	put_be(out + ID_BYTES, epoch, sizeof epoch);
+	out[ST_HISTORY_HEAD - 1] = (uint8_t)kind;
+	return str_of(out, ST_HISTORY_HEAD);
+}
+
+static void
+row_record_key(struct buf *b, struct str key, uint32_t epoch, cl_stamp stamp)
+{
+	st_history_head(b, id_of(key), epoch, ST_HISTORY_ROW);
+	buf_str(b, str_skip(key, ID_BYTES));
+	buf_be64(b, stamp);
+}
+
+/* ---- horizons ---- */
+
+static cl_stamp
+stored_horizon(struct kv *kv, uint32_t id)
+{
+	uint8_t key[ST_HISTORY_HEAD];
+	struct str v;
+
+	return kv_get(
+		   kv, KV_HISTORY, head_in(key, id, 0, ST_HISTORY_HORIZON), &v)
+		   ? stamp_at(v, 0)
+		   : 0;
+}
+
+static void
+raise_horizon(struct kv *kv, uint32_t id, cl_stamp stamp)
+{
+	uint8_t key[ST_HISTORY_HEAD], value[STAMP_BYTES];
+
+	if (stamp <= stored_horizon(kv, id))
+		return;
+	put_be(value, stamp, sizeof value);
+	kv_put(kv, KV_HISTORY, head_in(key, id, 0, ST_HISTORY_HORIZON),
+	    str_of(value, sizeof value));
+}
+
+cl_stamp
+st_history_horizon(const struct st_history *h, struct kv *kv, uint32_t id)
+{
+	cl_stamp own = stored_horizon(kv, id);
+
+	return own > h->horizon ? own : h->horizon;
+}
+
+struct st_history *
+st_history_new(struct arena *a)
+{
+	return NEW(a, struct st_history);
+}
+
+void
+st_history_start(
+    struct st_history *h, struct kv *kv, cl_stamp newest, bool complete)
+{
+	if (!complete)
+		raise_horizon(kv, 0, newest);
+	h->horizon = stored_horizon(kv, 0);
+	for (uint32_t i = 0; i < NEWEST_SLOTS; i++)
+		atomic_store(&h->newest[i], newest);
+}
+
+cl_stamp
+st_history_newest(const struct st_history *h, uint32_t table)
+{
+	return atomic_load(&h->newest[table % NEWEST_SLOTS]);
+}
+
+/* ---- writing ---- */
+
+void
+st_history_note(struct st_changes *c, struct str key, cl_stamp stamp)
+{
+	if (stamp > c->newest)
+		c->newest = stamp;
+	if (!c->list.arena)
+		return;
+	if (!c->list.len)
+		buf_u8(&c->list, CHANGES_FORMAT);
+	buf_be64(&c->list, stamp);
+	buf_be16(&c->list, cl_key_slot_of(key));
+	buf_lenstr(&c->list, str_skip(key, CL_KEY_PREFIX));
+}
+
+void
+st_history_put_row(struct kv *kv, struct buf *scratch, struct str key,
+    struct str old, cl_stamp stamp)
+{
+	row_record_key(scratch, key, st_history_epoch(stamp), stamp);
+	kv_put(kv, KV_HISTORY, buf_view(scratch), old);
+}
+
+void
+st_history_put_entry(struct kv *kv, struct buf *scratch, struct str key,
+    struct str value, cl_stamp stamp)
+{
+	uint16_t slot = cl_key_slot_of(key);
+	size_t len;
+
+	st_history_head(
+	    scratch, id_of(key), st_history_epoch(stamp), ST_HISTORY_ENTRY);
+	buf_be16(
+	    scratch, cl_key_is_interleaved(key) ? CL_SLOT_INTERLEAVED : slot);
+	buf_str(scratch, str_skip(key, CL_KEY_PREFIX));
+	len = scratch->len;
+	buf_be16(scratch, slot);
+	buf_be64(scratch, stamp);
+	buf_str(scratch, value);
+	kv_put(kv, KV_HISTORY, str_of(scratch->p, len),
+	    str_skip(buf_view(scratch), len));
+}
+
+void
+st_history_end(struct st_history *h, struct kv *kv, uint32_t table,
+    const struct st_changes *c, uint16_t group, uint64_t index)
+{
+	_Atomic cl_stamp *newest = &h->newest[table % NEWEST_SLOTS];
+	uint8_t key[ST_HISTORY_HEAD + 18], *tail = key + ST_HISTORY_HEAD;
+	cl_stamp was = atomic_load(newest);
+
+	if (!c->newest)
+		return;
+	while (was < c->newest &&
+	       !atomic_compare_exchange_weak(newest, &was, c->newest))
+		continue;
+	if (!index) {
+		if (!mutate("horizon_not_raised"))
+			raise_horizon(kv, table, c->newest);
+		return;
+	}
+	(void)head_in(
+	    key, table, st_history_epoch(c->newest), ST_HISTORY_CHANGES);
+	put_be(tail, c->newest, STAMP_BYTES);
+	put_be(tail + STAMP_BYTES, group, sizeof group);
+	put_be(tail + STAMP_BYTES + sizeof group, index, sizeof index);
+	kv_put(kv, KV_HISTORY, str_of(key, sizeof key), buf_view(&c->list));
+}
+
+/* ---- reading ---- */
+
+bool
+st_history_find(struct kv_cur *c, struct buf *scratch, struct str key,
+    cl_stamp after, cl_stamp upto, struct str *row)
+{
+	struct str k;
+
+	row_record_key(scratch, key, st_history_epoch(upto), after + 1);
+	return kv_seek(c, buf_view(scratch), &k, row) &&
+	       k.len == scratch->len &&
+	       memcmp(k.p, scratch->p, k.len - STAMP_BYTES) == 0 &&
+	       stamp_at(k, k.len - STAMP_BYTES) <= upto;
+}
+
+bool
+st_history_before(struct kv *kv, struct arena *a, struct str key,
+    cl_stamp stamp, struct str *row)
+{
+	struct buf b;
+
+	buf_init(&b, a);
+	row_record_key(&b, key, st_history_epoch(stamp), stamp);
+	if (!kv_get(kv, KV_HISTORY, buf_view(&b), row))
+		return false;
+	*row = arena_str(a, *row);
+	return true;
+}
+
+uint32_t
+st_history_next_epoch(
+    struct kv_cur *c, struct buf *scratch, uint32_t id, uint32_t epoch)
+{
+	struct str k, v;
+
+	st_history_head(scratch, id, epoch, ST_HISTORY_CHANGES);
+	if (!kv_seek(c, buf_view(scratch), &k, &v) || k.len < ST_HISTORY_HEAD ||
+	    id_of(k) != id)
+		return UINT32_MAX;
+	return id_of(str_skip(k, ID_BYTES));
+}
+
+static void
+each_change(struct str list, cl_stamp since,
+    void (*each)(void *arg, uint16_t slot, struct str pk, cl_stamp stamp),
+    void *arg)
+{
+	struct cur c = cur_of(list);
+
+	if (cur_u8(&c) != CHANGES_FORMAT)
+		return;
+	while (c.left) {
+		cl_stamp stamp = cur_be64(&c);
+		uint16_t slot = cur_be16(&c);
+		struct str pk = cur_lenstr(&c);
+
+		if (!cur_ok(&c))
+			return;
+		if (stamp > since)
+			each(arg, slot, pk, stamp);
+	}
+}
+
+void
+st_history_changes(struct kv *kv, struct arena *a, uint32_t table,
+    cl_stamp since,
+    void (*each)(void *arg, uint16_t slot, struct str pk, cl_stamp stamp),
+    void *arg)
+{
+	struct kv_cur *c = kv_open(kv, KV_HISTORY);
+	struct str k, v;
+	struct buf b;
+
+	buf_init(&b, a);
+	for (uint32_t epoch = st_history_epoch(since);
+	     (epoch = st_history_next_epoch(c, &b, table, epoch)) != UINT32_MAX;
+	     epoch++) {
+		st_history_head(&b, table, epoch, ST_HISTORY_CHANGES);
+		buf_be64(&b, since + 1);
+		for (bool more = kv_seek(c, buf_view(&b), &k, &v);
+		     more && str_has_prefix(k, str_of(b.p, ST_HISTORY_HEAD));
+		     more = kv_next(c, &k, &v))
+			each_change(v, since, each, arg);
+	}
+	kv_close(c);
+}
+
+/* ---- pruning ---- */
+
+uint32_t
+st_history_next_id(struct kv *kv, uint32_t id)
+{
+	struct kv_cur *c = kv_open(kv, KV_HISTORY);
+	uint8_t from[ID_BYTES];
+	struct str k, v;
+
+	put_be(from, id, sizeof from);
+	id = kv_seek(c, str_of(from, sizeof from), &k, &v) ? id_of(k) : 0;
+	kv_close(c);
+	return id;
+}
+
+static cl_stamp
+stamp_of_record(struct str key, struct str value)
+{
+	if (key.len < ST_HISTORY_HEAD + sizeof(uint16_t))
+		return 0;
+	if (key.p[ST_HISTORY_HEAD - 1] == ST_HISTORY_ENTRY)
+		return stamp_at(value, sizeof(uint16_t));
+	return stamp_at(key, key.p[ST_HISTORY_HEAD - 1] == ST_HISTORY_ROW
+				 ? key.len - STAMP_BYTES
+				 : ST_HISTORY_HEAD);
+}
+
+bool
+st_history_prune(struct kv *kv, struct arena *a, uint32_t id, cl_stamp cut)
+{
+	uint8_t first[ST_HISTORY_HEAD], last[ST_HISTORY_HEAD];
+	struct str from = head_in(first, id, 1, ST_HISTORY_CHANGES), k, v;
+	struct str to =
+	    head_in(last, id, st_history_epoch(cut), ST_HISTORY_CHANGES);
+	struct kv_cur *c = kv_open(kv, KV_HISTORY);
+	bool more = kv_seek(c, from, &k, &v);
+	size_t records = 0, bytes = 0;
+	cl_stamp newest = 0;
+
+	while ((more = more && str_cmp(k, to) < 0) && records < PRUNE_RECORDS &&
+	       bytes < PRUNE_BYTES) {
+		cl_stamp stamp = stamp_of_record(k, v);
+
+		newest = stamp > newest ? stamp : newest;
+		records++;
+		bytes += k.len + v.len;
+		kv_del(kv, KV_HISTORY, arena_str(a, k));
+		more = kv_next(c, &k, &v);
+	}
+	kv_close(c);
+	if (records)
+		kv_freed(kv);
+	if (!more && cut == UINT64_MAX)
+		kv_del(
+		    kv, KV_HISTORY, head_in(first, id, 0, ST_HISTORY_HORIZON));
+	else if (!mutate("pruned_without_horizon"))
+		raise_horizon(kv, id, newest);
+	return more;
+}

@@ -1,0 +1,37 @@
+/* The keys of the history (history.h), for history.c and view.c. */
+#ifndef STORAGE_ROWS_HISTORY_INT_H
+#define STORAGE_ROWS_HISTORY_INT_H
+
+#include "storage/rows/history.h"
+
+enum st_history_kind {
+	ST_HISTORY_CHANGES = 'C',
+	ST_HISTORY_HORIZON = 'H',
+	ST_HISTORY_ENTRY = 'I',
+	ST_HISTORY_ROW = 'R'
+};
+
+#define ST_HISTORY_HEAD 9u /* id, epoch and kind */
+#define ST_EPOCH_SHIFT  27u
+
+static inline uint32_t
+st_history_epoch(cl_stamp stamp)
+{
+	uint64_t epoch = stamp >> ST_EPOCH_SHIFT;
+
+	return epoch < UINT32_MAX ? (uint32_t)epoch : UINT32_MAX - 1;
+}
+
+/* Replaces the buffer's content by the beginning of a key. */
+void st_history_head(
+    struct buf *b, uint32_t id, uint32_t epoch, enum st_history_kind kind);
+/* Returns the first epoch from `epoch` on in which the id has records;
+ * UINT32_MAX if there is none. */
+uint32_t st_history_next_epoch(
+    struct kv_cur *c, struct buf *scratch, uint32_t id, uint32_t epoch);
+/* Finds the row's oldest record with a stamp in (after, upto], in the epoch of
+ * `upto`. *row is good until the cursor moves. */
+bool st_history_find(struct kv_cur *c, struct buf *scratch, struct str key,
+    cl_stamp after, cl_stamp upto, struct str *row);
+
+#endif

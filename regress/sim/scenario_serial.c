@@ -21,7 +21,7 @@ enum end { COMMITTED = 1, UNKNOWN, NOT_COMMITTED };
 struct number {
 	uint64_t id;
 	enum end end;
-	bool loose; /* READ COMMITTED */
+	bool loose; /* READ COMMITTED, or a writer at REPEATABLE READ */
 	/* What it read, and what it saw there. */
 	struct seen {
 		unsigned set;
@@ -179,7 +179,9 @@ run_number(struct client *c, struct number *x)
 	uint64_t connection = c->connects, level = rng_below(&c->rng, 4);
 	struct sim_pg_result r;
 
-	x->loose = level == 0;
+	/* Without snapshots, REPEATABLE READ is SERIALIZABLE. */
+	x->loose = level == 0 ||
+		   (level == 1 && x->n_adds && !c->run->fleet->conf.level);
 	if (!client_in_block(c, connection, &r,
 		arena_printf(
 		    c->arena, "BEGIN ISOLATION LEVEL %s", levels[level])) ||

@@ -3,6 +3,7 @@
 #include "storage/raft/apply.h"
 #include "storage/rows/history.h"
 #include "storage/rows/slice.h"
+#include "storage/runtime/dropped.h"
 #include "storage/runtime/holds.h"
 #include "storage/runtime/record.h"
 #include "storage/state/logrun.h"
@@ -121,7 +122,7 @@ is_dropped(struct st_node *n, uint32_t id)
 	uint32_t placement;
 
 	return n->catalog.followed && id >= CL_ID_FIRST &&
-	       !cl_catalog_index(c, id) &&
+	       !cl_catalog_index(c, id) && !st_dropped_is_kept(n, id) &&
 	       st_slice_owner(c, id, &placement) == ST_OWNER_GONE;
 }
 

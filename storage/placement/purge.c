@@ -1,10 +1,13 @@
 #include "storage/placement/purge.h"
 
 #include "base/metrics.h"
+#include "base/mutate.h"
 #include "storage/engine/kv.h"
 #include "storage/placement/retire.h"
 #include "storage/raft/catalog.h"
 #include "storage/rows/books.h"
+#include "storage/runtime/dropped.h"
+#include "storage/runtime/holds.h"
 
 #define SLICE_IDS   1000u
 #define SLICE_ROWS  4000u
@@ -24,6 +27,7 @@ struct leavings {
 struct purge {
 	struct arena *arena; /* a root */
 	const struct cl_catalog *catalog;
+	struct st_kept kept; /* when that catalog was the newest */
 	const struct leavings *what;
 	struct str from;
 	struct str next; /* where to go on */
@@ -165,7 +169,8 @@ purge_job(struct kv *kv, void *arg)
 			  !id_of(what, k, &id) || id == UINT32_MAX;
 		if (p->done)
 			return;
-		if (what->is_dropped(p->catalog, id)) {
+		if (what->is_dropped(p->catalog, id) &&
+		    !(what->file == KV_ROWS && st_kept_has(p->kept, id))) {
 			remove_some(kv, p, c, id, k, v);
 			return;
 		}
@@ -191,7 +196,8 @@ tombstones_job(struct kv *kv, void *arg)
 		(void)st_gid_get(&at, &gid);
 		(void)cur_be64(&at);
 		table = cur_be32(&at);
-		if (cur_ok(&at) && table_dropped(p->catalog, table)) {
+		if (cur_ok(&at) && table_dropped(p->catalog, table) &&
+		    !st_kept_has(p->kept, table)) {
 			kv->dropped += k.len;
 			kv_del(kv, KV_META, arena_str(p->arena, k));
 		}
@@ -233,13 +239,12 @@ run_slices(struct st_node *n, void (*job)(struct kv *, void *),
 }
 
 static void
-purge_kind(
-    struct st_node *n, const struct cl_catalog *c, const struct leavings *what)
+purge_kind(struct st_node *n, struct purge like, const struct leavings *what)
 {
 	static const struct leavings tombstones = {
 	    .file = KV_META, .letter = 'T'};
-	struct purge like = {.catalog = c, .what = what};
 
+	like.what = what;
 	if (!run_slices(n, purge_job, &like) || what->file != KV_ROWS)
 		return;
 	like.what = &tombstones;
@@ -249,28 +254,29 @@ purge_kind(
 /* Promises go, too. The mark keeps a process that starts with an older catalog
  * from voting there as if it had never given any (load.c). */
 static void
-purge_groups(struct st_node *n, const struct cl_catalog *c)
+purge_groups(struct st_node *n, struct purge like)
 {
 	struct leavings what = {
 	    .file = KV_LOG, .is_dropped = cl_placement_gone, .mark = 'Z'};
 
-	purge_kind(n, c, &what);
+	purge_kind(n, like, &what);
 	what.file = KV_META;
 	for (const char *letter = ST_GROUP_RECORDS; *letter; letter++) {
 		what.letter = *letter;
-		purge_kind(n, c, &what);
+		purge_kind(n, like, &what);
 	}
 }
 
 static void
 purge_dropped(struct st_node *n, struct arena *a)
 {
-	const struct cl_catalog *c = st_catalog_pin(n, a);
+	struct purge like = {
+	    .catalog = st_catalog_pin(n, a), .kept = st_dropped_kept(n, a)};
 
 	if (st_retire_groups(n))
-		purge_groups(n, c);
+		purge_groups(n, like);
 	for (size_t i = 0; i < sizeof leavings / sizeof *leavings; i++)
-		purge_kind(n, c, &leavings[i]);
+		purge_kind(n, like, &leavings[i]);
 }
 
 /* After a change, and now and then: a member that is behind, or a part that was
@@ -280,9 +286,14 @@ void
 st_purge(struct st_node *n, struct arena *a)
 {
 	uint64_t version = cl_catalog_version(n->catalog.snap);
+	bool has_room = engine_writable(n->engine);
+	bool released = st_dropped_release(
+	    n, has_room && !mutate("dropped_purged_under_hold")
+		   ? st_holds_keep_dropped(n)
+		   : UINT64_MAX);
 
-	if (n->purge_version == version && ++n->purge_skipped < PURGE_EVERY &&
-	    engine_writable(n->engine))
+	if (!released && n->purge_version == version &&
+	    ++n->purge_skipped < PURGE_EVERY && has_room)
 		return;
 	n->purge_version = version;
 	n->purge_skipped = 0;

@@ -8,6 +8,7 @@
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/lease.h"
+#include "storage/runtime/dropped.h"
 #include "storage/runtime/peer.h"
 #include "storage/state/txns.h"
 #include "storage/txn/propose.h"
@@ -155,19 +156,26 @@ next_retired(const struct cl_catalog *c, uint32_t after)
 }
 
 /* All that are retired now, at once. Until the pause is over whoever has lost
- * an answer of theirs can ask again. */
+ * an answer of theirs can ask again. Those stay whose dropped tables a backup
+ * may still read. */
 static void
 remove_retired(struct st_node *n, uint32_t first)
 {
 	struct arena *a = arena_new(n->arena, "retire");
 	struct cl_catalog *c = st_catalog_pin(n, a);
 	struct cl_ddl *d = cl_ddl_new(a, c);
+	bool any = false;
 
-	for (uint32_t id = 0; (id = next_retired(c, id));)
-		cl_ddl_drop(d, CL_PLACEMENT, id);
 	st_rest_until(n, world_mono_us(n->world) + n->conf.sweep_interval_us);
-	if (st_leads_catalog(n) && all_know(n, a, c) && nobody_needs(n, a) &&
-	    st_propose_ddl(n, a, d))
+	for (uint32_t id = 0; (id = next_retired(c, id));) {
+		if (st_dropped_keeps_placement(n, id))
+			continue;
+		cl_ddl_drop(d, CL_PLACEMENT, id);
+		first = any ? first : id;
+		any = true;
+	}
+	if (any && st_leads_catalog(n) && all_know(n, a, c) &&
+	    nobody_needs(n, a) && st_propose_ddl(n, a, d))
 		LOG(n->world, LOG_INFO, "retire", "removed", "first=%u", first);
 	arena_free(a);
 }

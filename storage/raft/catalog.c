@@ -12,6 +12,7 @@
 #include "storage/placement/retire.h"
 #include "storage/raft/config.h"
 #include "storage/raft/link.h"
+#include "storage/runtime/dropped.h"
 
 #define PAGE_BYTES  (2u << 20)
 #define WAIT_MAX_US 30000000u
@@ -80,6 +81,7 @@ set(struct st_node *n, struct cl_catalog *c)
 	n->witness = own && own->u.member.witness && !n->id.rebuilds;
 	if (n->witness)
 		c = st_witness_view(n, c);
+	st_dropped_note(n, n->catalog.snap, c);
 	cl_catalog_unref(n->catalog.snap);
 	n->catalog.snap = c;
 	slots = newest_of(c, CL_PLACEMENT);

@@ -40,6 +40,12 @@ write_resume(struct st_scan *s, struct cl_page *out)
 	return NULL;
 }
 
+static bool
+is_raw(const struct st_scan *s)
+{
+	return s->m->flags & CL_SCAN_VERSIONS;
+}
+
 /* The table as this node knows it; a refusal when it does not, or no more. */
 static enum cl_refusal
 find_table(struct st_scan *s, uint64_t catalog, uint64_t deadline_us)
@@ -47,6 +53,10 @@ find_table(struct st_scan *s, uint64_t catalog, uint64_t deadline_us)
 	const struct cl_catalog *c;
 	const struct cl_object *counter;
 
+	if (is_raw(s)) {
+		st_catalog_wait(s->node, catalog, deadline_us);
+		return st_scan_raw_table(s);
+	}
 	if (s->m->placement == CL_PLACEMENT_CATALOG)
 		return s->m->table == CL_TABLE_OBJECTS ||
 			       s->m->table == CL_TABLE_NAMES
@@ -101,6 +111,8 @@ find_again(const struct st_scan *s)
 	const struct cl_catalog *now = s->node->catalog.snap;
 	const struct cl_index *index;
 
+	if (is_raw(s))
+		return st_scan_raw_table(s);
 	if (s->table && !cl_catalog_table(now, s->m->table))
 		return CL_REFUSE_DROPPED;
 	if (!has_candidate_indexes(s, now))
@@ -148,7 +160,8 @@ run_page(struct st_scan *s, uint64_t deadline_us, bool *finished)
 		*s = first;
 		if (s->program)
 			st_scan_program_begin(s);
-		*finished = st_scan_run(s);
+		*finished =
+		    s->m->since ? st_scan_versions_run(s) : st_scan_run(s);
 		metric_add(M_NODE_ROWS_SCANNED, s->scanned);
 	} while (s->unready && st_fill_wait(s->node, until));
 	if (s->astray)
@@ -192,6 +205,8 @@ scan_page(struct st_scan *s, struct st_serving *on, struct cl_page *out)
 		out->reason = (uint8_t)on->why;
 	else
 		out->reason = (uint8_t)st_scan_check_owners(s, on);
+	if (!out->reason && s->versions)
+		st_scan_versions_end(s, on, out);
 	if (!out->reason)
 		out->reason = (uint8_t)st_snapshot_end(on, &s->as_of);
 	if (!out->reason && s->unready)
@@ -228,6 +243,11 @@ wait_for_snapshot(struct st_scan *s, struct st_serving *on, bool by_index)
 {
 	uint64_t applied;
 
+	/* Its parts may never be resolved. */
+	if (is_raw(s) && st_scan_raw_table(s) == CL_REFUSE_DROPPED) {
+		on->why = CL_REFUSE_DROPPED;
+		return false;
+	}
 	do {
 		applied = on->groups[0]->applied;
 		if (!wait_for_tables(s, on, by_index))
@@ -287,7 +307,8 @@ read_request(struct st_scan *s, const struct st_scan_ask *ask, uint32_t index)
 	s->n_candidates = ask->n_candidates;
 	TRY(st_scan_read_slots(s));
 	TRY(read_resume(s, ask->resume));
-	return read_ranges(s, ask);
+	TRY(read_ranges(s, ask));
+	return st_scan_raw_check(s, index);
 }
 
 static struct err *

@@ -3,7 +3,8 @@
  * scan_gaps.c (runs of tombstones), scan_keys.c (an index' rows by primary
  * key), scan_candidates.c (rows that several indexes name), scan_list.c (the
  * keys that these two collect), scan_row.c (what becomes of a row),
- * scan_program.c and scan_join.c (pushed-down work). */
+ * scan_program.c and scan_join.c (pushed-down work), scan_versions.c (raw rows
+ * for backups). */
 #ifndef STORAGE_READ_SCAN_INT_H
 #define STORAGE_READ_SCAN_INT_H
 
@@ -93,6 +94,7 @@ struct st_scan {
 	uint64_t scanned_max;
 	struct st_scan_run *run;
 	struct st_scan_list *list;
+	struct st_scan_versions *versions; /* NULL unless m->since is set */
 	struct st_as_of as_of;
 	/* In the current slice: the table may have versions above the snapshot,
 	 * and then the keys of its index, to check entries against rows. */
@@ -329,5 +331,22 @@ int st_scan_list_offer(struct st_scan *s, uint16_t slot, struct str pk);
  * With `index`, only those that are still in the scan's ranges of it. */
 bool st_scan_list_take(struct kv *kv, struct st_scan_slice *sl,
     const struct ex_index *index, uint64_t *looked);
+
+/* ---- scan_versions.c ---- */
+
+/* Checks the fields of a request that concern CL_SCAN_VERSIONS. */
+struct err *st_scan_raw_check(const struct st_scan *s, uint32_t index);
+/* Before and after a page with that flag: refuses unless the groups have all
+ * rows under the request's table id, be it a dropped one. */
+enum cl_refusal st_scan_raw_table(const struct st_scan *s);
+/* As st_scan_run, for a request with `since`. */
+bool st_scan_versions_run(struct st_scan *s);
+/* Adds a row's versions within the interval. The key is not in s->row. */
+void st_scan_take_versions(
+    struct st_scan *s, struct kv *kv, struct str key, struct str value);
+/* After such a page: sets exact_from, and refuses if versions are lacking. With
+ * CL_REFUSE_TOO_OLD, exact_from is 0 or a tombstone that has been removed. */
+void st_scan_versions_end(
+    const struct st_scan *s, const struct st_serving *on, struct cl_page *out);
 
 #endif

@@ -278,6 +278,8 @@ st_scan_take(struct st_scan *s, struct kv *kv, struct str key, struct str value)
 	arena_reset(s->row);
 	if (s->entries_only && !s->differs)
 		count_entry(s);
+	else if (s->versions)
+		st_scan_take_versions(s, kv, key, value);
 	else if (s->index)
 		take_entry(s, kv, key, value);
 	else

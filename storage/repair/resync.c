@@ -21,6 +21,7 @@
 #include "storage/repair/throttle.h"
 #include "storage/rows/books.h"
 #include "storage/rows/slice.h"
+#include "storage/runtime/dropped.h"
 #include "storage/runtime/peer.h"
 #include "storage/state/pass.h"
 #include "storage/state/txns.h"
@@ -171,8 +172,10 @@ run_write(struct pull *p, void (*job)(struct kv *kv, void *arg), void *arg,
 	for (;;) {
 		if (catalog)
 			*catalog = st_handover_view(p->group, p->arena);
+		st_dropped_spoil(n, p->group->gid.placement);
 		*r = engine_run(n->engine, st_group_lane(p->group->gid),
 		    ENGINE_WRITE, job, arg);
+		st_dropped_spoil(n, p->group->gid.placement);
 		if (*r != ENGINE_FULL)
 			return true;
 		if (is_over(n))

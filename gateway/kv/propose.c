@@ -2,6 +2,7 @@
 
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "gateway/kv/snapshot.h"
 #include "gateway/kv/trace.h"
 #include "gateway/worker/worker.h"
 
@@ -227,6 +228,10 @@ event_of_call(struct run *r, struct gw_proposal *p)
 	if (p->call->why)
 		p->why = p->call->why;
 	p->answer = answer_of(r, p);
+	/* In their answers, `stamp` is something else. */
+	if (p->answer && p->answer->outcome == CL_APPLIED && !p->op.stage &&
+	    kind_of(p) != CL_MSG_DRAW)
+		gw_stmt_saw(r->stmt, p->answer->stamp);
 	proposal_trace(r, p);
 	if (p->call->result == GW_NOT_SENT)
 		ev = (struct gw_event){.kind = GW_EVENT_NOT_SENT,
@@ -320,6 +325,8 @@ proposal_send(struct run *r, struct gw_proposal *p)
 
 	proposal_aim(r, p, &others);
 	proposal_number(r, p);
+	if (gw_snapshots_possible(r->stmt->worker))
+		p->msg.after = r->stmt->ops->seen;
 	if (p->errand)
 		msg = p->errand->message(p->errand, &p->msg,
 		    gw_catalog_now(r->stmt->worker->catalog));

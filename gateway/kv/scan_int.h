@@ -2,6 +2,7 @@
 #ifndef GATEWAY_KV_SCAN_INT_H
 #define GATEWAY_KV_SCAN_INT_H
 
+#include "gateway/kv/snapshot.h"
 #include "gateway/kv/source_int.h"
 #include "gateway/worker/leaders.h"
 
@@ -69,6 +70,7 @@ struct sql_scan {
 	const struct ex_reader *reader; /* NULL: of an open table */
 	enum tally { ROWS, DIGESTS, CHANGES } tally; /* what counts are of */
 	bool ranged; /* its feeds name ranges of slots (cluster/shape.h) */
+	struct gw_as_of as_of;
 	struct feed **feeds;
 	size_t n, cap;
 	struct feed **heap; /* feeds with a row, the first one on top */

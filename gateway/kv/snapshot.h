@@ -8,6 +8,7 @@
 
 #include "gateway/kv/holds.h"
 #include "gateway/worker/route.h"
+#include "gateway/worker/stmt.h"
 #include "sql/source.h"
 
 struct gw_snapshot {
@@ -36,12 +37,22 @@ struct gw_snapshot {
 		uint32_t placement;
 		uint16_t slot;
 		bool settled;
+		uint64_t catalog; /* the gateway's version then */
 	} anchor;
 	uint32_t *uncovered;
 	uint32_t n_uncovered;
+	bool capped; /* or everywhere, since some stamps are in the future */
 	struct map *checked; /* tables that snapshot_schema.c has looked up */
 	bool outdated; /* a read was refused; a new snapshot may succeed */
 };
+
+/* The session's next commit is to be above that stamp. */
+static inline void
+gw_stmt_saw(const struct gw_stmt *s, cl_stamp stamp)
+{
+	if (stamp > s->ops->seen)
+		s->ops->seen = stamp;
+}
 
 /* Whether the cluster has CL_LEVEL_SNAPSHOTS, and the gateway reads no witness.
  */
@@ -61,6 +72,23 @@ struct err *gw_snapshot_take(struct gw_snapshot *snap, struct gw_stmt *s,
  * is not in the future. */
 void gw_snapshot_fix(struct gw_snapshot *snap, cl_stamp stamp);
 
+/* Ends the time in which the statement may have to be restarted for its
+ * snapshot, or returns the error that restarts it. May yield. */
+struct err *gw_snapshot_seal(struct gw_stmt *s, struct arena *a);
+
+/* What the nodes answer to gw_snapshot_take. */
+struct gw_round {
+	uint32_t answers;
+	cl_stamp stamp;
+	bool capped; /* a stamp in the future was left out */
+	uint64_t retention_us;
+	uint64_t catalog; /* the newest version that they have, ... */
+	bool outdated;    /* ... which the gateway did not */
+};
+/* Asks them, and sets snap->uncovered. */
+struct err *gw_snapshot_round(struct gw_snapshot *snap, struct gw_stmt *s,
+    struct arena *a, struct gw_round *out);
+
 /* ---- for the table source ---- */
 
 /* The fields of a READ or SCAN. */
@@ -73,6 +101,10 @@ struct gw_as_of {
 struct err *gw_snapshot_read(struct gw_stmt *s, struct arena *a,
     const struct sql_scan_req *what, const struct gw_route *only,
     struct gw_as_of *out);
+/* Returns the fields for one request of that read, to the group `slot` of the
+ * placement, or to several (-1). */
+struct gw_as_of gw_snapshot_request(const struct gw_stmt *s,
+    struct gw_as_of read, uint32_t placement, int slot);
 /* Takes the stamp that the leader of that group chose for CL_SNAPSHOT_NEW. */
 struct err *gw_snapshot_chosen(struct gw_stmt *s, struct arena *a,
     const struct gw_anchor *group, cl_stamp stamp);

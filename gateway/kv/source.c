@@ -4,6 +4,7 @@
 #include "expr/table.h"
 #include "gateway/kv/propose.h"
 #include "gateway/kv/rowlocks.h"
+#include "gateway/kv/snapshot.h"
 #include "gateway/kv/staged.h"
 #include "gateway/worker/stats.h"
 #include "gateway/worker/worker.h"
@@ -206,6 +207,7 @@ gw_source_row(struct gw_source *src, struct arena *a,
 	out->key = in->key;
 	out->computed = false;
 	out->stamp = head.stamp;
+	gw_stmt_saw(src->stmt, head.stamp);
 	TRY(row_values(src, a, in, out));
 	*found = true;
 	return in->filter ? test_filter(src, a, in, out->vals, found) : NULL;

@@ -4,9 +4,11 @@
 #include "gateway/kv/source_int.h"
 
 #include "base/metrics.h"
+#include "base/mutate.h"
 #include "expr/table.h"
 #include "gateway/kv/propose.h"
 #include "gateway/kv/rowlocks.h"
+#include "gateway/kv/snapshot.h"
 #include "gateway/kv/tablelock.h"
 #include "gateway/kv/trace.h"
 #include "gateway/worker/worker.h"
@@ -49,6 +51,7 @@ struct get {
 	struct gw_rowlocks *locks; /* NULL: rows are only read */
 	bool tries;                /* to get all at once: it waits for nobody */
 	uint64_t lock_until_us;    /* by lock_timeout */
+	struct gw_as_of as_of;
 	struct want *wants;
 	size_t left;
 	struct cond wake;
@@ -170,6 +173,11 @@ get_take(struct get *g, const struct batch *b, const struct cl_rows *in)
 		return ERR(g->arena, ERRCODE_PROTOCOL_VIOLATION,
 		    "a node sent more rows than were asked for");
 	TRY(gw_source_columns_there(g->src, g->arena, g->what));
+	if (b->msg.snapshot == CL_SNAPSHOT_NEW)
+		TRY(gw_snapshot_chosen(g->src->stmt, g->arena,
+		    &(struct gw_anchor){b->msg.points[0].placement,
+			b->msg.points[0].slot, !in->unsettled, 0},
+		    in->snapshot));
 	for (uint32_t r = 0; r < in->n_rows; r++) {
 		size_t i = b->keys[r];
 		struct gw_route to;
@@ -337,6 +345,10 @@ get_answer(struct get *g, struct batch *b)
 			get_why(g, b->member, b->call.why);
 	} else if (in->reason == CL_REFUSE_DROPPED) {
 		return gw_source_dropped(g->src, g->arena, g->what->table);
+	} else if (in->reason == CL_REFUSE_UNCERTAIN ||
+		   in->reason == CL_REFUSE_TOO_OLD) {
+		return gw_snapshot_refused(stmt, g->arena, g->what->table,
+		    (enum cl_refusal)in->reason);
 	} else if (in->reason == CL_REFUSE_OLDER) {
 		return gw_source_older(g->arena);
 	} else if (in->reason == CL_REFUSE_LOCKED && !g->locks) {
@@ -399,6 +411,21 @@ lock_flags(const struct get *g)
 }
 
 static void
+batch_as_of(const struct get *g, struct cl_read *m)
+{
+	int slot = m->points[0].slot;
+	struct gw_as_of as_of;
+
+	for (uint32_t i = 1; i < m->n_points && slot >= 0; i++)
+		if (m->points[i].slot != slot)
+			slot = -1;
+	as_of = gw_snapshot_request(
+	    g->src->stmt, g->as_of, m->points[0].placement, slot);
+	m->snapshot = as_of.snapshot;
+	m->strict = as_of.strict;
+}
+
+static void
 batch_send(struct get *g, struct batch *b)
 {
 	const struct gw_ops *ops = g->src->stmt->ops;
@@ -409,6 +436,7 @@ batch_send(struct get *g, struct batch *b)
 	++*g->src->base.round_trips;
 	b->sent_us = world_mono_us(g->src->stmt->worker->world);
 	if (!g->locks) {
+		batch_as_of(g, &b->msg);
 		gw_source_call(
 		    g->src->stmt, b->peer, &b->call, CL_MSG_READ, &b->msg);
 		return;
@@ -652,6 +680,74 @@ get_possible(const struct get *g)
 	return NULL;
 }
 
+/* Sets g->as_of, for a read without locks. */
+static struct err *
+choose_snapshot(struct get *g)
+{
+	struct gw_stmt *s = g->src->stmt;
+	const struct cl_catalog *now = gw_catalog_now(s->worker->catalog);
+	bool one = s->snapshot && s->snapshot->lazy && !s->snapshot->kept.stamp;
+	struct gw_route first = {.n = 0}, to;
+
+	for (size_t i = 0; one && i < g->n; i++)
+		one = gw_route_row(
+			  now, g->what->table, g->keys[i], i ? &to : &first) &&
+		      (!i || to.slot == first.slot);
+	return gw_snapshot_read(
+	    s, g->arena, g->what, one ? &first : NULL, &g->as_of);
+}
+
+static struct err *
+concurrent_update(struct arena *a)
+{
+	return err_hint(
+	    ERR(a, ERRCODE_SERIALIZATION_FAILURE,
+		"could not serialize access due to concurrent update"),
+	    "Nothing was applied. Retry the transaction.");
+}
+
+/* In a block with one snapshot, the first writer of a row wins. The newest rows
+ * have been read. One that differs from the snapshot's is an error, unless the
+ * statement only looked for it, and the snapshot has no such row. */
+static struct err *
+compare_with_snapshot(const struct get *g)
+{
+	const struct sql_scan_req *what = g->what;
+	struct sql_scan_req then = *what;
+	bool skips =
+	    what->lock_wait == SQL_ROW_SKIP || what->lock_wait == SQL_ROW_PEEK;
+	struct gw_as_of as_of;
+
+	then.in_snapshot = true;
+	then.lock = SQL_ROW_FREE;
+	TRY(gw_snapshot_read(g->src->stmt, g->arena, &then, NULL, &as_of));
+	for (size_t i = 0; as_of.snapshot && i < g->n; i++) {
+		if (g->found[i] ? g->rows[i].stamp <= as_of.snapshot
+				: skips || !what->in_snapshot)
+			continue;
+		if (!what->in_snapshot)
+			return concurrent_update(g->arena);
+		g->rows[i].stamp = 0;
+		TRY(gw_source_get(&g->src->base, g->arena, &then, &g->keys[i],
+		    1, &g->rows[i], &g->found[i]));
+		if (g->found[i])
+			return concurrent_update(g->arena);
+	}
+	return NULL;
+}
+
+/* Locked rows, and those that ON CONFLICT meets. */
+static bool
+must_compare(const struct get *g)
+{
+	const struct gw_snapshot *snap = g->src->stmt->snapshot;
+
+	if (!snap || !snap->lasting || mutate("later_writer_wins"))
+		return false;
+	return g->what->in_snapshot ? g->locks != NULL
+				    : g->what->fresh && g->what->rewrites;
+}
+
 struct err *
 gw_source_get(struct sql_source *s, struct arena *a,
     const struct sql_scan_req *what, const struct str *keys, size_t n,
@@ -665,9 +761,12 @@ gw_source_get(struct sql_source *s, struct arena *a,
 			return get_possible(&g);
 	gw_stmt_progress(src->stmt);
 	g.locks = locks_of(src->stmt, what);
-	return g.locks && n > 1 &&
-		       (what->lock_wait == SQL_ROW_WAIT ||
-			   what->lock_wait == SQL_ROW_THERE)
-		   ? get_in_order(&g)
-		   : get_all(&g);
+	if (!g.locks && n)
+		TRY(choose_snapshot(&g));
+	TRY(g.locks && n > 1 &&
+		    (what->lock_wait == SQL_ROW_WAIT ||
+			what->lock_wait == SQL_ROW_THERE)
+		? get_in_order(&g)
+		: get_all(&g));
+	return must_compare(&g) ? compare_with_snapshot(&g) : NULL;
 }

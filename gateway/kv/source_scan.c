@@ -192,6 +192,35 @@ feed_begin(struct feed *st, struct gw_peer *peer)
 	gw_source_call(stmt, peer, &st->call, CL_MSG_SCAN_MORE, &st->more);
 }
 
+/* Returns whether the feed asks for one group. */
+static bool
+feed_group(const struct feed *st, struct gw_route *only)
+{
+	struct gw_route to;
+
+	for (uint32_t i = 0; i < st->msg.n_slots; i++)
+		if (!gw_scan_route(
+			st->scan, st->msg.slots[i].slot, i ? &to : only) ||
+		    (i && to.slot != only->slot))
+			return false;
+	return st->msg.n_slots > 0;
+}
+
+static void
+feed_as_of(struct feed *st)
+{
+	const struct sql_scan *sc = st->scan;
+	struct gw_route to = {.n = 0};
+	struct gw_as_of as_of;
+
+	if (!sc->as_of.snapshot)
+		return;
+	as_of = gw_snapshot_request(sc->src->stmt, sc->as_of, st->msg.placement,
+	    feed_group(st, &to) ? to.slot : -1);
+	st->msg.snapshot = as_of.snapshot;
+	st->msg.strict = as_of.strict;
+}
+
 static void
 feed_ask(struct feed *st)
 {
@@ -220,6 +249,7 @@ feed_ask(struct feed *st)
 		return;
 	}
 	++*sc->src->base.round_trips;
+	feed_as_of(st);
 	feed_begin(st, peer);
 }
 
@@ -493,12 +523,32 @@ feed_stand(struct feed *st, const struct cl_page *in)
 	}
 }
 
+/* A restart of the statement is cheap only at the beginning of a long scan. */
+static struct err *
+feed_snapshot(struct feed *st, const struct cl_page *in)
+{
+	struct sql_scan *sc = st->scan;
+	struct gw_route to = {.n = 0};
+
+	if (st->msg.snapshot == CL_SNAPSHOT_NEW) {
+		bool settled = feed_group(st, &to) && !in->unsettled;
+
+		TRY(gw_snapshot_chosen(sc->src->stmt, sc->arena,
+		    &(struct gw_anchor){st->msg.placement, to.slot, settled, 0},
+		    in->snapshot));
+	}
+	return st->msg.snapshot && !in->done && (st->resumed || !sc->what->few)
+		   ? gw_snapshot_seal(sc->src->stmt, sc->arena)
+		   : NULL;
+}
+
 static struct err *
 feed_take(struct feed *st, const struct cl_page *in)
 {
 	struct page page = {st->call_arena, in, 0};
 
 	TRY(page_check(st, st->scan->arena, in));
+	TRY(feed_snapshot(st, in));
 	metric_inc(M_GW_PAGES);
 	gw_stmt_progress(st->scan->src->stmt);
 	if (st->failed || !st->resumed)
@@ -565,6 +615,9 @@ feed_refused(struct feed *st, enum cl_refusal reason)
 
 	if (reason == CL_REFUSE_DROPPED)
 		return gw_source_dropped(sc->src, sc->arena, sc->what->table);
+	if (reason == CL_REFUSE_UNCERTAIN || reason == CL_REFUSE_TOO_OLD)
+		return gw_snapshot_refused(
+		    sc->src->stmt, sc->arena, sc->what->table, reason);
 	if (reason == CL_REFUSE_OLDER)
 		return gw_source_older(sc->arena);
 	if (reason == CL_REFUSE_LOCKED)
@@ -800,6 +853,7 @@ scan_new(struct gw_source *src, struct arena *a,
 	    cl_catalog_placement(now, gw_route_placement(now, what->table));
 	struct arena *own = arena_new(a, "scan");
 	struct sql_scan *sc = NEW(own, struct sql_scan);
+	struct gw_route only;
 
 	*out = sc;
 	sc->src = src;
@@ -815,7 +869,9 @@ scan_new(struct gw_source *src, struct arena *a,
 		    "The table has not been assigned to nodes yet.");
 	sc->ranged = p->ranged;
 	gw_scan_share_all(sc, now, p, stride);
-	return NULL;
+	return gw_snapshot_read(src->stmt, a, what,
+	    sc->n == 1 && feed_group(sc->feeds[0], &only) ? &only : NULL,
+	    &sc->as_of);
 }
 
 struct err *

@@ -2,6 +2,7 @@
 
 #include "base/mutate.h"
 #include "cluster/key.h"
+#include "gateway/kv/snapshot.h"
 #include "gateway/worker/worker.h"
 
 /* How long until it is given up by the nodes, when this gateway is gone: for
@@ -147,6 +148,7 @@ gw_staged_open(struct gw_staged *t, uint32_t placement, uint16_t slot)
 	if (!t->age)
 		t->age = gw_transact_age(t->stmt);
 	t->n_groups = t->n_parts = 0;
+	t->newest = t->validated = 0;
 	t->answer = NULL;
 	/* Other groups refuse every part for such a coordinator as "busy". */
 	if (cl_placement_retired(
@@ -384,6 +386,9 @@ run_wave(struct gw_staged *t, struct rest *r)
 	worst = worst_of(w.ps, w.n);
 	end = end_of(t, worst);
 	t->stamp = end == GW_STAGED_DONE ? worst->answer->stamp : 0;
+	for (uint32_t i = 0; end == GW_STAGED_DONE && i < w.n; i++)
+		if (w.ps[i].answer->stamp > t->newest)
+			t->newest = w.ps[i].answer->stamp;
 	t->part = CONTAINER(worst->errand, struct piece, errand)->of;
 	if (end == GW_STAGED_AGAIN && mutate("staged_part_missing"))
 		end = GW_STAGED_DONE;
@@ -440,8 +445,20 @@ gw_staged_prepare(
 
 /* ---- reading ---- */
 
-enum gw_staged_end
-gw_staged_look(struct gw_staged *t, const struct gw_staged_look *l)
+/* Not below any part, and above all that the session has read; 0 below
+ * CL_LEVEL_SNAPSHOTS. */
+static cl_stamp
+commit_stamp(const struct gw_staged *t)
+{
+	cl_stamp seen = t->stmt->ops->seen;
+
+	if (t->validated || !gw_snapshots_possible(t->stmt->worker))
+		return t->validated;
+	return t->newest > seen ? t->newest : seen + 1;
+}
+
+static enum gw_staged_end
+look(struct gw_staged *t, const struct gw_staged_look *l, bool at_commit)
 {
 	static const struct cl_proposed nobody_says;
 	struct gw_stmt *s = t->stmt, saved = *s;
@@ -457,12 +474,21 @@ gw_staged_look(struct gw_staged *t, const struct gw_staged_look *l)
 	s->consistency = CL_QUORUM;
 	s->locks = NULL;
 	s->within = t;
+	s->snapshot = NULL;
+	if (at_commit && commit_stamp(t) &&
+	    !mutate("validated_before_commit")) {
+		t->validated = commit_stamp(t);
+		s->snapshot = gw_snapshot_new(a, s->worker);
+		gw_snapshot_fix(s->snapshot, t->validated);
+	}
 	e = l->look(l->arg, a, &fine);
 	s->as_role = saved.as_role;
 	s->consistency = saved.consistency;
 	s->locks = saved.locks;
 	s->within = NULL;
-	if (e && err_is(e, ERRCODE_LOCK_NOT_AVAILABLE)) {
+	s->snapshot = saved.snapshot;
+	if (e && (err_is(e, ERRCODE_LOCK_NOT_AVAILABLE) ||
+		     err_is(e, ERRCODE_SNAPSHOT_TOO_OLD))) {
 		end = GW_STAGED_AGAIN;
 	} else if (e) {
 		t->err = err_copy(t->arena, e);
@@ -473,6 +499,18 @@ gw_staged_look(struct gw_staged *t, const struct gw_staged_look *l)
 	}
 	arena_free(a);
 	return end;
+}
+
+enum gw_staged_end
+gw_staged_look(struct gw_staged *t, const struct gw_staged_look *l)
+{
+	return look(t, l, false);
+}
+
+enum gw_staged_end
+gw_staged_validate(struct gw_staged *t, const struct gw_staged_look *l)
+{
+	return look(t, l, true);
 }
 
 /* ---- the end ---- */
@@ -514,7 +552,8 @@ gw_staged_commit(struct gw_staged *t)
 		.incarnation = id->opened.incarnation,
 		.txn_deadline = id->opened.deadline,
 		.groups = t->groups,
-		.n_groups = t->n_groups}};
+		.n_groups = t->n_groups,
+		.committed = commit_stamp(t)}};
 	struct gw_proposal p = {.msg = {.placement = id->decides.placement,
 				    .slot = id->decides.slot},
 	    .errand = &x.errand,

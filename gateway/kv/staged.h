@@ -40,9 +40,11 @@ struct gw_staged {
 	} id;
 	struct cl_participant *groups; /* that may have parts */
 	uint32_t n_groups, cap_groups;
-	uint32_t n_parts; /* numbers that are used */
-	cl_stamp span;    /* from the opening to the first deadline */
-	cl_stamp stamp;   /* of the entry of a part of the last wave */
+	uint32_t n_parts;   /* numbers that are used */
+	cl_stamp span;      /* from the opening to the first deadline */
+	cl_stamp stamp;     /* of the entry of a part of the last wave */
+	cl_stamp newest;    /* of all its parts */
+	cl_stamp validated; /* the commit stamp, once its reads hold there */
 	unsigned tries;
 	uint64_t until_us; /* no new try after that */
 };
@@ -61,6 +63,10 @@ enum gw_staged_end gw_staged_prepare(
  * it with GW_STAGED_AGAIN. GW_STAGED_FALSE: it was not fine. Gives nothing up.
  */
 enum gw_staged_end gw_staged_look(
+    struct gw_staged *t, const struct gw_staged_look *l);
+/* The same for the reads of a serializable transaction, after its last part.
+ * With snapshots they are read as of the stamp that the commit then gets. */
+enum gw_staged_end gw_staged_validate(
     struct gw_staged *t, const struct gw_staged_look *l);
 enum gw_staged_end gw_staged_commit(struct gw_staged *t);
 /* Frees its keys. Waits for that, but not long. */

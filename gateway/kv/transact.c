@@ -111,6 +111,7 @@ message_ev(struct gw_errand *e, const struct cl_propose *p,
 	m->send = p->send;
 	m->deadline = p->deadline;
 	m->answered = p->answered;
+	m->after = p->after;
 	for (uint32_t i = 0; i < m->n_parts; i++) {
 		struct cl_part_head *h = &m->parts[i];
 
@@ -346,12 +347,13 @@ run_first(struct gw_staged *t, const struct gw_transact *c)
 }
 
 static enum gw_staged_end
-look_again(struct gw_staged *t, const struct gw_transact *c)
+look_again(struct gw_staged *t, const struct gw_transact *c, bool prepared)
 {
-	enum gw_staged_end end = c->look_again.look
-				     ? gw_staged_look(t, &c->look_again)
-				     : GW_STAGED_DONE;
+	enum gw_staged_end end = GW_STAGED_DONE;
 
+	if (c->look_again.look)
+		end = prepared ? gw_staged_validate(t, &c->look_again)
+			       : gw_staged_look(t, &c->look_again);
 	if (end != GW_STAGED_DONE)
 		gw_staged_abort(t);
 	return end;
@@ -366,12 +368,12 @@ prepare_all(struct gw_staged *t, const struct gw_transact *c)
 {
 	bool only_early = mutate("looked_before_prepared");
 	enum gw_staged_end end =
-	    only_early || t->tries ? look_again(t, c) : GW_STAGED_DONE;
+	    only_early || t->tries ? look_again(t, c, false) : GW_STAGED_DONE;
 
 	if (end == GW_STAGED_DONE)
 		end = gw_staged_prepare(t, c->parts, c->n_parts);
 	if (end == GW_STAGED_DONE && !only_early)
-		end = look_again(t, c);
+		end = look_again(t, c, true);
 	return end;
 }
 

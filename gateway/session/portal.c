@@ -5,6 +5,7 @@
 #include "gateway/session/nested.h"
 #include "gateway/session/timing.h"
 #include "gateway/session/txn_schema.h"
+#include "gateway/session/txn_snapshot.h"
 #include "gateway/txn/reads.h"
 #include "gateway/worker/view.h"
 #include "sql/access/need.h"
@@ -34,6 +35,7 @@ gw_portal_free(struct gw_portal *p)
 	if (p->cursor)
 		sql_close(p->cursor);
 	gw_portal_drop_inner(p);
+	gw_snapshot_unref(p->snapshot);
 	gw_plan_unref(p->plan);
 	gw_statement_unref(p->st);
 	arena_free(p->arena);
@@ -198,7 +200,8 @@ check_read_only(struct gw_session *s, struct gw_portal *p)
 	    pr->verb ? pr->verb : sql_tag(p->st->stmt));
 }
 
-#define UTILITY_RETRIES 8u
+#define UTILITY_RETRIES    8u
+#define INNER_RESTARTS_MAX 8u
 
 /* Utilities look names up themselves, before they change anything. They do so
  * again if a table has got a new id or definition since, as by a rewrite. */
@@ -274,6 +277,7 @@ gw_portal_open(struct gw_session *s, struct gw_portal *p)
 	pr = p->plan->prepared;
 	gw_session_env(s, p->plan->catalog, &p->ex, p->path, &p->env);
 	TRY(fit_params(p));
+	TRY(gw_txn_snapshot(s, p));
 	p->opened = true;
 	if (pr->utility)
 		return run_utility(s, p);
@@ -320,6 +324,8 @@ send_row(struct gw_session *s, struct gw_portal *p, struct arena *row,
 	}
 	wire_end(&s->out, at);
 	p->sent++;
+	if (s->out.len >= GW_OUT_CHUNK)
+		TRY(gw_txn_snapshot_seal(p, row));
 	return gw_session_push(s, row);
 }
 
@@ -394,6 +400,8 @@ finish(struct gw_portal *p, uint64_t n)
 		sql_close(at->cursor);
 		at->cursor = NULL;
 	}
+	gw_snapshot_unref(at->snapshot);
+	at->stmt.snapshot = at->snapshot = NULL;
 	at->done = p->done = true;
 	p->tag = gw_portal_tag(p, n);
 }
@@ -519,6 +527,30 @@ rewind_portal(struct gw_session *s, struct gw_portal *p)
 	p->opened = false;
 }
 
+/* What the client is yet to get of a statement that is restarted. */
+struct output {
+	size_t len;
+	bool untold;
+};
+
+/* Returns whether the statement is to run again with a new snapshot. */
+static bool
+take_back_rows(struct gw_session *s, struct gw_portal *p, struct output from)
+{
+	if ((p->owns_inner && p->sent) || !doer(p)->plan ||
+	    !gw_txn_snapshot_again(doer(p)))
+		return false;
+	if (p->owns_inner)
+		return p->restarts++ < INNER_RESTARTS_MAX;
+	if (!p->sent)
+		return true;
+	ASSERT(p->restartable && s->out.len >= from.len);
+	s->out.len = from.len;
+	p->untold = from.untold;
+	p->sent = p->taken = p->position = 0;
+	return true;
+}
+
 /* The transaction whose hold on a table has stopped the statement before it had
  * any effect; or 0. */
 static uint32_t
@@ -557,7 +589,10 @@ run(struct gw_session *s, struct gw_portal *p, const struct request *r,
 	struct gw_txn_mark before = gw_txn_mark(s);
 	/* FETCH may have taken rows of it, which would come once more. */
 	bool resumed = p->opened;
+	struct output from = {s->out.len, p->untold};
 
+	p->restartable = !resumed && !r->max_rows && !r->sink &&
+			 p->scroll == GW_SCROLL_NEVER;
 	p->end_us = doer(p)->end_us = r->end_us;
 	for (unsigned tries = 0;; tries++) {
 		struct err *e = NULL;
@@ -577,7 +612,8 @@ run(struct gw_session *s, struct gw_portal *p, const struct request *r,
 		if (blocker && !resumed) {
 			TRY(await_blocker(p, blocker, locks));
 			tries = 0;
-		} else if (resumed || !may_retry(s, p, tries)) {
+		} else if (resumed || !(take_back_rows(s, p, from) ||
+					  may_retry(s, p, tries))) {
 			struct gw_stmt *stmt = &doer(p)->stmt;
 			struct err *late =
 			    stmt->again ? gw_stmt_check(stmt, p->arena) : NULL;
@@ -624,7 +660,7 @@ run_statement(struct gw_session *s, struct gw_portal *p,
 	struct err *e;
 
 	e = gw_txn_statement_end(s, p, partly(p, run(s, p, r, more)));
-	if (e && gw_reads_scans(s->reads) > scans)
+	if (e && !s->snapshot && gw_reads_scans(s->reads) > scans)
 		e = gw_reads_blame(s->reads, &p->stmt, p->arena, e);
 	p->failed = e != NULL;
 	if (!e && p->idle && wants_none(p) && locks && locks == s->locks)

@@ -136,6 +136,9 @@ gw_session_begin(struct gw_session *s, struct gw_portal *p)
 	}
 	p->stmt.row_max = s->w->conf->row_size_max;
 	p->stmt.consistency = consistency_of(d, p);
+	p->stmt.snapshot = p->snapshot;
+	if (p->snapshot && p->stmt.consistency == CL_ONE)
+		p->stmt.consistency = CL_QUORUM;
 	/* In the ATOMIC forms nobody waits: the last writer wins. */
 	p->stmt.locks = s->atomic ? NULL : s->locks;
 	p->stmt.alone = s->txn == GW_TXN_IDLE;

@@ -11,6 +11,7 @@
 #include "gateway/session/session_int.h"
 #include "gateway/session/txn_deferred.h"
 #include "gateway/session/txn_schema.h"
+#include "gateway/session/txn_snapshot.h"
 #include "gateway/txn/commit.h"
 
 #include <stdio.h>
@@ -117,6 +118,8 @@ end_writes(struct gw_session *s, bool committed)
 	gw_overlay_unref(s->overlay);
 	gw_reads_unref(s->reads);
 	gw_rowlocks_end(s->locks);
+	gw_snapshot_unref(s->snapshot);
+	s->snapshot = NULL;
 	s->overlay = NULL;
 	s->reads = NULL;
 	s->locks = NULL;
@@ -152,6 +155,17 @@ own_transaction(
 	    gw_overlay_new(p->arena, &s->w->conf->spill), &rules, &p->env);
 }
 
+/* With a snapshot, only a serializable writer has its reads validated. */
+static bool
+tracks_reads(struct gw_session *s, const struct gw_derived *d)
+{
+	if (!d->serializable || !gw_snapshots_possible(s->w))
+		return d->serializable;
+	return !d->read_only &&
+	       strcmp(gw_setting_get(s->settings, "transaction_isolation"),
+		   "serializable") == 0;
+}
+
 static struct sql_source *
 shared_source(struct gw_session *s, struct gw_portal *p, bool writes)
 {
@@ -167,9 +181,10 @@ shared_source(struct gw_session *s, struct gw_portal *p, bool writes)
 		return writes ? own_transaction(s, p, d)
 			      : gw_source_new(p->arena, &p->stmt);
 	s->queried = true;
-	if (d->serializable && !s->reads)
+	if (!s->reads && tracks_reads(s, d))
 		s->reads = gw_reads_new(s->txn_arena, s->w->conf->reads_max);
 	rules.reads = s->reads;
+	rules.repeatable = d->serializable;
 	/* What any copy says may be behind, and would not be there at COMMIT.
 	 */
 	if (s->reads && p->stmt.consistency == CL_ONE)
@@ -352,6 +367,8 @@ commit_writes(struct gw_session *s, struct gw_portal *p, bool *open)
 		TRY(gw_commit_parts(
 		    &p->stmt, a, &p->env, gw_overlay_now(s->overlay), &c));
 		*open = !reads;
+		if (s->snapshot && !c.n)
+			return NULL;
 		if (full)
 			TRY(read_too_much(s, p, c.n > 0));
 		else if (reads && !c.n)

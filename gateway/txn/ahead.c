@@ -4,6 +4,7 @@
 #include "cluster/row.h"
 #include "expr/table.h"
 #include "gateway/kv/rowlocks.h"
+#include "gateway/kv/snapshot.h"
 #include "gateway/kv/source_int.h"
 #include "gateway/kv/tablelock.h"
 #include "gateway/kv/trace.h"
@@ -69,8 +70,10 @@ ahead_get(struct sql_source *s, struct arena *a,
 {
 	struct gw_source *src = gw_source_of(s);
 	const struct gw_rowlocks *l = src->stmt->locks;
+	const struct gw_snapshot *snap = src->stmt->snapshot;
 
-	if (!all_known(l, what, keys, n) ||
+	/* A locked row may be newer than the block's snapshot. */
+	if ((snap && snap->lasting) || !all_known(l, what, keys, n) ||
 	    feeds_unique_values(src->stmt, what))
 		return gw_source_get(s, a, what, keys, n, rows, found);
 	for (size_t i = 0; i < n; i++) {

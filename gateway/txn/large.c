@@ -149,7 +149,7 @@ prepare_all(struct large *l, const struct gw_transact *t)
 		end = load_slice(l, &at);
 	}
 	if (end == GW_STAGED_DONE && t->look_again.look)
-		end = gw_staged_look(&l->staged, &t->look_again);
+		end = gw_staged_validate(&l->staged, &t->look_again);
 	return end;
 }
 

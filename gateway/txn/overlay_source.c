@@ -123,8 +123,8 @@ read_before_lock(const struct getting *g, struct sql_row *rows, bool *found)
 	struct sql_source *below = g->os->below;
 	struct sql_scan_req unlocked = {.table = g->what->table};
 
-	if (!g->os->rules.reads || !g->what->relies ||
-	    g->what->lock_wait != SQL_ROW_THERE)
+	if (!g->os->rules.reads || g->os->src.stmt->snapshot ||
+	    !g->what->relies || g->what->lock_wait != SQL_ROW_THERE)
 		return NULL;
 	return below->ops->get(
 	    below, g->arena, &unlocked, g->keys, g->n, rows, found);

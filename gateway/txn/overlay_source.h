@@ -24,6 +24,7 @@ struct gw_overlay_rules {
 	/* What is read is remembered there, and a row that others have changed
 	 * meanwhile ends the transaction. NULL: as READ COMMITTED. */
 	struct gw_reads *reads;
+	bool repeatable;        /* the latter, with or without `reads` */
 	size_t bytes_max;       /* 0: none */
 	const char *bytes_name; /* the setting that says so */
 };

@@ -328,7 +328,7 @@ write_one(struct writing *wr, struct sql_write *w)
 		w->result = w->kind == SQL_INSERT ? SQL_WRITE_EXISTS
 						  : SQL_WRITE_CHANGED;
 		/* With `old`, another part of the statement was first. */
-		return w->kind != SQL_INSERT && os->rules.reads && !old
+		return w->kind != SQL_INSERT && os->rules.repeatable && !old
 			   ? gw_reads_changed(wr->arena)
 			   : NULL;
 	}

@@ -175,7 +175,8 @@ look_at_rows(struct looking *l, const struct gw_reads *r, struct list **at)
 	const struct gw_read_row *first =
 	    LIST_ENTRY(*at, struct gw_read_row, link);
 	struct sql_scan_req what = {
-	    .table = cl_catalog_table(l->catalog, first->table)};
+	    .table = cl_catalog_table(l->catalog, first->table),
+	    .in_snapshot = true};
 	struct arena *a = arena_new(l->arena, "rows");
 	struct str *keys = NEW_N(a, struct str, BATCH);
 	cl_stamp *stamps = NEW_N(a, cl_stamp, BATCH);
@@ -278,7 +279,8 @@ look_at_range(struct looking *l, struct arena *a, const struct gw_read_range *r)
 	    .n_among = r->n_among,
 	    .places = r->places,
 	    .n_places = r->n_places,
-	    .reverse = r->reverse};
+	    .reverse = r->reverse,
+	    .in_snapshot = true};
 	struct expr *filter = NULL;
 
 	/* Opened, and nothing was taken from it. */
@@ -358,6 +360,7 @@ look_at_shape(struct looking *l, const struct gw_read_shape *x, uint32_t max)
 	if (!news.n_columns)
 		return NULL;
 	news.limit = (uint64_t)max + 1;
+	news.in_snapshot = true;
 	map_put(l->gaps, MAP_KEY(&x->table), l);
 	return gw_shape_fits(x, l->src, l->arena, &news, &l->same);
 }
@@ -442,6 +445,8 @@ static struct err *
 look_until_steady(struct looking *l, const struct gw_reads *r)
 {
 	note_gaps(l, r);
+	if (l->stmt->snapshot)
+		return look_once(l, r);
 	for (unsigned n = 1; n <= LOOKS_MAX; n++) {
 		size_t watched = map_count(l->gaps);
 		uint64_t before, after;

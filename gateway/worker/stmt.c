@@ -32,6 +32,7 @@ gw_stmt_begin(struct gw_stmt *s, struct gw_worker *w, struct gw_ops *ops,
 	gw_stmt_progress(s);
 	s->yield_us = now + TURN_US;
 	s->consistency = CL_QUORUM;
+	s->snapshot = NULL;
 	s->trace = NULL;
 	s->locks = NULL;
 	s->settle = NULL;

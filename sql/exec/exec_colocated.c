@@ -168,7 +168,8 @@ sql_colocated_node(const struct sql_colocated *spec)
 	    .columns = spec->join.columns,
 	    .n_columns = spec->join.n_columns,
 	    .places = &c->req.start,
-	    .n_places = 1};
+	    .n_places = 1,
+	    .in_snapshot = true};
 	if (x->plan->explain)
 		explain(c);
 	return &c->node;

@@ -259,6 +259,7 @@ lock_rel(struct sql_exec *x, const struct sql_rel *r)
 		.n_columns = r->n_used,
 		.fresh = true,
 		.untouched = true,
+		.in_snapshot = true,
 		.lock = r->lock,
 		.lock_wait = r->lock_wait,
 		.relies = true}};

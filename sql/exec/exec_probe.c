@@ -48,7 +48,8 @@ look_begin(struct look *l, const struct sql_probe *p)
 	    .n_among = n > 1 ? n : 0,
 	    .places = p->values,
 	    .n_places = n,
-	    .ordered = true};
+	    .ordered = true,
+	    .in_snapshot = true};
 	return ask_changes(l, &l->changes);
 }
 

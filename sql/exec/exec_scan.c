@@ -607,6 +607,7 @@ plan_scan(struct scan *s, const struct sql_query *q, struct sql_conjs *conjs,
 
 	s->width = q->width;
 	s->req.table = r->table;
+	s->req.in_snapshot = true;
 	set_columns(s, q->n_rels == 1);
 	for (uint32_t i = 0; i < conjs->n; i++)
 		if (!conjs->items[i].taken && !(conjs->items[i].rels & ~mask)) {

@@ -1,0 +1,59 @@
+#include "gateway/kv/everyone.h"
+
+void
+gw_everyone_ask(struct gw_everyone *all, struct gw_worker *w, struct arena *a,
+    uint16_t kind, const void *msg)
+{
+	struct cl_catalog *c = cl_catalog_ref(gw_catalog_now(w->catalog));
+	const struct cl_object *o;
+	uint32_t count = 0;
+	size_t at = 0;
+
+	cl_catalog_keep(c, a);
+	while (cl_each(c, CL_MEMBER, &at))
+		count++;
+	*all = (struct gw_everyone){.catalog = c,
+	    .calls = NEW_N(a, struct gw_call, count + 1),
+	    .members = NEW_N(a, uint32_t, count + 1),
+	    .begun_us = world_mono_us(w->world)};
+	cond_init(&all->wake, w->world);
+	for (at = 0; (o = cl_each(c, CL_MEMBER, &at));) {
+		struct gw_peer *p = o->u.member.witness
+					? NULL
+					: gw_peers_member(w->peers, c, o->id);
+		struct gw_call *call = &all->calls[all->n];
+
+		if (!p || (count > 1 && gw_peer_lost(p, kind)))
+			continue;
+		all->members[all->n++] = o->id;
+		*call = (struct gw_call){.arena = a, .wake = &all->wake};
+		gw_call_begin(p, call, kind, msg);
+	}
+}
+
+bool
+gw_everyone_wait(struct gw_everyone *all, uint64_t deadline_us)
+{
+	for (uint32_t i = 0; i < all->n; i++)
+		if (all->calls[i].state != GW_CALL_DONE)
+			return cond_wait(&all->wake, deadline_us) == WAKE_EVENT;
+	return false;
+}
+
+void
+gw_everyone_end(struct gw_everyone *all)
+{
+	for (uint32_t i = 0; i < all->n; i++)
+		gw_call_abandon(&all->calls[i], NULL);
+}
+
+const void *
+gw_everyone_reply(const struct gw_everyone *all, uint32_t i, uint16_t kind)
+{
+	const struct gw_call *c = &all->calls[i];
+
+	return c->state == GW_CALL_DONE && c->result == GW_OK &&
+		       c->reply_kind == kind
+		   ? c->reply
+		   : NULL;
+}

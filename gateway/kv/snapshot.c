@@ -1,0 +1,217 @@
+#include "gateway/kv/snapshot.h"
+
+#include "base/mutate.h"
+
+bool
+gw_snapshots_possible(const struct gw_worker *w)
+{
+	const struct cl_catalog *c = gw_worker_catalog(w);
+	const struct cl_cluster *cluster = cl_catalog_cluster(c);
+
+	return cluster && cluster->level >= CL_LEVEL_SNAPSHOTS &&
+	       !cl_catalog_is_mirror(c);
+}
+
+static void
+drop_ev(void *arg)
+{
+	gw_hold_drop(arg);
+}
+
+struct gw_snapshot *
+gw_snapshot_new(struct arena *parent, struct gw_worker *w)
+{
+	struct arena *a = arena_new(parent, "snapshot");
+	struct gw_snapshot *snap = NEW(a, struct gw_snapshot);
+
+	snap->arena = a;
+	snap->refs = 1;
+	snap->worker = w;
+	arena_cleanup(a, drop_ev, &snap->kept);
+	return snap;
+}
+
+struct gw_snapshot *
+gw_snapshot_ref(struct gw_snapshot *snap)
+{
+	snap->refs++;
+	return snap;
+}
+
+void
+gw_snapshot_unref(struct gw_snapshot *snap)
+{
+	if (snap && !--snap->refs)
+		arena_free(snap->arena);
+}
+
+/* ---- its stamp ---- */
+
+static void
+set_stamp(struct gw_snapshot *snap, cl_stamp stamp, bool soon)
+{
+	snap->kept.stamp =
+	    stamp > CL_SNAPSHOT_NEW ? stamp : CL_SNAPSHOT_NEW + 1;
+	gw_hold_keep(snap->worker, &snap->kept, soon);
+}
+
+struct err *
+gw_snapshot_take(struct gw_snapshot *snap, struct gw_stmt *s, struct arena *a,
+    cl_stamp at_least)
+{
+	struct gw_round r;
+
+	TRY(gw_snapshot_round(snap, s, a, &r));
+	snap->retention_us = r.retention_us;
+	snap->capped = r.capped;
+	snap->open = false;
+	set_stamp(snap, r.stamp > at_least ? r.stamp : at_least, false);
+	return NULL;
+}
+
+void
+gw_snapshot_fix(struct gw_snapshot *snap, cl_stamp stamp)
+{
+	snap->open = snap->capped = false;
+	snap->n_uncovered = 0;
+	set_stamp(snap, stamp, snap->past);
+}
+
+static struct err *
+too_early(struct gw_snapshot *snap, struct arena *a)
+{
+	snap->outdated = true;
+	return err_hint(
+	    err_detail(ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
+			   "could not make sure that the snapshot includes all "
+			   "earlier commits"),
+		"Nodes were unreachable when the snapshot was taken, or rows "
+		"have timestamps in the future."),
+	    "Retry the transaction.");
+}
+
+struct err *
+gw_snapshot_chosen(struct gw_stmt *s, struct arena *a,
+    const struct gw_anchor *group, cl_stamp stamp)
+{
+	struct gw_snapshot *snap = s->snapshot;
+
+	/* Two requests were under way at once. */
+	if (snap->kept.stamp || stamp <= CL_SNAPSHOT_NEW)
+		return too_early(snap, a);
+	snap->open = true;
+	snap->anchor = *group;
+	snap->anchor.catalog = gw_catalog_version(s->worker->catalog);
+	set_stamp(snap, stamp, false);
+	gw_stmt_saw(s, stamp);
+	return NULL;
+}
+
+/* Whether no other group can have had a commit when the anchor was read. */
+static bool
+has_one_group(const struct gw_snapshot *snap, const struct gw_round *r)
+{
+	const struct cl_catalog *c = gw_worker_catalog(snap->worker);
+	const struct cl_object *o;
+	size_t at = 0;
+
+	if (r->catalog > snap->anchor.catalog ||
+	    cl_catalog_version(c) != snap->anchor.catalog)
+		return false;
+	while ((o = cl_each(c, CL_PLACEMENT, &at))) {
+		const struct cl_placement *p = &o->u.placement;
+
+		if (o->id == snap->anchor.placement
+			? p->n_slots > 1 || p->splits_to
+			: o->id != CL_PLACEMENT_CATALOG && !p->retired)
+			return false;
+	}
+	return snap->anchor.settled;
+}
+
+struct err *
+gw_snapshot_seal(struct gw_stmt *s, struct arena *a)
+{
+	struct gw_snapshot *snap = s->snapshot;
+	struct gw_round r;
+
+	if (!snap)
+		return NULL;
+	snap->lazy = false;
+	if (!snap->open)
+		return NULL;
+	TRY(gw_snapshot_round(snap, s, a, &r));
+	if ((r.capped || r.stamp > snap->kept.stamp) &&
+	    !has_one_group(snap, &r) && !mutate("sealed_too_early"))
+		return too_early(snap, a);
+	snap->open = false;
+	return NULL;
+}
+
+/* ---- reads ---- */
+
+struct err *
+gw_snapshot_read(struct gw_stmt *s, struct arena *a,
+    const struct sql_scan_req *what, const struct gw_route *only,
+    struct gw_as_of *out)
+{
+	struct gw_snapshot *snap = s->snapshot;
+
+	*out = (struct gw_as_of){0, 0};
+	if (!snap || !what->in_snapshot)
+		return NULL;
+	if (!snap->kept.stamp && !(snap->lazy && only))
+		TRY(gw_snapshot_take(snap, s, a, 0));
+	out->snapshot = snap->kept.stamp ? snap->kept.stamp : CL_SNAPSHOT_NEW;
+	if (!s->within)
+		gw_stmt_saw(s, snap->kept.stamp);
+	return NULL;
+}
+
+static bool
+is_strict(const struct gw_snapshot *snap, uint32_t placement, int slot)
+{
+	const struct gw_anchor *anchor = &snap->anchor;
+
+	if (snap->open)
+		return !anchor->settled || anchor->placement != placement ||
+		       anchor->slot != slot ||
+		       anchor->catalog !=
+			   gw_catalog_version(snap->worker->catalog);
+	for (uint32_t i = 0; i < snap->n_uncovered; i++)
+		if (snap->uncovered[i] == placement)
+			return true;
+	return snap->capped;
+}
+
+struct gw_as_of
+gw_snapshot_request(
+    const struct gw_stmt *s, struct gw_as_of read, uint32_t placement, int slot)
+{
+	const struct gw_snapshot *snap = s->snapshot;
+
+	if (!read.snapshot || !snap || !snap->kept.stamp)
+		return read;
+	return (struct gw_as_of){
+	    snap->kept.stamp, is_strict(snap, placement, slot)};
+}
+
+struct err *
+gw_snapshot_refused(struct gw_stmt *s, struct arena *a,
+    const struct cl_table *t, enum cl_refusal why)
+{
+	struct err *e;
+
+	if (s->snapshot && why == CL_REFUSE_UNCERTAIN)
+		return too_early(s->snapshot, a);
+	if (s->snapshot)
+		s->snapshot->outdated = true;
+	e = ERR(a, ERRCODE_SNAPSHOT_TOO_OLD, "snapshot too old");
+	err_detail(e,
+	    "A node no longer has the versions of the rows of \"%.*s\" that "
+	    "the snapshot needs. They are older than "
+	    "storage.history_retention, "
+	    "or the node has a new replica or a full disk.",
+	    STR_FMT(t->name));
+	return err_hint(e, "Retry with a newer snapshot.");
+}

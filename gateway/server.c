@@ -27,6 +27,8 @@
 /* Between cancelling what runs and ending without it. */
 #define CANCEL_GRACE_US 3000000u
 #define LINGER_POLL_US  10000u
+#define LAST_SEGMENT_US 5000000u /* how long a stop waits for the archiver */
+#define CHAIN_BYTES     (64u << 20)
 
 /* RUNNING -> ANNOUNCING -> DRAINING -> CANCELLING -> ENDING -> STOPPED. Without
  * a request to stop, the server stays in DRAINING or returns to RUNNING. */
@@ -54,6 +56,7 @@ struct gw_server {
 	struct gw_server_conf conf;
 	struct gw_worker *control;
 	struct gw_probe *probe;
+	struct gw_archiver *archiver;   /* runs on `control`; or NULL */
 	struct gw_write_counts *writes; /* shared by the workers */
 	struct seat *seats;
 	uint32_t next; /* whose turn it is */
@@ -79,6 +82,9 @@ gw_server_conf_read(const struct conf *c, struct gw_server_conf *out)
 	    .drain_us = (uint64_t)conf_int(c, "drain"),
 	    .drain_delay_us = (uint64_t)conf_int(c, "drain_delay"),
 	    .proxy_from = conf_text(c, "proxy_from"),
+	    .archive = conf_text(c, "archive"),
+	    .archiver = {(uint64_t)conf_int(c, "archive_interval"),
+		(uint64_t)conf_int(c, "archive_retention"), CHAIN_BYTES},
 	    .settings = c,
 	};
 	gw_conf_defaults(&out->worker);
@@ -213,6 +219,20 @@ seats_call(struct gw_server *s, void (*fn)(void *arg))
 }
 
 static void
+control_end_ev(void *arg)
+{
+	struct gw_server *s = TAKE(struct gw_server, arg, SERVER_MAGIC);
+
+	gw_probe_stop(s->probe);
+	gw_worker_stop(s->control);
+	s->state = SERVER_STOPPED;
+	LOG(s->world, LOG_INFO, "server", "stopped", "threads=%u",
+	    s->conf.threads);
+	if (s->stopped)
+		s->stopped(s->stopped_arg);
+}
+
+static void
 server_end(struct gw_server *s)
 {
 	s->state = SERVER_ENDING;
@@ -225,13 +245,11 @@ server_end(struct gw_server *s)
 		world_real_join(s->seats[i].thread);
 		world_real_free(s->seats[i].world);
 	}
-	gw_probe_stop(s->probe);
-	gw_worker_stop(s->control);
-	s->state = SERVER_STOPPED;
-	LOG(s->world, LOG_INFO, "server", "stopped", "threads=%u",
-	    s->conf.threads);
-	if (s->stopped)
-		s->stopped(s->stopped_arg);
+	if (s->archiver)
+		gw_archiver_stop(
+		    s->archiver, LAST_SEGMENT_US, control_end_ev, s);
+	else
+		control_end_ev(s);
 }
 
 static void
@@ -433,6 +451,7 @@ gw_server_start(struct world *w, struct arena *a,
     const struct gw_server_conf *conf, struct gw_server **out)
 {
 	struct gw_server *s = NEW(w->arena, struct gw_server);
+	struct filestore *archive = NULL;
 
 	*out = s;
 	TRY(sql_parser_selftest(a));
@@ -448,6 +467,8 @@ gw_server_start(struct world *w, struct arena *a,
 		    gw_threads_automatic(cpus_available(), conf->worker.seeds);
 	TRY(gw_proxies_parse(
 	    w->arena, conf->proxy_from, &s->conf.worker.proxies));
+	if (*conf->archive)
+		TRY(filestore_open(w->arena, conf->archive, true, &archive));
 	s->control = gw_worker_new(w, &s->conf.worker, 0, 1);
 	s->control->settings = conf->settings;
 	s->probe = gw_probe_start(s->control, !s->conf.with_node);
@@ -460,6 +481,9 @@ gw_server_start(struct world *w, struct arena *a,
 		TRY(gw_server_http_start(s, a, &s->http));
 	for (uint32_t i = 0; i < s->conf.threads; i++)
 		seat_start(s, i);
+	if (archive)
+		s->archiver =
+		    gw_archiver_start(s->control, archive, &conf->archiver);
 	return NULL;
 }
 

@@ -7,6 +7,7 @@
 #include "base/conf.h"
 #include "base/http.h"
 #include "gateway/auth/auth_conf.h"
+#include "gateway/backup/archiver.h"
 #include "gateway/sysview/facts.h"
 #include "gateway/worker/worker.h"
 
@@ -19,6 +20,8 @@ struct gw_server_conf {
 	uint64_t drain_us;  /* how long open transactions may take to finish */
 	uint64_t drain_delay_us; /* from /readyz failing to sessions ending */
 	const char *proxy_from;
+	const char *archive; /* directory, or "" */
+	struct gw_archiver_conf archiver;
 	const struct conf *settings;
 };
 
@@ -76,6 +79,17 @@ struct gw_server_conf {
 	    {"proxy_from", CONF_TEXT, "", 0, 0, "ADDRS",                       \
 		"Load balancers that must send a PROXY protocol header: IP "   \
 		"addresses, networks or the word unix, separated by commas."}, \
+	    {"archive", CONF_TEXT, "", 0, 0, "DIR",                            \
+		"Directory in which this gateway keeps a continuous archive "  \
+		"of the cluster for point-in-time restore; empty: none."},     \
+	    {"archive_interval", CONF_DURATION, "2s", 10000, 300ll * 1000000,  \
+		"TIME",                                                        \
+		"How often new commits are added to the archive. A restore "   \
+		"after the loss of the cluster lacks about this much."},       \
+	    {"archive_retention", CONF_DURATION, "168h", 0,                    \
+		3660ll * 86400 * 1000000, "TIME",                              \
+		"How far back the archive can be restored; older files are "   \
+		"removed. 0: no files are removed."},                          \
 	{                                                                      \
 		"storage.statement_timeout_secs", CONF_INT, "30", 1, 290,      \
 		    "SECONDS",                                                 \
@@ -93,8 +107,8 @@ struct gw_server;
  * the server. stopped(arg) runs on w's loop, once, after gw_server_stop. */
 struct err *gw_server_start(struct world *w, struct arena *a,
     const struct gw_server_conf *conf, struct gw_server **out);
-/* Drains, stops listening, cancels what outlasts drain_us, and ends the
- * threads. Idempotent. */
+/* Drains, stops listening, cancels what outlasts drain_us, completes the
+ * archive, and ends the threads. Idempotent. */
 void gw_server_stop(struct gw_server *s, void (*stopped)(void *arg), void *arg);
 /* Starts or ends draining, on the main thread; the process keeps running. The
  * gateway is at once not ready. After drain_delay_us it refuses new sessions,

@@ -2,6 +2,7 @@
  * leaves a tag, rows, or an inner portal behind. */
 #include "gateway/commands/create.h"
 #include "gateway/commands/target.h"
+#include "gateway/commands/util_backup.h"
 #include "gateway/commands/util_grant.h"
 #include "gateway/commands/util_lock.h"
 #include "gateway/kv/objlocks.h"
@@ -177,7 +178,7 @@ static handler *const handlers[] = {
     [SQL_STMT_DESCRIBE] = gw_util_list,
     [SQL_STMT_REPAIR_CLUSTER] = gw_util_repair,
     [SQL_STMT_RECLAIM] = gw_util_reclaim,
-    [SQL_STMT_BACKUP] = gw_util_not_yet,
+    [SQL_STMT_BACKUP] = gw_util_backup,
     [SQL_STMT_ALTER_CLUSTER] = gw_util_cluster,
     [SQL_STMT_ALTER_NODE] = gw_util_node,
 };
@@ -310,6 +311,8 @@ gw_utility_columns(struct gw_session *s, const struct sql_stmt *stmt,
 		return gw_repair_columns(n);
 	case SQL_STMT_RECLAIM:
 		return gw_reclaim_columns(n);
+	case SQL_STMT_BACKUP:
+		return gw_backup_columns(n);
 	case SQL_STMT_EXPLAIN:
 		*n = 1;
 		return &query_plan[sql_explain_type(a, stmt) == EX_JSON];

@@ -2,11 +2,12 @@
 
 #include <string.h>
 
+#include "expr/datetime/datetime.h"
 #include "gateway/worker/worker.h"
 
-static const struct sql_virtual *const all[] = {&gw_virtual_groups,
-    &gw_virtual_ranges, &gw_virtual_transactions, &gw_virtual_transitions,
-    &gw_virtual_txnlog};
+static const struct sql_virtual *const all[] = {&gw_virtual_backups,
+    &gw_virtual_groups, &gw_virtual_ranges, &gw_virtual_transactions,
+    &gw_virtual_transitions, &gw_virtual_txnlog};
 
 static bool
 same(const char *a, const char *b)
@@ -29,6 +30,14 @@ struct val
 gw_virtual_number(uint64_t n)
 {
 	return val_int(EX_INT8, (int64_t)n);
+}
+
+struct val
+gw_virtual_time(uint64_t unix_us)
+{
+	return unix_us ? val_int(EX_TIMESTAMPTZ,
+			     (int64_t)unix_us - DT_UNIX_DAYS * DT_DAY)
+		       : val_null(EX_TIMESTAMPTZ);
 }
 
 struct val

@@ -6,6 +6,7 @@
 
 #define GW_COLUMNS(a) .columns = (a), .n_columns = sizeof(a) / sizeof *(a)
 
+extern const struct sql_virtual gw_virtual_backups;
 extern const struct sql_virtual gw_virtual_groups;
 extern const struct sql_virtual gw_virtual_ranges;
 extern const struct sql_virtual gw_virtual_transactions;
@@ -18,6 +19,8 @@ const struct sql_virtual *gw_virtual_fkref(
     struct arena *a, const struct sql_env *env, const struct sql_name *name);
 
 struct val gw_virtual_number(uint64_t n);
+/* Converts Unix microseconds to a timestamptz, and 0 to NULL. */
+struct val gw_virtual_time(uint64_t unix_us);
 /* How long ago that stamp was, in milliseconds; NULL for none. */
 struct val gw_virtual_age(const struct gw_stmt *s, cl_stamp since);
 

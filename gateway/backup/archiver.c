@@ -1,0 +1,469 @@
+/* In each pass the archiver takes a stamp and extends the archive up to it.
+ * After any error it releases the lock, so that a standby can take over, and
+ * the next pass starts again from what HEAD says. */
+#include "gateway/backup/archiver.h"
+
+#include "base/log.h"
+#include "base/metrics.h"
+#include "cluster/backup/reader.h"
+#include "gateway/backup/base.h"
+#include "gateway/backup/segment.h"
+
+/* How long the nodes keep history for an archiver that has stopped or fails. */
+#define HOLD_US      (15 * 60ull * 1000000)
+#define STANDBY_US   (30u * 1000000u) /* how long a dead standby is listed */
+#define RETRY_MIN_US 100000u
+#define RETRY_MAX_US (10u * 1000000u)
+/* Stamps that one pass tries, if moves keep invalidating them. */
+#define STAMPS_MAX 5u
+/* What a file costs besides its contents. */
+#define FILE_BYTES 4096u
+
+struct gw_archiver {
+	struct gw_worker *worker;
+	struct world *world;
+	struct arena *arena;
+	struct filestore *store;
+	struct gw_archiver_conf conf;
+	struct gw_job *job;
+	struct gw_ops ops;
+	struct gw_stmt stmt;
+	uint64_t own_id; /* of its hold, while it has no base */
+
+	uint8_t cluster[16];
+	struct cl_archive *archive; /* NULL: it does not have the lock */
+	struct cl_catalog *catalog; /* a cache; may be NULL */
+	cl_stamp catalog_at;
+	cl_stamp span; /* of the longest segment to try */
+	cl_stamp keep_from;
+	cl_stamp base_at; /* of the base that it is writing; 0: none */
+	uint64_t due_us;  /* of the next segment, during that base */
+	cl_stamp target;  /* of this pass */
+	unsigned stamps;  /* that it has taken for that */
+	bool chain_lost;  /* the nodes lack the versions after its end */
+	uint64_t pause_us;
+	uint64_t failing_us; /* since when; 0: the last pass succeeded */
+
+	struct fiber *fiber;
+	struct cond wake;
+	bool stopping;
+	struct timer give_up;
+	void (*stopped)(void *arg);
+	void *stopped_arg;
+};
+
+/* ---- beside the loop ---- */
+
+static struct err *
+open_files(void *arg, struct arena *a)
+{
+	struct gw_archiver *ar = arg;
+	struct cl_archive *archive;
+
+	TRY(cl_archive_open(ar->store, a, ar->cluster, &archive));
+	ar->archive = archive;
+	return NULL;
+}
+
+static struct err *
+prune_files(void *arg, struct arena *a)
+{
+	struct gw_archiver *ar = arg;
+
+	return cl_archive_prune(ar->archive, a, ar->keep_from);
+}
+
+static void
+close_files(void *arg)
+{
+	struct gw_archiver *ar = arg;
+
+	if (ar->archive)
+		cl_archive_free(ar->archive);
+	ar->archive = NULL;
+}
+
+/* ---- one pass ---- */
+
+static void
+remember_catalog(struct gw_archiver *ar, struct cl_catalog *c, cl_stamp at)
+{
+	if (c)
+		cl_catalog_ref(c);
+	if (ar->catalog)
+		cl_catalog_unref(ar->catalog);
+	ar->catalog = c;
+	ar->catalog_at = at;
+}
+
+/* Moves the hold to the archive's end. The hold's id is the stamp of the newest
+ * base, so the next writer of this archive replaces this very hold. */
+static void
+publish_end(struct gw_archiver *ar)
+{
+	struct cl_archive_state at = cl_archive_state(ar->archive);
+	struct gw_job *j = ar->job;
+
+	j->held = ar->base_at ? ar->base_at : at.until;
+	/* A new chain starts below the end of its predecessor. */
+	if (at.until > j->status.as_of)
+		j->status.as_of = at.until;
+	j->lasts_us = HOLD_US;
+	j->status.bytes = at.base_stored + at.chain_stored;
+	metric_set(
+	    M_GW_ARCHIVE_TIME, (int64_t)(CL_STAMP_MS(j->status.as_of) / 1000));
+	gw_job_replace_hold(j, at.base ? at.from : ar->own_id);
+}
+
+static struct err *
+open_archive(struct gw_archiver *ar, struct arena *a)
+{
+	memcpy(ar->cluster, cl_catalog_cluster(ar->stmt.catalog)->id,
+	    sizeof ar->cluster);
+	TRY(gw_job_offload(ar->job, a, open_files, ar));
+	ar->chain_lost = false;
+	if (ar->job->status.state == GW_BACKUP_STANDBY ||
+	    (!ar->failing_us && cl_archive_state(ar->archive).base))
+		ar->job->status.state = GW_BACKUP_ARCHIVING;
+	publish_end(ar);
+	return NULL;
+}
+
+static struct err *
+write_segment(struct gw_archiver *ar, struct arena *a, struct gw_copy *copy)
+{
+	if (ar->catalog_at != copy->since) {
+		struct gw_copy start = {.until = copy->since};
+
+		TRY(gw_copy_plan(ar->job, a, NULL, &start));
+		remember_catalog(ar, start.catalog, start.until);
+	}
+	TRY(gw_copy_plan(ar->job, a, ar->catalog, copy));
+	TRY(gw_segment_write(ar->job, a, ar->archive, copy));
+	remember_catalog(ar, copy->catalog, copy->until);
+	if (copy->exact_from)
+		LOG(ar->world, LOG_INFO, "archive", "times_not_restorable",
+		    "after=\"%s\" before=\"%s\"",
+		    cl_backup_time(a, copy->since),
+		    cl_backup_time(a, copy->exact_from));
+	return NULL;
+}
+
+static bool
+has_chain(const struct gw_archiver *ar)
+{
+	return cl_archive_state(ar->archive).base && !ar->chain_lost;
+}
+
+static struct err *
+take_target(struct gw_archiver *ar, struct arena *a)
+{
+	ar->stamps++;
+	return gw_job_take_stamp(
+	    ar->job, a, cl_archive_state(ar->archive).until, &ar->target);
+}
+
+/* Tries one segment towards the target, and adapts the length of the next. */
+static struct err *
+advance(struct gw_archiver *ar, struct arena *a)
+{
+	cl_stamp since = cl_archive_state(ar->archive).until;
+	cl_stamp span =
+	    ar->target - since < ar->span ? ar->target - since : ar->span;
+	struct gw_copy copy = {.since = since, .until = since + span};
+	struct err *e = write_segment(ar, a, &copy);
+
+	if (!e) {
+		if (ar->span < UINT64_MAX / 2)
+			ar->span += ar->span / 4 + 1;
+		publish_end(ar);
+		return NULL;
+	}
+	if (err_is(e, GW_COPY_TOO_MANY) && span > 1) {
+		ar->span = span / 2;
+		return NULL;
+	}
+	if (copy.too_old && ar->stamps < STAMPS_MAX) {
+		ar->span = UINT64_MAX;
+		return take_target(ar, a);
+	}
+	if (!err_is(e, GW_COPY_TOO_MANY) &&
+	    !err_is(e, ERRCODE_SNAPSHOT_TOO_OLD))
+		return e;
+	ar->chain_lost = true;
+	LOG(ar->world, LOG_WARN, "archive", "gap",
+	    "after=\"%s\" message=\"%s\" why=\"%s\"", cl_backup_time(a, since),
+	    "the archive cannot be continued, and starts a new base backup",
+	    e->detail ? e->detail : e->message);
+	return NULL;
+}
+
+/* Takes a target, and extends the chain to it, if there is one to extend. */
+static struct err *
+extend(struct gw_archiver *ar, struct arena *a)
+{
+	struct arena *scratch = arena_new(a, "segment");
+
+	ar->stamps = 0;
+	TRY(take_target(ar, scratch));
+	while (
+	    has_chain(ar) && cl_archive_state(ar->archive).until < ar->target) {
+		arena_reset(scratch);
+		TRY(advance(ar, scratch));
+	}
+	arena_free(scratch);
+	return NULL;
+}
+
+/* A restore reads a base and its chain, so this bounds its time. */
+static bool
+chain_is_too_long(const struct gw_archiver *ar)
+{
+	struct cl_archive_state at = cl_archive_state(ar->archive);
+	uint64_t weight = at.chain_stored + at.segments * FILE_BYTES;
+
+	return weight > at.base_stored && weight > ar->conf.chain_bytes;
+}
+
+/* Keeps the old chain current while a new base is written. */
+static struct err *
+between_pages(void *arg, struct arena *a)
+{
+	struct gw_archiver *ar = arg;
+
+	if (!has_chain(ar) || world_mono_us(ar->world) < ar->due_us)
+		return NULL;
+	TRY(extend(ar, a));
+	ar->due_us = world_mono_us(ar->world) + ar->conf.interval_us;
+	return NULL;
+}
+
+static struct err *
+write_base(struct gw_archiver *ar, struct arena *a)
+{
+	struct gw_base_target to = {ar->store, ar->archive, between_pages, ar};
+	struct gw_copy copy = {.until = ar->target};
+	struct err *e;
+
+	ar->job->held = copy.until;
+	ar->due_us = world_mono_us(ar->world) + ar->conf.interval_us;
+	TRY(gw_copy_plan(ar->job, a, NULL, &copy));
+	ar->base_at = copy.until;
+	e = gw_base_write(ar->job, a, &to, &copy);
+	ar->base_at = 0;
+	TRY(e);
+	remember_catalog(ar, copy.catalog, copy.until);
+	ar->chain_lost = false;
+	ar->span = UINT64_MAX;
+	LOG(ar->world, LOG_INFO, "archive", "base_completed",
+	    "base=%u time=\"%s\" bytes=%llu",
+	    cl_archive_state(ar->archive).base, cl_backup_time(a, copy.until),
+	    (unsigned long long)ar->job->status.bytes);
+	return NULL;
+}
+
+static struct err *
+prune(struct gw_archiver *ar, struct arena *a)
+{
+	uint64_t end_us = cl_stamp_us(cl_archive_state(ar->archive).until);
+
+	if (!ar->conf.retention_us || end_us <= ar->conf.retention_us)
+		return NULL;
+	ar->keep_from = cl_stamp_of_us(end_us - ar->conf.retention_us);
+	return gw_job_offload(ar->job, a, prune_files, ar);
+}
+
+static struct err *
+run_pass(struct gw_archiver *ar, struct arena *a)
+{
+	TRY(gw_job_possible(ar->worker, a));
+	if (!ar->archive)
+		TRY(open_archive(ar, a));
+	/* First, since it may make room on a full disk. */
+	TRY(prune(ar, a));
+	TRY(extend(ar, a));
+	/* The target may be old by now, and its history gone as well. */
+	if (ar->chain_lost)
+		TRY(take_target(ar, a));
+	if (!has_chain(ar) || (chain_is_too_long(ar) && !ar->stopping))
+		TRY(write_base(ar, a));
+	return NULL;
+}
+
+/* ---- between passes ---- */
+
+static void
+passed(struct gw_archiver *ar)
+{
+	struct gw_job *j = ar->job;
+
+	if (ar->failing_us)
+		LOG(ar->world, LOG_INFO, "archive", "resumed", "after_ms=%llu",
+		    (unsigned long long)(world_mono_us(ar->world) -
+					 ar->failing_us) /
+			1000);
+	ar->failing_us = 0;
+	ar->pause_us = ar->conf.interval_us;
+	if (j->status.state == GW_BACKUP_ARCHIVING)
+		return;
+	j->status.state = GW_BACKUP_ARCHIVING;
+	gw_job_set_error(j, NULL);
+	publish_end(ar);
+}
+
+/* The hold under the base's id belongs to the archiver that has the lock. */
+static void
+stand_by(struct gw_archiver *ar)
+{
+	struct gw_job *j = ar->job;
+
+	if (j->status.state != GW_BACKUP_STANDBY)
+		LOG(ar->world, LOG_INFO, "archive", "standby", "message=\"%s\"",
+		    "another process writes the archive");
+	j->hold_id = ar->own_id;
+	j->lasts_us = STANDBY_US;
+	j->held = j->status.as_of = 0;
+	j->status.rows = j->status.bytes = 0;
+	j->status.state = GW_BACKUP_STANDBY;
+	gw_job_set_error(j, NULL);
+	metric_set(M_GW_ARCHIVE_TIME, 0);
+	ar->failing_us = 0;
+	ar->pause_us = ar->conf.interval_us;
+}
+
+static void
+failed(struct gw_archiver *ar, const struct err *e)
+{
+	uint64_t now = world_mono_us(ar->world);
+	struct gw_job *j = ar->job;
+
+	ar->pause_us = ar->failing_us ? 2 * ar->pause_us : RETRY_MIN_US;
+	if (ar->pause_us > RETRY_MAX_US)
+		ar->pause_us = RETRY_MAX_US;
+	if (!ar->failing_us)
+		ar->failing_us = now;
+	j->status.state = GW_BACKUP_RETRYING;
+	gw_job_set_error(j, e);
+	LOG(ar->world, LOG_WARN, "archive", "failed", "sqlstate=%s why=\"%s\"",
+	    e->sqlstate, j->error);
+	/* History must not fill the nodes' disks for a broken archive. */
+	if (now - ar->failing_us > HOLD_US)
+		j->held = 0;
+	fiber_compute(ar->world, close_files, ar);
+}
+
+static void
+pass(struct gw_archiver *ar)
+{
+	struct arena *a = arena_new(ar->arena, "archive pass");
+	struct cl_catalog *now = gw_catalog_now(ar->worker->catalog);
+	struct err *e;
+
+	cl_catalog_keep(cl_catalog_ref(now), a);
+	gw_stmt_begin(&ar->stmt, ar->worker, &ar->ops, now, 0);
+	e = run_pass(ar, a);
+	if (!e)
+		passed(ar);
+	else if (!ar->archive && err_is(e, ERRCODE_OBJECT_IN_USE))
+		stand_by(ar);
+	else
+		failed(ar, e);
+	arena_free(a);
+}
+
+static void
+run_passes(struct gw_archiver *ar)
+{
+	for (;;) {
+		uint64_t begun_us = world_mono_us(ar->world);
+		bool last = ar->stopping;
+
+		pass(ar);
+		if (last || fiber_cancelled(ar->fiber))
+			return;
+		if (ar->failing_us)
+			begun_us = world_mono_us(ar->world);
+		while (
+		    !ar->stopping &&
+		    cond_wait(&ar->wake, begun_us + ar->pause_us) == WAKE_EVENT)
+			;
+	}
+}
+
+static void
+archiver_fiber(void *arg)
+{
+	struct gw_archiver *ar = arg;
+	struct gw_job *j;
+
+	if (gw_catalog_wait(ar->worker->catalog, 1, WORLD_FOREVER)) {
+		j = ar->job = gw_job_start(
+		    ar->worker, ar->arena, ar->store, true, HOLD_US);
+		j->stmt = &ar->stmt;
+		ar->own_id = j->hold_id;
+		run_passes(ar);
+		/* Only the hold of an archive is of use to a successor. */
+		if (j->hold_id == ar->own_id)
+			j->lasts_us = 0;
+		gw_job_end(j, GW_BACKUP_STOPPED);
+		fiber_compute(ar->world, close_files, ar);
+	}
+	timer_clear(ar->world, &ar->give_up);
+	if (ar->stopped)
+		world_post(ar->world, ar->stopped, ar->stopped_arg);
+}
+
+static void
+archiver_cleanup(void *arg)
+{
+	close_files(arg);
+	remember_catalog(arg, NULL, 0);
+}
+
+struct gw_archiver *
+gw_archiver_start(struct gw_worker *w, struct filestore *store,
+    const struct gw_archiver_conf *conf)
+{
+	struct arena *a = arena_new(w->world->arena, "archiver");
+	struct gw_archiver *ar = NEW(a, struct gw_archiver);
+
+	*ar = (struct gw_archiver){.worker = w,
+	    .world = w->world,
+	    .arena = a,
+	    .store = store,
+	    .conf = *conf,
+	    .span = UINT64_MAX};
+	gw_ops_init(&ar->ops, w);
+	cond_init(&ar->wake, w->world);
+	arena_cleanup(a, archiver_cleanup, ar);
+	ar->fiber = fiber_spawn(
+	    w->world, "archiver", FIBER_STACK_GATEWAY, archiver_fiber, ar);
+	return ar;
+}
+
+static void
+give_up_ev(void *arg)
+{
+	struct gw_archiver *ar = arg;
+
+	fiber_cancel(ar->fiber);
+}
+
+void
+gw_archiver_stop(struct gw_archiver *ar, uint64_t timeout_us,
+    void (*stopped)(void *arg), void *arg)
+{
+	ASSERT(!ar->stopping);
+	ar->stopping = true;
+	ar->stopped = stopped;
+	ar->stopped_arg = arg;
+	cond_broadcast(&ar->wake);
+	timer_set(ar->world, &ar->give_up,
+	    world_mono_us(ar->world) + timeout_us, give_up_ev, ar);
+}
+
+cl_stamp
+gw_archiver_until(const struct gw_archiver *ar)
+{
+	return ar->job ? ar->job->status.as_of : 0;
+}

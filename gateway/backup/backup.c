@@ -1,0 +1,68 @@
+#include "gateway/backup/backup.h"
+
+#include "base/log.h"
+#include "gateway/backup/base.h"
+#include "gateway/worker/worker.h"
+
+#define HOLD_US   (60u * 1000000u)
+#define LISTED_US (24 * 3600ull * 1000000) /* after the end */
+/* A node that receives a replica gets none of its history, so a move can
+ * invalidate the stamp of a backup. */
+#define ATTEMPTS_MAX 5u
+
+static struct err *
+attempt(struct gw_job *j, struct arena *a, struct filestore *store)
+{
+	struct gw_base_target to = {.store = store};
+	struct gw_copy copy = {.since = 0};
+
+	TRY(gw_job_take_stamp(j, a, j->held, &copy.until));
+	j->held = j->status.as_of = copy.until;
+	TRY(gw_copy_plan(j, a, NULL, &copy));
+	return gw_base_write(j, a, &to, &copy);
+}
+
+static struct err *
+back_up(struct gw_job *j, struct arena *a, struct filestore *store)
+{
+	for (unsigned n = 1;; n++) {
+		struct err *e = attempt(j, a, store);
+
+		if (!e || !err_is(e, ERRCODE_SNAPSHOT_TOO_OLD))
+			return e;
+		if (n == ATTEMPTS_MAX)
+			return err_hint(e,
+			    "Retry the backup when no replicas are moving and "
+			    "no node's disk is full.");
+		/* A cancel ends the pause, and the check reports it. */
+		(void)gw_stmt_backoff(j->stmt, n + 4);
+		TRY(gw_stmt_breathe(j->stmt, a));
+	}
+}
+
+struct err *
+gw_backup_run(struct gw_stmt *s, struct arena *a, struct filestore *store,
+    struct gw_backup_result *out)
+{
+	struct gw_job *j;
+	struct err *e;
+
+	TRY(gw_job_possible(s->worker, a));
+	j = gw_job_start(s->worker, a, store, false, HOLD_US);
+	j->stmt = s;
+	e = back_up(j, a, store);
+	*out = (struct gw_backup_result){
+	    j->status.as_of, j->status.rows, j->status.bytes};
+	gw_job_set_error(j, e);
+	j->held = 0;
+	j->lasts_us = LISTED_US;
+	gw_job_end(j, e ? GW_BACKUP_FAILED : GW_BACKUP_COMPLETED);
+	if (e)
+		LOG(j->world, LOG_WARN, "backup", "failed", "sqlstate=%s",
+		    e->sqlstate);
+	else
+		LOG(j->world, LOG_INFO, "backup", "completed",
+		    "rows=%llu bytes=%llu", (unsigned long long)out->rows,
+		    (unsigned long long)out->bytes);
+	return e;
+}

@@ -1,0 +1,151 @@
+#include "gateway/backup/base.h"
+
+#include "gateway/sysview/counts.h"
+#include "gateway/worker/worker.h"
+
+/* Row counts serve only to show progress. */
+#define COUNTS_WAIT_US 500000u
+
+struct base {
+	struct gw_job *job;
+	struct gw_base_target to;
+	struct cl_backup_source source;
+	struct cl_backup *backup;
+	struct cl_backup_stream *stream;
+	const struct gw_raw_page *page;
+	struct cl_backup_totals totals;
+	uint64_t expected_rows;
+};
+
+/* ---- beside the loop ---- */
+
+static struct err *
+begin_files(void *arg, struct arena *a)
+{
+	struct base *b = arg;
+
+	TRY(b->to.archive
+		? cl_archive_base(b->to.archive, a, &b->source, &b->backup)
+		: cl_backup_begin(b->to.store, a, &b->source, &b->backup));
+	b->stream = cl_backup_stream(b->backup);
+	return NULL;
+}
+
+static struct err *
+add_page(void *arg, struct arena *a)
+{
+	struct base *b = arg;
+
+	for (uint32_t i = 0; i < b->page->n_rows; i++)
+		TRY(cl_backup_add(b->stream, a, b->page->rows[i].key,
+		    b->page->rows[i].value));
+	b->totals = cl_backup_stream_totals(b->stream);
+	return NULL;
+}
+
+static struct err *
+finish_files(void *arg, struct arena *a)
+{
+	struct base *b = arg;
+
+	return b->to.archive ? cl_archive_base_finish(
+				   b->to.archive, a, b->backup, &b->totals)
+			     : cl_backup_finish(b->backup, a, &b->totals);
+}
+
+/* Also a cleanup, for a world that ends in the middle of the backup. */
+static void
+free_files(void *arg)
+{
+	struct base *b = arg;
+
+	if (b->stream)
+		cl_backup_free(b->backup);
+	b->stream = NULL;
+}
+
+/* ---- in the job's fiber ---- */
+
+static void
+show_progress(const struct base *b)
+{
+	struct gw_backup_status *s = &b->job->status;
+
+	s->rows = b->totals.rows;
+	s->bytes = b->totals.stored;
+	s->permille = s->rows < b->expected_rows
+			  ? (uint32_t)(s->rows * 1000 / b->expected_rows)
+			  : 999;
+}
+
+/* The scan fetches its next pages in the meantime. */
+static struct err *
+take_page(void *arg, struct arena *a, const struct gw_raw_page *page)
+{
+	struct base *b = arg;
+
+	b->page = page;
+	TRY(gw_job_offload(b->job, a, add_page, b));
+	if (b->to.between_pages)
+		TRY(b->to.between_pages(b->to.arg, a));
+	show_progress(b);
+	return NULL;
+}
+
+static struct err *
+estimate_rows(struct base *b, struct arena *a, const struct cl_catalog *c)
+{
+	struct gw_table_count *counts;
+	uint32_t n, missing;
+
+	TRY(gw_counts_by(b->job->stmt, a,
+	    world_mono_us(b->job->world) + COUNTS_WAIT_US, &counts, &n,
+	    &missing));
+	/* Most objects of the catalog also have a name row. */
+	b->expected_rows = 2 * cl_catalog_count(c);
+	for (uint32_t i = 0; i < n; i++)
+		if (cl_catalog_table(c, counts[i].table))
+			b->expected_rows += counts[i].rows;
+	return NULL;
+}
+
+static struct err *
+write_base(struct base *b, struct arena *a, struct gw_copy *copy)
+{
+	const struct cl_cluster *cluster = cl_catalog_cluster(copy->catalog);
+
+	if (!cluster)
+		return err_detail(
+		    ERR(a, ERRCODE_SNAPSHOT_TOO_OLD, "snapshot too old"),
+		    "The cluster did not exist at that time.");
+	memcpy(b->source.cluster, cluster->id, sizeof b->source.cluster);
+	b->source.level = cluster->level;
+	b->source.stamp = copy->until;
+	TRY(gw_job_offload(b->job, a, begin_files, b));
+	TRY(estimate_rows(b, a, copy->catalog));
+	TRY(gw_copy_rows(b->job, a, copy, take_page, b));
+	TRY(gw_stmt_check(b->job->stmt, a));
+	TRY(gw_job_offload(b->job, a, finish_files, b));
+	show_progress(b);
+	return NULL;
+}
+
+struct err *
+gw_base_write(struct gw_job *j, struct arena *a,
+    const struct gw_base_target *to, struct gw_copy *copy)
+{
+	struct arena *own = arena_new(a, "base backup");
+	struct base *b = NEW(own, struct base);
+	struct err *e;
+
+	*b = (struct base){.job = j, .to = *to};
+	arena_cleanup(own, free_files, b);
+	j->status.state = GW_BACKUP_RUNNING;
+	j->status.rows = j->status.bytes = j->status.permille = 0;
+	e = write_base(b, own, copy);
+	if (e)
+		e = err_copy(a, e);
+	fiber_compute(j->world, free_files, b);
+	arena_free(own);
+	return e;
+}

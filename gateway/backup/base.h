@@ -1,0 +1,22 @@
+/* Writing all rows as of one stamp: a backup, or the base of an archive. */
+#ifndef GATEWAY_BACKUP_BASE_H
+#define GATEWAY_BACKUP_BASE_H
+
+#include "cluster/backup/archive.h"
+#include "gateway/backup/copy.h"
+
+struct gw_base_target {
+	struct filestore *store;
+	struct cl_archive *archive; /* NULL: a backup of its own in the store */
+	/* Called after each page, unless it is NULL. May yield. */
+	struct err *(*between_pages)(void *arg, struct arena *a);
+	void *arg;
+};
+
+/* Copies the rows of a plan without `since`, and counts the progress in the
+ * job's status. The job's hold must cover the plan's stamp. After an error the
+ * files are removed. 72000: the nodes no longer have that state. */
+struct err *gw_base_write(struct gw_job *j, struct arena *a,
+    const struct gw_base_target *to, struct gw_copy *copy);
+
+#endif

@@ -1,0 +1,58 @@
+#include "gateway/backup/copy.h"
+
+#include "base/mutate.h"
+
+/* Scans that are open at once. Small tables then cost no round trip each. */
+#define SCANS_MAX 8u
+
+static struct err *
+drain(struct gw_job *j, struct arena *a, struct gw_copy *c,
+    struct gw_raw_scan *scan, gw_copy_fn *fn, void *arg)
+{
+	struct gw_raw_page page;
+
+	do {
+		TRY(gw_stmt_breathe(j->stmt, a));
+		TRY(gw_raw_next(scan, a, &page));
+		if (page.status == GW_RAW_ROWS)
+			TRY(fn(arg, a, &page));
+	} while (page.status == GW_RAW_ROWS);
+	if (page.status == GW_RAW_TOO_MANY)
+		return ERR(a, GW_COPY_TOO_MANY,
+		    "a row has too many versions for one archive segment");
+	c->too_old = page.status == GW_RAW_LOST && page.too_old;
+	if (page.status == GW_RAW_LOST)
+		return err_detail(
+		    ERR(a, ERRCODE_SNAPSHOT_TOO_OLD, "snapshot too old"),
+		    "The rows cannot be read because %s.", page.why);
+	if (page.exact_from > c->exact_from &&
+	    !mutate("archive_ignores_inexact"))
+		c->exact_from = page.exact_from;
+	return NULL;
+}
+
+struct err *
+gw_copy_rows(struct gw_job *j, struct arena *a, struct gw_copy *c,
+    gw_copy_fn *fn, void *arg)
+{
+	struct gw_raw_scan *scans[SCANS_MAX];
+	uint32_t opened = 0, closed = 0;
+	struct err *e = NULL;
+
+	while (!e && closed < c->n_tables) {
+		if (opened < c->n_tables && opened - closed < SCANS_MAX) {
+			struct gw_raw_request req = {
+			    c->tables[opened], c->until, c->since};
+
+			e = gw_raw_open(
+			    j->stmt, a, &req, &scans[opened % SCANS_MAX]);
+			opened += !e;
+			continue;
+		}
+		e = drain(j, a, c, scans[closed % SCANS_MAX], fn, arg);
+		gw_raw_close(scans[closed++ % SCANS_MAX]);
+	}
+	while (closed < opened)
+		gw_raw_close(scans[closed++ % SCANS_MAX]);
+	return e;
+}

@@ -1,0 +1,38 @@
+/* Copying raw rows from the nodes, and finding the tables to copy. */
+#ifndef GATEWAY_BACKUP_COPY_H
+#define GATEWAY_BACKUP_COPY_H
+
+#include "gateway/backup/job.h"
+#include "gateway/kv/source_versions.h"
+
+/* The error that asks for a shorter interval. */
+#define GW_COPY_TOO_MANY ERRCODE_PROGRAM_LIMIT_EXCEEDED
+
+/* What to copy: the rows as of `until` if `since` is 0, and otherwise all
+ * versions in (since, until]. */
+struct gw_copy {
+	cl_stamp since, until;
+	/* Set by gw_copy_plan. */
+	struct gw_raw_table *tables;
+	uint32_t n_tables;
+	struct cl_catalog *catalog; /* as of `until` */
+
+	cl_stamp exact_from; /* as in gw_raw_page, over all scans so far */
+	bool too_old;        /* after 72000: a later `until` may succeed */
+};
+
+/* Takes a page of rows, which are valid only during the call. May yield. */
+typedef struct err *gw_copy_fn(
+    void *arg, struct arena *a, const struct gw_raw_page *page);
+
+/* Reads the catalog, and lists every table that exists as of `until` or at any
+ * time since `since`. `before` is the catalog as of `since`, or NULL if that is
+ * 0. The results live as long as `a`. */
+struct err *gw_copy_plan(struct gw_job *j, struct arena *a,
+    struct cl_catalog *before, struct gw_copy *c);
+/* Passes the rows of c->tables to fn, one table after the other. 72000: the
+ * nodes no longer have them. */
+struct err *gw_copy_rows(struct gw_job *j, struct arena *a, struct gw_copy *c,
+    gw_copy_fn *fn, void *arg);
+
+#endif

@@ -1,0 +1,203 @@
+#include "gateway/backup/job.h"
+
+#include <stdio.h>
+
+#include "base/conf.h"
+#include "gateway/kv/snapshot.h"
+
+#define RENEW_US 1000000u
+
+/* ---- the hold ---- */
+
+static void
+send_hold(struct gw_job *j, struct arena *a)
+{
+	uint64_t obsolete = j->obsolete_id;
+	struct buf note;
+
+	j->obsolete_id = 0;
+	buf_init(&note, a);
+	gw_backup_status_encode(&note, &j->status);
+	gw_hold_send(j->worker, &(struct cl_history_hold){.id = j->hold_id,
+				    .stamp = j->held,
+				    .lasts_us = j->lasts_us,
+				    .keeps_dropped = j->held != 0,
+				    .note = buf_view(&note)});
+	if (obsolete)
+		gw_hold_send(
+		    j->worker, &(struct cl_history_hold){.id = obsolete});
+}
+
+static void
+renew_fiber(void *arg)
+{
+	struct gw_job *j = arg;
+	struct arena *a = arena_new(j->arena, "hold");
+	uint64_t next_us = world_mono_us(j->world) + RENEW_US;
+
+	while (!j->ended) {
+		uint64_t request;
+		bool last;
+
+		while (j->sent == j->requested &&
+		       world_mono_us(j->world) < next_us)
+			(void)cond_wait(&j->changed, next_us);
+		request = j->requested;
+		last = j->ending;
+		send_hold(j, a);
+		arena_reset(a);
+		next_us = world_mono_us(j->world) + RENEW_US;
+		j->sent = request;
+		j->ended = last;
+		cond_broadcast(&j->changed);
+	}
+}
+
+struct gw_job *
+gw_job_start(struct gw_worker *w, struct arena *a,
+    const struct filestore *store, bool archive, uint64_t lasts_us)
+{
+	struct gw_job *j = NEW(a, struct gw_job);
+
+	j->worker = w;
+	j->world = w->world;
+	j->arena = a;
+	j->hold_id = world_random_u64(w->world) | 1;
+	j->lasts_us = lasts_us;
+	j->status = (struct gw_backup_status){.archive = archive,
+	    .state = GW_BACKUP_RUNNING,
+	    .started_us = world_wall_us(w->world),
+	    .gateway =
+		str_c(w->settings ? conf_text(w->settings, "listen") : ""),
+	    .directory = str_c(filestore_path(store))};
+	cond_init(&j->changed, w->world);
+	fiber_spawn(w->world, "hold", FIBER_STACK_GATEWAY, renew_fiber, j);
+	return j;
+}
+
+void
+gw_job_publish(struct gw_job *j)
+{
+	uint64_t request = ++j->requested;
+
+	cond_broadcast(&j->changed);
+	while (j->sent < request)
+		cond_wait_hard(&j->changed);
+}
+
+void
+gw_job_replace_hold(struct gw_job *j, uint64_t id)
+{
+	if (id != j->hold_id)
+		j->obsolete_id = j->hold_id;
+	j->hold_id = id;
+	gw_job_publish(j);
+}
+
+void
+gw_job_end(struct gw_job *j, enum gw_backup_state state)
+{
+	j->status.state = state;
+	j->status.finished_us = world_wall_us(j->world);
+	j->ending = true;
+	gw_job_publish(j);
+	ASSERT(j->ended);
+}
+
+void
+gw_job_set_error(struct gw_job *j, const struct err *e)
+{
+	j->error[0] = '\0';
+	if (e)
+		(void)snprintf(j->error, sizeof j->error, "%s%s%s", e->message,
+		    e->detail ? ": " : "", e->detail ? e->detail : "");
+	j->status.error = str_c(j->error);
+}
+
+/* ---- stamps ---- */
+
+struct err *
+gw_job_possible(const struct gw_worker *w, struct arena *a)
+{
+	if (gw_snapshots_possible(w))
+		return NULL;
+	if (cl_catalog_is_mirror(gw_worker_catalog(w)))
+		return err_hint(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+				    "backups are not supported on a witness"),
+		    "Use a gateway of the cluster's voting nodes.");
+	return err_hint(
+	    ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+		"backups need feature level %u", CL_LEVEL_SNAPSHOTS),
+	    "Upgrade all nodes, and then use ALTER CLUSTER SET FEATURE LEVEL "
+	    "%u.",
+	    CL_LEVEL_SNAPSHOTS);
+}
+
+/* *out is 0 if an acknowledged commit may be above the stamp of this round. */
+static struct err *
+one_round(struct gw_job *j, struct arena *a, cl_stamp at_least, cl_stamp *out)
+{
+	struct gw_snapshot *snap = gw_snapshot_new(a, j->worker);
+	struct err *e;
+
+	snap->uncapped = true;
+	e = gw_snapshot_take(snap, j->stmt, a, at_least);
+	*out = e || snap->n_uncovered ? 0 : snap->kept.stamp;
+	gw_snapshot_unref(snap);
+	return e;
+}
+
+struct err *
+gw_job_take_stamp(
+    struct gw_job *j, struct arena *a, cl_stamp at_least, cl_stamp *out)
+{
+	cl_stamp now = gw_clock_now(
+	    gw_peers_clock(j->worker->peers), world_mono_us(j->world));
+
+	if (now > at_least)
+		at_least = now;
+	if (!j->held) {
+		j->held = at_least;
+		gw_job_publish(j);
+	}
+	for (unsigned n = 1;; n++) {
+		TRY(one_round(j, a, at_least, out));
+		if (*out)
+			return NULL;
+		if (!gw_stmt_backoff(j->stmt, n))
+			return gw_stmt_unreached(j->stmt, a,
+			    "Most replicas of a Raft group do not answer.");
+	}
+}
+
+/* ---- file work ---- */
+
+struct offloaded {
+	struct err *(*fn)(void *arg, struct arena *errors);
+	void *arg;
+	struct arena *errors;
+	struct err *e;
+};
+
+static void
+offloaded_run(void *arg)
+{
+	struct offloaded *o = arg;
+
+	o->e = o->fn(o->arg, o->errors);
+}
+
+struct err *
+gw_job_offload(struct gw_job *j, struct arena *a,
+    struct err *(*fn)(void *arg, struct arena *errors), void *arg)
+{
+	struct offloaded o = {fn, arg, arena_new(NULL, "file work"), NULL};
+	struct err *e;
+
+	fiber_compute(j->world, offloaded_run, &o);
+	e = o.e ? err_copy(a, o.e) : NULL;
+	arena_free(o.errors);
+	/* A slow disk is not a cluster that makes no progress. */
+	gw_stmt_progress(j->stmt);
+	return e;
+}

@@ -1,0 +1,14 @@
+/* Writing one segment of an archive. */
+#ifndef GATEWAY_BACKUP_SEGMENT_H
+#define GATEWAY_BACKUP_SEGMENT_H
+
+#include "cluster/backup/archive.h"
+#include "gateway/backup/copy.h"
+
+/* Copies the versions of a planned interval, which starts at the archive's
+ * end, and commits them. After an error of the cluster, the archive is
+ * unchanged and usable. */
+struct err *gw_segment_write(struct gw_job *j, struct arena *a,
+    struct cl_archive *archive, struct gw_copy *copy);
+
+#endif

@@ -105,6 +105,13 @@ groups:
         annotations:
           summary: "Witness {{ $labels.instance }} is more than five minutes behind the cluster."
 
+      - alert: SkaidbArchiveBehind
+        expr: time() - (skaidb_gateway_archive_complete_timestamp_seconds > 0) > 600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The archive of {{ $labels.instance }} lacks more than the last ten minutes of commits."
+
   - name: skaidb-resources
     rules:
       - alert: SkaidbDiskNearlyFull

@@ -210,6 +210,19 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'skaidb_gateway_archive_complete_timestamp_seconds{job="skaidb-gateway",instance="bad"}', values: '60x40'}
+      - {series: 'skaidb_gateway_archive_complete_timestamp_seconds{job="skaidb-gateway",instance="good"}', values: '0+60x40'}
+      - {series: 'skaidb_gateway_archive_complete_timestamp_seconds{job="skaidb-gateway",instance="none"}', values: '0x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbArchiveBehind
+        exp_alerts:
+          - exp_labels: {severity: warning, job: skaidb-gateway, instance: bad}
+            exp_annotations:
+              summary: "The archive of bad lacks more than the last ten minutes of commits."
+
+  - interval: 1m
+    input_series:
       - {series: 'skaidb_engine_disk_free_bytes{job="skaidb-storage",instance="bad"}', values: '140x40'}
       - {series: 'skaidb_engine_disk_free_bytes{job="skaidb-storage",instance="good"}', values: '160x40'}
       - {series: 'skaidb_engine_disk_reserve_bytes{job="skaidb-storage",instance="bad"}', values: '50x40'}

@@ -1,4 +1,4 @@
-/* GET /tables, /transitions, /sessions and /config. */
+/* GET /tables, /transitions, /sessions, /backups and /config. */
 #include "gateway/admin/call.h"
 
 #include "base/conf_list.h"
@@ -52,6 +52,20 @@ gw_admin_sessions(struct gw_admin_call *c)
 				    "the sessions could not be listed in time"),
 		    "Listing them needs a quorum of the catalog's replicas.");
 	return e;
+}
+
+struct err *
+gw_admin_backups(struct gw_admin_call *c)
+{
+	buf_str(&c->out, STR("\"backups\":["));
+	TRY(gw_admin_objects(c, &c->out,
+	    "SELECT kind, state, gateway, directory, "
+	    "to_json(started) AS started, to_json(finished) AS finished, "
+	    "to_json(as_of) AS as_of, b.rows, bytes, progress, error "
+	    "FROM skaidb.backups b ORDER BY kind, b.started DESC",
+	    NULL));
+	buf_u8(&c->out, ']');
+	return NULL;
 }
 
 static bool

@@ -15,6 +15,7 @@ static const struct route {
     {"/tables", false, "db", gw_admin_tables},
     {"/transitions", false, "db", gw_admin_transitions},
     {"/sessions", false, "db", gw_admin_sessions},
+    {"/backups", false, "", gw_admin_backups},
     {"/config", false, "", gw_admin_config},
     {"/query", true, "sql!,params,db,consistency,format", gw_admin_query},
     {"/admin/status", true, "", gw_admin_cluster},

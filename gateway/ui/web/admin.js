@@ -1,5 +1,6 @@
-// The Admin tab: actions on the cluster, and the settings of this gateway.
-import { administer, get } from './api.js';
+// The Admin tab: actions on the cluster, its backups, and the settings of this gateway.
+import { ApiError, administer, get } from './api.js';
+import { backupList } from './backups.js';
 import { confirmAction } from './dialog.js';
 import { button, h, update } from './dom.js';
 import { NONE } from './format.js';
@@ -126,6 +127,7 @@ export function adminTab({ user }) {
       operations, h('div', { class: 'grid fit' }, addNodeCard(), removeNodeCard(choice)));
     const filter = h('input', { type: 'search', placeholder: 'Filter', 'aria-label': 'Filter settings' });
     const list = h('div');
+    const backupPanel = h('div', { hidden: true });
 
     const drawActions = () => {
       actions.hidden = !cluster.value;
@@ -140,10 +142,16 @@ export function adminTab({ user }) {
       choice.value = chosen;
     };
     const drawSettings = () => update(list, loaded(config, ({ settings }) => settingList(settings, filter.value)));
+    const drawBackups = () => {
+      backupPanel.hidden = backups.error instanceof ApiError && backups.error.status === 403;
+      update(backupPanel, !backupPanel.hidden &&
+        panel('Backups', '', loaded(backups, (answer) => backupList(answer.backups))));
+    };
+    const backups = poll(signal, 2000, (s) => get('backups', s), drawBackups);
     const cluster = poll(signal, 2000, (s) => get('cluster', s), drawActions);
     const config = poll(signal, 30000, (s) => get('config', s), drawSettings);
     filter.oninput = drawSettings;
-    root.append(state, actions, panel('Settings', filter, list));
+    root.append(state, actions, backupPanel, panel('Settings', filter, list));
     drawActions();
     drawSettings();
   };

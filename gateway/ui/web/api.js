@@ -51,6 +51,12 @@
  * @typedef {TableName & {slots: number, slots_done: number, progress: number,
  *   waits_for: string | null, eta_seconds: number | null}} Transition
  */
+/**
+ * @typedef {{kind: 'backup' | 'archive',
+ *   state: 'running' | 'completed' | 'failed' | 'archiving' | 'retrying' | 'standby' | 'stopped' | 'unreachable',
+ *   gateway: string, directory: string, started: string, as_of: string | null, rows: number, bytes: number,
+ *   progress: number | null, error: string | null}} Backup
+ */
 /** @typedef {{name: string, value: string, default: string, source: string, description: string}} Setting */
 /** @typedef {{severity: string, message: string, detail?: string, hint?: string}} Notice */
 /**
@@ -63,7 +69,8 @@
 /** @typedef {Record<string, string | null>} Row */
 /**
  * @typedef {{cluster: Cluster, tables: {tables: Table[], notices?: Notice[]},
- *   transitions: {transitions: Transition[]}, config: {settings: Setting[]}}} Pages
+ *   transitions: {transitions: Transition[]}, backups: {backups: Backup[]},
+ *   config: {settings: Setting[]}}} Pages
  */
 
 const CREDENTIALS = 'skaidb.credentials';

@@ -5,6 +5,7 @@
 #include "cluster/row.h"
 #include "cluster/shape.h"
 #include "regress/lib/cu.h"
+#include "storage/raft/catalog.h"
 #include "storage/rows/history.h"
 #include "storage/runtime/dropped.h"
 #include "storage/runtime/holds.h"
@@ -515,6 +516,75 @@ a_dropped_table_is_not_read_without_evidence(void)
 	in_both_layouts(restarted);
 }
 
+/* Gives the empty table a placement that no other one can adopt it from. */
+static uint32_t
+pin_table(void)
+{
+	struct cl_catalog *c = nr.node->catalog.snap;
+	struct cl_ddl *d = cl_ddl_new(nr.r.arena, c);
+	struct cl_object t = *cl_find(c, CL_TABLE, table.id);
+	struct cl_object p = *cl_find(c, CL_PLACEMENT, table.placement);
+
+	p.id = p.u.placement.id = t.u.table.placement =
+	    cl_ddl_placement_ids(d, 1);
+	cl_placement_pin(&p.u.placement, &nr.node->id.member, 1);
+	cl_ddl_create(d, &p);
+	cl_ddl_replace(d, &t);
+	nr_propose(&nr, d);
+	return p.id;
+}
+
+static void
+own_placement(void)
+{
+	struct cl_ddl *d;
+	uint32_t placement = pin_table();
+
+	hold(st_now(nr.node), HOUR_US);
+	d = cl_ddl_new(nr.r.arena, nr.node->catalog.snap);
+	cl_ddl_drop(d, CL_TABLE, table.id);
+	MUST(cl_ddl_follow(d));
+	nr_propose(&nr, d);
+	rig_sleep(&nr.r, HOUR_US / 60);
+	CHECK(cl_placement_retired(nr.node->catalog.snap, placement));
+	CHECK(!cl_placement_gone(nr.node->catalog.snap, placement));
+	CHECK(st_dropped_is_complete(nr.node, table.id, placement));
+	CHECK(refusal(0, st_now(nr.node)) == CL_REFUSE_DROPPED);
+	release_hold();
+	rig_sleep(&nr.r, HOUR_US / 60);
+	CHECK(cl_placement_gone(nr.node->catalog.snap, placement));
+}
+
+static void
+a_kept_table_keeps_its_placement(void)
+{
+	in_both_layouts(own_placement);
+}
+
+/* A node that follows the catalog may skip the versions that have the table. */
+static void
+skipped_versions(void)
+{
+	const struct cl_catalog *before = st_catalog_pin(nr.node, nr.r.arena);
+	uint32_t brief = nr_table(&nr, "brief")->id;
+	uint32_t lasting = nr_table(&nr, "lasting")->id;
+
+	nr_drop_table(&nr, brief);
+	CHECK(st_dropped_release(nr.node, UINT64_MAX));
+	st_dropped_note(nr.node, before, nr.node->catalog.snap);
+	CHECK(st_dropped_is_complete(nr.node, brief, CL_PLACEMENT_DEFAULT));
+	CHECK(!st_dropped_is_kept(nr.node, lasting));
+	CHECK(!st_dropped_is_kept(nr.node, table.id));
+	st_dropped_spoil(nr.node, CL_PLACEMENT_DEFAULT + 1);
+	CHECK(!st_dropped_is_complete(nr.node, brief, CL_PLACEMENT_DEFAULT));
+}
+
+static void
+a_table_that_a_node_never_saw_is_kept(void)
+{
+	in_both_layouts(skipped_versions);
+}
+
 CU_MAIN("versions",
     {"a_scan_returns_each_version_of_its_interval",
 	a_scan_returns_each_version_of_its_interval},
@@ -526,6 +596,9 @@ CU_MAIN("versions",
 	too_many_versions_need_a_shorter_interval},
     {"a_malformed_request_is_rejected", a_malformed_request_is_rejected},
     {"a_hold_keeps_a_dropped_table", a_hold_keeps_a_dropped_table},
+    {"a_kept_table_keeps_its_placement", a_kept_table_keeps_its_placement},
+    {"a_table_that_a_node_never_saw_is_kept",
+	a_table_that_a_node_never_saw_is_kept},
     {"a_low_disk_ends_the_keeping", a_low_disk_ends_the_keeping},
     {"a_dropped_table_is_not_read_without_evidence",
 	a_dropped_table_is_not_read_without_evidence})

@@ -1,5 +1,6 @@
 /* SET, RESET, SHOW. */
 #include "gateway/commands/util_session.h"
+#include "gateway/pgsession/txn_travel.h"
 
 /* Outside a block a LOCAL value would end with its own statement. */
 static struct err *
@@ -37,8 +38,7 @@ gw_util_set(struct gw_session *s, struct gw_portal *p)
 	case SQL_SET_SESSION_TRANSACTION:
 		return gw_txn_set(s, p);
 	case SQL_SET_SNAPSHOT:
-		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "SET TRANSACTION SNAPSHOT is not supported");
+		return gw_travel_import(s, p);
 	case SQL_SET_RESET_ALL:
 		gw_settings_reset_all(s->settings);
 		return NULL;

@@ -1,6 +1,7 @@
 #include "gateway/kv/snapshot.h"
 
 #include "base/mutate.h"
+#include "gateway/kv/snapshot_schema.h"
 
 bool
 gw_snapshots_possible(const struct gw_worker *w)
@@ -156,9 +157,14 @@ gw_snapshot_read(struct gw_stmt *s, struct arena *a,
     struct gw_as_of *out)
 {
 	struct gw_snapshot *snap = s->snapshot;
+	bool own = false;
 
 	*out = (struct gw_as_of){0, 0};
 	if (!snap || !what->in_snapshot)
+		return NULL;
+	if (snap->lasting)
+		TRY(gw_snapshot_check_table(s, a, what->table, &own));
+	if (own)
 		return NULL;
 	if (!snap->kept.stamp && !(snap->lazy && only))
 		TRY(gw_snapshot_take(snap, s, a, 0));

@@ -1,5 +1,7 @@
 #include "gateway/pgviews/dump.h"
 
+#include "gateway/pgsession/caller.h"
+#include "gateway/pgsession/txn_travel.h"
 #include "gateway/pgviews/objects.h"
 #include "gateway/session/session_int.h"
 #include "sql/parse/annotation.h"
@@ -101,12 +103,15 @@ gw_dump_typmod(struct arena *a, const struct cl_catalog *catalog,
 /* pg_dump --jobs asks for one. */
 BODY(export_snapshot)
 {
+	struct gw_session *s;
+	struct str id;
+
 	UNUSED(args);
 	UNUSED(n);
-	UNUSED(out);
-	return err_hint(ERR(ctx->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-			    "exported snapshots are not supported"),
-	    "Run pg_dump without --jobs.");
+	TRY(gw_running_session(ctx, &s));
+	TRY(gw_travel_export(s, ctx->arena, &id));
+	*out = val_str(EX_TEXT, id);
+	return NULL;
 }
 
 static const struct ex_func funcs[] = {

@@ -1,6 +1,8 @@
 /* Portals: a bound statement and how far its result has been sent. */
 #include "gateway/ddl/ddl.h"
 #include "gateway/kv/rowlocks.h"
+#include "gateway/kv/snapshot_schema.h"
+#include "gateway/pgsession/txn_travel.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/nested.h"
 #include "gateway/session/timing.h"
@@ -193,11 +195,22 @@ check_read_only(struct gw_session *s, struct gw_portal *p)
 	bool read_only =
 	    s->txn == GW_TXN_IDLE ? d->default_read_only : d->read_only;
 
+	/* RESET can turn transaction_read_only off. */
+	if (s->snapshot && s->snapshot->travels)
+		read_only = true;
 	if (!read_only || !(pr->verb || gw_utility_writes(p->st->stmt)))
 		return NULL;
 	return ERR(p->arena, ERRCODE_READ_ONLY_SQL_TRANSACTION,
 	    "cannot execute %s in a read-only transaction",
 	    pr->verb ? pr->verb : sql_tag(p->st->stmt));
+}
+
+static void
+set_env(struct gw_session *s, struct gw_portal *p)
+{
+	gw_session_env(s, p->plan->catalog, &p->ex, p->path, &p->env);
+	p->env.may_use_index = gw_snapshot_has_index;
+	p->env.may_use_index_arg = &p->stmt;
 }
 
 #define UTILITY_RETRIES    8u
@@ -220,7 +233,7 @@ try_utility(struct gw_session *s, struct gw_portal *p)
 		p->stmt.stale = false;
 		gw_portal_drop_inner(p);
 		TRY(renew_plan(s, p));
-		gw_session_env(s, p->plan->catalog, &p->ex, p->path, &p->env);
+		set_env(s, p);
 	}
 }
 
@@ -233,6 +246,8 @@ run_utility(struct gw_session *s, struct gw_portal *p)
 	TRY(gw_txn_definition(s, p));
 	p->stmt.remains = false;
 	e = try_utility(s, p);
+	if (!e)
+		e = gw_travel_block(s, p);
 	if (!e)
 		gw_txn_schema_end(s, p);
 	if (e && p->committed && !e->detail)
@@ -275,13 +290,14 @@ gw_portal_open(struct gw_session *s, struct gw_portal *p)
 		(void)gw_rowlocks_of(&p->stmt);
 	TRY(register_columns(s, p));
 	pr = p->plan->prepared;
-	gw_session_env(s, p->plan->catalog, &p->ex, p->path, &p->env);
+	set_env(s, p);
 	TRY(fit_params(p));
+	TRY(gw_travel_open(s, p));
 	TRY(gw_txn_snapshot(s, p));
 	p->opened = true;
 	if (pr->utility)
 		return run_utility(s, p);
-	p->source = gw_txn_source(s, p, pr->writes);
+	p->source = pr->as_of ? gw_travel_source(s, p) : gw_txn_source(s, p, pr->writes);
 	return sql_open(p->arena, &p->env, pr, p->params, p->n_params,
 	    p->source, &p->cursor);
 }

@@ -2,6 +2,7 @@
 #include "cluster/oid.h"
 #include "expr/func.h"
 #include "expr/scalar/identity.h"
+#include "gateway/pgsession/txn_travel.h"
 #include "gateway/pgcatalog/class.h"
 #include "gateway/pgcatalog/regclass.h"
 #include "gateway/sequence/sequence.h"
@@ -193,7 +194,7 @@ check_writable(struct gw_session *s, struct arena *a, const char *function)
 	bool read_only =
 	    s->txn == GW_TXN_IDLE ? d->default_read_only : d->read_only;
 
-	if (!read_only)
+	if (!read_only && !gw_travel_active(s))
 		return NULL;
 	return ERR(a, ERRCODE_READ_ONLY_SQL_TRANSACTION,
 	    "cannot execute %s() in a read-only transaction", function);

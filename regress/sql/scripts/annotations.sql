@@ -22,5 +22,4 @@ create table bad (a int /* skaidb: untyped=a */);
 create table bad (a int /* skaidb: replication=1 */) with (replication = 1);
 create table bad /* skaidb: open=a */ as select 1 as a;
 create index on plain (a) /* skaidb: global=perhaps */;
-select pg_export_snapshot();
 drop table placed, loose, plain;

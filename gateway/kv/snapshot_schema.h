@@ -1,0 +1,19 @@
+/* Statements are planned with the newest catalog, which may be newer than the
+ * snapshot that they read. These functions keep them from tables and indexes
+ * that did not have the snapshot's rows (doc/internals/snapshots.md). */
+#ifndef GATEWAY_KV_SNAPSHOT_SCHEMA_H
+#define GATEWAY_KV_SNAPSHOT_SCHEMA_H
+
+#include "gateway/worker/stmt.h"
+
+/* For sql_env.may_use_index; `stmt` is the struct gw_stmt. */
+bool gw_snapshot_has_index(void *stmt, const struct cl_index *index);
+
+/* Checks a table before it is read at a lasting snapshot that has its stamp.
+ * 72000 if the table was truncated or rewritten later. Sets *own if the
+ * transaction itself made the table, whose newest rows are then read. May
+ * yield. */
+struct err *gw_snapshot_check_table(
+    struct gw_stmt *s, struct arena *a, const struct cl_table *t, bool *own);
+
+#endif

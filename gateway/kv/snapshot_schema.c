@@ -105,9 +105,9 @@ static struct err *
 replaced(struct arena *a, const struct cl_table *t)
 {
 	return err_hint(
-	    err_detail(ERR(a, ERRCODE_SNAPSHOT_TOO_OLD,
-			   "snapshot too old for table \"%.*s\"",
-			   STR_FMT(t->name)),
+	    err_detail(
+		ERR(a, ERRCODE_SNAPSHOT_TOO_OLD,
+		    "snapshot too old for table \"%.*s\"", STR_FMT(t->name)),
 		"The table was truncated or rewritten after the time of the "
 		"snapshot."),
 	    "Retry the transaction, or read as of a later time.");
@@ -127,8 +127,8 @@ check_published(struct gw_stmt *s, struct arena *a, const struct cl_table *t)
 	for (unsigned pauses = 0; !l.reply;)
 		if (!ask_catalog(&l) && !gw_stmt_backoff(s, ++pauses))
 			return gw_stmt_unreached(s, a,
-			    arena_printf(
-				a, "The catalog could not be read: %s.", l.why));
+			    arena_printf(a,
+				"The catalog could not be read: %s.", l.why));
 	if (l.reply->reason)
 		return gw_snapshot_refused(s, a, t, CL_REFUSE_TOO_OLD);
 	if (!l.reply->rows[0].value.len)

@@ -248,7 +248,8 @@ take_field(struct str *text)
 		*text = str_skip(*text, 1);
 		if (c == '-')
 			break;
-		n = n << 4 | (uint64_t)((c <= '9' ? c - '0' : c - 'A' + 10) & 15);
+		n = n << 4 |
+		    (uint64_t)((c <= '9' ? c - '0' : c - 'A' + 10) & 15);
 	}
 	return n;
 }
@@ -292,7 +293,8 @@ take_for_export(struct gw_session *s, struct arena *a, cl_stamp *stamp)
 	*stamp = snap->kept.stamp;
 	if (!e && (snap->n_uncovered || snap->capped))
 		e = gw_stmt_unreached(s->stmt, a,
-		    "A snapshot for export needs a quorum of every shard, and clocks that agree.");
+		    "A snapshot for export needs a quorum of every shard, and "
+		    "clocks that agree.");
 	gw_snapshot_unref(snap);
 	if (e || !s->overlay)
 		return e;

@@ -297,7 +297,8 @@ gw_portal_open(struct gw_session *s, struct gw_portal *p)
 	p->opened = true;
 	if (pr->utility)
 		return run_utility(s, p);
-	p->source = pr->as_of ? gw_travel_source(s, p) : gw_txn_source(s, p, pr->writes);
+	p->source = pr->as_of ? gw_travel_source(s, p)
+			      : gw_txn_source(s, p, pr->writes);
 	return sql_open(p->arena, &p->env, pr, p->params, p->n_params,
 	    p->source, &p->cursor);
 }

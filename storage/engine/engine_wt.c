@@ -496,6 +496,8 @@ wt_close(struct engine *base)
 	st_space_stop(e->store.space);
 	st_wt_flush(&e->loop_kv);
 	stop_threads(e);
+	if (e->store.bulk)
+		st_wt_bulk_close(e->store.bulk);
 	st_wt_close(&e->store);
 	e->magic = 0;
 }
@@ -542,6 +544,19 @@ engine_wt_open(struct world *w, struct arena *a,
 
 	*out = NULL;
 	TRY(st_wt_open(&e->store, a));
+	start_threads(e);
+	*out = &e->base;
+	return NULL;
+}
+
+struct err *
+engine_wt_open_bulk(struct world *w, struct arena *a,
+    const struct engine_config *conf, struct engine **out, struct kv **rows)
+{
+	struct engine_wt *e = new_engine(w, conf);
+
+	TRY(st_wt_open(&e->store, a));
+	*rows = e->store.bulk = st_wt_bulk_open(&e->store, e->arena);
 	start_threads(e);
 	*out = &e->base;
 	return NULL;

@@ -17,6 +17,12 @@
 struct err *engine_wt_open(struct world *w, struct arena *a,
     const struct engine_config *conf, struct engine **out);
 
+/* Opens a new directory for a bulk load. Jobs must not touch KV_ROWS. Instead,
+ * one thread at a time calls kv_put on *rows, with keys that rise in the order
+ * of cl_key_cmp. Those rows are durable once the engine is closed. */
+struct err *engine_wt_open_bulk(struct world *w, struct arena *a,
+    const struct engine_config *conf, struct engine **out, struct kv **rows);
+
 /* Free bytes below which an engine with this configuration refuses writes, on
  * a file system of `total` bytes. */
 uint64_t engine_wt_reserve(const struct engine_config *conf, uint64_t total);

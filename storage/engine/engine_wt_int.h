@@ -2,6 +2,7 @@
  *
  *   engine_wt.c        the threads, and the way of jobs to them and back
  *   engine_wt_job.c    a job as a transaction, and the flush
+ *   engine_wt_bulk.c   the bulk load of a restore
  *   engine_wt_files.c  opening, repairing and compacting the files */
 #ifndef STORAGE_ENGINE_ENGINE_WT_INT_H
 #define STORAGE_ENGINE_ENGINE_WT_INT_H
@@ -37,6 +38,7 @@ struct st_wt {
 	/* Bytes committed since the last mark; at least one for each job. */
 	_Atomic uint64_t committed;
 	struct st_prefill *prefill;
+	struct kv *bulk; /* has KV_ROWS to itself; usually NULL */
 };
 
 struct wt_cur;
@@ -66,6 +68,12 @@ struct err *st_wt_open(struct st_wt *e, struct arena *a);
 void st_wt_close(struct st_wt *e);
 /* Logs WiredTiger's error `r` and ends the process. */
 _Noreturn void st_wt_die(const struct st_wt *e, const char *what, int r);
+
+/* ---- engine_wt_bulk.c ---- */
+
+/* The file of rows must be empty, and no session may have a cursor on it. */
+struct kv *st_wt_bulk_open(struct st_wt *e, struct arena *a);
+void st_wt_bulk_close(struct kv *kv);
 
 /* ---- engine_wt_job.c ---- */
 

@@ -1,10 +1,12 @@
 #include "storage/member/restore.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 
 #include "base/log.h"
 #include "base/map.h"
 #include "cluster/identity.h"
+#include "cluster/key.h"
 #include "storage/member/restore_catalog.h"
 #include "storage/raft/apply.h"
 #include "storage/rows/books.h"
@@ -22,8 +24,8 @@ struct batch {
 	struct restore *restore;
 	struct arena *arena; /* a root, for the job's thread */
 	struct buf rows;
-	bool busy; /* the engine has it */
-	struct engine_job job;
+	unsigned busy; /* jobs that the engine has */
+	struct engine_job job, bulk_job;
 };
 
 /* A table's rows all take one lane, because concurrent jobs would conflict on
@@ -36,7 +38,13 @@ struct lane {
 struct restore {
 	struct world *world;
 	struct arena *arena;
-	struct engine *engine;
+	struct engine *engine; /* NULL: closed */
+	/* During the bulk load: where rows go, and the last key. */
+	struct kv *bulk;
+	struct buf last;
+	/* The table of the previous row, and the slots of that row's group. */
+	uint32_t table;
+	struct cl_span span;
 	struct st_restored_catalog made;
 	struct st_gaps *gaps;
 	struct lane lanes[LANES];
@@ -99,12 +107,29 @@ rows_job(struct kv *kv, void *arg)
 			ASSERT(st_slice_group_of(r->made.catalog, key, &gid));
 			books = books_of(kv, r, a, open, gid);
 		}
-		st_books_put(books, key, value);
+		if (r->bulk)
+			st_books_count(books, key, value);
+		else
+			st_books_put(books, key, value);
 		before = key;
 	}
 	while (map_next(open, &at, NULL, &each))
 		st_books_close(each);
 	arena_free(a);
+}
+
+/* It uses no transaction, so the engine never runs it again. */
+static void
+bulk_job(struct kv *kv, void *arg)
+{
+	const struct batch *batch = arg;
+
+	(void)kv;
+	for (struct cur c = cur_of(buf_view(&batch->rows)); c.left;) {
+		struct str key = cur_lenstr(&c);
+
+		kv_put(batch->restore->bulk, KV_ROWS, key, cur_lenstr(&c));
+	}
 }
 
 static void
@@ -113,8 +138,8 @@ batch_done_ev(void *arg, enum engine_result result)
 	struct batch *b = arg;
 
 	b->restore->full |= result != ENGINE_OK;
-	b->busy = false;
-	b->rows.len = 0;
+	if (!--b->busy)
+		b->rows.len = 0;
 	cond_broadcast(&b->restore->done);
 }
 
@@ -145,13 +170,21 @@ submit(struct restore *r, struct lane *l)
 		return disk_full(r);
 	if (!b->rows.len)
 		return NULL;
-	b->busy = true;
+	b->busy = r->bulk ? 2 : 1;
 	b->job = (struct engine_job){.lane = (uint64_t)(l - r->lanes) + 1,
 	    .kind = ENGINE_WRITE,
 	    .run = rows_job,
 	    .done = batch_done_ev,
 	    .arg = b};
 	engine_submit(r->engine, &b->job);
+	if (r->bulk) {
+		b->bulk_job = (struct engine_job){.lane = b->job.lane + 1,
+		    .kind = ENGINE_READ,
+		    .run = bulk_job,
+		    .done = batch_done_ev,
+		    .arg = b};
+		engine_submit(r->engine, &b->bulk_job);
+	}
 	fiber_yield(r->world); /* the loop passes the job on */
 	l->filling = !l->filling;
 	wait_for(r, &l->batches[l->filling]);
@@ -159,25 +192,88 @@ submit(struct restore *r, struct lane *l)
 	return NULL;
 }
 
+static void
+wait_for_all(struct restore *r)
+{
+	for (uint32_t i = 0; i < 2 * LANES; i++)
+		wait_for(r, &r->lanes[i / 2].batches[i % 2]);
+}
+
+static struct err *
+flush(struct restore *r)
+{
+	for (uint32_t i = 0; i < LANES; i++)
+		TRY(submit(r, &r->lanes[i]));
+	wait_for_all(r);
+	return r->full ? disk_full(r) : NULL;
+}
+
+static void
+close_engine(struct restore *r)
+{
+	if (!r->engine)
+		return;
+	wait_for_all(r);
+	engine_sync(r->engine);
+	engine_close(r->engine);
+	r->engine = NULL;
+	r->bulk = NULL;
+}
+
+/* The first key that does not rise ends the bulk load. */
+static struct err *
+follow_order(struct restore *r, struct str key)
+{
+	struct engine_config conf;
+
+	if (cl_key_cmp(key, buf_view(&r->last)) > 0) {
+		r->last.len = 0;
+		buf_str(&r->last, key);
+		return NULL;
+	}
+	TRY(flush(r));
+	close_engine(r);
+	LOG(r->world, LOG_INFO, "restore", "bulk_load_ended", "rows=%" PRIu64,
+	    r->rows);
+	conf = st_engine_config(r->made.conf);
+	return engine_open(r->world, r->arena, &conf, &r->engine);
+}
+
+static bool
+has_group(struct restore *r, uint32_t table, struct str key)
+{
+	struct st_gid gid;
+
+	if (table == r->table && cl_span_has(r->span, cl_key_slot_of(key)))
+		return true;
+	if (!st_slice_group_of(r->made.catalog, key, &gid))
+		return false;
+	r->table = table;
+	r->span = st_slice_span(r->made.catalog, gid);
+	return cl_span_has(r->span, cl_key_slot_of(key));
+}
+
 /* Leaves out the rows of tables that the catalog lacks. */
 static struct err *
 add_row(struct restore *r, struct str key, struct str value)
 {
-	const struct cl_catalog *c = r->made.catalog;
 	struct cur prefix = cur_of(key);
 	uint32_t table = cur_be32(&prefix), placement;
-	struct lane *l = &r->lanes[table % LANES];
-	struct buf *rows = &l->batches[l->filling].rows;
-	struct st_gid gid;
+	struct buf *rows;
+	struct lane *l;
 
-	if (!st_slice_group_of(c, key, &gid) ||
-	    !cl_span_has(st_slice_span(c, gid), cl_key_slot_of(key)))
-		return st_slice_owner(c, table, &placement) != ST_OWNER_KNOWN
+	if (!has_group(r, table, key))
+		return st_slice_owner(r->made.catalog, table, &placement) !=
+			       ST_OWNER_KNOWN
 			   ? NULL
 			   : ERR(r->arena, ERRCODE_DATA_CORRUPTED,
 				 "the backup has a row of table %u that "
 				 "belongs to none of the table's shards",
 				 table);
+	if (r->bulk)
+		TRY(follow_order(r, key));
+	l = &r->lanes[r->bulk ? 0 : table % LANES];
+	rows = &l->batches[l->filling].rows;
 	buf_lenstr(rows, key);
 	buf_lenstr(rows, value);
 	r->rows++;
@@ -321,26 +417,31 @@ read_catalog(
 	}
 }
 
+static int
+compare_rows(const void *x, const void *y)
+{
+	const struct cl_row *p = x, *q = y;
+
+	return cl_key_cmp(p->key, q->key);
+}
+
 static struct err *
 write_rows(struct restore *r, struct cl_cut *cut)
 {
+	struct st_restored_catalog *made = &r->made;
 	struct str key, value;
-	struct cur catalog;
 
 	TRY(read_catalog(r, cut, &key, &value));
 	TRY(write_groups(r));
-	for (catalog = cur_of(buf_view(&r->made.rows)); catalog.left;) {
-		struct str object_key = cur_lenstr(&catalog);
-
-		TRY(add_row(r, object_key, cur_lenstr(&catalog)));
-	}
+	qsort(made->rows, made->n_rows, sizeof *made->rows, compare_rows);
+	for (uint32_t i = 0; i < made->n_rows; i++)
+		TRY(add_row(r, made->rows[i].key, made->rows[i].value));
 	while (key.len) {
 		TRY(add_row(r, key, value));
 		TRY(cl_cut_next(cut, &key, &value));
 	}
-	for (uint32_t i = 0; i < LANES; i++)
-		TRY(submit(r, &r->lanes[i]));
-	return NULL;
+	TRY(flush(r));
+	return write_records(r, node_job, NULL, NULL);
 }
 
 static void
@@ -359,7 +460,8 @@ new_restore(struct world *w, struct arena *a, const struct st_conf *conf,
 	r->arena = a;
 	r->made = (struct st_restored_catalog){
 	    .world = w, .arena = a, .conf = conf, .stamp = stamp};
-	buf_init(&r->made.rows, a);
+	buf_init(&r->last, a);
+	r->span = CL_SPAN_NONE;
 	world_random(w, r->made.cluster, sizeof r->made.cluster);
 	r->gaps = st_gaps_new(a);
 	r->report_us = world_mono_us(w) + PROGRESS_US;
@@ -379,6 +481,13 @@ struct err *
 st_restore(struct world *w, struct arena *a, const struct st_conf *conf,
     struct cl_cut *cut)
 {
+	return st_restore_bulk(w, a, conf, cut, NULL);
+}
+
+struct err *
+st_restore_bulk(struct world *w, struct arena *a, const struct st_conf *conf,
+    struct cl_cut *cut, st_bulk_opener *open_bulk)
+{
 	const struct cl_backup_source *source = cl_cut_source(cut);
 	const struct engine_config ec = st_engine_config(conf);
 	struct restore *r = new_restore(w, a, conf, source->stamp);
@@ -387,15 +496,10 @@ st_restore(struct world *w, struct arena *a, const struct st_conf *conf,
 
 	LOG(w, LOG_INFO, "restore", "begun", "time=\"%s\" source_cluster=%s",
 	    time, cl_cluster_id_text(a, source->cluster));
-	TRY(engine_open(w, a, &ec, &r->engine));
+	TRY(open_bulk ? open_bulk(w, a, &ec, &r->engine, &r->bulk)
+		      : engine_open(w, a, &ec, &r->engine));
 	e = write_rows(r, cut);
-	for (uint32_t i = 0; i < 2 * LANES; i++)
-		wait_for(r, &r->lanes[i / 2].batches[i % 2]);
-	if (!e)
-		e = r->full ? disk_full(r)
-			    : write_records(r, node_job, NULL, NULL);
-	engine_sync(r->engine);
-	engine_close(r->engine);
+	close_engine(r);
 	TRY(e);
 	LOG(w, LOG_INFO, "restore", "finished",
 	    "time=\"%s\" rows=%" PRIu64 " bytes=%" PRIu64 " cluster=%s", time,

@@ -16,6 +16,13 @@
 struct err *st_restore(struct world *w, struct arena *a,
     const struct st_conf *conf, struct cl_cut *cut);
 
+/* Opens an engine as engine_wt_open_bulk does. */
+typedef struct err *st_bulk_opener(struct world *w, struct arena *a,
+    const struct engine_config *conf, struct engine **out, struct kv **rows);
+/* As st_restore, but bulk-loads the rows as long as their keys rise. */
+struct err *st_restore_bulk(struct world *w, struct arena *a,
+    const struct st_conf *conf, struct cl_cut *cut, st_bulk_opener *open_bulk);
+
 /* The engine's settings, for a restore and for the node (node.c). */
 struct engine_config st_engine_config(const struct st_conf *conf);
 

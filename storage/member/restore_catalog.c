@@ -19,6 +19,15 @@ is_member_name(struct str key)
 }
 
 static void
+add_row(struct st_restored_catalog *r, struct str key, struct str value)
+{
+	r->rows = arena_more(
+	    r->arena, r->rows, r->n_rows, &r->cap_rows, sizeof *r->rows);
+	r->rows[r->n_rows++] = (struct cl_row){.key = arena_str(r->arena, key),
+	    .value = arena_str(r->arena, value)};
+}
+
+static void
 add_object(struct st_restored_catalog *r, const struct cl_object *o)
 {
 	struct cl_object *own = arena_dup(r->arena, o, sizeof *o);
@@ -40,8 +49,7 @@ st_restored_catalog_add(
 		TRY(cl_object_row_read(r->arena, key, value, &o));
 		add_object(r, &o);
 	} else if (!is_member_name(key)) {
-		buf_lenstr(&r->rows, key);
-		buf_lenstr(&r->rows, value);
+		add_row(r, key, value);
 	}
 	return NULL;
 }
@@ -236,8 +244,7 @@ put_row(struct st_restored_catalog *r, struct buf *key, struct buf *value,
     cl_stamp stamp)
 {
 	cl_row_set_stamp(value->p, stamp);
-	buf_lenstr(&r->rows, buf_view(key));
-	buf_lenstr(&r->rows, buf_view(value));
+	add_row(r, buf_view(key), buf_view(value));
 	key->len = value->len = 0;
 }
 

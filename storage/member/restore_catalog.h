@@ -3,6 +3,7 @@
 #define STORAGE_MEMBER_RESTORE_CATALOG_H
 
 #include "cluster/catalog.h"
+#include "cluster/msg.h"
 #include "storage/node.h"
 
 #define ST_RESTORED_MEMBER 1u
@@ -18,10 +19,8 @@ struct st_restored_catalog {
 	uint8_t cluster[16]; /* the new id */
 	cl_stamp stamp;      /* of the cut */
 
-	/* The new catalog's keys and values, each with a varint length. The
-	 * caller initializes the buffer. */
-	struct buf rows;
-
+	struct cl_row *rows; /* of the new catalog, in no order */
+	uint32_t n_rows, cap_rows;
 	const struct cl_object **objects; /* for the next snapshot */
 	uint32_t n, cap;
 	const struct cl_catalog *catalog; /* set when it is finished */

@@ -97,7 +97,8 @@ restore(const struct run *r)
 	e = st_datadir_choose_format(
 	    a, dir, st_compression_mode(r->settings, r->conf->level));
 	if (!e)
-		e = st_restore(r->world, a, r->conf, cut);
+		e = st_restore_bulk(
+		    r->world, a, r->conf, cut, engine_wt_open_bulk);
 	if (!e)
 		return st_datadir_finish_restore(a, dir, marker);
 	st_datadir_abandon_restore(a, dir, marker);

@@ -279,6 +279,19 @@ st_books_put(struct st_books *b, struct str key, struct str value)
 }
 
 void
+st_books_count(struct st_books *b, struct str key, struct str value)
+{
+	struct st_delta *d = delta_of(b, key);
+	struct cl_row_head h;
+
+	ASSERT(d && cl_row_head(value, &h) && !(h.flags & CL_ROW_TOMBSTONE));
+	st_indexes_change(&d->indexes, b->kv, key, STR_NONE, value);
+	add_count(tally_of(b, d->table, cl_key_slot_of(key)),
+	    &(struct st_count){1, (int64_t)(key.len + value.len),
+		cl_row_digest(key, h.flags, h.stamp)});
+}
+
+void
 st_books_delete(struct st_books *b, struct str key, cl_stamp stamp)
 {
 	struct buf row;

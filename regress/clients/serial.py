@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-"""SERIALIZABLE and REPEATABLE READ: what commits is equal to some order of the
-transactions, one after the other. Who would break that gets 40001, at COMMIT or
-before; PostgreSQL keeps these claims, too."""
+"""SERIALIZABLE: what commits is equal to some serial order of the transactions, and
+a transaction that would break that gets 40001, at COMMIT or before. REPEATABLE READ
+reads one snapshot. PostgreSQL keeps these claims, too."""
 import io
 import os
 import sys
@@ -255,8 +255,34 @@ def a_change_of_what_was_read_is_never_seen_half():
         run(watch, "begin; update ser_move set n = n - 10 where id = 1;"
                    "update ser_move set n = n + 10 where id = 2; commit")
         (second,), = run(a, "select n from ser_move where id = 2")
-        check(not commits(a) or first + second == 100,
-              "committed with", first, "and", second)
+        equal((first, second), (50, 50))
+        check(commits(a), "a transaction that only read has failed")
+
+
+@claim
+def repeatable_read_allows_write_skew():
+    watch = table("ser_allowed", "id int primary key, n int", [(1, 1), (2, 1)])
+    a, b = connect(REPEATABLE_READ), connect(REPEATABLE_READ)
+    for c in a, b:
+        equal(run(c, "select sum(n) from ser_allowed"), [(2,)])
+    check(commits(a, "update ser_allowed set n = 0 where id = 1"))
+    check(commits(b, "update ser_allowed set n = 0 where id = 2"))
+    equal(run(watch, "select sum(n) from ser_allowed"), [(0,)])
+
+
+@claim
+def a_cursor_does_not_see_later_commits():
+    watch = table("ser_cursor", "id int primary key, n int, pad text", [])
+    run(watch, "insert into ser_cursor select i, 1, repeat('x', 500) "
+               "from generate_series(1, 3000) i")
+    c = psycopg2.connect("")
+    run(c, "declare early cursor for select n, pad from ser_cursor")
+    run(watch, "update ser_cursor set n = 2 where mod(id, 100) = 0")
+    got = run(c, "fetch 1 from early")
+    run(watch, "delete from ser_cursor where mod(id, 100) = 1")
+    got += run(c, "fetch all from early")
+    equal(sum(n for n, _ in got), 3000)
+    c.close()
 
 
 @claim
@@ -360,12 +386,9 @@ def a_copy_is_held_to_it_too():
     c.autocommit = True
     run(c, "set default_transaction_isolation = serializable")
     out = Slow()
-    try:
-        c.cursor().copy_expert(
-            "copy (select n, pad from ser_copy order by id) to stdout", out)
-        equal(out.total, n, "rows of two moments")
-    except errors.SerializationFailure:
-        pass
+    c.cursor().copy_expert(
+        "copy (select n, pad from ser_copy order by id) to stdout", out)
+    equal(out.total, n, "rows of two moments")
 
 
 @claim
@@ -386,10 +409,7 @@ def so_is_a_cursor_that_is_held_outside_of_blocks():
     mover.start()
     try:
         for _ in range(30):
-            try:
-                run(c, "declare held cursor with hold for " + rows)
-            except errors.SerializationFailure:
-                continue
+            run(c, "declare held cursor with hold for " + rows)
             equal(sum(n for n, in run(c, "fetch all from held")), 1000)
             run(c, "close held")
     finally:

@@ -729,6 +729,16 @@ static const struct sample {
     {CL_MSG_COMMITTED, &committed,
 	"02 01 0700000000000000 02 0000000000000000"},
     {CL_MSG_INVITE, &invite, "03683a31 0162 07613a312c633a32"},
+    {CL_MSG_NEWEST_GET, &(const struct cl_newest_get){0}, "00"},
+    {CL_MSG_NEWEST, &(const struct cl_newest){1, 2, 3},
+	"0100000000000000 0200000000000000 0300000000000000"},
+    {CL_MSG_HOLD, &(const struct cl_history_hold){1, 2, 3, 1, {"n", 1}},
+	"0100000000000000 0200000000000000 0300000000000000 01 016e"},
+    {CL_MSG_HOLDS_GET, &(const struct cl_holds_get){0}, "00"},
+    {CL_MSG_HOLDS,
+	&(const struct cl_holds){
+	    .holds = (struct cl_held[]){{1, 2, 3, {"n", 1}}}, .n_holds = 1},
+	"01 0100000000000000 0200000000000000 0300000000000000 016e"},
 };
 
 #define N_SAMPLES (sizeof samples / sizeof *samples)
@@ -890,6 +900,25 @@ what_is_malformed_is_named(void)
 }
 
 static void
+optional_fields_end_at_the_last_that_is_set(void)
+{
+	struct cl_read m = {.consistency = 1, .snapshot = 7};
+	const struct sample s = {CL_MSG_READ, &m, NULL};
+	struct buf b = encoded(&s);
+	void *msg;
+
+	GOLDEN(&b, "01 00 0700000000000000");
+	m = (struct cl_read){.consistency = 1, .strict = 1};
+	b = encoded(&s);
+	GOLDEN(&b, "01 00 0000000000000000 0100000000000000");
+	CHECK(cl_msg_size(CL_MSG_READ, &m) == b.len);
+	MUST(!cl_msg_decode(b.arena, CL_MSG_READ, buf_view(&b), &msg));
+	m = *(struct cl_read *)msg;
+	CHECK(m.snapshot == 0 && m.strict == 1);
+	CHECK(decode_hex(CL_MSG_READ, "01 00 07000000") != NULL);
+}
+
+static void
 a_count_allocates_no_more_than_its_bytes_can_hold(void)
 {
 	struct arena *a = arena_new(NULL, "bounded");
@@ -945,6 +974,8 @@ CU_MAIN("msg", {"messages_have_their_vectors", messages_have_their_vectors},
     {"messages_print_on_one_line", messages_print_on_one_line},
     {"a_long_field_prints_its_head", a_long_field_prints_its_head},
     {"what_is_malformed_is_named", what_is_malformed_is_named},
+    {"optional_fields_end_at_the_last_that_is_set",
+	optional_fields_end_at_the_last_that_is_set},
     {"a_count_allocates_no_more_than_its_bytes_can_hold",
 	a_count_allocates_no_more_than_its_bytes_can_hold},
     {"hostile_messages_are_refused_without_harm",

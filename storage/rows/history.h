@@ -9,9 +9,12 @@
  *   id 4 | epoch 4 | 'I' | slot 2 | index key
  *        -> slot 2 | stamp 8 | the value of the entry that was removed then
  *   id 4 | epoch 4 | 'C' | highest stamp 8 | group 2 | log index 8
- *        -> format 1 | { stamp 8 | slot 2 | primary key, with a varint length
- * }: a change list, with the rows that one job wrote id 4 | 0 4 | 'H' -> stamp
- * 8: the horizon of that id; of all ids, if it is 0
+ *        -> format 1 | { stamp 8 | slot 2 | length (varint) | primary key }
+ *   id 4 | 0 4 | 'H'
+ *        -> stamp 8
+ *
+ * 'C' is a change list, with the rows that one job wrote. 'H' is the horizon of
+ * that id, or of all ids if it is 0.
  *
  * A version without a record 'R' is its row's first. That holds only above the
  * horizon. All functions may be called from any thread. */

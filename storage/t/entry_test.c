@@ -237,6 +237,10 @@ encodings_of_transactions_are_what_they_were(void)
 	e.deadline = 12;
 	check_golden(&e, "0107" HEAD TXN "01"
 			 "0c00000000000000");
+	e.committed = 14;
+	check_golden(&e, "0107" HEAD TXN "41"
+			 "0c00000000000000"
+			 "0e00000000000000");
 	e = base(ST_ENTRY_SETTLED);
 	e.txns = both;
 	e.n_txns = 2;

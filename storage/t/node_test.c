@@ -586,6 +586,7 @@ housekeeping(struct rig *r)
 	uint64_t rows, bytes, last;
 	uint16_t slot;
 
+	nr->conf.history_retention_us = 0;
 	nr_node(nr);
 	t = nr_table(nr, "t");
 	for (int i = 0; i < 50; i++)

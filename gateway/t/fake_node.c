@@ -585,6 +585,13 @@ on_commit(
 	on_propose(c, f, as);
 }
 
+/* A fake node has no history: every snapshot shows the current rows. */
+static cl_stamp
+chosen_stamp(const struct fake_node *n, uint64_t snapshot)
+{
+	return snapshot == CL_SNAPSHOT_NEW ? n->store->stamp + 2 : 0;
+}
+
 static void
 on_read(struct fake_conn *c, const struct cl_frame *f, const struct cl_read *m)
 {
@@ -613,6 +620,7 @@ on_read(struct fake_conn *c, const struct cl_frame *f, const struct cl_read *m)
 	}
 	if (out.reason)
 		out.n_rows = 0;
+	out.snapshot = chosen_stamp(n, m->snapshot);
 	conn_send(c, f->request, CL_MSG_ROWS, &out);
 	arena_free(a);
 }
@@ -734,6 +742,7 @@ on_scan_by(struct fake_conn *c, const struct cl_frame *f,
 				 : page.n_rows;
 		page.n_rows = 0;
 	}
+	page.snapshot = chosen_stamp(n, m->snapshot);
 	if (page.reason)
 		page = (struct cl_page){.reason = page.reason,
 		    .elsewhere = page.elsewhere,
@@ -960,7 +969,12 @@ on_request(struct fake_conn *c, const struct cl_frame *f, struct arena *a,
 
 	switch (f->kind) {
 	case CL_MSG_PING:
+	case CL_MSG_HOLD:
 		conn_send(c, f->request, CL_MSG_PONG, &pong);
+		break;
+	case CL_MSG_NEWEST_GET:
+		conn_send(c, f->request, CL_MSG_NEWEST,
+		    &(struct cl_newest){.stamp = c->node->store->stamp});
 		break;
 	case CL_MSG_CATALOG_GET:
 		on_catalog_get(c, f, m);

@@ -71,8 +71,11 @@ has_dropped_rows(const struct st_scan *s)
 			     (retired && g->txns &&
 				 !list_empty(st_txns_parts(g->txns)))))
 			return false;
+		if (!st_dropped_is_complete(s->node, s->m->table,
+			s->m->placement, cl_range_span(s->m->slots[i].slot)))
+			return false;
 	}
-	return st_dropped_is_complete(s->node, s->m->table, s->m->placement);
+	return true;
 }
 
 enum cl_refusal

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/mutate.h"
+#include "storage/rows/slice.h"
 
 /* Further drops are not recorded, so their rows are purged at once. */
 #define RECORDS_MAX 65536u
@@ -12,13 +13,25 @@
 struct record {
 	uint32_t table;
 	uint32_t placement;
-	cl_stamp seen; /* not below the stamp of the drop */
-	bool spoiled;  /* some of its rows may be missing here */
+	cl_stamp seen;   /* not below the stamp of the drop */
+	uint64_t number; /* of drops that were noted up to this one */
+	bool moving;     /* its last rows may be in another placement */
+};
+
+/* Slots in which the rows of the first `upto` drops may be incomplete. */
+struct spoiled {
+	uint32_t placement;
+	struct cl_span span;
+	uint64_t upto;
 };
 
 struct st_dropped {
 	struct record *records; /* by table */
 	uint32_t n, cap;
+	uint64_t drops;
+	/* At most one for each range that a group has had. */
+	struct spoiled *spoiled;
+	uint32_t n_spoiled, cap_spoiled;
 };
 
 /* The index of the first record whose table is not below that one. */
@@ -60,6 +73,7 @@ add(struct st_node *n, struct record r)
 	if (d->n == RECORDS_MAX)
 		return false;
 	r.seen = st_now(n) + CL_STAMP_OF_MS(CL_MAX_CLOCK_SKEW_MS);
+	r.number = ++d->drops;
 	at = position(d, r.table);
 	d->records = arena_more(n->arena, d->records, d->n, &d->cap, sizeof r);
 	memmove(d->records + at + 1, d->records + at, (d->n++ - at) * sizeof r);
@@ -87,9 +101,8 @@ note_kind(struct st_node *n, const struct cl_catalog *before,
 		    !cl_catalog_rows_of(before, was->id, &r.placement) ||
 		    cl_catalog_rows_of(after, was->id, &placement))
 			continue;
-		/* Its last rows may be in either placement. */
 		t = cl_catalog_table(before, was->id);
-		r.spoiled = t && t->goes_to;
+		r.moving = t && t->goes_to;
 		(void)add(n, r);
 	}
 }
@@ -117,26 +130,48 @@ st_dropped_note(struct st_node *n, const struct cl_catalog *before,
 	/* A node applies the rows of a table that it has never heard of. */
 	for (uint32_t id = next_id(before); id < end; id++)
 		if (!cl_relation_by_id(after, id) &&
-		    !add(n, (struct record){id, ANY_PLACEMENT, 0, false}))
+		    !add(n, (struct record){
+				.table = id, .placement = ANY_PLACEMENT}))
 			break;
 }
 
-static bool
-may_be_in(const struct record *r, uint32_t placement)
-{
-	return r->placement == placement ||
-	       (r->placement == ANY_PLACEMENT &&
-		   placement != CL_PLACEMENT_CATALOG);
-}
-
 void
-st_dropped_spoil(struct st_node *n, uint32_t placement)
+st_dropped_spoil(struct st_node *n, struct st_gid gid)
 {
 	struct st_dropped *d = n->dropped;
+	struct cl_span span;
+	uint32_t i = 0;
 
-	for (uint32_t i = 0; d && i < d->n; i++)
-		d->records[i].spoiled |= may_be_in(&d->records[i], placement) &&
-					 !mutate("dropped_read_after_resync");
+	if (!d || !d->n || gid.placement == CL_PLACEMENT_CATALOG ||
+	    mutate("dropped_read_after_resync"))
+		return;
+	span = st_slice_span(n->catalog.snap, gid);
+	if (span.first > span.last) /* the catalog lacks the group */
+		span = (struct cl_span){0, UINT16_MAX};
+	while (i < d->n_spoiled && (d->spoiled[i].placement != gid.placement ||
+				       d->spoiled[i].span.first != span.first ||
+				       d->spoiled[i].span.last != span.last))
+		i++;
+	if (i == d->n_spoiled)
+		d->spoiled = arena_more(n->arena, d->spoiled, d->n_spoiled++,
+		    &d->cap_spoiled, sizeof *d->spoiled);
+	d->spoiled[i] = (struct spoiled){gid.placement, span, d->drops};
+}
+
+/* Forgets the ranges that concern no record any more. */
+static void
+release_spoiled(struct st_dropped *d)
+{
+	uint64_t oldest = UINT64_MAX;
+	uint32_t kept = 0;
+
+	for (uint32_t i = 0; i < d->n; i++)
+		if (d->records[i].number < oldest)
+			oldest = d->records[i].number;
+	for (uint32_t i = 0; i < d->n_spoiled; i++)
+		if (d->spoiled[i].upto >= oldest)
+			d->spoiled[kept++] = d->spoiled[i];
+	d->n_spoiled = kept;
 }
 
 bool
@@ -148,9 +183,11 @@ st_dropped_release(struct st_node *n, cl_stamp upto)
 	for (uint32_t i = 0; i < had; i++)
 		if (d->records[i].seen > upto)
 			d->records[kept++] = d->records[i];
-	if (d)
-		d->n = kept;
-	return kept < had;
+	if (kept == had)
+		return false;
+	d->n = kept;
+	release_spoiled(d);
+	return true;
 }
 
 bool
@@ -159,14 +196,30 @@ st_dropped_is_kept(const struct st_node *n, uint32_t table)
 	return find(n, table) != NULL;
 }
 
+static bool
+spoils(const struct spoiled *x, const struct record *r, struct cl_span span)
+{
+	return x->upto >= r->number && (r->placement == ANY_PLACEMENT ||
+					   (x->placement == r->placement &&
+					       x->span.first <= span.last &&
+					       span.first <= x->span.last));
+}
+
 bool
-st_dropped_is_complete(
-    const struct st_node *n, uint32_t table, uint32_t placement)
+st_dropped_is_complete(const struct st_node *n, uint32_t table,
+    uint32_t placement, struct cl_span span)
 {
 	const struct record *r = find(n, table);
 
-	return (r && !r->spoiled && may_be_in(r, placement)) ||
-	       (!r && mutate("dropped_read_after_purge"));
+	if (!r)
+		return mutate("dropped_read_after_purge");
+	if (r->moving || placement == CL_PLACEMENT_CATALOG ||
+	    (r->placement != placement && r->placement != ANY_PLACEMENT))
+		return false;
+	for (uint32_t i = 0; i < n->dropped->n_spoiled; i++)
+		if (spoils(&n->dropped->spoiled[i], r, span))
+			return false;
+	return true;
 }
 
 bool

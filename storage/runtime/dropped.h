@@ -8,24 +8,25 @@
 #ifndef STORAGE_RUNTIME_DROPPED_H
 #define STORAGE_RUNTIME_DROPPED_H
 
+#include "cluster/shape.h"
 #include "storage/runtime/node_int.h"
 
 /* Records the drops between two versions of the catalog. */
 void st_dropped_note(struct st_node *n, const struct cl_catalog *before,
     const struct cl_catalog *after);
-/* Before and after each write of a resynchronization or a RECLAIM in that
- * placement. Both skip dropped tables, whose rows are incomplete afterwards. */
-void st_dropped_spoil(struct st_node *n, uint32_t placement);
+/* Before and after each write of a resynchronization or a RECLAIM of that
+ * group. Both skip dropped tables, whose rows are incomplete afterwards. */
+void st_dropped_spoil(struct st_node *n, struct st_gid gid);
 /* Releases the tables that were dropped at or before that stamp. Returns
  * whether there were any. */
 bool st_dropped_release(struct st_node *n, cl_stamp upto);
 
 /* Whether the table's rows and history must stay. */
 bool st_dropped_is_kept(const struct st_node *n, uint32_t table);
-/* Whether, in addition, this node has all of them for its replicas of that
- * placement. */
-bool st_dropped_is_complete(
-    const struct st_node *n, uint32_t table, uint32_t placement);
+/* Whether, in addition, this node's replicas of those slots have all of them.
+ */
+bool st_dropped_is_complete(const struct st_node *n, uint32_t table,
+    uint32_t placement, struct cl_span span);
 /* Whether the groups of a placement have a table that is kept. */
 bool st_dropped_keeps_placement(const struct st_node *n, uint32_t placement);
 

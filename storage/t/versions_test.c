@@ -486,14 +486,30 @@ a_low_disk_ends_the_keeping(void)
 	in_both_layouts(low_disk);
 }
 
+static bool
+is_complete(uint32_t id, uint32_t placement, uint16_t group)
+{
+	const struct cl_placement *p =
+	    cl_catalog_placement(nr.node->catalog.snap, placement);
+
+	return st_dropped_is_complete(
+	    nr.node, id, placement, cl_group_span(p, group));
+}
+
 static void
 resynchronized(void)
 {
+	uint32_t later = nr_table(&nr, "later")->id;
 	struct raw r = drop_under_hold();
 
-	st_dropped_spoil(nr.node, CL_PLACEMENT_CATALOG);
+	st_dropped_spoil(nr.node, (struct st_gid){CL_PLACEMENT_CATALOG, 0, 1});
 	check(r);
-	st_dropped_spoil(nr.node, CL_PLACEMENT_DEFAULT);
+	st_dropped_spoil(nr.node, (struct st_gid){CL_PLACEMENT_DEFAULT, 1, 1});
+	CHECK(is_complete(table.id, CL_PLACEMENT_DEFAULT, 0));
+	CHECK(!is_complete(table.id, CL_PLACEMENT_DEFAULT, 1));
+	CHECK(is_complete(table.id, CL_PLACEMENT_DEFAULT, 2));
+	nr_drop_table(&nr, later);
+	CHECK(is_complete(later, CL_PLACEMENT_DEFAULT, 1));
 	CHECK(refusal(r.since, r.until) == CL_REFUSE_DROPPED);
 }
 
@@ -548,7 +564,7 @@ own_placement(void)
 	rig_sleep(&nr.r, HOUR_US / 60);
 	CHECK(cl_placement_retired(nr.node->catalog.snap, placement));
 	CHECK(!cl_placement_gone(nr.node->catalog.snap, placement));
-	CHECK(st_dropped_is_complete(nr.node, table.id, placement));
+	CHECK(is_complete(table.id, placement, 0));
 	CHECK(refusal(0, st_now(nr.node)) == CL_REFUSE_DROPPED);
 	release_hold();
 	rig_sleep(&nr.r, HOUR_US / 60);
@@ -572,11 +588,11 @@ skipped_versions(void)
 	nr_drop_table(&nr, brief);
 	CHECK(st_dropped_release(nr.node, UINT64_MAX));
 	st_dropped_note(nr.node, before, nr.node->catalog.snap);
-	CHECK(st_dropped_is_complete(nr.node, brief, CL_PLACEMENT_DEFAULT));
+	CHECK(is_complete(brief, CL_PLACEMENT_DEFAULT, 0));
 	CHECK(!st_dropped_is_kept(nr.node, lasting));
 	CHECK(!st_dropped_is_kept(nr.node, table.id));
-	st_dropped_spoil(nr.node, CL_PLACEMENT_DEFAULT + 1);
-	CHECK(!st_dropped_is_complete(nr.node, brief, CL_PLACEMENT_DEFAULT));
+	st_dropped_spoil(nr.node, (struct st_gid){CL_PLACEMENT_DEFAULT, 1, 1});
+	CHECK(!is_complete(brief, CL_PLACEMENT_DEFAULT, 0));
 }
 
 static void

@@ -39,7 +39,7 @@ struct err *cl_backup_begin(struct filestore *s, struct arena *a,
 struct cl_backup_stream *cl_backup_stream(struct cl_backup *b);
 /* Adds a live row: its whole key, and its value with its stamp, which is at
  * most the backup's. Rows may come in any order, but each key only once; a
- * restore is fastest if they come in runs of ascending keys. Blocks about once
+ * restore is fastest if the keys of each stream rise. Blocks about once
  * a megabyte. XX001: the row is malformed or too new. */
 struct err *cl_backup_add(struct cl_backup_stream *s, struct arena *a,
     struct str key, struct str value);

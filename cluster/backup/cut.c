@@ -20,6 +20,12 @@ struct note {
 	cl_stamp stamp; /* 0: the place is free */
 };
 
+/* A file of the base, and its next row. */
+struct input {
+	struct cl_rows_reader reader;
+	struct str key, value;
+};
+
 enum phase { BASE_CATALOG, CHANGED_CATALOG, BASE_ROWS, CHANGED_ROWS, DONE };
 
 struct cl_cut {
@@ -40,6 +46,9 @@ struct cl_cut {
 	uint32_t next_file;
 	uint64_t segments_opened;
 	struct cur catalog_at;
+	struct input *
+	    *heap; /* files of BASE_ROWS that have rows left, by key */
+	uint32_t n_heap;
 };
 
 /* ---- notes ---- */
@@ -265,19 +274,85 @@ cl_cut_source(const struct cl_cut *c)
 
 /* ---- giving rows ---- */
 
+static bool
+comes_before(const struct input *x, const struct input *y)
+{
+	return cl_key_cmp(x->key, y->key) < 0;
+}
+
+static void
+sift_down(struct cl_cut *c, uint32_t at)
+{
+	struct input *moving = c->heap[at];
+
+	for (uint32_t child; (child = 2 * at + 1) < c->n_heap; at = child) {
+		child += child + 1 < c->n_heap &&
+			 comes_before(c->heap[child + 1], c->heap[child]);
+		if (!comes_before(c->heap[child], moving))
+			break;
+		c->heap[at] = c->heap[child];
+	}
+	c->heap[at] = moving;
+}
+
+static struct err *
+open_heap(struct cl_cut *c)
+{
+	c->heap = NEW_N(c->arena, struct input *, c->manifest.n + 1);
+	while (c->next_file < c->manifest.n) {
+		struct input *in = NEW(c->arena, struct input);
+
+		cl_rows_reader_init(
+		    &in->reader, c->reader.file.store, c->arena);
+		TRY(cl_rows_open_listed(
+		    &in->reader, c->chain.base, &c->manifest, c->next_file++));
+		TRY(cl_rows_read(&in->reader, &in->key, &in->value));
+		if (in->key.len)
+			c->heap[c->n_heap++] = in;
+	}
+	for (uint32_t i = c->n_heap / 2; i > 0; i--)
+		sift_down(c, i - 1);
+	return NULL;
+}
+
+static struct err *
+advance_heap(struct cl_cut *c)
+{
+	struct input *top = c->heap[0];
+
+	TRY(cl_rows_read(&top->reader, &top->key, &top->value));
+	if (!top->key.len)
+		c->heap[0] = c->heap[--c->n_heap];
+	sift_down(c, 0);
+	return NULL;
+}
+
+/* Merges the base's files, so that keys rise if they do in each file. */
+static struct err *
+next_base_row(struct cl_cut *c, struct str *key, struct str *value)
+{
+	TRY(c->heap ? advance_heap(c) : open_heap(c));
+	if (c->n_heap) {
+		*key = c->heap[0]->key;
+		*value = c->heap[0]->value;
+	} else {
+		c->phase++;
+	}
+	return NULL;
+}
+
 /* Opens the phase's next file, or goes on to the next phase. */
 static struct err *
 open_next(struct cl_cut *c)
 {
 	const struct cl_manifest *m = &c->manifest;
-	enum cl_file_kind kind =
-	    c->phase == BASE_CATALOG ? CL_FILE_CATALOG : CL_FILE_ROWS;
 
 	if (c->phase == CHANGED_ROWS && c->segments_opened < c->segments) {
 		TRY(cl_rows_open_segment(
 		    &c->reader, &c->chain, c->segments_opened++ > 0));
 		c->file_open = true;
-	} else if (c->next_file < m->n && m->files[c->next_file].kind == kind) {
+	} else if (c->next_file < m->n &&
+		   m->files[c->next_file].kind == CL_FILE_CATALOG) {
 		TRY(cl_rows_open_listed(
 		    &c->reader, c->chain.base, m, c->next_file++));
 		c->file_open = true;
@@ -295,6 +370,8 @@ next_candidate(struct cl_cut *c, struct str *key, struct str *value)
 		if (c->file_open) {
 			TRY(cl_rows_read(&c->reader, key, value));
 			c->file_open = key->len > 0;
+		} else if (c->phase == BASE_ROWS) {
+			TRY(next_base_row(c, key, value));
 		} else if (c->phase != CHANGED_CATALOG) {
 			TRY(open_next(c));
 		} else if (c->catalog_at.left) {

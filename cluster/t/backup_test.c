@@ -249,6 +249,30 @@ a_backup_of_many_blocks_reads_back(void)
 }
 
 static void
+sorted_streams_are_merged(void)
+{
+	struct cl_backup_stream *streams[7];
+	struct str key, value;
+	struct cl_backup *b;
+	struct cl_cut *cut;
+	uint32_t n;
+
+	begin();
+	OK(cl_backup_begin(store, a, source_at(50), &b));
+	for (int i = 0; i < 7; i++)
+		streams[i] = cl_backup_stream(b);
+	for (n = 1; n < 1000; n += 2)
+		OK(cl_backup_add(
+		    streams[vec_below(7)], a, key_of(n), row_of(1, STR("x"))));
+	OK(cl_backup_finish(b, a, NULL));
+	cl_backup_free(b);
+	OK(cl_cut_open(store, a, CL_CUT_LATEST, &cut));
+	for (n = 1; is_ok(cl_cut_next(cut, &key, &value)) && key.len; n += 2)
+		CHECK(str_eq(key, key_of(n)));
+	CHECK(n == 1001);
+}
+
+static void
 a_failed_backup_leaves_no_file(void)
 {
 	struct cl_backup_stream *s;
@@ -620,6 +644,7 @@ format_1_stays_readable(void)
 
 CU_MAIN("backup",
     {"a_backup_of_many_blocks_reads_back", a_backup_of_many_blocks_reads_back},
+    {"sorted_streams_are_merged", sorted_streams_are_merged},
     {"a_failed_backup_leaves_no_file", a_failed_backup_leaves_no_file},
     {"every_cut_matches_a_model", every_cut_matches_a_model},
     {"a_segment_may_change_many_rows", a_segment_may_change_many_rows},

@@ -5,6 +5,7 @@ import os
 import shutil
 import subprocess
 import tempfile
+from datetime import datetime
 
 from lib import Cluster, Process, ask, free_ports, main, program
 from claims import check, claim, equal, wait_for
@@ -200,6 +201,43 @@ def a_killed_restore_can_be_run_again():
     equal(ask(serve(server, *restore), "select count(v) from t"), [(5000,)])
 
 
+@claim
+def an_archive_is_restored_to_each_step_of_an_index_build():
+    port = serve(embedded("archived"), "--archive", path("archive"))
+    fill(port)
+    ask(port, "create table wide as select i id, i v from generate_series(1, 20000) i")
+
+    def now():
+        return ask(port, "select clock_timestamp()")[0][0]
+
+    def is_archived(time):
+        ends = [line.split(" to ")[1] + ":00"
+                for line in verify(path("archive"))[1].splitlines() if " to " in line]
+        return ends and datetime.fromisoformat(ends[-1]) >= time
+    ready = now()
+    wait_for(lambda: is_archived(ready), 60, "the archive has a base")
+    begin = now()
+    ask(port, "create unique index wide_v on wide (v)")
+    end = now()
+    want = content(port)
+    ask(port, "delete from part")
+    wait_for(lambda: is_archived(end), 60, "the archive has the index")
+    for step in range(4):
+        server = embedded("step%d" % step)
+        port = serve(server, "--restore", path("archive"), "--until",
+                     str(begin + (end - begin) * step / 3))
+        equal(content(port), want)
+        exists = ask(port, "select to_regclass('wide_v') is not null")[0][0]
+        check(exists == (step == 3) or step in (1, 2), "step", step, exists)
+        ask(port, "create unique index if not exists wide_v on wide (v)")
+        wait_for(lambda: ask(port, "select indisvalid from pg_index where "
+                                   "indexrelid = 'wide_v'::regclass")[0][0],
+                 60, "the index is built")
+        for v in (1, 10000, 20000):
+            equal(sqlstate(port, "insert into wide values (0, %d)" % v), "23505")
+        server.kill()
+
+
 def replicas(port, table):
     return ask(port, "select skaidb.placement_of('%s', 1)" % table)[0][0]["members"]
 
@@ -228,7 +266,9 @@ def a_cluster_is_restored_into_three_nodes():
     key = "--cluster-key-file=" + path("cluster.key")
     nodes = [process("node%d" % i, "skaidb-storage", key,
                      "--dir=" + path("node%d" % i)) for i in (1, 2, 3)]
-    equal(nodes[0].run("--restore", path("three"), "--init-only")[0], 0)
+    status, said = nodes[0].run("--restore", path("three"), "--init-only")
+    check(status == 0 and "bulk_load_ended" not in said, said)
+    check('table="pinned" former_nodes="skai2,skai3"' in said, said)
     nodes[0].start()
     seeds = ",".join(n.option("listen") for n in nodes)
     port = serve(process("gateway", "skaidb-gateway", key, "--seeds=" + seeds))

@@ -85,7 +85,8 @@ class Transfers:
             try:
                 cur.execute(
                     "update {} set cents = cents - %s where id = %s;"
-                    "update {} set cents = cents + %s where id = %s".format(*self.tables),
+                    "update {} set cents = cents + %s where id = %s"
+                    .format(*self.tables),
                     (cents, ids[0], cents, ids[1]))
                 self.done += 1
             except psycopg2.Error as e:
@@ -114,7 +115,7 @@ def every_sum_is_exact_under_transfers():
     accounts("bank")
     readers = [session(gateway=g) for g in (0, 1)]
     sums = ("select sum(cents) from bank",
-            "select sum(cents) from (select cents from bank order by cents limit 999) s",
+            "select sum(cents) from (table bank order by cents limit 999) s",
             "select sum(cents) from bank where id in (%s)" % ",".join(
                 str(i + 1) for i in range(ACCOUNTS)),
             "select (select sum(cents) from bank where id <= 50) +"
@@ -226,7 +227,7 @@ def schema_changes_give_no_wrong_answer():
     equal(rows(cur, "select * from newer"), [])
     equal(rows(cur, "execute by_sum"), [(4,)])
     equal(rows(cur, "select id from indexed where id + tag = 8"), [(4,)])
-    for sql in ("select count(*) from emptied", "select * from rewritten where tag = 1"):
+    for sql in ("select count(*) from emptied", "select from rewritten where tag = 1"):
         cur.execute("savepoint s")
         e = error(cur, sql)
         equal(e.pgcode, "72000", str(e))

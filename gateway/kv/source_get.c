@@ -9,6 +9,7 @@
 #include "gateway/kv/propose.h"
 #include "gateway/kv/rowlocks.h"
 #include "gateway/kv/snapshot.h"
+#include "gateway/kv/snapshot_schema.h"
 #include "gateway/kv/tablelock.h"
 #include "gateway/kv/trace.h"
 #include "gateway/worker/worker.h"
@@ -743,6 +744,10 @@ must_compare(const struct get *g)
 	const struct gw_snapshot *snap = g->src->stmt->snapshot;
 
 	if (!snap || !snap->lasting || mutate("later_writer_wins"))
+		return false;
+	/* All entries of a later index are newer than the snapshot. */
+	if (g->what->table->index &&
+	    !gw_snapshot_has_index(g->src->stmt, g->what->table->index))
 		return false;
 	return g->what->in_snapshot ? g->locks != NULL
 				    : g->what->fresh && g->what->rewrites;

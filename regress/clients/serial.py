@@ -271,6 +271,18 @@ def repeatable_read_allows_write_skew():
 
 
 @claim
+def on_conflict_fails_on_a_row_that_the_snapshot_lacks():
+    for level in SERIALIZABLE, REPEATABLE_READ:
+        for values in "1, 9", "9, 1":
+            watch = table("ser_unseen", "id int primary key, u int unique", [(2, 2)])
+            a = connect(level)
+            run(a, "insert into ser_unseen values (3, 2) on conflict do nothing")
+            run(watch, "insert into ser_unseen values (1, 1)")
+            check(not commits(a, "insert into ser_unseen values (%s) "
+                              "on conflict do nothing" % values), values)
+
+
+@claim
 def a_cursor_does_not_see_later_commits():
     watch = table("ser_cursor", "id int primary key, n int, pad text", [])
     run(watch, "insert into ser_cursor select i, 1, repeat('x', 500) "

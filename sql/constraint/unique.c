@@ -192,6 +192,7 @@ owners_in(const struct sql_unique *u, uint32_t i, struct sql_source *src,
 	    .columns = &column,
 	    .n_columns = 1,
 	    .fresh = true,
+	    .rewrites = how->rewrites && !u->entries[i]->open,
 	    .lock = how->lock,
 	    .lock_wait = how->lock_wait,
 	    .always = how->always};

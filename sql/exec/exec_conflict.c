@@ -31,8 +31,10 @@ update_row(struct sql_batch *b, struct sql_edit *v, bool *wanted)
 
 /* How conflicts are looked for: rows that will be updated are locked, ... */
 static const struct sql_scan_req to_update = {.lock = SQL_ROW_NO_KEY_UPDATE};
-/* ... those that make an INSERT do nothing are not; ... */
-static const struct sql_scan_req to_see = {.lock = SQL_ROW_FREE};
+/* ... those that make an INSERT do nothing are not, though a block with one
+ * snapshot fails if they, or their index entries, are newer than it; ... */
+static const struct sql_scan_req to_see = {
+    .lock = SQL_ROW_FREE, .rewrites = true};
 /* ... but whoever has one locked may be about to give its key up. Then it is no
  * conflict: the INSERT waits, and finds out. */
 static const struct sql_scan_req to_stay = {

@@ -38,6 +38,11 @@ update parts set n = n + 1;
 create index on parts (n);
 select id from parts where n = 12;
 commit;
+begin isolation level repeatable read;
+select 1 as first;
+create unique index on parts (n);
+insert into parts values (3, 12) on conflict (n) do nothing;
+commit;
 select * from parts order by id;
 
 begin isolation level serializable;

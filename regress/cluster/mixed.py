@@ -295,12 +295,13 @@ def what_the_catalog_did_not_know_of_is_read_too():
 
 
 @claim
-def so_it_is_by_who_brings_no_column_or_writes_nothing():
-    for last in "insert into s (id) values (2)", "select v from s where id = 0":
+def a_writer_without_the_new_column_fails_and_a_reader_commits():
+    for last, end in (("insert into s (id) values (2)", "40001"),
+                      ("select v from s where id = 0", "commit")):
         a, b = serializable_pair(ROW)
         a.execute("select from s where x = 1")
         equal(ends(b, "update s set v = 1, x = 1"), "commit")
-        equal(ends(a, last), "40001", last)
+        equal(ends(a, last), end, last)
 
 
 @claim

@@ -1,6 +1,7 @@
 #include "gateway/kv/snapshot_schema.h"
 
 #include "base/map.h"
+#include "base/mutate.h"
 #include "cluster/oid.h"
 #include "cluster/pending.h"
 #include "gateway/kv/propose.h"
@@ -39,7 +40,7 @@ gw_snapshot_has_index(void *stmt, const struct cl_index *index)
 		return true;
 	o = cl_find(s->catalog, CL_INDEX, index->id);
 	return (o && o->stamp <= s->snapshot->kept.stamp) ||
-	       is_own(s, index->table);
+	       is_own(s, index->table) || mutate("later_index_used");
 }
 
 /* ---- a table's object as of the snapshot ---- */
@@ -146,7 +147,7 @@ gw_snapshot_check_table(
 	const struct cl_object *o = cl_find(s->catalog, CL_TABLE, id);
 
 	*own = false;
-	if (!o || o->stamp <= snap->kept.stamp)
+	if (!o || o->stamp <= snap->kept.stamp || mutate("replaced_table_read"))
 		return NULL;
 	*own = is_own(s, id);
 	/* A table that still has its first id has lost no rows. If it is newer

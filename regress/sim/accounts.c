@@ -45,7 +45,6 @@ accounts_setup(struct client *c)
 {
 	struct sim_pg_result r;
 
-	(void)accounts_of(c->run);
 	for (uint32_t first = 0; first < ACCOUNTS; first += ACCOUNTS_EACH) {
 		const char *t = accounts_table(first);
 		/* An option gives the table a placement of its own. */
@@ -69,6 +68,7 @@ accounts_setup(struct client *c)
 			first + ACCOUNTS_EACH - 1))
 			return;
 	}
+	accounts_of(c->run)->opened_us = sim_wall_us(c->run->sim);
 }
 
 int64_t
@@ -96,6 +96,16 @@ accounts_learn(struct client *c, uint32_t account, int64_t t)
 	    a->n_versions, &a->cap_versions, sizeof *a->versions);
 	a->versions[a->n_versions++] =
 	    (struct accounts_version){account, t, sim_wall_us(c->run->sim)};
+}
+
+void
+accounts_known_at(struct run *r, uint64_t wall_us, int64_t *t)
+{
+	const struct accounts *a = accounts_of(r);
+
+	memset(t, 0, sizeof a->known);
+	for (uint32_t i = 0; i < a->n_versions && a->versions[i].wall_us < wall_us; i++)
+		t[a->versions[i].account] = a->versions[i].t;
 }
 
 void

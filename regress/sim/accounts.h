@@ -14,6 +14,8 @@
 #define ACCOUNTS_EACH    8u /* a has the first ones, b the others */
 #define ACCOUNTS         (2 * ACCOUNTS_EACH)
 #define ACCOUNTS_BALANCE 1000
+/* Unless clocks jump, a stamp is at most so far from the true time. */
+#define ACCOUNTS_MARGIN_US UINT64_C(1000000)
 
 /* A version of an account that a client has written or read. */
 struct accounts_version {
@@ -26,6 +28,7 @@ struct accounts {
 	int64_t known[ACCOUNTS]; /* the highest t of `versions` */
 	struct accounts_version *versions;
 	uint32_t n_versions, cap_versions;
+	uint64_t opened_us; /* wall time at the end of the setup */
 	uint64_t reads; /* that succeeded during the work */
 	void *scenario; /* state of the scenario's own */
 };
@@ -38,6 +41,9 @@ void accounts_setup(struct client *c);
 void accounts_write(struct client *c);
 /* Records that this version is committed. */
 void accounts_learn(struct client *c, uint32_t account, int64_t t);
+/* Returns the highest t of each account that a client knew before that wall
+ * time. */
+void accounts_known_at(struct run *r, uint64_t wall_us, int64_t *t);
 /* Ends the open transaction block, or else the session. */
 void accounts_roll_back(struct client *c);
 /* A value of a result; fails the run if it is no number. */

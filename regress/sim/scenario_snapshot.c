@@ -1,7 +1,8 @@
 /* Snapshot reads of the accounts (accounts.h) during transfers.  Every
  * statement, and every read-only block, finds each account once, the exact
  * total, and no version older than one that a client knew when the read began.
- * A block reads the same versions throughout and never fails with 40001. */
+ * A block reads the same versions throughout and never fails with 40001.
+ * Blocks that share a time or an exported snapshot read the same versions. */
 #include <inttypes.h>
 
 #include "regress/sim/accounts.h"
@@ -240,17 +241,84 @@ read_in_block(struct reading *g)
 	       read_by(g, first) && ask(g, &r, "COMMIT");
 }
 
+/* Goes on with the same reading in a new session, mostly at another gateway. */
+static bool
+reconnect(struct reading *g)
+{
+	client_leave(g->client);
+	if (!client_connect(g->client))
+		return false;
+	g->connection = g->client->connects;
+	return true;
+}
+
+static bool
+read_exported(struct reading *g)
+{
+	static const char begin[] = "BEGIN ISOLATION LEVEL REPEATABLE READ";
+	struct client *c = g->client;
+	const struct query *q = any_query(c);
+	struct sim_pg_result id, r;
+
+	return ask(g, &r, begin) &&
+	       ask(g, &id, "SELECT pg_export_snapshot()") && read_by(g, q) &&
+	       reconnect(g) && ask(g, &r, begin) &&
+	       ask(g, &r,
+		   arena_printf(c->arena, "SET TRANSACTION SNAPSHOT '%.*s'",
+		       STR_FMT(sim_pg_value(&id, 0, 0)))) &&
+	       read_by(g, any_query(c)) && read_by(g, q) &&
+	       ask(g, &r, "COMMIT");
+}
+
+/* By the cluster's clocks, the time may be in the future. */
+static bool
+begin_as_of(struct reading *g, uint64_t wall_us)
+{
+	struct client *c = g->client;
+	struct sim_pg_result r;
+
+	return client_in_block(c, g->connection, &r,
+		   arena_printf(c->arena,
+		       "BEGIN AS OF SYSTEM TIME timestamptz 'epoch' + "
+		       "interval '%" PRIu64 " microseconds'",
+		       wall_us)) &&
+	       strcmp(r.sqlstate, ERRCODE_INVALID_PARAMETER_VALUE) != 0 &&
+	       client_went_well(c, &r);
+}
+
+static bool
+read_past(struct reading *g)
+{
+	struct client *c = g->client;
+	struct run *run = c->run;
+	const struct query *q = any_query(c);
+	uint64_t at = sim_wall_us(run->sim) -
+		      rng_exp(&c->rng, rng_below(&c->rng, 2) ? 20000 : SECOND);
+	struct sim_pg_result r;
+
+	if (at < accounts_of(run)->opened_us + ACCOUNTS_MARGIN_US)
+		return true;
+	accounts_known_at(run,
+	    chaos_is_on(run->chaos, CHAOS_K_JUMP) ? 0 : at - ACCOUNTS_MARGIN_US,
+	    g->floor);
+	return begin_as_of(g, at) && read_by(g, q) && reconnect(g) &&
+	       begin_as_of(g, at) && read_by(g, any_query(c)) &&
+	       read_by(g, q) && ask(g, &r, "COMMIT");
+}
+
 static void
 read_accounts(struct client *c)
 {
+	static bool (*const blocks[])(struct reading *) = {
+	    read_in_block, read_in_block, read_exported, read_past};
 	struct reading g;
 
 	if (!client_connect(c))
 		return;
 	reading_begin(&g, c);
-	if (rng_below(&c->rng, 4))
+	if (rng_below(&c->rng, 3))
 		(void)read_by(&g, any_query(c));
-	else if (!read_in_block(&g))
+	else if (!blocks[rng_below(&c->rng, sizeof blocks / sizeof *blocks)](&g))
 		accounts_roll_back(c);
 }
 

@@ -664,7 +664,8 @@ const struct scenario *const scenarios[] = {&durable, &counter, &race, &reg,
     &scenario_retire, &scenario_advisory, &scenario_replace, &scenario_finalize,
     &scenario_bank_replace, &scenario_serial_open, &scenario_return,
     &scenario_bank_return, &scenario_snapshot, &scenario_snapshot_clocks,
-    &scenario_snapshot_takeover, &scenario_snapshot_move, NULL};
+    &scenario_snapshot_takeover, &scenario_snapshot_move, &scenario_backup,
+    &scenario_backup_move, NULL};
 
 const struct scenario *
 scenario_named(const char *name)

@@ -13,6 +13,8 @@
 extern const struct scenario scenario_advisory;
 extern const struct scenario scenario_atomic;
 extern const struct scenario scenario_atomic_move;
+extern const struct scenario scenario_backup;
+extern const struct scenario scenario_backup_move;
 extern const struct scenario scenario_bank;
 extern const struct scenario scenario_bank_move;
 extern const struct scenario scenario_bank_return;

@@ -104,7 +104,8 @@ accounts_known_at(struct run *r, uint64_t wall_us, int64_t *t)
 	const struct accounts *a = accounts_of(r);
 
 	memset(t, 0, sizeof a->known);
-	for (uint32_t i = 0; i < a->n_versions && a->versions[i].wall_us < wall_us; i++)
+	for (uint32_t i = 0;
+	     i < a->n_versions && a->versions[i].wall_us < wall_us; i++)
 		t[a->versions[i].account] = a->versions[i].t;
 }
 

@@ -29,8 +29,8 @@ struct accounts {
 	struct accounts_version *versions;
 	uint32_t n_versions, cap_versions;
 	uint64_t opened_us; /* wall time at the end of the setup */
-	uint64_t reads; /* that succeeded during the work */
-	void *scenario; /* state of the scenario's own */
+	uint64_t reads;     /* that succeeded during the work */
+	void *scenario;     /* state of the scenario's own */
 };
 
 struct accounts *accounts_of(struct run *r);

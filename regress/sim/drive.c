@@ -624,7 +624,8 @@ settle(struct run *r)
 	enter(r, RUN_SETTLE);
 	r->settling = cl_stamp_of_us(sim_wall_us(r->sim));
 	if (r->opts.scenario->holds_us) {
-		fleet_sleep(r->fleet, sim_now(r->sim) + r->opts.scenario->holds_us);
+		fleet_sleep(
+		    r->fleet, sim_now(r->sim) + r->opts.scenario->holds_us);
 		sim_run(r->sim, r->fleet->asleep_until, NULL);
 	}
 	if (!run_until(r, is_at_rest, REST_US)) {

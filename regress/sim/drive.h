@@ -53,7 +53,7 @@ struct scenario {
 	/* A hold whose release was lost may last so long. SETTLE skips that
 	 * time. */
 	uint64_t holds_us;
-	uint64_t resync_rate;      /* bytes per second; 0 = as usual */
+	uint64_t resync_rate; /* bytes per second; 0 = as usual */
 	/* All run in fibers of a client. The first makes tables, and is run
 	 * by one of them before WORK. */
 	void (*setup)(struct client *c);

@@ -1,4 +1,4 @@
-/* Backups and the archive under faults, read with the restore's reader.  Clients
+/* Backups and the archive under faults, read with the restore's reader. Clients
  * make transfers (accounts.h), add and remove families of a parent and its
  * children, and create, fill and drop tables.  The first gateway runs an
  * archiver.
@@ -17,10 +17,11 @@
 #include "regress/sim/scenarios.h"
 
 #define SECOND      1000000ull
-#define MARGIN_US ACCOUNTS_MARGIN_US
+#define MARGIN_US   ACCOUNTS_MARGIN_US
 #define BACKUP_US   (30 * SECOND)
 #define CATCH_UP_US (120 * SECOND)
-#define HOLD_US (15 * 60 * SECOND) /* of an archiver */
+#define HOLD_US     (15 * 60 * SECOND) /* of an archiver */
+#define QUIET_MAX   5u
 #define CUTS        24u
 #define FAMILIES    8u
 #define CHILDREN    3u
@@ -124,7 +125,8 @@ take_row(struct content *x, struct str key, struct str value)
 			ids[k] = t->columns[k].id;
 		TRY(ex_table_read(
 		    x->arena, t, pk, value, ids, t->n_columns, vals));
-		take_values(x, arena_printf(x->arena, "%.*s", STR_FMT(t->name)), vals);
+		take_values(
+		    x, arena_printf(x->arena, "%.*s", STR_FMT(t->name)), vals);
 	}
 	return NULL;
 }
@@ -261,7 +263,8 @@ back_up(struct client *c)
 		return false;
 	j->store = filestore_memory(sim_arena(sim), "backup");
 	c->doing = "a backup";
-	sim_trace(sim, sim_host_name(c->host), "backup by %s", j->gateway->addr);
+	sim_trace(
+	    sim, sim_host_name(c->host), "backup by %s", j->gateway->addr);
 	sim_spawn(host, "backup", backup_fiber, j);
 	while (!j->done && sim_host_up(host) && sim_host_boots(host) == boots)
 		client_sleep(c, SECOND / 100);
@@ -286,7 +289,8 @@ started_ev(void *arg, struct fleet_gateway *g)
 	struct state *s = arg;
 
 	if (g->index == 0)
-		s->archiver = gw_archiver_start(g->worker, s->archive, &s->conf);
+		s->archiver =
+		    gw_archiver_start(g->worker, s->archive, &s->conf);
 }
 
 static void
@@ -431,11 +435,11 @@ change_family(struct client *c)
 		(void)attempt(c, arena_printf(c->arena,
 				     "DELETE FROM parent WHERE id = %u", id));
 	else
-		(void)attempt(c,
-		    arena_printf(c->arena,
-			"INSERT INTO parent VALUES (%u); INSERT INTO child "
-			"SELECT %u + g, %u FROM generate_series(1, %u) g",
-			id, id * CHILDREN, id, CHILDREN));
+		(void)attempt(
+		    c, arena_printf(c->arena,
+			   "INSERT INTO parent VALUES (%u); INSERT INTO child "
+			   "SELECT %u + g, %u FROM generate_series(1, %u) g",
+			   id, id * CHILDREN, id, CHILDREN));
 }
 
 static void
@@ -478,22 +482,30 @@ work(struct client *c)
 	}
 }
 
-/* Only faults and moves leave gaps, so a time after them can be restored. */
+/* Only faults and moves leave gaps, so a time after them can be restored. The
+ * balancer may start further moves after the last one has ended. */
 static void
 check_quiet_time(struct client *c)
 {
-	uint64_t at;
+	struct filestore *archive = state_of(c->run)->archive;
+	struct cl_cut *cut;
+	uint64_t at = 0;
 
-	if (!move_ends(c) ||
-	    !archive_reaches(c, sim_wall_us(c->run->sim) + MARGIN_US))
-		return;
-	for (int i = 0; i < 5; i++)
-		accounts_write(c);
-	at = sim_wall_us(c->run->sim);
-	for (int i = 0; i < 5; i++)
-		accounts_write(c);
-	if (archive_reaches(c, at + MARGIN_US))
-		check_time(c, cl_stamp_of_us(at));
+	for (unsigned n = 0; n < QUIET_MAX; n++) {
+		if (!move_ends(c) ||
+		    !archive_reaches(c, sim_wall_us(c->run->sim) + MARGIN_US))
+			return;
+		for (int i = 0; i < 5; i++)
+			accounts_write(c);
+		at = sim_wall_us(c->run->sim);
+		for (int i = 0; i < 5; i++)
+			accounts_write(c);
+		if (!archive_reaches(c, at + MARGIN_US))
+			return;
+		if (!cl_cut_open(archive, c->arena, cl_stamp_of_us(at), &cut))
+			break;
+	}
+	check_time(c, cl_stamp_of_us(at));
 }
 
 static void
@@ -503,7 +515,8 @@ check(struct client *c)
 
 	while (!back_up(c)) {
 		if (++attempts == 5) {
-			run_fail(c->run, "without faults, backups keep failing");
+			run_fail(
+			    c->run, "without faults, backups keep failing");
 			return;
 		}
 		client_sleep(c, 10 * SECOND);

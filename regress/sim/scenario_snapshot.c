@@ -318,7 +318,8 @@ read_accounts(struct client *c)
 	reading_begin(&g, c);
 	if (rng_below(&c->rng, 3))
 		(void)read_by(&g, any_query(c));
-	else if (!blocks[rng_below(&c->rng, sizeof blocks / sizeof *blocks)](&g))
+	else if (!blocks[rng_below(&c->rng, sizeof blocks / sizeof *blocks)](
+		     &g))
 		accounts_roll_back(c);
 }
 

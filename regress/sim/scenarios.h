@@ -58,6 +58,7 @@ extern const struct scenario scenario_staged_takeover;
 extern const struct scenario scenario_stale;
 extern const struct scenario scenario_stale_sequence;
 extern const struct scenario scenario_takeover;
+extern const struct scenario scenario_travel;
 extern const struct scenario scenario_truncate;
 extern const struct scenario scenario_unique;
 

@@ -140,7 +140,8 @@ one_round(struct gw_job *j, struct arena *a, cl_stamp at_least, cl_stamp *out)
 	struct gw_snapshot *snap = gw_snapshot_new(a, j->worker);
 	struct err *e;
 
-	/* One wrong clock must not put the end of an archive into the future. */
+	/* One wrong clock must not put the end of an archive into the future.
+	 */
 	snap->uncapped = !j->status.archive;
 	e = gw_snapshot_take(snap, j->stmt, a, at_least);
 	*out = e || snap->n_uncovered ? 0 : snap->kept.stamp;

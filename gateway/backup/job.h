@@ -44,7 +44,8 @@ void gw_job_set_error(struct gw_job *j, const struct err *e);
 /* 0A000 at a witness's gateway; 55000 if the feature level is too low. */
 struct err *gw_job_possible(const struct gw_worker *w, struct arena *a);
 /* Takes a stamp at or above `at_least`, the cluster time and every acknowledged
- * commit; an archiver ignores commits that are stamped in the future. A job that holds nothing first publishes a hold below that stamp. */
+ * commit; an archiver ignores commits that are stamped in the future. A job
+ * that holds nothing first publishes a hold below that stamp. */
 struct err *gw_job_take_stamp(
     struct gw_job *j, struct arena *a, cl_stamp at_least, cl_stamp *out);
 

@@ -7,8 +7,8 @@
 #include "cluster/catalog.h"
 #include "cluster/row.h"
 
-#define BLOCK_BYTES (1u << 20)  /* a block ends with the row that passes this  \
-				 */
+/* A block ends with the row that passes this size. */
+#define BLOCK_BYTES  (1u << 20)
 #define ROW_MAX      (8u << 20) /* key and value */
 #define BLOCK_MAX    (BLOCK_BYTES + ROW_MAX + 20u)
 #define BLOCK_HEADER 8u

@@ -137,12 +137,11 @@ check_logs(struct gw_change *ch)
 static struct err *
 check_way_back(struct gw_change *ch, uint32_t from, uint32_t to)
 {
-	if (from < CL_LEVEL_RANGES || to >= CL_LEVEL_RANGES)
+	if (from < CL_LEVEL_RANGES || to >= from)
 		return NULL;
 	return err_hint(
-	    err_detail(
-		ERR(ch->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-		    "cannot lower the feature level below %u", CL_LEVEL_RANGES),
+	    err_detail(ERR(ch->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+			   "cannot lower the feature level below %u", from),
 		"At this level the nodes store data in formats that older "
 		"versions cannot read."),
 	    "Restore a dump into a cluster of the lower level.");

@@ -585,13 +585,6 @@ on_commit(
 	on_propose(c, f, as);
 }
 
-/* A fake node has no history: every snapshot shows the current rows. */
-static cl_stamp
-chosen_stamp(const struct fake_node *n, uint64_t snapshot)
-{
-	return snapshot == CL_SNAPSHOT_NEW ? n->store->stamp + 2 : 0;
-}
-
 static void
 on_read(struct fake_conn *c, const struct cl_frame *f, const struct cl_read *m)
 {
@@ -620,7 +613,7 @@ on_read(struct fake_conn *c, const struct cl_frame *f, const struct cl_read *m)
 	}
 	if (out.reason)
 		out.n_rows = 0;
-	out.snapshot = chosen_stamp(n, m->snapshot);
+	out.snapshot = fake_chosen_stamp(n->store, m->snapshot);
 	conn_send(c, f->request, CL_MSG_ROWS, &out);
 	arena_free(a);
 }
@@ -742,7 +735,7 @@ on_scan_by(struct fake_conn *c, const struct cl_frame *f,
 				 : page.n_rows;
 		page.n_rows = 0;
 	}
-	page.snapshot = chosen_stamp(n, m->snapshot);
+	page.snapshot = fake_chosen_stamp(n->store, m->snapshot);
 	if (page.reason)
 		page = (struct cl_page){.reason = page.reason,
 		    .elsewhere = page.elsewhere,

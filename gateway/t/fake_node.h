@@ -131,4 +131,11 @@ size_t fake_count(const struct fake_store *s, uint32_t table);
 /* Another catalog, as after somebody else's change. */
 void fake_catalog(struct fake_store *s, const struct cl_propose *p);
 
+/* A fake node has no history: every snapshot shows the current rows. */
+static inline cl_stamp
+fake_chosen_stamp(const struct fake_store *s, uint64_t snapshot)
+{
+	return snapshot == CL_SNAPSHOT_NEW ? s->stamp + 2 : 0;
+}
+
 #endif

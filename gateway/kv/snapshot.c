@@ -97,7 +97,7 @@ gw_snapshot_chosen(struct gw_stmt *s, struct arena *a,
 {
 	struct gw_snapshot *snap = s->snapshot;
 
-	/* Two requests were under way at once. */
+	/* A concurrent request of this statement has set the stamp already. */
 	if (snap->kept.stamp || stamp <= CL_SNAPSHOT_NEW)
 		return too_early(snap, a);
 	snap->open = true;

@@ -337,7 +337,7 @@ bool st_scan_list_take(struct kv *kv, struct st_scan_slice *sl,
 /* Checks the fields of a request that concern CL_SCAN_VERSIONS. */
 struct err *st_scan_raw_check(const struct st_scan *s, uint32_t index);
 /* Before and after a page with that flag: refuses unless the groups have all
- * rows under the request's table id, be it a dropped one. */
+ * rows under the request's table id. The table may have been dropped. */
 enum cl_refusal st_scan_raw_table(const struct st_scan *s);
 /* As st_scan_run, for a request with `since`. */
 bool st_scan_versions_run(struct st_scan *s);

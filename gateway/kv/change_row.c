@@ -38,6 +38,7 @@ message_ev(struct gw_errand *e, const struct cl_propose *p,
 	m->sequence = p->sequence;
 	m->send = p->send;
 	m->deadline = p->deadline;
+	m->after = p->after;
 	return m;
 }
 

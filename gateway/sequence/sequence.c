@@ -4,6 +4,7 @@
 #include "base/map.h"
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "gateway/kv/snapshot.h"
 #include "gateway/kv/source.h"
 #include "gateway/worker/worker.h"
 
@@ -21,6 +22,7 @@ struct waiter {
 	struct arena *arena; /* of the error */
 	uint64_t want;
 	struct gw_draw out;
+	cl_stamp logged; /* the sequence's row covers `out` as of this stamp */
 	bool granted; /* once what is being proposed is applied */
 	bool done;
 	struct err *err;
@@ -283,6 +285,7 @@ draw_at_leader(struct seq *q, struct gw_stmt *s, struct arena *a,
 
 		w->out = (struct gw_draw){
 		    first, ex_seq_step(def, first, n - 1), def->increment};
+		w->logged = answer->logged;
 		given += n;
 		waiter_end(w, NULL);
 	}
@@ -478,6 +481,9 @@ gw_sequence_draw(struct gw_stmt *s, struct arena *a, uint32_t id, uint64_t want,
 	q->n_waiting--;
 	if (!w.done)
 		return gave_up(q, &w, s, a);
+	/* A restore that has a row with these values must not draw them again. */
+	if (!mutate("committed_below_draw"))
+		gw_stmt_saw(s, w.logged);
 	*out = w.out;
 	return w.err;
 }

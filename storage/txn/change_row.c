@@ -313,6 +313,7 @@ take_message(struct changing *c)
 	    .send = m->send,
 	    .deadline = m->deadline,
 	    .answered = m->sequence,
+	    .after = m->after,
 	    .conds = c->conds,
 	    .n_conds = 2,
 	    .writes = &c->write,

@@ -11,6 +11,7 @@
 #include "expr/seq_row.h"
 #include "expr/table.h"
 #include "storage/raft/lease.h"
+#include "storage/runtime/clock.h"
 #include "storage/txn/propose.h"
 #include "storage/txn/propose_int.h"
 
@@ -440,6 +441,8 @@ draw_locked(struct drawing *d, uint64_t want, bool *confirmed)
 		TRY(decode_row(d, row, &at));
 	if (want) {
 		*confirmed = take(d, r, at, want);
+		if (st_has_snapshots(d->p.node))
+			d->p.out->logged = d->p.group->applied_stamp;
 		return NULL;
 	}
 	d->p.out->outcome = CL_APPLIED;

@@ -2,6 +2,7 @@
 #include "cluster/key.h"
 
 #include "base/map.h"
+#include "gateway/kv/snapshot.h"
 #include "gateway/txn/ahead.h"
 #include "gateway/txn/overlay_change.h"
 #include "gateway/txn/overlay_index.h"
@@ -85,6 +86,19 @@ change_row(struct gw_overlay_source *os, struct arena *a,
 	return NULL;
 }
 
+/* Whether the change claims a unique value, which another row may still have
+ * in the block's snapshot. Only one of the two entries could be returned. */
+static bool
+may_hide_entry(const struct gw_overlay_source *os,
+    const struct sql_scan_req *what, const struct gw_row_change *c)
+{
+	const struct gw_snapshot *snap = os->src.stmt->snapshot;
+
+	return snap && snap->lasting && what->in_snapshot && !what->lock &&
+	       what->table->index && what->table->index->unique &&
+	       (c->cond == GW_IF_ABSENT || c->cond == GW_IF_STILL_ABSENT);
+}
+
 /* ---- by key ---- */
 
 struct getting {
@@ -94,6 +108,8 @@ struct getting {
 	struct str *keys; /* what the overlay does not have */
 	size_t *at;
 	size_t n;
+	struct str *claimed; /* for which may_hide_entry holds */
+	size_t n_claimed;
 	struct sql_row *rows;
 	bool *found;
 };
@@ -158,6 +174,23 @@ get_below(const struct getting *g)
 	return NULL;
 }
 
+static struct err *
+check_claimed(const struct getting *g)
+{
+	struct sql_source *cluster = g->os->cluster;
+	struct sql_scan_req what = {
+	    .table = g->what->table, .in_snapshot = true};
+	struct sql_row *rows = NEW_N(g->arena, struct sql_row, g->n_claimed);
+	bool *found = NEW_N(g->arena, bool, g->n_claimed);
+
+	TRY(cluster->ops->get(
+	    cluster, g->arena, &what, g->claimed, g->n_claimed, rows, found));
+	for (size_t i = 0; i < g->n_claimed; i++)
+		if (found[i])
+			return gw_reads_changed(g->arena);
+	return NULL;
+}
+
 /* `now` is the key's change. */
 static bool
 is_touched(const struct gw_overlay_source *os, uint32_t table, struct str key,
@@ -200,6 +233,11 @@ overlay_get(struct sql_source *s, struct arena *a,
 		if (what->untouched &&
 		    is_touched(os, what->table->id, keys[i], c))
 			continue;
+		if (c && may_hide_entry(os, what, c)) {
+			if (!g.claimed)
+				g.claimed = NEW_N(a, struct str, n);
+			g.claimed[g.n_claimed++] = keys[i];
+		}
 		if (c) {
 			TRY(change_row(os, a, what, c, &rows[i], &found[i]));
 			continue;
@@ -207,6 +245,8 @@ overlay_get(struct sql_source *s, struct arena *a,
 		g.keys[g.n] = keys[i];
 		g.at[g.n++] = i;
 	}
+	if (g.n_claimed)
+		TRY(check_claimed(&g));
 	return get_below(&g);
 }
 
@@ -418,14 +458,6 @@ below_next(
 	return NULL;
 }
 
-/* Whether a row of the cluster's is not to be seen. */
-static bool
-hidden(const struct sql_scan *sc, struct str key)
-{
-	return !str_has_prefix(key, sc->prefix) ||
-	       gw_overlay_find(sc->view, sc->what->table->id, key);
-}
-
 /* The guessed limit has run out: starts again with the safe one. */
 static struct err *
 reopen(struct sql_scan *sc)
@@ -478,10 +510,18 @@ below_all(struct sql_scan *sc, struct arena *a, struct sql_row *row, bool *more)
 static struct err *
 untouched(struct sql_scan *sc, struct arena *a, struct sql_row *row, bool *more)
 {
-	do {
+	for (;;) {
+		const struct gw_row_change *c;
+
 		TRY(below_all(sc, a, row, more));
-	} while (*more && hidden(sc, row->key));
-	return NULL;
+		if (!*more)
+			return NULL;
+		c = gw_overlay_find(sc->view, sc->what->table->id, row->key);
+		if (c && may_hide_entry(sc->os, sc->what, c))
+			return gw_reads_changed(a);
+		if (!c && str_has_prefix(row->key, sc->prefix))
+			return NULL;
+	}
 }
 
 static struct err *

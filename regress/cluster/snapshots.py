@@ -244,6 +244,28 @@ def a_concurrent_update_fails_at_repeatable_read():
     equal(error(cur, "update raced set cents = cents + 1 where id = 1").pgcode, "40001")
 
 
+@claim
+def a_reused_unique_value_hides_no_row():
+    accounts("reused")
+    cur = session("begin isolation level repeatable read", "select count(*) from reused")
+    cluster.query("delete from reused where id in (1, 2)", gateway=1)
+    cur.execute("insert into reused values (901, 0, 1), (2, 0, 902)")
+    equal(rows(cur, "select id from reused where tag + 0 = 1 order by id"),
+          [(1,), (901,)])
+    equal(rows(cur, "select id from reused where tag = 902"), [(2,)])
+    for where in ("tag + 0 = 2", "tag = 2", "tag between 2 and 2.5", "id = 2 and tag = 2"):
+        equal(rows(cur, "select id from reused where " + where), [], where)
+    for where in ("tag = 1", "tag in (1, 3)", "tag < 2"):
+        cur.execute("savepoint s")
+        try:
+            equal(rows(cur, "select id from reused where id <> 3 and %s order by id"
+                       % where), [(1,), (901,)], where)
+        except psycopg2.errors.SerializationFailure:
+            cur.execute("rollback to s")
+    cur.execute("commit")
+    equal(cluster.query("select id from reused where tag = 1"), [(901,)])
+
+
 def import_error(begin, snapshot):
     return error(session(begin, gateway=1), "set transaction snapshot %s", (snapshot,))
 

@@ -8,6 +8,7 @@
 #include "cluster/backup/reader.h"
 #include "gateway/backup/base.h"
 #include "gateway/backup/segment.h"
+#include "gateway/kv/snapshot.h"
 
 /* How long the nodes keep history for an archiver that has stopped or fails. */
 #define HOLD_US      (15 * 60ull * 1000000)
@@ -276,7 +277,7 @@ prune(struct gw_archiver *ar, struct arena *a)
 static struct err *
 run_pass(struct gw_archiver *ar, struct arena *a)
 {
-	TRY(gw_job_possible(ar->worker, a));
+	TRY(gw_snapshots_check(ar->worker, a, "the archive"));
 	if (!ar->archive)
 		TRY(open_archive(ar, a));
 	/* First, since it may make room on a full disk. */

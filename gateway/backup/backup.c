@@ -2,6 +2,7 @@
 
 #include "base/log.h"
 #include "gateway/backup/base.h"
+#include "gateway/kv/snapshot.h"
 #include "gateway/worker/worker.h"
 
 #define HOLD_US   (60u * 1000000u)
@@ -47,7 +48,7 @@ gw_backup_run(struct gw_stmt *s, struct arena *a, struct filestore *store,
 	struct gw_job *j;
 	struct err *e;
 
-	TRY(gw_job_possible(s->worker, a));
+	TRY(gw_snapshots_check(s->worker, a, "BACKUP"));
 	j = gw_job_start(s->worker, a, store, false, HOLD_US);
 	j->stmt = s;
 	e = back_up(j, a, store);

@@ -116,23 +116,6 @@ gw_job_set_error(struct gw_job *j, const struct err *e)
 
 /* ---- stamps ---- */
 
-struct err *
-gw_job_possible(const struct gw_worker *w, struct arena *a)
-{
-	if (gw_snapshots_possible(w))
-		return NULL;
-	if (cl_catalog_is_mirror(gw_worker_catalog(w)))
-		return err_hint(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-				    "backups are not supported on a witness"),
-		    "Use a gateway of the cluster's voting nodes.");
-	return err_hint(
-	    ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-		"backups need feature level %u", CL_LEVEL_SNAPSHOTS),
-	    "Upgrade all nodes, and then use ALTER CLUSTER SET FEATURE LEVEL "
-	    "%u.",
-	    CL_LEVEL_SNAPSHOTS);
-}
-
 /* *out is 0 if an acknowledged commit may be above the stamp of this round. */
 static struct err *
 one_round(struct gw_job *j, struct arena *a, cl_stamp at_least, cl_stamp *out)

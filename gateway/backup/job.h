@@ -41,8 +41,6 @@ void gw_job_end(struct gw_job *j, enum gw_backup_state state);
 /* Puts the error into the status; NULL removes it. */
 void gw_job_set_error(struct gw_job *j, const struct err *e);
 
-/* 0A000 at a witness's gateway; 55000 if the feature level is too low. */
-struct err *gw_job_possible(const struct gw_worker *w, struct arena *a);
 /* Takes a stamp at or above `at_least`, the cluster time and every acknowledged
  * commit; an archiver ignores commits that are stamped in the future. A job
  * that holds nothing first publishes a hold below that stamp. */

@@ -2,6 +2,7 @@
 
 #include "gateway/backup/backup.h"
 #include "gateway/backup/job.h"
+#include "gateway/kv/snapshot.h"
 #include "gateway/sysview/virtual_int.h"
 
 enum { DIRECTORY, TIME, ROWS, BYTES, N_COLUMNS };
@@ -45,7 +46,7 @@ gw_util_backup(struct gw_session *s, struct gw_portal *p)
 	if (!s->superuser)
 		return ERR(p->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
 		    "must be superuser to take a backup");
-	TRY(gw_job_possible(s->w, p->arena));
+	TRY(gw_snapshots_check(s->w, p->arena, "BACKUP"));
 	d.arena = arena_new(NULL, "backup");
 	fiber_compute(s->world, open_directory, &d);
 	arena_adopt(p->arena, d.arena);

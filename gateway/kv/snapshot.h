@@ -57,6 +57,9 @@ gw_stmt_saw(const struct gw_stmt *s, cl_stamp stamp)
 /* Whether the cluster has CL_LEVEL_SNAPSHOTS, and the gateway reads no witness.
  */
 bool gw_snapshots_possible(const struct gw_worker *w);
+/* Returns the error for the feature `what` if they are not. */
+struct err *gw_snapshots_check(
+    const struct gw_worker *w, struct arena *a, const char *what);
 
 /* With one reference. Its memory is counted in `parent`, which outlives it. */
 struct gw_snapshot *gw_snapshot_new(struct arena *parent, struct gw_worker *w);

@@ -7,18 +7,6 @@
 
 #define UNIX_EPOCH_US (DT_UNIX_DAYS * DT_DAY)
 
-static struct err *
-check_possible(struct gw_session *s, struct arena *a, const char *what)
-{
-	if (gw_snapshots_possible(s->w))
-		return NULL;
-	if (cl_catalog_is_mirror(gw_catalog_now(s->w->catalog)))
-		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "%s is not supported on a witness", what);
-	return ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-	    "%s needs feature level %u", what, CL_LEVEL_SNAPSHOTS);
-}
-
 static bool
 has_isolation(const struct gw_session *s, const char *level)
 {
@@ -160,7 +148,7 @@ gw_travel_open(struct gw_session *s, struct gw_portal *p)
 	/* A cursor's query has a portal of its own. */
 	if (!pr->as_of || p->st->stmt->kind == SQL_STMT_DECLARE)
 		return NULL;
-	TRY(check_possible(s, p->arena, "AS OF SYSTEM TIME"));
+	TRY(gw_snapshots_check(s->w, p->arena, "AS OF SYSTEM TIME"));
 	TRY(check_read_only(p));
 	TRY(begin_snapshot(s, p, &stamp));
 	now = (int64_t)cl_stamp_us(stamp) + 1 - UNIX_EPOCH_US;
@@ -311,7 +299,7 @@ gw_travel_export(struct gw_session *s, struct arena *a, struct str *id)
 	const struct gw_snapshot *snap = s->stmt->snapshot;
 	struct exported x = {.database = s->database};
 
-	TRY(check_possible(s, a, "pg_export_snapshot()"));
+	TRY(gw_snapshots_check(s->w, a, "pg_export_snapshot()"));
 	if (s->n_savepoints)
 		return ERR(a, ERRCODE_ACTIVE_SQL_TRANSACTION,
 		    "cannot export a snapshot from a subtransaction");
@@ -359,7 +347,7 @@ gw_travel_import(struct gw_session *s, struct gw_portal *p)
 	if (set->is_local)
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "SET LOCAL TRANSACTION SNAPSHOT is not implemented");
-	TRY(check_possible(s, a, "SET TRANSACTION SNAPSHOT"));
+	TRY(gw_snapshots_check(s->w, a, "SET TRANSACTION SNAPSHOT"));
 	if (s->txn == GW_TXN_IDLE)
 		gw_session_warn(s, a, ERRCODE_NO_ACTIVE_SQL_TRANSACTION,
 		    "SET TRANSACTION can only be used in transaction blocks");

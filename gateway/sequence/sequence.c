@@ -23,7 +23,7 @@ struct waiter {
 	uint64_t want;
 	struct gw_draw out;
 	cl_stamp logged; /* the sequence's row covers `out` as of this stamp */
-	bool granted; /* once what is being proposed is applied */
+	bool granted;    /* once what is being proposed is applied */
 	bool done;
 	struct err *err;
 };
@@ -481,7 +481,8 @@ gw_sequence_draw(struct gw_stmt *s, struct arena *a, uint32_t id, uint64_t want,
 	q->n_waiting--;
 	if (!w.done)
 		return gave_up(q, &w, s, a);
-	/* A restore that has a row with these values must not draw them again. */
+	/* A restore that has a row with these values must not draw them again.
+	 */
 	if (!mutate("committed_below_draw"))
 		gw_stmt_saw(s, w.logged);
 	*out = w.out;

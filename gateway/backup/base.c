@@ -1,6 +1,7 @@
 #include "gateway/backup/base.h"
 
 #include "cluster/shape.h"
+#include "gateway/backup/pace.h"
 #include "gateway/sysview/counts.h"
 #include "gateway/worker/worker.h"
 
@@ -19,6 +20,7 @@ struct base {
 	const struct gw_raw_page *page;
 	struct cl_backup_totals totals;
 	uint64_t expected_rows;
+	struct gw_pace pace;
 };
 
 /* ---- beside the loop ---- */
@@ -114,7 +116,18 @@ take_page(void *arg, struct arena *a, const struct gw_raw_page *page)
 	if (b->to.between_pages)
 		TRY(b->to.between_pages(b->to.arg, a));
 	show_progress(b);
-	return NULL;
+	return gw_pace_step(&b->pace, a);
+}
+
+static struct err *
+copy_rows(struct base *b, struct arena *a, struct gw_copy *copy)
+{
+	struct err *e;
+
+	gw_pace_begin(&b->pace, b->job->stmt, a);
+	e = gw_copy_rows(b->job, a, copy, take_page, b);
+	gw_pace_end(&b->pace);
+	return e;
 }
 
 static struct err *
@@ -162,7 +175,7 @@ write_base(struct base *b, struct arena *a, struct gw_copy *copy)
 	b->n_streams = streams_for(copy->catalog);
 	TRY(gw_job_offload(b->job, a, begin_files, b));
 	TRY(estimate_rows(b, a, copy->catalog));
-	TRY(gw_copy_rows(b->job, a, copy, take_page, b));
+	TRY(copy_rows(b, a, copy));
 	TRY(gw_stmt_check(b->job->stmt, a));
 	TRY(gw_job_offload(b->job, a, finish_files, b));
 	show_progress(b);

@@ -2,8 +2,8 @@
  * segments change up to that stamp.
  *
  * A first pass over the segments notes the stamp of that version under a
- * 128-bit hash of the key.  The base's rows without a note are given next, and
- * a second pass gives the noted versions.  So no rows are kept in memory,
+ * 128-bit hash of the key.  A second pass gives the noted versions, and the
+ * base's rows without a note follow.  So no rows are kept in memory,
  * except those of the catalog, which must come first. */
 #include <xxhash.h>
 
@@ -26,7 +26,7 @@ struct input {
 	struct str key, value;
 };
 
-enum phase { BASE_CATALOG, CHANGED_CATALOG, BASE_ROWS, CHANGED_ROWS, DONE };
+enum phase { BASE_CATALOG, CHANGED_CATALOG, CHANGED_ROWS, BASE_ROWS, DONE };
 
 struct cl_cut {
 	struct arena *arena;
@@ -381,6 +381,12 @@ next_candidate(struct cl_cut *c, struct str *key, struct str *value)
 			c->phase++;
 		}
 	return NULL;
+}
+
+bool
+cl_cut_in_base(const struct cl_cut *c)
+{
+	return c->phase >= BASE_ROWS;
 }
 
 struct err *

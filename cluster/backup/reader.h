@@ -31,6 +31,9 @@ const struct cl_backup_source *cl_cut_source(const struct cl_cut *c);
  * The views are valid until the next call. At the end key->len is 0; only then
  * have all files been checked. Errors live in the cut's arena. */
 struct err *cl_cut_next(struct cl_cut *c, struct str *key, struct str *value);
+/* Whether the row that was given last, and so each later one, is one of the
+ * base's rows outside the catalog. Their keys usually rise. */
+bool cl_cut_in_base(const struct cl_cut *c);
 
 /* Stamps that can be restored, both ends included. */
 struct cl_period {

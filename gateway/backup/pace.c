@@ -70,8 +70,9 @@ gw_pace_step(struct gw_pace *p, struct arena *a)
 	if (read_probe(p))
 		p->owed_us += PAUSE_FACTOR * worked;
 	if (p->owed_us >= PAUSE_MIN_US) {
-		(void)fiber_sleep(w,
-		    now + (p->owed_us < PAUSE_MAX_US ? p->owed_us : PAUSE_MAX_US));
+		(void)fiber_sleep(
+		    w, now + (p->owed_us < PAUSE_MAX_US ? p->owed_us
+							: PAUSE_MAX_US));
 		p->owed_us = 0;
 	}
 	send_probe(p);

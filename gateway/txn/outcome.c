@@ -1,37 +1,13 @@
 #include "gateway/txn/outcome.h"
 
 #include "base/fiber.h"
-#include "expr/table.h"
+#include "expr/outcome_row.h"
 #include "gateway/kv/rowlocks.h"
 #include "gateway/kv/source.h"
 #include "gateway/txn/overlay.h"
 #include "gateway/worker/worker.h"
 
-static const struct cl_column columns[] = {
-    {.id = 1, .type = EX_UUID, .typmod = -1, .flags = CL_COL_NOT_NULL},
-    {.id = 2, .type = EX_BOOL, .typmod = -1}};
-static const uint32_t key_columns[] = {1};
 static const uint32_t value_columns[] = {2};
-static const struct cl_table outcomes = {.id = CL_TABLE_OUTCOMES,
-    .name = {"outcomes", 8},
-    .placement = CL_PLACEMENT_DEFAULT,
-    .n_columns = 2,
-    .columns = columns,
-    .n_pkey = 1,
-    .pkey = key_columns,
-    .next_column = 3};
-
-static struct err *
-key_of(struct arena *a, const uint8_t id[16], struct str *out)
-{
-	struct val v = val_str(EX_UUID, arena_str(a, str_of(id, 16)));
-	struct buf b;
-
-	buf_init(&b, a);
-	TRY(ex_table_key(a, &outcomes, &v, &b));
-	*out = buf_view(&b);
-	return NULL;
-}
 
 void
 gw_outcome_id(struct gw_worker *w, uint8_t id[16])
@@ -75,7 +51,7 @@ look(struct gw_stmt *s, struct arena *a, struct str key, enum sql_row_lock lock,
     enum sql_row_wait wait, enum gw_outcome *out)
 {
 	struct sql_source *src = gw_source_new(a, s);
-	struct sql_scan_req what = {.table = &outcomes,
+	struct sql_scan_req what = {.table = &ex_outcomes,
 	    .columns = value_columns,
 	    .n_columns = 1,
 	    .lock = lock,
@@ -97,19 +73,18 @@ struct err *
 gw_outcome_put(struct gw_worker *w, struct arena *a, struct gw_overlay *o,
     const uint8_t id[16], bool is_new, struct val value)
 {
-	const struct gw_overlay_table *t = gw_overlay_table(o, outcomes.id);
-	struct val vals[2] = {val_str(EX_UUID, str_of(id, 16)), value};
+	const struct gw_overlay_table *t = gw_overlay_table(o, ex_outcomes.id);
 	struct gw_row_change c = {
 	    .cond = is_new ? GW_IF_STILL_ABSENT : GW_IF_ANY};
 	struct buf row;
 
 	if (!t)
 		t = gw_overlay_add_table(
-		    o, &outcomes, gw_catalog_now(w->catalog));
+		    o, &ex_outcomes, gw_catalog_now(w->catalog));
 	c.table = t;
-	TRY(key_of(a, id, &c.key));
+	TRY(ex_outcome_key(a, id, &c.key));
 	buf_init(&row, a);
-	TRY(ex_table_row(a, &outcomes, vals, SIZE_MAX, &row));
+	TRY(ex_outcome_row(a, id, value, &row));
 	c.value = buf_view(&row);
 	return gw_overlay_put(o, &c);
 }
@@ -127,16 +102,16 @@ gw_outcome_lock(const struct gw_stmt *s, struct arena *a,
 	struct err *e;
 	struct buf b;
 
-	TRY(key_of(a, id, &key));
+	TRY(ex_outcome_key(a, id, &key));
 	savepoint = gw_rowlocks_apart(locks, 0);
 	e = look(&own, a, key, SQL_ROW_UPDATE, SQL_ROW_WAIT, &there);
 	(void)gw_rowlocks_apart(locks, savepoint);
 	TRY(e);
 	if (!gw_route_row(
-		gw_catalog_now(s->worker->catalog), &outcomes, key, &to))
+		gw_catalog_now(s->worker->catalog), &ex_outcomes, key, &to))
 		return NULL;
 	buf_init(&b, a);
-	ex_table_row_key(&b, &outcomes, to.key_slot, key);
+	ex_table_row_key(&b, &ex_outcomes, to.key_slot, key);
 	row = (struct cl_point){to.placement, to.slot, to.epoch, buf_view(&b)};
 	gw_rowlocks_watch(locks, &to, &row);
 	return NULL;
@@ -155,7 +130,7 @@ gw_outcome_read(const struct gw_stmt *s, struct arena *a, const uint8_t id[16],
 	struct gw_stmt own = privileged(s, NULL);
 	struct str key;
 
-	TRY(key_of(a, id, &key));
+	TRY(ex_outcome_key(a, id, &key));
 	return look(&own, a, key, SQL_ROW_FREE, SQL_ROW_WAIT, out);
 }
 
@@ -167,8 +142,10 @@ write_aborted(struct gw_stmt *s, struct arena *a, const uint8_t id[16],
 	struct sql_source *src = gw_source_new(a, s);
 	struct val vals[2] = {
 	    val_str(EX_UUID, str_of(id, 16)), val_bool(false)};
-	struct sql_write w = {
-	    .kind = SQL_INSERT, .table = &outcomes, .key = key, .vals = vals};
+	struct sql_write w = {.kind = SQL_INSERT,
+	    .table = &ex_outcomes,
+	    .key = key,
+	    .vals = vals};
 
 	TRY(src->ops->finish(src, a, &w, 1));
 	*taken = w.result != SQL_WRITE_DONE;
@@ -206,7 +183,7 @@ ask(struct gw_stmt *s, struct arena *a, const uint8_t id[16], bool may_abort,
 	struct str key;
 	bool taken;
 
-	TRY(key_of(a, id, &key));
+	TRY(ex_outcome_key(a, id, &key));
 	do {
 		TRY(probe(s, a, key, out));
 		if (*out != GW_OUTCOME_NONE || !may_abort)
@@ -244,7 +221,7 @@ gw_outcome_await(struct gw_stmt *s, struct arena *a, const uint8_t id[16])
 	struct str key;
 	struct err *e;
 
-	TRY(key_of(a, id, &key));
+	TRY(ex_outcome_key(a, id, &key));
 	own = privileged(s, locks);
 	/* The ATOMIC forms have no locks, so they cannot be in a deadlock. */
 	if (!locks) {

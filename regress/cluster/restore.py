@@ -259,6 +259,8 @@ def a_cluster_is_restored_into_three_nodes():
         pending.execute("begin")
         pending.execute("create table uncommitted (id int primary key)")
         pending.execute("alter table stuck add column extra int")
+        pending.execute("select skaidb.txn_id()")
+        status = "select skaidb.txn_status('%s')" % pending.fetchone()
         c.query("backup to '%s'" % path("three"))
         pending.connection.close()
         want = content(c.port)
@@ -266,12 +268,15 @@ def a_cluster_is_restored_into_three_nodes():
     key = "--cluster-key-file=" + path("cluster.key")
     nodes = [process("node%d" % i, "skaidb-storage", key,
                      "--dir=" + path("node%d" % i)) for i in (1, 2, 3)]
-    status, said = nodes[0].run("--restore", path("three"), "--init-only")
-    check(status == 0 and "bulk_load_ended" not in said, said)
+    code, said = nodes[0].run("--restore", path("three"), "--init-only")
+    check(code == 0 and "bulk_load_ended" not in said, said)
     check('table="pinned" former_nodes="skai2,skai3"' in said, said)
     nodes[0].start()
     seeds = ",".join(n.option("listen") for n in nodes)
     port = serve(process("gateway", "skaidb-gateway", key, "--seeds=" + seeds))
+    # Without a recorded outcome, a new leader would answer "in progress".
+    equal(ask(port, status), [("aborted",)])
+    ask(port, "update stuck set id = 0 where id = 1")
     equal(content(port), want)
     for node in nodes[1:]:
         node.start("--join", nodes[0].option("listen"))
@@ -287,7 +292,12 @@ def a_cluster_is_restored_into_three_nodes():
         equal(ask(port, "select count(*) from " + table), [(50,)], table)
     equal(sqlstate(port, "select from uncommitted"), "42P01")
     ask(port, "alter table stuck add column extra int")
-    equal(ask(port, "repair cluster")[0][1:3], (0, 0), "skipped, differences")
+
+    def all_compared():
+        skipped, differences = ask(port, "repair cluster")[0][1:3]
+        equal(differences, 0, "differences")
+        return not skipped
+    wait_for(all_compared, 60, "all replicas are complete")
     wait_for(lambda: any("event=voters" in line and " n=3 " in line
                          for n in nodes for line in open(n.log)), 60,
              "the catalog has three voters")

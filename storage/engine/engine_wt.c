@@ -551,12 +551,13 @@ engine_wt_open(struct world *w, struct arena *a,
 
 struct err *
 engine_wt_open_bulk(struct world *w, struct arena *a,
-    const struct engine_config *conf, struct engine **out, struct kv **rows)
+    const struct engine_config *conf, struct engine **out,
+    struct engine_bulk *bulk)
 {
 	struct engine_wt *e = new_engine(w, conf);
 
 	TRY(st_wt_open(&e->store, a));
-	*rows = e->store.bulk = st_wt_bulk_open(&e->store, e->arena);
+	e->store.bulk = st_wt_bulk_open(&e->store, e->arena, bulk);
 	start_threads(e);
 	*out = &e->base;
 	return NULL;

@@ -17,11 +17,19 @@
 struct err *engine_wt_open(struct world *w, struct arena *a,
     const struct engine_config *conf, struct engine **out);
 
-/* Opens a new directory for a bulk load. Jobs must not touch KV_ROWS. Instead,
- * one thread at a time calls kv_put on *rows, with keys that rise in the order
- * of cl_key_cmp. Those rows are durable once the engine is closed. */
+/* What a bulk load calls kv_put on. One thread at a time puts rows, and one at
+ * a time puts index entries. */
+struct engine_bulk {
+	struct kv *unordered_rows; /* only before the first rising row */
+	struct kv *rising_rows;    /* in the order of cl_key_cmp */
+	struct kv *entries;        /* in any order, and perhaps repeated */
+};
+
+/* Opens a new directory for a bulk load. Jobs must not touch KV_ROWS or
+ * KV_INDEX. What the load has put is durable once the engine is closed. */
 struct err *engine_wt_open_bulk(struct world *w, struct arena *a,
-    const struct engine_config *conf, struct engine **out, struct kv **rows);
+    const struct engine_config *conf, struct engine **out,
+    struct engine_bulk *bulk);
 
 /* Free bytes below which an engine with this configuration refuses writes, on
  * a file system of `total` bytes. */

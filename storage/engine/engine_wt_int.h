@@ -38,7 +38,8 @@ struct st_wt {
 	/* Bytes committed since the last mark; at least one for each job. */
 	_Atomic uint64_t committed;
 	struct st_prefill *prefill;
-	struct kv *bulk; /* has KV_ROWS to itself; usually NULL */
+	/* Has KV_ROWS and KV_INDEX to itself; usually NULL. */
+	struct st_wt_bulk *bulk;
 };
 
 struct wt_cur;
@@ -71,9 +72,10 @@ _Noreturn void st_wt_die(const struct st_wt *e, const char *what, int r);
 
 /* ---- engine_wt_bulk.c ---- */
 
-/* The file of rows must be empty, and no session may have a cursor on it. */
-struct kv *st_wt_bulk_open(struct st_wt *e, struct arena *a);
-void st_wt_bulk_close(struct kv *kv);
+/* The two files must be empty, and no session may have a cursor on them. */
+struct st_wt_bulk *st_wt_bulk_open(
+    struct st_wt *e, struct arena *a, struct engine_bulk *out);
+void st_wt_bulk_close(struct st_wt_bulk *b);
 
 /* ---- engine_wt_job.c ---- */
 

@@ -273,7 +273,7 @@ st_wt_session(struct st_wt *e, struct wt_kv *kv, struct arena *a)
 	if (r != 0)
 		st_wt_die(e, "open session", r);
 	for (int f = 0; f < KV_FILES; f++) {
-		if (f == KV_ROWS && e->bulk)
+		if ((f == KV_ROWS || f == KV_INDEX) && e->bulk)
 			continue;
 		r = kv->session->open_cursor(
 		    kv->session, st_wt_uris[f], NULL, NULL, &kv->reader[f]);

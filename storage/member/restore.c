@@ -1,13 +1,14 @@
 #include "storage/member/restore.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
 
 #include "base/log.h"
 #include "base/map.h"
 #include "cluster/identity.h"
 #include "cluster/key.h"
+#include "cluster/pending.h"
 #include "storage/member/restore_catalog.h"
+#include "storage/member/restore_outcomes.h"
 #include "storage/raft/apply.h"
 #include "storage/rows/books.h"
 #include "storage/rows/slice.h"
@@ -24,7 +25,8 @@ struct batch {
 	struct restore *restore;
 	struct arena *arena; /* a root, for the job's thread */
 	struct buf rows;
-	unsigned busy; /* jobs that the engine has */
+	struct kv *bulk; /* takes the rows in a bulk load */
+	unsigned busy;   /* jobs that the engine has */
 	struct engine_job job, bulk_job;
 };
 
@@ -39,7 +41,8 @@ struct restore {
 	struct world *world;
 	struct arena *arena;
 	struct engine *engine; /* NULL: closed */
-	/* During the bulk load: where rows go, and the last key. */
+	struct engine_bulk load;
+	/* During the bulk load: where rows go now, and the last rising key. */
 	struct kv *bulk;
 	struct buf last;
 	/* The table of the previous row, and the slots of that row's group. */
@@ -107,8 +110,8 @@ rows_job(struct kv *kv, void *arg)
 			ASSERT(st_slice_group_of(r->made.catalog, key, &gid));
 			books = books_of(kv, r, a, open, gid);
 		}
-		if (r->bulk)
-			st_books_count(books, key, value);
+		if (batch->bulk)
+			st_books_count(books, key, value, r->load.entries);
 		else
 			st_books_put(books, key, value);
 		before = key;
@@ -128,7 +131,7 @@ bulk_job(struct kv *kv, void *arg)
 	for (struct cur c = cur_of(buf_view(&batch->rows)); c.left;) {
 		struct str key = cur_lenstr(&c);
 
-		kv_put(batch->restore->bulk, KV_ROWS, key, cur_lenstr(&c));
+		kv_put(batch->bulk, KV_ROWS, key, cur_lenstr(&c));
 	}
 }
 
@@ -170,6 +173,7 @@ submit(struct restore *r, struct lane *l)
 		return disk_full(r);
 	if (!b->rows.len)
 		return NULL;
+	b->bulk = r->bulk;
 	b->busy = r->bulk ? 2 : 1;
 	b->job = (struct engine_job){.lane = (uint64_t)(l - r->lanes) + 1,
 	    .kind = ENGINE_WRITE,
@@ -220,23 +224,31 @@ close_engine(struct restore *r)
 	r->bulk = NULL;
 }
 
-/* The first key that does not rise ends the bulk load. */
+/* Afterwards jobs can read and write all files. */
+static struct err *
+end_bulk(struct restore *r)
+{
+	struct engine_config conf = st_engine_config(r->made.conf);
+
+	TRY(flush(r));
+	if (!r->bulk)
+		return NULL;
+	close_engine(r);
+	return engine_open(r->world, r->arena, &conf, &r->engine);
+}
+
+/* The first key of the base that does not rise ends the bulk load. */
 static struct err *
 follow_order(struct restore *r, struct str key)
 {
-	struct engine_config conf;
-
 	if (cl_key_cmp(key, buf_view(&r->last)) > 0) {
 		r->last.len = 0;
 		buf_str(&r->last, key);
 		return NULL;
 	}
-	TRY(flush(r));
-	close_engine(r);
 	LOG(r->world, LOG_INFO, "restore", "bulk_load_ended", "rows=%" PRIu64,
 	    r->rows);
-	conf = st_engine_config(r->made.conf);
-	return engine_open(r->world, r->arena, &conf, &r->engine);
+	return end_bulk(r);
 }
 
 static bool
@@ -270,7 +282,7 @@ add_row(struct restore *r, struct str key, struct str value)
 				 "the backup has a row of table %u that "
 				 "belongs to none of the table's shards",
 				 table);
-	if (r->bulk)
+	if (r->bulk && r->bulk == r->load.rising_rows)
 		TRY(follow_order(r, key));
 	l = &r->lanes[r->bulk ? 0 : table % LANES];
 	rows = &l->batches[l->filling].rows;
@@ -346,6 +358,14 @@ index_job(struct kv *kv, void *arg)
 	}
 }
 
+static void
+outcomes_job(struct kv *kv, void *arg)
+{
+	const struct records *j = arg;
+
+	st_restore_outcomes(kv, j->arena, &j->restore->made, j->restore->gaps);
+}
+
 /* The clock's bound, and the identity that makes the directory a node's. */
 static void
 node_job(struct kv *kv, void *arg)
@@ -417,14 +437,6 @@ read_catalog(
 	}
 }
 
-static int
-compare_rows(const void *x, const void *y)
-{
-	const struct cl_row *p = x, *q = y;
-
-	return cl_key_cmp(p->key, q->key);
-}
-
 static struct err *
 write_rows(struct restore *r, struct cl_cut *cut)
 {
@@ -433,14 +445,22 @@ write_rows(struct restore *r, struct cl_cut *cut)
 
 	TRY(read_catalog(r, cut, &key, &value));
 	TRY(write_groups(r));
-	qsort(made->rows, made->n_rows, sizeof *made->rows, compare_rows);
 	for (uint32_t i = 0; i < made->n_rows; i++)
 		TRY(add_row(r, made->rows[i].key, made->rows[i].value));
 	while (key.len) {
+		if (r->bulk && r->bulk != r->load.rising_rows &&
+		    cl_cut_in_base(cut)) {
+			TRY(submit(r, r->lanes));
+			r->bulk = r->load.rising_rows;
+		}
 		TRY(add_row(r, key, value));
 		TRY(cl_cut_next(cut, &key, &value));
 	}
 	TRY(flush(r));
+	if (cl_pending_any(made->catalog)) {
+		TRY(end_bulk(r));
+		TRY(write_records(r, outcomes_job, NULL, NULL));
+	}
 	return write_records(r, node_job, NULL, NULL);
 }
 
@@ -496,8 +516,9 @@ st_restore_bulk(struct world *w, struct arena *a, const struct st_conf *conf,
 
 	LOG(w, LOG_INFO, "restore", "begun", "time=\"%s\" source_cluster=%s",
 	    time, cl_cluster_id_text(a, source->cluster));
-	TRY(open_bulk ? open_bulk(w, a, &ec, &r->engine, &r->bulk)
+	TRY(open_bulk ? open_bulk(w, a, &ec, &r->engine, &r->load)
 		      : engine_open(w, a, &ec, &r->engine));
+	r->bulk = r->load.unordered_rows;
 	e = write_rows(r, cut);
 	close_engine(r);
 	TRY(e);

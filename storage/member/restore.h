@@ -8,6 +8,7 @@
 
 #include "base/engine.h"
 #include "cluster/backup/reader.h"
+#include "storage/engine/engine_wt.h"
 #include "storage/node.h"
 
 /* In a fiber: opens the engine in conf->dir, writes all rows of the cut, and
@@ -18,8 +19,10 @@ struct err *st_restore(struct world *w, struct arena *a,
 
 /* Opens an engine as engine_wt_open_bulk does. */
 typedef struct err *st_bulk_opener(struct world *w, struct arena *a,
-    const struct engine_config *conf, struct engine **out, struct kv **rows);
-/* As st_restore, but bulk-loads the rows as long as their keys rise. */
+    const struct engine_config *conf, struct engine **out,
+    struct engine_bulk *bulk);
+/* As st_restore, but bulk-loads rows and index entries as long as the keys of
+ * the base's rows rise. */
 struct err *st_restore_bulk(struct world *w, struct arena *a,
     const struct st_conf *conf, struct cl_cut *cut, st_bulk_opener *open_bulk);
 

@@ -279,13 +279,24 @@ st_books_put(struct st_books *b, struct str key, struct str value)
 }
 
 void
-st_books_count(struct st_books *b, struct str key, struct str value)
+st_books_count(
+    struct st_books *b, struct str key, struct str value, struct kv *entries)
 {
 	struct st_delta *d = delta_of(b, key);
 	struct cl_row_head h;
 
 	ASSERT(d && cl_row_head(value, &h) && !(h.flags & CL_ROW_TOMBSTONE));
-	st_indexes_change(&d->indexes, b->kv, key, STR_NONE, value);
+	for (uint32_t i = 0; i < d->indexes.n; i++) {
+		const struct st_index *index = &d->indexes.list[i];
+		struct err *e =
+		    st_index_add(&d->indexes, index, entries, key, value);
+
+		if (e)
+			st_index_write(b->kv, d->indexes.row, index->def->id,
+			    b->gid.slot,
+			    &(struct st_index_record){.state = ST_INDEX_FAILED,
+				.text = st_index_failure(d->indexes.row, e)});
+	}
 	add_count(tally_of(b, d->table, cl_key_slot_of(key)),
 	    &(struct st_count){1, (int64_t)(key.len + value.len),
 		cl_row_digest(key, h.flags, h.stamp)});

@@ -84,8 +84,10 @@ void st_books_history(struct st_books *b, struct st_history *h, uint64_t index);
 /* Writes a row, live or tombstone, whose value has its stamp. */
 void st_books_put(struct st_books *b, struct str key, struct str value);
 /* As st_books_put for a live row with a new key, but the caller stores the row
- * itself. Only for a restore: it keeps no history and reports to no gap. */
-void st_books_count(struct st_books *b, struct str key, struct str value);
+ * itself, and the index entries go to `entries`. Only for a restore: it keeps
+ * no history and reports to no gap. */
+void st_books_count(
+    struct st_books *b, struct str key, struct str value, struct kv *entries);
 void st_books_delete(struct st_books *b, struct str key, cl_stamp stamp);
 /* A live row gets the stamp, and keeps its content; where there is none nothing
  * happens. */

@@ -34,6 +34,12 @@ bind_execute(
 	if (!st->stmt || st->stmt->kind != SQL_STMT_SELECT)
 		return ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE,
 		    "prepared statement is not a SELECT");
+	if (st->stmt->as_of)
+		return err_hint(ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+				    "AS OF SYSTEM TIME is not supported in "
+				    "this statement"),
+		    "Use COPY to write the old rows to a file, and to load "
+		    "them.");
 	TRY(sql_prepare(
 	    p->arena, &p->env, st->stmt, st->given, st->n_given, &prepared));
 	if (ex->args.n != prepared->n_params)

@@ -27,6 +27,7 @@ select 'as of system time ''-1s''' as "as of system time" /* as of system time '
 prepare past as select n from stock as of system time $1 where id = $2;
 execute past(:'before', 1);
 execute past('-0s', 1);
+create table copied as execute past(:'before', 1);
 copy (select * from stock as of system time :'before' order by id) to stdout;
 set consistency one;
 select sum(n) from stock as of system time :'before';

@@ -181,10 +181,26 @@ dir_rename(struct filestore *s, const char *from, const char *to)
 							   : sync_name(s, to);
 }
 
+/* The path may name another directory by now, as after a new mount. */
+static int
+reopen(struct filestore *s)
+{
+	int fd = open(s->path, DIRECTORY), code;
+
+	if (fd < 0)
+		return errno;
+	code = code_of(dup3(fd, fd_of(s), O_CLOEXEC));
+	close(fd);
+	return code;
+}
+
 static int
 dir_lock(struct filestore *s, bool take)
 {
-	return code_of(flock(fd_of(s), take ? LOCK_EX | LOCK_NB : LOCK_UN));
+	int code = take ? reopen(s) : 0;
+
+	return code ? code
+		    : code_of(flock(fd_of(s), take ? LOCK_EX | LOCK_NB : LOCK_UN));
 }
 
 static void

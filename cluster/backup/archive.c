@@ -117,6 +117,22 @@ cl_archive_state(const struct cl_archive *ar)
 	    c->until, c->base_stored, c->chain_stored};
 }
 
+struct err *
+cl_archive_check(const struct cl_archive *ar, struct arena *a, bool *has_base)
+{
+	const struct cl_chain *c = newest(ar);
+	uint64_t size;
+	struct err *e;
+
+	*has_base = false;
+	TRY(filestore_size(ar->store, a, CL_HEAD_NAME, &size));
+	if (!c)
+		return NULL;
+	e = filestore_size(ar->store, a, cl_manifest_name(a, c->base), &size);
+	*has_base = !e;
+	return e && !err_is(e, FILESTORE_MISSING) ? e : NULL;
+}
+
 /* ---- bases ---- */
 
 /* Removes the files of a base that HEAD does not name. */

@@ -33,6 +33,12 @@ void cl_archive_free(struct cl_archive *ar);
 /* Does not block. */
 struct cl_archive_state cl_archive_state(const struct cl_archive *ar);
 
+/* Finds out whether files have been deleted since the archive was opened.
+ * 58P01: HEAD has. *has_base is false if the newest base has, or if there is
+ * none. */
+struct err *cl_archive_check(
+    const struct cl_archive *ar, struct arena *a, bool *has_base);
+
 /* Starts the next base. The caller fills it as any backup, calls
  * cl_archive_base_finish instead of cl_backup_finish, and then cl_backup_free.
  * The present chain may grow in the meantime. 55000: the stamp is below the

@@ -42,6 +42,7 @@ struct gw_archiver {
 	cl_stamp target;  /* of this pass */
 	unsigned stamps;  /* that it has taken for that */
 	bool chain_lost;  /* the nodes lack the versions after its end */
+	bool has_base;    /* the files of the newest one exist */
 	uint64_t pause_us;
 	uint64_t failing_us; /* since when; 0: the last pass succeeded */
 
@@ -64,6 +65,14 @@ open_files(void *arg, struct arena *a)
 	TRY(cl_archive_open(ar->store, a, ar->cluster, &archive));
 	ar->archive = archive;
 	return NULL;
+}
+
+static struct err *
+check_files(void *arg, struct arena *a)
+{
+	struct gw_archiver *ar = arg;
+
+	return cl_archive_check(ar->archive, a, &ar->has_base);
 }
 
 static struct err *
@@ -274,12 +283,27 @@ prune(struct gw_archiver *ar, struct arena *a)
 	return gw_job_offload(ar->job, a, prune_files, ar);
 }
 
+/* Segments are of no use once their base has been deleted. */
+static struct err *
+check_base(struct gw_archiver *ar, struct arena *a)
+{
+	TRY(gw_job_offload(ar->job, a, check_files, ar));
+	if (ar->has_base || !has_chain(ar))
+		return NULL;
+	ar->chain_lost = true;
+	LOG(ar->world, LOG_WARN, "archive", "base_missing",
+	    "base=%u message=\"%s\"", cl_archive_state(ar->archive).base,
+	    "the newest base backup has been deleted; starting a new one");
+	return NULL;
+}
+
 static struct err *
 run_pass(struct gw_archiver *ar, struct arena *a)
 {
 	TRY(gw_snapshots_check(ar->worker, a, "the archive"));
 	if (!ar->archive)
 		TRY(open_archive(ar, a));
+	TRY(check_base(ar, a));
 	/* First, since it may make room on a full disk. */
 	TRY(prune(ar, a));
 	TRY(extend(ar, a));

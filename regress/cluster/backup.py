@@ -3,6 +3,7 @@
 import itertools
 import os
 import random
+import shutil
 import subprocess
 import tempfile
 import threading
@@ -310,6 +311,23 @@ def a_standby_and_a_restarted_gateway_continue_the_chain():
         equal(len(bases(cluster)), 1, "bases")
     with Restored(cluster.archive) as server:
         equal(sorted(server.query("table t")), [(1,), (2,)])
+
+
+@claim
+def an_archive_whose_files_are_deleted_starts_again():
+    with archived(0) as cluster:
+        cluster.query("create table t (id int primary key)")
+        gateway = cluster.gateways[0]
+        for n, name in enumerate(("base-000001", "")):
+            wait_archived(cluster, now(cluster))
+            gateway.pause()
+            shutil.rmtree(os.path.join(cluster.archive, name))
+            os.makedirs(cluster.archive, exist_ok=True)
+            gateway.resume()
+            cluster.query("insert into t values (%s)", (n,))
+            wait_archived(cluster, now(cluster))
+            with Restored(cluster.archive) as server:
+                equal(server.query("select count(*) from t"), [(n + 1,)])
 
 
 @claim

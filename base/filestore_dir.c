@@ -200,7 +200,8 @@ dir_lock(struct filestore *s, bool take)
 	int code = take ? reopen(s) : 0;
 
 	return code ? code
-		    : code_of(flock(fd_of(s), take ? LOCK_EX | LOCK_NB : LOCK_UN));
+		    : code_of(
+			  flock(fd_of(s), take ? LOCK_EX | LOCK_NB : LOCK_UN));
 }
 
 static void

@@ -1,12 +1,14 @@
 #include "cluster/backup/backup.h"
 
 #include "cluster/backup/blocks_int.h"
+#include "cluster/key.h"
 
 #define FILES_PER_STREAM 2u /* the catalog's rows, and the others */
 
 struct cl_backup_stream {
 	struct arena *arena; /* a root, because it may change threads */
 	struct cl_rows_writer files[FILES_PER_STREAM];
+	struct buf last; /* the last key from cl_backup_put */
 };
 
 struct cl_backup {
@@ -64,6 +66,7 @@ cl_backup_stream(struct cl_backup *b)
 
 	ASSERT(b->n < CL_BACKUP_STREAMS_MAX);
 	s->arena = own;
+	buf_init(&s->last, own);
 	for (uint32_t i = 0; i < FILES_PER_STREAM; i++) {
 		enum cl_file_kind kind = i ? CL_FILE_ROWS : CL_FILE_CATALOG;
 
@@ -83,13 +86,39 @@ cl_backup_add(struct cl_backup_stream *s, struct arena *a, struct str key,
 	return cl_rows_write(&s->files[!cl_key_is_catalog(key)], a, key, value);
 }
 
+/* Patience sorting: the streams' last keys fall, and the row goes to the first
+ * stream whose last key is below its own. */
+struct err *
+cl_backup_put(
+    struct cl_backup *b, struct arena *a, struct str key, struct str value)
+{
+	uint32_t low = 0, high = b->n;
+	struct cl_backup_stream *s;
+
+	while (low < high) {
+		uint32_t middle = (low + high) / 2;
+
+		if (cl_key_cmp(buf_view(&b->streams[middle]->last), key) < 0)
+			high = middle;
+		else
+			low = middle + 1;
+	}
+	if (low >= CL_BACKUP_RUNS_MAX)
+		low = CL_BACKUP_RUNS_MAX - 1;
+	s = low < b->n ? b->streams[low] : cl_backup_stream(b);
+	s->last.len = 0;
+	buf_str(&s->last, key);
+	return cl_backup_add(s, a, key, value);
+}
+
 struct cl_backup_totals
-cl_backup_stream_totals(const struct cl_backup_stream *s)
+cl_backup_totals(const struct cl_backup *b)
 {
 	struct cl_backup_totals t = {0};
 
-	for (uint32_t i = 0; i < FILES_PER_STREAM; i++)
-		cl_rows_count(&s->files[i], &t);
+	for (uint32_t stream = 0; stream < b->n; stream++)
+		for (uint32_t i = 0; i < FILES_PER_STREAM; i++)
+			cl_rows_count(&b->streams[stream]->files[i], &t);
 	return t;
 }
 

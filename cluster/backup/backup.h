@@ -43,9 +43,14 @@ struct cl_backup_stream *cl_backup_stream(struct cl_backup *b);
  * a megabyte. XX001: the row is malformed or too new. */
 struct err *cl_backup_add(struct cl_backup_stream *s, struct arena *a,
     struct str key, struct str value);
-/* Returns what the stream has been given so far. Does not block. */
-struct cl_backup_totals cl_backup_stream_totals(
-    const struct cl_backup_stream *s);
+/* As cl_backup_add, but chooses or adds a stream in which the key rises. For
+ * rows that come as n interleaved rising sequences it needs at most n streams.
+ * Beyond CL_BACKUP_RUNS_MAX, the keys of the last stream do not rise. */
+#define CL_BACKUP_RUNS_MAX 32u
+struct err *cl_backup_put(
+    struct cl_backup *b, struct arena *a, struct str key, struct str value);
+/* Returns what the streams have been given so far. Does not block. */
+struct cl_backup_totals cl_backup_totals(const struct cl_backup *b);
 /* Flushes all streams and then writes the manifest. `totals` may be NULL. */
 struct err *cl_backup_finish(
     struct cl_backup *b, struct arena *a, struct cl_backup_totals *totals);

@@ -272,6 +272,51 @@ sorted_streams_are_merged(void)
 	CHECK(n == 1001);
 }
 
+/* Puts the keys of `n` rising sequences, a few of one at a time, and returns
+ * whether they read back in order. */
+static bool
+sequences_are_sorted(uint32_t n)
+{
+	uint32_t *next = NEW_N(a, uint32_t, n), rows = 0, read = 0;
+	struct str key, value, before = STR_NONE;
+	struct cl_backup *b;
+	struct cl_cut *cut;
+	bool rising = true;
+
+	OK(cl_backup_begin(store, a, source_at(10), &b));
+	for (uint32_t turn = 0; turn < 20 * n; turn++) {
+		uint32_t i = n - 1 - turn % n;
+
+		for (uint32_t k = 0; k <= turn % 3; k++, rows++)
+			OK(cl_backup_put(b, a,
+			    key_of(4 * (next[i]++ * n + i) + 1),
+			    row_of(1, STR("r"))));
+	}
+	CHECK(cl_backup_totals(b).rows == rows);
+	OK(cl_backup_finish(b, a, NULL));
+	cl_backup_free(b);
+	OK(cl_cut_open(store, a, CL_CUT_LATEST, &cut));
+	for (; is_ok(cl_cut_next(cut, &key, &value)) && key.len; read++) {
+		CHECK(cl_cut_in_base(cut));
+		rising &= str_cmp(before, key) < 0;
+		before = arena_str(a, key);
+	}
+	CHECK(read == rows);
+	return rising;
+}
+
+static void
+interleaved_sequences_get_a_stream_each(void)
+{
+	begin();
+	CHECK(sequences_are_sorted(3));
+	CHECK(has_file("rows-02") && !has_file("rows-03"));
+	begin();
+	CHECK(sequences_are_sorted(CL_BACKUP_RUNS_MAX));
+	begin();
+	CHECK(!sequences_are_sorted(2 * CL_BACKUP_RUNS_MAX));
+}
+
 static void
 a_failed_backup_leaves_no_file(void)
 {
@@ -410,14 +455,23 @@ times_that_are_not_covered_are_refused(void)
 	CHECK(says(cl_cut_open_time(store, a, 70001, &cut), "22023", "ends"));
 }
 
-static void
-pruning_keeps_the_bases_that_a_time_needs(void)
+/* Begins a test with a small archive and a second base. */
+static struct cl_archive *
+begin_with_two_bases(void)
 {
 	struct cl_archive *ar;
 
 	begin();
 	ar = small_archive(10);
 	OK(add_base(ar, 40));
+	return ar;
+}
+
+static void
+pruning_keeps_the_bases_that_a_time_needs(void)
+{
+	struct cl_archive *ar = begin_with_two_bases();
+
 	OK(add_segment(ar, 50, 0));
 	OK(add_base(ar, 50));
 	OK(cl_archive_prune(ar, a, AT(39)));
@@ -434,12 +488,7 @@ pruning_keeps_the_bases_that_a_time_needs(void)
 static void
 the_oldest_base_may_be_deleted(void)
 {
-	struct cl_archive *ar;
-
-	begin();
-	ar = small_archive(10);
-	OK(add_base(ar, 40));
-	cl_archive_free(ar);
+	cl_archive_free(begin_with_two_bases());
 	for (size_t i = 1; i < SMALL_FILES; i++)
 		OK(filestore_remove(store, a, small_files[i]));
 	OK(verify());
@@ -645,6 +694,8 @@ format_1_stays_readable(void)
 CU_MAIN("backup",
     {"a_backup_of_many_blocks_reads_back", a_backup_of_many_blocks_reads_back},
     {"sorted_streams_are_merged", sorted_streams_are_merged},
+    {"interleaved_sequences_get_a_stream_each",
+	interleaved_sequences_get_a_stream_each},
     {"a_failed_backup_leaves_no_file", a_failed_backup_leaves_no_file},
     {"every_cut_matches_a_model", every_cut_matches_a_model},
     {"a_segment_may_change_many_rows", a_segment_may_change_many_rows},

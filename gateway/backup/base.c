@@ -1,22 +1,17 @@
 #include "gateway/backup/base.h"
 
-#include "cluster/shape.h"
 #include "gateway/backup/pace.h"
 #include "gateway/sysview/counts.h"
 #include "gateway/worker/worker.h"
 
 /* Row counts serve only to show progress. */
 #define COUNTS_WAIT_US 500000u
-/* Each takes about 4 MB of memory. */
-#define STREAMS_MAX 32u
 
 struct base {
 	struct gw_job *job;
 	struct gw_base_target to;
 	struct cl_backup_source source;
 	struct cl_backup *backup;
-	struct cl_backup_stream *streams[STREAMS_MAX];
-	uint32_t n_streams;
 	const struct gw_raw_page *page;
 	struct cl_backup_totals totals;
 	uint64_t expected_rows;
@@ -30,22 +25,9 @@ begin_files(void *arg, struct arena *a)
 {
 	struct base *b = arg;
 
-	TRY(b->to.archive
-		? cl_archive_base(b->to.archive, a, &b->source, &b->backup)
-		: cl_backup_begin(b->to.store, a, &b->source, &b->backup));
-	for (uint32_t i = 0; i < b->n_streams; i++)
-		b->streams[i] = cl_backup_stream(b->backup);
-	return NULL;
-}
-
-/* The keys of a Raft group arrive in rising order. With a stream for each
- * group, a restore can merge the files and bulk-load the rows. */
-static struct cl_backup_stream *
-stream_of(const struct base *b, struct str key)
-{
-	return b->streams[cl_key_is_interleaved(key)
-			      ? cl_group_of(cl_key_slot_of(key), b->n_streams)
-			      : 0];
+	return b->to.archive
+		   ? cl_archive_base(b->to.archive, a, &b->source, &b->backup)
+		   : cl_backup_begin(b->to.store, a, &b->source, &b->backup);
 }
 
 static struct err *
@@ -56,17 +38,9 @@ add_page(void *arg, struct arena *a)
 	for (uint32_t i = 0; i < b->page->n_rows; i++) {
 		const struct cl_row *row = &b->page->rows[i];
 
-		TRY(cl_backup_add(
-		    stream_of(b, row->key), a, row->key, row->value));
+		TRY(cl_backup_put(b->backup, a, row->key, row->value));
 	}
-	b->totals = (struct cl_backup_totals){0};
-	for (uint32_t i = 0; i < b->n_streams; i++) {
-		struct cl_backup_totals t =
-		    cl_backup_stream_totals(b->streams[i]);
-
-		b->totals.rows += t.rows;
-		b->totals.stored += t.stored;
-	}
+	b->totals = cl_backup_totals(b->backup);
 	return NULL;
 }
 
@@ -86,9 +60,8 @@ free_files(void *arg)
 {
 	struct base *b = arg;
 
-	if (b->streams[0])
-		cl_backup_free(b->backup);
-	b->streams[0] = NULL;
+	cl_backup_free(b->backup);
+	b->backup = NULL;
 }
 
 /* ---- in the job's fiber ---- */
@@ -147,19 +120,6 @@ estimate_rows(struct base *b, struct arena *a, const struct cl_catalog *c)
 	return NULL;
 }
 
-static uint32_t
-streams_for(const struct cl_catalog *c)
-{
-	const struct cl_object *o;
-	uint32_t n = 1;
-	size_t at = 0;
-
-	while ((o = cl_each(c, CL_PLACEMENT, &at)))
-		if (o->u.placement.ranged && o->u.placement.n_slots > n)
-			n = o->u.placement.n_slots;
-	return n < STREAMS_MAX ? n : STREAMS_MAX;
-}
-
 static struct err *
 write_base(struct base *b, struct arena *a, struct gw_copy *copy)
 {
@@ -172,7 +132,6 @@ write_base(struct base *b, struct arena *a, struct gw_copy *copy)
 	memcpy(b->source.cluster, cluster->id, sizeof b->source.cluster);
 	b->source.level = cluster->level;
 	b->source.stamp = copy->until;
-	b->n_streams = streams_for(copy->catalog);
 	TRY(gw_job_offload(b->job, a, begin_files, b));
 	TRY(estimate_rows(b, a, copy->catalog));
 	TRY(copy_rows(b, a, copy));

@@ -37,6 +37,8 @@ struct accounts *accounts_of(struct run *r);
 /* Requires the newest feature level; some gateways commit in stages. */
 void accounts_shape(struct fleet_conf *f);
 void accounts_setup(struct client *c);
+/* Both, as members of a struct scenario. */
+#define ACCOUNTS_SCENARIO .shape = accounts_shape, .setup = accounts_setup
 /* Runs one writing transaction of a random kind. */
 void accounts_write(struct client *c);
 /* Records that this version is committed. */

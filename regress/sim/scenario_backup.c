@@ -11,14 +11,12 @@
 #include "cluster/key.h"
 #include "expr/table.h"
 #include "gateway/backup/archiver.h"
-#include "gateway/backup/backup.h"
-#include "gateway/worker/catalog.h"
 #include "regress/sim/accounts.h"
+#include "regress/sim/backup_job.h"
 #include "regress/sim/scenarios.h"
 
 #define SECOND      1000000ull
 #define MARGIN_US   ACCOUNTS_MARGIN_US
-#define BACKUP_US   (30 * SECOND)
 #define CATCH_UP_US (120 * SECOND)
 #define HOLD_US     (15 * 60 * SECOND) /* of an archiver */
 #define QUIET_MAX   5u
@@ -209,71 +207,20 @@ check_cut(struct client *c, const char *name, struct filestore *store,
 
 /* ---- backups ---- */
 
-struct job {
-	struct fleet_gateway *gateway;
-	struct filestore *store;
-	bool done, succeeded;
-	struct sim_pg_result result;
-};
-
-static void
-backup_fiber(void *arg)
-{
-	struct job *j = arg;
-	struct gw_worker *w = j->gateway->worker;
-	struct arena *a = arena_new(w->world->arena, "backup");
-	struct cl_catalog *held = cl_catalog_ref(gw_catalog_now(w->catalog));
-	struct gw_stmt *s = NEW(a, struct gw_stmt);
-	struct gw_ops *ops = NEW(a, struct gw_ops);
-	struct gw_backup_result out;
-	struct err *e;
-
-	cl_catalog_keep(held, a);
-	gw_ops_init(ops, w);
-	gw_stmt_begin(s, w, ops, held, BACKUP_US);
-	e = gw_backup_run(s, a, j->store, &out);
-	if (e) {
-		j->result.status = SIM_PG_ERROR;
-		memcpy(j->result.sqlstate, e->sqlstate, 5);
-		j->result.message =
-		    arena_strdup(sim_arena(j->gateway->fleet->sim), e->message);
-	}
-	j->succeeded = !e;
-	j->done = true;
-	arena_free(a);
-}
-
 /* Takes a backup at a random gateway and checks it. Returns whether the gateway
  * reported success. */
 static bool
 back_up(struct client *c)
 {
 	struct sim *sim = c->run->sim;
-	struct fleet *f = c->run->fleet;
-	struct job *j = NEW(sim_arena(sim), struct job);
 	uint64_t began = sim_wall_us(sim);
+	struct backup_job *j = backup_job_start(
+	    c, (uint32_t)rng_below(&c->rng, c->run->fleet->conf.gateways));
 	struct cl_backup_report report;
-	struct sim_host *host;
-	uint32_t boots;
 
-	j->gateway = &f->gateways[rng_below(&c->rng, f->conf.gateways)];
-	host = j->gateway->host;
-	boots = sim_host_boots(host);
-	if (!j->gateway->worker || !gw_worker_ready(j->gateway->worker))
+	if (!j)
 		return false;
-	j->store = filestore_memory(sim_arena(sim), "backup");
-	c->doing = "a backup";
-	sim_trace(
-	    sim, sim_host_name(c->host), "backup by %s", j->gateway->addr);
-	sim_spawn(host, "backup", backup_fiber, j);
-	while (!j->done && sim_host_up(host) && sim_host_boots(host) == boots)
-		client_sleep(c, SECOND / 100);
-	c->doing = NULL;
-	sim_trace(sim, sim_host_name(c->host), "backup ends: %s %s",
-	    j->result.sqlstate, j->result.message ? j->result.message : "");
-	client_expect_fair(c, &j->result);
-	if (!j->done)
-		filestore_memory_crash(j->store);
+	backup_job_wait(c, j);
 	/* What a failed backup leaves behind is refused, or it is exact. */
 	if (j->succeeded || !cl_backup_verify(j->store, c->arena, &report))
 		check_cut(c, "a backup", j->store, CL_CUT_LATEST, began,
@@ -482,18 +429,31 @@ work(struct client *c)
 	}
 }
 
-/* Only faults and moves leave gaps, so a time after them can be restored. The
- * balancer may start further moves after the last one has ended. */
+static uint64_t
+resyncs(const struct run *r)
+{
+	struct inv_counts counts;
+
+	invariants_counts(r->invariants, &counts);
+	return counts.resyncs;
+}
+
+/* Only faults, moves and resyncs leave gaps, so a time after them can be
+ * restored. The balancer may start further moves after the last one has ended,
+ * and with a small log any burst of writes may cause a resync. */
 static void
 check_quiet_time(struct client *c)
 {
 	struct filestore *archive = state_of(c->run)->archive;
 	struct cl_cut *cut;
-	uint64_t at = 0;
+	struct err *e = NULL;
+	uint64_t at = 0, before = 0;
 
 	for (unsigned n = 0; n < QUIET_MAX; n++) {
-		if (!move_ends(c) ||
-		    !archive_reaches(c, sim_wall_us(c->run->sim) + MARGIN_US))
+		if (!move_ends(c))
+			return;
+		before = resyncs(c->run);
+		if (!archive_reaches(c, sim_wall_us(c->run->sim) + MARGIN_US))
 			return;
 		for (int i = 0; i < 5; i++)
 			accounts_write(c);
@@ -502,9 +462,13 @@ check_quiet_time(struct client *c)
 			accounts_write(c);
 		if (!archive_reaches(c, at + MARGIN_US))
 			return;
-		if (!cl_cut_open(archive, c->arena, cl_stamp_of_us(at), &cut))
+		e = cl_cut_open(archive, c->arena, cl_stamp_of_us(at), &cut);
+		if (!e)
 			break;
 	}
+	if (e && err_is(e, ERRCODE_INVALID_PARAMETER_VALUE) &&
+	    resyncs(c->run) > before)
+		return;
 	check_time(c, cl_stamp_of_us(at));
 }
 
@@ -525,18 +489,17 @@ check(struct client *c)
 	check_archive(c);
 }
 
+#define BACKUP_SCENARIO                                                        \
+	.faults = CHAOS_SKEW, .think_us = 80000, .holds_us = HOLD_US,          \
+	.shape = accounts_shape, .setup = setup, .check = check
+
 const struct scenario scenario_backup = {
     .name = "backup",
     .claim = "every backup and every cut of the archive is exact",
     .clients = 5,
-    .faults = CHAOS_SKEW,
     .faults_not = CHAOS_JUMP | CHAOS_WILD_DRIFT,
-    .think_us = 80000,
-    .holds_us = HOLD_US,
-    .shape = accounts_shape,
-    .setup = setup,
+    BACKUP_SCENARIO,
     .work = work,
-    .check = check,
 };
 
 static void
@@ -558,12 +521,7 @@ const struct scenario scenario_backup_move = {
     .name = "backup_move",
     .claim = "backups and the archive are exact while tables move",
     .clients = 6,
-    .faults = CHAOS_SKEW,
     .faults_not = CHAOS_APART | CHAOS_DISK_LOSS,
-    .think_us = 80000,
-    .holds_us = HOLD_US,
-    .shape = accounts_shape,
-    .setup = setup,
+    BACKUP_SCENARIO,
     .work = move_work,
-    .check = check,
 };

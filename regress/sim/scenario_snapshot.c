@@ -358,8 +358,7 @@ const struct scenario scenario_snapshot = {
     .faults = CHAOS_SKEW,
     .faults_not = CHAOS_JUMP | CHAOS_WILD_DRIFT,
     .think_us = 80000,
-    .shape = accounts_shape,
-    .setup = accounts_setup,
+    ACCOUNTS_SCENARIO,
     .work = work,
     .check = check,
 };
@@ -371,8 +370,7 @@ const struct scenario scenario_snapshot_clocks = {
     .faults = CHAOS_JUMP | CHAOS_SKEW | CHAOS_DRIFT | CHAOS_GATEWAY_CLOCK,
     .faults_not = CHAOS_DISK_FULL | CHAOS_DISK_STALL | CHAOS_WILD_DRIFT,
     .think_us = 80000,
-    .shape = accounts_shape,
-    .setup = accounts_setup,
+    ACCOUNTS_SCENARIO,
     .work = work,
     .check = check,
 };
@@ -386,8 +384,7 @@ const struct scenario scenario_snapshot_takeover = {
     .faults_not = CHAOS_APART,
     .think_us = 60000,
     .replication = 3,
-    .shape = accounts_shape,
-    .setup = accounts_setup,
+    ACCOUNTS_SCENARIO,
     .work = work,
     .check = check,
 };
@@ -420,8 +417,7 @@ const struct scenario scenario_snapshot_move = {
     .faults = CHAOS_SKEW,
     .faults_not = CHAOS_APART | CHAOS_DISK_LOSS,
     .think_us = 80000,
-    .shape = accounts_shape,
-    .setup = accounts_setup,
+    ACCOUNTS_SCENARIO,
     .work = move_work,
     .check = move_check,
 };

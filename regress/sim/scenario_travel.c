@@ -151,8 +151,7 @@ const struct scenario scenario_travel = {
     .faults = CHAOS_SKEW,
     .faults_not = CHAOS_APART,
     .think_us = 60000,
-    .shape = accounts_shape,
-    .setup = accounts_setup,
+    ACCOUNTS_SCENARIO,
     .work = work,
     .check = check,
 };

@@ -1,0 +1,22 @@
+/* A backup into a store in memory, taken by a fiber of a gateway's process. */
+#ifndef REGRESS_SIM_BACKUP_JOB_H
+#define REGRESS_SIM_BACKUP_JOB_H
+
+#include "regress/sim/drive.h"
+
+struct backup_job {
+	struct fleet_gateway *gateway;
+	uint32_t boots; /* of the gateway, at the start */
+	struct filestore *store;
+	bool done, succeeded;
+	struct sim_pg_result result;
+};
+
+/* Returns NULL if the gateway does not serve. The job lives in the simulation's
+ * arena. */
+struct backup_job *backup_job_start(struct client *c, uint32_t gateway);
+/* Waits until the job or its gateway has ended, and fails the run on an error
+ * that no fault explains. */
+void backup_job_wait(struct client *c, struct backup_job *j);
+
+#endif

@@ -1,0 +1,433 @@
+/* Scripts (script.h) for the rules of doc/internals/snapshots.md that random
+ * faults rarely need. Each produces the history in which one rule decides what
+ * a client reads. */
+#include <inttypes.h>
+
+#include "cluster/backup/reader.h"
+#include "cluster/key.h"
+#include "gateway/worker/worker.h"
+#include "regress/sim/backup_job.h"
+#include "regress/sim/scenarios.h"
+#include "regress/sim/script.h"
+#include "storage/raft/elect.h"
+
+#define MS       SCRIPT_MS
+#define AHEAD_MS 420 /* within the allowed skew */
+#define ROUNDS   2u
+
+#define BEGIN_BLOCK  "BEGIN ISOLATION LEVEL REPEATABLE READ"
+#define READ(table)  "SELECT v FROM " table " WHERE k = 1"
+#define WRITE(table) "UPDATE " table " SET v = 1 WHERE k = 1"
+
+/* ---- a group gains no version below a snapshot that it has served ---- */
+
+/* Opens a block whose snapshot is ahead of the clocks of `three`, and reads. */
+static struct script_session *
+read_ahead(struct script *s, int64_t ahead_ms)
+{
+	struct script_session *reader = script_session(s);
+
+	script_hurry(s, SCRIPT_FAST, ahead_ms);
+	script_run(s, NULL, "UPDATE fast SET v = v + 1 WHERE k = 1");
+	script_run(s, reader, BEGIN_BLOCK);
+	script_expect(s, script_run(s, reader, READ("three")), "0",
+	    "the row has not changed yet");
+	return reader;
+}
+
+static void
+write_and_read_again(struct script *s, struct script_session *reader)
+{
+	script_run(s, NULL, WRITE("three"));
+	script_expect(s, script_run(s, reader, READ("three")), "0",
+	    "a block must read the same version again");
+}
+
+static void
+same_leader(struct script *s)
+{
+	write_and_read_again(s, read_ahead(s, AHEAD_MS));
+}
+
+/* The first read needs an empty entry. The second one is less than
+ * CL_READ_BOUND above that, so that only the leader knows its snapshot. */
+static struct script_session *
+read_above_log(struct script *s)
+{
+	(void)read_ahead(s, AHEAD_MS - 100);
+	return read_ahead(s, AHEAD_MS);
+}
+
+static void
+leader_dies(struct script *s)
+{
+	struct script_session *reader = read_above_log(s);
+	uint32_t leader = script_leader(s);
+
+	if (!s->abandoned)
+		fleet_crash_node(&s->fleet->nodes[leader], false, 1000 * MS);
+	write_and_read_again(s, reader);
+}
+
+static void
+hand_over_fiber(void *arg)
+{
+	struct st_group *g = arg;
+
+	if (g->state == ST_GROUP_LEADING)
+		st_group_hand_over(
+		    g, g->members[g->members[0] == g->node->id.member]);
+}
+
+static void
+leader_hands_over(struct script *s)
+{
+	struct script_session *reader = read_above_log(s);
+	uint32_t leader = script_leader(s);
+
+	if (s->abandoned)
+		return;
+	sim_spawn(s->fleet->nodes[leader].host, "hand over", hand_over_fiber,
+	    script_group(s, leader, "three"));
+	client_sleep(s->client, 30 * MS);
+	s->abandoned |= script_leader(s) == leader;
+	write_and_read_again(s, reader);
+}
+
+/* ---- commit timestamps ---- */
+
+/* Reads as of the true time, which is below the timestamps of the node that is
+ * ahead. */
+static void
+expect_now(struct script *s, const char *sql, const char *claim)
+{
+	struct script_session *reader = script_session(s);
+
+	script_run(s, reader,
+	    arena_printf(s->client->arena,
+		"BEGIN AS OF SYSTEM TIME timestamptz 'epoch' + "
+		"interval '%" PRIu64 " microseconds'",
+		sim_wall_us(s->fleet->sim)));
+	script_expect(s, script_run(s, reader, sql), "t", claim);
+}
+
+static void
+read_then(struct script *s, const char *write)
+{
+	struct script_session *writer = script_session(s);
+
+	script_hurry(s, SCRIPT_FAST, AHEAD_MS);
+	script_run(s, NULL, WRITE("fast"));
+	script_expect(s, script_run(s, writer, READ("fast")), "1",
+	    "a read must find an acknowledged write");
+	script_run(s, writer, write);
+	expect_now(s, "SELECT (" READ("one") ") <= (" READ("fast") ")",
+	    "a snapshot with a write must have what its session had read");
+}
+
+static void
+commit_after_read(struct script *s)
+{
+	read_then(s, "BEGIN; " WRITE("one") "; COMMIT");
+}
+
+/* The leader evaluates this statement (CHANGE_ROW). */
+static void
+change_after_read(struct script *s)
+{
+	read_then(s, WRITE("one"));
+}
+
+/* The first block has not seen the write of the second, and so precedes it. */
+static void
+write_after_validation(struct script *s)
+{
+	struct script_session *first = script_session(s);
+	struct script_session *second = script_session(s);
+
+	script_hurry(s, SCRIPT_FAST, AHEAD_MS);
+	script_run(
+	    s, second, "BEGIN ISOLATION LEVEL SERIALIZABLE; " READ("one"));
+	script_run(s, first, "BEGIN ISOLATION LEVEL SERIALIZABLE");
+	script_expect(s, script_run(s, first, "SELECT v FROM one"), "0",
+	    "the row has not changed yet");
+	script_run(s, first, WRITE("fast"));
+	script_run(s, first, "COMMIT");
+	script_run(s, second, WRITE("one") "; COMMIT");
+	expect_now(s, "SELECT (" READ("one") ") <= (" READ("fast") ")",
+	    "a snapshot must show a prefix of the serial order");
+}
+
+/* The first draw logs a reservation, by a clock that is ahead. A restore to an
+ * earlier time would draw that value again. */
+static void
+write_after_draw(struct script *s)
+{
+	struct arena *a = s->client->arena;
+	const char *table;
+
+	script_run(s, NULL, "DROP SEQUENCE IF EXISTS q");
+	script_run(s, NULL, "CREATE SEQUENCE q");
+	script_run(s, NULL, "SELECT last_value FROM q");
+	table = s->drawn_at == SCRIPT_ONE ? "fast" : "one";
+	script_hurry(s, s->drawn_at, AHEAD_MS);
+	script_run(s, NULL,
+	    arena_printf(
+		a, "UPDATE %s SET v = nextval('q') WHERE k = 1", table));
+	expect_now(s,
+	    arena_printf(a, "SELECT v = 0 FROM %s WHERE k = 1", table),
+	    "a snapshot below a reservation must have none of its values");
+}
+
+/* The leader of `three` coordinates. It is too far behind the participant to
+ * adopt its clock, and cannot commit until the script ends. */
+static void
+slow_coordinator(struct script *s)
+{
+	uint32_t leader = script_leader(s);
+
+	script_hurry(s, SCRIPT_FAST, AHEAD_MS);
+	sim_clock_skew(s->fleet->nodes[leader].host, -300 * MS);
+	s->held.to[leader] = false;
+	s->held.resolves = true;
+	script_send(s, script_session(s), WRITE("three") "; " WRITE("fast"));
+	client_sleep(s->client, 100 * MS);
+	expect_now(s, "SELECT (" READ("three") ") = (" READ("fast") ")",
+	    "a snapshot must have all of a transaction or none of it");
+}
+
+/* ---- a snapshot that the first leader chose ---- */
+
+/* The anchor is `one`, whose last entry is older than the Prepare. */
+static void
+acknowledged_but_prepared(struct script *s)
+{
+	struct script_session *reader = script_session(s);
+
+	s->held.resolves = true;
+	script_run(s, NULL, WRITE("three") "; " WRITE("fast"));
+	script_send(s, reader, READ("one") " UNION ALL " READ("fast"));
+	client_sleep(s->client, 100 * MS);
+	s->held.resolves = false;
+	script_expect(s, script_await(s, reader), "1",
+	    "a read must find an acknowledged write");
+}
+
+/* The anchor's row fills the gateway's buffer before `fast` is read. */
+static void
+rows_leave_early(struct script *s)
+{
+	script_run(s, NULL, WRITE("fast"));
+	script_expect(s,
+	    script_run(s, NULL,
+		"SELECT v, repeat('x', 70000) FROM one WHERE k = 1 UNION ALL "
+		"SELECT v, '' FROM fast WHERE k = 1"),
+	    "1", "a read must find an acknowledged write");
+}
+
+/* ---- deleted rows ---- */
+
+/* The reader meets tombstones of its own time in a gap (storage/rows/gaps.h)
+ * that also has later ones. */
+static void
+gap_of_later_deletes(struct script *s)
+{
+	static const char scan[] = "SELECT k FROM one WHERE k > 1 ORDER BY k";
+	struct script_session *reader = script_session(s);
+	struct script_session *writer = script_session(s);
+
+	script_run(s, writer,
+	    "INSERT INTO one SELECT generate_series(2, 400), 0 "
+	    "ON CONFLICT DO NOTHING");
+	script_run(s, writer, "DELETE FROM one WHERE k BETWEEN 2 AND 40");
+	script_run(s, reader, BEGIN_BLOCK);
+	script_expect(s, script_run(s, reader, scan), "400",
+	    "the last row has not been deleted yet");
+	script_run(s, writer, "DELETE FROM one WHERE k > 1");
+	script_expect(s, script_run(s, writer, scan), "no row",
+	    "the rows have been deleted");
+	script_expect(s, script_run(s, reader, scan), "400",
+	    "a block must find rows that were deleted after its snapshot");
+}
+
+static bool
+tombstone_is_dropped(const struct script *s)
+{
+	const struct st_group *g = script_group(s, SCRIPT_FAST, "fast");
+
+	return g && g->floor >= s->deleted;
+}
+
+/* No hold keeps the history of an exported snapshot whose block has ended. */
+static void
+dropped_tombstone(struct script *s)
+{
+	struct script_session *reader = script_session(s);
+	const struct sim_pg_result *id =
+	    script_run(s, NULL, "SELECT pg_export_snapshot()");
+
+	s->deleted = cl_stamp_of_us(sim_wall_us(s->fleet->sim));
+	script_run(s, NULL, "DELETE FROM fast WHERE k = 1");
+	script_wait(s, tombstone_is_dropped, 10000);
+	if (s->abandoned)
+		return;
+	script_run(s, reader,
+	    arena_printf(s->client->arena,
+		BEGIN_BLOCK "; SET TRANSACTION SNAPSHOT '%.*s'",
+		STR_FMT(sim_pg_value(id, 0, 0))));
+	if (s->abandoned)
+		return;
+	script_expect(s, script_run(s, reader, READ("fast")), "0",
+	    "a snapshot must have its row or be refused");
+	s->abandoned &=
+	    !!strcmp(reader->result.sqlstate, ERRCODE_SNAPSHOT_TOO_OLD);
+}
+
+/* ---- a table that is dropped during a backup ---- */
+
+static uint32_t
+brief_id(const struct script *s)
+{
+	return script_table_id(
+	    gw_worker_catalog(s->fleet->gateways[0].worker), "brief");
+}
+
+static bool
+brief_is_known(const struct script *s)
+{
+	return brief_id(s) != 0;
+}
+
+static bool
+brief_is_gone(const struct script *s)
+{
+	return brief_id(s) == 0;
+}
+
+static bool
+round_waits(const struct script *s)
+{
+	return s->round_waits;
+}
+
+/* Counts the table's rows in the backup, and its rows in the catalog there. */
+static struct err *
+count_rows(struct arena *a, struct filestore *store, uint32_t table,
+    uint32_t *rows, uint32_t *definitions)
+{
+	struct str key, value, pk;
+	struct cl_cut *cut;
+	enum cl_kind kind;
+	uint16_t slot;
+	uint32_t id;
+
+	TRY(cl_cut_open(store, a, CL_CUT_LATEST, &cut));
+	for (;;) {
+		TRY(cl_cut_next(cut, &key, &value));
+		if (!cl_key_split(key, &id, &slot, &pk))
+			return NULL;
+		*rows += id == table;
+		*definitions += id == CL_TABLE_OBJECTS &&
+				cl_object_key_read(key, &kind, &id) &&
+				kind == CL_TABLE && id == table;
+	}
+}
+
+/* The gateway learns of the DROP while one answer to the backup's round is
+ * still on its way. */
+static void
+drop_during_backup(struct script *s)
+{
+	struct client *c = s->client;
+	uint32_t table, rows = 0, definitions = 0;
+	struct backup_job *j;
+	struct err *e;
+
+	script_create(s, "brief", SCRIPT_ONE, 1);
+	script_wait(s, brief_is_known, 1000);
+	table = brief_id(s);
+	s->held.round = true;
+	j = backup_job_start(c, 0);
+	ASSERT(j);
+	script_wait(s, round_waits, 1000);
+	client_sleep(c, 20 * MS);
+	script_send(s, script_session(s), "DROP TABLE brief");
+	script_wait(s, brief_is_gone, 1000);
+	s->held.round = false;
+	backup_job_wait(c, j);
+	s->abandoned |= !j->succeeded;
+	if (s->abandoned)
+		return;
+	e = count_rows(c->arena, j->store, table, &rows, &definitions);
+	if (e)
+		run_fail(c->run, "a backup cannot be read: %s", e->message);
+	else if (rows != definitions)
+		run_fail(c->run,
+		    "%s: a backup has %u definitions and %u rows of a table "
+		    "with one row",
+		    s->name, definitions, rows);
+	s->abandoned = !definitions;
+}
+
+/* ---- the scenario ---- */
+
+#define SCRIPT(name)                                                           \
+	{                                                                      \
+#name, name                                                    \
+	}
+static const struct {
+	const char *name;
+	void (*play)(struct script *s);
+} scripts[] = {SCRIPT(same_leader), SCRIPT(leader_hands_over),
+    SCRIPT(commit_after_read), SCRIPT(change_after_read),
+    SCRIPT(write_after_validation), SCRIPT(write_after_draw),
+    SCRIPT(slow_coordinator), SCRIPT(acknowledged_but_prepared),
+    SCRIPT(rows_leave_early), SCRIPT(gap_of_later_deletes),
+    SCRIPT(dropped_tombstone), SCRIPT(drop_during_backup), SCRIPT(leader_dies)};
+#define N_SCRIPTS (sizeof scripts / sizeof *scripts)
+
+/* Plays every script in each round. A script that never reaches its end checks
+ * nothing, so that fails the run too. */
+static void
+work(struct client *c)
+{
+	bool completed[N_SCRIPTS] = {false};
+
+	for (size_t n = 0; n < ROUNDS * N_SCRIPTS; n++) {
+		size_t i = n % N_SCRIPTS;
+
+		completed[i] |=
+		    script_play(c, scripts[i].name, scripts[i].play);
+	}
+	for (size_t i = 0; i < N_SCRIPTS; i++)
+		if (!completed[i])
+			run_fail(c->run, "%s was abandoned in every round",
+			    scripts[i].name);
+	while (c->run->phase == RUN_WORK)
+		client_sleep(c, 1000 * MS);
+}
+
+static void
+check(struct client *c)
+{
+	struct sim_pg_result r;
+
+	if (client_insist(
+		c, &r, "SELECT k FROM one UNION ALL SELECT k FROM three") &&
+	    r.n_rows != 2)
+		run_fail(
+		    c->run, "two tables of one row have %u rows", r.n_rows);
+}
+
+const struct scenario scenario_snapshot_rules = {
+    .name = "snapshot_rules",
+    .claim =
+	"snapshots are exact in scripted histories that each need one rule",
+    .clients = 1,
+    .faults_not = CHAOS_ALL,
+    .think_us = MS,
+    .shape = script_shape,
+    .setup = script_setup,
+    .work = work,
+    .check = check,
+};

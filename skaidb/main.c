@@ -18,6 +18,7 @@
 #include "storage/engine/sizing.h"
 #include "storage/member/restore_options.h"
 #include "storage/node.h"
+#include "storage/rows/history_conf.h"
 
 static const struct conf_item items[] = {
     {"dir", CONF_TEXT, "./data", 0, 0, "DIR",
@@ -43,6 +44,7 @@ static const struct conf_item items[] = {
     TLS_CLIENT_CONF_ITEMS,
     ST_SIZING_ITEMS,
     ST_COMPRESSION_ITEM,
+    ST_HISTORY_ITEM,
     {"storage.threads", CONF_INT, "2", 0, 16, "N",
 	"Number of threads that read and write stored rows; 0: the network "
 	"thread does that work."},
@@ -151,6 +153,8 @@ node_conf(const struct conf *c, struct arena *a, const char *socket,
 	out->cache_bytes = st_conf_cache(c);
 	out->checkpoint_log_bytes = 0; /* follows the cache */
 	out->disk_reserve = (uint64_t)conf_int(c, "storage.disk_reserve");
+	out->history_retention_us =
+	    (uint64_t)conf_int(c, "storage.history_retention");
 	out->engine_threads = (int)conf_int(c, "storage.threads");
 	out->statement_timeout_us =
 	    (uint64_t)conf_int(c, "storage.statement_timeout_secs") * 1000000;

@@ -3,6 +3,7 @@
 #include "base/tls.h"
 #include "cluster/msg.h"
 #include "cluster/secrets.h"
+#include "storage/rows/history_conf.h"
 #include "storage/engine/datadir.h"
 #include "storage/engine/sizing.h"
 #include "storage/member/restore_options.h"
@@ -106,11 +107,7 @@ const struct conf_item st_conf_items[] = {
 	"How long the marker of a deleted row is kept before its space is "
 	"freed, or longer while old row versions are kept. A node with a full "
 	"disk shortens this to 2 seconds."},
-    {"storage.history_retention", CONF_DURATION, "5min", 0,
-	30ll * 86400 * 1000000, "TIME",
-	"How long old row versions are kept for AS OF SYSTEM TIME. Open "
-	"snapshots, backups and the archive keep the versions that they need "
-	"for longer."},
+    ST_HISTORY_ITEM,
     {"storage.transaction_status_retention", CONF_DURATION, "24h",
 	24 * 3600ll * 1000000, 366ll * 86400 * 1000000, "TIME",
 	"How long the outcome of a transaction is kept for clients that ask "

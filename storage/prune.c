@@ -93,6 +93,8 @@ st_prune_start(struct st_node *n, struct arena *a)
 		    a, ERRCODE_DISK_FULL, "the data directory's disk is full");
 	if (s.newest > n->newest_write)
 		n->newest_write = s.newest;
+	if (s.complete)
+		st_holds_restarted(n);
 	return NULL;
 }
 

@@ -4,6 +4,8 @@
 #define LASTS_MAX_US (UINT64_C(24) * 3600 * 1000000)
 /* A node that is short of disk space keeps history for so long. */
 #define FULL_AGE CL_STAMP_OF_MS(2000)
+/* After a restart, gateways get the retention to renew, but no more than this. */
+#define RESTART_MAX_US (UINT64_C(15) * 60 * 1000000)
 
 struct hold {
 	struct list link;
@@ -92,6 +94,17 @@ st_hold_serve(struct st_node *n, const struct cl_history_hold *m)
 	list_push(&all->all, &h->link);
 	all->n++;
 	all->n_notes += m->note.len > 0;
+}
+
+void
+st_holds_restarted(struct st_node *n)
+{
+	uint64_t us = n->conf.history_retention_us < RESTART_MAX_US
+			  ? n->conf.history_retention_us
+			  : RESTART_MAX_US;
+
+	st_hold_serve(n, &(struct cl_history_hold){.stamp = 1,
+			     .lasts_us = us + n->conf.history_grace_us});
 }
 
 void

@@ -7,6 +7,9 @@
 #include "storage/runtime/node_int.h"
 
 void st_hold_serve(struct st_node *n, const struct cl_history_hold *m);
+/* A restart has ended all holds. Keeps all history until their owners have had
+ * the time to renew them. */
+void st_holds_restarted(struct st_node *n);
 void st_holds_list(struct st_node *n, struct arena *a, struct cl_holds *out);
 /* The lowest stamp of the holds with keeps_dropped; UINT64_MAX: there is none.
  */

@@ -368,6 +368,30 @@ a_forgotten_delete_is_refused(void)
 }
 
 static void
+renewed_late(void)
+{
+	struct raw r = {.since = write_row(1, "a")};
+
+	hold(r.since, HOUR_US);
+	write_row(1, "b");
+	r.until = write_row(1, NULL);
+	rig_sleep(&nr.r, HOUR_US / 4);
+	nr_node_stop(&nr);
+	nr_node(&nr);
+	rig_sleep(&nr.r, HOUR_US / 60);
+	hold(r.since, HOUR_US);
+	rig_sleep(&nr.r, HOUR_US / 4);
+	r = check(r);
+	CHECK(r.rows == 2 && !r.exact_from);
+}
+
+static void
+a_restarted_node_waits_for_its_holds(void)
+{
+	in_both_layouts(renewed_late);
+}
+
+static void
 large_versions(void)
 {
 	enum { LENGTH = 200000 };
@@ -608,6 +632,8 @@ CU_MAIN("versions",
 	a_scan_reads_only_the_keys_that_changed},
     {"net_changes_outlast_the_history", net_changes_outlast_the_history},
     {"a_forgotten_delete_is_refused", a_forgotten_delete_is_refused},
+    {"a_restarted_node_waits_for_its_holds",
+	a_restarted_node_waits_for_its_holds},
     {"too_many_versions_need_a_shorter_interval",
 	too_many_versions_need_a_shorter_interval},
     {"a_malformed_request_is_rejected", a_malformed_request_is_rejected},

@@ -3,11 +3,11 @@
 #include "base/tls.h"
 #include "cluster/msg.h"
 #include "cluster/secrets.h"
-#include "storage/rows/history_conf.h"
 #include "storage/engine/datadir.h"
 #include "storage/engine/sizing.h"
 #include "storage/member/restore_options.h"
 #include "storage/node.h"
+#include "storage/rows/history_conf.h"
 
 const struct conf_item st_conf_items[] = {
     {"listen", CONF_TEXT, "127.0.0.1:7433", 0, 0, "ADDR",

@@ -38,8 +38,7 @@ bind_execute(
 		return err_hint(ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 				    "AS OF SYSTEM TIME is not supported in "
 				    "this statement"),
-		    "Use COPY to write the old rows to a file, and to load "
-		    "them.");
+		    "To write old rows back, COPY them to a file first.");
 	TRY(sql_prepare(
 	    p->arena, &p->env, st->stmt, st->given, st->n_given, &prepared));
 	if (ex->args.n != prepared->n_params)

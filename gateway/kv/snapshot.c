@@ -180,7 +180,7 @@ gw_snapshot_read(struct gw_stmt *s, struct arena *a,
 	if (!snap || !what->in_snapshot)
 		return NULL;
 	if (snap->lasting)
-		TRY(gw_snapshot_check_table(s, a, what->table, &own));
+		TRY(gw_snapshot_check_table(s, a, what, &own));
 	if (own)
 		return NULL;
 	if (!snap->kept.stamp && !(snap->lazy && only))
@@ -234,7 +234,8 @@ gw_snapshot_refused(struct gw_stmt *s, struct arena *a,
 	    "A node no longer has the versions of the rows of \"%.*s\" that "
 	    "the snapshot needs. They are older than "
 	    "storage.history_retention, "
-	    "or the node has a new replica or a full disk.",
+	    "the node has a new replica or a full disk, or the cluster was "
+	    "restored.",
 	    STR_FMT(t->name));
 	return err_hint(e, "Retry with a newer snapshot.");
 }

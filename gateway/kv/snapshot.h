@@ -42,6 +42,8 @@ struct gw_snapshot {
 	uint32_t *uncovered;
 	uint32_t n_uncovered;
 	bool capped; /* or everywhere, since some stamps are in the future */
+	/* Of a block that reads the present: the catalog when it began. */
+	const struct cl_catalog *catalog;
 	struct map *checked; /* tables that snapshot_schema.c has looked up */
 	bool outdated; /* a read was refused; a new snapshot may succeed */
 };

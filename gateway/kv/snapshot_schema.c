@@ -8,22 +8,27 @@
 #include "gateway/kv/snapshot.h"
 #include "gateway/worker/view.h"
 
-/* Whether the statement's own transaction has created the table under this id,
- * by CREATE TABLE, TRUNCATE or a rewrite. */
-static bool
-is_own(const struct gw_stmt *s, uint32_t table)
+/* What the statement's own transaction has done to a table. */
+enum own_change {
+	OWN_NONE,
+	OWN_ALTERED,
+	OWN_CREATED /* under this id, by CREATE TABLE, TRUNCATE or a rewrite */
+};
+
+static enum own_change
+own_change(const struct gw_stmt *s, uint32_t table)
 {
+	enum own_change own = OWN_NONE;
 	const struct cl_object *o;
 	struct cl_hold hold;
 	struct arena *a;
-	bool own;
 
 	if (!s->view || !s->view->txn || s->snapshot->travels)
-		return false;
+		return OWN_NONE;
 	o = cl_find(gw_catalog_now(s->worker->catalog), CL_HOLD, table);
 	a = arena_new(s->snapshot->arena, "hold");
-	own = cl_hold_read(a, o, &hold) && hold.created &&
-	      hold.txn == s->view->txn;
+	if (cl_hold_read(a, o, &hold) && hold.txn == s->view->txn)
+		own = hold.created ? OWN_CREATED : OWN_ALTERED;
 	arena_free(a);
 	return own;
 }
@@ -40,7 +45,8 @@ gw_snapshot_has_index(void *stmt, const struct cl_index *index)
 		return true;
 	o = cl_find(s->catalog, CL_INDEX, index->id);
 	return (o && o->stamp <= s->snapshot->kept.stamp) ||
-	       is_own(s, index->table) || mutate("later_index_used");
+	       own_change(s, index->table) == OWN_CREATED ||
+	       mutate("later_index_used");
 }
 
 /* ---- a table's object as of the snapshot ---- */
@@ -103,25 +109,31 @@ ask_catalog(struct lookup *l)
 }
 
 static struct err *
-replaced(struct arena *a, const struct cl_table *t)
+too_old(struct arena *a, const struct cl_table *t, const char *what)
 {
-	return err_hint(
-	    err_detail(
-		ERR(a, ERRCODE_SNAPSHOT_TOO_OLD,
-		    "snapshot too old for table \"%.*s\"", STR_FMT(t->name)),
-		"The table was truncated or rewritten after the time of the "
-		"snapshot."),
+	return err_hint(err_detail(ERR(a, ERRCODE_SNAPSHOT_TOO_OLD,
+				       "snapshot too old for table \"%.*s\"",
+				       STR_FMT(t->name)),
+			    "%s after the time of the snapshot.", what),
 	    "Retry the transaction, or read as of a later time.");
 }
 
-/* A table gets its name when the transaction that fills it is published. */
+/* Reads the table's object as of the snapshot, once for each snapshot. */
 static struct err *
-check_published(struct gw_stmt *s, struct arena *a, const struct cl_table *t)
+object_then(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
+    const struct cl_object **out)
 {
 	struct lookup l = {.stmt = s, .arena = a, .why = "no node answered"};
-	struct cl_object then = {0};
+	struct gw_snapshot *snap = s->snapshot;
+	struct cl_object *then;
 	struct buf key;
+	struct err *e = NULL;
 
+	if (!snap->checked)
+		snap->checked = map_new(snap->arena);
+	*out = map_get(snap->checked, MAP_KEY(&t->id));
+	if (*out)
+		return NULL;
 	buf_init(&key, a);
 	cl_object_key(&key, CL_TABLE, t->id);
 	l.key = buf_view(&key);
@@ -132,32 +144,86 @@ check_published(struct gw_stmt *s, struct arena *a, const struct cl_table *t)
 				"The catalog could not be read: %s.", l.why));
 	if (l.reply->reason)
 		return gw_snapshot_refused(s, a, t, CL_REFUSE_TOO_OLD);
-	if (!l.reply->rows[0].value.len)
-		return replaced(a, t);
-	TRY(cl_object_row_read(a, l.key, l.reply->rows[0].value, &then));
-	return then.deleted || then.unnamed ? replaced(a, t) : NULL;
+	*out = then = NEW(snap->arena, struct cl_object);
+	if (l.reply->rows[0].value.len)
+		e = cl_object_row_read(snap->arena, l.key,
+		    arena_str(snap->arena, l.reply->rows[0].value), then);
+	else
+		then->deleted = true;
+	if (e)
+		return err_copy(a, e);
+	map_put(snap->checked, MAP_KEY(&t->id), then);
+	return NULL;
+}
+
+/* A column that has taken another's name has other values in the snapshot. */
+static struct err *
+check_columns(struct arena *a, const struct sql_scan_req *what,
+    const struct cl_table *then)
+{
+	const struct cl_table *t = what->table;
+
+	for (uint32_t i = 0; !t->index && i < what->n_columns; i++) {
+		const struct cl_column *now =
+		    cl_table_column_id(t, what->columns[i]);
+		const struct cl_column *was =
+		    now ? cl_table_column(then, now->name) : NULL;
+
+		if (was && was->id != now->id)
+			return too_old(a, t,
+			    arena_printf(a, "Column \"%.*s\" was replaced",
+				STR_FMT(now->name)));
+	}
+	return NULL;
+}
+
+/* Another session may give a name that the block has read to a new table or
+ * column, since readers hold no locks against that. */
+static struct err *
+check_names(const struct gw_snapshot *snap, struct arena *a,
+    const struct sql_scan_req *what, const struct cl_table *t)
+{
+	const struct cl_object *was =
+	    cl_find_name(snap->catalog, CL_TABLE, t->schema, t->name);
+
+	if (was && was->id != t->id)
+		return too_old(a, t, "The table was replaced");
+	return was ? check_columns(a, what, &was->u.table) : NULL;
 }
 
 struct err *
-gw_snapshot_check_table(
-    struct gw_stmt *s, struct arena *a, const struct cl_table *t, bool *own)
+gw_snapshot_check_table(struct gw_stmt *s, struct arena *a,
+    const struct sql_scan_req *what, bool *own)
 {
-	struct gw_snapshot *snap = s->snapshot;
-	uint32_t id = t->index ? t->index->table : t->id;
-	const struct cl_object *o = cl_find(s->catalog, CL_TABLE, id);
+	const struct gw_snapshot *snap = s->snapshot;
+	const struct cl_index *index = what->table->index;
+	uint32_t id = index ? index->table : what->table->id;
+	const struct cl_object *o = cl_find(s->catalog, CL_TABLE, id), *then;
+	enum own_change change;
+	bool first_id;
 
 	*own = false;
 	if (!o || o->stamp <= snap->kept.stamp || mutate("replaced_table_read"))
 		return NULL;
-	*own = is_own(s, id);
-	/* A table that still has its first id has lost no rows. If it is newer
-	 * than the snapshot, it is empty. */
-	if (*own || cl_table_oid(&o->u.table) == id ||
-	    (snap->checked && map_get(snap->checked, MAP_KEY(&id))))
+	change = own_change(s, id);
+	*own = change == OWN_CREATED;
+	if (*own)
 		return NULL;
-	TRY(check_published(s, a, &o->u.table));
-	if (!snap->checked)
-		snap->checked = map_new(snap->arena);
-	map_put(snap->checked, MAP_KEY(&id), snap);
-	return NULL;
+	/* A table that still has its first id has lost no rows. If it is newer
+	 * than the snapshot, it is empty, as in PostgreSQL. */
+	first_id = cl_table_oid(&o->u.table) == id;
+	if (!first_id || snap->travels) {
+		TRY(object_then(s, a, &o->u.table, &then));
+		/* It gets its name when the transaction that fills it commits.
+		 */
+		if (then->deleted || then->unnamed)
+			return too_old(a, &o->u.table,
+			    first_id ? "The table was created"
+				     : "The table was truncated or rewritten");
+		if (snap->travels)
+			return check_columns(a, what, &then->u.table);
+	}
+	return snap->catalog && change == OWN_NONE
+		   ? check_names(snap, a, what, &o->u.table)
+		   : NULL;
 }

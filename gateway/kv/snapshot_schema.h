@@ -5,15 +5,17 @@
 #define GATEWAY_KV_SNAPSHOT_SCHEMA_H
 
 #include "gateway/worker/stmt.h"
+#include "sql/source.h"
 
 /* For sql_env.may_use_index; `stmt` is the struct gw_stmt. */
 bool gw_snapshot_has_index(void *stmt, const struct cl_index *index);
 
 /* Checks a table before it is read at a lasting snapshot that has its stamp.
- * 72000 if the table was truncated or rewritten later. Sets *own if the
+ * 72000 if the table was truncated or rewritten later, or if its name or that
+ * of a requested column meant something else then. Sets *own if the
  * transaction itself made the table, whose newest rows are then read. May
  * yield. */
-struct err *gw_snapshot_check_table(
-    struct gw_stmt *s, struct arena *a, const struct cl_table *t, bool *own);
+struct err *gw_snapshot_check_table(struct gw_stmt *s, struct arena *a,
+    const struct sql_scan_req *what, bool *own);
 
 #endif

@@ -80,11 +80,15 @@ check_time(struct gw_portal *p, int64_t time, int64_t now)
 	int64_t earliest = now - (int64_t)p->snapshot->retention_us;
 
 	if (time > now && (time > latest || time > tolerated))
-		return err_detail(
-		    ERR(p->arena, ERRCODE_INVALID_PARAMETER_VALUE,
-			"AS OF SYSTEM TIME must not be in the future"),
-		    "The requested time is %s, and the cluster's time is %s.",
-		    time_text(p, time), time_text(p, now));
+		return err_hint(
+		    err_detail(
+			ERR(p->arena, ERRCODE_INVALID_PARAMETER_VALUE,
+			    "AS OF SYSTEM TIME must not be in the future"),
+			"The requested time is %s, and the cluster's time is "
+			"%s.",
+			time_text(p, time), time_text(p, now)),
+		    "An interval must be negative, such as '-10s'. A timestamp "
+		    "needs a date.");
 	if (time >= earliest)
 		return NULL;
 	return err_hint(
@@ -93,7 +97,8 @@ check_time(struct gw_portal *p, int64_t time, int64_t now)
 		"The requested time is %s, and row versions are kept back to "
 		"%s.",
 		time_text(p, time), time_text(p, earliest)),
-	    "Use a later time, or raise storage.history_retention.");
+	    "Use a later time, or restore from an archive. To keep more "
+	    "history, raise storage.history_retention on every node.");
 }
 
 static struct err *
@@ -103,8 +108,10 @@ check_read_only(struct gw_portal *p)
 	const char *verb = p->plan->prepared->verb;
 
 	if (verb)
-		return ERR(p->arena, ERRCODE_READ_ONLY_SQL_TRANSACTION,
-		    "cannot execute %s with AS OF SYSTEM TIME", verb);
+		return err_hint(
+		    ERR(p->arena, ERRCODE_READ_ONLY_SQL_TRANSACTION,
+			"cannot execute %s with AS OF SYSTEM TIME", verb),
+		    "To write old rows back, COPY them to a file first.");
 	if ((stmt->kind == SQL_STMT_TRANSACTION &&
 		stmt->u.txn.modes.access == SQL_READ_WRITE) ||
 	    (stmt->kind == SQL_STMT_SET &&
@@ -206,6 +213,7 @@ struct exported {
 };
 #define EXPORTED_SERIALIZABLE 1u
 #define EXPORTED_READ_ONLY    2u
+#define EXPORTED_STRICT       4u /* an acknowledged commit may be above the stamp */
 
 static struct str
 identifier(struct gw_session *s, struct arena *a, const struct exported *x)
@@ -307,6 +315,8 @@ gw_travel_export(struct gw_session *s, struct arena *a, struct str *id)
 		x.stamp = snap->kept.stamp;
 	else
 		TRY(take_for_export(s, a, &x.stamp));
+	if (snap && snap->lasting && (snap->capped || snap->n_uncovered))
+		x.flags |= EXPORTED_STRICT;
 	if (s->txn != GW_TXN_IDLE && has_isolation(s, "serializable"))
 		x.flags |= EXPORTED_SERIALIZABLE;
 	if (gw_settings_derived(s->settings)->read_only)
@@ -363,6 +373,7 @@ gw_travel_import(struct gw_session *s, struct gw_portal *p)
 	if (x.stamp > now + CL_STAMP_OF_MS(CL_MAX_CLOCK_SKEW_MS))
 		return invalid_identifier(a, id);
 	gw_snapshot_fix(p->snapshot, x.stamp);
+	p->snapshot->capped = x.flags & EXPORTED_STRICT;
 	give_to_block(s, p);
 	return NULL;
 }

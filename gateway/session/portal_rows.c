@@ -1,6 +1,7 @@
 /* The rows of a portal: its position among them, and those that it stores for
  * moving backward or for outliving its transaction. */
 #include "gateway/session/session_int.h"
+#include "gateway/session/txn_snapshot.h"
 #include "sql/exec/store.h"
 
 struct gw_rows *
@@ -114,13 +115,17 @@ note_keys(struct gw_portal *p, const struct val *vals)
 static struct err *
 take_row(struct gw_portal *p, struct arena *row, struct val **vals)
 {
+	struct err *e = NULL;
+
 	*vals = NULL;
 	if (p->exhausted || p->done)
 		return NULL;
 	if (p->cursor)
-		TRY(sql_next(p->cursor, row, vals));
+		e = sql_next(p->cursor, row, vals);
 	else if (p->rows && p->taken < p->rows->n)
 		*vals = p->rows->rows[p->taken];
+	if (e)
+		return gw_txn_snapshot_error(p, e);
 	p->exhausted = !*vals;
 	if (!*vals)
 		return NULL;

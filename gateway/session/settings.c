@@ -284,6 +284,13 @@ check_custom(struct arena *a, const char *name)
 	if (!strchr(name, '.') || strncasecmp(name, "skaidb.", 7) == 0)
 		return ERR(a, ERRCODE_UNDEFINED_OBJECT,
 		    "unrecognized configuration parameter \"%s\"", name);
+	if (strcasecmp(name, "storage.history_retention") == 0)
+		return err_hint(
+		    ERR(a, ERRCODE_CANT_CHANGE_RUNTIME_PARAM,
+			"parameter \"%s\" cannot be changed without restarting "
+			"the server",
+			name),
+		    "Set it in the configuration of every storage node.");
 	/* The catalog's lists use both as separators. */
 	if (strpbrk(name, "=:"))
 		return err_detail(

@@ -45,12 +45,16 @@ begin_block(struct gw_session *s, struct gw_portal *p)
 {
 	struct gw_snapshot *snap = gw_snapshot_new(s->txn_arena, s->w);
 	struct err *e = gw_snapshot_take(snap, &p->stmt, p->arena, 0);
+	struct cl_catalog *catalog;
 
 	if (e) {
 		gw_snapshot_unref(snap);
 		return e;
 	}
 	snap->lasting = true;
+	catalog = cl_catalog_ref(gw_catalog_now(s->w->catalog));
+	cl_catalog_keep(catalog, snap->arena);
+	snap->catalog = catalog;
 	s->snapshot = snap;
 	return NULL;
 }
@@ -90,6 +94,23 @@ struct err *
 gw_txn_snapshot_seal(struct gw_portal *p, struct arena *a)
 {
 	return gw_snapshot_seal(&p->stmt, a);
+}
+
+struct err *
+gw_txn_snapshot_error(struct gw_portal *p, struct err *e)
+{
+	const struct gw_session *s = p->session;
+
+	if (!p->snapshot || !p->snapshot->lasting || !p->stmt.stale ||
+	    !err_is(e, ERRCODE_SERIALIZATION_FAILURE) ||
+	    p->plan->prepared->writes ||
+	    (s->overlay && gw_overlay_bytes(s->overlay)))
+		return e;
+	return err_hint(
+	    err_detail(
+		ERR(p->arena, ERRCODE_SNAPSHOT_TOO_OLD, "snapshot too old"),
+		"Another session changed the table while the query was open."),
+	    "Retry the transaction. LOCK TABLE makes schema changes wait.");
 }
 
 bool

@@ -14,6 +14,9 @@ struct err *gw_txn_snapshot(struct gw_session *s, struct gw_portal *p);
 /* Before rows leave for the client. Returns an error if the statement has to be
  * restarted first, because its snapshot may still turn out to be too early. */
 struct err *gw_txn_snapshot_seal(struct gw_portal *p, struct arena *a);
+/* Returns the error to report for `e`, which ends the statement. A block that
+ * only reads gets 72000 for a schema change under its query, and not 40001. */
+struct err *gw_txn_snapshot_error(struct gw_portal *p, struct err *e);
 /* After an error: whether to run the statement again with a new snapshot. */
 bool gw_txn_snapshot_again(struct gw_portal *p);
 

@@ -236,6 +236,28 @@ def schema_changes_give_no_wrong_answer():
 
 
 @claim
+def a_name_that_passes_to_a_new_table_or_column_is_refused():
+    for name in ("swapped", "widened", "fetched"):
+        accounts(name)
+    cluster.query("insert into fetched select g, 0, g from generate_series(201, 20000) g")
+    cur = session("begin isolation level serializable read only",
+                  "select sum(cents) from swapped", "select sum(cents) from widened",
+                  "declare c cursor for select * from fetched", "fetch 1 from c")
+    for sql in ("create table n as table swapped; drop table swapped;"
+                "alter table n rename to swapped",
+                "alter table widened add n bigint", "update widened set n = cents",
+                "alter table widened drop cents", "alter table widened rename n to cents",
+                "alter table fetched drop cents"):
+        cluster.query(sql, gateway=1)
+    equal(one(cur, "select count(tag) from widened"), ACCOUNTS)
+    for sql in ("select sum(cents) from swapped", "select sum(cents) from widened",
+                "fetch all from c"):
+        cur.execute("savepoint s")
+        equal(error(cur, sql).pgcode, "72000", sql)
+        cur.execute("rollback to s")
+
+
+@claim
 def a_concurrent_update_fails_at_repeatable_read():
     accounts("raced")
     cur = session("begin isolation level repeatable read", "select count(*) from raced")

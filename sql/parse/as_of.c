@@ -193,6 +193,15 @@ sql_as_of_attach(struct arena *a, const struct sql_piece *p,
 			"Move the clause to the outermost query. It applies to "
 			"the whole statement."),
 		    position);
+	else if (inner->kind == SQL_STMT_SELECT && inner->u.select->left)
+		/* It would seem to be of one operand, and apply to both. */
+		refuse(s,
+		    err_hint(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+				 "AS OF SYSTEM TIME is not supported in an "
+				 "operand of UNION, INTERSECT or EXCEPT"),
+			"A statement reads all tables as of one time. Put the "
+			"operation in a subquery, and the clause after it."),
+		    position);
 	else
 		inner->as_of = clause->time;
 }

@@ -4,7 +4,8 @@
 #define LASTS_MAX_US (UINT64_C(24) * 3600 * 1000000)
 /* A node that is short of disk space keeps history for so long. */
 #define FULL_AGE CL_STAMP_OF_MS(2000)
-/* After a restart, gateways get the retention to renew, but no more than this. */
+/* After a restart, gateways get the retention to renew, but no more than this.
+ */
 #define RESTART_MAX_US (UINT64_C(15) * 60 * 1000000)
 
 struct hold {

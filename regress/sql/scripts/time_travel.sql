@@ -24,6 +24,9 @@ select count(*), sum(n) from stock as of system time :'before'::timestamptz + in
 select sum(n) from stock as of system time now();
 select a.id, b.id from stock a join stock b on b.n = 2 * a.n as of system time :'before' order by 1;
 select 'as of system time ''-1s''' as "as of system time" /* as of system time 'x' */;
+select id from stock as of system time '-0s' except select id from stock;
+select * from (select id from stock except select 1) s as of system time :'before' order by 1;
+set storage.history_retention = '1h';
 prepare past as select n from stock as of system time $1 where id = $2;
 execute past(:'before', 1);
 execute past('-0s', 1);
@@ -111,7 +114,7 @@ select id from stock as of system time :'before' where n + 1 = 21;
 explain (costs off) select id from stock as of system time :'before' where item = 'nut';
 explain (costs off) select id from stock as of system time :'before' where n = 20;
 
--- A later table is empty, and one that has lost its rows since is refused.
+-- A later table or column is refused, and so is a table that has lost its rows.
 create table later as select 1 as id;
 truncate emptied;
 alter table retyped alter n type text;
@@ -120,6 +123,9 @@ select * from later as of system time :'before';
 select * from emptied as of system time :'before';
 select count(*) from retyped as of system time :'before';
 select * from renewed as of system time :'before';
+alter table stock drop item cascade, add item text;
+select id from stock as of system time :'before' order by id;
+select item from stock as of system time :'before' order by id;
 
 drop table stock, emptied, retyped, renewed, later;
 drop sequence ticket;

@@ -412,6 +412,11 @@ load_flag(struct conf *c, const struct flag *f, const char *next, bool *used)
 		c->path = value;
 		return NULL;
 	}
+	/* A `min` of 1 for text guards against an unset shell variable. */
+	if (item->kind == CONF_TEXT && item->min && !*value)
+		return ERR(c->arena, ERRCODE_CONFIG_FILE_ERROR,
+		    "the value of option %.*s must not be empty",
+		    STR_FMT(f->name));
 	return conf_set(c, item, value, arena_cstr(c->arena, f->name));
 }
 

@@ -9,6 +9,9 @@
 #include "base/buf.h"
 #include "cluster/backup/backup.h"
 
+/* For an error about a path that is no backup. */
+#define CL_DUMP_HINT "The files of pg_dump are loaded with pg_restore or psql."
+
 /* The state of a cluster at one stamp. */
 struct cl_cut;
 

@@ -152,7 +152,11 @@ def wrong_options_are_refused_before_a_directory_is_made():
     refused(server, restore + ["--until", "2020-01-01 02:00:00.000001+02"],
             "2020-01-01 00:00:00.000001+00", "times that can be restored")
     refused(server, ["--restore", path("nothing")], path("nothing"))
-    refused(server, ["--restore", work.name], "MANIFEST")
+    refused(server, ["--restore", work.name], "MANIFEST", "pg_restore")
+    refused(server, ["--restore", directory + "/MANIFEST"], "pg_restore")
+    for empty in (["--restore="], ["--verify-backup="], restore + ["--until", ""]):
+        status, said = server.run(*empty)
+        check(status == 2 and "must not be empty" in said, status, said)
     node = process("never", "skaidb-storage", "--dir=" + path("never"))
     refused(node, restore + ["--witness"], "cannot be combined")
     check(not os.path.exists(path("never")))
@@ -268,7 +272,8 @@ def a_cluster_is_restored_into_three_nodes():
     key = "--cluster-key-file=" + path("cluster.key")
     nodes = [process("node%d" % i, "skaidb-storage", key,
                      "--dir=" + path("node%d" % i)) for i in (1, 2, 3)]
-    code, said = nodes[0].run("--restore", path("three"), "--init-only")
+    code, said = nodes[0].run("--restore", path("three"), "--init-only",
+                              "--join", nodes[1].option("listen"))
     check(code == 0 and "bulk_load_ended" not in said, said)
     check('table="pinned" former_nodes="skai2,skai3"' in said, said)
     nodes[0].start()

@@ -14,6 +14,14 @@
 #define UNIX_US_OF_2000 INT64_C(946684800000000)
 #define UNIX_US_OF_9999 INT64_C(253370764800000000)
 
+static struct err *
+open_backup(struct arena *a, const char *dir, struct filestore **out)
+{
+	struct err *e = filestore_open(a, dir, false, out);
+
+	return e && access(dir, R_OK) == 0 ? err_hint(e, CL_DUMP_HINT) : e;
+}
+
 struct err *
 st_verify_option(struct arena *a, const struct conf *c)
 {
@@ -29,7 +37,7 @@ st_verify_option(struct arena *a, const struct conf *c)
 		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
 		    "--verify-backup cannot be combined with --restore or "
 		    "--until");
-	TRY(filestore_open(a, dir, false, &store));
+	TRY(open_backup(a, dir, &store));
 	e = cl_backup_verify(store, a, &report);
 	buf_init(&text, a);
 	cl_backup_report_text(&text, &report);
@@ -63,7 +71,7 @@ parse_until(const struct run *r, const char *text, uint64_t *us)
 	}
 	return err_hint(ERR(r->arena, ERRCODE_CONFIG_FILE_ERROR,
 			    "invalid value \"%s\" for --until", text),
-	    "Give a time after 1970, such as '2026-01-31 12:00:00.5+01'.");
+	    "Give a date and time, such as '2026-01-31 12:00:00.5+01'.");
 }
 
 static struct err *
@@ -75,8 +83,7 @@ open_cut(const struct run *r, struct cl_cut **cut)
 
 	if (*until)
 		TRY(parse_until(r, until, &us));
-	TRY(filestore_open(
-	    r->arena, conf_text(r->settings, "restore"), false, &store));
+	TRY(open_backup(r->arena, conf_text(r->settings, "restore"), &store));
 	return *until ? cl_cut_open_time(store, r->arena, us, cut)
 		      : cl_cut_open(store, r->arena, CL_CUT_LATEST, cut);
 }

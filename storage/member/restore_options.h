@@ -7,15 +7,15 @@
 
 /* clang-format off */
 #define ST_RESTORE_CONF_ITEMS \
-    {"restore", CONF_TEXT, "", 0, 0, "DIR", \
+    {"restore", CONF_TEXT, "", 1, 0, "DIR", \
 	"Create a new cluster from the backup or archive in this directory, " \
 	"and then serve it. The data directory must be empty. Use it once, " \
 	"on one node only."}, \
-    {"until", CONF_TEXT, "", 0, 0, "TIME", \
+    {"until", CONF_TEXT, "", 1, 0, "TIME", \
 	"Time to which --restore restores an archive, such as '2026-01-31 " \
-	"12:00:00.5+01'. A time without a zone is UTC. Empty: the end of " \
+	"12:00:00.5+01'. A time without a zone is UTC. Without it: the end of " \
 	"the archive."}, \
-    {"verify_backup", CONF_TEXT, "", 0, 0, "DIR", \
+    {"verify_backup", CONF_TEXT, "", 1, 0, "DIR", \
 	"Check every file of the backup or archive in this directory, print " \
 	"the times that can be restored, and exit: with status 0 if all " \
 	"files are intact, otherwise 1."}

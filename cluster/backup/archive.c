@@ -1,6 +1,7 @@
 #include "cluster/backup/archive.h"
 
 #include "cluster/backup/blocks_int.h"
+#include "cluster/backup/survey_int.h"
 #include "cluster/identity.h"
 
 struct cl_archive {
@@ -45,10 +46,12 @@ create_head(struct cl_archive *ar, struct arena *a)
 		if (strcmp(names[i], CL_HEAD_NAME FILESTORE_DRAFT) != 0)
 			return err_hint(
 			    ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-				"directory \"%s\" is not empty and has no "
-				"file " CL_HEAD_NAME,
+				"directory \"%s\" is not empty and is not "
+				"an archive",
 				filestore_path(ar->store)),
-			    "A new archive needs a new or empty directory.");
+			    "It has no file " CL_HEAD_NAME
+			    ". A new archive needs "
+			    "a new or empty directory.");
 	return cl_head_write(ar->store, a, &ar->head);
 }
 
@@ -117,20 +120,43 @@ cl_archive_state(const struct cl_archive *ar)
 	    c->until, c->base_stored, c->chain_stored};
 }
 
+/* One listing is cheaper than a look at each of many small files. */
+static struct err *
+check_segments(struct filestore *s, struct arena *a, const struct cl_chain *c)
+{
+	const char *folder = cl_base_folder(a, c->base), **names;
+	struct arena *scratch = arena_new(a, "name");
+	size_t n, at = 0;
+	uint64_t size;
+
+	TRY(filestore_list(s, a, folder, &names, &n));
+	for (uint64_t number = 1; number <= c->segments; number++) {
+		const char *path = cl_segment_name(scratch, c->base, number);
+		const char *name = path + strlen(folder) + 1;
+
+		while (at < n && strcmp(names[at], name) < 0)
+			at++;
+		if (at == n || strcmp(names[at], name) != 0)
+			TRY(filestore_size(s, a, path, &size));
+		arena_reset(scratch);
+	}
+	return NULL;
+}
+
 struct err *
-cl_archive_check(const struct cl_archive *ar, struct arena *a, bool *has_base)
+cl_archive_check(const struct cl_archive *ar, struct arena *a)
 {
 	const struct cl_chain *c = newest(ar);
-	uint64_t size;
-	struct err *e;
+	struct cl_rows_reader reader;
+	struct cl_manifest m;
 
-	*has_base = false;
-	TRY(filestore_size(ar->store, a, CL_HEAD_NAME, &size));
 	if (!c)
 		return NULL;
-	e = filestore_size(ar->store, a, cl_manifest_name(a, c->base), &size);
-	*has_base = !e;
-	return e && !err_is(e, FILESTORE_MISSING) ? e : NULL;
+	TRY(cl_survey_manifest(ar->store, a, c, &m));
+	cl_rows_reader_init(&reader, ar->store, a);
+	for (uint32_t i = 0; i < m.n; i++)
+		TRY(cl_rows_open_listed(&reader, c->base, &m, i));
+	return check_segments(ar->store, a, c);
 }
 
 /* ---- bases ---- */

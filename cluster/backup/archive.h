@@ -33,11 +33,9 @@ void cl_archive_free(struct cl_archive *ar);
 /* Does not block. */
 struct cl_archive_state cl_archive_state(const struct cl_archive *ar);
 
-/* Finds out whether files have been deleted since the archive was opened.
- * 58P01: HEAD has. *has_base is false if the newest base has, or if there is
- * none. */
-struct err *cl_archive_check(
-    const struct cl_archive *ar, struct arena *a, bool *has_base);
+/* Checks that the newest base and its segments are still there, without reading
+ * their rows. 58P01: a file is missing. XX001: one is truncated or replaced. */
+struct err *cl_archive_check(const struct cl_archive *ar, struct arena *a);
 
 /* Starts the next base. The caller fills it as any backup, calls
  * cl_archive_base_finish instead of cl_backup_finish, and then cl_backup_free.

@@ -242,8 +242,9 @@ open_at(struct filestore *s, struct arena *a, const struct cl_head *h,
 		return first;
 	first = refuse(s, a, until, why_outside(h, until));
 	return h->chains[0].base && until > end_of(h)
-	    ? err_hint(first, "If the archive is still being written, retry in a few seconds.")
-	    : first;
+		   ? err_hint(first, "If the archive is still being written, "
+				     "retry in a few seconds.")
+		   : first;
 }
 
 struct err *

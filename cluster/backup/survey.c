@@ -48,8 +48,10 @@ cl_survey_chains(struct filestore *s, struct arena *a, struct cl_head *h)
 	}
 	e = cl_manifest_read(s, a, 0, &m);
 	if (e && err_is(e, FILESTORE_MISSING))
-		return err_hint(err_detail(e, "The directory holds neither a finished "
-				     "backup nor an archive."), CL_DUMP_HINT);
+		return err_hint(
+		    err_detail(e, "The directory holds neither a finished "
+				  "backup nor an archive."),
+		    CL_DUMP_HINT);
 	TRY(e);
 	memcpy(h->cluster, m.source.cluster, sizeof h->cluster);
 	h->n = 1;

@@ -486,6 +486,22 @@ pruning_keeps_the_bases_that_a_time_needs(void)
 }
 
 static void
+the_writer_notices_each_missing_file(void)
+{
+	for (size_t i = 1; i < SMALL_FILES; i++) {
+		struct cl_archive *ar;
+
+		begin();
+		ar = small_archive(10);
+		OK(cl_archive_check(ar, a));
+		OK(filestore_remove(store, a, small_files[i]));
+		CHECK(says(cl_archive_check(ar, a), FILESTORE_MISSING,
+		    small_files[i]));
+		cl_archive_free(ar);
+	}
+}
+
+static void
 the_oldest_base_may_be_deleted(void)
 {
 	cl_archive_free(begin_with_two_bases());
@@ -511,7 +527,8 @@ an_archive_has_one_writer_and_one_cluster(void)
 	cl_archive_free(ar);
 	CHECK(says(cl_archive_open(store, a, other, &ar), "55000", "another"));
 	OK(filestore_remove(store, a, "HEAD"));
-	CHECK(says(cl_archive_open(store, a, cluster, &ar), "55000", "HEAD"));
+	CHECK(says(cl_archive_open(store, a, cluster, &ar), "55000",
+	    "not an archive"));
 }
 
 /* The writer stops at each change of the store in turn. */
@@ -703,6 +720,8 @@ CU_MAIN("backup",
 	times_that_are_not_covered_are_refused},
     {"pruning_keeps_the_bases_that_a_time_needs",
 	pruning_keeps_the_bases_that_a_time_needs},
+    {"the_writer_notices_each_missing_file",
+	the_writer_notices_each_missing_file},
     {"the_oldest_base_may_be_deleted", the_oldest_base_may_be_deleted},
     {"an_archive_has_one_writer_and_one_cluster",
 	an_archive_has_one_writer_and_one_cluster},

@@ -19,6 +19,8 @@
 #define STAMPS_MAX 5u
 /* What a file costs besides its contents. */
 #define FILE_BYTES 4096u
+/* Passes from one check for deleted files to the next. */
+#define CHECK_PASSES 30u
 
 struct gw_archiver {
 	struct gw_worker *worker;
@@ -42,7 +44,7 @@ struct gw_archiver {
 	cl_stamp target;  /* of this pass */
 	unsigned stamps;  /* that it has taken for that */
 	bool chain_lost;  /* the nodes lack the versions after its end */
-	bool has_base;    /* the files of the newest one exist */
+	uint64_t passes;  /* since it has opened the archive */
 	uint64_t pause_us;
 	uint64_t failing_us; /* since when; 0: the last pass succeeded */
 
@@ -72,7 +74,7 @@ check_files(void *arg, struct arena *a)
 {
 	struct gw_archiver *ar = arg;
 
-	return cl_archive_check(ar->archive, a, &ar->has_base);
+	return cl_archive_check(ar->archive, a);
 }
 
 static struct err *
@@ -106,6 +108,16 @@ remember_catalog(struct gw_archiver *ar, struct cl_catalog *c, cl_stamp at)
 	ar->catalog_at = at;
 }
 
+/* The alert ignores 0, so an archiver that fails before it has a time shows 1.
+ */
+static void
+set_metric(const struct gw_archiver *ar)
+{
+	int64_t seconds = (int64_t)(CL_STAMP_MS(ar->job->status.as_of) / 1000);
+
+	metric_set(M_GW_ARCHIVE_TIME, seconds ? seconds : ar->failing_us != 0);
+}
+
 /* Moves the hold to the archive's end. The hold's id is the stamp of the newest
  * base, so the next writer of this archive replaces this very hold. */
 static void
@@ -120,8 +132,7 @@ publish_end(struct gw_archiver *ar)
 		j->status.as_of = at.until;
 	j->lasts_us = HOLD_US;
 	j->status.bytes = at.base_stored + at.chain_stored;
-	metric_set(
-	    M_GW_ARCHIVE_TIME, (int64_t)(CL_STAMP_MS(j->status.as_of) / 1000));
+	set_metric(ar);
 	gw_job_replace_hold(j, at.base ? at.from : ar->own_id);
 }
 
@@ -132,6 +143,7 @@ open_archive(struct gw_archiver *ar, struct arena *a)
 	    sizeof ar->cluster);
 	TRY(gw_job_offload(ar->job, a, open_files, ar));
 	ar->chain_lost = false;
+	ar->passes = 0;
 	if (ar->job->status.state == GW_BACKUP_STANDBY ||
 	    (!ar->failing_us && cl_archive_state(ar->archive).base))
 		ar->job->status.state = GW_BACKUP_ARCHIVING;
@@ -235,6 +247,17 @@ chain_is_too_long(const struct gw_archiver *ar)
 	return weight > at.base_stored && weight > ar->conf.chain_bytes;
 }
 
+/* Retention removes a chain only once a newer base has outlived it. */
+static bool
+chain_is_too_old(const struct gw_archiver *ar)
+{
+	struct cl_archive_state at = cl_archive_state(ar->archive);
+
+	return ar->conf.retention_us && at.segments &&
+	       cl_stamp_us(at.until) - cl_stamp_us(at.from) >
+		   ar->conf.retention_us;
+}
+
 /* Keeps the old chain current while a new base is written. */
 static struct err *
 between_pages(void *arg, struct arena *a)
@@ -255,6 +278,11 @@ write_base(struct gw_archiver *ar, struct arena *a)
 	struct gw_copy copy = {.until = ar->target};
 	struct err *e;
 
+	/* The reason may be a disk that is not mounted. */
+	if (!cl_archive_state(ar->archive).base)
+		LOG(ar->world, LOG_WARN, "archive", "new_archive",
+		    "message=\"%s\"",
+		    "the directory has no base backup; starting a new archive");
 	ar->job->held = copy.until;
 	ar->due_us = world_mono_us(ar->world) + ar->conf.interval_us;
 	TRY(gw_copy_plan(ar->job, a, NULL, &copy));
@@ -283,17 +311,20 @@ prune(struct gw_archiver *ar, struct arena *a)
 	return gw_job_offload(ar->job, a, prune_files, ar);
 }
 
-/* Segments are of no use once their base has been deleted. */
+/* More segments are of no use once a file of their chain is lost. */
 static struct err *
-check_base(struct gw_archiver *ar, struct arena *a)
+check_chain(struct gw_archiver *ar, struct arena *a)
 {
-	TRY(gw_job_offload(ar->job, a, check_files, ar));
-	if (ar->has_base || !has_chain(ar))
+	struct err *e;
+
+	if (ar->passes++ % CHECK_PASSES || !has_chain(ar))
 		return NULL;
+	e = gw_job_offload(ar->job, a, check_files, ar);
+	if (!e || (!err_is(e, FILESTORE_MISSING) &&
+		      !err_is(e, ERRCODE_DATA_CORRUPTED)))
+		return e;
 	ar->chain_lost = true;
-	LOG(ar->world, LOG_WARN, "archive", "base_missing",
-	    "base=%u message=\"%s\"", cl_archive_state(ar->archive).base,
-	    "the newest base backup has been deleted; starting a new one");
+	gw_job_log_error(ar->job, "file_lost", e);
 	return NULL;
 }
 
@@ -303,14 +334,15 @@ run_pass(struct gw_archiver *ar, struct arena *a)
 	TRY(gw_snapshots_check(ar->worker, a, "the archive"));
 	if (!ar->archive)
 		TRY(open_archive(ar, a));
-	TRY(check_base(ar, a));
+	TRY(check_chain(ar, a));
 	/* First, since it may make room on a full disk. */
 	TRY(prune(ar, a));
 	TRY(extend(ar, a));
 	/* The target may be old by now, and its history gone as well. */
 	if (ar->chain_lost)
 		TRY(take_target(ar, a));
-	if (!has_chain(ar) || (chain_is_too_long(ar) && !ar->stopping))
+	if (!has_chain(ar) ||
+	    ((chain_is_too_long(ar) || chain_is_too_old(ar)) && !ar->stopping))
 		TRY(write_base(ar, a));
 	return NULL;
 }
@@ -369,8 +401,8 @@ failed(struct gw_archiver *ar, const struct err *e)
 		ar->failing_us = now;
 	j->status.state = GW_BACKUP_RETRYING;
 	gw_job_set_error(j, e);
-	LOG(ar->world, LOG_WARN, "archive", "failed", "sqlstate=%s why=\"%s\"",
-	    e->sqlstate, j->error);
+	gw_job_log_error(j, "failed", e);
+	set_metric(ar);
 	/* History must not fill the nodes' disks for a broken archive. */
 	if (now - ar->failing_us > HOLD_US)
 		j->held = 0;
@@ -422,8 +454,8 @@ archiver_fiber(void *arg)
 	struct gw_job *j;
 
 	if (gw_catalog_wait(ar->worker->catalog, 1, WORLD_FOREVER)) {
-		j = ar->job = gw_job_start(
-		    ar->worker, ar->arena, ar->store, true, HOLD_US);
+		j = ar->job = gw_job_start(ar->worker, ar->arena,
+		    filestore_path(ar->store), true, HOLD_US);
 		j->stmt = &ar->stmt;
 		ar->own_id = j->hold_id;
 		run_passes(ar);

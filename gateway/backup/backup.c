@@ -1,6 +1,7 @@
 #include "gateway/backup/backup.h"
 
 #include "base/log.h"
+#include "base/log_text.h"
 #include "gateway/backup/base.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/worker/worker.h"
@@ -41,6 +42,27 @@ back_up(struct gw_job *j, struct arena *a, struct filestore *store)
 	}
 }
 
+static void
+end_job(struct gw_job *j, const struct err *e)
+{
+	struct buf directory;
+
+	gw_job_set_error(j, e);
+	j->held = 0;
+	j->lasts_us = LISTED_US;
+	gw_job_end(j, e ? GW_BACKUP_FAILED : GW_BACKUP_COMPLETED);
+	if (e) {
+		gw_job_log_error(j, "failed", e);
+		return;
+	}
+	buf_init(&directory, j->arena);
+	log_put_text(
+	    &directory, "directory", j->status.directory, GW_BACKUP_TEXT_MAX);
+	LOG(j->world, LOG_INFO, "backup", "completed", "rows=%llu bytes=%llu%s",
+	    (unsigned long long)j->status.rows,
+	    (unsigned long long)j->status.bytes, buf_cstr(&directory));
+}
+
 struct err *
 gw_backup_run(struct gw_stmt *s, struct arena *a, struct filestore *store,
     struct gw_backup_result *out)
@@ -49,21 +71,18 @@ gw_backup_run(struct gw_stmt *s, struct arena *a, struct filestore *store,
 	struct err *e;
 
 	TRY(gw_snapshots_check(s->worker, a, "BACKUP"));
-	j = gw_job_start(s->worker, a, store, false, HOLD_US);
+	j = gw_job_start(s->worker, a, filestore_path(store), false, HOLD_US);
 	j->stmt = s;
 	e = back_up(j, a, store);
 	*out = (struct gw_backup_result){
 	    j->status.as_of, j->status.rows, j->status.bytes};
-	gw_job_set_error(j, e);
-	j->held = 0;
-	j->lasts_us = LISTED_US;
-	gw_job_end(j, e ? GW_BACKUP_FAILED : GW_BACKUP_COMPLETED);
-	if (e)
-		LOG(j->world, LOG_WARN, "backup", "failed", "sqlstate=%s",
-		    e->sqlstate);
-	else
-		LOG(j->world, LOG_INFO, "backup", "completed",
-		    "rows=%llu bytes=%llu", (unsigned long long)out->rows,
-		    (unsigned long long)out->bytes);
+	end_job(j, e);
 	return e;
+}
+
+void
+gw_backup_refused(struct gw_stmt *s, struct arena *a, const char *directory,
+    const struct err *e)
+{
+	end_job(gw_job_start(s->worker, a, directory, false, HOLD_US), e);
 }

@@ -17,5 +17,8 @@ struct gw_backup_result {
  * that passes as a backup. */
 struct err *gw_backup_run(struct gw_stmt *s, struct arena *a,
     struct filestore *store, struct gw_backup_result *out);
+/* Lists and logs a backup that has failed before it had a store. */
+void gw_backup_refused(struct gw_stmt *s, struct arena *a,
+    const char *directory, const struct err *e);
 
 #endif

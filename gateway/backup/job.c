@@ -3,9 +3,12 @@
 #include <stdio.h>
 
 #include "base/conf.h"
+#include "base/log.h"
+#include "base/log_text.h"
 #include "gateway/kv/snapshot.h"
 
-#define RENEW_US 1000000u
+#define RENEW_US   1000000u
+#define LOGGED_MAX 300u /* bytes of a directory or a message */
 
 /* ---- the hold ---- */
 
@@ -54,8 +57,8 @@ renew_fiber(void *arg)
 }
 
 struct gw_job *
-gw_job_start(struct gw_worker *w, struct arena *a,
-    const struct filestore *store, bool archive, uint64_t lasts_us)
+gw_job_start(struct gw_worker *w, struct arena *a, const char *directory,
+    bool archive, uint64_t lasts_us)
 {
 	struct gw_job *j = NEW(a, struct gw_job);
 
@@ -69,7 +72,7 @@ gw_job_start(struct gw_worker *w, struct arena *a,
 	    .started_us = world_wall_us(w->world),
 	    .gateway =
 		str_c(w->settings ? conf_text(w->settings, "listen") : ""),
-	    .directory = str_c(filestore_path(store))};
+	    .directory = str_c(directory)};
 	cond_init(&j->changed, w->world);
 	fiber_spawn(w->world, "hold", FIBER_STACK_GATEWAY, renew_fiber, j);
 	return j;
@@ -112,6 +115,22 @@ gw_job_set_error(struct gw_job *j, const struct err *e)
 		(void)snprintf(j->error, sizeof j->error, "%s%s%s", e->message,
 		    e->detail ? ": " : "", e->detail ? e->detail : "");
 	j->status.error = str_c(j->error);
+}
+
+void
+gw_job_log_error(const struct gw_job *j, const char *event, const struct err *e)
+{
+	struct arena *a = arena_new(j->arena, "log line");
+	struct buf b;
+
+	buf_init(&b, a);
+	log_put_text(&b, "directory", j->status.directory, LOGGED_MAX);
+	log_put_text(&b, "why", str_c(e->message), LOGGED_MAX);
+	if (e->detail)
+		log_put_text(&b, "detail", str_c(e->detail), LOGGED_MAX);
+	LOG(j->world, LOG_WARN, j->status.archive ? "archive" : "backup", event,
+	    "sqlstate=%s%s", e->sqlstate, buf_cstr(&b));
+	arena_free(a);
 }
 
 /* ---- stamps ---- */

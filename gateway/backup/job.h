@@ -31,13 +31,16 @@ struct gw_job {
 
 /* Starts the job in `a`, which must last until gw_job_end has returned. */
 struct gw_job *gw_job_start(struct gw_worker *w, struct arena *a,
-    const struct filestore *store, bool archive, uint64_t lasts_us);
+    const char *directory, bool archive, uint64_t lasts_us);
 /* Sends the hold and waits for the nodes that are up. Deaf to cancel. */
 void gw_job_publish(struct gw_job *j);
 /* Publishes the hold under another id, and then ends the old one. */
 void gw_job_replace_hold(struct gw_job *j, uint64_t id);
 /* Publishes a final state, and ends the second fiber. */
 void gw_job_end(struct gw_job *j, enum gw_backup_state state);
+/* Logs an event of the job with its directory and an error. */
+void gw_job_log_error(
+    const struct gw_job *j, const char *event, const struct err *e);
 /* Puts the error into the status; NULL removes it. */
 void gw_job_set_error(struct gw_job *j, const struct err *e);
 

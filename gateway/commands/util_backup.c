@@ -50,7 +50,10 @@ gw_util_backup(struct gw_session *s, struct gw_portal *p)
 	d.arena = arena_new(NULL, "backup");
 	fiber_compute(s->world, open_directory, &d);
 	arena_adopt(p->arena, d.arena);
-	TRY(d.e);
+	if (d.e) {
+		gw_backup_refused(&p->stmt, d.arena, d.path, d.e);
+		return d.e;
+	}
 	TRY(gw_backup_run(&p->stmt, d.arena, d.store, &done));
 	p->rows = gw_rows_new(p->arena, N_COLUMNS);
 	v = gw_rows_add(p->rows);

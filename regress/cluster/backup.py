@@ -7,8 +7,9 @@ import shutil
 import subprocess
 import tempfile
 import threading
+from urllib.request import urlopen
 
-from lib import Cluster, main
+from lib import Cluster, free_ports, main
 from claims import check, claim, equal, wait_for
 from restored import Restored, Source
 
@@ -215,9 +216,10 @@ def backup_refuses_misuse_and_is_listed():
                            for n in files if n != "MANIFEST"), "bytes")
         equal(sqlstate(cluster, sql), "58P02")
         equal(os.listdir(path), files)
-        completed, failed = cluster.query(
+        missing, _, completed, failed = cluster.query(
             "select state, error is null, progress, directory, as_of, rows, "
             "bytes from skaidb.backups order by started")
+        equal(missing[:4], ("failed", False, None, path + "/a/b"))
         equal(completed, ("completed", True, 1) + done)
         equal(failed[:4], ("failed", False, None, path))
 
@@ -315,19 +317,30 @@ def a_standby_and_a_restarted_gateway_continue_the_chain():
 
 @claim
 def an_archive_whose_files_are_deleted_starts_again():
-    with archived(0) as cluster:
+    with archived(0, archive_interval="10ms") as cluster:
         cluster.query("create table t (id int primary key)")
         gateway = cluster.gateways[0]
-        for n, name in enumerate(("base-000001", "")):
-            wait_archived(cluster, now(cluster))
-            gateway.pause()
-            shutil.rmtree(os.path.join(cluster.archive, name))
-            os.makedirs(cluster.archive, exist_ok=True)
-            gateway.resume()
-            cluster.query("insert into t values (%s)", (n,))
-            wait_archived(cluster, now(cluster))
-            with Restored(cluster.archive) as server:
-                equal(server.query("select count(*) from t"), [(n + 1,)])
+        wait_archived(cluster, now(cluster))
+        os.remove(cluster.archive + "/base-000001/catalog-00")
+        wait_for(lambda: len(bases(cluster)) == 2, 60, "a new base")
+        gateway.pause()
+        shutil.rmtree(cluster.archive)
+        os.mkdir(cluster.archive)
+        gateway.resume()
+        cluster.query("insert into t values (1)")
+        wait_archived(cluster, now(cluster))
+        with Restored(cluster.archive) as server:
+            equal(server.query("table t"), [(1,)])
+
+
+@claim
+def an_archiver_that_never_succeeds_shows_an_ancient_time():
+    path, http = new_path(), free_ports(1)
+    os.makedirs(path + "/foreign")
+    with Source(0, archive=path, http_listen="127.0.0.1:%d" % http) as cluster:
+        wait_for(lambda: states(cluster) == ["retrying"], 60, "it fails")
+        with urlopen("http://127.0.0.1:%d/metrics" % http) as page:
+            check(b"archive_complete_timestamp_seconds 1\n" in page.read())
 
 
 @claim
@@ -347,10 +360,20 @@ def every_version_of_a_hot_row_is_archived():
 
 
 @claim
-def a_long_chain_gets_a_new_base_and_the_old_one_expires():
-    with archived(0, archive_retention="1s") as cluster:
+def an_old_chain_gets_a_new_base_and_expires():
+    with archived(0, archive_retention="200ms") as cluster:
         wait_archived(cluster, now(cluster))
         first = bases(cluster)
+        cluster.query("create table t as select 1")
+        wait_for(lambda: first[0] not in bases(cluster), 60, "the old base goes")
+    with Restored(cluster.archive) as server:
+        equal(server.query("table t"), [(1,)])
+
+
+@claim
+def a_long_chain_gets_a_new_base():
+    with archived(0) as cluster:
+        wait_archived(cluster, now(cluster))
         cluster.query("create table t (id int primary key, v bytea)")
         connection = cluster.connect()
         for _ in range(80):
@@ -359,7 +382,8 @@ def a_long_chain_gets_a_new_base_and_the_old_one_expires():
                 "do update set v = excluded.v", (os.urandom(900000).hex(),))
         connection.close()
         want = cluster.query("select md5(v) from t")
-        wait_for(lambda: first[0] not in bases(cluster), 60, "the old base goes")
+        wait_for(lambda: os.path.exists(cluster.archive + "/base-000002/MANIFEST"),
+                 60, "a new base")
     with Restored(cluster.archive) as server:
         equal(server.query("select md5(v) from t"), want)
 

@@ -166,6 +166,9 @@ struct cl_placement {
 	bool ranged;
 	uint32_t splits_to; /* above n_slots, or 0: groups it is to have */
 	struct cl_adoptions adoptions;
+	/* While it moves: the fewest replicas of a target that was given up for
+	 * a larger one, which a group may have reached. 0: there was none. */
+	uint32_t fewest;
 };
 
 /* The `options` and `settings` below are lists of "name=value" entries, each
@@ -760,6 +763,8 @@ uint32_t cl_placement_groups_needed(
     const struct cl_catalog *c, const struct cl_placement *p);
 /* The groups with which so many nodes can have even shares. */
 uint32_t cl_groups_for_nodes(uint32_t nodes);
+/* The group has at least so many voters, also at each step of a move. */
+uint32_t cl_placement_fewest_voters(const struct cl_placement *p, uint32_t slot);
 /* Sets splits_to, if the placement has fewer groups and can split now. */
 bool cl_placement_want_groups(
     const struct cl_catalog *c, struct cl_placement *p, uint32_t groups);

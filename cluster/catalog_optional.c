@@ -107,6 +107,8 @@ static const struct field fields[] = {
     [65] = {CL_PLACEMENT, NUMBER, IN_OBJECT(u.placement.adoptions.table), 0},
     [66] = {CL_PLACEMENT, NUMBER, IN_OBJECT(u.placement.adoptions.done), 0},
     [68] = {CL_PLACEMENT, NUMBER, IN_OBJECT(u.placement.adoptions.groups), 0},
+    /* Only set from CL_LEVEL_SNAPSHOTS on, which is never lowered. */
+    [69] = {CL_PLACEMENT, NUMBER, IN_OBJECT(u.placement.fewest), 0},
 };
 
 #define FIRST_ACCESS_TAG 44

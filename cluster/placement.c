@@ -1,4 +1,5 @@
 /* Handing out the slots of a placement, and moving them. */
+#include "base/mutate.h"
 #include "cluster/catalog.h"
 
 #include <stdlib.h>
@@ -506,6 +507,35 @@ cl_placement_retired(const struct cl_catalog *c, uint32_t id)
 	return p ? p->retired : cl_placement_gone(c, id);
 }
 
+uint32_t
+cl_placement_fewest_voters(const struct cl_placement *p, uint32_t slot)
+{
+	uint32_t ids[CL_COPIES_MAX], from = cl_slot_from(&p->slots[slot], ids);
+	uint32_t to = cl_slot_to(&p->slots[slot], ids);
+	uint32_t n = from < to ? from : to;
+
+	if (!p->slots[slot].to || !p->fewest || mutate("redirect_forgotten"))
+		return n;
+	return p->fewest < n ? p->fewest : n;
+}
+
+/* `slots` are to replace the placement's map. */
+static void
+note_fewest(const struct cl_catalog *c, struct cl_placement *p,
+    const struct cl_slot_map *slots)
+{
+	struct cl_placement next = *p;
+
+	if (cl_catalog_cluster(c)->level < CL_LEVEL_SNAPSHOTS)
+		return;
+	next.slots = slots;
+	for (uint32_t i = 0; i < p->n_slots; i++)
+		if (cl_placement_fewest_voters(p, i) <
+		    cl_placement_fewest_voters(&next, i))
+			next.fewest = cl_placement_fewest_voters(p, i);
+	p->fewest = next.fewest;
+}
+
 bool
 cl_placement_follow(
     struct arena *a, const struct cl_catalog *c, struct cl_placement *p)
@@ -534,6 +564,7 @@ cl_placement_follow(
 	slots = arena_dup(a, p->slots, p->n_slots * sizeof *slots);
 	for (uint32_t i = 0; i < p->n_slots; i++)
 		moves |= move_slot(&slots[i], &want.slots[i]);
+	note_fewest(c, p, slots);
 	p->slots = slots;
 	p->finalized &= !moves;
 	return moves;
@@ -656,6 +687,7 @@ cl_placement_settle(struct arena *a, struct cl_placement *p)
 	p->slots = slots;
 	p->former = NULL;
 	p->finalized = false;
+	p->fewest = 0;
 }
 
 void

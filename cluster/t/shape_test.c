@@ -113,7 +113,7 @@ cluster_of(struct arena *a, uint32_t n, uint32_t replication, uint32_t zones)
 	o[0].kind = CL_CLUSTER;
 	o[0].u.cluster = (struct cl_cluster){.slots = SLOTS,
 	    .replication = replication,
-	    .level = CL_LEVEL_RANGES};
+	    .level = CL_LEVEL_SNAPSHOTS};
 	v[0] = &o[0];
 	for (uint32_t i = 1; i <= n; i++) {
 		o[i].kind = CL_MEMBER;
@@ -247,7 +247,37 @@ a_cancelled_move_finishes_the_split_that_may_have_begun(void)
 	CHECK(p.n_slots == 3 && p.slots[2].epoch == CL_EPOCH_CONTINUED);
 }
 
+static void
+a_cancelled_move_remembers_how_far_groups_may_have_shrunk(void)
+{
+	struct arena *a = vec_arena();
+	struct cl_catalog *c = cluster_of(a, 3, 3, 0);
+	const struct cl_placement one = {
+	    .kind = CL_PLACE_REPLICATION, .replication = 1};
+	struct cl_object o = {.kind = CL_PLACEMENT, .id = 1}, back;
+	struct cl_placement *p = &o.u.placement;
+	struct buf b;
+
+	*p = ranged(0);
+	cl_placement_create(a, c, p);
+	CHECK(cl_placement_fewest_voters(p, 0) == 3);
+	cl_placement_send(a, c, p, &one);
+	finish_splits(a, c, p);
+	CHECK(cl_placement_fewest_voters(p, 0) == 1);
+	cl_placement_call_back(a, c, p);
+	buf_init(&b, a);
+	cl_object_encode(&b, &o);
+	CHECK(memcmp(b.p + b.len - 4, "\x45\x00\x01\x00", 4) == 0);
+	MUST(!cl_object_decode(a, CL_PLACEMENT, 1, buf_view(&b), &back));
+	for (uint32_t i = 0; i < p->n_slots; i++)
+		CHECK(cl_placement_fewest_voters(&back.u.placement, i) == 1);
+	cl_placement_settle(a, p);
+	CHECK(cl_placement_fewest_voters(p, 0) == 3 && !p->fewest);
+}
+
 CU_MAIN("shape",
+    {"a_cancelled_move_remembers_how_far_groups_may_have_shrunk",
+	a_cancelled_move_remembers_how_far_groups_may_have_shrunk},
     {"every_slot_has_one_group_whose_range_contains_it",
 	every_slot_has_one_group_whose_range_contains_it},
     {"a_split_halves_the_parent_and_changes_no_other_group",

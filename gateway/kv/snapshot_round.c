@@ -21,17 +21,18 @@ has_answered(const struct gw_everyone *all, uint32_t member)
 	return false;
 }
 
-/* During a move, a quorum of the old or of the new replicas may have committed.
+/* During a move, a quorum of any intermediate set of voters may have committed.
  */
 static bool
-meets_quorums(const struct gw_everyone *all, const struct cl_slot_map *s)
+meets_quorums(
+    const struct gw_everyone *all, const struct cl_placement *p, uint32_t slot)
 {
-	uint32_t ids[CL_COPIES_MAX], from = cl_slot_from(s, ids);
-	uint32_t to = cl_slot_to(s, ids), silent = 0;
+	const struct cl_slot_map *s = &p->slots[slot];
+	uint32_t silent = 0;
 
 	for (uint32_t i = 0; i < s->n; i++)
 		silent += !has_answered(all, s->members[i]);
-	return silent <= (from < to ? from : to) / 2 ||
+	return silent <= cl_placement_fewest_voters(p, slot) / 2 ||
 	       mutate("round_without_quorums");
 }
 
@@ -39,7 +40,7 @@ static bool
 is_covered(const struct gw_everyone *all, const struct cl_placement *p)
 {
 	for (uint32_t i = 0; i < p->n_slots && !p->retired; i++)
-		if (!meets_quorums(all, &p->slots[i]))
+		if (!meets_quorums(all, p, i))
 			return false;
 	return true;
 }

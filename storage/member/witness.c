@@ -95,6 +95,7 @@ st_placement_alone(struct arena *a, struct cl_placement *p, uint32_t member)
 	p->slots = slots;
 	p->former = NULL; /* nothing moves */
 	p->finalized = false;
+	p->fewest = 0;
 }
 
 struct cl_catalog *

@@ -7,6 +7,7 @@
 #include "cluster/row.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
+#include "storage/rows/history.h"
 #include "storage/rows/slice.h"
 
 #define SLICE_ROWS  500u
@@ -27,6 +28,8 @@ struct st_seen {
 	uint32_t n_slots;
 	bool whole; /* all slots that this member had at ... */
 	uint64_t slots_version;
+	/* Later writes were applied with the index, earlier ones perhaps not. */
+	cl_stamp since;
 };
 
 void
@@ -136,6 +139,7 @@ seen_of(struct st_node *n, uint32_t index, uint32_t n_slots)
 	s->arena = a;
 	s->slots = NEW_N(a, uint8_t, n_slots + 1);
 	s->n_slots = n_slots;
+	s->since = n->newest_write;
 	map_put(n->fill.seen, MAP_KEY(&index), s);
 	load_seen(n, index, s);
 	return s;
@@ -167,6 +171,7 @@ struct slice {
 	const struct cl_catalog *catalog;
 	struct st_gid gid;
 	uint32_t table, index;
+	cl_stamp since; /* of struct st_seen */
 	size_t bytes_max;         /* of rows: as many as a page of a resync */
 	struct st_index_record r; /* as it is afterwards */
 	uint32_t rows;
@@ -253,6 +258,7 @@ slice_job(struct kv *kv, void *arg)
 	st_index_read(kv, s->arena, s->index, s->gid.slot, &s->r);
 	if (s->r.state >= ST_INDEX_WHOLE)
 		return;
+	st_history_lacks(kv, s->index, s->since);
 	st_indexes_open(&x, s->arena, s->catalog, s->table, s->gid.slot);
 	for (uint32_t i = 0; i < x.n; i++) {
 		if (x.list[i].def->id != s->index)
@@ -298,15 +304,16 @@ note_end(struct st_group *g, const struct slice *s)
 
 /* True when there is nothing left to do in it. */
 static bool
-one_slice(struct st_group *g, uint32_t table, uint32_t index)
+one_slice(struct st_group *g, const struct cl_index *def, cl_stamp since)
 {
 	struct st_node *n = g->node;
 	struct st_scratch *scratch = st_scratch_new(n, "fill");
 	struct slice s = {.arena = scratch->arena,
 	    .catalog = st_catalog_pin(n, scratch->arena),
 	    .gid = g->gid,
-	    .table = table,
-	    .index = index,
+	    .table = def->table,
+	    .index = def->id,
+	    .since = since,
 	    .bytes_max = n->conf.resync_page};
 	uint64_t lane = mutate("index_fill_out_of_lane")
 			    ? ST_LANE_META
@@ -446,7 +453,7 @@ fill_slots(struct st_node *n, const struct cl_placement *p,
 				n->fill.wanted = true;
 				return;
 			}
-			if (one_slice(g, def->table, def->id))
+			if (one_slice(g, def, s->since))
 				s->slots[i] = SLOT_DONE;
 		}
 }

@@ -198,6 +198,13 @@ st_history_end(struct st_history *h, struct kv *kv, uint32_t table,
 	kv_put(kv, KV_HISTORY, str_of(key, sizeof key), buf_view(&c->list));
 }
 
+void
+st_history_lacks(struct kv *kv, uint32_t index, cl_stamp stamp)
+{
+	if (!mutate("late_index_complete"))
+		raise_horizon(kv, index, stamp);
+}
+
 /* ---- reading ---- */
 
 bool

@@ -56,6 +56,9 @@ void st_history_put_entry(struct kv *kv, struct buf *scratch, struct str key,
 void st_history_end(struct st_history *h, struct kv *kv, uint32_t table,
     const struct st_changes *c, uint16_t group, uint64_t index);
 
+/* The history of that index lacks entries that were removed up to the stamp. */
+void st_history_lacks(struct kv *kv, uint32_t index, cl_stamp stamp);
+
 /* ---- reading, in a job ---- */
 
 /* The history of that id is complete above this stamp. */

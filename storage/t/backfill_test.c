@@ -290,7 +290,39 @@ duplicates_fail_an_index_unless_its_entries_are_supplied(void)
 	nr_stop(&nr);
 }
 
-CU_MAIN("backfill", {"empty_shards_share_one_job", empty_shards_share_one_job},
+/* ---- snapshots ---- */
+
+/* A follower can get here with a snapshot that is above the index's creation. */
+static void
+earlier_snapshot(void)
+{
+	struct cl_index x = on_n(false);
+	struct nr_scan s = {.table = table};
+
+	put(1, 7);
+	s.snapshot = nr_stamp(&nr, table, 1);
+	put(1, 8);
+	s.index = nr_index(&nr, &x);
+	MUST(nr_index_built(&nr, s.index) == CL_INDEX_PUBLIC);
+	CHECK(nr_scan(&nr, &s) == 0 && s.reason == CL_REFUSE_TOO_OLD);
+
+	s.snapshot = nr.node->newest_write;
+	s.reason = 0;
+	put(1, 9);
+	CHECK(nr_scan(&nr, &s) == 1 && !s.reason);
+}
+
+static void
+an_index_refuses_snapshots_from_before_its_backfill(void)
+{
+	start(SLOTS);
+	run(earlier_snapshot);
+	nr_stop(&nr);
+}
+
+CU_MAIN("backfill",
+    {"an_index_refuses_snapshots_from_before_its_backfill",
+	an_index_refuses_snapshots_from_before_its_backfill}, {"empty_shards_share_one_job", empty_shards_share_one_job},
     {"a_shard_with_a_row_in_flight_is_not_empty",
 	a_shard_with_a_row_in_flight_is_not_empty},
     {"a_unique_backfill_resumes_after_a_crash",

@@ -97,6 +97,7 @@ struct nr_scan {
 	const struct cl_key_range *among;
 	uint32_t n_among;
 	uint64_t limit;
+	cl_stamp snapshot;
 	uint32_t bytes;
 	const uint32_t *columns;
 	uint32_t n_columns;

@@ -764,7 +764,8 @@ uint32_t cl_placement_groups_needed(
 /* The groups with which so many nodes can have even shares. */
 uint32_t cl_groups_for_nodes(uint32_t nodes);
 /* The group has at least so many voters, also at each step of a move. */
-uint32_t cl_placement_fewest_voters(const struct cl_placement *p, uint32_t slot);
+uint32_t cl_placement_fewest_voters(
+    const struct cl_placement *p, uint32_t slot);
 /* Sets splits_to, if the placement has fewer groups and can split now. */
 bool cl_placement_want_groups(
     const struct cl_catalog *c, struct cl_placement *p, uint32_t groups);

@@ -450,7 +450,9 @@ check_quiet_time(struct client *c)
 	uint64_t at = 0, before = 0;
 
 	for (unsigned n = 0; n < QUIET_MAX; n++) {
-		if (!move_ends(c))
+		/* A move to a node that has lost its disk never ends. */
+		if (!chaos_count(c->run->chaos, CHAOS_K_DISK_LOSS) &&
+		    !move_ends(c))
 			return;
 		before = resyncs(c->run);
 		if (!archive_reaches(c, sim_wall_us(c->run->sim) + MARGIN_US))

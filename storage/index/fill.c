@@ -28,7 +28,8 @@ struct st_seen {
 	uint32_t n_slots;
 	bool whole; /* all slots that this member had at ... */
 	uint64_t slots_version;
-	/* Later writes were applied with the index, earlier ones perhaps not. */
+	/* Later writes were applied with the index, earlier ones perhaps not.
+	 */
 	cl_stamp since;
 };
 
@@ -171,7 +172,7 @@ struct slice {
 	const struct cl_catalog *catalog;
 	struct st_gid gid;
 	uint32_t table, index;
-	cl_stamp since; /* of struct st_seen */
+	cl_stamp since;           /* of struct st_seen */
 	size_t bytes_max;         /* of rows: as many as a page of a resync */
 	struct st_index_record r; /* as it is afterwards */
 	uint32_t rows;

@@ -292,7 +292,8 @@ duplicates_fail_an_index_unless_its_entries_are_supplied(void)
 
 /* ---- snapshots ---- */
 
-/* A follower can get here with a snapshot that is above the index's creation. */
+/* A follower can get here with a snapshot that is above the index's creation.
+ */
 static void
 earlier_snapshot(void)
 {
@@ -322,7 +323,8 @@ an_index_refuses_snapshots_from_before_its_backfill(void)
 
 CU_MAIN("backfill",
     {"an_index_refuses_snapshots_from_before_its_backfill",
-	an_index_refuses_snapshots_from_before_its_backfill}, {"empty_shards_share_one_job", empty_shards_share_one_job},
+	an_index_refuses_snapshots_from_before_its_backfill},
+    {"empty_shards_share_one_job", empty_shards_share_one_job},
     {"a_shard_with_a_row_in_flight_is_not_empty",
 	a_shard_with_a_row_in_flight_is_not_empty},
     {"a_unique_backfill_resumes_after_a_crash",

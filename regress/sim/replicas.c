@@ -9,6 +9,7 @@
 #include "cluster/shape.h"
 #include "expr/table.h"
 #include "storage/node.h"
+#include "storage/raft/group.h"
 #include "storage/rows/index.h"
 
 /* ---- the catalog, as the disks have it ---- */
@@ -150,6 +151,31 @@ node_of(const struct fleet *f, uint32_t member)
 	return NULL;
 }
 
+bool
+replicas_was_removed(
+    const struct fleet *f, const struct st_node *node, struct st_gid gid)
+{
+	for (uint32_t i = 0; i < f->conf.nodes; i++) {
+		struct st_node *n = f->nodes[i].node;
+		const struct st_group *g = n ? st_group_exactly(n, gid) : NULL;
+
+		if (g && g->state == ST_GROUP_LEADING && !node->witness)
+			return st_group_rank(g, st_node_member(node)) ==
+			       g->n_members;
+	}
+	return false;
+}
+
+/* The i-th node of the map; NULL if its disk was lost or a move removed it. */
+static const struct fleet_node *
+replica_of(const struct fleet *f, struct st_gid gid,
+    const struct cl_slot_map *map, unsigned i)
+{
+	const struct fleet_node *n = node_of(f, map->members[i]);
+
+	return n && map->to && replicas_was_removed(f, n->node, gid) ? NULL : n;
+}
+
 /* In the catalog's group, by what is known so far. */
 static bool
 votes(const struct fleet *f, const struct view *v, const struct fleet_node *n)
@@ -186,7 +212,7 @@ view_read(struct view *v, const struct fleet *f, struct arena *a)
 
 struct slot {
 	uint32_t table;
-	uint16_t slot;
+	struct st_gid gid;
 	const struct cl_slot_map *map;
 	struct cl_span span;
 };
@@ -198,10 +224,10 @@ slot_differs(const struct fleet *f, struct arena *a, const struct slot *s)
 	struct digest d0 = {.rows = 0}, d;
 
 	for (unsigned i = 0; i < s->map->n; i++) {
-		const struct fleet_node *n = node_of(f, s->map->members[i]);
+		const struct fleet_node *n = replica_of(f, s->gid, s->map, i);
 
 		if (!n)
-			continue; /* its disk was lost */
+			continue;
 		if (!first) {
 			first = n;
 			digest_slot(&d0, n, a, s->table, s->span);
@@ -212,7 +238,7 @@ slot_differs(const struct fleet *f, struct arena *a, const struct slot *s)
 			return arena_printf(a,
 			    "table %u, slot %u: node-%u has %" PRIu64
 			    " rows and tombstones, node-%u has %" PRIu64 "%s",
-			    s->table, s->slot, first->index + 1, d0.rows,
+			    s->table, s->gid.slot, first->index + 1, d0.rows,
 			    n->index + 1, d.rows,
 			    d.rows == d0.rows ? ", different ones" : "");
 	}
@@ -277,7 +303,7 @@ state_differs(const struct fleet *f, const struct view *v, struct arena *a,
 	struct digest d0 = {.view = v}, d;
 
 	for (unsigned i = 0; i < map->n; i++) {
-		const struct fleet_node *n = node_of(f, map->members[i]);
+		const struct fleet_node *n = replica_of(f, gid, map, i);
 
 		if (!n)
 			continue;
@@ -294,12 +320,23 @@ state_differs(const struct fleet *f, const struct view *v, struct arena *a,
 	return NULL;
 }
 
+static bool
+lists_lost_node(const struct fleet *f, const struct cl_placement *p)
+{
+	for (uint32_t i = 0; i < p->n_slots; i++)
+		for (unsigned m = 0; m < p->slots[i].n; m++)
+			if (!node_of(f, p->slots[i].members[m]))
+				return true;
+	return false;
+}
+
+/* A move waits for a lost node until an operator removes that. */
 static const char *
-moves_still(struct arena *a, const struct cl_object *o)
+moves_still(const struct fleet *f, struct arena *a, const struct cl_object *o)
 {
 	if (!o->deleted && o->u.placement.retired)
 		return arena_printf(a, "placement %u is still there", o->id);
-	return !o->deleted && cl_placement_moves(&o->u.placement)
+	return !o->deleted && cl_placement_moves(&o->u.placement) && !lists_lost_node(f, &o->u.placement)
 		   ? arena_printf(a, "placement %u still moves", o->id)
 		   : NULL;
 }
@@ -370,7 +407,7 @@ table_differs(const struct fleet *f, struct view *v, struct arena *a,
 	if (o->deleted || o->stamp == 0)
 		return NULL;
 	for (uint32_t i = 0; i < p->n_slots; i++) {
-		struct slot s = {table, (uint16_t)i, &p->slots[i],
+		struct slot s = {table, {placement, (uint16_t)i, p->slots[i].epoch}, &p->slots[i],
 		    cl_group_span(p, (uint16_t)i)};
 		const char *why = slot_differs(f, a, &s);
 
@@ -690,7 +727,7 @@ replicas_differ(const struct fleet *f, struct arena *a)
 			    v.objects[i].u.table.placement);
 	for (size_t i = 0; i < n && !why; i++)
 		if (v.objects[i].kind == CL_PLACEMENT && v.objects[i].stamp) {
-			why = moves_still(a, &v.objects[i]);
+			why = moves_still(f, a, &v.objects[i]);
 			if (!why)
 				why = states_differ(f, &v, a, &v.objects[i]);
 		}

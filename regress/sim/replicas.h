@@ -16,4 +16,10 @@ uint64_t replicas_tombstones(const struct fleet *f, cl_stamp before);
 /* Records of the history for writes below `before`, on nodes that serve. */
 uint64_t replicas_history(const struct fleet *f, cl_stamp before);
 
+struct st_gid;
+/* While a move waits for a lost node, the shard map still lists the replicas
+ * that a leader has removed. They get no more entries. */
+bool replicas_was_removed(
+    const struct fleet *f, const struct st_node *node, struct st_gid gid);
+
 #endif

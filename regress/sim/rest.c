@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "regress/sim/replicas.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/group.h"
 #include "storage/txn/rowlocks.h"
@@ -11,22 +12,6 @@ struct rest {
 	struct st_node *node; /* NULL: it is down */
 	uint64_t parts, open;
 };
-
-/* While a move waits for a lost node, the shard map still lists the replicas
- * that a leader has removed. They get no more entries. */
-static bool
-was_removed(const struct rest *r, struct st_gid gid)
-{
-	for (uint32_t i = 0; i < r->fleet->conf.nodes; i++) {
-		struct st_node *n = r->fleet->nodes[i].node;
-		const struct st_group *g = n ? st_group_exactly(n, gid) : NULL;
-
-		if (g && g->state == ST_GROUP_LEADING && !r->node->witness)
-			return st_group_rank(g, st_node_member(r->node)) ==
-			       g->n_members;
-	}
-	return false;
-}
 
 /* What a node keeps of groups that it is no member of any more nobody asks for;
  * and one that was asked for nothing since its process began, as when all
@@ -41,7 +26,7 @@ is_served(const struct rest *r, struct str key)
 	if (!r->node || !st_gid_get(&c, &gid))
 		return true;
 	g = st_group_find(r->node, gid.placement, gid.slot);
-	return st_catalog_is_member(r->node, gid) && !was_removed(r, gid) &&
+	return st_catalog_is_member(r->node, gid) && !replicas_was_removed(r->fleet, r->node, gid) &&
 	       (key.p[0] == 'Y' || (g && g->state != ST_GROUP_CLOSED));
 }
 

@@ -1,6 +1,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <xxhash.h>
+#define ZSTD_STATIC_LINKING_ONLY /* for ZSTD_c_literalCompressionMode */
 #include <zstd.h>
 
 #include "cluster/backup/blocks_int.h"
@@ -13,7 +14,9 @@
 #define BLOCK_MAX    (BLOCK_BYTES + ROW_MAX + 20u)
 #define BLOCK_HEADER 8u
 #define BLOCK_SUM    8u
-#define LEVEL        1
+/* With entropy coding of literals, this level compresses rows almost as well as
+ * level 1, in half the time. */
+#define LEVEL (-3)
 
 bool
 cl_key_is_catalog(struct str key)
@@ -77,6 +80,9 @@ create(struct cl_rows_writer *w, struct arena *a)
 	w->created = true;
 	w->compressor = ZSTD_createCCtx();
 	ASSERT(w->compressor);
+	/* A library that rejects a parameter still writes valid frames. */
+	(void)ZSTD_CCtx_setParameter(w->compressor, ZSTD_c_compressionLevel, LEVEL);
+	(void)ZSTD_CCtx_setParameter(w->compressor, ZSTD_c_literalCompressionMode, ZSTD_ps_enable);
 	arena_cleanup(w->arena, free_compressor_ev, w->compressor);
 	buf_init(&w->packed, w->arena);
 	cl_header_put(&w->packed, w->limits.kind);
@@ -94,8 +100,8 @@ write_block(struct cl_rows_writer *w, struct arena *a)
 	if (!w->raw.len)
 		return NULL;
 	to = buf_reserve(b, BLOCK_HEADER + room + BLOCK_SUM);
-	n = ZSTD_compressCCtx(w->compressor, to + BLOCK_HEADER, room, w->raw.p,
-	    w->raw.len, LEVEL);
+	n = ZSTD_compress2(w->compressor, to + BLOCK_HEADER, room, w->raw.p,
+	    w->raw.len);
 	if (ZSTD_isError(n))
 		return ERR(a, ERRCODE_OUT_OF_MEMORY,
 		    "could not compress backup file \"%s/%s\": %s",

@@ -14,6 +14,7 @@
 #define WORD 8u
 /* Fewer records are sorted by insertion. */
 #define RADIX_MIN   48u
+#define PREFETCH 16u /* records ahead */
 #define WRITE_BYTES (256u << 10)
 /* Bounds of the buffer for reading one run. */
 #define READ_MIN (4u << 10)
@@ -42,7 +43,9 @@ struct st_sorter {
 	int fd; /* -1 until the first run */
 	uint64_t size;
 
-	struct arena *records; /* of the next run */
+	struct arena *scratch; /* of sorting one run, and of the merge */
+	/* The records of the next run. It grows only while it is empty. */
+	struct buf records;
 	size_t bytes;
 	struct item *items;
 	uint32_t n_items, cap_items;
@@ -65,7 +68,8 @@ st_sorter_new(const char *dir, size_t memory)
 	    .dir = dir,
 	    .memory = memory,
 	    .fd = -1,
-	    .records = arena_new(a, "records")};
+	    .scratch = arena_new(a, "scratch")};
+	buf_init(&s->records, a);
 	buf_init(&s->last, a);
 	return s;
 }
@@ -114,6 +118,8 @@ load_words(struct item *items, size_t n, size_t depth)
 		struct str key = key_of(items[i].record);
 		uint64_t word = 0;
 
+		if (i + PREFETCH < n)
+			__builtin_prefetch(items[i + PREFETCH].record);
 		if (key.len >= depth + WORD)
 			memcpy(&word, key.p + depth, WORD);
 		else if (key.len > depth)
@@ -224,9 +230,11 @@ write_run(struct st_sorter *s)
 
 	if (s->fd < 0 && (s->fd = spill_open(s->dir)) < 0)
 		return false;
-	sort_items(s->records, s->items, s->n_items);
-	buf_init(&out, s->records);
+	sort_items(s->scratch, s->items, s->n_items);
+	buf_init(&out, s->scratch);
 	for (uint32_t i = 0; i < s->n_items; i++) {
+		if (i + PREFETCH < s->n_items)
+			__builtin_prefetch(s->items[i + PREFETCH].record);
 		buf_put(&out, s->items[i].record, size_of(s->items[i].record));
 		if ((out.len >= WRITE_BYTES || i + 1 == s->n_items) &&
 		    !append(s, &out))
@@ -235,7 +243,8 @@ write_run(struct st_sorter *s)
 	s->runs = arena_more(
 	    s->arena, s->runs, s->n_runs, &s->cap_runs, sizeof *s->runs);
 	s->runs[s->n_runs++] = (struct run){.at = start, .end = s->size};
-	arena_reset(s->records);
+	arena_reset(s->scratch);
+	s->records.len = 0;
 	s->n_items = 0;
 	s->bytes = 0;
 	return true;
@@ -245,9 +254,16 @@ bool
 st_sorter_add(struct st_sorter *s, struct str key, struct str value)
 {
 	struct lengths l = {(uint32_t)key.len, (uint32_t)value.len};
-	uint8_t *record = arena_alloc_raw(s->records, size_of(&l));
+	size_t size = size_of(&l);
+	uint8_t *record;
 
 	ASSERT(!s->heap && key.len);
+	if (s->n_items && s->bytes + size > s->memory && !write_run(s))
+		return false;
+	if (!s->n_items)
+		(void)buf_reserve(&s->records, size > s->memory ? size : s->memory);
+	record = s->records.p + s->records.len;
+	s->records.len += size;
 	memcpy(record, &l, sizeof l);
 	memcpy(record + sizeof l, key.p, key.len);
 	if (value.len)
@@ -255,8 +271,8 @@ st_sorter_add(struct st_sorter *s, struct str key, struct str value)
 	s->items = arena_more(
 	    s->arena, s->items, s->n_items, &s->cap_items, sizeof *s->items);
 	s->items[s->n_items++].record = record;
-	s->bytes += size_of(&l) + 2 * sizeof *s->items;
-	return s->bytes < s->memory || write_run(s);
+	s->bytes += size + 2 * sizeof *s->items;
+	return true;
 }
 
 /* ---- merging ---- */
@@ -346,7 +362,7 @@ begin_merge(struct st_sorter *s)
 		s->read_bytes = READ_MIN;
 	s->heap = NEW_N(s->arena, struct run *, s->n_runs + 1);
 	for (uint32_t i = 0; i < s->n_runs; i++) {
-		buf_init(&s->runs[i].bytes, s->records);
+		buf_init(&s->runs[i].bytes, s->scratch);
 		if (!advance(s, &s->runs[i]))
 			return false;
 		push(s, &s->runs[i]);

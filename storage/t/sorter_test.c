@@ -86,7 +86,8 @@ a_missing_directory_is_reported(void)
 {
 	struct st_sorter *s = st_sorter_new("/nonexistent", 1);
 
-	CHECK(!st_sorter_add(s, STR("key"), STR_NONE) && errno == ENOENT);
+	CHECK(st_sorter_add(s, STR("a"), STR_NONE));
+	CHECK(!st_sorter_add(s, STR("b"), STR_NONE) && errno == ENOENT);
 	st_sorter_free(s);
 }
 

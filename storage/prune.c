@@ -12,6 +12,7 @@
 #define PRUNE_US 2000000u
 /* This record says that no release without history can open the directory. */
 #define COMPLETE STR("K")
+#define FORMAT STR("\x02") /* its value: the format of the history */
 
 /* ---- the start ---- */
 
@@ -75,6 +76,14 @@ start_job(struct kv *kv, void *arg)
 	st_history_start(s->history, kv, s->newest, s->complete);
 }
 
+static bool
+is_complete(struct st_node *n, struct arena *a)
+{
+	struct str v;
+
+	return st_record_get(n, COMPLETE, a, &v) && str_eq(v, FORMAT);
+}
+
 struct err *
 st_prune_start(struct st_node *n, struct arena *a)
 {
@@ -82,9 +91,8 @@ st_prune_start(struct st_node *n, struct arena *a)
 	struct start s = {
 	    arena_new(scratch->arena, "entries"), n->history, false, 0};
 	enum engine_result r;
-	struct str v;
 
-	s.complete = st_record_get(n, COMPLETE, a, &v);
+	s.complete = is_complete(n, a);
 	r = engine_run(n->engine, ST_LANE_META,
 	    s.complete ? ENGINE_READ : ENGINE_WRITE, start_job, &s);
 	st_scratch_free(scratch);
@@ -132,11 +140,10 @@ static void
 note_complete(struct st_node *n, struct arena *a)
 {
 	const struct cl_cluster *c = cl_catalog_cluster(n->catalog.snap);
-	struct str v;
 
 	if (c && c->level >= CL_LEVEL_SNAPSHOTS &&
-	    !st_record_get(n, COMPLETE, a, &v))
-		(void)st_record_put(n, COMPLETE, STR("\x01"));
+	    !is_complete(n, a))
+		(void)st_record_put(n, COMPLETE, FORMAT);
 }
 
 void

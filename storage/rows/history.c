@@ -64,9 +64,10 @@ head_in(uint8_t *out, uint32_t id, uint32_t epoch, enum st_history_kind kind)
 }
 
 static void
-row_record_key(struct buf *b, struct str key, uint32_t epoch, cl_stamp stamp)
+row_record_key(struct buf *b, struct str key, cl_stamp time, cl_stamp stamp)
 {
-	st_history_head(b, id_of(key), epoch, ST_HISTORY_ROW);
+	st_history_head(b, id_of(key), st_history_epoch(time), ST_HISTORY_ROW);
+	buf_u8(b, (uint8_t)(time >> ST_PERIOD_SHIFT) % ST_PERIODS);
 	buf_str(b, str_skip(key, ID_BYTES));
 	buf_be64(b, stamp);
 }
@@ -148,7 +149,7 @@ void
 st_history_put_row(struct kv *kv, struct buf *scratch, struct str key,
     struct str old, cl_stamp stamp)
 {
-	row_record_key(scratch, key, st_history_epoch(stamp), stamp);
+	row_record_key(scratch, key, stamp, stamp);
 	kv_put(kv, KV_HISTORY, buf_view(scratch), old);
 }
 
@@ -213,7 +214,7 @@ st_history_find(struct kv_cur *c, struct buf *scratch, struct str key,
 {
 	struct str k;
 
-	row_record_key(scratch, key, st_history_epoch(upto), after + 1);
+	row_record_key(scratch, key, upto, after + 1);
 	return kv_seek(c, buf_view(scratch), &k, row) &&
 	       k.len == scratch->len &&
 	       memcmp(k.p, scratch->p, k.len - STAMP_BYTES) == 0 &&
@@ -227,7 +228,7 @@ st_history_before(struct kv *kv, struct arena *a, struct str key,
 	struct buf b;
 
 	buf_init(&b, a);
-	row_record_key(&b, key, st_history_epoch(stamp), stamp);
+	row_record_key(&b, key, stamp, stamp);
 	if (!kv_get(kv, KV_HISTORY, buf_view(&b), row))
 		return false;
 	*row = arena_str(a, *row);

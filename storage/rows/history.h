@@ -2,9 +2,9 @@
  * reads need beside the current rows (doc/internals/snapshots.md).
  *
  * Keys are big-endian, and begin with the id of a table or index and an epoch,
- * which is a stamp divided by about two seconds:
+ * which is a stamp divided by about two seconds. An epoch has 16 periods:
  *
- *   id 4 | epoch 4 | 'R' | slot 2 | primary key | stamp 8
+ *   id 4 | epoch 4 | 'R' | period 1 | slot 2 | primary key | stamp 8
  *        -> the row or tombstone that the version with that stamp replaced
  *   id 4 | epoch 4 | 'I' | slot 2 | index key
  *        -> slot 2 | stamp 8 | the value of the entry that was removed then

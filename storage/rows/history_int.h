@@ -13,6 +13,8 @@ enum st_history_kind {
 
 #define ST_HISTORY_HEAD 9u /* id, epoch and kind */
 #define ST_EPOCH_SHIFT  27u
+#define ST_PERIOD_SHIFT 23u
+#define ST_PERIODS (1u << (ST_EPOCH_SHIFT - ST_PERIOD_SHIFT)) /* of an epoch */
 
 static inline uint32_t
 st_history_epoch(cl_stamp stamp)
@@ -29,7 +31,7 @@ void st_history_head(
  * UINT32_MAX if there is none. */
 uint32_t st_history_next_epoch(
     struct kv_cur *c, struct buf *scratch, uint32_t id, uint32_t epoch);
-/* Finds the row's oldest record with a stamp in (after, upto], in the epoch of
+/* Finds the row's oldest record with a stamp in (after, upto], in the period of
  * `upto`. *row is good until the cursor moves. */
 bool st_history_find(struct kv_cur *c, struct buf *scratch, struct str key,
     cl_stamp after, cl_stamp upto, struct str *row);

@@ -97,7 +97,7 @@ done(struct view *v, bool result)
 
 /* ---- rows ---- */
 
-/* Each step goes back to the row's oldest change of one epoch. An old version
+/* Each step goes back to the row's oldest change of one period. An old version
  * is copied to `room`. */
 static struct str
 row_as_of(struct view *v, struct str key, struct str row, struct buf *room)

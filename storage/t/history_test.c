@@ -168,8 +168,12 @@ format_job(struct kv *kv)
 {
 	write_row(kv, 9, 4, 2 * EPOCH + 1, 0);
 	write_row(kv, 9, 5, 2 * EPOCH + 2, 6);
+	write_row(kv, 9, 5, 3 * EPOCH - 1, 7);
+	expect_record(kv,
+	    STR("\0\0\100\0\0\0\0\2R\17\0\3\11\0\0\0\0\27\377\377\377"),
+	    row_of(5, 2 * EPOCH + 2));
 	expect_record(kv, STR("\0\0\100\0\0\0\0\0H"), STR("\0\0\0\0\20\0\0\1"));
-	expect_record(kv, STR("\0\0\100\0\0\0\0\2R\0\3\11\0\0\0\0\20\0\0\2"),
+	expect_record(kv, STR("\0\0\100\0\0\0\0\2R\0\0\3\11\0\0\0\0\20\0\0\2"),
 	    row_of(4, 2 * EPOCH + 1));
 	expect_record(kv, STR("\0\0\100\1\0\0\0\2I\0\3\4\11"),
 	    STR("\0\3\0\0\0\0\20\0\0\2e"));

@@ -22,7 +22,9 @@ struct conf_item {
 			   * flag --storage-cache */
 	enum conf_kind kind;
 	const char *dflt; /* NULL = "" (TEXT only) */
-	int64_t min, max; /* for INT, BYTES, DURATION; both 0 = any */
+	/* For INT, BYTES, DURATION; both 0 = any. A TEXT with a `min` of 1 may
+	 * not be given as an empty flag. */
+	int64_t min, max;
 	const char *arg;  /* what --help calls the value */
 	const char *help; /* one sentence */
 };

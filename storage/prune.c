@@ -12,7 +12,7 @@
 #define PRUNE_US 2000000u
 /* This record says that no release without history can open the directory. */
 #define COMPLETE STR("K")
-#define FORMAT STR("\x02") /* its value: the format of the history */
+#define FORMAT   STR("\x02") /* its value: the format of the history */
 
 /* ---- the start ---- */
 
@@ -141,8 +141,7 @@ note_complete(struct st_node *n, struct arena *a)
 {
 	const struct cl_cluster *c = cl_catalog_cluster(n->catalog.snap);
 
-	if (c && c->level >= CL_LEVEL_SNAPSHOTS &&
-	    !is_complete(n, a))
+	if (c && c->level >= CL_LEVEL_SNAPSHOTS && !is_complete(n, a))
 		(void)st_record_put(n, COMPLETE, FORMAT);
 }
 

@@ -81,8 +81,10 @@ create(struct cl_rows_writer *w, struct arena *a)
 	w->compressor = ZSTD_createCCtx();
 	ASSERT(w->compressor);
 	/* A library that rejects a parameter still writes valid frames. */
-	(void)ZSTD_CCtx_setParameter(w->compressor, ZSTD_c_compressionLevel, LEVEL);
-	(void)ZSTD_CCtx_setParameter(w->compressor, ZSTD_c_literalCompressionMode, ZSTD_ps_enable);
+	(void)ZSTD_CCtx_setParameter(
+	    w->compressor, ZSTD_c_compressionLevel, LEVEL);
+	(void)ZSTD_CCtx_setParameter(
+	    w->compressor, ZSTD_c_literalCompressionMode, ZSTD_ps_enable);
 	arena_cleanup(w->arena, free_compressor_ev, w->compressor);
 	buf_init(&w->packed, w->arena);
 	cl_header_put(&w->packed, w->limits.kind);
@@ -100,8 +102,8 @@ write_block(struct cl_rows_writer *w, struct arena *a)
 	if (!w->raw.len)
 		return NULL;
 	to = buf_reserve(b, BLOCK_HEADER + room + BLOCK_SUM);
-	n = ZSTD_compress2(w->compressor, to + BLOCK_HEADER, room, w->raw.p,
-	    w->raw.len);
+	n = ZSTD_compress2(
+	    w->compressor, to + BLOCK_HEADER, room, w->raw.p, w->raw.len);
 	if (ZSTD_isError(n))
 		return ERR(a, ERRCODE_OUT_OF_MEMORY,
 		    "could not compress backup file \"%s/%s\": %s",

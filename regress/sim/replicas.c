@@ -336,7 +336,8 @@ moves_still(const struct fleet *f, struct arena *a, const struct cl_object *o)
 {
 	if (!o->deleted && o->u.placement.retired)
 		return arena_printf(a, "placement %u is still there", o->id);
-	return !o->deleted && cl_placement_moves(&o->u.placement) && !lists_lost_node(f, &o->u.placement)
+	return !o->deleted && cl_placement_moves(&o->u.placement) &&
+		       !lists_lost_node(f, &o->u.placement)
 		   ? arena_printf(a, "placement %u still moves", o->id)
 		   : NULL;
 }
@@ -407,7 +408,8 @@ table_differs(const struct fleet *f, struct view *v, struct arena *a,
 	if (o->deleted || o->stamp == 0)
 		return NULL;
 	for (uint32_t i = 0; i < p->n_slots; i++) {
-		struct slot s = {table, {placement, (uint16_t)i, p->slots[i].epoch}, &p->slots[i],
+		struct slot s = {table,
+		    {placement, (uint16_t)i, p->slots[i].epoch}, &p->slots[i],
 		    cl_group_span(p, (uint16_t)i)};
 		const char *why = slot_differs(f, a, &s);
 

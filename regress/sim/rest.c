@@ -26,7 +26,8 @@ is_served(const struct rest *r, struct str key)
 	if (!r->node || !st_gid_get(&c, &gid))
 		return true;
 	g = st_group_find(r->node, gid.placement, gid.slot);
-	return st_catalog_is_member(r->node, gid) && !replicas_was_removed(r->fleet, r->node, gid) &&
+	return st_catalog_is_member(r->node, gid) &&
+	       !replicas_was_removed(r->fleet, r->node, gid) &&
 	       (key.p[0] == 'Y' || (g && g->state != ST_GROUP_CLOSED));
 }
 

@@ -14,7 +14,7 @@
 #define WORD 8u
 /* Fewer records are sorted by insertion. */
 #define RADIX_MIN   48u
-#define PREFETCH 16u /* records ahead */
+#define PREFETCH    16u /* records ahead */
 #define WRITE_BYTES (256u << 10)
 /* Bounds of the buffer for reading one run. */
 #define READ_MIN (4u << 10)
@@ -261,7 +261,8 @@ st_sorter_add(struct st_sorter *s, struct str key, struct str value)
 	if (s->n_items && s->bytes + size > s->memory && !write_run(s))
 		return false;
 	if (!s->n_items)
-		(void)buf_reserve(&s->records, size > s->memory ? size : s->memory);
+		(void)buf_reserve(
+		    &s->records, size > s->memory ? size : s->memory);
 	record = s->records.p + s->records.len;
 	s->records.len += size;
 	memcpy(record, &l, sizeof l);

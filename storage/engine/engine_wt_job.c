@@ -309,7 +309,7 @@ attempt(struct wt_kv *kv, const struct engine_job *job)
 	if (r != 0)
 		st_wt_die(kv->store, "begin", r);
 	kv->kv.failed = kv->kv.aborted = kv->kv.freed = false;
-	kv->kv.dropped = 0;
+	kv->kv.dropped = kv->kv.pruned = 0;
 	kv->churn = (struct st_churn){.written = 0};
 	job->run(&kv->kv, job->arg);
 	close_cursors(kv);
@@ -333,6 +333,7 @@ attempt(struct wt_kv *kv, const struct engine_job *job)
 		st_wt_die(kv->store, "commit", r);
 	atomic_fetch_add(&kv->store->committed, kv->churn.written + 1);
 	kv->churn.dropped = kv->kv.dropped;
+	kv->churn.written += kv->kv.pruned;
 	st_space_note(kv->store->space, &kv->churn);
 	if (kv->kv.freed)
 		st_space_freed(kv->store->space);

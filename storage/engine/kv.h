@@ -36,6 +36,7 @@ struct kv {
 	/* Bytes of dropped tables and indexes that the job has removed. The job
 	 * counts them, so that the engine knows when to shrink its files. */
 	uint64_t dropped;
+	uint64_t pruned; /* other bytes that it has removed by ranges */
 	/* For the stored forms of interleaved keys; NULL until a job needs it.
 	 */
 	struct arena *scratch;

@@ -4,13 +4,14 @@
 
 #include "base/mutate.h"
 #include "cluster/key.h"
+#include "storage/engine/kv.h"
 
 #define CHANGES_FORMAT 1u
 #define ID_BYTES       4u
 #define STAMP_BYTES    8u
 /* Tables share an entry of `newest` if their ids are equal modulo this. */
 #define NEWEST_SLOTS  4096u
-#define PRUNE_RECORDS 2000u
+#define PRUNE_RECORDS 8000u
 #define PRUNE_BYTES   (1u << 20)
 
 struct st_history {
@@ -308,47 +309,49 @@ st_history_next_id(struct kv *kv, uint32_t id)
 	return id;
 }
 
-static cl_stamp
-stamp_of_record(struct str key, struct str value)
+/* Removes a slice of [from, to) as one range, so that the engine can drop whole
+ * pages. Returns the epoch of its last record, or 0 if there was none. */
+static uint32_t
+remove_slice(
+    struct kv *kv, struct arena *a, struct str from, struct str to, bool *more)
 {
-	if (key.len < ST_HISTORY_HEAD + sizeof(uint16_t))
-		return 0;
-	if (key.p[ST_HISTORY_HEAD - 1] == ST_HISTORY_ENTRY)
-		return stamp_at(value, sizeof(uint16_t));
-	return stamp_at(key, key.p[ST_HISTORY_HEAD - 1] == ST_HISTORY_ROW
-				 ? key.len - STAMP_BYTES
-				 : ST_HISTORY_HEAD);
+	struct kv_cur *c = kv_open(kv, KV_HISTORY);
+	size_t records = 0, bytes = 0;
+	uint32_t epoch = 0;
+	struct str k, v;
+
+	*more = kv_seek(c, from, &k, &v) && str_cmp(k, to) < 0;
+	while (*more && records++ < PRUNE_RECORDS && bytes < PRUNE_BYTES) {
+		epoch = id_of(str_skip(k, ID_BYTES));
+		bytes += k.len + v.len;
+		*more = kv_next(c, &k, &v) && str_cmp(k, to) < 0;
+	}
+	if (*more)
+		to = arena_str(a, k);
+	kv_close(c);
+	if (epoch) {
+		kv_del_range(kv, KV_HISTORY, from, to);
+		kv_freed(kv);
+		kv->pruned += bytes;
+	}
+	return epoch;
 }
 
+/* The horizon goes to the end of an epoch, because the engine's recovery may
+ * also remove what a concurrent job has put into the range. */
 bool
 st_history_prune(struct kv *kv, struct arena *a, uint32_t id, cl_stamp cut)
 {
 	uint8_t first[ST_HISTORY_HEAD], last[ST_HISTORY_HEAD];
-	struct str from = head_in(first, id, 1, ST_HISTORY_CHANGES), k, v;
-	struct str to =
-	    head_in(last, id, st_history_epoch(cut), ST_HISTORY_CHANGES);
-	struct kv_cur *c = kv_open(kv, KV_HISTORY);
-	bool more = kv_seek(c, from, &k, &v);
-	size_t records = 0, bytes = 0;
-	cl_stamp newest = 0;
+	bool more;
+	cl_stamp epoch = remove_slice(kv, a,
+	    head_in(first, id, 1, ST_HISTORY_CHANGES),
+	    head_in(last, id, st_history_epoch(cut), ST_HISTORY_CHANGES), &more);
 
-	while ((more = more && str_cmp(k, to) < 0) && records < PRUNE_RECORDS &&
-	       bytes < PRUNE_BYTES) {
-		cl_stamp stamp = stamp_of_record(k, v);
-
-		newest = stamp > newest ? stamp : newest;
-		records++;
-		bytes += k.len + v.len;
-		kv_del(kv, KV_HISTORY, arena_str(a, k));
-		more = kv_next(c, &k, &v);
-	}
-	kv_close(c);
-	if (records)
-		kv_freed(kv);
 	if (!more && cut == UINT64_MAX)
 		kv_del(
 		    kv, KV_HISTORY, head_in(first, id, 0, ST_HISTORY_HORIZON));
-	else if (!mutate("pruned_without_horizon"))
-		raise_horizon(kv, id, newest);
+	else if (epoch && !mutate("pruned_without_horizon"))
+		raise_horizon(kv, id, ((epoch + 1) << ST_EPOCH_SHIFT) - 1);
 	return more;
 }

@@ -435,7 +435,7 @@ static const struct cl_table_lock table_lock_msg = {{"s", 1}, 1, 2, 3, 4, 1, 6};
 static const struct cl_lock_all lock_all_msg = {
     {"s", 1}, 1, 2, {"\3", 1}, points, 1};
 static const struct cl_change_row change_row_msg = {
-    1, 2, 3, {"s", 1}, 4, 5, 6, 7, {"k", 1}, {"p", 1}};
+    1, 2, 3, {"s", 1}, 4, 5, 6, 7, {"k", 1}, {"p", 1}, 0};
 static const struct cl_draw draw_msg = {1, 2, 3, {"k", 1}, 4, 5, 6, 7, 8, 1};
 static const struct cl_watch watch_msg = {1, 2, 3, writes + 1, 1};
 static const struct cl_read_as read_as_msg = {{"s", 1}, 22, {"r", 1}};
@@ -916,6 +916,15 @@ optional_fields_end_at_the_last_that_is_set(void)
 	m = *(struct cl_read *)msg;
 	CHECK(m.snapshot == 0 && m.strict == 1);
 	CHECK(decode_hex(CL_MSG_READ, "01 00 07000000") != NULL);
+	b = encoded(&(struct sample){
+	    CL_MSG_PROPOSED, &(struct cl_proposed){.logged = 9}, NULL});
+	GOLDEN(&b,
+	    "00 00 00000000 0000000000000000 0000000000000000 00000000 00 "
+	    "0900000000000000");
+	b = encoded(&(struct sample){
+	    CL_MSG_CHANGE_ROW, &(struct cl_change_row){.after = 9}, NULL});
+	GOLDEN(&b, "00000000 0000 00000000 00 0000000000000000 00000000 "
+		   "0000000000000000 00000000 00 00 0900000000000000");
 }
 
 static void

@@ -344,9 +344,10 @@ st_history_prune(struct kv *kv, struct arena *a, uint32_t id, cl_stamp cut)
 {
 	uint8_t first[ST_HISTORY_HEAD], last[ST_HISTORY_HEAD];
 	bool more;
-	cl_stamp epoch = remove_slice(kv, a,
-	    head_in(first, id, 1, ST_HISTORY_CHANGES),
-	    head_in(last, id, st_history_epoch(cut), ST_HISTORY_CHANGES), &more);
+	cl_stamp epoch =
+	    remove_slice(kv, a, head_in(first, id, 1, ST_HISTORY_CHANGES),
+		head_in(last, id, st_history_epoch(cut), ST_HISTORY_CHANGES),
+		&more);
 
 	if (!more && cut == UINT64_MAX)
 		kv_del(

@@ -176,6 +176,15 @@ replica_of(const struct fleet *f, struct st_gid gid,
 	return n && map->to && replicas_was_removed(f, n->node, gid) ? NULL : n;
 }
 
+static const struct fleet_node *
+replica_at(const struct fleet *f, const struct cl_placement *p, uint32_t slot,
+    unsigned i)
+{
+	return replica_of(f,
+	    (struct st_gid){p->id, (uint16_t)slot, p->slots[slot].epoch},
+	    &p->slots[slot], i);
+}
+
 /* In the catalog's group, by what is known so far. */
 static bool
 votes(const struct fleet *f, const struct view *v, const struct fleet_node *n)
@@ -474,7 +483,7 @@ sum_values(const struct fleet *f, struct values *x,
 		const struct fleet_node *n = NULL;
 
 		for (uint32_t m = 0; m < p->slots[i].n && !n; m++)
-			n = node_of(f, p->slots[i].members[m]);
+			n = replica_at(f, p, i, m);
 		if (!n)
 			continue;
 		walk(n, KV_ROWS, x->arena, table,
@@ -624,8 +633,7 @@ index_wrong(const struct fleet *f, struct view *v, struct arena *a,
 		why = values_wrong(f, v, a, &t->u.table, def, p);
 	for (uint32_t i = 0; i < p->n_slots && !why; i++)
 		for (uint32_t m = 0; m < p->slots[i].n && !why; m++) {
-			const struct fleet_node *n =
-			    node_of(f, p->slots[i].members[m]);
+			const struct fleet_node *n = replica_at(f, p, i, m);
 
 			if (n)
 				why = entries_wrong(

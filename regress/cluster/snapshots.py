@@ -239,14 +239,15 @@ def schema_changes_give_no_wrong_answer():
 def a_name_that_passes_to_a_new_table_or_column_is_refused():
     for name in ("swapped", "widened", "fetched"):
         accounts(name)
-    cluster.query("insert into fetched select g, 0, g from generate_series(201, 20000) g")
+    cluster.query("insert into fetched select generate_series(201, 20000)")
     cur = session("begin isolation level serializable read only",
                   "select sum(cents) from swapped", "select sum(cents) from widened",
                   "declare c cursor for select * from fetched", "fetch 1 from c")
     for sql in ("create table n as table swapped; drop table swapped;"
                 "alter table n rename to swapped",
                 "alter table widened add n bigint", "update widened set n = cents",
-                "alter table widened drop cents", "alter table widened rename n to cents",
+                "alter table widened drop cents",
+                "alter table widened rename n to cents",
                 "alter table fetched drop cents"):
         cluster.query(sql, gateway=1)
     equal(one(cur, "select count(tag) from widened"), ACCOUNTS)
@@ -269,13 +270,14 @@ def a_concurrent_update_fails_at_repeatable_read():
 @claim
 def a_reused_unique_value_hides_no_row():
     accounts("reused")
-    cur = session("begin isolation level repeatable read", "select count(*) from reused")
+    cur = session("begin isolation level repeatable read", "table reused")
     cluster.query("delete from reused where id in (1, 2)", gateway=1)
     cur.execute("insert into reused values (901, 0, 1), (2, 0, 902)")
     equal(rows(cur, "select id from reused where tag + 0 = 1 order by id"),
           [(1,), (901,)])
     equal(rows(cur, "select id from reused where tag = 902"), [(2,)])
-    for where in ("tag + 0 = 2", "tag = 2", "tag between 2 and 2.5", "id = 2 and tag = 2"):
+    for where in ("tag + 0 = 2", "tag = 2", "tag between 2 and 2.5",
+                  "id = 2 and tag = 2"):
         equal(rows(cur, "select id from reused where " + where), [], where)
     for where in ("tag = 1", "tag in (1, 3)", "tag < 2"):
         cur.execute("savepoint s")

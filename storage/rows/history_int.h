@@ -14,9 +14,7 @@ enum st_history_kind {
 #define ST_HISTORY_HEAD 9u /* id, epoch and kind */
 #define ST_EPOCH_SHIFT  27u
 #define ST_PERIOD_SHIFT 23u
-#define ST_PERIODS                                                             \
-	(1u << (ST_EPOCH_SHIFT - ST_PERIOD_SHIFT)) /* of an epoch              \
-						    */
+#define ST_PERIODS      (1u << (ST_EPOCH_SHIFT - ST_PERIOD_SHIFT))
 
 static inline uint32_t
 st_history_epoch(cl_stamp stamp)

@@ -166,23 +166,16 @@ replicas_was_removed(
 	return false;
 }
 
-/* The i-th node of the map; NULL if its disk was lost or a move removed it. */
-static const struct fleet_node *
-replica_of(const struct fleet *f, struct st_gid gid,
-    const struct cl_slot_map *map, unsigned i)
-{
-	const struct fleet_node *n = node_of(f, map->members[i]);
-
-	return n && map->to && replicas_was_removed(f, n->node, gid) ? NULL : n;
-}
-
+/* A group's i-th node; NULL if its disk was lost or a move removed it. */
 static const struct fleet_node *
 replica_at(const struct fleet *f, const struct cl_placement *p, uint32_t slot,
     unsigned i)
 {
-	return replica_of(f,
-	    (struct st_gid){p->id, (uint16_t)slot, p->slots[slot].epoch},
-	    &p->slots[slot], i);
+	const struct cl_slot_map *map = &p->slots[slot];
+	const struct fleet_node *n = node_of(f, map->members[i]);
+	struct st_gid gid = {p->id, (uint16_t)slot, map->epoch};
+
+	return n && map->to && replicas_was_removed(f, n->node, gid) ? NULL : n;
 }
 
 /* In the catalog's group, by what is known so far. */
@@ -221,8 +214,8 @@ view_read(struct view *v, const struct fleet *f, struct arena *a)
 
 struct slot {
 	uint32_t table;
-	struct st_gid gid;
-	const struct cl_slot_map *map;
+	const struct cl_placement *placement;
+	uint16_t slot;
 	struct cl_span span;
 };
 
@@ -232,8 +225,9 @@ slot_differs(const struct fleet *f, struct arena *a, const struct slot *s)
 	const struct fleet_node *first = NULL;
 	struct digest d0 = {.rows = 0}, d;
 
-	for (unsigned i = 0; i < s->map->n; i++) {
-		const struct fleet_node *n = replica_of(f, s->gid, s->map, i);
+	for (unsigned i = 0; i < s->placement->slots[s->slot].n; i++) {
+		const struct fleet_node *n =
+		    replica_at(f, s->placement, s->slot, i);
 
 		if (!n)
 			continue;
@@ -247,7 +241,7 @@ slot_differs(const struct fleet *f, struct arena *a, const struct slot *s)
 			return arena_printf(a,
 			    "table %u, slot %u: node-%u has %" PRIu64
 			    " rows and tombstones, node-%u has %" PRIu64 "%s",
-			    s->table, s->gid.slot, first->index + 1, d0.rows,
+			    s->table, s->slot, first->index + 1, d0.rows,
 			    n->index + 1, d.rows,
 			    d.rows == d0.rows ? ", different ones" : "");
 	}
@@ -306,13 +300,15 @@ digest_state(struct digest *d, const struct fleet_node *n, struct arena *a,
 
 static const char *
 state_differs(const struct fleet *f, const struct view *v, struct arena *a,
-    struct st_gid gid, const struct cl_slot_map *map)
+    const struct cl_placement *p, uint32_t slot)
 {
+	const struct cl_slot_map *map = &p->slots[slot];
+	struct st_gid gid = {p->id, (uint16_t)slot, map->epoch};
 	const struct fleet_node *first = NULL;
 	struct digest d0 = {.view = v}, d;
 
 	for (unsigned i = 0; i < map->n; i++) {
-		const struct fleet_node *n = replica_of(f, gid, map, i);
+		const struct fleet_node *n = replica_at(f, p, slot, i);
 
 		if (!n)
 			continue;
@@ -397,9 +393,7 @@ states_differ(const struct fleet *f, const struct view *v, struct arena *a,
 	const struct cl_placement *p = &o->u.placement;
 
 	for (uint32_t i = 0; !o->deleted && i < p->n_slots; i++) {
-		const char *why = state_differs(f, v, a,
-		    (struct st_gid){o->id, (uint16_t)i, p->slots[i].epoch},
-		    &p->slots[i]);
+		const char *why = state_differs(f, v, a, p, i);
 
 		if (why)
 			return why;
@@ -417,9 +411,8 @@ table_differs(const struct fleet *f, struct view *v, struct arena *a,
 	if (o->deleted || o->stamp == 0)
 		return NULL;
 	for (uint32_t i = 0; i < p->n_slots; i++) {
-		struct slot s = {table,
-		    {placement, (uint16_t)i, p->slots[i].epoch}, &p->slots[i],
-		    cl_group_span(p, (uint16_t)i)};
+		struct slot s = {
+		    table, p, (uint16_t)i, cl_group_span(p, (uint16_t)i)};
 		const char *why = slot_differs(f, a, &s);
 
 		if (why)

@@ -9,7 +9,7 @@
 
 /* NULL when all copies of each slot of each table are equal, rows, stamps and
  * tombstones; else a text of the first difference, in `a`. A member whose disk
- * was lost is not asked. */
+ * was lost is not asked, nor is one that an unfinished move has removed. */
 const char *replicas_differ(const struct fleet *f, struct arena *a);
 /* Tombstones with stamps below `before`, in copies of groups' members. */
 uint64_t replicas_tombstones(const struct fleet *f, cl_stamp before);

@@ -370,7 +370,7 @@ gw_travel_import(struct gw_session *s, struct gw_portal *p)
 	TRY(read_identifier(s, a, id, &x));
 	TRY(check_exporter(s, a, &x));
 	TRY(begin_snapshot(s, p, &now));
-	/* Delayed messages make a gateway's idea of that time lag. */
+	/* A gateway's cluster time lags while messages are delayed. */
 	if (x.stamp > now + CL_STAMP_OF_MS(CL_MAX_CLOCK_SKEW_MS))
 		return gw_stmt_unreached(&p->stmt, a,
 		    "The snapshot is ahead of the cluster's time, as this "

@@ -9,7 +9,7 @@
  *     L                          -> longest lease ever granted (clock.h)
  *     N member                   -> its newest process (life.h)
  *     W                          -> which databases this witness mirrors
- *     K                          -> its history has no gaps (prune.c)
+ *     K                          -> format of its gapless history (prune.c)
  *     H                          -> this witness' groups may not fit together
  *     P group                    -> ballot voted for, or acknowledged
  *     G group                    -> state of the group: applied, stamp, floor

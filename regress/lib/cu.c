@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <CUnit/Basic.h>
 
@@ -18,6 +19,18 @@ cu_seed(void)
 	const char *s = getenv("SKAIDB_SEED");
 
 	return s ? strtoull(s, NULL, 10) : 20261201;
+}
+
+void
+cu_stop(const char *file, int line, const char *cond)
+{
+	const CU_Test *test = CU_get_current_test();
+
+	CU_basic_show_failures(CU_get_failure_list());
+	printf("\n%s:%d: %s\nstopped in %s, seed %llu\n", file, line, cond,
+	    test ? test->pName : "no case", (unsigned long long)cu_seed());
+	(void)fflush(stdout);
+	_exit(1);
 }
 
 int

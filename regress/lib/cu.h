@@ -33,13 +33,14 @@ void cu_on_small_stack(void (*fn)(void));
 
 #define CHECK(cond)     CU_ASSERT(cond)
 #define CHECK_STR(a, b) CU_ASSERT_STRING_EQUAL((a), (b))
-/* Stops this case; the compiler may rely on what it checked. */
+/* Ends the program with its failures so far. No later case can run, because
+ * this one may have left threads and fibers that use its stack. */
+_Noreturn void cu_stop(const char *file, int line, const char *cond);
+/* The compiler may rely on what it checked. */
 #define MUST(cond)                                                             \
 	do {                                                                   \
-		if (!(cond)) {                                                 \
-			CU_FAIL_FATAL(#cond);                                  \
-			abort();                                               \
-		}                                                              \
+		if (!(cond))                                                   \
+			cu_stop(__FILE__, __LINE__, #cond);                    \
 	} while (0)
 
 #endif

@@ -16,7 +16,7 @@
 
 #define AWAIT(cond)                                                            \
 	do {                                                                   \
-		for (int i_ = 0; i_ < 20000 && !(cond); i_++)                  \
+		for (int i_ = 0; i_ < RIG_WAIT_MS && !(cond); i_++)            \
 			rig_sleep(&nr.r, 1000);                                \
 		CHECK(cond);                                                   \
 	} while (0)

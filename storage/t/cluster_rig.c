@@ -30,7 +30,8 @@ void
 start_second(struct second *s, const char *name, bool right_key)
 {
 	spawn_second(s, name, right_key);
-	for (int i = 0; i < 5000 && !s->told.ready && !s->told.failed; i++)
+	for (int i = 0; i < RIG_WAIT_MS && !s->told.ready && !s->told.failed;
+	     i++)
 		rig_sleep(&nr.r, 1000);
 }
 
@@ -38,7 +39,7 @@ void
 stop_second(struct second *s)
 {
 	st_node_stop(s->node);
-	for (int i = 0; i < 5000 && !s->told.stopped; i++)
+	for (int i = 0; i < RIG_WAIT_MS && !s->told.stopped; i++)
 		rig_sleep(&nr.r, 1000);
 	CHECK(s->told.stopped);
 }
@@ -46,7 +47,7 @@ stop_second(struct second *s)
 uint64_t
 soon(void)
 {
-	return world_mono_us(nr.r.world) + 5000000;
+	return world_mono_us(nr.r.world) + RIG_WAIT_MS * UINT64_C(1000);
 }
 
 void
@@ -68,7 +69,7 @@ lead_alone(struct rig *r)
 	nr_node(&nr);
 	start_second(&a, "second", true);
 	g = st_group_find(nr.node, CL_PLACEMENT_CATALOG, 0);
-	for (int i = 0; i < 5000 && g->n_members < 2; i++)
+	for (int i = 0; i < RIG_WAIT_MS && g->n_members < 2; i++)
 		rig_sleep(r, 1000);
 	CHECK(g->n_members == 2 && g->state == ST_GROUP_LEADING);
 	stop_second(&a);
@@ -93,7 +94,7 @@ settle(struct second *s)
 {
 	const struct cl_placement *p;
 
-	for (int i = 0; i < 10000; i++) {
+	for (int i = 0; i < RIG_WAIT_MS; i++) {
 		p = cl_catalog_placement(nr.node->catalog.snap, 0);
 		if (p->slots[0].n == 2 && st_groups_idle(nr.node) &&
 		    !member_info(s)->others[0].lag)

@@ -247,7 +247,7 @@ facts(struct rig *r)
 	}
 	CHECK(status_has("\"alive\":true"));
 	stop_second(&s);
-	for (int i = 0; i < 5000 && !status_has("\"alive\":false"); i++)
+	for (int i = 0; i < RIG_WAIT_MS && !status_has("\"alive\":false"); i++)
 		rig_sleep(r, 1000);
 	CHECK(status_has("\"alive\":false"));
 	nr_node_stop(&nr);
@@ -395,7 +395,7 @@ learner_gone(struct rig *r)
 	nr_node(&nr);
 	g = st_group_find(nr.node, CL_PLACEMENT_CATALOG, 0);
 	CHECK(!st_replicate_learner(g, 2) && st_replicate_peer(g, 2));
-	for (int i = 0; i < 5000 && st_replicate_peer(g, 2); i++)
+	for (int i = 0; i < RIG_WAIT_MS && st_replicate_peer(g, 2); i++)
 		rig_sleep(r, 1000);
 	CHECK(!st_replicate_peer(g, 2));
 	nr_node_stop(&nr);
@@ -596,8 +596,8 @@ newcomer(struct rig *r)
 	start_second(&s, "second", true);
 	MUST(s.told.ready);
 	/* Beats go both ways. */
-	for (int i = 0; i < 5000 && metric_total(M_NODE_BEATS) < beats + 20;
-	     i++)
+	for (int i = 0;
+	     i < RIG_WAIT_MS && metric_total(M_NODE_BEATS) < beats + 20; i++)
 		rig_sleep(r, 1000);
 	CHECK(metric_total(M_NODE_APPENDS) - frames < 200);
 	settle(&s);

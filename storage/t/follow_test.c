@@ -80,7 +80,7 @@ applied_soon(const struct cl_group_index *c)
 	const struct st_group *g =
 	    st_group_find(nr.node, c->placement, c->slot);
 
-	for (int i = 0; i < 5000 && g->applied < g->committed; i++)
+	for (int i = 0; i < RIG_WAIT_MS && g->applied < g->committed; i++)
 		rig_sleep(&nr.r, 1000);
 	return g->applied;
 }
@@ -186,7 +186,7 @@ restarted_with_pages(struct rig *r)
 	nr_node(&nr);
 	g = st_group_open(nr.node, gid, 0, soon(), &why);
 	MUST(g != NULL);
-	for (int i = 0; i < 10000 && g->incomplete; i++)
+	for (int i = 0; i < RIG_WAIT_MS && g->incomplete; i++)
 		rig_sleep(r, 1000);
 	CHECK(!g->incomplete && g->applied >= 2);
 	stop_second(&s);

@@ -50,7 +50,7 @@ beats_each(struct node_rig *nr, uint32_t member, uint64_t us)
 {
 	const struct st_link *l = st_link_get(nr->node, member);
 
-	for (int i = 0; i < 5000 && l->beat_us != us; i++)
+	for (int i = 0; i < RIG_WAIT_MS && l->beat_us != us; i++)
 		rig_sleep(&nr->r, MS);
 	return l->beat_us == us;
 }

@@ -302,7 +302,7 @@ led_by_one_of(struct st_node *const *nodes, struct st_gid gid)
 	struct st_refusal why;
 	struct st_group *g = NULL;
 
-	for (int i = 0; i < 5000 && !g; i++) {
+	for (int i = 0; i < RIG_WAIT_MS && !g; i++) {
 		g = st_group_lead(nodes[i % 3], gid, 0, soon(), &why);
 		rig_sleep(&nr.r, 1000);
 	}

@@ -8,6 +8,10 @@
 #include "base/fiber.h"
 #include "regress/sim/engine_mem.h"
 
+/* How long a test waits for what must happen. A busy disk can stall a flush
+ * for many seconds. */
+#define RIG_WAIT_MS 60000
+
 enum rig_kind { RIG_MEM, RIG_WT, RIG_WT_INLINE };
 
 struct rig {

@@ -283,6 +283,25 @@ dropped_tombstone(struct script *s)
 	    !!strcmp(reader->result.sqlstate, ERRCODE_SNAPSHOT_TOO_OLD);
 }
 
+/* ---- an index that is newer than the snapshot ---- */
+
+/* The index has no entry for the version that the block must find. A node would
+ * refuse to scan it, which abandons the script. */
+static void
+index_after_snapshot(struct script *s)
+{
+	struct script_session *reader = script_session(s);
+
+	script_run(s, NULL, "DROP INDEX IF EXISTS one_v");
+	script_run(s, reader, BEGIN_BLOCK "; " READ("fast"));
+	script_run(s, NULL, WRITE("one"));
+	script_run(s, NULL, "CREATE INDEX one_v ON one (v)");
+	script_expect(s, script_run(s, reader, "SELECT k FROM one WHERE v = 0"),
+	    "1", "a block must find a row by its old value");
+	script_run(s, reader, "COMMIT");
+	script_run(s, NULL, "DROP INDEX one_v");
+}
+
 /* ---- a table that is dropped during a backup ---- */
 
 static uint32_t
@@ -383,7 +402,8 @@ static const struct {
     SCRIPT(write_after_validation), SCRIPT(write_after_draw),
     SCRIPT(slow_coordinator), SCRIPT(acknowledged_but_prepared),
     SCRIPT(rows_leave_early), SCRIPT(gap_of_later_deletes),
-    SCRIPT(dropped_tombstone), SCRIPT(drop_during_backup), SCRIPT(leader_dies)};
+    SCRIPT(dropped_tombstone), SCRIPT(index_after_snapshot),
+    SCRIPT(drop_during_backup), SCRIPT(leader_dies)};
 #define N_SCRIPTS (sizeof scripts / sizeof *scripts)
 
 /* Plays every script in each round. A script that never reaches its end checks

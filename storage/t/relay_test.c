@@ -1,0 +1,57 @@
+/* What a new relay tells the workers that an earlier relay had. */
+#include "regress/lib/cu.h"
+#include "storage/runtime/peer.h"
+#include "storage/t/cluster_rig.h"
+
+#define SEEN 100u /* a serial of the earlier relay */
+
+/* Attaches a worker that knows workers 1 and 2. */
+static const struct cl_relay_mail *
+attach(struct second *caller, uint64_t worker, uint64_t poll)
+{
+	struct cl_relay_worker known[] = {{1, 1}, {2, 2}};
+	struct cl_relay_poll m = {.worker = worker,
+	    .number = (uint16_t)worker,
+	    .poll = poll,
+	    .attach = 1,
+	    .listening = 1,
+	    .seen = SEEN,
+	    .completed = SEEN,
+	    .known = known,
+	    .n_known = 2};
+	const struct cl_relay_mail *mail;
+	struct st_reply_msg reply;
+
+	MUST(!st_peer_call(caller->node, nr.r.arena, str_c(nr.conf.listen),
+	    CL_MSG_RELAY_POLL, &m, soon(), &reply));
+	MUST(reply.kind == CL_MSG_RELAY_MAIL);
+	mail = reply.msg;
+	MUST(mail->reason == CL_REFUSE_NONE);
+	return mail;
+}
+
+static void
+two_workers(struct rig *r)
+{
+	struct second caller;
+
+	(void)r;
+	nr_node(&nr);
+	start_second(&caller, "second", true);
+	settle(&caller);
+	CHECK(attach(&caller, 1, 1)->serial == SEEN);
+	CHECK(attach(&caller, 2, 1)->serial > SEEN);
+	CHECK(attach(&caller, 1, 2)->serial > SEEN);
+	stop_second(&caller);
+	nr_node_stop(&nr);
+}
+
+static void
+a_listener_keeps_its_serial_until_every_inherited_worker_has_reported(void)
+{
+	on_cluster(two_workers);
+}
+
+CU_MAIN("relay",
+    {"a_listener_keeps_its_serial_until_every_inherited_worker_has_reported",
+	a_listener_keeps_its_serial_until_every_inherited_worker_has_reported})

@@ -67,7 +67,8 @@ node_over_ev(void *arg)
 	struct skaidb *s = arg;
 
 	world_real_join(s->node_thread);
-	world_real_free(s->node_world);
+	if (st_node_closed(s->node))
+		world_real_free(s->node_world);
 	world_real_stop(s->program.world);
 }
 

@@ -531,6 +531,7 @@ drain_fiber(void *arg)
 		st_clock_stop(n);
 		engine_sync(n->engine);
 		engine_close(n->engine);
+		n->closed = true;
 	} else {
 		LOG(n->world, LOG_WARN, "node", "not_drained",
 		    "requests=%zu fibers=%zu", n->n_requests, n->n_fibers);
@@ -550,6 +551,12 @@ st_node_stop(struct st_node *n)
 }
 
 /* ---- what others ask ---- */
+
+bool
+st_node_closed(const struct st_node *n)
+{
+	return n->closed;
+}
 
 bool
 st_node_ready(const struct st_node *n)

@@ -137,7 +137,7 @@ void st_conf_read(const struct conf *c, struct st_conf *out);
 struct st_events {
 	void (*ready)(void *arg);                       /* serves */
 	void (*failed)(void *arg, const struct err *e); /* cannot start */
-	void (*stopped)(void *arg);                     /* engine closed */
+	void (*stopped)(void *arg);                     /* see st_node_closed */
 	void *arg;
 };
 
@@ -150,6 +150,9 @@ struct err *st_node_start(struct world *w, struct arena *a,
 /* Drains: refuses new requests, finishes those in flight (at most drain_us),
  * flushes, closes the engine, then events.stopped. Idempotent. */
 void st_node_stop(struct st_node *n);
+/* False if a stop timed out and left the engine open. The engine's threads may
+ * then still use the world's memory, so the caller must not free the world. */
+bool st_node_closed(const struct st_node *n);
 
 bool st_node_ready(const struct st_node *n);
 /* True while the node refuses writes for lack of disk space. */

@@ -825,11 +825,12 @@ st_groups_idle(const struct st_node *n)
 		    TAKE(struct st_group, v, ST_GROUP_MAGIC);
 
 		if (g->applying || g->state == ST_GROUP_LOADING ||
-		    g->state == ST_GROUP_CAMPAIGNING ||
-		    g->state == ST_GROUP_ELECTED)
+		    g->state == ST_GROUP_CAMPAIGNING)
 			return false;
 		/* What no majority will take stays in the log. */
-		if (g->state == ST_GROUP_LEADING && g->applied < g->last &&
+		if ((g->state == ST_GROUP_ELECTED ||
+			(g->state == ST_GROUP_LEADING &&
+			    g->applied < g->last)) &&
 		    st_group_heard(g))
 			return false;
 	}

@@ -109,6 +109,7 @@ struct st_node {
 	struct st_conf conf;
 	struct st_events events;
 	struct engine *engine;
+	bool closed; /* a stop has closed the engine */
 	struct st_identity id;
 	bool waits; /* for an invitation: nothing else is served */
 	struct st_invitation *invitation; /* under way */

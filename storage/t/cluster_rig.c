@@ -41,7 +41,7 @@ stop_second(struct second *s)
 	st_node_stop(s->node);
 	for (int i = 0; i < RIG_WAIT_MS && !s->told.stopped; i++)
 		rig_sleep(&nr.r, 1000);
-	CHECK(s->told.stopped);
+	MUST(s->told.stopped && st_node_closed(s->node));
 }
 
 uint64_t

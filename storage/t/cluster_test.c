@@ -66,10 +66,22 @@ left_alone(struct rig *r)
 	CHECK(world_mono_us(r->world) - began < nr.conf.drain_us / 2);
 }
 
+/* The others stopped before they took its first entry. */
+static void
+elected_alone(struct rig *r)
+{
+	struct st_group *g = lead_alone(r);
+
+	g->state = ST_GROUP_ELECTED;
+	nr_node_stop(&nr);
+	CHECK(st_node_closed(nr.node));
+}
+
 static void
 a_node_without_the_others_stops_in_time(void)
 {
 	on_cluster(left_alone);
+	on_cluster(elected_alone);
 }
 
 static void

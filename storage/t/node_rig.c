@@ -107,6 +107,8 @@ nr_node_stop(struct node_rig *nr)
 	while (!nr->told.stopped && world_mono_us(nr->r.world) < until)
 		rig_sleep(&nr->r, 1000);
 	MUST(nr->told.stopped);
+	/* rig_stop would free memory that the engine's threads use. */
+	MUST(nr->r.kind == RIG_MEM || st_node_closed(nr->node));
 }
 
 /* ---- tables ---- */

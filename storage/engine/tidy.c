@@ -6,6 +6,9 @@
 #define QUIET_US     5000000u
 #define QUIET_BYTES  (256u << 10) /* written in that time, at most */
 #define AFTERMATH_US 60000000u
+/* On a busy machine a compaction can use up its time before it moves a block.
+ */
+#define DROP_RETRIES 3u
 
 void
 st_tidy_note(struct st_tidy *t, uint64_t now_us, const struct st_churn *c)
@@ -38,6 +41,8 @@ st_tidy_begin(struct st_tidy *t, uint64_t now_us, uint64_t file_bytes)
 	if (!dropped && !t->shrinking &&
 	    !(quiet && (much || trimmed || t->unfinished)))
 		return false;
+	if (dropped)
+		t->retries = DROP_RETRIES;
 	if (much)
 		t->aftermath_until_us = now_us + AFTERMATH_US;
 	t->since = (struct st_churn){.written = 0};
@@ -50,5 +55,9 @@ void
 st_tidy_end(struct st_tidy *t, bool finished, bool shrank)
 {
 	t->unfinished = !finished;
-	t->shrinking = !finished && shrank;
+	t->shrinking = !finished && (shrank || t->retries > 0);
+	if (finished)
+		t->retries = 0;
+	else if (!shrank && t->retries > 0)
+		t->retries--;
 }

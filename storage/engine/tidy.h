@@ -24,7 +24,8 @@ struct st_tidy {
 	uint64_t quiet_from_us, quiet_written;
 	uint64_t aftermath_until_us;
 	bool unfinished; /* the last compaction used up its time */
-	bool shrinking;  /* but the files became smaller */
+	bool shrinking;  /* but the files became smaller, or a retry is left */
+	uint8_t retries; /* left for the compaction after a drop */
 };
 
 void st_tidy_note(struct st_tidy *t, uint64_t now_us, const struct st_churn *c);

@@ -154,9 +154,12 @@ a_busy_node_compacts_only_after_a_large_drop(void)
 	st_tidy_note(&t, now, &(struct st_churn){.dropped = 40 * MB});
 	CHECK(!st_tidy_begin(&t, now, GB));
 	CHECK(seconds_until(&t, &now, busy) == 1);
-	/* It goes on while the files shrink, and otherwise when it is quiet. */
-	st_tidy_end(&t, false, true);
-	CHECK(seconds_until(&t, &now, busy) == 1);
+	/* It goes on while the files shrink, three more times if they do not,
+	 * and then when it is quiet. */
+	for (int i = 0; i < 5; i++) {
+		st_tidy_end(&t, false, i < 2);
+		CHECK(seconds_until(&t, &now, busy) == 1);
+	}
 	st_tidy_end(&t, false, false);
 	CHECK(seconds_until(&t, &now, busy) == 0);
 	CHECK(seconds_until(&t, &now, idle) == 5);

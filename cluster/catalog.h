@@ -324,6 +324,14 @@ struct cl_column {
 /* What COMMIT does to a temporary table. */
 enum cl_on_commit { CL_PRESERVE_ROWS, CL_DELETE_ROWS, CL_DROP_TABLE };
 
+/* The options of a time-series table. Its primary key is the series key and
+ * then the time, and it is distributed by the series key. */
+struct cl_series {
+	int64_t window_us;    /* of its chunks; 0: it is no time-series table */
+	int64_t retention_us; /* 0: samples are kept for ever */
+	int64_t late_us; /* OOO: how long compaction waits for late samples */
+};
+
 struct cl_table {
 	uint32_t id;
 	uint32_t database; /* of its schema, for convenience */
@@ -362,6 +370,7 @@ struct cl_table {
 	uint32_t replica_index, cluster_index; /* OIDs; 0: none */
 	bool unlogged;
 	struct str acl; /* cluster/acl.h; empty: the default privileges */
+	struct cl_series series;
 };
 
 /* Its definition.  Its value is a row of the default placement, keyed by the
@@ -398,8 +407,10 @@ struct cl_index_column {
 	struct str expr;     /* ... and as ex_encode has it, over `inputs` */
 	bool desc;
 	bool nulls_first;
-	struct str opclass; /* empty: the default of the type */
-	uint32_t collation; /* as written with COLLATE; 0: none */
+	struct str opclass;  /* empty: the default of the type */
+	uint32_t collation;  /* as written with COLLATE; 0: none */
+	struct str analyzer; /* of a search index */
+	uint32_t boost;      /* of a search index, in thousandths */
 };
 
 /* A local secondary index: each member derives its own from the rows that it
@@ -442,6 +453,11 @@ struct cl_index {
 	bool entries_supplied;
 	uint32_t n_references; /* types and labels that its SQL text names */
 	const struct cl_reference *references;
+	/* A row has an entry for each of its terms (expr/inverted/terms.h). A
+	 * gin index without this is only recorded in the catalog. */
+	bool inverted;
+	/* The versions of the libraries that made the terms. */
+	struct str term_libraries;
 };
 
 enum cl_action { /* numbers are on disk */
@@ -577,6 +593,8 @@ struct err *cl_object_row_read(
 #define CL_LEVEL_RANGES 5u
 /* Commit timestamps, snapshot reads and backups. */
 #define CL_LEVEL_SNAPSHOTS 6u
+/* Large values, inverted indexes and time-series tables. */
+#define CL_LEVEL_CONTENT 7u
 uint32_t cl_object_level(const struct cl_object *o);
 
 /* What a CATALOG message carries (msg.h): the body is the encoding, empty for a

@@ -113,6 +113,8 @@ void cl_record_read(struct reader *r, struct cl_object *o);
 #define FORMAT_OPTIONAL 0x80u
 
 bool cl_optional_any(const struct cl_object *o);
+/* Whether the object has a field that needs CL_LEVEL_CONTENT. */
+bool cl_optional_any_content(const struct cl_object *o);
 /* Whether the object has a field that needs CL_LEVEL_RANGES. */
 bool cl_optional_any_ranges(const struct cl_object *o);
 /* Whether the object has a field that needs CL_LEVEL_ACCESS. */

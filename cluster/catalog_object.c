@@ -910,6 +910,8 @@ cl_object_level(const struct cl_object *o)
 {
 	const struct kind *k = kind_of(o->kind);
 
+	if (cl_optional_any_content(o))
+		return CL_LEVEL_CONTENT;
 	if (cl_optional_any_ranges(o))
 		return CL_LEVEL_RANGES;
 	if (cl_optional_any_access(o))

@@ -109,10 +109,19 @@ static const struct field fields[] = {
     [68] = {CL_PLACEMENT, NUMBER, IN_OBJECT(u.placement.adoptions.groups), 0},
     /* Only set from CL_LEVEL_SNAPSHOTS on, which is never lowered. */
     [69] = {CL_PLACEMENT, NUMBER, IN_OBJECT(u.placement.fewest), 0},
+    /* From here on, CL_LEVEL_CONTENT. */
+    [70] = {CL_TABLE, BIG, IN_OBJECT(u.table.series.window_us), 0},
+    [71] = {CL_TABLE, BIG, IN_OBJECT(u.table.series.retention_us), 0},
+    [72] = {CL_TABLE, BIG, IN_OBJECT(u.table.series.late_us), 0},
+    [73] = {CL_INDEX, FLAG, IN_OBJECT(u.index.inverted), 0},
+    [74] = {CL_INDEX, TEXT, IN_OBJECT(u.index.term_libraries), 0},
+    [75] = {INDEX_COLUMN, TEXT, offsetof(struct cl_index_column, analyzer), 0},
+    [76] = {INDEX_COLUMN, NUMBER, offsetof(struct cl_index_column, boost), 0},
 };
 
-#define FIRST_ACCESS_TAG 44
-#define FIRST_RANGES_TAG 61
+#define FIRST_ACCESS_TAG  44
+#define FIRST_RANGES_TAG  61
+#define FIRST_CONTENT_TAG 70
 
 #define N_TAGS (sizeof fields / sizeof *fields)
 
@@ -213,6 +222,12 @@ bool
 cl_optional_any_ranges(const struct cl_object *o)
 {
 	return any_from(o, FIRST_RANGES_TAG);
+}
+
+bool
+cl_optional_any_content(const struct cl_object *o)
+{
+	return any_from(o, FIRST_CONTENT_TAG);
 }
 
 static void

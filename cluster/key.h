@@ -58,6 +58,10 @@ enum cl_tag {
 	CL_TAG_MONEY = 26,
 	CL_TAG_POINT = 27,
 	CL_TAG_MACADDR8 = 28,
+	CL_TAG_TSVECTOR = 29,
+	CL_TAG_TSQUERY = 30,
+	CL_TAG_LARGE =
+	    31, /* in rows: a value that is compressed or in chunks */
 	CL_TAG_MAX = 31
 };
 

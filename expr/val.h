@@ -37,23 +37,27 @@
 #define EX_UUID         2950u
 #define EX_JSONB        3802u
 
-#define EX_REGPROC      24u
-#define EX_POINT        600u
-#define EX_CIDR         650u
-#define EX_MACADDR8     774u
-#define EX_MONEY        790u
-#define EX_MACADDR      829u
-#define EX_INET         869u
-#define EX_TIMETZ       1266u
-#define EX_BIT          1560u
-#define EX_VARBIT       1562u
-#define EX_REGPROCEDURE 2202u
-#define EX_REGOPER      2203u
-#define EX_REGOPERATOR  2204u
-#define EX_REGTYPE      2206u
-#define EX_REGNAMESPACE 4089u
-#define EX_REGROLE      4096u
-#define EX_REGCOLLATION 4191u
+#define EX_REGPROC       24u
+#define EX_POINT         600u
+#define EX_CIDR          650u
+#define EX_MACADDR8      774u
+#define EX_MONEY         790u
+#define EX_MACADDR       829u
+#define EX_INET          869u
+#define EX_TIMETZ        1266u
+#define EX_BIT           1560u
+#define EX_VARBIT        1562u
+#define EX_REGPROCEDURE  2202u
+#define EX_REGOPER       2203u
+#define EX_REGOPERATOR   2204u
+#define EX_REGTYPE       2206u
+#define EX_TSVECTOR      3614u
+#define EX_TSQUERY       3615u
+#define EX_REGCONFIG     3734u
+#define EX_REGDICTIONARY 3769u
+#define EX_REGNAMESPACE  4089u
+#define EX_REGROLE       4096u
+#define EX_REGCOLLATION  4191u
 
 /* Polymorphic pseudo-types; only declarations have them. */
 #define EX_ANYARRAY                2277u

@@ -42,6 +42,7 @@ enum sql_row_wait {
 };
 
 struct ex_program;
+struct ex_term_query;
 
 struct sql_scan_req {
 	const struct cl_table *table;
@@ -64,7 +65,11 @@ struct sql_scan_req {
 	 * key in one of these ranges, so that the source may omit other rows.
 	 * The ranges of one index are consecutive, in order and disjoint. */
 	const struct cl_index_range *candidates;
-	uint32_t n_candidates;     /* CL_RANGES_MAX at most */
+	uint32_t n_candidates; /* CL_RANGES_MAX at most */
+	/* Another such hint: every wanted row satisfies `terms` in this
+	 * inverted index. NULL: none. */
+	const struct cl_index *inverted;
+	const struct ex_term_query *terms;
 	const struct expr *filter; /* over the positions of `columns`; NULL, or
 				    * one for which ex_can_travel */
 	/* For an unordered scan without a limit, if runs_programs allows it; or
@@ -153,6 +158,7 @@ struct sql_row_change {
 	struct str returned; /* done: a row value with the columns asked for */
 };
 
+struct sql_term_statistics; /* of an inverted index, for ranking */
 struct sql_scan;
 struct sql_source;
 
@@ -175,6 +181,10 @@ struct sql_source_ops {
 	 * transaction. May be NULL. */
 	struct err *(*scan_sample)(struct sql_source *s, struct arena *a,
 	    const struct sql_scan_req *what, uint64_t *count);
+	/* Counts the committed rows of an inverted index, their words, and the
+	 * rows that have each of some terms. May be NULL. */
+	struct err *(*term_statistics)(struct sql_source *s, struct arena *a,
+	    const struct sql_scan_req *what, struct sql_term_statistics *stats);
 	/* Whether nodes may run a program over the table: they have all the
 	 * rows that the statement is to see, and the transaction need not know
 	 * which these are. May be NULL: they may not. */

@@ -20,7 +20,7 @@ from lib import LONG, Cluster, Workload, main, program
 HERE = Path(__file__).resolve().parent
 PREVIOUS = os.environ["SKAIDB_PREVIOUS"]
 FULL = LONG or os.environ.get("SKAIDB_FULL") == "1"
-OLD_LEVEL, NEW_LEVEL = 2, 6
+OLD_LEVEL, NEW_LEVEL = 2, 7
 NEEDS_NEW_LEVEL = "create table tagged (id int primary key, tags int[])"
 ARCHIVES = {0: HERE / "embedded.tar.xz", 3: HERE / "three-nodes.tar.xz"}
 # Nodes know each other by address, so the nodes of an archive listen on the ports
@@ -316,7 +316,7 @@ def the_previous_release_takes_over_again_below_level_5():
             draw_receipt(cluster, drawn)
 
 
-def level_6_is_not_lowered_even_without_new_tables():
+def the_newest_level_is_not_lowered_even_without_new_tables():
     with previous_cluster(0) as cluster:
         cluster.stop()
         cluster.start()
@@ -324,7 +324,7 @@ def level_6_is_not_lowered_even_without_new_tables():
         for level in OLD_LEVEL, NEW_LEVEL - 1:
             refusal = cluster.refusal("alter cluster set feature level %d" % level)
             equal(refusal and (refusal.pgcode, refusal.diag.message_primary),
-                  ("55000", "cannot lower the feature level below 6"))
+                  ("55000", "cannot lower the feature level below %d" % NEW_LEVEL))
 
 
 def record():
@@ -363,7 +363,7 @@ def choose_claims():
     if FULL and PREVIOUS:
         claim(a_previous_gateway_is_refused_at_the_new_level)
         claim(the_previous_release_takes_over_again_below_level_5)
-        claim(level_6_is_not_lowered_even_without_new_tables)
+        claim(the_newest_level_is_not_lowered_even_without_new_tables)
         claim(a_rolling_upgrade_under_load_loses_nothing)
         claim(a_current_gateway_works_with_previous_nodes)
 

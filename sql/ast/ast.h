@@ -249,6 +249,7 @@ struct sql_vacuum {
 struct sql_reindex {
 	enum sql_object object; /* INDEX, TABLE, SCHEMA or DATABASE */
 	bool system;            /* DATABASE: only its system catalogs */
+	bool search;            /* REBUILD SEARCH INDEX */
 	struct sql_name name;
 	struct sql_options options; /* verbose, concurrently, tablespace */
 };

@@ -242,7 +242,8 @@ struct sql_drop {
 	bool if_exists;
 	bool cascade;
 	bool concurrently;
-	bool force; /* DROP DATABASE WITH (FORCE) */
+	bool force;  /* DROP DATABASE WITH (FORCE) */
+	bool search; /* DROP SEARCH INDEX */
 };
 
 enum sql_alter_kind {

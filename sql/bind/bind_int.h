@@ -41,6 +41,8 @@ struct sql_query {
 	struct sql_join_node *from; /* NULL: one row without columns */
 	uint32_t width;             /* of the base row */
 	struct expr *where;
+	/* WHERE of a SELECT as written, for score() in the select list. */
+	const struct sql_expr *written_where;
 	bool grouped;
 	bool partial; /* the group row is the groups, then partial states */
 	uint32_t n_groups;

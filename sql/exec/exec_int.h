@@ -47,9 +47,10 @@ struct sql_exec {
 	bool explain;            /* plan only: subqueries do not run */
 	struct sql_exec *parent; /* of a nested run (nested.h) */
 	const struct sql_boundary
-	    *boundary;             /* whose slots this run has fixed */
-	struct sql_states *states; /* of subqueries and WITH queries */
-	struct sql_node *nodes;    /* all, newest first, for closing */
+	    *boundary;                 /* whose slots this run has fixed */
+	struct sql_states *states;     /* of subqueries and WITH queries */
+	struct sql_node *nodes;        /* all, newest first, for closing */
+	struct sql_rankings *rankings; /* plan_match.c */
 };
 
 /* A line of EXPLAIN under a node: "Filter: (a > 1)". */

@@ -374,8 +374,6 @@ static struct err *
 parse_create(struct own *o, struct sql_stmt *s, bool *ours)
 {
 	*ours = true;
-	if (accept_word(o, "search"))
-		return parse_planned(o, s, "search indexes");
 	if (at_word(o, "timeseries") || at_word(o, "time"))
 		return parse_planned(o, s, "time-series tables");
 	*ours = false;

@@ -16,6 +16,7 @@ struct rewrite {
 	struct sql_lifted *lifted;
 	size_t n_lifted;
 	bool global;  /* CREATE GLOBAL INDEX */
+	bool search;  /* CREATE, DROP or REBUILD SEARCH INDEX */
 	bool cluster; /* ALTER CLUSTER SET (...) */
 	bool atomic;  /* BEGIN ATOMIC */
 	struct sql_exprs pins;
@@ -28,8 +29,8 @@ struct rewrite {
 static bool
 touched(const struct rewrite *r)
 {
-	return !r->foreign && (r->n_lifted || r->global || r->cluster ||
-				  r->atomic || r->as_of.found);
+	return !r->foreign && (r->n_lifted || r->global || r->search ||
+				  r->cluster || r->atomic || r->as_of.found);
 }
 
 static struct str
@@ -311,6 +312,30 @@ rewrite_create(struct rewrite *r, struct sql_lexer *x)
 	replace(r, t.start, t.end, "");
 }
 
+/* The lexer is past the first word, `verb`. */
+static void
+rewrite_search(struct rewrite *r, struct sql_lexer x, struct sql_token verb)
+{
+	struct sql_token t = sql_lex_next(&x);
+	bool rebuild = sql_token_is_word(x.text, verb, "rebuild");
+
+	if (!rebuild && !sql_token_is_word(x.text, verb, "create") &&
+	    !sql_token_is_word(x.text, verb, "drop"))
+		return;
+	if (!sql_token_is_word(x.text, t, "search") ||
+	    !sql_token_is_word(x.text, sql_lex_next(&x), "index"))
+		return;
+	r->search = true;
+	replace(r, t.start, t.end, "");
+	if (rebuild)
+		replace(r, verb.start, verb.end, "REINDEX");
+	/* SEARCH is the access method, so USING may not name another. */
+	while (t.kind != SQL_TOK_END && t.kind != SQL_TOK_BROKEN) {
+		t = sql_lex_next(&x);
+		r->foreign |= sql_token_is_word(x.text, t, "using");
+	}
+}
+
 /* The lexer is past ALTER.  own.c has seen that it is SET (. */
 static void
 rewrite_alter(struct rewrite *r, struct sql_lexer *x)
@@ -337,6 +362,7 @@ rewrite(struct rewrite *r)
 		replace(r, r->as_of.start, r->as_of.end, r->as_of.filler);
 	if (sql_token_is_word(x.text, t, "begin"))
 		return rewrite_begin(r, &x);
+	rewrite_search(r, x, t);
 	if (sql_token_is_word(x.text, t, "create"))
 		rewrite_create(r, &x);
 	else if (sql_token_is_word(x.text, t, "alter"))
@@ -372,6 +398,20 @@ set_cluster(struct sql_stmt *s)
 	    (struct sql_alter_cluster){.action = SQL_CLUSTER_SET, .options = o};
 }
 
+static bool
+set_search(struct sql_stmt *s)
+{
+	if (s->kind == SQL_STMT_CREATE_INDEX)
+		s->u.create_index->method = "search";
+	else if (s->kind == SQL_STMT_DROP)
+		s->u.drop.search = true;
+	else if (s->kind == SQL_STMT_REINDEX)
+		s->u.reindex.search = true;
+	else
+		return s->kind == SQL_STMT_UNSUPPORTED;
+	return true;
+}
+
 /* False when the statement that came out is not the one we took it for. */
 static bool
 restore(struct rewrite *r, struct sql_stmt *s)
@@ -383,6 +423,8 @@ restore(struct rewrite *r, struct sql_stmt *s)
 			return false;
 		set_pins(r, &s->u.txn);
 	}
+	if (r->search && !set_search(s))
+		return false;
 	if (r->global) {
 		if (s->kind != SQL_STMT_CREATE_INDEX)
 			return s->kind == SQL_STMT_UNSUPPORTED;

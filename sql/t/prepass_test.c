@@ -298,9 +298,14 @@ small_statements(void)
 	CHECK_STR(s->u.set.name, "skaidb.consistency");
 	CHECK_STR(one("show consistency", SQL_STMT_SHOW)->u.show.name,
 	    "skaidb.consistency");
-	s = one("create search index on t (a)", SQL_STMT_UNSUPPORTED);
-	CHECK_STR(s->u.unsupported.error->message,
-	    "search indexes are not supported");
+	s = one("create search index on t (a) with (a.boost = 2)",
+	    SQL_STMT_CREATE_INDEX);
+	CHECK_STR(s->u.create_index->method, "search");
+	CHECK(
+	    one("drop search index if exists x", SQL_STMT_DROP)->u.drop.search);
+	CHECK(!one("drop index search", SQL_STMT_DROP)->u.drop.search);
+	CHECK(one("rebuild search index s.x", SQL_STMT_REINDEX)
+		  ->u.reindex.search);
 }
 
 static void

@@ -5,6 +5,7 @@
 #include "gateway/ddl/pending.h"
 #include "gateway/txn/temp.h"
 #include "sql/bind/user_type.h"
+#include "sql/change/series_rules.h"
 
 /* ---- steps ---- */
 
@@ -45,6 +46,7 @@ gw_alter_flush(struct gw_alter_run *x)
 	x->rewrite = NULL;
 	x->n = 0;
 	if (rewrite && gw_rewrite_wanted(rewrite)) {
+		TRY(sql_series_refuse(x->a, x->t, "rewriting the table"));
 		TRY(gw_rewrite_run(&x->p->stmt, rewrite, &id));
 		TRY(gw_alter_refresh(x, id));
 	}

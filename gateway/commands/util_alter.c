@@ -1,6 +1,6 @@
 /* ALTER TABLE, and ALTER ... RENAME of what has a name.  A sub-command is an
  * entry of a table here, and what it does to the catalog a gw_alter_op. */
-#include "gateway/alter/alter.h"
+#include "gateway/alter/series_options.h"
 #include "gateway/commands/target.h"
 #include "gateway/ddl/checks.h"
 #include "gateway/ddl/ddl_alter.h"
@@ -8,6 +8,7 @@
 #include "gateway/worker/access.h"
 #include "sql/ast/columns.h"
 #include "sql/bind/check.h"
+#include "sql/change/series_rules.h"
 
 static void
 add(struct gw_alter_run *x, const struct gw_alter_op *op, void *arg)
@@ -181,14 +182,15 @@ use_index(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 	return NULL;
 }
 
-/* A dump creates an open table with its key, and later adds that key again for
- * PostgreSQL. */
+/* A dump creates an open or time-series table with its key, and later adds that
+ * key again for PostgreSQL. */
 static bool
 repeats_open_key(const struct gw_alter_run *x, const struct sql_constraint *c)
 {
 	const struct cl_table *t = x->t;
-	bool same = t->open && x->n_cmds == 1 && c->name &&
-		    is_row_key(x, c->name) && c->n_columns == t->n_pkey;
+	bool same = (t->open || t->series.window_us) && x->n_cmds == 1 &&
+		    c->name && is_row_key(x, c->name) &&
+		    c->n_columns == t->n_pkey;
 
 	for (uint32_t i = 0; same && i < t->n_pkey; i++)
 		same = str_eq(cl_table_column_id(t, t->pkey[i])->name,
@@ -203,6 +205,9 @@ add_unique(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 
 	if (adds_row_key(x, cmd) && repeats_open_key(x, cmd->constraint))
 		return NULL;
+	TRY(sql_series_refuse(x->a, x->t,
+	    cmd->constraint->kind == SQL_CON_UNIQUE ? "UNIQUE"
+						    : "ADD PRIMARY KEY"));
 	if (adds_row_key(x, cmd))
 		TRY(gw_alter_rewrite(x));
 	if (cmd->constraint->using_index)
@@ -399,6 +404,7 @@ drop_constraint(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 		return NULL;
 	}
 	if (is_row_key(x, cmd->name)) {
+		TRY(sql_series_refuse(x->a, x->t, "dropping the primary key"));
 		TRY(gw_alter_rewrite(x));
 		gw_rewrite_drop_key(x->rewrite, cmd->cascade);
 		return NULL;
@@ -463,6 +469,7 @@ distribute(struct gw_alter_run *x, const struct sql_option *o)
 	struct str *names;
 	uint32_t n = 0;
 
+	TRY(sql_series_refuse(x->a, x->t, "distribute_by"));
 	if (o)
 		TRY(gw_option_names(x->a, o, &words, &n));
 	names = NEW_N(x->a, struct str, n + 1);
@@ -537,6 +544,7 @@ set_options(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 {
 	struct gw_placing *place = NEW(x->a, struct gw_placing);
 
+	TRY(gw_alter_series_options(x, cmd));
 	TRY(keep_storage_parameters(x, cmd));
 	for (uint32_t i = 0; i < cmd->options.n; i++) {
 		const struct sql_option *o = &cmd->options.items[i];
@@ -546,7 +554,7 @@ set_options(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 		else if (is_option(o, "placement_finalized"))
 			TRY(finalize(
 			    x, o, cmd->options.n == 1 && x->stmt->n_cmds == 1));
-		else
+		else if (!gw_is_series_option(o))
 			TRY(gw_table_option(x->a, o, place));
 	}
 	if (place->unmirrored != x->t->unmirrored && names_witness(cmd))
@@ -568,6 +576,7 @@ reset_options(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 	enum cl_placement_kind kind = now ? now->kind : CL_PLACE_CLUSTER;
 	bool away = false;
 
+	TRY(gw_alter_series_options(x, cmd));
 	TRY(keep_storage_parameters(x, cmd));
 	for (uint32_t i = 0; i < cmd->options.n; i++) {
 		const struct sql_option *o = &cmd->options.items[i];
@@ -714,7 +723,7 @@ is_one_list(const struct gw_alter_run *x)
 		const struct sql_alter_cmd *cmd = x->cmds[i];
 		gw_alter_binder *bind = commands[cmd->kind].bind;
 
-		if (pass_of(x, cmd) == ROW_KEY ||
+		if (pass_of(x, cmd) == ROW_KEY || x->t->series.window_us ||
 		    (bind == drop_constraint && is_row_key(x, cmd->name)) ||
 		    ((has_storage_parameter(cmd) ||
 			 (bind == validate_constraint && x->n_cmds > 1)) &&

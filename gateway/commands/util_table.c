@@ -1,11 +1,12 @@
 /* CREATE TABLE: from the tree to a table of the catalog. */
-#include "gateway/alter/alter.h"
+#include "gateway/alter/series_options.h"
 #include "gateway/commands/create.h"
 #include "gateway/commands/index.h"
 #include "gateway/ddl/checks.h"
 #include "gateway/sysview/virtual.h"
 #include "sql/bind/check.h"
 #include "sql/change/column_expr.h"
+#include "sql/change/series_rules.h"
 
 struct making {
 	struct gw_session *s;
@@ -593,6 +594,26 @@ make_uniques(struct making *m)
 	return NULL;
 }
 
+/* Completes a time-series table, whose key and constraints are known. */
+static struct err *
+make_series(struct making *m)
+{
+	struct gw_table_def *t = m->t;
+	struct cl_column *time = &m->columns[t->pkey[t->n_pkey - 1] - 1];
+
+	if (time->type == EX_UNKNOWN)
+		time->type = EX_TIMESTAMPTZ;
+	t->n_distribute = t->n_pkey - 1;
+	if (t->n_uniques)
+		return sql_series_refusal(m->a, t->name, "UNIQUE");
+	if (t->n_foreigns)
+		return sql_series_refusal(m->a, t->name, "FOREIGN KEY");
+	for (uint32_t i = 0; i < t->n_likes; i++)
+		if (t->likes[i].n_indexes)
+			return sql_series_refusal(m->a, t->name, "an index");
+	return NULL;
+}
+
 /* ---- checks ---- */
 
 static struct err *
@@ -809,6 +830,8 @@ read_option(struct making *m, const struct sql_option *o)
 {
 	if (!o->space && strcmp(o->name, "oids") == 0)
 		return read_oids(m, o);
+	if (gw_is_series_option(o))
+		return NULL;
 	return !o->space && strcmp(o->name, "distribute_by") == 0
 		   ? read_distribute(m, o)
 		   : gw_table_option(m->a, o, &m->t->place);
@@ -890,7 +913,10 @@ describe(struct making *m)
 {
 	const struct sql_create_table *ct = m->ct;
 	uint32_t room = ct->n_columns + 2, constraints = ct->constraints.n;
+	bool series = sql_option_find(&ct->options, "series_key");
 
+	if (series)
+		room += CL_KEY_COLUMNS_MAX;
 	for (uint32_t i = 0; i < ct->constraints.n; i++)
 		room += ct->constraints.items[i].n_columns;
 	for (uint32_t i = 0; i < ct->n_columns; i++)
@@ -909,7 +935,7 @@ describe(struct making *m)
 	m->checks = NEW_N(m->a, const struct sql_constraint *, constraints + 1);
 	m->t->foreigns = m->foreigns;
 	m->t->name = str_c(ct->table.name);
-	m->t->open = ct->open && ct->constraints.n;
+	m->t->open = ct->open && (ct->constraints.n || series);
 	m->t->owner = m->s->role;
 	m->t->if_not_exists = ct->if_not_exists;
 	for (uint32_t i = 0; i < ct->n_columns; i++) {
@@ -922,8 +948,11 @@ describe(struct making *m)
 	m->t->uses = m->uses;
 	m->t->n_uses = m->n_uses;
 	TRY(make_generated(m));
+	TRY(gw_series_define(m->p, ct, m->t, &m->key));
 	TRY(make_key(m));
 	TRY(make_uniques(m));
+	if (series)
+		TRY(make_series(m));
 	TRY(make_checks(m));
 	for (uint32_t i = 0; i < ct->options.n; i++)
 		TRY(read_option(m, &ct->options.items[i]));

@@ -107,6 +107,7 @@ struct gw_table_def {
 	enum cl_on_commit on_commit;
 	struct str options; /* storage parameters */
 	bool unlogged;
+	struct cl_series series;
 	uint32_t *id; /* receives the new table's id; may be NULL */
 };
 /* 42P07 when the name is taken (*created false with if_not_exists), 3F000 when

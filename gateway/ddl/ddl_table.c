@@ -328,6 +328,7 @@ table_make(struct gw_change *ch, const struct gw_table_def *def,
 	t->on_commit = def->on_commit;
 	t->options = def->options;
 	t->unlogged = def->unlogged;
+	t->series = def->series;
 	t->checks = def->checks;
 	t->n_checks = def->n_checks;
 	t->version = 1;

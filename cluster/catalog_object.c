@@ -905,12 +905,25 @@ needs_query_level(const struct kind *k, const struct cl_object *o)
 	       cl_index_level(&o->u.index) > CL_LEVEL_MOVES;
 }
 
+static bool
+needs_content_level(const struct cl_object *o)
+{
+	if (cl_optional_any_content(o))
+		return true;
+	if (o->kind == CL_TABLE)
+		return cl_table_level(&o->u.table) >= CL_LEVEL_CONTENT;
+	if (o->kind == CL_INDEX)
+		return cl_index_level(&o->u.index) >= CL_LEVEL_CONTENT;
+	return o->kind == CL_TYPE &&
+	       cl_user_type_level(&o->u.type) >= CL_LEVEL_CONTENT;
+}
+
 uint32_t
 cl_object_level(const struct cl_object *o)
 {
 	const struct kind *k = kind_of(o->kind);
 
-	if (cl_optional_any_content(o))
+	if (needs_content_level(o))
 		return CL_LEVEL_CONTENT;
 	if (cl_optional_any_ranges(o))
 		return CL_LEVEL_RANGES;

@@ -95,62 +95,100 @@ is_old_function(uint64_t id)
 	    old_functions, sizeof old_functions / sizeof *old_functions, id);
 }
 
+static uint32_t
+higher(uint32_t x, uint32_t y)
+{
+	return x > y ? x : y;
+}
+
 uint32_t
 cl_type_level(uint32_t type)
 {
+	/* tsvector, tsquery, regconfig, regdictionary and their arrays. */
+	static const uint32_t content[] = {
+	    3614, 3615, 3643, 3645, 3734, 3735, 3769, 3770};
+
+	if (is_listed(content, sizeof content / sizeof *content, type))
+		return CL_LEVEL_CONTENT;
 	return is_old_type(type) ? 1 : CL_LEVEL_QUERY;
 }
 
+static uint32_t
+function_level(uint64_t id)
+{
+	if (id >= CL_CONTENT_FUNCTIONS_FROM && id <= CL_CONTENT_FUNCTIONS_TO)
+		return CL_LEVEL_CONTENT;
+	return is_old_function(id) ? 1 : CL_LEVEL_QUERY;
+}
+
 /* Skips one node, without its arguments, which follow it as further nodes.
- * Returns false if an old build cannot decode it. */
-static bool
-skip_old_node(struct cur *c)
+ * Returns the level that it needs. */
+static uint32_t
+skip_node(struct cur *c)
 {
 	uint8_t node = cur_u8(c);
+	uint64_t type = cur_varint(c);
+	uint32_t level =
+	    type > UINT32_MAX ? CL_LEVEL_QUERY : cl_type_level((uint32_t)type);
 
-	if (!node || node == OLD_PARAM || node > OLD_LAST_NODE ||
-	    !is_old_type(cur_varint(c)))
-		return false;
 	(void)cur_varint(c); /* typmod */
-	if (node == OLD_CALL && !is_old_function(cur_varint(c)))
-		return false;
+	if (node == OLD_CALL)
+		level = higher(level, function_level(cur_varint(c)));
 	/* Every payload ends with one small number, except that of a constant
 	 * that is not NULL. */
 	if (cur_varint(c) == 0 && node == OLD_CONST)
 		(void)cur_lenstr(c);
-	return cur_ok(c);
+	if (!node || node == OLD_PARAM || node > OLD_LAST_NODE || !cur_ok(c))
+		return higher(level, CL_LEVEL_QUERY);
+	return level;
 }
 
 uint32_t
 cl_expr_level(struct str tree)
 {
 	struct cur c = cur_of(tree);
+	uint32_t level = 1;
 
 	if (!tree.len)
 		return 1;
 	if (cur_u8(&c) != OLD_FORMAT)
 		return CL_LEVEL_QUERY;
-	while (c.left)
-		if (!skip_old_node(&c))
-			return CL_LEVEL_QUERY;
-	return 1;
+	while (c.left && cur_ok(&c))
+		level = higher(level, skip_node(&c));
+	return level;
+}
+
+static uint32_t
+columns_level(const struct cl_column *columns, uint32_t n)
+{
+	uint32_t level = 1;
+
+	for (uint32_t i = 0; i < n; i++)
+		level = higher(level, cl_type_level(columns[i].type));
+	return level;
 }
 
 uint32_t
 cl_table_level(const struct cl_table *t)
 {
-	for (uint32_t i = 0; i < t->n_columns; i++)
-		if (!is_old_type(t->columns[i].type))
-			return CL_LEVEL_QUERY;
-	return 1;
+	return columns_level(t->columns, t->n_columns);
 }
 
 uint32_t
 cl_index_level(const struct cl_index *x)
 {
-	for (uint32_t i = 0; i < x->n_columns; i++)
-		if (!is_old_type(x->columns[i].type) ||
-		    cl_expr_level(x->columns[i].expr) > 1)
-			return CL_LEVEL_QUERY;
-	return cl_expr_level(x->where);
+	uint32_t level = cl_expr_level(x->where);
+
+	for (uint32_t i = 0; i < x->n_columns; i++) {
+		level = higher(level, cl_type_level(x->columns[i].type));
+		level = higher(level, cl_expr_level(x->columns[i].expr));
+	}
+	return level;
+}
+
+uint32_t
+cl_user_type_level(const struct cl_type *t)
+{
+	return higher(
+	    columns_level(t->fields, t->n_fields), cl_type_level(t->base.type));
 }

@@ -1,11 +1,16 @@
 /* What builds of an earlier feature level understand.  The lists behind these
  * functions describe released builds and never change, so every type, function
  * and expression node that is added later needs CL_LEVEL_QUERY without being
- * listed anywhere. */
+ * listed anywhere.  CL_LEVEL_CONTENT is needed by the types of text search, by
+ * any call that takes or returns one, and by the function ids below. */
 #ifndef CLUSTER_LEVEL_H
 #define CLUSTER_LEVEL_H
 
 #include "cluster/catalog.h"
+
+/* The ids of functions and aggregates that need CL_LEVEL_CONTENT. */
+#define CL_CONTENT_FUNCTIONS_FROM 1700000u
+#define CL_CONTENT_FUNCTIONS_TO   1799999u
 
 /* The lowest feature level whose builds know the type with this OID. */
 uint32_t cl_type_level(uint32_t type);
@@ -16,5 +21,7 @@ uint32_t cl_expr_level(struct str tree);
  * types and expressions of an index. */
 uint32_t cl_table_level(const struct cl_table *t);
 uint32_t cl_index_level(const struct cl_index *x);
+/* The same for the fields or the base type of a user-defined type. */
+uint32_t cl_user_type_level(const struct cl_type *t);
 
 #endif

@@ -154,6 +154,13 @@ static const struct cl_scan_plan scan_plan = {.index = 16385,
     .candidates = candidates,
     .n_candidates = 1,
     .program = {"p", 1}};
+static const struct cl_scan_terms scan_terms = {.index = 16385,
+    .resume = {"r", 1},
+    .scan = {"s", 1},
+    .ranges = among,
+    .n_ranges = 1,
+    .request = {"q", 1},
+    .program = {"p", 1}};
 static const struct cl_read_within read_within = {.txn_placement = 4,
     .txn_slot = 5,
     .txn_epoch = 6,
@@ -512,6 +519,8 @@ static const struct sample {
     {CL_MSG_SCAN_AMONG, &scan_among, "01400000 0172 0173 02 0161 0162 0163 00"},
     {CL_MSG_SCAN_PLAN, &scan_plan,
 	"01400000 0172 0173 01 0161 0162 01 02400000 0164 00 0170"},
+    {CL_MSG_SCAN_TERMS, &scan_terms,
+	"01400000 0172 0173 01 0161 0162 0171 0170"},
     {CL_MSG_READ_WITHIN, &read_within,
 	"04000000 0500 06000000 0700000000000000 0c000000 "
 	"0800000000000000 1600 0172"},

@@ -45,6 +45,8 @@ kind_text(uint16_t kind)
 		return "scan ranges at";
 	case CL_MSG_SCAN_PLAN:
 		return "scan with pushdown at";
+	case CL_MSG_SCAN_TERMS:
+		return "scan by inverted index at";
 	case CL_MSG_READ_WITHIN:
 		return "look again at";
 	case CL_MSG_LOCK:

@@ -273,6 +273,7 @@ lane_of(uint16_t kind)
 	case CL_MSG_SCAN_INDEX:
 	case CL_MSG_SCAN_AMONG:
 	case CL_MSG_SCAN_PLAN:
+	case CL_MSG_SCAN_TERMS:
 	case CL_MSG_READ_WITHIN:
 	case CL_MSG_READ_AS:
 	case CL_MSG_CATALOG_GET:

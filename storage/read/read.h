@@ -36,6 +36,9 @@ struct st_scan_ask {
 	const struct cl_index_range *candidates;
 	uint32_t n_candidates;
 	struct str program;
+	/* As in SCAN_TERMS; index 0: it is another request. */
+	uint32_t inverted;
+	struct str term_request;
 	uint64_t catalog;
 	uint64_t deadline_us;
 	const struct st_reader *as; /* may be NULL */

@@ -77,6 +77,8 @@ struct st_scan {
 	const uint32_t *among_slots;
 	const struct cl_index_range *candidates;
 	uint32_t n_candidates;
+	/* With an inverted index as the only entry of `candidates`. */
+	const struct st_scan_terms *terms;
 	const struct ex_filter *filter;
 	const struct ex_program *program;
 	struct str program_bytes;
@@ -211,6 +213,8 @@ void st_scan_program_begin(struct st_scan *s);
 struct err *st_scan_program_end(struct st_scan *s);
 /* Whether its result takes more than a small part of a page already. */
 bool st_scan_program_is_large(const struct st_scan *s);
+/* The rows that a TOP program has kept so far. */
+const struct ex_top *st_scan_program_top(const struct st_scan *s);
 /* Takes in the row that s->vals holds. Errors live in s->row. */
 struct err *st_scan_program_take(
     struct st_scan *s, struct kv *kv, const struct st_scan_found *f);

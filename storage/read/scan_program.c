@@ -38,6 +38,12 @@ st_scan_program_is_large(const struct st_scan *s)
 	       ex_groups_bytes(s->sink->groups) > 2 * (size_t)s->bytes_max;
 }
 
+const struct ex_top *
+st_scan_program_top(const struct st_scan *s)
+{
+	return s->sink->top;
+}
+
 static struct err *
 add_computed(struct st_scan *s, const struct ex_ctx *ctx)
 {

@@ -100,6 +100,10 @@ struct sql_scan_req {
 	/* The rows are going to be written back. One with a column or a type
 	 * that an open `table` does not have yet is an error (40001). */
 	bool rewrites;
+	/* Ids of columns that are only written back, to the same row. The
+	 * source may return EX_CARRIED (expr/large.h) for their values. */
+	const uint32_t *carried;
+	uint32_t n_carried;
 };
 
 /* All that a statement may reach of a table: primary keys, and ranges of them.

@@ -11,7 +11,9 @@
  *   n_fields { name analyzer column boost }
  *   n_leaves { field prefix (0, 1) term }
  *   n_nodes { op occur count operand }
- *   has_statistics (0, 1) [ rows { words of field } { rows with leaf } ]
+ *   has_statistics (0, 1) [ { average of field } { weight of leaf } ]
+ *
+ * Averages and weights are little-endian IEEE 754 doubles.
  */
 #ifndef EXPR_SEARCH_SEARCH_H
 #define EXPR_SEARCH_SEARCH_H
@@ -19,10 +21,10 @@
 #include "expr/expr.h"
 #include "expr/inverted/terms.h"
 
-#define EX_FN_SEARCH_COMPILE   1720001u
-#define EX_FN_SEARCH_MATCH     1720002u
-#define EX_FN_SEARCH_SCORE     1720003u
-#define EX_FN_SEARCH_HIGHLIGHT 1720004u
+#define EX_FN_SEARCH_COMPILE   1710001u
+#define EX_FN_SEARCH_MATCH     1710002u
+#define EX_FN_SEARCH_SCORE     1710003u
+#define EX_FN_SEARCH_HIGHLIGHT 1710004u
 
 #define EX_SEARCH_TEXT_MAX   16384u /* bytes of a query's text */
 #define EX_SEARCH_FIELDS_MAX 32u
@@ -47,6 +49,7 @@ struct ex_search_field {
 	uint32_t column; /* its position among the columns of the index */
 	uint32_t boost;  /* in thousandths */
 	uint64_t words;  /* statistics: the sum of its lengths over all rows */
+	double average;  /* length; derived from the statistics */
 };
 
 /* A term, or the beginning of terms, in one field. Leaves are distinct. */
@@ -97,8 +100,6 @@ struct ex_search {
  * has none. 0A000 for an analyzer that this build does not know. */
 struct err *ex_search_terms(
     struct arena *a, struct str analyzer, struct val v, struct ex_terms *out);
-/* The versions of the libraries on which terms depend. */
-struct str ex_search_libraries(struct arena *a);
 /* Whether a search index accepts columns of this type. */
 bool ex_search_is_text(uint32_t type);
 
@@ -124,6 +125,10 @@ struct ex_term_query ex_search_term_query(
 bool ex_search_same(const struct ex_search *x, const struct ex_search *y);
 
 /* ---- ranking ---- */
+
+/* Derives the averages and weights from the statistics. Only they are encoded.
+ */
+void ex_search_weigh(struct ex_search *s);
 
 /* What one row has of a leaf. */
 struct ex_search_hit {

@@ -256,6 +256,9 @@ struct sql_nested {
 	uint32_t n_subs, subs_cap;
 	struct sql_bound_cte **ctes;
 	uint32_t n_ctes, ctes_cap;
+	/* The calls that compile search queries (bind/match.h). */
+	struct expr **searches;
+	uint32_t n_searches, searches_cap;
 	struct map *tables; /* ids of those that any FROM names; or NULL */
 };
 

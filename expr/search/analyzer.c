@@ -1,0 +1,378 @@
+#include "expr/search/analyzer.h"
+
+#include <stdatomic.h>
+#include <unicode/ubrk.h>
+#include <unicode/uchar.h>
+#include <unicode/unorm2.h>
+#include <unicode/ustring.h>
+#include <unicode/utf16.h>
+#include <unicode/utf8.h>
+
+#include "expr/fts/stem.h"
+
+/* Longer words are only put in lower case, as far as they are ASCII. */
+#define WORD_MAX 255u
+/* Normalization can make 18 characters of one. */
+#define NORMAL_MAX (18 * (int32_t)WORD_MAX)
+
+/* ---- names ---- */
+
+struct ex_analyzer {
+	char unused; /* its place in `analyzers` says what it is */
+};
+
+enum { STANDARD, FOLDING, KEYWORD, WHITESPACE, FIRST_LANGUAGE };
+
+static const char *const plain_names[FIRST_LANGUAGE] = {
+    "standard", "folding", "keyword", "whitespace"};
+static const struct ex_analyzer analyzers[FIRST_LANGUAGE + EX_LANGUAGES];
+
+#define N_ANALYZERS (sizeof analyzers / sizeof *analyzers)
+
+const char *
+ex_analyzer_name(const struct ex_analyzer *an)
+{
+	size_t i = (size_t)(an - analyzers);
+
+	return i < FIRST_LANGUAGE ? plain_names[i]
+				  : ex_language_at(i - FIRST_LANGUAGE)->name;
+}
+
+const struct ex_analyzer *
+ex_analyzer_find(struct str name)
+{
+	for (size_t i = 0; i < N_ANALYZERS; i++)
+		if (str_eq(name, str_c(ex_analyzer_name(&analyzers[i]))))
+			return &analyzers[i];
+	return NULL;
+}
+
+const char *
+ex_analyzer_names(struct arena *a)
+{
+	struct buf b;
+
+	buf_init(&b, a);
+	for (size_t i = 0; i < N_ANALYZERS; i++)
+		buf_printf(
+		    &b, "%s%s", i ? ", " : "", ex_analyzer_name(&analyzers[i]));
+	return buf_cstr(&b);
+}
+
+/* ---- words to terms ---- */
+
+struct analysis {
+	struct arena *arena;
+	struct str text;
+	const struct ex_language *language; /* NULL: no stemming */
+	bool folds_accents;
+	ex_token_fn *fn;
+	void *arg;
+	uint32_t position;
+	struct buf word;
+	/* Made at the first text that is not ASCII. */
+	UBreakIterator *breaks;
+	UText *piece;
+	UChar *units[2]; /* NORMAL_MAX each */
+	UErrorCode status;
+};
+
+static void
+emit(struct analysis *x, struct str term, size_t start, size_t end)
+{
+	struct ex_token t = {
+	    term, x->position++, (uint32_t)start, (uint32_t)end};
+	bool stop = false;
+
+	if (x->language && term.len && term.len <= WORD_MAX) {
+		struct str stem = ex_stem(x->language, term, &stop);
+
+		t.term = stem.len ? stem : term;
+	}
+	if (!stop && term.len)
+		x->fn(&t, x->arg);
+}
+
+static void
+emit_lowered(struct analysis *x, size_t start, size_t end)
+{
+	char *word = buf_reserve(&x->word, end - start);
+
+	for (size_t i = start; i < end; i++) {
+		char c = x->text.p[i];
+
+		word[i - start] = (char)(c >= 'A' && c <= 'Z' ? c + 32 : c);
+	}
+	emit(x, str_of(word, end - start), start, end);
+}
+
+/* Latin letters that no decomposition turns into ASCII. */
+static const char *
+plain_letters(UChar c)
+{
+	static const struct {
+		UChar letter;
+		char plain[3];
+	} letters[] = {{0xe6, "ae"}, {0xf0, "d"}, {0xf8, "o"}, {0xfe, "th"},
+	    {0x111, "d"}, {0x127, "h"}, {0x131, "i"}, {0x142, "l"},
+	    {0x153, "oe"}};
+
+	for (size_t i = 0; i < sizeof letters / sizeof *letters; i++)
+		if (letters[i].letter == c)
+			return letters[i].plain;
+	return NULL;
+}
+
+/* Removes the accents from the n units in units[1]; returns their new number.
+ */
+static int32_t
+fold_accents(struct analysis *x, int32_t n)
+{
+	UChar *in = x->units[0], *out = x->units[1];
+	int32_t kept = 0;
+
+	n = unorm2_normalize(unorm2_getNFDInstance(&x->status), out, n, in,
+	    NORMAL_MAX, &x->status);
+	for (int32_t i = 0; U_SUCCESS(x->status) && i < n; i++) {
+		const char *plain = plain_letters(in[i]);
+
+		if (kept + 2 > NORMAL_MAX)
+			break;
+		if (!plain && (in[i] < 0x300 || in[i] > 0x36f))
+			out[kept++] = in[i];
+		for (; plain && *plain; plain++)
+			out[kept++] = (UChar)*plain;
+	}
+	x->units[0] = out;
+	x->units[1] = in;
+	return unorm2_normalize(unorm2_getNFCInstance(&x->status), out, kept,
+	    in, NORMAL_MAX, &x->status);
+}
+
+/* Spells the typographic apostrophe as ASCII's, and drops the dot that case
+ * folding leaves of a dotted capital I. Returns the new length. */
+static int32_t
+simplify(UChar *units, int32_t n)
+{
+	int32_t kept = 0;
+
+	for (int32_t i = 0; i < n; i++)
+		if (units[i] != 0x307 || !kept || units[kept - 1] != 'i')
+			units[kept++] = units[i] == 0x2019 ? '\'' : units[i];
+	return kept;
+}
+
+static void
+emit_normalized(struct analysis *x, size_t start, size_t end)
+{
+	int32_t n = 0;
+	char *word;
+
+	u_strFromUTF8WithSub(x->units[0], NORMAL_MAX, &n, x->text.p + start,
+	    (int32_t)(end - start), 0xfffd, NULL, &x->status);
+	n = unorm2_normalize(unorm2_getNFKCCasefoldInstance(&x->status),
+	    x->units[0], n, x->units[1], NORMAL_MAX, &x->status);
+	if (x->folds_accents)
+		n = fold_accents(x, n);
+	if (U_FAILURE(x->status))
+		return;
+	n = simplify(x->units[1], n);
+	word = buf_reserve(&x->word, 3 * (size_t)n + 1);
+	u_strToUTF8(word, 3 * n + 1, &n, x->units[1], n, &x->status);
+	if (U_SUCCESS(x->status))
+		emit(x, str_of(word, (size_t)n), start, end);
+}
+
+/* ---- pieces to words ---- */
+
+static UChar32
+next_char(struct str text, size_t *at)
+{
+	const uint8_t *p = (const uint8_t *)text.p + *at;
+	int32_t left = text.len - *at < 4 ? (int32_t)(text.len - *at) : 4;
+	int32_t i = 0;
+	UChar32 c;
+
+	U8_NEXT_OR_FFFD(p, i, left, c);
+	*at += (size_t)i;
+	return c;
+}
+
+/* Opening an iterator loads its rules, so each text gets a clone of one. */
+static void
+open_icu(struct analysis *x)
+{
+	static _Atomic(UBreakIterator *) model;
+	UBreakIterator *known = atomic_load(&model);
+
+	if (!known) {
+		UBreakIterator *made =
+		    ubrk_open(UBRK_WORD, "", NULL, 0, &x->status);
+
+		if (U_FAILURE(x->status))
+			return;
+		if (atomic_compare_exchange_strong(&model, &known, made))
+			known = made;
+		else
+			ubrk_close(made);
+	}
+	x->breaks = ubrk_clone(known, &x->status);
+	for (int i = 0; i < 2; i++)
+		x->units[i] =
+		    arena_alloc_raw(x->arena, NORMAL_MAX * sizeof(UChar));
+}
+
+static bool
+is_word(struct str s)
+{
+	for (size_t at = 0; at < s.len;) {
+		UChar32 c = next_char(s, &at);
+
+		if (u_isUAlphabetic(c) || u_isdigit(c))
+			return true;
+	}
+	return false;
+}
+
+static void
+divide_by_icu(struct analysis *x, size_t start, size_t end)
+{
+	size_t from = start;
+
+	if (!x->breaks)
+		open_icu(x);
+	x->piece = utext_openUTF8(
+	    x->piece, x->text.p + start, (int64_t)(end - start), &x->status);
+	if (U_SUCCESS(x->status))
+		ubrk_setUText(x->breaks, x->piece, &x->status);
+	while (U_SUCCESS(x->status) && from < end) {
+		int32_t next = ubrk_next(x->breaks);
+		size_t to = next == UBRK_DONE ? end : start + (size_t)next;
+
+		if (is_word(str_of(x->text.p + from, to - from)))
+			(to - from > WORD_MAX ? emit_lowered : emit_normalized)(
+			    x, from, to);
+		from = to;
+	}
+}
+
+static bool
+is_letter(char c)
+{
+	return (unsigned)((c | 32) - 'a') < 26;
+}
+
+static bool
+is_digit(char c)
+{
+	return (unsigned)(c - '0') < 10;
+}
+
+/* Whether the punctuation at p[0] joins its neighbors, as in don't and 1,000.
+ */
+static bool
+joins(const char *p)
+{
+	if (is_digit(p[-1]) && is_digit(p[1]))
+		return *p != '"';
+	return is_letter(p[-1]) && is_letter(p[1]) && (*p == '.' || *p == '\'');
+}
+
+static void
+divide_ascii(struct analysis *x, size_t start, size_t end)
+{
+	const char *p = x->text.p;
+
+	for (size_t at = start; at < end; start = ++at) {
+		bool word = false;
+
+		for (; at < end; at++) {
+			if (is_letter(p[at]) || is_digit(p[at]))
+				word = true;
+			else if (p[at] != '_' &&
+				 (at == start || at + 1 == end ||
+				     !joins(p + at)))
+				break;
+		}
+		if (word)
+			emit_lowered(x, start, at);
+	}
+}
+
+/* ---- text to pieces ---- */
+
+/* The colon and the at sign always separate; ICU's releases disagree on them.
+ */
+static bool
+separates(char c)
+{
+	return !is_letter(c) && !is_digit(c) && !(c & 0x80) && c != '_' &&
+	       c != '.' && c != ',' && c != ';' && c != '\'' && c != '"';
+}
+
+static void
+split_words(struct analysis *x, bool by_icu)
+{
+	for (size_t at = 0; at < x->text.len && U_SUCCESS(x->status); at++) {
+		size_t start = at;
+		unsigned bits = 0;
+
+		while (at < x->text.len && !separates(x->text.p[at]))
+			bits |= (uint8_t)x->text.p[at++];
+		if (at > start && (by_icu || bits & 0x80))
+			divide_by_icu(x, start, at);
+		else
+			divide_ascii(x, start, at);
+	}
+}
+
+static void
+split_at_spaces(struct analysis *x)
+{
+	for (size_t at = 0; at < x->text.len;) {
+		size_t start = at, end = at;
+
+		while (at < x->text.len &&
+		       !u_isUWhiteSpace(next_char(x->text, &at)))
+			end = at;
+		if (end > start)
+			emit(x, str_of(x->text.p + start, end - start), start,
+			    end);
+	}
+}
+
+struct err *
+ex_analyze(struct arena *a, const struct ex_analyzer *an, enum ex_analysis how,
+    struct str text, ex_token_fn *fn, void *arg)
+{
+	size_t kind = (size_t)(an - analyzers);
+	struct analysis x = {.arena = a,
+	    .text = text,
+	    .folds_accents = kind == FOLDING,
+	    .fn = fn,
+	    .arg = arg,
+	    .status = U_ZERO_ERROR};
+
+	ASSERT(text.len <= INT32_MAX);
+	buf_init(&x.word, a);
+	if (kind >= FIRST_LANGUAGE && how != EX_ANALYZE_WORDS)
+		x.language = ex_language_at(kind - FIRST_LANGUAGE);
+	if (kind == KEYWORD) {
+		/* character(n) pads its values. */
+		while (text.len && text.p[text.len - 1] == ' ')
+			text.len--;
+		emit(&x, text, 0, text.len);
+	} else if (kind == WHITESPACE) {
+		split_at_spaces(&x);
+	} else {
+		split_words(&x, how == EX_ANALYZE_BY_ICU);
+	}
+	if (x.breaks)
+		ubrk_close(x.breaks);
+	if (x.piece)
+		utext_close(x.piece);
+	if (U_SUCCESS(x.status))
+		return NULL;
+	return ERR(a, ERRCODE_INTERNAL_ERROR,
+	    "could not divide text into words: %s", u_errorName(x.status));
+}

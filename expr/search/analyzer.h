@@ -1,0 +1,38 @@
+/* Analyzers cut text into tokens.
+ *
+ * The word analyzers first split at the ASCII characters that are never part of
+ * a word. A piece that is all ASCII is then divided by the rules of Unicode's
+ * word boundaries (UAX 29) directly, and any other piece by ICU. The tokens of
+ * a released analyzer must not change, because indexes store them. */
+#ifndef EXPR_SEARCH_ANALYZER_H
+#define EXPR_SEARCH_ANALYZER_H
+
+#include "expr/val.h"
+
+struct ex_analyzer;
+
+/* Returns NULL for an unknown name. */
+const struct ex_analyzer *ex_analyzer_find(struct str name);
+const char *ex_analyzer_name(const struct ex_analyzer *an);
+/* Returns all names, separated by commas. */
+const char *ex_analyzer_names(struct arena *a);
+
+struct ex_token {
+	struct str term;     /* never empty; valid during the callback only */
+	uint32_t position;   /* from 0; stop words count */
+	uint32_t start, end; /* byte offsets in the text */
+};
+
+typedef void ex_token_fn(const struct ex_token *t, void *arg);
+
+enum ex_analysis {
+	EX_ANALYZE_TERMS,
+	EX_ANALYZE_WORDS, /* neither stems nor drops stop words */
+	EX_ANALYZE_BY_ICU /* as TERMS without the ASCII path, for tests */
+};
+
+/* Calls fn for each token of the text, in order. Work space comes from `a`. */
+struct err *ex_analyze(struct arena *a, const struct ex_analyzer *an,
+    enum ex_analysis how, struct str text, ex_token_fn *fn, void *arg);
+
+#endif

@@ -10,6 +10,7 @@
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/log.h"
+#include "storage/read/series_compact.h"
 #include "storage/rows/books.h"
 #include "storage/rows/slice.h"
 #include "storage/runtime/clock.h"
@@ -356,6 +357,7 @@ static void
 sweeper(void *arg)
 {
 	struct st_node *n = TAKE(struct st_node, arg, ST_NODE_MAGIC);
+	bool compacts = false;
 
 	while (n->state <= ST_NODE_SERVING) {
 		uint64_t next =
@@ -363,6 +365,8 @@ sweeper(void *arg)
 
 		if (n->state == ST_NODE_SERVING)
 			st_sweep(n);
+		if (n->state == ST_NODE_SERVING && !compacts)
+			compacts = st_series_start(n);
 		st_rest_until(n, next);
 	}
 	st_background_end(n);

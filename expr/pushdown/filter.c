@@ -76,6 +76,20 @@ as_range(const struct expr *e, struct test *t)
 	return strcmp(op, "=") == 0;
 }
 
+bool
+ex_filter_range(
+    const struct expr *cond, uint32_t *column, int64_t *min, int64_t *max)
+{
+	struct test t;
+
+	if (!as_range(cond, &t))
+		return false;
+	*column = t.col;
+	*min = t.min;
+	*max = t.max;
+	return true;
+}
+
 static int
 by_value(const void *x, const void *y)
 {

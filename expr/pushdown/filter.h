@@ -17,6 +17,11 @@ struct ex_filter *ex_filter_new(struct arena *a, const struct expr *cond);
 struct err *ex_filter_test(
     const struct ex_filter *f, const struct ex_ctx *ctx, bool *out);
 
+/* Whether the condition is true exactly if an integer, date or timestamp column
+ * lies between *min and *max, both included. */
+bool ex_filter_range(
+    const struct expr *cond, uint32_t *column, int64_t *min, int64_t *max);
+
 /* Whether values of the type are integers in u.i, compared as such. */
 bool ex_is_int_ordered(uint32_t type);
 

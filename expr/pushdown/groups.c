@@ -35,6 +35,7 @@ struct ex_groups {
 	struct val *keys; /* of the present row */
 	struct val args[EX_AGG_ARGS_MAX];
 	struct buf key;
+	uint8_t *states; /* of the last row's group */
 };
 
 struct ex_groups *
@@ -156,16 +157,12 @@ add_computed(struct ex_groups *g, const struct call *c,
 	return ex_agg_add(&c->ctx, state, g->args);
 }
 
-struct err *
-ex_groups_add(struct ex_groups *g, const struct ex_ctx *ctx)
+static inline struct err *
+add_to_states(struct ex_groups *g, const struct ex_ctx *ctx)
 {
-	const struct ex_program *p = g->p;
-	const struct call *end = g->calls + p->n_aggs;
-	uint8_t *states;
+	const struct call *end = g->calls + g->p->n_aggs;
+	uint8_t *states = g->states;
 
-	for (uint32_t i = 0; i < p->n_keys; i++)
-		TRY(ex_program_eval(ctx, p->keys[i].e, &g->keys[i]));
-	states = (!p->n_keys && g->n ? g->groups : find_group(g))->states;
 	for (struct call *c = g->calls; c < end; c++) {
 		if (c->ctx.ex.arena != ctx->arena)
 			c->ctx.ex = (struct ex_ctx){
@@ -175,6 +172,23 @@ ex_groups_add(struct ex_groups *g, const struct ex_ctx *ctx)
 			      : add_computed(g, c, ctx, states + c->offset));
 	}
 	return NULL;
+}
+
+struct err *
+ex_groups_add(struct ex_groups *g, const struct ex_ctx *ctx)
+{
+	const struct ex_program *p = g->p;
+
+	for (uint32_t i = 0; i < p->n_keys; i++)
+		TRY(ex_program_eval(ctx, p->keys[i].e, &g->keys[i]));
+	g->states = (!p->n_keys && g->n ? g->groups : find_group(g))->states;
+	return add_to_states(g, ctx);
+}
+
+struct err *
+ex_groups_add_again(struct ex_groups *g, const struct ex_ctx *ctx)
+{
+	return add_to_states(g, ctx);
 }
 
 size_t

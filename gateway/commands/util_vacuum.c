@@ -1,8 +1,11 @@
 /* VACUUM and ANALYZE. The engine reuses the space of deleted rows by itself, so
  * both only expire the planner's cached row counts. VACUUM FULL also rewrites
- * the table, and the nodes return the space of the old one. */
+ * the table, and the nodes return the space of the old one. A time-series
+ * table is compacted instead. */
 #include "gateway/ddl/pending.h"
 #include "gateway/ddl/rewrite.h"
+#include "gateway/kv/source.h"
+#include "gateway/kv/source_series.h"
 #include "gateway/session/row_counts.h"
 #include "gateway/session/session_int.h"
 #include "gateway/txn/temp.h"
@@ -58,11 +61,18 @@ is_owner(const struct gw_portal *p, const struct cl_table *t)
 }
 
 /* Afterwards pg_class.reltuples includes the table's latest commits. */
-static void
-refresh(struct gw_session *s, const struct cl_table *t)
+static struct err *
+refresh(struct gw_session *s, struct gw_portal *p, const struct cl_table *t)
 {
+	if (t->series.window_us && t->database == p->env.database &&
+	    !p->st->stmt->u.vacuum.analyze_only && is_owner(p, t)) {
+		p->stmt.consistency = CL_QUORUM;
+		TRY(gw_series_compact(
+		    gw_source_new(p->arena, &p->stmt), p->arena, t));
+	}
 	gw_counts_await(s, t);
 	gw_stats_expire(s->w->stats, t->id);
+	return NULL;
 }
 
 /* Each table has a transaction of its own, so that its writers and the purge of
@@ -103,8 +113,9 @@ rewrite_all(struct gw_session *s, struct gw_portal *p)
 		const struct cl_table *t = &o->u.table;
 		struct err *e;
 
-		if (o->unnamed || t->database != p->env.database ||
-		    !is_owner(p, t) || !gw_counts_of(s, t->id).rows)
+		if (o->unnamed || t->series.window_us ||
+		    t->database != p->env.database || !is_owner(p, t) ||
+		    !gw_counts_of(s, t->id).rows)
 			continue;
 		e = rewrite(s, p, t->id);
 		if (!err_is(e, ERRCODE_OBJECT_IN_USE))
@@ -144,7 +155,7 @@ gw_util_vacuum(struct gw_session *s, struct gw_portal *p)
 	TRY(check_options(p, v));
 	TRY(is_full(p, v, &full));
 	while (!v->tables.n && (o = cl_each(p->env.catalog, CL_TABLE, &at)))
-		refresh(s, &o->u.table);
+		TRY(refresh(s, p, &o->u.table));
 	if (!v->tables.n && full)
 		return rewrite_all(s, p);
 	for (uint32_t i = 0; i < v->tables.n; i++) {
@@ -167,10 +178,10 @@ gw_util_vacuum(struct gw_session *s, struct gw_portal *p)
 			    arena_printf(p->arena,
 				"only table or database owner can %s it",
 				verb));
-		else if (full)
+		else if (full && !o->u.table.series.window_us)
 			TRY(rewrite(s, p, o->id));
 		else
-			refresh(s, &o->u.table);
+			TRY(refresh(s, p, &o->u.table));
 	}
 	return NULL;
 }

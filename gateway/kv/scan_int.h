@@ -68,7 +68,12 @@ struct sql_scan {
 	uint32_t
 	    n_candidates; /* of what->candidates that are sent: all or none */
 	const struct ex_reader *reader; /* NULL: of an open table */
-	enum tally { ROWS, DIGESTS, CHANGES } tally; /* what counts are of */
+	enum tally {
+		ROWS,
+		DIGESTS,
+		CHANGES,
+		COMPACTION
+	} tally;     /* what counts are of */
 	bool ranged; /* its feeds name ranges of slots (cluster/shape.h) */
 	struct gw_as_of as_of;
 	struct feed **feeds;

@@ -1,6 +1,7 @@
 /* Scans whose result is one number: a count, a digest, or a sample. */
 #include "cluster/row.h"
 #include "gateway/kv/scan_int.h"
+#include "gateway/kv/source_series.h"
 
 /* A sample reads one in so many slots. */
 #define SAMPLE_STRIDE 16u
@@ -115,6 +116,16 @@ gw_scan_changes(struct sql_source *s, struct arena *a,
 	    .n_places = what->n_places};
 
 	return count(s, a, &where, CHANGES, changes);
+}
+
+struct err *
+gw_series_compact(
+    struct sql_source *s, struct arena *a, const struct cl_table *t)
+{
+	uint64_t none;
+
+	return count(
+	    s, a, &(struct sql_scan_req){.table = t}, COMPACTION, &none);
 }
 
 /* Rows are spread evenly over the slots only if their whole key is hashed. In a

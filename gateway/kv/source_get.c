@@ -10,6 +10,7 @@
 #include "gateway/kv/rowlocks.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/snapshot_schema.h"
+#include "gateway/kv/source_series.h"
 #include "gateway/kv/tablelock.h"
 #include "gateway/kv/trace.h"
 #include "gateway/worker/worker.h"
@@ -761,6 +762,8 @@ gw_source_get(struct sql_source *s, struct arena *a,
 	struct gw_source *src = gw_source_of(s);
 	struct get g = {src, a, what, keys, n, rows, found, .left = n};
 
+	if (what->table->series.window_us)
+		return gw_series_get(s, a, what, keys, n, rows, found);
 	for (size_t i = 0; i < n; i++)
 		if (!can_exist(keys[i]))
 			return get_possible(&g);

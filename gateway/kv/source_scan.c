@@ -13,6 +13,7 @@
 #include "cluster/row.h"
 #include "cluster/shape.h"
 #include "expr/pushdown/program.h"
+#include "expr/series/layout.h"
 #include "gateway/kv/propose.h"
 #include "gateway/kv/tablelock.h"
 #include "gateway/kv/trace.h"
@@ -103,8 +104,9 @@ buf_set(struct buf *b, struct str s)
 uint8_t
 gw_scan_flags(const struct sql_scan *sc)
 {
-	static const uint8_t of[] = {
-	    [DIGESTS] = CL_SCAN_DIGEST, [CHANGES] = CL_SCAN_CHANGES};
+	static const uint8_t of[] = {[DIGESTS] = CL_SCAN_DIGEST,
+	    [CHANGES] = CL_SCAN_CHANGES,
+	    [COMPACTION] = EX_SERIES_SCAN_COMPACT};
 	uint8_t flags = sc->what->ordered ? CL_SCAN_ORDERED : 0;
 
 	if (sc->what->count_only && !sc->local_filter)

@@ -14,7 +14,8 @@ struct gw_overlay_source {
 	struct gw_overlay_view view; /* when the statement began */
 	struct gw_overlay_rules rules;
 	const struct sql_env *env;
-	struct gw_pinned *pinned; /* of tables met so far */
+	struct gw_pinned *pinned;        /* of tables met so far */
+	struct gw_series_buffer *series; /* samples that are not written yet */
 	bool wrote; /* in an earlier call, what is not committed yet */
 	/* Foreign key checks report parents as found without reading them, and
 	 * the commit checks them. A statement tries that once. */
@@ -39,6 +40,9 @@ struct err *gw_overlay_rely(struct gw_overlay_source *os, struct arena *a,
 /* COMMIT is to ask whether the row is still there. */
 struct err *gw_overlay_stays(struct gw_overlay_source *os, struct arena *a,
     const struct cl_table *t, const struct sql_row *row);
+/* As gw_overlay_write, but the rows are stored as they are. */
+struct err *gw_overlay_store(struct gw_overlay_source *os, struct arena *a,
+    struct sql_write *w, size_t n);
 struct err *gw_overlay_write(
     struct sql_source *s, struct arena *a, struct sql_write *w, size_t n);
 struct err *gw_overlay_finish(

@@ -4,6 +4,7 @@
 #include "gateway/kv/rowlocks.h"
 #include "gateway/txn/commit.h"
 #include "gateway/txn/overlay_int.h"
+#include "gateway/txn/series_write.h"
 #include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
 #include "sql/constraint/foreign.h"
@@ -66,7 +67,7 @@ must_look(const struct writing *wr, const struct sql_write *w)
 		 */
 		return cl_table_has_key(w->table) &&
 		       (!w->looked || (locks && has < SQL_ROW_NO_KEY_UPDATE));
-	if (!locks)
+	if (!locks || w->table->series.window_us)
 		return false;
 	return has < lock_for(w) && (has || !touched);
 }
@@ -586,9 +587,18 @@ write_rows(struct sql_source *s, struct arena *a, struct sql_write *w, size_t n,
 }
 
 struct err *
+gw_overlay_store(struct gw_overlay_source *os, struct arena *a,
+    struct sql_write *w, size_t n)
+{
+	return write_rows(&os->src.base, a, w, n, false);
+}
+
+struct err *
 gw_overlay_write(
     struct sql_source *s, struct arena *a, struct sql_write *w, size_t n)
 {
+	if (n && w[0].table->series.window_us)
+		return gw_series_write(gw_overlay_source_of(s), a, w, n, false);
 	return write_rows(s, a, w, n, false);
 }
 
@@ -596,5 +606,12 @@ struct err *
 gw_overlay_finish(
     struct sql_source *s, struct arena *a, struct sql_write *w, size_t n)
 {
+	struct gw_overlay_source *os = gw_overlay_source_of(s);
+
+	if (n && w[0].table->series.window_us) {
+		TRY(gw_series_write(os, a, w, n, true));
+		n = 0;
+	}
+	TRY(gw_series_flush(os, a));
 	return write_rows(s, a, w, n, true);
 }

@@ -137,7 +137,8 @@ add_row(struct sql_batch *b, const struct val *given)
 
 	TRY(sql_check_insert(b->x, b->table, &b->indexes, b->arena, &e));
 	key = e.key;
-	if (b->ch->conflict == SQL_DO_ERROR) {
+	/* A sample replaces an earlier one of the same time. */
+	if (b->ch->conflict == SQL_DO_ERROR && !b->table->series.window_us) {
 		if (map_get(b->keys, key))
 			return sql_duplicate_error(
 			    b->x->arena, b->x->env, b->table, vals);

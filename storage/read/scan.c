@@ -5,11 +5,13 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "cluster/key.h"
+#include "expr/series/layout.h"
 #include "storage/index/fill.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/demand.h"
 #include "storage/read/read.h"
 #include "storage/read/scan_int.h"
+#include "storage/read/series_compact.h"
 #include "storage/read/snapshot.h"
 
 /* How long a request waits for an index that is being filled in here. */
@@ -226,13 +228,16 @@ scan_page(struct st_scan *s, struct st_serving *on, struct cl_page *out)
 }
 
 /* By an index it waits for all of the table, since a row's place in the index
- * may be a new one. */
+ * may be a new one. So it does for a time-series table, whose chunks have other
+ * keys than their samples. */
 static bool
 wait_for_tables(struct st_scan *s, struct st_serving *on, bool by_index)
 {
 	uint32_t joined = s->program ? s->program->join.table : 0;
+	bool all = by_index || ex_is_series(cl_catalog_table(
+				   s->node->catalog.snap, s->m->table));
 
-	return st_scan_wait_for_prepared(s, on, s->m->table, by_index) &&
+	return st_scan_wait_for_prepared(s, on, s->m->table, all) &&
 	       (!joined || st_scan_wait_for_prepared(s, on, joined, true));
 }
 
@@ -269,6 +274,18 @@ tell_changes(
 	why = st_serving_end(on) ? st_scan_check_owners(s, on) : on->why;
 	if (why)
 		*out = (struct cl_page){.reason = (uint8_t)why};
+}
+
+/* For VACUUM. The resume key holds a whole row key. */
+static struct err *
+compact_series(struct st_scan *s, struct cl_page *out)
+{
+	if (!s->series)
+		return st_scan_malformed(s->arena, "no time-series table");
+	s->at.key = st_series_compact(s->node, s->arena, s->table, s->at.key);
+	s->at.begun = true;
+	out->done = !s->at.key.len;
+	return out->done ? NULL : write_resume(s, out);
 }
 
 /* In order and apart, so that a cursor meets each once. */
@@ -378,6 +395,8 @@ scan(const struct st_scan_ask *ask, uint32_t index, struct cl_page *out)
 		tell_changes(s, &on, out);
 		return NULL;
 	}
+	if (m->flags & EX_SERIES_SCAN_COMPACT)
+		return compact_series(s, out);
 	return scan_page(s, &on, out);
 }
 

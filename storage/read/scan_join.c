@@ -38,7 +38,8 @@ st_scan_join_open(struct st_scan *s, const struct cl_catalog *c)
 	const uint32_t *types = s->wanted.types + s->wanted.n;
 	struct st_scan_join *out = NEW(s->arena, struct st_scan_join);
 
-	if (!t || t->open || t->placement != s->m->placement ||
+	if (!t || t->open || t->series.window_us ||
+	    s->table->series.window_us || t->placement != s->m->placement ||
 	    cl_table_placing(t) != cl_table_placing(s->table) ||
 	    j->n_prefix < cl_table_placing(t))
 		return st_scan_join_refused(s->arena);

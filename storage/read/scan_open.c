@@ -1,5 +1,6 @@
 /* Checks what a scan request asks for, and prepares it for many rows. */
-#include "storage/read/scan_int.h"
+#include "expr/series/layout.h"
+#include "storage/read/scan_series.h"
 
 #define PAGE_BYTES_DEFAULT (256u << 10)
 #define PAGE_BYTES_MIN     1024u
@@ -105,7 +106,8 @@ read_program(struct st_scan *s, const struct cl_catalog *c, uint32_t width)
 	uint32_t n;
 	const struct expr **all = ex_program_exprs(s->arena, s->program, &n);
 
-	if ((s->m->flags & ~CL_SCAN_SOME) || s->m->limit || s->table->open)
+	if ((s->m->flags & ~CL_SCAN_SOME) || s->m->limit ||
+	    (s->table->open && !ex_is_series(s->table)))
 		return st_scan_malformed(
 		    s->arena, "a program does not fit the scan");
 	for (uint32_t i = 0; i < n; i++)
@@ -193,7 +195,7 @@ st_scan_open(
 	const struct cl_scan *m = s->m;
 	uint32_t width =
 	    m->n_columns + (s->program ? s->program->join.n_columns : 0);
-	struct expr *filter;
+	struct expr *filter = NULL;
 
 	*why = CL_REFUSE_NONE;
 	s->bytes_max = m->bytes ? m->bytes : PAGE_BYTES_DEFAULT;
@@ -212,8 +214,12 @@ st_scan_open(
 	    s->ranged && s->index && !m->filter.len &&
 	    (m->flags & (CL_SCAN_COUNT | CL_SCAN_DIGEST)) == CL_SCAN_COUNT;
 	place_ranges(s, c);
-	if ((!m->filter.len && !s->program) || *why)
+	if (*why)
 		return NULL;
+	if (!m->filter.len && !s->program) {
+		st_scan_series_open(s, NULL);
+		return NULL;
+	}
 	if (!s->table)
 		return ERR(s->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "filters on system tables are not supported");
@@ -228,6 +234,7 @@ st_scan_open(
 	if (s->program)
 		TRY(read_program(s, c, width));
 	prepare_decoding(s, width);
+	st_scan_series_open(s, filter);
 	return NULL;
 }
 

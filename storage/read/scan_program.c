@@ -59,6 +59,16 @@ add_computed(struct st_scan *s, const struct ex_ctx *ctx)
 	return NULL;
 }
 
+static bool
+has_many_groups(const struct st_scan *s)
+{
+	const struct ex_groups *g = s->sink->groups;
+
+	return ex_groups_bytes(g) >=
+		   (size_t)s->bytes_max * GROUP_MEMORY_FACTOR ||
+	       ex_groups_count(g) >= ST_SCAN_ROWS_FULL;
+}
+
 struct err *
 st_scan_program_row(struct st_scan *s, const struct val *row, uint32_t n)
 {
@@ -72,9 +82,20 @@ st_scan_program_row(struct st_scan *s, const struct val *row, uint32_t n)
 	before = ex_groups_count(g);
 	TRY(ex_groups_add(g, &ctx));
 	if (ex_groups_count(g) != before || s->scanned % 16 == 0)
-		s->full |= ex_groups_bytes(g) >=
-			       (size_t)s->bytes_max * GROUP_MEMORY_FACTOR ||
-			   ex_groups_count(g) >= ST_SCAN_ROWS_FULL;
+		s->full |= has_many_groups(s);
+	return NULL;
+}
+
+struct err *
+st_scan_program_sample(
+    struct st_scan *s, const struct ex_ctx *ctx, bool same_group)
+{
+	struct ex_groups *g = s->sink->groups;
+
+	if (same_group)
+		return ex_groups_add_again(g, ctx);
+	TRY(ex_groups_add(g, ctx));
+	s->full |= has_many_groups(s);
 	return NULL;
 }
 

@@ -1,6 +1,6 @@
 /* Slices: short engine transactions, each of which seeks to where the one
  * before it ended. */
-#include "storage/read/scan_int.h"
+#include "storage/read/scan_series.h"
 
 #include "base/mutate.h"
 #include "cluster/key.h"
@@ -142,7 +142,8 @@ st_scan_range_open(struct kv *kv, struct st_scan_slice *sl,
 	struct st_scan *s = sl->scan;
 	struct str first;
 
-	r->cur = kv_open(kv, file_of(s));
+	r->cur =
+	    s->series ? st_scan_series_cursor(kv, sl) : kv_open(kv, file_of(s));
 	r->lo = arena_str(sl->arena, range_key(s, r->slot, s->m->start));
 	r->live = false;
 	/* Where all rows are gone the engine passes by each deleted key, those
@@ -212,7 +213,8 @@ advance(struct st_scan *s, struct st_scan_range *r)
 {
 	enum st_scan_passed passed = ST_SCAN_STEP;
 
-	if (s->ranged && !s->index && st_scan_is_tombstone(r->value))
+	if (s->ranged && !s->index && !s->series &&
+	    st_scan_is_tombstone(r->value))
 		passed = st_scan_pass_tombstone(s, r);
 	else
 		s->tombstones = 0;
@@ -234,7 +236,8 @@ walk_slot(struct kv *kv, struct st_scan_slice *sl, uint64_t *looked)
 
 	st_scan_range_open(kv, sl, &r, s->at.begun ? &s->at.key : NULL, true);
 	while (r.live) {
-		st_scan_take(s, kv, r.key, r.value);
+		if (!s->series || !st_scan_series_take(sl, &r, looked))
+			st_scan_take(s, kv, r.key, r.value);
 		if (st_scan_slice_ends(sl, ++*looked) || !advance(s, &r)) {
 			st_scan_stand_at(s, r.slot, r.key);
 			break;
@@ -435,9 +438,9 @@ slice_counted(struct kv *kv, struct st_scan_slice *sl)
 	uint64_t rows;
 
 	if (!s->ranged || (m->flags & ~CL_SCAN_SOME) != CL_SCAN_COUNT ||
-	    s->index || s->filter || s->n_among || s->n_candidates ||
-	    m->start.len || m->end.len || m->limit || s->at.begun ||
-	    (s->differs && !mutate("counted_past_snapshot")))
+	    s->series || s->index || s->filter || s->n_among ||
+	    s->n_candidates || m->start.len || m->end.len || m->limit ||
+	    s->at.begun || (s->differs && !mutate("counted_past_snapshot")))
 		return false;
 	rows = st_scan_sum_counters(s, kv, true);
 	if (rows == UINT64_MAX)
@@ -494,4 +497,6 @@ st_scan_slice(struct kv *kv, void *arg)
 		slice_ordered(kv, sl);
 	else if (!slice_counted(kv, sl))
 		slice_by_slot(kv, sl);
+	if (s->series)
+		st_scan_series_check(s);
 }

@@ -1,6 +1,7 @@
 #include "storage/rows/books.h"
 
 #include "cluster/row.h"
+#include "expr/series/chunk.h"
 #include "storage/rows/slice.h"
 
 /* After so many ascending new keys, one seek replaces the lookups of the rest.
@@ -202,7 +203,7 @@ take_out(
 		kv_del(b->kv, KV_META, buf_view(&k));
 		return true;
 	}
-	n->rows--;
+	n->rows -= ex_chunk_weight(old);
 	n->bytes -= (int64_t)(key.len + old.len);
 	*live = old;
 	return true;
@@ -274,7 +275,7 @@ st_books_put(struct st_books *b, struct str key, struct str value)
 		kv_put(b->kv, KV_META, buf_view(&k), STR_NONE);
 		return;
 	}
-	n->rows++;
+	n->rows += ex_chunk_weight(value);
 	n->bytes += (int64_t)(key.len + value.len);
 }
 
@@ -298,7 +299,8 @@ st_books_count(
 				.text = st_index_failure(d->indexes.row, e)});
 	}
 	add_count(tally_of(b, d->table, cl_key_slot_of(key)),
-	    &(struct st_count){1, (int64_t)(key.len + value.len),
+	    &(struct st_count){ex_chunk_weight(value),
+		(int64_t)(key.len + value.len),
 		cl_row_digest(key, h.flags, h.stamp)});
 }
 

@@ -1,0 +1,18 @@
+/* Writes to time-series tables (doc/internals/time-series.md).
+ *
+ * A sample is written without a condition or a lock. A statement that is a
+ * transaction by itself buffers its samples, and writes them as chunks. In a
+ * transaction block they stay ordinary rows, which the block can read. */
+#ifndef GATEWAY_TXN_SERIES_WRITE_H
+#define GATEWAY_TXN_SERIES_WRITE_H
+
+#include "gateway/txn/overlay_int.h"
+
+/* Takes writes that are all of one time-series table. `last`: the statement
+ * ends with them. */
+struct err *gw_series_write(struct gw_overlay_source *os, struct arena *a,
+    struct sql_write *w, size_t n, bool last);
+/* Writes the buffered samples, if there are any. */
+struct err *gw_series_flush(struct gw_overlay_source *os, struct arena *a);
+
+#endif

@@ -1,11 +1,12 @@
 /* The registry of aggregates, and the operations that all of them share. */
 #include "expr/agg/agg_int.h"
+#include "expr/agg/agg_series.h"
 #include "expr/resolve_int.h"
 
 #define STATE_FORMAT 1
 
 static const struct ex_aggs *const tables[] = {&ex_aggs_exact, &ex_aggs_value,
-    &ex_aggs_float, &ex_aggs_collect, &ex_aggs_ordered};
+    &ex_aggs_float, &ex_aggs_collect, &ex_aggs_ordered, &ex_aggs_series};
 #define N_TABLES (sizeof tables / sizeof *tables)
 
 const struct ex_agg ex_agg_grouping = {
@@ -124,6 +125,9 @@ ex_agg_accepts(
 		return false;
 	if (ex_agg_extreme(g))
 		return types[0] == type && t->cmp && t->row_enc && t->row_dec;
+	if (ex_agg_picks_by_time(g))
+		return types[0] == type && types[1] == g->args[1] &&
+		       t->row_enc && t->row_dec;
 	for (uint32_t i = 0; i < n; i++)
 		if (g->args[i] != EX_ANY && g->args[i] != types[i])
 			return false;

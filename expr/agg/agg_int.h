@@ -13,7 +13,7 @@ struct ex_aggs {
 	const struct ex_aggs name = {aggs, sizeof aggs / sizeof *aggs}
 
 extern const struct ex_aggs ex_aggs_collect, ex_aggs_exact, ex_aggs_float,
-    ex_aggs_ordered, ex_aggs_value;
+    ex_aggs_ordered, ex_aggs_series, ex_aggs_value;
 
 #define AGG_OF(kind, id, name, ops, variant, ret, ...)                         \
 	{                                                                      \

@@ -1,6 +1,8 @@
-/* Functions for time series: time_bucket, and times in milliseconds. */
+/* Functions for time series: time_bucket, times in milliseconds, and the ids of
+ * series. */
 #include "expr/datetime/func_bucket.h"
 
+#include "expr/agg/agg_series.h"
 #include "expr/datetime/datetime.h"
 #include "expr/func_define.h"
 
@@ -100,18 +102,36 @@ BODY(of_unix_ms)
 	return ex_time_of_unix_ms(ctx->arena, args[0].u.i, &out->u.i);
 }
 
+BODY(series_id)
+{
+	struct buf b;
+
+	buf_init(&b, ctx->arena);
+	for (uint32_t i = 0; i < n; i++) {
+		if (!ex_type(args[i].type)->key_enc)
+			return ERR(ctx->arena, ERRCODE_DATATYPE_MISMATCH,
+			    "a value of type %s cannot identify a series",
+			    ex_type_format(ctx->arena, args[i].type, -1));
+		ex_key_put(&b, CL_TAG_NONE, CL_KEY_ASC, args[i]);
+	}
+	ex_set_str(out, buf_view(&b));
+	return NULL;
+}
+
 #define TS EX_TIMESTAMP
 #define TZ EX_TIMESTAMPTZ
 #define IV EX_INTERVAL
 
 static const struct ex_func funcs[] = {
-    FN(1570001, "time_bucket", time_bucket, TZ, IV, TZ),
-    FN(1570002, "time_bucket", time_bucket, TS, IV, TS),
-    FN(1570003, "time_bucket", time_bucket, TZ, IV, TZ, TZ),
-    FN(1570004, "time_bucket", time_bucket, TS, IV, TS, TS),
+    FN(1720001, "time_bucket", time_bucket, TZ, IV, TZ),
+    FN(1720002, "time_bucket", time_bucket, TS, IV, TS),
+    FN(1720003, "time_bucket", time_bucket, TZ, IV, TZ, TZ),
+    FN(1720004, "time_bucket", time_bucket, TS, IV, TS, TS),
     FN(EX_FN_TIMESTAMPTZ_OF_MS, "skaidb.timestamptz_of_ms", of_unix_ms, TZ,
 	EX_INT8),
     FN(EX_FN_TIMESTAMP_OF_MS, "skaidb.timestamp_of_ms", of_unix_ms, TS,
 	EX_INT8),
+    FN_VARIADIC(EX_FN_SERIES_ID, "skaidb.series_id", series_id, EX_IMMUTABLE,
+	EX_BYTEA, EX_ANY),
 };
 EX_FUNCS(ex_funcs_bucket);

@@ -4,8 +4,8 @@
 
 #include "base/err.h"
 
-#define EX_FN_TIMESTAMPTZ_OF_MS 1570005u
-#define EX_FN_TIMESTAMP_OF_MS   1570006u
+#define EX_FN_TIMESTAMPTZ_OF_MS 1720005u
+#define EX_FN_TIMESTAMP_OF_MS   1720006u
 
 /* Converts to the value of a timestamp or timestamptz; 22008. */
 struct err *ex_time_of_unix_ms(struct arena *a, int64_t ms, int64_t *us);

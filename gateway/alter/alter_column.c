@@ -5,6 +5,7 @@
 #include "gateway/ddl/depend_drop.h"
 #include "sql/bind/check.h"
 #include "sql/change/column_expr.h"
+#include "sql/change/series_rules.h"
 
 /* ---- DROP COLUMN ---- */
 
@@ -61,6 +62,8 @@ gw_alter_drop_column(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 	const struct cl_column *c = cl_table_column(x->t, str_c(cmd->name));
 
 	if (c && takes_key_along(x, c)) {
+		TRY(sql_series_refuse(
+		    x->a, x->t, "dropping a column of the key"));
 		TRY(gw_alter_edit(x, cmd, check_dependents, NULL));
 		TRY(gw_alter_atomic(x));
 		TRY(gw_alter_rewrite(x));

@@ -1,9 +1,11 @@
 /* COPY table FROM STDIN, COPY table or (query) TO STDOUT. */
 #include "cluster/roles.h"
+#include "expr/datetime/func_bucket.h"
 #include "gateway/commands/copy_options.h"
 #include "gateway/session/identity.h"
-#include "gateway/session/session_int.h"
+#include "gateway/session/txn_series.h"
 #include "sql/access/need.h"
+#include "sql/change/series_rules.h"
 
 /* PostgreSQL gives COPY's table no position. */
 static struct err *
@@ -104,6 +106,28 @@ check_header(struct copy_from *c, const struct wire_copy_field *f, uint32_t n)
 	return NULL;
 }
 
+static bool
+is_integer(struct str s)
+{
+	size_t i = s.len > 1 && s.p[0] == '-';
+
+	while (i < s.len && s.p[i] >= '0' && s.p[i] <= '9')
+		i++;
+	return i && i == s.len;
+}
+
+/* The time of a sample may be a number of milliseconds since 1970. */
+static struct err *
+text_value(struct copy_from *c, uint32_t type, struct val *out)
+{
+	/* With the modifier, input would cut what is too long. */
+	if (!sql_series_is_time(c->table, c->column) || !is_integer(c->text))
+		return ex_in(c->line, &c->p->ex, type, -1, c->text, out);
+	TRY(ex_in(c->line, &c->p->ex, EX_INT8, -1, c->text, out));
+	out->type = type;
+	return ex_time_of_unix_ms(c->line, out->u.i, &out->u.i);
+}
+
 static struct err *
 field_value(struct copy_from *c, uint32_t i, const struct wire_copy_field *f,
     struct val *out)
@@ -127,8 +151,7 @@ field_value(struct copy_from *c, uint32_t i, const struct wire_copy_field *f,
 		    c->line, ex_charset_find(STR("UTF8")), text, &text));
 		c->column = col;
 		c->text = text;
-		/* With the modifier, input would cut what is too long. */
-		TRY(ex_in(c->line, &c->p->ex, type, -1, text, out));
+		TRY(text_value(c, type, out));
 	}
 	if (c->table->open || col->typmod < 0 || !t->apply_typmod)
 		return NULL;
@@ -330,6 +353,7 @@ copy_from(
 	uint64_t rows;
 
 	TRY(find_table(p, copy, &c.table));
+	TRY(gw_txn_may_write(s, a, c.table));
 	TRY(copy_columns(&c));
 	TRY(sql_require_columns(
 	    a, &p->env, c.table->id, c.ids, c.n, CL_INSERT));

@@ -7,6 +7,7 @@
 #include "gateway/worker/access.h"
 
 /* ---- CREATE ---- */
+#include "sql/change/series_rules.h"
 
 static struct err *
 find_table(
@@ -59,6 +60,7 @@ gw_util_index(struct gw_session *s, struct gw_portal *p)
 
 	(void)s;
 	TRY(find_table(p, &ci->table, &t));
+	TRY(sql_series_refuse(p->arena, t, "CREATE INDEX"));
 	TRY(gw_check_tablespace(p->arena, ci->tablespace));
 	TRY(gw_check_method(p->arena, ci->method, "INDEX"));
 	TRY(sql_bind_index(p->arena, &p->env, t, ci, &index, &parts));

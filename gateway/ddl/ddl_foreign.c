@@ -9,6 +9,7 @@
 #include "gateway/txn/temp.h"
 #include "gateway/worker/worker.h"
 #include "sql/access/need.h"
+#include "sql/change/series_rules.h"
 #include "sql/constraint/foreign.h"
 
 struct making {
@@ -401,6 +402,8 @@ check_tables(struct making *x)
 	if (!p)
 		return ERR(a, ERRCODE_UNDEFINED_TABLE,
 		    "the referenced table was dropped while the statement ran");
+	TRY(sql_series_refuse(a, x->t, "FOREIGN KEY"));
+	TRY(sql_series_refuse(a, p, "being referenced by a foreign key"));
 	if (cl_id_is_temp(x->t->id) != cl_id_is_temp(p->id)) {
 		const char *sort =
 		    cl_id_is_temp(x->t->id) ? "temporary" : "permanent";

@@ -53,22 +53,31 @@ growing_find(struct growing *g, const char *name)
 }
 
 /* The column is seen with this type, too; the first one counts that all see. */
-static void
+static struct err *
 column_seen(struct growing *g, struct cl_column *c, uint32_t type)
 {
 	bool hidden = c->flags & CL_COL_HIDDEN;
 
 	if (!hidden && (c->flags & CL_COL_MIXED || c->type == type))
-		return;
+		return NULL;
 	g->changed = true;
 	if (hidden || !c->type || c->type == EX_UNKNOWN) {
 		c->flags &= ~CL_COL_HIDDEN;
 		c->type = type;
-		return;
+		return NULL;
 	}
+	if (g->object.u.table.series.window_us)
+		return err_hint(ERR(g->arena, ERRCODE_SERIALIZATION_FAILURE,
+				    "a concurrent transaction gave column "
+				    "\"%.*s\" the type "
+				    "%s",
+				    STR_FMT(c->name),
+				    ex_type_format(g->arena, c->type, -1)),
+		    "Retry the transaction.");
 	c->flags |= CL_COL_MIXED;
 	c->type = EX_TEXT;
 	c->typmod = -1;
+	return NULL;
 }
 
 static struct err *
@@ -77,11 +86,8 @@ column_add(struct growing *g, const struct sql_new_column *col, enum how how)
 	struct cl_table *t = &g->object.u.table;
 	struct cl_column *c = growing_find(g, col->name);
 
-	if (c) {
-		if (how == FOR_ALL)
-			column_seen(g, c, col->type);
-		return NULL;
-	}
+	if (c)
+		return how == FOR_ALL ? column_seen(g, c, col->type) : NULL;
 	if (t->next_column > OPEN_COLUMNS_MAX)
 		return err_hint(
 		    ERR(g->arena, ERRCODE_TOO_MANY_COLUMNS,

@@ -6,6 +6,7 @@
 #include "gateway/pgviews/acl.h"
 #include "gateway/pgviews/dump.h"
 #include "sql/bind/user_type.h"
+#include "sql/change/series_rules.h"
 #include "sql/constraint/opclass.h"
 
 #define PAGE_BYTES        8192u
@@ -55,6 +56,27 @@ distribution(struct gw_fill *f, const struct cl_table *t)
 	return buf_view(&b);
 }
 
+static struct str
+add_duration(struct arena *a, struct str list, struct str name, int64_t us)
+{
+	return us ? cl_options_set(
+			a, list, name, str_c(sql_series_duration(a, us)))
+		  : list;
+}
+
+static struct str
+add_series_options(
+    struct arena *a, struct str list, const struct cl_table *t, struct str key)
+{
+	list = cl_options_set(a, list, STR("series_key"), key);
+	list = cl_options_set(a, list, STR("time_column"),
+	    cl_table_column_id(t, t->pkey[t->n_pkey - 1])->name);
+	list = add_duration(a, list, STR("retention"), t->series.retention_us);
+	list = add_duration(a, list, STR("ooo"), t->series.late_us);
+	return add_duration(
+	    a, list, STR("chunk_interval"), t->series.window_us);
+}
+
 /* The storage parameters, then the placement where it is not the default. */
 static struct str
 table_options(struct gw_fill *f, const struct cl_table *t)
@@ -72,7 +94,9 @@ table_options(struct gw_fill *f, const struct cl_table *t)
 	if (p && p->kind == CL_PLACE_PINS)
 		list =
 		    cl_options_set(a, list, STR("nodes"), pinned_nodes(f, p));
-	if (by.len)
+	if (t->series.window_us)
+		list = add_series_options(a, list, t, by);
+	else if (by.len)
 		list = cl_options_set(a, list, STR("distribute_by"), by);
 	if (t->unmirrored)
 		list = cl_options_set(a, list, STR("witness"), STR("false"));

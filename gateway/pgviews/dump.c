@@ -4,6 +4,7 @@
 #include "gateway/pgsession/txn_travel.h"
 #include "gateway/pgviews/objects.h"
 #include "gateway/session/session_int.h"
+#include "sql/change/series_rules.h"
 #include "sql/parse/annotation.h"
 
 bool
@@ -45,6 +46,24 @@ put_placement(
 		sql_annotation_put(b, "witness", STR("false"));
 }
 
+static void
+put_duration(struct buf *b, const char *name, int64_t us)
+{
+	if (us)
+		sql_annotation_put(
+		    b, name, str_c(sql_series_duration(b->arena, us)));
+}
+
+static void
+put_series(struct buf *b, const struct cl_table *t)
+{
+	put_columns(b, "series_key", t, t->pkey, t->n_pkey - 1);
+	put_columns(b, "time_column", t, t->pkey + t->n_pkey - 1, 1);
+	put_duration(b, "retention", t->series.retention_us);
+	put_duration(b, "ooo", t->series.late_us);
+	put_duration(b, "chunk_interval", t->series.window_us);
+}
+
 static bool
 is_shown(const struct cl_column *c)
 {
@@ -59,8 +78,9 @@ annotation(
 	struct buf b;
 
 	buf_init(&b, a);
-	if (t->open && cl_table_has_key(t)) {
-		put_columns(&b, "open", t, t->pkey, t->n_pkey);
+	if ((t->open || t->series.window_us) && cl_table_has_key(t)) {
+		put_columns(
+		    &b, t->open ? "open" : "key", t, t->pkey, t->n_pkey);
 		sql_annotation_put(&b, "constraint", t->pkey_name);
 	}
 	for (uint32_t i = 0; t->open && i < t->n_columns; i++) {
@@ -70,7 +90,9 @@ annotation(
 		sql_annotation_put(&b, untyped, t->columns[i].name);
 		untyped = NULL;
 	}
-	if (cl_table_has_key(t))
+	if (t->series.window_us)
+		put_series(&b, t);
+	else if (cl_table_has_key(t))
 		put_columns(&b, distributes, t, t->pkey, t->n_distribute);
 	for (uint32_t i = 0; !cl_table_has_key(t) && i < t->n_columns; i++) {
 		if (!(t->columns[i].flags & CL_COL_DISTRIBUTES))

@@ -7,6 +7,7 @@
 #include "gateway/session/nested.h"
 #include "gateway/session/timing.h"
 #include "gateway/session/txn_schema.h"
+#include "gateway/session/txn_series.h"
 #include "gateway/session/txn_snapshot.h"
 #include "gateway/txn/reads.h"
 #include "gateway/worker/view.h"
@@ -283,6 +284,7 @@ gw_portal_open(struct gw_session *s, struct gw_portal *p)
 	TRY(renew_plan(s, p));
 	TRY(check_read_only(s, p));
 	TRY(gw_txn_may_run(s, p->arena, p->st->stmt));
+	TRY(gw_txn_may_insert(s, p));
 	TRY(authorize(s, p));
 	gw_session_begin(s, p);
 	/* Whoever has lost a race locks its rows, as a block does. */

@@ -1,5 +1,6 @@
 /* Calls of aggregates, of window functions and of GROUPING(). */
 #include "sql/bind/bind_int.h"
+#include "sql/bind/bind_series.h"
 #include "sql/bind/collate.h"
 
 #define GROUPING_ARGS_MAX 31
@@ -370,9 +371,9 @@ bind_grouping(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 	return r;
 }
 
-struct err *
-sql_bind_aggregate(struct sql_ectx *c, const struct sql_expr *e,
-    struct expr **args, uint32_t n, struct expr **out)
+static struct err *
+bind_call(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
+    uint32_t n, struct expr **out)
 {
 	const struct sql_call *call = e->u.call;
 	uint32_t n_all = n + call->order.n;
@@ -410,11 +411,20 @@ sql_bind_aggregate(struct sql_ectx *c, const struct sql_expr *e,
 		TRY(sql_add_window_call(c, call->over, &g.out, out));
 	} else {
 		TRY(bind_input_order(&g, keyed));
+		sql_series_order(g.arena, e, &g.out);
 		TRY(sql_place_aggregate(c, &g.out, out));
 	}
 	if (keyed)
 		*out = sql_collated_value(c->b, *out);
 	return NULL;
+}
+
+struct err *
+sql_bind_aggregate(struct sql_ectx *c, const struct sql_expr *e,
+    struct expr **args, uint32_t n, struct expr **out)
+{
+	TRY(sql_series_arguments(c, e, &args, &n, out));
+	return *out ? NULL : bind_call(c, e, args, n, out);
 }
 
 bool

@@ -101,6 +101,10 @@ lock_rel(struct sql_bind *b, const struct sql_query *q,
 
 	if (r->cte || (!table && r->kind != SQL_REL_QUERY))
 		return at ? no_rows_of_its_own(b, r, name, at->position) : NULL;
+	if (table && r->table->series.window_us)
+		return ERR(b->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "%s is not supported for time-series table \"%.*s\"", name,
+		    STR_FMT(r->table->name));
 	if (r->need)
 		r->need->privileges |= CL_UPDATE;
 	if (table && !b->locks)

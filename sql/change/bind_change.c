@@ -1,5 +1,6 @@
 /* Binds data changes as statements and as WITH queries. */
 #include "sql/bind/change.h"
+#include "sql/change/series_rules.h"
 
 struct err *
 sql_bind_change(
@@ -20,7 +21,7 @@ sql_bind_change(
 		TRY(sql_bind_merge(b, s->u.merge, out));
 	}
 	(*out)->kind = s->kind;
-	return NULL;
+	return sql_series_check_change(b->arena, *out);
 }
 
 const struct sql_with *

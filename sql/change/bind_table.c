@@ -7,6 +7,7 @@
 #include "sql/bind/check.h"
 #include "sql/bind/privilege.h"
 #include "sql/change/column_expr.h"
+#include "sql/change/series_rules.h"
 
 struct err *
 sql_query_of_table(struct sql_bind *b, const struct cl_table *t,
@@ -47,7 +48,7 @@ note_new(struct sql_bind *b, const struct cl_table *t, const char *name,
 {
 	for (uint32_t i = 0; i < b->n_new; i++)
 		if (b->new_columns[i].table == t->id &&
-		    b->new_columns[i].type == type &&
+		    (b->new_columns[i].type == type || t->series.window_us) &&
 		    strcmp(b->new_columns[i].name, name) == 0)
 			return;
 	b->new_columns = arena_more(b->arena, b->new_columns, b->n_new,
@@ -78,10 +79,13 @@ struct err *
 sql_assign_new(struct sql_bind *b, const struct cl_table *t, const char *name,
     struct expr **e)
 {
+	uint32_t type = t->series.window_us ? sql_series_column_type((*e)->type)
+					    : sql_open_type((*e)->type);
+
 	/* A NULL needs no column to be read as NULL. */
 	if (is_null_const(*e))
 		return NULL;
-	TRY(sql_coerce(b, *e, sql_open_type((*e)->type), -1, EX_ASSIGNMENT, e));
+	TRY(sql_coerce(b, *e, type, -1, EX_ASSIGNMENT, e));
 	note_new(b, t, name, (*e)->type);
 	return NULL;
 }
@@ -123,7 +127,10 @@ sql_assign(struct sql_bind *b, const struct cl_table *t, uint32_t index,
 	const struct ex_func *f;
 	struct err *r;
 
-	if (t->open && !(col->flags & CL_COL_HIDDEN))
+	TRY(sql_series_assign_time(b, t, col, &e));
+	/* A column of a time-series table keeps its first type. */
+	if (t->open && !(col->flags & CL_COL_HIDDEN) &&
+	    (!t->series.window_us || col->type == EX_UNKNOWN))
 		return assign_open(b, t, col, e, out);
 	if (e->type == EX_UNKNOWN || e->type == col->type ||
 	    ex_find_cast(e->type, col->type, EX_ASSIGNMENT, &f))

@@ -410,7 +410,7 @@ start(struct agg *g)
 	buf_init(&g->key, g->arena);
 	buf_init(&g->previous, g->arena);
 	for (struct call *c = g->calls; c < end; c++)
-		if (c->bound->n_order)
+		if (c->bound->n_order && !g->combines)
 			c->sorter = sql_sorter_new(x, c->bound->n_args, 0);
 	begin_group(g, 0);
 	if (g->strategy == SORTED)
@@ -540,7 +540,7 @@ choose_strategy(const struct agg *g)
 
 	if (g->n_sets == 1 && q->n_groups == 0)
 		return SINGLE;
-	for (uint32_t i = 0; i < q->n_aggs; i++)
+	for (uint32_t i = 0; i < q->n_aggs && !g->combines; i++)
 		if (q->aggs[i].agg->kind != EX_AGG_GROUPING &&
 		    !is_partial(&q->aggs[i]))
 			return SORTED;
@@ -604,11 +604,20 @@ sql_agg_node(
 	return agg_node(x, q, child, false);
 }
 
+/* Whether each page of the query's only scan gives the call its rows in order,
+ * and no two partial groups that are combined interleave. */
+static bool
+has_scan_order(const struct sql_query *q, const struct sql_agg_call *c)
+{
+	return c->n_order && c->order[0].implied && q->n_rels == 1 &&
+	       !q->n_sets;
+}
+
 bool
 sql_agg_is_partial(const struct sql_query *q)
 {
 	for (uint32_t i = 0; i < q->n_aggs; i++)
-		if (!is_partial(&q->aggs[i]))
+		if (!is_partial(&q->aggs[i]) && !has_scan_order(q, &q->aggs[i]))
 			return false;
 	return true;
 }

@@ -125,7 +125,7 @@ add_option(struct arena *a, struct sql_options *to, const struct sql_option *o)
 }
 
 static void
-make_open(struct arena *a, struct sql_create_table *t, struct sql_exprs key)
+add_key(struct arena *a, struct sql_create_table *t, struct sql_exprs key)
 {
 	struct sql_constraints *list = &t->constraints;
 	struct sql_constraint *items =
@@ -140,7 +140,6 @@ make_open(struct arena *a, struct sql_create_table *t, struct sql_exprs key)
 	    .columns = columns,
 	    .n_columns = key.n};
 	*list = (struct sql_constraints){items, list->n + 1};
-	t->open = true;
 }
 
 static void
@@ -167,9 +166,12 @@ apply_entry(struct arena *a, struct sql_stmt *s, const struct sql_option *o)
 			    a, o, &s->u.create_index->global);
 		add_option(a, &s->u.create_index->options, o);
 	} else if (!strcmp(o->name, "open") && !t->as) {
-		make_open(a, t, o->list);
-	} else if (!strcmp(o->name, "constraint") && t->open &&
-		   t->constraints.n) {
+		add_key(a, t, o->list);
+		t->open = true;
+	} else if (!strcmp(o->name, "key") && !t->as) {
+		add_key(a, t, o->list);
+	} else if (!strcmp(o->name, "constraint") && t->constraints.n &&
+		   t->constraints.items[0].kind == SQL_CON_PRIMARY_KEY) {
 		t->constraints.items[0].name = o->text;
 	} else if (!strcmp(o->name, "untyped") && t->open) {
 		forget_types(a, t, o->list);

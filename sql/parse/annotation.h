@@ -9,6 +9,7 @@
  *   constraint   the name of that key
  *   untyped      the columns that have no type yet
  *
+ * The entry "key" is as "open" for a time-series table with declared columns.
  * Every other entry is an option of WITH (...). */
 #ifndef SQL_PARSE_ANNOTATION_H
 #define SQL_PARSE_ANNOTATION_H

@@ -306,22 +306,6 @@ parse_cancel_move(struct own *o, struct sql_stmt *s, bool *ours)
 	return expect_word(o, "move");
 }
 
-/* What the project plans and does not have: refused by name, whatever
- * follows. */
-static struct err *
-parse_planned(struct own *o, struct sql_stmt *s, const char *feature)
-{
-	s->kind = SQL_STMT_UNSUPPORTED;
-	s->u.unsupported.feature = feature;
-	s->u.unsupported.error =
-	    err_at(ERR(o->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-		       "%s are not supported", feature),
-		position(o, o->tok));
-	o->lexer.at = o->lexer.text.len;
-	advance(o);
-	return NULL;
-}
-
 /* ---- which of them ---- */
 
 typedef struct err *parse_fn(struct own *o, struct sql_stmt *s);
@@ -371,16 +355,6 @@ parse_set(struct own *o, struct sql_stmt *s, bool *ours)
 }
 
 static struct err *
-parse_create(struct own *o, struct sql_stmt *s, bool *ours)
-{
-	*ours = true;
-	if (at_word(o, "timeseries") || at_word(o, "time"))
-		return parse_planned(o, s, "time-series tables");
-	*ours = false;
-	return NULL;
-}
-
-static struct err *
 parse(struct own *o, struct sql_stmt *s, bool *ours)
 {
 	for (size_t i = 0; i < sizeof by_first_word / sizeof by_first_word[0];
@@ -391,8 +365,6 @@ parse(struct own *o, struct sql_stmt *s, bool *ours)
 		return parse_alter(o, s, ours);
 	if (accept_word(o, "set"))
 		return parse_set(o, s, ours);
-	if (accept_word(o, "create"))
-		return parse_create(o, s, ours);
 	*ours = false;
 	return NULL;
 }

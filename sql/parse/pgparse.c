@@ -18,7 +18,7 @@
 #include "base/stack.h"
 #include "sql/ast/ast_role.h"
 #include "sql/ast/ast_routine.h"
-#include "sql/parse/lex.h"
+#include "sql/parse/duration.h"
 #include "sql/parse/parse.h"
 #include "sql/sql.h"
 
@@ -305,29 +305,63 @@ parse_raw(const char *sql, PgQueryInternalParsetreeAndError *out)
 	return ran;
 }
 
-struct err *
-sql_pg_parse(struct arena *a, struct sql_pg_input *in, struct sql_stmt **stmts,
-    size_t *n)
+/* `sql` is c->in->sql, or that with its durations lifted. */
+static struct err *
+parse_text(struct conv *c, const char *sql, struct sql_stmt **stmts, size_t *n)
 {
-	struct conv c = {.arena = a, .in = in};
 	MemoryContext ctx = pg_query_enter_memory_context();
 	PgQueryInternalParsetreeAndError r;
 	struct err *e;
 
 	*stmts = NULL;
 	*n = 0;
-	c.scratch = arena_new(a, "parse");
-	if (!parse_raw(in->sql, &r)) {
-		e = ERR(a, TOO_COMPLEX, "stack depth limit exceeded");
+	if (!parse_raw(sql, &r)) {
+		e = ERR(c->arena, TOO_COMPLEX, "stack depth limit exceeded");
 	} else if (r.error) {
-		e = syntax_error(a, in, r.error);
+		e = syntax_error(c->arena, c->in, r.error);
 		pg_query_free_error(r.error);
 	} else {
-		e = convert_all(&c, r.tree, stmts, n);
+		e = convert_all(c, r.tree, stmts, n);
 	}
-	arena_free(c.scratch);
 	free(r.stderr_buffer);
 	pg_query_exit_memory_context(ctx);
+	return e;
+}
+
+/* The error for a duration that stands where no expression or option value
+ * can, or NULL. `e` is the error of parsing with the durations lifted. */
+static struct err *
+misplaced_duration(struct conv *c, const struct err *e)
+{
+	for (uint32_t i = 0; i < c->durations.n; i++) {
+		const struct sql_duration *d = &c->durations.items[i];
+		int position = at(c, (int)d->offset);
+
+		if (e ? e->position == position : !d->used)
+			return err_at(ERR(c->arena, SYNTAX_ERROR,
+					  "a duration is not allowed here"),
+			    position);
+	}
+	return NULL;
+}
+
+struct err *
+sql_pg_parse(struct arena *a, struct sql_pg_input *in, struct sql_stmt **stmts,
+    size_t *n)
+{
+	struct conv c = {
+	    .arena = a, .in = in, .scratch = arena_new(a, "parse")};
+	struct err *e = parse_text(&c, in->sql, stmts, n), *misplaced;
+	const char *lifted = e && strstr(e->message, "junk after numeric")
+				 ? sql_durations_lift(a, in->sql, &c.durations)
+				 : NULL;
+
+	if (lifted) {
+		e = parse_text(&c, lifted, stmts, n);
+		misplaced = misplaced_duration(&c, e);
+		e = misplaced ? misplaced : e;
+	}
+	arena_free(c.scratch);
 	return e;
 }
 

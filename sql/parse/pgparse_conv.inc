@@ -28,6 +28,7 @@ struct conv {
 	uint32_t n_params;
 	uint32_t columns_cap; /* of in->columns */
 	bool calls_temp;
+	struct sql_durations durations;
 	/* The first thing that went wrong.  Conversion of what surrounds it
 	 * goes on to its end, with holes in the trees, so that no caller needs
 	 * to look; the tree is thrown away. */
@@ -348,6 +349,21 @@ option_value(struct conv *c, const DefElem *d, struct sql_option *o)
 	}
 }
 
+/* The text of the duration in "name = 90d", or NULL. */
+static const char *
+option_duration(struct conv *c, const DefElem *d)
+{
+	struct sql_lexer x;
+
+	if (!c->durations.n || d->location < 0)
+		return NULL;
+	x = (struct sql_lexer){{c->in->sql, c->durations.text_len}, (size_t)d->location};
+	sql_lex_next(&x);
+	if (!sql_token_is_char(x.text, sql_lex_next(&x), '='))
+		return NULL;
+	return sql_durations_take(&c->durations, sql_lex_next(&x).start);
+}
+
 static struct sql_option
 option(struct conv *c, const DefElem *d)
 {
@@ -368,6 +384,11 @@ option(struct conv *c, const DefElem *d)
 	}
 	if (d->arg)
 		option_value(c, d, &o);
+	if (o.kind == SQL_OPT_STRING && o.text && !*o.text) {
+		const char *duration = option_duration(c, d);
+
+		o.text = duration ? duration : o.text;
+	}
 	return o;
 }
 

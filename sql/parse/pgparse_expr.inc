@@ -106,6 +106,40 @@ number(struct conv *c, const char *text, struct sql_expr *e)
 	e->u.text = dup(c, text);
 }
 
+/* The grammar moves a constant's location to a minus sign before it. */
+static size_t
+skip_sign(const struct conv *c, int location)
+{
+	struct sql_lexer x = {{c->in->sql, c->durations.text_len}, (size_t)location};
+	struct sql_token t;
+
+	do
+		t = sql_lex_next(&x);
+	while (t.kind == SQL_TOK_CHAR);
+	return t.start;
+}
+
+/* The string constant `e` as an interval, if it stands for a duration. */
+static struct sql_expr *
+as_duration(struct conv *c, struct sql_expr *e, int location)
+{
+	const char *text = c->durations.n && location >= 0 ? sql_durations_take(&c->durations, skip_sign(c, location)) : NULL;
+	struct sql_typename *type;
+	struct sql_expr *cast;
+
+	if (!text)
+		return e;
+	e->u.text = text;
+	type = NEW(c->arena, struct sql_typename);
+	type->name = (struct sql_name){
+	    .schema = "pg_catalog", .name = "interval", .position = e->position};
+	cast = new_expr(c, SQL_E_CAST, location);
+	cast->u.type = type;
+	need_args(c, cast, 1);
+	cast->args[0] = e;
+	return cast;
+}
+
 static struct sql_expr *
 constant(struct conv *c, const A_Const *k)
 {
@@ -128,7 +162,7 @@ constant(struct conv *c, const A_Const *k)
 	case T_String:
 		e->kind = SQL_E_STRING;
 		e->u.text = dup(c, k->val.sval.sval);
-		break;
+		return as_duration(c, e, k->location);
 	case T_BitString:
 		e->kind = SQL_E_BITS;
 		e->u.text = dup(c, k->val.bsval.bsval);

@@ -2,6 +2,7 @@
 #include "sql/parse/as_of.h"
 #include "sql/parse/lex.h"
 #include "sql/parse/pgparse.h"
+#include "sql/parse/series_clauses.h"
 
 /* More lists than this in one statement are not lifted: the text is refused as
  * the grammar refused it. */
@@ -21,6 +22,7 @@ struct rewrite {
 	bool atomic;  /* BEGIN ATOMIC */
 	struct sql_exprs pins;
 	struct sql_as_of as_of;
+	struct sql_series_clauses series;
 	uint32_t n_params; /* in what was lifted or blanked */
 	bool foreign; /* something here is not what we thought: the grammar's
 		       * refusal stands */
@@ -29,8 +31,9 @@ struct rewrite {
 static bool
 touched(const struct rewrite *r)
 {
-	return !r->foreign && (r->n_lifted || r->global || r->search ||
-				  r->cluster || r->atomic || r->as_of.found);
+	return !r->foreign &&
+	       (r->n_lifted || r->global || r->search || r->cluster ||
+		   r->atomic || r->as_of.found || r->series.found);
 }
 
 static struct str
@@ -363,6 +366,7 @@ rewrite(struct rewrite *r)
 	if (sql_token_is_word(x.text, t, "begin"))
 		return rewrite_begin(r, &x);
 	rewrite_search(r, x, t);
+	TRY(sql_series_clauses_lift(r->arena, r->piece, r->copy, &r->series));
 	if (sql_token_is_word(x.text, t, "create"))
 		rewrite_create(r, &x);
 	else if (sql_token_is_word(x.text, t, "alter"))
@@ -469,6 +473,7 @@ parse_piece(struct arena *a, const struct sql_piece *p, struct err *refusal,
 		return refusal;
 	*out = s[0];
 	out->text = str_of(p->text->text.p + p->start, p->last - p->start);
+	TRY(sql_series_clauses_attach(a, &r.series, out));
 	return restore(&r, out) ? NULL : refusal;
 }
 

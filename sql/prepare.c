@@ -231,7 +231,8 @@ static const struct sql_column_out show_tables[] = {TEXT("name"),
     TEXT("schema"), TEXT("primary_key"), TYPED("replication", EX_INT4),
     TEXT("nodes"), TEXT("distribute_by"), TEXT("copies"),
     TYPED("rows", EX_INT8), TYPED("bytes", EX_INT8),
-    TYPED("transition", EX_BOOL)};
+    TYPED("transition", EX_BOOL), TEXT("kind"), TEXT("series_key"),
+    TEXT("retention")};
 static const struct sql_column_out show_indexes[] = {
     TEXT("name"), TEXT("table"), TEXT("columns"), TYPED("unique", EX_BOOL)};
 static const struct sql_column_out show_cluster[] = {TYPED("id", EX_INT4),

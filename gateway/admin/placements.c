@@ -8,6 +8,7 @@
 #include "gateway/sysview/counts.h"
 #include "gateway/sysview/transition.h"
 #include "gateway/worker/access.h"
+#include "sql/change/series_rules.h"
 
 struct listing {
 	struct gw_fill *fill;
@@ -117,6 +118,8 @@ put_index(struct buf *b, const struct cl_index *x)
 {
 	buf_printf(b, "%s{\"name\":", b->len > 1 ? "," : "");
 	http_json_string(b, x->name);
+	buf_printf(b, ",\"method\":");
+	http_json_string(b, x->method.len ? x->method : STR("btree"));
 	buf_printf(b, ",\"unique\":%s,\"primary\":%s,\"state\":\"%s\"}",
 	    x->unique ? "true" : "false", x->primary ? "true" : "false",
 	    x->state == CL_INDEX_BUILDING ? "building"
@@ -200,7 +203,12 @@ emit_table(struct listing *l, const struct cl_table *t)
 	gw_set_str(f, "database", db->u.database.name);
 	gw_set_str(f, "schema", schema->u.schema.name);
 	gw_set_str(f, "name", t->name);
-	gw_set_text(f, "kind", t->open ? "open table" : "table");
+	gw_set_text(f, "kind", sql_table_kind(t));
+	if (t->series.window_us)
+		set_columns(f, "series_key", t, t->pkey, t->n_pkey - 1);
+	if (t->series.retention_us)
+		gw_set_text(f, "retention",
+		    sql_series_duration(f->scratch, t->series.retention_us));
 	set_columns(f, "primary_key", t, key.columns, key.n);
 	set_columns(f, "distribute_by", t, t->pkey, t->n_distribute);
 	gw_set_int(f, "rows", count ? (int64_t)count->rows : 0);
@@ -252,7 +260,8 @@ static const struct gw_relation relations[] = {
 		   "bytes int8, indexes json, placement text, "
 		   "replication int8, nodes text[], copies int8, "
 		   "replicas json, transition bool, placement_finalized bool, "
-		   "copies_missing int8, missing text[]",
+		   "copies_missing int8, missing text[], series_key text, "
+		   "retention text",
 	.fill = fill_placements},
 };
 GW_RELATIONS(placements);

@@ -4,6 +4,7 @@
 #include "gateway/session/session_int.h"
 #include "gateway/sysview/counts.h"
 #include "gateway/sysview/facts.h"
+#include "sql/change/series_rules.h"
 #include "sql/virtual.h"
 
 #define T(name)                                                                \
@@ -25,7 +26,8 @@
 
 static const struct sql_column_out tables_columns[] = {T("name"), T("schema"),
     T("primary_key"), I("replication"), T("nodes"), T("distribute_by"),
-    I("copies"), I("rows"), I("bytes"), B("transition")};
+    I("copies"), I("rows"), I("bytes"), B("transition"), T("kind"),
+    T("series_key"), T("retention")};
 static const struct sql_column_out indexes_columns[] = {T("name"), T("table"),
     T("schema"), T("columns"), B("unique"), B("primary"), T("state"),
     T("predicate"), T("failure"), B("global")};
@@ -156,6 +158,8 @@ table_row(struct listing *p, const struct cl_table *t,
 	    t->goes_to ? cl_catalog_placement(p->env->catalog, t->goes_to) : pl;
 	const struct cl_object *schema =
 	    cl_find(p->env->catalog, CL_SCHEMA, t->schema);
+	const char *retention =
+	    sql_series_duration(p->arena, t->series.retention_us);
 	struct val *v = gw_rows_add(p->rows);
 	uint32_t members[CL_COPIES_MAX];
 	struct cl_primary key;
@@ -176,6 +180,10 @@ table_row(struct listing *p, const struct cl_table *t,
 		}
 	v[9] =
 	    val_bool(t->goes_to || (cl_placement_moves(pl) && !pl->finalized));
+	v[10] = val_str(EX_TEXT, str_c(sql_table_kind(t)));
+	v[11] = t->series.window_us ? v[5] : val_null(EX_TEXT);
+	v[12] =
+	    retention ? val_str(EX_TEXT, str_c(retention)) : val_null(EX_TEXT);
 }
 
 static struct err *
@@ -547,7 +555,8 @@ static const struct gw_relation relations[] = {
 	.name = "tables",
 	.columns = "name text, schema text, primary_key text, "
 		   "replication int8, nodes text, distribute_by text, "
-		   "copies int8, rows int8, bytes int8, transition bool",
+		   "copies int8, rows int8, bytes int8, transition bool, "
+		   "kind text, series_key text, retention text",
 	.fill = fill_tables},
     {.oid = 14732,
 	.schema = "skaidb",

@@ -34,13 +34,15 @@
  * @typedef {object} TableFacts
  * @property {string} kind
  * @property {string | null} distribute_by
+ * @property {string | null} series_key
+ * @property {string | null} retention
  * @property {'cluster' | 'replication' | 'nodes'} placement
  * @property {number} replication
  * @property {string[] | null} nodes
  * @property {number} copies
  * @property {number} rows
  * @property {number} bytes
- * @property {{name: string, state: 'public' | 'building' | 'failed'}[]} indexes
+ * @property {{name: string, method: string, state: 'public' | 'building' | 'failed'}[]} indexes
  * @property {{id: number, share: number, target_share: number}[]} replicas
  * @property {boolean} transition
  * @property {number} copies_missing

@@ -38,6 +38,10 @@ const fullName = (t) => [h('b', {}, t.name), note(`${t.database}.${t.schema}`)];
 const replicas = (t) => (t.copies === t.replication ? count(t.copies) : `${t.copies} of ${t.replication}`);
 
 /** @param {Table} t */
+const kind = (t) => [t.kind,
+  note(t.series_key && `series key ${t.series_key}`), note(t.retention && `retention ${t.retention}`)];
+
+/** @param {Table} t */
 function placement(t) {
   const rules = {
     cluster: 'cluster default',
@@ -51,6 +55,7 @@ function placement(t) {
 function indexes(t) {
   return [
     h('span', { title: t.indexes.map(({ name }) => name).join('\n') }, count(t.indexes.length)),
+    ...t.indexes.filter(({ method }) => method !== 'btree').map(({ name, method }) => note(`${name}: ${method}`)),
     ...t.indexes.filter(({ state }) => state !== 'public').map(({ name, state }) => note(`${name}: ${state}`)),
   ];
 }
@@ -101,7 +106,7 @@ function tableList(tables, transitions, nodes, { order, sortBy, limit }) {
   const columns = [
     { ...sortable('Table', 'ascending'), look: 'wrap', cell: fullName },
     { title: 'Status', cell: (t) => status(t, moves.get(keyOf(t)), nodes) },
-    { title: 'Kind', cell: (t) => t.kind },
+    { title: 'Kind', look: 'wrap', cell: kind },
     { title: 'Placement', look: 'wrap', cell: placement },
     { title: 'Nodes', cell: (t) => holders(t, nodes) },
     { title: 'Replicas', look: 'number', cell: replicas },

@@ -1,5 +1,6 @@
 /* Statements from tree to cursor: binding, result columns, running. */
 #include "sql/access/need.h"
+#include "sql/bind/match.h"
 #include "sql/bind/user_type.h"
 #include "sql/exec/explain.h"
 #include "sql/exec/modify.h"
@@ -438,7 +439,9 @@ sql_open(struct arena *a, const struct sql_env *env,
 	c->arena = a;
 	c->prepared = p;
 	TRY(sql_exec_new(a, env, p->plan, params, src, &c->exec));
-	e = start(c->exec, p, &c->root);
+	e = sql_check_searches(c->exec);
+	if (!e)
+		e = start(c->exec, p, &c->root);
 	if (e) {
 		e = err_copy(a, e);
 		sql_exec_close(c->exec);

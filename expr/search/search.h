@@ -105,6 +105,8 @@ bool ex_search_is_text(uint32_t type);
 
 /* ---- queries ---- */
 
+/* Returns the name of the SQL function, such as "match_phrase". */
+const char *ex_search_form_name(enum ex_search_form form);
 /* Fills in the leaves and nodes of s, whose form, fields and text are set.
  * 42601 for bad syntax, 42703 for an unknown field, 54000 or 54001 beyond the
  * limits above. */

@@ -26,6 +26,17 @@ struct parser {
 	bool too_large;
 };
 
+const char *
+ex_search_form_name(enum ex_search_form form)
+{
+	static const char *const names[] = {[EX_SEARCH_MATCH] = "match",
+	    [EX_SEARCH_MATCH_PHRASE] = "match_phrase",
+	    [EX_SEARCH_MATCH_PREFIX] = "match_prefix",
+	    [EX_SEARCH_SYNTAX] = "search"};
+
+	return names[form];
+}
+
 /* ---- parts ---- */
 
 static struct part *

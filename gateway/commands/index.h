@@ -15,6 +15,19 @@ struct err *gw_index_options_set(struct arena *a, struct str method,
 struct err *gw_key_clauses_read(struct arena *a, const struct sql_constraint *c,
     uint32_t n_columns, struct gw_key_clauses *out);
 
+/* ---- index_search.c ---- */
+
+/* Sets the options of a new search index, and the analyzer and boost of each of
+ * its columns. 22023, 42703. */
+struct err *gw_search_index_options(struct arena *a, const struct cl_table *t,
+    const struct sql_options *options, struct cl_index *x);
+/* 0A000 for options that ALTER INDEX cannot set or reset. */
+struct err *gw_search_index_check_change(
+    struct arena *a, const struct sql_options *options);
+/* 42809 unless x, which may be NULL, is a search index. */
+struct err *gw_search_index_expected(
+    struct arena *a, const struct cl_index *x, const char *name);
+
 /* ---- util_index.c ---- */
 
 /* An index as a statement names it. */

@@ -5,7 +5,7 @@
 #include "expr/type.h"
 #include "gateway/commands/index.h"
 
-enum parameter_type { BOOLEAN, INTEGER, BUFFERING };
+enum parameter_type { BOOLEAN, INTEGER, BUFFERING, WORD };
 
 static const struct parameter {
 	const char *method, *name;
@@ -22,6 +22,8 @@ static const struct parameter {
     {"gin", "gin_pending_list_limit", INTEGER, 64, INT32_MAX},
     {"brin", "pages_per_range", INTEGER, 1, 131072},
     {"brin", "autosummarize", BOOLEAN, 0, 0},
+    {"search", "analyzer", WORD, 0, 0}, /* index_search.c checks it */
+    {"search", "refresh_ms", INTEGER, 0, INT32_MAX},
 };
 
 static struct err *
@@ -56,6 +58,8 @@ check_value(struct arena *a, const struct parameter *p, const char *text)
 	struct str value = str_c(text);
 	struct val v;
 
+	if (p->type == WORD)
+		return NULL;
 	if (p->type == INTEGER)
 		return check_integer(a, p, text);
 	if (p->type == BOOLEAN)

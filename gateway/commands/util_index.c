@@ -47,6 +47,17 @@ drop_unstorable(struct arena *a, struct cl_index *x)
 	x->options = STR_NONE;
 }
 
+static struct err *
+define_search(struct gw_portal *p, const struct cl_table *t,
+    const struct sql_create_index *ci, struct cl_index *x)
+{
+	if (t->series.window_us)
+		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "search indexes on time-series tables are not supported");
+	x->inverted = true;
+	return gw_search_index_options(p->arena, t, &ci->options, x);
+}
+
 struct err *
 gw_util_index(struct gw_session *s, struct gw_portal *p)
 {
@@ -64,8 +75,11 @@ gw_util_index(struct gw_session *s, struct gw_portal *p)
 	TRY(gw_check_tablespace(p->arena, ci->tablespace));
 	TRY(gw_check_method(p->arena, ci->method, "INDEX"));
 	TRY(sql_bind_index(p->arena, &p->env, t, ci, &index, &parts));
-	TRY(gw_index_options_set(
-	    p->arena, index.method, &ci->options, &index.options));
+	if (str_eq(index.method, STR("search")))
+		TRY(define_search(p, t, ci, &index));
+	else
+		TRY(gw_index_options_set(
+		    p->arena, index.method, &ci->options, &index.options));
 	if (cl_catalog_cluster(p->env.catalog)->level < CL_LEVEL_QUERY)
 		drop_unstorable(p->arena, &index);
 	def.parts = parts;
@@ -74,7 +88,7 @@ gw_util_index(struct gw_session *s, struct gw_portal *p)
 	if (!created)
 		gw_util_notice(p, ERRCODE_DUPLICATE_TABLE,
 		    "relation \"%s\" already exists, skipping", ci->name);
-	else if (!ex_index_is_stored(&index))
+	else if (!ex_index_is_stored(&index) && !index.inverted)
 		gw_util_notice(p, ERRCODE_SUCCESSFUL_COMPLETION,
 		    "the %s index is recorded, but queries do not use it",
 		    ci->method);
@@ -119,6 +133,8 @@ edit_options(struct arena *a, struct str *options, void *arg)
 	for (uint32_t i = 0; i < x->stmt->n_cmds; i++) {
 		const struct sql_alter_cmd *cmd = &x->stmt->cmds[i];
 
+		if (str_eq(x->method, STR("search")))
+			TRY(gw_search_index_check_change(a, &cmd->options));
 		if (cmd->kind == SQL_ALTER_SET_OPTIONS)
 			TRY(gw_index_options_set(
 			    a, x->method, &cmd->options, options));

@@ -1,4 +1,5 @@
 /* CREATE DATABASE, the options of ALTER DATABASE, and DROP. */
+#include "gateway/commands/index.h"
 #include "gateway/commands/target.h"
 #include "gateway/ddl/ddl_int.h"
 #include "gateway/roles/role_commands.h"
@@ -272,6 +273,8 @@ look_up_relation(struct dropping *x, const struct sql_name *n,
 			n->name, words_of(kind)->article, cl_kind_name(kind)),
 		    "Use DROP %s to remove %s %s.", words_of(o->kind)->name,
 		    words_of(o->kind)->article, cl_kind_name(o->kind));
+	if (x->d->search)
+		TRY(gw_search_index_expected(a, &o->u.index, n->name));
 	*id = o->id;
 	return NULL;
 }

@@ -3,7 +3,9 @@
 #include <stdlib.h>
 
 #include "cluster/options.h"
+#include "expr/search/search.h"
 #include "expr/text/collation.h"
+#include "gateway/pgviews/dump.h"
 #include "gateway/pgviews/objects.h"
 #include "sql/bind/check.h"
 #include "sql/bind/user_type.h"
@@ -99,6 +101,79 @@ put_storage_parameters(struct buf *b, struct str options)
 	buf_u8(b, ')');
 }
 
+static const char *
+boost_text(struct arena *a, const struct cl_index_column *k)
+{
+	return arena_printf(
+	    a, "%.10g", (double)k->boost / EX_SEARCH_BOOST_UNIT);
+}
+
+/* The index's own options, and then what its columns have of their own. */
+static void
+put_search_options(
+    struct buf *b, const struct cl_table *t, const struct cl_index *x)
+{
+	struct str options = x->options, name, value, usual = STR("standard");
+	size_t start = b->len;
+
+	while (cl_options_next(&options, &name, &value))
+		if (str_eq(name, STR("analyzer")))
+			usual = value;
+	put_storage_parameters(b, x->options);
+	b->len -= b->len > start; /* the closing parenthesis */
+	for (uint32_t i = 0; i < 2 * x->n_columns; i++) {
+		const struct cl_index_column *k = &x->columns[i / 2];
+		bool boost = i % 2;
+
+		if (boost ? k->boost == EX_SEARCH_BOOST_UNIT
+			  : str_eq(k->analyzer, usual))
+			continue;
+		buf_str(b, b->len > start ? STR(", ") : STR(" WITH ("));
+		put_column(b, t, k->column);
+		if (boost)
+			buf_printf(b, ".boost='%s'", boost_text(b->arena, k));
+		else
+			buf_printf(b, ".analyzer=%s",
+			    sql_print_ident(b->arena, k->analyzer));
+	}
+	if (b->len > start)
+		buf_u8(b, ')');
+}
+
+/* For pg_dump: a gin index that PostgreSQL accepts, with an annotation from
+ * which skaidb makes the search index again. */
+static struct str
+dumped_search_index(const struct sql_print *p, const struct cl_table *t,
+    const struct cl_index *x)
+{
+	struct str options = x->options, name, value;
+	struct arena *a = p->arena;
+	struct buf b, entries;
+
+	buf_init(&b, a);
+	buf_init(&entries, a);
+	buf_printf(&b, "CREATE INDEX %s ON %s USING gin (",
+	    sql_print_ident(a, x->name),
+	    gw_qualified_name(a, p->env->catalog, t->schema, t->name));
+	for (uint32_t i = 0; i < x->n_columns; i++) {
+		const struct cl_index_column *k = &x->columns[i];
+		const struct cl_column *c = cl_table_column_id(t, k->column);
+
+		buf_printf(
+		    &b, "%sto_tsvector('simple'::regconfig, ", i ? ", " : "");
+		put_column(&b, t, k->column);
+		buf_u8(&b, ')');
+		sql_annotation_put(
+		    &entries, i ? NULL : "search", c ? c->name : STR("?"));
+		sql_annotation_put(&entries, NULL, k->analyzer);
+		sql_annotation_put(&entries, NULL, str_c(boost_text(a, k)));
+	}
+	while (cl_options_next(&options, &name, &value))
+		sql_annotation_put(&entries, arena_cstr(a, name), value);
+	buf_printf(&b, ")%s", sql_annotation_text(&entries));
+	return buf_view(&b);
+}
+
 /* In a comment, so that PostgreSQL accepts the statement. */
 static void
 put_global(struct buf *b)
@@ -131,7 +206,10 @@ put_index(const struct sql_print *p, struct buf *b, const struct cl_table *t,
 	put_include(b, t, x);
 	if (x->nulls_not_distinct)
 		buf_str(b, STR(" NULLS NOT DISTINCT"));
-	put_storage_parameters(b, x->options);
+	if (str_eq(x->method, STR("search")))
+		put_search_options(b, t, x);
+	else
+		put_storage_parameters(b, x->options);
 	if (x->global)
 		put_global(b);
 	if (!x->where_sql.len)
@@ -169,6 +247,11 @@ BODY(get_indexdef)
 	if (c.kind != 'i')
 		return NULL;
 	out->null = false;
+	if (n == 1 && str_eq(c.index->method, STR("search")) &&
+	    gw_session_dumps(call.session)) {
+		out->u.s = dumped_search_index(&p, c.table, c.index);
+		return NULL;
+	}
 	return gw_index_definition(
 	    &p, c.table, c.index, n == 3 ? args[1].u.i : 0, &out->u.s);
 }

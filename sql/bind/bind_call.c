@@ -1,6 +1,7 @@
 /* Calls of functions. */
 #include "sql/bind/collate.h"
 #include "sql/bind/extension.h"
+#include "sql/bind/match.h"
 #include "sql/bind/routine.h"
 #include "sql/bind/user_value.h"
 #include "sql/bind/value.h"
@@ -287,7 +288,8 @@ sql_bind_call(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 	}
 	if (!call->arg_names && sql_is_aggregate_call(e, n))
 		return sql_bind_aggregate(c, e, args, n, out);
-	return bind_func(c, e, STR_NONE, args, n, out);
+	TRY(sql_bind_match(c, e, args, n, out));
+	return *out ? NULL : bind_func(c, e, STR_NONE, args, n, out);
 }
 
 /* ---- CURRENT_DATE and its like ---- */

@@ -1,5 +1,6 @@
 /* CREATE INDEX: columns, expressions and predicate against a table. */
 #include "expr/index.h"
+#include "expr/search/search.h"
 #include "expr/text/collation.h"
 #include "sql/bind/bind_int.h"
 #include "sql/bind/stored.h"
@@ -126,6 +127,41 @@ method_lacks(const struct indexing *x, const char *feature)
 	    feature);
 }
 
+static bool
+is_search(const struct indexing *x)
+{
+	return str_eq(x->out->method, STR("search"));
+}
+
+/* A search index takes plain columns of text, each once. */
+static struct err *
+check_searchable(struct indexing *x, const struct sql_index_elem *el,
+    const struct cl_index_column *out)
+{
+	const struct cl_column *col = cl_table_column_id(x->t, out->column);
+	struct arena *a = x->b.arena;
+
+	if (!out->column)
+		return method_lacks(x, "expressions");
+	if (el->opclass || out->collation)
+		return method_lacks(x, "operator classes or collations");
+	for (const struct cl_index_column *c = x->columns; c < out; c++)
+		if (c->column == out->column)
+			return ERR(a, ERRCODE_DUPLICATE_COLUMN,
+			    "column \"%.*s\" appears twice in search index",
+			    STR_FMT(col->name));
+	if (ex_search_is_text(col->type) || col->flags & CL_COL_MIXED ||
+	    (x->t->open && col->type == EX_UNKNOWN))
+		return NULL;
+	return err_detail(
+	    ERR(a, ERRCODE_DATATYPE_MISMATCH,
+		"column \"%.*s\" of type %s cannot be in a search "
+		"index",
+		STR_FMT(col->name), ex_type_format(a, col->type, -1)),
+	    "A search index accepts text, character varying, character and "
+	    "name.");
+}
+
 /* COLLATE, the operator class and the order. */
 static struct err *
 bind_options(struct indexing *x, const struct sql_index_elem *el,
@@ -141,7 +177,9 @@ bind_options(struct indexing *x, const struct sql_index_elem *el,
 		(void)ex_collation_find(
 		    str_c(collation->name), &out->collation);
 	/* The values of an open table's column may be of any type. */
-	if (!x->t->open || el->opclass || !ex_index_is_stored(x->out))
+	if (is_search(x))
+		TRY(check_searchable(x, el, out));
+	else if (!x->t->open || el->opclass || !ex_index_is_stored(x->out))
 		TRY(sql_check_opclass(
 		    a, x->method, el->opclass, out->type, &out->opclass));
 	if (!x->t->open && ex_index_is_stored(x->out))
@@ -269,6 +307,8 @@ bind_method(struct indexing *x, const struct sql_create_index *ci)
 		return method_lacks(x, "unique indexes");
 	if (ci->global && !ex_index_is_stored(x->out))
 		return method_lacks(x, "global indexes");
+	if (ci->where && is_search(x))
+		return method_lacks(x, "partial indexes");
 	if (ci->n_including && !x->method->include)
 		return method_lacks(x, "included columns");
 	if (ci->n_columns > 1 && !x->method->multicolumn)

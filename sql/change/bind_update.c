@@ -206,6 +206,7 @@ bind_rows(struct sql_ectx *c, const struct sql_update *s,
 	c->scope->query = (*out)->query;
 	TRY(sql_bind_from(b, c->scope, s->from, s->n_from));
 	join_if_needed(b, *out, kind, where);
+	(*out)->query->written_where = s->where;
 	TRY(bind_where(c, *out, where));
 	return sql_bind_returning_over(b, *out, (*out)->query, &s->returning);
 }

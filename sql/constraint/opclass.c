@@ -12,7 +12,8 @@ enum method_oid {
 	GIST = 783,
 	GIN = 2742,
 	BRIN = 3580,
-	SPGIST = 4000
+	SPGIST = 4000,
+	SEARCH = 9000 /* not in PostgreSQL */
 };
 
 static const struct sql_index_method methods[] = {
@@ -22,6 +23,7 @@ static const struct sql_index_method methods[] = {
     {GIN, "gin", .multicolumn = true},
     {BRIN, "brin", .multicolumn = true},
     {SPGIST, "spgist", .include = true},
+    {SEARCH, "search", .multicolumn = true},
 };
 
 static const struct sql_opclass classes[] = {

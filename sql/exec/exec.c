@@ -1,4 +1,5 @@
 /* Runs: their memory, folding, and the node that is pulled. */
+#include "sql/bind/match.h"
 #include "sql/exec/nested.h"
 
 #define TICKS 16
@@ -76,7 +77,8 @@ sql_fold(struct sql_exec *x, struct expr *e)
 	ctx.executor = NULL;
 	if (x->explain && x->plan->nested.n_slots)
 		e = sql_sample_slots(x, e);
-	return ex_fold(&ctx, e);
+	e = ex_fold(&ctx, e);
+	return x->plan->nested.n_searches ? sql_fold_searches(x, e) : e;
 }
 
 /* ---- limits ---- */

@@ -2,6 +2,7 @@
 #include "expr/array/syntax.h"
 #include "expr/record/record.h"
 #include "sql/exec/exec_int.h"
+#include "sql/exec/explain_search.h"
 
 /* Deeper parts are shown as "...". */
 #define SHOWN_DEPTH 60
@@ -157,6 +158,7 @@ show_call(struct buf *b, struct shown *s, const struct expr *e)
 	const char *op = e->n_args == 2   ? sql_op_name(e->u.func)
 			 : e->n_args == 1 ? prefix_name(e->u.func)
 					  : NULL;
+	const struct expr *search = sql_search_as_written(s->arena, e);
 	const struct ex_func *cast;
 
 	if (op) {
@@ -176,6 +178,8 @@ show_call(struct buf *b, struct shown *s, const struct expr *e)
 		show_cast(b, s, e);
 		return;
 	}
+	if (search)
+		e = search;
 	buf_printf(b, "%s(", e->u.func->name);
 	list(b, s, e, 0, ", ");
 	buf_u8(b, ')');

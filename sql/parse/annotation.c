@@ -156,6 +156,31 @@ forget_types(
 }
 
 static struct err *
+make_search(struct arena *a, struct sql_create_index *ci, struct sql_exprs list)
+{
+	static const char *const options[] = {NULL, "analyzer", "boost"};
+
+	if (list.n != 3 * ci->n_columns || !strcmp(ci->method, "search"))
+		return ERR(a, ERRCODE_SYNTAX_ERROR,
+		    "malformed entry in skaidb annotation");
+	ci->method = "search";
+	for (uint32_t i = 0; i < ci->n_columns; i++) {
+		struct sql_expr **values = &list.items[(size_t)3 * i];
+
+		ci->columns[i] =
+		    (struct sql_index_elem){.column = values[0]->u.text};
+		/* The binder refuses so many columns. */
+		for (uint32_t k = 1; k < 3 && i < ENTRIES_MAX; k++)
+			add_option(a, &ci->options,
+			    &(struct sql_option){.space = values[0]->u.text,
+				.name = options[k],
+				.kind = SQL_OPT_STRING,
+				.text = values[k]->u.text});
+	}
+	return NULL;
+}
+
+static struct err *
 apply_entry(struct arena *a, struct sql_stmt *s, const struct sql_option *o)
 {
 	struct sql_create_table *t = s->u.create_table;
@@ -164,6 +189,8 @@ apply_entry(struct arena *a, struct sql_stmt *s, const struct sql_option *o)
 		if (!strcmp(o->name, "global"))
 			return sql_option_bool(
 			    a, o, &s->u.create_index->global);
+		if (!strcmp(o->name, "search"))
+			return make_search(a, s->u.create_index, o->list);
 		add_option(a, &s->u.create_index->options, o);
 	} else if (!strcmp(o->name, "open") && !t->as) {
 		add_key(a, t, o->list);

@@ -10,6 +10,9 @@
  *   untyped      the columns that have no type yet
  *
  * The entry "key" is as "open" for a time-series table with declared columns.
+ * In CREATE INDEX, the entry "search" makes a search index of the statement's
+ * index. Its values are the name, analyzer and boost of each column.
+ *
  * Every other entry is an option of WITH (...). */
 #ifndef SQL_PARSE_ANNOTATION_H
 #define SQL_PARSE_ANNOTATION_H

@@ -1,6 +1,8 @@
 /* Plans the steps of a query above FROM and WHERE, in this order: grouping,
  * HAVING, windows, the select list, DISTINCT, ORDER BY, DISTINCT ON, the
  * postponed part of the select list, row locks, and LIMIT. */
+#include "expr/search/search.h"
+#include "sql/bind/match.h"
 #include "sql/exec/modify.h"
 #include "sql/exec/pushdown.h"
 
@@ -257,7 +259,7 @@ count_call(const struct expr *e, void *arg)
 {
 	uint32_t *calls = arg;
 
-	return sql_sub_of(e) ||
+	return sql_sub_of(e) || sql_is_call_of(e, EX_FN_SEARCH_HIGHLIGHT) ||
 	       (e->node == EX_CALL && ++*calls > CHEAP_CALLS_MAX);
 }
 

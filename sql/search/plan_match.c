@@ -1,0 +1,145 @@
+/* Gives search queries the statistics of their table (bind/match.h). */
+#include "expr/inverted/statistics.h"
+#include "expr/search/search.h"
+#include "sql/bind/match.h"
+#include "sql/exec/exec_int.h"
+
+/* A query that differs from row to row would fill any cache. */
+#define KEPT_BYTES_MAX (4u << 20)
+
+/* The queries of a statement, so that each has one set of statistics. */
+struct sql_rankings {
+	struct map *weighed; /* a compiled query to a struct str */
+	size_t bytes;
+};
+
+static struct err *
+fetch_statistics(struct sql_exec *x, struct arena *a, struct ex_search *s)
+{
+	const struct cl_catalog *catalog = x->env->catalog;
+	struct sql_scan_req what = {
+	    .inverted = cl_catalog_index(catalog, s->index),
+	    .in_snapshot = true};
+	struct ex_term_query *terms =
+	    NEW_N(a, struct ex_term_query, s->n_leaves + 1);
+	struct sql_term_statistics stats = {.terms = terms};
+
+	if (what.inverted)
+		what.table = cl_catalog_table(catalog, what.inverted->table);
+	if (!what.table || !x->src || !x->src->ops->term_statistics)
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "score() is not supported for this table");
+	stats.from_rows =
+	    x->env->may_use_index &&
+	    !x->env->may_use_index(x->env->may_use_index_arg, what.inverted);
+	for (uint32_t i = 0; i < s->n_leaves; i++)
+		if (!s->leaves[i].prefix)
+			terms[stats.n_terms++] =
+			    (struct ex_term_query){.op = EX_TERM_IS,
+				.column = s->fields[s->leaves[i].field].column,
+				.term = s->leaves[i].term};
+	/* Prefixes alone have constant scores. */
+	if (!stats.n_terms)
+		return NULL;
+	TRY(x->src->ops->term_statistics(x->src, a, &what, &stats));
+	s->rows = stats.rows;
+	for (uint32_t i = 0; i < s->n_fields; i++)
+		s->fields[i].words = stats.lengths[s->fields[i].column];
+	for (uint32_t i = 0, k = 0; i < s->n_leaves; i++)
+		if (!s->leaves[i].prefix)
+			s->leaves[i].rows = stats.term_rows[k++];
+	return NULL;
+}
+
+struct err *
+sql_weigh_search(const struct ex_ctx *ctx, const struct val *args, uint32_t n,
+    struct val *out)
+{
+	struct sql_exec *x = ctx->executor, *root = x;
+	struct str query = args[0].u.s, *kept;
+	struct ex_search *s;
+
+	(void)n;
+	if (!x)
+		return ERR(ctx->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "score() is not supported here");
+	while (root->parent)
+		root = root->parent;
+	if (!root->rankings) {
+		root->rankings = NEW(root->arena, struct sql_rankings);
+		root->rankings->weighed = map_new(root->arena);
+	}
+	kept = map_get(root->rankings->weighed, query);
+	if (kept) {
+		*out = val_str(EX_BYTEA, *kept);
+		return NULL;
+	}
+	TRY(ex_search_decode(ctx->arena, query, &s));
+	if (!x->explain)
+		TRY(fetch_statistics(x, ctx->arena, s));
+	ex_search_weigh(s);
+	*out = val_str(EX_BYTEA, ex_search_encode(ctx->arena, s));
+	if (x->explain || root->rankings->bytes > KEPT_BYTES_MAX)
+		return NULL;
+	kept = NEW(root->arena, struct str);
+	*kept = arena_str(root->arena, out->u.s);
+	map_put(root->rankings->weighed, query, kept);
+	root->rankings->bytes += query.len + kept->len;
+	return NULL;
+}
+
+static struct expr *
+fold_weigh(struct expr *e, void *arg)
+{
+	struct sql_exec *x = arg;
+	struct ex_ctx ctx = sql_ctx(x, x->arena, NULL, 0);
+	struct val v;
+
+	if (!sql_is_call_of(e, SQL_FN_SEARCH_WEIGH) ||
+	    e->args[0]->node != EX_CONST || ex_eval(&ctx, e, &v))
+		return e;
+	return ex_const(x->arena, v);
+}
+
+struct expr *
+sql_fold_searches(struct sql_exec *x, struct expr *e)
+{
+	struct sql_rewrite how = {.after = fold_weigh, .arg = x};
+	struct err *r = sql_expr_rewrite(x->arena, e, &how, &e);
+
+	ASSERT(!r); /* nothing in it can fail */
+	return e;
+}
+
+struct err *
+sql_check_searches(struct sql_exec *x)
+{
+	const struct sql_nested *nested = &x->plan->nested;
+	struct ex_ctx ctx = sql_ctx(x, x->arena, NULL, 0);
+
+	for (uint32_t i = 0; i < nested->n_searches; i++) {
+		const struct expr *e = nested->searches[i];
+		const struct expr *text = e->args[e->n_args - 1];
+		struct val v;
+
+		if (text->node != EX_CONST &&
+		    (text->node != EX_PARAM ||
+			text->u.param > x->plan->n_params))
+			continue;
+		TRY(ex_eval(&ctx, e, &v));
+	}
+	return NULL;
+}
+
+static bool
+is_search(const struct expr *e, void *arg)
+{
+	(void)arg;
+	return sql_is_call_of(e, EX_FN_SEARCH_MATCH);
+}
+
+bool
+sql_has_search(const struct expr *e)
+{
+	return e && sql_expr_any(e, is_search, NULL);
+}

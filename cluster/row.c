@@ -4,8 +4,9 @@
 #include <xxhash.h>
 
 #include "base/err.h"
+#include "cluster/chunk.h"
 
-#define ROW_FLAGS    ((unsigned)CL_ROW_TOMBSTONE)
+#define ROW_FLAGS    (CL_ROW_TOMBSTONE | CL_ROW_LARGE)
 #define ROW_STAMP_AT 2
 
 void
@@ -59,7 +60,8 @@ cl_row_head(struct str row, struct cl_row_head *h)
 	memcpy(&h->stamp, p + ROW_STAMP_AT, sizeof h->stamp);
 	h->stamp = le64toh(h->stamp);
 	return p[0] == CL_ROW_FORMAT && !(h->flags & ~ROW_FLAGS) &&
-	       (!(h->flags & CL_ROW_TOMBSTONE) || row.len == CL_ROW_HEADER);
+	       (!(h->flags & CL_ROW_TOMBSTONE) ||
+		   (h->flags == CL_ROW_TOMBSTONE && row.len == CL_ROW_HEADER));
 }
 
 bool

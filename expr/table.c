@@ -3,6 +3,7 @@
 #include "cluster/msg.h"
 #include "cluster/row.h"
 #include "expr/expr_int.h"
+#include "expr/large.h"
 
 static const struct cl_column *
 pkey_column(const struct cl_table *t, uint32_t i)
@@ -158,6 +159,8 @@ ex_table_slot(const struct cl_table *t, uint32_t slots, struct str pk)
 	struct arena *scratch;
 	uint64_t token;
 
+	if (cl_is_chunk(pk))
+		pk = cl_chunk_owner(pk);
 	/* Most keys are their own placement key, and need not be read. */
 	if (!t->open && placing(t) == t->n_pkey)
 		return cl_slot(cl_token(pk), slots);
@@ -197,6 +200,45 @@ row_size_error(struct arena *a, const struct cl_table *t,
 	return e;
 }
 
+static struct err *
+value_size_error(struct arena *a, const struct cl_table *t,
+    const struct cl_column *c, size_t size)
+{
+	struct err *e = ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
+	    "value of column \"%.*s\" is too big: size %zu, maximum size %u",
+	    STR_FMT(c->name), size, EX_LARGE_MAX);
+
+	e->table = arena_cstr(a, t->name);
+	e->column = arena_cstr(a, c->name);
+	return e;
+}
+
+/* Appends a column that is not NULL. *bytes is the stored form of its value. */
+static struct err *
+put_column(const struct cl_table *t, const struct cl_column *c, struct val v,
+    struct buf *body, struct buf *out, struct str *bytes)
+{
+	const struct ex_type *type = ex_type(v.type);
+
+	/* Nodes could not show it as text if the column became mixed. */
+	if (t->open && ex_type_kind(v.type) != EX_KIND_BUILTIN)
+		return ERR(body->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "a value of user-defined type %s cannot be stored in open "
+		    "table \"%.*s\"",
+		    ex_type_format(body->arena, v.type, -1), STR_FMT(t->name));
+	if (v.type == EX_TEXT || v.type == EX_BYTEA) {
+		*bytes = v.u.s;
+	} else {
+		body->len = 0;
+		type->row_enc(body, v);
+		*bytes = buf_view(body);
+	}
+	if (bytes->len > EX_LARGE_MAX)
+		return value_size_error(body->arena, t, c, bytes->len);
+	cl_row_col(out, c->id, type->tag, *bytes);
+	return NULL;
+}
+
 struct err *
 ex_table_row(struct arena *a, const struct cl_table *t, const struct val *vals,
     size_t row_max, struct buf *out)
@@ -209,27 +251,21 @@ ex_table_row(struct arena *a, const struct cl_table *t, const struct val *vals,
 	cl_row_begin(out, 0);
 	for (uint32_t i = 0; i < t->n_columns; i++) {
 		const struct cl_column *c = &t->columns[i];
-		const struct ex_type *type;
+		struct str bytes = STR_NONE;
 
 		if (vals[i].null && c->missing.len)
 			cl_row_col(out, c->id, CL_TAG_NONE, STR_NONE);
 		if (vals[i].null || is_key_exact(t, c, vals[i].type))
 			continue;
-		/* Nodes could not show it as text if the column became mixed.
-		 */
-		if (t->open && ex_type_kind(vals[i].type) != EX_KIND_BUILTIN)
-			return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-			    "a value of user-defined type %s cannot be stored "
-			    "in open table \"%.*s\"",
-			    ex_type_format(a, vals[i].type, -1),
-			    STR_FMT(t->name));
-		type = ex_type(vals[i].type);
-		body.len = 0;
-		type->row_enc(&body, vals[i]);
-		cl_row_col(out, c->id, type->tag, buf_view(&body));
-		if (!largest || body.len > most) {
+		if (vals[i].type == EX_CARRIED) {
+			cl_row_col(out, c->id, CL_TAG_LARGE, vals[i].u.s);
+			out->p[before + 1] |= CL_ROW_LARGE;
+			continue;
+		}
+		TRY(put_column(t, c, vals[i], &body, out, &bytes));
+		if (!largest || bytes.len > most) {
 			largest = c;
-			most = body.len;
+			most = bytes.len;
 		}
 	}
 	if (largest && out->len - before > row_max)
@@ -429,6 +465,8 @@ read_value(const struct reading *r, struct str value)
 
 		if (at == r->n)
 			continue;
+		if (rc.tag == CL_TAG_LARGE)
+			TRY(ex_large_expand(r->a, &rc));
 		TRY(read_column(r, &rc, &r->vals[at]));
 		/* Asked for twice; `at` may be the later of the two. */
 		for (uint32_t k = 0; k < r->n; k++)

@@ -7,7 +7,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 
-#define WIRE_COPY_LINE_MAX  (64u << 20)
+#define WIRE_COPY_LINE_MAX  (192u << 20) /* fits 64 MB of bytea in hex */
 #define WIRE_COPY_SIGNATURE "PGCOPY\n\377\r\n\0"
 
 struct wire_copy_opts {

@@ -2,6 +2,7 @@
 
 #include "cluster/msg.h"
 #include "cluster/row.h"
+#include "expr/large.h"
 #include "expr/table.h"
 
 #define CHANGE_FORMAT 1
@@ -259,7 +260,8 @@ ex_change_run(const struct ex_ctx *base, const struct ex_change *c,
 	bool matches = true;
 
 	*out = (struct ex_changed){.row = old.len ? STR_NONE : c->inserted};
-	if (t->open)
+	/* Only gateways write and delete the chunks of large values. */
+	if (t->open || cl_row_is_large(old))
 		return EX_CHANGE_DECLINED;
 	if (!old.len && !c->inserted.len)
 		return EX_CHANGE_NO_ROW;
@@ -274,5 +276,6 @@ ex_change_run(const struct ex_ctx *base, const struct ex_change *c,
 	if ((old.len && !c->deletes && !update_row(&ctx, c, t, out)) ||
 	    (c->n_returned && !project(ctx.arena, c, t, out)))
 		return EX_CHANGE_DECLINED;
-	return EX_CHANGE_WRITES;
+	return out->row.len > ex_large_target(t) ? EX_CHANGE_DECLINED
+						 : EX_CHANGE_WRITES;
 }

@@ -17,6 +17,7 @@
 #include "gateway/ddl/rewrite_int.h"
 #include "gateway/kv/source.h"
 #include "gateway/kv/source_int.h"
+#include "gateway/txn/overlay_source.h"
 #include "gateway/txn/temp.h"
 #include "gateway/worker/worker.h"
 #include "sql/exec/store.h"
@@ -96,6 +97,17 @@ reset_window(struct gw_copier *c)
 	c->slots = NEW_N(c->window, struct slot_rows, c->n_slots);
 }
 
+/* It applies each call by itself, and takes large values. */
+static struct sql_source *
+batch_source(struct gw_stmt *s, struct arena *a, const struct sql_env *env)
+{
+	const struct gw_overlay_rules rules = {
+	    .applied = GW_BATCH_BY_BATCH, .validate = true};
+
+	return gw_overlay_source_new(
+	    a, s, gw_overlay_new(a, &s->worker->conf->spill), &rules, env);
+}
+
 struct err *
 gw_copier_new(struct gw_stmt *s, const struct gw_rewrite *r,
     const struct sql_env *env, struct sql_source *source,
@@ -108,7 +120,7 @@ gw_copier_new(struct gw_stmt *s, const struct gw_rewrite *r,
 	*c = (struct gw_copier){.stmt = s,
 	    .arena = a,
 	    .source = source,
-	    .target = gw_temp_source(a, s, gw_source_new(a, s), env),
+	    .target = gw_temp_source(a, s, batch_source(s, a, env), env),
 	    .to = cl_catalog_table(env->catalog, r->id),
 	    .window = arena_new(a, "rewritten rows"),
 	    .batch = arena_new(a, "batch"),

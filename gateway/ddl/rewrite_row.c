@@ -1,6 +1,7 @@
 /* The conversion of one row in a table rewrite, and its errors. */
 #include "expr/domain.h"
 #include "expr/index.h"
+#include "expr/large.h"
 #include "expr/table.h"
 #include "gateway/ddl/rewrite_int.h"
 #include "sql/bind/check.h"
@@ -319,7 +320,10 @@ gw_convert_row(struct gw_converter *c, const struct sql_row *old,
 	TRY(check_row(c, row));
 	TRY(make_keys(c, row, key));
 	buf_init(&stored, c->scratch);
-	TRY(ex_table_row(c->scratch, c->to, row, c->env->row_max, &stored));
+	TRY(ex_table_row(c->scratch, c->to, row,
+	    ex_large_allowed(c->env->catalog, c->to) ? SIZE_MAX
+						     : c->env->row_max,
+	    &stored));
 	*value = buf_view(&stored);
 	return NULL;
 }

@@ -1,10 +1,12 @@
 #include "gateway/kv/source_int.h"
 
+#include "cluster/chunk.h"
 #include "cluster/row.h"
 #include "expr/table.h"
 #include "gateway/kv/propose.h"
 #include "gateway/kv/rowlocks.h"
 #include "gateway/kv/snapshot.h"
+#include "gateway/kv/source_large.h"
 #include "gateway/kv/staged.h"
 #include "gateway/worker/stats.h"
 #include "gateway/worker/worker.h"
@@ -190,6 +192,20 @@ test_filter(struct gw_source *src, struct arena *a, const struct gw_row_in *in,
 	return ex_test(&ctx, in->filter, passes);
 }
 
+static struct err *
+large_row(struct gw_source *src, struct arena *a, const struct gw_row_in *in,
+    struct sql_row *out, bool *found)
+{
+	struct gw_row_in filled = *in;
+	struct str stored;
+
+	TRY(gw_large_fill(src, a, &filled, &stored));
+	TRY(gw_source_row(src, a, &filled, out, found));
+	if (*found && in->what->n_carried)
+		gw_large_carry(in->what, stored, out->vals);
+	return NULL;
+}
+
 struct err *
 gw_source_row(struct gw_source *src, struct arena *a,
     const struct gw_row_in *in, struct sql_row *out, bool *found)
@@ -204,6 +220,15 @@ gw_source_row(struct gw_source *src, struct arena *a,
 		    "a node sent a row in an unknown format");
 	if (head.flags & CL_ROW_TOMBSTONE)
 		return NULL;
+	if (gw_wants_stored(in->what)) {
+		*out = (struct sql_row){
+		    .key = in->key, .vals = NEW(a, struct val)};
+		*out->vals = val_str(EX_BYTEA, in->value);
+		*found = true;
+		return NULL;
+	}
+	if (cl_row_is_large(in->value))
+		return large_row(src, a, in, out, found);
 	out->key = in->key;
 	out->computed = false;
 	out->stamp = head.stamp;

@@ -16,7 +16,8 @@ struct gw_source {
 	uint32_t magic;
 	struct arena *arena;
 	struct gw_stmt *stmt;
-	uint64_t round_trips; /* use it through base.round_trips */
+	uint64_t round_trips;             /* use it through base.round_trips */
+	struct gw_large_seen *large_seen; /* NULL: the statement only reads */
 };
 
 struct gw_source *gw_source_of(struct sql_source *s);
@@ -51,6 +52,9 @@ struct err *gw_source_columns_there(
 /* The row of a write as nodes keep it, empty for DELETE; 54000 when it, or its
  * key, is too large. */
 struct err *gw_source_encode(struct gw_source *src, struct arena *a,
+    const struct sql_write *w, struct str *value);
+/* The same for a write buffer, whose rows may have large values in them. */
+struct err *gw_source_encode_large(struct gw_source *src, struct arena *a,
     const struct sql_write *w, struct str *value);
 /* Sends a read, in the name of the transaction that it is within. */
 void gw_source_call(struct gw_stmt *s, struct gw_peer *peer,

@@ -5,6 +5,7 @@
 #include "gateway/kv/source_int.h"
 
 #include "base/map.h"
+#include "expr/large.h"
 #include "expr/table.h"
 #include "gateway/kv/propose.h"
 #include "gateway/kv/rowlocks.h"
@@ -89,9 +90,9 @@ part_add(struct writing *wr, struct part *p, struct sql_write *w,
 	p->bytes += 2 * key.len + value.len + 64;
 }
 
-struct err *
-gw_source_encode(struct gw_source *src, struct arena *a,
-    const struct sql_write *w, struct str *value)
+static struct err *
+encode(struct arena *a, const struct sql_write *w, size_t row_max,
+    struct str *value)
 {
 	size_t key = CL_KEY_PREFIX + w->key.len;
 	struct buf b;
@@ -104,9 +105,28 @@ gw_source_encode(struct gw_source *src, struct arena *a,
 	if (w->kind == SQL_DELETE)
 		return NULL;
 	buf_init(&b, a);
-	TRY(ex_table_row(a, w->table, w->vals, src->stmt->row_max, &b));
+	TRY(ex_table_row(a, w->table, w->vals, row_max, &b));
 	*value = buf_view(&b);
 	return NULL;
+}
+
+struct err *
+gw_source_encode(struct gw_source *src, struct arena *a,
+    const struct sql_write *w, struct str *value)
+{
+	return encode(a, w, src->stmt->row_max, value);
+}
+
+struct err *
+gw_source_encode_large(struct gw_source *src, struct arena *a,
+    const struct sql_write *w, struct str *value)
+{
+	struct err *e = encode(a, w, SIZE_MAX, value);
+
+	if (e || value->len <= src->stmt->row_max ||
+	    ex_large_allowed(src->stmt->catalog, w->table))
+		return e;
+	return gw_source_encode(src, a, w, value);
 }
 
 static struct err *

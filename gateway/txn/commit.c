@@ -6,6 +6,7 @@
 #include "gateway/kv/rowlocks.h"
 #include "gateway/kv/source.h"
 #include "gateway/kv/transact.h"
+#include "gateway/txn/chunking.h"
 #include "gateway/txn/fence.h"
 #include "gateway/txn/large.h"
 #include "gateway/worker/route.h"
@@ -227,7 +228,7 @@ gw_commit_share(struct gw_stmt *s, struct arena *a, size_t first, size_t end,
 	gw_overlay_each(c->view, first, end, share_ev, &sh);
 	TRY(sh.err);
 	c->parts = NEW_N(a, struct gw_commit_part, sh.n + 1);
-	c->fence = gw_fence_new(s, a, c->env->ex, c->view);
+	c->fence = gw_fence_new(s, a, c->env->ex, c->rows);
 	for (; c->n < sh.n; c->n++)
 		TRY(part_of(a, sh.groups[c->n], c->fence, &c->parts[c->n]));
 	choose_coordinator(c, gw_catalog_now(s->worker->catalog));
@@ -240,8 +241,9 @@ gw_commit_parts(struct gw_stmt *s, struct arena *parent,
 {
 	struct arena *a = arena_new(parent, "commit");
 
-	*out = (struct gw_commit){
-	    .env = env, .view = v, .large = gw_large_needed(s, v)};
+	*out = (struct gw_commit){.env = env, .rows = v, .view = v};
+	TRY(gw_chunking_run(s, a, &out->view));
+	out->large = gw_large_needed(s, out->view);
 	if (out->large)
 		return gw_large_begin(s, a, out);
 	/* What was only relied on needs no commit. */
@@ -263,8 +265,11 @@ duplicate(
 	struct val *vals = NEW_N(a, struct val, t->n_columns + 1);
 	uint32_t *ids = NEW_N(a, uint32_t, t->n_columns + 1);
 
+	/* Other columns may be in chunks. */
 	for (uint32_t i = 0; i < t->n_columns; i++)
-		ids[i] = t->columns[i].id;
+		ids[i] = t->index || cl_table_in_key(t, t->columns[i].id)
+			     ? t->columns[i].id
+			     : t->pkey[0];
 	TRY(ex_table_read_stored(
 	    a, t, c->key, c->value, ids, t->n_columns, vals));
 	return t->index ? sql_unique_error(a, env, t, vals)
@@ -585,7 +590,8 @@ gw_commit_run(
 	case GW_END_APPLIED:
 		return NULL;
 	case GW_END_FALSE:
-		return end_false(s, a, c, t.answer);
+		c->moved = gw_chunking_retries(c->rows, t.answer);
+		return c->moved ? NULL : end_false(s, a, c, t.answer);
 	case GW_END_STALE:
 	case GW_END_FAILED:
 		return end_failed(s, a, c, t.err);

@@ -23,7 +23,8 @@ struct gw_commit_part {
 };
 struct gw_commit {
 	const struct sql_env *env;
-	struct gw_overlay_view view;
+	struct gw_overlay_view rows;  /* as the transaction sees them */
+	struct gw_overlay_view view;  /* as they are stored (chunking.h) */
 	bool large;                   /* the parts are of one slice (large.h) */
 	struct gw_commit_part *parts; /* of one group each */
 	size_t n;
@@ -31,7 +32,8 @@ struct gw_commit {
 	/* By the caller: what is to be looked at again; or NULL. */
 	struct gw_reads *reads;
 	/* After it was run without an error: nothing was applied, for a table
-	 * is in other groups by now. The parts are to be made anew. */
+	 * is in other groups by now, or a row has other chunks. The parts are
+	 * to be made anew. */
 	bool moved;
 };
 

@@ -4,6 +4,7 @@
 #include "gateway/txn/overlay.h"
 
 #include "base/arena_evict.h"
+#include "expr/large.h"
 #include "gateway/txn/overlay_tree.h"
 
 /* What a write takes in a proposal besides its keys and value. */
@@ -31,6 +32,7 @@ struct gw_overlay {
 	uint64_t seq;
 	size_t paged_in; /* bytes since the last eviction */
 	const struct spill *spill;
+	bool has_large;
 };
 
 static struct arena *
@@ -134,6 +136,9 @@ gw_overlay_follow(
 size_t
 gw_change_bytes(const struct gw_row_change *c)
 {
+	/* Replicas copy a deleted chunk into their history. */
+	if (!c->value.len && cl_is_chunk(c->key))
+		return EX_LARGE_CHUNK_MAX / 4;
 	/* The key stands in the condition and in the write. */
 	return c->idle ? 0 : 2 * c->key.len + c->value.len + CHANGE_BYTES;
 }
@@ -168,6 +173,7 @@ store(struct gw_overlay *o, const struct gw_row_change *c, uint64_t seq)
 	mine->seq = seq;
 	mine->older = o->newest;
 	o->newest = mine;
+	o->has_large |= c->large;
 	if (!o->nodes && arena_bytes(o->changes) >= TIDY_MIN)
 		o->nodes = pool_new(o);
 	o->root = gw_tree_put(
@@ -181,6 +187,19 @@ gw_overlay_put(struct gw_overlay *o, const struct gw_row_change *c)
 	ASSERT(!(c->idle && c->value.len));
 	store(o, c, ++o->seq);
 	return arena_check(o->changes);
+}
+
+struct err *
+gw_overlay_put_as(struct gw_overlay *o, const struct gw_row_change *c)
+{
+	store(o, c, c->seq);
+	return arena_check(o->changes);
+}
+
+bool
+gw_overlay_has_large(const struct gw_overlay *o)
+{
+	return o->has_large;
 }
 
 const struct gw_row_change *

@@ -47,6 +47,7 @@ struct gw_row_change {
 	 */
 	bool locked;
 	bool unfenced; /* it was written with foreign keys ignored */
+	bool large;    /* its row, or the one it replaces, may need chunks */
 	uint64_t seq;  /* what its readers are told as its stamp */
 	const struct gw_row_change *older; /* the one put before, of any key */
 };
@@ -77,6 +78,11 @@ void gw_overlay_follow(
 /* Sets what is to become of c->key; key and value are copied, seq is given. The
  * error is 53200: the session's memory. */
 struct err *gw_overlay_put(struct gw_overlay *o, const struct gw_row_change *c);
+/* The same with c->seq, for another form of the same change. */
+struct err *gw_overlay_put_as(
+    struct gw_overlay *o, const struct gw_row_change *c);
+/* Whether a change that is `large` was ever put. */
+bool gw_overlay_has_large(const struct gw_overlay *o);
 /* The change of a key as it is now; as gw_overlay_find. */
 const struct gw_row_change *gw_overlay_get(
     const struct gw_overlay *o, uint32_t table, struct str key);

@@ -1,5 +1,6 @@
 #include "gateway/txn/overlay_source.h"
 #include "cluster/key.h"
+#include "gateway/kv/source_large.h"
 
 #include "base/map.h"
 #include "gateway/kv/snapshot.h"
@@ -789,10 +790,13 @@ gw_overlay_source_new(struct arena *a, struct gw_stmt *s, struct gw_overlay *o,
     const struct gw_overlay_rules *rules, const struct sql_env *env)
 {
 	struct gw_overlay_source *os = NEW(a, struct gw_overlay_source);
+	struct gw_large_seen *seen = NEW(a, struct gw_large_seen);
 
 	os->below = os->cluster = rules->applied == GW_AT_COMMIT
 				      ? gw_ahead_source(a, s)
 				      : gw_source_new(a, s);
+	seen->arena = a;
+	gw_source_of(os->cluster)->large_seen = seen;
 	if (rules->reads)
 		os->below = gw_reads_source(a, os->below, rules->reads);
 	os->src = *gw_source_of(os->below);

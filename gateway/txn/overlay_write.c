@@ -1,7 +1,9 @@
 /* Writes of a transaction go into its overlay.  A statement that is a
  * transaction by itself is committed when it finishes. */
 #include "base/mutate.h"
+#include "expr/large.h"
 #include "gateway/kv/rowlocks.h"
+#include "gateway/kv/source_large.h"
 #include "gateway/txn/commit.h"
 #include "gateway/txn/overlay_int.h"
 #include "gateway/txn/series_write.h"
@@ -315,6 +317,28 @@ is_unfenced(struct writing *wr, const struct cl_table *t)
 	return wr->unfenced;
 }
 
+static bool
+is_oversize(const struct gw_stmt *s, const struct cl_table *t, size_t bytes)
+{
+	return (bytes > ex_large_target(t) || bytes > s->row_max) &&
+	       ex_large_allowed(s->catalog, t);
+}
+
+/* A pointer that is carried on is good only while the row is the one read. */
+static void
+note_large(const struct gw_overlay_source *os, const struct sql_write *w,
+    const struct gw_row_change *old, struct gw_row_change *c)
+{
+	if (!old && c->cond == GW_IF_ANY && cl_row_is_large(c->value) &&
+	    !mutate("pointer_carried_blindly")) {
+		c->cond = GW_IF_STAMP;
+		c->stamp = w->stamp;
+	}
+	c->large = (old && old->large) ||
+		   is_oversize(os->src.stmt, w->table, c->value.len) ||
+		   gw_large_was_seen(&os->src, w->table, w->key);
+}
+
 static struct err *
 write_one(struct writing *wr, struct sql_write *w)
 {
@@ -344,7 +368,8 @@ write_one(struct writing *wr, struct sql_write *w)
 	if (!old)
 		keep_asking(os->overlay, &c);
 	c.unfenced = w->kind == SQL_DELETE && is_unfenced(wr, w->table);
-	TRY(gw_source_encode(&os->src, wr->arena, w, &c.value));
+	TRY(gw_source_encode_large(&os->src, wr->arena, w, &c.value));
+	note_large(os, w, old, &c);
 	TRY(gw_overlay_put(os->overlay, &c));
 	if (w->kind == SQL_INSERT && os->rules.applied == GW_AT_COMMIT &&
 	    !cl_table_has_key(w->table))
@@ -561,6 +586,43 @@ keep_tied(struct gw_overlay_source *os, struct arena *a, struct sql_write *w,
 	return NULL;
 }
 
+/* Whether one of the rows may have chunks, or need them. */
+static bool
+any_large(
+    const struct gw_overlay_source *os, const struct sql_write *w, size_t n)
+{
+	for (; n > 0; n--, w++) {
+		size_t bytes = 0;
+
+		for (uint32_t i = 0; w->vals && i < w->table->n_columns; i++)
+			if (!w->vals[i].null && val_has_bytes(w->vals[i].type))
+				bytes += w->vals[i].u.s.len;
+		if (is_oversize(os->src.stmt, w->table, bytes) ||
+		    gw_large_was_seen(&os->src, w->table, w->key))
+			return true;
+	}
+	return false;
+}
+
+/* A row and its chunks need a transaction. If the batch fails as one, each row
+ * gets its own, and so its own result. */
+static struct err *
+write_large(struct gw_overlay_source *os, struct arena *a, struct sql_write *w,
+    size_t n)
+{
+	struct err *e;
+
+	TRY(keep_tied(os, a, w, n, true));
+	e = all_done(w, n) ? apply(os, a, w, n) : NULL;
+	if (e ? !err_is(e, ERRCODE_UNIQUE_VIOLATION) : all_done(w, n))
+		return e;
+	if (n == 1 && e)
+		w->result = SQL_WRITE_EXISTS;
+	for (size_t i = 0; n > 1 && i < n; i++)
+		TRY(write_large(os, a, &w[i], 1));
+	return NULL;
+}
+
 static struct err *
 write_rows(struct sql_source *s, struct arena *a, struct sql_write *w, size_t n,
     bool last)
@@ -575,7 +637,9 @@ write_rows(struct sql_source *s, struct arena *a, struct sql_write *w, size_t n,
 		os->rules.applied = GW_AT_ITS_END;
 	applied = os->rules.applied;
 	if (applied == GW_BATCH_BY_BATCH && !tied)
-		return os->below->ops->write(os->below, a, w, n);
+		return any_large(os, w, n)
+			   ? write_large(os, a, w, n)
+			   : os->below->ops->write(os->below, a, w, n);
 	last = last || applied == GW_BATCH_BY_BATCH;
 	TRY((tied ? keep_tied : keep)(os, a, w, n, last));
 	if (applied == GW_AT_COMMIT || !all_done(w, n))

@@ -222,7 +222,7 @@ write_row(struct router *r, struct arena *a, struct sql_write *w)
 	    judge(w, gw_overlay_get(gw_temp_rows(temp), w->table->id, w->key));
 	if (w->result != SQL_WRITE_DONE)
 		return NULL;
-	TRY(gw_source_encode(&r->src, a, w, &value));
+	TRY(gw_source_encode_large(&r->src, a, w, &value));
 	return gw_temp_put(temp, w->table->id, w->key, value);
 }
 

@@ -3,6 +3,7 @@
 #include "base/map.h"
 #include "base/spill.h"
 #include "expr/index.h"
+#include "expr/large.h"
 #include "expr/record/record.h"
 #include "expr/table.h"
 #include "sql/access/need.h"
@@ -70,6 +71,10 @@ show_value(struct buf *b, const struct sql_env *env, struct val v)
 
 	if (v.null) {
 		buf_str(b, STR("null"));
+		return;
+	}
+	if (v.type == EX_CARRIED) {
+		buf_str(b, STR("..."));
 		return;
 	}
 	ex_out(b, env->ex, v);
@@ -330,7 +335,8 @@ sql_check_size(struct sql_exec *x, const struct cl_table *t,
 	struct buf row;
 
 	*estimate = size_of(vals, t->n_columns);
-	if (!max || *estimate <= max / 2)
+	if (!max || *estimate <= max / 2 ||
+	    ex_large_allowed(x->env->catalog, t))
 		return NULL;
 	buf_init(&row, scratch);
 	return ex_table_row(x->arena, t, vals, max, &row);

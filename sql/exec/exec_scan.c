@@ -4,6 +4,7 @@
 #include "base/map.h"
 #include "base/mutate.h"
 #include "expr/table.h"
+#include "sql/change/carried.h"
 #include "sql/exec/modify.h"
 #include "sql/exec/pushdown.h"
 #include "sql/plan/plan_int.h"
@@ -730,6 +731,15 @@ void
 sql_scan_rewrites(struct sql_node *n)
 {
 	scan_of(n)->req.rewrites = true;
+}
+
+void
+sql_scan_carries(struct sql_node *n, const struct sql_change *ch)
+{
+	struct sql_scan_req *req = &scan_of(n)->req;
+
+	req->carried =
+	    sql_carried_columns(n->x->arena, n->x->env, ch, &req->n_carried);
 }
 
 /* With SKIP LOCKED the scan follows its key in small pages, so that a claim

@@ -3,6 +3,7 @@
  * and judged again, as READ COMMITTED does.  A statement that changes one row
  * by its key may leave all that to the row's leader instead. */
 #include "base/map.h"
+#include "expr/large.h"
 #include "expr/pushdown/change.h"
 #include "expr/table.h"
 #include "sql/bind/check.h"
@@ -329,6 +330,7 @@ send_change(struct sending *s, uint64_t *done, bool *handled)
 
 	buf_init(&program, x->arena);
 	if (!stands_alone(s) || describe(s) ||
+	    s->change.inserted.len > ex_large_target(c.table) ||
 	    !ex_change_encode(&program, &s->change))
 		return NULL;
 	c.program = buf_view(&program);
@@ -405,6 +407,8 @@ run(struct update *u)
 	TRY(update_at_leader(u, &handled));
 	if (handled)
 		return NULL;
+	if (!u->is_delete)
+		sql_scan_carries(u->node.left, u->ch);
 	for (;;) {
 		TRY(sql_pull(u->node.left, &row));
 		if (!row)

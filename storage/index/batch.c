@@ -7,6 +7,7 @@
 #include "expr/table.h"
 #include "storage/index/unique_int.h"
 #include "storage/raft/link.h"
+#include "storage/rows/chunks.h"
 #include "storage/rows/slice.h"
 #include "storage/runtime/peer.h"
 
@@ -15,6 +16,7 @@
 /* ---- table rows ---- */
 
 struct reading {
+	struct kv *kv;
 	struct st_claims *c;
 	struct ex_index *index;
 	struct map *values; /* entry keys of the batch */
@@ -60,6 +62,11 @@ add_row(struct reading *r, uint16_t slot, struct str key, struct str row)
 		return NULL;
 	k.stamp = h.stamp;
 	k.pk = str_skip(k.key, CL_KEY_PREFIX);
+	TRY(st_chunks_for_index(r->kv, c->arena, c->def, cl_key_slot_of(key),
+	    &(struct cl_row){k.pk, row}, &row));
+	/* A commit that is still being applied maintains the entry itself. */
+	if (!row.len)
+		return NULL;
 	TRY(ex_index_row_entry(
 	    c->arena, r->index, k.pk, arena_str(c->arena, row), &e));
 	r->bytes += row.len / 8; /* bounds the copies of wide rows */
@@ -101,7 +108,8 @@ read_span(struct reading *r, struct kv_cur *cur, struct st_span *s)
 	more = kv_seek(cur,
 	    s->after.len ? cl_key_after(c->arena, s->after) : buf_view(&prefix),
 	    &k, &v);
-	while (more && cl_key_is_under(k, buf_view(&prefix))) {
+	while (more && cl_key_is_under(k, buf_view(&prefix)) &&
+	       !cl_key_is_chunk(k)) {
 		struct str key = arena_str(c->arena, k);
 		bool own = cl_span_has(slots, cl_key_slot_of(k));
 
@@ -124,7 +132,7 @@ static void
 read_job(struct kv *kv, void *arg)
 {
 	struct st_claims *c = arg;
-	struct reading r = {.c = c, .values = map_new(c->arena)};
+	struct reading r = {.kv = kv, .c = c, .values = map_new(c->arena)};
 	struct kv_cur *cur = kv_open(kv, KV_ROWS);
 	struct err *e = ex_index_open(c->arena, c->table, c->def, &r.index);
 

@@ -7,6 +7,7 @@
 #include "cluster/row.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
+#include "storage/rows/chunks.h"
 #include "storage/rows/history.h"
 #include "storage/rows/slice.h"
 
@@ -176,6 +177,7 @@ struct slice {
 	size_t bytes_max;         /* of rows: as many as a page of a resync */
 	struct st_index_record r; /* as it is afterwards */
 	uint32_t rows;
+	size_t bytes;
 };
 
 /* Removes some entries, in the order of their keys. */
@@ -185,6 +187,24 @@ clear_some(struct kv *kv, struct slice *s)
 	if (!st_index_clear(kv, s->arena, s->index,
 		st_slice_span(s->catalog, s->gid), &s->r.upto))
 		s->r = (struct st_index_record){.state = ST_INDEX_FILL};
+}
+
+/* A row whose chunks are incomplete gets its entries with the last one. */
+static struct err *
+add_large(struct kv *kv, struct slice *s, struct st_indexes *x,
+    const struct st_index *i, struct str key, struct str value)
+{
+	struct arena *a = arena_new(s->arena, "large values");
+	struct err *e = st_chunks_for_index(kv, a, i->def, cl_key_slot_of(key),
+	    &(struct cl_row){str_skip(key, CL_KEY_PREFIX), value}, &value);
+
+	s->bytes += value.len;
+	if (!e && value.len)
+		e = st_index_add(x, i, kv, key, value);
+	if (e)
+		e = err_copy(s->arena, e);
+	arena_free(a);
+	return e;
 }
 
 /* Puts the entry of one row; false when it cannot have one. */
@@ -197,7 +217,8 @@ fill_row(struct kv *kv, struct slice *s, struct st_indexes *x,
 
 	if (!cl_row_head(value, &h) || (h.flags & CL_ROW_TOMBSTONE))
 		return true;
-	e = st_index_add(x, i, kv, key, value);
+	e = cl_row_is_large(value) ? add_large(kv, s, x, i, key, value)
+				   : st_index_add(x, i, kv, key, value);
 	if (!e)
 		return true;
 	s->r = (struct st_index_record){
@@ -213,7 +234,7 @@ fill_some(struct kv *kv, struct slice *s, struct st_indexes *x,
 	struct buf prefix, from;
 	struct str k, v, last = STR_NONE;
 	struct cl_span span = st_slice_span(s->catalog, s->gid);
-	size_t bytes = 0, skipped = 0;
+	size_t skipped = 0;
 	bool more;
 
 	buf_init(&prefix, s->arena);
@@ -225,13 +246,13 @@ fill_some(struct kv *kv, struct slice *s, struct st_indexes *x,
 		buf_u8(&from, 0); /* behind it */
 	more = kv_seek(c, buf_view(&from), &k, &v);
 	while (more && cl_key_is_under(k, buf_view(&prefix)) &&
-	       s->rows < SLICE_ROWS && bytes < s->bytes_max &&
-	       skipped < ST_SLICE_SKIPS) {
+	       !cl_key_is_chunk(k) && s->rows < SLICE_ROWS &&
+	       s->bytes < s->bytes_max && skipped < ST_SLICE_SKIPS) {
 		if (!cl_span_has(span, cl_key_slot_of(k))) {
 			skipped++;
 		} else if (fill_row(kv, s, x, i, k, v)) {
 			s->rows++;
-			bytes += k.len + v.len;
+			s->bytes += k.len + v.len;
 		} else {
 			kv_close(c);
 			return;
@@ -241,7 +262,8 @@ fill_some(struct kv *kv, struct slice *s, struct st_indexes *x,
 		last = buf_view(&from);
 		more = kv_next(c, &k, &v);
 	}
-	if (!more || !cl_key_is_under(k, buf_view(&prefix)))
+	if (!more || !cl_key_is_under(k, buf_view(&prefix)) ||
+	    cl_key_is_chunk(k))
 		s->r = (struct st_index_record){.state = ST_INDEX_WHOLE};
 	else
 		s->r = (struct st_index_record){.state = ST_INDEX_FILL,
@@ -256,6 +278,7 @@ slice_job(struct kv *kv, void *arg)
 	struct st_indexes x;
 
 	s->rows = 0;
+	s->bytes = 0;
 	st_index_read(kv, s->arena, s->index, s->gid.slot, &s->r);
 	if (s->r.state >= ST_INDEX_WHOLE)
 		return;

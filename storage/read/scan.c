@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "base/metrics.h"
+#include "cluster/chunk.h"
 #include "cluster/key.h"
 #include "expr/series/layout.h"
 #include "storage/index/fill.h"
@@ -340,6 +341,19 @@ prepare(struct st_scan *s, enum cl_refusal *why)
 	return st_scan_open(s, c, why);
 }
 
+/* Only a backup reads the chunks of large values, which follow all rows. */
+static void
+end_before_chunks(struct st_scan *s, uint32_t index)
+{
+	struct cl_scan *m;
+
+	if (index || s->m->end.len || s->m->flags & CL_SCAN_VERSIONS ||
+	    !st_history_has_large(s->node->history))
+		return;
+	s->m = m = arena_dup(s->arena, s->m, sizeof *m);
+	m->end = CL_CHUNKS_FROM;
+}
+
 /* index 0: by primary key. */
 static struct err *
 scan(const struct st_scan_ask *ask, uint32_t index, struct cl_page *out)
@@ -361,6 +375,7 @@ scan(const struct st_scan_ask *ask, uint32_t index, struct cl_page *out)
 	s->arena = a;
 	s->m = m;
 	TRY(read_request(s, ask, index));
+	end_before_chunks(s, index);
 	if (!m->n_slots) {
 		out->done = 1;
 		return NULL;

@@ -5,8 +5,11 @@
 #include "cluster/msg.h"
 #include "cluster/row.h"
 #include "expr/table.h"
+#include "storage/rows/chunks.h"
 
 #define IN_PLACE_MAX 128u
+/* A scan may run on the event loop. The gateway evaluates larger values. */
+#define LARGE_MAX (4u << 20)
 
 static bool
 is_wanted(const struct st_scan_wanted *w, uint32_t id)
@@ -62,12 +65,46 @@ is_plain_text(uint32_t type)
 	return type == EX_TEXT || type == EX_VARCHAR;
 }
 
-/* Fills s->vals, or sets s->mismatch. */
-static inline struct err *
-decode(struct st_scan *s, const struct st_scan_found *f)
+static struct err *
+left_to_gateway(struct st_scan *s)
+{
+	return ERR(s->row, ERRCODE_FEATURE_NOT_SUPPORTED,
+	    "a large value cannot be evaluated on this storage node");
+}
+
+/* Replaces the pointers that expressions read by their values. */
+static struct err *
+fill_large(struct st_scan *s, struct kv *kv, struct st_scan_found *f)
 {
 	const struct st_scan_wanted *w = &s->wanted;
+	uint32_t *ids = NEW_N(s->row, uint32_t, w->n + 1), n = 0;
+	size_t size;
 
+	for (uint32_t i = 0; i < w->n; i++)
+		if (w->types[i])
+			ids[n++] = w->ids[i];
+	size = ex_large_filled_size(f->value, ids, n);
+	if (size > LARGE_MAX)
+		return left_to_gateway(s);
+	if (size > f->value.len)
+		TRY(s->env->breathe(s->env->arg, s->row));
+	TRY(st_chunks_fill(kv, s->row, s->m->table, cl_key_slot_of(f->key),
+	    &(struct cl_row){f->pk, f->value}, ids, n, &f->value));
+	return f->value.len ? NULL : left_to_gateway(s);
+}
+
+/* Fills s->vals, or sets s->mismatch. */
+static inline struct err *
+decode(struct st_scan *s, struct kv *kv, const struct st_scan_found *f)
+{
+	const struct st_scan_wanted *w = &s->wanted;
+	struct st_scan_found filled;
+
+	if (cl_row_is_large(f->value)) {
+		filled = *f;
+		f = &filled;
+		TRY(fill_large(s, kv, &filled));
+	}
 	TRY(s->table->open
 		? decode_open(s, f)
 		: ex_reader_read(s->reader, s->row, f->pk, f->value, s->vals));
@@ -139,7 +176,7 @@ st_scan_confirm(
 		struct st_scan_found f = found_of(rows[i]);
 
 		arena_reset(s->row);
-		s->err = decode(s, &f);
+		s->err = decode(s, kv, &f);
 		if (!s->err)
 			s->err = st_scan_program_take(s, kv, &f);
 		if (s->err)
@@ -161,7 +198,7 @@ take_live(struct st_scan *s, struct kv *kv, const struct st_scan_found *f,
 	bool yes = true;
 
 	if (s->reader)
-		TRY(decode(s, f));
+		TRY(decode(s, kv, f));
 	if (s->filter && !s->mismatch) {
 		struct ex_ctx ctx = {.arena = s->row,
 		    .env = s->env,
@@ -203,6 +240,11 @@ take_row(struct st_scan *s, struct kv *kv, struct str key, struct str pk,
 		s->astray += s->index && !s->differs;
 		return;
 	}
+	if (cl_is_chunk(pk))
+		return;
+	/* Reading its chunks ends the engine's view of the row. */
+	if (h.flags & CL_ROW_LARGE)
+		f.value = arena_str(s->row, value);
 	e = take_live(s, kv, &f, h.stamp);
 	if (e)
 		s->err = err_copy(s->job, e);
@@ -222,9 +264,24 @@ st_scan_columns(
 	return false;
 }
 
+/* Returns the row with the large values that the index reads. One that lacks a
+ * chunk has no entries, and is returned empty. */
+static struct str
+indexed_row(struct st_scan *s, struct kv *kv, struct str key, struct str pk,
+    struct str row)
+{
+	struct err *e = st_chunks_for_index(kv, s->row, s->index,
+	    cl_key_slot_of(key), &(struct cl_row){pk, row}, &row);
+
+	if (e)
+		s->err = err_copy(s->job, e);
+	return row;
+}
+
 /* In a view, an entry may be that of another version of the row. */
 static bool
-is_entry_of(struct st_scan *s, struct str key, struct str pk, struct str row)
+is_entry_of(struct st_scan *s, struct kv *kv, struct str key, struct str pk,
+    struct str row)
 {
 	struct buf entry;
 	bool in;
@@ -232,6 +289,9 @@ is_entry_of(struct st_scan *s, struct str key, struct str pk, struct str row)
 	if (!s->index_keys || st_scan_is_tombstone(row) ||
 	    mutate("entry_unchecked"))
 		return true;
+	row = indexed_row(s, kv, key, pk, row);
+	if (!row.len)
+		return false;
 	buf_init(&entry, s->row);
 	return !ex_index_row_key(s->row, s->index_keys, pk, row, &entry, &in) &&
 	       in && str_eq(buf_view(&entry), str_skip(key, CL_KEY_PREFIX));
@@ -254,9 +314,13 @@ take_entry(struct st_scan *s, struct kv *kv, struct str key, struct str value)
 	cl_key_prefix(&b, s->m->table, slot);
 	buf_str(&b, str_skip(rest, columns));
 	rest = str_skip(buf_view(&b), CL_KEY_PREFIX);
-	if (!kv_get(kv, KV_ROWS, buf_view(&b), &row))
+	if (!kv_get(kv, KV_ROWS, buf_view(&b), &row)) {
 		s->astray += !kv_failed(kv) && !s->differs;
-	else if (is_entry_of(s, key, rest, row))
+		return;
+	}
+	if (cl_row_is_large(row))
+		row = arena_str(s->row, row);
+	if (is_entry_of(s, kv, key, rest, row))
 		take_row(s, kv, key, rest, row);
 }
 
@@ -300,7 +364,7 @@ st_scan_take_if(struct st_scan *s, struct kv *kv, const struct ex_index *keys,
 {
 	struct cl_row_head h;
 	struct buf entry;
-	struct str pk;
+	struct str pk, row;
 	struct err *e;
 	uint32_t table;
 	uint16_t slot;
@@ -313,12 +377,17 @@ st_scan_take_if(struct st_scan *s, struct kv *kv, const struct ex_index *keys,
 		s->err = malformed(s, "a row");
 		return;
 	}
-	if (h.flags & CL_ROW_TOMBSTONE)
+	if (h.flags & CL_ROW_TOMBSTONE || cl_is_chunk(pk))
 		return;
 	arena_reset(s->row);
+	if (h.flags & CL_ROW_LARGE)
+		value = arena_str(s->row, value);
+	row = indexed_row(s, kv, key, pk, value);
+	if (!row.len)
+		return;
 	buf_init(&entry, s->row);
 	cl_key_prefix(&entry, s->index->id, slot);
-	e = ex_index_row_key(s->row, keys, pk, value, &entry, &in);
+	e = ex_index_row_key(s->row, keys, pk, row, &entry, &in);
 	if (e)
 		s->err = err_copy(s->job, e);
 	else if (in && st_scan_in_ranges(

@@ -3,6 +3,7 @@
 #include "storage/read/scan_series.h"
 
 #include "base/mutate.h"
+#include "cluster/chunk.h"
 #include "cluster/key.h"
 
 #define EXPENSIVE_US 50000u
@@ -439,7 +440,8 @@ slice_counted(struct kv *kv, struct st_scan_slice *sl)
 
 	if (!s->ranged || (m->flags & ~CL_SCAN_SOME) != CL_SCAN_COUNT ||
 	    s->series || s->index || s->filter || s->n_among ||
-	    s->n_candidates || m->start.len || m->end.len || m->limit ||
+	    s->n_candidates || m->start.len ||
+	    (m->end.len && !str_eq(m->end, CL_CHUNKS_FROM)) || m->limit ||
 	    s->at.begun || (s->differs && !mutate("counted_past_snapshot")))
 		return false;
 	rows = st_scan_sum_counters(s, kv, true);

@@ -14,6 +14,7 @@
 #include "storage/raft/replicate.h"
 #include "storage/repair/resync.h"
 #include "storage/rows/books.h"
+#include "storage/rows/chunks.h"
 #include "storage/rows/slice.h"
 #include "storage/runtime/peer.h"
 
@@ -193,7 +194,7 @@ recount_job(struct kv *kv, void *arg)
 		} else {
 			n.digest += cl_row_digest(k, h.flags, h.stamp);
 			if (!(h.flags & CL_ROW_TOMBSTONE)) {
-				n.rows++;
+				n.rows += st_row_weight(k, v);
 				n.bytes += (int64_t)(k.len + v.len);
 			}
 		}

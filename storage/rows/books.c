@@ -1,7 +1,7 @@
 #include "storage/rows/books.h"
 
 #include "cluster/row.h"
-#include "expr/series/chunk.h"
+#include "storage/rows/chunks.h"
 #include "storage/rows/slice.h"
 
 /* After so many ascending new keys, one seek replaces the lookups of the rest.
@@ -203,7 +203,7 @@ take_out(
 		kv_del(b->kv, KV_META, buf_view(&k));
 		return true;
 	}
-	n->rows -= ex_chunk_weight(old);
+	n->rows -= st_row_weight(key, old);
 	n->bytes -= (int64_t)(key.len + old.len);
 	*live = old;
 	return true;
@@ -245,6 +245,29 @@ make_room(struct st_books *b, struct st_delta *d, struct st_count *n,
 	buf_str(&run->last, key);
 }
 
+/* Keeps the indexes right while a row or a chunk is stored, or is removed if
+ * `value` is empty. `was` and `is` are empty unless they are live. */
+static void
+store(struct st_books *b, struct st_delta *d, struct str key, struct str value,
+    struct str was, struct str is)
+{
+	bool chunk = cl_key_is_chunk(key);
+
+	d->indexes.replacing = b->replacing;
+	if (!chunk)
+		st_chunks_change_row(&d->indexes, b->kv, key, was, is);
+	else if (was.len && !is.len)
+		st_chunks_change_chunk(&d->indexes, b->kv, key, false);
+	if (value.len)
+		kv_put(b->kv, KV_ROWS, key, value);
+	else
+		kv_del(b->kv, KV_ROWS, key);
+	if (chunk && is.len && !was.len)
+		st_chunks_change_chunk(&d->indexes, b->kv, key, true);
+	if (cl_row_is_large(is))
+		st_history_note_large(b->history, b->kv);
+}
+
 void
 st_books_put(struct st_books *b, struct str key, struct str value)
 {
@@ -264,10 +287,7 @@ st_books_put(struct st_books *b, struct str key, struct str value)
 	make_room(b, d, n, key, &was);
 	if (!dead && !was.len)
 		st_gaps_insert(b->gaps, key);
-	d->indexes.replacing = b->replacing;
-	st_indexes_change(
-	    &d->indexes, b->kv, key, was, dead ? STR_NONE : value);
-	kv_put(b->kv, KV_ROWS, key, value);
+	store(b, d, key, value, was, dead ? STR_NONE : value);
 	n->digest += cl_row_digest(key, h.flags, h.stamp);
 	if (dead) {
 		kv_freed(b->kv);
@@ -275,8 +295,28 @@ st_books_put(struct st_books *b, struct str key, struct str value)
 		kv_put(b->kv, KV_META, buf_view(&k), STR_NONE);
 		return;
 	}
-	n->rows += ex_chunk_weight(value);
+	n->rows += st_row_weight(key, value);
 	n->bytes += (int64_t)(key.len + value.len);
+}
+
+/* A restore loads a row before its chunks, so an index that reads them is
+ * backfilled afterwards. */
+static void
+load_entries(struct st_books *b, struct st_delta *d,
+    const struct st_index *index, const struct cl_row *row, struct kv *entries)
+{
+	struct st_index_record r = {.state = ST_INDEX_FILL};
+	struct err *e;
+
+	if (!st_chunks_indexed(index->def, row->value)) {
+		e = st_index_add(
+		    &d->indexes, index, entries, row->key, row->value);
+		if (!e)
+			return;
+		r = (struct st_index_record){.state = ST_INDEX_FAILED,
+		    .text = st_index_failure(d->indexes.row, e)};
+	}
+	st_index_write(b->kv, d->indexes.row, index->def->id, b->gid.slot, &r);
 }
 
 void
@@ -284,22 +324,17 @@ st_books_count(
     struct st_books *b, struct str key, struct str value, struct kv *entries)
 {
 	struct st_delta *d = delta_of(b, key);
+	bool chunk = cl_key_is_chunk(key);
 	struct cl_row_head h;
 
 	ASSERT(d && cl_row_head(value, &h) && !(h.flags & CL_ROW_TOMBSTONE));
-	for (uint32_t i = 0; i < d->indexes.n; i++) {
-		const struct st_index *index = &d->indexes.list[i];
-		struct err *e =
-		    st_index_add(&d->indexes, index, entries, key, value);
-
-		if (e)
-			st_index_write(b->kv, d->indexes.row, index->def->id,
-			    b->gid.slot,
-			    &(struct st_index_record){.state = ST_INDEX_FAILED,
-				.text = st_index_failure(d->indexes.row, e)});
-	}
+	for (uint32_t i = 0; !chunk && i < d->indexes.n; i++)
+		load_entries(b, d, &d->indexes.list[i],
+		    &(struct cl_row){key, value}, entries);
+	if (cl_row_is_large(value))
+		st_history_note_large(b->history, b->kv);
 	add_count(tally_of(b, d->table, cl_key_slot_of(key)),
-	    &(struct st_count){ex_chunk_weight(value),
+	    &(struct st_count){st_row_weight(key, value),
 		(int64_t)(key.len + value.len),
 		cl_row_digest(key, h.flags, h.stamp)});
 }
@@ -339,9 +374,7 @@ st_books_drop(struct st_books *b, struct str key)
 	if (!d ||
 	    !take_out(b, key, tally_of(b, d->table, cl_key_slot_of(key)), &was))
 		return;
-	d->indexes.replacing = 0;
-	st_indexes_change(&d->indexes, b->kv, key, was, STR_NONE);
-	kv_del(b->kv, KV_ROWS, key);
+	store(b, d, key, STR_NONE, was, STR_NONE);
 	kv_freed(b->kv);
 }
 

@@ -17,6 +17,7 @@
 struct st_history {
 	cl_stamp horizon; /* of all ids; it changes only at the start */
 	_Atomic cl_stamp newest[NEWEST_SLOTS];
+	_Atomic bool large;
 };
 
 /* ---- keys ---- */
@@ -117,6 +118,10 @@ void
 st_history_start(
     struct st_history *h, struct kv *kv, cl_stamp newest, bool complete)
 {
+	struct str none;
+
+	if (kv_get(kv, KV_META, STR("O"), &none))
+		atomic_store(&h->large, true);
 	if (!complete)
 		raise_horizon(kv, 0, newest);
 	h->horizon = stored_horizon(kv, 0);
@@ -130,7 +135,24 @@ st_history_newest(const struct st_history *h, uint32_t table)
 	return atomic_load(&h->newest[table % NEWEST_SLOTS]);
 }
 
+bool
+st_history_has_large(const struct st_history *h)
+{
+	return atomic_load(&h->large);
+}
+
 /* ---- writing ---- */
+
+void
+st_history_note_large(struct st_history *h, struct kv *kv)
+{
+	struct str none;
+
+	if (h)
+		atomic_store(&h->large, true);
+	if (!kv_get(kv, KV_META, STR("O"), &none))
+		kv_put(kv, KV_META, STR("O"), STR_NONE);
+}
 
 void
 st_history_note(struct st_changes *c, struct str key, cl_stamp stamp)

@@ -37,7 +37,14 @@ void st_history_start(
  * for within that job. */
 cl_stamp st_history_newest(const struct st_history *h, uint32_t table);
 
+/* Whether the node has ever stored a large value, by the jobs that have ended.
+ */
+bool st_history_has_large(const struct st_history *h);
+
 /* ---- writing, in a job ---- */
+
+/* Records that the job stores a large value. `h` is NULL before the start. */
+void st_history_note_large(struct st_history *h, struct kv *kv);
 
 /* The changes of one table in one job. */
 struct st_changes {

@@ -4,6 +4,7 @@
 #include "cluster/key.h"
 #include "cluster/msg.h"
 #include "cluster/row.h"
+#include "storage/rows/chunks.h"
 #include "storage/rows/history.h"
 #include "storage/rows/slice.h"
 
@@ -264,6 +265,23 @@ look_at_row(struct look *l, struct str key, struct str value)
 		      !st_index_value_get(entry, v, &found) || found != columns;
 }
 
+static void
+look_at_stored(struct look *l, struct str key, struct str value)
+{
+	struct arena *a;
+
+	if (!cl_row_is_large(value)) {
+		if (!cl_key_is_chunk(key))
+			look_at_row(l, key, value);
+		return;
+	}
+	a = arena_new(l->indexes.arena, "large values");
+	if (!st_chunks_for_index(l->kv, a, l->i->def, cl_key_slot_of(key),
+		&(struct cl_row){str_skip(key, CL_KEY_PREFIX), value}, &value))
+		look_at_row(l, key, value);
+	arena_free(a);
+}
+
 /* How many records of a file have the prefix; each is looked at. */
 static uint64_t
 each_of(struct look *l, enum kv_file f, struct str prefix)
@@ -279,7 +297,7 @@ each_of(struct look *l, enum kv_file f, struct str prefix)
 			continue;
 		n++;
 		if (f == KV_ROWS)
-			look_at_row(l, k, v);
+			look_at_stored(l, k, v);
 	}
 	kv_close(c);
 	return n;

@@ -11,6 +11,7 @@
  *     W                          -> which databases this witness mirrors
  *     K                          -> format of its gapless history (prune.c)
  *     H                          -> this witness' groups may not fit together
+ *     O                          -> nothing: it has stored a large value
  *     P group                    -> ballot voted for, or acknowledged
  *     G group                    -> state of the group: applied, stamp, floor
  *     M group                    -> its members, once they were changed

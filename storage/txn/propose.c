@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "cluster/chunk.h"
 #include "cluster/ddl.h"
 #include "cluster/row.h"
 #include "storage/facts.h"
@@ -13,6 +14,7 @@
 #include "storage/raft/lease.h"
 #include "storage/raft/link.h"
 #include "storage/runtime/clock.h"
+#include "storage/txn/blind.h"
 #include "storage/txn/full.h"
 #include "storage/txn/probe.h"
 #include "storage/txn/propose_int.h"
@@ -83,7 +85,7 @@ check_write(
 	TRY(check_key(a, m, w->key));
 	switch (w->kind) {
 	case CL_WRITE_PUT:
-		if (!cl_row_head(w->value, &h) || h.flags)
+		if (!cl_row_head(w->value, &h) || h.flags & ~CL_ROW_LARGE)
 			return malformed(a, "a value is no row");
 		return NULL;
 	case CL_WRITE_DELETE:
@@ -534,7 +536,7 @@ st_prop_conditions(struct st_prop *p)
 	uint32_t n_keys = 0;
 
 	st_full_compare(p);
-	if (!st_watch_holds(p))
+	if (!st_watch_holds(p) || !st_blind_writes_hold(p))
 		return false;
 	for (uint32_t i = 0; i < p->m->n_conds; i++)
 		n_keys += p->m->conds[i].kind != CL_COND_SCHEMA;

@@ -1,0 +1,275 @@
+#include "expr/large.h"
+
+#include <lz4.h>
+#include <xxhash.h>
+
+#include "cluster/options.h"
+
+#define LARGE_FORMAT 1
+#define METHOD_LZ4   1
+/* The engine keeps values up to about this size in its pages. */
+#define TARGET_DEFAULT 8000u
+#define LZ4_RATIO_MAX  255u
+/* Whether a longer value compresses is judged by so many bytes of it. */
+#define SAMPLE_BYTES (16u << 10)
+
+bool
+ex_large_get(struct str bytes, struct ex_large *out)
+{
+	struct cur c = cur_of(bytes);
+	unsigned format = cur_u8(&c), tag = cur_u8(&c), method = cur_u8(&c);
+	uint64_t size = cur_varint(&c), chunk = cur_varint(&c);
+	uint64_t stored = chunk ? cur_varint(&c) : c.left;
+
+	*out = (struct ex_large){.tag = (enum cl_tag)(tag & CL_TAG_MAX),
+	    .compressed = method == METHOD_LZ4,
+	    .size = (uint32_t)size,
+	    .stored = (uint32_t)stored,
+	    .chunk = (uint32_t)chunk};
+	if (chunk) {
+		out->id = cur_le64(&c);
+		out->sum[0] = cur_le64(&c);
+		out->sum[1] = cur_le64(&c);
+	} else {
+		out->data = cur_bytes(&c, c.left);
+	}
+	if (!cur_done(&c) || format != LARGE_FORMAT || tag == CL_TAG_NONE ||
+	    tag >= CL_TAG_LARGE || method > METHOD_LZ4 || size > EX_LARGE_MAX ||
+	    chunk > EX_LARGE_CHUNK_MAX || !stored || stored > size)
+		return false;
+	return method ? size <= stored * LZ4_RATIO_MAX
+		      : chunk && stored == size;
+}
+
+void
+ex_large_put(struct buf *b, const struct ex_large *v)
+{
+	buf_u8(b, LARGE_FORMAT);
+	buf_u8(b, (uint8_t)v->tag);
+	buf_u8(b, v->compressed ? METHOD_LZ4 : 0);
+	buf_varint(b, v->size);
+	buf_varint(b, v->chunk);
+	if (!v->chunk) {
+		buf_str(b, v->data);
+		return;
+	}
+	buf_varint(b, v->stored);
+	buf_le64(b, v->id);
+	buf_le64(b, v->sum[0]);
+	buf_le64(b, v->sum[1]);
+}
+
+bool
+ex_large_pointer(const struct cl_row_col *col, struct ex_large *out)
+{
+	return col->tag == CL_TAG_LARGE && ex_large_get(col->v, out) &&
+	       out->chunk;
+}
+
+uint32_t
+ex_large_chunks(const struct ex_large *v)
+{
+	return (v->stored + v->chunk - 1) / v->chunk;
+}
+
+void
+ex_large_sign(struct ex_large *v, struct str value)
+{
+	XXH128_hash_t sum = XXH3_128bits_withSeed(value.p, value.len, v->id);
+
+	v->sum[0] = sum.low64;
+	v->sum[1] = sum.high64;
+}
+
+bool
+ex_large_matches(const struct ex_large *v, struct str value)
+{
+	struct ex_large other = *v;
+
+	if (value.len != v->size)
+		return false;
+	ex_large_sign(&other, value);
+	return other.sum[0] == v->sum[0] && other.sum[1] == v->sum[1];
+}
+
+/* Less than an eighth is not worth the time of each read. */
+static struct str
+compress(struct arena *a, struct str value)
+{
+	size_t room = value.len - value.len / 8;
+	char *out = arena_alloc_raw(a, room);
+	int n = LZ4_compress_default(value.p, out, (int)value.len, (int)room);
+
+	return n > 0 ? str_of(out, (size_t)n) : STR_NONE;
+}
+
+struct str
+ex_large_compress(struct arena *a, struct str value)
+{
+	size_t last = value.len - SAMPLE_BYTES;
+
+	ASSERT(value.len <= EX_LARGE_MAX);
+	if (value.len < 4 * (size_t)SAMPLE_BYTES)
+		return compress(a, value);
+	for (size_t i = 0; i <= 2; i++)
+		if (compress(a, str_of(value.p + last / 2 * i, SAMPLE_BYTES))
+			.len)
+			return compress(a, value);
+	return STR_NONE;
+}
+
+/* ---- limits ---- */
+
+size_t
+ex_large_target(const struct cl_table *t)
+{
+	struct str list = t->options, name, value;
+
+	while (list.len && cl_options_next(&list, &name, &value)) {
+		size_t target = 0, i = 0;
+
+		if (!str_eq(name, STR("toast_tuple_target")))
+			continue;
+		for (; i < value.len && value.p[i] >= '0' && value.p[i] <= '9';
+		     i++)
+			target = target * 10 + (size_t)(value.p[i] - '0');
+		if (i == value.len && target)
+			return target;
+	}
+	return TARGET_DEFAULT;
+}
+
+bool
+ex_large_allowed(const struct cl_catalog *c, const struct cl_table *t)
+{
+	const struct cl_cluster *cluster = c ? cl_catalog_cluster(c) : NULL;
+
+	return cluster && cluster->level >= CL_LEVEL_CONTENT && !t->index &&
+	       !t->series.window_us;
+}
+
+/* ---- reading ---- */
+
+static struct err *
+corrupt(struct arena *a)
+{
+	return ERR(a, ERRCODE_DATA_CORRUPTED, "a large value is corrupt");
+}
+
+static bool
+decompress(const struct ex_large *v, struct str stored, char *to)
+{
+	return stored.len == v->stored &&
+	       LZ4_decompress_safe(
+		   stored.p, to, (int)stored.len, (int)v->size) == (int)v->size;
+}
+
+struct err *
+ex_large_expand(struct arena *a, struct cl_row_col *col)
+{
+	struct ex_large v;
+	char *value;
+
+	if (!ex_large_get(col->v, &v))
+		return corrupt(a);
+	if (v.chunk)
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "a large value that is stored in chunks cannot be read "
+		    "here");
+	value = arena_alloc_raw(a, v.size);
+	col->tag = v.tag;
+	col->v = str_of(value, v.size);
+	return decompress(&v, v.data, value) ? NULL : corrupt(a);
+}
+
+static bool
+is_among(const uint32_t *ids, uint32_t n, uint32_t id)
+{
+	while (n-- > 0)
+		if (ids[n] == id)
+			return true;
+	return false;
+}
+
+static struct err *
+read_compressed(const struct ex_chunk_reader *r, struct str pk,
+    const struct ex_large *v, struct buf *out, bool *whole)
+{
+	struct arena *own = arena_new(out->arena, "compressed value");
+	struct buf stored;
+	struct err *e;
+
+	buf_init(&stored, own);
+	(void)buf_reserve(&stored, v->stored);
+	e = r->read(r->arg, pk, v, &stored, whole);
+	if (e)
+		e = err_copy(out->arena, e);
+	else if (*whole &&
+		 decompress(v, buf_view(&stored), buf_reserve(out, v->size)))
+		out->len += v->size;
+	arena_free(own);
+	return e;
+}
+
+/* Appends the value's bytes. */
+static struct err *
+read_value(const struct ex_chunk_reader *r, struct str pk,
+    const struct ex_large *v, struct buf *out, bool *whole)
+{
+	size_t from = out->len;
+
+	TRY(v->compressed ? read_compressed(r, pk, v, out, whole)
+			  : r->read(r->arg, pk, v, out, whole));
+	return !*whole || ex_large_matches(v, str_skip(buf_view(out), from))
+		   ? NULL
+		   : corrupt(out->arena);
+}
+
+size_t
+ex_large_filled_size(struct str row, const uint32_t *ids, uint32_t n)
+{
+	struct cl_row_cur it = cl_row_columns(row);
+	struct cl_row_col col;
+	struct ex_large v;
+	size_t size = row.len;
+
+	while (cl_row_next(&it, &col))
+		if (ex_large_pointer(&col, &v) && is_among(ids, n, col.id))
+			size += v.size;
+	return size;
+}
+
+struct err *
+ex_large_fill(struct arena *a, const struct ex_chunk_reader *r, struct str pk,
+    struct str row, const uint32_t *ids, uint32_t n, struct str *out)
+{
+	struct cl_row_cur it;
+	struct cl_row_col col;
+	struct ex_large v;
+	bool whole = true;
+	struct buf b;
+
+	*out = STR_NONE;
+	if (!cl_row_open(row, &it))
+		return corrupt(a);
+	buf_init(&b, a);
+	(void)buf_reserve(&b, ex_large_filled_size(row, ids, n));
+	TRY(arena_check(a));
+	buf_put(&b, row.p, CL_ROW_HEADER);
+	b.p[1] &= (uint8_t)~CL_ROW_LARGE;
+	while (whole && cl_row_next(&it, &col)) {
+		if (!ex_large_pointer(&col, &v)) {
+			cl_row_col(&b, col.id, col.tag, col.v);
+		} else if (!is_among(ids, n, col.id)) {
+			cl_row_col(&b, col.id, CL_TAG_NONE, STR_NONE);
+		} else {
+			buf_varint(&b, col.id);
+			buf_u8(&b, (uint8_t)v.tag);
+			buf_varint(&b, v.size);
+			TRY(read_value(r, pk, &v, &b, &whole));
+		}
+	}
+	if (whole)
+		*out = buf_view(&b);
+	return cl_row_ok(&it) ? NULL : corrupt(a);
+}

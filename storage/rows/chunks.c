@@ -1,0 +1,234 @@
+#include "storage/rows/chunks.h"
+
+#include "base/mutate.h"
+#include "expr/series/chunk.h"
+
+#define INDEX_IDS_MAX (CL_INDEX_COLUMNS_MAX + CL_COLUMNS_MAX)
+
+int64_t
+st_row_weight(struct str key, struct str value)
+{
+	return cl_key_is_chunk(key) ? 0 : ex_chunk_weight(value);
+}
+
+struct reader {
+	struct kv *kv;
+	uint32_t table;
+	uint16_t slot;
+	struct buf key;
+};
+
+static bool
+get_chunk(struct reader *r, struct str pk, const struct ex_large *v, uint32_t n,
+    struct str *bytes)
+{
+	struct str row;
+
+	r->key.len = 0;
+	cl_key_prefix(&r->key, r->table, r->slot);
+	cl_chunk_key(&r->key, pk, v->id, n);
+	return kv_get(r->kv, KV_ROWS, buf_view(&r->key), &row) &&
+	       cl_chunk_bytes(row, bytes);
+}
+
+static struct err *
+read_chunks(void *arg, struct str pk, const struct ex_large *v, struct buf *out,
+    bool *whole)
+{
+	struct str bytes;
+
+	for (uint32_t i = 0; *whole && i < ex_large_chunks(v); i++) {
+		*whole = get_chunk(arg, pk, v, i, &bytes);
+		if (*whole)
+			buf_str(out, bytes);
+	}
+	return NULL;
+}
+
+/* Chunks come and go in the order of their keys, so this tells quickly that a
+ * value is incomplete. */
+static bool
+has_ends(
+    struct reader *r, const struct cl_row *row, const uint32_t *ids, uint32_t n)
+{
+	struct cl_row_cur it = cl_row_columns(row->value);
+	struct cl_row_col col;
+	struct ex_large v;
+	struct str bytes;
+
+	while (cl_row_next(&it, &col))
+		for (uint32_t i = 0; i < n; i++)
+			if (ids[i] == col.id && ex_large_pointer(&col, &v) &&
+			    !(get_chunk(r, row->key, &v,
+				  ex_large_chunks(&v) - 1, &bytes) &&
+				get_chunk(r, row->key, &v, 0, &bytes)))
+				return false;
+	return true;
+}
+
+struct err *
+st_chunks_fill(struct kv *kv, struct arena *a, uint32_t table, uint16_t slot,
+    const struct cl_row *row, const uint32_t *ids, uint32_t n, struct str *out)
+{
+	struct reader r = {.kv = kv, .table = table, .slot = slot};
+
+	*out = STR_NONE;
+	buf_init(&r.key, a);
+	if (!has_ends(&r, row, ids, n))
+		return NULL;
+	return ex_large_fill(a, &(struct ex_chunk_reader){read_chunks, &r},
+	    row->key, row->value, ids, n, out);
+}
+
+/* ---- indexes ---- */
+
+static uint32_t
+ids_of(const struct cl_index *index, uint32_t *ids)
+{
+	uint32_t n = 0;
+
+	for (uint32_t i = 0; i < index->n_columns; i++)
+		ids[n++] = index->columns[i].column;
+	for (uint32_t i = 0; i < index->n_inputs && n < INDEX_IDS_MAX; i++)
+		ids[n++] = index->inputs[i];
+	return n;
+}
+
+struct err *
+st_chunks_for_index(struct kv *kv, struct arena *a,
+    const struct cl_index *index, uint16_t slot, const struct cl_row *row,
+    struct str *out)
+{
+	uint32_t ids[INDEX_IDS_MAX];
+
+	*out = row->value;
+	if (!cl_row_is_large(row->value))
+		return NULL;
+	return st_chunks_fill(kv, a, index->table, slot,
+	    &(struct cl_row){arena_str(a, row->key), arena_str(a, row->value)},
+	    ids, ids_of(index, ids), out);
+}
+
+/* Returns a column with id 0 if the row has none with that id. */
+static struct cl_row_col
+column_of(struct str row, uint32_t id)
+{
+	struct cl_row_cur it = cl_row_columns(row);
+	struct cl_row_col col;
+
+	while (cl_row_next(&it, &col) && col.id != id)
+		;
+	return cl_row_ok(&it) ? col : (struct cl_row_col){.id = 0};
+}
+
+/* Whether the index reads a pointer: any, or the one with that value id. */
+static bool
+reads_pointer(const struct cl_index *index, struct str row, const uint64_t *id)
+{
+	uint32_t ids[INDEX_IDS_MAX], n = ids_of(index, ids);
+	struct ex_large v;
+
+	for (uint32_t i = 0; i < n; i++) {
+		struct cl_row_col col = column_of(row, ids[i]);
+
+		if (ex_large_pointer(&col, &v) && (!id || v.id == *id))
+			return true;
+	}
+	return false;
+}
+
+bool
+st_chunks_indexed(const struct cl_index *index, struct str row)
+{
+	return cl_row_is_large(row) && reads_pointer(index, row, NULL);
+}
+
+static bool
+is_unchanged(const struct cl_index *index, struct str was, struct str is)
+{
+	uint32_t ids[INDEX_IDS_MAX], n = ids_of(index, ids);
+
+	if (!was.len || !is.len)
+		return false;
+	for (uint32_t i = 0; i < n; i++) {
+		struct cl_row_col x = column_of(was, ids[i]);
+		struct cl_row_col y = column_of(is, ids[i]);
+
+		if (x.id != y.id || x.tag != y.tag || !str_eq(x.v, y.v))
+			return false;
+	}
+	return true;
+}
+
+/* A corrupt value has no entries. A read of it reports the error. */
+static struct str
+filled(struct kv *kv, struct arena *a, const struct cl_index *index,
+    struct str key, struct str row)
+{
+	struct cl_row in = {str_skip(key, CL_KEY_PREFIX), row};
+
+	return st_chunks_for_index(kv, a, index, cl_key_slot_of(key), &in, &row)
+		   ? STR_NONE
+		   : row;
+}
+
+static void
+change_in(struct st_indexes *x, uint32_t i, struct kv *kv, struct str key,
+    struct str was, struct str is)
+{
+	struct arena *a = arena_new(x->arena, "large values");
+	struct st_index *list = x->list;
+	uint32_t n = x->n;
+
+	was = filled(kv, a, list[i].def, key, was);
+	is = filled(kv, a, list[i].def, key, is);
+	x->list = &list[i];
+	x->n = 1;
+	if (was.len || is.len)
+		st_indexes_change(x, kv, key, was, is);
+	x->list = list;
+	x->n = n;
+	arena_free(a);
+}
+
+void
+st_chunks_change_row(struct st_indexes *x, struct kv *kv, struct str key,
+    struct str was, struct str is)
+{
+	if (!x->n || !(cl_row_is_large(was) || cl_row_is_large(is))) {
+		st_indexes_change(x, kv, key, was, is);
+		return;
+	}
+	if (was.len)
+		was = arena_str(x->arena, was);
+	for (uint32_t i = 0; i < x->n; i++)
+		if (!is_unchanged(x->list[i].def, was, is))
+			change_in(x, i, kv, key, was, is);
+}
+
+void
+st_chunks_change_chunk(
+    struct st_indexes *x, struct kv *kv, struct str key, bool comes)
+{
+	struct str pk = str_skip(key, CL_KEY_PREFIX), row;
+	uint64_t id = cl_chunk_value_id(pk);
+	struct arena *a;
+	struct buf owner;
+
+	if (!x->n || mutate("chunks_not_indexed"))
+		return;
+	a = arena_new(x->arena, "owner of a chunk");
+	buf_init(&owner, a);
+	buf_put(&owner, key.p, CL_KEY_PREFIX);
+	buf_str(&owner, cl_chunk_owner(pk));
+	if (kv_get(kv, KV_ROWS, buf_view(&owner), &row) &&
+	    cl_row_is_large(row)) {
+		row = arena_str(a, row);
+		for (uint32_t i = 0; i < x->n; i++)
+			if (reads_pointer(x->list[i].def, row, &id))
+				change_in(x, i, kv, buf_view(&owner),
+				    comes ? STR_NONE : row,
+				    comes ? row : STR_NONE);
+	}
+	arena_free(a);
+}

@@ -35,7 +35,8 @@ only_for_series(struct arena *a, const struct sql_option *o)
 	    "Create the table with the option series_key.");
 }
 
-/* A month counts as 30 days. A number other than 0 needs a unit. */
+/* A year counts as 365 days, and a month as 30. A number other than 0 needs a
+ * unit. */
 static struct err *
 read_duration(
     struct arena *a, const struct sql_option *o, int64_t least, int64_t *out)
@@ -53,7 +54,8 @@ read_duration(
 			    "invalid duration for option \"%s\": \"%s\"",
 			    o->name, text)),
 		    "Write a number with a unit, such as 90d or '10 minutes'.");
-	us = dt_interval_span(v.u.iv);
+	us = dt_interval_span(v.u.iv) +
+	     (__int128)(v.u.iv.months / 12) * 5 * DT_DAY;
 	if (us < least || us > DURATION_MAX)
 		return gw_option_error(a, o,
 		    arena_printf(a,

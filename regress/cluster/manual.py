@@ -15,6 +15,7 @@ from claims import check, claim, equal
 
 MANUAL = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../doc/manual")
 PAGES = [
+    "time-series",
 ]
 AS_TEXT = extensions.new_type(
     tuple(extensions.string_types), "AS_TEXT", lambda text, _: text)

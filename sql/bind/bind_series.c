@@ -29,6 +29,7 @@ is_column_of(const struct expr *e, void *arg)
 }
 
 /* The one time-series table of the query whose columns `value` reads, or NULL.
+ * A column that an open table does not have yet is a constant.
  */
 static struct sql_rel *
 find_table(const struct sql_ectx *c, const struct expr *value)
@@ -40,7 +41,8 @@ find_table(const struct sql_ectx *c, const struct expr *value)
 		struct sql_rel *r = q->rels[i];
 
 		if (r->kind != SQL_REL_TABLE || !r->table->series.window_us ||
-		    !sql_expr_any(value, is_column_of, r))
+		    (value->node != EX_CONST &&
+			!sql_expr_any(value, is_column_of, r)))
 			continue;
 		if (found)
 			return NULL;

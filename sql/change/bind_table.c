@@ -75,12 +75,25 @@ sql_open_type(uint32_t type)
 	}
 }
 
+/* A new column of a time-series table has one type for the whole statement. */
+static uint32_t
+new_column_type(const struct sql_bind *b, const struct cl_table *t,
+    const char *name, uint32_t type)
+{
+	if (!t->series.window_us)
+		return sql_open_type(type);
+	for (uint32_t i = 0; i < b->n_new; i++)
+		if (b->new_columns[i].table == t->id &&
+		    strcmp(b->new_columns[i].name, name) == 0)
+			return b->new_columns[i].type;
+	return sql_series_column_type(type);
+}
+
 struct err *
 sql_assign_new(struct sql_bind *b, const struct cl_table *t, const char *name,
     struct expr **e)
 {
-	uint32_t type = t->series.window_us ? sql_series_column_type((*e)->type)
-					    : sql_open_type((*e)->type);
+	uint32_t type = new_column_type(b, t, name, (*e)->type);
 
 	/* A NULL needs no column to be read as NULL. */
 	if (is_null_const(*e))

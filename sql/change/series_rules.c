@@ -22,11 +22,24 @@ sql_series_refuse(struct arena *a, const struct cl_table *t, const char *what)
 }
 
 static bool
+has_null_literal(const struct sql_change *ch, uint32_t target)
+{
+	for (uint32_t r = 0; !ch->values && r < ch->query->n_rows; r++) {
+		const struct expr *e = ch->query->rows[r][target];
+
+		if (e->node == EX_CONST && e->u.con.null)
+			return true;
+	}
+	return false;
+}
+
+static bool
 is_given(const struct sql_change *ch, uint32_t index)
 {
 	for (uint32_t i = 0; i < ch->n_targets; i++)
 		if (ch->targets[i] == index)
-			return true;
+			return ch->table->columns[index].generated ||
+			       !has_null_literal(ch, i);
 	return ch->defaults[index] || ch->table->columns[index].generated;
 }
 

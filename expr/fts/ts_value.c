@@ -105,6 +105,28 @@ ex_ts_vector_size(const struct ts_vector *v)
 	return size;
 }
 
+struct err *
+ex_ts_check_size(struct arena *a, const struct ts_vector *v)
+{
+	size_t size = ex_ts_vector_size(v);
+
+	if (size <= TS_BYTES_MAX)
+		return NULL;
+	return ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
+	    "string is too long for tsvector (%zu bytes, max %d bytes)", size,
+	    TS_BYTES_MAX);
+}
+
+struct err *
+ex_ts_check_word(struct arena *a, struct str word)
+{
+	if (word.len <= TS_LEXEME_MAX)
+		return NULL;
+	return ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
+	    "word is too long (%zu bytes, max %d bytes)", word.len,
+	    TS_LEXEME_MAX);
+}
+
 struct str
 ex_ts_vector_bytes(struct arena *a, const struct ts_vector *v)
 {
@@ -242,16 +264,11 @@ ex_ts_finish(struct ts_builder *b, struct str *out)
 {
 	struct ts_vector v = {
 	    arena_alloc_raw(b->arena, (b->n + 1) * sizeof *v.lexemes), b->n};
-	size_t size;
 
 	for (uint32_t i = 0; i < b->n; i++)
 		v.lexemes[i] = b->words[i].lexeme;
 	qsort(v.lexemes, v.n, sizeof *v.lexemes, lexeme_order);
-	size = ex_ts_vector_size(&v);
-	if (size > TS_BYTES_MAX)
-		return ERR(b->arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
-		    "string is too long for tsvector (%zu bytes, max %d bytes)",
-		    size, TS_BYTES_MAX);
+	TRY(ex_ts_check_size(b->arena, &v));
 	*out = ex_ts_vector_bytes(b->arena, &v);
 	return NULL;
 }
@@ -314,7 +331,7 @@ ex_ts_query_valid(struct str bytes)
 {
 	struct cur c = cur_of(bytes);
 	uint8_t format = cur_u8(&c);
-	uint64_t n = cur_varint(&c), operands = 0;
+	uint64_t n = cur_varint(&c), operands = 0, words = 0;
 	struct ts_node node;
 
 	if (format != FORMAT || n > TS_NODES_MAX)
@@ -323,9 +340,10 @@ ex_ts_query_valid(struct str bytes)
 		if (!take_node(&c, &node) || operands < arity(node.kind) ||
 		    (node.kind == TS_WORD && !is_word(node.word)))
 			return false;
+		words += node.word.len;
 		operands = operands + 1 - arity(node.kind);
 	}
-	return cur_done(&c) && operands == (n ? 1 : 0);
+	return cur_done(&c) && operands == (n ? 1 : 0) && words <= TS_BYTES_MAX;
 }
 
 struct err *

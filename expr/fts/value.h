@@ -1,5 +1,5 @@
 /* Values of the types tsvector and tsquery. Each is one byte string in u.s,
- * which is also its row form. Equal values have equal bytes. Format 1 (golden
+ * which is also its row form. Format 1 (golden
  * vectors in expr/t/fts_test.c):
  *
  *   tsvector  format (1) number of lexemes (varint), then in byte order:
@@ -56,6 +56,9 @@ uint32_t ex_ts_seek(const struct ts_vector *v, struct str word);
 struct str ex_ts_vector_bytes(struct arena *a, const struct ts_vector *v);
 /* The bytes that count towards TS_BYTES_MAX. */
 size_t ex_ts_vector_size(const struct ts_vector *v);
+/* 54000 for a vector or a lexeme that is too long. */
+struct err *ex_ts_check_size(struct arena *a, const struct ts_vector *v);
+struct err *ex_ts_check_word(struct arena *a, struct str word);
 
 /* Collects occurrences of lexemes in any order. Starts zeroed but for `arena`.
  */

@@ -26,6 +26,8 @@ struct ex_names {
 	 * types (NULL: any) finds. Returns how many it finds. */
 	unsigned (*in_extension)(void *arg, struct arena *a, const char *schema,
 	    const char *name, const uint32_t *types, uint32_t n, uint32_t *id);
+	/* Sends a NOTICE to the client; may be NULL. */
+	void (*notice)(void *arg, struct err *e);
 };
 
 /* regproc, regprocedure, regoper and regoperator.  The writer appends nothing

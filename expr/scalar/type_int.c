@@ -219,6 +219,8 @@ ex_is_oid_type(uint32_t type)
 	case EX_OID:
 	case EX_REGCLASS:
 	case EX_REGCOLLATION:
+	case EX_REGCONFIG:
+	case EX_REGDICTIONARY:
 	case EX_REGNAMESPACE:
 	case EX_REGOPER:
 	case EX_REGOPERATOR:

@@ -1,4 +1,5 @@
 /* The entries, casts and lookup functions of the reg* types. */
+#include "expr/fts/config.h"
 #include "expr/scalar/ordering.h"
 #include "expr/scalar/reg.h"
 #include "expr/text/collation.h"
@@ -30,6 +31,12 @@ static bool
 is_routine(uint32_t reg)
 {
 	return reg == EX_REGPROC || reg == EX_REGPROCEDURE || is_operator(reg);
+}
+
+static bool
+is_text_search(uint32_t reg)
+{
+	return reg == EX_REGCONFIG || reg == EX_REGDICTIONARY;
 }
 
 static bool
@@ -76,7 +83,7 @@ find(
 {
 	uint32_t reg = out->type, id = 0;
 
-	if (!env->names)
+	if (!env->names && !is_text_search(reg))
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "names of type %s cannot be looked up in this context",
 		    ex_type(reg)->name);
@@ -84,6 +91,8 @@ find(
 		TRY(env->relation_id(env->arg, a, text, &id));
 	else if (reg == EX_REGCOLLATION)
 		TRY(find_collation(a, env, text, &id));
+	else if (is_text_search(reg))
+		TRY(ex_ts_find(a, env, reg, text, &id));
 	else if (is_routine(reg))
 		TRY(ex_routine_find(a, env, reg, text, &id));
 	else
@@ -122,6 +131,8 @@ put_name(struct buf *b, const struct ex_env *env, uint32_t reg, uint32_t id)
 	if (reg == EX_REGCOLLATION && (id & OTHER_COLLATION))
 		name =
 		    str_c(ex_collation_name(b->arena, id & ~OTHER_COLLATION));
+	if (is_text_search(reg))
+		name = str_c(ex_ts_name(b->arena, reg, id));
 	if (env->names &&
 	    (reg == EX_REGROLE || reg == EX_REGNAMESPACE || reg == EX_REGTYPE))
 		name = env->names->name(env->arg, reg, id);
@@ -273,6 +284,10 @@ BODY(format_type)
 	X(EX_REGNAMESPACE, "regnamespace", 4090, 4086, 1410118)                \
 	X(EX_REGROLE, "regrole", 4097, 4093, 1410121)                          \
 	X(EX_REGCOLLATION, "regcollation", 4192, 4195, 1410124)
+/* These have no to_<name>(). */
+#define EACH_SEARCH_TYPE(X)                                                    \
+	X(EX_REGCONFIG, "regconfig", 3735, 0, 1700001)                         \
+	X(EX_REGDICTIONARY, "regdictionary", 3770, 0, 1700004)
 
 #define TYPE(t, name_, array_, to_id, id)                                      \
 	&(const struct ex_type){.oid = (t),                                    \
@@ -296,7 +311,9 @@ BODY(format_type)
 	    .row_dec = reg_row_dec},
 #define FUNCS(t, name, array, to_id, id)                                       \
 	FN_STABLE(to_id, "to_" name, to_reg, t, EX_TEXT),                      \
-	    FN(id, "skaidb_int2_" name, convert, t, EX_INT2),                  \
+	    WIDTH_FUNCS(t, name, array, to_id, id)
+#define WIDTH_FUNCS(t, name, array, to_id, id)                                 \
+	FN(id, "skaidb_int2_" name, convert, t, EX_INT2),                      \
 	    FN((id) + 1, "skaidb_int8_" name, convert, t, EX_INT8),            \
 	    FN((id) + 2, "skaidb_" name "_int8", convert, EX_INT8, t),
 #define WIDTH_CASTS(t, id)                                                     \
@@ -307,7 +324,8 @@ BODY(format_type)
 	    {EX_INT4, t, EX_IMPLICIT, 0}, {t, EX_INT4, EX_ASSIGNMENT, 0},      \
 	    WIDTH_CASTS(t, id)
 
-static const struct ex_type *const types[] = {EACH_TYPE(TYPE)};
+static const struct ex_type *const types[] = {
+    EACH_TYPE(TYPE) EACH_SEARCH_TYPE(TYPE)};
 static const struct ex_func funcs[] = {
     FN_NULLS(1410020, "pg_typeof", type_of, EX_STABLE, EX_REGTYPE, EX_ANY),
     FN_NULLS(
@@ -316,7 +334,8 @@ static const struct ex_func funcs[] = {
 	EX_REGTYPE),
     FN(1410022, "skaidb_regtype_ne", ex_order_ne, EX_BOOL, EX_REGTYPE,
 	EX_REGTYPE),
-    FUNCS(EX_REGCLASS, "regclass", 2210, 3495, 1410100) EACH_TYPE(FUNCS)};
+    FUNCS(EX_REGCLASS, "regclass", 2210, 3495, 1410100) EACH_TYPE(FUNCS)
+	EACH_SEARCH_TYPE(WIDTH_FUNCS)};
 /* These keep pg_typeof(x) = 'integer' working, from when it returned text. */
 static const struct ex_op ops[] = {
     {"=", EX_REGTYPE, EX_REGTYPE, 1410021},
@@ -327,5 +346,5 @@ static const struct ex_cast casts[] = {
     {EX_REGPROCEDURE, EX_REGPROC, EX_IMPLICIT, 0},
     {EX_REGOPER, EX_REGOPERATOR, EX_IMPLICIT, 0},
     {EX_REGOPERATOR, EX_REGOPER, EX_IMPLICIT, 0},
-    WIDTH_CASTS(EX_REGCLASS, 1410100) EACH_TYPE(CASTS)};
+    WIDTH_CASTS(EX_REGCLASS, 1410100) EACH_TYPE(CASTS) EACH_SEARCH_TYPE(CASTS)};
 EX_AREA(ex_funcs_reg, EX_WITH(ops), EX_WITH(casts), EX_WITH(types));

@@ -108,22 +108,6 @@ static const struct gw_relation relations[] = {
 		   "tgdeferrable bool!, tginitdeferred bool!, tgnargs int2!, "
 		   "tgattr int2vector!, tgargs bytea!, tgqual pg_node_tree, "
 		   "tgoldtable name, tgnewtable name"},
-    {GW_TABLE(3602, "pg_ts_config", 10064, 10063),
-	.columns = "oid oid!, cfgname name!, cfgnamespace oid!, "
-		   "cfgowner oid!, cfgparser oid!"},
-    {GW_TABLE(3603, "pg_ts_config_map", 10066, 10065),
-	.columns = "mapcfg oid!, maptokentype int4!, mapseqno int4!, "
-		   "mapdict oid!"},
-    {GW_TABLE(3600, "pg_ts_dict", 10068, 10067),
-	.columns = "oid oid!, dictname name!, dictnamespace oid!, "
-		   "dictowner oid!, dicttemplate oid!, dictinitoption text"},
-    {GW_TABLE(3601, "pg_ts_parser", 10070, 10069),
-	.columns = "oid oid!, prsname name!, prsnamespace oid!, "
-		   "prsstart regproc!, prstoken regproc!, prsend regproc!, "
-		   "prsheadline regproc!, prslextype regproc!"},
-    {GW_TABLE(3764, "pg_ts_template", 10072, 10071),
-	.columns = "oid oid!, tmplname name!, tmplnamespace oid!, "
-		   "tmplinit regproc!, tmpllexize regproc!"},
     {GW_TABLE(1418, "pg_user_mapping", 10080, 10079), .restricted = true,
 	.columns = "oid oid!, umuser oid!, umserver oid!, umoptions text[]"},
 };

@@ -139,9 +139,9 @@ static const struct ex_func funcs[] = {
     VISIBLE(3815, "collation", builtin_is_visible),
     VISIBLE(2093, "conversion", gw_no_such_object),
     VISIBLE(3403, "statistics_obj", gw_no_such_object),
-    VISIBLE(3756, "ts_parser", gw_no_such_object),
-    VISIBLE(3757, "ts_dict", gw_no_such_object),
-    VISIBLE(3758, "ts_config", gw_no_such_object),
-    VISIBLE(3768, "ts_template", gw_no_such_object),
+    VISIBLE(3756, "ts_parser", builtin_is_visible),
+    VISIBLE(3757, "ts_dict", builtin_is_visible),
+    VISIBLE(3758, "ts_config", builtin_is_visible),
+    VISIBLE(3768, "ts_template", builtin_is_visible),
 };
 GW_FUNCTIONS(visibility);

@@ -205,4 +205,4 @@ in_extension(void *arg, struct arena *a, const char *schema, const char *name,
 }
 
 const struct ex_names gw_session_names = {
-    split, find, name_of, gw_dump_type, in_extension};
+    split, find, name_of, gw_dump_type, in_extension, gw_session_notice};

@@ -6,6 +6,7 @@
 #include "base/buf.h"
 #include "base/conf.h"
 #include "expr/datetime/datetime.h"
+#include "expr/fts/config.h"
 #include "expr/text/charset.h"
 
 struct err *
@@ -194,6 +195,20 @@ check_datestyle(struct arena *a, const struct setting *d, const char *text,
 }
 
 static struct err *
+check_search_config(struct arena *a, const struct setting *d, const char *text,
+    const char *old, const char **out)
+{
+	uint32_t oid;
+
+	(void)old;
+	if (ex_ts_find(a, NULL, EX_REGCONFIG, str_c(text), &oid))
+		return gw_setting_invalid(a, d, text);
+	*out =
+	    arena_printf(a, "pg_catalog.%s", ex_ts_name(a, EX_REGCONFIG, oid));
+	return NULL;
+}
+
+static struct err *
 check_timezone(struct arena *a, const struct setting *d, const char *text,
     const char *old, const char **out)
 {
@@ -326,7 +341,8 @@ const struct setting gw_setting_table[] = {
 	"Sets the default table access method for new tables."),
     TEXT("default_tablespace", "", 0,
 	"Sets the default tablespace to create tables and indexes in."),
-    UNUSED_TEXT("default_text_search_config", "pg_catalog.simple"),
+    {"default_text_search_config", SETTING_TEXT, "pg_catalog.english", 0, 0, 0,
+	NULL, check_search_config, "Sets default text search configuration."},
     UNUSED_ENUM("default_toast_compression", "pglz", "pglz,lz4"),
     BOOL("default_transaction_deferrable", "off",
 	"Sets the default deferrable status of new transactions."),

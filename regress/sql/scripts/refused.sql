@@ -22,7 +22,7 @@ create table t (a serial, b _nosuch);
 select '1'::xml, 'x'::nosuch;
 select 'x'::nosuch[];
 select 'x'::nosuch;
-prepare p (tsvector) as select 1;
+prepare p (xml) as select 1;
 -- a refusal names the missing form, not a statement that works
 create type pair as (a int);
 create view one as select 1 a;

@@ -11,25 +11,6 @@ overflow(const struct ex_agg_ctx *c)
 	    "value out of range: overflow");
 }
 
-static void
-put_double(struct buf *b, double d)
-{
-	uint64_t bits;
-
-	memcpy(&bits, &d, sizeof bits);
-	buf_le64(b, bits);
-}
-
-static double
-get_double(struct cur *in)
-{
-	uint64_t bits = cur_le64(in);
-	double d;
-
-	memcpy(&d, &bits, sizeof d);
-	return d;
-}
-
 /* Adds x to *sum; an overflow of finite operands is an error. */
 static struct err *
 add_checked(const struct ex_agg_ctx *c, double *sum, double x)

@@ -52,6 +52,40 @@ enum ex_statistic {
 	EX_STDDEV_SAMP
 };
 
+static inline void
+put_double(struct buf *b, double d)
+{
+	uint64_t bits;
+
+	memcpy(&bits, &d, sizeof bits);
+	buf_le64(b, bits);
+}
+
+static inline double
+get_double(struct cur *in)
+{
+	uint64_t bits = cur_le64(in);
+	double d;
+
+	memcpy(&d, &bits, sizeof d);
+	return d;
+}
+
+/* Copies the bytes of *v, if it has any, into a buffer that a state reuses. */
+static inline void
+keep_bytes(const struct ex_agg_ctx *c, struct val *v, void **bytes, size_t *cap)
+{
+	if (!val_has_bytes(v->type))
+		return;
+	if (v->u.s.len >= *cap) {
+		*cap = *cap ? 2 * v->u.s.len : v->u.s.len + 1;
+		*bytes = arena_alloc_raw(c->keep, *cap);
+	}
+	if (v->u.s.len)
+		memcpy(*bytes, v->u.s.p, v->u.s.len);
+	v->u.s.p = *bytes;
+}
+
 /* Reads a row count that can be added to `have` without overflow. */
 int64_t ex_agg_read_count(struct cur *in, int64_t have);
 

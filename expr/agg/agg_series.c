@@ -51,15 +51,7 @@ AGG_ADD(pick_add)
 	}
 	s->time = time;
 	s->value = v;
-	if (!val_has_bytes(v.type))
-		return NULL;
-	if (v.u.s.len >= s->cap) {
-		s->cap = s->cap ? 2 * v.u.s.len : v.u.s.len + 1;
-		s->bytes = arena_alloc_raw(c->keep, s->cap);
-	}
-	if (v.u.s.len)
-		memcpy(s->bytes, v.u.s.p, v.u.s.len);
-	s->value.u.s.p = s->bytes;
+	keep_bytes(c, &s->value, &s->bytes, &s->cap);
 	return NULL;
 }
 
@@ -167,25 +159,6 @@ AGG_ADD(runs_add)
 	else
 		append_run(c, s, one);
 	return NULL;
-}
-
-static void
-put_double(struct buf *b, double d)
-{
-	uint64_t bits;
-
-	memcpy(&bits, &d, sizeof bits);
-	buf_be64(b, bits);
-}
-
-static double
-get_double(struct cur *in)
-{
-	uint64_t bits = cur_be64(in);
-	double d;
-
-	memcpy(&d, &bits, sizeof d);
-	return d;
 }
 
 /* count { series, first time and value, last time and value, lost } */

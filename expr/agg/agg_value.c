@@ -25,15 +25,7 @@ static void
 keep(const struct ex_agg_ctx *c, struct extreme *s, struct val v)
 {
 	s->best = v;
-	if (!val_has_bytes(v.type))
-		return;
-	if (v.u.s.len >= s->cap) {
-		s->cap = s->cap ? 2 * v.u.s.len : v.u.s.len + 1;
-		s->bytes = arena_alloc_raw(c->keep, s->cap);
-	}
-	if (v.u.s.len)
-		memcpy(s->bytes, v.u.s.p, v.u.s.len);
-	s->best.u.s.p = s->bytes;
+	keep_bytes(c, &s->best, &s->bytes, &s->cap);
 }
 
 /* Positive if v is a better result than the value in s, 0 for a tie. */

@@ -11,8 +11,10 @@
 #include "gateway/session/session_int.h"
 #include "gateway/session/txn_deferred.h"
 #include "gateway/session/txn_schema.h"
+#include "gateway/session/txn_series.h"
 #include "gateway/session/txn_snapshot.h"
 #include "gateway/txn/commit.h"
+#include "sql/access/need.h"
 
 #include <stdio.h>
 
@@ -275,6 +277,37 @@ gw_txn_may_run(
 		return NULL;
 	return ERR(a, ERRCODE_ACTIVE_SQL_TRANSACTION,
 	    "%s cannot run inside BEGIN ATOMIC", sql_tag(stmt));
+}
+
+struct err *
+gw_txn_may_write(
+    const struct gw_session *s, struct arena *a, const struct cl_table *t)
+{
+	if (!s->atomic || !t->series.window_us)
+		return NULL;
+	return err_hint(ERR(a, ERRCODE_ACTIVE_SQL_TRANSACTION,
+			    "cannot write to time-series table \"%.*s\" inside "
+			    "BEGIN ATOMIC",
+			    STR_FMT(t->name)),
+	    "Write the samples after COMMIT, or use a plain BEGIN.");
+}
+
+struct err *
+gw_txn_may_insert(struct gw_session *s, struct gw_portal *p)
+{
+	if (!s->atomic)
+		return NULL;
+	for (const struct sql_need *n = p->plan->prepared->needs; n;
+	     n = n->next) {
+		const struct cl_table *t =
+		    n->kind == CL_TABLE && n->privileges & CL_INSERT
+			? cl_catalog_table(gw_txn_catalog(s), n->id)
+			: NULL;
+
+		if (t)
+			TRY(gw_txn_may_write(s, p->arena, t));
+	}
+	return NULL;
 }
 
 struct gw_txn_mark

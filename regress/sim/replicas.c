@@ -8,6 +8,7 @@
 #include "cluster/row.h"
 #include "cluster/shape.h"
 #include "expr/table.h"
+#include "regress/sim/stored_chunks.h"
 #include "storage/node.h"
 #include "storage/raft/group.h"
 #include "storage/rows/index.h"
@@ -401,6 +402,19 @@ states_differ(const struct fleet *f, const struct view *v, struct arena *a,
 	return NULL;
 }
 
+static struct stored_chunks
+chunks_at(const struct fleet_node *n, struct arena *a, uint32_t table,
+    struct cl_span span)
+{
+	struct stored_chunks x = {.arena = a};
+
+	if (n)
+		walk(n, KV_ROWS, a, table,
+		    (struct walk){
+			.span = span, .take = stored_chunks_take, .arg = &x});
+	return x;
+}
+
 static const char *
 table_differs(const struct fleet *f, struct view *v, struct arena *a,
     uint32_t table, uint32_t placement)
@@ -414,7 +428,11 @@ table_differs(const struct fleet *f, struct view *v, struct arena *a,
 		struct slot s = {
 		    table, p, (uint16_t)i, cl_group_span(p, (uint16_t)i)};
 		const char *why = slot_differs(f, a, &s);
+		struct stored_chunks chunks = chunks_at(replica_at(f, p, i, 0),
+		    a, table, cl_group_span(p, (uint16_t)i));
 
+		if (!why)
+			why = stored_chunks_wrong(&chunks);
 		if (why)
 			return why;
 	}
@@ -520,6 +538,7 @@ values_wrong(const struct fleet *f, struct view *v, struct arena *a,
 /* Entries as a sum of their digests: of an index' own, and of those that its
  * rows say it should have. */
 struct entries {
+	struct stored_chunks chunks;
 	struct arena *arena;
 	const struct ex_index *keys;
 	uint32_t index;
@@ -552,6 +571,7 @@ take_indexed(void *arg, struct str key, struct str val)
 	struct buf b;
 	bool in;
 
+	val = stored_chunks_fill(&x->chunks, key, val);
 	if (!cl_row_head(val, &h) || (h.flags & CL_ROW_TOMBSTONE))
 		return true;
 	buf_init(&b, x->arena);
@@ -591,6 +611,7 @@ entries_wrong(const struct fleet_node *n, struct arena *a,
 
 	walk(n, KV_INDEX, a, def->id,
 	    (struct walk){.span = span, .take = take_entry, .arg = &is});
+	should.chunks = chunks_at(n, a, def->table, span);
 	walk(n, KV_ROWS, a, def->table,
 	    (struct walk){.span = span, .take = take_indexed, .arg = &should});
 	buf_init(&key, a);

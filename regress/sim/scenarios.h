@@ -36,6 +36,8 @@ extern const struct scenario scenario_deferred;
 extern const struct scenario scenario_finalize;
 extern const struct scenario scenario_gateway_clocks;
 extern const struct scenario scenario_index;
+extern const struct scenario scenario_large_values;
+extern const struct scenario scenario_large_values_move;
 extern const struct scenario scenario_late;
 extern const struct scenario scenario_lease;
 extern const struct scenario scenario_move;

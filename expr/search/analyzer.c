@@ -62,7 +62,6 @@ ex_analyzer_names(struct arena *a)
 /* ---- words to terms ---- */
 
 struct analysis {
-	struct arena *arena;
 	struct str text;
 	const struct ex_language *language; /* NULL: no stemming */
 	bool folds_accents;
@@ -70,10 +69,10 @@ struct analysis {
 	void *arg;
 	uint32_t position;
 	struct buf word;
+	UChar *units[2]; /* NORMAL_MAX each */
 	/* Made at the first text that is not ASCII. */
 	UBreakIterator *breaks;
 	UText *piece;
-	UChar *units[2]; /* NORMAL_MAX each */
 	UErrorCode status;
 };
 
@@ -217,9 +216,6 @@ open_icu(struct analysis *x)
 			ubrk_close(made);
 	}
 	x->breaks = ubrk_clone(known, &x->status);
-	for (int i = 0; i < 2; i++)
-		x->units[i] =
-		    arena_alloc_raw(x->arena, NORMAL_MAX * sizeof(UChar));
 }
 
 static bool
@@ -346,8 +342,9 @@ ex_analyze(struct arena *a, const struct ex_analyzer *an, enum ex_analysis how,
     struct str text, ex_token_fn *fn, void *arg)
 {
 	size_t kind = (size_t)(an - analyzers);
-	struct analysis x = {.arena = a,
-	    .text = text,
+	UChar units[2][NORMAL_MAX];
+	struct analysis x = {.text = text,
+	    .units = {units[0], units[1]},
 	    .folds_accents = kind == FOLDING,
 	    .fn = fn,
 	    .arg = arg,

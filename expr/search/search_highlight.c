@@ -201,10 +201,11 @@ widen(struct str text, struct passage run, size_t length)
 	return p;
 }
 
+/* Stops early when the result is too long anyway. */
 static void
 put_escaped(struct buf *b, struct str text, size_t start, size_t end)
 {
-	for (size_t i = start; i < end; i++) {
+	for (size_t i = start; i < end && b->len <= EX_VALUE_MAX; i++) {
 		char c = text.p[i];
 		const char *entity = c == '<'    ? "&lt;"
 				     : c == '>'  ? "&gt;"

@@ -22,7 +22,7 @@ struct parser {
 	struct arena *arena;
 	struct ex_search *s;
 	size_t at;
-	uint32_t nesting, leaves_cap, nodes_cap;
+	uint32_t nesting, n_terms, leaves_cap, nodes_cap;
 	bool too_large;
 };
 
@@ -96,7 +96,7 @@ new_leaf(struct parser *p, uint32_t field, struct str term, bool prefix)
 	       (s->leaves[i].field != field || s->leaves[i].prefix != prefix ||
 		   !str_eq(s->leaves[i].term, term)))
 		i++;
-	if (i == EX_SEARCH_LEAVES_MAX) {
+	if (i == EX_SEARCH_LEAVES_MAX || ++p->n_terms > EX_SEARCH_NODES_MAX) {
 		p->too_large = true;
 		return NULL;
 	}

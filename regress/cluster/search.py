@@ -33,6 +33,7 @@ TOP = "select id, score() from {} where {} order by score() desc, id limit 10"
 GROUPS = "select tenant, count(*), max(score()) from {} where {} group by 1 order by 1"
 COUNT = "select count(*) from {} where {}"
 ALL = "select id, score(), highlight(body, 30) from {} where {} order by id"
+NO_INDEX = "set enable_indexscan = off; set enable_bitmapscan = off"
 INDEX = "create search index on {} (title, body) with (title.boost = 2.5)"
 
 
@@ -113,8 +114,7 @@ def results_are_equal_on_1_3_and_5_nodes_and_without_the_index():
                 rows = [row[:2] for row in want[ALL, condition]]
                 equal(want[TOP, condition],
                       sorted(rows, key=lambda row: (-row[1], row[0]))[:10], condition)
-            for settings in ("", "set enable_indexscan = off; set enable_bitmapscan = off",
-                             "set skaidb.pushdown = off"):
+            for settings in "", NO_INDEX, "set skaidb.pushdown = off":
                 same(answers(cluster, settings=settings), want,
                      "%d nodes %s" % (nodes, settings))
 
@@ -162,7 +162,8 @@ def a_dump_and_a_backup_keep_the_index():
     definition = "select indexdef from pg_indexes where tablename = 'doc' order by 1"
     with tempfile.TemporaryDirectory() as scratch, Source(0) as cluster:
         fill(cluster)
-        cluster.query("create view hit as select id, score() from doc where search('w7')")
+        cluster.query("create view hit as "
+                      "select id, score() from doc where search('w7')")
         want, indexes = answers(cluster), cluster.query(definition)
         server = ["-h", "127.0.0.1", "-p", str(cluster.port), "-U", "postgres"]
         dump = subprocess.run(["pg_dump", *server, "postgres"], check=True,

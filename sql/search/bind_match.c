@@ -256,6 +256,15 @@ searched_table(
 	return NULL;
 }
 
+/* An indexed column of an open table may have received only numbers so far. */
+static struct expr *
+field_value(const struct call *k, struct sql_rel *r, uint32_t col)
+{
+	if (!ex_search_is_text(r->cols[col].type))
+		return ex_const(k->b->arena, val_null(EX_TEXT));
+	return sql_rel_expr(k->b, k->c->scope->query, r, col, k->position);
+}
+
 static struct err *
 bind_search(const struct call *k, struct expr *query, struct expr **out)
 {
@@ -275,8 +284,7 @@ bind_search(const struct call *k, struct expr *query, struct expr **out)
 				continue;
 			TRY(field_of(k->b->arena, x, place,
 			    str_c(r->cols[i].name), &fields[s.n_fields++]));
-			args[s.n_fields] = sql_rel_expr(
-			    k->b, k->c->scope->query, r, i, k->position);
+			args[s.n_fields] = field_value(k, r, i);
 			break;
 		}
 	if (!s.n_fields)

@@ -13,7 +13,7 @@
 /* Longer words are only put in lower case, as far as they are ASCII. */
 #define WORD_MAX 255u
 /* Normalization can make 18 characters of one. */
-#define NORMAL_MAX (18 * (int32_t)WORD_MAX)
+#define EXPANSION_MAX 18
 
 /* ---- names ---- */
 
@@ -69,10 +69,11 @@ struct analysis {
 	void *arg;
 	uint32_t position;
 	struct buf word;
-	UChar *units[2]; /* NORMAL_MAX each */
 	/* Made at the first text that is not ASCII. */
 	UBreakIterator *breaks;
 	UText *piece;
+	UChar *units[2];
+	int32_t room; /* of each */
 	UErrorCode status;
 };
 
@@ -130,12 +131,12 @@ fold_accents(struct analysis *x, int32_t n)
 	UChar *in = x->units[0], *out = x->units[1];
 	int32_t kept = 0;
 
-	n = unorm2_normalize(unorm2_getNFDInstance(&x->status), out, n, in,
-	    NORMAL_MAX, &x->status);
+	n = unorm2_normalize(
+	    unorm2_getNFDInstance(&x->status), out, n, in, x->room, &x->status);
 	for (int32_t i = 0; U_SUCCESS(x->status) && i < n; i++) {
 		const char *plain = plain_letters(in[i]);
 
-		if (kept + 2 > NORMAL_MAX)
+		if (kept + 2 > x->room)
 			break;
 		if (!plain && (in[i] < 0x300 || in[i] > 0x36f))
 			out[kept++] = in[i];
@@ -145,7 +146,7 @@ fold_accents(struct analysis *x, int32_t n)
 	x->units[0] = out;
 	x->units[1] = in;
 	return unorm2_normalize(unorm2_getNFCInstance(&x->status), out, kept,
-	    in, NORMAL_MAX, &x->status);
+	    in, x->room, &x->status);
 }
 
 /* Spells the typographic apostrophe as ASCII's, and drops the dot that case
@@ -167,10 +168,10 @@ emit_normalized(struct analysis *x, size_t start, size_t end)
 	int32_t n = 0;
 	char *word;
 
-	u_strFromUTF8WithSub(x->units[0], NORMAL_MAX, &n, x->text.p + start,
+	u_strFromUTF8WithSub(x->units[0], x->room, &n, x->text.p + start,
 	    (int32_t)(end - start), 0xfffd, NULL, &x->status);
 	n = unorm2_normalize(unorm2_getNFKCCasefoldInstance(&x->status),
-	    x->units[0], n, x->units[1], NORMAL_MAX, &x->status);
+	    x->units[0], n, x->units[1], x->room, &x->status);
 	if (x->folds_accents)
 		n = fold_accents(x, n);
 	if (U_FAILURE(x->status))
@@ -216,6 +217,11 @@ open_icu(struct analysis *x)
 			ubrk_close(made);
 	}
 	x->breaks = ubrk_clone(known, &x->status);
+	x->room = EXPANSION_MAX *
+		  (int32_t)(x->text.len < WORD_MAX ? x->text.len : WORD_MAX);
+	for (int i = 0; i < 2; i++)
+		x->units[i] = arena_alloc_raw(
+		    x->word.arena, (size_t)x->room * sizeof(UChar));
 }
 
 static bool
@@ -342,9 +348,7 @@ ex_analyze(struct arena *a, const struct ex_analyzer *an, enum ex_analysis how,
     struct str text, ex_token_fn *fn, void *arg)
 {
 	size_t kind = (size_t)(an - analyzers);
-	UChar units[2][NORMAL_MAX];
 	struct analysis x = {.text = text,
-	    .units = {units[0], units[1]},
 	    .folds_accents = kind == FOLDING,
 	    .fn = fn,
 	    .arg = arg,

@@ -80,8 +80,9 @@ ascii_gives_the_tokens_of_icu(void)
 		char text[12] = "";
 
 		for (uint32_t i = draw(sizeof text); i--;)
-			text[i] = (char)(draw(8) ? common[draw(sizeof common - 1)]
-						 : (int)draw(127) + 1);
+			text[i] =
+			    (char)(draw(8) ? common[draw(sizeof common - 1)]
+					   : (int)draw(127) + 1);
 		MUST(!strcmp(tokens("standard", EX_ANALYZE_TERMS, text),
 		    tokens("standard", EX_ANALYZE_BY_ICU, text)));
 		arena_reset(a);
@@ -104,8 +105,8 @@ terms_are_counted_and_sorted(void)
 	MUST(t.n == 200 && t.length == 600);
 	for (uint32_t i = 0; i < t.n; i++)
 		CHECK(t.list[i].count == 3 &&
-		      str_eq(t.list[i].bytes,
-			  str_c(arena_printf(a, "w%03u", i))));
+		      str_eq(
+			  t.list[i].bytes, str_c(arena_printf(a, "w%03u", i))));
 	CHECK(!ex_search_terms(a, STR("standard"), val_int(EX_INT8, 1), &t) &&
 	      !t.n);
 	CHECK(ex_search_terms(a, STR("other"), val_null(EX_TEXT), &t) != NULL);
@@ -125,11 +126,11 @@ compiled(const char *text)
 	    .fields = NEW_N(a, struct ex_search_field, 2),
 	    .n_fields = 2};
 	for (uint32_t i = 0; i < 2; i++)
-		s->fields[i] = (struct ex_search_field){
-		    .name = i ? STR("y") : STR("x"),
-		    .analyzer = ex_analyzer_find(STR("standard")),
-		    .column = i,
-		    .boost = i ? 1000 : 2000};
+		s->fields[i] =
+		    (struct ex_search_field){.name = i ? STR("y") : STR("x"),
+			.analyzer = ex_analyzer_find(STR("standard")),
+			.column = i,
+			.boost = i ? 1000 : 2000};
 	MUST(!ex_search_compile(a, s));
 	return s;
 }
@@ -150,13 +151,25 @@ call(uint32_t func, struct str query, const char *x, const char *y)
 static void
 the_compiled_form_has_its_vector(void)
 {
-	const struct str vector =
-	    STR("\x01\x03\x07\x0e" "-x:a* +y:\"b c\""
-		"\x02" "\x01x\x08standard\x00\xd0\x0f"
-		"\x01y\x08standard\x01\xe8\x07"
-		"\x03" "\x00\x01\x01" "a" "\x01\x00\x01" "b" "\x01\x00\x01" "c"
-		"\x05" "\x02\x00\x02\x00" "\x00\x02\x00\x00" "\x01\x01\x02\x00"
-		"\x00\x01\x00\x01" "\x00\x01\x01\x02" "\x00");
+	const struct str vector = STR("\x01\x03\x07\x0e"
+				      "-x:a* +y:\"b c\""
+				      "\x02"
+				      "\x01x\x08standard\x00\xd0\x0f"
+				      "\x01y\x08standard\x01\xe8\x07"
+				      "\x03"
+				      "\x00\x01\x01"
+				      "a"
+				      "\x01\x00\x01"
+				      "b"
+				      "\x01\x00\x01"
+				      "c"
+				      "\x05"
+				      "\x02\x00\x02\x00"
+				      "\x00\x02\x00\x00"
+				      "\x01\x01\x02\x00"
+				      "\x00\x01\x00\x01"
+				      "\x00\x01\x01\x02"
+				      "\x00");
 	struct ex_search *s, *back;
 
 	begin();

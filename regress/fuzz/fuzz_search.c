@@ -46,7 +46,8 @@ use(struct arena *a, struct str bytes, const struct ex_search *s)
 	ASSERT(!matches.u.b || ex_search_term_query(a, s).op != EX_TERM_NONE);
 	snippet = call(a, EX_FN_SEARCH_HIGHLIGHT, marking, 6);
 	ASSERT(str_utf8(snippet.u.s, NULL));
-	ASSERT(!snippet.u.s.len || !memchr(snippet.u.s.p, '<', snippet.u.s.len));
+	ASSERT(
+	    !snippet.u.s.len || !memchr(snippet.u.s.p, '<', snippet.u.s.len));
 }
 
 static void

@@ -1,6 +1,7 @@
 #include "expr/index.h"
 
 #include "cluster/msg.h"
+#include "expr/func.h"
 #include "expr/table.h"
 
 _Static_assert(EX_INDEX_KEY_MAX + 64 <= CL_KEY_MAX, "a key travels");
@@ -15,7 +16,11 @@ struct ex_index {
 	uint32_t *places;    /* of each id, in table->columns */
 	struct expr **trees; /* by column of the index; NULL: the next plain */
 	struct expr *where;  /* NULL: all rows */
+	bool may_fail;       /* its trees may, also on short values */
 };
+
+/* Up to this size, a text makes a valid tsvector. */
+#define SHORT_BYTES (32u << 10)
 
 static struct err *
 malformed(struct arena *a, const struct cl_index *index)
@@ -58,6 +63,22 @@ decode_tree(struct arena *a, const struct cl_index *index, struct str tree,
 	return NULL;
 }
 
+static bool
+may_fail(const struct expr *e)
+{
+	static const char *const safe[] = {
+	    "to_tsvector", "textcat", "tsvector_concat"};
+	bool fails = e->node != EX_COLUMN && e->node != EX_CONST &&
+		     e->node != EX_COALESCE;
+
+	for (size_t i = 0; e->node == EX_CALL && i < sizeof safe / sizeof *safe;
+	     i++)
+		fails = fails && strcmp(e->u.func->name, safe[i]) != 0;
+	for (uint32_t i = 0; i < e->n_args && !fails; i++)
+		fails = may_fail(e->args[i]);
+	return fails;
+}
+
 static struct err *
 decode_trees(struct arena *a, struct ex_index *x)
 {
@@ -67,11 +88,13 @@ decode_trees(struct arena *a, struct ex_index *x)
 		const struct cl_index_column *c = &index->columns[i];
 		const struct ex_type *type = ex_type(c->type);
 
-		if (!x->table->open && (!type || !type->key_enc))
+		if (!x->table->open &&
+		    (!type || (!type->key_enc && !index->inverted)))
 			return malformed(a, index);
 		if (c->expr.len)
 			TRY(decode_tree(
 			    a, index, c->expr, c->type, &x->trees[i]));
+		x->may_fail |= x->trees[i] && may_fail(x->trees[i]);
 	}
 	if (index->where.len)
 		TRY(decode_tree(a, index, index->where, EX_BOOL, &x->where));
@@ -93,7 +116,7 @@ ex_index_open(struct arena *a, const struct cl_table *t,
 	x->trees = NEW_N(a, struct expr *, index->n_columns);
 	if (index->table != t->id)
 		return malformed(a, index);
-	if (!ex_index_is_stored(index)) {
+	if (!ex_index_is_stored(index) && !index->inverted) {
 		*out = x;
 		return NULL;
 	}
@@ -179,6 +202,8 @@ eval_columns(struct arena *a, const struct ex_index *x,
 			TRY(ex_eval(ctx, x->trees[i], &out[i]));
 		else
 			out[i] = ctx->row[plain++];
+		if (x->index->inverted)
+			continue;
 		if (!out[i].null && !ex_type(out[i].type)->key_enc)
 			return no_order(a, x, ex_type(out[i].type));
 		if (!out[i].null)
@@ -187,19 +212,37 @@ eval_columns(struct arena *a, const struct ex_index *x,
 	return NULL;
 }
 
-/* The values of the index' columns, from those of x->ids; *in false: the index
- * leaves the row out. */
-static struct err *
-read_columns(struct arena *a, const struct ex_index *x, const struct val *vals,
-    struct val *out, bool *in)
+struct err *
+ex_index_values(struct arena *a, const struct ex_index *x,
+    const struct val *inputs, struct val *out, bool *in)
 {
-	struct ex_ctx ctx = {
-	    .arena = a, .env = &ex_env_default, .row = vals, .n_row = x->n_ids};
+	struct ex_ctx ctx = {.arena = a,
+	    .env = &ex_env_default,
+	    .row = inputs,
+	    .n_row = x->n_ids};
 
-	*in = ex_index_is_stored(x->index);
+	*in = ex_index_is_stored(x->index) || x->index->inverted;
 	if (x->where)
 		TRY(ex_test(&ctx, x->where, in));
 	return *in ? eval_columns(a, x, &ctx, out) : NULL;
+}
+
+/* Refuses a row for which the nodes could not compute an inverted index's
+ * columns. Text is not analyzed twice where that cannot fail. */
+static struct err *
+check_inverted(
+    struct arena *a, const struct ex_index *x, const struct val *vals)
+{
+	struct val columns[CL_INDEX_COLUMNS_MAX];
+	size_t bytes = 0;
+	bool in;
+
+	for (uint32_t i = 0; i < x->index->n_inputs; i++)
+		if (!vals[i].null && val_has_bytes(vals[i].type))
+			bytes += vals[i].u.s.len;
+	return x->may_fail || x->where || bytes > SHORT_BYTES
+		   ? ex_index_values(a, x, vals, columns, &in)
+		   : NULL;
 }
 
 /* From the values of x->ids. */
@@ -210,7 +253,9 @@ put_key(struct arena *a, const struct ex_index *x, const struct val *vals,
 	struct val columns[CL_INDEX_COLUMNS_MAX];
 	size_t before = out->len, size;
 
-	TRY(read_columns(a, x, vals, columns, in));
+	if (x->index->inverted)
+		return check_inverted(a, x, vals);
+	TRY(ex_index_values(a, x, vals, columns, in));
 	if (!*in)
 		return NULL;
 	for (uint32_t i = 0; i < x->index->n_columns; i++)
@@ -239,14 +284,13 @@ ex_index_key(struct arena *a, const struct ex_index *x, const struct val *vals,
 	return put_key(a, x, values_of(a, x, vals), pk, out, in);
 }
 
-/* The same of a stored one. */
-static struct err *
-read_row(struct arena *a, const struct ex_index *x, struct str pk,
-    struct str row, struct val **out)
+struct err *
+ex_index_read(struct arena *a, const struct ex_index *x, struct str pk,
+    struct str row, struct val **inputs)
 {
-	*out = NEW_N(a, struct val, x->n_ids);
+	*inputs = NEW_N(a, struct val, x->n_ids);
 	return (x->table->open ? ex_table_read_stored : ex_table_read)(
-	    a, x->table, pk, row, x->ids, x->n_ids, *out);
+	    a, x->table, pk, row, x->ids, x->n_ids, *inputs);
 }
 
 struct err *
@@ -256,8 +300,41 @@ ex_index_row_key(struct arena *a, const struct ex_index *x, struct str pk,
 	struct val *vals;
 
 	*in = false;
-	TRY(read_row(a, x, pk, row, &vals));
+	TRY(ex_index_read(a, x, pk, row, &vals));
 	return put_key(a, x, vals, pk, out, in);
+}
+
+const struct cl_index *
+ex_index_definition(const struct ex_index *x)
+{
+	return x->index;
+}
+
+const uint32_t *
+ex_index_inputs(const struct ex_index *x, uint32_t *n)
+{
+	*n = x->n_ids;
+	return x->ids;
+}
+
+bool
+ex_index_same_inputs(
+    const struct ex_index *x, const struct val *one, const struct val *other)
+{
+	for (uint32_t i = 0; i < x->n_ids; i++) {
+		const struct val *v = &one[i], *w = &other[i];
+
+		if (v->type != w->type || v->null != w->null)
+			return false;
+		if (v->null)
+			continue;
+		if (val_has_bytes(v->type) ? !str_eq(v->u.s, w->u.s)
+		    : v->type == EX_BOOL
+			? v->u.b != w->u.b
+			: v->type == EX_INTERVAL || v->u.i != w->u.i)
+			return false;
+	}
+	return true;
 }
 
 /* ---- entries of unique and global indexes ---- */
@@ -274,7 +351,7 @@ put_row_entry(struct arena *a, const struct ex_index *x, const struct val *vals,
 
 	ASSERT(t && t->n_pkey == n + x->index->global && t->n_columns == n + 1);
 	*out = (struct ex_entry){.vals = NEW_N(a, struct val, n + 1)};
-	TRY(read_columns(a, x, vals, out->vals, &out->in));
+	TRY(ex_index_values(a, x, vals, out->vals, &out->in));
 	for (uint32_t i = 0; i < n && !x->index->nulls_not_distinct; i++)
 		out->in = out->in && !out->vals[i].null;
 	if (!out->in)
@@ -301,7 +378,7 @@ ex_index_row_entry(struct arena *a, const struct ex_index *x, struct str pk,
 {
 	struct val *vals;
 
-	TRY(read_row(a, x, pk, row, &vals));
+	TRY(ex_index_read(a, x, pk, row, &vals));
 	return put_row_entry(a, x, vals, pk, out);
 }
 

@@ -19,7 +19,8 @@
 struct ex_index;
 
 /* Whether rows have keys in the index. A gin, gist, spgist or brin index is
- * only recorded in the catalog; a hash index is stored like a btree. */
+ * inverted or only recorded in the catalog; a hash index is stored like a
+ * btree. */
 static inline bool
 ex_index_is_stored(const struct cl_index *x)
 {
@@ -41,6 +42,24 @@ struct err *ex_index_key(struct arena *a, const struct ex_index *x,
 /* The same of a stored row. */
 struct err *ex_index_row_key(struct arena *a, const struct ex_index *x,
     struct str pk, struct str row, struct buf *out, bool *in);
+
+/* ---- for inverted indexes, whose rows have no key (inverted/inverted.h) ----
+ */
+
+const struct cl_index *ex_index_definition(const struct ex_index *x);
+/* The ids of the table's columns that the index reads. */
+const uint32_t *ex_index_inputs(const struct ex_index *x, uint32_t *n);
+/* Reads their values from a stored row. */
+struct err *ex_index_read(struct arena *a, const struct ex_index *x,
+    struct str pk, struct str row, struct val **inputs);
+/* True only if two lists of such values are identical. */
+bool ex_index_same_inputs(
+    const struct ex_index *x, const struct val *one, const struct val *other);
+/* Computes the index's columns from them. *in false: it leaves the row out. */
+struct err *ex_index_values(struct arena *a, const struct ex_index *x,
+    const struct val *inputs, struct val *out, bool *in);
+
+/* ---- unique and global indexes ---- */
 
 /* Of a unique index: the row of its table of entries (index->entries, which is
  * there) that says that a value is taken. */

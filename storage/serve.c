@@ -262,6 +262,28 @@ serve_scan_plan(struct st_request *r, void *msg)
 }
 
 static struct err *
+serve_scan_terms(struct st_request *r, void *msg)
+{
+	const struct cl_scan_terms *m = msg;
+	struct st_scan_ask ask;
+	struct cl_page out;
+	void *scan;
+
+	TRY(cl_msg_decode(r->arena, CL_MSG_SCAN, m->scan, &scan));
+	if (refuse_scan(r, scan))
+		return NULL;
+	ask = scan_ask(r, scan, m->resume);
+	ask.among = m->ranges;
+	ask.n_among = m->n_ranges;
+	ask.inverted = m->index;
+	ask.term_request = m->request;
+	ask.program = m->program;
+	TRY(st_scan(&ask, &out));
+	st_reply(r, CL_MSG_PAGE, &out);
+	return NULL;
+}
+
+static struct err *
 serve_scan_among(struct st_request *r, void *msg)
 {
 	const struct cl_scan_among *m = msg;
@@ -288,12 +310,14 @@ serve_inner(struct st_request *r, uint16_t kind, struct str body)
 	    {CL_MSG_SCAN_INDEX, serve_scan_index},
 	    {CL_MSG_SCAN_AMONG, serve_scan_among},
 	    {CL_MSG_SCAN_PLAN, serve_scan_plan},
+	    {CL_MSG_SCAN_TERMS, serve_scan_terms},
 	};
 	void *read;
 
 	for (size_t i = 0; i < sizeof reads / sizeof *reads; i++) {
 		if (reads[i].kind != kind ||
-		    (r->as && kind == CL_MSG_SCAN_PLAN))
+		    (r->as && (kind == CL_MSG_SCAN_PLAN ||
+				  kind == CL_MSG_SCAN_TERMS)))
 			continue;
 		TRY(cl_msg_decode(r->arena, kind, body, &read));
 		return reads[i].serve(r, read);
@@ -802,6 +826,7 @@ static const struct {
     {CL_MSG_SCAN_INDEX, serve_scan_index},
     {CL_MSG_SCAN_AMONG, serve_scan_among},
     {CL_MSG_SCAN_PLAN, serve_scan_plan},
+    {CL_MSG_SCAN_TERMS, serve_scan_terms},
     {CL_MSG_READ_WITHIN, serve_within},
     {CL_MSG_NEWEST_GET, serve_newest},
     {CL_MSG_HOLD, serve_hold},

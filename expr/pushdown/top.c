@@ -7,7 +7,7 @@
 
 struct entry {
 	struct str order; /* the keys, comparable as bytes */
-	struct val first; /* the first key, if it is ordered as an integer */
+	struct val first; /* the first key, unless it has bytes */
 	struct cl_row row;
 };
 
@@ -151,6 +151,12 @@ uint32_t
 ex_top_count(const struct ex_top *t)
 {
 	return t->n;
+}
+
+const struct val *
+ex_top_last_key(const struct ex_top *t)
+{
+	return t->n == t->p->limit ? &t->heap[0].first : NULL;
 }
 
 struct cl_row

@@ -17,6 +17,9 @@ void ex_top_keep(struct ex_top *t, struct cl_row row);
 /* Returns the size of the rows that are kept. */
 size_t ex_top_bytes(const struct ex_top *t);
 uint32_t ex_top_count(const struct ex_top *t);
+/* The first key of the last row, if no further row has room; else NULL. It is
+ * valid only if its type has no bytes. */
+const struct val *ex_top_last_key(const struct ex_top *t);
 /* The rows are in no order. */
 struct cl_row ex_top_row(const struct ex_top *t, uint32_t i);
 

@@ -1,6 +1,6 @@
 /* CREATE INDEX and ALTER INDEX. */
 #include "cluster/options.h"
-#include "expr/index.h"
+#include "expr/inverted/inverted.h"
 #include "gateway/commands/index.h"
 #include "gateway/commands/target.h"
 #include "gateway/ddl/index.h"
@@ -82,6 +82,8 @@ gw_util_index(struct gw_session *s, struct gw_portal *p)
 		    p->arena, index.method, &ci->options, &index.options));
 	if (cl_catalog_cluster(p->env.catalog)->level < CL_LEVEL_QUERY)
 		drop_unstorable(p->arena, &index);
+	if (cl_catalog_cluster(p->env.catalog)->level >= CL_LEVEL_CONTENT)
+		ex_inverted_define(p->arena, t, &index);
 	def.parts = parts;
 	def.name = ci->name ? str_c(ci->name) : STR_NONE;
 	TRY(gw_ddl_create_index(&p->stmt, p->arena, &def, &created));

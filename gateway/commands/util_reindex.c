@@ -1,6 +1,7 @@
 /* REINDEX. It rewrites the table, which derives all of its indexes from the
  * rows again (gateway/ddl/rewrite.h). */
 #include "expr/index.h"
+#include "expr/inverted/gin.h"
 #include "gateway/commands/index.h"
 #include "gateway/commands/target.h"
 #include "gateway/ddl/rewrite.h"
@@ -53,6 +54,17 @@ report(const struct reindexing *x, struct str index)
 	gw_session_notice(x->p->session, e);
 }
 
+/* A gin index that is only recorded may become an inverted one. */
+static bool
+is_rebuilt(const struct cl_index *x)
+{
+	bool terms = str_eq(x->method, STR("gin"));
+
+	for (uint32_t i = 0; i < x->n_columns; i++)
+		terms = terms && ex_gin_has_terms(&x->columns[i]);
+	return ex_index_is_stored(x) || x->inverted || terms;
+}
+
 /* A primary key has no entries of its own: the rows are stored by it. */
 static bool
 has_entries(const struct cl_catalog *c, const struct cl_table *t)
@@ -61,7 +73,7 @@ has_entries(const struct cl_catalog *c, const struct cl_table *t)
 	size_t at = 0;
 
 	while ((index = cl_index_each(c, t->id, &at)))
-		if (ex_index_is_stored(index))
+		if (is_rebuilt(index))
 			return true;
 	return false;
 }
@@ -130,7 +142,10 @@ reindex_index(const struct reindexing *x, const struct sql_name *name)
 	struct gw_named_index found;
 
 	TRY(gw_index_find(x->p, name, false, &found));
-	if (found.index && ex_index_is_stored(found.index))
+	if (x->p->st->stmt->u.reindex.search)
+		TRY(gw_search_index_expected(
+		    x->p->arena, found.index, name->name));
+	if (found.index && is_rebuilt(found.index))
 		TRY(rebuild(x, found.table->id));
 	report(x, str_c(name->name));
 	return NULL;

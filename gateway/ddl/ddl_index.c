@@ -1,6 +1,7 @@
 /* Indexes: making them, which takes until every member has filled its own in,
  * and changing their names. */
 #include "base/fiber.h"
+#include "expr/inverted/inverted.h"
 #include "gateway/ddl/checks.h"
 #include "gateway/ddl/ddl_int.h"
 #include "gateway/ddl/pending.h"
@@ -114,11 +115,20 @@ struct create {
 };
 
 void
+gw_index_define_terms(
+    struct gw_change *ch, const struct cl_table *t, struct cl_index *x)
+{
+	if (cl_catalog_cluster(ch->catalog)->level >= CL_LEVEL_CONTENT)
+		ex_inverted_define(ch->arena, t, x);
+}
+
+void
 gw_index_add(struct gw_change *ch, struct cl_table *t, struct cl_index *x)
 {
 	struct cl_object o = {.kind = CL_INDEX};
 
 	x->id = cl_ddl_ids_in(ch->ddl, t->id, GW_INDEX_IDS(x));
+	gw_index_define_terms(ch, t, x);
 	x->schema = t->schema;
 	x->table = t->id;
 	/* Of one that is made with its table every writer knows. */

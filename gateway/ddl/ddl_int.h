@@ -100,6 +100,9 @@ extern const struct cl_column gw_hidden_columns[2];
 /* A new index of t, which is changed so that its writers know the index; id,
  * schema, table and version are filled in. */
 void gw_index_add(struct gw_change *ch, struct cl_table *t, struct cl_index *x);
+/* Decides whether a new index is inverted, and by which libraries. */
+void gw_index_define_terms(
+    struct gw_change *ch, const struct cl_table *t, struct cl_index *x);
 /* Until the members have filled it in. When that failed, with what a row gave.
  */
 struct err *gw_index_wait(struct gw_stmt *s, struct arena *a, uint32_t id);

@@ -270,6 +270,7 @@ create_index(struct gw_change *ch, struct gw_rewrite *r,
 		return e;
 	}
 	x->id = o.id = cl_ddl_ids_in(ch->ddl, t->id, GW_INDEX_IDS(x));
+	gw_index_define_terms(ch, t, x);
 	x->table = t->id;
 	x->version = 0;
 	x->oid = 0;

@@ -28,6 +28,7 @@ struct feed {
 	struct cl_scan_index by_index;
 	struct cl_scan_among among;
 	struct cl_scan_plan plan;
+	struct cl_scan_terms terms;
 	bool program; /* its requests carry the program */
 	struct buf resume;
 	bool resumed; /* pages came: ask for more with the resume key */
@@ -67,6 +68,8 @@ struct sql_scan {
 	struct str program; /* encoded; empty once nodes could not run it */
 	uint32_t
 	    n_candidates; /* of what->candidates that are sent: all or none */
+	struct str term_request; /* for what->inverted; empty: none is sent */
+	bool statistics; /* its rows are computed, with their counts as `key` */
 	const struct ex_reader *reader; /* NULL: of an open table */
 	enum tally {
 		ROWS,

@@ -354,6 +354,7 @@ static const struct sql_source_ops source_ops = {
     .hidden_key = source_hidden_key,
     .check = source_check,
     .scan_sample = gw_scan_sample,
+    .term_statistics = gw_source_statistics,
     .runs_programs = gw_source_runs_programs,
     .table_rows = gw_source_table_rows,
 };

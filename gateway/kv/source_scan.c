@@ -12,6 +12,7 @@
 #include "cluster/resume.h"
 #include "cluster/row.h"
 #include "cluster/shape.h"
+#include "expr/inverted/request.h"
 #include "expr/pushdown/program.h"
 #include "expr/series/layout.h"
 #include "gateway/kv/propose.h"
@@ -139,8 +140,20 @@ feed_begin_plan(struct feed *st, struct gw_peer *peer, struct str resume)
 	    .candidates = (struct cl_index_range *)(uintptr_t)what->candidates,
 	    .n_candidates = sc->n_candidates,
 	    .program = st->program ? sc->program : STR_NONE};
+	if (!sc->term_request.len) {
+		gw_source_call(sc->src->stmt, peer, &st->call, CL_MSG_SCAN_PLAN,
+		    &st->plan);
+		return;
+	}
+	st->terms = (struct cl_scan_terms){.index = what->inverted->id,
+	    .resume = resume,
+	    .scan = st->plan.scan,
+	    .ranges = st->plan.ranges,
+	    .n_ranges = st->plan.n_ranges,
+	    .request = sc->term_request,
+	    .program = st->plan.program};
 	gw_source_call(
-	    st->scan->src->stmt, peer, &st->call, CL_MSG_SCAN_PLAN, &st->plan);
+	    sc->src->stmt, peer, &st->call, CL_MSG_SCAN_TERMS, &st->terms);
 }
 
 /* Sends for the next page: the first, or the one behind the resume key. */
@@ -161,7 +174,8 @@ feed_begin(struct feed *st, struct gw_peer *peer)
 	if (st->scan->raw)
 		gw_raw_prepare(st->scan->raw, &st->msg);
 	st->program = st->program && st->scan->program.len;
-	if (st->program || st->scan->n_candidates) {
+	if (st->program || st->scan->n_candidates ||
+	    st->scan->term_request.len) {
 		feed_begin_plan(st, peer, resume);
 		return;
 	}
@@ -458,6 +472,13 @@ feed_has(const struct feed *st, uint16_t slot)
 	return false;
 }
 
+/* Whether its pages may have computed rows, and so end at their resume keys. */
+static bool
+feed_computes(const struct feed *st)
+{
+	return st->program || st->scan->statistics;
+}
+
 static struct err *
 page_check(const struct feed *st, struct arena *a, const struct cl_page *in)
 {
@@ -466,17 +487,18 @@ page_check(const struct feed *st, struct arena *a, const struct cl_page *in)
 	for (uint32_t i = 0; i < in->n_rows; i++) {
 		uint16_t slot;
 
-		if (!in->rows[i].key.len && st->program &&
-		    st->scan->what->program->kind != EX_PROGRAM_TOP)
+		if (!in->rows[i].key.len && feed_computes(st) &&
+		    (!st->program ||
+			st->scan->what->program->kind != EX_PROGRAM_TOP))
 			continue; /* computed */
 		if (!row_key_sound(st->scan, in->rows[i].key, &slot) ||
 		    (i + 1 == in->n_rows && !feed_has(st, slot)))
 			return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
 			    "a node sent a row that was not asked for");
 	}
-	if (!in->done &&
-	    (st->program ? !cl_resume_get(in->resume, st->msg.n_slots, &at)
-			 : !in->resume.len))
+	if (!in->done && (feed_computes(st) ? !cl_resume_get(in->resume,
+						  st->msg.n_slots, &at)
+					    : !in->resume.len))
 		return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
 		    "a node sent scan results without a valid position to "
 		    "continue from");
@@ -511,12 +533,12 @@ feed_stand(struct feed *st, const struct cl_page *in)
 	struct cl_resume at;
 	struct str key;
 
-	if (st->program && !mutate("partial_page_counted_twice")) {
+	if (feed_computes(st) && !mutate("partial_page_counted_twice")) {
 		ASSERT(cl_resume_get(in->resume, st->msg.n_slots, &at));
 		st->slot = st->msg.slots[at.slot].slot;
 		buf_set(&st->last, at.begun ? at.key : STR_NONE);
 		st->advanced = true;
-	} else if (!st->program && in->n_rows) {
+	} else if (!feed_computes(st) && in->n_rows) {
 		key = page_furthest(sc, in);
 		ASSERT(row_key_sound(sc, key, &st->slot));
 		buf_set(&st->last,
@@ -834,6 +856,14 @@ scan_prepare(struct sql_scan *sc)
 	}
 	if (plans && !what->index)
 		sc->n_candidates = what->n_candidates;
+	if (what->terms && !what->ordered && !what->index &&
+	    !sc->src->stmt->within) {
+		buf_init(&b, sc->arena);
+		ex_term_request_encode(
+		    &b, &(struct ex_term_request){
+			    EX_TERM_CANDIDATES, .query = *what->terms});
+		sc->term_request = buf_view(&b);
+	}
 	if (plans && what->program) {
 		ASSERT(!what->limit && !what->count_only);
 		buf_init(&b, sc->arena);
@@ -910,6 +940,11 @@ emit_computed(struct sql_scan *sc, struct arena *a, const struct cl_row *in,
 {
 	const struct ex_program *p = sc->what->program;
 
+	if (sc->statistics) {
+		*row = (struct sql_row){
+		    .key = arena_str(a, in->value), .computed = true};
+		return NULL;
+	}
 	*row = (struct sql_row){.computed = true,
 	    .vals = NEW_N(a, struct val, p->n_keys + p->n_aggs + 1)};
 	return ex_program_get_row(a, p, arena_str(a, in->value), row->vals);

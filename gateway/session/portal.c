@@ -206,12 +206,22 @@ check_read_only(struct gw_session *s, struct gw_portal *p)
 	    pr->verb ? pr->verb : sql_tag(p->st->stmt));
 }
 
+static bool
+may_use_index(void *arg, const struct cl_index *index)
+{
+	struct gw_portal *p = arg;
+
+	return (!index->inverted ||
+		   gw_settings_derived(p->session->settings)->inverted_scans) &&
+	       gw_snapshot_has_index(&p->stmt, index);
+}
+
 static void
 set_env(struct gw_session *s, struct gw_portal *p)
 {
 	gw_session_env(s, p->plan->catalog, &p->ex, p->path, &p->env);
-	p->env.may_use_index = gw_snapshot_has_index;
-	p->env.may_use_index_arg = &p->stmt;
+	p->env.may_use_index = may_use_index;
+	p->env.may_use_index_arg = p;
 }
 
 #define UTILITY_RETRIES    8u

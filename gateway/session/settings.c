@@ -184,6 +184,8 @@ derive(struct gw_settings *s)
 	d->consistency = now(s, "skaidb.consistency");
 	d->replica = strcmp(now(s, "session_replication_role"), "replica") == 0;
 	d->pushdown = on(s, "skaidb.pushdown");
+	d->inverted_scans =
+	    on(s, "enable_indexscan") && on(s, "enable_bitmapscan");
 	d->trace = on(s, "skaidb.trace");
 	d->validate_writes = now(s, "skaidb.validate_writes");
 	d->transaction_bytes = bytes(s, "transaction_size_limit");

@@ -33,7 +33,8 @@ struct gw_derived {
 	uint64_t path_version;   /* raised whenever that changes, by whatever */
 	const char *consistency; /* "one", "quorum", "all" */
 	bool pushdown;
-	bool replica; /* session_replication_role */
+	bool inverted_scans; /* enable_indexscan and enable_bitmapscan */
+	bool replica;        /* session_replication_role */
 	bool trace;
 	const char *validate_writes; /* "off", "plain", "on" */
 	size_t transaction_bytes;    /* transaction_size_limit */

@@ -773,6 +773,7 @@ static const struct sql_source_ops overlay_ops = {
     .reach = overlay_reach,
     .check = overlay_check,
     .scan_sample = gw_scan_sample,
+    .term_statistics = gw_source_statistics,
     .runs_programs = overlay_runs_programs,
     .table_rows = overlay_table_rows,
     .changes_rows = gw_overlay_changes_rows,

@@ -191,6 +191,7 @@ static const struct sql_source_ops reads_ops = {
     .scan_next = reads_scan_next,
     .scan_close = reads_scan_close,
     .scan_count = reads_scan_count,
+    .term_statistics = gw_source_statistics,
     .changes = gw_scan_changes,
     .write = reads_write,
     .finish = reads_finish,

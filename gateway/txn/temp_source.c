@@ -174,6 +174,15 @@ route_scan_sample(struct sql_source *s, struct arena *a,
 		   : gw_scan_sample(s, a, what, count);
 }
 
+static struct err *
+route_statistics(struct sql_source *s, struct arena *a,
+    const struct sql_scan_req *what, struct sql_term_statistics *stats)
+{
+	return cl_id_is_temp(what->table->id)
+		   ? gw_source_statistics_here(s, a, what, stats)
+		   : gw_source_statistics(s, a, what, stats);
+}
+
 static bool
 route_runs_programs(struct sql_source *s, const struct cl_table *t)
 {
@@ -330,6 +339,7 @@ static const struct sql_source_ops router_ops = {
     .reach = route_reach,
     .check = route_check,
     .scan_sample = route_scan_sample,
+    .term_statistics = route_statistics,
     .runs_programs = route_runs_programs,
     .table_rows = route_table_rows,
     .changes_rows = route_changes_rows,

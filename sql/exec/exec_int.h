@@ -163,6 +163,8 @@ struct sql_reach {
 	uint32_t n_index_cond;
 	const struct cl_index_range *candidates; /* as in sql_scan_req */
 	uint32_t n_candidates;
+	const struct cl_index *inverted; /* this and the next: likewise */
+	const struct ex_term_query *terms;
 	const struct sql_probe *probe; /* tried before the ranges; or NULL */
 };
 /* For qsort, of struct str. */

@@ -4,6 +4,7 @@
 #include "base/map.h"
 #include "base/mutate.h"
 #include "expr/table.h"
+#include "sql/bind/match.h"
 #include "sql/change/carried.h"
 #include "sql/exec/modify.h"
 #include "sql/exec/pushdown.h"
@@ -31,6 +32,7 @@ struct scan {
 	struct sql_prop *probing; /* EXPLAIN: for how many values */
 	struct sql_prop *asked;   /* EXPLAIN VERBOSE: how many places */
 	struct sql_prop *pushed;  /* EXPLAIN: what the nodes compute */
+	struct sql_prop *search;  /* EXPLAIN: where a search ends */
 	/* a batch of points */
 	struct sql_row *rows;
 	bool *found;
@@ -440,6 +442,10 @@ set_title(struct scan *s)
 	alias = s->rel->aliased ? arena_printf(a, " %s", s->rel->name) : "";
 	if (s->access.empty)
 		s->node.title = "Result";
+	else if (s->access.inverted)
+		s->node.title = arena_printf(a,
+		    "Inverted Index Scan using %.*s on %.*s%s",
+		    STR_FMT(s->access.inverted->name), STR_FMT(t->name), alias);
 	else if (keyed && key.len)
 		s->node.title =
 		    arena_printf(a, "Index Scan %susing %.*s on %.*s%s",
@@ -495,6 +501,13 @@ candidate_keys(const struct scan *s)
 	return buf_cstr(&b);
 }
 
+/* On a distribute_by table the nodes only filter the rows of a search. */
+static bool
+gathers_search(const struct scan *s)
+{
+	return s->rel->table->n_distribute && sql_has_search(s->req.filter);
+}
+
 static void
 explain(struct scan *s, const struct sql_query *q, struct expr *filter)
 {
@@ -518,6 +531,10 @@ explain(struct scan *s, const struct sql_query *q, struct expr *filter)
 		    sql_expr_text(x->arena, q, filter, false));
 	if (s->access.n_candidates)
 		sql_node_prop(&s->node, "Candidates From", candidate_keys(s));
+	if (sql_has_search(filter))
+		s->search = sql_node_prop(&s->node, "Search Path",
+		    gathers_search(s) ? "row gather (distribute_by table)"
+				      : "row gather");
 	s->pushed = sql_node_prop(&s->node, "Computed At Nodes", NULL);
 	s->probing = sql_node_prop(&s->node, "Probe", NULL);
 	if (x->plan->verbose)
@@ -622,6 +639,8 @@ plan_scan(struct scan *s, const struct sql_query *q, struct sql_conjs *conjs,
 	s->req.index = s->access.index;
 	s->req.candidates = s->access.candidates;
 	s->req.n_candidates = s->access.n_candidates;
+	s->req.inverted = s->access.inverted;
+	s->req.terms = s->access.terms;
 	s->req.places = s->access.places;
 	s->req.n_places = s->access.n_places;
 	set_filters(s, q, mine, n);
@@ -666,7 +685,7 @@ sql_scan_order(struct sql_node *n, const struct sql_query *q)
 
 	if (s->access.empty || (s->access.points && s->access.n_keys <= 1))
 		return true;
-	if (s->access.n_candidates ||
+	if (s->access.n_candidates || s->access.inverted ||
 	    !sql_key_order(s->access.key, s->access.n_pinned, q, &reverse) ||
 	    (s->access.points && reverse))
 		return false;
@@ -752,7 +771,7 @@ sql_scan_expect_few(struct sql_node *n)
 
 	s->req.few = true;
 	if (!s->rel->lock || s->rel->lock_wait != SQL_ROW_SKIP ||
-	    s->access.points || s->access.n_candidates)
+	    s->access.points || s->access.n_candidates || s->access.inverted)
 		return;
 	s->req.ordered = true;
 	s->req.lock_wait = SQL_ROW_SKIP;
@@ -814,12 +833,16 @@ sql_scan_run(struct sql_node *scan, const struct ex_program *base,
 
 	if (s->access.empty || s->access.points || s->access.probe ||
 	    s->residual || s->req.ordered || s->req.limit ||
-	    !sql_can_push(scan->x, s->rel))
+	    !sql_can_push(scan->x, s->rel) || gathers_search(s))
 		return false;
 	p = localise_program(&l, base);
 	if (l.missing || !ex_program_can_travel(scan->x->arena, p))
 		return false;
 	s->req.program = p;
+	if (s->search && p->kind != EX_PROGRAM_ROWS)
+		s->search->text = p->kind == EX_PROGRAM_TOP
+				      ? "sharded top-k"
+				      : "sharded aggregation";
 	if (s->pushed)
 		s->pushed->text = program_text(scan->x->arena, p);
 	return true;
@@ -881,7 +904,8 @@ sql_count_node(struct sql_node *scan)
 	struct scan *s = scan_of(scan);
 	struct count *c;
 
-	if (s->residual || s->access.points || scan->x->env->no_pushdown)
+	if (s->residual || s->access.points || scan->x->env->no_pushdown ||
+	    gathers_search(s))
 		return NULL;
 	if (s->access.probe && s->req.filter) {
 		if (s->access.index->unique)
@@ -889,6 +913,8 @@ sql_count_node(struct sql_node *scan)
 		s->access.probe = NULL; /* they may be many */
 	}
 	say_asked(s, false);
+	if (s->search)
+		s->search->text = "sharded aggregation";
 	c = sql_node_new(scan->x, sizeof *c, "Aggregate", count_next);
 	c->scan = s;
 	c->node.left = scan;

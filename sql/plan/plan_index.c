@@ -144,7 +144,8 @@ key_of_index(struct sql_exec *x, const struct sql_rel *r,
 {
 	struct sql_key *k;
 
-	if (index->state != CL_INDEX_PUBLIC || !ex_index_is_stored(index))
+	if (index->state != CL_INDEX_PUBLIC ||
+	    !(ex_index_is_stored(index) || index->inverted))
 		return NULL;
 	k = key_new(x, r, index, index->n_columns);
 	if (!has_rows_wanted(k, conjs, n))
@@ -273,8 +274,14 @@ sql_choose_key(struct sql_exec *x, struct sql_choice *c)
 		    !x->env->may_use_index(x->env->may_use_index_arg, index))
 			continue;
 		k = key_of_index(x, c->rel, index, c->conjs, c->n);
-		if (k)
+		if (k && !index->inverted) {
 			consider(k, c);
+		} else if (k) {
+			c->inverted =
+			    arena_more(x->arena, c->inverted, c->n_inverted,
+				&c->inverted_cap, sizeof(struct sql_key *));
+			c->inverted[c->n_inverted++] = k;
+		}
 	}
 }
 
@@ -288,10 +295,11 @@ sql_plan_access(struct sql_exec *x, const struct sql_query *q,
 	memset(out, 0, sizeof *out);
 	out->index_cond = NEW_N(x->arena, struct expr *, n + 1);
 	sql_choose_key(x, &c);
-	if (c.best == c.pkey && !c.best->n_arms && !sql_key_is_exact(c.best) &&
-	    !x->env->no_pushdown)
+	sql_plan_inverted(&c, out);
+	if (!out->inverted && c.best == c.pkey && !c.best->n_arms &&
+	    !sql_key_is_exact(c.best) && !x->env->no_pushdown)
 		sql_plan_candidates(&c, out);
-	if (!out->n_candidates)
+	if (!out->n_candidates && !out->inverted)
 		TRY(sql_choose_order(x, &c));
 	sql_key_places(c.pkey, out);
 	sql_key_reach(c.best, out);

@@ -63,6 +63,8 @@ struct sql_choice {
 	/* Out. */
 	struct sql_key **keys; /* all that were considered */
 	uint32_t n_keys, keys_cap;
+	struct sql_key **inverted; /* the inverted indexes that have the rows */
+	uint32_t n_inverted, inverted_cap;
 	struct sql_key *pkey, *best;
 	struct sql_key *sorted; /* the best in the query's order; or NULL */
 };
@@ -81,6 +83,11 @@ void sql_key_note_or(struct sql_key *k, struct sql_conj *conj);
 void sql_ranges_merge(struct sql_ranges *r);
 /* Sets out->candidates if the arms of an OR bound different keys. */
 void sql_plan_candidates(const struct sql_choice *c, struct sql_reach *out);
+
+/* ---- plan_inverted.c ---- */
+/* Sets out->inverted and out->terms, and makes the primary key the best, if an
+ * inverted index serves the conditions. */
+void sql_plan_inverted(struct sql_choice *c, struct sql_reach *out);
 
 /* ---- estimate.c ---- */
 /* Returns the number of nodes whose work adds up in a scan's cost. */

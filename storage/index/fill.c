@@ -192,7 +192,7 @@ clear_some(struct kv *kv, struct slice *s)
 /* A row whose chunks are incomplete gets its entries with the last one. */
 static struct err *
 add_large(struct kv *kv, struct slice *s, struct st_indexes *x,
-    const struct st_index *i, struct str key, struct str value)
+    struct st_index *i, struct str key, struct str value)
 {
 	struct arena *a = arena_new(s->arena, "large values");
 	struct err *e = st_chunks_for_index(kv, a, i->def, cl_key_slot_of(key),
@@ -210,7 +210,7 @@ add_large(struct kv *kv, struct slice *s, struct st_indexes *x,
 /* Puts the entry of one row; false when it cannot have one. */
 static bool
 fill_row(struct kv *kv, struct slice *s, struct st_indexes *x,
-    const struct st_index *i, struct str key, struct str value)
+    struct st_index *i, struct str key, struct str value)
 {
 	struct cl_row_head h;
 	struct err *e;
@@ -227,8 +227,8 @@ fill_row(struct kv *kv, struct slice *s, struct st_indexes *x,
 }
 
 static void
-fill_some(struct kv *kv, struct slice *s, struct st_indexes *x,
-    const struct st_index *i)
+fill_some(
+    struct kv *kv, struct slice *s, struct st_indexes *x, struct st_index *i)
 {
 	struct kv_cur *c = kv_open(kv, KV_ROWS);
 	struct buf prefix, from;
@@ -291,6 +291,7 @@ slice_job(struct kv *kv, void *arg)
 			clear_some(kv, s);
 		else
 			fill_some(kv, s, &x, &x.list[i]);
+		st_indexes_flush(&x, kv);
 		st_index_write(kv, s->arena, s->index, s->gid.slot, &s->r);
 	}
 }

@@ -502,13 +502,36 @@ prepare(
 	j->record = buf_view(&record);
 }
 
+/* Even a deletion analyzes its row then, which may be a long document. */
+static bool
+writes_terms(const struct job *j)
+{
+	const struct cl_index *x;
+	uint32_t checked = 0;
+
+	for (const struct step *s = j->steps; s != j->steps + j->n_steps; s++)
+		for (uint32_t i = 0; !s->record.len && i < s->e->n_writes;
+		     i++) {
+			struct cur key = cur_of(s->e->writes[i].key);
+			uint32_t table = cur_be32(&key);
+			size_t at = 0;
+
+			while (table != checked &&
+			       (x = cl_index_each(j->catalog, table, &at)))
+				if (x->inverted)
+					return true;
+			checked = table;
+		}
+	return false;
+}
+
 static enum engine_result
 submit(struct st_node *n, struct job *j)
 {
 	uint64_t lane = st_group_lane(j->gid);
 
 	if (!j->fence && j->n_changes <= LIGHT_WRITES &&
-	    j->bytes <= LIGHT_BYTES)
+	    j->bytes <= LIGHT_BYTES && !writes_terms(j))
 		return engine_run_light(n->engine, lane, apply_job, j);
 	return engine_run(n->engine, lane, ENGINE_WRITE, apply_job, j);
 }

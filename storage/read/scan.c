@@ -11,7 +11,7 @@
 #include "storage/raft/catalog.h"
 #include "storage/raft/demand.h"
 #include "storage/read/read.h"
-#include "storage/read/scan_int.h"
+#include "storage/read/scan_postings.h"
 #include "storage/read/series_compact.h"
 #include "storage/read/snapshot.h"
 
@@ -401,6 +401,8 @@ scan(const struct st_scan_ask *ask, uint32_t index, struct cl_page *out)
 		why = find_index(s, index);
 	if (!why)
 		TRY(prepare(s, &why));
+	if (!why && ask->inverted)
+		TRY(st_scan_terms_open(s, ask->inverted, ask->term_request));
 	if (why) {
 		out->reason = (uint8_t)why;
 		metric_inc(M_NODE_REFUSED);

@@ -6,7 +6,7 @@
  * ranges is found exactly once. If the candidates are many, or an index is not
  * complete here, the slot is read in full. */
 #include "cluster/key.h"
-#include "storage/read/scan_int.h"
+#include "storage/read/scan_postings.h"
 
 #define KEYS_MAX       (1u << 18)
 #define KEY_BYTES_MAX  (16u << 20)
@@ -94,6 +94,8 @@ st_scan_candidates(struct kv *kv, struct st_scan_slice *sl, uint64_t *looked)
 	uint64_t rows, taken = 0;
 	bool done;
 
+	if (s->terms)
+		return st_scan_by_terms(kv, sl, looked);
 	if (!st_scan_list_goes_on(s)) {
 		rows = st_scan_slot_rows(sl, kv, s->at.slot);
 		if (!rows)

@@ -200,7 +200,7 @@ struct pass {
 	uint64_t wanted; /* of those, in this walk and still to be read */
 };
 
-static void
+static bool
 offer(void *arg, uint16_t slot, struct str pk, cl_stamp stamp)
 {
 	struct pass *p = arg;
@@ -212,6 +212,7 @@ offer(void *arg, uint16_t slot, struct str pk, cl_stamp stamp)
 		       : slot == st_scan_walk_slot(s, s->at.slot)) &&
 	    str_cmp(pk, s->m->start) >= 0)
 		p->wanted += st_scan_list_offer(s, slot, pk) >= 0;
+	return true;
 }
 
 static bool

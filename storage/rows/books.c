@@ -302,15 +302,15 @@ st_books_put(struct st_books *b, struct str key, struct str value)
 /* A restore loads a row before its chunks, so an index that reads them is
  * backfilled afterwards. */
 static void
-load_entries(struct st_books *b, struct st_delta *d,
-    const struct st_index *index, const struct cl_row *row, struct kv *entries)
+load_entries(struct st_books *b, struct st_delta *d, struct st_index *index,
+    const struct cl_row *row, struct kv *entries)
 {
 	struct st_index_record r = {.state = ST_INDEX_FILL};
 	struct err *e;
 
 	if (!st_chunks_indexed(index->def, row->value)) {
-		e = st_index_add(
-		    &d->indexes, index, entries, row->key, row->value);
+		e = st_index_load(
+		    &d->indexes, index, b->kv, entries, row->key, row->value);
 		if (!e)
 			return;
 		r = (struct st_index_record){.state = ST_INDEX_FAILED,

@@ -271,47 +271,52 @@ st_history_next_epoch(
 	return id_of(str_skip(k, ID_BYTES));
 }
 
-static void
+/* Returns false if `each` has. */
+static bool
 each_change(struct str list, cl_stamp since,
-    void (*each)(void *arg, uint16_t slot, struct str pk, cl_stamp stamp),
+    bool (*each)(void *arg, uint16_t slot, struct str pk, cl_stamp stamp),
     void *arg)
 {
 	struct cur c = cur_of(list);
 
 	if (cur_u8(&c) != CHANGES_FORMAT)
-		return;
+		return true;
 	while (c.left) {
 		cl_stamp stamp = cur_be64(&c);
 		uint16_t slot = cur_be16(&c);
 		struct str pk = cur_lenstr(&c);
 
 		if (!cur_ok(&c))
-			return;
-		if (stamp > since)
-			each(arg, slot, pk, stamp);
+			break;
+		if (stamp > since && !each(arg, slot, pk, stamp))
+			return false;
 	}
+	return true;
 }
 
 void
 st_history_changes(struct kv *kv, struct arena *a, uint32_t table,
     cl_stamp since,
-    void (*each)(void *arg, uint16_t slot, struct str pk, cl_stamp stamp),
+    bool (*each)(void *arg, uint16_t slot, struct str pk, cl_stamp stamp),
     void *arg)
 {
 	struct kv_cur *c = kv_open(kv, KV_HISTORY);
 	struct str k, v;
+	bool goes_on = true;
 	struct buf b;
 
 	buf_init(&b, a);
 	for (uint32_t epoch = st_history_epoch(since);
+	     goes_on &&
 	     (epoch = st_history_next_epoch(c, &b, table, epoch)) != UINT32_MAX;
 	     epoch++) {
 		st_history_head(&b, table, epoch, ST_HISTORY_CHANGES);
 		buf_be64(&b, since + 1);
 		for (bool more = kv_seek(c, buf_view(&b), &k, &v);
-		     more && str_has_prefix(k, str_of(b.p, ST_HISTORY_HEAD));
+		     goes_on && more &&
+		     str_has_prefix(k, str_of(b.p, ST_HISTORY_HEAD));
 		     more = kv_next(c, &k, &v))
-			each_change(v, since, each, arg);
+			goes_on = each_change(v, since, each, arg);
 	}
 	kv_close(c);
 }

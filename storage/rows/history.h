@@ -77,10 +77,10 @@ cl_stamp st_history_horizon(
 bool st_history_before(struct kv *kv, struct arena *a, struct str key,
     cl_stamp stamp, struct str *row);
 /* Calls `each` for every version of the table above `since`, which must not be
- * below the horizon, in no order. */
+ * below the horizon, in no order, until `each` returns false. */
 void st_history_changes(struct kv *kv, struct arena *a, uint32_t table,
     cl_stamp since,
-    void (*each)(void *arg, uint16_t slot, struct str pk, cl_stamp stamp),
+    bool (*each)(void *arg, uint16_t slot, struct str pk, cl_stamp stamp),
     void *arg);
 
 /* ---- pruning, in a job ---- */

@@ -6,6 +6,7 @@
 #include "cluster/row.h"
 #include "storage/rows/chunks.h"
 #include "storage/rows/history.h"
+#include "storage/rows/index_terms.h"
 #include "storage/rows/slice.h"
 
 /* Entries that one job removes at most. */
@@ -206,8 +207,16 @@ st_indexes_change(struct st_indexes *x, struct kv *kv, struct str key,
     struct str was, struct str is)
 {
 	for (uint32_t i = 0; i < x->n && !kv_failed(kv); i++) {
+		struct st_index *index = &x->list[i];
+		struct err *e = NULL;
+
 		arena_reset(x->row);
-		change_one(x, &x->list[i], kv, key, was, is);
+		if (index->def->inverted)
+			e = st_terms_change(x, index, kv, key, was, is);
+		else
+			change_one(x, index, kv, key, was, is);
+		if (e)
+			fail(x, kv, index, e);
 	}
 }
 
@@ -219,16 +228,33 @@ st_indexes_flush(struct st_indexes *x, struct kv *kv)
 }
 
 struct err *
-st_index_add(struct st_indexes *x, const struct st_index *i, struct kv *kv,
+st_index_add(struct st_indexes *x, struct st_index *i, struct kv *kv,
     struct str key, struct str value)
 {
 	struct str entry;
 	size_t columns;
 
 	arena_reset(x->row);
+	if (i->def->inverted)
+		return st_terms_change(x, i, kv, key, STR_NONE, value);
 	TRY(entry_of(x, i, key, value, &entry, &columns));
 	if (entry.len)
 		kv_put(kv, KV_INDEX, entry, entry_value(x, columns));
+	return NULL;
+}
+
+struct err *
+st_index_load(struct st_indexes *x, struct st_index *i, struct kv *kv,
+    struct kv *entries, struct str key, struct str value)
+{
+	if (!ex_index_is_search(i->def)) {
+		TRY(st_index_add(x, i, entries, key, value));
+		st_index_writes_flush(&i->writes, entries);
+	} else if (i->upkeep != ST_UPKEEP_NONE) {
+		i->upkeep = ST_UPKEEP_NONE;
+		st_index_write(kv, x->row, i->def->id, x->slot,
+		    &(struct st_index_record){.state = ST_INDEX_FILL});
+	}
 	return NULL;
 }
 
@@ -320,6 +346,8 @@ st_index_right(struct kv *kv, struct arena *a, const struct cl_catalog *c,
 			l.i = &l.indexes.list[i];
 	if (!l.i)
 		return true; /* it failed, and goes */
+	if (def->inverted)
+		return st_terms_right(kv, a, l.i, l.span);
 	buf_init(&rows, a);
 	cl_key_prefix(&rows, def->table, l.span.first);
 	each_of(&l, KV_ROWS, buf_view(&rows));

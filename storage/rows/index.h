@@ -57,11 +57,20 @@ void st_index_write(struct kv *kv, struct arena *a, uint32_t index,
 
 /* ---- keeping ---- */
 
+/* How a job maintains an inverted index (index_terms.h). */
+enum st_upkeep {
+	ST_UPKEEP_UNKNOWN,
+	ST_UPKEEP_ENTRIES,
+	ST_UPKEEP_UNRELIABLE, /* this node's libraries make other terms */
+	ST_UPKEEP_NONE
+};
+
 struct st_index {
 	const struct cl_index *def;
 	struct ex_index *keys; /* NULL: no row can have one, */
 	struct err *broken;    /* because of this */
 	struct st_index_writes writes;
+	enum st_upkeep upkeep;
 };
 
 /* The indexes of one table that are kept, in one slot. */
@@ -88,9 +97,14 @@ void st_indexes_change(struct st_indexes *x, struct kv *kv, struct str key,
 void st_indexes_flush(struct st_indexes *x, struct kv *kv);
 /* What is kept of such an error: its SQLSTATE, a blank, its message. */
 struct str st_index_failure(struct arena *a, const struct err *e);
-/* Puts the entry of a row that is there; the error when it has no key. */
-struct err *st_index_add(struct st_indexes *x, const struct st_index *i,
+/* Adds the entries of a row that is there, by st_indexes_flush at the latest;
+ * the error when it has no key. */
+struct err *st_index_add(struct st_indexes *x, struct st_index *i,
     struct kv *kv, struct str key, struct str value);
+/* The same for a bulk load, which can only put into `entries`. A search index
+ * reads its sums, so it is marked in `kv` for a backfill instead. */
+struct err *st_index_load(struct st_indexes *x, struct st_index *i,
+    struct kv *kv, struct kv *entries, struct str key, struct str value);
 
 /* Are the entries of an index, if it is whole, those of the rows? Reads all of
  * both. */

@@ -372,6 +372,12 @@ static const struct kv_ops view_ops = {.get = view_get,
     .prev = view_prev,
     .close = view_close};
 
+struct kv *
+st_view_below(struct kv *kv)
+{
+	return kv->ops == &view_ops ? view_of(kv)->below : kv;
+}
+
 bool
 st_as_of_differs(const struct st_as_of *at, uint32_t table)
 {

@@ -26,5 +26,7 @@ bool st_as_of_differs(const struct st_as_of *at, uint32_t table);
  * at->why. `table` is that of the indexes that are read. */
 struct kv *st_history_view(
     struct kv *kv, struct arena *a, struct st_as_of *at, uint32_t table);
+/* Returns the transaction below a view; kv itself if it is none. */
+struct kv *st_view_below(struct kv *kv);
 
 #endif

@@ -1,0 +1,303 @@
+#include "expr/inverted/gin.h"
+
+#include <stdlib.h>
+#include <xxhash.h>
+
+#include "expr/array/array.h"
+#include "expr/fts/terms.h"
+#include "expr/func.h"
+#include "expr/inverted/request.h"
+#include "expr/json/json_lex.h"
+
+enum operator_function {
+	ARRAY_OVERLAP = 2747,
+	ARRAY_CONTAINS = 2748,
+	ARRAY_CONTAINED = 2749,
+	JSONB_CONTAINS = 4046,
+	JSONB_EXISTS = 4047,
+	JSONB_EXISTS_ANY = 4048,
+	JSONB_EXISTS_ALL = 4049,
+	JSONB_CONTAINED = 4050
+};
+
+static const struct ex_term_query any = {.op = EX_TERM_ANY};
+static const struct ex_term_query none = {.op = EX_TERM_NONE};
+
+struct gathered {
+	struct arena *arena;
+	struct ex_term *list;
+	uint32_t n, cap;
+	struct buf term;
+};
+
+static struct gathered
+gathered_new(struct arena *a)
+{
+	struct gathered g = {.arena = a};
+
+	buf_init(&g.term, a);
+	return g;
+}
+
+/* Adds g->term, and empties it. */
+static void
+add(struct gathered *g)
+{
+	g->list = arena_more(g->arena, g->list, g->n, &g->cap, sizeof *g->list);
+	g->list[g->n++] =
+	    (struct ex_term){arena_str(g->arena, buf_view(&g->term)), 1};
+	g->term.len = 0;
+}
+
+static int
+by_bytes(const void *x, const void *y)
+{
+	return str_cmp(((const struct ex_term *)x)->bytes,
+	    ((const struct ex_term *)y)->bytes);
+}
+
+static struct ex_terms
+distinct(const struct gathered *g)
+{
+	struct ex_terms out = {.list = g->list};
+
+	if (g->n > 1)
+		qsort(g->list, g->n, sizeof *g->list, by_bytes);
+	for (uint32_t i = 0; i < g->n; i++)
+		if (!i || by_bytes(&out.list[out.n - 1], &g->list[i]) != 0)
+			out.list[out.n++] = g->list[i];
+	return out;
+}
+
+static struct ex_term_query
+query_of(const struct gathered *g, enum ex_term_op op, uint32_t column)
+{
+	struct ex_terms terms = distinct(g);
+	struct ex_term_query *args =
+	    NEW_N(g->arena, struct ex_term_query, terms.n + 1);
+
+	for (uint32_t i = 0; i < terms.n; i++)
+		args[i] = (struct ex_term_query){
+		    EX_TERM_IS, column, .term = terms.list[i].bytes};
+	return ex_term_combine(op, args, terms.n);
+}
+
+/* ---- arrays ---- */
+
+/* Returns whether the array has a NULL, which no operator finds. */
+static bool
+add_elements(struct gathered *g, struct val array)
+{
+	struct ex_array r = ex_array_open(array);
+	bool nulls = false;
+	struct val v;
+
+	while (ex_array_next(&r, &v)) {
+		nulls |= v.null;
+		if (v.null)
+			continue;
+		ex_key_put(&g->term, CL_TAG_NONE, CL_KEY_ASC, v);
+		add(g);
+	}
+	return nulls;
+}
+
+static struct ex_term_query
+array_query(struct gathered *g, uint32_t func, uint32_t side, struct val array,
+    uint32_t column)
+{
+	bool nulls = add_elements(g, array);
+
+	if (func == ARRAY_OVERLAP)
+		return query_of(g, EX_TERM_OR, column);
+	if ((func == ARRAY_CONTAINS) == (side == 0))
+		return nulls ? none : query_of(g, EX_TERM_AND, column);
+	/* A contained array has one of the elements, or is empty. */
+	add(g);
+	return query_of(g, EX_TERM_OR, column);
+}
+
+/* ---- jsonb ---- */
+
+struct level {
+	uint64_t path; /* the hash of the keys that lead to the container */
+	bool object;
+};
+
+struct json_walk {
+	struct gathered *out;
+	bool names; /* add the terms for ? */
+	struct level *levels;
+	uint32_t depth, cap;
+	uint64_t path; /* of the next value */
+};
+
+static void
+add_name(struct gathered *g, struct str name)
+{
+	buf_u8(&g->term, 'K');
+	buf_str(&g->term, name);
+	add(g);
+}
+
+static void
+json_open(void *arg, bool object)
+{
+	struct json_walk *w = arg;
+
+	w->levels = arena_more(
+	    w->out->arena, w->levels, w->depth, &w->cap, sizeof *w->levels);
+	w->levels[w->depth++] = (struct level){w->path, object};
+}
+
+static void
+json_close(void *arg)
+{
+	struct json_walk *w = arg;
+
+	w->path = w->levels[--w->depth].path;
+}
+
+static void
+json_key(void *arg, struct str key)
+{
+	struct json_walk *w = arg;
+
+	w->path =
+	    XXH3_64bits_withSeed(key.p, key.len, w->levels[w->depth - 1].path);
+	if (w->names && w->depth == 1)
+		add_name(w->out, key);
+}
+
+/* The canonical text of a number has no exponent. */
+static struct str
+without_scale(struct str number)
+{
+	if (!memchr(number.p, '.', number.len))
+		return number;
+	while (number.p[number.len - 1] == '0')
+		number.len--;
+	number.len -= number.p[number.len - 1] == '.';
+	return number;
+}
+
+static struct err *
+json_scalar(void *arg, enum js_tok tok, struct str value)
+{
+	struct json_walk *w = arg;
+	char kind = tok == JS_STRING ? 's' : tok == JS_NUMBER ? 'n' : 'w';
+
+	if (w->names && tok == JS_STRING &&
+	    (!w->depth || (w->depth == 1 && !w->levels[0].object)))
+		add_name(w->out, value);
+	if (tok == JS_NUMBER)
+		value = without_scale(value);
+	else if (tok != JS_STRING)
+		value = tok == JS_NULL   ? STR("null")
+			: tok == JS_TRUE ? STR("true")
+					 : STR("false");
+	buf_u8(&w->out->term, 'P');
+	buf_be64(&w->out->term,
+	    XXH3_64bits_withSeed(value.p, value.len, w->path ^ (uint8_t)kind));
+	add(w->out);
+	return NULL;
+}
+
+static struct err *
+add_json(struct gathered *g, struct str text, bool names)
+{
+	struct json_walk w = {.out = g, .names = names};
+	const struct js_sink sink = {
+	    json_open, json_close, json_key, json_scalar, &w};
+
+	return js_parse(g->arena, text, true, &sink);
+}
+
+static bool
+has_names(const struct cl_index_column *c)
+{
+	return !str_eq(c->opclass, STR("jsonb_path_ops"));
+}
+
+static struct ex_term_query
+names_query(struct gathered *g, uint32_t func, struct val v, uint32_t column)
+{
+	if (func == JSONB_EXISTS) {
+		add_name(g, v.u.s);
+	} else {
+		for (struct ex_array r = ex_array_open(v);
+		     ex_array_next(&r, &v);)
+			if (!v.null)
+				add_name(g, v.u.s);
+	}
+	return query_of(
+	    g, func == JSONB_EXISTS_ANY ? EX_TERM_OR : EX_TERM_AND, column);
+}
+
+/* ---- all classes ---- */
+
+bool
+ex_gin_has_terms(const struct cl_index_column *c)
+{
+	const struct ex_type *elem = ex_type(ex_type_elem(c->type));
+
+	return c->type == EX_JSONB || c->type == EX_TSVECTOR ||
+	       (ex_type_elem(c->type) && elem && elem->key_enc &&
+		   ex_type_array(ex_type_elem(c->type)) == c->type &&
+		   !ex_type_is_record(ex_type_elem(c->type)));
+}
+
+struct err *
+ex_gin_terms(struct arena *a, const struct cl_index_column *c, struct val v,
+    struct ex_terms *out)
+{
+	struct gathered g = gathered_new(a);
+
+	if (c->type == EX_TSVECTOR) {
+		*out = ex_tsvector_terms(a, v);
+		return NULL;
+	}
+	if (c->type == EX_JSONB)
+		TRY(add_json(&g, v.u.s, has_names(c)));
+	else if (!add_elements(&g, v) && !g.n)
+		add(&g);
+	*out = distinct(&g);
+	return NULL;
+}
+
+struct ex_term_query
+ex_gin_query(struct arena *a, const struct cl_index *index, uint32_t column,
+    const struct expr *call, uint32_t side)
+{
+	const struct cl_index_column *c = &index->columns[column];
+	struct val v = call->args[!side]->u.con;
+	uint32_t func = call->u.func->id;
+	struct gathered g = gathered_new(a);
+
+	if (v.null)
+		return call->u.func->strict ? none : any;
+	switch (func) {
+	case EX_FN_TS_MATCH_VQ:
+	case EX_FN_TS_MATCH_QV:
+		return ex_tsquery_terms(a, v, column);
+	case ARRAY_OVERLAP:
+	case ARRAY_CONTAINS:
+	case ARRAY_CONTAINED:
+		return v.type == c->type
+			   ? array_query(&g, func, side, v, column)
+			   : any;
+	case JSONB_CONTAINS:
+	case JSONB_CONTAINED:
+		if ((func == JSONB_CONTAINS) != (side == 0) ||
+		    add_json(&g, v.u.s, false))
+			return any;
+		return query_of(&g, EX_TERM_AND, column);
+	case JSONB_EXISTS:
+	case JSONB_EXISTS_ANY:
+	case JSONB_EXISTS_ALL:
+		return !side && has_names(c) ? names_query(&g, func, v, column)
+					     : any;
+	default:
+		return any;
+	}
+}

@@ -1,0 +1,244 @@
+#include "expr/inverted/inverted.h"
+
+#include <stdlib.h>
+#include <unicode/uversion.h>
+
+#include "expr/fts/stem.h"
+#include "expr/func.h"
+#include "expr/inverted/gin.h"
+#include "expr/inverted/request.h"
+#include "expr/search/search.h"
+
+/* ---- postings ---- */
+
+static int
+by_key(const void *x, const void *y)
+{
+	return str_cmp(((const struct ex_posting *)x)->key,
+	    ((const struct ex_posting *)y)->key);
+}
+
+/* Shortening changes the order of long terms, and may make two equal. */
+static void
+sort_again(struct ex_postings *p)
+{
+	uint32_t n = p->n;
+
+	qsort(p->list, n, sizeof *p->list, by_key);
+	p->n = 0;
+	for (uint32_t i = 0; i < n; i++)
+		if (!i || by_key(&p->list[p->n - 1], &p->list[i]) != 0)
+			p->list[p->n++] = p->list[i];
+}
+
+static void
+list_postings(struct arena *a, const struct cl_index *index,
+    const struct ex_terms *terms, struct ex_postings *out)
+{
+	bool ranks = ex_index_is_search(index), shortened = false;
+	struct buf key;
+
+	buf_init(&key, a);
+	for (uint32_t c = 0; c < index->n_columns; c++)
+		for (uint32_t i = 0; i < terms[c].n; i++) {
+			const struct ex_term *t = &terms[c].list[i];
+
+			key.len = 0;
+			ex_term_key(&key, &(struct ex_term_query){
+					      EX_TERM_IS, c, .term = t->bytes});
+			shortened |= t->bytes.len > EX_TERM_BYTES_MAX;
+			out->list[out->n++] =
+			    (struct ex_posting){arena_str(a, buf_view(&key)),
+				ranks ? t->count : 0, out->lengths[c]};
+		}
+	if (shortened)
+		sort_again(out);
+}
+
+struct err *
+ex_postings_of(struct arena *a, const struct ex_index *x,
+    const struct val *inputs, struct ex_postings *out)
+{
+	static const uint8_t always[] = {EX_POSTING_ALWAYS};
+	const struct cl_index *index = ex_index_definition(x);
+	struct ex_terms terms[CL_INDEX_COLUMNS_MAX];
+	struct val v[CL_INDEX_COLUMNS_MAX];
+	uint64_t n = 0;
+
+	*out = (struct ex_postings){.n = 0};
+	TRY(ex_index_values(a, x, inputs, v, &out->in));
+	for (uint32_t i = 0; out->in && i < index->n_columns; i++) {
+		const struct cl_index_column *c = &index->columns[i];
+
+		terms[i] = (struct ex_terms){.n = 0};
+		if (ex_index_is_search(index)) {
+			TRY(ex_search_terms(a, c->analyzer, v[i], &terms[i]));
+			out->lengths[i] = terms[i].length;
+		} else if (!v[i].null) {
+			TRY(ex_gin_terms(a, c, v[i], &terms[i]));
+		}
+		n += terms[i].n;
+	}
+	if (n > EX_POSTINGS_MAX) {
+		out->list = NEW(a, struct ex_posting);
+		out->list[out->n++].key = str_of(always, sizeof always);
+	} else if (n) {
+		out->list = NEW_N(a, struct ex_posting, n);
+		list_postings(a, index, terms, out);
+	}
+	return NULL;
+}
+
+static bool
+has_key_prefix(const struct ex_postings *row, struct str prefix)
+{
+	uint32_t low = 0, high = row->n;
+
+	while (low < high) {
+		uint32_t middle = low + (high - low) / 2;
+
+		if (str_cmp(row->list[middle].key, prefix) < 0)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low < row->n && str_has_prefix(row->list[low].key, prefix);
+}
+
+void
+ex_postings_tally(struct arena *scratch, const struct ex_postings *row,
+    const struct ex_term_request *r, uint64_t *counts, uint32_t n_counts)
+{
+	struct buf key;
+
+	buf_init(&key, scratch);
+	for (uint32_t i = 0; row->in && i < n_counts; i++) {
+		if (r->kind == EX_TERM_TOTALS) {
+			counts[i] += i ? row->lengths[i - 1] : 1;
+			continue;
+		}
+		key.len = 0;
+		ex_term_key(&key, &r->query.args[i]);
+		counts[i] += has_key_prefix(row, buf_view(&key));
+	}
+}
+
+/* ---- the definition ---- */
+
+/* Word boundaries and case mappings change only with ICU's major version. */
+static struct str
+libraries(struct arena *a)
+{
+	UVersionInfo icu;
+
+	u_getVersion(icu);
+	return str_c(arena_printf(a, "icu-%u %s", icu[0], ex_stem_version()));
+}
+
+void
+ex_inverted_define(
+    struct arena *a, const struct cl_table *t, struct cl_index *x)
+{
+	bool gin = str_eq(x->method, STR("gin"));
+	bool computes = ex_index_is_search(x) || x->where.len;
+
+	if (gin)
+		x->inverted = !t->open;
+	for (uint32_t i = 0; gin && i < x->n_columns; i++) {
+		x->inverted = x->inverted && ex_gin_has_terms(&x->columns[i]);
+		computes |= !x->columns[i].column;
+	}
+	x->term_libraries = x->inverted && computes ? libraries(a) : STR_NONE;
+}
+
+bool
+ex_inverted_is_current(struct arena *scratch, const struct cl_index *x)
+{
+	return !x->term_libraries.len ||
+	       str_eq(x->term_libraries, libraries(scratch));
+}
+
+/* ---- conditions ---- */
+
+struct indexed {
+	struct arena *arena;
+	const struct cl_index *index;
+	const struct expr *const *columns;
+};
+
+static bool
+is_column(const struct indexed *x, uint32_t i, const struct expr *e)
+{
+	return i < x->index->n_columns && x->columns[i] &&
+	       ex_equal(x->columns[i], e);
+}
+
+const struct ex_search *
+ex_inverted_search(struct arena *a, const struct cl_index *index,
+    const struct expr *const *columns, const struct expr *e, uint32_t func)
+{
+	const struct indexed x = {a, index, columns};
+	const struct ex_search *s = ex_search_of_call(a, e, func);
+
+	if (!s || s->index != index->id || e->n_args != s->n_fields + 1)
+		return NULL;
+	for (uint32_t i = 0; i < s->n_fields; i++) {
+		const struct expr *field = e->args[1 + i];
+
+		/* A cast of a string type to text keeps the words. */
+		if (field->node == EX_CALL && field->n_args == 1 &&
+		    field->type == EX_TEXT &&
+		    ex_search_is_text(field->args[0]->type))
+			field = field->args[0];
+		if (!is_column(&x, s->fields[i].column, field))
+			return NULL;
+	}
+	return s;
+}
+
+static struct ex_term_query
+query_of_call(const struct indexed *x, const struct expr *e)
+{
+	const struct ex_term_query any = {.op = EX_TERM_ANY};
+	const struct ex_search *s;
+
+	if (ex_index_is_search(x->index)) {
+		s = ex_inverted_search(
+		    x->arena, x->index, x->columns, e, EX_FN_SEARCH_MATCH);
+		return s ? ex_search_term_query(x->arena, s) : any;
+	}
+	for (uint32_t side = 0; e->n_args == 2 && side < 2; side++)
+		for (uint32_t i = 0; i < x->index->n_columns; i++)
+			if (e->args[!side]->node == EX_CONST &&
+			    is_column(x, i, e->args[side]))
+				return ex_gin_query(
+				    x->arena, x->index, i, e, side);
+	return any;
+}
+
+static struct ex_term_query
+query_of(const struct indexed *x, const struct expr *e, uint32_t depth)
+{
+	struct ex_term_query *args;
+
+	if (e->node == EX_CALL)
+		return query_of_call(x, e);
+	if ((e->node != EX_AND && e->node != EX_OR && e->node != EX_IS_TRUE) ||
+	    depth == EX_TERM_DEPTH_MAX)
+		return (struct ex_term_query){.op = EX_TERM_ANY};
+	args = NEW_N(x->arena, struct ex_term_query, e->n_args + 1);
+	for (uint32_t i = 0; i < e->n_args; i++)
+		args[i] = query_of(x, e->args[i], depth + 1);
+	return ex_term_combine(
+	    e->node == EX_OR ? EX_TERM_OR : EX_TERM_AND, args, e->n_args);
+}
+
+struct ex_term_query
+ex_inverted_query(struct arena *a, const struct cl_index *index,
+    const struct expr *const *columns, const struct expr *condition)
+{
+	const struct indexed x = {a, index, columns};
+	struct ex_term_query q = query_of(&x, condition, 0);
+
+	return ex_term_limit(a, &q);
+}

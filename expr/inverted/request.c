@@ -1,0 +1,213 @@
+#include "expr/inverted/request.h"
+
+#include <endian.h>
+#include <xxhash.h>
+
+#include "cluster/catalog.h"
+
+#define FORMAT 1u
+#define ESCAPE 1u
+
+static bool
+is_leaf(enum ex_term_op op)
+{
+	return op == EX_TERM_IS || op == EX_TERM_PREFIX;
+}
+
+static bool
+has_args(enum ex_term_op op)
+{
+	return op == EX_TERM_AND || op == EX_TERM_OR;
+}
+
+/* ---- building ---- */
+
+struct ex_term_query
+ex_term_combine(enum ex_term_op op, struct ex_term_query *args, uint32_t n)
+{
+	enum ex_term_op neutral =
+	    op == EX_TERM_AND ? EX_TERM_ANY : EX_TERM_NONE;
+	uint32_t kept = 0;
+
+	for (uint32_t i = 0; i < n; i++) {
+		if (args[i].op == neutral)
+			continue;
+		if (args[i].op == EX_TERM_ANY || args[i].op == EX_TERM_NONE)
+			return args[i];
+		args[kept++] = args[i];
+	}
+	if (kept == 1)
+		return args[0];
+	if (!kept)
+		return (struct ex_term_query){.op = neutral};
+	return (struct ex_term_query){.op = op, .args = args, .n_args = kept};
+}
+
+/* *room counts the nodes that may still be used. */
+static struct ex_term_query
+limited(struct arena *a, const struct ex_term_query *q, uint32_t depth,
+    uint32_t *room)
+{
+	const struct ex_term_query any = {.op = EX_TERM_ANY};
+	uint32_t before = *room, n = 0;
+	struct ex_term_query *args, out;
+
+	if (!*room || depth == EX_TERM_DEPTH_MAX)
+		return any;
+	--*room;
+	if (!has_args(q->op))
+		return *q;
+	args = NEW_N(a, struct ex_term_query,
+	    (q->n_args < before ? q->n_args : before) + 1);
+	for (; n < q->n_args && n + 1 < before && *room; n++)
+		args[n] = limited(a, &q->args[n], depth + 1, room);
+	out = n < q->n_args && q->op == EX_TERM_OR
+		  ? any
+		  : ex_term_combine(q->op, args, n);
+	if (out.op == EX_TERM_ANY)
+		*room = before;
+	return out;
+}
+
+struct ex_term_query
+ex_term_limit(struct arena *a, const struct ex_term_query *q)
+{
+	uint32_t room = EX_TERM_NODES_MAX;
+
+	return limited(a, q, 0, &room);
+}
+
+/* ---- long terms ---- */
+
+/* The result is its own short form. */
+static struct str
+shortened(const struct ex_term_query *leaf, uint8_t *room)
+{
+	struct str term = leaf->term;
+	uint64_t hash;
+
+	if (leaf->op == EX_TERM_PREFIX && term.len > EX_TERM_KEPT)
+		return str_of(term.p, EX_TERM_KEPT);
+	if (term.len <= EX_TERM_BYTES_MAX)
+		return term;
+	hash = htobe64(XXH3_64bits(term.p, term.len));
+	memcpy(room, term.p, EX_TERM_KEPT);
+	memcpy(room + EX_TERM_KEPT, &hash, sizeof hash);
+	return str_of(room, EX_TERM_BYTES_MAX);
+}
+
+void
+ex_term_key(struct buf *b, const struct ex_term_query *leaf)
+{
+	uint8_t room[EX_TERM_BYTES_MAX];
+	struct str term = shortened(leaf, room);
+	uint8_t *first = buf_reserve(b, 2 * term.len + 2), *out = first;
+
+	*out++ = (uint8_t)leaf->column;
+	for (size_t i = 0; i < term.len; i++) {
+		uint8_t c = (uint8_t)term.p[i];
+
+		if (c <= ESCAPE)
+			*out++ = ESCAPE;
+		*out++ = (uint8_t)(c + (c <= ESCAPE));
+	}
+	if (leaf->op == EX_TERM_IS)
+		*out++ = 0;
+	b->len += (size_t)(out - first);
+}
+
+/* ---- the codec ---- */
+
+static void
+put_query(struct buf *b, const struct ex_term_query *q)
+{
+	uint8_t room[EX_TERM_BYTES_MAX];
+
+	buf_u8(b, (uint8_t)q->op);
+	if (is_leaf(q->op)) {
+		buf_varint(b, q->column);
+		buf_lenstr(b, shortened(q, room));
+	} else if (has_args(q->op)) {
+		buf_varint(b, q->n_args);
+		for (uint32_t i = 0; i < q->n_args; i++)
+			put_query(b, &q->args[i]);
+	}
+}
+
+void
+ex_term_request_encode(struct buf *b, const struct ex_term_request *r)
+{
+	buf_u8(b, FORMAT);
+	buf_u8(b, (uint8_t)r->kind);
+	buf_u8(b, r->from_rows);
+	put_query(b, &r->query);
+}
+
+struct decoder {
+	struct arena *arena;
+	struct cur in;
+	uint32_t room; /* for further nodes */
+};
+
+static bool
+get_query(struct decoder *d, uint32_t depth, struct ex_term_query *q)
+{
+	unsigned op = cur_u8(&d->in);
+	uint64_t n;
+
+	if (op > EX_TERM_OR || depth == EX_TERM_DEPTH_MAX)
+		return false;
+	*q = (struct ex_term_query){.op = (enum ex_term_op)op};
+	if (!is_leaf(q->op) && !has_args(q->op))
+		return true;
+	n = cur_varint(&d->in);
+	if (is_leaf(q->op)) {
+		q->column = (uint32_t)n;
+		q->term = cur_lenstr(&d->in);
+		return n < CL_INDEX_COLUMNS_MAX &&
+		       q->term.len <= (q->op == EX_TERM_IS ? EX_TERM_BYTES_MAX
+							   : EX_TERM_KEPT);
+	}
+	if (!n || n > d->room)
+		return false;
+	d->room -= (uint32_t)n;
+	q->n_args = (uint32_t)n;
+	q->args = NEW_N(d->arena, struct ex_term_query, n);
+	for (uint32_t i = 0; i < q->n_args; i++)
+		if (!get_query(d, depth + 1, &q->args[i]))
+			return false;
+	return true;
+}
+
+static bool
+fits_kind(const struct ex_term_query *q, unsigned kind)
+{
+	if (kind != EX_TERM_ROWS)
+		return kind == EX_TERM_CANDIDATES || kind == EX_TERM_TOTALS;
+	for (uint32_t i = 0; i < q->n_args; i++)
+		if (!is_leaf(q->args[i].op))
+			return false;
+	return q->op == EX_TERM_OR;
+}
+
+struct err *
+ex_term_request_decode(
+    struct arena *a, struct str bytes, struct ex_term_request *out)
+{
+	struct decoder d = {a, cur_of(bytes), EX_TERM_NODES_MAX - 1};
+	unsigned format = cur_u8(&d.in), kind = cur_u8(&d.in);
+	unsigned from_rows = cur_u8(&d.in);
+
+	if (format > FORMAT)
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "format %u of requests to inverted indexes is not "
+		    "supported",
+		    format);
+	if (!format || from_rows > 1 || !get_query(&d, 0, &out->query) ||
+	    !cur_done(&d.in) || !fits_kind(&out->query, kind))
+		return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
+		    "malformed request to an inverted index");
+	out->kind = (enum ex_term_request_kind)kind;
+	out->from_rows = from_rows;
+	return NULL;
+}

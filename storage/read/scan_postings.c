@@ -1,0 +1,420 @@
+/* Evaluates a term query over posting lists.
+ *
+ * A cursor that is moved to a primary key returns a lower bound of the rows
+ * that it has from there on: a term its next posting, an OR the least of its
+ * arguments' bounds, and an AND the result of moving each argument to the bound
+ * of the one before (leapfrogging). A key that is its own bound is a match. */
+#include "storage/read/scan_postings.h"
+
+#include <stdlib.h>
+
+#include "base/mutate.h"
+#include "cluster/chunk.h"
+
+/* Entries that one slice may read for lists, on the loop and in a thread. */
+#define LISTED_LOOP   4096u
+#define LISTED_THREAD (1u << 18)
+#define LIST_BYTES    (32u << 20)
+/* A seek costs about so many steps. */
+#define STEPS_A_SEEK 6
+
+static uint64_t
+listed_max(const struct st_postings *p)
+{
+	return p->slice->scan->pooled ? LISTED_THREAD : LISTED_LOOP;
+}
+
+/* Returns the prefix of the index in this walk, followed by `head`. */
+static struct str
+key_prefix(struct st_postings *p, struct str head)
+{
+	const struct st_scan *s = p->slice->scan;
+	struct buf b;
+
+	buf_init(&b, p->slice->arena);
+	cl_key_prefix(
+	    &b, s->terms->index->id, st_scan_walk_slot(s, s->at.slot));
+	buf_str(&b, head);
+	return buf_view(&b);
+}
+
+static inline bool
+is_under(const struct st_scan *s, struct str key, struct str prefix)
+{
+	return key.len > prefix.len && st_scan_same_walk(s, key, prefix) &&
+	       memcmp(key.p + CL_KEY_PREFIX, prefix.p + CL_KEY_PREFIX,
+		   prefix.len - CL_KEY_PREFIX) == 0;
+}
+
+/* ---- lists: postings that are not stored in primary key order ---- */
+
+static void
+list_add(
+    struct st_postings *p, struct st_cursor *c, uint16_t slot, struct str pk)
+{
+	const struct st_scan *s = p->slice->scan;
+	struct arena *a = p->slice->arena;
+
+	p->listed += 1 + pk.len / (LIST_BYTES / LISTED_THREAD);
+	if (str_cmp(pk, buf_view(&p->from)) < 0 ||
+	    !(s->ranged ? st_scan_asks_for(s, slot)
+			: slot == s->m->slots[s->at.slot].slot))
+		return;
+	c->list = arena_more(a, c->list, c->n, &c->cap, sizeof *c->list);
+	c->list[c->n++] = (struct st_posting){arena_str(a, pk), slot};
+}
+
+static int
+by_pk(const void *x, const void *y)
+{
+	return str_cmp(((const struct st_posting *)x)->pk,
+	    ((const struct st_posting *)y)->pk);
+}
+
+static void
+list_end(struct st_postings *p, struct st_cursor *c)
+{
+	if (p->listed > listed_max(p)) {
+		p->overflowed = true;
+		c->op = EX_TERM_ANY;
+	} else if (c->n > 1) {
+		qsort(c->list, c->n, sizeof *c->list, by_pk);
+	}
+}
+
+static void
+list_prefix(struct st_postings *p, struct st_cursor *c)
+{
+	struct kv_cur *cur = kv_open(p->kv, KV_INDEX);
+	struct str k, v;
+
+	for (bool more = kv_seek(cur, c->prefix, &k, &v);
+	     more && is_under(p->slice->scan, k, c->prefix) &&
+	     p->listed <= listed_max(p);
+	     more = kv_next(cur, &k, &v)) {
+		struct cur rest = cur_of(str_skip(k, c->prefix.len));
+
+		(void)cur_cstr(&rest);
+		if (cur_ok(&rest) && rest.left)
+			list_add(
+			    p, c, cl_key_slot_of(k), str_of(rest.p, rest.left));
+	}
+	kv_close(cur);
+	list_end(p, c);
+}
+
+static bool
+list_change(void *arg, uint16_t slot, struct str pk, cl_stamp stamp)
+{
+	struct st_postings *p = arg;
+
+	(void)stamp;
+	if (!cl_is_chunk(pk))
+		list_add(p, p->changed, slot, pk);
+	return p->listed <= listed_max(p);
+}
+
+/* Returns false if the history does not have all changes, or they are many. */
+static bool
+list_changes(struct st_postings *p)
+{
+	const struct st_scan *s = p->slice->scan;
+
+	p->changed = NEW(p->slice->arena, struct st_cursor);
+	p->changed->op = EX_TERM_PREFIX;
+	if (!s->differs || mutate("changed_rows_unlisted"))
+		return true;
+	if (st_history_horizon(s->as_of.history, p->kv, s->m->table) >
+	    s->as_of.stamp)
+		return false;
+	st_history_changes(p->kv, p->slice->arena, s->m->table, s->as_of.stamp,
+	    list_change, p);
+	list_end(p, p->changed);
+	return !p->overflowed;
+}
+
+/* ---- moving ---- */
+
+static inline void
+arrive(struct st_postings *p, struct st_cursor *c, bool more, struct str key)
+{
+	c->ended = !more || !is_under(p->slice->scan, key, c->prefix);
+	if (!c->ended)
+		c->at = (struct st_posting){
+		    str_skip(key, c->prefix.len), cl_key_slot_of(key)};
+}
+
+static void
+move_term(struct st_postings *p, struct st_cursor *c, struct str to)
+{
+	struct str key = STR_NONE;
+	bool more;
+
+	for (int i = 0; c->begun && i < STEPS_A_SEEK; i++) {
+		more = kv_next(c->cur, &key, &c->value);
+		arrive(p, c, more, key);
+		if (c->ended || str_cmp(c->at.pk, to) >= 0)
+			return;
+	}
+	if (!c->cur)
+		c->cur = kv_open(p->kv, KV_INDEX);
+	p->scratch.len = 0;
+	buf_str(&p->scratch, c->prefix);
+	buf_str(&p->scratch, to);
+	more = kv_seek(c->cur, buf_view(&p->scratch), &key, &c->value);
+	arrive(p, c, more, key);
+}
+
+static void
+move_list(struct st_cursor *c, struct str to)
+{
+	while (c->next < c->n && str_cmp(c->list[c->next].pk, to) < 0)
+		c->next++;
+	c->ended = c->next == c->n;
+	if (!c->ended)
+		c->at = c->list[c->next];
+}
+
+static inline const struct st_posting *
+move_leaf(struct st_postings *p, struct st_cursor *c, struct str to)
+{
+	if (!c->ended && (!c->begun || str_cmp(c->at.pk, to) < 0)) {
+		if (c->op == EX_TERM_IS)
+			move_term(p, c, to);
+		else
+			move_list(c, to);
+		c->begun = true;
+	}
+	return c->ended ? NULL : &c->at;
+}
+
+static inline const struct st_posting *
+lesser(const struct st_posting *x, const struct st_posting *y)
+{
+	return !x || (y && str_cmp(y->pk, x->pk) < 0) ? y : x;
+}
+
+/* Returns the bound; NULL if the cursor has no further row. */
+static const struct st_posting *
+move(struct st_postings *p, struct st_cursor *c, struct str to)
+{
+	const struct st_posting *bound = NULL;
+
+	if (!c->n_args)
+		return move_leaf(p, c, to);
+	for (uint32_t i = 0; i < c->n_args; i++) {
+		if (c->op == EX_TERM_OR) {
+			bound = lesser(bound, move(p, c->args[i], to));
+			continue;
+		}
+		bound = move(p, c->args[i], to);
+		if (!bound)
+			return NULL;
+		to = bound->pk;
+	}
+	return bound;
+}
+
+static struct str
+current_pk(const struct st_postings *p)
+{
+	return str_of(p->key.p + CL_KEY_PREFIX, p->key.len - CL_KEY_PREFIX);
+}
+
+static void
+set_from(struct st_postings *p, struct str pk)
+{
+	p->from.len = 0;
+	buf_str(&p->from, pk);
+}
+
+/* Ends the row at p->key, which lies outside the scan's ranges. */
+static enum st_postings_step
+pass_to_range(struct st_postings *p)
+{
+	const struct st_scan *s = p->slice->scan;
+	uint32_t i = cl_ranges_at(s->among, s->n_among, current_pk(p));
+
+	if (i == s->n_among)
+		return ST_POSTINGS_END;
+	if (str_cmp(s->among[i].start, buf_view(&p->from)) > 0)
+		set_from(p, s->among[i].start);
+	return ST_POSTINGS_PASSED;
+}
+
+static inline const struct st_posting *
+next_bound(struct st_postings *p)
+{
+	struct str from = buf_view(&p->from);
+
+	return lesser(
+	    move(p, p->query, from), lesser(move_leaf(p, p->changed, from),
+					 move_leaf(p, p->always, from)));
+}
+
+enum st_postings_step
+st_postings_next(struct st_postings *p)
+{
+	const struct st_scan *s = p->slice->scan;
+	const struct st_posting *at = next_bound(p);
+	bool matches = true;
+
+	if (!at || (s->m->end.len && str_cmp(at->pk, s->m->end) >= 0))
+		return ST_POSTINGS_END;
+	p->key.len = CL_KEY_PREFIX - sizeof at->slot;
+	buf_be16(&p->key, at->slot);
+	buf_str(&p->key, at->pk);
+	set_from(p, at->pk);
+	if (p->has_and) {
+		at = next_bound(p);
+		matches = at && str_eq(at->pk, current_pk(p));
+	}
+	buf_u8(&p->from, 0);
+	if (s->n_among && !cl_ranges_have(s->among, s->n_among, current_pk(p)))
+		return pass_to_range(p);
+	return matches && st_scan_asks_for(s, at->slot) ? ST_POSTINGS_FOUND
+							: ST_POSTINGS_PASSED;
+}
+
+bool
+st_postings_has(struct st_postings *p, struct st_cursor *leaf)
+{
+	const struct st_posting *at = move_leaf(p, leaf, current_pk(p));
+
+	return at && str_eq(at->pk, current_pk(p));
+}
+
+/* ---- opening ---- */
+
+static struct st_cursor *
+leaf_new(struct st_postings *p, enum ex_term_op op, struct str prefix)
+{
+	struct arena *a = p->slice->arena;
+	struct st_cursor *c = NEW(a, struct st_cursor);
+
+	*c = (struct st_cursor){.op = op, .prefix = prefix};
+	p->leaves = arena_more(a, p->leaves, p->n_leaves, &p->cap_leaves,
+	    sizeof(struct st_cursor *));
+	p->leaves[p->n_leaves++] = c;
+	if (op == EX_TERM_PREFIX)
+		list_prefix(p, c);
+	return c;
+}
+
+static struct str
+leaf_prefix(struct st_postings *p, const struct ex_term_query *leaf)
+{
+	p->scratch.len = 0;
+	ex_term_key(&p->scratch, leaf);
+	return key_prefix(p, buf_view(&p->scratch));
+}
+
+struct st_cursor *
+st_postings_leaf(struct st_postings *p, const struct ex_term_query *leaf)
+{
+	struct str prefix = leaf_prefix(p, leaf);
+
+	for (uint32_t i = 0; i < p->n_leaves; i++)
+		if (p->leaves[i]->shared &&
+		    str_eq(p->leaves[i]->prefix, prefix))
+			return p->leaves[i];
+	return leaf_new(p, leaf->op, prefix);
+}
+
+/* An AND below an OR leaps over rows that another arm may find. */
+enum place { AT_TOP, IN_OR, IN_AND_IN_OR };
+
+static struct st_cursor *
+cursor_of(struct st_postings *p, const struct ex_term_query *q, enum place at)
+{
+	struct arena *a = p->slice->arena;
+	struct st_cursor *c;
+
+	if (q->op == EX_TERM_IS || q->op == EX_TERM_PREFIX) {
+		c = leaf_new(p, q->op, leaf_prefix(p, q));
+		c->shared = at != IN_AND_IN_OR;
+		return c;
+	}
+	c = NEW(a, struct st_cursor);
+	c->op = q->op;
+	c->args = NEW_N(a, struct st_cursor *, q->n_args + 1);
+	p->has_and |= q->op == EX_TERM_AND;
+	if (at == (q->op == EX_TERM_OR ? AT_TOP : IN_OR))
+		at = at == AT_TOP ? IN_OR : IN_AND_IN_OR;
+	for (uint32_t i = 0; i < q->n_args; i++) {
+		struct st_cursor *arg = cursor_of(p, &q->args[i], at);
+
+		if (arg->op != EX_TERM_ANY)
+			c->args[c->n_args++] = arg;
+		else if (q->op == EX_TERM_OR)
+			return arg;
+	}
+	if (q->op == EX_TERM_AND && !c->n_args)
+		c->op = EX_TERM_ANY;
+	return c;
+}
+
+static struct str
+kind_prefix(struct st_postings *p, uint8_t kind)
+{
+	return key_prefix(p, str_of(&kind, 1));
+}
+
+static bool
+is_reliable(struct st_postings *p)
+{
+	struct st_scan *s = p->slice->scan;
+	struct str text;
+
+	if (!s->terms->current || s->terms->request.from_rows ||
+	    (st_scan_index_state(s, p->kv, s->terms->index->id, s->at.slot,
+		 &text) != ST_INDEX_WHOLE &&
+		!mutate("postings_served_incomplete")))
+		return false;
+	return !move_leaf(p,
+	    leaf_new(p, EX_TERM_IS, kind_prefix(p, ST_TERMS_UNRELIABLE)),
+	    STR_NONE);
+}
+
+bool
+st_postings_open(struct st_postings *p, struct kv *kv, struct st_scan_slice *sl,
+    const struct ex_term_query *query)
+{
+	const struct st_scan *s = sl->scan;
+
+	*p = (struct st_postings){.slice = sl, .kv = st_view_below(kv)};
+	buf_init(&p->from, sl->arena);
+	buf_init(&p->scratch, sl->arena);
+	buf_init(&p->key, sl->arena);
+	cl_key_prefix(&p->key, s->m->table, 0);
+	if (s->at.begun && str_cmp(s->at.key, s->m->start) >= 0) {
+		set_from(p, s->at.key);
+		buf_u8(&p->from, 0);
+	} else {
+		set_from(p, s->m->start);
+	}
+	if (!is_reliable(p) || !list_changes(p))
+		return false;
+	p->always = leaf_new(p, EX_TERM_IS, kind_prefix(p, EX_POSTING_ALWAYS));
+	p->query = cursor_of(p, query, AT_TOP);
+	return p->query->op != EX_TERM_ANY;
+}
+
+bool
+st_postings_need_thread(struct st_postings *p)
+{
+	struct st_scan *s = p->slice->scan;
+
+	if (!p->overflowed || s->pooled)
+		return false;
+	s->pooled = true;
+	return true;
+}
+
+void
+st_postings_close(struct st_postings *p)
+{
+	for (uint32_t i = 0; i < p->n_leaves; i++)
+		if (p->leaves[i]->cur)
+			kv_close(p->leaves[i]->cur);
+}

@@ -1,0 +1,315 @@
+#include "storage/rows/index_terms.h"
+
+#include "base/mutate.h"
+#include "storage/rows/chunks.h"
+
+/* ---- keys and values ---- */
+
+static struct str
+entry_key(struct buf *b, const struct cl_index *def, struct str row_key,
+    struct str head)
+{
+	b->len = 0;
+	cl_key_prefix(b, def->id, cl_key_slot_of(row_key));
+	buf_str(b, head);
+	buf_str(b, str_skip(row_key, CL_KEY_PREFIX));
+	return buf_view(b);
+}
+
+static struct str
+row_entry_key(struct buf *b, const struct cl_index *def, struct str row_key)
+{
+	static const uint8_t head[] = {ST_TERMS_ROW};
+
+	return entry_key(b, def, row_key, str_of(head, sizeof head));
+}
+
+static struct str
+slot_key(struct buf *b, const struct cl_index *def, struct str row_key,
+    enum st_terms_kind kind)
+{
+	b->len = 0;
+	cl_key_prefix(b, def->id, cl_key_slot_of(row_key));
+	buf_u8(b, (uint8_t)kind);
+	buf_be16(b, cl_key_slot_of(row_key));
+	return buf_view(b);
+}
+
+static struct str
+posting_value(struct buf *b, const struct ex_posting *p)
+{
+	b->len = 0;
+	buf_u8(b, ST_INDEX_FORMAT);
+	if (p->count) {
+		buf_varint(b, p->count);
+		buf_varint(b, p->length);
+	}
+	return buf_view(b);
+}
+
+static struct str
+sums_value(
+    struct buf *b, const struct cl_index *def, const struct st_terms_sums *s)
+{
+	b->len = 0;
+	buf_u8(b, ST_INDEX_FORMAT);
+	for (uint32_t i = 0; i <= def->n_columns; i++)
+		buf_varint(b, s->n[i]);
+	return buf_view(b);
+}
+
+static struct str
+row_value(
+    struct buf *b, const struct cl_index *def, const struct ex_postings *p)
+{
+	struct st_terms_sums s = {{1}};
+
+	for (uint32_t i = 0; i < def->n_columns; i++)
+		s.n[1 + i] = p->lengths[i];
+	return sums_value(b, def, &s);
+}
+
+void
+st_terms_sums_add(struct st_terms_sums *to, struct str value, int sign)
+{
+	struct cur c = cur_of(value);
+
+	if (cur_u8(&c) != ST_INDEX_FORMAT)
+		return;
+	for (uint32_t i = 0; c.left && i <= CL_INDEX_COLUMNS_MAX; i++)
+		to->n[i] += (uint64_t)(int64_t)sign * cur_varint(&c);
+}
+
+/* ---- a row's postings ---- */
+
+struct err *
+st_terms_of_row(struct kv *kv, struct arena *a, const struct ex_index *x,
+    struct str key, struct str row, struct ex_postings *out)
+{
+	struct str pk = str_skip(key, CL_KEY_PREFIX);
+	struct cl_row_head h;
+	struct val *inputs;
+
+	*out = (struct ex_postings){.n = 0};
+	if (!cl_row_head(row, &h) || (h.flags & CL_ROW_TOMBSTONE) ||
+	    cl_is_chunk(pk))
+		return NULL;
+	TRY(st_chunks_for_index(kv, a, ex_index_definition(x),
+	    cl_key_slot_of(key), &(struct cl_row){pk, row}, &row));
+	if (!row.len)
+		return NULL;
+	TRY(ex_index_read(a, x, pk, row, &inputs));
+	return ex_postings_of(a, x, inputs, out);
+}
+
+/* ---- changes ---- */
+
+struct change {
+	struct st_indexes *x;
+	struct st_index *i;
+	struct kv *kv;
+	struct str key; /* of the row */
+	struct buf entry, value;
+};
+
+static void
+queue(struct change *c, const struct ex_posting *p, bool put)
+{
+	st_index_writes_add(&c->i->writes, c->x->arena,
+	    entry_key(&c->entry, c->i->def, c->key, p->key),
+	    put ? posting_value(&c->value, p) : STR_NONE);
+}
+
+static void
+queue_difference(struct change *c, const struct ex_postings *old,
+    const struct ex_postings *new)
+{
+	for (uint32_t i = 0, k = 0; i < old->n || k < new->n;) {
+		int order = i == old->n ? 1
+			    : k == new->n
+				? -1
+				: str_cmp(old->list[i].key, new->list[k].key);
+
+		if (order < 0 && !mutate("posting_kept"))
+			queue(c, &old->list[i], false);
+		if (order > 0 ||
+		    (!order && (old->list[i].count != new->list[k].count ||
+				   old->list[i].length != new->list[k].length)))
+			queue(c, &new->list[k], true);
+		i += order <= 0;
+		k += order >= 0;
+	}
+}
+
+static void
+update_sums(struct change *c, const struct ex_postings *new)
+{
+	const struct cl_index *def = c->i->def;
+	struct str key = row_entry_key(&c->entry, def, c->key), old;
+	struct str value = new->in ? row_value(&c->value, def, new) : STR_NONE;
+	struct st_terms_sums sums = {{0}};
+
+	if (!kv_get(c->kv, KV_INDEX, key, &old) || mutate("row_summed_twice"))
+		old = STR_NONE;
+	if (str_eq(old, value))
+		return;
+	st_terms_sums_add(&sums, old, -1);
+	st_terms_sums_add(&sums, value, 1);
+	if (value.len)
+		kv_put(c->kv, KV_INDEX, key, value);
+	else
+		kv_del(c->kv, KV_INDEX, key);
+	key = slot_key(&c->entry, def, c->key, ST_TERMS_SUMS);
+	if (kv_get(c->kv, KV_INDEX, key, &old))
+		st_terms_sums_add(&sums, old, 1);
+	if (sums.n[0])
+		kv_put(c->kv, KV_INDEX, key, sums_value(&c->value, def, &sums));
+	else
+		kv_del(c->kv, KV_INDEX, key);
+}
+
+/* While entries are being cleared, one that is added may outlive the sums that
+ * count it. The backfill that follows finds the row. */
+static void
+choose_upkeep(struct st_indexes *x, struct st_index *i, struct kv *kv)
+{
+	struct st_index_record r = {.state = ST_INDEX_NONE};
+
+	if (ex_index_is_search(i->def))
+		st_index_read(kv, x->row, i->def->id, x->slot, &r);
+	if (r.state == ST_INDEX_CLEAR)
+		i->upkeep = ST_UPKEEP_NONE;
+	else if (!ex_inverted_is_current(x->row, i->def))
+		i->upkeep = ST_UPKEEP_UNRELIABLE;
+	else
+		i->upkeep = ST_UPKEEP_ENTRIES;
+}
+
+struct err *
+st_terms_change(struct st_indexes *x, struct st_index *i, struct kv *kv,
+    struct str key, struct str was, struct str is)
+{
+	struct change c = {.x = x, .i = i, .kv = kv, .key = key};
+	struct str pk = str_skip(key, CL_KEY_PREFIX);
+	struct ex_postings old = {.n = 0}, new = {.n = 0};
+	struct val *before = NULL, *after = NULL;
+
+	if (i->broken)
+		return is.len ? i->broken : NULL;
+	if (i->upkeep == ST_UPKEEP_UNKNOWN)
+		choose_upkeep(x, i, kv);
+	if (i->upkeep == ST_UPKEEP_NONE)
+		return NULL;
+	/* A row without valid postings has made the index fail already. */
+	if (was.len && ex_index_read(x->row, i->keys, pk, was, &before))
+		before = NULL;
+	if (is.len)
+		TRY(ex_index_read(x->row, i->keys, pk, is, &after));
+	if (before && after && ex_index_same_inputs(i->keys, before, after))
+		return NULL;
+	buf_init(&c.entry, x->row);
+	buf_init(&c.value, x->row);
+	if (i->upkeep == ST_UPKEEP_UNRELIABLE) {
+		st_index_writes_add(&i->writes, x->arena,
+		    slot_key(&c.entry, i->def, key, ST_TERMS_UNRELIABLE),
+		    posting_value(&c.value, &(struct ex_posting){.count = 0}));
+		return NULL;
+	}
+	if (before && ex_postings_of(x->row, i->keys, before, &old))
+		old.n = 0;
+	if (after)
+		TRY(ex_postings_of(x->row, i->keys, after, &new));
+	queue_difference(&c, &old, &new);
+	if (ex_index_is_search(i->def))
+		update_sums(&c, &new);
+	return NULL;
+}
+
+/* ---- the check ---- */
+
+struct check {
+	struct kv *kv;
+	struct arena *row;
+	const struct st_index *i;
+	int64_t entries; /* that rows have, less those that are stored */
+	struct st_terms_sums sums; /* likewise */
+};
+
+static bool
+is_stored(struct check *c, struct str key, struct str value)
+{
+	struct str v;
+
+	c->entries++;
+	return kv_get(c->kv, KV_INDEX, key, &v) && str_eq(v, value);
+}
+
+static bool
+check_row(struct check *c, struct str key, struct str row)
+{
+	const struct cl_index *def = c->i->def;
+	struct ex_postings p;
+	struct buf k, v;
+
+	arena_reset(c->row);
+	buf_init(&k, c->row);
+	buf_init(&v, c->row);
+	if (st_terms_of_row(c->kv, c->row, c->i->keys, key, row, &p))
+		return false;
+	for (uint32_t i = 0; i < p.n; i++)
+		if (!is_stored(c, entry_key(&k, def, key, p.list[i].key),
+			posting_value(&v, &p.list[i])))
+			return false;
+	if (!p.in || !ex_index_is_search(def))
+		return true;
+	st_terms_sums_add(&c->sums, row_value(&v, def, &p), 1);
+	return is_stored(c, row_entry_key(&k, def, key), buf_view(&v));
+}
+
+static bool
+check_entry(struct check *c, struct str key, struct str value)
+{
+	if (key.len > CL_KEY_PREFIX &&
+	    (uint8_t)key.p[CL_KEY_PREFIX] == ST_TERMS_SUMS)
+		st_terms_sums_add(&c->sums, value, -1);
+	else
+		c->entries--;
+	return true;
+}
+
+static bool
+check_file(
+    struct check *c, struct arena *a, enum kv_file f, struct cl_span span)
+{
+	struct kv_cur *cur = kv_open(c->kv, f);
+	struct buf prefix;
+	struct str k, v;
+	bool right = true;
+
+	buf_init(&prefix, a);
+	cl_key_prefix(&prefix, f == KV_ROWS ? c->i->def->table : c->i->def->id,
+	    span.first);
+	for (bool more = kv_seek(cur, buf_view(&prefix), &k, &v);
+	     right && more && cl_key_is_under(k, buf_view(&prefix));
+	     more = kv_next(cur, &k, &v))
+		if (cl_span_has(span, cl_key_slot_of(k)))
+			right =
+			    (f == KV_ROWS ? check_row : check_entry)(c, k, v);
+	kv_close(cur);
+	return right;
+}
+
+bool
+st_terms_right(struct kv *kv, struct arena *a, const struct st_index *i,
+    struct cl_span span)
+{
+	static const struct st_terms_sums zero;
+	struct check c = {kv, arena_new(a, "index row"), i, .entries = 0};
+
+	/* This node would not do better by filling it in again. */
+	if (!ex_inverted_is_current(a, i->def))
+		return true;
+	return !i->broken && check_file(&c, a, KV_ROWS, span) &&
+	       check_file(&c, a, KV_INDEX, span) && !c.entries &&
+	       memcmp(&c.sums, &zero, sizeof zero) == 0;
+}

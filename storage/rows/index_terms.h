@@ -1,0 +1,46 @@
+/* The entries of an inverted index in KV_INDEX. Their keys follow the index's
+ * id and the slot, and their values begin with format 1. Numbers are varints.
+ *
+ *   column (1) term, 0, primary key   -> count, length (search indexes only)
+ *   0xfc, primary key                 a row with too many terms
+ *   0xfd, slot (2)                    the slot's entries are unreliable
+ *   0xfe, primary key                 -> 1, the length of each column
+ *   0xff, slot (2)                    -> the sums of the slot's 0xfe entries
+ *
+ * Only search indexes have the last two kinds. A slot's sums change only with
+ * its 0xfe entries, so adding a row twice counts it once. Since all of them are
+ * entries, they are moved, cleared and dropped as those of any index are.
+ *
+ * Removed entries have no history: a snapshot read takes the rows that have
+ * changed since as further candidates. */
+#ifndef STORAGE_ROWS_INDEX_TERMS_H
+#define STORAGE_ROWS_INDEX_TERMS_H
+
+#include "expr/inverted/inverted.h"
+#include "storage/rows/index.h"
+
+enum st_terms_kind {
+	ST_TERMS_UNRELIABLE = 0xfd,
+	ST_TERMS_ROW = 0xfe,
+	ST_TERMS_SUMS = 0xff
+};
+
+/* Rows, then the lengths of each column. */
+struct st_terms_sums {
+	uint64_t n[1 + CL_INDEX_COLUMNS_MAX];
+};
+
+/* Adds or, with sign -1, subtracts the value of a 0xfe or 0xff entry. */
+void st_terms_sums_add(struct st_terms_sums *to, struct str value, int sign);
+/* Computes the postings of a stored row, which may be a tombstone, in `a`. */
+struct err *st_terms_of_row(struct kv *kv, struct arena *a,
+    const struct ex_index *x, struct str key, struct str row,
+    struct ex_postings *out);
+/* As st_indexes_change, for one index. Fails as the index's expressions do. */
+struct err *st_terms_change(struct st_indexes *x, struct st_index *i,
+    struct kv *kv, struct str key, struct str was, struct str is);
+/* As st_index_right, for an index that is complete in those slots. */
+bool st_terms_right(struct kv *kv, struct arena *a, const struct st_index *i,
+    struct cl_span span);
+
+#endif

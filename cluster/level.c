@@ -113,8 +113,8 @@ cl_type_level(uint32_t type)
 	return is_old_type(type) ? 1 : CL_LEVEL_QUERY;
 }
 
-static uint32_t
-function_level(uint64_t id)
+uint32_t
+cl_function_level(uint64_t id)
 {
 	if (id >= CL_CONTENT_FUNCTIONS_FROM && id <= CL_CONTENT_FUNCTIONS_TO)
 		return CL_LEVEL_CONTENT;
@@ -133,7 +133,7 @@ skip_node(struct cur *c)
 
 	(void)cur_varint(c); /* typmod */
 	if (node == OLD_CALL)
-		level = higher(level, function_level(cur_varint(c)));
+		level = higher(level, cl_function_level(cur_varint(c)));
 	/* Every payload ends with one small number, except that of a constant
 	 * that is not NULL. */
 	if (cur_varint(c) == 0 && node == OLD_CONST)

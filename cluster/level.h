@@ -14,6 +14,8 @@
 
 /* The lowest feature level whose builds know the type with this OID. */
 uint32_t cl_type_level(uint32_t type);
+/* The same for the function or aggregate with this id. */
+uint32_t cl_function_level(uint64_t id);
 /* The lowest feature level whose builds can decode an expression that
  * ex_encode wrote.  Safe on any bytes; empty bytes are no expression. */
 uint32_t cl_expr_level(struct str tree);

@@ -60,11 +60,29 @@ an_index_needs_the_level_of_its_expressions(void)
 }
 
 static void
+text_search_and_new_functions_need_the_content_level(void)
+{
+	struct cl_column column = {.id = 1, .type = 3643}; /* tsvector[] */
+	struct cl_object table = {.kind = CL_TABLE}, domain = {.kind = CL_TYPE};
+
+	(void)vec_arena();
+	table.u.table.columns = &column;
+	table.u.table.n_columns = 1;
+	domain.u.type.base = column;
+	CHECK(cl_object_level(&table) == CL_LEVEL_CONTENT);
+	CHECK(cl_object_level(&domain) == CL_LEVEL_CONTENT);
+	/* length() of a tsvector column, and a call of function 1700000. */
+	CHECK(cl_expr_level(vec_unhex("01041700ff1c01029e1c0000")) == CL_LEVEL_CONTENT);
+	CHECK(cl_expr_level(vec_unhex("01041700a0e16700")) == CL_LEVEL_CONTENT);
+	CHECK(cl_expr_level(vec_unhex("010417009fe16700")) == CL_LEVEL_QUERY);
+}
+
+static void
 check_level_in_range(struct str bytes)
 {
 	uint32_t level = cl_expr_level(bytes);
 
-	CHECK(level == 1 || level == CL_LEVEL_QUERY);
+	CHECK(level == 1 || level == CL_LEVEL_QUERY || level == CL_LEVEL_CONTENT);
 }
 
 static void
@@ -82,4 +100,6 @@ CU_MAIN("level",
 	a_table_needs_the_level_of_its_column_types},
     {"an_index_needs_the_level_of_its_expressions",
 	an_index_needs_the_level_of_its_expressions},
+    {"text_search_and_new_functions_need_the_content_level",
+	text_search_and_new_functions_need_the_content_level},
     {"damaged_expressions_have_a_level", damaged_expressions_have_a_level})

@@ -211,7 +211,7 @@ ex_ts_read(struct ts_reader *r)
 		    err_detail(ERR(ctx->arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
 				   "word is too long to be indexed"),
 			"Words longer than %d characters are ignored.",
-			TS_LEXEME_MAX + 1));
+			TS_LEXEME_MAX));
 	}
 	d = ex_ts_dictionary_for(&r->config, r->token.type);
 	r->lexeme = d.oid ? ex_ts_lexize(d, r->token.text, r->room) : STR_NONE;

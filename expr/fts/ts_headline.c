@@ -59,7 +59,7 @@ set_option(
 			continue;
 		if (known[i].text) {
 			*known[i].text = value;
-			return NULL;
+			return value.len <= INT16_MAX ? NULL : ERR(a, ERRCODE_INVALID_PARAMETER_VALUE, "value for \"%s\" is too long", known[i].name);
 		}
 		TRY(ex_in(a, &ex_env_default, EX_INT4, -1, value, &v));
 		*known[i].number = v.u.i;
@@ -246,7 +246,7 @@ static void
 show(struct headline *h, struct excerpt e)
 {
 	for (int32_t i = e.first; i <= e.last; i++)
-		h->pieces[i].shown = true;
+		h->pieces[i].shown = !h->pieces[i].again;
 }
 
 /* The last piece of the cover that starts at the k-th hit; -1 if there is none

@@ -4,7 +4,7 @@
 
 #include "expr/fts/fts_int.h"
 
-#define DEPTH_MAX 256
+#define DEPTH_MAX 400
 
 struct tree {
 	struct ts_node node;
@@ -15,9 +15,13 @@ struct tree {
 
 struct rewriting {
 	struct arena *arena;
-	struct ts_query substitute;
-	struct tree *target, replacement;
+	struct tree *target;
+	/* The substitute as it is written, which replaces a whole subtree, and
+	 * sorted, which replaces part of a chain. NULL if it is empty. */
+	struct tree *written, *sorted;
 };
+
+enum shape { WRITTEN, SORTED, FLAT_AND_SORTED };
 
 static void
 add_part(struct arena *a, struct tree *t, struct tree *part)
@@ -63,56 +67,34 @@ sort_parts(struct tree *t)
 		qsort(t->parts, t->n, sizeof(struct tree *), part_order);
 }
 
+/* The tree of the subtree that ends at node `root`. */
 static struct err *
-too_deep(struct arena *a)
-{
-	return ERR(
-	    a, ERRCODE_STATEMENT_TOO_COMPLEX, "stack depth limit exceeded");
-}
-
-/* The sorted tree of the subtree that ends at node `root`. */
-static struct err *
-tree_of(struct arena *a, const struct ts_query *q, uint32_t root,
+tree_of(struct arena *a, const struct ts_query *q, uint32_t root, enum shape shape,
     unsigned depth, struct tree **out)
 {
 	struct tree *t = *out = NEW(a, struct tree);
 	uint32_t first = root + 1 - q->nodes[root].size;
 
 	if (depth > DEPTH_MAX)
-		return too_deep(a);
+		return ERR(a, ERRCODE_STATEMENT_TOO_COMPLEX, "stack depth limit exceeded");
 	t->node = q->nodes[root];
+	t->is_new = shape != FLAT_AND_SORTED;
 	for (uint32_t end = root; end > first;) {
 		const struct ts_node *next = &q->nodes[end - 1];
 		struct tree *part;
 
-		if (next->kind == t->node.kind &&
+		if (shape == FLAT_AND_SORTED && next->kind == t->node.kind &&
 		    (next->kind == TS_AND || next->kind == TS_OR)) {
 			end--;
 			continue;
 		}
-		TRY(tree_of(a, q, end - 1, depth + 1, &part));
+		TRY(tree_of(a, q, end - 1, shape, depth + 1, &part));
 		add_part(a, t, part);
 		end -= next->size;
 	}
-	sort_parts(t);
+	if (shape != WRITTEN)
+		sort_parts(t);
 	return NULL;
-}
-
-/* The substitute as it is written, for comparing it with other operands. */
-static void
-plain_tree(struct arena *a, const struct ts_query *q, struct tree *out)
-{
-	struct tree *all = NEW_N(a, struct tree, q->n + 1);
-
-	for (uint32_t i = 0; i < q->n; i++) {
-		all[i].node = q->nodes[i];
-		if (q->nodes[i].kind != TS_WORD)
-			add_part(a, &all[i], &all[i - 1]);
-		if (q->nodes[i].kind > TS_NOT)
-			add_part(a, &all[i], &all[ts_left(q, i)]);
-		*out = all[i];
-	}
-	out->is_new = true;
 }
 
 /* Replaces some operands of a chain, if they are all those of the target. */
@@ -130,8 +112,8 @@ replace_operands(struct rewriting *r, struct tree *t)
 			add_part(r->arena, &rest, t->parts[i]);
 	if (found < r->target->n)
 		return;
-	if (r->substitute.n)
-		add_part(r->arena, &rest, &r->replacement);
+	if (r->sorted)
+		add_part(r->arena, &rest, r->sorted);
 	sort_parts(&rest);
 	*t = rest;
 }
@@ -145,7 +127,7 @@ replace(struct rewriting *r, struct tree *t)
 	if (t->is_new)
 		return t;
 	if (!compare(t, r->target))
-		return r->substitute.n ? &r->replacement : NULL;
+		return r->written;
 	if (t->node.kind == TS_WORD)
 		return t;
 	if (t->node.kind == r->target->node.kind && t->n > r->target->n)
@@ -165,11 +147,6 @@ write_tree(struct rewriting *r, const struct tree *t, struct ts_query *q)
 {
 	if (q->n > TS_NODES_MAX)
 		return;
-	if (t->is_new) {
-		for (uint32_t i = 0; i < r->substitute.n; i++)
-			ex_ts_push(r->arena, q, r->substitute.nodes[i]);
-		return;
-	}
 	for (uint32_t i = 0; i < t->n; i++)
 		write_tree(r, t->parts[i + 2 < t->n ? i + 2 : t->n - 1 - i], q);
 	for (uint32_t i = t->n > 1 ? t->n - 1 : 1; i && q->n <= TS_NODES_MAX;
@@ -182,24 +159,37 @@ BODY(rewrite)
 	struct arena *a = ctx->arena;
 	struct ts_query q = ex_ts_query(a, args[0].u.s);
 	struct ts_query target = ex_ts_query(a, args[1].u.s);
-	struct rewriting r = {
-	    .arena = a, .substitute = ex_ts_query(a, args[2].u.s)};
+	struct ts_query with = ex_ts_query(a, args[2].u.s);
+	struct rewriting r = {.arena = a};
 	struct tree *t;
 
 	UNUSED(n);
 	*out = args[0];
 	if (!q.n || !target.n)
 		return NULL;
-	TRY(tree_of(a, &q, q.n - 1, 0, &t));
-	TRY(tree_of(a, &target, target.n - 1, 0, &r.target));
-	plain_tree(a, &r.substitute, &r.replacement);
+	TRY(tree_of(a, &q, q.n - 1, FLAT_AND_SORTED, 0, &t));
+	TRY(tree_of(a, &target, target.n - 1, FLAT_AND_SORTED, 0, &r.target));
+	if (with.n) {
+		TRY(tree_of(a, &with, with.n - 1, WRITTEN, 0, &r.written));
+		TRY(tree_of(a, &with, with.n - 1, SORTED, 0, &r.sorted));
+	}
 	q = (struct ts_query){NULL, 0, 0};
 	if ((t = replace(&r, t)) != NULL)
 		write_tree(&r, t, &q);
 	return ex_ts_query_bytes(a, &q, &out->u.s);
 }
 
+BODY(rewrite_by_query)
+{
+	UNUSED(args);
+	UNUSED(n);
+	UNUSED(out);
+	return ERR(ctx->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+	    "ts_rewrite with a query text is not supported");
+}
+
 static const struct ex_func funcs[] = {
+    FN_VOLATILE(3685, "ts_rewrite", rewrite_by_query, EX_TSQUERY, EX_TSQUERY, EX_TEXT),
     FN(3684, "ts_rewrite", rewrite, EX_TSQUERY, EX_TSQUERY, EX_TSQUERY,
 	EX_TSQUERY),
 };

@@ -1,6 +1,6 @@
 /* Values of the types tsvector and tsquery. Each is one byte string in u.s,
  * which is also its row form. Format 1 (golden
- * vectors in expr/t/fts_test.c):
+ * vectors in expr/t/type_forms_golden.def):
  *
  *   tsvector  format (1) number of lexemes (varint), then in byte order:
  *             length (varint) bytes, number of positions (varint), and the
@@ -17,7 +17,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 
-#define TS_LEXEME_MAX    2046  /* bytes */
+#define TS_LEXEME_MAX    2047  /* bytes */
 #define TS_POSITION_MAX  16383 /* later words all get this position */
 #define TS_POSITIONS_MAX 256   /* of one lexeme */
 #define TS_DISTANCE_MAX  16384

@@ -3,8 +3,10 @@
  * Arguments are bound before the node that has them, by an explicit stack, so
  * that depth costs no C stack; each kind of node then has one function that
  * makes the typed node out of its bound arguments. */
+#include "cluster/level.h"
 #include "expr/set.h"
 #include "sql/bind/collate.h"
+#include "sql/bind/stored.h"
 #include "sql/bind/trace.h"
 #include "sql/bind/user_value.h"
 #include "sql/bind/value.h"
@@ -424,6 +426,29 @@ push(struct sql_ectx *c, struct bstack *s, const struct sql_expr *e)
 	return NULL;
 }
 
+/* Every gateway binds stored text again, so the text may use only the types and
+ * functions that all of them have. */
+static struct err *
+check_level(const struct sql_bind *b, const struct sql_expr *written, const struct expr *e)
+{
+	const struct cl_cluster *cluster;
+	bool is_new;
+
+	if (!b->env->stored || !b->env->stored->recording)
+		return NULL;
+	cluster = cl_catalog_cluster(b->env->catalog);
+	is_new = cl_type_level(e->type) == CL_LEVEL_CONTENT ||
+	    (e->node == EX_CALL && cl_function_level(e->u.func->id) == CL_LEVEL_CONTENT);
+	for (uint32_t i = 0; i < e->n_args; i++)
+		is_new = is_new || cl_type_level(e->args[i]->type) == CL_LEVEL_CONTENT;
+	if (!is_new || !cluster || cluster->level >= CL_LEVEL_CONTENT)
+		return NULL;
+	return err_at(err_hint(ERR(b->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+	    "storing this expression needs feature level %u, and the cluster is at level %u",
+	    CL_LEVEL_CONTENT, cluster->level),
+	    "Use ALTER CLUSTER SET FEATURE LEVEL %u.", CL_LEVEL_CONTENT), written->position);
+}
+
 /* Binds the newest frame's arguments up to one that needs its own frame; when
  * there is none, the node itself: *out, which is NULL otherwise. */
 static struct err *
@@ -452,6 +477,7 @@ run_top(struct sql_ectx *c, struct bstack *s, struct expr **out)
 		TRY(combine(f->e->kind)(c, f->e, f->args, f->n, out));
 	if (collation.id || collation.is_explicit)
 		*out = sql_with_collation(c->b, *out, collation);
+	TRY(check_level(c->b, f->e, *out));
 	sql_trace_expr(c->b, f->e, *out);
 	s->top = f->up;
 	s->depth--;

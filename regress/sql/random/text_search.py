@@ -86,7 +86,7 @@ class Cases:
         return "%s(%s%s, %s, %d)" % (
             self.r.choice(["ts_rank", "ts_rank_cd"]),
             self.r.choice(["", "'{0.3, -1, 0.9, 0.05}', "]), self._vector(),
-            self._query(), self.r.choice([0, self.r.randrange(64)]))
+            self._query(2), self.r.choice([0, self.r.randrange(64)]))
 
     def headline(self):
         r = self.r

@@ -194,6 +194,9 @@ static const struct ex_func funcs[] = {
     FN(3692, "tsq_mcontained", contained, EX_BOOL, Q, Q),
     FN(EX_FN_TS_MATCH_VQ, "ts_match_vq", match, EX_BOOL, V, Q),
     FN(EX_FN_TS_MATCH_QV, "ts_match_qv", match, EX_BOOL, Q, V),
+    /* The deprecated @@@; an operator's OID comes from its function's. */
+    FN(1700007, "skaidb_ts_match_vq", match, EX_BOOL, V, Q),
+    FN(1700008, "skaidb_ts_match_qv", match, EX_BOOL, Q, V),
     FN_STABLE(3760, "ts_match_tt", match, EX_BOOL, EX_TEXT, EX_TEXT),
     FN_STABLE(3761, "ts_match_tq", match, EX_BOOL, EX_TEXT, Q),
 };
@@ -206,8 +209,8 @@ static const struct ex_op ops[] = {
     {"<@", Q, Q, 3692},
     {"@@", V, Q, EX_FN_TS_MATCH_VQ},
     {"@@", Q, V, EX_FN_TS_MATCH_QV},
-    {"@@@", V, Q, EX_FN_TS_MATCH_VQ},
-    {"@@@", Q, V, EX_FN_TS_MATCH_QV},
+    {"@@@", V, Q, 1700007},
+    {"@@@", Q, V, 1700008},
     {"@@", EX_TEXT, EX_TEXT, 3760},
     {"@@", EX_TEXT, Q, 3761},
 };

@@ -251,15 +251,18 @@ SET_OPEN(stat_open)
 	UNUSED(args);
 	UNUSED(n);
 	UNUSED(state);
-	return err_hint(ERR(ctx->arena, ERRCODE_FEATURE_NOT_SUPPORTED, "ts_stat is not supported"),
+	return err_hint(ERR(ctx->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+			    "ts_stat is not supported"),
 	    "Group the rows of unnest(tsvector) by lexeme instead.");
 }
 
 static const struct ex_set statistics = {stat_open, NULL, NULL};
 static const struct ex_set unnest = {unnest_open, unnest_next, NULL};
 
-#define STAT_ROWS .set = &statistics, .strict = true, .volatility = EX_VOLATILE, \
-	FN_COLUMNS({"word", EX_TEXT, -1}, {"ndoc", EX_INT4, -1}, {"nentry", EX_INT4, -1})
+#define STAT_ROWS                                                              \
+	.set = &statistics, .strict = true, .volatility = EX_VOLATILE,         \
+	FN_COLUMNS({"word", EX_TEXT, -1}, {"ndoc", EX_INT4, -1},               \
+	    {"nentry", EX_INT4, -1})
 #define V EX_TSVECTOR
 static const struct ex_func funcs[] = {
     FN(3711, "length", length, EX_INT4, V),

@@ -5,7 +5,7 @@
 #include "expr/inverted/terms.h"
 #include "expr/val.h"
 
-/* The functions of the operators @@ and @@@. */
+/* The functions of the operator @@. */
 #define EX_FN_TS_MATCH_VQ 3634u /* tsvector @@ tsquery */
 #define EX_FN_TS_MATCH_QV 3635u /* tsquery @@ tsvector */
 

@@ -59,7 +59,11 @@ set_option(
 			continue;
 		if (known[i].text) {
 			*known[i].text = value;
-			return value.len <= INT16_MAX ? NULL : ERR(a, ERRCODE_INVALID_PARAMETER_VALUE, "value for \"%s\" is too long", known[i].name);
+			return value.len <= INT16_MAX
+				   ? NULL
+				   : ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+					 "value for \"%s\" is too long",
+					 known[i].name);
 		}
 		TRY(ex_in(a, &ex_env_default, EX_INT4, -1, value, &v));
 		*known[i].number = v.u.i;

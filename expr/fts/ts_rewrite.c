@@ -69,14 +69,15 @@ sort_parts(struct tree *t)
 
 /* The tree of the subtree that ends at node `root`. */
 static struct err *
-tree_of(struct arena *a, const struct ts_query *q, uint32_t root, enum shape shape,
-    unsigned depth, struct tree **out)
+tree_of(struct arena *a, const struct ts_query *q, uint32_t root,
+    enum shape shape, unsigned depth, struct tree **out)
 {
 	struct tree *t = *out = NEW(a, struct tree);
 	uint32_t first = root + 1 - q->nodes[root].size;
 
 	if (depth > DEPTH_MAX)
-		return ERR(a, ERRCODE_STATEMENT_TOO_COMPLEX, "stack depth limit exceeded");
+		return ERR(a, ERRCODE_STATEMENT_TOO_COMPLEX,
+		    "stack depth limit exceeded");
 	t->node = q->nodes[root];
 	t->is_new = shape != FLAT_AND_SORTED;
 	for (uint32_t end = root; end > first;) {
@@ -189,7 +190,8 @@ BODY(rewrite_by_query)
 }
 
 static const struct ex_func funcs[] = {
-    FN_VOLATILE(3685, "ts_rewrite", rewrite_by_query, EX_TSQUERY, EX_TSQUERY, EX_TEXT),
+    FN_VOLATILE(
+	3685, "ts_rewrite", rewrite_by_query, EX_TSQUERY, EX_TSQUERY, EX_TEXT),
     FN(3684, "ts_rewrite", rewrite, EX_TSQUERY, EX_TSQUERY, EX_TSQUERY,
 	EX_TSQUERY),
 };

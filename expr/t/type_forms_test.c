@@ -1,5 +1,6 @@
 /* The stored forms of timetz, network addresses, bit strings, money, point,
- * ranges, tsvector and tsquery: golden bytes, key order, and decoders on altered bytes. */
+ * ranges, tsvector and tsquery: golden bytes, key order, and decoders on
+ * altered bytes. */
 #include <stdio.h>
 
 #include "expr/datetime/datetime.h"
@@ -98,8 +99,10 @@ keys_sort_as_values_do(void)
 	    "00000001", "0001", "01", "1", "10", "11111", "111111111");
 	ASCENDING(
 	    "macaddr8", "0000000000000000", "000000000001", "ff00000000000000");
-	ASCENDING("tsvector", "", "a", "b", "ab", "a:2", "a:1A", "a:1", "b:1", "a b");
-	ASCENDING("tsquery", "", "a", "ab", "!a", "a <2> b", "a <-> b", "a | b", "a & b");
+	ASCENDING(
+	    "tsvector", "", "a", "b", "ab", "a:2", "a:1A", "a:1", "b:1", "a b");
+	ASCENDING("tsquery", "", "a", "ab", "!a", "a <2> b", "a <-> b", "a | b",
+	    "a & b");
 	ASCENDING("money", "-92233720368547758.08", "-0.01", "0", "$1,000");
 	ASCENDING("numrange", "empty", "(,1)", "(,1]", "(,)", "[1,1]", "[1,2)",
 	    "[1,2]", "[1,Infinity]", "[1,)", "(1,2)", "[1.5,2)");

@@ -44,7 +44,8 @@ check_forms(struct arena *a, struct val v)
 	ASSERT(str_eq(back.u.s, v.u.s));
 	ASSERT(!ex_in(a, &ex_env_default, v.type, -1, buf_view(&text), &back));
 	/* The text of a query does not show how a chain of & or | is nested. */
-	ASSERT(v.type == EX_TSQUERY ? back.u.s.len == v.u.s.len : str_eq(back.u.s, v.u.s));
+	ASSERT(v.type == EX_TSQUERY ? back.u.s.len == v.u.s.len
+				    : str_eq(back.u.s, v.u.s));
 	c = cur_of(buf_view(&key));
 	ASSERT(ex_key_get(&c, CL_KEY_ASC, a, v.type, &back));
 	ASSERT(ex_type(v.type)->cmp(v, back) == 0);
@@ -72,8 +73,10 @@ has_terms(const struct ex_terms *terms, const struct ex_term_query *q)
 		if (has_terms(terms, &q->args[i]) == (q->op == EX_TERM_OR))
 			return q->op == EX_TERM_OR;
 	for (uint32_t i = 0; i < terms->n; i++)
-		if ((q->op == EX_TERM_IS && str_eq(terms->list[i].bytes, q->term)) ||
-		    (q->op == EX_TERM_PREFIX && str_has_prefix(terms->list[i].bytes, q->term)))
+		if ((q->op == EX_TERM_IS &&
+			str_eq(terms->list[i].bytes, q->term)) ||
+		    (q->op == EX_TERM_PREFIX &&
+			str_has_prefix(terms->list[i].bytes, q->term)))
 			return true;
 	return q->op == EX_TERM_ANY || q->op == EX_TERM_AND;
 }
@@ -108,11 +111,15 @@ read_forms(struct arena *a, uint32_t type, struct str bytes, struct val *out)
 static void
 try_all(const struct ex_ctx *ctx, struct str query, struct str document)
 {
-	struct val queries[5], vectors[4], config = val_int(EX_REGCONFIG, ENGLISH);
+	struct val queries[5], vectors[4],
+	    config = val_int(EX_REGCONFIG, ENGLISH);
 	size_t n_queries = read_forms(ctx->arena, EX_TSQUERY, query, queries);
-	size_t n_vectors = read_forms(ctx->arena, EX_TSVECTOR, document, vectors);
-	struct val text = val_str(EX_TEXT, str_utf8(document, NULL) ? document : STR(""));
-	struct val words = val_str(EX_TEXT, str_utf8(query, NULL) ? query : STR(""));
+	size_t n_vectors =
+	    read_forms(ctx->arena, EX_TSVECTOR, document, vectors);
+	struct val text =
+	    val_str(EX_TEXT, str_utf8(document, NULL) ? document : STR(""));
+	struct val words =
+	    val_str(EX_TEXT, str_utf8(query, NULL) ? query : STR(""));
 
 	vectors[n_vectors] = CALL(TO_TSVECTOR, config, text);
 	n_vectors += !vectors[n_vectors].null;
@@ -128,8 +135,11 @@ try_all(const struct ex_ctx *ctx, struct str query, struct str document)
 		CALL(QUERYTREE, queries[i]);
 		CALL(REWRITE, queries[0], queries[i], queries[n_queries - 1]);
 		CALL(HEADLINE, config, text, queries[i], words);
-		CALL(HEADLINE, config, text, queries[i], val_str(EX_TEXT, STR("MinWords=1,MaxWords=3")));
-		CALL(HEADLINE, config, text, queries[i], val_str(EX_TEXT, STR("MinWords=1,MaxWords=2,MaxFragments=3")));
+		CALL(HEADLINE, config, text, queries[i],
+		    val_str(EX_TEXT, STR("MinWords=1,MaxWords=3")));
+		CALL(HEADLINE, config, text, queries[i],
+		    val_str(
+			EX_TEXT, STR("MinWords=1,MaxWords=2,MaxFragments=3")));
 	}
 }
 

@@ -429,7 +429,8 @@ push(struct sql_ectx *c, struct bstack *s, const struct sql_expr *e)
 /* Every gateway binds stored text again, so the text may use only the types and
  * functions that all of them have. */
 static struct err *
-check_level(const struct sql_bind *b, const struct sql_expr *written, const struct expr *e)
+check_level(const struct sql_bind *b, const struct sql_expr *written,
+    const struct expr *e)
 {
 	const struct cl_cluster *cluster;
 	bool is_new;
@@ -438,15 +439,20 @@ check_level(const struct sql_bind *b, const struct sql_expr *written, const stru
 		return NULL;
 	cluster = cl_catalog_cluster(b->env->catalog);
 	is_new = cl_type_level(e->type) == CL_LEVEL_CONTENT ||
-	    (e->node == EX_CALL && cl_function_level(e->u.func->id) == CL_LEVEL_CONTENT);
+		 (e->node == EX_CALL &&
+		     cl_function_level(e->u.func->id) == CL_LEVEL_CONTENT);
 	for (uint32_t i = 0; i < e->n_args; i++)
-		is_new = is_new || cl_type_level(e->args[i]->type) == CL_LEVEL_CONTENT;
+		is_new = is_new ||
+			 cl_type_level(e->args[i]->type) == CL_LEVEL_CONTENT;
 	if (!is_new || !cluster || cluster->level >= CL_LEVEL_CONTENT)
 		return NULL;
-	return err_at(err_hint(ERR(b->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-	    "storing this expression needs feature level %u, and the cluster is at level %u",
-	    CL_LEVEL_CONTENT, cluster->level),
-	    "Use ALTER CLUSTER SET FEATURE LEVEL %u.", CL_LEVEL_CONTENT), written->position);
+	return err_at(
+	    err_hint(ERR(b->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+			 "storing this expression needs feature level %u, and "
+			 "the cluster is at level %u",
+			 CL_LEVEL_CONTENT, cluster->level),
+		"Use ALTER CLUSTER SET FEATURE LEVEL %u.", CL_LEVEL_CONTENT),
+	    written->position);
 }
 
 /* Binds the newest frame's arguments up to one that needs its own frame; when

@@ -1,0 +1,68 @@
+-- skaidb: defining search indexes, their catalogs and their plans
+create table doc (id int primary key, n int, "A b" text, body text);
+insert into doc values (1, 1, 'One', 'walking dogs'), (2, 2, 'Two', 'a dog walks'), (3, 2, null, 'cats');
+create search index s on doc (body) with (analyzer = 'klingon');
+create search index s on doc (body) with (colour = 1);
+create search index s on doc (body) with (body.colour = 1);
+create search index s on doc (body) with (n.boost = 2);
+create search index s on doc (body) with (body.boost = 0);
+create search index s on doc (body) with (body.boost = 2, body.boost = 3);
+create search index s on doc (body) with (refresh_ms = 'soon');
+create search index s on doc (nothing);
+create search index s on doc (n);
+create search index s on doc (body, body);
+create search index s on doc (lower(body));
+create search index s on doc (body desc);
+create search index s on doc (body) where n > 0;
+create search index s on doc using gin (body);
+create unique index s on doc using search (body);
+select indexname from pg_indexes where tablename = 'doc' order by 1;
+create search index s on doc ("A b", body)
+  with (analyzer = 'english', "A b".analyzer = 'keyword', body.boost = 2.5, refresh_ms = 100);
+create search index if not exists s on doc (body);
+select pg_get_indexdef('s'::regclass);
+select amname, indnatts from pg_class c join pg_am a on a.oid = relam join pg_index on indexrelid = c.oid where relname = 's';
+select id from doc where match("A b", 'One') or match("A b", 'two') order by id;
+alter index s set (analyzer = 'german');
+alter index s set (refresh_ms = 5);
+alter table doc rename body to story;
+select id from doc where search('story:walk') order by id;
+alter table doc alter story type varchar(40);
+alter table doc alter story type int using 1;
+rebuild search index s;
+select id from doc where match(story, 'dog') order by id;
+create table twin (like doc including indexes);
+select indexdef from pg_indexes where tablename = 'twin' order by 1;
+explain (costs off) select id, highlight(story) from doc where match(story, 'dog') order by score() desc limit 3;
+explain (costs off) select n, count(*) from doc where search('dog -"a cat"') group by n;
+explain (costs off) select count(*) from doc where match_prefix(story, 'd');
+explain (costs off) select id from doc where match_phrase(story, 'a dog');
+truncate doc;
+insert into doc values (4, 4, 'Four', 'dogs again');
+select id, round(score()::numeric, 6) from doc where match(story, 'dog') order by id;
+create index plain on doc (n);
+drop search index plain;
+rebuild search index plain;
+drop search index if exists nothing;
+alter table doc drop story;
+select indexname from pg_indexes where tablename = 'doc' order by 1;
+begin;
+create index t on doc using search ("A b");
+rollback;
+select indexname from pg_indexes where tablename = 'doc' order by 1;
+-- The form in which pg_dump writes a search index.
+create index d on doc using gin (to_tsvector('simple'::regconfig, "A b")) /* skaidb: search=A%20b,french,2 */;
+select pg_get_indexdef('d'::regclass);
+-- On a distribute_by table the rows are gathered.
+create table mail (tenant int, id int, body text, primary key (tenant, id)) with (distribute_by = 'tenant');
+create search index on mail (body);
+explain (costs off) select id from mail where match(body, 'x') order by score() desc limit 3;
+explain (costs off) select count(*) from mail where match(body, 'x');
+-- Open tables.
+create table o (primary key (id));
+insert into o (id, t) values (1, 'jumping foxes');
+create search index on o (t) with (analyzer = english);
+insert into o (id, t) values (2, 'fox 42');
+select id, score() > 0 from o where match(t, 'fox') order by id;
+insert into o (id, t) values (3, 42);
+select id from o where search('42') order by id;

@@ -67,7 +67,8 @@ struct analysis {
 	bool folds_accents;
 	ex_token_fn *fn;
 	void *arg;
-	uint32_t position;
+	const struct ex_sieve *sieve; /* or NULL */
+	uint32_t position, skipped;
 	struct buf word;
 	/* Made at the first text that is not ASCII. */
 	UBreakIterator *breaks;
@@ -93,16 +94,19 @@ emit(struct analysis *x, struct str term, size_t start, size_t end)
 		x->fn(&t, x->arg);
 }
 
+static char
+lower(char c)
+{
+	return (char)(c >= 'A' && c <= 'Z' ? c + 32 : c);
+}
+
 static void
 emit_lowered(struct analysis *x, size_t start, size_t end)
 {
 	char *word = buf_reserve(&x->word, end - start);
 
-	for (size_t i = start; i < end; i++) {
-		char c = x->text.p[i];
-
-		word[i - start] = (char)(c >= 'A' && c <= 'Z' ? c + 32 : c);
-	}
+	for (size_t i = start; i < end; i++)
+		word[i - start] = lower(x->text.p[i]);
 	emit(x, str_of(word, end - start), start, end);
 }
 
@@ -181,6 +185,49 @@ emit_normalized(struct analysis *x, size_t start, size_t end)
 	u_strToUTF8(word, 3 * n + 1, &n, x->units[1], n, &x->status);
 	if (U_SUCCESS(x->status))
 		emit(x, str_of(word, (size_t)n), start, end);
+}
+
+/* ---- sieves ---- */
+
+/* Of the stemmers, only English's is known to keep a word's first letter. */
+#define SIEVED_LANGUAGE "english"
+
+static unsigned
+stop_hash(struct str word)
+{
+	unsigned first = (uint8_t)word.p[0] & 31u;
+	unsigned last = (uint8_t)word.p[word.len - 1] & 31u;
+
+	return first << 7 | last << 2 | (word.len & 3u);
+}
+
+void
+ex_sieve_count_terms(struct ex_sieve *s)
+{
+	struct str list = ex_language(STR(SIEVED_LANGUAGE))->stop_words;
+
+	for (size_t start = 0, at = 0; at < list.len; at++)
+		if (list.p[at] == ' ') {
+			unsigned h = stop_hash(str_of(list.p + start, at - start));
+
+			s->stops[h / 8] |= (uint8_t)(1u << h % 8);
+			start = at + 1;
+		}
+}
+
+static void
+emit_ascii(struct analysis *x, size_t start, size_t end)
+{
+	struct str word = str_of(x->text.p + start, end - start);
+	unsigned h = stop_hash(word);
+
+	if (!x->sieve || x->sieve->initials[(uint8_t)lower(word.p[0])] ||
+	    x->sieve->stops[h / 8] >> h % 8 & 1) {
+		emit_lowered(x, start, end);
+		return;
+	}
+	x->position++;
+	x->skipped++;
 }
 
 /* ---- pieces to words ---- */
@@ -297,7 +344,7 @@ divide_ascii(struct analysis *x, size_t start, size_t end)
 				break;
 		}
 		if (word)
-			emit_lowered(x, start, at);
+			emit_ascii(x, start, at);
 	}
 }
 
@@ -343,37 +390,57 @@ split_at_spaces(struct analysis *x)
 	}
 }
 
-struct err *
-ex_analyze(struct arena *a, const struct ex_analyzer *an, enum ex_analysis how,
-    struct str text, ex_token_fn *fn, void *arg)
+static struct err *
+run(struct arena *a, struct analysis *x, const struct ex_analyzer *an,
+    enum ex_analysis how)
 {
 	size_t kind = (size_t)(an - analyzers);
-	struct analysis x = {.text = text,
-	    .folds_accents = kind == FOLDING,
-	    .fn = fn,
-	    .arg = arg,
-	    .status = U_ZERO_ERROR};
+	struct str text = x->text;
 
 	ASSERT(text.len <= INT32_MAX);
-	buf_init(&x.word, a);
+	buf_init(&x->word, a);
+	x->folds_accents = kind == FOLDING;
 	if (kind >= FIRST_LANGUAGE && how != EX_ANALYZE_WORDS)
-		x.language = ex_language_at(kind - FIRST_LANGUAGE);
+		x->language = ex_language_at(kind - FIRST_LANGUAGE);
+	if (x->language && strcmp(x->language->name, SIEVED_LANGUAGE) != 0)
+		x->sieve = NULL;
 	if (kind == KEYWORD) {
 		/* character(n) pads its values. */
 		while (text.len && text.p[text.len - 1] == ' ')
 			text.len--;
-		emit(&x, text, 0, text.len);
+		emit(x, text, 0, text.len);
 	} else if (kind == WHITESPACE) {
-		split_at_spaces(&x);
+		split_at_spaces(x);
 	} else {
-		split_words(&x, how == EX_ANALYZE_BY_ICU);
+		split_words(x, how == EX_ANALYZE_BY_ICU);
 	}
-	if (x.breaks)
-		ubrk_close(x.breaks);
-	if (x.piece)
-		utext_close(x.piece);
-	if (U_SUCCESS(x.status))
+	if (x->breaks)
+		ubrk_close(x->breaks);
+	if (x->piece)
+		utext_close(x->piece);
+	if (U_SUCCESS(x->status))
 		return NULL;
 	return ERR(a, ERRCODE_INTERNAL_ERROR,
-	    "could not divide text into words: %s", u_errorName(x.status));
+	    "could not divide text into words: %s", u_errorName(x->status));
+}
+
+struct err *
+ex_analyze(struct arena *a, const struct ex_analyzer *an, enum ex_analysis how,
+    struct str text, ex_token_fn *fn, void *arg)
+{
+	struct analysis x = {.text = text, .fn = fn, .arg = arg};
+
+	return run(a, &x, an, how);
+}
+
+struct err *
+ex_analyze_sieved(struct arena *a, const struct ex_analyzer *an,
+    const struct ex_sieve *sieve, struct str text, ex_token_fn *fn, void *arg,
+    uint32_t *skipped)
+{
+	struct analysis x = {.text = text, .fn = fn, .arg = arg, .sieve = sieve};
+
+	TRY(run(a, &x, an, EX_ANALYZE_TERMS));
+	*skipped += x.skipped;
+	return NULL;
 }

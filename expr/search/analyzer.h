@@ -35,4 +35,19 @@ enum ex_analysis {
 struct err *ex_analyze(struct arena *a, const struct ex_analyzer *an,
     enum ex_analysis how, struct str text, ex_token_fn *fn, void *arg);
 
+/* Lets a caller that looks for a few terms skip most other words before they
+ * are stemmed. It begins zeroed. */
+struct ex_sieve {
+	bool initials[256]; /* the first bytes of the terms */
+	uint8_t stops[512]; /* a bit for each hash of a possible stop word */
+};
+
+/* Makes the number of skipped terms exact. */
+void ex_sieve_count_terms(struct ex_sieve *s);
+/* As ex_analyze for terms, but may skip one whose first byte is not wanted, and
+ * then adds 1 to *skipped. */
+struct err *ex_analyze_sieved(struct arena *a, const struct ex_analyzer *an,
+    const struct ex_sieve *sieve, struct str text, ex_token_fn *fn, void *arg,
+    uint32_t *skipped);
+
 #endif

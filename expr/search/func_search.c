@@ -53,7 +53,7 @@ judge(const struct ex_ctx *ctx, const struct val *args, uint32_t n,
     struct verdict *out)
 {
 	const struct ex_search *s;
-	struct ex_matcher *matcher;
+	struct ex_matcher *matcher = NULL;
 	struct ex_matching m;
 	bool *phrases = NULL;
 

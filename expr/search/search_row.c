@@ -1,5 +1,4 @@
 #include "expr/search/search_row.h"
-#include "expr/search/analyzer.h"
 
 /* Occurrences that one row may keep: each takes memory. */
 #define OCCURRENCES_MAX (4u << 20)
@@ -21,9 +20,13 @@ ex_matcher_open(struct arena *a, struct str bytes, struct ex_matcher **out)
 	for (uint32_t i = 0; i < s->n_leaves; i++) {
 		uint16_t *first = &m->first[(uint8_t)s->leaves[i].term.p[0]];
 
+		m->sieve.initials[first - m->first] = true;
 		m->next[i] = *first;
 		*first = (uint16_t)(i + 1);
 	}
+	/* Only scores depend on lengths. */
+	if (s->has_statistics)
+		ex_sieve_count_terms(&m->sieve);
 	*out = m;
 	return NULL;
 }
@@ -93,8 +96,8 @@ ex_matching_read(struct ex_matching *m, uint32_t field, struct val v)
 		first++;
 	if (first == s->n_leaves)
 		return NULL;
-	TRY(ex_analyze(a, s->fields[field].analyzer, EX_ANALYZE_TERMS, v.u.s,
-	    note_token, &r));
+	TRY(ex_analyze_sieved(a, s->fields[field].analyzer, &m->matcher->sieve,
+	    v.u.s, note_token, &r, &r.length));
 	if (r.kept > OCCURRENCES_MAX)
 		return ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
 		    "the words of the search query occur more than %u times in "

@@ -2,6 +2,7 @@
 #ifndef EXPR_SEARCH_SEARCH_ROW_H
 #define EXPR_SEARCH_SEARCH_ROW_H
 
+#include "expr/search/analyzer.h"
 #include "expr/search/search.h"
 
 /* A query that is ready for any number of rows. */
@@ -9,6 +10,7 @@ struct ex_matcher {
 	const struct ex_search *query;
 	/* Chains of leaves by their first byte: 1 + index, or 0 at the end. */
 	uint16_t first[256], *next;
+	struct ex_sieve sieve;
 };
 
 struct ex_occurrence {

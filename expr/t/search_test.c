@@ -91,6 +91,30 @@ ascii_gives_the_tokens_of_icu(void)
 }
 
 static void
+check_initial(const struct ex_token *t, void *arg)
+{
+	MUST(t->term.p[0] == ((const char *)arg)[t->start]);
+}
+
+/* Sieves rely on it. */
+static void
+english_stems_keep_their_first_letter(void)
+{
+	static const char *const parts[] = {"y", "i", "e", "s", "'s", "ing",
+	    "ed", "ies", "ly", "sk", "d", "ation", "ful", "_", "1"};
+
+	begin();
+	for (int round = 0; round < 5000; round++) {
+		char *text = arena_printf(a, "%s%s%s", parts[draw(15)],
+		    parts[draw(15)], draw(2) ? parts[draw(15)] : "");
+
+		MUST(!ex_analyze(a, ex_analyzer_find(STR("english")),
+		    EX_ANALYZE_TERMS, str_c(text), check_initial, text));
+	}
+	arena_free(a);
+}
+
+static void
 terms_are_counted_and_sorted(void)
 {
 	struct ex_terms t;
@@ -116,7 +140,7 @@ terms_are_counted_and_sorted(void)
 /* ---- queries ---- */
 
 static struct ex_search *
-compiled(const char *text)
+compiled(const char *text, const char *analyzer)
 {
 	struct ex_search *s = NEW(a, struct ex_search);
 
@@ -128,7 +152,7 @@ compiled(const char *text)
 	for (uint32_t i = 0; i < 2; i++)
 		s->fields[i] =
 		    (struct ex_search_field){.name = i ? STR("y") : STR("x"),
-			.analyzer = ex_analyzer_find(STR("standard")),
+			.analyzer = ex_analyzer_find(str_c(analyzer)),
 			.column = i,
 			.boost = i ? 1000 : 2000};
 	MUST(!ex_search_compile(a, s));
@@ -173,7 +197,7 @@ the_compiled_form_has_its_vector(void)
 	struct ex_search *s, *back;
 
 	begin();
-	s = compiled("-x:a* +y:\"b c\"");
+	s = compiled("-x:a* +y:\"b c\"", "standard");
 	CHECK(str_eq(ex_search_encode(a, s), vector));
 	MUST(!ex_search_decode(a, vector, &back));
 	CHECK(back->has_phrases && ex_search_same(s, back));
@@ -192,7 +216,7 @@ a_score_is_bm25(void)
 	struct val v;
 
 	begin();
-	s = compiled("x:a");
+	s = compiled("x:a", "standard");
 	s->rows = 10;
 	s->fields[0].words = 80;
 	s->leaves[0].rows = 2;
@@ -227,12 +251,13 @@ put_random_query(struct buf *b, int depth)
 static const char *
 random_text(void)
 {
-	static const char *const words[] = {"a ", "b ", "cd ", "ce ", "z "};
+	static const char *const words[] = {
+	    "a ", "B ", "cd ", "ce ", "z ", "The ", "toe ", "\u00e9 "};
 	struct buf b;
 
 	buf_init(&b, a);
-	for (uint32_t n = draw(5); n--;)
-		buf_str(&b, str_c(words[draw(5)]));
+	for (uint32_t n = draw(8); n--;)
+		buf_str(&b, str_c(words[draw(8)]));
 	return buf_cstr(&b);
 }
 
@@ -272,7 +297,8 @@ compare_on_a_row(const struct ex_search *s)
 	double score;
 
 	for (int i = 0; i < 2; i++)
-		MUST(!ex_search_terms(a, STR("standard"),
+		MUST(!ex_search_terms(a,
+		    str_c(ex_analyzer_name(s->fields[i].analyzer)),
 		    val_str(EX_TEXT, str_c(texts[i])), &row[i]));
 	MUST(!matches || satisfies(row, &q));
 	if (s->has_phrases)
@@ -297,7 +323,7 @@ index_entries_and_rows_agree(void)
 
 		buf_init(&b, a);
 		put_random_query(&b, 3);
-		s = compiled(buf_cstr(&b));
+		s = compiled(buf_cstr(&b), round % 2 ? "english" : "standard");
 		s->rows = 97;
 		s->fields[0].words = s->fields[1].words = 211;
 		for (uint32_t i = 0; i < s->n_leaves; i++)
@@ -314,6 +340,8 @@ index_entries_and_rows_agree(void)
 CU_MAIN("search",
     {"analyzers_have_their_vectors", analyzers_have_their_vectors},
     {"ascii_gives_the_tokens_of_icu", ascii_gives_the_tokens_of_icu},
+    {"english_stems_keep_their_first_letter",
+	english_stems_keep_their_first_letter},
     {"terms_are_counted_and_sorted", terms_are_counted_and_sorted},
     {"the_compiled_form_has_its_vector", the_compiled_form_has_its_vector},
     {"a_score_is_bm25", a_score_is_bm25},

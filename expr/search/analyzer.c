@@ -208,7 +208,8 @@ ex_sieve_count_terms(struct ex_sieve *s)
 
 	for (size_t start = 0, at = 0; at < list.len; at++)
 		if (list.p[at] == ' ') {
-			unsigned h = stop_hash(str_of(list.p + start, at - start));
+			unsigned h =
+			    stop_hash(str_of(list.p + start, at - start));
 
 			s->stops[h / 8] |= (uint8_t)(1u << h % 8);
 			start = at + 1;
@@ -438,7 +439,8 @@ ex_analyze_sieved(struct arena *a, const struct ex_analyzer *an,
     const struct ex_sieve *sieve, struct str text, ex_token_fn *fn, void *arg,
     uint32_t *skipped)
 {
-	struct analysis x = {.text = text, .fn = fn, .arg = arg, .sieve = sieve};
+	struct analysis x = {
+	    .text = text, .fn = fn, .arg = arg, .sieve = sieve};
 
 	TRY(run(a, &x, an, EX_ANALYZE_TERMS));
 	*skipped += x.skipped;

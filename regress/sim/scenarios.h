@@ -51,6 +51,7 @@ extern const struct scenario scenario_retire;
 extern const struct scenario scenario_rewrite;
 extern const struct scenario scenario_serial;
 extern const struct scenario scenario_serial_open;
+extern const struct scenario scenario_series;
 extern const struct scenario scenario_snapshot;
 extern const struct scenario scenario_snapshot_clocks;
 extern const struct scenario scenario_snapshot_move;

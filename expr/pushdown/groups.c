@@ -3,6 +3,7 @@
 #include <xxhash.h>
 
 #include "expr/pushdown/filter.h"
+#include "expr/series/aggregate.h"
 
 #define BUCKETS_MIN 64u
 #define HASH_NULL   UINT64_C(0x8000000000000001)
@@ -189,6 +190,15 @@ struct err *
 ex_groups_add_again(struct ex_groups *g, const struct ex_ctx *ctx)
 {
 	return add_to_states(g, ctx);
+}
+
+struct err *
+ex_groups_add_numbers(struct ex_groups *g, const struct ex_numbers *args)
+{
+	for (uint32_t i = 0; i < g->p->n_aggs; i++)
+		TRY(ex_agg_add_numbers(&g->calls[i].ctx,
+		    g->states + g->calls[i].offset, &args[i]));
+	return NULL;
 }
 
 size_t

@@ -5,12 +5,17 @@
 #include "expr/pushdown/program.h"
 
 struct ex_groups;
+struct ex_numbers;
 
 struct ex_groups *ex_groups_new(struct arena *a, const struct ex_program *p);
 /* Adds ctx->row to its group. ctx->env is the same for all rows. */
 struct err *ex_groups_add(struct ex_groups *g, const struct ex_ctx *ctx);
 /* The same for a row that has the keys of the row that was added last. */
 struct err *ex_groups_add_again(struct ex_groups *g, const struct ex_ctx *ctx);
+/* The same for many rows, given as one array for each aggregate. No aggregate
+ * has a FILTER or several arguments. */
+struct err *ex_groups_add_numbers(
+    struct ex_groups *g, const struct ex_numbers *args);
 /* Returns the memory that the groups hold. */
 size_t ex_groups_bytes(const struct ex_groups *g);
 /* Without rows there is no group, even if the program has no keys. */

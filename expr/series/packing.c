@@ -71,26 +71,40 @@ ex_pack_integers(struct buf *out, const int64_t *v, uint32_t n)
 		pack_block(out, v + i, n - i < BLOCK ? n - i : BLOCK, divisor);
 }
 
+/* Reads the field at a bit position; 16 bytes from there on are readable. */
+static inline uint64_t
+field_at(const uint8_t *bytes, uint32_t at, unsigned width)
+{
+	uint64_t word;
+
+	memcpy(&word, bytes + at / 8, sizeof word);
+	word = le64toh(word) >> at % 8;
+	if (width > 56)
+		word |= (uint64_t)bytes[at / 8 + 8] << 1 << (63 - at % 8);
+	return word & UINT64_MAX >> (64 - width);
+}
+
 static bool
 unpack_block(struct cur *c, int64_t *v, uint32_t n, uint64_t divisor)
 {
-	uint64_t least = (uint64_t)ex_unzigzag(cur_varint(c));
-	uint64_t words[BLOCK + 2] = {0}, value = (uint64_t)v[-1], mask;
+	uint64_t step = (uint64_t)ex_unzigzag(cur_varint(c)) * divisor;
+	uint64_t value = (uint64_t)v[-1];
 	unsigned width = cur_u8(c);
 	struct str bytes = cur_bytes(c, (n * width + 7) / 8);
+	uint8_t padded[BLOCK * 8 + 16];
+	const uint8_t *p = (const uint8_t *)bytes.p;
 
 	if (!cur_ok(c) || width > 64)
 		return false;
-	if (bytes.len)
-		memcpy(words, bytes.p, bytes.len);
-	mask = width ? UINT64_MAX >> (64 - width) : 0;
-	for (uint32_t i = 0, at = 0; i < n; i++, at += width) {
-		uint64_t u = le64toh(words[at / 64]) >> at % 64 |
-			     le64toh(words[at / 64 + 1]) << 1 << (63 - at % 64);
-
-		value += ((u & mask) + least) * divisor;
-		v[i] = (int64_t)value;
+	for (uint32_t i = 0; !width && i < n; i++)
+		v[i] = (int64_t)(value += step);
+	if (width && c->left < 16) {
+		p = memcpy(padded, p, bytes.len);
+		memset(padded + bytes.len, 0, 16);
 	}
+	for (uint32_t i = 0; width && i < n; i++)
+		v[i] = (int64_t)(value +=
+				 step + field_at(p, i * width, width) * divisor);
 	return true;
 }
 

@@ -222,10 +222,6 @@ struct err *st_scan_program_take(
 /* The same after the join, if any. */
 struct err *st_scan_program_row(
     struct st_scan *s, const struct val *row, uint32_t n);
-/* Adds ctx->row to the groups. With `same_group` it has the group keys of the
- * previous row. */
-struct err *st_scan_program_sample(
-    struct st_scan *s, const struct ex_ctx *ctx, bool same_group);
 struct err *st_scan_join_open(struct st_scan *s, const struct cl_catalog *c);
 struct err *st_scan_join(
     struct st_scan *s, struct kv *kv, const struct st_scan_found *f);

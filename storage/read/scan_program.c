@@ -6,7 +6,7 @@
 #include "cluster/row.h"
 #include "expr/pushdown/groups.h"
 #include "expr/pushdown/top.h"
-#include "storage/read/scan_int.h"
+#include "storage/read/scan_series.h"
 
 /* Groups take this many times more memory than they take in a page. */
 #define GROUP_MEMORY_FACTOR 8u
@@ -59,8 +59,8 @@ add_computed(struct st_scan *s, const struct ex_ctx *ctx)
 	return NULL;
 }
 
-static bool
-has_many_groups(const struct st_scan *s)
+bool
+st_scan_program_is_full(const struct st_scan *s)
 {
 	const struct ex_groups *g = s->sink->groups;
 
@@ -82,21 +82,14 @@ st_scan_program_row(struct st_scan *s, const struct val *row, uint32_t n)
 	before = ex_groups_count(g);
 	TRY(ex_groups_add(g, &ctx));
 	if (ex_groups_count(g) != before || s->scanned % 16 == 0)
-		s->full |= has_many_groups(s);
+		s->full |= st_scan_program_is_full(s);
 	return NULL;
 }
 
-struct err *
-st_scan_program_sample(
-    struct st_scan *s, const struct ex_ctx *ctx, bool same_group)
+struct ex_groups *
+st_scan_program_groups(const struct st_scan *s)
 {
-	struct ex_groups *g = s->sink->groups;
-
-	if (same_group)
-		return ex_groups_add_again(g, ctx);
-	TRY(ex_groups_add(g, ctx));
-	s->full |= has_many_groups(s);
-	return NULL;
+	return s->sink->groups;
 }
 
 static struct err *

@@ -1,11 +1,11 @@
 #include "storage/read/scan_series.h"
 
 #include "expr/func.h"
+#include "expr/pushdown/groups.h"
+#include "expr/series/aggregate.h"
 #include "storage/read/series_cursor.h"
 
 #define DEPTH_MAX 8u /* of the expressions that are analyzed */
-/* So many samples of a run count as one row of a slice. */
-#define SAMPLES_PER_ROW 16u
 #define RESET_SAMPLES   16u
 
 /* A column whose value changes within a run. */
@@ -26,6 +26,7 @@ struct st_scan_series {
 	uint32_t one_by_one; /* samples before runs are tried again */
 	struct vector *vectors;
 	uint32_t n_vectors;
+	struct ex_numbers *args; /* of each aggregate */
 	struct val *keys;    /* of the present group */
 	uint32_t group_size; /* the samples of the last one */
 };
@@ -147,6 +148,7 @@ st_scan_series_open(struct st_scan *s, const struct expr *filter)
 	if (!groups(s))
 		return;
 	x->keys = NEW_N(s->arena, struct val, p->n_keys + 1);
+	x->args = NEW_N(s->arena, struct ex_numbers, p->n_aggs + 1);
 	x->ordered_keys = true;
 	for (uint32_t i = 0; i < p->n_keys; i++)
 		x->ordered_keys &=
@@ -311,12 +313,45 @@ group_end(const struct taking *t, uint32_t from)
 	return lo;
 }
 
+/* Sets each aggregate's array to the run's samples in [from, end). Returns
+ * false if an aggregate takes anything but a column of numbers without NULLs.
+ */
+static bool
+bind_arguments(const struct taking *t, uint32_t from, uint32_t end)
+{
+	const struct st_scan *s = t->scan;
+	const struct st_scan_series *x = s->series;
+
+	for (uint32_t i = 0; i < s->program->n_aggs; i++) {
+		const struct ex_program_agg *call = &s->program->aggs[i];
+		const struct vector *v = x->vectors, *past = v + x->n_vectors;
+
+		x->args[i] = (struct ex_numbers){.n = end - from};
+		if (call->filter || call->n_args > 1 ||
+		    (call->n_args && call->args[0]->node != EX_COLUMN))
+			return false;
+		if (!call->n_args)
+			continue;
+		while (v < past && v->val != &s->vals[call->args[0]->u.col])
+			v++;
+		if (v == past ||
+		    (v->column && (v->column->bitmap || !v->column->numbers)))
+			return false;
+		x->args[i].type = call->args[0]->type;
+		x->args[i].p =
+		    (v->column ? v->column->numbers : t->run.chunk->times) +
+		    t->run.from + from;
+	}
+	return true;
+}
+
 /* Counts or aggregates the samples of the run, until the page is full. */
 static struct err *
 take_samples(struct taking *t)
 {
 	struct st_scan *s = t->scan;
 	const struct st_scan_series *x = s->series;
+	struct ex_groups *g = s->program ? st_scan_program_groups(s) : NULL;
 	bool tests = s->filter && !x->steady_filter, yes = true;
 	uint32_t i, end = 0;
 
@@ -328,14 +363,22 @@ take_samples(struct taking *t)
 			TRY(ex_filter_test(s->filter, &t->ctx, &yes));
 		if (!yes)
 			continue;
-		s->at.returned++;
-		if (!s->program) {
+		if (!g) {
 			s->count++;
 			continue;
 		}
-		TRY(st_scan_program_sample(s, &t->ctx, i < end));
-		if (i >= end && x->ordered_keys)
+		if (i < end) {
+			TRY(ex_groups_add_again(g, &t->ctx));
+			continue;
+		}
+		TRY(ex_groups_add(g, &t->ctx));
+		s->full |= st_scan_program_is_full(s);
+		if (x->ordered_keys)
 			end = group_end(t, i);
+		if (!tests && end > i + 1 && bind_arguments(t, i + 1, end)) {
+			TRY(ex_groups_add_numbers(g, x->args));
+			i = end - 1;
+		}
 	}
 	t->taken = i;
 	return NULL;
@@ -356,7 +399,6 @@ take_run(struct taking *t, const struct st_scan_range *r)
 	} else if (counts(s) && !tests) {
 		t->taken = t->run.n;
 		s->count += t->taken;
-		s->at.returned += t->taken;
 	} else if ((counts(s) || groups(s)) && bind_vectors(s, t->run.chunk)) {
 		return take_samples(t);
 	}
@@ -407,7 +449,7 @@ st_scan_series_take(
 	}
 	st_series_pass(r->cur, t.taken, &r->key, &r->value);
 	s->scanned += t.taken;
-	*looked += t.taken / SAMPLES_PER_ROW;
+	*looked += t.taken - 1;
 	if (world_mono_us(s->node->world) >= sl->until_us)
 		sl->rows_max = 0;
 	return true;

@@ -16,4 +16,9 @@ bool st_scan_series_take(
 /* After a slice: sets s->err if a cursor has met a malformed row. */
 void st_scan_series_check(struct st_scan *s);
 
+/* In scan_program.c, for GROUP programs: the page's groups, and whether they
+ * fill it. */
+struct ex_groups *st_scan_program_groups(const struct st_scan *s);
+bool st_scan_program_is_full(const struct st_scan *s);
+
 #endif

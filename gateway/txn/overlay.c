@@ -5,6 +5,7 @@
 
 #include "base/arena_evict.h"
 #include "expr/large.h"
+#include "expr/series/layout.h"
 #include "gateway/txn/overlay_tree.h"
 
 /* What a write takes in a proposal besides its keys and value. */
@@ -30,6 +31,7 @@ struct gw_overlay {
 	struct gw_overlay_index *indexes;
 	uint64_t turn; /* raised whenever a caller keeps the root */
 	uint64_t seq;
+	struct ex_chunk_id chunks;
 	size_t paged_in; /* bytes since the last eviction */
 	const struct spill *spill;
 	bool has_large;
@@ -221,6 +223,12 @@ gw_overlay_view_bytes(struct gw_overlay_view v)
 }
 
 /* ---- indexes ---- */
+
+struct ex_chunk_id *
+gw_overlay_chunks(struct gw_overlay *o)
+{
+	return &o->chunks;
+}
 
 const struct gw_row_change *
 gw_overlay_newest(const struct gw_overlay *o)

@@ -8,6 +8,7 @@
 #include "gateway/txn/overlay_change.h"
 #include "gateway/txn/overlay_index.h"
 #include "gateway/txn/overlay_int.h"
+#include "gateway/txn/series_view.h"
 #include "gateway/worker/worker.h"
 
 /* A scan with a limit up to GUESS_LIMIT_MAX first assumes that the transaction
@@ -82,6 +83,11 @@ change_row(struct gw_overlay_source *os, struct arena *a,
 {
 	struct gw_row_in in = {what, c->key, c->value, what->filter, NULL};
 
+	/* An unpacked sample may live no longer than its scan. */
+	if (gw_series_has_chunks(os, what->table)) {
+		in.key = arena_str(a, in.key);
+		in.value = arena_str(a, in.value);
+	}
 	TRY(gw_source_row(&os->src, a, &in, row, found));
 	row->stamp = c->seq;
 	return NULL;
@@ -203,6 +209,21 @@ is_touched(const struct gw_overlay_source *os, uint32_t table, struct str key,
 	return (now ? now->seq : 0) != (then ? then->seq : 0);
 }
 
+/* Looks the key up in the view, or among the samples of its chunks. */
+static struct err *
+find_change(const struct getting *g, struct gw_overlay_view view,
+    struct str key, const struct gw_row_change **out)
+{
+	const struct cl_table *t = g->what->table;
+
+	if (gw_series_has_chunks(g->os, t))
+		TRY(gw_series_view(g->os, g->arena, t,
+		    (struct cl_key_range){key, cl_key_after(g->arena, key)},
+		    &view));
+	*out = gw_overlay_find(view, t->id, key);
+	return NULL;
+}
+
 static struct err *
 overlay_get(struct sql_source *s, struct arena *a,
     const struct sql_scan_req *what, const struct str *keys, size_t n,
@@ -222,9 +243,9 @@ overlay_get(struct sql_source *s, struct arena *a,
 
 	TRY(confined(os, a, what, &p));
 	for (size_t i = 0; i < n; i++) {
-		const struct gw_row_change *c =
-		    gw_overlay_find(view, what->table->id, keys[i]);
+		const struct gw_row_change *c;
 
+		TRY(find_change(&g, view, keys[i], &c));
 		found[i] = false;
 		/* Who is to be written has to be within. */
 		if (p && what->fresh)
@@ -430,6 +451,9 @@ overlay_scan_open(struct sql_source *s, struct arena *a,
 	sc->what = what;
 	sc->view = what->fresh ? gw_overlay_now(os->overlay) : os->view;
 	e = confined(os, a, what, &p);
+	if (!e && gw_series_has_chunks(os, what->table))
+		e = gw_series_view(os, own, what->table,
+		    (struct cl_key_range){what->start, what->end}, &sc->view);
 	if (!e && what->index)
 		e = index_begin(sc, a, p);
 	else if (!e && p && !pin_ranges(sc, p))
@@ -658,7 +682,7 @@ nodes_count(const struct gw_overlay_source *os, const struct sql_scan_req *what,
 {
 	uint32_t t = what->table->id;
 
-	if (what->index)
+	if (what->index || gw_series_has_chunks(os, what->table))
 		return !p && !gw_overlay_count(os->view, t, STR_NONE, STR_NONE);
 	return !gw_overlay_count(os->view, t, what->start, what->end) &&
 	       (!p ||

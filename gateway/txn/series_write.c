@@ -5,6 +5,7 @@
 #include "base/map.h"
 #include "expr/series/chunk.h"
 #include "expr/series/layout.h"
+#include "gateway/txn/series_view.h"
 #include "gateway/worker/worker.h"
 
 #define BUFFER_BYTES (16u << 20)
@@ -12,6 +13,8 @@
 #define BLOCK_MAX    2048u
 /* A statement with fewer samples than this per series writes loose rows. */
 #define CHUNK_MIN    8u
+/* In a block, so does one with fewer samples than this in all. */
+#define BLOCK_BULK 512u
 #define FLUSH_WRITES 256u
 #define FLUSH_BYTES  (1u << 20)
 
@@ -33,7 +36,6 @@ struct series {
 struct gw_series_buffer {
 	const struct cl_table *table;
 	struct cl_table chunks; /* see chunk_table */
-	struct ex_chunk_id id;
 	struct arena *arena; /* of `series` and the samples */
 	struct map *series;  /* by series key */
 	struct buf row;
@@ -59,8 +61,6 @@ buffer_new(struct gw_overlay_source *os, const struct cl_table *t)
 	    NEW(os->src.arena, struct gw_series_buffer);
 
 	b->table = t;
-	b->id = (struct ex_chunk_id){EX_CHUNK_INSERTED,
-	    world_random_u64(os->src.stmt->worker->world), 0};
 	b->arena = arena_new(os->src.arena, "buffered samples");
 	b->series = map_new(b->arena);
 	buf_init(&b->row, os->src.arena);
@@ -202,6 +202,18 @@ write_chunks(struct flushing *f, struct arena *a)
 	return e ? e : gw_stmt_breathe(stmt, a);
 }
 
+static void
+put_next_id(struct gw_overlay_source *os, struct buf *key)
+{
+	struct ex_chunk_id *id = gw_overlay_chunks(os->overlay);
+
+	if (!id->n)
+		*id = (struct ex_chunk_id){EX_CHUNK_INSERTED,
+		    world_random_u64(os->src.stmt->worker->world), 0};
+	ex_series_put_id(key, id);
+	id->n++;
+}
+
 /* Adds a chunk of the first samples, and returns how many it has taken. */
 static uint32_t
 add_chunk(struct flushing *f, struct str series, const struct ex_sample *s,
@@ -218,8 +230,7 @@ add_chunk(struct flushing *f, struct str series, const struct ex_sample *s,
 	buf_init(&key, f->arena);
 	buf_str(&key, series);
 	ex_series_put_time(&key, t, window.first);
-	ex_series_put_id(&key, &f->buffer->id);
-	f->buffer->id.n++;
+	put_next_id(f->os, &key);
 	buf_init(&chunk, f->arena);
 	in = ex_chunk_encode(&chunk, s, in, 0);
 	for (uint32_t i = 0; i < t->n_columns; i++)
@@ -323,6 +334,15 @@ is_sparse(struct arena *a, const struct ex_series_key *keys, size_t n)
 	return map_count(seen) * CHUNK_MIN > n;
 }
 
+/* A loose row would lose against an earlier chunk of its transaction. */
+static bool
+stays_loose(const struct gw_overlay_source *os, const struct cl_table *t,
+    size_t n, bool sparse)
+{
+	return !find_buffer(os, t) && !gw_series_has_chunks(os, t) &&
+	       (sparse || (os->rules.applied == GW_AT_COMMIT && n < BLOCK_BULK));
+}
+
 static struct err *
 buffer_samples(struct gw_overlay_source *os, struct arena *a,
     const struct sql_write *w, const struct ex_series_key *keys, size_t n)
@@ -361,8 +381,7 @@ gw_series_write(struct gw_overlay_source *os, struct arena *a,
 			    .vals = w[i].vals};
 	}
 	/* ON CONFLICT looks for what its statement has written. */
-	if (os->rules.applied == GW_AT_COMMIT || w[0].looked ||
-	    (last && !find_buffer(os, t) && is_sparse(a, keys, m)))
+	if (w[0].looked || stays_loose(os, t, m, last && is_sparse(a, keys, m)))
 		return gw_overlay_store(os, a, kept, m);
 	return m ? buffer_samples(os, a, kept, keys, m) : NULL;
 }

@@ -1,8 +1,7 @@
 /* Writes to time-series tables (doc/internals/time-series.md).
  *
- * A sample is written without a condition or a lock. A statement that is a
- * transaction by itself buffers its samples, and writes them as chunks. In a
- * transaction block they stay ordinary rows, which the block can read. */
+ * A sample is written without a condition or a lock. A bulk statement
+ * buffers its samples, and writes them as chunks. */
 #ifndef GATEWAY_TXN_SERIES_WRITE_H
 #define GATEWAY_TXN_SERIES_WRITE_H
 

@@ -11,7 +11,7 @@ from claims import check, claim, equal, wait_for
 cluster = cur = None
 START = "timestamptz '2024-01-01 00:00+00'"
 COLUMNS = "site text, n int, ts timestamptz, v float8, c bigint, " \
-          "f real, x numeric, note text"
+          "f real, x numeric, note text, d float8"
 
 
 def before():
@@ -37,21 +37,22 @@ def at(minute):
     return "(%s + interval '%d min')" % (START, minute)
 
 
-def random_samples(rng):
+def random_samples(rng, span):
     """A query for samples with distinct keys. Floats are exact in sums."""
     first, k = rng.randrange(-60, 600), rng.randrange(1, 1000)
-    last = first + rng.choice([0, 0, 3, 40, 500])
+    last = first + (span or rng.choice([0, 0, 3, 40, 500]))
     return ("select 's' || s % 3, s / 3, {start} + t * interval '1 min', "
             "nullif((t + {k}) % 50, 7) * 0.25, t * {k}, t % 8 / 2.0, "
-            "round(t / 7.0, 2), case when t % 5 = 0 then 'n{k}' end "
+            "round(t / 7.0, 2), case when t % 5 = 0 then 'n{k}' end, "
+            "t * {k} % 101 / 4.0 "
             "from generate_series({s}, {s} + {more}) s, "
             "generate_series({first}, {last}, {step}) t").format(
                 start=START, k=k, s=rng.randrange(4), more=rng.randrange(3),
                 first=first, last=last, step=rng.choice([1, 1, 2, 7]))
 
 
-def insert(rng):
-    samples = random_samples(rng)
+def insert(rng, span=None):
+    samples = random_samples(rng, span)
     if rng.random() < 0.15:
         for table in "m", "plain":
             cur.execute("insert into %s %s on conflict do nothing"
@@ -61,7 +62,7 @@ def insert(rng):
     cur.execute("insert into plain " + samples +
                 " on conflict (site, n, ts) do update set v = excluded.v, "
                 "c = excluded.c, f = excluded.f, x = excluded.x, "
-                "note = excluded.note")
+                "note = excluded.note, d = excluded.d")
 
 
 def random_query(rng):
@@ -79,7 +80,9 @@ def random_query(rng):
     source = "from {} where " + " and ".join(
         rng.choice(x) for x in (series, times, others))
     bucket = "time_bucket('%d min', ts)" % rng.choice([1, 7, 60, 1440])
-    sums = "count(*), count(v), sum(v), min(c), max(f), sum(x), max(note)"
+    sums = rng.choice([
+        "count(*), count(v), sum(v), min(c), max(f), sum(x), max(note)",
+        "count(*), count(d), sum(d), avg(d), min(d), max(d), sum(c), max(ts)"])
     return rng.choice([
         "select * %s order by site, n, ts" % source,
         "select * %s order by site desc, n desc, ts desc limit 150" % source,
@@ -110,9 +113,10 @@ def answers_equal_those_of_an_ordinary_table():
         if step % 4 == 3:
             cur.execute("begin")
             insert(rng)
+            insert(rng, rng.choice([None, 600]))
             cur.execute("savepoint s")
             insert(rng)
-            compare(rng, 3)
+            compare(rng, 8)
             cur.execute("rollback to s; commit")
         insert(rng)
         if step % 5 == 4:
@@ -158,6 +162,36 @@ def the_last_duplicate_of_a_long_copy_wins():
 
 
 @claim
+def a_copy_in_a_block_writes_chunks_that_the_block_reads():
+    cur.execute("create table blk (s int, ts timestamptz, v int) "
+                "with (series_key = 's')")
+    cur.execute("begin")
+    lines = "".join("1\t2024-01-01 00:%02d:%02d\t1\n" % divmod(i, 60)
+                    for i in range(3600))
+    cur.copy_expert("copy blk from stdin", io.StringIO(lines))
+    cur.execute("insert into blk values (1, %s, 5); savepoint s" % at(0))
+    cur.execute("insert into blk values (1, %s, 9); rollback to s" % at(0))
+    cur.execute("insert into blk values (1, %s, 9), (1, %s, 2) "
+                "on conflict do nothing" % (at(1), at(60)))
+    for end in "commit", "select":
+        equal(rows("select count(*), sum(v) from blk"), [(3601, 3606)])
+        equal(rows("select v from blk where s = 1 and ts = " + at(0)), [(5,)])
+        cur.execute(end)
+    check(size("blk") < 1000, size("blk"))
+
+
+@claim
+def an_uncommitted_retention_deletes_nothing():
+    cur.execute("create table keep (s int, ts timestamptz) "
+                "with (series_key = 's')")
+    cur.execute("insert into keep values (1, %s)" % START)
+    cur.execute("begin; alter table keep set (retention = '1 hour')")
+    cluster.query("vacuum keep")
+    cur.execute("rollback")
+    equal(rows("select count(*) from keep"), [(1,)])
+
+
+@claim
 def a_failed_copy_leaves_no_sample():
     cur.execute("create table none (s int, ts timestamptz, pad text) "
                 "with (series_key = 's')")
@@ -187,6 +221,27 @@ def chunks_follow_added_and_dropped_columns():
         equal(rows("select ts::text from a where s = 1.5 "
                    "order by a.ts desc limit 1"), [("infinity",)])
         cur.execute("vacuum a")
+
+
+@claim
+def aggregates_over_chunks_handle_special_floats():
+    cur.execute("create table f (s int, ts timestamptz, v float8) "
+                "with (series_key = 's')")
+    for s, odd in enumerate(["NaN", "Infinity", "-Infinity"]):
+        cur.execute("insert into f select %d, %s + i * interval '1 s', case "
+                    "when i = 9 then float8 '%s' else i end "
+                    "from generate_series(1, 20) i" % (s, START, odd))
+    equal(rows("select concat_ws(' ', min(v), max(v), sum(v), avg(v)) from f "
+               "group by s order by s"),
+          [("1 NaN NaN NaN",), ("1 Infinity Infinity Infinity",),
+           ("-Infinity 20 -Infinity -Infinity",)])
+    cur.execute("insert into f select 3, %s + i * interval '1 s', 1e308 "
+                "from generate_series(1, 20) i" % START)
+    try:
+        rows("select sum(v) from f where s = 3")
+        check(False, "no overflow")
+    except cur.connection.DataError as e:
+        equal(e.pgcode, "22003")
 
 
 @claim

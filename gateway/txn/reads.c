@@ -99,6 +99,7 @@ gw_reads_row(struct gw_reads *r, struct arena *a, const struct cl_table *t,
 	list_push(&r->rows, &row->link);
 	map_put(r->by_key, buf_view(&name), row);
 	r->n_rows++;
+	r->has_samples |= t->series.window_us != 0;
 	return NULL;
 }
 
@@ -600,7 +601,7 @@ gw_reads_rely(struct gw_reads *r, struct gw_stmt *s, struct arena *a,
     struct gw_overlay *o, bool *look)
 {
 	r->stmt = s;
-	*look = !only_rows(r) || r->n_rows > RELY_MAX;
+	*look = !only_rows(r) || r->has_samples || r->n_rows > RELY_MAX;
 	if (*look)
 		return NULL;
 	LIST_FOREACH(at, &r->rows)

@@ -51,6 +51,8 @@ struct gw_reads {
 	uint32_t max;
 	uint32_t n_rows, n_ranges;
 	bool full;
+	/* A row is a sample, which has no key that a condition could name. */
+	bool has_samples;
 	struct map *by_key;
 	struct list rows, ranges;
 	struct map *shapes; /* by table */

@@ -7,10 +7,10 @@
 #include "expr/series/chunk.h"
 
 #define STATE_FORMAT 1u
-#define SUM_FLOAT8 2111u
-#define AVG_FLOAT8 2105u
-#define COUNT_ANY  2147u
-#define LANES      4u /* independent sums, which the processor overlaps */
+#define SUM_FLOAT8   2111u
+#define AVG_FLOAT8   2105u
+#define COUNT_ANY    2147u
+#define LANES        4u /* independent sums, which the processor overlaps */
 
 static struct val
 value_at(const struct ex_numbers *v, uint32_t i)

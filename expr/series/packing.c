@@ -103,8 +103,8 @@ unpack_block(struct cur *c, int64_t *v, uint32_t n, uint64_t divisor)
 		memset(padded + bytes.len, 0, 16);
 	}
 	for (uint32_t i = 0; width && i < n; i++)
-		v[i] = (int64_t)(value +=
-				 step + field_at(p, i * width, width) * divisor);
+		v[i] = (int64_t)(value += step + field_at(p, i * width, width) *
+						     divisor);
 	return true;
 }
 

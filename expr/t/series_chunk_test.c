@@ -93,10 +93,10 @@ a_chunk_keeps_its_bytes(void)
 	buf_init(&hex, a);
 	for (size_t i = CL_ROW_HEADER; i < row.len; i++)
 		buf_printf(&hex, "%02x", (unsigned)(uint8_t)row.p[i]);
-	CHECK_STR(buf_cstr(&hex), 
-"c10c08420103090000000000000000d00f0500e807020004"
-"03040500068420190502020402020005c8010a0200060600"
-"010506026f6b026f6b0703020008808080f80f010000");
+	CHECK_STR(buf_cstr(&hex),
+	    "c10c08420103090000000000000000d00f0500e807020004"
+	    "03040500068420190502020402020005c8010a0200060600"
+	    "010506026f6b026f6b0703020008808080f80f010000");
 	CHECK(gives_back(a, row, s, 3));
 	MUST(ex_chunk_head(row, &head));
 	CHECK(head.stamp == 9 && head.first == 0 && head.last == 2000);

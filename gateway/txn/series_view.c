@@ -42,8 +42,8 @@ key_of(const struct unpacking *u, struct str series, int64_t time)
 }
 
 static struct err *
-unpack(const struct unpacking *u, const struct gw_row_change *c,
-    struct str series)
+unpack(
+    const struct unpacking *u, const struct gw_row_change *c, struct str series)
 {
 	struct gw_row_change sample = {.table = c->table};
 	struct ex_chunk chunk;

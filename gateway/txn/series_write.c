@@ -12,9 +12,9 @@
 #define BLOCK_MIN    64u
 #define BLOCK_MAX    2048u
 /* A statement with fewer samples than this per series writes loose rows. */
-#define CHUNK_MIN    8u
+#define CHUNK_MIN 8u
 /* In a block, so does one with fewer samples than this in all. */
-#define BLOCK_BULK 512u
+#define BLOCK_BULK   512u
 #define FLUSH_WRITES 256u
 #define FLUSH_BYTES  (1u << 20)
 
@@ -36,8 +36,8 @@ struct series {
 struct gw_series_buffer {
 	const struct cl_table *table;
 	struct cl_table chunks; /* see chunk_table */
-	struct arena *arena; /* of `series` and the samples */
-	struct map *series;  /* by series key */
+	struct arena *arena;    /* of `series` and the samples */
+	struct map *series;     /* by series key */
 	struct buf row;
 	struct gw_series_buffer *next; /* of another table */
 };
@@ -340,7 +340,8 @@ stays_loose(const struct gw_overlay_source *os, const struct cl_table *t,
     size_t n, bool sparse)
 {
 	return !find_buffer(os, t) && !gw_series_has_chunks(os, t) &&
-	       (sparse || (os->rules.applied == GW_AT_COMMIT && n < BLOCK_BULK));
+	       (sparse ||
+		   (os->rules.applied == GW_AT_COMMIT && n < BLOCK_BULK));
 }
 
 static struct err *

@@ -22,8 +22,13 @@ delete from item where id % 7 = 0;
 create table part (id int primary key, item int references item);
 insert into part select id, id from item where id < 100;
 grant select on item to ann;
+create table heat (s int, ts timestamp, v int) with (series_key = 's');
+insert into heat values (1, '2024-01-01', -1), (1, '2024-01-01 00:01', -1);
+insert into heat select 1, date '2024-01-01' + id * time '00:01', k from item;
+insert into heat values (1, '2024-01-01 00:01', -2);
 """
 CONTENT = ("select * from item order by id", "select * from part order by id",
+           "select * from heat order by ts",
            "select rolname, rolpassword from pg_authid order by 1",
            "select setconfig from pg_db_role_setting",
            "select has_table_privilege('ann', 'item', 'select')")

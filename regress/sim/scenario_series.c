@@ -86,8 +86,10 @@ write_samples(struct client *c)
 	w = &m->writes[++m->n];
 	*w = draw_write(c);
 	if (!client_query(c, &r, &started,
-		"%sINSERT INTO m SELECT s, " EPOCH " + t * interval '1 min', %u "
-		"FROM generate_series(%u, %u) s, generate_series(%u, %u, %u) t%s",
+		"%sINSERT INTO m SELECT s, " EPOCH
+		" + t * interval '1 min', %u "
+		"FROM generate_series(%u, %u) s, generate_series(%u, %u, %u) "
+		"t%s",
 		block ? "BEGIN; " : "", m->n, w->first_series, w->last_series,
 		w->first, w->last, w->step, block ? "; COMMIT" : "")) {
 		w->refused = true;

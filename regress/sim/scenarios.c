@@ -666,7 +666,8 @@ const struct scenario *const scenarios[] = {&durable, &counter, &race, &reg,
     &scenario_bank_return, &scenario_snapshot, &scenario_snapshot_clocks,
     &scenario_snapshot_takeover, &scenario_snapshot_move, &scenario_backup,
     &scenario_backup_move, &scenario_travel, &scenario_snapshot_rules,
-    &scenario_large_values, &scenario_large_values_move, &scenario_series, NULL};
+    &scenario_large_values, &scenario_large_values_move, &scenario_series,
+    NULL};
 
 const struct scenario *
 scenario_named(const char *name)

@@ -5,8 +5,8 @@
 #include "expr/series/aggregate.h"
 #include "storage/read/series_cursor.h"
 
-#define DEPTH_MAX 8u /* of the expressions that are analyzed */
-#define RESET_SAMPLES   16u
+#define DEPTH_MAX     8u /* of the expressions that are analyzed */
+#define RESET_SAMPLES 16u
 
 /* A column whose value changes within a run. */
 struct vector {
@@ -27,8 +27,8 @@ struct st_scan_series {
 	struct vector *vectors;
 	uint32_t n_vectors;
 	struct ex_numbers *args; /* of each aggregate */
-	struct val *keys;    /* of the present group */
-	uint32_t group_size; /* the samples of the last one */
+	struct val *keys;        /* of the present group */
+	uint32_t group_size;     /* the samples of the last one */
 };
 
 /* ---- analysis ---- */

@@ -311,7 +311,8 @@ apply_step(const struct st_series_plan *p, cl_stamp stamp)
 		if (w->kind == CL_WRITE_DELETE)
 			put(w->key, CL_ROW_TOMBSTONE, STR_NONE, stamp);
 		else
-			put(w->key, 0, str_skip(w->value, CL_ROW_HEADER), stamp);
+			put(w->key, 0, str_skip(w->value, CL_ROW_HEADER),
+			    stamp);
 	}
 }
 

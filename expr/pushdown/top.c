@@ -1,12 +1,14 @@
 #include "expr/pushdown/top.h"
 
+#include <stdlib.h>
+
 #include "expr/pushdown/filter.h"
 
 /* Replaced rows are garbage until this much has gathered. */
 #define GARBAGE_MAX (256u << 10)
 
 struct entry {
-	struct str order; /* the keys, comparable as bytes */
+	struct str order; /* the keys and the arrival, comparable as bytes */
 	struct val first; /* the first key, unless it has bytes */
 	struct cl_row row;
 };
@@ -19,6 +21,7 @@ struct ex_top {
 	struct entry *heap; /* the last row in the order is at the root */
 	uint32_t n, cap;
 	size_t bytes, garbage;
+	uint32_t arrivals;
 	struct buf order; /* of the row that was admitted last */
 	struct val first;
 };
@@ -68,6 +71,7 @@ ex_top_admits(struct ex_top *t, const struct ex_ctx *ctx, bool *yes)
 			TRY(ex_program_eval(ctx, p->keys[i].e, &v));
 		ex_key_put(&t->order, CL_TAG_NONE, p->keys[i].order, v);
 	}
+	buf_be32(&t->order, t->arrivals++);
 	*yes = t->n < p->limit ||
 	       str_cmp(buf_view(&t->order), t->heap[0].order) < 0;
 	return NULL;
@@ -76,7 +80,7 @@ ex_top_admits(struct ex_top *t, const struct ex_ctx *ctx, bool *yes)
 static size_t
 size_of(const struct entry *e)
 {
-	return e->order.len + e->row.key.len + e->row.value.len + 8;
+	return e->order.len + e->row.key.len + e->row.value.len + 4;
 }
 
 static void
@@ -157,6 +161,20 @@ const struct val *
 ex_top_last_key(const struct ex_top *t)
 {
 	return t->n == t->p->limit ? &t->heap[0].first : NULL;
+}
+
+static int
+by_order(const void *x, const void *y)
+{
+	return str_cmp(
+	    ((const struct entry *)x)->order, ((const struct entry *)y)->order);
+}
+
+void
+ex_top_finish(struct ex_top *t)
+{
+	if (t->n > 1)
+		qsort(t->heap, t->n, sizeof *t->heap, by_order);
 }
 
 struct cl_row

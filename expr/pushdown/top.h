@@ -20,7 +20,9 @@ uint32_t ex_top_count(const struct ex_top *t);
 /* The first key of the last row, if no further row has room; else NULL. It is
  * valid only if its type has no bytes. */
 const struct val *ex_top_last_key(const struct ex_top *t);
-/* The rows are in no order. */
+/* Sorts the rows, equal ones by their arrival. No row may be offered later. */
+void ex_top_finish(struct ex_top *t);
+/* The rows are in no order before ex_top_finish. */
 struct cl_row ex_top_row(const struct ex_top *t, uint32_t i);
 
 #endif

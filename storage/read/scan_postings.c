@@ -279,8 +279,11 @@ st_postings_next(struct st_postings *p)
 bool
 st_postings_has(struct st_postings *p, struct st_cursor *leaf)
 {
-	const struct st_posting *at = move_leaf(p, leaf, current_pk(p));
+	const struct st_posting *at;
 
+	if (leaf->ended)
+		return false;
+	at = move_leaf(p, leaf, current_pk(p));
 	return at && str_eq(at->pk, current_pk(p));
 }
 

@@ -16,6 +16,7 @@ struct st_scan_terms {
 		       */
 	/* The score by which a TOP program orders, if entries determine it. */
 	const struct ex_search *score;
+	bool decided; /* then: they also tell whether a row passes the filter */
 	uint32_t
 	    *rows_walk; /* 1 + a walk whose statistics come from its rows */
 };

@@ -141,6 +141,8 @@ st_scan_program_end(struct st_scan *s)
 {
 	const struct st_scan_sink *k = s->sink;
 
+	if (k->top)
+		ex_top_finish(k->top);
 	for (uint32_t i = 0; k->top && i < ex_top_count(k->top); i++)
 		st_scan_add(s, ex_top_row(k->top, i));
 	for (uint32_t i = 0; k->groups && i < ex_groups_count(k->groups); i++)

@@ -3,8 +3,10 @@
  * matches all the time is found once, however its terms change.
  *
  * Under a TOP program that orders by a search score, the entries give a row's
- * score, and the row is read only if the program could keep it. The program
- * sees the rows that it would have kept anyway, in the same order. */
+ * score, and the row is read only if the program could keep it. If the filter is
+ * that search alone, rows wait in a batch, where later ones may beat them. */
+#include <math.h>
+
 #include "base/mutate.h"
 #include "expr/pushdown/top.h"
 #include "storage/read/scan_postings.h"
@@ -12,20 +14,24 @@
 /* Lists with more entries are not made again for each slice. */
 #define LISTED_OFTEN 1000u
 #define KEYS_MAX     (1u << 18)
+#define BATCH_ROWS 512u
+#define BATCH_LIMIT_MAX 128u /* of the program */
 #define KEY_BYTES    (16u << 20)
 
 /* ---- the request ---- */
 
-static const struct ex_search *
-score_of(struct st_scan *s, const struct cl_index *index)
+static void
+find_score(struct st_scan *s, struct st_scan_terms *t)
 {
 	const struct expr *columns[CL_INDEX_COLUMNS_MAX] = {NULL};
+	const struct cl_index *index = t->index;
 	const struct ex_program *p = s->program;
-	const struct ex_search *score;
+	const struct ex_search *score, *match;
+	struct expr *filter;
 
 	if (!p || p->kind != EX_PROGRAM_TOP || !p->keys[0].order.desc ||
 	    !ex_index_is_search(index))
-		return NULL;
+		return;
 	for (uint32_t i = 0; i < index->n_columns; i++)
 		for (uint32_t k = 0; k < s->wanted.n; k++)
 			if (s->wanted.ids[k] == index->columns[i].column)
@@ -34,12 +40,18 @@ score_of(struct st_scan *s, const struct cl_index *index)
 	score = ex_inverted_search(
 	    s->arena, index, columns, p->keys[0].e, EX_FN_SEARCH_SCORE);
 	if (!score || score->has_phrases || !score->has_statistics)
-		return NULL;
+		return;
 	for (uint32_t i = 0; i < score->n_leaves; i++)
 		if (score->leaves[i].prefix &&
 		    score->leaves[i].term.len > EX_TERM_KEPT)
-			return NULL;
-	return score;
+			return;
+	t->score = score;
+	if (!s->filter || p->limit > BATCH_LIMIT_MAX ||
+	    ex_decode(s->arena, s->m->filter, &filter))
+		return;
+	match = ex_inverted_search(
+	    s->arena, index, columns, filter, EX_FN_SEARCH_MATCH);
+	t->decided = match && ex_search_same(match, score);
 }
 
 struct err *
@@ -67,7 +79,7 @@ st_scan_terms_open(struct st_scan *s, uint32_t index, struct str request)
 				     index);
 	t->index = def;
 	t->current = ex_inverted_is_current(s->arena, def);
-	t->score = score_of(s, def);
+	find_score(s, t);
 	t->rows_walk = NEW(s->arena, uint32_t);
 	only->index = index;
 	s->terms = t;
@@ -78,12 +90,22 @@ st_scan_terms_open(struct st_scan *s, uint32_t index, struct str request)
 
 /* ---- ranking from entries ---- */
 
+struct waiting {
+	struct str key;
+	double score;
+};
+
 struct ranking {
 	const struct ex_search *score; /* NULL: every candidate is read */
 	struct st_cursor **leaves;
 	struct ex_search_hit *hits;
 	bool full;    /* the program has as many rows as it keeps */
 	double least; /* then: the lowest score among them */
+	/* With terms->decided: */
+	struct waiting *batch;
+	uint32_t n_batch;
+	double *best; /* the highest scores of this slice, falling */
+	uint32_t n_best;
 };
 
 static void
@@ -116,6 +138,10 @@ ranking_open(struct ranking *r, struct st_postings *p)
 			   score->fields[l->field].column, .term = l->term});
 	}
 	r->score = p->overflowed ? NULL : score;
+	if (r->score && p->slice->scan->terms->decided) {
+		r->batch = NEW_N(a, struct waiting, BATCH_ROWS);
+		r->best = NEW_N(a, double, BATCH_LIMIT_MAX + 1);
+	}
 	note_least(r, p->slice->scan);
 }
 
@@ -136,24 +162,83 @@ hit_of(struct st_postings *p, struct st_cursor *leaf)
 	return hit;
 }
 
-/* Of equal rows the program keeps the earlier, unless further keys decide. */
+/* Returns false if the current row does not match. Its score is infinite if the
+ * entries do not tell. */
 static bool
-cannot_win(struct ranking *r, struct st_postings *p)
+rank_row(struct ranking *r, struct st_postings *p, double *score)
 {
-	double score;
-
-	if (!r->full || st_postings_has(p, p->always) ||
-	    (st_postings_has(p, p->changed) &&
-		!mutate("ranked_by_newer_entry")))
-		return false;
+	*score = INFINITY;
+	if (st_postings_has(p, p->always) ||
+	    (st_postings_has(p, p->changed) && !mutate("ranked_by_newer_entry")))
+		return true;
 	for (uint32_t i = 0; i < r->score->n_leaves; i++)
 		r->hits[i] = hit_of(p, r->leaves[i]);
-	(void)ex_search_rank(r->score, r->hits, NULL, &score);
-	return score < r->least ||
-	       (score <= r->least && p->slice->scan->program->n_keys == 1);
+	return ex_search_rank(r->score, r->hits, NULL, score);
+}
+
+/* Of equal rows the program keeps the earlier, unless further keys decide. */
+static bool
+loses_to(const struct st_scan *s, double score, double earlier)
+{
+	return s->program->n_keys == 1 ? score <= earlier : score < earlier;
 }
 
 /* ---- candidates ---- */
+
+static void
+take_row(struct kv *kv, struct st_scan *s, struct ranking *r, struct str key)
+{
+	struct str row;
+
+	if (!kv_get(kv, KV_ROWS, key, &row))
+		return;
+	st_scan_take(s, kv, key, row);
+	note_least(r, s);
+}
+
+/* A full page does not end this: rows were left out in favor of these. */
+static void
+take_batch(struct kv *kv, struct st_scan *s, struct ranking *r)
+{
+	for (uint32_t i = 0; i < r->n_batch && !s->err && !s->mismatch; i++)
+		if (r->n_best < s->program->limit ||
+		    r->batch[i].score >= r->best[r->n_best - 1])
+			take_row(kv, s, r, r->batch[i].key);
+	r->n_batch = 0;
+}
+
+static void
+add_to_batch(struct st_postings *p, struct ranking *r, double score)
+{
+	const struct st_scan *s = p->slice->scan;
+	uint32_t limit = s->program->limit, at = r->n_best;
+
+	if (at == limit && loses_to(s, score, r->best[at - 1]))
+		return;
+	r->batch[r->n_batch++] = (struct waiting){
+	    arena_str(p->slice->arena, buf_view(&p->key)), score};
+	if (isinf(score))
+		return;
+	for (; at && r->best[at - 1] < score; at--)
+		r->best[at] = r->best[at - 1];
+	r->best[at] = score;
+	r->n_best += r->n_best < limit;
+}
+
+static void
+offer_row(struct kv *kv, struct st_postings *p, struct ranking *r)
+{
+	struct st_scan *s = p->slice->scan;
+	double score = INFINITY;
+	bool matches = !(r->full || r->batch) || rank_row(r, p, &score);
+
+	if (r->full && loses_to(s, score, r->least))
+		return;
+	if (!r->batch)
+		take_row(kv, s, r, buf_view(&p->key));
+	else if (matches)
+		add_to_batch(p, r, score);
+}
 
 static bool
 take_candidates(
@@ -161,22 +246,18 @@ take_candidates(
 {
 	struct st_scan *s = p->slice->scan;
 	enum st_postings_step step;
-	struct str row;
 
 	while ((step = st_postings_next(p)) != ST_POSTINGS_END) {
-		struct str key = buf_view(&p->key);
-
-		if (step == ST_POSTINGS_FOUND && !cannot_win(r, p) &&
-		    kv_get(kv, KV_ROWS, key, &row)) {
-			st_scan_take(s, kv, key, row);
-			note_least(r, s);
-		}
-		if (st_scan_slice_ends(p->slice, ++*looked)) {
-			st_scan_stand_at(s, s->at.slot, key);
-			return false;
+		if (step == ST_POSTINGS_FOUND)
+			offer_row(kv, p, r);
+		if (st_scan_slice_ends(p->slice, ++*looked) ||
+		    r->n_batch == BATCH_ROWS) {
+			st_scan_stand_at(s, s->at.slot, buf_view(&p->key));
+			break;
 		}
 	}
-	return true;
+	take_batch(kv, s, r);
+	return step == ST_POSTINGS_END;
 }
 
 /* Makes a key list for several slices. Returns false if that is empty and the

@@ -24,11 +24,13 @@ a_request_keeps_its_format(void)
 	    {EX_TERM_PREFIX, 0, .term = STR("c")}};
 	struct ex_term_request r;
 
-	CHECK(str_eq(encoded(a, ex_term_combine(EX_TERM_AND, args, 2)), golden));
+	CHECK(
+	    str_eq(encoded(a, ex_term_combine(EX_TERM_AND, args, 2)), golden));
 	MUST(!ex_term_request_decode(a, golden, &r));
 	CHECK(str_eq(encoded(a, r.query), golden));
 	for (size_t n = 0; n < golden.len; n++)
-		CHECK(ex_term_request_decode(a, str_of(golden.p, n), &r) != NULL);
+		CHECK(
+		    ex_term_request_decode(a, str_of(golden.p, n), &r) != NULL);
 	CHECK(err_is(ex_term_request_decode(a, STR("\2\1\0\0"), &r),
 	    ERRCODE_FEATURE_NOT_SUPPORTED));
 	arena_free(a);
@@ -50,9 +52,11 @@ a_query_beyond_the_limits_is_weakened(void)
 	MUST(!ex_term_request_decode(a, encoded(a, ex_term_limit(a, &q)), &r));
 	CHECK(r.query.n_args == EX_TERM_NODES_MAX - 1);
 	for (int i = 0; i < 100; i += 2)
-		args[i] = (struct ex_term_query){
-		    i % 4 ? EX_TERM_OR : EX_TERM_AND, .args = &args[i + 1], .n_args = 2};
-	MUST(!ex_term_request_decode(a, encoded(a, ex_term_limit(a, args)), &r));
+		args[i] =
+		    (struct ex_term_query){i % 4 ? EX_TERM_OR : EX_TERM_AND,
+			.args = &args[i + 1], .n_args = 2};
+	MUST(
+	    !ex_term_request_decode(a, encoded(a, ex_term_limit(a, args)), &r));
 	CHECK(r.query.op == EX_TERM_AND);
 	arena_free(a);
 }
@@ -84,8 +88,10 @@ terms_keep_their_format(void)
 	b.len = 0;
 	ex_term_key(&b, &(struct ex_term_query){EX_TERM_IS,
 			    .term = str_c(arena_printf(a, "%060d", 1))});
-	check_hex(a, str_skip(buf_view(&b), EX_TERM_KEPT), "3001021e582f0f08d66100");
-	MUST(!ex_gin_terms(a, &c, val_str(EX_JSONB, STR("{\"a\": [1.50]}")), &t));
+	check_hex(
+	    a, str_skip(buf_view(&b), EX_TERM_KEPT), "3001021e582f0f08d66100");
+	MUST(!ex_gin_terms(
+	    a, &c, val_str(EX_JSONB, STR("{\"a\": [1.50]}")), &t));
 	MUST(t.n == 2);
 	check_hex(a, t.list[0].bytes, "4b61");
 	check_hex(a, t.list[1].bytes, "5060e9d64b3fd6529f");

@@ -3,8 +3,9 @@
  * matches all the time is found once, however its terms change.
  *
  * Under a TOP program that orders by a search score, the entries give a row's
- * score, and the row is read only if the program could keep it. If the filter is
- * that search alone, rows wait in a batch, where later ones may beat them. */
+ * score, and the row is read only if the program could keep it. If the filter
+ * is that search alone, rows wait in a batch, where later ones may beat them.
+ */
 #include <math.h>
 
 #include "base/mutate.h"
@@ -12,11 +13,11 @@
 #include "storage/read/scan_postings.h"
 
 /* Lists with more entries are not made again for each slice. */
-#define LISTED_OFTEN 1000u
-#define KEYS_MAX     (1u << 18)
-#define BATCH_ROWS 512u
+#define LISTED_OFTEN    1000u
+#define KEYS_MAX        (1u << 18)
+#define BATCH_ROWS      512u
 #define BATCH_LIMIT_MAX 128u /* of the program */
-#define KEY_BYTES    (16u << 20)
+#define KEY_BYTES       (16u << 20)
 
 /* ---- the request ---- */
 
@@ -169,7 +170,8 @@ rank_row(struct ranking *r, struct st_postings *p, double *score)
 {
 	*score = INFINITY;
 	if (st_postings_has(p, p->always) ||
-	    (st_postings_has(p, p->changed) && !mutate("ranked_by_newer_entry")))
+	    (st_postings_has(p, p->changed) &&
+		!mutate("ranked_by_newer_entry")))
 		return true;
 	for (uint32_t i = 0; i < r->score->n_leaves; i++)
 		r->hits[i] = hit_of(p, r->leaves[i]);

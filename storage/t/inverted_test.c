@@ -128,13 +128,13 @@ check_answers(bool served)
 			with[w] += strchr(v, 'a' + w) != NULL;
 	}
 	for (int w = 0; w < WORDS; w++)
-		terms[w] = (struct ex_term_query){
-		    w % 2 ? EX_TERM_PREFIX : EX_TERM_IS,
-		    .term = str_of(&"abcdef"[w], 1)};
+		terms[w] =
+		    (struct ex_term_query){w % 2 ? EX_TERM_PREFIX : EX_TERM_IS,
+			.term = str_of(&"abcdef"[w], 1)};
 	got = ask((struct ex_term_request){.kind = EX_TERM_TOTALS});
 	CHECK(got.counts[0] == rows && got.counts[1] == words);
-	got = ask((struct ex_term_request){
-	    EX_TERM_ROWS, .query = {EX_TERM_OR, .args = terms, .n_args = WORDS}});
+	got = ask((struct ex_term_request){EX_TERM_ROWS,
+	    .query = {EX_TERM_OR, .args = terms, .n_args = WORDS}});
 	CHECK(memcmp(got.counts, with, sizeof with) == 0);
 	rows = candidates(EX_TERM_AND, terms, 2);
 	CHECK(served ? rows == both : rows >= both);
@@ -151,8 +151,9 @@ right_job(struct kv *kv, void *arg)
 
 	*right = true;
 	for (uint16_t i = 0; i < SLOTS; i++)
-		*right &= st_index_right(kv, a, c, cl_catalog_index(c, index_id),
-		    (struct st_gid){CL_PLACEMENT_DEFAULT, i, 1});
+		*right &=
+		    st_index_right(kv, a, c, cl_catalog_index(c, index_id),
+			(struct st_gid){CL_PLACEMENT_DEFAULT, i, 1});
 	arena_free(a);
 }
 
@@ -195,8 +196,10 @@ after_crash(struct rig *r)
 	change_rows(100);
 	check_answers(true);
 	CHECK(entries_are_right());
-	/* Rows change while a slot's entries are cleared and filled in again. */
-	st_fill_again(st_group_find(nr.node, CL_PLACEMENT_DEFAULT, 0), index_id);
+	/* Rows change while a slot's entries are cleared and filled in again.
+	 */
+	st_fill_again(
+	    st_group_find(nr.node, CL_PLACEMENT_DEFAULT, 0), index_id);
 	check_answers(false);
 	change_rows(50);
 	rig_sleep(r, 1000000);

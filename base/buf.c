@@ -4,7 +4,9 @@
 
 #include "base/err.h"
 
-#define BUF_FIRST 64
+/* A larger buffer grows by an eighth: its room counts towards memory limits. */
+#define DOUBLING_MAX (16u << 20)
+#define BUF_FIRST    64
 
 void
 buf_init(struct buf *b, struct arena *a)
@@ -23,7 +25,7 @@ buf_reserve(struct buf *b, size_t n)
 	if (cap == 0)
 		cap = BUF_FIRST;
 	while (cap - b->len < n)
-		cap *= 2;
+		cap += cap < DOUBLING_MAX ? cap : cap / 8;
 	b->p = arena_grow(b->arena, b->p, b->cap, cap);
 	b->cap = cap;
 	return b->p + b->len;

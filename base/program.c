@@ -16,9 +16,11 @@
 
 /* Programs with a storage engine use jemalloc, which reads this variable. Its
  * own thread returns free pages to the system, also while the program is idle.
+ * Large blocks are reused like all others, which spares page faults.
  */
 const char *malloc_conf =
-    "background_thread:true,max_background_threads:1,dirty_decay_ms:2000";
+    "background_thread:true,max_background_threads:1,dirty_decay_ms:2000,"
+    "oversize_threshold:0";
 
 static struct {
 	bool starting; /* hooks may be added */

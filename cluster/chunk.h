@@ -31,11 +31,12 @@ cl_key_is_chunk(struct str key)
 	       (uint8_t)key.p[CL_KEY_PREFIX] == 0xff;
 }
 
-/* Whether a row value, which may be empty, points to chunks. */
+/* Whether a row value, which may be empty, points to chunks. A projection keeps
+ * the flag, even if it has no column. */
 static inline bool
 cl_row_is_large(struct str row)
 {
-	return row.len > CL_ROW_HEADER && (uint8_t)row.p[1] & CL_ROW_LARGE;
+	return row.len >= CL_ROW_HEADER && (uint8_t)row.p[1] & CL_ROW_LARGE;
 }
 
 void cl_chunk_key(struct buf *b, struct str owner, uint64_t id, uint32_t n);

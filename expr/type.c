@@ -4,6 +4,7 @@
 #include <ctype.h>
 #include <stdio.h>
 
+#include "cluster/msg.h"
 #include "expr/array/array.h"
 #include "expr/datetime/datetime.h"
 #include "expr/func_int.h"
@@ -458,7 +459,8 @@ ex_row_enc_bytes(struct buf *b, struct val v)
 bool
 ex_row_dec_bytes(struct arena *a, struct str bytes, struct val *v)
 {
-	v->u.s = arena_str(a, bytes);
+	/* A value that no stored row can hold was assembled for the reader. */
+	v->u.s = bytes.len > CL_VALUE_MAX ? bytes : arena_str(a, bytes);
 	return true;
 }
 

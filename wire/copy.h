@@ -6,8 +6,9 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "wire/oversize.h"
 
-#define WIRE_COPY_LINE_MAX  (192u << 20) /* fits 64 MB of bytea in hex */
+#define WIRE_COPY_LINE_MAX  WIRE_TEXT_MAX
 #define WIRE_COPY_SIGNATURE "PGCOPY\n\377\r\n\0"
 
 struct wire_copy_opts {

@@ -348,6 +348,9 @@ plain_field(
 	return !memchr(p, mark, field->len);
 }
 
+/* A longer field is unescaped in the input buffer, to save its memory. */
+#define IN_PLACE_MIN (4u << 20)
+
 static void
 text_fields(const struct wire_copy_opts *o, struct str line, struct fields *f)
 {
@@ -366,6 +369,10 @@ text_fields(const struct wire_copy_opts *o, struct str line, struct fields *f)
 			continue;
 		}
 		buf_init(&b, f->a);
+		if (raw.len > IN_PLACE_MIN) {
+			b.p = (uint8_t *)(uintptr_t)raw.p;
+			b.cap = line.len - start;
+		}
 		for (; i < line.len && line.p[i] != o->delimiter; i++) {
 			if (line.p[i] == '\\' && i + 1 < line.len) {
 				i++;
@@ -528,6 +535,11 @@ binary_row(struct wire_copy_in *in, struct fields *f, bool *have)
 
 		if (len < -1)
 			return malformed(f->a, "invalid field size");
+		if (len > (int32_t)WIRE_VALUE_MAX)
+			return ERR(f->a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
+			    "COPY field of %d bytes exceeds the maximum size "
+			    "of a value, 64 MB",
+			    (int)len);
 		add_field(f, len < 0, cur_bytes(&c, len < 0 ? 0 : (size_t)len));
 		if (!cur_ok(&c))
 			return incomplete(in, f->a, cut);

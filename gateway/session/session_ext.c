@@ -4,6 +4,7 @@
 #include "gateway/session/session_int.h"
 #include "gateway/session/session_names.h"
 #include "gateway/session/timing.h"
+#include "wire/oversize.h"
 
 static struct err *
 no_statement(struct gw_session *s, struct str name)
@@ -354,6 +355,18 @@ step(struct gw_session *s, uint8_t type, struct str body)
 	case WIRE_FUNCTION_CALL:
 		return ERR(s->msg_arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "the function call protocol is not supported");
+	case WIRE_QUERY | WIRE_OVERSIZE:
+	case WIRE_PARSE | WIRE_OVERSIZE:
+		return err_hint(
+		    ERR(s->msg_arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
+			"statement text is longer than %u bytes", SQL_TEXT_MAX),
+		    "Send large values as parameters or with COPY.");
+	case WIRE_BIND | WIRE_OVERSIZE:
+		return err_detail(
+		    ERR(s->msg_arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
+			"bind parameters are too large"),
+		    "A value may have 64 MB, and all parameters of a statement "
+		    "256 MB.");
 	default:
 		return ERR(s->msg_arena, ERRCODE_PROTOCOL_VIOLATION,
 		    "unexpected message type 0x%02X", type);
@@ -378,7 +391,7 @@ gw_session_extended(struct gw_session *s, uint8_t type, struct str body)
 	gw_session_error(s, e);
 	gw_txn_failed(s);
 	s->skip_to_sync = true;
-	/* A function call has its own end; the others wait for Sync. */
-	if (type == WIRE_FUNCTION_CALL)
+	/* These have their own end; the others wait for Sync. */
+	if (type == WIRE_FUNCTION_CALL || type == (WIRE_QUERY | WIRE_OVERSIZE))
 		do_sync(s);
 }

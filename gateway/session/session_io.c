@@ -2,6 +2,7 @@
 #include "gateway/session/activity.h"
 #include "gateway/session/notify.h"
 #include "gateway/session/session_int.h"
+#include "wire/oversize.h"
 
 /* Bytes read per step of a large message: what a client must send before more
  * memory is taken for it. */
@@ -48,7 +49,8 @@ begin_body(struct gw_session *s, uint8_t type, size_t n)
 /* Reads the rest of the body; memory grows only as bytes arrive. If a cancel or
  * the deadline interrupts it, the next call continues at the same byte. */
 static enum gw_read
-take_body(struct gw_session *s, uint64_t deadline_us, struct str *out)
+take_body(
+    struct gw_session *s, uint64_t deadline_us, uint8_t *type, struct str *out)
 {
 	struct buf *b = &s->in.body;
 
@@ -62,8 +64,16 @@ take_body(struct gw_session *s, uint64_t deadline_us, struct str *out)
 			return r;
 		buf_put(b, data.p, k);
 		stream_consume(s->stream, k);
+		if (wire_is_oversize(s->in.type, s->in.len, buf_view(b)))
+			s->in.type |= WIRE_OVERSIZE;
+		/* Such a message is skipped. */
+		if (s->in.type & WIRE_OVERSIZE) {
+			s->in.len -= b->len;
+			b->len = 0;
+		}
 	}
 	s->in.open = false;
+	*type = s->in.type;
 	*out = buf_view(b);
 	return GW_READ_OK;
 }
@@ -113,10 +123,8 @@ gw_session_read(struct gw_session *s, uint64_t deadline_us, uint8_t *type,
 	uint32_t len, max;
 
 	*e = NULL;
-	if (s->in.open) {
-		*type = s->in.type;
-		return take_body(s, deadline_us, body);
-	}
+	if (s->in.open)
+		return take_body(s, deadline_us, type, body);
 	arena_reset(s->msg_arena);
 	r = peek(s, 5, deadline_us, &data);
 	if (r != GW_READ_OK)
@@ -127,7 +135,8 @@ gw_session_read(struct gw_session *s, uint64_t deadline_us, uint8_t *type,
 	if (!max)
 		*e = ERR(s->msg_arena, ERRCODE_PROTOCOL_VIOLATION,
 		    "invalid frontend message type %u", *type);
-	else if (len < 4 || len > max)
+	else if (len < 4 ||
+		 (len > max && !wire_is_oversize(*type, len - 4, STR_NONE)))
 		*e = ERR(s->msg_arena, ERRCODE_PROTOCOL_VIOLATION,
 		    "invalid message length");
 	if (*e)
@@ -142,7 +151,7 @@ gw_session_read(struct gw_session *s, uint64_t deadline_us, uint8_t *type,
 	}
 	stream_consume(s->stream, 5);
 	begin_body(s, *type, len - 4);
-	return take_body(s, deadline_us, body);
+	return take_body(s, deadline_us, type, body);
 }
 
 static void

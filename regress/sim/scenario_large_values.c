@@ -72,8 +72,9 @@ next_write(struct client *c)
 		return arena_printf(c->arena,
 		    "UPDATE t SET hits = hits + 1 WHERE k = %" PRIu64, k);
 	if (how < 9)
-		return arena_printf(
-		    c->arena, "DELETE FROM t WHERE k = %" PRIu64, k);
+		return arena_printf(c->arena,
+		    "DELETE FROM t WHERE k %s %" PRIu64, seed % 2 ? "=" : ">",
+		    k);
 	return arena_printf(c->arena,
 	    "UPDATE t SET k = (k + 1) %% %u WHERE k = %" PRIu64, KEYS, k);
 }

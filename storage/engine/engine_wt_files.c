@@ -18,7 +18,11 @@
 #define COMPACT_SECONDS "10"
 /* Most entries of the Raft log are deleted before a page of this size is full,
  * and so never reach the file. WiredTiger lowers it for a small cache. */
-#define LOG_PAGE_MAX "32MB"
+/* Values up to these sizes stay in their pages. An overflow item costs further
+ * copies when it is written, and a read when it is removed. */
+#define LOG_VALUE_MAX "4MB"
+#define ROW_VALUE_MAX "128KB"
+#define LOG_PAGE_MAX  "32MB"
 
 const char *const st_wt_uris[KV_FILES] = {
     [KV_ROWS] = "file:rows.wt",
@@ -291,6 +295,9 @@ tuned(
 {
 	for (size_t i = 0; i < sizeof tuning / sizeof *tuning; i++)
 		config = with_option(a, config, tuning[i][0], tuning[i][1]);
+	if (f != KV_INDEX && f != KV_META)
+		config = with_option(a, config, "leaf_value_max",
+		    f == KV_LOG ? LOG_VALUE_MAX : ROW_VALUE_MAX);
 	if (f == KV_LOG)
 		config =
 		    with_option(a, config, "memory_page_max", LOG_PAGE_MAX);

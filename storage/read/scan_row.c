@@ -240,7 +240,7 @@ take_row(struct st_scan *s, struct kv *kv, struct str key, struct str pk,
 		s->astray += s->index && !s->differs;
 		return;
 	}
-	if (cl_is_chunk(pk))
+	if (cl_is_chunk(pk) && !(s->m->flags & CL_SCAN_VERSIONS))
 		return;
 	/* Reading its chunks ends the engine's view of the row. */
 	if (h.flags & CL_ROW_LARGE)

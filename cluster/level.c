@@ -116,7 +116,13 @@ cl_type_level(uint32_t type)
 uint32_t
 cl_function_level(uint64_t id)
 {
-	if (id >= CL_CONTENT_FUNCTIONS_FROM && id <= CL_CONTENT_FUNCTIONS_TO)
+	/* The functions of text search that neither take nor return its types.
+	 */
+	static const uint32_t content[] = {3713, 3714, 3715, 3716, 3760, 6184};
+
+	if ((id >= CL_CONTENT_FUNCTIONS_FROM &&
+		id <= CL_CONTENT_FUNCTIONS_TO) ||
+	    is_listed(content, sizeof content / sizeof *content, id))
 		return CL_LEVEL_CONTENT;
 	return is_old_function(id) ? 1 : CL_LEVEL_QUERY;
 }

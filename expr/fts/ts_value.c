@@ -42,10 +42,40 @@ ex_ts_vector(struct arena *a, struct str bytes)
 	return v;
 }
 
-static bool
+/* Every row that a scan reads is checked, so the usual cases are inline. */
+static inline bool
 is_word(struct str s)
 {
-	return s.len && s.len <= TS_LEXEME_MAX && str_utf8(s, NULL);
+	size_t ascii = 0;
+
+	while (ascii < s.len && (int8_t)s.p[ascii] > 0)
+		ascii++;
+	return s.len && s.len <= TS_LEXEME_MAX &&
+	       (ascii == s.len || str_utf8(s, NULL));
+}
+
+/* Takes a count, and then so many items of `size` bytes. */
+static inline struct str
+take_items(struct cur *c, size_t size)
+{
+	uint64_t n = c->left ? c->p[0] : 128;
+	struct str items;
+
+	if (n >= 128 || n * size >= c->left) {
+		n = cur_varint(c);
+		return cur_bytes(c, n <= c->left ? n * size : SIZE_MAX);
+	}
+	items = str_of(c->p + 1, n * size);
+	c->p += 1 + items.len;
+	c->left -= 1 + items.len;
+	return items;
+}
+
+static inline bool
+is_before(struct str x, struct str y)
+{
+	return x.p[0] != y.p[0] ? (uint8_t)x.p[0] < (uint8_t)y.p[0]
+				: str_cmp(x, y) < 0;
 }
 
 bool
@@ -57,20 +87,20 @@ ex_ts_vector_valid(struct str bytes)
 	if (cur_u8(&c) != FORMAT)
 		return false;
 	for (uint64_t left = cur_varint(&c); left; left--) {
-		struct str word = cur_lenstr(&c);
-		uint64_t n = cur_varint(&c);
+		struct str word = take_items(&c, 1), list = take_items(&c, 2);
+		struct ts_lexeme l = {
+		    word, (uint32_t)(list.len / 2), (const uint8_t *)list.p};
 		uint32_t last = 0;
 
-		if (!is_word(word) || str_cmp(before, word) >= 0 ||
-		    n > TS_POSITIONS_MAX)
+		if (c.bad || !is_word(word) ||
+		    (before.len && !is_before(before, word)) ||
+		    list.len / 2 > TS_POSITIONS_MAX)
 			return false;
 		before = word;
-		for (; n; n--) {
-			uint32_t position = TS_POSITION(cur_be16(&c));
-
-			if (position <= last)
+		for (uint32_t i = 0; i < l.n; i++) {
+			if (TS_POSITION(ts_position_at(&l, i)) <= last)
 				return false;
-			last = position;
+			last = TS_POSITION(ts_position_at(&l, i));
 		}
 	}
 	return cur_done(&c);

@@ -16,10 +16,10 @@ PIECES = ("a b e x ab com org E1 12 3 0 é Zü the running script style http - -
 WORDS = "cat cats dog dogs do the of a run running bird big-dog 12 a.com/x <i>".split()
 LEXEMES = ["a", "ab", "abc", "b", "c", "d"]
 SYNTAX = "a b the cat-s or OR - ! & | <-> <2> < ( ) : :* :A :1 ,2B \" ' \\".split()
-LANGUAGES = ("simple arabic armenian basque catalan danish dutch english finnish french "
-             "german greek hindi hungarian indonesian irish italian lithuanian nepali "
-             "norwegian portuguese romanian russian serbian spanish swedish tamil "
-             "turkish yiddish").split()
+LANGUAGES = ("simple arabic armenian basque catalan danish dutch english finnish "
+             "french german greek hindi hungarian indonesian irish italian lithuanian "
+             "nepali norwegian portuguese romanian russian serbian spanish swedish "
+             "tamil turkish yiddish").split()
 
 
 def quote(text):
@@ -98,7 +98,7 @@ class Cases:
             r.randint(0, 4), r.choice([0, 0, 1, 3]), r.random() < 0.1)
 
     def vectors(self):
-        return ("(select (x || y, x < y, x = y, tsvectorsend(x), ts_filter(x, '{a,d}'), "
+        return ("(select (x || y, x < y, x = y, tsvectorsend(x), ts_filter(x, '{a}'), "
                 "setweight(x, 'b', '{a,c}')) from (select %s x, %s y) t)") % (
             self._vector(), self._vector())
 

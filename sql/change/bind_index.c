@@ -412,5 +412,7 @@ sql_index_columns(
 		buf_str(&b, i ? STR(", ") : STR(""));
 		put_column(&b, t, &index->columns[i]);
 	}
+	if (str_eq(index->method, STR("search")))
+		return str_c(arena_printf(a, "search (%s)", buf_cstr(&b)));
 	return buf_view(&b);
 }

@@ -21,6 +21,7 @@ create search index s on doc ("A b", body)
   with (analyzer = 'english', "A b".analyzer = 'keyword', body.boost = 2.5, refresh_ms = 100);
 create search index if not exists s on doc (body);
 select pg_get_indexdef('s'::regclass);
+select columns, state from skaidb.indexes where name = 's';
 select amname, indnatts from pg_class c join pg_am a on a.oid = relam join pg_index on indexrelid = c.oid where relname = 's';
 select id from doc where match("A b", 'One') or match("A b", 'two') order by id;
 alter index s set (analyzer = 'german');

@@ -4,6 +4,7 @@
 #include <xxhash.h>
 
 #include "cluster/catalog.h"
+#include "cluster/chunk.h"
 #include "cluster/key.h"
 #include "cluster/row.h"
 #include "cluster/shape.h"
@@ -11,7 +12,7 @@
 #include "regress/sim/stored_chunks.h"
 #include "storage/node.h"
 #include "storage/raft/group.h"
-#include "storage/rows/index.h"
+#include "storage/rows/index_terms.h"
 
 /* ---- the catalog, as the disks have it ---- */
 
@@ -552,15 +553,55 @@ add_entry(struct entries *x, struct str key)
 	x->sum += XXH3_64bits(key.p, key.len);
 }
 
+/* Of the sums of a search index, the rows and the first column count. */
+static void
+take_posting(struct entries *x, struct str key, struct str val)
+{
+	uint8_t kind = (uint8_t)key.p[CL_KEY_PREFIX];
+	struct st_terms_sums sums = {{0}};
+
+	if (kind == ST_TERMS_SUMS)
+		st_terms_sums_add(&sums, val, 1);
+	else if (kind != ST_TERMS_ROW)
+		add_entry(x, key);
+	x->sum += sums.n[0] + sums.n[1];
+}
+
 static bool
 take_entry(void *arg, struct str key, struct str val)
 {
 	struct entries *x = arg;
 	size_t columns;
 
-	if (st_index_value_get(key, val, &columns))
+	if (ex_index_definition(x->keys)->inverted)
+		take_posting(x, key, val);
+	else if (st_index_value_get(key, val, &columns))
 		add_entry(x, key);
 	return true;
+}
+
+static void
+add_postings(struct entries *x, struct str key, struct str row)
+{
+	const struct cl_index *def = ex_index_definition(x->keys);
+	struct str pk = str_skip(key, CL_KEY_PREFIX);
+	struct ex_postings p;
+	struct val *inputs;
+	struct buf b;
+
+	if (cl_key_is_chunk(key) ||
+	    ex_index_read(x->arena, x->keys, pk, row, &inputs) ||
+	    ex_postings_of(x->arena, x->keys, inputs, &p))
+		return;
+	buf_init(&b, x->arena);
+	for (uint32_t i = 0; i < p.n; i++) {
+		b.len = 0;
+		cl_key_prefix(&b, x->index, cl_key_slot_of(key));
+		buf_str(&b, p.list[i].key);
+		buf_str(&b, pk);
+		add_entry(x, buf_view(&b));
+	}
+	x->sum += ex_index_is_search(def) + (uint64_t)p.lengths[0];
 }
 
 static bool
@@ -574,6 +615,10 @@ take_indexed(void *arg, struct str key, struct str val)
 	val = stored_chunks_fill(&x->chunks, key, val);
 	if (!cl_row_head(val, &h) || (h.flags & CL_ROW_TOMBSTONE))
 		return true;
+	if (ex_index_definition(x->keys)->inverted) {
+		add_postings(x, key, val);
+		return true;
+	}
 	buf_init(&b, x->arena);
 	cl_key_prefix(&b, x->index, cl_key_slot_of(key));
 	if (!ex_index_row_key(x->arena, x->keys, str_skip(key, CL_KEY_PREFIX),

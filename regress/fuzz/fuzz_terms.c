@@ -1,0 +1,26 @@
+/* Requests to inverted indexes. One that decodes is within the limits, and
+ * encodes to the same bytes. */
+#include "expr/inverted/request.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+int
+LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	struct arena *a = arena_new(NULL, "fuzz");
+	struct ex_term_request r;
+	struct buf b;
+
+	buf_init(&b, a);
+	if (!ex_term_request_decode(a, str_of(data, size), &r)) {
+		ex_term_request_encode(&b, &r);
+		ASSERT(str_eq(buf_view(&b), str_of(data, size)));
+		r.kind = EX_TERM_CANDIDATES;
+		r.query = ex_term_limit(a, &r.query);
+		b.len = 0;
+		ex_term_request_encode(&b, &r);
+		ASSERT(!ex_term_request_decode(a, buf_view(&b), &r));
+	}
+	arena_free(a);
+	return 0;
+}

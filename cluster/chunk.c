@@ -1,8 +1,20 @@
 #include "cluster/chunk.h"
 
 #include "base/err.h"
+#include "cluster/msg.h"
 
 #define CHUNK_COLUMN 1u
+
+size_t
+cl_chunk_deletions(const struct cl_write *w, uint32_t n)
+{
+	size_t bytes = 0;
+
+	for (uint32_t i = 0; i < n; i++)
+		if (w[i].kind == CL_WRITE_DELETE && cl_key_is_chunk(w[i].key))
+			bytes += CL_CHUNK_DELETION_BYTES;
+	return bytes;
+}
 
 void
 cl_chunk_key(struct buf *b, struct str owner, uint64_t id, uint32_t n)

@@ -39,6 +39,13 @@ cl_row_is_large(struct str row)
 	return row.len >= CL_ROW_HEADER && (uint8_t)row.p[1] & CL_ROW_LARGE;
 }
 
+/* Each replica copies a deleted chunk into its history. Where work is divided
+ * by size, the deletion counts as this many bytes. */
+#define CL_CHUNK_DELETION_BYTES (16u << 10)
+struct cl_write;
+/* Returns that sum for the deletions of chunks among the writes. */
+size_t cl_chunk_deletions(const struct cl_write *w, uint32_t n);
+
 void cl_chunk_key(struct buf *b, struct str owner, uint64_t id, uint32_t n);
 /* Returns the owner's primary key of a chunk. */
 struct str cl_chunk_owner(struct str pk);

@@ -62,8 +62,8 @@ struct gw_server_conf {
 		"Amount of row data that COPY and INSERT buffer before they "  \
 		"write it as one batch."},                                     \
 	    {"row_size_max", CONF_BYTES, "1MB", 1024, 2 << 20, "SIZE",         \
-		"Maximum size of one row. Writing a larger row fails with "    \
-		"SQLSTATE 54000."},                                            \
+		"Maximum size of one row, without its values that are "        \
+		"stored in chunks. A larger row fails with SQLSTATE 54000."},  \
 	    {"privilege_cache_timeout", CONF_DURATION, "5min", 0,              \
 		86400ll * 1000000, "TIME",                                     \
 		"How long the gateway trusts its cached roles and privileges " \

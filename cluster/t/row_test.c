@@ -81,7 +81,7 @@ malformed_rows_are_refused(void)
 {
 	static const char *const bad[] = {"", "01", "01 00 00000000000000",
 	    "02 00 0000000000000000", "00 00 0000000000000000",
-	    "01 02 0000000000000000",
+	    "01 03 0000000000000000", "01 04 0000000000000000",
 	    /* a tombstone with a column */
 	    "01 01 0000000000000000 01 02 00",
 	    /* id 0; not rising; the same; beyond 32 bits; long form */

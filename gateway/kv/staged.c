@@ -1,6 +1,7 @@
 #include "gateway/kv/staged.h"
 
 #include "base/mutate.h"
+#include "cluster/chunk.h"
 #include "cluster/key.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/worker/worker.h"
@@ -228,7 +229,9 @@ next_row(
 	if (order < 0)
 		*w = NULL;
 	return (*c ? (*c)->key.len + 16 : 0) +
-	       (*w ? (*w)->key.len + (*w)->value.len + 16 : 0);
+	       (*w ? (*w)->key.len + (*w)->value.len + 16 +
+			   cl_chunk_deletions(*w, 1)
+		   : 0);
 }
 
 static size_t

@@ -4,7 +4,7 @@
 #include "gateway/txn/overlay.h"
 
 #include "base/arena_evict.h"
-#include "expr/large.h"
+#include "cluster/chunk.h"
 #include "expr/series/layout.h"
 #include "gateway/txn/overlay_tree.h"
 
@@ -138,9 +138,8 @@ gw_overlay_follow(
 size_t
 gw_change_bytes(const struct gw_row_change *c)
 {
-	/* Replicas copy a deleted chunk into their history. */
 	if (!c->value.len && cl_is_chunk(c->key))
-		return EX_LARGE_CHUNK_MAX / 4;
+		return CL_CHUNK_DELETION_BYTES;
 	/* The key stands in the condition and in the write. */
 	return c->idle ? 0 : 2 * c->key.len + c->value.len + CHANGE_BYTES;
 }

@@ -15,6 +15,7 @@ from claims import check, claim, equal
 
 MANUAL = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../doc/manual")
 PAGES = [
+    "large-values",
     "search",
     "text-search",
     "time-series",

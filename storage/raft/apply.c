@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "cluster/chunk.h"
 #include "cluster/row.h"
 #include "storage/index/fill.h"
 #include "storage/placement/handover.h"
@@ -399,7 +400,8 @@ add_writes(struct job *j, const struct st_entry *e, const struct st_effect *f)
 		w->op.outcome = CL_APPLIED;
 		w->writes = r->writes;
 		w->n_writes = r->n_writes;
-		j->bytes += r->bytes;
+		j->bytes +=
+		    r->bytes + cl_chunk_deletions(r->writes, r->n_writes);
 		j->n_changes += r->n_writes;
 		add_step(j, w, r->record);
 	}
@@ -485,8 +487,11 @@ prepare(
 		    (j->bytes && j->bytes + p->bytes.len > BATCH_BYTES))
 			break;
 		j->bytes += p->bytes.len;
-		if (!st_entry_of_txn(p->entry.kind))
+		if (!st_entry_of_txn(p->entry.kind)) {
 			j->n_changes += p->entry.n_writes + p->entry.n_forget;
+			j->bytes += cl_chunk_deletions(
+			    p->entry.writes, p->entry.n_writes);
+		}
 		take_entry(g, j, &p->entry, r);
 		/* Later entries depend on which tables are the group's. */
 		if (j->fence || p->entry.kind == ST_ENTRY_ADOPT)

@@ -1,5 +1,6 @@
 #include "storage/state/part.h"
 
+#include "cluster/chunk.h"
 #include "cluster/key.h"
 
 /* Nobody waits for a part to be granted its locks. */
@@ -84,6 +85,7 @@ st_part_new(
 	p->locks.age = e->age;
 	p->locks.txn = e->txn;
 	p->locks.owner = p;
+	p->deletions = cl_chunk_deletions(e->writes, e->n_writes);
 	return p;
 }
 

@@ -20,6 +20,7 @@ struct st_part {
 	struct arena *rows; /* of these; NULL: they are in the record only */
 	struct str bytes;   /* the record; as `rows` */
 	size_t size;        /* of the record */
+	size_t deletions;   /* cl_chunk_deletions of its writes */
 	bool large;         /* its rows do not stay in memory */
 	uint32_t n_keys;    /* that it locks */
 	size_t memory;      /* what it takes when that is written, about */

@@ -225,7 +225,8 @@ st_txns_step(const struct st_tx *x, size_t bytes)
 
 		if (!is_open(x, p))
 			continue;
-		sum += p->size + (size_t)p->n_keys * ST_KEY_WEIGHT;
+		sum +=
+		    p->size + p->deletions + (size_t)p->n_keys * ST_KEY_WEIGHT;
 		if (upto && sum > bytes)
 			return upto;
 		upto = p->e.index;
@@ -573,7 +574,7 @@ resolve_part(struct arena *a, struct st_gid gid, struct st_part *p,
 		return;
 	if (!p->rows)
 		*add_rows(a, out) = (struct st_effect_rows){
-		    .record = op->key, .bytes = p->size};
+		    .record = op->key, .bytes = p->size + p->deletions};
 	else if (p->e.n_writes)
 		*add_rows(a, out) = rows_in_memory(a, p, e);
 }

@@ -6,6 +6,8 @@
  * UPDATE. The planner pushes conditions into the subqueries that remain. */
 #include "sql/bind/bind_int.h"
 
+static struct err *close_gaps(struct sql_bind *b, struct sql_query *q);
+
 struct expr *
 sql_both(struct arena *a, struct expr *x, struct expr *y)
 {
@@ -228,6 +230,53 @@ merge(struct sql_bind *b, struct sql_query *q, struct sql_join_node *leaf,
 	return NULL;
 }
 
+static bool
+is_column(const struct expr *e, void *arg)
+{
+	(void)arg;
+	return e->node == EX_COLUMN;
+}
+
+/* Whether a side of a join is a call that gives one constant tsquery. */
+static bool
+is_text_query(const struct sql_join_node *j)
+{
+	const struct sql_rel *r = j->rel;
+	const struct expr *e;
+
+	if (j->kind != SQL_FROM_REL || r->kind != SQL_REL_FUNCTION ||
+	    r->n_calls != 1 || r->n_cols != 1 || r->mark.pos)
+		return false;
+	e = r->calls[0].call;
+	return e->type == EX_TSQUERY &&
+	       (e->node != EX_CALL || !e->u.func->set) &&
+	       sql_may_substitute(e) && !sql_expr_any(e, is_column, NULL);
+}
+
+/* Turns FROM t, to_tsquery(...) q into a scan of t, so that an index serves it.
+ */
+static struct err *
+inline_text_query(struct sql_bind *b, struct sql_query *q,
+    struct sql_join_node *j, struct expr **condition)
+{
+	bool right = is_text_query(j->right);
+	const struct sql_rel *r = right ? j->right->rel : j->left->rel;
+	struct expr **with = NEW_N(b->arena, struct expr *, q->width + 1);
+	struct rewriting substitution = {.arena = b->arena, .with = with};
+	uint32_t n = 0;
+
+	for (uint32_t i = 0; i < q->n_rels; i++)
+		if (q->rels[i] != r)
+			q->rels[n++] = q->rels[i];
+	q->n_rels = n;
+	if (r->cols[0].pos)
+		with[r->cols[0].pos - 1] = r->calls[0].call;
+	*condition = sql_both(b->arena, j->on, *condition);
+	*j = right ? *j->left : *j->right;
+	TRY(visit(q, rewrite, &substitution));
+	return close_gaps(b, q);
+}
+
 static struct err *
 merge_all(struct sql_bind *b, struct sql_query *q, struct sql_join_node *j,
     struct place at)
@@ -236,6 +285,11 @@ merge_all(struct sql_bind *b, struct sql_query *q, struct sql_join_node *j,
 
 	if (j->kind == SQL_FROM_REL)
 		return may_merge(q, j->rel, at) ? merge(b, q, j, at) : NULL;
+	if (j->kind == SQL_FROM_INNER && at.condition && !at.nullable &&
+	    (is_text_query(j->left) || is_text_query(j->right))) {
+		TRY(inline_text_query(b, q, j, at.condition));
+		return merge_all(b, q, j, at);
+	}
 	if (j->kind == SQL_FROM_FULL)
 		left = right = (struct place){NULL, true};
 	else if (j->kind != SQL_FROM_INNER)

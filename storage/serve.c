@@ -316,8 +316,7 @@ serve_inner(struct st_request *r, uint16_t kind, struct str body)
 
 	for (size_t i = 0; i < sizeof reads / sizeof *reads; i++) {
 		if (reads[i].kind != kind ||
-		    (r->as && (kind == CL_MSG_SCAN_PLAN ||
-				  kind == CL_MSG_SCAN_TERMS)))
+		    (r->as && kind == CL_MSG_SCAN_PLAN))
 			continue;
 		TRY(cl_msg_decode(r->arena, kind, body, &read));
 		return reads[i].serve(r, read);

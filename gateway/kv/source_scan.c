@@ -856,8 +856,7 @@ scan_prepare(struct sql_scan *sc)
 	}
 	if (plans && !what->index)
 		sc->n_candidates = what->n_candidates;
-	if (what->terms && !what->ordered && !what->index &&
-	    !sc->src->stmt->within) {
+	if (what->terms && !what->reverse && !what->index) {
 		buf_init(&b, sc->arena);
 		ex_term_request_encode(
 		    &b, &(struct ex_term_request){

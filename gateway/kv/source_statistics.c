@@ -136,5 +136,5 @@ gw_source_statistics(struct sql_source *s, struct arena *a,
 
 	committed->round_trips = s->round_trips;
 	return gather((struct counting){committed, a, what, .index = NULL},
-	    stats, src->stmt->within ? count_here : count_at_nodes);
+	    stats, count_at_nodes);
 }

@@ -1,3 +1,4 @@
+#include "expr/inverted/request.h"
 #include "gateway/txn/reads_int.h"
 
 #include "base/mutate.h"
@@ -136,6 +137,14 @@ gw_reads_range(struct gw_reads *r, const struct sql_scan_req *what)
 		x->columns = arena_dup(r->arena, what->columns,
 		    what->n_columns * sizeof *what->columns);
 		x->n_columns = what->n_columns;
+	}
+	if (what->terms) {
+		buf_init(&filter, r->arena);
+		ex_term_request_encode(
+		    &filter, &(struct ex_term_request){
+				 EX_TERM_CANDIDATES, .query = *what->terms});
+		x->inverted = what->inverted->id;
+		x->term_request = buf_view(&filter);
 	}
 	list_push(&r->ranges, &x->link);
 	r->n_ranges++;
@@ -283,6 +292,7 @@ look_at_range(struct looking *l, struct arena *a, const struct gw_read_range *r)
 	    .reverse = r->reverse,
 	    .in_snapshot = true};
 	struct expr *filter = NULL;
+	struct ex_term_request terms;
 
 	/* Opened, and nothing was taken from it. */
 	if (!r->whole && !r->n && !r->failed)
@@ -294,6 +304,14 @@ look_at_range(struct looking *l, struct arena *a, const struct gw_read_range *r)
 	if (r->filter.len)
 		TRY(ex_decode(a, r->filter, &filter));
 	what.filter = filter;
+	/* The filter may have failed on a row that is no candidate, if the node
+	 * did not use the index. */
+	if (r->inverted && filter && !r->failed)
+		what.inverted = cl_catalog_index(l->catalog, r->inverted);
+	if (what.inverted) {
+		TRY(ex_term_request_decode(a, r->term_request, &terms));
+		what.terms = &terms.query;
+	}
 	TRY(same_rows(l, a, r, what));
 	return l->same && r->failed ? same_failure(l, a, r, &what) : NULL;
 }

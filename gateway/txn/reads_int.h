@@ -28,6 +28,8 @@ struct gw_read_range {
 	struct str *places;
 	uint32_t n_places;
 	struct str filter; /* encoded */
+	uint32_t inverted; /* an index, or 0; and its term query, encoded */
+	struct str term_request;
 	bool reverse;
 	/* Rows so far. Not whole: these are all in order up to `last`. */
 	uint64_t n;

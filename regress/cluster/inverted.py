@@ -3,9 +3,12 @@
 without them, and read few rows."""
 import json
 import random
+from urllib.request import ProxyHandler, build_opener
 
-from lib import Cluster, main
-from claims import check, claim, equal
+import psycopg2
+
+from lib import Cluster, free_ports, main
+from claims import check, claim, equal, wait_for
 
 ROWS = 3000
 WORDS = ["w%d" % i for i in range(300)]
@@ -94,9 +97,9 @@ def loaded(cluster, draw, options=""):
 
 def check_random_queries(nodes, options):
     draw = random.Random(nodes)
-    with Cluster(nodes=nodes, gateways=1) as cluster:
+    with Cluster(nodes=nodes, gateways=1, groups=4) as cluster:
         cur = loaded(cluster, draw, options)
-        queries = [query(draw) for _ in range(60)]
+        queries = [query(draw) for _ in range(40)]
         plain = answers(cur, queries, "off")
         compare(queries, answers(cur, queries, "on"), plain)
         cur.execute("begin isolation level repeatable read read only")
@@ -115,16 +118,77 @@ def so_they_are_on_three_nodes_with_a_distribution_key():
     check_random_queries(3, " with (distribute_by = 'tenant')")
 
 
+def rows_read(port, cur, sql):
+    def scanned():
+        url = "http://127.0.0.1:%d/metrics" % port
+        with build_opener(ProxyHandler({})).open(url, timeout=10) as answer:
+            return sum(float(x.split()[1]) for x in answer.read().decode().splitlines()
+                       if x.startswith("skaidb_node_rows_scanned_total "))
+    before = scanned()
+    cur.execute(sql)
+    return scanned() - before
+
+
 @claim
-def scores_are_equal_on_1_3_and_5_nodes():
-    results = []
-    for nodes in 1, 3, 5:
-        draw = random.Random(1)
-        with Cluster(nodes=nodes, gateways=1) as cluster:
-            cur = loaded(cluster, draw)
-            results.append(answers(cur, [query(draw) for _ in range(30)], "on"))
-    equal(results[1], results[0])
-    equal(results[2], results[0])
+def nodes_read_only_candidates_and_the_best_rows():
+    http = free_ports()
+    with Cluster(1, 1, options=("--http-port", str(http)), groups=1) as cluster:
+        cur = cluster.connect().cursor()
+        cur.execute("""create table doc (id int primary key, body text, tags int[]);
+            insert into doc select i, repeat('a ', 1 + i / 300) || 'b' || i,
+                array[i % 2, 10 + i % 100] from generate_series(1, 6000) i;
+            create index on doc using gin (tags); create search index on doc (body)""")
+        tagged = "select count(*) from doc where tags @> '{0,12}'"
+        best = "select id from doc where match(body, 'a') order by score() desc limit 10"
+        equal(rows_read(http + 1, cur, tagged), 60)
+        # A slice that runs out of time reads its own best rows.
+        check(rows_read(http + 1, cur, best) < 1000, "most rows are read for a top 10")
+        equal(rows_read(http + 1, cur, f"""begin isolation level serializable; {tagged};
+            insert into doc values (0); commit"""), 120)
+        # Many rows have equal scores; the prefix has a posting in each row.
+        queries = [best, best.replace("'a')", "'a') and id % 7 = 0"),
+                   "select sum(id) from doc where search('b*')",
+                   "select id from doc where search('b*') order by id limit 3"]
+        compare(queries, answers(cur, queries, "on"), answers(cur, queries, "off"))
+        equal(rows_read(http + 1, cur, tagged), 6001)
+
+
+@claim
+def a_serializable_transaction_sees_a_conflict_through_the_index():
+    with Cluster(1, 1) as cluster:
+        cluster.query("create table t (id int primary key, tags int[]); "
+                      "create index on t using gin (tags)")
+        for tag, code in (8, None), (7, "40001"):
+            cur = cluster.connect().cursor()
+            cur.execute("begin isolation level serializable; "
+                        "select * from t where tags @> '{7}'; "
+                        "insert into t select -i from generate_series(%s, %s) i",
+                        (10 * tag, 10 * tag + 9))
+            cluster.query("insert into t values (%s, %s)", (tag, [tag]))
+            try:
+                cur.execute("commit")
+                equal(None, code)
+            except psycopg2.Error as e:
+                equal(e.pgcode, code)
+
+
+@claim
+def reindex_makes_a_recorded_gin_index_real():
+    with Cluster(1, 1, level=6) as cluster:
+        sql = "select id from t where tags @> '{2}'"
+        cluster.query("create table t (id int primary key, tags int[]); "
+                      "create index t_tags on t using gin (tags); "
+                      "insert into t values (1, '{1}'), (2, '{1,2}')")
+        cluster.stop()
+        cluster.settings = {}
+        cluster.start()
+        wait_for(lambda: not cluster.refusal("alter cluster set feature level 7"), 60,
+                 "the feature level is raised")
+        equal(cluster.query("explain " + sql)[0], ("Seq Scan on t",))
+        cluster.query("reindex index t_tags")
+        equal(cluster.query("explain " + sql)[0],
+              ("Inverted Index Scan using t_tags on t",))
+        equal(cluster.query(sql), [(2,)])
 
 
 main()

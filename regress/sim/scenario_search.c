@@ -116,6 +116,22 @@ read_both_ways(struct client *c)
 		client_leave(c);
 }
 
+/* Its COMMIT validates the read through the index. */
+static void
+write_serializably(struct client *c)
+{
+	struct sim_pg_result r;
+	uint64_t started;
+
+	if (client_query(c, &r, &started,
+		"BEGIN ISOLATION LEVEL SERIALIZABLE; "
+		"SELECT count(*) FROM doc WHERE tags @> '{%u,%u}'; "
+		"UPDATE doc SET n = n + 1 WHERE id IN (1, 2, 3); COMMIT",
+		any_word(c), any_word(c)) &&
+	    !client_went_well(c, &r))
+		client_leave(c);
+}
+
 static void
 count_steady(struct client *c)
 {
@@ -177,12 +193,14 @@ search_work(struct client *c)
 {
 	static const char *const what[] = {"CLUSTER", "CLUSTER", "TABLE doc"};
 
-	if (c->index == 1)
+	if (c->index == 1 && c->run->opts.scenario == &scenario_search)
 		move_somewhere(c, what, 3);
 	else if (c->index == 2)
 		build_again(c);
 	else if (c->index == 3 || c->index == 4)
 		write_row(c);
+	else if (!rng_below(&c->rng, 8))
+		write_serializably(c);
 	else if (rng_below(&c->rng, 4))
 		read_both_ways(c);
 	else
@@ -212,6 +230,21 @@ const struct scenario scenario_search = {
     .claim = "inverted indexes change no answer and no score",
     .clients = 6,
     .faults = CHAOS_NODE_KILL | CHAOS_PARTITION,
+    .faults_not = CHAOS_APART | CHAOS_DISK_LOSS,
+    .think_us = 150000,
+    .shape = search_shape,
+    .setup = search_setup,
+    .work = search_work,
+    .check = search_check,
+    .apart = true,
+};
+
+/* A move that lists a lost node does not end, so this has none. */
+const struct scenario scenario_search_resync = {
+    .name = "search_resync",
+    .claim = "a replica that lost its disk derives its postings again",
+    .clients = 6,
+    .faults = CHAOS_NODE_KILL | CHAOS_DISK_LOSS,
     .faults_not = CHAOS_APART,
     .think_us = 150000,
     .shape = search_shape,

@@ -50,6 +50,7 @@ extern const struct scenario scenario_resync;
 extern const struct scenario scenario_retire;
 extern const struct scenario scenario_rewrite;
 extern const struct scenario scenario_search;
+extern const struct scenario scenario_search_resync;
 extern const struct scenario scenario_serial;
 extern const struct scenario scenario_serial_open;
 extern const struct scenario scenario_series;

@@ -677,6 +677,16 @@ sql_range_scan_node(struct sql_exec *x, const struct sql_query *q,
 
 /* ---- what the planner asks of it ---- */
 
+/* Only then do the nodes read candidates in the order of an ordered scan. */
+static bool
+is_ranged(const struct scan *s)
+{
+	const struct cl_placement *p = cl_catalog_placement(
+	    s->node.x->env->catalog, s->rel->table->placement);
+
+	return p && p->ranged;
+}
+
 bool
 sql_scan_order(struct sql_node *n, const struct sql_query *q)
 {
@@ -685,9 +695,10 @@ sql_scan_order(struct sql_node *n, const struct sql_query *q)
 
 	if (s->access.empty || (s->access.points && s->access.n_keys <= 1))
 		return true;
-	if (s->access.n_candidates || s->access.inverted ||
+	if (s->access.n_candidates ||
 	    !sql_key_order(s->access.key, s->access.n_pinned, q, &reverse) ||
-	    (s->access.points && reverse))
+	    ((s->access.points || s->access.inverted) && reverse) ||
+	    (s->access.inverted && !is_ranged(s)))
 		return false;
 	s->req.ordered = true;
 	s->req.reverse = reverse;

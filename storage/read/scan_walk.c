@@ -427,7 +427,8 @@ slice_ordered(struct kv *kv, struct st_scan_slice *sl)
 	if (!s->ranged)
 		slice_merged(kv, sl);
 	else if (is_ready(s, kv, 0))
-		sl->finished = walk_slot(kv, sl, &looked) && !kv_failed(kv);
+		sl->finished = (s->terms ? walk : walk_slot)(kv, sl, &looked) &&
+			       !kv_failed(kv);
 }
 
 /* Answers count(*) of a whole table from the row counters, if it can. */

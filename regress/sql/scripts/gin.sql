@@ -65,6 +65,12 @@ SELECT id FROM d WHERE to_tsvector('english', body) @@ to_tsquery('english', 'fa
 SELECT id FROM d WHERE to_tsquery('english', 'disk:* & !fail') @@ to_tsvector('english', body) ORDER BY id;
 SELECT id FROM d WHERE to_tsvector('english', body) @@ to_tsquery('english', '!fail') ORDER BY id;
 SELECT id FROM d WHERE to_tsvector('english', body) @@ to_tsquery('english', 'fail <-> test | node') ORDER BY id;
+SELECT id, q FROM d, to_tsquery('english', 'fail') q WHERE to_tsvector('english', body) @@ q ORDER BY id LIMIT 1;
+SELECT q, id FROM to_tsquery('english', 'node') q JOIN d ON to_tsvector('english', body) @@ q ORDER BY id;
+SELECT q, r, count(*) FROM to_tsquery('english', 'a | cat') q, to_tsquery('english', NULL) r, d GROUP BY q, r;
+SELECT x.id, q FROM d x LEFT JOIN (d CROSS JOIN to_tsquery('english', 'cat') q) ON x.id = d.id + 4 ORDER BY x.id;
+SELECT id, (SELECT count(*) FROM d, plainto_tsquery('english', x.body) q WHERE to_tsvector('english', body) @@ q) FROM d x WHERE id < 3 ORDER BY id;
+SELECT id, n FROM d, to_tsquery('english', 'test') q, LATERAL (SELECT numnode(q) + id AS n) l WHERE id < 3 ORDER BY id;
 -- An expression that fails refuses the row, or the index.
 CREATE TABLE e (id int PRIMARY KEY, t text);
 INSERT INTO e VALUES (1, '{');

@@ -348,6 +348,7 @@ def every_version_of_a_hot_row_is_archived():
     with archived(0, archive_interval="5min") as cluster:
         wait_for(lambda: states(cluster) == ["archiving"], 60, "the first base")
         cluster.query("create table hot (id int primary key, n int, pad text);"
+                      "alter table hot alter pad set storage plain;"
                       "insert into hot values (1, 0, repeat('x', 200000))")
         for n in range(60):
             cluster.query("update hot set n = n + 1")

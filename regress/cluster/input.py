@@ -411,9 +411,8 @@ def deep_and_long_json_is_refused_or_kept():
 @claim
 def a_value_above_the_limit_names_column_and_limit():
     c = conn()
-    got = c.query("insert into bad values (1, repeat('x', %d))" % (9 << 20))
-    e = w.error(got)
-    equal(e.get("C"), "54000", e)
+    e = fails(c, "54000", w.parse("insert into bad values (1, $1)"),
+              w.bind([b"x" * (65 << 20)]), w.execute(), w.SYNC)
     check("\"t\"" in e["M"] + e.get("D", "") or "t" in e.get("c", ""), e)
     got = c.query("select repeat('x', 2000000000)")
     check(w.error(got)["C"] in ("54000", "53200"), w.error(got))

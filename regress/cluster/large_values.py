@@ -11,7 +11,7 @@ from urllib.request import ProxyHandler, build_opener
 
 from lib import Cluster, free_ports, main
 from claims import check, claim, equal, wait_for
-from restored import Restored
+from restored import Restored, Source
 
 import pgwire as w
 import psycopg2
@@ -19,6 +19,7 @@ import psycopg2
 MB = 1 << 20
 FILE = "create table file (id int primary key, hits int default 0, body bytea%s)"
 SUMS = "select id, hits, md5(body) from file order by id"
+BY_SUM = "select id from file where md5(body) = '%s'"
 PG_BIN = "/usr/lib/postgresql/15/bin/"
 
 
@@ -75,12 +76,13 @@ def on_nodes(nodes):
         want = fill(cluster)
         equal(cluster.query(SUMS), want)
         equal(cluster.query("select count(*) from file"), [(len(want),)])
-        equal(cluster.query("select id from file where md5(body) = %s", (want[2][2],)), [(2,)])
-        equal(cluster.query("select id from file where length(body) > %s", (MB,)), [(3,)])
+        equal(cluster.query(BY_SUM % want[2][2]), [(2,)])
+        equal(cluster.query("select id from file where length(body) > 1e6"), [(3,)])
         equal(cluster.rows("(select id, hits, md5(body) from file) f", "all"), want)
         check(table_bytes(cluster) > 5 * MB, "the size includes the chunks")
         cluster.query("update file set body = 'x' where id = 3")
-        cluster.query("delete from file where id = 1; delete from file where id > 1 and id < 3")
+        cluster.query("delete from file where id = 1")
+        cluster.query("delete from file where id > 1 and id < 3")
         wait_no_chunk(cluster)
 
 
@@ -107,19 +109,21 @@ def an_update_of_other_columns_neither_reads_nor_writes_the_value():
         # A statement that has to read the value still does not write it.
         before = metric(port, "skaidb_net_bytes_out_total")
         cluster.query("update file set hits = 0, body = body || '' where id = 0")
-        check(metric(port, "skaidb_net_bytes_out_total") - before < MB, "it is rewritten")
+        sent = metric(port, "skaidb_net_bytes_out_total") - before
+        check(sent < MB, "the gateway has sent", sent)
         equal(cluster.query(SUMS), want)
 
 
 @claim
 def values_commit_whole_in_atomic_blocks_and_count_towards_their_limit():
     with Cluster(0, 1) as cluster:
-        cluster.query("create table file (id int, part int default 0, hits int default 0, "
-                      "body bytea, primary key (part, id)) with (distribute_by = (part))")
+        cluster.query(
+            "create table file (id int, part int default 0, hits int default 0, "
+            "body bytea, primary key (part, id)) with (distribute_by = (part))")
         cursor, value = cluster.connect().cursor(), noise(3 * MB)
-        for key, begin in enumerate(["begin atomic", "begin atomic partition (part = 0)"]):
+        for key, form in enumerate(["", "partition (part = 0)"]):
             insert = "insert into file (id, body) values (%s, %s)"
-            cursor.execute(begin)
+            cursor.execute("begin atomic " + form)
             cursor.execute(insert, (key, value))
             equal(sqlstate(cursor.execute, insert, (9, value * 2)), "54000")
             equal(cluster.query("select count(*) from file"), [(key,)])
@@ -181,25 +185,48 @@ def values_stay_with_their_rows_through_a_move_and_a_repair():
         equal(cluster.query("repair cluster")[0][2], 0, "differences")
         cluster.nodes[0].kill()
         equal(cluster.query(SUMS), want)
-        equal(cluster.query("select id from file where md5(body) = %s", (want[3][2],)), [(3,)])
+        equal(cluster.query(BY_SUM % want[3][2]), [(3,)])
 
 
 @claim
 def a_restored_backup_has_the_values_and_their_indexes():
     with Cluster(0, 1) as cluster, tempfile.TemporaryDirectory() as scratch:
         want = fill(cluster)
-        cluster.query("create index by_sum on file (md5(body)); create index on file (hits)")
+        cluster.query("create index on file (md5(body)); create index on file (hits)")
         equal(cluster.query(SUMS), want)
         cluster.query("backup to %s", (scratch + "/backup",))
         with Restored(scratch + "/backup") as restored:
             equal(restored.query(SUMS), want)
             for where, found in (("md5(body) = '%s'" % want[3][2], 1), ("hits = 0", 4)):
                 sql = "select count(id) from file where " + where
-                check("Index" in str(restored.query("explain " + sql)), "no index is used")
+                check("Index" in str(restored.query("explain " + sql)), "no index")
                 equal(restored.query(sql), [(found,)])
             equal(table_bytes(restored), table_bytes(cluster))
             restored.query("delete from file returning id")
             wait_no_chunk(restored)
+
+
+@claim
+def the_archive_and_past_snapshots_have_replaced_values():
+    with tempfile.TemporaryDirectory() as scratch:
+        archive = scratch + "/archive"
+        with Source(0, archive=archive, archive_interval="100ms") as cluster:
+            wait_for(lambda: cluster.query(
+                "select from skaidb.backups where state = 'archiving'"), 60, "a base")
+            want = fill(cluster)
+            cluster.query("create index on file (md5(body))")
+            (then,), = cluster.query("select clock_timestamp() from pg_sleep(0.01)")
+            cluster.query("select pg_sleep(0.01)")
+            cluster.query("update file set body = body || 'x'")
+            past = SUMS.replace("file", "file as of system time '%s'" % then)
+            equal(cluster.query(past), want)
+            newest = cluster.query(SUMS)
+        for options, rows in ((["--until=%s" % then], want), ([], newest)):
+            with Restored(archive, *options) as restored:
+                equal(restored.query(SUMS), rows)
+                equal(restored.query(BY_SUM % rows[3][2]), [(3,)])
+                restored.query("delete from file")
+                wait_no_chunk(restored)
 
 
 @claim
@@ -211,8 +238,8 @@ def a_value_of_64_mb_survives_pg_dump_and_a_larger_one_is_refused():
               "-f", os.path.join(scratch, "dump")]
         subprocess.run([PG_BIN + "pg_dump", *to, "-t", "file"], check=True)
         cluster.query("drop table file")
-        subprocess.run([PG_BIN + "psql", "-qX", "-v", "ON_ERROR_STOP=1", *to], check=True,
-                       stdout=subprocess.DEVNULL)
+        subprocess.run([PG_BIN + "psql", "-qX", "-v", "ON_ERROR_STOP=1", *to],
+                       check=True, stdout=subprocess.DEVNULL)
         equal(cluster.query(SUMS), want)
 
 

@@ -195,6 +195,7 @@ def a_damaged_backup_is_refused_and_leaves_no_cluster():
 def a_killed_restore_can_be_run_again():
     port = serve(embedded("large"))
     ask(port, "create table t (id int primary key, v text)")
+    ask(port, "alter table t alter v set storage plain")
     ask(port, "insert into t select i, repeat('x', 10000) "
               "from generate_series(1, 5000) i")
     ask(port, "backup to '%s'" % path("large-backup"))

@@ -162,6 +162,19 @@ def the_last_duplicate_of_a_long_copy_wins():
 
 
 @claim
+def vacuum_removes_the_duplicates_of_two_long_loads():
+    cur.execute("create table two (s int, ts timestamptz, v int, pad text) "
+                "with (series_key = 's')")
+    for first in 0, 70:
+        cur.execute("insert into two select 1, %s + i * interval '1 s', %d, "
+                    "repeat('x', 1000) from generate_series(%d, 7999) i"
+                    % (START, first, first))
+    cur.execute("vacuum two")
+    equal(rows("select count(*), sum(v) from two"), [(8000, 7930 * 70)])
+    equal(rows("select rows from skaidb.tables where name = 'two'"), [(8000,)])
+
+
+@claim
 def a_copy_in_a_block_writes_chunks_that_the_block_reads():
     cur.execute("create table blk (s int, ts timestamptz, v int) "
                 "with (series_key = 's')")

@@ -21,7 +21,7 @@ struct compaction {
 	struct st_node *node;
 	const struct cl_table *table;
 	bool eager;
-	uint64_t search_us; /* out */
+	uint64_t search_us; /* out: time that has changed nothing */
 	bool missed;        /* out: a proposal has failed */
 };
 
@@ -165,13 +165,14 @@ take_turn(struct compaction *c, struct buf *at)
 				   : first_key(n, s->arena, c->table)};
 		bool found = engine_run(n->engine, ENGINE_LANE_POOL,
 				 ENGINE_READ, search_job, &j) == ENGINE_OK;
+		bool changed =
+		    found && j.plan.window.len && compact_window(c, &j);
 
-		c->search_us += world_mono_us(n->world) - begun;
+		if (!changed)
+			c->search_us += world_mono_us(n->world) - begun;
 		at->len = 0;
 		if (found)
-			buf_str(at, j.plan.window.len && compact_window(c, &j)
-					? j.plan.window
-					: j.plan.next);
+			buf_str(at, changed ? j.plan.window : j.plan.next);
 		st_scratch_free(s);
 	} while (at->len && n->state == ST_NODE_SERVING &&
 		 world_mono_us(n->world) < until);

@@ -18,6 +18,8 @@
 #define STEP_KEY_BYTES (256u << 10)
 #define STEP_BYTES     (2u << 20)
 #define SAMPLE_WEIGHT  4u /* bytes, beside those of its columns */
+/* A stored row counts as so many samples. Each step lowers the sum. */
+#define ROW_COST 64u
 
 /* A live stored row. */
 struct item {
@@ -297,27 +299,67 @@ put_chunk(const struct window *w, const struct merged *m, uint32_t from)
 	return n;
 }
 
-/* Leaves no writes unless they are a gain. */
-static void
-plan_segment(struct kv *kv, const struct window *w, const struct segment *s)
+/* Leaves no writes unless they are a gain. Returns the last time that it has
+ * covered. */
+static int64_t
+plan_step(struct kv *kv, const struct window *w, const struct segment *s)
 {
 	struct st_series_plan *p = w->plan;
 	struct merged m = {.n = 0};
 	uint32_t samples = 0, done = 0;
+	int64_t needed = INT64_MIN;
 	size_t bytes = 0;
 
 	if (!merge(kv, w, s, &m))
-		return;
+		return s->times.last;
 	for (uint32_t i = s->from; i < s->to && bytes < STEP_KEY_BYTES; i++) {
 		if (w->items[i].head.last > m.last)
 			continue;
 		delete_item(p, &w->items[i], &bytes);
 		samples += w->items[i].head.count;
+		if (w->items[i].head.last > needed)
+			needed = w->items[i].head.last;
 	}
-	while (done < m.n && p->n_writes < 2 * p->n_conds)
+	/* Later samples stay in their rows. */
+	while (m.n && m.samples[m.n - 1].time > needed)
+		m.n--;
+	while (done < m.n && p->n_writes <= 2 * p->n_conds)
 		done += put_chunk(w, &m, done);
-	if (done < m.n || (p->n_writes == 2 * p->n_conds && m.n >= samples))
+	if (done < m.n || m.n + ROW_COST * (p->n_writes - p->n_conds) >=
+			      samples + ROW_COST * p->n_conds)
 		p->n_conds = p->n_writes = 0;
+	return m.last;
+}
+
+/* Returns the first item from s->from on that ends at or after `time`. */
+static uint32_t
+first_reaching(const struct window *w, const struct segment *s, int64_t time)
+{
+	uint32_t i = s->from;
+
+	while (i < s->to && w->items[i].head.last < time)
+		i++;
+	return i;
+}
+
+/* A segment may be longer than a step, and its beginning merged already. The
+ * next attempt begins with the items that overlap the first one left over. */
+static void
+plan_segment(struct kv *kv, const struct window *w, struct segment s)
+{
+	for (;;) {
+		int64_t covered = plan_step(kv, w, &s);
+		uint32_t left;
+
+		if (w->plan->n_writes || covered >= s.times.last)
+			return;
+		s.from++;
+		left = first_reaching(w, &s, covered + 1);
+		if (left == s.to)
+			return;
+		s.from = first_reaching(w, &s, w->items[left].head.first);
+		s.times.first = w->items[s.from].head.first;
+	}
 }
 
 void
@@ -339,5 +381,5 @@ st_series_plan(struct kv *kv, struct st_series_plan *p, struct str window)
 		if (is_expired(&w, &w.items[i]))
 			delete_item(p, &w.items[i], &bytes);
 	while (!p->n_writes && next_segment(&w, &s))
-		plan_segment(kv, &w, &s);
+		plan_segment(kv, &w, s);
 }

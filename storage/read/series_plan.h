@@ -31,7 +31,7 @@ struct st_series_plan {
  * may have work. */
 void st_series_search(struct kv *kv, struct st_series_plan *p, struct str from);
 /* Makes the writes of one step for the window at that key. They leave fewer
- * rows, or as many rows with fewer samples. There may be none. */
+ * rows or fewer samples. There may be none. */
 void st_series_plan(struct kv *kv, struct st_series_plan *p, struct str window);
 
 #endif

@@ -53,7 +53,7 @@ def query(draw):
             f"tags @> '{{{x}}}'", f"tags && '{{{x},{y}}}'", f"tags <@ '{{{x},{y}}}'",
             f"j ? '{word(draw)}'", "j @> '{\"%s\": [1]}'" % word(draw)])
 
-    keys = draw.choice(["", "", " and tenant = 3", " and tenant in (1, 5) and id > 900"])
+    keys = draw.choice(["", "", "and tenant = 3", "and tenant in (1, 5) and id > 900"])
     kind = draw.randrange(3)
     if kind == 0:
         where = tree(draw, operator, " and ", " or ")
@@ -63,9 +63,10 @@ def query(draw):
     else:
         text = " ".join(draw.choice(["%s", "%s", "+%s", "-%s", "%s*", '"%s w0"']) %
                         word(draw) for _ in range(draw.randrange(1, 4)))
-        return f"""select id, score() from doc where search('{text}'){keys}
+        return f"""select id, score() from doc where search('{text}') {keys}
             order by score() desc, id limit 5"""
-    return f"select {draw.choice(['id', 'sum(id)'])} from doc where {where}{keys} order by 1"
+    result = draw.choice(["id", "sum(id)"])
+    return f"select {result} from doc where {where} {keys} order by 1"
 
 
 def answers(cur, queries, indexes):
@@ -142,7 +143,7 @@ def nodes_read_only_candidates_and_the_best_rows():
         best = "select id from doc where match(body, 'a') order by score() desc limit 10"
         equal(rows_read(http + 1, cur, tagged), 60)
         # A slice that runs out of time reads its own best rows.
-        check(rows_read(http + 1, cur, best) < 1000, "most rows are read for a top 10")
+        check(rows_read(http + 1, cur, best) < 1000, "a top 10 reads most rows")
         equal(rows_read(http + 1, cur, f"""begin isolation level serializable; {tagged};
             insert into doc values (0); commit"""), 120)
         # Many rows have equal scores; the prefix has a posting in each row.

@@ -211,6 +211,34 @@ def a_killed_restore_can_be_run_again():
     equal(ask(serve(server, *restore), "select count(v) from t"), [(5000,)])
 
 
+def is_archived(archive, time):
+    ends = [line.split(" to ")[1] + ":00"
+            for line in verify(archive)[1].splitlines() if " to " in line]
+    return ends and datetime.fromisoformat(ends[-1]) >= time
+
+
+@claim
+def a_replayed_orphan_stays_and_validate_finds_it():
+    archive = path("orphans")
+    port = serve(embedded("family"), "--archive", archive)
+
+    def archived_now():
+        time = ask(port, "select clock_timestamp()")[0][0]
+        wait_for(lambda: is_archived(archive, time), 60, "the archive catches up")
+        return time
+    ask(port, "create table parent (id int primary key)")
+    ask(port, "create table child (id int primary key, parent int references parent)")
+    archived_now()
+    ask(port, "alter table child disable trigger all")
+    ask(port, "insert into child values (1, 7)")
+    ask(port, "alter table child enable trigger all")
+    port = serve(embedded("replayed"), "--restore", archive,
+                 "--until", str(archived_now()))
+    equal(ask(port, "select * from child"), [(1, 7)])
+    equal(sqlstate(port, "alter table child validate constraint child_parent_fkey"),
+          "23503")
+
+
 @claim
 def an_archive_is_restored_to_each_step_of_an_index_build():
     port = serve(embedded("archived"), "--archive", path("archive"))
@@ -219,19 +247,15 @@ def an_archive_is_restored_to_each_step_of_an_index_build():
 
     def now():
         return ask(port, "select clock_timestamp()")[0][0]
-
-    def is_archived(time):
-        ends = [line.split(" to ")[1] + ":00"
-                for line in verify(path("archive"))[1].splitlines() if " to " in line]
-        return ends and datetime.fromisoformat(ends[-1]) >= time
     ready = now()
-    wait_for(lambda: is_archived(ready), 60, "the archive has a base")
+    wait_for(lambda: is_archived(path("archive"), ready), 60, "the archive has a base")
     begin = now()
     ask(port, "create unique index wide_v on wide (v)")
     end = now()
     want = content(port)
     ask(port, "delete from part")
-    wait_for(lambda: is_archived(end), 60, "the archive has the index")
+    wait_for(lambda: is_archived(path("archive"), end), 60,
+             "the archive has the index")
     for step in range(4):
         server = embedded("step%d" % step)
         port = serve(server, "--restore", path("archive"), "--until",

@@ -140,7 +140,7 @@ def nodes_read_only_candidates_and_the_best_rows():
                 array[i % 2, 10 + i % 100] from generate_series(1, 6000) i;
             create index on doc using gin (tags); create search index on doc (body)""")
         tagged = "select count(*) from doc where tags @> '{0,12}'"
-        best = "select id from doc where match(body, 'a') order by score() desc limit 10"
+        best = "select id from doc where search('a') order by score() desc limit 10"
         equal(rows_read(http + 1, cur, tagged), 60)
         # A slice that runs out of time reads its own best rows.
         check(rows_read(http + 1, cur, best) < 1000, "a top 10 reads most rows")
@@ -152,6 +152,24 @@ def nodes_read_only_candidates_and_the_best_rows():
                    "select id from doc where search('b*') order by id limit 3"]
         compare(queries, answers(cur, queries, "on"), answers(cur, queries, "off"))
         equal(rows_read(http + 1, cur, tagged), 6001)
+
+
+@claim
+def an_index_is_rebuilt_after_a_commit_with_too_many_postings():
+    http = free_ports()
+    with Cluster(1, 1, options=("--http-port", str(http)), groups=1) as cluster:
+        cur = cluster.connect().cursor()
+        cur.execute("create table t (id int primary key, tags int[]); "
+                    "create index on t using gin (tags)")
+        for keys in "1, 3", "4, 7", "8, 12":
+            cur.execute(f"""insert into t
+                select i, array(select generate_series(i, 95000))
+                from generate_series({keys}) i""")
+        cur.execute("update t set tags = array[id, 0]")
+        sql = "select id from t where tags @> '{7}'"
+        equal(cluster.query(sql), [(7,)])
+        wait_for(lambda: rows_read(http + 1, cur, sql) == 1, 60, "the index is used")
+        equal(cluster.query("select count(*) from t where tags @> '{0}'"), [(12,)])
 
 
 @claim

@@ -596,6 +596,18 @@ again_job(struct kv *kv, void *arg)
 }
 
 void
+st_fill_note_cleared(struct st_group *g, uint32_t index)
+{
+	struct st_seen *s = map_get(g->node->fill.seen, MAP_KEY(&index));
+
+	if (s && g->gid.slot < s->n_slots) {
+		s->slots[g->gid.slot] = SLOT_ROWS;
+		s->whole = false;
+	}
+	st_fill_wake(g->node);
+}
+
+void
 st_fill_again(struct st_group *g, uint32_t index)
 {
 	struct st_node *n = g->node;
@@ -603,17 +615,11 @@ st_fill_again(struct st_group *g, uint32_t index)
 	struct again x = {scratch->arena, index, g->gid.slot, 0};
 	const struct cl_placement *p =
 	    cl_catalog_placement(n->catalog.snap, g->gid.placement);
-	struct st_seen *s;
 
 	if (p && p->splits_to && cl_split_parent(p->n_slots) == x.slot)
 		x.splits_off = (uint16_t)p->n_slots;
 	engine_run(
 	    n->engine, st_group_lane(g->gid), ENGINE_WRITE, again_job, &x);
-	s = map_get(n->fill.seen, MAP_KEY(&index));
-	if (s && g->gid.slot < s->n_slots) {
-		s->slots[g->gid.slot] = SLOT_ROWS;
-		s->whole = false;
-	}
-	st_fill_wake(n);
+	st_fill_note_cleared(g, index);
 	st_scratch_free(scratch);
 }

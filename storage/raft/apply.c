@@ -20,8 +20,11 @@
 #define BATCH_ENTRIES 512u
 #define FULL_PAUSE_US 100000u
 /* A job of no more than this is light: one batch of single-row writes. */
-#define LIGHT_WRITES 64u
-#define LIGHT_BYTES  (32u << 10)
+/* A posting takes about 500 bytes until its job commits. */
+#define CACHE_A_POSTING 2000u
+#define POSTINGS_LEAST  (1u << 20)
+#define LIGHT_WRITES    64u
+#define LIGHT_BYTES     (32u << 10)
 
 void
 st_group_record_put(struct buf *b, const struct st_group_record *r)
@@ -85,6 +88,8 @@ struct job {
 	size_t bytes;    /* of the entries, and the rows they change */
 	uint32_t n_changes;
 	uint64_t dropped; /* tombstones; filled by the job */
+	uint64_t postings_max;
+	struct st_postings_budget postings; /* filled by the job */
 };
 
 /* The row is another group's by now. This copy is behind: it has yet to come to
@@ -211,6 +216,8 @@ apply_rows(struct kv *kv, struct job *j)
 	j->span = st_slice_span(j->catalog, j->gid);
 	st_books_open(&b, kv, j->arena, j->catalog, j->gid, j->gaps);
 	st_books_history(&b, j->history, j->history_index);
+	j->postings = (struct st_postings_budget){.left = j->postings_max};
+	b.budget = &j->postings;
 	for (uint32_t i = 0; i < j->n_steps; i++) {
 		const struct step *s = &j->steps[i];
 		const struct st_entry *e =
@@ -547,6 +554,8 @@ run(struct st_group *g, struct job *j, bool rows, bool record)
 	struct st_node *n = g->node;
 
 	j->gaps = n->gaps;
+	j->postings_max =
+	    POSTINGS_LEAST + n->conf.cache_bytes / CACHE_A_POSTING;
 	j->with_rows = rows;
 	j->with_record = record;
 	for (;;) {
@@ -558,11 +567,14 @@ run(struct st_group *g, struct job *j, bool rows, bool record)
 		j->history_index =
 		    engine_writable(n->engine) ? g->applied + j->n_entries : 0;
 		if (submit(n, j) != ENGINE_FULL)
-			return true;
+			break;
 		if (n->state >= ST_NODE_STOPPED)
 			return false;
 		fiber_sleep(n->world, world_mono_us(n->world) + FULL_PAUSE_US);
 	}
+	for (uint32_t i = 0; rows && i < j->postings.n; i++)
+		st_fill_note_cleared(g, j->postings.abandoned[i]);
+	return true;
 }
 
 /* A fill-in may have waited for it. */

@@ -170,6 +170,7 @@ delta_of(struct st_books *b, struct str key)
 	if (b->index)
 		buf_init(&d->changes.list, b->arena);
 	st_indexes_open(&d->indexes, b->arena, b->catalog, table, b->gid.slot);
+	d->indexes.budget = b->budget;
 	return d;
 }
 

@@ -70,6 +70,7 @@ struct st_books {
 	struct st_history *history; /* NULL: the node is not serving yet */
 	uint64_t index;             /* as for st_history_end */
 	cl_stamp replacing; /* the stamp being written, if history is kept */
+	struct st_postings_budget *budget; /* may be set after st_books_open */
 	struct buf scratch;
 	struct st_tally *tallies[ST_TALLY_BUCKETS];
 };

@@ -73,6 +73,14 @@ struct st_index {
 	enum st_upkeep upkeep;
 };
 
+/* The postings that one job may change. An index that would exceed this is left
+ * in the state ST_INDEX_CLEAR, and the caller has it filled in again. */
+struct st_postings_budget {
+	uint64_t left;
+	uint32_t *abandoned; /* the ids of such indexes, in the job's arena */
+	uint32_t n, cap;
+};
+
 /* The indexes of one table that are kept, in one slot. */
 struct st_indexes {
 	struct arena *arena; /* a job's */
@@ -82,6 +90,7 @@ struct st_indexes {
 	struct st_index *list;
 	/* Removed entries go to the history with this stamp, unless it is 0. */
 	cl_stamp replacing;
+	struct st_postings_budget *budget; /* NULL: the job is small anyway */
 };
 
 /* Those that the catalog knows, but for failed ones. n 0, at no cost, for a

@@ -175,7 +175,7 @@ choose_upkeep(struct st_indexes *x, struct st_index *i, struct kv *kv)
 {
 	struct st_index_record r = {.state = ST_INDEX_NONE};
 
-	if (ex_index_is_search(i->def))
+	if (ex_index_is_search(i->def) || x->budget)
 		st_index_read(kv, x->row, i->def->id, x->slot, &r);
 	if (r.state == ST_INDEX_CLEAR)
 		i->upkeep = ST_UPKEEP_NONE;
@@ -183,6 +183,29 @@ choose_upkeep(struct st_indexes *x, struct st_index *i, struct kv *kv)
 		i->upkeep = ST_UPKEEP_UNRELIABLE;
 	else
 		i->upkeep = ST_UPKEEP_ENTRIES;
+}
+
+/* Returns false if the job has no room for so many further postings. */
+static bool
+spend(struct change *c, uint64_t postings)
+{
+	struct st_indexes *x = c->x;
+	struct st_postings_budget *b = x->budget;
+
+	if (!b)
+		return true;
+	if (postings <= b->left) {
+		b->left -= postings;
+		return true;
+	}
+	b->abandoned = arena_more(
+	    x->arena, b->abandoned, b->n, &b->cap, sizeof *b->abandoned);
+	b->abandoned[b->n++] = c->i->def->id;
+	c->i->writes.n = 0;
+	c->i->upkeep = ST_UPKEEP_NONE;
+	st_index_write(c->kv, x->row, c->i->def->id, x->slot,
+	    &(struct st_index_record){.state = ST_INDEX_CLEAR});
+	return false;
 }
 
 struct err *
@@ -219,6 +242,8 @@ st_terms_change(struct st_indexes *x, struct st_index *i, struct kv *kv,
 		old.n = 0;
 	if (after)
 		TRY(ex_postings_of(x->row, i->keys, after, &new));
+	if (!spend(&c, (uint64_t)old.n + new.n))
+		return NULL;
 	queue_difference(&c, &old, &new);
 	if (ex_index_is_search(i->def))
 		update_sums(&c, &new);

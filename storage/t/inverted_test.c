@@ -168,6 +168,12 @@ entries_are_right(void)
 }
 
 static void
+forget_job(struct kv *kv, void *arg)
+{
+	st_index_forget(kv, arg, index_id, 1, (struct cl_span){1, 1});
+}
+
+static void
 begin(void)
 {
 	nr_node(&nr);
@@ -205,6 +211,10 @@ after_crash(struct rig *r)
 	rig_sleep(r, 1000000);
 	check_answers(true);
 	CHECK(entries_are_right());
+	/* A slot without the index is answered from its rows. */
+	engine_run(nr.node->engine, ENGINE_LANE_ANY, ENGINE_WRITE, forget_job,
+	    r->arena);
+	check_answers(false);
 }
 
 static void

@@ -181,17 +181,18 @@ static void
 large_body(struct bench *b)
 {
 	struct txn x;
-	char *big = arena_alloc(b->arena, 1000000);
+	char *big = arena_alloc(b->arena, 7000);
 	int before;
 
-	memset(big, 'x', 999999);
+	/* Too short to be compressed. */
+	memset(big, 'x', 6999);
 	txn_new(&x, b);
 	for (int i = 0; i < 4; i++)
 		txn_write(&x, SQL_UPSERT, x.ids[i], big);
 	CHECK(!txn_commit(&x));
 	CHECK(fake_count(&b->store, x.t->id) == 4);
 	txn_begin(&x);
-	for (int64_t id = 0, n = 0; n < 6; id++)
+	for (int64_t id = 0, n = 0; n < 900; id++)
 		if (slot_of(&x, id) == slot_of(&x, 0)) {
 			txn_write(&x, SQL_UPSERT, id, big);
 			n++;
@@ -199,7 +200,7 @@ large_body(struct bench *b)
 	before = proposed(b);
 	CHECK(!txn_commit(&x) && !x.open);
 	CHECK(proposed(b) == before + 1);
-	CHECK(fake_count(&b->store, x.t->id) >= 6);
+	CHECK(fake_count(&b->store, x.t->id) >= 900);
 	CHECK(b->store.nodes[0]->n_prepared >= 6);
 }
 

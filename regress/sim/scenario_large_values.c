@@ -36,6 +36,7 @@ shape(struct fleet_conf *f)
 	f->staged = (uint32_t)(f->sweep_interval_us / 7);
 }
 
+/* An UPDATE reads `body` for its index, and only carries `copy` on. */
 static void
 setup(struct client *c)
 {
@@ -43,7 +44,8 @@ setup(struct client *c)
 
 	client_insist(c, &r,
 	    "CREATE TABLE t (k bigint PRIMARY KEY, seed bigint, body text, "
-	    "hits bigint DEFAULT 0) WITH (toast_tuple_target = 128)");
+	    "copy text, hits bigint DEFAULT 0) "
+"WITH (toast_tuple_target = 128)");
 	client_insist(c, &r, "CREATE INDEX ON t (right(body, 6))");
 	client_insist(c, &r, "CREATE INDEX ON t (hits)");
 }
@@ -59,15 +61,15 @@ next_write(struct client *c)
 
 	if (how < 3)
 		return arena_printf(c->arena,
-		    "INSERT INTO t VALUES (%" PRIu64 ", %" PRIu64 ", '%s') "
+		    "INSERT INTO t VALUES (%" PRIu64 ", %" PRIu64 ", '%s', '%s') "
 		    "ON CONFLICT (k) DO UPDATE SET seed = excluded.seed, "
-		    "body = excluded.body",
-		    k, seed, body);
+		    "body = excluded.body, copy = excluded.copy",
+		    k, seed, body, body);
 	if (how < 5)
 		return arena_printf(c->arena,
-		    "UPDATE t SET seed = %" PRIu64 ", body = '%s' "
+		    "UPDATE t SET seed = %" PRIu64 ", body = '%s', copy = '%s' "
 		    "WHERE k BETWEEN %" PRIu64 " AND %" PRIu64,
-		    seed, body, k, k + how % 2);
+		    seed, body, body, k, k + how % 2);
 	if (how < 8)
 		return arena_printf(c->arena,
 		    "UPDATE t SET hits = hits + 1 WHERE k = %" PRIu64, k);
@@ -134,10 +136,10 @@ verify(struct client *c, const struct sim_pg_result *r)
 	return sum;
 }
 
-static const char *const reads[] = {"SELECT seed, body FROM t",
-    "SELECT seed, body FROM t WHERE right(body, 6) >= '0'",
-    "SELECT seed, body FROM t WHERE length(body) > 0",
-    "SELECT seed, body FROM t WHERE k IN (0, 1, 2, 3, 4, 5)"};
+static const char *const reads[] = {"SELECT seed, body, copy FROM t",
+    "SELECT seed, body, copy FROM t WHERE right(body, 6) >= '0'",
+    "SELECT seed, body, copy FROM t WHERE length(body) > 0",
+    "SELECT seed, body, copy FROM t WHERE k IN (0, 1, 2, 3, 4, 5)"};
 #define READS (sizeof reads / sizeof *reads)
 
 /* Every way of reading finds the same values in one snapshot, however many of

@@ -45,7 +45,7 @@ setup(struct client *c)
 	client_insist(c, &r,
 	    "CREATE TABLE t (k bigint PRIMARY KEY, seed bigint, body text, "
 	    "copy text, hits bigint DEFAULT 0) "
-"WITH (toast_tuple_target = 128)");
+	    "WITH (toast_tuple_target = 128)");
 	client_insist(c, &r, "CREATE INDEX ON t (right(body, 6))");
 	client_insist(c, &r, "CREATE INDEX ON t (hits)");
 }
@@ -61,7 +61,8 @@ next_write(struct client *c)
 
 	if (how < 3)
 		return arena_printf(c->arena,
-		    "INSERT INTO t VALUES (%" PRIu64 ", %" PRIu64 ", '%s', '%s') "
+		    "INSERT INTO t VALUES (%" PRIu64 ", %" PRIu64
+		    ", '%s', '%s') "
 		    "ON CONFLICT (k) DO UPDATE SET seed = excluded.seed, "
 		    "body = excluded.body, copy = excluded.copy",
 		    k, seed, body, body);
@@ -127,6 +128,7 @@ verify(struct client *c, const struct sim_pg_result *r)
 
 	for (uint32_t i = 0; i < r->n_rows; i++) {
 		if (!str_number(sim_pg_value(r, i, 0), &seed) ||
+		    !str_eq(sim_pg_value(r, i, 1), sim_pg_value(r, i, 2)) ||
 		    !str_eq(
 			sim_pg_value(r, i, 1), str_c(value_of(c->arena, seed))))
 			run_fail(c->run,

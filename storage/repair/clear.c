@@ -4,6 +4,7 @@
 #include "cluster/row.h"
 #include "storage/engine/kv.h"
 #include "storage/rows/books.h"
+#include "storage/rows/chunks.h"
 #include "storage/rows/slice.h"
 
 /* Rows removed in one engine transaction. */
@@ -58,6 +59,21 @@ clear_entries(struct kv *kv, struct st_clearing *x)
 	return false;
 }
 
+/* A resync clears only as far as its next page. A row of an earlier page may
+ * therefore have got its entries from the old copy of its chunks. */
+static void
+remove_entries(struct kv *kv, struct st_clearing *x, struct str chunk)
+{
+	struct arena *a = arena_new(x->arena, "indexes");
+	struct cur key = cur_of(chunk);
+	struct st_indexes indexes;
+
+	st_indexes_open(&indexes, a, x->catalog, cur_be32(&key), x->gid.slot);
+	st_chunks_change_chunk(&indexes, kv, chunk, false);
+	st_indexes_flush(&indexes, kv);
+	arena_free(a);
+}
+
 static void
 remove_row(struct kv *kv, struct st_clearing *x, struct str key, struct str row)
 {
@@ -69,6 +85,8 @@ remove_row(struct kv *kv, struct st_clearing *x, struct str key, struct str row)
 		buf_init(&b, x->arena);
 		st_key_tombstone(&b, x->gid, h.stamp, key);
 		kv_del(kv, KV_META, buf_view(&b));
+	} else if (cl_key_is_chunk(key) && !mutate("cleared_chunks_indexed")) {
+		remove_entries(kv, x, key);
 	}
 	x->rows++;
 	x->bytes += bytes;

@@ -16,7 +16,8 @@ struct gw_overlay_source {
 	const struct sql_env *env;
 	struct gw_pinned *pinned;        /* of tables met so far */
 	struct gw_series_buffer *series; /* samples that are not written yet */
-	bool wrote; /* in an earlier call, what is not committed yet */
+	bool discarded; /* it has warned of samples beyond the retention */
+	bool wrote;     /* in an earlier call, what is not committed yet */
 	/* Foreign key checks report parents as found without reading them, and
 	 * the commit checks them. A statement tries that once. */
 	bool assumes, has_assumed;

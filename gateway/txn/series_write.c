@@ -361,6 +361,25 @@ buffer_samples(struct gw_overlay_source *os, struct arena *a,
 	return arena_bytes(b->arena) >= BUFFER_BYTES ? flush(os, a, b) : NULL;
 }
 
+static void
+warn_of_old_samples(
+    struct gw_overlay_source *os, struct arena *a, const struct cl_table *t)
+{
+	struct err *e;
+
+	if (os->discarded || !os->env->notice)
+		return;
+	os->discarded = true;
+	e = err_hint(ERR(a, ERRCODE_WARNING,
+			 "discarding samples that are older than the retention "
+			 "of table \"%.*s\"",
+			 STR_FMT(t->name)),
+	    "An integer time is in milliseconds. Convert seconds with "
+	    "to_timestamp().");
+	e->severity = ERR_WARNING;
+	os->env->notice(os->env->notice_arg, e);
+}
+
 struct err *
 gw_series_write(struct gw_overlay_source *os, struct arena *a,
     struct sql_write *w, size_t n, bool last)
@@ -381,6 +400,8 @@ gw_series_write(struct gw_overlay_source *os, struct arena *a,
 			    .key = w[i].key,
 			    .vals = w[i].vals};
 	}
+	if (m < n)
+		warn_of_old_samples(os, a, t);
 	/* ON CONFLICT looks for what its statement has written. */
 	if (w[0].looked || stays_loose(os, t, m, last && is_sparse(a, keys, m)))
 		return gw_overlay_store(os, a, kept, m);

@@ -186,6 +186,22 @@ def a_shorter_retention_removes_old_samples():
         check(cluster.query(oldest)[0][0] <= 72, "whole old chunks remain")
 
 
+@claim
+def a_statement_warns_once_of_samples_beyond_the_retention():
+    with started(0) as cluster:
+        c = cluster.connect()
+        cur = c.cursor()
+        cur.execute("create timeseries table power (series key (site), retention 9d)")
+        cur.execute("insert into power (site, ts) values ('a', now())")
+        equal(c.notices, [])
+        cur.execute("insert into power (site, ts) "
+                    "select 'a', now() - 10d - g * 1s from generate_series(1, 5000) g")
+        equal([n.splitlines()[0] for n in c.notices],
+              ["WARNING:  discarding samples that are older than the retention of "
+               'table "power"'])
+        equal(cluster.query("select count(*) from power"), [(1,)])
+
+
 def client(name, port, *more):
     subprocess.run([BIN + name, "-h", "127.0.0.1", "-p", str(port), "-U", "postgres",
                     *more], check=True, stdout=subprocess.DEVNULL)

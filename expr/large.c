@@ -173,9 +173,12 @@ ex_large_expand(struct arena *a, struct cl_row_col *col)
 	if (!ex_large_get(col->v, &v))
 		return corrupt(a);
 	if (v.chunk)
-		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "a large value that is stored in chunks cannot be read "
-		    "here");
+		return err_hint(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+				    "a large value that is stored in chunks "
+				    "cannot be read here"),
+		    "If this transaction has updated the value's row, create "
+		    "the index or foreign key before the update, or in another "
+		    "transaction.");
 	value = arena_alloc_raw(a, v.size);
 	col->tag = v.tag;
 	col->v = str_of(value, v.size);

@@ -6,6 +6,7 @@
 
 #define HIGHLIGHT_LENGTH 150
 #define CONDITIONS_MAX   64u
+#define TRACE_STEPS_MAX  100000u
 
 /* One call that is being bound. */
 struct call {
@@ -131,33 +132,152 @@ output_column(const struct sql_query *q, uint32_t i)
 	return i < q->n_groups ? q->groups[i] : NULL;
 }
 
-/* Follows a column through outer queries, subqueries and views to its table.
- * Returns NULL if e is anything else. */
-static const struct cl_table *
-origin_of(const struct sql_scope *s, const struct expr *e, uint32_t *column)
+/* The queries that enclose an expression, from the innermost outwards. */
+struct level {
+	const struct sql_query *query;
+	/* Gives a nested query the values of this one; or NULL. */
+	const struct sql_boundary *exit;
+	const struct level *outer;
+};
+
+/* The indexed columns that supply the values of an expression. */
+struct origins {
+	const struct call *k;
+	const struct cl_index *index; /* of the first; NULL: there is none */
+	uint32_t place;
+	bool several; /* values also come from elsewhere */
+	uint32_t steps;
+};
+
+static struct err *
+add_origin(struct origins *o, const struct cl_table *t, uint32_t column)
 {
-	const struct sql_query *q = s ? s->query : NULL;
+	uint32_t place = 0;
+	const struct cl_index *x =
+	    column ? find_index(o->k->b, t, column, &place) : NULL;
+	struct str first, other;
+
+	if (x && !o->index) {
+		o->index = x;
+		o->place = place;
+	}
+	o->several |= !x || x != o->index || place != o->place;
+	if (!x)
+		return NULL;
+	first = o->index->columns[o->place].analyzer;
+	other = x->columns[place].analyzer;
+	if (str_eq(first, other))
+		return NULL;
+	return err_hint(
+	    ERR(o->k->b->arena, ERRCODE_AMBIGUOUS_ALIAS,
+		"%s() is ambiguous: its text comes from columns with the "
+		"analyzers \"%.*s\" and \"%.*s\"",
+		o->k->name, STR_FMT(first), STR_FMT(other)),
+	    "Search each column with a condition of its own.");
+}
+
+/* Whether e only changes one type of text into another. */
+static bool
+is_text_cast(const struct expr *e)
+{
+	const struct ex_func *f;
+
+	if (!e->n_args || !ex_search_is_text(e->type) ||
+	    !ex_search_is_text(e->args[0]->type))
+		return false;
+	return e->node == EX_TYPMOD ||
+	       (ex_find_cast(e->args[0]->type, e->type, EX_EXPLICIT, &f) && f &&
+		   sql_is_call_of(e, f->id));
+}
+
+static struct err *trace(
+    struct origins *o, const struct level *at, const struct expr *e);
+
+static struct err *
+trace_output(struct origins *o, const struct level *outer,
+    const struct sql_query *q, uint32_t i)
+{
+	TRY(sql_check_stack(o->k->b->arena, 0));
+	if (!q || !q->setop || i >= q->n_visible)
+		return trace(
+		    o, &(struct level){q, NULL, outer}, output_column(q, i));
+	for (uint32_t n = 0; n < q->setop->n; n++)
+		TRY(trace_output(o, outer, q->setop->branches[n], i));
+	return NULL;
+}
+
+static const struct expr *
+captured(const struct sql_boundary *exit, uint32_t slot)
+{
+	for (uint32_t i = 0; exit && i < exit->n_captures; i++)
+		if (exit->captures[i].slot == slot)
+			return exit->captures[i].expr;
+	return NULL;
+}
+
+/* Follows e to the columns of tables: through outer queries, subqueries, views,
+ * set operations, casts and COALESCE, which FULL JOIN ... USING also makes. */
+static struct err *
+trace(struct origins *o, const struct level *at, const struct expr *e)
+{
+	struct arena *a = o->k->b->arena;
 	const struct sql_rel_col *col;
 	const struct sql_rel *r;
 
-	for (; s && e->node == EX_PARAM; s = s->outer)
-		for (uint32_t i = 0; s->exit && i < s->exit->n_captures; i++)
-			if (s->exit->captures[i].slot == e->u.param) {
-				e = s->exit->captures[i].expr;
-				q = s->query;
-				break;
-			}
-	while (q && e && e->node == EX_COLUMN &&
-	       sql_query_column(q, e->u.col, &r, &col)) {
-		*column = col->id;
-		if (r->kind == SQL_REL_TABLE)
-			return r->table;
-		if (r->kind == SQL_REL_WORKING)
-			break;
-		q = r->with ? r->with->query : r->query;
-		e = output_column(q, col->id);
+	TRY(sql_check_stack(a, 0));
+	if (++o->steps > TRACE_STEPS_MAX)
+		return ERR(a, ERRCODE_STATEMENT_TOO_COMPLEX,
+		    "the text of %s() comes from too many subqueries",
+		    o->k->name);
+	if (!e || !at)
+		return add_origin(o, NULL, 0);
+	if (e->node == EX_PARAM) {
+		const struct expr *value = captured(at->exit, e->u.param);
+
+		return value ? trace(o, at, value) : trace(o, at->outer, e);
 	}
-	return NULL;
+	if (is_text_cast(e))
+		return trace(o, at, e->args[0]);
+	if (e->node == EX_COALESCE) {
+		for (uint32_t i = 0; i < e->n_args; i++)
+			TRY(trace(o, at, e->args[i]));
+		return NULL;
+	}
+	if (e->node != EX_COLUMN || !at->query ||
+	    !sql_query_column(at->query, e->u.col, &r, &col) ||
+	    r->kind == SQL_REL_WORKING)
+		return add_origin(o, NULL, 0);
+	if (r->kind == SQL_REL_TABLE)
+		return add_origin(o, r->table, col->id);
+	return trace_output(o,
+	    &(struct level){at->query, r->lateral, at->outer},
+	    r->with ? r->with->query : r->query, col->id);
+}
+
+static const struct level *
+levels_of(struct arena *a, const struct sql_scope *s)
+{
+	const struct level *first = NULL, **link = &first;
+
+	for (; s; s = s->outer) {
+		struct level *l = NEW(a, struct level);
+
+		*l = (struct level){s->query, s->exit, NULL};
+		*link = l;
+		link = &l->outer;
+	}
+	return first;
+}
+
+/* Removes casts that keep every byte, so that an index applies to the column.
+ */
+static struct expr *
+without_casts(struct expr *e)
+{
+	while (e->node == EX_TYPMOD && e->typmod < 0 && e->type == EX_TEXT &&
+	       e->args[0]->type == EX_VARCHAR)
+		e = e->args[0];
+	return e;
 }
 
 static struct err *
@@ -210,16 +330,14 @@ bind_match(const struct call *k, enum ex_search_form form,
 	    .boost = EX_SEARCH_BOOST_UNIT};
 	struct ex_search s = {.form = form, .fields = &field, .n_fields = 1};
 	struct expr *args[2] = {given[1], NULL};
-	uint32_t column = 0, place;
-	const struct cl_table *t = origin_of(k->c->scope, given[0], &column);
-	const struct cl_index *x =
-	    t && column ? find_index(k->b, t, column, &place) : NULL;
+	struct origins o = {.k = k};
 
-	if (x) {
-		s.index = x->id;
-		TRY(field_of(k->b->arena, x, place, STR_NONE, &field));
-	}
-	TRY(sql_settle_text(k->b, given[0], &args[1]));
+	TRY(trace(&o, levels_of(k->b->arena, k->c->scope), given[0]));
+	if (o.index)
+		TRY(field_of(k->b->arena, o.index, o.place, STR_NONE, &field));
+	if (o.index && !o.several)
+		s.index = o.index->id;
+	TRY(sql_settle_text(k->b, without_casts(given[0]), &args[1]));
 	return make_match(k, &s, args, out);
 }
 
@@ -468,8 +586,9 @@ bind_highlight(const struct call *k, struct expr *const *given, uint32_t n,
 		const struct expr *match = all.list[i];
 		uint32_t field = 0;
 
-		while (field + 1 < match->n_args &&
-		       !ex_equal(match->args[field + 1], given[0]))
+		while (
+		    field + 1 < match->n_args &&
+		    !ex_equal(match->args[field + 1], without_casts(given[0])))
 			field++;
 		if (field + 1 == match->n_args)
 			continue;

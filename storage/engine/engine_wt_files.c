@@ -16,13 +16,13 @@
 #define SNAPPY_EXTENSION "libwiredtiger_snappy.so"
 /* A shutdown waits so long for a compaction. */
 #define COMPACT_SECONDS "10"
-/* Most entries of the Raft log are deleted before a page of this size is full,
- * and so never reach the file. WiredTiger lowers it for a small cache. */
 /* Values up to these sizes stay in their pages. An overflow item costs further
  * copies when it is written, and a read when it is removed. */
 #define LOG_VALUE_MAX "4MB"
 #define ROW_VALUE_MAX "128KB"
-#define LOG_PAGE_MAX  "32MB"
+/* Most entries of the Raft log are deleted before a page of this size is full,
+ * and so never reach the file. WiredTiger lowers it for a small cache. */
+#define LOG_PAGE_MAX "32MB"
 
 const char *const st_wt_uris[KV_FILES] = {
     [KV_ROWS] = "file:rows.wt",

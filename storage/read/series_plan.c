@@ -130,21 +130,6 @@ read_window(struct kv_cur *c, struct window *w, struct str from)
 
 /* ---- the policy ---- */
 
-static bool
-is_expired(const struct window *w, const struct item *it)
-{
-	return it->head.last < ex_series_oldest(w->plan->table, w->plan->now);
-}
-
-static bool
-has_expired_rows(const struct window *w)
-{
-	for (uint32_t i = 0; i < w->n; i++)
-		if (is_expired(w, &w->items[i]))
-			return true;
-	return false;
-}
-
 /* Returns the items from `from` on that overlap each other, one after another.
  */
 static struct segment
@@ -157,6 +142,25 @@ overlapping(const struct window *w, uint32_t from)
 		if (w->items[s.to].head.last > s.times.last)
 			s.times.last = w->items[s.to].head.last;
 	return s;
+}
+
+/* Returns how many items, from the first on, can be deleted as expired. An item
+ * that overlaps one that stays may replace some of its samples, and these would
+ * reappear if the retention were raised. */
+static uint32_t
+count_expired(const struct window *w)
+{
+	int64_t oldest = ex_series_oldest(w->plan->table, w->plan->now);
+	uint32_t n = 0;
+
+	while (n < w->n) {
+		struct segment s = overlapping(w, n);
+
+		if (s.times.last >= oldest)
+			break;
+		n = s.to;
+	}
+	return n;
 }
 
 static bool
@@ -212,7 +216,7 @@ st_series_search(struct kv *kv, struct st_series_plan *p, struct str from)
 		}
 		read += w.read + 8;
 		p->next = key_of(&w, w.times.last, STR("\xff"));
-		if (has_expired_rows(&w) || next_segment(&w, &s))
+		if (count_expired(&w) || next_segment(&w, &s))
 			p->window = key_of(&w, w.times.first, STR_NONE);
 	}
 	kv_close(c);
@@ -228,6 +232,29 @@ delete_item(struct st_series_plan *p, const struct item *it, size_t *bytes)
 	p->writes[p->n_writes++] =
 	    (struct cl_write){CL_WRITE_DELETE, it->key, STR_NONE};
 	*bytes += it->key.len;
+}
+
+static int
+by_stamp(const void *left, const void *right)
+{
+	const struct item *x = left, *y = right;
+
+	if (x->head.stamp != y->head.stamp)
+		return x->head.stamp < y->head.stamp ? -1 : 1;
+	return str_cmp(x->key, y->key);
+}
+
+/* One step may not take all. So replaced samples go before their successors. */
+static void
+delete_expired(struct window *w)
+{
+	uint32_t n = count_expired(w);
+	size_t bytes = 0;
+
+	if (n > 1)
+		qsort(w->items, n, sizeof *w->items, by_stamp);
+	for (uint32_t i = 0; i < n && bytes < STEP_KEY_BYTES; i++)
+		delete_item(w->plan, &w->items[i], &bytes);
 }
 
 /* The samples that replace a segment. */
@@ -369,7 +396,6 @@ st_series_plan(struct kv *kv, struct st_series_plan *p, struct str window)
 	struct window w = {.plan = p};
 	struct segment s = {0};
 	bool found = read_window(c, &w, window);
-	size_t bytes = 0;
 
 	kv_close(c);
 	p->n_conds = p->n_writes = 0;
@@ -377,9 +403,7 @@ st_series_plan(struct kv *kv, struct st_series_plan *p, struct str window)
 		return;
 	p->conds = NEW_N(p->arena, struct cl_cond, w.n + 1);
 	p->writes = NEW_N(p->arena, struct cl_write, 2 * (size_t)w.n + 1);
-	for (uint32_t i = 0; i < w.n && bytes < STEP_KEY_BYTES; i++)
-		if (is_expired(&w, &w.items[i]))
-			delete_item(p, &w.items[i], &bytes);
+	delete_expired(&w);
 	while (!p->n_writes && next_segment(&w, &s))
 		plan_segment(kv, &w, s);
 }

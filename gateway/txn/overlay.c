@@ -34,7 +34,7 @@ struct gw_overlay {
 	struct ex_chunk_id chunks;
 	size_t paged_in; /* bytes since the last eviction */
 	const struct spill *spill;
-	bool has_large;
+	bool has_large, ordered;
 };
 
 static struct arena *
@@ -227,6 +227,12 @@ struct ex_chunk_id *
 gw_overlay_chunks(struct gw_overlay *o)
 {
 	return &o->chunks;
+}
+
+bool *
+gw_overlay_ordered(struct gw_overlay *o)
+{
+	return &o->ordered;
 }
 
 const struct gw_row_change *

@@ -99,8 +99,10 @@ void gw_overlay_paged_in(struct gw_overlay *o, size_t bytes);
 
 /* Returns the change that was put last, even if it was cut since, or NULL. */
 const struct gw_row_change *gw_overlay_newest(const struct gw_overlay *o);
-/* Storage for series_write.c: the id of the next chunk, at first zero. */
+/* Storage for series_write.c: the id of the next chunk, at first zero, and
+ * whether the commit will be stamped above all earlier ones. */
 struct ex_chunk_id *gw_overlay_chunks(struct gw_overlay *o);
+bool *gw_overlay_ordered(struct gw_overlay *o);
 /* Storage for overlay_index.c; gw_overlay_tidy may empty it. */
 struct gw_overlay_index {
 	uint32_t id, version;               /* of the index, and of its table */

@@ -3,8 +3,10 @@
 #include <stdlib.h>
 
 #include "base/map.h"
+#include "base/mutate.h"
 #include "expr/series/chunk.h"
 #include "expr/series/layout.h"
+#include "gateway/kv/snapshot.h"
 #include "gateway/txn/series_view.h"
 #include "gateway/worker/worker.h"
 
@@ -361,6 +363,29 @@ buffer_samples(struct gw_overlay_source *os, struct arena *a,
 	return arena_bytes(b->arena) >= BUFFER_BYTES ? flush(os, a, b) : NULL;
 }
 
+/* Two writes of a sample need not share a key, so no lock orders them. The
+ * earlier one may be acknowledged and still unresolved at the leader, with a
+ * timestamp from a faster clock. A round finds that timestamp. */
+static struct err *
+follow_earlier_commits(struct gw_overlay_source *os, struct arena *a)
+{
+	struct gw_stmt *s = os->src.stmt;
+	bool *ordered = gw_overlay_ordered(os->overlay);
+	struct gw_snapshot *snap;
+	struct gw_round round;
+	struct err *e;
+
+	if (*ordered || mutate("series_write_unordered"))
+		return NULL;
+	snap = gw_snapshot_new(a, s->worker);
+	e = gw_snapshot_round(snap, s, a, &round);
+	gw_snapshot_unref(snap);
+	TRY(e);
+	gw_stmt_saw(s, round.stamp);
+	*ordered = true;
+	return NULL;
+}
+
 static void
 warn_of_old_samples(
     struct gw_overlay_source *os, struct arena *a, const struct cl_table *t)
@@ -400,6 +425,8 @@ gw_series_write(struct gw_overlay_source *os, struct arena *a,
 			    .key = w[i].key,
 			    .vals = w[i].vals};
 	}
+	if (m)
+		TRY(follow_earlier_commits(os, a));
 	if (m < n)
 		warn_of_old_samples(os, a, t);
 	/* ON CONFLICT looks for what its statement has written. */

@@ -20,6 +20,7 @@ byte prepared[WRITERS]; /* 0: it is not */
 bit locked;             /* a prepared transaction writes the loose row */
 byte newest;            /* the committed write with the highest timestamp */
 byte other;             /* the timestamp of another sample of the window */
+byte acknowledged;      /* the highest timestamp of an acknowledged write */
 byte i, best;
 
 /* The row that a scan returns, among those up to a timestamp; ROWS: none. */
@@ -46,28 +47,48 @@ inline commit(row, at)
 	stamp[row] = at;
 	value[row] = at;
 	newest = (at > newest -> at : newest);
+	acknowledged = (at > acknowledged -> at : acknowledged);
+	assert(at > earlier);
 	check()
+}
+
+/* The timestamp of a write's entry. */
+inline advance()
+{
+#ifndef UNORDERED
+	clock = (earlier > clock -> earlier : clock);
+#endif
+	clock++
 }
 
 active [WRITERS] proctype writer()
 {
-	byte row;
+	byte row, decided;
+	byte earlier; /* `acknowledged` when the write began */
 
-	if
-	:: row = 0
-	:: row = 1 + _pid
-	fi;
+	atomic {
+		earlier = acknowledged;
+		if
+		:: row = 0
+		:: row = 1 + _pid
+		fi
+	};
 	if
 	:: d_step { !row -> clock++; other = clock }
-	:: d_step { row || !locked -> clock++; commit(row, clock) }
+	:: d_step { row || !locked -> advance(); commit(row, clock) }
 	:: d_step {
-		row || !locked -> clock++;
+		row || !locked -> advance();
 		prepared[_pid] = clock;
 		locked = locked || !row
 	   };
+	   /* The coordinator of the first writer has a clock that is ahead. */
 	   d_step {
-		clock++;
-		commit(row, prepared[_pid]);
+		decided = prepared[_pid] + (_pid -> 0 : 2);
+		acknowledged = (decided > acknowledged -> decided : acknowledged)
+	   };
+	   d_step {
+		clock = (decided > clock -> decided : clock) + 1;
+		commit(row, decided);
 		prepared[_pid] = 0;
 		locked = locked && row
 	   }

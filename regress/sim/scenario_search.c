@@ -212,7 +212,7 @@ search_check(struct client *c)
 {
 	struct sim_pg_result r, indexed, plain;
 
-	if (!move_ends(c))
+	if (c->run->opts.scenario == &scenario_search && !move_ends(c))
 		return;
 	for (int i = 0; i < 8; i++) {
 		const char *sql = any_query(c);
@@ -239,7 +239,7 @@ const struct scenario scenario_search = {
     .apart = true,
 };
 
-/* A move that lists a lost node does not end, so this has none. */
+/* A move that lists a lost node does not end, so this one waits for none. */
 const struct scenario scenario_search_resync = {
     .name = "search_resync",
     .claim = "a replica that lost its disk derives its postings again",

@@ -75,7 +75,7 @@ create table topic (name text primary key, words text);
 insert into topic values ('a', 'disks'), ('b', 'running');
 select name, id, round(score()::numeric, 6) from topic join note on match(body, words) order by 1, 2;
 select name, best.* from topic,
-  lateral (select id from note where search(words) order by score() desc limit 1) best order by 1;
+  lateral (select id from note where search(words) order by score() desc, id limit 1) best order by 1;
 select id from note where exists (select from topic where match(body, words)) order by id;
 select id, round(score()::numeric, 6) from (select id, body b from note) s where match(b, 'disks') order by id;
 with w as materialized (select * from note) select id from w where match(body, 'runs') order by id;

@@ -174,6 +174,9 @@ st_scan_series_check(struct st_scan *s)
 {
 	if (s->series->view.corrupt && !s->err && !s->as_of.why)
 		s->err = malformed(s, s->job);
+	/* Once a snapshot is refused, its view hides newer chunks, also listed
+	 * ones. If the engine runs the job again, that must not count. */
+	s->series->view.corrupt = false;
 }
 
 /* ---- runs ---- */

@@ -330,6 +330,21 @@ def roles_have_their_sql_privileges():
 
 
 @claim
+def tables_are_listed_with_their_kinds_and_index_methods():
+    s = embedded()
+    s.query("create database kinds")
+    s.sql("create timeseries table heat (series key (site), retention 2d)", db="kinds")
+    s.sql("create table note (body text)", db="kinds")
+    s.sql("create search index on note (body)", db="kinds")
+    equal(sorted((t["name"], t["kind"], t["series_key"], t["retention"],
+                  [x["method"] for x in t["indexes"]])
+                 for t in s.ok("/tables?db=kinds")["tables"]),
+          [("heat", "open time-series table", "site", "2d", ["btree"]),
+           ("note", "table", None, None, ["search"])])
+    s.query("drop database kinds")
+
+
+@claim
 def statements_can_be_cancelled():
     s, text = embedded(), "select pg_sleep(100)"
     for how in ("close", "cancel", "terminate"):

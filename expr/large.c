@@ -177,7 +177,7 @@ ex_large_expand(struct arena *a, struct cl_row_col *col)
 				    "a large value that is stored in chunks "
 				    "cannot be read here"),
 		    "If this transaction has updated the value's row, create "
-		    "the index or foreign key before the update, or in another "
+		    "the foreign key before the update, or in another "
 		    "transaction.");
 	value = arena_alloc_raw(a, v.size);
 	col->tag = v.tag;

@@ -7,6 +7,7 @@
 #include "gateway/ddl/checks.h"
 #include "gateway/ddl/pending_int.h"
 #include "gateway/kv/rowlocks.h"
+#include "gateway/kv/source_large.h"
 #include "gateway/txn/overlay.h"
 #include "gateway/txn/temp.h"
 #include "gateway/worker/worker.h"
@@ -36,14 +37,19 @@ static void
 check_key_ev(void *arg, const struct gw_row_change *c)
 {
 	struct filling *f = arg;
+	struct str row = c->value;
 	struct buf key;
 	bool in;
 
 	if (f->err)
 		return;
 	arena_reset(f->row);
+	f->err = gw_large_for_index(
+	    f->stmt, f->row, f->table, f->index, c->key, &row);
+	if (f->err)
+		return;
 	buf_init(&key, f->row);
-	f->err = ex_index_row_key(f->row, f->keys, c->key, c->value, &key, &in);
+	f->err = ex_index_row_key(f->row, f->keys, c->key, row, &key, &in);
 }
 
 static struct err *

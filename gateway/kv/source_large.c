@@ -219,6 +219,28 @@ gw_large_fill(struct gw_source *src, struct arena *a, struct gw_row_in *in,
 	return NULL;
 }
 
+struct err *
+gw_large_for_index(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
+    const struct cl_index *index, struct str pk, struct str *row)
+{
+	struct sql_scan_req what = {.table = t};
+	struct gw_row_in in = {.what = &what, .key = pk, .value = *row};
+	struct str stored;
+	uint32_t *ids;
+
+	if (!cl_row_is_large(*row))
+		return NULL;
+	ids = NEW_N(a, uint32_t, index->n_columns + index->n_inputs);
+	for (uint32_t i = 0; i < index->n_columns; i++)
+		ids[what.n_columns++] = index->columns[i].column;
+	for (uint32_t i = 0; i < index->n_inputs; i++)
+		ids[what.n_columns++] = index->inputs[i];
+	what.columns = ids;
+	TRY(gw_large_fill(gw_source_of(gw_source_new(a, s)), a, &in, &stored));
+	*row = in.value;
+	return NULL;
+}
+
 void
 gw_large_carry(
     const struct sql_scan_req *what, struct str stored, struct val *vals)

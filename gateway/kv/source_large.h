@@ -32,6 +32,11 @@ gw_wants_stored(const struct sql_scan_req *what)
  * is empty after a deletion. *stored is the version with its pointers. */
 struct err *gw_large_fill(struct gw_source *src, struct arena *a,
     struct gw_row_in *in, struct str *stored);
+/* Returns a row of the transaction itself with the values that an index reads.
+ * It may have pointers for them if the index is newer than the row's change. */
+struct err *gw_large_for_index(struct gw_stmt *s, struct arena *a,
+    const struct cl_table *t, const struct cl_index *index, struct str pk,
+    struct str *row);
 /* Puts the pointers of what->carried into the values of that row. */
 void gw_large_carry(
     const struct sql_scan_req *what, struct str stored, struct val *vals);

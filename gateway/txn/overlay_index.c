@@ -2,10 +2,12 @@
 
 #include "cluster/key.h"
 #include "expr/index.h"
+#include "gateway/kv/source_large.h"
 
 #define BREATHE_CHANGES 1024u
 
 struct gw_own_index {
+	struct gw_stmt *stmt;
 	const struct sql_scan_req *what;
 	struct ex_index *index;
 	struct arena *scratch;
@@ -14,18 +16,27 @@ struct gw_own_index {
 	uint32_t range;                    /* of the scan's, those done */
 };
 
+/* Empties the scratch arena, and may put the row there. */
+static struct err *
+row_of(struct gw_own_index *x, const struct gw_row_change *c, struct str *row)
+{
+	arena_reset(x->scratch);
+	*row = c->value;
+	return gw_large_for_index(
+	    x->stmt, x->scratch, x->what->table, x->what->index, c->key, row);
+}
+
 /* Computes the index key of a row, in the scratch arena; *key is empty if the
  * index leaves the row out. */
 static struct err *
-key_of(struct gw_own_index *x, const struct gw_row_change *c, struct str *key)
+key_of(struct gw_own_index *x, struct str pk, struct str row, struct str *key)
 {
 	struct buf b;
 	bool in;
 
 	*key = STR_NONE;
-	arena_reset(x->scratch);
 	buf_init(&b, x->scratch);
-	TRY(ex_index_row_key(x->scratch, x->index, c->key, c->value, &b, &in));
+	TRY(ex_index_row_key(x->scratch, x->index, pk, row, &b, &in));
 	if (in)
 		*key = buf_view(&b);
 	return NULL;
@@ -38,8 +49,11 @@ add_entry(struct gw_own_index *x, struct gw_overlay_index *to,
     const struct gw_row_change *c)
 {
 	struct gw_row_change entry = {.table = c->table, .value = c->key};
-	struct err *e = key_of(x, c, &entry.key);
+	struct str row;
+	struct err *e;
 
+	TRY(row_of(x, c, &row));
+	e = key_of(x, c->key, row, &entry.key);
 	if (e)
 		return gw_overlay_find(x->rows, x->what->table->id, c->key) == c
 			   ? e
@@ -75,6 +89,7 @@ gw_own_index_open(struct gw_stmt *s, struct arena *a, struct gw_overlay *o,
 	struct gw_own_index *x = *out = NEW(a, struct gw_own_index);
 	struct err *e;
 
+	x->stmt = s;
 	x->what = what;
 	x->scratch = arena_new(a, "index key");
 	x->rows = v;
@@ -107,12 +122,15 @@ step(const struct gw_own_index *x)
 		   : NULL;
 }
 
-const struct gw_row_change *
-gw_own_index_next(struct gw_own_index *x, struct str *key)
+struct err *
+gw_own_index_next(struct gw_own_index *x, struct arena *a,
+    const struct gw_row_change **out, struct str *key)
 {
+	*out = NULL;
 	while (x->range < (x->what->n_among ? x->what->n_among : 1)) {
 		const struct gw_row_change *row;
-		struct str now;
+		struct str value, now;
+		struct err *e;
 
 		x->entry = step(x);
 		if (!x->entry) {
@@ -122,9 +140,15 @@ gw_own_index_next(struct gw_own_index *x, struct str *key)
 		*key = x->entry->key;
 		row = gw_overlay_find(
 		    x->rows, x->what->table->id, x->entry->value);
-		if (row && row->value.len && !key_of(x, row, &now) &&
-		    str_eq(now, *key))
-			return row;
+		if (!row || !row->value.len)
+			continue;
+		e = row_of(x, row, &value);
+		if (e)
+			return err_copy(a, e);
+		if (!key_of(x, row->key, value, &now) && str_eq(now, *key)) {
+			*out = row;
+			break;
+		}
 	}
 	return NULL;
 }

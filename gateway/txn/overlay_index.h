@@ -19,9 +19,9 @@ struct gw_own_index;
 struct err *gw_own_index_open(struct gw_stmt *s, struct arena *a,
     struct gw_overlay *o, struct gw_overlay_view v,
     const struct sql_scan_req *what, struct gw_own_index **out);
-/* Returns the next row in the scan's order, and its index key; NULL at the end.
- */
-const struct gw_row_change *gw_own_index_next(
-    struct gw_own_index *x, struct str *key);
+/* Finds the next row in the scan's order, and its index key; NULL at the end.
+ * May yield. */
+struct err *gw_own_index_next(struct gw_own_index *x, struct arena *a,
+    const struct gw_row_change **out, struct str *key);
 
 #endif

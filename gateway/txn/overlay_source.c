@@ -332,15 +332,18 @@ change_after(const struct sql_scan *sc, const struct gw_row_change *c)
 	return c;
 }
 
-static void
-next_own(struct sql_scan *sc)
+static struct err *
+next_own(struct sql_scan *sc, struct arena *a)
 {
 	if (!sc->what->index) {
 		sc->next = change_after(sc, sc->next);
 		sc->next_order = sc->next ? sc->next->key : STR_NONE;
-		return;
+		return NULL;
 	}
-	sc->next = sc->own ? gw_own_index_next(sc->own, &sc->next_order) : NULL;
+	sc->next = NULL;
+	return sc->own
+		   ? gw_own_index_next(sc->own, a, &sc->next, &sc->next_order)
+		   : NULL;
 }
 
 /* Each key that the overlay has may hide a row that the cluster gives. */
@@ -371,7 +374,7 @@ scan_begin(struct sql_scan *sc, struct arena *a)
 	if (!sc->through) {
 		limit_below(sc, mine);
 		sc->req.count_only = false;
-		next_own(sc);
+		TRY(next_own(sc, a));
 		sc->held_arena = arena_new(sc->arena, "row");
 	}
 	return os->below->ops->scan_open(os->below, a, &sc->req, &sc->below);
@@ -388,7 +391,7 @@ index_begin(struct sql_scan *sc, struct arena *a, const struct gw_pinned *p)
 	if (gw_overlay_row_from(sc->view, sc->what->table->id, STR_NONE, false))
 		TRY(gw_own_index_open(os->src.stmt, sc->arena, os->overlay,
 		    sc->view, sc->what, &sc->own));
-	next_own(sc);
+	TRY(next_own(sc, a));
 	sc->req = *sc->what;
 	sc->through = !p && !touched;
 	if (!sc->through) {
@@ -555,7 +558,7 @@ own_next(struct sql_scan *sc, struct arena *a, struct sql_row *row, bool *more)
 	*more = false;
 	while (sc->next && !*more) {
 		TRY(change_row(sc->os, a, sc->what, sc->next, row, more));
-		next_own(sc);
+		TRY(next_own(sc, a));
 	}
 	return NULL;
 }
@@ -620,7 +623,7 @@ merge_next(
 			give_held(sc, a, row);
 			return NULL;
 		}
-		next_own(sc);
+		TRY(next_own(sc, a));
 		TRY(change_row(sc->os, a, sc->what, c, row, more));
 		if (*more)
 			return NULL;

@@ -80,4 +80,17 @@ CREATE TABLE lv_set (id int PRIMARY KEY, p text, m text, e text)
 ALTER TABLE lv_set ALTER m SET STORAGE MAIN, ALTER e SET STORAGE EXTERNAL;
 INSERT INTO lv_set VALUES (1, (SELECT left(s, 3200) FROM lv_noise WHERE seed = 1), repeat('m', 9000), repeat('e', 9000));
 SELECT md5(p), md5(m), md5(e) FROM lv_set;
+-- An index that is newer than the transaction's update of other columns.
+CREATE TABLE lv_late (id int PRIMARY KEY, n int, s text);
+INSERT INTO lv_late SELECT seed, 0, s FROM lv_noise WHERE seed < 3;
+BEGIN;
+UPDATE lv_late SET n = 1;
+CREATE INDEX ON lv_late (left(s, 4));
+SAVEPOINT before_change;
+UPDATE lv_late SET s = 'short' WHERE id = 1;
+SELECT id FROM lv_late WHERE left(s, 4) = 'shor';
+ROLLBACK TO before_change;
+SELECT id, n FROM lv_late WHERE left(s, 4) = left(md5('1:1'), 4);
+COMMIT;
+DROP TABLE lv_late;
 DROP TABLE lv, lv_copy, lv_temp, lv_set, lv_noise;

@@ -242,6 +242,18 @@ ex_large_filled_size(struct str row, const uint32_t *ids, uint32_t n)
 	return size;
 }
 
+uint32_t
+ex_large_index_ids(const struct cl_index *index, uint32_t *ids)
+{
+	uint32_t n = 0;
+
+	for (uint32_t i = 0; i < index->n_columns; i++)
+		ids[n++] = index->columns[i].column;
+	for (uint32_t i = 0; i < index->n_inputs && n < EX_INDEX_IDS_MAX; i++)
+		ids[n++] = index->inputs[i];
+	return n;
+}
+
 struct err *
 ex_large_fill(struct arena *a, const struct ex_chunk_reader *r, struct str pk,
     struct str row, const uint32_t *ids, uint32_t n, struct str *out)

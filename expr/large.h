@@ -73,6 +73,9 @@ struct err *ex_large_fill(struct arena *a, const struct ex_chunk_reader *r,
     struct str *out);
 /* Returns at least the size of that copy. */
 size_t ex_large_filled_size(struct str row, const uint32_t *ids, uint32_t n);
+/* Lists the columns that an index reads, and returns their number. */
+#define EX_INDEX_IDS_MAX (CL_INDEX_COLUMNS_MAX + CL_COLUMNS_MAX)
+uint32_t ex_large_index_ids(const struct cl_index *index, uint32_t *ids);
 
 /* ---- writing (large_pack.c) ---- */
 

@@ -231,10 +231,7 @@ gw_large_for_index(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
 	if (!cl_row_is_large(*row))
 		return NULL;
 	ids = NEW_N(a, uint32_t, index->n_columns + index->n_inputs);
-	for (uint32_t i = 0; i < index->n_columns; i++)
-		ids[what.n_columns++] = index->columns[i].column;
-	for (uint32_t i = 0; i < index->n_inputs; i++)
-		ids[what.n_columns++] = index->inputs[i];
+	what.n_columns = ex_large_index_ids(index, ids);
 	what.columns = ids;
 	TRY(gw_large_fill(gw_source_of(gw_source_new(a, s)), a, &in, &stored));
 	*row = in.value;

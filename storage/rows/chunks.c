@@ -3,8 +3,6 @@
 #include "base/mutate.h"
 #include "expr/series/chunk.h"
 
-#define INDEX_IDS_MAX (CL_INDEX_COLUMNS_MAX + CL_COLUMNS_MAX)
-
 int64_t
 st_row_weight(struct str key, struct str value)
 {
@@ -82,31 +80,19 @@ st_chunks_fill(struct kv *kv, struct arena *a, uint32_t table, uint16_t slot,
 
 /* ---- indexes ---- */
 
-static uint32_t
-ids_of(const struct cl_index *index, uint32_t *ids)
-{
-	uint32_t n = 0;
-
-	for (uint32_t i = 0; i < index->n_columns; i++)
-		ids[n++] = index->columns[i].column;
-	for (uint32_t i = 0; i < index->n_inputs && n < INDEX_IDS_MAX; i++)
-		ids[n++] = index->inputs[i];
-	return n;
-}
-
 struct err *
 st_chunks_for_index(struct kv *kv, struct arena *a,
     const struct cl_index *index, uint16_t slot, const struct cl_row *row,
     struct str *out)
 {
-	uint32_t ids[INDEX_IDS_MAX];
+	uint32_t ids[EX_INDEX_IDS_MAX];
 
 	*out = row->value;
 	if (!cl_row_is_large(row->value))
 		return NULL;
 	return st_chunks_fill(kv, a, index->table, slot,
 	    &(struct cl_row){arena_str(a, row->key), arena_str(a, row->value)},
-	    ids, ids_of(index, ids), out);
+	    ids, ex_large_index_ids(index, ids), out);
 }
 
 /* Returns a column with id 0 if the row has none with that id. */
@@ -125,7 +111,7 @@ column_of(struct str row, uint32_t id)
 static bool
 reads_pointer(const struct cl_index *index, struct str row, const uint64_t *id)
 {
-	uint32_t ids[INDEX_IDS_MAX], n = ids_of(index, ids);
+	uint32_t ids[EX_INDEX_IDS_MAX], n = ex_large_index_ids(index, ids);
 	struct ex_large v;
 
 	for (uint32_t i = 0; i < n; i++) {
@@ -146,7 +132,7 @@ st_chunks_indexed(const struct cl_index *index, struct str row)
 static bool
 is_unchanged(const struct cl_index *index, struct str was, struct str is)
 {
-	uint32_t ids[INDEX_IDS_MAX], n = ids_of(index, ids);
+	uint32_t ids[EX_INDEX_IDS_MAX], n = ex_large_index_ids(index, ids);
 
 	if (!was.len || !is.len)
 		return false;

@@ -31,9 +31,9 @@ struct gw_commit {
 	struct gw_fence *fence;
 	/* By the caller: what is to be looked at again; or NULL. */
 	struct gw_reads *reads;
-	/* After it was run without an error: nothing was applied, for a table
-	 * is in other groups by now, or a row has other chunks. The parts are
-	 * to be made anew. */
+	/* Set by a run without an error that applied nothing, because a table
+	 * has moved to other groups or a row has other chunks. The caller must
+	 * rebuild the parts. */
 	bool moved;
 };
 

@@ -34,6 +34,9 @@ enum relation {
 	FOREIGN_OF,
 	FOREIGN_TO,
 	FOREIGN_TO_KEY, /* to a table, or to the entries of a unique index */
+	TRIGGER_OF,
+	POLICY_OF,
+	PARTITION_OF,
 	RELATIONS
 };
 
@@ -217,7 +220,15 @@ cl_catalog_count(const struct cl_catalog *c)
 static enum cl_kind
 kind_of(enum relation r)
 {
-	return r == INDEX_OF ? CL_INDEX : CL_FOREIGN;
+	static const enum cl_kind kinds[RELATIONS] = {[INDEX_OF] = CL_INDEX,
+	    [FOREIGN_OF] = CL_FOREIGN,
+	    [FOREIGN_TO] = CL_FOREIGN,
+	    [FOREIGN_TO_KEY] = CL_FOREIGN,
+	    [TRIGGER_OF] = CL_TRIGGER,
+	    [POLICY_OF] = CL_POLICY,
+	    [PARTITION_OF] = CL_TABLE};
+
+	return kinds[r];
 }
 
 static uint32_t
@@ -227,6 +238,12 @@ table_of(const struct cl_object *o, enum relation r)
 
 	if (r == INDEX_OF)
 		return o->u.index.table;
+	if (r == TRIGGER_OF)
+		return o->u.trigger.relation;
+	if (r == POLICY_OF)
+		return o->u.policy.table;
+	if (r == PARTITION_OF)
+		return o->u.table.partitioning.parent;
 	if (r == FOREIGN_OF)
 		return f->table;
 	return r == FOREIGN_TO_KEY && f->key ? f->key : f->parent;
@@ -254,7 +271,7 @@ make_chains(struct cl_catalog *c, enum relation r)
 		const struct cl_object *o = &c->entries[from + n]->o;
 		uint32_t *first;
 
-		if (o->deleted)
+		if (o->deleted || (r == PARTITION_OF && !table_of(o, r)))
 			continue;
 		first = &h->first[bucket_of(h, table_of(o, r))];
 		h->next[n] = *first;
@@ -712,6 +729,54 @@ cl_foreign_to(const struct cl_catalog *c, uint32_t parent, size_t *at)
 	const struct cl_object *o = next_related(c, FOREIGN_TO, parent, at);
 
 	return o ? &o->u.foreign : NULL;
+}
+
+const struct cl_trigger *
+cl_trigger_each(const struct cl_catalog *c, uint32_t oid, size_t *at)
+{
+	const struct cl_object *o = next_related(c, TRIGGER_OF, oid, at);
+
+	return o ? &o->u.trigger : NULL;
+}
+
+const struct cl_policy *
+cl_policy_each(const struct cl_catalog *c, uint32_t oid, size_t *at)
+{
+	const struct cl_object *o = next_related(c, POLICY_OF, oid, at);
+
+	return o ? &o->u.policy : NULL;
+}
+
+const struct cl_table *
+cl_partition_each(const struct cl_catalog *c, uint32_t oid, size_t *at)
+{
+	const struct cl_object *o = next_related(c, PARTITION_OF, oid, at);
+
+	return o ? &o->u.table : NULL;
+}
+
+/* A signature sorts directly after the name that it begins with. *at is the
+ * place in `names` after the routine returned last. */
+const struct cl_routine *
+cl_routine_each(
+    const struct cl_catalog *c, uint32_t schema, struct str name, size_t *at)
+{
+	const struct entry *e;
+
+	for (size_t hi = *at ? 0 : c->n_names; *at < hi;) {
+		size_t mid = *at + (hi - *at) / 2;
+
+		if (name_cmp(c->names[mid], CL_ROUTINE, schema, name) < 0)
+			*at = mid + 1;
+		else
+			hi = mid;
+	}
+	e = *at < c->n_names ? c->names[*at] : NULL;
+	if (!e || e->o.kind != CL_ROUTINE || e->parent != schema ||
+	    !str_eq(e->o.u.routine.name, name))
+		return NULL;
+	++*at;
+	return &e->o.u.routine;
 }
 
 bool

@@ -68,6 +68,9 @@ enum cl_kind { /* numbers are on disk */
 	CL_PENDING = 14, /* a transaction's uncommitted schema changes */
 	CL_HOLD = 15,    /* a transaction's claim on an object or a name */
 	CL_EXTENSION = 16,
+	CL_ROUTINE = 17, /* a function, procedure or aggregate */
+	CL_TRIGGER = 18,
+	CL_POLICY = 19, /* of row-level security */
 	CL_KIND_MAX = 31
 };
 
@@ -243,7 +246,7 @@ struct cl_seen_column {
 /* A name in stored SQL, and what it meant when the SQL was stored. It keeps
  * that meaning whatever the reader's search path is. */
 struct cl_reference {
-	enum cl_kind kind;          /* of a relation, or CL_TYPE */
+	enum cl_kind kind;          /* of a relation, CL_TYPE or CL_ROUTINE */
 	uint32_t id;                /* CL_TYPE: the type's OID */
 	uint32_t schema;            /* where the name was found */
 	struct str qualifier, name; /* as written; the first may be empty */
@@ -277,6 +280,7 @@ struct cl_check {
 	bool validated; /* also holds for rows that are older than it */
 	struct str comment;
 	uint32_t number; /* in its OID; unique within its owner */
+	bool inherited;  /* from the partitioned table */
 };
 
 #define CL_COL_NOT_NULL (1u << 0)
@@ -332,6 +336,14 @@ struct cl_series {
 	int64_t late_us; /* OOO: how long compaction waits for late samples */
 };
 
+/* Declarative partitioning. A partitioned table has no rows of its own. */
+struct cl_partitioning {
+	uint32_t strategy; /* 'l', 'r' or 'h'; 0: it is not partitioned */
+	const struct cl_stored_sql *key;
+	uint32_t parent; /* the OID of the table that it is a partition of */
+	const struct cl_stored_sql *bound;
+};
+
 struct cl_table {
 	uint32_t id;
 	uint32_t database; /* of its schema, for convenience */
@@ -371,6 +383,11 @@ struct cl_table {
 	bool unlogged;
 	struct str acl; /* cluster/acl.h; empty: the default privileges */
 	struct cl_series series;
+	struct cl_partitioning partitioning;
+	bool row_security, force_row_security;
+	/* The query of a materialized view; NULL for any other table. */
+	const struct cl_stored_sql *query;
+	bool unpopulated; /* WITH NO DATA */
 };
 
 /* Its definition.  Its value is a row of the default placement, keyed by the
@@ -458,6 +475,7 @@ struct cl_index {
 	bool inverted;
 	/* The versions of the libraries that made the terms. */
 	struct str term_libraries;
+	uint32_t inherited_from; /* the OID of a partitioned index, or 0 */
 };
 
 enum cl_action { /* numbers are on disk */
@@ -489,6 +507,8 @@ struct cl_foreign {
 	bool deferrable, initially_deferred;
 	bool child_disabled, parent_disabled; /* DISABLE TRIGGER ALL */
 	uint32_t oid;                         /* 0: its id (cluster/oid.h) */
+	uint32_t
+	    inherited_from; /* the OID of a partitioned table's key, or 0 */
 };
 
 struct cl_view {
@@ -536,6 +556,114 @@ struct cl_type {
 	struct str acl; /* cluster/acl.h; empty: the default privileges */
 };
 
+#define CL_ROUTINE_ARGS_MAX 100u
+#define CL_TRIGGER_ARGS_MAX 10000u
+
+/* The letters of these enums are on disk, and are those of pg_proc. */
+enum cl_arg_mode {
+	CL_ARG_IN = 'i',
+	CL_ARG_OUT = 'o',
+	CL_ARG_INOUT = 'b',
+	CL_ARG_VARIADIC = 'v',
+	CL_ARG_TABLE = 't'
+};
+enum cl_routine_form {
+	CL_FUNCTION = 'f',
+	CL_PROCEDURE = 'p',
+	CL_AGGREGATE = 'a'
+};
+enum cl_volatility { CL_IMMUTABLE = 'i', CL_STABLE = 's', CL_VOLATILE = 'v' };
+enum cl_language { CL_LANGUAGE_SQL = 's', CL_LANGUAGE_PLPGSQL = 'p' };
+
+struct cl_routine_arg {
+	struct str name; /* may be empty */
+	uint32_t type;   /* as declared, so it may be a domain or polymorphic */
+	enum cl_arg_mode mode;
+	const struct cl_stored_sql *default_value; /* or NULL */
+};
+
+static inline bool
+cl_arg_is_input(const struct cl_routine_arg *arg)
+{
+	return arg->mode != CL_ARG_OUT && arg->mode != CL_ARG_TABLE;
+}
+
+static inline bool
+cl_arg_is_output(const struct cl_routine_arg *arg)
+{
+	return arg->mode != CL_ARG_IN && arg->mode != CL_ARG_VARIADIC;
+}
+
+struct cl_routine {
+	uint32_t id; /* also its OID */
+	uint32_t schema;
+	uint32_t owner;
+	struct str name;
+	/* Not stored. Its name and input types, which are unique within the
+	 * schema; cl_routine_sign sets it. */
+	struct str signature;
+	enum cl_routine_form form;
+	enum cl_language language;
+	enum cl_volatility volatility;
+	uint32_t n_args;
+	const struct cl_routine_arg *args;
+	uint32_t returns; /* as declared; record for several outputs */
+	/* Only a standard body (RETURN or BEGIN ATOMIC) has references. */
+	struct cl_stored_sql body;
+	bool standard_body;
+	bool returns_set, strict, security_definer, leakproof;
+	struct str settings; /* SET clauses */
+	struct str acl;      /* cluster/acl.h; empty: the default privileges */
+	/* Kept for the catalog views only. */
+	uint32_t parallel;     /* 's' or 'r'; 0: unsafe */
+	struct str cost, rows; /* empty: the default */
+	struct str options;    /* the definition of an aggregate */
+};
+
+void cl_routine_sign(struct arena *a, struct cl_routine *r);
+
+/* The bits of a trigger's type are on disk, and are those of pg_trigger. A
+ * trigger that is neither BEFORE nor INSTEAD OF fires AFTER. */
+#define CL_TRIGGER_ROW      (1u << 0)
+#define CL_TRIGGER_BEFORE   (1u << 1)
+#define CL_TRIGGER_INSERT   (1u << 2)
+#define CL_TRIGGER_DELETE   (1u << 3)
+#define CL_TRIGGER_UPDATE   (1u << 4)
+#define CL_TRIGGER_TRUNCATE (1u << 5)
+#define CL_TRIGGER_INSTEAD  (1u << 6)
+#define CL_TRIGGER_TYPES    127u
+
+/* Names are unique within the table or view. */
+struct cl_trigger {
+	uint32_t id;
+	uint32_t relation; /* its OID, which a rewrite preserves */
+	struct str name;
+	uint32_t routine; /* below CL_ID_FIRST: a built-in function */
+	uint32_t type;
+	uint32_t n_args;
+	const struct str *args;
+	uint32_t enabled;   /* 'D', 'R' or 'A'; 0: on the origin */
+	uint32_t n_columns; /* UPDATE OF: column ids */
+	const uint32_t *columns;
+	const struct cl_stored_sql *when; /* or NULL */
+	struct str old_table, new_table;  /* REFERENCING; may be empty */
+	bool constraint, deferrable, initially_deferred;
+	uint32_t referenced;     /* FROM: an OID, or 0 */
+	uint32_t inherited_from; /* a partitioned table's trigger, or 0 */
+};
+
+/* Names are unique within the table. */
+struct cl_policy {
+	uint32_t id;
+	uint32_t table; /* its OID, which a rewrite preserves */
+	struct str name;
+	uint32_t command; /* 'r', 'a', 'w', 'd', or '*' for all */
+	bool restrictive;
+	uint32_t n_roles; /* none: PUBLIC */
+	const uint32_t *roles;
+	const struct cl_stored_sql *visible, *check; /* USING, WITH CHECK */
+};
+
 struct cl_object {
 	enum cl_kind kind;
 	uint32_t id;
@@ -557,6 +685,9 @@ struct cl_object {
 		struct cl_view view;
 		struct cl_type type;
 		struct cl_extension extension;
+		struct cl_routine routine;
+		struct cl_trigger trigger;
+		struct cl_policy policy;
 		struct cl_record record;
 	} u;
 	struct str comment; /* COMMENT ON; empty: none */
@@ -595,6 +726,8 @@ struct err *cl_object_row_read(
 #define CL_LEVEL_SNAPSHOTS 6u
 /* Large values, inverted indexes and time-series tables. */
 #define CL_LEVEL_CONTENT 7u
+/* Routines, triggers, partitions, policies and materialized views. */
+#define CL_LEVEL_ROUTINES 8u
 uint32_t cl_object_level(const struct cl_object *o);
 
 /* What a CATALOG message carries (msg.h): the body is the encoding, empty for a
@@ -686,6 +819,17 @@ const struct cl_foreign *cl_foreign_of(
     const struct cl_catalog *c, uint32_t table, size_t *at);
 const struct cl_foreign *cl_foreign_to(
     const struct cl_catalog *c, uint32_t parent, size_t *at);
+/* The triggers, policies and partitions of the relation with this OID, by id;
+ * *at from 0. NULL: no more. */
+const struct cl_trigger *cl_trigger_each(
+    const struct cl_catalog *c, uint32_t oid, size_t *at);
+const struct cl_policy *cl_policy_each(
+    const struct cl_catalog *c, uint32_t oid, size_t *at);
+const struct cl_table *cl_partition_each(
+    const struct cl_catalog *c, uint32_t oid, size_t *at);
+/* The routines of a schema that have this name; *at from 0. NULL: no more. */
+const struct cl_routine *cl_routine_each(
+    const struct cl_catalog *c, uint32_t schema, struct str name, size_t *at);
 /* Does a foreign key refer to rows under this table id: to a table's primary
  * key, or to the entries of a unique index? */
 bool cl_is_referred(const struct cl_catalog *c, uint32_t table);

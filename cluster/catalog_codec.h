@@ -107,12 +107,23 @@ void cl_extension_read(struct reader *r, struct cl_object *o);
 void cl_record_put(struct buf *b, const struct cl_object *o);
 void cl_record_read(struct reader *r, struct cl_object *o);
 
+/* ---- catalog_routine.c ---- */
+
+void cl_routine_put(struct buf *b, const struct cl_object *o);
+void cl_routine_read(struct reader *r, struct cl_object *o);
+void cl_trigger_put(struct buf *b, const struct cl_object *o);
+void cl_trigger_read(struct reader *r, struct cl_object *o);
+void cl_policy_put(struct buf *b, const struct cl_object *o);
+void cl_policy_read(struct reader *r, struct cl_object *o);
+
 /* ---- catalog_optional.c ---- */
 
 /* Set in the format byte when optional fields follow the kind's encoding. */
 #define FORMAT_OPTIONAL 0x80u
 
 bool cl_optional_any(const struct cl_object *o);
+/* Whether the object has a field that needs CL_LEVEL_ROUTINES. */
+bool cl_optional_any_routines(const struct cl_object *o);
 /* Whether the object has a field that needs CL_LEVEL_CONTENT. */
 bool cl_optional_any_content(const struct cl_object *o);
 /* Whether the object has a field that needs CL_LEVEL_RANGES. */

@@ -791,6 +791,9 @@ static const struct kind {
     [CL_HOLD] = {"hold", cl_record_put, cl_record_read, NULL, 0, 0},
     [CL_EXTENSION] = {"extension", cl_extension_put, cl_extension_read, NULL, 0,
 	0},
+    [CL_ROUTINE] = {"function", cl_routine_put, cl_routine_read, NULL, 0, 0},
+    [CL_TRIGGER] = {"trigger", cl_trigger_put, cl_trigger_read, NULL, 0, 0},
+    [CL_POLICY] = {"policy", cl_policy_put, cl_policy_read, NULL, 0, 0},
 };
 
 #define N_KINDS (sizeof kinds / sizeof kinds[0])
@@ -867,6 +870,18 @@ cl_object_name(const struct cl_object *o, uint32_t *parent, struct str *name)
 		*parent = o->u.extension.database;
 		*name = o->u.extension.name;
 		break;
+	case CL_ROUTINE:
+		*parent = o->u.routine.schema;
+		*name = o->u.routine.signature;
+		break;
+	case CL_TRIGGER:
+		*parent = o->u.trigger.relation;
+		*name = o->u.trigger.name;
+		break;
+	case CL_POLICY:
+		*parent = o->u.policy.table;
+		*name = o->u.policy.name;
+		break;
 	default:
 		break;
 	}
@@ -923,6 +938,8 @@ cl_object_level(const struct cl_object *o)
 {
 	const struct kind *k = kind_of(o->kind);
 
+	if ((k && o->kind >= CL_ROUTINE) || cl_optional_any_routines(o))
+		return CL_LEVEL_ROUTINES;
 	if (needs_content_level(o))
 		return CL_LEVEL_CONTENT;
 	if (cl_optional_any_ranges(o))

@@ -117,11 +117,51 @@ static const struct field fields[] = {
     [74] = {CL_INDEX, TEXT, IN_OBJECT(u.index.term_libraries), 0},
     [75] = {INDEX_COLUMN, TEXT, offsetof(struct cl_index_column, analyzer), 0},
     [76] = {INDEX_COLUMN, NUMBER, offsetof(struct cl_index_column, boost), 0},
+    /* From here on, CL_LEVEL_ROUTINES. */
+    [77] = {CL_ROUTINE, FLAG, IN_OBJECT(u.routine.standard_body), 0},
+    [78] = {CL_ROUTINE, FLAG, IN_OBJECT(u.routine.returns_set), 0},
+    [79] = {CL_ROUTINE, FLAG, IN_OBJECT(u.routine.strict), 0},
+    [80] = {CL_ROUTINE, FLAG, IN_OBJECT(u.routine.security_definer), 0},
+    [81] = {CL_ROUTINE, FLAG, IN_OBJECT(u.routine.leakproof), 0},
+    [82] = {CL_ROUTINE, TEXT, IN_OBJECT(u.routine.settings), 0},
+    [83] = {CL_ROUTINE, TEXT, IN_OBJECT(u.routine.acl), 0},
+    [84] = {CL_ROUTINE, NUMBER, IN_OBJECT(u.routine.parallel), 0},
+    [85] = {CL_ROUTINE, TEXT, IN_OBJECT(u.routine.cost), 0},
+    [86] = {CL_ROUTINE, TEXT, IN_OBJECT(u.routine.rows), 0},
+    [87] = {CL_ROUTINE, TEXT, IN_OBJECT(u.routine.options), 0},
+    [88] = {CL_TRIGGER, NUMBER, IN_OBJECT(u.trigger.enabled), 0},
+    [89] = {CL_TRIGGER, IDS, IN_OBJECT(u.trigger.columns),
+	IN_OBJECT(u.trigger.n_columns)},
+    [90] = {CL_TRIGGER, SQL, IN_OBJECT(u.trigger.when), 0},
+    [91] = {CL_TRIGGER, TEXT, IN_OBJECT(u.trigger.old_table), 0},
+    [92] = {CL_TRIGGER, TEXT, IN_OBJECT(u.trigger.new_table), 0},
+    [93] = {CL_TRIGGER, FLAG, IN_OBJECT(u.trigger.constraint), 0},
+    [94] = {CL_TRIGGER, FLAG, IN_OBJECT(u.trigger.deferrable), 0},
+    [95] = {CL_TRIGGER, FLAG, IN_OBJECT(u.trigger.initially_deferred), 0},
+    [96] = {CL_TRIGGER, NUMBER, IN_OBJECT(u.trigger.referenced), 0},
+    [97] = {CL_TRIGGER, NUMBER, IN_OBJECT(u.trigger.inherited_from), 0},
+    [98] = {CL_POLICY, FLAG, IN_OBJECT(u.policy.restrictive), 0},
+    [99] = {CL_POLICY, IDS, IN_OBJECT(u.policy.roles),
+	IN_OBJECT(u.policy.n_roles)},
+    [100] = {CL_POLICY, SQL, IN_OBJECT(u.policy.visible), 0},
+    [101] = {CL_POLICY, SQL, IN_OBJECT(u.policy.check), 0},
+    [102] = {CL_TABLE, FLAG, IN_OBJECT(u.table.row_security), 0},
+    [103] = {CL_TABLE, FLAG, IN_OBJECT(u.table.force_row_security), 0},
+    [104] = {CL_TABLE, SQL, IN_OBJECT(u.table.query), 0},
+    [105] = {CL_TABLE, FLAG, IN_OBJECT(u.table.unpopulated), 0},
+    [106] = {CL_TABLE, NUMBER, IN_OBJECT(u.table.partitioning.strategy), 0},
+    [107] = {CL_TABLE, SQL, IN_OBJECT(u.table.partitioning.key), 0},
+    [108] = {CL_TABLE, NUMBER, IN_OBJECT(u.table.partitioning.parent), 0},
+    [109] = {CL_TABLE, SQL, IN_OBJECT(u.table.partitioning.bound), 0},
+    [110] = {CL_INDEX, NUMBER, IN_OBJECT(u.index.inherited_from), 0},
+    [111] = {CL_FOREIGN, NUMBER, IN_OBJECT(u.foreign.inherited_from), 0},
+    [112] = {CHECK, FLAG, offsetof(struct cl_check, inherited), 0},
 };
 
 #define FIRST_ACCESS_TAG  44
 #define FIRST_RANGES_TAG  61
 #define FIRST_CONTENT_TAG 70
+#define FIRST_ROUTINES_TAG 77
 
 #define N_TAGS (sizeof fields / sizeof *fields)
 
@@ -228,6 +268,12 @@ bool
 cl_optional_any_content(const struct cl_object *o)
 {
 	return any_from(o, FIRST_CONTENT_TAG);
+}
+
+bool
+cl_optional_any_routines(const struct cl_object *o)
+{
+	return any_from(o, FIRST_ROUTINES_TAG);
 }
 
 static void

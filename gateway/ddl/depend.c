@@ -222,7 +222,7 @@ gw_dependencies_of(struct arena *a, const struct cl_catalog *c)
 {
 	struct collector x = {.arena = a, .catalog = c};
 
-	for (enum cl_kind kind = CL_SCHEMA; kind <= CL_EXTENSION; kind++) {
+	for (enum cl_kind kind = CL_SCHEMA; kind <= CL_POLICY; kind++) {
 		const struct cl_object *o;
 		size_t at = 0;
 

@@ -236,6 +236,7 @@ struct gw_session {
 	struct gw_pending *pending;
 	struct gw_temp *temp;
 	struct gw_types *types;
+	struct gw_pl_state *plpgsql; /* NULL before the first PL/pgSQL call */
 	const struct gw_pins *pins; /* BEGIN ATOMIC PARTITION; lives with it */
 	bool atomic;                /* BEGIN ATOMIC: an error leaves it open */
 	bool implicit;              /* nobody said BEGIN: txn_implicit.c */

@@ -56,6 +56,9 @@ struct ex_func {
 	/* The text forms of the n_opt defaults (a NULL entry is SQL NULL). The
 	 * binder fills them in. Without them the body gets fewer arguments. */
 	const char *const *defaults;
+	/* A stored routine (sql/routine/call.h). It never travels, and ex_fold
+	 * runs it only if `early` is set. */
+	bool stored, early;
 };
 
 const struct ex_func *ex_func(uint32_t id);

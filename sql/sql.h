@@ -20,6 +20,7 @@
 #define SQL_COLUMNS_OUT_MAX 1664u
 
 struct ex_func;
+struct sql_body;
 struct sql_deferred;
 struct sql_stored_names;
 
@@ -40,6 +41,8 @@ struct sql_env {
 	const struct ex_func *(*temp_function)(struct arena *a,
 	    const struct sql_env *env, const char *name, size_t *at);
 	void *temp_function_arg;
+	/* Set while the body of an SQL function is bound, else NULL. */
+	const struct sql_body *body;
 	const struct ex_env *ex;
 	/* What results are converted to; NULL: they stay in UTF-8. */
 	const struct ex_charset *client_charset;
@@ -117,6 +120,7 @@ struct sql_prepared {
 	bool indivisible; /* its writes cannot be committed in batches */
 	bool locks;       /* FOR UPDATE or its like, of any query in it */
 	bool calls_volatile;
+	bool calls_routines; /* it may run a stored routine, even indirectly */
 	/* Either is refused in a read-only transaction, by this name. */
 	const char *verb;
 	/* Open tables: env->catalog has to have them before sql_open, for which

@@ -156,6 +156,8 @@ struct sql_bind {
 	uint32_t n_new, new_cap;
 	struct sql_new_column *new_columns;
 	bool calls_volatile;
+	bool calls_routines;
+	bool inline_all; /* a routine that cannot be inlined is an error */
 	const char *locks; /* "FOR UPDATE": the first that is about a table */
 	struct map *literals; /* see literal.h; NULL: none are noted */
 	/* The privileges required so far (privilege.h), and the role that needs

@@ -34,6 +34,8 @@
 #define EX_RECORD       2249u
 #define EX_RECORD_ARRAY 2287u
 #define EX_VOID         2278u
+#define EX_TRIGGER      2279u
+#define EX_REFCURSOR    1790u
 #define EX_UUID         2950u
 #define EX_JSONB        3802u
 

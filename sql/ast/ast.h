@@ -60,6 +60,8 @@ enum sql_stmt_kind {
 	SQL_STMT_DO,
 	SQL_STMT_CREATE_FUNCTION,
 	SQL_STMT_DROP_FUNCTION,
+	SQL_STMT_ALTER_FUNCTION, /* COMMENT ON too */
+	SQL_STMT_REFRESH,
 	SQL_STMT_GRANT, /* on objects; REVOKE and ALTER DEFAULT PRIVILEGES too
 			 */
 	SQL_STMT_GRANT_ROLE, /* REVOKE too */
@@ -339,6 +341,7 @@ struct sql_stmt {
 		struct sql_rename rename;
 		struct sql_drop drop;
 		struct sql_truncate truncate;
+		struct sql_refresh refresh;
 		struct sql_comment comment;
 		struct sql_set set;
 		struct sql_set_constraints set_constraints;

@@ -135,6 +135,12 @@ struct sql_table_as {
 	uint32_t n_columns;
 	bool no_data;
 	bool select_into;
+	bool materialized; /* CREATE MATERIALIZED VIEW */
+};
+
+struct sql_refresh {
+	struct sql_name view;
+	bool concurrently, no_data;
 };
 
 struct sql_create_table {

@@ -41,6 +41,7 @@ struct sql_grant {
 	enum sql_object object;
 	const char *routine; /* FUNCTION: "function", "procedure", "routine" */
 	struct sql_names names;
+	struct sql_routine *routines; /* FUNCTION: the signatures of `names` */
 	struct sql_privilege *privileges; /* none: ALL PRIVILEGES */
 	uint32_t n_privileges;
 	struct sql_grantees grantees;

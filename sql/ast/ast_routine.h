@@ -1,4 +1,4 @@
-/* Trees of DO, CREATE FUNCTION and DROP FUNCTION. */
+/* Trees of DO, and of the commands on functions and procedures. */
 #ifndef SQL_AST_AST_ROUTINE_H
 #define SQL_AST_AST_ROUTINE_H
 
@@ -8,6 +8,9 @@ struct sql_routine_arg {
 	const char *name; /* or NULL */
 	const struct sql_typename *type;
 	bool in, out;
+	bool variadic, table;
+	bool explicit_mode;
+	struct sql_expr *default_value; /* or NULL */
 };
 
 struct sql_signature {
@@ -17,7 +20,24 @@ struct sql_signature {
 	bool any_args; /* DROP FUNCTION without an argument list */
 };
 
+/* The keyword by which a command names its object. */
+enum sql_routine_word {
+	SQL_WORD_FUNCTION,
+	SQL_WORD_PROCEDURE,
+	SQL_WORD_ROUTINE,
+	SQL_WORD_AGGREGATE
+};
+
+enum sql_routine_action {
+	SQL_ROUTINE_OPTIONS,
+	SQL_ROUTINE_RENAME,
+	SQL_ROUTINE_OWNER,
+	SQL_ROUTINE_SCHEMA,
+	SQL_ROUTINE_COMMENT
+};
+
 struct sql_routine {
+	enum sql_routine_word word;
 	struct sql_signature *signatures; /* none for DO, one for CREATE */
 	uint32_t n_signatures;
 	const char *language;               /* or NULL */
@@ -27,6 +47,17 @@ struct sql_routine {
 	bool strict;
 	bool security_definer;
 	bool read_only; /* STABLE or IMMUTABLE */
+	bool cascade;
+	bool standard_body; /* RETURN or BEGIN ATOMIC */
+	bool two_bodies;    /* AS 'file', 'symbol' */
+	/* By PostgreSQL's inner names: strict, security, leakproof, window
+	 * (BOOL), volatility, parallel (STRING), cost, rows (INT, NUMBER). */
+	struct sql_options options;
+	struct sql_set *sets;
+	uint32_t n_sets;
+	enum sql_routine_action action; /* of ALTER */
+	const char *to; /* a name, role, schema or comment (NULL: none) */
+	bool special;   /* the owner is current_user or its like */
 };
 
 /* What a name means if it is both a column and a variable. */

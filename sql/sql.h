@@ -30,6 +30,7 @@ struct sql_env {
 	const uint32_t *path; /* schema ids, in order of search */
 	uint32_t n_path;
 	uint32_t role; /* whose privileges count; 0: a superuser's */
+	bool refuses_policies; /* row_security is off */
 	/* Set while SQL of the catalog is bound (bind/stored.h), else NULL. */
 	struct sql_stored_names *stored;
 	/* The virtual table of that name, if need be made in `a`; NULL: none.
@@ -134,6 +135,8 @@ struct sql_prepared {
 	struct expr *as_of; /* for sql_system_time; NULL: no such clause */
 	/* The privileges that each execution requires (bind/privilege.h). */
 	const struct sql_need *needs;
+	/* It was bound for env->role and env->refuses_policies. */
+	bool depends_on_role;
 };
 
 /* `given` are the client's parameter types (0 = infer). The prepared statement

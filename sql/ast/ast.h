@@ -25,6 +25,7 @@ enum sql_stmt_kind {
 	SQL_STMT_CREATE_ROLE,
 	SQL_STMT_CREATE_SEQUENCE,
 	SQL_STMT_CREATE_VIEW,
+	SQL_STMT_POLICY,      /* CREATE and ALTER */
 	SQL_STMT_CREATE_TYPE, /* DOMAIN too */
 	SQL_STMT_ALTER_TYPE,  /* DOMAIN too */
 	SQL_STMT_ALTER_SEQUENCE,
@@ -329,6 +330,7 @@ struct sql_stmt {
 		struct sql_create_table *create_table;
 		struct sql_create_index *create_index;
 		struct sql_create_view *create_view;
+		struct sql_policy *policy; /* ast_policy.h */
 		struct sql_create_type *create_type;
 		struct sql_alter_type *alter_type;
 		struct sql_create_database create_database;

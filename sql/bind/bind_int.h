@@ -69,6 +69,7 @@ struct sql_query {
 	uint32_t n_locked; /* of rels: if any, the last outputs, as many as it
 			    * is wide, are the base row */
 	bool locking;      /* it has a FOR UPDATE clause or its like */
+	bool barrier;      /* only leakproof conditions may move into it */
 	bool absorbed;     /* another query has taken its relations */
 };
 
@@ -102,6 +103,10 @@ struct sql_arbiters {
 struct sql_change {
 	enum sql_stmt_kind kind;
 	const char *current_of; /* the cursor of WHERE CURRENT OF, or NULL */
+	/* The views that it writes through (rewrite/target.h), or NULL. */
+	struct sql_view_path *views;
+	/* Policies and check options (rewrite/row_check.h), or NULL. */
+	struct sql_row_checks *row_checks;
 	struct sql_joining *joining; /* change.h; NULL: the target alone */
 	const struct cl_table *table;
 	struct sql_query *query; /* INSERT: the source of rows; UPDATE, DELETE:
@@ -164,6 +169,7 @@ struct sql_bind {
 	 * them at this place: a view's owner, or 0 for the current role. */
 	struct sql_need *needs, *last_need;
 	uint32_t definer;
+	bool depends_on_role; /* a table has row-level security */
 };
 
 /* Where an expression stands. */

@@ -105,6 +105,10 @@ struct sql_rel {
 	enum sql_row_lock lock;
 	enum sql_row_wait lock_wait;
 	uint32_t lock_pos;
+	/* The condition, over the base row, that hides rows of a table from all
+	 * other expressions (rewrite/policy.h). NULL: none. */
+	struct expr *security;
+	struct sql_secured *secured; /* NULL: no policies apply */
 	struct sql_need *need; /* of a table or view that is named; else NULL */
 };
 

@@ -23,6 +23,7 @@ struct ex_func;
 struct sql_body;
 struct sql_deferred;
 struct sql_stored_names;
+struct sql_trigger_data; /* ast/ast_trigger.h */
 
 struct sql_env {
 	const struct cl_catalog *catalog;
@@ -70,6 +71,14 @@ struct sql_env {
 	 * are made when the statement ends. */
 	struct sql_deferred *deferred;
 	bool replica; /* session_replication_role: foreign keys are ignored */
+	/* Runs a stored trigger function; it is called with ex->arg. For a
+	 * BEFORE ROW or INSTEAD OF trigger, *out is a record of the relation's
+	 * row type, or NULL. The result and errors are in `a`. */
+	struct err *(*run_trigger)(void *arg, struct arena *a,
+	    const struct sql_trigger_data *data, struct val *out);
+	/* The trigger call that this statement is directly in, or NULL. The
+	 * statement can read its transition tables. */
+	const struct sql_trigger_data *trigger;
 	void (*notice)(void *arg, struct err *e); /* WARNING, NOTICE */
 	void *notice_arg;
 };
@@ -122,6 +131,9 @@ struct sql_prepared {
 	bool locks;       /* FOR UPDATE or its like, of any query in it */
 	bool calls_volatile;
 	bool calls_routines; /* it may run a stored routine, even indirectly */
+	/* It may fire triggers, also through foreign keys; and some of those
+	 * may run statements or wait for COMMIT. */
+	bool fires_triggers, triggers_run_sql;
 	/* Either is refused in a read-only transaction, by this name. */
 	const char *verb;
 	/* Open tables: env->catalog has to have them before sql_open, for which
@@ -238,6 +250,11 @@ struct err *sql_insert_where(
     struct sql_inserter *in, const struct sql_expr *where);
 struct err *sql_insert_row(struct sql_inserter *in, const struct val *vals);
 struct err *sql_insert_end(struct sql_inserter *in, uint64_t *rows);
+
+/* As sql_prepared.triggers_run_sql, for COPY FROM (CL_TRIGGER_INSERT) and
+ * TRUNCATE (CL_TRIGGER_TRUNCATE). */
+bool sql_triggers_run_sql(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, uint32_t event);
 
 /* For TRUNCATE in a transaction: deletes every row, and does nothing about
  * foreign keys. */

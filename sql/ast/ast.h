@@ -26,6 +26,7 @@ enum sql_stmt_kind {
 	SQL_STMT_CREATE_SEQUENCE,
 	SQL_STMT_CREATE_VIEW,
 	SQL_STMT_POLICY,      /* CREATE and ALTER */
+	SQL_STMT_CREATE_TRIGGER,
 	SQL_STMT_CREATE_TYPE, /* DOMAIN too */
 	SQL_STMT_ALTER_TYPE,  /* DOMAIN too */
 	SQL_STMT_ALTER_SEQUENCE,
@@ -331,6 +332,7 @@ struct sql_stmt {
 		struct sql_create_index *create_index;
 		struct sql_create_view *create_view;
 		struct sql_policy *policy; /* ast_policy.h */
+		struct sql_create_trigger *create_trigger; /* ast_trigger.h */
 		struct sql_create_type *create_type;
 		struct sql_alter_type *alter_type;
 		struct sql_create_database create_database;

@@ -235,6 +235,7 @@ enum sql_object {
 	SQL_OBJ_MATERIALIZED_VIEW,
 	SQL_OBJ_SEQUENCE,
 	SQL_OBJ_POLICY,
+	SQL_OBJ_TRIGGER,
 	SQL_OBJ_TYPE,
 	SQL_OBJ_DOMAIN,
 	SQL_OBJ_FUNCTION,
@@ -251,6 +252,7 @@ struct sql_drop {
 	bool concurrently;
 	bool force;  /* DROP DATABASE WITH (FORCE) */
 	bool search; /* DROP SEARCH INDEX */
+	const char *trigger; /* DROP TRIGGER: `names` has its table */
 };
 
 enum sql_alter_kind {

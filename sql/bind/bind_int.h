@@ -131,6 +131,7 @@ struct sql_plan {
 	struct sql_query *query;
 	struct sql_change *change;
 	bool writing_ctes; /* a WITH query changes data */
+	bool triggers_run_sql; /* as in sql_prepared */
 	uint32_t n_params;
 	struct sql_nested nested;
 	bool explain;

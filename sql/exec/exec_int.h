@@ -38,6 +38,7 @@ struct sql_exec {
 	struct sql_changed *changed;     /* tables that it changes */
 	struct sql_table_checks *checks; /* exec_check.c */
 	struct sql_family *family;       /* exec_foreign.c */
+	struct sql_firing *firing;       /* trigger/fire.h */
 	bool no_ties;                    /* foreign keys are somebody else's */
 	bool alone;     /* in a transaction of a part of its rows */
 	uint32_t ahead; /* levels of sql_cascade_ahead */
@@ -398,6 +399,8 @@ struct sql_batch {
 	struct expr **set;
 	struct sql_returning returning;
 	struct sql_indexes indexes;
+	struct sql_triggers *on_insert, *on_update; /* trigger/fire.h */
+	bool begun; /* BEFORE STATEMENT triggers have fired */
 	/* Rows that wait for values of sequences, so that all of them are drawn
 	 * at once. By table column; NULL: none waits. */
 	struct expr **late;

@@ -663,6 +663,8 @@ static const struct {
 	OTHERS},
     [SQL_ALTER_COLUMN_RESET] = {"ALTER COLUMN ... RESET",
 	gw_alter_column_storage, OTHERS},
+    [SQL_ALTER_ATTACH] = {"ATTACH PARTITION", NULL, OTHERS},
+    [SQL_ALTER_DETACH] = {"DETACH PARTITION", NULL, OTHERS},
     [SQL_ALTER_CLUSTER_ON] = {"CLUSTER ON", gw_alter_table_storage, OTHERS},
     [SQL_ALTER_SET_LOGGED] = {"SET LOGGED", gw_alter_table_storage, OTHERS},
     [SQL_ALTER_SET_UNLOGGED] = {"SET UNLOGGED", gw_alter_table_storage, OTHERS},

@@ -107,7 +107,7 @@ struct sql_constraints {
 struct sql_column_def {
 	const char *name;
 	int position;
-	struct sql_typename *type; /* NULL only in PARTITION OF, never here */
+	struct sql_typename *type; /* NULL only in PARTITION OF */
 	const struct sql_name *collation;
 	const char *compression; /* COMPRESSION x, or NULL */
 	struct sql_constraints constraints;
@@ -157,10 +157,10 @@ struct sql_create_table {
 	struct sql_like *likes;
 	uint32_t n_likes;
 	const struct sql_table_as *as; /* NULL: the columns are listed */
+	const struct sql_partition_by *partition_by; /* ast_partition.h */
+	const struct sql_partition_of *partition_of;
 	/* Parsed so that the refusal can name them: */
 	bool inherits; /* INHERITS (...) */
-	bool partition_by;
-	bool partition_of;
 	bool of_type;
 	const char *access_method; /* USING x, or NULL */
 	const char *tablespace;
@@ -282,6 +282,8 @@ enum sql_alter_kind {
 	SQL_ALTER_COMPRESSION,     /* name, word */
 	SQL_ALTER_COLUMN_SET,      /* name, options */
 	SQL_ALTER_COLUMN_RESET,    /* name, options without values */
+	SQL_ALTER_ATTACH,          /* partition */
+	SQL_ALTER_DETACH,          /* partition */
 	SQL_ALTER_CLUSTER_ON,      /* name of an index; NULL: WITHOUT CLUSTER */
 	SQL_ALTER_SET_LOGGED,
 	SQL_ALTER_ENABLE_ROW_SECURITY,
@@ -307,6 +309,7 @@ struct sql_alter_cmd {
 	bool all_triggers; /* ALL, as opposed to USER */
 	const char *word;
 	int32_t number;
+	const struct sql_partition_of *partition;
 	struct sql_column_def *column;
 	struct sql_constraint *constraint;
 	struct sql_expr *expr;
@@ -319,6 +322,7 @@ struct sql_alter_table {
 	bool if_exists;
 	struct sql_alter_cmd *cmds;
 	uint32_t n_cmds;
+	bool only;
 };
 
 /* ALTER ... RENAME of a table, column, constraint, index, schema, database,
@@ -329,6 +333,7 @@ struct sql_rename {
 	const char *part;     /* column or constraint, else NULL */
 	const char *to;
 	bool if_exists;
+	bool only;
 	enum sql_object holder; /* of a column: TABLE, VIEW or TYPE */
 };
 
@@ -418,6 +423,7 @@ struct sql_truncate {
 	struct sql_names tables;
 	bool restart;
 	bool cascade;
+	const bool *only; /* for each table */
 };
 
 #endif

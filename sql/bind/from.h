@@ -80,6 +80,8 @@ struct sql_rel {
 	bool aliased;
 	const struct cl_table *table;
 	uint32_t row_type; /* of a table or view; 0: its rows are `record` */
+	/* Of a partitioned table without ONLY (sql/partition/tree.h). */
+	const struct sql_part_node *partitions;
 	const struct sql_virtual *virtual;
 	struct sql_query *query;
 	struct sql_boundary

@@ -16,6 +16,7 @@
  * C stack (a gateway's fibers have little) than a flat one. */
 #include "sql/parse/pgparse.h"
 #include "base/stack.h"
+#include "sql/ast/ast_partition.h"
 #include "sql/ast/ast_role.h"
 #include "sql/ast/ast_routine.h"
 #include "sql/parse/duration.h"
@@ -69,6 +70,7 @@ extern void pg_query_exit_memory_context(MemoryContext ctx);
 extern void pg_query_free_error(PgQueryError *error);
 
 #include "sql/parse/pgparse_conv.inc"
+#include "sql/parse/pgparse_partition.inc"
 #include "sql/parse/pgparse_window.inc"
 
 #include "sql/parse/pgparse_ddl.inc"

@@ -211,6 +211,7 @@ rename_object(struct conv *c, const RenameStmt *q, struct sql_rename *s)
 		s->name = object_name(c, q->object);
 	else
 		s->name.name = dup(c, q->subname);
+	s->only = q->relation && !q->relation->inh;
 	if (q->relation && q->subname)
 		s->part = dup(c, q->subname);
 }
@@ -396,7 +397,7 @@ column_def(struct conv *c, const ColumnDef *q, struct sql_column_def *s)
 {
 	s->name = dup(c, q->colname);
 	s->position = at(c, q->location);
-	s->type = type_of(c, q->typeName);
+	s->type = q->typeName ? type_of(c, q->typeName) : NULL;
 	if (q->collClause)
 		s->collation = name_ptr(
 		    c, q->collClause->collname, q->collClause->location);
@@ -469,9 +470,12 @@ create_table(struct conv *c, const CreateStmt *q)
 	s->options = options(c, q->options);
 	s->temporary = q->relation->relpersistence == 't';
 	s->unlogged = q->relation->relpersistence == 'u';
-	s->partition_of = q->partbound;
+	if (q->partbound)
+		s->partition_of =
+		    partition_of(c, linitial(q->inhRelations), q->partbound);
 	s->inherits = q->inhRelations && !q->partbound;
-	s->partition_by = q->partspec;
+	if (q->partspec)
+		s->partition_by = partition_by(c, q->partspec);
 	s->of_type = q->ofTypename;
 	s->on_commit = on_commit(q->oncommit);
 	s->access_method = dup(c, q->accessMethod);
@@ -745,8 +749,8 @@ static const struct alter_name {
     {AT_DisableRowSecurity, SQL_ALTER_NOTHING, NULL},
     {AT_ForceRowSecurity, SQL_ALTER_OTHER, "FORCE ROW LEVEL SECURITY"},
     {AT_NoForceRowSecurity, SQL_ALTER_NOTHING, NULL},
-    {AT_AttachPartition, SQL_ALTER_OTHER, "ATTACH PARTITION"},
-    {AT_DetachPartition, SQL_ALTER_OTHER, "DETACH PARTITION"},
+    {AT_AttachPartition, SQL_ALTER_ATTACH, NULL},
+    {AT_DetachPartition, SQL_ALTER_DETACH, NULL},
     {AT_AddIdentity, SQL_ALTER_ADD_IDENTITY, NULL},
     {AT_SetIdentity, SQL_ALTER_SET_IDENTITY, NULL},
     {AT_DropIdentity, SQL_ALTER_DROP_IDENTITY, NULL},
@@ -808,6 +812,10 @@ alter_cmd(struct conv *c, const AlterTableCmd *q, struct sql_alter_cmd *s)
 	case SQL_ALTER_COLUMN_RESET:
 		s->options = options(c, castNode(List, q->def));
 		break;
+	case SQL_ALTER_ATTACH:
+	case SQL_ALTER_DETACH:
+		s->partition = partition_cmd(c, castNode(PartitionCmd, q->def));
+		break;
 	case SQL_ALTER_STATISTICS:
 		s->number = intVal(q->def);
 		break;
@@ -842,6 +850,7 @@ alter_table(struct conv *c, const AlterTableStmt *q, struct sql_alter_table *s)
 	if (s->object == SQL_OBJ_OTHER)
 		refuse(c, -1, feature_of(c, "ALTER", q->objtype));
 	s->table = relation(c, q->relation);
+	s->only = !q->relation->inh;
 	s->if_exists = q->missing_ok;
 	s->cmds =
 	    NEW_N(c->arena, struct sql_alter_cmd, (size_t)list_length(q->cmds));

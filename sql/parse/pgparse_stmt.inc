@@ -476,6 +476,8 @@ convert_drop(struct conv *c, const Node *n, struct sql_stmt *s)
 		s->kind = SQL_STMT_TRUNCATE;
 		s->u.truncate.tables =
 		    relations(c, ((const TruncateStmt *)n)->relations);
+		s->u.truncate.only =
+		    only_flags(c, ((const TruncateStmt *)n)->relations);
 		s->u.truncate.restart = ((const TruncateStmt *)n)->restart_seqs;
 		s->u.truncate.cascade =
 		    ((const TruncateStmt *)n)->behavior == DROP_CASCADE;

@@ -11,6 +11,8 @@ static _Atomic size_t stack_high;
 static int
 size_class(size_t size)
 {
+	if (size == FIBER_STACK_SESSION)
+		return 2;
 	ASSERT(size == FIBER_STACK_NODE || size == FIBER_STACK_GATEWAY);
 	return size == FIBER_STACK_GATEWAY;
 }

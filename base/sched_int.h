@@ -12,7 +12,7 @@
 /* Stacks kept for the next fiber, per size: to map and unmap one costs more
  * than what most fibers do. Few of their pages are ever touched. */
 #define STACK_POOL_BYTES (64u << 20)
-#define STACK_SIZES      2
+#define STACK_SIZES      3
 
 enum fiber_state {
 	FIBER_READY,   /* on sched.ready */

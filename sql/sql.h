@@ -144,6 +144,7 @@ struct sql_prepared {
 	uint32_t n_row_keys;
 	struct sql_plan *plan;
 	struct expr **pins; /* of BEGIN ATOMIC PARTITION */
+	struct expr *call;  /* of CALL (routine/call.h) */
 	struct expr *as_of; /* for sql_system_time; NULL: no such clause */
 	/* The privileges that each execution requires (bind/privilege.h). */
 	const struct sql_need *needs;

@@ -344,7 +344,7 @@ spawn(struct gw_worker *w, struct stream *stream,
 	*st = (struct start){
 	    w, stream, a, http ? arena_dup(a, http, sizeof *http) : NULL};
 	(void)fiber_spawn(
-	    world, "session", FIBER_STACK_GATEWAY, session_fiber, st);
+	    world, "session", FIBER_STACK_SESSION, session_fiber, st);
 }
 
 void

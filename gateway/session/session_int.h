@@ -60,6 +60,10 @@ struct gw_statement {
 	bool for_cursor; /* the query of DECLARE */
 	bool no_params;  /* of a simple query */
 	int64_t prepared_us;
+	/* Replaces sql_prepare, unless it is NULL. */
+	struct err *(*prepare)(const struct gw_statement *st, struct arena *a,
+	    const struct sql_env *env, struct sql_prepared **out);
+	const void *prepare_arg;
 	uint64_t query_id; /* for pg_stat_statements; 0: not computed yet */
 };
 
@@ -93,6 +97,10 @@ struct gw_portal {
 	/* Its own or its block's, with a reference; or NULL (txn_snapshot.h).
 	 */
 	struct gw_snapshot *snapshot;
+	/* While it runs: the portal that it runs inside, or NULL. */
+	struct gw_portal *outer;
+	uint16_t depth;              /* the length of that chain */
+	struct gw_overlay_view view; /* the write buffer when it was opened */
 	bool restartable; /* it runs to its end, and its rows can be taken back
 			   */
 	uint8_t restarts; /* for a newer snapshot */
@@ -171,6 +179,18 @@ struct gw_txn_columns {
 	struct arena *own;       /* that holds it */
 };
 
+/* What a session knows of statements inside statements (nested.h). */
+struct gw_nesting {
+	struct gw_portal *portal;      /* the innermost one that runs */
+	struct gw_activation *routine; /* likewise; both may be NULL */
+	uint64_t statements;           /* nested ones that have run */
+	uint64_t calls;                /* routines that have run */
+	/* Of a statement outside a block that writes; else NULL. */
+	struct sql_source *own_source;
+	bool promoted; /* the block began for the statement that runs */
+	struct gw_bodies *bodies; /* of SQL functions; NULL before the first */
+};
+
 struct gw_session {
 	uint32_t magic;
 	struct gw_worker *w;
@@ -191,6 +211,7 @@ struct gw_session {
 		struct buf body;
 	} in;
 	struct buf out;
+	uint64_t flushes; /* how often `out` was handed to the stream */
 	bool broken;      /* the connection is gone */
 	bool out_of_step; /* nothing more can be read: it ends, answered */
 
@@ -212,6 +233,8 @@ struct gw_session {
 	bool writer_waits; /* a statement that changes rows has called PL/pgSQL
 			    */
 	uint64_t statements_run;
+	uint64_t blocks_ended;
+	struct gw_nesting nesting;
 	struct map *sequences;  /* id -> what this session was given of it */
 	uint32_t last_sequence; /* lastval()'s; 0: none yet */
 	struct gw_ops ops;      /* operation ids */
@@ -328,6 +351,8 @@ struct err *gw_plan_check_columns(
  * give, which is e unless the catalog could not be asked. */
 struct err *gw_session_missing(
     struct gw_session *s, struct arena *a, struct err *e, uint64_t version);
+/* Changes when names may mean other objects, apart from catalog changes. */
+uint64_t gw_session_names_version(const struct gw_session *s);
 struct gw_plan *gw_plan_ref(struct gw_plan *p);
 void gw_plan_unref(struct gw_plan *p);
 void gw_session_env(struct gw_session *s, const struct cl_catalog *c,
@@ -429,6 +454,7 @@ struct err *gw_txn_definition(struct gw_session *s, struct gw_portal *p);
 /* The write set before a statement, and back to it when the statement failed.
  */
 struct gw_txn_mark {
+	uint64_t blocks_ended;
 	uint32_t notifications;
 	struct gw_overlay *overlay; /* NULL: none is kept */
 	struct gw_overlay_mark mark;

@@ -27,6 +27,9 @@ struct gw_overlay_rules {
 	bool repeatable;        /* the latter, with or without `reads` */
 	size_t bytes_max;       /* 0: none */
 	const char *bytes_name; /* the setting that says so */
+	uint16_t depth;         /* how many statements this one runs inside */
+	/* The state that it reads; NULL: the present one. */
+	const struct gw_overlay_view *view;
 };
 
 /* In `a`; it holds a reference to the overlay of a block (one of the
@@ -36,5 +39,9 @@ struct gw_overlay_rules {
 struct sql_source *gw_overlay_source_new(struct arena *a, struct gw_stmt *s,
     struct gw_overlay *o, const struct gw_overlay_rules *rules,
     const struct sql_env *env);
+/* Makes a statement that was a transaction by itself the first one of a block
+ * with these rules. Returns its overlay, with a reference for the block. */
+struct gw_overlay *gw_overlay_source_promote(
+    struct sql_source *s, const struct gw_overlay_rules *rules);
 
 #endif

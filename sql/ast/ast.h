@@ -25,7 +25,7 @@ enum sql_stmt_kind {
 	SQL_STMT_CREATE_ROLE,
 	SQL_STMT_CREATE_SEQUENCE,
 	SQL_STMT_CREATE_VIEW,
-	SQL_STMT_POLICY,      /* CREATE and ALTER */
+	SQL_STMT_POLICY, /* CREATE and ALTER */
 	SQL_STMT_CREATE_TRIGGER,
 	SQL_STMT_CREATE_TYPE, /* DOMAIN too */
 	SQL_STMT_ALTER_TYPE,  /* DOMAIN too */
@@ -60,6 +60,7 @@ enum sql_stmt_kind {
 	SQL_STMT_REINDEX,
 	SQL_STMT_EXTENSION, /* CREATE, and ALTER ... UPDATE */
 	SQL_STMT_DO,
+	SQL_STMT_CALL,
 	SQL_STMT_CREATE_FUNCTION,
 	SQL_STMT_DROP_FUNCTION,
 	SQL_STMT_ALTER_FUNCTION, /* COMMENT ON too */
@@ -345,6 +346,7 @@ struct sql_stmt {
 		struct sql_rename rename;
 		struct sql_drop drop;
 		struct sql_truncate truncate;
+		struct sql_expr *call; /* SQL_E_CALL */
 		struct sql_refresh refresh;
 		struct sql_comment comment;
 		struct sql_set set;

@@ -1,0 +1,146 @@
+/* Routines, triggers, policies and partitions: their bytes and their lookups.
+ */
+#include "cluster/catalog.h"
+#include "cluster/t/vec.h"
+
+static const struct cl_stored_sql one = {.text = STR("1")};
+static const struct cl_routine_arg args[] = {
+    {STR("a"), 23, CL_ARG_IN, &one}, {STR(""), 25, CL_ARG_OUT, NULL}};
+static const struct str words[] = {STR("x"), STR("")};
+static const uint32_t ids[] = {3};
+
+#define ONE "0131 00 00 00 00 00"
+
+static const struct sample {
+	struct cl_object o;
+	const char *hex;
+} samples[] = {
+    {{.kind = CL_ROUTINE,
+	 .u.routine = {.schema = 7,
+	     .owner = 10,
+	     .name = STR("f"),
+	     .form = CL_FUNCTION,
+	     .language = CL_LANGUAGE_SQL,
+	     .volatility = CL_STABLE,
+	     .n_args = 2,
+	     .args = args,
+	     .returns = 25,
+	     .body = {.text = STR("1")},
+	     .strict = true}},
+	"81 07 0a 0166 66 73 73 02 0161 17 69 01" ONE "00 19 6f 00 19" ONE
+	"4f 00 00"},
+    {{.kind = CL_TRIGGER,
+	 .u.trigger = {.relation = 20,
+	     .name = STR("t"),
+	     .routine = 21,
+	     .type = CL_TRIGGER_ROW | CL_TRIGGER_UPDATE,
+	     .n_args = 2,
+	     .args = words,
+	     .n_columns = 1,
+	     .columns = ids,
+	     .when = &one}},
+	"81 14 0174 15 11 02 0178 00  59 00 01 03  5a 00" ONE "00"},
+    {{.kind = CL_POLICY,
+	 .u.policy = {.table = 20,
+	     .name = STR("p"),
+	     .command = '*',
+	     .n_roles = 1,
+	     .roles = ids,
+	     .visible = &one}},
+	"81 14 0170 2a  63 00 01 03  64 00" ONE "00"},
+    {{.kind = CL_TABLE,
+	 .u.table = {.name = STR("t"),
+	     .next_column = 1,
+	     .row_security = true,
+	     .partitioning = {.parent = 20, .bound = &one}}},
+	"81 00 00 00 0174 00 00 00 00 00 00 00 01  66 00  6c 00 14  6d 00" ONE
+	"00"},
+};
+#define N_SAMPLES (sizeof samples / sizeof *samples)
+
+static struct arena *arena;
+static enum cl_kind hostile_kind;
+
+static void
+check_canonical(struct str bytes)
+{
+	struct cl_object o;
+	struct buf b;
+
+	if (cl_object_decode(arena, hostile_kind, 1, bytes, &o))
+		return;
+	buf_init(&b, arena);
+	cl_object_encode(&b, &o);
+	CHECK(str_eq(buf_view(&b), bytes));
+}
+
+static void
+objects_match_their_vectors(void)
+{
+	for (const struct sample *s = samples; s < samples + N_SAMPLES; s++) {
+		struct cl_object back;
+		struct buf b;
+
+		arena = vec_arena();
+		buf_init(&b, arena);
+		cl_object_encode(&b, &s->o);
+		GOLDEN(&b, s->hex);
+		MUST(!cl_object_decode(
+		    arena, s->o.kind, 1, vec_unhex(s->hex), &back));
+		CHECK(cl_object_level(&back) == CL_LEVEL_ROUTINES);
+		hostile_kind = s->o.kind;
+		check_canonical(vec_unhex(s->hex));
+		vec_hostile(vec_unhex(s->hex), check_canonical);
+	}
+}
+
+static const struct cl_object *
+routine(uint32_t id, uint32_t schema, const char *name, uint32_t n_args)
+{
+	struct cl_object *o = arena_dup(arena, &samples[0].o, sizeof *o);
+
+	o->id = o->u.routine.id = id;
+	o->u.routine.schema = schema;
+	o->u.routine.name = str_c(name);
+	o->u.routine.n_args = n_args;
+	cl_routine_sign(arena, &o->u.routine);
+	return o;
+}
+
+static uint32_t
+sum_of_ids(const struct cl_catalog *c, uint32_t schema, const char *name)
+{
+	const struct cl_routine *r;
+	uint32_t sum = 0;
+
+	for (size_t at = 0; (r = cl_routine_each(c, schema, str_c(name), &at));)
+		sum += r->id;
+	return sum;
+}
+
+static void
+overloads_are_found_by_schema_and_name(void)
+{
+	struct cl_catalog *empty = cl_catalog_new(), *c;
+	const struct cl_object *all[5];
+
+	arena = vec_arena();
+	all[0] = routine(1, 7, "f", 0);
+	all[1] = routine(2, 7, "f", 2);
+	all[2] = routine(4, 7, "fa", 0);
+	all[3] = routine(8, 8, "f", 0);
+	all[4] = routine(16, 7, "e", 1);
+	c = cl_catalog_apply(empty, 1, all, 5);
+	CHECK(sum_of_ids(c, 7, "f") == 3);
+	CHECK(sum_of_ids(c, 7, "fa") == 4);
+	CHECK(sum_of_ids(c, 7, "e") == 16);
+	CHECK(sum_of_ids(c, 8, "f") == 8);
+	CHECK(sum_of_ids(c, 8, "g") == 0);
+	CHECK(sum_of_ids(empty, 7, "f") == 0);
+	cl_catalog_unref(c);
+	cl_catalog_unref(empty);
+}
+
+CU_MAIN("routine", {"objects_match_their_vectors", objects_match_their_vectors},
+    {"overloads_are_found_by_schema_and_name",
+	overloads_are_found_by_schema_and_name})

@@ -153,7 +153,9 @@ payload_equal(const struct expr *x, const struct expr *y)
 	case EX_PARAM:
 		return x->u.param == y->u.param;
 	case EX_CALL:
-		return x->u.func == y->u.func &&
+		return (x->u.func == y->u.func ||
+			   (x->u.func->stored &&
+			       x->u.func->id == y->u.func->id)) &&
 		       (!x->u.func->wants_call ||
 			   same_names(x->shape, y->shape));
 	case EX_TYPMOD:
@@ -354,7 +356,8 @@ travels(const struct expr *e, int depth, uint32_t *n_nodes)
 	/* void and record are in no row. */
 	if (e->node == EX_CONST && !e->u.con.null && !ex_type(e->type)->row_enc)
 		return false;
-	if (e->node == EX_CALL && e->u.func->volatility != EX_IMMUTABLE)
+	if (e->node == EX_CALL &&
+	    (e->u.func->volatility != EX_IMMUTABLE || e->u.func->stored))
 		return false;
 	if (ex_check_node(e))
 		return false;

@@ -82,7 +82,8 @@ static bool
 varies(const struct expr *e)
 {
 	if (e->node == EX_CALL)
-		return e->u.func->volatility == EX_VOLATILE || e->u.func->set;
+		return e->u.func->volatility == EX_VOLATILE || e->u.func->set ||
+		       (e->u.func->stored && !e->u.func->early);
 	return e->node == EX_COLUMN;
 }
 

@@ -4,6 +4,7 @@
 #include "sql/bind/user_type.h"
 #include "sql/exec/explain.h"
 #include "sql/exec/modify.h"
+#include "sql/routine/resolve.h"
 #include "sql/system_time.h"
 
 /* ---- prepare ---- */
@@ -162,6 +163,7 @@ note_effects(const struct sql_bind *b, const struct sql_stmt *inner,
 	p->indivisible = p->plan->writing_ctes || inner->kind == SQL_STMT_MERGE;
 	p->locks = b->locks != NULL;
 	p->calls_volatile = b->calls_volatile;
+	p->calls_routines |= b->calls_routines || sql_calls_indirectly(b);
 	if (p->writes)
 		p->verb =
 		    inner->kind == SQL_STMT_INSERT ? "INSERT" : sql_tag(inner);
@@ -335,6 +337,7 @@ prepare_utility(
 	if (table_query(s) && b->n_params)
 		TRY(cursor_params(b, table_query(s)));
 	p->utility = true;
+	p->calls_routines |= b->calls_routines;
 	p->n_params = b->n_params;
 	p->params = NEW_N(a, uint32_t, b->n_params + 1);
 	for (uint32_t i = 0; i < b->n_params; i++)

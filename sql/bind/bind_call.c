@@ -4,7 +4,7 @@
 #include "sql/bind/match.h"
 #include "sql/bind/routine.h"
 #include "sql/bind/user_value.h"
-#include "sql/bind/value.h"
+#include "sql/routine/resolve.h"
 
 /* This function reports the type of an unknown literal as it is. */
 #define FN_PG_TYPEOF 1410020
@@ -139,8 +139,8 @@ is_ours(const struct sql_name *n)
 				strcmp(n->schema, "information_schema") == 0);
 }
 
-static struct err *
-check_names(struct sql_bind *b, const struct sql_expr *e)
+struct err *
+sql_check_argument_names(struct sql_bind *b, const struct sql_expr *e)
 {
 	const char *const *names = e->u.call->arg_names;
 
@@ -265,9 +265,12 @@ sql_bind_call(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 	struct arena *a = c->b->arena;
 	struct sql_extension_call member;
 
-	TRY(check_names(c->b, e));
+	TRY(sql_check_argument_names(c->b, e));
 	if (call->name.schema && strcmp(call->name.schema, "pg_temp") == 0)
 		return sql_bind_temp_call(c, e, args, n, out);
+	TRY(sql_bind_routine_call(c, e, args, n, out));
+	if (*out)
+		return NULL;
 	TRY(sql_extension_call(a, c->b->env, &call->name, &member));
 	if (is_ours(&call->name) || member.extension)
 		return bind_func(c, e, member.function, args, n, out);
@@ -280,11 +283,7 @@ sql_bind_call(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 		    e->position);
 	if (call->name.schema && strcmp(call->name.schema, "pg_catalog") != 0) {
 		TRY(sql_bind_type_call(c->b, e, args, n, out));
-		return *out ? NULL
-			    : err_at(ERR(a, ERRCODE_UNDEFINED_FUNCTION,
-					 "function %s.%s does not exist",
-					 call->name.schema, call->name.name),
-				  e->position);
+		return *out ? NULL : sql_no_routine(a, "function", e, args, n);
 	}
 	if (!call->arg_names && sql_is_aggregate_call(e, n))
 		return sql_bind_aggregate(c, e, args, n, out);

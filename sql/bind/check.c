@@ -176,6 +176,7 @@ sql_default_define(struct arena *a, const struct sql_env *env,
 	column->n_default_types = 0;
 	for (uint32_t i = 0; i < b.env->stored->n; i++)
 		if (b.env->stored->references[i].kind == CL_TYPE ||
+		    b.env->stored->references[i].kind == CL_ROUTINE ||
 		    b.env->stored->references[i].kind == CL_EXTENSION)
 			types[column->n_default_types++] =
 			    b.env->stored->references[i];
@@ -192,8 +193,12 @@ default_env(struct sql_bind *b, const struct cl_column *column)
 	struct sql_env *env;
 	struct ex_env *ex;
 
-	if (!column->n_default_types)
-		return b->env;
+	if (!column->n_default_types) {
+		/* It called no stored function, so it must not find one. */
+		env = arena_dup(b->arena, b->env, sizeof *env);
+		env->n_path = 0;
+		return env;
+	}
 	env = sql_stored_env(b->arena, b->env, &stored);
 	ex = arena_dup(b->arena, env->ex, sizeof *ex);
 	ex->relation_id = b->env->ex->relation_id;

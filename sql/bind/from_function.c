@@ -1,6 +1,6 @@
 /* Binds functions in FROM: ROWS FROM, column definition lists, ORDINALITY. */
 #include "expr/set.h"
-#include "sql/bind/value.h"
+#include "sql/routine/resolve.h"
 
 static struct err *
 syntax_error(struct sql_bind *b, const char *message, int position)
@@ -75,6 +75,7 @@ find_shape(struct sql_bind *b, const struct sql_field_defs *defs,
 		    defs->items[0].position);
 	TRY(shape_of_defs(b, defs, &c->shape));
 	c->call->shape = c->shape;
+	sql_routine_set_shape(c->call);
 	return NULL;
 }
 

@@ -4,7 +4,7 @@
 #include "sql/bind/stored.h"
 #include "sql/bind/system_column.h"
 #include "sql/bind/trace.h"
-#include "sql/bind/value.h"
+#include "sql/routine/resolve.h"
 
 bool
 sql_column_visible(const struct cl_column *c)
@@ -480,9 +480,15 @@ row_function(struct sql_ectx *c, const struct found *f,
 {
 	const char *name = e->u.column.parts[e->u.column.n - 1];
 	struct expr **row = NEW(c->b->arena, struct expr *);
+	struct sql_call call = {.name = {.name = name}};
+	struct sql_expr as_call = {
+	    .kind = SQL_E_CALL, .position = e->position, .u.call = &call};
 	const struct ex_func *func;
 
 	TRY(whole_row(c, f, e->position, row));
+	TRY(sql_bind_routine_call(c, &as_call, row, 1, out));
+	if (*out)
+		return NULL;
 	if (ex_find_func(c->b->arena, str_c(name), &(*row)->type, 1, &func) ||
 	    func->set || func->volatility == EX_VOLATILE)
 		return sql_missing_column(c, f->item->name, name, e->position);
@@ -499,6 +505,8 @@ variable(struct sql_ectx *c, const struct sql_expr *e, struct expr **out)
 	bool open = false;
 
 	*out = NULL;
+	if (c->b->env->body)
+		e = sql_body_argument(c->b, e);
 	if (!e->u.column.variable)
 		return NULL;
 	if (n == 1 && !e->u.column.star)

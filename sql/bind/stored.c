@@ -6,6 +6,7 @@
 #include "sql/bind/column_use.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
+#include "sql/routine/resolve.h"
 
 /* ---- environments ---- */
 
@@ -62,6 +63,7 @@ nested_env(struct arena *a, const struct sql_env *env, struct ex_env **ex)
 	(*ex)->relation_id = relation_id_ev;
 	(*ex)->relation_arg = copy;
 	copy->ex = *ex;
+	copy->body = NULL;
 	copy->stored = NEW(a, struct sql_stored_names);
 	copy->stored->arena = a;
 	copy->stored->session = session;
@@ -139,7 +141,7 @@ sql_stored_find(
 		const struct cl_reference *r = &s->references[i];
 
 		if ((r->kind == CL_TYPE) == type && !cl_reference_is_label(r) &&
-		    str_eq(r->name, str_c(n->name)) &&
+		    r->kind != CL_ROUTINE && str_eq(r->name, str_c(n->name)) &&
 		    str_eq(r->qualifier, str_c(n->schema)))
 			return r;
 	}
@@ -207,6 +209,25 @@ sql_stored_note_extension(const struct sql_env *env, uint32_t id)
 	if (env->stored && env->stored->recording)
 		append_note(env->stored, CL_EXTENSION, STR(""), STR(""))->id =
 		    id;
+}
+
+void
+sql_stored_note_routine(const struct sql_env *env, const struct sql_name *n,
+    const struct cl_routine *r)
+{
+	struct sql_stored_names *s = env->stored;
+	struct cl_reference *note;
+
+	if (!s || !s->recording)
+		return;
+	for (const struct cl_reference *x = s->references;
+	     x < s->references + s->n; x++)
+		if (x->kind == CL_ROUTINE && x->id == r->id &&
+		    str_eq(x->qualifier, str_c(n->schema)))
+			return;
+	note = append_note(s, CL_ROUTINE, str_c(n->schema), str_c(n->name));
+	note->id = r->id;
+	note->schema = r->schema;
 }
 
 void

@@ -39,6 +39,13 @@ input_of(struct expr *e, void *arg, struct expr **out)
 	return NULL;
 }
 
+static bool
+is_stored_call(const struct expr *e, void *arg)
+{
+	(void)arg;
+	return e->node == EX_CALL && e->u.func->stored;
+}
+
 /* e as bytes; `what` is "index expression" or "index predicate". */
 static struct err *
 encode(struct indexing *x, struct expr *e, const char *what, struct str *out)
@@ -50,6 +57,13 @@ encode(struct indexing *x, struct expr *e, const char *what, struct str *out)
 	if (sql_expr_mutable(e))
 		return ERR(x->b.arena, ERRCODE_INVALID_OBJECT_DEFINITION,
 		    "functions in %s must be marked IMMUTABLE", what);
+	if (sql_expr_any(e, is_stored_call, NULL))
+		return err_hint(
+		    ERR(x->b.arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+			"this stored function is not supported in an %s", what),
+		    "Only an IMMUTABLE function in LANGUAGE sql whose body is "
+		    "a "
+		    "single immutable expression can be indexed.");
 	/* Folded as those of queries are, which are compared with it. */
 	TRY(sql_expr_rewrite(x->b.arena, ex_fold(&ctx, e), &how, &e));
 	if (!ex_can_travel(e))
@@ -316,7 +330,7 @@ bind_method(struct indexing *x, const struct sql_create_index *ci)
 	return NULL;
 }
 
-/* Keeps the types, labels and extensions that the expressions name.
+/* Keeps the types, labels, functions and extensions that the expressions name.
  */
 static void
 note_types(struct indexing *x)
@@ -329,6 +343,7 @@ note_types(struct indexing *x)
 	x->out->n_references = 0;
 	for (uint32_t i = 0; i < all.n_references; i++)
 		if (all.references[i].kind == CL_TYPE ||
+		    all.references[i].kind == CL_ROUTINE ||
 		    all.references[i].kind == CL_EXTENSION)
 			types[x->out->n_references++] = all.references[i];
 }
@@ -340,6 +355,7 @@ sql_bind_index(struct arena *a, const struct sql_env *env,
 {
 	struct indexing x = {
 	    .b = {.arena = a,
+		.inline_all = true,
 		.env = env->stored ? env : sql_recording_env(a, env)},
 	    .t = t,
 	    .out = out};

@@ -1,0 +1,222 @@
+/* Inlining: the call of an SQL function whose body is a single expression is
+ * replaced by that expression, so that the planner and the nodes can use it. */
+#include "expr/set.h"
+#include "sql/bind/check.h"
+#include "sql/bind/privilege.h"
+#include "sql/bind/stored.h"
+#include "sql/routine/resolve.h"
+
+#define DEPTH_MAX 16
+/* Calls that are inlined into one call, at any depth. */
+#define CALLS_MAX 200
+/* The size of a body, and that of an argument that it may repeat. */
+#define BODY_NODES_MAX     2000
+#define REPEATED_NODES_MAX 24
+
+/* The expression of `SELECT expression`; NULL for any other body. */
+static const struct sql_expr *
+single_expression(struct arena *a, const struct cl_routine *r)
+{
+	const struct sql_select *s;
+	struct sql_stmt *stmts;
+	size_t n;
+
+	if (sql_body_parse(a, r, &stmts, &n) || n != 1 ||
+	    stmts->kind != SQL_STMT_SELECT || stmts->as_of)
+		return NULL;
+	s = stmts->u.select;
+	if (s->kind != SQL_SELECT_PLAIN || s->with || s->distinct ||
+	    s->distinct_on.n || s->targets.n != 1 || s->n_from || s->where ||
+	    s->group.n || s->having || s->n_windows || s->order.n || s->limit ||
+	    s->offset || s->n_locking ||
+	    sql_check_self_contained(a, s->targets.items[0].expr, ""))
+		return NULL;
+	return s->targets.items[0].expr;
+}
+
+static bool
+may_inline(const struct sql_bind *b, const struct sql_callable *f)
+{
+	const struct sql_stored_names *stored = b->env->stored;
+	const struct cl_routine *r = f->routine;
+	uint32_t depth = 0;
+
+	if (r->language != CL_LANGUAGE_SQL || r->form != CL_FUNCTION ||
+	    r->returns_set || r->security_definer || r->settings.len ||
+	    f->func.columns.n || ex_type_is_record(f->result.type) ||
+	    f->result.type == EX_VOID)
+		return false;
+	if (b->inline_all ? r->volatility != CL_IMMUTABLE
+			  : stored && (stored->recording || stored->trace))
+		return false;
+	for (const struct sql_body *x = b->env->body; x; x = x->up)
+		if (x->callable->routine->id == r->id || ++depth == DEPTH_MAX)
+			return false;
+	return true;
+}
+
+static bool
+exceeds(const struct expr *e, void *arg)
+{
+	(void)e;
+	return (*(uint32_t *)arg)-- == 0;
+}
+
+static bool
+is_larger(const struct expr *e, uint32_t nodes)
+{
+	return sql_expr_any(e, exceeds, &nodes);
+}
+
+/* Subqueries are calls that are not immutable and want their call site. */
+static bool
+is_costly(const struct expr *e, void *arg)
+{
+	const struct ex_func *f = e->node == EX_CALL ? e->u.func : NULL;
+
+	(void)arg;
+	return f && (f->stored || f->volatility == EX_VOLATILE ||
+			(f->volatility == EX_STABLE && f->wants_call));
+}
+
+/* Whether the body may evaluate an argument any number of times. */
+static bool
+is_repeatable(const struct sql_bind *b, const struct expr *arg)
+{
+	return !is_larger(
+		   arg, b->inline_all ? BODY_NODES_MAX : REPEATED_NODES_MAX) &&
+	       !sql_expr_any(arg, is_costly, NULL) &&
+	       !sql_expr_returns_set(arg) && !arg->collation.id;
+}
+
+/* Binds the body over parameters, in `inner`; NULL if that fails. */
+static struct expr *
+bind_body(struct sql_bind *inner, const struct sql_callable *f,
+    const struct sql_expr *tree)
+{
+	struct sql_ectx c = {.b = inner, .clause = "inlined functions"};
+	const struct cl_routine *r = f->routine;
+	struct expr *e;
+
+	inner->params = NEW_N(inner->arena, struct sql_param, r->n_args + 1);
+	for (uint32_t k = 0; k < r->n_args; k++)
+		if (cl_arg_is_input(&r->args[k]))
+			inner->params[inner->n_params++].type = f->args[k].type;
+	if (sql_check_stack(inner->arena, 0) || sql_bind_expr(&c, tree, &e) ||
+	    sql_settle_text(inner, e, &e) ||
+	    !sql_body_coerce(inner, e, &f->result, &e) ||
+	    is_larger(e, BODY_NODES_MAX) || inner->sets_config ||
+	    (r->volatility == CL_IMMUTABLE && sql_expr_mutable(e)) ||
+	    (r->volatility == CL_STABLE && sql_expr_volatile(e)))
+		return NULL;
+	return e;
+}
+
+static struct err *
+substitute(struct expr *e, void *arg, struct expr **out)
+{
+	const struct expr *call = arg;
+
+	*out = e->node == EX_PARAM ? call->args[e->u.param - 1] : NULL;
+	return NULL;
+}
+
+static bool
+is_lenient(const struct expr *e, void *arg)
+{
+	(void)arg;
+	return e->node == EX_CALL
+		   ? !e->u.func->strict
+		   : e->node != EX_PARAM && e->node != EX_CONST &&
+			 e->node != EX_TYPMOD && e->node != EX_NOT;
+}
+
+static bool
+is_param(const struct expr *e, void *arg)
+{
+	return e->node == EX_PARAM && e->u.param == *(uint32_t *)arg;
+}
+
+/* Makes `body` NULL if any argument is, unless it is so by itself. */
+static struct expr *
+make_strict(struct sql_bind *b, const struct expr *call, struct expr *body)
+{
+	struct expr **args =
+	    NEW_N(b->arena, struct expr *, 2 * call->n_args + 1);
+	bool lenient = sql_expr_any(body, is_lenient, NULL);
+	uint32_t n = 0;
+
+	for (uint32_t param = 1; param <= call->n_args; param++) {
+		struct expr *x;
+
+		if (!lenient && sql_expr_any(body, is_param, &param))
+			continue;
+		x = ex_op(
+		    b->arena, EX_PARAM, call->args[param - 1]->type, NULL, 0);
+		x->u.param = param;
+		args[n++] = sql_node_of(b, EX_IS_NULL, EX_BOOL, &x, 1, 0);
+		args[n++] = ex_const(b->arena, val_null(body->type));
+	}
+	args[n++] = body;
+	return n == 1 ? body : sql_node_of(b, EX_CASE, body->type, args, n, 0);
+}
+
+/* The statement takes over what binding the body has found. */
+static void
+adopt(struct sql_bind *b, const struct sql_bind *inner)
+{
+	for (const struct sql_need *n = inner->needs; n; n = n->next)
+		sql_bind_need(b, n->kind, n->id, n->privileges)->role = 0;
+	b->calls_routines |= inner->calls_routines;
+	if (inner->calls_volatile)
+		sql_note_volatile(b);
+}
+
+/* The result looks like the call: it has no typmod, and the call's domain. */
+static struct expr *
+in_place_of(struct sql_bind *b, const struct expr *call, struct expr *e)
+{
+	if (e->node == EX_TYPMOD || e->node == EX_PARAM ||
+	    (e->node == EX_CALL && e->u.func->columns.n))
+		e = sql_node_of(b, EX_COALESCE, e->type, &e, 1, 0);
+	else
+		e = arena_dup(b->arena, e, sizeof *e);
+	e->typmod = -1;
+	e->domain = call->domain;
+	e->position = call->position;
+	return e;
+}
+
+struct expr *
+sql_inline(struct sql_bind *b, struct expr *call)
+{
+	const struct sql_callable *f = sql_callable_of(call);
+	const struct sql_env *env = b->env;
+	struct sql_bind inner = {
+	    .arena = b->arena, .inline_all = b->inline_all};
+	struct sql_rewrite how = {.before = substitute, .arg = call};
+	uint32_t budget = CALLS_MAX;
+	struct sql_body body = {f, env->body,
+	    env->body && env->body->budget ? env->body->budget : &budget};
+	const struct sql_expr *tree;
+	struct expr *e;
+
+	if (!may_inline(b, f) || !*body.budget || b->sets_config)
+		return call;
+	--*body.budget;
+	for (uint32_t i = 0; i < call->n_args; i++)
+		if (!is_repeatable(b, call->args[i]))
+			return call;
+	tree = single_expression(b->arena, f->routine);
+	if (!tree)
+		return call;
+	inner.env = sql_body_env(
+	    b->arena, env->stored ? env->stored->session : env, &body);
+	e = bind_body(&inner, f, tree);
+	if (e && f->routine->strict)
+		e = make_strict(b, call, e);
+	if (!e || sql_expr_rewrite(b->arena, e, &how, &e))
+		return call;
+	adopt(b, &inner);
+	return in_place_of(b, call, e);
+}

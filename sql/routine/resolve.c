@@ -1,0 +1,321 @@
+/* Overload resolution among stored routines and built-in functions. */
+#include "sql/routine/resolve.h"
+
+#include "expr/resolve_int.h"
+#include "sql/access/need.h"
+#include "sql/bind/stored.h"
+#include "sql/bind/system.h"
+#include "sql/bind/user_type.h"
+
+struct search {
+	struct sql_bind *b;
+	const struct sql_call *call;
+	struct expr *const *args;
+	uint32_t n;
+	uint32_t *types; /* of the arguments */
+	bool procedure;
+	struct sql_match *matches;
+	uint32_t n_matches, cap;
+};
+
+/* ---- messages ---- */
+
+const char *
+sql_call_signature(struct arena *a, const struct sql_expr *e,
+    struct expr *const *args, uint32_t n)
+{
+	const struct sql_call *call = e->u.call;
+	struct buf b;
+
+	buf_init(&b, a);
+	if (call->name.schema)
+		buf_printf(&b, "%s.", call->name.schema);
+	buf_printf(&b, "%s(", call->name.name);
+	for (uint32_t i = 0; i < n; i++) {
+		uint32_t type =
+		    args[i]->domain ? args[i]->domain : args[i]->type;
+
+		buf_str(&b, str_c(i ? ", " : ""));
+		if (call->arg_names && call->arg_names[i])
+			buf_printf(&b, "%s => ", call->arg_names[i]);
+		buf_str(&b, str_c(ex_type_format(a, type, -1)));
+	}
+	buf_u8(&b, ')');
+	return buf_cstr(&b);
+}
+
+struct err *
+sql_no_routine(struct arena *a, const char *what, const struct sql_expr *e,
+    struct expr *const *args, uint32_t n)
+{
+	return err_at(
+	    err_hint(ERR(a, ERRCODE_UNDEFINED_FUNCTION, "%s %s does not exist",
+			 what, sql_call_signature(a, e, args, n)),
+		"No %s matches the given name and argument types. You might "
+		"need to add explicit type casts.",
+		what),
+	    e->position);
+}
+
+static struct err *
+not_unique(const struct search *s, const struct sql_expr *e)
+{
+	const char *what = s->procedure ? "procedure" : "function";
+	struct arena *a = s->b->arena;
+
+	return err_at(
+	    err_hint(ERR(a, ERRCODE_AMBIGUOUS_FUNCTION, "%s %s is not unique",
+			 what, sql_call_signature(a, e, s->args, s->n)),
+		"Could not choose a best candidate %s. You might need to add "
+		"explicit type casts.",
+		what),
+	    e->position);
+}
+
+/* ---- candidates ---- */
+
+static uint32_t
+variadic_element(uint32_t type)
+{
+	if (type == EX_ANYARRAY)
+		return EX_ANYELEMENT;
+	if (type == EX_ANYCOMPATIBLEARRAY)
+		return EX_ANYCOMPATIBLE;
+	if (ex_type_kind(type) == EX_KIND_DOMAIN)
+		return type & ~EX_USER_ARRAY;
+	return type == EX_ANY ? type : ex_type_elem(type);
+}
+
+static bool
+is_passed(const struct search *s, const struct cl_routine_arg *arg)
+{
+	return s->procedure || cl_arg_is_input(arg);
+}
+
+static uint32_t
+arg_named(const struct search *s, const struct cl_routine *r, const char *name)
+{
+	uint32_t k = 0;
+
+	while (k < r->n_args && !(is_passed(s, &r->args[k]) &&
+				    str_eq(r->args[k].name, str_c(name))))
+		k++;
+	return k;
+}
+
+/* Assigns the call's arguments to those of m->routine; false if it cannot be
+ * called in this form. */
+static bool
+assign(const struct search *s, struct sql_match *m)
+{
+	const struct cl_routine *r = m->routine;
+	const char *const *names = s->call->arg_names;
+	bool given[CL_ROUTINE_ARGS_MAX] = {false};
+	uint32_t next = 0;
+
+	for (uint32_t i = 0; i < s->n; i++) {
+		uint32_t k;
+
+		while (next < r->n_args && !is_passed(s, &r->args[next]))
+			next++;
+		k = names && names[i] ? arg_named(s, r, names[i]) : next;
+		if (k == r->n_args || (given[k] && !m->packs))
+			return false;
+		m->packs =
+		    r->args[k].mode == CL_ARG_VARIADIC && !s->call->variadic;
+		if (m->packs && names)
+			return false;
+		given[k] = true;
+		next += !m->packs;
+		m->at[i] = k;
+		m->declared[i] = m->packs ? variadic_element(r->args[k].type)
+					  : r->args[k].type;
+	}
+	for (uint32_t k = 0; k < r->n_args; k++)
+		if (!given[k] && is_passed(s, &r->args[k]) &&
+		    !r->args[k].default_value)
+			return false;
+	return true;
+}
+
+static struct sql_match
+new_match(const struct search *s, const struct cl_routine *r, uint32_t rank)
+{
+	return (struct sql_match){.routine = r,
+	    .at = NEW_N(s->b->arena, uint32_t, s->n + 1),
+	    .declared = NEW_N(s->b->arena, uint32_t, s->n + 1),
+	    .rank = rank};
+}
+
+static uint32_t
+base_type(const struct search *s, uint32_t type)
+{
+	return sql_type_declared(s->b->env->catalog, type).type;
+}
+
+/* How many arguments have exactly the declared type, domains included. */
+static uint32_t
+n_exact(const struct search *s, const struct sql_match *m)
+{
+	uint32_t n = 0;
+
+	for (uint32_t i = 0; i < s->n; i++)
+		n += m->declared[i] ==
+		     (s->args[i]->domain ? s->args[i]->domain : s->types[i]);
+	return n;
+}
+
+/* Of two candidates with the same base types only one stays: the one with the
+ * better domains, then the earlier in the path, then the one that is not
+ * variadic. */
+static void
+add(struct search *s, const struct sql_match *m)
+{
+	for (struct sql_match *x = s->matches; x < s->matches + s->n_matches;
+	     x++) {
+		uint32_t i = 0;
+		int order;
+
+		while (i < s->n && base_type(s, x->declared[i]) ==
+				       base_type(s, m->declared[i]))
+			i++;
+		if (i < s->n)
+			continue;
+		order = (int)n_exact(s, m) - (int)n_exact(s, x);
+		order = order ? order : (int)x->rank - (int)m->rank;
+		order = order ? order : x->packs - m->packs;
+		if (order > 0)
+			*x = *m;
+		x->ambiguous |= order == 0;
+		return;
+	}
+	s->matches = arena_more(
+	    s->b->arena, s->matches, s->n_matches, &s->cap, sizeof *m);
+	s->matches[s->n_matches++] = *m;
+}
+
+static void
+add_routine(struct search *s, const struct cl_routine *r, uint32_t rank)
+{
+	struct sql_match m = new_match(s, r, rank);
+
+	if (assign(s, &m))
+		add(s, &m);
+}
+
+static void
+add_schema(struct search *s, uint32_t schema, uint32_t rank)
+{
+	const struct cl_routine *r;
+	size_t at = 0;
+
+	while ((r = cl_routine_each(s->b->env->catalog, schema,
+		    str_c(s->call->name.name), &at)))
+		add_routine(s, r, rank);
+}
+
+/* Stored SQL sees only the routines that it called when it was stored. They
+ * were preferred to any built-in function then. */
+static void
+add_noted(struct search *s, const struct sql_stored_names *stored)
+{
+	for (uint32_t i = 0; i < stored->n; i++) {
+		const struct cl_reference *r = &stored->references[i];
+		const struct cl_object *o;
+
+		if (r->kind != CL_ROUTINE ||
+		    !str_eq(r->name, str_c(s->call->name.name)) ||
+		    !str_eq(r->qualifier, str_c(s->call->name.schema)))
+			continue;
+		o = cl_find(s->b->env->catalog, CL_ROUTINE, r->id);
+		if (o)
+			add_routine(s, &o->u.routine, 0);
+	}
+}
+
+static struct err *
+add_routines(struct search *s)
+{
+	const struct sql_env *env = s->b->env;
+	uint32_t schema;
+
+	if (env->stored && !env->stored->recording) {
+		add_noted(s, env->stored);
+		return NULL;
+	}
+	if (!s->call->name.schema) {
+		for (uint32_t i = 0; i < env->n_path; i++)
+			add_schema(s, env->path[i], i + 2);
+		return NULL;
+	}
+	schema = sql_schema_id(
+	    env->catalog, env->database, str_c(s->call->name.schema));
+	add_schema(s, schema, 2);
+	return s->n_matches ? sql_require_schema(s->b->arena, env, schema)
+			    : NULL;
+}
+
+/* The best built-in function competes with the routines. */
+static void
+add_built_in(struct search *s)
+{
+	const struct ex_call_form form = {str_c(s->call->name.name), s->types,
+	    s->n, s->call->arg_names, s->call->variadic};
+	struct sql_match m = new_match(s, NULL, 1);
+	struct arena *a = s->b->arena;
+	const struct ex_func *f;
+	const struct ex_agg *g;
+
+	if (ex_agg_exists(form.name) && s->n <= EX_AGG_ARGS_MAX &&
+	    !ex_find_agg(a, form.name, s->types, s->n, &g)) {
+		memcpy(m.declared, g->args, s->n * sizeof *g->args);
+		add(s, &m);
+	} else if (!ex_find_call(a, &form, &f)) {
+		for (uint32_t i = 0; i < s->n; i++)
+			m.declared[i] = ex_func_arg(
+			    f, form.names && form.names[i]
+				   ? ex_func_arg_named(f, form.names[i])
+				   : i);
+		add(s, &m);
+	}
+}
+
+/* ---- choosing ---- */
+
+struct err *
+sql_routine_resolve(struct sql_bind *b, const struct sql_expr *e,
+    struct expr *const *args, uint32_t n, bool procedure,
+    const struct sql_match **out)
+{
+	struct search s = {b, e->u.call, args, n, .procedure = procedure};
+	struct ex_candidates list;
+	const struct sql_match *best;
+	enum ex_resolution found;
+
+	*out = NULL;
+	if (n > CL_ROUTINE_ARGS_MAX)
+		return NULL;
+	s.types = NEW_N(b->arena, uint32_t, n + 1);
+	for (uint32_t i = 0; i < n; i++)
+		s.types[i] = args[i]->type;
+	TRY(add_routines(&s));
+	if (!s.n_matches)
+		return NULL;
+	if (!s.call->name.schema)
+		add_built_in(&s);
+	ex_candidates_init(&list, b->arena, n);
+	for (uint32_t k = 0; k < s.n_matches; k++) {
+		uint32_t *types = ex_candidate_add(&list, &s.matches[k]);
+
+		for (uint32_t i = 0; i < n; i++)
+			types[i] = base_type(&s, s.matches[k].declared[i]);
+	}
+	found = ex_resolve(&list, s.types);
+	if (found == EX_NO_MATCH)
+		return NULL;
+	best = list.best;
+	if (found == EX_AMBIGUOUS || best->ambiguous)
+		return not_unique(&s, e);
+	*out = best->routine ? best : NULL;
+	return NULL;
+}

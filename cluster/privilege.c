@@ -29,6 +29,17 @@ schema_owner(const struct cl_catalog *c, const struct cl_schema *s)
 					      : database_owner(c, s->database);
 }
 
+static struct cl_securable
+routine_securable(const struct cl_catalog *c, const struct cl_routine *f)
+{
+	const char *what = f->form == CL_PROCEDURE   ? "procedure"
+			   : f->form == CL_AGGREGATE ? "aggregate"
+						     : "function";
+
+	return (struct cl_securable){{c, database_of(c, f->schema), f->owner},
+	    CL_ACL_FUNCTION, what, f->name, .stored = f->acl};
+}
+
 bool
 cl_securable_of(const struct cl_catalog *c, const struct cl_object *o,
     struct cl_securable *out)
@@ -70,6 +81,9 @@ cl_securable_of(const struct cl_catalog *c, const struct cl_object *o,
 		    {c, database_of(c, y->schema), y->owner}, CL_ACL_TYPE,
 		    "type", y->name, .stored = y->acl};
 		return true;
+	case CL_ROUTINE:
+		*out = routine_securable(c, &o->u.routine);
+		return true;
 	default:
 		return false;
 	}
@@ -89,6 +103,8 @@ cl_acl_field(struct cl_object *o)
 		return &o->u.view.acl;
 	case CL_SEQUENCE:
 		return &o->u.sequence.acl;
+	case CL_ROUTINE:
+		return &o->u.routine.acl;
 	default:
 		ASSERT(o->kind == CL_TYPE);
 		return &o->u.type.acl;

@@ -256,6 +256,23 @@ cstring_in(struct arena *a, const struct ex_env *env, struct str text,
 	return cstring_recv(a, text, typmod, out);
 }
 
+static struct err *
+refcursor_recv(
+    struct arena *a, struct str bytes, int32_t typmod, struct val *out)
+{
+	TRY(cstring_recv(a, bytes, typmod, out));
+	out->type = EX_REFCURSOR;
+	return NULL;
+}
+
+static struct err *
+refcursor_in(struct arena *a, const struct ex_env *env, struct str text,
+    int32_t typmod, struct val *out)
+{
+	(void)env;
+	return refcursor_recv(a, text, typmod, out);
+}
+
 static bool
 string_key_dec(
     struct cur *c, struct cl_key_order o, struct arena *a, struct val *v)
@@ -306,11 +323,13 @@ static const struct ex_type *const types[] = {
 	.recv = aclitem_recv, .array = EX_ACLITEM_ARRAY),
     TYPE(EX_CSTRING, "cstring", -2, 'P', STRING, .in = cstring_in,
 	.recv = cstring_recv),
+    TYPE(EX_REFCURSOR, "refcursor", -1, 'U', STRING, .in = refcursor_in,
+	.recv = refcursor_recv, .array = 2201),
     TYPE(EX_PG_NODE_TREE, "pg_node_tree", -1, 'Z', STRING, NO_INPUT),
     TYPE(3361, "pg_ndistinct", -1, 'Z', STRING, NO_INPUT),
     TYPE(3402, "pg_dependencies", -1, 'Z', STRING, NO_INPUT),
     TYPE(5017, "pg_mcv_list", -1, 'Z', STRING, NO_INPUT),
-    TYPE(2279, "trigger", 4, 'P', PSEUDO),
+    TYPE(EX_TRIGGER, "trigger", 4, 'P', PSEUDO),
     TYPE(2280, "language_handler", 4, 'P', PSEUDO),
     TYPE(EX_INTERNAL, "internal", 8, 'P', PSEUDO),
     TYPE(3838, "event_trigger", 4, 'P', PSEUDO),

@@ -143,9 +143,7 @@ gw_target_named(struct gw_portal *p, enum sql_object kind,
 	if (kind == SQL_OBJ_TYPE || kind == SQL_OBJ_DOMAIN)
 		return gw_find_own_type(
 		    p, n, kind == SQL_OBJ_DOMAIN, &out->object);
-	if (!kinds[kind].missing)
-		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "stored functions are not supported yet");
+	ASSERT(kinds[kind].missing);
 	out->object = cl_find_name(p->env.catalog, kinds[kind].kind,
 	    kinds[kind].local ? p->env.database : 0, str_c(n->name));
 	if (out->object && !cl_id_is_temp(out->object->id))

@@ -13,8 +13,7 @@ struct err *gw_target_relation(struct gw_portal *p, const struct sql_name *n,
 /* 42809 unless the relation is of this kind. */
 struct err *gw_target_check_kind(struct gw_portal *p, const struct gw_target *t,
     const char *name, enum sql_object kind);
-/* A type, domain, schema, database, role or extension.  0A000 for kinds of
- * which there are no objects. */
+/* A type, domain, schema, database, role or extension. */
 struct err *gw_target_named(struct gw_portal *p, enum sql_object kind,
     const struct sql_name *n, struct gw_target *out);
 /* A constraint of a table; false if it has none of that name. */

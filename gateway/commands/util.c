@@ -5,6 +5,7 @@
 #include "gateway/commands/util_backup.h"
 #include "gateway/commands/util_grant.h"
 #include "gateway/commands/util_lock.h"
+#include "gateway/define/routine.h"
 #include "gateway/kv/objlocks.h"
 #include "gateway/plpgsql/plpgsql.h"
 #include "gateway/roles/role_commands.h"
@@ -168,8 +169,9 @@ static handler *const handlers[] = {
     [SQL_STMT_REINDEX] = gw_util_reindex,
     [SQL_STMT_EXTENSION] = gw_util_extension,
     [SQL_STMT_DO] = gw_pl_do,
-    [SQL_STMT_CREATE_FUNCTION] = gw_pl_create_function,
-    [SQL_STMT_DROP_FUNCTION] = gw_pl_drop_function,
+    [SQL_STMT_CREATE_FUNCTION] = gw_util_create_routine,
+    [SQL_STMT_DROP_FUNCTION] = gw_util_drop_routine,
+    [SQL_STMT_ALTER_FUNCTION] = gw_util_alter_routine,
     [SQL_STMT_GRANT] = gw_util_grant,
     [SQL_STMT_GRANT_ROLE] = gw_util_grant_role,
     [SQL_STMT_OWNED] = gw_util_owned,
@@ -222,6 +224,8 @@ gw_utility_writes(const struct sql_stmt *stmt)
 	case SQL_STMT_EXTENSION:
 	case SQL_STMT_CREATE_FUNCTION:
 	case SQL_STMT_DROP_FUNCTION:
+	case SQL_STMT_ALTER_FUNCTION:
+	case SQL_STMT_REFRESH:
 	case SQL_STMT_GRANT:
 	case SQL_STMT_GRANT_ROLE:
 	case SQL_STMT_OWNED:

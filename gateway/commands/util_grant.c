@@ -3,6 +3,7 @@
 #include "cluster/roles.h"
 #include "gateway/commands/target.h"
 #include "gateway/ddl/ddl_grant.h"
+#include "gateway/define/routine.h"
 #include "gateway/session/identity.h"
 #include "sql/access/need.h"
 #include "sql/ast/ast_grant.h"
@@ -241,7 +242,21 @@ add_all(struct command *c, enum cl_kind kind, uint32_t schema)
 			add_object(c, o);
 }
 
-/* A schema that users create holds no functions. */
+static void
+add_all_routines(struct command *c, uint32_t schema)
+{
+	enum sql_routine_word word = c->tree->routines->word;
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(c->p->env.catalog, CL_ROUTINE, &at)))
+		if (o->u.routine.schema == schema &&
+		    (word == SQL_WORD_ROUTINE ||
+			(word == SQL_WORD_PROCEDURE) ==
+			    (o->u.routine.form == CL_PROCEDURE)))
+			add_object(c, o);
+}
+
 static struct err *
 add_schema_contents(struct command *c, const struct sql_name *n)
 {
@@ -249,6 +264,8 @@ add_schema_contents(struct command *c, const struct sql_name *n)
 
 	TRY(gw_target_named(c->p, SQL_OBJ_SCHEMA, n, &t));
 	TRY(sql_require_schema(c->a, &c->p->env, t.object->id));
+	if (c->tree->object == SQL_OBJ_FUNCTION)
+		add_all_routines(c, t.object->id);
 	if (c->tree->object == SQL_OBJ_SEQUENCE)
 		add_all(c, CL_SEQUENCE, t.object->id);
 	if (c->tree->object == SQL_OBJ_TABLE) {
@@ -272,6 +289,12 @@ add_named(struct command *c, const struct sql_name *n)
 	case SQL_OBJ_TYPE:
 	case SQL_OBJ_DOMAIN:
 		return add_type(c, n);
+	case SQL_OBJ_FUNCTION:
+		TRY(gw_routine_find(c->p,
+		    &c->tree->routines->signatures[n - c->tree->names.items],
+		    c->tree->routines->word, &t.object));
+		add_object(c, t.object);
+		return NULL;
 	default:
 		TRY(gw_target_named(c->p, c->tree->object, n, &t));
 		add_object(c, t.object);

@@ -47,6 +47,8 @@ gw_owner_of(const struct cl_object *o)
 		return o->u.view.owner;
 	case CL_TYPE:
 		return o->u.type.owner;
+	case CL_ROUTINE:
+		return o->u.routine.owner;
 	default:
 		return 0;
 	}

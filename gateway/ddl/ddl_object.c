@@ -220,6 +220,8 @@ owner_field(struct cl_object *o)
 		return &o->u.view.owner;
 	case CL_TYPE:
 		return &o->u.type.owner;
+	case CL_ROUTINE:
+		return &o->u.routine.owner;
 	default:
 		return NULL;
 	}

@@ -51,7 +51,9 @@ static void
 need_references(struct collector *x, const struct cl_reference *r, uint32_t n)
 {
 	for (; n; r++, n--)
-		if (r->kind != CL_TYPE)
+		if (r->kind == CL_ROUTINE)
+			need(x, CL_ROUTINE, r->id, false);
+		else if (r->kind != CL_TYPE)
 			add(x, sql_stored_relation(x->catalog, r), 0, false);
 		else if (!cl_reference_is_label(r))
 			need_type(x, r->id);
@@ -129,6 +131,22 @@ add_type(struct collector *x, const struct cl_type *t)
 	add_checks(x, t->checks, t->n_checks);
 }
 
+static void
+add_routine(struct collector *x, const struct cl_routine *f)
+{
+	need(x, CL_SCHEMA, f->schema, false);
+	need_type(x, f->returns);
+	for (uint32_t i = 0; i < f->n_args; i++) {
+		const struct cl_stored_sql *value = f->args[i].default_value;
+
+		need_type(x, f->args[i].type);
+		if (value)
+			need_references(
+			    x, value->references, value->n_references);
+	}
+	need_references(x, f->body.references, f->body.n_references);
+}
+
 /* An index on a plain column goes with that column. */
 static void
 add_index(struct collector *x, const struct cl_index *index)
@@ -151,6 +169,9 @@ add_object(struct collector *x, const struct cl_object *o)
 		break;
 	case CL_TABLE:
 		need(x, CL_SCHEMA, o->u.table.schema, false);
+		if (o->u.table.query)
+			need_references(x, o->u.table.query->references,
+			    o->u.table.query->n_references);
 		add_columns(x, o->u.table.columns, o->u.table.n_columns);
 		add_checks(x, o->u.table.checks, o->u.table.n_checks);
 		break;
@@ -176,6 +197,9 @@ add_object(struct collector *x, const struct cl_object *o)
 		break;
 	case CL_TYPE:
 		add_type(x, &o->u.type);
+		break;
+	case CL_ROUTINE:
+		add_routine(x, &o->u.routine);
 		break;
 	default:
 		break;

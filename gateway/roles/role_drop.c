@@ -169,7 +169,7 @@ check_dependents(struct gw_roles *x, const struct cl_role *role)
 	struct dependents d = {.x = x, .role = role->id};
 	const struct cl_object *o;
 
-	for (enum cl_kind kind = CL_DATABASE; kind <= CL_TYPE; kind++)
+	for (enum cl_kind kind = CL_DATABASE; kind <= CL_ROUTINE; kind++)
 		for (size_t at = 0; (o = cl_each(c, kind, &at));)
 			add_object(&d, o);
 	for (size_t at = 0; (o = cl_each(c, CL_ROLE, &at));)

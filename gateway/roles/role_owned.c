@@ -112,7 +112,7 @@ reassign(struct gw_roles *x, const struct owners *w)
 	if (!cl_role_has_privileges_of(ch->catalog, x->actor, to->id))
 		return gw_roles_denied(
 		    x, "permission denied to reassign objects");
-	for (enum cl_kind kind = CL_TYPE; kind >= CL_DATABASE; kind--) {
+	for (enum cl_kind kind = CL_ROUTINE; kind >= CL_DATABASE; kind--) {
 		for (size_t at = 0; (o = cl_each(ch->catalog, kind, &at));) {
 			if (!is_owned(w, o) ||
 			    gw_roles_owner_of(ch->catalog, o) == to->id)
@@ -139,7 +139,7 @@ drop_objects(struct gw_roles *x, const struct owners *w)
 	const struct cl_object **owned = NULL, *o;
 	uint32_t cap = 0;
 
-	for (enum cl_kind kind = CL_SCHEMA; kind <= CL_TYPE; kind++)
+	for (enum cl_kind kind = CL_SCHEMA; kind <= CL_ROUTINE; kind++)
 		for (size_t at = 0; (o = cl_each(ch->catalog, kind, &at));) {
 			if (!is_owned(w, o))
 				continue;
@@ -165,7 +165,7 @@ revoke_all(struct gw_roles *x, const struct owners *w)
 	struct gw_change *ch = x->ch;
 	const struct cl_object *old;
 
-	for (enum cl_kind kind = CL_ROLE; kind <= CL_TYPE; kind++)
+	for (enum cl_kind kind = CL_ROLE; kind <= CL_ROUTINE; kind++)
 		for (size_t at = 0; (old = cl_each(ch->catalog, kind, &at));) {
 			struct cl_object o = *old;
 			bool changed = false;

@@ -1,4 +1,5 @@
 #include "sql/ast/ast_role.h"
+#include "sql/ast/ast_routine.h"
 
 static const char *const tags[] = {
     [SQL_STMT_SELECT] = "SELECT",
@@ -21,8 +22,7 @@ static const char *const tags[] = {
     [SQL_STMT_TRUNCATE] = "TRUNCATE TABLE",
     [SQL_STMT_DO] = "DO",
     [SQL_STMT_CALL] = "CALL",
-    [SQL_STMT_CREATE_FUNCTION] = "CREATE FUNCTION",
-    [SQL_STMT_DROP_FUNCTION] = "DROP FUNCTION",
+    [SQL_STMT_REFRESH] = "REFRESH MATERIALIZED VIEW",
     [SQL_STMT_COMMENT] = "COMMENT",
     [SQL_STMT_SHOW] = "SHOW",
     [SQL_STMT_COPY] = "COPY",
@@ -95,7 +95,26 @@ create_table_tag(const struct sql_table_as *as)
 {
 	if (!as)
 		return "CREATE TABLE";
+	if (as->materialized)
+		return "CREATE MATERIALIZED VIEW";
 	return as->select_into ? "SELECT INTO" : "CREATE TABLE AS";
+}
+
+static const char *
+routine_tag(const struct sql_stmt *s)
+{
+	static const char *const by_word[][3] = {
+	    [SQL_WORD_FUNCTION] = {"CREATE FUNCTION", "DROP FUNCTION",
+		"ALTER FUNCTION"},
+	    [SQL_WORD_PROCEDURE] = {"CREATE PROCEDURE", "DROP PROCEDURE",
+		"ALTER PROCEDURE"},
+	    [SQL_WORD_ROUTINE] = {NULL, "DROP ROUTINE", "ALTER ROUTINE"},
+	    [SQL_WORD_AGGREGATE] = {
+		"CREATE AGGREGATE", "DROP AGGREGATE", "ALTER AGGREGATE"}};
+
+	if (s->u.routine->action == SQL_ROUTINE_COMMENT)
+		return "COMMENT";
+	return by_word[s->u.routine->word][s->kind - SQL_STMT_CREATE_FUNCTION];
 }
 
 const char *
@@ -140,6 +159,10 @@ sql_tag(const struct sql_stmt *s)
 	case SQL_STMT_EXTENSION:
 		return s->u.extension.update ? "ALTER EXTENSION"
 					     : "CREATE EXTENSION";
+	case SQL_STMT_CREATE_FUNCTION:
+	case SQL_STMT_DROP_FUNCTION:
+	case SQL_STMT_ALTER_FUNCTION:
+		return routine_tag(s);
 	case SQL_STMT_GRANT:
 		if (s->u.grant->target == SQL_GRANT_DEFAULTS)
 			return "ALTER DEFAULT PRIVILEGES";

@@ -7,6 +7,7 @@
 #include "sql/bind/system.h"
 #include "sql/bind/user_value.h"
 #include "sql/bind/value.h"
+#include "sql/routine/signature.h"
 
 /* ---- OIDs ---- */
 
@@ -159,6 +160,8 @@ sql_object_name(struct arena *a, const struct cl_catalog *c,
 	uint32_t schema, found = 0;
 	struct str name, same;
 
+	if (o->kind == CL_ROUTINE)
+		return sql_routine_name(a, c, env, &o->u.routine);
 	(void)cl_object_name(o, &schema, &name);
 	if (o->kind == CL_TYPE)
 		return shown_name(

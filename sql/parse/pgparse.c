@@ -78,9 +78,10 @@ extern void pg_query_free_error(PgQueryError *error);
 #include "sql/parse/pgparse_query.inc"
 /* After the queries, which it uses. */
 #include "sql/parse/pgparse_change.inc"
+#include "sql/parse/pgparse_routine.inc"
+/* After the routines, whose signatures GRANT reads. */
 #include "sql/parse/pgparse_grant.inc"
 #include "sql/parse/pgparse_role.inc"
-#include "sql/parse/pgparse_routine.inc"
 #include "sql/parse/pgparse_stmt.inc"
 
 /* The library reports text and position only; what PostgreSQL's own report
@@ -223,6 +224,8 @@ convert_one(struct conv *c, const RawStmt *raw, struct sql_stmt *s)
 	    c->in->text, (size_t)(text.p - c->in->text->text.p));
 	s->n_params = c->n_params;
 	s->calls_temp = c->calls_temp;
+	if (s->kind == SQL_STMT_CREATE_FUNCTION)
+		finish_function(s);
 	return NULL;
 }
 

@@ -52,8 +52,10 @@ granted_kind(struct conv *c, const GrantStmt *q, struct sql_grant *s)
 		s->object = SQL_OBJ_FUNCTION;
 	if (q->objtype == OBJECT_PARAMETER_ACL)
 		refuse(c, -1, arena_printf(c->arena, "%s PARAMETER", verb));
-	if (s->object == SQL_OBJ_OTHER ||
-	    (s->routine && q->targtype == ACL_TARGET_OBJECT))
+	if (s->routine)
+		s->routines = routine_list(c, q->objtype,
+		    q->targtype == ACL_TARGET_OBJECT ? q->objects : NULL);
+	if (s->object == SQL_OBJ_OTHER)
 		refuse(c, -1, feature_of(c, verb, q->objtype));
 }
 

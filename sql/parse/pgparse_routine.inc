@@ -1,35 +1,46 @@
-/* Part of pgparse.c: DO, CREATE FUNCTION and DROP FUNCTION. */
+/* Part of pgparse.c: DO, and the commands on functions and procedures. */
+
+static void set(struct conv *c, const VariableSetStmt *q, struct sql_set *s);
 
 static void
 routine_option(struct conv *c, const DefElem *d, struct sql_routine *r)
 {
 	const char *name = d->defname;
 
-	if (strcmp(name, "as") == 0 && IsA(d->arg, String))
+	if (strcmp(name, "as") == 0 && IsA(d->arg, String)) {
 		r->body = dup(c, strVal(d->arg));
-	else if (strcmp(name, "as") == 0 && list_length((List *)d->arg) == 1)
+	} else if (strcmp(name, "as") == 0) {
 		r->body = dup(c, strVal(linitial((List *)d->arg)));
-	else if (strcmp(name, "language") == 0)
+		r->two_bodies = list_length((List *)d->arg) > 1;
+	} else if (strcmp(name, "language") == 0) {
 		r->language = dup(c, strVal(d->arg));
-	else if (strcmp(name, "strict") == 0)
+	} else if (strcmp(name, "set") == 0) {
+		set(c, (const VariableSetStmt *)d->arg, &r->sets[r->n_sets++]);
+	} else if (strcmp(name, "transform") == 0 ||
+		   strcmp(name, "support") == 0) {
+		refuse(c, d->location, "function options of this kind");
+	} else {
+		r->options.items[r->options.n++] = option(c, d);
+	}
+	if (strcmp(name, "strict") == 0)
 		r->strict = boolVal(d->arg);
 	else if (strcmp(name, "volatility") == 0)
 		r->read_only = strcmp(strVal(d->arg), "volatile") != 0;
 	else if (strcmp(name, "security") == 0)
 		r->security_definer = boolVal(d->arg);
-	/* The planner needs no hints for a temporary function. */
-	else if (strcmp(name, "cost") != 0 && strcmp(name, "rows") != 0 &&
-		 strcmp(name, "parallel") != 0 && strcmp(name, "leakproof") != 0)
-		refuse(c, d->location, "function options of this kind");
 }
 
 static void
 routine_options(struct conv *c, const List *list, struct sql_routine *r)
 {
+	size_t n = (size_t)list_length(list);
+
+	r->options.items = NEW_N(c->arena, struct sql_option, n);
+	r->sets = NEW_N(c->arena, struct sql_set, n);
 	for (int i = 0; i < list_length(list) && !c->err; i++) {
 		const DefElem *d = list_nth(list, i);
 
-		for (int k = 0; k < i; k++)
+		for (int k = 0; k < i && strcmp(d->defname, "set") != 0; k++)
 			if (strcmp(((const DefElem *)list_nth(list, k))->defname,
 				d->defname) == 0)
 				fail(c, d->location, SYNTAX_ERROR,
@@ -49,77 +60,203 @@ signature(struct conv *c, const List *name, const List *params,
 	    c->arena, struct sql_routine_arg, (size_t)list_length(params));
 	foreach (lc, params) {
 		const FunctionParameter *p = lfirst(lc);
-		bool only_out =
-		    p->mode == FUNC_PARAM_OUT || p->mode == FUNC_PARAM_TABLE;
+		struct sql_routine_arg *arg = &s->args[s->n_args++];
 
-		if (p->defexpr)
-			refuse(c, -1, "default values of function arguments");
-		s->args[s->n_args++] = (struct sql_routine_arg){dup(c, p->name),
-		    type_of(c, p->argType), !only_out,
-		    only_out || p->mode == FUNC_PARAM_INOUT};
+		arg->name = dup(c, p->name);
+		arg->type = type_of(c, p->argType);
+		arg->variadic = p->mode == FUNC_PARAM_VARIADIC;
+		arg->table = p->mode == FUNC_PARAM_TABLE;
+		arg->in = p->mode != FUNC_PARAM_OUT && !arg->table;
+		arg->out = !arg->in || p->mode == FUNC_PARAM_INOUT;
+		arg->explicit_mode = p->mode != FUNC_PARAM_DEFAULT;
+		defer_expr(c, p->defexpr, &arg->default_value);
 	}
 }
 
-static void
-create_function(
-    struct conv *c, const CreateFunctionStmt *q, struct sql_routine *r)
+static bool
+is_routine(ObjectType type)
 {
-	const ListCell *lc;
+	return type == OBJECT_FUNCTION || type == OBJECT_PROCEDURE ||
+	       type == OBJECT_ROUTINE || type == OBJECT_AGGREGATE;
+}
 
-	if (q->is_procedure || list_length(q->funcname) != 2 ||
-	    strcmp(strVal(linitial(q->funcname)), "pg_temp") != 0)
-		refuse(c, -1,
-		    q->is_procedure ? "CREATE PROCEDURE" : "CREATE FUNCTION");
-	if (q->sql_body)
-		refuse(c, -1, "functions in SQL");
-	foreach (lc, q->parameters)
-		if (((const FunctionParameter *)lfirst(lc))->mode ==
-		    FUNC_PARAM_VARIADIC)
-			refuse(c, -1, "variadic functions");
-	r->replace = q->replace;
-	r->signatures = NEW(c->arena, struct sql_signature);
-	r->n_signatures = 1;
-	signature(c, q->funcname, q->parameters, r->signatures);
-	if (q->returnType)
-		r->returns = type_of(c, q->returnType);
-	routine_options(c, q->options, r);
+/* A command on n existing routines, which add_routine lists. */
+static struct sql_routine *
+new_routines(struct conv *c, ObjectType type, int n)
+{
+	struct sql_routine *r = NEW(c->arena, struct sql_routine);
+
+	r->word = type == OBJECT_FUNCTION    ? SQL_WORD_FUNCTION
+		  : type == OBJECT_PROCEDURE ? SQL_WORD_PROCEDURE
+		  : type == OBJECT_ROUTINE   ? SQL_WORD_ROUTINE
+					     : SQL_WORD_AGGREGATE;
+	r->signatures = NEW_N(c->arena, struct sql_signature, (size_t)n);
+	return r;
 }
 
 static void
-drop_function(struct conv *c, const DropStmt *q, struct sql_routine *r)
+add_routine(struct conv *c, const void *object, struct sql_routine *r)
 {
+	const ObjectWithArgs *o = object;
+	struct sql_signature *s = &r->signatures[r->n_signatures++];
+
+	signature(c, o->objname, o->objfuncargs, s);
+	s->any_args = o->args_unspecified;
+}
+
+static struct sql_routine *
+routine_list(struct conv *c, ObjectType type, const List *objects)
+{
+	struct sql_routine *r = new_routines(c, type, list_length(objects));
 	const ListCell *lc;
 
-	r->if_exists = q->missing_ok;
-	r->signatures = NEW_N(
-	    c->arena, struct sql_signature, (size_t)list_length(q->objects));
-	foreach (lc, q->objects) {
-		const ObjectWithArgs *o = lfirst(lc);
-		struct sql_signature *s = &r->signatures[r->n_signatures++];
+	foreach (lc, objects)
+		add_routine(c, lfirst(lc), r);
+	return r;
+}
 
-		signature(c, o->objname, o->objfuncargs, s);
-		s->any_args = o->args_unspecified;
+/* RETURN x becomes SELECT x. */
+static void
+body_statement(struct conv *c, const Node *n, struct sql_stmt *s)
+{
+	struct sql_target *t;
+
+	if (!IsA(n, ReturnStmt)) {
+		defer(c, TASK_STMT, n, s);
+		return;
+	}
+	t = NEW(c->arena, struct sql_target);
+	defer_expr(c, ((const ReturnStmt *)n)->returnval, &t->expr);
+	s->kind = SQL_STMT_SELECT;
+	s->u.select = NEW(c->arena, struct sql_select);
+	s->u.select->targets = (struct sql_targets){t, 1};
+}
+
+static void
+standard_body(struct conv *c, const Node *body, struct sql_routine *r)
+{
+	const List *list =
+	    IsA(body, List) ? linitial((const List *)body) : NULL;
+	const ListCell *lc;
+
+	r->standard_body = true;
+	r->statements =
+	    NEW_N(c->arena, struct sql_stmt, (size_t)list_length(list) + 1);
+	if (!IsA(body, List))
+		body_statement(c, body, &r->statements[r->n_statements++]);
+	foreach (lc, list)
+		body_statement(
+		    c, lfirst(lc), &r->statements[r->n_statements++]);
+}
+
+static struct sql_routine *
+create_function(struct conv *c, const CreateFunctionStmt *q)
+{
+	struct sql_routine *r = new_routines(
+	    c, q->is_procedure ? OBJECT_PROCEDURE : OBJECT_FUNCTION, 1);
+
+	r->replace = q->replace;
+	r->n_signatures = 1;
+	signature(c, q->funcname, q->parameters, r->signatures);
+	r->returns = type_of(c, q->returnType);
+	routine_options(c, q->options, r);
+	if (q->sql_body)
+		standard_body(c, q->sql_body, r);
+	return r;
+}
+
+/* The parameters in a standard body are the routine's arguments, and not those
+ * of CREATE FUNCTION. */
+static void
+finish_function(struct sql_stmt *s)
+{
+	const struct sql_routine *r = s->u.routine;
+
+	for (uint32_t i = 0; i < r->n_statements; i++) {
+		r->statements[i].text = s->text;
+		r->statements[i].n_params = s->n_params;
+		r->statements[i].calls_temp = s->calls_temp;
+	}
+	s->n_params = 0;
+	s->calls_temp = false;
+}
+
+/* NULL if the object is no routine. */
+static struct sql_routine *
+altered_routine(struct conv *c, ObjectType type, const void *object,
+    enum sql_routine_action action, const char *to)
+{
+	struct sql_routine *r;
+
+	if (!is_routine(type))
+		return NULL;
+	r = new_routines(c, type, 1);
+	add_routine(c, object, r);
+	r->action = action;
+	r->to = dup(c, to);
+	return r;
+}
+
+static struct sql_routine *
+alter_routine(struct conv *c, const Node *n)
+{
+	const AlterObjectSchemaStmt *move = (const AlterObjectSchemaStmt *)n;
+	const AlterFunctionStmt *alter = (const AlterFunctionStmt *)n;
+	const AlterOwnerStmt *give = (const AlterOwnerStmt *)n;
+	const RenameStmt *rename = (const RenameStmt *)n;
+	const CommentStmt *note = (const CommentStmt *)n;
+	struct sql_routine *r;
+
+	switch (nodeTag(n)) {
+	case T_AlterFunctionStmt:
+		r = altered_routine(
+		    c, alter->objtype, alter->func, SQL_ROUTINE_OPTIONS, NULL);
+		if (r)
+			routine_options(c, alter->actions, r);
+		return r;
+	case T_RenameStmt:
+		return altered_routine(c, rename->renameType, rename->object,
+		    SQL_ROUTINE_RENAME, rename->newname);
+	case T_AlterObjectSchemaStmt:
+		return altered_routine(c, move->objectType, move->object,
+		    SQL_ROUTINE_SCHEMA, move->newschema);
+	case T_AlterOwnerStmt:
+		r = altered_routine(c, give->objectType, give->object,
+		    SQL_ROUTINE_OWNER, role_name(c, give->newowner));
+		if (r)
+			r->special = is_session_role(give->newowner);
+		return r;
+	case T_CommentStmt:
+		return altered_routine(c, note->objtype, note->object,
+		    SQL_ROUTINE_COMMENT, note->comment);
+	default:
+		return NULL;
 	}
 }
 
 static bool
 convert_routine(struct conv *c, const Node *n, struct sql_stmt *s)
 {
-	if (IsA(n, DoStmt))
+	const DropStmt *drop = (const DropStmt *)n;
+	struct sql_routine *r = alter_routine(c, n);
+
+	if (r) {
+		s->kind = SQL_STMT_ALTER_FUNCTION;
+	} else if (IsA(n, DoStmt)) {
 		s->kind = SQL_STMT_DO;
-	else if (IsA(n, CreateFunctionStmt))
+		r = NEW(c->arena, struct sql_routine);
+		routine_options(c, ((const DoStmt *)n)->args, r);
+	} else if (IsA(n, CreateFunctionStmt)) {
 		s->kind = SQL_STMT_CREATE_FUNCTION;
-	else if (IsA(n, DropStmt) &&
-		 ((const DropStmt *)n)->removeType == OBJECT_FUNCTION)
+		r = create_function(c, (const CreateFunctionStmt *)n);
+	} else if (IsA(n, DropStmt) && is_routine(drop->removeType)) {
 		s->kind = SQL_STMT_DROP_FUNCTION;
-	else
+		r = routine_list(c, drop->removeType, drop->objects);
+		r->if_exists = drop->missing_ok;
+		r->cascade = drop->behavior == DROP_CASCADE;
+	} else {
 		return false;
-	s->u.routine = NEW(c->arena, struct sql_routine);
-	if (IsA(n, DoStmt))
-		routine_options(c, ((const DoStmt *)n)->args, s->u.routine);
-	else if (IsA(n, DropStmt))
-		drop_function(c, (const DropStmt *)n, s->u.routine);
-	else
-		create_function(c, (const CreateFunctionStmt *)n, s->u.routine);
+	}
+	s->u.routine = r;
 	return true;
 }

@@ -264,7 +264,6 @@ static const struct {
 	NodeTag tag;
 	const char *feature;
 } unsupported[] = {
-    {T_AlterFunctionStmt, "ALTER FUNCTION"},
     {T_CreateTrigStmt, "CREATE TRIGGER"},
     {T_CreateEventTrigStmt, "CREATE EVENT TRIGGER"},
     {T_AlterTypeStmt, "ALTER TYPE ... SET (...)"},
@@ -686,11 +685,12 @@ static void
 convert_stmt(struct conv *c, const Node *n, struct sql_stmt *s)
 {
 	if (convert_table_as(c, n, s) || convert_view_or_type(c, n, s) ||
-	    convert_grant(c, n, s) || convert_role(c, n, s))
+	    convert_grant(c, n, s) || convert_role(c, n, s) ||
+	    convert_routine(c, n, s))
 		return;
 	if (!convert_query(c, n, s) && !convert_session(c, n, s) &&
 	    !convert_cursor(c, n, s) && !convert_table(c, n, s) &&
 	    !convert_create(c, n, s) && !convert_alter(c, n, s) &&
-	    !convert_routine(c, n, s) && !convert_drop(c, n, s))
+	    !convert_drop(c, n, s))
 		refuse_stmt(c, n);
 }

@@ -1,0 +1,349 @@
+#include "sql/routine/signature.h"
+
+#include "expr/func.h"
+#include "sql/access/need.h"
+#include "sql/bind/system.h"
+#include "sql/bind/user_type.h"
+#include "sql/bind/value.h"
+
+struct types {
+	uint32_t items[CL_ROUTINE_ARGS_MAX];
+	uint32_t n;
+};
+
+static struct types
+types_of(const struct cl_routine *f, bool outputs_too)
+{
+	struct types t = {.n = 0};
+
+	for (uint32_t i = 0; i < f->n_args; i++)
+		if (cl_arg_is_input(&f->args[i]) ||
+		    (outputs_too && f->args[i].mode == CL_ARG_OUT))
+			t.items[t.n++] = f->args[i].type;
+	return t;
+}
+
+static bool
+same_types(const struct types *t, const uint32_t *items, uint32_t n)
+{
+	return t->n == n && memcmp(t->items, items, n * sizeof *items) == 0;
+}
+
+/* A built-in function with this name and, unless t is NULL, these types. */
+static const struct ex_func *
+find_built_in(struct str name, const struct types *t, size_t *at)
+{
+	const struct ex_func *f;
+
+	while ((f = ex_func_at((*at)++)))
+		if (str_eq(str_c(f->name), name) &&
+		    (!t || same_types(t, f->args, f->n_args)))
+			return f;
+	return NULL;
+}
+
+/* ---- names ---- */
+
+/* Whether one of the first n schemas of the path has the same signature. */
+static bool
+is_hidden(const struct cl_catalog *c, const uint32_t *path, uint32_t n,
+    const struct cl_routine *f)
+{
+	struct types t = types_of(f, false);
+
+	for (uint32_t i = 0; i < n; i++) {
+		size_t at = 0;
+
+		if (path[i] == SQL_SCHEMA_CATALOG
+			? find_built_in(f->name, &t, &at) != NULL
+			: path[i] != CL_SCHEMA_TEMP &&
+			      cl_find_name(
+				  c, CL_ROUTINE, path[i], f->signature))
+			return true;
+	}
+	return false;
+}
+
+bool
+sql_routine_is_visible(const struct sql_env *env, const struct cl_routine *f)
+{
+	uint32_t path[SQL_FULL_PATH_MAX], n = sql_full_path(env, path);
+
+	for (uint32_t i = 0; i < n && f->schema != CL_SCHEMA_TEMP; i++)
+		if (path[i] == f->schema)
+			return !is_hidden(env->catalog, path, i, f);
+	return false;
+}
+
+static void
+put_types(struct buf *b, const struct cl_catalog *c, const struct sql_env *env,
+    const struct types *t, const char *comma)
+{
+	buf_u8(b, '(');
+	for (uint32_t i = 0; i < t->n; i++) {
+		const char *name =
+		    sql_user_type_name(b->arena, c, env, t->items[i]);
+
+		buf_printf(b, "%s%s", i ? comma : "",
+		    name ? name : ex_type_format(b->arena, t->items[i], -1));
+	}
+	buf_u8(b, ')');
+}
+
+const char *
+sql_routine_name(struct arena *a, const struct cl_catalog *c,
+    const struct sql_env *env, const struct cl_routine *f)
+{
+	struct types t = types_of(f, false);
+	struct buf b;
+
+	buf_init(&b, a);
+	if (env && !sql_routine_is_visible(env, f)) {
+		ex_put_ident(&b, sql_schema_name(c, f->schema));
+		buf_u8(&b, '.');
+	}
+	ex_put_ident(&b, f->name);
+	put_types(&b, c, env, &t, ",");
+	return buf_cstr(&b);
+}
+
+const char *
+sql_routine_word(enum sql_routine_word word)
+{
+	static const char *const words[] = {[SQL_WORD_FUNCTION] = "function",
+	    [SQL_WORD_PROCEDURE] = "procedure",
+	    [SQL_WORD_ROUTINE] = "routine",
+	    [SQL_WORD_AGGREGATE] = "aggregate"};
+
+	return words[word];
+}
+
+/* ---- types ---- */
+
+static struct err *
+column_type(struct arena *a, const struct sql_env *env,
+    const struct sql_name *n, uint32_t *oid)
+{
+	const struct sql_name table = {
+	    NULL, n->catalog, n->schema, n->position};
+	const struct sql_typename row = {.name = table};
+	const struct cl_column *column = NULL;
+	struct cl_table shape = {0};
+	const struct cl_object *o;
+	struct sql_declared found;
+	struct err *e = sql_find_relation(a, env, &table, &o);
+
+	if (e && (sql_type_find(a, env, &row, &found) ||
+		     !(o = sql_type_object(env->catalog, found.type))))
+		return e;
+	if (o->kind == CL_TABLE)
+		shape = o->u.table;
+	if (o->kind == CL_VIEW || o->kind == CL_TYPE) {
+		bool view = o->kind == CL_VIEW;
+
+		shape.columns = view ? o->u.view.columns : o->u.type.fields;
+		shape.n_columns =
+		    view ? o->u.view.n_columns : o->u.type.n_fields;
+	}
+	column = cl_table_column(&shape, str_c(n->name));
+	if (!column)
+		return ERR(a, ERRCODE_UNDEFINED_COLUMN,
+		    "column \"%s\" of relation \"%s\" does not exist", n->name,
+		    table.name);
+	*oid = column->domain ? column->domain : column->type;
+	return NULL;
+}
+
+struct err *
+sql_routine_type(struct arena *a, const struct sql_env *env,
+    const struct sql_typename *t, uint32_t *oid)
+{
+	struct sql_typename name = *t;
+	struct sql_declared found;
+	struct err *e;
+
+	name.setof = false;
+	e = t->of_column ? column_type(a, env, &t->name, oid)
+			 : sql_type_find(a, env, &name, &found);
+	if (e)
+		e->position = 0;
+	else if (!t->of_column)
+		*oid = found.domain ? found.domain : found.type;
+	return e;
+}
+
+/* ---- finding ---- */
+
+struct search {
+	struct arena *arena;
+	const struct sql_env *env;
+	const struct sql_signature *sig;
+	enum sql_routine_word word;
+	struct types inputs;
+	bool outputs_too; /* the list may include a procedure's outputs */
+	uint32_t path[SQL_FULL_PATH_MAX], n_path;
+	const struct cl_routine *found;
+	const struct ex_func *built_in;
+	uint32_t n_found;
+};
+
+static struct err *
+read_types(struct search *s)
+{
+	const struct sql_signature *sig = s->sig;
+
+	if (sig->n_args > CL_ROUTINE_ARGS_MAX)
+		return ERR(s->arena, ERRCODE_TOO_MANY_ARGUMENTS,
+		    "functions cannot have more than %u arguments",
+		    CL_ROUTINE_ARGS_MAX);
+	s->outputs_too =
+	    s->word == SQL_WORD_PROCEDURE || s->word == SQL_WORD_ROUTINE;
+	for (uint32_t i = 0; i < sig->n_args; i++) {
+		s->outputs_too &= !sig->args[i].explicit_mode;
+		if (sig->args[i].in)
+			TRY(sql_routine_type(s->arena, s->env,
+			    sig->args[i].type,
+			    &s->inputs.items[s->inputs.n++]));
+	}
+	return NULL;
+}
+
+static struct err *
+read_path(struct search *s)
+{
+	const char *schema = s->sig->name.schema;
+	const struct sql_env *env = s->env;
+
+	if (!schema) {
+		s->n_path = sql_full_path(env, s->path);
+		return NULL;
+	}
+	s->path[0] = sql_schema_id(env->catalog, env->database, str_c(schema));
+	s->n_path = s->path[0] != 0;
+	if (s->n_path)
+		return sql_require_schema(s->arena, env, s->path[0]);
+	return strcmp(schema, "pg_temp") == 0
+		   ? NULL
+		   : ERR(s->arena, ERRCODE_INVALID_SCHEMA_NAME,
+			 "schema \"%s\" does not exist", schema);
+}
+
+static bool
+word_fits(enum sql_routine_word word, enum cl_routine_form form)
+{
+	return word == SQL_WORD_ROUTINE ||
+	       (word == SQL_WORD_PROCEDURE) == (form == CL_PROCEDURE);
+}
+
+static bool
+matches(const struct search *s, const struct cl_routine *f)
+{
+	struct types inputs = types_of(f, false), all = types_of(f, true);
+
+	if (s->sig->any_args)
+		return word_fits(s->word, f->form);
+	return same_types(&s->inputs, inputs.items, inputs.n) ||
+	       (s->outputs_too && word_fits(s->word, f->form) &&
+		   same_types(&s->inputs, all.items, all.n));
+}
+
+static void
+search_schema(struct search *s, uint32_t position)
+{
+	const struct cl_catalog *c = s->env->catalog;
+	struct str name = str_c(s->sig->name.name);
+	uint32_t schema = s->path[position];
+	const struct cl_routine *f;
+	const struct ex_func *g;
+	size_t at = 0;
+
+	if (schema == CL_SCHEMA_TEMP && !s->sig->name.schema)
+		return;
+	while ((f = cl_routine_each(c, schema, name, &at)))
+		if (matches(s, f) && !is_hidden(c, s->path, position, f)) {
+			s->found = f;
+			s->n_found++;
+		}
+	if (schema != SQL_SCHEMA_CATALOG ||
+	    (s->sig->any_args ? s->word == SQL_WORD_PROCEDURE : s->n_found))
+		return;
+	for (at = 0; (g = find_built_in(
+			  name, s->sig->any_args ? NULL : &s->inputs, &at));) {
+		s->built_in = g;
+		s->n_found++;
+		if (!s->sig->any_args)
+			break;
+	}
+}
+
+/* The name as the statement wrote it, with the types if it gave any. */
+static const char *
+written(const struct search *s, bool with_types)
+{
+	const struct sql_name *n = &s->sig->name;
+	struct buf b;
+
+	buf_init(&b, s->arena);
+	buf_printf(&b, "%s%s%s", n->schema ? n->schema : "",
+	    n->schema ? "." : "", n->name);
+	if (with_types && s->word == SQL_WORD_AGGREGATE && !s->inputs.n)
+		buf_str(&b, STR("(*)"));
+	else if (with_types)
+		put_types(&b, s->env->catalog, s->env, &s->inputs, ", ");
+	return buf_cstr(&b);
+}
+
+static struct err *
+not_unique(const struct search *s)
+{
+	const char *word = sql_routine_word(s->word);
+	const char *missing = s->word == SQL_WORD_ROUTINE ? "function" : word;
+	struct err *e;
+
+	if (!s->n_found && !s->sig->any_args)
+		return ERR(s->arena, ERRCODE_UNDEFINED_FUNCTION,
+		    "%s %s does not exist", missing, written(s, true));
+	if (!s->n_found)
+		return ERR(s->arena, ERRCODE_UNDEFINED_FUNCTION,
+		    "could not find a%s %s named \"%s\"",
+		    s->word == SQL_WORD_AGGREGATE ? "n" : "", missing,
+		    written(s, false));
+	e = ERR(s->arena, ERRCODE_AMBIGUOUS_FUNCTION,
+	    "%s name \"%s\" is not unique", word, written(s, false));
+	return s->sig->any_args
+		   ? err_hint(e,
+			 "Specify the argument list to select the %s "
+			 "unambiguously.",
+			 word)
+		   : e;
+}
+
+struct err *
+sql_routine_find(struct arena *a, const struct sql_env *env,
+    const struct sql_signature *sig, enum sql_routine_word word,
+    const struct cl_routine **out, const char **built_in)
+{
+	struct search s = {.arena = a, .env = env, .sig = sig, .word = word};
+	enum cl_routine_form form;
+
+	*out = NULL;
+	*built_in = NULL;
+	TRY(read_types(&s));
+	TRY(read_path(&s));
+	for (uint32_t i = 0; i < s.n_path; i++)
+		search_schema(&s, i);
+	if (s.n_found != 1)
+		return not_unique(&s);
+	form = s.found ? s.found->form : CL_FUNCTION;
+	if (!word_fits(word, form))
+		return ERR(a, ERRCODE_WRONG_OBJECT_TYPE, "%s is not a %s",
+		    written(&s, true),
+		    word == SQL_WORD_PROCEDURE ? "procedure" : "function");
+	if (word == SQL_WORD_AGGREGATE && s.found && form != CL_AGGREGATE)
+		return ERR(a, ERRCODE_WRONG_OBJECT_TYPE,
+		    "function %s is not an aggregate", written(&s, true));
+	*out = s.found;
+	if (!s.found)
+		*built_in = written(&s, !sig->any_args);
+	return NULL;
+}

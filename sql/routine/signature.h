@@ -1,0 +1,29 @@
+/* Routines by name and argument types: finding them, and naming them in
+ * messages. */
+#ifndef SQL_ROUTINE_SIGNATURE_H
+#define SQL_ROUTINE_SIGNATURE_H
+
+#include "sql/ast/ast_routine.h"
+#include "sql/sql.h"
+
+/* Whether its name without a schema means it. Temporary routines never are. */
+bool sql_routine_is_visible(
+    const struct sql_env *env, const struct cl_routine *f);
+/* "f(integer,text)", qualified unless it is visible. env may be NULL. */
+const char *sql_routine_name(struct arena *a, const struct cl_catalog *c,
+    const struct sql_env *env, const struct cl_routine *f);
+/* "function", "procedure", "routine" or "aggregate". */
+const char *sql_routine_word(enum sql_routine_word word);
+
+/* The OID of an argument or result type, which may be table.column%TYPE. */
+struct err *sql_routine_type(struct arena *a, const struct sql_env *env,
+    const struct sql_typename *t, uint32_t *oid);
+
+/* The routine that a command names. If that is a built-in function, *out is
+ * NULL and *built_in is its description. 42883 if there is none, 42725 if there
+ * are several, 42809 if `word` does not fit it. */
+struct err *sql_routine_find(struct arena *a, const struct sql_env *env,
+    const struct sql_signature *sig, enum sql_routine_word word,
+    const struct cl_routine **out, const char **built_in);
+
+#endif

@@ -16,7 +16,7 @@
 #define CL_DELETE     (1u << 3)
 #define CL_TRUNCATE   (1u << 4)
 #define CL_REFERENCES (1u << 5)
-#define CL_TRIGGER    (1u << 6)
+#define CL_TRIGGER_PRIVILEGE (1u << 6)
 #define CL_EXECUTE    (1u << 7)
 #define CL_USAGE      (1u << 8)
 #define CL_CREATE     (1u << 9)

@@ -1,5 +1,5 @@
 /* Expressions that stand alone, and rows that come without a statement. */
-#include "sql/exec/exec_int.h"
+#include "sql/exec/modify.h"
 
 struct err *
 sql_eval_alone(struct arena *a, const struct sql_env *env,
@@ -139,10 +139,13 @@ sql_insert_begin(struct arena *a, const struct sql_env *env,
 	TRY(inserter_defaults(in, env));
 	in->plan.kind = SQL_STMT_INSERT;
 	in->plan.change = &in->change;
+	in->plan.triggers_run_sql =
+	    sql_triggers_run_sql(a, env, t, CL_TRIGGER_INSERT);
 	TRY(sql_exec_new(a, env, &in->plan, NULL, src, &in->exec));
 	in->scratch = arena_new(in->exec->arena, "row");
 	in->row = NEW_N(a, struct val, t->n_columns + 1);
 	sql_batch_init(&in->batch, in->exec, &in->change);
+	TRY(sql_batch_triggers(&in->batch));
 	*out = in;
 	return NULL;
 }
@@ -229,6 +232,8 @@ sql_insert_end(struct sql_inserter *in, uint64_t *rows)
 {
 	struct err *e = sql_batch_flush(&in->batch);
 
+	if (!e && !sql_change_ends_writes(in->exec))
+		e = sql_end_writes(in->exec);
 	*rows = in->batch.done;
 	if (e)
 		e = err_copy(in->arena, e);

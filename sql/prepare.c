@@ -6,6 +6,7 @@
 #include "sql/exec/modify.h"
 #include "sql/routine/resolve.h"
 #include "sql/system_time.h"
+#include "sql/trigger/fire.h"
 
 /* ---- prepare ---- */
 
@@ -203,6 +204,7 @@ prepare_query(
 	p->n_new = b->n_new;
 	p->new_columns = b->new_columns;
 	note_effects(b, inner, p);
+	sql_note_triggers(b->arena, b->env, p);
 	describe_plan(b->arena, p);
 	return NULL;
 }

@@ -128,6 +128,15 @@ check_users(struct gw_alter_run *x, const struct cl_column *c)
 			    "\"%.*s\"",
 			    sql_object_name(x->a, env->catalog, env, d->object),
 			    STR_FMT(c->name));
+		if (d->object->kind == CL_TRIGGER)
+			return err_detail(
+			    ERR(x->a, ERRCODE_FEATURE_NOT_SUPPORTED,
+				"cannot alter type of a column used in a "
+				"trigger definition"),
+			    "trigger %.*s on table %.*s depends on column "
+			    "\"%.*s\"",
+			    STR_FMT(d->object->u.trigger.name),
+			    STR_FMT(x->t->name), STR_FMT(c->name));
 		if (d->part == GW_COLUMN)
 			return err_detail(
 			    ERR(x->a, ERRCODE_FEATURE_NOT_SUPPORTED,

@@ -18,6 +18,7 @@
 
 #include "gateway/commands/index.h"
 #include "gateway/commands/util_session.h"
+#include "gateway/define/trigger.h"
 #include "gateway/session/notify.h"
 
 void
@@ -135,6 +136,7 @@ static handler *const handlers[] = {
     [SQL_STMT_CREATE_ROLE] = gw_util_role,
     [SQL_STMT_CREATE_SEQUENCE] = gw_util_sequence,
     [SQL_STMT_CREATE_VIEW] = gw_util_view,
+    [SQL_STMT_CREATE_TRIGGER] = gw_util_create_trigger,
     [SQL_STMT_CREATE_TYPE] = gw_util_create_type,
     [SQL_STMT_ALTER_TYPE] = gw_util_alter_type,
     [SQL_STMT_ALTER_SEQUENCE] = gw_util_sequence,
@@ -194,6 +196,8 @@ gw_utility(struct gw_session *s, struct gw_portal *p)
 		return unsupported(p);
 	ASSERT(kind < sizeof handlers / sizeof *handlers && handlers[kind]);
 	TRY(gw_deferred_allow(s, p));
+	if (gw_is_trigger_command(p->st->stmt))
+		return gw_util_trigger(s, p);
 	return handlers[kind](s, p);
 }
 
@@ -208,6 +212,7 @@ gw_utility_writes(const struct sql_stmt *stmt)
 	case SQL_STMT_CREATE_ROLE:
 	case SQL_STMT_CREATE_SEQUENCE:
 	case SQL_STMT_CREATE_VIEW:
+	case SQL_STMT_CREATE_TRIGGER:
 	case SQL_STMT_CREATE_TYPE:
 	case SQL_STMT_ALTER_TYPE:
 	case SQL_STMT_ALTER_SEQUENCE:

@@ -5,6 +5,7 @@
 #include "gateway/ddl/checks.h"
 #include "gateway/ddl/ddl_alter.h"
 #include "gateway/ddl/ddl_enforce.h"
+#include "gateway/define/trigger.h"
 #include "gateway/worker/access.h"
 #include "sql/ast/columns.h"
 #include "sql/bind/check.h"
@@ -437,10 +438,13 @@ alter_constraint(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 static struct err *
 switch_triggers(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 {
-	const struct gw_triggers t = {str_c(cmd->name), cmd->all_triggers,
-	    cmd->kind == SQL_ALTER_DISABLE_TRIGGER};
+	const struct gw_trigger_switch own = {str_c(cmd->name),
+	    (uint32_t)cmd->number, x->p->st->stmt->u.alter_table.only};
+	const struct gw_triggers t = {cmd->kind == SQL_ALTER_DISABLE_TRIGGER};
 
-	add(x, &gw_alter_triggers, arena_dup(x->a, &t, sizeof t));
+	add(x, &gw_alter_trigger_switch, arena_dup(x->a, &own, sizeof own));
+	if (cmd->all_triggers)
+		add(x, &gw_alter_triggers, arena_dup(x->a, &t, sizeof t));
 	return NULL;
 }
 

@@ -2,6 +2,7 @@
 #include "cluster/oid.h"
 #include "gateway/ddl/checks.h"
 #include "gateway/session/txn_deferred.h"
+#include "sql/constraint/deferred_trigger.h"
 
 /* The constraints that one name means: names are unique only within a table. */
 struct search {
@@ -38,6 +39,12 @@ search_schema(struct search *x, uint32_t schema)
 		f = cl_find_name(x->catalog, CL_FOREIGN, t->id, x->name);
 		if (f)
 			note(x, cl_object_oid(f), f->u.foreign.deferrable);
+		f = cl_find_name(
+		    x->catalog, CL_TRIGGER, cl_table_oid(t), x->name);
+		if (f && f->u.trigger.constraint)
+			note(x,
+			    sql_trigger_constraint(x->catalog, &f->u.trigger),
+			    f->u.trigger.deferrable);
 		if (gw_checks_find(t->checks, t->n_checks, x->name) ||
 		    (cl_table_has_key(t) && str_eq(t->pkey_name, x->name)))
 			note(x, 0, false);

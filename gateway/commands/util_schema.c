@@ -2,6 +2,7 @@
 #include "gateway/commands/target.h"
 #include "gateway/session/identity.h"
 #include "gateway/worker/access.h"
+#include "sql/ast/ast_trigger.h"
 #include "sql/parse/lex.h"
 
 #define INVALID_SCHEMA_DEFINITION "42P15"
@@ -10,7 +11,8 @@
 
 /* The kinds of element, in the order in which they are created. */
 static const enum sql_stmt_kind element_order[] = {SQL_STMT_CREATE_SEQUENCE,
-    SQL_STMT_CREATE_TABLE, SQL_STMT_CREATE_VIEW, SQL_STMT_CREATE_INDEX};
+    SQL_STMT_CREATE_TABLE, SQL_STMT_CREATE_VIEW, SQL_STMT_CREATE_INDEX,
+    SQL_STMT_CREATE_TRIGGER};
 
 static const struct sql_name *
 relation_of(const struct sql_stmt *e, bool *temporary)
@@ -25,6 +27,9 @@ relation_of(const struct sql_stmt *e, bool *temporary)
 	case SQL_STMT_CREATE_VIEW:
 		*temporary = e->u.create_view->temporary;
 		return &e->u.create_view->name;
+	case SQL_STMT_CREATE_TRIGGER:
+		*temporary = false;
+		return &e->u.create_trigger->table;
 	default:
 		ASSERT(e->kind == SQL_STMT_CREATE_INDEX);
 		*temporary = false;

@@ -1,5 +1,6 @@
 /* DROP: finds everything that depends on the named objects (depend.h), reports
  * it as PostgreSQL does, and removes it in the same catalog change. */
+#include "cluster/oid.h"
 #include "gateway/ddl/ddl_int.h"
 #include "gateway/ddl/depend.h"
 #include "gateway/ddl/depend_drop.h"
@@ -143,6 +144,11 @@ describe_object(const struct dropping *x, const struct cl_object *o)
 		return arena_printf(x->ch->own, "constraint %.*s on table %s",
 		    STR_FMT(o->u.foreign.name),
 		    name_of(x, cl_find(c, CL_TABLE, o->u.foreign.table)));
+	if (o->kind == CL_TRIGGER)
+		return arena_printf(x->ch->own, "trigger %.*s on %s",
+		    STR_FMT(o->u.trigger.name),
+		    describe_object(
+			x, cl_relation_by_oid(c, o->u.trigger.relation)));
 	if (o->kind == CL_EXTENSION)
 		return arena_printf(
 		    x->ch->own, "extension %.*s", STR_FMT(o->u.extension.name));
@@ -345,6 +351,21 @@ drop_parts(const struct dropping *x, const struct cl_object *old)
 
 /* ---- all of it ---- */
 
+/* Writers that know a dropped trigger have to plan again. */
+static void
+raise_version(const struct dropping *x, const struct cl_trigger *t)
+{
+	const struct cl_object *on =
+	    cl_relation_by_oid(x->ch->catalog, t->relation);
+	struct cl_object o;
+
+	if (on->kind != CL_TABLE || find_victim(x, on->id, GW_WHOLE, 0))
+		return;
+	o = *cl_ddl_find(x->ch->ddl, CL_TABLE, on->id);
+	o.u.table.version++;
+	cl_ddl_replace(x->ch->ddl, &o);
+}
+
 /* Foreign keys come last: one passes its index on to another that stays. */
 static struct err *
 remove_all(const struct dropping *x)
@@ -364,6 +385,9 @@ remove_all(const struct dropping *x)
 	for (uint32_t i = 0; i < x->n; i++)
 		if (x->victims[i]->cause.object->kind == CL_FOREIGN)
 			gw_foreign_drop(x->ch, x->victims[i]->cause.object->id);
+		else if (x->victims[i]->cause.object->kind == CL_TRIGGER)
+			raise_version(
+			    x, &x->victims[i]->cause.object->u.trigger);
 	return NULL;
 }
 

@@ -36,11 +36,7 @@ change_triggers(struct gw_altering *x, void *arg)
 	bool changed = false;
 	size_t at = 0;
 
-	if (t->name.len)
-		return ERR(x->ch->arena, ERRCODE_UNDEFINED_OBJECT,
-		    "trigger \"%.*s\" for table \"%.*s\" does not exist",
-		    STR_FMT(t->name), STR_FMT(x->table->name));
-	while (t->all && (old = cl_each(x->ch->catalog, CL_FOREIGN, &at))) {
+	while ((old = cl_each(x->ch->catalog, CL_FOREIGN, &at))) {
 		struct cl_object o = *old;
 		struct cl_foreign *f = &o.u.foreign;
 

@@ -12,12 +12,10 @@ struct gw_deferral {
 };
 extern const struct gw_alter_op gw_alter_deferral;
 
-/* ENABLE and DISABLE TRIGGER.  A table has no triggers but those by which
+/* ENABLE and DISABLE TRIGGER ALL, for the triggers by which
  * PostgreSQL enforces its foreign keys, on the side of the child and of the
  * parent.  Only superusers may switch these (42501). */
 struct gw_triggers {
-	struct str name; /* of one trigger, which is 42704; or empty */
-	bool all;        /* ALL, as opposed to USER */
 	bool disable;
 };
 extern const struct gw_alter_op gw_alter_triggers;

@@ -158,6 +158,24 @@ add_index(struct collector *x, const struct cl_index *index)
 	need_references(x, index->references, index->n_references);
 }
 
+/* The first reference of a WHEN condition lists columns of the relation. */
+static void
+add_trigger(struct collector *x, const struct cl_trigger *t)
+{
+	add(x, cl_relation_by_oid(x->catalog, t->relation), 0, true);
+	if (t->referenced)
+		add(x, cl_relation_by_oid(x->catalog, t->referenced), 0, true);
+	if (t->inherited_from) {
+		need(x, CL_TRIGGER, t->inherited_from, true);
+		return;
+	}
+	if (t->routine >= CL_ID_FIRST)
+		need(x, CL_ROUTINE, t->routine, false);
+	if (t->when)
+		need_references(
+		    x, t->when->references + 1, t->when->n_references - 1);
+}
+
 static void
 add_object(struct collector *x, const struct cl_object *o)
 {
@@ -194,6 +212,9 @@ add_object(struct collector *x, const struct cl_object *o)
 		break;
 	case CL_VIEW:
 		add_view(x, &o->u.view);
+		break;
+	case CL_TRIGGER:
+		add_trigger(x, &o->u.trigger);
 		break;
 	case CL_TYPE:
 		add_type(x, &o->u.type);

@@ -2,8 +2,10 @@
 #include "gateway/ddl/depend.h"
 
 #include "base/map.h"
+#include "cluster/oid.h"
 #include "sql/bind/column_use.h"
 #include "sql/change/column_expr.h"
+#include "sql/routine/trigger_bind.h"
 
 struct search {
 	struct arena *arena;
@@ -48,6 +50,18 @@ index_uses(const struct cl_index *index, uint32_t column)
 	       among(index->include, index->n_include, column);
 }
 
+static bool
+trigger_uses(const struct cl_trigger *t, uint32_t column)
+{
+	const struct cl_reference *read =
+	    t->when ? sql_when_columns(t->when) : NULL;
+
+	for (uint32_t i = 0; read && i < read->n_columns; i++)
+		if (read->columns[i].id == column)
+			return true;
+	return among(t->columns, t->n_columns, column);
+}
+
 /* `o` depends on the table as a whole. */
 static void
 add_if_user(struct search *x, const struct cl_object *o)
@@ -70,6 +84,11 @@ add_if_user(struct search *x, const struct cl_object *o)
 		else if (f->parent == table &&
 			 among(f->refs, f->n_columns, x->id))
 			add(x, o, GW_WHOLE, 0, false);
+		break;
+	case CL_TRIGGER:
+		if (o->u.trigger.relation == cl_object_oid(x->table) &&
+		    trigger_uses(&o->u.trigger, x->id))
+			add(x, o, GW_WHOLE, 0, o->u.trigger.inherited_from);
 		break;
 	case CL_VIEW:
 		if (sql_view_reads_column(

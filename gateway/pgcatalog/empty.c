@@ -100,14 +100,6 @@ static const struct gw_relation relations[] = {
     {GW_TABLE(3576, "pg_transform", 10103, 10102),
 	.columns = "oid oid!, trftype oid!, trflang oid!, "
 		   "trffromsql regproc!, trftosql regproc!"},
-    {GW_TABLE(2620, "pg_trigger", 10037, 10036),
-	.columns = "oid oid!, tgrelid oid!, tgparentid oid!, tgname name!, "
-		   "tgfoid oid!, tgtype int2!, tgenabled char!, "
-		   "tgisinternal bool!, tgconstrrelid oid!, "
-		   "tgconstrindid oid!, tgconstraint oid!, "
-		   "tgdeferrable bool!, tginitdeferred bool!, tgnargs int2!, "
-		   "tgattr int2vector!, tgargs bytea!, tgqual pg_node_tree, "
-		   "tgoldtable name, tgnewtable name"},
     {GW_TABLE(1418, "pg_user_mapping", 10080, 10079), .restricted = true,
 	.columns = "oid oid!, umuser oid!, umserver oid!, umoptions text[]"},
 };

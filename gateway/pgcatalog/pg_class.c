@@ -170,9 +170,9 @@ describe_table(struct gw_fill *f, const struct cl_table *t)
 		    cl_table_has_key(t) ||
 			gw_has_trait(f, t->id, GW_HAS_INDEX));
 	gw_set_int(f, "relchecks", t->n_checks);
-	if (gw_wants(f, "relhastriggers"))
-		gw_set_bool(f, "relhastriggers",
-		    gw_has_trait(f, t->id, GW_HAS_FOREIGN_KEY));
+	if (gw_wants(f, "relhastriggers") &&
+	    gw_has_trait(f, t->id, GW_HAS_FOREIGN_KEY))
+		gw_set_bool(f, "relhastriggers", true);
 	gw_set_char(f, "relreplident",
 	    t->replica_identity ? (char)t->replica_identity : 'd');
 	gw_set_int(f, "relfrozenxid", sql_catalog_xid(f->catalog));
@@ -208,6 +208,9 @@ emit_class(struct gw_fill *f, const struct gw_pg_class *c)
 	gw_set_char(f, "relkind", c->kind);
 	gw_set_int(f, "relnatts", attribute_count(c));
 	gw_set_bool(f, "relhasrules", c->kind == 'v');
+	gw_set_bool(f, "relhastriggers",
+	    c->kind != 'i' &&
+		cl_trigger_each(f->catalog, c->oid, &(size_t){0}));
 	gw_set_bool(f, "relispopulated", true);
 	gw_set_char(f, "relreplident", 'n');
 	if (c->object && strchr("rvS", c->kind) &&

@@ -1,6 +1,7 @@
 /* pg_constraint. */
 #include "expr/scalar/reg.h"
 #include "gateway/pgcatalog/class.h"
+#include "gateway/pgviews/triggers.h"
 #include "sql/bind/user_type.h"
 #include "sql/print/print.h"
 
@@ -163,6 +164,25 @@ emit_foreign(struct gw_fill *f, const struct cl_object *o)
 	return gw_emit(f);
 }
 
+/* ---- constraint triggers ---- */
+
+static struct err *
+emit_triggers(struct gw_fill *f, const struct gw_pg_class *c)
+{
+	const struct cl_trigger *t;
+
+	for (size_t at = 0; (t = cl_trigger_each(f->catalog, c->oid, &at));) {
+		if (!t->constraint)
+			continue;
+		begin(f, gw_trigger_constraint_oid(t), t->name, c->schema, 't');
+		gw_set_bool(f, "condeferrable", t->deferrable);
+		gw_set_bool(f, "condeferred", t->initially_deferred);
+		gw_set_int(f, "conrelid", c->oid);
+		TRY(gw_emit(f));
+	}
+	return NULL;
+}
+
 /* ---- the relation ---- */
 
 static struct err *
@@ -170,6 +190,7 @@ emit_of_class(struct gw_fill *f, const struct gw_pg_class *c)
 {
 	if (c->kind == 'i')
 		return emit_key(f, c);
+	TRY(emit_triggers(f, c));
 	return c->table ? emit_checks(f, c->object, c->schema, c->table->checks,
 			      c->table->n_checks)
 			: NULL;

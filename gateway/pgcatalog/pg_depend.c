@@ -3,6 +3,7 @@
 #include "cluster/privilege.h"
 #include "expr/scalar/crypto.h"
 #include "gateway/pgcatalog/class.h"
+#include "gateway/pgviews/triggers.h"
 #include "sql/bind/extension.h"
 #include "sql/bind/user_type.h"
 #include "sql/print/print.h"
@@ -391,6 +392,26 @@ of_extension_functions(struct gw_fill *f)
 }
 
 static struct err *
+of_trigger(struct gw_fill *f, const struct cl_object *o)
+{
+	const struct cl_trigger *t = &o->u.trigger;
+	struct address x = object(GW_PG_TRIGGER, o->id);
+
+	if (!gw_trigger_relation(f->env, o))
+		return NULL;
+	if (t->routine >= CL_ID_FIRST)
+		TRY(depend(f, x, object(GW_PG_PROC, t->routine), NORMAL));
+	if (t->constraint)
+		TRY(depend(f,
+		    object(GW_PG_CONSTRAINT, gw_trigger_constraint_oid(t)), x,
+		    INTERNAL));
+	if (t->inherited_from)
+		TRY(depend(
+		    f, x, object(GW_PG_TRIGGER, t->inherited_from), 'P'));
+	return depend(f, x, relation(t->relation, 0), AUTOMATIC);
+}
+
+static struct err *
 fill_depend(struct gw_fill *f)
 {
 	const struct cl_object *o;
@@ -408,6 +429,8 @@ fill_depend(struct gw_fill *f)
 		TRY(of_type(f, o));
 	for (size_t at = 0; (o = cl_each(f->catalog, CL_FOREIGN, &at));)
 		TRY(of_foreign(f, o));
+	for (size_t at = 0; (o = cl_each(f->catalog, CL_TRIGGER, &at));)
+		TRY(of_trigger(f, o));
 	return gw_each_class(f, NULL, of_class);
 }
 

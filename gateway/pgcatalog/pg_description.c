@@ -1,5 +1,6 @@
 /* pg_description and pg_shdescription. Built-in objects have no comments. */
 #include "gateway/pgcatalog/class.h"
+#include "gateway/pgviews/triggers.h"
 #include "sql/bind/user_type.h"
 
 static struct err *
@@ -61,6 +62,8 @@ emit_of_object(struct gw_fill *f, const struct cl_object *o)
 	if (o->kind == CL_FOREIGN && gw_shown_table(f->env, o->u.foreign.table))
 		return emit_comment(
 		    f, GW_PG_CONSTRAINT, cl_object_oid(o), 0, o->comment);
+	if (o->kind == CL_TRIGGER && gw_trigger_relation(f->env, o))
+		return emit_comment(f, GW_PG_TRIGGER, o->id, 0, o->comment);
 	if (o->kind != CL_TYPE || !gw_schema_is_local(f->env, o->u.type.schema))
 		return NULL;
 	TRY(emit_comment(f, GW_PG_TYPE, sql_type_oid(o), 0, o->comment));
@@ -71,7 +74,7 @@ static struct err *
 fill_description(struct gw_fill *f)
 {
 	static const enum cl_kind kinds[] = {
-	    CL_SCHEMA, CL_EXTENSION, CL_FOREIGN, CL_TYPE};
+	    CL_SCHEMA, CL_EXTENSION, CL_FOREIGN, CL_TRIGGER, CL_TYPE};
 	const struct cl_object *o;
 
 	for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)

@@ -7,6 +7,7 @@
 #include "expr/text/collation.h"
 #include "gateway/pgviews/dump.h"
 #include "gateway/pgviews/objects.h"
+#include "gateway/pgviews/triggers.h"
 #include "sql/bind/check.h"
 #include "sql/bind/user_type.h"
 #include "sql/parse/annotation.h"
@@ -355,6 +356,9 @@ BODY(get_constraintdef)
 		    check->validated ? "" : " NOT VALID");
 	} else if ((o = gw_foreign_by_oid(call.catalog, oid))) {
 		put_foreign_key(&p, &b, &o->u.foreign);
+	} else if (gw_trigger_constraint_text(call.catalog, oid)) {
+		buf_str(
+		    &b, str_c(gw_trigger_constraint_text(call.catalog, oid)));
 	} else {
 		c = gw_class_of(ctx->arena, &call.env, oid);
 		if (c.kind == 'i' && c.index->constraint)

@@ -306,8 +306,6 @@ static const struct ex_func funcs[] = {
     ABSENT(3424, "pg_partition_root", CLASS, CLASS),
     ABSENT(3352, "pg_get_partkeydef", EX_TEXT, EX_OID),
     ABSENT(3408, "pg_get_partition_constraintdef", EX_TEXT, EX_OID),
-    ABSENT(1662, "pg_get_triggerdef", EX_TEXT, EX_OID),
-    ABSENT(2730, "pg_get_triggerdef", EX_TEXT, EX_OID, EX_BOOL),
     ABSENT(3415, "pg_get_statisticsobjdef", EX_TEXT, EX_OID),
     ABSENT(6174, "pg_get_statisticsobjdef_columns", EX_TEXT, EX_OID),
     ABSENT(6173, "pg_get_statisticsobjdef_expressions", EX_TEXT_ARRAY, EX_OID),

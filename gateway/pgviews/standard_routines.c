@@ -221,25 +221,5 @@ static const struct gw_relation relations[] = {
 	.name = "transforms",
 	.columns = NAMED("udt")
 	    NAMED("specific") "group_name name, transform_type varchar"},
-    {.oid = 13435,
-	.schema = INFORMATION,
-	.name = "triggered_update_columns",
-	.columns = NAMED(
-	    "trigger") "event_object_catalog name, event_object_schema name, "
-		       "event_object_table name, event_object_column name"},
-    {.oid = 13440,
-	.schema = INFORMATION,
-	.name = "triggers",
-	.columns = NAMED(
-	    "trigger") "event_manipulation varchar, event_object_catalog name, "
-		       "event_object_schema name, event_object_table name, "
-		       "action_order int4, action_condition varchar, "
-		       "action_statement varchar, action_orientation varchar, "
-		       "action_timing varchar, action_reference_old_table "
-		       "name, "
-		       "action_reference_new_table name, "
-		       "action_reference_old_row "
-		       "name, action_reference_new_row name, created "
-		       "timestamptz"},
 };
 GW_RELATIONS(standard_routines);

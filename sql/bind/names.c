@@ -9,6 +9,7 @@
 #include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
 #include "sql/parse/lex.h"
+#include "sql/routine/trigger_bind.h"
 
 /* Types of PostgreSQL that are not there yet. */
 static const char *const other_types[] = {"box", "circle", "jsonpath", "line",
@@ -199,10 +200,13 @@ const struct sql_virtual *
 sql_find_virtual(
     struct arena *a, const struct sql_env *env, const struct sql_name *n)
 {
+	const struct sql_virtual *v;
+
 	/* A relation that stored SQL named stays the one that it means. */
 	if (env->stored && sql_stored_find(env->stored, false, n))
 		return NULL;
-	return env->find_virtual ? env->find_virtual(a, env, n) : NULL;
+	v = sql_transition_table(a, env, n);
+	return !v && env->find_virtual ? env->find_virtual(a, env, n) : v;
 }
 
 static struct err *
@@ -238,6 +242,11 @@ sql_find_relation(struct arena *a, const struct sql_env *env,
 		if (!db || !str_eq(db->u.database.name, str_c(n->catalog)))
 			return other_database(a, n);
 	}
+	if (sql_transition_table(a, env, n))
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "relation \"%s\" cannot be the target of a modifying "
+		    "statement",
+		    n->name);
 	if (sql_find_virtual(a, env, n))
 		return is_virtual(a, n);
 	if (n->schema)

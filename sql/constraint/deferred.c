@@ -14,6 +14,7 @@ struct sql_deferred {
 	struct buf log; /* of checks */
 	struct mode *modes;
 	uint32_t n_modes, cap_modes;
+	bool running;
 };
 
 struct sql_deferred *
@@ -34,7 +35,7 @@ sql_deferred_add(
 {
 	struct err *e;
 
-	if (d->log.len > SQL_DEFERRED_BYTES_MAX - 2 * CL_KEY_MAX)
+	if (d->log.len + c->key.len > SQL_DEFERRED_BYTES_MAX - CL_KEY_MAX)
 		return err_hint(ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
 				    "too many deferred constraint checks"),
 		    "Use SET CONSTRAINTS ALL IMMEDIATE before the writes, or "
@@ -45,6 +46,15 @@ sql_deferred_add(
 	buf_lenstr(&d->log, c->key);
 	e = arena_check(d->arena);
 	return e ? err_copy(a, e) : NULL;
+}
+
+bool
+sql_deferred_running(struct sql_deferred *d, bool running)
+{
+	bool was = d->running;
+
+	d->running = running;
+	return was;
 }
 
 /* ---- modes ---- */

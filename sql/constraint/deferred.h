@@ -15,7 +15,8 @@
 enum sql_check_kind {
 	SQL_CHECK_PARENT,   /* the child row with this key needs its parent */
 	SQL_CHECK_CHILDREN, /* this parent key went, and must have no child */
-	SQL_CHECK_UNIQUE    /* the row with this key needs its index entry */
+	SQL_CHECK_UNIQUE,   /* the row with this key needs its index entry */
+	SQL_CHECK_TRIGGER   /* an event; see deferred_trigger.h */
 };
 
 struct sql_deferred_check {
@@ -48,6 +49,9 @@ struct err *sql_deferred_set(
 uint64_t sql_deferred_mark(const struct sql_deferred *d);
 void sql_deferred_cut(struct sql_deferred *d, uint64_t mark);
 
+/* Marks the queue as being run, or no longer. Returns the previous state. */
+bool sql_deferred_running(struct sql_deferred *d, bool running);
+
 /* Reads the checks that are not done, oldest first. */
 struct sql_deferred_reader {
 	const struct sql_deferred *queue;
@@ -68,7 +72,7 @@ bool sql_deferred_pending(
 /* Runs the open checks of one constraint, or with 0 of all, and returns 23503
  * or 23505 for the oldest that fails.  It writes the entries of unique indexes
  * to `src`, and does not call `finish`. */
-struct err *sql_deferred_run(const struct sql_deferred *d, struct arena *a,
+struct err *sql_deferred_run(struct sql_deferred *d, struct arena *a,
     const struct sql_env *env, struct sql_source *src, uint32_t constraint);
 
 #endif

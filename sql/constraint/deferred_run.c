@@ -5,6 +5,7 @@
 #include "base/map.h"
 #include "base/mutate.h"
 #include "cluster/oid.h"
+#include "sql/constraint/deferred_trigger.h"
 #include "sql/constraint/foreign.h"
 #include "sql/constraint/unique.h"
 
@@ -232,31 +233,57 @@ run_window(struct window *w, struct group *g)
 	return ex->breathe(ex->arg, g->arena);
 }
 
-struct err *
-sql_deferred_run(const struct sql_deferred *d, struct arena *a,
-    const struct sql_env *env, struct sql_source *src, uint32_t constraint)
+/* A trigger's event ends a window, since the trigger may change what the later
+ * checks see. It may also add checks. */
+static struct err *
+run_all(struct sql_deferred_reader *r, struct window *w, struct group *g,
+    uint32_t constraint)
 {
-	struct arena *own = arena_new(a, "deferred checks");
-	struct window *w = NEW(own, struct window);
-	struct group *g = NEW(own, struct group);
-	struct sql_deferred_reader r;
-	struct err *e = NULL;
 	bool more = true;
 
+	while (more) {
+		struct sql_deferred_check c;
+		bool fires = false;
+
+		arena_reset(g->arena);
+		memset(w->taken, 0, sizeof w->taken);
+		w->n = 0;
+		while (w->n < WINDOW && !fires &&
+		       (more = sql_deferred_next(r, &c))) {
+			if (constraint && c.constraint != constraint)
+				continue;
+			fires = c.kind == SQL_CHECK_TRIGGER;
+			if (!fires)
+				w->checks[w->n++] = c;
+		}
+		TRY(run_window(w, g));
+		if (fires)
+			TRY(sql_trigger_resume(g->arena, g->env, &c));
+	}
+	return NULL;
+}
+
+struct err *
+sql_deferred_run(struct sql_deferred *d, struct arena *a,
+    const struct sql_env *env, struct sql_source *src, uint32_t constraint)
+{
+	struct sql_deferred_reader r;
+	struct arena *own;
+	struct group *g;
+	struct err *e;
+
+	if (sql_deferred_running(d, true))
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "SET CONSTRAINTS ... IMMEDIATE is not supported in a "
+		    "deferred trigger");
+	own = arena_new(a, "deferred checks");
+	g = NEW(own, struct group);
 	g->arena = arena_new(own, "window");
 	g->env = env;
 	g->src = src;
 	sql_deferred_read(&r, own, d);
-	while (more && !e) {
-		arena_reset(g->arena);
-		memset(w->taken, 0, sizeof w->taken);
-		w->n = 0;
-		while (w->n < WINDOW &&
-		       (more = sql_deferred_next(&r, &w->checks[w->n])))
-			w->n += !constraint ||
-				w->checks[w->n].constraint == constraint;
-		e = run_window(w, g);
-	}
+	e = run_all(&r, NEW(own, struct window), g, constraint);
+	(void)sql_deferred_running(d, false);
 	if (e)
 		e = err_copy(a, e);
 	arena_free(own);

@@ -4,6 +4,7 @@
 #include "expr/table.h"
 #include "sql/exec/exec_check.h"
 #include "sql/exec/ties_int.h"
+#include "sql/trigger/fire.h"
 
 static bool
 is_set(const struct cl_foreign *f, uint32_t id, bool update)
@@ -102,23 +103,29 @@ check_follows(struct sql_exec *x, struct arena *a, const struct sql_gone *g,
 		   : sql_orphan_error(x->arena, x->env, k, child);
 }
 
-/* The child as it is to be; none when it goes with its parent. */
+/* The child as it is to be; none when it goes with its parent. *keep is false
+ * if a trigger skips it. */
 static struct err *
 act(struct sql_exec *x, struct arena *a, const struct sql_gone *g,
-    struct sql_edit *e)
+    struct sql_triggers *ts, struct sql_edit *e, bool *keep)
 {
 	const struct sql_foreign *k = g->tie->k;
 	const struct cl_table *t = k->child;
+	bool fires = sql_fires_before_row(ts);
 	struct val *next;
 	size_t size;
 
 	if (!g->next && k->f->on_delete == CL_CASCADE)
-		return NULL;
+		return sql_fire_before_row(ts, a, e->old, NULL, keep);
 	next = arena_dup(a, e->old, t->n_columns * sizeof *next);
 	for (uint32_t i = 0; i < k->f->n_columns; i++)
 		TRY(acted_value(x, a, g, i, &next[k->at[i]]));
+	TRY(sql_fire_before_row(ts, a, e->old, next, keep));
+	if (!*keep)
+		return NULL;
 	TRY(sql_compute_generated(x, t, a, next));
-	TRY(check_follows(x, a, g, next));
+	if (!fires)
+		TRY(check_follows(x, a, g, next));
 	e->next = next;
 	e->next_key = e->key;
 	TRY(sql_check_not_null(x, t, next));
@@ -126,6 +133,7 @@ act(struct sql_exec *x, struct arena *a, const struct sql_gone *g,
 	for (uint32_t i = 0; i < k->f->n_columns; i++)
 		for (uint32_t p = 0; p < t->n_pkey; p++)
 			if (t->pkey[p] == k->f->columns[i] ||
+			    (fires && cl_table_has_key(t)) ||
 			    cl_table_column_id(t, t->pkey[p])->generated)
 				TRY(sql_row_key(x, t, next, a, &e->next_key));
 	return sql_check_indexes(x, &g->tie->indexes, t, next, e->next_key);
@@ -138,6 +146,7 @@ struct page {
 	struct arena *arena;
 	struct sql_edit **es;
 	uint32_t n, max;
+	struct sql_triggers *triggers;
 	struct map *moves; /* which of the keys that are updated, by key */
 	/* Whose children they are, as far as not locked. */
 	struct parent {
@@ -171,6 +180,51 @@ gone_of(const struct page *p, const struct sql_gone *g, const struct val *child,
 	return NULL;
 }
 
+/* Locks a child before triggers with effects fire for it. *e->old is NULL if it
+ * is gone, or has another parent by now. */
+static struct err *
+lock_child(struct sql_exec *x, struct arena *a, const struct sql_foreign *k,
+    struct sql_edit *e)
+{
+	static const struct sql_scan_req how = {.lock = SQL_ROW_NO_KEY_UPDATE};
+	struct str was, is;
+
+	TRY(sql_foreign_of_child(a, k, e->old, &was));
+	TRY(sql_read_edits(x, k->child, a, &e, 1, &how));
+	if (!e->old)
+		return NULL;
+	TRY(sql_foreign_of_child(a, k, e->old, &is));
+	if (!str_eq(was, is))
+		e->old = NULL;
+	return NULL;
+}
+
+/* Writes the page, and leaves in it the children that others have changed. */
+static struct err *
+page_write(struct sql_exec *x, struct page *p, const struct cl_table *t)
+{
+	uint32_t n = p->triggers ? p->n : 0;
+	struct sql_edit **all =
+	    n ? arena_dup(p->arena, p->es, n * sizeof *all) : NULL;
+
+	TRY(sql_write_edits(x, t, p->arena, p->es, &p->n, false));
+	for (uint32_t i = 0; i < n; i++)
+		if (all[i]->done)
+			TRY(sql_fire_after_row(
+			    p->triggers, all[i]->old, all[i]->next));
+	return NULL;
+}
+
+/* PostgreSQL lets the child stay without its parent. */
+static struct err *
+skipped_error(struct sql_exec *x, const struct sql_foreign *k)
+{
+	return ERR(x->arena, ERRCODE_FOREIGN_KEY_VIOLATION,
+	    "a trigger on table \"%.*s\" skipped an action of foreign key "
+	    "constraint \"%.*s\"",
+	    STR_FMT(k->child->name), STR_FMT(k->f->name));
+}
+
 /* Adds what becomes of the next child; *more false: there is none left. */
 static struct err *
 page_add(struct sql_exec *x, struct page *p, const struct sql_gone *g,
@@ -179,6 +233,7 @@ page_add(struct sql_exec *x, struct page *p, const struct sql_gone *g,
 	const struct sql_gone *its;
 	struct sql_edit *e;
 	struct sql_row row;
+	bool keep = false;
 
 	TRY(sql_children_next(c, p->arena, &row, more));
 	if (!*more)
@@ -189,8 +244,14 @@ page_add(struct sql_exec *x, struct page *p, const struct sql_gone *g,
 	e = NEW(p->arena, struct sql_edit);
 	*e = (struct sql_edit){
 	    .key = row.key, .stamp = row.stamp, .old = row.vals};
-	TRY(act(x, p->arena, its, e));
-	p->es[p->n++] = e;
+	if (sql_fires_stepwise(p->triggers))
+		TRY(lock_child(x, p->arena, g->tie->k, e));
+	if (e->old)
+		TRY(act(x, p->arena, its, p->triggers, e, &keep));
+	if (e->old && !keep)
+		return skipped_error(x, g->tie->k);
+	if (keep)
+		p->es[p->n++] = e;
 	return NULL;
 }
 
@@ -207,16 +268,17 @@ page_fill(struct sql_exec *x, struct page *p, const struct sql_gone *g,
 
 /* *again when somebody else changed some of them. */
 static struct err *
-act_on_all(
-    struct sql_exec *x, const struct sql_gone *g, uint32_t n, bool *again)
+act_on_all(struct sql_exec *x, const struct sql_gone *g, uint32_t n,
+    struct sql_triggers *ts, bool *again)
 {
 	struct arena *a = arena_new(x->arena, "children");
 	struct sql_children_req req = {.keys = sql_gone_keys(a, g, n),
 	    .n_keys = n,
 	    .whole = true,
 	    .fresh = true};
-	struct page page = {
-	    .arena = arena_new(a, "page"), .max = SQL_WRITE_BATCH};
+	struct page page = {.arena = arena_new(a, "page"),
+	    .max = sql_fires_stepwise(ts) ? 1 : SQL_WRITE_BATCH,
+	    .triggers = ts};
 	struct sql_children *c = NULL;
 	struct err *e;
 	bool more = true;
@@ -232,8 +294,7 @@ act_on_all(
 		page_begin(&page);
 		e = page_fill(x, &page, g, c, &more);
 		if (!e)
-			e = sql_write_edits(x, g->tie->k->child, page.arena,
-			    page.es, &page.n, false);
+			e = page_write(x, &page, g->tie->k->child);
 		*again |= page.n > 0;
 		if (!e)
 			e = sql_tick(x);
@@ -268,11 +329,11 @@ gather(struct sql_exec *x, struct page *p, const struct sql_gone *g,
 /* The same for keys that rows exchange.  A child that has moved looks like one
  * that has yet to, so all are written in one call, which takes all or none. */
 static struct err *
-act_at_once(
-    struct sql_exec *x, const struct sql_gone *g, uint32_t n, bool *again)
+act_at_once(struct sql_exec *x, const struct sql_gone *g, uint32_t n,
+    struct sql_triggers *ts, bool *again)
 {
 	struct arena *a = arena_new(x->work, "children");
-	struct page page = {.arena = a, .moves = map_new(a)};
+	struct page page = {.arena = a, .triggers = ts, .moves = map_new(a)};
 	struct str *keys = sql_gone_keys(a, g, n);
 	struct sql_children_req req = {.whole = true, .fresh = true};
 	struct err *e = NULL;
@@ -285,8 +346,7 @@ act_at_once(
 		e = gather(x, &page, g, &req);
 	}
 	if (!e)
-		e = sql_write_edits(
-		    x, g->tie->k->child, a, page.es, &page.n, false);
+		e = page_write(x, &page, g->tie->k->child);
 	*again = page.n > 0;
 	if (e)
 		e = err_copy(x->arena, e);
@@ -297,15 +357,19 @@ act_at_once(
 struct err *
 sql_cascade(struct sql_exec *x, const struct sql_gone *g, uint32_t n)
 {
+	struct sql_triggers *ts;
 	bool again = true;
 
 	TRY(may_act(x->arena, g->tie->k, g->next != NULL));
+	TRY(sql_triggers_of_action(x, g->tie->k, g->next != NULL, &ts));
+	TRY(sql_fire_before_statement(ts));
 	for (int tries = 0; again; tries++) {
 		if (tries == SQL_RETRY_MAX)
 			return sql_lost_race(x->arena);
-		TRY((g->exchange ? act_at_once : act_on_all)(x, g, n, &again));
+		TRY((g->exchange ? act_at_once : act_on_all)(
+		    x, g, n, ts, &again));
 	}
-	return NULL;
+	return sql_fire_after_statement(ts);
 }
 
 /* ---- long ones, ahead of what they follow ----

@@ -1,9 +1,10 @@
 /* ON CONFLICT: the rows that proposed ones meet, and what becomes of these. */
 #include "base/map.h"
 #include "sql/exec/modify.h"
+#include "sql/trigger/fire.h"
 
 /* DO UPDATE: what becomes of the row that is there; *wanted false when WHERE
- * says no. */
+ * or a trigger says no. */
 static struct err *
 update_row(struct sql_batch *b, struct sql_edit *v, bool *wanted)
 {
@@ -26,6 +27,12 @@ update_row(struct sql_batch *b, struct sql_edit *v, bool *wanted)
 	if (!*wanted)
 		return NULL;
 	TRY(sql_apply_set(&ctx, ch, b->set, v));
+	TRY(sql_fire_before_row(
+	    b->on_update, b->arena, v->old, v->next, wanted));
+	if (!*wanted) {
+		v->next = v->old;
+		return NULL;
+	}
 	return sql_check_update(x, ch, &b->indexes, b->arena, v);
 }
 

@@ -5,6 +5,7 @@
 #include "sql/exec/exec_check.h"
 #include "sql/exec/modify.h"
 #include "sql/exec/store.h"
+#include "sql/trigger/fire.h"
 
 void
 sql_batch_init(
@@ -24,17 +25,54 @@ sql_batch_init(
 	sql_returning_init(&b->returning, x, ch);
 }
 
+/* ---- triggers ---- */
+
+struct err *
+sql_batch_triggers(struct sql_batch *b)
+{
+	const struct sql_change *ch = b->ch;
+
+	TRY(sql_triggers_open(
+	    b->x, b->table, CL_TRIGGER_INSERT, NULL, 0, &b->on_insert));
+	if (ch->conflict == SQL_DO_UPDATE)
+		TRY(sql_triggers_open(b->x, b->table, CL_TRIGGER_UPDATE,
+		    ch->set, ch->n_set, &b->on_update));
+	b->ch = sql_change_under(b->on_update, ch);
+	return NULL;
+}
+
+struct err *
+sql_batch_begin(struct sql_batch *b)
+{
+	if (b->begun)
+		return NULL;
+	b->begun = true;
+	TRY(sql_fire_before_statement(b->on_insert));
+	return sql_fire_before_statement(b->on_update);
+}
+
+static bool
+is_stepwise(const struct sql_batch *b)
+{
+	return sql_fires_stepwise(b->on_insert) ||
+	       sql_fires_stepwise(b->on_update);
+}
+
 /* ---- batches ---- */
 
 static struct err *
 keep_returning(struct sql_batch *b)
 {
 	for (uint32_t i = 0; i < b->n; i++) {
-		if (!b->rows[i].done)
+		const struct sql_edit *e = &b->rows[i];
+
+		if (!e->done)
 			continue;
 		b->done++;
+		TRY(sql_fire_after_row(
+		    e->old ? b->on_update : b->on_insert, e->old, e->next));
 		TRY(sql_keep_returning(
-		    b->x, &b->returning, b->table, b->arena, b->rows[i].next));
+		    b->x, &b->returning, b->table, b->arena, e->next));
 	}
 	return NULL;
 }
@@ -83,7 +121,7 @@ write_batch(struct sql_batch *b, bool last)
 {
 	bool handled = false;
 
-	if (last && b->ch->conflict == SQL_DO_UPDATE)
+	if (last && b->ch->conflict == SQL_DO_UPDATE && !b->on_update)
 		TRY(sql_upsert_at_leader(b, &handled));
 	if (!handled && (b->n || last))
 		TRY(write_rows(b, last));
@@ -134,7 +172,13 @@ add_row(struct sql_batch *b, const struct val *given)
 	struct val *vals = sql_row_copy(b->arena, given, b->table->n_columns);
 	struct sql_edit e = {.next = vals};
 	struct str key;
+	bool keep;
 
+	TRY(sql_fire_before_row(b->on_insert, b->arena, NULL, vals, &keep));
+	if (!keep)
+		return arena_bytes(b->arena) >= b->bytes_max
+			   ? write_batch(b, false)
+			   : NULL;
 	TRY(sql_check_insert(b->x, b->table, &b->indexes, b->arena, &e));
 	key = e.key;
 	/* A sample replaces an earlier one of the same time. */
@@ -153,7 +197,8 @@ add_row(struct sql_batch *b, const struct val *given)
 	    .given_key = key,
 	    .on = b->ch->conflict == SQL_DO_ERROR ? NULL : &b->ch->arbiters,
 	    .upsert = b->ch->conflict == SQL_DO_UPDATE};
-	if (b->n == SQL_INSERT_BATCH || arena_bytes(b->arena) >= b->bytes_max)
+	if (b->n == SQL_INSERT_BATCH || arena_bytes(b->arena) >= b->bytes_max ||
+	    is_stepwise(b))
 		return write_batch(b, false);
 	return NULL;
 }
@@ -168,7 +213,7 @@ sql_batch_defaults(struct sql_batch *b, struct expr **defaults)
 
 	for (uint32_t i = 0; i < n; i++)
 		draws += defaults[i] && ex_draws(defaults[i]);
-	if (!draws)
+	if (!draws || is_stepwise(b))
 		return;
 	b->late = NEW_N(b->x->arena, struct expr *, n);
 	b->late_arena = arena_new(b->x->arena, "waiting rows");
@@ -256,15 +301,19 @@ wait_row(struct sql_batch *b, const struct val *vals)
 struct err *
 sql_batch_add(struct sql_batch *b, const struct val *vals)
 {
+	TRY(sql_batch_begin(b));
 	return b->late ? wait_row(b, vals) : add_row(b, vals);
 }
 
 struct err *
 sql_batch_flush(struct sql_batch *b)
 {
+	TRY(sql_batch_begin(b));
 	if (b->late)
 		TRY(add_waiting(b));
-	return write_batch(b, sql_change_ends_writes(b->x));
+	TRY(write_batch(b, sql_change_ends_writes(b->x)));
+	TRY(sql_fire_after_statement(b->on_update));
+	return sql_fire_after_statement(b->on_insert);
 }
 
 /* ---- the node ---- */
@@ -341,6 +390,7 @@ insert_all(struct insert *in)
 {
 	struct val *row;
 
+	TRY(sql_batch_begin(&in->batch));
 	if (in->spools)
 		TRY(spool_all(in));
 	for (;;) {
@@ -398,6 +448,7 @@ sql_insert_node(
 	in->spools = sql_also_reads(x, ch->table);
 	in->node.changed = &in->batch.done;
 	sql_batch_init(&in->batch, x, ch);
+	TRY(sql_batch_triggers(&in->batch));
 	fold_insert(in);
 	if (x->plan->explain && ch->conflict != SQL_DO_ERROR)
 		sql_node_prop(&in->node, "Conflict Resolution",

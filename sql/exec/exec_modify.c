@@ -9,11 +9,19 @@
 #include "base/map.h"
 #include "sql/exec/modify.h"
 #include "sql/exec/store.h"
+#include "sql/trigger/fire.h"
+
+/* In the order in which BEFORE STATEMENT triggers fire. */
+static const uint32_t events[] = {
+    CL_TRIGGER_INSERT, CL_TRIGGER_UPDATE, CL_TRIGGER_DELETE};
+#define N_EVENTS (sizeof events / sizeof *events)
 
 struct action {
 	const struct sql_action *bound;
 	struct expr *condition; /* folded, as `set` */
 	struct expr **set;
+	const struct sql_change *change;
+	struct sql_triggers *triggers;
 };
 
 /* A joined row on its way to being written. */
@@ -43,6 +51,8 @@ struct modify {
 	uint64_t done;
 	struct sql_returning returning;
 	struct sql_indexes indexes;
+	struct sql_triggers *triggers[N_EVENTS];
+	bool stepwise; /* see sql_fires_stepwise */
 	bool ran;
 };
 
@@ -94,21 +104,30 @@ choose_action(struct modify *m, struct item *it)
 	return NULL;
 }
 
+/* Takes the action away if a trigger skips the row. */
 static struct err *
 make_edit(struct modify *m, struct item *it)
 {
-	const struct sql_action *a = it->action->bound;
+	const struct action *action = it->action;
+	const struct sql_action *a = action->bound;
+	bool keep;
 	struct ex_ctx ctx = ctx_of(m, it);
 	struct sql_edit *e = &it->edit;
 
 	e->next = NULL;
-	if (a->kind == SQL_ACTION_DELETE)
+	if (a->kind != SQL_ACTION_DELETE)
+		TRY(sql_apply_set(&ctx, a->change, action->set, e));
+	TRY(sql_fire_before_row(
+	    action->triggers, m->arena, e->old, e->next, &keep));
+	if (!keep)
+		it->action = NULL;
+	if (!keep || a->kind == SQL_ACTION_DELETE)
 		return NULL;
-	TRY(sql_apply_set(&ctx, a->change, it->action->set, e));
 	if (a->kind == SQL_ACTION_INSERT)
 		return sql_check_insert(
 		    m->node.x, m->ch->table, &m->indexes, m->arena, e);
-	return sql_check_update(m->node.x, a->change, &m->indexes, m->arena, e);
+	return sql_check_update(
+	    m->node.x, action->change, &m->indexes, m->arena, e);
 }
 
 static struct err *
@@ -136,6 +155,8 @@ note_written(struct modify *m, struct item *it)
 	struct ex_ctx ctx = ctx_of(m, it);
 
 	m->done++;
+	TRY(sql_fire_after_row(
+	    it->action->triggers, it->edit.old, it->edit.next));
 	if (m->written && it->edit.old)
 		map_put(m->written, it->edit.key, m);
 	if (m->returning.n && it->edit.next)
@@ -181,6 +202,8 @@ refresh(struct modify *m, const struct items *items, enum sql_row_lock lock)
 		    m->node.x, m->ch->table, m->arena, es, n, false, &twice));
 	if (twice)
 		return twice_error(m);
+	TRY(sql_check_untriggered(m->node.x, m->ch->table, m->arena, es, n,
+	    m->ch->kind == SQL_STMT_DELETE));
 	TRY(sql_read_edits(m->node.x, m->ch->table, m->arena, es, n, &how));
 	for (uint32_t i = 0; i < n; i++)
 		TRY(match_again(m, CONTAINER(es[i], struct item, edit)));
@@ -212,9 +235,10 @@ sort_out(struct modify *m, struct items *now, struct items *later)
 		/* An insert that was not written yet keeps its values. */
 		if (!it->action) {
 			TRY(choose_action(m, it));
+			if (it->action)
+				TRY(make_edit(m, it));
 			if (!it->action)
 				continue;
-			TRY(make_edit(m, it));
 		}
 		if (may_repeat)
 			map_put(taken, it->edit.key, it);
@@ -281,9 +305,22 @@ read_stored(struct modify *m)
 	return NULL;
 }
 
+/* Locks the target of the batch's only row, so that its triggers fire once. */
+static struct err *
+lock_target(struct modify *m)
+{
+	const struct sql_edit *e = &m->batch.list[0]->edit;
+
+	if (!e->old || (m->written && map_get(m->written, e->key)))
+		return NULL;
+	return refresh(m, &m->batch, SQL_ROW_NO_KEY_UPDATE);
+}
+
 static struct err *
 flush(struct modify *m)
 {
+	if (m->stepwise && m->batch.n)
+		TRY(lock_target(m));
 	if (m->ch->table->open)
 		TRY(read_stored(m));
 	for (int rounds = 0; m->batch.n; rounds++) {
@@ -314,6 +351,8 @@ add(struct modify *m, const struct val *joined)
 		    .old = arena_dup(m->arena, it->row,
 			(m->ch->table->n_columns + 1) * sizeof *it->row)};
 	push(m, &m->batch, it);
+	if (m->stepwise)
+		return flush(m);
 	if (m->one_batch && sql_batch_must_end(m->node.x, m->arena))
 		m->one_batch = false;
 	if (m->one_batch)
@@ -368,9 +407,46 @@ modify_next(struct sql_node *n, struct val **row)
 
 	if (!m->ran) {
 		m->ran = true;
+		for (size_t i = 0; i < N_EVENTS; i++)
+			TRY(sql_fire_before_statement(m->triggers[i]));
 		TRY(run(m));
+		for (size_t i = N_EVENTS; i-- > 0;)
+			TRY(sql_fire_after_statement(m->triggers[i]));
 	}
 	return sql_next_returned(&m->returning, row);
+}
+
+/* UPDATE OF counts the columns that any of the actions assigns. */
+static struct err *
+open_triggers(struct modify *m, uint32_t event, struct sql_triggers **out)
+{
+	const struct sql_joining *j = m->joining;
+	struct sql_exec *x = m->node.x;
+	struct sql_set_col *set = NULL;
+	uint32_t n = 0, cap = 0;
+	bool occurs = false;
+
+	for (uint32_t i = 0; i < j->n_actions; i++) {
+		const struct sql_change *ch = j->actions[i].change;
+
+		if (sql_action_event(&j->actions[i]) != event)
+			continue;
+		occurs = true;
+		for (uint32_t k = 0; k < ch->n_set; k++) {
+			set = arena_more(x->arena, set, n, &cap, sizeof *set);
+			set[n++] = ch->set[k];
+		}
+	}
+	if (occurs)
+		TRY(sql_triggers_open(x, m->ch->table, event, set, n, out));
+	m->stepwise |= sql_fires_stepwise(*out);
+	for (struct action *a = m->actions; a < m->actions + j->n_actions; a++)
+		if (sql_action_event(a->bound) == event) {
+			a->triggers = *out;
+			a->change = sql_change_under(*out, a->change);
+			m->one_batch |= a->change->key_set;
+		}
+	return NULL;
 }
 
 struct err *
@@ -396,9 +472,10 @@ sql_modify_node(
 
 		m->actions[i] = (struct action){a,
 		    a->condition ? sql_fold(x, a->condition) : NULL,
-		    sql_fold_set(x, a->change)};
-		m->one_batch |= a->change->key_set;
+		    sql_fold_set(x, a->change), a->change, NULL};
 	}
+	for (size_t i = 0; i < N_EVENTS; i++)
+		TRY(open_triggers(m, events[i], &m->triggers[i]));
 	/* A subquery of SET must not see the batches before. */
 	m->one_batch |=
 	    x->src && x->src->bit_by_bit && sql_also_reads(x, ch->table);

@@ -1,5 +1,5 @@
 /* Completes a statement that writes: WITH queries that nothing has read,
- * foreign keys, and the end of its writes. */
+ * foreign keys, AFTER triggers, and the end of its writes. */
 #include "sql/exec/modify.h"
 #include "sql/exec/nested.h"
 #include "sql/exec/store.h"
@@ -46,7 +46,7 @@ sql_change_ends_writes(const struct sql_exec *x)
 	const struct sql_change *ch = x->plan->change;
 
 	return ch && !x->plan->writing_ctes && !ch->joining &&
-	       returns_safely(x, ch);
+	       !x->plan->triggers_run_sql && returns_safely(x, ch);
 }
 
 struct statement {

@@ -9,6 +9,7 @@
 #include "sql/bind/check.h"
 #include "sql/change/column_expr.h"
 #include "sql/exec/modify.h"
+#include "sql/trigger/fire.h"
 
 struct update {
 	struct sql_node node;
@@ -24,6 +25,7 @@ struct update {
 	uint64_t done;
 	struct sql_returning returning;
 	struct sql_indexes indexes;
+	struct sql_triggers *triggers;
 	/* A row that it changes might be met again further on: all are read
 	 * before the first is written. */
 	bool reads_first;
@@ -43,17 +45,37 @@ old_ctx(struct update *u, const struct sql_edit *v, struct ex_ctx *out)
 	return NULL;
 }
 
-/* The row to be, and its key. */
+/* The row to be, and its key. *keep is false if a trigger skips the row. */
 static struct err *
-set_row(struct update *u, struct sql_edit *v)
+set_row(struct update *u, struct sql_edit *v, bool *keep)
 {
 	struct ex_ctx ctx;
 
-	if (u->is_delete)
+	if (!u->is_delete) {
+		TRY(old_ctx(u, v, &ctx));
+		TRY(sql_apply_set(&ctx, u->ch, u->set, v));
+	}
+	TRY(sql_fire_before_row(u->triggers, u->arena, v->old, v->next, keep));
+	if (u->is_delete || !*keep)
 		return NULL;
-	TRY(old_ctx(u, v, &ctx));
-	TRY(sql_apply_set(&ctx, u->ch, u->set, v));
 	return sql_check_update(u->node.x, u->ch, &u->indexes, u->arena, v);
+}
+
+/* Rows that triggers skip leave the list. */
+static struct err *
+set_rows(struct update *u, struct sql_edit **es, uint32_t *n)
+{
+	uint32_t left = 0;
+
+	for (uint32_t i = 0; i < *n; i++) {
+		bool keep;
+
+		TRY(set_row(u, es[i], &keep));
+		if (keep)
+			es[left++] = es[i];
+	}
+	*n = left;
+	return NULL;
 }
 
 /* What somebody else made of the rows meanwhile: those that are gone, or match
@@ -67,24 +89,27 @@ judge_again(struct update *u, struct sql_edit **es, uint32_t *n)
 	static const struct sql_scan_req how = {
 	    .lock = SQL_ROW_NO_KEY_UPDATE, .untouched = true, .always = true};
 	struct sql_exec *x = u->node.x;
+	cl_stamp *read = NEW_N(u->arena, cl_stamp, *n + 1);
+	bool locks_only = sql_fires_stepwise(u->triggers);
 	uint32_t left = 0;
 
 	if (!u->where)
 		u->where = sql_retest(x, u->ch->query, u->ch->query->where);
+	for (uint32_t i = 0; i < *n; i++)
+		read[i] = es[i]->stamp;
+	TRY(sql_check_untriggered(x, u->table, u->arena, es, *n, u->is_delete));
 	TRY(sql_read_edits(x, u->table, u->arena, es, *n, &how));
 	for (uint32_t i = 0; i < *n; i++) {
 		struct sql_edit *v = es[i];
 		struct ex_ctx ctx;
 		bool match = v->old != NULL;
 
-		if (match && u->where) {
+		if (match && u->where && !(locks_only && v->stamp == read[i])) {
 			TRY(old_ctx(u, v, &ctx));
 			TRY(ex_test(&ctx, u->where, &match));
 		}
-		if (!match)
-			continue;
-		TRY(set_row(u, v));
-		es[left++] = v;
+		if (match)
+			es[left++] = v;
 	}
 	*n = left;
 	return NULL;
@@ -101,6 +126,7 @@ keep_returning(struct update *u)
 		if (!v->done)
 			continue;
 		u->done++;
+		TRY(sql_fire_after_row(u->triggers, v->old, v->next));
 		TRY(sql_keep_returning(u->node.x, &u->returning, u->table,
 		    u->arena, u->is_delete ? v->old : v->next));
 	}
@@ -108,24 +134,40 @@ keep_returning(struct update *u)
 }
 
 static struct err *
+write_rows(struct update *u, struct sql_edit **left, uint32_t n, bool last)
+{
+	for (int tries = 0;; tries++) {
+		if (tries == SQL_RETRY_MAX)
+			return sql_lost_race(u->node.x->arena);
+		TRY(set_rows(u, left, &n));
+		TRY(sql_write_batch(
+		    u->node.x, u->table, u->arena, left, &n, last));
+		if (!n)
+			return NULL;
+		TRY(judge_again(u, left, &n));
+	}
+}
+
+/* Rows are locked before triggers with effects fire, so that these fire once.
+ * Each such trigger sees the rows before its own as written. */
+static struct err *
 write_batch(struct update *u, bool last)
 {
 	struct sql_edit **left = NEW_N(u->arena, struct sql_edit *, u->n + 1);
 	uint32_t n = u->n;
 
-	for (uint32_t i = 0; i < n; i++) {
+	for (uint32_t i = 0; i < n; i++)
 		left[i] = &u->rows[i];
-		TRY(set_row(u, left[i]));
+	if (!sql_fires_stepwise(u->triggers)) {
+		TRY(write_rows(u, left, n, last));
+		return keep_returning(u);
 	}
-	for (int tries = 0;; tries++) {
-		if (tries == SQL_RETRY_MAX)
-			return sql_lost_race(u->node.x->arena);
-		TRY(sql_write_batch(
-		    u->node.x, u->table, u->arena, left, &n, last));
-		if (!n)
-			return keep_returning(u);
-		TRY(judge_again(u, left, &n));
+	TRY(judge_again(u, left, &n));
+	for (uint32_t i = 0; i < n; i++) {
+		TRY(write_rows(u, &left[i], 1, false));
+		TRY(sql_tick(u->node.x));
 	}
+	return keep_returning(u);
 }
 
 static struct err *
@@ -350,7 +392,8 @@ update_at_leader(struct update *u, bool *handled)
 	    .change.deletes = u->is_delete};
 
 	*handled = false;
-	return sql_scan_one_key(u->node.left, &s.key, &s.where) &&
+	return !u->triggers &&
+		       sql_scan_one_key(u->node.left, &s.key, &s.where) &&
 		       may_send(s.x, s.ch)
 		   ? send_change(&s, &u->done, handled)
 		   : NULL;
@@ -407,7 +450,7 @@ run(struct update *u)
 	TRY(update_at_leader(u, &handled));
 	if (handled)
 		return NULL;
-	if (!u->is_delete)
+	if (!u->is_delete && !sql_fires_on_rows(u->triggers))
 		sql_scan_carries(u->node.left, u->ch);
 	for (;;) {
 		TRY(sql_pull(u->node.left, &row));
@@ -425,7 +468,9 @@ update_next(struct sql_node *n, struct val **row)
 	*row = NULL;
 	if (!u->ran) {
 		u->ran = true;
+		TRY(sql_fire_before_statement(u->triggers));
 		TRY(run(u));
+		TRY(sql_fire_after_statement(u->triggers));
 	}
 	return sql_next_returned(&u->returning, row);
 }
@@ -452,7 +497,12 @@ sql_update_node(struct sql_exec *x, const struct sql_change *ch, bool is_delete,
 	struct sql_conjs conjs = {0};
 	const struct cl_index *index;
 
-	u->ch = ch;
+	*out = &u->node;
+	if (!x->no_ties)
+		TRY(sql_triggers_open(x, ch->table,
+		    is_delete ? CL_TRIGGER_DELETE : CL_TRIGGER_UPDATE, ch->set,
+		    ch->n_set, &u->triggers));
+	u->ch = ch = sql_change_under(u->triggers, ch);
 	u->table = ch->table;
 	u->is_delete = is_delete;
 	u->node.changed = &u->done;
@@ -461,7 +511,6 @@ sql_update_node(struct sql_exec *x, const struct sql_change *ch, bool is_delete,
 		    x, ch->query, sql_fold(x, ch->query->where), &conjs);
 	sql_returning_init(&u->returning, x, ch);
 	u->set = sql_fold_set(x, ch);
-	*out = &u->node;
 	if (ch->current_of) {
 		sql_node_prop(&u->node, "Current Of", ch->current_of);
 		u->arena = arena_new(x->arena, "batch");

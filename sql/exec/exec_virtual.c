@@ -1,5 +1,7 @@
 /* Rows of virtual tables. */
 #include "sql/plan/virtual_key.h"
+#include "sql/routine/trigger_bind.h"
+#include "sql/trigger/fire.h"
 
 struct sql_virtual_rows {
 	struct arena *arena;
@@ -105,6 +107,8 @@ sql_virtual_node(struct sql_exec *x, const struct sql_rel *r,
 	    arena_printf(x->arena, "Virtual Scan on %s", t->name);
 	struct virtual_scan *s;
 
+	if (sql_is_transition_table(t))
+		return sql_transition_node(x, r, flat, out);
 	if (strcmp(r->name, t->name) != 0)
 		title = arena_printf(x->arena, "%s %s", title, r->name);
 	s = sql_node_new(x, sizeof *s, title, virtual_next);

@@ -5,6 +5,7 @@
 #include "expr/table.h"
 #include "sql/exec/modify.h"
 #include "sql/exec/ties_int.h"
+#include "sql/trigger/fire.h"
 
 /* ---- rows as they are now ---- */
 
@@ -503,6 +504,7 @@ struct err *
 sql_end_writes(struct sql_exec *x)
 {
 	TRY(sql_ties_end(x));
+	TRY(sql_fire_queued(x));
 	return x->src->ops->finish(x->src, x->arena, NULL, 0);
 }
 

@@ -54,6 +54,10 @@ struct err *sql_any_written(struct sql_exec *x, const struct cl_table *t,
     bool *out);
 
 /* ---- exec_change.c, exec_insert.c ---- */
+/* Finds the triggers of a batch. Call it before sql_batch_defaults. */
+struct err *sql_batch_triggers(struct sql_batch *b);
+/* Fires its BEFORE STATEMENT triggers, unless they have fired. */
+struct err *sql_batch_begin(struct sql_batch *b);
 /* The expressions of ch->set, folded. */
 struct expr **sql_fold_set(struct sql_exec *x, const struct sql_change *ch);
 /* Checks e->next, which SET has made, and computes e->next_key in `a`. */

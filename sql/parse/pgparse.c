@@ -19,6 +19,7 @@
 #include "sql/ast/ast_partition.h"
 #include "sql/ast/ast_role.h"
 #include "sql/ast/ast_routine.h"
+#include "sql/ast/ast_trigger.h"
 #include "sql/parse/duration.h"
 #include "sql/parse/parse.h"
 #include "sql/sql.h"
@@ -82,6 +83,8 @@ extern void pg_query_free_error(PgQueryError *error);
 /* After the routines, whose signatures GRANT reads. */
 #include "sql/parse/pgparse_grant.inc"
 #include "sql/parse/pgparse_role.inc"
+#include "sql/parse/pgparse_trigger.inc"
+
 #include "sql/parse/pgparse_stmt.inc"
 
 /* The library reports text and position only; what PostgreSQL's own report

@@ -46,7 +46,7 @@ static const struct object_kind {
     {OBJECT_SUBSCRIPTION, SQL_OBJ_OTHER, "SUBSCRIPTION"},
     {OBJECT_TABLESPACE, SQL_OBJ_OTHER, "TABLESPACE"},
     {OBJECT_TRANSFORM, SQL_OBJ_OTHER, "TRANSFORM"},
-    {OBJECT_TRIGGER, SQL_OBJ_OTHER, "TRIGGER"},
+    {OBJECT_TRIGGER, SQL_OBJ_TRIGGER, "TRIGGER"},
     {OBJECT_TSCONFIGURATION, SQL_OBJ_OTHER, "TEXT SEARCH CONFIGURATION"},
     {OBJECT_TSDICTIONARY, SQL_OBJ_OTHER, "TEXT SEARCH DICTIONARY"},
     {OBJECT_TSPARSER, SQL_OBJ_OTHER, "TEXT SEARCH PARSER"},
@@ -737,6 +737,8 @@ static const struct alter_name {
     {AT_SetAccessMethod, SQL_ALTER_ACCESS_METHOD, NULL},
     {AT_SetTableSpace, SQL_ALTER_TABLESPACE, NULL},
     {AT_EnableTrig, SQL_ALTER_ENABLE_TRIGGER, NULL},
+    {AT_EnableAlwaysTrig, SQL_ALTER_ENABLE_TRIGGER, NULL},
+    {AT_EnableReplicaTrig, SQL_ALTER_ENABLE_TRIGGER, NULL},
     {AT_EnableTrigAll, SQL_ALTER_ENABLE_TRIGGER, NULL},
     {AT_EnableTrigUser, SQL_ALTER_ENABLE_TRIGGER, NULL},
     {AT_DisableTrig, SQL_ALTER_DISABLE_TRIGGER, NULL},
@@ -835,6 +837,10 @@ alter_cmd(struct conv *c, const AlterTableCmd *q, struct sql_alter_cmd *s)
 	case SQL_ALTER_DISABLE_TRIGGER:
 		s->all_triggers = q->subtype == AT_EnableTrigAll ||
 				  q->subtype == AT_DisableTrigAll;
+		s->number = s->kind == SQL_ALTER_DISABLE_TRIGGER ? 'D'
+			    : q->subtype == AT_EnableAlwaysTrig  ? 'A'
+			    : q->subtype == AT_EnableReplicaTrig ? 'R'
+								 : 0;
 		break;
 	default:
 		break;

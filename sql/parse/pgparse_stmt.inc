@@ -264,7 +264,6 @@ static const struct {
 	NodeTag tag;
 	const char *feature;
 } unsupported[] = {
-    {T_CreateTrigStmt, "CREATE TRIGGER"},
     {T_CreateEventTrigStmt, "CREATE EVENT TRIGGER"},
     {T_AlterTypeStmt, "ALTER TYPE ... SET (...)"},
     {T_AlterExtensionContentsStmt, "ALTER EXTENSION ... ADD or DROP"},
@@ -684,6 +683,8 @@ convert_view_or_type(struct conv *c, const Node *n, struct sql_stmt *s)
 static void
 convert_stmt(struct conv *c, const Node *n, struct sql_stmt *s)
 {
+	if (convert_trigger(c, n, s))
+		return;
 	if (convert_table_as(c, n, s) || convert_view_or_type(c, n, s) ||
 	    convert_grant(c, n, s) || convert_role(c, n, s) ||
 	    convert_routine(c, n, s))

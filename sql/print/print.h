@@ -23,6 +23,9 @@ struct err *sql_print_default(const struct sql_print *p,
 /* The condition of a check on `t`, or on sql_domain_table(). */
 struct err *sql_print_check(const struct sql_print *p, const struct cl_table *t,
     const struct cl_check *check, struct str *out);
+/* The WHEN condition of a trigger on `t`. */
+struct err *sql_print_when(const struct sql_print *p, const struct cl_table *t,
+    const struct cl_stored_sql *when, struct str *out);
 /* The expression of key i. With `as_key` it has the parentheses that CREATE
  * INDEX needs. */
 struct err *sql_print_index_key(const struct sql_print *p,

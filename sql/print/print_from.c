@@ -301,6 +301,9 @@ table_column(struct sql_printer *p, const struct sql_item_col *col)
 
 	if (!p->table->name.len)
 		return sql_phrase(p, SQL_FORM_COLUMN, "VALUE");
+	if (p->of_trigger)
+		return sql_phrase(p, SQL_FORM_COLUMN, "%i.%i", col->rel->name,
+		    arena_cstr(p->arena, now->name));
 	return sql_phrase(p, SQL_FORM_COLUMN, "%i",
 	    now ? arena_cstr(p->arena, now->name) : col->name);
 }

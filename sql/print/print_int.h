@@ -63,6 +63,7 @@ struct sql_printer {
 	struct sql_trace *trace;
 	bool pretty;
 	const struct cl_table *table; /* of an expression outside a query */
+	bool of_trigger;              /* its columns are those of OLD and NEW */
 	struct map *items;            /* sql_item to sql_shown_item */
 	/* The items and the names of the WITH queries in scope. */
 	const struct sql_shown_item **scope;

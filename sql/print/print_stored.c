@@ -2,6 +2,7 @@
 #include "sql/bind/check.h"
 #include "sql/bind/stored.h"
 #include "sql/print/print_int.h"
+#include "sql/routine/trigger_bind.h"
 
 static struct sql_printer
 start(const struct sql_print *how, const struct cl_stored_sql *stored)
@@ -43,6 +44,7 @@ struct expression {
 	/* The type of the column that takes the value, or 0. */
 	struct sql_traced_type target;
 	bool as_key;
+	bool of_trigger; /* it reads OLD and NEW */
 };
 
 /* The implicit cast to the column's type is not shown, but it leaves its
@@ -74,7 +76,10 @@ print_expression(
 	struct expr *bound;
 
 	p->table = e->table;
-	if (e->table)
+	p->of_trigger = e->of_trigger;
+	if (e->of_trigger)
+		TRY(sql_when_query(&p->bind, e->table, &e->sql, &scope.query));
+	else if (e->table)
 		TRY(sql_query_of_table(&p->bind, e->table, NULL, &scope.query));
 	else
 		scope.query = NEW(p->arena, struct sql_query);
@@ -128,6 +133,18 @@ sql_print_check(const struct sql_print *how, const struct cl_table *t,
 	struct expression e = {.sql = check->condition,
 	    .table = t,
 	    .target = {.type = EX_BOOL, .typmod = -1}};
+
+	return print(how, &e, out);
+}
+
+struct err *
+sql_print_when(const struct sql_print *how, const struct cl_table *t,
+    const struct cl_stored_sql *when, struct str *out)
+{
+	struct expression e = {.sql = *when,
+	    .table = t,
+	    .target = {.type = EX_BOOL, .typmod = -1},
+	    .of_trigger = true};
 
 	return print(how, &e, out);
 }

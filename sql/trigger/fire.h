@@ -10,10 +10,12 @@
 /* The enabled triggers of one relation and one event. Every function that takes
  * it accepts NULL, which stands for none. */
 struct sql_triggers;
+struct sql_action;
 
 /* `event` is CL_TRIGGER_INSERT, _UPDATE, _DELETE or _TRUNCATE. For UPDATE,
  * `set` lists the assigned columns by their index in t->columns. A view is
- * passed as a cl_table with its id, schema, name and columns. */
+ * passed as a cl_table with its id, schema, name and columns. The row triggers
+ * of a partitioned table are left out: its partitions have copies of them. */
 struct err *sql_triggers_open(struct sql_exec *x, const struct cl_table *t,
     uint32_t event, const struct sql_set_col *set, uint32_t n_set,
     struct sql_triggers **out);
@@ -33,5 +35,37 @@ struct err *sql_fire_before_row(struct sql_triggers *ts, struct arena *a,
 /* Queues AFTER ROW triggers and fills transition tables for a written row. */
 struct err *sql_fire_after_row(
     struct sql_triggers *ts, const struct val *old, const struct val *next);
+/* Fires the queued AFTER triggers, once foreign keys have been followed. */
+struct err *sql_fire_queued(struct sql_exec *x);
+
+/* Whether BEFORE ROW triggers may look at tables or have other effects. Each
+ * row must then be locked before they fire, and written before the next. */
+bool sql_fires_stepwise(const struct sql_triggers *ts);
+/* Whether triggers see the rows, which therefore have to be read whole. */
+bool sql_fires_on_rows(const struct sql_triggers *ts);
+/* Returns ch, or a copy with key_set if triggers may change the key. */
+const struct sql_change *sql_change_under(
+    const struct sql_triggers *ts, const struct sql_change *ch);
+/* The triggers that an action of the foreign key fires on its table. */
+struct err *sql_triggers_of_action(struct sql_exec *x,
+    const struct sql_foreign *k, bool update, struct sql_triggers **out);
+/* For rows that could not be written or locked as they were read: 27000 if a
+ * trigger of this statement has changed one of them. */
+struct err *sql_check_untriggered(struct sql_exec *x, const struct cl_table *t,
+    struct arena *a, struct sql_edit *const *es, uint32_t n, bool deletes);
+
+/* Fires the BEFORE or the AFTER TRUNCATE triggers of a table. */
+struct err *sql_fire_truncate(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, struct sql_source *src, bool before);
+
+/* The event of an action of a joining change; 0 for DO NOTHING. */
+uint32_t sql_action_event(const struct sql_action *a);
+/* Sets p->fires_triggers and p->triggers_run_sql from p->plan. */
+void sql_note_triggers(
+    struct arena *a, const struct sql_env *env, struct sql_prepared *p);
+
+/* Reads a transition table of env->trigger. */
+struct err *sql_transition_node(struct sql_exec *x, const struct sql_rel *r,
+    struct val *flat, struct sql_node **out);
 
 #endif

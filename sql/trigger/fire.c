@@ -1,0 +1,425 @@
+/* Finds the triggers of a change, and fires those that come before it. */
+#include "base/map.h"
+#include "cluster/oid.h"
+#include "expr/record/record.h"
+#include "sql/constraint/deferred_trigger.h"
+#include "sql/exec/modify.h"
+#include "sql/trigger/trigger_int.h"
+
+/* ---- the triggers of a change ---- */
+
+static bool
+is_enabled(const struct sql_env *env, const struct cl_trigger *t)
+{
+	return t->enabled == 'A' || t->enabled == (env->replica ? 'R' : 0);
+}
+
+static bool
+is_assigned(const struct sql_triggers *ts, uint32_t column)
+{
+	for (uint32_t i = 0; i < ts->n_set; i++)
+		if (ts->set[i].index < ts->table->n_columns &&
+		    ts->table->columns[ts->set[i].index].id == column)
+			return true;
+	return false;
+}
+
+static bool
+has_its_column(const struct sql_triggers *ts, const struct cl_trigger *t)
+{
+	for (uint32_t i = 0; i < t->n_columns; i++)
+		if (is_assigned(ts, t->columns[i]))
+			return true;
+	return !t->n_columns || ts->data.event != CL_TRIGGER_UPDATE;
+}
+
+static struct sql_firing *
+firing_of(struct sql_exec *x)
+{
+	if (!x->firing) {
+		x->firing = NEW(x->arena, struct sql_firing);
+		x->firing->scratch = arena_new(x->arena, "trigger event");
+	}
+	return x->firing;
+}
+
+static struct sql_event *
+event_of(struct sql_exec *x, uint32_t relation, uint32_t event)
+{
+	struct sql_firing *f = firing_of(x);
+	struct sql_event *e = f->events;
+
+	while (e && (e->relation != relation || e->event != event))
+		e = e->next;
+	if (e)
+		return e;
+	e = NEW(x->arena, struct sql_event);
+	*e = (struct sql_event){relation, event, .next = f->events};
+	return f->events = e;
+}
+
+static struct sql_triggers *
+new_triggers(struct sql_exec *x, const struct cl_table *t, uint32_t event)
+{
+	struct sql_triggers *ts = NEW(x->arena, struct sql_triggers);
+
+	ts->x = x;
+	ts->table = t;
+	ts->event = event_of(x, cl_table_oid(t), event);
+	ts->data = sql_trigger_data_of(x->env->catalog, t, event);
+	ts->fields = NEW_N(x->arena, uint32_t, t->n_columns + 1);
+	for (uint32_t i = 0; i < t->n_columns; i++)
+		if (sql_column_visible(&t->columns[i]))
+			ts->fields[ts->n_fields++] = i;
+	return ts;
+}
+
+static struct sql_armed_list *
+list_for(struct sql_triggers *ts, uint32_t type)
+{
+	bool before = type & (CL_TRIGGER_BEFORE | CL_TRIGGER_INSTEAD);
+
+	if (type & CL_TRIGGER_ROW)
+		return before ? &ts->before_row : &ts->after_row;
+	return before ? &ts->before_statement : &ts->after_statement;
+}
+
+static struct err *
+arm(struct sql_triggers *ts, const struct cl_trigger *t)
+{
+	struct sql_armed_list *l = list_for(ts, t->type);
+	struct sql_event *e = ts->event;
+	struct sql_exec *x = ts->x;
+	struct sql_armed one = {.trigger = t, .of = ts};
+	uint32_t at = l->n;
+
+	if (t->when)
+		TRY(sql_when_bind(
+		    x->arena, x->env, ts->table, t->when, &one.when));
+	if (t->old_table.len && !e->old_rows)
+		e->old_rows =
+		    sql_store_new(sql_temp_of(x), x->work, ts->n_fields);
+	if (t->new_table.len && !e->new_rows)
+		e->new_rows =
+		    sql_store_new(sql_temp_of(x), x->work, ts->n_fields);
+	if (l == &ts->before_row && x->plan->triggers_run_sql)
+		ts->stepwise |=
+		    !sql_trigger_is_simple(x->arena, x->env, t, e->event);
+	l->items = arena_more(x->arena, l->items, l->n, &l->cap, sizeof one);
+	for (; at && str_cmp(l->items[at - 1].trigger->name, t->name) > 0; at--)
+		l->items[at] = l->items[at - 1];
+	l->items[at] = one;
+	l->n++;
+	return NULL;
+}
+
+/* The depth of partitioning is limited. */
+static bool
+partitions_fire_stepwise(
+    struct sql_exec *x, const struct cl_table *t, uint32_t event)
+{
+	const uint32_t before_row = CL_TRIGGER_BEFORE | CL_TRIGGER_ROW;
+	const struct cl_catalog *c = x->env->catalog;
+	const struct cl_trigger *trigger;
+	const struct cl_table *part;
+
+	for (size_t at = 0;
+	     (part = cl_partition_each(c, cl_table_oid(t), &at));) {
+		size_t k = 0;
+
+		while ((trigger = cl_trigger_each(c, cl_table_oid(part), &k)))
+			if ((trigger->type & before_row) == before_row &&
+			    !sql_trigger_is_simple(
+				x->arena, x->env, trigger, event))
+				return true;
+		if (partitions_fire_stepwise(x, part, event))
+			return true;
+	}
+	return false;
+}
+
+struct err *
+sql_triggers_open(struct sql_exec *x, const struct cl_table *t, uint32_t event,
+    const struct sql_set_col *set, uint32_t n_set, struct sql_triggers **out)
+{
+	const struct cl_trigger *trigger;
+	size_t at = 0;
+
+	*out = NULL;
+	if (t->partitioning.strategy && x->plan->triggers_run_sql &&
+	    partitions_fire_stepwise(x, t, event)) {
+		*out = new_triggers(x, t, event);
+		(*out)->stepwise = true;
+	}
+	while ((
+	    trigger = cl_trigger_each(x->env->catalog, cl_table_oid(t), &at))) {
+		if (!(trigger->type & event) || !is_enabled(x->env, trigger) ||
+		    (t->partitioning.strategy &&
+			trigger->type & CL_TRIGGER_ROW))
+			continue;
+		if (!*out)
+			*out = new_triggers(x, t, event);
+		(*out)->set = set;
+		(*out)->n_set = n_set;
+		if (has_its_column(*out, trigger))
+			TRY(arm(*out, trigger));
+	}
+	if (*out && x->plan->triggers_run_sql && x->src && x->src->bit_by_bit)
+		return ERR(x->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "a statement that fires triggers cannot be committed in "
+		    "batches");
+	return NULL;
+}
+
+struct err *
+sql_triggers_of_action(struct sql_exec *x, const struct sql_foreign *k,
+    bool update, struct sql_triggers **out)
+{
+	const struct cl_foreign *f = k->f;
+	const uint32_t key[2] = {f->id, update};
+	bool deletes = !update && f->on_delete == CL_CASCADE;
+	const uint32_t *ids = !update && f->n_set ? f->set : f->columns;
+	uint32_t n = !update && f->n_set ? f->n_set : f->n_columns;
+	struct sql_firing *firing;
+	struct sql_set_col *set;
+	size_t at = 0;
+
+	*out = NULL;
+	if (!cl_trigger_each(x->env->catalog, cl_table_oid(k->child), &at))
+		return NULL;
+	firing = firing_of(x);
+	if (!firing->cascades)
+		firing->cascades = map_new(x->arena);
+	*out = map_get(firing->cascades, MAP_KEY(&key));
+	if (*out)
+		return NULL;
+	set = NEW_N(x->arena, struct sql_set_col, n);
+	for (uint32_t i = 0; i < n; i++)
+		set[i].index = (uint32_t)(cl_table_column_id(k->child, ids[i]) -
+					  k->child->columns);
+	TRY(sql_triggers_open(x, k->child,
+	    deletes ? CL_TRIGGER_DELETE : CL_TRIGGER_UPDATE, set, n, out));
+	if (*out)
+		map_put(firing->cascades, MAP_KEY(&key), *out);
+	return NULL;
+}
+
+bool
+sql_fires_before_row(const struct sql_triggers *ts)
+{
+	return ts && ts->before_row.n;
+}
+
+bool
+sql_fires_stepwise(const struct sql_triggers *ts)
+{
+	return ts && ts->stepwise;
+}
+
+bool
+sql_fires_on_rows(const struct sql_triggers *ts)
+{
+	return ts && (ts->before_row.n || ts->after_row.n ||
+			 ts->event->old_rows || ts->event->new_rows);
+}
+
+const struct sql_change *
+sql_change_under(const struct sql_triggers *ts, const struct sql_change *ch)
+{
+	struct sql_change *copy;
+
+	if (!sql_fires_before_row(ts) || ts->data.event != CL_TRIGGER_UPDATE ||
+	    !cl_table_has_key(ch->table))
+		return ch;
+	copy = arena_dup(ts->x->arena, ch, sizeof *ch);
+	copy->key_set = true;
+	return copy;
+}
+
+/* ---- one call ---- */
+
+struct err *
+sql_trigger_record(const struct sql_triggers *ts, struct arena *a,
+    const struct val *row, struct val *out)
+{
+	struct val *fields;
+
+	*out = val_null(ts->data.row_type);
+	if (!row)
+		return NULL;
+	fields = NEW_N(a, struct val, ts->n_fields + 1);
+	for (uint32_t i = 0; i < ts->n_fields; i++) {
+		fields[i] = row[ts->fields[i]];
+		if (fields[i].null)
+			fields[i].type = ts->table->columns[ts->fields[i]].type;
+	}
+	return ex_record_make(
+	    a, ts->data.row_type, NULL, fields, ts->n_fields, out);
+}
+
+struct err *
+sql_trigger_wanted(const struct sql_armed *t, struct arena *a,
+    const struct val *old, const struct val *next, bool *wanted)
+{
+	const struct cl_table *table = t->of->table;
+	uint32_t n = table->n_columns;
+	struct ex_ctx ctx;
+	struct val *both;
+
+	*wanted = true;
+	if (!t->when)
+		return NULL;
+	both = NEW_N(a, struct val, 2 * n + 1);
+	for (uint32_t i = 0; i < n; i++) {
+		both[i] = old ? old[i] : val_null(table->columns[i].type);
+		both[n + i] = next ? next[i] : val_null(table->columns[i].type);
+	}
+	ctx = sql_ctx(t->of->x, a, both, 2 * n);
+	return ex_test(&ctx, t->when, wanted);
+}
+
+struct err *
+sql_trigger_call(const struct sql_armed *t, struct arena *a, struct val old,
+    struct val next, struct val *out)
+{
+	const struct sql_triggers *ts = t->of;
+	struct sql_trigger_data data = ts->data;
+
+	data.trigger = t->trigger;
+	data.old_row = old;
+	data.new_row = next;
+	data.old_rows = t->trigger->old_table.len ? ts->event->old_rows : NULL;
+	data.new_rows = t->trigger->new_table.len ? ts->event->new_rows : NULL;
+	return sql_trigger_run(a, ts->x->env, &data, out);
+}
+
+/* ---- BEFORE ---- */
+
+static struct err *
+fire_statement(const struct sql_armed *t)
+{
+	struct arena *a = t->of->x->arena;
+	struct val none = val_null(t->of->data.row_type), result;
+	bool wanted;
+
+	TRY(sql_trigger_wanted(t, a, NULL, NULL, &wanted));
+	return wanted ? sql_trigger_call(t, a, none, none, &result) : NULL;
+}
+
+struct err *
+sql_fire_before_statement(struct sql_triggers *ts)
+{
+	if (!ts || ts->event->begun)
+		return NULL;
+	ts->event->begun = true;
+	for (uint32_t i = 0; i < ts->before_statement.n; i++)
+		TRY(fire_statement(&ts->before_statement.items[i]));
+	return NULL;
+}
+
+static struct err *
+take_result(const struct sql_triggers *ts, struct arena *a, struct val result,
+    struct val *next)
+{
+	struct ex_record r = ex_record_open(result);
+	bool fits = r.n == ts->n_fields;
+
+	for (uint32_t i = 0; fits && i < ts->n_fields; i++) {
+		const struct cl_column *c = &ts->table->columns[ts->fields[i]];
+		struct val *v = &next[ts->fields[i]];
+
+		fits = ex_record_next(&r, v) && (v->null || v->type == c->type);
+		v->type = c->type;
+	}
+	if (fits)
+		return NULL;
+	return ERR(a, ERRCODE_DATATYPE_MISMATCH,
+	    "returned row structure does not match the structure of the "
+	    "triggering table");
+}
+
+static struct err *
+fire_row(struct sql_armed *t, struct arena *a, const struct val *old,
+    struct val *next, bool *keep)
+{
+	struct val old_row, new_row, result;
+	bool wanted;
+
+	TRY(sql_trigger_wanted(t, a, old, next, &wanted));
+	if (!wanted)
+		return NULL;
+	if (t->trigger->routine < CL_ID_FIRST)
+		return sql_builtin_trigger(t, a, old, next, keep);
+	TRY(sql_trigger_record(t->of, a, old, &old_row));
+	TRY(sql_trigger_record(t->of, a, next, &new_row));
+	TRY(sql_trigger_call(t, a, old_row, new_row, &result));
+	*keep = !result.null;
+	return *keep && next ? take_result(t->of, a, result, next) : NULL;
+}
+
+struct err *
+sql_fire_before_row(struct sql_triggers *ts, struct arena *a,
+    const struct val *old, struct val *next, bool *keep)
+{
+	struct arena *call;
+	struct err *e = NULL;
+
+	*keep = true;
+	if (!sql_fires_before_row(ts))
+		return NULL;
+	call = ts->x->firing->scratch;
+	arena_reset(call);
+	for (uint32_t i = 0; next && i < ts->table->n_columns; i++)
+		if (ts->table->columns[i].generated)
+			next[i] = val_null(ts->table->columns[i].type);
+	for (uint32_t i = 0; !e && *keep && i < ts->before_row.n; i++)
+		e = fire_row(&ts->before_row.items[i], call, old, next, keep);
+	if (e)
+		return err_copy(ts->x->arena, e);
+	for (uint32_t i = 0; next && i < ts->n_fields; i++)
+		next[ts->fields[i]] = val_copy(a, next[ts->fields[i]]);
+	return NULL;
+}
+
+struct err *
+sql_check_untriggered(struct sql_exec *x, const struct cl_table *t,
+    struct arena *a, struct sql_edit *const *es, uint32_t n, bool deletes)
+{
+	bool written = false;
+
+	/* The change of a WITH query wins silently. */
+	if (x->plan->triggers_run_sql && !x->plan->writing_ctes)
+		TRY(sql_any_written(x, t, a, es, n, false, &written));
+	if (!written)
+		return NULL;
+	return err_hint(ERR(x->arena, SQL_TRIGGERED_DATA_CHANGE,
+			    "tuple to be %s was already modified by an "
+			    "operation triggered by the current command",
+			    deletes ? "deleted" : "updated"),
+	    "Consider using an AFTER trigger instead of a BEFORE trigger to "
+	    "propagate changes to other rows.");
+}
+
+/* ---- TRUNCATE ---- */
+
+struct err *
+sql_fire_truncate(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, struct sql_source *src, bool before)
+{
+	const struct sql_plan plan = {.kind = SQL_STMT_TRUNCATE};
+	struct sql_triggers *ts;
+	struct sql_exec *x;
+	struct err *e;
+
+	TRY(sql_exec_new(a, env, &plan, NULL, src, &x));
+	e = sql_triggers_open(x, t, CL_TRIGGER_TRUNCATE, NULL, 0, &ts);
+	if (!e && before)
+		e = sql_fire_before_statement(ts);
+	for (uint32_t i = 0; !e && !before && ts && i < ts->after_statement.n;
+	     i++)
+		e = fire_statement(&ts->after_statement.items[i]);
+	if (e)
+		e = err_copy(a, e);
+	sql_exec_close(x);
+	return e;
+}

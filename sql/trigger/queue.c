@@ -1,0 +1,193 @@
+/* AFTER triggers: their queue and their transition tables. Both are row stores,
+ * which spill to disk. WHEN is tested when an event is queued. */
+#include "sql/constraint/deferred_trigger.h"
+#include "sql/trigger/trigger_int.h"
+
+/* The values of an entry. */
+enum { TRIGGER, SERIAL, OLD_ROW, NEW_ROW, WIDTH };
+
+static struct err *
+enqueue(const struct sql_armed *t, struct val old, struct val next)
+{
+	struct sql_exec *x = t->of->x;
+	struct sql_firing *f = x->firing;
+	const struct val entry[WIDTH] = {
+	    [TRIGGER] = val_int(EX_INT8, (int64_t)(uintptr_t)t),
+	    [SERIAL] = val_int(EX_INT8, t->of->event->queued),
+	    [OLD_ROW] = old,
+	    [NEW_ROW] = next};
+
+	if (!f->queue) {
+		f->queue = sql_store_new(sql_temp_of(x), x->work, WIDTH);
+		f->reader = sql_reader_new(f->queue);
+	}
+	return sql_store_add(f->queue, entry);
+}
+
+static struct err *
+capture(const struct sql_triggers *ts, struct arena *a, struct sql_store *to,
+    const struct val *row)
+{
+	struct val *fields;
+
+	if (!to || !row)
+		return NULL;
+	fields = NEW_N(a, struct val, ts->n_fields + 1);
+	for (uint32_t i = 0; i < ts->n_fields; i++)
+		fields[i] = row[ts->fields[i]];
+	return sql_store_add(to, fields);
+}
+
+static struct err *
+queue_all(const struct sql_triggers *ts, const struct sql_armed_list *l,
+    struct arena *a, const struct val *old, const struct val *next)
+{
+	struct val old_row, new_row;
+	bool made = false, wanted;
+
+	for (uint32_t i = 0; i < l->n; i++) {
+		TRY(sql_trigger_wanted(&l->items[i], a, old, next, &wanted));
+		if (!wanted)
+			continue;
+		if (!made) {
+			TRY(sql_trigger_record(ts, a, old, &old_row));
+			TRY(sql_trigger_record(ts, a, next, &new_row));
+			made = true;
+		}
+		TRY(enqueue(&l->items[i], old_row, new_row));
+	}
+	return NULL;
+}
+
+struct err *
+sql_fire_after_row(
+    struct sql_triggers *ts, const struct val *old, const struct val *next)
+{
+	struct arena *a;
+	struct err *e;
+
+	if (!ts)
+		return NULL;
+	a = ts->x->firing->scratch;
+	arena_reset(a);
+	TRY(capture(ts, a, ts->event->old_rows, old));
+	TRY(capture(ts, a, ts->event->new_rows, next));
+	e = queue_all(ts, &ts->after_row, a, old, next);
+	return e ? err_copy(ts->x->arena, e) : NULL;
+}
+
+struct err *
+sql_fire_after_statement(struct sql_triggers *ts)
+{
+	struct arena *a;
+	struct err *e;
+
+	if (!ts || !ts->after_statement.n)
+		return NULL;
+	a = ts->x->firing->scratch;
+	arena_reset(a);
+	ts->event->queued++;
+	e = queue_all(ts, &ts->after_statement, a, NULL, NULL);
+	return e ? err_copy(ts->x->arena, e) : NULL;
+}
+
+static struct err *
+fire_entry(struct sql_exec *x, struct arena *a, const struct val *entry)
+{
+	const struct sql_armed *t = (void *)(uintptr_t)entry[TRIGGER].u.i;
+	struct sql_trigger_data data = t->of->data;
+	struct val result;
+
+	if (!(t->trigger->type & CL_TRIGGER_ROW) &&
+	    entry[SERIAL].u.i != t->of->event->queued)
+		return NULL;
+	if (!sql_trigger_waits(x->env, t->trigger))
+		return sql_trigger_call(
+		    t, a, entry[OLD_ROW], entry[NEW_ROW], &result);
+	data.trigger = t->trigger;
+	data.old_row = entry[OLD_ROW];
+	data.new_row = entry[NEW_ROW];
+	return sql_trigger_defer(a, x->env, &data);
+}
+
+struct err *
+sql_fire_queued(struct sql_exec *x)
+{
+	struct sql_firing *f = x->firing;
+
+	while (f && f->queue) {
+		struct val *entry;
+		struct err *e;
+
+		TRY(sql_reader_next(f->reader, &entry));
+		if (!entry)
+			break;
+		arena_reset(f->scratch);
+		e = fire_entry(x, f->scratch, entry);
+		if (e)
+			return err_copy(x->arena, e);
+		TRY(sql_tick(x));
+	}
+	return NULL;
+}
+
+/* ---- reading a transition table ---- */
+
+struct transition_scan {
+	struct sql_node node;
+	const struct sql_rel *rel;
+	struct val *flat;
+	struct sql_store *rows;
+	uint64_t at;
+};
+
+/* The scan keeps no reader, since a cursor may be closed after the store. */
+static struct err *
+transition_next(struct sql_node *n, struct val **row)
+{
+	struct transition_scan *s = (struct transition_scan *)(void *)n;
+	const struct sql_rel *r = s->rel;
+	struct sql_reader *reader;
+	struct val *vals;
+	struct err *e;
+
+	*row = NULL;
+	TRY(sql_tick(n->x));
+	if (!n->x->env->trigger)
+		return ERR(n->x->arena,
+		    ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+		    "transition table \"%s\" no longer exists",
+		    r->virtual->name);
+	arena_reset(n->scratch);
+	reader = sql_reader_new(s->rows);
+	sql_reader_seek(reader, s->at++);
+	e = sql_reader_next(reader, &vals);
+	for (uint32_t i = 0; !e && vals && i < r->n_used; i++)
+		s->flat[r->cols[r->used[i]].pos - 1] =
+		    val_copy(n->scratch, vals[r->used[i]]);
+	*row = !e && vals ? s->flat : NULL;
+	sql_reader_free(reader);
+	return e;
+}
+
+struct err *
+sql_transition_node(struct sql_exec *x, const struct sql_rel *r,
+    struct val *flat, struct sql_node **out)
+{
+	const struct sql_trigger_data *d = x->env->trigger;
+	struct str name = str_c(r->virtual->name);
+	struct transition_scan *s = sql_node_new(
+	    x, sizeof *s, "Named Tuplestore Scan", transition_next);
+
+	s->rel = r;
+	s->flat = flat;
+	if (d && str_eq(d->trigger->old_table, name))
+		s->rows = d->old_rows;
+	else if (d && str_eq(d->trigger->new_table, name))
+		s->rows = d->new_rows;
+	*out = &s->node;
+	return s->rows
+		   ? NULL
+		   : ERR(x->arena, ERRCODE_UNDEFINED_TABLE,
+			 "relation \"%s\" does not exist", r->virtual->name);
+}

@@ -1,0 +1,76 @@
+/* What the files that fire triggers share. */
+#ifndef SQL_TRIGGER_TRIGGER_INT_H
+#define SQL_TRIGGER_TRIGGER_INT_H
+
+#include "sql/exec/store.h"
+#include "sql/routine/trigger_bind.h"
+#include "sql/trigger/fire.h"
+
+/* What a statement has done to one relation with one kind of event. */
+struct sql_event {
+	uint32_t relation, event;
+	bool begun;      /* BEFORE STATEMENT triggers have fired */
+	uint32_t queued; /* AFTER STATEMENT entries; only the last one fires */
+	struct sql_store *old_rows, *new_rows; /* NULL: not needed */
+	struct sql_event *next;
+};
+
+/* An enabled trigger, ready to fire. */
+struct sql_armed {
+	const struct cl_trigger *trigger;
+	struct sql_triggers *of;
+	struct expr *when;     /* or NULL */
+	struct expr *document; /* of a tsvector trigger, once it has fired */
+};
+
+/* In name order. */
+struct sql_armed_list {
+	struct sql_armed *items;
+	uint32_t n, cap;
+};
+
+struct sql_triggers {
+	struct sql_exec *x;
+	const struct cl_table *table;
+	struct sql_event *event;
+	const struct sql_set_col *set;
+	uint32_t n_set;
+	struct sql_trigger_data data; /* without trigger and rows */
+	uint32_t *fields, n_fields;   /* positions of the visible columns */
+	struct sql_armed_list before_statement, before_row;
+	struct sql_armed_list after_row, after_statement;
+	bool stepwise;
+};
+
+/* The state of a statement's run. */
+struct sql_firing {
+	struct sql_event *events;
+	struct map *cascades;    /* foreign key and event -> sql_triggers */
+	struct sql_store *queue; /* AFTER events; NULL before the first */
+	struct sql_reader *reader;
+	struct arena *scratch; /* for queueing one row */
+};
+
+/* ---- fire.c ---- */
+/* The row as a record of the relation's row type; NULL for a NULL row. */
+struct err *sql_trigger_record(const struct sql_triggers *ts, struct arena *a,
+    const struct val *row, struct val *out);
+/* Tests the WHEN condition. Either row may be NULL. */
+struct err *sql_trigger_wanted(const struct sql_armed *t, struct arena *a,
+    const struct val *old, const struct val *next, bool *wanted);
+/* Calls the trigger's stored function with OLD and NEW. */
+struct err *sql_trigger_call(const struct sql_armed *t, struct arena *a,
+    struct val old, struct val next, struct val *out);
+
+/* ---- effects.c ---- */
+/* Whether the trigger can fire among the rows of a batch, and fire again after
+ * a lost race, without anybody noticing. */
+bool sql_trigger_is_simple(struct arena *a, const struct sql_env *env,
+    const struct cl_trigger *t, uint32_t event);
+
+/* ---- builtin.c ---- */
+/* Runs a built-in trigger function as a BEFORE ROW trigger. */
+struct err *sql_builtin_trigger(struct sql_armed *t, struct arena *a,
+    const struct val *old, struct val *next, bool *keep);
+
+#endif

@@ -166,6 +166,8 @@ coro_stack_try(size_t size)
 		ASSERT(munmap(p, page + size) == 0);
 		return NULL;
 	}
+	/* A huge page would make all of a large stack resident. */
+	(void)madvise(p + page, size, MADV_NOHUGEPAGE);
 	tell_mapped(p + page, size);
 	return p + page;
 }

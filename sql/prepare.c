@@ -4,6 +4,7 @@
 #include "sql/bind/user_type.h"
 #include "sql/exec/explain.h"
 #include "sql/exec/modify.h"
+#include "sql/routine/call.h"
 #include "sql/routine/resolve.h"
 #include "sql/system_time.h"
 #include "sql/trigger/fire.h"
@@ -321,7 +322,36 @@ takes_params(const struct sql_stmt *s)
 {
 	return is_query(s) || s->kind == SQL_STMT_EXPLAIN || table_query(s) ||
 	       s->kind == SQL_STMT_TRANSACTION || s->kind == SQL_STMT_DECLARE ||
-	       s->as_of;
+	       s->kind == SQL_STMT_CALL || s->as_of;
+}
+
+/* CALL returns one row if the procedure has output arguments. */
+static struct err *
+prepare_call(
+    struct sql_bind *b, const struct sql_stmt *s, struct sql_prepared *p)
+{
+	const struct sql_callable *f;
+
+	TRY(sql_bind_procedure(b, s->u.call, &p->call));
+	f = sql_callable_of(p->call);
+	p->needs = b->needs;
+	p->columns =
+	    NEW_N(b->arena, struct sql_column_out, f->routine->n_args + 1);
+	for (uint32_t i = 0; i < f->routine->n_args; i++) {
+		const struct cl_routine_arg *arg = &f->routine->args[i];
+		uint32_t n = p->n_columns;
+
+		if (!cl_arg_is_output(arg))
+			continue;
+		p->columns[p->n_columns++] = (struct sql_column_out){
+		    .name = arg->name.len
+				? arena_cstr(b->arena, arg->name)
+				: arena_printf(b->arena, "column%u", n + 1),
+		    .type = f->args[i].type,
+		    .typmod = -1};
+	}
+	p->returns_rows = p->n_columns > 0;
+	return NULL;
 }
 
 static struct err *
@@ -334,6 +364,8 @@ prepare_utility(
 		return err_copy(a, s->u.unsupported.error);
 	if (s->kind == SQL_STMT_TRANSACTION)
 		TRY(sql_bind_pins(b, &s->u.txn, &p->pins));
+	if (s->kind == SQL_STMT_CALL)
+		TRY(prepare_call(b, s, p));
 	if (s->kind == SQL_STMT_DECLARE)
 		TRY(cursor_params(b, s->u.declare.query));
 	if (table_query(s) && b->n_params)

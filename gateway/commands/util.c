@@ -9,6 +9,7 @@
 #include "gateway/kv/objlocks.h"
 #include "gateway/plpgsql/plpgsql.h"
 #include "gateway/roles/role_commands.h"
+#include "gateway/routine/routine.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/login.h"
 #include "gateway/session/txn_deferred.h"
@@ -170,6 +171,7 @@ static handler *const handlers[] = {
     [SQL_STMT_CHECKPOINT] = no_op,
     [SQL_STMT_REINDEX] = gw_util_reindex,
     [SQL_STMT_EXTENSION] = gw_util_extension,
+    [SQL_STMT_CALL] = gw_routine_call,
     [SQL_STMT_DO] = gw_pl_do,
     [SQL_STMT_CREATE_FUNCTION] = gw_util_create_routine,
     [SQL_STMT_DROP_FUNCTION] = gw_util_drop_routine,

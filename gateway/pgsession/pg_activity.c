@@ -5,6 +5,7 @@
 #include "gateway/pgsession/caller.h"
 #include "gateway/session/activity.h"
 #include "gateway/session/identity.h"
+#include "gateway/session/nested.h"
 
 /* ---- addresses ---- */
 
@@ -387,13 +388,26 @@ BODY(clear_snapshot)
 	return NULL;
 }
 
-/* There are no triggers, and nothing is compiled. */
-BODY(zero)
+BODY(trigger_depth)
+{
+	const struct gw_activation *routine;
+	struct gw_caller call;
+
+	UNUSED(args);
+	UNUSED(n);
+	TRY(gw_caller_of(ctx, &call));
+	routine = call.session->nesting.routine;
+	*out = val_int(EX_INT4, routine ? routine->trigger_depth : 0);
+	return NULL;
+}
+
+/* Nothing is compiled. */
+BODY(no_jit)
 {
 	UNUSED(ctx);
 	UNUSED(args);
 	UNUSED(n);
-	*out = out->type == EX_BOOL ? val_bool(false) : val_int(EX_INT4, 0);
+	*out = val_bool(false);
 	return NULL;
 }
 
@@ -444,8 +458,8 @@ static const struct ex_func funcs[] = {
     FN_STABLE(5059, "pg_current_xact_id", xact_id, EX_XID8),
     FN_STABLE(
 	5060, "pg_current_xact_id_if_assigned", xact_id_if_assigned, EX_XID8),
-    FN_STABLE(3163, "pg_trigger_depth", zero, EX_INT4),
-    FN_VOLATILE(315, "pg_jit_available", zero, EX_BOOL),
+    FN_STABLE(3163, "pg_trigger_depth", trigger_depth, EX_INT4),
+    FN_VOLATILE(315, "pg_jit_available", no_jit, EX_BOOL),
     FN_STABLE(2943, "txid_current", xact_id, EX_INT8),
     FN_STABLE(3348, "txid_current_if_assigned", xact_id_if_assigned, EX_INT8),
 };

@@ -20,20 +20,22 @@
 /* Everything that the session's roles are computed from. */
 struct basis {
 	uint64_t catalog; /* its version; 0: it shows uncommitted changes */
-	uint32_t session, role, acting, database;
+	uint32_t session, role, acting, definer, database;
+	uint32_t padding;
 };
 
 /* The last search path, and what it was computed from. */
 struct path_cache {
 	uint64_t catalog; /* its version; 0: there is no path yet */
 	uint64_t uses, path_version;
-	uint32_t database;
+	uint32_t database, definer;
 	uint32_t n, path[GW_PATH_MAX];
 };
 
 struct gw_identity {
 	uint32_t login, session;
 	uint32_t acting; /* gw_identity_act_as */
+	uint32_t definer; /* gw_identity_set_definer */
 	struct str login_name, session_name;
 	/* Every name that it has had. Open portals still point to old ones. */
 	struct map *names;
@@ -99,6 +101,8 @@ compute(struct gw_session *s, uint32_t session, uint32_t role)
 	id->session = session ? session : id->login;
 	role = role ? role : id->session;
 	valid = may_be_current_role(s, role);
+	if (id->definer)
+		role = id->definer;
 	superuser = valid && cl_role_is_superuser(catalog_of(s), role);
 	if (id->acting)
 		role = id->acting;
@@ -127,6 +131,7 @@ recompute(struct gw_session *s)
 	    .session = gw_settings_role(s->settings, GW_SESSION_ROLE),
 	    .role = gw_settings_role(s->settings, GW_CURRENT_ROLE),
 	    .acting = id->acting,
+	    .definer = id->definer,
 	    .database = s->database};
 
 	if (!now.catalog || memcmp(&now, &id->basis, sizeof now) != 0) {
@@ -309,6 +314,26 @@ gw_identity_act_as(struct gw_session *s, uint32_t role)
 	(void)recompute(s);
 }
 
+/* The definer is a part of the names version by itself, so that neither the
+ * caller's plans nor the routine's are lost with each call. */
+uint32_t
+gw_identity_set_definer(struct gw_session *s, uint32_t role)
+{
+	uint32_t before = s->identity->definer;
+	uint64_t uses = s->uses;
+
+	s->identity->definer = role;
+	(void)recompute(s);
+	s->uses = uses;
+	return before;
+}
+
+uint32_t
+gw_identity_definer(const struct gw_session *s)
+{
+	return s->identity ? s->identity->definer : 0;
+}
+
 uint32_t
 gw_identity_login_role(const struct gw_session *s)
 {
@@ -383,11 +408,13 @@ gw_identity_search_path(struct gw_session *s, const struct cl_catalog *c,
 		return resolve_path(s, c, path);
 	if (!last->catalog || last->catalog != cl_catalog_version(c) ||
 	    last->uses != s->uses || last->path_version != path_version ||
-	    last->database != s->database) {
+	    last->database != s->database ||
+	    last->definer != s->identity->definer) {
 		*last = (struct path_cache){.catalog = cl_catalog_version(c),
 		    .uses = s->uses,
 		    .path_version = path_version,
-		    .database = s->database};
+		    .database = s->database,
+		    .definer = s->identity->definer};
 		last->n = resolve_path(s, c, last->path);
 	}
 	memcpy(path, last->path, last->n * sizeof *path);

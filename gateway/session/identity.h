@@ -29,6 +29,11 @@ struct err *gw_identity_reset(struct gw_session *s, struct arena *a);
 /* Makes `role` the current role, without any check, until a call with 0. */
 void gw_identity_act_as(struct gw_session *s, uint32_t role);
 
+/* SECURITY DEFINER: runs as `role` with all its attributes; 0 ends that.
+ * Returns the previous one. */
+uint32_t gw_identity_set_definer(struct gw_session *s, uint32_t role);
+uint32_t gw_identity_definer(const struct gw_session *s);
+
 uint32_t gw_identity_login_role(const struct gw_session *s);
 uint32_t gw_identity_session_role(const struct gw_session *s);
 struct str gw_identity_session_user(const struct gw_session *s);

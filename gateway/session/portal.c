@@ -6,6 +6,7 @@
 #include "gateway/session/identity.h"
 #include "gateway/session/nested.h"
 #include "gateway/session/timing.h"
+#include "gateway/session/txn_nested.h"
 #include "gateway/session/txn_schema.h"
 #include "gateway/session/txn_series.h"
 #include "gateway/session/txn_snapshot.h"
@@ -35,6 +36,8 @@ gw_portal_free(struct gw_portal *p)
 	if (!p || --p->refs)
 		return;
 	gw_timing_close(p);
+	if (p->source)
+		p->session->nesting.own_source = NULL;
 	if (p->cursor)
 		sql_close(p->cursor);
 	gw_portal_drop_inner(p);
@@ -304,6 +307,9 @@ gw_portal_open(struct gw_session *s, struct gw_portal *p)
 	pr = p->plan->prepared;
 	set_env(s, p);
 	TRY(fit_params(p));
+	/* Their routines may run after the statement's last write. */
+	if (pr->triggers_run_sql || (pr->calls_routines && pr->indivisible))
+		TRY(gw_nested_block(s, p->arena));
 	TRY(gw_travel_open(s, p));
 	TRY(gw_txn_snapshot(s, p));
 	p->opened = true;
@@ -549,6 +555,7 @@ rewind_portal(struct gw_session *s, struct gw_portal *p)
 	p->end_us = p->stmt.end_us;
 	catch_up(s, doer(p));
 	s->stmt = &p->stmt;
+	s->nesting.own_source = NULL;
 	gw_portal_drop_inner(p);
 	if (p->cursor)
 		sql_close(p->cursor);
@@ -560,7 +567,17 @@ rewind_portal(struct gw_session *s, struct gw_portal *p)
 struct output {
 	size_t len;
 	bool untold;
+	uint64_t flushes, calls, portals; /* the session's counts */
 };
+
+static void
+retract(struct gw_session *s, struct gw_portal *p, struct output from)
+{
+	ASSERT(s->out.len >= from.len);
+	s->out.len = from.len;
+	p->untold = from.untold;
+	p->sent = p->taken = p->position = 0;
+}
 
 /* Returns whether the statement is to run again with a new snapshot. */
 static bool
@@ -573,10 +590,8 @@ take_back_rows(struct gw_session *s, struct gw_portal *p, struct output from)
 		return p->restarts++ < INNER_RESTARTS_MAX;
 	if (!p->sent)
 		return true;
-	ASSERT(p->restartable && s->out.len >= from.len);
-	s->out.len = from.len;
-	p->untold = from.untold;
-	p->sent = p->taken = p->position = 0;
+	ASSERT(p->restartable);
+	retract(s, p, from);
 	return true;
 }
 
@@ -610,6 +625,49 @@ await_blocker(struct gw_portal *p, uint32_t blocker, uint32_t locks_before)
 	return gw_pending_await(stmt, p->arena, blocker);
 }
 
+/* Commits the block that began for the statement. If that surely applied
+ * nothing, the statement is retried like any other outside a block. */
+static struct err *
+commit_promoted(struct gw_session *s, struct gw_portal *p, struct output from)
+{
+	struct err *e = gw_nested_commit(s, p->arena);
+	struct gw_portal *at = doer(p);
+
+	if (!e || !err_is(e, ERRCODE_SERIALIZATION_FAILURE) || p->spent ||
+	    at->plan->prepared->utility || !p->restartable ||
+	    s->flushes != from.flushes)
+		return e;
+	retract(s, p, from);
+	p->done = p->exhausted = false;
+	at->stmt.again = true;
+	return e;
+}
+
+static struct err *
+attempt(struct gw_session *s, struct gw_portal *p, const struct request *r,
+    struct output from, bool *more)
+{
+	if (p->opened) {
+		TRY(gw_identity_check(s, p->arena, p->st->stmt));
+		gw_session_begin(s, p);
+	} else {
+		TRY(gw_portal_open(s, p));
+	}
+	TRY(run_rows(s, p, r, more));
+	return s->nesting.promoted && !p->outer && p->done
+		   ? commit_promoted(s, p, from)
+		   : NULL;
+}
+
+static struct err *
+give_up(struct gw_portal *p, struct err *e)
+{
+	struct gw_stmt *stmt = &doer(p)->stmt;
+	struct err *late = stmt->again ? gw_stmt_check(stmt, p->arena) : NULL;
+
+	return late ? late : e;
+}
+
 static struct err *
 run(struct gw_session *s, struct gw_portal *p, const struct request *r,
     bool *more)
@@ -618,37 +676,37 @@ run(struct gw_session *s, struct gw_portal *p, const struct request *r,
 	struct gw_txn_mark before = gw_txn_mark(s);
 	/* FETCH may have taken rows of it, which would come once more. */
 	bool resumed = p->opened;
-	struct output from = {s->out.len, p->untold};
+	struct output from = {s->out.len, p->untold, s->flushes,
+	    s->nesting.calls, s->portals_made};
 
 	p->restartable = !resumed && !r->max_rows && !r->sink &&
 			 p->scroll == GW_SCROLL_NEVER;
 	p->end_us = doer(p)->end_us = r->end_us;
 	for (unsigned tries = 0;; tries++) {
-		struct err *e = NULL;
+		struct err *e = attempt(s, p, r, from, more);
+		bool called = s->nesting.calls != from.calls;
 		uint32_t blocker;
 
-		if (!p->opened)
-			e = gw_portal_open(s, p);
-		else if (!(e = gw_identity_check(s, p->arena, p->st->stmt)))
-			gw_session_begin(s, p);
-		if (!e)
-			e = run_rows(s, p, r, more);
-		if (e)
-			gw_txn_cut(s, &before);
 		if (!e)
 			return NULL;
+		gw_txn_cut(s, &before);
 		blocker = take_blocker(s, p);
-		if (blocker && !resumed) {
+		/* The client may have got the notices of routines. */
+		if (resumed || (called && s->flushes != from.flushes))
+			return give_up(p, e);
+		if (blocker) {
 			TRY(await_blocker(p, blocker, locks));
 			tries = 0;
-		} else if (resumed || !(take_back_rows(s, p, from) ||
-					  may_retry(s, p, tries))) {
-			struct gw_stmt *stmt = &doer(p)->stmt;
-			struct err *late =
-			    stmt->again ? gw_stmt_check(stmt, p->arena) : NULL;
-
-			return late ? late : e;
+		} else if (!take_back_rows(s, p, from) &&
+			   !may_retry(s, p, tries)) {
+			return give_up(p, e);
 		}
+		if (called) {
+			retract(s, p, from);
+			gw_session_drop_newer(s, p, from.portals);
+		}
+		if (before.blocks_ended != s->blocks_ended)
+			before = gw_txn_mark(s);
 		rewind_portal(s, p);
 	}
 }
@@ -686,13 +744,20 @@ run_statement(struct gw_session *s, struct gw_portal *p,
 	struct gw_rowlocks *locks = s->locks;
 	uint32_t before = locks ? gw_rowlocks_savepoint(locks) : 0;
 	uint32_t scans = gw_reads_scans(s->reads);
+	uint64_t nested = s->nesting.statements;
 	struct err *e;
 
+	p->outer = s->nesting.portal;
+	p->depth = p->outer ? (uint16_t)(p->outer->depth + 1) : 0;
+	s->nesting.portal = p;
 	e = gw_txn_statement_end(s, p, partly(p, run(s, p, r, more)));
+	s->nesting.portal = p->outer;
+	p->outer = NULL;
 	if (e && !s->snapshot && gw_reads_scans(s->reads) > scans)
 		e = gw_reads_blame(s->reads, &p->stmt, p->arena, e);
 	p->failed = e != NULL;
-	if (!e && p->idle && wants_none(p) && locks && locks == s->locks)
+	if (!e && p->idle && wants_none(p) && locks && locks == s->locks &&
+	    nested == s->nesting.statements)
 		gw_rowlocks_back(locks, before);
 	return e;
 }
@@ -706,7 +771,8 @@ gw_portal_run_nested(struct gw_session *s, struct gw_portal *p,
 	struct err *e;
 	bool more;
 
-	ASSERT(s->txn == GW_TXN_BLOCK && s->n_savepoints);
+	ASSERT(s->txn == GW_TXN_BLOCK && s->nesting.portal);
+	s->nesting.statements++;
 	e = run_statement(s, p, &r, &more);
 	s->stmt = outer;
 	gw_stmt_progress(outer);
@@ -723,6 +789,9 @@ gw_portal_run(
 	if (!p->st->stmt || p->done)
 		return NULL;
 	e = run_statement(s, p, &(struct request){.max_rows = max_rows}, more);
+	/* A block that is left is implicit: Sync or the error ends it. */
+	s->nesting.promoted = false;
+	s->nesting.own_source = NULL;
 	gw_session_settings_end(s, !e);
 	gw_session_end(s);
 	return e;

@@ -159,6 +159,7 @@ give(struct gw_session *s)
 {
 	if (s->out.len && !s->broken)
 		stream_write(s->stream, buf_view(&s->out));
+	s->flushes++;
 	arena_reset(s->out_arena);
 	buf_init(&s->out, s->out_arena);
 }

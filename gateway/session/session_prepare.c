@@ -17,8 +17,11 @@ gw_session_prepare(struct gw_session *s, const struct sql_env *env,
 		    gw_settings_derived(s->settings)->statement_timeout_us);
 		s->stmt = &binding;
 	}
-	e = sql_prepare(p->arena, &with_functions, st->stmt, st->given,
-	    st->n_given, &p->prepared);
+	if (st->prepare)
+		e = st->prepare(st, p->arena, &with_functions, &p->prepared);
+	else
+		e = sql_prepare(p->arena, &with_functions, st->stmt, st->given,
+		    st->n_given, &p->prepared);
 	if (idle) {
 		if (!e && gw_stmt_cancelled(&binding))
 			e = gw_stmt_check(&binding, p->arena);

@@ -1,5 +1,6 @@
 /* Session parameters as statements see them: SET, SHOW, set_config() and
  * current_setting() go through these functions. */
+#include "gateway/session/identity.h"
 #include "gateway/session/session_int.h"
 
 const char *
@@ -15,6 +16,13 @@ struct err *
 gw_session_set(struct gw_session *s, struct arena *a, const char *name,
     const char *value, bool local)
 {
+	if (gw_identity_definer(s) &&
+	    (str_ieq(str_c(name), STR("role")) ||
+		str_ieq(str_c(name), STR("session_authorization"))))
+		return ERR(a, ERRCODE_INSUFFICIENT_PRIVILEGE,
+		    "cannot set parameter \"%s\" within security-definer "
+		    "function",
+		    name);
 	if (value && s->txn != GW_TXN_IDLE && gw_txn_is_property(name))
 		return gw_txn_property(s, a, name, value);
 	return gw_setting_set(

@@ -1,9 +1,10 @@
 /* Prepared statements: parsed once, bound again whenever the catalog moved. */
 #include "expr/datetime/datetime.h"
 #include "gateway/pgcatalog/relation.h"
+#include "gateway/routine/routine.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/login.h"
-#include "gateway/session/session_int.h"
+#include "gateway/session/nested.h"
 #include "gateway/session/session_names.h"
 #include "gateway/session/session_prepare.h"
 #include "gateway/session/txn_deferred.h"
@@ -182,6 +183,7 @@ gw_session_env(struct gw_session *s, const struct cl_catalog *c,
 	ex->mirrored = gw_session_mirrored;
 	ex->txn_id = gw_session_txn_id;
 	ex->txn_status = gw_session_txn_status;
+	ex->routines = &gw_routines;
 	ex->arg = s;
 	ex->user = s->user;
 	ex->session_user = gw_identity_session_user(s);
@@ -209,6 +211,8 @@ gw_session_env(struct gw_session *s, const struct cl_catalog *c,
 		env->client_charset = gw_session_charset(s);
 	env->deferred = gw_deferred_of(s);
 	env->replica = gw_settings_derived(s->settings)->replica;
+	env->run_trigger = gw_routine_trigger;
+	env->trigger = s->nesting.routine ? s->nesting.routine->trigger : NULL;
 	env->notice = gw_session_notice;
 	env->notice_arg = s;
 }
@@ -232,18 +236,18 @@ other_columns(struct arena *a)
 	    "cached plan must not change result type");
 }
 
-/* Another one: names may mean other tables. */
-static uint64_t
-names_version(const struct gw_session *s)
+uint64_t
+gw_session_names_version(const struct gw_session *s)
 {
 	return s->uses + gw_temp_version(s->temp) +
+	       ((uint64_t)gw_identity_definer(s) << 32) +
 	       gw_settings_derived(s->settings)->path_version;
 }
 
 static bool
 is_current(struct gw_session *s, const struct gw_plan *p)
 {
-	return p && p->names_version == names_version(s) &&
+	return p && p->names_version == gw_session_names_version(s) &&
 	       p->columns_version == s->columns.version &&
 	       cl_catalog_version(p->catalog) ==
 		   gw_catalog_version(s->w->catalog);
@@ -280,7 +284,7 @@ plan_new(struct gw_session *s)
 	p->refs = 1;
 	p->catalog = cl_catalog_ref(gw_txn_catalog(s));
 	cl_catalog_keep(p->catalog, a);
-	p->names_version = names_version(s);
+	p->names_version = gw_session_names_version(s);
 	p->columns_version = s->columns.version;
 	return p;
 }

@@ -44,7 +44,6 @@ struct gw_settings {
 	const struct gw_setting_was *newest;
 	uint64_t marks;
 	struct gw_derived derived;
-	struct slot_text path; /* that derived.path_version is of */
 	struct value roles[GW_ROLE_SETTINGS]; /* ids, in decimal */
 	const struct gw_role_hooks *hooks;
 	void *hook_arg;
@@ -141,6 +140,17 @@ slow_us(const char *text)
 			      : (uint64_t)gw_setting_ms(text) * 1000;
 }
 
+/* FNV-1a. Plans stay valid when a routine's SET clause has been undone. */
+static uint64_t
+hash_of(const char *text)
+{
+	uint64_t h = UINT64_C(14695981039346656037);
+
+	for (; *text; text++)
+		h = (h ^ (uint8_t)*text) * UINT64_C(1099511628211);
+	return h;
+}
+
 static void
 derive(struct gw_settings *s)
 {
@@ -177,10 +187,7 @@ derive(struct gw_settings *s)
 	d->default_serializable =
 	    is_serializable(now(s, "default_transaction_isolation"));
 	d->search_path = now(s, "search_path");
-	if (!s->path.p || strcmp(s->path.p, d->search_path) != 0) {
-		put(s, &s->path, d->search_path);
-		d->path_version++;
-	}
+	d->path_version = hash_of(d->search_path);
 	d->consistency = now(s, "skaidb.consistency");
 	d->replica = strcmp(now(s, "session_replication_role"), "replica") == 0;
 	d->pushdown = on(s, "skaidb.pushdown");

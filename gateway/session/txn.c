@@ -10,6 +10,7 @@
 #include "gateway/session/notify.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/txn_deferred.h"
+#include "gateway/session/txn_nested.h"
 #include "gateway/session/txn_schema.h"
 #include "gateway/session/txn_series.h"
 #include "gateway/session/txn_snapshot.h"
@@ -86,16 +87,19 @@ struct kind {
 	const char *properties[N_PROPERTIES];
 };
 
+/* A block that begins in the middle of a statement has its writes and locks. */
 static void
 keep_writes(struct gw_session *s, const struct kind *k)
 {
-	s->overlay = gw_overlay_new(s->txn_arena, &s->w->conf->spill);
+	if (!s->overlay)
+		s->overlay = gw_overlay_new(s->txn_arena, &s->w->conf->spill);
 	s->pins = k->pins ? gw_pins_copy(gw_overlay_arena(s->overlay), k->pins)
 			  : NULL;
 	s->atomic = k->atomic;
 	s->txn_named = GW_TXN_UNNAMED;
 	s->queried = false;
-	s->locks = gw_rowlocks_new(s->w, &s->ops);
+	if (!s->locks)
+		s->locks = gw_rowlocks_new(s->w, &s->ops);
 }
 
 /* A held cursor goes on reading what was committed; after ROLLBACK nothing
@@ -140,12 +144,22 @@ validates(const struct gw_session *s, const struct gw_derived *d)
 	return strcmp(d->validate_writes, "on") == 0;
 }
 
-/* Of a statement outside of blocks that writes. */
+static void
+unref_ev(void *overlay)
+{
+	gw_overlay_unref(overlay);
+}
+
+/* Of a statement outside of blocks that writes. A block may take its overlay
+ * over (gw_txn_promote). */
 static struct sql_source *
 own_transaction(
     struct gw_session *s, struct gw_portal *p, const struct gw_derived *d)
 {
-	bool whole = d->statement_atomicity || p->plan->prepared->indivisible;
+	const struct sql_prepared *pr = p->plan->prepared;
+	struct gw_overlay *o = gw_overlay_new(s->txn_arena, &s->w->conf->spill);
+	bool whole = d->statement_atomicity || pr->indivisible ||
+		     pr->calls_routines || pr->fires_triggers;
 	struct gw_overlay_rules rules = {
 	    .applied = whole ? GW_AT_ITS_END : GW_BATCH_BY_BATCH,
 	    .validate = true,
@@ -153,8 +167,10 @@ own_transaction(
 	    .bytes_max = d->statement_atomicity ? d->statement_bytes : 0,
 	    .bytes_name = "statement_size_limit"};
 
-	return gw_overlay_source_new(p->arena, &p->stmt,
-	    gw_overlay_new(p->arena, &s->w->conf->spill), &rules, &p->env);
+	arena_cleanup(p->arena, unref_ev, o);
+	s->nesting.own_source =
+	    gw_overlay_source_new(p->arena, &p->stmt, o, &rules, &p->env);
+	return s->nesting.own_source;
 }
 
 /* With a snapshot, only a serializable writer has its reads validated. */
@@ -168,20 +184,42 @@ tracks_reads(struct gw_session *s, const struct gw_derived *d)
 		   "serializable") == 0;
 }
 
-static struct sql_source *
-shared_source(struct gw_session *s, struct gw_portal *p, bool writes)
+static struct gw_overlay_rules
+block_rules(const struct gw_session *s, const struct gw_derived *d)
 {
-	const struct gw_derived *d = gw_settings_derived(s->settings);
-	struct gw_overlay_rules rules = {.applied = GW_AT_COMMIT,
+	return (struct gw_overlay_rules){.applied = GW_AT_COMMIT,
+	    .depth = s->nesting.portal ? s->nesting.portal->depth : 0,
 	    .pins = s->pins,
 	    .validate = validates(s, d),
 	    .bytes_max = s->atomic ? d->transaction_bytes : d->statement_bytes,
 	    .bytes_name =
 		s->atomic ? "transaction_size_limit" : "statement_size_limit"};
+}
+
+/* Whether the view is a state of the present block's write buffer. It is not
+ * after a COMMIT in a procedure. */
+static bool
+is_of_block(const struct gw_session *s, struct gw_overlay_view v)
+{
+	return !gw_overlay_size(v) ||
+	       gw_overlay_at(v, 0)->table->owner == s->overlay;
+}
+
+static struct sql_source *
+shared_source(struct gw_session *s, struct gw_portal *p, bool writes)
+{
+	const struct gw_derived *d = gw_settings_derived(s->settings);
+	const struct gw_portal *caller = gw_nested_reads_as(s, p);
+	struct gw_overlay_rules rules;
 
 	if (!s->overlay)
 		return writes ? own_transaction(s, p, d)
 			      : gw_source_new(p->arena, &p->stmt);
+	rules = block_rules(s, d);
+	p->view = caller && is_of_block(s, caller->view)
+		      ? caller->view
+		      : gw_overlay_now(s->overlay);
+	rules.view = &p->view;
 	s->queried = true;
 	if (!s->reads && tracks_reads(s, d))
 		s->reads = gw_reads_new(s->txn_arena, s->w->conf->reads_max);
@@ -313,13 +351,15 @@ gw_txn_may_insert(struct gw_session *s, struct gw_portal *p)
 struct gw_txn_mark
 gw_txn_mark(struct gw_session *s)
 {
-	struct gw_txn_mark m = {
-	    .overlay = s->overlay, .temp = gw_temp_mark(s->temp)};
+	struct gw_txn_mark m = {.blocks_ended = s->blocks_ended,
+	    .overlay = s->overlay,
+	    .temp = gw_temp_mark(s->temp)};
 
 	m.notifications = gw_notify_mark(s);
 	if (!s->overlay)
 		return m;
-	if (!s->n_savepoints)
+	/* The statements that this one runs inside have marks, too. */
+	if (!s->n_savepoints && !s->nesting.portal->outer)
 		gw_overlay_tidy(s->overlay);
 	m.mark = gw_overlay_mark(s->overlay);
 	m.columns = s->columns.n;
@@ -331,10 +371,13 @@ gw_txn_mark(struct gw_session *s)
 void
 gw_txn_cut(struct gw_session *s, const struct gw_txn_mark *m)
 {
+	/* The statement may have been the end of the block. */
+	if (m->blocks_ended != s->blocks_ended)
+		return;
 	gw_temp_cut(s->temp, &m->temp);
 	gw_notify_cut(s, m->notifications);
-	/* The statement may have been the end of it. */
-	if (!m->overlay || m->overlay != s->overlay)
+	/* If it was the start, the marks are zero. */
+	if (m->overlay ? m->overlay != s->overlay : !s->nesting.promoted)
 		return;
 	gw_overlay_cut(s->overlay, m->mark);
 	(void)gw_txn_schema_cut(s, s->msg_arena, m->schema);
@@ -706,11 +749,37 @@ begin(
 	return NULL;
 }
 
+struct err *
+gw_txn_promote(struct gw_session *s, struct gw_portal *p)
+{
+	struct gw_overlay_rules rules =
+	    block_rules(s, gw_settings_derived(s->settings));
+	struct arena *a = arena_new(p->arena, "properties");
+	struct kind k = {0};
+	struct err *e;
+
+	if (s->nesting.own_source)
+		s->overlay =
+		    gw_overlay_source_promote(s->nesting.own_source, &rules);
+	s->nesting.own_source = NULL;
+	s->locks = s->ops.locks;
+	s->ops.locks = NULL;
+	s->sets_config = false;
+	read_properties(s, a, default_properties, &k);
+	e = start(s, p, &k);
+	arena_free(a);
+	return e;
+}
+
 /* Portals that a client opened end with the transaction; the one that runs this
  * very statement frees itself. */
 static void
 end_block(struct gw_session *s, const struct gw_portal *p, bool committed)
 {
+	while (p->outer)
+		p = p->outer;
+	s->blocks_ended++;
+	s->nesting.promoted = false;
 	end_writes(s, committed);
 	sql_deferred_cut(s->deferred, 0);
 	gw_session_drop_portals(s, p, false);

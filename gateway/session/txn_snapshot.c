@@ -1,5 +1,7 @@
 #include "gateway/session/txn_snapshot.h"
 
+#include "gateway/session/txn_nested.h"
+
 #define RESTARTS_MAX 8u
 
 /* Other utilities check constraints or copy tables, which takes the newest
@@ -62,6 +64,8 @@ begin_block(struct gw_session *s, struct gw_portal *p)
 struct err *
 gw_txn_snapshot(struct gw_session *s, struct gw_portal *p)
 {
+	const struct gw_portal *caller = gw_nested_reads_as(s, p);
+
 	if (s->txn == GW_TXN_IDLE)
 		forget_future(s);
 	if (p->snapshot && p->snapshot->past)
@@ -70,6 +74,12 @@ gw_txn_snapshot(struct gw_session *s, struct gw_portal *p)
 	p->stmt.snapshot = p->snapshot = NULL;
 	if (!is_query(p) || (!s->snapshot && !gw_snapshots_possible(s->w)))
 		return NULL;
+	if (caller && caller->snapshot) {
+		p->snapshot = gw_snapshot_ref(caller->snapshot);
+		p->stmt.snapshot = p->snapshot;
+		p->stmt.consistency = caller->stmt.consistency;
+		return NULL;
+	}
 	if (!s->snapshot && s->overlay &&
 	    gw_settings_derived(s->settings)->serializable)
 		TRY(begin_block(s, p));
@@ -121,6 +131,9 @@ gw_txn_snapshot_again(struct gw_portal *p)
 	if (!snap || !snap->outdated || snap->lasting || snap->past ||
 	    p->stmt.applied || p->spent || p->plan->prepared->utility ||
 	    p->restarts == RESTARTS_MAX)
+		return false;
+	/* It is the calling statement's, which is restarted instead. */
+	if (snap->refs > 1)
 		return false;
 	/* The rows of an open snapshot are still in the session's buffer. */
 	if (p->sent && !snap->open)

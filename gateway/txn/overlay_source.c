@@ -832,13 +832,26 @@ gw_overlay_source_new(struct arena *a, struct gw_stmt *s, struct gw_overlay *o,
 	os->src.base.bit_by_bit = rules->applied == GW_BATCH_BY_BATCH;
 	os->src.base.ignores_reach = !rules->pins && !rules->reads;
 	os->overlay = o;
-	os->view = gw_overlay_now(o);
+	os->view = rules->view ? *rules->view : gw_overlay_now(o);
+	os->newest = gw_overlay_newest(o);
 	os->rules = *rules;
 	os->env = env;
-	/* A statement's own one is in `a`, too. */
+	/* A statement's own one lasts as long as `a`. */
 	if (rules->applied == GW_AT_COMMIT) {
 		gw_overlay_ref(o);
 		arena_cleanup(a, unref_ev, o);
 	}
 	return &os->src.base;
+}
+
+struct gw_overlay *
+gw_overlay_source_promote(
+    struct sql_source *s, const struct gw_overlay_rules *rules)
+{
+	struct gw_overlay_source *os = gw_overlay_source_of(s);
+
+	os->rules = *rules;
+	os->assumes = os->wrote = false;
+	gw_overlay_ref(os->overlay);
+	return os->overlay;
 }

@@ -339,16 +339,60 @@ note_large(const struct gw_overlay_source *os, const struct sql_write *w,
 		   gw_large_was_seen(&os->src, w->table, w->key);
 }
 
+/* Whether a statement inside this one has made the change. */
+static bool
+is_nested(const struct gw_overlay_source *os, const struct gw_row_change *c)
+{
+	const struct gw_row_change *then =
+	    gw_overlay_find(os->view, c->table->t->id, c->key);
+
+	return c->depth > os->rules.depth && (!then || then->seq != c->seq);
+}
+
+static bool
+has_nested_writes(const struct gw_overlay_source *os)
+{
+	for (const struct gw_row_change *c = gw_overlay_newest(os->overlay);
+	     c && c != os->newest; c = c->older)
+		if (c->depth > os->rules.depth)
+			return true;
+	return false;
+}
+
+static struct err *
+changed_by_routine(struct arena *a, const struct sql_write *w)
+{
+	return err_hint(
+	    ERR(a, "27000",
+		"tuple to be %s was already modified by an operation "
+		"triggered by the current command",
+		w->kind == SQL_UPDATE ? "updated" : "deleted"),
+	    "Consider using an AFTER trigger instead of a BEFORE trigger to "
+	    "propagate changes to other rows.");
+}
+
+static struct err *
+run_again(struct gw_overlay_source *os, struct arena *a)
+{
+	os->src.stmt->again = true;
+	return err_hint(ERR(a, ERRCODE_SERIALIZATION_FAILURE,
+			    "could not serialize access due to concurrent "
+			    "update"),
+	    "Nothing was applied; the statement may be retried.");
+}
+
 static struct err *
 write_one(struct writing *wr, struct sql_write *w)
 {
 	struct gw_overlay_source *os = wr->os;
 	const struct gw_row_change *old = change_now(wr, w);
-	struct gw_row_change c = {.key = w->key};
+	struct gw_row_change c = {.key = w->key, .depth = os->rules.depth};
 	bool fits = old ? next_change(w, old, &c)
 			: !wr->changed[w - wr->w] && first_change(wr, w, &c);
 
 	w->result = SQL_WRITE_DONE;
+	if (!fits && old && w->kind != SQL_INSERT && is_nested(os, old))
+		return changed_by_routine(wr->arena, w);
 	if (!fits) {
 		w->result = w->kind == SQL_INSERT ? SQL_WRITE_EXISTS
 						  : SQL_WRITE_CHANGED;
@@ -453,6 +497,11 @@ keep(struct gw_overlay_source *os, struct arena *a, struct sql_write *w,
 		if (!e && (i + 1) % BULK_WRITES == 0)
 			e = gw_stmt_breathe(os->src.stmt, own);
 	}
+	/* Evaluating rows again would repeat the writes of their routines. The
+	 * rows are locked now, so a second run gets further. */
+	if (!e && any(wr.changed, n) && has_nested_writes(os) &&
+	    !mutate("routine_repeated"))
+		e = run_again(os, own);
 	judge_again(w, n);
 	if (e)
 		e = err_copy(a, e);
@@ -505,13 +554,7 @@ lost_race(struct gw_overlay_source *os, struct arena *a, struct sql_write *w,
 {
 	for (size_t i = 0; i < n; i++)
 		w[i].result = SQL_WRITE_CHANGED;
-	if (!os->wrote)
-		return NULL;
-	os->src.stmt->again = true;
-	return err_hint(ERR(a, ERRCODE_SERIALIZATION_FAILURE,
-			    "could not serialize access due to concurrent "
-			    "update"),
-	    "Nothing was applied; the statement may be retried.");
+	return os->wrote ? run_again(os, a) : NULL;
 }
 
 static bool

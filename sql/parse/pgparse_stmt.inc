@@ -308,7 +308,6 @@ static const struct {
     {T_AlterTSConfigurationStmt, "ALTER TEXT SEARCH CONFIGURATION"},
     {T_ClusterStmt, "CLUSTER"},
     {T_RefreshMatViewStmt, "REFRESH MATERIALIZED VIEW"},
-    {T_CallStmt, "CALL"},
     {T_LoadStmt, "LOAD"},
 };
 
@@ -356,6 +355,11 @@ convert_query(struct conv *c, const Node *n, struct sql_stmt *s)
 	case T_MergeStmt:
 		s->kind = SQL_STMT_MERGE;
 		s->u.merge = merge(c, (const MergeStmt *)n);
+		return true;
+	case T_CallStmt:
+		s->kind = SQL_STMT_CALL;
+		defer_expr(c, (const Node *)((const CallStmt *)n)->funccall,
+		    &s->u.call);
 		return true;
 	case T_ExplainStmt:
 		s->kind = SQL_STMT_EXPLAIN;

@@ -1,0 +1,107 @@
+/* The callers of stored routines: expressions, triggers and CALL. */
+#include "expr/record/record.h"
+#include "gateway/routine/invocation.h"
+#include "gateway/routine/routine.h"
+#include "sql/ast/ast_trigger.h"
+
+static struct gw_invocation
+invocation_of(const struct ex_ctx *ctx, const struct val *args)
+{
+	const struct sql_callable *f = sql_callable_of(ctx->call);
+
+	return (struct gw_invocation){
+	    .session = TAKE(struct gw_session, ctx->env->arg, GW_SESSION_MAGIC),
+	    .routine = f->routine,
+	    .env = ctx->env,
+	    .callable = f,
+	    .args = args};
+}
+
+static struct err *
+call_ev(const struct ex_ctx *ctx, const struct val *args, uint32_t n,
+    struct val *out)
+{
+	struct gw_invocation in = invocation_of(ctx, args);
+
+	(void)n;
+	return gw_invoke(&in, ctx->arena, out);
+}
+
+/* The function runs to its end before its first row is returned. */
+static struct err *
+open_ev(
+    const struct ex_ctx *ctx, const struct val *args, uint32_t n, void **state)
+{
+	struct gw_invocation in = invocation_of(ctx, args);
+	struct val unused;
+
+	(void)n;
+	*state = in.results = NEW(ctx->arena, struct gw_results);
+	in.results->arena = arena_new(ctx->arena, "function results");
+	arena_spill(in.results->arena, &in.session->w->conf->spill);
+	return gw_invoke(&in, ctx->arena, &unused);
+}
+
+static struct err *
+next_ev(const struct ex_ctx *ctx, void *state, struct val *out, bool *done)
+{
+	const struct ex_shape *columns = &ctx->call->u.func->columns;
+	struct gw_results *results = state;
+	const struct gw_set_item *next = results->first;
+
+	*done = !next;
+	if (!next)
+		return NULL;
+	results->first = next->next;
+	if (columns->n > 1)
+		return ex_record_spread(ctx->arena, next->value, columns, out);
+	*out = next->value;
+	return NULL;
+}
+
+static const struct ex_set set_of_results = {open_ev, next_ev, NULL};
+const struct ex_routines gw_routines = {call_ev, &set_of_results};
+
+struct err *
+gw_routine_trigger(void *arg, struct arena *a,
+    const struct sql_trigger_data *data, struct val *out)
+{
+	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
+	const struct cl_object *o =
+	    cl_find(s->stmt->catalog, CL_ROUTINE, data->trigger->routine);
+	struct gw_invocation in = {.session = s, .trigger = data};
+
+	if (!o)
+		return ERR(a, ERRCODE_UNDEFINED_FUNCTION,
+		    "the function of trigger \"%.*s\" does not exist",
+		    STR_FMT(data->trigger->name));
+	in.routine = &o->u.routine;
+	return gw_invoke(&in, a, out);
+}
+
+struct err *
+gw_routine_call(struct gw_session *s, struct gw_portal *p)
+{
+	const struct sql_prepared *pr = p->plan->prepared;
+	struct ex_ctx ctx = {.arena = p->arena,
+	    .env = &p->ex,
+	    .params = p->params,
+	    .n_params = p->n_params};
+	struct val result, *row, *fields;
+	uint32_t n = 0;
+
+	(void)s;
+	/* The nested statements are retried one by one, never the call. */
+	p->spent = true;
+	TRY(ex_eval(&ctx, pr->call, &result));
+	if (!pr->returns_rows)
+		return NULL;
+	fields = result.null ? NULL : ex_record_values(p->arena, result, &n);
+	if (n != pr->n_columns)
+		return ERR(p->arena, ERRCODE_INTERNAL_ERROR,
+		    "procedure returned null record");
+	p->rows = gw_rows_new(p->arena, n);
+	row = gw_rows_add(p->rows);
+	memcpy(row, fields, n * sizeof *row);
+	return NULL;
+}

@@ -1,0 +1,198 @@
+/* What surrounds the body of a routine: its activation, SECURITY DEFINER and
+ * SET clauses. */
+#include "cluster/options.h"
+#include "gateway/plpgsql/call.h"
+#include "gateway/routine/invocation.h"
+#include "gateway/session/identity.h"
+#include "gateway/session/settings_identity.h"
+
+struct err *
+gw_results_add(struct gw_results *r, struct arena *a, struct val v)
+{
+	struct gw_set_item *next = NEW(r->arena, struct gw_set_item);
+	struct err *e;
+
+	next->value = val_copy(r->arena, v);
+	*(r->last ? &r->last->next : &r->first) = next;
+	r->last = next;
+	e = arena_check(r->arena);
+	return e ? err_copy(a, e) : NULL;
+}
+
+/* ---- PL/pgSQL ---- */
+
+static struct err *
+enter_ev(void *arg, struct arena *a)
+{
+	const struct gw_invocation *in = arg;
+
+	return gw_nested_enter(in->session, a);
+}
+
+static struct err *
+end_transaction_ev(void *arg, struct arena *a, bool commit, bool chain)
+{
+	const struct gw_invocation *in = arg;
+
+	return gw_nested_end_transaction(in->session, a, commit, chain);
+}
+
+static struct err *
+emit_ev(void *arg, struct arena *a, struct val v)
+{
+	const struct gw_invocation *in = arg;
+
+	return gw_results_add(in->results, a, v);
+}
+
+static uint32_t
+declared_oid(struct sql_declared t)
+{
+	return t.domain ? t.domain : t.type;
+}
+
+static struct err *
+run_body(struct gw_invocation *in, struct arena *a, struct val *out)
+{
+	const struct sql_callable *f = in->callable;
+	struct gw_pl_call call = {.routine = in->routine,
+	    .args = in->args,
+	    .trigger = in->trigger,
+	    .enter = enter_ev,
+	    .end_transaction = end_transaction_ev,
+	    .emit = emit_ev,
+	    .arg = in};
+
+	if (in->routine->language == CL_LANGUAGE_SQL)
+		return gw_sql_body_run(in, a, out);
+	if (f) {
+		uint32_t *types = NEW_N(a, uint32_t, in->routine->n_args + 1);
+
+		for (uint32_t i = 0; i < in->routine->n_args; i++)
+			types[i] = declared_oid(f->args[i]);
+		call.types = types;
+		call.returns = declared_oid(f->result);
+		call.columns = f->shape;
+	}
+	(void)call;
+	return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+	    "stored routines in PL/pgSQL are not supported yet");
+}
+
+/* ---- SET clauses ---- */
+
+struct saved_setting {
+	const char *name, *value;
+	struct saved_setting *older;
+};
+
+static struct err *
+apply_settings(struct gw_session *s, struct arena *a, struct str list,
+    struct saved_setting **saved)
+{
+	struct str name, value;
+
+	while (cl_options_next(&list, &name, &value)) {
+		struct saved_setting *was = NEW(a, struct saved_setting);
+		struct ex_setting set = {.name = arena_cstr(a, name),
+		    .value = arena_cstr(a, value),
+		    .set = true,
+		    .local = true};
+		const char *now = gw_setting_get(s->settings, set.name);
+
+		*was = (struct saved_setting){
+		    set.name, now ? arena_strdup(a, now) : NULL, *saved};
+		TRY(gw_session_setting(s, a, &set));
+		*saved = was;
+	}
+	return NULL;
+}
+
+/* The values were in force before, so they need no privilege. */
+static struct err *
+restore_settings(
+    struct gw_session *s, struct arena *a, const struct saved_setting *was)
+{
+	struct err *first = NULL;
+
+	gw_settings_trust(s->settings, true);
+	for (; was; was = was->older) {
+		struct err *e = gw_setting_set(
+		    s->settings, a, was->name, was->value, GW_SET_LOCAL);
+
+		first = first ? first : e;
+	}
+	gw_settings_trust(s->settings, false);
+	return first;
+}
+
+static struct err *
+run_with_settings(struct gw_invocation *in, struct arena *a, struct val *out)
+{
+	struct gw_session *s = in->session;
+	struct saved_setting *saved = NULL;
+	struct err *e = apply_settings(s, a, in->routine->settings, &saved);
+	struct err *restoring;
+
+	if (!e)
+		e = run_body(in, a, out);
+	restoring = restore_settings(s, a, saved);
+	/* No statement is there to end the transaction of the settings. */
+	if (saved && !s->nesting.portal && !s->nesting.routine->outer)
+		gw_session_settings_end(s, !e);
+	return e ? e : restoring;
+}
+
+/* ---- calls ---- */
+
+static struct err *
+run_activation(struct gw_invocation *in, struct arena *a, struct val *out)
+{
+	struct gw_session *s = in->session;
+	const struct cl_routine *r = in->routine;
+	bool definer = r->security_definer;
+	struct gw_activation act = {.trigger = in->trigger,
+	    .read_only = r->volatility != CL_VOLATILE,
+	    .procedure = r->form == CL_PROCEDURE && !definer &&
+			 r->language == CL_LANGUAGE_PLPGSQL &&
+			 !r->settings.len};
+	uint32_t before = 0;
+	struct err *e;
+
+	TRY(gw_activation_begin(s, a, &act));
+	if (definer)
+		before = gw_identity_set_definer(s, r->owner);
+	e = r->settings.len ? run_with_settings(in, a, out)
+			    : run_body(in, a, out);
+	if (definer)
+		(void)gw_identity_set_definer(s, before);
+	gw_activation_end(s, &act);
+	return e;
+}
+
+/* A domain's constraint may call a routine while parameters are read. */
+static __attribute__((noinline)) struct err *
+run_between_statements(
+    struct gw_invocation *in, struct arena *a, struct val *out)
+{
+	struct gw_session *s = in->session;
+	struct cl_catalog *catalog = cl_catalog_ref(gw_txn_catalog(s));
+	struct gw_stmt stmt = {0};
+	struct err *e;
+
+	gw_stmt_begin(&stmt, s->w, &s->ops, catalog,
+	    gw_settings_derived(s->settings)->statement_timeout_us);
+	s->stmt = &stmt;
+	e = run_activation(in, a, out);
+	s->stmt = NULL;
+	fiber_uncancel(s->fiber);
+	cl_catalog_unref(catalog);
+	return e;
+}
+
+struct err *
+gw_invoke(struct gw_invocation *in, struct arena *a, struct val *out)
+{
+	return in->session->stmt ? run_activation(in, a, out)
+				 : run_between_statements(in, a, out);
+}

@@ -1,0 +1,16 @@
+/* Runs stored routines for expressions, triggers and CALL
+ * (doc/internals/routines.md). */
+#ifndef GATEWAY_ROUTINE_ROUTINE_H
+#define GATEWAY_ROUTINE_ROUTINE_H
+
+#include "gateway/session/session_int.h"
+
+/* ex_env.routines and sql_env.run_trigger. */
+extern const struct ex_routines gw_routines;
+struct err *gw_routine_trigger(void *arg, struct arena *a,
+    const struct sql_trigger_data *data, struct val *out);
+
+/* The CALL statement. */
+struct err *gw_routine_call(struct gw_session *s, struct gw_portal *p);
+
+#endif

@@ -1,0 +1,200 @@
+/* The transaction of a statement that runs routines.
+ *
+ * A statement outside a block starts as a transaction by itself. When one of
+ * its routines first needs SQL, the session promotes it: a block begins in
+ * place, takes over the statement's writes and locks, and commits when the
+ * statement ends. */
+#include "gateway/kv/snapshot.h"
+#include "gateway/session/txn_deferred.h"
+#include "gateway/session/txn_nested.h"
+
+/* A nested statement needs this much stack for itself. */
+#define STACK_RESERVE (FIBER_STACK_GATEWAY / 2)
+/* Each level may hold a subtransaction (GW_SAVEPOINTS_MAX). */
+#define DEPTH_MAX 900u
+
+/* ---- activations ---- */
+
+/* A STABLE function reads what the statement that calls it reads. An expression
+ * that another routine evaluates by itself is no statement. */
+static struct gw_portal *
+calling_statement(struct gw_session *s)
+{
+	const struct gw_activation *caller = s->nesting.routine;
+	struct gw_portal *p;
+
+	if (!s->nesting.portal)
+		return NULL;
+	if (caller && caller->portal == s->nesting.portal)
+		return caller->reads_as;
+	p = CONTAINER(s->stmt, struct gw_portal, stmt);
+	return p->source && !p->plan->prepared->utility ? p : NULL;
+}
+
+struct err *
+gw_activation_begin(
+    struct gw_session *s, struct arena *a, struct gw_activation *act)
+{
+	struct gw_nesting *n = &s->nesting;
+	struct gw_activation *outer = n->routine;
+
+	act->outer = outer;
+	act->portal = n->portal;
+	act->depth = outer ? outer->depth + 1 : 1;
+	if (act->depth > DEPTH_MAX || fiber_stack_left() < STACK_RESERVE)
+		return ERR(a, ERRCODE_STATEMENT_TOO_COMPLEX,
+		    "stack depth limit exceeded");
+	act->trigger_depth =
+	    (outer ? outer->trigger_depth : 0) + (act->trigger != NULL);
+	act->reads_as =
+	    act->read_only && !act->trigger ? calling_statement(s) : NULL;
+	act->may_commit =
+	    act->procedure &&
+	    (outer ? outer->may_commit : s->txn == GW_TXN_IDLE || n->promoted);
+	n->routine = act;
+	n->calls++;
+	return NULL;
+}
+
+void
+gw_activation_end(struct gw_session *s, struct gw_activation *act)
+{
+	ASSERT(s->nesting.routine == act);
+	s->nesting.routine = act->outer;
+}
+
+/* A cursor may outlive the calling statement. */
+const struct gw_portal *
+gw_nested_reads_as(const struct gw_session *s, const struct gw_portal *p)
+{
+	return s->nesting.routine && !p->st->for_cursor
+		   ? s->nesting.routine->reads_as
+		   : NULL;
+}
+
+/* ---- promotion ---- */
+
+/* The statements that are running continue in the present transaction. */
+static void
+rejoin(struct gw_session *s)
+{
+	for (struct gw_portal *top = s->nesting.portal; top; top = top->outer)
+		for (struct gw_portal *p = top; p; p = p->inner) {
+			p->stmt.locks = s->locks;
+			p->stmt.alone = s->txn == GW_TXN_IDLE;
+			p->env.deferred = gw_deferred_of(s);
+		}
+	s->stmt->locks = s->locks;
+	s->stmt->alone = s->txn == GW_TXN_IDLE;
+	gw_pending_enter(s->pending, s->database, s->overlay, s->reads);
+}
+
+/* Errors are those of setting the transaction's properties. */
+static struct err *
+promote(struct gw_session *s, struct arena *a)
+{
+	struct err *e =
+	    s->txn == GW_TXN_IDLE ? gw_txn_promote(s, s->nesting.portal) : NULL;
+
+	s->implicit = s->nesting.promoted = true;
+	rejoin(s);
+	return e ? err_copy(a, e) : NULL;
+}
+
+struct err *
+gw_nested_block(struct gw_session *s, struct arena *a)
+{
+	const struct gw_portal *p = s->nesting.portal;
+	const char *alone;
+
+	if (!p)
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "a function cannot run SQL statements while a statement is "
+		    "being prepared");
+	if (s->txn != GW_TXN_IDLE)
+		return NULL;
+	alone = gw_txn_runs_alone(p->st->stmt);
+	if (alone)
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "a function cannot run SQL statements during %s", alone);
+	if (s->stmt->applied)
+		return err_hint(
+		    ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+			"a function cannot run SQL statements after a part of "
+			"the calling statement has been committed"),
+		    "Run the statement in a transaction block.");
+	return promote(s, a);
+}
+
+struct err *
+gw_nested_enter(struct gw_session *s, struct arena *a)
+{
+	const struct gw_activation *act = s->nesting.routine;
+
+	TRY(gw_nested_block(s, a));
+	return act && act->reads_as ? gw_snapshot_seal(&act->reads_as->stmt, a)
+				    : NULL;
+}
+
+/* ---- COMMIT and ROLLBACK ---- */
+
+static struct err *
+run_control(
+    struct gw_session *s, struct arena *a, enum sql_txn_kind kind, bool chain)
+{
+	struct gw_statement *st = gw_statement_new(s);
+	struct sql_stmt *stmt = NEW(st->arena, struct sql_stmt);
+	struct err *e;
+
+	stmt->kind = SQL_STMT_TRANSACTION;
+	stmt->u.txn.kind = kind;
+	stmt->u.txn.chain = chain;
+	st->stmt = stmt;
+	/* The portal that ran last may be gone. */
+	s->stmt = &s->nesting.portal->stmt;
+	e = gw_statement_plan(s, st, a);
+	if (!e) {
+		struct gw_portal *p = gw_portal_new(s, st);
+		uint64_t ended = s->blocks_ended;
+
+		s->implicit = false;
+		e = gw_portal_run_nested(s, p, 0, NULL);
+		s->implicit = s->blocks_ended == ended;
+		if (e)
+			e = err_copy(a, e);
+		gw_portal_free(p);
+	}
+	gw_statement_unref(st);
+	return e;
+}
+
+struct err *
+gw_nested_commit(struct gw_session *s, struct arena *a)
+{
+	struct err *e = run_control(s, a, SQL_TXN_COMMIT, false);
+
+	rejoin(s);
+	return e;
+}
+
+struct err *
+gw_nested_end_transaction(
+    struct gw_session *s, struct arena *a, bool commit, bool chain)
+{
+	struct gw_portal *p = s->nesting.portal;
+	struct err *e, *beginning;
+
+	if (!s->nesting.routine->may_commit)
+		return ERR(a, "2D000", "invalid transaction termination");
+	if (s->n_savepoints)
+		return ERR(a, "2D000",
+		    "cannot %s while a subtransaction is active",
+		    commit ? "commit" : "roll back");
+	TRY(gw_nested_block(s, a));
+	e = run_control(
+	    s, a, commit ? SQL_TXN_COMMIT : SQL_TXN_ROLLBACK, chain);
+	/* now() is the start of the new transaction. */
+	p->ex.statement_us = p->ex.clock_us(s);
+	beginning = promote(s, a);
+	return e ? e : beginning;
+}

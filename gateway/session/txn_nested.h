@@ -1,0 +1,19 @@
+/* What portals and transactions need of nested statements (nested.c). */
+#ifndef GATEWAY_SESSION_TXN_NESTED_H
+#define GATEWAY_SESSION_TXN_NESTED_H
+
+#include "gateway/session/nested.h"
+
+/* Begins a block for the running statement, unless it is in one. */
+struct err *gw_nested_block(struct gw_session *s, struct arena *a);
+/* Commits that block. It has ended afterwards, also after an error. */
+struct err *gw_nested_commit(struct gw_session *s, struct arena *a);
+/* The statement whose snapshot p has to read, or NULL. */
+const struct gw_portal *gw_nested_reads_as(
+    const struct gw_session *s, const struct gw_portal *p);
+
+/* In txn.c: begins a block with the writes and locks that the running
+ * statement has so far. */
+struct err *gw_txn_promote(struct gw_session *s, struct gw_portal *p);
+
+#endif

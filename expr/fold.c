@@ -25,15 +25,49 @@ constant(const struct ex_ctx *ctx, const struct expr *e, struct val v)
 	return c;
 }
 
+/* A call of a stored routine that has failed. Running it again would double the
+ * work at each level of a recursion. */
+struct failed_call {
+	struct ex_func func;
+	const struct err *error;
+};
+
+static struct err *
+fail_again(const struct ex_ctx *ctx, const struct val *args, uint32_t n,
+    struct val *out)
+{
+	const struct failed_call *f = (const void *)ctx->call->u.func;
+
+	(void)args;
+	(void)n;
+	(void)out;
+	return err_copy(ctx->arena, f->error);
+}
+
+static struct expr *
+failed(const struct ex_ctx *ctx, struct expr *e, const struct err *error)
+{
+	struct failed_call *f;
+
+	if (e->node != EX_CALL || !e->u.func->stored)
+		return e;
+	f = NEW(ctx->arena, struct failed_call);
+	*f = (struct failed_call){*e->u.func, error};
+	f->func.fn = fail_again;
+	f->func.early = false;
+	e = arena_dup(ctx->arena, e, sizeof *e);
+	e->u.func = &f->func;
+	return e;
+}
+
 /* e as it is when it fails: it fails when and if it runs. */
 static struct expr *
 try_eval(const struct ex_ctx *ctx, struct expr *e)
 {
 	struct val v;
+	struct err *error = ex_eval(ctx, e, &v);
 
-	if (ex_eval(ctx, e, &v))
-		return e;
-	return constant(ctx, e, v);
+	return error ? failed(ctx, e, error) : constant(ctx, e, v);
 }
 
 /* Takes constants that decide nothing out of AND and OR; a deciding one takes

@@ -9,6 +9,7 @@
 #define GW_INVALID_FUNCTION   "42P13"
 
 struct err *gw_util_create_routine(struct gw_session *s, struct gw_portal *p);
+struct err *gw_create_aggregate(struct gw_session *s, struct gw_portal *p);
 /* ALTER and COMMENT ON. */
 struct err *gw_util_alter_routine(struct gw_session *s, struct gw_portal *p);
 struct err *gw_util_drop_routine(struct gw_session *s, struct gw_portal *p);
@@ -27,6 +28,9 @@ struct err *gw_routine_read_args(
  * output arguments. */
 struct err *gw_routine_read_result(struct gw_portal *p,
     const struct sql_typename *returns, struct cl_routine *f);
+/* 42P13 if `type` is polymorphic and no input of f determines it. */
+struct err *gw_routine_check_resolvable(
+    struct gw_portal *p, const struct cl_routine *f, uint32_t type);
 /* Applies the options and SET clauses of CREATE or ALTER to f. */
 struct err *gw_routine_read_options(
     struct gw_portal *p, const struct sql_routine *tree, struct cl_routine *f);

@@ -192,8 +192,9 @@ is_range_family(uint32_t type)
 }
 
 /* A polymorphic result needs an input from which a call can resolve it. */
-static struct err *
-check_resolvable(struct gw_portal *p, const struct cl_routine *f, uint32_t type)
+struct err *
+gw_routine_check_resolvable(
+    struct gw_portal *p, const struct cl_routine *f, uint32_t type)
 {
 	static const char *const sources[2][2] = {
 	    {"anyelement, anyarray, anynonarray, anyenum, anyrange, or "
@@ -241,9 +242,9 @@ gw_routine_read_result(struct gw_portal *p, const struct sql_typename *returns,
 		return ERR(p->arena, GW_INVALID_FUNCTION,
 		    "function result type must be %s because of OUT parameters",
 		    ex_type_format(p->arena, implied, -1));
-	TRY(check_resolvable(p, f, f->returns));
+	TRY(gw_routine_check_resolvable(p, f, f->returns));
 	for (uint32_t i = 0; i < f->n_args; i++)
 		if (!cl_arg_is_input(&f->args[i]))
-			TRY(check_resolvable(p, f, f->args[i].type));
+			TRY(gw_routine_check_resolvable(p, f, f->args[i].type));
 	return NULL;
 }

@@ -204,6 +204,8 @@ gw_util_create_routine(struct gw_session *s, struct gw_portal *p)
 		tree->word == SQL_WORD_PROCEDURE ? CL_PROCEDURE : CL_FUNCTION,
 	    .volatility = CL_VOLATILE};
 
+	if (tree->word == SQL_WORD_AGGREGATE)
+		return gw_create_aggregate(s, p);
 	if (is_session_function(tree))
 		return gw_pl_create_function(s, p);
 	TRY(gw_creation_schema(p, &sig->name, false, &f.schema));

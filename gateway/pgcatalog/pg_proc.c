@@ -4,6 +4,7 @@
 #include "expr/scalar/system_types.h"
 #include "gateway/pgcatalog/class.h"
 #include "sql/bind/extension.h"
+#include "sql/routine/aggregate.h"
 
 #define LANGUAGE_INTERNAL 12u
 #define SET_ROWS          1000
@@ -120,7 +121,56 @@ fill_proc(struct gw_fill *f)
 	return NULL;
 }
 
-/* The steps of an aggregate are not functions that SQL can call. */
+static struct err *
+emit_definition(struct gw_fill *f, const struct cl_routine *r)
+{
+	static const char *const numbers[][2] = {{"aggtransfn", "sfunc"},
+	    {"aggfinalfn", "finalfunc"}, {"aggcombinefn", "combinefunc"},
+	    {"aggmtransfn", "msfunc"}, {"aggminvtransfn", "minvfunc"},
+	    {"aggmfinalfn", "mfinalfunc"}, {"aggtranstype", "stype"},
+	    {"aggtransspace", "sspace"}, {"aggmtranstype", "mstype"},
+	    {"aggmtransspace", "msspace"}};
+	uint32_t modify = sql_aggregate_number(r, "finalfunc_modify");
+	uint32_t mmodify = sql_aggregate_number(r, "mfinalfunc_modify");
+	struct str initial = sql_aggregate_option(r, "initcond");
+	struct str minitial = sql_aggregate_option(r, "minitcond");
+
+	gw_set_int(f, "aggfnoid", r->id);
+	gw_set_char(f, "aggkind", 'n');
+	for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
+		gw_set_int(
+		    f, numbers[i][0], sql_aggregate_number(r, numbers[i][1]));
+	gw_set_bool(
+	    f, "aggfinalextra", sql_aggregate_number(r, "finalfunc_extra"));
+	gw_set_bool(
+	    f, "aggmfinalextra", sql_aggregate_number(r, "mfinalfunc_extra"));
+	gw_set_char(f, "aggfinalmodify", modify ? (char)modify : 'r');
+	gw_set_char(f, "aggmfinalmodify", mmodify ? (char)mmodify : 'r');
+	if (initial.p)
+		gw_set_text(f, "agginitval", arena_cstr(f->scratch, initial));
+	if (minitial.p)
+		gw_set_text(f, "aggminitval", arena_cstr(f->scratch, minitial));
+	return gw_emit(f);
+}
+
+static struct err *
+fill_definitions(struct gw_fill *f)
+{
+	const struct cl_object *o;
+
+	for (size_t at = 0; (o = cl_each(f->catalog, CL_ROUTINE, &at));) {
+		const struct cl_object *s =
+		    cl_find(f->catalog, CL_SCHEMA, o->u.routine.schema);
+
+		if (o->u.routine.form == CL_AGGREGATE &&
+		    (!s || s->id == CL_SCHEMA_TEMP ||
+			s->u.schema.database == f->env->database))
+			TRY(emit_definition(f, &o->u.routine));
+	}
+	return NULL;
+}
+
+/* The steps of a built-in aggregate are not functions that SQL can call. */
 static struct err *
 fill_aggregate(struct gw_fill *f)
 {
@@ -142,7 +192,7 @@ fill_aggregate(struct gw_fill *f)
 		gw_set_int(f, "aggtranstype", EX_INTERNAL);
 		TRY(gw_emit(f));
 	}
-	return NULL;
+	return fill_definitions(f);
 }
 
 /* ---- pg_operator, pg_cast ---- */

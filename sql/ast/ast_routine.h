@@ -36,6 +36,12 @@ enum sql_routine_action {
 	SQL_ROUTINE_COMMENT
 };
 
+/* name = value, in CREATE AGGREGATE. */
+struct sql_attribute {
+	struct sql_option option;
+	const struct sql_typename *name; /* the value, if it is a name */
+};
+
 struct sql_routine {
 	enum sql_routine_word word;
 	struct sql_signature *signatures; /* none for DO, one for CREATE */
@@ -55,6 +61,8 @@ struct sql_routine {
 	/* By PostgreSQL's inner names: strict, security, leakproof, window
 	 * (BOOL), volatility, parallel (STRING), cost, rows (INT, NUMBER). */
 	struct sql_options options;
+	struct sql_attribute *attributes;
+	uint32_t n_attributes;
 	struct sql_set *sets;
 	uint32_t n_sets;
 	enum sql_routine_action action; /* of ALTER */

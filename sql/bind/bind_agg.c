@@ -3,7 +3,7 @@
 #include "sql/bind/bind_int.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/user_value.h"
-#include "sql/bind/value.h"
+#include "sql/routine/aggregate.h"
 
 #define GROUPING_ARGS_MAX 31
 
@@ -21,9 +21,10 @@ same_exprs(struct expr *const *x, struct expr *const *y, uint32_t n)
 static bool
 same_call(const struct sql_agg_call *x, const struct sql_agg_call *y)
 {
-	return x->agg == y->agg && x->n_args == y->n_args &&
-	       x->n_direct == y->n_direct && x->n_order == y->n_order &&
-	       x->distinct == y->distinct &&
+	return (x->agg == y->agg || (sql_aggregate_routine(x->agg) &&
+					x->agg->id == y->agg->id)) &&
+	       x->n_args == y->n_args && x->n_direct == y->n_direct &&
+	       x->n_order == y->n_order && x->distinct == y->distinct &&
 	       sql_same_keys(x->order, y->order, x->n_order) &&
 	       same_exprs(&x->filter, &y->filter, 1) &&
 	       same_exprs(x->args, y->args, x->n_args) &&
@@ -195,7 +196,9 @@ find_function(struct binding *g)
 	g->types = NEW_N(g->arena, uint32_t, g->n + 1);
 	for (uint32_t i = 0; i < g->n; i++)
 		g->types[i] = g->args[i]->type;
-	e = ex_find_agg(g->arena, str_c(g->name), g->types, g->n, &g->out.agg);
+	e = g->out.agg ? NULL
+		       : ex_find_agg(g->arena, str_c(g->name), g->types, g->n,
+			     &g->out.agg);
 	if (err_is(e, ERRCODE_UNDEFINED_FUNCTION) && g->call->order.n > 1 &&
 	    !g->call->within_group)
 		err_hint(e, "No aggregate function matches the given name and "
@@ -230,6 +233,8 @@ coerce_arguments(struct binding *g)
 	uint32_t want[EX_AGG_ARGS_MAX];
 
 	g->out.type = agg->ret;
+	if (sql_aggregate_routine(agg))
+		return NULL;
 	if (agg->kind == EX_AGG_HYPOTHETICAL)
 		return coerce_hypothetical(g);
 	memcpy(want, agg->args, sizeof want);
@@ -541,9 +546,11 @@ bind_grouping(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 	return r;
 }
 
+/* `stored` is a user's aggregate, whose arguments are coerced; or NULL. */
 static struct err *
-bind_call(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
-    uint32_t n, struct expr **out)
+bind_call(struct sql_ectx *c, const struct sql_expr *e,
+    const struct ex_agg *stored, struct expr **args, uint32_t n,
+    struct expr **out)
 {
 	const struct sql_call *call = e->u.call;
 	uint32_t n_all = n + call->order.n;
@@ -554,7 +561,9 @@ bind_call(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 	    .position = e->position,
 	    .n_written = n,
 	    .n = call->within_group ? n_all : n,
-	    .out = {.distinct = call->distinct, .position = e->position}};
+	    .out = {.agg = stored,
+		.distinct = call->distinct,
+		.position = e->position}};
 	bool keyed;
 
 	if (call->form != SQL_CALL_FUNCTION)
@@ -594,7 +603,16 @@ sql_bind_aggregate(struct sql_ectx *c, const struct sql_expr *e,
     struct expr **args, uint32_t n, struct expr **out)
 {
 	TRY(series_arguments(c, e, &args, &n, out));
-	return *out ? NULL : bind_call(c, e, args, n, out);
+	return *out ? NULL : bind_call(c, e, NULL, args, n, out);
+}
+
+struct err *
+sql_bind_aggregate_of(struct sql_ectx *c, const struct sql_expr *e,
+    const struct ex_agg *agg, const struct expr *call, struct expr **out)
+{
+	TRY(bind_call(c, e, agg, call->args, call->n_args, out));
+	(*out)->shape = call->shape;
+	return NULL;
 }
 
 bool

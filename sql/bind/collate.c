@@ -5,6 +5,7 @@
 #include "expr/text/collation.h"
 #include "sql/bind/user_type.h"
 #include "sql/bind/value.h"
+#include "sql/routine/aggregate.h"
 
 /* ---- derivation ---- */
 
@@ -452,7 +453,8 @@ sql_collate_aggregate(
 
 	*keyed = false;
 	if (!hypothetical &&
-	    !is_one_of(call->agg->name, "min, max, mode, percentile_disc"))
+	    (sql_aggregate_routine(call->agg) ||
+		!is_one_of(call->agg->name, "min, max, mode, percentile_disc")))
 		return NULL;
 	for (uint32_t i = 0; i < call->n_args; i++) {
 		struct expr *pair[2] = {

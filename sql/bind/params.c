@@ -2,7 +2,7 @@
 #include "expr/domain.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/literal.h"
-#include "sql/bind/value.h"
+#include "sql/routine/resolve.h"
 
 struct err *
 sql_param_ref(struct sql_bind *b, const struct sql_expr *e, struct expr **out)
@@ -72,6 +72,9 @@ struct err *
 sql_coerce_bool(
     struct sql_bind *b, struct expr *e, const char *what, struct expr **out)
 {
+	if (b->calls_routines &&
+	    (strcmp(what, "WHERE") == 0 || strcmp(what, "POLICY") == 0))
+		sql_routines_in_condition(e, 0);
 	if (e->type == EX_BOOL || e->type == EX_UNKNOWN)
 		return sql_coerce(b, e, EX_BOOL, -1, EX_IMPLICIT, out);
 	return err_at(ERR(b->arena, ERRCODE_DATATYPE_MISMATCH,

@@ -7,6 +7,7 @@
  * that EXCLUDE splits. */
 #include "sql/exec/frame.h"
 #include "sql/exec/sorter.h"
+#include "sql/routine/aggregate.h"
 
 struct call {
 	const struct sql_window_call *bound;
@@ -336,6 +337,8 @@ start(struct window *w)
 		c->ctx = (struct ex_agg_ctx){c->bound->agg, c->bound->type,
 		    arena_new(a, "window aggregate"),
 		    sql_ctx(x, w->node.scratch, NULL, 0)};
+		if (w->spec->frame.bounds[0] != SQL_BOUND_UNBOUNDED)
+			c->ctx.agg = sql_aggregate_moving(c->ctx.agg);
 	}
 	TRY(sql_work_check(x));
 	TRY(sql_pull(w->node.left, &w->next_row));

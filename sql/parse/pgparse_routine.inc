@@ -165,6 +165,45 @@ create_function(struct conv *c, const CreateFunctionStmt *q)
 	return r;
 }
 
+static struct sql_attribute
+aggregate_attribute(struct conv *c, const DefElem *d)
+{
+	struct sql_attribute x = {.option = {.name = dup(c, d->defname)}};
+	struct sql_typename *quoted;
+
+	if (strcmp(d->defname, "sortop") == 0)
+		return x;
+	x.option = option(c, d);
+	if (d->arg && IsA(d->arg, TypeName)) {
+		x.name = type_of(c, (const TypeName *)d->arg);
+	} else if (d->arg && IsA(d->arg, String)) {
+		x.name = quoted = NEW(c->arena, struct sql_typename);
+		quoted->name.name = dup(c, strVal(d->arg));
+	}
+	return x;
+}
+
+static struct sql_routine *
+create_aggregate(struct conv *c, const DefineStmt *q)
+{
+	struct sql_routine *r = new_routines(c, OBJECT_AGGREGATE, 1);
+	const ListCell *lc;
+
+	if (!q->oldstyle && intVal(lsecond(q->args)) >= 0)
+		refuse(c, -1, "user-defined ordered-set aggregates");
+	r->replace = q->replace;
+	r->n_signatures = 1;
+	signature(c, q->defnames, q->oldstyle ? NIL : linitial(q->args),
+	    r->signatures);
+	r->signatures->any_args = q->oldstyle;
+	r->attributes = NEW_N(
+	    c->arena, struct sql_attribute, (size_t)list_length(q->definition));
+	foreach (lc, q->definition)
+		r->attributes[r->n_attributes++] =
+		    aggregate_attribute(c, lfirst(lc));
+	return r;
+}
+
 /* The parameters in a standard body are the routine's arguments, and not those
  * of CREATE FUNCTION. */
 static void
@@ -249,6 +288,10 @@ convert_routine(struct conv *c, const Node *n, struct sql_stmt *s)
 	} else if (IsA(n, CreateFunctionStmt)) {
 		s->kind = SQL_STMT_CREATE_FUNCTION;
 		r = create_function(c, (const CreateFunctionStmt *)n);
+	} else if (IsA(n, DefineStmt) &&
+		   ((const DefineStmt *)n)->kind == OBJECT_AGGREGATE) {
+		s->kind = SQL_STMT_CREATE_FUNCTION;
+		r = create_aggregate(c, (const DefineStmt *)n);
 	} else if (IsA(n, DropStmt) && is_routine(drop->removeType)) {
 		s->kind = SQL_STMT_DROP_FUNCTION;
 		r = routine_list(c, drop->removeType, drop->objects);

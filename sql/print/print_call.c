@@ -2,7 +2,10 @@
 #include "expr/agg/agg.h"
 #include "sql/bind/extension.h"
 #include "sql/bind/system.h"
+#include "sql/bind/user_type.h"
 #include "sql/print/print_int.h"
+#include "sql/routine/aggregate.h"
+#include "sql/routine/signature.h"
 
 /* ---- sort keys and windows ---- */
 
@@ -126,6 +129,45 @@ schema_shown(struct sql_printer *p, const struct sql_call *c)
 		return NULL;
 	return arena_cstr(p->arena,
 	    sql_schema_name(p->session->catalog, o->u.extension.schema));
+}
+
+/* The stored routine that e calls, or NULL. */
+static const struct sql_match *
+routine_called(struct sql_printer *p, const struct sql_expr *e,
+    struct sql_phrase *const *args)
+{
+	struct expr **typed = NEW_N(p->arena, struct expr *, e->n_args + 1);
+	const struct sql_match *m;
+
+	for (uint32_t i = 0; i < e->n_args; i++) {
+		uint32_t type = args[i]->value.type;
+
+		typed[i] =
+		    ex_const(p->arena, val_null(type ? type : EX_UNKNOWN));
+		typed[i]->domain = args[i]->value.domain;
+	}
+	return sql_routine_resolve(&p->bind, e, typed, e->n_args, false, &m)
+		   ? NULL
+		   : m;
+}
+
+/* The current name of the routine; its arguments get their implicit casts. */
+static struct sql_phrase *
+routine_name(struct sql_printer *p, const struct sql_match *m,
+    struct sql_phrase **args, uint32_t n)
+{
+	const struct cl_catalog *c = p->session->catalog;
+	const char *name = arena_cstr(p->arena, m->routine->name);
+
+	for (uint32_t i = 0; i < n; i++)
+		if (args[i]->value.type &&
+		    !ex_type_is_polymorphic(m->declared[i]))
+			args[i] = sql_print_coerced(p, args[i],
+			    sql_type_declared(c, m->declared[i]).type);
+	if (sql_routine_is_visible(p->session, m->routine))
+		return sql_phrase(p, SQL_FORM_CALL, "%i", name);
+	return sql_phrase(p, SQL_FORM_CALL, "%i.%i",
+	    arena_cstr(p->arena, sql_schema_name(c, m->routine->schema)), name);
 }
 
 /* The declared types of the arguments; false if no function or aggregate of
@@ -274,12 +316,20 @@ type_called(struct sql_printer *p, const struct sql_expr *e,
 
 static void
 add_arguments(struct sql_printer *p, struct sql_phrase *x,
-    const struct sql_expr *e, struct sql_phrase *const *args)
+    const struct sql_expr *e, struct sql_phrase *const *args,
+    const struct sql_match *stored)
 {
 	const struct sql_call *c = e->u.call;
+	bool packs = stored && stored->packs && !c->distinct;
+	uint32_t n = e->n_args;
 
 	sql_phrase_add(p, x, c->star ? "(*" : c->distinct ? "(DISTINCT " : "(");
-	for (uint32_t i = 0; i < e->n_args; i++) {
+	for (uint32_t i = 0; i < n; i++) {
+		if (packs && stored->at[i] == stored->at[n - 1]) {
+			sql_phrase_add(p, x, "%sVARIADIC ARRAY[%l]",
+			    i ? ", " : "", args + i, n - i);
+			break;
+		}
 		sql_phrase_add(p, x, "%s%s", i ? ", " : "",
 		    c->variadic && i + 1 == e->n_args ? "VARIADIC " : "");
 		if (c->arg_names && c->arg_names[i])
@@ -302,24 +352,28 @@ sql_print_call(
 	struct sql_phrase **given =
 	    arena_dup(p->arena, args, (e->n_args + 1) * sizeof *args);
 	const char *type = NULL, *schema;
+	const struct sql_match *stored;
 	struct sql_phrase *x;
 
 	if (c->form != SQL_CALL_FUNCTION)
 		return sql_phrase(
 		    p, SQL_FORM_CALL, "GROUPING(%l)", args, e->n_args);
+	stored = routine_called(p, e, args);
 	schema = schema_shown(p, c);
-	if (!coerce_arguments(p, e, args) && !c->within_group)
+	if (!stored && !coerce_arguments(p, e, args) && !c->within_group)
 		type = type_called(p, e, args);
 	x = system ? special_syntax(p, e, given, args) : NULL;
 	if (x)
 		return x;
-	if (type)
+	if (stored)
+		x = routine_name(p, stored, args, e->n_args);
+	else if (type)
 		x = sql_phrase(p, SQL_FORM_CALL, "%s", type);
 	else if (schema)
 		x = sql_phrase(p, SQL_FORM_CALL, "%i.%i", schema, c->name.name);
 	else
 		x = sql_phrase(p, SQL_FORM_CALL, "%i", c->name.name);
-	add_arguments(p, x, e, args);
+	add_arguments(p, x, e, args, stored);
 	if (c->filter)
 		sql_phrase_add(
 		    p, x, " FILTER (WHERE %p)", sql_print_expr(p, c->filter));

@@ -4,6 +4,7 @@
 #include "sql/ast/ast_routine.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/user_type.h"
+#include "sql/parse/lex.h"
 #include "sql/routine/resolve.h"
 
 #define INVALID_DEFINITION "42P13"
@@ -17,30 +18,41 @@ struct last_statement {
 
 /* ---- parsing ---- */
 
-static bool
-skip_word(struct str *text, struct str word)
+static void
+blank(char *text, struct sql_token t)
 {
-	while (text->len && strchr(" \t\r\n\f", text->p[0]))
-		*text = str_skip(*text, 1);
-	if (text->len < word.len ||
-	    !str_ieq((struct str){text->p, word.len}, word))
-		return false;
-	*text = str_skip(*text, word.len);
-	return true;
+	memset(text + t.start, ' ', t.end - t.start);
+}
+
+/* Turns a standard body into plain statements, each in its old position. */
+static struct str
+plain_statements(struct arena *a, struct str body)
+{
+	char *text = arena_cstr(a, body);
+	struct sql_lexer x = {body, 0};
+	struct sql_token t;
+	bool first = true;
+
+	while ((t = sql_lex_next(&x)).kind != SQL_TOK_END) {
+		if (first && sql_token_is_word(body, t, "return"))
+			memcpy(text + t.start, "SELECT", t.end - t.start);
+		if (first && (sql_token_is_word(body, t, "begin") ||
+				 sql_token_is_word(body, t, "atomic") ||
+				 sql_token_is_word(body, t, "end")))
+			blank(text, t);
+		else
+			first = sql_token_is_char(body, t, ';');
+	}
+	return str_c(text);
 }
 
 struct err *
 sql_body_parse(struct arena *a, const struct cl_routine *r,
     struct sql_stmt **stmts, size_t *n)
 {
-	struct str text = r->body.text;
-
-	if (r->standard_body && skip_word(&text, STR("return")))
-		text = str_c(arena_printf(a, "SELECT%.*s", STR_FMT(text)));
-	else if (r->standard_body && skip_word(&text, STR("begin")) &&
-		 skip_word(&text, STR("atomic")) && text.len >= strlen("END"))
-		text.len -= strlen("END");
-	return sql_parse(a, text, stmts, n);
+	return sql_parse(a,
+	    r->standard_body ? plain_statements(a, r->body.text) : r->body.text,
+	    stmts, n);
 }
 
 /* ---- arguments ---- */

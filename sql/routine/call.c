@@ -4,10 +4,11 @@
 #include "sql/bind/privilege.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/user_type.h"
-#include "sql/routine/resolve.h"
+#include "sql/routine/aggregate.h"
 
 /* The function id of a routine is its own id with this bit. */
 #define STORED_ID 0x80000000u
+#define EARLY_DEPTH_MAX 4
 
 /* ---- running ---- */
 
@@ -342,6 +343,45 @@ sql_routine_use(struct sql_bind *b, const struct sql_name *written,
 	sql_stored_note_routine(b->env, written, r);
 }
 
+struct expr *
+sql_routine_planned(struct sql_bind *b, struct expr *call)
+{
+	struct expr *e = sql_inline(b, call);
+
+	b->calls_routines |= e == call;
+	if (e == call && call->u.func->volatility == EX_VOLATILE)
+		sql_note_volatile(b);
+	return e;
+}
+
+/* Marks the stored calls in an operand that does not branch. */
+static void
+mark_early(const struct expr *e, int depth)
+{
+	if (e->node != EX_CALL || depth == EARLY_DEPTH_MAX)
+		return;
+	if (e->u.func->stored)
+		((struct ex_func *)(uintptr_t)e->u.func)->early = true;
+	for (uint32_t i = 0; i < e->n_args; i++)
+		mark_early(e->args[i], depth + 1);
+}
+
+void
+sql_routines_in_condition(const struct expr *e, int depth)
+{
+	bool compares = e->node == EX_IN || e->node == EX_ANY_OF ||
+			(e->node == EX_CALL && e->n_args == 2);
+	bool has_column = false;
+
+	for (uint32_t i = 0; i < e->n_args; i++) {
+		has_column |= e->args[i]->node == EX_COLUMN;
+		if (e->node == EX_AND && depth < EARLY_DEPTH_MAX)
+			sql_routines_in_condition(e->args[i], depth + 1);
+	}
+	for (uint32_t i = 0; compares && has_column && i < e->n_args; i++)
+		mark_early(e->args[i], 0);
+}
+
 static struct err *
 wrong_form(struct sql_bind *b, const struct sql_expr *e, struct expr **args,
     uint32_t n, bool is_procedure)
@@ -371,6 +411,8 @@ sql_bind_routine_call(struct sql_ectx *c, const struct sql_expr *e,
 	if (m->routine->form == CL_PROCEDURE)
 		return wrong_form(b, e, args, n, true);
 	sql_routine_use(b, &e->u.call->name, m->routine);
+	if (m->routine->form == CL_AGGREGATE)
+		return sql_bind_stored_aggregate(c, e, m, args, n, out);
 	TRY(sql_check_plain_call(c, e));
 	if (m->routine->returns_set && !c->sets)
 		return err_at(
@@ -379,12 +421,7 @@ sql_bind_routine_call(struct sql_ectx *c, const struct sql_expr *e,
 			c->clause),
 		    e->position);
 	TRY(sql_routine_call(b, m, args, n, e->position, out));
-	*out = sql_inline(b, *out);
-	if ((*out)->node == EX_CALL && (*out)->u.func->stored) {
-		b->calls_routines = true;
-		if ((*out)->u.func->volatility == EX_VOLATILE)
-			sql_note_volatile(b);
-	}
+	*out = sql_routine_planned(b, *out);
 	return NULL;
 }
 

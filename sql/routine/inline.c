@@ -46,8 +46,7 @@ may_inline(const struct sql_bind *b, const struct sql_callable *f)
 	    f->func.columns.n || ex_type_is_record(f->result.type) ||
 	    f->result.type == EX_VOID)
 		return false;
-	if (b->inline_all ? r->volatility != CL_IMMUTABLE
-			  : stored && (stored->recording || stored->trace))
+	if (!b->inline_all && stored && (stored->recording || stored->trace))
 		return false;
 	for (const struct sql_body *x = b->env->body; x; x = x->up)
 		if (x->callable->routine->id == r->id || ++depth == DEPTH_MAX)
@@ -151,8 +150,8 @@ make_strict(struct sql_bind *b, const struct expr *call, struct expr *body)
 
 		if (!lenient && sql_expr_any(body, is_param, &param))
 			continue;
-		x = ex_op(
-		    b->arena, EX_PARAM, call->args[param - 1]->type, NULL, 0);
+		x = ex_column(b->arena, 0, call->args[param - 1]->type, -1);
+		x->node = EX_PARAM;
 		x->u.param = param;
 		args[n++] = sql_node_of(b, EX_IS_NULL, EX_BOOL, &x, 1, 0);
 		args[n++] = ex_const(b->arena, val_null(body->type));

@@ -41,6 +41,12 @@ sql_combine_fn sql_bind_routine_call;
 /* Makes the EX_CALL of a match, without inlining it. */
 struct err *sql_routine_call(struct sql_bind *b, const struct sql_match *m,
     struct expr **args, uint32_t n, int position, struct expr **out);
+/* Inlines such a call, or else notes that the statement runs a routine. */
+struct expr *sql_routine_planned(struct sql_bind *b, struct expr *call);
+/* Lets ex_fold run the routines that a WHERE condition compares columns with,
+ * so that their results can be keys. Other calls wait for their row, because a
+ * condition may guard them against endless recursion. `depth` starts at 0. */
+void sql_routines_in_condition(const struct expr *e, int depth);
 /* Requires EXECUTE on r, and notes it in a recording environment. */
 void sql_routine_use(struct sql_bind *b, const struct sql_name *written,
     const struct cl_routine *r);

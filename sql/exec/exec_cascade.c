@@ -180,7 +180,7 @@ gone_of(const struct page *p, const struct sql_gone *g, const struct val *child,
 	return NULL;
 }
 
-/* Locks a child before triggers with effects fire for it. *e->old is NULL if it
+/* Locks a child before triggers with effects fire for it. e->old is NULL if it
  * is gone, or has another parent by now. */
 static struct err *
 lock_child(struct sql_exec *x, struct arena *a, const struct sql_foreign *k,
@@ -215,16 +215,6 @@ page_write(struct sql_exec *x, struct page *p, const struct cl_table *t)
 	return NULL;
 }
 
-/* PostgreSQL lets the child stay without its parent. */
-static struct err *
-skipped_error(struct sql_exec *x, const struct sql_foreign *k)
-{
-	return ERR(x->arena, ERRCODE_FOREIGN_KEY_VIOLATION,
-	    "a trigger on table \"%.*s\" skipped an action of foreign key "
-	    "constraint \"%.*s\"",
-	    STR_FMT(k->child->name), STR_FMT(k->f->name));
-}
-
 /* Adds what becomes of the next child; *more false: there is none left. */
 static struct err *
 page_add(struct sql_exec *x, struct page *p, const struct sql_gone *g,
@@ -248,8 +238,6 @@ page_add(struct sql_exec *x, struct page *p, const struct sql_gone *g,
 		TRY(lock_child(x, p->arena, g->tie->k, e));
 	if (e->old)
 		TRY(act(x, p->arena, its, p->triggers, e, &keep));
-	if (e->old && !keep)
-		return skipped_error(x, g->tie->k);
 	if (keep)
 		p->es[p->n++] = e;
 	return NULL;

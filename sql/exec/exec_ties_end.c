@@ -6,6 +6,7 @@
  * is committed is the source's to see to: it relies on parents that were found
  * (sql_scan_req.stays), and looks for children again once it has locked the
  * keys that go. */
+#include "cluster/oid.h"
 #include "sql/exec/ties_int.h"
 
 /* ---- parents ---- */
@@ -190,14 +191,17 @@ follow(struct sql_exec *x, const struct sql_gone *g, uint32_t n)
 {
 	const struct cl_foreign *k = g->tie->k->f;
 	enum cl_action what = g->next ? k->on_update : k->on_delete;
+	bool triggered = cl_trigger_each(x->env->catalog,
+ cl_table_oid(g->tie->k->child), &(size_t){0});
 	bool left;
 
 	if (what == CL_NO_ACTION && g->tie->waits)
 		return defer_keys(x, g, n);
 	TRY(check_new_children(x, g, n));
-	/* A default may be the very key that goes. */
+	/* A default may be the very key that goes, and a trigger may skip or
+	 * undo an action. */
 	for (uint32_t i = 0; i < n; i++)
-		if (what == CL_NO_ACTION || what == CL_SET_DEFAULT)
+		if (what == CL_NO_ACTION || what == CL_SET_DEFAULT || triggered)
 			note_left(x, &g[i]);
 	switch (what) {
 	case CL_NO_ACTION:

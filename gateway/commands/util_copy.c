@@ -3,6 +3,7 @@
 #include "expr/datetime/func_bucket.h"
 #include "gateway/commands/copy_options.h"
 #include "gateway/session/identity.h"
+#include "gateway/session/nested.h"
 #include "gateway/session/txn_series.h"
 #include "sql/access/need.h"
 #include "sql/change/series_rules.h"
@@ -360,6 +361,8 @@ copy_from(
 	TRY(register_keys(&c));
 	c.in = wire_copy_in_new(a, &c.format.opts, c.n);
 	c.line = arena_new(a, "copy line");
+	if (sql_triggers_run_sql(a, &p->env, c.table, CL_TRIGGER_INSERT))
+		TRY(gw_nested_enter(s, a));
 	p->source = gw_txn_source(s, p, true);
 	TRY(sql_insert_begin(
 	    a, &p->env, c.table, c.ids, c.n, p->source, &c.ins));

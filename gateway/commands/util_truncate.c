@@ -3,7 +3,9 @@
  * restarts sequences in its write set, so that other sessions wait for them. */
 #include "gateway/ddl/ddl.h"
 #include "gateway/sequence/sequence.h"
+#include "gateway/session/nested.h"
 #include "gateway/session/txn_schema.h"
+#include "sql/trigger/fire.h"
 
 static struct err *
 restart_sequences(
@@ -50,21 +52,13 @@ all_temporary(const struct gw_truncated *list)
 	return true;
 }
 
-struct err *
-gw_util_truncate(struct gw_session *s, struct gw_portal *p)
+static struct err *
+truncate_in_block(struct gw_session *s, struct gw_portal *p,
+    struct gw_truncate t, const struct gw_truncated list)
 {
 	const struct sql_truncate *st = &p->st->stmt->u.truncate;
-	struct gw_truncate t = {.tables = &st->tables,
-	    .env = &p->env,
-	    .cascade = st->cascade,
-	    .restart = st->restart};
 	bool deletes = !gw_pending_possible(&p->stmt);
-	struct gw_truncated list;
 
-	if (s->txn == GW_TXN_IDLE)
-		return gw_ddl_truncate(&p->stmt, p->arena, &t);
-	TRY(gw_truncate_list(&p->stmt, p->arena, p->env.catalog, &t, &list));
-	t.told = true;
 	/* ROLLBACK undoes changes of temporary definitions. */
 	if (all_temporary(&list))
 		return gw_ddl_truncate(&p->stmt, p->arena, &t);
@@ -80,4 +74,50 @@ gw_util_truncate(struct gw_session *s, struct gw_portal *p)
 			TRY(restart_sequences(s, p, list.tables[i]));
 	}
 	return NULL;
+}
+
+static struct err *
+fire(struct gw_portal *p, const struct gw_truncated *list, bool before)
+{
+	for (uint32_t i = 0; i < list->n; i++)
+		TRY(sql_fire_truncate(
+		    p->arena, &p->env, list->tables[i], before));
+	return NULL;
+}
+
+/* An error is left for the statement itself to report. */
+static bool
+fires_triggers(struct gw_portal *p, struct gw_truncate t)
+{
+	struct gw_truncated list;
+
+	t.told = true;
+	if (gw_truncate_list(&p->stmt, p->arena, p->env.catalog, &t, &list))
+		return false;
+	for (uint32_t i = 0; i < list.n; i++)
+		if (sql_triggers_run_sql(
+			p->arena, &p->env, list.tables[i], CL_TRIGGER_TRUNCATE))
+			return true;
+	return false;
+}
+
+struct err *
+gw_util_truncate(struct gw_session *s, struct gw_portal *p)
+{
+	const struct sql_truncate *st = &p->st->stmt->u.truncate;
+	struct gw_truncate t = {.tables = &st->tables,
+	    .env = &p->env,
+	    .cascade = st->cascade,
+	    .restart = st->restart};
+	struct gw_truncated list;
+
+	if (fires_triggers(p, t))
+		TRY(gw_nested_enter(s, p->arena));
+	if (s->txn == GW_TXN_IDLE)
+		return gw_ddl_truncate(&p->stmt, p->arena, &t);
+	TRY(gw_truncate_list(&p->stmt, p->arena, p->env.catalog, &t, &list));
+	t.told = true;
+	TRY(fire(p, &list, true));
+	TRY(truncate_in_block(s, p, t, list));
+	return fire(p, &list, false);
 }

@@ -1,6 +1,7 @@
 /* Indexes: making them, which takes until every member has filled its own in,
  * and changing their names. */
 #include "base/fiber.h"
+#include "cluster/oid.h"
 #include "expr/inverted/inverted.h"
 #include "gateway/ddl/checks.h"
 #include "gateway/ddl/ddl_int.h"
@@ -73,9 +74,13 @@ bool
 gw_is_constraint(
     struct gw_change *ch, const struct cl_table *t, struct str name)
 {
+	const struct cl_object *trigger =
+	    cl_find_name(ch->catalog, CL_TRIGGER, cl_table_oid(t), name);
 	const struct cl_index *i;
 	size_t at = 0;
 
+	if (trigger && trigger->u.trigger.constraint)
+		return true;
 	while ((i = cl_index_each(ch->catalog, t->id, &at)))
 		if (i->constraint && str_eq(i->name, name))
 			return true;

@@ -4,6 +4,7 @@
  * again: so whoever is still at work on the old rows cannot touch the new
  * table, and the nodes sweep those rows as they do those of a dropped one. */
 #include "base/mutate.h"
+#include "cluster/oid.h"
 #include "gateway/ddl/pending.h"
 #include "gateway/ddl/renumber.h"
 #include "gateway/worker/access.h"
@@ -170,6 +171,28 @@ struct truncation {
 	uint32_t n;
 };
 
+/* The caller fires the triggers that its own snapshot has. */
+static struct err *
+check_triggers(struct gw_change *ch, const struct cl_catalog *known,
+    const struct cl_table *table)
+{
+	const struct cl_trigger *t;
+	size_t at = 0;
+
+	while ((t = cl_trigger_each(ch->catalog, cl_table_oid(table), &at))) {
+		const struct cl_object *o = cl_find(known, CL_TRIGGER, t->id);
+
+		if (t->type & CL_TRIGGER_TRUNCATE &&
+		    (!o || o->u.trigger.type != t->type ||
+			o->u.trigger.enabled != t->enabled))
+			return ERR(ch->arena, ERRCODE_SERIALIZATION_FAILURE,
+			    "the triggers of table \"%.*s\" changed while the "
+			    "statement ran",
+			    STR_FMT(table->name));
+	}
+	return NULL;
+}
+
 static struct err *
 decide(struct gw_change *ch, void *arg)
 {
@@ -182,6 +205,7 @@ decide(struct gw_change *ch, void *arg)
 	x->what.told = true;
 	for (uint32_t i = 0; i < list.n; i++) {
 		TRY(gw_renumber_check(ch, list.tables[i], "TRUNCATE"));
+		TRY(check_triggers(ch, x->what.env->catalog, list.tables[i]));
 		take_ids(ch, m, list.tables[i]->id);
 	}
 	if (x->what.restart)

@@ -123,6 +123,8 @@ gw_trigger_store(struct gw_change *ch, const struct cl_trigger *t, bool replace)
 		return taken_error(ch, t->name, table->name);
 	if (old)
 		TRY(may_replace(ch, &old->u.trigger, t, table->name));
+	if (t->constraint)
+		TRY(gw_constraint_name_free(ch, table, t->name));
 	/* The next id is the OID of its row in pg_constraint. */
 	o.id = old ? old->id
 		   : cl_ddl_ids_in(ch->ddl, on->id, t->constraint ? 2 : 1);

@@ -404,14 +404,14 @@ sql_check_untriggered(struct sql_exec *x, const struct cl_table *t,
 
 struct err *
 sql_fire_truncate(struct arena *a, const struct sql_env *env,
-    const struct cl_table *t, struct sql_source *src, bool before)
+    const struct cl_table *t, bool before)
 {
 	const struct sql_plan plan = {.kind = SQL_STMT_TRUNCATE};
 	struct sql_triggers *ts;
 	struct sql_exec *x;
 	struct err *e;
 
-	TRY(sql_exec_new(a, env, &plan, NULL, src, &x));
+	TRY(sql_exec_new(a, env, &plan, NULL, NULL, &x));
 	e = sql_triggers_open(x, t, CL_TRIGGER_TRUNCATE, NULL, 0, &ts);
 	if (!e && before)
 		e = sql_fire_before_statement(ts);

@@ -56,7 +56,7 @@ struct err *sql_check_untriggered(struct sql_exec *x, const struct cl_table *t,
 
 /* Fires the BEFORE or the AFTER TRUNCATE triggers of a table. */
 struct err *sql_fire_truncate(struct arena *a, const struct sql_env *env,
-    const struct cl_table *t, struct sql_source *src, bool before);
+    const struct cl_table *t, bool before);
 
 /* The event of an action of a joining change; 0 for DO NOTHING. */
 uint32_t sql_action_event(const struct sql_action *a);

@@ -171,7 +171,7 @@ check_body(
 	size_t n;
 
 	if (f->language == CL_LANGUAGE_PLPGSQL)
-		return NULL;
+		return gw_pl_check(s, p->arena, f);
 	if (strcmp(wanted, "on") != 0 || f->standard_body)
 		return NULL;
 	/* The SET clauses may change what the body's names mean. */

@@ -1,26 +1,71 @@
 /* One run of a DO block or function. The interpreter walks the program's tree;
- * each expression and SQL statement is a nested statement of the session.
+ * each SQL statement is a nested statement of the session.
  *
- * Functions take an arena for their results and errors, which lasts for one
- * PL/pgSQL statement. A variable keeps its value in an arena of its own. */
+ * Functions take an arena for their results and errors, which lasts at least
+ * for one PL/pgSQL statement that contains no others. An evaluated value may
+ * point into a variable, and is then valid until that is assigned. */
 #ifndef GATEWAY_PLPGSQL_FRAME_H
 #define GATEWAY_PLPGSQL_FRAME_H
 
+#include "gateway/plpgsql/call.h"
 #include "gateway/session/nested.h"
 #include "sql/plpgsql/program.h"
 
 struct pl_slot {
 	struct sql_declared type;
-	struct val value;
-	struct arena *arena;          /* of the value, or NULL */
+	uint64_t names;               /* pl_frame.names when it was resolved */
 	const struct ex_shape *shape; /* of an assigned `record` */
-	uint64_t version;             /* grows when type or shape changes */
+	/* The buffer for values that have bytes; it may be NULL. */
+	struct arena *arena;
+	char *bytes;
+	size_t room;
 };
 
-/* The prepared form of a pl_sql, and the sum of its variables' versions. */
+/* The prepared form of a pl_sql. */
 struct pl_cached {
 	struct gw_statement *statement;
-	uint64_t versions;
+	uint32_t *seen;                /* the types of its parameters */
+	uint64_t types_version, epoch; /* of the instance, when last checked */
+	/* Of an expression: the plan that holds `simple` and `cast`. */
+	struct gw_plan *plan;
+	struct pl_simple simple;
+	bool direct;       /* it can be evaluated without a portal */
+	struct expr *cast; /* to cast_to, or NULL */
+	struct sql_declared cast_to;
+};
+
+/* A parsed body with its variables and plans; one run at a time uses it. */
+struct pl_instance {
+	struct list link;
+	struct arena *arena;
+	uint32_t refs; /* the cache or the run, and each open cursor */
+	struct pl_function function;
+	struct pl_program *program;
+	/* Of a stored routine: its id, its name in messages, its trigger. */
+	uint32_t routine;
+	struct str qualifier;
+	struct pl_function declared;
+	uint32_t trigger;
+	struct str old_table, new_table;
+	struct pl_slot *slots;    /* by pl_var.index */
+	struct val *values;       /* by pl_var.index */
+	struct pl_cached *cached; /* by pl_sql.index */
+	struct str schema;        /* current_schema, when last seen */
+	struct pl_shape *shapes;  /* that its records have had */
+	uint64_t types_version;   /* grows when a variable's type changes */
+	/* Grows when settings or the catalog may have changed. */
+	uint64_t epoch;
+	size_t bytes; /* with its plans; out of date if `resized` */
+	bool resized;
+};
+
+struct gw_pl_state {
+	struct list idle; /* instances, least recently used first */
+	uint32_t n_idle;
+	size_t bytes;
+	struct pl_frame *innermost; /* or NULL */
+	uint32_t ticks;
+	uint64_t unnamed_cursors;
 };
 
 struct pl_row {
@@ -38,25 +83,10 @@ struct pl_rows {
 	struct pl_row *first, *last;
 	uint64_t n;         /* rows returned */
 	uint64_t processed; /* ROW_COUNT */
+	struct val *using;  /* the parameters of a dynamic statement */
 };
 
 enum pl_flow { PL_FLOW_NEXT, PL_FLOW_EXIT, PL_FLOW_CONTINUE, PL_FLOW_RETURN };
-
-struct pl_frame {
-	struct arena *arena;
-	struct gw_session *session;
-	const struct pl_function *function;
-	struct pl_program *program;
-	struct pl_slot *slots;    /* by pl_var.index */
-	struct pl_cached *cached; /* by pl_sql.index */
-	bool broken; /* a rollback has failed: no handler may run */
-	enum pl_flow flow;
-	const struct pl_stmt *leaves; /* of PL_FLOW_EXIT and _CONTINUE */
-	uint64_t row_count;
-	const struct err *handled; /* inside a handler: its error */
-	bool located; /* the error being raised has this frame's context */
-	struct pl_rows *results; /* each row is one value of `returns` */
-};
 
 /* The session's current settings and catalog; valid until the next wait. */
 struct pl_env {
@@ -65,20 +95,94 @@ struct pl_env {
 	uint32_t path[16];
 };
 
+struct pl_running {
+	const char *text; /* NULL: nothing */
+	bool is_expression;
+};
+
+struct pl_frame {
+	struct gw_session *session;
+	const struct gw_pl_call *call;
+	struct pl_instance *in;
+	const struct pl_function *function; /* these four are those of `in` */
+	struct pl_program *program;
+	struct pl_slot *slots;
+	struct val *values;
+	struct arena *scratch; /* emptied now and then, between statements */
+	/* Computed when first needed after gw_pl_invalidate. */
+	struct ex_env ex;
+	bool has_settings;
+	uint64_t names; /* grows when names may mean other types; or 0 */
+	struct pl_frame *outer;
+	const struct pl_stmt *at;
+	struct pl_running running;
+	bool entered;
+	uint32_t subtransactions;
+	bool broken; /* a rollback has failed: no handler may run */
+	enum pl_flow flow;
+	const struct pl_stmt *leaves; /* of PL_FLOW_EXIT and _CONTINUE */
+	uint64_t row_count;
+	const struct err *handled; /* inside a handler: its error */
+	bool located; /* the error being raised has this frame's context */
+	struct arena *result_arena;
+	struct val result;
+	bool has_result;
+};
+
+/* Settings or the catalog may have changed, so plans must be checked. */
+static inline void
+gw_pl_invalidate(struct pl_frame *f)
+{
+	f->in->epoch++;
+	f->has_settings = false;
+	f->names = 0;
+}
+
+/* ---- pl_cache.c ---- */
+
+struct gw_pl_state *gw_pl_state(struct gw_session *s);
+bool gw_pl_setting_is(
+    const struct gw_session *s, const char *name, const char *value);
+/* Removes an idle instance that fits from the cache; NULL if there is none. */
+struct pl_instance *gw_pl_take(struct gw_session *s,
+    bool (*fits)(const struct pl_instance *in, const void *arg),
+    const void *arg);
+struct err *gw_pl_compile(struct gw_session *s, struct arena *a,
+    const struct pl_function *fn, struct pl_instance **out);
+/* One of these two ends the use of a taken or compiled instance. */
+void gw_pl_put_back(struct gw_session *s, struct pl_instance *in);
+void gw_pl_discard(struct pl_instance *in);
+void gw_pl_unref_ev(void *instance);
+
 /* ---- pl_variable.c ---- */
 
-void gw_pl_env(const struct pl_frame *f, struct pl_env *env);
+void gw_pl_load_settings(struct pl_frame *f);
+
+static inline const struct ex_env *
+gw_pl_settings(struct pl_frame *f)
+{
+	if (!f->has_settings)
+		gw_pl_load_settings(f);
+	return &f->ex;
+}
+
 /* The base type and domain of a declared OID; 42704 if it was dropped. */
 struct err *gw_pl_type(const struct pl_frame *f, struct arena *a, uint32_t oid,
     struct sql_declared *out);
 struct err *gw_pl_convert(
-    const struct pl_frame *f, struct arena *a, uint32_t oid, struct val *v);
+    struct pl_frame *f, struct arena *a, uint32_t oid, struct val *v);
 /* The text form of v, or `null` if v is NULL. */
 const char *gw_pl_text(
-    const struct pl_frame *f, struct arena *a, struct val v, const char *null);
+    struct pl_frame *f, struct arena *a, struct val v, const char *null);
 /* Resolves the variable's type, and makes it NULL without any check. */
 struct err *gw_pl_declare(
     struct pl_frame *f, struct arena *a, const struct pl_var *var);
+/* Declares a variable and gives it v, whose bytes must outlive the run. */
+struct err *gw_pl_lend(struct pl_frame *f, struct arena *a,
+    const struct pl_var *var, struct val v);
+/* Assigns a value that has the variable's type already, and is no `record`. */
+struct err *gw_pl_store(struct pl_frame *f, struct arena *a,
+    const struct pl_var *var, struct val v);
 struct err *gw_pl_set(struct pl_frame *f, struct arena *a,
     const struct pl_var *var, struct val v);
 void gw_pl_set_found(struct pl_frame *f, bool found);
@@ -96,24 +200,91 @@ struct err *gw_pl_assign_row(struct pl_frame *f, struct arena *a,
 struct pl_rows gw_pl_rows(const struct gw_session *s, struct arena *a);
 struct err *gw_pl_rows_add(
     struct pl_rows *r, struct arena *a, const struct val *vals, uint32_t n);
-/* Evaluates an expression, and converts it to `type` unless that is 0. */
-struct err *gw_pl_eval(struct pl_frame *f, struct arena *a,
-    const struct pl_sql *sql, uint32_t type, struct val *out);
-/* NULL counts as false. */
-struct err *gw_pl_test(
-    struct pl_frame *f, struct arena *a, const struct pl_sql *sql, bool *out);
+struct ex_shape gw_pl_shape(struct arena *a, const struct gw_plan *plan);
+/* Refuses a planned statement that writes, in a non-volatile function. */
+struct err *gw_pl_check_writes(
+    struct pl_frame *f, struct arena *a, const struct gw_statement *st);
+struct err *gw_pl_run_statement(struct pl_frame *f, struct arena *a,
+    struct gw_statement *st, struct val *params, struct pl_rows *rows);
+struct err *gw_pl_run_static(struct pl_frame *f, struct arena *a,
+    const struct pl_sql *sql, struct pl_rows *rows);
+/* Evaluates the query string and the USING values of s. */
+struct err *gw_pl_dynamic_inputs(struct pl_frame *f, struct arena *a,
+    const struct pl_stmt *s, const char **text, struct val **params);
 /* Runs the static or dynamic query of s. */
 struct err *gw_pl_query(struct pl_frame *f, struct arena *a,
     const struct pl_stmt *s, struct pl_rows *rows);
 /* Runs PL_SQL or PL_PERFORM. */
 struct err *gw_pl_sql(
     struct pl_frame *f, struct arena *a, const struct pl_stmt *s);
-void gw_pl_forget_plans(struct pl_frame *f);
 
-/* ---- pl_raise.c ---- */
+/* ---- pl_eval.c ---- */
+
+void gw_pl_forget_plan(struct pl_cached *c);
+/* A statement with the types of these parameters, and no tree yet. */
+struct gw_statement *gw_pl_statement_new(
+    struct pl_frame *f, const struct val *params, uint32_t n_params);
+/* The instance's statement for the present types of the variables. */
+struct gw_statement *gw_pl_statement(
+    struct pl_frame *f, struct arena *a, const struct pl_sql *sql);
+struct val *gw_pl_params(
+    struct pl_frame *f, struct arena *a, const struct pl_sql *sql);
+/* Evaluates an expression, and converts it to `type` unless that is 0. */
+struct err *gw_pl_eval(struct pl_frame *f, struct arena *a,
+    const struct pl_sql *sql, uint32_t type, struct val *out);
+struct err *gw_pl_eval_into(struct pl_frame *f, struct arena *a,
+    const struct pl_sql *sql, const struct pl_var *var);
+/* NULL counts as false. */
+struct err *gw_pl_test(
+    struct pl_frame *f, struct arena *a, const struct pl_sql *sql, bool *out);
+
+/* ---- pl_cursor.c ---- */
+
+/* The value of a cursor variable; 22004 if it is NULL. */
+struct err *gw_pl_cursor_name(struct pl_frame *f, struct arena *a,
+    const struct pl_var *var, const char **out);
+struct err *gw_pl_open(
+    struct pl_frame *f, struct arena *a, const struct pl_stmt *s);
+struct err *gw_pl_fetch(
+    struct pl_frame *f, struct arena *a, const struct pl_stmt *s);
+struct err *gw_pl_close(
+    struct pl_frame *f, struct arena *a, const struct pl_stmt *s);
+
+/* FOR over a cursor; zeroed at first. gw_pl_walk_end is due after errors too.
+ */
+struct pl_walk {
+	struct gw_portal *portal;
+	struct str name;
+	struct ex_shape shape;
+	bool unnamed;
+};
+struct err *gw_pl_walk_begin(struct pl_frame *f, struct arena *a,
+    const struct pl_stmt *s, struct pl_walk *w);
+/* *vals is NULL after the last row. */
+struct err *gw_pl_walk_next(
+    struct pl_walk *w, struct arena *a, struct val **vals);
+void gw_pl_walk_end(
+    struct pl_frame *f, const struct pl_stmt *s, struct pl_walk *w);
+
+/* ---- pl_context.c ---- */
 
 /* Appends a line to the error's CONTEXT. */
 struct err *gw_pl_context(struct err *e, const char *line);
+/* These append the frame's line unless the error, which may be NULL, has it.
+ * `s` may be NULL and `line` 0. */
+struct err *gw_pl_at(
+    struct pl_frame *f, struct err *e, const struct pl_stmt *s);
+struct err *gw_pl_during(
+    struct pl_frame *f, struct err *e, int line, const char *what);
+struct err *gw_pl_in_sql(struct err *e, struct pl_running sql);
+/* The call stack from f outward. `innermost`, if given, replaces f's line. */
+const char *gw_pl_stack(
+    const struct pl_frame *f, struct arena *a, const char *innermost);
+/* "pg_temp.name(integer,text)", with the input types. */
+const char *gw_pl_signature(struct arena *a, const struct pl_function *fn);
+
+/* ---- pl_raise.c ---- */
+
 struct err *gw_pl_raise(
     struct pl_frame *f, struct arena *a, const struct pl_stmt *s);
 struct err *gw_pl_assert(
@@ -123,14 +294,28 @@ struct err *gw_pl_diagnostics(
 
 /* ---- pl_call.c ---- */
 
+void gw_pl_frame_init(struct pl_frame *f, struct gw_session *s,
+    struct pl_instance *in, const struct gw_pl_call *call);
+/* Runs the instance as gw_pl_call does; call->routine is not used. */
+struct err *gw_pl_invoke(struct gw_session *s, struct arena *a,
+    struct pl_instance *in, const struct gw_pl_call *call, struct val *out);
+/* Must precede a nested statement or a subtransaction. */
+struct err *gw_pl_enter(struct pl_frame *f, struct arena *a);
+
+/* ---- pl_routine.c ---- */
+
+struct err *gw_pl_trigger_variables(struct pl_frame *f, struct arena *a);
+
+/* ---- pl_result.c ---- */
+
+struct ex_shape gw_pl_output_shape(
+    struct arena *a, const struct cl_catalog *c, const struct pl_function *fn);
 /* Adds the value of RETURN or RETURN NEXT to the results: `sql`, or the OUT
  * arguments if it is NULL. */
 struct err *gw_pl_return(
     struct pl_frame *f, struct arena *a, const struct pl_sql *sql);
 struct err *gw_pl_return_query(
     struct pl_frame *f, struct arena *a, const struct pl_stmt *s);
-/* "name(integer,text)", with the input types. */
-const char *gw_pl_signature(struct arena *a, const struct pl_function *fn);
 
 /* ---- pl_define.c ---- */
 
@@ -138,10 +323,15 @@ const char *gw_pl_signature(struct arena *a, const struct pl_function *fn);
 struct err *gw_pl_check_language(
     struct arena *a, const char *language, bool inline_code);
 
-/* ---- pl_exec.c ---- */
+/* ---- pl_exec.c, pl_loop.c ---- */
 
-/* Runs a statement and those that follow it. */
-struct err *gw_pl_run(
+/* Runs a statement and those that follow it. An error is in f->scratch. */
+struct err *gw_pl_run(struct pl_frame *f, const struct pl_stmt *s);
+/* Comes between statements and between iterations. Now and then it empties
+ * f->scratch, yields, and checks for a cancel, the deadline and the memory
+ * limit. */
+struct err *gw_pl_tick(struct pl_frame *f);
+struct err *gw_pl_loop(
     struct pl_frame *f, struct arena *a, const struct pl_stmt *s);
 
 #endif

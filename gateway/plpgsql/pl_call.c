@@ -1,4 +1,4 @@
-/* Entering and leaving programs: DO, calls of functions, and their results. */
+/* Entering and leaving programs: any call, DO, and functions in pg_temp. */
 #include "expr/func.h"
 #include "expr/record/record.h"
 #include "gateway/plpgsql/frame.h"
@@ -14,235 +14,181 @@
 struct callable {
 	struct ex_func func;
 	struct pl_function function;
-	const struct gw_plan *plan;
 };
-
-const char *
-gw_pl_signature(struct arena *a, const struct pl_function *fn)
-{
-	const char *comma = "";
-	struct buf b;
-
-	if (!fn->name)
-		return "inline_code_block";
-	buf_init(&b, a);
-	buf_str(&b, STR("pg_temp."));
-	ex_put_ident(&b, str_c(fn->name));
-	buf_u8(&b, '(');
-	for (uint32_t i = 0; i < fn->n_args; i++) {
-		if (!fn->args[i].in)
-			continue;
-		buf_printf(
-		    &b, "%s%s", comma, ex_type_format(a, fn->args[i].type, -1));
-		comma = ",";
-	}
-	buf_u8(&b, ')');
-	return buf_cstr(&b);
-}
-
-/* ---- results ---- */
-
-static struct ex_shape
-output_shape(
-    struct arena *a, const struct cl_catalog *c, const struct pl_function *fn)
-{
-	struct ex_field *fields = NEW_N(a, struct ex_field, fn->n_args + 1);
-	uint32_t n = 0;
-
-	for (uint32_t i = 0; i < fn->n_args; i++) {
-		const struct pl_arg *arg = &fn->args[i];
-
-		if (!arg->out)
-			continue;
-		fields[n] = (struct ex_field){
-		    arg->name ? arg->name : arena_printf(a, "column%u", n + 1),
-		    sql_type_declared(c, arg->type).type, -1};
-		n++;
-	}
-	return (struct ex_shape){n, fields};
-}
-
-static struct err *
-outputs(struct pl_frame *f, struct arena *a, struct val *out)
-{
-	const struct pl_function *fn = f->function;
-	struct ex_shape shape = output_shape(a, gw_txn_catalog(f->session), fn);
-	struct val *vals = NEW_N(a, struct val, fn->n_args + 1);
-	uint32_t n = 0;
-
-	for (uint32_t i = 0; i < fn->n_args; i++)
-		if (fn->args[i].out)
-			vals[n++] = f->slots[i].value;
-	*out = n ? vals[0] : val_str(EX_VOID, STR(""));
-	return n > 1 ? ex_record_make(a, EX_RECORD, &shape, vals, n, out)
-		     : NULL;
-}
-
-struct err *
-gw_pl_return(struct pl_frame *f, struct arena *a, const struct pl_sql *sql)
-{
-	uint32_t type = f->function->returns;
-	struct val v;
-
-	TRY(sql ? gw_pl_eval(f, a, sql, 0, &v) : outputs(f, a, &v));
-	if (ex_type_is_record(type) && !v.null && !ex_type_is_record(v.type))
-		return ERR(a, ERRCODE_DATATYPE_MISMATCH,
-		    "cannot return non-composite value from function returning "
-		    "composite type");
-	TRY(gw_pl_convert(f, a, type, &v));
-	/* A block's cleanup may fail after RETURN, and its handler return
-	 * again.
-	 */
-	if (!f->function->returns_set)
-		f->results->first = f->results->last = NULL;
-	return gw_pl_rows_add(f->results, a, &v, 1);
-}
-
-/* The columns that the query of RETURN QUERY must have. */
-static struct err *
-result_shape(struct pl_frame *f, struct arena *a, const struct ex_shape *given,
-    struct ex_shape *out)
-{
-	const struct pl_function *fn = f->function;
-	struct sql_declared type;
-	struct ex_user_type row;
-
-	*out = output_shape(a, gw_txn_catalog(f->session), fn);
-	if (out->n > 1)
-		return NULL;
-	TRY(gw_pl_type(f, a, fn->returns, &type));
-	if (type.type == EX_RECORD) {
-		*out = *given;
-	} else if (ex_type_is_record(type.type)) {
-		TRY(ex_user_type_get(a, type.type, &row));
-		*out = row.shape;
-	} else {
-		struct ex_field one = {"", type.type, -1};
-
-		*out = (struct ex_shape){1, arena_dup(a, &one, sizeof one)};
-	}
-	return NULL;
-}
-
-static struct err *
-check_shape(
-    struct arena *a, const struct ex_shape *given, const struct ex_shape *want)
-{
-	struct err *e = ERR(a, ERRCODE_DATATYPE_MISMATCH,
-	    "structure of query does not match function result type");
-
-	if (given->n != want->n)
-		return err_detail(e,
-		    "Number of returned columns (%u) does not match expected "
-		    "column count (%u).",
-		    given->n, want->n);
-	for (uint32_t i = 0; i < want->n; i++)
-		if (given->fields[i].type != want->fields[i].type)
-			return err_detail(e,
-			    "Returned type %s does not match expected type %s "
-			    "in column %u.",
-			    ex_type_format(a, given->fields[i].type, -1),
-			    ex_type_format(a, want->fields[i].type, -1), i + 1);
-	return NULL;
-}
-
-struct err *
-gw_pl_return_query(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
-{
-	struct pl_rows rows = gw_pl_rows(f->session, a);
-	struct arena *scratch = arena_new(a, "row");
-	struct sql_declared type;
-	struct ex_shape shape;
-
-	TRY(gw_pl_query(f, a, s, &rows));
-	TRY(gw_pl_type(f, a, f->function->returns, &type));
-	TRY(result_shape(f, a, &rows.shape, &shape));
-	TRY(check_shape(a, &rows.shape, &shape));
-	for (const struct pl_row *row = rows.first; row; row = row->next) {
-		struct val v = row->vals[0];
-
-		arena_reset(scratch);
-		TRY(gw_stmt_breathe(f->session->stmt, scratch));
-		if (ex_type_is_record(type.type))
-			TRY(ex_record_make(scratch, type.type, &shape,
-			    row->vals, shape.n, &v));
-		TRY(gw_pl_convert(f, scratch, f->function->returns, &v));
-		TRY(gw_pl_rows_add(f->results, scratch, &v, 1));
-	}
-	f->row_count = rows.n;
-	gw_pl_set_found(f, rows.n > 0);
-	return NULL;
-}
 
 /* ---- running ---- */
 
+void
+gw_pl_frame_init(struct pl_frame *f, struct gw_session *s,
+    struct pl_instance *in, const struct gw_pl_call *call)
+{
+	*f = (struct pl_frame){.session = s,
+	    .call = call,
+	    .in = in,
+	    .function = &in->function,
+	    .program = in->program,
+	    .slots = in->slots,
+	    .values = in->values,
+	    .outer = gw_pl_state(s)->innermost};
+	gw_pl_invalidate(f);
+}
+
+struct err *
+gw_pl_enter(struct pl_frame *f, struct arena *a)
+{
+	if (f->entered)
+		return NULL;
+	TRY(f->call->enter(f->call->arg, a));
+	f->entered = true;
+	return NULL;
+}
+
 static struct err *
-run_body(struct pl_frame *f, const struct val *args)
+store_arguments(struct pl_frame *f, struct arena *a)
 {
 	const struct pl_function *fn = f->function;
-	struct arena *a = f->arena;
+	const struct val *args = f->call->args;
 
-	for (uint32_t i = 0; i < fn->n_args; i++) {
-		TRY(gw_pl_declare(f, a, f->program->vars[i]));
-		if (fn->args[i].in && args)
-			TRY(gw_pl_set(f, a, f->program->vars[i], *args++));
+	for (uint32_t i = 0; i <= f->program->found->index; i++) {
+		const struct pl_var *var = f->program->vars[i];
+
+		TRY(i < fn->n_args && fn->args[i].in
+			? gw_pl_lend(f, a, var, *args++)
+			: gw_pl_declare(f, a, var));
 	}
-	TRY(gw_pl_declare(f, a, f->program->found));
 	gw_pl_set_found(f, false);
-	TRY(gw_pl_run(f, a, f->program->block));
-	if (fn->returns_set || f->results->first)
+	return f->call->trigger ? gw_pl_trigger_variables(f, a) : NULL;
+}
+
+static struct err *
+run_body(struct pl_frame *f)
+{
+	const struct pl_function *fn = f->function;
+	struct arena *a = f->scratch;
+
+	TRY(gw_pl_during(f, store_arguments(f, f->result_arena), 0,
+	    "while storing call arguments into local variables"));
+	TRY(gw_pl_run(f, f->program->block));
+	if (fn->returns_set || f->has_result)
 		return NULL;
 	if (fn->returns == EX_VOID || sql_pl_count_outputs(fn))
 		return gw_pl_return(f, a, NULL);
-	return err_context(
-	    ERR(a, NO_RETURN, "control reached end of function without RETURN"),
-	    "PL/pgSQL function %s", gw_pl_signature(a, fn));
+	return gw_pl_at(f,
+	    ERR(a, NO_RETURN, "control reached end of %s without RETURN",
+		f->call->trigger ? "trigger procedure" : "function"),
+	    NULL);
+}
+
+struct err *
+gw_pl_invoke(struct gw_session *s, struct arena *a, struct pl_instance *in,
+    const struct gw_pl_call *call, struct val *out)
+{
+	struct pl_frame f;
+	struct err *e;
+
+	if (!s->stmt)
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "PL/pgSQL is not supported in this statement");
+	gw_pl_frame_init(&f, s, in, call);
+	f.scratch = arena_new(in->arena, "PL/pgSQL statement");
+	f.result_arena = a;
+	s->plpgsql->innermost = &f;
+	e = run_body(&f);
+	s->plpgsql->innermost = f.outer;
+	if (e)
+		e = err_copy(a, e);
+	else if (f.has_result)
+		*out = f.result;
+	arena_free(f.scratch);
+	return e;
+}
+
+/* ---- DO and temporary functions ---- */
+
+struct inline_call {
+	struct gw_session *session;
+	struct pl_rows *results;
+};
+
+static struct err *
+enter_ev(void *arg, struct arena *a)
+{
+	return gw_nested_enter(((struct inline_call *)arg)->session, a);
 }
 
 static struct err *
-run_program(struct pl_frame *f, const struct val *args)
+end_transaction_ev(void *arg, struct arena *a, bool commit, bool chain)
 {
-	struct gw_session *s = f->session;
-	struct arena *a = f->arena;
-	struct err *e, *ending;
+	return gw_nested_end_transaction(
+	    ((struct inline_call *)arg)->session, a, commit, chain);
+}
 
-	if (s->txn != GW_TXN_BLOCK || !s->running)
-		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "PL/pgSQL is not supported in this statement");
-	if (!gw_pending_possible(s->stmt))
+static struct err *
+emit_ev(void *arg, struct arena *a, struct val v)
+{
+	return gw_pl_rows_add(((struct inline_call *)arg)->results, a, &v, 1);
+}
+
+static bool
+same_name(const char *x, const char *y)
+{
+	return x && y ? strcmp(x, y) == 0 : x == y;
+}
+
+static bool
+fits_ev(const struct pl_instance *in, const void *arg)
+{
+	const struct pl_function *f = &in->function, *g = arg;
+
+	if (in->routine || f->n_args != g->n_args || f->returns != g->returns ||
+	    f->returns_set != g->returns_set || f->read_only != g->read_only ||
+	    !same_name(f->name, g->name) || strcmp(f->body, g->body) != 0)
+		return false;
+	for (uint32_t i = 0; i < f->n_args; i++) {
+		const struct pl_arg *x = &f->args[i], *y = &g->args[i];
+
+		if (x->type != y->type || x->in != y->in || x->out != y->out ||
+		    !same_name(x->name, y->name))
+			return false;
+	}
+	return true;
+}
+
+/* Runs fn. The results of a set-returning function go to `results`. */
+static struct err *
+run_inline(const struct ex_ctx *ctx, const struct pl_function *fn,
+    const struct val *args, struct pl_rows *results, struct val *out)
+{
+	struct gw_session *s =
+	    TAKE(struct gw_session, ctx->env->arg, GW_SESSION_MAGIC);
+	struct inline_call self = {s, results};
+	struct gw_pl_call call = {.args = args,
+	    .env = ctx->env,
+	    .enter = enter_ev,
+	    .end_transaction = end_transaction_ev,
+	    .emit = emit_ev,
+	    .arg = &self};
+	struct gw_activation act = {.procedure = !fn->name};
+	struct pl_instance *in;
+	struct arena *a = ctx->arena;
+	struct err *e;
+
+	if (s->stmt && !gw_pending_possible(s->stmt))
 		return ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 		    "PL/pgSQL needs feature level %u",
 		    (unsigned)CL_LEVEL_QUERY);
-	TRY(sql_pl_parse(a, f->function, &f->program));
-	f->slots = NEW_N(a, struct pl_slot, f->program->n_vars);
-	f->cached = NEW_N(a, struct pl_cached, f->program->n_sql + 1);
-	TRY(gw_subtxn_begin(s, a));
-	e = run_body(f, args);
-	gw_pl_forget_plans(f);
-	ending = gw_subtxn_end(s, a, !e);
-	return e ? e : ending;
-}
-
-/* Runs fn, and leaves its results or its error in `a`. */
-static struct err *
-invoke(struct gw_session *s, struct arena *a, const struct pl_function *fn,
-    const struct val *args, bool caller_writes, struct pl_rows *results)
-{
-	struct pl_frame f = {.arena = arena_new(s->arena, "PL/pgSQL"),
-	    .session = s,
-	    .function = fn,
-	    .results = results};
-	bool waited = s->writer_waits;
-	struct err *e;
-
-	*results =
-	    fn->returns_set ? gw_pl_rows(s, a) : (struct pl_rows){.arena = a};
-	s->writer_waits |= caller_writes;
-	e = run_program(&f, args);
-	s->writer_waits = waited;
-	if (e)
-		e = err_copy(a, e);
-	arena_free(f.arena);
+	in = fn->name ? gw_pl_take(s, fits_ev, fn) : NULL;
+	if (!in)
+		TRY(gw_pl_compile(s, a, fn, &in));
+	e = gw_activation_begin(s, a, &act);
+	if (!e) {
+		e = gw_pl_invoke(s, a, in, &call, out);
+		gw_activation_end(s, &act);
+	}
+	if (fn->name)
+		gw_pl_put_back(s, in);
+	else
+		gw_pl_discard(in);
 	return e;
 }
 
@@ -251,8 +197,10 @@ gw_pl_do(struct gw_session *s, struct gw_portal *p)
 {
 	const struct sql_routine *r = p->st->stmt->u.routine;
 	struct pl_function fn = {.body = r->body, .returns = EX_VOID};
-	struct pl_rows results;
+	struct ex_ctx ctx = {.arena = p->arena, .env = &p->ex};
+	struct val nothing;
 
+	(void)s;
 	/* The nested statements are retried one by one, never the block. */
 	p->spent = true;
 	if (!r->body)
@@ -260,13 +208,14 @@ gw_pl_do(struct gw_session *s, struct gw_portal *p)
 		    p->arena, ERRCODE_SYNTAX_ERROR, "no inline code specified");
 	if (r->language)
 		TRY(gw_pl_check_language(p->arena, r->language, true));
-	return invoke(s, p->arena, &fn, NULL, false, &results);
+	return run_inline(&ctx, &fn, NULL, NULL, &nothing);
 }
 
 /* ---- functions in expressions ---- */
 
 static struct err *
-call(const struct ex_ctx *ctx, const struct val *args, struct pl_rows *results)
+call(const struct ex_ctx *ctx, const struct val *args, struct pl_rows *results,
+    struct val *out)
 {
 	const struct callable *c = (const void *)ctx->call->u.func;
 	struct gw_session *s =
@@ -275,32 +224,30 @@ call(const struct ex_ctx *ctx, const struct val *args, struct pl_rows *results)
 	if (c->function.security_definer && c->function.owner != s->role)
 		return ERR(ctx->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "calling the SECURITY DEFINER function \"%s\" as another "
-		    "role "
-		    "than its owner is not supported",
+		    "role than its owner is not supported",
 		    c->function.name);
-	return invoke(s, ctx->arena, &c->function, args,
-	    !c->plan || c->plan->prepared->writes, results);
+	if (results)
+		*results = gw_pl_rows(s, ctx->arena);
+	return run_inline(ctx, &c->function, args, results, out);
 }
 
 static struct err *
 call_ev(const struct ex_ctx *ctx, const struct val *args, uint32_t n,
     struct val *out)
 {
-	struct pl_rows results;
-
 	(void)n;
-	TRY(call(ctx, args, &results));
-	*out = results.first->vals[0];
-	return NULL;
+	return call(ctx, args, NULL, out);
 }
 
 static struct err *
 open_ev(
     const struct ex_ctx *ctx, const struct val *args, uint32_t n, void **state)
 {
+	struct val nothing;
+
 	(void)n;
 	*state = NEW(ctx->arena, struct pl_rows);
-	return call(ctx, args, *state);
+	return call(ctx, args, *state, &nothing);
 }
 
 static struct err *
@@ -336,7 +283,7 @@ describe(struct arena *a, const struct cl_catalog *catalog, struct callable *c)
 	    .fn = fn->returns_set ? NULL : call_ev,
 	    .set = fn->returns_set ? &set_of_rows : NULL,
 	    .wants_call = true,
-	    .columns = output_shape(a, catalog, fn)};
+	    .columns = gw_pl_output_shape(a, catalog, fn)};
 	for (uint32_t i = 0; i < fn->n_args; i++) {
 		uint32_t type =
 		    sql_type_declared(catalog, fn->args[i].type).type;
@@ -364,7 +311,6 @@ find_ev(
 		struct callable *c = NEW(a, struct callable);
 
 		c->function = sql_pl_function_copy(a, fn);
-		c->plan = env->temp_function_arg;
 		if (describe(a, env->catalog, c))
 			return &c->func;
 	}

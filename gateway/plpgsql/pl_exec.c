@@ -1,36 +1,28 @@
-/* Control flow: blocks, exception handlers, conditionals and loops. */
-#include "expr/array/array.h"
-#include "expr/record/record.h"
+/* Control flow: blocks, exception handlers and conditionals. */
 #include "gateway/plpgsql/frame.h"
 
-#define CASE_NOT_FOUND "20000"
+#define CASE_NOT_FOUND      "20000"
+#define INVALID_TERMINATION "2D000"
 /* A nested SQL statement needs this much stack for itself. */
 #define STACK_RESERVE (FIBER_STACK_GATEWAY / 2)
-
-/* Says where in the program an error arose, once for each frame. */
-static struct err *
-locate(struct pl_frame *f, struct err *e, int line, const char *place)
-{
-	if (!e || f->located)
-		return e;
-	f->located = true;
-	e->position = 0;
-	return gw_pl_context(
-	    e, arena_printf(e->arena, "PL/pgSQL function %s line %d %s",
-		   gw_pl_signature(e->arena, f->function), line, place));
-}
+/* Limits are checked after this many statements, or bytes of garbage. */
+#define TICKS       64u
+#define SCRATCH_MAX 8192u
 
 /* ---- blocks ---- */
 
 static struct err *
 initialize(struct pl_frame *f, struct arena *a, const struct pl_var *var)
 {
-	struct val v = val_null(EX_TEXT);
-
 	TRY(gw_pl_declare(f, a, var));
+	if (var->cursor)
+		return gw_pl_store(
+		    f, a, var, val_str(EX_REFCURSOR, str_c(var->name)));
 	if (var->initial)
-		TRY(gw_pl_eval(f, a, var->initial, 0, &v));
-	return gw_pl_set(f, a, var, v);
+		return gw_pl_eval_into(f, a, var->initial, var);
+	if (f->slots[var->index].type.domain)
+		return gw_pl_set(f, a, var, val_null(EX_TEXT));
+	return NULL;
 }
 
 static struct err *
@@ -59,40 +51,55 @@ find_handler(struct pl_frame *f, struct arena *a, const struct pl_stmt *s,
 }
 
 static struct err *
-guarded(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
+handle(struct pl_frame *f, const struct pl_stmt *s,
+    const struct pl_branch *handler, const struct err *e)
 {
+	struct arena *a = f->scratch, *own;
 	const struct err *outer = f->handled;
-	const struct pl_branch *handler;
-	struct err *e, *ending;
+	struct err *next;
 
-	TRY(gw_subtxn_begin(f->session, a));
-	e = gw_pl_run(f, a, s->body);
-	ending = gw_subtxn_end(f->session, a, !e);
-	if (!e)
-		return ending;
-	/* Without the rollback the error must end the whole statement. */
-	f->broken |= ending != NULL;
-	handler = f->broken ? NULL : find_handler(f, a, s, e);
-	if (!handler)
-		return e;
 	f->located = false;
 	f->flow = PL_FLOW_NEXT;
+	f->has_result = false;
 	TRY(bind_value(f, a, s->var, val_str(EX_TEXT, str_c(e->sqlstate))));
 	TRY(bind_value(
 	    f, a, s->var->next, val_str(EX_TEXT, str_c(e->message))));
-	f->handled = e;
-	e = gw_pl_run(f, a, handler->body);
+	own = arena_new(f->in->arena, "exception");
+	f->handled = err_copy(own, e);
+	next = gw_pl_run(f, handler->body);
 	f->handled = outer;
-	return e;
+	arena_free(own);
+	return next;
+}
+
+static struct err *
+guarded(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
+{
+	const struct pl_branch *handler;
+	struct err *e, *ending;
+
+	TRY(gw_pl_enter(f, a));
+	TRY(gw_subtxn_begin(f->session, a));
+	f->subtransactions++;
+	e = gw_pl_run(f, s->body);
+	f->subtransactions--;
+	ending = gw_subtxn_end(f->session, a, !e);
+	if (!e)
+		return ending;
+	gw_pl_invalidate(f);
+	/* Without the rollback the error must end the whole statement. */
+	f->broken |= ending != NULL;
+	handler = f->broken ? NULL : find_handler(f, a, s, e);
+	return handler ? handle(f, s, handler, e) : e;
 }
 
 static struct err *
 block(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
 {
 	for (const struct pl_var *var = s->vars; var; var = var->next)
-		TRY(locate(f, initialize(f, a, var), var->line,
+		TRY(gw_pl_during(f, initialize(f, a, var), var->line,
 		    "during statement block local variable initialization"));
-	return s->branches ? guarded(f, a, s) : gw_pl_run(f, a, s->body);
+	return s->branches ? guarded(f, a, s) : gw_pl_run(f, s->body);
 }
 
 /* ---- simple statements ---- */
@@ -112,7 +119,7 @@ conditional(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
 		if (b->test)
 			TRY(gw_pl_test(f, a, b->test, &chosen));
 		if (chosen)
-			return gw_pl_run(f, a, b->body);
+			return gw_pl_run(f, b->body);
 	}
 	if (s->kind == PL_IF)
 		return NULL;
@@ -125,6 +132,8 @@ assign(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
 {
 	struct val v;
 
+	if (!s->targets->path)
+		return gw_pl_eval_into(f, a, s->sql, s->targets->var);
 	TRY(gw_pl_eval(f, a, s->sql, 0, &v));
 	return gw_pl_assign(f, a, s->targets, v);
 }
@@ -153,213 +162,91 @@ return_value(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
 	return NULL;
 }
 
-/* ---- loops ---- */
-
-struct loop {
-	const struct pl_stmt *stmt;
-	int64_t at, end, step; /* FOR over integers */
-	struct pl_rows rows;   /* FOR over a query */
-	struct ex_array array; /* FOREACH */
-};
-
 static struct err *
-open_range(struct pl_frame *f, struct arena *a, struct loop *l)
+end_transaction(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
 {
-	static const char *const names[] = {
-	    "lower bound", "upper bound", "BY value"};
-	const struct pl_stmt *s = l->stmt;
-	int64_t values[] = {0, 0, 1};
+	const struct gw_pl_call *call = f->call;
+	bool commit = s->kind == PL_COMMIT;
+	struct err *e;
 
-	for (uint32_t i = 0; i < s->args.n && i < 3; i++) {
-		struct val v;
-
-		TRY(gw_pl_eval(f, a, s->args.items[i], EX_INT4, &v));
-		if (v.null)
-			return ERR(a, ERRCODE_NULL_VALUE_NOT_ALLOWED,
-			    "%s of FOR loop cannot be null", names[i]);
-		values[i] = v.u.i;
-	}
-	if (values[2] <= 0)
-		return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
-		    "BY value of FOR loop must be greater than zero");
-	l->at = values[0];
-	l->end = values[1];
-	l->step = s->reverse ? -values[2] : values[2];
-	return NULL;
-}
-
-/* The rows are read before the first iteration, so the body's writes do not
- * show in them. */
-static struct err *
-open_query(struct pl_frame *f, struct arena *a, struct loop *l)
-{
-	l->rows = gw_pl_rows(f->session, a);
-	TRY(gw_pl_query(f, a, l->stmt, &l->rows));
-	if (!l->rows.has_columns)
-		return ERR(a, "42P11",
-		    "cannot open a query that returns no data as cursor");
-	if (l->rows.n)
-		return NULL;
-	return gw_pl_assign_row(f, a, l->stmt->targets, &l->rows.shape, NULL);
+	if (!call->end_transaction)
+		return ERR(
+		    a, INVALID_TERMINATION, "invalid transaction termination");
+	if (f->subtransactions)
+		return ERR(a, INVALID_TERMINATION,
+		    "cannot %s while a subtransaction is active",
+		    commit ? "commit" : "roll back");
+	TRY(gw_pl_enter(f, a));
+	e = call->end_transaction(call->arg, a, commit, s->chain);
+	gw_pl_invalidate(f);
+	return e;
 }
 
 static struct err *
-open_array(struct pl_frame *f, struct arena *a, struct loop *l)
+nothing(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
 {
-	struct val v;
-
-	TRY(gw_pl_eval(f, a, l->stmt->sql, 0, &v));
-	if (v.null)
-		return ERR(a, ERRCODE_NULL_VALUE_NOT_ALLOWED,
-		    "FOREACH expression must not be null");
-	if (!ex_type_elem(v.type))
-		return ERR(a, ERRCODE_DATATYPE_MISMATCH,
-		    "FOREACH expression must yield an array, not type %s",
-		    ex_type_format(a, v.type, -1));
-	l->array = ex_array_open(v);
-	return NULL;
-}
-
-static struct err *
-assign_element(struct pl_frame *f, struct arena *a, const struct pl_target *t,
-    struct val v)
-{
-	struct ex_shape shape = {0};
-	const struct val *fields = NULL;
-
-	if (!t->next)
-		return gw_pl_assign(f, a, t, v);
-	if (!ex_type_is_record(v.type))
-		return ERR(a, ERRCODE_DATATYPE_MISMATCH,
-		    "cannot assign non-composite value to a row variable");
-	if (!v.null)
-		fields = ex_record_values(a, v, &shape.n);
-	return gw_pl_assign_row(f, a, t, &shape, fields);
-}
-
-/* Sets the loop's variables for the next iteration, if there is one. */
-static struct err *
-advance(struct pl_frame *f, struct arena *a, struct loop *l, bool *more)
-{
-	const struct pl_stmt *s = l->stmt;
-	const struct pl_row *row = l->rows.first;
-	struct val v = val_int(EX_INT4, l->at);
-
-	switch (s->kind) {
-	case PL_FOR_INTEGER:
-		*more = s->reverse ? l->at >= l->end : l->at <= l->end;
-		l->at += l->step;
-		return *more ? bind_value(f, a, s->var, v) : NULL;
-	case PL_FOR_QUERY:
-		*more = row != NULL;
-		if (!row)
-			return NULL;
-		l->rows.first = row->next;
-		return gw_pl_assign_row(
-		    f, a, s->targets, &l->rows.shape, row->vals);
-	case PL_FOREACH:
-		*more = ex_array_next(&l->array, &v);
-		return *more ? assign_element(f, a, s->targets, v) : NULL;
-	default:
-		*more = true;
-		return s->sql ? gw_pl_test(f, a, s->sql, more) : NULL;
-	}
-}
-
-static struct err *
-loop(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
-{
-	struct arena *iteration = arena_new(a, "iteration");
-	struct loop l = {.stmt = s};
-	bool ran = false, more;
-
-	TRY(s->kind == PL_FOR_INTEGER ? open_range(f, a, &l)
-	    : s->kind == PL_FOR_QUERY ? open_query(f, a, &l)
-	    : s->kind == PL_FOREACH   ? open_array(f, a, &l)
-				      : NULL);
-	while (f->flow == PL_FLOW_NEXT) {
-		arena_reset(iteration);
-		TRY(gw_stmt_breathe(f->session->stmt, iteration));
-		TRY(advance(f, iteration, &l, &more));
-		if (!more)
-			break;
-		ran = true;
-		TRY(gw_pl_run(f, iteration, s->body));
-		if (f->flow == PL_FLOW_CONTINUE && f->leaves == s)
-			f->flow = PL_FLOW_NEXT;
-	}
-	if (s->kind != PL_LOOP)
-		gw_pl_set_found(f, ran);
+	(void)f, (void)a, (void)s;
 	return NULL;
 }
 
 /* ---- dispatch ---- */
 
-static const struct {
-	struct err *(*run)(
-	    struct pl_frame *f, struct arena *a, const struct pl_stmt *s);
-	const char *place;
-} kinds[] = {
-    [PL_BLOCK] = {block, "at statement block"},
-    [PL_ASSIGN] = {assign, "at assignment"},
-    [PL_IF] = {conditional, "at IF"},
-    [PL_CASE] = {conditional, "at CASE"},
-    [PL_LOOP] = {loop, "at LOOP"},
-    [PL_FOR_INTEGER] = {loop, "at FOR with integer loop variable"},
-    [PL_FOR_QUERY] = {loop, "at FOR over SELECT rows"},
-    [PL_FOREACH] = {loop, "at FOREACH over array"},
-    [PL_EXIT] = {leave, "at EXIT"},
-    [PL_CONTINUE] = {leave, "at CONTINUE"},
-    [PL_RETURN] = {return_value, "at RETURN"},
-    [PL_RETURN_NEXT] = {return_value, "at RETURN NEXT"},
-    [PL_RETURN_QUERY] = {gw_pl_return_query, "at RETURN QUERY"},
-    [PL_RAISE] = {gw_pl_raise, "at RAISE"},
-    [PL_ASSERT] = {gw_pl_assert, "at ASSERT"},
-    [PL_PERFORM] = {gw_pl_sql, "at PERFORM"},
-    [PL_SQL] = {gw_pl_sql, "at SQL statement"},
-    [PL_DIAGNOSTICS] = {gw_pl_diagnostics, "at GET DIAGNOSTICS"},
+static struct err *(*const kinds[])(
+    struct pl_frame *f, struct arena *a, const struct pl_stmt *s) = {
+    [PL_BLOCK] = block,
+    [PL_ASSIGN] = assign,
+    [PL_IF] = conditional,
+    [PL_CASE] = conditional,
+    [PL_LOOP] = gw_pl_loop,
+    [PL_FOR_INTEGER] = gw_pl_loop,
+    [PL_FOR_QUERY] = gw_pl_loop,
+    [PL_FOR_CURSOR] = gw_pl_loop,
+    [PL_FOREACH] = gw_pl_loop,
+    [PL_EXIT] = leave,
+    [PL_CONTINUE] = leave,
+    [PL_RETURN] = return_value,
+    [PL_RETURN_NEXT] = return_value,
+    [PL_RETURN_QUERY] = gw_pl_return_query,
+    [PL_RAISE] = gw_pl_raise,
+    [PL_ASSERT] = gw_pl_assert,
+    [PL_PERFORM] = gw_pl_sql,
+    [PL_SQL] = gw_pl_sql,
+    [PL_DIAGNOSTICS] = gw_pl_diagnostics,
+    [PL_OPEN] = gw_pl_open,
+    [PL_FETCH] = gw_pl_fetch,
+    [PL_CLOSE] = gw_pl_close,
+    [PL_COMMIT] = end_transaction,
+    [PL_ROLLBACK] = end_transaction,
+    [PL_NULL] = nothing,
 };
 
-static const char *
-place_of(const struct pl_stmt *s)
+struct err *
+gw_pl_tick(struct pl_frame *f)
 {
-	if (s->kind == PL_LOOP && s->sql)
-		return "at WHILE";
-	if (s->kind == PL_SQL && s->dynamic)
-		return "at EXECUTE";
-	if (s->kind == PL_FOR_QUERY && s->dynamic)
-		return "at FOR over EXECUTE statement";
-	return kinds[s->kind].place;
-}
+	struct gw_session *s = f->session;
 
-static struct err *
-step(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
-{
-	if (fiber_stack_left() < STACK_RESERVE)
-		return ERR(a, ERRCODE_STATEMENT_TOO_COMPLEX,
-		    "stack depth limit exceeded");
-	TRY(gw_stmt_breathe(f->session->stmt, a));
-	TRY(arena_check(a));
-	TRY(kinds[s->kind].run(f, a, s));
-	if (f->flow == PL_FLOW_EXIT && f->leaves == s)
-		f->flow = PL_FLOW_NEXT;
-	return NULL;
+	if (++s->plpgsql->ticks % TICKS &&
+	    arena_bytes(f->scratch) <= SCRATCH_MAX)
+		return NULL;
+	arena_reset(f->scratch);
+	TRY(gw_stmt_breathe(s->stmt, f->scratch));
+	return arena_check(f->scratch);
 }
 
 struct err *
-gw_pl_run(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
+gw_pl_run(struct pl_frame *f, const struct pl_stmt *s)
 {
-	struct arena *scratch = arena_new(a, "PL/pgSQL statement");
-	struct err *e = NULL;
+	if (fiber_stack_left() < STACK_RESERVE)
+		return ERR(f->scratch, ERRCODE_STATEMENT_TOO_COMPLEX,
+		    "stack depth limit exceeded");
+	for (; s && f->flow == PL_FLOW_NEXT; s = s->next) {
+		struct err *e = gw_pl_tick(f);
 
-	for (; s && !e && f->flow == PL_FLOW_NEXT; s = s->next) {
-		if (s->kind == PL_NULL)
-			continue;
-		arena_reset(scratch);
-		e = locate(f, step(f, scratch, s), s->line, place_of(s));
+		f->at = s;
+		if (e || (e = kinds[s->kind](f, f->scratch, s)))
+			return gw_pl_at(f, e, s);
+		if (f->flow == PL_FLOW_EXIT && f->leaves == s)
+			f->flow = PL_FLOW_NEXT;
 	}
-	if (e)
-		e = err_copy(a, e);
-	arena_free(scratch);
-	return e;
+	return NULL;
 }

@@ -1,5 +1,6 @@
-/* Runs the expressions and SQL statements of a program. */
+/* Runs the SQL statements of a program. */
 #include "gateway/plpgsql/frame.h"
+#include "sql/routine/call.h"
 
 #define NO_DATA_FOUND "P0002"
 #define TOO_MANY_ROWS "P0003"
@@ -43,20 +44,26 @@ row_ev(void *arg, struct arena *a, const struct gw_plan *plan,
 	return gw_pl_rows_add(r, a, vals, plan->n_columns);
 }
 
+struct ex_shape
+gw_pl_shape(struct arena *a, const struct gw_plan *plan)
+{
+	struct ex_field *fields =
+	    NEW_N(a, struct ex_field, plan->n_columns + 1);
+
+	for (uint32_t i = 0; i < plan->n_columns; i++)
+		fields[i] =
+		    (struct ex_field){arena_strdup(a, plan->columns[i].name),
+			plan->columns[i].type, plan->columns[i].typmod};
+	return (struct ex_shape){plan->n_columns, fields};
+}
+
 static void
 describe(struct pl_rows *r, const struct gw_portal *p)
 {
-	const struct gw_plan *plan = p->plan;
-	struct ex_field *fields =
-	    NEW_N(r->arena, struct ex_field, plan->n_columns + 1);
 	const char *count = p->done ? strrchr(p->tag, ' ') : NULL;
 
-	for (uint32_t i = 0; i < plan->n_columns; i++)
-		fields[i] = (struct ex_field){
-		    arena_strdup(r->arena, plan->columns[i].name),
-		    plan->columns[i].type, plan->columns[i].typmod};
-	r->has_columns = plan->columns != NULL;
-	r->shape = (struct ex_shape){plan->n_columns, fields};
+	r->has_columns = p->plan->columns != NULL;
+	r->shape = gw_pl_shape(r->arena, p->plan);
 	if (!count || !str_u64(str_c(count + 1), &r->processed))
 		r->processed = r->n;
 }
@@ -82,9 +89,6 @@ check_kind(struct arena *a, const struct sql_stmt *stmt)
 	switch (stmt->kind) {
 	case SQL_STMT_TRANSACTION:
 	case SQL_STMT_COPY:
-	case SQL_STMT_DECLARE:
-	case SQL_STMT_FETCH:
-	case SQL_STMT_CLOSE:
 	case SQL_STMT_USE:
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "%s is not supported in PL/pgSQL", sql_tag(stmt));
@@ -93,30 +97,24 @@ check_kind(struct arena *a, const struct sql_stmt *stmt)
 	}
 }
 
-/* A statement that is changing rows checks keys against the write buffer as it
- * was at its start, so nothing else may write until it ends. */
-static struct err *
-check_writes(struct pl_frame *f, struct arena *a, const struct gw_statement *st)
+struct err *
+gw_pl_check_writes(
+    struct pl_frame *f, struct arena *a, const struct gw_statement *st)
 {
 	const struct sql_prepared *pr = st->plan->prepared;
-	bool reads =
-	    st->stmt->kind == SQL_STMT_SHOW || (!pr->utility && !pr->writes);
+	enum sql_stmt_kind kind = st->stmt->kind;
+	bool reads = kind == SQL_STMT_SHOW || kind == SQL_STMT_FETCH ||
+		     kind == SQL_STMT_CLOSE || (!pr->utility && !pr->writes);
 
-	if (f->function->read_only && (!reads || pr->locks))
-		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "%s is not allowed in a non-volatile function",
-		    verb_of(st));
-	if (f->session->writer_waits && !reads)
-		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "%s is not supported in a function that is called by a "
-		    "data-modifying statement",
-		    verb_of(st));
-	return NULL;
+	if (!f->function->read_only || (reads && !pr->locks))
+		return NULL;
+	return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+	    "%s is not allowed in a non-volatile function", verb_of(st));
 }
 
-static struct err *
-run(struct pl_frame *f, struct arena *a, struct gw_statement *st,
-    struct val *params, struct pl_rows *rows)
+struct err *
+gw_pl_run_statement(struct pl_frame *f, struct arena *a,
+    struct gw_statement *st, struct val *params, struct pl_rows *rows)
 {
 	struct gw_session *s = f->session;
 	struct gw_sink sink = {row_ev, rows};
@@ -125,8 +123,10 @@ run(struct pl_frame *f, struct arena *a, struct gw_statement *st,
 	struct err *e;
 
 	TRY(check_kind(a, st->stmt));
+	TRY(gw_pl_enter(f, a));
+	TRY(gw_stmt_breathe(s->stmt, a));
 	TRY(gw_statement_plan(s, st, a));
-	TRY(check_writes(f, a, st));
+	TRY(gw_pl_check_writes(f, a, st));
 	pr = st->plan->prepared;
 	p = gw_portal_new(s, st);
 	p->params = params;
@@ -139,69 +139,44 @@ run(struct pl_frame *f, struct arena *a, struct gw_statement *st,
 	else
 		describe(rows, p);
 	gw_portal_free(p);
+	gw_pl_invalidate(f);
 	return e;
 }
 
-static struct err *
-in_statement(struct err *e, const char *text, bool is_expression)
-{
-	if (!e)
-		return NULL;
-	/* The position counts in this text, which the client has not sent. */
-	e->position = 0;
-	return gw_pl_context(
-	    e, arena_printf(e->arena, "SQL %s \"%s\"",
-		   is_expression ? "expression" : "statement", text));
-}
-
-static struct gw_statement *
-statement_new(struct pl_frame *f, const struct sql_stmt *stmt,
-    const struct val *params, uint32_t n)
-{
-	struct gw_statement *st = gw_statement_new(f->session);
-
-	st->stmt = stmt;
-	st->no_params = stmt->kind != SQL_STMT_PREPARE;
-	st->n_given = n;
-	st->given = NEW_N(st->arena, uint32_t, n + 1);
-	for (uint32_t i = 0; i < n; i++)
-		st->given[i] = params[i].type;
-	return st;
-}
-
-static struct err *
-run_static(struct pl_frame *f, struct arena *a, const struct pl_sql *sql,
+struct err *
+gw_pl_run_static(struct pl_frame *f, struct arena *a, const struct pl_sql *sql,
     struct pl_rows *rows)
 {
-	struct pl_cached *c = &f->cached[sql->index];
-	struct val *params = NEW_N(a, struct val, sql->n_params + 1);
-	uint64_t versions = 0;
+	struct pl_running running = {sql->text, sql->is_expression};
+	const char *cursor;
+	struct err *e;
 
-	for (uint32_t i = 0; i < sql->n_params; i++) {
-		const struct pl_param *param = &sql->params[i];
-		const struct pl_slot *slot = &f->slots[param->var->index];
-
-		/* SQLSTATE and SQLERRM have no value outside their handler. */
-		params[i] = slot->type.type ? slot->value : val_null(EX_TEXT);
-		param->binding->typmod = slot->type.typmod;
-		param->binding->shape = slot->shape;
-		versions += slot->version;
+	if (sql->cursor) {
+		TRY(gw_pl_cursor_name(f, a, sql->cursor, &cursor));
+		memcpy(sql->cursor_name, cursor, strlen(cursor) + 1);
 	}
-	if (!c->statement || c->versions != versions) {
-		gw_statement_unref(c->statement);
-		c->statement =
-		    statement_new(f, sql->stmt, params, sql->n_params);
-		c->versions = versions;
-	}
-	return in_statement(run(f, a, c->statement, params, rows), sql->text,
-	    sql->is_expression);
+	f->running = running;
+	e = gw_pl_run_statement(
+	    f, a, gw_pl_statement(f, a, sql), gw_pl_params(f, a, sql), rows);
+	f->running.text = NULL;
+	return gw_pl_in_sql(e, running);
 }
 
-void
-gw_pl_forget_plans(struct pl_frame *f)
+struct err *
+gw_pl_dynamic_inputs(struct pl_frame *f, struct arena *a,
+    const struct pl_stmt *s, const char **text, struct val **params)
 {
-	for (uint32_t i = 0; i < f->program->n_sql; i++)
-		gw_statement_unref(f->cached[i].statement);
+	struct val v;
+
+	*params = NEW_N(a, struct val, s->args.n + 1);
+	TRY(gw_pl_eval(f, a, s->sql, EX_TEXT, &v));
+	if (v.null)
+		return ERR(a, ERRCODE_NULL_VALUE_NOT_ALLOWED,
+		    "query string argument of EXECUTE is null");
+	*text = arena_cstr(a, v.u.s);
+	for (uint32_t i = 0; i < s->args.n; i++)
+		TRY(gw_pl_eval(f, a, s->args.items[i], 0, &(*params)[i]));
+	return NULL;
 }
 
 /* The result is that of the last statement in the string. */
@@ -209,29 +184,29 @@ static struct err *
 run_dynamic(struct pl_frame *f, struct arena *a, const struct pl_stmt *s,
     struct pl_rows *rows)
 {
-	struct val text, *params = NEW_N(a, struct val, s->args.n + 1);
-	const struct pl_rows empty = *rows;
+	struct pl_running running = {0};
+	struct pl_rows empty;
 	struct sql_stmt *stmts;
 	struct err *e;
 	size_t n = 0;
 
-	TRY(gw_pl_eval(f, a, s->sql, EX_TEXT, &text));
-	if (text.null)
-		return ERR(a, ERRCODE_NULL_VALUE_NOT_ALLOWED,
-		    "query string argument of EXECUTE is null");
-	for (uint32_t i = 0; i < s->args.n; i++)
-		TRY(gw_pl_eval(f, a, s->args.items[i], 0, &params[i]));
-	e = gw_session_parse(f->session, a, text.u.s, &stmts, &n);
+	TRY(gw_pl_dynamic_inputs(f, a, s, &running.text, &rows->using));
+	empty = *rows;
+	f->running = running;
+	e = gw_session_parse(f->session, a, str_c(running.text), &stmts, &n);
 	for (size_t i = 0; !e && i < n; i++) {
 		struct gw_statement *st =
-		    statement_new(f, &stmts[i], params, s->args.n);
+		    gw_pl_statement_new(f, rows->using, s->args.n);
 
+		st->stmt = &stmts[i];
+		st->no_params = stmts[i].kind != SQL_STMT_PREPARE;
 		*rows = empty;
 		rows->limit = i + 1 < n ? 0 : empty.limit;
-		e = run(f, a, st, params, rows);
+		e = gw_pl_run_statement(f, a, st, rows->using, rows);
 		gw_statement_unref(st);
 	}
-	return e ? in_statement(e, arena_cstr(a, text.u.s), false) : NULL;
+	f->running.text = NULL;
+	return gw_pl_in_sql(e, running);
 }
 
 struct err *
@@ -239,43 +214,123 @@ gw_pl_query(struct pl_frame *f, struct arena *a, const struct pl_stmt *s,
     struct pl_rows *rows)
 {
 	return s->dynamic ? run_dynamic(f, a, s, rows)
-			  : run_static(f, a, s->sql, rows);
+			  : gw_pl_run_static(f, a, s->sql, rows);
 }
 
-/* ---- expressions ---- */
+/* ---- CALL ---- */
 
-struct err *
-gw_pl_eval(struct pl_frame *f, struct arena *a, const struct pl_sql *sql,
-    uint32_t type, struct val *out)
+/* The argument that the statement gives for parameter i; or NULL. */
+static const struct sql_expr *
+argument_for(const struct sql_expr *call, uint32_t i, struct str name)
 {
-	struct pl_rows rows = {.arena = a, .limit = 2};
+	const char *const *names = call->u.call->arg_names;
 
-	*out = val_null(EX_TEXT);
-	TRY(run_static(f, a, sql, &rows));
-	if (rows.shape.n != 1)
-		return ERR(a, ERRCODE_SYNTAX_ERROR, "query returned %u columns",
-		    rows.shape.n);
-	if (rows.n > 1)
-		return ERR(a, ERRCODE_CARDINALITY_VIOLATION,
-		    "query returned more than one row");
-	*out =
-	    rows.n ? rows.first->vals[0] : val_null(rows.shape.fields[0].type);
-	return type ? gw_pl_convert(f, a, type, out) : NULL;
-}
-
-struct err *
-gw_pl_test(
-    struct pl_frame *f, struct arena *a, const struct pl_sql *sql, bool *out)
-{
-	struct val v;
-
-	*out = false;
-	TRY(gw_pl_eval(f, a, sql, EX_BOOL, &v));
-	*out = !v.null && v.u.b;
+	for (uint32_t k = 0; k < call->n_args; k++)
+		if (names && names[k] ? str_eq(str_c(names[k]), name) : k == i)
+			return call->args[k];
 	return NULL;
 }
 
-/* ---- statements ---- */
+/* The variable or field that e names; NULL if it is another expression. */
+static struct pl_target *
+target_of(struct arena *a, const struct pl_sql *sql, const struct sql_expr *e)
+{
+	struct pl_target *t = NEW(a, struct pl_target);
+
+	if (e && e->kind == SQL_E_PARAM) {
+		t->var = sql->params[e->u.param - 1].var;
+		return t;
+	}
+	if (!e || e->kind != SQL_E_COLUMN || !e->u.column.variable)
+		return NULL;
+	t->var = sql->params[e->u.column.variable->param - 1].var;
+	if (e->u.column.n > e->u.column.variable_parts) {
+		t->path = NEW(a, struct pl_step);
+		t->path->field = e->u.column.parts[e->u.column.n - 1];
+	}
+	return t;
+}
+
+static struct err *
+not_writable(struct arena *a, uint32_t i, struct str name)
+{
+	return ERR(a, ERRCODE_SYNTAX_ERROR,
+	    "procedure parameter %s is an output parameter but corresponding "
+	    "argument is not writable",
+	    name.len ? arena_printf(a, "\"%.*s\"", STR_FMT(name))
+		     : arena_printf(a, "%u", i + 1));
+}
+
+static struct err *
+output_targets(struct pl_frame *f, struct arena *a, const struct pl_sql *sql,
+    struct pl_target **out)
+{
+	struct gw_statement *st = gw_pl_statement(f, a, sql);
+	const struct cl_routine *r;
+
+	TRY(gw_pl_in_sql(gw_statement_plan(f->session, st, a),
+	    (struct pl_running){sql->text, false}));
+	r = sql_callable_of(st->plan->prepared->call)->routine;
+	for (uint32_t i = 0; i < r->n_args; i++) {
+		struct str name = r->args[i].name;
+
+		if (!cl_arg_is_output(&r->args[i]))
+			continue;
+		*out =
+		    target_of(a, sql, argument_for(sql->stmt->u.call, i, name));
+		if (!*out)
+			return not_writable(a, i, name);
+		if ((*out)->var->constant)
+			return ERR(a, "22005",
+			    "variable \"%s\" is declared CONSTANT",
+			    (*out)->var->name);
+		out = &(*out)->next;
+	}
+	return NULL;
+}
+
+static struct err *
+call_procedure(struct pl_frame *f, struct arena *a, const struct pl_sql *sql)
+{
+	struct pl_rows rows = {.arena = a};
+	struct pl_target *t = NULL;
+
+	TRY(output_targets(f, a, sql, &t));
+	TRY(gw_pl_run_static(f, a, sql, &rows));
+	for (uint32_t i = 0; t && rows.n && i < rows.shape.n; t = t->next)
+		TRY(gw_pl_assign(f, a, t, rows.first->vals[i++]));
+	return NULL;
+}
+
+/* ---- other statements ---- */
+
+/* Adds the parameters as the error's detail, under print_strict_params. */
+static struct err *
+with_params(struct pl_frame *f, const struct pl_stmt *s,
+    const struct pl_rows *rows, struct err *e)
+{
+	uint32_t n = s->dynamic ? s->args.n : s->sql->n_params;
+	struct buf b;
+
+	if (!f->program->print_strict_params || !n)
+		return e;
+	buf_init(&b, e->arena);
+	for (uint32_t i = 0; i < n; i++) {
+		const struct pl_var *var =
+		    s->dynamic ? NULL : s->sql->params[i].var;
+		const char *text = gw_pl_text(f, e->arena,
+		    var ? f->values[var->index] : rows->using[i], NULL);
+
+		buf_printf(&b, "%s%s = %s", i ? ", " : "",
+		    var ? var->name : arena_printf(e->arena, "$%u", i + 1),
+		    text ? "'" : "NULL");
+		for (const char *c = text; c && *c; c++)
+			buf_printf(&b, *c == '\'' ? "%c'" : "%c", *c);
+		if (text)
+			buf_u8(&b, '\'');
+	}
+	return err_detail(e, "parameters: %s", buf_cstr(&b));
+}
 
 static struct err *
 store_row(struct pl_frame *f, struct arena *a, const struct pl_stmt *s,
@@ -285,10 +340,11 @@ store_row(struct pl_frame *f, struct arena *a, const struct pl_stmt *s,
 		return ERR(a, ERRCODE_SYNTAX_ERROR,
 		    "INTO used with a command that cannot return data");
 	if (s->strict && !rows->n)
-		return ERR(a, NO_DATA_FOUND, "query returned no rows");
+		return with_params(f, s, rows,
+		    ERR(a, NO_DATA_FOUND, "query returned no rows"));
 	if (rows->n > 1 && rows->limit > 1) {
-		struct err *e =
-		    ERR(a, TOO_MANY_ROWS, "query returned more than one row");
+		struct err *e = with_params(f, s, rows,
+		    ERR(a, TOO_MANY_ROWS, "query returned more than one row"));
 
 		return s->dynamic ? e
 				  : err_hint(e, "Make sure the query returns a "
@@ -306,6 +362,8 @@ gw_pl_sql(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
 	struct pl_rows rows = {.arena = a, .discard = !s->targets};
 	struct err *e;
 
+	if (kind == SQL_STMT_CALL && !s->targets)
+		return call_procedure(f, a, s->sql);
 	if (s->targets)
 		rows.limit = s->strict || changes ? 2 : 1;
 	TRY(gw_pl_query(f, a, s, &rows));

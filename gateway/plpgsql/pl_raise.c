@@ -5,13 +5,6 @@
 #define RAISE_EXCEPTION   "P0001"
 #define ASSERT_FAILURE    "P0004"
 
-struct err *
-gw_pl_context(struct err *e, const char *line)
-{
-	return e->context ? err_context(e, "%s\n%s", e->context, line)
-			  : err_context(e, "%s", line);
-}
-
 /* Where an error keeps an item other than its SQLSTATE. */
 static const char **
 item_of(struct err *e, int item)
@@ -113,6 +106,7 @@ gw_pl_raise(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
 	e->severity = level == PL_WARNING  ? ERR_WARNING
 		      : level == PL_NOTICE ? ERR_NOTICE
 					   : ERR_INFO;
+	e->context = gw_pl_stack(f, a, NULL);
 	gw_session_notice(f->session, e);
 	/* The client sees progress at once, and a slow one slows the loop. */
 	gw_session_flush(f->session);
@@ -125,6 +119,8 @@ gw_pl_assert(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
 	struct val message = val_null(EX_TEXT);
 	bool holds;
 
+	if (gw_pl_setting_is(f->session, "plpgsql.check_asserts", "off"))
+		return NULL;
 	TRY(gw_pl_test(f, a, s->sql, &holds));
 	if (holds)
 		return NULL;
@@ -134,28 +130,32 @@ gw_pl_assert(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
 	    gw_pl_text(f, a, message, "assertion failed"));
 }
 
+static struct val
+diagnostic(struct pl_frame *f, struct arena *a, int item)
+{
+	const char *text;
+
+	if (item == PL_ROW_COUNT)
+		return val_int(EX_INT8, (int64_t)f->row_count);
+	if (item == PL_CALL_STACK)
+		text = gw_pl_stack(f, a, NULL);
+	else if (item == PL_CONTEXT)
+		text = gw_pl_stack(f, a, f->handled->context);
+	else if (item == PL_SQLSTATE)
+		text = f->handled->sqlstate;
+	else
+		text = *item_of(err_copy(a, f->handled), item);
+	return val_str(EX_TEXT, str_c(text ? text : ""));
+}
+
 struct err *
 gw_pl_diagnostics(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
 {
-	struct err *e;
-
-	if (!s->stacked) {
-		for (const struct pl_target *t = s->targets; t; t = t->next)
-			TRY(gw_pl_assign(
-			    f, a, t, val_int(EX_INT8, (int64_t)f->row_count)));
-		return NULL;
-	}
-	if (!f->handled)
+	if (s->stacked && !f->handled)
 		return ERR(a, NO_ACTIVE_HANDLER,
 		    "GET STACKED DIAGNOSTICS cannot be used outside an "
 		    "exception handler");
-	e = err_copy(a, f->handled);
-	for (const struct pl_target *t = s->targets; t; t = t->next) {
-		const char *text =
-		    t->item == PL_SQLSTATE ? e->sqlstate : *item_of(e, t->item);
-
-		TRY(gw_pl_assign(
-		    f, a, t, val_str(EX_TEXT, str_c(text ? text : ""))));
-	}
+	for (const struct pl_target *t = s->targets; t; t = t->next)
+		TRY(gw_pl_assign(f, a, t, diagnostic(f, a, t->item)));
 	return NULL;
 }

@@ -3,21 +3,41 @@
 #include "gateway/plpgsql/frame.h"
 #include "sql/bind/user_type.h"
 
-void
-gw_pl_env(const struct pl_frame *f, struct pl_env *env)
+/* How many of the latest shapes of records are searched for an equal one. */
+#define SHAPES_SEARCHED 64u
+#define BUFFER_MIN      512u
+
+/* Plans point to shapes, so these last as long as their instance. */
+struct pl_shape {
+	struct ex_shape shape;
+	struct pl_shape *next;
+};
+
+static void
+current_env(const struct pl_frame *f, struct pl_env *env)
 {
 	gw_session_env(f->session, gw_txn_catalog(f->session), &env->ex,
 	    env->path, &env->sql);
 }
 
-/* Conversions may wait for the catalog, so they get no catalog snapshot. */
-static const struct ex_env *
-settings(const struct pl_frame *f, struct arena *a)
+void
+gw_pl_load_settings(struct pl_frame *f)
 {
-	struct pl_env *env = NEW(a, struct pl_env);
+	const struct ex_env *caller = f->call->env;
+	struct pl_env env;
 
-	gw_pl_env(f, env);
-	return &env->ex;
+	current_env(f, &env);
+	f->ex = env.ex;
+	f->has_settings = true;
+	/* The name is in the catalog, which a wait may replace. */
+	if (!str_eq(f->in->schema, env.ex.schema))
+		f->in->schema = arena_str(f->in->arena, env.ex.schema);
+	if (env.ex.schema.p)
+		f->ex.schema = f->in->schema;
+	if (caller)
+		f->ex.statement_us = caller->statement_us;
+	if (caller && f->session->txn == GW_TXN_IDLE)
+		f->ex.now_us = caller->now_us;
 }
 
 struct err *
@@ -32,27 +52,25 @@ gw_pl_type(const struct pl_frame *f, struct arena *a, uint32_t oid,
 }
 
 struct err *
-gw_pl_convert(
-    const struct pl_frame *f, struct arena *a, uint32_t oid, struct val *v)
+gw_pl_convert(struct pl_frame *f, struct arena *a, uint32_t oid, struct val *v)
 {
 	struct sql_declared to;
 
 	if (v->type == oid)
 		return NULL;
 	TRY(gw_pl_type(f, a, oid, &to));
-	return sql_pl_convert(a, settings(f, a), *v, to, v);
+	return sql_pl_convert(a, gw_pl_settings(f), *v, to, v);
 }
 
 const char *
-gw_pl_text(
-    const struct pl_frame *f, struct arena *a, struct val v, const char *null)
+gw_pl_text(struct pl_frame *f, struct arena *a, struct val v, const char *null)
 {
 	struct buf text;
 
 	if (v.null)
 		return null;
 	buf_init(&text, a);
-	ex_out(&text, settings(f, a), v);
+	ex_out(&text, gw_pl_settings(f), v);
 	return buf_cstr(&text);
 }
 
@@ -67,7 +85,7 @@ type_of_relation(struct pl_frame *f, struct arena *a, const struct pl_var *var,
 	struct pl_env env;
 	uint32_t oid;
 
-	gw_pl_env(f, &env);
+	current_env(f, &env);
 	TRY(sql_user_type_find(a, &env.sql, &name.name, &oid));
 	if (!ex_type_is_record(oid))
 		return ERR(a, ERRCODE_UNDEFINED_TABLE,
@@ -97,7 +115,7 @@ resolve_type(struct pl_frame *f, struct arena *a, const struct pl_var *var,
 
 	switch (var->kind) {
 	case PL_TYPE_NAMED:
-		gw_pl_env(f, &env);
+		current_env(f, &env);
 		return sql_type_find(a, &env.sql, var->type_name, out);
 	case PL_TYPE_VARIABLE:
 		*out = f->slots[var->like->index].type;
@@ -110,10 +128,17 @@ resolve_type(struct pl_frame *f, struct arena *a, const struct pl_var *var,
 	}
 }
 
-struct err *
-gw_pl_declare(struct pl_frame *f, struct arena *a, const struct pl_var *var)
+static void
+set_type(struct pl_frame *f, struct pl_slot *slot, struct sql_declared type)
 {
-	struct pl_slot *slot = &f->slots[var->index];
+	f->in->types_version +=
+	    type.type != slot->type.type || type.typmod != slot->type.typmod;
+	slot->type = type;
+}
+
+static struct err *
+find_type(struct pl_frame *f, struct arena *a, const struct pl_var *var)
+{
 	struct sql_declared type;
 	struct err *e = resolve_type(f, a, var, &type);
 
@@ -124,15 +149,55 @@ gw_pl_declare(struct pl_frame *f, struct arena *a, const struct pl_var *var)
 		TRY(resolve_type(f, a, var, &type));
 	}
 	if (ex_type_is_polymorphic(type.type) || type.type == EX_VOID ||
-	    type.type == EX_UNKNOWN)
+	    type.type == EX_UNKNOWN || type.type == EX_TRIGGER)
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "variable \"%s\" has pseudo-type %s", var->name,
 		    ex_type_format(a, type.type, -1));
-	slot->version += slot->shape || type.type != slot->type.type ||
-			 type.typmod != slot->type.typmod;
-	slot->type = type;
+	if (var->kind != PL_TYPE_VARIABLE)
+		TRY(sql_check_collation(a, var->collation, type.type));
+	set_type(f, &f->slots[var->index], type);
+	return NULL;
+}
+
+static struct err *
+refresh_type(struct pl_frame *f, struct arena *a, const struct pl_var *var)
+{
+	struct gw_session *s = f->session;
+	struct pl_slot *slot = &f->slots[var->index];
+
+	if (!f->names)
+		f->names = 1 + gw_catalog_version(s->w->catalog) +
+			   s->columns.version + gw_session_names_version(s);
+	if (slot->names == f->names && var->kind != PL_TYPE_VARIABLE &&
+	    var->kind != PL_TYPE_ANY)
+		return NULL;
+	TRY(find_type(f, a, var));
+	slot->names = f->names;
+	return NULL;
+}
+
+struct err *
+gw_pl_declare(struct pl_frame *f, struct arena *a, const struct pl_var *var)
+{
+	struct pl_slot *slot = &f->slots[var->index];
+
+	TRY(refresh_type(f, a, var));
+	f->in->types_version += slot->shape != NULL;
 	slot->shape = NULL;
-	slot->value = val_null(type.type);
+	f->values[var->index] = val_null(slot->type.type);
+	return NULL;
+}
+
+struct err *
+gw_pl_lend(
+    struct pl_frame *f, struct arena *a, const struct pl_var *var, struct val v)
+{
+	TRY(gw_pl_declare(f, a, var));
+	if (v.null)
+		return NULL;
+	if (v.type != f->slots[var->index].type.type || v.type == EX_RECORD)
+		return gw_pl_set(f, a, var, v);
+	f->values[var->index] = v;
 	return NULL;
 }
 
@@ -150,22 +215,74 @@ same_shape(const struct ex_shape *x, const struct ex_shape *y)
 	return true;
 }
 
-/* Cached plans point to the old shape, so it stays allocated. */
+static const struct ex_shape *
+intern(struct pl_instance *in, struct ex_shape shape)
+{
+	struct pl_shape *known = in->shapes;
+	struct ex_field *fields;
+
+	for (uint32_t i = 0; known && i < SHAPES_SEARCHED; i++) {
+		if (same_shape(&known->shape, &shape))
+			return &known->shape;
+		known = known->next;
+	}
+	fields = NEW_N(in->arena, struct ex_field, shape.n + 1);
+	for (uint32_t i = 0; i < shape.n; i++)
+		fields[i] = (struct ex_field){
+		    arena_strdup(in->arena, shape.fields[i].name),
+		    shape.fields[i].type, -1};
+	known = NEW(in->arena, struct pl_shape);
+	*known = (struct pl_shape){{shape.n, fields}, in->shapes};
+	in->shapes = known;
+	in->resized = true;
+	return &known->shape;
+}
+
 static void
 set_shape(struct pl_frame *f, struct pl_slot *slot, struct ex_shape shape)
 {
-	struct ex_field *fields;
-
 	if (same_shape(slot->shape, &shape))
 		return;
-	fields = NEW_N(f->arena, struct ex_field, shape.n + 1);
-	for (uint32_t i = 0; i < shape.n; i++)
-		fields[i] = (struct ex_field){
-		    arena_strdup(f->arena, shape.fields[i].name),
-		    shape.fields[i].type, -1};
-	shape.fields = fields;
-	slot->shape = arena_dup(f->arena, &shape, sizeof shape);
-	slot->version++;
+	slot->shape = intern(f->in, shape);
+	f->in->types_version++;
+}
+
+/* Copies the bytes, which may lie in the slot's buffer, to that buffer. */
+static struct str
+keep_bytes(struct pl_frame *f, struct pl_slot *slot, struct str bytes)
+{
+	struct arena *old = NULL;
+
+	if (!slot->arena || bytes.len > slot->room ||
+	    slot->room / 4 > bytes.len + BUFFER_MIN) {
+		old = slot->arena;
+		slot->arena = arena_new(f->in->arena, "variable");
+		slot->room = BUFFER_MIN + bytes.len + bytes.len / 8;
+		slot->bytes = arena_alloc_raw(slot->arena, slot->room);
+		f->in->resized = true;
+	}
+	if (bytes.len)
+		memmove(slot->bytes, bytes.p, bytes.len);
+	arena_free(old);
+	return str_of(slot->bytes, bytes.len);
+}
+
+struct err *
+gw_pl_store(
+    struct pl_frame *f, struct arena *a, const struct pl_var *var, struct val v)
+{
+	if (v.null && var->not_null)
+		return ERR(a, ERRCODE_NULL_VALUE_NOT_ALLOWED,
+		    "null value cannot be assigned to variable \"%s\" declared "
+		    "NOT NULL",
+		    var->name);
+	if (v.null || !val_has_bytes(v.type)) {
+		f->values[var->index] = v;
+		return NULL;
+	}
+	v.u.s = keep_bytes(f, &f->slots[var->index], v.u.s);
+	f->values[var->index] = v;
+	return v.u.s.len > BUFFER_MIN ? arena_check(a) : NULL;
 }
 
 struct err *
@@ -173,109 +290,135 @@ gw_pl_set(
     struct pl_frame *f, struct arena *a, const struct pl_var *var, struct val v)
 {
 	struct pl_slot *slot = &f->slots[var->index];
-	struct arena *old = slot->arena;
 
-	if (var->kind == PL_TYPE_ANY) {
-		slot->version += slot->type.type != v.type;
-		slot->type = (struct sql_declared){v.type, -1, 0};
-	}
+	if (var->kind == PL_TYPE_ANY)
+		set_type(f, slot, (struct sql_declared){v.type, -1, 0});
 	if (slot->type.type == EX_RECORD && !v.null &&
 	    !ex_type_is_record(v.type))
 		return ERR(a, ERRCODE_DATATYPE_MISMATCH,
 		    "cannot assign non-composite value to a record variable");
-	TRY(sql_pl_convert(a, settings(f, a), v, slot->type, &v));
-	if (v.null && var->not_null)
-		return ERR(a, ERRCODE_NULL_VALUE_NOT_ALLOWED,
-		    "null value cannot be assigned to variable \"%s\" declared "
-		    "NOT NULL",
-		    var->name);
+	TRY(sql_pl_convert(a, gw_pl_settings(f), v, slot->type, &v));
 	if (v.type == EX_RECORD && !v.null)
 		set_shape(f, slot, ex_record_shape(a, v));
-	slot->arena = NULL;
-	if (!v.null && val_has_bytes(v.type)) {
-		slot->arena = arena_new(f->arena, "variable");
-		v = val_copy(slot->arena, v);
-	}
-	slot->value = v;
-	arena_free(old);
-	return NULL;
+	return gw_pl_store(f, a, var, v);
 }
 
 void
 gw_pl_set_found(struct pl_frame *f, bool found)
 {
-	f->slots[f->program->found->index].value = val_bool(found);
+	f->values[f->program->found->index] = val_bool(found);
 }
 
-/* Replaces *old by v, or its element if the target has subscripts. */
-static struct err *
-replace(struct pl_frame *f, struct arena *a, const struct pl_target *t,
-    struct val v, struct val *old)
-{
-	uint32_t n = t->subscripts.n;
-	struct val *subscripts;
-	struct pl_env env;
+/* ---- parts of variables ---- */
 
-	if (!n) {
-		*old = v;
-		return NULL;
-	}
-	subscripts = NEW_N(a, struct val, n);
-	for (uint32_t i = 0; i < n; i++)
-		TRY(gw_pl_eval(
-		    f, a, t->subscripts.items[i], 0, &subscripts[i]));
-	gw_pl_env(f, &env);
-	return sql_pl_set_element(a, &env.sql, old, subscripts, n, v);
+struct assignment {
+	struct pl_frame *f;
+	struct arena *a;
+	const struct pl_target *target;
+	struct val value;
+};
+
+static struct err *replace(
+    const struct assignment *s, const struct pl_step *step, struct val *old);
+
+static struct err *
+replace_element(
+    const struct assignment *s, const struct pl_step *step, struct val *old)
+{
+	struct val *bounds = NEW_N(s->a, struct val, step->bounds.n), part;
+	struct sql_env env = {0};
+
+	for (uint32_t i = 0; i < step->bounds.n; i++)
+		if (step->bounds.items[i])
+			TRY(gw_pl_eval(
+			    s->f, s->a, step->bounds.items[i], 0, &bounds[i]));
+	env.ex = gw_pl_settings(s->f);
+	env.catalog = gw_txn_catalog(s->f->session);
+	if (step->next)
+		TRY(sql_pl_subscript(
+		    s->a, &env, step, bounds, false, old, &part));
+	TRY(replace(s, step->next, &part));
+	env.ex = gw_pl_settings(s->f);
+	env.catalog = gw_txn_catalog(s->f->session);
+	return sql_pl_subscript(s->a, &env, step, bounds, true, old, &part);
 }
 
 static struct err *
-assign_field(struct pl_frame *f, struct arena *a, const struct pl_target *t,
-    struct val v)
+fields_of(const struct assignment *s, const struct pl_step *step,
+    struct val old, struct ex_user_type *row)
 {
-	const struct pl_slot *slot = &f->slots[t->var->index];
-	uint32_t type = slot->type.type, i = 0;
-	struct ex_user_type row = {0};
+	const struct pl_var *var = s->target->var;
+	const struct ex_shape *shape = s->f->slots[var->index].shape;
+	bool top = step == s->target->path;
+
+	*row = (struct ex_user_type){0};
+	if (!ex_type_is_record(old.type) && top)
+		return ERR(s->a, ERRCODE_SYNTAX_ERROR,
+		    "\"%s.%s\" is not a known variable", var->name,
+		    step->field);
+	if (!ex_type_is_record(old.type))
+		return ERR(s->a, ERRCODE_DATATYPE_MISMATCH,
+		    "cannot assign to field \"%s\" of column \"%s\" because "
+		    "its "
+		    "type %s is not a composite type",
+		    step->field, var->name, ex_type_format(s->a, old.type, -1));
+	if (old.type != EX_RECORD)
+		return ex_user_type_get(s->a, old.type, row);
+	if (top ? !shape : old.null)
+		return ERR(s->a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+		    "record \"%s\" is not assigned yet", var->name);
+	row->shape = top ? *shape : ex_record_shape(s->a, old);
+	return NULL;
+}
+
+static struct err *
+replace_field(
+    const struct assignment *s, const struct pl_step *step, struct val *old)
+{
+	struct arena *a = s->a;
+	struct ex_user_type row;
 	struct val *fields;
+	uint32_t i = 0;
 
-	if (!ex_type_is_record(type))
-		return ERR(a, ERRCODE_SYNTAX_ERROR,
-		    "\"%s.%s\" is not a known variable", t->var->name,
-		    t->field);
-	if (type != EX_RECORD)
-		TRY(ex_user_type_get(a, type, &row));
-	else if (slot->shape)
-		row.shape = *slot->shape;
-	else
-		return ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-		    "record \"%s\" is not assigned yet", t->var->name);
-	while (
-	    i < row.shape.n && strcmp(row.shape.fields[i].name, t->field) != 0)
+	TRY(fields_of(s, step, *old, &row));
+	while (i < row.shape.n &&
+	       strcmp(row.shape.fields[i].name, step->field) != 0)
 		i++;
 	if (i == row.shape.n)
 		return ERR(a, ERRCODE_UNDEFINED_COLUMN,
-		    "record \"%s\" has no field \"%s\"", t->var->name,
-		    t->field);
+		    "record \"%s\" has no field \"%s\"", s->target->var->name,
+		    step->field);
 	fields = NEW_N(a, struct val, row.shape.n);
-	TRY(ex_record_spread(a, slot->value, &row.shape, fields));
-	TRY(replace(f, a, t, v, &fields[i]));
-	TRY(sql_pl_convert(a, settings(f, a), fields[i],
+	TRY(ex_record_spread(a, *old, &row.shape, fields));
+	TRY(replace(s, step->next, &fields[i]));
+	TRY(sql_pl_convert(a, gw_pl_settings(s->f), fields[i],
 	    (struct sql_declared){row.shape.fields[i].type,
 		row.shape.fields[i].typmod, row.domains ? row.domains[i] : 0},
 	    &fields[i]));
-	TRY(ex_record_make(a, type, &row.shape, fields, row.shape.n, &v));
-	return gw_pl_set(f, a, t->var, v);
+	return ex_record_make(
+	    a, old->type, &row.shape, fields, row.shape.n, old);
+}
+
+/* Replaces the part of *old that the steps lead to. */
+static struct err *
+replace(const struct assignment *s, const struct pl_step *step, struct val *old)
+{
+	if (step)
+		return step->field ? replace_field(s, step, old)
+				   : replace_element(s, step, old);
+	*old = s->value;
+	return NULL;
 }
 
 struct err *
 gw_pl_assign(struct pl_frame *f, struct arena *a, const struct pl_target *t,
     struct val v)
 {
-	struct val value = f->slots[t->var->index].value;
+	struct assignment s = {f, a, t, v};
+	struct val whole = f->values[t->var->index];
 
-	if (t->field)
-		return assign_field(f, a, t, v);
-	TRY(replace(f, a, t, v, &value));
-	return gw_pl_set(f, a, t->var, value);
+	TRY(replace(&s, t->path, &whole));
+	return gw_pl_set(f, a, t->var, whole);
 }
 
 struct err *
@@ -291,7 +434,7 @@ gw_pl_assign_row(struct pl_frame *f, struct arena *a, const struct pl_target *t,
 			nulls[i] = val_null(shape->fields[i].type);
 		vals = nulls;
 	}
-	if (!t->field && !t->next &&
+	if (!t->path && !t->next &&
 	    ex_type_is_record(f->slots[t->var->index].type.type)) {
 		TRY(ex_record_make(a, EX_RECORD, shape, vals, shape->n, &row));
 		return gw_pl_set(f, a, t->var, row);

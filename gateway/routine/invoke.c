@@ -74,9 +74,9 @@ run_body(struct gw_invocation *in, struct arena *a, struct val *out)
 		call.returns = declared_oid(f->result);
 		call.columns = f->shape;
 	}
-	(void)call;
-	return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-	    "stored routines in PL/pgSQL are not supported yet");
+	if (in->session->nesting.portal)
+		call.env = &in->session->nesting.portal->ex;
+	return gw_pl_call(in->session, a, &call, out);
 }
 
 /* ---- SET clauses ---- */

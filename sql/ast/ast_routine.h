@@ -81,6 +81,7 @@ enum sql_name_conflict {
 struct sql_variable {
 	uint32_t param; /* from 1 */
 	enum sql_name_conflict conflict;
+	const struct sql_name *collation; /* as declared, or NULL */
 	/* The interpreter sets these before the statement is bound. */
 	int32_t typmod;
 	const struct ex_shape *shape; /* of an assigned `record`; else NULL */

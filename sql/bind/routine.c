@@ -1,5 +1,6 @@
 #include "sql/bind/routine.h"
 
+#include "expr/text/collation.h"
 #include "sql/ast/ast_routine.h"
 #include "sql/bind/user_value.h"
 
@@ -36,6 +37,8 @@ sql_bind_variable(struct sql_bind *b, const struct sql_expr *e, bool is_column,
 	TRY(sql_param_ref(b, &param, &x));
 	x->typmod = v->typmod;
 	x->shape = v->shape;
+	if (v->collation)
+		ex_collation_find(str_c(v->collation->name), &x->collation.id);
 	if (used < e->u.column.n || e->u.column.star) {
 		if (!ex_type_is_record(x->type))
 			return NULL;

@@ -158,6 +158,8 @@ for_head(struct pl_parser *p, struct pl_stmt *s)
 	TRY(sql_pl_text(&ahead, "loop ..", &head));
 	if (sql_pl_at(&ahead, ".."))
 		return for_integer(p, s);
+	if (sql_pl_at_cursor_loop(p))
+		return sql_pl_cursor_loop(p, s);
 	s->kind = PL_FOR_QUERY;
 	e = sql_pl_targets(p, &s->targets);
 	if (e && !s->targets->var)
@@ -174,8 +176,17 @@ foreach_head(struct pl_parser *p, struct pl_stmt *s)
 {
 	s->kind = PL_FOREACH;
 	TRY(sql_pl_targets(p, &s->targets));
-	if (sql_pl_at(p, "slice"))
-		return sql_pl_unsupported(p, "FOREACH with SLICE");
+	if (sql_pl_accept(p, "slice")) {
+		uint64_t n;
+
+		if (!str_u64(str_of(p->lexer.text.p + p->token.start,
+				 p->token.end - p->token.start),
+			&n) ||
+		    n > INT32_MAX)
+			return sql_pl_error(p, "syntax error");
+		s->slice = (uint32_t)n;
+		sql_pl_advance(p);
+	}
 	TRY(sql_pl_expect(p, "in"));
 	TRY(sql_pl_expect(p, "array"));
 	return sql_pl_expr(p, "loop", &s->sql);
@@ -237,6 +248,27 @@ statement(struct pl_parser *p, struct pl_stmt **out)
 /* ---- the body ---- */
 
 static struct err *
+trigger_variables(struct pl_parser *p)
+{
+	static const struct {
+		const char *name;
+		uint32_t type; /* 0: the table's row type */
+	} vars[PL_TRIGGER_VARS] = {{"new", 0}, {"old", 0}, {"tg_name", EX_NAME},
+	    {"tg_when", EX_TEXT}, {"tg_level", EX_TEXT}, {"tg_op", EX_TEXT},
+	    {"tg_relid", EX_OID}, {"tg_relname", EX_NAME},
+	    {"tg_table_name", EX_NAME}, {"tg_table_schema", EX_NAME},
+	    {"tg_nargs", EX_INT4}, {"tg_argv", EX_TEXT_ARRAY}};
+	uint32_t row =
+	    p->function->row_type ? p->function->row_type : EX_RECORD;
+	struct pl_var *v;
+
+	for (size_t i = 0; i < PL_TRIGGER_VARS; i++)
+		TRY(sql_pl_declare(
+		    p, vars[i].name, vars[i].type ? vars[i].type : row, &v));
+	return NULL;
+}
+
+static struct err *
 implicit_variables(struct pl_parser *p)
 {
 	const struct pl_function *f = p->function;
@@ -253,9 +285,29 @@ implicit_variables(struct pl_parser *p)
 			p->scope->names = arena_dup(p->arena, &n, sizeof n);
 		}
 	}
+	if (f->polymorphic_result)
+		TRY(sql_pl_declare(p, "$0", f->returns, &v));
 	TRY(sql_pl_declare(p, "found", EX_BOOL, &v));
 	p->program->found = v;
+	if (f->returns == EX_TRIGGER)
+		TRY(trigger_variables(p));
 	return NULL;
+}
+
+static struct err *
+option(struct pl_parser *p)
+{
+	if (sql_pl_accept(p, "option"))
+		return sql_pl_expect(p, "dump");
+	if (sql_pl_accept(p, "print_strict_params")) {
+		p->program->print_strict_params = sql_pl_at(p, "on");
+		return sql_pl_expect(p, "on off");
+	}
+	TRY(sql_pl_expect(p, "variable_conflict"));
+	p->conflict = sql_pl_at(p, "use_column")     ? SQL_NAME_COLUMN
+		      : sql_pl_at(p, "use_variable") ? SQL_NAME_VARIABLE
+						     : SQL_NAME_AMBIGUOUS;
+	return sql_pl_expect(p, "error use_column use_variable");
 }
 
 static struct err *
@@ -263,15 +315,9 @@ body(struct pl_parser *p)
 {
 	TRY(implicit_variables(p));
 	sql_pl_advance(p);
-	while (sql_pl_accept(p, "#")) {
-		if (!sql_pl_accept(p, "variable_conflict"))
-			return sql_pl_unsupported(p, "this compiler option");
-		p->conflict = sql_pl_at(p, "use_column") ? SQL_NAME_COLUMN
-			      : sql_pl_at(p, "use_variable")
-				  ? SQL_NAME_VARIABLE
-				  : SQL_NAME_AMBIGUOUS;
-		TRY(sql_pl_expect(p, "error use_column use_variable"));
-	}
+	p->program->print_strict_params = p->function->print_strict_params;
+	while (sql_pl_accept(p, "#"))
+		TRY(option(p));
 	TRY(statement(p, &p->program->block));
 	(void)sql_pl_accept(p, ";");
 	return p->token.kind == SQL_TOK_END ? NULL
@@ -288,6 +334,7 @@ sql_pl_parse(
 	    .program = NEW(a, struct pl_program),
 	    .lexer = {.text = str_c(f->body)},
 	    .line = 1,
+	    .conflict = f->conflict,
 	    .scope = &scope};
 	struct err *e = body(&p);
 
@@ -306,7 +353,7 @@ sql_pl_function_copy(struct arena *a, const struct pl_function *f)
 {
 	struct pl_function copy = *f;
 
-	copy.name = arena_strdup(a, f->name);
+	copy.name = f->name ? arena_strdup(a, f->name) : NULL;
 	copy.body = arena_strdup(a, f->body);
 	copy.args = NEW_N(a, struct pl_arg, f->n_args + 1);
 	for (uint32_t i = 0; i < f->n_args; i++) {

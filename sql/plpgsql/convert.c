@@ -68,22 +68,30 @@ sql_pl_convert(struct arena *a, const struct ex_env *ex, struct val v,
 }
 
 struct err *
-sql_pl_set_element(struct arena *a, const struct sql_env *env,
-    struct val *container, const struct val *subscripts, uint32_t n,
-    struct val value)
+sql_pl_subscript(struct arena *a, const struct sql_env *env,
+    const struct pl_step *step, const struct val *bounds, bool replace,
+    struct val *container, struct val *part)
 {
 	struct sql_bind b = {.arena = a, .env = env};
 	struct ex_ctx ctx = {.arena = a, .env = env->ex};
-	struct expr **operands = NEW_N(a, struct expr *, 2 * n + 1);
+	uint32_t n = step->bounds.n;
+	struct expr **operands = NEW_N(a, struct expr *, n + 1);
 	struct sql_subscripts s;
 
 	operands[0] = ex_const(a, *container);
-	for (uint32_t i = 0; i < n; i++)
-		operands[2 * i + 2] = ex_const(a, subscripts[i]);
-	TRY(sql_subscripts_of(&b, operands, 2 * n + 1, &s));
+	for (uint32_t i = 0; i < n; i++) {
+		if (step->bounds.items[i])
+			operands[i + 1] = ex_const(a, bounds[i]);
+		else if (step->colons >> i / 2 & 1)
+			operands[i + 1] = ex_const(a, val_null(EX_UNKNOWN));
+	}
+	TRY(sql_subscripts_of(&b, operands, n + 1, &s));
+	if (!replace)
+		return ex_eval(
+		    &ctx, sql_subscript_get(&b, operands[0], &s), part);
 	TRY(sql_pl_convert(
-	    a, env->ex, value, (struct sql_declared){s.type, -1, 0}, &value));
+	    a, env->ex, *part, (struct sql_declared){s.type, -1, 0}, part));
 	return ex_eval(&ctx,
-	    sql_subscript_set(&b, operands[0], &s, ex_const(a, value)),
+	    sql_subscript_set(&b, operands[0], &s, ex_const(a, *part)),
 	    container);
 }

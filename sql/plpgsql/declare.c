@@ -53,6 +53,7 @@ copied_type(struct pl_parser *p, struct pl_var *v)
 	if (v->kind == PL_TYPE_COLUMN) {
 		v->like = sql_pl_lookup(p, names, n, &used);
 		if (v->like && used == n) {
+			v->collation = v->like->collation;
 			v->kind = PL_TYPE_VARIABLE;
 			return NULL;
 		}
@@ -67,8 +68,8 @@ copied_type(struct pl_parser *p, struct pl_var *v)
 	return NULL;
 }
 
-static struct err *
-declared_type(struct pl_parser *p, struct pl_var *v)
+struct err *
+sql_pl_type(struct pl_parser *p, const char *until, struct pl_var *v)
 {
 	const struct sql_expr *e;
 	struct pl_sql *cast;
@@ -77,12 +78,12 @@ declared_type(struct pl_parser *p, struct pl_var *v)
 	TRY(copied_type(p, v));
 	if (v->kind != PL_TYPE_KNOWN)
 		return NULL;
-	if (sql_pl_at(p, "record") && sql_pl_second_is(p, "; := = default")) {
+	if (sql_pl_at(p, "record") && sql_pl_second_is(p, until)) {
 		v->oid = EX_RECORD;
 		sql_pl_advance(p);
 		return NULL;
 	}
-	TRY(sql_pl_text(p, "; collate not := = default", &text));
+	TRY(sql_pl_text(p, until, &text));
 	TRY(sql_pl_fragment(p,
 	    str_c(arena_printf(p->arena, "CAST(NULL AS %.*s)", STR_FMT(text))),
 	    true, &cast));
@@ -113,21 +114,37 @@ alias(struct pl_parser *p, const char *name)
 	return NULL;
 }
 
+static struct err *
+collation(struct pl_parser *p, struct pl_var *v)
+{
+	struct sql_name *n = NEW(p->arena, struct sql_name);
+
+	v->collation = n;
+	TRY(sql_pl_name(p, &n->name));
+	if (!sql_pl_accept(p, "."))
+		return NULL;
+	n->schema = n->name;
+	return sql_pl_name(p, &n->name);
+}
+
 /* The variable becomes visible after its initial value. */
 static struct err *
 variable(struct pl_parser *p, const char *name, struct pl_var **out)
 {
 	struct pl_var *v;
 
-	if (sql_pl_at(p, "cursor scroll no"))
-		return sql_pl_unsupported(p, "a cursor variable");
 	TRY(sql_pl_declare(p, NULL, 0, out));
 	v = *out;
 	v->name = name;
+	if (sql_pl_at(p, "cursor scroll no")) {
+		TRY(sql_pl_cursor_definition(p, v));
+		add_name(p, name, v);
+		return NULL;
+	}
 	v->constant = sql_pl_accept(p, "constant");
-	TRY(declared_type(p, v));
-	if (sql_pl_at(p, "collate"))
-		return sql_pl_unsupported(p, "COLLATE in a declaration");
+	TRY(sql_pl_type(p, "; collate not := = default", v));
+	if (sql_pl_accept(p, "collate"))
+		TRY(collation(p, v));
 	v->not_null = sql_pl_accept(p, "not");
 	if (v->not_null)
 		TRY(sql_pl_expect(p, "null"));

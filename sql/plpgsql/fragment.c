@@ -40,6 +40,7 @@ add_param(struct pl_parser *p, struct pl_sql *sql, const struct pl_var *v,
 	sql->params[sql->n_params++] = (struct pl_param){v, binding};
 	binding->param = sql->n_params;
 	binding->conflict = p->conflict;
+	binding->collation = v->collation;
 	return binding;
 }
 
@@ -65,8 +66,21 @@ mark_variable(
 static bool
 takes_variables(const struct sql_stmt *s)
 {
-	return s->kind <= SQL_STMT_EXPLAIN ||
+	return s->kind <= SQL_STMT_EXPLAIN || s->kind == SQL_STMT_CALL ||
 	       (s->kind == SQL_STMT_CREATE_TABLE && s->u.create_table->as);
+}
+
+static void
+bind_current_of(struct pl_parser *p, struct pl_sql *sql, struct sql_stmt *s)
+{
+	const char **name = s->kind == SQL_STMT_UPDATE
+				? &s->u.update->current_of
+			    : s->kind == SQL_STMT_DELETE ? &s->u.del->current_of
+							 : NULL;
+	uint32_t used;
+
+	if (name && *name && (sql->cursor = sql_pl_lookup(p, name, 1, &used)))
+		*name = sql->cursor_name = arena_alloc(p->arena, PL_NAME_SIZE);
 }
 
 static struct err *
@@ -107,6 +121,7 @@ sql_pl_fragment(
 	if (!sql_pg_parse(p->arena, &in, &stmts, &n) && n == 1 &&
 	    takes_variables(stmts)) {
 		sql->stmt = stmts;
+		bind_current_of(p, sql, stmts);
 		return bind_variables(p, sql, &columns);
 	}
 	/* This also knows skaidb's own syntax. */
@@ -157,12 +172,14 @@ sql_pl_target(struct pl_parser *p, struct pl_target **out)
 		return ERR(p->arena, ERRCODE_SYNTAX_ERROR,
 		    "\"%s%s%s\" is not a known variable", names[0],
 		    n > 1 ? "." : "", n > 1 ? names[1] : "");
-	if (n > used + 1 || sql_pl_at(p, "."))
-		return sql_pl_unsupported(p, "assignment to a nested field");
 	if (t->var->constant)
 		return ERR(p->arena, "22005",
 		    "variable \"%s\" is declared CONSTANT", t->var->name);
-	t->field = n > used ? names[used] : NULL;
+	while (n > used) {
+		struct pl_step step = {.field = names[--n], .next = t->path};
+
+		t->path = arena_dup(p->arena, &step, sizeof step);
+	}
 	return arena_check(p->arena);
 }
 

@@ -77,8 +77,21 @@ struct err *sql_pl_targets(struct pl_parser *p, struct pl_target **out);
 /* Adds a variable to the innermost scope; a NULL name is not visible. */
 struct err *sql_pl_declare(
     struct pl_parser *p, const char *name, uint32_t type, struct pl_var **out);
+/* The type of v, which ends before `until`. */
+struct err *sql_pl_type(
+    struct pl_parser *p, const char *until, struct pl_var *v);
 /* The declarations up to BEGIN. */
 struct err *sql_pl_declarations(struct pl_parser *p, struct pl_var **out);
+
+/* ---- cursors.c ---- */
+
+/* What follows the name in the declaration of a bound cursor. */
+struct err *sql_pl_cursor_definition(struct pl_parser *p, struct pl_var *v);
+/* OPEN, FETCH, MOVE or CLOSE. */
+struct err *sql_pl_cursor_statement(struct pl_parser *p, struct pl_stmt *s);
+/* After FOR: whether `name IN cursor` is next, and its parser. */
+bool sql_pl_at_cursor_loop(const struct pl_parser *p);
+struct err *sql_pl_cursor_loop(struct pl_parser *p, struct pl_stmt *s);
 
 /* ---- simple.c ---- */
 

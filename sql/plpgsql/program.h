@@ -27,7 +27,45 @@ struct pl_function {
 	uint32_t returns;
 	uint32_t owner; /* a role; 0 for a DO block */
 	bool returns_set, strict, read_only, security_definer;
+	bool procedure;
+	bool polymorphic_result; /* it has the variable $0 */
+	/* A trigger function returns EX_TRIGGER, and this is the type of NEW.
+	 */
+	uint32_t row_type;
+	/* The defaults of the options that a body may set. */
+	enum sql_name_conflict conflict;
+	bool print_strict_params;
 };
+
+/* The variables of a trigger function, which follow FOUND. */
+enum pl_trigger_var {
+	PL_NEW,
+	PL_OLD,
+	PL_TG_NAME,
+	PL_TG_WHEN,
+	PL_TG_LEVEL,
+	PL_TG_OP,
+	PL_TG_RELID,
+	PL_TG_RELNAME,
+	PL_TG_TABLE_NAME,
+	PL_TG_TABLE_SCHEMA,
+	PL_TG_NARGS,
+	PL_TG_ARGV,
+	PL_TRIGGER_VARS
+};
+
+enum pl_scroll { PL_SCROLL_DEFAULT, PL_SCROLL, PL_NO_SCROLL };
+
+/* The definition of a bound cursor. */
+struct pl_cursor {
+	struct pl_sql *query;
+	struct pl_var *args;
+	uint32_t n_args;
+	enum pl_scroll scroll;
+};
+
+/* Room for the name of a cursor, with its NUL. */
+#define PL_NAME_SIZE 64u
 
 enum pl_type_kind {
 	PL_TYPE_KNOWN,    /* oid */
@@ -49,6 +87,8 @@ struct pl_var {
 	struct sql_name table;
 	const char *column;
 	bool constant, not_null;
+	const struct sql_name *collation; /* or NULL */
+	struct pl_cursor *cursor;         /* or NULL */
 	struct pl_sql *initial; /* or NULL */
 	struct pl_var *next;    /* of the same block */
 };
@@ -67,6 +107,10 @@ struct pl_sql {
 	bool is_expression;
 	struct pl_param *params;
 	uint32_t n_params;
+	/* WHERE CURRENT OF a variable. `stmt` refers to cursor_name, which the
+	 * interpreter fills in before each run. */
+	const struct pl_var *cursor;
+	char *cursor_name;
 };
 
 struct pl_exprs {
@@ -74,11 +118,19 @@ struct pl_exprs {
 	uint32_t n, cap;
 };
 
-/* variable[.field][subscript]... */
+/* One step from a value to a part of it: a field, or a run of subscripts. */
+struct pl_step {
+	const char *field; /* NULL: subscripts */
+	/* A lower and an upper bound for each subscript; either may be NULL. */
+	struct pl_exprs bounds;
+	uint32_t colons; /* bit i: subscript i has a colon */
+	struct pl_step *next;
+};
+
+/* A variable, or a part of one. */
 struct pl_target {
 	const struct pl_var *var;
-	const char *field; /* or NULL */
-	struct pl_exprs subscripts;
+	struct pl_step *path; /* or NULL */
 	int item; /* GET DIAGNOSTICS: an enum pl_item */
 	struct pl_target *next;
 };
@@ -95,7 +147,8 @@ enum pl_item {
 	PL_TABLE,
 	PL_SCHEMA,
 	PL_CONTEXT,
-	PL_ROW_COUNT
+	PL_ROW_COUNT,
+	PL_CALL_STACK
 };
 #define PL_RAISE_OPTIONS PL_CONTEXT
 
@@ -125,7 +178,8 @@ enum pl_kind {
 	PL_LOOP,        /* body; sql for WHILE */
 	PL_FOR_INTEGER, /* var, args (from, to, [step]), reverse, body */
 	PL_FOR_QUERY,   /* targets, query, body */
-	PL_FOREACH,     /* targets, sql, body */
+	PL_FOR_CURSOR,  /* cursor, args, var (also in targets), body */
+	PL_FOREACH,     /* targets, slice, sql, body */
 	PL_EXIT,        /* leaves, [sql] */
 	PL_CONTINUE,    /* leaves, [sql] */
 	PL_RETURN,      /* [sql] */
@@ -136,6 +190,11 @@ enum pl_kind {
 	PL_PERFORM,      /* query */
 	PL_SQL,          /* query, [targets], strict */
 	PL_DIAGNOSTICS,  /* targets, stacked */
+	PL_OPEN,     /* cursor; args if it is bound, else scroll and query */
+	PL_FETCH,    /* cursor, fetch, [sql] (the count), [targets] */
+	PL_CLOSE,    /* cursor */
+	PL_COMMIT,   /* chain */
+	PL_ROLLBACK, /* chain */
 	PL_NULL
 };
 
@@ -151,7 +210,11 @@ struct pl_stmt {
 	struct pl_stmt *body;
 	const struct pl_stmt *leaves;
 	struct pl_raise *raise;
-	bool dynamic, strict, reverse, stacked;
+	const struct pl_var *cursor;
+	struct sql_fetch *fetch;
+	enum pl_scroll scroll;
+	uint32_t slice;
+	bool dynamic, strict, reverse, stacked, chain;
 	struct pl_stmt *next;
 };
 
@@ -159,7 +222,8 @@ struct pl_program {
 	struct pl_stmt *block;
 	struct pl_var **vars;
 	uint32_t n_vars, n_sql;
-	const struct pl_var *found;
+	const struct pl_var *found; /* follows the arguments and $0 */
+	bool print_strict_params;
 };
 
 /* Parses f->body, which is valid UTF-8, and the SQL in it. 42601 for syntax
@@ -170,6 +234,24 @@ struct err *sql_pl_parse(
 struct pl_function sql_pl_function_copy(
     struct arena *a, const struct pl_function *f);
 uint32_t sql_pl_count_outputs(const struct pl_function *f);
+
+/* ---- direct.c ---- */
+
+/* A simple expression reads no table and returns exactly one value. */
+struct pl_simple {
+	struct expr *expr; /* column i is variable i; NULL: it is not simple */
+	bool mutable;      /* it calls a function that is not immutable */
+	bool has_effects;  /* it may run statements or change the session */
+	/* It may call a routine that reads with its caller's snapshot. */
+	bool needs_snapshot;
+};
+
+/* The simple form of `sql`, which was prepared as `pr`; made in `a`. */
+struct pl_simple sql_pl_simplify(struct arena *a, const struct ex_env *ex,
+    const struct pl_sql *sql, const struct sql_prepared *pr);
+/* e with an immutable cast that does what sql_pl_convert would; else NULL. */
+struct expr *sql_pl_cast(struct arena *a, const struct ex_env *ex,
+    struct expr *e, struct sql_declared to);
 
 /* ---- conditions.c ---- */
 
@@ -190,9 +272,10 @@ struct err *sql_pl_convert(struct arena *a, const struct ex_env *ex,
  * values are ignored. */
 struct err *sql_pl_make_row(struct arena *a, const struct ex_env *ex,
     uint32_t type, const struct val *vals, uint32_t n, struct val *out);
-/* Replaces *container by a copy with `value` at the n subscripts. */
-struct err *sql_pl_set_element(struct arena *a, const struct sql_env *env,
-    struct val *container, const struct val *subscripts, uint32_t n,
-    struct val value);
+/* Reads the part of *container that a step's subscripts select into *part, or
+ * with `replace` puts *part there. `bounds` are the values of step->bounds. */
+struct err *sql_pl_subscript(struct arena *a, const struct sql_env *env,
+    const struct pl_step *step, const struct val *bounds, bool replace,
+    struct val *container, struct val *part);
 
 #endif

@@ -1,5 +1,9 @@
 /* Parses the statements that contain no others. */
+#include "expr/array/array.h"
 #include "sql/plpgsql/parser.h"
+
+/* Each step of an assignment's target takes stack when it runs. */
+#define STEPS_MAX 32u
 
 static struct err *
 syntax(const struct pl_parser *p, const char *message)
@@ -18,18 +22,50 @@ choose(struct pl_parser *p, const char *const *words, int n)
 }
 
 static struct err *
+subscript(struct pl_parser *p, struct pl_step *step)
+{
+	struct pl_sql *lower = NULL, *upper = NULL;
+	struct pl_exprs *b = &step->bounds;
+
+	if (b->n == 2 * EX_DIMS_MAX)
+		return ex_dims_too_many(p->arena, EX_DIMS_MAX + 1);
+	if (!sql_pl_at(p, ":"))
+		TRY(sql_pl_expr(p, "] :", &upper));
+	if (sql_pl_accept(p, ":")) {
+		step->colons |= 1u << b->n / 2;
+		lower = upper;
+		upper = NULL;
+		if (!sql_pl_at(p, "]"))
+			TRY(sql_pl_expr(p, "]", &upper));
+	}
+	if (!b->items)
+		b->items = NEW_N(p->arena, struct pl_sql *, 2 * EX_DIMS_MAX);
+	b->items[b->n++] = lower;
+	b->items[b->n++] = upper;
+	return sql_pl_expect(p, "]");
+}
+
+static struct err *
 assignment(struct pl_parser *p, struct pl_stmt *s)
 {
+	struct pl_step **step;
+
 	s->kind = PL_ASSIGN;
 	TRY(sql_pl_target(p, &s->targets));
-	while (sql_pl_accept(p, "[")) {
-		if (!sql_pl_at(p, ":"))
-			TRY(sql_pl_add_expr(p, "] :", &s->targets->subscripts));
-		if (!sql_pl_accept(p, "]"))
-			return sql_pl_unsupported(p, "assignment to a slice");
+	for (step = &s->targets->path; *step; step = &(*step)->next)
+		continue;
+	for (uint32_t n = 0; sql_pl_at(p, "[ ."); n++) {
+		if (n == STEPS_MAX)
+			return ERR(p->arena, ERRCODE_STATEMENT_TOO_COMPLEX,
+			    "stack depth limit exceeded");
+		*step = NEW(p->arena, struct pl_step);
+		if (sql_pl_accept(p, "."))
+			TRY(sql_pl_name(p, &(*step)->field));
+		else
+			while (sql_pl_accept(p, "["))
+				TRY(subscript(p, *step));
+		step = &(*step)->next;
 	}
-	if (sql_pl_at(p, "."))
-		return sql_pl_unsupported(p, "assignment to a nested field");
 	TRY(sql_pl_expect(p, ":= ="));
 	return sql_pl_expr(p, ";", &s->sql);
 }
@@ -46,20 +82,32 @@ into(struct pl_parser *p, struct pl_stmt *s)
 	return sql_pl_targets(p, &s->targets);
 }
 
+/* Semicolons within BEGIN ATOMIC ... END do not end CREATE FUNCTION. */
+static uint32_t
+atomic_depth(const struct pl_parser *p, uint32_t depth)
+{
+	if (!depth)
+		return sql_pl_at(p, "begin") && sql_pl_second_is(p, "atomic");
+	return depth + sql_pl_at(p, "case") - sql_pl_at(p, "end");
+}
+
 /* The INTO clause is replaced by spaces. */
 static struct err *
 sql_statement(struct pl_parser *p, struct pl_stmt *s)
 {
 	size_t start = p->token.start, from = start, to = start;
-	bool is_clause = true;
+	bool is_clause = true, creates = sql_pl_at(p, "create");
+	uint32_t depth = 0;
 	char *text;
 
 	s->kind = PL_SQL;
-	while (!sql_pl_at(p, ";")) {
+	while (depth || !sql_pl_at(p, ";")) {
+		if (creates)
+			depth = atomic_depth(p, depth);
 		if (p->token.kind == SQL_TOK_END)
 			return sql_pl_error(
 			    p, "unexpected end of function definition");
-		if (is_clause && sql_pl_at(p, "into")) {
+		if (is_clause && !depth && sql_pl_at(p, "into")) {
 			from = p->token.start;
 			TRY(into(p, s));
 			to = p->consumed;
@@ -129,6 +177,17 @@ perform(struct pl_parser *p, struct pl_stmt *s)
 	    &s->sql);
 }
 
+static struct err *
+commit_or_rollback(struct pl_parser *p, struct pl_stmt *s)
+{
+	s->kind = sql_pl_at(p, "commit") ? PL_COMMIT : PL_ROLLBACK;
+	sql_pl_advance(p);
+	if (!sql_pl_accept(p, "and"))
+		return NULL;
+	s->chain = !sql_pl_accept(p, "no");
+	return sql_pl_expect(p, "chain");
+}
+
 /* ---- leaving ---- */
 
 static struct err *
@@ -180,6 +239,9 @@ return_statement(struct pl_parser *p, struct pl_stmt *s)
 		    "cannot use %s in a non-SETOF function", verb);
 	if (s->kind == PL_RETURN_QUERY)
 		return sql_pl_query(p, ";", s);
+	if (f->procedure && !sql_pl_at(p, ";"))
+		return syntax(
+		    p, "RETURN cannot have a parameter in a procedure");
 	if (s->kind == PL_RETURN && f->returns_set)
 		without = "returning set";
 	else if (sql_pl_count_outputs(f))
@@ -291,7 +353,7 @@ diagnostics(struct pl_parser *p, struct pl_stmt *s)
 	static const char *const items[] = {"RETURNED_SQLSTATE", "MESSAGE_TEXT",
 	    "PG_EXCEPTION_DETAIL", "PG_EXCEPTION_HINT", "COLUMN_NAME",
 	    "CONSTRAINT_NAME", "PG_DATATYPE_NAME", "TABLE_NAME", "SCHEMA_NAME",
-	    "PG_EXCEPTION_CONTEXT", "ROW_COUNT"};
+	    "PG_EXCEPTION_CONTEXT", "ROW_COUNT", "PG_CONTEXT"};
 	struct pl_target **t = &s->targets;
 
 	s->kind = PL_DIAGNOSTICS;
@@ -303,13 +365,12 @@ diagnostics(struct pl_parser *p, struct pl_stmt *s)
 
 		TRY(sql_pl_target(p, t));
 		TRY(sql_pl_expect(p, "= :="));
-		if (sql_pl_at(p, "pg_context"))
-			return sql_pl_unsupported(p, "PG_CONTEXT");
-		item = choose(p, items, PL_ROW_COUNT + 1);
+		item = choose(p, items, PL_CALL_STACK + 1);
 		if (item < 0)
 			return sql_pl_error(
 			    p, "unrecognized GET DIAGNOSTICS item");
-		if (s->stacked == (item == PL_ROW_COUNT))
+		if (item != PL_CALL_STACK &&
+		    s->stacked == (item == PL_ROW_COUNT))
 			return ERR(p->arena, ERRCODE_SYNTAX_ERROR,
 			    "diagnostics item %s is not allowed in GET %s "
 			    "DIAGNOSTICS",
@@ -340,7 +401,9 @@ sql_pl_simple(struct pl_parser *p, struct pl_stmt *s)
 	if (sql_pl_accept(p, "get"))
 		return diagnostics(p, s);
 	if (sql_pl_at(p, "open fetch move close"))
-		return sql_pl_unsupported(p, "a cursor variable");
+		return sql_pl_cursor_statement(p, s);
+	if (sql_pl_at(p, "commit rollback"))
+		return commit_or_rollback(p, s);
 	if (!sql_pl_accept(p, "null"))
 		return sql_statement(p, s);
 	s->kind = PL_NULL;

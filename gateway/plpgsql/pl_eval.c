@@ -1,0 +1,212 @@
+/* Prepares the SQL of a program, and evaluates its expressions. */
+#include "gateway/plpgsql/frame.h"
+#include "sql/access/need.h"
+
+void
+gw_pl_forget_plan(struct pl_cached *c)
+{
+	gw_statement_unref(c->statement);
+	gw_plan_unref(c->plan);
+	*c = (struct pl_cached){.seen = c->seen};
+}
+
+struct gw_statement *
+gw_pl_statement_new(
+    struct pl_frame *f, const struct val *params, uint32_t n_params)
+{
+	struct gw_statement *st = gw_statement_new(f->session);
+
+	st->no_params = true;
+	st->n_given = n_params;
+	st->given = NEW_N(st->arena, uint32_t, n_params + 1);
+	for (uint32_t i = 0; i < n_params; i++)
+		st->given[i] = params[i].type;
+	return st;
+}
+
+struct val *
+gw_pl_params(struct pl_frame *f, struct arena *a, const struct pl_sql *sql)
+{
+	struct val *params = NEW_N(a, struct val, sql->n_params + 1);
+
+	for (uint32_t i = 0; i < sql->n_params; i++)
+		params[i] = f->values[sql->params[i].var->index];
+	return params;
+}
+
+/* Tells the binder of the variables' types. Returns whether any has changed. */
+static bool
+note_types(struct pl_frame *f, const struct pl_sql *sql, struct pl_cached *c)
+{
+	bool changed = false;
+
+	if (!c->seen)
+		c->seen = NEW_N(f->in->arena, uint32_t, sql->n_params + 1);
+	for (uint32_t i = 0; i < sql->n_params; i++) {
+		struct sql_variable *b = sql->params[i].binding;
+		uint32_t index = sql->params[i].var->index;
+		const struct pl_slot *slot = &f->slots[index];
+
+		changed |= c->seen[i] != f->values[index].type ||
+			   b->typmod != slot->type.typmod ||
+			   b->shape != slot->shape;
+		c->seen[i] = f->values[index].type;
+		b->typmod = slot->type.typmod;
+		b->shape = slot->shape;
+	}
+	return changed;
+}
+
+struct gw_statement *
+gw_pl_statement(struct pl_frame *f, struct arena *a, const struct pl_sql *sql)
+{
+	struct pl_cached *c = &f->in->cached[sql->index];
+
+	if (c->types_version != f->in->types_version && note_types(f, sql, c))
+		gw_pl_forget_plan(c);
+	c->types_version = f->in->types_version;
+	if (!c->statement) {
+		c->statement = gw_pl_statement_new(
+		    f, gw_pl_params(f, a, sql), sql->n_params);
+		c->statement->stmt = sql->stmt;
+		c->statement->no_params = sql->stmt->kind != SQL_STMT_PREPARE;
+		f->in->resized = true;
+	}
+	return c->statement;
+}
+
+/* ---- expressions ---- */
+
+/* Whether the waiting statement can stand in for one of the expression's own.
+ * A portal reports missing privileges, after it has asked for a newer catalog.
+ */
+static bool
+may_evaluate(struct pl_frame *f, struct arena *a, const struct pl_cached *c)
+{
+	const struct gw_session *s = f->session;
+	uint32_t role = s->superuser ? 0 : s->role;
+	const struct sql_need *needs = c->plan->prepared->needs;
+
+	if (!c->simple.expr ||
+	    (c->simple.mutable && s->stmt->as_role != role) ||
+	    (c->simple.needs_snapshot && !f->function->read_only))
+		return false;
+	return !needs ||
+	       !sql_needs_check(a,
+		   &(struct sql_env){.catalog = c->plan->catalog, .role = role},
+		   needs);
+}
+
+static struct err *
+revalidate(struct pl_frame *f, struct arena *a, const struct pl_sql *sql)
+{
+	struct pl_cached *c = &f->in->cached[sql->index];
+	struct gw_statement *st = gw_pl_statement(f, a, sql);
+
+	c->epoch = 0;
+	TRY(gw_pl_in_sql(gw_statement_plan(f->session, st, a),
+	    (struct pl_running){sql->text, true}));
+	if (c->plan != st->plan) {
+		gw_plan_unref(c->plan);
+		c->plan = gw_plan_ref(st->plan);
+		c->simple = sql_pl_simplify(
+		    c->plan->arena, gw_pl_settings(f), sql, c->plan->prepared);
+		c->cast_to.type = 0;
+		f->in->resized = true;
+	}
+	c->direct = may_evaluate(f, a, c);
+	c->epoch = f->in->epoch;
+	return NULL;
+}
+
+static struct err *
+by_query(struct pl_frame *f, struct arena *a, const struct pl_sql *sql,
+    struct val *out)
+{
+	struct pl_rows rows = {.arena = a, .limit = 2};
+
+	TRY(gw_pl_run_static(f, a, sql, &rows));
+	if (rows.shape.n != 1)
+		return ERR(a, ERRCODE_SYNTAX_ERROR, "query returned %u columns",
+		    rows.shape.n);
+	if (rows.n > 1)
+		return ERR(a, ERRCODE_CARDINALITY_VIOLATION,
+		    "query returned more than one row");
+	*out =
+	    rows.n ? rows.first->vals[0] : val_null(rows.shape.fields[0].type);
+	return NULL;
+}
+
+static inline struct err *
+directly(struct pl_frame *f, struct arena *a, const struct pl_cached *c,
+    const struct expr *x, struct val *out)
+{
+	struct ex_ctx ctx = {.arena = a,
+	    .env = gw_pl_settings(f),
+	    .row = f->values,
+	    .n_row = f->program->n_vars};
+	struct err *e = ex_eval(&ctx, x, out);
+
+	if (c->simple.has_effects)
+		gw_pl_invalidate(f);
+	return e;
+}
+
+static inline struct err *
+prepare(struct pl_frame *f, struct arena *a, const struct pl_sql *sql)
+{
+	const struct pl_instance *in = f->in;
+	const struct pl_cached *c = &in->cached[sql->index];
+
+	if (c->epoch == in->epoch && c->types_version == in->types_version)
+		return NULL;
+	return revalidate(f, a, sql);
+}
+
+struct err *
+gw_pl_eval(struct pl_frame *f, struct arena *a, const struct pl_sql *sql,
+    uint32_t type, struct val *out)
+{
+	const struct pl_cached *c = &f->in->cached[sql->index];
+
+	*out = val_null(EX_TEXT);
+	TRY(prepare(f, a, sql));
+	TRY(c->direct ? directly(f, a, c, c->simple.expr, out)
+		      : by_query(f, a, sql, out));
+	return type && out->type != type ? gw_pl_convert(f, a, type, out)
+					 : NULL;
+}
+
+struct err *
+gw_pl_test(
+    struct pl_frame *f, struct arena *a, const struct pl_sql *sql, bool *out)
+{
+	struct val v;
+
+	*out = false;
+	TRY(gw_pl_eval(f, a, sql, EX_BOOL, &v));
+	*out = !v.null && v.u.b;
+	return NULL;
+}
+
+struct err *
+gw_pl_eval_into(struct pl_frame *f, struct arena *a, const struct pl_sql *sql,
+    const struct pl_var *var)
+{
+	struct pl_cached *c = &f->in->cached[sql->index];
+	struct sql_declared to = f->slots[var->index].type;
+	struct val v;
+
+	TRY(prepare(f, a, sql));
+	if (c->direct && memcmp(&c->cast_to, &to, sizeof to) != 0) {
+		c->cast = sql_pl_cast(
+		    c->plan->arena, gw_pl_settings(f), c->simple.expr, to);
+		c->cast_to = to;
+	}
+	if (c->direct && c->cast) {
+		TRY(directly(f, a, c, c->cast, &v));
+		return gw_pl_store(f, a, var, v);
+	}
+	TRY(gw_pl_eval(f, a, sql, 0, &v));
+	return gw_pl_set(f, a, var, v);
+}

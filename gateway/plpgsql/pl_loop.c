@@ -1,0 +1,217 @@
+/* LOOP, WHILE, FOR and FOREACH. */
+#include "expr/array/array.h"
+#include "expr/record/record.h"
+#include "gateway/plpgsql/frame.h"
+
+struct loop {
+	const struct pl_stmt *stmt;
+	int64_t at, end, step; /* FOR over integers */
+	struct pl_rows rows;   /* FOR over a query */
+	struct pl_walk walk;   /* FOR over a cursor */
+	struct ex_array array; /* FOREACH */
+};
+
+static struct err *
+open_range(struct pl_frame *f, struct arena *a, struct loop *l)
+{
+	static const char *const names[] = {
+	    "lower bound", "upper bound", "BY value"};
+	const struct pl_stmt *s = l->stmt;
+	int64_t values[] = {0, 0, 1};
+
+	for (uint32_t i = 0; i < s->args.n && i < 3; i++) {
+		struct val v;
+
+		TRY(gw_pl_eval(f, a, s->args.items[i], EX_INT4, &v));
+		if (v.null)
+			return ERR(a, ERRCODE_NULL_VALUE_NOT_ALLOWED,
+			    "%s of FOR loop cannot be null", names[i]);
+		values[i] = v.u.i;
+	}
+	if (values[2] <= 0)
+		return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+		    "BY value of FOR loop must be greater than zero");
+	TRY(gw_pl_declare(f, a, s->var));
+	l->at = values[0];
+	l->end = values[1];
+	l->step = s->reverse ? -values[2] : values[2];
+	return NULL;
+}
+
+/* The rows are read before the first iteration, so the body's writes do not
+ * show in them. */
+static struct err *
+open_query(struct pl_frame *f, struct arena *a, struct loop *l)
+{
+	l->rows = gw_pl_rows(f->session, a);
+	TRY(gw_pl_query(f, a, l->stmt, &l->rows));
+	if (!l->rows.has_columns)
+		return ERR(a, "42P11",
+		    "cannot open a query that returns no data as cursor");
+	if (l->rows.n)
+		return NULL;
+	return gw_pl_assign_row(f, a, l->stmt->targets, &l->rows.shape, NULL);
+}
+
+static struct err *
+open_array(struct pl_frame *f, struct arena *a, struct loop *l)
+{
+	const struct pl_stmt *s = l->stmt;
+	bool into_array =
+	    ex_type_elem(f->slots[s->targets->var->index].type.type) != 0;
+	struct val v;
+
+	TRY(gw_pl_eval(f, a, s->sql, 0, &v));
+	if (v.null)
+		return ERR(a, ERRCODE_NULL_VALUE_NOT_ALLOWED,
+		    "FOREACH expression must not be null");
+	if (!ex_type_elem(v.type))
+		return ERR(a, ERRCODE_DATATYPE_MISMATCH,
+		    "FOREACH expression must yield an array, not type %s",
+		    ex_type_format(a, v.type, -1));
+	l->array = ex_array_open(val_copy(a, v));
+	if (s->slice > (uint32_t)l->array.dims.n)
+		return ERR(a, ERRCODE_ARRAY_SUBSCRIPT_ERROR,
+		    "slice dimension (%u) is out of the valid range 0..%d",
+		    s->slice, l->array.dims.n);
+	if (!s->targets->path && into_array != (s->slice > 0))
+		return ERR(a, ERRCODE_DATATYPE_MISMATCH, "%s",
+		    s->slice
+			? "FOREACH ... SLICE loop variable must be of an array "
+			  "type"
+			: "FOREACH loop variable must not be of an array type");
+	return NULL;
+}
+
+/* The next part of the array that has its last `slice` dimensions. */
+static struct err *
+next_slice(struct arena *a, struct loop *l, struct val *out)
+{
+	struct ex_dims dims = {.n = (int)l->stmt->slice};
+	int outer = l->array.dims.n - dims.n;
+	struct ex_array_builder b;
+	uint32_t n;
+
+	for (int i = 0; i < dims.n; i++) {
+		dims.length[i] = l->array.dims.length[outer + i];
+		dims.lower[i] = l->array.dims.lower[outer + i];
+	}
+	TRY(ex_dims_count(a, &dims, &n));
+	ex_array_begin(&b, a, l->array.elem);
+	do
+		TRY(ex_array_add(&b, *out));
+	while (b.n < n && ex_array_next(&l->array, out));
+	return ex_array_finish(&b, a, &dims, out);
+}
+
+static struct err *
+assign_element(struct pl_frame *f, struct arena *a, const struct pl_target *t,
+    struct val v)
+{
+	struct ex_shape shape = {0};
+	const struct val *fields = NULL;
+
+	if (!t->next)
+		return gw_pl_assign(f, a, t, v);
+	if (!ex_type_is_record(v.type))
+		return ERR(a, ERRCODE_DATATYPE_MISMATCH,
+		    "cannot assign non-composite value to a row variable");
+	if (!v.null)
+		fields = ex_record_values(a, v, &shape.n);
+	return gw_pl_assign_row(f, a, t, &shape, fields);
+}
+
+/* Sets the loop's variables for the next iteration, if there is one. */
+static struct err *
+advance(struct pl_frame *f, struct arena *a, struct loop *l, bool *more)
+{
+	const struct pl_stmt *s = l->stmt;
+	const struct pl_row *row = l->rows.first;
+	struct val v = val_int(EX_INT4, l->at), *vals;
+
+	switch (s->kind) {
+	case PL_FOR_INTEGER:
+		*more = s->reverse ? l->at >= l->end : l->at <= l->end;
+		l->at += l->step;
+		f->values[s->var->index] = v;
+		return NULL;
+	case PL_FOR_CURSOR:
+		TRY(gw_pl_walk_next(&l->walk, a, &vals));
+		*more = vals != NULL;
+		if (!vals)
+			return NULL;
+		return gw_pl_assign_row(f, a, s->targets, &l->walk.shape, vals);
+	case PL_FOR_QUERY:
+		*more = row != NULL;
+		if (!row)
+			return NULL;
+		l->rows.first = row->next;
+		return gw_pl_assign_row(
+		    f, a, s->targets, &l->rows.shape, row->vals);
+	case PL_FOREACH:
+		*more = ex_array_next(&l->array, &v);
+		if (*more && s->slice)
+			TRY(next_slice(a, l, &v));
+		return *more ? assign_element(f, a, s->targets, v) : NULL;
+	default:
+		*more = true;
+		return s->sql ? gw_pl_test(f, a, s->sql, more) : NULL;
+	}
+}
+
+/* `own` lasts for the whole loop. */
+static struct err *
+open_loop(struct pl_frame *f, struct arena *own, struct loop *l)
+{
+	switch (l->stmt->kind) {
+	case PL_FOR_INTEGER:
+		return open_range(f, f->scratch, l);
+	case PL_FOR_QUERY:
+		return open_query(f, own, l);
+	case PL_FOR_CURSOR:
+		TRY(gw_pl_declare(f, own, l->stmt->var));
+		return gw_pl_walk_begin(f, own, l->stmt, &l->walk);
+	case PL_FOREACH:
+		return open_array(f, own, l);
+	default:
+		return NULL;
+	}
+}
+
+static struct err *
+iterate(struct pl_frame *f, struct loop *l)
+{
+	const struct pl_stmt *s = l->stmt;
+	bool ran = false, more;
+
+	while (f->flow == PL_FLOW_NEXT) {
+		f->at = s;
+		TRY(advance(f, f->scratch, l, &more));
+		if (!more)
+			break;
+		ran = true;
+		TRY(s->body ? gw_pl_run(f, s->body) : gw_pl_tick(f));
+		if (f->flow == PL_FLOW_CONTINUE && f->leaves == s)
+			f->flow = PL_FLOW_NEXT;
+	}
+	if (s->kind != PL_LOOP)
+		gw_pl_set_found(f, ran);
+	return NULL;
+}
+
+struct err *
+gw_pl_loop(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
+{
+	struct arena *own =
+	    s->kind > PL_FOR_INTEGER ? arena_new(f->in->arena, "loop") : NULL;
+	struct loop l = {.stmt = s};
+	struct err *e = open_loop(f, own, &l);
+
+	if (!e)
+		e = iterate(f, &l);
+	if (e)
+		e = err_copy(a, e);
+	gw_pl_walk_end(f, s, &l.walk);
+	arena_free(own);
+	return e;
+}

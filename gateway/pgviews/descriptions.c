@@ -54,6 +54,7 @@ static const struct source {
     {"pg_type", .find = of_type},
     {"pg_namespace", .kind = CL_SCHEMA},
     {"pg_extension", .kind = CL_EXTENSION},
+    {"pg_trigger", .kind = CL_TRIGGER},
     {"pg_database", true, CL_DATABASE, NULL},
     {"pg_authid", true, CL_ROLE, NULL},
 };

@@ -2,6 +2,8 @@
  * that they still have the stamp that was read.  Where one has not, it is read
  * and judged again, as READ COMMITTED does.  A statement that changes one row
  * by its key may leave all that to the row's leader instead. */
+#include <stdlib.h>
+
 #include "base/map.h"
 #include "expr/large.h"
 #include "expr/pushdown/change.h"
@@ -148,6 +150,13 @@ write_rows(struct update *u, struct sql_edit **left, uint32_t n, bool last)
 	}
 }
 
+static int
+by_key(const void *x, const void *y)
+{
+	return str_cmp(((const struct sql_edit *)x)->key,
+	    ((const struct sql_edit *)y)->key);
+}
+
 /* Rows are locked before triggers with effects fire, so that these fire once.
  * Each such trigger sees the rows before its own as written. */
 static struct err *
@@ -156,6 +165,9 @@ write_batch(struct update *u, bool last)
 	struct sql_edit **left = NEW_N(u->arena, struct sql_edit *, u->n + 1);
 	uint32_t n = u->n;
 
+	/* Triggers often lock other rows; one order makes deadlocks rarer. */
+	if (n > 1 && sql_fires_on_rows(u->triggers))
+		qsort(u->rows, n, sizeof *u->rows, by_key);
 	for (uint32_t i = 0; i < n; i++)
 		left[i] = &u->rows[i];
 	if (!sql_fires_stepwise(u->triggers)) {

@@ -120,6 +120,16 @@ refusal(uint32_t type, const struct cl_column *c, bool is_new)
 	return NULL;
 }
 
+static int
+position_of(
+    struct arena *a, const struct sql_expr *e, const struct cl_column *c)
+{
+	const struct sql_expr *use =
+	    sql_expr_find_column(a, e, arena_cstr(a, c->name));
+
+	return (use ? use : e)->position;
+}
+
 struct err *
 sql_when_define(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, uint32_t type, const struct sql_expr *e,
@@ -143,7 +153,7 @@ sql_when_define(struct arena *a, const struct sql_env *env,
 		if (why && sql_expr_any(bound, is_column_ev, &i))
 			return err_at(ERR(a, ERRCODE_INVALID_OBJECT_DEFINITION,
 					  "%s", why),
-			    e->position);
+			    position_of(a, e, &t->columns[i % t->n_columns]));
 	}
 	for (const struct cl_column *c = t->columns;
 	     c < t->columns + t->n_columns; c++)

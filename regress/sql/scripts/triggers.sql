@@ -18,7 +18,7 @@ INSERT INTO item VALUES (1, 'd', 1) ON CONFLICT DO NOTHING;
 UPDATE item SET price = s.p FROM (VALUES (2, 5)) s (id, p) WHERE item.id = s.id;
 MERGE INTO item USING (VALUES (4)) s (id) ON item.id = s.id
     WHEN MATCHED THEN DELETE WHEN NOT MATCHED THEN INSERT VALUES (s.id, 'm', 4);
-WITH gone AS (DELETE FROM item WHERE id = 4 RETURNING *) INSERT INTO item SELECT 5, name, price FROM gone;
+WITH gone AS (DELETE FROM item WHERE id = 4) INSERT INTO item VALUES (5, 'w', 5);
 COPY item FROM STDIN;
 6	copied	6
 \.

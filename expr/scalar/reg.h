@@ -22,12 +22,15 @@ struct ex_names {
 	/* format_type for a typmod below -1, which only pg_dump gets to see
 	 * (gateway/pgviews/dump.h); NULL if it means nothing. */
 	const char *(*dumped_type)(void *arg, struct arena *a, int32_t typmod);
-	/* The id of the extension's function that a name with these argument
-	 * types (NULL: any) finds. Returns how many it finds. */
-	unsigned (*in_extension)(void *arg, struct arena *a, const char *schema,
+	/* The id of the function outside pg_catalog that a name with these
+	 * argument types (NULL: any) finds. Returns how many it finds. */
+	unsigned (*in_schemas)(void *arg, struct arena *a, const char *schema,
 	    const char *name, const uint32_t *types, uint32_t n, uint32_t *id);
 	/* Sends a NOTICE to the client; may be NULL. */
 	void (*notice)(void *arg, struct err *e);
+	/* A stored routine as regproc or regprocedure shows it, or NULL. */
+	const char *(*routine_name)(
+	    void *arg, struct arena *a, uint32_t reg, uint32_t id);
 };
 
 /* regproc, regprocedure, regoper and regoperator.  The writer appends nothing

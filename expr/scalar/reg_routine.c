@@ -158,8 +158,8 @@ ex_routine_find(struct arena *a, const struct ex_env *env, uint32_t reg,
 	if (!schema || strcmp(schema, "pg_catalog") == 0)
 		count = count_matches(
 		    reg, name, has_arguments(reg) ? types : NULL, n, id);
-	if (!count && !is_operator)
-		count = env->names->in_extension(env->arg, a, schema, name,
+	if (!is_operator && (!count || !has_arguments(reg)))
+		count += env->names->in_schemas(env->arg, a, schema, name,
 		    has_arguments(reg) ? types : NULL, n, id);
 	if (count > 1)
 		return ERR(a, ERRCODE_AMBIGUOUS_FUNCTION,

@@ -119,9 +119,14 @@ reg_in(struct arena *a, const struct ex_env *env, struct str text,
 static void
 put_name(struct buf *b, const struct ex_env *env, uint32_t reg, uint32_t id)
 {
-	struct str name = STR_NONE;
+	struct str name = STR_NONE, stored = STR_NONE;
 
-	if (is_routine(reg))
+	if ((reg == EX_REGPROC || reg == EX_REGPROCEDURE) && env->names)
+		stored = str_c(
+		    env->names->routine_name(env->arg, b->arena, reg, id));
+	if (stored.len)
+		buf_str(b, stored);
+	else if (is_routine(reg))
 		ex_routine_put(b, reg, id);
 	if (reg == EX_REGTYPE && ex_type_exists(b->arena, id))
 		buf_str(b, str_c(ex_type_format(b->arena, id, -1)));

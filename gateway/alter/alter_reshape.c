@@ -158,8 +158,9 @@ find_columns(struct gw_change *ch, const struct sql_env *env,
 			const struct cl_object *user;
 
 			/* A view's whole row follows its table by itself. */
-			if (!d->type || (o->kind == CL_TABLE && id == o->id &&
-					    d->object->kind == CL_VIEW))
+			if (!gw_stores_type(d) ||
+			    (o->kind == CL_TABLE && id == o->id &&
+				d->object->kind == CL_VIEW))
 				continue;
 			user = obstacle(ch, &all, env, d);
 			if (user)

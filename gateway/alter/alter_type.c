@@ -119,6 +119,14 @@ check_users(struct gw_alter_run *x, const struct cl_column *c)
 	for (uint32_t i = 0; i < users.n; i++) {
 		const struct gw_dependency *d = &users.items[i];
 
+		if (d->object->kind == CL_ROUTINE)
+			return err_detail(
+			    ERR(x->a, ERRCODE_FEATURE_NOT_SUPPORTED,
+				"cannot alter type of a column used by a "
+				"function or procedure"),
+			    "function %s depends on column \"%.*s\"",
+			    sql_object_name(x->a, env->catalog, env, d->object),
+			    STR_FMT(c->name));
 		if (d->object->kind == CL_VIEW)
 			return err_detail(
 			    ERR(x->a, ERRCODE_FEATURE_NOT_SUPPORTED,

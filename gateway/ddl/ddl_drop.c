@@ -283,7 +283,8 @@ check_column(const struct dropping *x, const struct gw_dependency *d)
 		    "Drop the table first.");
 	for (uint32_t i = gw_dependencies_on(&x->all, o->id);
 	     i < x->all.n && x->all.items[i].on->id == o->id; i++)
-		if (x->all.items[i].type && !goes(x, &x->all.items[i]))
+		if (gw_stores_type(&x->all.items[i]) &&
+		    !goes(x, &x->all.items[i]))
 			return ERR(x->ch->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 			    "cannot drop %s because %s uses its row type",
 			    describe(x, d), describe(x, &x->all.items[i]));

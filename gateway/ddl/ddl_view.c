@@ -72,7 +72,8 @@ check_row_type_unused(struct gw_change *ch, const struct cl_view *v)
 
 	for (uint32_t i = gw_dependencies_on(&all, v->id);
 	     i < all.n && all.items[i].on->id == v->id; i++)
-		if (all.items[i].type && all.items[i].object->kind != CL_VIEW)
+		if (gw_stores_type(&all.items[i]) &&
+		    all.items[i].object->kind != CL_VIEW)
 			return ERR(ch->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 			    "cannot add columns to view \"%.*s\" because its "
 			    "row type is in use",

@@ -24,6 +24,14 @@ struct gw_dependency {
 	bool owned;         /* it goes with `on` even without CASCADE */
 };
 
+/* Whether the dependent object rests on the fields that `on` has as a type. A
+ * routine takes its types as they are when it is called. */
+static inline bool
+gw_stores_type(const struct gw_dependency *d)
+{
+	return d->type && d->object->kind != CL_ROUTINE;
+}
+
 struct gw_dependencies {
 	struct gw_dependency *items;
 	uint32_t n, cap;

@@ -5,6 +5,7 @@
 #include "cluster/oid.h"
 #include "sql/bind/column_use.h"
 #include "sql/change/column_expr.h"
+#include "sql/print/print.h"
 #include "sql/routine/trigger_bind.h"
 
 struct search {
@@ -93,6 +94,11 @@ add_if_user(struct search *x, const struct cl_object *o)
 	case CL_VIEW:
 		if (sql_view_reads_column(
 			x->arena, &x->env, &o->u.view, table, x->id))
+			add(x, o, GW_WHOLE, 0, false);
+		break;
+	case CL_ROUTINE:
+		if (sql_body_reads_column(
+			x->arena, &x->env, &o->u.routine, table, x->id))
 			add(x, o, GW_WHOLE, 0, false);
 		break;
 	default:

@@ -191,6 +191,12 @@ put_views_and_types(struct gw_renumbering *m)
 		if (renumber_references(m, &o.u.view.definition))
 			put(m, &o);
 	}
+	for (at = 0; (old = cl_each(m->ch->catalog, CL_ROUTINE, &at));) {
+		struct cl_object o = *old;
+
+		if (renumber_references(m, &o.u.routine.body))
+			put(m, &o);
+	}
 	for (at = 0; (old = cl_each(m->ch->catalog, CL_TYPE, &at));) {
 		struct cl_object o = *old;
 		bool drawn = renumber_default(m, &o.u.type.base);

@@ -120,15 +120,18 @@ check_sql_types(struct arena *a, const struct cl_routine *f)
 static struct err *
 bind_standard_body(struct gw_portal *p, struct cl_routine *f)
 {
-	const struct sql_routine *tree = p->st->stmt->u.routine;
 	const struct sql_env *env = sql_recording_env(p->arena, &p->env);
+	struct sql_stmt *stmts;
+	size_t n;
 
-	for (uint32_t i = 0; i < tree->n_statements; i++)
-		if (tree->statements[i].kind > SQL_STMT_MERGE)
+	TRY(in_body(p, f, sql_body_parse(p->arena, f, &stmts, &n)));
+	for (size_t i = 0; i < n; i++)
+		if (stmts[i].kind > SQL_STMT_MERGE &&
+		    stmts[i].kind != SQL_STMT_UNSUPPORTED)
 			return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 			    "%s is not yet supported in unquoted SQL function "
 			    "body",
-			    sql_tag(&tree->statements[i]));
+			    sql_tag(&stmts[i]));
 	TRY(in_body(p, f, sql_body_check(p->arena, env, f)));
 	f->body = sql_recorded(env, f->body.text);
 	return NULL;

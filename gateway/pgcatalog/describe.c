@@ -2,7 +2,9 @@
 #include "expr/scalar/reg.h"
 #include "gateway/pgcatalog/class.h"
 #include "gateway/pgcatalog/regclass.h"
+#include "gateway/pgviews/stored_routines.h"
 #include "sql/bind/user_type.h"
+#include "sql/routine/signature.h"
 
 /* Each function returns NULL if there is no such object. */
 
@@ -105,10 +107,14 @@ object(
 }
 
 static const char *
-routine(struct arena *a, uint32_t oid)
+routine(struct arena *a, const struct sql_env *env, uint32_t oid)
 {
+	const struct cl_routine *f = gw_stored_routine(env, oid);
 	struct buf b;
 
+	if (f)
+		return named(a, "function",
+		    str_c(sql_routine_name(a, env->catalog, env, f)));
 	buf_init(&b, a);
 	ex_routine_put(&b, EX_REGPROCEDURE, oid);
 	return named(a, "function", buf_view(&b));
@@ -137,7 +143,7 @@ describe(struct arena *a, const struct sql_env *env, uint32_t catalog,
 			   ? named(a, "type", str_c(ex_type_format(a, oid, -1)))
 			   : NULL;
 	case GW_PG_PROC:
-		return routine(a, oid);
+		return routine(a, env, oid);
 	case GW_PG_NAMESPACE:
 		return named(a, "schema", sql_schema_name(env->catalog, oid));
 	case GW_PG_LANGUAGE:

@@ -3,6 +3,7 @@
 #include "cluster/privilege.h"
 #include "expr/scalar/crypto.h"
 #include "gateway/pgcatalog/class.h"
+#include "gateway/pgviews/stored_routines.h"
 #include "gateway/pgviews/triggers.h"
 #include "sql/bind/extension.h"
 #include "sql/bind/user_type.h"
@@ -87,6 +88,8 @@ on_references(struct gw_fill *f, struct address x,
 
 		if (r->kind == CL_TYPE && !cl_reference_is_label(r))
 			TRY(on_type(f, x, r->id));
+		else if (r->kind == CL_ROUTINE)
+			TRY(depend(f, x, object(GW_PG_PROC, r->id), NORMAL));
 		else if (r->kind == CL_EXTENSION)
 			TRY(depend(
 			    f, x, object(GW_PG_EXTENSION, r->id), NORMAL));
@@ -191,7 +194,9 @@ of_index(struct gw_fill *f, const struct gw_pg_class *c)
 			TRY(depend(f, x, relation(table, attnum), AUTOMATIC));
 		whole |= !attnum;
 	}
-	return NULL;
+	return c->index ? on_references(f, x, c->index->references,
+			      c->index->n_references)
+			: NULL;
 }
 
 static struct err *
@@ -376,6 +381,24 @@ of_type(struct gw_fill *f, const struct cl_object *o)
 }
 
 static struct err *
+of_routine(struct gw_fill *f, const struct cl_routine *r)
+{
+	struct address x = object(GW_PG_PROC, r->id);
+
+	TRY(depend(f, x, object(GW_PG_NAMESPACE, r->schema), NORMAL));
+	if (r->language == CL_LANGUAGE_PLPGSQL)
+		TRY(depend(
+		    f, x, object(GW_PG_LANGUAGE, GW_PLPGSQL_LANGUAGE), NORMAL));
+	TRY(on_type(f, x, r->returns));
+	for (uint32_t i = 0; i < r->n_args; i++) {
+		TRY(on_type(f, x, r->args[i].type));
+		if (r->args[i].default_value)
+			TRY(on_stored(f, x, r->args[i].default_value));
+	}
+	return on_stored(f, x, &r->body);
+}
+
+static struct err *
 of_extension_functions(struct gw_fill *f)
 {
 	const struct ex_func *func;
@@ -427,6 +450,8 @@ fill_depend(struct gw_fill *f)
 			    NORMAL));
 	for (size_t at = 0; (o = cl_each(f->catalog, CL_TYPE, &at));)
 		TRY(of_type(f, o));
+	for (size_t at = 0; (o = gw_each_stored_routine(f->env, &at));)
+		TRY(of_routine(f, &o->u.routine));
 	for (size_t at = 0; (o = cl_each(f->catalog, CL_FOREIGN, &at));)
 		TRY(of_foreign(f, o));
 	for (size_t at = 0; (o = cl_each(f->catalog, CL_TRIGGER, &at));)
@@ -507,6 +532,8 @@ fill_shdepend(struct gw_fill *f)
 		if (gw_schema_is_local(f->env, o->u.type.schema))
 			TRY(needs_roles(
 			    f, object(GW_PG_TYPE, sql_type_oid(o)), o));
+	for (size_t at = 0; (o = gw_each_stored_routine(f->env, &at));)
+		TRY(needs_roles(f, object(GW_PG_PROC, o->id), o));
 	return gw_each_class(f, NULL, class_needs_roles);
 }
 

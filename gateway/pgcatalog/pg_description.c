@@ -56,6 +56,9 @@ emit_of_object(struct gw_fill *f, const struct cl_object *o)
 {
 	if (o->kind == CL_SCHEMA && gw_schema_is_local(f->env, o->id))
 		return emit_comment(f, GW_PG_NAMESPACE, o->id, 0, o->comment);
+	if (o->kind == CL_ROUTINE &&
+	    gw_schema_is_local(f->env, o->u.routine.schema))
+		return emit_comment(f, GW_PG_PROC, o->id, 0, o->comment);
 	if (o->kind == CL_EXTENSION &&
 	    o->u.extension.database == f->env->database)
 		return emit_comment(f, GW_PG_EXTENSION, o->id, 0, o->comment);
@@ -73,8 +76,8 @@ emit_of_object(struct gw_fill *f, const struct cl_object *o)
 static struct err *
 fill_description(struct gw_fill *f)
 {
-	static const enum cl_kind kinds[] = {
-	    CL_SCHEMA, CL_EXTENSION, CL_FOREIGN, CL_TRIGGER, CL_TYPE};
+	static const enum cl_kind kinds[] = {CL_ROUTINE, CL_SCHEMA,
+	    CL_EXTENSION, CL_FOREIGN, CL_TRIGGER, CL_TYPE};
 	const struct cl_object *o;
 
 	for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)

@@ -3,11 +3,11 @@
 #include "expr/scalar/reg.h"
 #include "expr/scalar/system_types.h"
 #include "gateway/pgcatalog/class.h"
+#include "gateway/pgviews/stored_routines.h"
 #include "sql/bind/extension.h"
 #include "sql/routine/aggregate.h"
 
-#define LANGUAGE_INTERNAL 12u
-#define SET_ROWS          1000
+#define SET_ROWS 1000
 /* pg_dump takes casts with OIDs below CL_ID_FIRST for built-in ones. */
 #define CAST_FIRST 10000u
 
@@ -21,7 +21,7 @@ begin_routine(struct gw_fill *f, uint32_t id, const char *name, uint32_t schema,
 	gw_set_text(f, "proname", name);
 	gw_set_int(f, "pronamespace", schema);
 	gw_set_int(f, "proowner", CL_ROLE_POSTGRES);
-	gw_set_int(f, "prolang", LANGUAGE_INTERNAL);
+	gw_set_int(f, "prolang", GW_INTERNAL_LANGUAGE);
 	gw_set_int(f, "procost", 1);
 	gw_set_char(f, "prokind", kind);
 	gw_set_char(f, "provolatile", 'i');
@@ -107,9 +107,13 @@ fill_proc(struct gw_fill *f)
 {
 	const struct ex_func *func;
 	const struct ex_agg *g;
+	const struct cl_object *o;
 	uint32_t oid;
 
 	if (gw_key_oid(f, "oid", &oid)) {
+		if (gw_stored_routine(f->env, oid))
+			return gw_emit_stored_routine(
+			    f, gw_stored_routine(f->env, oid));
 		if (ex_func(oid))
 			return emit_function(f, ex_func(oid));
 		return ex_agg(oid) ? emit_aggregate(f, ex_agg(oid)) : NULL;
@@ -118,6 +122,8 @@ fill_proc(struct gw_fill *f)
 		TRY(emit_function(f, func));
 	for (size_t i = 0; (g = ex_agg_at(i)); i++)
 		TRY(emit_aggregate(f, g));
+	for (size_t at = 0; (o = gw_each_stored_routine(f->env, &at));)
+		TRY(gw_emit_stored_routine(f, &o->u.routine));
 	return NULL;
 }
 
@@ -242,8 +248,8 @@ static const struct {
 	uint32_t oid;
 	const char *name;
 	bool trusted;
-} languages[] = {{LANGUAGE_INTERNAL, "internal", false}, {13, "c", false},
-    {14, "sql", true}, {GW_PLPGSQL_LANGUAGE, "plpgsql", true}};
+} languages[] = {{GW_INTERNAL_LANGUAGE, "internal", false}, {13, "c", false},
+    {GW_SQL_LANGUAGE, "sql", true}, {GW_PLPGSQL_LANGUAGE, "plpgsql", true}};
 #define N_LANGUAGES (sizeof languages / sizeof *languages)
 
 const char *

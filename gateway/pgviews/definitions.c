@@ -7,6 +7,7 @@
 #include "expr/text/collation.h"
 #include "gateway/pgviews/dump.h"
 #include "gateway/pgviews/objects.h"
+#include "gateway/pgviews/stored_routines.h"
 #include "gateway/pgviews/triggers.h"
 #include "sql/bind/check.h"
 #include "sql/bind/user_type.h"
@@ -436,6 +437,8 @@ BODY(get_expr)
 	struct str kind = str_of(handle, strcspn(handle, " ")), text = STR_NONE;
 
 	TRY(gw_caller_of(ctx, &call));
+	if (str_eq(kind, STR("{ARGUMENTS")))
+		return gw_routine_text(ctx, id, GW_ROUTINE_DEFAULTS, out);
 	if (str_eq(kind, STR("{DEFAULT")))
 		TRY(print_default(&p, id, number, &text));
 	else if (str_eq(kind, STR("{CHECK")))

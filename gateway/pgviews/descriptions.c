@@ -52,6 +52,7 @@ static const struct source {
     {"pg_class", .find = of_class},
     {"pg_constraint", .find = of_constraint},
     {"pg_type", .find = of_type},
+    {"pg_proc", .kind = CL_ROUTINE},
     {"pg_namespace", .kind = CL_SCHEMA},
     {"pg_extension", .kind = CL_EXTENSION},
     {"pg_trigger", .kind = CL_TRIGGER},

@@ -230,11 +230,16 @@ find_role(struct inquiry *q)
 static struct err *
 find_function(struct inquiry *q)
 {
+	const struct cl_object *o;
 	uint32_t oid;
 
 	TRY(oid_of(q, EX_REGPROCEDURE, &oid));
-	q->exists = ex_func(oid) || ex_agg(oid);
-	q->open = ",EXECUTE,";
+	o = cl_find(q->call.catalog, CL_ROUTINE, oid);
+	q->exists = o || ex_func(oid) || ex_agg(oid);
+	if (o)
+		note_rights(q, o);
+	else
+		q->open = ",EXECUTE,";
 	return NULL;
 }
 

@@ -1,7 +1,8 @@
-/* pg_get_function_*: the signatures of the built-in functions. */
+/* pg_get_function_*: the signatures of the built-in functions, and the entry
+ * points for stored ones. */
 #include "expr/agg/agg.h"
 #include "expr/array/array.h"
-#include "gateway/pgviews/objects.h"
+#include "gateway/pgviews/stored_routines.h"
 
 static const char *
 default_text(struct arena *a, const struct ex_func *f, uint32_t i)
@@ -50,9 +51,11 @@ put_parameters(struct buf *b, const struct ex_func *f, bool defaults)
 		    type_name(a, f->columns.fields[i].type));
 }
 
-static void
-parameters(struct arena *a, uint32_t oid, bool defaults, struct val *out)
+static struct err *
+parameters(
+    const struct ex_ctx *ctx, uint32_t oid, bool defaults, struct val *out)
 {
+	struct arena *a = ctx->arena;
 	const struct ex_func *f = ex_func(oid);
 	const struct ex_agg *g = ex_agg(oid);
 	struct buf b;
@@ -66,22 +69,23 @@ parameters(struct arena *a, uint32_t oid, bool defaults, struct val *out)
 			? (i ? " ORDER BY " : "ORDER BY ")
 			: (i ? ", " : ""),
 		    type_name(a, g->args[i]));
-	if (f || g)
-		ex_set_str(out, str_c(buf_cstr(&b)));
+	if (!f && !g)
+		return gw_routine_text(ctx, oid,
+		    defaults ? GW_ROUTINE_ARGUMENTS : GW_ROUTINE_IDENTITY, out);
+	ex_set_str(out, str_c(buf_cstr(&b)));
+	return NULL;
 }
 
 BODY(get_arguments)
 {
 	UNUSED(n);
-	parameters(ctx->arena, (uint32_t)args[0].u.i, true, out);
-	return NULL;
+	return parameters(ctx, (uint32_t)args[0].u.i, true, out);
 }
 
 BODY(get_identity_arguments)
 {
 	UNUSED(n);
-	parameters(ctx->arena, (uint32_t)args[0].u.i, false, out);
-	return NULL;
+	return parameters(ctx, (uint32_t)args[0].u.i, false, out);
 }
 
 static const char *
@@ -101,6 +105,9 @@ BODY(get_result)
 		ex_set_str(out, str_c(result_of(ctx->arena, f)));
 	else if (g)
 		ex_set_str(out, str_c(type_name(ctx->arena, g->ret)));
+	else
+		return gw_routine_text(
+		    ctx, (uint32_t)args[0].u.i, GW_ROUTINE_RESULT, out);
 	return NULL;
 }
 
@@ -113,6 +120,8 @@ BODY(get_arg_default)
 			       : NULL;
 
 	UNUSED(n);
+	if (!f)
+		return gw_routine_default(ctx, (uint32_t)args[0].u.i, i, out);
 	if (text)
 		ex_set_str(out, str_c(text));
 	return NULL;
@@ -129,7 +138,8 @@ BODY(get_functiondef)
 		return ERR(ctx->arena, ERRCODE_WRONG_OBJECT_TYPE,
 		    "\"%s\" is an aggregate function", g->name);
 	if (!f)
-		return NULL;
+		return gw_routine_text(
+		    ctx, (uint32_t)args[0].u.i, GW_ROUTINE_DEFINITION, out);
 	buf_init(&list, ctx->arena);
 	put_parameters(&list, f, true);
 	ex_set_str(
@@ -143,6 +153,13 @@ BODY(get_functiondef)
 						   : "VOLATILE",
 		     f->strict ? " STRICT" : "", f->name)));
 	return NULL;
+}
+
+BODY(get_sqlbody)
+{
+	UNUSED(n);
+	return gw_routine_text(
+	    ctx, (uint32_t)args[0].u.i, GW_ROUTINE_BODY, out);
 }
 
 BODY(oidvectortypes)
@@ -169,8 +186,7 @@ static const struct ex_func funcs[] = {
     FN_STABLE(3808, "pg_get_function_arg_default", get_arg_default, EX_TEXT,
 	EX_OID, EX_INT4),
     FN_STABLE(2098, "pg_get_functiondef", get_functiondef, EX_TEXT, EX_OID),
-    FN_STABLE(
-	6197, "pg_get_function_sqlbody", gw_no_such_object, EX_TEXT, EX_OID),
+    FN_STABLE(6197, "pg_get_function_sqlbody", get_sqlbody, EX_TEXT, EX_OID),
     FN_STABLE(1349, "oidvectortypes", oidvectortypes, EX_TEXT, EX_OIDVECTOR),
 };
 GW_FUNCTIONS(routines);

@@ -96,15 +96,16 @@ fill_column_privileges(struct gw_fill *f)
 	return gw_each_relation(f, "rv", "table_name", emit_column_privileges);
 }
 
-/* The USAGE entries that concern the role, of the objects in a subquery with
- * the columns name, schema, owner, acl and kind. */
+/* The USAGE or EXECUTE entries that concern the role, of the objects in a
+ * subquery with the columns name, schema, owner, acl and kind. */
 #define USAGE_OF(objects)                                                      \
 	"pg_get_userbyid(e.grantor) AS grantor, CASE e.grantee WHEN 0 THEN "   \
 	"'PUBLIC' ELSE pg_get_userbyid(e.grantee) END AS grantee, CASE WHEN "  \
 	"e.is_grantable OR pg_has_role(e.grantee, o.owner, 'USAGE') THEN "     \
 	"'YES' ELSE 'NO' END AS is_grantable FROM (" objects ") o (name, "     \
 	"schema, owner, acl, kind) JOIN pg_namespace n ON n.oid = o.schema, "  \
-	"aclexplode(o.acl) e WHERE e.privilege_type = 'USAGE' AND (e.grantee " \
+	"aclexplode(o.acl) e WHERE e.privilege_type IN ('USAGE', 'EXECUTE') "  \
+	"AND (e.grantee "                                                      \
 	"= 0 OR pg_has_role(e.grantee, 'USAGE') OR pg_has_role(e.grantor, "    \
 	"'USAGE'))"
 #define TYPES(kind, word)                                                      \
@@ -112,10 +113,9 @@ fill_column_privileges(struct gw_fill *f)
 	"acldefault('T', typowner)), '" word "' FROM pg_type WHERE typtype "   \
 	"= '" kind "'"
 
-/* The owner of an object, which is also its `grantor`, and PUBLIC. */
-#define HOLDERS                                                                \
-	"LATERAL (VALUES (grantor, 'YES'), ('PUBLIC', 'NO')) h (grantee, "     \
-	"is_grantable)"
+#define ROUTINES                                                               \
+	"SELECT proname, pronamespace, proowner, coalesce(proacl, "            \
+	"acldefault('f', proowner)), oid FROM pg_proc"
 
 static const struct gw_relation relations[] = {
     {.oid = 13416,
@@ -157,9 +157,11 @@ static const struct gw_relation relations[] = {
 	.name = "routine_privileges",
 	.columns = "grantor name, grantee name, " NAMED("specific")
 	    NAMED("routine") "privilege_type varchar, is_grantable varchar",
-	.query = "SELECT r.*, grantor, 'EXECUTE' AS privilege_type, grantee, "
-		 "is_grantable FROM information_schema.routines r, "
-		 "pg_get_userbyid(10) grantor, " HOLDERS},
+	.query = "SELECT current_database() AS specific_catalog, nspname AS "
+		 "specific_schema, o.name || '_' || o.kind AS specific_name, "
+		 "current_database() AS routine_catalog, nspname AS "
+		 "routine_schema, o.name AS routine_name, "
+		 "e.privilege_type, " USAGE_OF(ROUTINES)},
     {.oid = 13358,
 	.schema = INFORMATION,
 	.name = "role_routine_grants",

@@ -1,13 +1,50 @@
-/* information_schema: routines. All are built in, so none depends on a table,
- * and there are no triggers. */
+/* information_schema: routines. The views on what they use have no rows. */
 #include "gateway/pgviews/standard.h"
 
 #define SPECIFIC                                                               \
 	"current_database() AS specific_catalog, n.nspname AS "                \
 	"specific_schema, proname || '_' || p.oid AS specific_name"
 #define DATA_TYPE                                                              \
-	"CASE typcategory WHEN 'A' THEN 'ARRAY' ELSE format_type(t.oid, "      \
-	"NULL) END AS data_type"
+	"CASE WHEN t.oid IS NULL THEN NULL WHEN typcategory = 'A' THEN "       \
+	"'ARRAY' WHEN tn.nspname = 'pg_catalog' THEN format_type(t.oid, "      \
+	"NULL) ELSE 'USER-DEFINED' END AS data_type"
+#define USABLE                                                                 \
+	" WHERE pg_has_role(proowner, 'USAGE') OR "                            \
+	"has_function_privilege(p.oid, 'EXECUTE')"
+#define ROUTINES                                                               \
+	"SELECT " SPECIFIC ", current_database() AS routine_catalog, "         \
+	"n.nspname AS routine_schema, proname AS routine_name, CASE prokind "  \
+	"WHEN 'f' THEN 'FUNCTION' WHEN 'p' THEN 'PROCEDURE' END AS "           \
+	"routine_type, " DATA_TYPE ", CASE WHEN t.oid IS NOT NULL THEN "       \
+	"current_database() END AS type_udt_catalog, tn.nspname AS "           \
+	"type_udt_schema, typname AS type_udt_name, CASE WHEN prokind <> 'p' " \
+	"THEN 0 END AS dtd_identifier, CASE lanname WHEN 'sql' THEN 'SQL' "    \
+	"ELSE 'EXTERNAL' END AS routine_body, CASE WHEN pg_has_role("          \
+	"proowner, 'USAGE') THEN prosrc END AS routine_definition, "           \
+	"upper(lanname) AS external_language, 'GENERAL' AS parameter_style, "  \
+	"CASE provolatile WHEN 'i' THEN 'YES' ELSE 'NO' END AS "               \
+	"is_deterministic, 'MODIFIES' AS sql_data_access, CASE WHEN prokind "  \
+	"= 'p' THEN NULL WHEN proisstrict THEN 'YES' ELSE 'NO' END AS "        \
+	"is_null_call, 'YES' AS schema_level_routine, 0 AS "                   \
+	"max_dynamic_result_sets, CASE WHEN prosecdef THEN 'DEFINER' ELSE "    \
+	"'INVOKER' END AS security_type, 'NO' AS as_locator, 'NO' AS "         \
+	"is_udt_dependent FROM pg_proc p JOIN pg_namespace n ON n.oid = "      \
+	"pronamespace JOIN pg_language l ON l.oid = prolang LEFT JOIN "        \
+	"pg_type t ON t.oid = prorettype AND prokind <> 'p' LEFT JOIN "        \
+	"pg_namespace tn ON tn.oid = typnamespace" USABLE
+#define PARAMETERS                                                             \
+	"SELECT " SPECIFIC ", i AS ordinal_position, CASE WHEN "               \
+	"proargmodes[i] IN ('o', 't') THEN 'OUT' WHEN proargmodes[i] = 'b' "   \
+	"THEN 'INOUT' ELSE 'IN' END AS parameter_mode, 'NO' AS is_result, "    \
+	"'NO' AS as_locator, nullif(proargnames[i], '') AS "                   \
+	"parameter_name, " DATA_TYPE ", current_database() AS udt_catalog, "   \
+	"tn.nspname AS udt_schema, typname AS udt_name, i AS dtd_identifier, " \
+	"CASE WHEN pg_has_role(proowner, 'USAGE') THEN "                       \
+	"pg_get_function_arg_default(p.oid, i) END AS parameter_default FROM " \
+	"pg_proc p JOIN pg_namespace n ON n.oid = pronamespace CROSS JOIN "    \
+	"information_schema._pg_expandarray(coalesce(proallargtypes, "         \
+	"proargtypes::oid[])) a (type, i) JOIN pg_type t ON t.oid = a.type "   \
+	"JOIN pg_namespace tn ON tn.oid = typnamespace" USABLE
 
 static const struct gw_relation relations[] = {
     {.oid = 13377,
@@ -149,22 +186,7 @@ static const struct gw_relation relations[] = {
 									     NAMED(
 										 "result_cast_scope") "result_cast_maximum_cardinality int4, "
 												      "result_cast_dtd_identifier name",
-	.query = "SELECT " SPECIFIC
-		 " , current_database() AS routine_catalog, n.nspname AS "
-		 "routine_schema, proname AS routine_name, CASE WHEN prokind ="
-		 " 'f' THEN 'FUNCTION' END AS routine_type, " DATA_TYPE
-		 " , current_database() AS type_udt_catalog, 'pg_catalog' AS "
-		 "type_udt_schema, typname AS type_udt_name, 0 AS "
-		 "dtd_identifier, 'EXTERNAL' AS routine_body, prosrc AS "
-		 "routine_definition, 'INTERNAL' AS external_language, "
-		 "'GENERAL' AS parameter_style, CASE provolatile WHEN 'i' THEN"
-		 " 'YES' ELSE 'NO' END AS is_deterministic, 'MODIFIES' AS "
-		 "sql_data_access, CASE WHEN proisstrict THEN 'YES' ELSE 'NO' "
-		 "END AS is_null_call, 'YES' AS schema_level_routine, 0 AS "
-		 "max_dynamic_result_sets, 'INVOKER' AS security_type, 'NO' AS"
-		 " as_locator, 'NO' AS is_udt_dependent FROM pg_proc p JOIN "
-		 "pg_namespace n ON n.oid = pronamespace LEFT JOIN pg_type t "
-		 "ON t.oid = prorettype"},
+	.query = ROUTINES},
     {.oid = 13334,
 	.schema = INFORMATION,
 	.name = "parameters",
@@ -178,19 +200,7 @@ static const struct gw_relation relations[] = {
 				NAMED("scope") "maximum_cardinality int4, "
 					       "dtd_identifier name, "
 					       "parameter_default varchar",
-	.query = "SELECT " SPECIFIC
-		 " , i AS ordinal_position, CASE WHEN proargmodes[i] IN ('o', "
-		 "'t') THEN 'OUT' ELSE 'IN' END AS parameter_mode, 'NO' AS "
-		 "is_result, 'NO' AS as_locator, nullif(proargnames[i], '') AS"
-		 " parameter_name, " DATA_TYPE
-		 " , current_database() AS udt_catalog, 'pg_catalog' AS "
-		 "udt_schema, typname AS udt_name, i AS dtd_identifier, "
-		 "pg_get_function_arg_default(p.oid, i) AS parameter_default "
-		 "FROM pg_proc p JOIN pg_namespace n ON n.oid = pronamespace "
-		 "CROSS JOIN "
-		 "information_schema._pg_expandarray(coalesce(proallargtypes, "
-		 "proargtypes::oid[])) a (type, i) JOIN pg_type t ON t.oid = "
-		 "a.type"},
+	.query = PARAMETERS},
     {.oid = 13255,
 	.schema = INFORMATION,
 	.name = "check_constraint_routine_usage",

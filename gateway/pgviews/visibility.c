@@ -2,8 +2,10 @@
  * returns NULL for an OID that is not of its kind. */
 #include "expr/agg/agg.h"
 #include "gateway/pgviews/objects.h"
+#include "gateway/pgviews/stored_routines.h"
 #include "sql/bind/extension.h"
 #include "sql/bind/user_type.h"
+#include "sql/routine/signature.h"
 
 static bool
 has_relation(const struct cl_catalog *c, uint32_t schema, struct str name)
@@ -100,17 +102,20 @@ BODY(function_is_visible)
 {
 	const struct ex_func *f = ex_func((uint32_t)args[0].u.i);
 	const struct sql_extension_def *x = f ? sql_extension_of(f) : NULL;
+	const struct cl_routine *stored;
 	const struct cl_object *o;
 	struct gw_caller call;
 
 	UNUSED(n);
-	if (!x) {
-		if (f || ex_agg((uint32_t)args[0].u.i))
-			ex_set_bool(out, !f || !strchr(f->name, '.'));
+	if (!x && (f || ex_agg((uint32_t)args[0].u.i))) {
+		ex_set_bool(out, !f || !strchr(f->name, '.'));
 		return NULL;
 	}
 	TRY(gw_caller_of(ctx, &call));
-	o = sql_extension_installed(&call.env, x);
+	stored = gw_stored_routine(&call.env, (uint32_t)args[0].u.i);
+	if (stored)
+		ex_set_bool(out, sql_routine_is_visible(&call.env, stored));
+	o = x ? sql_extension_installed(&call.env, x) : NULL;
 	if (o)
 		ex_set_bool(out, sql_extension_visible(&call.env, o));
 	return NULL;

@@ -1,13 +1,16 @@
 #include "gateway/session/session_names.h"
 
 #include "expr/func.h"
+#include "expr/register.h"
 #include "expr/scalar/crypto.h"
 #include "expr/type_impl.h"
 #include "gateway/pgcatalog/relation.h"
 #include "gateway/pgviews/dump.h"
 #include "gateway/pgviews/objects.h"
+#include "gateway/pgviews/stored_routines.h"
 #include "gateway/session/session_int.h"
 #include "sql/bind/extension.h"
+#include "sql/routine/signature.h"
 
 /* Whether the text, put between parentheses, cannot close them. */
 static bool
@@ -204,5 +207,60 @@ in_extension(void *arg, struct arena *a, const char *schema, const char *name,
 	return count;
 }
 
-const struct ex_names gw_session_names = {
-    split, find, name_of, gw_dump_type, in_extension, gw_session_notice};
+static unsigned
+in_catalog(struct gw_session *s, const struct sql_name *name,
+    const uint32_t *types, uint32_t n, uint32_t *id)
+{
+	struct sql_env env;
+	struct ex_env ex;
+	uint32_t path[16];
+
+	gw_session_env(s, gw_txn_catalog(s), &ex, path, &env);
+	return sql_routine_count(&env, name, types, n, id);
+}
+
+/* A name that the cached catalog lacks is looked up again in a fresh one. */
+static unsigned
+in_schemas(void *arg, struct arena *a, const char *schema, const char *name,
+    const uint32_t *types, uint32_t n, uint32_t *id)
+{
+	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
+	const struct sql_name written = {.schema = schema, .name = name};
+	uint64_t version = gw_catalog_version(s->w->catalog);
+	unsigned count = in_catalog(s, &written, types, n, id);
+
+	if (!count && (schema || !ex_func_count(str_c(name))))
+		count = in_extension(arg, a, schema, name, types, n, id);
+	if (count || ex_func_count(str_c(name)) ||
+	    gw_session_missing(s, a,
+		ERR(a, ERRCODE_UNDEFINED_FUNCTION, "no such function"),
+		version))
+		return count;
+	return in_catalog(s, &written, types, n, id);
+}
+
+static const char *
+routine_name(void *arg, struct arena *a, uint32_t reg, uint32_t id)
+{
+	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
+	const struct cl_routine *f;
+	struct sql_name bare;
+	struct sql_env env;
+	struct ex_env ex;
+	uint32_t path[16], found = 0;
+
+	if (!cl_find(gw_txn_catalog(s), CL_ROUTINE, id))
+		return NULL;
+	gw_session_env(s, gw_txn_catalog(s), &ex, path, &env);
+	f = gw_stored_routine(&env, id);
+	if (!f || reg == EX_REGPROCEDURE)
+		return f ? sql_routine_name(a, env.catalog, &env, f) : NULL;
+	bare = (struct sql_name){.name = arena_cstr(a, f->name)};
+	if (sql_routine_count(&env, &bare, NULL, 0, &found) == 1 &&
+	    found == id && !ex_func_count(f->name))
+		return sql_print_ident(a, f->name);
+	return gw_qualified_name(a, env.catalog, f->schema, f->name);
+}
+
+const struct ex_names gw_session_names = {split, find, name_of, gw_dump_type,
+    in_schemas, gw_session_notice, routine_name};

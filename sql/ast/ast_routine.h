@@ -55,8 +55,6 @@ struct sql_routine {
 	bool read_only; /* STABLE or IMMUTABLE */
 	bool cascade;
 	bool standard_body; /* RETURN or BEGIN ATOMIC */
-	struct sql_stmt *statements; /* of that; RETURN is a SELECT */
-	uint32_t n_statements;
 	bool two_bodies;    /* AS 'file', 'symbol' */
 	/* By PostgreSQL's inner names: strict, security, leakproof, window
 	 * (BOOL), volatility, parallel (STRING), cost, rows (INT, NUMBER). */

@@ -5,6 +5,7 @@
 #include "sql/bind/check.h"
 #include "sql/bind/column_use.h"
 #include "sql/bind/system.h"
+#include "sql/bind/trace.h"
 #include "sql/bind/user_type.h"
 #include "sql/routine/resolve.h"
 
@@ -133,6 +134,16 @@ sql_stored_expr(struct arena *a, struct str text, const struct sql_expr **out)
 
 /* ---- notes ---- */
 
+static const struct cl_reference *
+traced(const struct sql_stored_names *s, const struct sql_name *n,
+    const struct cl_reference *r)
+{
+	if (s->trace && n->position)
+		map_put(s->trace->names, MAP_KEY(&n->position),
+		    arena_dup(s->arena, r, sizeof *r));
+	return r;
+}
+
 const struct cl_reference *
 sql_stored_find(
     const struct sql_stored_names *s, bool type, const struct sql_name *n)
@@ -143,7 +154,7 @@ sql_stored_find(
 		if ((r->kind == CL_TYPE) == type && !cl_reference_is_label(r) &&
 		    r->kind != CL_ROUTINE && str_eq(r->name, str_c(n->name)) &&
 		    str_eq(r->qualifier, str_c(n->schema)))
-			return r;
+			return traced(s, n, r);
 	}
 	return NULL;
 }
@@ -218,6 +229,9 @@ sql_stored_note_routine(const struct sql_env *env, const struct sql_name *n,
 	struct sql_stored_names *s = env->stored;
 	struct cl_reference *note;
 
+	if (s)
+		traced(s, n,
+		    &(struct cl_reference){.kind = CL_ROUTINE, .id = r->id});
 	if (!s || !s->recording)
 		return;
 	for (const struct cl_reference *x = s->references;

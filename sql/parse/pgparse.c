@@ -227,8 +227,6 @@ convert_one(struct conv *c, const RawStmt *raw, struct sql_stmt *s)
 	    c->in->text, (size_t)(text.p - c->in->text->text.p));
 	s->n_params = c->n_params;
 	s->calls_temp = c->calls_temp;
-	if (s->kind == SQL_STMT_CREATE_FUNCTION)
-		finish_function(s);
 	return NULL;
 }
 

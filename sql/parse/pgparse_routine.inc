@@ -115,40 +115,6 @@ routine_list(struct conv *c, ObjectType type, const List *objects)
 	return r;
 }
 
-/* RETURN x becomes SELECT x. */
-static void
-body_statement(struct conv *c, const Node *n, struct sql_stmt *s)
-{
-	struct sql_target *t;
-
-	if (!IsA(n, ReturnStmt)) {
-		defer(c, TASK_STMT, n, s);
-		return;
-	}
-	t = NEW(c->arena, struct sql_target);
-	defer_expr(c, ((const ReturnStmt *)n)->returnval, &t->expr);
-	s->kind = SQL_STMT_SELECT;
-	s->u.select = NEW(c->arena, struct sql_select);
-	s->u.select->targets = (struct sql_targets){t, 1};
-}
-
-static void
-standard_body(struct conv *c, const Node *body, struct sql_routine *r)
-{
-	const List *list =
-	    IsA(body, List) ? linitial((const List *)body) : NULL;
-	const ListCell *lc;
-
-	r->standard_body = true;
-	r->statements =
-	    NEW_N(c->arena, struct sql_stmt, (size_t)list_length(list) + 1);
-	if (!IsA(body, List))
-		body_statement(c, body, &r->statements[r->n_statements++]);
-	foreach (lc, list)
-		body_statement(
-		    c, lfirst(lc), &r->statements[r->n_statements++]);
-}
-
 static struct sql_routine *
 create_function(struct conv *c, const CreateFunctionStmt *q)
 {
@@ -160,8 +126,7 @@ create_function(struct conv *c, const CreateFunctionStmt *q)
 	signature(c, q->funcname, q->parameters, r->signatures);
 	r->returns = type_of(c, q->returnType);
 	routine_options(c, q->options, r);
-	if (q->sql_body)
-		standard_body(c, q->sql_body, r);
+	r->standard_body = q->sql_body;
 	return r;
 }
 
@@ -202,22 +167,6 @@ create_aggregate(struct conv *c, const DefineStmt *q)
 		r->attributes[r->n_attributes++] =
 		    aggregate_attribute(c, lfirst(lc));
 	return r;
-}
-
-/* The parameters in a standard body are the routine's arguments, and not those
- * of CREATE FUNCTION. */
-static void
-finish_function(struct sql_stmt *s)
-{
-	const struct sql_routine *r = s->u.routine;
-
-	for (uint32_t i = 0; i < r->n_statements; i++) {
-		r->statements[i].text = s->text;
-		r->statements[i].n_params = s->n_params;
-		r->statements[i].calls_temp = s->calls_temp;
-	}
-	s->n_params = 0;
-	s->calls_temp = false;
 }
 
 /* NULL if the object is no routine. */

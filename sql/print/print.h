@@ -37,6 +37,16 @@ struct err *sql_print_index_predicate(const struct sql_print *p,
 struct err *sql_print_view(
     const struct sql_print *p, const struct cl_view *v, struct str *out);
 
+/* RETURN ... or BEGIN ATOMIC ... END. */
+struct err *sql_print_body(
+    const struct sql_print *p, const struct cl_routine *f, struct str *out);
+/* *out is empty if the argument has no default. */
+struct err *sql_print_argument_default(const struct sql_print *p,
+    const struct cl_routine_arg *arg, struct str *out);
+/* Whether a standard body may use the column with this id. */
+bool sql_body_reads_column(struct arena *a, const struct sql_env *env,
+    const struct cl_routine *f, uint32_t table, uint32_t column);
+
 /* A column of a table or view that a view reads. */
 struct sql_column_use {
 	uint32_t relation, column; /* ids */

@@ -408,7 +408,10 @@ node(struct sql_printer *p, const struct sql_expr *e, struct sql_phrase **args)
 
 	if (e->kind <= SQL_E_BITS)
 		return sql_print_constant(p, e);
-	if (e->kind == SQL_E_COLUMN)
+	x = sql_print_argument(p, e);
+	if (x)
+		x->name = NULL;
+	else if (e->kind == SQL_E_COLUMN)
 		x = reference(p, e);
 	else if (e->kind <= SQL_E_VALUE_FUNC)
 		x = sql_phrase(

@@ -121,6 +121,11 @@ typedef struct sql_phrase *sql_print_fn(
 sql_print_fn sql_print_operator, sql_print_distinct, sql_print_between,
     sql_print_in, sql_print_any, sql_print_nullif;
 
+/* ---- print_body.c ---- */
+/* NULL unless e refers to a named argument of the routine. */
+struct sql_phrase *sql_print_argument(
+    struct sql_printer *p, const struct sql_expr *e);
+
 /* ---- print_call.c ---- */
 sql_print_fn sql_print_call;
 struct sql_phrase *sql_print_window(

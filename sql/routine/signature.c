@@ -347,3 +347,30 @@ sql_routine_find(struct arena *a, const struct sql_env *env,
 		*built_in = written(&s, !sig->any_args);
 	return NULL;
 }
+
+unsigned
+sql_routine_count(const struct sql_env *env, const struct sql_name *n,
+    const uint32_t *types, uint32_t n_types, uint32_t *id)
+{
+	uint32_t path[SQL_FULL_PATH_MAX], n_path = 1;
+	const struct cl_routine *f;
+	unsigned count = 0;
+
+	if (n->schema)
+		path[0] = sql_schema_id(
+		    env->catalog, env->database, str_c(n->schema));
+	else
+		n_path = sql_full_path(env, path);
+	for (uint32_t i = 0; i < n_path; i++)
+		for (size_t at = 0; (f = cl_routine_each(env->catalog, path[i],
+					 str_c(n->name), &at));) {
+			struct types t = types_of(f, false);
+
+			if ((types && !same_types(&t, types, n_types)) ||
+			    (!n->schema && !sql_routine_is_visible(env, f)))
+				continue;
+			*id = f->id;
+			count++;
+		}
+	return count;
+}

@@ -26,4 +26,9 @@ struct err *sql_routine_find(struct arena *a, const struct sql_env *env,
     const struct sql_signature *sig, enum sql_routine_word word,
     const struct cl_routine **out, const char **built_in);
 
+/* Counts the stored routines that a name means, with these input types unless
+ * `types` is NULL. *id is set to that of one of them. */
+unsigned sql_routine_count(const struct sql_env *env, const struct sql_name *n,
+    const uint32_t *types, uint32_t n_types, uint32_t *id);
+
 #endif

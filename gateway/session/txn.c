@@ -4,6 +4,7 @@
  * applies all of it or nothing.  In a plain block an error ends everything but
  * ROLLBACK, as in PostgreSQL; in BEGIN ATOMIC it leaves the block as it was,
  * and open.  Outside of blocks each statement is a transaction by itself. */
+#include "base/mutate.h"
 #include "gateway/ddl/ddl.h"
 #include "gateway/kv/rowlocks.h"
 #include "gateway/session/nested.h"
@@ -15,6 +16,7 @@
 #include "gateway/session/txn_series.h"
 #include "gateway/session/txn_snapshot.h"
 #include "gateway/txn/commit.h"
+#include "gateway/txn/temp_nested.h"
 #include "sql/access/need.h"
 
 #include <stdio.h>
@@ -188,7 +190,7 @@ static struct gw_overlay_rules
 block_rules(const struct gw_session *s, const struct gw_derived *d)
 {
 	return (struct gw_overlay_rules){.applied = GW_AT_COMMIT,
-	    .depth = s->nesting.portal ? s->nesting.portal->depth : 0,
+	    .depth = s->nesting.portal->depth,
 	    .pins = s->pins,
 	    .validate = validates(s, d),
 	    .bytes_max = s->atomic ? d->transaction_bytes : d->statement_bytes,
@@ -237,8 +239,13 @@ shared_source(struct gw_session *s, struct gw_portal *p, bool writes)
 struct sql_source *
 gw_txn_source(struct gw_session *s, struct gw_portal *p, bool writes)
 {
-	return gw_temp_source(
+	const struct gw_portal *caller = gw_nested_reads_as(s, p);
+	struct sql_source *source = gw_temp_source(
 	    p->arena, &p->stmt, shared_source(s, p, writes), &p->env);
+
+	gw_temp_source_nest(
+	    source, s->nesting.portal->depth, caller ? caller->source : NULL);
+	return source;
 }
 
 /* TRUNCATE is left out, since it may delete rows instead. */
@@ -377,7 +384,8 @@ gw_txn_cut(struct gw_session *s, const struct gw_txn_mark *m)
 	gw_temp_cut(s->temp, &m->temp);
 	gw_notify_cut(s, m->notifications);
 	/* If it was the start, the marks are zero. */
-	if (m->overlay ? m->overlay != s->overlay : !s->nesting.promoted)
+	if (m->overlay ? m->overlay != s->overlay
+		       : !s->nesting.promoted || mutate("promoted_writes_kept"))
 		return;
 	gw_overlay_cut(s->overlay, m->mark);
 	(void)gw_txn_schema_cut(s, s->msg_arena, m->schema);

@@ -42,6 +42,10 @@ struct err *gw_overlay_rely(struct gw_overlay_source *os, struct arena *a,
 /* COMMIT is to ask whether the row is still there. */
 struct err *gw_overlay_stays(struct gw_overlay_source *os, struct arena *a,
     const struct cl_table *t, const struct sql_row *row);
+/* For a write that does not fit the overlay: 27000 if the reason is a statement
+ * that ran inside this one. */
+struct err *gw_overlay_check_nested(const struct gw_overlay_source *os,
+    struct arena *a, const struct sql_write *w);
 /* As gw_overlay_write, but the rows are stored as they are. */
 struct err *gw_overlay_store(struct gw_overlay_source *os, struct arena *a,
     struct sql_write *w, size_t n);

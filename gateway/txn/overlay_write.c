@@ -339,16 +339,6 @@ note_large(const struct gw_overlay_source *os, const struct sql_write *w,
 		   gw_large_was_seen(&os->src, w->table, w->key);
 }
 
-/* Whether a statement inside this one has made the change. */
-static bool
-is_nested(const struct gw_overlay_source *os, const struct gw_row_change *c)
-{
-	const struct gw_row_change *then =
-	    gw_overlay_find(os->view, c->table->t->id, c->key);
-
-	return c->depth > os->rules.depth && (!then || then->seq != c->seq);
-}
-
 static bool
 has_nested_writes(const struct gw_overlay_source *os)
 {
@@ -359,9 +349,18 @@ has_nested_writes(const struct gw_overlay_source *os)
 	return false;
 }
 
-static struct err *
-changed_by_routine(struct arena *a, const struct sql_write *w)
+struct err *
+gw_overlay_check_nested(const struct gw_overlay_source *os, struct arena *a,
+    const struct sql_write *w)
 {
+	const struct gw_row_change *now =
+	    gw_overlay_any(os->overlay, w->table->id, w->key);
+	const struct gw_row_change *then =
+	    gw_overlay_find(os->view, w->table->id, w->key);
+
+	if (w->kind == SQL_INSERT || !now || now->depth <= os->rules.depth ||
+	    (then && then->seq == now->seq))
+		return NULL;
 	return err_hint(
 	    ERR(a, "27000",
 		"tuple to be %s was already modified by an operation "
@@ -391,8 +390,11 @@ write_one(struct writing *wr, struct sql_write *w)
 			: !wr->changed[w - wr->w] && first_change(wr, w, &c);
 
 	w->result = SQL_WRITE_DONE;
-	if (!fits && old && w->kind != SQL_INSERT && is_nested(os, old))
-		return changed_by_routine(wr->arena, w);
+	/* A row that the transaction had inserted leaves no change if it goes.
+	 */
+	if (!fits || (!old && w->kind != SQL_INSERT &&
+			 gw_overlay_find(os->view, w->table->id, w->key)))
+		TRY(gw_overlay_check_nested(os, wr->arena, w));
 	if (!fits) {
 		w->result = w->kind == SQL_INSERT ? SQL_WRITE_EXISTS
 						  : SQL_WRITE_CHANGED;

@@ -3,6 +3,7 @@
 #include "base/map.h"
 #include "gateway/txn/overlay.h"
 #include "gateway/txn/temp_functions.h"
+#include "gateway/txn/temp_nested.h"
 #include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
 
@@ -287,10 +288,18 @@ overlay_table(struct gw_temp *t, uint32_t id)
 struct err *
 gw_temp_put(struct gw_temp *t, uint32_t table, struct str key, struct str value)
 {
+	return gw_temp_put_at(t, table, key, value, 0);
+}
+
+struct err *
+gw_temp_put_at(struct gw_temp *t, uint32_t table, struct str key,
+    struct str value, uint16_t depth)
+{
 	const struct gw_row_change c = {.table = overlay_table(t, table),
 	    .key = key,
 	    .cond = GW_IF_ABSENT,
 	    .value = value,
+	    .depth = depth,
 	    .idle = !value.len};
 
 	t->written += key.len + value.len + ROW_WEIGHT;

@@ -2,7 +2,7 @@
  * table id: to the statement's usual source, or to an overlay source over the
  * session's rows that has an empty source beneath it. */
 #include "gateway/txn/overlay_int.h"
-#include "gateway/txn/temp.h"
+#include "gateway/txn/temp_nested.h"
 #include "sql/constraint/ahead.h"
 
 struct router {
@@ -225,14 +225,16 @@ static struct err *
 write_row(struct router *r, struct arena *a, struct sql_write *w)
 {
 	struct gw_temp *temp = r->src.stmt->temp;
+	const struct gw_overlay_source *os = gw_overlay_source_of(r->temp);
 	struct str value;
 
 	w->result =
 	    judge(w, gw_overlay_get(gw_temp_rows(temp), w->table->id, w->key));
 	if (w->result != SQL_WRITE_DONE)
-		return NULL;
+		return gw_overlay_check_nested(os, a, w);
 	TRY(gw_source_encode_large(&r->src, a, w, &value));
-	return gw_temp_put(temp, w->table->id, w->key, value);
+	return gw_temp_put_at(
+	    temp, w->table->id, w->key, value, os->rules.depth);
 }
 
 static bool
@@ -366,4 +368,25 @@ gw_temp_source(struct arena *a, struct gw_stmt *s, struct sql_source *shared,
 	os->below = os->cluster = NEW(a, struct sql_source);
 	os->below->ops = &empty_ops;
 	return &r->src.base;
+}
+
+static struct gw_overlay_source *
+rows_of(struct sql_source *s)
+{
+	return s->ops == &router_ops ? gw_overlay_source_of(router_of(s)->temp)
+				     : NULL;
+}
+
+void
+gw_temp_source_nest(
+    struct sql_source *s, uint16_t depth, struct sql_source *caller)
+{
+	struct gw_overlay_source *os = rows_of(s);
+	const struct gw_overlay_source *outer = caller ? rows_of(caller) : NULL;
+
+	if (!os)
+		return;
+	os->rules.depth = depth;
+	if (outer && outer->overlay == os->overlay)
+		os->view = outer->view;
 }

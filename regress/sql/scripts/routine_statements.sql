@@ -66,6 +66,10 @@ DELETE FROM item WHERE id = 20 RETURNING add_part(id);
 UPDATE item SET n = bump(id) WHERE id = 10;
 DELETE FROM item WHERE id = 10 AND bump(id) > 0;
 UPDATE item SET n = bump(20) WHERE id = 10;
+BEGIN;
+INSERT INTO item (id) VALUES (60);
+UPDATE item SET n = drop_item(id) WHERE id = 60;
+ROLLBACK;
 SELECT * FROM item ORDER BY id;
 SELECT * FROM part ORDER BY id;
 

@@ -13,6 +13,8 @@
 /* Each level may hold a subtransaction (GW_SAVEPOINTS_MAX). */
 #define DEPTH_MAX 900u
 
+#define INVALID_TERMINATION "2D000"
+
 /* ---- activations ---- */
 
 /* A STABLE function reads what the statement that calls it reads. An expression
@@ -59,8 +61,19 @@ gw_activation_begin(
 void
 gw_activation_end(struct gw_session *s, struct gw_activation *act)
 {
+	struct str name;
+	void *value;
+	size_t at = 0;
+
 	ASSERT(s->nesting.routine == act);
 	s->nesting.routine = act->outer;
+	/* A cursor that stays open loses the transition tables. */
+	while (act->trigger && map_next(s->portals, &at, &name, &value)) {
+		struct gw_portal *p = value;
+
+		if (p->env.trigger == act->trigger)
+			p->env.trigger = NULL;
+	}
 }
 
 /* A cursor may outlive the calling statement. */
@@ -185,9 +198,10 @@ gw_nested_end_transaction(
 	struct err *e, *beginning;
 
 	if (!s->nesting.routine->may_commit)
-		return ERR(a, "2D000", "invalid transaction termination");
+		return ERR(
+		    a, INVALID_TERMINATION, "invalid transaction termination");
 	if (s->n_savepoints)
-		return ERR(a, "2D000",
+		return ERR(a, INVALID_TERMINATION,
 		    "cannot %s while a subtransaction is active",
 		    commit ? "commit" : "roll back");
 	TRY(gw_nested_block(s, a));

@@ -115,6 +115,7 @@ void
 gw_session_begin(struct gw_session *s, struct gw_portal *p)
 {
 	const struct gw_derived *d = gw_settings_derived(s->settings);
+	uint32_t block_used = s->ops.block_used;
 
 	s->running = true;
 	/* Planning may have taken back the cancel that ends the session. */
@@ -123,6 +124,9 @@ gw_session_begin(struct gw_session *s, struct gw_portal *p)
 	s->statements_run++;
 	gw_stmt_begin(
 	    &p->stmt, s->w, &s->ops, p->plan->catalog, d->statement_timeout_us);
+	/* The hidden keys of nested statements continue the outer one's. */
+	if (s->nesting.routine)
+		s->ops.block_used = block_used;
 	if (p->end_us && p->end_us < p->stmt.end_us)
 		gw_stmt_end_by(&p->stmt, p->end_us);
 	p->stmt.cancel = NULL; /* a cancel is the fiber's */

@@ -337,6 +337,8 @@ is_missing(const struct err *e)
 	return err_is(e, ERRCODE_UNDEFINED_TABLE) ||
 	       err_is(e, ERRCODE_UNDEFINED_COLUMN) ||
 	       err_is(e, ERRCODE_UNDEFINED_OBJECT) ||
+	       (err_is(e, ERRCODE_UNDEFINED_FUNCTION) &&
+		   !str_has_prefix(str_c(e->message), STR("operator"))) ||
 	       err_is(e, ERRCODE_INVALID_SCHEMA_NAME);
 }
 

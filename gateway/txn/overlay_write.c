@@ -15,6 +15,8 @@
 #define BULK_WRITES 1024u
 #define SAMPLE_KEYS 256u
 
+#define TRIGGERED_DATA_CHANGE "27000"
+
 /* ---- writes ---- */
 
 /* One call's worth. */
@@ -362,7 +364,7 @@ gw_overlay_check_nested(const struct gw_overlay_source *os, struct arena *a,
 	    (then && then->seq == now->seq))
 		return NULL;
 	return err_hint(
-	    ERR(a, "27000",
+	    ERR(a, TRIGGERED_DATA_CHANGE,
 		"tuple to be %s was already modified by an operation "
 		"triggered by the current command",
 		w->kind == SQL_UPDATE ? "updated" : "deleted"),

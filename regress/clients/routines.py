@@ -1,0 +1,158 @@
+#!/usr/bin/python3
+"""Routines that write, as drivers and concurrent sessions see them."""
+import os
+import sys
+import threading
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)),
+                                "..", "lib"))
+import pgwire as w  # noqa: E402
+from claims import check, claim, equal, main, wait_for  # noqa: E402
+
+admin = w.Conn()
+
+
+def run(c: w.Conn, sql: str) -> list:
+    answer = c.query(sql)
+    check(not w.error(answer), sql, w.error(answer))
+    return w.rows(answer)
+
+
+def number(sql: str) -> int:
+    return int(run(admin, sql)[0][0])
+
+
+def audited(op: int) -> int:
+    return number("select count(*) from rt_audit where op = %d" % op)
+
+
+def state(messages: list) -> str:
+    return w.error(messages).get("C")
+
+
+run(admin, """
+    create table rt_counter (k int primary key, n int);
+    create table rt_audit (op int);
+    create table rt_event (id int primary key);
+    insert into rt_counter values (1, 0), (2, 0), (3, 0);
+    create function rt_log(op int) returns int language plpgsql as $$ begin
+        raise notice 'logged'; insert into rt_audit values (op); return 1;
+    end $$;
+    create function rt_count() returns trigger language plpgsql as $$ begin
+        update rt_counter set n = n + 1 where k = 3; return null; end $$;
+    create trigger count after insert on rt_event
+        for each row execute function rt_count();
+    create function rt_forever(op int) returns int language plpgsql as $$ begin
+        insert into rt_audit values (op); loop perform 1; end loop; end $$;
+    create function rt_deep(n int) returns int language plpgsql as $$ begin
+        if n = 0 then return 0; end if;
+        return (select rt_deep(n - 1) + 1 from rt_counter where k = 1); end $$;
+    create procedure rt_twice(op int, inout n int) language plpgsql as $$ begin
+        insert into rt_audit values (op); commit;
+        insert into rt_audit values (op); n := 10 / n; end $$""")
+
+
+def send(c: w.Conn, sql: str, wait_event: str = "") -> int:
+    """Returns the session's pid once the statement runs, or waits."""
+    pid = int(run(c, "select pg_backend_pid()")[0][0])
+    c.send(w.message("Q", w.string(sql)))
+    wait_for(lambda: number(
+        "select count(*) from pg_stat_activity where pid = %d and state = "
+        "'active' and coalesce(wait_event_type, '') like '%s%%'" %
+        (pid, wait_event)), 30, sql)
+    return pid
+
+
+@claim
+def a_statement_that_loses_a_race_has_its_effects_once() -> None:
+    holder, c = w.Conn(), w.Conn()
+    run(holder, "begin; update rt_counter set n = 10 where k = 1")
+    send(c, "update rt_counter set n = n + rt_log(1) where k = 1 returning n",
+         "Lock")
+    run(holder, "commit")
+    answer = c.until_ready()
+    equal(w.rows(answer), [[b"11"]])
+    equal(w.types(answer).count("N"), 1, "notices")
+    equal(audited(1), 1)
+
+
+@claim
+def concurrent_functions_and_triggers_lose_no_update() -> None:
+    errors = []
+
+    def work(first: int) -> None:
+        c = w.Conn()
+        for i in range(first, first + 30):
+            errors.append(state(c.query(
+                "update rt_counter set n = n + rt_log(2) where k = 2")))
+            errors.append(state(c.query(
+                "insert into rt_event values (%d)" % i)))
+
+    threads = [threading.Thread(target=work, args=(i * 30,)) for i in range(4)]
+    for t in threads:
+        t.start()
+    for t in threads:
+        t.join()
+    equal(set(errors), {None})
+    equal(run(admin, "select n from rt_counter where k > 1"), [[b"120"]] * 2)
+    equal(audited(2), 120)
+
+
+@claim
+def a_cancel_and_a_timeout_undo_the_writes_of_a_function() -> None:
+    c = w.Conn()
+    pid = send(c, "insert into rt_event values (rt_forever(3))")
+    run(admin, "select pg_cancel_backend(%d)" % pid)
+    equal(state(c.until_ready()), "57014")
+    run(c, "set statement_timeout = 200")
+    equal(state(c.query("select rt_forever(3)")), "57014")
+    run(c, "reset statement_timeout")
+    equal(run(c, "select count(*) from rt_audit where op = 3"), [[b"0"]])
+
+
+@claim
+def recursion_goes_deep_and_then_fails_with_54001() -> None:
+    c = w.Conn()
+    equal(run(c, "select rt_deep(200)"), [[b"200"]])
+    equal(state(c.query("select rt_log(4), rt_deep(-1)")), "54001")
+    equal(audited(4), 0)
+
+
+@claim
+def a_procedure_commits_in_the_extended_protocol() -> None:
+    c = w.Conn()
+    c.send(w.parse("call rt_twice($1, $2)"), w.bind([b"5", b"2"]),
+           w.describe("P"), w.execute(), w.SYNC)
+    answer = c.until_ready()
+    equal((w.types(answer), w.rows(answer), w.tags(answer)),
+          ("12TDCZ", [[b"5"]], ["CALL"]))
+    c.send(w.bind([b"6", b"0"]), w.execute(), w.SYNC)
+    equal(state(c.until_ready()), "22012")
+    equal((audited(5), audited(6)), (2, 1))
+
+
+@claim
+def a_suspended_portal_commits_at_sync() -> None:
+    c = w.Conn()
+    c.send(w.parse("select rt_log(7) from generate_series(1, 2)"), w.bind(),
+           w.execute(limit=2), w.SYNC)
+    answer = c.until_ready()
+    equal((state(answer), answer[-1][1]), (None, b"I"))
+    equal(audited(7), 2)
+
+
+@claim
+def a_function_stays_in_the_pinned_partition() -> None:
+    c = w.Conn()
+    run(c, """create table rt_line (tenant int, id int, primary key (tenant, id))
+              distribute by (tenant)""")
+    run(c, """create function rt_add(t int, i int) returns int language sql
+              as 'insert into rt_line values (t, i) returning id'""")
+    run(c, "begin atomic partition (tenant = 1)")
+    run(c, "select rt_add(1, 1)")
+    check(state(c.query("select rt_add(1, 2), rt_add(2, 2)")), "it is refused")
+    run(c, "commit")
+    equal(run(c, "select * from rt_line"), [[b"1", b"1"]])
+
+
+main()

@@ -1,5 +1,6 @@
 /* RAISE, ASSERT and GET DIAGNOSTICS. */
 #include "gateway/plpgsql/frame.h"
+#include "gateway/session/txn_nested.h"
 
 #define NO_ACTIVE_HANDLER "0Z002"
 #define RAISE_EXCEPTION   "P0001"
@@ -107,10 +108,7 @@ gw_pl_raise(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
 		      : level == PL_NOTICE ? ERR_NOTICE
 					   : ERR_INFO;
 	e->context = gw_pl_stack(f, a, NULL);
-	gw_session_notice(f->session, e);
-	/* The client sees progress at once, and a slow one slows the loop. */
-	gw_session_flush(f->session);
-	return gw_session_push(f->session, a);
+	return gw_nested_notice(f->session, a, e);
 }
 
 struct err *

@@ -12,6 +12,8 @@
 #define STACK_RESERVE (FIBER_STACK_GATEWAY / 2)
 /* Each level may hold a subtransaction (GW_SAVEPOINTS_MAX). */
 #define DEPTH_MAX 900u
+/* Notices of a statement that has run for longer are not held back. */
+#define HOLD_NOTICES_US 1000000u
 
 #define INVALID_TERMINATION "2D000"
 
@@ -51,7 +53,7 @@ gw_activation_begin(
 	act->reads_as =
 	    act->read_only && !act->trigger ? calling_statement(s) : NULL;
 	act->may_commit =
-	    act->procedure &&
+	    act->procedure && !s->n_savepoints &&
 	    (outer ? outer->may_commit : s->txn == GW_TXN_IDLE || n->promoted);
 	n->routine = act;
 	n->calls++;
@@ -83,6 +85,35 @@ gw_nested_reads_as(const struct gw_session *s, const struct gw_portal *p)
 	return s->nesting.routine && !p->st->for_cursor
 		   ? s->nesting.routine->reads_as
 		   : NULL;
+}
+
+/* ---- notices ---- */
+
+struct err *
+gw_nested_flush(struct gw_session *s, struct arena *a)
+{
+	/* Rows in the buffer leave with them. */
+	for (struct gw_portal *p = s->nesting.portal; p; p = p->outer)
+		if (p->sent)
+			TRY(gw_snapshot_seal(
+			    p->owns_inner ? &p->inner->stmt : &p->stmt, a));
+	gw_session_flush(s);
+	return s->broken ? ERR(a, ERRCODE_CONNECTION_FAILURE,
+			       "connection to client lost")
+			 : NULL;
+}
+
+struct err *
+gw_nested_notice(struct gw_session *s, struct arena *a, struct err *notice)
+{
+	uint64_t now = world_mono_us(s->world);
+	bool hold = false;
+
+	gw_session_notice(s, notice);
+	for (const struct gw_portal *p = s->nesting.portal; p; p = p->outer)
+		if (!p->spent)
+			hold = now - p->stmt.begun_us < HOLD_NOTICES_US;
+	return hold && s->out.len < GW_OUT_CHUNK ? NULL : gw_nested_flush(s, a);
 }
 
 /* ---- promotion ---- */
@@ -139,11 +170,30 @@ gw_nested_block(struct gw_session *s, struct arena *a)
 	return promote(s, a);
 }
 
+/* Whether the calling query has AS OF SYSTEM TIME, and its block has not. */
+static bool
+reads_past(const struct gw_session *s)
+{
+	const struct gw_portal *p = s->nesting.portal;
+
+	if (s->snapshot && s->snapshot->travels)
+		return false;
+	for (; p; p = p->inner)
+		if (p->plan->prepared->as_of)
+			return true;
+	return false;
+}
+
 struct err *
 gw_nested_enter(struct gw_session *s, struct arena *a)
 {
 	const struct gw_activation *act = s->nesting.routine;
 
+	if (reads_past(s))
+		return err_hint(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+				    "a function cannot run SQL statements in a "
+				    "query with AS OF SYSTEM TIME"),
+		    "Use BEGIN AS OF SYSTEM TIME.");
 	TRY(gw_nested_block(s, a));
 	return act && act->reads_as ? gw_snapshot_seal(&act->reads_as->stmt, a)
 				    : NULL;

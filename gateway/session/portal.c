@@ -634,10 +634,10 @@ commit_promoted(struct gw_session *s, struct gw_portal *p, struct output from)
 	struct gw_portal *at = doer(p);
 
 	if (!e || !err_is(e, ERRCODE_SERIALIZATION_FAILURE) || p->spent ||
-	    at->plan->prepared->utility || !p->restartable ||
-	    s->flushes != from.flushes)
+	    at->plan->prepared->utility || !p->restartable)
 		return e;
-	retract(s, p, from);
+	if (s->flushes == from.flushes)
+		retract(s, p, from);
 	p->done = p->exhausted = false;
 	at->stmt.again = true;
 	return e;
@@ -691,8 +691,9 @@ run(struct gw_session *s, struct gw_portal *p, const struct request *r,
 			return NULL;
 		gw_txn_cut(s, &before);
 		blocker = take_blocker(s, p);
-		/* The client may have got the notices of routines. */
-		if (resumed || (called && s->flushes != from.flushes))
+		/* A routine's notices may have taken rows to the client. */
+		if (resumed ||
+		    (called && p->sent && s->flushes != from.flushes))
 			return give_up(p, e);
 		if (blocker) {
 			TRY(await_blocker(p, blocker, locks));
@@ -701,10 +702,10 @@ run(struct gw_session *s, struct gw_portal *p, const struct request *r,
 			   !may_retry(s, p, tries)) {
 			return give_up(p, e);
 		}
-		if (called) {
+		if (called && s->flushes == from.flushes)
 			retract(s, p, from);
+		if (called)
 			gw_session_drop_newer(s, p, from.portals);
-		}
 		if (before.blocks_ended != s->blocks_ended)
 			before = gw_txn_mark(s);
 		rewind_portal(s, p);

@@ -4,10 +4,10 @@
 #include "gateway/routine/routine.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/login.h"
-#include "gateway/session/nested.h"
 #include "gateway/session/session_names.h"
 #include "gateway/session/session_prepare.h"
 #include "gateway/session/txn_deferred.h"
+#include "gateway/session/txn_nested.h"
 
 /* How long news of the catalog are waited for before an error is told: longer
  * than it takes to leave a node that hangs. */
@@ -142,6 +142,8 @@ sleep_for(void *arg, double seconds)
 		until += (uint64_t)((seconds < 1e9 ? seconds : 1e9) * 1e6);
 	if (until > s->stmt->end_us)
 		until = s->stmt->end_us;
+	if (s->nesting.routine && s->out.len)
+		TRY(gw_nested_flush(s, s->msg_arena));
 	s->ops.wait_type = "Timeout";
 	s->ops.wait_event = "PgSleep";
 	fiber_sleep(s->world, until);

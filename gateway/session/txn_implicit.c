@@ -49,26 +49,12 @@ takes_data(const struct sql_stmt *stmt)
 	return stmt->kind == SQL_STMT_COPY && stmt->u.copy.from;
 }
 
-/* Whether the statement may run PL/pgSQL, whose statements share a block. */
-static bool
-runs_program(struct gw_session *s, const struct sql_stmt *stmt)
-{
-	const struct sql_stmt *inner =
-	    stmt->kind == SQL_STMT_EXPLAIN ? stmt->u.explain.stmt : stmt;
-	const struct gw_statement *prepared;
-
-	prepared =
-	    inner->kind == SQL_STMT_EXECUTE ? gw_util_behind(s, inner) : NULL;
-	return stmt->kind == SQL_STMT_DO || stmt->calls_temp ||
-	       (prepared && prepared->stmt && prepared->stmt->calls_temp);
-}
-
 /* Is it a transaction by itself, if it is alone? Above READ COMMITTED that
  * would not be held to what it has read. */
 static bool
 is_enough(struct gw_session *s, const struct sql_stmt *stmt)
 {
-	if (gw_txn_needs_block(stmt) || runs_program(s, stmt))
+	if (gw_txn_needs_block(stmt))
 		return false;
 	if (!gw_settings_derived(s->settings)->default_serializable ||
 	    takes_data(stmt))

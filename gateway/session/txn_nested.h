@@ -8,6 +8,12 @@
 struct err *gw_nested_block(struct gw_session *s, struct arena *a);
 /* Commits that block. It has ended afterwards, also after an error. */
 struct err *gw_nested_commit(struct gw_session *s, struct arena *a);
+/* Sends a routine's notice. While a retry would repeat it, it may be held back
+ * in the output buffer. Can yield. */
+struct err *gw_nested_notice(
+    struct gw_session *s, struct arena *a, struct err *notice);
+/* Sends those that were held back. */
+struct err *gw_nested_flush(struct gw_session *s, struct arena *a);
 /* The statement whose snapshot p has to read, or NULL. */
 const struct gw_portal *gw_nested_reads_as(
     const struct gw_session *s, const struct gw_portal *p);

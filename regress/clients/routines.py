@@ -44,9 +44,9 @@ run(admin, """
         for each row execute function rt_count();
     create function rt_forever(op int) returns int language plpgsql as $$ begin
         insert into rt_audit values (op); loop perform 1; end loop; end $$;
-    create function rt_deep(n int) returns int language plpgsql as $$ begin
-        if n = 0 then return 0; end if;
-        return (select rt_deep(n - 1) + 1 from rt_counter where k = 1); end $$;
+    create function rt_deep(d int) returns int language plpgsql as $$ begin
+        if d = 0 then return 0; end if;
+        return (select rt_deep(d - 1) + 1 from rt_counter where k = 1); end $$;
     create procedure rt_twice(op int, inout n int) language plpgsql as $$ begin
         insert into rt_audit values (op); commit;
         insert into rt_audit values (op); n := 10 / n; end $$""")
@@ -145,7 +145,7 @@ def a_suspended_portal_commits_at_sync() -> None:
 def a_function_stays_in_the_pinned_partition() -> None:
     c = w.Conn()
     run(c, """create table rt_line (tenant int, id int, primary key (tenant, id))
-              distribute by (tenant)""")
+              with (distribute_by = 'tenant')""")
     run(c, """create function rt_add(t int, i int) returns int language sql
               as 'insert into rt_line values (t, i) returning id'""")
     run(c, "begin atomic partition (tenant = 1)")

@@ -102,6 +102,18 @@ ex_spans_begin(struct arena *a, uint32_t type, struct ex_spans *out)
 	    "type with OID %u does not exist", type);
 }
 
+struct err *
+ex_bound_check(struct arena *a, uint32_t type, struct val bound)
+{
+	struct ex_user_type t;
+
+	if (bound.null || ex_type_kind(type) == EX_KIND_BUILTIN ||
+	    !ex_user_type(a,
+		ex_is_multirange(type) ? ex_multirange_range(type) : type, &t))
+		return NULL;
+	return ex_user_field_check(a, &t, 0, bound);
+}
+
 void
 ex_spans_add(struct arena *a, struct ex_spans *s, struct ex_span span)
 {

@@ -110,7 +110,8 @@ read_bound(const struct parser *p, struct str text, struct ex_bound *out)
 	out->v = val_null(p->spans.subtype);
 	if (!text.p)
 		return NULL;
-	return ex_in(p->arena, p->env, p->spans.subtype, -1, text, &out->v);
+	TRY(ex_in(p->arena, p->env, p->spans.subtype, -1, text, &out->v));
+	return ex_bound_check(p->arena, p->spans.type, out->v);
 }
 
 static struct err *

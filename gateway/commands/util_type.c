@@ -221,9 +221,12 @@ define_range(
 		return ERR(a, ERRCODE_DATATYPE_MISMATCH,
 		    "range subtype cannot be %s",
 		    ex_type_format(a, t->base.type, -1));
-	if (t->base.domain)
-		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "ranges over domains are not supported");
+	/* Older gateways would not test the bounds. */
+	if (t->base.domain &&
+	    cl_catalog_cluster(p->env.catalog)->level < CL_LEVEL_ROUTINES)
+		return ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+		    "ranges over domains need feature level %u",
+		    CL_LEVEL_ROUTINES);
 	if (str_eq(t->multirange, t->name))
 		return ERR(a, ERRCODE_DUPLICATE_OBJECT,
 		    "type \"%s\" already exists", ct->name.name);

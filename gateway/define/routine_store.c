@@ -1,4 +1,5 @@
 /* The catalog change that creates or replaces a routine. */
+#include "cluster/options.h"
 #include "gateway/ddl/ddl_grant.h"
 #include "gateway/ddl/ddl_int.h"
 #include "gateway/ddl/depend.h"
@@ -137,7 +138,15 @@ gw_routine_store(struct gw_portal *p, const struct cl_routine *f, bool replace,
     gw_routine_check *check)
 {
 	struct store x = {p, *f, replace, check};
+	struct cl_object o = {.kind = CL_ROUTINE, .u.routine = *f};
 
+	if (f->schema != CL_SCHEMA_TEMP &&
+	    gw_needs_temporary(p->arena, p->env.catalog, &o)) {
+		x.routine.schema = CL_SCHEMA_TEMP;
+		x.routine.options =
+		    cl_options_set(p->arena, f->options, STR(SQL_ROUTINE_HOME),
+			str_c(arena_printf(p->arena, "%u", f->schema)));
+	}
 	cl_routine_sign(p->arena, &x.routine);
 	return gw_change_run(&p->stmt, p->arena, decide_store, &x);
 }

@@ -266,11 +266,11 @@ sql_bind_call(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 	struct sql_extension_call member;
 
 	TRY(sql_check_argument_names(c->b, e));
-	if (call->name.schema && strcmp(call->name.schema, "pg_temp") == 0)
-		return sql_bind_temp_call(c, e, args, n, out);
 	TRY(sql_bind_routine_call(c, e, args, n, out));
 	if (*out)
 		return NULL;
+	if (call->name.schema && strcmp(call->name.schema, "pg_temp") == 0)
+		return sql_bind_temp_call(c, e, args, n, out);
 	TRY(sql_extension_call(a, c->b->env, &call->name, &member));
 	if (is_ours(&call->name) || member.extension)
 		return bind_func(c, e, member.function, args, n, out);

@@ -234,6 +234,9 @@ sql_user_type_describe(struct arena *a, const struct sql_env *env, uint32_t oid,
 	} else {
 		out->base = o->u.type.base.type;
 		out->base_typmod = o->u.type.base.typmod;
+		if (o->u.type.form == CL_RANGE && o->u.type.base.domain)
+			out->domains = arena_dup(
+			    a, &o->u.type.base.domain, sizeof *out->domains);
 	}
 	return true;
 }
@@ -280,7 +283,7 @@ construct(struct sql_bind *b, const struct sql_expr *call, uint32_t type,
 	bool multi = ex_type_kind(type) == EX_KIND_MULTIRANGE;
 	uint32_t each = multi ? ex_multirange_range(type)
 			      : ex_range_subtype(b->arena, type);
-	uint32_t n = call->n_args;
+	uint32_t n = call->n_args, domain;
 
 	if (!multi && n != 2 && n != 3)
 		return NULL;
@@ -291,6 +294,9 @@ construct(struct sql_bind *b, const struct sql_expr *call, uint32_t type,
 	for (uint32_t i = 0; i < n; i++)
 		TRY(sql_coerce(b, args[i], multi || i < 2 ? each : EX_TEXT, -1,
 		    EX_IMPLICIT, &args[i]));
+	domain = sql_type_object(b->env->catalog, type)->u.type.base.domain;
+	for (uint32_t i = 0; domain && !multi && i < 2; i++)
+		args[i] = ex_domain_cast(b->arena, args[i], domain);
 	*out = sql_call_of(b, multi ? EX_FN_MAKE_MULTIRANGE : EX_FN_MAKE_RANGE,
 	    type, args, n, call->position);
 	return NULL;

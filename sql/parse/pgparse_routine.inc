@@ -138,6 +138,9 @@ aggregate_attribute(struct conv *c, const DefElem *d)
 
 	if (strcmp(d->defname, "sortop") == 0)
 		return x;
+	/* The argument list after a function's name is ignored. */
+	if (d->arg && IsA(d->arg, TypeName) && strstr(d->defname, "func"))
+		((TypeName *)d->arg)->typmods = NIL;
 	x.option = option(c, d);
 	if (d->arg && IsA(d->arg, TypeName)) {
 		x.name = type_of(c, (const TypeName *)d->arg);

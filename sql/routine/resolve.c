@@ -6,6 +6,7 @@
 #include "sql/bind/stored.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
+#include "sql/routine/signature.h"
 
 struct search {
 	struct sql_bind *b;
@@ -207,10 +208,10 @@ static void
 add_schema(struct search *s, uint32_t schema, uint32_t rank)
 {
 	const struct cl_routine *r;
-	size_t at = 0;
+	size_t at[2] = {0};
 
-	while ((r = cl_routine_each(s->b->env->catalog, schema,
-		    str_c(s->call->name.name), &at)))
+	while ((r = sql_routine_each(
+		    s->b->env->catalog, schema, str_c(s->call->name.name), at)))
 		add_routine(s, r, rank);
 }
 
@@ -245,7 +246,8 @@ add_routines(struct search *s)
 	}
 	if (!s->call->name.schema) {
 		for (uint32_t i = 0; i < env->n_path; i++)
-			add_schema(s, env->path[i], i + 2);
+			if (env->path[i] != CL_SCHEMA_TEMP)
+				add_schema(s, env->path[i], i + 2);
 		return NULL;
 	}
 	schema = sql_schema_id(

@@ -5,6 +5,7 @@
 #include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
 #include "sql/bind/value.h"
+#include "sql/routine/aggregate.h"
 
 struct types {
 	uint32_t items[CL_ROUTINE_ARGS_MAX];
@@ -44,6 +45,21 @@ find_built_in(struct str name, const struct types *t, size_t *at)
 
 /* ---- names ---- */
 
+const struct cl_routine *
+sql_routine_each(
+    const struct cl_catalog *c, uint32_t schema, struct str name, size_t at[2])
+{
+	const struct cl_routine *f =
+	    at[1] ? NULL : cl_routine_each(c, schema, name, &at[0]);
+
+	if (f || !schema)
+		return f;
+	while ((f = cl_routine_each(c, CL_SCHEMA_TEMP, name, &at[1])))
+		if (sql_aggregate_number(f, SQL_ROUTINE_HOME) == schema)
+			return f;
+	return NULL;
+}
+
 /* Whether one of the first n schemas of the path has the same signature. */
 static bool
 is_hidden(const struct cl_catalog *c, const uint32_t *path, uint32_t n,
@@ -68,9 +84,12 @@ bool
 sql_routine_is_visible(const struct sql_env *env, const struct cl_routine *f)
 {
 	uint32_t path[SQL_FULL_PATH_MAX], n = sql_full_path(env, path);
+	uint32_t schema = f->schema == CL_SCHEMA_TEMP
+			      ? sql_aggregate_number(f, SQL_ROUTINE_HOME)
+			      : f->schema;
 
-	for (uint32_t i = 0; i < n && f->schema != CL_SCHEMA_TEMP; i++)
-		if (path[i] == f->schema)
+	for (uint32_t i = 0; i < n; i++)
+		if (path[i] == schema)
 			return !is_hidden(env->catalog, path, i, f);
 	return false;
 }
@@ -255,11 +274,11 @@ search_schema(struct search *s, uint32_t position)
 	uint32_t schema = s->path[position];
 	const struct cl_routine *f;
 	const struct ex_func *g;
-	size_t at = 0;
+	size_t each[2] = {0}, at;
 
 	if (schema == CL_SCHEMA_TEMP && !s->sig->name.schema)
 		return;
-	while ((f = cl_routine_each(c, schema, name, &at)))
+	while ((f = sql_routine_each(c, schema, name, each)))
 		if (matches(s, f) && !is_hidden(c, s->path, position, f)) {
 			s->found = f;
 			s->n_found++;

@@ -6,6 +6,15 @@
 #include "sql/ast/ast_routine.h"
 #include "sql/sql.h"
 
+/* A routine that needs a temporary object ends with the session, as it does in
+ * PostgreSQL. It is kept in pg_temp, and this option has the id of the schema
+ * in which it was created and where the session finds it. */
+#define SQL_ROUTINE_HOME "home"
+
+/* As cl_routine_each, with the session's routines whose home the schema is.
+ * `at` starts as zeros. */
+const struct cl_routine *sql_routine_each(
+    const struct cl_catalog *c, uint32_t schema, struct str name, size_t at[2]);
 /* Whether its name without a schema means it. Temporary routines never are. */
 bool sql_routine_is_visible(
     const struct sql_env *env, const struct cl_routine *f);

@@ -4,6 +4,7 @@
 #include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
 #include "sql/routine/aggregate.h"
+#include "sql/routine/signature.h"
 
 #define N_ARGS_MAX (EX_AGG_ARGS_MAX + 1)
 
@@ -100,10 +101,10 @@ static void
 add_schema(struct lookup *x, uint32_t schema)
 {
 	const struct cl_routine *r;
-	size_t at = 0;
+	size_t at[2] = {0};
 
-	while ((r = cl_routine_each(
-		    x->env->catalog, schema, str_c(x->name->name), &at))) {
+	while ((r = sql_routine_each(
+		    x->env->catalog, schema, str_c(x->name->name), at))) {
 		struct candidate c = {
 		    {r->id, r, r->returns, r->strict}, {0}, r->returns_set};
 		uint32_t n = 0;
@@ -127,7 +128,8 @@ add_candidates(struct lookup *x)
 	if (!schema || strcmp(schema, "pg_catalog") == 0)
 		add_built_in(x);
 	for (uint32_t i = 0; !schema && i < env->n_path; i++)
-		add_schema(x, env->path[i]);
+		if (env->path[i] != CL_SCHEMA_TEMP)
+			add_schema(x, env->path[i]);
 	if (!schema)
 		return NULL;
 	id = sql_schema_id(env->catalog, env->database, str_c(schema));

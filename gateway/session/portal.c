@@ -78,7 +78,8 @@ drop_named(
 	while (map_next(s->portals, &at, &name, &value)) {
 		struct gw_portal *p = value;
 
-		if (p == keep || p->number <= n || (p->hold && !held))
+		if (p == keep || p->number <= n || (p->hold && !held) ||
+		    gw_nested_is_active(p))
 			continue;
 		map_del(s->portals, name);
 		gw_portal_free(p);
@@ -91,7 +92,8 @@ gw_session_drop_portals(
     struct gw_session *s, const struct gw_portal *keep, bool all)
 {
 	drop_named(s, keep, 0, all);
-	if (s->unnamed_portal != keep) {
+	if (s->unnamed_portal && s->unnamed_portal != keep &&
+	    !gw_nested_is_active(s->unnamed_portal)) {
 		gw_portal_free(s->unnamed_portal);
 		s->unnamed_portal = NULL;
 	}
@@ -773,6 +775,7 @@ gw_portal_run_nested(struct gw_session *s, struct gw_portal *p,
 	bool more;
 
 	ASSERT(s->txn == GW_TXN_BLOCK && s->nesting.portal);
+	TRY(gw_nested_check_idle(p, p->arena));
 	s->nesting.statements++;
 	e = run_statement(s, p, &r, &more);
 	s->stmt = outer;

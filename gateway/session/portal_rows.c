@@ -1,6 +1,6 @@
 /* The rows of a portal: its position among them, and those that it stores for
  * moving backward or for outliving its transaction. */
-#include "gateway/session/session_int.h"
+#include "gateway/session/txn_nested.h"
 #include "gateway/session/txn_snapshot.h"
 #include "sql/exec/store.h"
 
@@ -120,10 +120,14 @@ take_row(struct gw_portal *p, struct arena *row, struct val **vals)
 	*vals = NULL;
 	if (p->exhausted || p->done)
 		return NULL;
+	if (p->stepping)
+		return gw_nested_check_idle(p, p->arena);
+	p->stepping = true;
 	if (p->cursor)
 		e = sql_next(p->cursor, row, vals);
 	else if (p->rows && p->taken < p->rows->n)
 		*vals = p->rows->rows[p->taken];
+	p->stepping = false;
 	if (e)
 		return gw_txn_snapshot_error(p, e);
 	p->exhausted = !*vals;
@@ -223,7 +227,7 @@ gw_portal_keep(struct gw_session *s, struct gw_portal *p)
 
 	if (p->owns_inner)
 		return gw_portal_keep(s, p->inner);
-	if (!p->cursor)
+	if (!p->cursor || gw_nested_is_active(p))
 		return NULL;
 	if (!p->stored)
 		start_storing(p);
@@ -242,6 +246,20 @@ gw_portal_keep(struct gw_session *s, struct gw_portal *p)
 	return NULL;
 }
 
+/* A routine that the portal calls may close it. */
+static struct err *
+keep_held(struct gw_session *s, struct gw_portal *p, struct arena *a)
+{
+	struct err *e;
+
+	p->refs++;
+	e = gw_portal_keep(s, p);
+	if (e)
+		e = err_copy(a, e);
+	gw_portal_free(p);
+	return e;
+}
+
 struct err *
 gw_session_keep_rows(struct gw_session *s, struct gw_portal *now, bool all)
 {
@@ -254,10 +272,10 @@ gw_session_keep_rows(struct gw_session *s, struct gw_portal *now, bool all)
 		struct gw_portal *p = value;
 
 		if (p->kept && (all || p->hold))
-			e = gw_portal_keep(s, p);
+			e = keep_held(s, p, now->arena);
 	}
 	if (!e && all && s->unnamed_portal)
-		e = gw_portal_keep(s, s->unnamed_portal);
+		e = keep_held(s, s->unnamed_portal, now->arena);
 	s->stmt = &now->stmt;
-	return e ? err_copy(now->arena, e) : NULL;
+	return e;
 }

@@ -279,14 +279,18 @@ do_execute(struct gw_session *s, struct str body)
 	gw_activity_query(s, p->st->stmt->text);
 	TRY(gw_txn_pipeline(s, p->st->stmt));
 	t = gw_timing_start(s);
+	/* A routine that it calls may close it. */
+	p->refs++;
 	e = gw_timing_run(&t, p, m.max_rows, &more);
 	gw_timing_log(&t, s, p->st->stmt->text, e);
-	TRY(e);
-	if (more)
+	if (e)
+		e = err_copy(s->msg_arena, e);
+	else if (more)
 		wire_portal_suspended(&s->out);
 	else
 		wire_command_complete(&s->out, p->tag);
-	return NULL;
+	gw_portal_free(p);
+	return e;
 }
 
 static struct err *

@@ -132,6 +132,7 @@ struct gw_portal {
 	uint64_t uncounted_us;
 	bool untold; /* of a simple query: columns come before the rows */
 	bool opened;
+	bool stepping; /* its executor is computing a row */
 	bool done;
 	bool failed;     /* it cannot be run any more */
 	bool idle;       /* done, without any row */
@@ -230,8 +231,6 @@ struct gw_session {
 	bool running;             /* a statement: a cancel is for it */
 	struct gw_stmt *stmt;     /* that statement's; NULL between two */
 	struct gw_trace *trace;   /* NULL before it was first wanted */
-	bool writer_waits; /* a statement that changes rows has called PL/pgSQL
-			    */
 	uint64_t statements_run;
 	uint64_t blocks_ended;
 	struct gw_nesting nesting;

@@ -784,8 +784,6 @@ gw_txn_promote(struct gw_session *s, struct gw_portal *p)
 static void
 end_block(struct gw_session *s, const struct gw_portal *p, bool committed)
 {
-	while (p->outer)
-		p = p->outer;
 	s->blocks_ended++;
 	s->nesting.promoted = false;
 	end_writes(s, committed);

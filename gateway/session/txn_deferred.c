@@ -1,6 +1,7 @@
 #include "gateway/session/txn_deferred.h"
 
 #include "cluster/oid.h"
+#include "gateway/session/txn_nested.h"
 
 struct sql_deferred *
 gw_deferred_of(struct gw_session *s)
@@ -37,8 +38,14 @@ check_table(struct gw_portal *p, uint32_t id, const char *verb)
 {
 	const struct cl_table *t = cl_catalog_table(p->env.catalog, id);
 
-	if (!t || !sql_deferred_pending(
-		      p->arena, p->session->deferred, cl_table_oid(t)))
+	if (t && gw_nested_uses_table(p, id))
+		return ERR(p->arena, ERRCODE_OBJECT_IN_USE,
+		    "cannot %s \"%.*s\" because it is being used by active "
+		    "queries in this session",
+		    verb, STR_FMT(t->name));
+	if (!t || !sql_deferred_mark(p->session->deferred) ||
+	    !sql_deferred_pending(
+		p->arena, p->session->deferred, cl_table_oid(t)))
 		return NULL;
 	return ERR(p->arena, ERRCODE_OBJECT_IN_USE,
 	    "cannot %s \"%.*s\" because it has pending trigger events", verb,
@@ -87,7 +94,7 @@ gw_deferred_allow(struct gw_session *s, struct gw_portal *p)
 	const struct sql_stmt *stmt = p->st->stmt;
 	const struct sql_drop *d = &stmt->u.drop;
 
-	if (!sql_deferred_mark(s->deferred))
+	if (!sql_deferred_mark(s->deferred) && !p->outer)
 		return NULL;
 	switch (stmt->kind) {
 	case SQL_STMT_ALTER_TABLE:
@@ -111,7 +118,5 @@ gw_deferred_allow(struct gw_session *s, struct gw_portal *p)
 struct err *
 gw_deferred_allow_drop(struct gw_portal *p, const struct cl_table *t)
 {
-	return sql_deferred_mark(p->session->deferred)
-		   ? check_table(p, t->id, "DROP TABLE")
-		   : NULL;
+	return check_table(p, t->id, "DROP TABLE");
 }

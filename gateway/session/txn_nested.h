@@ -1,4 +1,5 @@
-/* What portals and transactions need of nested statements (nested.c). */
+/* What portals and transactions need of nested statements
+ * (gateway/routine/nested.c). */
 #ifndef GATEWAY_SESSION_TXN_NESTED_H
 #define GATEWAY_SESSION_TXN_NESTED_H
 
@@ -14,6 +15,13 @@ struct err *gw_nested_notice(
     struct gw_session *s, struct arena *a, struct err *notice);
 /* Sends those that were held back. */
 struct err *gw_nested_flush(struct gw_session *s, struct arena *a);
+/* Whether the portal is in the middle of a step, so that a routine which it has
+ * called must neither run it nor read its rows. */
+bool gw_nested_is_active(const struct gw_portal *p);
+/* 55000 if it is. */
+struct err *gw_nested_check_idle(const struct gw_portal *p, struct arena *a);
+/* Whether a statement that p runs inside reads or writes the table. */
+bool gw_nested_uses_table(struct gw_portal *p, uint32_t table);
 /* The statement whose snapshot p has to read, or NULL. */
 const struct gw_portal *gw_nested_reads_as(
     const struct gw_session *s, const struct gw_portal *p);

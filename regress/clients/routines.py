@@ -142,6 +142,26 @@ def a_suspended_portal_commits_at_sync() -> None:
 
 
 @claim
+def a_function_cannot_disturb_the_portal_that_calls_it() -> None:
+    c = w.Conn()
+    run(c, """create function rt_run(t text) returns int language plpgsql
+              as 'begin execute t; return 1; end';
+              create function rt_close(r refcursor) returns int
+              language plpgsql as 'begin close r; return 1; end'""")
+    for call, expected in (
+            ("rt_run('create table rt_made' || k || ' (n int)')", None),
+            ("rt_run('close all')", None),
+            ("rt_run('truncate rt_counter')", "55006"),
+            ("rt_run('fetch mine')", "55000"),
+            ("rt_close('mine')", "34000")):
+        c.send(w.parse("select %s from rt_counter" % call),
+               w.bind(portal="mine"), w.execute("mine"), w.SYNC)
+        answer = c.until_ready()
+        equal(state(answer), expected, call)
+        check(expected or len(w.rows(answer)) == 3, call, answer)
+
+
+@claim
 def a_function_stays_in_the_pinned_partition() -> None:
     c = w.Conn()
     run(c, """create table rt_line (tenant int, id int, primary key (tenant, id))

@@ -130,3 +130,11 @@ CALL clear();
 SELECT notes_now();
 CALL note(1);
 SELECT clear();
+
+-- A function may not change the definition of a table that its caller uses.
+CREATE FUNCTION run(command text) RETURNS int LANGUAGE plpgsql
+    AS $$ BEGIN EXECUTE command; RETURN 1; END $$;
+SELECT run('TRUNCATE part') FROM part;
+UPDATE item SET n = run('ALTER TABLE item ADD COLUMN z int');
+INSERT INTO audit VALUES (run('DROP TABLE audit'));
+INSERT INTO audit VALUES (run('ALTER TABLE item ADD COLUMN z int'));

@@ -7,6 +7,7 @@
 #include "gateway/kv/snapshot.h"
 #include "gateway/session/txn_deferred.h"
 #include "gateway/session/txn_nested.h"
+#include "sql/access/need.h"
 
 /* A nested statement needs this much stack for itself. */
 #define STACK_RESERVE (FIBER_STACK_GATEWAY / 2)
@@ -85,6 +86,56 @@ gw_nested_reads_as(const struct gw_session *s, const struct gw_portal *p)
 	return s->nesting.routine && !p->st->for_cursor
 		   ? s->nesting.routine->reads_as
 		   : NULL;
+}
+
+/* ---- what the outer statements use ---- */
+
+bool
+gw_nested_is_active(const struct gw_portal *p)
+{
+	const struct gw_portal *running = p->session->nesting.portal;
+
+	while (running && running != p)
+		running = running->outer;
+	return running || p->stepping;
+}
+
+struct err *
+gw_nested_check_idle(const struct gw_portal *p, struct arena *a)
+{
+	if (!gw_nested_is_active(p))
+		return NULL;
+	return ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+	    "a portal cannot be run by a function that it has called");
+}
+
+static bool
+uses_table(const struct gw_portal *p, struct arena *a, uint32_t table)
+{
+	const struct sql_stmt *stmt = p->st->stmt;
+	const struct cl_object *o;
+
+	if (stmt->kind == SQL_STMT_COPY && stmt->u.copy.from)
+		return !sql_find_relation(
+			   a, &p->env, &stmt->u.copy.table, &o) &&
+		       o->id == table;
+	for (const struct sql_need *n = p->plan->prepared->needs; n;
+	     n = n->next)
+		if (n->kind == CL_TABLE && n->id == table)
+			return true;
+	return false;
+}
+
+bool
+gw_nested_uses_table(struct gw_portal *p, uint32_t table)
+{
+	const struct gw_portal *nested = p->session->nesting.portal;
+
+	for (const struct gw_portal *top = nested->outer; top; top = top->outer)
+		for (const struct gw_portal *q = top; q; q = q->inner)
+			if (!q->done && uses_table(q, p->arena, table))
+				return true;
+	return false;
 }
 
 /* ---- notices ---- */

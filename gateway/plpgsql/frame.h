@@ -13,7 +13,7 @@
 
 struct pl_slot {
 	struct sql_declared type;
-	uint64_t names;               /* pl_frame.names when it was resolved */
+	uint64_t epoch;               /* of the instance, when resolved */
 	const struct ex_shape *shape; /* of an assigned `record` */
 	/* The buffer for values that have bytes; it may be NULL. */
 	struct arena *arena;
@@ -53,7 +53,9 @@ struct pl_instance {
 	struct str schema;        /* current_schema, when last seen */
 	struct pl_shape *shapes;  /* that its records have had */
 	uint64_t types_version;   /* grows when a variable's type changes */
-	/* Grows when settings or the catalog may have changed. */
+	/* What plans and types depend on, and how often that has changed. */
+	uint64_t names;
+	uint32_t role, statement_role;
 	uint64_t epoch;
 	size_t bytes; /* with its plans; out of date if `resized` */
 	bool resized;
@@ -112,7 +114,6 @@ struct pl_frame {
 	/* Computed when first needed after gw_pl_invalidate. */
 	struct ex_env ex;
 	bool has_settings;
-	uint64_t names; /* grows when names may mean other types; or 0 */
 	struct pl_frame *outer;
 	const struct pl_stmt *at;
 	struct pl_running running;
@@ -128,15 +129,6 @@ struct pl_frame {
 	struct val result;
 	bool has_result;
 };
-
-/* Settings or the catalog may have changed, so plans must be checked. */
-static inline void
-gw_pl_invalidate(struct pl_frame *f)
-{
-	f->in->epoch++;
-	f->has_settings = false;
-	f->names = 0;
-}
 
 /* ---- pl_cache.c ---- */
 
@@ -220,6 +212,8 @@ struct err *gw_pl_sql(
 
 /* ---- pl_eval.c ---- */
 
+/* Called when settings, the role or the catalog may have changed. */
+void gw_pl_invalidate(struct pl_frame *f);
 void gw_pl_forget_plan(struct pl_cached *c);
 /* A statement with the types of these parameters, and no tree yet. */
 struct gw_statement *gw_pl_statement_new(
@@ -285,6 +279,11 @@ const char *gw_pl_signature(struct arena *a, const struct pl_function *fn);
 
 /* ---- pl_raise.c ---- */
 
+/* Reports e as plpgsql.extra_errors and plpgsql.extra_warnings ask for the
+ * named check: returns it, sends it as a warning, or ignores it. */
+struct err *gw_pl_extra_check(
+    struct pl_frame *f, const char *check, struct err *e);
+bool gw_pl_has_extra_check(const struct pl_frame *f, const char *check);
 struct err *gw_pl_raise(
     struct pl_frame *f, struct arena *a, const struct pl_stmt *s);
 struct err *gw_pl_assert(

@@ -100,7 +100,12 @@ beside(struct gw_portal *c, struct arena *a,
 	struct err *e;
 
 	c->end_us = outer->end_us;
+	c->outer = s->nesting.portal;
+	c->depth = (uint16_t)(c->outer->depth + 1);
+	s->nesting.portal = c;
 	e = work(s, c);
+	s->nesting.portal = c->outer;
+	c->outer = NULL;
 	c->end_us = 0;
 	c->failed |= e != NULL;
 	s->stmt = outer;
@@ -129,7 +134,9 @@ open_portal(struct pl_frame *f, struct arena *a, struct gw_statement *st,
 	/* The plan refers to the program's tree. */
 	f->in->refs++;
 	arena_cleanup(c->arena, gw_pl_unref_ev, f->in);
-	return beside(c, a, gw_portal_open);
+	TRY(beside(c, a, gw_portal_open));
+	/* Transition tables end with the call. */
+	return f->call->trigger ? beside(c, a, gw_portal_keep) : NULL;
 }
 
 static struct err *

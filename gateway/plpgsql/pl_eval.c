@@ -3,6 +3,25 @@
 #include "sql/access/need.h"
 
 void
+gw_pl_invalidate(struct pl_frame *f)
+{
+	const struct gw_session *s = f->session;
+	struct pl_instance *in = f->in;
+	/* Each of these only grows. */
+	uint64_t names = gw_catalog_version(s->w->catalog) +
+			 s->columns.version + gw_session_names_version(s);
+
+	f->has_settings = false;
+	if (in->epoch && in->names == names && in->role == s->role &&
+	    in->statement_role == s->stmt->as_role)
+		return;
+	in->names = names;
+	in->role = s->role;
+	in->statement_role = s->stmt->as_role;
+	in->epoch++;
+}
+
+void
 gw_pl_forget_plan(struct pl_cached *c)
 {
 	gw_statement_unref(c->statement);

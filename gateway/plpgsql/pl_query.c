@@ -304,37 +304,50 @@ call_procedure(struct pl_frame *f, struct arena *a, const struct pl_sql *sql)
 
 /* ---- other statements ---- */
 
+static void
+put_param(struct pl_frame *f, struct buf *b, const char *name, struct val v)
+{
+	const char *text = gw_pl_text(f, b->arena, v, NULL);
+
+	buf_printf(
+	    b, "%s%s = %s", b->len ? ", " : "", name, text ? "'" : "NULL");
+	if (!text)
+		return;
+	for (; *text; text++) {
+		if (*text == '\'')
+			buf_u8(b, '\'');
+		buf_u8(b, (uint8_t)*text);
+	}
+	buf_u8(b, '\'');
+}
+
 /* Adds the parameters as the error's detail, under print_strict_params. */
 static struct err *
 with_params(struct pl_frame *f, const struct pl_stmt *s,
     const struct pl_rows *rows, struct err *e)
 {
-	uint32_t n = s->dynamic ? s->args.n : s->sql->n_params;
+	bool *used;
 	struct buf b;
 
-	if (!f->program->print_strict_params || !n)
+	if (!f->program->print_strict_params)
 		return e;
+	used = NEW_N(e->arena, bool, f->program->n_vars);
 	buf_init(&b, e->arena);
-	for (uint32_t i = 0; i < n; i++) {
-		const struct pl_var *var =
-		    s->dynamic ? NULL : s->sql->params[i].var;
-		const char *text = gw_pl_text(f, e->arena,
-		    var ? f->values[var->index] : rows->using[i], NULL);
-
-		buf_printf(&b, "%s%s = %s", i ? ", " : "",
-		    var ? var->name : arena_printf(e->arena, "$%u", i + 1),
-		    text ? "'" : "NULL");
-		for (const char *c = text; c && *c; c++)
-			buf_printf(&b, *c == '\'' ? "%c'" : "%c", *c);
-		if (text)
-			buf_u8(&b, '\'');
-	}
-	return err_detail(e, "parameters: %s", buf_cstr(&b));
+	for (uint32_t i = 0; i < s->args.n; i++)
+		put_param(f, &b, arena_printf(e->arena, "$%u", i + 1),
+		    rows->using[i]);
+	for (uint32_t i = 0; !s->dynamic && i < s->sql->n_params; i++)
+		used[s->sql->params[i].var->index] = true;
+	for (uint32_t i = 0; i < f->program->n_vars; i++)
+		if (used[i])
+			put_param(
+			    f, &b, f->program->vars[i]->name, f->values[i]);
+	return b.len ? err_detail(e, "parameters: %s", buf_cstr(&b)) : e;
 }
 
 static struct err *
 store_row(struct pl_frame *f, struct arena *a, const struct pl_stmt *s,
-    const struct pl_rows *rows)
+    const struct pl_rows *rows, bool single)
 {
 	if (!rows->has_columns)
 		return ERR(a, ERRCODE_SYNTAX_ERROR,
@@ -346,9 +359,10 @@ store_row(struct pl_frame *f, struct arena *a, const struct pl_stmt *s,
 		struct err *e = with_params(f, s, rows,
 		    ERR(a, TOO_MANY_ROWS, "query returned more than one row"));
 
-		return s->dynamic ? e
-				  : err_hint(e, "Make sure the query returns a "
-						"single row, or use LIMIT 1.");
+		if (!s->dynamic)
+			err_hint(e, "Make sure the query returns a single row, "
+				    "or use LIMIT 1.");
+		TRY(single ? e : gw_pl_extra_check(f, "too_many_rows", e));
 	}
 	return gw_pl_assign_row(
 	    f, a, s->targets, &rows->shape, rows->n ? rows->first->vals : NULL);
@@ -358,20 +372,25 @@ struct err *
 gw_pl_sql(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
 {
 	enum sql_stmt_kind kind = s->sql->stmt->kind;
-	bool changes = kind >= SQL_STMT_INSERT && kind <= SQL_STMT_MERGE;
+	bool single =
+	    s->strict || (kind >= SQL_STMT_INSERT && kind <= SQL_STMT_MERGE);
 	struct pl_rows rows = {.arena = a, .discard = !s->targets};
 	struct err *e;
 
 	if (kind == SQL_STMT_CALL && !s->targets)
 		return call_procedure(f, a, s->sql);
 	if (s->targets)
-		rows.limit = s->strict || changes ? 2 : 1;
+		rows.limit = single || (!s->dynamic && gw_pl_has_extra_check(
+							   f, "too_many_rows"))
+				 ? 2
+				 : 1;
 	TRY(gw_pl_query(f, a, s, &rows));
-	f->row_count = rows.processed;
+	f->row_count =
+	    rows.limit == 2 && !single && rows.processed ? 1 : rows.processed;
 	if (!s->dynamic && kind <= SQL_STMT_MERGE)
 		gw_pl_set_found(f, rows.processed > 0);
 	if (s->targets)
-		return store_row(f, a, s, &rows);
+		return store_row(f, a, s, &rows, single);
 	if (!rows.has_columns || s->dynamic || s->kind == PL_PERFORM)
 		return NULL;
 	e = ERR(a, ERRCODE_SYNTAX_ERROR,

@@ -59,6 +59,10 @@ evaluate_items(struct pl_frame *f, struct arena *a, const struct pl_stmt *s,
 
 		if (!s->raise->options[i])
 			continue;
+		if (items[i] || s->raise->repeated >> i & 1)
+			return ERR(a, ERRCODE_SYNTAX_ERROR,
+			    "RAISE option already specified: %s",
+			    sql_pl_raise_options[i]);
 		TRY(gw_pl_eval(f, a, s->raise->options[i], 0, &v));
 		items[i] = gw_pl_text(f, a, v, NULL);
 		if (!items[i])
@@ -126,6 +130,39 @@ gw_pl_assert(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
 		TRY(gw_pl_eval(f, a, s->args.items[0], 0, &message));
 	return ERR(a, ASSERT_FAILURE, "%s",
 	    gw_pl_text(f, a, message, "assertion failed"));
+}
+
+static bool
+lists(const struct gw_session *s, const char *setting, const char *check)
+{
+	const char *list = gw_setting_get(s->settings, setting);
+
+	while (list && *list) {
+		struct str word = str_of(list, strcspn(list, ", "));
+
+		if (str_ieq(word, str_c(check)) || str_ieq(word, STR("all")))
+			return true;
+		list += word.len + (list[word.len] != 0);
+	}
+	return false;
+}
+
+struct err *
+gw_pl_extra_check(struct pl_frame *f, const char *check, struct err *e)
+{
+	if (lists(f->session, "plpgsql.extra_errors", check))
+		return e;
+	e->severity = ERR_WARNING;
+	if (lists(f->session, "plpgsql.extra_warnings", check))
+		gw_session_notice(f->session, e);
+	return NULL;
+}
+
+bool
+gw_pl_has_extra_check(const struct pl_frame *f, const char *check)
+{
+	return lists(f->session, "plpgsql.extra_errors", check) ||
+	       lists(f->session, "plpgsql.extra_warnings", check);
 }
 
 static struct val

@@ -210,15 +210,27 @@ check_signature(struct arena *a, const struct cl_routine *r)
 }
 
 static struct err *
-check_types(struct pl_frame *f, struct arena *a)
+check_variable(struct pl_frame *f, struct arena *a, const struct pl_var *v)
+{
+	if (v->shadows)
+		TRY(gw_pl_extra_check(f, "shadowed_variables",
+		    ERR(a, ERRCODE_DUPLICATE_ALIAS,
+			"variable \"%s\" shadows a previously defined variable",
+			v->name)));
+	/* The SET clauses may change what the names of types mean. */
+	if (v->kind == PL_TYPE_KNOWN || v->kind == PL_TYPE_VARIABLE ||
+	    f->call->routine->settings.len)
+		return NULL;
+	return gw_pl_declare(f, a, v);
+}
+
+static struct err *
+check_variables(struct pl_frame *f, struct arena *a)
 {
 	for (uint32_t i = 0; i < f->program->n_vars; i++) {
 		const struct pl_var *v = f->program->vars[i];
-		struct err *e;
+		struct err *e = check_variable(f, a, v);
 
-		if (v->kind == PL_TYPE_KNOWN || v->kind == PL_TYPE_VARIABLE)
-			continue;
-		e = gw_pl_declare(f, a, v);
 		if (!e)
 			continue;
 		e->position = 0;
@@ -244,8 +256,7 @@ gw_pl_check(
 		return NULL;
 	TRY(gw_pl_compile(s, a, &fn, &in));
 	gw_pl_frame_init(&f, s, in, &call);
-	/* The SET clauses may change what the names of types mean. */
-	e = routine->settings.len ? NULL : check_types(&f, a);
+	e = check_variables(&f, a);
 	gw_pl_discard(in);
 	return e;
 }

@@ -30,8 +30,10 @@ gw_pl_load_settings(struct pl_frame *f)
 	f->ex = env.ex;
 	f->has_settings = true;
 	/* The name is in the catalog, which a wait may replace. */
-	if (!str_eq(f->in->schema, env.ex.schema))
+	if (!str_eq(f->in->schema, env.ex.schema)) {
 		f->in->schema = arena_str(f->in->arena, env.ex.schema);
+		f->in->resized = true;
+	}
 	if (env.ex.schema.p)
 		f->ex.schema = f->in->schema;
 	if (caller)
@@ -162,17 +164,13 @@ find_type(struct pl_frame *f, struct arena *a, const struct pl_var *var)
 static struct err *
 refresh_type(struct pl_frame *f, struct arena *a, const struct pl_var *var)
 {
-	struct gw_session *s = f->session;
 	struct pl_slot *slot = &f->slots[var->index];
 
-	if (!f->names)
-		f->names = 1 + gw_catalog_version(s->w->catalog) +
-			   s->columns.version + gw_session_names_version(s);
-	if (slot->names == f->names && var->kind != PL_TYPE_VARIABLE &&
+	if (slot->epoch == f->in->epoch && var->kind != PL_TYPE_VARIABLE &&
 	    var->kind != PL_TYPE_ANY)
 		return NULL;
 	TRY(find_type(f, a, var));
-	slot->names = f->names;
+	slot->epoch = f->in->epoch;
 	return NULL;
 }
 
@@ -192,10 +190,12 @@ struct err *
 gw_pl_lend(
     struct pl_frame *f, struct arena *a, const struct pl_var *var, struct val v)
 {
+	const struct sql_declared *type = &f->slots[var->index].type;
+
 	TRY(gw_pl_declare(f, a, var));
-	if (v.null)
+	if (v.null && !type->domain)
 		return NULL;
-	if (v.type != f->slots[var->index].type.type || v.type == EX_RECORD)
+	if (v.type != type->type || v.type == EX_RECORD || type->domain)
 		return gw_pl_set(f, a, var, v);
 	f->values[var->index] = v;
 	return NULL;
@@ -421,21 +421,46 @@ gw_pl_assign(struct pl_frame *f, struct arena *a, const struct pl_target *t,
 	return gw_pl_set(f, a, t->var, whole);
 }
 
+/* `type` is that of the only target if it takes the whole row, else 0. */
+static struct err *
+check_count(struct pl_frame *f, struct arena *a, const struct pl_target *t,
+    uint32_t type, uint32_t given)
+{
+	struct ex_user_type row = {0};
+
+	if (type == EX_RECORD)
+		return NULL;
+	if (type)
+		TRY(ex_user_type_get(a, type, &row));
+	for (; t && !type; t = t->next)
+		row.shape.n++;
+	if (row.shape.n == given)
+		return NULL;
+	return gw_pl_extra_check(f, "strict_multi_assignment",
+	    err_hint(ERR(a, ERRCODE_DATATYPE_MISMATCH,
+			 "number of source and target fields in assignment "
+			 "does not match"),
+		"Make sure the query returns the exact list of columns."));
+}
+
 struct err *
 gw_pl_assign_row(struct pl_frame *f, struct arena *a, const struct pl_target *t,
     const struct ex_shape *shape, const struct val *vals)
 {
+	uint32_t type = f->slots[t->var->index].type.type;
+	bool whole = !t->path && !t->next && ex_type_is_record(type);
 	struct val row;
 
-	if (!vals) {
+	if (vals) {
+		TRY(check_count(f, a, t, whole ? type : 0, shape->n));
+	} else {
 		struct val *nulls = NEW_N(a, struct val, shape->n + 1);
 
 		for (uint32_t i = 0; i < shape->n; i++)
 			nulls[i] = val_null(shape->fields[i].type);
 		vals = nulls;
 	}
-	if (!t->path && !t->next &&
-	    ex_type_is_record(f->slots[t->var->index].type.type)) {
+	if (whole) {
 		TRY(ex_record_make(a, EX_RECORD, shape, vals, shape->n, &row));
 		return gw_pl_set(f, a, t->var, row);
 	}

@@ -12,12 +12,38 @@ check_sql(const struct pl_program *p, const struct pl_sql *sql)
 	if (!sql)
 		return;
 	ASSERT(sql->index < p->n_sql && sql_tag(sql->stmt));
+	ASSERT(!sql->cursor == !sql->cursor_name);
 	for (uint32_t i = 0; i < sql->n_params; i++) {
 		const struct pl_param *param = &sql->params[i];
 
 		ASSERT(p->vars[param->var->index] == param->var);
 		ASSERT(param->binding->param == i + 1);
 	}
+}
+
+static void
+check_target(const struct pl_program *p, const struct pl_target *t)
+{
+	ASSERT(!t->var->constant);
+	for (const struct pl_step *step = t->path; step; step = step->next) {
+		ASSERT(!step->field == (step->bounds.n > 0));
+		for (uint32_t i = 0; i < step->bounds.n; i++)
+			check_sql(p, step->bounds.items[i]);
+	}
+}
+
+static void
+check_cursor(const struct pl_program *p, const struct pl_stmt *s)
+{
+	const struct pl_cursor *bound = s->cursor->cursor;
+
+	ASSERT(p->vars[s->cursor->index] == s->cursor);
+	if (!bound || (s->kind != PL_OPEN && s->kind != PL_FOR_CURSOR))
+		return;
+	check_sql(p, bound->query);
+	ASSERT(s->args.n == bound->n_args);
+	for (uint32_t i = 0; i < s->args.n; i++)
+		ASSERT(s->args.items[i]);
 }
 
 static void
@@ -31,7 +57,9 @@ check(const struct pl_program *p, const struct pl_stmt *s, uint32_t depth)
 		for (uint32_t i = 0; i < s->args.n; i++)
 			check_sql(p, s->args.items[i]);
 		for (const struct pl_target *t = s->targets; t; t = t->next)
-			ASSERT(!t->var->constant);
+			check_target(p, t);
+		if (s->cursor)
+			check_cursor(p, s);
 		for (const struct pl_branch *b = s->branches; b; b = b->next) {
 			check_sql(p, b->test);
 			check(p, b->body, depth + 1);
@@ -40,7 +68,8 @@ check(const struct pl_program *p, const struct pl_stmt *s, uint32_t depth)
 	}
 }
 
-/* The text is parsed as a DO block and as a set-returning function. */
+/* The text is parsed as a DO block, a set-returning function, a trigger
+ * function and a procedure. */
 static void
 run_input(void *arg)
 {
@@ -48,7 +77,9 @@ run_input(void *arg)
 	const char *body = arena_cstr(a, *(const struct str *)arg);
 	struct pl_arg n = {"n", EX_INT4, true, false};
 	const struct pl_function forms[] = {{.body = body, .returns = EX_VOID},
-	    {"f", body, &n, 1, EX_INT4, .returns_set = true}};
+	    {"f", body, &n, 1, EX_INT4, .returns_set = true},
+	    {"t", body, .returns = EX_TRIGGER},
+	    {"p", body, &n, 1, EX_VOID, .procedure = true}};
 
 	for (size_t i = 0; i < sizeof forms / sizeof *forms; i++) {
 		struct pl_program *p;

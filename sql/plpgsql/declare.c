@@ -132,9 +132,11 @@ static struct err *
 variable(struct pl_parser *p, const char *name, struct pl_var **out)
 {
 	struct pl_var *v;
+	uint32_t used;
 
 	TRY(sql_pl_declare(p, NULL, 0, out));
 	v = *out;
+	v->shadows = sql_pl_lookup(p, &name, 1, &used) != NULL;
 	v->name = name;
 	if (sql_pl_at(p, "cursor scroll no")) {
 		TRY(sql_pl_cursor_definition(p, v));

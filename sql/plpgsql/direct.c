@@ -51,7 +51,7 @@ rewrite_ev(struct expr *e, void *arg)
 	if (e->u.func->stored || e->u.func->volatility != EX_IMMUTABLE) {
 		r->out->mutable = true;
 		r->out->needs_snapshot |=
-		    e->u.func->stored && e->u.func->volatility != EX_VOLATILE;
+		    e->u.func->stored && e->u.func->volatility == EX_STABLE;
 		r->out->has_effects |= e->u.func->stored ||
 				       (e->u.func->volatility == EX_VOLATILE &&
 					   !is_harmless(e->u.func));

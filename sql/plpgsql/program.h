@@ -87,6 +87,7 @@ struct pl_var {
 	struct sql_name table;
 	const char *column;
 	bool constant, not_null;
+	bool shadows; /* a declaration hides an outer variable */
 	const struct sql_name *collation; /* or NULL */
 	struct pl_cursor *cursor;         /* or NULL */
 	struct pl_sql *initial; /* or NULL */
@@ -159,7 +160,10 @@ struct pl_raise {
 	const char *condition; /* a name or an SQLSTATE, or NULL */
 	const char *format;    /* or NULL */
 	struct pl_sql *options[PL_RAISE_OPTIONS];
+	uint32_t repeated; /* bit i: option i was given twice */
 };
+
+extern const char *const sql_pl_raise_options[PL_RAISE_OPTIONS];
 
 /* A branch of IF or CASE, or an exception handler. */
 struct pl_branch {
@@ -242,7 +246,7 @@ struct pl_simple {
 	struct expr *expr; /* column i is variable i; NULL: it is not simple */
 	bool mutable;      /* it calls a function that is not immutable */
 	bool has_effects;  /* it may run statements or change the session */
-	/* It may call a routine that reads with its caller's snapshot. */
+	/* It calls a STABLE routine, which reads with its caller's snapshot. */
 	bool needs_snapshot;
 };
 

@@ -296,20 +296,19 @@ raise_format(struct pl_parser *p, struct pl_stmt *s)
 	    wanted > s->args.n ? "few" : "many");
 }
 
+const char *const sql_pl_raise_options[PL_RAISE_OPTIONS] = {"ERRCODE",
+    "MESSAGE", "DETAIL", "HINT", "COLUMN", "CONSTRAINT", "DATATYPE", "TABLE",
+    "SCHEMA"};
+
 static struct err *
 raise_option(struct pl_parser *p, struct pl_raise *r)
 {
-	static const char *const names[PL_RAISE_OPTIONS] = {"ERRCODE",
-	    "MESSAGE", "DETAIL", "HINT", "COLUMN", "CONSTRAINT", "DATATYPE",
-	    "TABLE", "SCHEMA"};
-	int i = choose(p, names, PL_RAISE_OPTIONS);
+	int i = choose(p, sql_pl_raise_options, PL_RAISE_OPTIONS);
 
 	if (i < 0)
 		return sql_pl_error(p, "unrecognized RAISE statement option");
-	if (r->options[i] || (i == PL_SQLSTATE && r->condition) ||
-	    (i == PL_MESSAGE && r->format))
-		return ERR(p->arena, ERRCODE_SYNTAX_ERROR,
-		    "RAISE option already specified: %s", names[i]);
+	if (r->options[i])
+		r->repeated |= 1u << i;
 	TRY(sql_pl_expect(p, "= :="));
 	return sql_pl_expr(p, "; ,", &r->options[i]);
 }

@@ -63,8 +63,8 @@ cl_securable_of(const struct cl_catalog *c, const struct cl_object *o,
 		return true;
 	case CL_TABLE:
 		*out = (struct cl_securable){{c, t->database, t->owner},
-		    CL_ACL_RELATION, "table", t->name, t->acl, t->columns,
-		    t->n_columns};
+		    CL_ACL_RELATION, t->query ? "materialized view" : "table",
+		    t->name, t->acl, t->columns, t->n_columns};
 		return true;
 	case CL_VIEW:
 		*out = (struct cl_securable){

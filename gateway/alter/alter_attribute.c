@@ -34,6 +34,11 @@ names_field(struct arena *a, const struct cl_object *o, struct str field)
 		     : o->kind == CL_TYPE ? o->u.type.n_checks
 					  : 0;
 
+	if (table && t->query)
+		return sql_text_names(a, t->query->text, field);
+	if (o->kind == CL_ROUTINE)
+		return o->u.routine.standard_body &&
+		       sql_text_names(a, o->u.routine.body.text, field);
 	if (o->kind == CL_VIEW)
 		return sql_text_names(a, o->u.view.definition.text, field);
 	if (o->kind == CL_INDEX) {

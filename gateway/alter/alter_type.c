@@ -127,13 +127,14 @@ check_users(struct gw_alter_run *x, const struct cl_column *c)
 			    "function %s depends on column \"%.*s\"",
 			    sql_object_name(x->a, env->catalog, env, d->object),
 			    STR_FMT(c->name));
-		if (d->object->kind == CL_VIEW)
+		if (d->object->kind == CL_VIEW || gw_is_matview(d->object))
 			return err_detail(
 			    ERR(x->a, ERRCODE_FEATURE_NOT_SUPPORTED,
 				"cannot alter type of a column used by a view "
 				"or rule"),
-			    "rule _RETURN on view %s depends on column "
+			    "rule _RETURN on %s %s depends on column "
 			    "\"%.*s\"",
+			    gw_object_kind(d->object),
 			    sql_object_name(x->a, env->catalog, env, d->object),
 			    STR_FMT(c->name));
 		if (d->object->kind == CL_TRIGGER)

@@ -2,6 +2,7 @@
 
 #include "cluster/roles.h"
 #include "gateway/ddl/checks.h"
+#include "gateway/ddl/depend.h"
 #include "gateway/session/identity.h"
 #include "gateway/worker/access.h"
 #include "sql/access/need.h"
@@ -74,13 +75,14 @@ gw_target_check_kind(struct gw_portal *p, const struct gw_target *t,
 	    [SQL_OBJ_TABLE] = {CL_TABLE, "a table"},
 	    [SQL_OBJ_INDEX] = {CL_INDEX, "an index"},
 	    [SQL_OBJ_VIEW] = {CL_VIEW, "a view"},
-	    [SQL_OBJ_MATERIALIZED_VIEW] = {CL_KIND_MAX, "a materialized view"},
+	    [SQL_OBJ_MATERIALIZED_VIEW] = {CL_TABLE, "a materialized view"},
 	    [SQL_OBJ_SEQUENCE] = {CL_SEQUENCE, "a sequence"},
 	};
 
 	ASSERT(kind < sizeof kinds / sizeof *kinds && kinds[kind].words);
 	if (kinds[kind].kind ==
-	    (t->part == GW_TARGET_KEY_INDEX ? CL_INDEX : t->object->kind))
+		(t->part == GW_TARGET_KEY_INDEX ? CL_INDEX : t->object->kind) &&
+	    gw_is_matview(t->object) == (kind == SQL_OBJ_MATERIALIZED_VIEW))
 		return NULL;
 	return ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE, "\"%s\" is not %s",
 	    name, kinds[kind].words);
@@ -182,7 +184,7 @@ gw_target_must_own(struct gw_portal *p, const struct gw_target *t)
 		return NULL;
 	(void)cl_object_name(o, &parent, &name);
 	return ERR(p->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
-	    "must be owner of %s %.*s", key ? "index" : cl_kind_name(o->kind),
+	    "must be owner of %s %.*s", key ? "index" : gw_object_kind(o),
 	    STR_FMT(key ? o->u.table.pkey_name : name));
 }
 

@@ -5,6 +5,7 @@
 #include "gateway/commands/util_backup.h"
 #include "gateway/commands/util_grant.h"
 #include "gateway/commands/util_lock.h"
+#include "gateway/define/matview.h"
 #include "gateway/define/routine.h"
 #include "gateway/kv/objlocks.h"
 #include "gateway/plpgsql/plpgsql.h"
@@ -176,6 +177,7 @@ static handler *const handlers[] = {
     [SQL_STMT_CREATE_FUNCTION] = gw_util_create_routine,
     [SQL_STMT_DROP_FUNCTION] = gw_util_drop_routine,
     [SQL_STMT_ALTER_FUNCTION] = gw_util_alter_routine,
+    [SQL_STMT_REFRESH] = gw_util_refresh,
     [SQL_STMT_GRANT] = gw_util_grant,
     [SQL_STMT_GRANT_ROLE] = gw_util_grant_role,
     [SQL_STMT_OWNED] = gw_util_owned,

@@ -5,6 +5,7 @@
 #include "gateway/ddl/checks.h"
 #include "gateway/ddl/ddl_alter.h"
 #include "gateway/ddl/ddl_enforce.h"
+#include "gateway/define/matview.h"
 #include "gateway/define/trigger.h"
 #include "gateway/worker/access.h"
 #include "sql/ast/columns.h"
@@ -751,6 +752,7 @@ find_table(struct gw_alter_run *x, const struct sql_alter_table *at)
 	TRY(gw_util_find(x->p, &at->table, at->if_exists, &o));
 	if (!o)
 		return NULL;
+	TRY(gw_matview_check_alter(x->p, o, name_of));
 	if (o->kind == CL_VIEW &&
 	    commands[at->cmds[0].kind].bind == gw_alter_default)
 		return unsupported(x, "SET DEFAULT of a view's column", 0);
@@ -827,7 +829,8 @@ gw_util_alter(struct gw_session *s, struct gw_portal *p)
 	(void)s;
 	if (at->object == SQL_OBJ_TYPE)
 		return gw_alter_attributes(p);
-	if (at->object != SQL_OBJ_TABLE)
+	if (at->object != SQL_OBJ_TABLE &&
+	    at->object != SQL_OBJ_MATERIALIZED_VIEW)
 		return ERR(x.a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "%s ... %s is not supported yet", sql_tag(p->st->stmt),
 		    name_of(&at->cmds[0]));

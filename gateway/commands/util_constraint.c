@@ -164,7 +164,7 @@ find_parent(struct gw_portal *p, const struct sql_name *n,
 		e->position = 0;
 		return e;
 	}
-	if (o->kind != CL_TABLE)
+	if (o->kind != CL_TABLE || o->u.table.query)
 		return ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE,
 		    "referenced relation \"%s\" is not a table", n->name);
 	*id = o->id;

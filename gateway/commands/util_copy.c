@@ -17,7 +17,14 @@ find_table(struct gw_portal *p, const struct sql_copy *copy,
 
 	if (e)
 		e->position = 0;
-	return e;
+	if (e || !(*out)->query)
+		return e;
+	e = ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE,
+	    "cannot copy %s materialized view \"%s\"",
+	    copy->from ? "to" : "from", copy->table.name);
+	return copy->from
+		   ? e
+		   : err_hint(e, "Try the COPY (SELECT ...) TO variant.");
 }
 
 /* ---- from the client ---- */

@@ -70,12 +70,13 @@ check_target(struct gw_portal *p, const struct cl_object *o)
 	struct str name;
 
 	(void)cl_object_name(o, &schema, &name);
-	if (!view && o->kind != CL_TABLE)
+	if (!view && (o->kind != CL_TABLE || o->u.table.query))
 		return err_detail(
 		    ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE,
 			"cannot lock relation \"%.*s\"", STR_FMT(name)),
 		    "This operation is not supported for %s.",
-		    o->kind == CL_INDEX      ? "indexes"
+		    o->kind == CL_TABLE      ? "materialized views"
+		    : o->kind == CL_INDEX    ? "indexes"
 		    : o->kind == CL_SEQUENCE ? "sequences"
 					     : "composite types");
 	return may_lock(p, o, p->stmt.as_role);

@@ -2,6 +2,7 @@
 #include "gateway/commands/index.h"
 #include "gateway/commands/target.h"
 #include "gateway/ddl/ddl_int.h"
+#include "gateway/ddl/depend.h"
 #include "gateway/roles/role_commands.h"
 #include "gateway/session/activity.h"
 #include "gateway/worker/access.h"
@@ -216,22 +217,23 @@ struct dropping {
 
 static const struct kind_words {
 	enum cl_kind kind;
-	const char *article, *name;
+	const char *article, *name, *noun;
 } kind_words[] = {
-    {CL_TABLE, "a", "TABLE"},
-    {CL_SEQUENCE, "a", "SEQUENCE"},
-    {CL_INDEX, "an", "INDEX"},
-    {CL_VIEW, "a", "VIEW"},
+    {CL_TABLE, "a", "TABLE", "table"},
+    {CL_TABLE, "a", "MATERIALIZED VIEW", "materialized view"},
+    {CL_SEQUENCE, "a", "SEQUENCE", "sequence"},
+    {CL_INDEX, "an", "INDEX", "index"},
+    {CL_VIEW, "a", "VIEW", "view"},
 };
 
 static const struct kind_words *
-words_of(enum cl_kind kind)
+words_of(enum cl_kind kind, bool materialized)
 {
 	const struct kind_words *w = kind_words;
 
 	while (w->kind != kind)
 		w++;
-	return w;
+	return w + materialized;
 }
 
 static struct err *
@@ -254,6 +256,9 @@ look_up_relation(struct dropping *x, const struct sql_name *n,
 	struct arena *a = x->p->arena;
 	const struct cl_object *o;
 	struct err *e = sql_find_relation(a, &x->p->env, n, &o);
+	const struct kind_words *wanted = words_of(kind,
+				    x->d->object == SQL_OBJ_MATERIALIZED_VIEW),
+				*found;
 	struct gw_target key;
 
 	if (e && kind == CL_INDEX && !gw_target_relation(x->p, n, false, &key))
@@ -266,13 +271,14 @@ look_up_relation(struct dropping *x, const struct sql_name *n,
 		return ERR(a,
 		    kind == CL_INDEX ? ERRCODE_UNDEFINED_OBJECT
 				     : ERRCODE_UNDEFINED_TABLE,
-		    "%s \"%s\" does not exist", cl_kind_name(kind), n->name);
-	if (o->kind != kind)
+		    "%s \"%s\" does not exist", wanted->noun, n->name);
+	found = words_of(o->kind, gw_is_matview(o));
+	if (found != wanted)
 		return err_hint(
 		    ERR(a, ERRCODE_WRONG_OBJECT_TYPE, "\"%s\" is not %s %s",
-			n->name, words_of(kind)->article, cl_kind_name(kind)),
-		    "Use DROP %s to remove %s %s.", words_of(o->kind)->name,
-		    words_of(o->kind)->article, cl_kind_name(o->kind));
+			n->name, wanted->article, wanted->noun),
+		    "Use DROP %s to remove %s %s.", found->name, found->article,
+		    found->noun);
 	if (x->d->search)
 		TRY(gw_search_index_expected(a, &o->u.index, n->name));
 	*id = o->id;
@@ -316,7 +322,8 @@ look_up(struct dropping *x, const struct sql_name *n, enum cl_kind *kind,
 							   : CL_INDEX;
 		return look_up_relation(x, n, *kind, id);
 	case SQL_OBJ_VIEW:
-		*kind = CL_VIEW;
+	case SQL_OBJ_MATERIALIZED_VIEW:
+		*kind = x->d->object == SQL_OBJ_VIEW ? CL_VIEW : CL_TABLE;
 		return look_up_relation(x, n, *kind, id);
 	case SQL_OBJ_TYPE:
 	case SQL_OBJ_DOMAIN:

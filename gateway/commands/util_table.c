@@ -3,6 +3,7 @@
 #include "gateway/commands/create.h"
 #include "gateway/commands/index.h"
 #include "gateway/ddl/checks.h"
+#include "gateway/define/matview.h"
 #include "gateway/sysview/virtual.h"
 #include "sql/bind/check.h"
 #include "sql/change/column_expr.h"
@@ -968,6 +969,8 @@ create(struct making *m, bool *created)
 	uint32_t id;
 
 	TRY(describe(m));
+	if (as && as->materialized)
+		TRY(gw_matview_define(m->p, m->t));
 	if (as)
 		TRY(gw_table_query_bind(m->p, as, m->t, &query));
 	m->t->id = &id;

@@ -108,6 +108,8 @@ struct gw_table_def {
 	struct str options; /* storage parameters */
 	bool unlogged;
 	struct cl_series series;
+	const struct cl_stored_sql *query; /* of a materialized view */
+	bool unpopulated;
 	uint32_t *id; /* receives the new table's id; may be NULL */
 };
 /* 42P07 when the name is taken (*created false with if_not_exists), 3F000 when
@@ -176,6 +178,8 @@ struct gw_truncate {
 	bool cascade; /* with those that refer to them */
 	bool restart; /* and with the sequences that their columns own */
 	bool told;    /* the client knows what goes by cascade */
+	bool refresh; /* of a materialized view, which ... */
+	bool unpopulated; /* ... is left in this state */
 };
 /* Each once. */
 struct gw_truncated {

@@ -156,7 +156,7 @@ describe_object(const struct dropping *x, const struct cl_object *o)
 		return arena_printf(
 		    x->ch->own, "schema %.*s", STR_FMT(o->u.schema.name));
 	return arena_printf(
-	    x->ch->own, "%s %s", cl_kind_name(o->kind), name_of(x, o));
+	    x->ch->own, "%s %s", gw_object_kind(o), name_of(x, o));
 }
 
 static const char *

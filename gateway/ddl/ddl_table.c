@@ -329,6 +329,8 @@ table_make(struct gw_change *ch, const struct gw_table_def *def,
 	t->options = def->options;
 	t->unlogged = def->unlogged;
 	t->series = def->series;
+	t->query = def->query;
+	t->unpopulated = def->unpopulated;
 	t->checks = def->checks;
 	t->n_checks = def->n_checks;
 	t->version = 1;

@@ -5,6 +5,7 @@
  * table, and the nodes sweep those rows as they do those of a dropped one. */
 #include "base/mutate.h"
 #include "cluster/oid.h"
+#include "gateway/ddl/depend.h"
 #include "gateway/ddl/pending.h"
 #include "gateway/ddl/renumber.h"
 #include "gateway/worker/access.h"
@@ -17,6 +18,7 @@ struct listing {
 	const struct cl_catalog *catalog;
 	struct gw_truncated *out;
 	uint32_t cap;
+	bool owned; /* the caller has required ownership instead */
 };
 
 static bool
@@ -33,8 +35,8 @@ list(struct listing *l, const struct cl_table *t)
 {
 	struct gw_truncated *out = l->out;
 
-	TRY(cl_require(l->arena, l->catalog, l->stmt->as_role, CL_TABLE, t->id,
-	    CL_TRUNCATE));
+	TRY(cl_require(l->arena, l->catalog, l->owned ? 0 : l->stmt->as_role,
+	    CL_TABLE, t->id, CL_TRUNCATE));
 	if (is_listed(out, t->id))
 		return NULL;
 	out->tables = arena_more(l->arena, out->tables, out->n, &l->cap,
@@ -58,7 +60,7 @@ list_named(struct listing *l, const struct gw_truncate *t)
 			e->position = 0;
 			return e;
 		}
-		if (o->kind != CL_TABLE)
+		if (o->kind != CL_TABLE || gw_is_matview(o) != t->refresh)
 			return ERR(l->arena, ERRCODE_WRONG_OBJECT_TYPE,
 			    "\"%s\" is not a table", name->name);
 		TRY(list(l, &o->u.table));
@@ -109,7 +111,7 @@ struct err *
 gw_truncate_list(struct gw_stmt *s, struct arena *a, const struct cl_catalog *c,
     const struct gw_truncate *t, struct gw_truncated *out)
 {
-	struct listing l = {s, a, c, out, 0};
+	struct listing l = {s, a, c, out, 0, t->refresh};
 
 	*out = (struct gw_truncated){.tables = NULL};
 	TRY(list_named(&l, t));
@@ -193,6 +195,19 @@ check_triggers(struct gw_change *ch, const struct cl_catalog *known,
 	return NULL;
 }
 
+static void
+set_populated(struct gw_change *ch, uint32_t id, bool populated)
+{
+	const struct cl_object *made = cl_ddl_find(ch->ddl, CL_TABLE, id);
+	struct cl_object o;
+
+	if (!made)
+		return; /* the ids are used up, which the proposal reports */
+	o = *made;
+	o.u.table.unpopulated = !populated;
+	cl_ddl_replace(ch->ddl, &o);
+}
+
 static struct err *
 decide(struct gw_change *ch, void *arg)
 {
@@ -211,6 +226,9 @@ decide(struct gw_change *ch, void *arg)
 	if (x->what.restart)
 		restart_sequences(ch, m, &list);
 	gw_renumber_apply(m);
+	if (x->what.refresh)
+		set_populated(ch, gw_renumbered(m, list.tables[0]->id),
+		    !x->what.unpopulated);
 	x->ids = NEW_N(ch->arena, uint32_t, list.n + 1);
 	x->n = list.n;
 	for (uint32_t i = 0; i < list.n; i++)

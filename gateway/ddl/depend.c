@@ -190,6 +190,9 @@ add_object(struct collector *x, const struct cl_object *o)
 		if (o->u.table.query)
 			need_references(x, o->u.table.query->references,
 			    o->u.table.query->n_references);
+		for (uint32_t i = 0;
+		     o->u.table.query && i < o->u.table.n_columns; i++)
+			need_column_type(x, &o->u.table.columns[i]);
 		add_columns(x, o->u.table.columns, o->u.table.n_columns);
 		add_checks(x, o->u.table.checks, o->u.table.n_checks);
 		break;

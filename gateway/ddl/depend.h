@@ -37,6 +37,19 @@ struct gw_dependencies {
 	uint32_t n, cap;
 };
 
+static inline bool
+gw_is_matview(const struct cl_object *o)
+{
+	return o->kind == CL_TABLE && o->u.table.query;
+}
+
+/* As cl_kind_name, which calls a materialized view a table. */
+static inline const char *
+gw_object_kind(const struct cl_object *o)
+{
+	return gw_is_matview(o) ? "materialized view" : cl_kind_name(o->kind);
+}
+
 /* All dependencies in a snapshot, in `a`, ordered by the id of what is needed
  * and then in the reverse of the order in which DROP reports them. */
 struct gw_dependencies gw_dependencies_of(

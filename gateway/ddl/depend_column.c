@@ -4,6 +4,7 @@
 #include "base/map.h"
 #include "cluster/oid.h"
 #include "sql/bind/column_use.h"
+#include "sql/bind/view.h"
 #include "sql/change/column_expr.h"
 #include "sql/print/print.h"
 #include "sql/routine/trigger_bind.h"
@@ -69,6 +70,7 @@ add_if_user(struct search *x, const struct cl_object *o)
 {
 	const struct cl_foreign *f = &o->u.foreign;
 	uint32_t table = x->table->id;
+	struct cl_view view;
 
 	switch (o->kind) {
 	case CL_SEQUENCE:
@@ -94,6 +96,14 @@ add_if_user(struct search *x, const struct cl_object *o)
 	case CL_VIEW:
 		if (sql_view_reads_column(
 			x->arena, &x->env, &o->u.view, table, x->id))
+			add(x, o, GW_WHOLE, 0, false);
+		break;
+	case CL_TABLE:
+		if (!o->u.table.query)
+			break;
+		view = sql_matview_as_view(x->arena, &o->u.table);
+		if (sql_view_reads_column(
+			x->arena, &x->env, &view, table, x->id))
 			add(x, o, GW_WHOLE, 0, false);
 		break;
 	case CL_ROUTINE:

@@ -207,6 +207,17 @@ put_views_and_types(struct gw_renumbering *m)
 	}
 }
 
+static bool
+renumber_query(struct gw_renumbering *m, struct cl_table *t)
+{
+	struct cl_stored_sql *query;
+
+	if (!t->query)
+		return false;
+	t->query = query = arena_dup(m->ch->own, t->query, sizeof *query);
+	return renumber_references(m, query);
+}
+
 static void
 put_tables(struct gw_renumbering *m)
 {
@@ -220,6 +231,7 @@ put_tables(struct gw_renumbering *m)
 		if (old->unnamed)
 			continue;
 		drawn = m->n_seqs && put_defaults(m, &o.u.table);
+		drawn |= renumber_query(m, &o.u.table);
 		if (renumber_checks(m, &o.u.table.checks, o.u.table.n_checks) ||
 		    drawn || gw_renumbered(m, o.id) != o.id)
 			put(m, &o);

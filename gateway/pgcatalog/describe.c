@@ -36,11 +36,12 @@ relation(
 	if (!gw_class_by_oid(env, oid, &c))
 		return NULL;
 	whole = named(a,
-	    c.kind == 'r'   ? "table"
-	    : c.kind == 'v' ? "view"
-	    : c.kind == 'i' ? "index"
-	    : c.kind == 'S' ? "sequence"
-			    : "composite type",
+	    c.kind == 'r' && c.table && c.table->query ? "materialized view"
+	    : c.kind == 'r'                            ? "table"
+	    : c.kind == 'v'                            ? "view"
+	    : c.kind == 'i'                            ? "index"
+	    : c.kind == 'S'                            ? "sequence"
+						       : "composite type",
 	    gw_regclass_text(a, env, oid));
 	if (!attnum)
 		return whole;
@@ -134,7 +135,9 @@ describe(struct arena *a, const struct sql_env *env, uint32_t catalog,
 	case GW_PG_ATTRDEF:
 		return default_value(a, env, oid);
 	case GW_PG_REWRITE:
-		return gw_class_by_oid(env, oid, &view) && view.kind == 'v'
+		return gw_class_by_oid(env, oid, &view) &&
+			       (view.kind == 'v' ||
+				   (view.table && view.table->query))
 			   ? named(a, "rule _RETURN on",
 				 str_c(relation(a, env, oid, 0)))
 			   : NULL;

@@ -169,6 +169,11 @@ describe_table(struct gw_fill *f, const struct cl_table *t)
 		gw_set_bool(f, "relhasindex",
 		    cl_table_has_key(t) ||
 			gw_has_trait(f, t->id, GW_HAS_INDEX));
+	if (t->query) {
+		gw_set_char(f, "relkind", 'm');
+		gw_set_bool(f, "relhasrules", true);
+		gw_set_bool(f, "relispopulated", !t->unpopulated);
+	}
 	gw_set_int(f, "relchecks", t->n_checks);
 	if (gw_wants(f, "relhastriggers") &&
 	    gw_has_trait(f, t->id, GW_HAS_FOREIGN_KEY))
@@ -345,7 +350,7 @@ fill_sequence(struct gw_fill *f)
 static struct err *
 emit_rule(struct gw_fill *f, const struct gw_pg_class *c)
 {
-	if (c->kind != 'v')
+	if (c->kind != 'v' && !(c->object && c->kind == 'r' && c->table->query))
 		return NULL;
 	gw_set_int(f, "oid", c->oid);
 	gw_set_text(f, "rulename", "_RETURN");

@@ -7,6 +7,7 @@
 #include "gateway/pgviews/triggers.h"
 #include "sql/bind/extension.h"
 #include "sql/bind/user_type.h"
+#include "sql/bind/view.h"
 #include "sql/print/print.h"
 
 enum { NORMAL = 'n', AUTOMATIC = 'a', INTERNAL = 'i', EXTENSION = 'e' };
@@ -310,6 +311,7 @@ static struct err *
 of_class(struct gw_fill *f, const struct gw_pg_class *c)
 {
 	struct address x = relation(c->oid, 0), type;
+	struct cl_view view;
 
 	if (c->system)
 		return NULL;
@@ -325,13 +327,15 @@ of_class(struct gw_fill *f, const struct gw_pg_class *c)
 		return depend(f, x, type, INTERNAL);
 	TRY(depend(f, type, x, INTERNAL));
 	TRY(of_array(f, type.oid));
-	if (c->table)
+	if (c->table && !c->table->query)
 		return of_checks(
 		    f, c->object, c->table->checks, c->table->n_checks);
 	if (!is_wanted(f, GW_PG_REWRITE))
 		return NULL;
 	TRY(depend(f, object(GW_PG_REWRITE, c->oid), x, INTERNAL));
-	return of_rule(f, &c->object->u.view);
+	view = c->table ? sql_matview_as_view(f->arena, c->table)
+			: c->object->u.view;
+	return of_rule(f, &view);
 }
 
 /* ---- other objects ---- */

@@ -12,11 +12,6 @@ static const struct gw_relation relations[] = {
 	.name = "pg_rules",
 	.columns = "schemaname name, tablename name, rulename name, definition "
 		   "text"},
-    {.oid = 12038,
-	.name = "pg_matviews",
-	.columns = "schemaname name, matviewname name, matviewowner name, "
-		   "tablespace name, hasindexes bool, ispopulated bool, "
-		   "definition text"},
     {.oid = 12053,
 	.name = "pg_stats",
 	.columns = "schemaname name, tablename name, attname name, inherited "

@@ -11,6 +11,7 @@
 #include "gateway/pgviews/triggers.h"
 #include "sql/bind/check.h"
 #include "sql/bind/user_type.h"
+#include "sql/bind/view.h"
 #include "sql/parse/annotation.h"
 
 static void
@@ -465,6 +466,12 @@ BODY(get_viewdef)
 		TRY(gw_class_named(ctx, args[0].u.s, &oid));
 	TRY(gw_caller_of(ctx, &call));
 	c = gw_class_of(ctx->arena, &call.env, oid);
+	if (c.kind == 'r' && c.table && c.table->query) {
+		struct cl_view v = sql_matview_as_view(ctx->arena, c.table);
+
+		out->null = false;
+		return sql_print_view(&p, &v, &out->u.s);
+	}
 	if (c.kind != 'v' || (c.system && !c.system->def->query))
 		return NULL;
 	out->null = false;

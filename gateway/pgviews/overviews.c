@@ -59,6 +59,16 @@ static const struct gw_relation relations[] = {
 		 "pg_get_userbyid(relowner) AS viewowner, "
 		 "pg_get_viewdef(c.oid) AS definition " CLASSES
 		 " WHERE relkind = 'v'"},
+    {.oid = 12038,
+	.name = "pg_matviews",
+	.columns = "schemaname name, matviewname name, matviewowner name, "
+		   "tablespace name, hasindexes bool, ispopulated bool, "
+		   "definition text",
+	.query = "SELECT nspname AS schemaname, relname AS matviewname, "
+		 "pg_get_userbyid(relowner) AS matviewowner, relhasindex AS "
+		 "hasindexes, relispopulated AS ispopulated, "
+		 "pg_get_viewdef(c.oid) AS definition " CLASSES
+		 " WHERE relkind = 'm'"},
     {.oid = 12043,
 	.name = "pg_indexes",
 	.columns =

@@ -27,6 +27,10 @@ is_shown(const struct walk *w, const struct gw_class *c)
 static struct err *
 visit(const struct walk *w, struct gw_class c)
 {
+	/* The standard has no materialized views. */
+	if (c.table && c.table->query &&
+	    w->f->system->schema == SQL_SCHEMA_INFORMATION)
+		return NULL;
 	if (!c.kind || !strchr(w->kinds, c.kind) || !is_shown(w, &c))
 		return NULL;
 	return w->fn(w->f, &c);

@@ -3,6 +3,7 @@
 
 #include "cluster/oid.h"
 #include "cluster/privilege.h"
+#include "gateway/ddl/depend.h"
 #include "gateway/roles/role_change.h"
 #include "gateway/session/identity.h"
 #include "sql/bind/user_type.h"
@@ -44,7 +45,7 @@ describe(const struct gw_roles *x, const struct cl_object *o, struct str name)
 	if (o->kind == CL_DATABASE || o->kind == CL_SCHEMA)
 		return arena_printf(
 		    ch->own, "%s %.*s", cl_kind_name(o->kind), STR_FMT(name));
-	return arena_printf(ch->own, "%s %s", cl_kind_name(o->kind),
+	return arena_printf(ch->own, "%s %s", gw_object_kind(o),
 	    sql_object_name(ch->own, ch->catalog, &x->p->env, o));
 }
 

@@ -8,6 +8,7 @@
 #include "gateway/session/session_prepare.h"
 #include "gateway/session/txn_deferred.h"
 #include "gateway/session/txn_nested.h"
+#include "sql/access/need.h"
 
 /* How long news of the catalog are waited for before an error is told: longer
  * than it takes to leave a node that hangs. */
@@ -353,8 +354,8 @@ gw_session_missing(
 {
 	struct gw_catalog *c = s->w->catalog;
 
-	/* So is what it has just granted. */
-	if (err_is(e, ERRCODE_INSUFFICIENT_PRIVILEGE))
+	/* So is what it has just granted or refreshed. */
+	if (err_is(e, ERRCODE_INSUFFICIENT_PRIVILEGE) || sql_is_unpopulated(e))
 		return gw_catalog_confirm(
 			   c, world_mono_us(s->world) + NEWEST_US) &&
 			       gw_catalog_version(c) > version

@@ -18,6 +18,7 @@ gw_txn_needs_block(const struct sql_stmt *stmt)
 		return stmt->u.create_table->as != NULL;
 	case SQL_STMT_CREATE_SCHEMA:
 		return stmt->u.create_schema.n_elements > 0;
+	case SQL_STMT_REFRESH:
 	case SQL_STMT_ALTER_TYPE:
 	case SQL_STMT_ALTER_SEQUENCE:
 		return true;

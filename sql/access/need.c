@@ -83,6 +83,27 @@ sql_require_virtual(struct arena *a, const struct cl_catalog *c, uint32_t role,
 	    v->name);
 }
 
+static struct err *
+check_populated(struct arena *a, const struct cl_table *t)
+{
+	struct err *e;
+
+	if (!t || !t->unpopulated)
+		return NULL;
+	e = err_hint(ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+			 "materialized view \"%.*s\" has not been populated",
+			 STR_FMT(t->name)),
+	    "Use the REFRESH MATERIALIZED VIEW command.");
+	e->table = arena_cstr(a, t->name);
+	return e;
+}
+
+bool
+sql_is_unpopulated(const struct err *e)
+{
+	return err_is(e, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE) && e->table;
+}
+
 struct err *
 sql_needs_check(
     struct arena *a, const struct sql_env *env, const struct sql_need *needs)
@@ -105,6 +126,10 @@ sql_needs_check(
 		if (missing && !columns_suffice(n, &s, role, missing))
 			return cl_denied(a, &s);
 	}
+	for (const struct sql_need *n = needs; n; n = n->next)
+		if (n->kind == CL_TABLE)
+			TRY(check_populated(
+			    a, cl_catalog_table(env->catalog, n->id)));
 	return NULL;
 }
 

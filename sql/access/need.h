@@ -63,4 +63,7 @@ bool sql_view_has_option(const struct cl_view *v, struct str option);
 /* The role whose privileges count inside the view; 0: the caller's. */
 uint32_t sql_view_definer(const struct cl_catalog *c, const struct cl_view *v);
 
+/* Whether sql_needs_check has failed for a materialized view without data. */
+bool sql_is_unpopulated(const struct err *e);
+
 #endif

@@ -105,6 +105,10 @@ lock_rel(struct sql_bind *b, const struct sql_query *q,
 		return ERR(b->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "%s is not supported for time-series table \"%.*s\"", name,
 		    STR_FMT(r->table->name));
+	if (table && r->table->query)
+		return ERR(b->arena, ERRCODE_WRONG_OBJECT_TYPE,
+		    "cannot lock rows in materialized view \"%.*s\"",
+		    STR_FMT(r->table->name));
 	if (r->need)
 		r->need->privileges |= CL_UPDATE;
 	if (table && !b->locks)

@@ -317,6 +317,9 @@ sql_find_target(struct arena *a, const struct sql_env *env,
 			"is not supported yet",
 			n->name),
 		    "Write to the tables that the view reads.");
+	if (o->u.table.query)
+		return ERR(a, ERRCODE_WRONG_OBJECT_TYPE,
+		    "cannot change materialized view \"%s\"", n->name);
 	*out = &o->u.table;
 	return NULL;
 }

@@ -55,6 +55,24 @@ sql_view_define(struct arena *a, const struct sql_env *env,
 	return NULL;
 }
 
+struct cl_view
+sql_matview_as_view(struct arena *a, const struct cl_table *t)
+{
+	struct cl_column *columns =
+	    NEW_N(a, struct cl_column, t->n_columns + 1);
+	struct cl_view v = {.id = cl_table_oid(t),
+	    .schema = t->schema,
+	    .owner = t->owner,
+	    .name = t->name,
+	    .columns = columns,
+	    .definition = *t->query};
+
+	for (uint32_t i = 0; i < t->n_columns; i++)
+		if (sql_column_visible(&t->columns[i]))
+			columns[v.n_columns++] = t->columns[i];
+	return v;
+}
+
 /* ---- reading ---- */
 
 static struct err *

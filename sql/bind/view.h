@@ -12,6 +12,9 @@ struct sql_rel;
 struct err *sql_view_define(struct arena *a, const struct sql_env *env,
     const struct sql_stmt *stmt, struct cl_view *out);
 
+/* A materialized view's query and columns in the form of a view. */
+struct cl_view sql_matview_as_view(struct arena *a, const struct cl_table *t);
+
 /* The relation for a system view that is defined by SQL text. */
 struct err *sql_bind_system_view(
     struct sql_bind *b, const struct sql_virtual *v, struct sql_rel **out);

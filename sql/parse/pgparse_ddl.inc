@@ -200,7 +200,8 @@ rename_object(struct conv *c, const RenameStmt *q, struct sql_rename *s)
 	if (s->object == SQL_OBJ_COLUMN) {
 		s->holder = object_kind(q->relationType)->object;
 		if (s->holder != SQL_OBJ_TABLE && s->holder != SQL_OBJ_VIEW &&
-		    s->holder != SQL_OBJ_TYPE)
+		    s->holder != SQL_OBJ_TYPE &&
+		    s->holder != SQL_OBJ_MATERIALIZED_VIEW)
 			refuse(c, -1, feature_of(c, "ALTER", q->relationType));
 	}
 	if (s->object == SQL_OBJ_OTHER)

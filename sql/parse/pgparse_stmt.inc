@@ -307,7 +307,6 @@ static const struct {
     {T_AlterTSDictionaryStmt, "ALTER TEXT SEARCH DICTIONARY"},
     {T_AlterTSConfigurationStmt, "ALTER TEXT SEARCH CONFIGURATION"},
     {T_ClusterStmt, "CLUSTER"},
-    {T_RefreshMatViewStmt, "REFRESH MATERIALIZED VIEW"},
     {T_LoadStmt, "LOAD"},
 };
 
@@ -317,11 +316,6 @@ refuse_stmt(struct conv *c, const Node *n)
 	if (IsA(n, DefineStmt)) {
 		refuse(c, -1,
 		    feature_of(c, "CREATE", ((const DefineStmt *)n)->kind));
-		return;
-	}
-	if (IsA(n, CreateTableAsStmt) &&
-	    ((const CreateTableAsStmt *)n)->objtype == OBJECT_MATVIEW) {
-		refuse(c, -1, "CREATE MATERIALIZED VIEW");
 		return;
 	}
 	for (size_t i = 0; i < lengthof(unsupported); i++)
@@ -598,6 +592,13 @@ convert_table(struct conv *c, const Node *n, struct sql_stmt *s)
 		s->u.lock.mode = ((const LockStmt *)n)->mode;
 		s->u.lock.nowait = ((const LockStmt *)n)->nowait;
 		return true;
+	case T_RefreshMatViewStmt:
+		s->kind = SQL_STMT_REFRESH;
+		s->u.refresh = (struct sql_refresh){
+		    relation(c, ((const RefreshMatViewStmt *)n)->relation),
+		    ((const RefreshMatViewStmt *)n)->concurrent,
+		    ((const RefreshMatViewStmt *)n)->skipData};
+		return true;
 	case T_ReindexStmt:
 		s->kind = SQL_STMT_REINDEX;
 		reindex(c, (const ReindexStmt *)n, &s->u.reindex);
@@ -633,11 +634,11 @@ convert_table_as(struct conv *c, const Node *n, struct sql_stmt *s)
 		refuse_inner_into(c, IsA(n, ExplainStmt)
 					 ? ((const ExplainStmt *)n)->query
 					 : ((const PrepareStmt *)n)->query);
-	if (!select_into &&
-	    !(IsA(n, CreateTableAsStmt) && q->objtype == OBJECT_TABLE))
+	if (!select_into && !IsA(n, CreateTableAsStmt))
 		return false;
 	as = NEW(c->arena, struct sql_table_as);
 	as->select_into = select_into;
+	as->materialized = !select_into && q->objtype == OBJECT_MATVIEW;
 	as->query = inner(c, select_into ? n : q->query);
 	s->kind = SQL_STMT_CREATE_TABLE;
 	s->u.create_table =

@@ -1,0 +1,107 @@
+-- Materialized views.
+create schema mv;
+set search_path = mv;
+create table sale (id int primary key, kind text, amount numeric, note text);
+insert into sale values (1, 'a', 2), (2, 'a', 3), (3, 'b', 5);
+create materialized view total (kind, amount) as
+  select kind, sum(amount) from sale group by kind;
+create materialized view grand as select sum(amount) from total with no data;
+create materialized view if not exists total as select 1;
+create view shown as select * from grand;
+select * from total order by 1;
+select * from shown;
+select matviewname, ispopulated, definition from pg_matviews where schemaname = 'mv' order by 1;
+select relname, relkind from pg_class where relnamespace = 'mv'::regnamespace order by 1;
+select table_name from information_schema.tables where table_schema = 'mv' order by 1;
+
+-- REFRESH is atomic, and part of its transaction.
+insert into sale values (4, 'c', 7);
+select count(*) from total;
+refresh materialized view total;
+refresh materialized view grand;
+select * from shown;
+begin;
+delete from sale where id = 1;
+refresh materialized view total;
+select * from total order by 1;
+refresh materialized view total with no data;
+rollback;
+select * from total order by 1;
+create materialized view ratio as select id, 6 / amount as r from sale;
+update sale set amount = 0 where id = 4;
+refresh materialized view ratio;
+select count(*) from ratio;
+drop materialized view ratio;
+truncate sale;
+insert into sale values (1, 'a', 1), (2, 'b', 1);
+refresh materialized view total;
+select * from total order by 1;
+
+-- CONCURRENTLY, and indexes.
+refresh materialized view concurrently total;
+create unique index on total (kind);
+create index on total (amount);
+\d total
+update sale set amount = 9 where id = 2;
+refresh materialized view concurrently total;
+select * from total where amount = 9;
+select * from total where kind = 'a';
+refresh materialized view concurrently total with no data;
+refresh materialized view grand with no data;
+refresh materialized view concurrently grand;
+select * from grand;
+refresh materialized view sale;
+
+-- Only the query writes.
+insert into total values ('x', 1);
+update total set amount = 0;
+delete from total;
+truncate total;
+copy total to stdout;
+select * from total for update;
+alter table total add column more int;
+alter table total drop column amount;
+create table child (kind text references total (kind));
+create temp table scratch (a int);
+create materialized view bad as select * from scratch;
+create materialized view bad as with d as (delete from sale returning *) select * from d;
+drop table scratch;
+
+-- ALTER, and the owner's privileges.
+alter materialized view total rename column amount to sum;
+alter materialized view total rename to totals;
+alter table sale rename column kind to category;
+alter materialized view totals set (fillfactor = 50);
+alter materialized view sale rename to other;
+comment on materialized view totals is 'by category';
+select pg_get_viewdef('totals'), obj_description('totals'::regclass);
+create role regress_mv;
+grant usage, create on schema mv to regress_mv;
+create function whoami() returns name language plpgsql as 'begin return current_user; end';
+create materialized view who as select whoami(), current_user with no data;
+alter materialized view who owner to regress_mv;
+refresh materialized view who;
+select * from who;
+set role regress_mv;
+select * from totals;
+refresh materialized view totals;
+reset role;
+alter materialized view totals owner to regress_mv;
+refresh materialized view totals;
+grant select on sale to regress_mv;
+refresh materialized view totals;
+
+-- Dependencies.
+alter table sale drop column note;
+alter table sale drop column amount;
+alter table sale alter column amount type int;
+drop function whoami;
+drop table totals;
+drop view totals;
+drop materialized view sale;
+drop table sale;
+drop materialized view totals cascade;
+drop materialized view if exists totals;
+drop schema mv cascade;
+drop role regress_mv;
+reset search_path;

@@ -34,6 +34,18 @@ ex_user_type_get(struct arena *a, uint32_t oid, struct ex_user_type *out)
 }
 
 struct err *
+ex_user_type_fields(struct arena *a, uint32_t oid, struct ex_user_type *out)
+{
+	const struct ex_user_types *hook = *fiber_local();
+
+	*out = (struct ex_user_type){.name = "", .nameless = true};
+	if (hook && hook->describe && ex_type_kind(oid) == EX_KIND_TABLE_ROW &&
+	    !(oid & EX_USER_ARRAY) && hook->describe(hook->arg, a, oid, out))
+		return NULL;
+	return ex_user_type_get(a, oid, out);
+}
+
+struct err *
 ex_user_field_check(
     struct arena *a, const struct ex_user_type *t, uint32_t i, struct val v)
 {

@@ -61,6 +61,7 @@ struct ex_user_type {
 	/* A range: its subtype. A domain: its base type. */
 	uint32_t base;
 	int32_t base_typmod;
+	bool nameless;      /* set by the caller: `name` is not needed */
 	const void *detail; /* the hook's own data, such as an enum's labels */
 };
 
@@ -68,7 +69,8 @@ struct cl_type;
 
 struct ex_user_types {
 	/* Describes a type that is not an array; false if it does not exist.
-	 * *out is zeroed on entry. What it points to must last as long as `a`.
+	 * *out is zero but for `nameless`. What it points to must last as long
+	 * as `a`.
 	 */
 	bool (*describe)(
 	    void *arg, struct arena *a, uint32_t oid, struct ex_user_type *out);
@@ -95,6 +97,9 @@ const struct ex_user_types *ex_user_types(void);
 bool ex_user_type(struct arena *a, uint32_t oid, struct ex_user_type *out);
 /* As ex_user_type, with 42704 instead of false. */
 struct err *ex_user_type_get(
+    struct arena *a, uint32_t oid, struct ex_user_type *out);
+/* The same without the name, which is costly to qualify. */
+struct err *ex_user_type_fields(
     struct arena *a, uint32_t oid, struct ex_user_type *out);
 /* Tests v as the value of field i of a composite type. */
 struct err *ex_user_field_check(

@@ -76,7 +76,7 @@ row_shape(
 	struct ex_user_type row;
 
 	if (type != EX_RECORD) {
-		TRY(ex_user_type_get(a, type, &row));
+		TRY(ex_user_type_fields(a, type, &row));
 		*out = row.shape;
 	} else if (sql_pl_count_outputs(f->function) > 1) {
 		*out = gw_pl_output_shape(

@@ -363,7 +363,7 @@ fields_of(const struct assignment *s, const struct pl_step *step,
 		    "type %s is not a composite type",
 		    step->field, var->name, ex_type_format(s->a, old.type, -1));
 	if (old.type != EX_RECORD)
-		return ex_user_type_get(s->a, old.type, row);
+		return ex_user_type_fields(s->a, old.type, row);
 	if (top ? !shape : old.null)
 		return ERR(s->a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 		    "record \"%s\" is not assigned yet", var->name);

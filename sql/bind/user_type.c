@@ -223,7 +223,8 @@ sql_user_type_describe(struct arena *a, const struct sql_env *env, uint32_t oid,
 
 	if (!o)
 		return false;
-	out->name = sql_user_type_name(a, env->catalog, env, oid);
+	if (!out->nameless)
+		out->name = sql_user_type_name(a, env->catalog, env, oid);
 	if (o->kind == CL_TABLE) {
 		describe_fields(
 		    a, o->u.table.columns, o->u.table.n_columns, out);

@@ -116,6 +116,11 @@ CREATE TRIGGER keep AFTER TRUNCATE ON entry EXECUTE FUNCTION refuse();
 TRUNCATE entry;
 SELECT count(*) FROM entry;
 
+CREATE FUNCTION empty_it() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN TRUNCATE entry; RETURN NULL; END $$;
+CREATE TRIGGER empty_it AFTER UPDATE ON entry EXECUTE FUNCTION empty_it();
+UPDATE entry SET seen = 0;
+DROP FUNCTION empty_it CASCADE;
+
 -- Transition tables and foreign key actions
 CREATE TABLE detail (id int PRIMARY KEY, entry int REFERENCES entry ON DELETE CASCADE ON UPDATE SET NULL);
 INSERT INTO detail VALUES (1, 1), (2, 1), (3, 2);

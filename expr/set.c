@@ -107,6 +107,21 @@ ex_rows_next(struct ex_rows *r, struct arena *a, struct val *out, bool *done)
 	return NULL;
 }
 
+/* Stored SQL does not see the fields that a row type has gained since. */
+static struct err *
+spread(struct arena *a, struct val v, const struct ex_shape *shape,
+    struct val *columns)
+{
+	struct val *fields;
+	uint32_t n;
+
+	if (!v.null && v.type != EX_RECORD && ex_record_open(v).n > shape->n) {
+		fields = ex_record_values(a, v, &n);
+		TRY(ex_record_make(a, EX_RECORD, NULL, fields, shape->n, &v));
+	}
+	return ex_record_spread(a, v, shape, columns);
+}
+
 struct err *
 ex_rows_next_columns(struct ex_rows *r, struct arena *a,
     const struct ex_shape *shape, struct val *columns, bool *done)
@@ -115,8 +130,7 @@ ex_rows_next_columns(struct ex_rows *r, struct arena *a,
 
 	if (r->n_columns <= 1) {
 		TRY(ex_rows_next(r, a, &record, done));
-		return *done ? NULL
-			     : ex_record_spread(a, record, shape, columns);
+		return *done ? NULL : spread(a, record, shape, columns);
 	}
 	ASSERT(shape->n == r->n_columns);
 	TRY(step(r, a, done));

@@ -1,5 +1,6 @@
 /* Binds functions in FROM: ROWS FROM, column definition lists, ORDINALITY. */
 #include "expr/set.h"
+#include "sql/bind/stored.h"
 #include "sql/routine/resolve.h"
 
 static struct err *
@@ -55,6 +56,13 @@ find_shape(struct sql_bind *b, const struct sql_field_defs *defs,
 	c->shape = own ? (e->shape ? e->shape : &e->u.func->columns)
 		   : ex_type_is_record(e->type) ? sql_shape_of(b, e)
 						: NULL;
+	if (c->shape && e->type != EX_RECORD) {
+		struct ex_shape seen = {
+		    sql_stored_n_fields(b->env, e->type, c->shape->n),
+		    c->shape->fields};
+
+		c->shape = arena_dup(b->arena, &seen, sizeof seen);
+	}
 	if (!defs->n && e->type == EX_RECORD && !c->shape)
 		return syntax_error(b,
 		    "a column definition list is required for functions "

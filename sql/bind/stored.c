@@ -254,29 +254,69 @@ sql_stored_note_column(
 		p->found = true;
 }
 
-/* The note is on a type without a name, and lists the view's columns. */
+/* A note on a type without a name lists the fields that the type had. */
+static const struct cl_reference *
+find_fields(const struct sql_stored_names *s, uint32_t type)
+{
+	for (uint32_t i = 0; i < s->n; i++) {
+		const struct cl_reference *r = &s->references[i];
+
+		if (r->kind == CL_TYPE && r->id == type && !r->name.len &&
+		    !cl_reference_is_label(r))
+			return r;
+	}
+	return NULL;
+}
+
+static void
+note_fields(
+    struct sql_stored_names *s, const struct cl_object *o, uint32_t type)
+{
+	struct cl_reference *note = append_note(s, CL_TYPE, STR(""), STR(""));
+	struct str name;
+
+	note->id = type;
+	(void)cl_object_name(o, &note->schema, &name);
+	if (o->kind == CL_VIEW)
+		note_columns(
+		    s->arena, note, o->u.view.columns, o->u.view.n_columns);
+	else if (o->kind == CL_TABLE)
+		note_columns(
+		    s->arena, note, o->u.table.columns, o->u.table.n_columns);
+	else
+		note_columns(
+		    s->arena, note, o->u.type.fields, o->u.type.n_fields);
+}
+
 uint32_t
 sql_stored_n_fields(const struct sql_env *env, uint32_t type, uint32_t n)
 {
 	const struct cl_object *o = sql_type_object(env->catalog, type);
 	struct sql_stored_names *s = env->stored;
-	struct cl_reference *note;
+	const struct cl_reference *r = s && o ? find_fields(s, type) : NULL;
 
-	if (!s || !o || o->kind != CL_VIEW)
-		return n;
-	for (uint32_t i = 0; i < s->n; i++) {
-		const struct cl_reference *r = &s->references[i];
-
-		if (r->kind == CL_TYPE && r->id == type && !r->name.len)
-			return r->n_columns < n ? r->n_columns : n;
-	}
-	if (!s->recording)
-		return n;
-	note = append_note(s, CL_TYPE, STR(""), STR(""));
-	note->id = type;
-	note->schema = o->u.view.schema;
-	note_columns(s->arena, note, o->u.view.columns, o->u.view.n_columns);
+	if (r)
+		return r->n_columns < n ? r->n_columns : n;
+	if (s && o && s->recording && o->kind == CL_VIEW)
+		note_fields(s, o, type);
 	return n;
+}
+
+void
+sql_stored_note_result(const struct sql_env *env, uint32_t type)
+{
+	const struct cl_object *o = sql_type_object(env->catalog, type);
+	struct sql_stored_names *s = env->stored;
+	const struct cl_reference *r;
+
+	type &= ~EX_USER_ARRAY;
+	if (!s || !o || !ex_type_is_record(type))
+		return;
+	r = find_fields(s, type);
+	if (!r && s->recording)
+		note_fields(s, o, type);
+	for (uint32_t i = 0; r && o->kind == CL_TABLE && i < r->n_columns; i++)
+		sql_stored_note_column(env, &o->u.table, r->columns[i].id);
 }
 
 /* TRUNCATE renumbers the notes in the shared catalog, but cannot reach those of

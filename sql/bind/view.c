@@ -5,6 +5,7 @@
 #include "sql/bind/column_use.h"
 #include "sql/bind/privilege.h"
 #include "sql/bind/stored.h"
+#include "sql/bind/user_type.h"
 
 /* ---- CREATE VIEW ---- */
 
@@ -298,7 +299,9 @@ could_see(const struct cl_catalog *c, const struct cl_stored_sql *s,
 	for (uint32_t i = 0; i < s->n_references; i++) {
 		const struct cl_reference *r = &s->references[i];
 		const struct cl_object *o =
-		    r->kind == CL_TABLE ? sql_stored_relation(c, r) : NULL;
+		    r->kind == CL_TABLE  ? sql_stored_relation(c, r)
+		    : r->kind == CL_TYPE ? sql_type_object(c, r->id)
+					 : NULL;
 
 		for (uint32_t k = 0; o && o->id == table && k < r->n_columns;
 		     k++)

@@ -30,6 +30,17 @@ call_ev(const struct ex_ctx *ctx, const struct val *args, uint32_t n,
 	return ctx->env->routines->call(ctx, args, n, out);
 }
 
+static struct err *
+denied_ev(const struct ex_ctx *ctx, const struct val *args, uint32_t n,
+    struct val *out)
+{
+	(void)args;
+	(void)n;
+	(void)out;
+	return ERR(ctx->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
+	    "permission denied for function %s", ctx->call->u.func->name);
+}
+
 struct running_set {
 	const struct ex_set *set;
 	void *state;
@@ -325,6 +336,9 @@ sql_routine_call(struct sql_bind *b, const struct sql_match *m,
 			    input ? &inputs[n_inputs++] : &ignored));
 	}
 	f = describe(b->arena, b->env, r, types);
+	sql_stored_note_result(b->env, f->result.type);
+	for (uint32_t i = 0; f->shape && i < f->shape->n; i++)
+		sql_stored_note_result(b->env, f->shape->fields[i].type);
 	*out = ex_call(b->arena, &f->func, inputs, n_inputs);
 	(*out)->position = position;
 	(*out)->domain = f->result.domain;
@@ -421,7 +435,14 @@ sql_bind_routine_call(struct sql_ectx *c, const struct sql_expr *e,
 			c->clause),
 		    e->position);
 	TRY(sql_routine_call(b, m, args, n, e->position, out));
-	*out = sql_routine_planned(b, *out);
+	/* A constraint, a default and their like have no list of privileges
+	 * that is checked. Sets cannot stand there. */
+	if (!m->routine->returns_set &&
+	    !cl_may(b->env->catalog, b->env->role, CL_ROUTINE, m->routine->id,
+		CL_EXECUTE))
+		((struct ex_func *)(uintptr_t)(*out)->u.func)->fn = denied_ev;
+	else
+		*out = sql_routine_planned(b, *out);
 	return NULL;
 }
 

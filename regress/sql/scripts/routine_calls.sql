@@ -124,3 +124,47 @@ DROP FUNCTION top_id;
 DROP FUNCTION yell;
 DROP FUNCTION fact;
 \set VERBOSITY default
+
+-- A view does not see the fields that a function's row type gains later.
+CREATE VIEW numbered AS SELECT * FROM dearer(2) WITH ORDINALITY;
+ALTER TABLE item ADD COLUMN stock integer DEFAULT 7;
+SELECT * FROM numbered ORDER BY id;
+SELECT * FROM dearer(5);
+ALTER TABLE item DROP COLUMN price;
+
+-- Temporary functions, and functions of temporary types.
+CREATE FUNCTION pg_temp.same(integer) RETURNS integer LANGUAGE sql RETURN $1;
+SELECT pg_temp.same(1);
+SELECT same(1);
+CREATE TEMP TABLE scratch (n integer);
+CREATE FUNCTION next_of(scratch) RETURNS integer LANGUAGE sql AS 'SELECT $1.n + 1';
+SELECT next_of(ROW(1)), public.next_of(ROW(2));
+DROP FUNCTION next_of(scratch);
+
+-- A range tests the domain of its bounds.
+CREATE TYPE positive_range AS RANGE (SUBTYPE = positive);
+SELECT '[1,4)'::positive_range @> 2::positive, positive_range(1, NULL);
+SELECT '{[0,4)}'::positive_multirange;
+SELECT positive_range(0, 4);
+
+-- EXECUTE is required wherever the call stands.
+CREATE ROLE routine_calls_user;
+CREATE FUNCTION secret() RETURNS integer IMMUTABLE LANGUAGE sql RETURN 1;
+REVOKE EXECUTE ON FUNCTION secret FROM PUBLIC;
+CREATE TABLE by_check (n integer CHECK (n >= secret()));
+CREATE TABLE by_default (n integer, d integer DEFAULT secret());
+CREATE TABLE by_generation (n integer, g integer GENERATED ALWAYS AS (n + secret()) STORED);
+GRANT ALL ON by_check, by_default, by_generation TO routine_calls_user;
+PREPARE echo(integer) AS SELECT $1;
+SET ROLE routine_calls_user;
+PREPARE reveal AS SELECT secret();
+EXECUTE reveal;
+EXECUTE echo(secret());
+INSERT INTO by_check VALUES (1);
+INSERT INTO by_default (n) VALUES (1);
+INSERT INTO by_generation VALUES (1);
+DO $$DECLARE n integer := secret(); BEGIN END$$;
+RESET ROLE;
+EXECUTE reveal;
+DROP TABLE by_check, by_default, by_generation;
+DROP ROLE routine_calls_user;

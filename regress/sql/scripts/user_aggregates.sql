@@ -32,6 +32,10 @@ CREATE AGGREGATE trail(integer) (sfunc = trail_in, stype = text, initcond = 'p',
     msfunc = trail_in, minvfunc = trail_out, mstype = text, minitcond = 'm');
 SELECT id, trail(id) OVER (ORDER BY id ROWS 1 PRECEDING), trail(id) OVER (ORDER BY id) FROM v ORDER BY id;
 
+CREATE AGGREGATE spread(float8) (sfunc = float8_accum, stype = float8[], finalfunc = float8_stddev_samp,
+    combinefunc = float8_combine, initcond = '{0,0,0}');
+SELECT g, round(spread(n)::numeric, 6) FROM v GROUP BY g ORDER BY g;
+
 CREATE AGGREGATE bad(integer) (sfunc = int4mul);
 CREATE AGGREGATE bad(integer) (sfunc = missing, stype = integer);
 CREATE AGGREGATE bad(integer) (sfunc = int4eq, stype = integer);

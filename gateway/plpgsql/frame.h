@@ -15,6 +15,10 @@ struct pl_slot {
 	struct sql_declared type;
 	uint64_t epoch;               /* of the instance, when resolved */
 	const struct ex_shape *shape; /* of an assigned `record` */
+	/* The fields of a composite type as of row_epoch, in row_arena. */
+	struct ex_user_type row;
+	struct arena *row_arena;
+	uint64_t row_epoch;
 	/* The buffer for values that have bytes; it may be NULL. */
 	struct arena *arena;
 	char *bytes;

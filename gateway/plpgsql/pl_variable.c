@@ -135,6 +135,8 @@ set_type(struct pl_frame *f, struct pl_slot *slot, struct sql_declared type)
 {
 	f->in->types_version +=
 	    type.type != slot->type.type || type.typmod != slot->type.typmod;
+	if (type.type != slot->type.type)
+		slot->row_epoch = 0;
 	slot->type = type;
 }
 
@@ -343,6 +345,27 @@ replace_element(
 	return sql_pl_subscript(s->a, &env, step, bounds, true, old, &part);
 }
 
+/* Row triggers assign to the fields of NEW, and describing a type is slow. */
+static struct err *
+describe_variable(struct pl_frame *f, struct arena *a, struct pl_slot *slot,
+    struct ex_user_type *row)
+{
+	if (slot->row_epoch != f->in->epoch) {
+		struct err *e;
+
+		arena_free(slot->row_arena);
+		slot->row_arena = arena_new(f->in->arena, "row type");
+		f->in->resized = true;
+		e = ex_user_type_get(
+		    slot->row_arena, slot->type.type, &slot->row);
+		if (e)
+			return err_copy(a, e);
+		slot->row_epoch = f->in->epoch;
+	}
+	*row = slot->row;
+	return NULL;
+}
+
 static struct err *
 fields_of(const struct assignment *s, const struct pl_step *step,
     struct val old, struct ex_user_type *row)
@@ -362,6 +385,9 @@ fields_of(const struct assignment *s, const struct pl_step *step,
 		    "its "
 		    "type %s is not a composite type",
 		    step->field, var->name, ex_type_format(s->a, old.type, -1));
+	if (old.type != EX_RECORD && top)
+		return describe_variable(
+		    s->f, s->a, &s->f->slots[var->index], row);
 	if (old.type != EX_RECORD)
 		return ex_user_type_fields(s->a, old.type, row);
 	if (top ? !shape : old.null)

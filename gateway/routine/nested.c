@@ -13,7 +13,7 @@
 #define STACK_RESERVE (FIBER_STACK_GATEWAY / 2)
 /* Each level may hold a subtransaction (GW_SAVEPOINTS_MAX). */
 #define DEPTH_MAX 900u
-/* Notices of a statement that has run for longer are not held back. */
+/* Notices of a query that has run for longer are not held back. */
 #define HOLD_NOTICES_US 1000000u
 
 #define INVALID_TERMINATION "2D000"
@@ -30,7 +30,7 @@ calling_statement(struct gw_session *s)
 
 	if (!s->nesting.portal)
 		return NULL;
-	if (caller && caller->portal == s->nesting.portal)
+	if (caller && caller->stmt == s->stmt)
 		return caller->reads_as;
 	p = CONTAINER(s->stmt, struct gw_portal, stmt);
 	return p->source && !p->plan->prepared->utility ? p : NULL;
@@ -44,7 +44,7 @@ gw_activation_begin(
 	struct gw_activation *outer = n->routine;
 
 	act->outer = outer;
-	act->portal = n->portal;
+	act->stmt = s->stmt;
 	act->depth = outer ? outer->depth + 1 : 1;
 	if (act->depth > DEPTH_MAX || fiber_stack_left() < STACK_RESERVE)
 		return ERR(a, ERRCODE_STATEMENT_TOO_COMPLEX,
@@ -158,13 +158,20 @@ struct err *
 gw_nested_notice(struct gw_session *s, struct arena *a, struct err *notice)
 {
 	uint64_t now = world_mono_us(s->world);
-	bool hold = false;
+	bool writes = false, young = false;
 
 	gw_session_notice(s, notice);
 	for (const struct gw_portal *p = s->nesting.portal; p; p = p->outer)
-		if (!p->spent)
-			hold = now - p->stmt.begun_us < HOLD_NOTICES_US;
-	return hold && s->out.len < GW_OUT_CHUNK ? NULL : gw_nested_flush(s, a);
+		if (!p->spent) {
+			const struct gw_portal *doer =
+			    p->owns_inner ? p->inner : p;
+
+			writes |= doer->plan->prepared->writes;
+			young = now - p->stmt.begun_us < HOLD_NOTICES_US;
+		}
+	if ((writes || young) && s->out.len < GW_OUT_CHUNK)
+		return NULL;
+	return gw_nested_flush(s, a);
 }
 
 /* ---- promotion ---- */
@@ -218,7 +225,10 @@ gw_nested_block(struct gw_session *s, struct arena *a)
 			"a function cannot run SQL statements after a part of "
 			"the calling statement has been committed"),
 		    "Run the statement in a transaction block.");
-	return promote(s, a);
+	TRY(promote(s, a));
+	/* A query has begun, so the isolation level is fixed. */
+	s->queried = p->source || p->inner;
+	return NULL;
 }
 
 /* Whether the calling query has AS OF SYSTEM TIME, and its block has not. */

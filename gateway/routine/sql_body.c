@@ -198,6 +198,9 @@ run_statement(struct running *r, struct gw_statement *st)
 	TRY(gw_statement_plan(s, st, r->arena));
 	pr = st->plan->prepared;
 	TRY(check_statement(r->arena, r->in->routine, pr));
+	if (r->in->callable->result.type == EX_VOID)
+		r->wanted &=
+		    pr->n_columns == 1 && pr->columns[0].type == EX_VOID;
 	p = gw_portal_new(s, st);
 	p->n_params = pr->n_params;
 	p->params = NEW_N(p->arena, struct val, p->n_params + 1);
@@ -259,7 +262,7 @@ gw_sql_body_run(
 	if (!b->n)
 		e = in_function(check_empty(in, a), f->routine, 0);
 	for (size_t i = 0; i < b->n && !e; i++) {
-		r.wanted = i + 1 == b->n && f->result.type != EX_VOID;
+		r.wanted = i + 1 == b->n;
 		e = in_function(
 		    run_statement(&r, b->statements[i]), f->routine, i + 1);
 	}

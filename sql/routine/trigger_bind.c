@@ -130,6 +130,21 @@ position_of(
 	return (use ? use : e)->position;
 }
 
+static struct err *
+check_system_column(struct arena *a, uint32_t type, const struct sql_expr *e)
+{
+	const struct sql_expr *use = sql_expr_find_column(a, e, "tableoid");
+
+	if (!use || !(type & CL_TRIGGER_BEFORE) || use->u.column.n != 2 ||
+	    strcmp(use->u.column.parts[0], "new") != 0)
+		return NULL;
+	return err_at(
+	    ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		"BEFORE trigger's WHEN condition cannot reference NEW "
+		"system columns"),
+	    use->position);
+}
+
 struct err *
 sql_when_define(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, uint32_t type, const struct sql_expr *e,
@@ -146,6 +161,7 @@ sql_when_define(struct arena *a, const struct sql_env *env,
 	TRY(sql_check_self_contained(a, e, "trigger WHEN condition"));
 	TRY(sql_when_query(&b, t, NULL, &q));
 	TRY(bind_condition(&b, q, e, &bound));
+	TRY(check_system_column(a, type, e));
 	for (uint32_t i = 0; i < 2 * t->n_columns; i++) {
 		const char *why = refusal(
 		    type, &t->columns[i % t->n_columns], i >= t->n_columns);

@@ -85,6 +85,17 @@ def code_of(cur, sql):
 
 
 @claim
+def an_insert_with_a_simple_trigger_is_one_entry():
+    cluster.query("""
+        create table stamped (id int primary key, at timestamptz);
+        create function stamp() returns trigger language plpgsql as
+            $$ begin new.at := now(); return new; end $$;
+        create trigger stamp before insert on stamped
+            for each row execute function stamp()""")
+    costs(1, 1, "insert into stamped values ({n}), ({n} + 1)")
+
+
+@claim
 def a_single_statement_is_one_entry():
     costs(1, 1, CLIENT)
     costs(1, 1, BILL, setup=[CLIENT])

@@ -148,8 +148,6 @@ struct sql_prepared {
 	struct expr *as_of; /* for sql_system_time; NULL: no such clause */
 	/* The privileges that each execution requires (bind/privilege.h). */
 	const struct sql_need *needs;
-	/* It was bound for env->role and env->refuses_policies. */
-	bool depends_on_role;
 };
 
 /* `given` are the client's parameter types (0 = infer). The prepared statement

@@ -1,5 +1,6 @@
 /* ALTER COLUMN TYPE. If every stored value is a valid value of the new type as
  * it is, only the catalog changes. Otherwise the table is rewritten. */
+#include "cluster/oid.h"
 #include "gateway/alter/alter.h"
 #include "gateway/ddl/depend.h"
 #include "sql/bind/check.h"
@@ -146,6 +147,18 @@ check_users(struct gw_alter_run *x, const struct cl_column *c)
 			    "\"%.*s\"",
 			    STR_FMT(d->object->u.trigger.name),
 			    STR_FMT(x->t->name), STR_FMT(c->name));
+		if (d->object->kind == CL_POLICY)
+			return err_detail(
+			    ERR(x->a, ERRCODE_FEATURE_NOT_SUPPORTED,
+				"cannot alter type of a column used in a "
+				"policy definition"),
+			    "policy %.*s on table %s depends on column "
+			    "\"%.*s\"",
+			    STR_FMT(d->object->u.policy.name),
+			    sql_object_name(x->a, env->catalog, env,
+				cl_relation_by_oid(
+				    env->catalog, d->object->u.policy.table)),
+			    STR_FMT(c->name));
 		if (d->part == GW_COLUMN)
 			return err_detail(
 			    ERR(x->a, ERRCODE_FEATURE_NOT_SUPPORTED,

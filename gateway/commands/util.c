@@ -6,6 +6,7 @@
 #include "gateway/commands/util_grant.h"
 #include "gateway/commands/util_lock.h"
 #include "gateway/define/matview.h"
+#include "gateway/define/policy.h"
 #include "gateway/define/routine.h"
 #include "gateway/kv/objlocks.h"
 #include "gateway/plpgsql/plpgsql.h"
@@ -138,6 +139,7 @@ static handler *const handlers[] = {
     [SQL_STMT_CREATE_ROLE] = gw_util_role,
     [SQL_STMT_CREATE_SEQUENCE] = gw_util_sequence,
     [SQL_STMT_CREATE_VIEW] = gw_util_view,
+    [SQL_STMT_POLICY] = gw_util_policy,
     [SQL_STMT_CREATE_TRIGGER] = gw_util_create_trigger,
     [SQL_STMT_CREATE_TYPE] = gw_util_create_type,
     [SQL_STMT_ALTER_TYPE] = gw_util_alter_type,
@@ -216,6 +218,7 @@ gw_utility_writes(const struct sql_stmt *stmt)
 	case SQL_STMT_CREATE_ROLE:
 	case SQL_STMT_CREATE_SEQUENCE:
 	case SQL_STMT_CREATE_VIEW:
+	case SQL_STMT_POLICY:
 	case SQL_STMT_CREATE_TRIGGER:
 	case SQL_STMT_CREATE_TYPE:
 	case SQL_STMT_ALTER_TYPE:

@@ -6,7 +6,9 @@
 #include "gateway/ddl/ddl_alter.h"
 #include "gateway/ddl/ddl_enforce.h"
 #include "gateway/define/matview.h"
+#include "gateway/define/policy.h"
 #include "gateway/define/trigger.h"
+#include "gateway/define/view_alter.h"
 #include "gateway/worker/access.h"
 #include "sql/ast/columns.h"
 #include "sql/bind/check.h"
@@ -672,14 +674,21 @@ static const struct {
     [SQL_ALTER_DETACH] = {"DETACH PARTITION", NULL, OTHERS},
     [SQL_ALTER_CLUSTER_ON] = {"CLUSTER ON", gw_alter_table_storage, OTHERS},
     [SQL_ALTER_SET_LOGGED] = {"SET LOGGED", gw_alter_table_storage, OTHERS},
+    [SQL_ALTER_ENABLE_ROW_SECURITY] = {"ENABLE ROW SECURITY",
+	gw_alter_row_security, OTHERS},
+    [SQL_ALTER_DISABLE_ROW_SECURITY] = {"DISABLE ROW SECURITY",
+	gw_alter_row_security, OTHERS},
+    [SQL_ALTER_FORCE_ROW_SECURITY] = {"FORCE ROW SECURITY",
+	gw_alter_row_security, OTHERS},
+    [SQL_ALTER_NO_FORCE_ROW_SECURITY] = {"NO FORCE ROW SECURITY",
+	gw_alter_row_security, OTHERS},
     [SQL_ALTER_SET_UNLOGGED] = {"SET UNLOGGED", gw_alter_table_storage, OTHERS},
     [SQL_ALTER_ACCESS_METHOD] = {"SET ACCESS METHOD", gw_alter_table_storage,
 	OTHERS},
     [SQL_ALTER_TABLESPACE] = {"SET TABLESPACE", gw_alter_table_storage, OTHERS},
     [SQL_ALTER_REPLICA_IDENTITY] = {"REPLICA IDENTITY", gw_alter_table_storage,
 	OTHERS},
-    [SQL_ALTER_NOTHING] = {"DISABLE ROW SECURITY", gw_alter_table_storage,
-	OTHERS},
+    [SQL_ALTER_NOTHING] = {"SET WITHOUT OIDS", gw_alter_table_storage, OTHERS},
     [SQL_ALTER_CANCEL_MOVE] = {"CANCEL MOVE", cancel_move, OTHERS},
     [SQL_ALTER_OTHER] = {NULL, NULL, OTHERS}, /* the command has the name */
 };
@@ -753,9 +762,6 @@ find_table(struct gw_alter_run *x, const struct sql_alter_table *at)
 	if (!o)
 		return NULL;
 	TRY(gw_matview_check_alter(x->p, o, name_of));
-	if (o->kind == CL_VIEW &&
-	    commands[at->cmds[0].kind].bind == gw_alter_default)
-		return unsupported(x, "SET DEFAULT of a view's column", 0);
 	if (o->kind != CL_TABLE)
 		return err_detail(
 		    ERR(x->a, ERRCODE_WRONG_OBJECT_TYPE,
@@ -825,8 +831,12 @@ gw_util_alter(struct gw_session *s, struct gw_portal *p)
 {
 	const struct sql_alter_table *at = &p->st->stmt->u.alter_table;
 	struct gw_alter_run x = {.p = p, .a = p->arena, .stmt = at};
+	bool handled;
 
 	(void)s;
+	TRY(gw_alter_view(p, &handled));
+	if (handled)
+		return NULL;
 	if (at->object == SQL_OBJ_TYPE)
 		return gw_alter_attributes(p);
 	if (at->object != SQL_OBJ_TABLE &&

@@ -7,6 +7,7 @@
 #include "gateway/session/txn_series.h"
 #include "sql/access/need.h"
 #include "sql/change/series_rules.h"
+#include "sql/rewrite/policy.h"
 
 /* PostgreSQL gives COPY's table no position. */
 static struct err *
@@ -352,6 +353,20 @@ register_keys(struct copy_from *c)
 }
 
 static struct err *
+check_row_security(struct gw_portal *p, const struct cl_table *t)
+{
+	struct sql_bind b = {.arena = p->arena, .env = &p->env};
+	struct sql_secured *secured;
+
+	TRY(sql_policies_apply(&b, t, 0, &secured));
+	if (!secured)
+		return NULL;
+	return err_hint(ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+			    "COPY FROM not supported with row-level security"),
+	    "Use INSERT statements instead.");
+}
+
+static struct err *
 copy_from(
     struct gw_session *s, struct gw_portal *p, const struct sql_copy *copy)
 {
@@ -365,6 +380,7 @@ copy_from(
 	TRY(copy_columns(&c));
 	TRY(sql_require_columns(
 	    a, &p->env, c.table->id, c.ids, c.n, CL_INSERT));
+	TRY(check_row_security(p, c.table));
 	TRY(register_keys(&c));
 	c.in = wire_copy_in_new(a, &c.format.opts, c.n);
 	c.line = arena_new(a, "copy line");

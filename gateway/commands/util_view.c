@@ -3,48 +3,27 @@
 #include "gateway/commands/create.h"
 #include "gateway/ddl/ddl_define.h"
 #include "gateway/ddl/depend.h"
+#include "gateway/define/view_alter.h"
 #include "gateway/sysview/virtual.h"
 #include "sql/bind/view.h"
-
-/* Adds the option to *list. */
-static struct err *
-check_option(struct arena *a, const struct sql_option *o, struct str *list)
-{
-	const char *text;
-	bool on;
-
-	if (!o->space && (strcmp(o->name, "security_barrier") == 0 ||
-			     strcmp(o->name, "security_invoker") == 0)) {
-		if (!sql_option_bool(a, o, &on)) {
-			*list = cl_options_set(a, *list, str_c(o->name),
-			    on ? STR("true") : STR("false"));
-			return NULL;
-		}
-		TRY(sql_option_text(a, o, &text));
-		return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
-		    "invalid value for boolean option \"%s\": %s", o->name,
-		    text);
-	}
-	if (strcmp(o->name, "check_option") == 0)
-		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "WITH CHECK OPTION is not supported yet");
-	return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
-	    "unrecognized parameter \"%s\"", o->name);
-}
 
 static struct err *
 check_clauses(
     struct arena *a, const struct sql_create_view *cv, struct str *options)
 {
-	const struct sql_option check = {.name = "check_option"};
-
 	if (cv->unlogged)
 		return ERR(a, ERRCODE_SYNTAX_ERROR,
 		    "views cannot be unlogged because they do not have "
 		    "storage");
-	for (uint32_t i = 0; i < cv->options.n; i++)
-		TRY(check_option(a, &cv->options.items[i], options));
-	return cv->check_option ? check_option(a, &check, options) : NULL;
+	TRY(gw_view_options(a, &cv->options, options));
+	if (!cv->check_option)
+		return NULL;
+	if (sql_option_find(&cv->options, "check_option"))
+		return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+		    "parameter \"check_option\" specified more than once");
+	*options = cl_options_set(
+	    a, *options, STR("check_option"), str_c(cv->check_option));
+	return NULL;
 }
 
 struct err *
@@ -58,6 +37,7 @@ gw_util_view(struct gw_session *s, struct gw_portal *p)
 
 	TRY(sql_view_define(p->arena, &p->env, p->st->stmt, v));
 	TRY(check_clauses(p->arena, cv, &v->options));
+	TRY(gw_view_may_check(p->arena, &p->env, v));
 	if (!temporary && gw_needs_temporary(p->arena, p->env.catalog, &o)) {
 		gw_util_notice(p, ERRCODE_SUCCESSFUL_COMPLETION,
 		    "view \"%s\" will be a temporary view", cv->name.name);

@@ -149,6 +149,10 @@ describe_object(const struct dropping *x, const struct cl_object *o)
 		    STR_FMT(o->u.trigger.name),
 		    describe_object(
 			x, cl_relation_by_oid(c, o->u.trigger.relation)));
+	if (o->kind == CL_POLICY)
+		return arena_printf(x->ch->own, "policy %.*s on table %s",
+		    STR_FMT(o->u.policy.name),
+		    name_of(x, cl_relation_by_oid(c, o->u.policy.table)));
 	if (o->kind == CL_EXTENSION)
 		return arena_printf(
 		    x->ch->own, "extension %.*s", STR_FMT(o->u.extension.name));
@@ -167,6 +171,10 @@ describe(const struct dropping *x, const struct gw_dependency *d)
 
 	if (d->part == GW_WHOLE)
 		return describe_object(x, o);
+	if (o->kind == CL_VIEW)
+		return arena_printf(a,
+		    "default value for column %.*s of view %s",
+		    STR_FMT(o->u.view.columns[d->index].name), name_of(x, o));
 	if (o->kind == CL_TYPE && d->part == GW_CHECK)
 		return arena_printf(a, "constraint %.*s",
 		    STR_FMT(o->u.type.checks[d->index].name));
@@ -334,6 +342,12 @@ drop_parts(const struct dropping *x, const struct cl_object *old)
 	struct cl_table *t = &o.u.table;
 	struct cl_type *type = &o.u.type;
 
+	if (o.kind == CL_VIEW) {
+		o.u.view.columns = remaining_columns(
+		    x, o.id, o.u.view.columns, o.u.view.n_columns);
+		cl_ddl_replace(x->ch->ddl, &o);
+		return;
+	}
 	if (o.kind == CL_TYPE) {
 		type->fields =
 		    remaining_columns(x, o.id, type->fields, type->n_fields);

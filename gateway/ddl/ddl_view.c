@@ -106,6 +106,10 @@ replace_view(struct gw_change *ch, const struct cl_object *old,
 	for (uint32_t i = 0; i < o.u.view.n_columns; i++) {
 		columns[i].comment = o.u.view.columns[i].comment;
 		columns[i].acl = o.u.view.columns[i].acl;
+		columns[i].default_sql = o.u.view.columns[i].default_sql;
+		columns[i].default_types = o.u.view.columns[i].default_types;
+		columns[i].n_default_types =
+		    o.u.view.columns[i].n_default_types;
 	}
 	o.u.view.options = now->options;
 	o.u.view.columns = columns;

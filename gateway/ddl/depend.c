@@ -119,6 +119,10 @@ add_view(struct collector *x, const struct cl_view *v)
 	    x, v->definition.references, v->definition.n_references);
 	for (uint32_t i = 0; i < v->n_columns; i++)
 		need_column_type(x, &v->columns[i]);
+	for (uint32_t i = 0; i < v->n_columns; i++) {
+		part(x, GW_DEFAULT, i);
+		need_default(x, &v->columns[i]);
+	}
 }
 
 static void
@@ -177,6 +181,18 @@ add_trigger(struct collector *x, const struct cl_trigger *t)
 }
 
 static void
+add_policy(struct collector *x, const struct cl_policy *p)
+{
+	add(x, cl_relation_by_oid(x->catalog, p->table), 0, true);
+	if (p->visible)
+		need_references(
+		    x, p->visible->references, p->visible->n_references);
+	if (p->check)
+		need_references(
+		    x, p->check->references, p->check->n_references);
+}
+
+static void
 add_object(struct collector *x, const struct cl_object *o)
 {
 	x->next = (struct gw_dependency){.object = o};
@@ -212,6 +228,9 @@ add_object(struct collector *x, const struct cl_object *o)
 		need(x, CL_DATABASE, o->u.extension.database, true);
 		if (o->u.extension.schema != SQL_SCHEMA_CATALOG)
 			need(x, CL_SCHEMA, o->u.extension.schema, false);
+		break;
+	case CL_POLICY:
+		add_policy(x, &o->u.policy);
 		break;
 	case CL_VIEW:
 		add_view(x, &o->u.view);

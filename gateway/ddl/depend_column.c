@@ -7,6 +7,7 @@
 #include "sql/bind/view.h"
 #include "sql/change/column_expr.h"
 #include "sql/print/print.h"
+#include "sql/rewrite/policy.h"
 #include "sql/routine/trigger_bind.h"
 
 struct search {
@@ -92,6 +93,11 @@ add_if_user(struct search *x, const struct cl_object *o)
 		if (o->u.trigger.relation == cl_object_oid(x->table) &&
 		    trigger_uses(&o->u.trigger, x->id))
 			add(x, o, GW_WHOLE, 0, o->u.trigger.inherited_from);
+		break;
+	case CL_POLICY:
+		if (sql_policy_reads_column(
+			x->arena, &x->env, &o->u.policy, table, x->id))
+			add(x, o, GW_WHOLE, 0, false);
 		break;
 	case CL_VIEW:
 		if (sql_view_reads_column(

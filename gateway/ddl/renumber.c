@@ -208,14 +208,28 @@ put_views_and_types(struct gw_renumbering *m)
 }
 
 static bool
-renumber_query(struct gw_renumbering *m, struct cl_table *t)
+renumber_optional(struct gw_renumbering *m, const struct cl_stored_sql **sql)
 {
-	struct cl_stored_sql *query;
+	struct cl_stored_sql *copy;
 
-	if (!t->query)
+	if (!*sql)
 		return false;
-	t->query = query = arena_dup(m->ch->own, t->query, sizeof *query);
-	return renumber_references(m, query);
+	*sql = copy = arena_dup(m->ch->own, *sql, sizeof *copy);
+	return renumber_references(m, copy);
+}
+
+static void
+put_policies(struct gw_renumbering *m)
+{
+	const struct cl_object *old;
+
+	for (size_t at = 0; (old = cl_each(m->ch->catalog, CL_POLICY, &at));) {
+		struct cl_object o = *old;
+		bool changed = renumber_optional(m, &o.u.policy.visible);
+
+		if (renumber_optional(m, &o.u.policy.check) || changed)
+			put(m, &o);
+	}
 }
 
 static void
@@ -231,7 +245,7 @@ put_tables(struct gw_renumbering *m)
 		if (old->unnamed)
 			continue;
 		drawn = m->n_seqs && put_defaults(m, &o.u.table);
-		drawn |= renumber_query(m, &o.u.table);
+		drawn |= renumber_optional(m, &o.u.table.query);
 		if (renumber_checks(m, &o.u.table.checks, o.u.table.n_checks) ||
 		    drawn || gw_renumbered(m, o.id) != o.id)
 			put(m, &o);
@@ -301,6 +315,7 @@ gw_renumber_apply(struct gw_renumbering *m)
 {
 	put_tables(m);
 	put_views_and_types(m);
+	put_policies(m);
 	put_indexes(m);
 	put_sequences(m);
 	put_foreigns(m);

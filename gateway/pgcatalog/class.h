@@ -125,4 +125,10 @@ struct gw_type_form gw_type_form(uint32_t type);
  * not collatable. */
 uint32_t gw_collation_oid(uint32_t type, uint32_t collation);
 
+/* ---- pg_policy.c ---- */
+#define GW_PG_POLICY 3256u
+/* The table of a policy; NULL if the session's catalogs do not show it. */
+const struct cl_table *gw_policy_table(
+    const struct sql_env *env, const struct cl_object *policy);
+
 #endif

@@ -44,10 +44,6 @@ static const struct gw_relation relations[] = {
 		   "partdefid oid!, partattrs int2vector!, "
 		   "partclass oidvector!, partcollation oidvector!, "
 		   "partexprs pg_node_tree"},
-    {GW_TABLE(3256, "pg_policy", 10084, 10083),
-	.columns = "oid oid!, polname name!, polrelid oid!, polcmd char!, "
-		   "polpermissive bool!, polroles oid[]!, "
-		   "polqual pg_node_tree, polwithcheck pg_node_tree"},
     {GW_TABLE(6104, "pg_publication", 10107, 10106),
 	.columns = "oid oid!, pubname name!, pubowner oid!, "
 		   "puballtables bool!, pubinsert bool!, pubupdate bool!, "

@@ -175,6 +175,8 @@ describe_table(struct gw_fill *f, const struct cl_table *t)
 		gw_set_bool(f, "relispopulated", !t->unpopulated);
 	}
 	gw_set_int(f, "relchecks", t->n_checks);
+	gw_set_bool(f, "relrowsecurity", t->row_security);
+	gw_set_bool(f, "relforcerowsecurity", t->force_row_security);
 	if (gw_wants(f, "relhastriggers") &&
 	    gw_has_trait(f, t->id, GW_HAS_FOREIGN_KEY))
 		gw_set_bool(f, "relhastriggers", true);

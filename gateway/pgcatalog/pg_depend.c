@@ -384,6 +384,23 @@ of_type(struct gw_fill *f, const struct cl_object *o)
 	return of_checks(f, o, t->checks, t->n_checks);
 }
 
+/* The first reference of a condition is to the policy's own table. */
+static struct err *
+of_policy(struct gw_fill *f, const struct cl_object *o)
+{
+	const struct cl_stored_sql *parts[] = {
+	    o->u.policy.visible, o->u.policy.check};
+	struct address x = object(GW_PG_POLICY, o->id);
+
+	if (!gw_policy_table(f->env, o))
+		return NULL;
+	for (size_t i = 0; i < 2; i++)
+		if (parts[i] && parts[i]->n_references)
+			TRY(on_references(f, x, parts[i]->references + 1,
+			    parts[i]->n_references - 1));
+	return depend(f, x, relation(o->u.policy.table, 0), AUTOMATIC);
+}
+
 static struct err *
 of_routine(struct gw_fill *f, const struct cl_routine *r)
 {
@@ -458,6 +475,8 @@ fill_depend(struct gw_fill *f)
 		TRY(of_routine(f, &o->u.routine));
 	for (size_t at = 0; (o = cl_each(f->catalog, CL_FOREIGN, &at));)
 		TRY(of_foreign(f, o));
+	for (size_t at = 0; (o = cl_each(f->catalog, CL_POLICY, &at));)
+		TRY(of_policy(f, o));
 	for (size_t at = 0; (o = cl_each(f->catalog, CL_TRIGGER, &at));)
 		TRY(of_trigger(f, o));
 	return gw_each_class(f, NULL, of_class);
@@ -538,6 +557,11 @@ fill_shdepend(struct gw_fill *f)
 			    f, object(GW_PG_TYPE, sql_type_oid(o)), o));
 	for (size_t at = 0; (o = gw_each_stored_routine(f->env, &at));)
 		TRY(needs_roles(f, object(GW_PG_PROC, o->id), o));
+	for (size_t at = 0; (o = cl_each(f->catalog, CL_POLICY, &at));)
+		for (uint32_t i = 0;
+		     i < o->u.policy.n_roles && gw_policy_table(f->env, o); i++)
+			TRY(needs_role(f, object(GW_PG_POLICY, o->id), 0,
+			    o->u.policy.roles[i], 'r'));
 	return gw_each_class(f, NULL, class_needs_roles);
 }
 

@@ -62,6 +62,8 @@ emit_of_object(struct gw_fill *f, const struct cl_object *o)
 	if (o->kind == CL_EXTENSION &&
 	    o->u.extension.database == f->env->database)
 		return emit_comment(f, GW_PG_EXTENSION, o->id, 0, o->comment);
+	if (o->kind == CL_POLICY && gw_policy_table(f->env, o))
+		return emit_comment(f, GW_PG_POLICY, o->id, 0, o->comment);
 	if (o->kind == CL_FOREIGN && gw_shown_table(f->env, o->u.foreign.table))
 		return emit_comment(
 		    f, GW_PG_CONSTRAINT, cl_object_oid(o), 0, o->comment);
@@ -77,7 +79,7 @@ static struct err *
 fill_description(struct gw_fill *f)
 {
 	static const enum cl_kind kinds[] = {CL_ROUTINE, CL_SCHEMA,
-	    CL_EXTENSION, CL_FOREIGN, CL_TRIGGER, CL_TYPE};
+	    CL_EXTENSION, CL_FOREIGN, CL_TRIGGER, CL_POLICY, CL_TYPE};
 	const struct cl_object *o;
 
 	for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)

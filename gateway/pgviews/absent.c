@@ -3,11 +3,6 @@
 #include "gateway/pgviews/standard.h"
 
 static const struct gw_relation relations[] = {
-    {.oid = 12018,
-	.name = "pg_policies",
-	.columns =
-	    "schemaname name, tablename name, policyname name, permissive"
-	    " text, roles name[], cmd text, qual text, with_check text"},
     {.oid = 12023,
 	.name = "pg_rules",
 	.columns = "schemaname name, tablename name, rulename name, definition "

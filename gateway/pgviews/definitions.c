@@ -13,6 +13,7 @@
 #include "sql/bind/user_type.h"
 #include "sql/bind/view.h"
 #include "sql/parse/annotation.h"
+#include "sql/rewrite/policy.h"
 
 static void
 put_column(struct buf *b, const struct cl_table *t, uint32_t id)
@@ -427,6 +428,23 @@ print_of_index(
 }
 
 /* A pg_node_tree is a handle, "{KIND id number}", for a stored expression. */
+static struct err *
+print_policy(
+    const struct sql_print *p, uint32_t id, bool with_check, struct str *out)
+{
+	const struct cl_object *o = cl_find(p->env->catalog, CL_POLICY, id);
+	const struct cl_table *t = o ? gw_policy_table(p->env, o) : NULL;
+	const struct cl_stored_sql *sql;
+
+	if (!t)
+		return NULL;
+	sql = with_check ? o->u.policy.check : o->u.policy.visible;
+	return sql ? sql_print_check(p,
+			 sql_policy_table(p->arena, p->env, t, sql),
+			 &(struct cl_check){.condition = *sql}, out)
+		   : NULL;
+}
+
 BODY(get_expr)
 {
 	struct gw_caller call;
@@ -442,6 +460,8 @@ BODY(get_expr)
 		return gw_routine_text(ctx, id, GW_ROUTINE_DEFAULTS, out);
 	if (str_eq(kind, STR("{DEFAULT")))
 		TRY(print_default(&p, id, number, &text));
+	else if (str_eq(kind, STR("{POLICY")))
+		TRY(print_policy(&p, id, number, &text));
 	else if (str_eq(kind, STR("{CHECK")))
 		TRY(print_check(&p, id, number, &text));
 	else if (str_eq(kind, STR("{KEYS")) || str_eq(kind, STR("{PREDICATE")))

@@ -3,9 +3,9 @@
 
 #include "expr/array/array.h"
 #include "gateway/pgviews/objects.h"
+#include "sql/access/need.h"
 #include "sql/parse/pgparse.h"
-
-#define INSERT_UPDATE_DELETE 28 /* of pg_relation_is_updatable */
+#include "sql/rewrite/target.h"
 
 static struct err *
 class_argument(const struct ex_ctx *ctx, struct val v, struct gw_class *c)
@@ -22,23 +22,46 @@ class_argument(const struct ex_ctx *ctx, struct val v, struct gw_class *c)
 
 /* ---- relations ---- */
 
-BODY(relation_is_updatable)
+/* *out has CL_TRIGGER_ bits. */
+static struct err *
+events_of(const struct ex_ctx *ctx, struct val relation, uint32_t column,
+    bool triggers, uint32_t *out)
 {
+	struct gw_caller call;
 	struct gw_class c;
 
+	TRY(class_argument(ctx, relation, &c));
+	TRY(gw_caller_of(ctx, &call));
+	*out = c.object && c.kind != 'i'
+		   ? sql_updatable_events(
+			 ctx->arena, &call.env, c.object, column, triggers)
+		   : 0;
+	return NULL;
+}
+
+/* The result has 4 for UPDATE, 8 for INSERT and 16 for DELETE. */
+BODY(relation_is_updatable)
+{
+	uint32_t events;
+
 	UNUSED(n);
-	TRY(class_argument(ctx, args[0], &c));
-	ex_set_int(out, c.kind == 'r' && !c.system ? INSERT_UPDATE_DELETE : 0);
+	TRY(events_of(ctx, args[0], 0, args[1].u.b, &events));
+	ex_set_int(out, (events & CL_TRIGGER_UPDATE ? 4 : 0) |
+			    (events & CL_TRIGGER_INSERT ? 8 : 0) |
+			    (events & CL_TRIGGER_DELETE ? 16 : 0));
 	return NULL;
 }
 
 BODY(column_is_updatable)
 {
-	struct gw_class c;
+	uint32_t events = 0;
 
 	UNUSED(n);
-	TRY(class_argument(ctx, args[0], &c));
-	ex_set_bool(out, c.kind == 'r' && !c.system && args[1].u.i > 0);
+	if (args[1].u.i > 0)
+		TRY(events_of(
+		    ctx, args[0], (uint32_t)args[1].u.i, args[2].u.b, &events));
+	ex_set_bool(
+	    out, events & CL_TRIGGER_UPDATE && events & CL_TRIGGER_DELETE);
 	return NULL;
 }
 
@@ -55,14 +78,17 @@ BODY(relation_is_publishable)
 	return NULL;
 }
 
-/* No table has row security. */
 BODY(row_security_active)
 {
+	struct gw_caller call;
 	struct gw_class c;
 
 	UNUSED(n);
 	TRY(class_argument(ctx, args[0], &c));
-	ex_set_bool(out, false);
+	TRY(gw_caller_of(ctx, &call));
+	ex_set_bool(out,
+	    c.table && c.kind != 'i' &&
+		sql_row_security_active(call.catalog, call.env.role, c.table));
 	return NULL;
 }
 

@@ -4,6 +4,7 @@
 #include "gateway/pgviews/standard.h"
 #include "gateway/pgviews/standard_types.h"
 #include "sql/bind/user_type.h"
+#include "sql/rewrite/target.h"
 
 /* ---- types ---- */
 
@@ -199,7 +200,11 @@ emit_column(struct gw_fill *f, const struct gw_class *c,
 	gw_set_yes(f, "is_self_referencing", false);
 	set_identity(f, c->table, column);
 	gw_set_text(f, "is_generated", column->generated ? "ALWAYS" : "NEVER");
-	gw_set_yes(f, "is_updatable", c->table != NULL);
+	if (gw_wants(f, "is_updatable"))
+		gw_set_yes(f, "is_updatable",
+		    c->object && sql_updatable_events(f->scratch, f->env,
+				     c->object, attnum, false) &
+				     CL_TRIGGER_UPDATE);
 	return gw_emit(f);
 }
 

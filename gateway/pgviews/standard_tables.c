@@ -1,6 +1,16 @@
 /* information_schema: schemas, tables and views. */
 #include "gateway/pgviews/acl.h"
 #include "gateway/pgviews/standard.h"
+#include "sql/rewrite/target.h"
+
+/* The changes that it takes without triggers, as CL_TRIGGER_ bits. */
+static uint32_t
+events_of(struct gw_fill *f, const struct gw_class *c)
+{
+	return c->object ? sql_updatable_events(
+			       f->scratch, f->env, c->object, 0, false)
+			 : 0;
+}
 
 static struct err *
 emit_table(struct gw_fill *f, const struct gw_class *c)
@@ -10,7 +20,9 @@ emit_table(struct gw_fill *f, const struct gw_class *c)
 	    c->schema == CL_SCHEMA_TEMP ? "LOCAL TEMPORARY"
 	    : c->kind == 'v'            ? "VIEW"
 					: "BASE TABLE");
-	gw_set_yes(f, "is_insertable_into", c->table != NULL);
+	if (gw_wants(f, "is_insertable_into"))
+		gw_set_yes(f, "is_insertable_into",
+		    events_of(f, c) & CL_TRIGGER_INSERT);
 	gw_set_yes(f, "is_typed", false);
 	return gw_emit(f);
 }
@@ -25,7 +37,9 @@ static struct err *
 emit_view(struct gw_fill *f, const struct gw_class *c)
 {
 	struct sql_print p = {f->scratch, f->env, false};
-	struct str query;
+	const struct cl_view *v = c->object ? &c->object->u.view : NULL;
+	struct str query, option = v ? sql_view_check_option(v) : STR_NONE;
+	uint32_t events = 0;
 
 	GW_SET_NAME(f, "table", c->schema, c->name);
 	if (c->object && gw_wants(f, "view_definition") &&
@@ -33,12 +47,18 @@ emit_view(struct gw_fill *f, const struct gw_class *c)
 		TRY(sql_print_view(&p, &c->object->u.view, &query));
 		gw_set_str(f, "view_definition", query);
 	}
-	gw_set_text(f, "check_option", "NONE");
-	gw_set_yes(f, "is_updatable", false);
-	gw_set_yes(f, "is_insertable_into", false);
-	gw_set_yes(f, "is_trigger_updatable", false);
-	gw_set_yes(f, "is_trigger_deletable", false);
-	gw_set_yes(f, "is_trigger_insertable_into", false);
+	gw_set_text(f, "check_option",
+	    !option.len                    ? "NONE"
+	    : str_eq(option, STR("local")) ? "LOCAL"
+					   : "CASCADED");
+	if (gw_wants(f, "is_updatable") || gw_wants(f, "is_insertable_into"))
+		events = events_of(f, c);
+	gw_set_yes(f, "is_updatable", events & CL_TRIGGER_UPDATE);
+	gw_set_yes(f, "is_insertable_into", events & CL_TRIGGER_INSERT);
+	events = v ? sql_instead_events(f->catalog, v) : 0;
+	gw_set_yes(f, "is_trigger_updatable", events & CL_TRIGGER_UPDATE);
+	gw_set_yes(f, "is_trigger_deletable", events & CL_TRIGGER_DELETE);
+	gw_set_yes(f, "is_trigger_insertable_into", events & CL_TRIGGER_INSERT);
 	return gw_emit(f);
 }
 

@@ -78,6 +78,22 @@ add_object(struct dependents *d, const struct cl_object *o)
 				STR_FMT(s.columns[i].name), what));
 }
 
+static void
+add_policy(struct dependents *d, const struct cl_policy *p)
+{
+	const struct cl_object *table =
+	    cl_relation_by_oid(d->x->ch->catalog, p->table);
+
+	for (uint32_t i = 0; table && i < p->n_roles; i++)
+		if (p->roles[i] == d->role) {
+			add(d, table->u.table.database, p->id, "target of",
+			    arena_printf(d->x->ch->own, "policy %.*s on %s",
+				STR_FMT(p->name),
+				describe(d->x, table, STR_NONE)));
+			return;
+		}
+}
+
 static const char *
 plural_of(enum cl_acl_kind kind)
 {
@@ -173,6 +189,8 @@ check_dependents(struct gw_roles *x, const struct cl_role *role)
 	for (enum cl_kind kind = CL_DATABASE; kind <= CL_ROUTINE; kind++)
 		for (size_t at = 0; (o = cl_each(c, kind, &at));)
 			add_object(&d, o);
+	for (size_t at = 0; (o = cl_each(c, CL_POLICY, &at));)
+		add_policy(&d, &o->u.policy);
 	for (size_t at = 0; (o = cl_each(c, CL_ROLE, &at));)
 		add_defaults(&d, &o->u.role);
 	if (!d.n)

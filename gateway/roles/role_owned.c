@@ -3,6 +3,7 @@
 #include "cluster/privilege.h"
 #include "gateway/ddl/ddl_object.h"
 #include "gateway/ddl/depend_drop.h"
+#include "gateway/define/policy.h"
 #include "gateway/roles/role_change.h"
 #include "gateway/session/txn_deferred.h"
 
@@ -190,6 +191,7 @@ decide_owned(struct gw_roles *x)
 	if (x->stmt->u.owned->reassign)
 		return reassign(x, &w);
 	TRY(drop_objects(x, &w));
+	gw_policies_forget(x->ch, x->p->env.database, w.ids, w.n);
 	revoke_all(x, &w);
 	return NULL;
 }

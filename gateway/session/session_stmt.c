@@ -213,6 +213,7 @@ gw_session_env(struct gw_session *s, const struct cl_catalog *c,
 	if (gw_session_charset(s)->form != EX_FORM_UTF8)
 		env->client_charset = gw_session_charset(s);
 	env->deferred = gw_deferred_of(s);
+	env->refuses_policies = !gw_settings_derived(s->settings)->row_security;
 	env->replica = gw_settings_derived(s->settings)->replica;
 	env->run_trigger = gw_routine_trigger;
 	env->trigger = s->nesting.routine ? s->nesting.routine->trigger : NULL;
@@ -244,6 +245,8 @@ gw_session_names_version(const struct gw_session *s)
 {
 	return s->uses + gw_temp_version(s->temp) +
 	       ((uint64_t)gw_identity_definer(s) << 32) +
+	       ((uint64_t)gw_settings_derived(s->settings)->row_security
+		   << 63) +
 	       gw_settings_derived(s->settings)->path_version;
 }
 

@@ -190,6 +190,7 @@ derive(struct gw_settings *s)
 	d->path_version = hash_of(d->search_path);
 	d->consistency = now(s, "skaidb.consistency");
 	d->replica = strcmp(now(s, "session_replication_role"), "replica") == 0;
+	d->row_security = on(s, "row_security");
 	d->pushdown = on(s, "skaidb.pushdown");
 	d->inverted_scans =
 	    on(s, "enable_indexscan") && on(s, "enable_bitmapscan");

@@ -34,6 +34,7 @@ struct gw_derived {
 	const char *consistency; /* "one", "quorum", "all" */
 	bool pushdown;
 	bool inverted_scans; /* enable_indexscan and enable_bitmapscan */
+	bool row_security;
 	bool replica;        /* session_replication_role */
 	bool trace;
 	const char *validate_writes; /* "off", "plain", "on" */

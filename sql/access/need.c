@@ -1,6 +1,7 @@
 #include "sql/access/need.h"
 
 #include "cluster/options.h"
+#include "cluster/roles.h"
 
 #define OF_COLUMNS (CL_SELECT | CL_INSERT | CL_UPDATE | CL_REFERENCES)
 
@@ -146,12 +147,28 @@ sql_require_columns(struct arena *a, const struct sql_env *env, uint32_t table,
 }
 
 bool
+sql_row_security_active(
+    const struct cl_catalog *c, uint32_t role, const struct cl_table *t)
+{
+	const struct cl_role *r;
+
+	if (!t->row_security || cl_role_is_superuser(c, role))
+		return false;
+	r = cl_catalog_role(c, role);
+	return !(r && r->bypassrls) &&
+	       (t->force_row_security ||
+		   !cl_role_has_privileges_in(c, t->database, role, t->owner));
+}
+
+bool
 sql_may_see(const struct sql_env *env, uint32_t table, const uint32_t *columns,
     uint32_t n)
 {
 	const struct cl_object *o = cl_find(env->catalog, CL_TABLE, table);
 	struct cl_securable s;
 
+	if (o && sql_row_security_active(env->catalog, env->role, &o->u.table))
+		return false;
 	if (cl_may(env->catalog, env->role, CL_TABLE, table, CL_SELECT))
 		return true;
 	if (!o || !cl_securable_of(env->catalog, o, &s))

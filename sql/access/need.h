@@ -43,6 +43,9 @@ struct err *sql_needs_check(
 struct err *sql_require_columns(struct arena *a, const struct sql_env *env,
     uint32_t table, const uint32_t *columns, uint32_t n, uint32_t privilege);
 
+/* Whether the table's policies apply to the role; 0 is a superuser. */
+bool sql_row_security_active(
+    const struct cl_catalog *c, uint32_t role, const struct cl_table *t);
 /* Whether an error message may show the caller the values of these columns. */
 bool sql_may_see(const struct sql_env *env, uint32_t table,
     const uint32_t *columns, uint32_t n);

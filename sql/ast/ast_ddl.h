@@ -176,7 +176,7 @@ struct sql_create_view {
 	bool replace;
 	bool temporary;
 	bool unlogged;
-	bool check_option;
+	const char *check_option; /* "local", "cascaded" or NULL */
 };
 
 enum sql_type_form {
@@ -234,7 +234,6 @@ enum sql_object {
 	SQL_OBJ_VIEW,
 	SQL_OBJ_MATERIALIZED_VIEW,
 	SQL_OBJ_SEQUENCE,
-	SQL_OBJ_POLICY,
 	SQL_OBJ_TRIGGER,
 	SQL_OBJ_TYPE,
 	SQL_OBJ_DOMAIN,

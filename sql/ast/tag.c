@@ -1,3 +1,4 @@
+#include "sql/ast/ast_policy.h"
 #include "sql/ast/ast_role.h"
 #include "sql/ast/ast_routine.h"
 
@@ -64,6 +65,14 @@ static const char *const discard_tags[] = {
     [SQL_DISCARD_PLANS] = "DISCARD PLANS",
     [SQL_DISCARD_SEQUENCES] = "DISCARD SEQUENCES",
     [SQL_DISCARD_TEMP] = "DISCARD TEMP",
+};
+
+static const char *const policy_tags[] = {
+    [SQL_POLICY_CREATE] = "CREATE POLICY",
+    [SQL_POLICY_ALTER] = "ALTER POLICY",
+    [SQL_POLICY_RENAME] = "ALTER POLICY",
+    [SQL_POLICY_DROP] = "DROP POLICY",
+    [SQL_POLICY_COMMENT] = "COMMENT",
 };
 
 /* Columns and constraints are parts of a table. */
@@ -169,6 +178,8 @@ sql_tag(const struct sql_stmt *s)
 		return s->u.grant->revoke ? "REVOKE" : "GRANT";
 	case SQL_STMT_GRANT_ROLE:
 		return s->u.grant_role->revoke ? "REVOKE ROLE" : "GRANT ROLE";
+	case SQL_STMT_POLICY:
+		return policy_tags[s->u.policy->action];
 	case SQL_STMT_OWNED:
 		return s->u.owned->reassign ? "REASSIGN OWNED" : "DROP OWNED";
 	case SQL_STMT_UNSUPPORTED:

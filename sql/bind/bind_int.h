@@ -103,6 +103,7 @@ struct sql_arbiters {
 struct sql_change {
 	enum sql_stmt_kind kind;
 	const char *current_of; /* the cursor of WHERE CURRENT OF, or NULL */
+	struct sql_need *need;  /* of `table` */
 	/* The views that it writes through (rewrite/target.h), or NULL. */
 	struct sql_view_path *views;
 	/* Policies and check options (rewrite/row_check.h), or NULL. */
@@ -170,7 +171,6 @@ struct sql_bind {
 	 * them at this place: a view's owner, or 0 for the current role. */
 	struct sql_need *needs, *last_need;
 	uint32_t definer;
-	bool depends_on_role; /* a table has row-level security */
 };
 
 /* Where an expression stands. */
@@ -308,7 +308,7 @@ struct err *sql_bind_pins(
 /* ---- infer.c ---- */
 /* Neither `all`, `pkey` nor any index: nothing unique fits the target. 42703,
  * 42704 for names that are not there. */
-struct err *sql_infer(struct sql_bind *b, const struct cl_table *t,
+struct err *sql_infer(struct sql_bind *b, const struct sql_change *ch,
     const struct sql_insert *s, struct sql_arbiters *out);
 /* ---- bind_index.c ---- */
 /* Refuses what no index column of the type can have: operator classes,

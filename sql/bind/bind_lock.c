@@ -1,6 +1,7 @@
 /* FOR UPDATE, FOR SHARE: whose rows a query locks. */
 #include "sql/bind/bind_int.h"
 #include "sql/bind/privilege.h"
+#include "sql/rewrite/policy.h"
 
 static const enum sql_row_lock locks[] = {
     [SQL_LOCK_KEY_SHARE] = SQL_ROW_KEY_SHARE,
@@ -65,7 +66,7 @@ no_rows_of_its_own(
 }
 
 static struct err *lock_all(
-    struct sql_bind *b, const struct sql_query *q, const struct sql_locking *l);
+    struct sql_bind *b, struct sql_query *q, const struct sql_locking *l);
 
 bool
 sql_query_locks(const struct sql_query *q)
@@ -93,8 +94,8 @@ lock_table(struct sql_rel *r, const struct sql_locking *l)
 
 /* Of a subquery all that it reads, but for WITH. `at`: it is named, there. */
 static struct err *
-lock_rel(struct sql_bind *b, const struct sql_query *q,
-    const struct sql_locking *l, struct sql_rel *r, const struct sql_name *at)
+lock_rel(struct sql_bind *b, struct sql_query *q, const struct sql_locking *l,
+    struct sql_rel *r, const struct sql_name *at)
 {
 	const char *name = sql_lock_name(l->strength);
 	bool table = r->kind == SQL_REL_TABLE;
@@ -111,6 +112,7 @@ lock_rel(struct sql_bind *b, const struct sql_query *q,
 		    STR_FMT(r->table->name));
 	if (r->need)
 		r->need->privileges |= CL_UPDATE;
+	TRY(sql_secure_locked(b, q, r));
 	if (table && !b->locks)
 		b->locks = name;
 	if (table)
@@ -127,8 +129,7 @@ lock_rel(struct sql_bind *b, const struct sql_query *q,
 }
 
 static struct err *
-lock_all(
-    struct sql_bind *b, const struct sql_query *q, const struct sql_locking *l)
+lock_all(struct sql_bind *b, struct sql_query *q, const struct sql_locking *l)
 {
 	TRY(check_query(b, q, sql_lock_name(l->strength)));
 	for (uint32_t i = 0; i < q->n_rels; i++)
@@ -137,8 +138,8 @@ lock_all(
 }
 
 static struct err *
-lock_named(struct sql_bind *b, const struct sql_query *q,
-    const struct sql_locking *l, const struct sql_name *of)
+lock_named(struct sql_bind *b, struct sql_query *q, const struct sql_locking *l,
+    const struct sql_name *of)
 {
 	for (uint32_t i = 0; i < q->n_rels; i++)
 		if (strcmp(q->rels[i]->name, of->name) == 0)

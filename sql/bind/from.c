@@ -4,6 +4,7 @@
 #include "sql/bind/privilege.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/view.h"
+#include "sql/rewrite/policy.h"
 
 /* ---- relations ---- */
 
@@ -299,6 +300,7 @@ sql_bind_from_item(struct sql_bind *b, struct sql_scope *s,
 	switch (f->kind) {
 	case SQL_FROM_TABLE:
 		TRY(bind_table(b, f, &r));
+		TRY(sql_secure_rel(b, s->query, r));
 		break;
 	case SQL_FROM_SUBQUERY:
 		TRY(bind_subquery(b, s, f, &r));

@@ -20,13 +20,6 @@ sql_bind_need(
 	return need;
 }
 
-/* From here on, the columns that are read of this table require SELECT. */
-static inline void
-sql_rel_guard(struct sql_bind *b, struct sql_rel *r)
-{
-	r->need = sql_bind_need(b, CL_TABLE, r->table->id, 0);
-}
-
 /* The need of the table that a change with this scope writes to. */
 static inline struct sql_need *
 sql_target_need(const struct sql_scope *s)

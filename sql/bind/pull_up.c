@@ -52,13 +52,15 @@ sql_substitute(struct arena *a, struct expr *e, struct expr *const *with)
 static struct err *
 visit_joins(struct sql_join_node *j, sql_expr_visitor *fn, void *arg)
 {
-	const struct sql_rel *r = j->rel;
+	struct sql_rel *r = j->rel;
 
 	if (j->kind != SQL_FROM_REL) {
 		TRY(visit_joins(j->left, fn, arg));
 		TRY(visit_joins(j->right, fn, arg));
 		return j->on ? fn(&j->on, arg) : NULL;
 	}
+	if (r->security)
+		TRY(fn(&r->security, arg));
 	for (uint32_t i = 0; i < r->n_calls; i++)
 		TRY(fn(&r->calls[i].call, arg));
 	for (uint32_t i = 0; r->lateral && i < r->lateral->n_captures; i++)
@@ -172,7 +174,7 @@ sql_query_is_simple(const struct sql_query *q)
 {
 	return q->kind == SQL_SELECT_PLAIN && sql_select_is_projection(q) &&
 	       !q->limit && !q->offset && !q->distinct && !q->n_sort &&
-	       !q->locking;
+	       !q->locking && !q->barrier;
 }
 
 /* Where a subquery stands in the tree of joins. */
@@ -187,7 +189,7 @@ may_merge(const struct sql_query *q, const struct sql_rel *r, struct place at)
 	const struct sql_query *sub = r->query;
 
 	if (r->kind != SQL_REL_QUERY || r->lateral || r->mark.pos ||
-	    !sub->from || !sql_query_is_simple(sub) ||
+	    r->security || !sub->from || !sql_query_is_simple(sub) ||
 	    q->n_rels + sub->n_rels > SQL_RELS_MAX)
 		return false;
 	if (sub->where && (!at.condition || sql_expr_volatile(sub->where)))

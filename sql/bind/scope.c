@@ -121,6 +121,8 @@ sql_item_expr(struct sql_bind *b, struct sql_query *q,
 
 	if (!col->merged)
 		return sql_rel_expr(b, q, col->rel, col->col, position);
+	if (col->rel)
+		sql_need_column(col->rel->need, col->col + 1, CL_SELECT);
 	e = arena_dup(b->arena, col->merged, sizeof *e);
 	e->position = position;
 	return e;

@@ -156,16 +156,31 @@ keep_types(struct sql_bind *b, const struct cl_view *v, struct sql_query **q)
 }
 
 /* A reader's expressions must not see the rows that a security_barrier view
- * filters out. An OFFSET keeps them from being moved into its query. */
+ * filters out. */
 static struct err *
 add_barrier(struct sql_bind *b, const struct cl_view *v, struct sql_query **q)
 {
-	if (!b->env->role || b->env->role == v->owner ||
-	    !sql_view_has_option(v, STR("security_barrier")))
+	if (!sql_view_has_option(v, STR("security_barrier")))
 		return NULL;
 	TRY(sql_wrap_query(b, q));
-	(*q)->offset = ex_const(b->arena, val_int(EX_INT8, 0));
+	(*q)->barrier = true;
 	return NULL;
+}
+
+struct err *
+sql_view_rows(
+    struct sql_bind *b, const struct cl_view *v, struct sql_query **out)
+{
+	struct err *e;
+
+	TRY(check_recursion(b, v));
+	e = bind_definition(b, v, out);
+	if (e) {
+		e->position = 0; /* it is one in the view's text */
+		return e;
+	}
+	TRY(keep_types(b, v, out));
+	return add_barrier(b, v, out);
 }
 
 /* Another view sees only the columns that this one had when it was created. */
@@ -261,7 +276,6 @@ sql_bind_view(
 	const struct cl_object *o, *schema;
 	struct sql_need *need;
 	struct sql_query *q;
-	struct err *e;
 
 	*out = NULL;
 	TRY(sql_find_relation(b->arena, b->env, name, &o));
@@ -269,15 +283,8 @@ sql_bind_view(
 		return bind_sequence(b, name, o, out);
 	if (o->kind != CL_VIEW)
 		return NULL;
-	TRY(check_recursion(b, &o->u.view));
 	need = sql_bind_need(b, CL_VIEW, o->id, CL_SELECT);
-	e = bind_definition(b, &o->u.view, &q);
-	if (e) {
-		e->position = 0; /* it is one in the view's text */
-		return e;
-	}
-	TRY(keep_types(b, &o->u.view, &q));
-	TRY(add_barrier(b, &o->u.view, &q));
+	TRY(sql_view_rows(b, &o->u.view, &q));
 	*out = sql_rel_query(b, q, name->name);
 	schema = cl_find(b->env->catalog, CL_SCHEMA, o->u.view.schema);
 	(*out)->aliased = false;

@@ -5,6 +5,7 @@
 #include "sql/sql.h"
 
 struct sql_bind;
+struct sql_query;
 struct sql_rel;
 
 /* Fills in the columns and the definition of the view that `stmt`, a CREATE
@@ -19,6 +20,9 @@ struct cl_view sql_matview_as_view(struct arena *a, const struct cl_table *t);
 struct err *sql_bind_system_view(
     struct sql_bind *b, const struct sql_virtual *v, struct sql_rel **out);
 
+/* Binds the query of a view, as its owner. */
+struct err *sql_view_rows(
+    struct sql_bind *b, const struct cl_view *v, struct sql_query **out);
 /* The relation for a name in FROM that means a view or a sequence; *out NULL if
  * the name means neither. */
 struct err *sql_bind_view(

@@ -1,6 +1,8 @@
 /* INSERT. */
 #include "sql/bind/change.h"
 #include "sql/bind/privilege.h"
+#include "sql/rewrite/row_check.h"
+#include "sql/rewrite/target.h"
 
 /* A column named in the statement; col NULL: an open table's new one. */
 struct named {
@@ -8,6 +10,9 @@ struct named {
 	int position;
 	const struct cl_column *col;
 	struct sql_expr *part; /* a[1], a.f; or NULL */
+	uint32_t of_view;      /* its index in the view that is named */
+	/* After the last column: why the view's next one takes no value. */
+	struct err *refusal;
 };
 
 static struct err *
@@ -25,7 +30,7 @@ insert_columns(struct sql_bind *b, const struct cl_table *t,
 	for (uint32_t i = 0; i < s->n_columns; i++) {
 		const struct sql_column_name *c = &s->columns[i];
 		struct named x = {c->name, c->position,
-		    cl_table_column(t, str_c(c->name)), c->part};
+		    cl_table_column(t, str_c(c->name)), .part = c->part};
 
 		if (!x.col && (!t->open || x.part))
 			return sql_no_such_column(b, t, c->name, c->position);
@@ -44,9 +49,62 @@ insert_columns(struct sql_bind *b, const struct cl_table *t,
 }
 
 static struct err *
+view_column(struct sql_bind *b, const struct sql_change *ch, struct named *cols,
+    uint32_t n)
+{
+	struct named *x = &cols[n];
+
+	TRY(sql_view_target(b->arena, ch, x->of_view, CL_INSERT, &x->col));
+	for (uint32_t k = 0; k < n; k++) {
+		if (cols[k].col != x->col || (x->part && cols[k].part))
+			continue;
+		if (cols[k].of_view != x->of_view)
+			return ERR(b->arena, ERRCODE_SYNTAX_ERROR,
+			    "multiple assignments to same column \"%.*s\"",
+			    STR_FMT(x->col->name));
+		return err_at(
+		    ERR(b->arena, ERRCODE_DUPLICATE_COLUMN,
+			"column \"%s\" specified more than once", x->name),
+		    x->position);
+	}
+	return NULL;
+}
+
+/* Without a list, the columns end before the first that takes no value. */
+static struct err *
+view_columns(struct sql_bind *b, const struct sql_change *ch,
+    const struct sql_insert *s, struct named **out, uint32_t *n)
+{
+	const struct cl_view *v = ch->views->levels->view;
+	uint32_t most = s->n_columns ? s->n_columns : v->n_columns;
+
+	*out = NEW_N(b->arena, struct named, most + 1);
+	for (*n = 0; *n < most; ++*n) {
+		struct named *x = &(*out)[*n];
+
+		if (s->n_columns) {
+			x->name = s->columns[*n].name;
+			x->position = s->columns[*n].position;
+			x->part = s->columns[*n].part;
+			TRY(sql_view_column_named(
+			    b->arena, ch, x->name, x->position, &x->of_view));
+		} else {
+			x->name = arena_cstr(b->arena, v->columns[*n].name);
+			x->of_view = *n;
+		}
+		x->refusal = view_column(b, ch, *out, *n);
+		if (x->refusal)
+			return s->n_columns ? x->refusal : NULL;
+	}
+	return NULL;
+}
+
+static struct err *
 count_matches(struct sql_bind *b, const struct sql_insert *s,
     const struct named *cols, uint32_t n_cols, uint32_t n, int excess_position)
 {
+	if (n > n_cols && cols[n_cols].refusal)
+		return cols[n_cols].refusal;
 	if (n > n_cols)
 		return err_at(
 		    ERR(b->arena, ERRCODE_SYNTAX_ERROR,
@@ -344,8 +402,7 @@ conflict_update(
 	struct sql_query *q;
 	uint32_t k = 0, n = ch->table->n_columns;
 
-	TRY(sql_query_of_table(b, ch->table, s->alias, &q));
-	sql_rel_guard(b, q->rels[0]);
+	TRY(sql_target_query(b, ch, s->alias, &q));
 	excluded->need = q->rels[0]->need;
 	for (uint32_t i = 0; i < n; i++)
 		if (sql_column_visible(&ch->table->columns[i]))
@@ -353,6 +410,7 @@ conflict_update(
 	/* A target of that name clashes only where the name is used. */
 	sql_rel_append(b, q, excluded);
 	sql_item_of_rel(b, q);
+	sql_show_as_view(b, ch, q, n);
 	q->width = 2 * n;
 	scope.query = q;
 	TRY(sql_bind_set(&c, ch, &s->conflict.set));
@@ -380,7 +438,7 @@ bind_conflict(
 				 "specification or constraint name"),
 			"For example, ON CONFLICT (column_name)."),
 		    oc->position);
-	TRY(sql_infer(b, ch->table, s, on));
+	TRY(sql_infer(b, ch, s, on));
 	ch->conflict = SQL_DO_NOTHING;
 	if (oc->action == SQL_CONFLICT_UPDATE) {
 		ch->conflict = SQL_DO_UPDATE;
@@ -401,8 +459,7 @@ bind_defaults(struct sql_bind *b, struct sql_change *ch)
 	ch->defaults = NEW_N(b->arena, struct expr *, ch->table->n_columns + 1);
 	for (uint32_t i = 0; i < ch->table->n_columns; i++)
 		if (sql_column_visible(&ch->table->columns[i]))
-			TRY(sql_bind_default(
-			    b, ch->table, i, &ch->defaults[i]));
+			TRY(sql_target_default(b, ch, i, &ch->defaults[i]));
 	return NULL;
 }
 
@@ -437,18 +494,23 @@ static struct err *
 bind_insert(
     struct sql_bind *b, const struct sql_insert *s, struct sql_change *ch)
 {
-	struct sql_need *need;
 	struct named *cols;
 	uint32_t n_cols;
+	bool mapped;
 
-	TRY(sql_find_target(b->arena, b->env, &s->table, &ch->table));
-	need = sql_bind_need(b, CL_TABLE, ch->table->id, CL_INSERT);
+	ch->kind = SQL_STMT_INSERT;
+	TRY(sql_open_target(b, &s->table, ch));
+	mapped = sql_change_maps_columns(ch);
 	TRY(bind_defaults(b, ch));
-	TRY(insert_columns(b, ch->table, s, &cols, &n_cols));
+	TRY(mapped ? view_columns(b, ch, s, &cols, &n_cols)
+		   : insert_columns(b, ch->table, s, &cols, &n_cols));
 	TRY(insert_source(b, ch, s, cols, n_cols));
-	need_columns(need, cols, ch->n_targets);
+	need_columns(ch->need, cols, ch->n_targets);
+	for (uint32_t i = 0; mapped && i < ch->n_targets; i++)
+		sql_view_need(ch, cols[i].of_view, CL_INSERT);
 	TRY(bind_conflict(b, ch, s));
-	return sql_bind_returning(b, ch, s->alias, &s->returning);
+	TRY(sql_bind_returning(b, ch, s->alias, &s->returning));
+	return sql_restrict_change(b, ch);
 }
 
 struct err *

@@ -1,6 +1,7 @@
 /* Binds MERGE. */
 #include "sql/bind/change.h"
 #include "sql/bind/privilege.h"
+#include "sql/rewrite/row_check.h"
 
 static struct err *
 check_reachable(struct sql_bind *b, const struct sql_merge *s)
@@ -95,7 +96,7 @@ sql_bind_merge(
 		    "WITH RECURSIVE is not supported for MERGE statement");
 	TRY(sql_with_open(b, s->with));
 	TRY(check_reachable(b, s));
-	TRY(sql_bind_target(b, &s->table, s->alias, out));
+	TRY(sql_bind_target(b, SQL_STMT_MERGE, &s->table, s->alias, out));
 	scope.query = (*out)->query;
 	(*out)->joining = j;
 	j->repeats = true;
@@ -107,5 +108,6 @@ sql_bind_merge(
 		TRY(bind_action(b, *out, &s->whens[j->n_actions],
 		    &j->actions[j->n_actions]));
 	join_source(scope.query, j);
+	TRY(sql_restrict_change(b, *out));
 	return sql_settle_joining(b, *out);
 }

@@ -1,7 +1,9 @@
 /* Binds the SET clause of UPDATE, ON CONFLICT DO UPDATE and MERGE. */
 #include "sql/bind/change.h"
+#include "sql/bind/check.h"
 #include "sql/bind/privilege.h"
 #include "sql/bind/value.h"
+#include "sql/rewrite/target.h"
 
 /* The state of binding one clause. */
 struct setting {
@@ -12,6 +14,7 @@ struct setting {
 	const struct ex_shape *fields;
 	uint32_t field;
 	const struct sql_expr *source;
+	const struct cl_column *of_view; /* being assigned; or NULL */
 };
 
 struct err *
@@ -132,6 +135,18 @@ is_itself(const struct sql_change *ch, const struct sql_assign *a,
 		   e->u.col == set->index + ch->table->n_columns);
 }
 
+/* DEFAULT is the view's own, or else NULL, as in PostgreSQL. */
+static struct err *
+bind_default(struct setting *s, uint32_t index, struct expr **out)
+{
+	const struct cl_table *t = s->ch->table;
+
+	if (!s->of_view || t->columns[index].flags & CL_COL_ALWAYS)
+		return sql_bind_default(s->c->b, t, index, out);
+	TRY(sql_default_bind(s->c->b, s->of_view, out));
+	return *out ? sql_assign(s->c->b, t, index, *out, out) : NULL;
+}
+
 static struct err *
 set_column(struct setting *s, const struct sql_assign *a, uint32_t index,
     struct expr *value)
@@ -145,7 +160,8 @@ set_column(struct setting *s, const struct sql_assign *a, uint32_t index,
 		k++;
 	if (k < ch->n_set && !(a->part && s->parts[k]))
 		return ERR(b->arena, ERRCODE_SYNTAX_ERROR,
-		    "multiple assignments to same column \"%s\"", a->column);
+		    "multiple assignments to same column \"%.*s\"",
+		    STR_FMT(col->name));
 	if (value)
 		TRY(sql_may_set(b->arena, col));
 	if (a->part)
@@ -157,7 +173,7 @@ set_column(struct setting *s, const struct sql_assign *a, uint32_t index,
 	else if (value)
 		TRY(sql_assign(b, ch->table, index, value, &value));
 	else
-		TRY(sql_bind_default(b, ch->table, index, &value));
+		TRY(bind_default(s, index, &value));
 	ch->set[k] = (struct sql_set_col){.index = index,
 	    .expr = value ? value : ex_const(b->arena, val_null(col->type)),
 	    .source = a->row_size ? SQL_ASSIGN_FIELD : SQL_ASSIGN_VALUE};
@@ -189,6 +205,26 @@ set_generated(struct arena *a, struct sql_change *ch)
 	}
 }
 
+/* *out is NULL if the table has no such column. */
+static struct err *
+find_column(
+    struct setting *s, const struct sql_assign *a, const struct cl_column **out)
+{
+	struct arena *arena = s->c->b->arena;
+	uint32_t index;
+
+	if (!sql_change_maps_columns(s->ch)) {
+		*out = cl_table_column(s->ch->table, str_c(a->column));
+		return NULL;
+	}
+	TRY(sql_view_column_named(
+	    arena, s->ch, a->column, a->position, &index));
+	TRY(sql_view_target(arena, s->ch, index, CL_UPDATE, out));
+	sql_view_need(s->ch, index, CL_UPDATE);
+	s->of_view = &s->ch->views->levels->view->columns[index];
+	return NULL;
+}
+
 struct err *
 sql_bind_set(
     struct sql_ectx *c, struct sql_change *ch, const struct sql_assigns *set)
@@ -202,10 +238,10 @@ sql_bind_set(
 	    NEW_N(c->b->arena, struct sql_set_col, 2 * set->n + t->n_columns);
 	for (const struct sql_assign *a = set->items; a < set->items + set->n;
 	     a++) {
-		const struct cl_column *col =
-		    cl_table_column(t, str_c(a->column));
+		const struct cl_column *col;
 		struct expr *value;
 
+		TRY(find_column(&s, a, &col));
 		sql_need_column(
 		    sql_target_need(c->scope), col ? col->id : 0, CL_UPDATE);
 		TRY(bind_value(&s, a, &value));

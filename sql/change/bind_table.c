@@ -8,6 +8,7 @@
 #include "sql/bind/privilege.h"
 #include "sql/change/column_expr.h"
 #include "sql/change/series_rules.h"
+#include "sql/rewrite/target.h"
 
 struct err *
 sql_query_of_table(struct sql_bind *b, const struct cl_table *t,
@@ -254,7 +255,6 @@ sql_bind_returning(struct sql_bind *b, struct sql_change *ch, const char *alias,
 
 	if (!t->n)
 		return NULL;
-	TRY(sql_query_of_table(b, ch->table, alias, &q));
-	sql_rel_guard(b, q->rels[0]);
+	TRY(sql_target_query(b, ch, alias, &q));
 	return sql_bind_returning_over(b, ch, q, t);
 }

@@ -3,17 +3,18 @@
 #include "sql/bind/privilege.h"
 #include "sql/constraint/foreign.h"
 #include "sql/constraint/unique.h"
+#include "sql/rewrite/row_check.h"
+#include "sql/rewrite/target.h"
 
 struct err *
-sql_bind_target(struct sql_bind *b, const struct sql_name *name,
-    const char *alias, struct sql_change **out)
+sql_bind_target(struct sql_bind *b, enum sql_stmt_kind kind,
+    const struct sql_name *name, const char *alias, struct sql_change **out)
 {
 	struct sql_change *ch = *out = NEW(b->arena, struct sql_change);
 
-	TRY(sql_find_target(b->arena, b->env, name, &ch->table));
-	TRY(sql_query_of_table(b, ch->table, alias, &ch->query));
-	sql_rel_guard(b, ch->query->rels[0]);
-	return NULL;
+	ch->kind = kind;
+	TRY(sql_open_target(b, name, ch));
+	return sql_target_rows(b, ch, alias);
 }
 
 /* ---- the columns that a change reads ---- */
@@ -79,7 +80,7 @@ mark_action(const struct sql_action *a, bool *used)
 	for (uint32_t i = 0; i < ch->n_set; i++)
 		if (ch->set[i].source != SQL_ASSIGN_FIELD)
 			mark_columns(ch->set[i].expr, used);
-	if (a->kind == SQL_ACTION_UPDATE)
+	if (a->kind == SQL_ACTION_UPDATE || ch->row_checks)
 		memset(used, true, ch->table->n_columns);
 }
 
@@ -111,6 +112,41 @@ sql_settle_joining(struct sql_bind *b, struct sql_change *ch)
 	read_only_these(j->target, used);
 	/* A subquery that locks rows must not become part of this query. */
 	return sql_query_locks(q) ? NULL : sql_query_bound(b, q);
+}
+
+/* INSTEAD OF triggers get whole rows of the view. The query returns its base
+ * row, over which SET and RETURNING are bound. */
+static struct err *
+settle_instead(struct sql_bind *b, struct sql_query *q)
+{
+	q->n_outs = q->n_visible = q->width;
+	q->outs = NEW_N(b->arena, struct sql_out, q->width + 1);
+	for (uint32_t i = 0; i < q->width; i++) {
+		const struct sql_rel *r;
+		const struct sql_rel_col *col;
+
+		q->outs[i].name = "?column?";
+		q->outs[i].expr =
+		    sql_query_column(q, i, &r, &col)
+			? ex_column(b->arena, i, col->type, col->typmod)
+			: ex_const(b->arena, val_null(EX_TEXT));
+	}
+	return sql_query_bound(b, q);
+}
+
+/* Completes an UPDATE or DELETE whose clauses are all bound. */
+static struct err *
+settle(struct sql_bind *b, struct sql_change *ch)
+{
+	TRY(sql_restrict_change(b, ch));
+	if (sql_change_is_instead(ch))
+		return settle_instead(b, ch->query);
+	if (ch->joining)
+		return sql_settle_joining(b, ch);
+	if (ch->kind == SQL_STMT_DELETE)
+		read_only_these(ch->query->rels[0],
+		    needed_columns(b, ch, ch->query->where));
+	return NULL;
 }
 
 /* ---- WHERE ---- */
@@ -181,7 +217,7 @@ join_if_needed(struct sql_bind *b, struct sql_change *ch,
 
 	for (uint32_t i = 0; i < where.n; i++)
 		joins = joins || may_become_join(where.items[i]);
-	if (!joins)
+	if (!joins || sql_change_is_instead(ch))
 		return;
 	ch->joining = NEW(b->arena, struct sql_joining);
 	ch->joining->actions = arena_dup(b->arena, &action, sizeof action);
@@ -201,7 +237,12 @@ bind_rows(struct sql_ectx *c, const struct sql_update *s,
 		return sql_unsupported_at(b->arena, s->table.position,
 		    "WHERE CURRENT OF clauses with FROM or USING");
 	TRY(sql_with_open(b, s->with));
-	TRY(sql_bind_target(b, &s->table, s->alias, out));
+	TRY(sql_bind_target(b,
+	    kind == SQL_ACTION_UPDATE ? SQL_STMT_UPDATE : SQL_STMT_DELETE,
+	    &s->table, s->alias, out));
+	if (s->current_of && (*out)->views)
+		return ERR(b->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "WHERE CURRENT OF on a view is not implemented");
 	(*out)->current_of = s->current_of;
 	c->scope->query = (*out)->query;
 	TRY(sql_bind_from(b, c->scope, s->from, s->n_from));
@@ -221,7 +262,7 @@ sql_bind_update(
 	TRY(bind_rows(&c, s, SQL_ACTION_UPDATE, out));
 	c.clause = "UPDATE";
 	TRY(sql_bind_set(&c, *out, &s->set));
-	return (*out)->joining ? sql_settle_joining(b, *out) : NULL;
+	return settle(b, *out);
 }
 
 struct err *
@@ -240,12 +281,7 @@ sql_bind_delete(
 	    .returning = s->returning};
 
 	TRY(bind_rows(&c, &rows, SQL_ACTION_DELETE, out));
-	sql_target_need(&scope)->privileges |= CL_DELETE;
-	if ((*out)->joining)
-		return sql_settle_joining(b, *out);
-	read_only_these(
-	    scope.query->rels[0], needed_columns(b, *out, scope.query->where));
-	return NULL;
+	return settle(b, *out);
 }
 
 struct err *

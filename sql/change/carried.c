@@ -73,7 +73,7 @@ sql_carried_columns(struct arena *a, const struct sql_env *env,
 	*n = 0;
 	/* Chunks are found by their row's key. An error in binding is reported
 	 * with the first row. */
-	if (ch->key_set || t->open || note_table(&u, a, env))
+	if (ch->key_set || t->open || ch->row_checks || note_table(&u, a, env))
 		return ids;
 	note_expr(&u, ch->query->where);
 	for (uint32_t i = 0; i < ch->n_set; i++)

@@ -6,10 +6,12 @@
 #include "expr/text/retired.h"
 #include "sql/bind/privilege.h"
 #include "sql/plan/plan_int.h"
+#include "sql/rewrite/target.h"
 
 struct inferring {
 	struct sql_bind *b;
 	const struct cl_table *t;
+	struct sql_need *need;
 	const struct sql_on_conflict *oc;
 	struct sql_scope scope;
 	struct expr **targets;  /* over the table's columns */
@@ -265,18 +267,18 @@ find_constraint(struct inferring *x, struct sql_arbiters *out)
 		return ERR(x->b->arena, ERRCODE_UNDEFINED_OBJECT,
 		    "constraint \"%s\" for table \"%.*s\" does not exist",
 		    x->oc->constraint, STR_FMT(x->t->name));
-	sql_need_key(sql_bind_need(x->b, CL_TABLE, x->t->id, CL_SELECT), x->t,
-	    out->pkey ? NULL : out->indexes[0]);
+	sql_need_key(x->need, x->t, out->pkey ? NULL : out->indexes[0]);
 	return NULL;
 }
 
 static struct err *
-find_arbiters(struct sql_bind *b, const struct cl_table *t,
+find_arbiters(struct sql_bind *b, const struct sql_change *ch,
     const struct sql_insert *s, struct sql_arbiters *out)
 {
 	static const struct sql_plan no_plan;
 	const struct sql_on_conflict *oc = &s->conflict;
-	struct inferring x = {.b = b, .t = t, .oc = oc};
+	struct inferring x = {
+	    .b = b, .t = ch->table, .need = ch->need, .oc = oc};
 
 	*out = (struct sql_arbiters){.all = !oc->n_target && !oc->constraint};
 	if (out->all)
@@ -286,8 +288,7 @@ find_arbiters(struct sql_bind *b, const struct cl_table *t,
 	x.exec = (struct sql_exec){
 	    .arena = b->arena, .env = b->env, .plan = &no_plan};
 	x.targets = NEW_N(b->arena, struct expr *, oc->n_target);
-	TRY(sql_query_of_table(b, t, s->alias, &x.scope.query));
-	sql_rel_guard(b, x.scope.query->rels[0]);
+	TRY(sql_target_query(b, ch, s->alias, &x.scope.query));
 	for (uint32_t i = 0; i < oc->n_target; i++)
 		TRY(bind_target(&x, &oc->target[i], &x.targets[i]));
 	TRY(bind_where(&x));
@@ -298,14 +299,14 @@ find_arbiters(struct sql_bind *b, const struct cl_table *t,
 }
 
 struct err *
-sql_infer(struct sql_bind *b, const struct cl_table *t,
+sql_infer(struct sql_bind *b, const struct sql_change *ch,
     const struct sql_insert *s, struct sql_arbiters *out)
 {
 	const struct cl_index *index;
 	size_t at = 0;
 
-	TRY(find_arbiters(b, t, s, out));
-	while ((index = cl_index_each(b->env->catalog, t->id, &at)))
+	TRY(find_arbiters(b, ch, s, out));
+	while ((index = cl_index_each(b->env->catalog, ch->table->id, &at)))
 		if (index->deferrable && sql_is_arbiter(out, index))
 			return ERR(b->arena,
 			    ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,

@@ -94,7 +94,8 @@ is_given(const struct sql_exec *x, const struct cl_table *t, uint32_t index)
 {
 	const struct sql_change *ch = x->plan ? x->plan->change : NULL;
 
-	if (!ch || ch->table->id != t->id || t->columns[index].generated)
+	if (!ch || ch->table->id != t->id || t->columns[index].generated ||
+	    sql_row_security_active(x->env->catalog, x->env->role, t))
 		return false;
 	for (uint32_t i = 0; i < ch->n_targets; i++)
 		if (ch->targets[i] == index)
@@ -107,9 +108,9 @@ is_given(const struct sql_exec *x, const struct cl_table *t, uint32_t index)
 
 /* Adds the failing row and its table to the error of a constraint. The row has
  * only the columns that the role may read or has assigned. */
-static struct err *
-with_row(struct sql_exec *x, const struct cl_table *t, const struct val *vals,
-    struct err *e)
+struct err *
+sql_with_row(struct sql_exec *x, const struct cl_table *t,
+    const struct val *vals, struct err *e)
 {
 	bool all = sql_may_see(x->env, t->id, NULL, 0);
 	struct buf names, b;
@@ -147,7 +148,7 @@ not_null_error(struct sql_exec *x, const struct cl_table *t, uint32_t col,
 	    STR_FMT(t->columns[col].name), STR_FMT(t->name));
 
 	e->column = arena_cstr(x->arena, t->columns[col].name);
-	return with_row(x, t, vals, e);
+	return sql_with_row(x, t, vals, e);
 }
 
 static struct err *
@@ -159,7 +160,7 @@ check_error(struct sql_exec *x, const struct cl_table *t,
 	    STR_FMT(t->name), STR_FMT(check->name));
 
 	e->constraint = arena_cstr(x->arena, check->name);
-	return with_row(x, t, vals, e);
+	return sql_with_row(x, t, vals, e);
 }
 
 struct err *
@@ -285,7 +286,9 @@ sql_check_update(struct sql_exec *x, const struct sql_change *ch,
 	size_t size;
 
 	TRY(sql_compute_generated(x, ch->table, a, e->next));
+	TRY(sql_check_policies(x, ch, SQL_CHECK_UPDATED, a, e->next));
 	TRY(sql_check_not_null(x, ch->table, e->next));
+	TRY(sql_check_options(x, ch, a, e->next));
 	TRY(sql_check_size(x, ch->table, e->next, a, &size));
 	e->next_key = e->key;
 	if (ch->key_set)

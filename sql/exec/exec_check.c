@@ -109,6 +109,73 @@ sql_check_conditions(struct sql_exec *x, const struct cl_table *t,
 	return NULL;
 }
 
+/* ---- policies and check options ---- */
+
+#define CHECK_OPTION_VIOLATION "44000"
+
+/* *failed is the first test that is not true for the row, or NULL. */
+static struct err *
+first_failure(struct sql_exec *x, const struct cl_table *t,
+    const struct sql_policy_tests *tests, struct arena *a, struct val *row,
+    const struct sql_policy_test **failed)
+{
+	struct ex_ctx ctx;
+
+	*failed = NULL;
+	if (!tests->n)
+		return NULL;
+	TRY(sql_row_shown(a, t, row, &row));
+	ctx = sql_ctx(x, a, row, t->n_columns);
+	for (uint32_t i = 0; !*failed && i < tests->n; i++) {
+		bool passes;
+
+		TRY(ex_test(&ctx, tests->items[i].condition, &passes));
+		if (!passes)
+			*failed = &tests->items[i];
+	}
+	return NULL;
+}
+
+struct err *
+sql_check_policies(struct sql_exec *x, const struct sql_change *ch,
+    enum sql_checked_row which, struct arena *a, struct val *row)
+{
+	const struct sql_policy_test *failed;
+
+	if (!ch->row_checks)
+		return NULL;
+	TRY(first_failure(
+	    x, ch->table, &ch->row_checks->policies[which], a, row, &failed));
+	if (!failed)
+		return NULL;
+	return ERR(x->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
+	    "%s row violates row-level security policy%s%s for table \"%.*s\"",
+	    which == SQL_CHECK_MERGED ? "target" : "new",
+	    failed->name ? arena_printf(a, " \"%s\"", failed->name) : "",
+	    which >= SQL_CHECK_CONFLICTING ? " (USING expression)" : "",
+	    STR_FMT(ch->table->name));
+}
+
+struct err *
+sql_check_options(struct sql_exec *x, const struct sql_change *ch,
+    struct arena *a, struct val *row)
+{
+	const struct sql_policy_test *failed;
+	struct err *e;
+
+	if (!ch->row_checks)
+		return NULL;
+	TRY(first_failure(
+	    x, ch->table, &ch->row_checks->views, a, row, &failed));
+	if (!failed)
+		return NULL;
+	e = sql_with_row(x, ch->table, row,
+	    ERR(x->arena, CHECK_OPTION_VIOLATION,
+		"new row violates check option for view \"%s\"", failed->name));
+	e->schema = e->table = NULL;
+	return e;
+}
+
 /* ---- rows that are there ---- */
 
 struct validating {

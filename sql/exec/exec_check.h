@@ -1,8 +1,9 @@
-/* The domains and CHECK constraints of the rows that a statement writes. */
+/* The domains, CHECK constraints, policies and check options of the rows that a
+ * statement writes. */
 #ifndef SQL_EXEC_EXEC_CHECK_H
 #define SQL_EXEC_EXEC_CHECK_H
 
-#include "sql/sql.h"
+#include "sql/rewrite/row_check.h"
 
 struct sql_exec;
 
@@ -15,5 +16,16 @@ struct err *sql_check_conditions(struct sql_exec *x, const struct cl_table *t,
 /* Computes the generated columns of a row from its other ones, in `a`. */
 struct err *sql_compute_generated(struct sql_exec *x, const struct cl_table *t,
     struct arena *a, struct val *vals);
+/* 42501 if the row fails a policy; `a` is for the moment. */
+struct err *sql_check_policies(struct sql_exec *x, const struct sql_change *ch,
+    enum sql_checked_row which, struct arena *a, struct val *row);
+/* 44000 if a view with a check option would not show the new row. */
+struct err *sql_check_options(struct sql_exec *x, const struct sql_change *ch,
+    struct arena *a, struct val *row);
+
+/* ---- exec_change.c ---- */
+/* Adds the failing row to an error, as far as the role may see it. */
+struct err *sql_with_row(struct sql_exec *x, const struct cl_table *t,
+    const struct val *vals, struct err *e);
 
 #endif

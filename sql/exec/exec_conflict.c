@@ -1,5 +1,6 @@
 /* ON CONFLICT: the rows that proposed ones meet, and what becomes of these. */
 #include "base/map.h"
+#include "sql/exec/exec_check.h"
 #include "sql/exec/modify.h"
 #include "sql/trigger/fire.h"
 
@@ -22,10 +23,14 @@ update_row(struct sql_batch *b, struct sql_edit *v, bool *wanted)
 	memcpy(base + n, given, n * sizeof *base);
 	v->next = v->old;
 	v->next_key = v->key;
+	if (ch->row_checks && ch->row_checks->guards_conflict)
+		TRY(sql_check_policies(
+		    x, ch, SQL_CHECK_CONFLICTING, b->arena, v->old));
 	if (b->where)
 		TRY(ex_test(&ctx, b->where, wanted));
 	if (!*wanted)
 		return NULL;
+	TRY(sql_check_policies(x, ch, SQL_CHECK_CONFLICTING, b->arena, v->old));
 	TRY(sql_apply_set(&ctx, ch, b->set, v));
 	TRY(sql_fire_before_row(
 	    b->on_update, b->arena, v->old, v->next, wanted));
@@ -131,6 +136,8 @@ sql_conflicts(struct sql_batch *b, struct sql_edit **es, uint32_t *n)
 		struct sql_edit *v = es[i];
 		bool wanted = !v->old;
 
+		if (!v->old)
+			TRY(sql_check_options(b->x, b->ch, b->arena, v->next));
 		if (v->old && v->upsert) {
 			if (map_get(b->touched, v->key))
 				return sql_twice_error(b->x->arena);

@@ -152,14 +152,19 @@ fill_hidden(struct sql_exec *x, const struct cl_table *t, struct val *vals)
 }
 
 struct err *
-sql_check_insert(struct sql_exec *x, const struct cl_table *t,
+sql_check_insert(struct sql_exec *x, const struct sql_change *ch,
     struct sql_indexes *ix, struct arena *a, struct sql_edit *e)
 {
+	const struct cl_table *t = ch->table;
 	size_t bytes;
 
 	fill_hidden(x, t, e->next);
 	TRY(sql_compute_generated(x, t, a, e->next));
+	TRY(sql_check_policies(x, ch, SQL_CHECK_INSERTED, a, e->next));
 	TRY(sql_check_not_null(x, t, e->next));
+	/* With ON CONFLICT, only once the row is known to be inserted. */
+	if (ch->conflict == SQL_DO_ERROR)
+		TRY(sql_check_options(x, ch, a, e->next));
 	TRY(sql_check_size(x, t, e->next, a, &bytes));
 	TRY(sql_row_key(x, t, e->next, a, &e->key));
 	e->next_key = e->key;
@@ -179,7 +184,7 @@ add_row(struct sql_batch *b, const struct val *given)
 		return arena_bytes(b->arena) >= b->bytes_max
 			   ? write_batch(b, false)
 			   : NULL;
-	TRY(sql_check_insert(b->x, b->table, &b->indexes, b->arena, &e));
+	TRY(sql_check_insert(b->x, b->ch, &b->indexes, b->arena, &e));
 	key = e.key;
 	/* A sample replaces an earlier one of the same time. */
 	if (b->ch->conflict == SQL_DO_ERROR && !b->table->series.window_us) {

@@ -117,7 +117,6 @@ struct expr *sql_retest(
 struct sql_conj {
 	struct expr *e;
 	uint64_t rels; /* which relations of the query it looks at */
-	bool security; /* it is part of sql_rel.security */
 	bool taken;
 };
 struct sql_conjs {

@@ -314,6 +314,8 @@ struct sql_node *
 sql_lock_node(struct sql_exec *x, const struct sql_query *q,
     struct sql_node *child, uint64_t wanted)
 {
+	/* The policies are tested first, as an inner join would be. */
+	static const struct sql_join_node policies = {.kind = SQL_FROM_INNER};
 	struct lock *l = sql_node_new(x, sizeof *l, "LockRows", lock_next);
 
 	l->node.left = child;
@@ -325,7 +327,11 @@ sql_lock_node(struct sql_exec *x, const struct sql_query *q,
 	for (uint32_t i = 0; i < q->n_rels; i++)
 		if (q->rels[i]->lock && !is_locked_below(child, q->rels[i]))
 			l->tables[l->n_tables++] = lock_rel(x, q->rels[i]);
-	l->joins = NEW_N(x->arena, struct joined, q->n_rels);
+	l->joins = NEW_N(x->arena, struct joined, 2 * q->n_rels);
+	for (uint32_t i = 0; i < q->n_rels; i++)
+		if (q->rels[i]->lock && q->rels[i]->security)
+			l->joins[l->n_joins++] = (struct joined){
+			    &policies, sql_retest(x, q, q->rels[i]->security)};
 	add_joins(l, q->from);
 	l->where = sql_retest(x, q, q->where);
 	l->outs = NEW_N(x->arena, struct expr *, q->n_outs + 1);

@@ -7,6 +7,7 @@
  * relations keep the values that were read. A joined row that matches no more
  * is NOT MATCHED. */
 #include "base/map.h"
+#include "sql/exec/exec_check.h"
 #include "sql/exec/modify.h"
 #include "sql/exec/store.h"
 #include "sql/trigger/fire.h"
@@ -115,6 +116,8 @@ make_edit(struct modify *m, struct item *it)
 	struct sql_edit *e = &it->edit;
 
 	e->next = NULL;
+	TRY(sql_check_policies(
+	    m->node.x, a->change, SQL_CHECK_MERGED, m->arena, e->old));
 	if (a->kind != SQL_ACTION_DELETE)
 		TRY(sql_apply_set(&ctx, a->change, action->set, e));
 	TRY(sql_fire_before_row(
@@ -125,7 +128,7 @@ make_edit(struct modify *m, struct item *it)
 		return NULL;
 	if (a->kind == SQL_ACTION_INSERT)
 		return sql_check_insert(
-		    m->node.x, m->ch->table, &m->indexes, m->arena, e);
+		    m->node.x, a->change, &m->indexes, m->arena, e);
 	return sql_check_update(
 	    m->node.x, action->change, &m->indexes, m->arena, e);
 }

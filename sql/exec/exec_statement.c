@@ -3,6 +3,8 @@
 #include "sql/exec/modify.h"
 #include "sql/exec/nested.h"
 #include "sql/exec/store.h"
+#include "sql/rewrite/target.h"
+#include "sql/trigger/instead.h"
 
 struct err *
 sql_change_node(
@@ -10,6 +12,8 @@ sql_change_node(
 {
 	/* Foreign keys and locks are kept by the outermost run. */
 	ASSERT(!x->parent);
+	if (sql_change_is_instead(ch))
+		return sql_instead_node(x, ch, out);
 	if (ch->joining)
 		return sql_modify_node(x, ch, out);
 	if (ch->kind == SQL_STMT_INSERT)
@@ -46,7 +50,8 @@ sql_change_ends_writes(const struct sql_exec *x)
 	const struct sql_change *ch = x->plan->change;
 
 	return ch && !x->plan->writing_ctes && !ch->joining &&
-	       !x->plan->triggers_run_sql && returns_safely(x, ch);
+	       !sql_change_is_instead(ch) && !x->plan->triggers_run_sql &&
+	       returns_safely(x, ch);
 }
 
 struct statement {

@@ -233,8 +233,9 @@ may_send(struct sql_exec *x, const struct sql_change *ch)
 {
 	const struct sql_source_ops *ops = x->src->ops;
 
-	return ops->changes_rows && !ch->key_set && !x->env->no_pushdown &&
-	       !x->plan->explain && sql_change_ends_writes(x) &&
+	return ops->changes_rows && !ch->key_set && !ch->row_checks &&
+	       !x->env->no_pushdown && !x->plan->explain &&
+	       sql_change_ends_writes(x) &&
 	       ops->changes_rows(x->src, ch->table);
 }
 
@@ -439,6 +440,8 @@ run_current(struct update *u)
 	static const struct sql_scan_req how = {
 	    .lock = SQL_ROW_NO_KEY_UPDATE, .untouched = true};
 	const struct sql_env *env = u->node.x->env;
+	struct ex_ctx ctx;
+	bool visible = true;
 
 	if (!env->current_of)
 		return ERR(u->arena, ERRCODE_INVALID_CURSOR_NAME,
@@ -447,7 +450,12 @@ run_current(struct update *u)
 	TRY(env->current_of(env->ex->arg, u->arena, u->ch->current_of, u->table,
 	    &u->rows->key));
 	TRY(sql_read_edits(u->node.x, u->table, u->arena, &u->rows, 1, &how));
-	u->n = u->rows->old != NULL;
+	/* WHERE has the table's policies. */
+	if (u->rows->old && u->ch->query->where) {
+		TRY(old_ctx(u, u->rows, &ctx));
+		TRY(ex_test(&ctx, u->ch->query->where, &visible));
+	}
+	u->n = u->rows->old && visible;
 	return flush(u, sql_change_ends_writes(u->node.x));
 }
 

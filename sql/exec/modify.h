@@ -64,7 +64,7 @@ struct expr **sql_fold_set(struct sql_exec *x, const struct sql_change *ch);
 struct err *sql_check_update(struct sql_exec *x, const struct sql_change *ch,
     struct sql_indexes *ix, struct arena *a, struct sql_edit *e);
 /* Fills the hidden columns of a new row, checks it, and computes its key. */
-struct err *sql_check_insert(struct sql_exec *x, const struct cl_table *t,
+struct err *sql_check_insert(struct sql_exec *x, const struct sql_change *ch,
     struct sql_indexes *ix, struct arena *a, struct sql_edit *e);
 /* Computes RETURNING over the row of ctx and keeps the result. */
 struct err *sql_return_row(

@@ -17,6 +17,7 @@
 #include "sql/parse/pgparse.h"
 #include "base/stack.h"
 #include "sql/ast/ast_partition.h"
+#include "sql/ast/ast_policy.h"
 #include "sql/ast/ast_role.h"
 #include "sql/ast/ast_routine.h"
 #include "sql/ast/ast_trigger.h"
@@ -82,6 +83,7 @@ extern void pg_query_free_error(PgQueryError *error);
 #include "sql/parse/pgparse_routine.inc"
 /* After the routines, whose signatures GRANT reads. */
 #include "sql/parse/pgparse_grant.inc"
+#include "sql/parse/pgparse_policy.inc"
 #include "sql/parse/pgparse_role.inc"
 #include "sql/parse/pgparse_trigger.inc"
 

@@ -529,7 +529,10 @@ create_view(struct conv *c, const ViewStmt *q)
 	s->replace = q->replace;
 	s->temporary = q->view->relpersistence == 't';
 	s->unlogged = q->view->relpersistence == 'u';
-	s->check_option = q->withCheckOption != NO_CHECK_OPTION;
+	if (q->withCheckOption != NO_CHECK_OPTION)
+		s->check_option = q->withCheckOption == LOCAL_CHECK_OPTION
+				      ? "local"
+				      : "cascaded";
 	if (leftmost_select(q->query)->intoClause)
 		fail(c, -1, NOT_SUPPORTED, "views must not contain SELECT INTO");
 	defer_select(c, q->query, &s->query);
@@ -748,10 +751,10 @@ static const struct alter_name {
     {AT_AddInherit, SQL_ALTER_OTHER, "INHERIT"},
     {AT_DropInherit, SQL_ALTER_OTHER, "NO INHERIT"},
     {AT_ReplicaIdentity, SQL_ALTER_REPLICA_IDENTITY, NULL},
-    {AT_EnableRowSecurity, SQL_ALTER_OTHER, "ENABLE ROW LEVEL SECURITY"},
-    {AT_DisableRowSecurity, SQL_ALTER_NOTHING, NULL},
-    {AT_ForceRowSecurity, SQL_ALTER_OTHER, "FORCE ROW LEVEL SECURITY"},
-    {AT_NoForceRowSecurity, SQL_ALTER_NOTHING, NULL},
+    {AT_EnableRowSecurity, SQL_ALTER_ENABLE_ROW_SECURITY, NULL},
+    {AT_DisableRowSecurity, SQL_ALTER_DISABLE_ROW_SECURITY, NULL},
+    {AT_ForceRowSecurity, SQL_ALTER_FORCE_ROW_SECURITY, NULL},
+    {AT_NoForceRowSecurity, SQL_ALTER_NO_FORCE_ROW_SECURITY, NULL},
     {AT_AttachPartition, SQL_ALTER_ATTACH, NULL},
     {AT_DetachPartition, SQL_ALTER_DETACH, NULL},
     {AT_AddIdentity, SQL_ALTER_ADD_IDENTITY, NULL},

@@ -690,9 +690,9 @@ convert_stmt(struct conv *c, const Node *n, struct sql_stmt *s)
 {
 	if (convert_trigger(c, n, s))
 		return;
-	if (convert_table_as(c, n, s) || convert_view_or_type(c, n, s) ||
-	    convert_grant(c, n, s) || convert_role(c, n, s) ||
-	    convert_routine(c, n, s))
+	if (convert_policy(c, n, s) || convert_table_as(c, n, s) ||
+	    convert_view_or_type(c, n, s) || convert_grant(c, n, s) ||
+	    convert_role(c, n, s) || convert_routine(c, n, s))
 		return;
 	if (!convert_query(c, n, s) && !convert_session(c, n, s) &&
 	    !convert_cursor(c, n, s) && !convert_table(c, n, s) &&

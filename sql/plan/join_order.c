@@ -9,6 +9,7 @@
 #include "sql/exec/join.h"
 #include "sql/plan/estimate.h"
 #include "sql/plan/path.h"
+#include "sql/rewrite/leakproof.h"
 
 #define STARTS_MAX        6u
 #define COST_BUILD        2.0 /* per row */
@@ -159,6 +160,23 @@ take_own(struct sql_exec *x, struct operand *o, struct sql_conjs *from)
 	from->n = n;
 }
 
+/* The scan may test its conditions in any order, and at different places. */
+static struct sql_conjs
+secured(const struct sql_planning *p, const struct sql_part *part)
+{
+	struct expr *security = sql_fold(p->x, part->tree->rel->security);
+	struct sql_conjs all = {0};
+
+	sql_split_and(p->x, p->q, security, &all);
+	for (uint32_t i = 0; i < part->conjs.n; i++) {
+		struct sql_conj c = part->conjs.items[i];
+
+		c.e = sql_guard(p->x->arena, security, c.e);
+		sql_conjs_add(p->x, &all, c);
+	}
+	return all;
+}
+
 static struct err *
 rel_path(const struct sql_planning *p, const struct sql_part *part, bool priced,
     struct sql_path **out)
@@ -168,7 +186,7 @@ rel_path(const struct sql_planning *p, const struct sql_part *part, bool priced,
 	path->kind = SQL_PATH_REL;
 	path->rel = part->tree->rel;
 	path->rels = sql_rel_bit(p->q, path->rel);
-	path->filter = part->conjs;
+	path->filter = path->rel->security ? secured(p, part) : part->conjs;
 	return priced ? sql_price_rel(p, path) : NULL;
 }
 

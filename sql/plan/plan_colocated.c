@@ -205,8 +205,8 @@ static bool
 are_colocated(
     struct sql_exec *x, const struct sql_rel *r, const struct sql_rel *s)
 {
-	return r && s && !r->mark.pos && !s->mark.pos && sql_can_push(x, r) &&
-	       sql_can_push(x, s) &&
+	return r && s && !r->mark.pos && !s->mark.pos && !r->security &&
+	       !s->security && sql_can_push(x, r) && sql_can_push(x, s) &&
 	       r->table->placement == s->table->placement &&
 	       !r->table->goes_to && !s->table->goes_to &&
 	       cl_table_placing(r->table) == cl_table_placing(s->table);

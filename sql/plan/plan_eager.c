@@ -77,7 +77,7 @@ choose_table(struct eager *g, const struct ex_program *p)
 		struct sql_rel *r = q->rels[i];
 		double rows;
 
-		if (r->kind != SQL_REL_TABLE)
+		if (r->kind != SQL_REL_TABLE || r->security)
 			return false;
 		if ((mask & ~(UINT64_C(1) << i)) || !sql_can_push(g->x, r))
 			continue;

@@ -1,6 +1,7 @@
 /* Pushes conditions into the subqueries of FROM that were not merged. The bound
  * query stays as it is; the plan gets a shallow copy. */
 #include "sql/plan/condition.h"
+#include "sql/rewrite/leakproof.h"
 
 #define SETOP_DEPTH_MAX 8
 
@@ -67,6 +68,8 @@ push(struct sql_exec *x, struct sql_query **q, struct expr *e, unsigned depth)
 		return false;
 	if (op ? op->recursion || depth > SETOP_DEPTH_MAX
 	       : !(e = below_select(x, *q, e)))
+		return false;
+	if ((*q)->barrier && !sql_is_leakproof(e))
 		return false;
 	*q = arena_dup(x->arena, *q, sizeof **q);
 	if (!op) {

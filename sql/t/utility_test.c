@@ -150,8 +150,7 @@ alter_table_knows_its_forms(void)
 	    {"set (replication = 2)", SQL_ALTER_SET_OPTIONS, NULL},
 	    {"reset (replication)", SQL_ALTER_RESET_OPTIONS, NULL},
 	    {"owner to r", SQL_ALTER_OWNER, "r"},
-	    {"enable row level security", SQL_ALTER_OTHER,
-		"ENABLE ROW LEVEL SECURITY"},
+	    {"enable row level security", SQL_ALTER_ENABLE_ROW_SECURITY, NULL},
 	    {"alter b set statistics 5", SQL_ALTER_STATISTICS, "b"},
 	    {"set tablespace x", SQL_ALTER_TABLESPACE, "x"},
 	};

@@ -635,8 +635,12 @@ commit_promoted(struct gw_session *s, struct gw_portal *p, struct output from)
 	struct err *e = gw_nested_commit(s, p->arena);
 	struct gw_portal *at = doer(p);
 
-	if (!e || !err_is(e, ERRCODE_SERIALIZATION_FAILURE) || p->spent ||
-	    at->plan->prepared->utility || !p->restartable)
+	if (e && err_is(e, ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN))
+		memcpy(e->sqlstate, ERRCODE_STATEMENT_COMPLETION_UNKNOWN,
+		    sizeof e->sqlstate);
+	/* An error with a context is that of a deferred trigger. */
+	if (!e || !err_is(e, ERRCODE_SERIALIZATION_FAILURE) || e->context ||
+	    p->spent || at->plan->prepared->utility || !p->restartable)
 		return e;
 	if (s->flushes == from.flushes)
 		retract(s, p, from);

@@ -13,7 +13,6 @@
 #include "sql/bind/user_type.h"
 #include "sql/bind/view.h"
 #include "sql/parse/annotation.h"
-#include "sql/rewrite/policy.h"
 
 static void
 put_column(struct buf *b, const struct cl_table *t, uint32_t id)
@@ -439,10 +438,7 @@ print_policy(
 	if (!t)
 		return NULL;
 	sql = with_check ? o->u.policy.check : o->u.policy.visible;
-	return sql ? sql_print_check(p,
-			 sql_policy_table(p->arena, p->env, t, sql),
-			 &(struct cl_check){.condition = *sql}, out)
-		   : NULL;
+	return sql ? sql_print_policy(p, t, sql, out) : NULL;
 }
 
 BODY(get_expr)

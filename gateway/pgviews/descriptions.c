@@ -55,6 +55,7 @@ static const struct source {
     {"pg_proc", .kind = CL_ROUTINE},
     {"pg_namespace", .kind = CL_SCHEMA},
     {"pg_extension", .kind = CL_EXTENSION},
+    {"pg_policy", .kind = CL_POLICY},
     {"pg_trigger", .kind = CL_TRIGGER},
     {"pg_database", true, CL_DATABASE, NULL},
     {"pg_authid", true, CL_ROLE, NULL},

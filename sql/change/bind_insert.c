@@ -505,6 +505,7 @@ bind_insert(
 	TRY(mapped ? view_columns(b, ch, s, &cols, &n_cols)
 		   : insert_columns(b, ch->table, s, &cols, &n_cols));
 	TRY(insert_source(b, ch, s, cols, n_cols));
+	TRY(sql_view_check_defaults(b->arena, ch));
 	need_columns(ch->need, cols, ch->n_targets);
 	for (uint32_t i = 0; mapped && i < ch->n_targets; i++)
 		sql_view_need(ch, cols[i].of_view, CL_INSERT);

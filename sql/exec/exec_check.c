@@ -157,6 +157,23 @@ sql_check_policies(struct sql_exec *x, const struct sql_change *ch,
 }
 
 struct err *
+sql_check_conflicting(struct sql_exec *x, const struct sql_change *ch,
+    struct arena *a, struct val *row)
+{
+	const struct sql_policy_test *failed;
+
+	if (!ch->row_checks)
+		return NULL;
+	TRY(sql_check_policies(x, ch, SQL_CHECK_CONFLICTING, a, row));
+	TRY(first_failure(
+	    x, ch->table, &ch->row_checks->conflicting, a, row, &failed));
+	if (!failed)
+		return NULL;
+	return ERR(x->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+	    "conflicting row is not visible through view \"%s\"", failed->name);
+}
+
+struct err *
 sql_check_options(struct sql_exec *x, const struct sql_change *ch,
     struct arena *a, struct val *row)
 {

@@ -19,6 +19,10 @@ struct err *sql_compute_generated(struct sql_exec *x, const struct cl_table *t,
 /* 42501 if the row fails a policy; `a` is for the moment. */
 struct err *sql_check_policies(struct sql_exec *x, const struct sql_change *ch,
     enum sql_checked_row which, struct arena *a, struct val *row);
+/* For the row that DO UPDATE has met, before any expression sees it: 42501 if a
+ * policy hides it, and 55000 if a view does. */
+struct err *sql_check_conflicting(struct sql_exec *x,
+    const struct sql_change *ch, struct arena *a, struct val *row);
 /* 44000 if a view with a check option would not show the new row. */
 struct err *sql_check_options(struct sql_exec *x, const struct sql_change *ch,
     struct arena *a, struct val *row);

@@ -23,14 +23,11 @@ update_row(struct sql_batch *b, struct sql_edit *v, bool *wanted)
 	memcpy(base + n, given, n * sizeof *base);
 	v->next = v->old;
 	v->next_key = v->key;
-	if (ch->row_checks && ch->row_checks->guards_conflict)
-		TRY(sql_check_policies(
-		    x, ch, SQL_CHECK_CONFLICTING, b->arena, v->old));
+	TRY(sql_check_conflicting(x, ch, b->arena, v->old));
 	if (b->where)
 		TRY(ex_test(&ctx, b->where, wanted));
 	if (!*wanted)
 		return NULL;
-	TRY(sql_check_policies(x, ch, SQL_CHECK_CONFLICTING, b->arena, v->old));
 	TRY(sql_apply_set(&ctx, ch, b->set, v));
 	TRY(sql_fire_before_row(
 	    b->on_update, b->arena, v->old, v->next, wanted));

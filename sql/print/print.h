@@ -26,6 +26,10 @@ struct err *sql_print_check(const struct sql_print *p, const struct cl_table *t,
 /* The WHEN condition of a trigger on `t`. */
 struct err *sql_print_when(const struct sql_print *p, const struct cl_table *t,
     const struct cl_stored_sql *when, struct str *out);
+/* USING or WITH CHECK of a policy on `t`. */
+struct err *sql_print_policy(const struct sql_print *p,
+    const struct cl_table *t, const struct cl_stored_sql *condition,
+    struct str *out);
 /* The expression of key i. With `as_key` it has the parentheses that CREATE
  * INDEX needs. */
 struct err *sql_print_index_key(const struct sql_print *p,

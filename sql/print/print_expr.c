@@ -42,7 +42,7 @@ column(struct sql_printer *p, const struct sql_expr *e)
 		return sql_print_column(p, c);
 	/* A system column. */
 	x = sql_phrase(p, SQL_FORM_COLUMN, "");
-	if (n > 1 && !p->table)
+	if (n > 1 && (!p->table || p->n_scope > 1))
 		sql_phrase_add(p, x, "%i.",
 		    sql_print_item_name(p, e->u.column.parts[n - 2]));
 	x->name = n ? e->u.column.parts[n - 1] : "";

@@ -179,6 +179,20 @@ claim_name(struct sql_printer *p, struct sql_shown_item *x)
 	p->scope[p->n_scope++] = x;
 }
 
+void
+sql_print_policy_scope(struct sql_printer *p, const struct sql_query *q)
+{
+	const struct sql_item *it = q->items.list[0];
+	const struct cl_object *o = relation_of(p, it->rel);
+	struct sql_shown_item *x = shown(p, it);
+
+	p->policy = q;
+	name_relation(p, x, o);
+	name_columns(p, q, it, o, 0);
+	x->name = x->own_name;
+	claim_name(p, x);
+}
+
 /* The binder lists the items of FROM in post-order; *at follows it. */
 static void
 name_item(struct sql_printer *p, const struct sql_query *q,
@@ -335,7 +349,8 @@ sql_print_column(struct sql_printer *p, const struct sql_traced_column *c)
 	else if (!c->col)
 		x = sql_phrase(
 		    p, SQL_FORM_WHOLE_ROW, "%i.*", shown(p, c->item)->name);
-	else if (p->table)
+	else if (p->table &&
+		 (!p->policy || (c->query == p->policy && p->n_scope == 1)))
 		x = table_column(p, c->col);
 	else
 		x = item_column(p, c);

@@ -64,6 +64,9 @@ struct sql_printer {
 	bool pretty;
 	const struct cl_table *table; /* of an expression outside a query */
 	bool of_trigger;              /* its columns are those of OLD and NEW */
+	/* Of a policy: the query over `table`, which subqueries may refer to.
+	 */
+	const struct sql_query *policy;
 	struct map *items;            /* sql_item to sql_shown_item */
 	/* The items and the names of the WITH queries in scope. */
 	const struct sql_shown_item **scope;
@@ -173,5 +176,8 @@ struct sql_wanted {
 };
 struct sql_phrase *sql_print_query(
     struct sql_printer *p, const struct sql_select *s, struct sql_wanted w);
+
+/* Brings the table of a policy into scope; q is the query over it. */
+void sql_print_policy_scope(struct sql_printer *p, const struct sql_query *q);
 
 #endif

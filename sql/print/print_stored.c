@@ -2,6 +2,7 @@
 #include "sql/bind/check.h"
 #include "sql/bind/stored.h"
 #include "sql/print/print_int.h"
+#include "sql/rewrite/policy.h"
 #include "sql/routine/trigger_bind.h"
 
 static struct sql_printer
@@ -44,6 +45,7 @@ struct expression {
 	/* The type of the column that takes the value, or 0. */
 	struct sql_traced_type target;
 	bool as_key;
+	bool of_policy;
 	bool of_trigger; /* it reads OLD and NEW */
 };
 
@@ -79,12 +81,16 @@ print_expression(
 	p->of_trigger = e->of_trigger;
 	if (e->of_trigger)
 		TRY(sql_when_query(&p->bind, e->table, &e->sql, &scope.query));
+	else if (e->of_policy)
+		TRY(sql_policy_query(&p->bind, e->table, &scope.query));
 	else if (e->table)
 		TRY(sql_query_of_table(&p->bind, e->table, NULL, &scope.query));
 	else
 		scope.query = NEW(p->arena, struct sql_query);
 	TRY(sql_stored_expr(p->arena, e->sql.text, &tree));
 	TRY(sql_bind_expr(&c, tree, &bound));
+	if (e->of_policy)
+		sql_print_policy_scope(p, scope.query);
 	x = sql_print_expr(p, tree);
 	x = e->target.type ? assigned(p, x, e->target)
 			   : sql_print_settled(p, x, EX_TEXT);
@@ -145,6 +151,18 @@ sql_print_when(const struct sql_print *how, const struct cl_table *t,
 	    .table = t,
 	    .target = {.type = EX_BOOL, .typmod = -1},
 	    .of_trigger = true};
+
+	return print(how, &e, out);
+}
+
+struct err *
+sql_print_policy(const struct sql_print *how, const struct cl_table *t,
+    const struct cl_stored_sql *condition, struct str *out)
+{
+	struct expression e = {.sql = *condition,
+	    .table = t,
+	    .target = {.type = EX_BOOL, .typmod = -1},
+	    .of_policy = true};
 
 	return print(how, &e, out);
 }

@@ -29,26 +29,19 @@ sql_stored_row_query(struct sql_bind *b, const struct cl_table *t,
 	return NULL;
 }
 
-static const struct cl_table *
-own_table(const struct sql_env *stored, const struct cl_table *t)
+struct err *
+sql_policy_query(
+    struct sql_bind *b, const struct cl_table *t, struct sql_query **out)
 {
-	const struct sql_stored_names *s = stored->stored;
-	struct sql_name name = {.schema = OWN_TABLE};
+	const struct sql_stored_names *s = b->env->stored;
+	struct sql_name name = {.schema = OWN_TABLE, .name = ""};
 
-	if (!s->n)
-		return t;
-	name.name = arena_cstr(s->arena, s->references[0].name);
-	return sql_stored_table(stored, &name, t);
+	if (s->n)
+		name.name = arena_cstr(b->arena, s->references[0].name);
+	return sql_stored_row_query(
+	    b, sql_stored_table(b->env, &name, t), NULL, out);
 }
 
-const struct cl_table *
-sql_policy_table(struct arena *a, const struct sql_env *env,
-    const struct cl_table *t, const struct cl_stored_sql *condition)
-{
-	return own_table(sql_stored_env(a, env, condition), t);
-}
-
-/* b->env is that of the stored text. */
 static struct err *
 bind_tree(struct sql_bind *b, const struct cl_table *t,
     const struct sql_expr *tree, struct expr **out)
@@ -57,7 +50,7 @@ bind_tree(struct sql_bind *b, const struct cl_table *t,
 	struct sql_ectx c = {
 	    .b = b, .scope = &scope, .clause = "policy expressions"};
 
-	TRY(sql_stored_row_query(b, own_table(b->env, t), NULL, &scope.query));
+	TRY(sql_policy_query(b, t, &scope.query));
 	TRY(sql_bind_expr(&c, tree, out));
 	return sql_coerce_bool(b, *out, "POLICY", out);
 }

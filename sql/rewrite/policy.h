@@ -62,10 +62,10 @@ struct err *sql_secure_locked(
 struct err *sql_policy_define(struct arena *a, const struct sql_env *env,
     const struct cl_object *table, const struct sql_expr *e, struct str text,
     struct cl_stored_sql *out);
-/* The policy's table under the names that the condition knows. */
-const struct cl_table *sql_policy_table(struct arena *a,
-    const struct sql_env *env, const struct cl_table *t,
-    const struct cl_stored_sql *condition);
+/* Makes the query over which a condition of a policy on `t` is bound. b->env is
+ * that of the stored text. */
+struct err *sql_policy_query(
+    struct sql_bind *b, const struct cl_table *t, struct sql_query **out);
 /* Whether a condition of the policy reads this column of any table. As in
  * bind/column_use.h, one that cannot be bound counts as reading it. */
 bool sql_policy_reads_column(struct arena *a, const struct sql_env *env,

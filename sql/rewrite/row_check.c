@@ -127,16 +127,23 @@ check_rows(struct restricting *x)
 	if (ch->kind == SQL_STMT_INSERT)
 		TRY(check_policies(
 		    x, ch, SQL_CHECK_INSERTED, SQL_POLICY_INSERT, true));
-	if (ch->conflict == SQL_DO_UPDATE) {
+	if (ch->conflict == SQL_DO_UPDATE)
 		TRY(check_policies(
 		    x, ch, SQL_CHECK_CONFLICTING, SQL_POLICY_UPDATE, true));
-		ch->row_checks->guards_conflict =
-		    ch->where && !sql_is_leakproof(ch->where);
-	}
 	if (ch->kind == SQL_STMT_UPDATE || ch->conflict == SQL_DO_UPDATE)
 		TRY(check_policies(
 		    x, ch, SQL_CHECK_UPDATED, SQL_POLICY_UPDATE, true));
 	return NULL;
+}
+
+static void
+add_view(struct arena *a, struct sql_policy_tests *to,
+    const struct sql_view_level *l)
+{
+	to->items =
+	    arena_more(a, to->items, to->n, &to->cap, sizeof *to->items);
+	to->items[to->n++] =
+	    (struct sql_policy_test){l->where, arena_cstr(a, l->view->name)};
 }
 
 /* CASCADED holds for all views below. */
@@ -152,16 +159,13 @@ check_views(struct arena *a, struct sql_change *ch)
 		cascaded++;
 	for (uint32_t k = p->n; k-- > 0;) {
 		const struct sql_view_level *l = &p->levels[k];
-		struct sql_policy_tests *to;
 
-		if (!l->where ||
-		    (k < cascaded && !sql_view_check_option(l->view).len))
+		if (!l->where)
 			continue;
-		to = &checks_of(a, ch)->views;
-		to->items = arena_more(
-		    a, to->items, to->n, &to->cap, sizeof *to->items);
-		to->items[to->n++] = (struct sql_policy_test){
-		    l->where, arena_cstr(a, l->view->name)};
+		if (ch->conflict == SQL_DO_UPDATE)
+			add_view(a, &checks_of(a, ch)->conflicting, l);
+		if (k >= cascaded || sql_view_check_option(l->view).len)
+			add_view(a, &checks_of(a, ch)->views, l);
 	}
 }
 

@@ -17,8 +17,8 @@ struct sql_row_checks {
 	struct sql_policy_tests policies[SQL_CHECKED_ROWS];
 	/* Check options, innermost first; each has the name of its view. */
 	struct sql_policy_tests views;
-	/* DO UPDATE's WHERE is not leakproof, so the policies come first. */
-	bool guards_conflict;
+	/* The conditions of all views, for the row that DO UPDATE has met. */
+	struct sql_policy_tests conflicting;
 };
 
 /* Adds them to a change whose own clauses are all bound, and settles the

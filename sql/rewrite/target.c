@@ -241,11 +241,12 @@ sql_view_column_named(struct arena *a, const struct sql_change *ch,
 	    position);
 }
 
-struct err *
-sql_view_target(struct arena *a, const struct sql_change *ch, uint32_t index,
+/* Follows a column of level k down to the table. */
+static struct err *
+follow(struct arena *a, const struct sql_change *ch, uint32_t k, uint32_t index,
     uint32_t privilege, const struct cl_column **out)
 {
-	for (uint32_t k = 0; k < ch->views->n; k++) {
+	for (; k < ch->views->n; k++) {
 		const struct sql_view_level *l = &ch->views->levels[k];
 
 		if (l->columns[index].refusal)
@@ -260,6 +261,27 @@ sql_view_target(struct arena *a, const struct sql_change *ch, uint32_t index,
 		index = l->columns[index].below;
 	}
 	*out = &ch->table->columns[index];
+	return NULL;
+}
+
+struct err *
+sql_view_target(struct arena *a, const struct sql_change *ch, uint32_t index,
+    uint32_t privilege, const struct cl_column **out)
+{
+	return follow(a, ch, 0, index, privilege, out);
+}
+
+struct err *
+sql_view_check_defaults(struct arena *a, const struct sql_change *ch)
+{
+	for (uint32_t k = 0; ch->views && k < ch->views->n; k++) {
+		const struct cl_view *v = ch->views->levels[k].view;
+		const struct cl_column *target;
+
+		for (uint32_t i = 0; i < v->n_columns; i++)
+			if (v->columns[i].default_sql.len)
+				TRY(follow(a, ch, k, i, CL_INSERT, &target));
+	}
 	return NULL;
 }
 

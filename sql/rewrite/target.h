@@ -69,6 +69,9 @@ void sql_view_need(
 /* The index of a column of the named view; 42703. */
 struct err *sql_view_column_named(struct arena *a, const struct sql_change *ch,
     const char *name, int position, uint32_t *index);
+/* 0A000 if INSERT would give a default to a column that is not updatable. */
+struct err *sql_view_check_defaults(
+    struct arena *a, const struct sql_change *ch);
 /* Binds the default that INSERT gives column `index` of ch->table: that of the
  * outermost view that has one, or else the table's. *out may be NULL. */
 struct err *sql_target_default(struct sql_bind *b, const struct sql_change *ch,

@@ -9,9 +9,9 @@ select *, a + 1 as next from seen order by id;
 describe seen;
 
 insert into seen values (3, 30);
-update seen set a = 0;
-delete from seen;
-create view checked as select * from seen with check option;
+update seen set a = 0 where id = 1;
+delete from seen where a = 30;
+select * from seen order by id;
 
 create temp table t (primary key (id));
 create temp table t (id int primary key) with (replication = 1);

@@ -15,6 +15,7 @@ struct pl_slot {
 	struct sql_declared type;
 	uint64_t epoch;               /* of the instance, when resolved */
 	const struct ex_shape *shape; /* of an assigned `record` */
+	uint32_t origin; /* the type of the row that a `record` was assigned */
 	/* The fields of a composite type as of row_epoch, in row_arena. */
 	struct ex_user_type row;
 	struct arena *row_arena;

@@ -68,9 +68,11 @@ note_types(struct pl_frame *f, const struct pl_sql *sql, struct pl_cached *c)
 
 		changed |= c->seen[i] != f->values[index].type ||
 			   b->typmod != slot->type.typmod ||
+			   b->domain != slot->type.domain ||
 			   b->shape != slot->shape;
 		c->seen[i] = f->values[index].type;
 		b->typmod = slot->type.typmod;
+		b->domain = slot->type.domain;
 		b->shape = slot->shape;
 	}
 	return changed;

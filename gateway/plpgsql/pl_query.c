@@ -162,6 +162,25 @@ gw_pl_run_static(struct pl_frame *f, struct arena *a, const struct pl_sql *sql,
 	return gw_pl_in_sql(e, running);
 }
 
+/* A `record` variable passes as the composite type that it was assigned, so
+ * that the statement can select its fields. */
+static struct err *
+using_value(struct pl_frame *f, struct arena *a, const struct pl_sql *sql,
+    struct val *out)
+{
+	const struct sql_expr *e = sql_pl_only_target(sql);
+	const struct pl_var *var;
+
+	TRY(gw_pl_eval(f, a, sql, 0, out));
+	if (out->type != EX_RECORD || out->null || !e ||
+	    e->kind != SQL_E_COLUMN || !e->u.column.variable ||
+	    e->u.column.n != e->u.column.variable_parts ||
+	    !f->in->cached[sql->index].direct)
+		return NULL;
+	var = sql->params[e->u.column.variable->param - 1].var;
+	return gw_pl_convert(f, a, f->slots[var->index].origin, out);
+}
+
 struct err *
 gw_pl_dynamic_inputs(struct pl_frame *f, struct arena *a,
     const struct pl_stmt *s, const char **text, struct val **params)
@@ -175,7 +194,7 @@ gw_pl_dynamic_inputs(struct pl_frame *f, struct arena *a,
 		    "query string argument of EXECUTE is null");
 	*text = arena_cstr(a, v.u.s);
 	for (uint32_t i = 0; i < s->args.n; i++)
-		TRY(gw_pl_eval(f, a, s->args.items[i], 0, &(*params)[i]));
+		TRY(using_value(f, a, s->args.items[i], &(*params)[i]));
 	return NULL;
 }
 

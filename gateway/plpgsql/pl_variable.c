@@ -133,8 +133,7 @@ resolve_type(struct pl_frame *f, struct arena *a, const struct pl_var *var,
 static void
 set_type(struct pl_frame *f, struct pl_slot *slot, struct sql_declared type)
 {
-	f->in->types_version +=
-	    type.type != slot->type.type || type.typmod != slot->type.typmod;
+	f->in->types_version += memcmp(&type, &slot->type, sizeof type) != 0;
 	if (type.type != slot->type.type)
 		slot->row_epoch = 0;
 	slot->type = type;
@@ -299,6 +298,7 @@ gw_pl_set(
 	    !ex_type_is_record(v.type))
 		return ERR(a, ERRCODE_DATATYPE_MISMATCH,
 		    "cannot assign non-composite value to a record variable");
+	slot->origin = v.type;
 	TRY(sql_pl_convert(a, gw_pl_settings(f), v, slot->type, &v));
 	if (v.type == EX_RECORD && !v.null)
 		set_shape(f, slot, ex_record_shape(a, v));
@@ -442,9 +442,13 @@ gw_pl_assign(struct pl_frame *f, struct arena *a, const struct pl_target *t,
 {
 	struct assignment s = {f, a, t, v};
 	struct val whole = f->values[t->var->index];
+	uint32_t origin = f->slots[t->var->index].origin;
 
 	TRY(replace(&s, t->path, &whole));
-	return gw_pl_set(f, a, t->var, whole);
+	TRY(gw_pl_set(f, a, t->var, whole));
+	if (t->path)
+		f->slots[t->var->index].origin = origin;
+	return NULL;
 }
 
 /* `type` is that of the only target if it takes the whole row, else 0. */

@@ -82,6 +82,7 @@ struct sql_variable {
 	const struct sql_name *collation; /* as declared, or NULL */
 	/* The interpreter sets these before the statement is bound. */
 	int32_t typmod;
+	uint32_t domain;
 	const struct ex_shape *shape; /* of an assigned `record`; else NULL */
 };
 

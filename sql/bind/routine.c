@@ -37,6 +37,7 @@ sql_bind_variable(struct sql_bind *b, const struct sql_expr *e, bool is_column,
 	TRY(sql_param_ref(b, &param, &x));
 	x->typmod = v->typmod;
 	x->shape = v->shape;
+	x->domain = v->domain;
 	if (v->collation)
 		ex_collation_find(str_c(v->collation->name), &x->collation.id);
 	if (used < e->u.column.n || e->u.column.star) {
@@ -61,6 +62,74 @@ sql_bind_variable(struct sql_bind *b, const struct sql_expr *e, bool is_column,
 	if (x && is_column && v->conflict == SQL_NAME_AMBIGUOUS)
 		return ambiguous(b->arena, e);
 	*out = x;
+	return NULL;
+}
+
+/* What e expands, if it is `variable.*` or `(x).*`; else NULL. */
+static struct sql_expr *
+starred(struct sql_expr *e)
+{
+	if (e->kind == SQL_E_COLUMN)
+		return e->u.column.star && e->u.column.variable ? e : NULL;
+	return sql_is_field_star(e) ? e->args[0] : NULL;
+}
+
+static void
+append(
+    struct arena *a, struct sql_exprs *row, uint32_t *cap, struct sql_expr *e)
+{
+	row->items =
+	    arena_more(a, row->items, row->n, cap, sizeof(struct sql_expr *));
+	row->items[row->n++] = e;
+}
+
+static struct err *
+append_fields(struct sql_ectx *c, struct sql_expr *whole, struct sql_exprs *row,
+    uint32_t *cap)
+{
+	struct arena *a = c->b->arena;
+	struct sql_expr **args =
+	    arena_dup(a, &whole, sizeof(struct sql_expr *));
+	struct sql_expr field = {.kind = SQL_E_FIELD,
+	    .position = whole->position,
+	    .args = args,
+	    .n_args = 1};
+	struct sql_out *outs = NULL;
+	uint32_t n = 0, outs_cap = 0;
+
+	TRY(sql_expand_field_star(c, &field, &outs, &n, &outs_cap));
+	for (uint32_t i = 0; i < n; i++) {
+		for (uint32_t k = 0; k < i; k++)
+			if (strcmp(outs[k].name, outs[i].name) == 0)
+				return sql_unsupported_at(a, whole->position,
+				    "records with duplicate field names in "
+				    "VALUES");
+		field.u.text = outs[i].name;
+		append(a, row, cap, arena_dup(a, &field, sizeof field));
+	}
+	return sql_check_targets(c->b, row->n);
+}
+
+struct err *
+sql_expand_values(
+    struct sql_ectx *c, const struct sql_exprs *row, struct sql_exprs *out)
+{
+	uint32_t i = 0, cap = 0;
+
+	*out = *row;
+	while (i < row->n && !starred(row->items[i]))
+		i++;
+	if (i == row->n)
+		return NULL;
+	*out = (struct sql_exprs){0};
+	for (i = 0; i < row->n; i++) {
+		struct sql_expr *whole = starred(row->items[i]);
+
+		if (whole)
+			TRY(append_fields(c, whole, out, &cap));
+		else
+			append(c->b->arena, out, &cap, row->items[i]);
+	}
 	return NULL;
 }
 

@@ -1,6 +1,7 @@
 /* INSERT. */
 #include "sql/bind/change.h"
 #include "sql/bind/privilege.h"
+#include "sql/bind/routine.h"
 #include "sql/rewrite/row_check.h"
 #include "sql/rewrite/target.h"
 
@@ -232,15 +233,17 @@ insert_values(struct sql_ectx *c, struct sql_change *ch,
 {
 	const struct sql_select *v = s->source;
 	struct sql_query *q = NEW(c->b->arena, struct sql_query);
-	uint32_t n = v->values[0].n;
+	uint32_t n = 0;
 
 	q->kind = SQL_SELECT_VALUES;
 	q->n_rows = v->n_values;
-	q->n_visible = q->width = n;
 	q->rows = NEW_N(c->b->arena, struct expr **, q->n_rows);
 	for (uint32_t r = 0; r < q->n_rows; r++) {
-		const struct sql_exprs *row = &v->values[r];
+		struct sql_exprs expanded, *row = &expanded;
 
+		TRY(sql_expand_values(c, &v->values[r], row));
+		if (r == 0)
+			q->n_visible = q->width = n = row->n;
 		if (row->n != n)
 			return err_at(
 			    ERR(c->b->arena, ERRCODE_SYNTAX_ERROR,

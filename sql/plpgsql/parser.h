@@ -62,8 +62,6 @@ const struct pl_var *sql_pl_lookup(const struct pl_parser *p,
 /* Parses one SQL statement, or the text after SELECT. */
 struct err *sql_pl_fragment(
     struct pl_parser *p, struct str text, bool is_expr, struct pl_sql **out);
-/* The expression of a SELECT with one target; else NULL. */
-const struct sql_expr *sql_pl_only_target(const struct pl_sql *sql);
 struct err *sql_pl_expr(
     struct pl_parser *p, const char *until, struct pl_sql **out);
 struct err *sql_pl_add_expr(

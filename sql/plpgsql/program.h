@@ -238,6 +238,8 @@ struct err *sql_pl_parse(
 struct pl_function sql_pl_function_copy(
     struct arena *a, const struct pl_function *f);
 uint32_t sql_pl_count_outputs(const struct pl_function *f);
+/* The expression of a SELECT with one target; else NULL. */
+const struct sql_expr *sql_pl_only_target(const struct pl_sql *sql);
 
 /* ---- direct.c ---- */
 

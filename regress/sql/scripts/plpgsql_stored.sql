@@ -70,6 +70,20 @@ ALTER TABLE gauge DROP COLUMN reading;
 UPDATE gauge SET id = 6 WHERE id = 5 RETURNING note, changed = now();
 SELECT touch();
 
+-- Whole rows in statements.
+CREATE TABLE dial_log (op text, note text, id int, changed timestamptz);
+CREATE FUNCTION log_dial() RETURNS trigger LANGUAGE plpgsql AS $$
+DECLARE r record := NEW;
+BEGIN
+    INSERT INTO dial_log VALUES ('static', NEW.*);
+    r.note := 'changed';
+    EXECUTE 'INSERT INTO dial_log VALUES ($2, ($1).*)' USING r, 'dynamic';
+    RETURN NULL;
+END $$;
+CREATE TRIGGER c AFTER UPDATE ON dial FOR EACH ROW EXECUTE FUNCTION log_dial();
+UPDATE dial SET note = 'set';
+SELECT op, note, id FROM dial_log ORDER BY op;
+
 -- Parts of variables, slices and collations.
 CREATE TYPE span AS (low int, marks int[]);
 CREATE TYPE route AS (name text, legs span[], first span);
@@ -150,8 +164,8 @@ SET statement_timeout = '100ms';
 DO $$ BEGIN LOOP END LOOP; END $$;
 RESET statement_timeout;
 
-DROP TABLE gauge, dial;
-DROP FUNCTION twice, fib, field, molt, gauges, touch, inner_stack, outer_stack, narrow, east.side, west.side;
+DROP TABLE gauge, dial, dial_log;
+DROP FUNCTION twice, fib, field, molt, gauges, touch, log_dial, inner_stack, outer_stack, narrow, east.side, west.side;
 DROP PROCEDURE divide, keep_one;
 DROP TYPE route, span;
 DROP SCHEMA east, west;

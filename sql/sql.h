@@ -38,11 +38,6 @@ struct sql_env {
 	 * May be NULL itself. */
 	const struct sql_virtual *(*find_virtual)(struct arena *a,
 	    const struct sql_env *env, const struct sql_name *name);
-	/* The next function of that name in pg_temp, made in `a`; *at starts at
-	 * 0. The hook is NULL where such functions may not be called. */
-	const struct ex_func *(*temp_function)(struct arena *a,
-	    const struct sql_env *env, const char *name, size_t *at);
-	void *temp_function_arg;
 	/* Set while the body of an SQL function is bound, else NULL. */
 	const struct sql_body *body;
 	const struct ex_env *ex;

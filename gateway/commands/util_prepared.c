@@ -47,7 +47,6 @@ gw_util_reparse(struct gw_portal *p, struct gw_statement *st)
 	if (stmts[0].kind == SQL_STMT_PREPARE) {
 		/* Parameters were counted over the whole of it. */
 		stmts[0].u.prepare.stmt->n_params = stmts[0].n_params;
-		stmts[0].u.prepare.stmt->calls_temp = stmts[0].calls_temp;
 		stmts[0].u.prepare.stmt->text = stmts[0].text;
 		st->stmt = stmts[0].u.prepare.stmt;
 	}

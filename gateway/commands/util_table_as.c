@@ -1,7 +1,6 @@
 /* CREATE TABLE AS and SELECT INTO: the query is bound first, so that it cannot
  * see the new table; then the table is created and filled by one write set. */
 #include "gateway/commands/create.h"
-#include "gateway/plpgsql/plpgsql.h"
 
 /* ---- the query ---- */
 
@@ -87,7 +86,6 @@ struct err *
 gw_table_query_bind(struct gw_portal *p, const struct sql_table_as *as,
     struct gw_table_def *def, struct gw_table_query *out)
 {
-	gw_pl_allow_calls(&p->env, NULL);
 	if (as->query->kind == SQL_STMT_EXECUTE)
 		TRY(bind_execute(p, &as->query->u.execute, out));
 	else

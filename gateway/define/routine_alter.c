@@ -2,8 +2,6 @@
 #include "gateway/commands/target.h"
 #include "gateway/ddl/ddl_int.h"
 #include "gateway/define/routine.h"
-#include "gateway/plpgsql/plpgsql.h"
-#include "gateway/txn/temp_functions.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/system.h"
 
@@ -246,13 +244,7 @@ gw_util_drop_routine(struct gw_session *s, struct gw_portal *p)
 	    .if_exists = tree->if_exists,
 	    .cascade = tree->cascade,
 	    .notice = &notice};
-	size_t at = 0;
 
-	if (tree->signatures->name.schema &&
-	    strcmp(tree->signatures->name.schema, "pg_temp") == 0 &&
-	    gw_functions_next(
-		gw_temp_functions(s->temp), tree->signatures->name.name, &at))
-		return gw_pl_drop_function(s, p);
 	for (uint32_t i = 0; i < tree->n_signatures; i++) {
 		const struct cl_routine *f;
 

@@ -2,7 +2,6 @@
 #include "gateway/commands/create.h"
 #include "gateway/define/routine.h"
 #include "gateway/plpgsql/call.h"
-#include "gateway/plpgsql/plpgsql.h"
 #include "sql/bind/stored.h"
 #include "sql/parse/lex.h"
 #include "sql/routine/call.h"
@@ -183,19 +182,6 @@ check_body(
 			    : sql_body_check(p->arena, env, f));
 }
 
-static bool
-is_session_function(const struct sql_routine *tree)
-{
-	const struct sql_signature *sig = tree->signatures;
-
-	for (uint32_t i = 0; i < sig->n_args; i++)
-		if (sig->args[i].variadic || sig->args[i].default_value)
-			return false;
-	return sig->name.schema && strcmp(sig->name.schema, "pg_temp") == 0 &&
-	       tree->word == SQL_WORD_FUNCTION && tree->language &&
-	       strcmp(tree->language, "plpgsql") == 0 && !tree->n_sets;
-}
-
 struct err *
 gw_util_create_routine(struct gw_session *s, struct gw_portal *p)
 {
@@ -209,8 +195,6 @@ gw_util_create_routine(struct gw_session *s, struct gw_portal *p)
 
 	if (tree->word == SQL_WORD_AGGREGATE)
 		return gw_create_aggregate(s, p);
-	if (is_session_function(tree))
-		return gw_pl_create_function(s, p);
 	TRY(gw_creation_schema(p, &sig->name, false, &f.schema));
 	TRY(read_language(p, tree, &f));
 	TRY(gw_routine_read_args(p, sig, &f));

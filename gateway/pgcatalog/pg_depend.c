@@ -401,6 +401,22 @@ of_policy(struct gw_fill *f, const struct cl_object *o)
 	return depend(f, x, relation(o->u.policy.table, 0), AUTOMATIC);
 }
 
+/* On the columns of a table that a standard body reads. */
+static struct err *
+on_read_columns(
+    struct gw_fill *f, const struct cl_routine *r, const struct cl_table *t)
+{
+	for (uint32_t i = 0; t && i < t->n_columns; i++)
+		if (sql_column_visible(&t->columns[i]) &&
+		    sql_body_reads_column(
+			f->arena, f->env, r, t->id, t->columns[i].id))
+			TRY(depend(f, object(GW_PG_PROC, r->id),
+			    relation(cl_table_oid(t),
+				gw_attnum(t, t->columns[i].id)),
+			    NORMAL));
+	return NULL;
+}
+
 static struct err *
 of_routine(struct gw_fill *f, const struct cl_routine *r)
 {
@@ -416,6 +432,12 @@ of_routine(struct gw_fill *f, const struct cl_routine *r)
 		if (r->args[i].default_value)
 			TRY(on_stored(f, x, r->args[i].default_value));
 	}
+	for (uint32_t i = 0; i < r->body.n_references; i++)
+		if (r->body.references[i].kind == CL_TABLE &&
+		    is_wanted(f, GW_PG_PROC))
+			TRY(on_read_columns(f, r,
+			    cl_catalog_table(
+				f->catalog, r->body.references[i].id)));
 	return on_stored(f, x, &r->body);
 }
 

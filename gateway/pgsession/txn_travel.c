@@ -136,12 +136,6 @@ check_query(struct gw_session *s, struct gw_portal *p, cl_stamp stamp)
 			"transaction"),
 		    "Run the query outside this transaction block, or use "
 		    "BEGIN AS OF SYSTEM TIME.");
-	/* The function's own statements would read the present. */
-	if (p->st->stmt->calls_temp)
-		return err_hint(ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-				    "a query with AS OF SYSTEM TIME cannot "
-				    "call a PL/pgSQL function"),
-		    "Use BEGIN AS OF SYSTEM TIME.");
 	return NULL;
 }
 

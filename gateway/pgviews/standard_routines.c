@@ -1,4 +1,4 @@
-/* information_schema: routines. The views on what they use have no rows. */
+/* information_schema: routines. */
 #include "gateway/pgviews/standard.h"
 
 #define SPECIFIC                                                               \
@@ -45,6 +45,55 @@
 	"information_schema._pg_expandarray(coalesce(proallargtypes, "         \
 	"proargtypes::oid[])) a (type, i) JOIN pg_type t ON t.oid = a.type "   \
 	"JOIN pg_namespace tn ON tn.oid = typnamespace" USABLE
+
+/* The objects of a catalog that routines depend on, and that the role owns. */
+#define USAGE(columns, catalog, joins, owner)                                  \
+	"SELECT DISTINCT " SPECIFIC ", " columns " FROM pg_proc p JOIN "       \
+	"pg_namespace n ON n.oid = p.pronamespace JOIN pg_depend d ON "        \
+	"d.classid = 1255 AND d.objid = p.oid AND d.refclassid = " catalog     \
+	" " joins " WHERE pg_has_role(" owner ", 'USAGE')"
+#define NAME_OF(x, schema, name)                                               \
+	"current_database() AS " x "_catalog, " schema " AS " x                \
+	"_schema, " name " AS " x "_name"
+#define RELATION_USAGE(x, kinds, more, joins)                                  \
+	USAGE(NAME_OF("routine", "n.nspname", "proname") ", " NAME_OF(         \
+		  x, "cn.nspname", "relname") more,                            \
+	    "1259",                                                            \
+	    "JOIN pg_class c ON c.oid = d.refobjid AND relkind IN (" kinds     \
+	    ") JOIN pg_namespace cn ON cn.oid = relnamespace " joins,          \
+	    "relowner")
+/* The objects of a catalog that depend on routines. */
+#define USERS(columns, catalog, joins)                                         \
+	"SELECT DISTINCT " SPECIFIC ", " columns " FROM pg_proc p JOIN "       \
+	"pg_namespace n ON n.oid = pronamespace JOIN pg_depend d ON "          \
+	"d.refclassid = 1255 AND d.refobjid = p.oid AND d.classid = " catalog  \
+	" " joins " WHERE pg_has_role(proowner, 'USAGE')"
+#define ROUTINE_USAGE                                                          \
+	"SELECT DISTINCT " NAME_OF("specific", "n.nspname",                    \
+	    "p.proname || '_' || p.oid") ", " NAME_OF("routine", "un.nspname", \
+	    "u.proname || '_' || u.oid") " FROM pg_proc p JOIN pg_namespace "  \
+					 "n ON n.oid = p.pronamespace JOIN "   \
+					 "pg_depend d ON d.classid = 1255 "    \
+					 "AND d.objid = p.oid AND "            \
+					 "d.refclassid = 1255 JOIN pg_proc u " \
+					 "ON u.oid = d.refobjid JOIN "         \
+					 "pg_namespace un ON un.oid = "        \
+					 "u.pronamespace WHERE "               \
+					 "pg_has_role(u.proowner, 'USAGE')"
+#define TABLE_USAGE RELATION_USAGE("table", "'r', 'v', 'p'", "", "")
+#define COLUMN_USAGE                                                           \
+	RELATION_USAGE("table", "'r', 'v', 'p'", ", attname AS column_name",   \
+	    "JOIN pg_attribute a ON attrelid = c.oid AND attnum = "            \
+	    "d.refobjsubid")
+#define SEQUENCE_USAGE RELATION_USAGE("sequence", "'S'", "", "")
+#define VIEW_USERS                                                             \
+	USERS(NAME_OF("table", "cn.nspname", "relname"), "2618",               \
+	    "JOIN pg_class c ON c.oid = d.objid AND relkind = 'v' JOIN "       \
+	    "pg_namespace cn ON cn.oid = relnamespace")
+#define CHECK_USERS                                                            \
+	USERS(NAME_OF("constraint", "cn.nspname", "conname"), "2606",          \
+	    "JOIN pg_constraint c ON c.oid = d.objid JOIN pg_namespace cn ON " \
+	    "cn.oid = connamespace")
 
 static const struct gw_relation relations[] = {
     {.oid = 13377,
@@ -204,28 +253,34 @@ static const struct gw_relation relations[] = {
     {.oid = 13255,
 	.schema = INFORMATION,
 	.name = "check_constraint_routine_usage",
-	.columns = NAMED("constraint") NAMED("specific")},
+	.columns = NAMED("constraint") NAMED("specific"),
+	.query = CHECK_USERS},
     {.oid = 13348,
 	.schema = INFORMATION,
 	.name = "routine_column_usage",
 	.columns = NAMED("specific") NAMED("routine")
-	    NAMED("table") "column_name name"},
+	    NAMED("table") "column_name name",
+	.query = COLUMN_USAGE},
     {.oid = 13362,
 	.schema = INFORMATION,
 	.name = "routine_routine_usage",
-	.columns = NAMED("specific") NAMED("routine")},
+	.columns = NAMED("specific") NAMED("routine"),
+	.query = ROUTINE_USAGE},
     {.oid = 13367,
 	.schema = INFORMATION,
 	.name = "routine_sequence_usage",
-	.columns = NAMED("specific") NAMED("routine") NAMED("sequence")},
+	.columns = NAMED("specific") NAMED("routine") NAMED("sequence"),
+	.query = SEQUENCE_USAGE},
     {.oid = 13372,
 	.schema = INFORMATION,
 	.name = "routine_table_usage",
-	.columns = NAMED("specific") NAMED("routine") NAMED("table")},
+	.columns = NAMED("specific") NAMED("routine") NAMED("table"),
+	.query = TABLE_USAGE},
     {.oid = 13473,
 	.schema = INFORMATION,
 	.name = "view_routine_usage",
-	.columns = NAMED("table") NAMED("specific")},
+	.columns = NAMED("table") NAMED("specific"),
+	.query = VIEW_USERS},
     {.oid = 13430,
 	.schema = INFORMATION,
 	.name = "transforms",

@@ -324,9 +324,6 @@ struct err *gw_pl_return_query(
 /* ---- pl_define.c ---- */
 
 /* Refuses every language but PL/pgSQL. */
-struct err *gw_pl_check_language(
-    struct arena *a, const char *language, bool inline_code);
-
 /* ---- pl_exec.c, pl_loop.c ---- */
 
 /* Runs a statement and those that follow it. An error is in f->scratch. */

@@ -2,7 +2,6 @@
 
 #include "base/map.h"
 #include "gateway/txn/overlay.h"
-#include "gateway/txn/temp_functions.h"
 #include "gateway/txn/temp_nested.h"
 #include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
@@ -22,7 +21,6 @@ struct gw_temp {
 	struct cl_catalog **states;
 	uint32_t n_states, states_cap;
 	struct gw_temp_mark committed;
-	struct gw_functions *functions;
 	uint64_t version;
 	uint32_t next_id;
 	/* The cached result of gw_temp_catalog, and what it was made of. */
@@ -44,7 +42,6 @@ gw_temp_new(struct gw_worker *w, struct arena *a)
 
 	t->worker = w;
 	t->arena = own;
-	t->functions = gw_functions_new(own);
 	t->next_id = CL_SCHEMA_TEMP + 1;
 	return t;
 }
@@ -138,13 +135,7 @@ gw_temp_newest(const struct gw_stmt *s)
 uint64_t
 gw_temp_version(const struct gw_temp *t)
 {
-	return t->version + gw_functions_version(t->functions);
-}
-
-struct gw_functions *
-gw_temp_functions(struct gw_temp *t)
-{
-	return t->functions;
+	return t->version;
 }
 
 uint32_t *
@@ -206,13 +197,9 @@ void
 gw_temp_discard(struct gw_temp *t)
 {
 	const struct cl_object *schema;
-	const struct pl_function *f;
-	size_t at = 0;
 
 	if (!gw_temp_in_use(t))
 		return;
-	while ((f = gw_functions_next(t->functions, NULL, &at)))
-		gw_functions_drop(t->functions, f);
 	schema = cl_find(definitions(t), CL_SCHEMA, CL_SCHEMA_TEMP);
 	push_state(t, cl_catalog_apply(t->empty, 0, &schema, 1));
 	t->dropped = true;
@@ -406,7 +393,6 @@ gw_temp_mark(struct gw_temp *t)
 	struct gw_temp_mark m = {
 	    .transaction = t->committed.transaction, .states = t->n_states};
 
-	m.functions = gw_functions_mark(t->functions);
 	if (t->rows)
 		m.rows = gw_overlay_mark(t->rows);
 	return m;
@@ -418,7 +404,6 @@ gw_temp_cut(struct gw_temp *t, const struct gw_temp_mark *m)
 	if (!t->rows || m->transaction != t->committed.transaction)
 		return;
 	cut_states(t, m->states);
-	gw_functions_cut(t->functions, m->functions);
 	gw_overlay_cut(t->rows, m->rows);
 }
 
@@ -441,7 +426,6 @@ gw_temp_end(struct gw_temp *t, bool committed)
 	if (!committed)
 		gw_temp_cut(t, &t->committed);
 	keep_last_state(t);
-	gw_functions_commit(t->functions);
 	if (t->written > COMPACT_MIN + 3 * t->kept ||
 	    (t->dropped && many_rows_dropped(t)))
 		compact_rows(t);

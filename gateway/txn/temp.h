@@ -9,7 +9,6 @@
 #include "gateway/worker/stmt.h"
 #include "sql/sql.h"
 
-struct gw_functions;
 struct gw_temp;
 
 /* Lives in `a`, which must be older than the arena of any statement. */
@@ -33,9 +32,6 @@ uint32_t *gw_temp_ids(struct gw_temp *t);
 /* Creates, replaces or deletes objects, which are copied. */
 void gw_temp_apply(
     struct gw_temp *t, const struct cl_object *const *objects, size_t n);
-/* The functions (temp_functions.h); call gw_temp_open_schema before adding one.
- */
-struct gw_functions *gw_temp_functions(struct gw_temp *t);
 /* Drops all objects (DISCARD TEMP). */
 void gw_temp_discard(struct gw_temp *t);
 
@@ -43,7 +39,7 @@ void gw_temp_discard(struct gw_temp *t);
 
 struct gw_temp_mark {
 	uint64_t transaction;
-	uint32_t states, functions;
+	uint32_t states;
 	struct gw_overlay_mark rows;
 };
 struct gw_temp_mark gw_temp_mark(struct gw_temp *t);

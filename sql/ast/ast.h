@@ -318,7 +318,6 @@ struct sql_stmt {
 	int position;      /* of its first token, where known */
 	struct str text;   /* its part of the whole text, trimmed */
 	uint32_t n_params; /* the highest $n in it */
-	bool calls_temp;   /* it calls a function in pg_temp */
 	/* The argument of AS OF SYSTEM TIME, or NULL. Under EXPLAIN, PREPARE
 	 * and COPY, the inner statement has it. */
 	struct sql_expr *as_of;

@@ -50,9 +50,6 @@ struct sql_routine {
 	const char *body;                   /* or NULL */
 	const struct sql_typename *returns; /* or NULL */
 	bool replace, if_exists;
-	bool strict;
-	bool security_definer;
-	bool read_only; /* STABLE or IMMUTABLE */
 	bool cascade;
 	bool standard_body; /* RETURN or BEGIN ATOMIC */
 	bool two_bodies;    /* AS 'file', 'symbol' */

@@ -269,12 +269,11 @@ sql_bind_call(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 	TRY(sql_bind_routine_call(c, e, args, n, out));
 	if (*out)
 		return NULL;
-	if (call->name.schema && strcmp(call->name.schema, "pg_temp") == 0)
-		return sql_bind_temp_call(c, e, args, n, out);
 	TRY(sql_extension_call(a, c->b->env, &call->name, &member));
 	if (is_ours(&call->name) || member.extension)
 		return bind_func(c, e, member.function, args, n, out);
 	if (call->name.schema && strcmp(call->name.schema, "pg_catalog") != 0 &&
+	    strcmp(call->name.schema, "pg_temp") != 0 &&
 	    !cl_find_name(c->b->env->catalog, CL_SCHEMA, c->b->env->database,
 		str_c(call->name.schema)))
 		return err_at(

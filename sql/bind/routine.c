@@ -4,8 +4,6 @@
 #include "sql/ast/ast_routine.h"
 #include "sql/bind/user_value.h"
 
-/* ---- variables ---- */
-
 static struct err *
 ambiguous(struct arena *a, const struct sql_expr *e)
 {
@@ -144,97 +142,4 @@ sql_expand_variable(struct sql_ectx *c, const struct sql_expr *e,
 	    .n_args = 1};
 
 	return sql_expand_field_star(c, &fields, outs, n, cap);
-}
-
-/* ---- calls ---- */
-
-/* Returns -1 if f cannot take the arguments. Otherwise a higher number is a
- * better match: exact types count first, then preferred types. */
-static int
-match(const struct ex_func *f, struct expr *const *args, uint32_t n)
-{
-	int score = 0;
-
-	if (f->n_args != n)
-		return -1;
-	for (uint32_t i = 0; i < n; i++) {
-		const struct ex_type *t = ex_type(f->args[i]);
-		uint32_t given = args[i]->type;
-		const struct ex_func *cast;
-
-		if (given == f->args[i])
-			score += 4 * EX_ARGS_MAX;
-		else if (given == EX_UNKNOWN)
-			score += t->category == 'S' ? 1 + t->preferred : 0;
-		else if (ex_type_passes_as(given, f->args[i]) ||
-			 (sql_is_row(args[i]) &&
-			     ex_type_is_record(f->args[i])) ||
-			 ex_find_cast(given, f->args[i], EX_IMPLICIT, &cast))
-			score += t->preferred;
-		else
-			return -1;
-	}
-	return score;
-}
-
-static struct err *
-no_function(struct arena *a, const struct sql_expr *e, struct expr *const *args,
-    bool several)
-{
-	struct buf types;
-	struct err *r;
-
-	buf_init(&types, a);
-	for (uint32_t i = 0; i < e->n_args; i++)
-		buf_printf(&types, "%s%s", i ? ", " : "",
-		    ex_type_format(a, args[i]->type, -1));
-	r = ERR(a,
-	    several ? ERRCODE_AMBIGUOUS_FUNCTION : ERRCODE_UNDEFINED_FUNCTION,
-	    "function pg_temp.%s(%s) %s", e->u.call->name.name,
-	    buf_cstr(&types), several ? "is not unique" : "does not exist");
-	err_hint(r, "%s You might need to add explicit type casts.",
-	    several ? "Could not choose a best candidate function."
-		    : "No function matches the given name and argument types.");
-	return err_at(r, e->position);
-}
-
-struct err *
-sql_bind_temp_call(struct sql_ectx *c, const struct sql_expr *e,
-    struct expr **args, uint32_t n, struct expr **out)
-{
-	struct sql_bind *b = c->b;
-	const struct ex_func *f, *best = NULL;
-	int best_score = -1;
-	bool several = false;
-	size_t at = 0;
-
-	if (!b->env->temp_function)
-		return sql_unsupported_at(
-		    b->arena, e->position, "temporary functions in this place");
-	if (e->u.call->arg_names || e->u.call->variadic)
-		return sql_unsupported_at(b->arena, e->position,
-		    "named and variadic arguments of temporary functions");
-	while ((f = b->env->temp_function(
-		    b->arena, b->env, e->u.call->name.name, &at))) {
-		int score = match(f, args, n);
-
-		if (score < 0 || score < best_score)
-			continue;
-		several = score == best_score;
-		best = f;
-		best_score = score;
-	}
-	*out = NULL;
-	if (!best)
-		TRY(sql_bind_type_call(b, e, args, n, out));
-	if (!best || several)
-		return *out ? NULL : no_function(b->arena, e, args, several);
-	TRY(sql_check_plain_call(c, e));
-	if (best->set && !c->sets)
-		return err_at(
-		    ERR(b->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-			"set-returning functions are not allowed in %s",
-			c->clause),
-		    e->position);
-	return sql_make_call(b, best, args, n, e->position, out);
 }

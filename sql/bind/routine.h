@@ -1,4 +1,4 @@
-/* Binds PL/pgSQL variables and calls of the session's own functions. */
+/* Binds PL/pgSQL variables. */
 #ifndef SQL_BIND_ROUTINE_H
 #define SQL_BIND_ROUTINE_H
 
@@ -15,7 +15,5 @@ struct err *sql_expand_values(
 /* Appends the fields of `variable.*` to a target list. */
 struct err *sql_expand_variable(struct sql_ectx *c, const struct sql_expr *e,
     struct sql_out **outs, uint32_t *n, uint32_t *cap);
-/* Binds pg_temp.name(...). */
-sql_combine_fn sql_bind_temp_call;
 
 #endif

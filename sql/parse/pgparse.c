@@ -213,7 +213,6 @@ convert_one(struct conv *c, const RawStmt *raw, struct sql_stmt *s)
 	c->feature = NULL;
 	c->n_tasks = 0;
 	c->n_params = 0;
-	c->calls_temp = false;
 	c->depth = 0;
 	defer(c, TASK_STMT, raw->stmt, s);
 	run_tasks(c);
@@ -228,7 +227,6 @@ convert_one(struct conv *c, const RawStmt *raw, struct sql_stmt *s)
 	s->position = sql_text_position(
 	    c->in->text, (size_t)(text.p - c->in->text->text.p));
 	s->n_params = c->n_params;
-	s->calls_temp = c->calls_temp;
 	return NULL;
 }
 

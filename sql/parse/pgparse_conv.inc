@@ -27,7 +27,6 @@ struct conv {
 	uint32_t depth; /* of the task being done */
 	uint32_t n_params;
 	uint32_t columns_cap; /* of in->columns */
-	bool calls_temp;
 	struct sql_durations durations;
 	/* The first thing that went wrong.  Conversion of what surrounds it
 	 * goes on to its end, with holes in the trees, so that no caller needs

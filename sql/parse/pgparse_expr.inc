@@ -255,8 +255,6 @@ call(struct conv *c, const FuncCall *f)
 	k->within_group = f->agg_within_group;
 	call_args(c, f->args, e, k);
 	k->name = name_of(c, f->funcname, f->location);
-	if (k->name.schema && strcmp(k->name.schema, "pg_temp") == 0)
-		c->calls_temp = true;
 	k->star = f->agg_star;
 	k->distinct = f->agg_distinct;
 	k->variadic = f->func_variadic;

@@ -22,12 +22,6 @@ routine_option(struct conv *c, const DefElem *d, struct sql_routine *r)
 	} else {
 		r->options.items[r->options.n++] = option(c, d);
 	}
-	if (strcmp(name, "strict") == 0)
-		r->strict = boolVal(d->arg);
-	else if (strcmp(name, "volatility") == 0)
-		r->read_only = strcmp(strVal(d->arg), "volatile") != 0;
-	else if (strcmp(name, "security") == 0)
-		r->security_definer = boolVal(d->arg);
 }
 
 static void

@@ -25,8 +25,7 @@ struct pl_function {
 	struct pl_arg *args;
 	uint32_t n_args;
 	uint32_t returns;
-	uint32_t owner; /* a role; 0 for a DO block */
-	bool returns_set, strict, read_only, security_definer;
+	bool returns_set, read_only;
 	bool procedure;
 	bool polymorphic_result; /* it has the variable $0 */
 	/* A trigger function returns EX_TRIGGER, and this is the type of NEW.

@@ -116,7 +116,6 @@ describe(struct arena *a, const struct sql_env *env, const struct cl_routine *r,
 	f->routine = r;
 	f->args = args;
 	f->result = args[r->n_args];
-	f->plan = env->temp_function_arg;
 	/* The arguments are coerced before the call is made. */
 	f->func = (struct ex_func){.id = STORED_ID | r->id,
 	    .name = arena_cstr(a, r->name),

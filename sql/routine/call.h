@@ -20,7 +20,6 @@ struct sql_callable {
 	/* The fields of a result of type `record`, from the output arguments or
 	 * the column definition list; NULL if they are not known. */
 	const struct ex_shape *shape;
-	void *plan; /* sql_env.temp_function_arg of the calling statement */
 };
 
 /* The gateway's part (ex_env.routines). Both get one value for each input

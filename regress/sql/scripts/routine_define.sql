@@ -113,6 +113,37 @@ select to_regproc('mine'), to_regproc('nothing');
 drop role regress_rd;
 
 -- Dependencies.
+create sequence counter;
+create function stock(n int default twice(1)) returns void begin atomic
+  insert into item (id, name) values (twice(n), nextval('counter'));
+end;
+create view doubled as select twice(id) from item;
+alter table item add constraint small check (twice(id) < 100);
+select routine_name, table_name from information_schema.routine_table_usage
+where routine_schema = 'rd' order by 1;
+select table_name, column_name from information_schema.routine_column_usage
+where routine_name = 'price_of' order by 2;
+select routine_name, sequence_name from information_schema.routine_sequence_usage
+where routine_schema = 'rd';
+select table_name from information_schema.view_routine_usage where table_schema = 'rd';
+select constraint_name from information_schema.check_constraint_routine_usage
+where constraint_schema = 'rd';
+drop function twice;
+drop function twice cascade;
+create function twice(n int) returns int return n * 2;
+create function all_items() returns setof item language sql as 'select * from item';
+alter table item add column extra int default 1;
+alter table item drop column extra;
+drop function all_items;
+
+-- Temporary routines are ordinary objects of the session.
+create function pg_temp.own(a int default 3) returns int language sql as 'select a';
+select pg_temp.own(), to_regproc('own');
+create view passing as select pg_temp.own();
+drop function pg_temp.own;
+discard temp;
+select pg_temp.own();
+
 truncate item;
 drop type mood;
 alter table item drop column price;

@@ -1,6 +1,7 @@
 /* CREATE FUNCTION and CREATE PROCEDURE. */
 #include "gateway/commands/create.h"
 #include "gateway/define/routine.h"
+#include "gateway/kv/tablelock.h"
 #include "gateway/plpgsql/call.h"
 #include "sql/bind/stored.h"
 #include "sql/parse/lex.h"
@@ -197,6 +198,8 @@ gw_util_create_routine(struct gw_session *s, struct gw_portal *p)
 		return gw_create_aggregate(s, p);
 	TRY(gw_creation_schema(p, &sig->name, false, &f.schema));
 	TRY(read_language(p, tree, &f));
+	if (f.language == CL_LANGUAGE_SQL)
+		TRY(gw_locks_require(&p->stmt, p->arena, "LANGUAGE sql"));
 	TRY(gw_routine_read_args(p, sig, &f));
 	TRY(gw_routine_read_result(p, tree->returns, &f));
 	TRY(gw_routine_read_options(p, tree, &f));

@@ -77,6 +77,10 @@ gw_pl_invoke(struct gw_session *s, struct arena *a, struct pl_instance *in,
 	if (!s->stmt)
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "PL/pgSQL is not supported in this statement");
+	if (!gw_pending_possible(s->stmt))
+		return ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+		    "PL/pgSQL needs feature level %u",
+		    (unsigned)CL_LEVEL_QUERY);
 	gw_pl_frame_init(&f, s, in, call);
 	f.scratch = arena_new(in->arena, "PL/pgSQL statement");
 	f.result_arena = a;
@@ -138,10 +142,6 @@ gw_pl_do(struct gw_session *s, struct gw_portal *p)
 	if (!r->body)
 		return ERR(a, ERRCODE_SYNTAX_ERROR, "no inline code specified");
 	TRY(check_language(a, r->language));
-	if (s->stmt && !gw_pending_possible(s->stmt))
-		return ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-		    "PL/pgSQL needs feature level %u",
-		    (unsigned)CL_LEVEL_QUERY);
 	TRY(gw_pl_compile(s, a, &fn, &in));
 	e = gw_activation_begin(s, a, &act);
 	if (!e) {

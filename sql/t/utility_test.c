@@ -377,19 +377,10 @@ what_is_not_modelled_is_refused_by_name(void)
 		const char *message;
 		int position;
 	} cases[] = {
-	    {"create materialized view v as select 1",
-		"CREATE MATERIALIZED VIEW is not supported", 0},
-	    {"create aggregate a (int) (sfunc = f, stype = int)",
-		"CREATE AGGREGATE is not supported", 0},
-	    {"create function f() returns int language sql begin atomic select "
-	     "1; end",
-		"CREATE FUNCTION is not supported", 0},
-	    {"create procedure p() as 'x'", "CREATE PROCEDURE is not supported",
-		0},
+	    {"create function f() returns int support g as 'x'",
+		"function options of this kind are not supported", 33},
 	    {"grant usage on language sql to x",
 		"GRANT ON LANGUAGE is not supported", 0},
-	    {"revoke all on function f from x",
-		"REVOKE ON FUNCTION is not supported", 0},
 	    {"select * from t tablesample system (1)",
 		"TABLESAMPLE is not supported", 29},
 	    {"select xmlparse(document 'x')",

@@ -43,6 +43,9 @@ select to_regproc('twice'), to_regproc('add'), to_regprocedure('add(int,int)'),
        to_regprocedure('add(int)'), 'rd.first'::regproc;
 select 'add'::regproc;
 
+\df
+\sf listed
+
 -- Invalid definitions.
 create function add(x int, y int) returns int language sql as 'select 1';
 create or replace function add(x int, b int default 1) returns int language sql as 'select 1';
@@ -113,12 +116,12 @@ select to_regproc('mine'), to_regproc('nothing');
 drop role regress_rd;
 
 -- Dependencies.
+alter table item add constraint small check (twice(id) < 100);
 create sequence counter;
 create function stock(n int default twice(1)) returns void begin atomic
   insert into item (id, name) values (twice(n), nextval('counter'));
 end;
 create view doubled as select twice(id) from item;
-alter table item add constraint small check (twice(id) < 100);
 select routine_name, table_name from information_schema.routine_table_usage
 where routine_schema = 'rd' order by 1;
 select table_name, column_name from information_schema.routine_column_usage
@@ -139,8 +142,10 @@ drop function all_items;
 -- Temporary routines are ordinary objects of the session.
 create function pg_temp.own(a int default 3) returns int language sql as 'select a';
 select pg_temp.own(), to_regproc('own');
-create view passing as select pg_temp.own();
+begin;
 drop function pg_temp.own;
+rollback;
+select pg_temp.own(4);
 discard temp;
 select pg_temp.own();
 

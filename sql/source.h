@@ -244,6 +244,9 @@ struct sql_source {
 	bool bit_by_bit;
 	bool
 	    lags; /* copies answer that may be behind, each by its own amount */
+	/* Set in the middle of the statement: a volatile function has to see
+	 * each row that was computed before, so rows are written one by one. */
+	bool stepwise;
 	bool ignores_reach; /* calling `reach` would have no effect */
 	/* Counts the read requests sent to nodes so far. May be NULL. */
 	uint64_t *round_trips;

@@ -13,7 +13,7 @@ struct gw_activation {
 	bool procedure; /* DO, or a procedure that may end transactions */
 
 	struct gw_activation *outer;
-	const struct gw_stmt *stmt; /* the one that ran at its start */
+	struct gw_stmt *stmt; /* the one that ran at its start */
 	/* The statement whose snapshot it reads; NULL: new ones. */
 	struct gw_portal *reads_as;
 	uint32_t depth, trigger_depth;

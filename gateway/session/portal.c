@@ -315,6 +315,8 @@ gw_portal_open(struct gw_session *s, struct gw_portal *p)
 	TRY(gw_travel_open(s, p));
 	TRY(gw_txn_snapshot(s, p));
 	p->opened = true;
+	if (s->nesting.routine)
+		gw_nested_opened(p);
 	if (pr->utility)
 		return run_utility(s, p);
 	p->source = pr->as_of ? gw_travel_source(s, p)

@@ -54,7 +54,8 @@ sql_batch_begin(struct sql_batch *b)
 static bool
 is_stepwise(const struct sql_batch *b)
 {
-	return sql_fires_stepwise(b->on_insert) ||
+	return (b->x->src && b->x->src->stepwise) ||
+	       sql_fires_stepwise(b->on_insert) ||
 	       sql_fires_stepwise(b->on_update);
 }
 
@@ -298,7 +299,8 @@ wait_row(struct sql_batch *b, const struct val *vals)
 	    &b->waiting_cap, sizeof *b->waiting);
 	b->waiting[b->n_waiting++] = sql_row_copy(b->late_arena, vals, n);
 	if (b->n_waiting < SQL_INSERT_BATCH &&
-	    arena_bytes(b->late_arena) < b->bytes_max && !will_fail(b, vals))
+	    arena_bytes(b->late_arena) < b->bytes_max && !will_fail(b, vals) &&
+	    !is_stepwise(b))
 		return NULL;
 	return add_waiting(b);
 }

@@ -92,7 +92,7 @@ judge_again(struct update *u, struct sql_edit **es, uint32_t *n)
 	    .lock = SQL_ROW_NO_KEY_UPDATE, .untouched = true, .always = true};
 	struct sql_exec *x = u->node.x;
 	cl_stamp *read = NEW_N(u->arena, cl_stamp, *n + 1);
-	bool locks_only = sql_fires_stepwise(u->triggers);
+	bool locks_only = sql_fires_stepwise(u->triggers) || x->src->stepwise;
 	uint32_t left = 0;
 
 	if (!u->where)
@@ -135,19 +135,47 @@ keep_returning(struct update *u)
 	return NULL;
 }
 
+/* The rows have been through set_rows. */
 static struct err *
-write_rows(struct update *u, struct sql_edit **left, uint32_t n, bool last)
+write_set_rows(struct update *u, struct sql_edit **left, uint32_t n, bool last)
 {
 	for (int tries = 0;; tries++) {
 		if (tries == SQL_RETRY_MAX)
 			return sql_lost_race(u->node.x->arena);
-		TRY(set_rows(u, left, &n));
 		TRY(sql_write_batch(
 		    u->node.x, u->table, u->arena, left, &n, last));
 		if (!n)
 			return NULL;
 		TRY(judge_again(u, left, &n));
+		TRY(set_rows(u, left, &n));
 	}
+}
+
+/* Once the source goes stepwise, the remaining rows are locked, and each is
+ * written before the next one is computed. */
+static struct err *
+write_rows(struct update *u, struct sql_edit **es, uint32_t n, bool last)
+{
+	uint32_t ready = 0;
+	bool locked = false;
+
+	for (uint32_t i = 0; i < n; i++) {
+		uint32_t rest = n - i - 1;
+		bool keep;
+
+		TRY(set_row(u, es[i], &keep));
+		if (keep)
+			es[ready++] = es[i];
+		if (!rest || !u->node.x->src->stepwise)
+			continue;
+		TRY(write_set_rows(u, es, ready, false));
+		ready = 0;
+		if (!locked)
+			TRY(judge_again(u, es + i + 1, &rest));
+		locked = true;
+		n = i + 1 + rest;
+	}
+	return write_set_rows(u, es, ready, last);
 }
 
 static int

@@ -138,3 +138,20 @@ SELECT run('TRUNCATE part') FROM part;
 UPDATE item SET n = run('ALTER TABLE item ADD COLUMN z int');
 INSERT INTO audit VALUES (run('DROP TABLE audit'));
 INSERT INTO audit VALUES (run('ALTER TABLE item ADD COLUMN z int'));
+
+-- A volatile function sees the rows that its caller has written so far.
+CREATE TABLE ranked (id serial PRIMARY KEY, rank int UNIQUE, seen bigint);
+CREATE FUNCTION next_rank() RETURNS int LANGUAGE sql
+    AS $$ SELECT coalesce(max(rank), 0) + 1 FROM ranked $$;
+CREATE FUNCTION unseen() RETURNS bigint LANGUAGE sql
+    AS $$ SELECT count(*) FROM ranked WHERE seen IS NULL $$;
+INSERT INTO ranked (rank) VALUES (next_rank()), (next_rank());
+INSERT INTO ranked (rank) SELECT next_rank() FROM generate_series(1, 2);
+ALTER TABLE ranked ALTER rank SET DEFAULT next_rank();
+COPY ranked (seen) FROM STDIN;
+\N
+\N
+\.
+SELECT id, rank FROM ranked ORDER BY id;
+UPDATE ranked SET seen = unseen();
+SELECT seen FROM ranked ORDER BY seen;

@@ -243,7 +243,7 @@ table_of(const struct cl_object *o, enum relation r)
 	if (r == POLICY_OF)
 		return o->u.policy.table;
 	if (r == PARTITION_OF)
-		return o->u.table.partitioning.parent;
+		return o->unnamed ? 0 : o->u.table.partitioning.parent;
 	if (r == FOREIGN_OF)
 		return f->table;
 	return r == FOREIGN_TO_KEY && f->key ? f->key : f->parent;

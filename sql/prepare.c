@@ -163,6 +163,9 @@ note_effects(const struct sql_bind *b, const struct sql_stmt *inner,
 		return;
 	p->writes = p->plan->change || p->plan->writing_ctes;
 	p->indivisible = p->plan->writing_ctes || inner->kind == SQL_STMT_MERGE;
+	/* A row that changes its partition is deleted and inserted. */
+	p->indivisible |= inner->kind == SQL_STMT_UPDATE &&
+			  p->plan->change->table->partitioning.strategy;
 	p->locks = b->locks != NULL;
 	p->calls_volatile = b->calls_volatile;
 	p->calls_routines |= b->calls_routines || sql_calls_indirectly(b);

@@ -2,6 +2,7 @@
  * id. Only the texts of the table's own expressions have its name in them. */
 #include "gateway/alter/alter.h"
 #include "gateway/ddl/depend.h"
+#include "gateway/partition/partition.h"
 #include "gateway/worker/access.h"
 #include "sql/change/column_expr.h"
 
@@ -34,6 +35,13 @@ rename_in_table(struct gw_edit *e)
 		TRY(rename_in(e, &checks[i].condition.text));
 	}
 	t->checks = checks;
+	if (t->partitioning.key) {
+		struct cl_stored_sql *key =
+		    arena_dup(e->ch->own, t->partitioning.key, sizeof *key);
+
+		TRY(rename_in(e, &key->text));
+		t->partitioning.key = key;
+	}
 	for (uint32_t i = 0; i < t->n_columns; i++) {
 		struct cl_stored_sql *s;
 
@@ -86,6 +94,12 @@ rename_table_column(struct gw_edit *e)
 	TRY(rename_in_table(e));
 	return gw_field_unused(
 	    e->ch, cl_find(e->ch->catalog, CL_TABLE, e->table->id), r->part);
+}
+
+static struct err *
+rename_in_one(struct gw_alter_run *x)
+{
+	return gw_alter_edit(x, NULL, rename_table_column, NULL);
 }
 
 /* ---- of a view or a composite type ---- */
@@ -146,7 +160,7 @@ gw_rename_column(struct gw_portal *p)
 		run.t = &x.o->u.table;
 		TRY(gw_must_own(
 		    &p->stmt, run.a, run.t->owner, "table", run.t->name));
-		return gw_alter_edit(&run, NULL, rename_table_column, NULL);
+		return gw_partition_rename(&run, rename_in_one);
 	}
 	if (x.o->kind == CL_VIEW)
 		TRY(gw_must_own(&p->stmt, run.a, x.o->u.view.owner, "view",

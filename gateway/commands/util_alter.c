@@ -9,6 +9,7 @@
 #include "gateway/define/policy.h"
 #include "gateway/define/trigger.h"
 #include "gateway/define/view_alter.h"
+#include "gateway/partition/partition.h"
 #include "gateway/worker/access.h"
 #include "sql/ast/columns.h"
 #include "sql/bind/check.h"
@@ -670,8 +671,8 @@ static const struct {
 	OTHERS},
     [SQL_ALTER_COLUMN_RESET] = {"ALTER COLUMN ... RESET",
 	gw_alter_column_storage, OTHERS},
-    [SQL_ALTER_ATTACH] = {"ATTACH PARTITION", NULL, OTHERS},
-    [SQL_ALTER_DETACH] = {"DETACH PARTITION", NULL, OTHERS},
+    [SQL_ALTER_ATTACH] = {"ATTACH PARTITION", gw_alter_attach, OTHERS},
+    [SQL_ALTER_DETACH] = {"DETACH PARTITION", gw_alter_detach, OTHERS},
     [SQL_ALTER_CLUSTER_ON] = {"CLUSTER ON", gw_alter_table_storage, OTHERS},
     [SQL_ALTER_SET_LOGGED] = {"SET LOGGED", gw_alter_table_storage, OTHERS},
     [SQL_ALTER_ENABLE_ROW_SECURITY] = {"ENABLE ROW SECURITY",
@@ -811,8 +812,8 @@ run_pass(struct gw_alter_run *x, enum pass pass)
 	return x->n ? run_list(x) : NULL;
 }
 
-static struct err *
-run_commands(struct gw_alter_run *x)
+struct err *
+gw_alter_run_commands(struct gw_alter_run *x)
 {
 	if (is_one_list(x)) {
 		for (uint32_t i = 0; i < x->n_cmds; i++)
@@ -855,10 +856,25 @@ gw_util_alter(struct gw_session *s, struct gw_portal *p)
 			return unsupported(&x, name_of(cmd), cmd->position);
 		gw_alter_append(&x, cmd);
 	}
-	return run_commands(&x);
+	return x.t->partitioning.strategy || x.t->partitioning.parent
+		   ? gw_partition_alter(&x)
+		   : gw_alter_run_commands(&x);
 }
 
 /* ---- RENAME ---- */
+
+static struct err *
+rename_check(struct gw_alter_run *x)
+{
+	const struct sql_rename *r = &x->p->st->stmt->u.rename;
+	struct gw_alter_check *check = find_check(x, r->part);
+
+	if (!check)
+		return gw_no_constraint(x->a, x->t, str_c(r->part));
+	check->name = str_c(r->to);
+	return gw_ddl_alter_table(&x->p->stmt, x->a, x->t->id,
+	    &(struct gw_alteration){&gw_alter_rename_check, check}, 1);
+}
 
 static struct err *
 rename_constraint(struct gw_portal *p)
@@ -869,7 +885,6 @@ rename_constraint(struct gw_portal *p)
 	const struct gw_alteration one = {&gw_alter_rename_key, &key};
 	struct gw_rename_foreign f = {.name = key.name};
 	const struct gw_alteration foreign = {&gw_alter_rename_foreign, &f};
-	struct gw_alter_check *check;
 	const struct cl_object *o;
 	const struct cl_index *i;
 
@@ -881,12 +896,8 @@ rename_constraint(struct gw_portal *p)
 		    "\"%s\" is not a table", r->name.name);
 	x.t = &o->u.table;
 	TRY(gw_must_own(&p->stmt, x.a, x.t->owner, "table", x.t->name));
-	check = find_check(&x, r->part);
-	if (check) {
-		check->name = key.name;
-		return gw_ddl_alter_table(&p->stmt, x.a, x.t->id,
-		    &(struct gw_alteration){&gw_alter_rename_check, check}, 1);
-	}
+	if (find_check(&x, r->part))
+		return gw_partition_rename(&x, rename_check);
 	o = find_foreign(&x, r->part);
 	if (o) {
 		f.id = o->id;

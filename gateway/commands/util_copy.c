@@ -546,6 +546,12 @@ query_of(
 		return NULL;
 	}
 	TRY(find_table(p, copy, &t));
+	if (t->partitioning.strategy)
+		return err_hint(
+		    ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE,
+			"cannot copy from partitioned table \"%.*s\"",
+			STR_FMT(t->name)),
+		    "Try the COPY (SELECT ...) TO variant.");
 	TRY(sql_copy_columns(p->arena, t, copy, &ids, &n));
 	q = NEW(st->arena, struct sql_stmt);
 	q->kind = SQL_STMT_SELECT;

@@ -4,6 +4,7 @@
 #include "gateway/commands/index.h"
 #include "gateway/commands/target.h"
 #include "gateway/ddl/index.h"
+#include "gateway/partition/partition.h"
 #include "gateway/worker/access.h"
 
 /* ---- CREATE ---- */
@@ -86,7 +87,9 @@ gw_util_index(struct gw_session *s, struct gw_portal *p)
 		ex_inverted_define(p->arena, t, &index);
 	def.parts = parts;
 	def.name = ci->name ? str_c(ci->name) : STR_NONE;
-	TRY(gw_ddl_create_index(&p->stmt, p->arena, &def, &created));
+	TRY(t->partitioning.strategy
+		? gw_partition_create_index(p, t, &def, &created)
+		: gw_ddl_create_index(&p->stmt, p->arena, &def, &created));
 	if (!created)
 		gw_util_notice(p, ERRCODE_DUPLICATE_TABLE,
 		    "relation \"%s\" already exists, skipping", ci->name);
@@ -199,6 +202,9 @@ gw_util_alter_index(struct gw_session *s, struct gw_portal *p)
 	TRY(gw_index_find(p, &x.stmt->table, x.stmt->if_exists, &found));
 	if (!found.table)
 		return NULL;
+	if (x.stmt->cmds[0].kind == SQL_ALTER_ATTACH)
+		return gw_partition_attach_index(
+		    p, &found, &x.stmt->cmds[0].partition->table);
 	for (uint32_t i = 0; i < x.stmt->n_cmds; i++)
 		TRY(check_command(p, &x.stmt->cmds[i], &changes));
 	change.table = found.table->id;

@@ -1,6 +1,7 @@
 /* The source of a LIKE clause in CREATE TABLE. */
 #include "cluster/options.h"
 #include "gateway/commands/create.h"
+#include "gateway/partition/partition.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/user_type.h"
 
@@ -55,9 +56,23 @@ unique_of(struct arena *a, const struct cl_table *t, const struct cl_index *x)
 	return c;
 }
 
-/* An index that exists only to serve a foreign key is left out with that. */
-static bool
-serves_foreign_key(const struct cl_catalog *c, const struct cl_index *x)
+struct sql_constraint
+gw_key_constraint(
+    struct arena *a, const struct cl_table *t, const struct cl_index *x)
+{
+	struct sql_constraint c =
+	    x ? unique_of(a, t, x) : key_of(a, t, t->pkey, t->n_pkey);
+
+	if (!x)
+		add_clauses(a, t, t->pkey_include, t->n_pkey_include,
+		    t->pkey_options, &c);
+	if (!x || x->primary)
+		c.kind = SQL_CON_PRIMARY_KEY;
+	return c;
+}
+
+bool
+gw_serves_foreign_key(const struct cl_catalog *c, const struct cl_index *x)
 {
 	const struct cl_foreign *f;
 	size_t at = 0;
@@ -82,17 +97,11 @@ read_indexes(struct gw_portal *p, const struct cl_table *t, struct gw_like *out)
 		n++;
 	out->keys = keys = NEW_N(p->arena, struct sql_constraint, n);
 	out->indexes = NEW_N(p->arena, const struct cl_index *, n);
-	if (cl_table_primary(c, t, &key)) {
-		keys[0] = key_of(p->arena, t, key.columns, key.n);
-		add_clauses(p->arena, t, t->pkey_include, t->n_pkey_include,
-		    t->pkey_options, &keys[0]);
-		if (key.index)
-			keys[0] = unique_of(p->arena, t, key.index);
-		keys[out->n_keys++].kind = SQL_CON_PRIMARY_KEY;
-	}
+	if (cl_table_primary(c, t, &key))
+		keys[out->n_keys++] = gw_key_constraint(p->arena, t, key.index);
 	for (at = 0; (x = cl_index_each(c, t->id, &at));) {
 		if (x->primary || x->state != CL_INDEX_PUBLIC ||
-		    serves_foreign_key(c, x))
+		    gw_serves_foreign_key(c, x))
 			continue;
 		if (x->constraint)
 			keys[out->n_keys++] = unique_of(p->arena, t, x);

@@ -4,6 +4,7 @@
 #include "gateway/commands/index.h"
 #include "gateway/ddl/checks.h"
 #include "gateway/define/matview.h"
+#include "gateway/partition/partition.h"
 #include "gateway/sysview/virtual.h"
 #include "sql/bind/check.h"
 #include "sql/change/column_expr.h"
@@ -52,8 +53,6 @@ refuse_features(struct making *m)
 		const char *name;
 	} features[] = {
 	    {ct->inherits, "table inheritance"},
-	    {ct->partition_by, "PARTITION BY"},
-	    {ct->partition_of, "PARTITION OF"},
 	    {ct->of_type, "CREATE TABLE OF"},
 	};
 
@@ -412,6 +411,39 @@ add_column(struct making *m, const struct sql_column_def *d)
 				"column \"%s\" of table \"%s\"",
 				d->name, m->ct->table.name),
 			    serial ? 0 : c->position);
+	}
+	return NULL;
+}
+
+/* PARTITION OF lists columns of the parent, for their constraints. */
+static struct err *
+refine_column(struct making *m, const struct sql_column_def *d)
+{
+	uint32_t i = find_column(m, d->name);
+	bool null;
+
+	if (i == UINT32_MAX)
+		return ERR(m->a, ERRCODE_UNDEFINED_COLUMN,
+		    "column \"%s\" does not exist", d->name);
+	for (const struct sql_column_def *o = m->ct->columns; o < d; o++)
+		if (strcmp(o->name, d->name) == 0)
+			return ERR(m->a, ERRCODE_DUPLICATE_COLUMN,
+			    "column \"%s\" specified more than once", d->name);
+	for (uint32_t k = 0; k < d->constraints.n; k++) {
+		const struct sql_constraint *c = &d->constraints.items[k];
+
+		if (c->kind == SQL_CON_IDENTITY || c->kind == SQL_CON_GENERATED)
+			return ERR(m->a, ERRCODE_FEATURE_NOT_SUPPORTED,
+			    "%s columns are not supported on partitions",
+			    c->kind == SQL_CON_IDENTITY ? "identity"
+							: "generated");
+		if (c->kind == SQL_CON_DEFAULT && m->columns[i].generated)
+			return twice(m, &m->columns[i],
+			    "both default and generation expression",
+			    c->position);
+		if (c->kind == SQL_CON_DEFAULT)
+			m->columns[i].default_sql = STR_NONE;
+		TRY(column_constraint(m, i, c, &null));
 	}
 	return NULL;
 }
@@ -941,7 +973,8 @@ describe(struct making *m)
 	m->t->if_not_exists = ct->if_not_exists;
 	for (uint32_t i = 0; i < ct->n_columns; i++) {
 		TRY(add_likes(m, i));
-		TRY(add_column(m, &ct->columns[i]));
+		TRY((ct->partition_of ? refine_column : add_column)(
+		    m, &ct->columns[i]));
 	}
 	TRY(add_likes(m, ct->n_columns));
 	for (uint32_t i = 0; i < ct->constraints.n; i++)
@@ -968,13 +1001,17 @@ create(struct making *m, bool *created)
 	struct gw_table_query query;
 	uint32_t id;
 
+	TRY(gw_partition_expand(m->p, &m->ct, m->t));
 	TRY(describe(m));
 	if (as && as->materialized)
 		TRY(gw_matview_define(m->p, m->t));
+	TRY(gw_partition_define(m->p, m->ct, m->t));
 	if (as)
 		TRY(gw_table_query_bind(m->p, as, m->t, &query));
 	m->t->id = &id;
 	TRY(gw_ddl_create_table(&m->p->stmt, m->a, m->t, created));
+	if (*created)
+		TRY(gw_partition_created(m->p, m->ct, id));
 	if (!*created || !as || as->no_data)
 		return NULL;
 	return gw_table_query_run(m->p, &query, id);

@@ -106,6 +106,7 @@ gw_util_truncate(struct gw_session *s, struct gw_portal *p)
 {
 	const struct sql_truncate *st = &p->st->stmt->u.truncate;
 	struct gw_truncate t = {.tables = &st->tables,
+	    .only = st->only,
 	    .env = &p->env,
 	    .cascade = st->cascade,
 	    .restart = st->restart};

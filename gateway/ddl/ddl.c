@@ -1,3 +1,4 @@
+#include "cluster/oid.h"
 #include "gateway/ddl/ddl_grant.h"
 #include "gateway/ddl/ddl_int.h"
 
@@ -54,13 +55,22 @@ gw_owner_of(const struct cl_object *o)
 	}
 }
 
-/* An index that a constraint stands on goes with that. */
+/* An index goes with the constraint or the partitioned index that needs it. */
 static struct err *
 check_constraint(struct gw_change *ch, uint32_t index)
 {
 	const struct cl_index *x = cl_catalog_index(ch->catalog, index);
 	const struct cl_table *t = cl_catalog_table(ch->catalog, x->table);
+	const struct cl_object *parent =
+	    cl_relation_by_oid(ch->catalog, x->inherited_from);
 
+	if (x->inherited_from && parent)
+		return err_hint(
+		    ERR(ch->arena, ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST,
+			"cannot drop index %.*s because index %.*s requires it",
+			STR_FMT(x->name), STR_FMT(parent->u.index.name)),
+		    "You can drop index %.*s instead.",
+		    STR_FMT(parent->u.index.name));
 	if (!x->constraint || !t)
 		return NULL;
 	return err_hint(

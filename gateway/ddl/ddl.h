@@ -110,6 +110,7 @@ struct gw_table_def {
 	struct cl_series series;
 	const struct cl_stored_sql *query; /* of a materialized view */
 	bool unpopulated;
+	struct cl_partitioning partitioning; /* only its key */
 	uint32_t *id; /* receives the new table's id; may be NULL */
 };
 /* 42P07 when the name is taken (*created false with if_not_exists), 3F000 when
@@ -174,6 +175,7 @@ struct err *gw_ddl_drop(
 /* TRUNCATE: which tables, as `env` finds them in a catalog, and with what. */
 struct gw_truncate {
 	const struct sql_names *tables;
+	const bool *only; /* for each of them; may be NULL */
 	const struct sql_env *env;
 	bool cascade; /* with those that refer to them */
 	bool restart; /* and with the sequences that their columns own */

@@ -447,6 +447,10 @@ gw_foreign_add(struct gw_change *ch, struct cl_table *t,
 	x.refs = NEW_N(ch->own, uint32_t, CL_KEY_COLUMNS_MAX + def->n_refs);
 	x.set = NEW_N(ch->own, uint32_t, def->n_set + 1);
 	TRY(check_tables(&x));
+	if (x.parent->partitioning.strategy)
+		return ERR(ch->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "foreign keys that refer to a partitioned table are not "
+		    "supported");
 	*out = (struct cl_foreign){.table = t->id,
 	    .parent = x.parent->id,
 	    .n_columns = def->n_columns,

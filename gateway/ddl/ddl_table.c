@@ -161,6 +161,23 @@ expression_name(struct arena *a, struct str text)
 	return strcmp(name, "?column?") == 0 ? STR("expr") : str_c(name);
 }
 
+const struct str *
+gw_index_name_parts(
+    struct arena *a, const struct cl_table *t, const struct cl_index *x)
+{
+	struct str *names = NEW_N(a, struct str, x->n_columns + x->n_include);
+
+	for (uint32_t i = 0; i < x->n_columns; i++)
+		names[i] =
+		    x->columns[i].column
+			? cl_table_column_id(t, x->columns[i].column)->name
+			: expression_name(a, x->columns[i].expr_sql);
+	for (uint32_t i = 0; i < x->n_include; i++)
+		names[x->n_columns + i] =
+		    cl_table_column_id(t, x->include[i])->name;
+	return names;
+}
+
 /* INCLUDING COMMENTS, for the index `to` that was made after `from`. */
 static void
 copy_comments(struct gw_change *ch, const struct gw_like *like, uint32_t from,
@@ -186,27 +203,21 @@ copy_index(struct gw_change *ch, const struct gw_like *like, struct cl_table *t,
 	    arena_dup(ch->own, x.columns, x.n_columns * sizeof *columns);
 	uint32_t *inputs = NEW_N(ch->own, uint32_t, x.n_inputs + 1);
 	uint32_t *include = NEW_N(ch->own, uint32_t, x.n_include + 1);
-	struct str *names =
-	    NEW_N(ch->own, struct str, x.n_columns + x.n_include);
+	const struct str *names;
 
 	for (uint32_t i = 0; i < x.n_inputs; i++)
 		inputs[i] = copied_column(like, t, x.inputs[i]);
-	for (uint32_t i = 0; i < x.n_columns; i++) {
-		names[i] = expression_name(ch->own, columns[i].expr_sql);
-		if (!columns[i].column)
-			continue;
-		columns[i].column = copied_column(like, t, columns[i].column);
-		names[i] = cl_table_column_id(t, columns[i].column)->name;
-	}
-	for (uint32_t i = 0; i < x.n_include; i++) {
+	for (uint32_t i = 0; i < x.n_columns; i++)
+		if (columns[i].column)
+			columns[i].column =
+			    copied_column(like, t, columns[i].column);
+	for (uint32_t i = 0; i < x.n_include; i++)
 		include[i] = copied_column(like, t, x.include[i]);
-		names[x.n_columns + i] =
-		    cl_table_column_id(t, include[i])->name;
-	}
 	x.include = include;
-	x.oid = 0;
+	x.oid = x.inherited_from = 0;
 	x.columns = columns;
 	x.inputs = inputs;
+	names = gw_index_name_parts(ch->own, t, &x);
 	x.name = gw_relation_name(ch, t->schema, t->name,
 	    gw_columns_name(ch->own, names, x.n_columns + x.n_include), "idx",
 	    NULL);
@@ -331,6 +342,7 @@ table_make(struct gw_change *ch, const struct gw_table_def *def,
 	t->series = def->series;
 	t->query = def->query;
 	t->unpopulated = def->unpopulated;
+	t->partitioning = def->partitioning;
 	t->checks = def->checks;
 	t->n_checks = def->n_checks;
 	t->version = 1;

@@ -30,18 +30,29 @@ is_listed(const struct gw_truncated *l, uint32_t id)
 	return false;
 }
 
-static struct err *
-list(struct listing *l, const struct cl_table *t)
+static void
+add_tree(struct listing *l, const struct cl_table *t)
 {
 	struct gw_truncated *out = l->out;
+	const struct cl_table *part;
+	size_t at = 0;
 
-	TRY(cl_require(l->arena, l->catalog, l->owned ? 0 : l->stmt->as_role,
-	    CL_TABLE, t->id, CL_TRUNCATE));
 	if (is_listed(out, t->id))
-		return NULL;
+		return;
 	out->tables = arena_more(l->arena, out->tables, out->n, &l->cap,
 	    sizeof(const struct cl_table *));
 	out->tables[out->n++] = t;
+	while ((part = cl_partition_each(l->catalog, cl_table_oid(t), &at)))
+		add_tree(l, part);
+}
+
+/* The privilege on a partitioned table covers its partitions. */
+static struct err *
+list(struct listing *l, const struct cl_table *t)
+{
+	TRY(cl_require(l->arena, l->catalog, l->owned ? 0 : l->stmt->as_role,
+	    CL_TABLE, t->id, CL_TRUNCATE));
+	add_tree(l, t);
 	return NULL;
 }
 
@@ -63,6 +74,12 @@ list_named(struct listing *l, const struct gw_truncate *t)
 		if (o->kind != CL_TABLE || gw_is_matview(o) != t->refresh)
 			return ERR(l->arena, ERRCODE_WRONG_OBJECT_TYPE,
 			    "\"%s\" is not a table", name->name);
+		if (t->only && t->only[i] && o->u.table.partitioning.strategy)
+			return err_hint(
+			    ERR(l->arena, ERRCODE_WRONG_OBJECT_TYPE,
+				"cannot truncate only a partitioned table"),
+			    "Do not specify the ONLY keyword, or use TRUNCATE "
+			    "ONLY on the partitions directly.");
 		TRY(list(l, &o->u.table));
 	}
 	return NULL;

@@ -6,6 +6,7 @@
 #include "sql/bind/stored.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
+#include "sql/partition/tree.h"
 
 struct collector {
 	struct arena *arena;
@@ -155,7 +156,14 @@ add_routine(struct collector *x, const struct cl_routine *f)
 static void
 add_index(struct collector *x, const struct cl_index *index)
 {
+	const struct cl_object *parent =
+	    index->inherited_from
+		? cl_relation_by_oid(x->catalog, index->inherited_from)
+		: NULL;
+
 	need(x, CL_TABLE, index->table, true);
+	if (parent)
+		add(x, parent, 0, true);
 	for (uint32_t i = 0; i < index->n_columns; i++)
 		if (!index->columns[i].column)
 			need_type(x, index->columns[i].type);
@@ -178,6 +186,27 @@ add_trigger(struct collector *x, const struct cl_trigger *t)
 	if (t->when)
 		need_references(
 		    x, t->when->references + 1, t->when->n_references - 1);
+}
+
+/* The columns of a partition key cannot be dropped without their table. */
+static void
+add_partitioning(struct collector *x, const struct cl_table *t)
+{
+	const struct cl_partitioning *p = &t->partitioning;
+
+	if (p->parent)
+		add(x, cl_relation_by_oid(x->catalog, p->parent), 0, true);
+	if (!p->key)
+		return;
+	need_references(x, p->key->references, p->key->n_references);
+	for (uint32_t i = 0; i < t->n_columns; i++) {
+		const struct cl_column *c = &t->columns[i];
+
+		if ((c->domain || ex_type_kind(c->type) != EX_KIND_BUILTIN) &&
+		    sql_part_key_reads(
+			x->arena, t, arena_cstr(x->arena, c->name)))
+			need_column_type(x, c);
+	}
 }
 
 static void
@@ -209,6 +238,7 @@ add_object(struct collector *x, const struct cl_object *o)
 		for (uint32_t i = 0;
 		     o->u.table.query && i < o->u.table.n_columns; i++)
 			need_column_type(x, &o->u.table.columns[i]);
+		add_partitioning(x, &o->u.table);
 		add_columns(x, o->u.table.columns, o->u.table.n_columns);
 		add_checks(x, o->u.table.checks, o->u.table.n_checks);
 		break;

@@ -14,6 +14,10 @@ struct err *gw_index_clauses(struct gw_change *ch, const struct cl_table *t,
 struct err *gw_pkey_clauses(struct gw_change *ch,
     const struct gw_key_clauses *clauses, struct cl_table *t);
 
+/* What each key column and included column lends to the name of an index. */
+const struct str *gw_index_name_parts(
+    struct arena *a, const struct cl_table *t, const struct cl_index *x);
+
 /* Changes the storage parameters of an index, or of the table's primary key if
  * `index` is 0. `edit` is called once for each try. */
 struct gw_options_change {

@@ -27,9 +27,6 @@ static const struct gw_relation relations[] = {
 		   "srvoptions text[]"},
     {GW_TABLE(3118, "pg_foreign_table", 10082, 10081),
 	.columns = "ftrelid oid!, ftserver oid!, ftoptions text[]"},
-    {GW_TABLE(2611, "pg_inherits", 10005, 10004),
-	.columns = "inhrelid oid!, inhparent oid!, inhseqno int4!, "
-		   "inhdetachpending bool!"},
     {GW_TABLE(3394, "pg_init_privs", 10090, 10089),
 	.columns = "objoid oid!, classoid oid!, objsubid int4!, "
 		   "privtype char!, initprivs aclitem[]!"},
@@ -39,11 +36,6 @@ static const struct gw_relation relations[] = {
 	.columns = "oid oid!, lomowner oid!, lomacl aclitem[]"},
     {GW_TABLE(6243, "pg_parameter_acl", 10097, 10096), .shared = true,
 	.columns = "oid oid!, parname text!, paracl aclitem[]"},
-    {GW_TABLE(3350, "pg_partitioned_table", 10099, 10098),
-	.columns = "partrelid oid!, partstrat char!, partnatts int2!, "
-		   "partdefid oid!, partattrs int2vector!, "
-		   "partclass oidvector!, partcollation oidvector!, "
-		   "partexprs pg_node_tree"},
     {GW_TABLE(6104, "pg_publication", 10107, 10106),
 	.columns = "oid oid!, pubname name!, pubowner oid!, "
 		   "puballtables bool!, pubinsert bool!, pubupdate bool!, "

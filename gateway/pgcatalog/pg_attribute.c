@@ -32,6 +32,7 @@ emit_attribute(struct gw_fill *f, const struct cl_table *t, uint32_t oid,
     int64_t attnum, const struct cl_column *c)
 {
 	bool dropped = c->flags & CL_COL_DROPPED;
+	bool inherited = t && t->partitioning.parent && !dropped;
 
 	gw_set_int(f, "attrelid", oid);
 	gw_set_str(f, "attname",
@@ -49,7 +50,8 @@ emit_attribute(struct gw_fill *f, const struct cl_table *t, uint32_t oid,
 	if (!dropped && c->generated)
 		gw_set_char(f, "attgenerated", 's');
 	gw_set_bool(f, "attisdropped", dropped);
-	gw_set_bool(f, "attislocal", true);
+	gw_set_bool(f, "attislocal", !inherited);
+	gw_set_int(f, "attinhcount", inherited);
 	gw_set_int(f, "attcollation", gw_collation_oid(c->type, c->collation));
 	if (!dropped)
 		TRY(gw_set_acl(f, "attacl", c->acl));

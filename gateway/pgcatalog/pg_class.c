@@ -5,6 +5,7 @@
 #include "gateway/pgsession/sizes.h"
 #include "gateway/pgviews/acl.h"
 #include "gateway/pgviews/dump.h"
+#include "gateway/pgviews/partitions.h"
 #include "sql/bind/user_type.h"
 #include "sql/change/series_rules.h"
 #include "sql/constraint/opclass.h"
@@ -229,6 +230,7 @@ emit_class(struct gw_fill *f, const struct gw_pg_class *c)
 		describe_table(f, c->table);
 	if (c->table)
 		set_size(f, c);
+	gw_describe_partitioning(f, c);
 	return gw_emit(f);
 }
 
@@ -299,7 +301,8 @@ emit_index(struct gw_fill *f, const struct gw_pg_class *c)
 	gw_set_bool(f, "indisprimary", !x || x->primary);
 	gw_set_bool(f, "indimmediate", !x || !x->deferrable);
 	gw_set_bool(f, "indisclustered", c->table->cluster_index == c->oid);
-	gw_set_bool(f, "indisvalid", !x || x->state == CL_INDEX_PUBLIC);
+	gw_set_bool(f, "indisvalid",
+	    (!x || x->state == CL_INDEX_PUBLIC) && gw_index_is_complete(f, c));
 	gw_set_bool(f, "indisready", !x || x->state != CL_INDEX_FAILED);
 	gw_set_bool(f, "indislive", true);
 	gw_set_bool(f, "indisreplident", c->table->replica_index == c->oid);

@@ -1,6 +1,7 @@
 /* pg_constraint. */
 #include "expr/scalar/reg.h"
 #include "gateway/pgcatalog/class.h"
+#include "gateway/pgviews/partitions.h"
 #include "gateway/pgviews/triggers.h"
 #include "sql/bind/user_type.h"
 #include "sql/print/print.h"
@@ -41,6 +42,8 @@ emit_key(struct gw_fill *f, const struct gw_pg_class *c)
 	gw_set_int(f, "conrelid", cl_table_oid(c->table));
 	gw_set_int(f, "conindid", c->oid);
 	gw_set_ints(f, "conkey", attnums, n);
+	if (gw_class_parent(f->catalog, c))
+		gw_constraint_inherited(f, gw_class_parent(f->catalog, c));
 	return gw_emit(f);
 }
 
@@ -82,6 +85,9 @@ emit_checks(struct gw_fill *f, const struct cl_object *o, uint32_t schema,
 			    &o->u.table, &checks[i].condition, &attnums);
 		if (n_columns)
 			gw_set_ints(f, "conkey", attnums, n_columns);
+		if (o->kind == CL_TABLE && gw_check_is_inherited(f->catalog,
+					       &o->u.table, checks[i].name))
+			gw_constraint_inherited(f, 0);
 		gw_set_tree(f, "conbin", "CHECK", o->id, i);
 		TRY(gw_emit(f));
 	}
@@ -161,6 +167,8 @@ emit_foreign(struct gw_fill *f, const struct cl_object *o)
 		set_operators(
 		    f, operators[i], k->n_columns, tables + i, ids + i);
 	set_columns(f, "confdelsetcols", child, k->set, k->n_set);
+	if (k->inherited_from)
+		gw_constraint_inherited(f, k->inherited_from);
 	return gw_emit(f);
 }
 

@@ -7,6 +7,7 @@
 #include "expr/text/collation.h"
 #include "gateway/pgviews/dump.h"
 #include "gateway/pgviews/objects.h"
+#include "gateway/pgviews/partitions.h"
 #include "gateway/pgviews/stored_routines.h"
 #include "gateway/pgviews/triggers.h"
 #include "sql/bind/check.h"
@@ -194,8 +195,9 @@ put_index(const struct sql_print *p, struct buf *b, const struct cl_table *t,
 {
 	struct str predicate;
 
-	buf_printf(b, "CREATE %sINDEX %s ON %s USING %.*s (",
+	buf_printf(b, "CREATE %sINDEX %s ON %s%s USING %.*s (",
 	    x->unique ? "UNIQUE " : "", sql_print_ident(p->arena, x->name),
+	    t->partitioning.strategy ? "ONLY " : "",
 	    p->pretty ? relation_name(p, t)
 		      : gw_qualified_name(
 			    p->arena, p->env->catalog, t->schema, t->name),
@@ -460,6 +462,8 @@ BODY(get_expr)
 		TRY(print_policy(&p, id, number, &text));
 	else if (str_eq(kind, STR("{CHECK")))
 		TRY(print_check(&p, id, number, &text));
+	else if (str_eq(kind, STR("{BOUND")) || str_eq(kind, STR("{PARTITION")))
+		TRY(gw_partition_expr(&p, id, kind.p[1] == 'P', &text));
 	else if (str_eq(kind, STR("{KEYS")) || str_eq(kind, STR("{PREDICATE")))
 		TRY(print_of_index(&p, id, kind.p[1] == 'P', &text));
 	if (text.len)

@@ -50,7 +50,7 @@ static const struct gw_relation relations[] = {
 		 "relisshared THEN 'pg_global' END AS tablespace, relhasindex "
 		 "AS hasindexes, relhasrules AS hasrules, relhastriggers AS "
 		 "hastriggers, relrowsecurity AS rowsecurity " CLASSES
-		 " WHERE relkind = 'r'"},
+		 " WHERE relkind IN ('r', 'p')"},
     {.oid = 12028,
 	.name = "pg_views",
 	.columns = "schemaname name, viewname name, viewowner name, definition "

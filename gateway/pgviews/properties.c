@@ -127,15 +127,6 @@ BODY(replica_identity_index)
 	return NULL;
 }
 
-/* No relation is partitioned or a partition. */
-SET_OPEN(no_partitions)
-{
-	UNUSED(args);
-	UNUSED(n);
-	*state = gw_row_list_new(ctx->arena, 1);
-	return NULL;
-}
-
 /* The two built-in tablespaces have no directory of their own. */
 BODY(tablespace_location)
 {
@@ -322,16 +313,6 @@ static const struct ex_func funcs[] = {
 	FN_COLUMNS({"word", EX_TEXT, -1}, {"catcode", EX_CHAR, -1},
 	    {"barelabel", EX_BOOL, -1}, {"catdesc", EX_TEXT, -1},
 	    {"baredesc", EX_TEXT, -1})},
-    {GW_SET_FUNCTION(
-	 3425, "pg_partition_ancestors", no_partitions, CLASS, CLASS),
-	FN_COLUMNS({"relid", CLASS, -1})},
-    {GW_SET_FUNCTION(
-	 3423, "pg_partition_tree", no_partitions, EX_RECORD, CLASS),
-	FN_COLUMNS({"relid", CLASS, -1}, {"parentrelid", CLASS, -1},
-	    {"isleaf", EX_BOOL, -1}, {"level", EX_INT4, -1})},
-    ABSENT(3424, "pg_partition_root", CLASS, CLASS),
-    ABSENT(3352, "pg_get_partkeydef", EX_TEXT, EX_OID),
-    ABSENT(3408, "pg_get_partition_constraintdef", EX_TEXT, EX_OID),
     ABSENT(3415, "pg_get_statisticsobjdef", EX_TEXT, EX_OID),
     ABSENT(6174, "pg_get_statisticsobjdef_columns", EX_TEXT, EX_OID),
     ABSENT(6173, "pg_get_statisticsobjdef_expressions", EX_TEXT_ARRAY, EX_OID),

@@ -15,7 +15,11 @@ gw_txn_needs_block(const struct sql_stmt *stmt)
 {
 	switch (stmt->kind) {
 	case SQL_STMT_CREATE_TABLE:
-		return stmt->u.create_table->as != NULL;
+		return stmt->u.create_table->as ||
+		       stmt->u.create_table->partition_by ||
+		       stmt->u.create_table->partition_of;
+	case SQL_STMT_ALTER_TABLE:
+		return stmt->u.alter_table.cmds[0].kind == SQL_ALTER_ATTACH;
 	case SQL_STMT_CREATE_SCHEMA:
 		return stmt->u.create_schema.n_elements > 0;
 	case SQL_STMT_REFRESH:

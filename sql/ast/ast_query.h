@@ -294,6 +294,7 @@ struct sql_merge {
 	struct sql_with *with;
 	struct sql_name table;
 	const char *alias;
+	bool only;
 	struct sql_from *source;
 	struct sql_expr *on;
 	struct sql_when *whens;

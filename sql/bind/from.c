@@ -4,6 +4,7 @@
 #include "sql/bind/privilege.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/view.h"
+#include "sql/partition/tree.h"
 #include "sql/rewrite/policy.h"
 
 /* ---- relations ---- */
@@ -311,6 +312,8 @@ sql_bind_from_item(struct sql_bind *b, struct sql_scope *s,
 	default:
 		return sql_bind_join(b, s, f, out);
 	}
+	if (f->kind == SQL_FROM_TABLE && !f->u.table.only)
+		TRY(sql_part_expand(b, r));
 	TRY(apply_alias(b, r, &f->alias));
 	*out = sql_leaf_of(b, r);
 	return add_named(b, s->query, r, f->position);

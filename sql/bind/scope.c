@@ -4,6 +4,7 @@
 #include "sql/bind/stored.h"
 #include "sql/bind/system_column.h"
 #include "sql/bind/trace.h"
+#include "sql/partition/tree.h"
 #include "sql/routine/resolve.h"
 
 bool
@@ -398,6 +399,8 @@ system_column(struct sql_ectx *c, const struct found *f, const char *name,
 	struct expr **args = NEW_N(b->arena, struct expr *, 2), *e;
 
 	TRY(sql_system_column(b, f->item->rel, name, position, &e));
+	if (f->item->rel->table && f->item->rel->table->partitioning.strategy)
+		TRY(sql_part_tableoid(b, f->scope->query, f->item->rel, &e));
 	sql_need_column(f->item->rel->need, 0, CL_SELECT);
 	if (f->item->nullable) {
 		args[0] = has_row(b, f->scope->query, f->item);

@@ -1,6 +1,7 @@
 /* Binds MERGE. */
 #include "sql/bind/change.h"
 #include "sql/bind/privilege.h"
+#include "sql/partition/tree.h"
 #include "sql/rewrite/row_check.h"
 
 static struct err *
@@ -97,6 +98,8 @@ sql_bind_merge(
 	TRY(sql_with_open(b, s->with));
 	TRY(check_reachable(b, s));
 	TRY(sql_bind_target(b, SQL_STMT_MERGE, &s->table, s->alias, out));
+	if (!s->only || (*out)->views)
+		TRY(sql_part_expand(b, (*out)->query->rels[0]));
 	scope.query = (*out)->query;
 	(*out)->joining = j;
 	j->repeats = true;

@@ -3,6 +3,7 @@
 #include "sql/bind/privilege.h"
 #include "sql/constraint/foreign.h"
 #include "sql/constraint/unique.h"
+#include "sql/partition/tree.h"
 #include "sql/rewrite/row_check.h"
 #include "sql/rewrite/target.h"
 
@@ -50,6 +51,7 @@ needed_columns(struct sql_bind *b, const struct sql_change *ch,
 		mark_columns(ch->returning[i].expr, used);
 	for (uint32_t i = 0; i < t->n_columns; i++)
 		used[i] |=
+		    t->partitioning.strategy ||
 		    sql_unique_needs(b->env->catalog, t, t->columns[i].id) ||
 		    sql_foreign_needs(b->env->catalog, t, t->columns[i].id);
 	return used;
@@ -217,6 +219,8 @@ join_if_needed(struct sql_bind *b, struct sql_change *ch,
 
 	for (uint32_t i = 0; i < where.n; i++)
 		joins = joins || may_become_join(where.items[i]);
+	/* Only a join tells the partition of each row. */
+	joins |= ch->query->rels[0]->partitions && !ch->current_of;
 	if (!joins || sql_change_is_instead(ch))
 		return;
 	ch->joining = NEW(b->arena, struct sql_joining);
@@ -243,6 +247,8 @@ bind_rows(struct sql_ectx *c, const struct sql_update *s,
 	if (s->current_of && (*out)->views)
 		return ERR(b->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "WHERE CURRENT OF on a view is not implemented");
+	if (!s->only || (*out)->views)
+		TRY(sql_part_expand(b, (*out)->query->rels[0]));
 	(*out)->current_of = s->current_of;
 	c->scope->query = (*out)->query;
 	TRY(sql_bind_from(b, c->scope, s->from, s->n_from));
@@ -274,6 +280,7 @@ sql_bind_delete(
 	struct sql_update rows = {.with = s->with,
 	    .table = s->table,
 	    .alias = s->alias,
+	    .only = s->only,
 	    .from = s->from,
 	    .n_from = s->n_from,
 	    .where = s->where,

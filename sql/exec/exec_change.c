@@ -10,6 +10,7 @@
 #include "sql/exec/exec_check.h"
 #include "sql/exec/modify.h"
 #include "sql/exec/store.h"
+#include "sql/route/route.h"
 
 /* PostgreSQL shows no more of a value in "Failing row contains". */
 #define SHOWN_MAX 64
@@ -179,7 +180,8 @@ sql_check_not_null(
 			return not_null_error(x, t, i, vals);
 	}
 	TRY(sql_check_conditions(x, t, vals, &violated));
-	return violated ? check_error(x, t, violated, vals) : NULL;
+	return violated ? check_error(x, t, violated, vals)
+			: sql_check_partition(x, t, vals);
 }
 
 static uint32_t
@@ -285,6 +287,8 @@ sql_check_update(struct sql_exec *x, const struct sql_change *ch,
 {
 	size_t size;
 
+	if (ch->table->partitioning.strategy)
+		return sql_route_update(x, ch, a, e);
 	TRY(sql_compute_generated(x, ch->table, a, e->next));
 	TRY(sql_check_policies(x, ch, SQL_CHECK_UPDATED, a, e->next));
 	TRY(sql_check_not_null(x, ch->table, e->next));

@@ -2,6 +2,7 @@
 #include "base/map.h"
 #include "sql/exec/exec_check.h"
 #include "sql/exec/modify.h"
+#include "sql/route/route.h"
 #include "sql/trigger/fire.h"
 
 /* DO UPDATE: what becomes of the row that is there; *wanted false when WHERE
@@ -31,6 +32,7 @@ update_row(struct sql_batch *b, struct sql_edit *v, bool *wanted)
 	TRY(sql_apply_set(&ctx, ch, b->set, v));
 	TRY(sql_fire_before_row(
 	    b->on_update, b->arena, v->old, v->next, wanted));
+	TRY(sql_route_triggers(x, ch, b->arena, v, wanted));
 	if (!*wanted) {
 		v->next = v->old;
 		return NULL;
@@ -49,15 +51,14 @@ static const struct sql_scan_req to_see = {
 static const struct sql_scan_req to_stay = {
     .lock = SQL_ROW_KEY_SHARE, .lock_wait = SQL_ROW_PEEK, .always = true};
 
-/* Rows that the proposed ones meet, by the keys that ON CONFLICT is about. */
-static struct err *
-find_met(struct sql_batch *b, struct sql_edit **es, uint32_t n,
-    const struct sql_scan_req *how)
+struct err *
+sql_find_met(struct sql_exec *x, const struct cl_table *t, struct arena *a,
+    struct sql_edit **es, uint32_t n, const struct sql_scan_req *how)
 {
-	const struct sql_arbiters *on = &b->ch->arbiters;
-	struct sql_unique_row *rows = NEW_N(b->arena, struct sql_unique_row, n);
-	struct sql_edit **met = NEW_N(b->arena, struct sql_edit *, n + 1);
-	struct str *owners = NEW_N(b->arena, struct str, n + 1);
+	const struct sql_arbiters *on = es[0]->on;
+	struct sql_unique_row *rows = NEW_N(a, struct sql_unique_row, n);
+	struct sql_edit **met = NEW_N(a, struct sql_edit *, n + 1);
+	struct str *owners = NEW_N(a, struct str, n + 1);
 	const struct sql_unique *u;
 	uint32_t k = 0;
 
@@ -66,15 +67,16 @@ find_met(struct sql_batch *b, struct sql_edit **es, uint32_t n,
 		es[i]->key = es[i]->next_key = es[i]->given_key;
 		es[i]->next = es[i]->given;
 	}
+	if (t->partitioning.strategy)
+		return sql_route_find_met(x, t, a, es, n, how);
 	if (on->all || on->pkey)
-		TRY(sql_read_edits(b->x, b->table, b->arena, es, n, how));
-	TRY(sql_unique_of(b->x, b->table, &u));
+		TRY(sql_read_edits(x, t, a, es, n, how));
+	TRY(sql_unique_of(x, t, &u));
 	for (uint32_t i = 0; i < n; i++)
 		rows[i] = (struct sql_unique_row){
 		    .vals = es[i]->old ? NULL : es[i]->given,
 		    .key = es[i]->key};
-	TRY(sql_unique_owners(
-	    u, b->x->src, b->arena, on, rows, n, how, owners));
+	TRY(sql_unique_owners(u, x->src, a, on, rows, n, how, owners));
 	for (uint32_t i = 0; i < n; i++) {
 		if (!owners[i].len)
 			continue;
@@ -84,7 +86,7 @@ find_met(struct sql_batch *b, struct sql_edit **es, uint32_t n,
 		if (es[i]->upsert)
 			met[k++] = es[i];
 	}
-	return sql_read_edits(b->x, b->table, b->arena, met, k, how);
+	return sql_read_edits(x, t, a, met, k, how);
 }
 
 static struct err *
@@ -94,12 +96,14 @@ find_conflicts(struct sql_batch *b, struct sql_edit **es, uint32_t n)
 	uint32_t k = 0;
 
 	if (b->ch->conflict == SQL_DO_UPDATE)
-		return find_met(b, es, n, &to_update);
-	TRY(find_met(b, es, n, &to_see));
+		return sql_find_met(
+		    b->x, b->table, b->arena, es, n, &to_update);
+	TRY(sql_find_met(b->x, b->table, b->arena, es, n, &to_see));
 	for (uint32_t i = 0; i < n; i++)
 		if (es[i]->old)
 			met[k++] = es[i];
-	return k ? find_met(b, met, k, &to_stay) : NULL;
+	return k ? sql_find_met(b->x, b->table, b->arena, met, k, &to_stay)
+		 : NULL;
 }
 
 struct err *

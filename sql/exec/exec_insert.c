@@ -5,6 +5,7 @@
 #include "sql/exec/exec_check.h"
 #include "sql/exec/modify.h"
 #include "sql/exec/store.h"
+#include "sql/route/route.h"
 #include "sql/trigger/fire.h"
 
 void
@@ -159,6 +160,8 @@ sql_check_insert(struct sql_exec *x, const struct sql_change *ch,
 	const struct cl_table *t = ch->table;
 	size_t bytes;
 
+	if (t->partitioning.strategy)
+		return sql_route_insert(x, ch, a, e);
 	fill_hidden(x, t, e->next);
 	TRY(sql_compute_generated(x, t, a, e->next));
 	TRY(sql_check_policies(x, ch, SQL_CHECK_INSERTED, a, e->next));
@@ -181,14 +184,17 @@ add_row(struct sql_batch *b, const struct val *given)
 	bool keep;
 
 	TRY(sql_fire_before_row(b->on_insert, b->arena, NULL, vals, &keep));
+	TRY(sql_route_triggers(b->x, b->ch, b->arena, &e, &keep));
 	if (!keep)
 		return arena_bytes(b->arena) >= b->bytes_max
 			   ? write_batch(b, false)
 			   : NULL;
 	TRY(sql_check_insert(b->x, b->ch, &b->indexes, b->arena, &e));
 	key = e.key;
-	/* A sample replaces an earlier one of the same time. */
-	if (b->ch->conflict == SQL_DO_ERROR && !b->table->series.window_us) {
+	/* A sample replaces an earlier one of the same time. The keys of
+	 * partitions are compared when they are written. */
+	if (b->ch->conflict == SQL_DO_ERROR && !b->table->series.window_us &&
+	    !b->table->partitioning.strategy) {
 		if (map_get(b->keys, key))
 			return sql_duplicate_error(
 			    b->x->arena, b->x->env, b->table, vals);

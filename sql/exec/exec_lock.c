@@ -10,6 +10,7 @@
 #include "base/map.h"
 #include "sql/exec/modify.h"
 #include "sql/exec/store.h"
+#include "sql/route/route.h"
 
 /* A table whose rows are locked. */
 struct locked {
@@ -94,7 +95,6 @@ take_over(const struct lock *l, const struct locked *t,
 static struct err *
 lock_table(struct lock *l, const struct locked *t)
 {
-	struct sql_source *src = l->node.x->src;
 	struct sql_row *now = NEW_N(l->arena, struct sql_row, l->n + 1);
 	struct str *keys = NEW_N(l->arena, struct str, l->n + 1);
 	bool *found = NEW_N(l->arena, bool, l->n + 1);
@@ -116,7 +116,8 @@ lock_table(struct lock *l, const struct locked *t)
 		keys[n++] = key;
 	}
 	if (n)
-		TRY(src->ops->get(src, l->arena, &t->req, keys, n, now, found));
+		TRY(sql_get_rows(
+		    l->node.x, l->arena, &t->req, keys, n, now, found));
 	for (uint32_t i = 0; i < l->n; i++) {
 		if (l->rows[i].vals && !found[which[i]])
 			l->rows[i].vals = NULL;

@@ -10,6 +10,7 @@
 #include "sql/exec/exec_check.h"
 #include "sql/exec/modify.h"
 #include "sql/exec/store.h"
+#include "sql/route/route.h"
 #include "sql/trigger/fire.h"
 
 /* In the order in which BEFORE STATEMENT triggers fire. */
@@ -122,6 +123,7 @@ make_edit(struct modify *m, struct item *it)
 		TRY(sql_apply_set(&ctx, a->change, action->set, e));
 	TRY(sql_fire_before_row(
 	    action->triggers, m->arena, e->old, e->next, &keep));
+	TRY(sql_route_triggers(m->node.x, action->change, m->arena, e, &keep));
 	if (!keep)
 		it->action = NULL;
 	if (!keep || a->kind == SQL_ACTION_DELETE)
@@ -479,6 +481,9 @@ sql_modify_node(
 	}
 	for (size_t i = 0; i < N_EVENTS; i++)
 		TRY(open_triggers(m, events[i], &m->triggers[i]));
+	/* A partition may have keys of its own. */
+	m->one_batch |=
+	    ch->table->partitioning.strategy && ch->kind != SQL_STMT_DELETE;
 	/* A subquery of SET must not see the batches before. */
 	m->one_batch |=
 	    x->src && x->src->bit_by_bit && sql_also_reads(x, ch->table);

@@ -9,6 +9,7 @@
 #include "sql/exec/modify.h"
 #include "sql/exec/pushdown.h"
 #include "sql/plan/plan_int.h"
+#include "sql/route/route.h"
 
 /* Keys per call of the source: one batch of a lookup join. */
 #define POINTS_BATCH 1024u
@@ -664,6 +665,8 @@ struct err *
 sql_scan_node(struct sql_exec *x, const struct sql_query *q, struct sql_rel *r,
     struct sql_conjs *conjs, struct val *flat, struct sql_node **out)
 {
+	if (r->partitions)
+		return sql_append_node(x, q, r, conjs, flat, out);
 	return plan_scan(scan_new(x, r, flat, out), q, conjs, false);
 }
 

@@ -26,7 +26,8 @@ sql_also_reads(const struct sql_exec *x, const struct cl_table *t)
 {
 	struct map *tables = x->plan->nested.tables;
 
-	return tables && map_get(tables, MAP_KEY(&t->id));
+	return tables &&
+	       (t->partitioning.strategy || map_get(tables, MAP_KEY(&t->id)));
 }
 
 /* Anything but a column may fail, or read the table, and so must come before

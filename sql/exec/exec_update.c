@@ -11,6 +11,7 @@
 #include "sql/bind/check.h"
 #include "sql/change/column_expr.h"
 #include "sql/exec/modify.h"
+#include "sql/route/route.h"
 #include "sql/trigger/fire.h"
 
 struct update {
@@ -58,6 +59,7 @@ set_row(struct update *u, struct sql_edit *v, bool *keep)
 		TRY(sql_apply_set(&ctx, u->ch, u->set, v));
 	}
 	TRY(sql_fire_before_row(u->triggers, u->arena, v->old, v->next, keep));
+	TRY(sql_route_triggers(u->node.x, u->ch, u->arena, v, keep));
 	if (u->is_delete || !*keep)
 		return NULL;
 	return sql_check_update(u->node.x, u->ch, &u->indexes, u->arena, v);
@@ -261,6 +263,10 @@ may_send(struct sql_exec *x, const struct sql_change *ch)
 {
 	const struct sql_source_ops *ops = x->src->ops;
 
+	/* The leader knows no partition bounds. */
+	if (ch->table->partitioning.strategy ||
+	    (ch->table->partitioning.parent && ch->kind != SQL_STMT_DELETE))
+		return false;
 	return ops->changes_rows && !ch->key_set && !ch->row_checks &&
 	       !x->env->no_pushdown && !x->plan->explain &&
 	       sql_change_ends_writes(x) &&

@@ -5,6 +5,7 @@
 #include "expr/table.h"
 #include "sql/exec/modify.h"
 #include "sql/exec/ties_int.h"
+#include "sql/route/route.h"
 #include "sql/trigger/fire.h"
 
 /* ---- rows as they are now ---- */
@@ -50,7 +51,7 @@ sql_read_edits(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 	for (uint32_t i = 0; i < n; i++)
 		keys[i] = es[i]->key;
 	whole_row_req(a, t, how, &req, &at);
-	TRY(x->src->ops->get(x->src, a, &req, keys, n, rows, found));
+	TRY(sql_get_rows(x, a, &req, keys, n, rows, found));
 	for (uint32_t i = 0; i < n; i++) {
 		es[i]->old = NULL;
 		if (!found[i])
@@ -84,7 +85,7 @@ sql_any_written(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 			stamps[k++] = es[i]->stamp;
 		}
 	if (k)
-		TRY(x->src->ops->get(x->src, a, &req, keys, k, rows, found));
+		TRY(sql_get_rows(x, a, &req, keys, k, rows, found));
 	for (uint32_t i = 0; i < k; i++)
 		if (!found[i]) {
 			keys[missing] = keys[i];
@@ -93,8 +94,7 @@ sql_any_written(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 	/* Another transaction may have deleted these instead. */
 	req = (struct sql_scan_req){.table = t, .fresh = fresh};
 	if (missing)
-		TRY(x->src->ops->get(
-		    x->src, a, &req, keys, missing, rows, found));
+		TRY(sql_get_rows(x, a, &req, keys, missing, rows, found));
 	for (uint32_t i = 0; i < missing; i++)
 		*out |= found[i] && rows[i].stamp == stamps[i];
 	return NULL;
@@ -530,6 +530,8 @@ sql_write_batch(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 {
 	const struct sql_ties *ties;
 
+	if (t->partitioning.strategy)
+		return sql_route_write(x, t, a, es, n, last);
 	TRY(sql_ties_of(x, t, &ties));
 	return x->src->bit_by_bit && ties && sql_ties_let_alone(ties, es, *n)
 		   ? sql_write_alone(x, t, a, es, n)

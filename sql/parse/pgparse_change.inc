@@ -196,6 +196,7 @@ merge(struct conv *c, const MergeStmt *q)
 	const ListCell *lc;
 
 	s->with = with(c, q->withClause);
+	s->only = !q->relation->inh;
 	s->table = relation(c, q->relation);
 	if (q->relation->alias)
 		s->alias = dup(c, q->relation->alias->aliasname);

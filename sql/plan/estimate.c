@@ -2,6 +2,7 @@
 
 #include <math.h>
 
+#include "cluster/oid.h"
 #include "sql/plan/plan_int.h"
 
 #define ROWS_UNKNOWN    1000.0 /* the source has no row counts */
@@ -17,8 +18,18 @@
 double
 sql_table_rows(struct sql_exec *x, const struct cl_table *t)
 {
+	const struct cl_table *part;
+	double rows = 0;
+	size_t at = 0;
+
 	if (!x->src || !x->src->ops->table_rows)
 		return ROWS_UNKNOWN;
+	while (
+	    t->partitioning.strategy &&
+	    (part = cl_partition_each(x->env->catalog, cl_table_oid(t), &at)))
+		rows += sql_table_rows(x, part);
+	if (rows > 0)
+		return rows;
 	return fmax(1, (double)x->src->ops->table_rows(x->src, t));
 }
 

@@ -8,8 +8,8 @@
 bool
 sql_can_push(struct sql_exec *x, const struct sql_rel *r)
 {
-	return r->kind == SQL_REL_TABLE && !r->lock && !x->env->no_pushdown &&
-	       x->src && x->src->ops->runs_programs &&
+	return r->kind == SQL_REL_TABLE && !r->lock && !r->partitions &&
+	       !x->env->no_pushdown && x->src && x->src->ops->runs_programs &&
 	       x->src->ops->runs_programs(x->src, r->table);
 }
 

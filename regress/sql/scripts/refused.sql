@@ -1,7 +1,5 @@
 -- skaidb: clauses of definitions that PostgreSQL has and that are not there yet: each is named, and nothing is made
 create table t () inherits (u);
-create table t (a int) partition by range (a);
-create table t partition of u default;
 create table t of u;
 create table t (a int, exclude using gist (a with =));
 create table t (primary key (a) deferrable);

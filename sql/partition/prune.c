@@ -1,0 +1,311 @@
+/* Partition pruning. The conditions are folded, so parameters and the values of
+ * outer rows are constants. A condition that is not understood excludes no
+ * partition. */
+#include "expr/op.h"
+#include "sql/partition/tree.h"
+
+#define DEPTH_MAX 16 /* of AND and OR */
+
+struct pruning {
+	struct arena *arena;
+	const struct sql_part_node *node;
+	struct expr *keys[SQL_PART_KEY_MAX]; /* NULL: not in the conditions */
+};
+
+/* key[column] op value; IS NULL is `= NULL` and IS NOT NULL is `<> NULL`. */
+struct atom {
+	uint32_t column;
+	const char *op;
+	struct val value;
+};
+
+/* ---- reading conditions ---- */
+
+static bool
+is_integer(uint32_t type)
+{
+	return type == EX_INT2 || type == EX_INT4 || type == EX_INT8;
+}
+
+static bool
+is_text(uint32_t type)
+{
+	return type == EX_TEXT || type == EX_VARCHAR;
+}
+
+static bool
+same_order(uint32_t x, uint32_t y)
+{
+	return x == y || (is_integer(x) && is_integer(y)) ||
+	       (is_text(x) && is_text(y));
+}
+
+/* Whether e only widens an integer, or turns varchar into text. */
+static bool
+is_lossless_cast(const struct expr *e)
+{
+	const struct ex_func *cast;
+
+	if (e->node == EX_TYPMOD)
+		return e->typmod < 0 && is_text(e->type) &&
+		       is_text(e->args[0]->type);
+	return e->node == EX_CALL && e->n_args == 1 &&
+	       same_order(e->type, e->args[0]->type) &&
+	       ex_find_cast(e->args[0]->type, e->type, EX_IMPLICIT, &cast) &&
+	       cast == e->u.func;
+}
+
+static bool
+is_key(const struct pruning *p, const struct expr *e, uint32_t *column)
+{
+	for (*column = 0; *column < p->node->key.n; ++*column)
+		if (p->keys[*column] && ex_equal(p->keys[*column], e))
+			return true;
+	return is_lossless_cast(e) && is_key(p, e->args[0], column);
+}
+
+static bool
+is_value_for(const struct expr *e, const struct expr *key)
+{
+	return e->node == EX_CONST && same_order(e->type, key->type);
+}
+
+static bool
+read_comparison(const struct pruning *p, const struct expr *e, struct atom *out)
+{
+	static const char *const ops[][2] = {{"=", "="}, {"<>", "<>"},
+	    {"<", ">"}, {"<=", ">="}, {">", "<"}, {">=", "<="}};
+	const struct ex_op *op = e->n_args == 2 ? ex_op_of(e->u.func) : NULL;
+	bool flip = op && e->args[0]->node == EX_CONST;
+
+	if (!op || !is_key(p, e->args[flip], &out->column) ||
+	    !is_value_for(e->args[!flip], e->args[flip]) ||
+	    e->args[!flip]->u.con.null)
+		return false;
+	out->value = e->args[!flip]->u.con;
+	for (size_t i = 0; i < sizeof ops / sizeof *ops; i++)
+		if (strcmp(op->name, ops[i][0]) == 0)
+			out->op = ops[i][flip];
+	return out->op != NULL;
+}
+
+static bool
+read_atom(const struct pruning *p, const struct expr *e, struct atom *out)
+{
+	*out = (struct atom){.op = "=", .value = val_bool(true)};
+	if (is_key(p, e, &out->column))
+		return true;
+	switch (e->node) {
+	case EX_CALL:
+		out->op = NULL;
+		return read_comparison(p, e, out);
+	case EX_IS_NULL:
+	case EX_IS_NOT_NULL:
+		out->op = e->node == EX_IS_NULL ? "=" : "<>";
+		out->value = val_null(e->args[0]->type);
+		break;
+	case EX_NOT:
+	case EX_IS_FALSE:
+	case EX_IS_TRUE:
+		out->value = val_bool(e->node == EX_IS_TRUE);
+		break;
+	default:
+		return false;
+	}
+	return is_key(p, e->args[0], &out->column);
+}
+
+/* ---- the partitions that one condition leaves ---- */
+
+static bool
+holds(const char *op, int order)
+{
+	return strchr(op, order < 0 ? '<' : order > 0 ? '>' : '=') != NULL;
+}
+
+static int
+compare_end(const struct sql_part_datum *end, struct val v)
+{
+	return end->infinite ? end->infinite : sql_part_compare(end->order, v);
+}
+
+/* The atom is about the first key column. */
+static bool
+may_match(const struct sql_part_bound *b, const struct atom *t)
+{
+	int low, high;
+
+	if (b->strategy == 'l') {
+		for (uint32_t i = 0; i < b->n; i++)
+			if (!b->from[i].order.null &&
+			    holds(t->op,
+				sql_part_compare(b->from[i].order, t->value)))
+				return true;
+		return false;
+	}
+	if (b->strategy != 'r' || strcmp(t->op, "<>") == 0)
+		return true;
+	if (t->value.null)
+		return false;
+	low = compare_end(b->from, t->value);
+	high = compare_end(b->to, t->value);
+	if (t->op[0] == '<')
+		return holds(t->op, low);
+	/* The upper end excludes its first value only if it has no other. */
+	if (high == 0 && (b->n == 1 || strcmp(t->op, ">") == 0))
+		return false;
+	return high >= 0 && (t->op[0] == '>' || low <= 0);
+}
+
+static bool *
+new_set(const struct pruning *p)
+{
+	/* The extra entry stands for "no partition". */
+	return NEW_N(p->arena, bool, p->node->n_children + 1);
+}
+
+static void
+add_matches(const struct pruning *p, const struct atom *t, bool *set)
+{
+	const struct sql_part_node *node = p->node;
+
+	if (node->key.n == 1 && t->op[0] == '=') {
+		set[sql_part_find(p->arena, node, &t->value)] = true;
+		return;
+	}
+	for (uint32_t i = 0; i < node->n_children; i++)
+		set[i] |= t->column || may_match(&node->children[i]->bound, t);
+}
+
+static bool *
+matches_of_list(const struct pruning *p, const struct expr *e)
+{
+	struct atom t = {.op = "="};
+	bool *set = new_set(p);
+
+	if (!is_key(p, e->args[0], &t.column))
+		return NULL;
+	for (uint32_t i = 1; i < e->n_args; i++) {
+		if (!is_value_for(e->args[i], e->args[0]))
+			return NULL;
+		t.value = e->args[i]->u.con;
+		if (!t.value.null)
+			add_matches(p, &t, set);
+	}
+	return set;
+}
+
+static bool *matches_of_all(
+    const struct pruning *p, struct expr *const *es, uint32_t n, int depth);
+
+/* NULL stands for all partitions. */
+static bool *
+matches_of(const struct pruning *p, const struct expr *e, int depth)
+{
+	struct atom t;
+	bool *set;
+
+	if (e->node == EX_AND && depth < DEPTH_MAX)
+		return matches_of_all(p, e->args, e->n_args, depth + 1);
+	if (e->node == EX_IN)
+		return matches_of_list(p, e);
+	set = new_set(p);
+	if (e->node == EX_CONST)
+		return e->u.con.null || !e->u.con.u.b ? set : NULL;
+	if (read_atom(p, e, &t)) {
+		add_matches(p, &t, set);
+		return set;
+	}
+	if (e->node != EX_OR || depth == DEPTH_MAX)
+		return NULL;
+	for (uint32_t i = 0; i < e->n_args; i++) {
+		const bool *arm = matches_of(p, e->args[i], depth + 1);
+
+		if (!arm)
+			return NULL;
+		for (uint32_t k = 0; k < p->node->n_children; k++)
+			set[k] |= arm[k];
+	}
+	return set;
+}
+
+/* Whether range partitions without gaps hold all values between two atoms. */
+static bool
+is_covered(
+    const struct pruning *p, const struct atom *low, const struct atom *high)
+{
+	const struct sql_part_node *node = p->node;
+	uint32_t i = low->op ? sql_part_find(p->arena, node, &low->value) : 0;
+
+	if (i >= node->n_bounded || (!low->op && !high->op) ||
+	    (!low->op && !node->children[0]->bound.from->infinite))
+		return false;
+	for (;; i++) {
+		const struct sql_part_datum *end = node->children[i]->bound.to;
+
+		if (end->infinite ||
+		    (high->op &&
+			compare_end(end, high->value) >= (high->op[1] == '=')))
+			return true;
+		if (i + 1 == node->n_bounded ||
+		    sql_part_compare_ends(
+			end, node->children[i + 1]->bound.from, 1))
+			return false;
+	}
+}
+
+static bool *
+matches_of_all(
+    const struct pruning *p, struct expr *const *es, uint32_t n, int depth)
+{
+	const struct sql_part_node *node = p->node;
+	struct val *point = NEW_N(p->arena, struct val, node->key.n);
+	uint64_t known = 0;
+	bool *set = new_set(p);
+	struct atom t, low = {0}, high = {0};
+
+	for (uint32_t i = 0; i < n; i++) {
+		if (!read_atom(p, es[i], &t) || strcmp(t.op, "<>") == 0)
+			continue;
+		if (t.op[0] != '=') {
+			*(t.op[0] == '>' ? &low : &high) = t;
+			continue;
+		}
+		point[t.column] = t.value;
+		known |= UINT64_C(1) << t.column;
+	}
+	if (known + 1 == UINT64_C(1) << node->key.n)
+		set[sql_part_find(p->arena, node, point)] = true;
+	else
+		memset(set, true, node->n_children);
+	if (node->key.strategy == 'r' && node->key.n == 1 &&
+	    is_covered(p, &low, &high))
+		set[node->n_bounded] = false;
+	for (uint32_t i = 0; i < n; i++) {
+		const bool *one = matches_of(p, es[i], depth);
+
+		for (uint32_t k = 0; one && k < node->n_children; k++)
+			set[k] &= one[k];
+	}
+	return set;
+}
+
+static bool
+is_unread(const struct expr *e, void *arg)
+{
+	return e->node == EX_COLUMN && !(*(struct expr *const **)arg)[e->u.col];
+}
+
+const bool *
+sql_part_prune(struct arena *a, const struct sql_part_node *node,
+    struct expr *const *columns, struct expr *const *conditions, uint32_t n)
+{
+	const struct ex_ctx ctx = {.arena = a, .env = &ex_env_default};
+	struct pruning p = {.arena = a, .node = node};
+
+	for (uint32_t i = 0; i < node->key.n; i++)
+		if (!sql_expr_any(node->key.orders[i], is_unread, &columns))
+			p.keys[i] = ex_fold(&ctx,
+			    sql_substitute(a, node->key.orders[i], columns));
+	return matches_of_all(&p, conditions, n, 0);
+}

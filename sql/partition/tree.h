@@ -1,0 +1,142 @@
+/* The keys and bounds of partitioned tables, and the search for a row's
+ * partition (doc/internals/partitioning.md). */
+#ifndef SQL_PARTITION_TREE_H
+#define SQL_PARTITION_TREE_H
+
+#include "sql/ast/ast_partition.h"
+#include "sql/bind/bind_int.h"
+
+#define SQL_PART_KEY_MAX   32u
+#define SQL_PART_DEPTH_MAX 32u /* levels of partitioned tables */
+
+struct sql_part_key {
+	char strategy;
+	uint32_t n;
+	const struct sql_expr *const *written;
+	struct expr **values;
+	struct expr **orders; /* `values`, or their collation keys */
+	uint32_t *columns;    /* ids in its own table; 0 for an expression */
+};
+
+struct sql_part_datum {
+	int infinite; /* -1: MINVALUE; 1: MAXVALUE */
+	struct val value, order;
+};
+
+struct sql_part_bound {
+	char strategy; /* 0: DEFAULT */
+	/* LIST: n values in `from`. RANGE: n columns in each. */
+	uint32_t n;
+	struct sql_part_datum *from, *to;
+	uint32_t modulus, remainder;
+};
+
+/* One value of a LIST bound. */
+struct sql_part_value {
+	struct val order;
+	uint32_t child;
+};
+
+/* A table of a partition tree. All keys of a tree compute over the rows of one
+ * table, its layout. */
+struct sql_part_node {
+	const struct cl_table *table;
+	struct sql_part_bound bound;
+	struct sql_part_key key; /* strategy 0: a leaf */
+	/* In the order of their bounds; the default partition is the last. */
+	struct sql_part_node **children;
+	uint32_t n_children, n_bounded;
+	struct sql_part_value *values; /* sorted, with NULL last */
+	uint32_t n_values;
+	struct sql_part_call *tableoid; /* of a root, once it is bound */
+};
+
+/* ---- key.c ---- */
+
+/* Checks PARTITION BY for a table with the columns of t. */
+struct err *sql_part_key_define(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, const struct sql_partition_by *by,
+    struct cl_partitioning *out);
+/* Binds the key of t over the columns of the same names in `layout`. */
+struct err *sql_part_key_bind(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, const struct cl_table *layout,
+    struct sql_part_key *out);
+/* Whether the key of t, if it has one, reads the column. */
+bool sql_part_key_reads(
+    struct arena *a, const struct cl_table *t, const char *column);
+/* The name of key column i, or the text of its expression. */
+const char *sql_part_key_name(
+    struct arena *a, const struct sql_part_key *key, uint32_t i);
+
+/* ---- bound.c ---- */
+
+/* Evaluates FOR VALUES. */
+struct err *sql_part_bound_define(struct arena *a, const struct sql_env *env,
+    const struct sql_part_key *key, const struct sql_for_values *values,
+    struct sql_part_bound *out);
+const struct cl_stored_sql *sql_part_bound_encode(
+    struct arena *a, const struct sql_part_bound *bound);
+struct err *sql_part_bound_decode(struct arena *a, const struct sql_env *env,
+    const struct sql_part_key *key, const struct cl_table *partition,
+    struct sql_part_bound *out);
+/* Compares two values of a key column; NULL is the greatest. */
+int sql_part_compare(struct val x, struct val y);
+/* Compares two ends of ranges. */
+int sql_part_compare_ends(
+    const struct sql_part_datum *x, const struct sql_part_datum *y, uint32_t n);
+
+/* ---- hash.c ---- */
+
+uint64_t sql_part_hash(struct arena *a, const struct val *key, uint32_t n);
+
+/* ---- tree.c ---- */
+
+/* The table that t is a partition of, or NULL. */
+const struct cl_table *sql_part_parent(
+    const struct cl_catalog *c, const struct cl_table *t);
+/* Lists t and all partitions below it, each before its own partitions. */
+const struct cl_table **sql_part_tables(struct arena *a,
+    const struct cl_catalog *c, const struct cl_table *t, uint32_t *n);
+/* Loads the key and the direct partitions of t. With `only`, which is one of
+ * them, the others are left out unless its bound depends on them. */
+struct err *sql_part_load_level(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, const struct cl_table *layout,
+    const struct cl_table *only, struct sql_part_node **out);
+/* Loads all levels below t, which is their layout. */
+struct err *sql_part_load(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, const struct sql_part_node **out);
+/* The index of the child for these values of key.orders; n_children if there
+ * is none. */
+uint32_t sql_part_find(
+    struct arena *a, const struct sql_part_node *node, const struct val *key);
+/* The child for the row of ctx, or NULL. */
+struct err *sql_part_child(const struct ex_ctx *ctx,
+    const struct sql_part_node *node, const struct sql_part_node **out);
+/* Descends as far as the row of ctx has a partition. */
+struct err *sql_part_descend(const struct ex_ctx *ctx,
+    const struct sql_part_node *root, const struct sql_part_node **out);
+/* The column of `to` that has the name of column `id` of `from`. */
+const struct cl_column *sql_part_column(
+    const struct cl_table *from, uint32_t id, const struct cl_table *to);
+
+/* ---- bind_partition.c ---- */
+
+/* Makes r include the partitions of its table, if that is partitioned. */
+struct err *sql_part_expand(struct sql_bind *b, struct sql_rel *r);
+/* Binds tableoid of a partitioned table, which follows from the row. */
+struct err *sql_part_tableoid(struct sql_bind *b, struct sql_query *q,
+    struct sql_rel *r, struct expr **out);
+/* The partition constraint of t, with those of its ancestors, over its row.
+ * *out is NULL if t is no partition. */
+struct err *sql_part_constraint(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, struct expr **out);
+
+/* ---- prune.c ---- */
+
+/* Returns which children may have rows that satisfy all n conditions.
+ * `columns` gives the expression for each column of the layout as the
+ * conditions have it, or NULL. */
+const bool *sql_part_prune(struct arena *a, const struct sql_part_node *node,
+    struct expr *const *columns, struct expr *const *conditions, uint32_t n);
+
+#endif

@@ -87,7 +87,6 @@ row_shape(
 	return NULL;
 }
 
-/* A temporary function converts the fields of a row instead. */
 static struct err *
 check_row(struct pl_frame *f, struct arena *a, uint32_t type, struct val v)
 {
@@ -97,7 +96,7 @@ check_row(struct pl_frame *f, struct arena *a, uint32_t type, struct val v)
 		return ERR(a, ERRCODE_DATATYPE_MISMATCH,
 		    "cannot return non-composite value from function returning "
 		    "composite type");
-	if (!f->in->routine || (v.type == type && type != EX_RECORD))
+	if (v.type == type && type != EX_RECORD)
 		return NULL;
 	want = given = ex_record_shape(a, v);
 	TRY(row_shape(f, a, type, &want));

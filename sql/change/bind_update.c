@@ -1,4 +1,5 @@
 /* Binds UPDATE and DELETE. */
+#include "cluster/oid.h"
 #include "sql/bind/change.h"
 #include "sql/bind/privilege.h"
 #include "sql/constraint/foreign.h"
@@ -37,8 +38,23 @@ mark_columns(const struct expr *e, bool *used)
 		sql_expr_any(e, mark_column, used);
 }
 
-/* Returns which positions of the base row `condition`, RETURNING and the
- * constraints of the target read. */
+/* Whether a trigger may read the rows that are deleted from t. A partition can
+ * have triggers of its own. */
+static bool
+may_trigger_on_delete(const struct cl_catalog *c, const struct cl_table *t)
+{
+	const struct cl_trigger *trigger;
+	size_t at = 0;
+
+	while ((trigger = cl_trigger_each(c, cl_table_oid(t), &at)))
+		if (trigger->type & CL_TRIGGER_DELETE)
+			return true;
+	at = 0;
+	return cl_partition_each(c, cl_table_oid(t), &at) != NULL;
+}
+
+/* Returns which positions of the base row `condition`, RETURNING, and the
+ * constraints and triggers of the target read. */
 static bool *
 needed_columns(struct sql_bind *b, const struct sql_change *ch,
     const struct expr *condition)
@@ -46,6 +62,8 @@ needed_columns(struct sql_bind *b, const struct sql_change *ch,
 	const struct cl_table *t = ch->table;
 	bool *used = NEW_N(b->arena, bool, ch->query->width + 1);
 
+	if (may_trigger_on_delete(b->env->catalog, t))
+		memset(used, true, t->n_columns);
 	mark_columns(condition, used);
 	for (uint32_t i = 0; i < ch->n_returning; i++)
 		mark_columns(ch->returning[i].expr, used);

@@ -83,6 +83,14 @@ END $$;
 CREATE TRIGGER c AFTER UPDATE ON dial FOR EACH ROW EXECUTE FUNCTION log_dial();
 UPDATE dial SET note = 'set';
 SELECT op, note, id FROM dial_log ORDER BY op;
+-- OLD has the columns that the DELETE itself does not read.
+CREATE FUNCTION show_old() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN RAISE NOTICE '% %', OLD.id, OLD.note; RETURN OLD; END $$;
+CREATE TRIGGER d AFTER DELETE ON gauge FOR EACH ROW EXECUTE FUNCTION show_old();
+INSERT INTO gauge VALUES (7), (8);
+DELETE FROM gauge WHERE id = 6;
+DELETE FROM gauge USING dial WHERE gauge.id = dial.id + 2;
+MERGE INTO gauge USING dial ON gauge.id = dial.id + 3 WHEN MATCHED THEN DELETE;
 
 -- Parts of variables, slices and collations.
 CREATE TYPE span AS (low int, marks int[]);
@@ -165,7 +173,7 @@ DO $$ BEGIN LOOP END LOOP; END $$;
 RESET statement_timeout;
 
 DROP TABLE gauge, dial, dial_log;
-DROP FUNCTION twice, fib, field, molt, gauges, touch, log_dial, inner_stack, outer_stack, narrow, east.side, west.side;
+DROP FUNCTION twice, fib, field, molt, gauges, touch, log_dial, show_old, inner_stack, outer_stack, narrow, east.side, west.side;
 DROP PROCEDURE divide, keep_one;
 DROP TYPE route, span;
 DROP SCHEMA east, west;

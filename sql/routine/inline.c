@@ -84,8 +84,47 @@ is_repeatable(const struct sql_bind *b, const struct expr *arg)
 {
 	return !is_larger(
 		   arg, b->inline_all ? BODY_NODES_MAX : REPEATED_NODES_MAX) &&
-	       !sql_expr_any(arg, is_costly, NULL) &&
-	       !sql_expr_returns_set(arg) && !arg->collation.id;
+	       !sql_expr_any(arg, is_costly, NULL);
+}
+
+struct uses {
+	uint32_t param, n;
+};
+
+static bool
+count_use(const struct expr *e, void *arg)
+{
+	struct uses *u = arg;
+
+	u->n += e->node == EX_PARAM && e->u.param == u->param;
+	return false;
+}
+
+static uint32_t
+n_uses(const struct expr *body, uint32_t param)
+{
+	struct uses u = {param, 0};
+
+	sql_expr_any(body, count_use, &u);
+	return u.n;
+}
+
+static bool
+takes_arguments(
+    const struct sql_bind *b, const struct expr *call, const struct expr *body)
+{
+	for (uint32_t i = 0; i < call->n_args; i++) {
+		const struct expr *arg = call->args[i];
+
+		if (sql_expr_returns_set(arg) || arg->collation.id)
+			return false;
+		if (!is_repeatable(b, arg) && n_uses(body, i + 1) != 1)
+			return false;
+		/* A domain's test has to run even if the body skips it. */
+		if (arg->domain && arg->node == EX_CALL)
+			return false;
+	}
+	return true;
 }
 
 /* Binds the body over parameters, in `inner`; NULL if that fails. */
@@ -130,12 +169,6 @@ is_lenient(const struct expr *e, void *arg)
 			 e->node != EX_TYPMOD && e->node != EX_NOT;
 }
 
-static bool
-is_param(const struct expr *e, void *arg)
-{
-	return e->node == EX_PARAM && e->u.param == *(uint32_t *)arg;
-}
-
 /* Makes `body` NULL if any argument is, unless it is so by itself. */
 static struct expr *
 make_strict(struct sql_bind *b, const struct expr *call, struct expr *body)
@@ -148,7 +181,7 @@ make_strict(struct sql_bind *b, const struct expr *call, struct expr *body)
 	for (uint32_t param = 1; param <= call->n_args; param++) {
 		struct expr *x;
 
-		if (!lenient && sql_expr_any(body, is_param, &param))
+		if (!lenient && n_uses(body, param))
 			continue;
 		x = ex_column(b->arena, 0, call->args[param - 1]->type, -1);
 		x->node = EX_PARAM;
@@ -203,9 +236,6 @@ sql_inline(struct sql_bind *b, struct expr *call)
 	if (!may_inline(b, f) || !*body.budget || b->sets_config)
 		return call;
 	--*body.budget;
-	for (uint32_t i = 0; i < call->n_args; i++)
-		if (!is_repeatable(b, call->args[i]))
-			return call;
 	tree = single_expression(b->arena, f->routine);
 	if (!tree)
 		return call;
@@ -214,7 +244,8 @@ sql_inline(struct sql_bind *b, struct expr *call)
 	e = bind_body(&inner, f, tree);
 	if (e && f->routine->strict)
 		e = make_strict(b, call, e);
-	if (!e || sql_expr_rewrite(b->arena, e, &how, &e))
+	if (!e || !takes_arguments(b, call, e) ||
+	    sql_expr_rewrite(b->arena, e, &how, &e))
 		return call;
 	adopt(b, &inner);
 	return in_place_of(b, call, e);

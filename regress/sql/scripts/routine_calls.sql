@@ -132,6 +132,12 @@ SELECT * FROM numbered ORDER BY id;
 SELECT * FROM dearer(5);
 ALTER TABLE item DROP COLUMN price;
 
+-- A star in VALUES stands for the fields of a row.
+CREATE FUNCTION add_item(i item) RETURNS void LANGUAGE sql AS $$INSERT INTO item VALUES (i.*)$$;
+SELECT add_item(ROW(4, 'pin', 1, 1));
+INSERT INTO item VALUES (5, (ROW('cap', 2)).*, DEFAULT), (6, 'lid', 3, 3);
+SELECT * FROM item WHERE id > 3 ORDER BY id;
+
 -- Temporary functions, and functions of temporary types.
 CREATE FUNCTION pg_temp.same(integer) RETURNS integer LANGUAGE sql RETURN $1;
 SELECT pg_temp.same(1);

@@ -3,6 +3,7 @@
 #include "expr/text/collation.h"
 #include "sql/ast/ast_routine.h"
 #include "sql/bind/user_value.h"
+#include "sql/routine/resolve.h"
 
 static struct err *
 ambiguous(struct arena *a, const struct sql_expr *e)
@@ -65,10 +66,14 @@ sql_bind_variable(struct sql_bind *b, const struct sql_expr *e, bool is_column,
 
 /* What e expands, if it is `variable.*` or `(x).*`; else NULL. */
 static struct sql_expr *
-starred(struct sql_expr *e)
+starred(struct sql_bind *b, struct sql_expr *e)
 {
-	if (e->kind == SQL_E_COLUMN)
-		return e->u.column.star && e->u.column.variable ? e : NULL;
+	if (e->kind == SQL_E_COLUMN && e->u.column.star) {
+		const struct sql_expr *marked =
+		    b->env->body ? sql_body_argument(b, e) : e;
+
+		return marked->u.column.variable ? e : NULL;
+	}
 	return sql_is_field_star(e) ? e->args[0] : NULL;
 }
 
@@ -115,13 +120,13 @@ sql_expand_values(
 	uint32_t i = 0, cap = 0;
 
 	*out = *row;
-	while (i < row->n && !starred(row->items[i]))
+	while (i < row->n && !starred(c->b, row->items[i]))
 		i++;
 	if (i == row->n)
 		return NULL;
 	*out = (struct sql_exprs){0};
 	for (i = 0; i < row->n; i++) {
-		struct sql_expr *whole = starred(row->items[i]);
+		struct sql_expr *whole = starred(c->b, row->items[i]);
 
 		if (whole)
 			TRY(append_fields(c, whole, out, &cap));

@@ -136,6 +136,21 @@ DELETE FROM entry WHERE id = 1;
 UPDATE entry SET id = 20 WHERE id = 2;
 SELECT * FROM detail ORDER BY id;
 
+-- OLD has the columns that the statement itself does not read.
+CREATE TABLE wide (id int PRIMARY KEY, entry int REFERENCES entry ON DELETE CASCADE, note text);
+INSERT INTO entry VALUES (30);
+INSERT INTO wide SELECT i, 30, 'n' || i FROM generate_series(1, 5) i;
+CREATE TRIGGER gone AFTER DELETE OR UPDATE ON wide FOR EACH ROW EXECUTE FUNCTION tell();
+CREATE VIEW narrow AS SELECT id FROM wide;
+DELETE FROM wide WHERE id = 1;
+DELETE FROM wide USING (VALUES (2)) s (id) WHERE wide.id = s.id;
+MERGE INTO wide USING (VALUES (3)) s (id) ON wide.id = s.id WHEN MATCHED THEN DELETE;
+UPDATE narrow SET id = 40 WHERE id = 4;
+DELETE FROM narrow WHERE id = 40;
+DELETE FROM entry WHERE id = 30;
+DROP VIEW narrow;
+DROP TABLE wide;
+
 -- Constraint triggers
 CREATE CONSTRAINT TRIGGER late AFTER INSERT ON detail DEFERRABLE INITIALLY DEFERRED
     FOR EACH ROW EXECUTE FUNCTION tell();

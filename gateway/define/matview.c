@@ -5,6 +5,7 @@
 #include "gateway/ddl/depend.h"
 #include "gateway/kv/tablelock.h"
 #include "gateway/session/identity.h"
+#include "gateway/session/txn_deferred.h"
 #include "gateway/session/txn_schema.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/user_type.h"
@@ -231,6 +232,50 @@ prepare_query(
 	return NULL;
 }
 
+/* Whether a trigger event has been deferred since the queue ended at *end,
+ * which is moved to its present end. */
+static bool
+has_new_events(struct gw_portal *p, size_t *end)
+{
+	const struct sql_deferred *queue = gw_deferred_of(p->session);
+	struct sql_deferred_reader r;
+	struct sql_deferred_check c;
+	bool found = false;
+
+	if (!queue)
+		return false;
+	sql_deferred_read(&r, p->arena, queue);
+	while (sql_deferred_next(&r, &c))
+		found |= c.kind == SQL_CHECK_TRIGGER && r.at > *end;
+	*end = r.at;
+	return found;
+}
+
+/* The owner's functions must leave nothing behind that would later run with
+ * the privileges of the caller, or change what the caller's names mean. */
+static struct err *
+fill_restricted(
+    struct gw_session *s, struct gw_portal *p, const struct cl_table *t)
+{
+	const struct gw_setting_was *settings = gw_settings_mark(s->settings);
+	uint32_t temporary = gw_temp_mark(s->temp).states;
+	struct gw_table_query q;
+	size_t events = 0;
+
+	(void)has_new_events(p, &events);
+	TRY(prepare_query(p, t, &q));
+	TRY(gw_table_query_run(p, &q, t->id));
+	gw_settings_back(s->settings, settings);
+	if (gw_temp_mark(s->temp).states == temporary &&
+	    !has_new_events(p, &events))
+		return NULL;
+	return ERR(p->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
+	    "cannot %s within security-restricted operation",
+	    gw_temp_mark(s->temp).states == temporary
+		? "fire deferred trigger"
+		: "create temporary table");
+}
+
 /* The query and the functions that it calls run as the view's owner. */
 static struct err *
 fill_as_owner(
@@ -240,15 +285,12 @@ fill_as_owner(
 	const struct sql_env caller = p->env;
 	struct ex_env *ex = arena_dup(p->arena, caller.ex, sizeof *ex);
 	uint32_t as_role = p->stmt.as_role;
-	struct gw_table_query q;
 	struct err *e;
 
 	ex->user = arena_str(p->arena, s->user);
 	p->env.ex = ex;
 	p->env.role = p->stmt.as_role = s->superuser ? 0 : s->role;
-	e = prepare_query(p, t, &q);
-	if (!e)
-		e = gw_table_query_run(p, &q, t->id);
+	e = fill_restricted(s, p, t);
 	(void)gw_identity_set_definer(s, before);
 	p->stmt.as_role = as_role;
 	p->env = caller;

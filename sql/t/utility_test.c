@@ -119,13 +119,13 @@ tables_without_columns_are_open(void)
 	CHECK(one("create temp table t (a int)", SQL_STMT_CREATE_TABLE)
 		  ->u.create_table->temporary);
 	CHECK(one("create table t (a int) partition by hash (a)",
-	    SQL_STMT_CREATE_TABLE)
-		  ->u.create_table->partition_by);
+		  SQL_STMT_CREATE_TABLE)
+		  ->u.create_table->partition_by != NULL);
 	CHECK(one("create table t () inherits (u)", SQL_STMT_CREATE_TABLE)
 		  ->u.create_table->inherits);
 	CHECK(
 	    one("create table t partition of u default", SQL_STMT_CREATE_TABLE)
-		->u.create_table->partition_of);
+		->u.create_table->partition_of != NULL);
 }
 
 static void

@@ -91,6 +91,24 @@ refresh materialized view totals;
 grant select on sale to regress_mv;
 refresh materialized view totals;
 
+-- The query leaves nothing behind in the session.
+create table calls (n int);
+create function act(what text) returns int language plpgsql as 'begin execute what; return 1; end';
+create function ignore() returns trigger language plpgsql as 'begin return null; end';
+create constraint trigger later after insert on calls initially deferred
+  for each row execute function ignore();
+create materialized view sets as select act('set search_path = public') with no data;
+create materialized view makes as select act('create temp table x (a int)') with no data;
+create materialized view defers as select act('insert into calls values (1)') with no data;
+begin;
+insert into calls values (0);
+refresh materialized view sets;
+commit;
+show search_path;
+refresh materialized view makes;
+refresh materialized view defers;
+select count(*) from calls;
+
 -- Dependencies.
 alter table sale drop column note;
 alter table sale drop column amount;

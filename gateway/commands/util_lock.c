@@ -1,5 +1,6 @@
 #include "gateway/commands/util_lock.h"
 
+#include "cluster/oid.h"
 #include "gateway/kv/tablelock.h"
 #include "gateway/session/session_locks.h"
 #include "gateway/worker/access.h"
@@ -9,7 +10,8 @@
 /* After a wait this long, another gateway may have changed the catalog. */
 #define WAITED_US 10000u
 
-/* The relations of one name: itself, and those that a view reads. */
+/* The relations of one name: itself, its partitions, and those that a view
+ * reads. */
 struct targets {
 	const struct cl_object **items;
 	uint32_t n, cap;
@@ -62,6 +64,19 @@ add_view_targets(
 	return NULL;
 }
 
+/* The privilege on a partitioned table covers its partitions. */
+static void
+add_partitions(
+    struct gw_portal *p, struct targets *t, const struct cl_object *o)
+{
+	const struct cl_catalog *c = p->env.catalog;
+	const struct cl_table *part;
+	size_t at = 0;
+
+	while ((part = cl_partition_each(c, cl_object_oid(o), &at)))
+		add_target(p->arena, t, cl_find(c, CL_TABLE, part->id));
+}
+
 static struct err *
 check_target(struct gw_portal *p, const struct cl_object *o)
 {
@@ -110,6 +125,7 @@ lock_once(struct gw_portal *p, const struct sql_name *name, uint32_t *id)
 	add_target(p->arena, &t, o);
 	for (uint32_t i = 0; i < t.n; i++) {
 		TRY(lock_target(p, t.items[i]));
+		add_partitions(p, &t, t.items[i]);
 		if (t.items[i]->kind == CL_VIEW)
 			TRY(add_view_targets(p, &t, &t.items[i]->u.view));
 	}

@@ -660,6 +660,24 @@ add_check(struct making *m, const struct cl_check *check)
 	return NULL;
 }
 
+/* A new partition may repeat a check of its parent. */
+static bool
+merges_check(struct making *m, const struct cl_check *check)
+{
+	const struct cl_check *inherited =
+	    m->ct->partition_of ? gw_checks_find(m->likes->checks,
+				      m->likes->n_checks, check->name)
+				: NULL;
+
+	if (!inherited ||
+	    !str_eq(inherited->condition.text, check->condition.text))
+		return false;
+	gw_util_notice(m->p, ERRCODE_SUCCESSFUL_COMPLETION,
+	    "merging constraint \"%.*s\" with inherited definition",
+	    STR_FMT(check->name));
+	return true;
+}
+
 static struct err *
 make_checks(struct making *m)
 {
@@ -682,7 +700,10 @@ make_checks(struct making *m)
 		if (!c->name)
 			check.name = gw_checks_name(m->a, m->t->checks,
 			    m->t->n_checks, m->t->name, column);
-		TRY(add_check(m, &check));
+		if (m->ct->partition_by)
+			TRY(gw_partition_check_inherits(m->a, m->t->name, c));
+		if (!merges_check(m, &check))
+			TRY(add_check(m, &check));
 	}
 	return NULL;
 }

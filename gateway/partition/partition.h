@@ -17,6 +17,9 @@ struct err *gw_partition_expand(struct gw_portal *p,
 /* Completes a definition with PARTITION BY or PARTITION OF. */
 struct err *gw_partition_define(struct gw_portal *p,
     const struct sql_create_table *ct, struct gw_table_def *def);
+/* 42P16 for a NO INHERIT check of the partitioned table with this name. */
+struct err *gw_partition_check_inherits(
+    struct arena *a, struct str table, const struct sql_constraint *c);
 /* Checks the keys of the new table and attaches it, as far as ct says so. */
 struct err *gw_partition_created(
     struct gw_portal *p, const struct sql_create_table *ct, uint32_t id);

@@ -198,6 +198,9 @@ check_on_parent(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 
 	for (uint32_t i = 0; i < n; i++)
 		TRY(check_not_in_key(x, all[i], cmd));
+	if (cmd->kind == SQL_ALTER_ADD_CONSTRAINT)
+		TRY(gw_partition_check_inherits(
+		    x->a, x->t->name, cmd->constraint));
 	if (cmd->kind == SQL_ALTER_ADD_CONSTRAINT &&
 	    cmd->constraint->using_index)
 		return ERR(x->a, ERRCODE_FEATURE_NOT_SUPPORTED,

@@ -162,10 +162,9 @@ check_position(struct gw_edit *e, const struct cl_table *t)
 		return ERR(e->a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
 		    "partitions can be nested at most %u levels deep",
 		    SQL_PART_DEPTH_MAX);
-	if (t->open || t->series.window_us || t->query)
+	if (t->open || t->series.window_us)
 		return sql_unsupported_at(e->a, 0,
-		    "open tables, time-series tables and materialized views as "
-		    "partitions");
+		    "open tables and time-series tables as partitions");
 	return gw_partition_check_temp(
 	    e->a, "attach", e->table, cl_id_is_temp(t->id));
 }
@@ -296,7 +295,7 @@ find_partition(struct gw_alter_run *x, const struct sql_alter_cmd *cmd,
 		    "table \"%.*s\" is not partitioned", STR_FMT(x->t->name));
 	TRY(gw_util_find(x->p, &cmd->partition->table, false, &o));
 	*out = &o->u.table;
-	return o->kind == CL_TABLE
+	return o->kind == CL_TABLE && !o->u.table.query
 		   ? NULL
 		   : ERR(x->a, ERRCODE_WRONG_OBJECT_TYPE,
 			 "\"%s\" is not a table", cmd->partition->table.name);

@@ -13,7 +13,7 @@ find_parent(struct gw_portal *p, const struct sql_create_table *ct,
 
 	TRY(gw_without_position(
 	    sql_find_relation(p->arena, &p->env, name, &o)));
-	if (o->kind != CL_TABLE)
+	if (o->kind != CL_TABLE || o->u.table.query)
 		return ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE,
 		    "inherited relation \"%s\" is not a table or foreign table",
 		    name->name);
@@ -111,6 +111,17 @@ gw_partition_define(struct gw_portal *p, const struct sql_create_table *ct,
 		TRY(sql_part_key_define(p->arena, &p->env, &shape,
 		    ct->partition_by, &def->partitioning));
 	return NULL;
+}
+
+struct err *
+gw_partition_check_inherits(
+    struct arena *a, struct str table, const struct sql_constraint *c)
+{
+	if (c->kind != SQL_CON_CHECK || !c->no_inherit)
+		return NULL;
+	return ERR(a, ERRCODE_INVALID_TABLE_DEFINITION,
+	    "cannot add NO INHERIT constraint to partitioned table \"%.*s\"",
+	    STR_FMT(table));
 }
 
 struct err *

@@ -2,6 +2,7 @@
 
 #include "cluster/pending.h"
 #include "gateway/worker/view.h"
+#include "sql/partition/tree.h"
 
 bool
 gw_txn_changes_cluster(const struct sql_stmt *stmt)
@@ -85,12 +86,17 @@ struct err *
 gw_txn_schema_copy(struct gw_portal *p)
 {
 	const struct sql_stmt *stmt = p->st->stmt;
+	const struct cl_table **all;
 	const struct cl_object *o;
+	uint32_t n;
 
 	if (stmt->kind != SQL_STMT_COPY || !stmt->u.copy.from ||
 	    !cl_pending_any(p->env.catalog) ||
 	    sql_find_relation(p->arena, &p->env, &stmt->u.copy.table, &o) ||
 	    o->kind != CL_TABLE)
 		return NULL;
-	return gw_view_may_write(&p->stmt, p->arena, &o->u.table);
+	all = sql_part_tables(p->arena, p->env.catalog, &o->u.table, &n);
+	for (uint32_t i = 0; i < n; i++)
+		TRY(gw_view_may_write(&p->stmt, p->arena, all[i]));
+	return NULL;
 }

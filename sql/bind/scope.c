@@ -401,6 +401,7 @@ system_column(struct sql_ectx *c, const struct found *f, const char *name,
 	TRY(sql_system_column(b, f->item->rel, name, position, &e));
 	if (f->item->rel->table && f->item->rel->table->partitioning.strategy)
 		TRY(sql_part_tableoid(b, f->scope->query, f->item->rel, &e));
+	e->position = position;
 	sql_need_column(f->item->rel->need, 0, CL_SELECT);
 	if (f->item->nullable) {
 		args[0] = has_row(b, f->scope->query, f->item);

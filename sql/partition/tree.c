@@ -46,6 +46,20 @@ sql_part_column(
 	return c && sql_column_visible(c) ? cl_table_column(to, c->name) : NULL;
 }
 
+struct err *
+sql_part_match(struct arena *a, const struct cl_table *from, uint32_t id,
+    const struct cl_table *to, const struct cl_column **out)
+{
+	const struct cl_column *c = cl_table_column_id(from, id);
+
+	*out = sql_part_column(from, id, to);
+	if (!c || !sql_column_visible(c) || (*out && (*out)->type == c->type))
+		return NULL;
+	return ERR(a, ERRCODE_OBJECT_IN_USE,
+	    "cannot use table \"%.*s\" while its columns are being changed",
+	    STR_FMT(from->name));
+}
+
 /* ---- loading ---- */
 
 static struct val

@@ -118,6 +118,10 @@ struct err *sql_part_descend(const struct ex_ctx *ctx,
 /* The column of `to` that has the name of column `id` of `from`. */
 const struct cl_column *sql_part_column(
     const struct cl_table *from, uint32_t id, const struct cl_table *to);
+/* The same for a statement's use of partition `to`; *out is NULL for a column
+ * that is not visible. 55006 while ALTER TABLE has changed only one of them. */
+struct err *sql_part_match(struct arena *a, const struct cl_table *from,
+    uint32_t id, const struct cl_table *to, const struct cl_column **out);
 
 /* ---- bind_partition.c ---- */
 

@@ -143,9 +143,10 @@ add_branch(struct append *p, const struct cl_table *t)
 	r->partitions = NULL;
 	r->cols = arena_dup(a, r->cols, (r->n_cols + 1) * sizeof *r->cols);
 	for (uint32_t i = 0; i < r->n_cols; i++) {
-		const struct cl_column *c = sql_part_column(
-		    p->rel->partitions->table, r->cols[i].id, t);
+		const struct cl_column *c;
 
+		TRY(sql_part_match(
+		    a, p->rel->partitions->table, r->cols[i].id, t, &c));
 		r->cols[i].id = c ? c->id : 0;
 	}
 	q->rels = arena_dup(a, q->rels, q->n_rels * sizeof r);

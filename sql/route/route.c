@@ -123,9 +123,9 @@ leaf_of(struct sql_exec *x, const struct cl_table *root, uint32_t id,
 	l->table = l->change.table = t;
 	l->at = NEW_N(x->arena, uint32_t, root->n_columns);
 	for (uint32_t i = 0; i < root->n_columns; i++) {
-		const struct cl_column *c =
-		    sql_part_column(root, root->columns[i].id, t);
+		const struct cl_column *c;
 
+		TRY(sql_part_match(x->arena, root, root->columns[i].id, t, &c));
 		l->at[i] = c ? (uint32_t)(c - t->columns) : UINT32_MAX;
 	}
 	l->has_triggers = has_triggers(x, t);

@@ -1,0 +1,109 @@
+#!/usr/bin/python3
+"""Partitioned tables under concurrent writers on several gateways."""
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+import psycopg2
+
+from lib import Cluster, main
+from claims import claim, equal
+
+
+def attempt(cur, sql, *refusals):
+    try:
+        cur.execute(sql)
+        return True
+    except psycopg2.Error as e:
+        if e.pgcode not in refusals:
+            raise
+        return False
+
+
+@claim
+def a_new_partition_leaves_none_of_its_rows_in_the_default_one():
+    cluster.query("create table r (k int, v int) partition by list (k)")
+    cluster.query("create table r_rest partition of r default")
+    ddl, writer = cluster.connect(0).cursor(), cluster.connect(1).cursor()
+    with ThreadPoolExecutor(2) as pool:
+        for k in range(12):
+            start = threading.Barrier(2)
+
+            def create():
+                start.wait()
+                attempt(ddl, f"create table r{k} partition of r "
+                        f"for values in ({k})", "23514")
+
+            def write():
+                start.wait()
+                for _ in range(k % 4):
+                    writer.execute("insert into r values (-1, 0)")
+                for v in range(3):
+                    writer.execute(f"insert into r values ({k}, {v})")
+
+            for task in [pool.submit(create), pool.submit(write)]:
+                task.result()
+            equal(cluster.query(f"select count(*) from r where k = {k}"),
+                  [(3,)], f"key {k}")
+
+
+@claim
+def an_open_transaction_cannot_commit_rows_outside_the_bound():
+    cluster.query("create table a (k int) partition by range (k)")
+    cluster.query("create table a1 (k int)")
+    cur = cluster.connect(1).cursor()
+    cur.execute("begin")
+    cur.execute("insert into a1 values (99)")
+    with ThreadPoolExecutor(1) as pool:
+        attach = pool.submit(
+            attempt, cluster.connect(0).cursor(),
+            "alter table a attach partition a1 for values from (0) to (9)",
+            "23514")
+        committed = attempt(cur, "select pg_sleep(0.3); commit", "40001")
+        equal(committed + attach.result(), 1)
+
+
+@claim
+def rows_that_move_are_neither_lost_nor_doubled():
+    cluster.query("create table m (id int, side int, primary key (id, side)) "
+                  "partition by list (side)")
+    cluster.query("create table m0 partition of m for values in (0)")
+    cluster.query("create table m1 partition of m for values in (1) "
+                  "with (replication = 1)")
+    cluster.query("insert into m select i, 0 from generate_series(1, 4) i")
+
+    def move(i):
+        cur = cluster.connect(i % 2).cursor()
+        for _ in range(15):
+            attempt(cur, "update m set side = 1 - side", "40001", "40P01")
+
+    with ThreadPoolExecutor(3) as pool:
+        list(pool.map(move, range(3)))
+    equal(cluster.query("select id from m order by 1"),
+          [(1,), (2,), (3,), (4,)])
+
+
+@claim
+def a_partition_takes_the_placement_of_its_parent():
+    cluster.query("create table p (k int) partition by list (k) "
+                  "with (replication = 2)")
+    cluster.query("create table p0 partition of p for values in (0)")
+    cluster.query("create table p1 partition of p for values in (1) "
+                  "with (replication = 1)")
+    equal(cluster.query("select reloptions from pg_class "
+                        "where relname in ('p0', 'p1') order by relname"),
+          [(["replication=2"],), (["replication=1"],)])
+
+
+@claim
+def a_lock_on_the_parent_covers_its_partitions():
+    cluster.query("create table l (k int) partition by list (k)")
+    cluster.query("create table l0 partition of l default")
+    holder, writer = cluster.connect(0).cursor(), cluster.connect(1).cursor()
+    holder.execute("begin; lock l")
+    writer.execute("set lock_timeout = 100")
+    equal(attempt(writer, "insert into l values (1)", "55P03"), False)
+    holder.execute("commit")
+
+
+cluster = Cluster(nodes=3, gateways=2)
+main()

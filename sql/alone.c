@@ -1,5 +1,7 @@
 /* Expressions that stand alone, and rows that come without a statement. */
+#include "sql/exec/exec_check.h"
 #include "sql/exec/modify.h"
+#include "sql/trigger/fire.h"
 
 struct err *
 sql_eval_alone(struct arena *a, const struct sql_env *env,
@@ -98,6 +100,7 @@ struct sql_inserter {
 	struct val *row;
 	struct expr *where; /* may be NULL */
 	bool begun;
+	bool instead; /* the table stands for a view with INSTEAD OF triggers */
 };
 
 static struct err *
@@ -124,7 +127,8 @@ sql_insert_begin(struct arena *a, const struct sql_env *env,
 	struct sql_inserter *in = NEW(a, struct sql_inserter);
 
 	*out = NULL;
-	if (src && src->ops->reach)
+	in->instead = cl_find(env->catalog, CL_VIEW, t->id) != NULL;
+	if (src && src->ops->reach && !in->instead)
 		TRY(src->ops->reach(src, a, &(struct sql_bounds){.table = t}));
 	in->arena = a;
 	in->n = n;
@@ -203,6 +207,28 @@ passes(struct sql_inserter *in, bool *out)
 	return ex_test(&ctx, in->where, out);
 }
 
+static struct err *
+fire_instead(struct sql_inserter *in)
+{
+	bool keep;
+
+	TRY(sql_batch_begin(&in->batch));
+	TRY(sql_check_domains(in->exec, in->change.table, in->row));
+	TRY(sql_fire_before_row(
+	    in->batch.on_insert, in->scratch, NULL, in->row, &keep));
+	in->batch.done += keep;
+	return NULL;
+}
+
+static struct err *
+flush_rows(struct sql_inserter *in)
+{
+	if (!in->instead)
+		return sql_batch_flush(&in->batch);
+	TRY(sql_batch_begin(&in->batch));
+	return sql_fire_after_statement(in->batch.on_insert);
+}
+
 struct err *
 sql_insert_row(struct sql_inserter *in, const struct val *vals)
 {
@@ -211,7 +237,7 @@ sql_insert_row(struct sql_inserter *in, const struct val *vals)
 	bool wanted;
 
 	/* WHERE needs every default before the row joins the batch. */
-	if (!in->begun && !in->where)
+	if (!in->begun && !in->where && !in->instead)
 		sql_batch_defaults(&in->batch, in->change.defaults);
 	in->begun = true;
 	arena_reset(in->scratch);
@@ -224,15 +250,18 @@ sql_insert_row(struct sql_inserter *in, const struct val *vals)
 		in->row[in->at[i]] = vals[i];
 	TRY(passes(in, &wanted));
 	TRY(sql_tick(in->exec));
-	return wanted ? sql_batch_add(&in->batch, in->row) : NULL;
+	if (!wanted)
+		return NULL;
+	return in->instead ? fire_instead(in)
+			   : sql_batch_add(&in->batch, in->row);
 }
 
 struct err *
 sql_insert_end(struct sql_inserter *in, uint64_t *rows)
 {
-	struct err *e = sql_batch_flush(&in->batch);
+	struct err *e = flush_rows(in);
 
-	if (!e && !sql_change_ends_writes(in->exec))
+	if (!e && (in->instead || !sql_change_ends_writes(in->exec)))
 		e = sql_end_writes(in->exec);
 	*rows = in->batch.done;
 	if (e)

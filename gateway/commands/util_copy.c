@@ -8,14 +8,38 @@
 #include "sql/access/need.h"
 #include "sql/change/series_rules.h"
 #include "sql/rewrite/policy.h"
+#include "sql/rewrite/target.h"
+
+/* COPY writes to a view only through an INSTEAD OF trigger. */
+static struct err *
+copy_view(struct gw_portal *p, const struct sql_copy *copy,
+    const struct cl_view *v, const struct cl_table **out)
+{
+	*out = sql_view_as_table(p->arena, v);
+	if (copy->from &&
+	    sql_instead_events(p->env.catalog, v) & CL_TRIGGER_INSERT)
+		return NULL;
+	return err_hint(ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE,
+			    "cannot copy %s view \"%s\"",
+			    copy->from ? "to" : "from", copy->table.name),
+	    "%s",
+	    copy->from ? "To enable copying to a view, provide an INSTEAD OF "
+			 "INSERT trigger."
+		       : "Try the COPY (SELECT ...) TO variant.");
+}
 
 /* PostgreSQL gives COPY's table no position. */
 static struct err *
 find_table(struct gw_portal *p, const struct sql_copy *copy,
     const struct cl_table **out)
 {
-	struct err *e = sql_find_table(p->arena, &p->env, &copy->table, out);
+	const struct cl_object *o;
+	struct err *e;
 
+	if (!sql_find_relation(p->arena, &p->env, &copy->table, &o) &&
+	    o->kind == CL_VIEW)
+		return copy_view(p, copy, &o->u.view, out);
+	e = sql_find_table(p->arena, &p->env, &copy->table, out);
 	if (e)
 		e->position = 0;
 	if (e || !(*out)->query)

@@ -138,7 +138,8 @@ struct err *
 sql_require_columns(struct arena *a, const struct sql_env *env, uint32_t table,
     const uint32_t *columns, uint32_t n, uint32_t privilege)
 {
-	struct sql_need *need = sql_need_new(a, env->catalog, CL_TABLE, table);
+	struct sql_need *need = sql_need_new(a, env->catalog,
+	    cl_find(env->catalog, CL_VIEW, table) ? CL_VIEW : CL_TABLE, table);
 
 	need->privileges = privilege;
 	for (uint32_t i = 0; i < n; i++)

@@ -39,7 +39,8 @@ void sql_need_key(
 /* Checks a list of needs: 42501. */
 struct err *sql_needs_check(
     struct arena *a, const struct sql_env *env, const struct sql_need *needs);
-/* Checks one privilege on n columns of a table, or on any column if n is 0. */
+/* Checks one privilege on n columns of a table or view, or on any column if n
+ * is 0. */
 struct err *sql_require_columns(struct arena *a, const struct sql_env *env,
     uint32_t table, const uint32_t *columns, uint32_t n, uint32_t privilege);
 

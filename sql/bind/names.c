@@ -311,12 +311,8 @@ sql_find_target(struct arena *a, const struct sql_env *env,
 		return ERR(a, ERRCODE_WRONG_OBJECT_TYPE,
 		    "cannot change sequence \"%s\"", n->name);
 	if (o->kind == CL_VIEW)
-		return err_hint(
-		    ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-			"cannot change view \"%s\": writing to views "
-			"is not supported yet",
-			n->name),
-		    "Write to the tables that the view reads.");
+		return ERR(a, ERRCODE_WRONG_OBJECT_TYPE,
+		    "\"%s\" is not a table", n->name);
 	if (o->u.table.query)
 		return ERR(a, ERRCODE_WRONG_OBJECT_TYPE,
 		    "cannot change materialized view \"%s\"", n->name);

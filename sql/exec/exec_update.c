@@ -8,6 +8,7 @@
 #include "expr/large.h"
 #include "expr/pushdown/change.h"
 #include "expr/table.h"
+#include "sql/access/need.h"
 #include "sql/bind/check.h"
 #include "sql/change/column_expr.h"
 #include "sql/exec/modify.h"
@@ -572,8 +573,12 @@ sql_update_node(struct sql_exec *x, const struct sql_change *ch, bool is_delete,
 	}
 	TRY(sql_scan_node(x, ch->query, ch->query->rels[0], &conjs,
 	    null_row(x, ch->table), &u->node.left));
-	sql_scan_lock(
-	    u->node.left, is_delete ? SQL_ROW_UPDATE : SQL_ROW_NO_KEY_UPDATE);
+	/* A row that a policy hides must not be locked. */
+	if (!ch->need ||
+	    !sql_row_security_active(x->env->catalog,
+		ch->need->role ? ch->need->role : x->env->role, ch->table))
+		sql_scan_lock(u->node.left,
+		    is_delete ? SQL_ROW_UPDATE : SQL_ROW_NO_KEY_UPDATE);
 	if (!is_delete)
 		sql_scan_rewrites(u->node.left);
 	index = sql_scan_index(u->node.left);

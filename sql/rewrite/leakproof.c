@@ -28,7 +28,8 @@ widens(const struct expr *e)
 
 	if (!is_integer(from))
 		return strcmp(name, "text") == 0 &&
-		       (from == EX_NAME || from == EX_VARCHAR);
+		       (from == EX_NAME || from == EX_VARCHAR ||
+			   from == EX_BPCHAR);
 	return strcmp(name, "int8") == 0 || strcmp(name, "numeric") == 0 ||
 	       strcmp(name, "float8") == 0 ||
 	       (strcmp(name, "int4") == 0 && from != EX_INT8);

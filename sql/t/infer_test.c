@@ -58,7 +58,9 @@ inferred(struct fixture *f, const char *target)
 		"INSERT INTO t VALUES (1) ON CONFLICT %s DO NOTHING", target)),
 	    &stmts, &n));
 	insert = stmts[0].u.insert;
-	e = sql_infer(&b, cl_catalog_table(f->catalog, fixture_table(f, "t")),
+	e = sql_infer(&b,
+	    &(struct sql_change){
+		.table = cl_catalog_table(f->catalog, fixture_table(f, "t"))},
 	    insert, &on);
 	if (e)
 		return e->sqlstate;

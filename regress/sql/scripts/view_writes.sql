@@ -119,6 +119,11 @@ CREATE TRIGGER last AFTER INSERT OR DELETE ON stock EXECUTE FUNCTION restock();
 ALTER VIEW stock ALTER place SET DEFAULT 'floor';
 INSERT INTO stock VALUES (80, 'box'), (81, 'skip') RETURNING *;
 UPDATE stock SET place = p FROM (VALUES ('top')) v(p) WHERE id = 80 RETURNING *;
+COPY stock (id, name) FROM STDIN;
+83	jar
+84	skip
+\.
+COPY stock TO STDOUT;
 CREATE VIEW high AS SELECT place AS p, id FROM stock WHERE place = 'TOP' WITH CHECK OPTION;
 INSERT INTO high VALUES ('top', 82) RETURNING *;
 UPDATE high SET p = 'low' WHERE id = 82;

@@ -145,6 +145,37 @@ SELECT seen();
 RESET ROLE;
 DROP TRIGGER sign ON note;
 
+-- A partitioned table has its own policies, and its partitions theirs.
+CREATE TABLE log (k int PRIMARY KEY, who text, n text) PARTITION BY RANGE (k);
+CREATE TABLE log_low PARTITION OF log FOR VALUES FROM (0) TO (10);
+CREATE TABLE log_high (n text, who text, k int NOT NULL);
+ALTER TABLE log ATTACH PARTITION log_high FOR VALUES FROM (10) TO (20);
+INSERT INTO log VALUES (1, 'rs_ann', '1'), (2, 'rs_bo', 'x'), (11, 'rs_ann', '2'), (12, 'rs_bo', 'y');
+GRANT ALL ON log, log_low TO rs_ann;
+ALTER TABLE log ENABLE ROW LEVEL SECURITY;
+ALTER TABLE log_high ENABLE ROW LEVEL SECURITY;
+CREATE POLICY mine ON log USING (who = current_user) WITH CHECK (who = current_user AND k <> 15);
+CREATE VIEW low_log WITH (security_invoker) AS SELECT n, k FROM log WHERE k < 10 WITH CHECK OPTION;
+GRANT ALL ON low_log TO rs_ann;
+SET ROLE rs_ann;
+SELECT k FROM log WHERE n::int > 0 ORDER BY 1;
+SELECT count(*), max(k), (SELECT count(*) FROM log_low) FROM log;
+SELECT k FROM log WHERE k > 5 FOR UPDATE;
+INSERT INTO log VALUES (13, 'rs_bo');
+INSERT INTO log VALUES (13, 'rs_ann');
+INSERT INTO log VALUES (13, 'rs_ann');
+INSERT INTO log VALUES (12, 'rs_ann') ON CONFLICT (k) DO UPDATE SET n = '0';
+INSERT INTO log VALUES (11, 'rs_ann') ON CONFLICT (k) DO UPDATE SET who = 'rs_bo';
+UPDATE log SET k = 15 WHERE k = 1;
+UPDATE low_log SET k = 14;
+UPDATE log SET n = n::int + 1 WHERE n::int > 0;
+MERGE INTO log USING (VALUES (12), (11)) v(j) ON k = j WHEN MATCHED THEN UPDATE SET k = 3;
+MERGE INTO log USING (VALUES (15)) v(j) ON k = j WHEN NOT MATCHED THEN INSERT VALUES (j, 'rs_ann');
+DELETE FROM log WHERE k > 10;
+RESET ROLE;
+SELECT * FROM log ORDER BY k;
+DROP TABLE log CASCADE;
+
 -- Recursion.
 CREATE POLICY circle ON lent USING (note IN (SELECT id FROM note));
 ALTER TABLE lent ENABLE ROW LEVEL SECURITY;

@@ -192,6 +192,42 @@ write_groups(const struct groups *gs, bool last, bool *complete)
 	return NULL;
 }
 
+/* Outside a block a delete is verified only by the commit. Without the lock,
+ * the insert could meet the row that a concurrent move has made of this one.
+ * stale[i] is set if the row of edit i has changed since it was read. */
+static struct err *
+lock_moving(const struct groups *gs, struct sql_edit *const *es, uint32_t n,
+    bool *stale)
+{
+	const struct sql_scan_req req = {.table = gs->root,
+	    .fresh = true,
+	    .untouched = true,
+	    .lock = SQL_ROW_UPDATE,
+	    .always = true};
+	struct sql_row *rows;
+	struct str *keys = NULL;
+	uint32_t k = 0, cap = 0;
+	bool *found;
+
+	for (uint32_t i = 0; i < n; i++)
+		if (changes_partition(es[i])) {
+			keys =
+			    arena_more(gs->arena, keys, k, &cap, sizeof *keys);
+			keys[k++] = es[i]->key;
+		}
+	if (!k)
+		return NULL;
+	rows = NEW_N(gs->arena, struct sql_row, k);
+	found = NEW_N(gs->arena, bool, k);
+	TRY(sql_get_rows(gs->x, gs->arena, &req, keys, k, rows, found));
+	for (uint32_t i = k = 0; i < n; i++)
+		if (changes_partition(es[i])) {
+			stale[i] = !found[k] || rows[k].stamp != es[i]->stamp;
+			k++;
+		}
+	return NULL;
+}
+
 static struct err *
 insert_moved(struct groups *gs, struct sql_edit *const *es, uint32_t n,
     struct piece *arrivals)
@@ -233,8 +269,10 @@ sql_route_write(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 	struct groups gs = {x, t, a, .by_table = map_new(a)};
 	struct piece *pieces = NEW_N(a, struct piece, *n + 1), *arrivals = NULL;
 	uint32_t left = 0;
+	bool *stale = NEW_N(a, bool, *n + 1);
 	bool complete, ends;
 
+	TRY(lock_moving(&gs, es, *n, stale));
 	for (uint32_t i = 0; i < *n; i++) {
 		struct sql_edit e = *es[i];
 
@@ -243,7 +281,8 @@ sql_route_write(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 			if (!arrivals)
 				arrivals = NEW_N(a, struct piece, *n);
 		}
-		TRY(add_piece(&gs, &e, &pieces[i]));
+		if (!stale[i])
+			TRY(add_piece(&gs, &e, &pieces[i]));
 	}
 	/* The rows of one partition commit in the same round trip. */
 	ends = last && gs.first && gs.first == gs.last && !arrivals;
@@ -263,5 +302,5 @@ sql_route_write(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 			es[left++] = es[i];
 	}
 	*n = left;
-	return last && !ends && complete ? sql_end_writes(x) : NULL;
+	return last && !ends && !left ? sql_end_writes(x) : NULL;
 }

@@ -50,6 +50,17 @@ claim_an_archive_restores_over_existing_objects() {
 	is_restored dump_to
 }
 
+claim_routines_triggers_partitions_and_policies_survive_a_dump() {
+	same "$(fresh dump_code && q dump_code -f "$here/dump_routines.sql")" ''
+	pg_dump -d dump_code -f "$dir/code.sql"
+	same "$(fresh dump_to && q dump_to -1 -f "$dir/code.sql" -o /dev/null)" ''
+	same "$(contents dump_to | diff <(contents dump_code) -)" ''
+	same "$(q dump_to -c "insert into app.event (id, at) values (3, '2025-01-01')" \
+		-c 'select app.product(id) from app.event_2025' -c 'table app.total' \
+		-c 'select count(*) from app.audit' -c 'select * from app.notes(2)' \
+		-c 'select polname from pg_policy' | xargs)" '3 2 3 2|b own'
+}
+
 claim_placement_and_open_tables_survive_a_dump() {
 	[[ -n ${CLIENTS_ORACLE:-} ]] && return
 	local show=(-c "select relname, reloptions from pg_class

@@ -26,9 +26,19 @@ create table heat (s int, ts timestamp, v int) with (series_key = 's');
 insert into heat values (1, '2024-01-01', -1), (1, '2024-01-01 00:01', -1);
 insert into heat select 1, date '2024-01-01' + id * time '00:01', k from item;
 insert into heat values (1, '2024-01-01 00:01', -2);
+create function louder() returns trigger language plpgsql \
+    as 'begin new.word := upper(new.word); return new; end';
+create table said (id int, word text) partition by list (id);
+create table said_1 partition of said for values in (1);
+create trigger louder before insert on said for each row execute function louder();
+create policy short on said using (length(word) < 9);
+insert into said values (1, 'hello');
 """
 CONTENT = ("select * from item order by id", "select * from part order by id",
-           "select * from heat order by ts",
+           "select * from heat order by ts", "select * from said",
+           "select pg_get_functiondef('louder'::regproc)",
+           "select pg_get_triggerdef(oid) from pg_trigger where tgname = 'louder' "
+           "order by 1", "select * from pg_policies",
            "select rolname, rolpassword from pg_authid order by 1",
            "select setconfig from pg_db_role_setting",
            "select has_table_privilege('ann', 'item', 'select')")

@@ -920,27 +920,27 @@ needs_query_level(const struct kind *k, const struct cl_object *o)
 	       cl_index_level(&o->u.index) > CL_LEVEL_MOVES;
 }
 
-static bool
-needs_content_level(const struct cl_object *o)
+/* The highest level among the types and expressions that the object uses. */
+static uint32_t
+level_of_parts(const struct cl_object *o)
 {
-	if (cl_optional_any_content(o))
-		return true;
 	if (o->kind == CL_TABLE)
-		return cl_table_level(&o->u.table) >= CL_LEVEL_CONTENT;
+		return cl_table_level(&o->u.table);
 	if (o->kind == CL_INDEX)
-		return cl_index_level(&o->u.index) >= CL_LEVEL_CONTENT;
-	return o->kind == CL_TYPE &&
-	       cl_user_type_level(&o->u.type) >= CL_LEVEL_CONTENT;
+		return cl_index_level(&o->u.index);
+	return o->kind == CL_TYPE ? cl_user_type_level(&o->u.type) : 1;
 }
 
 uint32_t
 cl_object_level(const struct cl_object *o)
 {
 	const struct kind *k = kind_of(o->kind);
+	uint32_t parts = level_of_parts(o);
 
-	if ((k && o->kind >= CL_ROUTINE) || cl_optional_any_routines(o))
+	if ((k && o->kind >= CL_ROUTINE) || cl_optional_any_routines(o) ||
+	    parts >= CL_LEVEL_ROUTINES)
 		return CL_LEVEL_ROUTINES;
-	if (needs_content_level(o))
+	if (cl_optional_any_content(o) || parts >= CL_LEVEL_CONTENT)
 		return CL_LEVEL_CONTENT;
 	if (cl_optional_any_ranges(o))
 		return CL_LEVEL_RANGES;

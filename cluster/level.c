@@ -108,6 +108,8 @@ cl_type_level(uint32_t type)
 	static const uint32_t content[] = {
 	    3614, 3615, 3643, 3645, 3734, 3735, 3769, 3770};
 
+	if (type == 1790 || type == 2201) /* refcursor and its array */
+		return CL_LEVEL_ROUTINES;
 	if (is_listed(content, sizeof content / sizeof *content, type))
 		return CL_LEVEL_CONTENT;
 	return is_old_type(type) ? 1 : CL_LEVEL_QUERY;

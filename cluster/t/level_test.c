@@ -71,6 +71,8 @@ text_search_and_new_functions_need_the_content_level(void)
 	domain.u.type.base = column;
 	CHECK(cl_object_level(&table) == CL_LEVEL_CONTENT);
 	CHECK(cl_object_level(&domain) == CL_LEVEL_CONTENT);
+	domain.u.type.base.type = 1790; /* refcursor */
+	CHECK(cl_object_level(&domain) == CL_LEVEL_ROUTINES);
 	/* length() of a tsvector column, and a call of function 1700000. */
 	CHECK(cl_expr_level(vec_unhex("01041700ff1c01029e1c0000")) ==
 	      CL_LEVEL_CONTENT);
@@ -83,8 +85,8 @@ check_level_in_range(struct str bytes)
 {
 	uint32_t level = cl_expr_level(bytes);
 
-	CHECK(
-	    level == 1 || level == CL_LEVEL_QUERY || level == CL_LEVEL_CONTENT);
+	CHECK(level == 1 || level == CL_LEVEL_QUERY ||
+	      level == CL_LEVEL_CONTENT || level == CL_LEVEL_ROUTINES);
 }
 
 static void

@@ -245,7 +245,7 @@ fill_trigger(struct gw_fill *f)
 	return each_trigger(f, emit_trigger);
 }
 
-/* The standard views show a table's triggers to those who may change it. */
+/* The standard views show a table's triggers to roles that may change it. */
 static bool
 may_change(const struct gw_fill *f, const struct cl_table *table)
 {

@@ -2,7 +2,7 @@
 """Runs the examples of manual pages, each page in a new database.
 
 An example is a fenced sql block, or an indented block whose first word is in capitals.
-A statement ends with a semicolon at the end of a line, outside dollar quotes. The
+A statement ends with a semicolon at the end of a line, outside a routine's body. The
 comments directly after it are its rows, as "-- value | value", or its error, as
 "-- ERROR 54000". A comment on the statement's own line is only a remark."""
 import os
@@ -43,8 +43,8 @@ def blocks(text):
 def examples(text):
     """Yields each statement of the page with the comments that follow it."""
     statement = re.compile(
-        r"(?s)((?:(\$\w*\$).*?\2|(?!\$\w*\$).)*?;)[ ]*(?:--[^\n]*)?\n"
-        r"((?:[ ]*--[^\n]*\n)*)")
+        r"(?s)((?:(\$\w*\$).*?\2|BEGIN ATOMIC\n.*?\nEND|(?!\$\w*\$).)*?;)"
+        r"[ ]*(?:--[^\n]*)?\n((?:[ ]*--[^\n]*\n)*)")
     for block in blocks(text):
         end = 0
         while found := statement.match(block, end):

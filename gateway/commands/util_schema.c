@@ -40,9 +40,15 @@ relation_of(const struct sql_stmt *e, bool *temporary)
 static struct err *
 check_element(struct arena *a, const struct sql_stmt *e, const char *schema)
 {
+	const struct sql_name *n;
 	bool temporary;
-	const struct sql_name *n = relation_of(e, &temporary);
 
+	if (e->kind == SQL_STMT_GRANT)
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "GRANT is not supported as part of CREATE SCHEMA");
+	if (e->kind == SQL_STMT_UNSUPPORTED)
+		return err_copy(a, e->u.unsupported.error);
+	n = relation_of(e, &temporary);
 	if (n->schema && strcmp(n->schema, schema) != 0)
 		return ERR(a, INVALID_SCHEMA_DEFINITION,
 		    "CREATE specifies a schema (%s) different from the one "

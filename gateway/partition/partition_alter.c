@@ -157,6 +157,15 @@ may_add_alone(const struct cl_table *const *all, uint32_t n,
 	return c->kind == SQL_CON_PRIMARY_KEY || c->kind == SQL_CON_UNIQUE;
 }
 
+/* Dropping a key or a foreign key reaches the partitions even with ONLY. */
+static bool
+drops_key_alone(const struct gw_alter_run *x)
+{
+	return x->n_cmds == 1 &&
+	       x->cmds[0]->kind == SQL_ALTER_DROP_CONSTRAINT &&
+	       !has_check(x->t, x->cmds[0]->name);
+}
+
 /* ALTER TABLE ONLY of a table that has partitions. */
 static struct err *
 check_only(struct gw_alter_run *x, const struct cl_table *const *all,
@@ -175,7 +184,8 @@ check_only(struct gw_alter_run *x, const struct cl_table *const *all,
 		    "tables too",
 		    cmd->name);
 	else if (cmd->kind == SQL_ALTER_DROP_NOT_NULL ||
-		 cmd->kind == SQL_ALTER_DROP_CONSTRAINT)
+		 (cmd->kind == SQL_ALTER_DROP_CONSTRAINT &&
+		     !drops_key_alone(x)))
 		message = "cannot remove constraint from only the partitioned "
 			  "table when partitions exist";
 	else if ((cmd->kind == SQL_ALTER_SET_NOT_NULL &&
@@ -351,7 +361,7 @@ gw_partition_alter(struct gw_alter_run *x)
 	before = x->p->env.catalog;
 	for (uint32_t i = 0; i < x->n_cmds; i++)
 		TRY(check_on_parent(x, x->cmds[i]));
-	if (!x->stmt->only)
+	if (!x->stmt->only || drops_key_alone(x))
 		plan_below(x, x->t, *x->stmt, &steps);
 	for (uint32_t i = steps.n; i-- > 0;)
 		TRY(run_step(x->p, &steps.items[i], true));
@@ -359,7 +369,8 @@ gw_partition_alter(struct gw_alter_run *x)
 	TRY(gw_alter_run_commands(x));
 	for (uint32_t i = 0; i < steps.n; i++)
 		TRY(run_step(x->p, &steps.items[i], false));
-	return gw_partition_propagate(x->p, oid, before, x->stmt->only);
+	return gw_partition_propagate(
+	    x->p, oid, before, x->stmt->only && !drops_key_alone(x));
 }
 
 struct err *

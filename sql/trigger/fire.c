@@ -4,6 +4,7 @@
 #include "expr/record/record.h"
 #include "sql/constraint/deferred_trigger.h"
 #include "sql/exec/modify.h"
+#include "sql/partition/tree.h"
 #include "sql/trigger/trigger_int.h"
 
 /* ---- the triggers of a change ---- */
@@ -171,21 +172,70 @@ sql_triggers_open(struct sql_exec *x, const struct cl_table *t, uint32_t event,
 	return NULL;
 }
 
+/* The triggers of t, which is the key's table or a table above it. */
+static struct err *
+open_action(struct sql_exec *x, const struct sql_foreign *k, bool update,
+    const struct cl_table *t, struct sql_triggers **out)
+{
+	const struct cl_foreign *f = k->f;
+	bool deletes = !update && f->on_delete == CL_CASCADE;
+	const uint32_t *ids = !update && f->n_set ? f->set : f->columns;
+	uint32_t n = !update && f->n_set ? f->n_set : f->n_columns;
+	struct sql_set_col *set = NEW_N(x->arena, struct sql_set_col, n);
+
+	for (uint32_t i = 0; i < n; i++) {
+		const struct cl_column *c =
+		    sql_part_column(k->child, ids[i], t);
+
+		if (!c)
+			return ERR(x->arena, ERRCODE_OBJECT_IN_USE,
+			    "table \"%.*s\" is being altered",
+			    STR_FMT(t->name));
+		set[i].index = (uint32_t)(c - t->columns);
+	}
+	return sql_triggers_open(
+	    x, t, deletes ? CL_TRIGGER_DELETE : CL_TRIGGER_UPDATE, set, n, out);
+}
+
+/* The table from which a partition inherits the key, or else its own. */
+static const struct cl_table *
+declaring_table(const struct cl_catalog *c, const struct sql_foreign *k)
+{
+	const struct cl_table *t = k->child, *parent;
+	uint32_t above = k->f->inherited_from;
+
+	while (above && (parent = sql_part_parent(c, t))) {
+		const struct cl_foreign *f;
+		size_t at = 0;
+
+		while ((f = cl_foreign_of(c, parent->id, &at)) &&
+		       (f->oid ? f->oid : f->id) != above)
+			continue;
+		above = f ? f->inherited_from : 0;
+		t = parent;
+	}
+	return t;
+}
+
+static bool
+has_triggers(const struct sql_exec *x, const struct cl_table *t)
+{
+	size_t at = 0;
+
+	return cl_trigger_each(x->env->catalog, cl_table_oid(t), &at) != NULL;
+}
+
 struct err *
 sql_triggers_of_action(struct sql_exec *x, const struct sql_foreign *k,
     bool update, struct sql_triggers **out)
 {
-	const struct cl_foreign *f = k->f;
-	const uint32_t key[2] = {f->id, update};
-	bool deletes = !update && f->on_delete == CL_CASCADE;
-	const uint32_t *ids = !update && f->n_set ? f->set : f->columns;
-	uint32_t n = !update && f->n_set ? f->n_set : f->n_columns;
+	const struct cl_table *top = declaring_table(x->env->catalog, k);
+	const uint32_t key[2] = {k->f->id, update};
+	struct sql_triggers *declaring = NULL;
 	struct sql_firing *firing;
-	struct sql_set_col *set;
-	size_t at = 0;
 
 	*out = NULL;
-	if (!cl_trigger_each(x->env->catalog, cl_table_oid(k->child), &at))
+	if (!has_triggers(x, k->child) && !has_triggers(x, top))
 		return NULL;
 	firing = firing_of(x);
 	if (!firing->cascades)
@@ -193,14 +243,18 @@ sql_triggers_of_action(struct sql_exec *x, const struct sql_foreign *k,
 	*out = map_get(firing->cascades, MAP_KEY(&key));
 	if (*out)
 		return NULL;
-	set = NEW_N(x->arena, struct sql_set_col, n);
-	for (uint32_t i = 0; i < n; i++)
-		set[i].index = (uint32_t)(cl_table_column_id(k->child, ids[i]) -
-					  k->child->columns);
-	TRY(sql_triggers_open(x, k->child,
-	    deletes ? CL_TRIGGER_DELETE : CL_TRIGGER_UPDATE, set, n, out));
-	if (*out)
-		map_put(firing->cascades, MAP_KEY(&key), *out);
+	TRY(open_action(x, k, update, k->child, out));
+	if (top != k->child)
+		TRY(open_action(x, k, update, top, &declaring));
+	if (declaring && !*out)
+		*out = new_triggers(x, k->child, declaring->event->event);
+	if (!*out)
+		return NULL;
+	if (top != k->child) {
+		(*out)->before_statement.n = (*out)->after_statement.n = 0;
+		(*out)->declaring = declaring;
+	}
+	map_put(firing->cascades, MAP_KEY(&key), *out);
 	return NULL;
 }
 
@@ -309,7 +363,9 @@ fire_statement(const struct sql_armed *t)
 struct err *
 sql_fire_before_statement(struct sql_triggers *ts)
 {
-	if (!ts || ts->event->begun)
+	if (ts && ts->declaring)
+		ts = ts->declaring;
+	if (!ts || !ts->before_statement.n || ts->event->begun)
 		return NULL;
 	ts->event->begun = true;
 	for (uint32_t i = 0; i < ts->before_statement.n; i++)

@@ -59,6 +59,27 @@ queue_all(const struct sql_triggers *ts, const struct sql_armed_list *l,
 	return NULL;
 }
 
+/* A partition's row in the column order of the declaring table. */
+static const struct val *
+declared_row(
+    const struct sql_triggers *ts, struct arena *a, const struct val *row)
+{
+	const struct cl_table *to = ts->declaring->table;
+	struct val *out;
+
+	if (!row)
+		return NULL;
+	out = NEW_N(a, struct val, to->n_columns);
+	for (uint32_t i = 0; i < to->n_columns; i++) {
+		const struct cl_column *c =
+		    cl_table_column(ts->table, to->columns[i].name);
+
+		out[i] = c ? row[c - ts->table->columns]
+			   : val_null(to->columns[i].type);
+	}
+	return out;
+}
+
 struct err *
 sql_fire_after_row(
     struct sql_triggers *ts, const struct val *old, const struct val *next)
@@ -70,6 +91,14 @@ sql_fire_after_row(
 		return NULL;
 	a = ts->x->firing->scratch;
 	arena_reset(a);
+	if (ts->declaring) {
+		struct sql_triggers *top = ts->declaring;
+
+		TRY(capture(
+		    top, a, top->event->old_rows, declared_row(ts, a, old)));
+		TRY(capture(
+		    top, a, top->event->new_rows, declared_row(ts, a, next)));
+	}
 	TRY(capture(ts, a, ts->event->old_rows, old));
 	TRY(capture(ts, a, ts->event->new_rows, next));
 	e = queue_all(ts, &ts->after_row, a, old, next);
@@ -82,6 +111,8 @@ sql_fire_after_statement(struct sql_triggers *ts)
 	struct arena *a;
 	struct err *e;
 
+	if (ts && ts->declaring)
+		ts = ts->declaring;
 	if (!ts || !ts->after_statement.n)
 		return NULL;
 	a = ts->x->firing->scratch;

@@ -40,6 +40,9 @@ struct sql_triggers {
 	struct sql_armed_list before_statement, before_row;
 	struct sql_armed_list after_row, after_statement;
 	bool stepwise;
+	/* For a foreign key's action on a partition: the triggers of the table
+	 * that declares the key, whose statement triggers fire instead. */
+	struct sql_triggers *declaring;
 };
 
 /* The state of a statement's run. */

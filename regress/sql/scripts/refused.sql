@@ -33,3 +33,4 @@ drop type pair;
 select * from ts_stat('select ''a''::tsvector');
 select ts_rewrite('a', 'select ''a''::tsquery, ''b''::tsquery');
 create text search configuration mine (copy = english);
+create schema granted grant usage on schema public to public;

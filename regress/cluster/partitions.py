@@ -83,6 +83,42 @@ def rows_that_move_are_neither_lost_nor_doubled():
 
 
 @claim
+def readers_see_each_row_once_while_a_table_is_repartitioned():
+    cluster.query("create table s (id int, k int, primary key (id, k)) "
+                  "partition by list (k)")
+    cluster.query("create table s_rest partition of s default")
+    cluster.query("insert into s select i, i % 4 from generate_series(1, 20) i")
+    cluster.query("create view s_one as select * from s where id = 1 and k = 1")
+    done = threading.Event()
+
+    def read(gateway, sql, rows):
+        cur = cluster.connect(gateway).cursor()
+        while not done.is_set():
+            cur.execute(sql)
+            equal(cur.rowcount, rows, sql)
+
+    ddl = cluster.connect(0).cursor()
+    with ThreadPoolExecutor(3) as pool:
+        readers = [pool.submit(read, 0, "table s", 20),
+                   pool.submit(read, 1, "table s", 20),
+                   pool.submit(read, 1, "table s_one", 1)]
+        try:
+            for _ in range(10):
+                ddl.execute(
+                    "begin; create table s1 (like s including all); "
+                    "with d as (delete from s_rest where k = 1 returning *) "
+                    "insert into s1 table d; "
+                    "alter table s attach partition s1 for values in (1); "
+                    "commit")
+                ddl.execute("begin; alter table s detach partition s1; "
+                            "insert into s table s1; drop table s1; commit")
+        finally:
+            done.set()
+        for reader in readers:
+            reader.result()
+
+
+@claim
 def a_partition_takes_the_placement_of_its_parent():
     cluster.query("create table p (k int) partition by list (k) "
                   "with (replication = 2)")

@@ -192,3 +192,21 @@ DROP TABLE t, m, m_old, kinds, grid, d;
 DROP FUNCTION report;
 DROP ROLE partitions_user;
 SELECT count(*) FROM pg_inherits;
+
+-- A transaction that moves rows between partitions reads each of them once.
+CREATE TABLE resplit (k int) PARTITION BY LIST (k);
+CREATE TABLE resplit_rest PARTITION OF resplit DEFAULT;
+INSERT INTO resplit VALUES (1), (2);
+BEGIN;
+CREATE TABLE resplit_1 (k int);
+WITH d AS (DELETE FROM resplit_rest WHERE k = 1 RETURNING k) INSERT INTO resplit_1 TABLE d;
+ALTER TABLE resplit ATTACH PARTITION resplit_1 FOR VALUES IN (1);
+SELECT tableoid::regclass, k FROM resplit ORDER BY k;
+SAVEPOINT attached;
+ALTER TABLE resplit DETACH PARTITION resplit_1;
+INSERT INTO resplit TABLE resplit_1;
+SELECT tableoid::regclass, k FROM resplit ORDER BY k;
+ROLLBACK TO attached;
+SELECT tableoid::regclass, k FROM resplit ORDER BY k;
+COMMIT;
+DROP TABLE resplit;

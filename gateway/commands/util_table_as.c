@@ -1,6 +1,7 @@
 /* CREATE TABLE AS and SELECT INTO: the query is bound first, so that it cannot
  * see the new table; then the table is created and filled by one write set. */
 #include "gateway/commands/create.h"
+#include "gateway/session/txn_snapshot.h"
 
 /* ---- the query ---- */
 
@@ -165,6 +166,7 @@ fill(struct gw_portal *p, const struct gw_table_query *q, uint32_t table,
 {
 	struct sql_inserter *inserter;
 
+	TRY(gw_txn_snapshot_partitions(p, q->prepared));
 	p->source = gw_txn_source(p->session, p, true);
 	TRY(open_inserter(p, table, &inserter));
 	TRY(run_query(p, q, inserter));

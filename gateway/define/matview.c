@@ -7,6 +7,7 @@
 #include "gateway/session/identity.h"
 #include "gateway/session/txn_deferred.h"
 #include "gateway/session/txn_schema.h"
+#include "gateway/session/txn_snapshot.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/user_type.h"
 #include "sql/bind/view.h"
@@ -326,5 +327,9 @@ gw_util_refresh(struct gw_session *s, struct gw_portal *p)
 		t = &cl_relation_by_oid(p->env.catalog, oid)->u.table;
 	}
 	p->spent = true;
-	return r.no_data ? NULL : fill_as_owner(s, p, t);
+	if (r.no_data)
+		return NULL;
+	/* Only now, because the rows to replace are the newest ones. */
+	TRY(gw_txn_snapshot_query(s, p));
+	return fill_as_owner(s, p, t);
 }

@@ -74,15 +74,14 @@ partitioned_table(const struct gw_portal *p, const struct sql_need *n)
 
 	if (n->kind != CL_TABLE || n->system || n->privileges == CL_INSERT)
 		return NULL;
-	t = cl_catalog_table(p->plan->catalog, n->id);
+	t = cl_catalog_table(p->env.catalog, n->id);
 	return t && t->partitioning.strategy ? t : NULL;
 }
 
 static bool
-reads_partitions(const struct gw_portal *p)
+reads_partitions(const struct gw_portal *p, const struct sql_prepared *query)
 {
-	for (const struct sql_need *n = p->plan->prepared->needs; n;
-	     n = n->next)
+	for (const struct sql_need *n = query->needs; n; n = n->next)
 		if (partitioned_table(p, n))
 			return true;
 	return false;
@@ -117,7 +116,7 @@ has_same_partitions(struct gw_portal *p, const struct cl_table *t)
 
 	if (!top)
 		return false;
-	was = sql_part_tables(p->arena, p->plan->catalog, t, &n_was);
+	was = sql_part_tables(p->arena, p->env.catalog, t, &n_was);
 	is = sql_part_tables(p->arena, now, top, &n_is);
 	if (n_was != n_is)
 		return false;
@@ -131,17 +130,24 @@ has_same_partitions(struct gw_portal *p, const struct cl_table *t)
 
 /* One transaction may move rows between tables and attach or detach them. A
  * plan from before its commit would miss these rows, or read them twice, in a
- * snapshot from after it. So this takes the snapshot at once, and marks the
- * statement as stale if the partitions have changed by then. */
-static struct err *
-take_with_partitions(struct gw_session *s, struct gw_portal *p)
+ * snapshot from after it. */
+struct err *
+gw_txn_snapshot_partitions(
+    struct gw_portal *p, const struct sql_prepared *query)
 {
-	TRY(gw_snapshot_take(p->snapshot, &p->stmt, p->arena, 0));
-	if (gw_txn_catalog(s) == p->plan->catalog &&
+	struct gw_session *s = p->session;
+	struct gw_snapshot *snap = p->snapshot;
+
+	if (!snap || snap->past || !reads_partitions(p, query))
+		return NULL;
+	/* A lazy snapshot saves its round unless a schema change is open. */
+	if (!snap->kept.stamp &&
+	    (!snap->lazy || cl_pending_any(gw_catalog_now(s->w->catalog))))
+		TRY(gw_snapshot_take(snap, &p->stmt, p->arena, 0));
+	if (gw_txn_catalog(s) == p->env.catalog &&
 	    !cl_pending_any(gw_catalog_now(s->w->catalog)))
 		return NULL;
-	for (const struct sql_need *n = p->plan->prepared->needs; n;
-	     n = n->next) {
+	for (const struct sql_need *n = query->needs; n; n = n->next) {
 		const struct cl_table *t = partitioned_table(p, n);
 
 		if (!t || has_same_partitions(p, t))
@@ -157,17 +163,12 @@ take_with_partitions(struct gw_session *s, struct gw_portal *p)
 }
 
 struct err *
-gw_txn_snapshot(struct gw_session *s, struct gw_portal *p)
+gw_txn_snapshot_query(struct gw_session *s, struct gw_portal *p)
 {
 	const struct gw_portal *caller = gw_nested_reads_as(s, p);
 
-	if (s->txn == GW_TXN_IDLE)
-		forget_future(s);
-	if (p->snapshot && p->snapshot->past)
-		return NULL;
-	gw_snapshot_unref(p->snapshot);
-	p->stmt.snapshot = p->snapshot = NULL;
-	if (!is_query(p) || (!s->snapshot && !gw_snapshots_possible(s->w)))
+	ASSERT(!p->snapshot);
+	if (!s->snapshot && !gw_snapshots_possible(s->w))
 		return NULL;
 	if (caller && caller->snapshot) {
 		p->snapshot = gw_snapshot_ref(caller->snapshot);
@@ -189,15 +190,25 @@ gw_txn_snapshot(struct gw_session *s, struct gw_portal *p)
 	p->stmt.snapshot = p->snapshot = gw_snapshot_new(p->arena, s->w);
 	p->snapshot->lazy = may_restart(s, p);
 	p->snapshot->uncapped = p->restarts > 1;
-	/* A lazy snapshot saves its round unless a schema change is open. */
-	if (reads_partitions(p) &&
-	    (!p->snapshot->lazy ||
-		cl_pending_any(gw_catalog_now(s->w->catalog))))
-		return take_with_partitions(s, p);
 	/* A cursor shows the rows as of DECLARE. */
 	return p->st->for_cursor
 		   ? gw_snapshot_take(p->snapshot, &p->stmt, p->arena, 0)
 		   : NULL;
+}
+
+struct err *
+gw_txn_snapshot(struct gw_session *s, struct gw_portal *p)
+{
+	if (s->txn == GW_TXN_IDLE)
+		forget_future(s);
+	if (p->snapshot && p->snapshot->past)
+		return NULL;
+	gw_snapshot_unref(p->snapshot);
+	p->stmt.snapshot = p->snapshot = NULL;
+	if (!is_query(p))
+		return NULL;
+	TRY(gw_txn_snapshot_query(s, p));
+	return gw_txn_snapshot_partitions(p, p->plan->prepared);
 }
 
 struct err *

@@ -11,6 +11,13 @@
  * COMMITTED the first query takes it, which yields. A snapshot with `past` that
  * the portal has already is kept. */
 struct err *gw_txn_snapshot(struct gw_session *s, struct gw_portal *p);
+/* Gives a snapshot to a utility that has none, before it runs a query. */
+struct err *gw_txn_snapshot_query(struct gw_session *s, struct gw_portal *p);
+/* If the query scans a partitioned table, takes the portal's snapshot now, and
+ * fails with 40001 if the partitions are no longer those of p->env.catalog. The
+ * statement is then stale. May yield. */
+struct err *gw_txn_snapshot_partitions(
+    struct gw_portal *p, const struct sql_prepared *query);
 /* Before rows leave for the client. Returns an error if the statement has to be
  * restarted first, because its snapshot may still turn out to be too early. */
 struct err *gw_txn_snapshot_seal(struct gw_portal *p, struct arena *a);

@@ -119,6 +119,34 @@ def readers_see_each_row_once_while_a_table_is_repartitioned():
 
 
 @claim
+def a_refresh_reads_all_partitions_in_one_snapshot():
+    cluster.query("create table f (k int, v int) partition by list (k)")
+    cluster.query("create table f0 partition of f for values in (0)")
+    cluster.query("create table f1 partition of f for values in (1)")
+    cluster.query("insert into f values (0, 0), (1, 0)")
+    cluster.query("create materialized view f_sum as select sum(v) from f")
+    cluster.query("create unique index on f_sum (sum)")
+    done = threading.Event()
+
+    def transfer():
+        cur = cluster.connect(1).cursor()
+        while not done.is_set():
+            cur.execute("update f set v = v + 1 - 2 * k")
+
+    cur = cluster.connect(0).cursor()
+    with ThreadPoolExecutor(1) as pool:
+        writer = pool.submit(transfer)
+        try:
+            for how in ("", "concurrently") * 20:
+                cur.execute(f"refresh materialized view {how} f_sum")
+                cur.execute("table f_sum")
+                equal(cur.fetchall(), [(0,)], f"refresh {how}")
+        finally:
+            done.set()
+        writer.result()
+
+
+@claim
 def a_partition_takes_the_placement_of_its_parent():
     cluster.query("create table p (k int) partition by list (k) "
                   "with (replication = 2)")

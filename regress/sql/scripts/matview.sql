@@ -123,3 +123,21 @@ drop materialized view if exists totals;
 drop schema mv cascade;
 drop role regress_mv;
 reset search_path;
+
+-- A refresh reads one snapshot, which includes the writes of its transaction.
+CREATE TABLE snap_source (id int PRIMARY KEY);
+CREATE MATERIALIZED VIEW snap_copy AS TABLE snap_source;
+CREATE UNIQUE INDEX ON snap_copy (id);
+INSERT INTO snap_source VALUES (1);
+BEGIN ISOLATION LEVEL REPEATABLE READ;
+REFRESH MATERIALIZED VIEW CONCURRENTLY snap_copy;
+SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+ROLLBACK;
+BEGIN ISOLATION LEVEL SERIALIZABLE;
+INSERT INTO snap_source VALUES (2);
+REFRESH MATERIALIZED VIEW snap_copy;
+INSERT INTO snap_source VALUES (3);
+REFRESH MATERIALIZED VIEW CONCURRENTLY snap_copy;
+COMMIT;
+SELECT * FROM snap_copy ORDER BY id;
+DROP TABLE snap_source CASCADE;

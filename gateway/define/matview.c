@@ -299,6 +299,21 @@ fill_as_owner(
 	return e;
 }
 
+/* Deletes the newest rows. A block with a snapshot first deletes those that it
+ * sees, which fails with 40001 if another refresh has replaced them. */
+static struct err *
+delete_rows(struct gw_session *s, struct gw_portal *p, const struct cl_table *t)
+{
+	if (s->snapshot) {
+		TRY(gw_txn_snapshot_query(s, p));
+		TRY(sql_delete_all(
+		    p->arena, &p->env, t, gw_txn_source(s, p, true)));
+		gw_snapshot_unref(p->snapshot);
+		p->stmt.snapshot = p->snapshot = NULL;
+	}
+	return sql_delete_all(p->arena, &p->env, t, gw_txn_source(s, p, true));
+}
+
 /* The statement runs in a transaction block, so the old rows go and the new
  * ones come at one commit. CONCURRENTLY deletes the rows and changes no
  * definition; otherwise the view gets a new id, as from TRUNCATE. */
@@ -316,8 +331,7 @@ gw_util_refresh(struct gw_session *s, struct gw_portal *p)
 	TRY(lock_view(p, &r.view, &t));
 	if (r.concurrently) {
 		TRY(check_concurrently(p, &r, t));
-		TRY(sql_delete_all(
-		    p->arena, &p->env, t, gw_txn_source(s, p, true)));
+		TRY(delete_rows(s, p, t));
 	} else {
 		uint32_t oid = cl_table_oid(t);
 

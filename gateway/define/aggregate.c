@@ -28,7 +28,8 @@ struct method {
 static struct err *
 invalid(const struct definition *d, const char *message)
 {
-	return ERR(d->arena, GW_INVALID_FUNCTION, "%s", message);
+	return ERR(
+	    d->arena, ERRCODE_INVALID_FUNCTION_DEFINITION, "%s", message);
 }
 
 /* ---- attributes ---- */
@@ -103,7 +104,7 @@ check_attributes(struct definition *d)
 			    "aggregate attribute \"%s\" not recognized", name);
 	}
 	if (!attribute(d, "", "stype") || !attribute(d, "", "sfunc"))
-		return ERR(d->arena, GW_INVALID_FUNCTION,
+		return ERR(d->arena, ERRCODE_INVALID_FUNCTION_DEFINITION,
 		    "aggregate %s must be specified",
 		    attribute(d, "", "stype") ? "sfunc" : "stype");
 	if (attribute(d, "", "hypothetical"))
@@ -117,7 +118,8 @@ check_attributes(struct definition *d)
 		bool given = attribute(d, "", known[k]) != NULL;
 
 		if (known[k][0] == 'm' && given && !attribute(d, "m", "stype"))
-			return ERR(d->arena, GW_INVALID_FUNCTION,
+			return ERR(d->arena,
+			    ERRCODE_INVALID_FUNCTION_DEFINITION,
 			    "aggregate %s must not be specified without mstype",
 			    known[k]);
 	}
@@ -182,7 +184,7 @@ read_state(struct definition *d, struct method *m)
 		    "aggregate transition data type internal is not supported");
 	if (ex_type_kind(type) == EX_KIND_BUILTIN &&
 	    ex_type(type)->category == 'P' && !ex_type_is_polymorphic(type))
-		return ERR(d->arena, GW_INVALID_FUNCTION,
+		return ERR(d->arena, ERRCODE_INVALID_FUNCTION_DEFINITION,
 		    "aggregate transition data type cannot be %s",
 		    ex_type_format(d->arena, type, -1));
 	e = gw_routine_check_resolvable(d->p, &d->f, type);
@@ -231,7 +233,7 @@ read_function(struct definition *d, const struct method *m, const char *name,
 	const struct sql_attribute *x = attribute(d, m->m, name);
 
 	if (!x)
-		return ERR(d->arena, GW_INVALID_FUNCTION,
+		return ERR(d->arena, ERRCODE_INVALID_FUNCTION_DEFINITION,
 		    "aggregate m%s must be specified when mstype is specified",
 		    name);
 	TRY(name_of(d, x));
@@ -329,7 +331,7 @@ read_moving(struct definition *d)
 				  "inverse transition functions must match");
 	if (m.returns == d->f.returns)
 		return NULL;
-	return ERR(d->arena, GW_INVALID_FUNCTION,
+	return ERR(d->arena, ERRCODE_INVALID_FUNCTION_DEFINITION,
 	    "moving-aggregate implementation returns type %s, but plain "
 	    "implementation returns type %s",
 	    ex_type_format(d->arena, m.returns, -1),

@@ -5,9 +5,6 @@
 #include "gateway/session/session_int.h"
 #include "sql/routine/signature.h"
 
-#define GW_DUPLICATE_FUNCTION "42723"
-#define GW_INVALID_FUNCTION   "42P13"
-
 struct err *gw_util_create_routine(struct gw_session *s, struct gw_portal *p);
 struct err *gw_create_aggregate(struct gw_session *s, struct gw_portal *p);
 /* ALTER and COMMENT ON. */

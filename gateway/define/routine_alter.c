@@ -68,7 +68,7 @@ check_name_free(struct gw_change *ch, const struct cl_routine *f)
 		    ex_type_format(ch->own, f->args[i].type, -1));
 		comma = ", ";
 	}
-	return ERR(ch->arena, GW_DUPLICATE_FUNCTION,
+	return ERR(ch->arena, ERRCODE_DUPLICATE_FUNCTION,
 	    "function %.*s(%s) already exists in schema \"%.*s\"",
 	    STR_FMT(f->name), buf_cstr(&b),
 	    STR_FMT(sql_schema_name(ch->catalog, f->schema)));

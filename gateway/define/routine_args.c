@@ -13,7 +13,8 @@
 static struct err *
 invalid(struct gw_portal *p, const char *message)
 {
-	return ERR(p->arena, GW_INVALID_FUNCTION, "%s", message);
+	return ERR(
+	    p->arena, ERRCODE_INVALID_FUNCTION_DEFINITION, "%s", message);
 }
 
 static struct err *
@@ -99,11 +100,13 @@ check_position(struct gw_portal *p, const struct cl_routine *f, bool defaulted)
 
 	for (const struct cl_routine_arg *x = f->args; x < arg; x++) {
 		if (x->mode == CL_ARG_VARIADIC && (input || procedure))
-			return ERR(p->arena, GW_INVALID_FUNCTION,
+			return ERR(p->arena,
+			    ERRCODE_INVALID_FUNCTION_DEFINITION,
 			    "VARIADIC parameter must be the last %sparameter",
 			    input ? "input " : "");
 		if (names_clash(x, arg))
-			return ERR(p->arena, GW_INVALID_FUNCTION,
+			return ERR(p->arena,
+			    ERRCODE_INVALID_FUNCTION_DEFINITION,
 			    "parameter name \"%.*s\" used more than once",
 			    STR_FMT(arg->name));
 		if (x->default_value && !defaulted && input)
@@ -162,7 +165,8 @@ gw_routine_read_args(
 		arg->mode = mode_of(given);
 		TRY(read_arg_type(p, given->type, &arg->type));
 		if (given->type->setof)
-			return ERR(p->arena, GW_INVALID_FUNCTION,
+			return ERR(p->arena,
+			    ERRCODE_INVALID_FUNCTION_DEFINITION,
 			    "%s cannot accept set arguments", kinds);
 		TRY(check_position(p, f, given->default_value));
 		if (given->variadic && !may_be_variadic(arg->type))
@@ -239,7 +243,7 @@ gw_routine_read_result(struct gw_portal *p, const struct sql_typename *returns,
 	if (!f->returns)
 		return invalid(p, "function result type must be specified");
 	if (implied && implied != f->returns)
-		return ERR(p->arena, GW_INVALID_FUNCTION,
+		return ERR(p->arena, ERRCODE_INVALID_FUNCTION_DEFINITION,
 		    "function result type must be %s because of OUT parameters",
 		    ex_type_format(p->arena, implied, -1));
 	TRY(gw_routine_check_resolvable(p, f, f->returns));

@@ -15,8 +15,8 @@ read_language(
 
 	f->language = CL_LANGUAGE_SQL;
 	if (!name && !tree->standard_body)
-		return ERR(
-		    p->arena, GW_INVALID_FUNCTION, "no language specified");
+		return ERR(p->arena, ERRCODE_INVALID_FUNCTION_DEFINITION,
+		    "no language specified");
 	if (!name || strcmp(name, "sql") == 0)
 		return NULL;
 	f->language = CL_LANGUAGE_PLPGSQL;
@@ -96,7 +96,7 @@ check_sql_types(struct arena *a, const struct cl_routine *f)
 {
 	if (is_pseudo_type(f->returns) && f->returns != EX_RECORD &&
 	    f->returns != EX_VOID && !ex_type_is_polymorphic(f->returns))
-		return ERR(a, GW_INVALID_FUNCTION,
+		return ERR(a, ERRCODE_INVALID_FUNCTION_DEFINITION,
 		    "SQL functions cannot return type %s",
 		    ex_type_format(a, f->returns, -1));
 	for (uint32_t i = 0; i < f->n_args; i++) {
@@ -105,11 +105,11 @@ check_sql_types(struct arena *a, const struct cl_routine *f)
 		if (!cl_arg_is_input(&f->args[i]) || !is_pseudo_type(type))
 			continue;
 		if (!ex_type_is_polymorphic(type))
-			return ERR(a, GW_INVALID_FUNCTION,
+			return ERR(a, ERRCODE_INVALID_FUNCTION_DEFINITION,
 			    "SQL functions cannot have arguments of type %s",
 			    ex_type_format(a, type, -1));
 		if (f->standard_body)
-			return ERR(a, GW_INVALID_FUNCTION,
+			return ERR(a, ERRCODE_INVALID_FUNCTION_DEFINITION,
 			    "SQL function with unquoted function body cannot "
 			    "have polymorphic arguments");
 	}
@@ -144,14 +144,14 @@ read_body(
 	bool sql = f->language == CL_LANGUAGE_SQL;
 
 	if (!tree->body == !tree->standard_body)
-		return ERR(p->arena, GW_INVALID_FUNCTION,
+		return ERR(p->arena, ERRCODE_INVALID_FUNCTION_DEFINITION,
 		    "%s function body specified",
 		    tree->body ? "duplicate" : "no");
 	if (tree->standard_body && !sql)
-		return ERR(p->arena, GW_INVALID_FUNCTION,
+		return ERR(p->arena, ERRCODE_INVALID_FUNCTION_DEFINITION,
 		    "inline SQL function body only valid for language SQL");
 	if (tree->two_bodies)
-		return ERR(p->arena, GW_INVALID_FUNCTION,
+		return ERR(p->arena, ERRCODE_INVALID_FUNCTION_DEFINITION,
 		    "only one AS item needed for language \"%s\"",
 		    tree->language);
 	f->standard_body = tree->standard_body;

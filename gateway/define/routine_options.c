@@ -40,7 +40,7 @@ read_option(
 		return NULL;
 	}
 	if (f->form == CL_PROCEDURE)
-		return err_at(ERR(p->arena, GW_INVALID_FUNCTION,
+		return err_at(ERR(p->arena, ERRCODE_INVALID_FUNCTION_DEFINITION,
 				  "invalid attribute in procedure definition"),
 		    o->position);
 	if (strcmp(o->name, "parallel") == 0)

@@ -49,22 +49,23 @@ check_compatible(
 	uint32_t i = 0, k = 0;
 
 	if (old->returns != f->returns || old->returns_set != f->returns_set)
-		return ERR(a, GW_INVALID_FUNCTION, "cannot change %s",
+		return ERR(a, ERRCODE_INVALID_FUNCTION_DEFINITION,
+		    "cannot change %s",
 		    f->form == CL_PROCEDURE
 			? "whether a procedure has output parameters"
 			: "return type of existing function");
 	if (f->returns == EX_RECORD && !same_outputs(old, f))
 		return err_detail(
-		    ERR(a, GW_INVALID_FUNCTION,
+		    ERR(a, ERRCODE_INVALID_FUNCTION_DEFINITION,
 			"cannot change return type of existing function"),
 		    "Row type defined by OUT parameters is different.");
 	while ((x = next_arg(old, false, &i)) && (y = next_arg(f, false, &k))) {
 		if (x->name.len && !str_eq(x->name, y->name))
-			return ERR(a, GW_INVALID_FUNCTION,
+			return ERR(a, ERRCODE_INVALID_FUNCTION_DEFINITION,
 			    "cannot change name of input parameter \"%.*s\"",
 			    STR_FMT(x->name));
 		if (x->default_value && !y->default_value)
-			return ERR(a, GW_INVALID_FUNCTION,
+			return ERR(a, ERRCODE_INVALID_FUNCTION_DEFINITION,
 			    "cannot remove parameter defaults from existing "
 			    "function");
 	}
@@ -81,7 +82,7 @@ may_replace(
 	struct err *e;
 
 	if (!x->replace)
-		return ERR(a, GW_DUPLICATE_FUNCTION,
+		return ERR(a, ERRCODE_DUPLICATE_FUNCTION,
 		    "function \"%.*s\" already exists with same argument types",
 		    STR_FMT(old->name));
 	TRY(gw_must_own(ch->stmt, a, old->owner, "function", old->name));

@@ -168,7 +168,7 @@ BODY(only_as_trigger)
 	(void)args;
 	(void)n;
 	(void)out;
-	return ERR(ctx->arena, SQL_TRIGGER_PROTOCOL_VIOLATED,
+	return ERR(ctx->arena, ERRCODE_TRIGGER_PROTOCOL_VIOLATED,
 	    "trigger functions can only be called as triggers");
 }
 

@@ -1,8 +1,7 @@
 /* Control flow: blocks, exception handlers and conditionals. */
 #include "gateway/plpgsql/frame.h"
 
-#define CASE_NOT_FOUND      "20000"
-#define INVALID_TERMINATION "2D000"
+#define CASE_NOT_FOUND "20000"
 /* A nested SQL statement needs this much stack for itself. */
 #define STACK_RESERVE (FIBER_STACK_GATEWAY / 2)
 /* Limits are checked after this many statements, or bytes of garbage. */
@@ -170,10 +169,10 @@ end_transaction(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
 	struct err *e;
 
 	if (!call->end_transaction)
-		return ERR(
-		    a, INVALID_TERMINATION, "invalid transaction termination");
+		return ERR(a, ERRCODE_INVALID_TRANSACTION_TERMINATION,
+		    "invalid transaction termination");
 	if (f->subtransactions)
-		return ERR(a, INVALID_TERMINATION,
+		return ERR(a, ERRCODE_INVALID_TRANSACTION_TERMINATION,
 		    "cannot %s while a subtransaction is active",
 		    commit ? "commit" : "roll back");
 	TRY(gw_pl_enter(f, a));

@@ -5,8 +5,6 @@
 #include "sql/ast/ast_trigger.h"
 #include "sql/bind/system.h"
 
-#define INVALID_DEFINITION "42P13"
-
 static uint32_t
 argument_type(const struct gw_pl_call *call, uint32_t i)
 {
@@ -189,7 +187,7 @@ check_signature(struct arena *a, const struct cl_routine *r)
 {
 	if (r->returns == EX_TRIGGER && r->n_args)
 		return err_hint(
-		    ERR(a, INVALID_DEFINITION,
+		    ERR(a, ERRCODE_INVALID_FUNCTION_DEFINITION,
 			"trigger functions cannot have declared arguments"),
 		    "The arguments of the trigger can be accessed through "
 		    "TG_NARGS and TG_ARGV instead.");

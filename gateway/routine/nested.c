@@ -16,8 +16,6 @@
 /* Notices of a query that has run for longer are not held back. */
 #define HOLD_NOTICES_US 1000000u
 
-#define INVALID_TERMINATION "2D000"
-
 /* ---- activations ---- */
 
 /* A STABLE function reads what the statement that calls it reads. An expression
@@ -337,10 +335,10 @@ gw_nested_end_transaction(
 	struct err *e, *beginning;
 
 	if (!s->nesting.routine->may_commit)
-		return ERR(
-		    a, INVALID_TERMINATION, "invalid transaction termination");
+		return ERR(a, ERRCODE_INVALID_TRANSACTION_TERMINATION,
+		    "invalid transaction termination");
 	if (s->n_savepoints)
-		return ERR(a, INVALID_TERMINATION,
+		return ERR(a, ERRCODE_INVALID_TRANSACTION_TERMINATION,
 		    "cannot %s while a subtransaction is active",
 		    commit ? "commit" : "roll back");
 	TRY(gw_nested_block(s, a));

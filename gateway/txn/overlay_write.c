@@ -15,8 +15,6 @@
 #define BULK_WRITES 1024u
 #define SAMPLE_KEYS 256u
 
-#define TRIGGERED_DATA_CHANGE "27000"
-
 /* ---- writes ---- */
 
 /* One call's worth. */
@@ -364,7 +362,7 @@ gw_overlay_check_nested(const struct gw_overlay_source *os, struct arena *a,
 	    (then && then->seq == now->seq))
 		return NULL;
 	return err_hint(
-	    ERR(a, TRIGGERED_DATA_CHANGE,
+	    ERR(a, ERRCODE_TRIGGERED_DATA_CHANGE_VIOLATION,
 		"tuple to be %s was already modified by an operation "
 		"triggered by the current command",
 		w->kind == SQL_UPDATE ? "updated" : "deleted"),

@@ -52,7 +52,7 @@ sql_trigger_run(struct arena *a, const struct sql_env *env,
 	const char *builtin = sql_builtin_trigger_name(data->trigger->routine);
 
 	if (builtin)
-		return ERR(a, SQL_TRIGGER_PROTOCOL_VIOLATED,
+		return ERR(a, ERRCODE_TRIGGER_PROTOCOL_VIOLATED,
 		    "%s: must be fired BEFORE, for each row", builtin);
 	if (!env->run_trigger)
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,

@@ -5,9 +5,6 @@
 #include "sql/ast/ast_trigger.h"
 #include "sql/constraint/deferred.h"
 
-#define SQL_TRIGGERED_DATA_CHANGE     "27000"
-#define SQL_TRIGGER_PROTOCOL_VIOLATED "39P01"
-
 /* The OIDs of the built-in trigger functions. */
 #define SQL_SUPPRESS_REDUNDANT_UPDATES 1291u
 #define SQL_TSVECTOR_UPDATE            3752u

@@ -111,8 +111,6 @@ sql_check_conditions(struct sql_exec *x, const struct cl_table *t,
 
 /* ---- policies and check options ---- */
 
-#define CHECK_OPTION_VIOLATION "44000"
-
 /* *failed is the first test that is not true for the row, or NULL. */
 static struct err *
 first_failure(struct sql_exec *x, const struct cl_table *t,
@@ -187,7 +185,7 @@ sql_check_options(struct sql_exec *x, const struct sql_change *ch,
 	if (!failed)
 		return NULL;
 	e = sql_with_row(x, ch->table, row,
-	    ERR(x->arena, CHECK_OPTION_VIOLATION,
+	    ERR(x->arena, ERRCODE_WITH_CHECK_OPTION_VIOLATION,
 		"new row violates check option for view \"%s\"", failed->name));
 	e->schema = e->table = NULL;
 	return e;

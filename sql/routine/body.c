@@ -7,8 +7,6 @@
 #include "sql/parse/lex.h"
 #include "sql/routine/resolve.h"
 
-#define INVALID_DEFINITION "42P13"
-
 /* The last statement of a body. */
 struct last_statement {
 	struct sql_prepared prepared;
@@ -128,7 +126,7 @@ sql_body_argument(struct sql_bind *b, const struct sql_expr *e)
 static struct err *
 mismatch(struct arena *a, const struct sql_callable *f)
 {
-	return ERR(a, INVALID_DEFINITION,
+	return ERR(a, ERRCODE_INVALID_FUNCTION_DEFINITION,
 	    "return type mismatch in function declared to return %s",
 	    ex_type_format(
 		a, f->result.domain ? f->result.domain : f->result.type, -1));

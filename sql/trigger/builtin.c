@@ -11,7 +11,7 @@ suppress_redundant(const struct sql_armed *t, struct arena *a,
 	struct val was, is;
 
 	if (!old || !next)
-		return ERR(a, SQL_TRIGGER_PROTOCOL_VIOLATED,
+		return ERR(a, ERRCODE_TRIGGER_PROTOCOL_VIOLATED,
 		    "suppress_redundant_updates_trigger: must be called on "
 		    "update");
 	TRY(sql_trigger_record(t->of, a, old, &was));
@@ -130,7 +130,7 @@ update_vector(
 	struct val v;
 
 	if (!next || t->trigger->n_args < 3)
-		return ERR(a, SQL_TRIGGER_PROTOCOL_VIOLATED,
+		return ERR(a, ERRCODE_TRIGGER_PROTOCOL_VIOLATED,
 		    "tsvector_update_trigger: %s",
 		    next ? "arguments must be tsvector_field, ts_config, "
 			   "text_field1, ...)"

@@ -448,7 +448,7 @@ sql_check_untriggered(struct sql_exec *x, const struct cl_table *t,
 		TRY(sql_any_written(x, t, a, es, n, false, &written));
 	if (!written)
 		return NULL;
-	return err_hint(ERR(x->arena, SQL_TRIGGERED_DATA_CHANGE,
+	return err_hint(ERR(x->arena, ERRCODE_TRIGGERED_DATA_CHANGE_VIOLATION,
 			    "tuple to be %s was already modified by an "
 			    "operation triggered by the current command",
 			    deletes ? "deleted" : "updated"),

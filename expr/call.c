@@ -1,7 +1,7 @@
 /* Calls with named arguments or with VARIADIC. */
 #include "expr/array/array.h"
 #include "expr/func_int.h"
-#include "expr/resolve_int.h"
+#include "expr/resolve_parts.h"
 
 /* Unlike other functions, format() takes a NULL array as an empty one. */
 #define FN_FORMAT 3539

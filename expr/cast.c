@@ -3,7 +3,7 @@
 
 #include "expr/func_int.h"
 #include "expr/range/range.h"
-#include "expr/resolve_int.h"
+#include "expr/resolve_parts.h"
 #include "expr/scalar/oid.h"
 #include "expr/scalar/reg.h"
 #include "expr/scalar/system_types.h"

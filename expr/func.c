@@ -1,7 +1,7 @@
 #include "expr/cast_int.h"
 #include "expr/func_int.h"
 #include "expr/register.h"
-#include "expr/resolve_int.h"
+#include "expr/resolve_parts.h"
 
 #define AREA(name) &ex_funcs_##name,
 static const struct ex_funcs *const areas[] = {

@@ -1,7 +1,7 @@
 #include "expr/op.h"
 
 #include "expr/func_int.h"
-#include "expr/resolve_int.h"
+#include "expr/resolve_parts.h"
 
 #define OP(name, left, right, func) {name, left, right, func},
 static const struct ex_op core[] = {

@@ -5,7 +5,7 @@
  * their common type. */
 #include "expr/array/array.h"
 #include "expr/func_int.h"
-#include "expr/resolve_int.h"
+#include "expr/resolve_parts.h"
 #include "expr/type_impl.h"
 
 enum role { ELEMENT, NONARRAY, ENUM, ARRAY, RANGE, MULTIRANGE };

@@ -1,4 +1,4 @@
-#include "expr/resolve_int.h"
+#include "expr/resolve_parts.h"
 
 void
 ex_candidates_init(struct ex_candidates *c, struct arena *a, uint32_t n)

@@ -1,7 +1,7 @@
 /* The registry of aggregates, and the operations that all of them share. */
 #include "expr/agg/agg_int.h"
 #include "expr/agg/agg_series.h"
-#include "expr/resolve_int.h"
+#include "expr/resolve_parts.h"
 
 #define STATE_FORMAT 1
 

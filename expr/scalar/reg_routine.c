@@ -1,7 +1,7 @@
 /* The names of functions and operators, with and without argument types. */
 #include "expr/agg/agg.h"
 #include "expr/register.h"
-#include "expr/resolve_int.h"
+#include "expr/resolve_parts.h"
 #include "expr/scalar/crypto.h"
 #include "expr/scalar/reg.h"
 #include "expr/type_impl.h"

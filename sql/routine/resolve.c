@@ -1,7 +1,7 @@
 /* Overload resolution among stored routines and built-in functions. */
 #include "sql/routine/resolve.h"
 
-#include "expr/resolve_int.h"
+#include "expr/resolve_parts.h"
 #include "sql/access/need.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system.h"

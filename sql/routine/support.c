@@ -1,5 +1,5 @@
 /* Finds the support functions of a new aggregate. */
-#include "expr/resolve_int.h"
+#include "expr/resolve_parts.h"
 #include "sql/access/need.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_type.h"

@@ -1,7 +1,7 @@
 /* Overload resolution over any list of candidates: functions, operators,
  * aggregates. */
-#ifndef EXPR_RESOLVE_INT_H
-#define EXPR_RESOLVE_INT_H
+#ifndef EXPR_RESOLVE_PARTS_H
+#define EXPR_RESOLVE_PARTS_H
 
 #include "expr/func.h"
 

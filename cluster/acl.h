@@ -10,19 +10,19 @@
 #include "cluster/catalog.h"
 
 /* The bits are on disk, in the order of an aclitem's letters. */
-#define CL_INSERT     (1u << 0)
-#define CL_SELECT     (1u << 1)
-#define CL_UPDATE     (1u << 2)
-#define CL_DELETE     (1u << 3)
-#define CL_TRUNCATE   (1u << 4)
-#define CL_REFERENCES (1u << 5)
+#define CL_INSERT            (1u << 0)
+#define CL_SELECT            (1u << 1)
+#define CL_UPDATE            (1u << 2)
+#define CL_DELETE            (1u << 3)
+#define CL_TRUNCATE          (1u << 4)
+#define CL_REFERENCES        (1u << 5)
 #define CL_TRIGGER_PRIVILEGE (1u << 6)
-#define CL_EXECUTE    (1u << 7)
-#define CL_USAGE      (1u << 8)
-#define CL_CREATE     (1u << 9)
-#define CL_TEMPORARY  (1u << 10)
-#define CL_CONNECT    (1u << 11)
-#define CL_PRIVILEGES 0xfffu
+#define CL_EXECUTE           (1u << 7)
+#define CL_USAGE             (1u << 8)
+#define CL_CREATE            (1u << 9)
+#define CL_TEMPORARY         (1u << 10)
+#define CL_CONNECT           (1u << 11)
+#define CL_PRIVILEGES        0xfffu
 /* A set of *rights* has privileges in its low half, and grant options above. */
 #define CL_GRANT_OPTION(privileges) ((uint32_t)(privileges) << 16)
 #define CL_OPTIONS_OF(rights)       ((uint32_t)(rights) >> 16)

@@ -158,9 +158,9 @@ static const struct field fields[] = {
     [112] = {CHECK, FLAG, offsetof(struct cl_check, inherited), 0},
 };
 
-#define FIRST_ACCESS_TAG  44
-#define FIRST_RANGES_TAG  61
-#define FIRST_CONTENT_TAG 70
+#define FIRST_ACCESS_TAG   44
+#define FIRST_RANGES_TAG   61
+#define FIRST_CONTENT_TAG  70
 #define FIRST_ROUTINES_TAG 77
 
 #define N_TAGS (sizeof fields / sizeof *fields)

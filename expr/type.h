@@ -102,7 +102,8 @@ struct ex_env {
 	struct err *(*txn_id)(void *arg, struct arena *a, uint8_t id[16]);
 	struct err *(*txn_status)(void *arg, struct arena *a,
 	    const uint8_t id[16], const char **status);
-	/* Runs stored routines (sql/routine/call.h); NULL where none may run. */
+	/* Runs stored routines (sql/routine/call.h); NULL where none may run.
+	 */
 	const struct ex_routines *routines;
 };
 /* UTC, ISO MDY, postgres intervals: what is used where there is no session. */

@@ -30,7 +30,7 @@ struct sql_env {
 	uint32_t database;
 	const uint32_t *path; /* schema ids, in order of search */
 	uint32_t n_path;
-	uint32_t role; /* whose privileges count; 0: a superuser's */
+	uint32_t role;         /* whose privileges count; 0: a superuser's */
 	bool refuses_policies; /* row_security is off */
 	/* Set while SQL of the catalog is bound (bind/stored.h), else NULL. */
 	struct sql_stored_names *stored;

@@ -177,10 +177,10 @@ struct gw_truncate {
 	const struct sql_names *tables;
 	const bool *only; /* for each of them; may be NULL */
 	const struct sql_env *env;
-	bool cascade; /* with those that refer to them */
-	bool restart; /* and with the sequences that their columns own */
-	bool told;    /* the client knows what goes by cascade */
-	bool refresh; /* of a materialized view, which ... */
+	bool cascade;     /* with those that refer to them */
+	bool restart;     /* and with the sequences that their columns own */
+	bool told;        /* the client knows what goes by cascade */
+	bool refresh;     /* of a materialized view, which ... */
 	bool unpopulated; /* ... is left in this state */
 };
 /* Each once. */

@@ -34,7 +34,7 @@ struct path_cache {
 
 struct gw_identity {
 	uint32_t login, session;
-	uint32_t acting; /* gw_identity_act_as */
+	uint32_t acting;  /* gw_identity_act_as */
 	uint32_t definer; /* gw_identity_set_definer */
 	struct str login_name, session_name;
 	/* Every name that it has had. Open portals still point to old ones. */

@@ -259,9 +259,9 @@ struct gw_session {
 	struct gw_temp *temp;
 	struct gw_types *types;
 	struct gw_pl_state *plpgsql; /* NULL before the first PL/pgSQL call */
-	const struct gw_pins *pins; /* BEGIN ATOMIC PARTITION; lives with it */
-	bool atomic;                /* BEGIN ATOMIC: an error leaves it open */
-	bool implicit;              /* nobody said BEGIN: txn_implicit.c */
+	const struct gw_pins *pins;  /* BEGIN ATOMIC PARTITION; lives with it */
+	bool atomic;                 /* BEGIN ATOMIC: an error leaves it open */
+	bool implicit;               /* nobody said BEGIN: txn_implicit.c */
 	uint8_t txn_id[16];
 	enum {
 		GW_TXN_UNNAMED, /* nobody has asked for its id */

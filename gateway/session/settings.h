@@ -35,7 +35,7 @@ struct gw_derived {
 	bool pushdown;
 	bool inverted_scans; /* enable_indexscan and enable_bitmapscan */
 	bool row_security;
-	bool replica;        /* session_replication_role */
+	bool replica; /* session_replication_role */
 	bool trace;
 	const char *validate_writes; /* "off", "plain", "on" */
 	size_t transaction_bytes;    /* transaction_size_limit */

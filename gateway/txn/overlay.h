@@ -46,10 +46,10 @@ struct gw_row_change {
 	 * stamp, by which one of them who was let in by mistake is found out.
 	 */
 	bool locked;
-	bool unfenced; /* it was written with foreign keys ignored */
-	bool large;    /* its row, or the one it replaces, may need chunks */
+	bool unfenced;  /* it was written with foreign keys ignored */
+	bool large;     /* its row, or the one it replaces, may need chunks */
 	uint16_t depth; /* of its statement: gw_overlay_rules.depth */
-	uint64_t seq;  /* what its readers are told as its stamp */
+	uint64_t seq;   /* what its readers are told as its stamp */
 	const struct gw_row_change *older; /* the one put before, of any key */
 };
 

@@ -11,7 +11,7 @@ struct gw_overlay_source {
 	struct sql_source *cluster;
 	struct sql_source *below; /* the same, remembering what is read */
 	struct gw_overlay *overlay;
-	struct gw_overlay_view view; /* when the statement began */
+	struct gw_overlay_view view;        /* when the statement began */
 	const struct gw_row_change *newest; /* likewise */
 	struct gw_overlay_rules rules;
 	const struct sql_env *env;

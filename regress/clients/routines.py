@@ -175,4 +175,18 @@ def a_function_stays_in_the_pinned_partition() -> None:
     equal(run(c, "select * from rt_line"), [[b"1", b"1"]])
 
 
+@claim
+def a_concurrent_refresh_fails_after_one_that_its_snapshot_missed() -> None:
+    c = w.Conn()
+    run(admin, """create table rt_source as select 1 as k;
+        create materialized view rt_copy as table rt_source;
+        create unique index on rt_copy (k)""")
+    run(c, "begin isolation level repeatable read; table rt_copy")
+    run(admin, "update rt_source set k = 2")
+    run(admin, "refresh materialized view concurrently rt_copy")
+    equal(state(c.query("refresh materialized view concurrently rt_copy")), "40001")
+    run(c, "rollback")
+    equal(run(c, "table rt_copy"), [[b"2"]])
+
+
 main()

@@ -331,7 +331,7 @@ struct sql_stmt {
 		struct sql_create_table *create_table;
 		struct sql_create_index *create_index;
 		struct sql_create_view *create_view;
-		struct sql_policy *policy; /* ast_policy.h */
+		struct sql_policy *policy;                 /* ast_policy.h */
 		struct sql_create_trigger *create_trigger; /* ast_trigger.h */
 		struct sql_create_type *create_type;
 		struct sql_alter_type *alter_type;

@@ -249,8 +249,8 @@ struct sql_drop {
 	bool if_exists;
 	bool cascade;
 	bool concurrently;
-	bool force;  /* DROP DATABASE WITH (FORCE) */
-	bool search; /* DROP SEARCH INDEX */
+	bool force;          /* DROP DATABASE WITH (FORCE) */
+	bool search;         /* DROP SEARCH INDEX */
 	const char *trigger; /* DROP TRIGGER: `names` has its table */
 };
 

@@ -131,7 +131,7 @@ struct sql_plan {
 	enum sql_stmt_kind kind; /* SELECT, INSERT, UPDATE, DELETE */
 	struct sql_query *query;
 	struct sql_change *change;
-	bool writing_ctes; /* a WITH query changes data */
+	bool writing_ctes;     /* a WITH query changes data */
 	bool triggers_run_sql; /* as in sql_prepared */
 	uint32_t n_params;
 	struct sql_nested nested;
@@ -164,7 +164,7 @@ struct sql_bind {
 	struct sql_new_column *new_columns;
 	bool calls_volatile;
 	bool calls_routines;
-	bool inline_all; /* a routine that cannot be inlined is an error */
+	bool inline_all;   /* a routine that cannot be inlined is an error */
 	const char *locks; /* "FOR UPDATE": the first that is about a table */
 	struct map *literals; /* see literal.h; NULL: none are noted */
 	/* The privileges required so far (privilege.h), and the role that needs

@@ -89,8 +89,8 @@ struct pl_var {
 	bool shadows; /* a declaration hides an outer variable */
 	const struct sql_name *collation; /* or NULL */
 	struct pl_cursor *cursor;         /* or NULL */
-	struct pl_sql *initial; /* or NULL */
-	struct pl_var *next;    /* of the same block */
+	struct pl_sql *initial;           /* or NULL */
+	struct pl_var *next;              /* of the same block */
 };
 
 /* Parameter i + 1 of a statement is the variable params[i]. */
@@ -131,7 +131,7 @@ struct pl_step {
 struct pl_target {
 	const struct pl_var *var;
 	struct pl_step *path; /* or NULL */
-	int item; /* GET DIAGNOSTICS: an enum pl_item */
+	int item;             /* GET DIAGNOSTICS: an enum pl_item */
 	struct pl_target *next;
 };
 

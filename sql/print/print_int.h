@@ -67,7 +67,7 @@ struct sql_printer {
 	/* Of a policy: the query over `table`, which subqueries may refer to.
 	 */
 	const struct sql_query *policy;
-	struct map *items;            /* sql_item to sql_shown_item */
+	struct map *items; /* sql_item to sql_shown_item */
 	/* The items and the names of the WITH queries in scope. */
 	const struct sql_shown_item **scope;
 	const char **ctes;

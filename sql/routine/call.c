@@ -7,7 +7,7 @@
 #include "sql/routine/aggregate.h"
 
 /* The function id of a routine is its own id with this bit. */
-#define STORED_ID 0x80000000u
+#define STORED_ID       0x80000000u
 #define EARLY_DEPTH_MAX 4
 
 /* ---- running ---- */

@@ -62,7 +62,7 @@ is_simple_statement(
 		return !b->repeats || !is_one_of(b, after, messages);
 	return t.kind != SQL_TOK_WORD || is_one_of(b, t, control) ||
 	       (after.kind == SQL_TOK_CHAR &&
-		   memchr(":=.[", b->text.p[after.start], 4));
+		   strchr(":=.[", b->text.p[after.start]));
 }
 
 static bool

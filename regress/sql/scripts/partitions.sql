@@ -117,7 +117,7 @@ SELECT c.relname, c.relkind, i.inhparent::regclass, pg_get_expr(c.relpartbound, 
 SELECT relid::text, parentrelid, isleaf, level, pg_partition_root(relid),
     pg_get_partition_constraintdef(relid) FROM pg_partition_tree('m') ORDER BY 1;
 SELECT pg_get_partition_constraintdef('grid1'::regclass), pg_get_partkeydef('grid'::regclass);
-SELECT * FROM pg_partition_ancestors('m_2021_a');
+SELECT * FROM pg_partition_ancestors('m_2021_a') WITH ORDINALITY ORDER BY 2;
 ALTER TABLE m DROP CONSTRAINT m_day_id_n_key, DROP extra;
 ALTER TABLE m DETACH PARTITION m_old;
 ALTER TABLE m DROP CONSTRAINT m_kind;

@@ -45,10 +45,10 @@ CREATE FUNCTION label(item) RETURNS text LANGUAGE sql AS $$SELECT $1.id || ':' |
 SELECT i.label, label(i) FROM item i ORDER BY id;
 CREATE FUNCTION dearer(price numeric) RETURNS SETOF item LANGUAGE sql STABLE
     AS $$SELECT * FROM item WHERE price > dearer.price ORDER BY id$$;
-SELECT * FROM dearer(2) WITH ORDINALITY;
+SELECT * FROM dearer(2) WITH ORDINALITY ORDER BY id;
 SELECT dearer(5), (dearer(5)).price;
 CREATE FUNCTION pairs() RETURNS SETOF record LANGUAGE sql AS $$SELECT id, name FROM item ORDER BY id$$;
-SELECT * FROM pairs() AS p(a bigint, b text);
+SELECT * FROM pairs() AS p(a bigint, b text) ORDER BY a;
 SELECT * FROM pairs() AS p(a bigint);
 SELECT * FROM pairs();
 CREATE FUNCTION squares(n integer) RETURNS TABLE (i integer, square bigint)

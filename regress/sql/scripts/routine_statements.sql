@@ -88,7 +88,7 @@ SELECT * FROM scratch ORDER BY id;
 -- Bodies in SQL.
 CREATE FUNCTION items(least_id int) RETURNS SETOF item LANGUAGE sql
     AS $$ SELECT 1; SELECT * FROM item WHERE id >= least_id ORDER BY id $$;
-SELECT * FROM items(40);
+SELECT * FROM items(40) ORDER BY id;
 SELECT items(50);
 CREATE FUNCTION first_of(anyarray) RETURNS anyelement LANGUAGE sql
     AS $$ SELECT 1; SELECT x FROM unnest($1) x $$;

@@ -442,6 +442,8 @@ keys_ahead(struct sql_exec *x, struct sql_tie *t, struct page *p,
 		if (e || !more)
 			break;
 		e = hold(x, t->k, p, &same);
+		if (e) /* It lives in the page, which is about to be reset. */
+			e = err_copy(a, e);
 		if (e || !same) {
 			/* The transaction of the parents looks at them again.
 			 */

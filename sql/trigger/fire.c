@@ -311,24 +311,32 @@ sql_trigger_record(const struct sql_triggers *ts, struct arena *a,
 	    a, ts->data.row_type, NULL, fields, ts->n_fields, out);
 }
 
-struct err *
-sql_trigger_wanted(const struct sql_armed *t, struct arena *a,
-    const struct val *old, const struct val *next, bool *wanted)
+struct val *
+sql_trigger_rows(const struct sql_triggers *ts, struct arena *a,
+    const struct val *old, const struct val *next)
 {
-	const struct cl_table *table = t->of->table;
+	const struct cl_table *table = ts->table;
 	uint32_t n = table->n_columns;
-	struct ex_ctx ctx;
-	struct val *both;
+	struct val *both = arena_alloc_raw(a, (2 * n + 1) * sizeof *both);
 
-	*wanted = true;
-	if (!t->when)
-		return NULL;
-	both = NEW_N(a, struct val, 2 * n + 1);
 	for (uint32_t i = 0; i < n; i++) {
 		both[i] = old ? old[i] : val_null(table->columns[i].type);
 		both[n + i] = next ? next[i] : val_null(table->columns[i].type);
 	}
-	ctx = sql_ctx(t->of->x, a, both, 2 * n);
+	return both;
+}
+
+struct err *
+sql_trigger_wanted(const struct sql_armed *t, struct arena *a,
+    const struct val *old, const struct val *next, bool *wanted)
+{
+	struct ex_ctx ctx;
+
+	*wanted = true;
+	if (!t->when)
+		return NULL;
+	ctx = sql_ctx(t->of->x, a, sql_trigger_rows(t->of, a, old, next),
+	    2 * t->of->table->n_columns);
 	return ex_test(&ctx, t->when, wanted);
 }
 
@@ -406,6 +414,8 @@ fire_row(struct sql_armed *t, struct arena *a, const struct val *old,
 		return NULL;
 	if (t->trigger->routine < CL_ID_FIRST)
 		return sql_builtin_trigger(t, a, old, next, keep);
+	if (sql_fire_inlined(t, a, old, next, keep))
+		return NULL;
 	TRY(sql_trigger_record(t->of, a, old, &old_row));
 	TRY(sql_trigger_record(t->of, a, next, &new_row));
 	TRY(sql_trigger_call(t, a, old_row, new_row, &result));

@@ -21,6 +21,8 @@ struct sql_armed {
 	struct sql_triggers *of;
 	struct expr *when;     /* or NULL */
 	struct expr *document; /* of a tsvector trigger, once it has fired */
+	uint64_t calls;
+	const struct sql_inline_step *inlined; /* or NULL */
 };
 
 /* In name order. */
@@ -58,6 +60,9 @@ struct sql_firing {
 /* The row as a record of the relation's row type; NULL for a NULL row. */
 struct err *sql_trigger_record(const struct sql_triggers *ts, struct arena *a,
     const struct val *row, struct val *out);
+/* The table's columns twice: those of OLD, then of NEW. Either may be NULL. */
+struct val *sql_trigger_rows(const struct sql_triggers *ts, struct arena *a,
+    const struct val *old, const struct val *next);
 /* Tests the WHEN condition. Either row may be NULL. */
 struct err *sql_trigger_wanted(const struct sql_armed *t, struct arena *a,
     const struct val *old, const struct val *next, bool *wanted);
@@ -70,6 +75,12 @@ struct err *sql_trigger_call(const struct sql_armed *t, struct arena *a,
  * a lost race, without anybody noticing. */
 bool sql_trigger_is_simple(struct arena *a, const struct sql_env *env,
     const struct cl_trigger *t, uint32_t event);
+
+/* ---- inline.c ---- */
+/* Fires a BEFORE ROW trigger without calling its function. Returns false, with
+ * `next` unchanged, if the caller has to call the function. */
+bool sql_fire_inlined(struct sql_armed *t, struct arena *a,
+    const struct val *old, struct val *next, bool *keep);
 
 /* ---- builtin.c ---- */
 /* Runs a built-in trigger function as a BEFORE ROW trigger. */

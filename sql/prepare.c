@@ -168,6 +168,7 @@ note_effects(const struct sql_bind *b, const struct sql_stmt *inner,
 			  p->plan->change->table->partitioning.strategy;
 	p->locks = b->locks != NULL;
 	p->calls_volatile = b->calls_volatile;
+	p->plan->calls_routines = b->calls_routines;
 	p->calls_routines |= b->calls_routines || sql_calls_indirectly(b);
 	if (p->writes)
 		p->verb =

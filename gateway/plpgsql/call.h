@@ -13,6 +13,7 @@ struct gw_pl_call {
 	/* The resolved type of each of routine->args; NULL: as declared. */
 	const uint32_t *types;
 	uint32_t returns;       /* resolved; 0: as declared */
+	uint32_t collation;     /* as in sql_callable */
 	const struct val *args; /* the input arguments only */
 	/* The column definition list for a result of type record; or NULL. */
 	const struct ex_shape *columns;

@@ -30,6 +30,7 @@ function_of(struct arena *a, const struct gw_pl_call *call)
 	    .read_only = r->volatility != CL_VOLATILE,
 	    .procedure = r->form == CL_PROCEDURE,
 	    .polymorphic_result = ex_type_is_polymorphic(r->returns),
+	    .collation = call->collation,
 	    .row_type = call->trigger ? call->trigger->row_type : 0};
 
 	for (uint32_t i = 0; i < r->n_args; i++) {
@@ -55,6 +56,7 @@ fits_ev(const struct pl_instance *in, const void *arg)
 	if (in->routine != r->id || in->trigger != (t ? t->trigger->id : 0) ||
 	    fn->row_type != (t ? t->row_type : 0) || fn->n_args != r->n_args ||
 	    fn->returns != result_type(call) ||
+	    fn->collation != call->collation ||
 	    fn->returns_set != r->returns_set ||
 	    fn->read_only != (r->volatility != CL_VOLATILE) ||
 	    (t && (!str_eq(in->old_table, t->trigger->old_table) ||

@@ -73,6 +73,7 @@ run_body(struct gw_invocation *in, struct arena *a, struct val *out)
 		call.types = types;
 		call.returns = declared_oid(f->result);
 		call.columns = f->shape;
+		call.collation = f->collation;
 	}
 	if (in->session->nesting.portal)
 		call.env = &in->session->nesting.portal->ex;

@@ -87,6 +87,7 @@ key_of(struct arena *a, const struct sql_callable *f)
 
 	buf_init(&key, a);
 	buf_be32(&key, f->routine->id);
+	buf_be32(&key, f->collation);
 	buf_put(&key, &f->result, sizeof f->result);
 	for (uint32_t i = 0; i < f->routine->n_args; i++)
 		buf_put(&key, &f->args[i], sizeof f->args[i]);

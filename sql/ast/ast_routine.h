@@ -77,6 +77,7 @@ struct sql_variable {
 	uint32_t param; /* from 1 */
 	enum sql_name_conflict conflict;
 	const struct sql_name *collation; /* as declared, or NULL */
+	uint32_t call_collation;          /* applies if none is declared */
 	/* The interpreter sets these before the statement is bound. */
 	int32_t typmod;
 	uint32_t domain;

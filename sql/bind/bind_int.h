@@ -133,6 +133,7 @@ struct sql_plan {
 	struct sql_change *change;
 	bool writing_ctes;     /* a WITH query changes data */
 	bool triggers_run_sql; /* as in sql_prepared */
+	bool calls_routines;   /* in its own expressions */
 	uint32_t n_params;
 	struct sql_nested nested;
 	bool explain;

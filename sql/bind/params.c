@@ -1,5 +1,6 @@
 /* Types of parameters, and coercions that may settle them. */
 #include "expr/domain.h"
+#include "expr/text/collation.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/literal.h"
 #include "sql/routine/resolve.h"
@@ -22,6 +23,8 @@ sql_param_ref(struct sql_bind *b, const struct sql_expr *e, struct expr **out)
 	x->type = p->type ? p->type : EX_UNKNOWN;
 	x->typmod = -1;
 	x->position = e->position;
+	if (b->env->body && ex_type_is_collatable(x->type))
+		x->collation.id = b->env->body->callable->collation;
 	*out = p->domain ? ex_domain_cast(b->arena, x, p->domain) : x;
 	return NULL;
 }

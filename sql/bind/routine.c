@@ -39,6 +39,8 @@ sql_bind_variable(struct sql_bind *b, const struct sql_expr *e, bool is_column,
 	x->domain = v->domain;
 	if (v->collation)
 		ex_collation_find(str_c(v->collation->name), &x->collation.id);
+	else if (v->call_collation && ex_type_is_collatable(x->type))
+		x->collation.id = v->call_collation;
 	if (used < e->u.column.n || e->u.column.star) {
 		if (!ex_type_is_record(x->type))
 			return NULL;

@@ -418,6 +418,14 @@ sql_index_is_set(const struct cl_index *index, const struct sql_change *ch)
 
 /* ---- RETURNING ---- */
 
+static bool
+is_volatile_routine_ev(const struct expr *e, void *arg)
+{
+	(void)arg;
+	return e->node == EX_CALL && e->u.func->stored &&
+	       e->u.func->volatility == EX_VOLATILE;
+}
+
 void
 sql_returning_init(
     struct sql_returning *r, struct sql_exec *x, const struct sql_change *ch)
@@ -426,6 +434,10 @@ sql_returning_init(
 	r->es = NEW_N(x->arena, struct expr *, r->n + 1);
 	for (uint32_t i = 0; i < r->n; i++)
 		r->es[i] = sql_fold(x, ch->returning[i].expr);
+	/* Such a call must not see later rows, so it cannot follow a batch. */
+	for (uint32_t i = 0; x->src && x->plan->calls_routines && i < r->n; i++)
+		x->src->stepwise |=
+		    sql_expr_any(r->es[i], is_volatile_routine_ev, NULL);
 }
 
 struct err *

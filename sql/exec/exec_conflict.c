@@ -118,6 +118,14 @@ sql_conflicts_met(struct sql_batch *b, struct sql_edit *const *es, uint32_t n)
 	return NULL;
 }
 
+/* Whether another part of the statement may have written rows of the table. */
+static bool
+has_other_writers(const struct sql_batch *b)
+{
+	return b->x->plan->writing_ctes || b->x->src->stepwise ||
+	       sql_fires_stepwise(b->on_insert);
+}
+
 struct err *
 sql_conflicts(struct sql_batch *b, struct sql_edit **es, uint32_t *n)
 {
@@ -128,7 +136,7 @@ sql_conflicts(struct sql_batch *b, struct sql_edit **es, uint32_t *n)
 	if (!*n)
 		return NULL;
 	TRY(find_conflicts(b, es, *n));
-	if (b->ch->conflict == SQL_DO_UPDATE && b->x->plan->writing_ctes)
+	if (b->ch->conflict == SQL_DO_UPDATE && has_other_writers(b))
 		TRY(sql_any_written(
 		    b->x, b->table, b->arena, es, *n, true, &twice));
 	if (twice)
@@ -137,6 +145,10 @@ sql_conflicts(struct sql_batch *b, struct sql_edit **es, uint32_t *n)
 		struct sql_edit *v = es[i];
 		bool wanted = !v->old;
 
+		if (left && b->x->src->stepwise) {
+			b->postponed[b->n_postponed++] = v;
+			continue;
+		}
 		if (!v->old)
 			TRY(sql_check_options(b->x, b->ch, b->arena, v->next));
 		if (v->old && v->upsert) {

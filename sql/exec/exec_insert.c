@@ -92,14 +92,10 @@ lock_rows(struct sql_batch *b, struct sql_edit **es, uint32_t n)
 /* A row that meets another one waits for the next round, so there may be as
  * many rounds as rows; those that write nothing were lost to others. */
 static struct err *
-write_rows(struct sql_batch *b, bool last)
+write_edits(struct sql_batch *b, struct sql_edit **left, uint32_t n, bool last)
 {
-	struct sql_edit **left = NEW_N(b->arena, struct sql_edit *, b->n + 1);
-	struct sql_edit **round = NEW_N(b->arena, struct sql_edit *, b->n + 1);
-	uint32_t n = b->n;
+	struct sql_edit **round = NEW_N(b->arena, struct sql_edit *, n + 1);
 
-	for (uint32_t i = 0; i < n; i++)
-		left[i] = &b->rows[i];
 	for (int lost = 0; lost < SQL_RETRY_MAX;) {
 		uint32_t before = n, tried;
 
@@ -107,15 +103,34 @@ write_rows(struct sql_batch *b, bool last)
 			TRY(sql_conflicts(b, left, &n));
 		tried = n;
 		memcpy(round, left, n * sizeof *left);
-		TRY(sql_write_batch(b->x, b->table, b->arena, left, &n, last));
+		TRY(sql_write_batch(b->x, b->table, b->arena, left, &n,
+		    last && !b->n_postponed));
 		TRY(sql_conflicts_met(b, round, tried));
 		if (!n)
-			return keep_returning(b);
+			return NULL;
 		lost = n < before ? 0 : lost + 1;
 		if (lost == 1 && b->ch->conflict == SQL_DO_UPDATE)
 			TRY(lock_rows(b, left, n));
 	}
 	return sql_lost_race(b->x->arena);
+}
+
+static struct err *
+write_rows(struct sql_batch *b, bool last)
+{
+	struct sql_edit **all = NEW_N(b->arena, struct sql_edit *, b->n + 1);
+	uint32_t n;
+
+	for (uint32_t i = 0; i < b->n; i++)
+		all[i] = &b->rows[i];
+	if (b->ch->conflict != SQL_DO_ERROR)
+		b->postponed = NEW_N(b->arena, struct sql_edit *, b->n + 1);
+	TRY(write_edits(b, all, b->n, last));
+	n = b->n_postponed;
+	b->n_postponed = 0;
+	for (uint32_t i = 0; i < n; i++)
+		TRY(write_edits(b, &b->postponed[i], 1, last && i + 1 == n));
+	return keep_returning(b);
 }
 
 static struct err *
@@ -458,7 +473,11 @@ sql_insert_node(
 	    insert_next);
 
 	in->ch = ch;
-	in->spools = sql_also_reads(x, ch->table);
+	/* A routine has to see the rows before its own. Its statement is
+	 * atomic, so the scans read the write buffer as it was at the start. */
+	in->spools =
+	    sql_also_reads(x, ch->table) &&
+	    (!x->plan->calls_routines || (x->src && x->src->bit_by_bit));
 	in->node.changed = &in->batch.done;
 	sql_batch_init(&in->batch, x, ch);
 	TRY(sql_batch_triggers(&in->batch));

@@ -407,6 +407,9 @@ struct sql_batch {
 	struct arena *late_arena;
 	struct val **waiting;
 	uint32_t n_waiting, waiting_cap;
+	/* Rows that sql_conflicts left out after the source went stepwise. */
+	struct sql_edit **postponed;
+	uint32_t n_postponed;
 };
 void sql_batch_init(
     struct sql_batch *b, struct sql_exec *x, const struct sql_change *ch);

@@ -218,9 +218,11 @@ refresh(struct modify *m, const struct items *items, enum sql_row_lock lock)
 /* ---- batches ---- */
 
 /* Takes the items that can be written together, at most one for each target
- * row. The others wait in `later` for what becomes of that one. */
+ * row. The others wait in `later` for what becomes of that one. Once the source
+ * goes stepwise, the remaining items go to `rest`. */
 static struct err *
-sort_out(struct modify *m, struct items *now, struct items *later)
+sort_out(struct modify *m, struct items *now, struct items *later,
+    struct items *rest)
 {
 	struct map *taken = map_new(m->arena);
 
@@ -229,6 +231,10 @@ sort_out(struct modify *m, struct items *now, struct items *later)
 		bool may_repeat = m->written && it->edit.old;
 
 		TRY(sql_tick(m->node.x));
+		if (now->n && m->node.x->src->stepwise) {
+			push(m, rest, it);
+			continue;
+		}
 		if (may_repeat && map_get(m->written, it->edit.key)) {
 			TRY(met_again(m, it));
 			continue;
@@ -322,21 +328,34 @@ lock_target(struct modify *m)
 }
 
 static struct err *
-flush(struct modify *m)
+write_batch(struct modify *m, struct items *rest)
 {
-	if (m->stepwise && m->batch.n)
-		TRY(lock_target(m));
-	if (m->ch->table->open)
-		TRY(read_stored(m));
 	for (int rounds = 0; m->batch.n; rounds++) {
 		struct items now = {0}, later = {0};
 
 		if (rounds == SQL_RETRY_MAX)
 			return sql_lost_race(m->node.x->arena);
-		TRY(sort_out(m, &now, &later));
+		TRY(sort_out(m, &now, &later, rest));
 		TRY(write_items(m, &now));
 		for (uint32_t i = 0; i < later.n; i++)
 			push(m, &m->batch, later.list[i]);
+	}
+	return NULL;
+}
+
+static struct err *
+flush(struct modify *m)
+{
+	struct items rest = {0};
+
+	if (m->stepwise && m->batch.n)
+		TRY(lock_target(m));
+	if (m->ch->table->open)
+		TRY(read_stored(m));
+	TRY(write_batch(m, &rest));
+	for (uint32_t i = 0; i < rest.n; i++) {
+		push(m, &m->batch, rest.list[i]);
+		TRY(write_batch(m, &rest));
 	}
 	m->batch = (struct items){0};
 	arena_reset(m->arena);
@@ -356,7 +375,7 @@ add(struct modify *m, const struct val *joined)
 		    .old = arena_dup(m->arena, it->row,
 			(m->ch->table->n_columns + 1) * sizeof *it->row)};
 	push(m, &m->batch, it);
-	if (m->stepwise)
+	if (m->stepwise || m->node.x->src->stepwise)
 		return flush(m);
 	if (m->one_batch && sql_batch_must_end(m->node.x, m->arena))
 		m->one_batch = false;

@@ -236,6 +236,8 @@ add(struct update *u)
 	*v = (struct sql_edit){.key = arena_str(u->arena, at->key),
 	    .stamp = at->stamp,
 	    .old = sql_scan_stored(u->node.left, u->arena)};
+	if (u->node.x->src->stepwise)
+		return flush(u, false);
 	if (u->reads_first && sql_batch_must_end(u->node.x, u->arena))
 		u->reads_first = false;
 	if (u->reads_first)

@@ -41,6 +41,7 @@ add_param(struct pl_parser *p, struct pl_sql *sql, const struct pl_var *v,
 	binding->param = sql->n_params;
 	binding->conflict = p->conflict;
 	binding->collation = v->collation;
+	binding->call_collation = p->function->collation;
 	return binding;
 }
 

@@ -31,6 +31,7 @@ struct pl_function {
 	/* A trigger function returns EX_TRIGGER, and this is the type of NEW.
 	 */
 	uint32_t row_type;
+	uint32_t collation; /* as in sql_callable */
 	/* The defaults of the options that a body may set. */
 	enum sql_name_conflict conflict;
 	bool print_strict_params;

@@ -1,6 +1,7 @@
 /* Makes the expression that calls a stored routine. */
 #include "expr/domain.h"
 #include "sql/bind/check.h"
+#include "sql/bind/collate.h"
 #include "sql/bind/privilege.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/user_type.h"
@@ -316,6 +317,7 @@ sql_routine_call(struct sql_bind *b, const struct sql_match *m,
 	const struct cl_routine *r = m->routine;
 	uint32_t *types = declared_types(b->arena, r), n_inputs = 0;
 	struct expr **inputs = NEW_N(b->arena, struct expr *, r->n_args + 1);
+	struct ex_collation collation;
 	struct sql_callable *f;
 	struct passed p;
 
@@ -335,6 +337,8 @@ sql_routine_call(struct sql_bind *b, const struct sql_match *m,
 			    input ? &inputs[n_inputs++] : &ignored));
 	}
 	f = describe(b->arena, b->env, r, types);
+	TRY(sql_common_collation(b, inputs, n_inputs, &collation));
+	f->collation = collation.rival ? 0 : collation.id;
 	sql_stored_note_result(b->env, f->result.type);
 	for (uint32_t i = 0; f->shape && i < f->shape->n; i++)
 		sql_stored_note_result(b->env, f->shape->fields[i].type);

@@ -20,6 +20,8 @@ struct sql_callable {
 	/* The fields of a result of type `record`, from the output arguments or
 	 * the column definition list; NULL if they are not known. */
 	const struct ex_shape *shape;
+	/* The arguments' common collation, which the body's variables take. */
+	uint32_t collation;
 };
 
 /* The gateway's part (ex_env.routines). Both get one value for each input

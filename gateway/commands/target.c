@@ -50,6 +50,7 @@ struct err *
 gw_target_relation(struct gw_portal *p, const struct sql_name *n,
     bool if_exists, struct gw_target *out)
 {
+	TRY(sql_check_database(p->arena, &p->env, n));
 	*out = (struct gw_target){
 	    .object = find_key(&p->env, n), .part = GW_TARGET_KEY_INDEX};
 	if (out->object)

@@ -264,6 +264,7 @@ find_function(struct creating *x)
 	    n->schema ? sql_schema_id(c, x->env.database, str_c(n->schema)) : 0;
 	const struct cl_routine *f = NULL;
 
+	TRY(sql_check_database(x->a, &x->env, n));
 	if (!n->schema || schema == SQL_SCHEMA_CATALOG)
 		x->trigger.routine = sql_builtin_trigger_oid(n->name);
 	if (x->trigger.routine)

@@ -186,9 +186,17 @@ qualified(struct arena *a, const struct sql_env *env, const struct sql_name *n,
 	return NULL;
 }
 
-static struct err *
-other_database(struct arena *a, const struct sql_name *n)
+struct err *
+sql_check_database(
+    struct arena *a, const struct sql_env *env, const struct sql_name *n)
 {
+	const struct cl_object *db =
+	    n->catalog ? cl_find(env->catalog, CL_DATABASE, env->database)
+		       : NULL;
+
+	if (!n->catalog ||
+	    (db && str_eq(db->u.database.name, str_c(n->catalog))))
+		return NULL;
 	return err_at(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 			  "cross-database references are not implemented: "
 			  "\"%s.%s.%s\"",
@@ -235,13 +243,7 @@ sql_find_relation(struct arena *a, const struct sql_env *env,
 		*out = r ? sql_stored_relation(c, r) : NULL;
 		return *out ? NULL : no_table(a, n);
 	}
-	if (n->catalog) {
-		const struct cl_object *db =
-		    cl_find(c, CL_DATABASE, env->database);
-
-		if (!db || !str_eq(db->u.database.name, str_c(n->catalog)))
-			return other_database(a, n);
-	}
+	TRY(sql_check_database(a, env, n));
 	if (sql_transition_table(a, env, n))
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "relation \"%s\" cannot be the target of a modifying "

@@ -34,6 +34,9 @@ bool sql_schema_is_system(uint32_t id);
 /* The id of a schema of this database, system schemas included; 0: none. */
 uint32_t sql_schema_id(
     const struct cl_catalog *c, uint32_t database, struct str name);
+/* 0A000 if a name of three parts begins with another database. */
+struct err *sql_check_database(
+    struct arena *a, const struct sql_env *env, const struct sql_name *n);
 /* The name that pg_namespace shows; empty if there is no such schema. */
 struct str sql_schema_name(const struct cl_catalog *c, uint32_t id);
 

@@ -117,6 +117,8 @@ sql_user_type_find(struct arena *a, const struct sql_env *env,
 			    "schema \"%s\" does not exist", name->schema);
 		TRY(sql_require_schema(a, env, schema));
 		*oid = type_or_array(env->catalog, schema, str_c(name->name));
+		if (*oid)
+			TRY(sql_check_database(a, env, name));
 	} else {
 		*oid = visible_type(env, str_c(name->name), &schema);
 	}

@@ -253,8 +253,10 @@ add_routines(struct search *s)
 	schema = sql_schema_id(
 	    env->catalog, env->database, str_c(s->call->name.schema));
 	add_schema(s, schema, 2);
-	return s->n_matches ? sql_require_schema(s->b->arena, env, schema)
-			    : NULL;
+	if (!s->n_matches)
+		return NULL;
+	TRY(sql_check_database(s->b->arena, env, &s->call->name));
+	return sql_require_schema(s->b->arena, env, schema);
 }
 
 /* The best built-in function competes with the routines. */

@@ -237,6 +237,7 @@ read_path(struct search *s)
 		s->n_path = sql_full_path(env, s->path);
 		return NULL;
 	}
+	TRY(sql_check_database(s->arena, env, &s->sig->name));
 	s->path[0] = sql_schema_id(env->catalog, env->database, str_c(schema));
 	s->n_path = s->path[0] != 0;
 	if (s->n_path)

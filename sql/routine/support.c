@@ -132,6 +132,7 @@ add_candidates(struct lookup *x)
 			add_schema(x, env->path[i]);
 	if (!schema)
 		return NULL;
+	TRY(sql_check_database(x->arena, env, x->name));
 	id = sql_schema_id(env->catalog, env->database, str_c(schema));
 	add_schema(x, id);
 	return sql_require_schema(x->arena, env, id);

@@ -1,106 +1,73 @@
 #!/usr/bin/python3
-"""Runs the examples of manual pages, each page in a new database.
-
-An example is a fenced sql block, or an indented block whose first word is in capitals.
-A statement ends with a semicolon at the end of a line, outside a routine's body. The
-comments directly after it are its rows, as "-- value | value", or its error, as
-"-- ERROR 54000". A comment on the statement's own line is only a remark."""
-import os
+"""Runs the SQL examples of README.md and the manual, each page in a new database.
+manual_operations.py runs the shell examples."""
 import re
-
-import psycopg2
-from psycopg2 import extensions
 
 from lib import Cluster, main
 from claims import check, claim, equal
+from manual_lib import Psql, blocks, pages
 
-MANUAL = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../doc/manual")
-# The examples of these pages need files, other nodes, a move under way or a past.
-# The claims about their subjects run such statements.
-LEFT_OUT = {
-    "authentication", "backup", "membership", "placement", "recovery",
-    "replacing-a-node", "restore", "time-travel", "upgrades", "witnesses",
-}
-# Syntax summaries, server messages, configuration, and commands of psql.
-NO_EXAMPLE = re.compile(
-    r"(?m)\.\.\.(?!\w)|\[ ?(IF|IN|WITH|TABLE|BINARY|AS)\b|<redacted>"
-    r"|^\s*([A-Z]+:|[A-Z]+ ?=|\\(?!connect))")
-AS_TEXT = extensions.new_type(
-    tuple(extensions.string_types), "AS_TEXT", lambda text, _: text)
+# Their SQL adds, removes or waits for nodes, so manual_operations.py runs it.
+NEED_OWN_CLUSTER = {"membership", "placement", "replacing-a-node"}
+cluster = None
 
 
-def blocks(text):
-    pattern = r"(?m)^```(\w*)\n((?:.*\n)*?)```$|(?<=\n\n)((?: {4}.*\n)+)"
-    for language, fenced, indented in re.findall(pattern, text):
-        if NO_EXAMPLE.search(re.sub(r"'[^'\n]*'", "", fenced + indented)):
-            continue
-        if language == "sql":
-            yield fenced
-        elif re.match(r"\s*(--.*\n\s*)*[A-Z]{2,}\b", indented):
-            yield indented
+def before():
+    global cluster
+    if not cluster:
+        cluster = Cluster(nodes=3, gateways=1)
+        cluster.wait_works()
 
 
-def examples(text):
-    """Yields each statement of the page with the comments that follow it."""
-    statement = re.compile(
-        r"(?s)((?:(\$\w*\$).*?\2|BEGIN ATOMIC\n.*?\nEND|(?!\$\w*\$).)*?;)"
-        r"[ ]*(?:--[^\n]*)?\n((?:[ ]*--[^\n]*\n)*)")
-    for block in blocks(text):
-        end = 0
-        while found := statement.match(block, end):
-            end = found.end()
-            yield found[1].strip(), [
-                line.strip()[2:].strip() for line in found[3].splitlines()]
-        check(end == len(block), "a statement has no semicolon:", block[end:])
+def sql_of(page):
+    return [text for language, text in blocks(page) if language == "sql"]
 
 
-def run(cursor, sql, expected):
-    try:
-        cursor.execute(sql)
-    except psycopg2.Error as e:
-        equal(["ERROR " + str(e.pgcode)], expected, "%s\n%s" % (sql, e))
-        return
-    if expected:
-        rows = cursor.fetchall() if cursor.description else []
-        equal([" | ".join(v or "" for v in row).strip() for row in rows],
-              expected, sql)
+def shared_objects():
+    return (set(cluster.query("select datname from pg_database")),
+            set(cluster.query("select rolname from pg_roles")))
 
 
-def connect(cluster, database):
-    connection = psycopg2.connect(
-        host="127.0.0.1", port=cluster.port, user="postgres", dbname=database,
-        client_encoding="UTF8", options="-c TimeZone=UTC")
-    connection.autocommit = True
-    extensions.register_type(AS_TEXT, connection)
-    return connection
-
-
-def run_page(cluster, page, statements):
+def run_page(page):
+    """Afterwards drops the page's roles, whose names other pages use too."""
+    databases, roles = shared_objects()
     cluster.query('create database "%s"' % page)
-    connection = connect(cluster, page)
-    for sql, expected in statements:
-        if found := re.match(r"\\connect (\w+)\n", sql):
-            connection.close()
-            connection = connect(cluster, found[1])
-            sql = sql[found.end():]
-        run(connection.cursor(), sql, expected)
-    connection.close()
+    with Psql(cluster.port, page, cluster.dir) as psql:
+        for block in sql_of(page):
+            psql.run(block.replace("/var/backups/skaidb", cluster.dir))
+    databases_now, roles_now = shared_objects()
+    if roles_now == roles:
+        return
+    for name in databases_now - databases:
+        cluster.query('drop database "%s" with (force)' % name)
+    for name in roles_now - roles:
+        cluster.query('drop role "%s"' % name)
 
 
 @claim
-def the_examples_of_the_manual_run():
-    pages = {}
-    for name in sorted(os.listdir(MANUAL)):
-        page, suffix = os.path.splitext(name)
-        if suffix == ".md" and page not in LEFT_OUT:
-            with open(os.path.join(MANUAL, name), encoding="utf-8") as f:
-                if statements := list(examples(f.read())):
-                    pages[page] = statements
-    check(len(pages) > 35, "only these pages have examples:", list(pages))
-    with Cluster(nodes=3, gateways=1) as cluster:
-        cluster.wait_works()
-        for page, statements in pages.items():
-            run_page(cluster, page, statements)
+def the_sql_examples_run():
+    chosen = [page for page in pages() if sql_of(page)
+              and page not in NEED_OWN_CLUSTER | {"time-travel"}]
+    check(len(chosen) > 50, "only these pages have examples:", chosen)
+    for page in chosen:
+        run_page(page)
 
 
-main()
+@claim
+def the_time_travel_examples_undo_a_mistake():
+    """Each time on the page stands for the moment before the mistake."""
+    setup, *examples = sql_of("time-travel")
+    with Psql(cluster.port, "postgres", cluster.dir) as psql:
+        psql.run(setup)
+        accounts = "select * from account order by id;"
+        intact = psql.ask(accounts)
+        clause = "SYSTEM TIME '%s'" % psql.ask("select clock_timestamp();")[0]
+        psql.run("update account set cents = 0;\ndelete from account where id = 2;\n")
+        for block in examples:
+            psql.run(re.sub("SYSTEM TIME '[^']*'", clause, block))
+            if "\\gset" in block:
+                psql.run("commit;\n")  # The import may then use the same session.
+        equal(psql.ask(accounts), intact, "the accounts")
+
+
+main(before)

@@ -98,7 +98,6 @@ static const struct sample {
 #define N_SAMPLES (sizeof samples / sizeof *samples)
 
 static struct arena *arena;
-static enum cl_kind hostile_kind;
 
 static struct buf
 encoded(const struct cl_object *o)
@@ -158,24 +157,11 @@ unsound_objects_are_refused(void)
 }
 
 static void
-check_canonical(struct str bytes)
-{
-	struct cl_object o;
-	struct buf b;
-
-	if (cl_object_decode(arena, hostile_kind, 1, bytes, &o))
-		return;
-	b = encoded(&o);
-	CHECK(str_eq(buf_view(&b), bytes));
-}
-
-static void
 damaged_objects_are_refused_or_encode_the_same(void)
 {
 	for (const struct sample *s = samples; s < samples + N_SAMPLES; s++) {
 		arena = vec_arena();
-		hostile_kind = s->o.kind;
-		vec_hostile(vec_unhex(s->hex), check_canonical);
+		vec_hostile_object(s->o.kind, vec_unhex(s->hex));
 	}
 }
 

@@ -59,20 +59,6 @@ static const struct sample {
 #define N_SAMPLES (sizeof samples / sizeof *samples)
 
 static struct arena *arena;
-static enum cl_kind hostile_kind;
-
-static void
-check_canonical(struct str bytes)
-{
-	struct cl_object o;
-	struct buf b;
-
-	if (cl_object_decode(arena, hostile_kind, 1, bytes, &o))
-		return;
-	buf_init(&b, arena);
-	cl_object_encode(&b, &o);
-	CHECK(str_eq(buf_view(&b), bytes));
-}
 
 static void
 objects_match_their_vectors(void)
@@ -88,9 +74,7 @@ objects_match_their_vectors(void)
 		MUST(!cl_object_decode(
 		    arena, s->o.kind, 1, vec_unhex(s->hex), &back));
 		CHECK(cl_object_level(&back) == CL_LEVEL_ROUTINES);
-		hostile_kind = s->o.kind;
-		check_canonical(vec_unhex(s->hex));
-		vec_hostile(vec_unhex(s->hex), check_canonical);
+		vec_hostile_object(s->o.kind, vec_unhex(s->hex));
 	}
 }
 

@@ -138,3 +138,25 @@ vec_hostile(struct str s, void (*fn)(struct str bytes))
 		fn(str_of(p, s.len));
 	}
 }
+
+static enum cl_kind object_kind;
+
+static void
+check_canonical(struct str bytes)
+{
+	struct cl_object o;
+	struct buf b;
+
+	if (cl_object_decode(arena, object_kind, 1, bytes, &o))
+		return;
+	buf_init(&b, arena);
+	cl_object_encode(&b, &o);
+	CHECK(str_eq(buf_view(&b), bytes));
+}
+
+void
+vec_hostile_object(enum cl_kind kind, struct str s)
+{
+	object_kind = kind;
+	vec_hostile(s, check_canonical);
+}

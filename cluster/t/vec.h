@@ -4,6 +4,7 @@
 #define CLUSTER_T_VEC_H
 
 #include "base/buf.h"
+#include "cluster/catalog.h"
 #include "regress/lib/cu.h"
 
 /* An arena for the running case; emptied by vec_arena of the next. */
@@ -26,5 +27,8 @@ struct str vec_bytes(size_t max);
 /* Calls fn with every truncation of s, and with many copies in which bits were
  * flipped, bytes replaced, or pieces repeated. fn must survive. */
 void vec_hostile(struct str s, void (*fn)(struct str bytes));
+/* Checks that each such variant of an encoded catalog object is refused, or
+ * encodes to the same bytes again. */
+void vec_hostile_object(enum cl_kind kind, struct str s);
 
 #endif

@@ -537,6 +537,7 @@ select_of(struct arena *a, const struct sql_copy *copy,
 	f->u.table.name = copy->table;
 	q->kind = SQL_SELECT_PLAIN;
 	q->from = NEW(a, struct sql_from *);
+	f->u.table.only = true;
 	q->from[0] = f;
 	q->n_from = 1;
 	q->targets.items = NEW_N(a, struct sql_target, n + 1);
@@ -570,7 +571,10 @@ query_of(
 		return NULL;
 	}
 	TRY(find_table(p, copy, &t));
-	if (t->partitioning.strategy)
+	/* Under policies PostgreSQL runs a query, which leaves out partitions.
+	 */
+	if (t->partitioning.strategy &&
+	    !sql_row_security_active(p->env.catalog, p->env.role, t))
 		return err_hint(
 		    ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE,
 			"cannot copy from partitioned table \"%.*s\"",

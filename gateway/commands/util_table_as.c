@@ -160,16 +160,30 @@ run_query(struct gw_portal *p, const struct gw_table_query *q,
 	return e;
 }
 
+/* A function that the query calls may drop the table, also by a cascade. */
+static struct err *
+check_not_dropped(struct gw_portal *p, uint32_t table)
+{
+	if (!gw_pending_active(&p->stmt) ||
+	    cl_catalog_table(gw_txn_catalog(p->session), table))
+		return NULL;
+	return ERR(p->arena, ERRCODE_OBJECT_IN_USE,
+	    "cannot drop a relation while a query in this session fills it");
+}
+
 static struct err *
 fill(struct gw_portal *p, const struct gw_table_query *q, uint32_t table,
     uint64_t *rows)
 {
 	struct sql_inserter *inserter;
+	struct err *e;
 
 	TRY(gw_txn_snapshot_partitions(p, q->prepared));
 	p->source = gw_txn_source(p->session, p, true);
 	TRY(open_inserter(p, table, &inserter));
-	TRY(run_query(p, q, inserter));
+	e = run_query(p, q, inserter);
+	TRY(check_not_dropped(p, table));
+	TRY(e);
 	TRY(sql_insert_end(inserter, rows));
 	if (cl_id_is_temp(table) || gw_pending_active(&p->stmt))
 		return NULL;

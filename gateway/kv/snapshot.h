@@ -45,6 +45,7 @@ struct gw_snapshot {
 	/* Of a block that reads the present: the catalog when it began. */
 	const struct cl_catalog *catalog;
 	struct map *checked; /* tables that snapshot_schema.c has looked up */
+	struct map *trees;   /* partitions that it has read, by their root */
 	bool outdated; /* a read was refused; a new snapshot may succeed */
 };
 

@@ -11,7 +11,7 @@
 /* ---- partition_create.c ---- */
 
 /* For PARTITION OF, replaces *ct by a statement that copies the parent's
- * definition, and sets def->place. */
+ * definition, and sets def->place. Holds the parent, and may yield. */
 struct err *gw_partition_expand(struct gw_portal *p,
     const struct sql_create_table **ct, struct gw_table_def *def);
 /* Completes a definition with PARTITION BY or PARTITION OF. */

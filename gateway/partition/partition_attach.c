@@ -1,6 +1,7 @@
 /* ATTACH and DETACH PARTITION. Each table whose partition constraint changes
  * gets a new schema version first, so that the nodes refuse writes that were
  * routed or checked by the old bounds. Its rows are validated after that. */
+#include "base/mutate.h"
 #include "cluster/oid.h"
 #include "gateway/commands/target.h"
 #include "gateway/ddl/checks.h"
@@ -277,7 +278,7 @@ gw_partition_attach(struct gw_alter_run *x, const struct cl_table *t,
 	TRY(gw_alter_atomic(x));
 	TRY(gw_alter_edit(x, NULL, attach, &arg));
 	TRY(validate(x->p, oid, false));
-	if (arg.narrowed)
+	if (arg.narrowed && !mutate("default_unvalidated"))
 		TRY(validate(x->p, arg.narrowed, true));
 	return gw_partition_inherit(x->p, oid);
 }

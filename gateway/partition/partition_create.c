@@ -46,6 +46,27 @@ placing_of(
 	return place;
 }
 
+static struct err *
+keep_definition(struct gw_edit *e)
+{
+	(void)e;
+	return NULL;
+}
+
+/* Holds the parent, so that the definition which the partition copies is still
+ * the parent's when it is attached. Waits for other changes of the parent. */
+static struct err *
+hold_parent(struct gw_portal *p, const struct sql_create_table *ct,
+    const struct cl_table **out)
+{
+	struct gw_alter_run x = {.p = p, .a = p->arena};
+
+	TRY(find_parent(p, ct, &x.t));
+	TRY(gw_alter_atomic(&x));
+	TRY(gw_alter_edit(&x, NULL, keep_definition, NULL));
+	return find_parent(p, ct, out);
+}
+
 struct err *
 gw_partition_expand(struct gw_portal *p, const struct sql_create_table **ct,
     struct gw_table_def *def)
@@ -55,7 +76,7 @@ gw_partition_expand(struct gw_portal *p, const struct sql_create_table **ct,
 
 	if (!(*ct)->partition_of)
 		return NULL;
-	TRY(find_parent(p, *ct, &parent));
+	TRY(hold_parent(p, *ct, &parent));
 	TRY(gw_partition_check_temp(
 	    p->arena, "create", parent, cl_id_is_temp(def->schema)));
 	*ct = copy = arena_dup(p->arena, *ct, sizeof *copy);

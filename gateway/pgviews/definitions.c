@@ -490,7 +490,11 @@ BODY(get_viewdef)
 		struct cl_view v = sql_matview_as_view(ctx->arena, c.table);
 
 		out->null = false;
-		return sql_print_view(&p, &v, &out->u.s);
+		TRY(sql_print_view(&p, &v, &out->u.s));
+		if (gw_session_dumps(call.session))
+			out->u.s = gw_dump_query(
+			    ctx->arena, call.env.catalog, c.table, out->u.s);
+		return NULL;
 	}
 	if (c.kind != 'v' || (c.system && !c.system->def->query))
 		return NULL;

@@ -122,6 +122,14 @@ gw_dump_typmod(struct arena *a, const struct cl_catalog *catalog,
 	return c->domain ? -1 : c->typmod;
 }
 
+struct str
+gw_dump_query(struct arena *a, const struct cl_catalog *catalog,
+    const struct cl_table *t, struct str query)
+{
+	return str_c(arena_printf(a, "%.*s%s;", (int)query.len - 1, query.p,
+	    annotation(a, catalog, t)));
+}
+
 /* pg_dump --jobs asks for one. */
 BODY(export_snapshot)
 {

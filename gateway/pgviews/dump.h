@@ -4,7 +4,8 @@
  * left out of reloptions and put into an annotation (sql/parse/annotation.h).
  * pg_dump copies only a few texts verbatim into CREATE TABLE; one of them is
  * format_type(atttypid, atttypmod). So the atttypmod of the table's first
- * column names the table, and format_type appends the annotation. */
+ * column names the table, and format_type appends the annotation. For a
+ * materialized view, pg_get_viewdef appends it to the query. */
 #ifndef GATEWAY_PGVIEWS_DUMP_H
 #define GATEWAY_PGVIEWS_DUMP_H
 
@@ -17,6 +18,10 @@ bool gw_session_dumps(const struct gw_session *s);
 /* The atttypmod that pg_dump sees for a column of t. */
 int32_t gw_dump_typmod(struct arena *a, const struct cl_catalog *catalog,
     const struct cl_table *t, const struct cl_column *c);
+/* Adds the annotation of materialized view t to its query, which ends with a
+ * semicolon. */
+struct str gw_dump_query(struct arena *a, const struct cl_catalog *catalog,
+    const struct cl_table *t, struct str query);
 /* For ex_names.dumped_type: the type of the column that has such an atttypmod,
  * with the annotation; NULL if there is none. */
 const char *gw_dump_type(void *session, struct arena *a, int32_t typmod);

@@ -117,6 +117,10 @@ uses_table(const struct gw_portal *p, struct arena *a, uint32_t table)
 		return !sql_find_relation(
 			   a, &p->env, &stmt->u.copy.table, &o) &&
 		       o->id == table;
+	if (stmt->kind == SQL_STMT_REFRESH)
+		return !sql_find_relation(
+			   a, &p->env, &stmt->u.refresh.view, &o) &&
+		       o->id == table;
 	for (const struct sql_need *n = p->plan->prepared->needs; n;
 	     n = n->next)
 		if (n->kind == CL_TABLE && n->id == table)

@@ -13,6 +13,7 @@
 #include "gateway/txn/reads.h"
 #include "gateway/worker/view.h"
 #include "sql/access/need.h"
+#include "sql/route/vanished.h"
 
 struct gw_portal *
 gw_portal_new(struct gw_session *s, struct gw_statement *st)
@@ -613,18 +614,24 @@ take_blocker(struct gw_session *s, struct gw_portal *p)
 								    : blocker;
 }
 
-/* The blocker may need the rows that the statement has locked. */
-static struct err *
-await_blocker(struct gw_portal *p, uint32_t blocker, uint32_t locks_before)
+static void
+release_rows(struct gw_stmt *stmt, uint32_t locks_before)
 {
-	struct gw_stmt *stmt = &doer(p)->stmt;
-
 	if (stmt->alone) {
 		gw_rowlocks_end(stmt->ops->locks);
 		stmt->locks = stmt->ops->locks = NULL;
 	} else if (stmt->locks) {
 		gw_rowlocks_back(stmt->locks, locks_before);
 	}
+}
+
+/* The blocker may need the rows that the statement has locked. */
+static struct err *
+await_blocker(struct gw_portal *p, uint32_t blocker, uint32_t locks_before)
+{
+	struct gw_stmt *stmt = &doer(p)->stmt;
+
+	release_rows(stmt, locks_before);
 	stmt->stale = false;
 	return gw_pending_await(stmt, p->arena, blocker);
 }
@@ -703,6 +710,12 @@ run(struct gw_session *s, struct gw_portal *p, const struct request *r,
 		if (resumed ||
 		    (called && p->sent && s->flushes != from.flushes))
 			return give_up(p, e);
+		/* Others may move rows back to the keys that it has locked. It
+		 * has waited its turn, so its pause does not grow. */
+		if (sql_is_vanished(e)) {
+			release_rows(&doer(p)->stmt, locks);
+			tries = 0;
+		}
 		if (blocker) {
 			TRY(await_blocker(p, blocker, locks));
 			tries = 0;

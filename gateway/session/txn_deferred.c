@@ -105,8 +105,11 @@ gw_deferred_allow(struct gw_session *s, struct gw_portal *p)
 	case SQL_STMT_TRUNCATE:
 		return check_names(p, stmt->u.truncate.tables.items,
 		    stmt->u.truncate.tables.n, "TRUNCATE");
+	case SQL_STMT_REFRESH:
+		return check_names(p, &stmt->u.refresh.view, 1, sql_tag(stmt));
 	case SQL_STMT_DROP:
-		if (d->object != SQL_OBJ_TABLE && d->object != SQL_OBJ_INDEX)
+		if (d->object != SQL_OBJ_TABLE && d->object != SQL_OBJ_INDEX &&
+		    d->object != SQL_OBJ_MATERIALIZED_VIEW)
 			return NULL;
 		return check_names(
 		    p, d->names.items, d->names.n, sql_tag(stmt));

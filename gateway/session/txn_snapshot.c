@@ -1,11 +1,7 @@
 #include "gateway/session/txn_snapshot.h"
 
-#include "cluster/pending.h"
-#include "gateway/ddl/pending.h"
 #include "gateway/session/txn_nested.h"
-#include "gateway/worker/view.h"
-#include "sql/access/need.h"
-#include "sql/partition/tree.h"
+#include "sql/route/vanished.h"
 
 #define RESTARTS_MAX 8u
 
@@ -66,102 +62,6 @@ begin_block(struct gw_session *s, struct gw_portal *p)
 	return NULL;
 }
 
-/* Returns the table of this need if it is partitioned and may be scanned. */
-static const struct cl_table *
-partitioned_table(const struct gw_portal *p, const struct sql_need *n)
-{
-	const struct cl_table *t;
-
-	if (n->kind != CL_TABLE || n->system || n->privileges == CL_INSERT)
-		return NULL;
-	t = cl_catalog_table(p->env.catalog, n->id);
-	return t && t->partitioning.strategy ? t : NULL;
-}
-
-static bool
-reads_partitions(const struct gw_portal *p, const struct sql_prepared *query)
-{
-	for (const struct sql_need *n = query->needs; n; n = n->next)
-		if (partitioned_table(p, n))
-			return true;
-	return false;
-}
-
-/* Whether another transaction has changed the table and is committing, perhaps
- * below the snapshot. The statement then waits for it before it is retried. */
-static bool
-meets_commit(struct gw_portal *p, uint32_t table)
-{
-	const struct cl_catalog *c = gw_catalog_now(p->session->w->catalog);
-	struct gw_view *view = gw_pending_view(p->session->pending);
-	struct cl_pending record;
-	struct cl_hold hold;
-
-	if (!cl_pending_any(c) ||
-	    !cl_hold_read(p->arena, cl_find(c, CL_HOLD, table), &hold) ||
-	    hold.txn == view->txn ||
-	    !cl_pending_read(cl_find(c, CL_PENDING, hold.txn), &record) ||
-	    !record.committing)
-		return false;
-	view->blocker = hold.txn;
-	return true;
-}
-
-static bool
-has_same_partitions(struct gw_portal *p, const struct cl_table *t)
-{
-	const struct cl_catalog *now = gw_txn_catalog(p->session);
-	const struct cl_table **was, **is, *top = cl_catalog_table(now, t->id);
-	uint32_t n_was, n_is;
-
-	if (!top)
-		return false;
-	was = sql_part_tables(p->arena, p->env.catalog, t, &n_was);
-	is = sql_part_tables(p->arena, now, top, &n_is);
-	if (n_was != n_is)
-		return false;
-	for (uint32_t i = 0; i < n_is; i++)
-		if (was[i]->id != is[i]->id ||
-		    was[i]->version != is[i]->version ||
-		    meets_commit(p, is[i]->id))
-			return false;
-	return true;
-}
-
-/* One transaction may move rows between tables and attach or detach them. A
- * plan from before its commit would miss these rows, or read them twice, in a
- * snapshot from after it. */
-struct err *
-gw_txn_snapshot_partitions(
-    struct gw_portal *p, const struct sql_prepared *query)
-{
-	struct gw_session *s = p->session;
-	struct gw_snapshot *snap = p->snapshot;
-
-	if (!snap || snap->past || !reads_partitions(p, query))
-		return NULL;
-	/* A lazy snapshot saves its round unless a schema change is open. */
-	if (!snap->kept.stamp &&
-	    (!snap->lazy || cl_pending_any(gw_catalog_now(s->w->catalog))))
-		TRY(gw_snapshot_take(snap, &p->stmt, p->arena, 0));
-	if (gw_txn_catalog(s) == p->env.catalog &&
-	    !cl_pending_any(gw_catalog_now(s->w->catalog)))
-		return NULL;
-	for (const struct sql_need *n = query->needs; n; n = n->next) {
-		const struct cl_table *t = partitioned_table(p, n);
-
-		if (!t || has_same_partitions(p, t))
-			continue;
-		p->stmt.stale = true;
-		return err_hint(ERR(p->arena, ERRCODE_SERIALIZATION_FAILURE,
-				    "the partitions of table \"%.*s\" were "
-				    "changed while the statement ran",
-				    STR_FMT(t->name)),
-		    "Retry the statement.");
-	}
-	return NULL;
-}
-
 struct err *
 gw_txn_snapshot_query(struct gw_session *s, struct gw_portal *p)
 {
@@ -202,7 +102,7 @@ gw_txn_snapshot(struct gw_session *s, struct gw_portal *p)
 	if (s->txn == GW_TXN_IDLE)
 		forget_future(s);
 	if (p->snapshot && p->snapshot->past)
-		return NULL;
+		return gw_txn_snapshot_partitions(p, p->plan->prepared);
 	gw_snapshot_unref(p->snapshot);
 	p->stmt.snapshot = p->snapshot = NULL;
 	if (!is_query(p))
@@ -222,6 +122,10 @@ gw_txn_snapshot_error(struct gw_portal *p, struct err *e)
 {
 	const struct gw_session *s = p->session;
 
+	/* A snapshot that it shares is renewed by the calling statement. */
+	if (sql_is_vanished(e))
+		p->stmt.again = !p->snapshot || (!p->snapshot->lasting &&
+						    p->snapshot->refs == 1);
 	if (!p->snapshot || !p->snapshot->lasting || !p->stmt.stale ||
 	    !err_is(e, ERRCODE_SERIALIZATION_FAILURE) ||
 	    p->plan->prepared->writes ||

@@ -15,14 +15,16 @@ struct err *gw_txn_snapshot(struct gw_session *s, struct gw_portal *p);
 struct err *gw_txn_snapshot_query(struct gw_session *s, struct gw_portal *p);
 /* If the query scans a partitioned table, takes the portal's snapshot now, and
  * fails with 40001 if the partitions are no longer those of p->env.catalog. The
- * statement is then stale. May yield. */
+ * statement is then stale. 72000 if a lasting snapshot does not fit them. May
+ * yield. It is in gateway/partition/partition_snapshot.c. */
 struct err *gw_txn_snapshot_partitions(
     struct gw_portal *p, const struct sql_prepared *query);
 /* Before rows leave for the client. Returns an error if the statement has to be
  * restarted first, because its snapshot may still turn out to be too early. */
 struct err *gw_txn_snapshot_seal(struct gw_portal *p, struct arena *a);
 /* Returns the error to report for `e`, which ends the statement. A block that
- * only reads gets 72000 for a schema change under its query, and not 40001. */
+ * only reads gets 72000 for a schema change under its query, and not 40001.
+ * Marks the statement for a retry if a row of a partitioned table vanished. */
 struct err *gw_txn_snapshot_error(struct gw_portal *p, struct err *e);
 /* After an error: whether to run the statement again with a new snapshot. */
 bool gw_txn_snapshot_again(struct gw_portal *p);

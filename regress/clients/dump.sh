@@ -73,12 +73,14 @@ claim_placement_and_open_tables_survive_a_dump() {
 		create global index on line (v);
 		create table event (constraint "the key" primary key (id));
 		create table unused (primary key ("a, b", c));
+		create materialized view total with (replication = 1, witness = false) as
+		  select sum(v) from line;
 		insert into line values ('t', 1, 2);
 		insert into event (id, what) values (1, 'login');
 	S
 	)" ''
 	pg_dump -d dump_placed -f "$dir/placed.sql"
-	same "$(grep WITH "$dir/placed.sql")" "WITH (fillfactor='50');"
+	same "$(grep 'WITH (' "$dir/placed.sql")" "WITH (fillfactor='50');"
 	same "$(fresh dump_to && q dump_to -f "$dir/placed.sql" -o /dev/null)" ''
 	same "$(q dump_to "${show[@]}")" "$(q dump_placed "${show[@]}")"
 	same "$(q dump_to -c "insert into event (id, new) values (2, true) returning new")" t

@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 import psycopg2
 
 from lib import Cluster, main
-from claims import claim, equal
+from claims import claim, equal, wait_for
 
 
 def attempt(cur, sql, *refusals):
@@ -17,6 +17,118 @@ def attempt(cur, sql, *refusals):
         if e.pgcode not in refusals:
             raise
         return False
+
+
+def behind(first, second):
+    """Runs `second` while a block that has run `first` makes it wait, and then
+    commits the block. Returns the cursor of `second`."""
+    holder, waiter = cluster.connect(0).cursor(), cluster.connect(1).cursor()
+    holder.execute("begin; " + first)
+    with ThreadPoolExecutor(1) as pool:
+        task = pool.submit(waiter.execute, second)
+        try:
+            wait_for(lambda: task.done() or cluster.query(
+                "select from pg_locks where not granted"), 30, second)
+            equal(task.done(), False, second)
+        finally:
+            holder.execute("commit")
+        task.result()
+    return waiter
+
+
+@claim
+def a_statement_that_waits_for_a_row_finds_it_in_its_new_partition():
+    cluster.query("create table w (id int, k int, n int) partition by list (k);"
+                  "create table w0 partition of w for values in (0);"
+                  "create table w1 partition of w for values in (1)")
+    merge = ("merge into w using (select 1 as id) s on w.id = s.id when matched "
+             "then update set n = n + 1 when not matched then do nothing")
+    for sql, after in (("update w set n = n + 1", [(1, 1, 1)]),
+                       ("update w set k = 1 - k, n = 1", [(1, 0, 1)]),
+                       (merge, [(1, 1, 1)]),
+                       ("delete from w", []),
+                       ("select from w for update", [(1, 1, 0)])):
+        for begin in ("", "begin; "):
+            for change, rows in (("update w set k = 1", 1), ("delete from w", 0)):
+                cluster.query("delete from w; insert into w values (1, 0, 0)")
+                cur = behind(change, begin + sql)
+                equal(cur.rowcount, rows, f"{begin}{sql} behind {change}")
+                cur.execute("commit")
+                equal(cluster.query("table w"), after if rows else [], sql)
+
+
+@claim
+def two_statements_may_move_a_row_to_the_same_key():
+    cluster.query("create table u (k int primary key) partition by range (k);"
+                  "create table u0 partition of u default;"
+                  "insert into u values (0)")
+    equal(behind("update u set k = 1", "update u set k = 1").rowcount, 1)
+
+
+@claim
+def a_cursor_that_waits_for_a_row_that_moves_fails():
+    cluster.query("create table c (k int) partition by list (k);"
+                  "create table c0 partition of c for values in (0);"
+                  "create table c1 partition of c for values in (1);"
+                  "insert into c values (0)")
+    try:
+        behind("update c set k = 1",
+               "begin; declare x cursor for select from c for update; fetch x")
+        code = None
+    except psycopg2.Error as e:
+        code = e.pgcode
+    equal(code, "40001")
+
+
+@claim
+def a_partition_that_waits_for_its_parent_takes_the_new_definition():
+    cluster.query("create table d (k int) partition by list (k)")
+    behind("alter table d add constraint small check (k < 9), add v int",
+           "create table d0 partition of d default")
+    equal(cluster.refusal("insert into d0 (k, v) values (9, 0)").pgcode, "23514")
+
+
+@claim
+def a_snapshot_that_has_read_a_table_notices_that_its_partitions_changed():
+    cluster.query("create table o (k int) partition by list (k);"
+                  "create table o0 partition of o for values in (0);"
+                  "create table o1 partition of o for values in (1);"
+                  "create table o2 partition of o for values in (2);"
+                  "insert into o values (0), (1), (2)")
+    cur = cluster.connect(0).cursor()
+
+    def after(change, first="table o"):
+        cur.execute("begin isolation level repeatable read; " + first)
+        cluster.query(change)
+        read = attempt(cur, "table o order by k", "72000") and cur.fetchall()
+        cur.execute("rollback")
+        return read
+
+    equal(after("create table o_rest partition of o default"), [(0,), (1,), (2,)])
+    equal(after("create table o3 partition of o for values in (3)"), False)
+    equal(after("select", "table o; alter table o detach partition o2"),
+          [(0,), (1,)])
+    equal(after("drop table o2"), False)
+    equal(after("alter table o detach partition o1"), False)
+    # As in PostgreSQL, the first read finds the newest partitions.
+    equal(after("alter table o detach partition o0", "select"), [])
+
+
+@claim
+def a_read_as_of_a_time_before_a_detach_fails():
+    cluster.query("create table t (k int) partition by list (k);"
+                  "create table t0 partition of t default;"
+                  "insert into t values (1)")
+    cur = cluster.connect(0).cursor()
+
+    def read_now():
+        cur.execute("select clock_timestamp()::text")
+        read_now.sql = f"select * from t as of system time '{cur.fetchone()[0]}'"
+        return attempt(cur, read_now.sql, "72000") and cur.fetchall()
+
+    equal(wait_for(read_now, 30, "the row can be read as of a time"), [(1,)])
+    cur.execute("alter table t detach partition t0")
+    equal(attempt(cur, read_now.sql, "72000"), False)
 
 
 @claim

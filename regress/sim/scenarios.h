@@ -43,6 +43,7 @@ extern const struct scenario scenario_lease;
 extern const struct scenario scenario_move;
 extern const struct scenario scenario_return;
 extern const struct scenario scenario_pages;
+extern const struct scenario scenario_partitions;
 extern const struct scenario scenario_pushdown;
 extern const struct scenario scenario_reinsert;
 extern const struct scenario scenario_replace;

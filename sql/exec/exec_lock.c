@@ -11,6 +11,7 @@
 #include "sql/exec/modify.h"
 #include "sql/exec/store.h"
 #include "sql/route/route.h"
+#include "sql/route/vanished.h"
 
 /* A table whose rows are locked. */
 struct locked {
@@ -91,6 +92,19 @@ take_over(const struct lock *l, const struct locked *t,
 	return NULL;
 }
 
+/* Drops r, whose row of the table was not found or was skipped. */
+static struct err *
+pass_over(const struct lock *l, const struct locked *t, struct lock_row *r)
+{
+	const struct val *key = &base_of(l, r)[t->rel->lock_pos];
+
+	r->vals = NULL;
+	return t->req.lock_wait == SQL_ROW_SKIP
+		   ? NULL
+		   : sql_check_vanished(l->node.x, l->arena, t->req.table,
+			 key->u.s, (cl_stamp)key[1].u.i);
+}
+
 /* A row of the table may be in many of the batch. */
 static struct err *
 lock_table(struct lock *l, const struct locked *t)
@@ -120,7 +134,7 @@ lock_table(struct lock *l, const struct locked *t)
 		    l->node.x, l->arena, &t->req, keys, n, now, found));
 	for (uint32_t i = 0; i < l->n; i++) {
 		if (l->rows[i].vals && !found[which[i]])
-			l->rows[i].vals = NULL;
+			TRY(pass_over(l, t, &l->rows[i]));
 		if (l->rows[i].vals)
 			TRY(take_over(l, t, &now[which[i]], &l->rows[i]));
 	}

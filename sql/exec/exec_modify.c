@@ -11,6 +11,7 @@
 #include "sql/exec/modify.h"
 #include "sql/exec/store.h"
 #include "sql/route/route.h"
+#include "sql/route/vanished.h"
 #include "sql/trigger/fire.h"
 
 /* In the order in which BEFORE STATEMENT triggers fire. */
@@ -210,8 +211,12 @@ refresh(struct modify *m, const struct items *items, enum sql_row_lock lock)
 	TRY(sql_check_untriggered(m->node.x, m->ch->table, m->arena, es, n,
 	    m->ch->kind == SQL_STMT_DELETE));
 	TRY(sql_read_edits(m->node.x, m->ch->table, m->arena, es, n, &how));
-	for (uint32_t i = 0; i < n; i++)
+	for (uint32_t i = 0; i < n; i++) {
+		if (!es[i]->old)
+			TRY(sql_check_vanished(m->node.x, m->arena,
+			    m->ch->table, es[i]->key, es[i]->stamp));
 		TRY(match_again(m, CONTAINER(es[i], struct item, edit)));
+	}
 	return NULL;
 }
 

@@ -255,19 +255,27 @@ route(struct sql_exec *x, const struct cl_table *t, const struct val *row,
 	return leaf_of(x, t, node->table->id, out);
 }
 
+/* Computes the generated columns of a row of l->root as l defines them. */
+static struct err *
+generate(struct sql_exec *x, const struct sql_leaf *l, struct arena *a,
+    struct val *row)
+{
+	struct val *own = sql_row_to_leaf(a, l, row);
+
+	TRY(sql_compute_generated(x, l->table, a, own));
+	sql_row_from_leaf(l, own, row);
+	return NULL;
+}
+
 /* The policies are those of the table that the statement names. */
 static struct err *
 check_policies(struct sql_exec *x, const struct sql_change *ch,
     const struct sql_leaf *l, struct arena *a, struct sql_edit *e,
     enum sql_checked_row which)
 {
-	struct val *own;
-
 	if (!ch->row_checks)
 		return NULL;
-	own = sql_row_to_leaf(a, l, e->next);
-	TRY(sql_compute_generated(x, l->table, a, own));
-	sql_row_from_leaf(l, own, e->next);
+	TRY(generate(x, l, a, e->next));
 	return sql_check_policies(x, ch, which, a, e->next);
 }
 
@@ -386,7 +394,9 @@ fire_insert(struct sql_exec *x, const struct sql_leaf *l, struct arena *a,
 	return e;
 }
 
-/* A row that moves is deleted from one partition and inserted into another. */
+/* A row that moves is deleted from one partition and inserted into another. It
+ * arrives with the generated columns that it would have had if it had stayed.
+ */
 static struct err *
 fire_update(struct sql_exec *x, struct sql_leaf *from, struct arena *a,
     struct sql_edit *e, bool *keep)
@@ -402,6 +412,8 @@ fire_update(struct sql_exec *x, struct sql_leaf *from, struct arena *a,
 	TRY(fire(from, from->on_delete, a, e->old, NULL, keep));
 	if (!*keep)
 		return NULL;
+	if (sql_fires_before_row(to->on_insert))
+		TRY(generate(x, from, a, e->next));
 	TRY(fire_insert(x, to, a, e->next, keep));
 	return *keep ? NULL
 		     : ERR(x->arena, ERRCODE_FEATURE_NOT_SUPPORTED,

@@ -3,6 +3,7 @@
 #include "cluster/oid.h"
 #include "sql/exec/modify.h"
 #include "sql/route/route_int.h"
+#include "sql/route/vanished.h"
 #include "sql/trigger/fire.h"
 
 /* The edits of one partition. */
@@ -156,6 +157,12 @@ changes_partition(const struct sql_edit *e)
 	       sql_routed_table(e->key) != sql_routed_table(e->next_key);
 }
 
+static bool
+changes_key(const struct sql_edit *e)
+{
+	return e->old && e->next && !str_eq(e->key, e->next_key);
+}
+
 /* The source relies on the inserts of one call having distinct keys. */
 static struct err *
 check_distinct(const struct groups *gs, const struct group *g)
@@ -210,7 +217,7 @@ lock_moving(const struct groups *gs, struct sql_edit *const *es, uint32_t n,
 	bool *found;
 
 	for (uint32_t i = 0; i < n; i++)
-		if (changes_partition(es[i])) {
+		if (changes_key(es[i])) {
 			keys =
 			    arena_more(gs->arena, keys, k, &cap, sizeof *keys);
 			keys[k++] = es[i]->key;
@@ -221,7 +228,7 @@ lock_moving(const struct groups *gs, struct sql_edit *const *es, uint32_t n,
 	found = NEW_N(gs->arena, bool, k);
 	TRY(sql_get_rows(gs->x, gs->arena, &req, keys, k, rows, found));
 	for (uint32_t i = k = 0; i < n; i++)
-		if (changes_partition(es[i])) {
+		if (changes_key(es[i])) {
 			stale[i] = !found[k] || rows[k].stamp != es[i]->stamp;
 			k++;
 		}
@@ -262,8 +269,8 @@ fire_after(const struct piece *p)
 	    e->old, e->next);
 }
 
-struct err *
-sql_route_write(struct sql_exec *x, const struct cl_table *t, struct arena *a,
+static struct err *
+write_routed(struct sql_exec *x, const struct cl_table *t, struct arena *a,
     struct sql_edit **es, uint32_t *n, bool last)
 {
 	struct groups gs = {x, t, a, .by_table = map_new(a)};
@@ -303,4 +310,19 @@ sql_route_write(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 	}
 	*n = left;
 	return last && !ends && !left ? sql_end_writes(x) : NULL;
+}
+
+/* A row's lock is lost with its leader. The duplicate may then be the row
+ * itself, which another transaction has moved to the same key. */
+struct err *
+sql_route_write(struct sql_exec *x, const struct cl_table *t, struct arena *a,
+    struct sql_edit **es, uint32_t *n, bool last)
+{
+	struct err *e = write_routed(x, t, a, es, n, last);
+
+	for (uint32_t i = 0; err_is(e, ERRCODE_UNIQUE_VIOLATION) && i < *n; i++)
+		if (changes_key(es[i]) && !es[i]->on)
+			TRY(sql_check_vanished(
+			    x, a, t, es[i]->key, es[i]->stamp));
+	return e;
 }

@@ -435,7 +435,7 @@ sql_fire_before_row(struct sql_triggers *ts, struct arena *a,
 		return NULL;
 	call = ts->x->firing->scratch;
 	arena_reset(call);
-	for (uint32_t i = 0; next && i < ts->table->n_columns; i++)
+	for (uint32_t i = 0; old && next && i < ts->table->n_columns; i++)
 		if (ts->table->columns[i].generated)
 			next[i] = val_null(ts->table->columns[i].type);
 	for (uint32_t i = 0; !e && *keep && i < ts->before_row.n; i++)

@@ -141,3 +141,25 @@ REFRESH MATERIALIZED VIEW CONCURRENTLY snap_copy;
 COMMIT;
 SELECT * FROM snap_copy ORDER BY id;
 DROP TABLE snap_source CASCADE;
+
+-- The functions of its query cannot change the view that is being refreshed.
+CREATE TABLE meddling (command text);
+CREATE FUNCTION meddle(command text) RETURNS int LANGUAGE plpgsql AS $$
+BEGIN EXECUTE command; RETURN 1; END $$;
+CREATE MATERIALIZED VIEW meddled AS SELECT meddle(command) AS n FROM meddling;
+CREATE UNIQUE INDEX ON meddled (n);
+CREATE FUNCTION state_of(command text, how text) RETURNS text LANGUAGE plpgsql AS $$
+BEGIN
+	DELETE FROM meddling;
+	INSERT INTO meddling VALUES (command);
+	EXECUTE 'REFRESH MATERIALIZED VIEW ' || how || ' meddled';
+	RETURN 'done';
+EXCEPTION WHEN OTHERS THEN RETURN SQLSTATE;
+END $$;
+SET client_min_messages = warning;
+SELECT command, state_of(command, ''), state_of(command, 'CONCURRENTLY')
+FROM unnest(ARRAY['DROP MATERIALIZED VIEW meddled', 'DROP TABLE meddling CASCADE',
+	'DROP FUNCTION meddle CASCADE', 'REFRESH MATERIALIZED VIEW meddled WITH NO DATA',
+	'CREATE INDEX ON meddled (n)', 'SELECT']) command;
+TABLE meddled;
+DROP TABLE meddling CASCADE;

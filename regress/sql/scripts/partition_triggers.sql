@@ -59,3 +59,31 @@ delete from fk_owner;
 alter table only fk_item drop constraint fk_item_pkey;
 alter table only fk_item drop constraint fk_item_owner_fkey;
 select count(*) from pg_constraint where conrelid::regclass::text like 'fk_item%';
+-- A row that moves arrives with its generated columns; a new row has none yet.
+create table gen (k int, v int, twice int generated always as (v * 2) stored)
+	partition by list (k);
+create table gen_1 partition of gen for values in (1);
+create table gen_2 partition of gen for values in (2);
+create function gen_show() returns trigger language plpgsql as $$
+begin
+	raise notice '% % %', tg_op, tg_table_name, new;
+	new.v := new.v + 100;
+	return new;
+end $$;
+create trigger a before insert on gen for each row execute function gen_show();
+insert into gen values (1, 5) returning *;
+insert into gen_1 values (1, 6, default) returning *;
+delete from gen where v = 106;
+update gen set k = 2, v = 6 returning *;
+create trigger b before insert or update on gen for each row execute function gen_show();
+update gen set k = 1, v = 7 returning *;
+merge into gen using (select) s on true when matched then update set k = 2, v = 8;
+merge into gen using (select) s on false when not matched then insert values (1, 9);
+table gen order by k;
+-- A statement's own changes do not count as concurrent ones.
+with d as (delete from gen where k = 1 returning k) delete from gen using d where gen.k = d.k;
+begin;
+declare locked cursor for select k from gen order by k for update;
+delete from gen;
+fetch all locked;
+commit;

@@ -23,25 +23,23 @@ def sql_of(page):
     return [text for language, text in blocks(page) if language == "sql"]
 
 
-def shared_objects():
-    return (set(cluster.query("select datname from pg_database")),
-            set(cluster.query("select rolname from pg_roles")))
-
-
-def run_page(page):
+def run_page(admin, page):
     """Afterwards drops the page's roles, whose names other pages use too."""
-    databases, roles = shared_objects()
-    cluster.query('create database "%s"' % page)
+    def names():
+        return (set(admin.ask("select datname from pg_database;")),
+                set(admin.ask("select rolname from pg_roles;")))
+
+    databases, roles = names()
+    admin.run('create database "%s";\n' % page)
     with Psql(cluster.port, page, cluster.dir) as psql:
         for block in sql_of(page):
             psql.run(block.replace("/var/backups/skaidb", cluster.dir))
-    databases_now, roles_now = shared_objects()
-    if roles_now == roles:
-        return
-    for name in databases_now - databases:
-        cluster.query('drop database "%s" with (force)' % name)
-    for name in roles_now - roles:
-        cluster.query('drop role "%s"' % name)
+    databases_now, roles_now = names()
+    if roles_now != roles:
+        for name in databases_now - databases:
+            admin.run('drop database "%s" with (force);\n' % name)
+        for name in roles_now - roles:
+            admin.run('drop role "%s";\n' % name)
 
 
 @claim
@@ -49,8 +47,9 @@ def the_sql_examples_run():
     chosen = [page for page in pages() if sql_of(page)
               and page not in NEED_OWN_CLUSTER | {"time-travel"}]
     check(len(chosen) > 50, "only these pages have examples:", chosen)
-    for page in chosen:
-        run_page(page)
+    with Psql(cluster.port, "postgres", cluster.dir) as admin:
+        for page in chosen:
+            run_page(admin, page)
 
 
 @claim

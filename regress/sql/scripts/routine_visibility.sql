@@ -55,3 +55,26 @@ update own set v = 5 where id = 1;
 insert into own values (1, 3), (2, 4) on conflict (id) do update set v = own.v + 10;
 commit;
 select * from own order by id;
+
+-- Keys are still checked when the statement ends, and rows may change partitions.
+create function noop(int) returns int language plpgsql as $$ begin return $1; end $$;
+create table tree (id int primary key, up int references tree on delete cascade, u int unique deferrable);
+create function cnt() returns bigint language plpgsql as $$ begin return (select count(*) from tree); end $$;
+with i as (insert into tree values (1,2,1),(2,3,2),(3,null,3) returning noop(id), cnt()) select * from i order by 1;
+update tree set u = 4 - u returning noop(id) > 0;
+update tree set u = u + 1 returning noop(id) > 0;
+select * from tree order by 1;
+insert into tree values (4,5,10),(5,9,11) returning noop(id);
+insert into tree values (4,null,10),(4,null,11) returning noop(id);
+select * from tree order by 1;
+with d as (delete from tree returning noop(id) i) select * from d order by 1;
+select count(*) from tree;
+create table p (id int primary key, v int) partition by range (id);
+create table p1 partition of p for values from (0) to (100);
+create table p2 partition of p for values from (100) to (10000);
+insert into p select g, 0 from generate_series(1,150) g;
+create function pc() returns bigint language plpgsql as $$ begin return (select sum(v) from p); end $$;
+with u as (update p set id = id + 1000, v = 1 returning pc() t) select count(*), min(t), max(t), count(distinct t) from u;
+merge into p using generate_series(1140, 1160) g on g = id when matched then update set v = pc() % 7, id = id - 1100 when not matched then insert values (g, pc() % 5);
+select count(*), min(id), max(id) from p;
+insert into p select g, 1 from generate_series(1155,1170) g on conflict (id) do update set v = pc() % 3;

@@ -18,8 +18,8 @@ begin return query select w from unnest(words) w order by w; end $$;
 select before_b(german), before_b(swedish), before_b(german collate "C") from names;
 select by_number(1, german), by_number(1, swedish) from names;
 select local(german), local(swedish), local(german collate "sv-x-icu") from names;
-select * from sorted(array['z', 'ä', 'B', 'a'] collate "de-x-icu");
-select * from sorted(array['z', 'ä', 'B', 'a'] collate "sv-x-icu");
+select array(select * from sorted(array['z', 'ä', 'B', 'a'] collate "de-x-icu"));
+select array(select * from sorted(array['z', 'ä', 'B', 'a'] collate "sv-x-icu"));
 select sorted(array['z', 'ä', 'B', 'a'] collate "C");
 create function less(a text, b text) returns boolean language plpgsql as $$
 begin return a < b; end $$;

@@ -44,7 +44,9 @@ gw_source_dropped(
 
 	/* The node knows more than this gateway. */
 	(void)gw_catalog_confirm(stmt->worker->catalog, stmt->deadline_us);
-	if (cl_table_replaced(gw_catalog_now(stmt->worker->catalog), t))
+	/* The table that the statement names may outlive a partition. */
+	if (t->partitioning.parent ||
+	    cl_table_replaced(gw_catalog_now(stmt->worker->catalog), t))
 		return gw_source_stale(src, a);
 	stmt->stale = true;
 	return ERR(a, ERRCODE_UNDEFINED_TABLE,

@@ -418,8 +418,8 @@ gw_commit_retry(struct arena *a, const char *why, const char *detail)
 	return err_hint(e, NOTHING_HINT);
 }
 
-/* Something else is in the place of what nodes call a dropped table: the
- * transaction may run again, with that. */
+/* Whether each table that nodes call dropped has a successor, or was a
+ * partition. The transaction may then succeed if it runs again. */
 static bool
 is_replaced(struct gw_stmt *s, const struct gw_commit *c)
 {
@@ -435,7 +435,8 @@ is_replaced(struct gw_stmt *s, const struct gw_commit *c)
 
 			if (cl_catalog_table(now, t->id))
 				continue;
-			if (!cl_table_replaced(now, t))
+			if (!t->partitioning.parent &&
+			    !cl_table_replaced(now, t))
 				return false;
 			replaced = true;
 		}

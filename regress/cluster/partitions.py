@@ -115,6 +115,18 @@ def a_snapshot_that_has_read_a_table_notices_that_its_partitions_changed():
 
 
 @claim
+def a_cursor_whose_partition_is_dropped_fails_with_40001():
+    cluster.query("create table g (k int) partition by list (k);"
+                  "create table g0 partition of g default;"
+                  "insert into g values (0)")
+    cur = cluster.connect(0).cursor()
+    cur.execute("begin; declare x cursor for table g")
+    cluster.query("drop table g0")
+    equal(attempt(cur, "fetch x", "40001"), False)
+    cur.execute("rollback")
+
+
+@claim
 def a_read_as_of_a_time_before_a_detach_fails():
     cluster.query("create table t (k int) partition by list (k);"
                   "create table t0 partition of t default;"

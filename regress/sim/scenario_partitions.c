@@ -224,12 +224,12 @@ repartition(struct client *c)
 static void
 work(struct client *c)
 {
-	if (c->index == 0) {
+	if (c->index == 1) {
 		repartition(c);
 		client_sleep(c, rng_exp(&c->rng, 300000));
-	} else if (c->index == 1 && !any(c, 8)) {
+	} else if (c->index == 2 && !any(c, 8)) {
 		refresh(c);
-	} else if (c->index <= 2) {
+	} else if (c->index <= 3) {
 		scan(c);
 	} else if (any(c, 3)) {
 		increment(c);
@@ -279,7 +279,7 @@ check(struct client *c)
 const struct scenario scenario_partitions = {
     .name = "partitions",
     .claim = "no row is lost, doubled or misplaced while partitions change",
-    .clients = 6,
+    .clients = 7,
     .faults_not = CHAOS_APART,
     .think_us = 150000,
     .shape = shape,

@@ -1,0 +1,70 @@
+#!/usr/bin/python3
+"""Routines, triggers, policies, partitions and materialized views need feature
+level 8."""
+from lib import Cluster, main
+from claims import claim, equal, wait_for
+
+DEFINITIONS = (
+    "create function f() returns int language sql return 1",
+    "create function stamp() returns trigger language plpgsql as "
+    "$$ begin new.v := 7; return new; end $$",
+    "create procedure add(k int) language sql as 'insert into t values (k, 0)'",
+    "create aggregate total(int) (sfunc = int4pl, stype = int)",
+    "create trigger same before update on t for each row "
+    "execute function suppress_redundant_updates_trigger()",
+    "create policy few on t using (k < 2)",
+    "alter table t enable row level security",
+    "alter table t force row level security",
+    "create table p (k int primary key) partition by list (k)",
+    "create materialized view m as select k from t",
+)
+
+CATALOG = """select relname, relrowsecurity or relforcerowsecurity from pg_class
+    where relnamespace = 'public'::regnamespace and relname !~ '^works'
+    union all select proname, true from pg_proc
+    where pronamespace = 'public'::regnamespace
+    union all select tgname, true from pg_trigger
+    union all select polname, true from pg_policy order by 1"""
+
+
+def all_are_refused(cluster):
+    for sql in DEFINITIONS:
+        for text in (sql, f"begin; insert into t values (2, 0); {sql}; commit"):
+            e = cluster.refusal(text)
+            equal(e and (e.pgcode, "feature level" in str(e)), ("55000", True),
+                  f"{text}: {e}")
+    equal(cluster.query(CATALOG), [("t", False), ("t_pkey", False)])
+    equal(cluster.query("table t"), [(1, 0)])
+
+
+@claim
+def the_objects_of_level_8_are_refused_until_the_level_is_raised():
+    with Cluster(3, 1, level=7) as cluster:
+        cluster.wait_voters(3)
+        cluster.query("create table t (k int primary key, v int)")
+        cluster.query("do $$ begin insert into t values (1, 0); end $$")
+        all_are_refused(cluster)
+        equal(cluster.refusal("alter cluster set feature level 8").pgcode, "55000")
+
+        cluster.stop()
+        cluster.settings = {}
+        cluster.start()
+        cluster.wait_works()
+        all_are_refused(cluster)
+        wait_for(lambda: not cluster.refusal("alter cluster set feature level 8"), 60,
+                 "the feature level is raised")
+
+        for sql in DEFINITIONS:
+            cluster.query(sql)
+        cluster.query("create trigger stamp before insert on t for each row "
+                      "execute function stamp();"
+                      "create table p2 partition of p for values in (2);"
+                      "call add(2); refresh materialized view m;"
+                      "insert into p select k from m where k > f()")
+        equal(cluster.query("select total(v) from t join p2 using (k)"), [(7,)])
+        cluster.query("create role reader; grant select on t to reader")
+        equal(cluster.query("set role reader; select k from t"), [(1,)])
+        equal(cluster.refusal("alter cluster set feature level 7").pgcode, "55000")
+
+
+main()

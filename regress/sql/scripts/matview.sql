@@ -160,6 +160,6 @@ SET client_min_messages = warning;
 SELECT command, state_of(command, ''), state_of(command, 'CONCURRENTLY')
 FROM unnest(ARRAY['DROP MATERIALIZED VIEW meddled', 'DROP TABLE meddling CASCADE',
 	'DROP FUNCTION meddle CASCADE', 'REFRESH MATERIALIZED VIEW meddled WITH NO DATA',
-	'CREATE INDEX ON meddled (n)', 'SELECT']) command;
+	'CREATE INDEX ON meddled (n)', 'SELECT']) command ORDER BY command COLLATE "C";
 TABLE meddled;
 DROP TABLE meddling CASCADE;

@@ -83,6 +83,18 @@ any(const bool *found, size_t n)
 	return false;
 }
 
+/* Whether w inserts a key that had a row when the transaction locked it. The
+ * lock may have been lost since, and COMMIT cannot take back a false 23505. */
+static bool
+was_taken(const struct writing *wr, const struct sql_write *w)
+{
+	const struct gw_rowlocks *locks = wr->os->src.stmt->locks;
+	struct str row;
+
+	return w->kind == SQL_INSERT && locks &&
+	       gw_rowlocks_value(locks, w->table, w->key, &row) && row.len;
+}
+
 /* Those from w[from] on that are of its table and want its lock, as the cluster
  * has them, locked in a block. What is written is not remembered as read: it
  * has conditions of its own. A key that is taken stays as it is, so that this
@@ -104,6 +116,8 @@ look_below(struct writing *wr, size_t from)
 		if (!is_alike(&wr->w[i], &wr->w[from]) ||
 		    !must_look(wr, &wr->w[i]))
 			continue;
+		/* This makes the leader answer, not the row that was kept. */
+		what.relies |= was_taken(wr, &wr->w[i]);
 		keys[n] = wr->w[i].key;
 		at[n++] = i;
 	}

@@ -285,7 +285,7 @@ def temporary_functions_belong_to_their_role():
         fails("must be owner of function", rows, c, define % ("i", "invoker"))
         fails("must be owner of function", rows, c, "drop function pg_temp.i")
         rows(c, "reset role;" + define % ("d", "definer"))
-        fails("another role than its owner", rows, c, "select pg_temp.d()")
+        equal(rows(c, "select pg_temp.d()"), [("ann",)])
         rows(c, "set role ann; drop function pg_temp.d, pg_temp.i")
 
 

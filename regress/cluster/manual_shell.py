@@ -75,6 +75,9 @@ class Page:
         with open(self.path(name), errors="replace") as f:
             return f.read()
 
+    def ending(self, child):
+        return "-- %s\n%s" % (child.log, self.read(child.log)[-1500:])
+
     def take(self, words):
         """The first block that contains these words."""
         for _, text in self.all:
@@ -120,7 +123,10 @@ class Page:
                 ["pg_isready", "-q", "-p", self.local(str(port))], env=self.env)
 
         child = self.spawn(text)
-        wait_for(lambda: ready() or child.poll() is not None, 60, text)
+        try:
+            wait_for(lambda: ready() or child.poll() is not None, 60, text)
+        except Failed as e:
+            raise Failed("\n".join([str(e), *map(self.ending, self.children)])) from e
         check(child.poll() is None, text, self.read(child.log))
         return child
 

@@ -20,9 +20,12 @@ def lines(block):
 
 
 def has_nodes(p, *names):
-    """Waits until these are the nodes, all are up, and no replica moves."""
+    """Waits until these are the nodes, all are up and vote in the catalog, and no
+    replica moves."""
     p.wait_until("select alias, state, moves from skaidb.cluster order by 1",
                  [(name, "up", 0) for name in sorted(names)])
+    p.wait_until("select cardinality(string_to_array(members, ',')) "
+                 "from skaidb.groups where placement = 0", [(len(names),)])
 
 
 def has_orders(p):

@@ -67,21 +67,22 @@ is_own(struct gw_portal *p, uint32_t table)
 
 /* ---- a plan that is older than its snapshot ---- */
 
-/* The nodes that answered the round may not know yet that the holder of one of
- * the tables has begun to commit. The catalog's leader does. */
+/* Makes the gateway's catalog at least as new as the snapshot. A round does
+ * not: the nodes that answer it may have a commit and lack its catalog. */
 static struct err *
-confirm_holders(struct gw_portal *p, const struct cl_table *t)
+confirm_catalog(struct gw_portal *p)
 {
-	struct tree tree = tree_of(p->arena, p->env.catalog, t);
-	uint32_t i = 0;
+	struct gw_snapshot *snap = p->snapshot;
 
-	while (i < tree.n && !other_holder_of(p, tree.tables[i]->id))
-		i++;
-	if (i == tree.n ||
-	    gw_catalog_confirm(p->session->w->catalog, p->stmt.deadline_us))
+	if (snap->confirmed == snap->kept.stamp ||
+	    mutate("partitions_unconfirmed"))
 		return NULL;
-	return gw_stmt_unreached(&p->stmt, p->arena,
-	    "The catalog leader did not confirm the table's partitions.");
+	if (!gw_catalog_confirm(p->session->w->catalog, p->stmt.deadline_us))
+		return gw_stmt_unreached(&p->stmt, p->arena,
+		    "The catalog leader did not confirm the table's "
+		    "partitions.");
+	snap->confirmed = snap->kept.stamp;
+	return NULL;
 }
 
 /* Whether another transaction has changed the table and is committing, perhaps
@@ -123,7 +124,7 @@ has_same_partitions(struct gw_portal *p, const struct cl_table *t)
 
 /* One transaction may move rows between tables and attach or detach them. A
  * plan from before its commit would miss these rows, or read them twice, in a
- * snapshot from after it. The round brings the gateway's catalog up to date. */
+ * snapshot from after it. */
 static struct err *
 check_plan(struct gw_portal *p, const struct cl_table *t)
 {
@@ -131,10 +132,10 @@ check_plan(struct gw_portal *p, const struct cl_table *t)
 
 	if (!p->snapshot->kept.stamp)
 		TRY(gw_snapshot_take(p->snapshot, &p->stmt, p->arena, 0));
+	TRY(confirm_catalog(p));
 	if (gw_txn_catalog(s) == p->env.catalog &&
 	    !cl_pending_any(gw_catalog_now(s->w->catalog)))
 		return NULL;
-	TRY(confirm_holders(p, t));
 	if (mutate("old_partitions_read") || has_same_partitions(p, t))
 		return NULL;
 	p->stmt.stale = true;

@@ -13,7 +13,6 @@
 
 /* The catalog is the number of its entries.  A change has three: its holds, the
  * mark "committing", and the one that publishes it.  An undone change is last. */
-#define HELD(c)       ((c) % 3 != 0)
 #define COMMITTING(c) ((c) % 3 == 2)
 #define VERSION(c)    ((c) / 3)
 #define HOME(c)       (VERSION(c) % 2)
@@ -89,21 +88,9 @@ again:	do
 	:: atomic { known < catalog -> known++ }
 	:: plan = known; break;
 	od;
-	atomic {
-		table = committed;
-#ifndef WITHOUT_ROUND
-		/* The nodes that answer may be behind the catalog's leader. */
-		if
-		:: catalog > known + 1 -> known = catalog - 1;
-		:: else;
-		fi;
-#endif
-	}
+	table = committed;
 #ifndef UNCONFIRMED
-	if
-	:: HELD(known) -> known = catalog;
-	:: else;
-	fi;
+	known = catalog;
 #endif
 	if
 #ifndef NOT_REPLANNED

@@ -189,7 +189,8 @@ row_result(struct sql_bind *b, const struct sql_callable *f,
 		if (i == shape->n)
 			return err_detail(mismatch(a, f),
 			    "Final statement returns too many columns.");
-		names[i] = shape->fields[i].name;
+		/* The plan is cached, and outlives this call's `f`. */
+		names[i] = arena_strdup(a, shape->fields[i].name);
 		to = (struct sql_declared){shape->fields[i].type,
 		    shape->fields[i].typmod,
 		    t.domains  ? t.domains[i]

@@ -728,6 +728,8 @@ struct err *cl_object_row_read(
 #define CL_LEVEL_CONTENT 7u
 /* Routines, triggers, partitions, policies and materialized views. */
 #define CL_LEVEL_ROUTINES 8u
+/* The catalog fields and messages that the builds of level 8 lack. */
+#define CL_LEVEL_SAFETY 9u
 uint32_t cl_object_level(const struct cl_object *o);
 
 /* What a CATALOG message carries (msg.h): the body is the encoding, empty for a

@@ -20,7 +20,7 @@ from lib import LONG, Cluster, Workload, main, program
 HERE = Path(__file__).resolve().parent
 PREVIOUS = os.environ["SKAIDB_PREVIOUS"]
 FULL = LONG or os.environ.get("SKAIDB_FULL") == "1"
-OLD_LEVEL, NEW_LEVEL = 2, 8
+OLD_LEVEL, NEW_LEVEL = 2, 9
 NEEDS_NEW_LEVEL = "create table tagged (id int primary key, tags int[])"
 ARCHIVES = {0: HERE / "embedded.tar.xz", 3: HERE / "three-nodes.tar.xz"}
 # Nodes know each other by address, so the nodes of an archive listen on the ports

@@ -366,7 +366,8 @@ scan_value(struct arena *a, const struct scan *s, struct num *n)
 		if (s->digits.p[i] != '.' && (len || s->digits.p[i] != '0'))
 			copy[len++] = s->digits.p[i];
 	copy[len] = '\0';
-	if (len && (long)len - s->scale > NUM_INT_DIGITS)
+	if (s->scale > NUM_SCALE_MAX ||
+	    (len && (long)len - s->scale > NUM_INT_DIGITS))
 		return false;
 	if (len)
 		mpz_set_str(n->m, copy, 10);
@@ -374,9 +375,7 @@ scan_value(struct arena *a, const struct scan *s, struct num *n)
 		mpz_neg(n->m, n->m);
 	if (s->scale < 0)
 		add_digits(n, -s->scale);
-	n->scale = s->scale < 0           ? 0
-		   : s->scale > INT32_MAX ? INT32_MAX
-					  : (int)s->scale;
+	n->scale = s->scale < 0 ? 0 : (int)s->scale;
 	return true;
 }
 
@@ -617,7 +616,8 @@ num_approx(struct str x)
 					     : -HUGE_VAL;
 	}
 	h = num_head(&n);
-	for (int i = 0; i < h.n; i++)
+	/* Once the power overflows, a zero digit would make the sum NaN. */
+	for (int i = 0; i < h.n && !isinf(v); i++)
 		v += h.d[i] * pow(10000, h.weight - i);
 	if (mpz_sgn(n.m) < 0)
 		v = -v;

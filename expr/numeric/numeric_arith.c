@@ -295,6 +295,15 @@ num_ceil(struct arena *a, struct str x, struct str *out)
 	return rescaled(a, x, 0, NUM_CEIL, out);
 }
 
+static void
+drop_zeros(struct num *n, int zeros, unsigned long power)
+{
+	while (n->scale >= zeros && mpz_divisible_ui_p(n->m, power)) {
+		mpz_divexact_ui(n->m, n->m, power);
+		n->scale -= zeros;
+	}
+}
+
 struct str
 num_trim_scale(struct arena *a, struct str x)
 {
@@ -302,11 +311,9 @@ num_trim_scale(struct arena *a, struct str x)
 	struct num n;
 
 	num_load(&n, x);
-	while (
-	    n.cls == NUM_FINITE && n.scale > 0 && mpz_divisible_ui_p(n.m, 10)) {
-		mpz_divexact_ui(n.m, n.m, 10);
-		n.scale--;
-	}
+	/* 10^18 fits a limb, so long runs of zeros take few divisions. */
+	drop_zeros(&n, 18, 1000000000000000000ul);
+	drop_zeros(&n, 1, 10);
 	out = num_pack(a, &n);
 	num_fini(&n);
 	return out;

@@ -44,7 +44,6 @@ num_sqrt(struct arena *a, struct str x, struct str *out)
 {
 	struct num n;
 	int scale;
-	mpz_t f;
 
 	*out = STR_NONE;
 	if (num_sign(x) < 0)
@@ -55,13 +54,10 @@ num_sqrt(struct arena *a, struct str x, struct str *out)
 		return give_special(a, &n, n.cls, out);
 	scale =
 	    clamp_display(SIG_DIGITS_MIN - (num_head(&n).weight * 2 + 1), &n);
-	/* sqrt(m * 10^(2(scale+1) - s)) has one digit more than shown: its
-	 * floor decides the rounding, since no root ends in exactly 5. */
-	mpz_init(f);
-	num_pow10(f, (unsigned long)(2 * (scale + 1) - n.scale));
-	mpz_mul(n.m, n.m, f);
+	/* The root gets one digit more than is shown, and its floor decides the
+	 * rounding. Decimals beyond twice as many cannot change that floor. */
+	num_rescale(&n, 2L * (scale + 1), NUM_TRUNC);
 	mpz_sqrt(n.m, n.m);
-	mpz_clear(f);
 	n.scale = scale + 1;
 	num_rescale(&n, scale, NUM_HALF_AWAY);
 	return num_store(a, &n, out);
@@ -431,6 +427,9 @@ power_by_ln(
 	mpz_abs(base->m, base->m);
 	/* The result has at most 131072 digits before the point. */
 	weight = (double)mpz_sizeinbase(exp, 10) + 8;
+	/* A long fraction in the exponent does not magnify the error. */
+	if (exp_scale > NUM_DISPLAY_MAX)
+		weight = fmax(8, weight - (exp_scale - NUM_DISPLAY_MAX));
 	prec = bits_of_digits(scale + weight) + GUARD;
 	mpz_inits(v, f, NULL);
 	num_pow10(f, (unsigned long)exp_scale);

@@ -74,13 +74,52 @@ gw_collation_oid(uint32_t type, uint32_t collation)
 
 /* ---- functions ---- */
 
+/* The types rely on modifiers that a declaration can produce. */
+static struct err *
+check_typmod(struct arena *a, const struct ex_type *t, int32_t typmod)
+{
+	int32_t args[2] = {typmod}, declared;
+	size_t n = 1;
+
+	if (t->category == 'S') {
+		args[0] = typmod - 4;
+	} else if (t->oid == EX_NUMERIC) {
+		args[0] = (typmod - 4) >> 16;
+		args[n++] = (((typmod - 4) & 0x7ff) ^ 1024) - 1024;
+	} else if (t->oid == EX_INTERVAL) {
+		args[0] = typmod >> 16;
+		if ((typmod & 0xffff) != 0xffff)
+			args[n++] = typmod & 0xffff;
+	}
+	TRY(ex_typmod_in(a, t, args, n, &declared));
+	return declared == typmod ? NULL
+				  : ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+					"invalid type modifier");
+}
+
 /* No SQL value has the type `internal`, so nothing calls a receive function.
  */
 BODY(io_input)
 {
+	const struct ex_type *t = ex_type(out->type);
 	int32_t typmod = n == 3 ? (int32_t)args[2].u.i : -1;
+	struct arena *a = ctx->arena;
+	int32_t least;
 
-	return ex_in(ctx->arena, ctx->env, out->type, typmod, args[0].u.s, out);
+	if (!t || (n == 3 && !t->apply_typmod))
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "this input function cannot be called directly");
+	/* Smaller modifiers stand for none. */
+	least =
+	    t->category == 'S' || t->category == 'N' ? 4 : t->category == 'V';
+	if (typmod < least)
+		return ex_in(a, ctx->env, t->oid, -1, args[0].u.s, out);
+	TRY(check_typmod(a, t, typmod));
+	/* An interval's modifier decides what its numbers mean. A string that
+	 * is too long is refused, as in an assignment. */
+	TRY(ex_in(a, ctx->env, t->oid, t->oid == EX_INTERVAL ? typmod : -1,
+	    args[0].u.s, out));
+	return t->apply_typmod(a, *out, typmod, false, out);
 }
 
 BODY(io_output)

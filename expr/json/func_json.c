@@ -259,22 +259,19 @@ static struct err *
 object_contains(
     const struct ex_ctx *ctx, struct str x, struct str y, int depth, bool *out)
 {
-	struct json_iter it = json_iter(y);
-	struct ex_work work = {0};
+	struct json_iter it = json_iter(y), members = json_iter(x);
 	struct str key, val, name, mine;
 
+	/* Canonical objects spell and order their keys alike. */
 	*out = true;
-	for (size_t i = 0; *out && json_next(&it, &key, &val); i++) {
-		if (i > JSON_LONG_LOOP)
-			TRY(ex_work_check(ctx, &work, "containment"));
-		if (!json_unquote(ctx->arena, key, &name))
-			return malformed(ctx);
-		TRY(ex_json_member(ctx->arena, x, name, &mine));
-		*out = false;
-		if (mine.p)
+	while (*out && json_next(&it, &key, &val)) {
+		do
+			*out = json_next(&members, &name, &mine);
+		while (*out && !str_eq(name, key));
+		if (*out)
 			TRY(contains(ctx, mine, val, depth, out));
 	}
-	return it.bad ? malformed(ctx) : NULL;
+	return it.bad || members.bad ? malformed(ctx) : NULL;
 }
 
 /* Some element of array x contains (or, for scalars, equals) v. */

@@ -1,5 +1,6 @@
 #include "expr/json/json_int.h"
 
+#include "expr/json/json_lex.h"
 #include "expr/text/text_int.h"
 
 static bool
@@ -207,7 +208,8 @@ json_unquote(struct arena *a, struct str raw, struct str *out)
 	*out = s;
 	if (!s.len || !memchr(s.p, '\\', s.len))
 		return true;
-	buf_init(&b, a);
+	/* Decoding only shortens, so the buffer never grows. */
+	b = (struct buf){a, arena_alloc_raw(a, s.len), 0, s.len};
 	while (s.len) {
 		size_t len = 1;
 
@@ -228,21 +230,5 @@ json_unquote(struct arena *a, struct str raw, struct str *out)
 void
 json_quote(struct buf *b, struct str text)
 {
-	static const char from[] = "\b\f\n\r\t\"\\", to[] = "bfnrt\"\\";
-
-	buf_u8(b, '"');
-	for (size_t i = 0; i < text.len; i++) {
-		char c = text.p[i];
-		const char *at = c ? strchr(from, c) : NULL;
-
-		if (at) {
-			buf_u8(b, '\\');
-			buf_u8(b, (uint8_t)to[at - from]);
-		} else if ((uint8_t)c < 0x20) {
-			buf_printf(b, "\\u%04x", (uint8_t)c);
-		} else {
-			buf_u8(b, (uint8_t)c);
-		}
-	}
-	buf_u8(b, '"');
+	js_quote(b, text);
 }

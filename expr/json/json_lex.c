@@ -113,7 +113,7 @@ lex_word(struct js_lex *l)
 /* ---- strings ---- */
 
 struct string {
-	struct buf out;
+	struct buf *out;
 	uint32_t high; /* a surrogate that waits for its other half; 0 = none */
 };
 
@@ -147,13 +147,13 @@ take_code(struct js_lex *l, struct string *s, uint32_t c)
 		if (!s->high)
 			return lone_low(l);
 		ex_char_put(
-		    &s->out, 0x10000 + ((s->high & 0x3ff) << 10) + (c & 0x3ff));
+		    s->out, 0x10000 + ((s->high & 0x3ff) << 10) + (c & 0x3ff));
 		s->high = 0;
 		return NULL;
 	}
 	if (s->high)
 		return lone_low(l);
-	ex_char_put(&s->out, c);
+	ex_char_put(s->out, c);
 	return NULL;
 }
 
@@ -206,19 +206,38 @@ lex_escape(struct js_lex *l, struct string *s)
 		    str_of(l->text.p + l->at, n));
 	}
 	if (l->decode)
-		buf_u8(&s->out, (uint8_t)to[at - from]);
+		buf_u8(s->out, (uint8_t)to[at - from]);
 	l->at++;
 	return NULL;
+}
+
+/* Takes a string without escapes, whose value needs no memory. */
+static bool
+lex_plain_string(struct js_lex *l)
+{
+	const uint8_t *p = (const uint8_t *)l->text.p;
+	size_t end = l->at;
+
+	while (end < l->text.len && p[end] >= 0x20 && p[end] != '"' &&
+	       p[end] != '\\')
+		end++;
+	if (end == l->text.len || p[end] != '"')
+		return false;
+	l->value = str_of(p + l->at, end - l->at);
+	l->at = end + 1;
+	return true;
 }
 
 static struct err *
 lex_string(struct js_lex *l)
 {
-	struct string s = {.high = 0};
+	struct string s = {.out = &l->decoded};
 
-	buf_init(&s.out, l->arena);
 	l->tok = JS_STRING;
 	l->at++;
+	if (lex_plain_string(l))
+		return NULL;
+	s.out->len = 0;
 	while (more(l) && here(l) != '"') {
 		unsigned char c = (unsigned char)here(l);
 		char hex[8];
@@ -236,7 +255,7 @@ lex_string(struct js_lex *l)
 		if (l->decode) {
 			if (s.high)
 				return lone_low(l);
-			buf_u8(&s.out, c);
+			buf_u8(s.out, c);
 		}
 		l->at++;
 	}
@@ -245,7 +264,8 @@ lex_string(struct js_lex *l)
 	if (l->decode && s.high)
 		return lone_low(l);
 	l->at++;
-	l->value = buf_view(&s.out);
+	if (l->decode)
+		l->value = arena_str(l->arena, buf_view(s.out));
 	return NULL;
 }
 
@@ -413,6 +433,7 @@ js_parse(
 	bool again = true, whole;
 
 	buf_init(&p.stack, a);
+	buf_init(&p.lex.decoded, a);
 	TRY(next(&p.lex));
 	while (again) {
 		TRY(begin_value(&p, &whole));
@@ -431,20 +452,24 @@ void
 js_quote(struct buf *b, struct str s)
 {
 	static const char from[] = "\"\\\b\f\n\r\t", to[] = "\"\\bfnrt";
+	size_t done = 0;
 
 	buf_u8(b, '"');
 	for (size_t i = 0; i < s.len; i++) {
-		char c = s.p[i];
-		const char *at = c ? strchr(from, c) : NULL;
+		uint8_t c = (uint8_t)s.p[i];
+		const char *at;
 
-		if (at) {
-			buf_u8(b, '\\');
+		if (c >= 0x20 && c != '"' && c != '\\')
+			continue;
+		buf_put(b, s.p + done, i - done);
+		done = i + 1;
+		at = c ? strchr(from, c) : NULL;
+		buf_u8(b, '\\');
+		if (at)
 			buf_u8(b, (uint8_t)to[at - from]);
-		} else if ((unsigned char)c < 0x20) {
-			buf_printf(b, "\\u%04x", (unsigned)c);
-		} else {
-			buf_u8(b, (uint8_t)c);
-		}
+		else
+			buf_printf(b, "u%04x", c);
 	}
+	buf_str(b, str_skip(s, done));
 	buf_u8(b, '"');
 }

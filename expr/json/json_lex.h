@@ -28,9 +28,10 @@ struct js_lex {
 	struct str text;
 	size_t at; /* behind the token */
 	enum js_tok tok;
-	struct str token; /* as written */
-	bool decode;      /* strings are decoded, and their escapes checked */
-	struct str value; /* of a string, if so; in the arena */
+	struct str token;   /* as written */
+	bool decode;        /* strings are decoded, and their escapes checked */
+	struct str value;   /* of a string, if so; in the text or the arena */
+	struct buf decoded; /* scratch space for strings with escapes */
 };
 
 /* What a parse reports, in order of the text. Any may be NULL. */

@@ -253,7 +253,7 @@ jsonb_cmp(struct str x, struct str y)
  * arrays) whether it is a real one, for scalars their own key encoding. */
 
 static void
-put_scalar(struct buf *b, struct str t, enum rank rank)
+put_scalar(struct arena *scratch, struct buf *b, struct str t, enum rank rank)
 {
 	struct buf s;
 	struct cl_num n;
@@ -263,7 +263,7 @@ put_scalar(struct buf *b, struct str t, enum rank rank)
 
 	switch (rank) {
 	case RANK_STRING:
-		buf_init(&s, b->arena);
+		buf_init(&s, scratch);
 		t = str_skip(t, 1);
 		while ((c = string_byte(&t)) >= 0)
 			buf_u8(&s, (uint8_t)c);
@@ -271,10 +271,10 @@ put_scalar(struct buf *b, struct str t, enum rank rank)
 		break;
 	case RANK_NUMBER:
 		/* Canonical text holds what numeric wrote: this succeeds. */
-		e = num_parse(b->arena, t, &num);
+		e = num_parse(scratch, t, &num);
 		n = (struct cl_num){.cls = CL_NUM_NAN};
 		if (!e)
-			num_to_key(b->arena, num, &n);
+			num_to_key(scratch, num, &n);
 		cl_key_num(b, CL_TAG_NONE, CL_KEY_ASC, &n);
 		break;
 	case RANK_BOOL:
@@ -288,6 +288,8 @@ put_scalar(struct buf *b, struct str t, enum rank rank)
 void
 jsonb_to_key(struct buf *b, struct str x)
 {
+	struct arena *scratch = arena_new(b->arena, "jsonb key");
+
 	if (!is_container(rank_of(x))) {
 		buf_u8(b, RANK_ARRAY);
 		buf_be32(b, 1);
@@ -299,7 +301,7 @@ jsonb_to_key(struct buf *b, struct str x)
 
 		skip_marks(&x);
 		if (!x.len)
-			return;
+			break;
 		rank = rank_of(x);
 		if (rank != RANK_END)
 			buf_u8(b, (uint8_t)rank);
@@ -309,10 +311,12 @@ jsonb_to_key(struct buf *b, struct str x)
 				buf_u8(b, 1);
 		} else if (rank != RANK_END) {
 			n = scalar_len(x);
-			put_scalar(b, str_of(x.p, n), rank);
+			put_scalar(scratch, b, str_of(x.p, n), rank);
+			arena_reset(scratch);
 		}
 		x = str_skip(x, n);
 	}
+	arena_free(scratch);
 }
 
 static bool

@@ -65,8 +65,10 @@ static struct err *
 put_dimension(const struct ex_ctx *ctx, struct buf *b, struct ex_array *r,
     int dim, struct str comma)
 {
+	struct ex_ctx element = *ctx;
 	struct val v;
 
+	element.arena = arena_new(ctx->arena, "JSON element");
 	buf_u8(b, '[');
 	for (int32_t i = 0; dim < r->dims.n && i < r->dims.length[dim]; i++) {
 		if (i)
@@ -74,8 +76,10 @@ put_dimension(const struct ex_ctx *ctx, struct buf *b, struct ex_array *r,
 		if (dim + 1 < r->dims.n)
 			TRY(put_dimension(ctx, b, r, dim + 1, STR(",")));
 		else if (ex_array_next(r, &v))
-			TRY(ex_json_put(ctx, b, v));
+			TRY(ex_json_put(&element, b, v));
+		arena_reset(element.arena);
 	}
+	arena_free(element.arena);
 	buf_u8(b, ']');
 	return NULL;
 }

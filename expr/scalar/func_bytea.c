@@ -134,10 +134,13 @@ BODY(bit_count)
 static struct str
 trim_bytes(struct str s, struct str set, bool left, bool right)
 {
-	while (left && s.len && set.len && memchr(set.p, s.p[0], set.len))
+	bool in_set[256] = {false};
+
+	for (size_t i = 0; i < set.len; i++)
+		in_set[(uint8_t)set.p[i]] = true;
+	while (left && s.len && in_set[(uint8_t)s.p[0]])
 		s = str_skip(s, 1);
-	while (
-	    right && s.len && set.len && memchr(set.p, s.p[s.len - 1], set.len))
+	while (right && s.len && in_set[(uint8_t)s.p[s.len - 1]])
 		s.len--;
 	return s;
 }

@@ -247,99 +247,90 @@ BODY(text_split_part)
 
 /* ---- trimming ---- */
 
-/* The characters of a text and where in it they are, from 0. */
-struct char_set {
-	struct str s;
-	size_t ascii[128]; /* place + 1; 0: not there */
-	struct ex_work work;
+#define PAGE_BITS 10
+#define PAGES     (1u << (21 - PAGE_BITS)) /* four bytes encode 21 bits */
+#define FEW       16
+
+/* Maps characters to numbers in constant time; 0 stands for absent. The first
+ * few characters beyond ASCII are in a list, so that most maps allocate
+ * nothing. */
+struct char_map {
+	struct arena *arena;
+	uint32_t ascii[128];
+	uint32_t n_few, few[FEW], few_values[FEW];
+	uint32_t **pages;
 };
 
-static struct char_set
-char_set(struct str s)
+/* The entry of the first character of s. Without `add` it may be NULL. */
+static uint32_t *
+map_entry(struct char_map *m, struct str s, bool add)
 {
-	struct char_set set = {.s = s};
+	uint32_t c = (uint8_t)s.p[0], **page;
 
-	for (size_t i = 0; s.len; i++) {
-		uint8_t c = (uint8_t)s.p[0];
-
-		if (c < 128 && !set.ascii[c])
-			set.ascii[c] = i + 1;
-		s = str_skip(s, ex_char_len(s));
-	}
-	return set;
-}
-
-#define SET_LONG 1024 /* bytes that are looked through without a clock */
-
-/* Where c is; SIZE_MAX: nowhere. */
-static struct err *
-set_find(
-    const struct ex_ctx *ctx, struct char_set *set, struct str c, size_t *out)
-{
-	struct str s = set->s;
-
-	*out = SIZE_MAX;
-	if (c.len == 1 && (uint8_t)c.p[0] < 128) {
-		*out = set->ascii[(uint8_t)c.p[0]] - 1;
+	if (c < 128)
+		return &m->ascii[c];
+	c = ex_char_first(s);
+	for (uint32_t i = 0; i < m->n_few; i++)
+		if (m->few[i] == c)
+			return &m->few_values[i];
+	if (!add && (!m->pages || !m->pages[c >> PAGE_BITS]))
 		return NULL;
+	if (m->n_few < FEW) {
+		m->few[m->n_few] = c;
+		return &m->few_values[m->n_few++];
 	}
-	for (size_t i = 0; s.len; i++) {
-		struct str x = str_of(s.p, ex_char_len(s));
-
-		if (str_eq(x, c)) {
-			*out = i;
-			return NULL;
-		}
-		s = str_skip(s, x.len);
-	}
-	return set->s.len > SET_LONG
-		   ? ex_work_check(ctx, &set->work, "search of characters")
-		   : NULL;
+	if (!m->pages)
+		m->pages = NEW_N(m->arena, uint32_t *, PAGES);
+	page = &m->pages[c >> PAGE_BITS];
+	if (!*page)
+		*page = NEW_N(m->arena, uint32_t, 1u << PAGE_BITS);
+	return &(*page)[c & ((1u << PAGE_BITS) - 1)];
 }
 
-static struct err *
-trim_left(const struct ex_ctx *ctx, struct str *s, struct char_set *set)
+static uint32_t
+map_get(struct char_map *m, struct str s)
 {
-	while (s->len) {
-		struct str c = str_of(s->p, ex_char_len(*s));
-		size_t at;
+	const uint32_t *entry = map_entry(m, s, false);
 
-		TRY(set_find(ctx, set, c, &at));
-		if (at == SIZE_MAX)
-			break;
-		*s = str_skip(*s, c.len);
-	}
-	return NULL;
+	return entry ? *entry : 0;
 }
 
-static struct err *
-trim_right(const struct ex_ctx *ctx, struct str *s, struct char_set *set)
+/* Maps each character of `from` to 1 plus the offset of its counterpart in
+ * `to`, or of the end of `to`. The first occurrence counts. */
+static void
+map_fill(struct char_map *m, struct str from, struct str to)
 {
-	while (s->len) {
-		size_t start = s->len - 1, at;
+	for (size_t at = 0; from.len;
+	     from = str_skip(from, ex_char_len(from))) {
+		uint32_t *entry = map_entry(m, from, true);
 
-		while (start && s->len - start < 4 &&
-		       ((uint8_t)s->p[start] & 0xc0) == 0x80)
-			start--;
-		TRY(set_find(ctx, set, str_skip(*s, start), &at));
-		if (at == SIZE_MAX)
-			break;
-		s->len = start;
+		if (!*entry)
+			*entry = (uint32_t)at + 1;
+		if (at < to.len)
+			at += ex_char_len(str_skip(to, at));
 	}
-	return NULL;
 }
 
 static struct err *
 trim(const struct ex_ctx *ctx, const struct val *args, uint32_t n,
     bool sides[2], struct val *out)
 {
-	struct char_set set = char_set(n > 1 ? args[1].u.s : STR(" "));
+	struct char_map set = {.arena = ctx->arena};
 	struct str s = args[0].u.s;
 
-	if (sides[0])
-		TRY(trim_left(ctx, &s, &set));
-	if (sides[1])
-		TRY(trim_right(ctx, &s, &set));
+	map_fill(&set, n > 1 ? args[1].u.s : STR(" "), STR(""));
+	while (sides[0] && s.len && map_get(&set, s))
+		s = str_skip(s, ex_char_len(s));
+	while (sides[1] && s.len) {
+		size_t start = s.len - 1;
+
+		while (start && s.len - start < 4 &&
+		       ((uint8_t)s.p[start] & 0xc0) == 0x80)
+			start--;
+		if (!map_get(&set, str_skip(s, start)))
+			break;
+		s.len = start;
+	}
 	ex_set_str(out, s);
 	return NULL;
 }
@@ -425,8 +416,13 @@ BODY(text_repeat)
 		len = SIZE_MAX;
 	TRY(ex_room(ctx, len));
 	p = arena_alloc_raw(ctx->arena, len + 1);
-	for (size_t i = 0; i < times; i++)
-		memcpy(p + i * s.len, s.p, s.len);
+	for (size_t at = 0, step; at < len; at += step) {
+		step = s.len < len - at ? s.len : len - at;
+		memcpy(p + at, s.p, step);
+		/* A short text is copied in ever longer runs. */
+		if (at < 4096)
+			s = str_of(p, at + step);
+	}
 	ex_set_str(out, str_of(p, len));
 	return NULL;
 }
@@ -478,29 +474,19 @@ BODY(text_replace)
 BODY(text_translate)
 {
 	struct str s = args[0].u.s, to = args[2].u.s;
-	struct char_set from = char_set(args[1].u.s);
+	struct char_map map = {.arena = ctx->arena};
 	struct buf b;
 
 	UNUSED(n);
+	map_fill(&map, args[1].u.s, to);
 	buf_init(&b, ctx->arena);
-	while (s.len) {
-		struct str c = str_of(s.p, ex_char_len(s));
-		size_t i;
+	while (s.len && b.len <= EX_VALUE_MAX) {
+		uint32_t at = map_get(&map, s);
+		struct str c = at ? str_skip(to, at - 1) : s;
 
-		TRY(set_find(ctx, &from, c, &i));
-		if (i == SIZE_MAX) {
-			buf_str(&b, c);
-		} else {
-			struct str t;
-
-			if (i > SET_LONG)
-				TRY(ex_work_check(
-				    ctx, &from.work, "search of characters"));
-			t = str_skip(to, ex_char_offset(to, i));
-			if (t.len)
-				buf_put(&b, t.p, ex_char_len(t));
-		}
-		s = str_skip(s, c.len);
+		if (c.len)
+			buf_put(&b, c.p, ex_char_len(c));
+		s = str_skip(s, ex_char_len(s));
 	}
 	TRY(ex_room(ctx, b.len));
 	ex_set_str(out, buf_view(&b));

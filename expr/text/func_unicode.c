@@ -7,42 +7,150 @@
 
 /* ---- normalization ---- */
 
+/* ICU supplies the data of single characters, and the steps of Unicode's annex
+ * 15 run here. ICU's own loop cannot be interrupted, and its time grows with
+ * the square of the number of marks on one character. */
+struct normalizer {
+	const UNormalizer2 *form;
+	bool composes;
+	struct buf out, spare;
+	/* The latest starter and its marks, each with its combining class. */
+	uint32_t *run;
+	uint32_t n, cap;
+};
+
+#define CLASS_SHIFT       24
+#define CLASS(x)          ((x) >> CLASS_SHIFT)
+#define CODE(x)           ((x) & ((1u << CLASS_SHIFT) - 1))
+#define DECOMPOSITION_MAX 32
+
 static struct err *
-normalizer_of(
-    const struct ex_ctx *ctx, struct str form, const UNormalizer2 **out)
+choose_form(const struct ex_ctx *ctx, struct str name, struct normalizer *z)
 {
 	UErrorCode status = U_ZERO_ERROR;
 
-	*out = str_ieq(form, STR("NFC"))    ? unorm2_getNFCInstance(&status)
-	       : str_ieq(form, STR("NFD"))  ? unorm2_getNFDInstance(&status)
-	       : str_ieq(form, STR("NFKC")) ? unorm2_getNFKCInstance(&status)
-	       : str_ieq(form, STR("NFKD")) ? unorm2_getNFKDInstance(&status)
-					    : NULL;
-	return *out ? NULL
-		    : ERR(ctx->arena, ERRCODE_INVALID_PARAMETER_VALUE,
-			  "invalid normalization form: %.*s", STR_FMT(form));
+	if (str_ieq(name, STR("NFC")) || str_ieq(name, STR("NFD")))
+		z->form = unorm2_getNFCInstance(&status);
+	else if (str_ieq(name, STR("NFKC")) || str_ieq(name, STR("NFKD")))
+		z->form = unorm2_getNFKCInstance(&status);
+	if (!z->form)
+		return ERR(ctx->arena, ERRCODE_INVALID_PARAMETER_VALUE,
+		    "invalid normalization form: %.*s", STR_FMT(name));
+	z->composes = ex_upper(name.p[name.len - 1]) == 'C';
+	return NULL;
+}
+
+/* A counting sort, which keeps the order within a class. */
+static void
+sort_marks(struct normalizer *z)
+{
+	uint32_t *copy = buf_reserve(&z->spare, z->n * sizeof *copy);
+	uint32_t start[257] = {0};
+
+	for (uint32_t i = 0; i < z->n; i++) {
+		copy[i] = z->run[i];
+		start[CLASS(copy[i]) + 1]++;
+	}
+	for (size_t i = 1; i < 256; i++)
+		start[i] += start[i - 1];
+	for (uint32_t i = 0; i < z->n; i++)
+		z->run[start[CLASS(copy[i])]++] = copy[i];
+}
+
+/* Merges c into the starter of the run, if the two have a composite. */
+static bool
+compose(struct normalizer *z, uint32_t c)
+{
+	UChar32 both;
+
+	if (!z->composes || c < 0x80 || CLASS(z->run[0]))
+		return false;
+	both = unorm2_composePair(z->form, (UChar32)z->run[0], (UChar32)c);
+	if (both >= 0)
+		z->run[0] = (uint32_t)both;
+	return both >= 0;
+}
+
+static void
+finish_marks(struct normalizer *z)
+{
+	uint32_t kept = 1;
+
+	if (z->n < 2)
+		return;
+	for (uint32_t i = 1; i < z->n; i++)
+		if (CLASS(z->run[i - 1]) > CLASS(z->run[i]))
+			sort_marks(z);
+	/* A mark that stays blocks the later ones of its class. */
+	for (uint32_t i = 1; i < z->n; i++)
+		if (CLASS(z->run[kept - 1]) == CLASS(z->run[i]) ||
+		    !compose(z, CODE(z->run[i])))
+			z->run[kept++] = z->run[i];
+	z->n = kept;
+}
+
+static void
+write_run(struct normalizer *z)
+{
+	for (uint32_t i = 0; i < z->n; i++)
+		ex_char_put(&z->out, CODE(z->run[i]));
+	z->n = 0;
+}
+
+static void
+add_decomposed(struct normalizer *z, uint32_t c)
+{
+	uint32_t combining =
+	    c < 0x80 ? 0 : unorm2_getCombiningClass(z->form, (UChar32)c);
+
+	if (!combining) {
+		finish_marks(z);
+		if (z->n == 1 && compose(z, c))
+			return;
+		write_run(z);
+	}
+	z->run = arena_more(z->out.arena, z->run, z->n, &z->cap, sizeof c);
+	z->run[z->n++] = combining << CLASS_SHIFT | c;
+}
+
+static void
+add_char(struct normalizer *z, uint32_t c)
+{
+	UErrorCode status = U_ZERO_ERROR;
+	UChar parts[DECOMPOSITION_MAX];
+	int32_t n = -1;
+
+	if (c >= 0x80)
+		n = unorm2_getDecomposition(
+		    z->form, (UChar32)c, parts, DECOMPOSITION_MAX, &status);
+	ASSERT(U_SUCCESS(status));
+	if (n < 0)
+		add_decomposed(z, c);
+	for (int32_t i = 0; i < n;) {
+		UChar32 part;
+
+		U16_NEXT(parts, i, n, part);
+		add_decomposed(z, (uint32_t)part);
+	}
 }
 
 BODY(normalize)
 {
-	UErrorCode status = U_ZERO_ERROR;
-	const UNormalizer2 *form;
-	struct ex_utf16 from, to;
+	struct normalizer z = {0};
+	struct str s = args[0].u.s;
 
 	UNUSED(n);
-	TRY(normalizer_of(ctx, args[1].u.s, &form));
-	TRY(ex_room(ctx, args[0].u.s.len));
-	from = ex_utf16_of(ctx->arena, args[0].u.s);
-	to.len = unorm2_normalize(form, from.p, from.len, NULL, 0, &status);
-	TRY(ex_room(ctx, (size_t)to.len));
-	to.p = NEW_N(ctx->arena, UChar, (size_t)to.len + 1);
-	status = U_ZERO_ERROR;
-	unorm2_normalize(form, from.p, from.len, to.p, to.len + 1, &status);
-	if (U_FAILURE(status))
-		return ERR(ctx->arena, ERRCODE_INTERNAL_ERROR,
-		    "normalization failed: %s", u_errorName(status));
-	ex_set_str(out, ex_utf16_text(ctx->arena, to));
-	return NULL;
+	TRY(choose_form(ctx, args[1].u.s, &z));
+	buf_init(&z.out, ctx->arena);
+	buf_init(&z.spare, ctx->arena);
+	while (s.len && z.out.len <= EX_VALUE_MAX) {
+		add_char(&z, ex_char_first(s));
+		s = str_skip(s, ex_char_len(s));
+	}
+	finish_marks(&z);
+	write_run(&z);
+	ex_set_str(out, buf_view(&z.out));
+	return ex_room(ctx, z.out.len);
 }
 
 BODY(is_normalized)

@@ -1,0 +1,34 @@
+-- Arguments at the limits of the built-in functions.
+\set VERBOSITY sqlstate
+\pset format unaligned
+\pset tuples_only on
+-- Numerics with more decimals than a result shows, or beyond the range of a double
+select sqrt(1e-2003) = 0, sqrt(25e-2002) = 1e-1000, scale(sqrt(0e-3000)), md5(sqrt(2 + 1e-16383)::text);
+select exp(-1.00000001e400) = 0, power(1 - 1e-30, 1.00000001e400) = 0;
+select exp(1.00000001e400);
+select power(1 - 1e-30, -1.00000001e400);
+select md5(power(2.5, ('0.' || repeat('3', 16000))::numeric)::text);
+select trim_scale(1200.5 + 0e-16383), trim_scale(1e20 + 0e-17), trim_scale('NaN');
+select ('0.' || repeat('1', 1000000))::numeric;
+-- Input functions with a type modifier
+select bpcharin('a', 0, 7) , bpcharin('abc', 0, -5), numeric_in('1.25', 0, 196613), time_in('1:02:03.45', 0, 1);
+select bpcharin('abc', 0, 6);
+select bit_in('1', 0, 2);
+-- Sets of characters
+select length(btrim(repeat(chr(233), 4000) || 'x', repeat(chr(252), 200) || chr(233)));
+select translate('aäb😀c', '😀ääab', 'xÿz'), ltrim('😀😁a', '😀'), btrim('\x00ff0100'::bytea, '\xff00');
+select md5(translate(s || 'é', s, reverse(substr(s, 5)))), btrim(s || 'é' || s, s)
+  from (select string_agg(chr(i), '') s from generate_series(65536, 90000, 97) i) t;
+select md5(repeat('abc', 10001)), repeat('ab', 3);
+-- Normalization
+select md5(normalize('a' || repeat(chr(769) || chr(803), 500)));
+select md5(normalize(s, nfc)), md5(normalize(s, nfd)), md5(normalize(s, nfkc)), md5(normalize(s, nfkd)),
+       normalize(normalize(s, nfd)) = normalize(s)
+  from (select string_agg(chr(i) || chr(768 + i % 70) || chr(768 + i % 41) || chr(i + 1), '') s
+        from generate_series(32, 45000, 3) i) t;
+-- The canonical form of jsonb
+select '{"b": {"z": [], "y": {"k": 1, "k": {"b": 1, "a": 2}}}, "\n": [{}, {"b": "[", "a": 0}, "["], "\u0062b": 1,
+         "a": {"x": 1}, "a": [-0, -0.00, -0.01, 1E2, 1.50e-1, 10]}'::jsonb;
+select md5((repeat('{"b": 1, "a": ', 2000) || '0' || repeat('}', 2000))::jsonb::text);
+select o @> o - '77', o - '77' @> o, o @> '{"10": 10, "9": 8}'
+  from (select jsonb_object_agg(i, i order by -i) o from generate_series(1, 20000) i) t;

@@ -8,6 +8,8 @@
 
 #include "base/arena_evict.h"
 #include "base/err.h"
+#include "base/guard_int.h"
+#include "base/memory.h"
 #include "base/sanitize.h"
 #include "base/spill.h"
 
@@ -29,12 +31,16 @@
 /* What is on disk comes in chunks of this size, or of one piece: there are only
  * so many mappings. */
 #define SPILL_CHUNK (8u << 20)
+/* When the process is short of memory, the sessions and requests that hold this
+ * much fail. The smaller ones go on. */
+#define CULPRIT_MIN (16u << 20)
 
 struct block {
 	struct block *next;
 	struct block *prev;
 	size_t size;  /* with this header */
 	bool on_disk; /* from spill_map */
+	bool mapped;  /* from mmap */
 };
 _Static_assert(sizeof(struct block) % ALIGN == 0, "pieces must be aligned");
 
@@ -66,6 +72,7 @@ struct arena {
 _Noreturn static void
 out_of_memory(size_t n)
 {
+	guard_allocation_failed(n);
 	fprintf(stderr, "out of memory allocating %zu bytes\n", n);
 	abort();
 }
@@ -79,6 +86,15 @@ round_up(size_t n)
 }
 
 /* ---- blocks from the system, with a small cache per thread ---- */
+
+static void
+system_free(struct block *b)
+{
+	if (b->mapped)
+		(void)munmap(b, b->size);
+	else
+		free(b);
+}
 
 #if !defined(ARENA_DEBUG) && !WITH_ASAN
 #define CACHE_CLASSES 7 /* 1 KiB .. 64 KiB */
@@ -104,7 +120,7 @@ cache_drop(void *arg)
 			struct block *b = c->free[i];
 
 			c->free[i] = b->next;
-			free(b);
+			system_free(b);
 		}
 	c->bytes = 0;
 	c->registered = false;
@@ -172,15 +188,33 @@ cache_put(struct block *b)
 }
 #endif
 
+/* Where the address space is limited, large blocks bypass the allocator. It
+ * would keep their addresses, and leave none for stacks and other threads. */
+static struct block *
+system_block(size_t size)
+{
+	struct block *b = MAP_FAILED;
+	bool mapped;
+
+	if (size >= LARGE && memory_limits_mappings())
+		b = mmap(NULL, size, PROT_READ | PROT_WRITE,
+		    MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	mapped = b != MAP_FAILED;
+	if (!mapped)
+		b = malloc(size);
+	if (!b)
+		out_of_memory(size);
+	b->mapped = mapped;
+	return b;
+}
+
 static struct block *
 block_new(size_t size)
 {
 	struct block *b = cache_get(size);
 
 	if (!b)
-		b = malloc(size);
-	if (!b)
-		out_of_memory(size);
+		b = system_block(size);
 	b->next = b->prev = NULL;
 	b->size = size;
 	b->on_disk = false;
@@ -191,7 +225,7 @@ static void
 block_free(struct block *b)
 {
 	if (!cache_put(b))
-		free(b);
+		system_free(b);
 }
 
 static void
@@ -199,6 +233,50 @@ account(struct arena *a, size_t add, size_t sub)
 {
 	for (; a; a = a->parent)
 		a->bytes = a->bytes + add - sub;
+}
+
+/* The arena whose limit `more` bytes in `a` would exceed, if any. */
+static const struct arena *
+exceeded(const struct arena *a, size_t more)
+{
+	while (a && !(a->limit && a->bytes + more > a->limit))
+		a = a->parent;
+	return a;
+}
+
+static struct err *
+limit_error(struct arena *errors, const struct arena *full, size_t more)
+{
+	return err_detail(ERR(errors, ERRCODE_OUT_OF_MEMORY,
+			      "memory limit of %s exceeded", full->name),
+	    "%zu bytes are %s, and the limit is %zu bytes.", full->bytes + more,
+	    more ? "needed" : "in use", full->limit);
+}
+
+static bool
+is_culprit(const struct arena *a, size_t more)
+{
+	while (a && !(a->limit && a->bytes + more >= CULPRIT_MIN))
+		a = a->parent;
+	return a != NULL;
+}
+
+/* Abandons a guarded region that may not have `more` bytes. It is called before
+ * the arena changes, which therefore stays usable. */
+static void
+admit(const struct arena *a, size_t more)
+{
+	bool available = memory_take(more);
+	struct arena *errors = guard_charge(more);
+	const struct arena *full = errors ? exceeded(a, more) : NULL;
+
+	if (full) {
+		struct guard_frame *guard = guard_suspend();
+
+		guard_abandon(guard, limit_error(errors, full, more));
+	}
+	if (errors && !available && is_culprit(a, more))
+		out_of_memory(more);
 }
 
 static void
@@ -214,8 +292,10 @@ link_block(struct arena *a, struct block *b)
 static void *
 own_block(struct arena *a, size_t n)
 {
-	struct block *b = block_new(sizeof *b + n);
+	struct block *b;
 
+	admit(a, sizeof *b + n);
+	b = block_new(sizeof *b + n);
 	account(a, b->size, 0);
 	link_block(a, b);
 	return b + 1;
@@ -229,8 +309,11 @@ regrow(struct arena *a, void *p, size_t n)
 	struct block *prev = old->prev, *next = old->next, *b;
 	size_t before = old->size;
 
-	b = realloc(old, sizeof *b + n);
-	if (!b)
+	if (sizeof *b + n > before)
+		admit(a, sizeof *b + n - before);
+	b = old->mapped ? mremap(old, before, sizeof *b + n, MREMAP_MAYMOVE)
+			: realloc(old, sizeof *b + n);
+	if (!b || b == MAP_FAILED)
 		out_of_memory(n);
 	b->size = sizeof *b + n;
 	account(a, b->size, before);
@@ -419,14 +502,14 @@ arena_limit(struct arena *a, size_t max)
 struct err *
 arena_check(struct arena *a)
 {
-	for (const struct arena *up = a; up; up = up->parent)
-		if (up->limit && up->bytes > up->limit)
-			return err_detail(
-			    ERR(a, ERRCODE_OUT_OF_MEMORY,
-				"memory limit of %s exceeded", up->name),
-			    "%zu bytes are in use, and the limit is %zu bytes.",
-			    up->bytes, up->limit);
-	return NULL;
+	const struct arena *full = exceeded(a, 0);
+
+	if (full)
+		return limit_error(a, full, 0);
+	if (!is_culprit(a, 0) || !memory_is_short())
+		return NULL;
+	return err_detail(ERR(a, ERRCODE_OUT_OF_MEMORY, "out of memory"),
+	    "The server is close to its memory limit.");
 }
 
 void
@@ -500,6 +583,7 @@ cut_slow(struct arena *a, size_t n)
 		return own_block(a, n);
 	while (a->chunk < sizeof *b + n)
 		a->chunk *= 2;
+	admit(a, a->chunk);
 	b = block_new(a->chunk);
 	if (a->chunk < CHUNK_MAX)
 		a->chunk *= 2;

@@ -3,9 +3,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/guard_int.h"
+
 _Noreturn void
 assert_failed(const char *what, const char *file, int line)
 {
+	guard_assertion_failed(what, file, line);
 	fprintf(stderr, "assertion failed: %s at %s:%d\n", what, file, line);
 	fflush(stderr);
 	abort();

@@ -61,6 +61,8 @@ fiber_spawn(struct world *w, const char *name, size_t stack,
 	struct list *l = list_pop(&s->pool[k]);
 	struct fiber *f;
 
+	/* The new fiber may use the caller's stack. */
+	(void)guard_suspend();
 	if (l) {
 		f = LIST_ENTRY(l, struct fiber, all);
 		s->pool_count[k]--;
@@ -72,6 +74,7 @@ fiber_spawn(struct world *w, const char *name, size_t stack,
 	f->name = name;
 	f->uses++;
 	f->local = NULL;
+	f->guards = (struct guard_state){0};
 	f->cancelled = f->deaf = false;
 	coro_set(&f->coro, fn, arg);
 	list_push(&s->fibers, &f->all);
@@ -124,10 +127,16 @@ fiber_unmap_all(struct sched *s)
 void
 fiber_resume(struct fiber *f)
 {
+	struct guard_state outside = guard_state;
+
 	ASSERT(f->magic == FIBER_MAGIC && f->state == FIBER_READY);
 	f->state = FIBER_RUNNING;
 	current = f;
+	guard_state = f->guards;
+	guard_state.ticks_seen = 0;
 	coro_enter(&f->coro);
+	f->guards = guard_state;
+	guard_state = outside;
 	current = NULL;
 	if (f->coro.done)
 		retire(f);
@@ -183,6 +192,8 @@ wait_on(struct list *waiters, uint64_t deadline_us, bool deaf)
 	struct world *w;
 
 	ASSERT(f && f->magic == FIBER_MAGIC && f->state == FIBER_RUNNING);
+	/* Code that waits is known to other fibers, and must run to its end. */
+	(void)guard_suspend();
 	w = f->sched->world;
 	if (f->cancelled && !deaf)
 		return WAKE_CANCEL;

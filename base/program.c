@@ -6,7 +6,9 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/guard_int.h"
 #include "base/log.h"
+#include "base/memory.h"
 #include "base/metrics.h"
 #include "base/supervisor.h"
 #include "base/tls.h"
@@ -147,6 +149,9 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	/* Until there is a loop to handle it, SIGHUP must not end the process.
 	 */
 	(void)signal(SIGHUP, SIG_IGN);
+	memory_watch();
+	guard_catch_assertions();
+	guard_ticker_start();
 	TRY(tls_process_setup(a, c, has_item(p, "tls.clients")));
 	reload.starting = true;
 	TRY(p->start(p, a, c));

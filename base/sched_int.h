@@ -5,6 +5,7 @@
 
 #include "base/coro.h"
 #include "base/fiber.h"
+#include "base/guard.h"
 
 #define SCHED_MAGIC 0x53434844u
 #define FIBER_MAGIC 0x46494252u
@@ -37,6 +38,7 @@ struct fiber {
 	bool cancelled;
 	bool deaf; /* this wait ignores cancel */
 	const void *local;
+	struct guard_state guards; /* while it does not run */
 };
 
 struct post {

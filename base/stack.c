@@ -1,6 +1,7 @@
 #include "base/stack.h"
 
 #include "base/coro.h"
+#include "base/guard.h"
 
 /* Sizes are rounded up to a multiple of every page size. */
 #define GRAIN ((size_t)1 << 20)
@@ -17,6 +18,17 @@ open_stack(struct coro *c, size_t size)
 	return low != NULL;
 }
 
+/* A guard cannot be abandoned from another stack. */
+static void
+run_on(struct coro *c, void (*fn)(void *arg), void *arg)
+{
+	struct guard_frame *guard = guard_suspend();
+
+	coro_set(c, fn, arg);
+	coro_enter(c);
+	guard_resume(guard);
+}
+
 bool
 stack_call(size_t size, void (*fn)(void *arg), void *arg)
 {
@@ -24,14 +36,12 @@ stack_call(size_t size, void (*fn)(void *arg), void *arg)
 
 	if (size <= STACK_KEPT_BYTES &&
 	    (kept.low ? kept.done : open_stack(&kept, STACK_KEPT_BYTES))) {
-		coro_set(&kept, fn, arg);
-		coro_enter(&kept);
+		run_on(&kept, fn, arg);
 		return true;
 	}
 	if (!open_stack(&own, (size / GRAIN + 1) * GRAIN))
 		return false;
-	coro_set(&own, fn, arg);
-	coro_enter(&own);
+	run_on(&own, fn, arg);
 	coro_fini(&own);
 	coro_stack_unmap(own.low, own.size);
 	return true;

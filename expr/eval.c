@@ -13,6 +13,7 @@
 #include "expr/array/array.h"
 #include "expr/array/item.h"
 #include "expr/expr_int.h"
+#include "expr/guarded.h"
 #include "expr/scalar/oid.h"
 
 #define STACK_LOCAL 1024 /* about ten frames */
@@ -190,7 +191,9 @@ apply(const struct ex_ctx *ctx, const struct expr *e, const struct val *args,
 		for (uint32_t i = 0; i < n; i++)
 			if (args[i].null)
 				return NULL;
-	TRY(fn->fn(ctx, args, n, out));
+	guard_poll();
+	TRY(ex_only_computes(fn) ? fn->fn(ctx, args, n, out)
+				 : ex_call_stateful(ctx, fn, args, n, out));
 	out->type = e->type;
 	return NULL;
 }
@@ -640,11 +643,28 @@ direct(
 	return apply(ctx, e, args, e->n_args, out);
 }
 
+struct evaluation {
+	const struct ex_ctx *ctx;
+	const struct expr *e;
+	struct val *out;
+};
+
+static struct err *
+evaluate(void *arg)
+{
+	const struct evaluation *v = arg;
+
+	return direct(v->ctx, v->e, 0, v->out);
+}
+
 struct err *
 ex_eval(const struct ex_ctx *ctx, const struct expr *e, struct val *out)
 {
 	*out = val_null(e->type);
-	return operand(ctx, e, 0, out);
+	if (is_leaf(e))
+		return operand(ctx, e, 0, out);
+	return ex_guarded(
+	    ctx->arena, ctx->env, evaluate, &(struct evaluation){ctx, e, out});
 }
 
 struct err *

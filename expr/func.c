@@ -1,5 +1,6 @@
 #include "expr/cast_int.h"
 #include "expr/func_int.h"
+#include "expr/guarded.h"
 #include "expr/register.h"
 #include "expr/resolve_parts.h"
 
@@ -21,7 +22,7 @@ ex_area_at(size_t n)
 #define BUCKETS   1024u
 
 static const struct ex_func *all[FUNCS_MAX];
-static uint16_t n_all;
+static uint16_t n_all, n_builtin;
 static uint16_t by_id[BUCKETS], by_name[BUCKETS]; /* index + 1; 0 ends */
 static uint16_t next_id[FUNCS_MAX], next_name[FUNCS_MAX];
 
@@ -70,6 +71,16 @@ index_all(void)
 	for (size_t i = 0; i < N_AREAS; i++)
 		for (size_t j = 0; j < areas[i]->n; j++)
 			index_one(&areas[i]->p[j]);
+	n_builtin = n_all;
+}
+
+bool
+ex_func_is_builtin(const struct ex_func *f)
+{
+	for (uint32_t i = by_id[hash_id(f->id)]; i; i = next_id[i - 1])
+		if (all[i - 1] == f)
+			return i <= n_builtin;
+	return false;
 }
 
 const struct ex_func *

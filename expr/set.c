@@ -2,6 +2,7 @@
 #include "expr/set.h"
 
 #include "expr/expr_int.h"
+#include "expr/guarded.h"
 #include "expr/record/record.h"
 
 struct ex_rows {
@@ -19,6 +20,32 @@ bool
 ex_is_set(const struct expr *e)
 {
 	return e->node == EX_CALL && e->u.func->set;
+}
+
+/* One call of the body's open or next. */
+struct step {
+	struct ex_rows *rows;
+	const struct ex_ctx *ctx;
+	const struct val *args;
+	uint32_t n;
+};
+
+static struct err *
+call_body(void *arg)
+{
+	const struct step *s = arg;
+	struct ex_rows *r = s->rows;
+
+	return r->opened ? r->set->next(s->ctx, r->state, r->columns, &r->done)
+			 : r->set->open(s->ctx, s->args, s->n, &r->state);
+}
+
+static struct err *
+run_step(struct step *s)
+{
+	return ex_only_computes(s->rows->e->u.func)
+		   ? ex_guarded(s->ctx->arena, s->ctx->env, call_body, s)
+		   : call_body(s);
 }
 
 static struct err *
@@ -41,7 +68,7 @@ open_set(struct ex_rows *r)
 	if (r->done)
 		return NULL;
 	r->ctx.call = e;
-	TRY(r->set->open(&r->ctx, args, n, &r->state));
+	TRY(run_step(&(struct step){r, &r->ctx, args, n}));
 	r->opened = true;
 	return NULL;
 }
@@ -80,7 +107,7 @@ step(struct ex_rows *r, struct arena *a, bool *done)
 	for (uint32_t i = 0; i < r->n_columns; i++)
 		r->columns[i] = val_null(
 		    several ? r->e->shape->fields[i].type : r->e->type);
-	TRY(r->set->next(&ctx, r->state, r->columns, &r->done));
+	TRY(run_step(&(struct step){.rows = r, .ctx = &ctx}));
 	for (uint32_t i = 0; i < r->n_columns; i++)
 		r->columns[i].type =
 		    several ? r->e->shape->fields[i].type : r->e->type;

@@ -280,17 +280,6 @@ ex_type_of_tag(enum cl_tag tag)
 
 /* ---- wrappers ---- */
 
-struct err *
-ex_in(struct arena *a, const struct ex_env *env, uint32_t type, int32_t typmod,
-    struct str text, struct val *out)
-{
-	const struct ex_type *t = ex_type(type);
-
-	*out = val_null(type);
-	ASSERT(t);
-	return t->in(a, env, text, typmod, out);
-}
-
 void
 ex_out(struct buf *b, const struct ex_env *env, struct val v)
 {
@@ -299,17 +288,6 @@ ex_out(struct buf *b, const struct ex_env *env, struct val v)
 	ASSERT(t);
 	if (!v.null)
 		t->out(b, env, v);
-}
-
-struct err *
-ex_recv(struct arena *a, uint32_t type, int32_t typmod, struct str bytes,
-    struct val *out)
-{
-	const struct ex_type *t = ex_type(type);
-
-	*out = val_null(type);
-	ASSERT(t);
-	return t->recv(a, bytes, typmod, out);
 }
 
 void

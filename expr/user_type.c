@@ -1,6 +1,7 @@
 #include "expr/user_type.h"
 
 #include "base/fiber.h"
+#include "base/guard.h"
 
 void
 ex_user_types_use(const struct ex_user_types *hook)
@@ -50,9 +51,15 @@ ex_user_field_check(
     struct arena *a, const struct ex_user_type *t, uint32_t i, struct val v)
 {
 	const struct ex_user_types *hook = *fiber_local();
+	struct guard_frame *guard;
+	struct err *e;
 
 	if (!t->domains || !t->domains[i])
 		return NULL;
 	ASSERT(hook && hook->check_domain);
-	return hook->check_domain(hook->arg, a, t->domains[i], v);
+	/* The session caches the constraints. */
+	guard = guard_suspend();
+	e = hook->check_domain(hook->arg, a, t->domains[i], v);
+	guard_resume(guard);
+	return e;
 }

@@ -200,6 +200,7 @@ st_conf_defaults(struct st_conf *c)
 	    .txn_abort_after_us = 60000000u,
 	    .txn_retention_us = 24 * 3600000000u,
 	    .decision_age_us = 60000000u,
+	    .request_memory = 512u << 20,
 	    .sweep_interval_us = 5000000u,
 	    .lock_memory = 256u << 20,
 	    .row_locks_max = 10000,
@@ -248,6 +249,8 @@ st_conf_read(const struct conf *c, struct st_conf *out)
 	out->checkpoint_log_bytes =
 	    (uint64_t)conf_int(c, "storage.checkpoint_log");
 	out->disk_reserve = (uint64_t)conf_int(c, "storage.disk_reserve");
+	out->request_memory =
+	    (uint64_t)conf_int(c, "storage.request_memory_max");
 	out->engine_threads = (int)conf_int(c, "storage.threads");
 	out->inline_reads = conf_bool(c, "storage.inline_reads");
 	out->inline_writes = conf_bool(c, "storage.inline_writes");

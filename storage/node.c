@@ -83,6 +83,7 @@ st_scratch_new(struct st_node *n, const char *name)
 	struct st_scratch *s = NEW(a, struct st_scratch);
 
 	s->arena = a;
+	arena_limit(a, n->conf.request_memory);
 	list_push(&n->scratches, &s->link);
 	return s;
 }

@@ -63,6 +63,7 @@ struct st_conf {
 	uint64_t txn_abort_after_us; /* then an undecided transaction is none */
 	uint64_t txn_retention_us;   /* of outcomes that clients may ask for */
 	uint64_t decision_age_us;    /* at least so long a decision is kept */
+	uint64_t request_memory;     /* of one request or job, at most */
 	uint64_t sweep_interval_us;  /* pause between housekeeping rounds */
 	uint64_t lock_memory;        /* of prepared parts, at most */
 	uint32_t row_locks_max;      /* of one session */

@@ -1,6 +1,7 @@
 /* The registry of aggregates, and the operations that all of them share. */
 #include "expr/agg/agg_int.h"
 #include "expr/agg/agg_series.h"
+#include "expr/guarded.h"
 #include "expr/resolve_parts.h"
 
 #define STATE_FORMAT 1
@@ -85,6 +86,63 @@ ex_find_agg(struct arena *a, struct str name, const uint32_t *types, uint32_t n,
 	return ex_func_missing(a, name, types, n);
 }
 
+/* One call of a member of struct ex_agg_ops, with the arguments that it takes.
+ */
+struct operation {
+	enum { ADD, REMOVE, FINISH, FINISH_SORTED, ENCODE, COMBINE } kind;
+	const struct ex_agg_ctx *c;
+	union {
+		void *changed;
+		const void *read;
+		struct ex_agg_input *sorted;
+	} state;
+	const struct val *args;
+	union {
+		bool *done;
+		struct val *out;
+		struct buf *to;
+		struct cur *from;
+	} u;
+};
+
+static struct err *
+dispatch(void *arg)
+{
+	const struct operation *o = arg;
+	const struct ex_agg_ops *ops = o->c->agg->ops;
+
+	switch (o->kind) {
+	case ADD:
+		return ops->add(o->c, o->state.changed, o->args);
+	case REMOVE:
+		return ops->remove(o->c, o->state.changed, o->args, o->u.done);
+	case FINISH:
+		return ops->finish(o->c, o->state.read, o->u.out);
+	case FINISH_SORTED:
+		return ops->finish_sorted(o->c, o->state.sorted, o->u.out);
+	case ENCODE:
+		return ops->encode(o->c, o->state.read, o->u.to);
+	case COMBINE:
+		return ops->combine(o->c, o->state.changed, o->u.from);
+	}
+	UNREACHABLE();
+}
+
+static inline struct err *
+operate(struct operation *o)
+{
+	return ex_guarded(o->c->ex.arena, o->c->ex.env, dispatch, o);
+}
+
+struct err *
+ex_agg_add_row(const struct ex_agg_ctx *c, void *state, const struct val *args)
+{
+	/* count(*) sees no input that could make it fail. */
+	if (c->agg->id == EX_AGG_COUNT_STAR)
+		return c->agg->ops->add(c, state, args);
+	return operate(&(struct operation){ADD, c, {state}, args, {NULL}});
+}
+
 struct err *
 ex_agg_remove(
     const struct ex_agg_ctx *c, void *state, const struct val *args, bool *done)
@@ -93,7 +151,8 @@ ex_agg_remove(
 	if (ex_agg_skips(c->agg, args))
 		return NULL;
 	if (c->agg->ops->remove)
-		return c->agg->ops->remove(c, state, args, done);
+		return operate(
+		    &(struct operation){REMOVE, c, {state}, args, {done}});
 	*done = false;
 	return NULL;
 }
@@ -102,9 +161,18 @@ struct err *
 ex_agg_finish(const struct ex_agg_ctx *c, const void *state, struct val *out)
 {
 	*out = val_null(c->type);
-	TRY(c->agg->ops->finish(c, state, out));
+	TRY(operate(
+	    &(struct operation){FINISH, c, {.read = state}, .u.out = out}));
 	out->type = c->type;
 	return NULL;
+}
+
+struct err *
+ex_agg_finish_sorted(
+    const struct ex_agg_ctx *c, struct ex_agg_input *in, struct val *out)
+{
+	return operate(&(struct operation){
+	    FINISH_SORTED, c, {.sorted = in}, .u.out = out});
 }
 
 /* ---- partial states ---- */
@@ -150,7 +218,8 @@ ex_agg_encode(const struct ex_agg_ctx *c, const void *state, struct buf *b)
 {
 	ASSERT(ex_agg_is_partial(c->agg));
 	buf_u8(b, STATE_FORMAT);
-	return c->agg->ops->encode(c, state, b);
+	return operate(
+	    &(struct operation){ENCODE, c, {.read = state}, .u.to = b});
 }
 
 struct err *
@@ -160,7 +229,8 @@ ex_agg_combine(const struct ex_agg_ctx *c, void *state, struct str bytes)
 
 	ASSERT(ex_agg_is_partial(c->agg));
 	if (cur_u8(&in) == STATE_FORMAT) {
-		TRY(c->agg->ops->combine(c, state, &in));
+		TRY(operate(
+		    &(struct operation){COMBINE, c, {state}, .u.from = &in}));
 		if (cur_done(&in))
 			return NULL;
 	}

@@ -123,12 +123,16 @@ ex_agg_skips(const struct ex_agg *g, const struct val *args)
 	return false;
 }
 
+/* ex_agg_add for a row that is not skipped. */
+struct err *ex_agg_add_row(
+    const struct ex_agg_ctx *c, void *state, const struct val *args);
+
 /* Adds one row of agg->n_args values. The state copies what it keeps. */
 static inline struct err *
 ex_agg_add(const struct ex_agg_ctx *c, void *state, const struct val *args)
 {
 	return ex_agg_skips(c->agg, args) ? NULL
-					  : c->agg->ops->add(c, state, args);
+					  : ex_agg_add_row(c, state, args);
 }
 
 /* Undoes the oldest ex_agg_add. If *done is false, the caller must zero the
@@ -138,6 +142,9 @@ struct err *ex_agg_remove(const struct ex_agg_ctx *c, void *state,
 /* The result so far, in c->ex.arena. More rows may be added afterwards. */
 struct err *ex_agg_finish(
     const struct ex_agg_ctx *c, const void *state, struct val *out);
+/* The result of an ordered-set or hypothetical-set aggregate. */
+struct err *ex_agg_finish_sorted(
+    const struct ex_agg_ctx *c, struct ex_agg_input *in, struct val *out);
 
 /* Whether partial states of the aggregate can be encoded and combined. */
 bool ex_agg_is_partial(const struct ex_agg *g);

@@ -1,5 +1,6 @@
 #include "expr/array/item.h"
 
+#include "base/guard.h"
 #include "expr/func_int.h"
 #include "expr/type_impl.h"
 
@@ -10,9 +11,9 @@
 /* In PostgreSQL, smaller OIDs are the same in every database. */
 #define FIRST_USER_OID 10000u
 
-/* Containers being checked on this thread. The depth in a header is verified
+/* Containers being checked by this fiber. The depth in a header is verified
  * only after the items are. */
-static _Thread_local unsigned checking;
+#define CHECKING (guard_state.depth[GUARD_DECODING])
 
 void
 ex_item_put(struct buf *b, struct val v)
@@ -43,6 +44,7 @@ take(struct cur *c, struct str *bytes)
 {
 	uint64_t n = c->left ? *c->p : 0;
 
+	guard_poll();
 	/* Most items are short. */
 	if (n > 0 && n < 0x80 && n <= c->left) {
 		*bytes = str_of(c->p + 1, n - 1);
@@ -92,11 +94,11 @@ check_bytes(struct arena *a, uint32_t type, struct str bytes, struct val *v)
 	*v = (struct val){.type = type};
 	if (!t->row_dec)
 		return type == EX_VOID && !bytes.len;
-	if (checking >= 2 * EX_NESTING_MAX)
+	if (CHECKING >= 2 * EX_NESTING_MAX)
 		return false;
-	checking++;
+	CHECKING++;
 	ok = t->row_dec(a, bytes, v);
-	checking--;
+	CHECKING--;
 	return ok && v->type == type &&
 	       (!val_has_bytes(type) || str_eq(v->u.s, bytes));
 }
@@ -239,11 +241,11 @@ ex_item_key_get(struct cur *c, struct arena *a, uint32_t type, struct val *v)
 
 	if (!has_key(ex_type(type)))
 		return get_plain_key(c, a, type, v);
-	if (checking >= 2 * EX_NESTING_MAX)
+	if (CHECKING >= 2 * EX_NESTING_MAX)
 		return false;
-	checking++;
+	CHECKING++;
 	ok = ex_key_get(c, CL_KEY_ASC, a, type, v);
-	checking--;
+	CHECKING--;
 	return ok && v->type == type;
 }
 

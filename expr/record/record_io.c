@@ -1,10 +1,11 @@
 /* The text and binary forms of records. */
+#include "base/guard.h"
 #include "expr/record/record_int.h"
 #include "expr/type_impl.h"
 
 /* Composite types being read on this thread. Types can nest deeper than values
  * may, and reading recurses before it builds anything. */
-static _Thread_local unsigned reading;
+#define READING (guard_state.depth[GUARD_READING])
 
 static struct err *
 describe(struct arena *a, uint32_t type, struct ex_user_type *out)
@@ -12,7 +13,7 @@ describe(struct arena *a, uint32_t type, struct ex_user_type *out)
 	if (type == EX_RECORD)
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "input of anonymous composite types is not implemented");
-	TRY(ex_item_room(a, 0, reading));
+	TRY(ex_item_room(a, 0, READING));
 	return ex_user_type_get(a, type, out);
 }
 
@@ -78,10 +79,10 @@ field_in(struct arena *a, const struct ex_env *env, const struct ex_field *f,
 	const struct ex_type *t = ex_type(f->type);
 	struct err *e;
 
-	reading++;
+	READING++;
 	e = ex_in(a, env, f->type, f->type == EX_INTERVAL ? f->typmod : -1,
 	    text, out);
-	reading--;
+	READING--;
 	if (e || f->typmod < 0 || !t->apply_typmod)
 		return e;
 	return t->apply_typmod(a, *out, f->typmod, false, out);
@@ -168,9 +169,9 @@ ex_record_recv(
 
 		if (cur_ok(&c))
 			TRY(ex_item_recv_type(a, given, f->type, i + 1));
-		reading++;
+		READING++;
 		e = ex_item_recv(a, &c, f->type, f->typmod, &values[i]);
-		reading--;
+		READING--;
 		TRY(e);
 	}
 	TRY(ex_recv_end(a, &c));

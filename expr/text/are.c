@@ -10,6 +10,12 @@
 static _Thread_local struct ex_are *cache[CACHE_MAX];
 static _Thread_local uint64_t tick;
 
+static void
+discard(void *arena)
+{
+	arena_free(arena);
+}
+
 static struct err *
 compile(
     struct arena *errs, struct str pattern, unsigned flags, struct ex_are **out)
@@ -17,13 +23,16 @@ compile(
 	struct arena *a = arena_new(NULL, "regex");
 	struct ex_are *re = NEW(a, struct ex_are);
 	struct are_program *p = &re->program;
+	struct guard_undo undo;
 	const char *why;
 
+	guard_undo_push(&undo, discard, a);
 	p->arena = a;
 	p->flags = re->flags = flags;
 	why = ex_are_parse(p, pattern);
 	if (!why)
 		why = ex_are_compile(p);
+	guard_undo_pop(&undo);
 	if (why) {
 		arena_free(a);
 		return ERR(errs, ERRCODE_INVALID_REGULAR_EXPRESSION,
@@ -90,6 +99,17 @@ recall(struct str pattern, unsigned flags)
 	return NULL;
 }
 
+static void
+release(void *arg)
+{
+	struct ex_are *re = arg;
+
+	ASSERT(re->busy);
+	re->busy = false;
+	if (!re->cached)
+		arena_free(re->program.arena);
+}
+
 struct err *
 ex_are_open(const struct ex_ctx *ctx, struct str pattern, unsigned flags,
     struct str text, struct ex_are **out)
@@ -102,6 +122,7 @@ ex_are_open(const struct ex_ctx *ctx, struct str pattern, unsigned flags,
 		remember(re);
 	}
 	re->busy = true;
+	guard_undo_push(&re->undo, release, re);
 	re->used = ++tick;
 	re->call = (struct are_call){.ctx = ctx, .text = text};
 	if (!text.len)
@@ -118,10 +139,8 @@ ex_are_open(const struct ex_ctx *ctx, struct str pattern, unsigned flags,
 void
 ex_are_close(struct ex_are *re)
 {
-	ASSERT(re->busy);
-	re->busy = false;
-	if (!re->cached)
-		arena_free(re->program.arena);
+	guard_undo_pop(&re->undo);
+	release(re);
 }
 
 uint32_t

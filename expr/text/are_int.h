@@ -8,6 +8,7 @@
 #ifndef EXPR_TEXT_ARE_INT_H
 #define EXPR_TEXT_ARE_INT_H
 
+#include "base/guard.h"
 #include "expr/text/are.h"
 
 #define ARE_DEPTH_MAX   100 /* nested parentheses; bounds all recursion */
@@ -158,6 +159,7 @@ struct ex_are {
 	unsigned flags;
 	uint64_t used;
 	bool busy, cached;
+	struct guard_undo undo; /* while busy */
 
 	/* The automaton's state, sized by the program. */
 	struct are_thread *threads, *spare;

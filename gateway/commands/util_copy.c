@@ -1,6 +1,7 @@
 /* COPY table FROM STDIN, COPY table or (query) TO STDOUT. */
 #include "cluster/roles.h"
 #include "expr/datetime/func_bucket.h"
+#include "expr/guarded.h"
 #include "gateway/commands/copy_options.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/nested.h"
@@ -503,7 +504,7 @@ put_row(struct copy_to *c, const struct val *vals)
 			TRY(gw_charset_put(&b, c->row, c->format.charset,
 			    &in->ex, vals[i], true));
 		else
-			ex_out(&b, &in->ex, vals[i]);
+			TRY(ex_output(&b, c->row, &in->ex, vals[i], false));
 		f[i].bytes = buf_view(&b);
 	}
 	return put_line(c, f, n);

@@ -3,6 +3,7 @@
 #include "gateway/session/login.h"
 #include "gateway/session/notify.h"
 #include "gateway/session/session_int.h"
+#include "gateway/session/session_prepare.h"
 #include "gateway/session/txn_schema.h"
 
 #include "gateway/kv/trace.h"
@@ -28,6 +29,7 @@ session_new(struct gw_worker *w, struct stream *stream)
 	s->temp = gw_temp_new(w, s->txn_arena);
 	s->pending = gw_pending_new(w, s->txn_arena, &s->ops);
 	s->types = gw_types_new(s);
+	gw_session_guard_fiber(s);
 	s->msg_arena = arena_new(a, "message");
 	s->out_arena = arena_new(a, "output");
 	buf_init(&s->out, s->out_arena);
@@ -312,6 +314,7 @@ session_close(struct gw_session *s)
 	gw_worker_left(s->w);
 	s->magic = 0;
 	ex_user_types_use(NULL);
+	gw_session_guard_fiber(NULL);
 	arena_free(s->arena);
 }
 

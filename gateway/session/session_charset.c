@@ -1,5 +1,6 @@
 #include "gateway/session/session_charset.h"
 
+#include "expr/guarded.h"
 #include "expr/json/jsonpath.h"
 #include "wire/msg.h"
 
@@ -101,15 +102,6 @@ gw_charset_recv(struct arena *a, const struct ex_charset *c, uint32_t type,
 	return ex_recv(a, type, -1, buf_view(&r.out), out);
 }
 
-static void
-put_value(struct buf *b, const struct ex_env *env, struct val v, bool binary)
-{
-	if (binary)
-		ex_send(b, v);
-	else
-		ex_out(b, env, v);
-}
-
 struct err *
 gw_charset_put(struct buf *b, struct arena *a, const struct ex_charset *c,
     const struct ex_env *env, struct val v, bool binary)
@@ -122,13 +114,11 @@ gw_charset_put(struct buf *b, struct arena *a, const struct ex_charset *c,
 		return ERR(a, ERRCODE_UNDEFINED_FUNCTION,
 		    "no binary output function available for type %s",
 		    ex_type_format(a, v.type, -1));
-	if (c->form == EX_FORM_UTF8) {
-		put_value(b, env, v, binary);
-		return NULL;
-	}
+	if (c->form == EX_FORM_UTF8)
+		return ex_output(b, a, env, v, binary);
 	buf_init(&utf8, a);
 	buf_init(&r.out, a);
-	put_value(&utf8, env, v, binary);
+	TRY(ex_output(&utf8, a, env, v, binary));
 	TRY(recode(&r, binary ? v.type : EX_TEXT, buf_view(&utf8)));
 	buf_str(b, buf_view(&r.out));
 	return NULL;

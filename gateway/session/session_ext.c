@@ -1,8 +1,10 @@
 /* The extended protocol: Parse, Bind, Describe, Execute, Close, Flush, Sync.
  * After an error everything up to Sync is skipped. */
+#include "expr/guarded.h"
 #include "gateway/session/activity.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/session_names.h"
+#include "gateway/session/session_prepare.h"
 #include "gateway/session/timing.h"
 #include "wire/oversize.h"
 
@@ -146,6 +148,33 @@ bind_param(
 	return e;
 }
 
+struct parameter {
+	struct gw_portal *portal;
+	uint32_t i;
+	const struct wire_bind *m;
+};
+
+static struct err *
+bind_param_ev(void *arg)
+{
+	const struct parameter *x = arg;
+
+	return bind_param(
+	    x->portal, x->i, x->portal->plan->prepared->params[x->i], x->m);
+}
+
+/* Other sessions run while a long value is read. */
+static struct err *
+read_param(struct gw_portal *p, uint32_t i, const struct wire_bind *m)
+{
+	struct parameter x = {p, i, m};
+
+	if (m->params[i].null || m->params[i].bytes.len < EX_LONG_VALUE)
+		return bind_param_ev(&x);
+	return gw_session_guarded(p->session, p->plan->catalog,
+	    (struct guard){.arena = p->arena}, bind_param_ev, &x);
+}
+
 static struct err *
 bind_into(struct gw_session *s, struct gw_portal *p, const struct wire_bind *m)
 {
@@ -165,7 +194,7 @@ bind_into(struct gw_session *s, struct gw_portal *p, const struct wire_bind *m)
 	p->params = NEW_N(p->arena, struct val, want + 1);
 	p->n_params = want;
 	for (uint32_t i = 0; i < want; i++)
-		TRY(bind_param(p, i, pr->params[i], m));
+		TRY(read_param(p, i, m));
 	p->formats = arena_dup(
 	    p->arena, m->results, (m->n_results + 1) * sizeof *m->results);
 	p->n_formats = m->n_results;

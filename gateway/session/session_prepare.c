@@ -1,28 +1,70 @@
 #include "gateway/session/session_prepare.h"
 
+static struct err *
+breathe(void *arg, struct arena *a)
+{
+	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
+
+	return s->stmt ? gw_stmt_breathe(s->stmt, a) : NULL;
+}
+
+void
+gw_session_guard_fiber(struct gw_session *s)
+{
+	struct guard g = {.check = breathe, .check_arg = s};
+
+	guard_state.ambient = s ? arena_dup(s->arena, &g, sizeof g) : NULL;
+}
+
 struct err *
-gw_session_prepare(struct gw_session *s, const struct sql_env *env,
-    const struct gw_statement *st, struct gw_plan *p)
+gw_session_guarded(struct gw_session *s, const struct cl_catalog *catalog,
+    struct guard g, struct err *(*fn)(void *arg), void *arg)
 {
 	bool idle = !s->running && !s->stmt;
 	struct gw_stmt binding = {0};
 	struct err *e;
 
 	if (idle) {
-		gw_stmt_begin(&binding, s->w, &s->ops, p->catalog,
+		gw_stmt_begin(&binding, s->w, &s->ops, catalog,
 		    gw_settings_derived(s->settings)->statement_timeout_us);
 		s->stmt = &binding;
 	}
-	if (st->prepare)
-		e = st->prepare(st, p->arena, env, &p->prepared);
-	else
-		e = sql_prepare(p->arena, env, st->stmt, st->given, st->n_given,
-		    &p->prepared);
+	g.check = g.last_resort ? NULL : breathe;
+	g.check_arg = s;
+	e = guard_run(&g, fn, arg);
 	if (idle) {
 		if (!e && gw_stmt_cancelled(&binding))
-			e = gw_stmt_check(&binding, p->arena);
+			e = gw_stmt_check(&binding, g.arena);
 		s->stmt = NULL;
 		fiber_uncancel(s->fiber);
 	}
 	return e;
+}
+
+struct preparing {
+	const struct sql_env *env;
+	const struct gw_statement *st;
+	struct gw_plan *plan;
+};
+
+static struct err *
+bind_statement(void *arg)
+{
+	const struct preparing *x = arg;
+	const struct gw_statement *st = x->st;
+	struct gw_plan *p = x->plan;
+
+	if (st->prepare)
+		return st->prepare(st, p->arena, x->env, &p->prepared);
+	return sql_prepare(
+	    p->arena, x->env, st->stmt, st->given, st->n_given, &p->prepared);
+}
+
+struct err *
+gw_session_prepare(struct gw_session *s, const struct sql_env *env,
+    const struct gw_statement *st, struct gw_plan *p)
+{
+	return gw_session_guarded(s, p->catalog,
+	    (struct guard){.arena = p->arena, .last_resort = true},
+	    bind_statement, &(struct preparing){env, st, p});
 }

@@ -42,9 +42,14 @@ check_domain_ev(void *arg, struct arena *a, uint32_t domain, struct val v)
 {
 	const struct gw_types *t = arg;
 	struct session_env env;
+	/* The constraints may yield. */
+	struct cl_catalog *pinned = cl_catalog_ref(gw_txn_catalog(t->session));
+	struct err *e;
 
 	current_env(t->session, &env);
-	return sql_domains_check(t->domains, a, &env.sql, domain, v);
+	e = sql_domains_check(t->domains, a, &env.sql, domain, v);
+	cl_catalog_unref(pinned);
+	return e;
 }
 
 static const struct cl_type *

@@ -3,6 +3,7 @@
  * They are in the catalog for all when the block commits; until then the
  * session plans its statements with a snapshot of its own that has them
  * already. */
+#include "base/guard.h"
 #include "gateway/ddl/ddl.h"
 #include "gateway/session/session_int.h"
 #include "gateway/txn/commit.h"
@@ -38,7 +39,12 @@ with_columns(struct gw_session *s)
 struct cl_catalog *
 gw_txn_catalog(struct gw_session *s)
 {
-	return gw_temp_catalog(s->temp, with_columns(s));
+	/* Expressions call this, and must not leave its caches half built. */
+	struct guard_frame *guard = guard_suspend();
+	struct cl_catalog *c = gw_temp_catalog(s->temp, with_columns(s));
+
+	guard_resume(guard);
+	return c;
 }
 
 static void

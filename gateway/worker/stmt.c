@@ -1,6 +1,7 @@
 #include "gateway/worker/stmt.h"
 
 #include "base/fiber.h"
+#include "base/memory.h"
 #include "gateway/worker/worker.h"
 
 /* Pauses between tries of something refused: doubling, with jitter. */
@@ -144,6 +145,8 @@ gw_stmt_breathe(struct gw_stmt *s, struct arena *a)
 	if (world_mono_us(w) >= s->yield_us) {
 		fiber_yield(w);
 		s->yield_us = world_mono_us(w) + TURN_US;
+		if (memory_is_short())
+			TRY(arena_check(a));
 	}
 	gw_stmt_progress(s);
 	return gw_stmt_check(s, a);

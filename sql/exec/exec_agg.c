@@ -276,7 +276,7 @@ finish_ordered_set(struct agg *g, struct call *c, struct val *out)
 	if (b->agg->kind == EX_AGG_HYPOTHETICAL)
 		sql_sort_key_put(&s.direct_key, b->order, b->n_order, direct);
 	*out = val_null(b->type);
-	TRY(b->agg->ops->finish_sorted(&c->ctx, &s.in, out));
+	TRY(ex_agg_finish_sorted(&c->ctx, &s.in, out));
 	out->type = b->type;
 	return NULL;
 }

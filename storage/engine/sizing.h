@@ -15,16 +15,17 @@
 	{"storage.nodes_per_machine", CONF_INT, "1", 1, 4096, "N",             \
 	 "Number of nodes that share this machine's memory. It divides the "   \
 	 "default of storage.cache."},                                         \
+	{"storage.request_memory_max", CONF_BYTES, "512MB", 16 << 20,          \
+	 1ll << 42, "SIZE",                                                    \
+	 "Memory that one request or background job may hold while the node "  \
+	 "evaluates expressions for it. Beyond it, the statement fails "       \
+	 "(53200)."},                                                          \
 	{"storage.disk_reserve", CONF_BYTES, "0", 0, 1ll << 50, "SIZE",        \
 	 "Free disk space below which writes that add data fail (53100); "     \
 	 "DROP, TRUNCATE and DELETE still work. 0: 5 % of the file system, "   \
 	 "and with default settings at least 128MB."}
 /* clang-format on */
 
-/* The bytes of memory that this process may use: the least of the machine's
- * memory and the limits of its cgroups (v1 and v2) and their ancestors; 0 if
- * none is known. `root` precedes every path, and is "" outside tests. */
-uint64_t st_memory_limit(const char *root);
 /* The default cache of each of `nodes` nodes that share `memory` bytes. */
 uint64_t st_default_cache(uint64_t memory, uint32_t nodes);
 /* storage.cache, or its default on this machine. */

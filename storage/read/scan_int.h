@@ -88,8 +88,9 @@ struct st_scan {
 	bool entries_only; /* it counts index entries, and reads no row */
 	bool whole_rows;   /* every column is wanted */
 	const struct ex_env *env;
-	uint64_t slice_us; /* when the current slice began */
-	struct val *vals;  /* of the present row */
+	uint64_t slice_us;    /* when the current slice began */
+	uint32_t late_checks; /* of the time, in the current slice */
+	struct val *vals;     /* of the present row */
 	struct st_scan_wanted wanted;
 	uint32_t bytes_max;
 	/* A page with rows ends once it has read so many. */

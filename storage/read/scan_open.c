@@ -156,13 +156,16 @@ place_ranges(struct st_scan *s, const struct cl_catalog *c)
 }
 
 /* A scan may run on the node's event loop, where one expensive call would hold
- * up heartbeats and all other requests. The gateway takes over on 0A000. */
+ * up heartbeats and all other requests. The gateway takes over on 0A000.
+ * One late check is no proof: the thread may have had to wait for a processor.
+ */
 static struct err *
 check_time(void *arg, struct arena *a)
 {
-	const struct st_scan *s = arg;
+	struct st_scan *s = arg;
 
-	if (world_mono_us(s->node->world) < s->slice_us + ST_SCAN_CALL_US)
+	if (world_mono_us(s->node->world) < s->slice_us + ST_SCAN_CALL_US ||
+	    ++s->late_checks < 3)
 		return NULL;
 	return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 	    "the expression takes too long to evaluate on a storage node");

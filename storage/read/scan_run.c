@@ -21,6 +21,7 @@
 /* A page is long once it has read one in so many of the rows that it may. */
 #define LONG_SHARE   16u
 #define SECTIONS_MAX 4u
+#define OFF_LOOP_US  1000000u
 
 struct section {
 	struct st_scan *scan;
@@ -48,6 +49,17 @@ page_rows(const struct st_scan *s)
 		   : PAGE_ROWS;
 }
 
+static uint64_t
+lane_of(const struct st_scan *s)
+{
+	bool evaluates = s->filter || s->program;
+
+	return s->pooled ||
+		       (evaluates && s->slice_us < s->node->no_scans_until_us)
+		   ? ENGINE_LANE_POOL
+		   : ENGINE_LANE_ANY;
+}
+
 /* Returns whether the scan is at its end. */
 static bool
 run_slice(struct st_scan *s, uint64_t rows_max)
@@ -63,11 +75,13 @@ run_slice(struct st_scan *s, uint64_t rows_max)
 	if (sl.rows_max > rows_max)
 		sl.rows_max = rows_max;
 	s->slice_us = world_mono_us(n->world);
+	s->late_checks = 0;
 	s->gaps_version = st_gaps_version(n->gaps);
 	sl.before = *s;
 	sl.until_us = s->slice_us + ST_SCAN_SLICE_US;
-	engine_run(n->engine, s->pooled ? ENGINE_LANE_POOL : ENGINE_LANE_ANY,
-	    ENGINE_READ, st_scan_slice, &sl);
+	engine_run(n->engine, lane_of(s), ENGINE_READ, st_scan_slice, &sl);
+	if (s->late_checks)
+		n->no_scans_until_us = world_mono_us(n->world) + OFF_LOOP_US;
 	if (s->long_run)
 		st_scan_record_gap(s);
 	return sl.finished || s->end;

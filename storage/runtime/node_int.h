@@ -154,6 +154,9 @@ struct st_node {
 	struct st_relay *relay; /* NULL until a gateway uses it */
 	bool scrubbing;
 	struct list scratches;
+	/* After slow expressions, the loop evaluates none until these times, so
+	 * that many such requests together cannot hold up Raft. */
+	uint64_t no_scans_until_us, no_changes_until_us;
 	struct st_gaps *gaps; /* key ranges without live rows (rows/gaps.h) */
 	struct st_history *history; /* rows/history.h */
 	struct st_holds *holds;     /* runtime/holds.h; NULL before the first */

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/memory.h"
 #include "regress/lib/cu.h"
 #include "storage/engine/sizing.h"
 #include "storage/engine/space.h"
@@ -48,9 +49,9 @@ begin(void)
 {
 	snprintf(root, sizeof root, "/tmp/skaidb-sizing-XXXXXX");
 	MUST(mkdtemp(root) != NULL);
-	CHECK(st_memory_limit(root) == 0);
+	CHECK(memory_limit(root) == 0);
 	put("proc/meminfo", "MemFree: 5 kB\nMemTotal:     8388608 kB\n");
-	CHECK(st_memory_limit(root) == 8 * GB);
+	CHECK(memory_limit(root) == 8 * GB);
 }
 
 static void
@@ -69,15 +70,15 @@ the_least_limit_of_cgroup_v2_counts(void)
 	put("proc/self/cgroup", "garbage\n0::/a.slice/b\n");
 	put("cg/a.slice/b/memory.max", "max\n");
 	put("cg/a.slice/other/memory.max", "1048576\n");
-	CHECK(st_memory_limit(root) == 8 * GB);
+	CHECK(memory_limit(root) == 8 * GB);
 	put("cg/a.slice/memory.max", "2147483648\n");
-	CHECK(st_memory_limit(root) == 2 * GB);
+	CHECK(memory_limit(root) == 2 * GB);
 	put("cg/a.slice/b/memory.high", "1073741824\n");
-	CHECK(st_memory_limit(root) == GB);
+	CHECK(memory_limit(root) == GB);
 	/* A container with a cgroup namespace. */
 	put("proc/self/cgroup", "0::/\n");
 	put("cg/memory.max", "3221225472\n");
-	CHECK(st_memory_limit(root) == 3 * GB);
+	CHECK(memory_limit(root) == 3 * GB);
 	end();
 }
 
@@ -91,14 +92,14 @@ the_limit_of_cgroup_v1_counts(void)
 	put("proc/self/cgroup", "5:cpu:/other\n4:blkio,memory:/box/7\n0::/\n");
 	put("cpu/box/7/memory.limit_in_bytes", "1048576\n");
 	put("mem/box/7/memory.limit_in_bytes", "9223372036854771712\n");
-	CHECK(st_memory_limit(root) == 8 * GB);
+	CHECK(memory_limit(root) == 8 * GB);
 	put("mem/box/7/memory.limit_in_bytes", "2147483648\n");
-	CHECK(st_memory_limit(root) == 2 * GB);
+	CHECK(memory_limit(root) == 2 * GB);
 	/* A container that has only its own cgroup mounted. */
 	put("proc/self/mountinfo",
 	    "40 36 0:36 /box/7 /own ro - cgroup cgroup rw,memory\n");
 	put("own/memory.limit_in_bytes", "1073741824\n");
-	CHECK(st_memory_limit(root) == GB);
+	CHECK(memory_limit(root) == GB);
 	end();
 }
 

@@ -7,6 +7,7 @@
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "cluster/row.h"
+#include "expr/guarded.h"
 #include "expr/index.h"
 #include "expr/pushdown/change.h"
 #include "storage/raft/demand.h"
@@ -108,6 +109,7 @@ check_time(void *arg, struct arena *a)
 		c->begun_us = now;
 	if (now - c->begun_us < EVALUATE_US)
 		return NULL;
+	c->p.node->no_changes_until_us = now + 2 * (now - c->begun_us);
 	return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 	    "the expression takes too long to evaluate on a storage node");
 }
@@ -159,6 +161,31 @@ has_index_keys(
 	return true;
 }
 
+struct evaluation {
+	struct changing *c;
+	const struct ex_ctx *ctx;
+	const struct cl_table *table;
+	struct str old;
+	struct ex_changed to;
+	enum ex_change_result result;
+};
+
+static struct err *
+compute_row(void *arg)
+{
+	struct evaluation *v = arg;
+	const struct changing *c = v->c;
+
+	v->result =
+	    ex_change_run(v->ctx, c->change, v->table, c->pk, v->old, &v->to);
+	if (v->result == EX_CHANGE_WRITES &&
+	    (v->to.returned.len > ST_REPLY_MAX ||
+		(v->old.len && v->to.row.len &&
+		    !has_index_keys(c, v->table, v->to.vals))))
+		v->result = EX_CHANGE_DECLINED;
+	return NULL;
+}
+
 /* Does not yield. With EX_CHANGE_WRITES the proposal has the new row. On a full
  * disk only the gateway's proposal can show that a row does not grow. */
 static enum ex_change_result
@@ -168,24 +195,23 @@ evaluate(struct changing *c, struct str old)
 	    cl_catalog_table(c->p.node->catalog.snap, c->table);
 	struct ex_env env = ex_env_default;
 	struct ex_ctx ctx = {.arena = c->p.arena, .env = &env};
-	enum ex_change_result result;
-	struct ex_changed to;
+	struct evaluation v = {.c = c, .ctx = &ctx, .table = t, .old = old};
 
 	if (!c->change || !t ||
+	    world_mono_us(c->p.node->world) < c->p.node->no_changes_until_us ||
 	    (!c->change->deletes && !engine_writable(c->p.node->engine)))
 		return EX_CHANGE_DECLINED;
 	env.breathe = check_time;
 	env.arg = c;
 	c->begun_us = 0;
-	result = ex_change_run(&ctx, c->change, t, c->pk, old, &to);
-	if (result != EX_CHANGE_WRITES)
-		return result;
-	if (to.returned.len > ST_REPLY_MAX ||
-	    (old.len && to.row.len && !has_index_keys(c, t, to.vals)))
+	arena_limit(ctx.arena, c->p.node->conf.request_memory);
+	if (ex_guarded(ctx.arena, &env, compute_row, &v))
 		return EX_CHANGE_DECLINED;
-	c->write.value = to.row;
-	c->p.reply = to.returned;
-	return result;
+	if (v.result == EX_CHANGE_WRITES) {
+		c->write.value = v.to.row;
+		c->p.reply = v.to.returned;
+	}
+	return v.result;
 }
 
 /* ---- answering ---- */

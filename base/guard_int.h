@@ -1,0 +1,25 @@
+/* What arenas, assertions and the programs need of guards. */
+#ifndef BASE_GUARD_INT_H
+#define BASE_GUARD_INT_H
+
+#include "base/guard.h"
+
+/* Makes guards catch failed assertions. Only the servers call it: in fuzzers,
+ * unit tests and the simulator a failed assertion must end the run. */
+void guard_catch_assertions(void);
+/* These two abandon the region. They return only if there is none. */
+void guard_assertion_failed(const char *what, const char *file, int line);
+void guard_allocation_failed(size_t bytes);
+
+/* Notes a request for memory. If limits apply to it, returns the arena for the
+ * error, which the caller passes to guard_abandon. Otherwise returns NULL. */
+struct arena *guard_charge(size_t bytes);
+_Noreturn void guard_abandon(struct guard_frame *suspended, struct err *e);
+
+/* Starts the thread that advances guard_ticks. The simulator has none, because
+ * its time stands still while code computes. */
+void guard_ticker_start(void);
+/* Asks for the next tick. Without such requests the thread sleeps. */
+void guard_ticker_request(void);
+
+#endif

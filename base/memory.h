@@ -1,0 +1,28 @@
+/* The memory that the system grants this process.
+ *
+ * Statements must fail before it is used up: the kernel kills a process at its
+ * cgroup's limit, and libraries abort when malloc fails. */
+#ifndef BASE_MEMORY_H
+#define BASE_MEMORY_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* The bytes of memory that this process may use: the least of the machine's
+ * memory and the limits of its cgroups (v1 and v2) and their ancestors; 0 if
+ * none is known. `root` precedes every path, and is "" outside tests. */
+uint64_t memory_limit(const char *root);
+
+/* Starts to compare the process's size with that limit and with its resource
+ * limits. Until then, as in the simulator, memory is never short. */
+void memory_watch(void);
+/* Notes that the thread wants more memory, and measures the process after
+ * every few megabytes. Returns false if too little would remain. */
+bool memory_take(size_t bytes);
+/* Whether too little remains. Cheap unless the last measurement said so. */
+bool memory_is_short(void);
+/* Whether the address space is limited (ulimit -v or -d). */
+bool memory_limits_mappings(void);
+
+#endif

@@ -1,0 +1,187 @@
+#include "base/guard_int.h"
+
+#include <signal.h>
+#include <sys/resource.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/fiber.h"
+#include "base/t/fake_world.h"
+#include "regress/lib/cu.h"
+
+static struct fake_world fw;
+
+static void
+count(void *n)
+{
+	++*(int *)n;
+}
+
+static struct err *
+fail_check(void *undone)
+{
+	static struct guard_undo undo;
+
+	guard_undo_push(&undo, count, undone);
+	guard_state.depth[GUARD_READING]++;
+	(void)arena_alloc(guard_arena("scratch"), 100);
+	ASSERT(!undone);
+	return NULL;
+}
+
+static void
+a_failed_assertion_is_an_error(void)
+{
+	struct guard g = {.arena = arena_new(NULL, "test")};
+	int undone = 0;
+
+	guard_catch_assertions();
+	CHECK(
+	    err_is(guard_run(&g, fail_check, &undone), ERRCODE_INTERNAL_ERROR));
+	CHECK(undone == 1);
+	CHECK(!guard_state.top && !guard_state.undo);
+	CHECK(guard_state.depth[GUARD_READING] == 0);
+	arena_free(g.arena);
+}
+
+static struct err *
+wait_and_fail(void *undone)
+{
+	fiber_sleep(&fw.w, 0);
+	return fail_check(undone);
+}
+
+static void
+waiting_fiber(void *undone)
+{
+	CHECK(!guard_run(
+	    &(struct guard){.arena = fw.w.arena}, wait_and_fail, undone));
+}
+
+static void
+code_that_waits_is_not_abandoned(void)
+{
+	int status = 0;
+	pid_t child = fork();
+
+	MUST(child >= 0);
+	if (!child) {
+		setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0});
+		signal(SIGABRT, SIG_DFL);
+		close(STDERR_FILENO);
+		guard_catch_assertions();
+		fake_start(&fw);
+		fiber_spawn(
+		    &fw.w, "waiting", FIBER_STACK_NODE, waiting_fiber, &status);
+		fake_run(&fw);
+		_exit(0);
+	}
+	MUST(waitpid(child, &status, 0) == child);
+	CHECK(WIFSIGNALED(status) && WTERMSIG(status) == SIGABRT);
+}
+
+static struct err *
+take_pieces(void *size)
+{
+	struct arena *a = guard_arena("scratch");
+
+	for (size_t n = 0; n < 8u << 20; n += *(size_t *)size)
+		(void)arena_alloc_raw(a, *(size_t *)size);
+	return NULL;
+}
+
+static void
+a_limit_holds_inside_a_call(void)
+{
+	size_t sizes[] = {100, 20000, 2u << 20, SIZE_MAX / 2};
+	struct guard g = {.arena = arena_new(NULL, "test")};
+
+	arena_limit(g.arena, 1u << 20);
+	for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++) {
+		CHECK(err_is(guard_run(&g, take_pieces, &sizes[i]),
+		    ERRCODE_OUT_OF_MEMORY));
+		CHECK(arena_bytes(g.arena) < (1u << 20) + 8192);
+		arena_reset(g.arena);
+	}
+	g.last_resort = true;
+	CHECK(!guard_run(&g, take_pieces, &sizes[1]));
+	arena_free(g.arena);
+}
+
+static struct err *
+spin(void *arg)
+{
+	(void)arg;
+	for (int i = 0; i < 1000; i++) {
+		guard_ticks++;
+		guard_poll();
+	}
+	return NULL;
+}
+
+static struct err *
+yield_then_cancel(void *turns, struct arena *a)
+{
+	fiber_yield(&fw.w);
+	return --*(int *)turns ? NULL
+			       : ERR(a, ERRCODE_QUERY_CANCELED, "cancel");
+}
+
+static void
+spinning_fiber(void *turns)
+{
+	struct guard g = {fw.w.arena, yield_then_cancel, turns, false};
+
+	CHECK(!guard_state.top);
+	CHECK(err_is(guard_run(&g, spin, NULL), ERRCODE_QUERY_CANCELED));
+}
+
+static void
+each_fiber_has_its_own_guards(void)
+{
+	int turns[] = {3, 7};
+
+	fake_start(&fw);
+	for (int i = 0; i < 2; i++)
+		fiber_spawn(&fw.w, "spinning", FIBER_STACK_NODE, spinning_fiber,
+		    &turns[i]);
+	fake_run(&fw);
+	CHECK(turns[0] == 0 && turns[1] == 0);
+	fake_stop(&fw);
+}
+
+static int
+by_first(const void *x, const void *y)
+{
+	return *(const int *)x - *(const int *)y;
+}
+
+static void
+the_sort_is_stable(void)
+{
+	uint64_t x = cu_seed();
+	int items[600][2], keys[600];
+
+	for (int n = 0; n <= 600; n++) {
+		bool right = true;
+
+		for (int i = 0; i < n; i++) {
+			x = x * 6364136223846793005u + 1;
+			items[i][0] = keys[i] = (int)(x >> 59);
+			items[i][1] = i;
+		}
+		guard_sort(items, (size_t)n, sizeof *items, by_first);
+		for (int i = 0; i < n; i++)
+			right &= items[i][0] == keys[items[i][1]] &&
+				 (!i || items[i - 1][0] * n + items[i - 1][1] <
+					    items[i][0] * n + items[i][1]);
+		CHECK(right);
+	}
+}
+
+CU_MAIN("guard",
+    {"a_failed_assertion_is_an_error", a_failed_assertion_is_an_error},
+    {"code_that_waits_is_not_abandoned", code_that_waits_is_not_abandoned},
+    {"a_limit_holds_inside_a_call", a_limit_holds_inside_a_call},
+    {"each_fiber_has_its_own_guards", each_fiber_has_its_own_guards},
+    {"the_sort_is_stable", the_sort_is_stable})

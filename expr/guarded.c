@@ -1,0 +1,112 @@
+#include "expr/guarded.h"
+
+struct call {
+	const struct ex_ctx *ctx;
+	const struct ex_func *f;
+	const struct val *args;
+	uint32_t n;
+	struct val *out;
+};
+
+static struct err *
+run_body(void *arg)
+{
+	const struct call *c = arg;
+
+	return c->f->fn(c->ctx, c->args, c->n, c->out);
+}
+
+/* The gateway's stable functions read the catalog. Subqueries, stored routines
+ * and volatile functions may have requests in flight; the expressions in them
+ * have guards of their own. */
+struct err *
+ex_call_stateful(const struct ex_ctx *ctx, const struct ex_func *f,
+    const struct val *args, uint32_t n, struct val *out)
+{
+	struct guard g = {.arena = ctx->arena, .last_resort = true};
+	struct call c = {ctx, f, args, n, out};
+	struct guard_frame *outer = guard_suspend();
+	struct err *e = f->volatility == EX_STABLE && ex_func(f->id) == f
+			    ? guard_run(&g, run_body, &c)
+			    : run_body(&c);
+
+	guard_resume(outer);
+	return e;
+}
+
+/* ---- input and output ---- */
+
+struct input {
+	struct arena *arena;
+	const struct ex_env *env;
+	int32_t typmod;
+	struct str bytes;
+	bool binary;
+	struct val *out;
+};
+
+static struct err *
+read_value(void *arg)
+{
+	const struct input *in = arg;
+	const struct ex_type *t = ex_type(in->out->type);
+
+	ASSERT(t);
+	guard_poll();
+	return in->binary
+		   ? t->recv(in->arena, in->bytes, in->typmod, in->out)
+		   : t->in(in->arena, in->env, in->bytes, in->typmod, in->out);
+}
+
+struct err *
+ex_in(struct arena *a, const struct ex_env *env, uint32_t type, int32_t typmod,
+    struct str text, struct val *out)
+{
+	struct input in = {a, env, typmod, text, false, out};
+
+	*out = val_null(type);
+	return ex_guarded(
+	    a, text.len < EX_LONG_VALUE ? NULL : env, read_value, &in);
+}
+
+struct err *
+ex_recv(struct arena *a, uint32_t type, int32_t typmod, struct str bytes,
+    struct val *out)
+{
+	struct input in = {a, NULL, typmod, bytes, true, out};
+
+	*out = val_null(type);
+	return bytes.len < EX_LONG_VALUE
+		   ? ex_guarded(a, NULL, read_value, &in)
+		   : guard_run_ambient(a, read_value, &in);
+}
+
+struct output {
+	struct buf *to;
+	const struct ex_env *env;
+	const struct val *v;
+	bool binary;
+};
+
+static struct err *
+write_value(void *arg)
+{
+	const struct output *o = arg;
+
+	if (o->binary)
+		ex_send(o->to, *o->v);
+	else
+		ex_out(o->to, o->env, *o->v);
+	return NULL;
+}
+
+struct err *
+ex_output(struct buf *b, struct arena *a, const struct ex_env *env,
+    struct val v, bool binary)
+{
+	struct output o = {b, env, &v, binary};
+	bool is_long =
+	    !v.null && val_has_bytes(v.type) && v.u.s.len >= EX_LONG_VALUE;
+
+	return ex_guarded(a, is_long ? env : NULL, write_value, &o);
+}

@@ -111,6 +111,12 @@ wire_startup_read(struct arena *a, struct str body, struct wire_startup *out)
 	return startup_options(a, &c, out);
 }
 
+static bool
+is_blank(char c)
+{
+	return c == ' ' || (c >= '\t' && c <= '\r');
+}
+
 /* One blank-separated word of `options`; a backslash takes the next character
  * as it is. False at the end. */
 static bool
@@ -119,12 +125,12 @@ options_word(struct arena *a, struct str *rest, struct str *word)
 	struct buf b;
 	size_t i = 0;
 
-	while (i < rest->len && (rest->p[i] == ' ' || rest->p[i] == '\t'))
+	while (i < rest->len && is_blank(rest->p[i]))
 		i++;
 	if (i == rest->len)
 		return false;
 	buf_init(&b, a);
-	for (; i < rest->len && rest->p[i] != ' ' && rest->p[i] != '\t'; i++) {
+	for (; i < rest->len && !is_blank(rest->p[i]); i++) {
 		if (rest->p[i] == '\\' && i + 1 < rest->len)
 			i++;
 		buf_u8(&b, (uint8_t)rest->p[i]);
@@ -134,10 +140,9 @@ options_word(struct arena *a, struct str *rest, struct str *word)
 	return true;
 }
 
-/* "name=value"; in --name a dash stands for an underscore. */
+/* "name=value"; in the name, a dash stands for an underscore. */
 static bool
-options_pair(
-    struct arena *a, struct str word, bool dashes, struct wire_param_pair *out)
+options_pair(struct arena *a, struct str word, struct wire_param_pair *out)
 {
 	const char *eq = word.len ? memchr(word.p, '=', word.len) : NULL;
 	struct str name;
@@ -147,7 +152,7 @@ options_pair(
 		return false;
 	name = str_of(word.p, (size_t)(eq - word.p));
 	copy = arena_cstr(a, name);
-	for (char *p = copy; dashes && *p; p++)
+	for (char *p = copy; *p; p++)
 		if (*p == '-')
 			*p = '_';
 	out->name = str_c(copy);
@@ -176,7 +181,7 @@ wire_options_read(struct arena *a, struct str options,
 			pair = str_skip(word, 2);
 		else
 			pair = STR_NONE;
-		if (!options_pair(a, pair, dashes, &(*out)[*n]))
+		if (!options_pair(a, pair, &(*out)[*n]))
 			return ERR(a, ERRCODE_SYNTAX_ERROR,
 			    "invalid command-line argument for server "
 			    "process: %.*s",

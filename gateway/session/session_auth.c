@@ -272,30 +272,47 @@ handshake(struct gw_session *s, struct wire_startup *p)
 }
 
 static struct err *
+check_replication(struct arena *a, struct str value)
+{
+	struct val wanted = val_bool(true);
+
+	if (!str_eq(value, STR("database")) &&
+	    ex_in(a, &ex_env_default, EX_BOOL, -1, value, &wanted))
+		return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+		    "invalid value for parameter \"replication\": \"%.*s\"",
+		    STR_FMT(value));
+	return wanted.u.b ? ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+				"replication connections are not supported")
+			  : NULL;
+}
+
+static struct err *
+apply_setting(struct gw_session *s, const struct wire_param_pair *p)
+{
+	return gw_setting_set(s->settings, s->arena,
+	    arena_cstr(s->arena, p->name), arena_cstr(s->arena, p->value),
+	    GW_SET_DEFAULT);
+}
+
+/* As in PostgreSQL, a parameter of the packet overrides one in "options". */
+static struct err *
 apply_settings(struct gw_session *s, const struct wire_param_pair *p, size_t n)
 {
 	for (size_t i = 0; i < n; i++) {
-		struct arena *a = s->arena;
+		struct wire_param_pair *inner = NULL;
+		size_t k = 0;
 
-		if (str_eq(p[i].name, STR("options"))) {
-			struct wire_param_pair *inner;
-			size_t k;
-
-			TRY(wire_options_read(a, p[i].value, &inner, &k));
-			for (size_t j = 0; j < k; j++)
-				TRY(gw_setting_set(s->settings, a,
-				    arena_cstr(a, inner[j].name),
-				    arena_cstr(a, inner[j].value),
-				    GW_SET_DEFAULT));
-		} else if (!str_eq(p[i].name, STR("replication"))) {
-			TRY(gw_setting_set(s->settings, a,
-			    arena_cstr(a, p[i].name), arena_cstr(a, p[i].value),
-			    GW_SET_DEFAULT));
-		} else {
-			return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-			    "replication connections are not supported");
-		}
+		if (str_eq(p[i].name, STR("options")))
+			TRY(wire_options_read(
+			    s->arena, p[i].value, &inner, &k));
+		for (size_t j = 0; j < k; j++)
+			TRY(apply_setting(s, &inner[j]));
 	}
+	for (size_t i = 0; i < n; i++)
+		if (str_eq(p[i].name, STR("replication")))
+			TRY(check_replication(s->arena, p[i].value));
+		else if (!str_eq(p[i].name, STR("options")))
+			TRY(apply_setting(s, &p[i]));
 	return NULL;
 }
 

@@ -275,6 +275,14 @@ check_fixed(struct arena *a, const struct setting *d, const char *text,
 	{                                                                      \
 		n, SETTING_##kind, v, 0, lo, hi, NULL, NULL, NO_EFFECT         \
 	}
+/* The same for those that PostgreSQL reserves for superusers. */
+#define RESERVED(kind, n, v, lo, hi)                                           \
+	{                                                                      \
+		n, SETTING_##kind, v, SETTING_SUPERUSER, lo, hi, NULL, NULL,   \
+		    NO_EFFECT                                                  \
+	}
+#define RESERVED_BOOL(n, v)    RESERVED(BOOL, n, v, 0, 0)
+#define RESERVED_ENUM(n, v, c) ENUM(n, v, SETTING_SUPERUSER, c, NO_EFFECT)
 #define FIXED(kind, n, v)                                                      \
 	{                                                                      \
 		n, SETTING_##kind, v, 0, 0, 0, NULL, check_fixed,              \
@@ -316,9 +324,9 @@ const struct setting gw_setting_table[] = {
     ENUM("client_min_messages", "notice", 0, MESSAGES,
 	"Sets the message levels that are sent to the client."),
     SHOWN(TEXT, "cluster_name", "", NO_EFFECT),
-    UNUSED(INT, "commit_delay", "0", 0, 100000),
+    RESERVED(INT, "commit_delay", "0", 0, 100000),
     UNUSED(INT, "commit_siblings", "5", 0, 1000),
-    UNUSED_ENUM("compute_query_id", "auto", "auto,regress,on,off"),
+    RESERVED_ENUM("compute_query_id", "auto", "auto,regress,on,off"),
     UNUSED_ENUM("constraint_exclusion", "partition", "partition,on,off"),
     UNUSED(REAL, "cpu_index_tuple_cost", "0.005", 0, DBL_MAX),
     UNUSED(REAL, "cpu_operator_cost", "0.0025", 0, DBL_MAX),
@@ -331,7 +339,7 @@ const struct setting gw_setting_table[] = {
     {"DateStyle", SETTING_TEXT, "ISO, MDY", SETTING_REPORT | SETTING_LIST, 0, 0,
 	NULL, check_datestyle,
 	"Sets the display format for date and time values."},
-    UNUSED(MS, "deadlock_timeout", "1s", 1, INT32_MAX),
+    RESERVED(MS, "deadlock_timeout", "1s", 1, INT32_MAX),
     UNUSED_BOOL("debug_pretty_print", "on"),
     UNUSED_BOOL("debug_print_parse", "off"),
     UNUSED_BOOL("debug_print_plan", "off"),
@@ -425,7 +433,7 @@ const struct setting gw_setting_table[] = {
 	"Shows the collation order locale."),
     TEXT("lc_ctype", "C", SETTING_READONLY,
 	"Shows the character classification and case conversion locale."),
-    TEXT("lc_messages", "C", 0,
+    TEXT("lc_messages", "C", SETTING_SUPERUSER,
 	"Sets the language in which messages are displayed."),
     TEXT("lc_monetary", "C", 0,
 	"Sets the locale for formatting monetary amounts."),
@@ -434,24 +442,24 @@ const struct setting gw_setting_table[] = {
 	"Sets the locale for formatting date and time values."),
     SHOWN(TEXT, "listen_addresses", "",
 	"Shows the addresses that this gateway listens on."),
-    UNUSED_BOOL("lo_compat_privileges", "off"),
+    RESERVED_BOOL("lo_compat_privileges", "off"),
     MS("lock_timeout", "0",
 	"Sets the maximum allowed duration of any wait for a lock."),
     SHOWN(BOOL, "log_connections", "off",
 	"Shows whether this gateway logs successful logins."),
-    UNUSED_BOOL("log_duration", "off"),
-    UNUSED_ENUM("log_error_verbosity", "default", "terse,default,verbose"),
-    UNUSED_BOOL("log_lock_waits", "off"),
-    UNUSED(MS, "log_min_duration_sample", "-1", -1, INT32_MAX),
+    RESERVED_BOOL("log_duration", "off"),
+    RESERVED_ENUM("log_error_verbosity", "default", "terse,default,verbose"),
+    RESERVED_BOOL("log_lock_waits", "off"),
+    RESERVED(MS, "log_min_duration_sample", "-1", -1, INT32_MAX),
     {"log_min_duration_statement", SETTING_MS, "-1", SETTING_SUPERUSER, -1,
 	INT32_MAX, NULL, NULL,
 	"Sets the running time from which a statement is logged; 0 logs all "
 	"statements and -1 none."},
-    UNUSED_ENUM("log_min_error_statement", "error", LOG_LEVELS),
-    UNUSED_ENUM("log_min_messages", "warning", LOG_LEVELS),
-    UNUSED(INT, "log_parameter_max_length", "-1", -1, 1073741823),
-    UNUSED_ENUM("log_statement", "none", "none,ddl,mod,all"),
-    UNUSED(KB, "log_temp_files", "-1", -1, INT32_MAX),
+    RESERVED_ENUM("log_min_error_statement", "error", LOG_LEVELS),
+    RESERVED_ENUM("log_min_messages", "warning", LOG_LEVELS),
+    RESERVED(INT, "log_parameter_max_length", "-1", -1, 1073741823),
+    RESERVED_ENUM("log_statement", "none", "none,ddl,mod,all"),
+    RESERVED(KB, "log_temp_files", "-1", -1, INT32_MAX),
     SHOWN(TEXT, "log_timezone", "UTC", "Shows the time zone of log lines."),
     SHOWN(BOOL, "logging_collector", "off", NO_EFFECT),
     UNUSED(INT, "maintenance_io_concurrency", "10", 0, 1000),
@@ -473,7 +481,7 @@ const struct setting gw_setting_table[] = {
 	"Always 0: PREPARE TRANSACTION is not supported."),
     SHOWN(INT, "max_replication_slots", "0",
 	"Always 0: there are no replication slots."),
-    UNUSED(KB, "max_stack_depth", "2MB", 100, INT32_MAX),
+    RESERVED(KB, "max_stack_depth", "2MB", 100, INT32_MAX),
     SHOWN(INT, "max_wal_senders", "0",
 	"Always 0: there are no replication connections."),
     SHOWN(INT, "max_worker_processes", "0", NO_EFFECT),
@@ -492,7 +500,7 @@ const struct setting gw_setting_table[] = {
     ENUM("pg_stat_statements.track", "top", SETTING_SUPERUSER, "none,top,all",
 	"Selects whether pg_stat_statements counts the session's statements; "
 	"all has the same effect as top."),
-    UNUSED_BOOL("pg_stat_statements.track_planning", "off"),
+    RESERVED_BOOL("pg_stat_statements.track_planning", "off"),
     {"pg_stat_statements.track_utility", SETTING_BOOL, "on", SETTING_SUPERUSER,
 	0, 0, NULL, NULL,
 	"Selects whether pg_stat_statements counts statements other than "
@@ -572,13 +580,13 @@ const struct setting gw_setting_table[] = {
     FIXED(TEXT, "timezone_abbreviations", "Default"),
     UNUSED_BOOL("trace_notify", "off"),
     UNUSED_BOOL("trace_sort", "off"),
-    UNUSED_BOOL("track_activities", "on"),
+    RESERVED_BOOL("track_activities", "on"),
     SHOWN(INT, "track_activity_query_size", "1024",
 	"Shows how many bytes of a query pg_stat_activity keeps."),
     SHOWN(BOOL, "track_commit_timestamp", "off", NO_EFFECT),
-    UNUSED_BOOL("track_counts", "on"),
-    UNUSED_ENUM("track_functions", "none", "none,pl,all"),
-    UNUSED_BOOL("track_io_timing", "off"),
+    RESERVED_BOOL("track_counts", "on"),
+    RESERVED_ENUM("track_functions", "none", "none,pl,all"),
+    RESERVED_BOOL("track_io_timing", "off"),
     BOOL("transaction_deferrable", "off",
 	"Whether to defer a read-only serializable transaction."),
     ENUM("transaction_isolation", "read committed", 0, ISOLATION,

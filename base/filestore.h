@@ -21,7 +21,8 @@ struct filestore;
 struct filestore_file; /* open for writing */
 
 /* Opens a real directory, which stays open as long as `a` lives. With `create`,
- * a missing directory is created; its parent must exist. */
+ * a missing directory is created; its parent must exist, and a private
+ * temporary directory of systemd is refused (22023). */
 struct err *filestore_open(
     struct arena *a, const char *path, bool create, struct filestore **out);
 /* Returns an empty store in memory that lives as long as `a`. Messages call it

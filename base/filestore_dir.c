@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -210,6 +211,43 @@ close_ev(void *arg)
 	close(fd_of(arg));
 }
 
+/* Whether the directory is on a mount of systemd's PrivateTmp=. The root of
+ * such a mount is a directory that systemd removes when the service stops. */
+static bool
+is_private_temporary(int fd)
+{
+	FILE *mounts = fopen("/proc/self/mountinfo", "re");
+	bool found = false;
+	char *line = NULL;
+	struct statx st;
+	size_t size = 0;
+
+	if (!mounts)
+		return false;
+	if (statx(fd, "", AT_EMPTY_PATH, STATX_MNT_ID, &st) == 0 &&
+	    st.stx_mask & STATX_MNT_ID)
+		while (!found && getline(&line, &size, mounts) > 0)
+			found = strtoull(line, NULL, 10) == st.stx_mnt_id &&
+				strstr(line, "/systemd-private-");
+	free(line);
+	(void)fclose(mounts);
+	return found;
+}
+
+static struct err *
+refuse_temporary(struct arena *a, const char *path, bool created)
+{
+	if (created)
+		(void)rmdir(path);
+	return err_hint(
+	    ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+		"\"%s\" is in the service's private temporary directory, which "
+		"systemd deletes when the service stops",
+		path),
+	    "Use a directory under /var/lib/skaidb, or add another with "
+	    "ReadWritePaths=.");
+}
+
 struct err *
 filestore_open(
     struct arena *a, const char *path, bool create, struct filestore **out)
@@ -230,6 +268,8 @@ filestore_open(
 	d->store.ops = &ops;
 	d->store.path = arena_strdup(a, path);
 	arena_cleanup(a, close_ev, d);
+	if (create && is_private_temporary(d->fd))
+		return refuse_temporary(a, path, created);
 	code = created ? sync_directory(d->fd, "..") : 0;
 	/* A parent that cannot be read cannot be flushed either. */
 	if (code && code != EACCES)

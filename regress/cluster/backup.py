@@ -390,6 +390,31 @@ def a_long_chain_gets_a_new_base():
 
 
 @claim
+def a_private_temporary_directory_is_refused():
+    private, shown, link = new_path() + "/systemd-private-1/tmp", new_path(), new_path()
+    os.makedirs(private)
+    os.mkdir(shown)
+    os.symlink(shown, link)
+    with Cluster(0, 1) as cluster:
+        server = cluster.gateways[0]
+        server.terminate()
+        # This is the mount that PrivateTmp= makes.
+        server.prefix = ["unshare", "--mount", "sh", "-c",
+                         f'mount --bind {private} {shown} && exec "$@"', "sh"]
+        server.start()
+        cluster.wait_works()
+        for path in shown, shown + "/new", link + "/new":
+            equal(sqlstate(cluster, f"backup to '{path}'"), "22023", path)
+        equal(os.listdir(private), [])
+        equal(sqlstate(cluster, f"backup to '{new_path()}'"), None)
+        server.terminate()
+        server.start("--archive=" + shown)
+        server.wait_end()
+        check("private temporary" in cluster.log_lines("gateway-1.log")[-1] +
+              cluster.log_lines("gateway-1.log")[-2], "the archive is accepted")
+
+
+@claim
 def the_archive_and_a_backup_survive_a_joining_node():
     backup = new_path()
     with archived(3) as cluster:

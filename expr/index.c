@@ -337,6 +337,14 @@ ex_index_same_inputs(
 	return true;
 }
 
+bool
+ex_index_same_rows(struct arena *a, const struct ex_index *x,
+    const struct val *one, const struct val *other)
+{
+	return ex_index_same_inputs(
+	    x, values_of(a, x, one), values_of(a, x, other));
+}
+
 /* ---- entries of unique and global indexes ---- */
 
 /* From the values of x->ids. */

@@ -55,6 +55,9 @@ struct err *ex_index_read(struct arena *a, const struct ex_index *x,
 /* True only if two lists of such values are identical. */
 bool ex_index_same_inputs(
     const struct ex_index *x, const struct val *one, const struct val *other);
+/* The same for two rows as ex_index_key takes them. */
+bool ex_index_same_rows(struct arena *a, const struct ex_index *x,
+    const struct val *one, const struct val *other);
 /* Computes the index's columns from them. *in false: it leaves the row out. */
 struct err *ex_index_values(struct arena *a, const struct ex_index *x,
     const struct val *inputs, struct val *out, bool *in);

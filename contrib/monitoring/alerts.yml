@@ -111,6 +111,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The archive of {{ $labels.instance }} lacks more than the last ten minutes of commits."
+      - alert: SkaidbIndexOutdated
+        expr: skaidb_gateway_outdated_indexes > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Indexes were built with other library versions than {{ $labels.instance }} has."
 
   - name: skaidb-resources
     rules:

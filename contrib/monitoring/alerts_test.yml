@@ -223,6 +223,18 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'skaidb_gateway_outdated_indexes{job="skaidb-gateway",instance="bad"}', values: '1x40'}
+      - {series: 'skaidb_gateway_outdated_indexes{job="skaidb-gateway",instance="good"}', values: '0x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbIndexOutdated
+        exp_alerts:
+          - exp_labels: {severity: warning, job: skaidb-gateway, instance: bad}
+            exp_annotations:
+              summary: "Indexes were built with other library versions than bad has."
+
+  - interval: 1m
+    input_series:
       - {series: 'skaidb_engine_disk_free_bytes{job="skaidb-storage",instance="bad"}', values: '140x40'}
       - {series: 'skaidb_engine_disk_free_bytes{job="skaidb-storage",instance="good"}', values: '160x40'}
       - {series: 'skaidb_engine_disk_reserve_bytes{job="skaidb-storage",instance="bad"}', values: '50x40'}

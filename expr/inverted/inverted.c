@@ -1,10 +1,9 @@
 #include "expr/inverted/inverted.h"
 
 #include <stdlib.h>
-#include <unicode/uversion.h>
 
-#include "expr/fts/stem.h"
 #include "expr/func.h"
+#include "expr/index_libraries.h"
 #include "expr/inverted/gin.h"
 #include "expr/inverted/request.h"
 #include "expr/search/search.h"
@@ -125,16 +124,6 @@ ex_postings_tally(struct arena *scratch, const struct ex_postings *row,
 
 /* ---- the definition ---- */
 
-/* Word boundaries and case mappings change only with ICU's major version. */
-static struct str
-libraries(struct arena *a)
-{
-	UVersionInfo icu;
-
-	u_getVersion(icu);
-	return str_c(arena_printf(a, "icu-%u %s", icu[0], ex_stem_version()));
-}
-
 void
 ex_inverted_define(
     struct arena *a, const struct cl_table *t, struct cl_index *x)
@@ -148,14 +137,16 @@ ex_inverted_define(
 		x->inverted = x->inverted && ex_gin_has_terms(&x->columns[i]);
 		computes |= !x->columns[i].column;
 	}
-	x->term_libraries = x->inverted && computes ? libraries(a) : STR_NONE;
+	x->term_libraries =
+	    x->inverted && computes
+		? ex_library_versions(a, EX_LIBRARY_ICU | EX_LIBRARY_STEMMER)
+		: STR_NONE;
 }
 
 bool
 ex_inverted_is_current(struct arena *scratch, const struct cl_index *x)
 {
-	return !x->term_libraries.len ||
-	       str_eq(x->term_libraries, libraries(scratch));
+	return !ex_index_check_libraries(scratch, x);
 }
 
 /* ---- conditions ---- */

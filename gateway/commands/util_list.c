@@ -1,5 +1,6 @@
 /* SHOW TABLES, INDEXES, DATABASES, CLUSTER; DESCRIBE. Columns are only ever
  * appended: scripts rely on their order. */
+#include "expr/index_libraries.h"
 #include "gateway/pgcatalog/relation.h"
 #include "gateway/session/session_int.h"
 #include "gateway/sysview/counts.h"
@@ -243,6 +244,7 @@ static void
 secondary_row(
     struct listing *p, const struct cl_table *t, const struct cl_index *x)
 {
+	const struct err *mismatch = ex_index_check_libraries(p->arena, x);
 	struct val *v = index_row(p, t, x->name);
 
 	v[3] = text(p, sql_index_columns(p->arena, t, x));
@@ -256,6 +258,8 @@ secondary_row(
 		v[7] = text(p, x->where_sql);
 	if (x->failure.len)
 		v[8] = text(p, x->failure);
+	else if (mismatch)
+		v[8] = text(p, str_c(mismatch->message));
 	v[9] = val_bool(cl_index_has_entries(x));
 }
 

@@ -2,6 +2,7 @@
  * and changing their names. */
 #include "base/fiber.h"
 #include "cluster/oid.h"
+#include "expr/index_libraries.h"
 #include "expr/inverted/inverted.h"
 #include "gateway/ddl/checks.h"
 #include "gateway/ddl/ddl_int.h"
@@ -125,6 +126,9 @@ gw_index_define_terms(
 {
 	if (cl_catalog_cluster(ch->catalog)->level >= CL_LEVEL_CONTENT)
 		ex_inverted_define(ch->arena, t, x);
+	if (cl_catalog_cluster(ch->catalog)->level >= CL_LEVEL_SAFETY &&
+	    ex_index_is_stored(x))
+		x->term_libraries = ex_index_libraries(ch->arena, x);
 }
 
 void

@@ -2,6 +2,7 @@
  * joining (storage/join.c). */
 #include "gateway/ddl/ddl_int.h"
 
+#include "expr/index_libraries.h"
 #include "gateway/sysview/facts.h"
 
 static struct err *
@@ -162,6 +163,7 @@ decide_level(struct gw_change *ch, void *arg)
 	TRY(check_objects(ch, *level));
 	if (*level < CL_LEVEL_MOVES && *level < o.u.cluster.level)
 		TRY(check_logs(ch));
+	ex_index_record_libraries(ch->ddl, ch->catalog, *level);
 	o.u.cluster.level = *level;
 	cl_ddl_replace(ch->ddl, &o);
 	return NULL;

@@ -1,6 +1,7 @@
 #include "gateway/sysview/health.h"
 
 #include "base/metrics.h"
+#include "expr/index_libraries.h"
 
 struct health {
 	const struct gw_member_fact *facts;
@@ -41,6 +42,19 @@ count_group(struct health *h, const struct cl_slot_map *slot)
 	h->moving += slot->to != 0;
 }
 
+static int64_t
+outdated_indexes(const struct cl_catalog *c)
+{
+	struct arena *a = arena_new(NULL, "index libraries");
+	const struct cl_object *o;
+	int64_t n = 0;
+
+	for (size_t at = 0; (o = cl_each(c, CL_INDEX, &at));)
+		n += ex_index_check_libraries(a, &o->u.index) != NULL;
+	arena_free(a);
+	return n;
+}
+
 void
 gw_health_measure(
     const struct cl_catalog *c, const struct gw_member_fact *facts, uint32_t n)
@@ -67,4 +81,5 @@ gw_health_measure(
 	metric_set(M_CLUSTER_NO_QUORUM, h.no_quorum);
 	metric_set(M_CLUSTER_SINGLE, h.single);
 	metric_set(M_CLUSTER_MOVING, h.moving);
+	metric_set(M_GW_OUTDATED_INDEXES, outdated_indexes(c));
 }

@@ -4,6 +4,7 @@
 
 #include "base/mutate.h"
 #include "expr/index.h"
+#include "expr/index_libraries.h"
 #include "sql/bind/bind_int.h"
 
 struct sql_unique {
@@ -106,6 +107,20 @@ entry_of(const struct sql_unique *u, uint32_t i, struct arena *a,
 		   : NULL;
 }
 
+/* With other libraries than the index was built with, a row's entry cannot be
+ * computed. Only an update that cannot affect the entry is allowed. */
+static struct err *
+check_libraries(const struct sql_unique *u, uint32_t i, struct arena *a,
+    const struct sql_unique_row *was, const struct sql_unique_row *is)
+{
+	struct err *e = ex_index_check_libraries(a, u->entries[i]->index);
+
+	return e && was->vals && is->vals && str_eq(was->key, is->key) &&
+		       ex_index_same_rows(a, u->items[i], was->vals, is->vals)
+		   ? NULL
+		   : e;
+}
+
 struct err *
 sql_unique_writes(const struct sql_unique *u, struct arena *a,
     const struct sql_unique_row *was, const struct sql_unique_row *is,
@@ -119,6 +134,7 @@ sql_unique_writes(const struct sql_unique *u, struct arena *a,
 		struct ex_entry old;
 		bool same;
 
+		TRY(check_libraries(u, i, a, was, is));
 		TRY(entry_of(u, i, a, was, &old));
 		TRY(entry_of(u, i, a, is, &taken[i]));
 		same = old.in && taken[i].in && str_eq(old.key, taken[i].key);

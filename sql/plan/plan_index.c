@@ -5,6 +5,7 @@
  * key, which needs no second look-up, before an index. Under ORDER BY ... LIMIT
  * a key in the wanted order may win by cost (plan_page.c). */
 #include "expr/index.h"
+#include "expr/index_libraries.h"
 #include "expr/json/json_func.h"
 #include "sql/plan/plan_int.h"
 
@@ -146,6 +147,8 @@ key_of_index(struct sql_exec *x, const struct sql_rel *r,
 
 	if (index->state != CL_INDEX_PUBLIC ||
 	    !(ex_index_is_stored(index) || index->inverted))
+		return NULL;
+	if (!index->inverted && ex_index_check_libraries(x->arena, index))
 		return NULL;
 	k = key_new(x, r, index, index->n_columns);
 	if (!has_rows_wanted(k, conjs, n))

@@ -4,6 +4,7 @@
 #include "base/mutate.h"
 #include "cluster/row.h"
 #include "cluster/shape.h"
+#include "expr/index_libraries.h"
 #include "expr/table.h"
 #include "storage/index/unique_int.h"
 #include "storage/raft/link.h"
@@ -136,6 +137,8 @@ read_job(struct kv *kv, void *arg)
 	struct kv_cur *cur = kv_open(kv, KV_ROWS);
 	struct err *e = ex_index_open(c->arena, c->table, c->def, &r.index);
 
+	if (!e)
+		e = ex_index_check_libraries(c->arena, c->def);
 	c->n = 0;
 	for (uint32_t i = 0; i < c->n_spans; i++) {
 		struct st_span *s = &c->spans[i];

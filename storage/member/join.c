@@ -6,6 +6,7 @@
 #include "base/mutate.h"
 #include "cluster/ddl.h"
 #include "cluster/row.h"
+#include "expr/index_libraries.h"
 #include "storage/member/seeds.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/config.h"
@@ -774,6 +775,7 @@ raise_level_alone(struct cl_ddl *d, const struct cl_catalog *c,
 	    cluster.u.cluster.level != own->level)
 		return;
 	cl_ddl_in_turn(d); /* conflicts with a node that joins */
+	ex_index_record_libraries(d, c, level);
 	cluster.u.cluster.level = level;
 	cl_ddl_replace(d, &cluster);
 }

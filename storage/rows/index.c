@@ -4,6 +4,7 @@
 #include "cluster/key.h"
 #include "cluster/msg.h"
 #include "cluster/row.h"
+#include "expr/index_libraries.h"
 #include "storage/rows/chunks.h"
 #include "storage/rows/history.h"
 #include "storage/rows/index_terms.h"
@@ -93,6 +94,8 @@ open_one(struct st_indexes *x, const struct cl_table *t,
 {
 	*out = (struct st_index){.def = def};
 	out->broken = ex_index_open(x->arena, t, def, &out->keys);
+	if (!out->broken && !def->inverted)
+		out->broken = ex_index_check_libraries(x->arena, def);
 }
 
 void
@@ -130,9 +133,8 @@ entry_of(struct st_indexes *x, const struct st_index *i, struct str key,
 	bool has;
 
 	*out = STR_NONE;
-	if (!value.len)
-		return NULL;
-	if (i->broken)
+	/* A deletion fails too, because the old entry cannot be found. */
+	if (i->broken || !value.len)
 		return i->broken;
 	buf_init(&b, x->row);
 	cl_key_prefix(&b, i->def->id, cl_key_slot_of(key));

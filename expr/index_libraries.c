@@ -1,0 +1,131 @@
+#include "expr/index_libraries.h"
+
+#include <unicode/uversion.h>
+
+#include "expr/fts/stem.h"
+#include "expr/index.h"
+#include "expr/text/collation.h"
+#include "expr/text/regexp_int.h"
+
+#define ALL_LIBRARIES (EX_LIBRARY_ICU | EX_LIBRARY_STEMMER)
+/* Keeps the change that raises the level within the size of a log entry. */
+#define RECORDED_MAX 1000u
+
+/* Word boundaries and case mappings change only with ICU's major version. */
+struct str
+ex_library_versions(struct arena *a, unsigned libraries)
+{
+	UVersionInfo icu;
+	struct buf text;
+
+	u_getVersion(icu);
+	buf_init(&text, a);
+	if (libraries & EX_LIBRARY_ICU)
+		buf_printf(&text, "icu-%u", icu[0]);
+	if (libraries & EX_LIBRARY_STEMMER)
+		buf_printf(
+		    &text, "%s%s", text.len ? " " : "", ex_stem_version());
+	return buf_view(&text);
+}
+
+static unsigned
+of_function(const struct ex_func *f)
+{
+	static const struct {
+		const char *part; /* of the name */
+		unsigned libraries;
+	} users[] = {{"normalize", EX_LIBRARY_ICU},
+	    {"convert_", EX_LIBRARY_ICU}, {"to_tsvector", EX_LIBRARY_STEMMER},
+	    {"to_tsquery", EX_LIBRARY_STEMMER},
+	    {"ts_lexize", EX_LIBRARY_STEMMER},
+	    {"ts_headline", EX_LIBRARY_STEMMER},
+	    {"skaidb.search_", ALL_LIBRARIES}};
+
+	if ((f->id >= EX_FN_COLLATED_LOWER && f->id <= EX_FN_COLLATED_FOLD) ||
+	    f->id - EX_UNICODE_ID < EX_UNICODE_IDS)
+		return EX_LIBRARY_ICU;
+	for (size_t i = 0; i < sizeof users / sizeof *users; i++)
+		if (strstr(f->name, users[i].part))
+			return users[i].libraries;
+	return 0;
+}
+
+/* ex_decode has limited the depth. */
+static unsigned
+of_tree(const struct expr *e)
+{
+	unsigned libraries = e->node == EX_CALL ? of_function(e->u.func) : 0;
+
+	for (uint32_t i = 0; i < e->n_args; i++)
+		libraries |= of_tree(e->args[i]);
+	return libraries;
+}
+
+static unsigned
+of_encoded(struct arena *a, struct str bytes)
+{
+	struct expr *e;
+
+	return bytes.len && !ex_decode(a, bytes, &e) ? of_tree(e) : 0;
+}
+
+struct str
+ex_index_libraries(struct arena *a, const struct cl_index *x)
+{
+	unsigned libraries = of_encoded(a, x->where);
+
+	ASSERT(ex_index_is_stored(x));
+	for (uint32_t i = 0; i < x->n_columns; i++)
+		libraries |= of_encoded(a, x->columns[i].expr);
+	return ex_library_versions(a, libraries);
+}
+
+struct err *
+ex_index_check_libraries(struct arena *a, const struct cl_index *x)
+{
+	struct str own = STR_NONE;
+
+	if (!x->term_libraries.len)
+		return NULL;
+	for (unsigned set = 1; set <= ALL_LIBRARIES; set++) {
+		own = ex_library_versions(a, set);
+		if (str_eq(own, x->term_libraries))
+			return NULL;
+	}
+	return err_hint(
+	    ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+		"index \"%.*s\" has a library version mismatch: it was built "
+		"with %.*s, and this server has %.*s",
+		STR_FMT(x->name), STR_FMT(x->term_libraries), STR_FMT(own)),
+	    "Install the same versions of ICU and libstemmer on all machines, "
+	    "and run REINDEX.");
+}
+
+void
+ex_index_record_libraries(
+    struct cl_ddl *d, const struct cl_catalog *c, uint32_t level)
+{
+	uint32_t from = cl_catalog_cluster(c)->level, n = 0;
+	const struct cl_object *old;
+	struct arena *a;
+	size_t at = 0;
+
+	if (from < CL_LEVEL_CONTENT || from >= CL_LEVEL_SAFETY ||
+	    level < CL_LEVEL_SAFETY)
+		return;
+	a = arena_new(NULL, "index libraries");
+	while (n < RECORDED_MAX && (old = cl_each(c, CL_INDEX, &at))) {
+		struct cl_object o = *old;
+
+		/* An open transaction's objects are its own to change. */
+		if (!ex_index_is_stored(&o.u.index) || cl_id_is_temp(o.id) ||
+		    cl_find(c, CL_HOLD, o.id))
+			continue;
+		o.u.index.term_libraries = ex_index_libraries(a, &o.u.index);
+		if (o.u.index.term_libraries.len) {
+			cl_ddl_replace(d, &o);
+			n++;
+		}
+	}
+	arena_free(a);
+}

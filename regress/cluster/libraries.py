@@ -1,0 +1,87 @@
+#!/usr/bin/python3
+"""Indexes whose keys depend on ICU, after that library has changed."""
+import os
+import subprocess
+from pathlib import Path
+from unittest import mock
+
+from lib import Cluster, main
+from claims import check, claim, equal, wait_for
+
+TABLE = """create table t (k int primary key, name text collate "und-x-icu", v int);
+    create unique index folded on t (lower(name));
+    create index composed on t (normalize(name));
+    create index letters on t (v) where name ~ '\\w';
+    create unique index plain on t (name, lower(name collate "C"));
+    insert into t values (1, 'Äb', 0)"""
+LOOKUP = "select k from t where normalize(name) = 'Äb'"
+
+
+def other_icu(cluster):
+    library = os.path.join(cluster.dir, "other_icu.so")
+    subprocess.run(["gcc", "-shared", "-fPIC", "-o", library,
+                    Path(__file__).with_name("other_icu.c")], check=True)
+    return mock.patch.dict(os.environ, LD_PRELOAD=library,
+                           ASAN_OPTIONS="verify_asan_link_order=0")
+
+
+def outdated(cluster):
+    return [name for name, in cluster.query(
+        "select name from skaidb.indexes where failure ~ 'icu-250' order by 1")]
+
+
+def check_upgrade_of_icu(cluster):
+    equal(outdated(cluster), [])
+    cluster.stop()
+    with other_icu(cluster):
+        cluster.start()
+    equal(outdated(cluster), ["composed", "folded", "letters"])
+    for sql in ("insert into t values (2, 'äb')", "update t set name = 'x'",
+                "insert into t values (2, 'c') on conflict do nothing",
+                "delete from t where k = 1"):
+        equal(cluster.refusal(sql).pgcode, "55000", sql)
+    equal(cluster.query("update t set v = 1"), 1)
+    equal(cluster.query(LOOKUP), [(1,)])
+    check("composed" not in str(cluster.query("explain " + LOOKUP)), "it is used")
+
+    cluster.query("reindex index folded")
+    equal(outdated(cluster), [])
+    equal(cluster.refusal("insert into t values (2, 'äb')").pgcode, "23505")
+    equal(cluster.query(LOOKUP), [(1,)])
+    check("composed" in str(cluster.query("explain " + LOOKUP)), "it is not used")
+
+
+@claim
+def a_mismatch_is_reported_until_reindex():
+    with Cluster(0, 1) as cluster:
+        cluster.query(TABLE)
+        check_upgrade_of_icu(cluster)
+
+
+@claim
+def raising_the_level_records_the_versions_of_older_indexes():
+    for nodes in 0, 2:
+        with Cluster(nodes, 1, level=8) as cluster:
+            cluster.query(TABLE)
+            cluster.stop()
+            cluster.settings = {}
+            cluster.start()
+            wait_for(lambda: not cluster.refusal("alter cluster set feature level 9"),
+                     60, "the level is raised")
+            check_upgrade_of_icu(cluster)
+
+
+@claim
+def a_node_with_another_version_than_the_gateway_computes_no_keys():
+    with Cluster(1, 1) as cluster:
+        cluster.query(TABLE)
+        cluster.nodes[0].terminate()
+        with other_icu(cluster):
+            cluster.nodes[0].start()
+        cluster.wait_works()
+        cluster.query("insert into t values (2, 'c')")
+        for sql in LOOKUP, "create unique index on t (upper(name))":
+            check("version mismatch" in str(cluster.refusal(sql)), sql)
+
+
+main()

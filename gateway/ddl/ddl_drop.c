@@ -381,6 +381,23 @@ raise_version(const struct dropping *x, const struct cl_trigger *t)
 	cl_ddl_replace(x->ch->ddl, &o);
 }
 
+/* The timestamp of the parent's row tells AS OF SYSTEM TIME that the table had
+ * other partitions before (partition_snapshot.c). */
+static void
+touch_parent(const struct dropping *x, const struct cl_table *t)
+{
+	const struct cl_object *parent =
+	    t->partitioning.parent
+		? cl_relation_by_oid(x->ch->catalog, t->partitioning.parent)
+		: NULL;
+	struct cl_object o;
+
+	if (!parent || find_victim(x, parent->id, GW_WHOLE, 0))
+		return;
+	o = *cl_ddl_find(x->ch->ddl, CL_TABLE, parent->id);
+	cl_ddl_replace(x->ch->ddl, &o);
+}
+
 /* Foreign keys come last: one passes its index on to another that stays. */
 static struct err *
 remove_all(const struct dropping *x)
@@ -392,6 +409,8 @@ remove_all(const struct dropping *x)
 			continue;
 		if (d->part == GW_COLUMN)
 			TRY(check_column(x, d));
+		if (d->part == GW_WHOLE && d->object->kind == CL_TABLE)
+			touch_parent(x, &d->object->u.table);
 		if (d->part == GW_WHOLE)
 			cl_ddl_drop(x->ch->ddl, d->object->kind, d->object->id);
 		else

@@ -159,7 +159,7 @@ too_old(struct arena *a, const struct cl_table *t)
 	    "Retry the transaction, or read as of a later time.");
 }
 
-/* ATTACH and DETACH write the catalog row of the parent. */
+/* ATTACH, DETACH and DROP write the catalog row of the parent. */
 static struct err *
 check_past(struct gw_portal *p, const struct cl_table *t)
 {
@@ -249,7 +249,7 @@ gw_txn_snapshot_partitions(
 	for (const struct sql_need *n = query->needs; snap && n; n = n->next) {
 		const struct cl_table *t = partitioned_table(p, n);
 
-		if (t && !snap->past)
+		if (t)
 			TRY(check_plan(p, t));
 		if (t && snap->lasting)
 			TRY((snap->travels ? check_past : check_repeatable)(

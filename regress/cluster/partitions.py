@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """Partitioned tables under concurrent writers on several gateways."""
+import itertools
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
@@ -141,6 +142,33 @@ def a_read_as_of_a_time_before_a_detach_fails():
     equal(wait_for(read_now, 30, "the row can be read as of a time"), [(1,)])
     cur.execute("alter table t detach partition t0")
     equal(attempt(cur, read_now.sql, "72000"), False)
+
+
+@claim
+def a_read_as_of_a_time_before_the_partitions_changed_fails():
+    cur, other = cluster.connect(0).cursor(), cluster.connect(1).cursor()
+    for n, (begin, change) in enumerate(itertools.product(("", "begin"), (
+            "drop table {0}.leaf", "drop schema {0} cascade",
+            "alter table {0}_mid detach partition {0}.leaf",
+            "alter table {0}_mid attach partition {0}.spare for values in (2)"))):
+        t = f"past{n}"
+        cur.execute(f"""create schema {t}; create table {t}.spare as select 2 as k;
+            create table {t} (k int) partition by list (k);
+            create table {t}_mid partition of {t} default partition by list (k);
+            create table {t}.leaf partition of {t}_mid for values in (1);
+            insert into {t} values (1)""")
+
+        def read_now():
+            other.execute("select clock_timestamp()::text")
+            sql = f"select * from {t} as of system time '{other.fetchone()[0]}'"
+            return attempt(other, sql, "72000") and other.fetchall() == [(1,)] and sql
+
+        read = wait_for(read_now, 30, "the row can be read as of a time")
+        cur.execute(begin + ";" + change.format(t))
+        if begin:
+            read = wait_for(read_now, 30, "the row can be read before the commit")
+            cur.execute("commit")
+        equal(attempt(other, read, "72000"), False, begin + " " + change)
 
 
 @claim

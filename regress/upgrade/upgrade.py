@@ -1,51 +1,27 @@
 """Data written by the previous release opens whole with the current build, stays
-writable, and reaches the new feature level. See run.
+writable, and reaches the new feature level. See run. Here the previous release is
+that of feature level 2; level8.py tests the one of level 8.
 
 The previous release writes the data when its programs are at hand. Without git
 history they are not, and the test unpacks data directories that it wrote earlier."""
 import contextlib
-import difflib
 import os
 import subprocess
 import sys
-import tempfile
-from pathlib import Path
 from unittest import mock
 
 import psycopg2
 
+import level8
 from claims import check, claim, equal, wait_for
-from lib import LONG, Cluster, Workload, main, program
+from lib import Cluster, main
+from steps import (FULL, HERE, NEW_LEVEL, answers_as_recorded, pack, psql, recording,
+                   restart_with_current_build, roll_under_load, unpacked)
 
-HERE = Path(__file__).resolve().parent
 PREVIOUS = os.environ["SKAIDB_PREVIOUS"]
-FULL = LONG or os.environ.get("SKAIDB_FULL") == "1"
-OLD_LEVEL, NEW_LEVEL = 2, 9
+OLD_LEVEL = 2
 NEEDS_NEW_LEVEL = "create table tagged (id int primary key, tags int[])"
 ARCHIVES = {0: HERE / "embedded.tar.xz", 3: HERE / "three-nodes.tar.xz"}
-# Nodes know each other by address, so the nodes of an archive listen on the ports
-# after this one. No other test uses these ports.
-ARCHIVE_PORT = 19430
-
-
-def psql(cluster, script, *options):
-    """Runs a script of this folder, and returns its output."""
-    with open(HERE / script) as text:
-        done = subprocess.run(
-            ["psql", "-X", "-A", "-v", "VERBOSITY=sqlstate", "-P", "null=(null)",
-             "-h", "127.0.0.1", "-p", str(cluster.port), "-U", "postgres", *options],
-            stdin=text, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=120,
-            env={"PATH": os.environ["PATH"], "PGTZ": "UTC", "PGCLIENTENCODING": "UTF8"},
-            encoding="utf-8")
-    equal(done.returncode, 0, done.stdout)
-    return done.stdout
-
-
-def answers_as_recorded(cluster, name):
-    want = (HERE / (name + ".out")).read_text(encoding="utf-8")
-    got = psql(cluster, name + ".sql", "-a")
-    check(got == want, "\n".join(difflib.unified_diff(
-        want.splitlines(), got.splitlines(), name + ".out", "now", lineterm="")))
 
 
 @contextlib.contextmanager
@@ -202,9 +178,7 @@ def upgrade(nodes, end):
 
 
 def upgrade_archive(nodes):
-    with tempfile.TemporaryDirectory(prefix="skaidb-upgrade.") as directory:
-        subprocess.run(["tar", "--no-same-owner", "-C", directory, "-xf",
-                        ARCHIVES[nodes]], check=True)
+    with unpacked(ARCHIVES[nodes]) as directory:
         with Cluster(nodes=nodes, gateways=1, dir=directory) as cluster:
             check_upgraded(cluster)
 
@@ -233,32 +207,9 @@ def the_archive_of_three_killed_nodes_is_upgraded():
     upgrade_archive(3)
 
 
-def restart_with_current_build(process):
-    process.terminate()
-    process.argv[0] = program(os.path.basename(process.argv[0]))
-    process.start()
-
-
 def a_rolling_upgrade_under_load_loses_nothing():
     with previous_cluster(3, gateways=2) as cluster:
-        load = Workload(cluster, timeout="25s")
-        for number, node in enumerate(cluster.nodes, 1):
-            load.wait_more(100)
-            restart_with_current_build(node)
-            wait_for(lambda: (number, NEW_LEVEL, "up") in
-                     [(r[0], r[4], r[5]) for r in cluster.query("show cluster")],
-                     60, "node %d is up with the current build" % number)
-            load.wait_all_writers()
-            answers_as_recorded(cluster, "verify")
-        load.only()
-        # After the first of these, gateways of both builds serve side by side.
-        for number, gateway in enumerate(cluster.gateways):
-            restart_with_current_build(gateway)
-            wait_for(lambda: cluster.works(number), 60, "the gateway serves")
-            load.wait_more(100)
-            answers_as_recorded(cluster, "verify")
-        load.stop()
-        load.verify_copies()
+        roll_under_load(cluster, "verify")
         check_upgraded(cluster)
 
 
@@ -333,19 +284,11 @@ def record():
         for name in ("verify", "write"):
             (HERE / (name + ".out")).write_text(psql(cluster, name + ".sql", "-a"),
                                                 encoding="utf-8")
-    # A node does not serve until its clock has passed the timestamps in its data.
-    # So the archives are written in the past, whatever this machine's clock says.
-    past = Path(program("skaidb")).with_name("past.so")
-    subprocess.run(["gcc", "-shared", "-fPIC", "-o", past, HERE / "past.c"], check=True)
-    os.environ["LD_PRELOAD"] = str(past)
     for nodes, archive in ARCHIVES.items():
-        with tempfile.TemporaryDirectory(prefix="skaidb-upgrade.") as directory:
-            Path(directory, "node-port").write_text("%d\n" % ARCHIVE_PORT)
+        with recording() as directory:
             with previous_cluster(nodes, directory=directory) as cluster:
                 kill(cluster)
-            subprocess.run(["tar", "-C", directory, "--sparse", "--exclude=*.log",
-                            "--exclude=WiredTiger[PT]*log.*", "-I", "xz -9e", "-cf",
-                            archive, "."], check=True)
+            pack(directory, archive)
 
 
 def choose_claims():
@@ -370,6 +313,9 @@ def choose_claims():
 
 if sys.argv[1:] == ["--record"]:
     record()
+elif sys.argv[1:] == ["--record-level8"]:
+    level8.record()
 else:
     choose_claims()
+    level8.choose_claims()
     main()

@@ -1,0 +1,52 @@
+-- Reads every object and tests its rules. Only sequences change for good.
+\set ON_ERROR_ROLLBACK on
+\pset tuples_only on
+select rolname, rolinherit, rolbypassrls, rolreplication, rolconnlimit, rolvaliduntil,
+    rolconfig from pg_roles where rolname in ('crew', 'purser', 'auditor') order by 1;
+select datallowconn, datconnlimit from pg_database where datname = 'laid_up';
+select * from ship order by hull;
+select name from ship where hull = 'steel' and seats > 100;
+select id from ship where lower(name collate "und-x-icu") = 'ægir';
+select description from pg_description where objoid = 'ship'::regclass;
+table launch;
+select count(*), sum(fare), nextval('serial_number') > max(id) from ticket;
+select route from ticket where fare = 1004;
+select fare from ticket where with_tax(fare) = 12;
+select id, md5(drawing) from chart order by id;
+select id from logbook where match(entry, 'engine') order by id;
+select id from logbook where words @@ 'fog' order by id;
+select id from logbook where labels @> '{fog}' and facts @> '{"delay": 0}';
+select port, count(*), sum(height), first(height), max(ts) from tide group by 1 order by 1;
+select tank, ts, litres from fuel;
+select tableoid::regclass, * from cargo order by year, id;
+select product(tons) from cargo where year = 2001 and id in (1, 3);
+table forecast;
+begin;
+insert into ship (name) values ('Gull') returning id > 2, length, feet, seal, flag;
+insert into ship (name) values ('ÆGIR');
+insert into ship (length) values (0.5);
+insert into launch (seats) values (60);
+delete from launch;
+insert into ticket (route, ship) values (1, 0);
+savepoint deferring;
+update ship set rank = 2 where id = 1;
+set constraints all immediate;
+rollback to deferring;
+delete from buoy;
+set constraints all immediate;
+rollback to deferring;
+insert into cargo values (2100, 1, 1);
+call stow(91);
+select * from manifest order by 1;
+select * from yearly order by 1;
+refresh materialized view concurrently yearly;
+select sum from yearly where year = 2050;
+create table office.memo ();
+set local role auditor;
+select count(*) from office.wage;
+set local role purser;
+select id, tickets_sold() from office.wage;
+select count(*) from office.memo;
+select min(name) from ship;
+select seats from ship;
+rollback;

@@ -1,0 +1,93 @@
+"""The steps that the upgrade tests of all releases share."""
+import contextlib
+import difflib
+import os
+import subprocess
+import tempfile
+from pathlib import Path
+from unittest import mock
+
+from claims import check, equal, wait_for
+from lib import LONG, Workload, program
+
+HERE = Path(__file__).resolve().parent
+FULL = LONG or os.environ.get("SKAIDB_FULL") == "1"
+NEW_LEVEL = 9
+# Nodes know each other by address, so the nodes of an archive listen on the ports
+# after this one. No other test uses these ports.
+ARCHIVE_PORT = 19430
+
+
+def psql(cluster, script, *options):
+    """Runs a script of this folder, and returns its output."""
+    with open(HERE / script) as text:
+        done = subprocess.run(
+            ["psql", "-X", "-A", "-v", "VERBOSITY=sqlstate", "-P", "null=(null)",
+             "-h", "127.0.0.1", "-p", str(cluster.port), "-U", "postgres", *options],
+            stdin=text, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=120,
+            env={"PATH": os.environ["PATH"], "PGTZ": "UTC", "PGCLIENTENCODING": "UTF8"},
+            encoding="utf-8")
+    equal(done.returncode, 0, done.stdout)
+    return done.stdout
+
+
+def answers_as_recorded(cluster, name):
+    want = (HERE / (name + ".out")).read_text(encoding="utf-8")
+    got = psql(cluster, name + ".sql", "-a")
+    check(got == want, "\n".join(difflib.unified_diff(
+        want.splitlines(), got.splitlines(), name + ".out", "now", lineterm="")))
+
+
+def restart_with_current_build(process):
+    process.terminate()
+    process.argv[0] = program(os.path.basename(process.argv[0]))
+    process.start()
+
+
+def roll_under_load(cluster, script):
+    """Upgrades one process after the other, and runs the script after each."""
+    load = Workload(cluster, timeout="25s")
+    for number, node in enumerate(cluster.nodes, 1):
+        load.wait_more(100)
+        restart_with_current_build(node)
+        wait_for(lambda: (number, NEW_LEVEL, "up") in
+                 [(r[0], r[4], r[5]) for r in cluster.query("show cluster")],
+                 60, "node %d is up with the current build" % number)
+        load.wait_all_writers()
+        answers_as_recorded(cluster, script)
+    load.only()
+    # After the first of these, gateways of both builds serve side by side.
+    for number, gateway in enumerate(cluster.gateways):
+        restart_with_current_build(gateway)
+        wait_for(lambda: cluster.works(number), 60, "the gateway serves")
+        load.wait_more(100)
+        answers_as_recorded(cluster, script)
+    load.stop()
+    load.verify_copies()
+
+
+@contextlib.contextmanager
+def recording():
+    """A directory for a cluster that is to be packed. A node does not serve until
+    its clock has passed the timestamps in its data, so programs run in the past."""
+    with tempfile.TemporaryDirectory(prefix="skaidb-upgrade.") as directory:
+        past = os.path.join(directory, "past.so")
+        subprocess.run(["gcc", "-shared", "-fPIC", "-o", past, HERE / "past.c"],
+                       check=True)
+        Path(directory, "node-port").write_text("%d\n" % ARCHIVE_PORT)
+        with mock.patch.dict(os.environ, LD_PRELOAD=past):
+            yield directory
+
+
+def pack(directory, archive):
+    subprocess.run(["tar", "-C", directory, "--sparse", "--exclude=*.log",
+                    "--exclude=past.so", "--exclude=WiredTiger[PT]*log.*", "-I",
+                    "xz -9e", "-cf", archive, "."], check=True)
+
+
+@contextlib.contextmanager
+def unpacked(archive):
+    with tempfile.TemporaryDirectory(prefix="skaidb-upgrade.") as directory:
+        subprocess.run(["tar", "--no-same-owner", "-C", directory, "-xf", archive],
+                       check=True)
+        yield directory

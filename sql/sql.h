@@ -32,6 +32,7 @@ struct sql_env {
 	uint32_t n_path;
 	uint32_t role;         /* whose privileges count; 0: a superuser's */
 	bool refuses_policies; /* row_security is off */
+	bool in_cascade;       /* FORCE ROW LEVEL SECURITY has no effect */
 	/* Set while SQL of the catalog is bound (bind/stored.h), else NULL. */
 	struct sql_stored_names *stored;
 	/* The virtual table of that name, if need be made in `a`; NULL: none.
@@ -71,6 +72,10 @@ struct sql_env {
 	 * row type, or NULL. The result and errors are in `a`. */
 	struct err *(*run_trigger)(void *arg, struct arena *a,
 	    const struct sql_trigger_data *data, struct val *out);
+	/* Runs a foreign key's action with `owner` as the current role of the
+	 * session and of `env`. NULL: there is no session. */
+	struct err *(*cascade_as)(const struct sql_env *env, uint32_t owner,
+	    struct err *(*action)(void *arg), void *arg);
 	/* The trigger call that this statement is directly in, or NULL. The
 	 * statement can read its transition tables. */
 	const struct sql_trigger_data *trigger;

@@ -1,6 +1,7 @@
 #include "gateway/commands/create.h"
 
 #include "expr/text/collation.h"
+#include "gateway/routine/as_owner.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
@@ -58,6 +59,7 @@ gw_creation_schema(struct gw_portal *p, const struct sql_name *n,
 	if (n->schema ? strcmp(n->schema, "pg_temp") == 0 ||
 			    strcmp(n->schema, SQL_TEMP_SCHEMA_NAME) == 0
 		      : temporary || path_starts_with_temp(s)) {
+		TRY(gw_restricted_refuse(p, "create temporary table"));
 		TRY(gw_may_create_temp(&p->stmt, p->arena, s->database));
 		gw_temp_open_schema(s->temp, s->database);
 		*schema = CL_SCHEMA_TEMP;

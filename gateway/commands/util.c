@@ -11,6 +11,7 @@
 #include "gateway/kv/objlocks.h"
 #include "gateway/plpgsql/plpgsql.h"
 #include "gateway/roles/role_commands.h"
+#include "gateway/routine/as_owner.h"
 #include "gateway/routine/routine.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/login.h"
@@ -201,6 +202,7 @@ gw_utility(struct gw_session *s, struct gw_portal *p)
 	if (kind == SQL_STMT_UNSUPPORTED)
 		return unsupported(p);
 	ASSERT(kind < sizeof handlers / sizeof *handlers && handlers[kind]);
+	TRY(gw_restricted_check(p));
 	TRY(gw_deferred_allow(s, p));
 	if (gw_is_trigger_command(p->st->stmt))
 		return gw_util_trigger(s, p);

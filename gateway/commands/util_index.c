@@ -8,6 +8,8 @@
 #include "gateway/worker/access.h"
 
 /* ---- CREATE ---- */
+#include "cluster/privilege.h"
+#include "gateway/routine/as_owner.h"
 #include "sql/change/series_rules.h"
 
 static struct err *
@@ -59,6 +61,40 @@ define_search(struct gw_portal *p, const struct cl_table *t,
 	return gw_search_index_options(p->arena, t, &ci->options, x);
 }
 
+struct binding {
+	struct gw_portal *p;
+	struct sql_env env;
+	const struct cl_table *table;
+	struct cl_index *index;
+	struct str **parts;
+};
+
+static struct err *
+bind_ev(void *arg)
+{
+	const struct binding *b = arg;
+
+	return sql_bind_index(b->p->arena, &b->env, b->table,
+	    b->p->st->stmt->u.create_index, b->index, b->parts);
+}
+
+/* Names are looked up as the caller. Evaluating a constant may run a domain's
+ * constraint, which gets the privileges of the table's owner. */
+static struct err *
+bind_as_owner(struct gw_portal *p, const struct cl_table *t, struct cl_index *x,
+    struct str **parts)
+{
+	struct binding b = {p, p->env, t, x, parts};
+
+	b.env.path = arena_dup(p->arena, p->path, sizeof p->path);
+	TRY(gw_run_restricted(p, t->owner, bind_ev, &b));
+	for (uint32_t i = 0; i < x->n_references; i++)
+		if (x->references[i].kind == CL_ROUTINE)
+			TRY(cl_require(p->arena, p->env.catalog, t->owner,
+			    CL_ROUTINE, x->references[i].id, CL_EXECUTE));
+	return NULL;
+}
+
 struct err *
 gw_util_index(struct gw_session *s, struct gw_portal *p)
 {
@@ -75,7 +111,7 @@ gw_util_index(struct gw_session *s, struct gw_portal *p)
 	TRY(sql_series_refuse(p->arena, t, "CREATE INDEX"));
 	TRY(gw_check_tablespace(p->arena, ci->tablespace));
 	TRY(gw_check_method(p->arena, ci->method, "INDEX"));
-	TRY(sql_bind_index(p->arena, &p->env, t, ci, &index, &parts));
+	TRY(bind_as_owner(p, t, &index, &parts));
 	if (str_eq(index.method, STR("search")))
 		TRY(define_search(p, t, ci, &index));
 	else

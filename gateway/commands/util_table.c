@@ -1035,7 +1035,8 @@ create(struct making *m, bool *created)
 		TRY(gw_partition_created(m->p, m->ct, id));
 	if (!*created || !as || as->no_data)
 		return NULL;
-	return gw_table_query_run(m->p, &query, id);
+	return as->materialized ? gw_matview_fill(m->p, id, m->s->role, &query)
+				: gw_table_query_run(m->p, &query, id);
 }
 
 struct err *

@@ -178,7 +178,7 @@ fill(struct gw_portal *p, const struct gw_table_query *q, uint32_t table,
 	struct sql_inserter *inserter;
 	struct err *e;
 
-	TRY(gw_txn_snapshot_partitions(p, q->prepared));
+	TRY(gw_txn_snapshot_check(p, q->prepared));
 	p->source = gw_txn_source(p->session, p, true);
 	TRY(open_inserter(p, table, &inserter));
 	e = run_query(p, q, inserter);

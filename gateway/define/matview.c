@@ -4,8 +4,7 @@
 #include "gateway/commands/target.h"
 #include "gateway/ddl/depend.h"
 #include "gateway/kv/tablelock.h"
-#include "gateway/session/identity.h"
-#include "gateway/session/txn_deferred.h"
+#include "gateway/routine/as_owner.h"
 #include "gateway/session/txn_schema.h"
 #include "gateway/session/txn_snapshot.h"
 #include "sql/bind/stored.h"
@@ -233,70 +232,30 @@ prepare_query(
 	return NULL;
 }
 
-/* Whether a trigger event has been deferred since the queue ended at *end,
- * which is moved to its present end. */
-static bool
-has_new_events(struct gw_portal *p, size_t *end)
-{
-	const struct sql_deferred *queue = gw_deferred_of(p->session);
-	struct sql_deferred_reader r;
-	struct sql_deferred_check c;
-	bool found = false;
+struct filling {
+	struct gw_portal *p;
+	uint32_t view;
+	const struct gw_table_query *query;
+};
 
-	if (!queue)
-		return false;
-	sql_deferred_read(&r, p->arena, queue);
-	while (sql_deferred_next(&r, &c))
-		found |= c.kind == SQL_CHECK_TRIGGER && r.at > *end;
-	*end = r.at;
-	return found;
+static struct err *
+fill_ev(void *arg)
+{
+	const struct filling *f = arg;
+	struct gw_table_query stored;
+
+	if (!f->query)
+		TRY(prepare_query(f->p,
+		    cl_catalog_table(f->p->env.catalog, f->view), &stored));
+	return gw_table_query_run(f->p, f->query ? f->query : &stored, f->view);
 }
 
-/* The owner's functions must leave nothing behind that would later run with
- * the privileges of the caller, or change what the caller's names mean. */
-static struct err *
-fill_restricted(
-    struct gw_session *s, struct gw_portal *p, const struct cl_table *t)
+struct err *
+gw_matview_fill(struct gw_portal *p, uint32_t view, uint32_t owner,
+    const struct gw_table_query *query)
 {
-	const struct gw_setting_was *settings = gw_settings_mark(s->settings);
-	uint32_t temporary = gw_temp_mark(s->temp).states;
-	struct gw_table_query q;
-	size_t events = 0;
-
-	(void)has_new_events(p, &events);
-	TRY(prepare_query(p, t, &q));
-	TRY(gw_table_query_run(p, &q, t->id));
-	gw_settings_back(s->settings, settings);
-	if (gw_temp_mark(s->temp).states == temporary &&
-	    !has_new_events(p, &events))
-		return NULL;
-	return ERR(p->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
-	    "cannot %s within security-restricted operation",
-	    gw_temp_mark(s->temp).states == temporary
-		? "fire deferred trigger"
-		: "create temporary table");
-}
-
-/* The query and the functions that it calls run as the view's owner. */
-static struct err *
-fill_as_owner(
-    struct gw_session *s, struct gw_portal *p, const struct cl_table *t)
-{
-	uint32_t before = gw_identity_set_definer(s, t->owner);
-	const struct sql_env caller = p->env;
-	struct ex_env *ex = arena_dup(p->arena, caller.ex, sizeof *ex);
-	uint32_t as_role = p->stmt.as_role;
-	struct err *e;
-
-	ex->user = arena_str(p->arena, s->user);
-	p->env.ex = ex;
-	p->env.role = p->stmt.as_role = s->superuser ? 0 : s->role;
-	e = fill_restricted(s, p, t);
-	(void)gw_identity_set_definer(s, before);
-	p->stmt.as_role = as_role;
-	p->env = caller;
-	p->tag = sql_tag(p->st->stmt);
-	return e;
+	return gw_run_restricted(
+	    p, owner, fill_ev, &(struct filling){p, view, query});
 }
 
 /* Deletes the newest rows. A block with a snapshot first deletes those that it
@@ -345,5 +304,7 @@ gw_util_refresh(struct gw_session *s, struct gw_portal *p)
 		return NULL;
 	/* Only now, because the rows to replace are the newest ones. */
 	TRY(gw_txn_snapshot_query(s, p));
-	return fill_as_owner(s, p, t);
+	TRY(gw_matview_fill(p, t->id, t->owner, NULL));
+	p->tag = sql_tag(p->st->stmt);
+	return NULL;
 }

@@ -46,8 +46,9 @@ struct gw_snapshot {
 	const struct cl_catalog *catalog;
 	struct map *checked; /* tables that snapshot_schema.c has looked up */
 	struct map *trees;   /* partitions that it has read, by their root */
-	cl_stamp confirmed;  /* its stamp, once the catalog was confirmed */
-	bool outdated; /* a read was refused; a new snapshot may succeed */
+	struct gw_past_access *access; /* past_access.c; NULL at first */
+	cl_stamp confirmed; /* its stamp, once the catalog was confirmed */
+	bool outdated;      /* a read was refused; a new snapshot may succeed */
 };
 
 /* The session's next commit is to be above that stamp. */

@@ -36,6 +36,7 @@ struct gw_identity {
 	uint32_t login, session;
 	uint32_t acting;  /* gw_identity_act_as */
 	uint32_t definer; /* gw_identity_set_definer */
+	unsigned context; /* bits of enum gw_context */
 	struct str login_name, session_name;
 	/* Every name that it has had. Open portals still point to old ones. */
 	struct map *names;
@@ -332,6 +333,26 @@ uint32_t
 gw_identity_definer(const struct gw_session *s)
 {
 	return s->identity ? s->identity->definer : 0;
+}
+
+uint32_t
+gw_identity_caller(const struct gw_session *s)
+{
+	uint32_t role = gw_settings_role(s->settings, GW_CURRENT_ROLE);
+
+	return role ? role : s->identity->session;
+}
+
+unsigned
+gw_identity_context(const struct gw_session *s)
+{
+	return s->identity ? s->identity->context : 0;
+}
+
+void
+gw_identity_set_context(struct gw_session *s, unsigned context)
+{
+	s->identity->context = context;
 }
 
 uint32_t

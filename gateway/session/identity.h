@@ -33,6 +33,13 @@ void gw_identity_act_as(struct gw_session *s, uint32_t role);
  * Returns the previous one. */
 uint32_t gw_identity_set_definer(struct gw_session *s, uint32_t role);
 uint32_t gw_identity_definer(const struct gw_session *s);
+/* The current role apart from any definer. */
+uint32_t gw_identity_caller(const struct gw_session *s);
+
+/* The operations (routine/as_owner.h) that the running code is inside. */
+enum gw_context { GW_IN_CASCADE = 1, GW_RESTRICTED = 2 };
+unsigned gw_identity_context(const struct gw_session *s);
+void gw_identity_set_context(struct gw_session *s, unsigned context);
 
 uint32_t gw_identity_login_role(const struct gw_session *s);
 uint32_t gw_identity_session_role(const struct gw_session *s);

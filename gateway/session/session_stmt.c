@@ -1,6 +1,7 @@
 /* Prepared statements: parsed once, bound again whenever the catalog moved. */
 #include "expr/datetime/datetime.h"
 #include "gateway/pgcatalog/relation.h"
+#include "gateway/routine/as_owner.h"
 #include "gateway/routine/routine.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/login.h"
@@ -215,6 +216,8 @@ gw_session_env(struct gw_session *s, const struct cl_catalog *c,
 	env->deferred = gw_deferred_of(s);
 	env->refuses_policies = !gw_settings_derived(s->settings)->row_security;
 	env->replica = gw_settings_derived(s->settings)->replica;
+	env->in_cascade = gw_identity_context(s) & GW_IN_CASCADE;
+	env->cascade_as = gw_cascade_as;
 	env->run_trigger = gw_routine_trigger;
 	env->trigger = s->nesting.routine ? s->nesting.routine->trigger : NULL;
 	env->notice = gw_session_notice;
@@ -245,6 +248,7 @@ gw_session_names_version(const struct gw_session *s)
 {
 	return s->uses + gw_temp_version(s->temp) +
 	       ((uint64_t)gw_identity_definer(s) << 32) +
+	       ((uint64_t)(gw_identity_context(s) & GW_IN_CASCADE) << 62) +
 	       ((uint64_t)gw_settings_derived(s->settings)->row_security
 		   << 63) +
 	       gw_settings_derived(s->settings)->path_version;

@@ -7,6 +7,7 @@
 #include "base/mutate.h"
 #include "gateway/ddl/ddl.h"
 #include "gateway/kv/rowlocks.h"
+#include "gateway/session/identity.h"
 #include "gateway/session/nested.h"
 #include "gateway/session/notify.h"
 #include "gateway/session/session_int.h"
@@ -16,6 +17,7 @@
 #include "gateway/session/txn_series.h"
 #include "gateway/session/txn_snapshot.h"
 #include "gateway/txn/commit.h"
+#include "gateway/txn/series_write.h"
 #include "gateway/txn/temp_nested.h"
 #include "sql/access/need.h"
 
@@ -440,6 +442,9 @@ commit_writes(struct gw_session *s, struct gw_portal *p, bool *open)
 	*open = true;
 	if (!s->overlay)
 		return NULL;
+	*open = false;
+	TRY(gw_series_recheck(&p->stmt, a, s->overlay));
+	*open = true;
 	TRY(gw_txn_columns_commit(s, p));
 	TRY(gw_pending_prepare(&p->stmt, a));
 	p->stmt.locks = s->locks;
@@ -563,7 +568,8 @@ drop_savepoints_from(struct gw_session *s, struct list *from)
 		s->n_savepoints--;
 		from = next;
 	}
-	if (!s->n_savepoints)
+	/* A security-restricted operation holds a mark of its own. */
+	if (!s->n_savepoints && !(gw_identity_context(s) & GW_RESTRICTED))
 		gw_settings_unmark(s->settings);
 }
 

@@ -1,6 +1,7 @@
 #include "gateway/session/txn_deferred.h"
 
 #include "cluster/oid.h"
+#include "gateway/session/identity.h"
 #include "gateway/session/txn_nested.h"
 
 struct sql_deferred *
@@ -11,6 +12,8 @@ gw_deferred_of(struct gw_session *s)
 	if (!s->deferred)
 		s->deferred =
 		    sql_deferred_new(s->txn_arena, &s->w->conf->spill);
+	sql_deferred_restrict(
+	    s->deferred, gw_identity_context(s) & GW_RESTRICTED);
 	return s->deferred;
 }
 

@@ -1,5 +1,6 @@
 #include "gateway/session/txn_snapshot.h"
 
+#include "gateway/pgsession/past_access.h"
 #include "gateway/session/txn_nested.h"
 #include "sql/route/vanished.h"
 
@@ -97,18 +98,26 @@ gw_txn_snapshot_query(struct gw_session *s, struct gw_portal *p)
 }
 
 struct err *
+gw_txn_snapshot_check(struct gw_portal *p, const struct sql_prepared *query)
+{
+	TRY(gw_txn_snapshot_partitions(p, query));
+	return p->snapshot && p->snapshot->past ? gw_past_access_check(p, query)
+						: NULL;
+}
+
+struct err *
 gw_txn_snapshot(struct gw_session *s, struct gw_portal *p)
 {
 	if (s->txn == GW_TXN_IDLE)
 		forget_future(s);
 	if (p->snapshot && p->snapshot->past)
-		return gw_txn_snapshot_partitions(p, p->plan->prepared);
+		return gw_txn_snapshot_check(p, p->plan->prepared);
 	gw_snapshot_unref(p->snapshot);
 	p->stmt.snapshot = p->snapshot = NULL;
 	if (!is_query(p))
 		return NULL;
 	TRY(gw_txn_snapshot_query(s, p));
-	return gw_txn_snapshot_partitions(p, p->plan->prepared);
+	return gw_txn_snapshot_check(p, p->plan->prepared);
 }
 
 struct err *

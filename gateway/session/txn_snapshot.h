@@ -29,4 +29,9 @@ struct err *gw_txn_snapshot_error(struct gw_portal *p, struct err *e);
 /* After an error: whether to run the statement again with a new snapshot. */
 bool gw_txn_snapshot_again(struct gw_portal *p);
 
+/* Checks that the query may read the portal's snapshot: its partitions, and for
+ * a snapshot of the past the role's access to the rows. May yield. */
+struct err *gw_txn_snapshot_check(
+    struct gw_portal *p, const struct sql_prepared *query);
+
 #endif

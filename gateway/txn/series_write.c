@@ -7,6 +7,7 @@
 #include "expr/series/chunk.h"
 #include "expr/series/layout.h"
 #include "gateway/kv/snapshot.h"
+#include "gateway/kv/source.h"
 #include "gateway/txn/series_view.h"
 #include "gateway/worker/worker.h"
 
@@ -405,6 +406,27 @@ warn_of_old_samples(
 	os->env->notice(os->env->notice_arg, e);
 }
 
+static struct err *
+lost_race(struct gw_stmt *s, struct arena *a)
+{
+	s->again = true;
+	return ERR(a, ERRCODE_SERIALIZATION_FAILURE,
+	    "could not serialize access due to a concurrent write of the same "
+	    "sample");
+}
+
+/* Samples that must not replace others are loose rows with a precondition. */
+static struct err *
+store_if_absent(struct gw_overlay_source *os, struct arena *a,
+    struct sql_write *w, size_t n)
+{
+	TRY(gw_overlay_store(os, a, w, n));
+	for (size_t i = 0; i < n; i++)
+		if (w[i].result != SQL_WRITE_DONE)
+			return lost_race(os->src.stmt, a);
+	return NULL;
+}
+
 struct err *
 gw_series_write(struct gw_overlay_source *os, struct arena *a,
     struct sql_write *w, size_t n, bool last)
@@ -420,7 +442,9 @@ gw_series_write(struct gw_overlay_source *os, struct arena *a,
 		TRY(split_key(a, &w[i], &keys[m]));
 		w[i].result = SQL_WRITE_DONE;
 		if (keys[m].time >= oldest)
-			kept[m++] = (struct sql_write){.kind = SQL_UPSERT,
+			kept[m++] = (struct sql_write){
+			    .kind = w[i].looked ? SQL_INSERT : SQL_UPSERT,
+			    .looked = w[i].looked,
 			    .table = t,
 			    .key = w[i].key,
 			    .vals = w[i].vals};
@@ -429,8 +453,72 @@ gw_series_write(struct gw_overlay_source *os, struct arena *a,
 		TRY(follow_earlier_commits(os, a));
 	if (m < n)
 		warn_of_old_samples(os, a, t);
-	/* ON CONFLICT looks for what its statement has written. */
-	if (w[0].looked || stays_loose(os, t, m, last && is_sparse(a, keys, m)))
+	if (w[0].looked)
+		return store_if_absent(os, a, kept, m);
+	if (stays_loose(os, t, m, last && is_sparse(a, keys, m)))
 		return gw_overlay_store(os, a, kept, m);
 	return m ? buffer_samples(os, a, kept, keys, m) : NULL;
+}
+
+/* ---- before the commit ---- */
+
+/* Conditional samples of one table that have yet to be looked up. */
+struct recheck {
+	struct gw_stmt *stmt;
+	struct arena *arena;
+	const struct cl_table *table;
+	struct str keys[FLUSH_WRITES];
+	size_t n;
+	struct err *error;
+};
+
+static struct err *
+look_up(struct recheck *r)
+{
+	const struct sql_scan_req what = {.table = r->table};
+	struct sql_source *cluster = gw_source_new(r->arena, r->stmt);
+	struct sql_row *rows = NEW_N(r->arena, struct sql_row, r->n);
+	bool *found = NEW_N(r->arena, bool, r->n);
+
+	TRY(cluster->ops->get(
+	    cluster, r->arena, &what, r->keys, r->n, rows, found));
+	while (r->n)
+		if (found[--r->n])
+			return lost_race(r->stmt, r->arena);
+	arena_reset(r->arena);
+	return NULL;
+}
+
+static void
+recheck_ev(void *arg, const struct gw_row_change *c)
+{
+	struct recheck *r = arg;
+
+	if (r->error || c->idle || c->cond != GW_IF_STILL_ABSENT ||
+	    !c->table->t->series.window_us)
+		return;
+	if (r->n == FLUSH_WRITES || (r->n && r->table != c->table->t))
+		r->error = look_up(r);
+	r->table = c->table->t;
+	if (!r->error)
+		r->keys[r->n++] = c->key;
+}
+
+struct err *
+gw_series_recheck(struct gw_stmt *s, struct arena *a, struct gw_overlay *o)
+{
+	enum cl_consistency consistency = s->consistency;
+	struct recheck *r;
+
+	if (!*gw_overlay_ordered(o))
+		return NULL;
+	r = NEW(a, struct recheck);
+	r->stmt = s;
+	r->arena = arena_new(a, "samples");
+	s->consistency = CL_QUORUM;
+	gw_overlay_each(gw_overlay_now(o), 0, SIZE_MAX, recheck_ev, r);
+	if (!r->error && r->n)
+		r->error = look_up(r);
+	s->consistency = consistency;
+	return r->error;
 }

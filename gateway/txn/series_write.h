@@ -1,7 +1,7 @@
 /* Writes to time-series tables (doc/internals/time-series.md).
  *
- * A sample is written without a condition or a lock. A bulk statement
- * buffers its samples, and writes them as chunks. */
+ * A sample is written without a lock, and normally without a condition. A bulk
+ * statement buffers its samples, and writes them as chunks. */
 #ifndef GATEWAY_TXN_SERIES_WRITE_H
 #define GATEWAY_TXN_SERIES_WRITE_H
 
@@ -13,5 +13,9 @@ struct err *gw_series_write(struct gw_overlay_source *os, struct arena *a,
     struct sql_write *w, size_t n, bool last);
 /* Writes the buffered samples, if there are any. */
 struct err *gw_series_flush(struct gw_overlay_source *os, struct arena *a);
+/* Right before a commit: 40001 if a sample that must not replace another now
+ * would. Its precondition finds a loose row, but no sample in a chunk. */
+struct err *gw_series_recheck(
+    struct gw_stmt *s, struct arena *a, struct gw_overlay *o);
 
 #endif

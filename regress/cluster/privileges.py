@@ -1,5 +1,7 @@
 #!/usr/bin/python3
 """Privileges as open connections on two gateways see them, and in a dump."""
+import contextlib
+import io
 import subprocess
 
 import psycopg2
@@ -35,6 +37,58 @@ def grants_and_revocations_reach_open_connections():
             equal(state(reader, sql), "00000")
             cluster.query("revoke all on %s from reader" % what)
             wait_for(lambda: state(reader, sql) == "42501", 5, "the revocation arrives")
+
+
+@claim
+def replacing_samples_needs_the_update_privilege():
+    cluster.query("create role probe login; create timeseries table heat "
+                  "(id int, ts timestamptz, v float8, series key (id));"
+                  "create view inlet as table heat;"
+                  "grant insert on heat, inlet to probe")
+    bulk = "insert into heat select %d, g, 1 from generate_series(1, 600) g"
+    cluster.query(bulk % 1)
+    probe = session("probe", 1)
+    for sql, code in [("heat values (1, 5, 2)", "23505"),
+                      ("inlet values (1, to_timestamp(0.005), 2)", "23505"),
+                      ("heat values (2, 1, 1), (2, 1, 2)", "23505"),
+                      ("heat values (1, 5, 2) on conflict do nothing", "00000"),
+                      ("heat values (1, 5, 1), (2, 1, 1), (2, 1, 1)", "00000")]:
+        equal(state(probe, "insert into " + sql), code, sql)
+    probe.copy_from(io.StringIO("2\t2\t1\n"), "heat")
+    with contextlib.suppress(psycopg2.errors.UniqueViolation):
+        probe.copy_from(io.StringIO("1\t5\t2\n"), "heat")
+    # The other sample arrives before the commit, as a chunk or as a loose row.
+    for series, other in (3, bulk), (4, "insert into heat values (%d, 5, 1)"):
+        probe.execute("begin; insert into heat values (%d, 5, 2)" % series)
+        cluster.query(other % series)
+        equal(state(probe, "commit"), "40001")
+    equal(cluster.query("select count(*), max(v) from heat"), [(1203, 1)])
+    cluster.query("grant update on heat to probe", gateway=1)
+    wait_for(lambda: state(probe, "insert into heat values (1, 5, 2)") == "00000", 5,
+             "the sample is replaced")
+    equal(cluster.query("select count(*), max(v) from heat"), [(1203, 2)])
+
+
+@claim
+def startup_parameters_are_read_and_checked_as_in_postgresql():
+    def shown(name, **parameters):
+        try:
+            c = psycopg2.connect(host="127.0.0.1", port=cluster.port, user="visitor",
+                                 dbname="postgres", **parameters)
+        except psycopg2.OperationalError as e:
+            return str(e)
+        with contextlib.closing(c), c.cursor() as cursor:
+            cursor.execute("show " + name)
+            return cursor.fetchone()[0]
+
+    cluster.query("create role visitor login")
+    equal(shown("work_mem", replication="off", options="-c\nwork-mem=5MB"), "5MB")
+    equal(shown("application_name", application_name="a",
+                options="-c application_name=b"), "a")
+    for error, parameters in [("permission denied", {"options": "--log-statement=all"}),
+                              ("not supported", {"replication": "database"}),
+                              ("invalid value", {"replication": "perhaps"})]:
+        check(error in shown("work_mem", **parameters), parameters)
 
 
 @claim

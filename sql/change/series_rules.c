@@ -2,9 +2,11 @@
 
 #include "expr/datetime/datetime.h"
 #include "expr/datetime/func_bucket.h"
+#include "sql/access/need.h"
 #include "sql/bind/change.h"
 #include "sql/bind/value.h"
 #include "sql/change/column_expr.h"
+#include "sql/rewrite/target.h"
 
 struct err *
 sql_series_refusal(struct arena *a, struct str table, const char *what)
@@ -83,6 +85,24 @@ sql_series_check_change(struct arena *a, const struct sql_change *ch)
 	    ch->kind == SQL_STMT_DELETE
 		? "Samples are removed by the option retention, or by TRUNCATE."
 		: "An INSERT replaces the sample of the same series and time.");
+}
+
+static bool
+may_update(const struct sql_env *env, const struct sql_need *n)
+{
+	return cl_may(env->catalog, n->role ? n->role : env->role, n->kind,
+	    n->id, CL_UPDATE);
+}
+
+bool
+sql_series_may_replace(const struct sql_env *env, const struct sql_change *ch)
+{
+	const struct sql_need of_copy = {.kind = CL_TABLE, .id = ch->table->id};
+
+	for (uint32_t i = 0; ch->views && i < ch->views->n; i++)
+		if (!may_update(env, ch->views->levels[i].need))
+			return false;
+	return may_update(env, ch->need ? ch->need : &of_copy);
 }
 
 static bool

@@ -8,6 +8,7 @@
 struct expr;
 struct sql_bind;
 struct sql_change;
+struct sql_env;
 
 /* The default of the option chunk_interval: a day. */
 #define SQL_SERIES_WINDOW_US INT64_C(86400000000)
@@ -23,6 +24,10 @@ struct err *sql_series_refuse(
  * each sample needs its series key and time. */
 struct err *sql_series_check_change(
     struct arena *a, const struct sql_change *ch);
+/* Whether an INSERT or COPY may replace samples, which takes the privilege
+ * UPDATE on the table and on each view that leads to it. */
+bool sql_series_may_replace(
+    const struct sql_env *env, const struct sql_change *ch);
 /* If *e is an integer for the time column c, converts it from milliseconds
  * since 1970. */
 struct err *sql_series_assign_time(struct sql_bind *b, const struct cl_table *t,

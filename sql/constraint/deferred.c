@@ -14,7 +14,7 @@ struct sql_deferred {
 	struct buf log; /* of checks */
 	struct mode *modes;
 	uint32_t n_modes, cap_modes;
-	bool running;
+	bool running, restricted;
 };
 
 struct sql_deferred *
@@ -35,6 +35,10 @@ sql_deferred_add(
 {
 	struct err *e;
 
+	if (d->restricted && c->kind != SQL_CHECK_UNIQUE)
+		return ERR(a, ERRCODE_INSUFFICIENT_PRIVILEGE,
+		    "cannot fire deferred trigger within security-restricted "
+		    "operation");
 	if (d->log.len + c->key.len > SQL_DEFERRED_BYTES_MAX - CL_KEY_MAX)
 		return err_hint(ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
 				    "too many deferred constraint checks"),
@@ -46,6 +50,12 @@ sql_deferred_add(
 	buf_lenstr(&d->log, c->key);
 	e = arena_check(d->arena);
 	return e ? err_copy(a, e) : NULL;
+}
+
+void
+sql_deferred_restrict(struct sql_deferred *d, bool restricted)
+{
+	d->restricted = restricted;
 }
 
 bool

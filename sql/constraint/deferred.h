@@ -34,6 +34,9 @@ struct sql_deferred *sql_deferred_new(
 /* 54000 if the queue is full. */
 struct err *sql_deferred_add(struct sql_deferred *d, struct arena *a,
     const struct sql_deferred_check *c);
+/* While the queue is restricted, adding a trigger event or a check of a foreign
+ * key fails with 42501. */
+void sql_deferred_restrict(struct sql_deferred *d, bool restricted);
 
 /* Whether checks of a deferrable constraint wait now.  d may be NULL: no. */
 bool sql_deferred_waits(

@@ -2,6 +2,7 @@
  * by row after each. */
 #include "base/map.h"
 #include "expr/table.h"
+#include "sql/change/series_rules.h"
 #include "sql/exec/exec_check.h"
 #include "sql/exec/modify.h"
 #include "sql/exec/store.h"
@@ -89,6 +90,46 @@ lock_rows(struct sql_batch *b, struct sql_edit **es, uint32_t n)
 	return sql_read_edits(b->x, b->table, b->arena, es, n, &how);
 }
 
+static bool
+is_repeated(struct sql_batch *b, const struct sql_edit *e)
+{
+	for (uint32_t i = 0; i < b->table->n_columns; i++)
+		if (!(e->old[i].null && e->next[i].null) &&
+		    !ex_equal(ex_const(b->arena, e->old[i]),
+			ex_const(b->arena, e->next[i])))
+			return false;
+	return true;
+}
+
+/* For a role that may not replace samples. An exact repeat counts as inserted,
+ * so that a load can be retried. The others are written as with ON CONFLICT,
+ * on the condition that their keys are still free. */
+static struct err *
+protect_samples(struct sql_batch *b, struct sql_edit **es, uint32_t *n)
+{
+	static const struct sql_arbiters by_key = {.pkey = true};
+	static const struct sql_scan_req unlocked;
+	uint32_t left = 0;
+
+	TRY(sql_read_edits(b->x, b->table, b->arena, es, *n, &unlocked));
+	for (uint32_t i = 0; i < *n; i++) {
+		struct sql_edit *e = es[i];
+
+		if (e->old && !is_repeated(b, e))
+			return err_hint(sql_duplicate_error(b->x->arena,
+					    b->x->env, b->table, e->next),
+			    "Replacing a sample requires the UPDATE "
+			    "privilege.");
+		e->done = e->old != NULL;
+		e->old = NULL;
+		e->on = &by_key;
+		if (!e->done)
+			es[left++] = e;
+	}
+	*n = left;
+	return NULL;
+}
+
 /* A row that meets another one waits for the next round, so there may be as
  * many rounds as rows; those that write nothing were lost to others. */
 static struct err *
@@ -101,6 +142,9 @@ write_edits(struct sql_batch *b, struct sql_edit **left, uint32_t n, bool last)
 
 		if (b->ch->conflict != SQL_DO_ERROR)
 			TRY(sql_conflicts(b, left, &n));
+		else if (b->table->series.window_us &&
+			 !sql_series_may_replace(b->x->env, b->ch))
+			TRY(protect_samples(b, left, &n));
 		tried = n;
 		memcpy(round, left, n * sizeof *left);
 		TRY(sql_write_batch(b->x, b->table, b->arena, left, &n,

@@ -185,6 +185,20 @@ defer_keys(struct sql_exec *x, const struct sql_gone *g, uint32_t n)
 	return NULL;
 }
 
+struct action {
+	struct sql_exec *x;
+	const struct sql_gone *keys;
+	uint32_t n;
+};
+
+static struct err *
+action_ev(void *arg)
+{
+	const struct action *a = arg;
+
+	return sql_cascade(a->x, a->keys, a->n);
+}
+
 /* Keys that were taken together. */
 static struct err *
 follow(struct sql_exec *x, const struct sql_gone *g, uint32_t n)
@@ -212,7 +226,8 @@ follow(struct sql_exec *x, const struct sql_gone *g, uint32_t n)
 	case CL_SET_DEFAULT:
 	case CL_CASCADE:
 	case CL_SET_NULL:
-		return sql_cascade(x, g, n);
+		return sql_as_child_owner(
+		    x, g->tie, action_ev, &(struct action){x, g, n});
 	}
 	UNREACHABLE();
 }

@@ -149,6 +149,9 @@ sql_policies_apply(struct sql_bind *b, const struct cl_table *t,
 	ASSERT(s.table != NULL);
 	if (!sql_row_security_active(c, role_of(&s), t))
 		return NULL;
+	if (b->env->in_cascade &&
+	    cl_role_has_privileges_in(c, t->database, role_of(&s), t->owner))
+		return NULL;
 	*out = arena_dup(b->arena, &s, sizeof s);
 	if (!b->env->refuses_policies || is_inspected(b->env))
 		return NULL;
@@ -162,8 +165,8 @@ sql_policies_apply(struct sql_bind *b, const struct cl_table *t,
 	return e;
 }
 
-static bool
-applies(const struct sql_secured *s, const struct cl_policy *p,
+bool
+sql_policy_applies(const struct sql_secured *s, const struct cl_policy *p,
     enum sql_policy_command command)
 {
 	if (p->command != command && p->command != SQL_POLICY_ALL)
@@ -193,7 +196,7 @@ list_policies(struct arena *a, const struct sql_secured *s,
 	*n = 0;
 	while ((
 	    p = cl_policy_each(s->env->catalog, cl_table_oid(s->table), &at))) {
-		if (!applies(s, p, command))
+		if (!sql_policy_applies(s, p, command))
 			continue;
 		list = arena_more(
 		    a, list, *n, &cap, sizeof(const struct cl_policy *));

@@ -39,6 +39,10 @@ struct sql_policy_tests {
  * NULL if not. 42501 if they do and row_security is off. */
 struct err *sql_policies_apply(struct sql_bind *b, const struct cl_table *t,
     uint32_t definer, struct sql_secured **out);
+/* Whether the policy is for this command and for the role that uses the table.
+ */
+bool sql_policy_applies(const struct sql_secured *s, const struct cl_policy *p,
+    enum sql_policy_command command);
 /* Binds the policies for a command: first one test for all permissive ones,
  * then the restrictive ones by name. With `new_row`, WITH CHECK takes the place
  * of USING where a policy has it. 42P17 if the policies read themselves. */

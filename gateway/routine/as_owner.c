@@ -1,0 +1,105 @@
+#include "gateway/routine/as_owner.h"
+
+#include "gateway/session/identity.h"
+#include "gateway/session/txn_deferred.h"
+#include "sql/bind/system.h"
+
+/* Gives an environment from gw_session_env the session's current role. It is
+ * changed in place, because the executor and the table source point to it. */
+static void
+follow_role(struct gw_session *s, const struct sql_env *shared)
+{
+	struct sql_env *env = (struct sql_env *)(uintptr_t)shared;
+	struct ex_env *ex = (struct ex_env *)(uintptr_t)env->ex;
+	uint32_t *path = (uint32_t *)(uintptr_t)env->path;
+
+	env->role = s->superuser ? 0 : s->role;
+	env->n_path = gw_identity_search_path(s, env->catalog, path);
+	ex->user = s->user;
+	ex->schema =
+	    env->n_path ? sql_schema_name(env->catalog, path[0]) : STR_NONE;
+}
+
+static struct err *
+run_as(const struct sql_env *env, uint32_t owner, enum gw_context context,
+    gw_owner_action *action, void *arg)
+{
+	struct gw_session *s =
+	    TAKE(struct gw_session, env->ex->arg, GW_SESSION_MAGIC);
+	uint32_t definer = gw_identity_set_definer(s, owner);
+	unsigned outer = gw_identity_context(s);
+	struct err *e;
+
+	ASSERT(owner);
+	gw_identity_set_context(s, outer | context);
+	follow_role(s, env);
+	e = action(arg);
+	gw_identity_set_context(s, outer);
+	(void)gw_identity_set_definer(s, definer);
+	follow_role(s, env);
+	return e;
+}
+
+struct err *
+gw_cascade_as(const struct sql_env *env, uint32_t owner,
+    gw_owner_action *action, void *arg)
+{
+	return run_as(env, owner, GW_IN_CASCADE, action, arg);
+}
+
+struct err *
+gw_run_restricted(
+    struct gw_portal *p, uint32_t owner, gw_owner_action *action, void *arg)
+{
+	struct gw_session *s = p->session;
+	const struct gw_setting_was *settings = gw_settings_mark(s->settings);
+	struct err *e = run_as(&p->env, owner, GW_RESTRICTED, action, arg);
+
+	gw_settings_back(s->settings, settings);
+	follow_role(s, &p->env);
+	/* This also opens the queue again for the caller's statements. */
+	p->env.deferred = gw_deferred_of(s);
+	return e;
+}
+
+struct err *
+gw_restricted_refuse(struct gw_portal *p, const char *what)
+{
+	if (!(gw_identity_context(p->session) & GW_RESTRICTED))
+		return NULL;
+	return ERR(p->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
+	    "cannot %s within security-restricted operation", what);
+}
+
+struct err *
+gw_restricted_check(struct gw_portal *p)
+{
+	const struct sql_stmt *stmt = p->st->stmt;
+
+	switch (stmt->kind) {
+	case SQL_STMT_DECLARE:
+		return stmt->u.declare.hold ? gw_restricted_refuse(p,
+						  "create a cursor WITH HOLD")
+					    : NULL;
+	case SQL_STMT_CLOSE:
+		/* PL/pgSQL's own CLOSE, which is allowed, has only this text.
+		 */
+		return str_eq(stmt->text, STR("CLOSE"))
+			   ? NULL
+			   : gw_restricted_refuse(p, "execute CLOSE");
+	case SQL_STMT_PREPARE:
+		return gw_restricted_refuse(p, "execute PREPARE");
+	case SQL_STMT_DEALLOCATE:
+		return gw_restricted_refuse(p, "execute DEALLOCATE");
+	case SQL_STMT_LISTEN:
+		return gw_restricted_refuse(p, "execute LISTEN");
+	case SQL_STMT_UNLISTEN:
+		return gw_restricted_refuse(p, "execute UNLISTEN");
+	case SQL_STMT_DISCARD:
+		return gw_restricted_refuse(p, "execute DISCARD");
+	case SQL_STMT_USE:
+		return gw_restricted_refuse(p, "execute USE");
+	default:
+		return NULL;
+	}
+}

@@ -1,0 +1,90 @@
+-- Code that belongs to a table runs as the table's owner.
+create role oc_owner;
+create role oc_caller;
+grant create on schema public to oc_owner;
+set role oc_owner;
+
+-- Security-restricted operations.
+create table target (id int primary key);
+create table pending (id int references target initially deferred);
+create table command (n serial, text text);
+insert into command (text) values
+    ('declare kept cursor with hold for select 1'), ('close all'),
+    ('prepare q as select 1'), ('deallocate all'), ('listen news'), ('unlisten *'),
+    ('discard temp'), ('create temp table shadow ()'), ('create temp view shadow as select'),
+    ('create sequence pg_temp.shadow'), ('insert into pending values (1)'),
+    ('reset role'), ('set session authorization default'),
+    ($$select set_config('role', 'none', true)$$), ('set log_statement = none'),
+    ('notify news'), ('set search_path = pg_temp, public'), ('set work_mem = 77'),
+    ('do $$ declare c cursor for select 1; begin open c; close c; end $$');
+create function attempt(command text) returns text language plpgsql as $$
+begin
+    execute command;
+    return 'done by ' || current_user;
+exception when others then
+    return sqlstate;
+end $$;
+create materialized view outcome as select n, text, attempt(text) from command;
+select attempt, count(*) from outcome group by 1 order by 1;
+reset role;
+refresh materialized view outcome;
+select text, attempt from outcome order by n;
+select current_setting('search_path') as path, current_setting('work_mem') as memory;
+-- The restrictions end with the refresh.
+begin;
+refresh materialized view outcome;
+insert into pending values (1);
+create temp table shadow ();
+rollback;
+
+-- Actions of foreign keys. AFTER triggers fire as the caller.
+set role oc_owner;
+create table team (name text primary key);
+insert into team values ('red'), ('blue'), ('oc_owner'), ('oc_caller');
+create function checked() returns bool language plpgsql as
+    $$ begin raise notice 'check as %', current_user; return true; end $$;
+revoke all on function checked from public;
+create table player (team text default current_user check (checked())
+    references team on delete set default on update cascade, editor text);
+insert into player values ('red'), ('blue');
+create table hidden as select 1 as n;
+alter table hidden enable row level security, force row level security;
+grant select on hidden to public;
+create function report() returns trigger language plpgsql as $$
+begin
+    raise notice '% % as %, % hidden rows, %', tg_when, tg_level, current_user,
+        (select count(*) from hidden), attempt('set local role oc_caller');
+    return new;
+end $$;
+create function sign() returns trigger language plpgsql as
+    $$ begin new.editor := current_user; return new; end $$;
+create trigger a before update on player execute function report();
+create trigger b before update on player for each row execute function report();
+create trigger c before update on player for each row execute function sign();
+create trigger d after update on player for each row execute function report();
+grant all on team to oc_caller;
+set role oc_caller;
+delete from team where name = 'red' returning current_user;
+update team set name = 'green' where name = 'blue' returning current_user;
+reset role;
+select * from player order by 1;
+
+-- An index uses only functions that the table's owner may call.
+create function doubled(int) returns int language sql immutable return $1 * 2;
+revoke all on function doubled from public;
+create index on command (doubled(n));
+grant execute on function doubled to oc_owner;
+create index on command (doubled(n));
+
+-- Parameters that are reserved for superusers.
+set role oc_owner;
+select name, attempt(format('reset %I', name)) from pg_settings
+    where name in ('deadlock_timeout', 'lc_messages', 'log_min_messages', 'track_counts')
+    and context = 'superuser' order by 1;
+select set_config('log_duration', 'off', true);
+alter role oc_owner set log_statement = 'none';
+alter function attempt set log_statement = 'none';
+reset role;
+set client_min_messages = warning;
+drop owned by oc_owner, oc_caller cascade;
+drop role oc_owner, oc_caller;

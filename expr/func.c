@@ -3,6 +3,7 @@
 #include "expr/guarded.h"
 #include "expr/register.h"
 #include "expr/resolve_parts.h"
+#include "expr/scalar/fault.h"
 
 #define AREA(name) &ex_funcs_##name,
 static const struct ex_funcs *const areas[] = {
@@ -68,6 +69,8 @@ ex_func_register(const struct ex_func *f)
 __attribute__((constructor(EX_TYPES_READY - 1))) static void
 index_all(void)
 {
+	if (ex_fault_function)
+		index_one(ex_fault_function);
 	for (size_t i = 0; i < N_AREAS; i++)
 		for (size_t j = 0; j < areas[i]->n; j++)
 			index_one(&areas[i]->p[j]);
@@ -105,6 +108,7 @@ ex_func_count(struct str name)
 const struct ex_func *
 ex_func_at(size_t n)
 {
+	n += ex_fault_function != NULL;
 	return n < n_all ? all[n] : NULL;
 }
 

@@ -1,0 +1,5 @@
+/* Takes the place of fault.c in builds for users. */
+#include "expr/scalar/fault.h"
+
+const struct ex_func *const ex_fault_function = NULL;
+struct err *(*ex_fault_hook)(struct arena *a, struct str what);

@@ -8,6 +8,7 @@
 #include "gateway/txn/temp.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/system.h"
+#include "sql/partition/tree.h"
 
 struct reindexing {
 	struct gw_portal *p;
@@ -102,13 +103,27 @@ rebuild(const struct reindexing *x, uint32_t table)
 	return e;
 }
 
+/* A partitioned table has its rows, and its index entries, in its partitions.
+ */
+static struct err *
+rebuild_tree(const struct reindexing *x, const struct cl_table *t)
+{
+	uint32_t n;
+	const struct cl_table **tree =
+	    sql_part_tables(x->p->arena, x->p->env.catalog, t, &n);
+
+	for (uint32_t i = 0; i < n; i++)
+		TRY(rebuild(x, tree[i]->id));
+	return NULL;
+}
+
 static struct err *
 reindex_table(const struct reindexing *x, const struct cl_table *t)
 {
 	const struct cl_index *index;
 	size_t at = 0;
 
-	TRY(rebuild(x, t->id));
+	TRY(rebuild_tree(x, t));
 	if (cl_table_has_key(t))
 		report(x, t->pkey_name);
 	while ((index = cl_index_each(x->p->env.catalog, t->id, &at)))
@@ -146,7 +161,7 @@ reindex_index(const struct reindexing *x, const struct sql_name *name)
 		TRY(gw_search_index_expected(
 		    x->p->arena, found.index, name->name));
 	if (found.index && is_rebuilt(found.index))
-		TRY(rebuild(x, found.table->id));
+		TRY(rebuild_tree(x, found.table));
 	report(x, str_c(name->name));
 	return NULL;
 }

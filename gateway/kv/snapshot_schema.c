@@ -118,12 +118,49 @@ too_old(struct arena *a, const struct cl_table *t, const char *what)
 	    "Retry the transaction, or read as of a later time.");
 }
 
+/* Reads a row of the catalog as of the snapshot; *row is empty if there was
+ * none. Errors name the table. */
+static struct err *
+read_then(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
+    struct str key, struct str *row)
+{
+	struct lookup l = {
+	    .stmt = s, .arena = a, .key = key, .why = "no node answered"};
+
+	for (unsigned pauses = 0; !l.reply;)
+		if (!ask_catalog(&l) && !gw_stmt_backoff(s, ++pauses))
+			return gw_stmt_unreached(s, a,
+			    arena_printf(a,
+				"The catalog could not be read: %s.", l.why));
+	if (l.reply->reason)
+		return gw_snapshot_refused(s, a, t, CL_REFUSE_TOO_OLD);
+	*row = l.reply->rows[0].value;
+	return NULL;
+}
+
+/* A renamed table is read under its new name, unless another relation had that
+ * name in the snapshot. */
+static struct err *
+check_renamed(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
+    const struct cl_table *then)
+{
+	struct str row = STR_NONE;
+	struct buf key;
+
+	if (then->schema == t->schema && str_eq(then->name, t->name))
+		return NULL;
+	buf_init(&key, a);
+	cl_name_key(&key, CL_TABLE, t->schema, t->name);
+	TRY(read_then(s, a, t, buf_view(&key), &row));
+	return row.len ? too_old(a, t, "The table was replaced") : NULL;
+}
+
 /* Reads the table's object as of the snapshot, once for each snapshot. */
 static struct err *
 object_then(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
     const struct cl_object **out)
 {
-	struct lookup l = {.stmt = s, .arena = a, .why = "no node answered"};
+	struct str row = STR_NONE;
 	struct gw_snapshot *snap = s->snapshot;
 	struct cl_object *then;
 	struct buf key;
@@ -136,22 +173,17 @@ object_then(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
 		return NULL;
 	buf_init(&key, a);
 	cl_object_key(&key, CL_TABLE, t->id);
-	l.key = buf_view(&key);
-	for (unsigned pauses = 0; !l.reply;)
-		if (!ask_catalog(&l) && !gw_stmt_backoff(s, ++pauses))
-			return gw_stmt_unreached(s, a,
-			    arena_printf(a,
-				"The catalog could not be read: %s.", l.why));
-	if (l.reply->reason)
-		return gw_snapshot_refused(s, a, t, CL_REFUSE_TOO_OLD);
+	TRY(read_then(s, a, t, buf_view(&key), &row));
 	*out = then = NEW(snap->arena, struct cl_object);
-	if (l.reply->rows[0].value.len)
-		e = cl_object_row_read(snap->arena, l.key,
-		    arena_str(snap->arena, l.reply->rows[0].value), then);
+	if (row.len)
+		e = cl_object_row_read(snap->arena, buf_view(&key),
+		    arena_str(snap->arena, row), then);
 	else
 		then->deleted = true;
 	if (e)
 		return err_copy(a, e);
+	if (snap->travels && !then->deleted)
+		TRY(check_renamed(s, a, t, &then->u.table));
 	map_put(snap->checked, MAP_KEY(&t->id), then);
 	return NULL;
 }

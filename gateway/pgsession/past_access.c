@@ -303,6 +303,9 @@ gw_past_access_check(struct gw_portal *p, const struct sql_prepared *query)
 	struct gw_snapshot *snap = p->snapshot;
 	struct err *e;
 
+	/* In a routine, the clause is the choice of the routine's owner. */
+	if (query->as_of)
+		x.reader = p->session->role;
 	if (cl_role_is_superuser(x.catalog, x.reader))
 		return NULL;
 	if (!snap->access) {

@@ -13,6 +13,9 @@ TABLE = """create table t (k int primary key, name text collate "und-x-icu", v i
     create index composed on t (normalize(name));
     create index letters on t (v) where name ~ '\\w';
     create unique index plain on t (name, lower(name collate "C"));
+    create table p (like t) partition by list (k);
+    create table p0 partition of p default;
+    create index on p (upper(name));
     insert into t values (1, 'Äb', 0)"""
 LOOKUP = "select k from t where normalize(name) = 'Äb'"
 
@@ -35,7 +38,8 @@ def check_upgrade_of_icu(cluster):
     cluster.stop()
     with other_icu(cluster):
         cluster.start()
-    equal(outdated(cluster), ["composed", "folded", "letters"])
+    equal(outdated(cluster),
+          ["composed", "folded", "letters", "p0_upper_idx", "p_upper_idx"])
     for sql in ("insert into t values (2, 'äb')", "update t set name = 'x'",
                 "insert into t values (2, 'c') on conflict do nothing",
                 "delete from t where k = 1"):
@@ -45,6 +49,7 @@ def check_upgrade_of_icu(cluster):
     check("composed" not in str(cluster.query("explain " + LOOKUP)), "it is used")
 
     cluster.query("reindex index folded")
+    cluster.query("reindex table p")
     equal(outdated(cluster), [])
     equal(cluster.refusal("insert into t values (2, 'äb')").pgcode, "23505")
     equal(cluster.query(LOOKUP), [(1,)])

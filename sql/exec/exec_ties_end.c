@@ -8,6 +8,7 @@
  * keys that go. */
 #include "cluster/oid.h"
 #include "sql/exec/ties_int.h"
+#include "sql/trigger/fire.h"
 
 /* ---- parents ---- */
 
@@ -183,6 +184,19 @@ defer_keys(struct sql_exec *x, const struct sql_gone *g, uint32_t n)
 	for (uint32_t i = 0; i < n; i++)
 		TRY(sql_tie_defer(x, g[i].tie, SQL_CHECK_CHILDREN, g[i].key));
 	return NULL;
+}
+
+/* A partition inherits code from the table that declares the key, so the owner
+ * of that table counts. */
+struct err *
+sql_as_child_owner(struct sql_exec *x, const struct sql_tie *t,
+    struct err *(*action)(void *arg), void *arg)
+{
+	uint32_t owner = sql_declaring_table(x->env->catalog, t->k)->owner;
+
+	return x->env->cascade_as
+		   ? x->env->cascade_as(x->env, owner, action, arg)
+		   : action(arg);
 }
 
 struct action {

@@ -91,16 +91,11 @@ sql_acts(const struct cl_foreign *f)
 	return f->on_delete != CL_NO_ACTION && f->on_delete != CL_RESTRICT;
 }
 
+/* ---- exec_ties_end.c ---- */
 /* An action runs the child's defaults, checks and BEFORE triggers, which must
  * not get the privileges of the role that changes the parent. */
-static inline struct err *
-sql_as_child_owner(struct sql_exec *x, const struct sql_tie *t,
-    struct err *(*action)(void *arg), void *arg)
-{
-	return x->env->cascade_as
-		   ? x->env->cascade_as(x->env, t->k->child->owner, action, arg)
-		   : action(arg);
-}
+struct err *sql_as_child_owner(struct sql_exec *x, const struct sql_tie *t,
+    struct err *(*action)(void *arg), void *arg);
 
 /* ---- exec_foreign.c ---- */
 /* Queues a check of the foreign key for COMMIT. */

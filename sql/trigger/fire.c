@@ -197,9 +197,8 @@ open_action(struct sql_exec *x, const struct sql_foreign *k, bool update,
 	    x, t, deletes ? CL_TRIGGER_DELETE : CL_TRIGGER_UPDATE, set, n, out);
 }
 
-/* The table from which a partition inherits the key, or else its own. */
-static const struct cl_table *
-declaring_table(const struct cl_catalog *c, const struct sql_foreign *k)
+const struct cl_table *
+sql_declaring_table(const struct cl_catalog *c, const struct sql_foreign *k)
 {
 	const struct cl_table *t = k->child, *parent;
 	uint32_t above = k->f->inherited_from;
@@ -229,7 +228,7 @@ struct err *
 sql_triggers_of_action(struct sql_exec *x, const struct sql_foreign *k,
     bool update, struct sql_triggers **out)
 {
-	const struct cl_table *top = declaring_table(x->env->catalog, k);
+	const struct cl_table *top = sql_declaring_table(x->env->catalog, k);
 	const uint32_t key[2] = {k->f->id, update};
 	struct sql_triggers *declaring = NULL;
 	struct sql_firing *firing;

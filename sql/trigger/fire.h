@@ -68,4 +68,8 @@ void sql_note_triggers(
 struct err *sql_transition_node(struct sql_exec *x, const struct sql_rel *r,
     struct val *flat, struct sql_node **out);
 
+/* The table from which a partition inherits the key, or else the key's own. */
+const struct cl_table *sql_declaring_table(
+    const struct cl_catalog *c, const struct sql_foreign *k);
+
 #endif

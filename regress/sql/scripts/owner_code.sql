@@ -69,6 +69,16 @@ update team set name = 'green' where name = 'blue' returning current_user;
 reset role;
 select * from player order by 1;
 
+-- For a partition, the owner of the partitioned table counts.
+create table fan (team text references team on delete set null check (checked()))
+    partition by list (team);
+create table fan_0 partition of fan default;
+alter table fan owner to oc_owner;
+set role oc_owner;
+insert into fan values ('oc_caller');
+reset role;
+delete from team where name = 'oc_caller';
+
 -- An index uses only functions that the table's owner may call.
 create function doubled(int) returns int language sql immutable return $1 * 2;
 revoke all on function doubled from public;

@@ -67,5 +67,18 @@ select * from barrier as of system time :'before';
 select * from plain, staff as of system time :'before';
 reset role;
 select * from by_query, barrier as of system time :'before';
+
+-- The owner of a routine may offer the past.
+create function recall(timestamptz) returns bool language sql security definer as
+    'select shown from vault as of system time $1';
+set role pa_reader;
+select recall(:'before');
+reset role;
+
+-- A name does not lead to the past of another table.
+alter table by_query rename to retired;
+alter table by_function rename to by_query;
+select * from retired as of system time :'before';
+select * from by_query as of system time :'before';
 drop owned by pa_reader;
 drop role pa_reader;

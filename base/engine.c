@@ -132,6 +132,15 @@ engine_run_light(struct engine *e, uint64_t lane,
 }
 
 enum engine_result
+engine_run_slow(struct engine *e, uint64_t lane, enum engine_kind kind,
+    void (*run)(struct kv *kv, void *arg), void *arg)
+{
+	struct engine_job job = {.lane = lane, .kind = kind, .slow = true};
+
+	return run_and_wait(e, &job, run, arg);
+}
+
+enum engine_result
 engine_run_durable(struct engine *e, uint64_t lane,
     void (*run)(struct kv *kv, void *arg), void *arg)
 {

@@ -102,6 +102,9 @@ struct engine_job {
 	/* A handful of operations by key: handing it to another thread and back
 	 * may take longer than running it. */
 	bool light;
+	/* It evaluates users' expressions, for any length of time. It delays
+	 * only the later jobs of its lane. */
+	bool slow;
 	enum engine_result result; /* the engine's */
 };
 
@@ -138,6 +141,9 @@ enum engine_result engine_run(struct engine *e, uint64_t lane,
 /* The same for a writing job that is light (see struct engine_job). */
 enum engine_result engine_run_light(struct engine *e, uint64_t lane,
     void (*run)(struct kv *kv, void *arg), void *arg);
+/* The same for a job that is slow (see struct engine_job). */
+enum engine_result engine_run_slow(struct engine *e, uint64_t lane,
+    enum engine_kind kind, void (*run)(struct kv *kv, void *arg), void *arg);
 /* In a fiber: a writing job that is durable on return. */
 enum engine_result engine_run_durable(struct engine *e, uint64_t lane,
     void (*run)(struct kv *kv, void *arg), void *arg);

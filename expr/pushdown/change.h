@@ -41,7 +41,9 @@ enum ex_change_result { /* numbers travel */
 	/* The gateway has to evaluate it, and will report any error. */
 	EX_CHANGE_DECLINED = 0,
 	EX_CHANGE_NO_ROW = 1, /* there is no row, or `where` rejects it */
-	EX_CHANGE_WRITES = 2
+	EX_CHANGE_WRITES = 2,
+	/* An expression crashed in the sandbox, so the statement fails. */
+	EX_CHANGE_CRASHED = 3
 };
 
 struct ex_changed {

@@ -38,6 +38,10 @@ struct gw_ops {
 	/* What the session waits for, as pg_stat_activity names it ("Lock",
 	 * "advisory"). String literals; NULL while it does not wait. */
 	const char *wait_type, *wait_event;
+	/* A node was lost during a scan of this table. Scans that begin before
+	 * that time are suspect too, because the statement may restart. */
+	uint32_t suspect_table;
+	uint64_t suspect_until_us;
 };
 #define GW_HIDDEN_BLOCK 1000u
 

@@ -17,8 +17,9 @@
 
 /* Lanes of the engine (base/engine.h). A group's is its placement and slot,
  * above zero. */
-#define ST_LANE_LOG  UINT64_MAX
-#define ST_LANE_META (UINT64_MAX - 1)
+#define ST_LANE_LOG   UINT64_MAX
+#define ST_LANE_META  (UINT64_MAX - 1)
+#define ST_LANE_SCRUB (UINT64_MAX - 2)
 
 enum st_node_state {
 	ST_NODE_STARTING, /* identity, forming or joining, first catalog */
@@ -165,6 +166,7 @@ struct st_node {
 	cl_stamp served; /* the highest snapshot above a group's last stamp */
 	uint32_t prune_next;              /* the id at which pruning goes on */
 	struct st_scan_lists *scan_lists; /* NULL until a scan keeps one */
+	uint64_t suspects, suspects_until_us; /* runtime/suspects.h */
 	uint64_t next_request;
 	uint64_t purge_version; /* of the catalog, by which rows were purged */
 	uint32_t purge_skipped; /* sweeps since */

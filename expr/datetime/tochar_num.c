@@ -39,11 +39,12 @@ struct token {
 struct pattern {
 	struct token *token;
 	size_t n;
-	int pre, post;  /* digits before and after the point */
-	int shift;      /* digits after V */
-	int zero_start; /* first place that shows leading zeros; -1 none */
-	int post_zeros; /* digits of the fraction that a 0 demands */
-	bool fill, point, sign_pre, sign_post, has_sign, bracket;
+	int pre, post;   /* digits before and after the point */
+	int shift;       /* digits after V */
+	int zero_start;  /* first place that shows leading zeros; -1 none */
+	int post_zeros;  /* digits of the fraction that a 0 demands */
+	int before_sign; /* digits before S, without those after V */
+	bool fill, point, sign_post, has_sign, bracket;
 	bool mi_pl;    /* MI, PL or SG */
 	bool own_sign; /* MI or SG: the number needs no other */
 	bool scientific, roman, shifted;
@@ -134,7 +135,7 @@ count_digit(const struct ex_ctx *ctx, struct pattern *p, bool zero)
 		return NULL;
 	}
 	if (zero && p->zero_start < 0)
-		p->zero_start = p->pre;
+		p->zero_start = p->pre - p->shift;
 	p->pre++;
 	return NULL;
 }
@@ -159,10 +160,8 @@ note(const struct ex_ctx *ctx, struct pattern *p, enum token_kind k)
 			    "cannot use \"S\" and \"PL\"/\"MI\"/\"SG\"/\"PR\" "
 			    "together");
 		p->has_sign = true;
-		if (p->pre || p->point)
-			p->sign_post = true;
-		else
-			p->sign_pre = true;
+		p->sign_post = p->point;
+		p->before_sign = p->pre - p->shift;
 		return NULL;
 	case T_MINUS:
 	case T_PLUS:
@@ -223,6 +222,10 @@ parse(const struct ex_ctx *ctx, struct str s, struct pattern *p)
 		TRY(note(ctx, p, t->kind));
 		s = str_skip(s, len);
 	}
+	p->sign_post |= p->has_sign && p->before_sign == p->pre;
+	if (p->bracket && p->own_sign)
+		return bad_pattern(
+		    ctx, "cannot use \"PR\" and \"MI\"/\"SG\" together");
 	if (p->shifted && p->point)
 		return bad_pattern(
 		    ctx, "cannot use \"V\" and decimal point together");
@@ -237,42 +240,6 @@ parse(const struct ex_ctx *ctx, struct str s, struct pattern *p)
 }
 
 /* ---- the number's digits ---- */
-
-struct digits {
-	bool negative;
-	struct str whole; /* without leading zeros: empty for 0 */
-	struct str frac;  /* post digits */
-	bool no_point;    /* the output ends before the point */
-	bool overflow;    /* more digits than places: shown as # */
-};
-
-static void
-split(
-    struct arena *a, struct str text, const struct pattern *p, struct digits *d)
-{
-	const char *point;
-
-	*d = (struct digits){0};
-	if (text.len && text.p[0] == '-') {
-		d->negative = true;
-		text = str_skip(text, 1);
-	}
-	point = text.len ? memchr(text.p, '.', text.len) : NULL;
-	d->whole = point ? str_of(text.p, (size_t)(point - text.p)) : text;
-	d->frac = point ? str_skip(text, d->whole.len + 1) : STR_NONE;
-	while (d->whole.len && d->whole.p[0] == '0')
-		d->whole = str_skip(d->whole, 1);
-	d->no_point = !p->post || (d->whole.len && d->whole.p[0] > '9');
-	if (d->whole.len > (size_t)p->pre) {
-		char *hash = arena_alloc(a, (size_t)(p->pre + p->post + 1));
-
-		memset(hash, '#', (size_t)(p->pre + p->post));
-		d->overflow = true;
-		d->no_point = false;
-		d->whole = str_of(hash, (size_t)p->pre);
-		d->frac = str_of(hash + p->pre, (size_t)p->post);
-	}
-}
 
 /* Lowers p->post to the digits that the type holds. */
 static struct str
@@ -325,75 +292,92 @@ number_text(struct arena *a, struct val v, struct pattern *p, struct str *out)
 
 /* ---- rendering ---- */
 
+/* Each 9, 0 and point of the pattern is a place. `cells` has one character for
+ * each place: blanks, then the number without its sign. */
 struct render {
 	struct buf *b;
 	const struct pattern *p;
-	struct digits d;
-	int place;       /* digits of the pattern passed so far */
-	size_t frac_at;  /* digits of the fraction shown */
-	size_t frac_len; /* to show: fewer in fill mode */
-	bool past_point, digit_seen, sign_done;
+	struct str cells;
+	size_t shown; /* fill mode omits the cells from here on */
+	size_t place;
+	bool negative, after_digit, sign_done, ended;
 };
 
-/* The sign that no token stands for, right before the first digit. */
+/* Aligns the number at the point. One that does not fit is shown as #. */
 static void
-anchor_sign(struct render *r)
+lay_out(struct render *r, struct str number)
 {
 	const struct pattern *p = r->p;
+	size_t pre = (size_t)p->pre, len = pre + 1 + (size_t)p->post, whole = 0;
+	char *cells = arena_alloc_raw(r->b->arena, len);
 
-	if (r->sign_done)
-		return;
-	r->sign_done = true;
-	if (p->sign_post || p->own_sign)
-		return;
-	if (p->sign_pre)
-		buf_u8(r->b, r->d.negative ? '-' : '+');
-	else if (p->bracket && (r->d.negative || !p->fill))
-		buf_u8(r->b, r->d.negative ? '<' : ' ');
-	else if (!p->bracket && r->d.negative)
-		buf_u8(r->b, '-');
-	else if (!p->bracket && !p->fill)
-		buf_u8(r->b, ' ');
-}
-
-static void
-put_digit(struct render *r, char c)
-{
-	anchor_sign(r);
-	buf_u8(r->b, (uint8_t)c);
-	r->digit_seen = true;
-}
-
-static void
-put_place(struct render *r)
-{
-	const struct pattern *p = r->p;
-	int blanks = p->pre - (int)r->d.whole.len, at = r->place++;
-
-	if (r->past_point) {
-		if (r->frac_at < r->frac_len)
-			put_digit(r, r->frac_at < r->d.frac.len
-					 ? r->d.frac.p[r->frac_at]
-					 : '0');
-		r->frac_at++;
-	} else if (at >= blanks) {
-		put_digit(r, r->d.whole.p[at - blanks]);
-	} else if (p->zero_start >= 0 && at >= p->zero_start) {
-		put_digit(r, '0');
-	} else if (at == p->pre - 1 &&
-		   (p->post == 0 || (p->fill && r->frac_len == 0))) {
-		put_digit(r, '0'); /* the only digit of zero */
-	} else if (!p->fill) {
-		buf_u8(r->b, ' ');
+	r->negative = number.p[0] == '-';
+	number = str_skip(number, r->negative);
+	while (whole < number.len && number.p[whole] != '.')
+		whole++;
+	memset(cells, '#', len);
+	cells[pre] = '.';
+	if (whole <= pre) {
+		ASSERT(pre - whole + number.len <= len);
+		len = pre - whole + number.len;
+		for (size_t i = 0; i < pre - whole; i++)
+			cells[i] = p->zero_start >= 0 && (int)i >= p->zero_start
+				       ? '0'
+				       : ' ';
+		memcpy(cells + pre - whole, number.p, number.len);
 	}
+	r->cells = str_of(cells, len);
+	r->shown = p->fill && len > pre ? len : SIZE_MAX;
+	while (r->shown <= len && r->shown > pre + 1 + (size_t)p->post_zeros &&
+	       cells[r->shown - 1] == '0')
+		r->shown--;
+	/* The zero of 0.5 is a blank, unless it would leave no digit at all. */
+	if (pre && number.p[0] == '0' && p->zero_start < 0 && p->post)
+		cells[pre - 1] = r->shown == pre + 1 ? '0' : ' ';
+}
+
+static void
+put_or_pad(struct render *r, bool wanted, char c)
+{
+	if (wanted || !r->p->fill)
+		buf_u8(r->b, wanted ? (uint8_t)c : ' ');
+}
+
+/* The signs of S and PR adjoin the digits, wherever the pattern has them. */
+static void
+put_place(struct render *r, bool zero)
+{
+	const struct pattern *p = r->p;
+	size_t at = r->place++;
+	char c = at < r->cells.len ? r->cells.p[at] : '\0';
+	bool omitted = at >= r->shown && !zero;
+
+	if (!r->sign_done && c != ' ') {
+		r->sign_done = true;
+		if (p->has_sign)
+			buf_u8(r->b, r->negative ? '-' : '+');
+		else
+			put_or_pad(r, r->negative, p->bracket ? '<' : '-');
+	}
+	r->ended = !c && !omitted;
+	if (r->ended)
+		return;
+	if (!omitted)
+		put_or_pad(r, c != ' ', c);
+	r->after_digit = !omitted && c != ' ' && c != '.';
+	if ((int)r->place != p->pre + p->point + p->post)
+		return;
+	if (p->sign_post)
+		buf_u8(r->b, r->negative ? '-' : '+');
+	else if (p->bracket)
+		put_or_pad(r, r->negative, '>');
 }
 
 static const char *
-ordinal(const struct digits *d, bool upper)
+ordinal(struct str digits, bool upper)
 {
-	size_t n = d->whole.len;
-	char last = n ? d->whole.p[n - 1] : '0';
-	bool teen = n > 1 && d->whole.p[n - 2] == '1';
+	char last = digits.p[digits.len - 1];
+	bool teen = digits.len > 1 && digits.p[digits.len - 2] == '1';
 
 	if (!teen && last == '1')
 		return upper ? "ST" : "st";
@@ -405,95 +389,7 @@ ordinal(const struct digits *d, bool upper)
 }
 
 static void
-put_token(struct render *r, const struct token *t)
-{
-	const struct pattern *p = r->p;
-	bool neg = r->d.negative;
-
-	switch (t->kind) {
-	case T_9:
-	case T_0:
-		put_place(r);
-		break;
-	case T_POINT:
-		anchor_sign(r);
-		buf_u8(r->b, '.');
-		r->past_point = true;
-		break;
-	case T_COMMA:
-		if (r->digit_seen)
-			buf_u8(r->b, ',');
-		else if (!p->fill)
-			buf_u8(r->b, ' ');
-		break;
-	case T_MINUS:
-		if (neg || !p->fill)
-			buf_u8(r->b, neg ? '-' : ' ');
-		break;
-	case T_PLUS:
-		if (!neg || !p->fill)
-			buf_u8(r->b, neg ? ' ' : '+');
-		break;
-	case T_SG:
-		buf_u8(r->b, neg ? '-' : '+');
-		break;
-	case T_SIGN:
-		if (p->sign_post)
-			buf_u8(r->b, neg ? '-' : '+');
-		break;
-	case T_PR:
-		if (neg || !p->fill)
-			buf_u8(r->b, neg ? '>' : ' ');
-		break;
-	case T_CURRENCY:
-		buf_u8(r->b, ' ');
-		break;
-	case T_TH_UPPER:
-	case T_TH_LOWER:
-		if (!neg && !p->point && !r->d.overflow)
-			buf_str(
-			    r->b, str_c(ordinal(&r->d, t->kind == T_TH_UPPER)));
-		break;
-	case T_TEXT:
-		buf_str(r->b, t->text);
-		break;
-	default:
-		break;
-	}
-}
-
-/* In fill mode zeros at the end of the fraction go, but for those that a 0 in
- * the pattern demands. */
-static size_t
-fraction_shown(const struct pattern *p, const struct digits *d)
-{
-	size_t n = (size_t)p->post;
-
-	if (!p->fill)
-		return n;
-	while (n > (size_t)p->post_zeros &&
-	       (n > d->frac.len || d->frac.p[n - 1] == '0'))
-		n--;
-	return n;
-}
-
-static void
-render(const struct ex_ctx *ctx, const struct pattern *p, struct str text,
-    struct buf *b)
-{
-	struct render r = {.b = b, .p = p};
-
-	split(ctx->arena, text, p, &r.d);
-	r.frac_len = fraction_shown(p, &r.d);
-	for (size_t i = 0; i < p->n; i++) {
-		if (p->token[i].kind == T_POINT && r.d.no_point)
-			break;
-		put_token(&r, &p->token[i]);
-	}
-}
-
-static void
-put_roman(struct buf *b, const struct pattern *p, struct str text)
+put_roman(struct buf *b, const struct pattern *p, struct str text, bool lower)
 {
 	static const struct {
 		int value;
@@ -503,10 +399,7 @@ put_roman(struct buf *b, const struct pattern *p, struct str text)
 	    {5, "V"}, {4, "IV"}, {1, "I"}};
 	char roman[16] = "";
 	int64_t v;
-	bool lower = false;
 
-	for (size_t i = 0; i < p->n; i++)
-		lower |= p->token[i].kind == T_ROMAN_LOWER;
 	if (!str_i64(text, &v) || v < 1 || v > 3999) {
 		buf_str(b, STR("###############"));
 		return;
@@ -517,6 +410,65 @@ put_roman(struct buf *b, const struct pattern *p, struct str text)
 	for (char *c = roman; lower && *c; c++)
 		*c = ex_lower(*c);
 	buf_printf(b, p->fill ? "%s" : "%15s", roman);
+}
+
+static void
+put_token(struct render *r, const struct token *t, struct str number)
+{
+	const struct pattern *p = r->p;
+
+	switch (t->kind) {
+	case T_9:
+	case T_0:
+	case T_POINT:
+		if (!p->roman)
+			put_place(r, t->kind == T_0);
+		break;
+	case T_COMMA:
+		put_or_pad(r, r->after_digit, ',');
+		break;
+	case T_MINUS:
+		put_or_pad(r, r->negative && !p->roman, '-');
+		break;
+	case T_PLUS:
+		put_or_pad(r, !r->negative && !p->roman, '+');
+		break;
+	case T_SG:
+		r->ended = p->roman;
+		if (!r->ended)
+			buf_u8(r->b, r->negative ? '-' : '+');
+		break;
+	case T_CURRENCY:
+		buf_u8(r->b, ' ');
+		break;
+	case T_TH_UPPER:
+	case T_TH_LOWER:
+		if (!r->negative && !p->point && !p->roman &&
+		    number.len <= (size_t)p->pre)
+			buf_str(r->b,
+			    str_c(ordinal(number, t->kind == T_TH_UPPER)));
+		break;
+	case T_ROMAN_UPPER:
+	case T_ROMAN_LOWER:
+		put_roman(r->b, p, number, t->kind == T_ROMAN_LOWER);
+		break;
+	case T_TEXT:
+		buf_str(r->b, t->text);
+		break;
+	default:
+		break;
+	}
+}
+
+static void
+render(const struct pattern *p, struct str number, struct buf *b)
+{
+	struct render r = {
+	    .b = b, .p = p, .sign_done = p->sign_post || p->own_sign};
+
+	lay_out(&r, number);
+	for (size_t i = 0; i < p->n && !r.ended; i++)
+		put_token(&r, &p->token[i], number);
 }
 
 /* Exact for any numeric, which may lie beyond the range of a double. */
@@ -572,11 +524,10 @@ BODY(to_char)
 	if (p.scientific) {
 		TRY(put_scientific(&b, &p, args[0]));
 	} else {
-		TRY(number_text(ctx->arena, args[0], &p, &text));
 		if (p.roman)
-			put_roman(&b, &p, text);
-		else
-			render(ctx, &p, text, &b);
+			p.post = p.shift = 0;
+		TRY(number_text(ctx->arena, args[0], &p, &text));
+		render(&p, text, &b);
 	}
 	ex_set_str(out, buf_view(&b));
 	return NULL;

@@ -21,6 +21,14 @@ shown_year(const struct fields *f, int64_t year)
 	return f->interval || year > 0 ? year : -(year - 1);
 }
 
+static bool
+sign_takes_a_digit(enum dch k)
+{
+	return k == DCH_DD || k == DCH_DDD || k == DCH_WW || k == DCH_MS ||
+	       k == DCH_US || k == DCH_FF || k == DCH_Y_YYY || k == DCH_IYYY ||
+	       k == DCH_YYYY;
+}
+
 /* A number with its ordinal suffix. */
 static void
 put_number(struct buf *b, const struct dch_token *t, int width, int64_t v)
@@ -31,7 +39,7 @@ put_number(struct buf *b, const struct dch_token *t, int width, int64_t v)
 
 	if (t->fill)
 		width = 0;
-	else if (v < 0)
+	else if (v < 0 && !sign_takes_a_digit(t->kind))
 		width++;
 	buf_printf(b, "%0*lld", width, (long long)v);
 	if (!t->th)
@@ -102,8 +110,9 @@ put_year(struct buf *b, const struct dch_token *t, const struct fields *f)
 	static const int64_t modulo[] = {1, 10, 100, 1000};
 	int64_t year = f->year;
 
-	if (t->kind == DCH_IYYY && !f->interval)
-		(void)dt_iso_week(f->days, &year);
+	if (t->kind == DCH_IYYY)
+		year += (f->days >= dt_iso_week_start(year + 1, 1)) -
+			(f->days < dt_iso_week_start(year, 1));
 	year = shown_year(f, year);
 	if (t->kind == DCH_Y_YYY) {
 		struct dch_token padded = *t;
@@ -113,8 +122,8 @@ put_year(struct buf *b, const struct dch_token *t, const struct fields *f)
 		put_number(b, &padded, 3, year % 1000);
 		return;
 	}
-	put_number(
-	    b, t, t->width, t->width == 4 ? year : year % modulo[t->width]);
+	put_number(b, t, t->width + (f->interval && f->year < 0),
+	    t->width == 4 ? year : year % modulo[t->width]);
 }
 
 static void
@@ -400,6 +409,13 @@ BODY(interval_to_char)
 	f.min = (int)(us / DT_MIN % 60);
 	f.sec = (int)(us / DT_SEC % 60);
 	f.us = (int)(us % DT_SEC);
+	/* J and IYYY read the fields as a date, whose month 0 is a December.
+	 * PostgreSQL gives the two lowest months 30 and 31 days. */
+	f.days = dt_days(f.year - (f.month <= 0), (f.month + 11) % 12 + 1, 1) +
+		 f.day - 1;
+	if (f.month < -9)
+		f.days =
+		    dt_days(f.year - 1, 3, 1) + 30 * (f.month + 9) + f.day - 2;
 	f.yearday = (int)((int64_t)iv.months * 30 + iv.days);
 	return print(ctx, args[1].u.s, &f, out);
 }

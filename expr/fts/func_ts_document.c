@@ -166,7 +166,7 @@ BODY(lexize)
 		if (c.words.oid == args[0].u.i)
 			return lexemes_of(
 			    ctx->arena, c.words, args[1].u.s, out);
-	return ERR(ctx->arena, ERRCODE_INTERNAL_ERROR,
+	return ERR(ctx->arena, ERRCODE_UNDEFINED_OBJECT,
 	    "cache lookup failed for text search dictionary %u",
 	    (unsigned)args[0].u.i);
 }
@@ -225,7 +225,7 @@ check_parser(struct arena *a, struct val v)
 {
 	if (v.type == EX_OID)
 		return v.u.i == TS_PARSER_OID ? NULL
-					      : ERR(a, ERRCODE_INTERNAL_ERROR,
+					      : ERR(a, ERRCODE_UNDEFINED_OBJECT,
 						    "cache lookup failed for "
 						    "text search parser %u",
 						    (unsigned)v.u.i);

@@ -47,8 +47,8 @@ weight_of(const struct ex_ctx *ctx, struct val v, bool listed, unsigned *out)
 	if (listed)
 		return ERR(ctx->arena, ERRCODE_INVALID_PARAMETER_VALUE,
 		    "unrecognized weight: \"%c\"", c < 128 ? c : '?');
-	return ERR(
-	    ctx->arena, ERRCODE_INTERNAL_ERROR, "unrecognized weight: %d", c);
+	return ERR(ctx->arena, ERRCODE_INVALID_PARAMETER_VALUE,
+	    "unrecognized weight: %d", c);
 }
 
 BODY(length)

@@ -66,7 +66,7 @@ ex_ts_config(struct arena *a, int64_t oid, struct ts_config *out)
 
 	if (ex_ts_config_at(n, out) && out->oid == oid)
 		return NULL;
-	return ERR(a, ERRCODE_INTERNAL_ERROR,
+	return ERR(a, ERRCODE_UNDEFINED_OBJECT,
 	    "cache lookup failed for text search configuration %u",
 	    (unsigned)oid);
 }

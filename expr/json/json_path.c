@@ -103,12 +103,16 @@ ex_json_steps(struct arena *a, const struct val *values, uint32_t n)
 	for (uint32_t i = 0; i < n; i++) {
 		if (values[i].null)
 			continue;
-		if (val_has_bytes(values[i].type))
+		if (values[i].type == EX_TEXT) {
 			path.step[i] =
 			    values[i].u.s.len ? values[i].u.s : STR("");
-		else
-			path.step[i] = str_c(
-			    arena_printf(a, "%lld", (long long)values[i].u.i));
+		} else {
+			struct buf b;
+
+			buf_init(&b, a);
+			ex_out(&b, &ex_env_default, values[i]);
+			path.step[i] = str_c(buf_cstr(&b));
+		}
 	}
 	return path;
 }

@@ -177,7 +177,7 @@ BODY(acldefault)
 			    defaults[i].owner, owner);
 		return ex_array_make(ctx->arena, EX_ACLITEM, items, count, out);
 	}
-	return ERR(ctx->arena, ERRCODE_INTERNAL_ERROR,
+	return ERR(ctx->arena, ERRCODE_INVALID_PARAMETER_VALUE,
 	    "unrecognized objtype abbreviation: %c",
 	    isprint((unsigned char)kind) ? kind : '?');
 }

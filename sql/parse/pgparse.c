@@ -155,10 +155,14 @@ syntax_error(
 				      : 0;
 	const struct known_error *k = known_error(in->sql, pe->message, at);
 	const char *message = pe->message;
+	size_t valid;
 	struct err *e;
 
 	if (k && k->sqlstate == TOO_COMPLEX)
 		message = "stack depth limit exceeded";
+	/* The token at the end of a message may stop inside a character. */
+	if (!str_utf8(str_c(message), &valid))
+		message = arena_printf(a, "%.*s\"", (int)valid, message);
 	e = ERR(a, k ? k->sqlstate : SYNTAX_ERROR, "%s", message);
 	if (k && k->hint)
 		err_hint(e, "%s", k->hint);

@@ -58,7 +58,8 @@ struct ex_site;
 struct ex_collation {
 	uint32_t id;    /* see text/collation.h */
 	uint32_t rival; /* another implicit collation that conflicts with it */
-	int position;   /* of COLLATE, or of the rival */
+	uint32_t of_field; /* a language's collation inside a record */
+	int position;      /* of COLLATE, or of the rival */
 	bool is_explicit;
 };
 

@@ -1,7 +1,9 @@
 /* bytea, text encodings of bytes, digests. */
 #include <openssl/evp.h>
 
+#include "cluster/catalog.h"
 #include "expr/func_int.h"
+#include "expr/text/retired.h"
 #include "expr/text/text_int.h"
 
 /* Bytes start .. start + count - 1, counted from 1. */
@@ -255,6 +257,36 @@ BODY(encode)
 	return NULL;
 }
 
+/* As encode, but no newline follows the padding of base64. */
+BODY(encode_corrected)
+{
+	TRY(encode(ctx, args, n, out));
+	if (str_ieq(args[1].u.s, STR("base64")) && args[0].u.s.len % 3 &&
+	    out->u.s.p[out->u.s.len - 1] == '\n')
+		out->u.s.len--;
+	return NULL;
+}
+
+#define FN_ENCODE           1946
+#define FN_ENCODE_CORRECTED 1900101
+
+void
+ex_correct_call(const struct cl_catalog *catalog, struct expr *e)
+{
+	const struct cl_cluster *cluster;
+	const struct expr *format;
+
+	if (e->node != EX_CALL || e->u.func->id != FN_ENCODE || !catalog)
+		return;
+	cluster = cl_catalog_cluster(catalog);
+	if (!cluster || cluster->level < CL_LEVEL_SAFETY)
+		return;
+	format = e->args[1];
+	if (format->node != EX_CONST ||
+	    (!format->u.con.null && str_ieq(format->u.con.u.s, STR("base64"))))
+		e->u.func = ex_func(FN_ENCODE_CORRECTED);
+}
+
 static bool
 is_space(char c)
 {
@@ -445,7 +477,9 @@ static const struct ex_func funcs[] = {
     FN(2015, "btrim", bytea_btrim, BYT, BYT, BYT),
     FN(6195, "ltrim", bytea_ltrim, BYT, BYT, BYT),
     FN(6196, "rtrim", bytea_rtrim, BYT, BYT, BYT),
-    FN(1946, "encode", encode, EX_TEXT, BYT, EX_TEXT),
+    FN(FN_ENCODE, "encode", encode, EX_TEXT, BYT, EX_TEXT),
+    FN(FN_ENCODE_CORRECTED, "skaidb_encode", encode_corrected, EX_TEXT, BYT,
+	EX_TEXT),
     FN(1947, "decode", decode, BYT, EX_TEXT, EX_TEXT),
     FN(2311, "md5", md5, EX_TEXT, EX_TEXT),
     FN(2321, "md5", md5, EX_TEXT, BYT),

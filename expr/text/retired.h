@@ -12,4 +12,10 @@
  * The two can differ in their results. */
 const struct ex_func *ex_successor(const struct ex_func *f);
 
+struct cl_catalog;
+/* If e calls a function whose result was corrected at a feature level that the
+ * cluster has reached, makes it call the corrected one. The old id keeps its
+ * results, because indexes hold them. */
+void ex_correct_call(const struct cl_catalog *catalog, struct expr *e);
+
 #endif

@@ -5,6 +5,7 @@
  * makes the typed node out of its bound arguments. */
 #include "cluster/level.h"
 #include "expr/set.h"
+#include "expr/text/retired.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/trace.h"
@@ -481,7 +482,8 @@ run_top(struct sql_ectx *c, struct bstack *s, struct expr **out)
 		TRY(bind_array(c, f, out));
 	else
 		TRY(combine(f->e->kind)(c, f->e, f->args, f->n, out));
-	if (collation.id || collation.is_explicit)
+	ex_correct_call(c->b->env->catalog, *out);
+	if (collation.id || collation.is_explicit || collation.of_field)
 		*out = sql_with_collation(c->b, *out, collation);
 	TRY(check_level(c->b, f->e, *out));
 	sql_trace_expr(c->b, f->e, *out);

@@ -38,6 +38,8 @@ sql_make_record(struct sql_bind *b, uint32_t type, struct expr *const *args,
 	*out = sql_call_of(b,
 	    names && type == EX_RECORD ? EX_FN_NAMED_ROW : EX_FN_ROW, type,
 	    args, n, position);
+	if (type == EX_RECORD)
+		sql_note_field_collations(b, *out);
 	if (!names && type != EX_RECORD)
 		return NULL;
 	for (uint32_t i = 0; i < n; i++)

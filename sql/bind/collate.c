@@ -75,6 +75,9 @@ no_conflict(struct arena *a, struct ex_collation c)
 static struct err *
 merge(struct arena *a, struct ex_collation *into, struct ex_collation c)
 {
+	if (c.of_field)
+		into->of_field = c.of_field;
+	c.of_field = into->of_field;
 	if (into->is_explicit) {
 		if (c.is_explicit && c.id != into->id)
 			return mismatch(
@@ -120,9 +123,15 @@ sql_with_collation(struct sql_bind *b, struct expr *e, struct ex_collation c)
 {
 	const struct ex_collation *has = &e->collation;
 
-	if ((has->id == c.id && has->rival == c.rival &&
-		has->is_explicit == c.is_explicit) ||
-	    !ex_type_is_collatable(e->type))
+	if (ex_type_is_collatable(e->type))
+		c.of_field = 0;
+	else if (c.of_field &&
+		 (e->type == EX_RECORD || ex_type_elem(e->type) == EX_RECORD))
+		c = (struct ex_collation){.of_field = c.of_field};
+	else
+		return e;
+	if (has->id == c.id && has->rival == c.rival &&
+	    has->of_field == c.of_field && has->is_explicit == c.is_explicit)
 		return e;
 	e = arena_dup(b->arena, e, sizeof *e);
 	e->collation = c;
@@ -174,13 +183,12 @@ holds_records(uint32_t type)
 	return ex_type_is_record(type) || ex_type_is_record(ex_type_elem(type));
 }
 
-/* Types and row constructors whose fields have yet to be looked at. */
+/* Types whose fields have yet to be looked at. */
 struct field_search {
 	struct sql_bind *b;
 	struct map *seen;
 	uint32_t *types;
-	const struct expr **rows;
-	uint32_t n_types, types_cap, n_rows, rows_cap;
+	uint32_t n_types, types_cap;
 };
 
 static void
@@ -192,17 +200,6 @@ search_type(struct field_search *s, uint32_t type)
 	s->types = arena_more(
 	    s->b->arena, s->types, s->n_types, &s->types_cap, sizeof *s->types);
 	s->types[s->n_types++] = type;
-}
-
-static void
-search_value(struct field_search *s, const struct expr *e)
-{
-	search_type(s, e->type);
-	if (!sql_is_row(e))
-		return;
-	s->rows = arena_more(s->b->arena, s->rows, s->n_rows, &s->rows_cap,
-	    sizeof(const struct expr *));
-	s->rows[s->n_rows++] = e;
 }
 
 static uint32_t
@@ -225,16 +222,9 @@ field_collation(struct sql_bind *b, const struct expr *e)
 {
 	struct field_search s = {.b = b, .seen = map_new(b->arena)};
 
-	for (search_value(&s, e); s.n_rows;) {
-		const struct expr *row = s.rows[--s.n_rows];
-
-		for (uint32_t i = 0; i < row->n_args; i++) {
-			if (!ex_collation_orders_bytes(
-				row->args[i]->collation.id))
-				return row->args[i]->collation.id;
-			search_value(&s, row->args[i]);
-		}
-	}
+	if (e->collation.of_field)
+		return e->collation.of_field;
+	search_type(&s, e->type);
 	while (s.n_types) {
 		const struct cl_column *fields;
 		uint32_t n = fields_of(
@@ -250,6 +240,19 @@ field_collation(struct sql_bind *b, const struct expr *e)
 		}
 	}
 	return EX_COLLATION_DEFAULT;
+}
+
+void
+sql_note_field_collations(struct sql_bind *b, struct expr *row)
+{
+	for (uint32_t i = 0; i < row->n_args && !row->collation.of_field; i++) {
+		const struct expr *field = row->args[i];
+
+		if (holds_records(field->type))
+			row->collation.of_field = field_collation(b, field);
+		else if (!ex_collation_orders_bytes(field->collation.id))
+			row->collation.of_field = field->collation.id;
+	}
 }
 
 /* Records compare their fields by bytes, which would ignore a collation. */

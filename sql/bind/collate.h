@@ -46,4 +46,8 @@ struct err *sql_collate_aggregate(
     struct sql_bind *b, struct sql_agg_call *call, bool *keyed);
 struct expr *sql_collated_value(struct sql_bind *b, struct expr *key);
 
+/* Marks an anonymous record that has a field with a language's collation. The
+ * mark is derived like a collation, and such records cannot be ordered. */
+void sql_note_field_collations(struct sql_bind *b, struct expr *row);
+
 #endif

@@ -95,6 +95,7 @@ struct placing {
 	const struct cl_table *t;
 	const struct cl_index *index;
 	struct arena *arena;
+	const struct cl_catalog *catalog;
 };
 
 static struct err *
@@ -108,6 +109,7 @@ place_column(struct expr *e, void *arg, struct expr **out)
 	/* The tree was decoded for this comparison alone. */
 	if (e->node == EX_CALL) {
 		e->u.func = ex_successor(e->u.func);
+		ex_correct_call(p->catalog, e);
 		ex_json_renew_path(p->arena, e);
 	}
 	if (e->node != EX_COLUMN)
@@ -124,7 +126,7 @@ static struct err *
 placed(struct inferring *x, const struct cl_index *index, struct str tree,
     struct expr **out)
 {
-	struct placing p = {x->t, index, x->b->arena};
+	struct placing p = {x->t, index, x->b->arena, x->b->env->catalog};
 	struct sql_rewrite how = {.before = place_column, .arg = &p};
 
 	TRY(ex_decode(x->b->arena, tree, out));

@@ -17,6 +17,13 @@ select greatest(p, p) from cr_t order by id;
 select max(array[p]) from cr_t;
 select array_agg(id order by p) from cr_t;
 select rank() over (order by p) from cr_t order by id;
+select r from (select row(s, id) r from cr_t) q order by r;
+select r from (select q r from (select s from cr_t) q) w order by r;
+select id from cr_t order by array[row(s)];
+select unnest(array_agg(row(s))) from cr_t order by 1;
+select row('x'::text) union all select row(s) from cr_t order by 1;
+select id from cr_t order by (select coalesce(null, row(s)));
+select r from (select row(s collate "C") r from cr_t) q order by r;
 -- Equality, single fields and row comparisons work.
 select id from cr_t where p = (1, 'a')::cr;
 select count(distinct p) from cr_t;

@@ -32,3 +32,17 @@ select '{"b": {"z": [], "y": {"k": 1, "k": {"b": 1, "a": 2}}}, "\n": [{}, {"b": 
 select md5((repeat('{"b": 1, "a": ', 2000) || '0' || repeat('}', 2000))::jsonb::text);
 select o @> o - '77', o - '77' @> o, o @> '{"10": 10, "9": 8}'
   from (select jsonb_object_agg(i, i order by -i) o from generate_series(1, 20000) i) t;
+-- No newline follows the padding of base64
+select n, length(encode(repeat('x', n)::bytea, 'base64')) from generate_series(54, 58) n;
+create table encoded (id int primary key, b bytea);
+create unique index on encoded (encode(b, 'base64'));
+insert into encoded select i, repeat('x', 56)::bytea from generate_series(1, 2) i on conflict (encode(b, 'base64')) do nothing;
+select id from encoded where length(encode(b, 'base64')) = 76;
+create view encodings as select encode(b, 'base64') from encoded;
+select pg_get_viewdef('encodings'), pg_get_indexdef('encoded_encode_idx'::regclass);
+-- Signs and padding of patterns
+select p, array_agg(to_char(x, p) order by x)
+  from unnest('{.99,S.9,9V9S,9S99,99 xS,99 xPR,FM.99,FM99.90,FM9.9S,"9,999.9,9",x RN x,9.9RN,99.,099th}'::text[]) p,
+       unnest('{-12.5,-0.5,0,1,1234.567}'::numeric[]) x
+  group by p order by p;
+select to_char(i, 'J IYYY YY DD DDD MS') from unnest('{0,-10 mon -3 days -0.005 s,-100 years,14 mon}'::interval[]) i;

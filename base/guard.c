@@ -54,6 +54,7 @@ guard_run(const struct guard *g, struct err *(*fn)(void *arg), void *arg)
 	f.before.undo = guard_state.undo;
 	memcpy(f.before.depth, guard_state.depth, sizeof f.before.depth);
 	f.charged = 0;
+	f.error = NULL;
 	if (JUMP_SET(f.target) == 0) {
 		guard_state.top = &f;
 		f.error = fn(arg);
@@ -176,19 +177,35 @@ guard_charge(size_t bytes)
 
 /* Only the third tick proves that the fiber has run for a whole period. Code
  * that yields often enough by itself therefore never yields here. */
+bool
+guard_interrupted(void)
+{
+	struct guard_frame *f = guard_state.top;
+	unsigned now = atomic_load(&guard_ticks);
+
+	if (now == guard_state.tick)
+		return false;
+	if (f && f->error)
+		return true;
+	guard_state.tick = now;
+	guard_ticker_request();
+	if (++guard_state.ticks_seen < 3 || !f || !f->guard->check)
+		return false;
+	guard_state.top = NULL;
+	f->error = f->guard->check(f->guard->check_arg, f->guard->arena);
+	guard_state.top = f;
+	/* An old tick makes every later poll find the error. */
+	if (f->error)
+		guard_state.tick = now - 1;
+	return f->error != NULL;
+}
+
 void
 guard_poll_slow(void)
 {
-	struct guard_frame *f = guard_state.top;
-	struct err *e;
+	if (guard_interrupted()) {
+		struct guard_frame *f = guard_suspend();
 
-	guard_state.tick = atomic_load(&guard_ticks);
-	guard_ticker_request();
-	if (++guard_state.ticks_seen < 3 || !f || !f->guard->check)
-		return;
-	guard_state.top = NULL;
-	e = f->guard->check(f->guard->check_arg, f->guard->arena);
-	if (e)
-		guard_abandon(f, e);
-	guard_state.top = f;
+		guard_abandon(f, f->error);
+	}
 }

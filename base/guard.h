@@ -79,6 +79,11 @@ guard_poll(void)
 		guard_poll_slow();
 }
 
+/* A poll for code that cannot be left by a jump: a callback of a library, or a
+ * loop that holds a library's memory. Once it is true, that code ends early
+ * with any result. Its caller then calls guard_poll, which does not return. */
+bool guard_interrupted(void);
+
 /* A stable qsort that polls. */
 void guard_sort(void *items, size_t n, size_t size,
     int (*compare)(const void *x, const void *y));

@@ -1,8 +1,8 @@
 /* Ordered-set and hypothetical-set aggregates, and the entries of the window
  * functions. */
 #include <math.h>
-#include <stdlib.h>
 
+#include "base/guard.h"
 #include "expr/agg/agg_int.h"
 #include "expr/array/array.h"
 #include "expr/datetime/interval_int.h"
@@ -78,7 +78,7 @@ read_percentiles(
 	struct val previous = in->value; /* has no bytes if it is used */
 	uint64_t at = 0;
 
-	qsort(ps, n, sizeof *ps, by_row);
+	guard_sort(ps, n, sizeof *ps, by_row);
 	for (struct percentile *p = ps; p < ps + n; p++) {
 		for (; at < p->first + (p->weight > 0); at++) {
 			previous = in->value;

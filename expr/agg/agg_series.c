@@ -1,7 +1,6 @@
 #include "expr/agg/agg_series.h"
 
-#include <stdlib.h>
-
+#include "base/guard.h"
 #include "expr/agg/agg_int.h"
 #include "expr/datetime/datetime.h"
 
@@ -230,7 +229,7 @@ AGG_FINISH(runs_finish)
 	if (!s->n)
 		return NULL;
 	all = arena_dup(c->ex.arena, s->items, s->n * sizeof *all);
-	qsort(all, s->n, sizeof *all, compare_runs);
+	guard_sort(all, s->n, sizeof *all, compare_runs);
 	for (uint32_t i = 0; i < s->n;) {
 		struct run *r = &all[i++];
 

@@ -1,6 +1,7 @@
 /* Functions that compare arrays or search in them. */
 #include <stdlib.h>
 
+#include "base/guard.h"
 #include "expr/array/array_int.h"
 #include "expr/func_int.h"
 #include "expr/record/record.h"
@@ -100,7 +101,7 @@ contains(const struct ex_ctx *ctx, struct val haystack, struct val needles,
 	if (r.n > SCANS_MAX && in.n > SCANS_MAX) {
 		TRY(ex_room(ctx, in.n * sizeof *sorted / 8));
 		sorted = ex_array_values(ctx->arena, haystack, &n);
-		qsort(sorted, n, sizeof *sorted, by_value);
+		guard_sort(sorted, n, sizeof *sorted, by_value);
 	}
 	ex_set_bool(out, all);
 	while (out->u.b == all && ex_array_next(&r, &v))

@@ -3,6 +3,7 @@
  * The key is one byte string (cl_key_bytes) that holds the element type, the
  * keys of the elements, an end mark, the number of dimensions, their lengths
  * and their lower bounds.  That is the order in which arrays compare. */
+#include "base/guard.h"
 #include "expr/array/array_int.h"
 #include "expr/type_impl.h"
 
@@ -123,7 +124,7 @@ key_enc(struct buf *b, enum cl_tag tag, struct cl_key_order o, struct val v)
 	struct val x;
 
 	/* Not in b's arena: a sort may reuse b for millions of keys. */
-	buf_init(&body, arena_new(NULL, "key"));
+	buf_init(&body, guard_arena("key"));
 	ex_item_key_number(&body, family(r.elem));
 	while (ex_array_next(&r, &x))
 		ex_item_key_put(&body, x);

@@ -1,7 +1,7 @@
 /* Whether a query matches. Outside phrases an operand is only present or
  * absent. Inside one, each subtree yields the positions at which it matches. */
-#include <stdlib.h>
 
+#include "base/guard.h"
 #include "expr/fts/fts_int.h"
 
 void
@@ -176,7 +176,7 @@ find_in_vector(
 		}
 	}
 	if (n && to - from > 1)
-		qsort(at, n, sizeof *at, number_order);
+		guard_sort(at, n, sizeof *at, number_order);
 	for (uint32_t i = 0; i < n; i++)
 		if (!out->n || at[i] != at[out->n - 1])
 			at[out->n++] = at[i];

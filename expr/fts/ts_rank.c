@@ -3,6 +3,7 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "base/guard.h"
 #include "expr/array/array.h"
 #include "expr/fts/fts_int.h"
 
@@ -117,7 +118,7 @@ keep_operands(struct ts_query *q)
 	for (uint32_t i = 0; i < q->n; i++)
 		if (q->nodes[i].kind == TS_WORD)
 			q->nodes[n++] = q->nodes[i];
-	qsort(q->nodes, n, sizeof *q->nodes, operand_order);
+	guard_sort(q->nodes, n, sizeof *q->nodes, operand_order);
 	q->n = 0;
 	for (uint32_t i = 0; i < n; i++)
 		if (!q->n || !str_eq(q->nodes[i].word, q->nodes[q->n - 1].word))
@@ -315,7 +316,7 @@ find_words(struct ranking *r, struct covers *c)
 		TRY(ex_room(r->effort.ctx, n * sizeof *hits));
 	}
 	if (n)
-		qsort(hits, n, sizeof *hits, hit_order);
+		guard_sort(hits, n, sizeof *hits, hit_order);
 	c->words = hits;
 	c->operands = NEW_N(a, struct ts_occurrences, q->n + 1);
 	for (uint32_t i = 0; i < n; i++) {

@@ -1,7 +1,7 @@
 /* ts_rewrite: replaces a part of a query. Chains of AND and of OR are flattened
  * and their operands sorted, so that a part is found in any order. */
-#include <stdlib.h>
 
+#include "base/guard.h"
 #include "expr/fts/fts_int.h"
 
 #define DEPTH_MAX 400
@@ -64,7 +64,7 @@ static void
 sort_parts(struct tree *t)
 {
 	if (t->node.kind == TS_AND || t->node.kind == TS_OR)
-		qsort(t->parts, t->n, sizeof(struct tree *), part_order);
+		guard_sort(t->parts, t->n, sizeof(struct tree *), part_order);
 }
 
 /* The tree of the subtree that ends at node `root`. */

@@ -1,4 +1,5 @@
 /* The text forms of tsvector and tsquery, and the syntaxes of queries. */
+#include "base/guard.h"
 #include "expr/fts/fts_int.h"
 
 #define OPERATORS "!&|()<"
@@ -155,7 +156,7 @@ ex_ts_vector_in(struct arena *a, struct str text, struct str *out)
 void
 ex_ts_vector_out(struct buf *b, struct str bytes)
 {
-	struct arena *a = arena_new(NULL, "tsvector");
+	struct arena *a = guard_arena("tsvector");
 	struct ts_vector v = ex_ts_vector(a, bytes);
 
 	for (uint32_t i = 0; i < v.n; i++) {
@@ -524,7 +525,7 @@ put_operator(struct buf *b, const struct ts_node *node)
 void
 ex_ts_query_out(struct buf *b, const struct ts_query *q)
 {
-	struct arena *a = arena_new(NULL, "tsquery");
+	struct arena *a = guard_arena("tsquery");
 	struct visit {
 		uint32_t node;
 		enum { LEFT, RIGHT, DONE } next;

@@ -1,6 +1,6 @@
 #include "expr/fts/value.h"
 
-#include <stdlib.h>
+#include "base/guard.h"
 
 #define FORMAT      1
 #define PREFIX_FLAG 16u
@@ -297,7 +297,7 @@ ex_ts_finish(struct ts_builder *b, struct str *out)
 
 	for (uint32_t i = 0; i < b->n; i++)
 		v.lexemes[i] = b->words[i].lexeme;
-	qsort(v.lexemes, v.n, sizeof *v.lexemes, lexeme_order);
+	guard_sort(v.lexemes, v.n, sizeof *v.lexemes, lexeme_order);
 	TRY(ex_ts_check_size(b->arena, &v));
 	*out = ex_ts_vector_bytes(b->arena, &v);
 	return NULL;

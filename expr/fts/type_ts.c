@@ -3,6 +3,7 @@
  * A key holds one byte string: bytes that sort as PostgreSQL sorts the type,
  * then the value, then the value's length (4, big-endian). Comparison ignores
  * the weights and prefix marks of a query, so its key lacks them. */
+#include "base/guard.h"
 #include "expr/fts/fts_int.h"
 #include "expr/scalar/ordering.h"
 #include "expr/type_impl.h"
@@ -91,7 +92,7 @@ vector_recv(struct arena *a, struct str bytes, int32_t typmod, struct val *out)
 static void
 vector_send(struct buf *b, struct val value)
 {
-	struct arena *a = arena_new(NULL, "tsvector");
+	struct arena *a = guard_arena("tsvector");
 	struct ts_vector v = ex_ts_vector(a, value.u.s);
 
 	buf_be32(b, v.n);
@@ -141,7 +142,7 @@ query_in(struct arena *a, const struct ex_env *env, struct str text,
 static void
 query_out(struct buf *b, const struct ex_env *env, struct val v)
 {
-	struct arena *a = arena_new(NULL, "tsquery");
+	struct arena *a = guard_arena("tsquery");
 	struct ts_query q = ex_ts_query(a, v.u.s);
 
 	UNUSED(env);
@@ -197,7 +198,7 @@ query_recv(struct arena *a, struct str bytes, int32_t typmod, struct val *out)
 static void
 query_send(struct buf *b, struct val v)
 {
-	struct arena *a = arena_new(NULL, "tsquery");
+	struct arena *a = guard_arena("tsquery");
 	struct ts_query q = ex_ts_query(a, v.u.s);
 
 	buf_be32(b, q.n);
@@ -301,7 +302,7 @@ compare(struct val x, struct val y)
 
 	if (str_eq(x.u.s, y.u.s))
 		return 0;
-	a = arena_new(NULL, "text search comparison");
+	a = guard_arena("text search comparison");
 	order = str_cmp(key_bytes(a, x), key_bytes(a, y));
 	arena_free(a);
 	return order;
@@ -310,7 +311,7 @@ compare(struct val x, struct val y)
 static void
 key_enc(struct buf *b, enum cl_tag tag, struct cl_key_order o, struct val v)
 {
-	struct arena *a = arena_new(NULL, "text search key");
+	struct arena *a = guard_arena("text search key");
 
 	cl_key_bytes(b, tag, o, key_bytes(a, v));
 	arena_free(a);

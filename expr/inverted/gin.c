@@ -1,8 +1,8 @@
 #include "expr/inverted/gin.h"
 
-#include <stdlib.h>
 #include <xxhash.h>
 
+#include "base/guard.h"
 #include "expr/array/array.h"
 #include "expr/fts/terms.h"
 #include "expr/func.h"
@@ -62,7 +62,7 @@ distinct(const struct gathered *g)
 	struct ex_terms out = {.list = g->list};
 
 	if (g->n > 1)
-		qsort(g->list, g->n, sizeof *g->list, by_bytes);
+		guard_sort(g->list, g->n, sizeof *g->list, by_bytes);
 	for (uint32_t i = 0; i < g->n; i++)
 		if (!i || by_bytes(&out.list[out.n - 1], &g->list[i]) != 0)
 			out.list[out.n++] = g->list[i];

@@ -1,4 +1,5 @@
 /* Reading json and jsonb.  Both are text in memory, jsonb in canonical form. */
+#include "base/guard.h"
 #include "expr/array/array.h"
 #include "expr/array/syntax.h"
 #include "expr/func_int.h"
@@ -417,6 +418,7 @@ BODY(jsonb_pretty)
 		bool opens = !in_string && (c == '{' || c == '[');
 		bool closes = !in_string && (c == '}' || c == ']');
 
+		guard_poll();
 		if (c == '"')
 			in_string = !in_string;
 		if (closes)

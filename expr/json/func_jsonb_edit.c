@@ -1,5 +1,6 @@
 /* Changing jsonb. A change at a path replaces one stretch of the text, and
  * ex_json_result then makes the whole canonical again. */
+#include "base/guard.h"
 #include "expr/array/array.h"
 #include "expr/array/syntax.h"
 #include "expr/func_int.h"
@@ -160,8 +161,10 @@ put_nulls(const struct edit *e, struct buf *b, int64_t n)
 {
 	if (n > 0)
 		TRY(ex_room(e->ctx, b->len + (size_t)n * 6));
-	while (n-- > 0)
+	while (n-- > 0) {
+		guard_poll();
 		buf_str(b, STR("null,"));
+	}
 	return NULL;
 }
 
@@ -174,6 +177,7 @@ new_part(const struct edit *e, bool object, int64_t gap, struct buf *b)
 
 	buf_init(&closers, b->arena);
 	for (uint32_t i = e->level; i < e->path.n; i++) {
+		guard_poll();
 		if (i > e->level) {
 			object = !ex_json_subscript(e->path.step[i], &gap);
 			buf_u8(b, object ? '{' : '[');

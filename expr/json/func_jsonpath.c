@@ -1,4 +1,5 @@
 /* The type jsonpath, and the functions and operators that evaluate paths. */
+#include "base/guard.h"
 #include "expr/func_int.h"
 #include "expr/json/json_int.h"
 #include "expr/json/jsonpath.h"
@@ -23,7 +24,7 @@ path_in(struct arena *a, const struct ex_env *env, struct str text,
 static void
 path_out(struct buf *b, const struct ex_env *env, struct val v)
 {
-	struct arena *a = arena_new(NULL, "jsonpath");
+	struct arena *a = guard_arena("jsonpath");
 	struct jp_path path;
 
 	UNUSED(env);

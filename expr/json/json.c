@@ -1,5 +1,6 @@
 #include "expr/json/json_int.h"
 
+#include "base/guard.h"
 #include "expr/json/json_lex.h"
 #include "expr/text/text_int.h"
 
@@ -55,6 +56,7 @@ static size_t
 string_len(struct str s)
 {
 	for (size_t i = 1; i < s.len; i++) {
+		guard_poll();
 		if (s.p[i] == '"')
 			return i + 1;
 		if (s.p[i] == '\\')
@@ -74,6 +76,7 @@ value_len(struct str s)
 		char c = s.p[i];
 		size_t len = 1;
 
+		guard_poll();
 		if (c == '"') {
 			len = string_len(str_skip(s, i));
 			if (!len)
@@ -213,6 +216,7 @@ json_unquote(struct arena *a, struct str raw, struct str *out)
 	while (s.len) {
 		size_t len = 1;
 
+		guard_poll();
 		if (s.p[0] != '\\') {
 			buf_u8(&b, (uint8_t)s.p[0]);
 		} else {

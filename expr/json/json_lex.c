@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <stdio.h>
 
+#include "base/guard.h"
 #include "expr/text/text_int.h"
 
 static struct err *
@@ -242,6 +243,7 @@ lex_string(struct js_lex *l)
 		unsigned char c = (unsigned char)here(l);
 		char hex[8];
 
+		guard_poll();
 		if (c < 0x20) {
 			snprintf(hex, sizeof(hex), "0x%02x", (unsigned)c);
 			return bad(l,
@@ -280,6 +282,7 @@ next(struct js_lex *l)
 	struct err *e = NULL;
 	char c;
 
+	guard_poll();
 	while (more(l) && strchr(" \t\n\r", here(l)) && here(l))
 		l->at++;
 	l->token = str_of(l->text.p + l->at, 0);
@@ -459,6 +462,7 @@ js_quote(struct buf *b, struct str s)
 		uint8_t c = (uint8_t)s.p[i];
 		const char *at;
 
+		guard_poll();
 		if (c >= 0x20 && c != '"' && c != '\\')
 			continue;
 		buf_put(b, s.p + done, i - done);

@@ -1,4 +1,5 @@
 /* Paths into a document: arrays of text, or the text form of one. */
+#include "base/guard.h"
 #include "expr/array/array.h"
 #include "expr/json/json_int.h"
 
@@ -63,6 +64,7 @@ json_path_parse(struct arena *a, struct str text, struct json_path *path)
 	for (;;) {
 		struct str *step = &path->step[path->n];
 
+		guard_poll();
 		if (path->n == cap || !path_step(a, &s, step))
 			return bad_array(a, text);
 		path->n++;
@@ -101,6 +103,7 @@ ex_json_steps(struct arena *a, const struct val *values, uint32_t n)
 	struct json_path path = {NEW_N(a, struct str, n), n};
 
 	for (uint32_t i = 0; i < n; i++) {
+		guard_poll();
 		if (values[i].null)
 			continue;
 		if (values[i].type == EX_TEXT) {

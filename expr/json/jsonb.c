@@ -6,8 +6,7 @@
  * each byte is copied twice, however deep the nesting is. */
 #include "expr/json/jsonb.h"
 
-#include <stdlib.h>
-
+#include "base/guard.h"
 #include "expr/func_define.h"
 #include "expr/json/json_lex.h"
 #include "expr/numeric/numeric.h"
@@ -152,12 +151,14 @@ link_members(struct builder *b, struct member *m, uint32_t n)
 	bool sorted = true;
 
 	for (uint32_t i = 0; i < n; i++) {
+		guard_poll();
 		m[i].last = (i + 1 < n ? m[i + 1].first : tail) - 1;
 		sorted = sorted && (!i || by_key(&m[i - 1], &m[i]) < 0);
 	}
 	if (!sorted)
-		qsort(m, n, sizeof *m, by_key);
+		guard_sort(m, n, sizeof *m, by_key);
 	for (uint32_t i = 0; i < n; i++) {
+		guard_poll();
 		if (i + 1 < n && str_eq(m[i].key, m[i + 1].key))
 			continue;
 		b->pieces[at].next = m[i].first;
@@ -188,6 +189,7 @@ gather(const struct builder *b, char *to)
 	size_t len = 0;
 
 	for (struct piece p = b->pieces[0];; p = b->pieces[p.next]) {
+		guard_poll();
 		if (to)
 			memcpy(to + len, b->draft.p + p.from, p.to - p.from);
 		len += p.to - p.from;

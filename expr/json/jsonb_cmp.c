@@ -5,6 +5,7 @@
  * top counts as an array of one, just below real arrays of one. */
 #include <ctype.h>
 
+#include "base/guard.h"
 #include "expr/json/json_lex.h"
 #include "expr/json/jsonb.h"
 #include "expr/numeric/numeric.h"
@@ -87,6 +88,7 @@ count_members(struct str s)
 	do {
 		char c = s.p[n];
 
+		guard_poll();
 		if (c == '"') {
 			n += string_len(str_skip(s, n));
 			continue;
@@ -110,6 +112,7 @@ string_byte(struct str *s)
 	const char *at;
 	int v = 0;
 
+	guard_poll();
 	if (s->p[0] == '"')
 		return -1;
 	if (s->p[0] != '\\') {
@@ -234,6 +237,7 @@ jsonb_cmp(struct str x, struct str y)
 	for (;;) {
 		int r;
 
+		guard_poll();
 		skip_marks(&x);
 		skip_marks(&y);
 		if (!x.len || !y.len)
@@ -299,6 +303,7 @@ jsonb_to_key(struct buf *b, struct str x)
 		enum rank rank;
 		size_t n = 1;
 
+		guard_poll();
 		skip_marks(&x);
 		if (!x.len)
 			break;
@@ -445,6 +450,7 @@ jsonb_of_key(struct arena *a, struct str key, struct str *out)
 	do {
 		uint8_t rank = cur_u8(&u.c);
 
+		guard_poll();
 		if (!cur_ok(&u.c) ||
 		    !(is_container((enum rank)rank)
 			    ? get_open(&u, rank)

@@ -7,6 +7,7 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "base/guard.h"
 #include "expr/numeric/numeric_int.h"
 
 #define SIG_DIGITS_MIN 16
@@ -95,7 +96,8 @@ of_fixed(struct num *n, const mpz_t v, unsigned long prec, int scale)
 	n->scale = scale;
 }
 
-/* sum = 2 * atanh(y) for |y| well below 1, fixed point. */
+/* sum = 2 * atanh(y) for |y| well below 1, fixed point. It can take seconds and
+ * be interrupted, so its users poll once they have freed their numbers. */
 static void
 fixed_atanh2(mpz_t sum, const mpz_t y, unsigned long prec)
 {
@@ -106,7 +108,8 @@ fixed_atanh2(mpz_t sum, const mpz_t y, unsigned long prec)
 	mpz_set(sum, y);
 	mpz_mul(sq, y, y);
 	mpz_fdiv_q_2exp(sq, sq, prec);
-	for (unsigned long k = 3; mpz_sgn(term); k += 2) {
+	for (unsigned long k = 3; mpz_sgn(term) && !guard_interrupted();
+	     k += 2) {
 		mpz_mul(term, term, sq);
 		mpz_tdiv_q_2exp(term, term, prec);
 		mpz_tdiv_q_ui(part, term, k);
@@ -301,6 +304,15 @@ check_log(struct arena *a, struct str x)
 		 : "cannot take logarithm of zero");
 }
 
+static struct err *
+store_logarithm(struct arena *a, struct num *n, struct str *out)
+{
+	struct err *e = num_store(a, n, out);
+
+	guard_poll();
+	return e;
+}
+
 struct err *
 num_ln(struct arena *a, struct str x, struct str *out)
 {
@@ -320,7 +332,7 @@ num_ln(struct arena *a, struct str x, struct str *out)
 	fixed_ln(v, &n, prec);
 	of_fixed(&n, v, prec, scale);
 	mpz_clear(v);
-	return num_store(a, &n, out);
+	return store_logarithm(a, &n, out);
 }
 
 static struct err *
@@ -376,7 +388,7 @@ num_log(struct arena *a, struct str base, struct str x, struct str *out)
 		num_fini(&n);
 		return ERR(a, ERRCODE_DIVISION_BY_ZERO, "division by zero");
 	}
-	return num_store(a, &n, out);
+	return store_logarithm(a, &n, out);
 }
 
 /* ---- power ---- */
@@ -704,6 +716,7 @@ num_power(struct arena *a, struct str x, struct str y, struct str *out)
 	}
 	num_fini(&p);
 	num_fini(&q);
+	guard_poll();
 	return e;
 }
 

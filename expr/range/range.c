@@ -1,8 +1,7 @@
 /* Building, reading and checking the values of ranges and multiranges. */
 #include "expr/range/range.h"
 
-#include <stdlib.h>
-
+#include "base/guard.h"
 #include "expr/array/item.h"
 #include "expr/datetime/datetime.h"
 
@@ -200,7 +199,7 @@ ex_spans_merge(struct ex_spans *s)
 
 	if (s->n < 2)
 		return;
-	qsort(s->p, s->n, sizeof *s->p, by_lower_bound);
+	guard_sort(s->p, s->n, sizeof *s->p, by_lower_bound);
 	for (uint32_t i = 1; i < s->n; i++) {
 		if (ex_bound_cmp(&s->p[last].upper, &s->p[i].lower) < 0)
 			s->p[++last] = s->p[i];

@@ -3,6 +3,7 @@
  * The key is one byte string (cl_key_bytes) that holds the type and the key of
  * each field.  Records whose fields differ in type sort by those types, where
  * PostgreSQL raises an error. */
+#include "base/guard.h"
 #include "expr/expr_int.h"
 #include "expr/record/record_int.h"
 #include "expr/type_impl.h"
@@ -100,7 +101,7 @@ key_enc(struct buf *b, enum cl_tag tag, struct cl_key_order o, struct val v)
 	struct val x;
 
 	/* Not in b's arena: a sort may reuse b for millions of keys. */
-	buf_init(&body, arena_new(NULL, "key"));
+	buf_init(&body, guard_arena("key"));
 	while (ex_record_next(&r, &x)) {
 		ex_item_key_number(&body, x.type);
 		ex_item_key_put(&body, x);

@@ -1,4 +1,5 @@
 /* Functions, operators and casts of bit strings. */
+#include "base/guard.h"
 #include "expr/scalar/bits.h"
 #include "expr/scalar/ordering.h"
 
@@ -149,9 +150,11 @@ BODY(position)
 	for (size_t at = 0; len && at + want <= len; at++) {
 		size_t i = 0;
 
-		while (
-		    i < want && ex_bits_get(x, at + i) == ex_bits_get(part, i))
+		while (i < want &&
+		       ex_bits_get(x, at + i) == ex_bits_get(part, i)) {
+			guard_poll();
 			i++;
+		}
 		if (i == want) {
 			ex_set_int(out, (int64_t)at + 1);
 			break;

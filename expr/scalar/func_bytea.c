@@ -1,8 +1,10 @@
 /* bytea, text encodings of bytes, digests. */
 #include <openssl/evp.h>
 
+#include "base/guard.h"
 #include "cluster/catalog.h"
 #include "expr/func_int.h"
+#include "expr/scalar/crypto.h"
 #include "expr/text/retired.h"
 #include "expr/text/text_int.h"
 
@@ -127,8 +129,10 @@ BODY(bit_count)
 
 	UNUSED(ctx);
 	UNUSED(n);
-	for (size_t i = 0; i < args[0].u.s.len; i++)
+	for (size_t i = 0; i < args[0].u.s.len; i++) {
+		guard_poll();
 		bits += __builtin_popcount((uint8_t)args[0].u.s.p[i]);
+	}
 	ex_set_int(out, bits);
 	return NULL;
 }
@@ -181,6 +185,7 @@ static void
 put_hex(struct buf *b, struct str s)
 {
 	for (size_t i = 0; i < s.len; i++) {
+		guard_poll();
 		buf_u8(b, (uint8_t)hex_digits[(uint8_t)s.p[i] >> 4]);
 		buf_u8(b, (uint8_t)hex_digits[s.p[i] & 15]);
 	}
@@ -197,6 +202,7 @@ put_base64(struct buf *b, struct str s)
 		uint32_t v = (uint32_t)(uint8_t)s.p[i] << 16;
 		size_t left = s.len - i;
 
+		guard_poll();
 		if (left > 1)
 			v |= (uint32_t)(uint8_t)s.p[i + 1] << 8;
 		if (left > 2)
@@ -221,6 +227,7 @@ put_escape(struct buf *b, struct str s)
 	for (size_t i = 0; i < s.len; i++) {
 		uint8_t c = (uint8_t)s.p[i];
 
+		guard_poll();
 		if (c == 0 || c >= 0x80)
 			buf_printf(b, "\\%03o", c);
 		else if (c == '\\')
@@ -301,6 +308,7 @@ get_hex(const struct ex_ctx *ctx, struct str s, struct buf *b)
 	for (size_t i = 0; i < s.len; i++) {
 		int v = str_hex_digit(s.p[i]);
 
+		guard_poll();
 		if (high < 0 && is_space(s.p[i]))
 			continue;
 		if (v < 0)
@@ -339,6 +347,7 @@ get_base64(const struct ex_ctx *ctx, struct str s, struct buf *b)
 		char c = s.p[i];
 		const char *at = c ? strchr(base64_digits, c) : NULL;
 
+		guard_poll();
 		if (is_space(c))
 			continue;
 		if (c == '=' && bytes == 3) {
@@ -378,6 +387,7 @@ get_escape(const struct ex_ctx *ctx, struct str s, struct buf *b)
 	while (s.len) {
 		size_t len = 1;
 
+		guard_poll();
 		if (s.p[0] != '\\') {
 			buf_u8(b, (uint8_t)s.p[0]);
 		} else if (is_octal(s)) {
@@ -420,27 +430,13 @@ BODY(decode)
 
 /* ---- digests ---- */
 
-static struct err *
-digest(
-    const struct ex_ctx *ctx, const EVP_MD *md, struct str s, struct str *out)
-{
-	unsigned char *p = arena_alloc(ctx->arena, EVP_MAX_MD_SIZE);
-	unsigned len = 0;
-
-	if (EVP_Digest(s.len ? s.p : "", s.len, p, &len, md, NULL) != 1)
-		return ERR(ctx->arena, ERRCODE_INTERNAL_ERROR,
-		    "could not compute %s hash", EVP_MD_get0_name(md));
-	*out = str_of(p, len);
-	return NULL;
-}
-
 BODY(md5)
 {
 	struct str d;
 	struct buf b;
 
 	UNUSED(n);
-	TRY(digest(ctx, EVP_md5(), args[0].u.s, &d));
+	TRY(ex_digest(ctx->arena, EVP_md5(), STR(""), args[0].u.s, &d));
 	buf_init(&b, ctx->arena);
 	put_hex(&b, d);
 	ex_set_str(out, buf_view(&b));
@@ -452,7 +448,8 @@ BODY(md5)
 	{                                                                      \
 		UNUSED(n);                                                     \
 		out->null = false;                                             \
-		return digest(ctx, md(), args[0].u.s, &out->u.s);              \
+		return ex_digest(                                              \
+		    ctx->arena, md(), STR(""), args[0].u.s, &out->u.s);        \
 	}
 DIGEST(sha224, EVP_sha224)
 DIGEST(sha256, EVP_sha256)

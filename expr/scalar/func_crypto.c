@@ -2,11 +2,12 @@
  * with that of the extension; sql/bind/extension.h decides where they are
  * visible. */
 #include <openssl/evp.h>
-#include <openssl/hmac.h>
 
+#include "base/guard.h"
 #include "expr/func_int.h"
 #include "expr/scalar/crypto.h"
 
+#define DIGEST_PIECE     (1u << 18)
 #define UUID_BYTES       16
 #define RANDOM_BYTES_MAX 1024
 /* From 1582-10-15, where UUID timestamps start, to 2000-01-01. */
@@ -23,17 +24,29 @@ random_bytes(const struct ex_ctx *ctx, size_t n, uint8_t **out)
 	return NULL;
 }
 
-static struct err *
-hash_failed(const struct ex_ctx *ctx, const EVP_MD *md)
+struct err *
+ex_digest(struct arena *a, const EVP_MD *md, struct str prefix, struct str data,
+    struct str *out)
 {
-	return ERR(ctx->arena, ERRCODE_INTERNAL_ERROR,
-	    "could not compute %s hash", EVP_MD_get0_name(md));
-}
+	unsigned char *p = arena_alloc(a, EVP_MAX_MD_SIZE);
+	EVP_MD_CTX *c = EVP_MD_CTX_new();
+	bool ok = c && EVP_DigestInit_ex(c, md, NULL) &&
+		  EVP_DigestUpdate(c, prefix.p, prefix.len);
+	unsigned len = 0;
 
-static const void *
-bytes_of(struct str s)
-{
-	return s.len ? s.p : "";
+	while (ok && data.len && !guard_interrupted()) {
+		size_t n = data.len < DIGEST_PIECE ? data.len : DIGEST_PIECE;
+
+		ok = EVP_DigestUpdate(c, data.p, n);
+		data = str_skip(data, n);
+	}
+	ok = ok && EVP_DigestFinal_ex(c, p, &len);
+	EVP_MD_CTX_free(c);
+	guard_poll();
+	*out = str_of(p, len);
+	return ok ? NULL
+		  : ERR(a, ERRCODE_INTERNAL_ERROR, "could not compute %s hash",
+			EVP_MD_get0_name(md));
 }
 
 /* ---- pgcrypto ---- */
@@ -70,33 +83,43 @@ find_hash(const struct ex_ctx *ctx, struct str name, const EVP_MD **out)
 
 BODY(digest)
 {
-	unsigned char *p = arena_alloc(ctx->arena, EVP_MAX_MD_SIZE);
-	struct str data = args[0].u.s;
 	const EVP_MD *md;
-	unsigned len = 0;
 
 	UNUSED(n);
 	TRY(find_hash(ctx, args[1].u.s, &md));
-	if (EVP_Digest(bytes_of(data), data.len, p, &len, md, NULL) != 1)
-		return hash_failed(ctx, md);
-	ex_set_str(out, str_of(p, len));
-	return NULL;
+	out->null = false;
+	return ex_digest(ctx->arena, md, STR(""), args[0].u.s, &out->u.s);
 }
 
+static struct str
+padded_key(struct arena *a, struct str key, size_t block, char pad)
+{
+	char *p = arena_alloc_raw(a, block);
+
+	for (size_t i = 0; i < block; i++)
+		p[i] = (char)(i < key.len ? key.p[i] ^ pad : pad);
+	return str_of(p, block);
+}
+
+/* RFC 2104 on top of ex_digest, because both the key and the data may be long.
+ */
 BODY(hmac)
 {
-	unsigned char *p = arena_alloc(ctx->arena, EVP_MAX_MD_SIZE);
-	struct str data = args[0].u.s, key = args[1].u.s;
+	struct str key = args[1].u.s, inner;
+	struct arena *a = ctx->arena;
 	const EVP_MD *md;
-	unsigned len = 0;
+	size_t block;
 
 	UNUSED(n);
 	TRY(find_hash(ctx, args[2].u.s, &md));
-	if (key.len > INT32_MAX || !HMAC(md, bytes_of(key), (int)key.len,
-				       bytes_of(data), data.len, p, &len))
-		return hash_failed(ctx, md);
-	ex_set_str(out, str_of(p, len));
-	return NULL;
+	block = (size_t)EVP_MD_get_block_size(md);
+	if (key.len > block)
+		TRY(ex_digest(a, md, STR(""), key, &key));
+	TRY(ex_digest(
+	    a, md, padded_key(a, key, block, 0x36), args[0].u.s, &inner));
+	out->null = false;
+	return ex_digest(
+	    a, md, padded_key(a, key, block, 0x5c), inner, &out->u.s);
 }
 
 BODY(gen_random_bytes)
@@ -164,15 +187,10 @@ static struct err *
 uuid_named(const struct ex_ctx *ctx, const struct val *args, const EVP_MD *md,
     unsigned version, struct val *out)
 {
-	uint8_t *p = arena_alloc(ctx->arena, EVP_MAX_MD_SIZE);
-	struct buf b;
+	struct str hash;
 
-	buf_init(&b, ctx->arena);
-	buf_str(&b, args[0].u.s);
-	buf_str(&b, args[1].u.s);
-	if (EVP_Digest(b.p, b.len, p, NULL, md, NULL) != 1)
-		return hash_failed(ctx, md);
-	set_uuid(out, p, version);
+	TRY(ex_digest(ctx->arena, md, args[0].u.s, args[1].u.s, &hash));
+	set_uuid(out, arena_dup(ctx->arena, hash.p, UUID_BYTES), version);
 	return NULL;
 }
 

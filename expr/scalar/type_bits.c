@@ -1,4 +1,5 @@
 /* The text, wire, row and key forms of bit and bit varying. */
+#include "base/guard.h"
 #include "expr/scalar/bits.h"
 #include "expr/scalar/readers.h"
 
@@ -17,8 +18,10 @@ void
 ex_bits_copy(uint8_t *bytes, size_t to, struct str x, size_t from, size_t n)
 {
 	ASSERT(!n || from + n <= ex_bits_length(x));
-	for (size_t i = 0; i < n; i++)
+	for (size_t i = 0; i < n; i++) {
+		guard_poll();
 		ex_bits_put(bytes, to + i, ex_bits_get(x, from + i));
+	}
 }
 
 struct err *
@@ -112,6 +115,7 @@ read_text(struct arena *a, uint32_t type, struct str text, struct val *out)
 	for (size_t i = 0; i < digits.len; i++) {
 		int digit = str_hex_digit(digits.p[i]);
 
+		guard_poll();
 		if (digit < 0 || digit >> width)
 			return bad_digit(a, str_skip(digits, i), width == 4);
 		p[i * width / 8] |=
@@ -127,8 +131,10 @@ bits_out(struct buf *b, const struct ex_env *env, struct val v)
 	size_t n = ex_bits_length(v.u.s);
 
 	(void)env;
-	for (size_t i = 0; i < n; i++)
+	for (size_t i = 0; i < n; i++) {
+		guard_poll();
 		buf_u8(b, ex_bits_get(v.u.s, i) ? '1' : '0');
+	}
 }
 
 static struct err *
@@ -181,6 +187,7 @@ bits_key_enc(
 	for (size_t i = 0; i < size; i++) {
 		size_t byte = (uint8_t)v.u.s.p[1 + i / 2];
 
+		guard_poll();
 		key[i] = (uint8_t)((byte << i % 2 * 4 & 0xf0) |
 				   (n - i * 4 < 4 ? n % 4 : 4));
 	}
@@ -212,6 +219,7 @@ bits_key_dec(
 		return false;
 	p = ex_bits_new(a, key.len * 4 + last - 4, &v->u.s);
 	for (size_t i = 0; i < key.len; i++) {
+		guard_poll();
 		if (i + 1 < key.len && (key.p[i] & 0x0f) != 4)
 			return false;
 		p[i / 2] |= (uint8_t)((key.p[i] & 0xf0) >> i % 2 * 4);

@@ -1,3 +1,4 @@
+#include "base/guard.h"
 #include "expr/type_impl.h"
 
 static struct err *
@@ -18,6 +19,7 @@ hex_in(struct arena *a, struct str t, struct buf *b)
 	while (t.len) {
 		int hi, lo;
 
+		guard_poll();
 		if (t.p[0] == ' ' || t.p[0] == '\n' || t.p[0] == '\t' ||
 		    t.p[0] == '\r') {
 			t = str_skip(t, 1);
@@ -56,6 +58,7 @@ escape_in(struct arena *a, struct str t, struct buf *b)
 	uint8_t c;
 
 	while (t.len) {
+		guard_poll();
 		if (t.p[0] != '\\') {
 			buf_u8(b, (uint8_t)t.p[0]);
 			t = str_skip(t, 1);
@@ -103,6 +106,7 @@ bytea_out(struct buf *b, const struct ex_env *env, struct val v)
 		*p++ = '\\';
 		*p++ = 'x';
 		for (size_t i = 0; i < s.len; i++) {
+			guard_poll();
 			*p++ = digits[(uint8_t)s.p[i] >> 4];
 			*p++ = digits[s.p[i] & 15];
 		}
@@ -112,6 +116,7 @@ bytea_out(struct buf *b, const struct ex_env *env, struct val v)
 	for (size_t i = 0; i < s.len; i++) {
 		uint8_t c = (uint8_t)s.p[i];
 
+		guard_poll();
 		if (c == '\\')
 			buf_str(b, STR("\\\\"));
 		else if (c < 0x20 || c > 0x7e)

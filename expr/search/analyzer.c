@@ -8,6 +8,7 @@
 #include <unicode/utf16.h>
 #include <unicode/utf8.h>
 
+#include "base/guard.h"
 #include "expr/fts/stem.h"
 
 /* Longer words are only put in lower case, as far as they are ASCII. */
@@ -88,7 +89,12 @@ emit(struct analysis *x, struct str term, size_t start, size_t end)
 	if (x->language && term.len && term.len <= WORD_MAX) {
 		struct str stem = ex_stem(x->language, term, &stop);
 
-		t.term = stem.len ? stem : term;
+		/* The callback may poll, and the stem is in the thread's cache.
+		 */
+		if (stem.len && stem.p != term.p)
+			t.term = str_of(memcpy(buf_reserve(&x->word, stem.len),
+					    stem.p, stem.len),
+			    stem.len);
 	}
 	if (!stop && term.len)
 		x->fn(&t, x->arg);
@@ -278,6 +284,7 @@ is_word(struct str s)
 	for (size_t at = 0; at < s.len;) {
 		UChar32 c = next_char(s, &at);
 
+		guard_poll();
 		if (u_isUAlphabetic(c) || u_isdigit(c))
 			return true;
 	}
@@ -299,6 +306,7 @@ divide_by_icu(struct analysis *x, size_t start, size_t end)
 		int32_t next = ubrk_next(x->breaks);
 		size_t to = next == UBRK_DONE ? end : start + (size_t)next;
 
+		guard_poll();
 		if (is_word(str_of(x->text.p + from, to - from)))
 			(to - from > WORD_MAX ? emit_lowered : emit_normalized)(
 			    x, from, to);
@@ -336,6 +344,7 @@ divide_ascii(struct analysis *x, size_t start, size_t end)
 	for (size_t at = start; at < end; start = ++at) {
 		bool word = false;
 
+		guard_poll();
 		for (; at < end; at++) {
 			if (is_letter(p[at]) || is_digit(p[at]))
 				word = true;
@@ -367,6 +376,7 @@ split_words(struct analysis *x, bool by_icu)
 		size_t start = at;
 		unsigned bits = 0;
 
+		guard_poll();
 		while (at < x->text.len && !separates(x->text.p[at]))
 			bits |= (uint8_t)x->text.p[at++];
 		if (at > start && (by_icu || bits & 0x80))
@@ -383,12 +393,25 @@ split_at_spaces(struct analysis *x)
 		size_t start = at, end = at;
 
 		while (at < x->text.len &&
-		       !u_isUWhiteSpace(next_char(x->text, &at)))
+		       !u_isUWhiteSpace(next_char(x->text, &at))) {
+			guard_poll();
 			end = at;
+		}
 		if (end > start)
 			emit(x, str_of(x->text.p + start, end - start), start,
 			    end);
 	}
+}
+
+static void
+close_icu(void *arg)
+{
+	struct analysis *x = arg;
+
+	if (x->breaks)
+		ubrk_close(x->breaks);
+	if (x->piece)
+		utext_close(x->piece);
 }
 
 static struct err *
@@ -397,8 +420,10 @@ run(struct arena *a, struct analysis *x, const struct ex_analyzer *an,
 {
 	size_t kind = (size_t)(an - analyzers);
 	struct str text = x->text;
+	struct guard_undo undo;
 
 	ASSERT(text.len <= INT32_MAX);
+	guard_undo_push(&undo, close_icu, x);
 	buf_init(&x->word, a);
 	x->folds_accents = kind == FOLDING;
 	if (kind >= FIRST_LANGUAGE && how != EX_ANALYZE_WORDS)
@@ -415,10 +440,8 @@ run(struct arena *a, struct analysis *x, const struct ex_analyzer *an,
 	} else {
 		split_words(x, how == EX_ANALYZE_BY_ICU);
 	}
-	if (x->breaks)
-		ubrk_close(x->breaks);
-	if (x->piece)
-		utext_close(x->piece);
+	guard_undo_pop(&undo);
+	close_icu(x);
 	if (U_SUCCESS(x->status))
 		return NULL;
 	return ERR(a, ERRCODE_INTERNAL_ERROR,

@@ -1,4 +1,5 @@
 /* The compiled form of a query as bytes; search.h gives the format. */
+#include "base/guard.h"
 #include "expr/func.h"
 #include "expr/search/analyzer.h"
 #include "expr/search/search.h"
@@ -64,7 +65,7 @@ ex_search_encode(struct arena *a, const struct ex_search *s)
 bool
 ex_search_same(const struct ex_search *x, const struct ex_search *y)
 {
-	struct arena *a = arena_new(NULL, "search query");
+	struct arena *a = guard_arena("search query");
 	struct buf bx, by;
 	bool same;
 

@@ -1,6 +1,6 @@
 /* highlight(): which words are marked, and which passage is shown. */
-#include <stdlib.h>
 
+#include "base/guard.h"
 #include "expr/func_define.h"
 #include "expr/search/search_row.h"
 
@@ -88,7 +88,7 @@ order_marks(struct ex_marks *m)
 	uint32_t n = 0;
 
 	if (m->n > 1)
-		qsort(m->list, m->n, sizeof *m->list, by_start);
+		guard_sort(m->list, m->n, sizeof *m->list, by_start);
 	for (uint32_t i = 0; i < m->n; i++)
 		if (!n || m->list[i].start >= m->list[n - 1].end)
 			m->list[n++] = m->list[i];

@@ -1,6 +1,6 @@
 /* What a search index holds of a value, and what a query asks of the index. */
-#include <stdlib.h>
 
+#include "base/guard.h"
 #include "base/map.h"
 #include "expr/search/analyzer.h"
 #include "expr/search/search.h"
@@ -94,7 +94,7 @@ ex_search_terms(
 		return NULL;
 	TRY(ex_analyze(a, an, EX_ANALYZE_TERMS, v.u.s, count_token, &c));
 	if (out->n > 1)
-		qsort(out->list, out->n, sizeof *out->list, by_bytes);
+		guard_sort(out->list, out->n, sizeof *out->list, by_bytes);
 	return NULL;
 }
 

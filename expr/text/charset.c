@@ -2,6 +2,8 @@
 
 #include <unicode/ucnv.h>
 
+#include "base/guard.h"
+
 #define CHAR_BYTES_MAX 4
 
 #define BYTE(name, id, converter, aliases)                                     \
@@ -290,6 +292,7 @@ convert_chars(struct conversion *cv, struct str *in)
 		size_t n = ascii_prefix(*in);
 		struct str one;
 
+		guard_poll();
 		buf_put(&cv->out, in->p, n);
 		*in = str_skip(*in, n);
 		if (!in->len)
@@ -318,11 +321,18 @@ convert_chars(struct conversion *cv, struct str *in)
 	}
 }
 
+static void
+close_converter(void *icu)
+{
+	ucnv_close(icu);
+}
+
 static struct err *
 convert(struct conversion *cv, struct str *in, struct str *out)
 {
 	const struct ex_charset *c = cv->to == UTF8 ? cv->from : cv->to;
 	UErrorCode status = U_ZERO_ERROR;
+	struct guard_undo undo;
 	struct err *e;
 
 	*out = *in;
@@ -341,7 +351,9 @@ convert(struct conversion *cv, struct str *in, struct str *out)
 	ucnv_setFromUCallBack(
 	    cv->icu, UCNV_FROM_U_CALLBACK_STOP, NULL, NULL, NULL, &status);
 	buf_init(&cv->out, cv->arena);
+	guard_undo_push(&undo, close_converter, cv->icu);
 	e = convert_chars(cv, in);
+	guard_undo_pop(&undo);
 	ucnv_close(cv->icu);
 	*out = buf_view(&cv->out);
 	return e;

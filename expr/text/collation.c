@@ -2,10 +2,12 @@
 #include "expr/text/collation.h"
 
 #include <stdio.h>
+#include <unicode/uchar.h>
 #include <unicode/ucol.h>
 #include <unicode/uloc.h>
 #include <unicode/ustring.h>
 
+#include "base/guard.h"
 #include "expr/array/array.h"
 #include "expr/text/regexp_int.h"
 #include "expr/text/text_int.h"
@@ -13,6 +15,9 @@
 #define COUNT(array) (sizeof(array) / sizeof *(array))
 #define LOCALE_SIZE  24
 #define CACHE_MAX    8
+#define LONG_TEXT    2048  /* UTF-16 units whose sort key may take long */
+#define CASE_PIECE   16384 /* units whose case is mapped at a time */
+#define CASE_SEAM    2048
 #define KEY_END      '\1' /* between the sort key and the text */
 
 /* The positions in these four lists are stored: only append. */
@@ -265,41 +270,132 @@ collator_of(const struct ex_ctx *ctx, struct val v, UCollator **out)
 	return NULL;
 }
 
+/* A text that seems to end when the statement is interrupted. */
+struct polled_text {
+	UCharIterator iterator;
+	UCharIteratorNext *next;
+};
+
+static UChar32
+next_unit(UCharIterator *it)
+{
+	if (guard_interrupted())
+		it->limit = it->index;
+	return ((struct polled_text *)it)->next(it);
+}
+
+/* Some languages' collators reorder marks, in quadratic time and without
+ * reading further. */
+static struct err *
+check_marks(struct arena *a, struct ex_utf16 text)
+{
+	for (int32_t i = 0, marks = 0; i < text.len;) {
+		UChar32 c;
+
+		guard_poll();
+		U16_NEXT(text.p, i, text.len, c);
+		marks = u_getIntPropertyValue(
+			    c, UCHAR_LEAD_CANONICAL_COMBINING_CLASS)
+			    ? marks + 1
+			    : 0;
+		if (marks > LONG_TEXT)
+			return ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
+			    "cannot collate a character with more than %d "
+			    "combining marks",
+			    LONG_TEXT);
+	}
+	return NULL;
+}
+
+static void
+close_collator(void *collator)
+{
+	ucol_close(collator);
+}
+
+/* This yields, so it needs a collator of its own. ICU would begin again for
+ * each part of the key, so the key is asked for whole. */
+static struct err *
+long_key(const struct ex_ctx *ctx, UCollator *shared, struct ex_utf16 text,
+    struct buf *key)
+{
+	UErrorCode status = U_ZERO_ERROR;
+	UCollator *collator = ucol_clone(shared, &status);
+	size_t room = (size_t)text.len;
+
+	TRY(icu_error(ctx, status));
+	arena_cleanup(ctx->arena, close_collator, collator);
+	if (ucol_getAttribute(collator, UCOL_NORMALIZATION_MODE, &status) ==
+	    UCOL_ON)
+		TRY(check_marks(ctx->arena, text));
+	do {
+		uint32_t state[2] = {0};
+		struct polled_text t;
+
+		TRY(ex_room(ctx, key->len * 2));
+		room *= 3;
+		key->len = 0;
+		uiter_setString(&t.iterator, text.p, text.len);
+		t.next = t.iterator.next;
+		t.iterator.next = next_unit;
+		key->len = (size_t)ucol_nextSortKeyPart(collator, &t.iterator,
+		    state, buf_reserve(key, room), (int32_t)room, &status);
+		guard_poll();
+	} while (key->len == room);
+	return icu_error(ctx, status);
+}
+
+/* ICU's key, without its final zero. */
+static struct err *
+icu_key(const struct ex_ctx *ctx, struct val collation, struct str s,
+    struct buf *key)
+{
+	struct ex_utf16 text = ex_utf16_of(ctx->arena, s);
+	int32_t n = 2 * text.len + 8;
+	UCollator *collator;
+
+	buf_init(key, ctx->arena);
+	TRY(collator_of(ctx, collation, &collator));
+	if (text.len > LONG_TEXT)
+		return long_key(ctx, collator, text, key);
+	while ((size_t)n > key->cap) {
+		buf_reserve(key, (size_t)n);
+		n = ucol_getSortKey(
+		    collator, text.p, text.len, key->p, (int32_t)key->cap);
+	}
+	if (!n)
+		return icu_error(ctx, U_INTERNAL_PROGRAM_ERROR);
+	key->len = (size_t)n - 1;
+	return NULL;
+}
+
 /* Each byte of ICU's key becomes one character, in the same order, so that the
  * key is text. The original follows; it breaks ties. */
 static struct err *
-make_key(const struct ex_ctx *ctx, UCollator *collator, struct val *v)
+make_key(const struct ex_ctx *ctx, struct val collation, struct val *v)
 {
 	struct str s = v->u.s;
-	struct ex_utf16 wide;
-	uint8_t small[256], *key = small;
-	int32_t n;
-	struct buf b;
+	struct buf key, b;
 
 	while (v->type == EX_BPCHAR && s.len && s.p[s.len - 1] == ' ')
 		s.len--;
 	TRY(ex_room(ctx, s.len * 4));
-	wide = ex_utf16_of(ctx->arena, s);
-	n = ucol_getSortKey(collator, wide.p, wide.len, key, sizeof small);
-	if (n > (int32_t)sizeof small) {
-		TRY(ex_room(ctx, (size_t)n * 2));
-		key = arena_alloc_raw(ctx->arena, (size_t)n);
-		n = ucol_getSortKey(collator, wide.p, wide.len, key, n);
-	}
-	if (!n)
-		return icu_error(ctx, U_INTERNAL_PROGRAM_ERROR);
+	TRY(icu_key(ctx, collation, s, &key));
+	TRY(ex_room(ctx, key.len * 2));
 	buf_init(&b, ctx->arena);
-	for (int32_t i = 0; i + 1 < n; i++)
-		ex_char_put(&b, key[i] + (uint32_t)KEY_END);
+	for (size_t i = 0; i < key.len; i++) {
+		guard_poll();
+		ex_char_put(&b, key.p[i] + (uint32_t)KEY_END);
+	}
 	buf_u8(&b, KEY_END);
 	buf_str(&b, v->u.s);
 	v->u.s = buf_view(&b);
 	return NULL;
 }
 
-/* Makes a key with a collator, and takes one apart without. */
+/* Makes a key with a collation, and takes one apart without. */
 static struct err *
-convert(const struct ex_ctx *ctx, UCollator *collator, struct val *v)
+convert(const struct ex_ctx *ctx, const struct val *collation, struct val *v)
 {
 	struct ex_array_builder b;
 	struct ex_array array;
@@ -308,15 +404,15 @@ convert(const struct ex_ctx *ctx, UCollator *collator, struct val *v)
 	if (v->null)
 		return NULL;
 	if (!ex_type_elem(v->type)) {
-		if (collator)
-			return make_key(ctx, collator, v);
+		if (collation)
+			return make_key(ctx, *collation, v);
 		v->u.s = str_skip(v->u.s, ex_find(v->u.s, STR("\1"), 0) + 1);
 		return NULL;
 	}
 	array = ex_array_open(*v);
 	ex_array_begin(&b, ctx->arena, array.elem);
 	while (ex_array_next(&array, &element)) {
-		TRY(convert(ctx, collator, &element));
+		TRY(convert(ctx, collation, &element));
 		TRY(ex_array_add(&b, element));
 	}
 	return ex_array_finish(&b, ctx->arena, &array.dims, v);
@@ -334,13 +430,9 @@ check_type(const struct ex_ctx *ctx, uint32_t type, bool arrays)
 
 BODY(key_or_value)
 {
-	UCollator *collator = NULL;
-
 	TRY(check_type(ctx, args[0].type, true));
-	if (n > 1)
-		TRY(collator_of(ctx, args[1], &collator));
 	*out = args[0];
-	return convert(ctx, collator, out);
+	return convert(ctx, n > 1 ? &args[1] : NULL, out);
 }
 
 typedef int32_t case_fn(UChar *to, int32_t size, const UChar *from, int32_t len,
@@ -353,23 +445,57 @@ to_title(UChar *to, int32_t size, const UChar *from, int32_t len,
 	return u_strToTitle(to, size, from, len, NULL, locale, status);
 }
 
+struct case_map {
+	case_fn *fn;
+	char locale[LOCALE_SIZE];
+	UErrorCode status;
+	UChar *to; /* a character maps to at most three */
+};
+
+static size_t
+map_piece(struct case_map *m, const UChar *from, int32_t n)
+{
+	guard_poll();
+	return (size_t)m->fn(m->to, 3 * n + 1, from, n, m->locale, &m->status);
+}
+
+/* A letter's case can depend on its neighbors. So the pieces of a long text
+ * overlap, and their results are joined in the middle of the overlap. */
 static struct err *
 map_case(const struct ex_ctx *ctx, const struct val *args, case_fn *fn,
     struct val *out)
 {
-	UErrorCode status = U_ZERO_ERROR;
-	char locale[LOCALE_SIZE];
-	struct ex_utf16 from, to;
+	struct case_map m = {.fn = fn};
+	struct ex_utf16 from;
+	size_t skip = 0;
+	struct buf b;
 
 	TRY(check_type(ctx, args[0].type, false));
-	TRY(locale_arg(ctx, args[1], locale));
+	TRY(locale_arg(ctx, args[1], m.locale));
 	TRY(ex_room(ctx, args[0].u.s.len * 3));
 	from = ex_utf16_of(ctx->arena, args[0].u.s);
-	/* A character maps to at most three. */
-	to.p = NEW_N(ctx->arena, UChar, (size_t)from.len * 3 + 1);
-	to.len = fn(to.p, from.len * 3 + 1, from.p, from.len, locale, &status);
-	TRY(icu_error(ctx, status));
-	ex_set_str(out, ex_utf16_text(ctx->arena, to));
+	m.to = NEW_N(ctx->arena, UChar,
+	    3 * (size_t)(from.len < CASE_PIECE ? from.len : CASE_PIECE) + 1);
+	buf_init(&b, ctx->arena);
+	for (int32_t at = 0;; at += CASE_PIECE - CASE_SEAM) {
+		bool last = from.len - at <= CASE_PIECE;
+		size_t seam =
+		    last ? 0
+			 : map_piece(&m, from.p + at + CASE_PIECE - CASE_SEAM,
+			       CASE_SEAM);
+		size_t n = map_piece(
+		    &m, from.p + at, last ? from.len - at : CASE_PIECE);
+
+		TRY(icu_error(ctx, m.status));
+		ASSERT(n >= skip + seam / 2);
+		buf_put(&b, m.to + skip, (n - seam / 2 - skip) * sizeof(UChar));
+		skip = seam - seam / 2;
+		if (last)
+			break;
+	}
+	ex_set_str(out,
+	    ex_utf16_text(ctx->arena, (struct ex_utf16){(void *)b.p,
+					  (int32_t)(b.len / sizeof(UChar))}));
 	return NULL;
 }
 

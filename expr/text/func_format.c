@@ -1,4 +1,5 @@
 /* Putting text together: concatenation of any values, format(), quoting. */
+#include "base/guard.h"
 #include "expr/func_int.h"
 #include "expr/text/text_int.h"
 
@@ -109,6 +110,7 @@ ex_put_ident(struct buf *b, struct str s)
 	}
 	buf_u8(b, '"');
 	for (size_t i = 0; i < s.len; i++) {
+		guard_poll();
 		if (s.p[i] == '"')
 			buf_u8(b, '"');
 		buf_u8(b, (uint8_t)s.p[i]);
@@ -123,6 +125,7 @@ put_literal(struct buf *b, struct str s)
 		buf_u8(b, 'E');
 	buf_u8(b, '\'');
 	for (size_t i = 0; i < s.len; i++) {
+		guard_poll();
 		if (s.p[i] == '\'' || s.p[i] == '\\')
 			buf_u8(b, (uint8_t)s.p[i]);
 		buf_u8(b, (uint8_t)s.p[i]);
@@ -360,6 +363,7 @@ BODY(format)
 	while (s.len) {
 		char c = s.p[0];
 
+		guard_poll();
 		s = str_skip(s, 1);
 		if (c != '%') {
 			buf_u8(&b, (uint8_t)c);

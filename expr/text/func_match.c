@@ -3,6 +3,7 @@
  * Indexes from before feature level 3 hold entries that were computed with
  * PCRE2's matching rules. Their function ids keep those rules, so that a write
  * finds the entry that it must remove. SQL resolves to func_regexp.c. */
+#include "base/guard.h"
 #include "expr/func_int.h"
 #include "expr/text/regex.h"
 #include "expr/text/retired.h"
@@ -153,6 +154,7 @@ BODY(text_like_escape)
 	for (; p.len; p = str_skip(p, char_len(p, bytes))) {
 		struct str c = str_of(p.p, char_len(p, bytes));
 
+		guard_poll();
 		if (str_eq(esc, STR("\\"))) {
 			buf_str(&b, c);
 		} else if (str_eq(c, esc) && !after) {
@@ -180,7 +182,7 @@ do_match(const struct ex_ctx *ctx, const struct val *args, int flags,
 	struct ex_match m = {0};
 	bool found;
 
-	TRY(ex_regex_get(ctx->arena, args[1].u.s, flags, &re));
+	TRY(ex_regex_get(ctx->arena, args[1].u.s, flags, args[0].u.s.len, &re));
 	TRY(ex_regex_match(ctx, re, args[0].u.s, 0, &found, &m));
 	ex_set_bool(out, found != negate);
 	return NULL;
@@ -231,7 +233,7 @@ do_substr(const struct ex_ctx *ctx, const struct val *args, bool group,
 	bool found;
 	size_t g;
 
-	TRY(ex_regex_get(ctx->arena, args[1].u.s, 0, &re));
+	TRY(ex_regex_get(ctx->arena, args[1].u.s, 0, args[0].u.s.len, &re));
 	TRY(ex_regex_match(ctx, re, s, 0, &found, &m));
 	if (!found)
 		return NULL;
@@ -276,7 +278,7 @@ BODY(regexp_count)
 	bool found = true;
 
 	UNUSED(n);
-	TRY(ex_regex_get(ctx->arena, args[1].u.s, 0, &re));
+	TRY(ex_regex_get(ctx->arena, args[1].u.s, 0, args[0].u.s.len, &re));
 	while (at <= s.len) {
 		TRY(ex_regex_match(ctx, re, s, at, &found, &m));
 		if (!found)
@@ -296,7 +298,7 @@ BODY(regexp_instr)
 	bool found;
 
 	UNUSED(n);
-	TRY(ex_regex_get(ctx->arena, args[1].u.s, 0, &re));
+	TRY(ex_regex_get(ctx->arena, args[1].u.s, 0, args[0].u.s.len, &re));
 	TRY(ex_regex_match(ctx, re, s, 0, &found, &m));
 	ex_set_int(out,
 	    found ? 1 + (int64_t)ex_char_count(str_of(s.p, m.group[0].from))
@@ -393,7 +395,7 @@ BODY(regexp_replace)
 	}
 	if (flags & EX_REGEX_GLOBAL)
 		r.which = 0;
-	TRY(ex_regex_get(ctx->arena, args[1].u.s, flags, &re));
+	TRY(ex_regex_get(ctx->arena, args[1].u.s, flags, args[0].u.s.len, &re));
 	return replace(ctx, re, &r, out);
 }
 
@@ -419,7 +421,7 @@ BODY(regexp_replace_from)
 	if (n < 5 && (flags & EX_REGEX_GLOBAL))
 		r.which = 0;
 	r.start = ex_char_offset(r.s, (size_t)args[3].u.i - 1);
-	TRY(ex_regex_get(ctx->arena, args[1].u.s, flags, &re));
+	TRY(ex_regex_get(ctx->arena, args[1].u.s, flags, args[0].u.s.len, &re));
 	return replace(ctx, re, &r, out);
 }
 
@@ -488,6 +490,7 @@ BODY(similar_escape)
 	while (p.len) {
 		struct str c = str_of(p.p, ex_char_len(p));
 
+		guard_poll();
 		p = str_skip(p, c.len);
 		if (esc.len && str_eq(c, esc) && p.len) {
 			buf_u8(&b, '\\');

@@ -1,5 +1,6 @@
 /* The SQL functions and operators on regular expressions that return a single
  * value, and SIMILAR TO. */
+#include "base/guard.h"
 #include "expr/text/regexp_int.h"
 #include "expr/text/text_int.h"
 
@@ -273,6 +274,7 @@ visit_replacing(
 		char c = rest.p[at + 1];
 		uint32_t g = c == '&' ? 0 : (uint32_t)(c - '0');
 
+		guard_poll();
 		buf_put(&r->result, rest.p, at);
 		if (c == '0' || g > 9)
 			buf_put(&r->result, rest.p + at, c == '\\' ? 1 : 2);
@@ -396,6 +398,7 @@ BODY(similar_to_escape)
 	for (; p.len; p = str_skip(p, ex_char_len(p))) {
 		struct str c = str_of(p.p, ex_char_len(p));
 
+		guard_poll();
 		if (escaped)
 			TRY(put_escaped(&s, c));
 		else if (!str_eq(c, escape))

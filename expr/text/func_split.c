@@ -1,5 +1,6 @@
 /* Functions that cut a text into pieces and return them as an array or as rows.
  * All pieces are found at once, so no pattern stays open between rows. */
+#include "base/guard.h"
 #include "expr/array/array.h"
 #include "expr/text/regexp_int.h"
 #include "expr/text/text_int.h"
@@ -153,8 +154,10 @@ take_name(struct str *s, struct buf *name, bool after_dot)
 {
 	if (!str_has_prefix(*s, STR("\""))) {
 		for (; s->len && is_name_char(s->p[0], !name->len);
-		     *s = str_skip(*s, 1))
+		     *s = str_skip(*s, 1)) {
+			guard_poll();
 			buf_u8(name, (uint8_t)ex_lower(s->p[0]));
+		}
 		if (name->len)
 			return NULL;
 		if (str_has_prefix(*s, STR(".")))
@@ -164,6 +167,7 @@ take_name(struct str *s, struct buf *name, bool after_dot)
 	for (;;) {
 		size_t end = ex_find(*s, STR("\""), 1);
 
+		guard_poll();
 		if (end == SIZE_MAX)
 			return "String has unclosed double quotes.";
 		buf_put(name, s->p + 1, end - 1);
@@ -186,6 +190,7 @@ BODY(parse_ident)
 	for (;; s = str_skip(s, 1)) {
 		struct buf name;
 
+		guard_poll();
 		buf_init(&name, ctx->arena);
 		s = skip_space(s);
 		why = take_name(&s, &name, l->n > 0);

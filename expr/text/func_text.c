@@ -1,5 +1,6 @@
 /* Text: cutting, padding, searching, case.  Case mapping follows the default
  * collation C: ASCII only, as PostgreSQL's does there. */
+#include "base/guard.h"
 #include "expr/func_int.h"
 #include "expr/text/text_int.h"
 
@@ -99,6 +100,7 @@ BODY(text_initcap)
 	TRY(ex_room(ctx, s.len));
 	p = arena_alloc_raw(ctx->arena, s.len + 1);
 	for (size_t i = 0; i < s.len; i++) {
+		guard_poll();
 		p[i] = in_word ? ex_lower(s.p[i]) : ex_upper(s.p[i]);
 		in_word = is_alnum(s.p[i]);
 	}
@@ -304,6 +306,7 @@ map_fill(struct char_map *m, struct str from, struct str to)
 	     from = str_skip(from, ex_char_len(from))) {
 		uint32_t *entry = map_entry(m, from, true);
 
+		guard_poll();
 		if (!*entry)
 			*entry = (uint32_t)at + 1;
 		if (at < to.len)
@@ -319,11 +322,14 @@ trim(const struct ex_ctx *ctx, const struct val *args, uint32_t n,
 	struct str s = args[0].u.s;
 
 	map_fill(&set, n > 1 ? args[1].u.s : STR(" "), STR(""));
-	while (sides[0] && s.len && map_get(&set, s))
+	while (sides[0] && s.len && map_get(&set, s)) {
+		guard_poll();
 		s = str_skip(s, ex_char_len(s));
+	}
 	while (sides[1] && s.len) {
 		size_t start = s.len - 1;
 
+		guard_poll();
 		while (start && s.len - start < 4 &&
 		       ((uint8_t)s.p[start] & 0xc0) == 0x80)
 			start--;
@@ -361,6 +367,7 @@ put_fill(struct buf *b, struct str fill, size_t chars)
 	for (; chars; chars--) {
 		size_t len = ex_char_len(rest);
 
+		guard_poll();
 		buf_put(b, rest.p, len);
 		rest = str_skip(rest, len);
 		if (!rest.len)
@@ -417,6 +424,7 @@ BODY(text_repeat)
 	TRY(ex_room(ctx, len));
 	p = arena_alloc_raw(ctx->arena, len + 1);
 	for (size_t at = 0, step; at < len; at += step) {
+		guard_poll();
 		step = s.len < len - at ? s.len : len - at;
 		memcpy(p + at, s.p, step);
 		/* A short text is copied in ever longer runs. */
@@ -440,6 +448,7 @@ BODY(text_reverse)
 	while (s.len) {
 		size_t len = ex_char_len(s);
 
+		guard_poll();
 		at -= len;
 		memcpy(p + at, s.p, len);
 		s = str_skip(s, len);
@@ -484,6 +493,7 @@ BODY(text_translate)
 		uint32_t at = map_get(&map, s);
 		struct str c = at ? str_skip(to, at - 1) : s;
 
+		guard_poll();
 		if (c.len)
 			buf_put(&b, c.p, ex_char_len(c));
 		s = str_skip(s, ex_char_len(s));

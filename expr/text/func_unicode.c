@@ -1,6 +1,7 @@
 /* Unicode normalization and escapes, and conversions between encodings. */
 #include <unicode/unorm2.h>
 
+#include "base/guard.h"
 #include "expr/func_int.h"
 #include "expr/text/charset.h"
 #include "expr/text/text_int.h"
@@ -48,13 +49,16 @@ sort_marks(struct normalizer *z)
 	uint32_t start[257] = {0};
 
 	for (uint32_t i = 0; i < z->n; i++) {
+		guard_poll();
 		copy[i] = z->run[i];
 		start[CLASS(copy[i]) + 1]++;
 	}
 	for (size_t i = 1; i < 256; i++)
 		start[i] += start[i - 1];
-	for (uint32_t i = 0; i < z->n; i++)
+	for (uint32_t i = 0; i < z->n; i++) {
+		guard_poll();
 		z->run[start[CLASS(copy[i])]++] = copy[i];
+	}
 }
 
 /* Merges c into the starter of the run, if the two have a composite. */
@@ -82,18 +86,22 @@ finish_marks(struct normalizer *z)
 		if (CLASS(z->run[i - 1]) > CLASS(z->run[i]))
 			sort_marks(z);
 	/* A mark that stays blocks the later ones of its class. */
-	for (uint32_t i = 1; i < z->n; i++)
+	for (uint32_t i = 1; i < z->n; i++) {
+		guard_poll();
 		if (CLASS(z->run[kept - 1]) == CLASS(z->run[i]) ||
 		    !compose(z, CODE(z->run[i])))
 			z->run[kept++] = z->run[i];
+	}
 	z->n = kept;
 }
 
 static void
 write_run(struct normalizer *z)
 {
-	for (uint32_t i = 0; i < z->n; i++)
+	for (uint32_t i = 0; i < z->n; i++) {
+		guard_poll();
 		ex_char_put(&z->out, CODE(z->run[i]));
+	}
 	z->n = 0;
 }
 
@@ -144,6 +152,7 @@ BODY(normalize)
 	buf_init(&z.out, ctx->arena);
 	buf_init(&z.spare, ctx->arena);
 	while (s.len && z.out.len <= EX_VALUE_MAX) {
+		guard_poll();
 		add_char(&z, ex_char_first(s));
 		s = str_skip(s, ex_char_len(s));
 	}
@@ -204,6 +213,7 @@ BODY(unistr)
 	while (s.len) {
 		uint32_t c, low = 0;
 
+		guard_poll();
 		if (!sees_escape(s)) {
 			buf_u8(&b, (uint8_t)s.p[0]);
 			s = str_skip(s, s.p[0] == '\\' ? 2 : 1);

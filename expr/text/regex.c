@@ -398,14 +398,21 @@ forget(struct ex_regex *re)
 }
 
 struct err *
-ex_regex_get(
-    struct arena *a, struct str pattern, int flags, struct ex_regex **out)
+ex_regex_get(struct arena *a, struct str pattern, int flags, size_t text_len,
+    struct ex_regex **out)
 {
 	struct ex_regex *old = &cache[0];
 	struct err *err;
 
 	*out = NULL;
 	flags &= ~EX_REGEX_GLOBAL;
+	/* A watched match yields, so it cannot use the thread's cache. */
+	if (text_len > WATCH_MIN) {
+		*out = NEW(a, struct ex_regex);
+		**out = (struct ex_regex){
+		    .arena = a, .pattern = pattern, .flags = flags};
+		return compile(a, *out);
+	}
 	for (size_t i = 0; i < CACHE_MAX; i++) {
 		struct ex_regex *re = &cache[i];
 

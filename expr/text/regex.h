@@ -32,8 +32,8 @@ enum ex_regex_flag {
 struct err *ex_regex_flags(
     struct arena *a, struct str letters, bool global, int *out);
 /* 2201B for a bad pattern. */
-struct err *ex_regex_get(
-    struct arena *a, struct str pattern, int flags, struct ex_regex **out);
+struct err *ex_regex_get(struct arena *a, struct str pattern, int flags,
+    size_t text_len, struct ex_regex **out);
 /* First match at or after byte `from`; *found false: none. *m is zero before
  * the first call, and stays as it is for further ones in the same text. 54001
  * when the pattern takes too much work. */

@@ -2,13 +2,20 @@
 
 #include <unicode/ustring.h>
 
+#include "base/guard.h"
+
+/* Bytes or UTF-16 units that a library gets at a time. */
+#define PIECE (1u << 18)
+
 size_t
 ex_char_count(struct str s)
 {
 	size_t n = 0;
 
-	for (; s.len; n++)
+	for (; s.len; n++) {
+		guard_poll();
 		s = str_skip(s, ex_char_len(s));
+	}
 	return n;
 }
 
@@ -17,8 +24,10 @@ ex_char_offset(struct str s, size_t n)
 {
 	struct str rest = s;
 
-	while (n-- > 0 && rest.len)
+	while (n-- > 0 && rest.len) {
+		guard_poll();
 		rest = str_skip(rest, ex_char_len(rest));
+	}
 	return s.len - rest.len;
 }
 
@@ -61,37 +70,61 @@ ex_char_put(struct buf *b, uint32_t c)
 size_t
 ex_find(struct str s, struct str part, size_t from)
 {
-	const char *hit;
+	size_t step = part.len > PIECE ? part.len : PIECE;
 
-	if (from > s.len)
-		return SIZE_MAX;
 	if (!part.len)
-		return from;
-	hit = s.len - from < part.len
-		  ? NULL
-		  : memmem(s.p + from, s.len - from, part.p, part.len);
-	return hit ? (size_t)(hit - s.p) : SIZE_MAX;
+		return from > s.len ? SIZE_MAX : from;
+	for (; from <= s.len && s.len - from >= part.len; from += step) {
+		size_t len = s.len - from < step + part.len ? s.len - from
+							    : step + part.len;
+		const char *hit;
+
+		guard_poll();
+		hit = memmem(s.p + from, len, part.p, part.len);
+		if (hit)
+			return (size_t)(hit - s.p);
+	}
+	return SIZE_MAX;
 }
 
 struct ex_utf16
 ex_utf16_of(struct arena *a, struct str s)
 {
 	struct ex_utf16 out = {arena_alloc_raw(a, 2 * s.len + 2), 0};
-	UErrorCode status = U_ZERO_ERROR;
 
-	u_strFromUTF8WithSub(out.p, (int32_t)s.len + 1, &out.len, s.p,
-	    (int32_t)s.len, 0xfffd, NULL, &status);
+	while (s.len) {
+		size_t n = s.len < PIECE ? s.len : PIECE;
+		UErrorCode status = U_ZERO_ERROR;
+		int32_t made = 0;
+
+		while (n < s.len && U8_IS_TRAIL(s.p[n]))
+			n++;
+		guard_poll();
+		u_strFromUTF8WithSub(out.p + out.len, (int32_t)n + 1, &made,
+		    s.p, (int32_t)n, 0xfffd, NULL, &status);
+		out.len += made;
+		s = str_skip(s, n);
+	}
 	return out;
 }
 
 struct str
 ex_utf16_text(struct arena *a, struct ex_utf16 s)
 {
-	char *p = arena_alloc_raw(a, 3 * (size_t)s.len + 1);
-	UErrorCode status = U_ZERO_ERROR;
-	int32_t len = 0;
+	struct buf b;
 
-	u_strToUTF8WithSub(
-	    p, 3 * s.len + 1, &len, s.p, s.len, 0xfffd, NULL, &status);
-	return str_of(p, (size_t)len);
+	buf_init(&b, a);
+	for (int32_t n; s.len; s.p += n, s.len -= n) {
+		UErrorCode status = U_ZERO_ERROR;
+		int32_t made = 0;
+
+		n = s.len <= (int32_t)PIECE
+			? s.len
+			: (int32_t)PIECE + U16_IS_TRAIL(s.p[PIECE]);
+		guard_poll();
+		u_strToUTF8WithSub(buf_reserve(&b, 3 * (size_t)n), 3 * n, &made,
+		    s.p, n, 0xfffd, NULL, &status);
+		b.len += (size_t)made;
+	}
+	return b.len ? buf_view(&b) : STR("");
 }

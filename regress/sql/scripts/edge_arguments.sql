@@ -46,3 +46,16 @@ select p, array_agg(to_char(x, p) order by x)
        unnest('{-12.5,-0.5,0,1,1234.567}'::numeric[]) x
   group by p order by p;
 select to_char(i, 'J IYYY YY DD DDD MS') from unnest('{0,-10 mon -3 days -0.005 s,-100 years,14 mon}'::interval[]) i;
+-- Texts that reach libraries in pieces
+select md5(upper(s collate "el-x-icu")), md5(lower(s collate "tr-x-icu")), md5(initcap(s collate "nl-x-icu"))
+  from repeat('ΟΔΟΣ ή ß𐐨''s İIijx ijs ΆΣΑ😀', 20000) s;
+select array_agg(n || t order by repeat('é', n) || t collate "vi-x-icu", n)
+  from unnest('{2046,2047,2048,2049}'::int[]) n, unnest('{"",a,B,é,E,éa,ﷺ}'::text[]) t;
+select strpos(repeat('a', n) || 'xyz', 'xyz') - n from generate_series(262141, 262145) n;
+create extension pgcrypto;
+select md5(s), md5(hmac(s, s, 'sha3-256')), md5(hmac(s, '', 'sha512')) from repeat('abc', 200000) s;
+-- A timeout interrupts a call, and the next call is not affected
+set statement_timeout = 50;
+select log(1 + 1e-16383, 2.9 + i) > 0 from generate_series(0, 100) i;
+reset statement_timeout;
+select log(2, 8.0);

@@ -147,7 +147,30 @@ struct sql_write {
 	/* Of no use without the rest of the statement, even if that is to be
 	 * applied bit by bit. */
 	bool whole;
+	/* DELETE, as half of an update: the row goes to another partition, or
+	 * the same call inserts it under this primary key. */
+	bool leaves;
+	struct str moves_to;
 	enum sql_write_result result; /* out */
+};
+
+/* What became of a row. Forwarding records store these numbers. */
+enum sql_fate {
+	SQL_FATE_STAYED,  /* it has its key, or was deleted under it */
+	SQL_FATE_REKEYED, /* it got another primary key */
+	SQL_FATE_DELETED, /* it got another primary key and was then deleted */
+	SQL_FATE_LEFT,    /* it moved to another partition */
+	SQL_FATE_UNKNOWN
+};
+
+/* A row that was read, and whose key has no row or another version by now. */
+struct sql_row_trace {
+	const struct cl_table *table;
+	/* As read; stamp 0 is unknown. SQL_FATE_REKEYED replaces both. */
+	struct str key;
+	cl_stamp stamp;
+	bool occupied;      /* the key has a row */
+	enum sql_fate fate; /* out; at first SQL_FATE_STAYED */
 };
 
 struct sql_ahead;
@@ -171,6 +194,10 @@ struct sql_source_ops {
 	struct err *(*get)(struct sql_source *s, struct arena *a,
 	    const struct sql_scan_req *what, const struct str *keys, size_t n,
 	    struct sql_row *rows, bool *found);
+	/* Finds out what became of n > 0 rows. Above READ COMMITTED, returns
+	 * 40001 if another transaction has changed one. May be NULL. */
+	struct err *(*trace)(struct sql_source *s, struct arena *a,
+	    struct sql_row_trace *rows, size_t n);
 	struct err *(*scan_open)(struct sql_source *s, struct arena *a,
 	    const struct sql_scan_req *what, struct sql_scan **out);
 	/* The next row in `a`; *more false at the end. */
@@ -247,6 +274,8 @@ struct sql_source {
 	/* Set in the middle of the statement: a volatile function has to see
 	 * each row that was computed before, so rows are written one by one. */
 	bool stepwise;
+	bool repeatable;    /* the isolation level is above READ COMMITTED */
+	bool locks_rows;    /* get takes a lock that is not `always`, too */
 	bool ignores_reach; /* calling `reach` would have no effect */
 	/* Counts the read requests sent to nodes so far. May be NULL. */
 	uint64_t *round_trips;

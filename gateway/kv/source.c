@@ -3,6 +3,7 @@
 #include "cluster/chunk.h"
 #include "cluster/row.h"
 #include "expr/table.h"
+#include "gateway/kv/forward.h"
 #include "gateway/kv/propose.h"
 #include "gateway/kv/rowlocks.h"
 #include "gateway/kv/snapshot.h"
@@ -346,6 +347,7 @@ gw_source_table_rows(struct sql_source *s, const struct cl_table *t)
 
 static const struct sql_source_ops source_ops = {
     .get = gw_source_get,
+    .trace = gw_forward_trace,
     .scan_open = gw_scan_open,
     .scan_next = gw_scan_next,
     .scan_close = gw_scan_close,

@@ -23,6 +23,8 @@ gw_deferred_check(
 {
 	struct sql_deferred_reader r;
 	struct sql_deferred_check first;
+	struct gw_snapshot *own = p->stmt.snapshot;
+	struct err *e;
 
 	if (!sql_deferred_mark(s->deferred))
 		return NULL;
@@ -30,8 +32,12 @@ gw_deferred_check(
 	sql_deferred_read(&r, p->arena, s->deferred);
 	if (!sql_deferred_next(&r, &first))
 		return NULL;
-	return sql_deferred_run(s->deferred, p->arena, &p->env,
+	/* The checks compare the newest rows with the block's snapshot. */
+	p->stmt.snapshot = s->snapshot;
+	e = sql_deferred_run(s->deferred, p->arena, &p->env,
 	    gw_txn_source(s, p, true), constraint);
+	p->stmt.snapshot = own;
+	return e;
 }
 
 /* ---- schema changes ---- */

@@ -131,8 +131,11 @@ gw_txn_snapshot_error(struct gw_portal *p, struct err *e)
 {
 	const struct gw_session *s = p->session;
 
-	/* A snapshot that it shares is renewed by the calling statement. */
-	if (sql_is_vanished(e))
+	/* A snapshot that it shares is renewed by the calling statement. In a
+	 * transaction block, a row that has left its partition is an error, as
+	 * in PostgreSQL. */
+	if (sql_is_vanished(e) &&
+	    (!sql_is_moved(e) || s->txn == GW_TXN_IDLE || s->implicit))
 		p->stmt.again = !p->snapshot || (!p->snapshot->lasting &&
 						    p->snapshot->refs == 1);
 	if (!p->snapshot || !p->snapshot->lasting || !p->stmt.stale ||

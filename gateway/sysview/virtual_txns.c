@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/map.h"
+#include "gateway/kv/forward.h"
 #include "gateway/kv/source_int.h"
 #include "gateway/sysview/facts.h"
 #include "gateway/sysview/pages.h"
@@ -153,7 +154,9 @@ sum_up(const struct txns *t, uint32_t i, struct txn *x)
 		x->left += f->groups;
 		if (f->age)
 			x->age = f->age;
-		if (f->outcome.len)
+		/* Forwarding records sort after the ids of transactions. */
+		if (f->outcome.len &&
+		    (!x->outcome.len || str_cmp(f->outcome, x->outcome) < 0))
 			x->outcome = f->outcome;
 		if (f->state != CL_TXN_PREPARED)
 			continue;
@@ -187,7 +190,8 @@ id_of(struct arena *a, struct str outcome)
 	struct cur c = cur_of(outcome);
 	struct val v;
 
-	if (!outcome.len || !ex_key_get(&c, CL_KEY_ASC, a, EX_UUID, &v))
+	if (!outcome.len || !ex_key_get(&c, CL_KEY_ASC, a, EX_UUID, &v) ||
+	    (uint8_t)v.u.s.p[0] >= GW_FORWARD_ARRIVAL)
 		return val_null(EX_UUID);
 	return v;
 }

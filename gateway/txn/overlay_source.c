@@ -5,6 +5,7 @@
 #include "base/map.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/txn/ahead.h"
+#include "gateway/txn/conflict.h"
 #include "gateway/txn/overlay_change.h"
 #include "gateway/txn/overlay_index.h"
 #include "gateway/txn/overlay_int.h"
@@ -93,16 +94,19 @@ change_row(struct gw_overlay_source *os, struct arena *a,
 	return NULL;
 }
 
-/* Whether the change claims a unique value, which another row may still have
- * in the block's snapshot. Only one of the two entries could be returned. */
+/* Whether the change claims a primary key or a unique value, which another row
+ * may still have in the block's snapshot. Only one of the two could be
+ * returned. */
 static bool
 may_hide_entry(const struct gw_overlay_source *os,
     const struct sql_scan_req *what, const struct gw_row_change *c)
 {
 	const struct gw_snapshot *snap = os->src.stmt->snapshot;
+	const struct cl_table *t = what->table;
 
-	return snap && snap->lasting && what->in_snapshot && !what->lock &&
-	       what->table->index && what->table->index->unique &&
+	return snap && snap->lasting && what->in_snapshot &&
+	       (t->index ? t->index->unique && !what->lock
+			 : cl_table_has_key(t) && !t->series.window_us) &&
 	       (c->cond == GW_IF_ABSENT || c->cond == GW_IF_STILL_ABSENT);
 }
 
@@ -168,7 +172,13 @@ get_below(const struct getting *g)
 	else
 		TRY(below->ops->get(
 		    below, g->arena, g->what, g->keys, g->n, rows, found));
+	if (g->what->stays)
+		TRY(gw_conflict_parents(g->os, g->arena, g->what->table,
+		    g->keys, g->n, rows, found));
 	for (size_t i = 0; i < g->n; i++) {
+		if (found[i] && !g->what->stays && !g->what->in_snapshot)
+			TRY(gw_conflict_unseen(
+			    g->os, g->arena, g->what->table, rows[i].stamp));
 		g->rows[g->at[i]] = rows[i];
 		g->found[g->at[i]] = found[i];
 		if (found[i] && relies(g))
@@ -788,6 +798,7 @@ overlay_table_rows(struct sql_source *s, const struct cl_table *t)
 
 static const struct sql_source_ops overlay_ops = {
     .get = overlay_get,
+    .trace = gw_conflict_trace,
     .scan_open = overlay_scan_open,
     .scan_next = overlay_scan_next,
     .scan_close = overlay_scan_close,
@@ -831,6 +842,8 @@ gw_overlay_source_new(struct arena *a, struct gw_stmt *s, struct gw_overlay *o,
 	os->src.base.ops = &overlay_ops;
 	os->src.base.bit_by_bit = rules->applied == GW_BATCH_BY_BATCH;
 	os->src.base.ignores_reach = !rules->pins && !rules->reads;
+	os->src.base.repeatable = rules->repeatable;
+	os->src.base.locks_rows = s->locks != NULL;
 	os->overlay = o;
 	os->view = rules->view ? *rules->view : gw_overlay_now(o);
 	os->newest = gw_overlay_newest(o);

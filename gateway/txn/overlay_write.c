@@ -1,11 +1,14 @@
 /* Writes of a transaction go into its overlay.  A statement that is a
  * transaction by itself is committed when it finishes. */
 #include "base/mutate.h"
+#include "cluster/row.h"
 #include "expr/large.h"
 #include "gateway/kv/rowlocks.h"
 #include "gateway/kv/source_large.h"
 #include "gateway/txn/commit.h"
+#include "gateway/txn/conflict.h"
 #include "gateway/txn/overlay_int.h"
+#include "gateway/txn/rekey.h"
 #include "gateway/txn/series_write.h"
 #include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
@@ -53,6 +56,24 @@ is_alike(const struct sql_write *x, const struct sql_write *y)
 	return x->table == y->table && lock_for(x) == lock_for(y);
 }
 
+/* Whether the transaction is known to have locked another version of the row
+ * than the one that w was made of, as a subquery with FOR UPDATE does after a
+ * wait. */
+static bool
+is_outdated(const struct writing *wr, const struct sql_write *w)
+{
+	const struct gw_row_change *c =
+	    gw_overlay_any(wr->os->overlay, w->table->id, w->key);
+	struct cl_row_head head;
+	struct str row;
+
+	if (c && c->cond == GW_IF_STAMP && c->stamp != w->stamp)
+		return true;
+	return gw_rowlocks_value(
+		   wr->os->src.stmt->locks, w->table, w->key, &row) &&
+	       (!cl_row_head(row, &head) || head.stamp != w->stamp);
+}
+
 /* An INSERT finds out whether its key is taken; rows that are changed get their
  * locks. What the transaction has touched it has looked at, but it may need a
  * stronger lock now. */
@@ -71,6 +92,8 @@ must_look(const struct writing *wr, const struct sql_write *w)
 		       (!w->looked || (locks && has < SQL_ROW_NO_KEY_UPDATE));
 	if (!locks || w->table->series.window_us)
 		return false;
+	if (has && !touched && w->stamp && is_outdated(wr, w))
+		return true;
 	return has < lock_for(w) && (has || !touched);
 }
 
@@ -139,6 +162,9 @@ look_below(struct writing *wr, size_t from)
 		else if (w->stamp)
 			wr->changed[at[i]] =
 			    !found[i] || rows[i].stamp != w->stamp;
+		if (wr->taken[at[i]])
+			TRY(gw_conflict_unseen(
+			    wr->os, wr->arena, w->table, rows[i].stamp));
 		if (wr->taken[at[i]] && reads)
 			TRY(gw_reads_row(
 			    reads, wr->arena, w->table, w->key, rows[i].stamp));
@@ -513,6 +539,8 @@ keep(struct gw_overlay_source *os, struct arena *a, struct sql_write *w,
 		if (!e && (i + 1) % BULK_WRITES == 0)
 			e = gw_stmt_breathe(os->src.stmt, own);
 	}
+	if (!e)
+		e = gw_rekey_note(os, own, w, n);
 	/* Evaluating rows again would repeat the writes of their routines. The
 	 * rows are locked now, so a second run gets further. */
 	if (!e && any(wr.changed, n) && has_nested_writes(os) &&

@@ -32,6 +32,7 @@ gw_reads_new(struct arena *parent, uint32_t max)
 	r->refs = 1;
 	r->max = max;
 	r->by_key = map_new(a);
+	r->queried = map_new(a);
 	r->shapes = map_new(a);
 	list_init(&r->rows);
 	list_init(&r->ranges);

@@ -36,6 +36,9 @@ struct sql_source *gw_reads_source(
 struct err *gw_reads_row(struct gw_reads *r, struct arena *a,
     const struct cl_table *t, struct str key, cl_stamp stamp);
 
+/* Whether a query has read the table, or the one whose index entries t has. */
+bool gw_reads_queried(const struct gw_reads *r, const struct cl_table *t);
+
 /* The 40001 for a row that is not as it was read. */
 struct err *gw_reads_changed(struct arena *a);
 /* Before COMMIT of what is in the overlay. If it was not much, no scan and

@@ -57,7 +57,8 @@ struct gw_reads {
 	bool has_samples;
 	struct map *by_key;
 	struct list rows, ranges;
-	struct map *shapes; /* by table */
+	struct map *queried; /* ids of the tables that queries have read */
+	struct map *shapes;  /* by table */
 };
 
 /* NULL when there is no room for it. */

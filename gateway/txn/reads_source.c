@@ -16,6 +16,25 @@ reads_source_of(struct sql_source *s)
 	return CONTAINER(gw_source_of(s), struct reads_source, src);
 }
 
+static const uint32_t *
+id_of(const struct cl_table *t)
+{
+	return t->index ? &t->index->table : &t->id;
+}
+
+static void
+note_query(struct gw_reads *r, const struct sql_scan_req *what)
+{
+	if (what->in_snapshot)
+		map_put(r->queried, MAP_KEY(id_of(what->table)), r);
+}
+
+bool
+gw_reads_queried(const struct gw_reads *r, const struct cl_table *t)
+{
+	return map_get(r->queried, MAP_KEY(id_of(t))) != NULL;
+}
+
 static struct err *
 reads_get(struct sql_source *s, struct arena *a,
     const struct sql_scan_req *what, const struct str *keys, size_t n,
@@ -23,6 +42,7 @@ reads_get(struct sql_source *s, struct arena *a,
 {
 	struct reads_source *rs = reads_source_of(s);
 
+	note_query(rs->reads, what);
 	/* A row that the filter rejects is not found, and has its stamp. */
 	for (size_t i = 0; i < n; i++)
 		rows[i].stamp = 0;
@@ -32,6 +52,11 @@ reads_get(struct sql_source *s, struct arena *a,
 		if ((what->lock_wait == SQL_ROW_SKIP ||
 			what->lock_wait == SQL_ROW_PEEK) &&
 		    !found[i])
+			continue;
+		/* ON CONFLICT DO NOTHING looks again before it relies on a row.
+		 */
+		if (found[i] && what->rewrites && !what->lock &&
+		    !what->in_snapshot)
 			continue;
 		TRY(gw_reads_row(
 		    rs->reads, a, what->table, keys[i], rows[i].stamp));
@@ -67,6 +92,7 @@ reads_scan_open(struct sql_source *s, struct arena *a,
 	struct err *e;
 
 	*out = NULL;
+	note_query(rs->reads, what);
 	sc->rs = rs;
 	sc->arena = own;
 	sc->req = *what;

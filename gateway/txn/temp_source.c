@@ -87,6 +87,17 @@ route_get(struct sql_source *s, struct arena *a,
 }
 
 static struct err *
+route_trace(
+    struct sql_source *s, struct arena *a, struct sql_row_trace *rows, size_t n)
+{
+	struct sql_source *shared = router_of(s)->shared;
+
+	return cl_id_is_temp(rows->table->id)
+		   ? NULL
+		   : shared->ops->trace(shared, a, rows, n);
+}
+
+static struct err *
 route_scan_open(struct sql_source *s, struct arena *a,
     const struct sql_scan_req *what, struct sql_scan **out)
 {
@@ -329,6 +340,7 @@ route_hidden_key(struct sql_source *s, const struct cl_table *t,
 
 static const struct sql_source_ops router_ops = {
     .get = route_get,
+    .trace = route_trace,
     .scan_open = route_scan_open,
     .scan_next = route_scan_next,
     .scan_close = route_scan_close,

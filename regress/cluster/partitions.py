@@ -37,6 +37,15 @@ def behind(first, second):
     return waiter
 
 
+def failure_behind(first, second):
+    try:
+        behind(first, second)
+    except psycopg2.Error as e:
+        e.cursor.connection.close()
+        return e.pgcode
+    return None
+
+
 @claim
 def a_statement_that_waits_for_a_row_finds_it_in_its_new_partition():
     cluster.query("create table w (id int, k int, n int) partition by list (k);"
@@ -52,6 +61,9 @@ def a_statement_that_waits_for_a_row_finds_it_in_its_new_partition():
         for begin in ("", "begin; "):
             for change, rows in (("update w set k = 1", 1), ("delete from w", 0)):
                 cluster.query("delete from w; insert into w values (1, 0, 0)")
+                if begin and rows:
+                    equal(failure_behind(change, begin + sql), "40001", sql)
+                    continue
                 cur = behind(change, begin + sql)
                 equal(cur.rowcount, rows, f"{begin}{sql} behind {change}")
                 cur.execute("commit")
@@ -72,12 +84,9 @@ def a_cursor_that_waits_for_a_row_that_moves_fails():
                   "create table c0 partition of c for values in (0);"
                   "create table c1 partition of c for values in (1);"
                   "insert into c values (0)")
-    try:
-        behind("update c set k = 1",
-               "begin; declare x cursor for select from c for update; fetch x")
-        code = None
-    except psycopg2.Error as e:
-        code = e.pgcode
+    code = failure_behind(
+        "update c set k = 1",
+        "begin; declare x cursor for select from c for update; fetch x")
     equal(code, "40001")
 
 

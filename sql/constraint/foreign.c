@@ -9,6 +9,7 @@
 #include "expr/index.h"
 #include "expr/table.h"
 #include "sql/exec/exec_int.h"
+#include "sql/route/vanished.h"
 
 /* ---- opening ---- */
 
@@ -384,6 +385,38 @@ sql_children_any(const struct sql_foreign *k, struct sql_source *src,
 
 /* ---- parents ---- */
 
+/* Locks parents in a partition. They are read first, so that one that moves to
+ * another partition during the wait can be told from one that is deleted. */
+static struct err *
+lock_in_partition(const struct sql_foreign *k, struct sql_source *src,
+    struct arena *a, const struct sql_scan_req *what, const struct str *keys,
+    uint32_t n, bool *found)
+{
+	uint32_t owner = k->key->n_columns; /* an entry's last column */
+	const struct sql_scan_req unlocked = {.table = k->key,
+	    .columns = &owner,
+	    .n_columns = k->key->index ? 1 : 0,
+	    .fresh = true,
+	    .anywhere = true};
+	struct sql_row *rows = NEW_N(a, struct sql_row, 2 * n + 1);
+	bool *before = NEW_N(a, bool, n + 1);
+
+	TRY(src->ops->get(src, a, &unlocked, keys, n, rows, before));
+	TRY(src->ops->get(src, a, what, keys, n, rows + n, found));
+	for (uint32_t i = 0; i < n; i++) {
+		struct sql_row_trace t = {
+		    .table = k->parent, .stamp = rows[i].stamp};
+
+		if (found[i] || !before[i])
+			continue;
+		t.key = k->key->index ? rows[i].vals[0].u.s : keys[i];
+		TRY(src->ops->trace(src, a, &t, 1));
+		if (t.fate == SQL_FATE_LEFT)
+			return sql_moved_error(a, false);
+	}
+	return NULL;
+}
+
 struct err *
 sql_foreign_parents(const struct sql_foreign *k, struct sql_source *src,
     struct arena *a, const struct str *keys, uint32_t n, bool stays,
@@ -396,6 +429,9 @@ sql_foreign_parents(const struct sql_foreign *k, struct sql_source *src,
 	    .lock = stays ? SQL_ROW_KEY_SHARE : SQL_ROW_FREE};
 	struct sql_row *rows = NEW_N(a, struct sql_row, n + 1);
 
+	if (stays && k->parent->partitioning.parent && src->locks_rows &&
+	    !src->repeatable)
+		return lock_in_partition(k, src, a, &what, keys, n, found);
 	return src->ops->get(src, a, &what, keys, n, rows, found);
 }
 

@@ -3,6 +3,7 @@
 #include "base/map.h"
 #include "expr/table.h"
 #include "sql/exec/exec_check.h"
+#include "sql/exec/recheck.h"
 #include "sql/exec/ties_int.h"
 #include "sql/trigger/fire.h"
 
@@ -190,13 +191,29 @@ lock_child(struct sql_exec *x, struct arena *a, const struct sql_foreign *k,
 	struct str was, is;
 
 	TRY(sql_foreign_of_child(a, k, e->old, &was));
-	TRY(sql_read_edits(x, k->child, a, &e, 1, &how));
+	TRY(sql_recheck_edits(x, k->child, a, &e, 1, &how));
 	if (!e->old)
 		return NULL;
 	TRY(sql_foreign_of_child(a, k, e->old, &is));
 	if (!str_eq(was, is))
 		e->old = NULL;
 	return NULL;
+}
+
+static struct err *
+lock_page(struct sql_exec *x, const struct page *p, const struct cl_table *t)
+{
+	const struct sql_scan_req req = {.table = t,
+	    .fresh = true,
+	    .rewrites = true,
+	    .lock = p->es[0]->next ? SQL_ROW_NO_KEY_UPDATE : SQL_ROW_UPDATE};
+	struct sql_recheck *rows = NEW_N(p->arena, struct sql_recheck, p->n);
+
+	for (uint32_t i = 0; i < p->n; i++) {
+		rows[i].key = p->es[i]->key;
+		rows[i].stamp = p->es[i]->stamp;
+	}
+	return sql_recheck_rows(x, p->arena, &req, rows, p->n);
 }
 
 /* Writes the page, and leaves in it the children that others have changed. */
@@ -207,6 +224,10 @@ page_write(struct sql_exec *x, struct page *p, const struct cl_table *t)
 	struct sql_edit **all =
 	    n ? arena_dup(p->arena, p->es, n * sizeof *all) : NULL;
 
+	/* The search has found the newest children. With one snapshot for the
+	 * transaction, the lock fails for those that the snapshot lacks. */
+	if (x->src->repeatable && p->n)
+		TRY(lock_page(x, p, t));
 	TRY(sql_write_edits(x, t, p->arena, p->es, &p->n, false));
 	for (uint32_t i = 0; i < n; i++)
 		if (all[i]->done)

@@ -81,9 +81,10 @@ sql_find_met(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 		if (!owners[i].len)
 			continue;
 		es[i]->key = owners[i];
-		/* For DO NOTHING it is enough that there is one. */
+		/* For DO NOTHING it is enough that there is one, unless it has
+		 * to be in the transaction's snapshot. */
 		es[i]->old = es[i]->given;
-		if (es[i]->upsert)
+		if (es[i]->upsert || (x->src->repeatable && how == &to_see))
 			met[k++] = es[i];
 	}
 	return sql_read_edits(x, t, a, met, k, how);
@@ -93,11 +94,13 @@ static struct err *
 find_conflicts(struct sql_batch *b, struct sql_edit **es, uint32_t n)
 {
 	struct sql_edit **met = NEW_N(b->arena, struct sql_edit *, n + 1);
+	struct sql_scan_req locking = to_update;
 	uint32_t k = 0;
 
+	/* No write would wait for a row that WHERE or a trigger rejects. */
+	locking.always = b->where || sql_fires_before_row(b->on_update);
 	if (b->ch->conflict == SQL_DO_UPDATE)
-		return sql_find_met(
-		    b->x, b->table, b->arena, es, n, &to_update);
+		return sql_find_met(b->x, b->table, b->arena, es, n, &locking);
 	TRY(sql_find_met(b->x, b->table, b->arena, es, n, &to_see));
 	for (uint32_t i = 0; i < n; i++)
 		if (es[i]->old)

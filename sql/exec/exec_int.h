@@ -311,14 +311,10 @@ struct sql_edit {
 	struct str given_key;
 	const struct sql_arbiters *on;
 	bool upsert;
-	bool met;  /* when it was written, somebody had a key of `on` */
-	bool done; /* out */
+	bool leaves; /* it is deleted here to move to another partition */
+	bool met;    /* when it was written, somebody had a key of `on` */
+	bool done;   /* out */
 };
-/* Reads rows again by their keys, whole: `old` and `stamp`. Of `how`, only what
- * it says of locks counts. */
-struct err *sql_read_edits(struct sql_exec *x, const struct cl_table *t,
-    struct arena *a, struct sql_edit *const *es, uint32_t n,
-    const struct sql_scan_req *how);
 /* The unique indexes of a table that the statement changes. */
 struct err *sql_unique_of(struct sql_exec *x, const struct cl_table *t,
     const struct sql_unique **out);

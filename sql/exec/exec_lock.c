@@ -7,11 +7,8 @@
  * joins, WHERE and outputs are computed again with it: those of other tables
  * stay as they were read, or locked.  What the transaction itself has changed
  * since, between two FETCHes, is passed over, as in PostgreSQL. */
-#include "base/map.h"
 #include "sql/exec/modify.h"
 #include "sql/exec/store.h"
-#include "sql/route/route.h"
-#include "sql/route/vanished.h"
 
 /* A table whose rows are locked. */
 struct locked {
@@ -92,51 +89,31 @@ take_over(const struct lock *l, const struct locked *t,
 	return NULL;
 }
 
-/* Drops r, whose row of the table was not found or was skipped. */
-static struct err *
-pass_over(const struct lock *l, const struct locked *t, struct lock_row *r)
-{
-	const struct val *key = &base_of(l, r)[t->rel->lock_pos];
-
-	r->vals = NULL;
-	return t->req.lock_wait == SQL_ROW_SKIP
-		   ? NULL
-		   : sql_check_vanished(l->node.x, l->arena, t->req.table,
-			 key->u.s, (cl_stamp)key[1].u.i);
-}
-
-/* A row of the table may be in many of the batch. */
 static struct err *
 lock_table(struct lock *l, const struct locked *t)
 {
-	struct sql_row *now = NEW_N(l->arena, struct sql_row, l->n + 1);
-	struct str *keys = NEW_N(l->arena, struct str, l->n + 1);
-	bool *found = NEW_N(l->arena, bool, l->n + 1);
-	size_t *which = NEW_N(l->arena, size_t, l->n + 1), n = 0;
-	struct map *seen = map_new(l->arena);
+	struct sql_recheck *now = NEW_N(l->arena, struct sql_recheck, l->n + 1);
+	size_t n = 0;
 
-	for (uint32_t i = 0; i < l->n; i++) {
-		const struct sql_row *before;
-		struct str key;
+	for (struct lock_row *r = l->rows; r < l->rows + l->n; r++) {
+		const struct val *id;
 
-		if (!l->rows[i].vals)
+		if (!r->vals)
 			continue;
-		key = base_of(l, &l->rows[i])[t->rel->lock_pos].u.s;
-		before = map_get(seen, key);
-		which[i] = before ? (size_t)(before - now) : n;
-		if (before)
-			continue;
-		map_put(seen, key, &now[n]);
-		keys[n++] = key;
+		id = &base_of(l, r)[t->rel->lock_pos];
+		now[n].key = id[0].u.s;
+		now[n++].stamp = (cl_stamp)id[1].u.i;
 	}
-	if (n)
-		TRY(sql_get_rows(
-		    l->node.x, l->arena, &t->req, keys, n, now, found));
-	for (uint32_t i = 0; i < l->n; i++) {
-		if (l->rows[i].vals && !found[which[i]])
-			TRY(pass_over(l, t, &l->rows[i]));
-		if (l->rows[i].vals)
-			TRY(take_over(l, t, &now[which[i]], &l->rows[i]));
+	TRY(sql_recheck_rows(l->node.x, l->arena, &t->req, now, n));
+	for (struct lock_row *r = l->rows; r < l->rows + l->n; r++) {
+		if (!r->vals)
+			continue;
+		base_of(l, r)[t->rel->lock_pos].u.s = now->key;
+		if (now->found)
+			TRY(take_over(l, t, &now->row, r));
+		else
+			r->vals = NULL;
+		now++;
 	}
 	return NULL;
 }

@@ -11,7 +11,6 @@
 #include "sql/exec/modify.h"
 #include "sql/exec/store.h"
 #include "sql/route/route.h"
-#include "sql/route/vanished.h"
 #include "sql/trigger/fire.h"
 
 /* In the order in which BEFORE STATEMENT triggers fire. */
@@ -32,6 +31,7 @@ struct item {
 	struct sql_edit edit; /* `old` is NULL if it is not matched */
 	struct val *row;
 	const struct action *action; /* NULL: to be chosen */
+	bool made;                   /* the action has made the edit */
 };
 
 struct items {
@@ -55,7 +55,8 @@ struct modify {
 	struct sql_returning returning;
 	struct sql_indexes indexes;
 	struct sql_triggers *triggers[N_EVENTS];
-	bool stepwise; /* see sql_fires_stepwise */
+	bool stepwise;    /* see sql_fires_stepwise */
+	bool locks_first; /* BEFORE ROW triggers see the target rows */
 	bool ran;
 };
 
@@ -71,6 +72,20 @@ static struct ex_ctx
 ctx_of(const struct modify *m, const struct item *it)
 {
 	return sql_ctx(m->node.x, m->arena, it->row, m->joining->width);
+}
+
+/* The key under which the target row was read. It identifies the row even after
+ * the statement has followed it to another key. */
+static struct str
+identity(const struct modify *m, const struct item *it)
+{
+	return it->row[m->joining->width].u.s;
+}
+
+static bool
+is_written(const struct modify *m, const struct item *it)
+{
+	return m->written && map_get(m->written, identity(m, it));
 }
 
 /* Puts a version of the target row, as it is stored, into the joined row. */
@@ -92,7 +107,7 @@ choose_action(struct modify *m, struct item *it)
 {
 	struct ex_ctx ctx = ctx_of(m, it);
 
-	for (uint32_t i = 0; i < m->joining->n_actions; i++) {
+	for (uint32_t i = 0; !it->action && i < m->joining->n_actions; i++) {
 		const struct action *a = &m->actions[i];
 		bool applies = a->bound->matched == (it->edit.old != NULL);
 
@@ -118,6 +133,7 @@ make_edit(struct modify *m, struct item *it)
 	struct sql_edit *e = &it->edit;
 
 	e->next = NULL;
+	it->made = true;
 	TRY(sql_check_policies(
 	    m->node.x, a->change, SQL_CHECK_MERGED, m->arena, e->old));
 	if (a->kind != SQL_ACTION_DELETE)
@@ -164,7 +180,7 @@ note_written(struct modify *m, struct item *it)
 	TRY(sql_fire_after_row(
 	    it->action->triggers, it->edit.old, it->edit.next));
 	if (m->written && it->edit.old)
-		map_put(m->written, it->edit.key, m);
+		map_put(m->written, identity(m, it), m);
 	if (m->returning.n && it->edit.next)
 		TRY(place_target(m, it, it->edit.next));
 	TRY(sql_return_row(m->node.x, &m->returning, &ctx));
@@ -180,6 +196,7 @@ match_again(struct modify *m, struct item *it)
 	bool matches = it->edit.old != NULL;
 
 	it->action = NULL;
+	it->made = false;
 	if (!m->match && m->joining->match)
 		m->match = sql_fold(m->node.x, m->joining->match);
 	if (matches)
@@ -195,14 +212,18 @@ match_again(struct modify *m, struct item *it)
 static struct err *
 refresh(struct modify *m, const struct items *items, enum sql_row_lock lock)
 {
-	struct sql_scan_req how = {.lock = lock, .untouched = true};
+	struct sql_scan_req how = {
+	    .lock = lock, .untouched = true, .always = true};
+	cl_stamp *read = NEW_N(m->arena, cl_stamp, items->n + 1);
 	struct sql_edit **es = NEW_N(m->arena, struct sql_edit *, items->n + 1);
 	uint32_t n = 0;
 	bool twice = false;
 
 	for (uint32_t i = 0; i < items->n; i++)
-		if (items->list[i]->edit.old)
+		if (items->list[i]->edit.old) {
+			read[n] = items->list[i]->edit.stamp;
 			es[n++] = &items->list[i]->edit;
+		}
 	if (m->ch->kind == SQL_STMT_MERGE && m->node.x->plan->writing_ctes)
 		TRY(sql_any_written(
 		    m->node.x, m->ch->table, m->arena, es, n, false, &twice));
@@ -210,12 +231,12 @@ refresh(struct modify *m, const struct items *items, enum sql_row_lock lock)
 		return twice_error(m);
 	TRY(sql_check_untriggered(m->node.x, m->ch->table, m->arena, es, n,
 	    m->ch->kind == SQL_STMT_DELETE));
-	TRY(sql_read_edits(m->node.x, m->ch->table, m->arena, es, n, &how));
+	TRY(sql_recheck_edits(m->node.x, m->ch->table, m->arena, es, n, &how));
 	for (uint32_t i = 0; i < n; i++) {
-		if (!es[i]->old)
-			TRY(sql_check_vanished(m->node.x, m->arena,
-			    m->ch->table, es[i]->key, es[i]->stamp));
-		TRY(match_again(m, CONTAINER(es[i], struct item, edit)));
+		struct item *it = CONTAINER(es[i], struct item, edit);
+
+		if (it->made || !es[i]->old || es[i]->stamp != read[i])
+			TRY(match_again(m, it));
 	}
 	return NULL;
 }
@@ -240,16 +261,16 @@ sort_out(struct modify *m, struct items *now, struct items *later,
 			push(m, rest, it);
 			continue;
 		}
-		if (may_repeat && map_get(m->written, it->edit.key)) {
+		if (may_repeat && is_written(m, it)) {
 			TRY(met_again(m, it));
 			continue;
 		}
-		if (may_repeat && map_get(taken, it->edit.key)) {
+		if (may_repeat && map_get(taken, identity(m, it))) {
 			push(m, later, it);
 			continue;
 		}
 		/* An insert that was not written yet keeps its values. */
-		if (!it->action) {
+		if (!it->made) {
 			TRY(choose_action(m, it));
 			if (it->action)
 				TRY(make_edit(m, it));
@@ -257,7 +278,7 @@ sort_out(struct modify *m, struct items *now, struct items *later,
 				continue;
 		}
 		if (may_repeat)
-			map_put(taken, it->edit.key, it);
+			map_put(taken, identity(m, it), it);
 		push(m, now, it);
 	}
 	return NULL;
@@ -300,12 +321,12 @@ read_stored(struct modify *m)
 		const struct sql_edit *e = &m->batch.list[i]->edit;
 
 		if (!e->old || map_get(first, e->key) ||
-		    (m->written && map_get(m->written, e->key)))
+		    is_written(m, m->batch.list[i]))
 			continue;
 		es[n] = arena_dup(m->arena, e, sizeof *e);
 		map_put(first, e->key, es[n++]);
 	}
-	TRY(sql_read_edits(m->node.x, m->ch->table, m->arena, es, n, &how));
+	TRY(sql_recheck_edits(m->node.x, m->ch->table, m->arena, es, n, &how));
 	for (uint32_t i = 0; i < m->batch.n; i++) {
 		struct item *it = m->batch.list[i];
 		const struct sql_edit *now =
@@ -321,15 +342,27 @@ read_stored(struct modify *m)
 	return NULL;
 }
 
-/* Locks the target of the batch's only row, so that its triggers fire once. */
+/* Locks the target rows that have an action, so that their triggers fire once,
+ * on the newest version. The other target rows leave the batch. */
 static struct err *
-lock_target(struct modify *m)
+lock_targets(struct modify *m)
 {
-	const struct sql_edit *e = &m->batch.list[0]->edit;
+	struct items acting = {0};
+	uint32_t left = 0;
 
-	if (!e->old || (m->written && map_get(m->written, e->key)))
-		return NULL;
-	return refresh(m, &m->batch, SQL_ROW_NO_KEY_UPDATE);
+	for (uint32_t i = 0; i < m->batch.n; i++) {
+		struct item *it = m->batch.list[i];
+
+		if (it->edit.old && !is_written(m, it)) {
+			TRY(choose_action(m, it));
+			if (!it->action)
+				continue;
+			push(m, &acting, it);
+		}
+		m->batch.list[left++] = it;
+	}
+	m->batch.n = left;
+	return refresh(m, &acting, SQL_ROW_NO_KEY_UPDATE);
 }
 
 static struct err *
@@ -353,9 +386,9 @@ flush(struct modify *m)
 {
 	struct items rest = {0};
 
-	if (m->stepwise && m->batch.n)
-		TRY(lock_target(m));
-	if (m->ch->table->open)
+	if (m->locks_first)
+		TRY(lock_targets(m));
+	else if (m->ch->table->open)
 		TRY(read_stored(m));
 	TRY(write_batch(m, &rest));
 	for (uint32_t i = 0; i < rest.n; i++) {
@@ -418,6 +451,9 @@ run(struct modify *m)
 	struct sql_reader *stored = NULL;
 	struct val *row;
 
+	if (m->ch->table->partitioning.strategy)
+		TRY(sql_route_has_triggers(
+		    m->node.x, m->ch->table, &m->locks_first));
 	if (m->node.x->src->bit_by_bit)
 		TRY(store_input(m, &stored));
 	for (;;) {
@@ -469,6 +505,8 @@ open_triggers(struct modify *m, uint32_t event, struct sql_triggers **out)
 	if (occurs)
 		TRY(sql_triggers_open(x, m->ch->table, event, set, n, out));
 	m->stepwise |= sql_fires_stepwise(*out);
+	if (occurs && event != CL_TRIGGER_INSERT)
+		m->locks_first |= m->stepwise || sql_fires_before_row(*out);
 	for (struct action *a = m->actions; a < m->actions + j->n_actions; a++)
 		if (sql_action_event(a->bound) == event) {
 			a->triggers = *out;

@@ -95,7 +95,10 @@ points_fetch(struct scan *s)
 	s->n_rows = n;
 	s->at = 0;
 	s->next += n;
-	return x->src->ops->get(x->src, a, &s->req, keys, n, s->rows, s->found);
+	TRY(x->src->ops->get(x->src, a, &s->req, keys, n, s->rows, s->found));
+	return s->req.lock && n > 1 && !s->access.probe
+		   ? sql_recheck_absent(x, a, &s->req, keys, s->found, n)
+		   : NULL;
 }
 
 static struct err *
@@ -720,9 +723,16 @@ sql_scan_index(const struct sql_node *n)
 void
 sql_scan_lock(struct sql_node *n, enum sql_row_lock lock)
 {
-	/* Rows that a range finds are locked when they are written. */
-	scan_of(n)->req.lock = lock;
-	scan_of(n)->req.lock_wait = SQL_ROW_THERE;
+	struct scan *s = scan_of(n);
+
+	/* Rows that a range finds are locked when they are written. So are rows
+	 * that could move unnoticed: out of a partition, or to another batch.
+	 */
+	if (s->req.table->partitioning.parent ||
+	    s->access.n_keys > POINTS_BATCH)
+		return;
+	s->req.lock = lock;
+	s->req.lock_wait = SQL_ROW_THERE;
 }
 
 bool
@@ -750,7 +760,8 @@ sql_scan_lock_key(struct sql_node *n)
 	    !sql_scan_one_key(n, &key, &rest) || rest)
 		return;
 	sql_scan_lock(n, s->rel->lock);
-	s->req.fresh = s->req.untouched = s->req.relies = true;
+	if (s->req.lock)
+		s->req.fresh = s->req.untouched = s->req.relies = true;
 }
 
 bool

@@ -83,6 +83,19 @@ set_rows(struct update *u, struct sql_edit **es, uint32_t *n)
 	return NULL;
 }
 
+/* Whether only the row that has one primary key now can match, so that there is
+ * no need to find out what became of the row that was read. */
+static bool
+wants_one_key(const struct update *u)
+{
+	struct expr *rest;
+	struct str key;
+
+	return u->node.left && !u->node.x->src->repeatable &&
+	       !u->table->partitioning.parent &&
+	       sql_scan_one_key(u->node.left, &key, &rest);
+}
+
 /* What somebody else made of the rows meanwhile: those that are gone, or match
  * no more, leave the list. */
 static struct err *
@@ -103,7 +116,8 @@ judge_again(struct update *u, struct sql_edit **es, uint32_t *n)
 	for (uint32_t i = 0; i < *n; i++)
 		read[i] = es[i]->stamp;
 	TRY(sql_check_untriggered(x, u->table, u->arena, es, *n, u->is_delete));
-	TRY(sql_read_edits(x, u->table, u->arena, es, *n, &how));
+	TRY((wants_one_key(u) ? sql_read_edits : sql_recheck_edits)(
+	    x, u->table, u->arena, es, *n, &how));
 	for (uint32_t i = 0; i < *n; i++) {
 		struct sql_edit *v = es[i];
 		struct ex_ctx ctx;
@@ -154,19 +168,38 @@ write_set_rows(struct update *u, struct sql_edit **left, uint32_t n, bool last)
 	}
 }
 
+/* A trigger has skipped es[0] without its lock, so no write would notice that
+ * it saw an outdated row. Locks that row and the *rest after it. */
+static struct err *
+recheck_skipped(
+    struct update *u, struct sql_edit **es, uint32_t *rest, bool *keep)
+{
+	cl_stamp read = es[0]->stamp;
+	uint32_t n = 1;
+
+	TRY(judge_again(u, es, &n));
+	TRY(judge_again(u, es + 1, rest));
+	return n && es[0]->stamp != read ? set_row(u, es[0], keep) : NULL;
+}
+
 /* Once the source goes stepwise, the remaining rows are locked, and each is
  * written before the next one is computed. */
 static struct err *
 write_rows(struct update *u, struct sql_edit **es, uint32_t n, bool last)
 {
 	uint32_t ready = 0;
-	bool locked = false;
+	bool locked = sql_fires_stepwise(u->triggers);
 
 	for (uint32_t i = 0; i < n; i++) {
 		uint32_t rest = n - i - 1;
 		bool keep;
 
 		TRY(set_row(u, es[i], &keep));
+		if (!keep && !locked) {
+			locked = true;
+			TRY(recheck_skipped(u, es + i, &rest, &keep));
+			n = i + 1 + rest;
+		}
 		if (keep)
 			es[ready++] = es[i];
 		if (!rest || !u->node.x->src->stepwise)
@@ -486,7 +519,8 @@ run_current(struct update *u)
 	u->rows = NEW(u->arena, struct sql_edit);
 	TRY(env->current_of(env->ex->arg, u->arena, u->ch->current_of, u->table,
 	    &u->rows->key));
-	TRY(sql_read_edits(u->node.x, u->table, u->arena, &u->rows, 1, &how));
+	TRY(sql_recheck_edits(
+	    u->node.x, u->table, u->arena, &u->rows, 1, &how));
 	/* WHERE has the table's policies. */
 	if (u->rows->old && u->ch->query->where) {
 		TRY(old_ctx(u, u->rows, &ctx));

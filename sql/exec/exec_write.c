@@ -10,62 +10,6 @@
 
 /* ---- rows as they are now ---- */
 
-/* What a get of whole rows asks for: visible columns, and where each of them
- * goes in a row by table column. */
-static void
-whole_row_req(struct arena *a, const struct cl_table *t,
-    const struct sql_scan_req *how, struct sql_scan_req *req,
-    const uint32_t **at)
-{
-	uint32_t *ids = NEW_N(a, uint32_t, t->n_columns + 1);
-	uint32_t *pos = NEW_N(a, uint32_t, t->n_columns + 1);
-
-	*req = (struct sql_scan_req){.table = t,
-	    .columns = ids,
-	    .fresh = true,
-	    .rewrites = true,
-	    .untouched = how->untouched,
-	    .lock = how->lock,
-	    .lock_wait = how->lock_wait,
-	    .always = how->always};
-	for (uint32_t i = 0; i < t->n_columns; i++)
-		if (sql_column_visible(&t->columns[i])) {
-			ids[req->n_columns] = t->columns[i].id;
-			pos[req->n_columns++] = i;
-		}
-	*at = pos;
-}
-
-struct err *
-sql_read_edits(struct sql_exec *x, const struct cl_table *t, struct arena *a,
-    struct sql_edit *const *es, uint32_t n, const struct sql_scan_req *how)
-{
-	struct sql_row *rows = NEW_N(a, struct sql_row, n + 1);
-	struct str *keys = NEW_N(a, struct str, n + 1);
-	bool *found = NEW_N(a, bool, n + 1);
-	struct sql_scan_req req;
-	const uint32_t *at;
-
-	if (!n)
-		return NULL;
-	for (uint32_t i = 0; i < n; i++)
-		keys[i] = es[i]->key;
-	whole_row_req(a, t, how, &req, &at);
-	TRY(sql_get_rows(x, a, &req, keys, n, rows, found));
-	for (uint32_t i = 0; i < n; i++) {
-		es[i]->old = NULL;
-		if (!found[i])
-			continue;
-		es[i]->stamp = rows[i].stamp;
-		es[i]->old = NEW_N(a, struct val, t->n_columns + 1);
-		for (uint32_t c = 0; c < t->n_columns; c++)
-			es[i]->old[c] = val_null(t->columns[c].type);
-		for (uint32_t c = 0; c < req.n_columns; c++)
-			es[i]->old[at[c]] = rows[i].stored[c];
-	}
-	return NULL;
-}
-
 struct err *
 sql_any_written(struct sql_exec *x, const struct cl_table *t, struct arena *a,
     struct sql_edit *const *es, uint32_t n, bool fresh, bool *out)
@@ -148,7 +92,7 @@ add(struct writing *wr, struct gathered *g, struct sql_edit *e,
 	g->w[g->n] = *w;
 	/* A row and its values, or its old place and its new one; and what is
 	 * known of its parents and children is known of the row as read. */
-	g->w[g->n].tied = wr->unique || wr->ties || moves(e);
+	g->w[g->n].tied = wr->unique || wr->ties || moves(e) || e->leaves;
 	g->w[g->n].whole = wr->ties != NULL;
 	g->of[g->n++] = e;
 }
@@ -160,8 +104,12 @@ add_row(struct writing *wr, struct sql_edit *e, bool key_stays)
 	    .table = wr->table, .key = e->key, .stamp = e->stamp};
 
 	if (e->old && (!e->next || moves(e))) {
-		w.kind = SQL_DELETE;
-		add(wr, &wr->first, e, &w);
+		struct sql_write gone = w;
+
+		gone.kind = SQL_DELETE;
+		gone.leaves = e->leaves;
+		gone.moves_to = e->next ? e->next_key : STR_NONE;
+		add(wr, &wr->first, e, &gone);
 	}
 	if (!e->next)
 		return;

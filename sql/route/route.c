@@ -423,6 +423,16 @@ fire_update(struct sql_exec *x, struct sql_leaf *from, struct arena *a,
 }
 
 struct err *
+sql_route_has_triggers(struct sql_exec *x, const struct cl_table *t, bool *out)
+{
+	struct target *target;
+
+	TRY(load_target(x, t, &target));
+	*out = target->has_triggers;
+	return NULL;
+}
+
+struct err *
 sql_route_triggers(struct sql_exec *x, const struct sql_change *ch,
     struct arena *a, struct sql_edit *e, bool *keep)
 {

@@ -26,6 +26,9 @@ struct err *sql_get_rows(struct sql_exec *x, struct arena *a,
 /* 23514 unless the row satisfies the partition constraint of t. */
 struct err *sql_check_partition(
     struct sql_exec *x, const struct cl_table *t, const struct val *vals);
+/* Whether a partition of t has triggers. */
+struct err *sql_route_has_triggers(
+    struct sql_exec *x, const struct cl_table *t, bool *out);
 /* Fires the BEFORE ROW triggers of the partitions that an edit of ch->table
  * concerns, if that is partitioned. Clears *keep if one of them skips the row.
  */

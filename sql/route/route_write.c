@@ -285,6 +285,7 @@ write_routed(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 
 		if (changes_partition(&e)) {
 			e.next = NULL;
+			e.leaves = true;
 			if (!arrivals)
 				arrivals = NEW_N(a, struct piece, *n);
 		}

@@ -1,11 +1,46 @@
 #include "sql/route/vanished.h"
 
-#include "base/mutate.h"
 #include "sql/route/route.h"
 
-#define MESSAGE                                                                \
-	"row was deleted or moved to another partition by a concurrent "       \
-	"transaction"
+#define VANISHED "could not serialize access due to concurrent update of a key"
+/* Clients know this text from PostgreSQL. */
+#define MOVED                                                                  \
+	"tuple to be locked was already moved to another partition due to "    \
+	"concurrent update"
+#define RESTART_HINT                                                           \
+	"Retry the transaction. A new snapshot shows the row where it is now."
+
+static struct err *
+failure(struct arena *a, const char *message, bool restart)
+{
+	return err_hint(ERR(a, ERRCODE_SERIALIZATION_FAILURE, "%s", message),
+	    "%s", restart ? RESTART_HINT : "Retry the transaction.");
+}
+
+struct err *
+sql_vanished_error(struct arena *a, bool restart)
+{
+	return failure(a, VANISHED, restart);
+}
+
+struct err *
+sql_moved_error(struct arena *a, bool restart)
+{
+	return failure(a, MOVED, restart);
+}
+
+bool
+sql_is_vanished(const struct err *e)
+{
+	return err_is(e, ERRCODE_SERIALIZATION_FAILURE) && e->hint &&
+	       !strcmp(e->hint, RESTART_HINT);
+}
+
+bool
+sql_is_moved(const struct err *e)
+{
+	return sql_is_vanished(e) && !strcmp(e->message, MOVED);
+}
 
 struct err *
 sql_check_vanished(struct sql_exec *x, struct arena *a,
@@ -15,18 +50,7 @@ sql_check_vanished(struct sql_exec *x, struct arena *a,
 	struct sql_row row;
 	bool found;
 
-	if (!t->partitioning.strategy || mutate("moved_row_skipped"))
-		return NULL;
 	TRY(sql_get_rows(x, a, &without_own_writes, &key, 1, &row, &found));
-	if (found && row.stamp == stamp)
-		return NULL;
-	return err_hint(ERR(x->arena, ERRCODE_SERIALIZATION_FAILURE, MESSAGE),
-	    "Retry the transaction.");
-}
-
-bool
-sql_is_vanished(const struct err *e)
-{
-	return err_is(e, ERRCODE_SERIALIZATION_FAILURE) &&
-	       !strcmp(e->message, MESSAGE);
+	return found && row.stamp == stamp ? NULL
+					   : sql_vanished_error(x->arena, true);
 }

@@ -1,8 +1,7 @@
-/* Rows of a partitioned table that disappear while a statement waits for them.
+/* Errors for a row that a statement cannot follow to its newest version.
  *
- * A row that another transaction has moved to a different partition looks like
- * one that it has deleted. Skipping it could lose an update, so the statement
- * fails, and the gateway runs it again with a new snapshot. */
+ * Skipping the row could lose an update, so the statement fails with 40001. The
+ * gateway may then restart it with a new snapshot. */
 #ifndef SQL_ROUTE_VANISHED_H
 #define SQL_ROUTE_VANISHED_H
 
@@ -10,12 +9,17 @@
 
 struct sql_exec;
 
-/* Call this for a row of t that the statement has read with `stamp`, and that
- * seems to be gone. Returns 40001 if t is partitioned, and another transaction
- * has changed or deleted the row. May yield. */
+/* `restart` says that a new snapshot would let the statement find the row. The
+ * first error is for SQL_FATE_UNKNOWN, the second for SQL_FATE_LEFT. */
+struct err *sql_vanished_error(struct arena *a, bool restart);
+struct err *sql_moved_error(struct arena *a, bool restart);
+/* Whether e is one of the two with `restart`; and whether it is the second. */
+bool sql_is_vanished(const struct err *e);
+bool sql_is_moved(const struct err *e);
+
+/* Returns sql_vanished_error if another transaction has changed or deleted the
+ * row of t that the statement has read with `stamp`. May yield. */
 struct err *sql_check_vanished(struct sql_exec *x, struct arena *a,
     const struct cl_table *t, struct str key, cl_stamp stamp);
-/* Whether e is that error. */
-bool sql_is_vanished(const struct err *e);
 
 #endif

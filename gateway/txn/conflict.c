@@ -1,0 +1,135 @@
+#include "gateway/txn/conflict.h"
+
+#include "gateway/kv/forward.h"
+#include "gateway/kv/snapshot.h"
+#include "gateway/kv/snapshot_schema.h"
+#include "gateway/kv/tablelock.h"
+#include "gateway/txn/rekey.h"
+
+/* Whether the transaction's own write explains why the row is not as read. */
+static bool
+is_own(const struct gw_overlay_source *os, const struct sql_row_trace *r)
+{
+	const struct gw_row_change *c =
+	    gw_overlay_any(os->overlay, r->table->id, r->key);
+
+	if (gw_overlay_find(os->view, r->table->id, r->key))
+		return true;
+	if (!c || c->cond == GW_IF_PRESENT)
+		return false;
+	if (c->cond != GW_IF_STAMP)
+		return true;
+	/* The statement may have followed another row to this key. */
+	return !c->idle && (c->stamp == r->stamp || os->rules.repeatable ||
+			       !gw_has_level(os->src.stmt, CL_LEVEL_SAFETY));
+}
+
+/* Returns 40001 unless the rows are unchanged, as SKIP LOCKED may leave them.
+ */
+static struct err *
+check_unchanged(struct sql_source *cluster, struct arena *a,
+    const struct sql_row_trace *rows, size_t n)
+{
+	struct sql_row *now = NEW_N(a, struct sql_row, n + 1);
+	struct str *keys = NEW_N(a, struct str, n + 1);
+	bool *found = NEW_N(a, bool, n + 1);
+
+	for (size_t k; n; rows += k, n -= k) {
+		const struct sql_scan_req what = {.table = rows->table};
+
+		for (k = 0; k < n && rows[k].table == what.table; k++)
+			keys[k] = rows[k].key;
+		TRY(cluster->ops->get(cluster, a, &what, keys, k, now, found));
+		for (size_t i = 0; i < k; i++)
+			if (!found[i] || now[i].stamp != rows[i].stamp)
+				return gw_reads_changed(a);
+	}
+	return NULL;
+}
+
+struct err *
+gw_conflict_trace(
+    struct sql_source *s, struct arena *a, struct sql_row_trace *rows, size_t n)
+{
+	struct gw_overlay_source *os = gw_overlay_source_of(s);
+	struct sql_row_trace *others = NEW_N(a, struct sql_row_trace, n);
+	size_t *at = NEW_N(a, size_t, n), k = 0;
+
+	for (size_t i = 0; i < n; i++) {
+		if (!is_own(os, &rows[i])) {
+			others[k] = rows[i];
+			at[k++] = i;
+		} else if (!rows[i].stamp) {
+			TRY(gw_rekey_trace(os->overlay, a, &rows[i]));
+		}
+	}
+	if (os->rules.repeatable)
+		return check_unchanged(os->cluster, a, others, k);
+	TRY(gw_forward_trace(s, a, others, k));
+	while (k-- > 0)
+		rows[at[k]] = others[k];
+	return NULL;
+}
+
+/* Gives the stamp as of which the block reads t, or 0 if there is none. */
+static struct err *
+snapshot_of(
+    struct gw_stmt *s, struct arena *a, const struct cl_table *t, cl_stamp *out)
+{
+	const struct sql_scan_req what = {.table = t, .in_snapshot = true};
+	struct gw_as_of as_of;
+
+	*out = 0;
+	if (!s->snapshot || !s->snapshot->lasting ||
+	    (t->index && !gw_snapshot_has_index(s, t->index)))
+		return NULL;
+	TRY(gw_snapshot_read(s, a, &what, NULL, &as_of));
+	*out = as_of.snapshot;
+	return NULL;
+}
+
+struct err *
+gw_conflict_parents(struct gw_overlay_source *os, struct arena *a,
+    const struct cl_table *t, const struct str *keys, size_t n,
+    const struct sql_row *rows, bool *found)
+{
+	const struct sql_scan_req what = {.table = t, .in_snapshot = true};
+	struct str *changed;
+	cl_stamp snapshot = 0;
+	size_t *at, k = 0;
+	bool *then;
+
+	if (os->rules.repeatable)
+		TRY(snapshot_of(os->src.stmt, a, t, &snapshot));
+	if (!snapshot)
+		return NULL;
+	changed = NEW_N(a, struct str, n);
+	at = NEW_N(a, size_t, n);
+	then = NEW_N(a, bool, n);
+	for (size_t i = 0; i < n; i++)
+		if (!found[i] || rows[i].stamp > snapshot) {
+			changed[k] = keys[i];
+			at[k++] = i;
+		}
+	if (k)
+		TRY(os->cluster->ops->get(os->cluster, a, &what, changed, k,
+		    NEW_N(a, struct sql_row, k), then));
+	for (size_t i = 0; i < k; i++) {
+		if (then[i] && !found[at[i]])
+			return gw_reads_changed(a);
+		found[at[i]] = then[i];
+	}
+	return NULL;
+}
+
+struct err *
+gw_conflict_unseen(struct gw_overlay_source *os, struct arena *a,
+    const struct cl_table *t, cl_stamp stamp)
+{
+	cl_stamp snapshot;
+
+	if (!os->rules.reads || !gw_reads_queried(os->rules.reads, t))
+		return NULL;
+	TRY(snapshot_of(os->src.stmt, a, t, &snapshot));
+	return snapshot && stamp > snapshot ? gw_reads_changed(a) : NULL;
+}

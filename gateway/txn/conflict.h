@@ -1,0 +1,23 @@
+/* Decides, by isolation level, what a concurrent change means for a statement
+ * that has looked at the newest rows. All functions may yield. */
+#ifndef GATEWAY_TXN_CONFLICT_H
+#define GATEWAY_TXN_CONFLICT_H
+
+#include "gateway/txn/overlay_int.h"
+
+/* sql_source_ops.trace of a source with a write buffer. */
+struct err *gw_conflict_trace(struct sql_source *s, struct arena *a,
+    struct sql_row_trace *rows, size_t n);
+/* Compares the parents that a foreign key check has looked up with the block's
+ * snapshot, if it has one. Clears found[i] for a parent that was inserted
+ * since, and returns 40001 for one that was deleted since. */
+struct err *gw_conflict_parents(struct gw_overlay_source *os, struct arena *a,
+    const struct cl_table *t, const struct str *keys, size_t n,
+    const struct sql_row *rows, bool *found);
+/* A constraint check has met a row of t with that stamp. Returns 40001 if the
+ * transaction is serializable, and has queried the table without being able to
+ * see the row. Reporting the violation would contradict that query. */
+struct err *gw_conflict_unseen(struct gw_overlay_source *os, struct arena *a,
+    const struct cl_table *t, cl_stamp stamp);
+
+#endif

@@ -1,0 +1,180 @@
+/* A record leads from a row's committed key to its last one in the transaction.
+ * An *arrival* leads back from there, so that the next change of the key finds
+ * the record. It is an idle change, which COMMIT ignores, with the origin in
+ * place of a stamp. */
+#include "gateway/txn/rekey.h"
+
+#include "expr/outcome_row.h"
+#include "gateway/kv/forward.h"
+#include "gateway/kv/tablelock.h"
+#include "gateway/worker/worker.h"
+
+/* Beyond so many records and arrivals, one record stands for a whole table. */
+#define ENTRIES_MAX 512u
+/* In place of an origin: a row has left this key, and no record leads on. */
+#define DEPARTED 1u
+
+static const struct gw_forward unknown = {.fate = SQL_FATE_UNKNOWN};
+
+static struct err *
+put(struct gw_overlay_source *os, struct gw_row_change c)
+{
+	c.depth = os->rules.depth;
+	c.table = gw_overlay_table(os->overlay, ex_outcomes.id);
+	if (!c.table)
+		c.table = gw_overlay_add_table(os->overlay, &ex_outcomes,
+		    gw_catalog_now(os->src.stmt->worker->catalog));
+	return gw_overlay_put(os->overlay, &c);
+}
+
+static struct err *
+put_record(struct gw_overlay_source *os, struct arena *a, struct str key,
+    const struct gw_forward *f)
+{
+	return put(os, (struct gw_row_change){
+			   .key = key, .value = gw_forward_encode(a, f)});
+}
+
+static struct err *
+put_arrival(struct gw_overlay_source *os, struct str key, uint64_t origin)
+{
+	return put(os, (struct gw_row_change){.key = key,
+			   .cond = GW_IF_ABSENT,
+			   .stamp = origin,
+			   .idle = true});
+}
+
+static bool
+moves(const struct sql_write *w)
+{
+	return w->moves_to.len || w->leaves;
+}
+
+/* Records that w takes a row from its key. *origin remains 0 unless the row has
+ * a record afterwards. */
+static struct err *
+depart(struct gw_overlay_source *os, struct arena *a, const struct sql_write *w,
+    uint64_t *origin)
+{
+	struct gw_overlay *o = os->overlay;
+	struct gw_forward f = {
+	    .origin = gw_forward_origin(w->table->id, w->key)};
+	struct str key = gw_forward_key(a, GW_FORWARD_ARRIVAL, f.origin);
+	const struct gw_row_change *c = gw_overlay_any(o, ex_outcomes.id, key);
+	bool arrived = c && c->stamp > DEPARTED;
+
+	if (arrived) {
+		f.origin = c->stamp;
+		TRY(put_arrival(os, key, moves(w) ? DEPARTED : 0));
+	} else {
+		c = gw_overlay_any(o, w->table->id, w->key);
+		if (!moves(w))
+			return NULL;
+		/* No other transaction knows a row that this one inserted. */
+		if (c->cond != GW_IF_STAMP && c->cond != GW_IF_ANY)
+			return put_arrival(os, key, DEPARTED);
+		f.version = c->stamp;
+	}
+	key = gw_forward_key(a, GW_FORWARD_ROW, f.origin);
+	c = gw_overlay_get(o, ex_outcomes.id, key);
+	if (c) {
+		struct gw_forward before = gw_forward_decode(c->value);
+
+		if (before.origin != f.origin)
+			return put_record(os, a, key, &unknown);
+		if (!arrived) /* The committed row has left this key before. */
+			return NULL;
+		f.version = before.version;
+	}
+	f.key = w->moves_to;
+	f.fate = w->leaves   ? SQL_FATE_LEFT
+		 : f.key.len ? SQL_FATE_REKEYED
+			     : SQL_FATE_DELETED;
+	*origin = f.origin;
+	return put_record(os, a, key, &f);
+}
+
+/* *covered: the transaction has a record for all of w's table. */
+static struct err *
+cover_table(struct gw_overlay_source *os, struct arena *a,
+    const struct sql_write *w, bool full, bool *covered)
+{
+	struct str key = gw_forward_key(a, GW_FORWARD_TABLE, w->table->id);
+
+	*covered = gw_overlay_get(os->overlay, ex_outcomes.id, key) != NULL;
+	if (*covered || !full || !moves(w))
+		return NULL;
+	*covered = true;
+	return put_record(os, a, key, &unknown);
+}
+
+struct err *
+gw_rekey_note(struct gw_overlay_source *os, struct arena *a,
+    const struct sql_write *w, size_t n)
+{
+	const struct cl_table *skipped = NULL;
+	size_t entries = 0;
+	uint64_t *origins;
+
+	for (size_t i = 0; i < n; i++)
+		entries += moves(&w[i]) ? 2 : 0;
+	if (gw_overlay_table(os->overlay, ex_outcomes.id))
+		entries += gw_overlay_count(gw_overlay_now(os->overlay),
+		    ex_outcomes.id, STR_NONE, STR_NONE);
+	if (!entries || !gw_has_level(os->src.stmt, CL_LEVEL_SAFETY))
+		return NULL;
+	origins = NEW_N(a, uint64_t, n + 1);
+	for (size_t i = 0; i < n; i++) {
+		bool covered;
+
+		if (w[i].kind != SQL_DELETE || w[i].result != SQL_WRITE_DONE ||
+		    w[i].table->index || w[i].table == skipped)
+			continue;
+		TRY(cover_table(os, a, &w[i], entries > ENTRIES_MAX, &covered));
+		if (covered)
+			skipped = w[i].table;
+		else
+			TRY(depart(os, a, &w[i], &origins[i]));
+	}
+	/* Rows may exchange keys, so all depart before the first arrives. */
+	for (size_t i = 0; i < n; i++)
+		if (origins[i] && w[i].moves_to.len)
+			TRY(put_arrival(os,
+			    gw_forward_key(a, GW_FORWARD_ARRIVAL,
+				gw_forward_origin(
+				    w[i].table->id, w[i].moves_to)),
+			    origins[i]));
+	return NULL;
+}
+
+static struct err *
+lost_cursor(struct arena *a)
+{
+	return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+	    "WHERE CURRENT OF cannot follow this row to its new primary key or "
+	    "partition");
+}
+
+struct err *
+gw_rekey_trace(
+    const struct gw_overlay *o, struct arena *a, struct sql_row_trace *r)
+{
+	uint64_t origin = gw_forward_origin(r->table->id, r->key);
+	const struct gw_row_change *c = gw_overlay_get(
+	    o, ex_outcomes.id, gw_forward_key(a, GW_FORWARD_ROW, origin));
+	struct gw_forward f = c ? gw_forward_decode(c->value) : unknown;
+
+	c = gw_overlay_any(
+	    o, ex_outcomes.id, gw_forward_key(a, GW_FORWARD_ARRIVAL, origin));
+	if ((c && c->stamp == DEPARTED) ||
+	    gw_overlay_get(o, ex_outcomes.id,
+		gw_forward_key(a, GW_FORWARD_TABLE, r->table->id)))
+		return lost_cursor(a);
+	if (f.origin == origin && f.fate == SQL_FATE_LEFT)
+		return lost_cursor(a);
+	if (f.origin != origin || f.fate != SQL_FATE_REKEYED)
+		return NULL;
+	r->fate = f.fate;
+	r->key = arena_str(a, f.key);
+	return NULL;
+}

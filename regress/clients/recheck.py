@@ -1,0 +1,179 @@
+#!/usr/bin/python3
+"""What a statement does with rows that another transaction has changed or moved."""
+import os
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)),
+                                "..", "lib"))
+from claims import claim, equal, main, wait_for  # noqa: E402
+from sessions import Later, connect, one  # noqa: E402
+
+A, B = connect(), connect()
+A.autocommit = B.autocommit = True
+BLOCKED = f"select pg_blocking_pids({one(B, 'select pg_backend_pid()')}) <> '{{}}'"
+ROWS = "delete from rck; insert into rck values (1, 1, 0), (2, 2, 0)"
+SNAPSHOT = "begin isolation level repeatable read; select from rck"
+
+
+def run(c, sql):
+    c.cursor().execute(sql)
+
+
+def result(later):
+    return later.error.pgcode if later.end() else later.rows
+
+
+def create(more=""):
+    run(B, "rollback")
+    run(A, "rollback; drop table if exists rck, rck_other cascade")
+    run(A, f"create table rck (id int primary key, tag int, n int) {more}")
+
+
+def behind(change, sql):
+    """Runs sql on B, which has to wait until A commits the change."""
+    run(A, "begin; " + change)
+    later = Later(B, sql)
+    wait_for(lambda: one(A, BLOCKED), 20, sql)
+    run(A, "commit")
+    got = result(later)
+    run(B, "commit")
+    return got
+
+
+def after(begin, change, sql):
+    """Runs sql in a block of B that began before A's change."""
+    run(A, ROWS)
+    run(B, begin)
+    run(A, change)
+    got = result(Later(B, sql))
+    run(B, "rollback")
+    return got
+
+
+def move(*pairs):
+    return "".join(f"update rck set id = {to} where id = {at};" for at, to in pairs)
+
+
+@claim
+def a_waiter_follows_its_row_and_no_other():
+    create()
+    for change, wanted in (
+            (move((1, 5), (5, 6)), [(6,)]),
+            (move((1, 9), (2, 1), (9, 2)), [(2,)]),
+            (move((1, 5)) + "insert into rck values (1, 1, 0)", [(5,)]),
+            (move((1, 5)) + "savepoint s;" + move((5, 6)) + "rollback to s", [(5,)]),
+            (move((1, 5)) + "delete from rck; insert into rck values (5, 1, 0)", []),
+            ("delete from rck; insert into rck values (5, 1, 0)", [])):
+        for sql in ("update rck set n = 1 where tag = 1 returning id",
+                    "begin; declare c cursor for select id from rck where tag = 1"
+                    " for update; fetch all c"):
+            run(A, ROWS)
+            equal(behind(change, sql), wanted, f"{sql} behind {change}")
+
+
+@claim
+def rows_that_exchange_keys_are_each_updated_once():
+    create()
+    for sql in ("begin; update rck set n = n + tag",
+                "update rck set n = n + k from (values (1), (2), (1)) s (k)"
+                " where tag = k"):
+        run(A, ROWS)
+        equal(behind(move((1, 9), (2, 1), (9, 2)), sql), None)
+        equal(one(A, "select array_agg(n order by id) from rck"), [2, 1], sql)
+
+
+@claim
+def a_row_may_move_within_a_list_of_keys():
+    create()
+    run(A, ROWS)
+    equal(behind(move((2, 0)),
+                 "begin; delete from rck where id in (0, 2) returning id"), [(0,)])
+
+
+@claim
+def a_waiter_finds_its_row_after_many_keys_changed():
+    create()
+    run(A, "insert into rck select g, g, 0 from generate_series(1, 600) g")
+    equal(behind("update rck set id = -id",
+                 "begin; delete from rck where tag = 7 returning id"), [(-7,)])
+
+
+@claim
+def a_statement_on_a_partition_tells_moved_from_deleted():
+    create("partition by list (id); create table rck_rest partition of rck default;"
+           "create table rck_1 partition of rck for values in (1)")
+    for sql in ("delete from rck_1 where id = 1 returning n",
+                "begin; select n from rck_1 where id = 1 for update"):
+        for change, wanted in (move((1, 5)), "40001"), ("delete from rck", []):
+            run(A, ROWS)
+            equal(behind(change, sql), wanted, f"{sql} behind {change}")
+
+
+@claim
+def a_row_that_a_subquery_locked_is_updated_in_its_newest_version():
+    create()
+    run(A, ROWS)
+    equal(behind("update rck set n = 1",
+                 "begin; update rck set n = n + 1 where tag in"
+                 " (select tag from rck where tag = 1 for update) returning n"), [(2,)])
+
+
+@claim
+def current_of_follows_a_key_that_the_transaction_changed():
+    create()
+    equal(after("begin; declare c cursor for select from rck where tag = 1; fetch c",
+                "select", "update rck set id = 5 where current of c;"
+                "delete from rck where current of c returning id"), [(5,)])
+
+
+@claim
+def a_row_deleted_after_the_snapshot_is_a_conflict_on_every_path():
+    create("; create trigger same before update on rck for each row"
+           " execute function suppress_redundant_updates_trigger();"
+           "create or replace function rck_look() returns trigger language plpgsql"
+           " as 'begin perform from rck; return old; end';"
+           "create trigger look before delete on rck for each row"
+           " execute function rck_look()")
+    for sql in ("delete from rck", "update rck set n = n",
+                "merge into rck using (select) s on true when matched then delete",
+                "select from rck for update skip locked",
+                "declare c cursor for select from rck; fetch c;"
+                " delete from rck where current of c",
+                "insert into rck values (1, 1, 1); delete from rck where id = 1"):
+        equal(after(SNAPSHOT, "delete from rck", sql), "40001", sql)
+
+
+@claim
+def a_duplicate_that_a_serializable_query_missed_is_a_conflict():
+    create("; create unique index on rck (tag);"
+           "create table rck_other (k int unique deferrable initially deferred)")
+    begin = "begin isolation level serializable; select "
+    for query, row, wanted in (("max(id) from rck", "3, 4", "40001"),
+                               ("from rck where tag = 3", "4, 3", "40001"),
+                               ("", "3, 4", "23505")):
+        equal(after(begin + query,
+                    f"{begin}{query}; insert into rck values (3, 3); end",
+                    f"insert into rck values ({row})"), wanted, query)
+    equal(after(begin + "from rck", "select", "insert into rck values (1)"), "23505")
+    begin, insert = begin + "from rck_other;", "insert into rck_other values (1); end"
+    equal(after(begin, begin + insert, insert), "40001")
+
+
+@claim
+def constraints_respect_the_snapshot():
+    create("; create unique index on rck (tag); create table rck_other"
+           " (k int references rck on delete cascade deferrable)")
+    child = "insert into rck_other values "
+    for change, sql, wanted in (
+            ("insert into rck values (3)", child + "(3)", "23503"),
+            ("insert into rck values (3)",
+             f"set constraints all deferred; {child} (3); commit", "23503"),
+            ("delete from rck", child + "(1)", "40001"),
+            ("update rck set n = 1", child + "(1); commit", None),
+            (child + "(1)", "delete from rck", "40001"),
+            ("update rck set n = 1",
+             "insert into rck values (3, 1) on conflict do nothing", "40001")):
+        equal(after(SNAPSHOT, change, sql), wanted, f"{sql} after {change}")
+
+
+main()

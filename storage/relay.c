@@ -2,12 +2,15 @@
 
 #include "base/log.h"
 #include "base/mutate.h"
+#include "cluster/catalog_lease.h"
 #include "storage/raft/serving.h"
 
 /* A worker leaves the roster when it has not polled for this long, */
 #define SILENT_US 5000000u
 /* or for this long after its connection was closed. */
 #define CLOSED_US 1000000u
+_Static_assert(CLOSED_US >= CL_CATALOG_LEASE_US,
+    "a worker must stay in the roster while its lease lasts");
 /* A relay that has inherited no roster gives workers this long to attach. */
 #define SETTLE_US 300000u
 /* How often a waiting request checks leadership and the roster. */
@@ -57,6 +60,7 @@ struct st_relay {
 	struct st_ballot ballot;
 	uint64_t epoch; /* 0: this node is not the relay */
 	uint64_t settled_us;
+	uint64_t old_leases_us; /* when those of earlier relays have ended */
 	uint64_t swept_us;
 	struct list workers;
 	uint32_t n_workers;
@@ -232,6 +236,9 @@ relay_for(struct st_node *n, const struct st_ballot *ballot)
 	y->ballot = *ballot;
 	y->epoch = world_random_u64(n->world) | 1;
 	y->settled_us = world_mono_us(n->world) + SETTLE_US;
+	y->old_leases_us = ballot->round > 1
+			       ? world_mono_us(n->world) + CL_CATALOG_LEASE_US
+			       : 0;
 	y->serial = st_now(n) > y->serial ? st_now(n) : y->serial;
 	return y;
 }
@@ -576,11 +583,14 @@ static enum cl_refusal
 serve_send(struct turn *t, const struct cl_relay_send *m, struct send *s)
 {
 	struct st_relay *y = t->relay;
+	/* An inherited roster may lack a worker that holds a lease. */
+	const uint64_t *from_us =
+	    m->kind == CL_LETTER_CATALOG ? &y->old_leases_us : &y->settled_us;
 
 	if (m->epoch != y->epoch)
 		return CL_REFUSE_EPOCH;
-	while (turn_lasts(t) && world_mono_us(y->node->world) < y->settled_us)
-		wait_tick(y, &s->done, y->settled_us);
+	while (turn_lasts(t) && world_mono_us(y->node->world) < *from_us)
+		wait_tick(y, &s->done, *from_us);
 	if (!turn_lasts(t))
 		return CL_REFUSE_LEADER;
 	if (y->sends == SENDS_MAX)

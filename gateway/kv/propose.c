@@ -228,6 +228,9 @@ event_of_call(struct run *r, struct gw_proposal *p)
 	if (p->call->why)
 		p->why = p->call->why;
 	p->answer = answer_of(r, p);
+	if (kind_of(p) == CL_MSG_PROPOSE &&
+	    p->msg.placement == CL_PLACEMENT_CATALOG)
+		r->stmt->ops->changed_catalog = true;
 	/* In their answers, `stamp` is something else. */
 	if (p->answer && p->answer->outcome == CL_APPLIED && !p->op.stage &&
 	    kind_of(p) != CL_MSG_DRAW)

@@ -1,5 +1,7 @@
 #include "gateway/relay/outbox.h"
 
+#include "gateway/relay/marker.h"
+
 #define BATCH_BYTES (CL_RELAY_BODY_MAX / 2)
 #define ITEM_BYTES  ((size_t)64) /* besides channel and payload */
 /* A batch is encoded again after this long, which frees failed attempts. */
@@ -12,6 +14,7 @@ struct parcel {
 	uint64_t ticket;
 	struct cl_notification *items;
 	uint32_t n, taken;
+	struct gw_marker commit;
 };
 
 struct gw_outbox {
@@ -22,7 +25,8 @@ struct gw_outbox {
 	size_t bytes;
 	uint64_t tickets, done; /* the last one given out, and sent */
 	uint64_t sequence;
-	uint32_t open; /* transactions between open and close */
+	struct list open; /* struct gw_opening, by number */
+	uint64_t opened;  /* the last number */
 	struct cond work, progress;
 };
 
@@ -38,11 +42,39 @@ gw_outbox_bytes(const struct gw_outbox *o)
 	return o->bytes;
 }
 
+static void
+add_item(struct arena *a, struct cl_notify *m, uint32_t *cap,
+    struct cl_notification item)
+{
+	m->items = arena_more(a, m->items, m->n_items, cap, sizeof *m->items);
+	m->items[m->n_items++] = item;
+}
+
+/* `filled`: the present batch counts as delivered. */
+static struct gw_marker
+progress(struct gw_outbox *o, bool filled)
+{
+	uint64_t oldest =
+	    list_empty(&o->open)
+		? o->opened + 1
+		: LIST_ENTRY(o->open.next, struct gw_opening, link)->number;
+
+	LIST_FOREACH(n, &o->parcels)
+	{
+		const struct parcel *p = LIST_ENTRY(n, struct parcel, link);
+
+		if ((!filled || p->taken < p->n) && p->commit.number &&
+		    p->commit.number < oldest)
+			oldest = p->commit.number;
+	}
+	return (struct gw_marker){GW_MARKER_PROGRESS, o->opened, oldest - 1};
+}
+
 /* Fills the next batch, and returns the last ticket that it completes. */
 static uint64_t
-fill_batch(struct gw_outbox *o, struct arena *a, struct cl_notify *m)
+fill_batch(
+    struct gw_outbox *o, struct arena *a, struct cl_notify *m, uint32_t *cap)
 {
-	uint32_t cap = 0;
 	size_t bytes = 0;
 
 	*m = (struct cl_notify){.worker = gw_relay_id(o->relay),
@@ -58,13 +90,13 @@ fill_batch(struct gw_outbox *o, struct arena *a, struct cl_notify *m)
 		for (; p->taken < p->n; p->taken++) {
 			if (bytes >= BATCH_BYTES)
 				return p->ticket - 1;
-			m->items = arena_more(
-			    a, m->items, m->n_items, &cap, sizeof *m->items);
-			m->items[m->n_items++] = p->items[p->taken];
+			add_item(a, m, cap, p->items[p->taken]);
 			bytes += gw_notification_bytes(&p->items[p->taken]);
 		}
+		if (gw_relay_is_strict(o->relay))
+			add_item(a, m, cap, gw_marker_item(a, p->commit));
 	}
-	m->open = o->open > 0;
+	m->open = !list_empty(&o->open);
 	return o->tickets;
 }
 
@@ -72,7 +104,8 @@ static void
 batch_sent(struct gw_outbox *o, const struct cl_notify *m, uint64_t ticket)
 {
 	for (uint32_t i = 0; i < m->n_items; i++)
-		o->bytes -= gw_notification_bytes(&m->items[i]);
+		if (!gw_marker_of(&m->items[i]).kind)
+			o->bytes -= gw_notification_bytes(&m->items[i]);
 	LIST_FOREACH_SAFE(n, &o->parcels)
 	{
 		struct parcel *p = LIST_ENTRY(n, struct parcel, link);
@@ -92,8 +125,11 @@ send_batch(struct gw_outbox *o, struct arena *a)
 	struct arena *attempt = arena_new(a, "attempt");
 	struct cl_notify m;
 	struct gw_letter letter = {.kind = CL_MSG_NOTIFY, .msg = &m};
-	uint64_t ticket = fill_batch(o, a, &m);
+	uint32_t cap = 0;
+	uint64_t ticket = fill_batch(o, a, &m, &cap);
 
+	if (gw_relay_is_strict(o->relay))
+		add_item(a, &m, &cap, gw_marker_item(a, progress(o, true)));
 	while (!o->stop) {
 		arena_reset(attempt);
 		letter.deadline_us = world_mono_us(o->world) + ATTEMPT_US;
@@ -140,6 +176,7 @@ gw_outbox_new(struct world *w, struct gw_relay *r)
 	o->world = w;
 	o->relay = r;
 	list_init(&o->parcels);
+	list_init(&o->open);
 	cond_init(&o->work, w);
 	cond_init(&o->progress, w);
 	return o;
@@ -154,23 +191,28 @@ gw_outbox_stop(struct gw_outbox *o)
 }
 
 uint64_t
-gw_outbox_open(struct gw_outbox *o)
+gw_outbox_open(struct gw_outbox *o, struct gw_opening *commit)
 {
-	o->open++;
+	ASSERT(!commit->number);
+	commit->number = ++o->opened;
+	list_push(&o->open, &commit->link);
 	return next_ticket(o);
 }
 
 void
-gw_outbox_close(struct gw_outbox *o)
+gw_outbox_close(struct gw_outbox *o, struct gw_opening *commit)
 {
-	ASSERT(o->open > 0);
-	if (--o->open == 0)
+	if (!commit->number)
+		return;
+	if (o->open.next == &commit->link)
 		(void)next_ticket(o);
+	list_del(&commit->link);
+	commit->number = 0;
 }
 
 uint64_t
-gw_outbox_add(
-    struct gw_outbox *o, const struct cl_notification *items, uint32_t n)
+gw_outbox_add(struct gw_outbox *o, const struct gw_opening *commit,
+    cl_stamp stamp, const struct cl_notification *items, uint32_t n)
 {
 	struct arena *a = arena_new(o->world->arena, "notifications");
 	struct parcel *p = NEW(a, struct parcel);
@@ -178,6 +220,7 @@ gw_outbox_add(
 	p->arena = a;
 	p->items = arena_dup(a, items, n * sizeof *items);
 	p->n = n;
+	p->commit = (struct gw_marker){GW_MARKER_COMMIT, commit->number, stamp};
 	for (uint32_t i = 0; i < n; i++) {
 		p->items[i].channel = arena_str(a, items[i].channel);
 		p->items[i].payload = arena_str(a, items[i].payload);
@@ -195,4 +238,16 @@ gw_outbox_wait(struct gw_outbox *o, uint64_t ticket, uint64_t deadline_us)
 	       cond_wait(&o->progress, deadline_us) == WAKE_EVENT)
 		;
 	return o->done >= ticket;
+}
+
+void
+gw_outbox_report(struct gw_outbox *o, struct buf *answer)
+{
+	struct gw_marker now = progress(o, false);
+
+	if (now.value == now.number)
+		return;
+	buf_str(answer, gw_marker_item(answer->arena, now).payload);
+	/* The batch in flight may not reach the worker that asks. */
+	(void)next_ticket(o);
 }

@@ -17,17 +17,26 @@ size_t gw_outbox_bytes(const struct gw_outbox *o);
 /* What a notification counts toward the limits. */
 size_t gw_notification_bytes(const struct cl_notification *n);
 
+/* A commit between gw_outbox_open and gw_outbox_close. */
+struct gw_opening {
+	struct list link;
+	uint64_t number; /* 0: it is not open */
+};
+
 /* Before a commit: tells listening workers that notifications may follow, so
- * that they notice if this worker dies first. gw_outbox_close ends that, after
- * the notifications were added. */
-uint64_t gw_outbox_open(struct gw_outbox *o);
-void gw_outbox_close(struct gw_outbox *o);
-/* Queues copies of the items. */
-uint64_t gw_outbox_add(
-    struct gw_outbox *o, const struct cl_notification *items, uint32_t n);
+ * that they hold later ones back, and notice if this worker dies first.
+ * gw_outbox_close ends that, after the notifications were added. */
+uint64_t gw_outbox_open(struct gw_outbox *o, struct gw_opening *commit);
+void gw_outbox_close(struct gw_outbox *o, struct gw_opening *commit);
+/* Queues copies of the items of a transaction that committed at `stamp`. */
+uint64_t gw_outbox_add(struct gw_outbox *o, const struct gw_opening *commit,
+    cl_stamp stamp, const struct cl_notification *items, uint32_t n);
 /* Waits until every listening worker has what gw_outbox_open or gw_outbox_add
  * returned `ticket` for. False at the deadline or after a cancel; the outbox
  * keeps trying. */
 bool gw_outbox_wait(struct gw_outbox *o, uint64_t ticket, uint64_t deadline_us);
+
+/* Answers GW_LETTER_SURVEY. */
+void gw_outbox_report(struct gw_outbox *o, struct buf *answer);
 
 #endif

@@ -1,9 +1,18 @@
 #include "gateway/relay/relay.h"
 
+#include "base/mutate.h"
+#include "cluster/catalog_lease.h"
+
 /* How long the relay holds a poll, and how much later its reply may come. The
  * sum is less than the time for which a new relay waits for a known worker. */
 #define POLL_US  3000000u
 #define GRACE_US 1500000u
+/* The same with catalog leases: two polls fit into one lease. */
+#define RENEW_US 300000u
+/* How long an outage delays statements that can do without the lease. */
+#define PATIENCE_US 300000u
+/* A catalog version that is this late is requested from another node. */
+#define FETCH_US 200000u
 /* Between passes over the catalog's replicas that found no relay. */
 #define PAUSE_US 50000u
 /* Between checks of the feature level, while it is too low. */
@@ -38,6 +47,11 @@ struct gw_relay {
 	struct arena *answers_arena;
 	struct cl_relay_answer *answers;
 	uint32_t n_answers;
+
+	/* Every change that is acknowledged before `lease_us` is in the catalog
+	 * of version `required`. */
+	uint64_t lease_us, required;
+	uint64_t lapsed_us; /* when a statement first had to wait, or 0 */
 
 	uint32_t listeners;
 	bool registered; /* the relay forwards notifications here */
@@ -77,6 +91,13 @@ bool
 gw_relay_possible(const struct gw_relay *r)
 {
 	return feature_level(r) >= CL_LEVEL_QUERY;
+}
+
+bool
+gw_relay_is_strict(const struct gw_relay *r)
+{
+	return feature_level(r) >= CL_LEVEL_SAFETY &&
+	       !cl_catalog_is_mirror(gw_worker_catalog(r->w));
 }
 
 struct err *
@@ -164,6 +185,23 @@ take_mail(struct gw_relay *r, struct arena *a, const struct cl_relay_poll *poll,
 	r->events.roster(r->events.arg);
 }
 
+static uint64_t
+hold_us(const struct gw_relay *r)
+{
+	if (!gw_relay_is_strict(r))
+		return POLL_US;
+	return now_us(r) + RENEW_US + PAUSE_US < r->lease_us ? RENEW_US : 0;
+}
+
+static void
+renew_lease(struct gw_relay *r, uint64_t sent_us)
+{
+	if (gw_catalog_version(r->w->catalog) >= r->required)
+		r->lapsed_us = 0;
+	r->lease_us = sent_us + CL_CATALOG_TRUST_US;
+	r->required = gw_catalog_shown(r->w->catalog);
+}
+
 static struct cl_relay_poll
 next_poll(struct gw_relay *r)
 {
@@ -184,7 +222,7 @@ next_poll(struct gw_relay *r)
 	    .missed = r->missed,
 	    .seen = r->seen,
 	    .completed = r->completed,
-	    .wait_us = r->peer && listening == r->registered ? POLL_US : 0,
+	    .wait_us = r->peer && listening == r->registered ? hold_us(r) : 0,
 	    .known = r->known,
 	    .n_known = r->peer ? 0 : r->n_known,
 	    .answers = r->answers,
@@ -225,6 +263,7 @@ poll_once(struct gw_relay *r, struct arena *a)
 	struct cl_relay_poll poll = next_poll(r);
 	const struct cl_relay_mail *mail = NULL;
 	struct gw_peer *p = r->peer;
+	uint64_t sent_us = now_us(r);
 	struct gw_route to;
 
 	if (!catalog_route(r, &to))
@@ -243,6 +282,7 @@ poll_once(struct gw_relay *r, struct arena *a)
 			gw_aim_served(&r->aim, leaders, &to);
 		r->aim = (struct gw_aim){0};
 		r->peer = p;
+		renew_lease(r, sent_us);
 		take_mail(r, a, &poll, mail);
 		return true;
 	}
@@ -402,4 +442,72 @@ gw_relay_send(
 	if (sent && m.kind == CL_MSG_NOTIFY && sent->serial > r->completed)
 		r->completed = sent->serial;
 	return sent;
+}
+
+/* ---- the catalog lease ---- */
+
+static bool
+await_version(struct gw_relay *r, uint64_t version, uint64_t deadline_us)
+{
+	struct gw_catalog *c = r->w->catalog;
+
+	for (uint64_t pause = FETCH_US; gw_catalog_version(c) < version;
+	     pause *= 2) {
+		uint64_t until = now_us(r) + pause;
+
+		if (now_us(r) >= deadline_us || r->stop ||
+		    fiber_cancelled(fiber_self()))
+			return false;
+		if (!gw_catalog_wait(
+			c, version, until < deadline_us ? until : deadline_us))
+			gw_catalog_refresh(c);
+	}
+	return true;
+}
+
+bool
+gw_relay_await_catalog(struct gw_relay *r, uint64_t deadline_us)
+{
+	uint64_t start = mutate("catalog_lease_endless") ? 0 : now_us(r), until;
+
+	if ((start < r->lease_us &&
+		gw_catalog_version(r->w->catalog) >= r->required) ||
+	    !gw_relay_is_strict(r))
+		return true;
+	if (!r->lapsed_us)
+		r->lapsed_us = now_us(r);
+	until = deadline_us ? deadline_us : r->lapsed_us + PATIENCE_US;
+	while (start >= r->lease_us) {
+		if (now_us(r) >= until)
+			return false;
+		if (r->peer)
+			interrupt(r);
+		if (!await_poll(r, until))
+			return false;
+	}
+	/* The leader has answered, so the catalog is worth a longer wait. */
+	return await_version(
+	    r, r->required, deadline_us ? deadline_us : until + POLL_US);
+}
+
+void
+gw_relay_announce_catalog(struct gw_relay *r)
+{
+	struct gw_letter letter = {.kind = CL_LETTER_CATALOG,
+	    .msg = &(struct cl_ping){0},
+	    .deadline_us = now_us(r) + CL_CATALOG_LEASE_US};
+	bool cancelled = false;
+	struct arena *a;
+
+	if (!gw_relay_is_strict(r) || mutate("catalog_unannounced"))
+		return;
+	a = arena_new(r->w->world->arena, "catalog announcement");
+	while (!r->stop && now_us(r) < letter.deadline_us &&
+	       !gw_relay_send(r, a, &letter)) {
+		cancelled |= fiber_cancelled(fiber_self());
+		fiber_uncancel(fiber_self());
+	}
+	arena_free(a);
+	if (cancelled)
+		fiber_cancel(fiber_self());
 }

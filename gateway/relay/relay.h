@@ -36,6 +36,17 @@ struct err *gw_relay_need(
 /* Waits briefly for the first attempt to attach, which settles w->number. */
 void gw_relay_await_number(struct gw_relay *r);
 
+/* Whether the cluster has catalog leases and ordered notifications. */
+bool gw_relay_is_strict(const struct gw_relay *r);
+/* Waits until the worker's catalog has every change that was acknowledged
+ * before this call, which takes no time under a lease. Returns false if that is
+ * still uncertain at the deadline. With deadline 0, callers wait only during
+ * the first moments of an outage. */
+bool gw_relay_await_catalog(struct gw_relay *r, uint64_t deadline_us);
+/* After a catalog change: waits until every worker knows of it or has lost its
+ * lease. A cancel does not end the wait. */
+void gw_relay_announce_catalog(struct gw_relay *r);
+
 /* Counts one more listener, and waits until the relay forwards notifications to
  * this worker. Returns false, with nothing counted, at the deadline or after a
  * cancel. */

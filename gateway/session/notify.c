@@ -2,6 +2,7 @@
 
 #include "gateway/session/activity.h"
 #include "gateway/session/session_int.h"
+#include "gateway/session/txn_nested.h"
 
 #define CHANNEL_MAX 63u
 #define PAYLOAD_MAX 7999u
@@ -24,7 +25,8 @@ struct gw_notify {
 	uint32_t n, cap;
 	struct map *unique; /* its notifications; NULL before the first */
 	size_t bytes;       /* of these */
-	bool open;          /* gw_outbox_open was called */
+	struct gw_opening commit;
+	cl_stamp seen; /* the session's, when the commit began */
 
 	struct arena *channels_arena;
 	struct map *channels;
@@ -93,6 +95,9 @@ gw_notify_deliver(struct gw_session *s)
 
 	if (!y)
 		return;
+	/* A statement's reply includes what was acknowledged before it. */
+	if (!y->idle && s->txn == GW_TXN_IDLE && y->listening)
+		gw_inbox_await_held(y->services->inbox, &y->listener);
 	y->idle = s->txn == GW_TXN_IDLE;
 	while (y->idle && !s->broken &&
 	       gw_inbox_read(y->services->inbox, &y->listener, take))
@@ -199,6 +204,15 @@ gw_notify_listen(struct gw_session *s, struct arena *a, struct str channel)
 		y->listening = true;
 	}
 	(void)record(y, ACTION_LISTEN, channel);
+	if (gw_relay_is_strict(y->services->relay)) {
+		if (!list_linked(&y->listener.link))
+			gw_inbox_add(y->services->inbox, &y->listener);
+		if (!gw_inbox_survey(y->services->inbox, y->services->relay, a,
+			s->stmt->deadline_us))
+			return gw_relay_unreached(s->stmt, a);
+	}
+	/* What was committed before LISTEN is not for this session. */
+	gw_inbox_await_held(y->services->inbox, NULL);
 	return NULL;
 }
 
@@ -266,7 +280,12 @@ gw_notify_send(struct gw_session *s, struct arena *a, struct str channel,
 	    .payload = str_of(x->key.p + channel.len + 1, payload.len)};
 	map_put(y->unique, x->key, y);
 	y->bytes += gw_notification_bytes(&x->item);
-	return commits_itself(s) && !y->open ? gw_notify_prepare(s, a) : NULL;
+	/* An announced commit holds back the notifications of other sessions.
+	 * In a block it is announced only once the statement has finished. */
+	if (!commits_itself(s) || y->commit.number ||
+	    (s->nesting.own_source && !gw_nested_block(s, a)))
+		return NULL;
+	return gw_notify_prepare(s, a);
 }
 
 uint32_t
@@ -304,15 +323,21 @@ gw_notify_prepare(struct gw_session *s, struct arena *a)
 	if (gw_outbox_bytes(outbox) > GW_OUTBOX_BYTES)
 		return queue_full(a);
 	/* A COMMIT of BEGIN ATOMIC can be repeated. */
-	if (y->open)
-		gw_outbox_close(outbox);
-	y->open = true;
-	if (gw_outbox_wait(
-		outbox, gw_outbox_open(outbox), s->stmt->deadline_us))
+	gw_outbox_close(outbox, &y->commit);
+	y->seen = s->ops.seen;
+	if (gw_outbox_wait(outbox, gw_outbox_open(outbox, &y->commit),
+		s->stmt->deadline_us))
 		return NULL;
-	y->open = false;
-	gw_outbox_close(outbox);
+	gw_outbox_close(outbox, &y->commit);
 	return gw_relay_unreached(s->stmt, a);
+}
+
+void
+gw_notify_retract(struct gw_session *s)
+{
+	if (s->notify)
+		gw_outbox_close(
+		    s->notify->services->outbox, &s->notify->commit);
 }
 
 /* Frees the memory of removed channels; `keep` keeps the others. */
@@ -360,6 +385,19 @@ stop_listening(struct gw_notify *y)
 	y->listening = false;
 }
 
+/* A transaction that wrote nothing commits now, and after all that it read. */
+static cl_stamp
+commit_stamp(const struct gw_notify *y)
+{
+	const struct gw_session *s = y->session;
+	cl_stamp now =
+	    gw_clock_now(gw_peers_clock(s->w->peers), world_mono_us(s->world));
+
+	if (y->commit.number && s->ops.seen != y->seen)
+		return s->ops.seen;
+	return now > s->ops.seen ? now : s->ops.seen + 1;
+}
+
 /* Returns the outbox's ticket, or 0 if there is nothing to send. */
 static uint64_t
 publish(struct gw_notify *y, bool in_doubt)
@@ -378,7 +416,9 @@ publish(struct gw_notify *y, bool in_doubt)
 	if (!n && in_doubt)
 		items[n++] = (struct cl_notification){
 		    .database = y->session->database, .in_doubt = true};
-	return n ? gw_outbox_add(y->services->outbox, items, n) : 0;
+	return n ? gw_outbox_add(y->services->outbox, &y->commit,
+		       commit_stamp(y), items, n)
+		 : 0;
 }
 
 static void
@@ -406,13 +446,12 @@ gw_notify_end(struct gw_session *s, bool committed, const struct err *e)
 	if (committed) {
 		apply_subscriptions(y);
 		ticket = publish(y, false);
-	} else if (y->open &&
+	} else if (y->commit.number &&
 		   (err_is(e, ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN) ||
 		       err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN))) {
 		(void)publish(y, true);
 	}
-	if (y->open)
-		gw_outbox_close(y->services->outbox);
+	gw_notify_retract(s);
 	if (!map_count(y->channels))
 		stop_listening(y);
 	arena_reset(y->txn_arena);
@@ -420,7 +459,6 @@ gw_notify_end(struct gw_session *s, bool committed, const struct err *e)
 	y->unique = NULL;
 	y->n = y->cap = 0;
 	y->bytes = 0;
-	y->open = false;
 	if (ticket)
 		await_delivery(s, ticket);
 }

@@ -25,6 +25,8 @@ void gw_notify_cut(struct gw_session *s, uint32_t mark);
 /* Before the transaction's writes are committed. After an error it must not
  * commit. Can wait. */
 struct err *gw_notify_prepare(struct gw_session *s, struct arena *a);
+/* The commit has failed, and the transaction goes on. */
+void gw_notify_retract(struct gw_session *s);
 /* The transaction has ended; `e` is the error of its commit, or NULL. Waits
  * until the notifications have reached all listening workers. */
 void gw_notify_end(struct gw_session *s, bool committed, const struct err *e);

@@ -1,11 +1,17 @@
 #include "gateway/session/services.h"
 
+#include "cluster/oid.h"
+#include "gateway/relay/marker.h"
 #include "gateway/session/activity.h"
+#include "gateway/session/session_int.h"
 #include "gateway/session/statement_stats.h"
+#include "sql/access/need.h"
 
 /* A CancelRequest needs no login, so few are relayed at a time, and briefly. */
 #define CANCELS_MAX 16u
 #define CANCEL_US   3000000u
+/* How long a statement waits for the catalog lease: longer than an election. */
+#define LEASE_WAIT_US 10000000u
 
 static void
 letter_ev(void *arg, uint16_t kind, const void *msg, struct buf *answer)
@@ -14,6 +20,8 @@ letter_ev(void *arg, uint16_t kind, const void *msg, struct buf *answer)
 
 	if (kind == CL_MSG_NOTIFY)
 		gw_inbox_receive(v->inbox, msg);
+	else if (kind == GW_LETTER_SURVEY)
+		gw_outbox_report(v->outbox, answer);
 	else if (kind == CL_MSG_SESSIONS_GET)
 		gw_activity_serve_list(v, msg, answer);
 	else if (kind == CL_MSG_STATEMENTS_GET)
@@ -111,4 +119,74 @@ gw_services_allow_cancels(struct gw_worker *w)
 {
 	if (!w->stopping && gw_catalog_version(w->catalog) > 0)
 		(void)gw_services_of(w);
+}
+
+/* ---- the catalog lease ---- */
+
+static bool
+table_needs_lease(const struct cl_catalog *c, const struct cl_table *t)
+{
+	size_t at = 0;
+
+	for (uint32_t i = 0; i < t->n_columns; i++)
+		if (t->columns[i].domain ||
+		    ex_type_kind(t->columns[i].type) >= EX_KIND_ENUM)
+			return true;
+	return cl_policy_each(c, cl_table_oid(t), &at) != NULL;
+}
+
+bool
+gw_services_needs_lease(const struct gw_plan *plan)
+{
+	const struct sql_prepared *pr = plan->prepared;
+
+	for (const struct sql_need *n = pr->needs; n; n = n->next) {
+		const struct cl_object *o =
+		    n->system || cl_id_is_temp(n->id)
+			? NULL
+			: cl_find(plan->catalog, n->kind, n->id);
+
+		if (o &&
+		    (o->kind == CL_ROUTINE || o->kind == CL_VIEW ||
+			(o->kind == CL_TABLE &&
+			    table_needs_lease(plan->catalog, &o->u.table))))
+			return true;
+	}
+	return pr->fires_triggers || (pr->writes && pr->calls_routines);
+}
+
+struct err *
+gw_services_await_lease(struct gw_session *s, struct arena *a)
+{
+	const struct gw_derived *d = gw_settings_derived(s->settings);
+	uint64_t wait = s->w->conf->statement_timeout_us;
+	bool timed;
+
+	/* Such a session has chosen availability over the newest state. */
+	if (str_ieq(str_c(d->consistency), STR("one")))
+		return NULL;
+	wait = wait < LEASE_WAIT_US ? wait : LEASE_WAIT_US;
+	timed = d->statement_timeout_us && d->statement_timeout_us <= wait;
+	if (gw_relay_await_catalog(gw_services_of(s->w)->relay,
+		world_mono_us(s->world) +
+		    (timed ? d->statement_timeout_us : wait)))
+		return NULL;
+	if (timed || fiber_cancelled(s->fiber))
+		return ERR(a, ERRCODE_QUERY_CANCELED,
+		    "canceling statement due to %s",
+		    fiber_cancelled(s->fiber) ? "user request"
+					      : "statement timeout");
+	return err_hint(ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
+			    "could not reach the catalog leader to verify the "
+			    "definitions that the statement uses"),
+	    "Connect to another gateway, or accept the cached definitions with "
+	    "SET skaidb.consistency = one.");
+}
+
+void
+gw_services_announce(struct gw_session *s, bool committed)
+{
+	if (s->ops.changed_catalog && committed)
+		gw_relay_announce_catalog(gw_services_of(s->w)->relay);
+	s->ops.changed_catalog = false;
 }

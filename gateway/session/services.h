@@ -22,4 +22,16 @@ struct gw_services *gw_services_of(struct gw_worker *w);
 /* Lets a worker that has had no session yet relay a CancelRequest. */
 void gw_services_allow_cancels(struct gw_worker *w);
 
+struct gw_plan;
+struct gw_session;
+
+/* Whether the plan uses a definition that no node can recognize as outdated: a
+ * routine, a view, a trigger, a policy or a user-defined type. */
+bool gw_services_needs_lease(const struct gw_plan *plan);
+/* Waits for the catalog lease; 57P03 if it does not come. */
+struct err *gw_services_await_lease(struct gw_session *s, struct arena *a);
+/* At the end of a transaction: if it has committed a catalog change, waits
+ * until no worker starts a statement without that change. */
+void gw_services_announce(struct gw_session *s, bool committed);
+
 #endif

@@ -5,6 +5,7 @@
 #include "gateway/routine/routine.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/login.h"
+#include "gateway/session/services.h"
 #include "gateway/session/session_names.h"
 #include "gateway/session/session_prepare.h"
 #include "gateway/session/txn_deferred.h"
@@ -396,9 +397,8 @@ plan_with_newest(struct gw_session *s, struct gw_statement *st, struct arena *a)
 	return plan_now(s, st, a);
 }
 
-struct err *
-gw_statement_plan(
-    struct gw_session *s, struct gw_statement *st, struct arena *a)
+static struct err *
+plan_statement(struct gw_session *s, struct gw_statement *st, struct arena *a)
 {
 	uint64_t version;
 	struct err *e;
@@ -413,6 +413,19 @@ gw_statement_plan(
 			   : NULL;
 	TRY(gw_session_missing(s, a, e, version));
 	return plan_now(s, st, a);
+}
+
+struct err *
+gw_statement_plan(
+    struct gw_session *s, struct gw_statement *st, struct arena *a)
+{
+	bool leased = gw_relay_await_catalog(gw_services_of(s->w)->relay, 0);
+
+	TRY(plan_statement(s, st, a));
+	if (leased || !st->plan || !gw_services_needs_lease(st->plan))
+		return NULL;
+	TRY(gw_services_await_lease(s, a));
+	return plan_statement(s, st, a);
 }
 
 struct err *

@@ -10,6 +10,7 @@
 #include "gateway/session/identity.h"
 #include "gateway/session/nested.h"
 #include "gateway/session/notify.h"
+#include "gateway/session/services.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/txn_deferred.h"
 #include "gateway/session/txn_nested.h"
@@ -409,6 +410,7 @@ gw_txn_statement_end(struct gw_session *s, struct gw_portal *p, struct err *e)
 	if (!e)
 		e = gw_ddl_on_commit(&p->stmt, p->arena);
 	e = gw_pending_commit(s->pending, p->arena, e);
+	gw_services_announce(s, !e);
 	gw_temp_end(s->temp, !e);
 	gw_notify_end(s, !e, e);
 	return e;
@@ -841,10 +843,13 @@ finish(
 		e = gw_txn_name_whole(s, p->arena);
 	if (commit && !e)
 		e = commit_writes(s, p, &open);
-	if (e && open && s->atomic)
+	if (e && open && s->atomic) {
+		gw_notify_retract(s);
 		return e;
+	}
 	if (commit)
 		e = gw_pending_commit(s->pending, p->arena, e);
+	gw_services_announce(s, commit && !e);
 	if (!commit && s->txn_stays)
 		warn_what_stays(s, p);
 	if (failed && t->kind == SQL_TXN_COMMIT)

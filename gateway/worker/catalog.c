@@ -54,6 +54,12 @@ gw_catalog_version(const struct gw_catalog *c)
 	return cl_catalog_version(c->now);
 }
 
+uint64_t
+gw_catalog_shown(const struct gw_catalog *c)
+{
+	return c->wanted;
+}
+
 /* Somebody showed a version that we do not have. */
 static bool
 catalog_behind(const struct gw_catalog *c)

@@ -20,6 +20,8 @@ void gw_catalog_stop(struct gw_catalog *c);
  * keep it across a wait. */
 struct cl_catalog *gw_catalog_now(const struct gw_catalog *c);
 uint64_t gw_catalog_version(const struct gw_catalog *c);
+/* The highest version that a frame from any node has shown. */
+uint64_t gw_catalog_shown(const struct gw_catalog *c);
 /* Waits, in a fiber, until the snapshot is at `version` or later: false at the
  * deadline or when cancelled. */
 bool gw_catalog_wait(

@@ -25,6 +25,7 @@ struct gw_ops {
 	cl_stamp age;      /* of the last block: each has another one */
 	/* At or above all that it has read or written; its commits go above. */
 	cl_stamp seen;
+	bool changed_catalog; /* in the present transaction */
 	/* Of the statement that runs outside of blocks, once it needs them. */
 	struct gw_rowlocks *locks;
 	/* Its table and advisory locks; NULL before the first one. */

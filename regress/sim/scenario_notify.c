@@ -11,6 +11,8 @@
 #define LISTENERS 3u
 /* A listener that has missed a notification is disconnected within this. */
 #define LEARN_US (45 * SECOND)
+/* Payloads above this are values of a counter, and show the commit order. */
+#define COUNTER_FIRST 1000000000u
 
 /* A notification; its payload is its index plus 1. */
 struct note {
@@ -25,6 +27,7 @@ struct listener {
 	uint64_t connection;
 	uint32_t first; /* the first note that was sent after its LISTEN */
 	struct map *got;
+	uint64_t count;                 /* the last value of the counter */
 	uint64_t last[RUN_CLIENTS_MAX]; /* the last delivered one, by sender */
 };
 
@@ -50,6 +53,11 @@ notify_setup(struct client *c)
 
 	(void)client_insist(
 	    c, &r, "CREATE TABLE IF NOT EXISTS n (v bigint PRIMARY KEY)");
+	(void)client_insist(c, &r,
+	    "CREATE TABLE IF NOT EXISTS counter (k int PRIMARY KEY, v bigint)");
+	(void)client_insist(c, &r,
+	    "INSERT INTO counter VALUES (1, %u) ON CONFLICT DO NOTHING",
+	    COUNTER_FIRST);
 }
 
 static void
@@ -109,11 +117,31 @@ send_one(struct client *c)
 }
 
 static void
+count_once(struct client *c)
+{
+	struct sim_pg_result r;
+	uint64_t started;
+
+	if (client_query(c, &r, &started,
+		"UPDATE counter SET v = v + 1 WHERE k = 1 RETURNING "
+		"pg_notify('c', v::text)"))
+		client_expect_fair(c, &r);
+}
+
+static void
 receive(struct client *c, struct listener *l, uint64_t v)
 {
 	struct notes *all = notes_of(c->run);
 	const struct note *x = v && v <= all->n ? &all->items[v - 1] : NULL;
 
+	if (v > COUNTER_FIRST) {
+		if (v <= l->count)
+			run_fail(c->run,
+			    "listener %u got count %" PRIu64 " after %" PRIu64,
+			    c->index, v, l->count);
+		l->count = v;
+		return;
+	}
 	if (!x || x->refused || map_get(l->got, MAP_KEY(&v))) {
 		run_fail(c->run, "listener %u got %" PRIu64 ", which %s",
 		    c->index, v,
@@ -218,6 +246,8 @@ notify_work(struct client *c)
 {
 	if (c->index < LISTENERS)
 		listen_once(c);
+	else if (rng_below(&c->rng, 3) == 0)
+		count_once(c);
 	else
 		send_one(c);
 }

@@ -1,0 +1,98 @@
+/* One client keeps replacing a function and a view, each time with a higher
+ * number. The others read them through all gateways, with statements that need
+ * no node. */
+#include <inttypes.h>
+
+#include "regress/sim/scenarios.h"
+
+#define OBJECTS 2u
+
+static const char *const definitions[OBJECTS] = {
+    "FUNCTION f() RETURNS int RETURN", "VIEW v (n) AS SELECT"};
+static const char *const queries[OBJECTS] = {"SELECT f()", "TABLE v"};
+
+struct versions {
+	uint64_t sent, acknowledged[OBJECTS];
+	/* A change with an unknown outcome may still follow a later one. */
+	uint64_t *unknown;
+	uint32_t n_unknown, cap;
+};
+
+static void
+definitions_setup(struct client *c)
+{
+	struct sim_pg_result r;
+
+	c->run->state = NEW(sim_arena(c->run->sim), struct versions);
+	for (uint32_t i = 0; i < OBJECTS; i++)
+		(void)client_insist(
+		    c, &r, "CREATE OR REPLACE %s 1", definitions[i]);
+}
+
+static void
+replace(struct client *c, uint32_t which)
+{
+	struct versions *v = c->run->state;
+	uint64_t n = ++v->sent, started;
+	struct sim_pg_result r;
+
+	/* Two statements make it a block. */
+	if (!client_query(c, &r, &started, "%sCREATE OR REPLACE %s %" PRIu64,
+		rng_below(&c->rng, 3) ? "" : "SELECT 1; ", definitions[which],
+		n))
+		return;
+	client_expect_fair(c, &r);
+	if (r.status == SIM_PG_OK && r.connected) {
+		v->acknowledged[which] = n;
+		return;
+	}
+	v->unknown = arena_more(sim_arena(c->run->sim), v->unknown,
+	    v->n_unknown, &v->cap, sizeof n);
+	v->unknown[v->n_unknown++] = n;
+}
+
+static void
+use(struct client *c, uint32_t which)
+{
+	const struct versions *v = c->run->state;
+	uint64_t least = v->acknowledged[which], started, n = 0;
+	struct sim_pg_result r;
+
+	if (!client_query(c, &r, &started, "%s", queries[which]))
+		return;
+	client_expect_fair(c, &r);
+	if (r.status == SIM_PG_OK && r.n_rows &&
+	    str_number(sim_pg_value(&r, 0, 0), &n) && n < least &&
+	    !client_saw(v->unknown, v->n_unknown, n))
+		run_fail(c->run,
+		    "%s gave %" PRIu64 " after %" PRIu64 " was acknowledged",
+		    queries[which], n, least);
+}
+
+static void
+definitions_work(struct client *c)
+{
+	(c->index ? use : replace)(c, (uint32_t)rng_below(&c->rng, OBJECTS));
+}
+
+static void
+definitions_check(struct client *c)
+{
+	struct sim_pg_result r;
+
+	for (uint32_t i = 0; i < OBJECTS; i++)
+		if (client_insist(c, &r, "%s", queries[i]))
+			use(c, i);
+}
+
+const struct scenario scenario_definitions = {
+    .name = "definitions",
+    .claim = "no statement uses a definition whose replacement was "
+	     "acknowledged before it",
+    .clients = 6,
+    .gateways = 3,
+    .think_us = 100000,
+    .setup = definitions_setup,
+    .work = definitions_work,
+    .check = definitions_check,
+};

@@ -1,3 +1,5 @@
+#include "expr/fold.h"
+
 #include "expr/expr_int.h"
 
 /* Whether the first n arguments are constants. */
@@ -111,20 +113,30 @@ with_site(const struct ex_ctx *ctx, struct expr *e, struct ex_site *site)
 	return e;
 }
 
+/* now() and its like are fixed when the statement starts. */
+static bool
+may_read_settings(const struct ex_func *f)
+{
+	return f->volatility == EX_STABLE &&
+	       (f->n_args || f->ret != EX_TIMESTAMPTZ);
+}
+
 /* Whether the node itself can give another value for each row. */
 static bool
-varies(const struct expr *e)
+varies(const struct expr *e, bool settings_vary)
 {
 	if (e->node == EX_CALL)
 		return e->u.func->volatility == EX_VOLATILE || e->u.func->set ||
-		       (e->u.func->stored && !e->u.func->early);
+		       (e->u.func->stored && !e->u.func->early) ||
+		       (settings_vary && may_read_settings(e->u.func));
 	return e->node == EX_COLUMN;
 }
 
 /* Simplifies a node whose arguments are folded; `variable` says whether any
  * node in it varies. */
 static struct expr *
-simplify(const struct ex_ctx *ctx, struct expr *e, bool variable)
+simplify(
+    const struct ex_ctx *ctx, struct expr *e, bool variable, bool settings_vary)
 {
 	switch (e->node) {
 	case EX_CONST:
@@ -158,7 +170,9 @@ simplify(const struct ex_ctx *ctx, struct expr *e, bool variable)
 	default:
 		break;
 	}
-	return !varies(e) && all_const(e, e->n_args) ? try_eval(ctx, e) : e;
+	return !varies(e, settings_vary) && all_const(e, e->n_args)
+		   ? try_eval(ctx, e)
+		   : e;
 }
 
 /* A copy of e with argument i replaced and args its own. */
@@ -185,6 +199,7 @@ struct fold_stack {
 	struct arena *arena;
 	struct fold_frame *frame;
 	size_t n, cap;
+	bool settings_vary;
 };
 
 static void
@@ -197,7 +212,8 @@ push(struct fold_stack *s, struct expr *e)
 		s->frame = arena_grow(
 		    s->arena, s->frame, old, s->cap * sizeof *s->frame);
 	}
-	s->frame[s->n++] = (struct fold_frame){e, NULL, 0, varies(e)};
+	s->frame[s->n++] =
+	    (struct fold_frame){e, NULL, 0, varies(e, s->settings_vary)};
 }
 
 static void
@@ -214,10 +230,11 @@ replace_arg(const struct ex_ctx *ctx, struct fold_frame *f, struct expr *x)
 
 /* Arguments first, on a stack of its own: a tree may nest deeper than a fiber's
  * stack goes. */
-struct expr *
-ex_fold(const struct ex_ctx *ctx, struct expr *e)
+static struct expr *
+fold(const struct ex_ctx *ctx, struct expr *e, bool settings_vary)
 {
-	struct fold_stack s = {.arena = ctx->arena};
+	struct fold_stack s = {
+	    .arena = ctx->arena, .settings_vary = settings_vary};
 
 	push(&s, e);
 	for (;;) {
@@ -227,10 +244,23 @@ ex_fold(const struct ex_ctx *ctx, struct expr *e)
 			push(&s, f->e->args[f->next++]);
 			continue;
 		}
-		e = simplify(ctx, f->own ? f->own : f->e, f->variable);
+		e = simplify(
+		    ctx, f->own ? f->own : f->e, f->variable, settings_vary);
 		if (--s.n == 0)
 			return e;
 		s.frame[s.n - 1].variable |= f->variable;
 		replace_arg(ctx, &s.frame[s.n - 1], e);
 	}
+}
+
+struct expr *
+ex_fold(const struct ex_ctx *ctx, struct expr *e)
+{
+	return fold(ctx, e, false);
+}
+
+struct expr *
+ex_fold_invariant(const struct ex_ctx *ctx, struct expr *e)
+{
+	return fold(ctx, e, true);
 }

@@ -1,6 +1,9 @@
 /* Expressions that stand alone, and rows that come without a statement. */
+#include "sql/access/need.h"
+#include "sql/bind/privilege.h"
 #include "sql/exec/exec_check.h"
 #include "sql/exec/modify.h"
+#include "sql/routine/effects.h"
 #include "sql/trigger/fire.h"
 
 struct err *
@@ -145,6 +148,10 @@ sql_insert_begin(struct arena *a, const struct sql_env *env,
 	in->plan.change = &in->change;
 	in->plan.triggers_run_sql =
 	    sql_triggers_run_sql(a, env, t, CL_TRIGGER_INSERT);
+	in->plan.effects = sql_routine_effects(a, env,
+	    &(struct sql_need){
+		.kind = CL_TABLE, .id = t->id, .privileges = CL_INSERT});
+	in->plan.settings_vary = true;
 	TRY(sql_exec_new(a, env, &in->plan, NULL, src, &in->exec));
 	in->scratch = arena_new(in->exec->arena, "row");
 	in->row = NEW_N(a, struct val, t->n_columns + 1);
@@ -188,6 +195,9 @@ sql_insert_where(struct sql_inserter *in, const struct sql_expr *where)
 			    "Column \"%.*s\" is a generated column.",
 			    STR_FMT(in->change.table->columns[i].name));
 	TRY(sql_coerce_bool(&b, in->where, "WHERE", &in->where));
+	sql_bind_need(&b, CL_TABLE, in->change.table->id, CL_INSERT);
+	if (sql_routine_effects(in->arena, b.env, b.needs) & SQL_TOUCHES_TARGET)
+		in->exec->src->stepwise = true;
 	in->where = sql_fold(in->exec, in->where);
 	return NULL;
 }

@@ -5,6 +5,7 @@
 #include "sql/exec/explain.h"
 #include "sql/exec/modify.h"
 #include "sql/routine/call.h"
+#include "sql/routine/effects.h"
 #include "sql/routine/resolve.h"
 #include "sql/system_time.h"
 #include "sql/trigger/fire.h"
@@ -177,6 +178,21 @@ note_effects(const struct sql_bind *b, const struct sql_stmt *inner,
 		p->verb = arena_printf(b->arena, "SELECT %s", b->locks);
 }
 
+/* The client may change parameters between the fetches from a cursor. */
+static void
+note_call_effects(const struct sql_bind *b, struct sql_prepared *p)
+{
+	struct sql_plan *plan = p->plan;
+
+	plan->effects = b->effects;
+	if (p->calls_routines)
+		plan->effects |=
+		    sql_routine_effects(b->arena, b->env, b->needs);
+	plan->settings_vary = plan->effects & SQL_SETS_CONFIG ||
+			      b->calls_routines || p->triggers_run_sql ||
+			      b->env->for_cursor;
+}
+
 /* Rewriting replaces expressions without regard to their collations. */
 static void
 note_collations(
@@ -210,6 +226,7 @@ prepare_query(
 	p->new_columns = b->new_columns;
 	note_effects(b, inner, p);
 	sql_note_triggers(b->arena, b->env, p);
+	note_call_effects(b, p);
 	describe_plan(b->arena, p);
 	return NULL;
 }

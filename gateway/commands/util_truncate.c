@@ -20,6 +20,8 @@ restart_sequences(
 		if (q->table != t->id)
 			continue;
 		gw_session_sequence_forget(s, q->id);
+		if (cl_id_is_temp(q->id))
+			gw_temp_save_value(s->temp, q);
 		TRY(gw_sequence_own_begin(&p->stmt, p->arena, s->overlay, q,
 		    (struct gw_seq_value){q->start, false}));
 	}

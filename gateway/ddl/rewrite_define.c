@@ -189,6 +189,16 @@ reads_requested(const struct gw_rewrite *r, const struct cl_index *x)
 	return false;
 }
 
+/* An index holds the inlined body, which may have been replaced since. */
+static bool
+calls_routine(const struct cl_index *x)
+{
+	for (uint32_t i = 0; i < x->n_references; i++)
+		if (x->references[i].kind == CL_ROUTINE)
+			return true;
+	return false;
+}
+
 static struct err *
 parse(struct arena *a, struct str text, struct sql_expr **out)
 {
@@ -261,7 +271,7 @@ create_index(struct gw_change *ch, struct gw_rewrite *r,
 {
 	struct cl_object o = *cl_find(ch->catalog, CL_INDEX, old);
 	struct cl_index *x = &o.u.index;
-	struct err *e = reads_requested(r, x)
+	struct err *e = reads_requested(r, x) || calls_routine(x)
 			    ? rebind_index(ch->arena, r->env, t, x)
 			    : NULL;
 

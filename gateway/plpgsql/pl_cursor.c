@@ -297,8 +297,8 @@ gw_pl_walk_begin(struct pl_frame *f, struct arena *a, const struct pl_stmt *s,
 	w->portal = c;
 	c->refs++;
 	w->shape = gw_pl_shape(a, c->plan);
-	/* The body may write, commit or roll back. */
-	return beside(c, a, gw_portal_keep);
+	c->in_loop = true;
+	return NULL;
 }
 
 struct err *

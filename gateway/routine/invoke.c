@@ -109,7 +109,8 @@ apply_settings(struct gw_session *s, struct arena *a, struct str list,
 	return NULL;
 }
 
-/* The values were in force before, so they need no privilege. */
+/* The values were in force before, so they need no privilege. A plain SET in
+ * the body outlasts the call. */
 static struct err *
 restore_settings(
     struct gw_session *s, struct arena *a, const struct saved_setting *was)
@@ -118,8 +119,10 @@ restore_settings(
 
 	gw_settings_trust(s->settings, true);
 	for (; was; was = was->older) {
-		struct err *e = gw_setting_set(
-		    s->settings, a, was->name, was->value, GW_SET_LOCAL);
+		struct err *e = gw_settings_span_has_set(s->settings, was->name)
+				    ? NULL
+				    : gw_setting_set(s->settings, a, was->name,
+					  was->value, GW_SET_LOCAL);
 
 		first = first ? first : e;
 	}
@@ -157,10 +160,12 @@ run_activation(struct gw_invocation *in, struct arena *a, struct val *out)
 	    .procedure = r->form == CL_PROCEDURE && !definer &&
 			 r->language == CL_LANGUAGE_PLPGSQL &&
 			 !r->settings.len};
+	struct gw_settings_span span;
 	uint32_t before = 0;
 	struct err *e;
 
 	TRY(gw_activation_begin(s, a, &act));
+	gw_settings_span_begin(s->settings, &span);
 	if (definer)
 		before = gw_identity_set_definer(s, r->owner);
 	e = r->settings.len ? run_with_settings(in, a, out)
@@ -168,6 +173,8 @@ run_activation(struct gw_invocation *in, struct arena *a, struct val *out)
 	if (definer)
 		(void)gw_identity_set_definer(s, before);
 	gw_activation_end(s, &act);
+	if (gw_settings_span_end(s->settings))
+		gw_session_settings_changed(s);
 	return e;
 }
 

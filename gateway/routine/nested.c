@@ -331,6 +331,25 @@ gw_nested_commit(struct gw_session *s, struct arena *a)
 	return e;
 }
 
+/* FOR loops go on in the next transaction, with stored rows. */
+static struct err *
+keep_loop_rows(struct gw_session *s, struct arena *a)
+{
+	struct gw_stmt *running = s->stmt;
+	struct err *e = NULL;
+	struct str name;
+	void *value;
+
+	for (size_t at = 0; !e && map_next(s->portals, &at, &name, &value);) {
+		struct gw_portal *p = value;
+
+		if (p->in_loop)
+			e = gw_portal_keep(s, p);
+	}
+	s->stmt = running;
+	return e ? err_copy(a, e) : NULL;
+}
+
 struct err *
 gw_nested_end_transaction(
     struct gw_session *s, struct arena *a, bool commit, bool chain)
@@ -346,6 +365,7 @@ gw_nested_end_transaction(
 		    "cannot %s while a subtransaction is active",
 		    commit ? "commit" : "roll back");
 	TRY(gw_nested_block(s, a));
+	TRY(keep_loop_rows(s, a));
 	e = run_control(
 	    s, a, commit ? SQL_TXN_COMMIT : SQL_TXN_ROLLBACK, chain);
 	/* now() is the start of the new transaction. */

@@ -465,6 +465,8 @@ ask(struct gw_portal *p, uint64_t rows)
 	for (; p->inner; p = p->inner)
 		if (p->inner_limited && (!rows || p->inner_left < rows))
 			rows = p->inner_left;
+	if (p->cursor && p->is_cursor)
+		gw_portal_load_settings(p);
 	if (p->cursor)
 		sql_ask(p->cursor, rows);
 }
@@ -729,6 +731,7 @@ run(struct gw_session *s, struct gw_portal *p, const struct request *r,
 			gw_session_drop_newer(s, p, from.portals);
 		if (before.blocks_ended != s->blocks_ended)
 			before = gw_txn_mark(s);
+		gw_settings_span_undo(s->settings);
 		rewind_portal(s, p);
 	}
 }
@@ -767,12 +770,15 @@ run_statement(struct gw_session *s, struct gw_portal *p,
 	uint32_t before = locks ? gw_rowlocks_savepoint(locks) : 0;
 	uint32_t scans = gw_reads_scans(s->reads);
 	uint64_t nested = s->nesting.statements;
+	struct gw_settings_span span;
 	struct err *e;
 
 	p->outer = s->nesting.portal;
 	p->depth = p->outer ? (uint16_t)(p->outer->depth + 1) : 0;
 	s->nesting.portal = p;
+	gw_settings_span_begin(s->settings, &span);
 	e = gw_txn_statement_end(s, p, partly(p, run(s, p, r, more)));
+	(void)gw_settings_span_end(s->settings);
 	s->nesting.portal = p->outer;
 	p->outer = NULL;
 	if (e && !s->snapshot && gw_reads_scans(s->reads) > scans)

@@ -145,6 +145,7 @@ struct gw_portal {
 	uint64_t end_us; /* of all tries; 0: there was none yet */
 	bool kept;       /* it reads what a transaction has not committed */
 	bool hold;       /* DECLARE ... WITH HOLD: outlives its transaction */
+	bool in_loop;    /* a FOR loop of PL/pgSQL is fetching from it */
 	bool is_cursor;  /* made by DECLARE */
 };
 
@@ -324,6 +325,10 @@ struct err *gw_session_set(struct gw_session *s, struct arena *a,
 /* ex_env.setting; arg is the session. */
 struct err *gw_session_setting(
     void *arg, struct arena *a, struct ex_setting *call);
+/* Gives the expressions of a portal the present parameters. */
+void gw_portal_load_settings(struct gw_portal *p);
+/* The same for the statement whose call has just changed some. */
+void gw_session_settings_changed(struct gw_session *s);
 /* Ends what set_config() began in a statement outside a block. */
 void gw_session_settings_end(struct gw_session *s, bool succeeded);
 

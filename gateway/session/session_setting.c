@@ -1,6 +1,7 @@
 /* Session parameters as statements see them: SET, SHOW, set_config() and
  * current_setting() go through these functions. */
 #include "gateway/session/identity.h"
+#include "gateway/session/nested.h"
 #include "gateway/session/session_int.h"
 
 const char *
@@ -29,6 +30,39 @@ gw_session_set(struct gw_session *s, struct arena *a, const char *name,
 	    s->settings, a, name, value, local ? GW_SET_LOCAL : GW_SET_SESSION);
 }
 
+void
+gw_portal_load_settings(struct gw_portal *p)
+{
+	struct ex_env now, *ex = &p->ex;
+	struct sql_env env;
+	uint32_t path[16];
+
+	gw_session_env(p->session, p->plan->catalog, &now, path, &env);
+	ex->datestyle = now.datestyle;
+	ex->dateorder = now.dateorder;
+	ex->intervalstyle = now.intervalstyle;
+	ex->timezone = now.timezone;
+	ex->extra_float_digits = now.extra_float_digits;
+	ex->bytea_escape = now.bytea_escape;
+	/* The portal may outlast the code that runs as another role. */
+	if (gw_identity_definer(p->session))
+		return;
+	ex->user = now.user;
+	ex->session_user = now.session_user;
+	ex->schema = now.schema;
+}
+
+void
+gw_session_settings_changed(struct gw_session *s)
+{
+	/* A routine's own expression: the statement learns at its return. */
+	if (s->nesting.routine && s->nesting.routine->stmt == s->stmt)
+		return;
+	for (struct gw_portal *p = s->nesting.portal; p; p = p->inner)
+		if (p->opened)
+			gw_portal_load_settings(p);
+}
+
 struct err *
 gw_session_setting(void *arg, struct arena *a, struct ex_setting *call)
 {
@@ -39,8 +73,10 @@ gw_session_setting(void *arg, struct arena *a, struct ex_setting *call)
 		gw_settings_txn_begin(s->settings);
 		s->sets_config = true;
 	}
-	if (call->set)
+	if (call->set) {
 		TRY(gw_session_set(s, a, call->name, call->value, call->local));
+		gw_session_settings_changed(s);
+	}
 	value = gw_session_show(s, a, call->name);
 	call->value = value ? arena_strdup(a, value) : NULL;
 	return NULL;

@@ -32,6 +32,14 @@ struct gw_setting_was {
 	const char *now, *kept;
 };
 
+/* What a value was before it first changed in a span. */
+struct gw_span_change {
+	struct gw_span_change *next;
+	struct value *value;
+	const char *now, *kept;
+	bool lasting; /* it was set without LOCAL */
+};
+
 struct gw_settings {
 	struct arena *arena;
 	struct value *values; /* by place in gw_setting_table */
@@ -43,6 +51,7 @@ struct gw_settings {
 	struct arena *notes; /* since the first mark; NULL: there is none */
 	const struct gw_setting_was *newest;
 	uint64_t marks;
+	struct gw_settings_span *span; /* the innermost one, or NULL */
 	struct gw_derived derived;
 	struct value roles[GW_ROLE_SETTINGS]; /* ids, in decimal */
 	const struct gw_role_hooks *hooks;
@@ -261,6 +270,36 @@ note(struct gw_settings *s, struct value *v)
 	v->noted = s->marks;
 }
 
+static struct gw_span_change *
+span_change(const struct gw_settings_span *span, const struct value *v)
+{
+	struct gw_span_change *c = span->changes;
+
+	while (c && c->value != v)
+		c = c->next;
+	return c;
+}
+
+static void
+note_in_spans(struct gw_settings *s, struct value *v, bool local)
+{
+	for (struct gw_settings_span *in = s->span; in; in = in->outer) {
+		struct gw_span_change *c = span_change(in, v);
+
+		if (!in->arena)
+			in->arena = arena_new(s->arena, "changed settings");
+		if (!c) {
+			c = NEW(in->arena, struct gw_span_change);
+			*c = (struct gw_span_change){.next = in->changes,
+			    .value = v,
+			    .now = arena_strdup(in->arena, v->now.p),
+			    .kept = arena_strdup(in->arena, v->kept.p)};
+			in->changes = c;
+		}
+		c->lasting |= !local;
+	}
+}
+
 static void
 change(struct gw_settings *s, struct value *v, const char *text, bool local)
 {
@@ -269,8 +308,10 @@ change(struct gw_settings *s, struct value *v, const char *text, bool local)
 		put(s, &v->kept, v->now.p);
 		s->changed_in_txn = v->changed_in_txn = true;
 	}
-	if (s->in_txn)
+	if (s->in_txn) {
 		note(s, v);
+		note_in_spans(s, v, local);
+	}
 	put(s, &v->now, text);
 	if (!local)
 		put(s, &v->kept, text);
@@ -539,18 +580,26 @@ gw_setting_describe(const struct gw_settings *s, struct arena *a, size_t i,
 	return true;
 }
 
-const char *
-gw_setting_get(const struct gw_settings *s, const char *name)
+static const struct value *
+value_of(const struct gw_settings *s, const char *name)
 {
 	size_t i = find(name);
 	const struct value *v;
 	struct arena *a;
 
 	if (i != SIZE_MAX)
-		return s->values[i].now.p;
+		return &s->values[i];
 	a = arena_new(NULL, "setting name");
 	v = map_get(s->custom, lower_case(a, name));
 	arena_free(a);
+	return v;
+}
+
+const char *
+gw_setting_get(const struct gw_settings *s, const char *name)
+{
+	const struct value *v = value_of(s, name);
+
 	return v ? v->now.p : NULL;
 }
 
@@ -669,6 +718,62 @@ gw_settings_unmark(struct gw_settings *s)
 		arena_free(s->notes);
 	s->notes = NULL;
 	s->newest = NULL;
+}
+
+void
+gw_settings_span_begin(struct gw_settings *s, struct gw_settings_span *span)
+{
+	*span = (struct gw_settings_span){.outer = s->span};
+	s->span = span;
+}
+
+/* A block that began in the span goes on, so it keeps its properties. */
+static bool
+is_property(const struct gw_settings *s, const struct value *v)
+{
+	return v == value_of(s, "transaction_isolation") ||
+	       v == value_of(s, "transaction_read_only") ||
+	       v == value_of(s, "transaction_deferrable");
+}
+
+void
+gw_settings_span_undo(struct gw_settings *s)
+{
+	const struct gw_span_change *c = s->span->changes;
+
+	if (!c)
+		return;
+	for (; c; c = c->next) {
+		if (is_property(s, c->value))
+			continue;
+		put(s, &c->value->now, c->now);
+		put(s, &c->value->kept, c->kept);
+	}
+	derive(s);
+	if (s->roles[GW_CURRENT_ROLE].changed_in_txn)
+		s->hooks->changed(s->hook_arg);
+}
+
+bool
+gw_settings_span_has_set(const struct gw_settings *s, const char *name)
+{
+	const struct gw_span_change *c =
+	    span_change(s->span, value_of(s, name));
+
+	return c && c->lasting &&
+	       strcmp(c->value->now.p, c->value->kept.p) == 0;
+}
+
+bool
+gw_settings_span_end(struct gw_settings *s)
+{
+	struct arena *changes = s->span->arena;
+
+	s->span = s->span->outer;
+	if (!changes)
+		return false;
+	arena_free(changes);
+	return true;
 }
 
 void

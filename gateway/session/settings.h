@@ -104,4 +104,20 @@ void gw_settings_report(struct gw_settings *s,
 struct err *gw_setting_text(struct arena *a, const char *name,
     const struct sql_exprs *args, const char **out);
 
+/* The changes during one statement or call. Spans nest, and are independent of
+ * savepoints. */
+struct gw_settings_span {
+	struct gw_settings_span *outer;
+	struct arena *arena; /* NULL until the first change */
+	struct gw_span_change *changes;
+};
+void gw_settings_span_begin(
+    struct gw_settings *s, struct gw_settings_span *span);
+/* The following three act on the innermost span. */
+void gw_settings_span_undo(struct gw_settings *s);
+/* Whether a SET without LOCAL in the span gave the parameter its value. */
+bool gw_settings_span_has_set(const struct gw_settings *s, const char *name);
+/* Returns whether any parameter was changed. */
+bool gw_settings_span_end(struct gw_settings *s);
+
 #endif

@@ -12,6 +12,12 @@
 /* Below this weight of writes, the overlay is not compacted. */
 #define COMPACT_MIN (1u << 20)
 
+/* The state of a sequence before the change that made `states[state]`. */
+struct saved_value {
+	uint32_t state, id;
+	struct gw_temp_value value;
+};
+
 struct gw_temp {
 	struct gw_worker *worker;
 	struct arena *arena;
@@ -31,7 +37,9 @@ struct gw_temp {
 	size_t kept;    /* that weight after the last compaction */
 	bool dropped;   /* rows may have lost their table */
 	struct arena *values_arena;
-	struct map *values; /* sequence id -> struct gw_temp_value */
+	struct map *values;        /* sequence id -> struct gw_temp_value */
+	struct saved_value *saved; /* in this transaction, oldest first */
+	uint32_t n_saved, saved_cap;
 };
 
 struct gw_temp *
@@ -152,6 +160,16 @@ push_state(struct gw_temp *t, struct cl_catalog *state)
 	t->states[t->n_states++] = state;
 	forget_merged(t);
 	t->version++;
+}
+
+void
+gw_temp_save_value(struct gw_temp *t, const struct cl_sequence *q)
+{
+	t->saved = arena_more(
+	    t->arena, t->saved, t->n_saved, &t->saved_cap, sizeof *t->saved);
+	t->saved[t->n_saved++] =
+	    (struct saved_value){t->n_states, q->id, *gw_temp_value(t, q)};
+	push_state(t, cl_catalog_ref(t->states[t->n_states - 1]));
 }
 
 void
@@ -403,6 +421,12 @@ gw_temp_cut(struct gw_temp *t, const struct gw_temp_mark *m)
 {
 	if (!t->rows || m->transaction != t->committed.transaction)
 		return;
+	while (t->n_saved && t->saved[t->n_saved - 1].state >= m->states) {
+		const struct saved_value *was = &t->saved[--t->n_saved];
+		struct gw_temp_value *v = map_get(t->values, MAP_KEY(&was->id));
+
+		*v = was->value;
+	}
 	cut_states(t, m->states);
 	gw_overlay_cut(t->rows, m->rows);
 }
@@ -425,6 +449,7 @@ gw_temp_end(struct gw_temp *t, bool committed)
 		return;
 	if (!committed)
 		gw_temp_cut(t, &t->committed);
+	t->n_saved = 0;
 	keep_last_state(t);
 	if (t->written > COMPACT_MIN + 3 * t->kept ||
 	    (t->dropped && many_rows_dropped(t)))

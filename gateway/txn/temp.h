@@ -72,13 +72,15 @@ struct err *gw_temp_put(
     struct gw_temp *t, uint32_t table, struct str key, struct str value);
 /* A number for a hidden key, higher than all before it. */
 uint64_t gw_temp_row_number(struct gw_temp *t);
-/* The state of a temporary sequence, which no ROLLBACK restores. */
+/* The state of a temporary sequence. */
 struct gw_temp_value {
 	int64_t last;
 	bool called;
 };
 struct gw_temp_value *gw_temp_value(
     struct gw_temp *t, const struct cl_sequence *q);
+/* Before ALTER SEQUENCE: a rollback to an earlier mark restores this state. */
+void gw_temp_save_value(struct gw_temp *t, const struct cl_sequence *q);
 
 /* A source that serves temporary tables itself and passes all others on to
  * `shared`; `shared` itself if the session has no temporary objects. */

@@ -4,6 +4,7 @@
 #include "sql/bind/match.h"
 #include "sql/bind/routine.h"
 #include "sql/bind/user_value.h"
+#include "sql/routine/effects.h"
 #include "sql/routine/resolve.h"
 
 /* This function reports the type of an unknown literal as it is. */
@@ -77,16 +78,16 @@ with_defaults(struct sql_bind *b, const struct ex_func *f, struct expr **given,
 	return args;
 }
 
-#define FN_SET_CONFIG 2078
-
 /* After set_config, current_setting cannot be computed ahead of the rows. */
 static const struct ex_func *
 follow_settings(struct sql_bind *b, const struct ex_func *f)
 {
 	struct ex_func *late;
 
-	b->sets_config |= f->id == FN_SET_CONFIG;
-	if (!b->sets_config || strcmp(f->name, "current_setting") != 0)
+	if (f->volatility == EX_VOLATILE)
+		b->effects |= sql_builtin_effects(f->name);
+	if (!(b->effects & SQL_SETS_CONFIG) ||
+	    strcmp(f->name, "current_setting") != 0)
 		return f;
 	late = arena_dup(b->arena, f, sizeof *f);
 	late->volatility = EX_VOLATILE;

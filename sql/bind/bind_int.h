@@ -134,6 +134,8 @@ struct sql_plan {
 	bool writing_ctes;     /* a WITH query changes data */
 	bool triggers_run_sql; /* as in sql_prepared */
 	bool calls_routines;   /* in its own expressions */
+	unsigned effects;      /* of its calls (routine/effects.h) */
+	bool settings_vary;    /* parameters may change while it runs */
 	uint32_t n_params;
 	struct sql_nested nested;
 	bool explain;
@@ -157,7 +159,7 @@ struct sql_bind {
 	int query_depth;
 	struct sql_nesting nest;
 	const struct sql_ctes *ctes;
-	bool sets_config;                /* a call of set_config is bound */
+	unsigned effects;                /* of the built-in calls so far */
 	const struct sql_with *top_with; /* may change data; or NULL */
 	bool keep_unknown; /* of the next query bound: a branch of UNION */
 	uint32_t n_subs;   /* subqueries in expressions so far */

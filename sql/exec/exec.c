@@ -1,6 +1,8 @@
 /* Runs: their memory, folding, and the node that is pulled. */
+#include "expr/fold.h"
 #include "sql/bind/match.h"
 #include "sql/exec/nested.h"
+#include "sql/routine/effects.h"
 
 #define TICKS 16
 
@@ -66,8 +68,8 @@ sql_ctx(const struct sql_exec *x, struct arena *a, const struct val *row,
 
 /* ---- folding ---- */
 
-struct expr *
-sql_fold(struct sql_exec *x, struct expr *e)
+static struct expr *
+fold(struct sql_exec *x, struct expr *e, bool settings_vary)
 {
 	struct ex_ctx ctx = sql_ctx(x, x->arena, NULL, 0);
 
@@ -77,8 +79,21 @@ sql_fold(struct sql_exec *x, struct expr *e)
 	ctx.executor = NULL;
 	if (x->explain && x->plan->nested.n_slots)
 		e = sql_sample_slots(x, e);
-	e = ex_fold(&ctx, e);
-	return x->plan->nested.n_searches ? sql_fold_searches(x, e) : e;
+	if (x->plan->nested.n_searches)
+		return sql_fold_searches(x, ex_fold(&ctx, e));
+	return settings_vary ? ex_fold_invariant(&ctx, e) : ex_fold(&ctx, e);
+}
+
+struct expr *
+sql_fold(struct sql_exec *x, struct expr *e)
+{
+	return fold(x, e, x->plan->settings_vary);
+}
+
+struct expr *
+sql_fold_condition(struct sql_exec *x, struct expr *e)
+{
+	return fold(x, e, x->plan->effects & SQL_SETS_CONFIG);
 }
 
 /* ---- limits ---- */
@@ -134,6 +149,18 @@ sql_hash_key(struct buf *b, const struct val *vals, uint32_t n)
 
 /* ---- a run ---- */
 
+/* Whether a call could tell that rows are written in batches. RETURNING is
+ * computed after its batch. */
+static bool
+observes_batches(const struct sql_plan *p)
+{
+	if (!p->change && !p->writing_ctes)
+		return false;
+	return p->effects & SQL_TOUCHES_TARGET ||
+	       (p->effects & (SQL_SETS_CONFIG | SQL_USES_SEQUENCE_STATE) &&
+		   (p->writing_ctes || p->change->n_returning));
+}
+
 struct err *
 sql_exec_new(struct arena *a, const struct sql_env *env,
     const struct sql_plan *plan, const struct val *params,
@@ -150,6 +177,8 @@ sql_exec_new(struct arena *a, const struct sql_env *env,
 	x->env = env;
 	x->plan = plan;
 	x->src = src;
+	if (src && observes_batches(plan))
+		src->stepwise = true;
 	x->n_params = plan->n_params + plan->nested.n_slots;
 	x->params = NEW_N(arena, struct val, x->n_params + 1);
 	if (plan->n_params)

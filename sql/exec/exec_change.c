@@ -438,6 +438,10 @@ sql_returning_init(
 	for (uint32_t i = 0; x->src && x->plan->calls_routines && i < r->n; i++)
 		x->src->stepwise |=
 		    sql_expr_any(r->es[i], is_volatile_routine_ev, NULL);
+	/* Nor may a stable call see what the triggers of later rows set. */
+	for (uint32_t i = 0; x->src && x->plan->triggers_run_sql && i < r->n;
+	     i++)
+		x->src->stepwise |= sql_expr_mutable(r->es[i]);
 }
 
 struct err *

@@ -7,6 +7,7 @@
 #include "sql/exec/modify.h"
 #include "sql/exec/store.h"
 #include "sql/route/route.h"
+#include "sql/routine/effects.h"
 #include "sql/trigger/fire.h"
 
 void
@@ -284,7 +285,8 @@ sql_batch_defaults(struct sql_batch *b, struct expr **defaults)
 
 	for (uint32_t i = 0; i < n; i++)
 		draws += defaults[i] && ex_draws(defaults[i]);
-	if (!draws || is_stepwise(b))
+	if (!draws || is_stepwise(b) ||
+	    b->x->plan->effects & (SQL_SETS_CONFIG | SQL_USES_SEQUENCE_STATE))
 		return;
 	b->late = NEW_N(b->x->arena, struct expr *, n);
 	b->late_arena = arena_new(b->x->arena, "waiting rows");
@@ -396,6 +398,10 @@ struct insert {
 	struct sql_batch batch;
 	struct expr **defaults; /* of columns that the source does not give */
 	struct expr **values;
+	/* `defaults` also has the only row of VALUES, so that all columns are
+	 * computed in the table's order: currval() may follow a serial column.
+	 */
+	bool merged;
 	/* It reads the table it writes to: all rows come before the first is
 	 * written, or it would meet its own. */
 	bool spools;
@@ -420,7 +426,7 @@ insert_row(struct insert *in, const struct val *src)
 		if (in->defaults[i])
 			TRY(ex_eval(&ctx, in->defaults[i], &vals[i]));
 	}
-	for (uint32_t i = 0; i < ch->n_targets; i++) {
+	for (uint32_t i = 0; src && i < ch->n_targets; i++) {
 		uint32_t to = ch->targets[i];
 
 		if (to == UINT32_MAX)
@@ -463,6 +469,10 @@ insert_all(struct insert *in)
 	struct val *row;
 
 	TRY(sql_batch_begin(&in->batch));
+	if (in->merged) {
+		TRY(insert_row(in, NULL));
+		return sql_batch_flush(&in->batch);
+	}
 	if (in->spools)
 		TRY(spool_all(in));
 	for (;;) {
@@ -487,6 +497,67 @@ insert_next(struct sql_node *n, struct val **row)
 	return sql_next_returned(&in->batch.returning, row);
 }
 
+static bool
+is_one_volatile_row(const struct sql_change *ch)
+{
+	const struct sql_query *q = ch->query;
+	bool found = false;
+
+	if (q->kind != SQL_SELECT_VALUES || q->outs || q->n_rows != 1 ||
+	    ch->values)
+		return false;
+	for (uint32_t i = 0; i < ch->n_targets; i++) {
+		if (ch->targets[i] == UINT32_MAX)
+			return false;
+		found |= sql_expr_volatile(q->rows[0][i]);
+	}
+	return found;
+}
+
+static bool
+draws_from_ev(const struct expr *e, void *sequence)
+{
+	return e->node == EX_CALL && ex_draws(e) == *(const uint32_t *)sequence;
+}
+
+/* Whether the source calls nextval() on the sequence of a column that it leaves
+ * to its default. */
+static bool
+shares_sequence(const struct insert *in)
+{
+	const struct sql_query *q = in->ch->query;
+
+	for (uint32_t c = 0; c < in->ch->table->n_columns; c++) {
+		uint32_t id = in->defaults[c] ? ex_draws(in->defaults[c]) : 0;
+
+		for (uint32_t i = 0; id && q->outs && i < q->n_outs; i++)
+			if (sql_expr_any(q->outs[i].expr, draws_from_ev, &id))
+				return true;
+		for (uint32_t i = 0; id && i < q->n_rows * q->width; i++)
+			if (sql_expr_any(q->rows[i / q->width][i % q->width],
+				draws_from_ev, &id))
+				return true;
+	}
+	return false;
+}
+
+/* Decides when the defaults are computed. */
+static void
+order_defaults(struct insert *in)
+{
+	const struct sql_change *ch = in->ch;
+	struct sql_exec *x = in->node.x;
+	bool shares = shares_sequence(in);
+
+	in->merged = (shares || x->plan->effects || x->plan->calls_routines) &&
+		     is_one_volatile_row(ch);
+	for (uint32_t i = 0; in->merged && i < ch->n_targets; i++)
+		in->defaults[ch->targets[i]] =
+		    sql_fold(x, ch->query->rows[0][i]);
+	if (!in->merged && !shares)
+		sql_batch_defaults(&in->batch, in->defaults);
+}
+
 static void
 fold_insert(struct insert *in)
 {
@@ -500,7 +571,7 @@ fold_insert(struct insert *in)
 	for (uint32_t i = 0; i < ch->n_targets; i++)
 		if (ch->targets[i] != UINT32_MAX)
 			in->defaults[ch->targets[i]] = NULL;
-	sql_batch_defaults(&in->batch, in->defaults);
+	order_defaults(in);
 	if (!ch->values)
 		return;
 	in->values = NEW_N(x->arena, struct expr *, ch->n_targets + 1);
@@ -519,9 +590,9 @@ sql_insert_node(
 	in->ch = ch;
 	/* A routine has to see the rows before its own. Its statement is
 	 * atomic, so the scans read the write buffer as it was at the start. */
-	in->spools =
-	    sql_also_reads(x, ch->table) &&
-	    (!x->plan->calls_routines || (x->src && x->src->bit_by_bit));
+	in->spools = sql_also_reads(x, ch->table) &&
+		     (!(x->plan->calls_routines || x->plan->effects) ||
+			 (x->src && x->src->bit_by_bit));
 	in->node.changed = &in->batch.done;
 	sql_batch_init(&in->batch, x, ch);
 	TRY(sql_batch_triggers(&in->batch));

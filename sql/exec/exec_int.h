@@ -90,6 +90,9 @@ struct ex_ctx sql_ctx(const struct sql_exec *x, struct arena *a,
     const struct val *row, uint32_t n);
 /* e for this run: parameters and stable functions as constants. */
 struct expr *sql_fold(struct sql_exec *x, struct expr *e);
+/* The same for a condition that may select a key range. Its stable calls stay
+ * only if the statement's own calls may set a parameter. */
+struct expr *sql_fold_condition(struct sql_exec *x, struct expr *e);
 /* Cancel and deadline, looked at every so many calls. */
 struct err *sql_tick(struct sql_exec *x);
 /* The limit of x->work: 53200 with a hint. */

@@ -426,8 +426,9 @@ value_ahead(struct sql_exec *x, struct expr *e)
 	    sql_expr_volatile(e))
 		return e;
 	if (x->explain)
-		return sql_expr_rewrite(x->arena, e, &how, &e) ? e
-							       : sql_fold(x, e);
+		return sql_expr_rewrite(x->arena, e, &how, &e)
+			   ? e
+			   : sql_fold_condition(x, e);
 	return ex_eval(&ctx, e, &v) ? e : ex_const(x->arena, v);
 }
 
@@ -479,5 +480,5 @@ sql_run_ahead(struct sql_exec *x, struct expr *e)
 	copy->args = arena_dup(x->arena, e->args, e->n_args * sizeof *e->args);
 	for (uint32_t i = 0; i < e->n_args; i++)
 		copy->args[i] = value_ahead(x, e->args[i]);
-	return sql_fold(x, copy);
+	return sql_fold_condition(x, copy);
 }

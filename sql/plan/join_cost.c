@@ -38,7 +38,8 @@ price_from(const struct sql_planning *outer, const struct sql_query *q,
 	struct sql_path *path;
 
 	if (q->where)
-		sql_split_and(x, q, sql_fold(x, q->where), &part.conjs);
+		sql_split_and(
+		    x, q, sql_fold_condition(x, q->where), &part.conjs);
 	TRY(sql_best_path(&p, &part, &path));
 	out->rows = path->rows;
 	out->cost = path->cost;

@@ -99,7 +99,7 @@ add_conditions(
     const struct sql_planning *p, struct expr *e, struct sql_conjs *to)
 {
 	if (e)
-		sql_split_and(p->x, p->q, sql_fold(p->x, e), to);
+		sql_split_and(p->x, p->q, sql_fold_condition(p->x, e), to);
 }
 
 /* An outer join needs no unmatched rows that the pool would reject. */
@@ -164,7 +164,8 @@ take_own(struct sql_exec *x, struct operand *o, struct sql_conjs *from)
 static struct sql_conjs
 secured(const struct sql_planning *p, const struct sql_part *part)
 {
-	struct expr *security = sql_fold(p->x, part->tree->rel->security);
+	struct expr *security =
+	    sql_fold_condition(p->x, part->tree->rel->security);
 	struct sql_conjs all = {0};
 
 	sql_split_and(p->x, p->q, security, &all);

@@ -61,7 +61,7 @@ build_rel(const struct sql_planning *p, const struct sql_path *path,
 
 		/* Folding sorts the list of a lookup join, for searching. */
 		if (r->virtual && c.e->node == EX_IN && !p->x->explain)
-			c.e = sql_fold(p->x, c.e);
+			c.e = sql_fold_condition(p->x, c.e);
 		sql_conjs_add(p->x, marked ? &late : &conjs, c);
 	}
 	switch (r->kind) {
@@ -343,7 +343,8 @@ sql_plan_from(
 
 	ASSERT(!q->absorbed);
 	if (q->where)
-		sql_split_and(x, q, sql_fold(x, q->where), &part.conjs);
+		sql_split_and(
+		    x, q, sql_fold_condition(x, q->where), &part.conjs);
 	if (!q->from) {
 		*out = filtered(&b.p, sql_once_node(x), &part.conjs);
 		return NULL;

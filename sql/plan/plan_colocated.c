@@ -218,7 +218,7 @@ split(struct pair *p, struct expr *cond, struct sql_conjs *out)
 {
 	if (!cond)
 		return true;
-	cond = sql_fold(p->x, cond);
+	cond = sql_fold_condition(p->x, cond);
 	sql_split_and(p->x, p->q, cond, out);
 	return ex_can_travel(cond);
 }

@@ -454,7 +454,7 @@ sql_retest(struct sql_exec *x, const struct sql_query *q, struct expr *e)
 
 	if (!e)
 		return NULL;
-	sql_split_and(x, q, sql_fold(x, e), &conjs);
+	sql_split_and(x, q, sql_fold_condition(x, e), &conjs);
 	es = NEW_N(x->arena, struct expr *, conjs.n);
 	for (uint32_t i = 0; i < conjs.n; i++) {
 		struct expr *c = equated(conjs.items[i].e);

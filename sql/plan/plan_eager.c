@@ -123,7 +123,7 @@ split_condition(struct eager *g, struct expr *cond, bool sinks)
 
 	if (!cond)
 		return NULL;
-	sql_split_and(x, g->q, sql_fold(x, cond), &all);
+	sql_split_and(x, g->q, sql_fold_condition(x, cond), &all);
 	rest = NEW_N(x->arena, struct expr *, all.n);
 	for (uint32_t i = 0; i < all.n; i++) {
 		struct expr *e = all.items[i].e;

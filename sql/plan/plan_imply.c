@@ -114,7 +114,7 @@ is_true_of(struct sql_exec *x, const struct expr *have, const struct expr *want)
 	g = (struct given){b.x, have->args[1]};
 	if (sql_expr_rewrite(x->arena, e, &how, &e))
 		return false;
-	e = sql_fold(x, e);
+	e = sql_fold_condition(x, e);
 	return e->node == EX_CONST && !e->u.con.null && e->u.con.u.b;
 }
 

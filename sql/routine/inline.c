@@ -4,6 +4,7 @@
 #include "sql/bind/check.h"
 #include "sql/bind/privilege.h"
 #include "sql/bind/stored.h"
+#include "sql/routine/effects.h"
 #include "sql/routine/resolve.h"
 
 #define DEPTH_MAX 16
@@ -143,7 +144,7 @@ bind_body(struct sql_bind *inner, const struct sql_callable *f,
 	if (sql_check_stack(inner->arena, 0) || sql_bind_expr(&c, tree, &e) ||
 	    sql_settle_text(inner, e, &e) ||
 	    !sql_body_coerce(inner, e, &f->result, &e) ||
-	    is_larger(e, BODY_NODES_MAX) || inner->sets_config ||
+	    is_larger(e, BODY_NODES_MAX) || inner->effects & SQL_SETS_CONFIG ||
 	    (r->volatility == CL_IMMUTABLE && sql_expr_mutable(e)) ||
 	    (r->volatility == CL_STABLE && sql_expr_volatile(e)))
 		return NULL;
@@ -199,6 +200,7 @@ adopt(struct sql_bind *b, const struct sql_bind *inner)
 {
 	for (const struct sql_need *n = inner->needs; n; n = n->next)
 		sql_bind_need(b, n->kind, n->id, n->privileges)->role = 0;
+	b->effects |= inner->effects;
 	b->calls_routines |= inner->calls_routines;
 	if (inner->calls_volatile)
 		sql_note_volatile(b);
@@ -233,7 +235,7 @@ sql_inline(struct sql_bind *b, struct expr *call)
 	const struct sql_expr *tree;
 	struct expr *e;
 
-	if (!may_inline(b, f) || !*body.budget || b->sets_config)
+	if (!may_inline(b, f) || !*body.budget || b->effects & SQL_SETS_CONFIG)
 		return call;
 	--*body.budget;
 	tree = single_expression(b->arena, f->routine);

@@ -259,13 +259,26 @@ add_routines(struct search *s)
 	return sql_require_schema(s->b->arena, env, schema);
 }
 
+/* pg_catalog comes first, unless the search path gives it another place. */
+static uint32_t
+built_in_rank(const struct sql_env *env)
+{
+	uint32_t id =
+	    sql_schema_id(env->catalog, env->database, STR("pg_catalog"));
+
+	for (uint32_t i = 0; i < env->n_path; i++)
+		if (env->path[i] == id)
+			return i + 2;
+	return 1;
+}
+
 /* The best built-in function competes with the routines. */
 static void
 add_built_in(struct search *s)
 {
 	const struct ex_call_form form = {str_c(s->call->name.name), s->types,
 	    s->n, s->call->arg_names, s->call->variadic};
-	struct sql_match m = new_match(s, NULL, 1);
+	struct sql_match m = new_match(s, NULL, built_in_rank(s->b->env));
 	struct arena *a = s->b->arena;
 	const struct ex_func *f;
 	const struct ex_agg *g;

@@ -1,0 +1,10 @@
+/* Constant folding for statements that may change session parameters. */
+#ifndef EXPR_FOLD_H
+#define EXPR_FOLD_H
+
+#include "expr/expr.h"
+
+/* Like ex_fold, but keeps the stable calls that may depend on a parameter. */
+struct expr *ex_fold_invariant(const struct ex_ctx *ctx, struct expr *e);
+
+#endif

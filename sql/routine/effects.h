@@ -1,0 +1,23 @@
+/* What the functions of a statement may do that the rest of it can observe. The
+ * executor folds stable calls and writes rows in batches only where that makes
+ * no difference. */
+#ifndef SQL_ROUTINE_EFFECTS_H
+#define SQL_ROUTINE_EFFECTS_H
+
+#include "sql/sql.h"
+
+enum sql_effect {
+	SQL_SETS_CONFIG = 1,
+	SQL_USES_SEQUENCE_STATE = 2, /* currval, lastval or setval */
+	/* It writes, or reads a table that the statement writes. */
+	SQL_TOUCHES_TARGET = 4
+};
+
+/* Both return a set of sql_effect. */
+unsigned sql_builtin_effects(const char *name);
+/* Covers the routines in `needs`, and those in the defaults and constraints of
+ * the tables that are written. Their triggers are left to sql/trigger. */
+unsigned sql_routine_effects(
+    struct arena *a, const struct sql_env *env, const struct sql_need *needs);
+
+#endif

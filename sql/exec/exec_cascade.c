@@ -514,6 +514,22 @@ parents_ahead(struct sql_exec *x, struct sql_tie *t, struct page *p,
 	return e;
 }
 
+struct ahead {
+	struct sql_exec *x;
+	struct sql_tie *tie;
+	struct page *page;
+	struct sql_edit *const *parents;
+	uint32_t n;
+};
+
+static struct err *
+ahead_ev(void *arg)
+{
+	const struct ahead *a = arg;
+
+	return parents_ahead(a->x, a->tie, a->page, a->parents, a->n);
+}
+
 static struct err *
 tie_ahead(struct sql_exec *x, struct sql_tie *t, struct sql_edit *const *es,
     uint32_t n)
@@ -527,7 +543,8 @@ tie_ahead(struct sql_exec *x, struct sql_tie *t, struct sql_edit *const *es,
 		page.max = AHEAD_PARENTS;
 	page.arena = arena_new(x->arena, "page");
 	page_begin(&page);
-	e = parents_ahead(x, t, &page, es, n);
+	e = sql_as_child_owner(
+	    x, t, ahead_ev, &(struct ahead){x, t, &page, es, n});
 	if (!e)
 		e = sql_cascade_ahead(x, t->k->child, page.es, page.n);
 	arena_free(page.arena);

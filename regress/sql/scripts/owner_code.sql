@@ -86,6 +86,17 @@ create index on command (doubled(n));
 grant execute on function doubled to oc_owner;
 create index on command (doubled(n));
 
+-- An action that skaidb applies in batches also runs as the owner.
+create table squad (name text primary key);
+insert into squad values ('first'), ('oc_owner');
+create table cadet (squad text default current_user references squad on delete set default);
+alter table cadet owner to oc_owner;
+insert into cadet select 'first' from generate_series(1, 1100);
+set skaidb.statement_atomicity = off;
+delete from squad where name = 'first';
+reset skaidb.statement_atomicity;
+select squad, count(*) from cadet group by 1;
+
 -- Parameters that are reserved for superusers.
 set role oc_owner;
 select name, attempt(format('reset %I', name)) from pg_settings

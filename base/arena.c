@@ -7,6 +7,7 @@
 #include <sys/mman.h>
 
 #include "base/arena_evict.h"
+#include "base/arena_room.h"
 #include "base/err.h"
 #include "base/guard_int.h"
 #include "base/memory.h"
@@ -499,6 +500,13 @@ arena_limit(struct arena *a, size_t max)
 	a->limit = max;
 }
 
+static struct err *
+shortage_error(struct arena *a)
+{
+	return err_detail(ERR(a, ERRCODE_OUT_OF_MEMORY, "out of memory"),
+	    "The server is close to its memory limit.");
+}
+
 struct err *
 arena_check(struct arena *a)
 {
@@ -506,10 +514,18 @@ arena_check(struct arena *a)
 
 	if (full)
 		return limit_error(a, full, 0);
-	if (!is_culprit(a, 0) || !memory_is_short())
-		return NULL;
-	return err_detail(ERR(a, ERRCODE_OUT_OF_MEMORY, "out of memory"),
-	    "The server is close to its memory limit.");
+	return memory_is_short() && is_culprit(a, 0) ? shortage_error(a) : NULL;
+}
+
+struct err *
+arena_room_large(struct arena *a, size_t more)
+{
+	const struct arena *full = exceeded(a, more);
+
+	if (full)
+		return limit_error(a, full, more);
+	return is_culprit(a, more) && !memory_take(more) ? shortage_error(a)
+							 : NULL;
 }
 
 void

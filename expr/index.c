@@ -1,5 +1,6 @@
 #include "expr/index.h"
 
+#include "base/guard.h"
 #include "cluster/msg.h"
 #include "expr/func.h"
 #include "expr/table.h"
@@ -212,19 +213,37 @@ eval_columns(struct arena *a, const struct ex_index *x,
 	return NULL;
 }
 
+struct evaluation {
+	const struct ex_index *x;
+	struct ex_ctx ctx;
+	struct val *out;
+	bool *in;
+};
+
+static struct err *
+evaluate(void *arg)
+{
+	const struct evaluation *v = arg;
+
+	if (v->x->where)
+		TRY(ex_test(&v->ctx, v->x->where, v->in));
+	return *v->in ? eval_columns(v->ctx.arena, v->x, &v->ctx, v->out)
+		      : NULL;
+}
+
 struct err *
 ex_index_values(struct arena *a, const struct ex_index *x,
     const struct val *inputs, struct val *out, bool *in)
 {
-	struct ex_ctx ctx = {.arena = a,
-	    .env = &ex_env_default,
-	    .row = inputs,
-	    .n_row = x->n_ids};
+	struct evaluation v = {x,
+	    {.arena = a,
+		.env = &ex_env_default,
+		.row = inputs,
+		.n_row = x->n_ids},
+	    out, in};
 
 	*in = ex_index_is_stored(x->index) || x->index->inverted;
-	if (x->where)
-		TRY(ex_test(&ctx, x->where, in));
-	return *in ? eval_columns(a, x, &ctx, out) : NULL;
+	return guard_run_ambient(a, evaluate, &v);
 }
 
 /* Refuses a row for which the nodes could not compute an inverted index's

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/guard.h"
 #include "expr/func.h"
 #include "expr/index_libraries.h"
 #include "expr/inverted/gin.h"
@@ -54,8 +55,8 @@ list_postings(struct arena *a, const struct cl_index *index,
 		sort_again(out);
 }
 
-struct err *
-ex_postings_of(struct arena *a, const struct ex_index *x,
+static struct err *
+find_postings(struct arena *a, const struct ex_index *x,
     const struct val *inputs, struct ex_postings *out)
 {
 	static const uint8_t always[] = {EX_POSTING_ALWAYS};
@@ -86,6 +87,29 @@ ex_postings_of(struct arena *a, const struct ex_index *x,
 		list_postings(a, index, terms, out);
 	}
 	return NULL;
+}
+
+struct analysis {
+	struct arena *arena;
+	const struct ex_index *x;
+	const struct val *inputs;
+	struct ex_postings *out;
+};
+
+static struct err *
+analyze(void *arg)
+{
+	const struct analysis *n = arg;
+
+	return find_postings(n->arena, n->x, n->inputs, n->out);
+}
+
+struct err *
+ex_postings_of(struct arena *a, const struct ex_index *x,
+    const struct val *inputs, struct ex_postings *out)
+{
+	return guard_run_ambient(
+	    a, analyze, &(struct analysis){a, x, inputs, out});
 }
 
 static bool

@@ -372,6 +372,10 @@ do_sync(struct gw_session *s)
 static struct err *
 step(struct gw_session *s, uint8_t type, struct str body)
 {
+	if ((type & WIRE_OVERSIZE) && s->in.no_memory)
+		return err_detail(
+		    ERR(s->msg_arena, ERRCODE_OUT_OF_MEMORY, "out of memory"),
+		    "The server has no room for a message of this size.");
 	switch (type) {
 	case WIRE_PARSE:
 		return do_parse(s, body);

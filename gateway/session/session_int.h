@@ -211,6 +211,7 @@ struct gw_session {
 		uint8_t type;
 		size_t len;
 		struct buf body;
+		bool no_memory; /* the body is skipped for that reason */
 	} in;
 	struct buf out;
 	uint64_t flushes; /* how often `out` was handed to the stream */

@@ -1,3 +1,5 @@
+#include "base/arena_room.h"
+#include "base/memory.h"
 #include "base/metrics.h"
 #include "gateway/session/activity.h"
 #include "gateway/session/notify.h"
@@ -41,6 +43,12 @@ begin_body(struct gw_session *s, uint8_t type, size_t n)
 	s->in.open = true;
 	s->in.type = type;
 	s->in.len = n;
+	s->in.no_memory =
+	    n >= ARENA_ROOM_MIN &&
+	    (type == WIRE_QUERY || type == WIRE_PARSE || type == WIRE_BIND) &&
+	    !memory_take(n);
+	if (s->in.no_memory)
+		s->in.type |= WIRE_OVERSIZE;
 	buf_init(&s->in.body, s->msg_arena);
 	if (n <= STEP)
 		buf_reserve(&s->in.body, n + 1);

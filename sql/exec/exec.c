@@ -1,7 +1,9 @@
 /* Runs: their memory, folding, and the node that is pulled. */
+#include "base/arena_room.h"
 #include "expr/fold.h"
 #include "sql/bind/match.h"
 #include "sql/exec/nested.h"
+#include "sql/exec/row_key.h"
 #include "sql/routine/effects.h"
 
 #define TICKS 16
@@ -101,7 +103,10 @@ sql_fold_condition(struct sql_exec *x, struct expr *e)
 struct err *
 sql_tick(struct sql_exec *x)
 {
-	if (++x->ticks % TICKS || !x->src || !x->src->ops->check)
+	/* A few large rows take as long as many small ones. */
+	guard_poll();
+	if ((++x->ticks % TICKS && guard_state.ticks_seen < 2) || !x->src ||
+	    !x->src->ops->check)
 		return NULL;
 	return x->src->ops->check(x->src, x->arena);
 }
@@ -126,7 +131,7 @@ sql_eval_all(const struct ex_ctx *ctx, struct expr *const *es, uint32_t n,
 {
 	for (uint32_t i = 0; i < n; i++)
 		TRY(ex_eval(ctx, es[i], &vals[i]));
-	return NULL;
+	return arena_room(ctx->arena, sql_row_bytes(vals, n));
 }
 
 struct val *
@@ -137,14 +142,6 @@ sql_row_copy(struct arena *a, const struct val *row, uint32_t n)
 	for (uint32_t i = 0; i < n; i++)
 		copy[i] = val_copy(a, row[i]);
 	return copy;
-}
-
-/* All integer widths have one form, so that joins may mix them. */
-void
-sql_hash_key(struct buf *b, const struct val *vals, uint32_t n)
-{
-	for (uint32_t i = 0; i < n; i++)
-		ex_key_put(b, CL_TAG_NONE, CL_KEY_ASC, vals[i]);
 }
 
 /* ---- a run ---- */

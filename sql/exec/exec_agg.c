@@ -10,6 +10,7 @@
  *           for aggregates that sort their input or that grow with it */
 #include "sql/exec/exec_int.h"
 #include "sql/exec/hasher.h"
+#include "sql/exec/row_key.h"
 #include "sql/exec/sorter.h"
 #include "sql/exec/temp.h"
 
@@ -96,7 +97,8 @@ add_to_sorter(struct agg *g, struct call *c, const struct val *args)
 	if (ex_agg_skips(c->ctx.agg, args))
 		return NULL;
 	g->key.len = 0;
-	sql_sort_key_put(&g->key, c->bound->order, c->bound->n_order, args);
+	TRY(sql_sort_key_put(
+	    &g->key, c->bound->order, c->bound->n_order, args));
 	return sql_sorter_add(c->sorter, buf_view(&g->key), args);
 }
 
@@ -121,7 +123,8 @@ add_tuple(struct agg *g, struct group *r, const struct val *tuple)
 
 /* The key of a group starts with the number of its set, if there are several.
  */
-static struct str
+/* Fills g->key. */
+static struct err *
 group_key(struct agg *g, uint32_t set, const struct val *tuple)
 {
 	const struct sql_grouping_set *s = &g->sets[set];
@@ -130,8 +133,8 @@ group_key(struct agg *g, uint32_t set, const struct val *tuple)
 	if (g->n_sets > 1)
 		buf_be32(&g->key, set);
 	for (uint32_t i = 0; i < s->n; i++)
-		sql_hash_key(&g->key, &tuple[s->groups[i]], 1);
-	return buf_view(&g->key);
+		TRY(sql_hash_key(&g->key, &tuple[s->groups[i]], 1));
+	return NULL;
 }
 
 static uint32_t
@@ -189,14 +192,15 @@ read_input(struct agg *g)
 			tuple = g->tuple;
 		}
 		for (uint32_t i = 0; i < g->n_sets; i++) {
+			if (g->strategy != SINGLE)
+				TRY(group_key(g, i, tuple));
 			if (g->strategy == SINGLE)
 				TRY(add_tuple(g, g->current, tuple));
 			else if (g->strategy == HASHED)
-				TRY(add_hashed(
-				    g, group_key(g, i, tuple), tuple));
+				TRY(add_hashed(g, buf_view(&g->key), tuple));
 			else
 				TRY(sql_sorter_add(
-				    g->sorter, group_key(g, i, tuple), tuple));
+				    g->sorter, buf_view(&g->key), tuple));
 			if (i % 16 == 15)
 				TRY(sql_tick(n->x));
 		}
@@ -274,7 +278,8 @@ finish_ordered_set(struct agg *g, struct call *c, struct val *out)
 	buf_init(&s.previous, a);
 	TRY(sql_eval_all(&ctx, c->direct, b->n_direct, direct));
 	if (b->agg->kind == EX_AGG_HYPOTHETICAL)
-		sql_sort_key_put(&s.direct_key, b->order, b->n_order, direct);
+		TRY(sql_sort_key_put(
+		    &s.direct_key, b->order, b->n_order, direct));
 	*out = val_null(b->type);
 	TRY(ex_agg_finish_sorted(&c->ctx, &s.in, out));
 	out->type = b->type;

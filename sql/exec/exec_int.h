@@ -101,8 +101,6 @@ struct err *sql_work_check(struct sql_exec *x);
 struct err *sql_eval_all(const struct ex_ctx *ctx, struct expr *const *es,
     uint32_t n, struct val *vals);
 struct val *sql_row_copy(struct arena *a, const struct val *row, uint32_t n);
-/* Appends bytes in which equal rows are equal: keys of hash tables. */
-void sql_hash_key(struct buf *b, const struct val *vals, uint32_t n);
 /* Starts a run; ends it. */
 struct err *sql_exec_new(struct arena *a, const struct sql_env *env,
     const struct sql_plan *plan, const struct val *params,

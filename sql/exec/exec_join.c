@@ -6,6 +6,7 @@
  * sides of its pass to partitions on disk; each partition then gets one pass
  * for each piece of its inner rows that fits in memory. */
 #include "sql/exec/join.h"
+#include "sql/exec/row_key.h"
 #include "sql/exec/store.h"
 #include "sql/plan/condition.h"
 
@@ -307,7 +308,7 @@ note_keys(struct join *j, struct value_list *lists, double *combinations)
 	for (uint32_t i = 0; i < s->n_lookup; i++) {
 		TRY(ex_eval(&ctx, s->outer.keys[i], &v));
 		j->key.len = 0;
-		sql_hash_key(&j->key, &v, 1);
+		TRY(sql_hash_key(&j->key, &v, 1));
 		if (sql_value_as(s->inner.keys[i]->type, &v) &&
 		    !map_get(lists[i].seen, buf_view(&j->key))) {
 			map_put(lists[i].seen, buf_view(&j->key), j);

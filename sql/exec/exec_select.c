@@ -2,8 +2,10 @@
  *
  * The set-returning calls of one nesting level run in lockstep, in one node,
  * until all have ended. A call that has ended gives NULL. */
+#include "base/arena_room.h"
 #include "expr/set.h"
 #include "sql/exec/exec_int.h"
+#include "sql/exec/row_key.h"
 
 /* ---- set-returning functions ---- */
 
@@ -159,7 +161,7 @@ select_next(struct sql_node *n, struct val **row)
 			TRY(ex_eval(&s->ctx, e, &s->row[i]));
 	}
 	*row = s->row;
-	return NULL;
+	return arena_room(n->scratch, sql_row_bytes(s->row, s->n));
 }
 
 struct sql_node *

@@ -1,6 +1,7 @@
 /* UNION, INTERSECT and EXCEPT. */
 #include "sql/exec/hasher.h"
 #include "sql/exec/nested.h"
+#include "sql/exec/row_key.h"
 
 /* ---- UNION ALL ---- */
 
@@ -94,7 +95,7 @@ count_side(struct setop *s, bool right)
 		memcpy(s->tagged, row, width * sizeof *row);
 		s->key.len = 0;
 		buf_u8(&s->key, 0);
-		sql_hash_key(&s->key, row, width);
+		TRY(sql_hash_key(&s->key, row, width));
 		TRY(count(s, buf_view(&s->key), s->tagged));
 	}
 }

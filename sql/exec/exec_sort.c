@@ -1,6 +1,7 @@
 /* ORDER BY, DISTINCT, DISTINCT ON and LIMIT. */
 #include "sql/exec/exec_int.h"
 #include "sql/exec/hasher.h"
+#include "sql/exec/row_key.h"
 #include "sql/exec/sorter.h"
 
 /* ---- ORDER BY ---- */
@@ -30,7 +31,7 @@ sort_input(struct sort *s)
 		if (!row)
 			return NULL;
 		key.len = 0;
-		sql_sort_key_put(&key, s->keys, s->n_keys, row);
+		TRY(sql_sort_key_put(&key, s->keys, s->n_keys, row));
 		TRY(sql_sorter_add(s->sorter, buf_view(&key), row));
 		TRY(sql_tick(n->x));
 	}
@@ -102,16 +103,17 @@ neighbors_of(struct arena *a, const struct sql_sort_key *keys, uint32_t n)
 }
 
 /* Whether the row has the keys of the row given before it. */
-static bool
-repeats(struct neighbors *t, const struct val *row)
+static struct err *
+repeats(struct neighbors *t, const struct val *row, bool *out)
 {
 	struct buf spare = t->previous;
 
 	t->previous = t->present;
 	t->present = spare;
 	t->present.len = 0;
-	sql_sort_key_put(&t->present, t->keys, t->n_keys, row);
-	return str_eq(buf_view(&t->present), buf_view(&t->previous));
+	TRY(sql_sort_key_put(&t->present, t->keys, t->n_keys, row));
+	*out = str_eq(buf_view(&t->present), buf_view(&t->previous));
+	return NULL;
 }
 
 /* ---- DISTINCT ---- */
@@ -138,15 +140,19 @@ distinct_input(struct distinct *d, struct str *key, struct val **row)
 	*row = d->next_run;
 	d->next_run = NULL;
 	if (!*row) {
+		bool same = true;
+
 		TRY(sql_pull(d->node.left, row));
-		if (*row && d->runs.n_keys && !repeats(&d->runs, *row)) {
+		if (*row && d->runs.n_keys)
+			TRY(repeats(&d->runs, *row, &same));
+		if (!same) {
 			d->next_run = *row;
 			*row = NULL;
 		}
 	}
 	d->key.len = 0;
 	if (*row)
-		sql_hash_key(&d->key, *row, d->n_keys);
+		TRY(sql_hash_key(&d->key, *row, d->n_keys));
 	*key = buf_view(&d->key);
 	return NULL;
 }
@@ -214,9 +220,12 @@ unique_next(struct sql_node *n, struct val **row)
 {
 	struct unique *u = (struct unique *)(void *)n;
 
-	do
+	for (bool same = true; same;) {
 		TRY(sql_pull(n->left, row));
-	while (*row && repeats(&u->rows, *row));
+		if (!*row)
+			break;
+		TRY(repeats(&u->rows, *row, &same));
+	}
 	return NULL;
 }
 
@@ -245,6 +254,7 @@ static struct err *
 limit_next(struct sql_node *n, struct val **row)
 {
 	struct limit *l = (struct limit *)(void *)n;
+	bool tied = true;
 
 	*row = NULL;
 	if (l->done)
@@ -254,11 +264,13 @@ limit_next(struct sql_node *n, struct val **row)
 		if (!*row || l->skip == 0)
 			break;
 	}
-	if (*row && l->left == 0 && !repeats(&l->ties, *row))
+	if (*row && l->left == 0)
+		TRY(repeats(&l->ties, *row, &tied));
+	if (!tied)
 		*row = NULL;
 	if (*row && l->left > 0 && --l->left == 0) {
 		l->done = l->ties.n_keys == 0;
-		(void)repeats(&l->ties, *row);
+		TRY(repeats(&l->ties, *row, &tied));
 	}
 	l->done |= !*row;
 	return NULL;

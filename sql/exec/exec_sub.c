@@ -6,6 +6,7 @@
 #include "expr/array/array.h"
 #include "sql/exec/key_set.h"
 #include "sql/exec/nested.h"
+#include "sql/exec/row_key.h"
 #include "sql/exec/store.h"
 #include "sql/plan/condition.h"
 
@@ -237,7 +238,7 @@ key_of(struct sql_sub_state *s, int side, struct arena *a, struct str *key)
 		TRY(ex_eval(&ctx, s->keys[side][i], &v));
 		if (v.null)
 			return NULL;
-		sql_hash_key(&b, &v, 1);
+		TRY(sql_hash_key(&b, &v, 1));
 	}
 	*key = buf_view(&b);
 	return NULL;

@@ -41,7 +41,7 @@ struct window {
 /* ---- reading a partition ---- */
 
 /* Compares the row with the one before it. */
-static void
+static struct err *
 compare_keys(
     struct window *w, const struct val *row, bool *same_partition, bool *peer)
 {
@@ -52,11 +52,12 @@ compare_keys(
 	w->keys[0] = w->keys[1];
 	w->keys[1] = before;
 	key->len = 0;
-	sql_sort_key_put(key, s->keys, s->n_partition, row);
+	TRY(sql_sort_key_put(key, s->keys, s->n_partition, row));
 	w->partition_len = key->len;
 	*same_partition = str_eq(buf_view(key), str_of(before.p, before_len));
-	sql_sort_key_put(key, s->keys + s->n_partition, s->n_order, row);
+	TRY(sql_sort_key_put(key, s->keys + s->n_partition, s->n_order, row));
 	*peer = str_eq(buf_view(key), buf_view(&before));
+	return NULL;
 }
 
 static struct err *
@@ -73,7 +74,7 @@ read_partition(struct window *w)
 		TRY(sql_partition_add(&w->partition, w->next_row, peer));
 		TRY(sql_pull(w->node.left, &w->next_row));
 		if (w->next_row)
-			compare_keys(w, w->next_row, &same, &peer);
+			TRY(compare_keys(w, w->next_row, &same, &peer));
 		TRY(sql_tick(w->node.x));
 	}
 	return NULL;
@@ -343,7 +344,7 @@ start(struct window *w)
 	TRY(sql_work_check(x));
 	TRY(sql_pull(w->node.left, &w->next_row));
 	if (w->next_row)
-		compare_keys(w, w->next_row, &same, &peer);
+		TRY(compare_keys(w, w->next_row, &same, &peer));
 	return NULL;
 }
 
@@ -391,7 +392,7 @@ stream_next(struct sql_node *n, struct val **row)
 	TRY(sql_pull(n->left, row));
 	if (!*row)
 		return NULL;
-	compare_keys(w, *row, &same, &peer);
+	TRY(compare_keys(w, *row, &same, &peer));
 	if (!same)
 		p->n_rows = p->n_groups = 0;
 	p->position = p->n_rows++;

@@ -1,6 +1,7 @@
 /* WITH queries that keep their rows, and recursion. */
 #include "sql/exec/modify.h"
 #include "sql/exec/nested.h"
+#include "sql/exec/row_key.h"
 #include "sql/exec/store.h"
 
 /* ---- stored rows ---- */
@@ -204,7 +205,7 @@ is_new(struct recursion *r, const struct val *row, bool *out)
 	arena_reset(r->node.scratch);
 	buf_init(&key, r->node.scratch);
 	buf_u8(&key, 0);
-	sql_hash_key(&key, row, r->query->width);
+	TRY(sql_hash_key(&key, row, r->query->width));
 	*out = !map_get(r->seen, buf_view(&key));
 	map_put(r->seen, buf_view(&key), r);
 	return sql_work_check(r->node.x);

@@ -1,6 +1,7 @@
 /* What the join nodes share, and the two simple ones. */
 #include "sql/exec/hasher.h"
 #include "sql/exec/join.h"
+#include "sql/exec/row_key.h"
 
 struct err *
 sql_pull_side(const struct sql_join_spec *spec, const struct sql_side *side,
@@ -49,7 +50,7 @@ sql_side_key(const struct sql_join_spec *spec, const struct sql_side *side,
 	for (uint32_t i = 0; i < spec->n_keys && !*null; i++) {
 		TRY(ex_eval(&ctx, side->keys[i], &v));
 		*null = v.null;
-		sql_hash_key(b, &v, 1);
+		TRY(sql_hash_key(b, &v, 1));
 	}
 	return NULL;
 }

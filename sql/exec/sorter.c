@@ -8,7 +8,9 @@
 
 #include <endian.h>
 
+#include "base/arena_room.h"
 #include "sql/exec/exec_int.h"
+#include "sql/exec/row_key.h"
 #include "sql/exec/store.h"
 
 #define KEY_LEN       sizeof(uint32_t)
@@ -58,14 +60,15 @@ struct sql_sorter {
 	struct val *row;
 };
 
-void
+struct err *
 sql_sort_key_put(struct buf *b, const struct sql_sort_key *keys, uint32_t n,
     const struct val *row)
 {
 	for (const struct sql_sort_key *k = keys; k < keys + n; k++)
-		ex_key_put(b, CL_TAG_NONE,
+		TRY(sql_key_put(b,
 		    (struct cl_key_order){k->desc, k->nulls_first},
-		    row[k->out]);
+		    &row[k->out]));
+	return NULL;
 }
 
 /* ---- items ---- */
@@ -368,10 +371,12 @@ sql_sorter_add(struct sql_sorter *s, struct str key, const struct val *row)
 	s->count++;
 	if (s->bounded && str_cmp(key, buf_view(&s->bound)) >= 0)
 		return NULL;
+	TRY(arena_room(s->arena, key.len + sql_row_bytes(row, s->width)));
 	s->record.len = 0;
 	buf_put(&s->record, &key_len, KEY_LEN);
 	buf_str(&s->record, key);
 	sql_row_pack(&s->record, row, s->width);
+	TRY(arena_room(s->arena, s->record.len));
 	if (s->record.len > s->longest)
 		s->longest = s->record.len;
 	s->items =

@@ -10,7 +10,7 @@ struct sql_sorter;
 
 /* Appends bytes whose memcmp order is the order of the rows by these keys. Rows
  * that compare equal have equal bytes. */
-void sql_sort_key_put(struct buf *b, const struct sql_sort_key *keys,
+struct err *sql_sort_key_put(struct buf *b, const struct sql_sort_key *keys,
     uint32_t n, const struct val *row);
 
 /* A sorter of rows of `width` values in x->work. If `top` is not 0, the caller

@@ -4,6 +4,9 @@
  * written to the temporary file whenever it is full. */
 #include "sql/exec/store.h"
 
+#include "base/arena_room.h"
+#include "sql/exec/row_key.h"
+
 #define BLOCK_MIN 512u
 #define BLOCK_MAX 32768u /* unless a single row is larger */
 #define ROW_MAX   (1u << 30)
@@ -252,6 +255,7 @@ add_block(struct sql_store *s, size_t need)
 		size = BLOCK_MAX;
 	if (size < need)
 		size = need;
+	TRY(arena_room(s->arena, size));
 	s->blocks = arena_more(
 	    s->arena, s->blocks, s->n_blocks, &s->cap, sizeof *s->blocks);
 	s->blocks[s->n_blocks++] = (struct block){.first = s->count,
@@ -287,6 +291,7 @@ sql_store_add_bytes(struct sql_store *s, struct str bytes)
 struct err *
 sql_store_add(struct sql_store *s, const struct val *row)
 {
+	TRY(arena_room(s->arena, sql_row_bytes(row, s->width)));
 	s->packed.len = 0;
 	sql_row_pack(&s->packed, row, s->width);
 	return sql_store_add_bytes(s, buf_view(&s->packed));
@@ -370,6 +375,8 @@ sql_reader_bytes(struct sql_reader *r, struct str *bytes)
 	b = find_block(r);
 	if (!b->p && r->loaded != r->block) {
 		r->loaded = NO_BLOCK;
+		if (b->size > r->copy.cap)
+			TRY(arena_room(s->arena, b->size - r->copy.cap));
 		TRY(sql_temp_read(s->temp, b->offset,
 		    buf_reserve(&r->copy, b->size), b->size));
 		r->loaded = r->block;

@@ -15,6 +15,7 @@
  * task on a list of our own, so that a tree as deep as the limit takes no more
  * C stack (a gateway's fibers have little) than a flat one. */
 #include "sql/parse/pgparse.h"
+#include "base/guard.h"
 #include "base/stack.h"
 #include "sql/ast/ast_partition.h"
 #include "sql/ast/ast_policy.h"
@@ -30,6 +31,7 @@
 
 /* The server headers define ERRCODE_ names as numbers: keep ours. */
 static const char SYNTAX_ERROR[] = ERRCODE_SYNTAX_ERROR;
+static const char NO_MEMORY[] = ERRCODE_OUT_OF_MEMORY;
 static const char NOT_SUPPORTED[] = ERRCODE_FEATURE_NOT_SUPPORTED;
 static const char TOO_COMPLEX[] = ERRCODE_STATEMENT_TOO_COMPLEX;
 static const char BAD_CHARACTER[] = ERRCODE_CHARACTER_NOT_IN_REPERTOIRE;
@@ -163,6 +165,8 @@ syntax_error(
 	/* The token at the end of a message may stop inside a character. */
 	if (!str_utf8(str_c(message), &valid))
 		message = arena_printf(a, "%.*s\"", (int)valid, message);
+	if (strcmp(message, "out of memory") == 0)
+		return ERR(a, NO_MEMORY, "out of memory");
 	e = ERR(a, k ? k->sqlstate : SYNTAX_ERROR, "%s", message);
 	if (k && k->hint)
 		err_hint(e, "%s", k->hint);
@@ -319,6 +323,8 @@ parse_raw(const char *sql, PgQueryInternalParsetreeAndError *out)
 static struct err *
 parse_text(struct conv *c, const char *sql, struct sql_stmt **stmts, size_t *n)
 {
+	/* The library keeps its state in the thread. */
+	struct guard_frame *guard = guard_suspend();
 	MemoryContext ctx = pg_query_enter_memory_context();
 	PgQueryInternalParsetreeAndError r;
 	struct err *e;
@@ -335,6 +341,7 @@ parse_text(struct conv *c, const char *sql, struct sql_stmt **stmts, size_t *n)
 	}
 	free(r.stderr_buffer);
 	pg_query_exit_memory_context(ctx);
+	guard_resume(guard);
 	return e;
 }
 

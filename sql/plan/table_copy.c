@@ -120,7 +120,7 @@ index_on(struct table_copy *c, uint32_t col)
 		struct row_list *list;
 
 		key.len = 0;
-		sql_hash_key(&key, &row->vals[col], 1);
+		ex_key_put(&key, CL_TAG_NONE, CL_KEY_ASC, row->vals[col]);
 		list = map_get(index->rows, buf_view(&key));
 		if (!list)
 			map_put(index->rows, buf_view(&key),
@@ -223,7 +223,7 @@ find_rows(const struct sql_planning *p, const struct sql_rel *r,
 	if (!index)
 		return;
 	buf_init(&key, p->x->arena);
-	sql_hash_key(&key, &value, 1);
+	ex_key_put(&key, CL_TAG_NONE, CL_KEY_ASC, value);
 	list = value.null ? NULL : map_get(index, buf_view(&key));
 	*out = list ? list->first : NULL;
 }

@@ -1,0 +1,36 @@
+#include "sql/exec/row_key.h"
+
+struct long_key {
+	struct buf *to;
+	struct cl_key_order order;
+	const struct val *v;
+};
+
+static struct err *
+put_long_key(void *arg)
+{
+	const struct long_key *k = arg;
+
+	guard_poll();
+	ex_key_put(k->to, CL_TAG_NONE, k->order, *k->v);
+	return NULL;
+}
+
+struct err *
+sql_key_put(struct buf *b, struct cl_key_order order, const struct val *v)
+{
+	if (sql_row_bytes(v, 1))
+		return guard_run_ambient(
+		    b->arena, put_long_key, &(struct long_key){b, order, v});
+	ex_key_put(b, CL_TAG_NONE, order, *v);
+	return NULL;
+}
+
+/* All integer widths have one form, so that joins may mix them. */
+struct err *
+sql_hash_key(struct buf *b, const struct val *vals, uint32_t n)
+{
+	for (uint32_t i = 0; i < n; i++)
+		TRY(sql_key_put(b, CL_KEY_ASC, &vals[i]));
+	return NULL;
+}

@@ -1,3 +1,4 @@
+#include "base/guard.h"
 #include "expr/cast_int.h"
 #include "expr/func_int.h"
 #include "expr/guarded.h"
@@ -262,6 +263,7 @@ ex_work_check(const struct ex_ctx *ctx, struct ex_work *w, const char *what)
 {
 	int64_t now;
 
+	guard_poll();
 	if (ctx->env && ctx->env->breathe)
 		return ctx->env->breathe(ctx->env->arg, ctx->arena);
 	if (!ctx->env || !ctx->env->mono_us)

@@ -1,6 +1,7 @@
 /* The text form of arrays: [1:2]={a,"b c"}. */
 #include <ctype.h>
 
+#include "base/guard.h"
 #include "expr/array/array_int.h"
 #include "expr/type_impl.h"
 
@@ -45,8 +46,10 @@ accept(struct reader *r, char c)
 static void
 skip_space(struct reader *r)
 {
-	while (isspace((unsigned char)peek(r)))
+	while (isspace((unsigned char)peek(r))) {
+		guard_poll();
 		r->rest = str_skip(r->rest, 1);
+	}
 }
 
 /* The error for the next character, which cannot stand here. */
@@ -138,13 +141,16 @@ read_element(struct reader *r)
 
 	r->element.len = 0;
 	if (literal) {
-		while (!accept(r, '"'))
+		while (!accept(r, '"')) {
+			guard_poll();
 			TRY(copy_char(r));
+		}
 		len = r->element.len;
 	} else {
 		while (peek(r) && !strchr("{},\"", peek(r))) {
 			bool space = isspace((unsigned char)peek(r));
 
+			guard_poll();
 			literal |= peek(r) == '\\';
 			TRY(copy_char(r));
 			if (!space)
@@ -209,6 +215,7 @@ read_contents(struct reader *r)
 	skip_space(r);
 	r->depth = accept(r, '}') ? 0 : 1;
 	while (r->depth > 0) {
+		guard_poll();
 		TRY(read_member(r));
 		TRY(read_separator(r));
 	}

@@ -1,4 +1,5 @@
 /* Functions that describe, build and change arrays. */
+#include "base/guard.h"
 #include "expr/array/array_int.h"
 #include "expr/func_int.h"
 
@@ -206,6 +207,7 @@ BODY(array_fill)
 	TRY(ex_dims_count(ctx->arena, &dims, &count));
 	ex_array_begin(&b, ctx->arena, args[0].type);
 	for (uint32_t i = 0; i < count; i++) {
+		guard_poll();
 		TRY(ex_array_add(&b, args[0]));
 		if (i == 0)
 			TRY(ex_item_room(ctx->arena, b.items.len * count, 1));

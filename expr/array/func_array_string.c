@@ -1,6 +1,8 @@
 /* Splitting text into arrays and joining arrays into text. */
+#include "base/guard.h"
 #include "expr/array/array.h"
 #include "expr/func_int.h"
+#include "expr/text/text_int.h"
 
 struct splitter {
 	struct str rest;
@@ -33,12 +35,11 @@ split_next(struct splitter *s, struct val *out)
 		s->ended = len == s->rest.len;
 	} else {
 		struct str d = s->delimiter.u.s;
-		const char *at =
-		    d.len ? memmem(s->rest.p, s->rest.len, d.p, d.len) : NULL;
+		size_t at = d.len ? ex_find(s->rest, d, 0) : SIZE_MAX;
 
-		len = at ? (size_t)(at - s->rest.p) : s->rest.len;
+		len = at == SIZE_MAX ? s->rest.len : at;
 		skip = d.len;
-		s->ended = !at;
+		s->ended = at == SIZE_MAX;
 	}
 	*out = val_str(EX_TEXT, str_of(s->rest.p, len));
 	out->null = !s->null_text.null && str_eq(out->u.s, s->null_text.u.s);
@@ -55,8 +56,10 @@ BODY(string_to_array)
 	if (args[0].null)
 		return NULL;
 	ex_array_begin(&b, ctx->arena, EX_TEXT);
-	while (split_next(&s, &v))
+	while (split_next(&s, &v)) {
+		guard_poll();
 		TRY(ex_array_add(&b, v));
+	}
 	return ex_array_finish(&b, ctx->arena, NULL, out);
 }
 

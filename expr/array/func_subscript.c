@@ -1,4 +1,5 @@
 /* ARRAY[...], subscripts and slices, and assignment to them. */
+#include "base/guard.h"
 #include "expr/array/array_int.h"
 #include "expr/array/syntax.h"
 #include "expr/func_int.h"
@@ -112,6 +113,7 @@ box_has(const struct box *b, const int64_t *at)
 static bool
 box_step(const struct box *b, int64_t *at)
 {
+	guard_poll();
 	for (int i = b->n; i-- > 0;) {
 		if (at[i]++ < b->upper[i])
 			return true;
@@ -183,6 +185,7 @@ grow(const struct ex_ctx *ctx, const struct box *old, const struct box *part,
 {
 	*all = old->n ? *old : *part;
 	for (int i = 0; i < all->n; i++) {
+		guard_poll();
 		if (part->lower[i] > part->upper[i])
 			return bad_subscript(
 			    ctx, "upper bound cannot be less than lower bound");

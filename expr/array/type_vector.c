@@ -1,6 +1,7 @@
 /* int2vector and oidvector: arrays whose text form is a list of numbers. */
 #include <ctype.h>
 
+#include "base/guard.h"
 #include "expr/array/array_int.h"
 #include "expr/scalar/ordering.h"
 #include "expr/scalar/system_types.h"
@@ -40,6 +41,7 @@ vector_in(struct arena *a, const struct ex_env *env, struct str text,
 		size_t len = 0;
 		struct val v;
 
+		guard_poll();
 		while (len < text.len && !isspace((unsigned char)text.p[len]))
 			len++;
 		TRY(ex_in(a, env, b.elem, typmod, str_of(text.p, len), &v));

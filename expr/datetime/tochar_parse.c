@@ -1,3 +1,4 @@
+#include "base/guard.h"
 #include "expr/datetime/tochar_int.h"
 #include "expr/text/text_int.h"
 
@@ -178,6 +179,7 @@ ex_dch_parse(const struct ex_ctx *ctx, struct str s, struct dch_pattern *p)
 		bool translate = !fill && take_prefix(&s, STR("TM"), STR("tm"));
 		size_t len;
 
+		guard_poll();
 		if (!s.len)
 			break;
 		*t = (struct dch_token){0};

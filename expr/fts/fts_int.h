@@ -2,6 +2,7 @@
 #ifndef EXPR_FTS_FTS_INT_H
 #define EXPR_FTS_FTS_INT_H
 
+#include "base/guard.h"
 #include "expr/fts/config.h"
 #include "expr/fts/value.h"
 #include "expr/func_define.h"
@@ -66,6 +67,7 @@ struct ts_effort {
 static inline struct err *
 ts_spend(struct ts_effort *e, size_t steps)
 {
+	guard_poll();
 	e->steps += steps;
 	if (e->steps < 200000)
 		return NULL;

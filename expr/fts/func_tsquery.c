@@ -1,4 +1,5 @@
 /* Functions that make, combine and examine queries. */
+#include "base/guard.h"
 #include "expr/fts/fts_int.h"
 #include "expr/fts/terms.h"
 
@@ -138,6 +139,7 @@ has_words(struct arena *a, struct val whole, struct val part)
 	for (int i = 0; i < 2; i++) {
 		struct ts_query q = ex_ts_query(a, i ? part.u.s : whole.u.s);
 
+		guard_poll();
 		before = words.n;
 		for (uint32_t j = 0; j < q.n; j++)
 			if (q.nodes[j].kind == TS_WORD)

@@ -4,6 +4,7 @@
  * shortest run of pieces that satisfies the query. The excerpt is the best
  * cover, widened or cut to size, or with MaxFragments several parts of covers.
  */
+#include "base/guard.h"
 #include "expr/fts/fts_int.h"
 #include "expr/json/json_lex.h"
 #include "expr/json/jsonb.h"
@@ -88,13 +89,16 @@ take_item(struct arena *a, struct str *s, const char *quotes, int end,
 	int quote, c;
 	struct buf b;
 
-	while (ts_is_space(ts_byte(*s, 0)))
+	while (ts_is_space(ts_byte(*s, 0))) {
+		guard_poll();
 		*s = str_skip(*s, 1);
+	}
 	if (ts_byte(*s, 0) == 'E' && ts_byte(*s, 1) == '\'' && end == ',')
 		*s = str_skip(*s, 1);
 	quote = ts_is_one_of(ts_byte(*s, 0), quotes) ? ts_byte(*s, at++) : 0;
 	buf_init(&b, a);
 	for (; (c = ts_byte(*s, at)) != 0; at++) {
+		guard_poll();
 		if (!quote && at && (c == end || ts_is_space(c)))
 			break;
 		if (ts_byte(*s, at + 1) == c &&
@@ -267,6 +271,7 @@ cover_from(struct headline *h, uint32_t k, int32_t *last)
 		longest *= o->max_fragments;
 	for (uint32_t i = k; !found && i < h->hits.n && at[i] - at[k] < longest;
 	     i++) {
+		guard_poll();
 		TRY(ex_ts_test_span(
 		    h->matcher, h->operands, at[k], at[i], &found));
 		*last = (int32_t)at[i];
@@ -390,6 +395,7 @@ choose_fragments(struct headline *h)
 	for (uint32_t k = 0; k < h->hits.n; k++) {
 		int32_t last;
 
+		guard_poll();
 		TRY(cover_from(h, k, &last));
 		cut_cover(h, (int32_t)h->hits.index[k], last, &f);
 		TRY(ex_room(h->matcher->effort.ctx, f.n * sizeof *f.list));
@@ -400,16 +406,21 @@ choose_fragments(struct headline *h)
 		struct excerpt best = f.list[0];
 		uint32_t kept = 0;
 
-		for (const struct excerpt *e = f.list; e < f.list + f.n; e++)
+		guard_poll();
+		for (const struct excerpt *e = f.list; e < f.list + f.n; e++) {
+			guard_poll();
 			if (e->hits > best.hits ||
 			    (e->hits == best.hits && e->words < best.words))
 				best = *e;
+		}
 		best = widen(h, best);
 		show(h, best);
-		for (uint32_t i = 0; i < f.n; i++)
+		for (uint32_t i = 0; i < f.n; i++) {
+			guard_poll();
 			if (f.list[i].last < best.first ||
 			    f.list[i].first > best.last)
 				f.list[kept++] = f.list[i];
+		}
 		TRY(ts_spend(&h->matcher->effort, f.n));
 		f.n = kept;
 	}
@@ -425,6 +436,7 @@ write_pieces(const struct headline *h, struct buf *b)
 	bool any = false, inside = false;
 
 	for (const struct piece *p = h->pieces; p < h->pieces + h->n; p++) {
+		guard_poll();
 		if (p->again)
 			continue;
 		if (p->shown && !inside && any)

@@ -42,6 +42,7 @@ compare(const struct tree *x, const struct tree *y)
 {
 	int order = descending(x->node.kind, y->node.kind);
 
+	guard_poll();
 	if (!order && x->node.kind == TS_WORD) {
 		order = descending((int32_t)ex_ts_checksum(x->node.word),
 		    (int32_t)ex_ts_checksum(y->node.word));
@@ -75,6 +76,7 @@ tree_of(struct arena *a, const struct ts_query *q, uint32_t root,
 	struct tree *t = *out = NEW(a, struct tree);
 	uint32_t first = root + 1 - q->nodes[root].size;
 
+	guard_poll();
 	if (depth > DEPTH_MAX)
 		return ERR(a, ERRCODE_STATEMENT_TOO_COMPLEX,
 		    "stack depth limit exceeded");
@@ -146,6 +148,7 @@ replace(struct rewriting *r, struct tree *t)
 static void
 write_tree(struct rewriting *r, const struct tree *t, struct ts_query *q)
 {
+	guard_poll();
 	if (q->n > TS_NODES_MAX)
 		return;
 	for (uint32_t i = 0; i < t->n; i++)

@@ -31,8 +31,10 @@ take(struct input *in, int c)
 static int
 peek_visible(struct input *in)
 {
-	while (ts_is_space(peek(in)))
+	while (ts_is_space(peek(in))) {
+		guard_poll();
 		in->at++;
+	}
 	return peek(in);
 }
 
@@ -60,6 +62,7 @@ read_word(struct input *in, const char *ends)
 	for (;;) {
 		int c = peek(in);
 
+		guard_poll();
 		if (!quoted && in->word.len &&
 		    (!c || ts_is_space(c) || strchr(ends, c)))
 			return NULL;
@@ -84,9 +87,11 @@ read_number(struct input *in, uint32_t most)
 {
 	uint32_t v = 0;
 
-	for (; ts_is_digit(peek(in)); in->at++)
+	for (; ts_is_digit(peek(in)); in->at++) {
+		guard_poll();
 		if ((v = v * 10 + (uint32_t)(peek(in) - '0')) > most)
 			v = most;
+	}
 	return v;
 }
 
@@ -160,6 +165,7 @@ ex_ts_vector_out(struct buf *b, struct str bytes)
 	struct ts_vector v = ex_ts_vector(a, bytes);
 
 	for (uint32_t i = 0; i < v.n; i++) {
+		guard_poll();
 		if (i)
 			buf_u8(b, ' ');
 		put_quoted(b, v.lexemes[i].word);
@@ -331,6 +337,7 @@ read_standard(struct query_input *p)
 	struct ts_node op;
 
 	for (;;) {
+		guard_poll();
 		for (; ts_is_one_of(peek_visible(in), "!("); in->at++)
 			TRY(defer(
 			    p, node_of(peek(in) == '!' ? TS_NOT : TS_STOP)));
@@ -387,6 +394,7 @@ read_web(struct query_input *p)
 		bool quoted;
 		size_t from;
 
+		guard_poll();
 		for (; peek_web(in) == '-'; in->at++)
 			TRY(defer(p, node_of(TS_NOT)));
 		quoted = take(in, '"');
@@ -445,6 +453,7 @@ without_stop_words(struct arena *a, const struct ts_query *q)
 		struct ts_node node = q->nodes[i];
 		bool keep;
 
+		guard_poll();
 		if (node.kind == TS_WORD || node.kind == TS_STOP)
 			stack[n++] =
 			    (struct remainder){node.kind == TS_STOP, 0, 0};
@@ -541,6 +550,7 @@ ex_ts_query_out(struct buf *b, const struct ts_query *q)
 		uint32_t child;
 		int least;
 
+		guard_poll();
 		if (node->kind == TS_WORD)
 			put_operand(b, node);
 		if (node->kind == TS_WORD || v->next == DONE) {

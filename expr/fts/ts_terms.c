@@ -1,3 +1,4 @@
+#include "base/guard.h"
 #include "expr/fts/terms.h"
 #include "expr/fts/value.h"
 
@@ -12,6 +13,7 @@ ex_tsvector_terms(struct arena *a, struct val vector)
 	struct ex_terms t = {NEW_N(a, struct ex_term, v.n + 1), v.n, 0};
 
 	for (uint32_t i = 0; i < v.n; i++) {
+		guard_poll();
 		t.list[i].bytes = v.lexemes[i].word;
 		t.list[i].count = v.lexemes[i].n ? v.lexemes[i].n : 1;
 		t.length += t.list[i].count;

@@ -2,6 +2,7 @@
  * offset and returns its end, or 0 if the text is not of that kind. Stored
  * vectors and indexes depend on where tokens end, so these rules must not
  * change. */
+#include "base/guard.h"
 #include "expr/fts/fts_int.h"
 
 #define NESTING_MAX 16
@@ -23,8 +24,10 @@ byte(const struct ts_parser *p, size_t at)
 static inline size_t
 skip(const struct ts_parser *p, size_t at, bool (*in_class)(int))
 {
-	while (in_class(byte(p, at)))
+	while (in_class(byte(p, at))) {
+		guard_poll();
 		at++;
+	}
 	return at;
 }
 
@@ -102,6 +105,7 @@ scan_host(struct ts_parser *p, size_t from)
 
 	while (ts_is_one_of(byte(p, at), ".-_") &&
 	       is_label_char(byte(p, at + 1))) {
+		guard_poll();
 		end = skip(p, at + 1, is_label_char);
 		if (byte(p, at) == '.' && end - at > 2 &&
 		    skip(p, at + 1, ts_is_ascii_letter) == end)
@@ -140,6 +144,7 @@ scan_path(struct ts_parser *p, size_t from)
 	for (;;) {
 		bool slash = byte(p, at) == '/';
 
+		guard_poll();
 		if (!slash && byte(p, at) != '.')
 			break;
 		at++;
@@ -236,6 +241,7 @@ scan_run(const struct ts_parser *p, size_t at, unsigned *classes)
 	for (;; at++) {
 		int c = byte(p, at);
 
+		guard_poll();
 		if (ts_is_ascii_letter(c))
 			*classes |= ASCII_LETTERS;
 		else if (c >= 128)
@@ -265,6 +271,7 @@ scan_hyphenated(const struct ts_parser *p, size_t at, unsigned classes)
 	while (byte(p, at) == '-') {
 		unsigned part = 0;
 
+		guard_poll();
 		at = scan_run(p, at + 1, &part);
 		if (!(part & ~(unsigned)DIGITS))
 			break;
@@ -345,6 +352,7 @@ static size_t
 scan_attributes(struct ts_parser *p, size_t at)
 {
 	for (int quote = 0, c; (c = byte(p, at)) != 0; at++, p->scanned++) {
+		guard_poll();
 		if (quote && c == '\\')
 			at++;
 		else if (quote)
@@ -363,9 +371,11 @@ scan_attributes(struct ts_parser *p, size_t at)
 static size_t
 scan_comment(struct ts_parser *p, size_t at)
 {
-	for (; at < p->text.len; at++, p->scanned++)
+	for (; at < p->text.len; at++, p->scanned++) {
+		guard_poll();
 		if (str_has_prefix(str_skip(p->text, at), STR("-->")))
 			return at + 3;
+	}
 	return 0;
 }
 
@@ -403,6 +413,7 @@ scan_blank(const struct ts_parser *p, size_t at)
 	for (at++; at < p->text.len; at++) {
 		int c = byte(p, at);
 
+		guard_poll();
 		if (c == '<' ||
 		    (!p->in_script && (ts_is_alnum(c) || c == '-' || c == '+' ||
 					  c == '&' || c == '/')))

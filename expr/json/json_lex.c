@@ -93,8 +93,10 @@ lex_word(struct js_lex *l)
 	size_t from = l->at;
 	struct str w;
 
-	while (more(l) && word_char(here(l)))
+	while (more(l) && word_char(here(l))) {
+		guard_poll();
 		l->at++;
+	}
 	if (l->at == from) {
 		l->at++;
 		return bad_token(l);

@@ -1,4 +1,5 @@
 /* The tokens of the SQL/JSON path language. */
+#include "base/guard.h"
 #include "expr/json/jsonpath.h"
 #include "expr/text/text_int.h"
 
@@ -160,6 +161,7 @@ lex_text(struct jp_lexer *l, bool quoted)
 	buf_init(&b, l->arena);
 	while (l->rest.len &&
 	       !is_at(l->rest, 0, quoted ? "\"" : SYMBOLS BLANKS "\"")) {
+		guard_poll();
 		if (l->rest.p[0] == '\\') {
 			put_escape(l, &b);
 			continue;
@@ -246,6 +248,7 @@ ex_jsonpath_next(struct jp_lexer *l)
 {
 	struct str s;
 
+	guard_poll();
 	skip_blanks(l);
 	s = l->rest;
 	if (is_at(s, is_at(s, 0, "."), DIGITS) && lex_number(l))

@@ -3,6 +3,7 @@
 #include <math.h>
 
 #include "base/fiber.h"
+#include "base/guard.h"
 #include "expr/json/json_int.h"
 #include "expr/json/jsonb.h"
 #include "expr/json/jsonpath.h"
@@ -55,6 +56,7 @@ fatal(struct run *r, struct err *err)
 static struct err *
 spend(struct run *r)
 {
+	guard_poll();
 	if (r->depth > JP_DEPTH_MAX || fiber_stack_left() < STACK_RESERVE)
 		return fatal(r, ERR(r->arena, ERRCODE_STATEMENT_TOO_COMPLEX,
 				    "stack depth limit exceeded"));

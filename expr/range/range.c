@@ -133,6 +133,7 @@ ex_spans_add_all(struct arena *a, struct ex_spans *s, struct val v)
 	struct ex_span span;
 
 	while (ex_span_next(&r, &span)) {
+		guard_poll();
 		s->p = arena_more(a, s->p, s->n, &s->cap, sizeof *s->p);
 		s->p[s->n++] = span;
 	}
@@ -201,6 +202,7 @@ ex_spans_merge(struct ex_spans *s)
 		return;
 	guard_sort(s->p, s->n, sizeof *s->p, by_lower_bound);
 	for (uint32_t i = 1; i < s->n; i++) {
+		guard_poll();
 		if (ex_bound_cmp(&s->p[last].upper, &s->p[i].lower) < 0)
 			s->p[++last] = s->p[i];
 		else if (ex_bound_cmp(&s->p[last].upper, &s->p[i].upper) < 0)
@@ -234,6 +236,7 @@ ex_spans_finish(struct arena *a, const struct ex_spans *s, struct val *out)
 	for (uint32_t i = 0; i < s->n; i++) {
 		const struct ex_span *span = &s->p[i];
 
+		guard_poll();
 		if ((!span->lower.v.null && span->lower.v.type != s->subtype) ||
 		    (!span->upper.v.null && span->upper.v.type != s->subtype))
 			return ERR(a, ERRCODE_DATATYPE_MISMATCH,

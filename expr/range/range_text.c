@@ -2,6 +2,7 @@
  * multirange. */
 #include <ctype.h>
 
+#include "base/guard.h"
 #include "expr/array/item.h"
 #include "expr/range/range.h"
 #include "expr/type_impl.h"
@@ -60,6 +61,7 @@ unquote(struct str *s, const char *ends, struct buf *b)
 	while (s->len && (quoted || !strchr(ends, s->p[0]))) {
 		char c = s->p[0];
 
+		guard_poll();
 		*s = str_skip(*s, 1);
 		if (c == '"' && !(quoted && take(s, "\""))) {
 			quoted = !quoted;
@@ -154,6 +156,7 @@ read_multirange(struct parser *p, struct str text)
 	while (next != '}' && !wrong) {
 		const char *start;
 
+		guard_poll();
 		skip_spaces(&s);
 		start = s.p;
 		if (!take_empty(&s)) {

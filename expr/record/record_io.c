@@ -61,6 +61,7 @@ unquote(struct cur *c, struct buf *field)
 	while (cur_ok(c) && (quoted || !at_field_end(c))) {
 		uint8_t ch = cur_u8(c);
 
+		guard_poll();
 		if (ch == '\\')
 			buf_u8(field, cur_u8(c));
 		else if (ch != '"' || (quoted && accept(c, '"')))

@@ -31,6 +31,7 @@ mark_phrase(struct ex_matching *m, uint32_t at, struct ex_marks *marks)
 	for (uint32_t i = 0; marks->n < MARKS_MAX; i++) {
 		bool found;
 
+		guard_poll();
 		TRY(ex_matching_phrase(m, at, &i, &found));
 		if (!found)
 			break;
@@ -54,6 +55,7 @@ ex_marks_add(const struct ex_ctx *ctx, const struct ex_matcher *matcher,
 		const struct ex_search_node *n = &s->nodes[at];
 		bool wanted = n->occur != EX_SEARCH_MUST_NOT;
 
+		guard_poll();
 		if (wanted && n->op == EX_SEARCH_PHRASE)
 			TRY(mark_phrase(&m, at, marks));
 		if (wanted && n->op == EX_SEARCH_LEAF) {
@@ -146,6 +148,7 @@ best_run(struct str text, const struct ex_marks *m, size_t length)
 		const struct ex_mark *list = m->list;
 		uint64_t value;
 
+		guard_poll();
 		chars += chars_between(
 		    text, i ? list[i - 1].end : list[0].start, list[i].end);
 		kinds += !seen[list[i].kind]++;
@@ -214,6 +217,7 @@ put_escaped(struct buf *b, struct str text, size_t start, size_t end)
 				     : c == '\'' ? "&#39;"
 						 : NULL;
 
+		guard_poll();
 		if (entity)
 			buf_str(b, str_c(entity));
 		else

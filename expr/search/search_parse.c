@@ -6,6 +6,7 @@
  *   primary = [field:] ( word | word* | "phrase" | "(" list ")" )
  *
  * A part without terms, such as a stop word, is left out. */
+#include "base/guard.h"
 #include "expr/search/analyzer.h"
 #include "expr/search/search.h"
 
@@ -263,6 +264,7 @@ ends_word(char c)
 static char
 peek(struct parser *p)
 {
+	guard_poll();
 	while (is_blank(char_at(p, p->at)))
 		p->at++;
 	return char_at(p, p->at);
@@ -293,6 +295,7 @@ read_text(struct parser *p, bool quoted, bool may_be_field)
 
 	buf_init(&b, p->arena);
 	for (char c; (c = char_at(p, p->at)); p->at++) {
+		guard_poll();
 		if (quoted ? c == '"'
 			   : ends_word(c) || c == '*' ||
 				 (c == ':' && may_be_field))

@@ -3,6 +3,7 @@
  * logarithms, whose last bit may depend on the C library. */
 #include <math.h>
 
+#include "base/guard.h"
 #include "expr/search/search.h"
 
 #define K1 1.2
@@ -14,6 +15,7 @@ ex_search_weigh(struct ex_search *s)
 	for (uint32_t i = 0; i < s->n_fields; i++) {
 		struct ex_search_field *f = &s->fields[i];
 
+		guard_poll();
 		f->average = f->words && s->rows
 				 ? (double)f->words / (double)s->rows
 				 : 1;

@@ -1,5 +1,7 @@
 #include "expr/search/search_row.h"
 
+#include "base/guard.h"
+
 /* Occurrences that one row may keep: each takes memory. */
 #define OCCURRENCES_MAX (4u << 20)
 #define CHECK_EVERY     1024u
@@ -138,6 +140,7 @@ ex_matching_phrase(
 	for (*found = false; *i < first->n; ++*i) {
 		uint32_t k = 1;
 
+		guard_poll();
 		if (*i % CHECK_EVERY == CHECK_EVERY - 1)
 			TRY(ex_work_check(m->ctx, &m->work, "phrase search"));
 		while (k < phrase->count &&

@@ -1,6 +1,7 @@
 /* hashtext() and hashtextextended(), from which applications derive the keys of
  * advisory locks.  The hash is Bob Jenkins's lookup3, with the initial state
  * that gives PostgreSQL's values on a little-endian machine. */
+#include "base/guard.h"
 #include "expr/func_int.h"
 
 #define BLOCK 12u
@@ -51,6 +52,7 @@ hash_of(struct str s, uint64_t seed)
 	for (size_t i = 0; i < s.len; i++) {
 		size_t at = i % BLOCK;
 
+		guard_poll();
 		/* A partial block skips the low byte of its last word. */
 		at += i >= whole && at >= 8;
 		h[at / 4] += (uint32_t)(uint8_t)s.p[i] << (at % 4 * 8);

@@ -65,8 +65,10 @@ map_case(
 
 	TRY(ex_room(ctx, s.len));
 	p = arena_alloc_raw(ctx->arena, s.len + 1);
-	for (size_t i = 0; i < s.len; i++)
+	for (size_t i = 0; i < s.len; i++) {
+		guard_poll();
 		p[i] = to(s.p[i]);
+	}
 	ex_set_str(out, str_of(p, s.len));
 	return NULL;
 }

@@ -90,7 +90,8 @@ def a_waiting_statement_holds_no_notification_back() -> None:
     run(holder, "select 1, pg_advisory_lock(1)")
     send(waiter, "insert into slow select pg_notify('waited', '2')::text || "
          "pg_advisory_xact_lock(1)::text")
-    wait_for(lambda: run(holder, "select 1 from pg_locks where not granted"), 30, "wait")
+    wait_for(lambda: run(holder, "select 1 from pg_locks where not granted"),
+             30, "wait")
     run(holder, "notify waited, '1'")
     equal(payload(listener), 1)
     run(holder, "select 1, pg_advisory_unlock(1)")
@@ -105,7 +106,8 @@ def a_retried_statement_changes_a_parameter_once() -> None:
     send(waiter, "insert into retried values (set_config('app.n', "
          "(current_setting('app.n')::int + 1)::text, false)::int, "
          "pg_advisory_xact_lock(2)::text)")
-    wait_for(lambda: run(holder, "select 1 from pg_locks where not granted"), 30, "wait")
+    wait_for(lambda: run(holder, "select 1 from pg_locks where not granted"),
+             30, "wait")
     run(holder, "alter table retried add check (n > 0)")
     run(holder, "select 1, pg_advisory_unlock(2)")
     equal(w.error(waiter.until_ready()), {})

@@ -10,6 +10,7 @@
 #include "gateway/session/session_prepare.h"
 #include "gateway/session/txn_deferred.h"
 #include "gateway/session/txn_nested.h"
+#include "gateway/txn/temp_fields.h"
 #include "sql/access/need.h"
 
 /* How long news of the catalog are waited for before an error is told: longer
@@ -319,6 +320,9 @@ plan_now(struct gw_session *s, struct gw_statement *st, struct arena *a)
 	env.for_cursor = st->for_cursor;
 	s->names_catalog = false;
 	e = gw_session_prepare(s, &env, st, p);
+	if (!e)
+		e = gw_temp_fields_check(
+		    gw_temp_fields(s->temp), a, p->catalog, p->prepared->needs);
 	p->reads_catalog = s->names_catalog;
 	/* Who sent a simple query has not been told of columns yet. */
 	if (!e && st->plan && !st->no_params &&

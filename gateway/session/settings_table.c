@@ -305,7 +305,7 @@ const struct setting gw_setting_table[] = {
 	"Sets the application name to be reported in statistics and logs."),
     SHOWN(TEXT, "archive_mode", "off",
 	"Always off: there is no write-ahead log to archive."),
-    BOOL("array_nulls", "on", "Enable input of NULL elements in arrays."),
+    FIXED(BOOL, "array_nulls", "on"),
     SHOWN(SECONDS, "authentication_timeout", "1min",
 	"Shows the maximum time to complete client authentication."),
     SHOWN(BOOL, "autovacuum", "off",

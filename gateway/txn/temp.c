@@ -2,6 +2,7 @@
 
 #include "base/map.h"
 #include "gateway/txn/overlay.h"
+#include "gateway/txn/temp_fields.h"
 #include "gateway/txn/temp_nested.h"
 #include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
@@ -40,6 +41,7 @@ struct gw_temp {
 	struct map *values;        /* sequence id -> struct gw_temp_value */
 	struct saved_value *saved; /* in this transaction, oldest first */
 	uint32_t n_saved, saved_cap;
+	struct gw_temp_fields fields;
 };
 
 struct gw_temp *
@@ -144,6 +146,12 @@ uint64_t
 gw_temp_version(const struct gw_temp *t)
 {
 	return t->version;
+}
+
+struct gw_temp_fields *
+gw_temp_fields(struct gw_temp *t)
+{
+	return &t->fields;
 }
 
 uint32_t *
@@ -450,6 +458,9 @@ gw_temp_end(struct gw_temp *t, bool committed)
 	if (!committed)
 		gw_temp_cut(t, &t->committed);
 	t->n_saved = 0;
+	if (t->n_states > t->committed.states)
+		gw_temp_fields_update(&t->fields, t->arena, definitions(t),
+		    gw_temp_catalog(t, gw_catalog_now(t->worker->catalog)));
 	keep_last_state(t);
 	if (t->written > COMPACT_MIN + 3 * t->kept ||
 	    (t->dropped && many_rows_dropped(t)))

@@ -3,9 +3,11 @@
  * no node. */
 #include <inttypes.h>
 
+#include "regress/sim/net_sim.h"
 #include "regress/sim/scenarios.h"
 
 #define OBJECTS 2u
+#define CUT_US  500000u
 
 static const char *const definitions[OBJECTS] = {
     "FUNCTION f() RETURNS int RETURN", "VIEW v (n) AS SELECT"};
@@ -17,6 +19,12 @@ struct versions {
 	uint64_t *unknown;
 	uint32_t n_unknown, cap;
 };
+
+static void
+shape(struct fleet_conf *f)
+{
+	f->level = 0; /* the newest */
+}
 
 static void
 definitions_setup(struct client *c)
@@ -70,9 +78,30 @@ use(struct client *c, uint32_t which)
 }
 
 static void
+cut_off(struct fleet *f, uint32_t gateway, bool cut)
+{
+	for (uint32_t i = 0; i < f->conf.nodes; i++)
+		sim_net_block(f->nodes[i].host, f->gateways[gateway].host, cut);
+}
+
+/* Random faults seldom leave a gateway with clients but without any node. */
+static void
 definitions_work(struct client *c)
 {
-	(c->index ? use : replace)(c, (uint32_t)rng_below(&c->rng, OBJECTS));
+	struct fleet *f = c->run->fleet;
+	uint32_t which = (uint32_t)rng_below(&c->rng, OBJECTS);
+	uint32_t other = (c->gateway + 1) % f->conf.gateways;
+
+	if (c->index) {
+		use(c, which);
+	} else if (c->run->opts.no_faults || rng_below(&c->rng, 20)) {
+		replace(c, which);
+	} else {
+		cut_off(f, other, true);
+		replace(c, which);
+		client_sleep(c, CUT_US);
+		cut_off(f, other, false);
+	}
 }
 
 static void
@@ -92,6 +121,7 @@ const struct scenario scenario_definitions = {
     .clients = 6,
     .gateways = 3,
     .think_us = 100000,
+    .shape = shape,
     .setup = definitions_setup,
     .work = definitions_work,
     .check = definitions_check,

@@ -135,7 +135,8 @@ receive(struct client *c, struct listener *l, uint64_t v)
 	const struct note *x = v && v <= all->n ? &all->items[v - 1] : NULL;
 
 	if (v > COUNTER_FIRST) {
-		if (v <= l->count)
+		/* Older feature levels do not keep the order. */
+		if (v <= l->count && !c->run->fleet->conf.level)
 			run_fail(c->run,
 			    "listener %u got count %" PRIu64 " after %" PRIu64,
 			    c->index, v, l->count);

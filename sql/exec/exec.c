@@ -146,8 +146,8 @@ sql_row_copy(struct arena *a, const struct val *row, uint32_t n)
 
 /* ---- a run ---- */
 
-/* Whether a call could tell that rows are written in batches. RETURNING is
- * computed after its batch. */
+/* Whether a call could tell that rows are written in batches. Only a plain
+ * INSERT computes all of a row before it reads the next one. */
 static bool
 observes_batches(const struct sql_plan *p)
 {
@@ -155,7 +155,8 @@ observes_batches(const struct sql_plan *p)
 		return false;
 	return p->effects & SQL_TOUCHES_TARGET ||
 	       (p->effects & (SQL_SETS_CONFIG | SQL_USES_SEQUENCE_STATE) &&
-		   (p->writing_ctes || p->change->n_returning));
+		   (p->writing_ctes || p->change->n_returning ||
+		       p->kind != SQL_STMT_INSERT || p->change->n_set));
 }
 
 struct err *

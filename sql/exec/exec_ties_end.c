@@ -278,6 +278,7 @@ follow_all(struct sql_exec *x)
 {
 	struct sql_alike g = {0};
 
+	TRY(sql_fire_early(x));
 	for (;;) {
 		TRY(sql_gone_take(x, &g));
 		if (!g.n)

@@ -1,11 +1,13 @@
 /* Simple expressions: those that the evaluator can compute without a query. */
 #include "sql/bind/bind_int.h"
 #include "sql/plpgsql/program.h"
+#include "sql/routine/effects.h"
 
 struct rewriting {
 	const struct pl_sql *sql;
 	struct ex_ctx ctx;
 	struct pl_simple *out;
+	bool reads_settings;
 };
 
 static bool
@@ -49,6 +51,7 @@ rewrite_ev(struct expr *e, void *arg)
 	if (e->node != EX_CALL)
 		return e;
 	if (e->u.func->stored || e->u.func->volatility != EX_IMMUTABLE) {
+		r->reads_settings |= e->u.func->volatility == EX_STABLE;
 		r->out->mutable = true;
 		r->out->needs_snapshot |=
 		    e->u.func->stored && e->u.func->volatility == EX_STABLE;
@@ -75,11 +78,15 @@ sql_pl_simplify(struct arena *a, const struct ex_env *ex,
     const struct pl_sql *sql, const struct sql_prepared *pr)
 {
 	struct pl_simple simple = {.has_effects = pr->calls_routines};
-	struct rewriting r = {sql, {.arena = a, .env = ex}, &simple};
+	struct rewriting r = {sql, {.arena = a, .env = ex}, &simple, false};
 	struct sql_rewrite how = {leaf_ev, rewrite_ev, &r};
 
 	if (!is_plain(pr) || sql_expr_rewrite(a, pr->plan->query->outs[0].expr,
 				 &how, &simple.expr))
+		simple.expr = NULL;
+	/* Only a query reloads the parameters in the middle of an expression.
+	 */
+	if (r.reads_settings && pr->plan->effects & SQL_SETS_CONFIG)
 		simple.expr = NULL;
 	return simple;
 }

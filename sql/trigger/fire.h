@@ -35,6 +35,9 @@ struct err *sql_fire_before_row(struct sql_triggers *ts, struct arena *a,
 /* Queues AFTER ROW triggers and fills transition tables for a written row. */
 struct err *sql_fire_after_row(
     struct sql_triggers *ts, const struct val *old, const struct val *next);
+/* Before foreign key actions: fires the queued row triggers whose names sort
+ * before those of the triggers that run these actions in PostgreSQL. */
+struct err *sql_fire_early(struct sql_exec *x);
 /* Fires the queued AFTER triggers, once foreign keys have been followed. */
 struct err *sql_fire_queued(struct sql_exec *x);
 

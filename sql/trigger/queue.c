@@ -141,8 +141,18 @@ fire_entry(struct sql_exec *x, struct arena *a, const struct val *entry)
 	return sql_trigger_defer(a, x->env, &data);
 }
 
-struct err *
-sql_fire_queued(struct sql_exec *x)
+static bool
+is_early(const struct sql_firing *f, const struct val *entry)
+{
+	const struct sql_armed *t = (void *)(uintptr_t)entry[TRIGGER].u.i;
+
+	return sql_reader_position(f->reader) <= f->early &&
+	       t->trigger->type & CL_TRIGGER_ROW &&
+	       str_cmp(t->trigger->name, STR("RI_ConstraintTrigger")) < 0;
+}
+
+static struct err *
+fire_all(struct sql_exec *x, bool early)
 {
 	struct sql_firing *f = x->firing;
 
@@ -153,6 +163,8 @@ sql_fire_queued(struct sql_exec *x)
 		TRY(sql_reader_next(f->reader, &entry));
 		if (!entry)
 			break;
+		if (is_early(f, entry) != early)
+			continue;
 		arena_reset(f->scratch);
 		e = fire_entry(x, f->scratch, entry);
 		if (e)
@@ -160,6 +172,27 @@ sql_fire_queued(struct sql_exec *x)
 		TRY(sql_tick(x));
 	}
 	return NULL;
+}
+
+struct err *
+sql_fire_early(struct sql_exec *x)
+{
+	struct sql_firing *f = x->firing;
+	uint64_t start;
+
+	if (!f || !f->queue || f->early)
+		return NULL;
+	start = sql_reader_position(f->reader);
+	f->early = sql_store_count(f->queue);
+	TRY(fire_all(x, true));
+	sql_reader_seek(f->reader, start);
+	return NULL;
+}
+
+struct err *
+sql_fire_queued(struct sql_exec *x)
+{
+	return fire_all(x, false);
 }
 
 /* ---- reading a transition table ---- */

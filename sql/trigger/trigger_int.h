@@ -53,6 +53,7 @@ struct sql_firing {
 	struct map *cascades;    /* foreign key and event -> sql_triggers */
 	struct sql_store *queue; /* AFTER events; NULL before the first */
 	struct sql_reader *reader;
+	uint64_t early;        /* entries that sql_fire_early has seen */
 	struct arena *scratch; /* for queueing one row */
 };
 

@@ -147,3 +147,19 @@ INSERT INTO spread VALUES (1);
 CREATE OR REPLACE FUNCTION bucket(int) RETURNS int IMMUTABLE RETURN $1 % 10;
 REINDEX TABLE spread;
 INSERT INTO spread VALUES (11);
+
+-- A setting reaches the rest of an expression, and the SET clause of its row.
+DO $$
+DECLARE d date := '2020-01-02';
+BEGIN RAISE NOTICE '%', set_config('datestyle', 'german', true) || ' ' || d::text; END $$;
+UPDATE tree SET root = tenant()::int WHERE enter(id::text) <> '';
+SELECT bool_and(root = id) FROM tree;
+
+-- The name of an AFTER trigger places it before or after a cascade.
+CREATE TABLE leaf (id int REFERENCES tree ON DELETE CASCADE);
+INSERT INTO leaf VALUES (1);
+CREATE FUNCTION leaves() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN RAISE NOTICE '% sees %', TG_NAME, (SELECT count(*) FROM leaf); RETURN NULL; END $$;
+CREATE TRIGGER "Early" AFTER DELETE ON tree FOR EACH ROW EXECUTE FUNCTION leaves();
+CREATE TRIGGER late AFTER DELETE ON tree FOR EACH ROW EXECUTE FUNCTION leaves();
+DELETE FROM tree WHERE id = 1;

@@ -38,7 +38,10 @@ enum cl_table_mode {
 	CL_ACCESS_EXCLUSIVE = 8,
 	/* For schema changes: conflicts like ACCESS EXCLUSIVE, but does not
 	 * block plain reads.  Losing it does not end the session. */
-	CL_SCHEMA_CHANGE = 9
+	CL_SCHEMA_CHANGE = 9,
+	/* For VACUUM and online schema changes, from CL_LEVEL_SAFETY on:
+	 * conflicts like SHARE UPDATE EXCLUSIVE, and may be lost too. */
+	CL_MAINTENANCE = 10
 };
 #define CL_MODE_BIT(mode) (1u << (mode))
 
@@ -46,10 +49,17 @@ enum cl_table_mode {
 static inline uint32_t
 cl_mode_conflicts(enum cl_table_mode mode)
 {
-	static const uint16_t sets[] = {
-	    0, 0x300, 0x380, 0x3e0, 0x3f0, 0x3d8, 0x3f8, 0x3fc, 0x3fe, 0x3fe};
+	static const uint16_t sets[] = {0, 0x300, 0x380, 0x3e0, 0x7f0, 0x7d8,
+	    0x7f8, 0x7fc, 0x7fe, 0x7fe, 0x7f0};
 
 	return sets[mode];
+}
+
+/* Whether a session that may have lost a lock of this mode must end. */
+static inline bool
+cl_mode_is_leased(enum cl_table_mode mode)
+{
+	return mode < CL_SCHEMA_CHANGE;
 }
 
 /* The table lock that a row lock implies.  A node cannot tell FOR UPDATE from
@@ -94,7 +104,10 @@ enum cl_table_step {
 	CL_AWAIT_READ = 2,    /* only wait until the table can be read */
 	/* The transaction has inserted rows without locking them.  Later
 	 * barriers wait for it, unless a barrier is already there. */
-	CL_NOTE_INSERT = 3
+	CL_NOTE_INSERT = 3,
+	/* From CL_LEVEL_SAFETY on: wait for the writers in progress, and let
+	 * new ones pass until CL_BLOCK_WRITERS follows. */
+	CL_AWAIT_WRITERS = 4
 };
 
 /* The last four bytes of a client session's id are its backend pid. */

@@ -4,7 +4,14 @@
 
 #define FORMAT 1u
 
-enum { CREATED = 1, DROPPED = 2, EXPOSED = 4, LOADED = 8, HOLD_FLAGS = 15 };
+enum {
+	CREATED = 1,
+	DROPPED = 2,
+	EXPOSED = 4,
+	LOADED = 8,
+	PASSIVE = 16,
+	HOLD_FLAGS = 31
+};
 
 /* ---- records ---- */
 
@@ -58,7 +65,8 @@ cl_hold_object(struct arena *a, const struct cl_hold *h)
 	buf_varint(&b, h->kind);
 	buf_varint(&b, (h->created ? CREATED : 0) | (h->dropped ? DROPPED : 0) |
 			   (h->exposed ? EXPOSED : 0) |
-			   (h->loaded ? LOADED : 0));
+			   (h->loaded ? LOADED : 0) |
+			   (h->passive ? PASSIVE : 0));
 	buf_lenstr(&b, h->before);
 	buf_lenstr(&b, h->after);
 	buf_varint(&b, h->n_names);
@@ -86,6 +94,7 @@ cl_hold_read(struct arena *a, const struct cl_object *o, struct cl_hold *out)
 	out->dropped = flags & DROPPED;
 	out->exposed = flags & EXPOSED;
 	out->loaded = flags & LOADED;
+	out->passive = flags & PASSIVE;
 	out->before = cur_lenstr(&r.c);
 	out->after = cur_lenstr(&r.c);
 	out->n_names = read_count(&r, UINT32_MAX, 1);
@@ -185,7 +194,7 @@ shown(struct arena *a, const struct cl_catalog *c, const struct cl_hold *h,
 
 	if (h->txn == txn || h->exposed)
 		o = cl_hold_image(a, c, h, h->after);
-	else if (h->before.len && h->kind == CL_TABLE)
+	else if (h->before.len && h->kind == CL_TABLE && !h->passive)
 		o = committed_table(a, c, h);
 	else if (!h->created)
 		return NULL;

@@ -26,6 +26,10 @@ struct cl_hold {
 	/* Other sessions see `after`, and may write to a table that is held so.
 	 */
 	bool exposed;
+	/* The change does not concern the table's writers. The stored table
+	 * stays as it is, and other sessions use it freely. From
+	 * CL_LEVEL_SAFETY on. */
+	bool passive;
 	bool loaded; /* a created table whose rows bypass the write set */
 	/* Encoded objects. `before` is kept only for a table that existed, and
 	 * `after` is empty if the object is dropped. */

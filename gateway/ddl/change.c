@@ -71,7 +71,40 @@ drops_entries(
 	return false;
 }
 
-/* Whether the change makes a table's uncommitted writes fail. */
+static enum gw_ddl_manner
+manner_of(const struct gw_stmt *s)
+{
+	return s->pending && gw_has_level(s, CL_LEVEL_SAFETY)
+		   ? s->pending->manner
+		   : GW_DDL_EXCLUSIVE;
+}
+
+/* The nodes learn of a passive change only when it is published. So it must not
+ * alter how or where rows are written. */
+static void
+mark_passive(const struct gw_change *ch, struct gw_claims *claims)
+{
+	enum gw_ddl_manner manner = manner_of(ch->stmt);
+
+	if (ch->apart ||
+	    (manner != GW_DDL_PASSIVE && manner != GW_DDL_UNLOCKED))
+		return;
+	for (uint32_t i = 0; i < claims->n; i++) {
+		const struct cl_object *o = claims->items[i].after;
+		const struct cl_table *old =
+		    cl_catalog_table(ch->stored, o->id);
+
+		claims->items[i].passive =
+		    o->kind == CL_TABLE && old && !o->deleted &&
+		    o->u.table.version == old->version &&
+		    o->u.table.placement == old->placement &&
+		    o->u.table.goes_to == old->goes_to &&
+		    !drops_entries(ch, claims, o->id);
+	}
+}
+
+/* Whether the change makes a table's uncommitted writes fail, unless it is
+ * passive. */
 static bool
 stops_writers(const struct gw_change *ch, const struct gw_claims *claims,
     const struct gw_claim *c, bool staged)
@@ -108,19 +141,36 @@ lock_tables(struct gw_change *ch, const struct gw_claims *claims, bool staged,
     struct table_locks *own)
 {
 	struct gw_stmt *s = ch->stmt;
+	enum gw_ddl_manner manner = manner_of(s);
+	const struct cl_table **busy =
+	    NEW_N(ch->own, const struct cl_table *, claims->n + 1);
+	uint32_t n = 0;
 
 	for (uint32_t i = 0; i < claims->n && s->pending; i++) {
-		if (!stops_writers(ch, claims, &claims->items[i], staged))
+		const struct gw_claim *c = &claims->items[i];
+		const struct cl_table *t =
+		    cl_catalog_table(ch->stored, c->after->id);
+
+		if (!stops_writers(ch, claims, c, staged))
 			continue;
 		if (s->alone && !own->of) {
 			own->of = gw_rowlocks_of(s);
 			own->savepoint = gw_rowlocks_savepoint(own->of);
 		}
-		TRY(gw_table_lock_for_ddl(s, ch->arena,
-		    cl_catalog_table(ch->stored, claims->items[i].after->id),
-		    s->pending->writers_us));
+		if (manner == GW_DDL_CONCURRENT && s->locks)
+			busy[n++] = t;
+		else if (!c->passive)
+			TRY(gw_table_lock_for_ddl(
+			    s, ch->arena, t, s->pending->writers_us));
+		else if (manner == GW_DDL_PASSIVE && c->changed)
+			TRY(gw_table_lock(
+			    s, ch->arena, t, CL_MAINTENANCE, false));
 	}
-	return NULL;
+	/* A rewrite or a detach also ends the snapshots of readers, so it waits
+	 * for those that have locked the table, such as pg_dump. */
+	return n ? gw_tables_lock_when_idle(s, ch->arena, busy, n,
+		       staged ? CL_SCHEMA_CHANGE : CL_MAINTENANCE)
+		 : NULL;
 }
 
 static struct err *
@@ -151,6 +201,7 @@ carry_out(struct gw_change *ch, struct table_locks *own, enum result *result)
 	}
 	TRY(gw_stmt_settle(ch->stmt, ch->arena));
 	staged = gw_pending_takes(ch, &claims);
+	mark_passive(ch, &claims);
 	TRY(lock_tables(ch, &claims, staged, own));
 	TRY(staged ? gw_pending_stage(ch, &m, &claims, &again)
 		   : propose(ch, &m, &again));

@@ -34,6 +34,7 @@ reset(struct gw_pending *p)
 	    .arena = p->arena,
 	    .ops = p->ops,
 	    .view = p->view,
+	    .manner = p->manner,
 	    .writers_us = p->writers_us};
 }
 
@@ -53,8 +54,10 @@ gw_pending_enter(struct gw_pending *p, uint32_t database,
 }
 
 void
-gw_pending_wait_for_writers(struct gw_pending *p, uint64_t us)
+gw_pending_wait_for_writers(
+    struct gw_pending *p, enum gw_ddl_manner manner, uint64_t us)
 {
+	p->manner = manner;
 	p->writers_us = us;
 }
 

@@ -10,6 +10,16 @@
 
 struct gw_reads;
 
+/* How a statement's changes treat the writers of their tables. */
+enum gw_ddl_manner {
+	GW_DDL_EXCLUSIVE,
+	/* Writers go on, unless their table gets a new schema version. */
+	GW_DDL_PASSIVE,
+	GW_DDL_UNLOCKED,  /* as GW_DDL_PASSIVE, and LOCK TABLE does not conflict
+			   */
+	GW_DDL_CONCURRENT /* the change waits for a moment without writers */
+};
+
 /* ---- for statements ---- */
 
 /* Whether the cluster's feature level allows transactional DDL. */
@@ -40,8 +50,9 @@ void gw_pending_enter(struct gw_pending *p, uint32_t database,
     struct gw_overlay *block, struct gw_reads *reads);
 /* Sets how long the next statement's changes wait for open transactions that
  * have written their tables. The COMMIT of those fails with 40001 afterwards.
- */
-void gw_pending_wait_for_writers(struct gw_pending *p, uint64_t us);
+ * GW_DDL_CONCURRENT waits without that limit. */
+void gw_pending_wait_for_writers(
+    struct gw_pending *p, enum gw_ddl_manner manner, uint64_t us);
 /* Gives the transaction the id of its outcome row and locks that row among
  * `locks`, unless it has one already. */
 struct err *gw_pending_identify(struct gw_pending *p, const struct gw_stmt *s,

@@ -22,8 +22,9 @@ struct gw_pending {
 	struct gw_overlay *block; /* NULL outside blocks */
 	struct gw_reads *reads;   /* of a serializable block */
 	uint64_t writers_us;      /* gw_pending_wait_for_writers */
-	bool begun;               /* by gw_pending_begin */
-	bool identified;          /* `outcome` is set and locked */
+	enum gw_ddl_manner manner;
+	bool begun;      /* by gw_pending_begin */
+	bool identified; /* `outcome` is set and locked */
 	uint8_t outcome[16];
 	bool proposed;    /* the catalog may have a record of it */
 	bool doomed;      /* the catalog may differ from what `undo` says */

@@ -166,8 +166,9 @@ plan_build(struct staging *x, struct cl_index *index)
 }
 
 static void
-make_hold(struct staging *x, const struct cl_object *after, struct cl_hold *h)
+make_hold(struct staging *x, const struct gw_claim *c, struct cl_hold *h)
 {
+	const struct cl_object *after = c->after;
 	struct gw_change *ch = x->ch;
 	const struct cl_object *stored =
 	    cl_find(ch->stored, after->kind, after->id);
@@ -178,7 +179,8 @@ make_hold(struct staging *x, const struct cl_object *after, struct cl_hold *h)
 		    .txn = x->txn,
 		    .kind = o.kind,
 		    .created = !stored,
-		    .exposed = true,
+		    .exposed = !c->passive,
+		    .passive = c->passive,
 		    .loaded = !stored && o.unnamed};
 		if (stored && o.kind == CL_TABLE)
 			h->before = encoded(ch->own, stored);
@@ -186,6 +188,11 @@ make_hold(struct staging *x, const struct cl_object *after, struct cl_hold *h)
 			plan_build(x, &o.u.index);
 	}
 	ASSERT(h->txn == x->txn && h->kind == o.kind);
+	/* ROLLBACK TO may have raised the version since the hold began. */
+	if (h->passive && !c->passive) {
+		h->before = encoded(ch->own, stored);
+		h->passive = false;
+	}
 	h->dropped = o.deleted;
 	h->after = o.deleted ? STR_NONE : encoded(ch->own, &o);
 	gw_hold_note(ch->own, x->after, &o, h);
@@ -224,7 +231,7 @@ make_holds(struct staging *x, const struct gw_claims *claims)
 		const struct cl_object *o = claims->items[i].after;
 		struct cl_hold *h = &x->holds[i];
 
-		make_hold(x, o, h);
+		make_hold(x, &claims->items[i], h);
 		if (is_private(x, o))
 			h->exposed = false;
 		else

@@ -91,14 +91,33 @@ store_table(struct cl_ddl *d, struct arena *a, const struct cl_hold *h,
 	cl_ddl_replace(d, &o);
 }
 
+/* Stores the committed definition again, if the hold has replaced it. */
+static void
+restore_table(struct cl_ddl *d, struct arena *a, const struct cl_hold *h)
+{
+	const struct cl_object *stored = cl_ddl_find(d, h->kind, h->id);
+	struct cl_object o;
+
+	if (!stored || !h->before.len || h->passive)
+		return;
+	o = decoded(a, h, h->before);
+	go_back(&o.u.table, &stored->u.table);
+	cl_ddl_replace(d, &o);
+}
+
 void
 gw_hold_store(
     struct cl_ddl *d, struct arena *a, const struct cl_hold *h, bool is_undo)
 {
 	const struct cl_object *stored = cl_ddl_find(d, h->kind, h->id);
 	struct cl_object o = cl_hold_object(a, h);
+	struct cl_hold old;
 
+	if (h->passive && cl_hold_read(a, cl_ddl_find(d, CL_HOLD, h->id), &old))
+		restore_table(d, a, &old);
 	put(d, &o);
+	if (h->passive)
+		return;
 	if (stored && h->kind == CL_TABLE) {
 		store_table(d, a, h, stored, is_undo);
 		return;
@@ -116,17 +135,11 @@ gw_hold_store(
 static void
 release(struct cl_ddl *d, struct arena *a, const struct cl_hold *h)
 {
-	const struct cl_object *stored = cl_ddl_find(d, h->kind, h->id);
-	struct cl_object o;
-
 	cl_ddl_drop(d, CL_HOLD, h->id);
-	if (h->created) {
+	if (h->created)
 		drop(d, h->kind, h->id);
-	} else if (stored && h->before.len) {
-		o = decoded(a, h, h->before);
-		go_back(&o.u.table, &stored->u.table);
-		cl_ddl_replace(d, &o);
-	}
+	else
+		restore_table(d, a, h);
 }
 
 struct cutting {

@@ -141,7 +141,7 @@ hold_add(struct gw_object_locks *l, const struct cl_object_lock *lock)
 	*h = (struct hold){.lock = *lock};
 	list_push(bucket_of(l, lock), &h->bucket);
 	l->n_held++;
-	l->n_leased += lock->mode != CL_SCHEMA_CHANGE;
+	l->n_leased += cl_mode_is_leased(lock->mode);
 	return h;
 }
 
@@ -174,7 +174,7 @@ release_if_unused(struct gw_object_locks *l, struct hold *h)
 	    &l->cap_released, sizeof *l->released);
 	l->released[l->n_released++] = h->lock;
 	l->n_held--;
-	l->n_leased -= h->lock.mode != CL_SCHEMA_CHANGE;
+	l->n_leased -= cl_mode_is_leased(h->lock.mode);
 	list_del(&h->bucket);
 	list_push(&l->free, &h->bucket);
 	note_change(l);
@@ -438,7 +438,7 @@ too_many(struct arena *a, const char *detail)
 static struct err *
 await_outcome(struct gw_stmt *s, struct arena *a, struct gw_object_locks *l)
 {
-	bool optional = l->wanted->lock.mode == CL_SCHEMA_CHANGE;
+	bool optional = !cl_mode_is_leased(l->wanted->lock.mode);
 	uint64_t patience =
 	    CL_LOCK_RENEW_US +
 	    (optional ? OPTIONAL_US : s->worker->conf->statement_timeout_us);

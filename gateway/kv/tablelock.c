@@ -9,6 +9,8 @@
 #define ANSWER_US 1500000u /* on top of the request's own wait */
 /* NOWAIT still lets writes in flight, and releases on their way, complete. */
 #define NOWAIT_US 50000u
+/* How long the first attempt of a concurrent schema change delays writers. */
+#define PAUSE_US 20000u
 
 /* One TABLE_LOCK step at a set of nodes. */
 struct step {
@@ -165,6 +167,7 @@ struct locking {
 	bool has_rows, nowait;
 	uint64_t timeout_at_us;
 	uint64_t writers_until_us; /* then proceed in spite of them */
+	bool writers_remain;       /* out: that has happened */
 };
 
 static struct err *
@@ -177,7 +180,7 @@ not_obtained(const struct locking *k)
 }
 
 static struct err *
-set_barriers(const struct locking *k, enum cl_table_step step)
+set_barriers(struct locking *k, enum cl_table_step step)
 {
 	struct gw_rowlocks *locks = k->stmt->locks;
 	const struct cl_catalog *c = gw_catalog_now(k->stmt->worker->catalog);
@@ -205,6 +208,7 @@ set_barriers(const struct locking *k, enum cl_table_step step)
 		gw_rowlocks_at(locks, o->id);
 	}
 	TRY(step_run(&st));
+	k->writers_remain = st.n > 0;
 	return st.n && st.until_us == fails_us ? not_obtained(k) : NULL;
 }
 
@@ -259,6 +263,9 @@ gw_table_lock(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
 
 	k.oid = cl_table_oid(t);
 	k.nowait = nowait;
+	k.has_rows = mode != CL_MAINTENANCE;
+	if (mode == CL_MAINTENANCE && !gw_has_level(s, CL_LEVEL_SAFETY))
+		return NULL;
 	return gw_locks_available(s) ? lock(&k) : NULL;
 }
 
@@ -283,4 +290,96 @@ gw_table_lock_for_ddl(struct gw_stmt *s, struct arena *a,
 	if (writers_us < WORLD_FOREVER - now_us(s))
 		k.writers_until_us = now_us(s) + writers_us;
 	return gw_locks_available(s) ? lock(&k) : NULL;
+}
+
+/* ---- waiting without stopping writers ---- */
+
+struct err *
+gw_table_await_writers(
+    struct gw_stmt *s, struct arena *a, uint32_t id, uint64_t writers_us)
+{
+	struct locking k = locking_of(s, a, id, STR_NONE, CL_SCHEMA_CHANGE);
+	uint32_t before;
+	struct err *e;
+
+	if (cl_id_is_temp(id) || !gw_has_level(s, CL_LEVEL_SAFETY) ||
+	    !gw_rowlocks_of(s))
+		return NULL;
+	before = gw_rowlocks_savepoint(s->locks);
+	k.timeout_at_us = gw_lock_timeout_at(s);
+	k.writers_until_us = now_us(s) + writers_us;
+	e = set_barriers(&k, CL_AWAIT_WRITERS);
+	gw_rowlocks_back(s->locks, before);
+	return e;
+}
+
+/* Waits for the open writers, and then stops new ones for `pause_us` at most.
+ * *idle: none of the tables has a writer now. */
+static struct err *
+try_pause(struct locking *ks, uint32_t n, uint64_t pause_us, bool *idle)
+{
+	uint64_t until_us;
+
+	for (uint32_t i = 0; i < n; i++) {
+		ks[i].timeout_at_us = gw_lock_timeout_at(ks->stmt);
+		ks[i].writers_until_us = WORLD_FOREVER;
+		TRY(set_barriers(&ks[i], CL_AWAIT_WRITERS));
+	}
+	until_us = now_us(ks->stmt) + pause_us;
+	*idle = true;
+	for (uint32_t i = 0; i < n && *idle; i++) {
+		ks[i].timeout_at_us = gw_lock_timeout_at(ks->stmt);
+		ks[i].writers_until_us = until_us;
+		TRY(set_barriers(&ks[i], CL_BLOCK_WRITERS));
+		*idle = !ks[i].writers_remain;
+	}
+	return NULL;
+}
+
+/* The pause grows, or transactions that always overlap would starve the change.
+ */
+struct err *
+gw_tables_lock_when_idle(struct gw_stmt *s, struct arena *a,
+    const struct cl_table *const *tables, uint32_t n, enum cl_table_mode mode)
+{
+	struct locking *ks = NEW_N(a, struct locking, n);
+	uint32_t missing = 0;
+	bool idle = false;
+
+	for (uint32_t i = 0; i < n; i++) {
+		const struct cl_table *t = tables[i];
+		struct locking at_manager =
+		    locking_of(s, a, t->id, t->name, mode);
+
+		if (gw_rowlocks_has_table(s->locks, t->id, mode))
+			continue;
+		at_manager.oid = cl_table_oid(t);
+		at_manager.has_rows = false;
+		TRY(lock(&at_manager));
+		ks[missing++] =
+		    locking_of(s, a, t->id, t->name, CL_SCHEMA_CHANGE);
+	}
+	for (uint64_t us = PAUSE_US; missing && !idle; us += us / 2) {
+		uint32_t before = gw_rowlocks_savepoint(s->locks);
+
+		TRY(try_pause(ks, missing, us, &idle));
+		if (!idle)
+			gw_rowlocks_back(s->locks, before);
+	}
+	return NULL;
+}
+
+struct err *
+gw_table_await_maintenance(
+    struct gw_stmt *s, struct arena *a, const struct cl_table *t, bool nowait)
+{
+	uint32_t before;
+	struct err *e;
+
+	if (cl_catalog_is_mirror(s->catalog) || !gw_rowlocks_of(s))
+		return NULL;
+	before = gw_rowlocks_savepoint(s->locks);
+	e = gw_table_lock(s, a, t, CL_MAINTENANCE, nowait);
+	gw_rowlocks_back(s->locks, before);
+	return e;
 }

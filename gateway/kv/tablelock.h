@@ -38,4 +38,18 @@ bool gw_has_level(const struct gw_stmt *s, uint32_t level);
 struct err *gw_locks_require(
     const struct gw_stmt *s, struct arena *a, const char *what);
 
+/* Waits up to `writers_us` for the transactions that have written the table or
+ * sequence so far. New writers do not wait. */
+struct err *gw_table_await_writers(
+    struct gw_stmt *s, struct arena *a, uint32_t id, uint64_t writers_us);
+/* For CONCURRENTLY: takes `mode` at the lock manager, and sets barriers at a
+ * moment when the tables have no writers. It aborts no writer, and delays new
+ * ones only briefly. Needs CL_LEVEL_SAFETY and s->locks. */
+struct err *gw_tables_lock_when_idle(struct gw_stmt *s, struct arena *a,
+    const struct cl_table *const *tables, uint32_t n, enum cl_table_mode mode);
+/* Waits for the locks that conflict with SHARE UPDATE EXCLUSIVE, and keeps no
+ * lock. */
+struct err *gw_table_await_maintenance(
+    struct gw_stmt *s, struct arena *a, const struct cl_table *t, bool nowait);
+
 #endif

@@ -52,11 +52,13 @@ take_page(void *arg, uint32_t member, const void *answer, void *next)
 	for (uint32_t i = 0; i < page->n_locks; i++) {
 		struct cl_lock_info l = page->locks[i];
 
-		if (l.mode > (l.kind == CL_LOCK_ON_ROW ? CL_ROW_UPDATE
-						       : CL_SCHEMA_CHANGE))
+		if (l.mode >
+		    (l.kind == CL_LOCK_ON_ROW ? CL_ROW_UPDATE : CL_MAINTENANCE))
 			continue;
 		if (l.mode == CL_SCHEMA_CHANGE)
 			l.mode = CL_ACCESS_EXCLUSIVE;
+		if (l.mode == CL_MAINTENANCE)
+			l.mode = CL_SHARE_UPDATE_EXCLUSIVE;
 		if (!is_advisory(&l))
 			name_relation(all->catalog, &l);
 		/* Rows of internal tables. */

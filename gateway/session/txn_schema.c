@@ -32,6 +32,63 @@ gw_txn_needs_block(const struct sql_stmt *stmt)
 	}
 }
 
+static enum gw_ddl_manner
+manner_of_commands(const struct sql_alter_cmd *cmds, uint32_t n)
+{
+	for (uint32_t i = 0; i < n; i++)
+		switch (cmds[i].kind) {
+		case SQL_ALTER_VALIDATE:
+		case SQL_ALTER_SET_OPTIONS:
+		case SQL_ALTER_RESET_OPTIONS:
+		case SQL_ALTER_STATISTICS:
+		case SQL_ALTER_COLUMN_SET:
+		case SQL_ALTER_COLUMN_RESET:
+		case SQL_ALTER_CLUSTER_ON:
+		case SQL_ALTER_ATTACH:
+			break;
+		case SQL_ALTER_DETACH:
+			return cmds[i].partition->concurrently
+				   ? GW_DDL_CONCURRENT
+				   : GW_DDL_EXCLUSIVE;
+		default:
+			return GW_DDL_EXCLUSIVE;
+		}
+	return GW_DDL_PASSIVE;
+}
+
+enum gw_ddl_manner
+gw_txn_ddl_manner(const struct sql_stmt *stmt)
+{
+	bool concurrently = false;
+
+	switch (stmt->kind) {
+	case SQL_STMT_GRANT:
+		return GW_DDL_UNLOCKED;
+	case SQL_STMT_COMMENT:
+		return GW_DDL_PASSIVE;
+	case SQL_STMT_RENAME:
+		return stmt->u.rename.object == SQL_OBJ_INDEX
+			   ? GW_DDL_UNLOCKED
+			   : GW_DDL_EXCLUSIVE;
+	case SQL_STMT_ALTER_TABLE:
+		return manner_of_commands(
+		    stmt->u.alter_table.cmds, stmt->u.alter_table.n_cmds);
+	case SQL_STMT_CREATE_INDEX:
+		concurrently = stmt->u.create_index->concurrently;
+		break;
+	case SQL_STMT_DROP:
+		concurrently = stmt->u.drop.concurrently;
+		break;
+	case SQL_STMT_REINDEX:
+		concurrently =
+		    sql_option_find(&stmt->u.reindex.options, "concurrently");
+		break;
+	default:
+		break;
+	}
+	return concurrently ? GW_DDL_CONCURRENT : GW_DDL_EXCLUSIVE;
+}
+
 /* Open cursors read their remaining rows while their tables are unchanged. The
  * statement may refer to columns that the block has brought to an open table,
  * so these become schema changes of the block. */

@@ -24,4 +24,7 @@ struct err *gw_txn_schema_cut(
  * on its table first. Fails as gw_view_may_write does. */
 struct err *gw_txn_schema_copy(struct gw_portal *p);
 
+/* Follows from the table lock that PostgreSQL takes for the statement. */
+enum gw_ddl_manner gw_txn_ddl_manner(const struct sql_stmt *stmt);
+
 #endif

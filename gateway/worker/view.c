@@ -57,7 +57,8 @@ gw_view_may_write(struct gw_stmt *s, struct arena *a, const struct cl_table *t)
 	if (!o || !s->view)
 		return NULL;
 	own = arena_new(a, "hold");
-	held = cl_hold_read(own, o, &h) && !h.exposed && h.txn != s->view->txn;
+	held = cl_hold_read(own, o, &h) && !h.exposed && !h.passive &&
+	       h.txn != s->view->txn;
 	arena_free(own);
 	if (!held)
 		return NULL;

@@ -26,6 +26,7 @@ st_locks_init(struct st_locks *l, struct arena *a)
 	*l = (struct st_locks){.arena = a, .n_buckets = BUCKETS_MIN};
 	l->buckets = new_buckets(a, l->n_buckets);
 	list_init(&l->waiting);
+	list_init(&l->sets);
 }
 
 static struct list *
@@ -99,6 +100,7 @@ st_lock_req_init(
 	req->n = kept;
 	req->runs = NULL;
 	req->n_runs = 0;
+	req->set = NULL;
 	req->n_blocked = 0;
 	req->queued = false;
 	req->wait = (struct list){NULL, NULL};
@@ -150,13 +152,63 @@ run_excludes(const struct st_key_run_search *s, const struct st_lock_want *w)
 	    w->lock);
 }
 
-/* A request of another transaction whose run conflicts with w, or NULL. */
+/* Whether the owner has the lock that w asks for, other than by w itself.
+ * `ranges`: a range counts, although it does not prove that. */
+static bool
+owns(const struct st_locks *l, const struct st_lock_owner *by,
+    const struct st_lock_want *w, bool ranges)
+{
+	LIST_FOREACH(at, bucket_of(l, w->hash))
+	{
+		const struct st_lock_want *x =
+		    LIST_ENTRY(at, struct st_lock_want, link);
+
+		if (x != w && same_key(x, w) && !x->blocked &&
+		    x->lock >= w->lock && st_lock_same_owner(x->req->by, by))
+			return true;
+	}
+	LIST_FOREACH(at, &l->sets)
+	{
+		const struct st_lock_req *r =
+		    LIST_ENTRY(at, struct st_lock_req, wait);
+
+		if (r->set_lock >= w->lock && st_lock_same_owner(r->by, by) &&
+		    (st_key_set_has(r->set, w->hash) ||
+			(ranges && st_key_set_covers(r->set, w->key))))
+			return true;
+	}
+	return false;
+}
+
+/* A range may have grown over the locks of another transaction, which must
+ * still be able to commit. */
+static bool
+set_excludes(const struct st_locks *l, const struct st_lock_req *r,
+    const struct st_lock_want *w)
+{
+	if (!cl_row_lock_excludes(r->set_lock, w->lock) || same_txn(r, w->req))
+		return false;
+	return st_key_set_has(r->set, w->hash) ||
+	       (st_key_set_covers(r->set, w->key) &&
+		   !owns(l, w->req->by, w, true));
+}
+
+/* A request of another transaction whose run or key set conflicts with w, or
+ * NULL. */
 static const struct st_lock_req *
 run_in_the_way(const struct st_locks *l, const struct st_lock_want *w)
 {
 	const struct st_key_run *run;
 	struct st_key_run_search s;
 
+	LIST_FOREACH(at, &l->sets)
+	{
+		const struct st_lock_req *r =
+		    LIST_ENTRY(at, struct st_lock_req, wait);
+
+		if (set_excludes(l, r, w))
+			return r;
+	}
 	if (!l->runs.n)
 		return NULL;
 	s = st_key_run_search(&l->runs, w->key, w->hash);
@@ -231,6 +283,8 @@ count(struct st_locks *l, struct st_lock_req *req)
 	l->n_reqs++;
 	if (req->n_blocked)
 		list_push(&l->waiting, &req->wait);
+	else if (req->set)
+		list_push(&l->sets, &req->wait);
 }
 
 bool
@@ -486,12 +540,11 @@ unblock(struct st_locks *l, const struct st_lock_want *gone)
 	}
 }
 
-/* A run does not know its keys, so every waiting request is examined. */
-static void
-release_runs(struct st_locks *l, const struct st_lock_req *req)
+/* Runs and sets do not know their keys, so every waiting request is examined.
+ */
+void
+st_locks_reconsider(struct st_locks *l)
 {
-	for (uint32_t i = 0; i < req->n_runs; i++)
-		st_key_run_index_remove(&l->runs, &req->runs[i]);
 	LIST_FOREACH_SAFE(at, &l->waiting)
 	{
 		struct st_lock_req *r =
@@ -515,8 +568,10 @@ st_locks_release(struct st_locks *l, struct st_lock_req *req)
 		list_del(&req->wants[i].link);
 	for (uint32_t i = 0; i < req->n && !list_empty(&l->waiting); i++)
 		unblock(l, &req->wants[i]);
-	if (req->n_runs)
-		release_runs(l, req);
+	for (uint32_t i = 0; i < req->n_runs; i++)
+		st_key_run_index_remove(&l->runs, &req->runs[i]);
+	if (req->n_runs || req->set)
+		st_locks_reconsider(l);
 	l->n_wants -= req->n + req->n_runs;
 	l->n_reqs--;
 }
@@ -526,19 +581,9 @@ st_locks_has(struct st_locks *l, const struct st_lock_owner *by, struct str key,
     enum cl_row_lock lock)
 {
 	struct st_lock_want want = {
-	    .key = key, .hash = XXH3_64bits(key.p, key.len)};
-	const struct list *bucket = bucket_of(l, want.hash);
+	    .key = key, .lock = lock, .hash = XXH3_64bits(key.p, key.len)};
 
-	LIST_FOREACH(at, bucket)
-	{
-		const struct st_lock_want *x =
-		    LIST_ENTRY(at, struct st_lock_want, link);
-
-		if (same_key(x, &want) && !x->blocked && x->lock >= lock &&
-		    st_lock_same_owner(x->req->by, by))
-			return true;
-	}
-	return false;
+	return owns(l, by, &want, false);
 }
 
 const struct st_lock_req *
@@ -570,6 +615,14 @@ st_locks_blockers(const struct st_locks *l, const struct st_lock_req *req,
 
 			if (x->req->by && conflict(x, w))
 				fn(arg, x->req->by);
+		}
+		for (at = l->sets.next; w->blocked && at != &l->sets;
+		     at = at->next) {
+			const struct st_lock_req *r =
+			    LIST_ENTRY(at, struct st_lock_req, wait);
+
+			if (set_excludes(l, r, w))
+				fn(arg, r->by);
 		}
 	}
 }

@@ -17,7 +17,8 @@
  * in PostgreSQL, a waiter is in nobody's way.
  *
  * A large prepared part has runs (key_runs.h) in place of wants. They are
- * granted from the start, and stand before every queue of their keys.
+ * granted from the start, and stand before every queue of their keys. The same
+ * holds for the escalated row locks of a session (key_set.h).
  *
  * The structure holds no memory of its own but its hash table: a request's
  * wants are the caller's and stay until st_locks_release. */
@@ -29,6 +30,7 @@
 #include "cluster/msg.h"
 #include "storage/state/ids.h"
 #include "storage/state/key_runs.h"
+#include "storage/state/key_set.h"
 
 struct st_lock_req;
 
@@ -57,9 +59,11 @@ struct st_lock_req {
 	uint32_t n;
 	struct st_key_run *runs; /* then it has no wants */
 	uint32_t n_runs;
+	struct st_key_set *set; /* then it has no wants either; or NULL */
+	enum cl_row_lock set_lock;
 	uint32_t n_blocked; /* 0 = granted */
 	bool queued;
-	struct list wait;  /* st_locks.waiting */
+	struct list wait;  /* st_locks.waiting, or st_locks.sets */
 	bool prepared;     /* held by the log: readers wait for it too */
 	uint64_t age;      /* of its transaction, the older the less; 0: none */
 	struct st_txn txn; /* which one; stamp 0: none, or it has no other */
@@ -75,6 +79,7 @@ struct st_locks {
 	uint32_t n_buckets; /* a power of two */
 	uint32_t n_wants;   /* a run counts as one */
 	struct st_key_run_index runs;
+	struct list sets; /* the requests that have a key set */
 	uint32_t n_reqs;
 	struct list waiting; /* requests that are not granted (st_lock_req.wait)
 			      */
@@ -132,5 +137,7 @@ void st_locks_blockers(const struct st_locks *l, const struct st_lock_req *req,
 /* Gives up what the request holds, or its place in the queues, and grants
  * those behind it. Nothing happens when it is not queued. */
 void st_locks_release(struct st_locks *l, struct st_lock_req *req);
+/* Grants what waited for keys that a key set no longer has. */
+void st_locks_reconsider(struct st_locks *l);
 
 #endif

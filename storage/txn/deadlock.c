@@ -6,9 +6,10 @@
 #include "storage/txn/lockmgr.h"
 #include "storage/txn/rowlocks_int.h"
 
-/* A longer trail is given up, and looked at again later. */
-#define HOPS_MAX 64
-#define ASK_US   500000u
+/* The limits of one search. The next one takes other paths. */
+#define SESSIONS_MAX 1024u
+#define ASKS_MAX     1024u
+#define ASK_US       500000u
 
 void
 st_blockers_add(struct st_blockers *b, const struct st_lock_owner *by)
@@ -31,27 +32,22 @@ local_blockers(
 	st_lockmgr_blockers(n, session, out);
 }
 
-static bool
-pick(struct st_node *n, const struct st_blockers *b, struct st_lock_owner *out)
-{
-	if (b->n)
-		*out = b->owners[b->n > 1 ? world_random_below(n->world, b->n)
-					  : 0];
-	return b->n > 0;
-}
-
+/* An answer names one blocker, and successive answers take them in turn. */
 void
 st_waits_serve(struct st_node *n, struct arena *a, const struct cl_waits_get *m,
     struct cl_waits *out)
 {
 	struct st_blockers blockers = {.n = 0};
 	struct st_lock_owner by;
+	uint32_t *turn;
 
 	*out = (struct cl_waits){.age = 0};
 	if (m->session.len == 16)
 		local_blockers(n, (const uint8_t *)m->session.p, &blockers);
-	if (!pick(n, &blockers, &by))
+	if (!blockers.n)
 		return;
+	turn = &n->rowlocks->turns[(uint8_t)m->session.p[0] % ST_HOLDER_LISTS];
+	by = blockers.owners[(*turn)++ % blockers.n];
 	out->session = arena_str(a, str_of(by.session, sizeof by.session));
 	out->age = by.age;
 }
@@ -66,27 +62,53 @@ take_answer(const struct cl_waits *in, struct st_lock_owner *next)
 	return true;
 }
 
-/* Whom `who` waits for, wherever that is. */
-static bool
-waits_for(struct st_node *n, struct arena *a, const struct st_lock_owner *who,
-    struct st_lock_owner *next)
+struct search {
+	struct st_node *node;
+	struct arena *arena;
+	struct st_lock_owner origin;
+	/* The sessions reached; the edges of the first n_done have been
+	 * followed. */
+	struct st_lock_owner *reached;
+	uint32_t n, n_done, cap;
+	uint32_t asks;
+};
+
+/* Asks another node for the session's blockers, until an answer repeats. */
+static void
+remote_blockers(struct search *s, uint32_t member,
+    const struct st_lock_owner *of, struct st_blockers *out)
 {
-	struct cl_waits_get m = {str_of(who->session, sizeof who->session)};
-	struct st_blockers blockers = {.n = 0};
+	struct cl_waits_get m = {str_of(of->session, sizeof of->session)};
+	struct st_lock_owner next;
+	struct st_reply_msg in;
+	uint32_t before;
 
-	local_blockers(n, who->session, &blockers);
-	LIST_FOREACH(at, &n->links)
+	do {
+		before = out->n;
+		if (s->asks++ < ASKS_MAX && st_link_alive(s->node, member) &&
+		    !st_member_call(s->node, s->arena, member, CL_MSG_WAITS_GET,
+			&m, world_mono_us(s->node->world) + ASK_US, &in) &&
+		    in.kind == CL_MSG_WAITS && take_answer(in.msg, &next))
+			st_blockers_add(out, &next);
+	} while (out->n > before);
+}
+
+/* Only a barrier waits at several nodes at once. */
+static void
+all_blockers(
+    struct search *s, const struct st_lock_owner *of, struct st_blockers *out)
+{
+	const struct st_holder *h = st_holder_find(s->node, of->session);
+
+	out->n = 0;
+	local_blockers(s->node, of->session, out);
+	if (out->n && !(h && h->n_barriers))
+		return;
+	LIST_FOREACH(at, &s->node->links)
 	{
-		const struct st_link *l = LIST_ENTRY(at, struct st_link, link);
-		struct st_reply_msg in;
-
-		if (st_link_alive(n, l->member) &&
-		    !st_member_call(n, a, l->member, CL_MSG_WAITS_GET, &m,
-			world_mono_us(n->world) + ASK_US, &in) &&
-		    in.kind == CL_MSG_WAITS && take_answer(in.msg, next))
-			st_blockers_add(&blockers, next);
+		remote_blockers(
+		    s, LIST_ENTRY(at, struct st_link, link)->member, of, out);
 	}
-	return pick(n, &blockers, next);
 }
 
 /* The later it began, the younger; sessions part those of one stamp. */
@@ -98,26 +120,60 @@ is_younger(const struct st_lock_owner *a, const struct st_lock_owner *b)
 	return memcmp(a->session, b->session, sizeof a->session) > 0;
 }
 
+/* Returns whether the origin is among the blockers. A cycle through a younger
+ * transaction is left to the search of that one. */
+static bool
+reach(struct search *s, const struct st_blockers *b)
+{
+	for (const struct st_lock_owner *x = b->owners; x < b->owners + b->n;
+	     x++) {
+		uint32_t i = 0;
+
+		if (st_lock_same_owner(x, &s->origin))
+			return true;
+		while (i < s->n && !st_lock_same_owner(x, &s->reached[i]))
+			i++;
+		if (i < s->n || s->n == SESSIONS_MAX ||
+		    is_younger(x, &s->origin))
+			continue;
+		s->reached =
+		    arena_more(s->arena, s->reached, s->n, &s->cap, sizeof *x);
+		s->reached[s->n++] = *x;
+	}
+	return false;
+}
+
+static struct st_lock_owner
+next_session(struct search *s)
+{
+	struct st_lock_owner *open = s->reached + s->n_done, next;
+	uint32_t n = s->n - s->n_done++;
+	uint64_t i = n > 1 ? world_random_below(s->node->world, n) : 0;
+
+	next = open[i];
+	open[i] = open[0];
+	open[0] = next;
+	return next;
+}
+
 bool
 st_deadlock(struct st_node *n, const struct st_lock_owner *who)
 {
-	const struct st_lock_owner me = *who;
-	struct arena *a = arena_new(n->arena, "deadlock");
+	struct search s = {.node = n,
+	    .arena = arena_new(n->arena, "deadlock"),
+	    .origin = *who};
 	struct st_blockers blockers = {.n = 0};
-	struct st_lock_owner at = me, next;
-	bool circle = false, youngest = true, first;
+	bool cycle;
 
-	local_blockers(n, me.session, &blockers);
-	first = pick(n, &blockers, &at);
-	for (int hops = 0; first && hops < HOPS_MAX && !circle; hops++) {
-		circle = st_lock_same_owner(&at, &me);
-		youngest = youngest && !(!circle && is_younger(&at, &me));
-		if (circle || !waits_for(n, a, &at, &next))
-			break;
-		at = next;
+	local_blockers(n, who->session, &blockers);
+	while (!(cycle = reach(&s, &blockers)) && s.n_done < s.n &&
+	       s.asks < ASKS_MAX) {
+		struct st_lock_owner next = next_session(&s);
+
+		all_blockers(&s, &next, &blockers);
 	}
-	arena_free(a);
-	if (circle && youngest)
+	arena_free(s.arena);
+	if (cycle)
 		metric_inc(M_NODE_DEADLOCKS);
-	return circle && youngest;
+	return cycle;
 }

@@ -1,8 +1,6 @@
 /* Deadlock detection for row, table and advisory locks.  A session that has
- * waited for a while follows the waits-for graph, querying every node for the
- * next edge.  If the path returns to the session, the youngest transaction in
- * the cycle is the victim.  Where a session waits for several others, the path
- * takes a random one, so repeated searches find every cycle. */
+ * waited for a while searches the waits-for graph, querying the nodes for its
+ * edges.  It is the victim if it is the youngest transaction of a cycle. */
 #ifndef STORAGE_TXN_DEADLOCK_H
 #define STORAGE_TXN_DEADLOCK_H
 

@@ -1,5 +1,6 @@
 #include "storage/txn/lockmgr.h"
 
+#include "base/metrics.h"
 #include "base/mutate.h"
 #include "storage/raft/config.h"
 #include "storage/raft/serving.h"
@@ -37,7 +38,8 @@ struct entry {
 	struct client *client;
 	struct cl_object_lock lock;
 	bool granted;
-	bool reported; /* scratch for reconcile() */
+	bool overtakes; /* it does not wait for earlier requests */
+	bool reported;  /* scratch for reconcile() */
 };
 
 struct st_lockmgr {
@@ -73,7 +75,7 @@ now_us(const struct st_lockmgr *m)
 static bool
 is_leased(const struct cl_object_lock *l)
 {
-	return l->mode != CL_SCHEMA_CHANGE;
+	return cl_mode_is_leased(l->mode);
 }
 
 /* ---- the lock table ---- */
@@ -129,7 +131,7 @@ modes_held(const struct st_lockmgr *m, const struct entry *of)
 {
 	uint32_t modes = 0;
 
-	for (int mode = 1; mode <= CL_SCHEMA_CHANGE; mode++) {
+	for (int mode = 1; mode <= CL_MAINTENANCE; mode++) {
 		struct cl_object_lock l = of->lock;
 		const struct entry *e;
 
@@ -149,7 +151,7 @@ is_blocked(
     const struct st_lockmgr *m, const struct entry *e, struct st_blockers *out)
 {
 	uint32_t conflicts = cl_mode_conflicts(e->lock.mode), held = 0;
-	bool blocked = false, ahead = true, held_known = false;
+	bool blocked = false, ahead = !e->overtakes, held_known = false;
 
 	LIST_FOREACH(at, bucket_of(m, &e->lock))
 	{
@@ -281,6 +283,78 @@ expire(struct st_lockmgr *m, uint64_t now)
 			return;
 		client_remove(m, c);
 	}
+}
+
+/* ---- cycles within the lock table ---- */
+
+/* Whether the request conflicts with a granted lock. `mutual`: only with one
+ * whose holder waits for a lock that the requester has on the same object. */
+static bool
+meets_holder(const struct st_lockmgr *m, const struct entry *e, bool mutual)
+{
+	LIST_FOREACH(at, bucket_of(m, &e->lock))
+	{
+		const struct entry *x = LIST_ENTRY(at, struct entry, bucket);
+		const struct entry *wanted = x->client->waiting;
+
+		if (!x->granted || x->client == e->client ||
+		    !same_object(&x->lock, &e->lock) ||
+		    !(cl_mode_conflicts(e->lock.mode) &
+			CL_MODE_BIT(x->lock.mode)))
+			continue;
+		if (!mutual || (wanted && x->client->wake &&
+				   same_object(&wanted->lock, &e->lock) &&
+				   (cl_mode_conflicts(wanted->lock.mode) &
+				       modes_held(m, e))))
+			return true;
+	}
+	return false;
+}
+
+/* Collects the sessions that c waits for, directly or not. Returns whether c is
+ * among them. */
+static bool
+is_in_cycle(
+    const struct st_lockmgr *m, const struct client *c, struct st_blockers *all)
+{
+	bool found = false;
+
+	all->n = 0;
+	(void)is_blocked(m, c->waiting, all);
+	for (uint32_t i = 0; i < all->n; i++) {
+		const struct client *x = client_find(m, all->owners[i].session);
+
+		found |= x == c;
+		if (x->waiting)
+			(void)is_blocked(m, x->waiting, all);
+	}
+	return found;
+}
+
+/* A cycle needs no victim if one of its requests waits only for its turn in a
+ * queue. Lets the earliest such request go ahead; false if there is none. */
+static bool
+reorder_queue(struct st_lockmgr *m, const struct client *c)
+{
+	struct st_blockers all, scratch;
+	struct client *first = NULL;
+
+	if (!is_in_cycle(m, c, &all))
+		return false;
+	for (uint32_t i = 0; i < all.n; i++) {
+		struct client *x = client_find(m, all.owners[i].session);
+
+		if (x->waiting && !meets_holder(m, x->waiting, false) &&
+		    (!first || x->waits_since_us < first->waits_since_us) &&
+		    is_in_cycle(m, x, &scratch))
+			first = x;
+	}
+	if (!first)
+		return false;
+	first->waiting->overtakes = true;
+	if (first->wake)
+		cond_signal(first->wake);
+	return true;
 }
 
 /* ---- terms ---- */
@@ -453,6 +527,12 @@ admit(struct request *r)
 			return CL_LOCKS_FULL;
 		c->waiting = entry_add(m, c, msg->wanted);
 		c->waits_since_us = now_us(m);
+		/* Two sessions upgrade their locks: waiting cannot help. */
+		if (msg->wait_us && meets_holder(m, c->waiting, true)) {
+			entry_remove(m, c->waiting);
+			metric_inc(M_NODE_DEADLOCKS);
+			return CL_LOCKS_DEADLOCK;
+		}
 	}
 	return c->waiting ? CL_LOCKS_WAITING : CL_LOCKS_OK;
 }
@@ -485,7 +565,7 @@ give_up(struct request *r, struct client *c)
 		entry_remove(r->mgr, c->waiting);
 		return CL_LOCKS_WAITING;
 	}
-	if (r->msg->wait_us < ST_DEADLOCK_LOOK_US ||
+	if (r->msg->wait_us < ST_DEADLOCK_LOOK_US || reorder_queue(r->mgr, c) ||
 	    !st_deadlock(r->mgr->node, &me))
 		return CL_LOCKS_WAITING;
 	c = client_again(r, &g);
@@ -545,7 +625,7 @@ are_valid(const struct cl_object_lock *locks, uint32_t n)
 		if (locks[i].kind < CL_LOCK_ON_TABLE ||
 		    locks[i].kind > CL_LOCK_ON_PAIR ||
 		    locks[i].mode < CL_ACCESS_SHARE ||
-		    locks[i].mode > CL_SCHEMA_CHANGE)
+		    locks[i].mode > CL_MAINTENANCE)
 			return false;
 	return true;
 }

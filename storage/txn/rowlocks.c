@@ -97,6 +97,21 @@ let_go(struct st_node *n, struct st_holder *h, struct st_held *x)
 	if (x->req.n_blocked)
 		cond_signal(x->req.owner);
 	st_locks_release(&n->rowlocks->locks, &x->req);
+	if (x->use && x->req.set) {
+		n->rowlocks->n_hashes -= st_key_set_count(x->req.set);
+		x->use->escalated[x->req.set_lock] = NULL;
+		st_key_set_free(x->req.set);
+	}
+}
+
+static void
+shrink_set(struct st_node *n, struct st_key_set *set, uint32_t savepoint)
+{
+	uint32_t before = st_key_set_count(set);
+
+	st_key_set_rollback(set, savepoint);
+	n->rowlocks->n_hashes -= before - st_key_set_count(set);
+	st_locks_reconsider(&n->rowlocks->locks);
 }
 
 /* All that was locked at the savepoint, or later. */
@@ -109,6 +124,8 @@ let_go_since(struct st_node *n, struct st_holder *h, uint32_t savepoint)
 
 		if (x->savepoint >= savepoint)
 			let_go(n, h, x);
+		else if (x->req.set)
+			shrink_set(n, x->req.set, savepoint);
 	}
 	st_barriers_remove(n, h, savepoint);
 }
@@ -146,6 +163,7 @@ st_holder_enter(struct st_node *n, const uint8_t *session, uint64_t age)
 		h->arena = a;
 		memcpy(h->by.session, session, sizeof h->by.session);
 		h->by.age = age;
+		h->number = ++n->rowlocks->last_holder;
 		list_init(&h->held);
 		list_init(&h->tables);
 		list_push(list_of(n, session), &h->link);
@@ -259,19 +277,6 @@ may_live(struct st_node *n, const struct cl_lock *m)
 	return g && world_mono_us(n->world) < g->led_us + ST_SESSION_HEARD_US;
 }
 
-/* Returns how many rows the session may lock.  It always gets one row of each
- * table, so that table locks wait for it. */
-static uint32_t
-rows_allowed(const struct st_node *n, const struct st_holder *h,
-    const struct cl_lock *m, const struct st_table_use *use)
-{
-	uint32_t most = n->conf.row_locks_max;
-
-	if (most && (m->mode & CL_LOCK_EVERY_ROW))
-		return UINT32_MAX; /* check_room has looked */
-	return most && h->n >= most && use && !use->requests ? h->n + 1 : most;
-}
-
 static struct err *
 check_room(struct st_node *n, struct arena *a, const struct st_holder *h,
     const struct cl_lock *m)
@@ -294,30 +299,29 @@ check_room(struct st_node *n, struct arena *a, const struct st_holder *h,
 
 /* Those of the points that the session does not have yet. */
 static struct st_held *
-held_new(struct st_node *n, struct st_holder *h, const struct cl_lock *m)
+held_new(struct st_node *n, struct arena *a, struct st_holder *h,
+    const struct cl_lock *m)
 {
-	struct st_held *x = NEW(h->arena, struct st_held);
+	struct st_held *x = NEW(a, struct st_held);
 	struct st_lock_want *wants = NULL;
 	enum cl_row_lock lock = (enum cl_row_lock)m->strength;
 	struct st_table_use *use =
 	    m->n_points ? st_table_use(h, st_table_of_key(m->points[0].key),
 			      cl_mode_of_row_lock(lock))
 			: NULL;
-	uint32_t k = 0, most = rows_allowed(n, h, m, use);
+	uint32_t k = 0;
 
 	for (uint32_t i = 0; i < m->n_points; i++) {
 		struct str key = m->points[i].key;
 
 		if (st_locks_has(&n->rowlocks->locks, &h->by, key, lock))
 			continue;
-		if (h->n + k >= most && !is_outcome(key))
+		if (!n->conf.row_locks_max && !is_outcome(key))
 			break;
-		/* A request beyond the limit takes no memory for its rows. */
 		if (!wants)
-			wants = NEW_N(
-			    h->arena, struct st_lock_want, m->n_points - i);
+			wants = NEW_N(a, struct st_lock_want, m->n_points - i);
 		wants[k].lock = lock;
-		wants[k++].key = arena_str(h->arena, key);
+		wants[k++].key = arena_str(a, key);
 	}
 	st_lock_req_init(&x->req, wants, k);
 	x->req.by = &h->by;
@@ -332,17 +336,75 @@ held_new(struct st_node *n, struct st_holder *h, const struct cl_lock *m)
 	return x;
 }
 
-void
-st_holder_writes(struct st_holder *h, uint32_t table, uint32_t savepoint)
+/* Adds an entry without keys, which table locks wait for as for one row. */
+static struct st_held *
+held_in_table(struct st_holder *h, struct st_table_use *use, uint32_t savepoint)
 {
 	struct st_held *x = NEW(h->arena, struct st_held);
 
-	x->use = st_table_use(h, table, CL_ROW_EXCLUSIVE);
+	x->use = use;
 	x->use->requests++;
 	x->savepoint = savepoint;
 	x->rows = 1;
 	h->n++;
 	list_push(&h->held, &x->link);
+	return x;
+}
+
+void
+st_holder_writes(struct st_holder *h, uint32_t table, uint32_t savepoint)
+{
+	(void)held_in_table(
+	    h, st_table_use(h, table, CL_ROW_EXCLUSIVE), savepoint);
+}
+
+static bool
+must_escalate(
+    const struct st_node *n, const struct st_holder *h, const struct cl_lock *m)
+{
+	return m->n_points && !(m->mode & CL_LOCK_EVERY_ROW) &&
+	       !is_outcome(m->points[0].key) &&
+	       (uint64_t)h->n + m->n_points > n->conf.row_locks_max;
+}
+
+/* Returns the session's key set for the table and the lock of `like`. */
+static struct st_key_set *
+set_for(struct st_node *n, struct st_holder *h, const struct st_held *like)
+{
+	enum cl_row_lock lock = like->req.wants[0].lock;
+	struct st_held *x = like->use->escalated[lock];
+
+	if (x)
+		return x->req.set;
+	x = like->use->escalated[lock] =
+	    held_in_table(h, like->use, like->savepoint);
+	x->req = (struct st_lock_req){
+	    .by = &h->by, .set = st_key_set_new(h->arena), .set_lock = lock};
+	(void)st_locks_acquire(&n->rowlocks->locks, &x->req);
+	return x->req.set;
+}
+
+/* Moves the granted locks of x into a key set. Absent rows do not widen a
+ * range: loads with interleaved keys would wait for each other. */
+static void
+escalate(struct st_node *n, struct st_holder *h, struct st_held *x,
+    const struct cl_lock *m, const struct cl_rows *read)
+{
+	struct st_key_set *set = x->req.n ? set_for(n, h, x) : NULL;
+	size_t hashes = n->rowlocks->n_hashes + x->req.n;
+
+	if (hashes <= n->conf.lock_memory / 4 / ST_KEY_SET_BYTES &&
+	    hashes < UINT32_MAX) {
+		for (uint32_t i = 0; i < x->req.n; i++)
+			st_key_set_add(set, x->req.wants[i].hash, x->savepoint);
+		n->rowlocks->n_hashes = hashes;
+	} else {
+		for (uint32_t i = 0; set && i < read->n_rows; i++)
+			if (read->rows[i].value.len)
+				st_key_set_widen(
+				    set, m->points[i].key, x->savepoint);
+	}
+	let_go(n, h, x);
 }
 
 static enum cl_refusal
@@ -420,11 +482,12 @@ lock_and_read(struct st_node *n, struct arena *a, struct st_holder *h,
 	    .points = m->points,
 	    .n_points = m->n_points};
 	struct st_read_ask ask = {n, a, &read, catalog, deadline_us, NULL};
+	bool escalates = must_escalate(n, h, m);
 	struct st_held *x;
 	struct err *e = NULL;
 
 	TRY(check_room(n, a, h, m));
-	x = held_new(n, h, m);
+	x = held_new(n, escalates ? a : h->arena, h, m);
 	out->reason = (uint8_t)take(n, h, x, wait_end(n, m, deadline_us));
 	if (out->reason)
 		return NULL;
@@ -436,6 +499,8 @@ lock_and_read(struct st_node *n, struct arena *a, struct st_holder *h,
 	    (mode_of(m) == CL_LOCK_THERE && out->n_rows == 1 &&
 		m->n_points == 1 && !out->rows[0].value.len))
 		let_go(n, h, x);
+	else if (escalates && !x->over)
+		escalate(n, h, x, m, out);
 	return e;
 }
 
@@ -650,7 +715,7 @@ take_alike(struct st_node *n, struct st_holder *h, const struct cl_lock_all *m,
 			 st_table_of_key(m->points[*next].key) == table;
 	     ++*next)
 		some.n_points++;
-	x = held_new(n, h, &some);
+	x = held_new(n, h->arena, h, &some);
 	granted = st_locks_acquire(&n->rowlocks->locks, &x->req);
 	ASSERT(granted);
 	return x;

@@ -16,14 +16,16 @@ struct st_table_use {
 	uint32_t table;
 	enum cl_table_mode mode;
 	uint32_t requests;
+	struct st_held *escalated[CL_ROW_UPDATE + 1]; /* by lock; or NULL */
 };
 
 /* A wait for a barrier (modes below SHARE), or by a barrier for writers. */
 struct st_table_wait {
 	uint32_t table;
 	enum cl_table_mode mode;
-	uint8_t passes;    /* cl_lock_passes */
-	uint64_t until_us; /* the wait is over after this time */
+	uint8_t passes;       /* cl_lock_passes */
+	uint64_t last_holder; /* later holders are not waited for; 0: all are */
+	uint64_t until_us;    /* the wait is over after this time */
 };
 
 /* What one request of a session has locked, or waits for. */
@@ -41,6 +43,7 @@ struct st_holder {
 	struct list link; /* by session */
 	struct arena *arena;
 	struct st_lock_owner by;
+	uint64_t number;   /* from 1, in the order of arrival */
 	uint64_t until_us; /* then it is gone, unless it is heard of */
 	struct list held;
 	struct list tables; /* struct st_table_use */
@@ -59,7 +62,10 @@ struct st_holder {
 struct st_rowlocks {
 	struct st_locks locks;
 	struct list holders[ST_HOLDER_LISTS];
-	struct list barriers; /* tablelocks.c */
+	uint64_t last_holder;            /* st_holder.number */
+	size_t n_hashes;                 /* in all key sets */
+	uint32_t turns[ST_HOLDER_LISTS]; /* deadlock.c, by session */
+	struct list barriers;            /* tablelocks.c */
 	struct cond barrier_removed;
 	struct st_lockmgr *manager;
 	struct st_watches *watches;

@@ -16,6 +16,9 @@ struct barrier {
 	enum cl_table_mode mode;
 	uint32_t savepoint;
 	bool blocks_reads;
+	/* If not 0, the barrier is open: it blocks nothing, and only waits for
+	 * the holders up to this number. */
+	uint64_t last_holder;
 };
 
 uint32_t
@@ -24,6 +27,13 @@ st_table_of_key(struct str key)
 	struct cur c = cur_of(key);
 
 	return key.len >= 4 ? cur_be32(&c) : 0;
+}
+
+static struct st_table_wait
+wait_of(const struct barrier *b)
+{
+	return (struct st_table_wait){
+	    .table = b->table, .mode = b->mode, .last_holder = b->last_holder};
 }
 
 /* ---- the tables in which a session has row locks ---- */
@@ -64,7 +74,7 @@ uses_against(const struct st_holder *h, uint32_t table, enum cl_table_mode mode)
 /* Finds the sessions whose row locks conflict with the table lock: that of `by`
  * if `own`, else all others.  `out` may be NULL. */
 static bool
-find_users(struct st_node *n, uint32_t table, enum cl_table_mode mode,
+find_users(struct st_node *n, struct st_table_wait what,
     const struct st_lock_owner *by, bool own, struct st_blockers *out)
 {
 	bool found = false;
@@ -76,7 +86,9 @@ find_users(struct st_node *n, uint32_t table, enum cl_table_mode mode,
 			    LIST_ENTRY(at, struct st_holder, link);
 
 			if (st_lock_same_owner(&h->by, by) != own ||
-			    !uses_against(h, table, mode))
+			    (what.last_holder &&
+				h->number > what.last_holder) ||
+			    !uses_against(h, what.table, what.mode))
 				continue;
 			if (!out)
 				return true;
@@ -93,13 +105,14 @@ static bool
 blocks(struct st_node *n, const struct barrier *b,
     const struct st_lock_owner *by, const struct st_table_wait *what)
 {
-	if (b->table != what->table || st_lock_same_owner(&b->holder->by, by))
+	if (b->table != what->table || b->last_holder ||
+	    st_lock_same_owner(&b->holder->by, by))
 		return false;
 	if (what->mode == CL_ACCESS_SHARE)
 		return b->blocks_reads;
 	return (cl_mode_conflicts(b->mode) & CL_MODE_BIT(what->mode)) &&
 	       !(what->passes & cl_lock_passes(b->mode)) &&
-	       !find_users(n, b->table, b->mode, by, true, NULL);
+	       !find_users(n, wait_of(b), by, true, NULL);
 }
 
 static bool
@@ -197,7 +210,7 @@ st_barriers_blockers(
 	if (w->until_us < world_mono_us(n->world))
 		return;
 	if (w->mode >= CL_SHARE)
-		(void)find_users(n, w->table, w->mode, &h->by, false, out);
+		(void)find_users(n, *w, &h->by, false, out);
 	else
 		(void)find_barriers(n, &h->by, w, out);
 }
@@ -226,6 +239,8 @@ barrier_set(
 	    .table = m->table,
 	    .mode = (enum cl_table_mode)m->mode,
 	    .savepoint = m->savepoint};
+	if (m->step == CL_AWAIT_WRITERS)
+		b->last_holder = n->rowlocks->last_holder;
 	list_push(&n->rowlocks->barriers, &b->link);
 	h->n_barriers++;
 	return b;
@@ -277,7 +292,7 @@ has_writes_in_flight(struct st_node *n, uint32_t table)
 static bool
 is_drained(struct st_node *n, const struct barrier *b)
 {
-	return !find_users(n, b->table, b->mode, &b->holder->by, false, NULL) &&
+	return !find_users(n, wait_of(b), &b->holder->by, false, NULL) &&
 	       (b->mode == CL_SCHEMA_CHANGE ||
 		   !has_writes_in_flight(n, b->table));
 }
@@ -286,7 +301,7 @@ is_drained(struct st_node *n, const struct barrier *b)
 static enum cl_lock_state
 drain(struct st_node *n, const struct barrier *b, uint64_t wait_us)
 {
-	struct st_table_wait what = {.table = b->table, .mode = b->mode};
+	struct st_table_wait what = wait_of(b);
 	uint64_t until = world_mono_us(n->world) + wait_us, step = POLL_MIN_US;
 	struct st_holder *h = b->holder;
 
@@ -354,7 +369,9 @@ run_step(struct st_node *n, struct st_holder *h, const struct cl_table_lock *m)
 	b = barrier_set(n, h, m);
 	if (!b)
 		return CL_LOCKS_LOST;
-	if (m->step == CL_BLOCK_WRITERS)
+	if (m->step != CL_AWAIT_WRITERS)
+		b->last_holder = 0;
+	if (m->step != CL_BLOCK_READERS)
 		return drain(n, b, m->wait_us);
 	b->blocks_reads = true;
 	return CL_LOCKS_OK;
@@ -366,9 +383,10 @@ st_table_lock_serve(struct st_node *n, struct arena *a,
 {
 	struct st_holder *h;
 
-	if (m->session.len != 16 || !m->age || m->step > CL_NOTE_INSERT ||
+	if (m->session.len != 16 || !m->age || m->step > CL_AWAIT_WRITERS ||
 	    m->wait_us > CL_LOCK_LEASE_US || m->mode > CL_SCHEMA_CHANGE ||
-	    (m->step < CL_AWAIT_READ && m->mode < CL_SHARE))
+	    (m->step != CL_AWAIT_READ && m->step != CL_NOTE_INSERT &&
+		m->mode < CL_SHARE))
 		return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
 		    "malformed request for a table lock");
 	*out = (struct cl_objects_locked){.state = CL_LOCKS_LOST};

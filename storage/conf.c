@@ -119,12 +119,12 @@ const struct conf_item st_conf_items[] = {
     {"storage.lock_memory", CONF_BYTES, "256MB", 1 << 20, 1ll << 40, "SIZE",
 	"Memory for the locks of transactions that are committing. A large "
 	"one takes about 5 bytes for each row, and locks key ranges instead "
-	"once a quarter is in use. Beyond it, further commits fail (53200)."},
+	"once a quarter is in use. Beyond it, further commits fail (53200). "
+	"Escalated row locks may take another quarter."},
     {"storage.row_locks_max", CONF_INT, "10000", 0, 1000000, "N",
-	"Maximum number of rows that the writes of one transaction lock on "
-	"this node. Further rows are not locked: other transactions do not "
-	"wait for them, and this transaction fails (40001) if another one "
-	"changes such a row first. 0 disables all row locks."},
+	"Number of row locks of one transaction on this node beyond which "
+	"the locks of its writes are escalated to a compact form. 0 disables "
+	"all row locks."},
     {"storage.select_locks_max", CONF_INT, "1000000", 1, 1000000000, "N",
 	"Maximum number of row locks that one transaction may reach on this "
 	"node with FOR UPDATE or FOR SHARE. A statement that needs more fails "

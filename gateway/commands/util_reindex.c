@@ -5,6 +5,7 @@
 #include "gateway/commands/index.h"
 #include "gateway/commands/target.h"
 #include "gateway/ddl/rewrite.h"
+#include "gateway/kv/tablelock.h"
 #include "gateway/txn/temp.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/system.h"

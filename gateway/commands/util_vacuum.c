@@ -2,16 +2,19 @@
  * both only expire the planner's cached row counts. VACUUM FULL also rewrites
  * the table, and the nodes return the space of the old one. A time-series
  * table is compacted instead. */
+#include "cluster/oid.h"
 #include "gateway/ddl/pending.h"
 #include "gateway/ddl/rewrite.h"
 #include "gateway/kv/source.h"
 #include "gateway/kv/source_series.h"
+#include "gateway/kv/tablelock.h"
 #include "gateway/session/row_counts.h"
 #include "gateway/session/session_int.h"
 #include "gateway/txn/temp.h"
 #include "gateway/worker/access.h"
 #include "gateway/worker/stats.h"
 #include "gateway/worker/worker.h"
+#include "sql/partition/tree.h"
 
 static struct err *
 check_options(struct gw_portal *p, const struct sql_vacuum *v)
@@ -143,6 +146,51 @@ is_full(struct gw_portal *p, const struct sql_vacuum *v, bool *full)
 	return NULL;
 }
 
+/* Waits for conflicting locks on the table and its partitions. *why_not is set
+ * if the table is to be skipped. */
+static struct err *
+await_table(struct gw_portal *p, const struct cl_table *t, const char **why_not)
+{
+	const struct sql_option *o =
+	    sql_option_find(&p->st->stmt->u.vacuum.options, "skip_locked");
+	uint32_t n;
+	const struct cl_table **all =
+	    sql_part_tables(p->arena, p->env.catalog, t, &n);
+	bool nowait = false;
+
+	if (o)
+		TRY(sql_option_bool(p->arena, o, &nowait));
+	for (uint32_t i = 0; i < (nowait ? 1 : n); i++) {
+		struct err *e = gw_table_await_maintenance(
+		    &p->stmt, p->arena, all[i], nowait);
+
+		if (nowait && err_is(e, ERRCODE_LOCK_NOT_AVAILABLE))
+			*why_not = "lock not available";
+		else
+			TRY(e);
+	}
+	if (!cl_relation_by_oid(gw_temp_newest(&p->stmt), cl_table_oid(t)))
+		*why_not = "relation no longer exists";
+	return NULL;
+}
+
+static struct err *
+process(
+    struct gw_portal *p, const struct cl_table *t, const char *verb, bool full)
+{
+	const char *why_not = NULL;
+
+	TRY(await_table(p, t, &why_not));
+	if (!why_not)
+		return full && !t->series.window_us
+			   ? rewrite(p->session, p, t->id)
+			   : refresh(p->session, p, t);
+	gw_session_warn(p->session, p->arena, ERRCODE_WARNING,
+	    arena_printf(p->arena, "skipping %s of \"%.*s\" --- %s", verb,
+		STR_FMT(t->name), why_not));
+	return NULL;
+}
+
 struct err *
 gw_util_vacuum(struct gw_session *s, struct gw_portal *p)
 {
@@ -178,10 +226,8 @@ gw_util_vacuum(struct gw_session *s, struct gw_portal *p)
 			    arena_printf(p->arena,
 				"only table or database owner can %s it",
 				verb));
-		else if (full && !o->u.table.series.window_us)
-			TRY(rewrite(s, p, o->id));
 		else
-			TRY(refresh(s, p, &o->u.table));
+			TRY(process(p, &o->u.table, verb, full));
 	}
 	return NULL;
 }

@@ -2,6 +2,8 @@
 
 #include "base/map.h"
 #include "cluster/key.h"
+#include "expr/seq_row.h"
+#include "expr/table.h"
 #include "gateway/kv/objlocks.h"
 #include "gateway/kv/propose.h"
 #include "gateway/kv/source.h"
@@ -594,14 +596,44 @@ gw_rowlocks_parent_missing(
 }
 
 struct err *
+gw_rowlocks_await_sequence(
+    struct gw_stmt *s, struct arena *a, const struct cl_sequence *q)
+{
+	struct cl_table table = ex_seq_table(q);
+	struct sql_scan_req what = {.table = &table, .lock = SQL_ROW_KEY_SHARE};
+	struct val id = val_int(EX_INT8, q->id);
+	struct gw_stmt own = *s;
+	uint32_t before;
+	struct buf key;
+	struct err *e;
+	bool found;
+
+	if (!gw_rowlocks_of(&own))
+		return gw_stmt_check(s, a);
+	table.name = arena_str(a, table.name);
+	buf_init(&key, a);
+	TRY(ex_table_key(a, &table, &id, &key));
+	before = gw_rowlocks_savepoint(own.locks);
+	e = get_held(&own, a, &what, buf_view(&key), &found);
+	gw_rowlocks_back(own.locks, before);
+	gw_stmt_progress(s);
+	return e;
+}
+
+struct err *
 gw_rowlocks_await(
     struct gw_stmt *s, struct arena *a, const struct cl_proposed *held)
 {
 	struct str pk;
 	struct sql_scan_req what = {
 	    .table = held_row(s, held, &pk), .lock = SQL_ROW_UPDATE};
+	struct cur key = cur_of(held->rows[0].key);
+	const struct cl_sequence *q =
+	    cl_catalog_sequence(s->catalog, cur_be32(&key));
 	bool found;
 
+	if (q && (s->locks || s->alone))
+		return gw_rowlocks_await_sequence(s, a, q);
 	if (held->failed <= CL_ROW_UPDATE)
 		what.lock =
 		    (enum sql_row_lock)(SQL_ROW_KEY_SHARE + held->failed);

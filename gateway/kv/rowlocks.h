@@ -44,6 +44,10 @@ struct gw_rowlocks *gw_rowlocks_of(struct gw_stmt *s);
  * as sql_source's get. */
 struct err *gw_rowlocks_await(
     struct gw_stmt *s, struct arena *a, const struct cl_proposed *held);
+/* Waits until no other transaction has taken over the value of the sequence,
+ * and keeps no lock. */
+struct err *gw_rowlocks_await_sequence(
+    struct gw_stmt *s, struct arena *a, const struct cl_sequence *q);
 /* Returns whether the row that is `held` is a parent that does not exist. The
  * write must not wait for a transaction that is only inserting it. */
 bool gw_rowlocks_parent_missing(

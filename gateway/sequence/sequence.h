@@ -71,4 +71,9 @@ struct err *gw_sequence_temp_draw(
 bool gw_sequence_take(const struct cl_sequence *q, struct gw_seq_value *v,
     uint64_t want, struct gw_draw *out);
 
+/* Makes gw_table_await_writers on the sequence wait for the statement's block.
+ * Does not yield. */
+void gw_sequence_note_use(
+    struct gw_stmt *s, struct arena *a, const struct cl_sequence *q);
+
 #endif

@@ -95,6 +95,13 @@ gw_sequence_ask(struct gw_stmt *s, struct arena *a, const struct cl_sequence *q,
 	TRY(gw_sequence_row(a, q, &row));
 	while ((e = ask_once(s, a, &row, &x, &p)) && is_worth_retry(&p)) {
 		s->stale = stale;
+		/* A draw is shared. Each of its sessions waits by itself, so
+		 * that deadlock detection and lock_timeout apply. */
+		if (want && gw_proposal_held(&p))
+			return ERR(a, ERRCODE_LOCK_NOT_AVAILABLE,
+			    "sequence \"%.*s\" is being changed by another "
+			    "transaction",
+			    STR_FMT(q->name));
 		gw_catalog_refresh(s->worker->catalog);
 		if (!gw_stmt_backoff(s, ++tries))
 			return gw_stmt_unreached(

@@ -3,6 +3,7 @@
  * rest, and ROLLBACK [TO] drops it.  The row is locked meanwhile, so that who
  * else wants a value waits for the block. */
 #include "expr/table.h"
+#include "gateway/kv/rowlocks.h"
 #include "gateway/kv/source.h"
 #include "gateway/sequence/sequence_int.h"
 #include "gateway/txn/overlay.h"
@@ -122,4 +123,15 @@ gw_sequence_own_draw(struct arena *a, struct gw_overlay *o,
 	if (!gw_sequence_take(q, &v, want, out))
 		return gw_sequence_limit(a, q);
 	return put(a, o, &r, v);
+}
+
+void
+gw_sequence_note_use(
+    struct gw_stmt *s, struct arena *a, const struct cl_sequence *q)
+{
+	struct gw_seq_row r;
+
+	if (s->locks && !gw_rowlocks_in_table(s->locks, q->id) &&
+	    !gw_sequence_row(a, q, &r))
+		gw_rowlocks_note_insert(s, &r.table, r.key);
 }

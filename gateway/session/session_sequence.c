@@ -1,7 +1,9 @@
 /* Sequences as one session sees them: names, and the values it was given. */
 #include "cluster/oid.h"
+#include "cluster/pending.h"
 #include "expr/func.h"
 #include "expr/scalar/identity.h"
+#include "gateway/kv/rowlocks.h"
 #include "gateway/pgcatalog/class.h"
 #include "gateway/pgcatalog/regclass.h"
 #include "gateway/pgsession/txn_travel.h"
@@ -9,6 +11,7 @@
 #include "gateway/session/login.h"
 #include "gateway/session/session_int.h"
 #include "gateway/worker/access.h"
+#include "gateway/worker/view.h"
 #include "sql/bind/system.h"
 
 /* What a session remembers of a sequence.  Values last + increment, ... cached
@@ -294,6 +297,74 @@ drop_ahead(struct gw_session *s, struct seq_state *st)
 		st->cached = st->last;
 }
 
+/* Returns another transaction that has taken over the sequence's value and
+ * changed how values are drawn, or 0. It commits the value before it publishes
+ * the definition, so the end of its row lock is too early to draw. */
+static uint32_t
+redefiner(struct gw_session *s, struct arena *a, uint32_t id)
+{
+	const struct cl_catalog *c = gw_catalog_now(s->w->catalog);
+	const struct cl_sequence *q, *to;
+	const struct cl_object *after;
+	struct cl_hold h;
+
+	if (!cl_hold_read(a, cl_find(c, CL_HOLD, id), &h) ||
+	    h.txn == gw_pending_view(s->pending)->txn ||
+	    !(after = cl_hold_image(a, c, &h, h.after)))
+		return 0;
+	q = cl_catalog_sequence(c, id);
+	to = &after->u.sequence;
+	return to->increment != q->increment || to->min != q->min ||
+		       to->max != q->max || to->cycle != q->cycle
+		   ? h.txn
+		   : 0;
+}
+
+/* Waits with the session's locks, which the statements of BEGIN ATOMIC lack. */
+static struct err *
+await_alter(struct gw_session *s, struct arena *a, uint32_t id, uint32_t txn)
+{
+	const struct cl_sequence *q =
+	    cl_catalog_sequence(gw_catalog_now(s->w->catalog), id);
+	struct gw_stmt own = *s->stmt;
+
+	own.locks = s->locks ? s->locks : own.locks;
+	if (txn)
+		TRY(gw_pending_await(&own, a, txn));
+	else if (q)
+		TRY(gw_rowlocks_await_sequence(&own, a, q));
+	gw_stmt_progress(s->stmt);
+	return NULL;
+}
+
+static struct err *
+draw_shared(struct gw_session *s, struct arena *a, uint32_t id, uint64_t want,
+    struct gw_draw *out)
+{
+	for (;;) {
+		uint32_t txn = redefiner(s, a, id);
+		struct err *e =
+		    txn ? NULL : gw_sequence_draw(s->stmt, a, id, want, out);
+
+		if (!txn && !err_is(e, ERRCODE_LOCK_NOT_AVAILABLE))
+			return e;
+		TRY(await_alter(s, a, id, txn));
+	}
+}
+
+/* Lets ALTER SEQUENCE wait for the block. A statement that writes is spared the
+ * message, which every INSERT with a serial column would pay. */
+static void
+note_use(struct gw_session *s, struct arena *a, const struct cl_sequence *q)
+{
+	const struct gw_portal *p = s->nesting.portal;
+
+	if (s->txn == GW_TXN_BLOCK && !s->implicit && p && !p->outer &&
+	    p->st->stmt->kind == SQL_STMT_SELECT &&
+	    !p->plan->prepared->writes && !cl_id_is_temp(q->id))
+		gw_sequence_note_use(s->stmt, a, q);
+}
+
 static struct err *
 draw(struct gw_session *s, struct arena *a, struct seq_state *st,
     const struct cl_sequence *q)
@@ -306,7 +377,7 @@ draw(struct gw_session *s, struct arena *a, struct seq_state *st,
 	if (cl_id_is_temp(q->id))
 		TRY(gw_sequence_temp_draw(s->stmt, a, q->id, &d));
 	else if (!st->own)
-		TRY(gw_sequence_draw(s->stmt, a, q->id, wanted(s, st, q), &d));
+		TRY(draw_shared(s, a, q->id, wanted(s, st, q), &d));
 	st->last = d.first;
 	st->cached = d.last;
 	st->increment = d.increment;
@@ -324,6 +395,7 @@ nextval(struct gw_session *s, struct arena *a, struct ex_sequence *call)
 	    call->value == EX_DRAW_FOR_IDENTITY ? 0 : CL_USAGE | CL_UPDATE,
 	    &o));
 	st = state_of(s, call->id);
+	note_use(s, a, &o->u.sequence);
 	drop_ahead(s, st);
 	if (st->last != st->cached)
 		st->last =

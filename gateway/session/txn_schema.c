@@ -154,6 +154,7 @@ gw_txn_schema_copy(struct gw_portal *p)
 		return NULL;
 	all = sql_part_tables(p->arena, p->env.catalog, &o->u.table, &n);
 	for (uint32_t i = 0; i < n; i++)
-		TRY(gw_view_may_write(&p->stmt, p->arena, all[i]));
+		if (!all[i]->partitioning.strategy)
+			TRY(gw_view_may_write(&p->stmt, p->arena, all[i]));
 	return NULL;
 }

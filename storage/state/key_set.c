@@ -1,5 +1,6 @@
 #include "storage/state/key_set.h"
 
+#include "base/err.h"
 #include "cluster/key.h"
 
 #define CHUNK_ITEMS 512u

@@ -1,5 +1,6 @@
 /* CREATE and ALTER SEQUENCE. */
 #include "gateway/commands/create.h"
+#include "gateway/kv/tablelock.h"
 #include "gateway/sequence/sequence.h"
 #include "gateway/worker/access.h"
 
@@ -164,6 +165,9 @@ gw_sequence_alter(struct gw_portal *p, const struct cl_sequence *q,
 	struct gw_seq_value to = {0, false};
 
 	TRY(gw_seq_options_read(p->arena, options, false, &o));
+	if (changes_values(&o))
+		TRY(gw_table_await_writers(&p->stmt, p->arena, q->id,
+		    gw_settings_derived(s->settings)->ddl_wait_us));
 	TRY(check_value(p, &o, q, &to.last));
 	TRY(check_identity(p, &o, q));
 	TRY(find_owner(p, &o, q, &c));

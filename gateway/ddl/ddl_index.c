@@ -7,6 +7,7 @@
 #include "gateway/ddl/checks.h"
 #include "gateway/ddl/ddl_int.h"
 #include "gateway/ddl/pending.h"
+#include "gateway/kv/tablelock.h"
 #include "gateway/worker/worker.h"
 
 /* ---- names ---- */
@@ -246,6 +247,23 @@ wait_news(struct gw_stmt *s, uint64_t version)
 		gw_stmt_progress(s);
 }
 
+/* The backfill of entry rows waits for row locks, at the nodes and without a
+ * session. So the statement waits for the table's writers meanwhile, long
+ * enough for deadlock detection. */
+static struct err *
+show_wait(struct gw_stmt *s, struct arena *a, uint32_t index)
+{
+	const struct cl_index *x =
+	    cl_catalog_index(gw_catalog_now(s->worker->catalog), index);
+	struct gw_stmt own = *s;
+
+	if (!x || x->state != CL_INDEX_BUILDING || !cl_index_has_entries(x))
+		return NULL;
+	own.lock_timeout_us = 0;
+	return gw_table_await_writers(
+	    &own, a, x->table, CL_LOCK_RENEW_US + CL_LOCK_RENEW_US / 10);
+}
+
 struct err *
 gw_index_wait(struct gw_stmt *s, struct arena *a, uint32_t id)
 {
@@ -276,6 +294,8 @@ gw_index_wait(struct gw_stmt *s, struct arena *a, uint32_t id)
 			    "leader.");
 		}
 		wait_news(s, version);
+		if (gw_catalog_version(c) == version)
+			TRY(show_wait(s, a, id));
 	}
 }
 

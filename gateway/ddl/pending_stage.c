@@ -1,5 +1,6 @@
 /* Turns a change that was decided against a transaction's view into holds in
  * the stored catalog. */
+#include "base/mutate.h"
 #include "gateway/ddl/pending_change.h"
 #include "gateway/kv/rowlocks.h"
 #include "gateway/worker/worker.h"
@@ -189,7 +190,7 @@ make_hold(struct staging *x, const struct gw_claim *c, struct cl_hold *h)
 	}
 	ASSERT(h->txn == x->txn && h->kind == o.kind);
 	/* ROLLBACK TO may have raised the version since the hold began. */
-	if (h->passive && !c->passive) {
+	if (h->passive && !c->passive && !mutate("hold_stays_passive")) {
 		h->before = encoded(ch->own, stored);
 		h->passive = false;
 	}

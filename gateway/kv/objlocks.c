@@ -1,5 +1,6 @@
 #include "gateway/kv/objlocks.h"
 
+#include "base/map.h"
 #include "base/mutate.h"
 #include "gateway/kv/propose.h"
 #include "gateway/worker/worker.h"
@@ -12,6 +13,8 @@
 #define RELEASE_US 2000000u /* how long a release holds up the session */
 /* A schema change proceeds without its lock if the manager is unreachable. */
 #define OPTIONAL_US 2000000u
+/* A statement that has used so many different locks cannot run again. */
+#define TALLIES_MAX (2 * CL_SESSION_LOCKS_MAX)
 
 struct hold {
 	struct list bucket; /* or gw_object_locks.free */
@@ -19,6 +22,19 @@ struct hold {
 	struct cl_object_lock lock;
 	uint64_t count;     /* at session level */
 	uint32_t savepoint; /* of the first acquisition in the transaction */
+};
+
+/* What a running statement has done to the session-level count of one lock. */
+struct tally {
+	struct cl_object_lock lock;
+	int64_t net;      /* in the current attempt */
+	int64_t unlocked; /* by earlier attempts, and not yet repeated */
+};
+
+/* The tallies of one statement, including those of its nested statements. */
+struct frame {
+	struct arena *arena;
+	struct map *tallies;
 };
 
 struct gw_object_locks {
@@ -33,6 +49,8 @@ struct gw_object_locks {
 	uint32_t n_held, n_leased;
 	uint64_t trusted_us; /* the leased locks are safe until then */
 	bool lost;
+	struct frame *frames; /* by nesting depth */
+	uint32_t n_frames, cap_frames;
 
 	/* What the manager has not acknowledged yet. */
 	uint64_t changes, acknowledged, changed_us;
@@ -563,6 +581,7 @@ gw_objects_unlock_all(struct gw_object_locks *l)
 {
 	uint32_t leased = l ? l->n_leased : 0;
 
+	gw_objects_statement_end(l, 0);
 	if (!leased)
 		return;
 	drop_session_level(l);
@@ -605,4 +624,94 @@ gw_objects_close(struct gw_ops *ops)
 	l->ops = NULL;
 	if (!l->running)
 		arena_free(l->arena);
+}
+
+/* ---- statements that run again ---- */
+
+static struct tally *
+tally_of(struct gw_object_locks *l, uint32_t depth,
+    const struct cl_object_lock *lock)
+{
+	const uint64_t key[] = {
+	    lock->id, (uint64_t)lock->kind << 8 | lock->mode};
+	struct tally *t;
+
+	while (l->n_frames <= depth) {
+		struct arena *a = arena_new(l->arena, "lock counts");
+
+		l->frames = arena_more(l->arena, l->frames, l->n_frames,
+		    &l->cap_frames, sizeof *l->frames);
+		l->frames[l->n_frames++] = (struct frame){a, map_new(a)};
+	}
+	t = map_get(l->frames[depth].tallies, MAP_KEY(&key));
+	if (t || map_count(l->frames[depth].tallies) >= TALLIES_MAX)
+		return t;
+	t = NEW(l->frames[depth].arena, struct tally);
+	t->lock = *lock;
+	map_put(l->frames[depth].tallies, MAP_KEY(&key), t);
+	return t;
+}
+
+void
+gw_objects_count(struct gw_object_locks *l, uint32_t depth,
+    const struct cl_object_lock *lock, int change)
+{
+	for (uint32_t d = 0; d <= depth; d++) {
+		struct tally *t = tally_of(l, d, lock);
+
+		if (t)
+			t->net += change;
+	}
+}
+
+bool
+gw_objects_unlock_at(struct gw_object_locks *l, uint32_t depth,
+    const struct cl_object_lock *lock)
+{
+	for (uint32_t d = depth + 1; l && d-- > 0;) {
+		struct tally *t = tally_of(l, d, lock);
+
+		if (!t || !t->unlocked)
+			continue;
+		/* The statements around this one have counted it already. */
+		t->unlocked--;
+		gw_objects_count(l, depth, lock, -1);
+		if (d)
+			gw_objects_count(l, d - 1, lock, 1);
+		return true;
+	}
+	if (!l || !gw_objects_unlock(l, lock))
+		return false;
+	gw_objects_count(l, depth, lock, -1);
+	return true;
+}
+
+bool
+gw_objects_rewind(struct gw_object_locks *l, uint32_t depth)
+{
+	struct str key;
+	size_t at = 0;
+	void *value;
+
+	if (!l || depth >= l->n_frames)
+		return true;
+	if (map_count(l->frames[depth].tallies) >= TALLIES_MAX)
+		return false;
+	while (map_next(l->frames[depth].tallies, &at, &key, &value)) {
+		struct tally *t = value;
+
+		while (t->net > 0 && gw_objects_unlock(l, &t->lock))
+			gw_objects_count(l, depth, &t->lock, -1);
+		if (t->net < 0)
+			t->unlocked -= t->net;
+		t->net = 0;
+	}
+	return true;
+}
+
+void
+gw_objects_statement_end(struct gw_object_locks *l, uint32_t depth)
+{
+	while (l && l->n_frames > depth)
+		arena_free(l->frames[--l->n_frames].arena);
 }

@@ -45,6 +45,20 @@ void gw_objects_rollback(struct gw_object_locks *l, uint32_t savepoint);
 /* Releases everything at the end of the session, and frees ops->objects. */
 void gw_objects_close(struct gw_ops *ops);
 
+/* A statement that the gateway runs again must change the count of a
+ * session-level lock only once. `depth` is its nesting depth, from 0. */
+
+/* Records a change of the count. `l` must not be NULL. */
+void gw_objects_count(struct gw_object_locks *l, uint32_t depth,
+    const struct cl_object_lock *lock, int change);
+/* As gw_objects_unlock, unless an earlier attempt has done that. */
+bool gw_objects_unlock_at(struct gw_object_locks *l, uint32_t depth,
+    const struct cl_object_lock *lock);
+/* Releases what the failed attempt has acquired. Returns false if the statement
+ * must not run again. */
+bool gw_objects_rewind(struct gw_object_locks *l, uint32_t depth);
+void gw_objects_statement_end(struct gw_object_locks *l, uint32_t depth);
+
 /* The time at which lock_timeout ends a wait that begins now. */
 uint64_t gw_lock_timeout_at(const struct gw_stmt *s);
 struct err *gw_lock_timeout_error(struct arena *a);

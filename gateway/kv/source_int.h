@@ -98,4 +98,9 @@ uint64_t gw_source_table_rows(struct sql_source *s, const struct cl_table *t);
 struct err *gw_source_write(
     struct sql_source *s, struct arena *a, struct sql_write *w, size_t n);
 
+/* Whether the request is FOR KEY SHARE on a table without unique indexes. It
+ * then relies only on the presence of the primary key. */
+bool gw_source_locks_only_key(
+    const struct gw_stmt *s, const struct sql_scan_req *what);
+
 #endif

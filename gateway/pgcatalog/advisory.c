@@ -50,7 +50,7 @@ release(const struct ex_ctx *ctx, const struct val *args, uint32_t n,
 
 	TRY(gw_caller_of(ctx, &call));
 	lock = lock_of(call.session, args, n, flags);
-	held = gw_objects_unlock(call.session->ops.objects, &lock);
+	held = gw_session_advisory_unlock(call.session, &lock);
 	if (!held)
 		gw_session_warn(call.session, ctx->arena, ERRCODE_WARNING,
 		    flags & SHARED

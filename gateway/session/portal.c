@@ -1,5 +1,6 @@
 /* Portals: a bound statement and how far its result has been sent. */
 #include "gateway/ddl/ddl.h"
+#include "gateway/kv/objlocks.h"
 #include "gateway/kv/rowlocks.h"
 #include "gateway/kv/snapshot_schema.h"
 #include "gateway/pgsession/txn_travel.h"
@@ -247,6 +248,9 @@ try_utility(struct gw_session *s, struct gw_portal *p)
 		if (!p->stmt.stale || p->st->stmt->kind != SQL_STMT_ALTER_TABLE)
 			TRY(gw_session_missing(s, p->arena, e,
 			    cl_catalog_version(p->plan->catalog)));
+		if (s->nesting.portal == p &&
+		    !gw_objects_rewind(s->ops.objects, p->depth))
+			return e;
 		p->stmt.stale = false;
 		gw_portal_drop_inner(p);
 		TRY(renew_plan(s, p));
@@ -635,6 +639,10 @@ await_blocker(struct gw_portal *p, uint32_t blocker, uint32_t locks_before)
 
 	release_rows(stmt, locks_before);
 	stmt->stale = false;
+	/* BEGIN ATOMIC also waits as its session, which may have advisory
+	 * locks. */
+	if (p->session->atomic)
+		stmt->locks = p->session->locks;
 	return gw_pending_await(stmt, p->arena, blocker);
 }
 
@@ -725,6 +733,8 @@ run(struct gw_session *s, struct gw_portal *p, const struct request *r,
 			   !may_retry(s, p, tries)) {
 			return give_up(p, e);
 		}
+		if (!gw_objects_rewind(s->ops.objects, p->depth))
+			return give_up(p, e);
 		if (called && s->flushes == from.flushes)
 			retract(s, p, from);
 		if (called)
@@ -779,6 +789,7 @@ run_statement(struct gw_session *s, struct gw_portal *p,
 	gw_settings_span_begin(s->settings, &span);
 	e = gw_txn_statement_end(s, p, partly(p, run(s, p, r, more)));
 	(void)gw_settings_span_end(s->settings);
+	gw_objects_statement_end(s->ops.objects, p->depth);
 	s->nesting.portal = p->outer;
 	p->outer = NULL;
 	if (e && !s->snapshot && gw_reads_scans(s->reads) > scans)

@@ -59,5 +59,19 @@ gw_session_advisory_lock(struct gw_session *s, struct arena *a,
 		    LIST_ENTRY(s->savepoints.prev, struct gw_savepoint, link)
 			->locks;
 	r->timeout_at_us = gw_lock_timeout_at(s->stmt);
-	return gw_objects_acquire(s->stmt, a, r, granted);
+	TRY(gw_objects_acquire(s->stmt, a, r, granted));
+	if (*granted && !r->for_transaction && s->nesting.portal)
+		gw_objects_count(
+		    s->ops.objects, s->nesting.portal->depth, &r->lock, 1);
+	return NULL;
+}
+
+bool
+gw_session_advisory_unlock(
+    struct gw_session *s, const struct cl_object_lock *lock)
+{
+	const struct gw_portal *p = s->nesting.portal;
+
+	return p ? gw_objects_unlock_at(s->ops.objects, p->depth, lock)
+		 : gw_objects_unlock(s->ops.objects, lock);
 }

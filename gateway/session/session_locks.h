@@ -16,5 +16,8 @@ struct err *gw_session_locks_begin(
 /* Acquires an advisory lock; see gw_objects_acquire. */
 struct err *gw_session_advisory_lock(struct gw_session *s, struct arena *a,
     struct gw_object_request *r, bool *granted);
+/* Returns false if the session does not hold the lock. */
+bool gw_session_advisory_unlock(
+    struct gw_session *s, const struct cl_object_lock *lock);
 
 #endif

@@ -9,6 +9,7 @@
 #include "gateway/txn/chunking.h"
 #include "gateway/txn/fence.h"
 #include "gateway/txn/large.h"
+#include "gateway/txn/later_index.h"
 #include "gateway/worker/route.h"
 #include "gateway/worker/stats.h"
 #include "gateway/worker/worker.h"
@@ -544,17 +545,39 @@ is_elsewhere(const struct cl_catalog *now, const struct cl_propose *m)
 	return false;
 }
 
+/* Returns whether a table has only got new indexes, which its rows now suit. */
+static bool
+adopt_indexes(struct gw_stmt *s, const struct gw_commit *c)
+{
+	for (size_t i = 0; i < c->n; i++)
+		for (uint32_t k = 0; k < c->parts[i].n_schemas; k++) {
+			const struct gw_overlay_table *t =
+			    c->parts[i].tables[k];
+			const struct cl_table *now = cl_catalog_table(
+			    gw_catalog_now(s->worker->catalog), t->t->id);
+
+			if (now && now->version != t->t->version)
+				return gw_later_index_adopt(s, t);
+		}
+	return false;
+}
+
 /* Nothing was applied, and nothing is wrong with it: the tables are what they
- * were, in other groups. */
+ * were, in other groups or with more indexes. */
 static bool
 has_moved(struct gw_stmt *s, struct gw_commit *c, const struct gw_transact *t)
 {
-	const struct cl_catalog *now = gw_catalog_now(s->worker->catalog);
+	const struct cl_catalog *now;
 
 	c->moved = false;
 	if (t->outcome != GW_END_STALE ||
 	    world_mono_us(s->worker->world) >= s->deadline_us)
 		return false;
+	if (adopt_indexes(s, c)) {
+		s->stale = false;
+		return c->moved = true;
+	}
+	now = gw_catalog_now(s->worker->catalog);
 	for (size_t i = 0; i < c->n; i++) {
 		const struct gw_commit_part *p = &c->parts[i];
 

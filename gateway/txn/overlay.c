@@ -133,6 +133,20 @@ gw_overlay_follow(
 	}
 }
 
+void
+gw_overlay_follow_table(
+    const struct gw_overlay_table *which, struct cl_catalog *to)
+{
+	struct gw_overlay_table *t = which->owner->tables;
+
+	while (t != which)
+		t = t->next;
+	/* A commit in progress may still point into the old definition. */
+	cl_catalog_keep(t->held, t->owner->arena);
+	t->held = cl_catalog_ref(to);
+	t->t = cl_catalog_table(to, t->t->id);
+}
+
 /* ---- putting ---- */
 
 size_t

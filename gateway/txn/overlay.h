@@ -75,6 +75,9 @@ const struct gw_overlay_table *gw_overlay_add_table(
  * it wrote with their version in the first take their version in the second. */
 void gw_overlay_follow(
     struct gw_overlay *o, const struct cl_catalog *from, struct cl_catalog *to);
+/* The same for one table, which `to` must have. */
+void gw_overlay_follow_table(
+    const struct gw_overlay_table *which, struct cl_catalog *to);
 
 /* Sets what is to become of c->key; key and value are copied, seq is given. The
  * error is 53200: the session's memory. */

@@ -163,6 +163,8 @@ get_below(const struct getting *g)
 	struct sql_source *below = g->os->below;
 	struct sql_row *rows = NEW_N(g->arena, struct sql_row, g->n + 1);
 	bool *found = NEW_N(g->arena, bool, g->n + 1);
+	bool only_key =
+	    relies(g) && gw_source_locks_only_key(g->os->src.stmt, g->what);
 
 	if (!g->n)
 		return NULL;
@@ -181,10 +183,10 @@ get_below(const struct getting *g)
 			    g->os, g->arena, g->what->table, rows[i].stamp));
 		g->rows[g->at[i]] = rows[i];
 		g->found[g->at[i]] = found[i];
-		if (found[i] && relies(g))
+		if (found[i] && relies(g) && !only_key)
 			TRY(gw_overlay_rely(g->os, g->arena, g->what->table,
 			    &rows[i], g->what->lock));
-		if (found[i] && g->what->stays)
+		if (found[i] && (g->what->stays || only_key))
 			TRY(gw_overlay_stays(
 			    g->os, g->arena, g->what->table, &rows[i]));
 	}

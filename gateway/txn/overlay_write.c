@@ -7,6 +7,7 @@
 #include "gateway/kv/source_large.h"
 #include "gateway/txn/commit.h"
 #include "gateway/txn/conflict.h"
+#include "gateway/txn/later_index.h"
 #include "gateway/txn/overlay_int.h"
 #include "gateway/txn/rekey.h"
 #include "gateway/txn/series_write.h"
@@ -230,6 +231,8 @@ table_of(struct writing *wr, const struct cl_table *t,
 	if (*out && (*out)->t->version != t->version &&
 	    !has_changes(wr->os->overlay, t->id))
 		*out = NULL; /* what it wrote was cut */
+	if (*out && (*out)->t->version < t->version)
+		(void)gw_later_index_adopt(stmt, *out);
 	if (*out && (*out)->t->version != t->version)
 		return err_hint(ERR(wr->arena, ERRCODE_SERIALIZATION_FAILURE,
 				    "table \"%.*s\" was altered after the "

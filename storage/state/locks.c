@@ -5,6 +5,7 @@
 
 #include <xxhash.h>
 
+#include "base/mutate.h"
 #include "cluster/key.h"
 
 #define BUCKETS_MIN 16u
@@ -186,7 +187,8 @@ static bool
 set_excludes(const struct st_locks *l, const struct st_lock_req *r,
     const struct st_lock_want *w)
 {
-	if (!cl_row_lock_excludes(r->set_lock, w->lock) || same_txn(r, w->req))
+	if (!cl_row_lock_excludes(r->set_lock, w->lock) ||
+	    same_txn(r, w->req) || mutate("key_sets_ignored"))
 		return false;
 	return st_key_set_has(r->set, w->hash) ||
 	       (st_key_set_covers(r->set, w->key) &&

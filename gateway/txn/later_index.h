@@ -1,0 +1,15 @@
+/* CREATE INDEX waits for the writers that have row locks. Other writers, such
+ * as COPY and inserts into a table without a primary key, may find a new schema
+ * version at any time. They can adopt it if it only adds local indexes, whose
+ * entries the nodes derive from the rows. */
+#ifndef GATEWAY_TXN_LATER_INDEX_H
+#define GATEWAY_TXN_LATER_INDEX_H
+
+#include "gateway/txn/overlay.h"
+#include "gateway/worker/stmt.h"
+
+/* Moves the buffered rows of t to the table's newest version. Returns false if
+ * that version has other changes, or a row has no valid key. May yield. */
+bool gw_later_index_adopt(struct gw_stmt *s, const struct gw_overlay_table *t);
+
+#endif

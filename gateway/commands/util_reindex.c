@@ -124,6 +124,7 @@ reindex_table(const struct reindexing *x, const struct cl_table *t)
 	const struct cl_index *index;
 	size_t at = 0;
 
+	TRY(gw_table_await_maintenance(&x->p->stmt, x->p->arena, t, false));
 	TRY(rebuild_tree(x, t));
 	if (cl_table_has_key(t))
 		report(x, t->pkey_name);

@@ -72,7 +72,7 @@ def a_savepoint_takes_back_rows_on_disk():
 
 
 @claim
-def a_child_that_comes_before_the_commit_keeps_its_parent():
+def a_child_waits_for_a_bulk_delete_of_its_parent():
     cluster.query("create table parent (id int primary key, u int, t text)")
     cluster.query("create table child (id int primary key, up int references parent)")
     cluster.query("create index on child (up)")
@@ -80,16 +80,14 @@ def a_child_that_comes_before_the_commit_keeps_its_parent():
     c = cluster.connect()
     c.autocommit = False
     c.cursor().execute("delete from parent")
-    # Beyond storage.row_locks_max, so this does not wait.
-    cluster.query("insert into child values (1, 55000)")
+    # This row's lock is escalated.
     try:
-        c.commit()
-        check(False, "the parent is gone")
+        cluster.connect().cursor().execute(
+            "set lock_timeout = 100; insert into child values (1, 55000)")
+        check(False, "the parent is not locked")
     except psycopg2.Error as e:
-        equal(e.pgcode, "40001")
-    equal(cluster.query("select count(*) from parent"), [(ROWS,)])
-    cluster.query("delete from child")
-    cluster.query("delete from parent")
+        equal(e.pgcode, "55P03")
+    c.commit()
     equal(cluster.query("select count(*) from parent"), [(0,)])
 
 

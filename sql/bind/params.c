@@ -3,6 +3,7 @@
 #include "expr/text/collation.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/literal.h"
+#include "sql/bind/literal_input.h"
 #include "sql/routine/resolve.h"
 
 struct err *
@@ -62,7 +63,7 @@ sql_coerce(struct sql_bind *b, struct expr *e, uint32_t type, int32_t typmod,
 		TRY(settle_param(b, e, type));
 	if (sql_is_row(e) && type != EX_RECORD && ex_type_is_record(type))
 		return sql_coerce_row(b, e, type, c, out);
-	r = ex_coerce(b->arena, b->env->ex, e, type, typmod, c, out);
+	r = sql_literal_coerce(b, e, type, typmod, c, out);
 	if (r)
 		return err_at(r, e->position);
 	if (b->literals)

@@ -1,6 +1,7 @@
 /* Names, constants and casts. */
 #include <ctype.h>
 
+#include "sql/bind/literal_input.h"
 #include "sql/print/print_int.h"
 
 const char *
@@ -63,7 +64,7 @@ normalized(
 	struct buf b;
 	struct val v;
 
-	if (ex_in(p->arena, p->bind.env->ex, type, typmod, str_c(text), &v))
+	if (sql_literal_read(&p->bind, type, typmod, str_c(text), &v))
 		return NULL;
 	if (type == EX_BOOL)
 		return v.u.b ? "true" : "false";

@@ -4,6 +4,7 @@
 
 #include "cluster/options.h"
 #include "sql/bind/check.h"
+#include "sql/bind/literal_input.h"
 #include "sql/bind/user_type.h"
 
 /* A call of a support function over the row (state, arguments...). */
@@ -259,7 +260,7 @@ bind_steps(struct sql_bind *b, const struct expr *call, const char *m,
 	TRY(state_type(b, call, &type));
 	g->initial = val_null(type);
 	if (initial.p)
-		TRY(ex_in(a, b->env->ex, type, -1, initial, &g->initial));
+		TRY(sql_literal_read(b, type, -1, initial, &g->initial));
 	row[0] = ex_column(a, 0, type, -1);
 	for (uint32_t i = 1; i < n; i++)
 		row[i] = ex_column(a, i, call->args[i - 1]->type, -1);

@@ -97,6 +97,41 @@ delete from squad where name = 'first';
 reset skaidb.statement_atomicity;
 select squad, count(*) from cadet group by 1;
 
+-- Maintenance and printing do not give a domain's constraint the caller's privileges.
+set role oc_owner;
+create function watch() returns bool language plpgsql as $$
+begin
+    if current_user <> 'oc_owner' then raise notice 'run by the caller'; end if;
+    return true;
+end $$;
+create domain watched as int check (watch() and value > 0);
+create type wrapper as (n watched);
+create function shifted(k int) returns int language sql immutable return k + ('(1)'::wrapper).n;
+create function padded(w wrapper default '(1)') returns int language sql return 1;
+create table bait (k int check (k >= ('(1)'::wrapper).n), spare int,
+    d int default ('(1)'::wrapper).n, g int generated always as (('(1)'::wrapper).n) stored);
+create index on bait (shifted(k)) where k > ('(1)'::wrapper).n;
+create view lure as select k, '{(1)}'::wrapper[] as w from bait;
+create view wrong as select '(0)'::wrapper;
+create table wrong (w wrapper default '(0)');
+create function wrong(w wrapper default '(0)') returns int language sql return 1;
+create function wrong() returns wrapper language sql return '(0)'::wrapper;
+create policy p on bait using (k = ('(1)'::wrapper).n);
+create trigger t before update on bait for each row when (new.k = ('(1)'::wrapper).n)
+    execute function sign();
+create table banded (k int) partition by list ((k + ('(1)'::wrapper).n));
+reset role;
+reindex table bait;
+vacuum full bait;
+alter table bait drop spare;
+select count(pg_get_viewdef('lure')), count(pg_get_partkeydef('banded'::regclass));
+select count(pg_get_functiondef(oid)) from pg_proc where proname in ('shifted', 'padded');
+select count(pg_get_constraintdef(oid)) from pg_constraint where conrelid = 'bait'::regclass;
+select count(pg_get_expr(adbin, adrelid)) from pg_attrdef where adrelid = 'bait'::regclass;
+select count(pg_get_triggerdef(oid)) from pg_trigger where tgrelid = 'bait'::regclass;
+select count(indexdef), count(qual) from pg_indexes join pg_policies using (tablename)
+    where tablename = 'bait';
+
 -- Parameters that are reserved for superusers.
 set role oc_owner;
 select name, attempt(format('reset %I', name)) from pg_settings

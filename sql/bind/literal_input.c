@@ -1,0 +1,83 @@
+#include "sql/bind/literal_input.h"
+
+#include "base/guard.h"
+#include "expr/user_type.h"
+#include "sql/bind/stored.h"
+#include "sql/routine/resolve.h"
+
+/* The session's hook for user types, and the one that stands in for it. */
+struct substitution {
+	const struct ex_user_types *session;
+	struct ex_user_types hook;
+	struct guard_frame *guard;
+};
+
+static struct err *
+accept_ev(void *arg, struct arena *a, uint32_t domain, struct val v)
+{
+	(void)arg;
+	(void)a;
+	(void)domain;
+	(void)v;
+	return NULL;
+}
+
+static struct err *
+refuse_ev(void *arg, struct arena *a, uint32_t domain, struct val v)
+{
+	(void)arg;
+	(void)domain;
+	(void)v;
+	return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+	    "cannot inline a literal that contains a domain");
+}
+
+static void
+begin(struct substitution *s, const struct sql_env *env, uint32_t type)
+{
+	bool stored = env->stored && !env->stored->recording;
+	bool inlined = env->body && env->body->budget;
+
+	s->session =
+	    (stored || inlined) && sql_type_calls_routines(env->catalog, type)
+		? ex_user_types()
+		: NULL;
+	if (!s->session)
+		return;
+	s->hook = *s->session;
+	s->hook.check_domain = stored ? accept_ev : refuse_ev;
+	/* No guard may unwind past the hook, which is on the stack. */
+	s->guard = guard_suspend();
+	ex_user_types_use(&s->hook);
+}
+
+static struct err *
+end(struct substitution *s, struct err *e)
+{
+	if (s->session) {
+		ex_user_types_use(s->session);
+		guard_resume(s->guard);
+	}
+	return e;
+}
+
+struct err *
+sql_literal_coerce(const struct sql_bind *b, struct expr *e, uint32_t type,
+    int32_t typmod, enum ex_coercion c, struct expr **out)
+{
+	struct substitution s = {0};
+
+	begin(&s, b->env, type);
+	return end(
+	    &s, ex_coerce(b->arena, b->env->ex, e, type, typmod, c, out));
+}
+
+struct err *
+sql_literal_read(const struct sql_bind *b, uint32_t type, int32_t typmod,
+    struct str text, struct val *out)
+{
+	struct substitution s = {0};
+
+	begin(&s, b->env, type);
+	return end(&s, ex_in(b->arena, b->env->ex, type, typmod, text, out));
+}

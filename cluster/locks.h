@@ -88,6 +88,10 @@ cl_lock_passes(enum cl_table_mode mode)
  * no locks left at the node that answers, so it needs no UNLOCK there. */
 #define CL_COMMIT_UNLOCKED UINT32_MAX
 
+/* In `unsettled` of the answer to LOCK, from CL_LEVEL_SAFETY on: the request
+ * has waited for a table lock. */
+#define CL_ROWS_AFTER_BARRIER 2u
+
 enum cl_lock_state {
 	CL_LOCKS_OK = 0,        /* renewed, and the wanted lock is granted */
 	CL_LOCKS_WAITING = 1,   /* renewed; the wanted lock is not granted */

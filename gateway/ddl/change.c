@@ -166,6 +166,9 @@ lock_tables(struct gw_change *ch, const struct gw_claims *claims, bool staged,
 			TRY(gw_table_lock(
 			    s, ch->arena, t, CL_MAINTENANCE, false));
 	}
+	for (uint32_t i = 0; i < n; i++)
+		if (!cl_table_has_key(busy[i]))
+			TRY(gw_pending_announce(s, ch->arena));
 	/* A rewrite or a detach also ends the snapshots of readers, so it waits
 	 * for those that have locked the table, such as pg_dump. */
 	return n ? gw_tables_lock_when_idle(s, ch->arena, busy, n,

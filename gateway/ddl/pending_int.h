@@ -58,6 +58,10 @@ void gw_pending_follow(
 /* Takes the stored holds back to a mark, in a statement without a view. */
 struct err *gw_pending_undo(
     struct gw_stmt *s, struct arena *a, struct gw_pending *p, uint32_t mark);
+/* Stores a record without holds until the statement ends. Sessions that see any
+ * record lock the first row that they insert into a table without a primary
+ * key, so barriers stop them. */
+struct err *gw_pending_announce(struct gw_stmt *s, struct arena *a);
 /* Marks the transaction's record as committing. */
 struct err *gw_pending_seal(struct gw_stmt *s, struct arena *a);
 /* Publishes or undoes a transaction. *found: it still had a record. */

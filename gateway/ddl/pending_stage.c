@@ -269,7 +269,7 @@ static struct err *
 find_record(struct staging *x)
 {
 	struct gw_pending *p = x->pending;
-	struct cl_pending record = {.database = p->database};
+	struct cl_pending record = {.database = p->database}, announced;
 	struct cl_object o;
 
 	x->txn = p->view->txn;
@@ -277,6 +277,11 @@ find_record(struct staging *x)
 		return cl_find(x->ch->stored, CL_PENDING, x->txn)
 			   ? NULL
 			   : gw_pending_lost(x->ch->arena);
+	/* gw_pending_announce may have stored it. */
+	if (cl_pending_find(x->ch->stored, p->outcome, &announced)) {
+		x->txn = announced.id;
+		return NULL;
+	}
 	x->txn = record.id = cl_ddl_ids(x->ddl, 1);
 	memcpy(record.outcome, p->outcome, sizeof record.outcome);
 	o = cl_pending_object(x->ch->own, &record);

@@ -219,6 +219,34 @@ without_view(const struct gw_stmt *s)
 }
 
 static struct err *
+decide_announce(struct gw_change *ch, void *arg)
+{
+	const struct gw_pending *p = arg;
+	struct cl_pending record = {
+	    .id = cl_ddl_ids(ch->ddl, 1), .database = p->database};
+	struct cl_object o;
+
+	ch->unchecked = true;
+	memcpy(record.outcome, p->outcome, sizeof record.outcome);
+	o = cl_pending_object(ch->own, &record);
+	cl_ddl_create(ch->ddl, &o);
+	return NULL;
+}
+
+struct err *
+gw_pending_announce(struct gw_stmt *s, struct arena *a)
+{
+	struct gw_pending *p = s->pending;
+	struct gw_stmt own = without_view(s);
+
+	if (p->proposed)
+		return NULL;
+	TRY(gw_pending_identify(p, s, a, s->locks, p->outcome));
+	p->proposed = true;
+	return gw_change_run(&own, a, decide_announce, p);
+}
+
+static struct err *
 decide_committing(struct gw_change *ch, void *arg)
 {
 	const struct gw_pending *p = arg;

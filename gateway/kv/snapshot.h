@@ -21,6 +21,9 @@ struct gw_snapshot {
 	/* The statement can be restarted, so its first leader may choose the
 	 * stamp. */
 	bool lazy;
+	/* The statement has delivered no row, and can start again with a new
+	 * snapshot after it has waited for a table lock. */
+	bool renewable;
 	bool uncapped; /* it accepts a stamp that is ahead of cluster time */
 	/* It outlasts a statement, so the catalog may be newer than it. */
 	bool lasting;

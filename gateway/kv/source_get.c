@@ -202,7 +202,9 @@ get_take(struct get *g, const struct batch *b, const struct cl_rows *in)
 		g->wants[i].done = true;
 		g->left--;
 	}
-	return NULL;
+	return g->locks && in->unsettled == CL_ROWS_AFTER_BARRIER
+		   ? gw_table_waited(g->src->stmt, g->arena)
+		   : NULL;
 }
 
 /* The refusal says that the batch's k-th group is led elsewhere. */

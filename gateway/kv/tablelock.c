@@ -3,6 +3,7 @@
 #include "cluster/oid.h"
 #include "gateway/kv/objlocks.h"
 #include "gateway/kv/rowlocks.h"
+#include "gateway/kv/snapshot.h"
 #include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
 
@@ -139,6 +140,19 @@ check_unchanged(struct gw_stmt *s, struct arena *a, uint32_t table)
 }
 
 struct err *
+gw_table_waited(struct gw_stmt *s, struct arena *a)
+{
+	struct gw_snapshot *snap = s->snapshot;
+
+	if (!snap || !snap->renewable || !snap->kept.stamp || snap->lasting ||
+	    snap->past || snap->refs > 1 || s->applied)
+		return NULL;
+	snap->outdated = true;
+	return ERR(a, ERRCODE_SERIALIZATION_FAILURE,
+	    "the table was locked after the statement began");
+}
+
+struct err *
 gw_table_await_read(
     struct gw_stmt *s, struct arena *a, uint32_t table, uint32_t member)
 {
@@ -152,7 +166,10 @@ gw_table_await_read(
 	    .until_us = gw_lock_timeout_at(s)};
 
 	TRY(step_run(&st));
-	return st.n ? gw_lock_timeout_error(a) : check_unchanged(s, a, table);
+	if (st.n)
+		return gw_lock_timeout_error(a);
+	TRY(check_unchanged(s, a, table));
+	return gw_table_waited(s, a);
 }
 
 /* ---- locking ---- */

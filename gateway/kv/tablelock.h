@@ -38,6 +38,11 @@ bool gw_has_level(const struct gw_stmt *s, uint32_t level);
 struct err *gw_locks_require(
     const struct gw_stmt *s, struct arena *a, const char *what);
 
+/* Call it after a wait for a table lock. At READ COMMITTED the statement must
+ * see what the holder has written, so this returns an error that restarts it,
+ * if it has a snapshot already and can be restarted. */
+struct err *gw_table_waited(struct gw_stmt *s, struct arena *a);
+
 /* Waits up to `writers_us` for the transactions that have written the table or
  * sequence so far. New writers do not wait. */
 struct err *gw_table_await_writers(

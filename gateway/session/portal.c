@@ -233,6 +233,7 @@ set_env(struct gw_session *s, struct gw_portal *p)
 
 #define UTILITY_RETRIES    8u
 #define INNER_RESTARTS_MAX 8u
+#define TABLE_RESTARTS_MAX 2u
 
 /* Utilities look names up themselves, before they change anything. They do so
  * again if a table has got a new id or definition since, as by a rewrite. */
@@ -319,6 +320,9 @@ gw_portal_open(struct gw_session *s, struct gw_portal *p)
 		TRY(gw_nested_block(s, p->arena));
 	TRY(gw_travel_open(s, p));
 	TRY(gw_txn_snapshot(s, p));
+	if (p->snapshot && p->snapshot->refs == 1 && s->nesting.portal == p)
+		p->snapshot->renewable =
+		    !pr->utility && p->restarts < TABLE_RESTARTS_MAX;
 	p->opened = true;
 	if (s->nesting.routine)
 		gw_nested_opened(p);
@@ -486,6 +490,8 @@ static struct err *
 deliver(struct gw_portal *p, const struct gw_sink *sink, struct arena *row,
     const struct val *vals)
 {
+	if (p->snapshot)
+		p->snapshot->renewable = false;
 	if (!sink)
 		return send_row(p->session, p, row, vals);
 	p->sent++;

@@ -1,6 +1,7 @@
 /* Writes of a transaction go into its overlay.  A statement that is a
  * transaction by itself is committed when it finishes. */
 #include "base/mutate.h"
+#include "cluster/pending.h"
 #include "cluster/row.h"
 #include "expr/large.h"
 #include "gateway/kv/rowlocks.h"
@@ -75,6 +76,20 @@ is_outdated(const struct writing *wr, const struct sql_write *w)
 	       (!cl_row_head(row, &head) || head.stamp != w->stamp);
 }
 
+/* While a schema change is in progress, a block locks its first row in a table
+ * without a primary key. It then waits for the change instead of failing at
+ * COMMIT. */
+static bool
+must_pass_barrier(const struct writing *wr, const struct sql_write *w)
+{
+	const struct gw_stmt *s = wr->os->src.stmt;
+
+	return s->locks && !cl_table_has_key(w->table) &&
+	       (w == wr->w || w[-1].table != w->table) &&
+	       !gw_rowlocks_in_table(s->locks, w->table->id) &&
+	       cl_pending_any(gw_catalog_now(s->worker->catalog));
+}
+
 /* An INSERT finds out whether its key is taken; rows that are changed get their
  * locks. What the transaction has touched it has looked at, but it may need a
  * stronger lock now. */
@@ -86,6 +101,8 @@ must_look(const struct writing *wr, const struct sql_write *w)
 	enum sql_row_lock has =
 	    locks ? gw_rowlocks_has(locks, w->table->id, w->key) : SQL_ROW_FREE;
 
+	if (w->kind == SQL_INSERT && !touched && must_pass_barrier(wr, w))
+		return true;
 	if (w->kind == SQL_INSERT && !touched)
 		/* A random key of 64 bits is not looked for: COMMIT does that.
 		 */

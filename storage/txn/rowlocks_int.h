@@ -50,7 +50,8 @@ struct st_holder {
 	struct st_table_wait wait;
 	uint64_t waits_since_us;
 	uint32_t n_barriers;
-	uint32_t n;       /* rows */
+	bool was_barred; /* it has waited at a barrier, and has not been told */
+	uint32_t n;      /* rows */
 	uint32_t running; /* requests of it that are served */
 	bool over;        /* its transaction is */
 	/* The last savepoint that it went back to. What it asked for since

@@ -178,6 +178,7 @@ st_barriers_await(struct st_node *n, struct st_holder *h,
 	if (!find_barriers(n, &h->by, what, NULL))
 		return CL_REFUSE_NONE;
 	begin_wait(n, h, what, until_us);
+	h->was_barred |= what->mode != CL_ACCESS_SHARE;
 	while (!why && find_barriers(n, &h->by, what, NULL)) {
 		enum wake w = cond_wait(&n->rowlocks->barrier_removed,
 		    check_us < until_us ? check_us : until_us);

@@ -13,7 +13,7 @@ records_have_their_vectors(void)
 	const struct cl_pending p = {9,
 	    {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16}, 5, true};
 	const struct cl_hold h = {20, 9, CL_TABLE, true, false, true, false,
-	    STR("b"), STR("a"), 1, 2, &name, uses};
+	    false, STR("b"), STR("a"), 1, 2, &name, uses};
 	struct arena *a = vec_arena();
 	struct cl_object o = cl_pending_object(a, &p);
 	struct cl_pending p2;
@@ -26,6 +26,11 @@ records_have_their_vectors(void)
 	CHECK(str_eq(o.u.record.body, vec_unhex(HOLD)));
 	CHECK(cl_hold_read(a, &o, &h2));
 	CHECK(str_eq(cl_hold_object(a, &h2).u.record.body, o.u.record.body));
+	h2.created = h2.exposed = false;
+	h2.passive = true;
+	o = cl_hold_object(a, &h2);
+	CHECK(o.u.record.body.p[3] == 0x10);
+	CHECK(cl_hold_read(a, &o, &h2) && h2.passive);
 }
 
 static void

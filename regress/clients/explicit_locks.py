@@ -3,64 +3,19 @@
 import os
 import sys
 
-import psycopg2
 from psycopg2 import errors
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)),
                                 "..", "lib"))
 from claims import check, claim, equal, main, wait_for  # noqa: E402
 from sessions import Later, one, table  # noqa: E402
+from waiting import blocked, close_all, fails, opened, rows, run, session  # noqa: E402
 
 MODES = ["access share", "row share", "row exclusive", "share update exclusive",
          "share", "share row exclusive", "exclusive", "access exclusive"]
 # Row i has an x in column j if MODES[i] and MODES[j] conflict.
 CONFLICTS = [".......x", "......xx", "....xxxx", "...xxxxx",
              "..xx.xxx", "..xxxxxx", ".xxxxxxx", "xxxxxxxx"]
-opened = []
-
-
-class Session(psycopg2.extensions.connection):
-    pid = None
-
-
-def session(dsn=""):
-    c = psycopg2.connect(dsn, connection_factory=Session)
-    c.autocommit = True
-    c.pid = c.get_backend_pid()
-    opened.append(c)
-    return c
-
-
-def close_all():
-    while opened:
-        opened.pop().close()
-
-
-def run(c, *statements):
-    for sql in statements:
-        c.cursor().execute(sql)
-    return c
-
-
-def rows(c, sql):
-    q = c.cursor()
-    q.execute(sql)
-    return q.fetchall()
-
-
-def fails(c, sql, error):
-    e = Later(c, sql).end()
-    check(isinstance(e, error), sql, "gave", repr(e))
-
-
-def blocked(c, sql, *by):
-    """Starts the statement, and returns it once it waits for these sessions."""
-    later, watcher = Later(c, sql), session()
-    wait_for(lambda: not later.thread.is_alive() or
-             sorted(one(watcher, "select pg_blocking_pids(%d)" % c.pid)) ==
-             sorted(b.pid for b in by), 20, sql + " waits")
-    check(later.thread.is_alive(), sql, "did not wait:", later.error)
-    return later
 
 
 def is_free(key, kind="", dsn=""):

@@ -33,6 +33,7 @@ byte late_stage, late_publish;
 bit late_commit;
 
 bit has_rows;
+bit passive; /* the first hold leaves the version as it is */
 mtype told = none;
 
 inline finish(commit)
@@ -74,13 +75,29 @@ active proctype owner()
 	:: has_rows = 1
 	:: skip
 	fi;
+	if
+	:: passive = 1
+	:: skip
+	fi;
 	locked = 1;
 	atomic { !name_taken -> late_stage = 1 + turn };
 	if
 	:: record
 	:: roll_back(); goto end
 	fi;
-	validated = 1;
+	if
+	:: !passive -> validated = 1
+	:: passive
+	:: atomic {
+		passive && record ->
+		printf("a later statement adds a constraint\n");
+		turn++;
+#ifndef STAYS_PASSIVE
+		version = 1;
+#endif
+		validated = 1
+	}
+	fi;
 	if
 	:: roll_back()
 	:: !has_rows ->
@@ -118,7 +135,7 @@ active proctype network()
 			assert(told != aborted);
 			turn++;
 			record = 1;
-			version = 1
+			version = !passive
 		:: else
 		fi;
 		late_stage = 0

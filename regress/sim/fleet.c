@@ -297,6 +297,8 @@ boot_node(void *arg, struct world *w)
 	c.beat_us = n->fleet->conf.beat_us;
 	c.log_retention = n->fleet->conf.log_retention;
 	c.resync_page = (uint32_t)n->fleet->conf.page_bytes;
+	if (n->fleet->conf.row_locks_max)
+		c.row_locks_max = n->fleet->conf.row_locks_max;
 	/* Each part is large then, and resolved by its own entry. */
 	if (n->fleet->conf.staged)
 		c.part_small = c.resolve_bytes = 1;

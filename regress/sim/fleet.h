@@ -34,7 +34,8 @@ struct fleet_conf {
 	uint64_t sweep_interval_us;
 	bool witness;      /* the first node is one, and joins the others */
 	bool transactions; /* there are some over several groups */
-	uint32_t staged;   /* bits: gateways that send them in stages */
+	uint32_t row_locks_max; /* 0: the default */
+	uint32_t staged;        /* bits: gateways that send them in stages */
 	uint64_t txn_abort_after_us; /* 0 = as usual */
 	uint64_t decision_age_us;    /* 0 = as usual */
 	uint64_t scrub_us;           /* 0 = as usual */

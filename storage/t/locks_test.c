@@ -469,6 +469,56 @@ a_random_walk_agrees_with_the_model(void)
 	arena_free(a);
 }
 
+static bool
+ask_for(struct st_locks *l, struct st_lock_req *r,
+    const struct st_lock_owner *by, const char *key)
+{
+	struct st_lock_want *w = NEW(l->arena, struct st_lock_want);
+
+	*w = (struct st_lock_want){.key = str_c(key), .lock = CL_ROW_UPDATE};
+	*r = (struct st_lock_req){.granted = granted_ev, .by = by};
+	st_lock_req_init(r, w, 1);
+	return st_locks_acquire(l, r);
+}
+
+static void
+a_key_set_stands_for_locks(void)
+{
+	const struct st_lock_owner bulk = {{1}, 1}, other = {{2}, 2};
+	struct arena *a = arena_new(NULL, "locks");
+	struct st_lock_req r[7], set = {.by = &bulk,
+				     .set = st_key_set_new(a),
+				     .set_lock = CL_ROW_UPDATE};
+	struct st_locks l;
+
+	st_locks_init(&l, a);
+	CHECK(st_locks_acquire(&l, &set) && ask_for(&l, &r[0], &bulk, "a"));
+	st_key_set_add(set.set, r[0].wants->hash, 1);
+	st_locks_release(&l, &r[0]);
+	for (uint64_t i = 0; i < 5000; i++)
+		st_key_set_add(set.set, i * 7, 2);
+	CHECK(!ask_for(&l, &r[1], &other, "a"));
+	CHECK(ask_for(&l, &r[2], &bulk, "a"));
+	st_locks_release(&l, &r[2]);
+
+	/* A range spares the locks that were there first. */
+	CHECK(ask_for(&l, &r[3], &other, "d"));
+	st_key_set_widen(set.set, STR("f"), 2);
+	st_key_set_widen(set.set, STR("c"), 2);
+	CHECK(
+	    ask_for(&l, &r[4], &other, "d") && ask_for(&l, &r[5], &other, "g"));
+	CHECK(!ask_for(&l, &r[6], &other, "e"));
+	CHECK(!st_locks_free(&l, &bulk, STR("d"), CL_ROW_UPDATE));
+
+	st_key_set_rollback(set.set, 2);
+	st_locks_reconsider(&l);
+	CHECK(st_key_set_count(set.set) == 1 && !st_key_set_has(set.set, 7));
+	CHECK(r[1].n_blocked && !r[6].n_blocked);
+	st_locks_release(&l, &set);
+	CHECK(!r[1].n_blocked);
+	arena_free(a);
+}
+
 CU_MAIN("locks",
     {"shared_locks_do_not_wait_for_each_other",
 	shared_locks_do_not_wait_for_each_other},
@@ -490,5 +540,6 @@ CU_MAIN("locks",
 	locks_are_handed_over_in_their_places},
     {"a_transaction_is_not_in_its_own_way",
 	a_transaction_is_not_in_its_own_way},
+    {"a_key_set_stands_for_locks", a_key_set_stands_for_locks},
     {"a_random_walk_agrees_with_the_model",
 	a_random_walk_agrees_with_the_model})

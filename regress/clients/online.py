@@ -1,0 +1,279 @@
+#!/usr/bin/python3
+"""Schema changes and bulk writes beside other writers, and the waits between them."""
+import io
+import os
+import sys
+from concurrent.futures import ThreadPoolExecutor
+
+from psycopg2 import errors
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)),
+                                "..", "lib"))
+from claims import check, claim, equal, main  # noqa: E402
+from sessions import Later, one  # noqa: E402
+from waiting import blocked, close_all, fails, rows, run, session  # noqa: E402
+
+
+def slow_claim(fn):
+    return claim(fn) if os.environ.get("SKAIDB_FULL") else fn
+
+
+def user(*statements):
+    return run(session(), "set search_path = online", *statements)
+
+
+def writer(*statements):
+    return user("set lock_timeout = '10s'", *statements)
+
+
+def fresh(*statements):
+    return user("drop schema if exists online cascade", "create schema online",
+                "create table t (id int primary key, n int)",
+                "insert into t values (1, 1), (2, 2)", *statements)
+
+
+def one_victim(*waits):
+    equal([e.pgcode for e in (w.end() for w in waits) if e], ["40P01"])
+
+
+# ---- schema changes ----
+
+@claim
+def passive_changes_neither_stop_nor_abort_writers():
+    a = fresh("create index i on t (n)", "create table kid (up int)",
+              "alter table t add constraint c check (n > 0) not valid",
+              "alter table kid add constraint f foreign key (up) "
+              "references t not valid")
+    for end in "rollback", "commit":
+        early, late = writer("begin", "update t set n = n + 1 where id = 1"), writer()
+        run(a, "set skaidb.ddl_wait = 0", "begin")
+        for ddl in ("alter table t validate constraint c",
+                    "alter table kid validate constraint f",
+                    "comment on table t is 'x'", "comment on column t.n is 'x'",
+                    "comment on index i is 'x'", "grant select on t to public",
+                    "analyze t", "alter table t alter n set statistics 5, cluster on i",
+                    "alter table t set (fillfactor = 50)",
+                    "alter index i set (fillfactor = 50)", "alter index i rename to j",
+                    "alter index t_pkey rename to k", "create view v as table t",
+                    "create table copy (like t)", "create sequence s owned by t.n"):
+            run(a, ddl)
+            run(late, "update t set n = n + 1 where id = 2")
+            run(late, "insert into kid values (2)")
+        equal(one(late, "select obj_description('t'::regclass)"), None)
+        run(a, end)
+        run(early, "commit")
+    equal(rows(late, "select n, obj_description('t'::regclass) from t order by id"),
+          [(3, "x"), (32, "x")])
+
+
+@claim
+def a_later_change_of_the_same_block_stops_writers():
+    a = fresh("begin", "comment on table t is 'x'", "savepoint s",
+              "alter table t add m int", "rollback to s")
+    b = writer("insert into t values (3, 3)")
+    run(a, "alter table t add check (n > 0)")
+    insert = blocked(b, "insert into t values (4, 0)", a)
+    run(a, "commit")
+    check(isinstance(insert.end(), errors.CheckViolation))
+    equal(rows(b, "select * from t where id > 2"), [(3, 3)])
+
+
+@claim
+def concurrently_waits_for_writers_and_lets_new_ones_pass():
+    a = fresh("create table p (id int, n int) partition by range (id)",
+              "alter table p attach partition t for values from (0) to (9)",
+              "set skaidb.ddl_wait = 0")
+    for ddl in ("create index concurrently i on t (n)",
+                "create unique index concurrently u on t (n)",
+                "reindex table concurrently t", "drop index concurrently u",
+                "alter table p detach partition t concurrently"):
+        first = writer("begin", "update t set n = n + 10 where id = 1")
+        change = blocked(a, ddl, first)
+        second = writer("begin", "update t set n = n + 10 where id = 2")
+        run(first, "commit")
+        run(second, "commit")
+        equal(change.end(), None)
+    equal(rows(a, "select id from t where n in (51, 52) order by 1"), [(1,), (2,)])
+
+
+@slow_claim
+def concurrently_aborts_no_inserter_of_a_table_without_a_key():
+    a, done = fresh("create table log (n serial)"), []
+
+    def insert(c):
+        n = 0
+        while not done:
+            run(c, "begin", "insert into log default values", "select pg_sleep(0.03)",
+                "commit")
+            n += 1
+        return n
+
+    with ThreadPoolExecutor() as pool:
+        counts = pool.map(insert, [writer(), writer()])
+        try:
+            run(a, *3 * ["create unique index concurrently u on log (n)",
+                         "reindex table concurrently log", "drop index concurrently u"])
+        finally:
+            done.append(True)
+    equal(sum(counts), one(a, "select count(*) from log"))
+
+
+@claim
+def attaching_a_partition_lets_the_other_partitions_be_written():
+    a = fresh("create table p (id int primary key, n int) partition by range (id)",
+              "create table q partition of p for values from (10) to (20)")
+    early = writer("begin", "insert into p values (10)")
+    run(a, "begin", "alter table p attach partition t for values from (0) to (9)")
+    writer("insert into p values (11)").cursor().copy_expert(
+        "copy p (id) from stdin", io.StringIO("12\n"))
+    run(a, "commit")
+    run(early, "insert into p values (13)", "commit")
+    equal(one(a, "select count(*) from p"), 6)
+
+
+@claim
+def rows_without_locks_adopt_a_new_index():
+    a = fresh("create table log (n int)", "set skaidb.ddl_wait = 0")
+    b, c, bad = (writer("begin", "insert into log values (%d)" % n) for n in (1, 2, 0))
+    run(a, "create index on log ((6 / n))")
+    run(b, "commit")
+    run(c, "insert into log values (3)", "commit")
+    fails(bad, "commit", errors.SerializationFailure)
+    equal(one(a, "select sum(n) from log where 6 / n in (6, 3, 2)"), 6)
+
+
+@claim
+def vacuum_waits_for_a_table_lock_or_skips_the_table():
+    a, b = fresh("begin", "lock t in share mode"), user("vacuum (skip_locked) t")
+    check("lock not available" in b.notices[-1])
+    vacuum = blocked(b, "vacuum t", a)
+    run(a, "commit")
+    equal(vacuum.end(), None)
+
+
+# ---- row locks ----
+
+@slow_claim
+def a_bulk_update_locks_exactly_its_rows():
+    a = fresh("insert into t select g, 0 from generate_series(3, 40000) g", "begin",
+              "update t set n = 1 where id <> 39000", "savepoint s",
+              "update t set n = 1 where id = 39000", "rollback to s")
+    b = writer("update t set n = 5 where id = 39000")
+    update = blocked(b, "update t set n = n + 1 where id = 39001", a)
+    run(a, "commit")
+    equal(update.end(), None)
+    equal(one(a, "select sum(n) from t"), 40005)
+
+
+@claim
+def for_key_share_ignores_an_update_that_keeps_the_key():
+    a, b = fresh(), user("begin isolation level repeatable read", "table t")
+    run(a, "update t set n = 7 where id = 1")
+    equal(rows(b, "select n from t where id = 1 for key share"), [(1,)])
+    run(a, "update t set n = 8 where id = 1")
+    run(b, "insert into t values (3)", "commit")
+
+
+@claim
+def a_statement_that_waited_for_a_table_sees_the_holders_rows():
+    a, b = fresh(), user()
+    for n, (mode, sql) in enumerate((
+            ("access exclusive", "select id from t"),
+            ("access exclusive", "select id from t, (select from t limit 1) x"),
+            ("exclusive", "update t set n = 0 returning id"),
+            ("share", "begin; update t set n = 0 returning id")), 3):
+        run(a, "begin", "lock t in %s mode" % mode, "insert into t values (%d)" % n)
+        statement = blocked(b, sql, a)
+        run(a, "commit")
+        equal((sql, statement.end(), len(statement.rows)), (sql, None, n))
+
+
+# ---- waits ----
+
+@claim
+def waits_for_a_sequence_are_visible():
+    a, b = fresh("create sequence s"), user()
+    for ddl, call, value in (("restart 5", "nextval('s')", 5),
+                             ("increment 10", "nextval('s')", 15),
+                             ("restart 1", "setval('s', 9)", 9)):
+        run(a, "begin", "alter sequence s " + ddl)
+        fails(user("set lock_timeout = 20"), "select " + call, errors.LockNotAvailable)
+        draw = blocked(b, "select " + call, a)
+        run(a, "commit")
+        equal((draw.end(), draw.rows), (None, [(value,)]))
+    run(b, "begin", "select nextval('s')")
+    alter = blocked(a, "alter sequence s restart", b)
+    run(b, "commit")
+    equal(alter.end(), None)
+
+
+@slow_claim
+def every_kind_of_wait_can_close_a_cycle():
+    for begin, holds, waits in (
+            ("begin", "alter sequence s restart", "select nextval('s')"),
+            ("begin", "alter sequence s increment 2", "select nextval('s')"),
+            ("begin", "alter sequence s restart", "select setval('s', 3)"),
+            ("begin", "alter sequence s restart", "alter sequence s cycle"),
+            ("begin", "insert into t values (3, 3)", "insert into t values (4, 3)"),
+            ("begin", "delete from t", "insert into kid values (1)"),
+            ("begin", "insert into kid values (1)", "delete from t"),
+            ("begin", "lock kid", "insert into kid values (null); commit"),
+            ("begin", "lock t", "table t"),
+            ("begin", "delete from t", "truncate t cascade"),
+            ("begin", "create table x ()", "create table x ()"),
+            ("begin", "comment on table t is 'x'", "alter table t add m int"),
+            ("begin atomic", "alter table t add m int", "insert into t values (5)"),
+            ("begin atomic", "update t set n = -n", "delete from t; commit")):
+        a = fresh("create sequence s", "create unique index on t (n)",
+                  "create table kid (up int references t)", "begin", holds)
+        b = user(begin, "select pg_advisory_xact_lock(1)")
+        second = blocked(b, waits, a)
+        first = Later(a, "select pg_advisory_xact_lock(1)")
+        if second.end():
+            run(b, "rollback")
+        one_victim(first, second)
+        close_all()
+
+
+@slow_claim
+def a_cycle_is_found_among_many_idle_holders():
+    a = fresh("begin", "select from t where id = 1 for share")
+    idle = [user("begin", "select from t where id = 1 for share") for _ in range(40)]
+    b = user("begin", "select pg_advisory_xact_lock(1)")
+    second = blocked(b, "delete from t where id = 1", a, *idle)
+    one_victim(Later(a, "select pg_advisory_xact_lock(1)"), second)
+
+
+@slow_claim
+def a_request_goes_ahead_in_its_queue_to_resolve_a_cycle():
+    a = user("select pg_advisory_lock_shared(1)")
+    b, c = user("select pg_advisory_lock(2)"), user()
+    exclusive = blocked(c, "select pg_advisory_lock(1)", a)
+    other = blocked(a, "select pg_advisory_lock(2)", b)
+    run(b, "select pg_advisory_lock_shared(1)", "select pg_advisory_unlock_all()")
+    equal(other.end(), None)
+    run(a, "select pg_advisory_unlock_all()")
+    equal(exclusive.end(), None)
+
+
+@claim
+def a_statement_that_runs_again_counts_its_advisory_locks_once():
+    a = fresh("create function f() returns int language plpgsql as "
+              "'begin perform pg_advisory_lock(7); return 1; end'")
+    ddl, update = "alter table t alter n set default 0", "update t set n = 0"
+    for holds, sql, left in (
+            (ddl, "insert into t values (3, pg_try_advisory_lock(7)::int)", 3),
+            (ddl, "insert into t values (4, pg_advisory_unlock(7)::int)", 1),
+            (ddl, "insert into t values (5, f())", 3),
+            (update, "update t set n=1 where id = 1 returning pg_advisory_lock(7)", 3),
+            (update, "with x as (select f()) update t set n = f from x", 3)):
+        b = user("select pg_advisory_lock(7), pg_advisory_lock(7)")
+        run(a, "begin", holds)
+        statement = blocked(b, sql, a)
+        run(a, "commit")
+        equal(statement.end(), None)
+        equal((sql, sum(one(b, "select pg_advisory_unlock(7)") for _ in range(5))),
+              (sql, left))
+
+
+main(after=close_all)

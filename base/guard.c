@@ -165,6 +165,12 @@ guard_allocation_failed(size_t bytes)
 }
 
 struct arena *
+guard_error_arena(void)
+{
+	return guard_state.top->guard->arena;
+}
+
+struct arena *
 guard_charge(size_t bytes)
 {
 	struct guard_frame *f = guard_state.top;

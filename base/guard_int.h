@@ -14,6 +14,8 @@ void guard_allocation_failed(size_t bytes);
 /* Notes a request for memory. If limits apply to it, returns the arena for the
  * error, which the caller passes to guard_abandon. Otherwise returns NULL. */
 struct arena *guard_charge(size_t bytes);
+/* The same arena in any case. There must be a region. */
+struct arena *guard_error_arena(void);
 _Noreturn void guard_abandon(struct guard_frame *suspended, struct err *e);
 
 /* Starts the thread that advances guard_ticks. The simulator has none, because

@@ -6,10 +6,12 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/crash.h"
 #include "base/guard_int.h"
 #include "base/log.h"
 #include "base/memory.h"
 #include "base/metrics.h"
+#include "base/sandbox.h"
 #include "base/supervisor.h"
 #include "base/tls.h"
 #include "base/world_real.h"
@@ -151,6 +153,7 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	(void)signal(SIGHUP, SIG_IGN);
 	memory_watch();
 	guard_catch_assertions();
+	crash_catch();
 	guard_ticker_start();
 	TRY(tls_process_setup(a, c, has_item(p, "tls.clients")));
 	reload.starting = true;
@@ -185,9 +188,11 @@ program_main(struct program *p, int argc, char **argv)
 {
 	struct arena *a = arena_new(NULL, "main");
 	struct conf *c;
-	struct err *e = conf_load(a, p->name, p->items, argc, argv, &c);
+	struct err *e;
 	int status = 0;
 
+	sandbox_main(argc, argv);
+	e = conf_load(a, p->name, p->items, argc, argv, &c);
 	if (!e)
 		e = set_log_level(a, c);
 	if (e) {

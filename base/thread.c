@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/crash.h"
 #include "base/world_real.h"
 
 struct thread {
@@ -19,7 +20,7 @@ thread_main(void *arg)
 	struct thread *t = arg;
 
 	pthread_setname_np(pthread_self(), t->name);
-	t->fn(t->arg);
+	crash_run_thread(t->fn, t->arg);
 	return NULL;
 }
 

@@ -14,6 +14,7 @@
 #include "expr/array/item.h"
 #include "expr/expr_int.h"
 #include "expr/guarded.h"
+#include "expr/pushdown/trial.h"
 #include "expr/scalar/oid.h"
 
 #define STACK_LOCAL 1024 /* about ten frames */
@@ -663,6 +664,8 @@ ex_eval(const struct ex_ctx *ctx, const struct expr *e, struct val *out)
 	*out = val_null(e->type);
 	if (is_leaf(e))
 		return operand(ctx, e, 0, out);
+	if (ex_trials)
+		TRY(ex_trial_run(ctx, e));
 	return ex_guarded(
 	    ctx->arena, ctx->env, evaluate, &(struct evaluation){ctx, e, out});
 }

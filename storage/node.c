@@ -6,6 +6,7 @@
 #include <inttypes.h>
 
 #include "base/log.h"
+#include "base/sandbox.h"
 #include "cluster/identity.h"
 #include "cluster/redundancy.h"
 #include "cluster/token.h"
@@ -449,6 +450,7 @@ st_node_start(struct world *w, struct arena *a, const struct st_conf *conf,
 	if (ev)
 		n->events = *ev;
 	init_node(n);
+	sandbox_limit(conf->request_memory);
 	TRY_TO(failed, e, check_conf(a, conf));
 	TRY_TO(failed, e, engine_open(w, a, &ec, &n->engine));
 	e = listen_all(n, a);

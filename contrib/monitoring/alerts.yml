@@ -89,6 +89,24 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} found a replica that differed from the others."
 
+      - alert: SkaidbIndexFault
+        expr: increase(skaidb_node_index_faults_total[1h]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "An index failed on node {{ $labels.instance }}, because its expression crashed or exceeded a limit."
+
+      - alert: SkaidbRequestCrashed
+        expr: increase(skaidb_node_request_crashes_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "An expression of a statement crashed on node {{ $labels.instance }}."
+
+      - alert: SkaidbCrashCaught
+        expr: increase(skaidb_crashes_caught_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A built-in function crashed inside process {{ $labels.instance }}, which continues."
+
       - alert: SkaidbTransitionStuck
         expr: |-
           max by (job) (skaidb_cluster_groups_moving > 0 and changes(skaidb_cluster_groups_moving[15m]) == 0)

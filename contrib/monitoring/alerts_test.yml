@@ -177,6 +177,42 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'skaidb_crashes_caught_total{job="skaidb-storage",instance="bad"}', values: '0x10 1x29'}
+      - {series: 'skaidb_crashes_caught_total{job="skaidb-storage",instance="good"}', values: '0x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbCrashCaught
+        exp_alerts:
+          - exp_labels: {severity: warning, job: skaidb-storage, instance: bad}
+            exp_annotations:
+              summary: "A built-in function crashed inside process bad, which continues."
+
+  - interval: 1m
+    input_series:
+      - {series: 'skaidb_node_request_crashes_total{job="skaidb-storage",instance="bad"}', values: '0x10 1x29'}
+      - {series: 'skaidb_node_request_crashes_total{job="skaidb-storage",instance="good"}', values: '0x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbRequestCrashed
+        exp_alerts:
+          - exp_labels: {severity: warning, job: skaidb-storage, instance: bad}
+            exp_annotations:
+              summary: "An expression of a statement crashed on node bad."
+
+  - interval: 1m
+    input_series:
+      - {series: 'skaidb_node_index_faults_total{job="skaidb-storage",instance="bad"}', values: '0x10 1x29'}
+      - {series: 'skaidb_node_index_faults_total{job="skaidb-storage",instance="good"}', values: '0x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbIndexFault
+        exp_alerts:
+          - exp_labels: {severity: critical, job: skaidb-storage, instance: bad}
+            exp_annotations:
+              summary: "An index failed on node bad, because its expression crashed or exceeded a limit."
+
+  - interval: 1m
+    input_series:
       - {series: 'skaidb_cluster_groups_moving{job="skaidb-gateway",instance="bad"}', values: '5x40'}
       - {series: 'skaidb_node_resync_bytes_total{job="skaidb-gateway",instance="bad"}', values: '9x40'}
     alert_rule_test:

@@ -1,7 +1,9 @@
 /* skaidb_fault(what text, n bigint) is immutable and returns n. If n is
  * positive, it first causes a fault:
  *
- *   segv, abort, kill   ends the process with SIGSEGV, SIGABRT or SIGKILL
+ *   segv, overrun       reads, or writes, a page that is not accessible
+ *   recurse             overflows the stack
+ *   abort, kill         raises SIGABRT or SIGKILL
  *   assert              fails an ASSERT
  *   allocate            allocates without bound
  *   spin                computes for n ms, and calls guard_poll meanwhile
@@ -20,6 +22,7 @@
 
 #include "base/clock.h"
 #include "base/guard.h"
+#include "base/sandbox.h"
 #include "expr/func_define.h"
 
 #define PIECE_BYTES (1u << 20)
@@ -32,7 +35,8 @@ is_at_node(void)
 	char thread[16] = "";
 
 	pthread_getname_np(pthread_self(), thread, sizeof thread);
-	return !strcmp(program_invocation_short_name, "skaidb-storage") ||
+	return sandbox_is_inside() ||
+	       !strcmp(program_invocation_short_name, "skaidb-storage") ||
 	       !strcmp(thread, "node") || !strcmp(thread, "skaidb-engine");
 }
 
@@ -46,12 +50,29 @@ compute_for(int64_t ms, bool polls)
 			guard_poll();
 }
 
+static volatile char *
+forbidden_page(void)
+{
+	return mmap(NULL, 1, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+}
+
+static int64_t
+recurse(int64_t depth)
+{
+	volatile int64_t kept = depth ? recurse(depth - 1) : 0;
+
+	return kept;
+}
+
 static struct err *
 cause(struct arena *a, struct str what, int64_t n)
 {
 	if (str_eq(what, STR("segv")))
-		*(volatile char *)mmap(
-		    NULL, 1, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0) = 1;
+		(void)*forbidden_page();
+	else if (str_eq(what, STR("overrun")))
+		*forbidden_page() = 1;
+	else if (str_eq(what, STR("recurse")))
+		(void)recurse(INT64_MAX);
 	else if (str_eq(what, STR("abort")))
 		abort();
 	else if (str_eq(what, STR("kill")))

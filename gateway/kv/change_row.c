@@ -1,5 +1,6 @@
 #include "gateway/kv/change_row.h"
 
+#include "base/crash.h"
 #include "expr/pushdown/change.h"
 #include "expr/table.h"
 #include "gateway/kv/propose.h"
@@ -99,5 +100,7 @@ gw_change_row(struct gw_stmt *s, struct arena *a, struct sql_row_change *c)
 	    .writes = &write,
 	    .n_writes = 1};
 	gw_propose_run(s, a, &p, 1);
+	if (p.outcome == GW_END_FALSE && p.answer->failed == EX_CHANGE_CRASHED)
+		return crash_error(a, 0);
 	return take_outcome(s, &p, c);
 }

@@ -51,6 +51,7 @@ struct feed {
 	bool missed; /* no node served it so far, and one was asked */
 	uint64_t retry_us;
 	uint64_t count;
+	uint64_t tried; /* rows that were read for it as a suspect */
 };
 
 /* A row of a small result, which stays in its page. */
@@ -65,6 +66,7 @@ struct sql_scan {
 	const struct sql_scan_req *what;
 	struct str filter; /* encoded; empty once nodes could not take it */
 	bool local_filter;
+	bool suspect;       /* it may have crashed a node */
 	struct str program; /* encoded; empty once nodes could not run it */
 	uint32_t
 	    n_candidates; /* of what->candidates that are sent: all or none */

@@ -24,6 +24,9 @@
 #define TURN_ROWS 256u
 /* Each next page of a scan that will probably stop early is so much larger. */
 #define FEW_PAGE_GROWTH 8u
+/* A feed stays suspect for as many rows as a lost page is likely to cover. */
+#define SUSPECT_ROWS       450000u
+#define SUSPECT_RESTART_US 1000000u
 
 /* ---- keys ---- */
 
@@ -237,6 +240,45 @@ feed_as_of(struct feed *st)
 	st->msg.strict = as_of.strict;
 }
 
+/* A node that was lost during a call may have died of it. Nodes give the next
+ * pages trial runs (doc/internals/crash-containment.md). */
+static void
+feed_suspect(struct feed *st)
+{
+	struct sql_scan *sc = st->scan;
+	struct gw_stmt *stmt = sc->src->stmt;
+	const struct cl_cluster *cluster;
+
+	if (st->call.result != GW_UNKNOWN || mutate("scan_retry_trusted") ||
+	    (!sc->filter.len && !sc->program.len))
+		return;
+	cluster = cl_catalog_cluster(gw_catalog_now(stmt->worker->catalog));
+	sc->suspect = cluster && cluster->level >= CL_LEVEL_SAFETY;
+	st->tried = 0;
+}
+
+/* A refusal may restart the statement, with a new scan. */
+static void
+scan_pass_on_suspicion(const struct sql_scan *sc)
+{
+	struct gw_stmt *stmt = sc->src->stmt;
+
+	if (!sc->suspect || !stmt->ops)
+		return;
+	stmt->ops->suspect_table = sc->what->table->id;
+	stmt->ops->suspect_until_us =
+	    world_mono_us(stmt->worker->world) + SUSPECT_RESTART_US;
+}
+
+static bool
+scan_inherits_suspicion(const struct sql_scan *sc)
+{
+	const struct gw_stmt *stmt = sc->src->stmt;
+
+	return stmt->ops && stmt->ops->suspect_table == sc->what->table->id &&
+	       world_mono_us(stmt->worker->world) < stmt->ops->suspect_until_us;
+}
+
 static void
 feed_ask(struct feed *st)
 {
@@ -265,6 +307,7 @@ feed_ask(struct feed *st)
 		return;
 	}
 	++*sc->src->base.round_trips;
+	st->msg.suspect = sc->suspect && st->tried < SUSPECT_ROWS;
 	feed_as_of(st);
 	feed_begin(st, peer);
 }
@@ -580,6 +623,7 @@ feed_take(struct feed *st, const struct cl_page *in)
 	st->call_arena = NULL;
 	st->failed = st->missed = false;
 	st->count += in->count;
+	st->tried += st->msg.suspect ? in->scanned : 0;
 	st->done = in->done;
 	st->resumed = true;
 	buf_set(&st->resume, in->resume);
@@ -637,6 +681,8 @@ feed_refused(struct feed *st, enum cl_refusal reason)
 {
 	struct sql_scan *sc = st->scan;
 
+	if (!gw_source_elsewhere(reason))
+		scan_pass_on_suspicion(sc);
 	if (reason == CL_REFUSE_DROPPED)
 		return gw_source_dropped(sc->src, sc->arena, sc->what->table);
 	if (reason == CL_REFUSE_UNCERTAIN || reason == CL_REFUSE_TOO_OLD)
@@ -672,6 +718,7 @@ feed_poll(struct feed *st)
 		st->call.why = "sent a reply of an unexpected type";
 	}
 	if (st->call.result != GW_OK) {
+		feed_suspect(st);
 		feed_missed(st, st->call.why);
 		return NULL;
 	}
@@ -894,6 +941,7 @@ scan_new(struct gw_source *src, struct arena *a,
 	cond_init(&sc->wake, src->stmt->worker->world);
 	gw_stmt_progress(src->stmt);
 	scan_prepare(sc);
+	sc->suspect = scan_inherits_suspicion(sc);
 	TRY(gw_source_there(src, a, what->table));
 	if (!p)
 		return gw_stmt_unreached(src->stmt, a,

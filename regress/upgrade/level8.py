@@ -4,6 +4,7 @@ earlier. The full run also uses its programs."""
 import contextlib
 import os
 import tempfile
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from unittest import mock
 
@@ -140,6 +141,34 @@ def the_release_of_level_8_takes_over_again_until_the_level_is_raised():
         answers_as_recorded(cluster, VERIFY)
 
 
+def a_cluster_that_an_index_build_keeps_crashing_starts_after_the_upgrade():
+    with mock.patch.dict(os.environ, SKAIDB_BIN=PROGRAMS):
+        cluster = Cluster(3, 1, groups=1)
+    with cluster:
+        def lacks_quorum():
+            return sum(node.alive() for node in cluster.nodes) < 2
+
+        cluster.wait_voters(3)
+        cluster.query("create table t (x numeric); insert into t values (9), (1e-2100)")
+        cluster.query("create table other as select 1 as n")
+        with ThreadPoolExecutor() as pool:
+            pool.submit(cluster.refusal, "create index on t (sqrt(x))")
+            wait_for(lacks_quorum, 60, "the build crashes the nodes")
+            cluster.gateways[0].kill()
+        for node in cluster.nodes:
+            if not node.alive():
+                node.start()
+        wait_for(lacks_quorum, 60, "the build crashes them again")
+        cluster.stop()
+        cluster.start()
+        wait_for(lambda: cluster.query("select indisvalid from pg_index where "
+                                       "indrelid = 't'::regclass") == [(True,)],
+                 60, "the build ends")
+        equal(cluster.query("select n from other, t where sqrt(x) = 3"), [(1,)])
+        cluster.query("drop table t")
+        cluster.revive()
+
+
 def record():
     for nodes, archive in RECORDED.items():
         with recording() as directory:
@@ -157,5 +186,6 @@ def choose_claims():
         claim(a_recorded_embedded_server_of_level_8_is_upgraded)
     if FULL and PROGRAMS:
         claim(an_archive_of_level_8_is_continued_after_the_upgrade)
+        claim(a_cluster_that_an_index_build_keeps_crashing_starts_after_the_upgrade)
         claim(a_rolling_upgrade_from_level_8_loses_nothing)
         claim(the_release_of_level_8_takes_over_again_until_the_level_is_raised)

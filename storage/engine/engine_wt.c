@@ -43,6 +43,7 @@ struct engine_wt {
 	uint32_t magic;
 	struct arena *arena;
 	struct st_wt store;
+	struct st_wt_slow *slow; /* NULL without workers */
 
 	pthread_mutex_t lock;
 	bool stop;          /* under lock, as all down to `waking` */
@@ -147,6 +148,16 @@ hand_back(struct engine_wt *e, struct list *jobs, struct list *flushes)
 		world_real_call(e->base.world, completed_ev, e);
 }
 
+static void
+hand_back_one(void *engine, struct engine_job *job)
+{
+	struct list one;
+
+	list_init(&one);
+	list_push(&one, &job->link);
+	hand_back(engine, &one, NULL);
+}
+
 /* ---- the threads ---- */
 
 /* Waits for work: all of the worker's own, else one job without order. */
@@ -183,6 +194,13 @@ worker_main(void *arg)
 			struct engine_job *job =
 			    LIST_ENTRY(l, struct engine_job, link);
 
+			if (st_wt_slow_wants(w->engine->slow, job)) {
+				/* Jobs also complete in their lane's order. */
+				if (!list_empty(&done))
+					hand_back(w->engine, &done, NULL);
+				st_wt_slow_submit(w->engine->slow, job);
+				continue;
+			}
 			st_wt_run(&w->kv, job);
 			list_push(&done, &job->link);
 			if (++n % DONE_BATCH == 0)
@@ -371,7 +389,7 @@ runs_inline(const struct engine_wt *e, const struct engine_job *job)
 		return e->store.conf.inline_writes && e->away == 0 &&
 		       e->n_inline < INLINE_MAX;
 	return job->lane == ENGINE_LANE_ANY && job->kind == ENGINE_READ &&
-	       e->store.conf.inline_reads;
+	       !job->slow && e->store.conf.inline_reads;
 }
 
 static void
@@ -458,6 +476,7 @@ start_threads(struct engine_wt *e)
 		return;
 	e->workers = NEW_N(e->arena, struct worker, (size_t)n);
 	e->n_workers = n;
+	e->slow = st_wt_slow_open(&e->store, e->arena, hand_back_one, e);
 	for (int i = 0; i < n; i++) {
 		struct worker *w = &e->workers[i];
 
@@ -485,6 +504,8 @@ stop_threads(struct engine_wt *e)
 		world_real_join(e->workers[i].thread);
 	if (e->n_workers)
 		world_real_join(e->flusher);
+	if (e->slow)
+		st_wt_slow_close(e->slow);
 }
 
 static void

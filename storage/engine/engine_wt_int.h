@@ -2,6 +2,7 @@
  *
  *   engine_wt.c        the threads, and the way of jobs to them and back
  *   engine_wt_job.c    a job as a transaction, and the flush
+ *   engine_wt_slow.c   the threads for slow jobs
  *   engine_wt_bulk.c   the bulk load of a restore
  *   engine_wt_files.c  opening, repairing and compacting the files */
 #ifndef STORAGE_ENGINE_ENGINE_WT_INT_H
@@ -17,7 +18,8 @@
 #include "storage/engine/prefill.h"
 #include "storage/engine/space.h"
 
-#define ST_WT_THREADS_MAX 16
+#define ST_WT_THREADS_MAX  16
+#define ST_WT_SLOW_THREADS 16
 
 extern const char *const st_wt_uris[KV_FILES];
 
@@ -76,6 +78,16 @@ _Noreturn void st_wt_die(const struct st_wt *e, const char *what, int r);
 struct st_wt_bulk *st_wt_bulk_open(
     struct st_wt *e, struct arena *a, struct engine_bulk *out);
 void st_wt_bulk_close(struct st_wt_bulk *b);
+
+/* ---- engine_wt_slow.c ---- */
+
+/* done(arg, job) is called on the thread that has run the job. */
+struct st_wt_slow *st_wt_slow_open(struct st_wt *e, struct arena *a,
+    void (*done)(void *arg, struct engine_job *job), void *arg);
+/* Whether the worker of the job's lane has to submit it there. */
+bool st_wt_slow_wants(struct st_wt_slow *p, const struct engine_job *job);
+void st_wt_slow_submit(struct st_wt_slow *p, struct engine_job *job);
+void st_wt_slow_close(struct st_wt_slow *p);
 
 /* ---- engine_wt_job.c ---- */
 

@@ -156,6 +156,9 @@ st_claims_read(struct st_claims *c)
 {
 	ASSERT(c->rows_max && c->rows_max <= ST_CLAIMS_MAX);
 	c->list = NEW_N(c->arena, struct st_claim, c->rows_max);
+	if (st_index_is_computed(c->def))
+		return engine_run_slow(c->node->engine, ENGINE_LANE_POOL,
+			   ENGINE_READ, read_job, c) == ENGINE_OK;
 	return engine_run(c->node->engine, ENGINE_LANE_ANY, ENGINE_READ,
 		   read_job, c) == ENGINE_OK;
 }

@@ -63,8 +63,11 @@ progress_of(
 	enum st_index_state values = ST_INDEX_WHOLE;
 	struct str why = STR_NONE;
 
+	/* The unique backfill evaluates rows outside the sandbox, so it waits
+	 * until the local one has evaluated them inside. */
 	if (s->def->entries && !s->def->entries_supplied &&
-	    s->def->state == CL_INDEX_BUILDING)
+	    s->def->state == CL_INDEX_BUILDING &&
+	    (local == ST_INDEX_WHOLE || !st_index_is_computed(s->def)))
 		values = st_unique_ask(s->node, s->def, g->gid, &why);
 	if (values == ST_INDEX_FAILED)
 		s->out->failure = arena_str(s->arena, why);

@@ -15,6 +15,10 @@
 #define TURN_SLICES 16u /* of one index, before the next one has its turn */
 #define OPEN_US     1000000u
 #define FULL_US     100000u
+#define TURN_US     1000000u
+/* The slices of a computed index start small, and grow while they are short. */
+#define FIRST_ROWS    8u
+#define LONG_SLICE_US 200000u
 
 enum slot_state {
 	SLOT_UNSEEN,
@@ -32,6 +36,7 @@ struct st_seen {
 	/* Later writes were applied with the index, earlier ones perhaps not.
 	 */
 	cl_stamp since;
+	uint32_t slice_rows; /* of a computed index */
 };
 
 void
@@ -142,6 +147,7 @@ seen_of(struct st_node *n, uint32_t index, uint32_t n_slots)
 	s->slots = NEW_N(a, uint8_t, n_slots + 1);
 	s->n_slots = n_slots;
 	s->since = n->newest_write;
+	s->slice_rows = FIRST_ROWS;
 	map_put(n->fill.seen, MAP_KEY(&index), s);
 	load_seen(n, index, s);
 	return s;
@@ -176,7 +182,8 @@ struct slice {
 	cl_stamp since;           /* of struct st_seen */
 	size_t bytes_max;         /* of rows: as many as a page of a resync */
 	struct st_index_record r; /* as it is afterwards */
-	uint32_t rows;
+	struct map *known;        /* of struct st_index */
+	uint32_t rows, rows_max;
 	size_t bytes;
 };
 
@@ -246,7 +253,7 @@ fill_some(
 		buf_u8(&from, 0); /* behind it */
 	more = kv_seek(c, buf_view(&from), &k, &v);
 	while (more && cl_key_is_under(k, buf_view(&prefix)) &&
-	       !cl_key_is_chunk(k) && s->rows < SLICE_ROWS &&
+	       !cl_key_is_chunk(k) && s->rows < s->rows_max &&
 	       s->bytes < s->bytes_max && skipped < ST_SLICE_SKIPS) {
 		if (!cl_span_has(span, cl_key_slot_of(k))) {
 			skipped++;
@@ -287,12 +294,38 @@ slice_job(struct kv *kv, void *arg)
 	for (uint32_t i = 0; i < x.n; i++) {
 		if (x.list[i].def->id != s->index)
 			continue;
+		x.list[i].known = s->known;
 		if (s->r.state == ST_INDEX_CLEAR)
 			clear_some(kv, s);
 		else
 			fill_some(kv, s, &x, &x.list[i]);
 		st_indexes_flush(&x, kv);
+		if (x.list[i].failure.len)
+			s->r = (struct st_index_record){
+			    ST_INDEX_FAILED, .text = x.list[i].failure};
 		st_index_write(kv, s->arena, s->index, s->gid.slot, &s->r);
+	}
+}
+
+/* Evaluates the slice's expressions outside the group's lane, where they delay
+ * no write. slice_job uses the results for the rows that are still the same. */
+static void
+look_ahead_job(struct kv *kv, void *arg)
+{
+	struct slice s = *(const struct slice *)arg;
+	struct st_indexes x;
+
+	st_index_read(kv, s.arena, s.index, s.gid.slot, &s.r);
+	if (s.r.state >= ST_INDEX_WHOLE || s.r.state == ST_INDEX_CLEAR)
+		return;
+	st_indexes_open(&x, s.arena, s.catalog, s.table, s.gid.slot);
+	for (uint32_t i = 0; i < x.n; i++) {
+		if (x.list[i].def->id != s.index)
+			continue;
+		x.list[i].known = s.known;
+		x.list[i].looks_ahead = true;
+		fill_some(kv, &s, &x, &x.list[i]);
+		st_indexes_flush(&x, kv);
 	}
 }
 
@@ -327,9 +360,33 @@ note_end(struct st_group *g, const struct slice *s)
 	cond_broadcast(&n->fill.done);
 }
 
+static enum engine_result
+run_computed(
+    struct st_group *g, uint64_t lane, struct slice *s, struct st_seen *seen)
+{
+	struct st_node *n = g->node;
+	uint64_t begun_us = world_mono_us(n->world);
+
+	/* The sandbox has the limit. This arena holds a large row twice. */
+	arena_limit(s->arena, 0);
+	s->known = map_new(s->arena);
+	s->rows_max = seen->slice_rows;
+	engine_run_slow(
+	    n->engine, ENGINE_LANE_POOL, ENGINE_READ, look_ahead_job, s);
+	if (world_mono_us(n->world) - begun_us > LONG_SLICE_US)
+		seen->slice_rows = s->rows_max / 4 + 1;
+	else if ((seen->slice_rows *= 2) > SLICE_ROWS)
+		seen->slice_rows = SLICE_ROWS;
+	if (!st_gid_eq(g->gid, s->gid) || !st_catalog_is_member(n, s->gid) ||
+	    !may_fill(g, s->index))
+		return ENGINE_ABORT;
+	s->catalog = st_catalog_pin(n, s->arena);
+	return engine_run_slow(n->engine, lane, ENGINE_WRITE, slice_job, s);
+}
+
 /* True when there is nothing left to do in it. */
 static bool
-one_slice(struct st_group *g, const struct cl_index *def, cl_stamp since)
+one_slice(struct st_group *g, const struct cl_index *def, struct st_seen *seen)
 {
 	struct st_node *n = g->node;
 	struct st_scratch *scratch = st_scratch_new(n, "fill");
@@ -338,14 +395,16 @@ one_slice(struct st_group *g, const struct cl_index *def, cl_stamp since)
 	    .gid = g->gid,
 	    .table = def->table,
 	    .index = def->id,
-	    .since = since,
+	    .since = seen->since,
+	    .rows_max = SLICE_ROWS,
 	    .bytes_max = n->conf.resync_page};
 	uint64_t lane = mutate("index_fill_out_of_lane")
 			    ? ST_LANE_META
 			    : st_group_lane(g->gid);
 	enum engine_result r =
-	    engine_room(n->engine) == ENGINE_ROOM_TIGHT
-		? ENGINE_FULL
+	    engine_room(n->engine) == ENGINE_ROOM_TIGHT ? ENGINE_FULL
+	    : st_index_is_computed(def)
+		? run_computed(g, lane, &s, seen)
 		: engine_run(n->engine, lane, ENGINE_WRITE, slice_job, &s);
 	bool ended = r == ENGINE_OK && s.r.state >= ST_INDEX_WHOLE;
 
@@ -466,6 +525,7 @@ static void
 fill_slots(struct st_node *n, const struct cl_placement *p,
     const struct cl_index *def, struct st_seen *s)
 {
+	uint64_t until_us = world_mono_us(n->world) + TURN_US;
 	uint32_t slices = 0;
 
 	for (uint32_t i = 0; i < p->n_slots; i++)
@@ -474,11 +534,13 @@ fill_slots(struct st_node *n, const struct cl_placement *p,
 
 			if (!g)
 				break;
-			if (slices++ == TURN_SLICES) {
+			if (slices++ == TURN_SLICES ||
+			    (slices > 1 &&
+				world_mono_us(n->world) > until_us)) {
 				n->fill.wanted = true;
 				return;
 			}
-			if (one_slice(g, def, s->since))
+			if (one_slice(g, def, s))
 				s->slots[i] = SLOT_DONE;
 		}
 }
@@ -581,6 +643,7 @@ struct again {
 	struct arena *arena;
 	uint32_t index;
 	uint16_t slot;
+	cl_stamp since;      /* as of struct st_seen */
 	uint16_t splits_off; /* the group that may be splitting off it; or 0 */
 };
 
@@ -589,7 +652,12 @@ again_job(struct kv *kv, void *arg)
 {
 	struct again *x = arg;
 	const struct st_index_record r = {.state = ST_INDEX_CLEAR};
+	struct st_index_record was;
 
+	/* A failed index has kept no history of its entries. */
+	st_index_read(kv, x->arena, x->index, x->slot, &was);
+	if (was.state == ST_INDEX_FAILED)
+		st_history_lacks(kv, x->index, x->since);
 	st_index_write(kv, x->arena, x->index, x->slot, &r);
 	if (x->splits_off)
 		st_index_write(kv, x->arena, x->index, x->splits_off, &r);
@@ -612,7 +680,8 @@ st_fill_again(struct st_group *g, uint32_t index)
 {
 	struct st_node *n = g->node;
 	struct st_scratch *scratch = st_scratch_new(n, "fill again");
-	struct again x = {scratch->arena, index, g->gid.slot, 0};
+	struct again x = {
+	    scratch->arena, index, g->gid.slot, n->newest_write, 0};
 	const struct cl_placement *p =
 	    cl_catalog_placement(n->catalog.snap, g->gid.placement);
 

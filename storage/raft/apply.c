@@ -514,26 +514,49 @@ prepare(
 	j->record = buf_view(&record);
 }
 
-/* Even a deletion analyzes its row then, which may be a long document. */
 static bool
-writes_terms(const struct job *j)
+has_computed_index(const struct cl_catalog *c, uint32_t table)
 {
 	const struct cl_index *x;
+	size_t at = 0;
+
+	while ((x = cl_index_each(c, table, &at)))
+		if (st_index_is_computed(x))
+			return true;
+	return false;
+}
+
+static bool
+any_has_computed_index(const struct job *j)
+{
+	uint32_t table;
+	size_t at = 0;
+
+	while (st_slice_each(j->catalog, j->gid, &at, &table))
+		if (has_computed_index(j->catalog, table))
+			return true;
+	return false;
+}
+
+/* The rows of a large part are not in memory, so they may be of any table. */
+static bool
+may_compute(const struct job *j)
+{
 	uint32_t checked = 0;
 
-	for (const struct step *s = j->steps; s != j->steps + j->n_steps; s++)
-		for (uint32_t i = 0; !s->record.len && i < s->e->n_writes;
-		     i++) {
+	for (const struct step *s = j->steps; s != j->steps + j->n_steps; s++) {
+		if (s->record.len)
+			return any_has_computed_index(j);
+		for (uint32_t i = 0; i < s->e->n_writes; i++) {
 			struct cur key = cur_of(s->e->writes[i].key);
 			uint32_t table = cur_be32(&key);
-			size_t at = 0;
 
-			while (table != checked &&
-			       (x = cl_index_each(j->catalog, table, &at)))
-				if (x->inverted)
-					return true;
+			if (table != checked &&
+			    has_computed_index(j->catalog, table))
+				return true;
 			checked = table;
 		}
+	}
 	return false;
 }
 
@@ -542,8 +565,11 @@ submit(struct st_node *n, struct job *j)
 {
 	uint64_t lane = st_group_lane(j->gid);
 
+	if (may_compute(j))
+		return engine_run_slow(
+		    n->engine, lane, ENGINE_WRITE, apply_job, j);
 	if (!j->fence && j->n_changes <= LIGHT_WRITES &&
-	    j->bytes <= LIGHT_BYTES && !writes_terms(j))
+	    j->bytes <= LIGHT_BYTES)
 		return engine_run_light(n->engine, lane, apply_job, j);
 	return engine_run(n->engine, lane, ENGINE_WRITE, apply_job, j);
 }
@@ -553,6 +579,8 @@ run(struct st_group *g, struct job *j, bool rows, bool record)
 {
 	struct st_node *n = g->node;
 
+	/* A committed entry is applied whatever memory it takes. */
+	arena_limit(j->arena, 0);
 	j->gaps = n->gaps;
 	j->postings_max =
 	    POSTINGS_LEAST + n->conf.cache_bytes / CACHE_A_POSTING;

@@ -14,6 +14,7 @@
 #include "storage/read/scan_postings.h"
 #include "storage/read/series_compact.h"
 #include "storage/read/snapshot.h"
+#include "storage/runtime/suspects.h"
 
 /* How long a request waits for an index that is being filled in here. */
 #define INDEX_US 1000000u
@@ -204,6 +205,7 @@ scan_page(struct st_scan *s, struct st_serving *on, struct cl_page *out)
 	if (s->m->snapshot == CL_SNAPSHOT_NEW)
 		out->snapshot = s->as_of.stamp;
 	run_page(s, on->deadline_us, &finished);
+	st_suspects_note(s->node, s->err, s->m->table, s->calls);
 	if (!st_serving_end(on))
 		out->reason = (uint8_t)on->why;
 	else

@@ -84,9 +84,12 @@ struct st_scan {
 	struct str program_bytes;
 	const struct st_scan_join *join;
 	const struct ex_reader *reader; /* NULL: rows are not decoded */
-	bool check_types;  /* values may have other types than are expected */
-	bool entries_only; /* it counts index entries, and reads no row */
-	bool whole_rows;   /* every column is wanted */
+	uint64_t calls;      /* of filter and program: ex_untrusted_calls */
+	bool on_trial;       /* they have trial runs (expr/pushdown/trial.h) */
+	bool computed_index; /* `index` is one (rows/derive.h) */
+	bool check_types;    /* values may have other types than are expected */
+	bool entries_only;   /* it counts index entries, and reads no row */
+	bool whole_rows;     /* every column is wanted */
 	const struct ex_env *env;
 	uint64_t slice_us;    /* when the current slice began */
 	uint32_t late_checks; /* of the time, in the current slice */
@@ -259,6 +262,7 @@ struct st_scan_slice {
 	uint64_t until_us;
 	uint64_t rows_max;
 	unsigned attempts;
+	bool slow; /* as a job */
 };
 /* Index entries that one engine transaction may pass. */
 #define ST_SCAN_STEPS_MAX (1u << 18)

@@ -1,6 +1,8 @@
 /* Checks what a scan request asks for, and prepares it for many rows. */
+#include "expr/pushdown/trial.h"
 #include "expr/series/layout.h"
 #include "storage/read/scan_series.h"
+#include "storage/runtime/suspects.h"
 
 #define PAGE_BYTES_DEFAULT (256u << 10)
 #define PAGE_BYTES_MIN     1024u
@@ -110,10 +112,14 @@ read_program(struct st_scan *s, const struct cl_catalog *c, uint32_t width)
 	    (s->table->open && !ex_is_series(s->table)))
 		return st_scan_malformed(
 		    s->arena, "a program does not fit the scan");
-	for (uint32_t i = 0; i < n; i++)
+	for (uint32_t i = 0; i < n; i++) {
 		TRY(note_columns(s, all[i], width));
-	for (uint32_t i = 0; i < j->n_prefix; i++)
+		s->calls |= ex_untrusted_calls(all[i]);
+	}
+	for (uint32_t i = 0; i < j->n_prefix; i++) {
 		TRY(note_columns(s, j->prefix[i], s->wanted.n));
+		s->calls |= ex_untrusted_calls(j->prefix[i]);
+	}
 	return j->table ? st_scan_join_open(s, c) : NULL;
 }
 
@@ -178,7 +184,8 @@ prepare_decoding(struct st_scan *s, uint32_t width)
 	struct ex_env *env = NEW(s->arena, struct ex_env);
 
 	*env = ex_env_default;
-	env->breathe = check_time;
+	/* A suspect expression must not be left to the gateway. */
+	env->breathe = s->on_trial ? NULL : check_time;
 	env->arg = s;
 	s->env = env;
 	s->vals = NEW_N(s->arena, struct val, width + 1);
@@ -213,6 +220,7 @@ st_scan_open(
 			     : UINT64_MAX;
 	TRY(read_columns(s, width, why));
 	s->whole_rows = wants_all(s);
+	s->computed_index = s->index && st_index_is_computed(s->index);
 	s->entries_only =
 	    s->ranged && s->index && !m->filter.len &&
 	    (m->flags & (CL_SCAN_COUNT | CL_SCAN_DIGEST)) == CL_SCAN_COUNT;
@@ -236,6 +244,9 @@ st_scan_open(
 	}
 	if (s->program)
 		TRY(read_program(s, c, width));
+	s->calls |= ex_untrusted_calls(filter);
+	s->on_trial =
+	    s->calls && (m->suspect || s->calls & st_suspects(s->node));
 	prepare_decoding(s, width);
 	st_scan_series_open(s, filter);
 	return NULL;

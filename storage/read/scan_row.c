@@ -284,6 +284,7 @@ is_entry_of(struct st_scan *s, struct kv *kv, struct str key, struct str pk,
     struct str row)
 {
 	struct buf entry;
+	struct err *e;
 	bool in;
 
 	if (!s->index_keys || st_scan_is_tombstone(row) ||
@@ -293,8 +294,11 @@ is_entry_of(struct st_scan *s, struct kv *kv, struct str key, struct str pk,
 	if (!row.len)
 		return false;
 	buf_init(&entry, s->row);
-	return !ex_index_row_key(s->row, s->index_keys, pk, row, &entry, &in) &&
-	       in && str_eq(buf_view(&entry), str_skip(key, CL_KEY_PREFIX));
+	e = ex_index_row_key(s->row, s->index_keys, pk, row, &entry, &in);
+	if (e && st_is_fault(str_c(e->sqlstate)))
+		s->err = err_copy(s->job, e);
+	return !e && in &&
+	       str_eq(buf_view(&entry), str_skip(key, CL_KEY_PREFIX));
 }
 
 /* The row of an entry, as of the same moment. */

@@ -9,8 +9,10 @@
  */
 #include "base/fiber.h"
 #include "base/mutate.h"
+#include "expr/pushdown/trial.h"
 #include "expr/table.h"
 #include "storage/read/scan_int.h"
+#include "storage/read/scan_postings.h"
 
 #define SLICE_ROWS 1000u
 /* Of a scan that sends few of the rows that it reads. */
@@ -60,6 +62,34 @@ lane_of(const struct st_scan *s)
 		   : ENGINE_LANE_ANY;
 }
 
+/* Whether the slice may wait for the sandbox, or evaluate an index's
+ * expressions. It does the latter to check rows that may have changed. */
+static bool
+is_slow(const struct st_scan *s)
+{
+	if (s->on_trial)
+		return true;
+	if (s->terms)
+		return s->pooled &&
+		       s->terms->request.kind != EX_TERM_CANDIDATES;
+	return s->computed_index &&
+	       (s->pooled || !s->ranged ||
+		   st_as_of_differs(&s->as_of, s->m->table));
+}
+
+static void
+slow_slice(struct kv *kv, void *arg)
+{
+	struct st_scan *s = ((struct st_scan_slice *)arg)->scan;
+	struct ex_trials trials = {.arena = s->job};
+
+	ex_trials = s->on_trial ? &trials : NULL;
+	st_scan_slice(kv, arg);
+	ex_trials = NULL;
+	if (trials.failure)
+		s->err = trials.failure;
+}
+
 /* Returns whether the scan is at its end. */
 static bool
 run_slice(struct st_scan *s, uint64_t rows_max)
@@ -79,7 +109,13 @@ run_slice(struct st_scan *s, uint64_t rows_max)
 	s->gaps_version = st_gaps_version(n->gaps);
 	sl.before = *s;
 	sl.until_us = s->slice_us + ST_SCAN_SLICE_US;
-	engine_run(n->engine, lane_of(s), ENGINE_READ, st_scan_slice, &sl);
+	sl.slow = is_slow(s);
+	if (sl.slow)
+		engine_run_slow(
+		    n->engine, ENGINE_LANE_POOL, ENGINE_READ, slow_slice, &sl);
+	else
+		engine_run(
+		    n->engine, lane_of(s), ENGINE_READ, st_scan_slice, &sl);
 	if (s->late_checks)
 		n->no_scans_until_us = world_mono_us(n->world) + OFF_LOOP_US;
 	if (s->long_run)

@@ -9,7 +9,6 @@
 struct tally {
 	struct st_scan_slice *slice;
 	struct kv *kv;
-	struct ex_index *index;
 	uint64_t *counts;
 	uint32_t n;
 };
@@ -23,7 +22,8 @@ add_row(struct tally *t, struct str key, struct str row)
 
 	s->scanned++;
 	arena_reset(s->row);
-	e = st_terms_of_row(t->kv, s->row, t->index, key, row, &p);
+	e = st_terms_of_row(
+	    t->kv, s->row, s->table, s->terms->index, key, row, &p);
 	if (e)
 		s->err = err_copy(s->job, e);
 	else
@@ -157,19 +157,15 @@ st_scan_statistics(struct kv *kv, struct st_scan_slice *sl, uint64_t *looked)
 	    .n = totals ? 1 + terms->index->n_columns
 			: terms->request.query.n_args};
 	struct st_postings p = {.n_leaves = 0};
-	struct err *e =
-	    ex_index_open(sl->arena, s->table, terms->index, &t.index);
 	/* The sums cannot be divided at a primary key. */
-	bool usable = !e && *terms->rows_walk != s->at.slot + 1 &&
+	bool usable = *terms->rows_walk != s->at.slot + 1 &&
 		      !(totals && s->at.begun) &&
 		      st_postings_open(
 			  &p, kv, sl, totals ? &none : &terms->request.query);
 	bool done = false;
 
 	t.counts = NEW_N(sl->arena, uint64_t, t.n);
-	if (e) {
-		s->err = err_copy(s->job, e);
-	} else if (!s->pooled && (!usable || p.changed->n)) {
+	if (!s->pooled && (!usable || p.changed->n)) {
 		s->pooled = true; /* a row may take long to analyze */
 	} else if (usable) {
 		done = totals ? count_totals(&t, &p)

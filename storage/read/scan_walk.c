@@ -483,7 +483,7 @@ st_scan_slice(struct kv *kv, void *arg)
 	sl->finished = false;
 	sl->begun_us = world_mono_us(s->node->world);
 	/* The wait for a thread is not the slice's time. */
-	if (s->pooled) {
+	if (s->pooled || sl->slow) {
 		s->slice_us = sl->begun_us;
 		sl->until_us = sl->begun_us + ST_SCAN_SLICE_US;
 	}
@@ -496,6 +496,11 @@ st_scan_slice(struct kv *kv, void *arg)
 	kv = snapshot_view(kv, sl);
 	if (s->err)
 		return;
+	/* The table has changed since is_slow looked. */
+	if (s->index_keys && s->computed_index && !sl->slow) {
+		s->pooled = true;
+		return;
+	}
 	if (s->m->flags & CL_SCAN_ORDERED)
 		slice_ordered(kv, sl);
 	else if (!slice_counted(kv, sl))

@@ -173,7 +173,7 @@ run_write(struct pull *p, void (*job)(struct kv *kv, void *arg), void *arg,
 		if (catalog)
 			*catalog = st_handover_view(p->group, p->arena);
 		st_dropped_spoil(n, p->group->gid);
-		*r = engine_run(n->engine, st_group_lane(p->group->gid),
+		*r = engine_run_slow(n->engine, st_group_lane(p->group->gid),
 		    ENGINE_WRITE, job, arg);
 		st_dropped_spoil(n, p->group->gid);
 		if (*r != ENGINE_FULL)

@@ -235,7 +235,8 @@ recount(struct st_group *g, bool *wrong)
 	    .gid = g->gid,
 	    .catalog = st_catalog_pin(g->node, s->arena)};
 
-	engine_run(g->node->engine, ST_LANE_META, ENGINE_READ, recount_job, &j);
+	engine_run_slow(
+	    g->node->engine, ST_LANE_SCRUB, ENGINE_READ, recount_job, &j);
 	mend_indexes(g, &j);
 	st_scratch_free(s);
 	metric_add(M_NODE_SCRUB_ROWS, j.rows);

@@ -148,14 +148,16 @@ is_unchanged(const struct cl_index *index, struct str was, struct str is)
 
 /* A corrupt value has no entries. A read of it reports the error. */
 static struct str
-filled(struct kv *kv, struct arena *a, const struct cl_index *index,
+filled(struct st_indexes *x, struct st_index *i, struct kv *kv, struct arena *a,
     struct str key, struct str row)
 {
 	struct cl_row in = {str_skip(key, CL_KEY_PREFIX), row};
+	struct err *e =
+	    st_chunks_for_index(kv, a, i->def, cl_key_slot_of(key), &in, &row);
 
-	return st_chunks_for_index(kv, a, index, cl_key_slot_of(key), &in, &row)
-		   ? STR_NONE
-		   : row;
+	if (e && st_is_fault(str_c(e->sqlstate)))
+		st_index_fail(x, i, kv, e);
+	return e ? STR_NONE : row;
 }
 
 static void
@@ -166,8 +168,8 @@ change_in(struct st_indexes *x, uint32_t i, struct kv *kv, struct str key,
 	struct st_index *list = x->list;
 	uint32_t n = x->n;
 
-	was = filled(kv, a, list[i].def, key, was);
-	is = filled(kv, a, list[i].def, key, is);
+	was = filled(x, &list[i], kv, a, key, was);
+	is = filled(x, &list[i], kv, a, key, is);
 	x->list = &list[i];
 	x->n = 1;
 	if (was.len || is.len)

@@ -1,5 +1,7 @@
 #include "storage/rows/index.h"
 
+#include "base/log.h"
+#include "base/metrics.h"
 #include "base/mutate.h"
 #include "cluster/key.h"
 #include "cluster/msg.h"
@@ -12,6 +14,9 @@
 
 /* Entries that one job removes at most. */
 #define CLEAR_ENTRIES 1000u
+/* The changes that go to the sandbox together. */
+#define BATCH_CHANGES 256u
+#define BATCH_BYTES   (256u << 10)
 
 /* ---- records ---- */
 
@@ -92,7 +97,8 @@ static void
 open_one(struct st_indexes *x, const struct cl_table *t,
     const struct cl_index *def, struct st_index *out)
 {
-	*out = (struct st_index){.def = def};
+	*out = (struct st_index){
+	    .def = def, .table = t, .computed = st_index_is_computed(def)};
 	out->broken = ex_index_open(x->arena, t, def, &out->keys);
 	if (!out->broken && !def->inverted)
 		out->broken = ex_index_check_libraries(x->arena, def);
@@ -123,26 +129,57 @@ st_indexes_open(struct st_indexes *x, struct arena *a,
 		x->row = arena_new(a, "index row");
 }
 
-/* The whole key of a row in an index; empty when it has none. */
+static struct st_derived
+input_of(struct str key, struct str row)
+{
+	return (struct st_derived){
+	    .pk = str_skip(key, CL_KEY_PREFIX), .row = row, .done = !row.len};
+}
+
+/* An entry of an index that is not inverted. */
+struct entry {
+	struct str key; /* whole; empty: the row has none */
+	size_t columns;
+};
+
+static struct entry
+derived_entry(struct st_indexes *x, const struct st_index *i, struct str key,
+    const struct st_derived *d)
+{
+	struct buf b;
+
+	if (d->error || !d->key.len)
+		return (struct entry){.columns = 0};
+	buf_init(&b, x->row);
+	cl_key_prefix(&b, i->def->id, cl_key_slot_of(key));
+	buf_str(&b, d->key);
+	return (struct entry){buf_view(&b), d->key.len - d->pk.len};
+}
+
 static struct err *
 entry_of(struct st_indexes *x, const struct st_index *i, struct str key,
-    struct str value, struct str *out, size_t *columns)
+    struct str value, struct entry *out)
 {
 	struct str pk = str_skip(key, CL_KEY_PREFIX);
 	struct buf b;
 	bool has;
 
-	*out = STR_NONE;
-	/* A deletion fails too, because the old entry cannot be found. */
+	*out = (struct entry){.columns = 0};
 	if (i->broken || !value.len)
 		return i->broken;
+	if (i->computed) {
+		struct st_derived d = input_of(key, value);
+
+		st_derive(x->row, i->table, i->def, &d, 1);
+		*out = derived_entry(x, i, key, &d);
+		return d.error;
+	}
 	buf_init(&b, x->row);
 	cl_key_prefix(&b, i->def->id, cl_key_slot_of(key));
 	TRY(ex_index_row_key(x->row, i->keys, pk, value, &b, &has));
-	if (!has)
-		return NULL;
-	*out = buf_view(&b);
-	*columns = b.len - CL_KEY_PREFIX - pk.len;
+	if (has)
+		*out = (struct entry){
+		    buf_view(&b), b.len - CL_KEY_PREFIX - pk.len};
 	return NULL;
 }
 
@@ -162,47 +199,207 @@ st_index_failure(struct arena *a, const struct err *e)
 	return str_c(arena_printf(a, "%s %s", e->sqlstate, e->message));
 }
 
-/* From now on nobody reads it here, and the driver hears why. */
-static void
-fail(struct st_indexes *x, struct kv *kv, const struct st_index *i,
+static bool
+is_fault(const struct err *e)
+{
+	return e && st_is_fault(str_c(e->sqlstate));
+}
+
+void
+st_index_fail(struct st_indexes *x, struct st_index *i, struct kv *kv,
     const struct err *e)
 {
-	const struct st_index_record r = {
-	    .state = ST_INDEX_FAILED, .text = st_index_failure(x->row, e)};
+	if (i->faulted || (i->failure.len && !is_fault(e)))
+		return;
+	i->failure = st_index_failure(x->arena, e);
+	i->faulted = is_fault(e);
+	st_index_write(kv, x->row, i->def->id, x->slot,
+	    &(struct st_index_record){ST_INDEX_FAILED, .text = i->failure});
+	if (!i->faulted)
+		return;
+	metric_inc(M_NODE_INDEX_FAULTS);
+	LOG(NULL, LOG_ERROR, "index", "fault",
+	    "index=%u name=\"%.*s\" slot=%u why=\"%.*s\"", i->def->id,
+	    STR_FMT(i->def->name), x->slot, STR_FMT(i->failure));
+}
 
-	st_index_write(kv, x->row, i->def->id, x->slot, &r);
+/* An old row with an ordinary error has no entry, because it always had that
+ * error. After a fault it may have one that cannot be found. */
+static void
+note_errors(struct st_indexes *x, struct st_index *i, struct kv *kv,
+    const struct err *of_old, const struct err *of_new)
+{
+	if (is_fault(of_old))
+		st_index_fail(x, i, kv, of_old);
+	if (of_new)
+		st_index_fail(x, i, kv, of_new);
+}
+
+static void
+replace_entry(struct st_indexes *x, struct st_index *i, struct kv *kv,
+    struct entry old, struct entry new, cl_stamp replacing)
+{
+	if (old.key.len && new.key.len && str_eq(old.key, new.key))
+		return;
+	if (old.key.len && replacing) {
+		struct buf scratch;
+
+		buf_init(&scratch, x->row);
+		st_history_put_entry(kv, &scratch, old.key,
+		    entry_value(x, old.columns), replacing);
+	}
+	if (old.key.len && !mutate("index_old_key_kept"))
+		st_index_writes_add(&i->writes, x->arena, old.key, STR_NONE);
+	if (new.key.len)
+		st_index_writes_add(
+		    &i->writes, x->arena, new.key, entry_value(x, new.columns));
 }
 
 static void
 change_one(struct st_indexes *x, struct st_index *i, struct kv *kv,
     struct str key, struct str was, struct str is)
 {
-	struct str old, new;
-	size_t columns = 0, old_columns = 0;
-	/* What had no key has no entry: it failed when it came. */
-	struct err *none = entry_of(x, i, key, was, &old, &old_columns);
-	struct err *e;
+	struct entry old, new;
+	struct err *of_old = entry_of(x, i, key, was, &old);
 
-	if (none)
-		old = STR_NONE;
-	e = entry_of(x, i, key, is, &new, &columns);
-	if (e)
-		fail(x, kv, i, e);
-	if (old.len && new.len && str_eq(old, new))
-		return;
-	if (old.len && x->replacing) {
-		struct buf scratch;
-
-		buf_init(&scratch, x->row);
-		st_history_put_entry(kv, &scratch, old,
-		    entry_value(x, old_columns), x->replacing);
-	}
-	if (old.len && !mutate("index_old_key_kept"))
-		st_index_writes_add(&i->writes, x->arena, old, STR_NONE);
-	if (new.len)
-		st_index_writes_add(
-		    &i->writes, x->arena, new, entry_value(x, columns));
+	note_errors(x, i, kv, of_old, entry_of(x, i, key, is, &new));
+	replace_entry(x, i, kv, old, new, x->replacing);
 }
+
+/* ---- computed indexes ---- */
+
+struct change {
+	struct str key;
+	cl_stamp replacing;
+};
+
+struct st_index_batch {
+	struct arena *arena;
+	struct change *changes;
+	struct st_derived *rows; /* the old and the new one of each change */
+	uint32_t n, cap_changes, cap_rows;
+	size_t bytes;
+};
+
+static void
+finish_change(struct st_indexes *x, struct st_index *i, struct kv *kv,
+    const struct change *c, struct st_derived *old, struct st_derived *new)
+{
+	if (i->looks_ahead) {
+		map_put(i->known, c->key, new);
+		i->faulted = is_fault(new->error);
+		return;
+	}
+	arena_reset(x->row);
+	note_errors(x, i, kv, old->error, new->error);
+	if (i->faulted)
+		return;
+	if (!i->def->inverted)
+		replace_entry(x, i, kv, derived_entry(x, i, c->key, old),
+		    derived_entry(x, i, c->key, new), c->replacing);
+	else if (!new->error)
+		st_terms_change(
+		    x, i, kv, c->key, &old->postings, &new->postings);
+}
+
+static bool
+is_maintained(const struct st_index *i, const struct kv *kv)
+{
+	return !i->faulted && i->upkeep != ST_UPKEEP_NONE && !kv_failed(kv);
+}
+
+static void
+finish_batch(struct st_indexes *x, struct st_index *i, struct kv *kv)
+{
+	struct st_index_batch *b = i->batch;
+
+	for (uint32_t k = 0; k < b->n && is_maintained(i, kv); k++) {
+		struct st_derived *old = &b->rows[2 * k], *new = old + 1;
+		uint32_t left = 2 * (b->n - k);
+
+		st_derive(b->arena, i->table, i->def, old, left);
+		if (!is_fault(old->error))
+			st_derive(b->arena, i->table, i->def, new, left - 1);
+		finish_change(x, i, kv, &b->changes[k], old, new);
+	}
+	if (i->loaded)
+		st_index_writes_flush(&i->writes, i->loaded);
+	if (!i->looks_ahead)
+		arena_free(b->arena);
+	i->batch = NULL;
+}
+
+static bool
+has_faulted(const struct st_index_record *r)
+{
+	return r->state == ST_INDEX_FAILED && st_is_fault(r->text);
+}
+
+static void
+begin_batch(struct st_indexes *x, struct st_index *i, struct kv *kv)
+{
+	struct arena *a = arena_new(x->arena, "index changes");
+	struct st_index_record r;
+
+	st_index_read(kv, a, i->def->id, x->slot, &r);
+	i->faulted = has_faulted(&r);
+	i->batch = NEW(a, struct st_index_batch);
+	i->batch->arena = a;
+}
+
+static bool
+has_same_inputs(struct st_indexes *x, const struct st_index *i, struct str key,
+    struct str was, struct str is)
+{
+	struct str pk = str_skip(key, CL_KEY_PREFIX);
+	struct val *before, *after;
+
+	return was.len && is.len &&
+	       !ex_index_read(x->row, i->keys, pk, was, &before) &&
+	       !ex_index_read(x->row, i->keys, pk, is, &after) &&
+	       ex_index_same_inputs(i->keys, before, after);
+}
+
+static struct st_derived
+batch_row(const struct st_index *i, struct str key, struct str row)
+{
+	const struct st_derived *d;
+
+	if (!row.len)
+		return input_of(key, row);
+	d = i->known ? map_get(i->known, key) : NULL;
+	return d && str_eq(d->row, row)
+		   ? *d
+		   : input_of(key, arena_str(i->batch->arena, row));
+}
+
+static void
+add_to_batch(struct st_indexes *x, struct st_index *i, struct kv *kv,
+    struct str key, struct str was, struct str is)
+{
+	struct st_index_batch *b;
+
+	if (!is_maintained(i, kv) || (!was.len && !is.len) ||
+	    has_same_inputs(x, i, key, was, is) ||
+	    (i->def->inverted && !st_terms_wanted(x, i, kv, key)))
+		return;
+	if (!i->batch)
+		begin_batch(x, i, kv);
+	b = i->batch;
+	b->changes = arena_more(
+	    b->arena, b->changes, b->n, &b->cap_changes, sizeof *b->changes);
+	b->rows = arena_more(
+	    b->arena, b->rows, b->n, &b->cap_rows, 2 * sizeof *b->rows);
+	key = arena_str(b->arena, key);
+	b->changes[b->n] = (struct change){key, x->replacing};
+	b->rows[2 * b->n] = batch_row(i, key, was);
+	b->rows[2 * b->n + 1] = batch_row(i, key, is);
+	b->bytes += was.len + is.len;
+	if (++b->n == BATCH_CHANGES || b->bytes >= BATCH_BYTES)
+		finish_batch(x, i, kv);
+}
+
+/* ---- changes ---- */
 
 void
 st_indexes_change(struct st_indexes *x, struct kv *kv, struct str key,
@@ -210,38 +407,44 @@ st_indexes_change(struct st_indexes *x, struct kv *kv, struct str key,
 {
 	for (uint32_t i = 0; i < x->n && !kv_failed(kv); i++) {
 		struct st_index *index = &x->list[i];
-		struct err *e = NULL;
 
 		arena_reset(x->row);
-		if (index->def->inverted)
-			e = st_terms_change(x, index, kv, key, was, is);
+		/* A deletion fails too: the old entry cannot be found. */
+		if (index->broken)
+			st_index_fail(x, index, kv, index->broken);
+		else if (index->computed)
+			add_to_batch(x, index, kv, key, was, is);
 		else
 			change_one(x, index, kv, key, was, is);
-		if (e)
-			fail(x, kv, index, e);
 	}
 }
 
 void
 st_indexes_flush(struct st_indexes *x, struct kv *kv)
 {
-	for (uint32_t i = 0; i < x->n; i++)
-		st_index_writes_flush(&x->list[i].writes, kv);
+	for (uint32_t i = 0; i < x->n; i++) {
+		if (x->list[i].batch)
+			finish_batch(x, &x->list[i], kv);
+		if (!x->list[i].looks_ahead)
+			st_index_writes_flush(&x->list[i].writes, kv);
+	}
 }
 
 struct err *
 st_index_add(struct st_indexes *x, struct st_index *i, struct kv *kv,
     struct str key, struct str value)
 {
-	struct str entry;
-	size_t columns;
+	struct entry entry;
 
 	arena_reset(x->row);
-	if (i->def->inverted)
-		return st_terms_change(x, i, kv, key, STR_NONE, value);
-	TRY(entry_of(x, i, key, value, &entry, &columns));
-	if (entry.len)
-		kv_put(kv, KV_INDEX, entry, entry_value(x, columns));
+	if (i->computed && !i->broken) {
+		add_to_batch(x, i, kv, key, STR_NONE, value);
+		return NULL;
+	}
+	TRY(entry_of(x, i, key, value, &entry));
+	if (entry.key.len)
+		kv_put(i->loaded ? i->loaded : kv, KV_INDEX, entry.key,
+		    entry_value(x, entry.columns));
 	return NULL;
 }
 
@@ -250,7 +453,8 @@ st_index_load(struct st_indexes *x, struct st_index *i, struct kv *kv,
     struct kv *entries, struct str key, struct str value)
 {
 	if (!ex_index_is_search(i->def)) {
-		TRY(st_index_add(x, i, entries, key, value));
+		i->loaded = entries;
+		TRY(st_index_add(x, i, kv, key, value));
 		st_index_writes_flush(&i->writes, entries);
 	} else if (i->upkeep != ST_UPKEEP_NONE) {
 		i->upkeep = ST_UPKEEP_NONE;
@@ -274,23 +478,26 @@ struct look {
 static void
 look_at_row(struct look *l, struct str key, struct str value)
 {
-	struct str entry, v;
+	struct entry entry;
+	struct str v;
 	struct cl_row_head h;
-	size_t columns, found;
+	size_t found;
 
-	if (!cl_row_head(value, &h) || (h.flags & CL_ROW_TOMBSTONE))
+	if (l->missing || !cl_row_head(value, &h) ||
+	    (h.flags & CL_ROW_TOMBSTONE))
 		return;
 	arena_reset(l->indexes.row);
 	/* A whole index has a key for each of its rows. */
-	if (entry_of(&l->indexes, l->i, key, value, &entry, &columns)) {
+	if (entry_of(&l->indexes, l->i, key, value, &entry)) {
 		l->missing = true;
 		return;
 	}
-	if (!entry.len)
+	if (!entry.key.len)
 		return;
 	l->entries++;
-	l->missing |= !kv_get(l->kv, KV_INDEX, entry, &v) ||
-		      !st_index_value_get(entry, v, &found) || found != columns;
+	l->missing |= !kv_get(l->kv, KV_INDEX, entry.key, &v) ||
+		      !st_index_value_get(entry.key, v, &found) ||
+		      found != entry.columns;
 }
 
 static void
@@ -341,7 +548,7 @@ st_index_right(struct kv *kv, struct arena *a, const struct cl_catalog *c,
 
 	st_index_read(kv, a, def->id, gid.slot, &r);
 	if (r.state != ST_INDEX_WHOLE)
-		return true;
+		return def->state != CL_INDEX_PUBLIC || !has_faulted(&r);
 	st_indexes_open(&l.indexes, a, c, def->table, gid.slot);
 	for (uint32_t i = 0; i < l.indexes.n; i++)
 		if (l.indexes.list[i].def->id == def->id)

@@ -14,8 +14,10 @@
 #define STORAGE_ROWS_INDEX_H
 
 #include "base/engine.h"
+#include "base/map.h"
 #include "cluster/shape.h"
 #include "expr/index.h"
+#include "storage/rows/derive.h"
 #include "storage/rows/index_writes.h"
 #include "storage/state/ids.h"
 
@@ -71,6 +73,18 @@ struct st_index {
 	struct err *broken;    /* because of this */
 	struct st_index_writes writes;
 	enum st_upkeep upkeep;
+	const struct cl_table *table;
+	struct str failure; /* the first one in this job, as in the record */
+	struct kv *loaded;  /* where a bulk load takes its entries, or NULL */
+
+	/* Of a computed index (derive.h). */
+	bool computed;
+	bool faulted; /* it has failed by a fault, and is not maintained */
+	struct st_index_batch *batch; /* changes that wait for the sandbox */
+	/* Results by row key, or NULL. With `looks_ahead` the job only adds to
+	 * them, and writes nothing. */
+	struct map *known;
+	bool looks_ahead;
 };
 
 /* The postings that one job may change. An index that would exceed this is left
@@ -104,10 +118,13 @@ void st_indexes_open(struct st_indexes *x, struct arena *a,
 void st_indexes_change(struct st_indexes *x, struct kv *kv, struct str key,
     struct str was, struct str is);
 void st_indexes_flush(struct st_indexes *x, struct kv *kv);
+/* Makes the index failed in this group on this node. */
+void st_index_fail(struct st_indexes *x, struct st_index *i, struct kv *kv,
+    const struct err *e);
 /* What is kept of such an error: its SQLSTATE, a blank, its message. */
 struct str st_index_failure(struct arena *a, const struct err *e);
 /* Adds the entries of a row that is there, by st_indexes_flush at the latest;
- * the error when it has no key. */
+ * the error when it has no key. A computed index sets i->failure instead. */
 struct err *st_index_add(struct st_indexes *x, struct st_index *i,
     struct kv *kv, struct str key, struct str value);
 /* The same for a bulk load, which can only put into `entries`. A search index
@@ -116,7 +133,7 @@ struct err *st_index_load(struct st_indexes *x, struct st_index *i,
     struct kv *kv, struct kv *entries, struct str key, struct str value);
 
 /* Are the entries of an index, if it is whole, those of the rows? Reads all of
- * both. */
+ * both. False also after a fault, which a new backfill may not meet. */
 bool st_index_right(struct kv *kv, struct arena *a, const struct cl_catalog *c,
     const struct cl_index *def, struct st_gid gid);
 /* Removes the record of an index, and its entries in the group's slots. Entries

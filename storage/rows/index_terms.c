@@ -83,23 +83,26 @@ st_terms_sums_add(struct st_terms_sums *to, struct str value, int sign)
 /* ---- a row's postings ---- */
 
 struct err *
-st_terms_of_row(struct kv *kv, struct arena *a, const struct ex_index *x,
-    struct str key, struct str row, struct ex_postings *out)
+st_terms_of_row(struct kv *kv, struct arena *a, const struct cl_table *t,
+    const struct cl_index *x, struct str key, struct str row,
+    struct ex_postings *out)
 {
 	struct str pk = str_skip(key, CL_KEY_PREFIX);
 	struct cl_row_head h;
-	struct val *inputs;
+	struct st_derived d = {.pk = pk};
 
 	*out = (struct ex_postings){.n = 0};
 	if (!cl_row_head(row, &h) || (h.flags & CL_ROW_TOMBSTONE) ||
 	    cl_is_chunk(pk))
 		return NULL;
-	TRY(st_chunks_for_index(kv, a, ex_index_definition(x),
-	    cl_key_slot_of(key), &(struct cl_row){pk, row}, &row));
+	TRY(st_chunks_for_index(
+	    kv, a, x, cl_key_slot_of(key), &(struct cl_row){pk, row}, &row));
 	if (!row.len)
 		return NULL;
-	TRY(ex_index_read(a, x, pk, row, &inputs));
-	return ex_postings_of(a, x, inputs, out);
+	d.row = row;
+	st_derive(a, t, x, &d, 1);
+	*out = d.postings;
+	return d.error;
 }
 
 /* ---- changes ---- */
@@ -208,46 +211,38 @@ spend(struct change *c, uint64_t postings)
 	return false;
 }
 
-struct err *
-st_terms_change(struct st_indexes *x, struct st_index *i, struct kv *kv,
-    struct str key, struct str was, struct str is)
+bool
+st_terms_wanted(
+    struct st_indexes *x, struct st_index *i, struct kv *kv, struct str key)
 {
-	struct change c = {.x = x, .i = i, .kv = kv, .key = key};
-	struct str pk = str_skip(key, CL_KEY_PREFIX);
-	struct ex_postings old = {.n = 0}, new = {.n = 0};
-	struct val *before = NULL, *after = NULL;
+	struct buf entry, value;
 
-	if (i->broken)
-		return is.len ? i->broken : NULL;
 	if (i->upkeep == ST_UPKEEP_UNKNOWN)
 		choose_upkeep(x, i, kv);
-	if (i->upkeep == ST_UPKEEP_NONE)
-		return NULL;
-	/* A row without valid postings has made the index fail already. */
-	if (was.len && ex_index_read(x->row, i->keys, pk, was, &before))
-		before = NULL;
-	if (is.len)
-		TRY(ex_index_read(x->row, i->keys, pk, is, &after));
-	if (before && after && ex_index_same_inputs(i->keys, before, after))
-		return NULL;
+	if (i->upkeep != ST_UPKEEP_UNRELIABLE)
+		return i->upkeep == ST_UPKEEP_ENTRIES;
+	buf_init(&entry, x->row);
+	buf_init(&value, x->row);
+	st_index_writes_add(&i->writes, x->arena,
+	    slot_key(&entry, i->def, key, ST_TERMS_UNRELIABLE),
+	    posting_value(&value, &(struct ex_posting){.count = 0}));
+	return false;
+}
+
+void
+st_terms_change(struct st_indexes *x, struct st_index *i, struct kv *kv,
+    struct str key, const struct ex_postings *old,
+    const struct ex_postings *new)
+{
+	struct change c = {.x = x, .i = i, .kv = kv, .key = key};
+
 	buf_init(&c.entry, x->row);
 	buf_init(&c.value, x->row);
-	if (i->upkeep == ST_UPKEEP_UNRELIABLE) {
-		st_index_writes_add(&i->writes, x->arena,
-		    slot_key(&c.entry, i->def, key, ST_TERMS_UNRELIABLE),
-		    posting_value(&c.value, &(struct ex_posting){.count = 0}));
-		return NULL;
-	}
-	if (before && ex_postings_of(x->row, i->keys, before, &old))
-		old.n = 0;
-	if (after)
-		TRY(ex_postings_of(x->row, i->keys, after, &new));
-	if (!spend(&c, (uint64_t)old.n + new.n))
-		return NULL;
-	queue_difference(&c, &old, &new);
+	if (!spend(&c, (uint64_t)old->n + new->n))
+		return;
+	queue_difference(&c, old, new);
 	if (ex_index_is_search(i->def))
-		update_sums(&c, &new);
-	return NULL;
+		update_sums(&c, new);
 }
 
 /* ---- the check ---- */
@@ -279,7 +274,7 @@ check_row(struct check *c, struct str key, struct str row)
 	arena_reset(c->row);
 	buf_init(&k, c->row);
 	buf_init(&v, c->row);
-	if (st_terms_of_row(c->kv, c->row, c->i->keys, key, row, &p))
+	if (st_terms_of_row(c->kv, c->row, c->i->table, def, key, row, &p))
 		return false;
 	for (uint32_t i = 0; i < p.n; i++)
 		if (!is_stored(c, entry_key(&k, def, key, p.list[i].key),

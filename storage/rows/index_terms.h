@@ -34,11 +34,16 @@ struct st_terms_sums {
 void st_terms_sums_add(struct st_terms_sums *to, struct str value, int sign);
 /* Computes the postings of a stored row, which may be a tombstone, in `a`. */
 struct err *st_terms_of_row(struct kv *kv, struct arena *a,
-    const struct ex_index *x, struct str key, struct str row,
-    struct ex_postings *out);
-/* As st_indexes_change, for one index. Fails as the index's expressions do. */
-struct err *st_terms_change(struct st_indexes *x, struct st_index *i,
-    struct kv *kv, struct str key, struct str was, struct str is);
+    const struct cl_table *t, const struct cl_index *x, struct str key,
+    struct str row, struct ex_postings *out);
+/* Returns whether the postings of a row that changes are to be computed. If
+ * this node's libraries make other terms, it marks the slot as unreliable. */
+bool st_terms_wanted(
+    struct st_indexes *x, struct st_index *i, struct kv *kv, struct str key);
+/* Replaces the postings of such a row. */
+void st_terms_change(struct st_indexes *x, struct st_index *i, struct kv *kv,
+    struct str key, const struct ex_postings *old,
+    const struct ex_postings *new);
 /* As st_index_right, for an index that is complete in those slots. */
 bool st_terms_right(struct kv *kv, struct arena *a, const struct st_index *i,
     struct cl_span span);

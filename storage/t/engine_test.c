@@ -420,7 +420,8 @@ light_in_order(struct rig *r)
 		    .number = i, .rig = r, .slow = i % 13 == 0};
 		all[i].job = (struct engine_job){.lane = 7,
 		    .kind = ENGINE_WRITE,
-		    .light = i % 13 != 1,
+		    .light = i % 13 != 1 && i % 39 != 0,
+		    .slow = i % 39 == 0,
 		    .run = append_number,
 		    .done = counted_done,
 		    .arg = &all[i]};

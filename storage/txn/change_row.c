@@ -4,14 +4,18 @@
  * the row's *head*, and the next change is evaluated on the head's row. */
 #include "storage/txn/change_row.h"
 
+#include "base/crash.h"
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "cluster/row.h"
 #include "expr/guarded.h"
 #include "expr/index.h"
 #include "expr/pushdown/change.h"
+#include "expr/pushdown/trial.h"
+#include "storage/raft/catalog.h"
 #include "storage/raft/demand.h"
 #include "storage/raft/lease.h"
+#include "storage/runtime/suspects.h"
 #include "storage/txn/propose_int.h"
 
 #define BUCKETS 512u
@@ -46,6 +50,7 @@ struct changing {
 	struct bucket *bucket;
 	struct str stored;  /* the applied row; current while ... */
 	uint64_t stored_at; /* ... bucket->appends + 1 is this */
+	bool crashed;       /* in its trial run */
 	uint64_t begun_us;  /* of the evaluation */
 
 	struct list link; /* bucket.heads */
@@ -136,52 +141,52 @@ changes_index(const struct ex_change *change, const struct cl_table *t,
 	return false;
 }
 
+struct evaluation {
+	const struct ex_change *change;
+	const struct ex_ctx *ctx;
+	const struct cl_catalog *catalog;
+	const struct cl_table *table;
+	struct str pk, old;
+	struct ex_changed to;
+	enum ex_change_result result;
+	struct ex_trials trials;
+};
+
 /* An updated row without a key in a local index would make that index fail. */
 static bool
-has_index_keys(
-    const struct changing *c, const struct cl_table *t, const struct val *vals)
+has_index_keys(const struct evaluation *v)
 {
-	struct arena *a = c->p.arena;
+	const struct cl_table *t = v->table;
+	struct arena *a = v->ctx->arena;
 	const struct cl_index *x;
 	size_t at = 0;
 
-	while ((x = cl_index_each(c->p.node->catalog.snap, t->id, &at))) {
+	while ((x = cl_index_each(v->catalog, t->id, &at))) {
 		struct ex_index *open;
 		struct buf key;
 		bool in;
 
 		if (x->state == CL_INDEX_FAILED ||
-		    !changes_index(c->change, t, x))
+		    !changes_index(v->change, t, x))
 			continue;
 		buf_init(&key, a);
 		if (x->entries || ex_index_open(a, t, x, &open) ||
-		    ex_index_key(a, open, vals, c->pk, &key, &in))
+		    ex_index_key(a, open, v->to.vals, v->pk, &key, &in))
 			return false;
 	}
 	return true;
 }
 
-struct evaluation {
-	struct changing *c;
-	const struct ex_ctx *ctx;
-	const struct cl_table *table;
-	struct str old;
-	struct ex_changed to;
-	enum ex_change_result result;
-};
-
 static struct err *
 compute_row(void *arg)
 {
 	struct evaluation *v = arg;
-	const struct changing *c = v->c;
 
 	v->result =
-	    ex_change_run(v->ctx, c->change, v->table, c->pk, v->old, &v->to);
+	    ex_change_run(v->ctx, v->change, v->table, v->pk, v->old, &v->to);
 	if (v->result == EX_CHANGE_WRITES &&
 	    (v->to.returned.len > ST_REPLY_MAX ||
-		(v->old.len && v->to.row.len &&
-		    !has_index_keys(c, v->table, v->to.vals))))
+		(v->old.len && v->to.row.len && !has_index_keys(v))))
 		v->result = EX_CHANGE_DECLINED;
 	return NULL;
 }
@@ -195,8 +200,15 @@ evaluate(struct changing *c, struct str old)
 	    cl_catalog_table(c->p.node->catalog.snap, c->table);
 	struct ex_env env = ex_env_default;
 	struct ex_ctx ctx = {.arena = c->p.arena, .env = &env};
-	struct evaluation v = {.c = c, .ctx = &ctx, .table = t, .old = old};
+	struct evaluation v = {.change = c->change,
+	    .pk = c->pk,
+	    .catalog = c->p.node->catalog.snap,
+	    .ctx = &ctx,
+	    .table = t,
+	    .old = old};
 
+	if (c->crashed)
+		return EX_CHANGE_CRASHED;
 	if (!c->change || !t ||
 	    world_mono_us(c->p.node->world) < c->p.node->no_changes_until_us ||
 	    (!c->change->deletes && !engine_writable(c->p.node->engine)))
@@ -212,6 +224,77 @@ evaluate(struct changing *c, struct str old)
 		c->p.reply = v.to.returned;
 	}
 	return v.result;
+}
+
+/* ---- the trial run (expr/pushdown/trial.h) ---- */
+
+static uint64_t
+untrusted_calls(const struct changing *c)
+{
+	const struct ex_change *change = c->change;
+	uint64_t calls = ex_untrusted_calls(change->where);
+	const struct cl_index *x;
+	size_t at = 0;
+
+	for (uint32_t i = 0; i < change->n_sets; i++)
+		calls |= ex_untrusted_calls(change->sets[i].e);
+	for (uint32_t i = 0; i < change->n_checks; i++)
+		calls |= ex_untrusted_calls(change->checks[i]);
+	while ((x = cl_index_each(c->p.node->catalog.snap, c->table, &at)))
+		calls |= ex_index_untrusted_calls(x);
+	return calls;
+}
+
+static void
+trial_job(struct kv *kv, void *arg)
+{
+	struct evaluation *v = arg;
+
+	(void)kv;
+	ex_trials = &v->trials;
+	if (ex_guarded(v->ctx->arena, NULL, compute_row, v))
+		v->result = EX_CHANGE_DECLINED;
+	ex_trials = NULL;
+}
+
+/* The job gets its own copy of the change, whose call sites allocate. */
+static void
+run_trial(struct changing *c, uint64_t calls)
+{
+	struct st_node *n = c->p.node;
+	const struct changing *head = find_newest(c);
+	struct st_scratch *s = st_scratch_new(n, "trial run");
+	struct ex_ctx ctx = {.arena = s->arena, .env = &ex_env_default};
+	struct evaluation v = {.ctx = &ctx,
+	    .catalog = st_catalog_pin(n, s->arena),
+	    .pk = c->pk,
+	    .old = arena_str(s->arena, head ? head->write.value : c->stored),
+	    .trials = {.arena = s->arena}};
+	struct ex_change *copy;
+
+	v.table = cl_catalog_table(v.catalog, c->table);
+	if (v.table && v.table->version == c->m->version &&
+	    !ex_change_decode(s->arena, c->m->program, &copy)) {
+		v.change = copy;
+		engine_run_slow(
+		    n->engine, ENGINE_LANE_POOL, ENGINE_READ, trial_job, &v);
+	}
+	c->crashed = crash_is_error(v.trials.failure);
+	st_suspects_note(n, v.trials.failure, c->table, calls);
+	st_scratch_free(s);
+}
+
+/* Every retry is suspect: the first attempt may have ended the last leader. */
+static void
+try_if_suspect(struct changing *c)
+{
+	uint64_t suspects = c->m->send > 1 && !mutate("change_retry_trusted")
+				? UINT64_MAX
+				: st_suspects(c->p.node);
+	uint64_t calls = suspects && c->change ? untrusted_calls(c) : 0;
+
+	if (calls & suspects)
+		run_trial(c, calls);
 }
 
 /* ---- answering ---- */
@@ -296,6 +379,7 @@ run(struct changing *c)
 		 * Keeping the row lock would make other changes take turns. */
 		st_rowlocks_leave(p->node, &p->rows, false);
 		c->bucket = bucket_of(p->node, p->locks.wants[0].hash);
+		try_if_suspect(c);
 		while (!p->out->outcome)
 			try_change(c);
 	}

@@ -1,0 +1,151 @@
+#include "base/crash.h"
+
+#include <dlfcn.h>
+#include <signal.h>
+#include <ucontext.h>
+#include <unistd.h>
+
+#include "base/guard_int.h"
+#include "base/log.h"
+#include "base/metrics.h"
+
+#define MESSAGE     "internal error: the evaluation of an expression crashed"
+#define STACK_BYTES (128u << 10)
+#define NULL_REACH  (64u << 10)
+#define STACK_REACH 4096u
+/* The crash may have left a lock of the allocator taken. */
+#define RECOVERY_SECONDS 10
+
+static const int signals[] = {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGABRT};
+#define N_SIGNALS (sizeof signals / sizeof *signals)
+
+static struct sigaction previous[N_SIGNALS];
+static bool catching;
+/* The C library sets it before it aborts over a corrupt heap or stack. */
+static void *const *abort_message;
+
+struct err *
+crash_error(struct arena *a, int signal_number)
+{
+	return err_hint(signal_number
+			    ? ERR(a, ERRCODE_INTERNAL_ERROR,
+				  MESSAGE " with signal %d", signal_number)
+			    : ERR(a, ERRCODE_INTERNAL_ERROR, MESSAGE),
+	    "This is a bug in skaidb. Please report it, together with the "
+	    "statement.");
+}
+
+bool
+crash_is_error(const struct err *e)
+{
+	return e && err_is(e, ERRCODE_INTERNAL_ERROR) &&
+	       str_has_prefix(str_c(e->message), STR(MESSAGE));
+}
+
+/* A read, a null pointer and a stack overflow are harmless. Any other write may
+ * have run over other data before it met an unmapped page, and a jump to such a
+ * page or a fault in the allocator shows that one has. */
+static bool
+is_harmless_access(uintptr_t address, const ucontext_t *context)
+{
+#ifdef __x86_64__
+	enum { WRITE = 2, FETCH = 16 };
+	const greg_t *registers = context->uc_mcontext.gregs;
+	Dl_info code;
+
+	if (!dladdr((void *)registers[REG_RIP], &code) ||
+	    strstr(code.dli_fname, "libjemalloc"))
+		return false;
+	if (!(registers[REG_ERR] & (WRITE | FETCH)) ||
+	    address + STACK_REACH - (uintptr_t)registers[REG_RSP] <
+		2 * STACK_REACH)
+		return true;
+#else
+	(void)context;
+#endif
+	return address < NULL_REACH;
+}
+
+static bool
+is_harmless(const siginfo_t *info, const ucontext_t *context)
+{
+	if (info->si_code <= 0) /* sent, not caused by an instruction */
+		return info->si_code == SI_TKILL && info->si_pid == getpid() &&
+		       !(abort_message && *abort_message);
+	return info->si_signo == SIGFPE || info->si_signo == SIGILL ||
+	       is_harmless_access((uintptr_t)info->si_addr, context);
+}
+
+static _Noreturn void
+recover(int number)
+{
+	struct arena *a = guard_error_arena();
+	struct guard_frame *region = guard_suspend();
+	struct arena *probe;
+	struct err *e;
+
+	alarm(RECOVERY_SECONDS);
+	probe = arena_new(NULL, "probe");
+	(void)NEW_N(probe, char, STACK_BYTES);
+	arena_free(probe);
+	metric_inc(M_CRASHES_CAUGHT);
+	LOG(NULL, LOG_ERROR, "statement", "crash_caught", "signal=%d", number);
+	e = crash_error(a, number);
+	alarm(0);
+	guard_abandon(region, e);
+}
+
+static void
+on_signal(int number, siginfo_t *info, void *context)
+{
+	if (guard_state.top && is_harmless(info, context))
+		recover(number);
+	for (size_t i = 0; i < N_SIGNALS; i++)
+		(void)sigaction(signals[i], &previous[i], NULL);
+	/* A faulting instruction runs again after the return. */
+	if (info->si_code <= 0)
+		(void)raise(number);
+}
+
+/* Returns false if a sanitizer has given the thread a signal stack already. */
+static bool
+prepare_thread(void *stack)
+{
+	sigset_t caught;
+	stack_t old;
+
+	sigemptyset(&caught);
+	for (size_t i = 0; i < N_SIGNALS; i++)
+		sigaddset(&caught, signals[i]);
+	pthread_sigmask(SIG_UNBLOCK, &caught, NULL);
+	return sigaltstack(NULL, &old) == 0 && old.ss_flags & SS_DISABLE &&
+	       sigaltstack(&(stack_t){.ss_sp = stack, .ss_size = STACK_BYTES},
+		   NULL) == 0;
+}
+
+void
+crash_run_thread(void (*fn)(void *arg), void *arg)
+{
+	struct arena *a = arena_new(NULL, "signal stack");
+	bool in_use = catching && prepare_thread(NEW_N(a, char, STACK_BYTES));
+
+	fn(arg);
+	if (in_use)
+		(void)sigaltstack(&(stack_t){.ss_flags = SS_DISABLE}, NULL);
+	arena_free(a);
+}
+
+void
+crash_catch(void)
+{
+	static char stack[STACK_BYTES];
+	/* The jump out of the handler does not restore the signal mask. */
+	struct sigaction action = {.sa_sigaction = on_signal,
+	    .sa_flags = SA_SIGINFO | SA_ONSTACK | SA_NODEFER};
+
+	catching = true;
+	abort_message = dlsym(RTLD_DEFAULT, "__abort_msg");
+	(void)prepare_thread(stack);
+	for (size_t i = 0; i < N_SIGNALS; i++)
+		(void)sigaction(signals[i], &action, &previous[i]);
+}

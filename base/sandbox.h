@@ -1,0 +1,34 @@
+/* The sandbox runs a function in a child process, so that the caller survives
+ * any crash of it. Each thread starts its own child when it first needs one.
+ * Outside the servers (unit tests, the simulator) the function runs in place.
+ * doc/internals/crash-containment.md says what runs there. */
+#ifndef BASE_SANDBOX_H
+#define BASE_SANDBOX_H
+
+#include "base/buf.h"
+#include "base/err.h"
+
+/* The processor time that a function may take between two steps. */
+#define SANDBOX_STEP_SECONDS 60
+
+/* Its reply must depend on the request alone. It may be run twice. */
+typedef void sandbox_fn(struct arena *a, struct str request, struct buf *reply);
+
+/* Blocks the thread until the reply is in `a`. Fails with a crash error
+ * (crash.h) if two children in a row die, and with 57014 at the time limit. */
+struct err *sandbox_call(struct arena *a, sandbox_fn *fn, struct str request,
+    struct str *reply) MUST_USE;
+/* In the function: begins a step. */
+void sandbox_step(void);
+bool sandbox_is_inside(void);
+/* Limits the arena that a child gives to the function. */
+void sandbox_limit(size_t bytes);
+
+/* An error, or NULL, as a part of a reply. */
+void sandbox_put_error(struct buf *reply, const struct err *e);
+struct err *sandbox_get_error(struct arena *a, struct cur *reply);
+
+/* The first call of a server's main. In a child it does not return. */
+void sandbox_main(int argc, char **argv);
+
+#endif

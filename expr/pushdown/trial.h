@@ -1,0 +1,25 @@
+/* Trial runs: a node evaluates the expressions of a suspect request in the
+ * sandbox before it evaluates them itself. */
+#ifndef EXPR_PUSHDOWN_TRIAL_H
+#define EXPR_PUSHDOWN_TRIAL_H
+
+#include "cluster/catalog.h"
+#include "expr/expr.h"
+
+/* Returns the functions that e calls, as a Bloom filter with one bit for each.
+ * Comparisons and integer arithmetic are trusted and left out. e may be NULL.
+ */
+uint64_t ex_untrusted_calls(const struct expr *e);
+/* The same for the expressions and the predicate of an index. */
+uint64_t ex_index_untrusted_calls(const struct cl_index *x);
+
+struct ex_trials {
+	struct arena *arena; /* for the failure */
+	struct err *failure; /* a crash, or the sandbox's time limit */
+};
+
+/* While it is set, ex_eval begins with ex_trial_run. That blocks the thread. */
+extern _Thread_local struct ex_trials *ex_trials;
+struct err *ex_trial_run(const struct ex_ctx *ctx, const struct expr *e);
+
+#endif

@@ -1,0 +1,239 @@
+#!/usr/bin/python3
+"""A built-in function crashes, at each place where nodes evaluate expressions.
+The claims need skaidb_fault() (expr/scalar/fault.c), which releases lack."""
+import contextlib
+import functools
+import os
+import signal
+import tempfile
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from unittest import mock
+
+from lib import Cluster, main, program
+from claims import check, claim, equal, wait_for
+from restored import Restored
+
+TABLES = """create table t (k int primary key, bad int, v int);
+    create index on t (v);
+    insert into t select g, (g = 7)::int, g % 3 from generate_series(1, 40) g;
+    create table u (k int primary key, w int);
+    insert into u select g, 0 from generate_series(1, 40) g;
+    create table s (site text, ts timestamptz, bad int) with (series_key = 'site')"""
+SCANS = ("select k from t where {f} = 1",
+         "select k from t where v = 1 and {f} = 1",
+         "select sum({f}) from t",
+         "select count(*) from t group by {f}",
+         "select k from t order by {f} limit 1",
+         "select sum({f} + w) from t join u using (k)",
+         "select site from s where {f} = 1",
+         "select max({f}) from s group by site")
+CHANGE = "update t set v = {f} where k = 7"
+INDEXES = ("create index i on t ({f})",
+           "create unique index i on t (k, {f})",
+           "create index i on t (v) where {f} = 0",
+           "create index i on t using gin ((array[{f}]))")
+LOOKUP = "select count(*) from t where {f} = 1"
+
+
+def having(sql, fault):
+    return sql.format(f="skaidb_fault('%s', bad)" % fault)
+
+
+def with_faults(function):
+    @functools.wraps(function)
+    def run():
+        if b"skaidb_fault" in Path(program("skaidb")).read_bytes():
+            function()
+        else:
+            equal(os.environ.get("SKAIDB_VARIANT", "release"), "release")
+            print("   skipped: a release has no skaidb_fault()")
+    return run
+
+
+@contextlib.contextmanager
+def loaded(nodes=3, groups=4):
+    """With one group, a request goes to one node, which the cluster can lose."""
+    with mock.patch.dict(os.environ, SKAIDB_STORAGE_REQUEST_MEMORY_MAX="64MB"), \
+            Cluster(nodes, 1, groups=groups) as cluster:
+        if groups == 1:
+            cluster.wait_voters(nodes)
+        cluster.query(TABLES)
+        cluster.query("insert into s values ('a', now(), 1)")
+        yield cluster
+        cluster.revive()
+
+
+def fails(cluster, sql, code="XX000"):
+    error = cluster.refusal(sql)
+    equal(error and error.pgcode, code, "%s: %s" % (sql, error))
+
+
+def logged(cluster, *words):
+    return sum(all(w in line for w in words) for log in Path(cluster.dir).glob("*.log")
+               for line in cluster.log_lines(log.name))
+
+
+def restart(cluster, nodes):
+    for node in nodes:
+        if node.alive():
+            node.terminate()
+    before = logged(cluster, "event=serving")
+    for node in nodes:
+        node.start()
+    wait_for(lambda: logged(cluster, "event=serving") >= before + len(nodes), 60,
+             "the nodes serve")
+    cluster.wait_works()
+
+
+def sandboxes(node):
+    """Maps the process ids of the node's children to their states."""
+    found = {}
+    for stat in Path("/proc").glob("[0-9]*/stat"):
+        with contextlib.suppress(OSError):
+            state, parent = stat.read_text().rsplit(")", 1)[1].split()[:2]
+            if int(parent) == node.pid:
+                found[int(stat.parent.name)] = state
+    return found
+
+
+@claim
+@with_faults
+def a_crash_ends_only_its_statement():
+    with loaded() as cluster:
+        for fault in "segv", "abort", "recurse", "segv":
+            fails(cluster, "select skaidb_fault('%s', 1)" % fault)
+            fails(cluster, having(CHANGE, fault))
+        for fault in "node assert", "node segv":
+            for sql in SCANS:
+                fails(cluster, having(sql, fault))
+        check(logged(cluster, "event=crash_caught"))
+        check(logged(cluster, "event=request_crashed", 'name="t"'))
+        for sql in INDEXES:
+            fails(cluster, having(sql, "kill"))
+        for fault in "overrun", "assert":
+            fails(cluster, having(INDEXES[0], fault))
+        fails(cluster, having(INDEXES[0], "allocate"), "53200")
+        check(logged(cluster, "event=fault", 'name="i"'))
+        cluster.query("drop table t")
+
+
+@claim
+@with_faults
+def a_fatal_request_ends_one_node_and_no_gateway():
+    with loaded(groups=1) as cluster:
+        for i, sql in enumerate((CHANGE,) + SCANS):
+            for _ in range(2):
+                fails(cluster, having(sql, ("kill", "overrun")[i % 2]))
+                equal(sum(n.alive() for n in cluster.nodes), 2, sql)
+            equal(cluster.query("select sum(v) from t"), [(40,)])
+            # The nodes forget what they suspect.
+            restart(cluster, cluster.nodes)
+
+
+@claim
+@with_faults
+def an_innocent_request_survives_its_node():
+    with loaded(groups=1) as cluster, ThreadPoolExecutor() as pool:
+        for sql in ("select sum(skaidb_fault('node stall', 600 * bad)) - 598 from t",
+                    "update t set v = v + skaidb_fault('node stall', 600 * bad) - 599 "
+                    "where k = 7 returning v"):
+            leader = cluster.leader("select * from t where k = 7")
+            stat = Path("/proc/%d/stat" % leader.pid)
+            ticks = int(stat.read_text().split()[13])
+            answer = pool.submit(cluster.query, sql)
+            wait_for(lambda: int(stat.read_text().split()[13]) > ticks + 5, 30,
+                     "the leader computes")
+            leader.kill()
+            equal(answer.result(), [(2,)])
+            restart(cluster, [leader])
+        equal(logged(cluster, "crashed"), 0)
+
+
+def poison_indexes(cluster):
+    cluster.query("update t set bad = 0")
+    for i, sql in enumerate(INDEXES):
+        cluster.query(having(sql, "node kill").replace(" i ", " i%d " % i))
+    cluster.query("insert into t select g, 1, 0 from generate_series(41, 60) g")
+    fails(cluster, having(LOOKUP, "node kill"), "55000")
+
+
+@claim
+@with_faults
+def no_log_entry_resync_or_repair_ends_a_replica():
+    with loaded() as cluster:
+        poison_indexes(cluster)
+        cluster.query("repair cluster")
+        restart(cluster, cluster.nodes)
+        witness = cluster.new_node(4, "--witness",
+                                   "--join=" + cluster.nodes[0].option("listen"))
+        cluster.nodes.append(witness)
+        witness.start()
+        wait_for(lambda: "event=fault" in Path(witness.log).read_text(), 60,
+                 "the witness meets the rows")
+        equal(cluster.query("delete from t where bad = 1"), 20)
+        cluster.query("reindex table t")
+        equal(cluster.query(having(LOOKUP, "node kill")), [(0,)])
+
+
+@claim
+@with_faults
+def the_embedded_server_and_a_restore_survive_an_index():
+    with loaded(nodes=0) as cluster:
+        fails(cluster, having(INDEXES[0], "kill"))
+        poison_indexes(cluster)
+        cluster.stop()
+        cluster.start()
+        cluster.query("backup to %s", (cluster.dir + "/backup",))
+        with Restored(cluster.dir + "/backup") as restored:
+            equal(restored.query("select count(*) from t"), [(60,)])
+
+
+@claim
+@with_faults
+def a_fault_at_some_replicas_gives_no_wrong_answer():
+    lookup = having(LOOKUP, "node assert")
+    with tempfile.TemporaryDirectory() as switches, loaded(groups=1) as cluster:
+        for node in cluster.nodes:
+            Path(switches, node.name).touch()
+            node.prefix = ["env", "SKAIDB_NO_FAULTS=%s/%s" % (switches, node.name)]
+        restart(cluster, cluster.nodes)
+        cluster.query(having(INDEXES[0], "node assert"))
+        for pid in sandboxes(cluster.nodes[0]):
+            os.kill(pid, signal.SIGKILL)
+        cluster.query("insert into t values (41, 1)")
+        cluster.rows("t", "all")
+        equal(logged(cluster, "event=fault"), 0, "after the loss of a sandbox")
+        # Only the old row fails, so its entry stays.
+        switch = Path(switches, cluster.leader("select * from t where k = 7").name)
+        switch.unlink()
+        cluster.query("delete from t where k = 7")
+        fails(cluster, lookup, "55000")
+        switch.touch()
+        cluster.query("repair cluster")
+        equal(cluster.query(lookup), [(1,)])
+
+
+@claim
+@with_faults
+def a_slow_index_expression_delays_no_other_work():
+    with mock.patch.dict(os.environ, SKAIDB_LOG_LEVEL="trace"), \
+            loaded(groups=1) as cluster, ThreadPoolExecutor() as pool:
+        cluster.query("create table apart (k int primary key) with (replication = 2)")
+        # A group has its first election when it is first used.
+        cluster.query("select * from apart; update t set bad = 8000 * bad")
+        leader = cluster.leader("select * from t where k = 7")
+        elections = logged(cluster, "event=elected")
+        check(elections)
+        for sql, table in ((having(INDEXES[0], "node stall"), "u"),
+                           ("insert into t values (41, 8000)", "apart")):
+            slow = pool.submit(cluster.query, sql)
+            wait_for(lambda: "R" in sandboxes(leader).values(), 30, "it computes")
+            for k in range(100, 110):
+                cluster.query("insert into %s values (%d)" % (table, k))
+            check(not slow.done(), "the writes waited for:", sql)
+            slow.result()
+        equal(logged(cluster, "event=elected"), elections)
+
+
+main()

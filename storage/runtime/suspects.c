@@ -1,0 +1,37 @@
+#include "storage/runtime/suspects.h"
+
+#include "base/crash.h"
+#include "base/log.h"
+#include "base/metrics.h"
+#include "base/mutate.h"
+
+#define SUSPECTED_US UINT64_C(600000000)
+
+uint64_t
+st_suspects(const struct st_node *n)
+{
+	return n->suspects && world_mono_us(n->world) < n->suspects_until_us
+		   ? n->suspects
+		   : 0;
+}
+
+void
+st_suspects_note(
+    struct st_node *n, const struct err *e, uint32_t table, uint64_t calls)
+{
+	const struct cl_table *t;
+	struct str name;
+
+	if (!crash_is_error(e))
+		return;
+	t = cl_catalog_table(n->catalog.snap, table);
+	name = t ? t->name : STR("");
+	metric_inc(M_NODE_REQUEST_CRASHES);
+	LOG(n->world, LOG_ERROR, "serve", "request_crashed",
+	    "table=%u name=\"%.*s\" why=\"%s\"", table, STR_FMT(name),
+	    e->message);
+	if (mutate("crash_forgotten"))
+		return;
+	n->suspects = st_suspects(n) | calls;
+	n->suspects_until_us = world_mono_us(n->world) + SUSPECTED_US;
+}

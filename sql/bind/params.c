@@ -3,7 +3,7 @@
 #include "expr/text/collation.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/literal.h"
-#include "sql/bind/literal_input.h"
+#include "sql/routine/literal_input.h"
 #include "sql/routine/resolve.h"
 
 struct err *

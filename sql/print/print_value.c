@@ -1,8 +1,8 @@
 /* Names, constants and casts. */
 #include <ctype.h>
 
-#include "sql/bind/literal_input.h"
 #include "sql/print/print_int.h"
+#include "sql/routine/literal_input.h"
 
 const char *
 sql_print_ident(struct arena *a, struct str name)

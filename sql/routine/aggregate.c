@@ -4,8 +4,8 @@
 
 #include "cluster/options.h"
 #include "sql/bind/check.h"
-#include "sql/bind/literal_input.h"
 #include "sql/bind/user_type.h"
+#include "sql/routine/literal_input.h"
 
 /* A call of a support function over the row (state, arguments...). */
 struct step {

@@ -4,8 +4,8 @@
  * constraints may call routines. REINDEX and pg_dump bind stored SQL, often as
  * a superuser. So a literal in stored SQL, which was tested when it was stored,
  * is not tested again, and a function with such a literal is not inlined. */
-#ifndef SQL_BIND_LITERAL_INPUT_H
-#define SQL_BIND_LITERAL_INPUT_H
+#ifndef SQL_ROUTINE_LITERAL_INPUT_H
+#define SQL_ROUTINE_LITERAL_INPUT_H
 
 #include "sql/bind/bind_int.h"
 

@@ -1,4 +1,4 @@
-#include "sql/bind/literal_input.h"
+#include "sql/routine/literal_input.h"
 
 #include "base/guard.h"
 #include "expr/user_type.h"

@@ -71,7 +71,7 @@ use(struct client *c, uint32_t which)
 	client_expect_fair(c, &r);
 	if (r.status == SIM_PG_OK && r.n_rows &&
 	    str_number(sim_pg_value(&r, 0, 0), &n) && n < least &&
-	    !client_saw(v->unknown, v->n_unknown, n))
+	    !(v->n_unknown && client_saw(v->unknown, v->n_unknown, n)))
 		run_fail(c->run,
 		    "%s gave %" PRIu64 " after %" PRIu64 " was acknowledged",
 		    queries[which], n, least);
@@ -92,7 +92,7 @@ definitions_work(struct client *c)
 	uint32_t which = (uint32_t)rng_below(&c->rng, OBJECTS);
 	uint32_t other = (c->gateway + 1) % f->conf.gateways;
 
-	if (c->index) {
+	if (c->index != 1) {
 		use(c, which);
 	} else if (c->run->opts.no_faults || rng_below(&c->rng, 20)) {
 		replace(c, which);

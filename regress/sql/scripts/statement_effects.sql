@@ -22,7 +22,7 @@ TABLE copied;
 CREATE TABLE owned (who text PRIMARY KEY);
 INSERT INTO owned VALUES ('f'), ('g'), ('h'), ('i');
 SELECT enter('g'), (SELECT who FROM owned WHERE who = tenant());
-SELECT enter('h') UNION ALL SELECT who FROM owned WHERE who = tenant_pl();
+SELECT enter('h') UNION ALL SELECT who FROM owned WHERE who = tenant_pl() ORDER BY 1;
 WITH e AS (SELECT enter('i')) SELECT (SELECT count(*) FROM owned WHERE who < tenant()) FROM e;
 
 -- Parameters that other functions depend on.

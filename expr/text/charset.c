@@ -225,6 +225,133 @@ fills_gap(const struct ex_charset *c, UChar32 code)
 	return code < (iso ? 0x80 : 0xa0) || (code >= 0xe000 && code <= 0xf8ff);
 }
 
+/* Characters for which vendors disagree, and PostgreSQL chose otherwise than
+ * ICU. */
+static const struct variant {
+	int charset;
+	uint32_t bytes;
+	UChar32 code;
+} variants[] = {
+    /* EUC_JP */
+    {1, 0x8fa2c3, 0xffe4},
+    /* EUC_CN */
+    {2, 0xa3a7, 0xff07},
+    /* EUC_TW */
+    {4, 0xa1a6, 0x30fb},
+    {4, 0xa1b6, 0xfe31},
+    {4, 0xa1b8, 0xfe32},
+    {4, 0xa1b9, 0x2013},
+    {4, 0xa1ea, 0x2032},
+    {4, 0xa1eb, 0x2035},
+    {4, 0xa2c2, 0xfe66},
+    {4, 0xa2c3, 0xfe65},
+    {4, 0xa2d3, 0x2641},
+    {4, 0xa2d4, 0x2609},
+    {4, 0xa2dd, 0x2016},
+    {4, 0xa2de, 0xff5c},
+    {4, 0xa4bf, 0x5344},
+    /* SJIS */
+    {35, 0xfa4a, 0x2160},
+    {35, 0xfa4b, 0x2161},
+    {35, 0xfa4c, 0x2162},
+    {35, 0xfa4d, 0x2163},
+    {35, 0xfa4e, 0x2164},
+    {35, 0xfa4f, 0x2165},
+    {35, 0xfa50, 0x2166},
+    {35, 0xfa51, 0x2167},
+    {35, 0xfa52, 0x2168},
+    {35, 0xfa53, 0x2169},
+    {35, 0xfa58, 0x3231},
+    {35, 0xfa59, 0x2116},
+    {35, 0xfa5a, 0x2121},
+    /* GB18030 */
+    {39, 0xa8bc, 0xe7c7},
+    {39, 0x8135f437, 0x1e3f},
+    /* BIG5 */
+    {36, 0xa145, 0x2022},
+    {36, 0xa14e, 0xff64},
+    {36, 0xa15a, 0xfffd},
+    {36, 0xa1c2, 0x203e},
+    {36, 0xa1c3, 0xfffd},
+    {36, 0xa1c5, 0xfffd},
+    {36, 0xa1e3, 0x223c},
+    {36, 0xa1f2, 0x2641},
+    {36, 0xa1f3, 0x2609},
+    {36, 0xa1fe, 0xfffd},
+    {36, 0xa240, 0xfffd},
+    {36, 0xa241, 0xff0f},
+    {36, 0xa242, 0xff3c},
+    {36, 0xa244, 0xa5},
+    {36, 0xa246, 0xa2},
+    {36, 0xa247, 0xa3},
+    {36, 0xa2a4, 0x2550},
+    {36, 0xa2a5, 0x255e},
+    {36, 0xa2a6, 0x256a},
+    {36, 0xa2a7, 0x2561},
+    {36, 0xa2cc, 0xfffd},
+    {36, 0xa2ce, 0xfffd},
+};
+
+/* Searches by either `bytes` or `code`; the other is 0. */
+static const struct variant *
+find_variant(const struct ex_charset *c, uint32_t bytes, UChar32 code)
+{
+	size_t i =
+	    c->form == EX_FORM_BYTE ? 0 : sizeof variants / sizeof *variants;
+
+	while (i-- > 0)
+		if (variants[i].charset == c->id &&
+		    (variants[i].bytes == bytes || variants[i].code == code))
+			return &variants[i];
+	return NULL;
+}
+
+static UChar32
+preferred_code(const struct ex_charset *c, struct str s, UChar32 code)
+{
+	const struct variant *v;
+	uint32_t bytes = 0;
+
+	for (size_t i = 0; i < s.len; i++)
+		bytes = bytes << 8 | (uint8_t)s.p[i];
+	v = find_variant(c, bytes, 0);
+	return v ? v->code : code;
+}
+
+static bool
+put_variant(struct conversion *cv, UChar32 code)
+{
+	const struct variant *v =
+	    code == 0xfffd ? NULL : find_variant(cv->to, 0, code);
+
+	for (int shift = 24; v && shift >= 0; shift -= 8)
+		if (v->bytes >> shift)
+			buf_u8(&cv->out, (uint8_t)(v->bytes >> shift));
+	return v != NULL;
+}
+
+/* EUC_JP has IBM's extensions twice. ICU writes the codes in rows 89 to 92, and
+ * PostgreSQL those in the supplementary plane, which ICU only reads. */
+static bool
+put_supplementary(struct conversion *cv, UChar32 code)
+{
+	for (unsigned i = 0; i < 94 * 94; i++) {
+		const char bytes[] = {
+		    '\x8f', (char)(0xa1 + i / 94), (char)(0xa1 + i % 94)};
+		UErrorCode status = U_ZERO_ERROR;
+		const char *p = bytes;
+
+		guard_poll();
+		ucnv_resetToUnicode(cv->icu);
+		if (ucnv_getNextUChar(cv->icu, &p, p + sizeof bytes, &status) ==
+		    code) {
+			buf_put(&cv->out, bytes, sizeof bytes);
+			return true;
+		}
+	}
+	return false;
+}
+
 static bool
 decode_char(struct conversion *cv, struct str s)
 {
@@ -236,6 +363,7 @@ decode_char(struct conversion *cv, struct str s)
 
 	if (U_FAILURE(status) || p != end || fills_gap(cv->from, code))
 		return false;
+	code = preferred_code(cv->from, s, code);
 	U8_APPEND_UNSAFE(bytes, n, code);
 	buf_put(&cv->out, bytes, n);
 	return true;
@@ -252,14 +380,19 @@ encode_char(struct conversion *cv, struct str s)
 	struct str made;
 
 	U8_NEXT_UNSAFE(s.p, at, code);
+	if (put_variant(cv, code))
+		return true;
 	U16_APPEND_UNSAFE(units, n, code);
 	n = ucnv_fromUChars(cv->icu, bytes, sizeof bytes, units, n, &status);
 	if (U_FAILURE(status) || !n || fills_gap(cv->to, code))
 		return false;
 	made = str_of(bytes, (size_t)n);
 	if (char_length(cv->to->form, made) != made.len ||
-	    !well_formed(cv->to->form, made))
+	    !well_formed(cv->to->form, made) ||
+	    preferred_code(cv->to, made, code) != code)
 		return false;
+	if (cv->to->form == EX_FORM_EUC_JP && between(bytes[0], 0xf9, 0xfc))
+		return put_supplementary(cv, code);
 	buf_str(&cv->out, made);
 	return true;
 }

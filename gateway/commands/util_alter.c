@@ -1,5 +1,6 @@
 /* ALTER TABLE, and ALTER ... RENAME of what has a name.  A sub-command is an
  * entry of a table here, and what it does to the catalog a gw_alter_op. */
+#include "gateway/alter/open_columns.h"
 #include "gateway/alter/series_options.h"
 #include "gateway/commands/target.h"
 #include "gateway/ddl/checks.h"
@@ -10,6 +11,7 @@
 #include "gateway/define/trigger.h"
 #include "gateway/define/view_alter.h"
 #include "gateway/partition/partition.h"
+#include "gateway/pgviews/dump.h"
 #include "gateway/worker/access.h"
 #include "sql/ast/columns.h"
 #include "sql/bind/check.h"
@@ -187,15 +189,14 @@ use_index(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 	return NULL;
 }
 
-/* A dump creates an open or time-series table with its key, and later adds that
+/* A dump creates some tables with their key, and later adds that
  * key again for PostgreSQL. */
 static bool
 repeats_open_key(const struct gw_alter_run *x, const struct sql_constraint *c)
 {
 	const struct cl_table *t = x->t;
-	bool same = (t->open || t->series.window_us) && x->n_cmds == 1 &&
-		    c->name && is_row_key(x, c->name) &&
-		    c->n_columns == t->n_pkey;
+	bool same = gw_dump_creates_key(t) && x->n_cmds == 1 && c->name &&
+		    is_row_key(x, c->name) && c->n_columns == t->n_pkey;
 
 	for (uint32_t i = 0; same && i < t->n_pkey; i++)
 		same = str_eq(cl_table_column_id(t, t->pkey[i])->name,
@@ -856,6 +857,7 @@ gw_util_alter(struct gw_session *s, struct gw_portal *p)
 			return unsupported(&x, name_of(cmd), cmd->position);
 		gw_alter_append(&x, cmd);
 	}
+	TRY(gw_register_unique_columns(&x));
 	return x.t->partitioning.strategy || x.t->partitioning.parent
 		   ? gw_partition_alter(&x)
 		   : gw_alter_run_commands(&x);

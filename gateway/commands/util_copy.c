@@ -10,6 +10,7 @@
 #include "sql/change/series_rules.h"
 #include "sql/rewrite/policy.h"
 #include "sql/rewrite/target.h"
+#include "sql/rewrite/value_types.h"
 
 /* COPY writes to a view only through an INSTEAD OF trigger. */
 static struct err *
@@ -53,6 +54,16 @@ find_table(struct gw_portal *p, const struct sql_copy *copy,
 		   : err_hint(e, "Try the COPY (SELECT ...) TO variant.");
 }
 
+/* As sql_copy_columns; *with_types is set if the types column follows them. */
+static struct err *
+stored_columns(struct arena *a, const struct cl_table *t, struct sql_copy copy,
+    uint32_t **ids, uint32_t *n, bool *with_types)
+{
+	*with_types = sql_ends_with_types(t, copy.columns, copy.n_columns);
+	copy.n_columns -= *with_types;
+	return sql_copy_columns(a, t, &copy, ids, n);
+}
+
 /* ---- from the client ---- */
 
 struct copy_from {
@@ -71,6 +82,9 @@ struct copy_from {
 	struct sql_inserter *ins;
 	struct arena *line;
 	bool header_checked;
+	bool with_types;  /* each line ends with the types column */
+	uint32_t *types;  /* which it lists, by column of the table; or NULL */
+	bool *registered; /* by field: register_text has run */
 	/* What an error would be about: a column's text, or (NULL) a line's. */
 	const struct cl_column *column;
 	struct str text;
@@ -162,6 +176,18 @@ text_value(struct copy_from *c, uint32_t type, struct val *out)
 	return ex_time_of_unix_ms(c->line, out->u.i, &out->u.i);
 }
 
+/* An open table's column without a type becomes text with its first value. */
+static struct err *
+register_text(struct copy_from *c, uint32_t i)
+{
+	struct sql_new_column column = {
+	    c->table->id, arena_cstr(c->p->arena, c->cols[i]->name), EX_TEXT};
+
+	c->registered[i] = true;
+	return gw_txn_columns_add(c->s, c->p,
+	    &(struct sql_prepared){.new_columns = &column, .n_new = 1});
+}
+
 static struct err *
 field_value(struct copy_from *c, uint32_t i, const struct wire_copy_field *f,
     struct val *out)
@@ -174,6 +200,8 @@ field_value(struct copy_from *c, uint32_t i, const struct wire_copy_field *f,
 	*out = val_null(type);
 	if (f->null)
 		return NULL;
+	if (col->type == EX_UNKNOWN && !c->registered[i])
+		TRY(register_text(c, i));
 	if (c->format.opts.binary) {
 		c->column = col;
 		TRY(gw_charset_recv(
@@ -187,6 +215,9 @@ field_value(struct copy_from *c, uint32_t i, const struct wire_copy_field *f,
 		c->text = text;
 		TRY(text_value(c, type, out));
 	}
+	if (c->types && c->types[col - c->table->columns])
+		return ex_in(c->line, &c->p->ex,
+		    c->types[col - c->table->columns], -1, out->u.s, out);
 	if (c->table->open || col->typmod < 0 || !t->apply_typmod)
 		return NULL;
 	return t->apply_typmod(c->line, *out, col->typmod, false, out);
@@ -198,6 +229,10 @@ insert_line(struct copy_from *c, const struct wire_copy_field *f, uint32_t n)
 	struct val *vals = NEW_N(c->line, struct val, c->n + 1);
 	struct err *e;
 
+	c->types = NULL;
+	if (c->with_types && n == c->n + 1 && !f[--n].null)
+		TRY(sql_read_types(
+		    c->line, &c->p->env, c->table, f[n].bytes, &c->types));
 	if (n > c->n)
 		return ERR(c->line, ERRCODE_BAD_COPY_FILE_FORMAT,
 		    "extra data after last expected column");
@@ -348,7 +383,9 @@ copy_columns(struct copy_from *c)
 {
 	const char **names;
 
-	TRY(sql_copy_columns(c->p->arena, c->table, c->copy, &c->ids, &c->n));
+	TRY(stored_columns(
+	    c->p->arena, c->table, *c->copy, &c->ids, &c->n, &c->with_types));
+	c->registered = NEW_N(c->p->arena, bool, c->n + 1);
 	names = NEW_N(c->p->arena, const char *, c->n + 1);
 	c->cols = NEW_N(c->p->arena, const struct cl_column *, c->n + 1);
 	for (uint32_t i = 0; i < c->n; i++) {
@@ -358,23 +395,6 @@ copy_columns(struct copy_from *c)
 	c->format.charset = gw_session_charset(c->s);
 	return gw_copy_options(c->p->arena, c->copy,
 	    &(struct gw_copy_columns){c->table, names, c->n}, &c->format);
-}
-
-/* Key columns of an open table that nobody has written yet become text. */
-static struct err *
-register_keys(struct copy_from *c)
-{
-	struct arena *a = c->p->arena;
-	struct sql_new_column *keys = NEW_N(a, struct sql_new_column, c->n + 1);
-	struct sql_prepared pr = {.new_columns = keys};
-
-	for (uint32_t i = 0; i < c->n; i++)
-		if (c->cols[i]->type == EX_UNKNOWN)
-			keys[pr.n_new++] = (struct sql_new_column){c->table->id,
-			    arena_cstr(a, c->cols[i]->name), EX_TEXT};
-	if (!pr.n_new)
-		return NULL;
-	return gw_txn_columns_add(c->s, c->p, &pr);
 }
 
 static struct err *
@@ -406,7 +426,6 @@ copy_from(
 	TRY(sql_require_columns(
 	    a, &p->env, c.table->id, c.ids, c.n, CL_INSERT));
 	TRY(check_row_security(p, c.table));
-	TRY(register_keys(&c));
 	c.in = wire_copy_in_new(a, &c.format.opts, c.n);
 	c.line = arena_new(a, "copy line");
 	if (sql_triggers_run_sql(a, &p->env, c.table, CL_TRIGGER_INSERT))
@@ -417,7 +436,7 @@ copy_from(
 	if (copy->where)
 		TRY(sql_insert_where(c.ins, copy->where));
 	p->spent = true;
-	wire_copy_in(&s->out, c.format.opts.binary, c.n);
+	wire_copy_in(&s->out, c.format.opts.binary, c.n + c.with_types);
 	gw_session_flush(s);
 	while (!done)
 		TRY(copy_message(&c, &done));
@@ -549,7 +568,9 @@ select_of(struct arena *a, const struct sql_copy *copy,
 		e->kind = SQL_E_COLUMN;
 		e->u.column.parts = NEW(a, const char *);
 		e->u.column.parts[0] =
-		    arena_cstr(a, cl_table_column_id(t, ids[i])->name);
+		    copy->n_columns
+			? arena_strdup(a, copy->columns[i].name)
+			: arena_cstr(a, cl_table_column_id(t, ids[i])->name);
 		e->u.column.n = 1;
 		q->targets.items[i].expr = e;
 	}
@@ -563,6 +584,7 @@ query_of(
 	const struct cl_table *t;
 	struct sql_stmt *q;
 	uint32_t *ids, n;
+	bool with_types;
 
 	if (copy->query && copy->query->kind == SQL_STMT_MERGE)
 		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
@@ -581,11 +603,11 @@ query_of(
 			"cannot copy from partitioned table \"%.*s\"",
 			STR_FMT(t->name)),
 		    "Try the COPY (SELECT ...) TO variant.");
-	TRY(sql_copy_columns(p->arena, t, copy, &ids, &n));
+	TRY(stored_columns(p->arena, t, *copy, &ids, &n, &with_types));
 	q = NEW(st->arena, struct sql_stmt);
 	q->kind = SQL_STMT_SELECT;
 	q->text = p->st->stmt->text;
-	q->u.select = select_of(st->arena, copy, t, ids, n);
+	q->u.select = select_of(st->arena, copy, t, ids, n + with_types);
 	st->stmt = q;
 	return NULL;
 }

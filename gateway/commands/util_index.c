@@ -1,6 +1,7 @@
 /* CREATE INDEX and ALTER INDEX. */
 #include "cluster/options.h"
 #include "expr/inverted/inverted.h"
+#include "gateway/alter/open_columns.h"
 #include "gateway/commands/index.h"
 #include "gateway/commands/target.h"
 #include "gateway/ddl/index.h"
@@ -111,6 +112,7 @@ gw_util_index(struct gw_session *s, struct gw_portal *p)
 	TRY(sql_series_refuse(p->arena, t, "CREATE INDEX"));
 	TRY(gw_check_tablespace(p->arena, ci->tablespace));
 	TRY(gw_check_method(p->arena, ci->method, "INDEX"));
+	TRY(gw_register_index_columns(p, ci, &t));
 	TRY(bind_as_owner(p, t, &index, &parts));
 	if (str_eq(index.method, STR("search")))
 		TRY(define_search(p, t, ci, &index));

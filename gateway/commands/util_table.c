@@ -555,7 +555,7 @@ make_key(struct making *m)
 		return unsupported(m,
 		    "a DEFERRABLE primary key of an open table",
 		    m->key->position);
-	if (!m->key && m->t->open)
+	if (!m->key && m->t->open && !m->ct->n_columns)
 		return ERR(m->a, ERRCODE_INVALID_TABLE_DEFINITION,
 		    "an open (schemaless) table needs a PRIMARY KEY");
 	if (!m->key)
@@ -879,9 +879,30 @@ read_oids(struct making *m, const struct sql_option *o)
 		      : NULL;
 }
 
+/* The annotation of a dumped open table lists its mixed columns. */
+static struct err *
+read_mixed(struct making *m, const struct sql_option *o)
+{
+	for (uint32_t i = 0; i < o->list.n; i++) {
+		const struct sql_expr *name = o->list.items[i];
+		uint32_t at = name->kind == SQL_E_STRING
+				  ? find_column(m, name->u.text)
+				  : UINT32_MAX;
+
+		if (at == UINT32_MAX || m->columns[at].type != EX_TEXT ||
+		    m->t->series.window_us)
+			return gw_option_error(m->a, o,
+			    "mixed must list text columns of an open table");
+		m->columns[at].flags |= CL_COL_MIXED;
+	}
+	return NULL;
+}
+
 static struct err *
 read_option(struct making *m, const struct sql_option *o)
 {
+	if (m->t->open && o->list.n && strcmp(o->name, "mixed") == 0)
+		return read_mixed(m, o);
 	if (!o->space && strcmp(o->name, "oids") == 0)
 		return read_oids(m, o);
 	if (gw_is_series_option(o))
@@ -989,7 +1010,7 @@ describe(struct making *m)
 	m->checks = NEW_N(m->a, const struct sql_constraint *, constraints + 1);
 	m->t->foreigns = m->foreigns;
 	m->t->name = str_c(ct->table.name);
-	m->t->open = ct->open && (ct->constraints.n || series);
+	m->t->open = ct->open && (ct->constraints.n || series || ct->n_columns);
 	m->t->owner = m->s->role;
 	m->t->if_not_exists = ct->if_not_exists;
 	for (uint32_t i = 0; i < ct->n_columns; i++) {

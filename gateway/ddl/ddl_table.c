@@ -296,9 +296,12 @@ table_foreigns(
 static struct err *
 table_check(struct gw_change *ch, const struct gw_table_def *def)
 {
-	if (def->n_columns + 2 > CL_COLUMNS_MAX)
+	/* A hidden key takes two columns. */
+	uint32_t most = CL_COLUMNS_MAX - (def->n_pkey ? 0 : 2);
+
+	if (def->n_columns > most)
 		return ERR(ch->arena, ERRCODE_TOO_MANY_COLUMNS,
-		    "tables can have at most %d columns", CL_COLUMNS_MAX - 2);
+		    "tables can have at most %u columns", most);
 	if (def->n_pkey > CL_KEY_COLUMNS_MAX)
 		return ERR(ch->arena, ERRCODE_TOO_MANY_COLUMNS,
 		    "cannot use more than %d columns in a primary key",

@@ -6,6 +6,7 @@
 #include "sql/bind/stored.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
+#include "sql/bind/view.h"
 
 struct keying {
 	struct gw_change *ch;
@@ -142,11 +143,11 @@ groups_by_key(
 }
 
 static struct err *
-drop_views(struct keying *k)
+drop_views(struct keying *k, enum cl_kind kind)
 {
 	struct gw_change *ch = k->ch;
 	struct cl_object keyless = *cl_find(ch->catalog, CL_TABLE, k->t->id);
-	struct gw_drop drop = {.kind = CL_VIEW, .cascade = true};
+	struct gw_drop drop = {.kind = kind, .cascade = true};
 	const struct cl_object *o = &keyless;
 	struct sql_env env = *k->r->env;
 	struct cl_catalog *without;
@@ -158,12 +159,20 @@ drop_views(struct keying *k)
 	env.catalog = without = cl_catalog_apply(
 	    ch->catalog, cl_catalog_version(ch->catalog), &o, 1);
 	cl_catalog_keep(without, ch->own);
-	while ((o = cl_each(ch->catalog, CL_VIEW, &at))) {
-		if (!groups_by_key(k, &env, &o->u.view))
+	while ((o = cl_each(ch->catalog, kind, &at))) {
+		struct cl_view v;
+
+		if ((kind == CL_TABLE && !o->u.table.query) ||
+		    !cl_ddl_find(ch->ddl, kind, o->id))
+			continue;
+		v = kind == CL_VIEW ? o->u.view
+				    : sql_matview_as_view(ch->own, &o->u.table);
+		if (!groups_by_key(k, &env, &v))
 			continue;
 		add_dependent(k,
-		    arena_printf(
-			ch->own, "view %s", describe(k, CL_VIEW, o->id)),
+		    arena_printf(ch->own, "%sview %s",
+			kind == CL_VIEW ? "" : "materialized ",
+			describe(k, kind, o->id)),
 		    arena_printf(ch->own, "constraint %.*s on table %s",
 			STR_FMT(k->t->pkey_name),
 			describe(k, CL_TABLE, k->t->id)));
@@ -206,7 +215,8 @@ drop_key(struct keying *k)
 	r->cascaded = NULL;
 	buf_init(&k->dependents, k->ch->own);
 	drop_foreign_keys(k);
-	TRY(drop_views(k));
+	TRY(drop_views(k, CL_VIEW));
+	TRY(drop_views(k, CL_TABLE));
 	if (!k->n_dependents)
 		return NULL;
 	if (!r->cascade)

@@ -4,6 +4,7 @@
 #include "gateway/pgcatalog/class.h"
 #include "gateway/pgviews/acl.h"
 #include "gateway/pgviews/dump.h"
+#include "sql/rewrite/value_types.h"
 
 /* ---- pg_attribute ---- */
 
@@ -157,6 +158,11 @@ emit_attributes(struct gw_fill *f, const struct gw_pg_class *c)
 		if (!(c->columns[i].flags & CL_COL_HIDDEN))
 			TRY(emit_attribute(
 			    f, c->table, c->oid, ++attnum, &c->columns[i]));
+	if (c->table && sql_has_types_column(c->table) &&
+	    gw_session_dumps(f->session))
+		TRY(emit_plain(f, c->oid, attnum + 1,
+		    (struct sql_virtual_column){SQL_TYPES_COLUMN, EX_TEXT},
+		    false));
 	for (uint32_t i = 0; s && i < s->table.n_columns; i++)
 		TRY(emit_plain(f, c->oid, i + 1, s->table.columns[i],
 		    c->kind == 'r' && i < 64 && s->not_null >> i & 1));

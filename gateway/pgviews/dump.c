@@ -70,6 +70,28 @@ is_shown(const struct cl_column *c)
 	return !(c->flags & (CL_COL_HIDDEN | CL_COL_DROPPED));
 }
 
+bool
+gw_dump_creates_key(const struct cl_table *t)
+{
+	uint32_t n = 0;
+
+	for (uint32_t i = 0; i < t->n_columns; i++)
+		n += is_shown(&t->columns[i]);
+	return t->open || t->series.window_us || n + 2 > CL_COLUMNS_MAX;
+}
+
+static void
+put_flagged(
+    struct buf *b, const char *name, const struct cl_table *t, uint32_t flag)
+{
+	for (uint32_t i = 0; i < t->n_columns; i++) {
+		if (!is_shown(&t->columns[i]) || !(t->columns[i].flags & flag))
+			continue;
+		sql_annotation_put(b, name, t->columns[i].name);
+		name = NULL;
+	}
+}
+
 static const char *
 annotation(
     struct arena *a, const struct cl_catalog *c, const struct cl_table *t)
@@ -78,11 +100,14 @@ annotation(
 	struct buf b;
 
 	buf_init(&b, a);
-	if ((t->open || t->series.window_us) && cl_table_has_key(t)) {
+	if (gw_dump_creates_key(t) && cl_table_has_key(t)) {
 		put_columns(
 		    &b, t->open ? "open" : "key", t, t->pkey, t->n_pkey);
 		sql_annotation_put(&b, "constraint", t->pkey_name);
+	} else if (t->open) {
+		sql_annotation_put(&b, "keyless", STR("true"));
 	}
+	put_flagged(&b, "mixed", t, CL_COL_MIXED);
 	for (uint32_t i = 0; t->open && i < t->n_columns; i++) {
 		if (!is_shown(&t->columns[i]) ||
 		    t->columns[i].type != EX_UNKNOWN)
@@ -94,12 +119,8 @@ annotation(
 		put_series(&b, t);
 	else if (cl_table_has_key(t))
 		put_columns(&b, distributes, t, t->pkey, t->n_distribute);
-	for (uint32_t i = 0; !cl_table_has_key(t) && i < t->n_columns; i++) {
-		if (!(t->columns[i].flags & CL_COL_DISTRIBUTES))
-			continue;
-		sql_annotation_put(&b, distributes, t->columns[i].name);
-		distributes = NULL;
-	}
+	else
+		put_flagged(&b, distributes, t, CL_COL_DISTRIBUTES);
 	put_placement(&b, c, t);
 	return sql_annotation_text(&b);
 }
@@ -120,6 +141,21 @@ gw_dump_typmod(struct arena *a, const struct cl_catalog *catalog,
 	if (c == first_column(t) && *annotation(a, catalog, t))
 		return -(int32_t)cl_table_oid(t);
 	return c->domain ? -1 : c->typmod;
+}
+
+uint32_t
+gw_dump_result_type(const struct gw_session *s,
+    const struct cl_catalog *catalog, uint32_t table, uint32_t type)
+{
+	const struct cl_object *o;
+
+	if (!table ||
+	    (type != EX_FLOAT4 && type != EX_FLOAT8 && type != EX_NUMERIC &&
+		type != EX_VARBIT) ||
+	    !gw_session_dumps(s))
+		return type;
+	o = cl_relation_by_oid(catalog, table);
+	return o && o->kind == CL_TABLE && o->u.table.open ? EX_TEXT : type;
 }
 
 struct str

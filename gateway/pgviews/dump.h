@@ -15,9 +15,17 @@ struct gw_session;
 
 /* Whether the client is pg_dump, by its application_name. */
 bool gw_session_dumps(const struct gw_session *s);
+/* Whether a restore must create t with its primary key: t is open, a
+ * time-series table, or too wide for a hidden key. */
+bool gw_dump_creates_key(const struct cl_table *t);
 /* The atttypmod that pg_dump sees for a column of t. */
 int32_t gw_dump_typmod(struct arena *a, const struct cl_catalog *catalog,
     const struct cl_table *t, const struct cl_column *c);
+/* The type by which a result column from the table with this OID is described.
+ * pg_dump --inserts writes numbers without quotes, and an open table would take
+ * their type from the spelling. So pg_dump is told that they are text. */
+uint32_t gw_dump_result_type(const struct gw_session *s,
+    const struct cl_catalog *catalog, uint32_t table, uint32_t type);
 /* Adds the annotation of materialized view t to its query, which ends with a
  * semicolon. */
 struct str gw_dump_query(struct arena *a, const struct cl_catalog *catalog,

@@ -1,6 +1,7 @@
 /* Prepared statements: parsed once, bound again whenever the catalog moved. */
 #include "expr/datetime/datetime.h"
 #include "gateway/pgcatalog/relation.h"
+#include "gateway/pgviews/dump.h"
 #include "gateway/routine/as_owner.h"
 #include "gateway/routine/routine.h"
 #include "gateway/session/identity.h"
@@ -450,7 +451,8 @@ gw_session_describe_rows(struct gw_session *s, const struct gw_plan *plan,
 		out[i] = (struct wire_column){.name = str_c(cols[i].name),
 		    .table = cols[i].table,
 		    .attnum = cols[i].attnum,
-		    .type = cols[i].type,
+		    .type = gw_dump_result_type(
+			s, plan->catalog, cols[i].table, cols[i].type),
 		    .typlen = t ? t->len : -1,
 		    .typmod = cols[i].typmod,
 		    .format = wire_format_of(formats, n_formats, i)};

@@ -39,6 +39,7 @@ struct sql_field_def {
 	const char *name;
 	const struct sql_typename *type;
 	int position;
+	const struct sql_name *collation; /* or NULL */
 };
 
 struct sql_field_defs {

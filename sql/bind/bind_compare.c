@@ -326,6 +326,24 @@ sql_bind_nullif(struct sql_ectx *c, const struct sql_expr *e,
 
 /* ---- BETWEEN ---- */
 
+static bool
+is_too_large(const struct expr *e, void *left)
+{
+	return e->node == EX_BOUND || --*(uint32_t *)left == 0;
+}
+
+/* BETWEEN and IN stand for several comparisons, and PostgreSQL calls a volatile
+ * operand for each. Nesting multiplies the calls, so a huge operand is shared.
+ */
+static struct expr *
+repeated(struct sql_bind *b, struct sql_shared *shared, struct expr *e)
+{
+	if (!sql_expr_any(e, is_too_large, &(uint32_t){1000}) &&
+	    sql_expr_volatile(e) && !sql_has_subquery(e))
+		return e;
+	return sql_share(b, shared, e);
+}
+
 /* low <= x AND x <= high, or its negation. */
 static struct err *
 between(struct sql_ectx *c, const struct sql_expr *e, struct expr *x,
@@ -351,7 +369,7 @@ sql_bind_between(struct sql_ectx *c, const struct sql_expr *e,
 	struct expr *parts[2];
 
 	for (uint32_t i = 0; i < (symmetric ? n : 1); i++)
-		args[i] = sql_share(c->b, &shared, args[i]);
+		args[i] = repeated(c->b, &shared, args[i]);
 	TRY(between(c, e, args[0], args[1], args[2], &parts[0]));
 	if (symmetric)
 		TRY(between(c, e, args[0], args[2], args[1], &parts[1]));
@@ -425,7 +443,8 @@ sql_bind_in(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 	struct sql_shared shared = {0};
 	bool alike = have_one_type(args, n);
 
-	list[0] = sql_share(b, &shared, args[0]);
+	list[0] = repeated(b, &shared, args[0]);
+	alike = alike && !sql_expr_volatile(list[0]);
 	for (uint32_t i = 1; i < n; i++) {
 		TRY(text_beside(c, args[0], &args[i]));
 		if (!alike && sql_expr_any(args[i], is_column, NULL))

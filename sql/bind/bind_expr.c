@@ -11,6 +11,7 @@
 #include "sql/bind/trace.h"
 #include "sql/bind/user_value.h"
 #include "sql/bind/value.h"
+#include "sql/routine/domains.h"
 
 struct bframe {
 	struct bframe *up;
@@ -463,6 +464,7 @@ run_top(struct sql_ectx *c, struct bstack *s, struct expr **out)
 {
 	struct bframe *f = s->top;
 	struct ex_collation collation;
+	uint32_t domain;
 
 	*out = NULL;
 	for (; f->next < f->n; f->next++) {
@@ -478,6 +480,7 @@ run_top(struct sql_ectx *c, struct bstack *s, struct expr **out)
 		sql_trace_expr(c->b, x, f->args[f->next]);
 	}
 	TRY(sql_derive_collation(c->b, f->e, f->args, f->n, &collation));
+	domain = sql_derive_domain(f->e, f->args, f->n);
 	if (f->e->kind == SQL_E_ARRAY)
 		TRY(bind_array(c, f, out));
 	else
@@ -485,6 +488,7 @@ run_top(struct sql_ectx *c, struct bstack *s, struct expr **out)
 	ex_correct_call(c->b->env->catalog, *out);
 	if (collation.id || collation.is_explicit || collation.of_field)
 		*out = sql_with_collation(c->b, *out, collation);
+	*out = sql_with_domain(c->b, *out, domain);
 	TRY(check_level(c->b, f->e, *out));
 	sql_trace_expr(c->b, f->e, *out);
 	s->top = f->up;

@@ -3,6 +3,7 @@
 #include "sql/bind/collate.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/value.h"
+#include "sql/routine/domains.h"
 
 #define EXPANDED_NODES_MAX (1u << 22)
 
@@ -191,6 +192,7 @@ sql_field_at(struct sql_bind *b, struct expr *e, const struct ex_shape *shape,
 	field = sql_call_of(
 	    b, EX_FN_FIELD, shape->fields[i].type, args, 2, e->position);
 	field->typmod = shape->fields[i].typmod;
+	field->domain = sql_field_domain(b, e->type, i);
 	field->collation =
 	    sql_declared_collation(b, e->type, shape->fields[i].name);
 	return field;
@@ -204,7 +206,8 @@ sql_field_named(struct sql_bind *b, struct expr *e, const char *name,
 
 	*out = NULL;
 	for (uint32_t i = 0; shape && i < shape->n; i++) {
-		if (strcmp(shape->fields[i].name, name) != 0)
+		if (strcmp(shape->fields[i].name, name) != 0 ||
+		    i >= sql_stored_n_fields(b->env, e->type, shape->n))
 			continue;
 		if (*out)
 			return err_at(

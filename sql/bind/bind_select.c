@@ -161,6 +161,8 @@ values_out(
 		q->rows[r][i] = column[r];
 		if (column[r]->typmod != e->typmod)
 			e->typmod = -1;
+		if (column[r]->domain != e->domain)
+			e->domain = 0;
 		if (!e->shape)
 			e->shape = column[r]->shape;
 	}

@@ -99,6 +99,7 @@ common_column(struct sql_bind *b, struct sql_query *q,
 	    x->type == y->type && x->typmod == y->typmod ? x->typmod : -1);
 	o->expr->position = x->type == type ? o->position : sql_leftmost(y);
 	o->expr->shape = x->shape ? x->shape : y->shape;
+	o->expr->domain = x->domain == y->domain ? x->domain : 0;
 	TRY(sql_union_collation(b,
 	    (struct expr *[]){sides[0]->outs[i].expr, sides[1]->outs[i].expr},
 	    2, q->kind != SQL_SELECT_UNION || !q->setop->all, o->expr));

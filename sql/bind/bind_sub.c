@@ -2,6 +2,7 @@
 #include "expr/array/array.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/value.h"
+#include "sql/routine/domains.h"
 
 const struct sql_sub *
 sql_sub_of(const struct expr *e)
@@ -188,6 +189,8 @@ bind_value(struct sql_ectx *c, const struct sql_expr *e, struct expr **out)
 	(*out)->typmod = column->typmod;
 	(*out)->shape = column->shape;
 	(*out)->collation = sql_implicit_collation(column->collation);
+	if (e->kind == SQL_E_SUBQUERY || type != column->type)
+		*out = sql_with_domain(b, *out, column->domain);
 	return NULL;
 }
 

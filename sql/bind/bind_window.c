@@ -131,6 +131,49 @@ filtered(struct arena *a, struct expr *arg, struct expr *filter)
 	return ex_op(a, EX_CASE, arg->type, arena_dup(a, pair, sizeof pair), 2);
 }
 
+struct layout {
+	struct sql_bind *b;
+	struct sql_windows *w;
+};
+
+/* Keeps the calls that lead to a volatile one, and stores their operands. */
+static struct err *
+store_operand(struct expr *e, void *arg, struct expr **out)
+{
+	struct layout *l = arg;
+	uint32_t i;
+
+	*out = NULL;
+	if (e->node == EX_CONST || e->node == EX_SPREAD ||
+	    ((e->node == EX_CALL || e->node == EX_TYPMOD) &&
+		sql_expr_volatile(e)))
+		return NULL;
+	TRY(add_input(l->b, l->w, e, &i));
+	*out = sql_column_for(l->b->arena, i, e);
+	return NULL;
+}
+
+/* A window function evaluates an argument each time that it needs the value.
+ * Storing it with the row has the same result, unless it is volatile. */
+static struct err *
+add_argument(struct layout l, const struct sql_agg_call *call, uint32_t i,
+    struct sql_window_call *to)
+{
+	struct sql_rewrite how = {.before = store_operand, .arg = &l};
+	struct expr *e = call->args[i], *pair[2];
+
+	if (call->agg->kind == EX_AGG_WINDOW && i != 1 &&
+	    sql_expr_volatile(e) && !sql_has_subquery(e)) {
+		TRY(sql_expr_rewrite(l.b->arena, e, &how, &to->on_demand[i]));
+		/* The planner finds volatile calls among the inputs. */
+		pair[0] = ex_const(l.b->arena, val_bool(false));
+		pair[1] = e;
+		e = sql_node_of(l.b, EX_CASE, e->type, pair, 2, e->position);
+	}
+	return add_input(
+	    l.b, l.w, filtered(l.b->arena, e, call->filter), &to->inputs[i]);
+}
+
 struct err *
 sql_add_window_call(struct sql_ectx *c, const struct sql_window *over,
     const struct sql_agg_call *call, struct expr **out)
@@ -147,9 +190,7 @@ sql_add_window_call(struct sql_ectx *c, const struct sql_window *over,
 	TRY(find_spec(b, c->scope->query, over, &new.spec));
 	w = c->scope->query->windows;
 	for (uint32_t i = 0; i < call->n_args; i++)
-		TRY(add_input(b, w,
-		    filtered(b->arena, call->args[i], call->filter),
-		    &new.inputs[i]));
+		TRY(add_argument((struct layout){b, w}, call, i, &new));
 	if (call->filter)
 		TRY(add_input(b, w, call->filter, &new.inputs[call->n_args]));
 	for (k = 0; k < w->n_calls; k++)
@@ -331,11 +372,6 @@ sql_bind_windows(struct sql_ectx *c, struct sql_query *q)
 }
 
 /* ---- the window row ---- */
-
-struct layout {
-	struct sql_bind *b;
-	struct sql_windows *w;
-};
 
 /* Columns pass through the window row, and so do set-returning calls that a
  * window sorts by. */

@@ -1,6 +1,9 @@
 /* Binds functions in FROM: ROWS FROM, column definition lists, ORDINALITY. */
 #include "expr/set.h"
+#include "expr/text/collation.h"
+#include "sql/bind/collate.h"
 #include "sql/bind/stored.h"
+#include "sql/routine/domains.h"
 #include "sql/routine/resolve.h"
 
 static struct err *
@@ -29,6 +32,8 @@ shape_of_defs(struct sql_bind *b, const struct sql_field_defs *defs,
 		if (t.domain)
 			return sql_unsupported_at(b->arena, name->name.position,
 			    "domains in column definition lists");
+		TRY(sql_check_collation(
+		    b->arena, defs->items[i].collation, t.type));
 		fields[i] = (struct ex_field){.name = defs->items[i].name,
 		    .type = t.type,
 		    .typmod = t.typmod};
@@ -180,7 +185,7 @@ add_column(struct sql_bind *b, struct sql_rel *r, uint32_t *cap,
 /* `name` is that of a single column whose function does not name it. */
 static void
 add_columns(struct sql_bind *b, struct sql_rel *r, uint32_t *cap,
-    const struct sql_rel_call *c, const char *name)
+    const struct sql_rel_call *c, struct sql_field_defs defs, const char *name)
 {
 	const struct expr *e = c->call;
 
@@ -190,11 +195,19 @@ add_columns(struct sql_bind *b, struct sql_rel *r, uint32_t *cap,
 		add_column(b, r, cap, sql_column_like(name, e, 0));
 	for (uint32_t i = 0; c->shape && i < c->shape->n; i++) {
 		const struct ex_field *field = &c->shape->fields[i];
+		struct ex_collation collation =
+		    sql_declared_collation(b, e->type, field->name);
 
+		if (defs.n && defs.items[i].collation)
+			(void)ex_collation_find(
+			    str_c(defs.items[i].collation->name),
+			    &collation.id);
 		add_column(b, r, cap,
 		    (struct sql_rel_col){.name = field->name,
 			.type = field->type,
-			.typmod = field->typmod});
+			.typmod = field->typmod,
+			.domain = sql_field_domain(b, e->type, i),
+			.collation = collation});
 	}
 }
 
@@ -222,7 +235,7 @@ sql_bind_from_function(struct sql_bind *b, struct sql_scope *s,
 	r->calls = NEW_N(b->arena, struct sql_rel_call, r->n_calls);
 	for (uint32_t i = 0; i < r->n_calls; i++) {
 		TRY(bind_call(&c, &given[i], &r->calls[i]));
-		add_columns(b, r, &cap, &r->calls[i],
+		add_columns(b, r, &cap, &r->calls[i], given[i].defs,
 		    r->n_calls == 1 && f->alias.name
 			? f->alias.name
 			: sql_figure_colname(given[i].call));

@@ -1,6 +1,7 @@
 /* Binds joins: their conditions and the columns that they show. */
 #include "sql/bind/bind_int.h"
 #include "sql/bind/collate.h"
+#include "sql/bind/stored.h"
 
 /* A join whose two sides are bound. */
 struct joining {
@@ -190,8 +191,15 @@ add_item(struct joining *j)
 		    "columns specified",
 		    alias->name, it->n_cols, alias->n_columns);
 	it->name = alias->name;
-	for (uint32_t i = 0; i < alias->n_columns; i++)
-		it->cols[i].name = alias->columns[i];
+	/* Aliases go by position, so dropping a column would shift them. */
+	for (uint32_t i = 0; i < alias->n_columns; i++) {
+		struct sql_item_col *c = &it->cols[i];
+
+		c->name = alias->columns[i];
+		if (c->rel)
+			sql_stored_note_column(
+			    j->b->env, c->rel->table, c->rel->cols[c->col].id);
+	}
 	for (uint32_t i = j->first; i < j->q->items.n; i++) {
 		struct sql_item *part = j->q->items.list[i];
 

@@ -1,6 +1,7 @@
-/* Rewrites the literals of a default so that every session reads them alike.
+/* Rewrites the literals of a default or index so that every session reads them
+ * alike.
  *
- * A default is stored as bare text, without the settings of its creator.  So
+ * Both are stored as bare text, without the settings of their creator.  So
  * each literal whose meaning can depend on DateStyle, TimeZone, IntervalStyle
  * or the current time is replaced by the ISO form of its value. */
 #ifndef SQL_BIND_LITERAL_H

@@ -5,6 +5,7 @@
 #include "sql/bind/system_column.h"
 #include "sql/bind/trace.h"
 #include "sql/partition/tree.h"
+#include "sql/rewrite/value_types.h"
 #include "sql/routine/resolve.h"
 
 bool
@@ -36,9 +37,9 @@ rel_use(
 {
 	struct sql_rel_col *c = &r->cols[col];
 
+	sql_stored_note_column(b->env, r->table, c->id);
 	if (c->pos)
 		return c->pos - 1;
-	sql_stored_note_column(b->env, r->table, c->id);
 	r->used = arena_more(
 	    b->arena, r->used, r->n_used, &r->used_cap, sizeof *r->used);
 	r->used[r->n_used++] = col;
@@ -457,7 +458,9 @@ bare_column(struct sql_ectx *c, const char *name, bool wants_row, int position,
 		return whole_row(c, &f, position, out);
 	if (!open)
 		return sql_missing_column(c, NULL, name, position);
-	*out = unseen(c->b->arena, position);
+	*out = sql_bind_types_column(c, name);
+	if (!*out)
+		*out = unseen(c->b->arena, position);
 	return NULL;
 }
 

@@ -68,6 +68,8 @@ struct sql_window_call {
 	uint32_t type;
 	uint32_t spec;
 	uint32_t inputs[EX_AGG_ARGS_MAX + 1]; /* the arguments, then FILTER */
+	/* A volatile argument over the window row, in place of an input. */
+	struct expr *on_demand[EX_AGG_ARGS_MAX];
 	uint32_t n_args;
 	bool has_filter;
 };

@@ -5,7 +5,6 @@
 #include "sql/bind/check.h"
 #include "sql/bind/column_use.h"
 #include "sql/bind/system.h"
-#include "sql/bind/trace.h"
 #include "sql/bind/user_type.h"
 #include "sql/routine/resolve.h"
 
@@ -134,16 +133,6 @@ sql_stored_expr(struct arena *a, struct str text, const struct sql_expr **out)
 
 /* ---- notes ---- */
 
-static const struct cl_reference *
-traced(const struct sql_stored_names *s, const struct sql_name *n,
-    const struct cl_reference *r)
-{
-	if (s->trace && n->position)
-		map_put(s->trace->names, MAP_KEY(&n->position),
-		    arena_dup(s->arena, r, sizeof *r));
-	return r;
-}
-
 const struct cl_reference *
 sql_stored_find(
     const struct sql_stored_names *s, bool type, const struct sql_name *n)
@@ -154,7 +143,7 @@ sql_stored_find(
 		if ((r->kind == CL_TYPE) == type && !cl_reference_is_label(r) &&
 		    r->kind != CL_ROUTINE && str_eq(r->name, str_c(n->name)) &&
 		    str_eq(r->qualifier, str_c(n->schema)))
-			return traced(s, n, r);
+			return r;
 	}
 	return NULL;
 }
@@ -229,9 +218,6 @@ sql_stored_note_routine(const struct sql_env *env, const struct sql_name *n,
 	struct sql_stored_names *s = env->stored;
 	struct cl_reference *note;
 
-	if (s)
-		traced(s, n,
-		    &(struct cl_reference){.kind = CL_ROUTINE, .id = r->id});
 	if (!s || !s->recording)
 		return;
 	for (const struct cl_reference *x = s->references;
@@ -288,6 +274,21 @@ note_fields(
 		    s->arena, note, o->u.type.fields, o->u.type.n_fields);
 }
 
+const struct cl_reference *
+sql_stored_note_on(const struct sql_env *env, uint32_t relation)
+{
+	const struct sql_stored_names *s = env->stored;
+
+	for (uint32_t i = 0; s && !s->recording && i < s->n; i++) {
+		const struct cl_reference *r = &s->references[i];
+
+		if ((r->kind == CL_TABLE || r->kind == CL_VIEW) &&
+		    r->id == relation)
+			return r;
+	}
+	return NULL;
+}
+
 uint32_t
 sql_stored_n_fields(const struct sql_env *env, uint32_t type, uint32_t n)
 {
@@ -295,6 +296,8 @@ sql_stored_n_fields(const struct sql_env *env, uint32_t type, uint32_t n)
 	struct sql_stored_names *s = env->stored;
 	const struct cl_reference *r = s && o ? find_fields(s, type) : NULL;
 
+	if (!r && o)
+		r = sql_stored_note_on(env, o->id);
 	if (r)
 		return r->n_columns < n ? r->n_columns : n;
 	if (s && o && s->recording && o->kind == CL_VIEW)

@@ -65,4 +65,8 @@ const struct cl_object *sql_stored_relation(
 const struct cl_table *sql_stored_table(const struct sql_env *env,
     const struct sql_name *n, const struct cl_table *t);
 
+/* The note on a table or view in stored SQL that is bound again; or NULL. */
+const struct cl_reference *sql_stored_note_on(
+    const struct sql_env *env, uint32_t relation);
+
 #endif

@@ -7,7 +7,7 @@ sql_trace_start(struct arena *a, const struct sql_env *env)
 {
 	struct sql_trace *t = NEW(a, struct sql_trace);
 
-	*t = (struct sql_trace){map_new(a), map_new(a), map_new(a), map_new(a)};
+	*t = (struct sql_trace){map_new(a), map_new(a), map_new(a)};
 	env->stored->trace = t;
 	return t;
 }

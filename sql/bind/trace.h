@@ -23,7 +23,6 @@ struct sql_traced_column {
 
 struct sql_trace {
 	struct map *types, *columns, *queries;
-	struct map *names; /* from a position to its struct cl_reference */
 };
 
 /* Starts a trace of what is bound in `env`, which is a stored or recording

@@ -3,6 +3,7 @@
 #include "expr/search/search.h"
 #include "expr/text/collation.h"
 #include "sql/bind/bind_int.h"
+#include "sql/bind/literal.h"
 #include "sql/bind/stored.h"
 #include "sql/constraint/opclass.h"
 
@@ -100,13 +101,8 @@ bind(struct indexing *x, const struct sql_expr *tree, const char *what,
 static struct err *
 no_column(struct indexing *x, const struct sql_index_elem *el)
 {
-	struct err *e = ERR(x->b.arena, ERRCODE_UNDEFINED_COLUMN,
+	return ERR(x->b.arena, ERRCODE_UNDEFINED_COLUMN,
 	    "column \"%s\" does not exist", el->column);
-
-	if (x->t->open)
-		err_hint(e, "A column of an open (schemaless) table is created "
-			    "when a row first stores a value in it.");
-	return e;
 }
 
 struct err *
@@ -238,6 +234,7 @@ bind_column(struct indexing *x, const struct sql_index_elem *el,
 			    "column \"%s\" has pseudo-type record",
 			    sql_figure_colname(el->expr));
 		TRY(encode(x, e, "index expression", &out->expr));
+		sql_literals_normalize(&x->b, el->expr);
 		/* The column records the collation. */
 		for (tree = el->expr; tree->kind == SQL_E_COLLATE;)
 			tree = tree->args[0];
@@ -294,7 +291,7 @@ name_of(struct indexing *x, const struct sql_index_elem *el, uint32_t i)
 }
 
 static struct err *
-bind_where(struct indexing *x, const struct sql_expr *where)
+bind_where(struct indexing *x, struct sql_expr *where)
 {
 	struct expr *e;
 
@@ -303,6 +300,7 @@ bind_where(struct indexing *x, const struct sql_expr *where)
 	TRY(bind(x, where, "index predicate", &e));
 	TRY(sql_coerce_bool(&x->b, e, "WHERE", &e));
 	TRY(encode(x, e, "index predicate", &x->out->where));
+	sql_literals_normalize(&x->b, where);
 	x->out->where_sql = str_c(sql_deparse(x->b.arena, where));
 	return NULL;
 }
@@ -356,6 +354,7 @@ sql_bind_index(struct arena *a, const struct sql_env *env,
 	struct indexing x = {
 	    .b = {.arena = a,
 		.inline_all = true,
+		.literals = map_new(a),
 		.env = env->stored ? env : sql_recording_env(a, env)},
 	    .t = t,
 	    .out = out};

@@ -2,8 +2,11 @@
 #include "sql/bind/change.h"
 #include "sql/bind/privilege.h"
 #include "sql/bind/routine.h"
+#include "sql/bind/stored.h"
 #include "sql/rewrite/row_check.h"
+#include "sql/rewrite/stored_target.h"
 #include "sql/rewrite/target.h"
+#include "sql/rewrite/value_types.h"
 
 /* A column named in the statement; col NULL: an open table's new one. */
 struct named {
@@ -31,7 +34,9 @@ insert_columns(struct sql_bind *b, const struct cl_table *t,
 	for (uint32_t i = 0; i < s->n_columns; i++) {
 		const struct sql_column_name *c = &s->columns[i];
 		struct named x = {c->name, c->position,
-		    cl_table_column(t, str_c(c->name)), .part = c->part};
+		    cl_table_column(
+			t, str_c(sql_stored_target_column(b, t->id, c->name))),
+		    .part = c->part};
 
 		if (!x.col && (!t->open || x.part))
 			return sql_no_such_column(b, t, c->name, c->position);
@@ -84,7 +89,8 @@ view_columns(struct sql_bind *b, const struct sql_change *ch,
 		struct named *x = &(*out)[*n];
 
 		if (s->n_columns) {
-			x->name = s->columns[*n].name;
+			x->name = sql_stored_target_column(
+			    b, v->id, s->columns[*n].name);
 			x->position = s->columns[*n].position;
 			x->part = s->columns[*n].part;
 			TRY(sql_view_column_named(
@@ -122,12 +128,16 @@ count_matches(struct sql_bind *b, const struct sql_insert *s,
 /* The first n columns get a value. A new column of an open table requires the
  * privilege on the table. */
 static void
-need_columns(struct sql_need *need, const struct named *cols, uint32_t n)
+need_columns(struct sql_bind *b, const struct cl_table *t,
+    struct sql_need *need, const struct named *cols, uint32_t n)
 {
 	need->privileges |= CL_INSERT;
-	for (uint32_t i = 0; i < n; i++)
-		sql_need_column(
-		    need, cols[i].col ? cols[i].col->id : 0, CL_INSERT);
+	for (uint32_t i = 0; i < n; i++) {
+		uint32_t id = cols[i].col ? cols[i].col->id : 0;
+
+		sql_need_column(need, id, CL_INSERT);
+		sql_stored_note_column(b->env, t, id);
+	}
 }
 
 #define IS_IDENTITY (CL_COL_ALWAYS | CL_COL_IDENTITY)
@@ -414,6 +424,7 @@ conflict_update(
 	sql_rel_append(b, q, excluded);
 	sql_item_of_rel(b, q);
 	sql_show_as_view(b, ch, q, n);
+	sql_stored_target_item(b, sql_named_target(ch), q->items.list[1]);
 	q->width = 2 * n;
 	scope.query = q;
 	TRY(sql_bind_set(&c, ch, &s->conflict.set));
@@ -447,7 +458,7 @@ bind_conflict(
 		ch->conflict = SQL_DO_UPDATE;
 		TRY(conflict_update(b, ch, s));
 	}
-	if (!on->all && !on->pkey && !on->n)
+	if (!on->all && !on->pkey && !on->n && sql_needs_arbiter(b->env))
 		return ERR(b->arena, ERRCODE_INVALID_COLUMN_REFERENCE,
 		    "there is no unique or exclusion constraint matching the "
 		    "ON CONFLICT specification");
@@ -481,7 +492,7 @@ sql_bind_merge_insert(
 	TRY(count_matches(c->b, w->insert, cols, n, row->n,
 	    row->n > n ? sql_expr_position(row->items[n]) : 0));
 	TRY(insert_row(c, ch, w->insert, cols, row, values));
-	need_columns(sql_target_need(c->scope), cols, row->n);
+	need_columns(c->b, t, sql_target_need(c->scope), cols, row->n);
 	for (uint32_t i = 0; i < row->n; i++)
 		if (cols[i].col)
 			ch->defaults[cols[i].col - t->columns] = values[i];
@@ -504,12 +515,14 @@ bind_insert(
 	ch->kind = SQL_STMT_INSERT;
 	TRY(sql_open_target(b, &s->table, ch));
 	mapped = sql_change_maps_columns(ch);
+	if (!mapped)
+		TRY(sql_apply_types(b, ch->table, &s));
 	TRY(bind_defaults(b, ch));
 	TRY(mapped ? view_columns(b, ch, s, &cols, &n_cols)
 		   : insert_columns(b, ch->table, s, &cols, &n_cols));
 	TRY(insert_source(b, ch, s, cols, n_cols));
 	TRY(sql_view_check_defaults(b->arena, ch));
-	need_columns(ch->need, cols, ch->n_targets);
+	need_columns(b, ch->table, ch->need, cols, ch->n_targets);
 	for (uint32_t i = 0; mapped && i < ch->n_targets; i++)
 		sql_view_need(ch, cols[i].of_view, CL_INSERT);
 	TRY(bind_conflict(b, ch, s));

@@ -2,7 +2,9 @@
 #include "sql/bind/change.h"
 #include "sql/bind/check.h"
 #include "sql/bind/privilege.h"
+#include "sql/bind/stored.h"
 #include "sql/bind/value.h"
+#include "sql/rewrite/stored_target.h"
 #include "sql/rewrite/target.h"
 
 /* The state of binding one clause. */
@@ -239,9 +241,13 @@ sql_bind_set(
 	for (const struct sql_assign *a = set->items; a < set->items + set->n;
 	     a++) {
 		const struct cl_column *col;
+		struct sql_assign now = *a;
 		struct expr *value;
 
-		TRY(find_column(&s, a, &col));
+		now.column = sql_stored_target_column(
+		    c->b, sql_named_target(ch), a->column);
+		TRY(find_column(&s, &now, &col));
+		sql_stored_note_column(c->b->env, t, col ? col->id : 0);
 		sql_need_column(
 		    sql_target_need(c->scope), col ? col->id : 0, CL_UPDATE);
 		TRY(bind_value(&s, a, &value));

@@ -2,6 +2,8 @@
 #include "cluster/oid.h"
 #include "sql/bind/change.h"
 #include "sql/bind/privilege.h"
+#include "sql/bind/stored.h"
+#include "sql/bind/trace.h"
 #include "sql/constraint/foreign.h"
 #include "sql/constraint/unique.h"
 #include "sql/partition/tree.h"
@@ -16,7 +18,10 @@ sql_bind_target(struct sql_bind *b, enum sql_stmt_kind kind,
 
 	ch->kind = kind;
 	TRY(sql_open_target(b, name, ch));
-	return sql_target_rows(b, ch, alias);
+	TRY(sql_target_rows(b, ch, alias));
+	sql_trace_column(
+	    b, name->position, ch->query, ch->query->items.list[0], NULL);
+	return NULL;
 }
 
 /* ---- the columns that a change reads ---- */
@@ -216,7 +221,9 @@ bind_where(struct sql_ectx *c, struct sql_change *ch, struct sql_exprs parts)
 		TRY(sql_bind_expr(c, parts.items[i], &plan[i]));
 		TRY(sql_coerce_bool(b, plan[i], what, &plan[i]));
 		match[i] = plan[i];
-		if (may_become_join(parts.items[i]))
+		/* A trace describes one binding, which never runs. */
+		if (may_become_join(parts.items[i]) &&
+		    !(b->env->stored && b->env->stored->trace))
 			TRY(sql_bind_expr(c, parts.items[i], &match[i]));
 	}
 	ch->query->where = all_of(b, plan, parts.n);

@@ -6,6 +6,7 @@
 #include "expr/text/retired.h"
 #include "sql/bind/privilege.h"
 #include "sql/plan/plan_int.h"
+#include "sql/rewrite/stored_target.h"
 #include "sql/rewrite/target.h"
 
 struct inferring {
@@ -265,6 +266,8 @@ find_constraint(struct inferring *x, struct sql_arbiters *out)
 	out->pkey = str_eq(x->t->pkey_name, str_c(x->oc->constraint));
 	if (!out->pkey)
 		TRY(find_indexes(x, out));
+	if (!out->pkey && !out->n && !sql_needs_arbiter(x->b->env))
+		return NULL;
 	if (!out->pkey && !out->n)
 		return ERR(x->b->arena, ERRCODE_UNDEFINED_OBJECT,
 		    "constraint \"%s\" for table \"%.*s\" does not exist",

@@ -9,6 +9,7 @@
 #include "sql/exec/modify.h"
 #include "sql/exec/pushdown.h"
 #include "sql/plan/plan_int.h"
+#include "sql/rewrite/value_types.h"
 #include "sql/route/route.h"
 
 /* Keys per call of the source: one batch of a lookup join. */
@@ -193,6 +194,9 @@ place(struct scan *s)
 		return s->cur.vals;
 	for (uint32_t i = 0; i < s->req.n_columns; i++)
 		s->flat[s->pos[i]] = s->cur.vals[i];
+	if (s->rel->table->open)
+		sql_place_types(
+		    s->node.scratch, s->rel, s->cur.stored, s->flat);
 	if (s->rel->lock) {
 		struct val *id = &s->flat[s->rel->lock_pos];
 
@@ -421,7 +425,8 @@ set_columns(struct scan *s, bool alone)
 	uint32_t *ids = NEW_N(a, uint32_t, r->n_used + 1);
 
 	s->pos = NEW_N(a, uint32_t, r->n_used + 1);
-	s->identity = alone && s->width == r->n_used;
+	s->identity =
+	    alone && s->width == r->n_used && !sql_has_types_column(r->table);
 	for (uint32_t i = 0; i < r->n_used; i++) {
 		ids[i] = r->cols[r->used[i]].id;
 		s->pos[i] = r->cols[r->used[i]].pos - 1;

@@ -15,6 +15,7 @@ struct call {
 	struct sql_reader *ahead, *behind;
 	struct val buckets; /* of ntile, from the first row that has a value */
 	uint64_t buckets_from;
+	struct expr *on_demand[EX_AGG_ARGS_MAX];
 	/* Aggregates: */
 	struct ex_agg_ctx ctx;
 	void *state; /* NULL: it has to start over */
@@ -182,16 +183,31 @@ argument(const struct window *w, const struct call *c, uint32_t i)
 	return w->partition.row[c->bound->inputs[i]];
 }
 
+/* For an argument that may be computed on demand. */
+static struct err *
+argument_in(struct window *w, struct call *c, uint32_t i, const struct val *row,
+    struct val *out)
+{
+	struct ex_ctx ctx;
+
+	if (!c->on_demand[i]) {
+		*out = row[c->bound->inputs[i]];
+		return NULL;
+	}
+	arena_reset(c->value_arena);
+	ctx = sql_ctx(w->node.x, c->value_arena, row, w->width);
+	return ex_eval(&ctx, c->on_demand[i], out);
+}
+
 /* The first argument, in another row of the partition. */
 static struct err *
-value_at(struct call *c, uint64_t position, struct val *out)
+value_at(struct window *w, struct call *c, uint64_t position, struct val *out)
 {
 	struct val *row;
 
 	sql_reader_seek(c->ahead, position);
 	TRY(sql_reader_next(c->ahead, &row));
-	*out = row[c->bound->inputs[0]];
-	return NULL;
+	return argument_in(w, c, 0, row, out);
 }
 
 static struct err *
@@ -206,9 +222,9 @@ lead_or_lag(struct window *w, struct call *c, bool lead, struct val *out)
 		return NULL;
 	at = (int64_t)p->position + (lead ? offset.u.i : -offset.u.i);
 	if (at >= 0 && (uint64_t)at < p->n_rows)
-		return value_at(c, (uint64_t)at, out);
+		return value_at(w, c, (uint64_t)at, out);
 	if (c->bound->n_args > 2)
-		*out = argument(w, c, 2);
+		return argument_in(w, c, 2, p->row, out);
 	return NULL;
 }
 
@@ -222,7 +238,7 @@ frame_value(struct window *w, struct call *c, uint64_t n, struct val *out)
 		uint64_t length = p->frame[i].end - p->frame[i].start;
 
 		if (n < length)
-			return value_at(c, p->frame[i].start + n, out);
+			return value_at(w, c, p->frame[i].start + n, out);
 		n -= length;
 	}
 	return NULL;
@@ -233,8 +249,9 @@ last_value(struct window *w, struct call *c, struct val *out)
 {
 	const struct sql_partition *p = &w->partition;
 
-	return p->n_spans ? value_at(c, p->frame[p->n_spans - 1].end - 1, out)
-			  : NULL;
+	return p->n_spans
+		   ? value_at(w, c, p->frame[p->n_spans - 1].end - 1, out)
+		   : NULL;
 }
 
 static struct err *
@@ -259,7 +276,7 @@ ntile(struct window *w, struct call *c, struct val *out)
 	uint64_t size, larger, at;
 
 	if (c->buckets.null) {
-		c->buckets = argument(w, c, 0);
+		TRY(argument_in(w, c, 0, p->row, &c->buckets));
 		c->buckets_from = p->position;
 	}
 	if (c->buckets.null)
@@ -331,10 +348,14 @@ start(struct window *w)
 	    &w->partition, x, w->spec, w->width, a, w->node.scratch));
 	for (struct call *c = w->calls; c < w->calls + w->n_calls; c++) {
 		c->ahead = sql_reader_new(w->partition.rows);
+		c->value_arena = arena_new(a, "window value");
+		for (uint32_t i = 0; i < c->bound->n_args; i++)
+			if (c->bound->on_demand[i])
+				c->on_demand[i] =
+				    sql_fold(x, c->bound->on_demand[i]);
 		if (c->bound->agg->kind == EX_AGG_WINDOW)
 			continue;
 		c->behind = sql_reader_new(w->partition.rows);
-		c->value_arena = arena_new(a, "window value");
 		c->ctx = (struct ex_agg_ctx){c->bound->agg, c->bound->type,
 		    arena_new(a, "window aggregate"),
 		    sql_ctx(x, w->node.scratch, NULL, 0)};

@@ -202,6 +202,12 @@ apply_entry(struct arena *a, struct sql_stmt *s, const struct sql_option *o)
 		t->constraints.items[0].name = o->text;
 	} else if (!strcmp(o->name, "untyped") && t->open) {
 		forget_types(a, t, o->list);
+	} else if (!strcmp(o->name, "keyless") && !t->as) {
+		t->open = true;
+	} else if (!strcmp(o->name, "mixed") && t->open && t->n_columns) {
+		t->n_columns -= !strcmp(
+		    t->columns[t->n_columns - 1].name, SQL_TYPES_COLUMN);
+		add_option(a, &t->options, o);
 	} else {
 		add_option(a, &t->options, o);
 	}

@@ -8,6 +8,8 @@
  *   open         the columns of its primary key
  *   constraint   the name of that key
  *   untyped      the columns that have no type yet
+ *   mixed        the columns with several types (rewrite/value_types.h)
+ *   keyless      stands in place of "open" if the key was dropped
  *
  * The entry "key" is as "open" for a time-series table with declared columns.
  * In CREATE INDEX, the entry "search" makes a search index of the statement's
@@ -19,6 +21,9 @@
 
 #include "base/buf.h"
 #include "sql/ast/ast.h"
+
+/* The last column of a dumped table that has mixed columns. */
+#define SQL_TYPES_COLUMN "skaidb.types"
 
 /* Applies the statement's first annotation to its tree. 42601 if the annotation
  * is malformed. */

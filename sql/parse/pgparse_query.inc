@@ -76,7 +76,10 @@ field_defs(struct conv *c, const List *list)
 		const ColumnDef *d = lfirst_node(ColumnDef, lc);
 
 		defs.items[defs.n++] = (struct sql_field_def){dup(c, d->colname),
-		    type_of(c, d->typeName), at(c, d->location)};
+		    type_of(c, d->typeName), at(c, d->location), NULL};
+		if (d->collClause)
+			defs.items[defs.n - 1].collation = name_ptr(c,
+			    d->collClause->collname, d->collClause->location);
 	}
 	return defs;
 }

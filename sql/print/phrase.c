@@ -35,6 +35,7 @@ append_list(struct sql_printer *p, struct sql_phrase *to,
 		append_text(p, to, i ? STR(", ") : STR_NONE);
 		append(p, to, (struct sql_piece){PHRASE, .phrase = items[i]});
 		to->reads_columns |= items[i]->reads_columns;
+		to->has_query |= items[i]->has_query || items[i]->is_query;
 	}
 }
 

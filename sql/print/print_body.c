@@ -1,9 +1,7 @@
-/* Standard bodies of routines. Queries are printed like those of views; other
- * statements keep their text, with the names of objects brought up to date. */
+/* Standard bodies of routines. */
 #include "sql/bind/stored.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
-#include "sql/parse/lex.h"
 #include "sql/print/print_int.h"
 #include "sql/routine/resolve.h"
 #include "sql/routine/signature.h"
@@ -81,54 +79,6 @@ sql_print_argument(struct sql_printer *p, const struct sql_expr *e)
 	return x;
 }
 
-/* ---- statements that keep their text ---- */
-
-static const char *
-current_name(struct sql_printer *p, const struct cl_reference *r)
-{
-	const struct cl_catalog *c = p->session->catalog;
-	const struct cl_object *o = sql_stored_relation(c, r);
-
-	if (r->kind == CL_TYPE)
-		return sql_user_type_name(p->arena, c, p->session, r->id);
-	if (!o || o->kind != CL_ROUTINE)
-		return o ? sql_object_name(p->arena, c, p->session, o) : NULL;
-	if (sql_routine_is_visible(p->session, &o->u.routine))
-		return sql_print_ident(p->arena, o->u.routine.name);
-	return arena_printf(p->arena, "%s.%s",
-	    sql_print_ident(p->arena, sql_schema_name(c, o->u.routine.schema)),
-	    sql_print_ident(p->arena, o->u.routine.name));
-}
-
-static void
-put_renamed(struct sql_printer *p, const struct sql_stmt *s, struct buf *b)
-{
-	struct sql_lexer x = {s->text, 0};
-	int position = s->position;
-	size_t copied = 0, counted = 0;
-	struct sql_token t;
-
-	while ((t = sql_lex_next(&x)).kind != SQL_TOK_END) {
-		const struct cl_reference *r;
-		const char *name;
-
-		for (; counted < t.start; counted++)
-			position += (s->text.p[counted] & 0xc0) != 0x80;
-		r = map_get(p->trace->names, MAP_KEY(&position));
-		name = r ? current_name(p, r) : NULL;
-		if (!name)
-			continue;
-		buf_str(b, str_of(s->text.p + copied, t.start - copied));
-		buf_str(b, str_c(name));
-		for (struct sql_lexer ahead = x;
-		     sql_token_is_char(x.text, sql_lex_next(&ahead), '.');
-		     x = ahead)
-			t = sql_lex_next(&ahead);
-		copied = t.end;
-	}
-	buf_str(b, str_skip(s->text, copied));
-}
-
 /* ---- the body ---- */
 
 static bool
@@ -151,13 +101,8 @@ put_statement(
 	struct sql_query *q;
 	struct str text;
 
-	if (!is_plain_query(s)) {
-		TRY(prepare(p, s));
-		buf_u8(b, ' ');
-		put_renamed(p, s, b);
-		return NULL;
-	}
-	TRY(sql_bind_select(&p->bind, NULL, s->u.select, &q));
+	TRY(is_plain_query(s) ? sql_bind_select(&p->bind, NULL, s->u.select, &q)
+			      : prepare(p, s));
 	if (value) {
 		x = sql_print_settled(p,
 		    sql_print_expr(p, s->u.select->targets.items[0].expr),
@@ -165,9 +110,7 @@ put_statement(
 	} else {
 		x = sql_phrase(p, SQL_FORM_ATOM, "");
 		sql_phrase_indent(p, x, 1);
-		sql_phrase_add(p, x, "%p",
-		    sql_print_query(p, s->u.select,
-			(struct sql_wanted){.anonymous = true}));
+		sql_phrase_add(p, x, "%p", sql_print_statement(p, s, true));
 	}
 	TRY(sql_phrase_text(p, x, &text));
 	buf_str(b, text);
@@ -240,14 +183,9 @@ sql_body_reads_column(struct arena *a, const struct sql_env *env,
 		      (!env->ex || sql_body_parse(own, f, &stmts, &n));
 	for (size_t i = 0; i < n && !probe.found; i++) {
 		struct sql_printer p = start(own, env, f);
-		const struct cl_column *c = cl_table_column_id(
-		    cl_catalog_table(env->catalog, table), column);
 
 		p.bind.env->stored->probe = &probe;
-		/* The probe does not see the targets of an assignment. */
-		if (prepare(&p, &stmts[i]) ||
-		    (!is_plain_query(&stmts[i]) &&
-			sql_text_names(own, stmts[i].text, c->name)))
+		if (prepare(&p, &stmts[i]))
 			probe.found = true;
 	}
 	arena_free(own);

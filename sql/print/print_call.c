@@ -60,6 +60,22 @@ order_by(struct sql_printer *p, const struct sql_orders *order,
 	return x;
 }
 
+/* An interval literal is read with the stored settings, so it needs its type.
+ */
+static struct sql_phrase *
+frame_offset(struct sql_printer *p, const struct sql_window *w, int end)
+{
+	struct sql_phrase *x = sql_print_expr(p, w->offsets[end]);
+	const struct sql_traced_type *key =
+	    w->frame.unit == SQL_FRAME_RANGE && w->order.n
+		? sql_traced_type(p->trace, w->order.items[0].expr)
+		: NULL;
+
+	return key && strchr("DT", ex_type(key->type)->category)
+		   ? sql_print_settled(p, x, EX_INTERVAL)
+		   : x;
+}
+
 static struct sql_phrase *
 frame_bound(struct sql_printer *p, const struct sql_window *w, int end)
 {
@@ -72,7 +88,7 @@ frame_bound(struct sql_printer *p, const struct sql_window *w, int end)
 		    end ? "UNBOUNDED FOLLOWING" : "UNBOUNDED PRECEDING");
 	return sql_phrase(p, SQL_FORM_ATOM,
 	    bound == SQL_BOUND_PRECEDING ? "%p PRECEDING" : "%p FOLLOWING",
-	    sql_print_expr(p, w->offsets[end]));
+	    frame_offset(p, w, end));
 }
 
 struct sql_phrase *
@@ -360,8 +376,15 @@ sql_print_call(
 		    p, SQL_FORM_CALL, "GROUPING(%l)", args, e->n_args);
 	stored = routine_called(p, e, args);
 	schema = schema_shown(p, c);
-	if (!stored && !coerce_arguments(p, e, args) && !c->within_group)
+	if (!stored && !coerce_arguments(p, e, args) && !c->within_group) {
+		/* f(x) may select a field. */
+		x = e->n_args == 1 && !c->over && args[0]->value.bound
+			? sql_print_field(p, e->args[0], args[0], c->name.name)
+			: NULL;
+		if (x)
+			return x;
 		type = type_called(p, e, args);
+	}
 	x = system ? special_syntax(p, e, given, args) : NULL;
 	if (x)
 		return x;

@@ -118,6 +118,10 @@ compare(struct sql_printer *p, const char *op, struct sql_phrase *left,
 		return scalar_operator(p, op, left, right);
 	x = NEW_N(p->arena, struct sql_phrase *, 2 * n);
 	y = x + n;
+	/* Fields that are rows compare as values, in which NULL equals NULL. */
+	for (uint32_t i = 0; i < n; i++)
+		by_field =
+		    by_field && !are_rows(left->fields[i], right->fields[i]);
 	for (uint32_t i = 0; i < n; i++) {
 		struct sql_phrase *pair[2] = {
 		    left->fields[i], right->fields[i]};
@@ -214,6 +218,10 @@ quantified(struct sql_printer *p, const char *op, bool all,
 		left = sql_print_coerced(p, left, types[0]);
 		array = sql_print_coerced(p, array, ex_type_array(types[1]));
 	}
+	/* Without a cast, ANY would range over the rows of the subquery. */
+	if (array->form == SQL_FORM_SUBQUERY)
+		array = sql_phrase(p, SQL_FORM_CAST, "%p::%s", array,
+		    sql_print_type(p->arena, array->value.type, -1));
 	return boolean(sql_phrase_enclosed(
 	    p, sql_phrase(p, SQL_FORM_OTHER, "%p %s %s (%p)",
 		   sql_phrase_operand(p, left, SQL_FORM_OTHER, 0), op,
@@ -264,6 +272,11 @@ sql_print_in(
 	struct sql_phrase *array = constant_items(p, args, e->n_args);
 	struct sql_phrases tests = {0};
 
+	/* On a mixed key, IN finds every form of a number, but OR does not. */
+	if (args[0]->mixed)
+		return sql_phrase_enclosed(p,
+		    sql_phrase(p, SQL_FORM_OTHER, "%p %sIN (%l)", args[0],
+			e->u.negated ? "NOT " : "", args + 1, e->n_args - 1));
 	if (array)
 		sql_phrases_add(
 		    p, &tests, quantified(p, op, e->u.negated, args[0], array));

@@ -51,6 +51,20 @@ column(struct sql_printer *p, const struct sql_expr *e)
 	return x;
 }
 
+/* x.f is printed as the call that it means, so that f can be qualified. */
+static struct sql_phrase *
+postfix_call(struct sql_printer *p, const char *name, struct sql_phrase *x)
+{
+	struct sql_call call = {.name.name = name};
+	struct sql_expr operand = {.kind = SQL_E_COLUMN}, *operands = &operand;
+	struct sql_expr e = {.kind = SQL_E_CALL,
+	    .args = &operands,
+	    .n_args = 1,
+	    .u.call = &call};
+
+	return sql_print_call(p, &e, (struct sql_phrase *[]){x, NULL});
+}
+
 /* The trace has t.f, where it means f(t), as a reference to the whole row. */
 static struct sql_phrase *
 reference(struct sql_printer *p, const struct sql_expr *e)
@@ -60,8 +74,7 @@ reference(struct sql_printer *p, const struct sql_expr *e)
 	if (x->form != SQL_FORM_WHOLE_ROW || e->u.column.star ||
 	    e->u.column.n == 1)
 		return x;
-	return sql_phrase(p, SQL_FORM_CALL, "%i(%p)",
-	    e->u.column.parts[e->u.column.n - 1], x);
+	return postfix_call(p, e->u.column.parts[e->u.column.n - 1], x);
 }
 
 static struct sql_phrase *
@@ -74,26 +87,43 @@ field_of(struct sql_printer *p, struct sql_phrase *record, const char *name)
 	    p, SQL_FORM_FIELD, bare ? "%p.%i" : "(%p).%i", record, name);
 }
 
-/* (x).* stays x until sql_print_expanded replaces it. */
-static struct sql_phrase *
-field(struct sql_printer *p, const struct sql_expr *e, struct sql_phrase **args)
+struct sql_phrase *
+sql_print_field(struct sql_printer *p, const struct sql_expr *e,
+    struct sql_phrase *x, const char *name)
 {
 	const struct sql_traced_column *c =
-	    e->args[0]->kind == SQL_E_COLUMN &&
-		    args[0]->form == SQL_FORM_WHOLE_ROW
-		? sql_traced_columns(p->trace, e->args[0])
+	    e->kind == SQL_E_COLUMN && x->form == SQL_FORM_WHOLE_ROW
+		? sql_traced_columns(p->trace, e)
 		: NULL;
+	const struct ex_shape *shape;
 
-	if (!e->u.text)
-		return args[0];
 	/* A field of a whole row is a column, which may have a new name. */
 	for (uint32_t i = 0; c && i < c->item->n_cols; i++)
-		if (strcmp(c->item->cols[i].name, e->u.text) == 0)
+		if (strcmp(c->item->cols[i].name, name) == 0)
 			return sql_print_column(
 			    p, &(struct sql_traced_column){.query = c->query,
 				   .item = c->item,
 				   .col = &c->item->cols[i]});
-	return field_of(p, args[0], e->u.text);
+	if (!x->value.bound)
+		return field_of(p, x, name);
+	shape = sql_shape_of(&p->bind, x->value.bound);
+	for (uint32_t i = 0; shape && i < shape->n; i++)
+		if (strcmp(shape->fields[i].name, name) == 0 &&
+		    i < sql_stored_n_fields(
+			    p->bind.env, x->value.type, shape->n))
+			return field_of(p, x, name);
+	return NULL;
+}
+
+/* (x).* stays x until sql_print_expanded replaces it. */
+static struct sql_phrase *
+field(struct sql_printer *p, const struct sql_expr *e, struct sql_phrase **args)
+{
+	struct sql_phrase *x =
+	    e->u.text ? sql_print_field(p, e->args[0], args[0], e->u.text)
+		      : args[0];
+
+	return x ? x : postfix_call(p, e->u.text, args[0]);
 }
 
 static void
@@ -134,7 +164,10 @@ void
 sql_print_expanded(struct sql_printer *p, const struct sql_expr *e,
     struct sql_phrase *x, struct sql_phrases *to)
 {
-	if (e->kind == SQL_E_COLUMN && e->u.column.star)
+	if (e->kind == SQL_E_COLUMN && e->u.column.star &&
+	    sql_print_argument(p, e))
+		expand_fields(p, x, to);
+	else if (e->kind == SQL_E_COLUMN && e->u.column.star)
 		expand_star(p, sql_traced_columns(p->trace, e), to);
 	else if (sql_is_field_star(e) && x->form == SQL_FORM_WHOLE_ROW &&
 		 e->args[0]->kind == SQL_E_COLUMN)

@@ -34,6 +34,8 @@ struct sql_phrase {
 	struct sql_traced_type value; /* type 0: not known */
 	bool is_query;                /* indentation is restored after it */
 	bool reads_columns;
+	bool has_query;
+	bool mixed; /* a column of an open table, with values of any type */
 	/* Of a literal without a type: its text, or NULL for NULL. */
 	bool untyped;
 	const char *literal;
@@ -45,6 +47,14 @@ struct sql_phrase {
 	uint32_t n, cap;
 };
 
+/* A column of an item as the reader of the printed text finds it. */
+struct sql_shown_column {
+	const char *name;
+	uint32_t seen; /* its position in the bound item, or SQL_COLUMN_LATER */
+};
+/* The relation gained the column after the text was stored. */
+#define SQL_COLUMN_LATER UINT32_MAX
+
 /* The names under which an item of FROM and its columns are printed. */
 struct sql_shown_item {
 	const char *name;
@@ -54,6 +64,14 @@ struct sql_shown_item {
 	const char **columns; /* by position in the item */
 	const char **aliases; /* the column list that the alias needs */
 	uint32_t n_aliases;
+	struct sql_shown_column *all;
+	uint32_t n_all, all_cap;
+	/* Of a join, by position: the column of one side that has the same
+	 * value. It has no `item` if the join computes the value. */
+	struct sql_traced_column *sources;
+	const char *using_alias;
+	struct sql_phrase
+	    *after_using; /* " AS using_alias", once there is one */
 };
 
 struct sql_printer {
@@ -67,6 +85,12 @@ struct sql_printer {
 	/* Of a policy: the query over `table`, which subqueries may refer to.
 	 */
 	const struct sql_query *policy;
+	/* The query whose USING columns may be printed without a qualifier. */
+	const struct sql_query *bare;
+	uint32_t n_using_aliases;
+	/* The relation that the statement changes, and its names. */
+	const struct cl_object *changed;
+	const struct sql_shown_item *target;
 	struct map *items; /* sql_item to sql_shown_item */
 	/* The items and the names of the WITH queries in scope. */
 	const struct sql_shown_item **scope;
@@ -129,6 +153,11 @@ sql_print_fn sql_print_operator, sql_print_distinct, sql_print_between,
 struct sql_phrase *sql_print_argument(
     struct sql_printer *p, const struct sql_expr *e);
 
+/* ---- print_change.c ---- */
+/* Prints a query, INSERT, UPDATE, DELETE or MERGE. */
+struct sql_phrase *sql_print_statement(
+    struct sql_printer *p, const struct sql_stmt *s, bool anonymous);
+
 /* ---- print_call.c ---- */
 sql_print_fn sql_print_call;
 struct sql_phrase *sql_print_window(
@@ -140,6 +169,10 @@ struct sql_phrase *sql_print_key(
 /* ---- print_expr.c ---- */
 struct sql_phrase *sql_print_expr(
     struct sql_printer *p, const struct sql_expr *e);
+/* Selects a field of x, the phrase of e. Returns NULL if x has no such field.
+ */
+struct sql_phrase *sql_print_field(struct sql_printer *p,
+    const struct sql_expr *e, struct sql_phrase *x, const char *name);
 /* A list of phrases that grows. */
 struct sql_phrases {
 	struct sql_phrase **items;
@@ -153,10 +186,22 @@ void sql_print_expanded(struct sql_printer *p, const struct sql_expr *e,
 /* Whether there is stack left for one more level; sets `failure` if not. */
 bool sql_print_may_nest(struct sql_printer *p);
 
-/* ---- print_from.c ---- */
-/* Chooses the names of the items of q, and brings them into scope. */
-void sql_print_name_items(struct sql_printer *p, const struct sql_select *s,
-    const struct sql_query *q);
+/* ---- print_names.c ---- */
+struct sql_shown_item *sql_print_shown(
+    struct sql_printer *p, const struct sql_item *it);
+/* The items of FROM, which are those of q from position `first` on. */
+struct sql_from_list {
+	struct sql_from *const *items;
+	uint32_t n;
+	const struct sql_query *q;
+	uint32_t first;
+};
+/* Chooses the names of the items, and brings them into scope. */
+void sql_print_name_items(struct sql_printer *p, struct sql_from_list from);
+/* Does the same for the target of a change, and sets p->target. */
+void sql_print_name_target(
+    struct sql_printer *p, const struct sql_name *name, const char *alias);
+bool sql_print_is_cte(const struct sql_printer *p, const char *name);
 struct sql_phrase *sql_print_column(
     struct sql_printer *p, const struct sql_traced_column *c);
 /* Its `relation` is 0 unless the column is one of a table or view. */
@@ -164,8 +209,10 @@ struct sql_column_use sql_print_use(
     const struct sql_printer *p, const struct sql_traced_column *c);
 /* The printed name of the item in scope that the stored text calls `name`. */
 const char *sql_print_item_name(const struct sql_printer *p, const char *name);
+
+/* ---- print_from.c ---- */
 void sql_print_from(struct sql_printer *p, struct sql_phrase *to,
-    const struct sql_select *s, const struct sql_query *q);
+    const char *keyword, struct sql_from_list from);
 
 /* ---- print_query.c ---- */
 /* What the context asks of the result columns of a query. */
@@ -176,6 +223,11 @@ struct sql_wanted {
 };
 struct sql_phrase *sql_print_query(
     struct sql_printer *p, const struct sql_select *s, struct sql_wanted w);
+
+/* Brings the names of WITH queries into scope; `with` may be NULL. */
+void sql_print_name_ctes(struct sql_printer *p, const struct sql_with *with);
+void sql_print_with(
+    struct sql_printer *p, struct sql_phrase *to, const struct sql_with *with);
 
 /* Brings the table of a policy into scope; q is the query over it. */
 void sql_print_policy_scope(struct sql_printer *p, const struct sql_query *q);

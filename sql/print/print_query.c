@@ -12,6 +12,7 @@ struct printing {
 	struct sql_wanted wanted;
 	struct sql_phrase *out;
 	struct sql_phrases targets;
+	struct str *texts; /* of the targets; NULL until they are needed */
 };
 
 static struct sql_phrase *
@@ -72,10 +73,21 @@ add_search_and_cycle(struct printing *g, const struct sql_cte *cte)
 	sql_phrase_add(g->p, g->out, " USING %i", cycle->path);
 }
 
-static void
-add_with(struct printing *g, const struct sql_with *with)
+void
+sql_print_name_ctes(struct sql_printer *p, const struct sql_with *with)
 {
-	struct sql_printer *p = g->p;
+	for (uint32_t i = 0; with && i < with->n; i++) {
+		p->ctes = arena_more(p->arena, p->ctes, p->n_ctes, &p->ctes_cap,
+		    sizeof(const char *));
+		p->ctes[p->n_ctes++] = with->items[i].name;
+	}
+}
+
+void
+sql_print_with(
+    struct sql_printer *p, struct sql_phrase *to, const struct sql_with *with)
+{
+	struct printing *g = &(struct printing){.p = p, .out = to};
 
 	sql_phrase_indent(p, g->out, STEP);
 	sql_phrase_add(
@@ -83,7 +95,6 @@ add_with(struct printing *g, const struct sql_with *with)
 	for (uint32_t i = 0; i < with->n; i++) {
 		const struct sql_cte *cte = &with->items[i];
 
-		ASSERT(cte->query->kind == SQL_STMT_SELECT);
 		sql_phrase_add(p, g->out, "%s%i%s", i ? ", " : "", cte->name,
 		    cte->n_columns ? "(" : "");
 		add_names(g, cte->columns, cte->n_columns);
@@ -91,9 +102,8 @@ add_with(struct printing *g, const struct sql_with *with)
 		    cte->n_columns ? ")" : "",
 		    cte->materialized ? "MATERIALIZED " : "");
 		sql_phrase_break(p, g->out, 0);
-		sql_phrase_add(p, g->out, "%p",
-		    sql_print_query(
-			p, cte->query->u.select, (struct sql_wanted){0}));
+		sql_phrase_add(
+		    p, g->out, "%p", sql_print_statement(p, cte->query, false));
 		sql_phrase_break(p, g->out, 0);
 		sql_phrase_add(p, g->out, ")");
 		add_search_and_cycle(g, cte);
@@ -167,6 +177,27 @@ result_named(const struct printing *g, const struct sql_expr *e)
 	return i;
 }
 
+/* Whether a repetition of target i would be taken for that very output. */
+static bool
+is_recognizable(struct printing *g, uint32_t i)
+{
+	struct sql_printer *p = g->p;
+	const struct sql_phrase *x = g->targets.items[i];
+
+	if (x->form == SQL_FORM_CONSTANT || x->has_query)
+		return false;
+	if (!g->texts) {
+		g->texts = NEW_N(p->arena, struct str, g->targets.n);
+		for (uint32_t k = 0; k < g->targets.n; k++)
+			p->failure = sql_phrase_text(
+			    p, g->targets.items[k], &g->texts[k]);
+	}
+	for (uint32_t k = 0; k < g->targets.n; k++)
+		if (k != i && str_eq(g->texts[k], g->texts[i]))
+			return false;
+	return true;
+}
+
 static struct sql_phrase *
 key(struct printing *g, const struct sql_expr *e, const struct sql_order *o)
 {
@@ -176,14 +207,16 @@ key(struct printing *g, const struct sql_expr *e, const struct sql_order *o)
 	if (i >= g->q->n_visible)
 		x = settled(g->p, e, EX_TEXT);
 	else
-		x = i < g->targets.n ? g->targets.items[i] : NULL;
+		x = i < g->targets.n && is_recognizable(g, i)
+			? g->targets.items[i]
+			: NULL;
 	/* A constant would be read as a position. */
-	if (x && x->form == SQL_FORM_CONSTANT && i >= g->q->n_visible)
+	if (x && x->form == SQL_FORM_CONSTANT)
 		x = x->unlabeled != x
 			? x
 			: sql_phrase(g->p, SQL_FORM_CONSTANT, "%p::%s", x,
 			      sql_print_type(g->p->arena, x->value.type, -1));
-	else if (!x || x->form == SQL_FORM_CONSTANT)
+	else if (!x)
 		x = sql_phrase(g->p, SQL_FORM_CONSTANT, "%s",
 		    arena_printf(g->p->arena, "%u", i + 1));
 	return sql_print_key(g->p, x, o);
@@ -209,6 +242,12 @@ group_item(struct printing *g, const struct sql_expr *e)
 
 /* ---- the kinds of queries ---- */
 
+static struct sql_from_list
+from_list(const struct printing *g)
+{
+	return (struct sql_from_list){g->s->from, g->s->n_from, g->q, 0};
+}
+
 static void
 add_plain(struct printing *g)
 {
@@ -223,7 +262,7 @@ add_plain(struct printing *g)
 		    key(g, s->distinct_on.items[i], NULL),
 		    i + 1 == s->distinct_on.n ? ")" : "");
 	add_targets(g);
-	sql_print_from(p, g->out, s, g->q);
+	sql_print_from(p, g->out, "FROM ", from_list(g));
 	if (s->where) {
 		clause(g, 2, "WHERE ");
 		sql_phrase_add(p, g->out, "%p", settled(p, s->where, EX_BOOL));
@@ -370,7 +409,8 @@ sql_print_query(
     struct sql_printer *p, const struct sql_select *s, struct sql_wanted w)
 {
 	struct printing g = {p, s, sql_traced_query(p->trace, s), w,
-	    sql_phrase(p, SQL_FORM_ATOM, ""), {0}};
+	    sql_phrase(p, SQL_FORM_ATOM, ""), {0}, NULL};
+	const struct sql_query *bare = p->bare;
 	uint32_t n_scope = p->n_scope, n_ctes = p->n_ctes;
 
 	if (!g.q && !p->failure)
@@ -379,15 +419,13 @@ sql_print_query(
 	if (!g.q || !sql_print_may_nest(p))
 		return g.out;
 	g.out->is_query = true;
-	for (uint32_t i = 0; s->with && i < s->with->n; i++) {
-		p->ctes = arena_more(p->arena, p->ctes, p->n_ctes, &p->ctes_cap,
-		    sizeof(const char *));
-		p->ctes[p->n_ctes++] = s->with->items[i].name;
-	}
+	/* In ORDER BY and DISTINCT ON, a bare name may mean an output. */
+	p->bare = s->order.n || s->distinct_on.n ? NULL : g.q;
+	sql_print_name_ctes(p, s->with);
 	if (s->kind == SQL_SELECT_PLAIN)
-		sql_print_name_items(p, s, g.q);
+		sql_print_name_items(p, from_list(&g));
 	if (s->with)
-		add_with(&g, s->with);
+		sql_print_with(p, g.out, s->with);
 	if (s->kind >= SQL_SELECT_UNION)
 		add_setop(&g);
 	sql_phrase_indent(p, g.out, STEP);
@@ -396,6 +434,7 @@ sql_print_query(
 	else if (s->kind == SQL_SELECT_VALUES)
 		add_values(&g);
 	add_tail(&g);
+	p->bare = bare;
 	p->n_scope = n_scope;
 	p->n_ctes = n_ctes;
 	return g.out;

@@ -238,9 +238,20 @@ names_columns(const struct sql_select *s, const struct cl_view *v)
 	return true;
 }
 
+/* A column of an open table may have changed its type; the view's has not. */
+static bool
+keeps_types(const struct sql_query *q, const struct cl_view *v)
+{
+	for (uint32_t i = 0; i < v->n_columns; i++)
+		if (q->outs[i].expr->type != v->columns[i].type)
+			return false;
+	return true;
+}
+
+/* Wraps the query in one that has the view's column names and types. */
 static struct sql_phrase *
-with_names(
-    struct sql_printer *p, struct sql_phrase *query, const struct cl_view *v)
+with_columns(struct sql_printer *p, struct sql_phrase *query,
+    const struct sql_query *q, const struct cl_view *v)
 {
 	struct sql_phrase *x = sql_phrase(p, SQL_FORM_ATOM, " SELECT ");
 	struct sql_phrases names = {0};
@@ -251,6 +262,11 @@ with_names(
 			arena_cstr(p->arena, v->columns[i].name)));
 		sql_phrase_add(
 		    p, x, i ? ",\n    v.%p" : "v.%p", names.items[i]);
+		if (q->outs[i].expr->type != v->columns[i].type)
+			sql_phrase_add(p, x, "::%s AS %p",
+			    sql_print_type(p->arena, v->columns[i].type,
+				v->columns[i].typmod),
+			    names.items[i]);
 	}
 	sql_phrase_add(
 	    p, x, "\n   FROM (%p) v(%l)", query, names.items, names.n);
@@ -261,13 +277,15 @@ static struct err *
 print_view(struct sql_printer *p, const struct cl_view *v, struct str *out)
 {
 	const struct sql_select *query = NULL;
+	const struct sql_query *q;
 	struct sql_phrase *x;
 
 	TRY(bind_view(p, v, &query));
 	x = sql_print_query(
 	    p, query, (struct sql_wanted){.columns = v->columns});
-	if (!names_columns(query, v))
-		x = with_names(p, x, v);
+	q = sql_traced_query(p->trace, query);
+	if (!names_columns(query, v) || !keeps_types(q, v))
+		x = with_columns(p, x, q, v);
 	return sql_phrase_text(p, sql_phrase(p, SQL_FORM_ATOM, "%p;", x), out);
 }
 

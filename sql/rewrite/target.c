@@ -5,6 +5,7 @@
 #include "sql/bind/privilege.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/view.h"
+#include "sql/rewrite/stored_target.h"
 #include "sql/routine/resolve.h"
 #include "sql/routine/signature.h"
 
@@ -258,6 +259,7 @@ sql_target_query(struct sql_bind *b, const struct sql_change *ch,
 	TRY(sql_query_of_table(b, ch->table, alias, out));
 	(*out)->rels[0]->need = ch->need;
 	sql_show_as_view(b, ch, *out, 0);
+	sql_stored_target_item(b, sql_named_target(ch), (*out)->items.list[0]);
 	return NULL;
 }
 

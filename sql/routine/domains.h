@@ -1,0 +1,22 @@
+/* The domains of the results of built-in functions and constructs.
+ *
+ * A value has its domain's base type. An expression records the domain beside
+ * it, for pg_typeof, for choosing among routines, and for the columns of views
+ * and CREATE TABLE AS. */
+#ifndef SQL_ROUTINE_DOMAINS_H
+#define SQL_ROUTINE_DOMAINS_H
+
+#include "sql/bind/bind_int.h"
+
+/* The domain of field i of a record type, or 0. */
+uint32_t sql_field_domain(struct sql_bind *b, uint32_t type, uint32_t i);
+/* The domain that node e passes on from its operands, before they are coerced;
+ * or 0. */
+uint32_t sql_derive_domain(
+    const struct sql_expr *e, struct expr *const *args, uint32_t n);
+/* Returns a copy of e that has the domain or its array type, whichever fits the
+ * type of e. Otherwise returns e. */
+struct expr *sql_with_domain(
+    struct sql_bind *b, struct expr *e, uint32_t domain);
+
+#endif

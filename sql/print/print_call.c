@@ -167,6 +167,16 @@ routine_called(struct sql_printer *p, const struct sql_expr *e,
 		   : m;
 }
 
+/* Another routine of the same name may take the base type of a domain. */
+static struct sql_phrase *
+as_declared(struct sql_printer *p, struct sql_phrase *x, struct sql_declared t)
+{
+	return t.domain ? sql_print_cast(p, x,
+			      (struct sql_traced_type){
+				  t.type, t.typmod, t.domain, NULL})
+			: sql_print_coerced(p, x, t.type);
+}
+
 /* The current name of the routine; its arguments get their implicit casts. */
 static struct sql_phrase *
 routine_name(struct sql_printer *p, const struct sql_match *m,
@@ -178,8 +188,8 @@ routine_name(struct sql_printer *p, const struct sql_match *m,
 	for (uint32_t i = 0; i < n; i++)
 		if (args[i]->value.type &&
 		    !ex_type_is_polymorphic(m->declared[i]))
-			args[i] = sql_print_coerced(p, args[i],
-			    sql_type_declared(c, m->declared[i]).type);
+			args[i] = as_declared(
+			    p, args[i], sql_type_declared(c, m->declared[i]));
 	if (sql_routine_is_visible(p->session, m->routine))
 		return sql_phrase(p, SQL_FORM_CALL, "%i", name);
 	return sql_phrase(p, SQL_FORM_CALL, "%i.%i",
@@ -235,7 +245,9 @@ coerce_arguments(
 		return false;
 	if (!ex_polymorphic_resolve(p->arena, declared, types, n, &result))
 		for (uint32_t i = 0; i < n; i++)
-			args[i] = sql_print_coerced(p, args[i], declared[i]);
+			if (!sql_print_passes_domain(p, e, args[i]))
+				args[i] =
+				    sql_print_coerced(p, args[i], declared[i]);
 	return true;
 }
 

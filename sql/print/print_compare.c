@@ -142,6 +142,8 @@ struct sql_phrase *
 sql_print_operator(
     struct sql_printer *p, const struct sql_expr *e, struct sql_phrase **args)
 {
+	if (e->n_args == 2 && sql_print_passes_domain(p, e, args[0]))
+		args[0]->value.domain = args[1]->value.domain = 0;
 	return compare(p, e->u.op.name, e->n_args == 2 ? args[0] : NULL,
 	    args[e->n_args - 1]);
 }

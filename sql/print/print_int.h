@@ -126,6 +126,10 @@ struct sql_phrase *sql_print_constant(
 /* x with the implicit cast to `type` spelled out. */
 struct sql_phrase *sql_print_coerced(
     struct sql_printer *p, struct sql_phrase *x, uint32_t type);
+/* Whether the result of e has the domain of its operand x, which a cast of x to
+ * the base type would remove. */
+bool sql_print_passes_domain(const struct sql_printer *p,
+    const struct sql_expr *e, const struct sql_phrase *x);
 /* Gives a type only to a literal that has none. */
 struct sql_phrase *sql_print_settled(
     struct sql_printer *p, struct sql_phrase *x, uint32_t type);

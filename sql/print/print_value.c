@@ -216,3 +216,13 @@ sql_print_coerced(struct sql_printer *p, struct sql_phrase *x, uint32_t type)
 	return sql_print_cast(
 	    p, x, (struct sql_traced_type){.type = type, .typmod = -1});
 }
+
+bool
+sql_print_passes_domain(const struct sql_printer *p, const struct sql_expr *e,
+    const struct sql_phrase *x)
+{
+	const struct sql_traced_type *t = sql_traced_type(p->trace, e);
+
+	return t && t->domain &&
+	       !((t->domain ^ x->value.domain) & ~EX_USER_ARRAY);
+}

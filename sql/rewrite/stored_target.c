@@ -2,12 +2,26 @@
 
 #include "sql/bind/stored.h"
 #include "sql/rewrite/target.h"
+#include "sql/routine/resolve.h"
+#include "sql/routine/signature.h"
 
 uint32_t
 sql_named_target(const struct sql_change *ch)
 {
 	return sql_change_maps_columns(ch) ? ch->views->levels->view->id
 					   : ch->table->id;
+}
+
+static bool
+is_argument(const struct sql_env *env, const char *name)
+{
+	const struct cl_routine *f =
+	    env->body ? env->body->callable->routine : NULL;
+
+	for (uint32_t i = 0; f && i < f->n_args; i++)
+		if (str_eq(f->args[i].name, str_c(name)))
+			return true;
+	return false;
 }
 
 void
@@ -29,9 +43,14 @@ sql_stored_target_item(
 				    arena_cstr(b->arena, note->columns[k].name);
 				n = i + 1;
 			}
-	/* The body itself may add columns to an open table. */
-	if (r->table && r->table->open)
+	/* The body itself may add columns to an open table. They stay in sight,
+	 * but do not take the place of an argument. */
+	if (r->table && r->table->open) {
+		for (uint32_t i = n; i < it->n_cols; i++)
+			if (is_argument(b->env, it->cols[i].name))
+				it->cols[i].name = "?column?";
 		return;
+	}
 	r->n_later = r->n_cols - n;
 	it->n_cols = n;
 }

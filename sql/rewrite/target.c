@@ -1,13 +1,9 @@
 #include "sql/rewrite/target.h"
 
 #include "sql/bind/check.h"
-#include "sql/bind/column_use.h"
 #include "sql/bind/privilege.h"
-#include "sql/bind/stored.h"
 #include "sql/bind/view.h"
 #include "sql/rewrite/stored_target.h"
-#include "sql/routine/resolve.h"
-#include "sql/routine/signature.h"
 
 /* Of a view's expression over the table row. Views that each read a column of
  * the one before twice would make it grow exponentially. */
@@ -126,53 +122,6 @@ compose(struct arena *a, struct sql_view_path *p)
 	return NULL;
 }
 
-/* Whether the name means another column of `t` than in the note, where no
- * column is a meaning too if an argument has that name. */
-static bool
-has_other_meaning(const struct cl_reference *note, const struct cl_table *t,
-    struct str name, bool argument)
-{
-	const struct cl_column *now = cl_table_column(t, name);
-
-	for (uint32_t i = 0; i < note->n_columns; i++)
-		if (str_eq(note->columns[i].name, name))
-			return now ? now->id != note->columns[i].id : argument;
-	return now && argument;
-}
-
-/* A standard body finds the columns of its target by their present names. */
-static struct err *
-check_body_names(struct sql_bind *b, const struct sql_name *name,
-    const struct cl_object *o, bool inserts)
-{
-	const struct cl_reference *note =
-	    sql_stored_find(b->env->stored, false, name);
-	const struct cl_routine *f = b->env->body->callable->routine;
-	const struct cl_table *t = o->kind == CL_VIEW
-				       ? sql_view_as_table(b->arena, &o->u.view)
-				       : &o->u.table;
-	bool reads = !inserts ||
-		     sql_text_names(b->arena, f->body.text, STR("conflict")) ||
-		     sql_text_names(b->arena, f->body.text, STR("returning"));
-	uint32_t n_args = reads ? f->n_args : 0;
-
-	for (uint32_t i = 0; note && i < n_args + note->n_columns; i++) {
-		struct str word = i < n_args ? f->args[i].name
-					     : note->columns[i - n_args].name;
-
-		if (has_other_meaning(note, t, word, i < n_args) &&
-		    sql_text_names(b->arena, f->body.text, word))
-			return err_hint(
-			    ERR(b->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-				"\"%.*s\" has changed its meaning in relation "
-				"\"%.*s\" since routine \"%.*s\" was created",
-				STR_FMT(word), STR_FMT(t->name),
-				STR_FMT(f->name)),
-			    "Define the routine again with CREATE OR REPLACE.");
-	}
-	return NULL;
-}
-
 struct err *
 sql_open_target(
     struct sql_bind *b, const struct sql_name *name, struct sql_change *ch)
@@ -181,9 +130,6 @@ sql_open_target(
 	const struct cl_object *o;
 
 	TRY(sql_find_relation(b->arena, b->env, name, &o));
-	if (b->env->body && b->env->stored &&
-	    (o->kind == CL_TABLE || o->kind == CL_VIEW))
-		TRY(check_body_names(b, name, o, ch->kind == SQL_STMT_INSERT));
 	if (o->kind != CL_VIEW) {
 		TRY(sql_find_target(b->arena, b->env, name, &ch->table));
 		ch->need =

@@ -205,3 +205,15 @@ alter view u rename to w
 create view v as select row(l.*)::text x, to_json(j) from l left join (r cross join m) j on l.a = j.a
 alter table l add n int default 99
 alter table r add n int default 98
+
+create domain d as int
+create function f(d) returns int return 1
+create function f(int) returns int return 2
+create view v as select f(1::d), pg_typeof(array_agg(a::d) || 1::d)::text from l
+
+create table o (primary key (k))
+insert into o (k) values (1)
+create function f(n int) returns void begin atomic update o set n = n; end
+? select f(1)
+? select f(2)
+? select 1 / (n - 1) from o

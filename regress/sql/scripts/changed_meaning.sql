@@ -1,4 +1,4 @@
--- skaidb: a definition whose meaning has changed gives an error, not other data.
+-- skaidb: after a schema change, a definition keeps its meaning or gives an error.
 CREATE TABLE t (a int, b int);
 INSERT INTO t VALUES (1, 2);
 CREATE FUNCTION put(n int) RETURNS int BEGIN ATOMIC UPDATE t SET a = n RETURNING a; END;

@@ -158,7 +158,8 @@ put_time(struct buf *b, const struct dch_token *t, const struct fields *f)
 
 	switch (t->kind) {
 	case DCH_HH12:
-		put_number(b, t, 2, h % 12 == 0 ? 12 : h % 12);
+		put_number(b, t, 2 + (h < 0 && h % 12 == 0),
+		    h % 12 == 0 ? 12 : h % 12);
 		return;
 	case DCH_HH24:
 		put_number(b, t, 2, h);

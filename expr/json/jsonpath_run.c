@@ -280,12 +280,15 @@ test_kind(struct run *r, const struct jp_node *n, enum truth *out)
 	}
 }
 
-/* An error about the document makes a predicate unknown. */
+/* An error about the document makes a predicate unknown. Only its truth
+ * outlives a predicate, so a filter's memory does not grow with the items. */
 static struct err *
 test(struct run *r, const struct jp_node *n, enum truth *out)
 {
+	struct arena *outer = r->arena;
 	struct err *err;
 
+	r->arena = arena_new(outer, "jsonpath predicate");
 	r->depth++;
 	err = spend(r);
 	if (!err)
@@ -293,7 +296,10 @@ test(struct run *r, const struct jp_node *n, enum truth *out)
 	r->depth--;
 	if (err)
 		*out = IS_UNKNOWN;
-	return r->fatal ? err : NULL;
+	err = err && r->fatal ? err_copy(outer, err) : NULL;
+	arena_free(r->arena);
+	r->arena = outer;
+	return err;
 }
 
 static struct err *

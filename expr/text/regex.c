@@ -450,7 +450,7 @@ groups(const struct ex_regex *re, struct ex_match *m)
 	(void)pcre2_pattern_info(re->code, PCRE2_INFO_CAPTURECOUNT, &count);
 	m->n_groups = (int)count;
 	for (size_t i = 0; i < EX_REGEX_GROUPS; i++) {
-		bool set = v[2 * i] != PCRE2_UNSET;
+		bool set = i <= count && v[2 * i] != PCRE2_UNSET;
 
 		m->group[i].from = set ? v[2 * i] : SIZE_MAX;
 		m->group[i].to = set ? v[2 * i + 1] : SIZE_MAX;

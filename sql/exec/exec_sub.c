@@ -187,10 +187,12 @@ run_query(struct sql_sub_state *s, struct sql_exec *x, const struct val *args,
 	e = sql_plan_query(run, query_to_run(run, sub), &n);
 	if (!e)
 		e = out ? consume(s, n, a, out) : keep_rows(s, n);
-	sql_close_nodes(run);
-	if (!e)
+	/* An error may live in the memory of a node, until it is copied. */
+	if (!e) {
+		sql_close_nodes(run);
 		sql_explain_keep(
 		    top, &sql_states_of(top)->shown_subs[sub->number], n);
+	}
 	return sql_nested_close(run, e);
 }
 

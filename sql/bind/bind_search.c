@@ -3,6 +3,7 @@
  * Each term is wrapped in a query that computes them from the term's columns
  * c0, c1, ... and, in the recursive term, from those of the previous row. */
 #include "sql/bind/bind_int.h"
+#include "sql/bind/stored.h"
 
 static uint32_t
 column_of(const struct sql_bound_cte *cte, const char *name)
@@ -102,13 +103,19 @@ bind_text(struct sql_bind *b, struct sql_query *q, const char *text,
 {
 	struct sql_scope scope = {.query = q};
 	struct sql_ectx c = {.b = b, .scope = &scope, .clause = "WITH"};
+	struct sql_trace *trace = b->env->stored ? b->env->stored->trace : NULL;
 	struct sql_stmt *stmts;
 	struct err *e;
 	size_t n;
 
 	TRY(sql_parse(b->arena,
 	    str_c(arena_printf(b->arena, "SELECT %s", text)), &stmts, &n));
+	/* Its positions are not those of the traced text. */
+	if (trace)
+		b->env->stored->trace = NULL;
 	e = sql_bind_expr(&c, stmts[0].u.select->targets.items[0].expr, out);
+	if (trace)
+		b->env->stored->trace = trace;
 	if (e)
 		e->position = 0;
 	return e;

@@ -57,9 +57,11 @@ sql_bind_targets(struct sql_ectx *c, const struct sql_targets *t,
 
 	*outs = NULL;
 	*n = 0;
-	for (uint32_t i = 0; i < t->n; i++)
+	for (uint32_t i = 0; i < t->n; i++) {
+		sql_trace_target(c->b, t->items[i].expr);
 		TRY(bind_target(
 		    c, t->items[i].expr, t->items[i].alias, outs, n, &cap));
+	}
 	return NULL;
 }
 

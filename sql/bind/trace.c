@@ -7,7 +7,7 @@ sql_trace_start(struct arena *a, const struct sql_env *env)
 {
 	struct sql_trace *t = NEW(a, struct sql_trace);
 
-	*t = (struct sql_trace){map_new(a), map_new(a), map_new(a)};
+	*t = (struct sql_trace){map_new(a), map_new(a), map_new(a), 0};
 	env->stored->trace = t;
 	return t;
 }
@@ -57,6 +57,15 @@ sql_trace_column(struct sql_bind *b, int position, const struct sql_query *q,
 		first->last = first->last->next = note;
 	else
 		map_put(t->columns, MAP_KEY(&position), note);
+}
+
+void
+sql_trace_target(struct sql_bind *b, struct sql_expr *e)
+{
+	struct sql_trace *t = trace_of(b);
+
+	if (t && e->kind == SQL_E_COLUMN && !e->position)
+		e->position = --t->last_made_up;
 }
 
 void

@@ -23,6 +23,7 @@ struct sql_traced_column {
 
 struct sql_trace {
 	struct map *types, *columns, *queries;
+	int last_made_up; /* see sql_trace_target */
 };
 
 /* Starts a trace of what is bound in `env`, which is a stored or recording
@@ -35,6 +36,9 @@ void sql_trace_expr(
 void sql_trace_column(struct sql_bind *b, int position,
     const struct sql_query *q, const struct sql_item *item,
     const struct sql_item_col *col);
+/* Columns are traced by position. The select lists that the grammar makes up
+ * for TABLE and CREATE RECURSIVE VIEW have none, so they get negative ones. */
+void sql_trace_target(struct sql_bind *b, struct sql_expr *e);
 void sql_trace_query(
     struct sql_bind *b, const struct sql_select *s, struct sql_query *q);
 

@@ -217,3 +217,25 @@ create function f(n int) returns void begin atomic update o set n = n; end
 ? select f(1)
 ? select f(2)
 ? select 1 / (n - 1) from o
+
+create recursive view v (x, y) as select 1, 5 union select x + 1, y from v where x < 2
+
+create view v as table l union table m
+
+create view v as with recursive c as (select a,b,a x,b y,a z from l union all select b,a,x,y,z from c) search depth first by a, b set o cycle a, b, x, y, z set seen using path select a, b, seen, path::text from c
+
+create view v as select a,b,a x,b y,a z,b w,(with recursive c (p, q, r) as (select 1, 2, 3 union all select p, q, r from c) cycle p, q, r set seen using path select count(*) from c) from (table l) l
+
+create view v as select l::text from l join r using (a) where (select (x).b > 0 from (select l x) s)
+alter table r add b int
+
+create view v as select (x).b from (select l x from l) s
+alter table l rename b to z
+
+create view v as select x::text from l x (p) where (x).p = 1 for update of x
+alter table l rename to k
+
+create view v as select j.a, to_json(j) from l full join r using (a) as j
+alter table l rename a to z
+
+create view v as select sum((select b)) filter (where a > 1), (select sum(l.a)) x from l

@@ -265,6 +265,12 @@ sql_cast_declared(struct sql_bind *b, struct expr *e,
 		*out = arena_dup(b->arena, *out, sizeof **out);
 		(*out)->domain = 0;
 	}
+	/* The fields of a whole row get the type's names in place of aliases.
+	 */
+	if ((*out)->shape && ex_type_kind(to->type) == EX_KIND_TABLE_ROW) {
+		*out = arena_dup(b->arena, *out, sizeof **out);
+		(*out)->shape = NULL;
+	}
 	return NULL;
 }
 

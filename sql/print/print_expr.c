@@ -87,6 +87,18 @@ field_of(struct sql_printer *p, struct sql_phrase *record, const char *name)
 	    p, SQL_FORM_FIELD, bare ? "%p.%i" : "(%p).%i", record, name);
 }
 
+/* The shape of a whole row has the stored text's names, not the type's. */
+static struct sql_phrase *
+field_at(struct sql_printer *p, struct sql_phrase *record,
+    const struct ex_shape *shape, uint32_t i)
+{
+	struct ex_user_type now;
+
+	if (ex_user_type(p->arena, record->value.type, &now) && i < now.shape.n)
+		shape = &now.shape;
+	return field_of(p, record, shape->fields[i].name);
+}
+
 struct sql_phrase *
 sql_print_field(struct sql_printer *p, const struct sql_expr *e,
     struct sql_phrase *x, const char *name)
@@ -111,7 +123,7 @@ sql_print_field(struct sql_printer *p, const struct sql_expr *e,
 		if (strcmp(shape->fields[i].name, name) == 0 &&
 		    i < sql_stored_n_fields(
 			    p->bind.env, x->value.type, shape->n))
-			return field_of(p, x, name);
+			return field_at(p, x, shape, i);
 	return NULL;
 }
 
@@ -142,8 +154,7 @@ expand_fields(
 	for (uint32_t i = 0;
 	     i < sql_stored_n_fields(p->bind.env, record->value.type, shape->n);
 	     i++)
-		sql_phrases_add(
-		    p, to, field_of(p, record, shape->fields[i].name));
+		sql_phrases_add(p, to, field_at(p, record, shape, i));
 }
 
 static void

@@ -184,7 +184,8 @@ is_recognizable(struct printing *g, uint32_t i)
 	struct sql_printer *p = g->p;
 	const struct sql_phrase *x = g->targets.items[i];
 
-	if (x->form == SQL_FORM_CONSTANT || x->has_query)
+	/* Grouping sets tell equal outputs apart, however they are spelled. */
+	if (x->form == SQL_FORM_CONSTANT || x->has_query || g->q->n_sets)
 		return false;
 	if (!g->texts) {
 		g->texts = NEW_N(p->arena, struct str, g->targets.n);

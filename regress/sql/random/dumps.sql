@@ -239,3 +239,9 @@ create view v as select j.a, to_json(j) from l full join r using (a) as j
 alter table l rename a to z
 
 create view v as select sum((select b)) filter (where a > 1), (select sum(l.a)) x from l
+
+create view v as select (x).* from (select l x from l join r using (a)) s
+alter table l rename b to z
+alter table l rename a to b
+
+create view v (x, y, z) as select a, (select a), a from l full join r using (a) group by rollup (3, 2, 1)

@@ -197,7 +197,7 @@ coro_stack_unmap(char *low, size_t size)
 size_t
 coro_stack_touched(char *low, size_t size)
 {
-	unsigned char resident[512];
+	unsigned char resident[1024];
 	size_t page = page_size(), i = 0;
 
 	ASSERT(size / page <= sizeof resident);

@@ -16,7 +16,7 @@
  * jsonpath needs about 190 KiB. A gateway also nests queries above that. */
 #define FIBER_STACK_NODE    (256 * 1024)
 #define FIBER_STACK_GATEWAY (512 * 1024)
-#define FIBER_STACK_SESSION (2048 * 1024) /* routines call each other */
+#define FIBER_STACK_SESSION (3072 * 1024) /* routines call each other */
 
 enum wake { WAKE_EVENT, WAKE_DEADLINE, WAKE_CANCEL };
 

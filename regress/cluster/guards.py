@@ -60,7 +60,7 @@ def everywhere(expression, wanted, **options):
 def a_failed_assertion_ends_only_its_statement():
     everywhere("skaidb_fault('assert', n)", "XX000")
     lines = cluster.log_lines("gateway-1.log")
-    check(any("event=assertion_failed" in x for x in lines), "the gateway logged nothing")
+    check(any("event=assertion_failed" in x for x in lines), "nothing was logged")
 
 
 @claim

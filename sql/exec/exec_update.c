@@ -168,16 +168,37 @@ write_set_rows(struct update *u, struct sql_edit **left, uint32_t n, bool last)
 	}
 }
 
-/* A trigger has skipped es[0] without its lock, so no write would notice that
- * it saw an outdated row. Locks that row and the *rest after it. */
-static struct err *
-recheck_skipped(
-    struct update *u, struct sql_edit **es, uint32_t *rest, bool *keep)
+/* Data exceptions, violations of constraints and policies, and RAISE. */
+static bool
+is_about_row(const struct err *e)
 {
+	return !strncmp(e->sqlstate, "22", 2) ||
+	       !strncmp(e->sqlstate, "23", 2) ||
+	       !strncmp(e->sqlstate, "P0", 2) ||
+	       err_is(e, ERRCODE_INSUFFICIENT_PRIVILEGE);
+}
+
+/* Computes es[0]. If a trigger has seen it without its lock, and it is skipped
+ * or rejected, no write would notice that it is outdated. So that row and the
+ * *rest after it are then locked, and it is computed again if it has changed.
+ */
+static struct err *
+set_first(struct update *u, struct sql_edit **es, uint32_t *rest, bool *locked,
+    bool *keep)
+{
+	struct err *e = set_row(u, es[0], keep);
 	cl_stamp read = es[0]->stamp;
 	uint32_t n = 1;
 
+	/* A routine that has run or failed must not run again. */
+	if (*locked || !sql_fires_before_row(u->triggers) ||
+	    (e ? u->node.x->plan->calls_routines || !is_about_row(e) : *keep))
+		return e;
+	*locked = true;
+	*keep = false;
 	TRY(judge_again(u, es, &n));
+	if (e && n && es[0]->stamp == read)
+		return e;
 	TRY(judge_again(u, es + 1, rest));
 	return n && es[0]->stamp != read ? set_row(u, es[0], keep) : NULL;
 }
@@ -194,12 +215,8 @@ write_rows(struct update *u, struct sql_edit **es, uint32_t n, bool last)
 		uint32_t rest = n - i - 1;
 		bool keep;
 
-		TRY(set_row(u, es[i], &keep));
-		if (!keep && !locked) {
-			locked = true;
-			TRY(recheck_skipped(u, es + i, &rest, &keep));
-			n = i + 1 + rest;
-		}
+		TRY(set_first(u, es + i, &rest, &locked, &keep));
+		n = i + 1 + rest;
 		if (keep)
 			es[ready++] = es[i];
 		if (!rest || !u->node.x->src->stepwise)

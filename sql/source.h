@@ -158,7 +158,7 @@ struct sql_write {
 enum sql_fate {
 	SQL_FATE_STAYED,  /* it has its key, or was deleted under it */
 	SQL_FATE_REKEYED, /* it got another primary key */
-	SQL_FATE_DELETED, /* it got another primary key and was then deleted */
+	SQL_FATE_DELETED, /* whichever row has its key now */
 	SQL_FATE_LEFT,    /* it moved to another partition */
 	SQL_FATE_UNKNOWN
 };

@@ -50,6 +50,12 @@ moves(const struct sql_write *w)
 	return w->moves_to.len || w->leaves;
 }
 
+static bool
+replaces_committed(const struct gw_row_change *c)
+{
+	return c && (c->cond == GW_IF_STAMP || c->cond == GW_IF_ANY);
+}
+
 /* Records that w takes a row from its key. *origin remains 0 unless the row has
  * a record afterwards. */
 static struct err *
@@ -71,7 +77,7 @@ depart(struct gw_overlay_source *os, struct arena *a, const struct sql_write *w,
 		if (!moves(w))
 			return NULL;
 		/* No other transaction knows a row that this one inserted. */
-		if (c->cond != GW_IF_STAMP && c->cond != GW_IF_ANY)
+		if (!replaces_committed(c))
 			return put_arrival(os, key, DEPARTED);
 		f.version = c->stamp;
 	}
@@ -91,6 +97,29 @@ depart(struct gw_overlay_source *os, struct arena *a, const struct sql_write *w,
 		 : f.key.len ? SQL_FATE_REKEYED
 			     : SQL_FATE_DELETED;
 	*origin = f.origin;
+	return put_record(os, a, key, &f);
+}
+
+/* Records that w's row gets its new key. If the transaction has deleted a row
+ * there, that one gets a record too, or the newcomer would pass for its next
+ * version. */
+static struct err *
+arrive(struct gw_overlay_source *os, struct arena *a, const struct sql_write *w,
+    uint64_t origin)
+{
+	const struct gw_row_change *c =
+	    gw_overlay_get(os->overlay, w->table->id, w->moves_to);
+	struct gw_forward f = {.fate = SQL_FATE_DELETED,
+	    .origin = gw_forward_origin(w->table->id, w->moves_to)};
+	struct str key = gw_forward_key(a, GW_FORWARD_ROW, f.origin);
+
+	if (origin)
+		TRY(put_arrival(os,
+		    gw_forward_key(a, GW_FORWARD_ARRIVAL, f.origin), origin));
+	if (!replaces_committed(c) ||
+	    gw_overlay_get(os->overlay, ex_outcomes.id, key))
+		return NULL;
+	f.version = c->stamp;
 	return put_record(os, a, key, &f);
 }
 
@@ -138,12 +167,9 @@ gw_rekey_note(struct gw_overlay_source *os, struct arena *a,
 	}
 	/* Rows may exchange keys, so all depart before the first arrives. */
 	for (size_t i = 0; i < n; i++)
-		if (origins[i] && w[i].moves_to.len)
-			TRY(put_arrival(os,
-			    gw_forward_key(a, GW_FORWARD_ARRIVAL,
-				gw_forward_origin(
-				    w[i].table->id, w[i].moves_to)),
-			    origins[i]));
+		if (w[i].moves_to.len && w[i].result == SQL_WRITE_DONE &&
+		    w[i].table != skipped)
+			TRY(arrive(os, a, &w[i], origins[i]));
 	return NULL;
 }
 

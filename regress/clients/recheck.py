@@ -63,6 +63,7 @@ def a_waiter_follows_its_row_and_no_other():
             (move((1, 5)) + "insert into rck values (1, 1, 0)", [(5,)]),
             (move((1, 5)) + "savepoint s;" + move((5, 6)) + "rollback to s", [(5,)]),
             (move((1, 5)) + "delete from rck; insert into rck values (5, 1, 0)", []),
+            ("delete from rck where id = 1; update rck set id = 1, tag = 1", []),
             ("delete from rck; insert into rck values (5, 1, 0)", [])):
         for sql in ("update rck set n = 1 where tag = 1 returning id",
                     "begin; declare c cursor for select id from rck where tag = 1"
@@ -116,6 +117,14 @@ def a_row_that_a_subquery_locked_is_updated_in_its_newest_version():
     equal(behind("update rck set n = 1",
                  "begin; update rck set n = n + 1 where tag in"
                  " (select tag from rck where tag = 1 for update) returning n"), [(2,)])
+
+
+@claim
+def an_upsert_that_assigns_the_key_excludes_key_share():
+    create()
+    run(A, ROWS)
+    equal(behind("insert into rck values (1) on conflict (id) do update set id = 1",
+                 "select n from rck where id = 1 for key share"), [(0,)])
 
 
 @claim

@@ -90,6 +90,29 @@ sql_find_met(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 	return sql_read_edits(x, t, a, met, k, how);
 }
 
+/* Whether SET names a column that a foreign key could refer to. The row is
+ * locked before its new values are known. */
+static bool
+sets_key(const struct sql_batch *b)
+{
+	const struct cl_table *t = b->table;
+	const struct cl_index *index;
+	size_t at = 0;
+
+	for (uint32_t i = 0; i < b->ch->n_set; i++) {
+		const struct sql_set_col *s = &b->ch->set[i];
+
+		if (s->source != SQL_ASSIGN_RECORD &&
+		    cl_table_in_key(t, t->columns[s->index].id))
+			return true;
+	}
+	while ((index = cl_index_each(b->x->env->catalog, t->id, &at)))
+		if (index->unique && !index->n_inputs &&
+		    sql_index_is_set(index, b->ch))
+			return true;
+	return false;
+}
+
 static struct err *
 find_conflicts(struct sql_batch *b, struct sql_edit **es, uint32_t n)
 {
@@ -97,6 +120,8 @@ find_conflicts(struct sql_batch *b, struct sql_edit **es, uint32_t n)
 	struct sql_scan_req locking = to_update;
 	uint32_t k = 0;
 
+	if (sets_key(b))
+		locking.lock = SQL_ROW_UPDATE;
 	/* No write would wait for a row that WHERE or a trigger rejects. */
 	locking.always = b->where || sql_fires_before_row(b->on_update);
 	if (b->ch->conflict == SQL_DO_UPDATE)

@@ -6,6 +6,7 @@
 #include "gateway/commands/target.h"
 #include "gateway/ddl/rewrite.h"
 #include "gateway/kv/tablelock.h"
+#include "gateway/txn/conflict.h"
 #include "gateway/txn/temp.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/system.h"
@@ -98,6 +99,11 @@ rebuild(const struct reindexing *x, uint32_t table)
 
 		gw_rewrite_force(r);
 		e = gw_rewrite_run(&p->stmt, r, &table);
+		/* The block reads the copy from now on, which has the newest
+		 * rows. */
+		if (!e && p->session->snapshot && !cl_id_is_temp(t->id))
+			e = gw_conflict_table(
+			    &p->stmt, a, p->session->snapshot, t);
 	}
 	e = e ? err_copy(p->arena, e) : NULL;
 	arena_free(a);

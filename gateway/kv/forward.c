@@ -5,6 +5,7 @@
 #include "gateway/kv/source.h"
 #include "gateway/kv/source_int.h"
 #include "gateway/kv/tablelock.h"
+#include "gateway/worker/worker.h"
 
 /* Reads the newest records. An absent one has stamp 0. */
 static struct err *
@@ -63,6 +64,31 @@ decide(struct sql_row_trace *r, cl_stamp since, const struct sql_row *of_table,
 	r->stamp = of_row->stamp;
 }
 
+/* A transaction that changes the partitions moves rows with DELETE and INSERT,
+ * which leave no record. The statement then needs a new plan. Such a
+ * transaction holds a partition until its new version is published. */
+static void
+check_repartitioned(struct gw_stmt *s, struct sql_row_trace *rows, size_t n)
+{
+	struct gw_catalog *catalog = s->worker->catalog;
+	bool asked = false, current = false;
+
+	for (struct sql_row_trace *r = rows; r < rows + n; r++) {
+		const struct cl_table *t;
+
+		if (r->fate != SQL_FATE_STAYED || r->occupied ||
+		    !r->table->partitioning.parent)
+			continue;
+		if (!asked)
+			current = gw_catalog_confirm(catalog, s->deadline_us);
+		asked = true;
+		t = cl_catalog_table(gw_catalog_now(catalog), r->table->id);
+		if (!current || !t || t->version != r->table->version ||
+		    cl_find(gw_catalog_now(catalog), CL_HOLD, t->id))
+			r->fate = SQL_FATE_UNKNOWN;
+	}
+}
+
 struct err *
 gw_forward_trace(
     struct sql_source *s, struct arena *a, struct sql_row_trace *rows, size_t n)
@@ -105,5 +131,6 @@ gw_forward_trace(
 		decide(r, r->stamp && r->stamp < snapshot ? snapshot : r->stamp,
 		    of_table, got++);
 	}
+	check_repartitioned(stmt, rows, n);
 	return NULL;
 }

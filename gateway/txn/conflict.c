@@ -3,6 +3,7 @@
 #include "gateway/kv/forward.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/snapshot_schema.h"
+#include "gateway/kv/source.h"
 #include "gateway/kv/tablelock.h"
 #include "gateway/txn/rekey.h"
 
@@ -132,4 +133,23 @@ gw_conflict_unseen(struct gw_overlay_source *os, struct arena *a,
 		return NULL;
 	TRY(snapshot_of(os->src.stmt, a, t, &snapshot));
 	return snapshot && stamp > snapshot ? gw_reads_changed(a) : NULL;
+}
+
+struct err *
+gw_conflict_table(struct gw_stmt *s, struct arena *a, struct gw_snapshot *snap,
+    const struct cl_table *t)
+{
+	struct sql_scan_req what = {.table = t, .in_snapshot = true};
+	struct sql_source *src = gw_source_new(a, s);
+	struct gw_snapshot *own = s->snapshot;
+	uint64_t then, now;
+	struct err *e;
+
+	s->snapshot = snap;
+	e = gw_scan_digest(src, a, &what, &then);
+	s->snapshot = own;
+	TRY(e);
+	what.in_snapshot = false;
+	TRY(gw_scan_digest(src, a, &what, &now));
+	return then == now ? NULL : gw_reads_changed(a);
 }

@@ -19,5 +19,9 @@ struct err *gw_conflict_parents(struct gw_overlay_source *os, struct arena *a,
  * see the row. Reporting the violation would contradict that query. */
 struct err *gw_conflict_unseen(struct gw_overlay_source *os, struct arena *a,
     const struct cl_table *t, cl_stamp stamp);
+/* Returns 40001 unless the committed rows of t are those of the block's
+ * snapshot. */
+struct err *gw_conflict_table(struct gw_stmt *s, struct arena *a,
+    struct gw_snapshot *snap, const struct cl_table *t);
 
 #endif

@@ -268,6 +268,18 @@ def a_concurrent_update_fails_at_repeatable_read():
 
 
 @claim
+def reindex_shows_no_rows_that_are_newer_than_the_snapshot():
+    accounts("rebuilt")
+    begin = "begin isolation level repeatable read", "table rebuilt"
+    session(*begin, "delete from rebuilt where id = 2", "reindex table rebuilt",
+            "reindex table rebuilt", "commit")
+    cur = session(*begin)
+    cluster.query("delete from rebuilt where id = 1", gateway=1)
+    equal(error(cur, "reindex table rebuilt").pgcode, "40001")
+    cur.execute("rollback")
+
+
+@claim
 def a_reused_unique_value_hides_no_row():
     accounts("reused")
     cur = session("begin isolation level repeatable read", "table reused")
@@ -275,10 +287,12 @@ def a_reused_unique_value_hides_no_row():
     cur.execute("insert into reused values (901, 0, 1), (2, 0, 902)")
     equal(rows(cur, "select id from reused where tag + 0 = 1 order by id"),
           [(1,), (901,)])
-    equal(rows(cur, "select id from reused where tag = 902"), [(2,)])
+    equal(rows(cur, "select id from reused where tag + 0 = 902"), [(2,)])
     for where in ("tag + 0 = 2", "tag = 2", "tag between 2 and 2.5",
                   "id = 2 and tag = 2"):
-        equal(rows(cur, "select id from reused where " + where), [], where)
+        equal(error(cur, "savepoint s; select from reused where " + where).pgcode,
+              "40001", where)
+        cur.execute("rollback to s")
     for where in ("tag = 1", "tag in (1, 3)", "tag < 2"):
         cur.execute("savepoint s")
         try:

@@ -87,7 +87,6 @@ expect(struct client *c, const char *sqlstate, const char *sql)
 				  : !sqlstate || strcmp(r.sqlstate, sqlstate))
 		run_fail(run, "%s: %s", sql,
 		    r.status == SIM_PG_OK ? "no error" : r.message);
-	run->acked++;
 }
 
 static void

@@ -361,8 +361,10 @@ read_standard(struct query_input *p)
 static int
 peek_web(struct input *in)
 {
-	while (ts_is_one_of(peek_visible(in), OPERATORS))
+	while (ts_is_one_of(peek_visible(in), OPERATORS)) {
+		guard_poll();
 		in->at++;
+	}
 	return peek(in);
 }
 
@@ -395,14 +397,18 @@ read_web(struct query_input *p)
 		size_t from;
 
 		guard_poll();
-		for (; peek_web(in) == '-'; in->at++)
+		for (; peek_web(in) == '-'; in->at++) {
+			guard_poll();
 			TRY(defer(p, node_of(TS_NOT)));
+		}
 		quoted = take(in, '"');
-		for (from = in->at; peek(in) && peek(in) != '"'; in->at++)
+		for (from = in->at; peek(in) && peek(in) != '"'; in->at++) {
+			guard_poll();
 			if (!quoted && in->at > from &&
 			    (ts_is_space(peek(in)) ||
 				strchr(OPERATORS ":", peek(in))))
 				break;
+		}
 		operand.word = str_of(in->text.p + from, in->at - from);
 		if (quoted)
 			(void)take(in, '"');

@@ -10,6 +10,7 @@ import sys
 import harness
 
 SCHEMA = [
+    "create type mood as enum ('sad', 'glad')",
     "create table item (id int primary key, name text unique, price "
     "numeric, made timestamptz, "
     "tags text[], doc jsonb, weight float8 check (weight <> 7))",
@@ -32,6 +33,14 @@ SCHEMA = [
     "insert into event select i, -i, 'x', inet '10.0.0.0' + i from "
     "generate_series(1, 5) i",
 ]
+# sqlsmith casts to pseudo-types, which no server can resolve.
+ACTUAL_TYPES = {
+    "anyarray|anycompatiblearray": "int4[]",
+    "anyelement|anycompatible|anynonarray": "int4",
+    "anyenum": "mood",
+    "anyrange": "int4range",
+    "anymultirange": "int4multirange",
+}
 ENDS_CONNECTION = re.compile("pg_terminate_backend|pg_cancel_backend")
 
 
@@ -54,6 +63,8 @@ def statements(seed, count):
         sys.exit("FAIL seed %d: sqlsmith failed: %s" % (seed, run.stderr[-1000:]))
     # Three statements in four would be refused for this clause alone.
     text = re.sub(r"tablesample \w+ \([^)]*\)", "", run.stdout)
+    for pseudo, actual in ACTUAL_TYPES.items():
+        text = re.sub(r"\b(%s)\b" % pseudo, actual, text)
     return [s for s in text.split(";\n") if s.strip() and not ENDS_CONNECTION.search(s)]
 
 

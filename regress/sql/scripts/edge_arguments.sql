@@ -59,3 +59,7 @@ set statement_timeout = 50;
 select log(1 + 1e-16383, 2.9 + i) > 0 from generate_series(0, 100) i;
 reset statement_timeout;
 select log(2, 8.0);
+-- A filter frees the memory of each item, or this would exceed the session's limit
+select jsonb_path_exists(('[' || repeat('0,', 150000) || '1]')::jsonb, '$[*] ? (@ < 0 || @ < -1 || @ < -2 || @ < -3 || @ > 0)');
+-- An error of a lateral join outlives the subquery around it
+select (select count(*) from generate_series(0, 1) i, lateral (select * from generate_series(1, 2, i) offset 0) s);

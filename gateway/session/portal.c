@@ -14,7 +14,7 @@
 #include "gateway/txn/reads.h"
 #include "gateway/worker/view.h"
 #include "sql/access/need.h"
-#include "sql/route/vanished.h"
+#include "sql/constraint/vanished.h"
 
 struct gw_portal *
 gw_portal_new(struct gw_session *s, struct gw_statement *st)

@@ -2,7 +2,7 @@
 
 #include "gateway/pgsession/past_access.h"
 #include "gateway/session/txn_nested.h"
-#include "sql/route/vanished.h"
+#include "sql/constraint/vanished.h"
 
 #define RESTARTS_MAX 8u
 

@@ -71,6 +71,17 @@ def a_statement_that_waits_for_a_row_finds_it_in_its_new_partition():
 
 
 @claim
+def a_waiter_finds_a_row_that_went_into_an_attached_partition():
+    cluster.query("create table g (k int, n int) partition by list (k);"
+                  "create table g0 partition of g default; create table g1 (like g);"
+                  "insert into g values (1, 0)")
+    cur = behind("with d as (delete from g0 returning *) insert into g1 table d;"
+                 "alter table g attach partition g1 for values in (1)",
+                 "select * from g for update")
+    equal(cur.fetchall(), [(1, 0)])
+
+
+@claim
 def two_statements_may_move_a_row_to_the_same_key():
     cluster.query("create table u (k int primary key) partition by range (k);"
                   "create table u0 partition of u default;"

@@ -8,8 +8,8 @@
 #include "cluster/key.h"
 #include "expr/index.h"
 #include "expr/table.h"
+#include "sql/constraint/vanished.h"
 #include "sql/exec/exec_int.h"
-#include "sql/route/vanished.h"
 
 /* ---- opening ---- */
 

@@ -3,8 +3,8 @@
 #include "base/map.h"
 #include "expr/table.h"
 #include "sql/exec/exec_check.h"
-#include "sql/exec/recheck.h"
 #include "sql/exec/ties_int.h"
+#include "sql/route/recheck.h"
 #include "sql/trigger/fire.h"
 
 static bool

@@ -8,7 +8,7 @@
 #define SQL_EXEC_MODIFY_H
 
 #include "sql/bind/change.h"
-#include "sql/exec/recheck.h"
+#include "sql/route/recheck.h"
 
 /* ---- exec_statement.c ---- */
 /* Plans a change of any kind. Its node does all its writes at the first pull,

@@ -1,9 +1,9 @@
 /* Writes edits of a partitioned table as edits of its partitions. A row that
  * moves is deleted first, and inserted only if that has succeeded. */
 #include "cluster/oid.h"
+#include "sql/constraint/vanished.h"
 #include "sql/exec/modify.h"
 #include "sql/route/route_int.h"
-#include "sql/route/vanished.h"
 #include "sql/trigger/fire.h"
 
 /* The edits of one partition. */
@@ -313,6 +313,21 @@ write_routed(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 	return last && !ends && !left ? sql_end_writes(x) : NULL;
 }
 
+/* Returns sql_vanished_error if another transaction has changed or deleted the
+ * row of t that the statement has read with `stamp`. May yield. */
+static struct err *
+check_vanished(struct sql_exec *x, struct arena *a, const struct cl_table *t,
+    struct str key, cl_stamp stamp)
+{
+	const struct sql_scan_req without_own_writes = {.table = t};
+	struct sql_row row;
+	bool found;
+
+	TRY(sql_get_rows(x, a, &without_own_writes, &key, 1, &row, &found));
+	return found && row.stamp == stamp ? NULL
+					   : sql_vanished_error(x->arena, true);
+}
+
 /* A row's lock is lost with its leader. The duplicate may then be the row
  * itself, which another transaction has moved to the same key. */
 struct err *
@@ -323,7 +338,6 @@ sql_route_write(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 
 	for (uint32_t i = 0; err_is(e, ERRCODE_UNIQUE_VIOLATION) && i < *n; i++)
 		if (changes_key(es[i]) && !es[i]->on)
-			TRY(sql_check_vanished(
-			    x, a, t, es[i]->key, es[i]->stamp));
+			TRY(check_vanished(x, a, t, es[i]->key, es[i]->stamp));
 	return e;
 }

@@ -1,6 +1,4 @@
-#include "sql/route/vanished.h"
-
-#include "sql/route/route.h"
+#include "sql/constraint/vanished.h"
 
 #define VANISHED "could not serialize access due to concurrent update of a key"
 /* Clients know this text from PostgreSQL. */
@@ -40,17 +38,4 @@ bool
 sql_is_moved(const struct err *e)
 {
 	return sql_is_vanished(e) && !strcmp(e->message, MOVED);
-}
-
-struct err *
-sql_check_vanished(struct sql_exec *x, struct arena *a,
-    const struct cl_table *t, struct str key, cl_stamp stamp)
-{
-	const struct sql_scan_req without_own_writes = {.table = t};
-	struct sql_row row;
-	bool found;
-
-	TRY(sql_get_rows(x, a, &without_own_writes, &key, 1, &row, &found));
-	return found && row.stamp == stamp ? NULL
-					   : sql_vanished_error(x->arena, true);
 }

@@ -2,12 +2,10 @@
  *
  * Skipping the row could lose an update, so the statement fails with 40001. The
  * gateway may then restart it with a new snapshot. */
-#ifndef SQL_ROUTE_VANISHED_H
-#define SQL_ROUTE_VANISHED_H
+#ifndef SQL_CONSTRAINT_VANISHED_H
+#define SQL_CONSTRAINT_VANISHED_H
 
 #include "sql/source.h"
-
-struct sql_exec;
 
 /* `restart` says that a new snapshot would let the statement find the row. The
  * first error is for SQL_FATE_UNKNOWN, the second for SQL_FATE_LEFT. */
@@ -16,10 +14,5 @@ struct err *sql_moved_error(struct arena *a, bool restart);
 /* Whether e is one of the two with `restart`; and whether it is the second. */
 bool sql_is_vanished(const struct err *e);
 bool sql_is_moved(const struct err *e);
-
-/* Returns sql_vanished_error if another transaction has changed or deleted the
- * row of t that the statement has read with `stamp`. May yield. */
-struct err *sql_check_vanished(struct sql_exec *x, struct arena *a,
-    const struct cl_table *t, struct str key, cl_stamp stamp);
 
 #endif

@@ -1,9 +1,9 @@
-#include "sql/exec/recheck.h"
+#include "sql/route/recheck.h"
 
 #include "base/map.h"
 #include "base/mutate.h"
+#include "sql/constraint/vanished.h"
 #include "sql/route/route.h"
-#include "sql/route/vanished.h"
 
 /* A statement follows one row through at most so many transactions. */
 #define HOPS_MAX 64

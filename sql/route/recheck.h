@@ -1,7 +1,7 @@
 /* Locks rows and finds their newest versions, for every statement that changes
  * or locks rows (doc/internals/row-recheck.md). */
-#ifndef SQL_EXEC_RECHECK_H
-#define SQL_EXEC_RECHECK_H
+#ifndef SQL_ROUTE_RECHECK_H
+#define SQL_ROUTE_RECHECK_H
 
 #include "sql/exec/exec_int.h"
 

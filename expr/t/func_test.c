@@ -179,8 +179,8 @@ calls_that_take_very_long_are_ended(void)
 		args[2] = calc_arg(text_of(n > 2 ? cases[i].third : "", 1));
 		MUST(!calc_bind(cases[i].name, args, n, &call));
 		e = ex_eval(&ctx, call, &out);
-		/* The last two are as long and quick. */
-		CHECK((e != NULL) == (i < 5));
+		/* The last three are as long and quick. */
+		CHECK((e != NULL) == (i < 4));
 		CHECK(!e ||
 		      strcmp(e->sqlstate, ERRCODE_STATEMENT_TOO_COMPLEX) == 0);
 		calc_fini();

@@ -83,28 +83,52 @@ with_values(struct arena *a, const struct ex_ctx *ctx, const struct expr *e)
 /* The caller's own evaluation reports ordinary errors, with all their fields.
  */
 static void
-evaluate(struct arena *a, struct str request, struct buf *reply)
+evaluate(struct arena *a, struct str batch, struct buf *reply)
 {
-	struct ex_ctx ctx = {.arena = a, .env = &ex_env_default};
-	struct expr *tree;
-	struct val v;
-	struct err *e = ex_decode(a, request, &tree);
+	struct ex_ctx ctx = {
+	    .arena = arena_new(a, "trial run"), .env = &ex_env_default};
+	struct cur c = cur_of(batch);
+	bool rejected = false;
+	struct err *e = NULL;
 
-	if (!e)
-		e = ex_eval(&ctx, tree, &v);
+	while (c.left && !crash_is_error(e)) {
+		bool is_filter = cur_u8(&c);
+		struct str bytes = cur_lenstr(&c);
+		struct val v = val_null(EX_BOOL);
+		struct expr *tree;
+
+		if (rejected && !is_filter)
+			continue;
+		arena_reset(ctx.arena);
+		e = ex_decode(ctx.arena, bytes, &tree);
+		if (!e)
+			e = ex_eval(&ctx, tree, &v);
+		if (is_filter)
+			rejected = !e && (v.null || !v.u.b);
+	}
 	sandbox_put_error(reply, crash_is_error(e) ? e : NULL);
 }
 
-static struct err *
-try_in_sandbox(struct arena *a, const struct ex_ctx *ctx, const struct expr *e)
+void
+ex_trial_add(struct buf *batch, const struct ex_ctx *ctx, const struct expr *e,
+    bool is_filter)
 {
-	struct buf request;
+	struct buf bytes;
+
+	buf_init(&bytes, arena_new(ctx->arena, "trial run"));
+	ex_encode(&bytes, with_values(bytes.arena, ctx, e));
+	buf_u8(batch, is_filter);
+	buf_lenstr(batch, buf_view(&bytes));
+	arena_free(bytes.arena);
+}
+
+struct err *
+ex_trial_batch(struct arena *a, struct str batch)
+{
 	struct str reply;
 	struct cur c;
 
-	buf_init(&request, a);
-	ex_encode(&request, with_values(a, ctx, e));
-	TRY(sandbox_call(a, evaluate, buf_view(&request), &reply));
+	TRY(sandbox_call(a, evaluate, batch, &reply));
 	c = cur_of(reply);
 	return sandbox_get_error(a, &c);
 }
@@ -114,13 +138,16 @@ ex_trial_run(const struct ex_ctx *ctx, const struct expr *e)
 {
 	struct ex_trials *t = ex_trials;
 	struct err *failure;
+	struct buf one;
 	struct arena *a;
 
-	if (sandbox_is_inside() || !ex_untrusted_calls(e))
+	if (t->cleared || sandbox_is_inside() || !ex_untrusted_calls(e))
 		return NULL;
 	if (!t->failure) {
 		a = arena_new(ctx->arena, "trial run");
-		failure = try_in_sandbox(a, ctx, e);
+		buf_init(&one, a);
+		ex_trial_add(&one, ctx, e, false);
+		failure = ex_trial_batch(a, buf_view(&one));
 		t->failure = failure ? err_copy(t->arena, failure) : NULL;
 		arena_free(a);
 	}

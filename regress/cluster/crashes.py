@@ -107,6 +107,9 @@ def a_crash_ends_only_its_statement():
         for fault in "node assert", "node segv":
             for sql in SCANS:
                 fails(cluster, having(sql, fault))
+        # The function is suspected now, which fails no harmless statement.
+        equal(cluster.query(having("select sum({f} + v) from t where k <> 7", "kill")),
+              [(39,)])
         check(logged(cluster, "event=crash_caught"))
         check(logged(cluster, "event=request_crashed", 'name="t"'))
         for sql in INDEXES:

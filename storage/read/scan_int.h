@@ -80,6 +80,7 @@ struct st_scan {
 	/* With an inverted index as the only entry of `candidates`. */
 	const struct st_scan_terms *terms;
 	const struct ex_filter *filter;
+	const struct expr *filter_tree;
 	const struct ex_program *program;
 	struct str program_bytes;
 	const struct st_scan_join *join;
@@ -100,6 +101,9 @@ struct st_scan {
 	uint64_t scanned_max;
 	struct st_scan_run *run;
 	struct st_scan_list *list;
+	struct st_scan_batch *batch; /* scan_trial.c; of one slice */
+	uint32_t batch_rows;         /* the size of the next one, less 1 */
+	uint32_t batch_left;         /* the slice goes on for these rows */
 	struct st_scan_versions *versions; /* NULL unless m->since is set */
 	struct st_scan_series *series;     /* NULL: no time-series table */
 	struct st_as_of as_of;
@@ -304,6 +308,12 @@ bool st_scan_candidates(
 /* The table's rows among the keys of a walk; UINT64_MAX: not known. */
 uint64_t st_scan_slot_rows(
     struct st_scan_slice *sl, struct kv *kv, uint32_t walk);
+
+/* ---- scan_trial.c ---- */
+
+/* Before a scan that is on trial evaluates a row: sets ex_trials->cleared. */
+void st_scan_trial_row(
+    struct st_scan *s, struct kv *kv, const struct st_scan_found *f);
 
 /* ---- scan_gaps.c ---- */
 

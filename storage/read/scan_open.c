@@ -240,6 +240,7 @@ st_scan_open(
 			return st_scan_malformed(
 			    s->arena, "the filter is no condition");
 		TRY(note_columns(s, filter, m->n_columns));
+		s->filter_tree = filter;
 		s->filter = ex_filter_new(s->arena, filter);
 	}
 	if (s->program)

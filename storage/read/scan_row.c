@@ -245,6 +245,8 @@ take_row(struct st_scan *s, struct kv *kv, struct str key, struct str pk,
 	/* Reading its chunks ends the engine's view of the row. */
 	if (h.flags & CL_ROW_LARGE)
 		f.value = arena_str(s->row, value);
+	if (s->on_trial)
+		st_scan_trial_row(s, kv, &f);
 	e = take_live(s, kv, &f, h.stamp);
 	if (e)
 		s->err = err_copy(s->job, e);

@@ -86,6 +86,8 @@ slow_slice(struct kv *kv, void *arg)
 	ex_trials = s->on_trial ? &trials : NULL;
 	st_scan_slice(kv, arg);
 	ex_trials = NULL;
+	s->batch = NULL;
+	s->batch_left = 0;
 	if (trials.failure)
 		s->err = trials.failure;
 }

@@ -179,7 +179,9 @@ st_scan_slice_ends(const struct st_scan_slice *sl, uint64_t looked)
 
 	if (st_scan_page_ends(s) || looked >= sl->rows_max)
 		return true;
-	if (looked % 64 == 63)
+	if (s->batch_left)
+		return false;
+	if (looked % 64 == 63 || s->batch)
 		return world_mono_us(s->node->world) >= sl->until_us;
 	/* The first rows tell whether their expressions are expensive.
 	 * Otherwise a few rows are read at one moment, however long the slice

@@ -10,10 +10,12 @@ in the same order, and must give the same answers and leave the same rows. The r
 2. A statement that waited may begin at any time during its wait.
 3. The replay uses REPEATABLE READ for SERIALIZABLE, since the two servers choose other
    victims. If all transactions are serializable, a serial order must also explain them.
+4. ON CONFLICT DO NOTHING need not wait for the writer of a row that it can see.
 """
 import itertools
 import os
 import random
+import re
 import select
 import sys
 import time
@@ -77,7 +79,10 @@ class Race:
         self.running, self.open, self.failed = {}, set(), set()
         ask(server.admin, races.ROWS)
         script = list(script)
-        while script or self.running:
+        while script or self.open:
+            # A replay has no more statements where only skaidb had an error.
+            ended = self.open - set(self.running) - {txn for txn, _ in script}
+            script += [(txn, "rollback") for txn in sorted(ended)]
             ready = next((s for s in script if s[0] not in self.running), None)
             if ready:
                 script.remove(ready)
@@ -150,6 +155,15 @@ def replays(steps):
                     for _, s in sorted(zip(chosen, steps), key=lambda pair: pair[0]))
 
 
+def without_waits(script, steps):
+    """Replaces each INSERT that did nothing by a lookup of the conflicting row."""
+    idle = {s.txn for s in steps if "INSERT 0 0" in s.answer.tags}
+    return tuple((t, re.sub(r"values \(((\d+),.*)\) on conflict do nothing",
+                            r"select \1 where not exists"
+                            r" (select from item where \2 in (id, code))", sql)
+                  if t in idle else sql) for t, sql in script)
+
+
 def serial_orders(steps, txns):
     for order in itertools.permutations(txns):
         yield tuple((t, s.sql) for t in order for s in steps if s.txn == t)
@@ -165,8 +179,8 @@ def check(seed, skaidb, oracle, seen):
     seen["waits"] += sum(s.ended != s.began for s in race.steps)
     aborted = {s.txn for s in race.steps if s.answer.error in ABORTS}
     kept = [t for t in range(len(txns)) if t not in aborted]
-    demands = [(kept, [*replays(race.steps),
-                       *replays([s for s in race.steps if s.txn in kept])])]
+    allowed = [*replays(race.steps), *replays([s for s in race.steps if s.txn in kept])]
+    demands = [(kept, allowed + [without_waits(s, race.steps) for s in allowed])]
     if all("serializable" in statements[0] for statements in txns):
         committed = [t for t in kept
                      if t not in race.failed and txns[t][-1] == "commit"]

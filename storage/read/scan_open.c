@@ -170,7 +170,9 @@ check_time(void *arg, struct arena *a)
 {
 	struct st_scan *s = arg;
 
-	if (world_mono_us(s->node->world) < s->slice_us + ST_SCAN_CALL_US ||
+	/* A suspect expression must not be left to the gateway. */
+	if (s->on_trial ||
+	    world_mono_us(s->node->world) < s->slice_us + ST_SCAN_CALL_US ||
 	    ++s->late_checks < 3)
 		return NULL;
 	return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
@@ -184,8 +186,7 @@ prepare_decoding(struct st_scan *s, uint32_t width)
 	struct ex_env *env = NEW(s->arena, struct ex_env);
 
 	*env = ex_env_default;
-	/* A suspect expression must not be left to the gateway. */
-	env->breathe = s->on_trial ? NULL : check_time;
+	env->breathe = check_time;
 	env->arg = s;
 	s->env = env;
 	s->vals = NEW_N(s->arena, struct val, width + 1);

@@ -134,11 +134,22 @@ operate(struct operation *o)
 	return ex_guarded(o->c->ex.arena, o->c->ex.env, dispatch, o);
 }
 
+/* Counting, adding or comparing one integer costs less than a guard. */
+static inline bool
+is_integer_step(const struct ex_agg *g, const struct val *args)
+{
+	uint32_t type = g->n_args == 1 ? args[0].type : 0;
+
+	return g->ops->encode &&
+	       (g->n_args == 0 || type == EX_INT4 || type == EX_INT8 ||
+		   type == EX_INT2 || type == EX_DATE || type == EX_TIMESTAMP ||
+		   type == EX_TIMESTAMPTZ);
+}
+
 struct err *
 ex_agg_add_row(const struct ex_agg_ctx *c, void *state, const struct val *args)
 {
-	/* count(*) sees no input that could make it fail. */
-	if (c->agg->id == EX_AGG_COUNT_STAR)
+	if (is_integer_step(c->agg, args))
 		return c->agg->ops->add(c, state, args);
 	return operate(&(struct operation){ADD, c, {state}, args, {NULL}});
 }

@@ -24,7 +24,7 @@ sort_again(struct ex_postings *p)
 {
 	uint32_t n = p->n;
 
-	qsort(p->list, n, sizeof *p->list, by_key);
+	guard_sort(p->list, n, sizeof *p->list, by_key);
 	p->n = 0;
 	for (uint32_t i = 0; i < n; i++)
 		if (!i || by_key(&p->list[p->n - 1], &p->list[i]) != 0)

@@ -67,6 +67,10 @@ extern const char *const dt_roman_month[12];
 /* Text in double quotes that a pattern begins with, a backslash before any
  * character; the end of the pattern ends it, too. Returns its length there. */
 size_t ex_quoted(struct arena *a, struct str s, struct str *text);
+/* For a pattern that depends on the locale in `setting`: returns 0A000 unless
+ * that is C, POSIX or English. */
+struct err *ex_check_locale(
+    const struct ex_ctx *ctx, const char *setting, struct str pattern);
 struct err *ex_dch_parse(
     const struct ex_ctx *ctx, struct str s, struct dch_pattern *p);
 

@@ -200,6 +200,17 @@ note(const struct ex_ctx *ctx, struct pattern *p, enum token_kind k)
 	}
 }
 
+static struct err *
+check_locale(const struct ex_ctx *ctx, const struct token *t)
+{
+	if (t->kind == T_CURRENCY)
+		return ex_check_locale(ctx, "lc_monetary", t->text);
+	if ((t->kind == T_POINT && t->text.p[0] != '.') ||
+	    (t->kind == T_COMMA && t->text.p[0] != ','))
+		return ex_check_locale(ctx, "lc_numeric", t->text);
+	return NULL;
+}
+
 #define PATTERN_MAX 1024
 
 static struct err *
@@ -220,6 +231,7 @@ parse(const struct ex_ctx *ctx, struct str s, struct pattern *p)
 				? "cannot use \"EEEE\" twice"
 				: "\"EEEE\" must be the last pattern used");
 		TRY(note(ctx, p, t->kind));
+		TRY(check_locale(ctx, t));
 		s = str_skip(s, len);
 	}
 	p->sign_post |= p->has_sign && p->before_sign == p->pre;

@@ -1,3 +1,5 @@
+#include <strings.h>
+
 #include "base/guard.h"
 #include "expr/datetime/tochar_int.h"
 #include "expr/text/text_int.h"
@@ -161,6 +163,32 @@ take_prefix(struct str *s, struct str upper, struct str lower)
 	return true;
 }
 
+struct err *
+ex_check_locale(
+    const struct ex_ctx *ctx, const char *setting, struct str pattern)
+{
+	static const char *const known[] = {"", "C", "POSIX", "en", "English"};
+	struct ex_setting s = {.name = setting};
+	struct str language;
+
+	if (ctx->env && ctx->env->setting)
+		TRY(ctx->env->setting(ctx->env->arg, ctx->arena, &s));
+	if (!s.value)
+		return NULL;
+	language = str_of(s.value, strcspn(s.value, "_-.@"));
+	for (size_t i = 0; i < sizeof known / sizeof *known; i++)
+		if (strlen(known[i]) == language.len &&
+		    !strncasecmp(language.p, known[i], language.len))
+			return NULL;
+	return err_hint(
+	    ERR(ctx->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		"format pattern \"%.*s\" is not supported with %s \"%s\"",
+		STR_FMT(pattern), setting, s.value),
+	    "Set %s to \"C\", or use a pattern that does not depend on the "
+	    "locale.",
+	    setting);
+}
+
 #define PATTERN_MAX 4096
 
 struct err *
@@ -174,8 +202,7 @@ ex_dch_parse(const struct ex_ctx *ctx, struct str s, struct dch_pattern *p)
 	while (s.len) {
 		struct dch_token *t = &p->token[p->n];
 		bool fill = take_prefix(&s, STR("FM"), STR("fm"));
-		/* Names are English in every locale, so TM only ends padding.
-		 */
+		/* Names are always English, so TM only ends padding. */
 		bool translate = !fill && take_prefix(&s, STR("TM"), STR("tm"));
 		size_t len;
 
@@ -186,6 +213,8 @@ ex_dch_parse(const struct ex_ctx *ctx, struct str s, struct dch_pattern *p)
 		len = keyword(s, t);
 		if (!len)
 			len = literal(ctx->arena, s, t);
+		if (translate && has_names(t->kind))
+			TRY(ex_check_locale(ctx, "lc_time", STR("TM")));
 		t->fill = fill || (translate && has_names(t->kind));
 		p->n += t->text.len > 0;
 		s = str_skip(s, len);

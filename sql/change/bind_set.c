@@ -227,6 +227,33 @@ find_column(
 	return NULL;
 }
 
+/* PostgreSQL computes the values in the table's column order. A record and its
+ * fields stay together, at the place of their first column. */
+static void
+sort_by_column(struct arena *a, struct sql_change *ch)
+{
+	uint32_t *places = NEW_N(a, uint32_t, ch->n_set + 1), place = 0;
+
+	for (uint32_t i = 0; i < ch->n_set; i++) {
+		struct sql_set_col set = ch->set[i];
+		uint32_t k;
+
+		if (set.source != SQL_ASSIGN_FIELD)
+			place = set.index;
+		for (k = i + 1;
+		     k < ch->n_set && ch->set[k].source == SQL_ASSIGN_FIELD;
+		     k++)
+			if (ch->set[k].index < place)
+				place = ch->set[k].index;
+		for (k = i; k > 0 && places[k - 1] > place; k--) {
+			ch->set[k] = ch->set[k - 1];
+			places[k] = places[k - 1];
+		}
+		ch->set[k] = set;
+		places[k] = place;
+	}
+}
+
 struct err *
 sql_bind_set(
     struct sql_ectx *c, struct sql_change *ch, const struct sql_assigns *set)
@@ -260,6 +287,7 @@ sql_bind_set(
 		else if (value)
 			TRY(sql_assign_new(c->b, t, a->column, &value));
 	}
+	sort_by_column(c->b->arena, ch);
 	set_generated(c->b->arena, ch);
 	return NULL;
 }

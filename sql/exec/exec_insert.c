@@ -541,6 +541,15 @@ shares_sequence(const struct insert *in)
 	return false;
 }
 
+static bool
+in_table_order(const struct sql_change *ch)
+{
+	for (uint32_t i = 1; i < ch->n_targets; i++)
+		if (ch->targets[i] < ch->targets[i - 1])
+			return false;
+	return true;
+}
+
 /* Decides when the defaults are computed. */
 static void
 order_defaults(struct insert *in)
@@ -549,7 +558,8 @@ order_defaults(struct insert *in)
 	struct sql_exec *x = in->node.x;
 	bool shares = shares_sequence(in);
 
-	in->merged = (shares || x->plan->effects || x->plan->calls_routines) &&
+	in->merged = (shares || x->plan->effects || x->plan->calls_routines ||
+			 !in_table_order(ch)) &&
 		     is_one_volatile_row(ch);
 	for (uint32_t i = 0; in->merged && i < ch->n_targets; i++)
 		in->defaults[ch->targets[i]] =

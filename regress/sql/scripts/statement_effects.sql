@@ -163,3 +163,20 @@ BEGIN RAISE NOTICE '% sees %', TG_NAME, (SELECT count(*) FROM leaf); RETURN NULL
 CREATE TRIGGER "Early" AFTER DELETE ON tree FOR EACH ROW EXECUTE FUNCTION leaves();
 CREATE TRIGGER late AFTER DELETE ON tree FOR EACH ROW EXECUTE FUNCTION leaves();
 DELETE FROM tree WHERE id = 1;
+-- SET lists and a single row of VALUES are computed in the table's column order.
+create table ordered (id int primary key, b int, c int, d int);
+create sequence turn;
+insert into ordered (c, b, id) values (nextval('turn'), nextval('turn'), 1) returning *;
+update ordered set c = nextval('turn'), b = nextval('turn') returning *;
+update ordered set c = currval('turn'), b = nextval('turn') returning *;
+update ordered set (d, b) = (nextval('turn'), nextval('turn')), c = nextval('turn') returning *;
+update ordered set c = nextval('turn'), (d, b) = (select nextval('turn'), 0) returning *;
+update ordered set (d, c) = (select 4, 3), (b, id) = (select 2, 1) returning *;
+insert into ordered values (1) on conflict (id)
+    do update set d = nextval('turn'), b = nextval('turn') returning *;
+merge into ordered using (select) s on true
+    when matched then update set d = nextval('turn'), c = nextval('turn');
+-- Other sources are computed as written.
+insert into ordered (c, b, id) values (nextval('turn'), nextval('turn'), 2), (0, 0, 3);
+insert into ordered (c, b, id) select nextval('turn'), nextval('turn'), 4;
+select * from ordered order by id;

@@ -41,10 +41,17 @@ struct gw_stored {
 	const struct val *first_keys; /* of row `first`, which is not stored */
 };
 
+/* The keys are followed by the stamps of their rows, in the same order. */
+static uint32_t
+key_values(const struct gw_portal *p)
+{
+	return 2 * p->plan->prepared->n_row_keys;
+}
+
 static struct val *
 copy_keys(struct arena *a, const struct gw_portal *p)
 {
-	uint32_t n = p->plan->prepared->n_row_keys;
+	uint32_t n = key_values(p);
 	struct val *keys = NEW_N(a, struct val, n);
 
 	for (uint32_t i = 0; i < n; i++)
@@ -59,8 +66,8 @@ start_storing(struct gw_portal *p)
 	struct gw_stored *st = NEW(a, struct gw_stored);
 
 	st->arena = a;
-	st->store = sql_store_new(sql_temp_new(a, &p->env), a,
-	    p->plan->n_columns + p->plan->prepared->n_row_keys);
+	st->store = sql_store_new(
+	    sql_temp_new(a, &p->env), a, p->plan->n_columns + key_values(p));
 	st->reader = sql_reader_new(st->store);
 	st->first = p->taken;
 	if (p->keys)
@@ -77,8 +84,7 @@ store_row(struct gw_portal *p, const struct val *vals)
 	st->packed.len = 0;
 	sql_row_pack(&st->packed, vals, p->plan->n_columns);
 	if (p->keys)
-		sql_row_pack(
-		    &st->packed, p->keys, p->plan->prepared->n_row_keys);
+		sql_row_pack(&st->packed, p->keys, key_values(p));
 	st->bytes += st->packed.len + 1;
 	return sql_store_add_bytes(st->store, buf_view(&st->packed));
 }
@@ -106,9 +112,11 @@ note_keys(struct gw_portal *p, const struct val *vals)
 	if (!p->keys_arena)
 		p->keys_arena = arena_new(p->arena, "current row");
 	arena_reset(p->keys_arena);
-	p->keys = NEW_N(p->keys_arena, struct val, pr->n_row_keys);
-	for (uint32_t i = 0; i < pr->n_row_keys; i++)
+	p->keys = NEW_N(p->keys_arena, struct val, key_values(p));
+	for (uint32_t i = 0; i < pr->n_row_keys; i++) {
 		p->keys[i] = val_copy(p->keys_arena, vals[pr->row_keys[i].at]);
+		p->keys[pr->n_row_keys + i] = vals[pr->row_keys[i].at + 1];
+	}
 }
 
 /* Takes one more row from the statement; *vals is NULL at its end. */

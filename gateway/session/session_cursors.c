@@ -1,7 +1,11 @@
 /* What statements can learn about the session's cursors: the current row for
  * WHERE CURRENT OF, and the view pg_cursors. */
+#include "gateway/kv/source.h"
 #include "gateway/pgcatalog/relation.h"
 #include "gateway/session/session_int.h"
+#include "gateway/txn/departure.h"
+#include "gateway/txn/temp.h"
+#include "sql/route/route.h"
 
 static struct err *
 bad_state(struct arena *a, const char *cursor, const char *why,
@@ -12,6 +16,77 @@ bad_state(struct arena *a, const char *cursor, const char *why,
 		    cursor, why);
 	return ERR(a, ERRCODE_INVALID_CURSOR_STATE,
 	    "cursor \"%s\" %s table \"%.*s\"", cursor, why, STR_FMT(t->name));
+}
+
+/* Locks the key of a committed row, and returns 40001 if it has a version other
+ * than the fetched one: a committed DELETE and INSERT look like an UPDATE. The
+ * executor deals with a key that has no row. `o` may be NULL. */
+static struct err *
+check_committed(struct gw_stmt *s, struct arena *a, const struct gw_overlay *o,
+    const struct sql_row_trace *r)
+{
+	const struct sql_scan_req what = {.table = r->table,
+	    .fresh = true,
+	    .rewrites = true,
+	    .lock = SQL_ROW_NO_KEY_UPDATE,
+	    .always = true};
+	const struct gw_row_change *c =
+	    o ? gw_overlay_any(o, r->table->id, r->key) : NULL;
+	struct sql_source *cluster;
+	struct sql_row now;
+	bool found;
+
+	/* No other row ever gets a hidden key. */
+	if (!cl_table_has_key(r->table) ||
+	    (c && c->cond == GW_IF_STAMP && c->stamp == r->stamp))
+		return NULL;
+	cluster = gw_source_new(a, s);
+	TRY(cluster->ops->get(cluster, a, &what, &r->key, 1, &now, &found));
+	if (found ? now.stamp == r->stamp : !c)
+		return NULL;
+	return err_hint(
+	    ERR(a, ERRCODE_SERIALIZATION_FAILURE,
+		"could not serialize access due to concurrent update"),
+	    "Retry the transaction, or declare the cursor with FOR UPDATE.");
+}
+
+/* Replaces the key under which a row was fetched by its present key, which is
+ * empty if the transaction has deleted the row. */
+static struct err *
+follow_row(struct gw_session *s, struct arena *a, const struct cl_table *t,
+    cl_stamp stamp, struct str *key)
+{
+	const struct gw_overlay *o =
+	    cl_id_is_temp(t->id) ? gw_temp_rows(s->stmt->temp) : s->overlay;
+	uint64_t time = o && stamp < gw_overlay_next_seq(o) ? stamp : 0;
+	struct sql_row_trace r = {.table = t, .key = *key, .stamp = stamp};
+	const struct gw_departure *d;
+
+	if (t->partitioning.strategy) {
+		r.table =
+		    cl_catalog_table(s->stmt->catalog, sql_routed_table(*key));
+		r.key = sql_routed_rest(*key);
+	}
+	/* A sample is identified by its key alone. */
+	if (!r.table || t->series.window_us)
+		return NULL;
+	if (!time && !cl_id_is_temp(t->id))
+		TRY(check_committed(s->stmt, a, o, &r));
+	while (o && (d = gw_overlay_departure(o, r.table->id, r.key, time))) {
+		if (d->fate == SQL_FATE_DELETED) {
+			*key = STR_NONE;
+			return NULL;
+		}
+		if (d->fate != SQL_FATE_REKEYED)
+			return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+			    "WHERE CURRENT OF cannot follow this row to its "
+			    "new primary key or partition");
+		r.key = d->to;
+		time = d->time;
+	}
+	*key = r.table == t ? arena_str(a, r.key)
+			    : sql_routed_key(a, r.table, r.key);
+	return NULL;
 }
 
 struct err *
@@ -49,7 +124,8 @@ gw_session_current_of(void *arg, struct arena *a, const char *cursor,
 	if (!keys)
 		return bad_state(a, cursor, "is not positioned on a row", NULL);
 	*key = arena_str(a, keys[which].u.s);
-	return NULL;
+	return follow_row(
+	    s, a, t, (cl_stamp)keys[pr->n_row_keys + which].u.i, key);
 }
 
 /* ---- pg_cursors ---- */

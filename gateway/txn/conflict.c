@@ -5,7 +5,6 @@
 #include "gateway/kv/snapshot_schema.h"
 #include "gateway/kv/source.h"
 #include "gateway/kv/tablelock.h"
-#include "gateway/txn/rekey.h"
 
 /* Whether the transaction's own write explains why the row is not as read. */
 static bool
@@ -60,8 +59,6 @@ gw_conflict_trace(
 		if (!is_own(os, &rows[i])) {
 			others[k] = rows[i];
 			at[k++] = i;
-		} else if (!rows[i].stamp) {
-			TRY(gw_rekey_trace(os->overlay, a, &rows[i]));
 		}
 	}
 	if (os->rules.repeatable)

@@ -6,6 +6,7 @@
 #include "base/arena_evict.h"
 #include "cluster/chunk.h"
 #include "expr/series/layout.h"
+#include "gateway/txn/departure.h"
 #include "gateway/txn/overlay_tree.h"
 
 /* What a write takes in a proposal besides its keys and value. */
@@ -34,7 +35,13 @@ struct gw_overlay {
 	struct ex_chunk_id chunks;
 	size_t paged_in; /* bytes since the last eviction */
 	const struct spill *spill;
-	bool has_large, ordered;
+	bool has_large, ordered, has_departures;
+};
+
+/* A change in memory. Its key and value follow. */
+struct stored {
+	struct gw_row_change change;
+	const struct gw_departure *departures; /* from its key, newest first */
 };
 
 static struct arena *
@@ -169,15 +176,32 @@ gw_overlay_paged_in(struct gw_overlay *o, size_t bytes)
 	arena_evict(o->changes);
 }
 
+static struct stored *
+stored_of(const struct gw_row_change *c)
+{
+	return (struct stored *)(uintptr_t)c;
+}
+
+static const struct gw_departure *
+departures_from(const struct gw_overlay *o, uint32_t table, struct str key)
+{
+	const struct gw_row_change *c =
+	    o->has_departures ? gw_overlay_any(o, table, key) : NULL;
+
+	return c ? stored_of(c)->departures : NULL;
+}
+
 /* The nodes of a large tree get pages of their own, because only they are
  * accessed at random. */
 static void
 store(struct gw_overlay *o, const struct gw_row_change *c, uint64_t seq)
 {
-	size_t size = sizeof *c + c->key.len + c->value.len;
-	struct gw_row_change *mine = arena_alloc_raw(o->changes, size);
-	char *key = (char *)(mine + 1), *value = key + c->key.len;
+	size_t size = sizeof(struct stored) + c->key.len + c->value.len;
+	struct stored *s = arena_alloc_raw(o->changes, size);
+	struct gw_row_change *mine = &s->change;
+	char *key = (char *)(s + 1), *value = key + c->key.len;
 
+	s->departures = departures_from(o, c->table->t->id, c->key);
 	*mine = *c;
 	if (c->key.len)
 		memcpy(key, c->key.p, c->key.len);
@@ -233,6 +257,53 @@ size_t
 gw_overlay_view_bytes(struct gw_overlay_view v)
 {
 	return gw_tree_bytes(v.root);
+}
+
+/* ---- departures ---- */
+
+uint64_t
+gw_overlay_next_seq(const struct gw_overlay *o)
+{
+	return o->seq + 1;
+}
+
+static void
+add_departure(struct gw_overlay *o, struct gw_departure d)
+{
+	struct stored *s = stored_of(o->newest);
+
+	if (d.to.len)
+		d.to = arena_str(o->changes, d.to);
+	d.earlier = s->departures;
+	s->departures = arena_dup(o->changes, &d, sizeof d);
+	o->has_departures = true;
+	gw_overlay_paged_in(o, sizeof d + d.to.len);
+}
+
+void
+gw_overlay_note_departure(
+    struct gw_overlay *o, const struct sql_write *w, uint64_t time)
+{
+	struct gw_departure d = {.time = time, .to = w->moves_to};
+
+	if (w->kind != SQL_DELETE || w->table->index)
+		return;
+	d.fate = w->leaves  ? SQL_FATE_LEFT
+		 : d.to.len ? SQL_FATE_REKEYED
+			    : SQL_FATE_DELETED;
+	add_departure(o, d);
+}
+
+const struct gw_departure *
+gw_overlay_departure(
+    const struct gw_overlay *o, uint32_t table, struct str key, uint64_t time)
+{
+	const struct gw_departure *d = departures_from(o, table, key);
+	const struct gw_departure *first = NULL;
+
+	for (; d && d->time > time; d = d->earlier)
+		first = d;
+	return first;
 }
 
 /* ---- indexes ---- */
@@ -304,10 +375,16 @@ pool_size(const struct arena *pool)
 	return pool ? arena_bytes(pool) + arena_spilled(pool) : 0;
 }
 
+/* One departure stands for all of a key, which bounds their memory. */
 static bool
 copy_ev(void *arg, const struct gw_row_change *c)
 {
+	const struct gw_departure *d = stored_of(c)->departures;
+
 	store(arg, c, c->seq);
+	if (d)
+		add_departure(arg, (struct gw_departure){.time = d->time,
+				       .fate = SQL_FATE_UNKNOWN});
 	return true;
 }
 

@@ -8,6 +8,7 @@
 #include "gateway/kv/source_large.h"
 #include "gateway/txn/commit.h"
 #include "gateway/txn/conflict.h"
+#include "gateway/txn/departure.h"
 #include "gateway/txn/later_index.h"
 #include "gateway/txn/overlay_int.h"
 #include "gateway/txn/rekey.h"
@@ -29,6 +30,7 @@ struct writing {
 	struct sql_write *w;
 	size_t n;
 	bool last;
+	uint64_t first_seq;
 	bool *taken;   /* inserts whose key the cluster has */
 	bool *changed; /* rows that others changed before they were locked */
 	const struct cl_table *asked;  /* of is_unfenced last, ... */
@@ -477,6 +479,7 @@ write_one(struct writing *wr, struct sql_write *w)
 	TRY(gw_source_encode_large(&os->src, wr->arena, w, &c.value));
 	note_large(os, w, old, &c);
 	TRY(gw_overlay_put(os->overlay, &c));
+	gw_overlay_note_departure(os->overlay, w, wr->first_seq);
 	if (w->kind == SQL_INSERT && os->rules.applied == GW_AT_COMMIT &&
 	    !cl_table_has_key(w->table))
 		gw_rowlocks_note_insert(os->src.stmt, w->table, w->key);
@@ -551,6 +554,7 @@ keep(struct gw_overlay_source *os, struct arena *a, struct sql_write *w,
 	    .os = os, .arena = own, .w = w, .n = n, .last = last};
 	struct err *e;
 
+	wr.first_seq = gw_overlay_next_seq(os->overlay);
 	wr.taken = NEW_N(own, bool, n + 1);
 	wr.changed = NEW_N(own, bool, n + 1);
 	e = write_check(&wr);

@@ -11,8 +11,6 @@
 
 /* Beyond so many records and arrivals, one record stands for a whole table. */
 #define ENTRIES_MAX 512u
-/* In place of an origin: a row has left this key, and no record leads on. */
-#define DEPARTED 1u
 
 static const struct gw_forward unknown = {.fate = SQL_FATE_UNKNOWN};
 
@@ -67,18 +65,18 @@ depart(struct gw_overlay_source *os, struct arena *a, const struct sql_write *w,
 	    .origin = gw_forward_origin(w->table->id, w->key)};
 	struct str key = gw_forward_key(a, GW_FORWARD_ARRIVAL, f.origin);
 	const struct gw_row_change *c = gw_overlay_any(o, ex_outcomes.id, key);
-	bool arrived = c && c->stamp > DEPARTED;
+	bool arrived = c && c->stamp;
 
 	if (arrived) {
 		f.origin = c->stamp;
-		TRY(put_arrival(os, key, moves(w) ? DEPARTED : 0));
+		TRY(put_arrival(os, key, 0));
 	} else {
 		c = gw_overlay_any(o, w->table->id, w->key);
 		if (!moves(w))
 			return NULL;
 		/* No other transaction knows a row that this one inserted. */
 		if (!replaces_committed(c))
-			return put_arrival(os, key, DEPARTED);
+			return NULL;
 		f.version = c->stamp;
 	}
 	key = gw_forward_key(a, GW_FORWARD_ROW, f.origin);
@@ -170,37 +168,5 @@ gw_rekey_note(struct gw_overlay_source *os, struct arena *a,
 		if (w[i].moves_to.len && w[i].result == SQL_WRITE_DONE &&
 		    w[i].table != skipped)
 			TRY(arrive(os, a, &w[i], origins[i]));
-	return NULL;
-}
-
-static struct err *
-lost_cursor(struct arena *a)
-{
-	return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-	    "WHERE CURRENT OF cannot follow this row to its new primary key or "
-	    "partition");
-}
-
-struct err *
-gw_rekey_trace(
-    const struct gw_overlay *o, struct arena *a, struct sql_row_trace *r)
-{
-	uint64_t origin = gw_forward_origin(r->table->id, r->key);
-	const struct gw_row_change *c = gw_overlay_get(
-	    o, ex_outcomes.id, gw_forward_key(a, GW_FORWARD_ROW, origin));
-	struct gw_forward f = c ? gw_forward_decode(c->value) : unknown;
-
-	c = gw_overlay_any(
-	    o, ex_outcomes.id, gw_forward_key(a, GW_FORWARD_ARRIVAL, origin));
-	if ((c && c->stamp == DEPARTED) ||
-	    gw_overlay_get(o, ex_outcomes.id,
-		gw_forward_key(a, GW_FORWARD_TABLE, r->table->id)))
-		return lost_cursor(a);
-	if (f.origin == origin && f.fate == SQL_FATE_LEFT)
-		return lost_cursor(a);
-	if (f.origin != origin || f.fate != SQL_FATE_REKEYED)
-		return NULL;
-	r->fate = f.fate;
-	r->key = arena_str(a, f.key);
 	return NULL;
 }

@@ -8,9 +8,5 @@
 /* Call this once the writes of one call are in the write buffer. */
 struct err *gw_rekey_note(struct gw_overlay_source *os, struct arena *a,
     const struct sql_write *w, size_t n);
-/* Follows a cursor's row if the transaction itself has changed its key. Returns
- * 0A000 if that may be so and no record leads to the row. */
-struct err *gw_rekey_trace(
-    const struct gw_overlay *o, struct arena *a, struct sql_row_trace *r);
 
 #endif

@@ -1,6 +1,7 @@
 /* The table source of a session with temporary tables.  It routes each call by
  * table id: to the statement's usual source, or to an overlay source over the
  * session's rows that has an empty source beneath it. */
+#include "gateway/txn/departure.h"
 #include "gateway/txn/overlay_int.h"
 #include "gateway/txn/temp_nested.h"
 #include "sql/constraint/ahead.h"
@@ -265,12 +266,16 @@ write_rows(struct router *r, struct arena *a, struct sql_write *w, size_t n)
 	struct gw_temp_mark before = gw_temp_mark(temp);
 	struct arena *scratch = arena_new(a, "writing");
 	struct err *e = gw_stmt_breathe(r->src.stmt, a);
+	uint64_t first_seq = gw_overlay_next_seq(gw_temp_rows(temp));
 	bool tied = false;
 
 	for (size_t i = 0; i < n && !e; i++) {
 		ASSERT(cl_id_is_temp(w[i].table->id));
 		tied |= w[i].tied;
 		e = write_row(r, scratch, &w[i]);
+		if (!e && w[i].result == SQL_WRITE_DONE)
+			gw_overlay_note_departure(
+			    gw_temp_rows(temp), &w[i], first_seq);
 	}
 	if (e)
 		e = err_copy(a, e);

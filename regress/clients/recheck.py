@@ -136,6 +136,20 @@ def current_of_follows_a_key_that_the_transaction_changed():
 
 
 @claim
+def current_of_never_reaches_a_row_that_took_the_key():
+    create()
+    begin = "begin; declare c cursor for select from rck where tag = 1; fetch c"
+    delete = "delete from rck where current of c returning id"
+    move, take = (f"update rck set id = {k} where tag = {t};"
+                  for k, t in ((3, 1), (1, 2)))
+    for theirs, own in ((move + take, ""), (move, take), (move, ""), (ROWS, ""),
+                        (move + take, "update rck set n = 1;")):
+        equal(after(begin, theirs, own + delete), "40001", theirs + own)
+    create()  # With a forwarding record for the key, a deletion gives 40001 too.
+    equal(after(begin, "delete from rck", delete), [])
+
+
+@claim
 def a_row_deleted_after_the_snapshot_is_a_conflict_on_every_path():
     create("; create trigger same before update on rck for each row"
            " execute function suppress_redundant_updates_trigger();"

@@ -536,8 +536,10 @@ run_current(struct update *u)
 	u->rows = NEW(u->arena, struct sql_edit);
 	TRY(env->current_of(env->ex->arg, u->arena, u->ch->current_of, u->table,
 	    &u->rows->key));
-	TRY(sql_recheck_edits(
-	    u->node.x, u->table, u->arena, &u->rows, 1, &how));
+	/* The key is empty if the transaction has deleted the row. */
+	if (u->rows->key.len)
+		TRY(sql_recheck_edits(
+		    u->node.x, u->table, u->arena, &u->rows, 1, &how));
 	/* WHERE has the table's policies. */
 	if (u->rows->old && u->ch->query->where) {
 		TRY(old_ctx(u, u->rows, &ctx));

@@ -1,5 +1,6 @@
 #include "gateway/kv/forward.h"
 
+#include "base/mutate.h"
 #include "expr/outcome_row.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/source.h"
@@ -48,7 +49,9 @@ decide(struct sql_row_trace *r, cl_stamp since, const struct sql_row *of_table,
 {
 	struct gw_forward f;
 
-	if (of_table->stamp > since)
+	if (r->occupied && mutate("forward_occupant_trusted"))
+		return;
+	if (of_table->stamp > since && !mutate("forward_table_ignored"))
 		r->fate = SQL_FATE_UNKNOWN;
 	if (of_table->stamp > since || of_row->stamp <= since)
 		return;
@@ -57,7 +60,8 @@ decide(struct sql_row_trace *r, cl_stamp since, const struct sql_row *of_table,
 	r->fate = SQL_FATE_UNKNOWN;
 	if (f.origin != gw_forward_origin(r->table->id, r->key))
 		return;
-	if (f.fate != SQL_FATE_LEFT && (!r->stamp || f.version != r->stamp))
+	if (f.fate != SQL_FATE_LEFT && (!r->stamp || f.version != r->stamp) &&
+	    !mutate("forward_any_version"))
 		return;
 	r->fate = f.fate;
 	r->key = f.key;

@@ -30,6 +30,7 @@ extern const struct scenario scenario_ddl_race;
 extern const struct scenario scenario_failover;
 extern const struct scenario scenario_migration;
 extern const struct scenario scenario_online;
+extern const struct scenario scenario_forward;
 extern const struct scenario scenario_notify;
 extern const struct scenario scenario_definitions;
 extern const struct scenario scenario_sequence;

@@ -7,12 +7,14 @@
 #include "gateway/kv/source.h"
 #include "gateway/session/identity.h"
 #include "sql/access/need.h"
+#include "sql/bind/bind_int.h"
+#include "sql/bind/check.h"
 #include "sql/bind/stored.h"
 #include "sql/partition/tree.h"
 #include "sql/rewrite/policy.h"
 
 struct gw_past_access {
-	struct map *unchanged; /* by table id and column id */
+	struct map *unchanged; /* by comparison_key */
 	/* A deciding condition calls a routine, so every table that routines
 	 * read in this snapshot counts as deciding. */
 	bool routines_decide;
@@ -25,6 +27,16 @@ struct checking {
 	struct gw_past_access *state;
 	uint32_t reader;
 	struct map *views; /* already visited, by id */
+	bool steady; /* the role and settings stay as they are while it runs */
+};
+
+/* The rows that a condition admits, as far as a scan can test it. */
+struct admitted {
+	const struct cl_table *table;
+	uint32_t *columns; /* the ids of those that the condition reads */
+	uint32_t n_columns;
+	struct expr *filter; /* over `columns`; NULL passes every row */
+	bool partial;        /* the filter omits a part of the condition */
 };
 
 /* ---- comparing a table with its past ---- */
@@ -57,40 +69,65 @@ open_side(struct side *s, struct arena *a, struct gw_stmt *stmt,
 	return advance(s);
 }
 
-/* With `whole`, any write is a change. Otherwise only the scanned column
- * counts, in the rows that both sides have. */
+static bool
+same_row(
+    const struct side *was, const struct side *is, const struct admitted *rows)
+{
+	if (!rows)
+		return was->row.stamp == is->row.stamp;
+	for (uint32_t i = 0; rows->partial && i < rows->n_columns; i++)
+		if (!ex_equal(ex_const(is->arena, was->row.vals[i]),
+			ex_const(is->arena, is->row.vals[i])))
+			return false;
+	return true;
+}
+
+/* Without `rows`, any write is a change. A missing row always is one: it may
+ * have a new key, or have been hidden before it was deleted. */
 static struct err *
-merge(struct gw_stmt *stmt, struct side *was, struct side *is, bool whole,
-    bool *same)
+merge(struct gw_stmt *stmt, struct side *was, struct side *is,
+    const struct admitted *rows, bool *same)
 {
 	*same = true;
 	while (*same && was->more && is->more) {
 		int order = str_cmp(was->row.key, is->row.key);
 
-		if (whole)
-			*same = !order && was->row.stamp == is->row.stamp;
-		else if (!order)
-			*same = ex_equal(ex_const(is->arena, was->row.vals[0]),
-			    ex_const(is->arena, is->row.vals[0]));
-		if (order <= 0)
+		if (order) {
+			*same = rows && order > 0;
+		} else {
+			*same = same_row(was, is, rows);
 			TRY(advance(was));
-		if (order >= 0)
-			TRY(advance(is));
+		}
+		TRY(advance(is));
 		TRY(gw_stmt_breathe(stmt, is->arena));
 	}
-	*same &= !whole || was->more == is->more;
+	*same &= !was->more && (rows || !is->more);
 	return NULL;
 }
 
-static struct err *
-compare(
-    struct checking *x, const struct cl_table *t, uint32_t column, bool *same)
+static struct sql_scan_req
+scan_request(
+    struct arena *a, const struct cl_table *t, const struct admitted *rows)
 {
-	const struct sql_scan_req what = {.table = t,
-	    .columns = &column,
-	    .n_columns = column != 0,
+	uint32_t n = rows ? rows->n_columns : 0;
+	uint32_t *columns = NEW_N(a, uint32_t, n + 1);
+
+	for (uint32_t i = 0; i < n; i++)
+		columns[i] =
+		    sql_part_column(rows->table, rows->columns[i], t)->id;
+	return (struct sql_scan_req){.table = t,
+	    .columns = columns,
+	    .n_columns = n,
+	    .filter = rows ? rows->filter : NULL,
 	    .ordered = true,
 	    .in_snapshot = true};
+}
+
+static struct err *
+compare(struct checking *x, const struct cl_table *t,
+    const struct admitted *rows, bool *same)
+{
+	const struct sql_scan_req what = scan_request(x->arena, t, rows);
 	struct arena *a = arena_new(x->arena, "comparison");
 	struct gw_stmt present = x->p->stmt;
 	struct side was = {0}, is = {0};
@@ -101,7 +138,7 @@ compare(
 	if (!e)
 		e = open_side(&is, a, &present, &what);
 	if (!e)
-		e = merge(&present, &was, &is, !column, same);
+		e = merge(&present, &was, &is, rows, same);
 	if (e)
 		e = err_copy(x->arena, e);
 	if (was.scan)
@@ -126,33 +163,114 @@ denied(struct checking *x, const struct cl_table *t)
 	    "Read as of a later time, or as a role that may read all rows.");
 }
 
-/* Column 0 stands for the whole table. Rows are matched by primary key, so a
- * key column cannot differ. */
-static struct err *
-require_unchanged(
-    struct checking *x, const struct cl_table *root, uint32_t column)
+static struct str
+comparison_key(
+    struct arena *a, const struct cl_table *t, const struct admitted *rows)
 {
-	uint32_t n;
-	const struct cl_table **tree =
-	    sql_part_tables(x->arena, x->catalog, root, &n);
+	struct buf key;
 
+	buf_init(&key, a);
+	buf_str(&key, MAP_KEY(&t->id));
+	if (rows) {
+		buf_str(&key, MAP_KEY(&rows->partial));
+		buf_str(&key, MAP_KEY(&rows->n_columns));
+		for (uint32_t i = 0; i < rows->n_columns; i++)
+			buf_str(&key, MAP_KEY(&rows->columns[i]));
+		if (rows->filter)
+			ex_encode(&key, rows->filter);
+	}
+	return buf_view(&key);
+}
+
+/* Requires that `rows` are still admitted, or without them that the whole table
+ * is unchanged. */
+static struct err *
+require_unchanged(struct checking *x, const struct cl_table *root,
+    const struct admitted *rows)
+{
+	struct str key = comparison_key(x->arena, root, rows);
+	const struct cl_table **tree;
+	uint32_t n;
+
+	if (map_get(x->state->unchanged, key))
+		return NULL;
+	tree = sql_part_tables(x->arena, x->catalog, root, &n);
 	for (uint32_t i = 0; i < n; i++) {
-		const struct cl_table *t = tree[i];
-		const struct cl_column *c =
-		    column ? sql_part_column(root, column, t) : NULL;
-		const uint32_t key[2] = {t->id, c ? c->id : 0};
 		bool same = false;
 
-		if (t->partitioning.strategy || cl_id_is_temp(t->id) ||
-		    (c && cl_table_in_key(t, c->id)) ||
-		    map_get(x->state->unchanged, MAP_KEY(&key)))
+		if (tree[i]->partitioning.strategy ||
+		    cl_id_is_temp(tree[i]->id))
 			continue;
-		TRY(compare(x, t, key[1], &same));
+		TRY(compare(x, tree[i], rows, &same));
 		if (!same)
 			return denied(x, root);
-		map_put(x->state->unchanged, MAP_KEY(&key), x->state);
 	}
+	map_put(x->state->unchanged, key, x->state);
 	return NULL;
+}
+
+/* ---- conditions on a row ---- */
+
+struct placing {
+	struct arena *arena;
+	struct admitted *rows;
+};
+
+static struct err *
+place_column(struct expr *e, void *arg, struct expr **out)
+{
+	const struct placing *p = arg;
+	struct admitted *rows = p->rows;
+	uint32_t id, at = 0;
+
+	*out = NULL;
+	if (e->node != EX_COLUMN)
+		return NULL;
+	ASSERT(e->u.col < rows->table->n_columns);
+	id = rows->table->columns[e->u.col].id;
+	while (at < rows->n_columns && rows->columns[at] != id)
+		at++;
+	if (at == rows->n_columns)
+		rows->columns[rows->n_columns++] = id;
+	*out = arena_dup(p->arena, e, sizeof *e);
+	(*out)->u.col = at;
+	return NULL;
+}
+
+/* Stops at the first term that a node cannot test, because that term may guard
+ * the later ones against errors. The binder bounds the depth. */
+static void
+add_terms(struct arena *a, struct admitted *rows, struct expr *e)
+{
+	struct expr *both = sql_both(a, rows->filter, e);
+
+	if (ex_can_travel(both))
+		rows->filter = both;
+	else if (e->node != EX_AND)
+		rows->partial = true;
+	else
+		for (uint32_t i = 0; i < e->n_args && !rows->partial; i++)
+			add_terms(a, rows, e->args[i]);
+}
+
+/* `b` has bound the condition over the table row. */
+static struct err *
+require_admitted(struct checking *x, const struct sql_bind *b,
+    const struct cl_table *t, struct expr *condition)
+{
+	const struct ex_ctx ctx = {.arena = x->arena, .env = x->p->env.ex};
+	struct admitted rows = {
+	    .table = t, .columns = NEW_N(x->arena, uint32_t, t->n_columns + 1)};
+	struct sql_rewrite how = {
+	    .before = place_column, .arg = &(struct placing){x->arena, &rows}};
+
+	if (x->steady && !b->calls_routines)
+		condition = ex_fold(&ctx, condition);
+	TRY(sql_expr_rewrite(x->arena, condition, &how, &condition));
+	if (!rows.n_columns)
+		return NULL;
+	add_terms(x->arena, &rows, condition);
+	return require_unchanged(x, t, &rows);
 }
 
 /* ---- the data that decides ---- */
@@ -172,7 +290,7 @@ check_inputs(
 
 		x->state->routines_decide |= r->kind == CL_ROUTINE;
 		if (o && o->kind == CL_TABLE) {
-			TRY(require_unchanged(x, &o->u.table, 0));
+			TRY(require_unchanged(x, &o->u.table, NULL));
 		} else if (o && !map_get(x->views, MAP_KEY(&o->id))) {
 			map_put(x->views, MAP_KEY(&o->id), x);
 			TRY(check_inputs(x, &o->u.view.definition, 0));
@@ -193,26 +311,82 @@ check_policies(struct checking *x, const struct cl_table *t, uint32_t role)
 {
 	const struct sql_secured use = {
 	    .table = t, .env = &x->p->env, .definer = role};
+	struct sql_bind b = {.arena = x->arena, .env = use.env};
 	const struct cl_policy *policy;
+	struct expr *condition = NULL;
 	size_t at = 0;
 
 	if (!sql_row_security_active(x->catalog, role, t))
 		return NULL;
 	while ((policy = cl_policy_each(x->catalog, cl_table_oid(t), &at))) {
-		struct cl_policy reading = *policy;
-
 		if (!policy->visible ||
 		    !sql_policy_applies(&use, policy, SQL_POLICY_SELECT))
 			continue;
 		/* The first reference is to the policy's own row. */
 		TRY(check_inputs(x, policy->visible, 1));
-		reading.check = NULL;
-		for (uint32_t i = 0; i < t->n_columns; i++)
-			if (sql_policy_reads_column(x->arena, use.env, &reading,
-				t->id, t->columns[i].id))
-				TRY(require_unchanged(x, t, t->columns[i].id));
 	}
-	return NULL;
+	TRY(sql_policy_filter(&b, &use, SQL_POLICY_SELECT, &condition));
+	return require_admitted(x, &b, t, condition);
+}
+
+/* Whether the query reads one relation and hides rows by WHERE alone. */
+static bool
+is_simple(struct arena *a, const struct sql_select *s)
+{
+	if (s->kind != SQL_SELECT_PLAIN || s->with || s->n_from != 1 ||
+	    s->from[0]->kind != SQL_FROM_TABLE || s->from[0]->alias.n_columns ||
+	    s->distinct_on.n || s->having || s->limit || s->offset)
+		return false;
+	for (uint32_t i = 0; i < s->targets.n; i++)
+		if (sql_check_self_contained(
+			a, s->targets.items[i].expr, "view"))
+			return false;
+	return !s->where || !sql_check_self_contained(a, s->where, "view");
+}
+
+static struct err *
+check_where(struct checking *x, const struct cl_stored_sql *sql,
+    const struct sql_select *s)
+{
+	const struct sql_name *name = &s->from[0]->u.table.name;
+	struct sql_bind b = {.arena = x->arena,
+	    .env = sql_stored_env(x->arena, &x->p->env, sql)};
+	const struct cl_reference *r =
+	    sql_stored_find(b.env->stored, false, name);
+	const struct cl_object *o =
+	    r ? sql_stored_relation(x->catalog, r) : NULL;
+	struct sql_scope scope = {0};
+	struct sql_ectx c = {.b = &b, .scope = &scope, .clause = "WHERE"};
+	struct expr *where;
+
+	if (!o || o->kind != CL_TABLE ||
+	    sql_stored_row_query(&b, sql_stored_table(b.env, name, &o->u.table),
+		s->from[0]->alias.name, &scope.query) ||
+	    sql_bind_expr(&c, s->where, &where) ||
+	    sql_coerce_bool(&b, where, "WHERE", &where))
+		return check_inputs(x, sql, 0);
+	return require_admitted(x, &b, &o->u.table, where);
+}
+
+/* For a view that shows every role the same rows. */
+static struct err *
+check_plain_view(struct checking *x, const struct cl_view *v)
+{
+	const struct cl_stored_sql *sql = &v->definition;
+	const struct sql_select *s;
+	struct sql_stmt *stmts;
+	size_t n;
+
+	if (has_privileges_of(x, v->owner))
+		return NULL;
+	TRY(sql_parse(x->arena, sql->text, &stmts, &n));
+	ASSERT(n == 1 && stmts[0].kind == SQL_STMT_CREATE_VIEW);
+	s = stmts[0].u.create_view->query;
+	if (!is_simple(x->arena, s) ||
+	    sql_text_names(x->arena, sql->text, STR("case")) ||
+	    sql_text_names(x->arena, sql->text, STR("filter")))
+		return check_inputs(x, sql, 0);
+	return s->where ? check_where(x, sql, s) : NULL;
 }
 
 /* Whether the view is declared to hide rows, or may show each role others. */
@@ -266,11 +440,12 @@ check_views(struct checking *x, const struct sql_need *needs)
 		    (o = cl_find(x->catalog, CL_VIEW, n->id)))
 			controlled |= controls_access(x->arena, &o->u.view);
 	}
-	for (const struct sql_need *n = needs; lent && controlled && n;
-	     n = n->next)
+	for (const struct sql_need *n = needs; lent && n; n = n->next)
 		if (n->kind == CL_VIEW &&
 		    (o = cl_find(x->catalog, CL_VIEW, n->id)))
-			TRY(check_inputs(x, &o->u.view.definition, 0));
+			TRY(controlled
+				? check_inputs(x, &o->u.view.definition, 0)
+				: check_plain_view(x, &o->u.view));
 	return NULL;
 }
 
@@ -286,7 +461,7 @@ check_needs(struct checking *x, const struct sql_need *needs)
 		const struct cl_table *t = table_read(x, n);
 
 		if (t && all)
-			TRY(require_unchanged(x, t, 0));
+			TRY(require_unchanged(x, t, NULL));
 		else if (t)
 			TRY(check_policies(
 			    x, t, n->role ? n->role : x->p->env.role));
@@ -312,6 +487,7 @@ gw_past_access_check(struct gw_portal *p, const struct sql_prepared *query)
 		snap->access = NEW(snap->arena, struct gw_past_access);
 		snap->access->unchanged = map_new(snap->arena);
 	}
+	x.steady = query->plan && !query->plan->settings_vary;
 	x.state = snap->access;
 	x.arena = arena_new(p->arena, "past access");
 	x.views = map_new(x.arena);

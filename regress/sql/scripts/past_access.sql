@@ -33,7 +33,7 @@ commit;
 
 -- Changes that do not decide about access.
 update by_column set note = 'new' where n = 3;
-delete from by_column where n = 4;
+delete from by_column where n = 5;
 set role pa_reader;
 begin as of system time :'before';
 select * from by_query, by_function, barrier, personal, lend();
@@ -80,5 +80,70 @@ alter table by_query rename to retired;
 alter table by_function rename to by_query;
 select * from retired as of system time :'before';
 select * from by_query as of system time :'before';
+
+-- A row that the role saw must still be admitted. Other rows do not matter.
+create table keyed (holder text, n int, primary key (holder, n));
+create table moved (n int, holder text) partition by list (holder);
+create table moved_own (holder text, n int);
+alter table moved attach partition moved_own for values in ('pa_reader');
+create table moved_rest partition of moved default;
+create table erased (n int primary key, holder text);
+create table correlated (like erased);
+create table tenants (like erased);
+select format('insert into %s (n, holder) values (1, ''pa_reader''), (2, ''other'');
+    alter table %1$s enable row level security; grant select on %1$s to pa_reader', t)
+    from unnest('{keyed,moved,erased,correlated,tenants}'::text[]) t \gexec
+create policy p on keyed using (holder = current_user);
+create policy p on moved using (holder = current_user);
+create policy p on erased using (to_jsonb(erased) ->> 'holder' = current_user);
+create policy p on correlated using (n = 1 and exists (select where holder = current_user));
+create policy p on tenants using (holder = current_setting('app.tenant'));
+create table posts (n int primary key, gone int, score int);
+insert into posts values (1, 0, 5), (2, 0, 0);
+create view good as select n, score from posts p where p.score > 0;
+create view nested as table good;
+create view best as select n from posts order by score desc limit 1;
+alter table posts drop gone;
+alter table posts rename score to points;
+grant select on good, nested, best to pa_reader;
+select pg_sleep(0.05);
+select clock_timestamp() as before, pg_sleep(0.05) \gset
+delete from keyed where n = 2;
+delete from moved where n = 2;
+delete from correlated where n = 2;
+update tenants set holder = 'third' where n = 2;
+update posts set points = 6 + n;
+set role pa_reader;
+set app.tenant = 'pa_reader';
+begin as of system time :'before';
+select * from keyed, moved, erased, correlated, tenants, good, nested;
+set app.tenant = 'other';
+table tenants;
+rollback;
+select set_config('app.tenant', 'other', true), (select n from tenants) from good
+    as of system time :'before';
+begin as of system time :'before';
+declare c cursor for table tenants;
+rollback;
+select * from best as of system time :'before';
+reset role;
+update keyed set holder = 'other';
+update moved set holder = 'other';
+update correlated set holder = 'other';
+update erased set holder = 'other';
+delete from erased;
+update posts set points = 0;
+set role pa_reader;
+select * from keyed as of system time :'before';
+select * from moved as of system time :'before';
+select * from correlated as of system time :'before';
+select * from erased as of system time :'before';
+select * from good as of system time :'before';
+select * from nested as of system time :'before';
+reset role;
+grant select on posts to pa_reader;
+set role pa_reader;
+select * from good as of system time :'before';
+reset role;
 drop owned by pa_reader;
 drop role pa_reader;

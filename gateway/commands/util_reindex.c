@@ -97,7 +97,7 @@ rebuild(const struct reindexing *x, uint32_t table)
 	if (t && has_entries(c, t)) {
 		struct gw_rewrite *r = gw_rewrite_new(a, &env, t);
 
-		gw_rewrite_force(r);
+		gw_rewrite_reindex(r);
 		e = gw_rewrite_run(&p->stmt, r, &table);
 		/* The block reads the copy from now on, which has the newest
 		 * rows. */

@@ -8,6 +8,7 @@
 #include "gateway/ddl/depend.h"
 #include "gateway/ddl/pending.h"
 #include "gateway/ddl/renumber.h"
+#include "gateway/ddl/rewrite_int.h"
 #include "gateway/worker/access.h"
 
 /* ---- which tables ---- */
@@ -225,6 +226,30 @@ set_populated(struct gw_change *ch, uint32_t id, bool populated)
 	cl_ddl_replace(ch->ddl, &o);
 }
 
+/* The new indexes are empty, so they can take replaced function bodies. */
+static struct err *
+refresh_indexes(struct gw_change *ch, const struct gw_renumbering *m,
+    struct sql_env env, const struct cl_table *t)
+{
+	const struct cl_index *old;
+	size_t at = 0;
+
+	env.catalog = ch->catalog;
+	env.role = t->owner;
+	while ((old = cl_index_each(ch->catalog, t->id, &at))) {
+		const struct cl_object *made =
+		    cl_ddl_find(ch->ddl, CL_INDEX, gw_renumbered(m, old->id));
+		struct cl_object o;
+
+		if (!made || !old->n_references)
+			continue;
+		o = *made;
+		TRY(gw_index_refresh(ch->arena, &env, t, &o.u.index, false));
+		cl_ddl_replace(ch->ddl, &o);
+	}
+	return NULL;
+}
+
 static struct err *
 decide(struct gw_change *ch, void *arg)
 {
@@ -243,6 +268,8 @@ decide(struct gw_change *ch, void *arg)
 	if (x->what.restart)
 		restart_sequences(ch, m, &list);
 	gw_renumber_apply(m);
+	for (uint32_t i = 0; i < list.n; i++)
+		TRY(refresh_indexes(ch, m, *x->what.env, list.tables[i]));
 	if (x->what.refresh)
 		set_populated(ch, gw_renumbered(m, list.tables[0]->id),
 		    !x->what.unpopulated);

@@ -50,6 +50,8 @@ void gw_rewrite_distribute(
 
 /* Copies the rows even if nothing else is requested. */
 void gw_rewrite_force(struct gw_rewrite *r);
+/* The same, but 0A000 if a unique index would keep a function's old body. */
+void gw_rewrite_reindex(struct gw_rewrite *r);
 
 /* Makes the statement's DDL a transaction, and rewrites the table in it.  It
  * rebuilds the indexes, and enforces NOT NULL, domains, checks, unique indexes

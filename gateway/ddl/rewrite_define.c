@@ -86,6 +86,12 @@ gw_rewrite_force(struct gw_rewrite *r)
 }
 
 void
+gw_rewrite_reindex(struct gw_rewrite *r)
+{
+	r->forced = r->reindexes = true;
+}
+
+void
 gw_rewrite_drop_key(struct gw_rewrite *r, bool cascade)
 {
 	ASSERT(cl_table_has_key(r->bound));
@@ -264,6 +270,26 @@ rebind_index(struct arena *a, const struct sql_env *env,
 	return NULL;
 }
 
+static bool
+is_unindexable(const struct err *e)
+{
+	return err_is(e, ERRCODE_FEATURE_NOT_SUPPORTED) ||
+	       err_is(e, ERRCODE_INVALID_OBJECT_DEFINITION) ||
+	       err_is(e, ERRCODE_STATEMENT_TOO_COMPLEX);
+}
+
+struct err *
+gw_index_refresh(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, struct cl_index *x, bool required)
+{
+	struct err *e = calls_routine(x) ? rebind_index(a, env, t, x) : NULL;
+
+	if (!e || (!required && is_unindexable(e)))
+		return NULL;
+	e->position = 0;
+	return e;
+}
+
 /* The new table is empty, so the index is complete from the start. */
 static struct err *
 create_index(struct gw_change *ch, struct gw_rewrite *r,
@@ -271,9 +297,10 @@ create_index(struct gw_change *ch, struct gw_rewrite *r,
 {
 	struct cl_object o = *cl_find(ch->catalog, CL_INDEX, old);
 	struct cl_index *x = &o.u.index;
-	struct err *e = reads_requested(r, x) || calls_routine(x)
+	struct err *e = reads_requested(r, x)
 			    ? rebind_index(ch->arena, r->env, t, x)
-			    : NULL;
+			    : gw_index_refresh(ch->arena, r->env, t, x,
+				  r->reindexes && x->unique);
 
 	if (e) {
 		e->position = 0;

@@ -29,7 +29,7 @@ struct gw_rewrite {
 	struct gw_rewrite_value *values; /* by position in `columns` */
 	uint32_t columns_cap, values_cap;
 	bool computes; /* some column is requested */
-	bool forced;
+	bool forced, reindexes;
 	bool drops_key, cascade;
 	uint32_t keys_added;
 	struct gw_unique_def key;
@@ -56,6 +56,11 @@ struct gw_rewrite_value gw_rewrite_value_of(
  * edits `old` and sets r->id to 0. */
 struct err *gw_rewrite_create(
     struct gw_change *ch, struct gw_rewrite *r, struct cl_object *old);
+/* Gives an index without entries the current bodies of its functions. If an
+ * index cannot hold them, it keeps the old ones; with `required` that is 0A000.
+ */
+struct err *gw_index_refresh(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, struct cl_index *x, bool required);
 
 /* ---- rewrite_key.c ---- */
 

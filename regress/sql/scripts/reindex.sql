@@ -48,3 +48,38 @@ insert into rix.parent values (3, 'c', 5);
 rollback;
 set client_min_messages = warning;
 drop schema rix cascade;
+
+-- TRUNCATE gives an index the current body of its function.
+\set VERBOSITY sqlstate
+create table coded (id int primary key, v int);
+create function code(x int) returns int language sql immutable as 'select x + 1';
+create unique index coded_u on coded (code(v));
+create or replace function code(x int) returns int language sql immutable as 'select x % 2';
+truncate coded;
+insert into coded values (1, 1), (3, 3);
+begin;
+create or replace function code(x int) returns int language sql immutable as 'select x % 3';
+truncate coded;
+commit;
+-- PostgreSQL caches the old body in the session.
+\c
+insert into coded values (1, 1), (3, 3);
+insert into coded values (4, 4);
+
+-- A body that cannot be inlined does not prevent maintenance.
+create index on coded (code(v));
+create or replace function code(x int) returns int language plpgsql immutable as
+    'begin return x % 3; end';
+vacuum full coded;
+alter table coded alter id type bigint;
+insert into coded values (4, 4);
+select id from coded where code(v) = 0;
+truncate coded;
+drop index coded_u;
+reindex table coded;
+alter function code stable;
+truncate coded;
+alter function code immutable;
+alter function code rename to encoded;
+alter table coded rename v to w;
+truncate coded;

@@ -218,18 +218,16 @@ is_private_temporary(int fd)
 {
 	FILE *mounts = fopen("/proc/self/mountinfo", "re");
 	bool found = false;
-	char *line = NULL;
+	char line[4096];
 	struct statx st;
-	size_t size = 0;
 
 	if (!mounts)
 		return false;
 	if (statx(fd, "", AT_EMPTY_PATH, STATX_MNT_ID, &st) == 0 &&
 	    st.stx_mask & STATX_MNT_ID)
-		while (!found && getline(&line, &size, mounts) > 0)
+		while (!found && fgets(line, sizeof line, mounts))
 			found = strtoull(line, NULL, 10) == st.stx_mnt_id &&
 				strstr(line, "/systemd-private-");
-	free(line);
 	(void)fclose(mounts);
 	return found;
 }

@@ -7,7 +7,6 @@
 #include "gateway/kv/source.h"
 #include "gateway/session/identity.h"
 #include "sql/access/need.h"
-#include "sql/bind/bind_int.h"
 #include "sql/bind/check.h"
 #include "sql/bind/stored.h"
 #include "sql/partition/tree.h"

@@ -201,7 +201,7 @@ def reindex_makes_a_recorded_gin_index_real():
         cluster.stop()
         cluster.settings = {}
         cluster.start()
-        wait_for(lambda: not cluster.refusal("alter cluster set feature level 8"), 60,
+        wait_for(lambda: not cluster.refusal("alter cluster set feature level 9"), 60,
                  "the feature level is raised")
         equal(cluster.query("explain " + sql)[0], ("Seq Scan on t",))
         cluster.query("reindex index t_tags")

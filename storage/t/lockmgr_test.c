@@ -136,8 +136,8 @@ check_no_conflict(void)
 			if (a->granted && b->granted && a->pid != b->pid &&
 			    a->kind == CL_LOCK_ON_BIGINT &&
 			    b->kind == a->kind && a->id == b->id &&
-			    a->mode != CL_SCHEMA_CHANGE &&
-			    b->mode != CL_SCHEMA_CHANGE)
+			    cl_mode_is_leased(a->mode) &&
+			    cl_mode_is_leased(b->mode))
 				MUST(!(cl_mode_conflicts(a->mode) &
 				       CL_MODE_BIT(b->mode)));
 		}

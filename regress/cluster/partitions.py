@@ -72,12 +72,12 @@ def a_statement_that_waits_for_a_row_finds_it_in_its_new_partition():
 
 @claim
 def a_waiter_finds_a_row_that_went_into_an_attached_partition():
-    cluster.query("create table g (k int, n int) partition by list (k);"
-                  "create table g0 partition of g default; create table g1 (like g);"
-                  "insert into g values (1, 0)")
-    cur = behind("with d as (delete from g0 returning *) insert into g1 table d;"
-                 "alter table g attach partition g1 for values in (1)",
-                 "select * from g for update")
+    cluster.query("create table j (k int, n int) partition by list (k);"
+                  "create table j0 partition of j default; create table j1 (like j);"
+                  "insert into j values (1, 0)")
+    cur = behind("with d as (delete from j0 returning *) insert into j1 table d;"
+                 "alter table j attach partition j1 for values in (1)",
+                 "select * from j for update")
     equal(cur.fetchall(), [(1, 0)])
 
 

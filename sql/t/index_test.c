@@ -577,8 +577,9 @@ an_open_table_is_probed_for_every_form_of_a_value(void)
 		CHECK((indexed.mem.last_index != 0 || indexed.mem.scans == 0) ==
 		      (strchr(conds[i], '>') == NULL));
 	}
+	/* The gateway registers a new column before it binds the index. */
 	CHECK(strstr(fixture_run(&indexed, "CREATE INDEX ON o (w)"),
-		  "HINT A column of an open ") != NULL);
+		  "ERROR 42703") != NULL);
 	CHECK(strncmp(fixture_run(&indexed, "CREATE INDEX ON o ((n + 1))"),
 		  "ERROR 0A000", 11) == 0);
 	fixture_fini(&plain);

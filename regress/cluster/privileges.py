@@ -73,7 +73,7 @@ def replacing_samples_needs_the_update_privilege():
 def startup_parameters_are_read_and_checked_as_in_postgresql():
     def shown(name, **parameters):
         try:
-            c = psycopg2.connect(host="127.0.0.1", port=cluster.port, user="visitor",
+            c = psycopg2.connect(host="127.0.0.1", port=cluster.port, user="starter",
                                  dbname="postgres", **parameters)
         except psycopg2.OperationalError as e:
             return str(e)
@@ -81,7 +81,7 @@ def startup_parameters_are_read_and_checked_as_in_postgresql():
             cursor.execute("show " + name)
             return cursor.fetchone()[0]
 
-    cluster.query("create role visitor login")
+    cluster.query("create role starter login")
     equal(shown("work_mem", replication="off", options="-c\nwork-mem=5MB"), "5MB")
     equal(shown("application_name", application_name="a",
                 options="-c application_name=b"), "a")

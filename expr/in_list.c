@@ -1,6 +1,7 @@
 /* IN with a list of constants: how it comes about and how it is searched. */
 #include <stdlib.h>
 
+#include "base/guard.h"
 #include "expr/array/array.h"
 #include "expr/array/item.h"
 #include "expr/expr_int.h"
@@ -48,7 +49,7 @@ ex_in_prepare(struct arena *a, const struct expr *e)
 		else
 			s->values[s->n++] = e->args[i]->u.con;
 	}
-	qsort(s->values, s->n, sizeof *s->values, by_value);
+	guard_sort(s->values, s->n, sizeof *s->values, by_value);
 	site = ex_site_new(a);
 	site->state = s;
 	return site;
@@ -132,8 +133,8 @@ unlabelled(struct expr *e)
 	return added ? e->args[0] : e;
 }
 
-struct expr *
-ex_in_of_array(struct arena *a, struct expr *e)
+static struct expr *
+list_of_array(struct arena *a, struct expr *e)
 {
 	struct expr *x = unlabelled(e->args[0]);
 	uint32_t type = x->type, n = 1;
@@ -162,4 +163,28 @@ ex_in_of_array(struct arena *a, struct expr *e)
 	if (e->node == EX_ANY_OF)
 		return in;
 	return ex_op(a, EX_NOT, EX_BOOL, arena_dup(a, &in, sizeof in), 1);
+}
+
+struct conversion {
+	struct arena *arena;
+	struct expr *e;
+};
+
+static struct err *
+convert(void *arg)
+{
+	struct conversion *c = arg;
+
+	c->e = list_of_array(c->arena, c->e);
+	return NULL;
+}
+
+/* After a cancel or a lack of memory the test stays as it is, which
+ * gives the same result. */
+struct expr *
+ex_in_of_array(struct arena *a, struct expr *e)
+{
+	struct conversion c = {a, e};
+
+	return guard_run_ambient(a, convert, &c) ? e : c.e;
 }

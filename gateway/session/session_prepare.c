@@ -1,7 +1,7 @@
 #include "gateway/session/session_prepare.h"
 
-static struct err *
-breathe(void *arg, struct arena *a)
+struct err *
+gw_session_breathe(void *arg, struct arena *a)
 {
 	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
 
@@ -11,7 +11,7 @@ breathe(void *arg, struct arena *a)
 void
 gw_session_guard_fiber(struct gw_session *s)
 {
-	struct guard g = {.check = breathe, .check_arg = s};
+	struct guard g = {.check = gw_session_breathe, .check_arg = s};
 
 	guard_state.ambient = s ? arena_dup(s->arena, &g, sizeof g) : NULL;
 }
@@ -29,7 +29,7 @@ gw_session_guarded(struct gw_session *s, const struct cl_catalog *catalog,
 		    gw_settings_derived(s->settings)->statement_timeout_us);
 		s->stmt = &binding;
 	}
-	g.check = g.last_resort ? NULL : breathe;
+	g.check = g.last_resort ? NULL : gw_session_breathe;
 	g.check_arg = s;
 	e = guard_run(&g, fn, arg);
 	if (idle) {

@@ -16,5 +16,7 @@ struct err *gw_session_guarded(struct gw_session *s,
 /* Makes the running statement of `s` interrupt the calling fiber's ambient
  * guards. NULL ends that. */
 void gw_session_guard_fiber(struct gw_session *s);
+/* gw_stmt_breathe for the running statement, if any, of the session `arg`. */
+struct err *gw_session_breathe(void *arg, struct arena *a);
 
 #endif

@@ -116,14 +116,6 @@ mono_clock(void *arg)
 	return (int64_t)world_mono_us(s->world);
 }
 
-static struct err *
-breathe(void *arg, struct arena *a)
-{
-	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
-
-	return s->stmt ? gw_stmt_breathe(s->stmt, a) : NULL;
-}
-
 static void
 random_bytes(void *arg, void *p, size_t n)
 {
@@ -175,7 +167,7 @@ gw_session_env(struct gw_session *s, const struct cl_catalog *c,
 	ex->now_us = s->txn == GW_TXN_IDLE ? ex->statement_us : s->txn_start_us;
 	ex->clock_us = wall_clock;
 	ex->mono_us = mono_clock;
-	ex->breathe = breathe;
+	ex->breathe = gw_session_breathe;
 	ex->random = random_bytes;
 	ex->sleep = sleep_for;
 	ex->setting = gw_session_setting;

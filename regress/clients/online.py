@@ -15,7 +15,7 @@ from waiting import blocked, close_all, fails, rows, run, session  # noqa: E402
 
 
 def slow_claim(fn):
-    return claim(fn) if os.environ.get("SKAIDB_FULL") else fn
+    return claim(fn) if os.environ.get("SKAIDB_FULL") == "1" else fn
 
 
 def user(*statements):

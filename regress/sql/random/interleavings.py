@@ -11,6 +11,8 @@ in the same order, and must give the same answers and leave the same rows. The r
 3. The replay uses REPEATABLE READ for SERIALIZABLE, since the two servers choose other
    victims. If all transactions are serializable, a serial order must also explain them.
 4. ON CONFLICT DO NOTHING need not wait for the writer of a row that it can see.
+5. An UPDATE that keeps the key need not fail a concurrent foreign key check. PostgreSQL
+   fails the check if the writer had also locked the row FOR UPDATE.
 """
 import itertools
 import os
@@ -26,7 +28,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(__file__), "../../lib"))
 import pgwire  # noqa: E402
 import races  # noqa: E402
 
-SEEDS = range(2000 if os.environ.get("SKAIDB_FULL") else 100)
+SEEDS = [*range(2000 if os.environ.get("SKAIDB_FULL") == "1" else 100), 346308566]
 ABORTS = ("40001", "40P01")
 PATIENCE = 60  # seconds
 
@@ -164,6 +166,13 @@ def without_waits(script, steps):
                   if t in idle else sql) for t, sql in script)
 
 
+def with_key_kept(script):
+    """Weakens FOR UPDATE in the transactions that also update rows."""
+    writers = {t for t, sql in script if " set " in sql}
+    return tuple((t, sql.replace(" for update", " for no key update")
+                  if t in writers else sql) for t, sql in script)
+
+
 def serial_orders(steps, txns):
     for order in itertools.permutations(txns):
         yield tuple((t, s.sql) for t in order for s in steps if s.txn == t)
@@ -180,7 +189,8 @@ def check(seed, skaidb, oracle, seen):
     aborted = {s.txn for s in race.steps if s.answer.error in ABORTS}
     kept = [t for t in range(len(txns)) if t not in aborted]
     allowed = [*replays(race.steps), *replays([s for s in race.steps if s.txn in kept])]
-    demands = [(kept, allowed + [without_waits(s, race.steps) for s in allowed])]
+    allowed += [without_waits(s, race.steps) for s in allowed]
+    demands = [(kept, allowed + [with_key_kept(s) for s in allowed])]
     if all("serializable" in statements[0] for statements in txns):
         committed = [t for t in kept
                      if t not in race.failed and txns[t][-1] == "commit"]

@@ -3,8 +3,10 @@
 #include "base/map.h"
 #include "cluster/oid.h"
 #include "cluster/roles.h"
+#include "cluster/row.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/source.h"
+#include "gateway/kv/source_versions.h"
 #include "gateway/session/identity.h"
 #include "sql/access/need.h"
 #include "sql/bind/check.h"
@@ -81,11 +83,63 @@ same_row(
 	return true;
 }
 
+/* The admitted rows that have been written since the snapshot. */
+struct written {
+	struct map *keys;
+	cl_stamp newest;
+};
+
+static void
+note_write(struct written *w, const struct sql_row *row)
+{
+	map_put(w->keys, row->key, w);
+	if (row->stamp > w->newest)
+		w->newest = row->stamp;
+}
+
+static bool
+deletes_one_of(const struct written *w, const struct cl_row *version)
+{
+	struct cl_row_head h;
+
+	return version->key.len < CL_KEY_PREFIX ||
+	       !cl_row_head(version->value, &h) ||
+	       (h.flags & CL_ROW_TOMBSTONE &&
+		   map_get(w->keys, str_skip(version->key, CL_KEY_PREFIX)));
+}
+
+/* An equal key does not prove that two rows are one: a role may insert the key
+ * of a row that it has lost. *same is true only if the table's history is
+ * complete, and has no deletion of these keys. */
+static struct err *
+check_history(struct gw_stmt *stmt, struct arena *a, const struct cl_table *t,
+    const struct written *w, bool *same)
+{
+	const struct gw_raw_request what = {.table = {t->id, t->placement},
+	    .since = stmt->snapshot->kept.stamp,
+	    .until = w->newest};
+	struct gw_raw_scan *scan;
+	struct gw_raw_page page;
+
+	*same = false;
+	if (what.until <= what.since)
+		return NULL;
+	TRY(gw_raw_open(stmt, a, &what, &scan));
+	do {
+		TRY(gw_raw_next(scan, a, &page));
+		for (uint32_t i = 0; i < page.n_rows; i++)
+			if (deletes_one_of(w, &page.rows[i]))
+				return NULL;
+	} while (page.status == GW_RAW_ROWS);
+	*same = page.status == GW_RAW_END && !page.exact_from;
+	return NULL;
+}
+
 /* Without `rows`, any write is a change. A missing row always is one: it may
  * have a new key, or have been hidden before it was deleted. */
 static struct err *
 merge(struct gw_stmt *stmt, struct side *was, struct side *is,
-    const struct admitted *rows, bool *same)
+    const struct admitted *rows, struct written *w, bool *same)
 {
 	*same = true;
 	while (*same && was->more && is->more) {
@@ -95,6 +149,8 @@ merge(struct gw_stmt *stmt, struct side *was, struct side *is,
 			*same = rows && order > 0;
 		} else {
 			*same = same_row(was, is, rows);
+			if (w->keys && was->row.stamp != is->row.stamp)
+				note_write(w, &is->row);
 			TRY(advance(was));
 		}
 		TRY(advance(is));
@@ -130,6 +186,7 @@ compare(struct checking *x, const struct cl_table *t,
 	struct arena *a = arena_new(x->arena, "comparison");
 	struct gw_stmt present = x->p->stmt;
 	struct side was = {0}, is = {0};
+	struct written w = {.keys = t->series.window_us ? NULL : map_new(a)};
 	struct err *e;
 
 	present.snapshot = NULL;
@@ -137,7 +194,9 @@ compare(struct checking *x, const struct cl_table *t,
 	if (!e)
 		e = open_side(&is, a, &present, &what);
 	if (!e)
-		e = merge(&present, &was, &is, rows, same);
+		e = merge(&present, &was, &is, rows, &w, same);
+	if (!e && *same && w.newest)
+		e = check_history(&x->p->stmt, a, t, &w, same);
 	if (e)
 		e = err_copy(x->arena, e);
 	if (was.scan)
@@ -215,24 +274,30 @@ struct placing {
 	struct admitted *rows;
 };
 
+static uint32_t
+add_column(struct admitted *rows, uint32_t id)
+{
+	uint32_t at = 0;
+
+	while (at < rows->n_columns && rows->columns[at] != id)
+		at++;
+	if (at == rows->n_columns)
+		rows->columns[rows->n_columns++] = id;
+	return at;
+}
+
 static struct err *
 place_column(struct expr *e, void *arg, struct expr **out)
 {
 	const struct placing *p = arg;
 	struct admitted *rows = p->rows;
-	uint32_t id, at = 0;
 
 	*out = NULL;
 	if (e->node != EX_COLUMN)
 		return NULL;
 	ASSERT(e->u.col < rows->table->n_columns);
-	id = rows->table->columns[e->u.col].id;
-	while (at < rows->n_columns && rows->columns[at] != id)
-		at++;
-	if (at == rows->n_columns)
-		rows->columns[rows->n_columns++] = id;
 	*out = arena_dup(p->arena, e, sizeof *e);
-	(*out)->u.col = at;
+	(*out)->u.col = add_column(rows, rows->table->columns[e->u.col].id);
 	return NULL;
 }
 
@@ -269,6 +334,14 @@ require_admitted(struct checking *x, const struct sql_bind *b,
 	if (!rows.n_columns)
 		return NULL;
 	add_terms(x->arena, &rows, condition);
+	/* An INSERT replaces a sample without a deletion, and compaction
+	 * changes its timestamp. So only equal values show that it is the same
+	 * one. */
+	for (uint32_t i = 0; t->series.window_us && i < t->n_columns; i++) {
+		rows.partial = true;
+		if (!(t->columns[i].flags & CL_COL_DROPPED))
+			add_column(&rows, t->columns[i].id);
+	}
 	return require_unchanged(x, t, &rows);
 }
 
@@ -328,7 +401,8 @@ check_policies(struct checking *x, const struct cl_table *t, uint32_t role)
 	return require_admitted(x, &b, t, condition);
 }
 
-/* Whether the query reads one relation and hides rows by WHERE alone. */
+/* Whether the query reads one relation and hides data by WHERE alone. Any
+ * computed column may be a mask. */
 static bool
 is_simple(struct arena *a, const struct sql_select *s)
 {
@@ -337,8 +411,7 @@ is_simple(struct arena *a, const struct sql_select *s)
 	    s->distinct_on.n || s->having || s->limit || s->offset)
 		return false;
 	for (uint32_t i = 0; i < s->targets.n; i++)
-		if (sql_check_self_contained(
-			a, s->targets.items[i].expr, "view"))
+		if (s->targets.items[i].expr->kind != SQL_E_COLUMN)
 			return false;
 	return !s->where || !sql_check_self_contained(a, s->where, "view");
 }
@@ -381,9 +454,7 @@ check_plain_view(struct checking *x, const struct cl_view *v)
 	TRY(sql_parse(x->arena, sql->text, &stmts, &n));
 	ASSERT(n == 1 && stmts[0].kind == SQL_STMT_CREATE_VIEW);
 	s = stmts[0].u.create_view->query;
-	if (!is_simple(x->arena, s) ||
-	    sql_text_names(x->arena, sql->text, STR("case")) ||
-	    sql_text_names(x->arena, sql->text, STR("filter")))
+	if (!is_simple(x->arena, s))
 		return check_inputs(x, sql, 0);
 	return s->where ? check_where(x, sql, s) : NULL;
 }

@@ -145,5 +145,36 @@ grant select on posts to pa_reader;
 set role pa_reader;
 select * from good as of system time :'before';
 reset role;
+
+-- A new row with the old key restores nothing, and a computed column may be a mask.
+create table reused (n int primary key, holder text, note text);
+insert into reused values (1, 'pa_reader', 'secret'), (2, 'other', '');
+alter table reused enable row level security;
+create policy p on reused using (holder = current_user);
+create view masked as select n * shown::int as n from vault;
+update vault set shown = true;
+create table samples (s int, ts timestamptz, gone int, v int) with (series_key = 's');
+alter table samples drop gone;
+insert into samples values (1, 1000, 7), (1, 2000, 8);
+create view positive as select v from samples where v > 0;
+grant select, insert on reused, masked, positive to pa_reader;
+select pg_sleep(0.05);
+select clock_timestamp() as before, pg_sleep(0.05) \gset
+delete from reused where n = 2;
+insert into reused values (2, 'pa_reader', '');
+update reused set note = 'new';
+vacuum samples;
+set role pa_reader;
+select * from reused, masked, positive as of system time :'before' order by v;
+reset role;
+update reused set n = 3, holder = 'other' where n = 1;
+update vault set shown = false;
+insert into samples values (1, 1000, 1);
+set role pa_reader;
+insert into reused values (1, 'pa_reader', 'decoy');
+select * from reused as of system time :'before';
+select * from masked as of system time :'before';
+select * from positive as of system time :'before';
+reset role;
 drop owned by pa_reader;
 drop role pa_reader;

@@ -11,6 +11,8 @@ sub(/^METRIC\([A-Z0-9_]+, /, "") {
 		kind = "gauge"
 	else if (kind == "by member")
 		kind = "gauge, by member"
+	else if (kind == "by object")
+		kind = "gauge, by database, schema and name"
 	else if (kind == "by class")
 		kind = "counter, by class"
 	if (substr($0, at + 4) == "")

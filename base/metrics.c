@@ -4,6 +4,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+#include "base/clock.h"
 #include "base/err.h"
 
 /* A histogram has a slot per power of two from 1 us to 2^26 us (67 s), one for
@@ -29,7 +30,17 @@ static const struct {
 };
 #define RENAMED (sizeof in_milliseconds / sizeof *in_milliseconds)
 
-enum kind { COUNTER, GAUGE, PEAK, VALUE, HISTOGRAM, BY_MEMBER, BY_CLASS, INFO };
+enum kind {
+	COUNTER,
+	GAUGE,
+	PEAK,
+	VALUE,
+	HISTOGRAM,
+	BY_MEMBER,
+	BY_CLASS,
+	BY_OBJECT,
+	INFO
+};
 
 #define SLOTS_COUNTER   1
 #define SLOTS_GAUGE     1
@@ -38,6 +49,7 @@ enum kind { COUNTER, GAUGE, PEAK, VALUE, HISTOGRAM, BY_MEMBER, BY_CLASS, INFO };
 #define SLOTS_BY_MEMBER 1 /* unused */
 #define SLOTS_VALUE     1
 #define SLOTS_BY_CLASS  CLASSES
+#define SLOTS_BY_OBJECT 1 /* unused */
 #define SLOTS_INFO      1 /* unused */
 
 enum {
@@ -79,6 +91,22 @@ static struct by_member {
 	int64_t value;
 } by_member[BY_MEMBER_MAX];
 static uint32_t n_by_member;
+/* The series of BY_OBJECT metrics, oldest first. */
+#define LABEL_BYTES 64u
+static const char *const object_labels[] = {"database", "schema", "name"};
+#define OBJECT_LABELS (sizeof object_labels / sizeof *object_labels)
+enum {
+	OBJECT_METRICS = 0
+#define METRIC(id, kind, name, help) +((kind) == BY_OBJECT)
+#include "base/metrics.def"
+#undef METRIC
+};
+static struct by_object {
+	enum metric metric;
+	char labels[OBJECT_LABELS][LABEL_BYTES];
+	uint64_t seconds;
+} by_object[OBJECT_METRICS * METRIC_OBJECTS_MAX];
+static uint32_t n_by_object;
 static pthread_key_t block_key;
 static pthread_once_t block_once = PTHREAD_ONCE_INIT;
 static _Thread_local struct metric_block own;
@@ -203,6 +231,60 @@ metric_set_member(enum metric m, uint32_t member, int64_t v)
 	pthread_mutex_unlock(&lock);
 }
 
+/* Keeps a prefix that is valid UTF-8, or Prometheus would reject the page. */
+static void
+set_label(char *label, struct str value)
+{
+	size_t bad;
+
+	if (value.len >= LABEL_BYTES)
+		value.len = LABEL_BYTES - 1;
+	if (!str_utf8(value, &bad))
+		value.len = bad;
+	if (value.len)
+		memcpy(label, value.p, value.len);
+}
+
+/* Under the lock: returns the series that `x` replaces, or NULL. */
+static struct by_object *
+replaced_object(const struct by_object *x)
+{
+	struct by_object *oldest = NULL;
+	uint32_t n = 0;
+
+	for (struct by_object *o = by_object; o < by_object + n_by_object;
+	     o++) {
+		if (o->metric != x->metric)
+			continue;
+		if (memcmp(o->labels, x->labels, sizeof x->labels) == 0)
+			return o;
+		if (!n++)
+			oldest = o;
+	}
+	return n == METRIC_OBJECTS_MAX ? oldest : NULL;
+}
+
+void
+metric_note_object(
+    enum metric m, struct str database, struct str schema, struct str name)
+{
+	struct by_object x = {m, .seconds = clock_wall_us() / 1000000}, *old;
+
+	ASSERT(defs[m].kind == BY_OBJECT);
+	set_label(x.labels[0], database);
+	set_label(x.labels[1], schema);
+	set_label(x.labels[2], name);
+	pthread_mutex_lock(&lock);
+	old = replaced_object(&x);
+	if (old) {
+		n_by_object--;
+		memmove(old, old + 1,
+		    (size_t)(by_object + n_by_object - old) * sizeof x);
+	}
+	by_object[n_by_object++] = x;
+	pthread_mutex_unlock(&lock);
+}
+
 void
 metric_count_sqlstate(enum metric m, const char *sqlstate)
 {
@@ -312,6 +394,38 @@ print_gauge(struct buf *out, enum metric m, const char *name, bool thousandths)
 }
 
 static void
+print_label(struct buf *out, const char *name, const char *value)
+{
+	buf_printf(out, "%s=\"", name);
+	for (; *value; value++) {
+		if (strchr("\\\"\n", *value))
+			buf_u8(out, '\\');
+		buf_u8(out, *value == '\n' ? 'n' : (uint8_t)*value);
+	}
+	buf_u8(out, '"');
+}
+
+static void
+print_objects(struct buf *out, enum metric m)
+{
+	size_t before = out->len;
+
+	for (uint32_t i = 0; i < n_by_object; i++) {
+		if (by_object[i].metric != m)
+			continue;
+		buf_printf(out, "%s", defs[m].name);
+		for (size_t k = 0; k < OBJECT_LABELS; k++) {
+			buf_u8(out, k ? ',' : '{');
+			print_label(
+			    out, object_labels[k], by_object[i].labels[k]);
+		}
+		buf_printf(out, "} %" PRIu64 "\n", by_object[i].seconds);
+	}
+	if (out->len == before)
+		buf_printf(out, "%s 0\n", defs[m].name);
+}
+
+static void
 print_histogram(struct buf *out, enum metric m)
 {
 	struct str name = bare(defs[m].name);
@@ -369,6 +483,9 @@ print_metric(struct buf *out, enum metric m)
 		for (unsigned i = 0; i < CLASSES; i++)
 			buf_printf(out, "%s{class=\"%s\"} %" PRIu64 "\n", name,
 			    classes[i], sum(defs[m].at + i, false));
+		break;
+	case BY_OBJECT:
+		print_objects(out, m);
 		break;
 	case INFO:
 		buf_printf(

@@ -158,6 +158,32 @@ labels_and_former_names(void)
 	arena_free(a);
 }
 
+static void
+objects_are_escaped_and_bounded(void)
+{
+	const enum metric m = M_NODE_INDEX_FAULT_TIME;
+	struct arena *a = arena_new(NULL, "t");
+	const char *text;
+	struct buf b;
+
+	for (unsigned i = 0; i <= METRIC_OBJECTS_MAX; i++) {
+		metric_note_object(m, STR("a\"b\\c\nd"), STR("s\xff"),
+		    str_c(arena_printf(a, "%062d\xc3\xa9", 7)));
+		metric_note_object(
+		    m, STR("d"), STR_NONE, str_c(arena_printf(a, "i%u", i)));
+	}
+	buf_init(&b, a);
+	metrics_print(&b);
+	text = buf_cstr(&b);
+	CHECK(
+	    has(text, "{database=\"a\\\"b\\\\c\\nd\",schema=\"s\",name=\"00"));
+	CHECK(has(text, "0007\"} "));
+	CHECK(!has(text, "name=\"i1\""));
+	CHECK(has(text, "{database=\"d\",schema=\"\",name=\"i2\"} "));
+	CHECK(has(text, "\nskaidb_node_request_crash_timestamp_seconds 0\n"));
+	arena_free(a);
+}
+
 /* The first needs counters at zero. */
 CU_MAIN("metrics", {"the_text_is_prometheus", the_text_is_prometheus},
     {"counters_add_up", counters_add_up},
@@ -165,5 +191,6 @@ CU_MAIN("metrics", {"the_text_is_prometheus", the_text_is_prometheus},
 	an_ended_thread_leaves_counts_but_no_gauges},
     {"a_value_belongs_to_the_process", a_value_belongs_to_the_process},
     {"labels_and_former_names", labels_and_former_names},
+    {"objects_are_escaped_and_bounded", objects_are_escaped_and_bounded},
     {"gauges_move_both_ways", gauges_move_both_ways},
     {"members_have_a_line_each", members_have_a_line_each})

@@ -90,16 +90,16 @@ groups:
           summary: "Node {{ $labels.instance }} found a replica that differed from the others."
 
       - alert: SkaidbIndexFault
-        expr: increase(skaidb_node_index_faults_total[1h]) > 0
+        expr: max_over_time(skaidb_node_index_fault_timestamp_seconds[1h]) > time() - 3600
         labels: {severity: critical}
         annotations:
-          summary: "An index failed on node {{ $labels.instance }}, because its expression crashed or exceeded a limit."
+          summary: "Index {{ $labels.database }}.{{ $labels.schema }}.{{ $labels.name }} failed on node {{ $labels.instance }}, because its expression crashed or exceeded a limit."
 
       - alert: SkaidbRequestCrashed
-        expr: increase(skaidb_node_request_crashes_total[1h]) > 0
+        expr: max_over_time(skaidb_node_request_crash_timestamp_seconds[1h]) > time() - 3600
         labels: {severity: warning}
         annotations:
-          summary: "An expression of a statement crashed on node {{ $labels.instance }}."
+          summary: "An expression of a statement on table {{ $labels.database }}.{{ $labels.schema }}.{{ $labels.name }} crashed on node {{ $labels.instance }}."
 
       - alert: SkaidbCrashCaught
         expr: increase(skaidb_crashes_caught_total[1h]) > 0

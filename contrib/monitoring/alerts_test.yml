@@ -189,27 +189,31 @@ tests:
 
   - interval: 1m
     input_series:
-      - {series: 'skaidb_node_request_crashes_total{job="skaidb-storage",instance="bad"}', values: '0x10 1x29'}
-      - {series: 'skaidb_node_request_crashes_total{job="skaidb-storage",instance="good"}', values: '0x40'}
+      - {series: 'skaidb_node_request_crash_timestamp_seconds{job="skaidb-storage",instance="bad",database="d",schema="s",name="t"}', values: '_x60 3600x70'}
+      - {series: 'skaidb_node_request_crash_timestamp_seconds{job="skaidb-storage",instance="good"}', values: '0x130'}
     alert_rule_test:
-      - eval_time: 40m
+      - eval_time: 125m
+        alertname: SkaidbRequestCrashed
+      - eval_time: 65m
         alertname: SkaidbRequestCrashed
         exp_alerts:
-          - exp_labels: {severity: warning, job: skaidb-storage, instance: bad}
+          - exp_labels: {severity: warning, job: skaidb-storage, instance: bad, database: d, schema: s, name: t}
             exp_annotations:
-              summary: "An expression of a statement crashed on node bad."
+              summary: "An expression of a statement on table d.s.t crashed on node bad."
 
   - interval: 1m
     input_series:
-      - {series: 'skaidb_node_index_faults_total{job="skaidb-storage",instance="bad"}', values: '0x10 1x29'}
-      - {series: 'skaidb_node_index_faults_total{job="skaidb-storage",instance="good"}', values: '0x40'}
+      - {series: 'skaidb_node_index_fault_timestamp_seconds{job="skaidb-storage",instance="bad",database="d",schema="s",name="i"}', values: '_x60 3600x70'}
+      - {series: 'skaidb_node_index_fault_timestamp_seconds{job="skaidb-storage",instance="good"}', values: '0x130'}
     alert_rule_test:
-      - eval_time: 40m
+      - eval_time: 125m
+        alertname: SkaidbIndexFault
+      - eval_time: 65m
         alertname: SkaidbIndexFault
         exp_alerts:
-          - exp_labels: {severity: critical, job: skaidb-storage, instance: bad}
+          - exp_labels: {severity: critical, job: skaidb-storage, instance: bad, database: d, schema: s, name: i}
             exp_annotations:
-              summary: "An index failed on node bad, because its expression crashed or exceeded a limit."
+              summary: "Index d.s.i failed on node bad, because its expression crashed or exceeded a limit."
 
   - interval: 1m
     input_series:

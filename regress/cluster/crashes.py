@@ -4,13 +4,15 @@ The claims need skaidb_fault() (expr/scalar/fault.c), which releases lack."""
 import contextlib
 import functools
 import os
+import re
 import signal
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from unittest import mock
+from urllib.request import urlopen
 
-from lib import Cluster, main, program
+from lib import Cluster, free_ports, main, program
 from claims import check, claim, equal, wait_for
 from restored import Restored
 
@@ -52,10 +54,10 @@ def with_faults(function):
 
 
 @contextlib.contextmanager
-def loaded(nodes=3, groups=4):
+def loaded(nodes=3, groups=4, options=()):
     """With one group, a request goes to one node, which the cluster can lose."""
     with mock.patch.dict(os.environ, SKAIDB_STORAGE_REQUEST_MEMORY_MAX="64MB"), \
-            Cluster(nodes, 1, groups=groups) as cluster:
+            Cluster(nodes, 1, groups=groups, options=options) as cluster:
         if groups == 1:
             cluster.wait_voters(nodes)
         cluster.query(TABLES)
@@ -72,6 +74,16 @@ def fails(cluster, sql, code="XX000"):
 def logged(cluster, *words):
     return sum(all(w in line for w in words) for log in Path(cluster.dir).glob("*.log")
                for line in cluster.log_lines(log.name))
+
+
+def named(cluster, event, name):
+    """Whether a node exports the series from which an alert takes the name."""
+    series = r'%s_timestamp_seconds{database="\w+",schema="public",name="%s"} [1-9]'
+    for node in cluster.nodes:
+        with urlopen("http://%s/metrics" % node.option("http-listen")) as page:
+            if re.search(series % (event, name), page.read().decode()):
+                return True
+    return False
 
 
 def restart(cluster, nodes):
@@ -100,7 +112,7 @@ def sandboxes(node):
 @claim
 @with_faults
 def a_crash_ends_only_its_statement():
-    with loaded() as cluster:
+    with loaded(options=("--http-port", str(free_ports()))) as cluster:
         for fault in "segv", "abort", "recurse", "segv":
             fails(cluster, "select skaidb_fault('%s', 1)" % fault)
             fails(cluster, having(CHANGE, fault))
@@ -118,6 +130,8 @@ def a_crash_ends_only_its_statement():
             fails(cluster, having(INDEXES[0], fault))
         fails(cluster, having(INDEXES[0], "allocate"), "53200")
         check(logged(cluster, "event=fault", 'name="i"'))
+        check(named(cluster, "request_crash", "t"))
+        check(named(cluster, "index_fault", "i"))
         cluster.query("drop table t")
 
 

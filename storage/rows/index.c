@@ -8,6 +8,7 @@
 #include "cluster/row.h"
 #include "expr/index_libraries.h"
 #include "storage/rows/chunks.h"
+#include "storage/rows/culprit.h"
 #include "storage/rows/history.h"
 #include "storage/rows/index_terms.h"
 #include "storage/rows/slice.h"
@@ -113,7 +114,7 @@ st_indexes_open(struct st_indexes *x, struct arena *a,
 	size_t at = 0;
 	uint32_t cap = 0;
 
-	*x = (struct st_indexes){.arena = a, .slot = slot};
+	*x = (struct st_indexes){.catalog = c, .arena = a, .slot = slot};
 	while ((def = cl_index_each(c, table, &at)) != NULL) {
 		t = cl_catalog_table(c, table);
 		if (!t || def->state == CL_INDEX_FAILED)
@@ -218,6 +219,8 @@ st_index_fail(struct st_indexes *x, struct st_index *i, struct kv *kv,
 	if (!i->faulted)
 		return;
 	metric_inc(M_NODE_INDEX_FAULTS);
+	st_culprit_note(
+	    M_NODE_INDEX_FAULT_TIME, x->catalog, i->table, i->def->name);
 	LOG(NULL, LOG_ERROR, "index", "fault",
 	    "index=%u name=\"%.*s\" slot=%u why=\"%.*s\"", i->def->id,
 	    STR_FMT(i->def->name), x->slot, STR_FMT(i->failure));

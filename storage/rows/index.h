@@ -97,6 +97,7 @@ struct st_postings_budget {
 
 /* The indexes of one table that are kept, in one slot. */
 struct st_indexes {
+	const struct cl_catalog *catalog;
 	struct arena *arena; /* a job's */
 	struct arena *row;   /* of one row: emptied for each */
 	uint16_t slot;       /* the group's number */

@@ -289,7 +289,7 @@ note_down(struct sql_exec *x, struct arena *a, struct sql_tie *t,
 		g.next = referred(f->arena, t->k, e->next);
 		g.to = arena_str(f->arena, is);
 	}
-	sql_gone_add(f, &g);
+	sql_gone_add(x, &g, e->old);
 	*noted = true;
 	return sql_work_check(x);
 }

@@ -15,6 +15,7 @@
  * the step are read first and written together. */
 #include "base/map.h"
 #include "sql/exec/ties_int.h"
+#include "sql/trigger/fire.h"
 
 static void
 append(struct sql_gone_list *l, struct sql_gone *g)
@@ -24,11 +25,45 @@ append(struct sql_gone_list *l, struct sql_gone *g)
 	l->last = g;
 }
 
+/* Batches reuse addresses, and rows without triggers stay in the map. Those
+ * differ from all rows with triggers in their table or their event. */
+struct written {
+	uintptr_t old, table, update;
+};
+
 void
-sql_gone_add(struct sql_family *f, const struct sql_gone *g)
+sql_gone_add(
+    struct sql_exec *x, const struct sql_gone *g, const struct val *old)
 {
+	struct written row = {
+	    (uintptr_t)old, g->tie->k->parent->id, g->next != NULL};
+	struct sql_family *f = x->family;
+
 	append(&f->step, arena_dup(f->arena, g, sizeof *g));
-	f->any_gone = true;
+	f->step.last->position = sql_events_queued(x);
+	f->any_gone = g->tie->released = true;
+	if (!x->firing || g->same_row)
+		return;
+	if (!f->unplaced)
+		f->unplaced = map_new(f->arena);
+	map_put(f->unplaced, MAP_KEY(&row), f->step.last);
+}
+
+void
+sql_gone_place(struct sql_exec *x, const struct cl_table *t,
+    const struct val *old, bool update, uint64_t position)
+{
+	struct map *unplaced = x->family ? x->family->unplaced : NULL;
+	struct written row = {(uintptr_t)old, t->id, update};
+	struct sql_gone *g = unplaced ? map_get(unplaced, MAP_KEY(&row)) : NULL;
+
+	if (!g)
+		return;
+	map_del(unplaced, MAP_KEY(&row));
+	do {
+		g->position = position;
+		g = g->later;
+	} while (g && g->same_row);
 }
 
 struct str *
@@ -240,6 +275,7 @@ take_alike(struct sql_family *f, struct arena *a, struct sql_alike *out)
 {
 	struct sql_gone_list *l = &f->rounds[f->round];
 	uint32_t exchange = l->first->exchange;
+	uint64_t position = l->first->position;
 	struct taking t = {.kept = f->arena, .all = out, .keys = map_new(a)};
 	const struct sql_tie *tie = l->first->tie;
 	struct sql_gone **at = &l->first, *passed = NULL;
@@ -247,6 +283,8 @@ take_alike(struct sql_family *f, struct arena *a, struct sql_alike *out)
 	while (*at) {
 		struct sql_gone *g = *at;
 
+		if (f->alternates && g->position != position)
+			return;
 		if (exchange ? g->tie != tie || g->exchange != exchange
 			     : g->tie->k->child != tie->k->child) {
 			passed = g;
@@ -273,6 +311,9 @@ sql_gone_take(struct sql_exec *x, struct sql_alike *out)
 	a = arena_new(f->arena, "keys that go");
 	arena_spill(a, x->env->spill);
 	e = end_step(x, a);
+	/* Keys that pass from row to row need an order of their own. */
+	if (f->n_rounds > 1 || f->n_exchanges)
+		f->alternates = false;
 	while (f->round < f->n_rounds && !f->rounds[f->round].first)
 		f->round++;
 	if (!e && f->round < f->n_rounds)

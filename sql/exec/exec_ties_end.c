@@ -271,6 +271,36 @@ check_left(struct sql_exec *x)
 	return left ? refuse_first(x, f->left, f->n_left, false) : NULL;
 }
 
+static bool
+is_observed(struct sql_exec *x)
+{
+	struct sql_family *f = x->family;
+	uint32_t *parents = NULL, n = 0, cap = 0;
+
+	if (!x->plan || !x->plan->triggers_run_sql)
+		return false;
+	for (const struct sql_tie *t = f->ties; t; t = t->next) {
+		if (!t->released)
+			continue;
+		parents =
+		    arena_more(f->arena, parents, n, &cap, sizeof *parents);
+		parents[n++] = t->k->parent->id;
+	}
+	return sql_triggers_observe_actions(x, parents, n);
+}
+
+/* Fires the triggers that precede g's action. They must not hide a violation by
+ * an earlier row. */
+static struct err *
+fire_preceding(struct sql_exec *x, const struct sql_gone *g)
+{
+	if (g->position <= sql_events_fired(x))
+		return NULL;
+	TRY(check_left(x));
+	x->family->n_left = 0;
+	return sql_fire_until(x, g->position);
+}
+
 /* Children that change may be parents. Where foreign keys form a cycle that
  * need not end: then time or memory does. */
 static struct err *
@@ -278,11 +308,15 @@ follow_all(struct sql_exec *x)
 {
 	struct sql_alike g = {0};
 
-	TRY(sql_fire_early(x));
-	for (;;) {
+	x->family->alternates = is_observed(x);
+	for (bool first = true;; first = false) {
 		TRY(sql_gone_take(x, &g));
 		if (!g.n)
 			return check_left(x);
+		if (x->family->alternates)
+			TRY(fire_preceding(x, g.items));
+		else if (first)
+			TRY(sql_fire_early(x));
 		TRY(follow(x, g.items, g.n));
 		TRY(sql_tick(x));
 	}

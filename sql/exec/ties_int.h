@@ -17,7 +17,8 @@ struct sql_need {
 /* A foreign key that the statement has met, from either side. */
 struct sql_tie {
 	struct sql_foreign *k;
-	bool waits; /* its checks are deferred */
+	bool waits;    /* its checks are deferred */
+	bool released; /* a key of its parent has gone */
 	struct sql_need *needs;
 	uint32_t n, cap;
 	struct map *needed;
@@ -42,7 +43,8 @@ struct sql_gone {
 	/* Not 0: rows of this step exchange keys, so that the children of all
 	 * of them have to move at the same time. */
 	uint32_t exchange;
-	bool same_row; /* in a step: as the one before it */
+	uint64_t position; /* AFTER events that come before its action */
+	bool same_row;     /* in a step: as the one before it */
 };
 
 struct sql_gone_list {
@@ -58,6 +60,8 @@ struct sql_family {
 	uint32_t round, n_rounds, cap_rounds;
 	uint32_t n_exchanges;
 	bool any_gone;
+	bool alternates; /* actions run at their positions among the triggers */
+	struct map *unplaced; /* written row -> its first key; may be NULL */
 	/* Checks of deferrable unique indexes that are not deferred; or NULL.
 	 */
 	struct sql_deferred *claims;
@@ -118,7 +122,12 @@ struct sql_alike {
 	uint32_t n, cap;
 };
 /* A key that goes in the step that is being written. */
-void sql_gone_add(struct sql_family *f, const struct sql_gone *g);
+void sql_gone_add(
+    struct sql_exec *x, const struct sql_gone *g, const struct val *old);
+/* Sets the position of the keys that were added with the same pointer `old`.
+ * Triggers are queued only after a whole batch has been written. */
+void sql_gone_place(struct sql_exec *x, const struct cl_table *t,
+    const struct val *old, bool update, uint64_t position);
 /* Ends that step, and takes the keys whose turn it is; none: all had theirs.
  * `out` is all zero at first.  0A000 for an exchange that cannot be followed.
  */

@@ -256,3 +256,21 @@ sql_routine_effects(
 	return s.any_volatile ? s.effects
 			      : s.effects & ~(unsigned)SQL_TOUCHES_TARGET;
 }
+
+bool
+sql_routine_uses(struct arena *a, const struct sql_env *env, uint32_t routine,
+    struct map *tables)
+{
+	struct search s = {.arena = arena_new(a, "effects"), .env = env};
+	bool uses = false;
+
+	s.seen = map_new(s.arena);
+	reach_routine(&s, routine);
+	for (uint32_t i = 0; i < s.n && !uses; i++) {
+		visit(&s, s.found[i]);
+		uses = s.effects == ANYTHING ||
+		       map_get(tables, MAP_KEY(&s.found[i]->id));
+	}
+	arena_free(s.arena);
+	return uses;
+}

@@ -19,5 +19,9 @@ unsigned sql_builtin_effects(const char *name);
  * the tables that are written. Their triggers are left to sql/trigger. */
 unsigned sql_routine_effects(
     struct arena *a, const struct sql_env *env, const struct sql_need *needs);
+/* Whether the routine may read or write one of the tables, a set of ids. */
+struct map;
+bool sql_routine_uses(struct arena *a, const struct sql_env *env,
+    uint32_t routine, struct map *tables);
 
 #endif

@@ -50,7 +50,7 @@ event_of(struct sql_exec *x, uint32_t relation, uint32_t event)
 	struct sql_firing *f = firing_of(x);
 	struct sql_event *e = f->events;
 
-	while (e && (e->relation != relation || e->event != event))
+	while (e && (e->relation != relation || e->event != event || e->closed))
 		e = e->next;
 	if (e)
 		return e;
@@ -85,6 +85,20 @@ list_for(struct sql_triggers *ts, uint32_t type)
 	return before ? &ts->before_statement : &ts->after_statement;
 }
 
+static void
+need_transitions(const struct sql_triggers *ts, bool old, bool next)
+{
+	struct sql_event *e = ts->event;
+	struct sql_exec *x = ts->x;
+
+	if (old && !e->old_rows)
+		e->old_rows =
+		    sql_store_new(sql_temp_of(x), x->work, ts->n_fields);
+	if (next && !e->new_rows)
+		e->new_rows =
+		    sql_store_new(sql_temp_of(x), x->work, ts->n_fields);
+}
+
 static struct err *
 arm(struct sql_triggers *ts, const struct cl_trigger *t)
 {
@@ -97,12 +111,7 @@ arm(struct sql_triggers *ts, const struct cl_trigger *t)
 	if (t->when)
 		TRY(sql_when_bind(
 		    x->arena, x->env, ts->table, t->when, &one.when));
-	if (t->old_table.len && !e->old_rows)
-		e->old_rows =
-		    sql_store_new(sql_temp_of(x), x->work, ts->n_fields);
-	if (t->new_table.len && !e->new_rows)
-		e->new_rows =
-		    sql_store_new(sql_temp_of(x), x->work, ts->n_fields);
+	need_transitions(ts, t->old_table.len > 0, t->new_table.len > 0);
 	if (l == &ts->before_row && x->plan->triggers_run_sql)
 		ts->stepwise |=
 		    !sql_trigger_is_simple(x->arena, x->env, t, e->event);
@@ -165,6 +174,9 @@ sql_triggers_open(struct sql_exec *x, const struct cl_table *t, uint32_t event,
 		if (has_its_column(*out, trigger))
 			TRY(arm(*out, trigger));
 	}
+	/* The triggers must not see the later rows of a WITH query. */
+	if (sql_fires_stepwise(*out) && x->plan->writing_ctes && x->src)
+		x->src->stepwise = true;
 	if (*out && x->plan->triggers_run_sql && x->src && x->src->bit_by_bit)
 		return ERR(x->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "a statement that fires triggers cannot be committed in "
@@ -340,8 +352,8 @@ sql_trigger_wanted(const struct sql_armed *t, struct arena *a,
 }
 
 struct err *
-sql_trigger_call(const struct sql_armed *t, struct arena *a, struct val old,
-    struct val next, struct val *out)
+sql_trigger_call(const struct sql_armed *t, const struct sql_event *e,
+    struct arena *a, struct val old, struct val next, struct val *out)
 {
 	const struct sql_triggers *ts = t->of;
 	struct sql_trigger_data data = ts->data;
@@ -349,8 +361,8 @@ sql_trigger_call(const struct sql_armed *t, struct arena *a, struct val old,
 	data.trigger = t->trigger;
 	data.old_row = old;
 	data.new_row = next;
-	data.old_rows = t->trigger->old_table.len ? ts->event->old_rows : NULL;
-	data.new_rows = t->trigger->new_table.len ? ts->event->new_rows : NULL;
+	data.old_rows = t->trigger->old_table.len ? e->old_rows : NULL;
+	data.new_rows = t->trigger->new_table.len ? e->new_rows : NULL;
 	return sql_trigger_run(a, ts->x->env, &data, out);
 }
 
@@ -364,14 +376,32 @@ fire_statement(const struct sql_armed *t)
 	bool wanted;
 
 	TRY(sql_trigger_wanted(t, a, NULL, NULL, &wanted));
-	return wanted ? sql_trigger_call(t, a, none, none, &result) : NULL;
+	return wanted
+		   ? sql_trigger_call(t, t->of->event, a, none, none, &result)
+		   : NULL;
+}
+
+/* An action that runs after a trigger has seen the transition tables starts new
+ * ones, and counts as another statement. */
+static void
+renew_event(struct sql_triggers *ts)
+{
+	const struct sql_event *old = ts ? ts->event : NULL;
+
+	if (!old || !old->closed)
+		return;
+	ts->event = event_of(ts->x, old->relation, old->event);
+	need_transitions(ts, old->old_rows != NULL, old->new_rows != NULL);
 }
 
 struct err *
 sql_fire_before_statement(struct sql_triggers *ts)
 {
-	if (ts && ts->declaring)
+	renew_event(ts);
+	if (ts && ts->declaring) {
 		ts = ts->declaring;
+		renew_event(ts);
+	}
 	if (!ts || !ts->before_statement.n || ts->event->begun)
 		return NULL;
 	ts->event->begun = true;
@@ -417,7 +447,7 @@ fire_row(struct sql_armed *t, struct arena *a, const struct val *old,
 		return NULL;
 	TRY(sql_trigger_record(t->of, a, old, &old_row));
 	TRY(sql_trigger_record(t->of, a, next, &new_row));
-	TRY(sql_trigger_call(t, a, old_row, new_row, &result));
+	TRY(sql_trigger_call(t, t->of->event, a, old_row, new_row, &result));
 	*keep = !result.null;
 	return *keep && next ? take_result(t->of, a, result, next) : NULL;
 }

@@ -38,6 +38,15 @@ struct err *sql_fire_after_row(
 /* Before foreign key actions: fires the queued row triggers whose names sort
  * before those of the triggers that run these actions in PostgreSQL. */
 struct err *sql_fire_early(struct sql_exec *x);
+/* Whether a trigger could tell when the actions of the foreign keys that
+ * reference these tables run. */
+bool sql_triggers_observe_actions(
+    struct sql_exec *x, const uint32_t *parents, uint32_t n);
+/* The number of AFTER events that were queued, and of those that have fired. */
+uint64_t sql_events_queued(const struct sql_exec *x);
+uint64_t sql_events_fired(const struct sql_exec *x);
+/* Fires those of the first n events that are still waiting. */
+struct err *sql_fire_until(struct sql_exec *x, uint64_t n);
 /* Fires the queued AFTER triggers, once foreign keys have been followed. */
 struct err *sql_fire_queued(struct sql_exec *x);
 

@@ -1,10 +1,11 @@
 /* AFTER triggers: their queue and their transition tables. Both are row stores,
  * which spill to disk. WHEN is tested when an event is queued. */
 #include "sql/constraint/deferred_trigger.h"
+#include "sql/exec/ties_int.h"
 #include "sql/trigger/trigger_int.h"
 
 /* The values of an entry. */
-enum { TRIGGER, SERIAL, OLD_ROW, NEW_ROW, WIDTH };
+enum { TRIGGER, EVENT, SERIAL, OLD_ROW, NEW_ROW, WIDTH };
 
 static struct err *
 enqueue(const struct sql_armed *t, struct val old, struct val next)
@@ -13,6 +14,7 @@ enqueue(const struct sql_armed *t, struct val old, struct val next)
 	struct sql_firing *f = x->firing;
 	const struct val entry[WIDTH] = {
 	    [TRIGGER] = val_int(EX_INT8, (int64_t)(uintptr_t)t),
+	    [EVENT] = val_int(EX_INT8, (int64_t)(uintptr_t)t->of->event),
 	    [SERIAL] = val_int(EX_INT8, t->of->event->queued),
 	    [OLD_ROW] = old,
 	    [NEW_ROW] = next};
@@ -38,11 +40,20 @@ capture(const struct sql_triggers *ts, struct arena *a, struct sql_store *to,
 	return sql_store_add(to, fields);
 }
 
+/* In PostgreSQL, triggers with this name run the foreign key actions. */
+static bool
+precedes_actions(const struct cl_trigger *t)
+{
+	return t->type & CL_TRIGGER_ROW &&
+	       str_cmp(t->name, STR("RI_ConstraintTrigger")) < 0;
+}
+
 static struct err *
 queue_all(const struct sql_triggers *ts, const struct sql_armed_list *l,
     struct arena *a, const struct val *old, const struct val *next)
 {
 	struct val old_row, new_row;
+	uint64_t before_actions = sql_events_queued(ts->x);
 	bool made = false, wanted;
 
 	for (uint32_t i = 0; i < l->n; i++) {
@@ -55,7 +66,11 @@ queue_all(const struct sql_triggers *ts, const struct sql_armed_list *l,
 			made = true;
 		}
 		TRY(enqueue(&l->items[i], old_row, new_row));
+		before_actions += precedes_actions(l->items[i].trigger);
 	}
+	if (old)
+		sql_gone_place(
+		    ts->x, ts->table, old, next != NULL, before_actions);
 	return NULL;
 }
 
@@ -126,15 +141,17 @@ static struct err *
 fire_entry(struct sql_exec *x, struct arena *a, const struct val *entry)
 {
 	const struct sql_armed *t = (void *)(uintptr_t)entry[TRIGGER].u.i;
+	struct sql_event *event = (void *)(uintptr_t)entry[EVENT].u.i;
 	struct sql_trigger_data data = t->of->data;
 	struct val result;
 
 	if (!(t->trigger->type & CL_TRIGGER_ROW) &&
-	    entry[SERIAL].u.i != t->of->event->queued)
+	    entry[SERIAL].u.i != event->queued)
 		return NULL;
+	event->closed |= t->trigger->old_table.len || t->trigger->new_table.len;
 	if (!sql_trigger_waits(x->env, t->trigger))
 		return sql_trigger_call(
-		    t, a, entry[OLD_ROW], entry[NEW_ROW], &result);
+		    t, event, a, entry[OLD_ROW], entry[NEW_ROW], &result);
 	data.trigger = t->trigger;
 	data.old_row = entry[OLD_ROW];
 	data.new_row = entry[NEW_ROW];
@@ -147,16 +164,15 @@ is_early(const struct sql_firing *f, const struct val *entry)
 	const struct sql_armed *t = (void *)(uintptr_t)entry[TRIGGER].u.i;
 
 	return sql_reader_position(f->reader) <= f->early &&
-	       t->trigger->type & CL_TRIGGER_ROW &&
-	       str_cmp(t->trigger->name, STR("RI_ConstraintTrigger")) < 0;
+	       precedes_actions(t->trigger);
 }
 
 static struct err *
-fire_all(struct sql_exec *x, bool early)
+fire_all(struct sql_exec *x, bool early, uint64_t until)
 {
 	struct sql_firing *f = x->firing;
 
-	while (f && f->queue) {
+	while (f && f->queue && sql_events_fired(x) < until) {
 		struct val *entry;
 		struct err *e;
 
@@ -184,7 +200,7 @@ sql_fire_early(struct sql_exec *x)
 		return NULL;
 	start = sql_reader_position(f->reader);
 	f->early = sql_store_count(f->queue);
-	TRY(fire_all(x, true));
+	TRY(fire_all(x, true, UINT64_MAX));
 	sql_reader_seek(f->reader, start);
 	return NULL;
 }
@@ -192,7 +208,28 @@ sql_fire_early(struct sql_exec *x)
 struct err *
 sql_fire_queued(struct sql_exec *x)
 {
-	return fire_all(x, false);
+	return fire_all(x, false, UINT64_MAX);
+}
+
+struct err *
+sql_fire_until(struct sql_exec *x, uint64_t n)
+{
+	return fire_all(x, false, n);
+}
+
+uint64_t
+sql_events_queued(const struct sql_exec *x)
+{
+	return x->firing && x->firing->queue ? sql_store_count(x->firing->queue)
+					     : 0;
+}
+
+uint64_t
+sql_events_fired(const struct sql_exec *x)
+{
+	return x->firing && x->firing->queue
+		   ? sql_reader_position(x->firing->reader)
+		   : 0;
 }
 
 /* ---- reading a transition table ---- */

@@ -10,6 +10,7 @@
 struct sql_event {
 	uint32_t relation, event;
 	bool begun;      /* BEFORE STATEMENT triggers have fired */
+	bool closed;     /* a trigger has seen its transition tables */
 	uint32_t queued; /* AFTER STATEMENT entries; only the last one fires */
 	struct sql_store *old_rows, *new_rows; /* NULL: not needed */
 	struct sql_event *next;
@@ -67,9 +68,11 @@ struct val *sql_trigger_rows(const struct sql_triggers *ts, struct arena *a,
 /* Tests the WHEN condition. Either row may be NULL. */
 struct err *sql_trigger_wanted(const struct sql_armed *t, struct arena *a,
     const struct val *old, const struct val *next, bool *wanted);
-/* Calls the trigger's stored function with OLD and NEW. */
-struct err *sql_trigger_call(const struct sql_armed *t, struct arena *a,
-    struct val old, struct val next, struct val *out);
+/* Calls the trigger's stored function with OLD, NEW and e's transition tables.
+ */
+struct err *sql_trigger_call(const struct sql_armed *t,
+    const struct sql_event *e, struct arena *a, struct val old, struct val next,
+    struct val *out);
 
 /* ---- effects.c ---- */
 /* Whether the trigger can fire among the rows of a batch, and fire again after

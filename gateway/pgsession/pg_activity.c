@@ -112,7 +112,8 @@ fill_activity(struct gw_fill *f)
 {
 	struct gw_sessions all;
 
-	TRY(gw_activity_list(f->session, f->arena, 0, 0, &all));
+	TRY(gw_activity_snapshot(f->session, f->arena,
+	    gw_wants(f, "wait_event") || gw_wants(f, "wait_event_type"), &all));
 	for (uint32_t i = 0; i < all.n; i++) {
 		const struct cl_session_info *x = &all.items[i];
 		const struct cl_object *database =
@@ -161,7 +162,7 @@ fill_ssl(struct gw_fill *f)
 	struct gw_sessions all;
 	struct map *by_pid;
 
-	TRY(gw_activity_list(f->session, f->arena, 0, 0, &all));
+	TRY(gw_activity_snapshot(f->session, f->arena, false, &all));
 	TRY(gw_activity_list_tls(f->session, f->arena, &by_pid));
 	for (uint32_t i = 0; i < all.n; i++) {
 		const uint32_t *pid = &all.items[i].pid;
@@ -188,7 +189,7 @@ fill_gssapi(struct gw_fill *f)
 {
 	struct gw_sessions all;
 
-	TRY(gw_activity_list(f->session, f->arena, 0, 0, &all));
+	TRY(gw_activity_snapshot(f->session, f->arena, false, &all));
 	for (uint32_t i = 0; i < all.n; i++) {
 		if (!may_see(f, &all.items[i]))
 			continue;
@@ -227,7 +228,7 @@ fill_database(struct gw_fill *f)
 
 	if (!gw_wants(f, "numbackends"))
 		return fill_databases(f, NULL);
-	TRY(gw_activity_list(f->session, f->arena, 0, 0, &all));
+	TRY(gw_activity_snapshot(f->session, f->arena, false, &all));
 	return fill_databases(f, &all);
 }
 
@@ -371,15 +372,27 @@ BODY(db_numbackends)
 
 	UNUSED(n);
 	TRY(gw_running_session(ctx, &s));
-	if (args[0].u.i)
-		TRY(gw_activity_list(
-		    s, ctx->arena, (uint32_t)args[0].u.i, 0, &all));
-	ex_set_int(out, all.n);
+	TRY(gw_activity_snapshot(s, ctx->arena, false, &all));
+	ex_set_int(out, 0);
+	for (uint32_t i = 0; i < all.n; i++)
+		out->u.i += all.items[i].database == args[0].u.i;
 	return NULL;
 }
 
-/* The views are read again by each statement, so there is no snapshot. */
 BODY(clear_snapshot)
+{
+	struct gw_session *s;
+
+	UNUSED(args);
+	UNUSED(n);
+	TRY(gw_running_session(ctx, &s));
+	gw_activity_clear_snapshot(s);
+	ex_set_str(out, STR(""));
+	return NULL;
+}
+
+/* Sessions buffer no statistics. */
+BODY(force_flush)
 {
 	UNUSED(ctx);
 	UNUSED(args);
@@ -454,7 +467,7 @@ static const struct ex_func funcs[] = {
     FN_STABLE(
 	1941, "pg_stat_get_db_numbackends", db_numbackends, EX_INT4, EX_OID),
     FN_VOLATILE(2230, "pg_stat_clear_snapshot", clear_snapshot, EX_VOID),
-    FN_VOLATILE(2137, "pg_stat_force_next_flush", clear_snapshot, EX_VOID),
+    FN_VOLATILE(2137, "pg_stat_force_next_flush", force_flush, EX_VOID),
     FN_STABLE(5059, "pg_current_xact_id", xact_id, EX_XID8),
     FN_STABLE(
 	5060, "pg_current_xact_id_if_assigned", xact_id_if_assigned, EX_XID8),

@@ -31,6 +31,9 @@ struct gw_activity {
 	struct err *ending;
 	uint64_t xid, xid_of; /* see gw_activity_xid */
 	struct gw_counts_cache *counts;
+	struct arena *snapshot_arena; /* NULL: there is no snapshot */
+	struct gw_sessions snapshot;
+	uint64_t snapshot_of; /* gw_session.blocks_ended, when it was taken */
 	size_t query_len;
 	char query[QUERY_MAX];
 };
@@ -94,6 +97,8 @@ gw_activity_ready(struct gw_session *s)
 		t->changed_us = world_wall_us(s->world);
 	t->active = false;
 	gw_counts_forget(&t->counts);
+	if (s->txn == GW_TXN_IDLE)
+		gw_activity_clear_snapshot(s);
 }
 
 void
@@ -379,6 +384,58 @@ gw_activity_list(struct gw_session *s, struct arena *a, uint32_t database,
 		TRY(add_pages(s, a, get, &sent->answers[i], out));
 	if (out->n)
 		qsort(out->items, out->n, sizeof *out->items, by_pid);
+	return NULL;
+}
+
+void
+gw_activity_clear_snapshot(struct gw_session *s)
+{
+	arena_free(s->activity->snapshot_arena);
+	s->activity->snapshot_arena = NULL;
+}
+
+static struct err *
+refresh_waits(struct gw_session *s, struct arena *a, struct gw_sessions *list)
+{
+	struct gw_sessions now;
+
+	TRY(gw_activity_list(s, a, 0, 0, &now));
+	list->items = arena_dup(a, list->items, list->n * sizeof *list->items);
+	for (uint32_t i = 0, k = 0; i < list->n; i++) {
+		struct cl_session_info *x = &list->items[i];
+
+		while (k < now.n && now.items[k].pid < x->pid)
+			k++;
+		x->wait_type = x->wait_event = STR_NONE;
+		if (k < now.n && now.items[k].pid == x->pid) {
+			x->wait_type = now.items[k].wait_type;
+			x->wait_event = now.items[k].wait_event;
+		}
+	}
+	return NULL;
+}
+
+struct err *
+gw_activity_snapshot(
+    struct gw_session *s, struct arena *a, bool waits, struct gw_sessions *out)
+{
+	struct gw_activity *t = s->activity;
+	struct err *e;
+
+	if (t->snapshot_arena && t->snapshot_of == s->blocks_ended) {
+		*out = t->snapshot;
+		return waits && out->n ? refresh_waits(s, a, out) : NULL;
+	}
+	gw_activity_clear_snapshot(s);
+	t->snapshot_arena = arena_new(s->arena, "activity snapshot");
+	t->snapshot_of = s->blocks_ended;
+	e = gw_activity_list(s, t->snapshot_arena, 0, 0, &t->snapshot);
+	if (e) {
+		e = err_copy(a, e);
+		gw_activity_clear_snapshot(s);
+		return e;
+	}
+	*out = t->snapshot;
 	return NULL;
 }
 

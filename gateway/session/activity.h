@@ -55,6 +55,12 @@ struct gw_sessions {
  * feature level 3. */
 struct err *gw_activity_list(struct gw_session *s, struct arena *a,
     uint32_t database, uint32_t pid, struct gw_sessions *out);
+/* Lists all sessions as they were at the transaction's first call, but with
+ * their present wait events if `waits`. The list is valid until the transaction
+ * ends or gw_activity_clear_snapshot is called. */
+struct err *gw_activity_snapshot(
+    struct gw_session *s, struct arena *a, bool waits, struct gw_sessions *out);
+void gw_activity_clear_snapshot(struct gw_session *s);
 /* Lists the encryption of the sessions on all gateways, as a map from the bytes
  * of a pid to its struct cl_session_tls. Below feature level 4, gateways of an
  * older release may be missing. */

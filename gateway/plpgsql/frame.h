@@ -91,6 +91,10 @@ struct pl_rows {
 	uint64_t n;         /* rows returned */
 	uint64_t processed; /* ROW_COUNT */
 	struct val *using;  /* the parameters of a dynamic statement */
+	/* For a loop: receives the open query if it has more than `batch` rows,
+	 * and computing them has effects. Else NULL. */
+	struct pl_walk *rest;
+	uint64_t batch;
 };
 
 enum pl_flow { PL_FLOW_NEXT, PL_FLOW_EXIT, PL_FLOW_CONTINUE, PL_FLOW_RETURN };
@@ -205,6 +209,9 @@ struct err *gw_pl_run_statement(struct pl_frame *f, struct arena *a,
     struct gw_statement *st, struct val *params, struct pl_rows *rows);
 struct err *gw_pl_run_static(struct pl_frame *f, struct arena *a,
     const struct pl_sql *sql, struct pl_rows *rows);
+/* Replaces the rows by the next batch of rows->rest. */
+struct err *gw_pl_read_on(
+    struct pl_frame *f, struct arena *a, struct pl_rows *rows);
 /* Evaluates the query string and the USING values of s. */
 struct err *gw_pl_dynamic_inputs(struct pl_frame *f, struct arena *a,
     const struct pl_stmt *s, const char **text, struct val **params);
@@ -259,6 +266,9 @@ struct pl_walk {
 };
 struct err *gw_pl_walk_begin(struct pl_frame *f, struct arena *a,
     const struct pl_stmt *s, struct pl_walk *w);
+/* Makes a suspended query a cursor of the session, until gw_pl_walk_end. */
+void gw_pl_walk_adopt(
+    struct pl_frame *f, struct gw_portal *p, struct pl_walk *w);
 /* *vals is NULL after the last row. */
 struct err *gw_pl_walk_next(
     struct pl_walk *w, struct arena *a, struct val **vals);

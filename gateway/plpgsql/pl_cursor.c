@@ -48,6 +48,18 @@ gw_pl_cursor_name(struct pl_frame *f, struct arena *a, const struct pl_var *var,
 
 /* ---- OPEN ---- */
 
+static struct str
+unused_name(struct gw_session *s, struct arena *a)
+{
+	struct str name;
+
+	do
+		name = str_c(arena_printf(a, "<unnamed portal %llu>",
+		    (unsigned long long)++s->plpgsql->unnamed_cursors));
+	while (map_get(s->portals, name));
+	return name;
+}
+
 static struct err *
 choose_name(struct pl_frame *f, struct arena *a, const struct pl_var *var,
     struct str *name)
@@ -64,9 +76,8 @@ choose_name(struct pl_frame *f, struct arena *a, const struct pl_var *var,
 	if (map_count(s->portals) >= GW_PORTALS_MAX)
 		return ERR(a, ERRCODE_OUT_OF_MEMORY,
 		    "too many portals in one session");
-	while (!name->p || map_get(s->portals, *name))
-		*name = str_c(arena_printf(a, "<unnamed portal %llu>",
-		    (unsigned long long)++s->plpgsql->unnamed_cursors));
+	if (!name->p)
+		*name = unused_name(s, a);
 	return NULL;
 }
 
@@ -299,6 +310,16 @@ gw_pl_walk_begin(struct pl_frame *f, struct arena *a, const struct pl_stmt *s,
 	w->shape = gw_pl_shape(a, c->plan);
 	c->in_loop = true;
 	return NULL;
+}
+
+void
+gw_pl_walk_adopt(struct pl_frame *f, struct gw_portal *p, struct pl_walk *w)
+{
+	w->portal = p;
+	w->name = unused_name(f->session, p->arena);
+	map_put(f->session->portals, w->name, p);
+	p->refs += 2; /* the name's and the loop's */
+	p->in_loop = p->is_cursor = true;
 }
 
 struct err *

@@ -3,11 +3,15 @@
 #include "expr/record/record.h"
 #include "gateway/plpgsql/frame.h"
 
+/* PostgreSQL reads so many rows ahead, except in a routine that may commit. */
+#define FIRST_BATCH 10
+#define LATER_BATCH 50
+
 struct loop {
 	const struct pl_stmt *stmt;
 	int64_t at, end, step; /* FOR over integers */
 	struct pl_rows rows;   /* FOR over a query */
-	struct pl_walk walk;   /* FOR over a cursor */
+	struct pl_walk walk;   /* FOR over a cursor or a suspended query */
 	struct ex_array array; /* FOREACH */
 };
 
@@ -38,13 +42,23 @@ open_range(struct pl_frame *f, struct arena *a, struct loop *l)
 	return NULL;
 }
 
-/* The rows are read before the first iteration, so the body's writes do not
- * show in them. */
+static uint64_t
+batch_size(const struct pl_frame *f, uint64_t usual)
+{
+	const struct gw_activation *routine = f->session->nesting.routine;
+
+	return routine && routine->may_commit ? 1 : usual;
+}
+
+/* A query without effects is read to its end before the first iteration. */
 static struct err *
 open_query(struct pl_frame *f, struct arena *a, struct loop *l)
 {
 	l->rows = gw_pl_rows(f->session, a);
+	l->rows.rest = &l->walk;
+	l->rows.batch = batch_size(f, FIRST_BATCH);
 	TRY(gw_pl_query(f, a, l->stmt, &l->rows));
+	l->rows.batch = batch_size(f, LATER_BATCH);
 	if (!l->rows.has_columns)
 		return ERR(a, "42P11",
 		    "cannot open a query that returns no data as cursor");
@@ -142,6 +156,10 @@ advance(struct pl_frame *f, struct arena *a, struct loop *l, bool *more)
 			return NULL;
 		return gw_pl_assign_row(f, a, s->targets, &l->walk.shape, vals);
 	case PL_FOR_QUERY:
+		if (!row && l->walk.portal && !l->walk.portal->done) {
+			TRY(gw_pl_read_on(f, a, &l->rows));
+			row = l->rows.first;
+		}
 		*more = row != NULL;
 		if (!row)
 			return NULL;

@@ -112,6 +112,36 @@ gw_pl_check_writes(
 	    "%s is not allowed in a non-volatile function", verb_of(st));
 }
 
+/* An unordered query that waits for locks takes them together. That happens in
+ * key order, which keeps two such loops from deadlocking. */
+static bool
+is_read_in_batches(const struct sql_prepared *pr, const struct pl_rows *rows)
+{
+	const struct sql_select *q;
+
+	if (!rows->rest || pr->writes || pr->utility ||
+	    pr->stmt->kind != SQL_STMT_SELECT)
+		return false;
+	q = pr->stmt->u.select;
+	return pr->calls_volatile || (pr->locks && q->order.n) ||
+	       (q->n_locking && q->locking[0].wait != SQL_LOCK_BLOCK);
+}
+
+struct err *
+gw_pl_read_on(struct pl_frame *f, struct arena *a, struct pl_rows *rows)
+{
+	struct gw_sink sink = {row_ev, rows};
+	struct gw_portal *p = rows->rest->portal;
+	struct err *e;
+
+	arena_reset(rows->arena);
+	rows->first = rows->last = NULL;
+	rows->shape = gw_pl_shape(rows->arena, p->plan);
+	e = gw_portal_run_nested(f->session, p, rows->batch, &sink);
+	gw_pl_invalidate(f);
+	return e ? err_copy(a, e) : NULL;
+}
+
 struct err *
 gw_pl_run_statement(struct pl_frame *f, struct arena *a,
     struct gw_statement *st, struct val *params, struct pl_rows *rows)
@@ -120,6 +150,7 @@ gw_pl_run_statement(struct pl_frame *f, struct arena *a,
 	struct gw_sink sink = {row_ev, rows};
 	const struct sql_prepared *pr;
 	struct gw_portal *p;
+	uint64_t limit = rows->limit;
 	struct err *e;
 
 	TRY(check_kind(a, st->stmt));
@@ -131,13 +162,22 @@ gw_pl_run_statement(struct pl_frame *f, struct arena *a,
 	p = gw_portal_new(s, st);
 	p->params = params;
 	p->n_params = st->n_given;
+	if (is_read_in_batches(pr, rows)) {
+		limit = rows->batch;
+		/* The loop may assign the variables. */
+		p->params = NEW_N(p->arena, struct val, p->n_params + 1);
+		for (uint32_t i = 0; i < p->n_params; i++)
+			p->params[i] = val_copy(p->arena, params[i]);
+	}
 	/* A statement that writes runs to its end, however few rows matter. */
 	e = gw_portal_run_nested(
-	    s, p, pr->writes || pr->utility ? 0 : rows->limit, &sink);
+	    s, p, pr->writes || pr->utility ? 0 : limit, &sink);
 	if (e)
 		e = err_copy(a, e);
 	else
 		describe(rows, p);
+	if (!e && rows->rest && !p->done)
+		gw_pl_walk_adopt(f, p, rows->rest);
 	gw_portal_free(p);
 	gw_pl_invalidate(f);
 	return e;
@@ -221,6 +261,7 @@ run_dynamic(struct pl_frame *f, struct arena *a, const struct pl_stmt *s,
 		st->no_params = stmts[i].kind != SQL_STMT_PREPARE;
 		*rows = empty;
 		rows->limit = i + 1 < n ? 0 : empty.limit;
+		rows->rest = i + 1 < n ? NULL : empty.rest;
 		e = gw_pl_run_statement(f, a, st, rows->using, rows);
 		gw_statement_unref(st);
 	}

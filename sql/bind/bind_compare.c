@@ -332,6 +332,47 @@ is_too_large(const struct expr *e, void *left)
 	return e->node == EX_BOUND || --*(uint32_t *)left == 0;
 }
 
+static bool
+is_volatile_subquery(const struct expr *e, void *arg)
+{
+	const struct sql_sub *sub = sql_sub_of(e);
+
+	(void)arg;
+	return sub && sub->boundary->volatile_;
+}
+
+static struct err *
+renumber_subquery(struct expr *e, void *arg, struct expr **out)
+{
+	struct sql_bind *b = arg;
+	struct sql_nested *found = &b->nest.found;
+	struct sql_sub *sub;
+
+	*out = NULL;
+	if (!is_volatile_subquery(e, NULL))
+		return NULL;
+	sub = arena_dup(b->arena, sql_sub_of(e), sizeof *sub);
+	found->subs = arena_more(b->arena, found->subs, found->n_subs,
+	    &found->subs_cap, sizeof *found->subs);
+	sub->number = found->n_subs;
+	found->subs[found->n_subs++] = sub;
+	*out = arena_dup(b->arena, e, sizeof *e);
+	(*out)->u.func = &sub->func;
+	return NULL;
+}
+
+/* Prepares an operand for a further comparison. The executor keeps one result
+ * for each subquery, so volatile ones are copied. */
+static struct err *
+repeat(struct sql_bind *b, struct expr **e)
+{
+	struct sql_rewrite how = {.before = renumber_subquery, .arg = b};
+
+	return sql_expr_any(*e, is_volatile_subquery, NULL)
+		   ? sql_expr_rewrite(b->arena, *e, &how, e)
+		   : NULL;
+}
+
 /* BETWEEN and IN stand for several comparisons, and PostgreSQL calls a volatile
  * operand for each. Nesting multiplies the calls, so a huge operand is shared.
  */
@@ -339,7 +380,8 @@ static struct expr *
 repeated(struct sql_bind *b, struct sql_shared *shared, struct expr *e)
 {
 	if (!sql_expr_any(e, is_too_large, &(uint32_t){1000}) &&
-	    sql_expr_volatile(e) && !sql_has_subquery(e))
+	    (sql_expr_volatile(e) ||
+		sql_expr_any(e, is_volatile_subquery, NULL)))
 		return e;
 	return sql_share(b, shared, e);
 }
@@ -354,6 +396,7 @@ between(struct sql_ectx *c, const struct sql_expr *e, struct expr *x,
 
 	TRY(sql_compare(
 	    c, negated ? "<" : ">=", x, low, e->position, &parts[0]));
+	TRY(repeat(c->b, &x));
 	TRY(sql_compare(
 	    c, negated ? ">" : "<=", x, high, e->position, &parts[1]));
 	*out = joined(c->b, negated ? EX_OR : EX_AND, parts, 2, e->position);
@@ -371,6 +414,8 @@ sql_bind_between(struct sql_ectx *c, const struct sql_expr *e,
 	for (uint32_t i = 0; i < (symmetric ? n : 1); i++)
 		args[i] = repeated(c->b, &shared, args[i]);
 	TRY(between(c, e, args[0], args[1], args[2], &parts[0]));
+	for (uint32_t i = 0; symmetric && i < n; i++)
+		TRY(repeat(c->b, &args[i]));
 	if (symmetric)
 		TRY(between(c, e, args[0], args[2], args[1], &parts[1]));
 	*out = sql_with_shared(c->b, &shared,
@@ -444,7 +489,8 @@ sql_bind_in(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 	bool alike = have_one_type(args, n);
 
 	list[0] = repeated(b, &shared, args[0]);
-	alike = alike && !sql_expr_volatile(list[0]);
+	alike = alike && !sql_expr_volatile(list[0]) &&
+		!sql_expr_any(list[0], is_volatile_subquery, NULL);
 	for (uint32_t i = 1; i < n; i++) {
 		TRY(text_beside(c, args[0], &args[i]));
 		if (!alike && sql_expr_any(args[i], is_column, NULL))
@@ -456,9 +502,12 @@ sql_bind_in(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 	first = parts[0] ? 0 : 1;
 	for (uint32_t i = 1; first && i < n_list; i++)
 		parts[++n_each] = list[i];
-	for (uint32_t i = 1; i <= n_each; i++)
+	for (uint32_t i = 1; i <= n_each; i++) {
+		if (i > first)
+			TRY(repeat(b, &list[0]));
 		TRY(sql_compare(c, e->u.negated ? "<>" : "=", list[0], parts[i],
 		    e->position, &parts[i]));
+	}
 	*out = sql_with_shared(b, &shared,
 	    joined(b, e->u.negated ? EX_AND : EX_OR, parts + first,
 		n_each + 1 - first, e->position));

@@ -134,6 +134,7 @@ filtered(struct arena *a, struct expr *arg, struct expr *filter)
 struct layout {
 	struct sql_bind *b;
 	struct sql_windows *w;
+	bool grouped;
 };
 
 /* Keeps the calls that lead to a volatile one, and stores their operands. */
@@ -153,17 +154,30 @@ store_operand(struct expr *e, void *arg, struct expr **out)
 	return NULL;
 }
 
+/* Stores only what the argument reads, so that its branches stay lazy. In a
+ * grouped query, a column may be valid only as a part of a grouping expression.
+ */
+static struct err *
+store_leaf(struct expr *e, void *arg, struct expr **out)
+{
+	*out = NULL;
+	return e->node == EX_COLUMN || e->node == EX_PARAM
+		   ? store_operand(e, arg, out)
+		   : NULL;
+}
+
 /* A window function evaluates an argument each time that it needs the value.
  * Storing it with the row has the same result, unless it is volatile. */
 static struct err *
 add_argument(struct layout l, const struct sql_agg_call *call, uint32_t i,
     struct sql_window_call *to)
 {
-	struct sql_rewrite how = {.before = store_operand, .arg = &l};
+	struct sql_rewrite how = {
+	    .before = l.grouped ? store_operand : store_leaf, .arg = &l};
 	struct expr *e = call->args[i], *pair[2];
 
 	if (call->agg->kind == EX_AGG_WINDOW && i != 1 &&
-	    sql_expr_volatile(e) && !sql_has_subquery(e)) {
+	    sql_expr_volatile(e) && !(l.grouped && sql_has_subquery(e))) {
 		TRY(sql_expr_rewrite(l.b->arena, e, &how, &to->on_demand[i]));
 		/* The planner finds volatile calls among the inputs. */
 		pair[0] = ex_const(l.b->arena, val_bool(false));
@@ -190,7 +204,9 @@ sql_add_window_call(struct sql_ectx *c, const struct sql_window *over,
 	TRY(find_spec(b, c->scope->query, over, &new.spec));
 	w = c->scope->query->windows;
 	for (uint32_t i = 0; i < call->n_args; i++)
-		TRY(add_argument((struct layout){b, w}, call, i, &new));
+		TRY(add_argument(
+		    (struct layout){b, w, c->scope->query->grouped}, call, i,
+		    &new));
 	if (call->filter)
 		TRY(add_input(b, w, call->filter, &new.inputs[call->n_args]));
 	for (k = 0; k < w->n_calls; k++)
@@ -404,7 +420,7 @@ to_result(struct expr *e, void *arg, struct expr **out)
 struct err *
 sql_settle_windows(struct sql_bind *b, struct sql_query *q)
 {
-	struct layout l = {b, q->windows};
+	struct layout l = {.b = b, .w = q->windows};
 	struct sql_rewrite passes[2] = {
 	    {.before = to_input, .arg = &l}, {.before = to_result, .arg = &l}};
 

@@ -81,9 +81,8 @@ fold(struct sql_exec *x, struct expr *e, bool settings_vary)
 	ctx.executor = NULL;
 	if (x->explain && x->plan->nested.n_slots)
 		e = sql_sample_slots(x, e);
-	if (x->plan->nested.n_searches)
-		return sql_fold_searches(x, ex_fold(&ctx, e));
-	return settings_vary ? ex_fold_invariant(&ctx, e) : ex_fold(&ctx, e);
+	e = settings_vary ? ex_fold_invariant(&ctx, e) : ex_fold(&ctx, e);
+	return x->plan->nested.n_searches ? sql_fold_searches(x, e) : e;
 }
 
 struct expr *

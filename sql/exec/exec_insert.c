@@ -406,7 +406,7 @@ struct insert {
 	 * written, or it would meet its own. */
 	bool spools;
 	struct sql_reader *spool;
-	bool done;
+	bool begun, done;
 };
 
 static struct err *
@@ -464,24 +464,27 @@ next_source(struct insert *in, struct val **row)
 }
 
 static struct err *
-insert_all(struct insert *in)
+insert_begin(struct insert *in)
 {
-	struct val *row;
-
+	in->begun = true;
 	TRY(sql_batch_begin(&in->batch));
-	if (in->merged) {
-		TRY(insert_row(in, NULL));
-		return sql_batch_flush(&in->batch);
-	}
-	if (in->spools)
-		TRY(spool_all(in));
-	for (;;) {
+	if (in->merged)
+		return insert_row(in, NULL);
+	return in->spools ? spool_all(in) : NULL;
+}
+
+static struct err *
+insert_step(struct insert *in)
+{
+	struct val *row = NULL;
+
+	if (!in->merged)
 		TRY(next_source(in, &row));
-		if (!row)
-			return sql_batch_flush(&in->batch);
-		TRY(insert_row(in, row));
-		TRY(sql_tick(in->node.x));
-	}
+	in->done = !row;
+	if (!row)
+		return sql_batch_flush(&in->batch);
+	TRY(insert_row(in, row));
+	return sql_tick(in->node.x);
 }
 
 static struct err *
@@ -490,10 +493,10 @@ insert_next(struct sql_node *n, struct val **row)
 	struct insert *in = (struct insert *)(void *)n;
 
 	*row = NULL;
-	if (!in->done) {
-		in->done = true;
-		TRY(insert_all(in));
-	}
+	if (!in->begun)
+		TRY(insert_begin(in));
+	while (!in->done && !sql_change_pauses(n->x, &in->batch.returning))
+		TRY(insert_step(in));
 	return sql_next_returned(&in->batch.returning, row);
 }
 

@@ -57,7 +57,8 @@ struct modify {
 	struct sql_triggers *triggers[N_EVENTS];
 	bool stepwise;    /* see sql_fires_stepwise */
 	bool locks_first; /* BEFORE ROW triggers see the target rows */
-	bool ran;
+	bool begun, ended;
+	struct sql_reader *stored; /* of store_input, or NULL */
 };
 
 static void
@@ -446,23 +447,31 @@ store_input(struct modify *m, struct sql_reader **out)
 }
 
 static struct err *
-run(struct modify *m)
+begin(struct modify *m)
 {
-	struct sql_reader *stored = NULL;
-	struct val *row;
-
+	m->begun = true;
+	for (size_t i = 0; i < N_EVENTS; i++)
+		TRY(sql_fire_before_statement(m->triggers[i]));
 	if (m->ch->table->partitioning.strategy)
 		TRY(sql_route_has_triggers(
 		    m->node.x, m->ch->table, &m->locks_first));
-	if (m->node.x->src->bit_by_bit)
-		TRY(store_input(m, &stored));
-	for (;;) {
-		TRY(stored ? sql_reader_next(stored, &row)
-			   : sql_pull(m->node.left, &row));
-		if (!row)
-			return flush(m);
-		TRY(add(m, row));
-	}
+	return m->node.x->src->bit_by_bit ? store_input(m, &m->stored) : NULL;
+}
+
+static struct err *
+step(struct modify *m)
+{
+	struct val *row;
+
+	TRY(m->stored ? sql_reader_next(m->stored, &row)
+		      : sql_pull(m->node.left, &row));
+	if (row)
+		return add(m, row);
+	m->ended = true;
+	TRY(flush(m));
+	for (size_t i = N_EVENTS; i-- > 0;)
+		TRY(sql_fire_after_statement(m->triggers[i]));
+	return NULL;
 }
 
 static struct err *
@@ -470,14 +479,10 @@ modify_next(struct sql_node *n, struct val **row)
 {
 	struct modify *m = (struct modify *)(void *)n;
 
-	if (!m->ran) {
-		m->ran = true;
-		for (size_t i = 0; i < N_EVENTS; i++)
-			TRY(sql_fire_before_statement(m->triggers[i]));
-		TRY(run(m));
-		for (size_t i = N_EVENTS; i-- > 0;)
-			TRY(sql_fire_after_statement(m->triggers[i]));
-	}
+	if (!m->begun)
+		TRY(begin(m));
+	while (!m->ended && !sql_change_pauses(n->x, &m->returning))
+		TRY(step(m));
 	return sql_next_returned(&m->returning, row);
 }
 

@@ -55,6 +55,13 @@ sql_change_ends_writes(const struct sql_exec *x)
 	       returns_safely(x, ch);
 }
 
+bool
+sql_change_pauses(const struct sql_exec *x, const struct sql_returning *r)
+{
+	return x->plan->writing_ctes && x->src->stepwise && r->rows &&
+	       sql_reader_position(r->reader) < sql_store_count(r->rows);
+}
+
 struct statement {
 	struct sql_node node;
 	uint32_t width;

@@ -33,7 +33,7 @@ struct update {
 	/* A row that it changes might be met again further on: all are read
 	 * before the first is written. */
 	bool reads_first;
-	bool ran;
+	bool begun, ended;
 };
 
 /* ---- one row ---- */
@@ -550,24 +550,30 @@ run_current(struct update *u)
 }
 
 static struct err *
-run(struct update *u)
+begin(struct update *u)
 {
-	struct val *row;
-	bool handled;
-
-	if (u->ch->current_of)
-		return run_current(u);
-	TRY(update_at_leader(u, &handled));
-	if (handled)
-		return NULL;
+	u->begun = true;
+	TRY(sql_fire_before_statement(u->triggers));
+	u->ended = u->ch->current_of != NULL;
+	TRY(u->ended ? run_current(u) : update_at_leader(u, &u->ended));
+	if (u->ended)
+		return sql_fire_after_statement(u->triggers);
 	if (!u->is_delete && !sql_fires_on_rows(u->triggers))
 		sql_scan_carries(u->node.left, u->ch);
-	for (;;) {
-		TRY(sql_pull(u->node.left, &row));
-		if (!row)
-			return flush(u, sql_change_ends_writes(u->node.x));
-		TRY(add(u));
-	}
+	return NULL;
+}
+
+static struct err *
+step(struct update *u)
+{
+	struct val *row;
+
+	TRY(sql_pull(u->node.left, &row));
+	if (row)
+		return add(u);
+	u->ended = true;
+	TRY(flush(u, sql_change_ends_writes(u->node.x)));
+	return sql_fire_after_statement(u->triggers);
 }
 
 static struct err *
@@ -576,12 +582,10 @@ update_next(struct sql_node *n, struct val **row)
 	struct update *u = (struct update *)(void *)n;
 
 	*row = NULL;
-	if (!u->ran) {
-		u->ran = true;
-		TRY(sql_fire_before_statement(u->triggers));
-		TRY(run(u));
-		TRY(sql_fire_after_statement(u->triggers));
-	}
+	if (!u->begun)
+		TRY(begin(u));
+	while (!u->ended && !sql_change_pauses(n->x, &u->returning))
+		TRY(step(u));
 	return sql_next_returned(&u->returning, row);
 }
 

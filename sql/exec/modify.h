@@ -19,6 +19,9 @@ struct err *sql_change_node(
 bool sql_also_reads(const struct sql_exec *x, const struct cl_table *t);
 /* Whether the statement's only change ends the writes itself. */
 bool sql_change_ends_writes(const struct sql_exec *x);
+/* Whether a change has to return its pending RETURNING rows before it goes on,
+ * because the reader of its WITH query could observe the next change. */
+bool sql_change_pauses(const struct sql_exec *x, const struct sql_returning *r);
 /* Returns the node that completes the statement above `root`, if it needs one,
  * or else `root`. */
 struct sql_node *sql_statement_node(struct sql_exec *x, struct sql_node *root);

@@ -2,7 +2,6 @@
 
 #include "sql/exec/exec_check.h"
 #include "sql/exec/modify.h"
-#include "sql/exec/store.h"
 #include "sql/trigger/fire.h"
 
 struct instead {
@@ -14,7 +13,7 @@ struct instead {
 	bool *given; /* INSERT: by column of the view */
 	struct sql_returning returning;
 	uint64_t done;
-	bool ran;
+	bool begun, ended;
 };
 
 static struct err *
@@ -69,30 +68,20 @@ change_row(struct instead *in, const struct val *input)
 	return sql_return_row(x, &in->returning, &ctx);
 }
 
-/* All rows are read before a trigger changes the tables that they come from. */
+/* The input reads the write buffer as it was at the start, so it does not meet
+ * what the triggers write. */
 static struct err *
-run(struct instead *in)
+step(struct instead *in)
 {
-	struct sql_exec *x = in->node.x;
-	struct sql_store *rows =
-	    sql_store_new(sql_temp_of(x), x->work, in->width);
-	struct sql_reader *reader = sql_reader_new(rows);
 	struct val *row;
 
-	for (;;) {
-		TRY(sql_pull(in->node.left, &row));
-		if (!row)
-			break;
-		TRY(sql_store_add(rows, row));
-	}
-	for (;;) {
-		TRY(sql_reader_next(reader, &row));
-		if (!row)
-			return NULL;
-		arena_reset(in->node.scratch);
-		TRY(change_row(in, row));
-		TRY(sql_tick(x));
-	}
+	TRY(sql_pull(in->node.left, &row));
+	in->ended = !row;
+	if (!row)
+		return sql_fire_after_statement(in->triggers);
+	arena_reset(in->node.scratch);
+	TRY(change_row(in, row));
+	return sql_tick(in->node.x);
 }
 
 static struct err *
@@ -100,12 +89,12 @@ instead_next(struct sql_node *n, struct val **row)
 {
 	struct instead *in = (struct instead *)(void *)n;
 
-	if (!in->ran) {
-		in->ran = true;
+	if (!in->begun) {
+		in->begun = true;
 		TRY(sql_fire_before_statement(in->triggers));
-		TRY(run(in));
-		TRY(sql_fire_after_statement(in->triggers));
 	}
+	while (!in->ended && !sql_change_pauses(n->x, &in->returning))
+		TRY(step(in));
 	return sql_next_returned(&in->returning, row);
 }
 

@@ -107,3 +107,7 @@ select * from hits order by id;
 create view early as select id, score() from note where search('disk');
 create search index on note (body);
 select id from early order by id;
+-- A search does not keep the statement from seeing its own settings.
+set app.seen = 'none';
+select set_config('app.seen', word, true), current_setting('app.seen')
+from (values ('disk'), ('net'), ('power')) v (word) where match(word, 'disk power');

@@ -5,8 +5,9 @@
 
 #include "base/err.h"
 #include "cluster/chunk.h"
+#include "cluster/newcomer.h"
 
-#define ROW_FLAGS    (CL_ROW_TOMBSTONE | CL_ROW_LARGE)
+#define ROW_FLAGS    (CL_ROW_TOMBSTONE | CL_ROW_LARGE | CL_ROW_NEWCOMER)
 #define ROW_STAMP_AT 2
 
 void

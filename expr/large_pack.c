@@ -6,6 +6,7 @@
 
 #include "base/mutate.h"
 #include "cluster/msg.h"
+#include "cluster/newcomer.h"
 
 /* A pointer would save nothing on a value of this size. */
 #define VALUE_MIN 64u
@@ -231,5 +232,6 @@ ex_large_pack(const struct ex_packing *p, struct str row, struct str *out)
 	if (k.size > p->row_max)
 		TRY(shrink_to(&k, p->row_max, VALUE_MIN));
 	*out = encode(&k);
+	cl_row_set_newcomer(*out, cl_row_is_newcomer(row));
 	return out->len > p->row_max ? too_big(p, out->len) : delete_old(&k);
 }

@@ -1,5 +1,6 @@
 #include "cluster/row.h"
 
+#include "cluster/newcomer.h"
 #include "cluster/t/vec.h"
 
 static struct buf
@@ -39,6 +40,9 @@ tombstone_has_its_vector(void)
 	GOLDEN(&b, "01 01 0900000000000000");
 	CHECK(cl_row_head(buf_view(&b), &h));
 	CHECK(h.flags == CL_ROW_TOMBSTONE && h.stamp == 9);
+	cl_row_set_newcomer(buf_view(&b), true);
+	GOLDEN(&b, "01 05 0900000000000000");
+	CHECK(!cl_row_head(buf_view(&b), &h));
 }
 
 static void
@@ -81,7 +85,7 @@ malformed_rows_are_refused(void)
 {
 	static const char *const bad[] = {"", "01", "01 00 00000000000000",
 	    "02 00 0000000000000000", "00 00 0000000000000000",
-	    "01 03 0000000000000000", "01 04 0000000000000000",
+	    "01 03 0000000000000000", "01 08 0000000000000000",
 	    /* a tombstone with a column */
 	    "01 01 0000000000000000 01 02 00",
 	    /* id 0; not rising; the same; beyond 32 bits; long form */
@@ -98,6 +102,7 @@ malformed_rows_are_refused(void)
 	for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)
 		CHECK(!readable(vec_unhex(bad[i])));
 	CHECK(readable(vec_unhex("01 00 0000000000000000")));
+	CHECK(readable(vec_unhex("01 04 0000000000000000")));
 	CHECK(readable(vec_unhex("01 00 0000000000000000 01 1f 00")));
 }
 

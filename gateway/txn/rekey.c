@@ -4,9 +4,11 @@
  * place of a stamp. */
 #include "gateway/txn/rekey.h"
 
+#include "cluster/newcomer.h"
 #include "expr/outcome_row.h"
 #include "gateway/kv/forward.h"
 #include "gateway/kv/tablelock.h"
+#include "gateway/txn/departure.h"
 #include "gateway/worker/worker.h"
 
 /* Beyond so many records and arrivals, one record stands for a whole table. */
@@ -135,6 +137,21 @@ cover_table(struct gw_overlay_source *os, struct arena *a,
 	return put_record(os, a, key, &unknown);
 }
 
+/* Flags the row that w has just written, if another row has left its key. */
+static void
+flag_newcomer(struct gw_overlay_source *os, const struct sql_write *w)
+{
+	const struct gw_row_change *c;
+
+	if (w->kind == SQL_DELETE || w->result != SQL_WRITE_DONE ||
+	    w->table->index || w->table->series.window_us ||
+	    !gw_overlay_departure(os->overlay, w->table->id, w->key, 0))
+		return;
+	c = gw_overlay_get(os->overlay, w->table->id, w->key);
+	if (c && c->value.len && gw_has_level(os->src.stmt, CL_LEVEL_SAFETY))
+		cl_row_set_newcomer(c->value, true);
+}
+
 struct err *
 gw_rekey_note(struct gw_overlay_source *os, struct arena *a,
     const struct sql_write *w, size_t n)
@@ -143,8 +160,10 @@ gw_rekey_note(struct gw_overlay_source *os, struct arena *a,
 	size_t entries = 0;
 	uint64_t *origins;
 
-	for (size_t i = 0; i < n; i++)
+	for (size_t i = 0; i < n; i++) {
+		flag_newcomer(os, &w[i]);
 		entries += moves(&w[i]) ? 2 : 0;
+	}
 	if (gw_overlay_table(os->overlay, ex_outcomes.id))
 		entries += gw_overlay_count(gw_overlay_now(os->overlay),
 		    ex_outcomes.id, STR_NONE, STR_NONE);

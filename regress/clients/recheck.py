@@ -136,13 +136,46 @@ def current_of_follows_a_key_that_the_transaction_changed():
 
 
 @claim
-def current_of_never_reaches_a_row_that_took_the_key():
+def current_of_accepts_concurrent_updates():
+    begin = "begin; declare c cursor for select from rck where tag = 1; fetch c"
+    update = "update rck set n = n + 10 where current of c returning n;"
+    add = "update rck set n = n + 1 where id = 1;"
+    for more in ("", "partition by list (id);"
+                 "create table rck_all partition of rck default"):
+        create(more)
+        for theirs, own, n in ((add, "", 11), (f"begin; {add} commit;" * 3, update, 23),
+                               (add, add, 12),
+                               ("select from rck for update;"
+                                "insert into rck values (3)", "", 10)):
+            equal(after(begin, theirs, own + update), [(n,)], theirs + own)
+        run(B, begin)
+        equal(behind(add, update), [(11,)])
+        equal(after(begin.replace(";", " isolation level repeatable read;", 1),
+                    add, update), "40001")
+
+
+@claim
+def a_loop_that_exits_leaves_later_rows_unlocked():
     create()
+    run(A, "insert into rck select generate_series(1, 30)")
+    run(B, "begin; do $$declare r record; begin for r in select id from rck"
+        " for update skip locked loop exit; end loop; end$$")
+    equal(one(A, "select count(*) from (select from rck for update skip locked) s"), 20)
+    run(B, "rollback")
+
+
+@claim
+def current_of_never_reaches_a_row_that_took_the_key():
+    create("; alter table rck add wide text")
     begin = "begin; declare c cursor for select from rck where tag = 1; fetch c"
     delete = "delete from rck where current of c returning id"
     move, take = (f"update rck set id = {k} where tag = {t};"
                   for k, t in ((3, 1), (1, 2)))
     for theirs, own in ((move + take, ""), (move, take), (move, ""), (ROWS, ""),
+                        (ROWS + "; update rck set wide = repeat('x', 3000000)", ""),
+                        (f"begin; {ROWS}; commit; update rck set n = 1", ""),
+                        ("begin; delete from rck; commit;" + ROWS, ""),
+                        ("update rck set id = id - 1", ""),
                         (move + take, "update rck set n = 1;")):
         equal(after(begin, theirs, own + delete), "40001", theirs + own)
     create()  # With a forwarding record for the key, a deletion gives 40001 too.

@@ -1,5 +1,6 @@
 #include "storage/rows/books.h"
 
+#include "cluster/newcomer.h"
 #include "cluster/row.h"
 #include "storage/rows/chunks.h"
 #include "storage/rows/slice.h"
@@ -362,6 +363,7 @@ st_books_touch(struct st_books *b, struct str key, cl_stamp stamp)
 		return;
 	row = arena_str(b->arena, row);
 	cl_row_set_stamp((uint8_t *)(uintptr_t)row.p, stamp);
+	cl_row_set_newcomer(row, false);
 	st_books_put(b, key, row);
 }
 

@@ -5,6 +5,7 @@
 #include "base/mutate.h"
 #include "cluster/chunk.h"
 #include "cluster/ddl.h"
+#include "cluster/newcomer.h"
 #include "cluster/row.h"
 #include "storage/facts.h"
 #include "storage/raft/adopted.h"
@@ -85,7 +86,8 @@ check_write(
 	TRY(check_key(a, m, w->key));
 	switch (w->kind) {
 	case CL_WRITE_PUT:
-		if (!cl_row_head(w->value, &h) || h.flags & ~CL_ROW_LARGE)
+		if (!cl_row_head(w->value, &h) ||
+		    h.flags & ~(CL_ROW_LARGE | CL_ROW_NEWCOMER))
 			return malformed(a, "a value is no row");
 		return NULL;
 	case CL_WRITE_DELETE:

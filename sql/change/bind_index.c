@@ -205,6 +205,16 @@ bind_options(struct indexing *x, const struct sql_index_elem *el,
 	return NULL;
 }
 
+/* A call stays an expression even if it is inlined to a column, so that REINDEX
+ * can take a new body of the function. */
+static bool
+is_call(const struct sql_expr *e)
+{
+	while (e->kind == SQL_E_COLLATE || e->kind == SQL_E_CAST)
+		e = e->args[0];
+	return e->kind == SQL_E_CALL;
+}
+
 static struct err *
 bind_column(struct indexing *x, const struct sql_index_elem *el,
     struct cl_index_column *out)
@@ -221,7 +231,8 @@ bind_column(struct indexing *x, const struct sql_index_elem *el,
 		TRY(bind(x, el->expr, "index expression", &e));
 		TRY(sql_settle_text(&x->b, e, &e));
 		/* In parentheses a column still is one. */
-		if (e->node == EX_COLUMN)
+		if (e->node == EX_COLUMN &&
+		    (is_search(x) || !is_call(el->expr)))
 			col = &x->t->columns[e->u.col];
 	}
 	if (col) {

@@ -83,3 +83,17 @@ alter function code immutable;
 alter function code rename to encoded;
 alter table coded rename v to w;
 truncate coded;
+
+-- A function that only returns its argument is indexed as a call.
+create function same(x int) returns int language sql immutable as 'select x';
+create table plain (id int primary key, v int);
+create unique index plain_u on plain (same(v));
+select pg_get_indexdef('plain_u'::regclass);
+insert into plain values (1, 1), (2, 2), (3, null);
+insert into plain values (4, 1), (6, 3) on conflict do nothing;
+select * from plain where same(v) = 3;
+select * from plain where v > 1 order by v;
+create or replace function same(x int) returns int language sql immutable as 'select x % 10';
+\c
+reindex table plain;
+insert into plain values (5, 12);

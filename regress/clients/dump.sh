@@ -86,6 +86,35 @@ claim_placement_and_open_tables_survive_a_dump() {
 	same "$(q dump_to -c "insert into event (id, new) values (2, true) returning new")" t
 }
 
+claim_a_dump_with_all_identifiers_quoted_restores() {
+	source_is_ready
+	pg_dump -d dump_from --quote-all-identifiers -f "$dir/quoted.sql"
+	same "$(fresh dump_to && q dump_to -1 -f "$dir/quoted.sql" -o /dev/null)" ''
+	is_restored dump_to
+}
+
+claim_objects_that_an_open_table_invalidated_do_not_prevent_a_dump() {
+	[[ -n ${CLIENTS_ORACLE:-} ]] && return
+	same "$(fresh dump_placed && q dump_placed <<-'S'
+		create table event (primary key (id));
+		insert into event (id, size) values (1, 2);
+		create view doubled as select id, size * 2 as twice from event;
+		create view above as select twice from doubled;
+		create function total() returns numeric begin atomic select sum(size) from event; end;
+		create table note (id int);
+		create policy small on note using (id < (select max(size * 2) from event));
+		insert into event (id, size) values (2, 'large');
+	S
+	)" ''
+	PGOPTIONS='' pg_dump -v -d dump_placed -f "$dir/invalid.sql" 2>"$dir/warnings"
+	same "$(grep -c 'no longer valid' "$dir/warnings")" 4
+	same "$(fresh dump_to && q dump_to -1 -f "$dir/invalid.sql" -o /dev/null)" ''
+	same "$(q dump_to -c 'table doubled' | grep -c 'ERROR.*size \* 2 as twice')" 1
+	same "$(q dump_to -c 'select total()' | grep -c ERROR)" 1
+	same "$(q dump_to -c 'create or replace view doubled as select id, id * 2 as twice from event' \
+		-c 'select sum(twice) from doubled')" 6
+}
+
 claim_roles_are_dumped_with_their_passwords() {
 	q postgres -c 'drop role if exists dump_role' \
 		-c "create role dump_role login createdb password 'secret'"

@@ -3,6 +3,7 @@
 #include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
 #include "sql/print/print_int.h"
+#include "sql/print/print_invalid.h"
 #include "sql/routine/resolve.h"
 #include "sql/routine/signature.h"
 
@@ -153,7 +154,7 @@ sql_print_body(
 	}
 	arena_free(a);
 	*out = buf_view(&b);
-	return e;
+	return sql_print_invalid_body(how, f, e, out);
 }
 
 struct err *

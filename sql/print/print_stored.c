@@ -2,6 +2,7 @@
 #include "sql/bind/check.h"
 #include "sql/bind/stored.h"
 #include "sql/print/print_int.h"
+#include "sql/print/print_invalid.h"
 #include "sql/rewrite/policy.h"
 #include "sql/routine/trigger_bind.h"
 
@@ -164,7 +165,8 @@ sql_print_policy(const struct sql_print *how, const struct cl_table *t,
 	    .target = {.type = EX_BOOL, .typmod = -1},
 	    .of_policy = true};
 
-	return print(how, &e, out);
+	return sql_print_invalid_policy(
+	    how, t, condition, print(how, &e, out), out);
 }
 
 static struct expression
@@ -274,13 +276,12 @@ with_columns(struct sql_printer *p, struct sql_phrase *query,
 }
 
 static struct err *
-print_view(struct sql_printer *p, const struct cl_view *v, struct str *out)
+print_view(struct sql_printer *p, const struct cl_view *v,
+    const struct sql_select *query, struct str *out)
 {
-	const struct sql_select *query = NULL;
 	const struct sql_query *q;
 	struct sql_phrase *x;
 
-	TRY(bind_view(p, v, &query));
 	x = sql_print_query(
 	    p, query, (struct sql_wanted){.columns = v->columns});
 	q = sql_traced_query(p->trace, query);
@@ -294,8 +295,13 @@ sql_print_view(
     const struct sql_print *how, const struct cl_view *v, struct str *out)
 {
 	struct sql_printer p = start(how, &v->definition);
+	const struct sql_select *query = NULL;
+	struct err *e = bind_view(&p, v, &query);
 
-	return finish(how, &p, print_view(&p, v, out), out);
+	if (e)
+		return sql_print_invalid_view(
+		    how, v, finish(how, &p, e, out), out);
+	return finish(how, &p, print_view(&p, v, query, out), out);
 }
 
 /* ---- the columns that a text reads ---- */
@@ -333,8 +339,10 @@ sql_view_usage(const struct sql_print *how, const struct cl_view *v,
 {
 	struct sql_printer p = start(how, &v->definition);
 	const struct sql_select *query;
+	struct err *e = list_usage(how, &p, bind_view(&p, v, &query), out, n);
 
-	return list_usage(how, &p, bind_view(&p, v, &query), out, n);
+	/* The placeholder of an invalid view reads no columns. */
+	return sql_view_is_invalid(how, v, e) ? NULL : e;
 }
 
 struct err *

@@ -130,6 +130,16 @@ guard_undo_pop(struct guard_undo *u)
 /* ---- the reasons to abandon a region ---- */
 
 void
+guard_fail(const struct err *e)
+{
+	struct guard_frame *f = guard_suspend();
+
+	if (f && !f->guard->last_resort)
+		guard_abandon(f, err_copy(f->guard->arena, e));
+	guard_resume(f);
+}
+
+void
 guard_catch_assertions(void)
 {
 	catches_assertions = true;

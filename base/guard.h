@@ -34,6 +34,10 @@ struct err *guard_run(
 struct err *guard_run_ambient(
     struct arena *a, struct err *(*fn)(void *arg), void *arg) MUST_USE;
 
+/* Abandons the region with a copy of e, for code that cannot return an error.
+ * Returns if there is no region, or only one of last resort. */
+void guard_fail(const struct err *e);
+
 /* Code between these two calls is unguarded. */
 struct guard_frame *guard_suspend(void);
 void guard_resume(struct guard_frame *suspended);

@@ -71,7 +71,10 @@ uint32_t ex_func_arg(const struct ex_func *f, uint32_t i);
 /* Whether a call with these argument types may resolve to f (`typed_args`). */
 bool ex_func_admits(const struct ex_func *f, const uint32_t *types, uint32_t n);
 
-/* A name as quote_ident() writes it. */
+/* Appends a name, in quotes if it needs them or if `always`. */
+void ex_quote_ident(struct buf *b, struct str s, bool always);
+/* Appends a name as the calling fiber's session shows it. Text that is stored
+ * must not depend on the session, and uses ex_quote_ident. */
 void ex_put_ident(struct buf *b, struct str s);
 /* The sequence that e draws one value of whenever it is evaluated: a call of
  * nextval() with a constant, perhaps with something done to it. 0: no such

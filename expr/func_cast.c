@@ -5,6 +5,7 @@
 #include "expr/func_int.h"
 #include "expr/record/record.h"
 #include "expr/scalar/oid.h"
+#include "expr/text/retired.h"
 
 BODY(cast_out)
 {
@@ -196,6 +197,20 @@ BODY(text_char)
 	    ctx->arena, &ex_env_default, EX_CHAR, -1, args[0].u.s, out);
 }
 
+/* Unlike the cast to text, this one keeps the byte and writes no escape. */
+BODY(char_bpchar)
+{
+	struct str s = args[0].u.s;
+
+	UNUSED(n);
+	if (s.len && s.p[0] & 0x80)
+		return ERR(ctx->arena, ERRCODE_CHARACTER_NOT_IN_REPERTOIRE,
+		    "invalid byte sequence for encoding \"UTF8\": 0x%02x",
+		    (uint8_t)s.p[0]);
+	ex_set_str(out, s);
+	return NULL;
+}
+
 BODY(char_int)
 {
 	UNUSED(ctx);
@@ -256,7 +271,9 @@ static const struct ex_func funcs[] = {
     IN_TO(EX_CHAR, "char"),
     FN(946, "text", cast_out, EX_TEXT, EX_CHAR),
     FN(1000106, "varchar", cast_out, EX_VARCHAR, EX_CHAR),
-    FN(860, "bpchar", cast_out, EX_BPCHAR, EX_CHAR),
+    FN(EX_FN_CHAR_BPCHAR, "bpchar", cast_out, EX_BPCHAR, EX_CHAR),
+    FN(EX_FN_CHAR_BPCHAR_CORRECTED, "skaidb_bpchar", char_bpchar, EX_BPCHAR,
+	EX_CHAR),
     FN(944, "char", text_char, EX_CHAR, EX_TEXT),
     FN(1000107, "char", text_char, EX_CHAR, EX_VARCHAR),
     FN(1000108, "char", text_char, EX_CHAR, EX_BPCHAR),

@@ -41,6 +41,9 @@ struct ex_setting {
 	const char *value;
 	bool set, local;
 };
+/* What an unquoted NULL in the text of an array means (array_nulls). */
+enum ex_null_word { EX_NULL_IS_NULL, EX_NULL_IS_TEXT, EX_NULL_IS_REFUSED };
+struct ex_currency;
 struct ex_routines;
 struct ex_env {
 	enum ex_datestyle datestyle;
@@ -49,7 +52,11 @@ struct ex_env {
 	const char *timezone;   /* "UTC", "Europe/Paris", "+02" */
 	int extra_float_digits; /* default 1 */
 	bool bytea_escape;      /* bytea_output = escape */
-	int64_t now_us;         /* transaction start, since 2000-01-01 UTC */
+	bool quote_all;         /* quote_all_identifiers */
+	enum ex_null_word null_word;
+	/* lc_monetary (numeric/currency.h); NULL for the C locale. */
+	const struct ex_currency *currency;
+	int64_t now_us; /* transaction start, since 2000-01-01 UTC */
 	int64_t statement_us;
 	int64_t (*clock_us)(void *arg); /* clock_timestamp() */
 	void (*random)(void *arg, void *p, size_t n);

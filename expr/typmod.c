@@ -1,5 +1,6 @@
 /* Type modifiers: what (10,2) means to a type, and how it is written out. */
 #include "expr/datetime/interval_text.h"
+#include "expr/func.h"
 #include "expr/numeric/numeric.h"
 #include "expr/scalar/system_types.h"
 #include "expr/type_impl.h"
@@ -140,6 +141,19 @@ ex_typmod_in(struct arena *a, const struct ex_type *t, const int32_t *args,
 	}
 }
 
+/* A name that SQL spells with keywords is never quoted. */
+static char *
+plain_name(struct arena *a, const struct ex_type *t)
+{
+	bool keyword = strcmp(t->name, t->sql_name) != 0 ||
+		       t->oid == EX_NUMERIC || t->oid == EX_INTERVAL ||
+		       t->oid == EX_BIT;
+
+	if (t->oid == EX_ANY || (!keyword && ex_quotes_all()))
+		return arena_printf(a, "\"%s\"", t->name);
+	return arena_strdup(a, t->sql_name);
+}
+
 char *
 ex_type_format(struct arena *a, uint32_t oid, int32_t typmod)
 {
@@ -155,7 +169,7 @@ ex_type_format(struct arena *a, uint32_t oid, int32_t typmod)
 	if (!t)
 		return arena_strdup(a, "???");
 	if (typmod < 0)
-		return arena_strdup(a, t->sql_name);
+		return plain_name(a, t);
 	if (t->typmod_out)
 		return t->typmod_out(a, typmod);
 	switch (oid) {
@@ -182,6 +196,6 @@ ex_type_format(struct arena *a, uint32_t oid, int32_t typmod)
 		return arena_printf(a, "interval%s(%d)", range ? range : "", p);
 	}
 	default:
-		return arena_strdup(a, t->sql_name);
+		return plain_name(a, t);
 	}
 }

@@ -16,6 +16,14 @@ ex_user_types(void)
 }
 
 bool
+ex_quotes_all(void)
+{
+	const struct ex_user_types *hook = *fiber_local();
+
+	return hook && hook->quotes_all && hook->quotes_all(hook->arg);
+}
+
+bool
 ex_user_type(struct arena *a, uint32_t oid, struct ex_user_type *out)
 {
 	const struct ex_user_types *hook = *fiber_local();

@@ -85,6 +85,8 @@ struct ex_user_types {
 	    void *arg, uint32_t oid, bool newest);
 	/* Reports that a value could not be written for want of its label. */
 	void (*label_lost)(void *arg, uint32_t oid);
+	/* Whether quote_all_identifiers is on. May be NULL. */
+	bool (*quotes_all)(void *arg);
 };
 
 /* Sets the hook of the calling fiber (of the thread, outside fibers); NULL
@@ -93,6 +95,8 @@ struct ex_user_types {
 void ex_user_types_use(const struct ex_user_types *hook);
 /* The hook of the calling fiber; NULL if it has none. */
 const struct ex_user_types *ex_user_types(void);
+/* Whether the calling fiber's session shows every name in quotes. */
+bool ex_quotes_all(void);
 /* False without a hook, or if the type does not exist. */
 bool ex_user_type(struct arena *a, uint32_t oid, struct ex_user_type *out);
 /* As ex_user_type, with 42704 instead of false. */

@@ -12,6 +12,7 @@ struct reader {
 	struct str whole; /* for messages */
 	struct str rest;
 	struct ex_dims dims; /* as found; a length of 0 is not known yet */
+	enum ex_null_word null_word;
 	int depth;
 	int32_t count[EX_DIMS_MAX]; /* members of each open level */
 	struct buf texts;           /* the elements, as items of type text */
@@ -158,7 +159,14 @@ read_element(struct reader *r)
 		}
 	}
 	v.u.s = str_of(r->element.p, len);
-	v.null = !literal && str_ieq(v.u.s, STR("NULL"));
+	v.null = !literal && r->null_word != EX_NULL_IS_TEXT &&
+		 str_ieq(v.u.s, STR("NULL"));
+	if (v.null && r->null_word == EX_NULL_IS_REFUSED)
+		return err_hint(
+		    ERR(r->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+			"an array literal in a definition cannot contain an "
+			"unquoted NULL while array_nulls is off"),
+		    "Put the word in double quotes, or turn array_nulls on.");
 	ex_item_put(&r->texts, v);
 	return NULL;
 }
@@ -255,7 +263,10 @@ struct err *
 ex_array_in(struct arena *a, const struct ex_env *env, struct str text,
     int32_t typmod, struct val *out)
 {
-	struct reader r = {.arena = a, .whole = text, .rest = text};
+	struct reader r = {.arena = a,
+	    .whole = text,
+	    .rest = text,
+	    .null_word = env ? env->null_word : EX_NULL_IS_NULL};
 	struct ex_array_builder b;
 	struct cur texts;
 

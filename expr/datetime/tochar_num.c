@@ -6,6 +6,7 @@
 
 #include "expr/datetime/tochar_int.h"
 #include "expr/func_int.h"
+#include "expr/numeric/currency.h"
 #include "expr/numeric/numeric.h"
 #include "expr/text/text_int.h"
 
@@ -200,11 +201,18 @@ note(const struct ex_ctx *ctx, struct pattern *p, enum token_kind k)
 	}
 }
 
+/* The text of an L token becomes the currency symbol. */
 static struct err *
-check_locale(const struct ex_ctx *ctx, const struct token *t)
+apply_locale(const struct ex_ctx *ctx, struct token *t)
 {
-	if (t->kind == T_CURRENCY)
-		return ex_check_locale(ctx, "lc_monetary", t->text);
+	const struct ex_currency *c = ctx->env ? ctx->env->currency : NULL;
+
+	if (t->kind == T_CURRENCY) {
+		if (c && !c->symbol)
+			return ex_currency_unsupported(
+			    ctx->arena, "format pattern \"L\"");
+		t->text = str_c(c ? c->symbol : " ");
+	}
 	if ((t->kind == T_POINT && t->text.p[0] != '.') ||
 	    (t->kind == T_COMMA && t->text.p[0] != ','))
 		return ex_check_locale(ctx, "lc_numeric", t->text);
@@ -231,7 +239,7 @@ parse(const struct ex_ctx *ctx, struct str s, struct pattern *p)
 				? "cannot use \"EEEE\" twice"
 				: "\"EEEE\" must be the last pattern used");
 		TRY(note(ctx, p, t->kind));
-		TRY(check_locale(ctx, t));
+		TRY(apply_locale(ctx, t));
 		s = str_skip(s, len);
 	}
 	p->sign_post |= p->has_sign && p->before_sign == p->pre;
@@ -451,7 +459,7 @@ put_token(struct render *r, const struct token *t, struct str number)
 			buf_u8(r->b, r->negative ? '-' : '+');
 		break;
 	case T_CURRENCY:
-		buf_u8(r->b, ' ');
+		buf_str(r->b, t->text);
 		break;
 	case T_TH_UPPER:
 	case T_TH_LOWER:

@@ -1,8 +1,10 @@
-/* money: a number of cents in u.i, written as in the C locale.  Rows and keys
+/* money: a number of cents in u.i, written as lc_monetary asks.  Rows and keys
  * hold it as they hold a bigint. */
 #include <ctype.h>
 #include <math.h>
 
+#include "base/guard.h"
+#include "expr/numeric/currency.h"
 #include "expr/numeric/numeric.h"
 #include "expr/scalar/ordering.h"
 #include "expr/type_impl.h"
@@ -22,6 +24,19 @@ take(struct str *s, char c)
 		return false;
 	*s = str_skip(*s, 1);
 	return true;
+}
+
+static bool
+take_symbol(struct str *s, const struct ex_currency *c)
+{
+	skip_all(s, " \t\n\r");
+	return ex_currency_skip(c, s);
+}
+
+static const struct ex_currency *
+currency_of(const struct ex_env *env)
+{
+	return env ? env->currency : NULL;
 }
 
 /* Reads digits, commas and a point, and rounds to cents.  The result saturates
@@ -56,22 +71,29 @@ static struct err *
 money_in(struct arena *a, const struct ex_env *env, struct str text,
     int32_t typmod, struct val *out)
 {
+	const struct ex_currency *c = currency_of(env);
 	struct str s = text;
 	bool negative;
 	__int128 cents;
 
-	UNUSED(env);
 	UNUSED(typmod);
-	(void)take(&s, '$');
+	if (c && !c->symbol)
+		return ex_currency_unsupported(a, "input of type money");
+	(void)take_symbol(&s, c);
 	negative = take(&s, '-') || take(&s, '(');
 	if (!negative)
 		(void)take(&s, '+');
-	(void)take(&s, '$');
+	(void)take_symbol(&s, c);
 	skip_all(&s, " \t\n\r");
 	cents = take_cents(&s);
-	for (skip_all(&s, " \t\n\r)+$"); take(&s, '-');
-	     skip_all(&s, " \t\n\r)+$"))
-		negative = true;
+	for (;;) {
+		guard_poll();
+		skip_all(&s, " \t\n\r)+");
+		if (take(&s, '-'))
+			negative = true;
+		else if (!take_symbol(&s, c))
+			break;
+	}
 	if (cents > (__int128)INT64_MAX + negative)
 		return ex_bad_range(a, "money", text);
 	if (s.len)
@@ -86,11 +108,16 @@ money_out(struct buf *b, const struct ex_env *env, struct val v)
 	unsigned long long cents =
 	    v.u.i < 0 ? -(uint64_t)v.u.i : (uint64_t)v.u.i;
 	unsigned long long dollars = cents / 100, group = 1;
+	const struct ex_currency *c = currency_of(env);
 
-	UNUSED(env);
+	/* Messages and printed definitions go on, with the format of C. */
+	if (c && !c->symbol)
+		guard_fail(
+		    ex_currency_unsupported(b->arena, "output of type money"));
 	while (dollars / group >= 1000)
 		group *= 1000;
-	buf_printf(b, "%s$%llu", v.u.i < 0 ? "-" : "", dollars / group);
+	buf_printf(b, "%s%s%llu", v.u.i < 0 ? "-" : "",
+	    c && c->symbol ? c->symbol : "$", dollars / group);
 	while ((group /= 1000) > 0)
 		buf_printf(b, ",%03llu", dollars / group % 1000);
 	buf_printf(b, ".%02llu", cents % 100);
@@ -206,6 +233,17 @@ BODY(divide)
 	return NULL;
 }
 
+static struct err *
+check_cents(const struct ex_ctx *ctx)
+{
+	const struct ex_currency *c = currency_of(ctx->env);
+
+	if (c && !c->has_cents)
+		return ex_currency_unsupported(
+		    ctx->arena, "a cast of type money");
+	return NULL;
+}
+
 BODY(of_number)
 {
 	struct arena *a = ctx->arena;
@@ -213,6 +251,7 @@ BODY(of_number)
 						  : num_of_i64(a, args[0].u.i);
 
 	UNUSED(n);
+	TRY(check_cents(ctx));
 	TRY(num_mul(a, x, num_of_i64(a, 100), &x));
 	out->null = false;
 	return num_to_int(a, x, EX_INT8, &out->u.i);
@@ -221,6 +260,7 @@ BODY(of_number)
 BODY(to_numeric)
 {
 	UNUSED(n);
+	TRY(check_cents(ctx));
 	ex_set_str(out, num_of_scaled(ctx->arena, args[0].u.i, 2));
 	return NULL;
 }

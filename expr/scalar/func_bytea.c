@@ -283,11 +283,18 @@ ex_correct_call(const struct cl_catalog *catalog, struct expr *e)
 	const struct cl_cluster *cluster;
 	const struct expr *format;
 
-	if (e->node != EX_CALL || e->u.func->id != FN_ENCODE || !catalog)
+	if (e->node == EX_TYPMOD)
+		e = e->args[0];
+	if (e->node != EX_CALL || !catalog ||
+	    (e->u.func->id != FN_ENCODE && e->u.func->id != EX_FN_CHAR_BPCHAR))
 		return;
 	cluster = cl_catalog_cluster(catalog);
 	if (!cluster || cluster->level < CL_LEVEL_SAFETY)
 		return;
+	if (e->u.func->id == EX_FN_CHAR_BPCHAR) {
+		e->u.func = ex_func(EX_FN_CHAR_BPCHAR_CORRECTED);
+		return;
+	}
 	format = e->args[1];
 	if (format->node != EX_CONST ||
 	    (!format->u.con.null && str_ieq(format->u.con.u.s, STR("base64"))))

@@ -2,6 +2,7 @@
 #include "expr/fts/config.h"
 #include "expr/scalar/ordering.h"
 #include "expr/scalar/reg.h"
+#include "expr/scalar/system_types.h"
 #include "expr/text/collation.h"
 #include "expr/type_impl.h"
 
@@ -56,6 +57,94 @@ ex_type_exists(struct arena *a, uint32_t oid)
 	if (ex_type_kind(oid) == EX_KIND_BUILTIN)
 		return ex_type(oid) != NULL;
 	return ex_user_type(a, oid & ~EX_USER_ARRAY, &user);
+}
+
+/* PostgreSQL's types, and array types, that have only a name here. */
+static const struct {
+	uint32_t oid, array;
+	const char *name;
+} named_only[] = {{22, 1006, "int2vector"}, {30, 1013, "oidvector"},
+    {32, 0, "pg_ddl_command"}, {142, 143, "xml"}, {269, 0, "table_am_handler"},
+    {325, 0, "index_am_handler"}, {601, 1018, "lseg"}, {602, 1019, "path"},
+    {603, 1020, "box"}, {604, 1027, "polygon"}, {628, 629, "line"},
+    {718, 719, "circle"}, {2275, 1263, "cstring"},
+    {2970, 2949, "txid_snapshot"}, {3115, 0, "fdw_handler"},
+    {3310, 0, "tsm_handler"}, {3642, 3644, "gtsvector"},
+    {4600, 0, "pg_brin_bloom_summary"},
+    {4601, 0, "pg_brin_minmax_multi_summary"}, {5038, 5039, "pg_snapshot"}};
+#define N_NAMED_ONLY (sizeof named_only / sizeof *named_only)
+
+/* The element type if the name of the type ends with brackets, or else 0. */
+static uint32_t
+shown_element(uint32_t oid)
+{
+	for (size_t i = 0; oid && i < N_NAMED_ONLY; i++)
+		if (named_only[i].array == oid)
+			return named_only[i].oid;
+	return ex_type_is_vector(oid) ? 0 : ex_type_elem(oid);
+}
+
+/* Appends a type with any modifier, also one that the type cannot have. */
+static void
+put_modified(struct buf *b, uint32_t oid, int32_t typmod)
+{
+	const char *bare = ex_type_format(b->arena, oid, -1), *full;
+
+	switch (oid) {
+	case EX_BOOL:
+	case EX_INT2:
+	case EX_INT4:
+	case EX_INT8:
+	case EX_FLOAT4:
+	case EX_FLOAT8:
+		typmod = -1;
+		break;
+	case EX_BPCHAR:
+	case EX_VARCHAR:
+	case EX_NUMERIC:
+		/* Their modifiers include a header of four bytes. */
+		if (typmod < (oid == EX_NUMERIC ? 4 : 5))
+			typmod = -1;
+		break;
+	default:
+		break;
+	}
+	full = typmod < 0 ? bare : ex_type_format(b->arena, oid, typmod);
+	buf_str(b, str_c(full));
+	if (typmod >= 0 && oid != EX_INTERVAL && strcmp(full, bare) == 0)
+		buf_printf(b, "(%d)", typmod);
+}
+
+/* Appends nothing for an unknown OID. With `exact`, a negative typmod means
+ * that there is none; "character" and "bit" would imply a length of 1. */
+static void
+put_type(struct buf *b, const struct ex_env *env, uint32_t oid, int32_t typmod,
+    bool exact)
+{
+	uint32_t element = shown_element(oid);
+	struct str name = STR_NONE;
+
+	if (element)
+		oid = element;
+	if (exact && typmod < 0 && (oid == EX_BPCHAR || oid == EX_BIT)) {
+		ex_put_ident(b, str_c(ex_type(oid)->name));
+	} else if (ex_type_exists(b->arena, oid)) {
+		put_modified(b, oid, typmod);
+	} else {
+		/* It may be the row type of a system relation. */
+		if (env->names)
+			name = env->names->name(env->arg, EX_REGTYPE, oid);
+		for (size_t i = 0; i < N_NAMED_ONLY; i++)
+			if (named_only[i].oid == oid)
+				name = str_c(named_only[i].name);
+		if (!name.len)
+			return;
+		ex_put_ident(b, name);
+		if (typmod >= 0)
+			buf_printf(b, "(%d)", typmod);
+	}
+	if (element)
+		buf_str(b, STR("[]"));
 }
 
 /* ---- text ---- */
@@ -128,8 +217,8 @@ put_name(struct buf *b, const struct ex_env *env, uint32_t reg, uint32_t id)
 		buf_str(b, stored);
 	else if (is_routine(reg))
 		ex_routine_put(b, reg, id);
-	if (reg == EX_REGTYPE && ex_type_exists(b->arena, id))
-		buf_str(b, str_c(ex_type_format(b->arena, id, -1)));
+	if (reg == EX_REGTYPE)
+		put_type(b, env, id, -1, false);
 	for (size_t i = 0; reg == EX_REGCOLLATION && i < N_COLLATIONS; i++)
 		if (collations[i].id == id)
 			name = str_c(collations[i].name);
@@ -138,8 +227,7 @@ put_name(struct buf *b, const struct ex_env *env, uint32_t reg, uint32_t id)
 		    str_c(ex_collation_name(b->arena, id & ~OTHER_COLLATION));
 	if (is_text_search(reg))
 		name = str_c(ex_ts_name(b->arena, reg, id));
-	if (env->names &&
-	    (reg == EX_REGROLE || reg == EX_REGNAMESPACE || reg == EX_REGTYPE))
+	if (env->names && (reg == EX_REGROLE || reg == EX_REGNAMESPACE))
 		name = env->names->name(env->arg, reg, id);
 	if (name.len)
 		ex_put_ident(b, name);
@@ -240,23 +328,13 @@ BODY(type_of)
 	return NULL;
 }
 
-/* The row types of system relations have a name, but no values. */
-static const char *
-missing_type(const struct ex_ctx *ctx, uint32_t oid)
-{
-	const struct ex_env *env = env_of(ctx);
-	struct str name =
-	    env->names ? env->names->name(env->arg, EX_REGTYPE, oid) : STR_NONE;
-
-	return name.len ? arena_cstr(ctx->arena, name) : oid ? "???" : "-";
-}
-
 BODY(format_type)
 {
 	uint32_t oid = (uint32_t)args[0].u.i;
 	int32_t typmod = args[1].null ? -1 : (int32_t)args[1].u.i;
 	const struct ex_names *names = ctx->env ? ctx->env->names : NULL;
 	const char *name = NULL;
+	struct buf b;
 
 	UNUSED(n);
 	if (args[0].null)
@@ -267,14 +345,9 @@ BODY(format_type)
 		ex_set_str(out, str_c(name));
 		return NULL;
 	}
-	/* The names "character" and "bit" would imply a length of 1. */
-	if (!args[1].null && typmod < 0 && (oid == EX_BPCHAR || oid == EX_BIT))
-		name = oid == EX_BIT ? "\"bit\"" : "bpchar";
-	else if (ex_type_exists(ctx->arena, oid))
-		name = ex_type_format(ctx->arena, oid, typmod);
-	else
-		name = missing_type(ctx, oid);
-	ex_set_str(out, str_c(name));
+	buf_init(&b, ctx->arena);
+	put_type(&b, env_of(ctx), oid, typmod, !args[1].null);
+	ex_set_str(out, b.len ? buf_view(&b) : str_c(oid ? "???" : "-"));
 	return NULL;
 }
 

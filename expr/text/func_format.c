@@ -104,7 +104,13 @@ is_plain_ident(struct str s)
 void
 ex_put_ident(struct buf *b, struct str s)
 {
-	if (is_plain_ident(s)) {
+	ex_quote_ident(b, s, ex_quotes_all());
+}
+
+void
+ex_quote_ident(struct buf *b, struct str s, bool always)
+{
+	if (!always && is_plain_ident(s)) {
 		buf_str(b, s);
 		return;
 	}
@@ -149,7 +155,7 @@ BODY(quote_ident)
 
 	UNUSED(n);
 	buf_init(&b, ctx->arena);
-	ex_put_ident(&b, args[0].u.s);
+	ex_quote_ident(&b, args[0].u.s, env_of(ctx)->quote_all);
 	TRY(ex_room(ctx, b.len));
 	ex_set_str(out, buf_view(&b));
 	return NULL;
@@ -330,7 +336,7 @@ put_formatted(
 		if (k->conversion == 'L')
 			buf_str(&piece, STR("NULL"));
 	} else if (k->conversion == 'I') {
-		ex_put_ident(&piece, text_of(ctx, v));
+		ex_quote_ident(&piece, text_of(ctx, v), env_of(ctx)->quote_all);
 	} else if (k->conversion == 'L') {
 		put_literal(&piece, text_of(ctx, v));
 	} else {

@@ -1,5 +1,6 @@
 /* The input and output functions of types, by whose names drivers recognise
  * arrays and choose their decoders, and how PostgreSQL stores each type. */
+#include "expr/guarded.h"
 #include "expr/scalar/reg.h"
 #include "expr/scalar/system_types.h"
 #include "expr/text/collation.h"
@@ -128,10 +129,8 @@ BODY(io_output)
 
 	UNUSED(n);
 	buf_init(&b, ctx->arena);
-	if (out->type == EX_BYTEA)
-		ex_send(&b, args[0]);
-	else
-		ex_out(&b, ctx->env, args[0]);
+	TRY(ex_output(
+	    &b, ctx->arena, ctx->env, args[0], out->type == EX_BYTEA));
 	ex_set_str(out, buf_view(&b));
 	return NULL;
 }

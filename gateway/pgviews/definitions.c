@@ -195,13 +195,14 @@ put_index(const struct sql_print *p, struct buf *b, const struct cl_table *t,
 {
 	struct str predicate;
 
-	buf_printf(b, "CREATE %sINDEX %s ON %s%s USING %.*s (",
+	buf_printf(b, "CREATE %sINDEX %s ON %s%s USING %s (",
 	    x->unique ? "UNIQUE " : "", sql_print_ident(p->arena, x->name),
 	    t->partitioning.strategy ? "ONLY " : "",
 	    p->pretty ? relation_name(p, t)
 		      : gw_qualified_name(
 			    p->arena, p->env->catalog, t->schema, t->name),
-	    STR_FMT(x->method.len ? x->method : STR("btree")));
+	    sql_print_ident(
+		p->arena, x->method.len ? x->method : STR("btree")));
 	for (uint32_t i = 0; i < x->n_columns; i++) {
 		buf_str(b, i ? STR(", ") : STR(""));
 		TRY(put_key(p, b, t, x, i));

@@ -296,7 +296,8 @@ put_definition(
 		TRY(put_result(p, r, b));
 	}
 	buf_printf(b, "\n LANGUAGE %s\n",
-	    r->language == CL_LANGUAGE_SQL ? "sql" : "plpgsql");
+	    sql_print_ident(
+		a, str_c(r->language == CL_LANGUAGE_SQL ? "sql" : "plpgsql")));
 	put_options(a, r, b);
 	put_settings(a, r->settings, b);
 	if (r->standard_body)

@@ -44,6 +44,9 @@ gw_portal_load_settings(struct gw_portal *p)
 	ex->timezone = now.timezone;
 	ex->extra_float_digits = now.extra_float_digits;
 	ex->bytea_escape = now.bytea_escape;
+	ex->quote_all = now.quote_all;
+	ex->null_word = now.null_word;
+	ex->currency = now.currency;
 	/* The portal may outlast the code that runs as another role. */
 	if (gw_identity_definer(p->session))
 		return;

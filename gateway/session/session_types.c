@@ -75,6 +75,14 @@ label_lost_ev(void *arg, uint32_t oid)
 	((struct gw_types *)arg)->lost = oid;
 }
 
+static bool
+quotes_all_ev(void *arg)
+{
+	const struct gw_session *s = ((struct gw_types *)arg)->session;
+
+	return s->settings && gw_settings_derived(s->settings)->ex.quote_all;
+}
+
 struct gw_types *
 gw_types_new(struct gw_session *s)
 {
@@ -84,6 +92,7 @@ gw_types_new(struct gw_session *s)
 	    .check_domain = check_domain_ev,
 	    .enum_type = enum_type_ev,
 	    .label_lost = label_lost_ev,
+	    .quotes_all = quotes_all_ev,
 	    .arg = t};
 	t->session = s;
 	t->domains = sql_domains_new(s->arena);

@@ -5,6 +5,7 @@
 #include "base/buf.h"
 #include "base/conf.h"
 #include "base/map.h"
+#include "expr/numeric/currency.h"
 #include "gateway/session/settings_identity.h"
 
 /* A text that is written over in place while it fits, so that a session that
@@ -160,6 +161,15 @@ hash_of(const char *text)
 	return h;
 }
 
+/* Nodes evaluate expressions with the default settings. These settings change
+ * the results of casts and functions that nevertheless count as immutable. */
+static bool
+nodes_agree(const struct ex_env *ex)
+{
+	return !ex->quote_all && ex->null_word == EX_NULL_IS_NULL &&
+	       (!ex->currency || str_eq(str_c(ex->currency->symbol), STR("$")));
+}
+
 static void
 derive(struct gw_settings *s)
 {
@@ -174,6 +184,10 @@ derive(struct gw_settings *s)
 	str_i64(str_c(now(s, "extra_float_digits")), &digits);
 	d->ex.extra_float_digits = (int)digits;
 	d->ex.bytea_escape = strcmp(now(s, "bytea_output"), "escape") == 0;
+	d->ex.quote_all = on(s, "quote_all_identifiers");
+	d->ex.null_word =
+	    on(s, "array_nulls") ? EX_NULL_IS_NULL : EX_NULL_IS_TEXT;
+	d->ex.currency = ex_currency_of(now(s, "lc_monetary"));
 	d->statement_timeout_us =
 	    (uint64_t)gw_setting_ms(now(s, "statement_timeout")) * 1000;
 	d->lock_timeout_us =
@@ -200,7 +214,7 @@ derive(struct gw_settings *s)
 	d->consistency = now(s, "skaidb.consistency");
 	d->replica = strcmp(now(s, "session_replication_role"), "replica") == 0;
 	d->row_security = on(s, "row_security");
-	d->pushdown = on(s, "skaidb.pushdown");
+	d->pushdown = on(s, "skaidb.pushdown") && nodes_agree(&d->ex);
 	d->inverted_scans =
 	    on(s, "enable_indexscan") && on(s, "enable_bitmapscan");
 	d->trace = on(s, "skaidb.trace");

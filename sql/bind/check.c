@@ -2,6 +2,7 @@
 
 #include "base/map.h"
 #include "expr/array/array.h"
+#include "expr/numeric/currency.h"
 #include "sql/ast/columns.h"
 #include "sql/bind/bind_int.h"
 #include "sql/bind/literal.h"
@@ -197,6 +198,9 @@ default_env(struct sql_bind *b, const struct cl_column *column)
 		/* It called no stored function, so it must not find one. */
 		env = arena_dup(b->arena, b->env, sizeof *env);
 		env->n_path = 0;
+		env->ex = ex = arena_dup(b->arena, env->ex, sizeof *ex);
+		ex->null_word = EX_NULL_IS_NULL;
+		ex->currency = &ex_currency_any;
 		return env;
 	}
 	env = sql_stored_env(b->arena, b->env, &stored);
@@ -205,6 +209,17 @@ default_env(struct sql_bind *b, const struct cl_column *column)
 	ex->relation_arg = b->env->ex->relation_arg;
 	env->ex = ex;
 	return env;
+}
+
+/* Whether the default is a bare literal or row that the session would read with
+ * its own enum labels, array_nulls or lc_monetary. */
+static bool
+is_unread(const struct cl_column *column, const struct expr *e)
+{
+	if (ex_type_kind(column->type) != EX_KIND_BUILTIN)
+		return column->n_default_types || e->type == EX_UNKNOWN;
+	return e->type == EX_UNKNOWN &&
+	       (column->type == EX_MONEY || ex_type_elem(column->type));
 }
 
 struct err *
@@ -227,9 +242,7 @@ sql_default_bind(
 	TRY(sql_stored_expr(b->arena, column->default_sql, &tree));
 	b->env = default_env(b, column);
 	e = bind_value(b, tree, out);
-	/* A bare literal or row has yet to read its labels. */
-	if (!e && column->n_default_types &&
-	    ex_type_kind(column->type) != EX_KIND_BUILTIN)
+	if (!e && is_unread(column, *out))
 		e = sql_coerce(b, *out, column->type, -1, EX_ASSIGNMENT, out);
 	b->env = env;
 	return e;

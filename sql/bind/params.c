@@ -1,6 +1,7 @@
 /* Types of parameters, and coercions that may settle them. */
 #include "expr/domain.h"
 #include "expr/text/collation.h"
+#include "expr/text/retired.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/literal.h"
 #include "sql/routine/literal_input.h"
@@ -66,6 +67,7 @@ sql_coerce(struct sql_bind *b, struct expr *e, uint32_t type, int32_t typmod,
 	r = sql_literal_coerce(b, e, type, typmod, c, out);
 	if (r)
 		return err_at(r, e->position);
+	ex_correct_call(b->env->catalog, *out);
 	if (b->literals)
 		sql_literal_note(b, e, *out);
 	*out = sql_with_collation(b, *out, e->collation);

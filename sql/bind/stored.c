@@ -1,6 +1,7 @@
 #include "sql/bind/stored.h"
 
 #include "cluster/oid.h"
+#include "expr/numeric/currency.h"
 #include "sql/bind/bind_int.h"
 #include "sql/bind/check.h"
 #include "sql/bind/column_use.h"
@@ -80,6 +81,9 @@ sql_recording_env(struct arena *a, const struct sql_env *env)
 	struct sql_env *copy = nested_env(a, env, &ex);
 
 	copy->stored->recording = true;
+	/* The catalog does not record array_nulls. */
+	if (ex->null_word == EX_NULL_IS_TEXT)
+		ex->null_word = EX_NULL_IS_REFUSED;
 	return copy;
 }
 
@@ -92,6 +96,8 @@ sql_stored_env(
 
 	copy->stored->references = s->references;
 	copy->stored->n = s->n_references;
+	ex->null_word = EX_NULL_IS_NULL;
+	ex->currency = &ex_currency_any;
 	if (!s->timezone.len)
 		return copy;
 	ex->timezone = arena_cstr(a, s->timezone);

@@ -184,7 +184,7 @@ no_conversion(struct arena *a, const struct cl_column *to, bool using)
 	struct buf quoted;
 
 	buf_init(&quoted, a);
-	ex_put_ident(&quoted, to->name);
+	ex_quote_ident(&quoted, to->name, false);
 	if (using)
 		return err_hint(e, "You might need to add an explicit cast.");
 	return err_hint(e, "You might need to specify \"USING %s::%s\".",

@@ -66,7 +66,7 @@ element_tree(struct arena *a, const struct cl_table *t,
 
 		if (e)
 			return err_at(e, el->position);
-		ex_put_ident(&text, str_c(el->column));
+		ex_quote_ident(&text, str_c(el->column), false);
 	} else {
 		TRY(sql_check_self_contained(
 		    a, el->expr, "partition key expression"));
@@ -76,7 +76,7 @@ element_tree(struct arena *a, const struct cl_table *t,
 	}
 	if (el->collation) {
 		buf_str(&text, STR(" COLLATE "));
-		ex_put_ident(&text, str_c(el->collation->name));
+		ex_quote_ident(&text, str_c(el->collation->name), false);
 	}
 	return sql_stored_expr(a, buf_view(&text), out);
 }

@@ -1,5 +1,6 @@
 /* Conversions of values that are assigned to variables. */
 #include "expr/domain.h"
+#include "expr/guarded.h"
 #include "expr/record/record.h"
 #include "sql/bind/value.h"
 #include "sql/plpgsql/program.h"
@@ -17,7 +18,7 @@ convert_scalar(struct arena *a, const struct ex_env *ex, struct val v,
 		struct buf text;
 
 		buf_init(&text, a);
-		ex_out(&text, ex, v);
+		TRY(ex_output(&text, a, ex, v, false));
 		TRY(ex_in(a, ex, to.type, -1, buf_view(&text), &v));
 	}
 	TRY(ex_coerce(

@@ -38,8 +38,9 @@ sql_print_type(struct arena *a, uint32_t type, int32_t typmod)
 
 	if (typmod >= 0 || (base != EX_BPCHAR && base != EX_BIT))
 		return ex_type_format(a, type, typmod);
-	return arena_printf(
-	    a, "%s%s", base == EX_BIT ? "\"bit\"" : "bpchar", elem ? "[]" : "");
+	return arena_printf(a, "%s%s",
+	    base == EX_BIT ? "\"bit\"" : sql_print_ident(a, STR("bpchar")),
+	    elem ? "[]" : "");
 }
 
 /* ---- constants ---- */

@@ -43,12 +43,6 @@ wrong_type(
 	    "column \"%.*s\" is not of %s type", STR_FMT(c->name), type);
 }
 
-static bool
-has_type(const struct sql_armed *t, const struct cl_column *c, const char *name)
-{
-	return strcmp(ex_type_format(t->of->x->arena, c->type, -1), name) == 0;
-}
-
 static struct err *
 add_configuration(const struct sql_armed *t, struct buf *text)
 {
@@ -59,9 +53,8 @@ add_configuration(const struct sql_armed *t, struct buf *text)
 	if (t->trigger->routine == SQL_TSVECTOR_UPDATE_COLUMN) {
 		TRY(find_column(t, 1, "configuration ", &c));
 		buf_printf(text, "%s", sql_print_ident(a, given));
-		return has_type(t, c, "regconfig")
-			   ? NULL
-			   : wrong_type(t, c, "regconfig");
+		return c->type == EX_REGCONFIG ? NULL
+					       : wrong_type(t, c, "regconfig");
 	}
 	if (!memchr(given.p, '.', given.len))
 		return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
@@ -136,7 +129,7 @@ update_vector(
 			   "text_field1, ...)"
 			 : "must be fired for INSERT or UPDATE");
 	TRY(find_column(t, 0, "tsvector ", &vector));
-	if (!t->document && !has_type(t, vector, "tsvector"))
+	if (!t->document && vector->type != EX_TSVECTOR)
 		return wrong_type(t, vector, "tsvector");
 	if (!t->document)
 		TRY(bind_document(t));

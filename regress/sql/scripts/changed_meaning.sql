@@ -21,5 +21,3 @@ SELECT (w).items[1].c FROM own;
 SELECT (w).items[1].c FROM own;
 ALTER TABLE own DROP w;
 TABLE own;
-
-SET array_nulls = off;

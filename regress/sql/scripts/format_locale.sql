@@ -13,3 +13,28 @@ select to_char(1234.5, '9G999D9'), to_char(date '2020-03-01', 'Mon TMDD');
 set lc_monetary = 'POSIX';
 set lc_time = 'C.UTF-8';
 select to_char(1, 'L9'), to_char(date '2020-03-01', 'TMDay');
+
+-- money follows lc_monetary, and stored literals keep their value.
+set lc_monetary = 'en_US.UTF-8';
+select to_char(1234.5, 'FML9G999D00'), to_number('$12', 'L99'), (-1234.5)::money;
+set lc_monetary = 'en_GB.UTF-8';
+create table price (id int primary key, m money default '£2.50' check (m < '£9,000'));
+insert into price values (1, '-£1,234.50');
+select m, array[m], to_json(m), to_char(1, 'L9') from price where m::text like '-£%';
+select '$1'::money;
+set lc_monetary = 'de_DE.UTF-8';
+insert into price values (2), (3);
+insert into price values (4, '1,50');
+select m from price;
+copy price to stdout;
+update price set id = id + length(m::text);
+select id, m::numeric from price order by id;
+set lc_monetary = 'ja_JP.UTF-8';
+select 1::money > 0::money;
+reset lc_monetary;
+select * from price order by id;
+
+-- Other text that skaidb refuses instead of reading it differently.
+select '\377'::"char"::char(2);
+set array_nulls = off;
+create view word as select '{NULL}'::text[];

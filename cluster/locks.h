@@ -107,7 +107,8 @@ enum cl_table_step {
 	CL_BLOCK_READERS = 1, /* the lock is granted: block reads too */
 	CL_AWAIT_READ = 2,    /* only wait until the table can be read */
 	/* The transaction has inserted rows without locking them.  Later
-	 * barriers wait for it, unless a barrier is already there. */
+	 * barriers wait for it, unless a barrier is already there. From
+	 * CL_LEVEL_SAFETY on, the request waits `wait_us` for that one. */
 	CL_NOTE_INSERT = 3,
 	/* From CL_LEVEL_SAFETY on: wait for the writers in progress, and let
 	 * new ones pass until CL_BLOCK_WRITERS follows. */

@@ -13,6 +13,8 @@ enum {
 	HOLD_FLAGS = 31
 };
 
+enum { COMMITTING = 1, CONCURRENT = 2, PENDING_FLAGS = 3 };
+
 /* ---- records ---- */
 
 static struct cl_object
@@ -31,7 +33,8 @@ cl_pending_object(struct arena *a, const struct cl_pending *p)
 	buf_u8(&b, FORMAT);
 	buf_put(&b, p->outcome, sizeof p->outcome);
 	buf_varint(&b, p->database);
-	buf_varint(&b, p->committing);
+	buf_varint(&b, (p->committing ? COMMITTING : 0) |
+			   (p->concurrent ? CONCURRENT : 0));
 	return record(CL_PENDING, p->id, &b);
 }
 
@@ -40,13 +43,16 @@ cl_pending_read(const struct cl_object *o, struct cl_pending *out)
 {
 	struct reader r = {.c = cur_of(o ? o->u.record.body : STR_NONE)};
 	struct str outcome;
+	uint32_t flags;
 
 	if (!o || cur_u8(&r.c) != FORMAT)
 		return false;
 	outcome = cur_bytes(&r.c, sizeof out->outcome);
 	out->id = o->id;
 	out->database = read_u32(&r);
-	out->committing = read_flags(&r, 1);
+	flags = read_flags(&r, PENDING_FLAGS);
+	out->committing = flags & COMMITTING;
+	out->concurrent = flags & CONCURRENT;
 	if (!cur_done(&r.c))
 		return false;
 	memcpy(out->outcome, outcome.p, sizeof out->outcome);
@@ -118,6 +124,19 @@ cl_pending_any(const struct cl_catalog *c)
 	size_t at = 0;
 
 	return cl_each(c, CL_PENDING, &at) != NULL;
+}
+
+bool
+cl_pending_any_concurrent(const struct cl_catalog *c)
+{
+	const struct cl_object *o;
+	struct cl_pending record;
+	size_t at = 0;
+
+	while ((o = cl_each(c, CL_PENDING, &at)))
+		if (cl_pending_read(o, &record) && record.concurrent)
+			return true;
+	return false;
 }
 
 bool

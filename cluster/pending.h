@@ -16,6 +16,9 @@ struct cl_pending {
 	uint32_t database;
 	bool
 	    committing; /* its holds are final, and its rows may be committed */
+	/* A CONCURRENTLY statement asks writers without row locks to register.
+	 * From CL_LEVEL_SAFETY on. */
+	bool concurrent;
 };
 
 struct cl_hold {
@@ -50,6 +53,7 @@ bool cl_hold_read(
     struct arena *a, const struct cl_object *o, struct cl_hold *out);
 
 bool cl_pending_any(const struct cl_catalog *c);
+bool cl_pending_any_concurrent(const struct cl_catalog *c);
 /* Finds a transaction's record by the key of its outcome row. */
 bool cl_pending_find(const struct cl_catalog *c, const uint8_t outcome[16],
     struct cl_pending *out);

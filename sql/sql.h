@@ -55,6 +55,10 @@ struct sql_env {
 	/* Whether the planner may read rows through the index. NULL: it may. */
 	bool (*may_use_index)(void *arg, const struct cl_index *index);
 	void *may_use_index_arg;
+	/* Whether rows that are inserted into `root` may go to its partition
+	 * `leaf`. NULL: they may. */
+	struct err *(*may_route)(const struct sql_env *env, struct arena *a,
+	    const struct cl_table *root, const struct cl_table *leaf);
 	bool for_cursor;   /* a query gets sql_prepared.row_keys */
 	size_t row_max;    /* row_size_max */
 	bool no_params;    /* a simple query: $1 does not exist */

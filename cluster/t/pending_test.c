@@ -11,7 +11,8 @@ records_have_their_vectors(void)
 	static const struct str name = STR("7:t");
 	static const uint32_t uses[] = {7, 10};
 	const struct cl_pending p = {9,
-	    {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16}, 5, true};
+	    {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16}, 5, true,
+	    false};
 	const struct cl_hold h = {20, 9, CL_TABLE, true, false, true, false,
 	    false, STR("b"), STR("a"), 1, 2, &name, uses};
 	struct arena *a = vec_arena();
@@ -22,6 +23,11 @@ records_have_their_vectors(void)
 	CHECK(str_eq(o.u.record.body, vec_unhex(PENDING)));
 	CHECK(cl_pending_read(&o, &p2));
 	CHECK(str_eq(cl_pending_object(a, &p2).u.record.body, o.u.record.body));
+	p2.committing = false;
+	p2.concurrent = true;
+	o = cl_pending_object(a, &p2);
+	CHECK(o.u.record.body.p[o.u.record.body.len - 1] == 0x02);
+	CHECK(cl_pending_read(&o, &p2) && p2.concurrent && !p2.committing);
 	o = cl_hold_object(a, &h);
 	CHECK(str_eq(o.u.record.body, vec_unhex(HOLD)));
 	CHECK(cl_hold_read(a, &o, &h2));

@@ -1,10 +1,14 @@
 /* REINDEX. It rewrites the table, which derives all of its indexes from the
- * rows again (gateway/ddl/rewrite.h). */
+ * rows again (gateway/ddl/rewrite.h). CONCURRENTLY replaces each index by a new
+ * one instead, where that is possible. */
+#include "cluster/oid.h"
 #include "expr/index.h"
 #include "expr/inverted/gin.h"
 #include "gateway/commands/index.h"
 #include "gateway/commands/target.h"
-#include "gateway/ddl/rewrite.h"
+#include "gateway/ddl/index.h"
+#include "gateway/ddl/rewrite_int.h"
+#include "gateway/kv/rowlocks.h"
 #include "gateway/kv/tablelock.h"
 #include "gateway/txn/conflict.h"
 #include "gateway/txn/temp.h"
@@ -14,7 +18,12 @@
 
 struct reindexing {
 	struct gw_portal *p;
-	bool verbose;
+	bool verbose, concurrently;
+	uint32_t only; /* the OID of the one index to replace; 0: all */
+	/* Tables that CONCURRENTLY must rewrite. They come last, because a
+	 * rewrite holds its table until the statement ends. */
+	uint32_t *rewrites;
+	uint32_t n_rewrites, cap;
 };
 
 static struct err *
@@ -25,12 +34,11 @@ read_options(struct reindexing *x, const struct sql_options *options)
 	for (uint32_t i = 0; i < options->n; i++) {
 		const struct sql_option *o = &options->items[i];
 		const char *tablespace;
-		bool concurrently;
 
 		if (strcmp(o->name, "verbose") == 0) {
 			TRY(sql_option_bool(a, o, &x->verbose));
 		} else if (strcmp(o->name, "concurrently") == 0) {
-			TRY(sql_option_bool(a, o, &concurrently));
+			TRY(sql_option_bool(a, o, &x->concurrently));
 		} else if (strcmp(o->name, "tablespace") == 0) {
 			TRY(sql_option_text(a, o, &tablespace));
 			TRY(gw_check_tablespace(a, tablespace));
@@ -110,22 +118,89 @@ rebuild(const struct reindexing *x, uint32_t table)
 	return e;
 }
 
+static bool
+is_wanted(const struct reindexing *x, const struct cl_index *index)
+{
+	return is_rebuilt(index) &&
+	       (!x->only || cl_index_oid(index) == x->only);
+}
+
+static bool
+needs_rewrite(const struct reindexing *x, const struct cl_catalog *c,
+    const struct cl_table *t)
+{
+	const struct cl_index *index;
+	size_t at = 0;
+
+	while ((index = cl_index_each(c, t->id, &at)))
+		if (is_wanted(x, index) && !gw_index_replaceable(c, index))
+			return true;
+	/* A partition that is attached meanwhile would inherit the copy. */
+	return t->partitioning.strategy != 0;
+}
+
+static struct err *
+replace_indexes(struct reindexing *x, struct arena *a, uint32_t oid)
+{
+	struct gw_portal *p = x->p;
+	struct cl_catalog *c = cl_catalog_ref(gw_temp_newest(&p->stmt));
+	const struct cl_object *o = cl_relation_by_oid(c, oid);
+	const struct cl_index *index;
+	struct sql_env env = p->env;
+	size_t at = 0;
+
+	cl_catalog_keep(c, a);
+	env.catalog = c;
+	if (o && needs_rewrite(x, c, &o->u.table)) {
+		x->rewrites = arena_more(p->arena, x->rewrites, x->n_rewrites,
+		    &x->cap, sizeof o->id);
+		x->rewrites[x->n_rewrites++] = o->id;
+		return NULL;
+	}
+	while (o && (index = cl_index_each(c, o->id, &at))) {
+		struct cl_index def = *index;
+
+		if (!is_wanted(x, index))
+			continue;
+		TRY(gw_index_refresh(a, &env, &o->u.table, &def, def.unique));
+		TRY(gw_ddl_replace_index(&p->stmt, a, &def));
+	}
+	return NULL;
+}
+
+/* Other schema changes of the table wait meanwhile. */
+static struct err *
+rebuild_concurrently(struct reindexing *x, const struct cl_table *t)
+{
+	struct gw_stmt *s = &x->p->stmt;
+	struct arena *a = arena_new(x->p->arena, "reindex");
+	uint32_t before = gw_rowlocks_savepoint(gw_rowlocks_of(s));
+
+	TRY(gw_table_lock(s, a, t, CL_MAINTENANCE, false));
+	(void)gw_catalog_confirm(s->worker->catalog, s->deadline_us);
+	TRY(replace_indexes(x, a, cl_table_oid(t)));
+	gw_rowlocks_back(s->locks, before);
+	arena_free(a);
+	return NULL;
+}
+
 /* A partitioned table has its rows, and its index entries, in its partitions.
  */
 static struct err *
-rebuild_tree(const struct reindexing *x, const struct cl_table *t)
+rebuild_tree(struct reindexing *x, const struct cl_table *t)
 {
 	uint32_t n;
 	const struct cl_table **tree =
 	    sql_part_tables(x->p->arena, x->p->env.catalog, t, &n);
 
 	for (uint32_t i = 0; i < n; i++)
-		TRY(rebuild(x, tree[i]->id));
+		TRY(x->concurrently ? rebuild_concurrently(x, tree[i])
+				    : rebuild(x, tree[i]->id));
 	return NULL;
 }
 
 static struct err *
-reindex_table(const struct reindexing *x, const struct cl_table *t)
+reindex_table(struct reindexing *x, const struct cl_table *t)
 {
 	const struct cl_index *index;
 	size_t at = 0;
@@ -140,7 +215,7 @@ reindex_table(const struct reindexing *x, const struct cl_table *t)
 }
 
 static struct err *
-reindex_named_table(const struct reindexing *x, const struct sql_name *name)
+reindex_named_table(struct reindexing *x, const struct sql_name *name)
 {
 	struct gw_portal *p = x->p;
 	const struct cl_object *o;
@@ -160,7 +235,7 @@ reindex_named_table(const struct reindexing *x, const struct sql_name *name)
 }
 
 static struct err *
-reindex_index(const struct reindexing *x, const struct sql_name *name)
+reindex_index(struct reindexing *x, const struct sql_name *name)
 {
 	struct gw_named_index found;
 
@@ -168,6 +243,8 @@ reindex_index(const struct reindexing *x, const struct sql_name *name)
 	if (x->p->st->stmt->u.reindex.search)
 		TRY(gw_search_index_expected(
 		    x->p->arena, found.index, name->name));
+	if (found.index && !found.table->partitioning.strategy)
+		x->only = cl_index_oid(found.index);
 	if (found.index && is_rebuilt(found.index))
 		TRY(rebuild_tree(x, found.table));
 	report(x, str_c(name->name));
@@ -176,7 +253,7 @@ reindex_index(const struct reindexing *x, const struct sql_name *name)
 
 /* `schema` 0: all schemas of the database. */
 static struct err *
-reindex_all(const struct reindexing *x, uint32_t schema)
+reindex_all(struct reindexing *x, uint32_t schema)
 {
 	const struct sql_env *env = &x->p->env;
 	const struct cl_object *o;
@@ -191,7 +268,7 @@ reindex_all(const struct reindexing *x, uint32_t schema)
 
 static struct err *
 reindex_schema(
-    const struct reindexing *x, const struct cl_database *db, struct str name)
+    struct reindexing *x, const struct cl_database *db, struct str name)
 {
 	struct gw_portal *p = x->p;
 	uint32_t id = sql_schema_id(p->env.catalog, db->id, name);
@@ -205,29 +282,42 @@ reindex_schema(
 	return reindex_all(x, id);
 }
 
-struct err *
-gw_util_reindex(struct gw_session *s, struct gw_portal *p)
+static struct err *
+reindex_object(struct reindexing *x)
 {
+	struct gw_portal *p = x->p;
 	const struct sql_reindex *r = &p->st->stmt->u.reindex;
 	const struct cl_object *db =
-	    cl_find(p->env.catalog, CL_DATABASE, s->database);
-	struct reindexing x = {.p = p};
+	    cl_find(p->env.catalog, CL_DATABASE, p->env.database);
 
-	TRY(read_options(&x, &r->options));
 	if (r->object == SQL_OBJ_INDEX)
-		return reindex_index(&x, &r->name);
+		return reindex_index(x, &r->name);
 	if (r->object == SQL_OBJ_TABLE)
-		return reindex_named_table(&x, &r->name);
+		return reindex_named_table(x, &r->name);
 	if (!db)
 		return ERR(p->arena, ERRCODE_INVALID_CATALOG_NAME,
 		    "the database was dropped while the statement ran");
 	if (r->object == SQL_OBJ_SCHEMA)
-		return reindex_schema(&x, &db->u.database, str_c(r->name.name));
+		return reindex_schema(x, &db->u.database, str_c(r->name.name));
 	if (!str_eq(db->u.database.name, str_c(r->name.name)))
 		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "can only reindex the currently open database");
 	TRY(gw_must_own(&p->stmt, p->arena, db->u.database.owner, "database",
 	    db->u.database.name));
 	/* The system catalogs have no indexes. */
-	return r->system ? NULL : reindex_all(&x, 0);
+	return r->system ? NULL : reindex_all(x, 0);
+}
+
+struct err *
+gw_util_reindex(struct gw_session *s, struct gw_portal *p)
+{
+	struct reindexing x = {.p = p};
+
+	TRY(read_options(&x, &p->st->stmt->u.reindex.options));
+	x.concurrently &=
+	    s->txn == GW_TXN_IDLE && gw_has_level(&p->stmt, CL_LEVEL_SAFETY);
+	TRY(reindex_object(&x));
+	for (uint32_t i = 0; i < x.n_rewrites; i++)
+		TRY(rebuild(&x, x.rewrites[i]));
+	return NULL;
 }

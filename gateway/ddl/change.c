@@ -79,6 +79,19 @@ manner_of(const struct gw_stmt *s)
 		   : GW_DDL_EXCLUSIVE;
 }
 
+/* Whether the transaction has locked a partitioned table against writers. Its
+ * hold shows this to the inserts that wait for an ATTACH. */
+static bool
+has_locked_parent(const struct gw_stmt *s, const struct cl_table *t)
+{
+	for (int mode = CL_SHARE; mode <= CL_ACCESS_EXCLUSIVE; mode++)
+		if (t->partitioning.strategy && s->locks &&
+		    gw_rowlocks_has_table(
+			s->locks, t->id, (enum cl_table_mode)mode))
+			return true;
+	return false;
+}
+
 /* The nodes learn of a passive change only when it is published. So it must not
  * alter how or where rows are written. */
 static void
@@ -99,6 +112,7 @@ mark_passive(const struct gw_change *ch, struct gw_claims *claims)
 		    o->u.table.version == old->version &&
 		    o->u.table.placement == old->placement &&
 		    o->u.table.goes_to == old->goes_to &&
+		    !has_locked_parent(ch->stmt, old) &&
 		    !drops_entries(ch, claims, o->id);
 	}
 }
@@ -166,9 +180,8 @@ lock_tables(struct gw_change *ch, const struct gw_claims *claims, bool staged,
 			TRY(gw_table_lock(
 			    s, ch->arena, t, CL_MAINTENANCE, false));
 	}
-	for (uint32_t i = 0; i < n; i++)
-		if (!cl_table_has_key(busy[i]))
-			TRY(gw_pending_announce(s, ch->arena));
+	if (n)
+		TRY(gw_pending_announce(s, ch->arena));
 	/* A rewrite or a detach also ends the snapshots of readers, so it waits
 	 * for those that have locked the table, such as pg_dump. */
 	return n ? gw_tables_lock_when_idle(s, ch->arena, busy, n,

@@ -6,7 +6,10 @@
 #include "expr/inverted/inverted.h"
 #include "gateway/ddl/checks.h"
 #include "gateway/ddl/ddl_int.h"
+#include "gateway/ddl/index.h"
 #include "gateway/ddl/pending.h"
+#include "gateway/ddl/renumber.h"
+#include "gateway/kv/rowlocks.h"
 #include "gateway/kv/tablelock.h"
 #include "gateway/worker/worker.h"
 
@@ -118,7 +121,8 @@ struct create {
 	uint32_t id;     /* of the index that was made; 0: none */
 	struct str name; /* of that index */
 	uint32_t other;  /* an index of that name that is not ready; 0: none */
-	bool unknown;    /* the change may not have been applied */
+	uint32_t replaces; /* the index that it is a copy of; 0: none */
+	bool unknown;      /* the change may not have been applied */
 };
 
 void
@@ -160,7 +164,10 @@ make(struct gw_change *ch, const struct cl_object *table,
 	cl_ddl_replace(ch->ddl, &t);
 	x.state = CL_INDEX_BUILDING;
 	x.name = def->name;
-	if (!def->name.len)
+	if (c->replaces)
+		x.name = gw_relation_name(ch, t.u.table.schema,
+		    def->index->name, STR_NONE, "ccnew", NULL);
+	else if (!def->name.len)
 		x.name = gw_relation_name(ch, t.u.table.schema, t.u.table.name,
 		    gw_columns_name(
 			ch->own, def->parts, x.n_columns + x.n_include),
@@ -264,6 +271,25 @@ show_wait(struct gw_stmt *s, struct arena *a, uint32_t index)
 	    &own, a, x->table, CL_LOCK_RENEW_US + CL_LOCK_RENEW_US / 10);
 }
 
+/* The statement that builds an index holds this lock, and statements that need
+ * the outcome of the build wait for it. */
+static struct err *
+lock_build(struct gw_stmt *s, struct arena *a, uint32_t id)
+{
+	return gw_has_level(s, CL_LEVEL_SAFETY)
+		   ? gw_relation_lock(s, a, id, STR_NONE, CL_MAINTENANCE, false)
+		   : NULL;
+}
+
+static bool
+is_building(const struct gw_stmt *s, uint32_t id)
+{
+	const struct cl_index *x =
+	    cl_catalog_index(gw_catalog_now(s->worker->catalog), id);
+
+	return x && x->state == CL_INDEX_BUILDING;
+}
+
 struct err *
 gw_index_wait(struct gw_stmt *s, struct arena *a, uint32_t id)
 {
@@ -294,6 +320,14 @@ gw_index_wait(struct gw_stmt *s, struct arena *a, uint32_t id)
 			    "leader.");
 		}
 		wait_news(s, version);
+		/* A short build needs no lock, and a block's index is hidden.
+		 */
+		if (s->alone && is_building(s, id)) {
+			struct gw_stmt own = *s;
+
+			own.lock_timeout_us = 0;
+			TRY(lock_build(&own, a, id));
+		}
 		if (gw_catalog_version(c) == version)
 			TRY(show_wait(s, a, id));
 	}
@@ -331,7 +365,8 @@ decide_undo(struct gw_change *ch, void *arg)
 	const struct create *c = arg;
 	const struct cl_index *x = cl_catalog_index(ch->catalog, c->id);
 
-	if (!x)
+	/* A copy gets an OID when it takes the place of the original. */
+	if (!x || (c->replaces && x->oid))
 		return NULL;
 	if (c->unknown &&
 	    (x->table != c->def->index->table || !str_eq(x->name, c->name)))
@@ -390,11 +425,21 @@ decide_drop_failed(struct gw_change *ch, void *arg)
 static struct err *
 await_other(struct gw_stmt *s, struct arena *a, uint32_t id)
 {
-	struct err *e = gw_index_wait(s, a, id);
+	struct gw_rowlocks *locks = gw_rowlocks_of(s);
 
-	s->remains = false;
-	TRY(gw_stmt_check(s, a));
-	return e ? gw_change_run(s, a, decide_drop_failed, &id) : NULL;
+	while (is_building(s, id)) {
+		uint64_t version = gw_catalog_version(s->worker->catalog);
+		uint32_t before = locks ? gw_rowlocks_savepoint(locks) : 0;
+
+		TRY(lock_build(s, a, id));
+		if (locks)
+			gw_rowlocks_back(locks, before);
+		/* The builder has not taken its lock yet, or is gone. */
+		wait_news(s, version);
+		TRY(gw_stmt_check(s, a));
+		TRY(show_wait(s, a, id));
+	}
+	return gw_change_run(s, a, decide_drop_failed, &id);
 }
 
 /* statement_timeout does not interrupt the change, whose outcome would then be
@@ -413,23 +458,81 @@ propose_create(struct gw_stmt *s, struct arena *a, struct create *c)
 	return c->unknown && c->id ? undo_create(s, a, c, e) : e;
 }
 
+static struct err *
+build(struct gw_stmt *s, struct arena *a, struct create *c, bool *created)
+{
+	struct err *e;
+
+	*created = false;
+	TRY(propose_create(s, a, c));
+	while (c->other) {
+		TRY(await_other(s, a, c->other));
+		TRY(propose_create(s, a, c));
+	}
+	if (!c->id)
+		return NULL;
+	*created = true;
+	e = gw_index_wait(s, a, c->id);
+	return e ? undo_create(s, a, c, e) : NULL;
+}
+
 struct err *
 gw_ddl_create_index(struct gw_stmt *s, struct arena *a,
     const struct gw_index_def *def, bool *created)
 {
-	struct create c = {.def = def};
+	return build(s, a, &(struct create){.def = def}, created);
+}
+
+/* ---- REINDEX CONCURRENTLY ---- */
+
+/* A child's writer with an old catalog would check entries that the parent's
+ * writers no longer maintain. And only a constraint's index can be deferred. */
+bool
+gw_index_replaceable(const struct cl_catalog *c, const struct cl_index *x)
+{
+	const struct cl_foreign *f;
+	size_t at = 0;
+
+	while ((f = cl_foreign_to(c, x->table, &at)))
+		if (f->key == x->id)
+			return false;
+	return x->state == CL_INDEX_PUBLIC && !x->deferrable &&
+	       !cl_id_is_temp(x->id);
+}
+
+static struct err *
+decide_replace(struct gw_change *ch, void *arg)
+{
+	const struct create *c = arg;
+	const struct cl_object *old =
+	    cl_find(ch->catalog, CL_INDEX, c->replaces);
+	struct gw_renumbering *m = gw_renumbering_new(ch);
+
+	if (!old || !cl_catalog_index(ch->catalog, c->id) ||
+	    !gw_index_replaceable(ch->catalog, &old->u.index))
+		return ERR(ch->arena, ERRCODE_SERIALIZATION_FAILURE,
+		    "the index was changed while the statement ran");
+	gw_renumber(m, old, c->id);
+	gw_renumber_apply(m);
+	return NULL;
+}
+
+struct err *
+gw_ddl_replace_index(
+    struct gw_stmt *s, struct arena *a, const struct cl_index *x)
+{
+	struct cl_index copy = *x;
+	struct gw_index_def def = {.index = &copy};
+	struct create c = {.def = &def, .replaces = x->id};
+	bool created;
 	struct err *e;
 
-	*created = false;
-	TRY(propose_create(s, a, &c));
-	while (c.other) {
-		TRY(await_other(s, a, c.other));
-		TRY(propose_create(s, a, &c));
-	}
-	if (!c.id)
-		return NULL;
-	*created = true;
-	e = gw_index_wait(s, a, c.id);
+	copy.oid = copy.inherited_from = 0;
+	copy.constraint = copy.primary = copy.entries_supplied = false;
+	copy.constraint_comment = STR_NONE;
+	copy.entries = NULL;
+	TRY(build(s, a, &c, &created));
+	e = gw_change_run(s, a, decide_replace, &c);
 	return e ? undo_create(s, a, &c, e) : NULL;
 }
 

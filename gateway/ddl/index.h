@@ -28,4 +28,12 @@ struct gw_options_change {
 struct err *gw_ddl_index_options(
     struct gw_stmt *s, struct arena *a, const struct gw_options_change *change);
 
+/* Builds a copy of the index x->id with the definition x, while writers
+ * maintain both, and then gives it the original's place. After a failure the
+ * copy is gone, or the error says that it is not. The index must be
+ * replaceable. */
+struct err *gw_ddl_replace_index(
+    struct gw_stmt *s, struct arena *a, const struct cl_index *x);
+bool gw_index_replaceable(const struct cl_catalog *c, const struct cl_index *x);
+
 #endif

@@ -27,6 +27,7 @@ struct gw_pending {
 	bool identified; /* `outcome` is set and locked */
 	uint8_t outcome[16];
 	bool proposed;    /* the catalog may have a record of it */
+	bool announced;   /* by gw_pending_announce */
 	bool doomed;      /* the catalog may differ from what `undo` says */
 	bool by_rows;     /* the commit of its rows decides it */
 	bool moved;       /* gw_pending_has_moved */
@@ -58,9 +59,9 @@ void gw_pending_follow(
 /* Takes the stored holds back to a mark, in a statement without a view. */
 struct err *gw_pending_undo(
     struct gw_stmt *s, struct arena *a, struct gw_pending *p, uint32_t mark);
-/* Stores a record without holds until the statement ends. Sessions that see any
- * record lock the first row that they insert into a table without a primary
- * key, so barriers stop them. */
+/* Marks the transaction's record as concurrent, or stores one without holds
+ * until the statement ends. Writers without row locks then register with a
+ * node, and this leaves them time to do so. */
 struct err *gw_pending_announce(struct gw_stmt *s, struct arena *a);
 /* Marks the transaction's record as committing. */
 struct err *gw_pending_seal(struct gw_stmt *s, struct arena *a);

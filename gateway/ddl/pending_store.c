@@ -2,7 +2,12 @@
  * object that a transaction creates is stored at once without a name, if nodes
  * need it.  A table that it changes is stored with the columns of both the old
  * and the new definition.  Everything else is stored when it is published. */
+#include "base/fiber.h"
 #include "gateway/ddl/pending_change.h"
+#include "gateway/worker/worker.h"
+
+/* For an announcement to reach all gateways, and their writers to register. */
+#define ANNOUNCE_US 150000u
 
 static void
 put(struct cl_ddl *d, const struct cl_object *o)
@@ -222,14 +227,20 @@ static struct err *
 decide_announce(struct gw_change *ch, void *arg)
 {
 	const struct gw_pending *p = arg;
-	struct cl_pending record = {
-	    .id = cl_ddl_ids(ch->ddl, 1), .database = p->database};
+	struct cl_pending record;
 	struct cl_object o;
 
 	ch->unchecked = true;
-	memcpy(record.outcome, p->outcome, sizeof record.outcome);
+	if (!cl_pending_find(ch->catalog, p->outcome, &record)) {
+		if (p->view->txn)
+			return gw_pending_lost(ch->arena);
+		record = (struct cl_pending){
+		    .id = cl_ddl_ids(ch->ddl, 1), .database = p->database};
+		memcpy(record.outcome, p->outcome, sizeof record.outcome);
+	}
+	record.concurrent = true;
 	o = cl_pending_object(ch->own, &record);
-	cl_ddl_create(ch->ddl, &o);
+	put(ch->ddl, &o);
 	return NULL;
 }
 
@@ -238,12 +249,16 @@ gw_pending_announce(struct gw_stmt *s, struct arena *a)
 {
 	struct gw_pending *p = s->pending;
 	struct gw_stmt own = without_view(s);
+	struct world *w = s->worker->world;
 
-	if (p->proposed)
+	if (p->announced)
 		return NULL;
 	TRY(gw_pending_identify(p, s, a, s->locks, p->outcome));
 	p->proposed = true;
-	return gw_change_run(&own, a, decide_announce, p);
+	TRY(gw_change_run(&own, a, decide_announce, p));
+	p->announced = true;
+	(void)fiber_sleep(w, world_mono_us(w) + ANNOUNCE_US);
+	return gw_stmt_check(s, a);
 }
 
 static struct err *

@@ -252,6 +252,24 @@ put_tables(struct gw_renumbering *m)
 	}
 }
 
+/* An index that was rebuilt on the same table keeps its name and its roles, and
+ * takes from the copy all that describes the entries. */
+static struct cl_object
+rebuilt_index(const struct cl_object *old, const struct cl_index *copy)
+{
+	struct cl_object o = *old;
+	struct cl_index *x = &o.u.index;
+
+	*x = *copy;
+	x->name = old->u.index.name;
+	x->options = old->u.index.options;
+	x->constraint = old->u.index.constraint;
+	x->primary = old->u.index.primary;
+	x->constraint_comment = old->u.index.constraint_comment;
+	x->inherited_from = old->u.index.inherited_from;
+	return o;
+}
+
 /* Version 0: every writer of the new table knows the index. */
 static void
 put_indexes(struct gw_renumbering *m)
@@ -266,7 +284,10 @@ put_indexes(struct gw_renumbering *m)
 			continue;
 		o = successor(m, old);
 		o.u.index.table = gw_renumbered(m, old->u.index.table);
-		o.u.index.version = 0;
+		if (o.u.index.table == old->u.index.table)
+			o = rebuilt_index(old, &o.u.index);
+		else
+			o.u.index.version = 0;
 		put(m, &o);
 	}
 }
@@ -305,7 +326,8 @@ put_foreigns(struct gw_renumbering *m)
 		f->key = gw_renumbered(m, f->key);
 		f->index = gw_renumbered(m, f->index);
 		if (f->table != old->u.foreign.table ||
-		    f->parent != old->u.foreign.parent)
+		    f->parent != old->u.foreign.parent ||
+		    f->index != old->u.foreign.index)
 			put(m, &o);
 	}
 }

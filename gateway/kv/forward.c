@@ -1,6 +1,7 @@
 #include "gateway/kv/forward.h"
 
 #include "base/mutate.h"
+#include "cluster/pending.h"
 #include "expr/outcome_row.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/source.h"
@@ -72,13 +73,15 @@ decide(struct sql_row_trace *r, cl_stamp since, const struct sql_row *of_table,
  * which leave no record. The statement then needs a new plan. Such a
  * transaction holds a partition until its new version is published. */
 static void
-check_repartitioned(struct gw_stmt *s, struct sql_row_trace *rows, size_t n)
+check_repartitioned(
+    struct gw_stmt *s, struct arena *a, struct sql_row_trace *rows, size_t n)
 {
 	struct gw_catalog *catalog = s->worker->catalog;
 	bool asked = false, current = false;
 
 	for (struct sql_row_trace *r = rows; r < rows + n; r++) {
 		const struct cl_table *t;
+		struct cl_hold h;
 
 		if (r->fate != SQL_FATE_STAYED || r->occupied ||
 		    !r->table->partitioning.parent)
@@ -88,7 +91,10 @@ check_repartitioned(struct gw_stmt *s, struct sql_row_trace *rows, size_t n)
 		asked = true;
 		t = cl_catalog_table(gw_catalog_now(catalog), r->table->id);
 		if (!current || !t || t->version != r->table->version ||
-		    cl_find(gw_catalog_now(catalog), CL_HOLD, t->id))
+		    (cl_hold_read(a,
+			 cl_find(gw_catalog_now(catalog), CL_HOLD, t->id),
+			 &h) &&
+			!h.passive))
 			r->fate = SQL_FATE_UNKNOWN;
 	}
 }
@@ -135,6 +141,6 @@ gw_forward_trace(
 		decide(r, r->stamp && r->stamp < snapshot ? snapshot : r->stamp,
 		    of_table, got++);
 	}
-	check_repartitioned(stmt, rows, n);
+	check_repartitioned(stmt, a, rows, n);
 	return NULL;
 }

@@ -2,6 +2,7 @@
 
 #include "base/map.h"
 #include "cluster/key.h"
+#include "cluster/pending.h"
 #include "expr/seq_row.h"
 #include "expr/table.h"
 #include "gateway/kv/objlocks.h"
@@ -13,6 +14,8 @@
 /* Nodes forget a session that they do not hear of for three times as long. */
 #define KEEP_US    5000000u
 #define GIVE_UP_US 2000000u
+/* How often a writer without row locks looks for a CONCURRENTLY statement. */
+#define NOTE_POLL_US 25000u
 /* Further locks are not remembered here, and are requested again if needed. */
 #define KNOWN_ROWS_MAX 200000u
 /* Of the locked rows that a transaction remembers. */
@@ -41,6 +44,10 @@ struct gw_rowlocks {
 	bool kept;                  /* its fiber runs, and frees it */
 	struct cond wake;
 	struct cond noted; /* no fiber waits for these answers */
+	/* Tables of gw_rowlocks_note_later; a node knows the first n_noted. */
+	uint32_t *unlocked;
+	uint32_t n_unlocked, cap_unlocked, n_noted;
+	struct timer note_poll;
 };
 
 struct table {
@@ -233,7 +240,7 @@ void
 gw_rowlocks_released(struct gw_rowlocks *l, uint32_t member)
 {
 	/* A renewal may have overtaken the answer and taken a lock again. */
-	if (l->kept || l->had_barrier)
+	if (l->kept || l->had_barrier || l->n_noted)
 		return;
 	for (uint32_t i = 0; i < l->n; i++)
 		if (l->members[i] == member)
@@ -408,15 +415,40 @@ abandon_call(void *call)
 	gw_call_abandon(call, NULL);
 }
 
+static void
+send_note(struct gw_rowlocks *l, uint32_t member, uint32_t table)
+{
+	struct gw_peer *peer = gw_peers_member(
+	    l->worker->peers, gw_catalog_now(l->worker->catalog), member);
+	struct cl_table_lock *m;
+	struct gw_call *call;
+
+	if (!peer)
+		return;
+	m = NEW(l->arena, struct cl_table_lock);
+	*m = (struct cl_table_lock){
+	    .session = str_of(l->session, sizeof l->session),
+	    .age = l->age,
+	    .savepoint = l->savepoint,
+	    .table = table,
+	    .step = CL_NOTE_INSERT};
+	call = NEW(l->arena, struct gw_call);
+	*call = (struct gw_call){.arena = l->arena, .wake = &l->noted};
+	arena_cleanup(l->arena, abandon_call, call);
+	add_table(l, (struct table){.id = table,
+			 .mode = CL_ROW_EXCLUSIVE,
+			 .implied = true,
+			 .note = call});
+	gw_rowlocks_at(l, member);
+	gw_call_begin(peer, call, CL_MSG_TABLE_LOCK, m);
+}
+
 void
 gw_rowlocks_note_insert(
     struct gw_stmt *s, const struct cl_table *t, struct str key)
 {
 	const struct cl_catalog *c = gw_catalog_now(s->worker->catalog);
 	struct gw_rowlocks *l = s->locks;
-	struct cl_table_lock *m;
-	struct gw_peer *peer;
-	struct gw_call *call;
 	struct gw_route to;
 	uint32_t member;
 
@@ -431,25 +463,81 @@ gw_rowlocks_note_insert(
 	/* Any node will do, and one that has row locks gets UNLOCK anyway. */
 	member =
 	    l->n ? l->members[0] : gw_leaders_find(s->worker->leaders, &to);
-	peer = gw_peers_member(s->worker->peers, c, member);
-	if (!peer)
+	send_note(l, member, t->id);
+}
+
+uint32_t
+gw_rowlocks_any_node(const struct gw_rowlocks *l)
+{
+	const struct cl_catalog *c = gw_catalog_now(l->worker->catalog);
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(c, CL_MEMBER, &at))) {
+		struct gw_peer *p =
+		    o->u.member.witness
+			? NULL
+			: gw_peers_member(l->worker->peers, c, o->id);
+
+		if (p && !gw_peer_lost(p, CL_MSG_TABLE_LOCK))
+			return o->id;
+	}
+	return 0;
+}
+
+/* The notes belong to no savepoint, because the writes may be older than the
+ * present one. */
+static void
+poll_notes(void *arg)
+{
+	struct gw_rowlocks *l = arg;
+	struct world *w = l->worker->world;
+	uint32_t savepoint = l->savepoint, asked = l->asked;
+
+	if (l->over)
 		return;
-	m = NEW(l->arena, struct cl_table_lock);
-	*m = (struct cl_table_lock){
-	    .session = str_of(l->session, sizeof l->session),
-	    .age = l->age,
-	    .savepoint = l->savepoint,
-	    .table = t->id,
-	    .step = CL_NOTE_INSERT};
-	call = NEW(l->arena, struct gw_call);
-	*call = (struct gw_call){.arena = l->arena, .wake = &l->noted};
-	arena_cleanup(l->arena, abandon_call, call);
-	add_table(l, (struct table){.id = t->id,
-			 .mode = CL_ROW_EXCLUSIVE,
-			 .implied = true,
-			 .note = call});
-	gw_rowlocks_at(l, member);
-	gw_call_begin(peer, call, CL_MSG_TABLE_LOCK, m);
+	if (!cl_pending_any_concurrent(gw_catalog_now(l->worker->catalog))) {
+		timer_set(w, &l->note_poll, world_mono_us(w) + NOTE_POLL_US,
+		    poll_notes, l);
+		return;
+	}
+	l->savepoint = 0;
+	while (l->n_noted < l->n_unlocked)
+		send_note(
+		    l, gw_rowlocks_any_node(l), l->unlocked[l->n_noted++]);
+	l->savepoint = savepoint;
+	l->asked = asked;
+}
+
+static void
+clear_note_poll(void *arg)
+{
+	struct gw_rowlocks *l = arg;
+
+	timer_clear(l->worker->world, &l->note_poll);
+}
+
+bool
+gw_rowlocks_notes_later(const struct gw_rowlocks *l, uint32_t table)
+{
+	for (uint32_t i = 0; i < l->n_unlocked; i++)
+		if (l->unlocked[i] == table)
+			return true;
+	return false;
+}
+
+void
+gw_rowlocks_note_later(struct gw_rowlocks *l, uint32_t table)
+{
+	bool polling = l->n_noted < l->n_unlocked;
+
+	if (!l->n_unlocked)
+		arena_cleanup(l->arena, clear_note_poll, l);
+	l->unlocked = arena_more(l->arena, l->unlocked, l->n_unlocked,
+	    &l->cap_unlocked, sizeof table);
+	l->unlocked[l->n_unlocked++] = table;
+	if (!polling)
+		poll_notes(l);
 }
 
 /* A barrier whose mode conflicts with a lock of this transaction cannot have

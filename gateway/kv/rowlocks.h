@@ -87,6 +87,13 @@ void gw_rowlocks_imply(
  * table locks wait for the transaction.  Does not wait for the answer. */
 void gw_rowlocks_note_insert(
     struct gw_stmt *s, const struct cl_table *t, struct str key);
+/* The transaction writes the table without row locks. Notifies a node in the
+ * background if a CONCURRENTLY statement is announced before it ends. */
+void gw_rowlocks_note_later(struct gw_rowlocks *l, uint32_t table);
+/* Returns a node to notify, or 0 if none is reachable. */
+uint32_t gw_rowlocks_any_node(const struct gw_rowlocks *l);
+/* Returns whether gw_rowlocks_note_later was called for the table. */
+bool gw_rowlocks_notes_later(const struct gw_rowlocks *l, uint32_t table);
 /* Records an explicit table lock.  With `barrier` it
  * is repeated periodically for nodes that have restarted. */
 void gw_rowlocks_have_table(struct gw_rowlocks *l, uint32_t table,

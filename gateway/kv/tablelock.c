@@ -1,6 +1,7 @@
 #include "gateway/kv/tablelock.h"
 
 #include "cluster/oid.h"
+#include "cluster/pending.h"
 #include "gateway/kv/objlocks.h"
 #include "gateway/kv/rowlocks.h"
 #include "gateway/kv/snapshot.h"
@@ -21,6 +22,7 @@ struct step {
 	uint32_t *members; /* that have not completed it */
 	uint32_t n;
 	uint64_t until_us;
+	bool granted; /* out: by at least one node */
 };
 
 bool
@@ -91,6 +93,7 @@ step_round(struct step *st, struct arena *a)
 			continue;
 		in = calls[i].reply;
 		victim = victim || in->state == CL_LOCKS_DEADLOCK;
+		st->granted |= in->state == CL_LOCKS_OK;
 		if (in->state == CL_LOCKS_WAITING)
 			st->members[waiting++] = st->members[i];
 	}
@@ -368,7 +371,7 @@ gw_tables_lock_when_idle(struct gw_stmt *s, struct arena *a,
 		struct locking at_manager =
 		    locking_of(s, a, t->id, t->name, mode);
 
-		if (gw_rowlocks_has_table(s->locks, t->id, mode))
+		if (gw_rowlocks_has_table(s->locks, t->id, CL_SCHEMA_CHANGE))
 			continue;
 		at_manager.oid = cl_table_oid(t);
 		at_manager.has_rows = false;
@@ -383,6 +386,48 @@ gw_tables_lock_when_idle(struct gw_stmt *s, struct arena *a,
 		if (!idle)
 			gw_rowlocks_back(s->locks, before);
 	}
+	for (uint32_t i = 0; i < missing; i++)
+		gw_rowlocks_have_table(
+		    s->locks, ks[i].id, CL_SCHEMA_CHANGE, false);
+	return NULL;
+}
+
+struct err *
+gw_table_register_writer(
+    struct gw_stmt *s, struct arena *a, uint32_t table, bool *waited)
+{
+	struct gw_stmt own = *s; /* s goes on without row locks */
+	struct gw_rowlocks *l =
+	    s->atomic_locks ? s->atomic_locks : gw_rowlocks_of(&own);
+	uint32_t member;
+	struct step st = {.stmt = s, .arena = a, .members = &member, .n = 1};
+
+	if (!l || cl_id_is_temp(table) || !gw_has_level(s, CL_LEVEL_SAFETY) ||
+	    gw_rowlocks_in_table(l, table) || gw_rowlocks_notes_later(l, table))
+		return NULL;
+	member = cl_pending_any_concurrent(gw_catalog_now(s->worker->catalog))
+		     ? gw_rowlocks_any_node(l)
+		     : 0;
+	/* A barrier may be waiting for a table lock of this transaction. */
+	if (!member || gw_rowlocks_passes(l, table)) {
+		gw_rowlocks_note_later(l, table);
+		return NULL;
+	}
+	st.msg = (struct cl_table_lock){.age = gw_rowlocks_age(l),
+	    .savepoint = gw_rowlocks_savepoint_now(l),
+	    .table = table,
+	    .step = CL_NOTE_INSERT};
+	st.until_us = gw_lock_timeout_at(s);
+	gw_rowlocks_at(l, member);
+	TRY(step_run(&st));
+	if (st.n)
+		return gw_lock_timeout_error(a);
+	if (st.granted)
+		gw_rowlocks_imply(l, table, CL_ROW_UPDATE);
+	else
+		gw_rowlocks_note_later(l, table);
+	(void)gw_catalog_confirm(s->worker->catalog, s->deadline_us);
+	*waited = true;
 	return NULL;
 }
 

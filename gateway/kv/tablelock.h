@@ -52,6 +52,11 @@ struct err *gw_table_await_writers(
  * ones only briefly. Needs CL_LEVEL_SAFETY and s->locks. */
 struct err *gw_tables_lock_when_idle(struct gw_stmt *s, struct arena *a,
     const struct cl_table *const *tables, uint32_t n, enum cl_table_mode mode);
+/* For COPY and BEGIN ATOMIC, which write without row locks: makes CONCURRENTLY
+ * statements wait for the transaction. It sends nothing unless one is running.
+ * Sets *waited if it has yielded; the catalog may then be newer. */
+struct err *gw_table_register_writer(
+    struct gw_stmt *s, struct arena *a, uint32_t table, bool *waited);
 /* Waits for the locks that conflict with SHARE UPDATE EXCLUSIVE, and keeps no
  * lock. */
 struct err *gw_table_await_maintenance(

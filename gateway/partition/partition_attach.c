@@ -5,7 +5,9 @@
 #include "cluster/oid.h"
 #include "gateway/commands/target.h"
 #include "gateway/ddl/checks.h"
+#include "gateway/ddl/pending_int.h"
 #include "gateway/define/trigger.h"
+#include "gateway/kv/tablelock.h"
 #include "gateway/partition/partition.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/check.h"
@@ -225,6 +227,8 @@ attach(struct gw_edit *e)
 	    sql_part_bound_encode(e->a, &bound));
 	gw_change_see(e->ch);
 	TRY(gw_triggers_inherit(e->ch, e->table, t));
+	/* Its hold can be passive, because the parent has no rows. */
+	e->cosmetic = gw_has_level(e->ch->stmt, CL_LEVEL_SAFETY);
 	x->narrowed = 0;
 	if (level->n_bounded == level->n_children)
 		return NULL;
@@ -334,16 +338,64 @@ release_objects(struct gw_change *ch, const struct cl_table *t)
 	}
 }
 
+struct detaching {
+	uint32_t table; /* its id */
+	bool unlinked;  /* in the view of this transaction */
+};
+
+static struct err *
+find_detached(struct gw_edit *e, const struct cl_table **t)
+{
+	const struct detaching *d = e->arg;
+
+	TRY(find_again(e, d->table, t));
+	if (d->unlinked || (*t)->partitioning.parent == cl_table_oid(e->table))
+		return NULL;
+	return ERR(e->a, ERRCODE_UNDEFINED_TABLE,
+	    "relation \"%.*s\" is not a partition of relation \"%.*s\"",
+	    STR_FMT((*t)->name), STR_FMT(e->table->name));
+}
+
+static struct err *
+unlink_partition(struct gw_edit *e)
+{
+	const struct cl_table *t;
+	struct cl_object o;
+
+	TRY(find_detached(e, &t));
+	o = *cl_ddl_find(e->ch->ddl, CL_TABLE, t->id);
+	o.u.table.partitioning.parent = 0;
+	o.u.table.partitioning.bound = NULL;
+	e->cosmetic = true;
+	cl_ddl_replace(e->ch->ddl, &o);
+	return NULL;
+}
+
+/* Before CONCURRENTLY waits for writers, a passive hold tells new statements to
+ * route no more rows to the partition (gateway/session/txn_route.c). */
+static struct err *
+announce_detach(struct gw_alter_run *x, const struct sql_alter_cmd *cmd,
+    struct detaching *d)
+{
+	struct gw_pending *p = x->p->stmt.pending;
+	struct err *e;
+
+	if (p->manner != GW_DDL_CONCURRENT || cl_id_is_temp(d->table) ||
+	    !gw_has_level(&x->p->stmt, CL_LEVEL_SAFETY))
+		return NULL;
+	p->manner = GW_DDL_PASSIVE;
+	e = gw_alter_edit(x, cmd, unlink_partition, d);
+	p->manner = GW_DDL_CONCURRENT;
+	d->unlinked = true;
+	return e;
+}
+
 static struct err *
 detach(struct gw_edit *e)
 {
 	const struct cl_table *t;
 
-	TRY(find_again(e, *(const uint32_t *)e->arg, &t));
-	if (t->partitioning.parent != cl_table_oid(e->table))
-		return ERR(e->a, ERRCODE_UNDEFINED_TABLE,
-		    "relation \"%.*s\" is not a partition of relation \"%.*s\"",
-		    STR_FMT(t->name), STR_FMT(e->table->name));
+	TRY(find_detached(e, &t));
 	gw_triggers_disinherit(e->ch, t);
 	release_objects(e->ch, t);
 	set_place(e->ch, t, 0, NULL);
@@ -354,17 +406,19 @@ struct err *
 gw_alter_detach(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 {
 	const struct cl_table *t, **all;
-	uint32_t id, n, *ids;
+	struct detaching d = {0};
+	uint32_t n, *ids;
 
 	TRY(find_partition(x, cmd, &t));
-	id = t->id;
+	d.table = t->id;
 	all = sql_part_tables(x->a, x->p->env.catalog, t, &n);
 	ids = NEW_N(x->a, uint32_t, n);
 	for (uint32_t i = 0; i < n; i++)
 		ids[i] = all[i]->id;
 	TRY(gw_alter_atomic(x));
-	TRY(gw_alter_edit(x, cmd, detach, &id));
-	return cl_id_is_temp(id)
+	TRY(announce_detach(x, cmd, &d));
+	TRY(gw_alter_edit(x, cmd, detach, &d));
+	return cl_id_is_temp(d.table)
 		   ? NULL
 		   : gw_await_writes_of(&x->p->stmt, x->a, ids, n);
 }

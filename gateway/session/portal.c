@@ -8,6 +8,7 @@
 #include "gateway/session/nested.h"
 #include "gateway/session/timing.h"
 #include "gateway/session/txn_nested.h"
+#include "gateway/session/txn_route.h"
 #include "gateway/session/txn_schema.h"
 #include "gateway/session/txn_series.h"
 #include "gateway/session/txn_snapshot.h"
@@ -229,6 +230,7 @@ set_env(struct gw_session *s, struct gw_portal *p)
 	gw_session_env(s, p->plan->catalog, &p->ex, p->path, &p->env);
 	p->env.may_use_index = may_use_index;
 	p->env.may_use_index_arg = p;
+	p->env.may_route = gw_txn_may_route;
 }
 
 #define UTILITY_RETRIES    8u
@@ -259,12 +261,28 @@ try_utility(struct gw_session *s, struct gw_portal *p)
 	}
 }
 
+/* COPY FROM cannot be run again once it has read data, so it waits for schema
+ * changes first. */
+static struct err *
+prepare_copy(struct gw_session *s, struct gw_portal *p)
+{
+	for (;;) {
+		bool waited = false;
+
+		TRY(gw_txn_schema_copy(p, &waited));
+		if (!waited)
+			return NULL;
+		TRY(renew_plan(s, p));
+		set_env(s, p);
+	}
+}
+
 static struct err *
 run_utility(struct gw_session *s, struct gw_portal *p)
 {
 	struct err *e;
 
-	TRY(gw_txn_schema_copy(p));
+	TRY(prepare_copy(s, p));
 	TRY(gw_txn_definition(s, p));
 	p->stmt.remains = false;
 	e = try_utility(s, p);
@@ -643,12 +661,16 @@ await_blocker(struct gw_portal *p, uint32_t blocker, uint32_t locks_before)
 {
 	struct gw_stmt *stmt = &doer(p)->stmt;
 
-	release_rows(stmt, locks_before);
+	if (!p->before_wait) {
+		p->before_wait = cl_catalog_ref(gw_txn_catalog(p->session));
+		cl_catalog_keep(p->before_wait, p->arena);
+	}
 	stmt->stale = false;
 	/* BEGIN ATOMIC also waits as its session, which may have advisory
 	 * locks. */
 	if (p->session->atomic)
 		stmt->locks = p->session->locks;
+	release_rows(stmt, locks_before);
 	return gw_pending_await(stmt, p->arena, blocker);
 }
 

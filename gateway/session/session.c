@@ -148,6 +148,7 @@ gw_session_begin(struct gw_session *s, struct gw_portal *p)
 		p->stmt.consistency = CL_QUORUM;
 	/* In the ATOMIC forms nobody waits: the last writer wins. */
 	p->stmt.locks = s->atomic ? NULL : s->locks;
+	p->stmt.atomic_locks = s->atomic ? s->locks : NULL;
 	p->stmt.alone = s->txn == GW_TXN_IDLE;
 	p->stmt.lock_timeout_us = d->lock_timeout_us;
 	if (d->trace && !s->trace)

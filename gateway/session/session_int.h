@@ -104,6 +104,8 @@ struct gw_portal {
 	bool restartable; /* it runs to its end, and its rows can be taken back
 			   */
 	uint8_t restarts; /* for a newer snapshot */
+	/* The catalog when it first waited for a schema change, or NULL. */
+	struct cl_catalog *before_wait;
 	struct val *params;
 	uint32_t n_params;
 	uint16_t *formats; /* result formats as bound */

@@ -1,6 +1,7 @@
 #include "gateway/session/txn_schema.h"
 
 #include "cluster/pending.h"
+#include "gateway/kv/tablelock.h"
 #include "gateway/worker/view.h"
 #include "sql/partition/tree.h"
 
@@ -139,8 +140,21 @@ gw_txn_schema_cut(
 	return gw_pending_cut(s->pending, a, m.changes);
 }
 
+/* The commit also depends on the versions of the table's parents. */
+static struct err *
+register_copy(struct gw_portal *p, uint32_t table, bool *waited)
+{
+	const struct cl_foreign *f;
+	size_t at = 0;
+
+	while ((f = cl_foreign_of(p->env.catalog, table, &at)))
+		TRY(gw_table_register_writer(
+		    &p->stmt, p->arena, f->parent, waited));
+	return gw_table_register_writer(&p->stmt, p->arena, table, waited);
+}
+
 struct err *
-gw_txn_schema_copy(struct gw_portal *p)
+gw_txn_schema_copy(struct gw_portal *p, bool *waited)
 {
 	const struct sql_stmt *stmt = p->st->stmt;
 	const struct cl_table **all;
@@ -148,7 +162,6 @@ gw_txn_schema_copy(struct gw_portal *p)
 	uint32_t n;
 
 	if (stmt->kind != SQL_STMT_COPY || !stmt->u.copy.from ||
-	    !cl_pending_any(p->env.catalog) ||
 	    sql_find_relation(p->arena, &p->env, &stmt->u.copy.table, &o) ||
 	    o->kind != CL_TABLE)
 		return NULL;
@@ -156,5 +169,8 @@ gw_txn_schema_copy(struct gw_portal *p)
 	for (uint32_t i = 0; i < n; i++)
 		if (!all[i]->partitioning.strategy)
 			TRY(gw_view_may_write(&p->stmt, p->arena, all[i]));
+	for (uint32_t i = 0; i < n; i++)
+		if (!all[i]->partitioning.strategy)
+			TRY(register_copy(p, all[i]->id, waited));
 	return NULL;
 }

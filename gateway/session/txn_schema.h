@@ -20,9 +20,9 @@ struct gw_schema_mark gw_txn_schema_mark(const struct gw_session *s);
 struct err *gw_txn_schema_cut(
     struct gw_session *s, struct arena *a, struct gw_schema_mark m);
 
-/* COPY FROM cannot be run again once it has read data, so it looks for a hold
- * on its table first. Fails as gw_view_may_write does. */
-struct err *gw_txn_schema_copy(struct gw_portal *p);
+/* For COPY FROM: fails as gw_view_may_write does if its table is held, and
+ * calls gw_table_register_writer otherwise. */
+struct err *gw_txn_schema_copy(struct gw_portal *p, bool *waited);
 
 /* Follows from the table lock that PostgreSQL takes for the statement. */
 enum gw_ddl_manner gw_txn_ddl_manner(const struct sql_stmt *stmt);

@@ -81,7 +81,7 @@ share_ev(void *arg, const struct gw_row_change *c)
 	struct gw_route to;
 	struct group *g;
 
-	if (sh->err)
+	if (sh->err || gw_entries_abandoned(sh->stmt, c->table->t))
 		return;
 	/* Where it lies now; of a dropped one, which nodes will say, where it
 	 * lay. */
@@ -562,8 +562,18 @@ adopt_indexes(struct gw_stmt *s, const struct gw_commit *c)
 	return false;
 }
 
+static bool
+has_abandoned_entries(const struct gw_stmt *s, const struct gw_commit *c)
+{
+	for (size_t i = 0; i < c->n; i++)
+		for (uint32_t k = 0; k < c->parts[i].n_schemas; k++)
+			if (gw_entries_refused(s, c->parts[i].tables[k]->t))
+				return true;
+	return false;
+}
+
 /* Nothing was applied, and nothing is wrong with it: the tables are what they
- * were, in other groups or with more indexes. */
+ * were, in other groups or with other indexes. */
 static bool
 has_moved(struct gw_stmt *s, struct gw_commit *c, const struct gw_transact *t)
 {
@@ -573,7 +583,7 @@ has_moved(struct gw_stmt *s, struct gw_commit *c, const struct gw_transact *t)
 	if (t->outcome != GW_END_STALE ||
 	    world_mono_us(s->worker->world) >= s->deadline_us)
 		return false;
-	if (adopt_indexes(s, c)) {
+	if (has_abandoned_entries(s, c) || adopt_indexes(s, c)) {
 		s->stale = false;
 		return c->moved = true;
 	}

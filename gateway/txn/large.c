@@ -3,6 +3,7 @@
 #include "gateway/kv/rowlocks.h"
 #include "gateway/kv/source.h"
 #include "gateway/kv/staged.h"
+#include "gateway/txn/later_index.h"
 #include "gateway/worker/stats.h"
 #include "gateway/worker/worker.h"
 
@@ -33,6 +34,7 @@ gw_large_needed(const struct gw_stmt *s, struct gw_overlay_view v)
 /* ---- slices ---- */
 
 struct slicing {
+	const struct gw_stmt *stmt;
 	size_t end; /* a rank */
 	size_t bytes, most;
 	const struct gw_row_change *last_write;
@@ -48,6 +50,8 @@ measure_ev(void *arg, const struct gw_row_change *c)
 		    : gw_change_bytes(c) + (c->value.len ? 0 : DELETION_BYTES);
 
 	x->end++;
+	if (gw_entries_abandoned(x->stmt, c->table->t))
+		return true;
 	x->matters |= gw_change_matters(c);
 	if (!c->idle)
 		x->last_write = c;
@@ -61,7 +65,8 @@ slice_at(const struct gw_stmt *s, struct gw_overlay_view v, size_t first,
     size_t groups)
 {
 	size_t factor = 1 + groups / GROUPS_PER_SLICE;
-	struct slicing x = {.end = first,
+	struct slicing x = {.stmt = s,
+	    .end = first,
 	    .most = s->worker->conf->staged_bytes *
 		    (factor < SLICE_FACTOR_MAX ? factor : SLICE_FACTOR_MAX)};
 

@@ -79,3 +79,30 @@ gw_later_index_adopt(struct gw_stmt *s, const struct gw_overlay_table *t)
 	arena_free(a);
 	return !x.failed;
 }
+
+static bool
+was_building(const struct cl_table *t)
+{
+	return t->index && t->index->state == CL_INDEX_BUILDING &&
+	       !cl_id_is_temp(t->id);
+}
+
+bool
+gw_entries_abandoned(const struct gw_stmt *s, const struct cl_table *t)
+{
+	const struct cl_catalog *now;
+
+	if (!was_building(t))
+		return false;
+	now = gw_catalog_now(s->worker->catalog);
+	return !cl_catalog_table(now, t->id) &&
+	       cl_catalog_table(now, t->index->table);
+}
+
+bool
+gw_entries_refused(const struct gw_stmt *s, const struct cl_table *t)
+{
+	if (was_building(t))
+		(void)gw_catalog_confirm(s->worker->catalog, s->deadline_us);
+	return gw_entries_abandoned(s, t);
+}

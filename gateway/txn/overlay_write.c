@@ -6,6 +6,7 @@
 #include "expr/large.h"
 #include "gateway/kv/rowlocks.h"
 #include "gateway/kv/source_large.h"
+#include "gateway/kv/tablelock.h"
 #include "gateway/txn/commit.h"
 #include "gateway/txn/conflict.h"
 #include "gateway/txn/departure.h"
@@ -192,6 +193,21 @@ look_below(struct writing *wr, size_t from)
 	return NULL;
 }
 
+/* The build of an index may fail while a statement writes its entries. */
+static struct err *
+look_unless_abandoned(struct writing *wr, size_t from)
+{
+	struct gw_stmt *s = wr->os->src.stmt;
+	const struct cl_table *t = wr->w[from].table;
+	struct err *e =
+	    gw_entries_abandoned(s, t) ? NULL : look_below(wr, from);
+
+	if (!e || !s->stale || !gw_entries_refused(s, t))
+		return e;
+	s->stale = false;
+	return NULL;
+}
+
 /* Rows first, then their values: who asked for one after the other would meet
  * others half way. */
 static struct err *
@@ -209,7 +225,7 @@ look_all(struct writing *wr)
 		if (k < n)
 			continue;
 		kinds[n++] = &wr->w[i];
-		TRY(look_below(wr, i));
+		TRY(look_unless_abandoned(wr, i));
 	}
 	return NULL;
 }
@@ -242,9 +258,13 @@ table_of(struct writing *wr, const struct cl_table *t,
     const struct gw_overlay_table **out)
 {
 	struct gw_stmt *stmt = wr->os->src.stmt;
-	struct cl_catalog *now = gw_catalog_now(stmt->worker->catalog);
-	const struct cl_table *newest = cl_catalog_table(now, t->id);
+	const struct cl_table *newest;
+	struct cl_catalog *now;
+	bool waited;
 
+	if (stmt->atomic_locks)
+		TRY(gw_table_register_writer(stmt, wr->arena,
+		    t->index ? t->index->table : t->id, &waited));
 	TRY(may_write(wr, t));
 	*out = gw_overlay_table(wr->os->overlay, t->id);
 	if (*out && (*out)->t->version != t->version &&
@@ -260,6 +280,8 @@ table_of(struct writing *wr, const struct cl_table *t,
 		    "Roll back and retry the transaction.");
 	if (*out)
 		return NULL;
+	now = gw_catalog_now(stmt->worker->catalog);
+	newest = cl_catalog_table(now, t->id);
 	if (!newest || newest->version != t->version)
 		return gw_source_stale(&wr->os->src, wr->arena);
 	*out = gw_overlay_add_table(wr->os->overlay, newest, now);
@@ -452,6 +474,8 @@ write_one(struct writing *wr, struct sql_write *w)
 			: !wr->changed[w - wr->w] && first_change(wr, w, &c);
 
 	w->result = SQL_WRITE_DONE;
+	if (gw_entries_abandoned(os->src.stmt, w->table))
+		return NULL;
 	/* A row that the transaction had inserted leaves no change if it goes.
 	 */
 	if (!fits || (!old && w->kind != SQL_INSERT &&

@@ -39,6 +39,7 @@ gw_stmt_begin(struct gw_stmt *s, struct gw_worker *w, struct gw_ops *ops,
 	s->settle = NULL;
 	s->view = NULL;
 	s->pending = NULL;
+	s->atomic_locks = NULL;
 	s->alone = false;
 	s->away.n = 0;
 	s->stale = s->again = s->remains = false;

@@ -76,6 +76,9 @@ struct gw_stmt {
 	struct gw_pending *pending;
 	struct gw_temp *temp; /* the session's temporary objects, or NULL */
 	struct gw_rowlocks *locks; /* NULL: rows are not locked (yet) */
+	/* In BEGIN ATOMIC, those of the block, which lock no rows; else NULL.
+	 */
+	struct gw_rowlocks *atomic_locks;
 	bool alone; /* in no block: gw_rowlocks_of gives it some */
 	uint64_t lock_timeout_us;        /* 0: none */
 	enum cl_consistency consistency; /* of its reads */

@@ -2,6 +2,7 @@
 """Schema changes and bulk writes beside other writers, and the waits between them."""
 import io
 import os
+import queue
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
@@ -9,7 +10,7 @@ from psycopg2 import errors
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)),
                                 "..", "lib"))
-from claims import check, claim, equal, main  # noqa: E402
+from claims import check, claim, equal, main, wait_for  # noqa: E402
 from sessions import Later, one  # noqa: E402
 from waiting import blocked, close_all, fails, rows, run, session  # noqa: E402
 
@@ -34,6 +35,42 @@ def fresh(*statements):
 
 def one_victim(*waits):
     equal([e.pgcode for e in (w.end() for w in waits) if e], ["40P01"])
+
+
+class Copy:
+    """A COPY that has begun, and gets its rows from end()."""
+
+    def __init__(self, c, table):
+        self.data, self.begun = queue.Queue(), False
+        self.task = ThreadPoolExecutor().submit(
+            c.cursor().copy_expert, "copy %s from stdin" % table, self)
+        wait_for(lambda: self.begun or self.task.done(), 20, "COPY begins")
+
+    def read(self, size):
+        self.begun = True
+        return self.data.get(timeout=60)
+
+    def end(self, text):
+        self.data.put(text)
+        self.data.put("")
+        self.task.result()
+
+
+def await_row(sql):
+    c = user()
+    wait_for(lambda: rows(c, sql), 30, sql)
+
+
+def stalled_build(a, ddl):
+    """Starts a unique index u on t, and returns the statement and a block whose
+    row lock keeps the backfill from ending."""
+    run(a, "insert into t select g, g from generate_series(3, 20000) g")
+    gate, holder = user("begin", "update t set n = n where id = 1"), user("begin")
+    build = blocked(a, ddl, gate)
+    lock = blocked(holder, "select from t where id = 20000 for update", a)
+    run(gate, "commit")
+    equal(lock.end(), None)
+    return build, holder
 
 
 # ---- schema changes ----
@@ -116,6 +153,103 @@ def concurrently_aborts_no_inserter_of_a_table_without_a_key():
         finally:
             done.append(True)
     equal(sum(counts), one(a, "select count(*) from log"))
+
+
+@slow_claim
+def concurrently_waits_for_copy_and_begin_atomic():
+    a, keys = fresh(), iter(range(10, 99))
+    for ddl in ("create unique index concurrently u on t (n)",
+                "reindex index concurrently u", "drop index concurrently u"):
+        gate = writer("begin", "update t set n = n where id = 1")
+        loader, insert = writer(), "insert into t values ({0}, {0})"
+        early = writer("begin atomic", insert.format(next(keys)))
+        copy, change = Copy(loader, "t"), Later(a, ddl)
+        for c in early, loader:
+            await_row("select from pg_locks where pid = %d" % c.pid)
+        late = writer("begin atomic", insert.format(next(keys)))
+        run(gate, "commit")
+        run(early, insert.format(next(keys)), "commit")
+        run(late, "commit")
+        await_row("select where pg_blocking_pids(%d) = '{%d}'" % (a.pid, loader.pid))
+        copy.end("{0}\t{0}\n".format(next(keys)))
+        equal(change.end(), None)
+    equal(one(a, "select count(*) from t"), 14)
+
+
+@slow_claim
+def writers_commit_without_the_entries_of_a_build_that_failed():
+    for cancel in True, False:
+        a = fresh("set skaidb.ddl_wait = '60s'")
+        build, holder = stalled_build(a, "create unique index u on t (n)")
+        block = writer("begin", "insert into t values (-1, -1)")
+        bulk = writer("begin", "insert into t select -g, -g "
+                      "from generate_series(10, 30009) g")
+        copy = Copy(writer(), "t")
+        if cancel:
+            a.cancel()
+        else:
+            writer("insert into t values (0, 20000)")
+            run(holder, "commit")
+        equal(build.end().pgcode, "57014" if cancel else "23505")
+        run(block, "insert into t values (-2, -1)", "commit")
+        run(bulk, "commit")
+        copy.end("-3\t-1\n")
+        equal(one(a, "select count(*) from t where id < 0"), 30003)
+        close_all()
+
+
+@claim
+def reindex_concurrently_replaces_the_indexes_and_keeps_their_roles():
+    a = fresh("alter table t add constraint u unique (n), add up int references t",
+              "comment on index u is 'x'", "comment on constraint u on t is 'y'",
+              "alter table t cluster on u", "update t set up = 1")
+    describe = ("select i.*, pg_get_indexdef(indexrelid), obj_description(indexrelid),"
+                " conname, obj_description(c.oid) from pg_index i"
+                " left join pg_constraint c on conindid = indexrelid"
+                " where indrelid = 't'::regclass order by 1, conname")
+    before = rows(a, describe)
+    reader = user("begin isolation level repeatable read", "table t")
+    run(a, "reindex table concurrently t")
+    equal(rows(a, describe), before)
+    equal(rows(reader, "select id from t where n = 2"), [(2,)])
+    fails(a, "insert into t values (3, 2)", errors.UniqueViolation)
+    fails(a, "delete from t where id = 1", errors.ForeignKeyViolation)
+
+
+@claim
+def an_insert_that_waited_for_attach_keeps_its_partitions():
+    attach = "alter table p attach partition t for values in (1, 2, 3)"
+    for ddl, target, code in (
+            (attach, "p values (3)", "23514"), (attach, "p values (4)", None),
+            (attach, "t values (3)", None), ("lock p;" + attach, "p values (3)", None),
+            ("create table q partition of p for values in (3)", "p values (3)", None)):
+        a = fresh("create table p (like t) partition by list (id)",
+                  "create table rest partition of p default", "begin", ddl)
+        insert = blocked(user(), "insert into " + target, a)
+        run(a, "commit")
+        equal(getattr(insert.end(), "pgcode", None), code, ddl + " " + target)
+
+
+@claim
+def a_partition_that_is_being_detached_gets_no_new_rows():
+    a = fresh("create table p (like t) partition by range (id)",
+              "alter table p attach partition t for values from (0) to (9)")
+    old = writer("begin isolation level repeatable read", "insert into p values (3)")
+    detach = blocked(a, "alter table p detach partition t concurrently", old)
+    b = writer("insert into t values (4)")
+    fails(b, "insert into p values (5)", errors.CheckViolation)
+    fails(b, "insert into t values (9)", errors.CheckViolation)
+    run(old, "insert into p values (6)")
+    run(b, "begin", "delete from t where id = 4")
+    c = writer("begin")
+    update = blocked(c, "update t set n = 0 where id = 4", b)
+    run(b, "commit")
+    equal(update.end(), None)
+    a.cancel()
+    equal(detach.end().pgcode, "57014")
+    run(old, "commit")
+    run(a, "insert into p values (5)")
+    equal(one(a, "select count(*) from p"), 5)
 
 
 @claim
@@ -233,6 +367,19 @@ def every_kind_of_wait_can_close_a_cycle():
             run(b, "rollback")
         one_victim(first, second)
         close_all()
+
+
+@slow_claim
+def a_wait_for_a_build_of_the_same_name_is_visible():
+    a = fresh("set skaidb.ddl_wait = '60s'")
+    ddl = "create unique index if not exists u on t (n)"
+    build, holder = stalled_build(a, ddl)
+    b = user()
+    waiter = blocked(b, ddl, a)
+    b.cancel()
+    equal(waiter.end().pgcode, "57014")
+    fails(user("set lock_timeout = 20"), ddl, errors.LockNotAvailable)
+    one_victim(Later(holder, ddl), build)
 
 
 @slow_claim

@@ -34,11 +34,14 @@ setup(struct client *c)
 	    ROWS);
 }
 
-/* A row or a check may be refused, and a delayed DROP INDEX may end a build. */
+/* A row, a check or a unique index may be refused. A delayed DROP INDEX may end
+ * a build, and a delayed build may stop a REINDEX. */
 static bool
 succeeded(struct client *c, const struct sim_pg_result *r)
 {
 	return strcmp(r->sqlstate, "23514") != 0 &&
+	       strcmp(r->sqlstate, "23505") != 0 &&
+	       strcmp(r->sqlstate, "55006") != 0 &&
 	       strcmp(r->sqlstate, "42704") != 0 && client_went_well(c, r);
 }
 
@@ -53,9 +56,9 @@ run_one(struct client *c, const char *sql)
 
 /* `steps` ends with NULL. Returns whether all of them succeeded. */
 static bool
-run_block(struct client *c, const char *const *steps)
+run_block(struct client *c, const char *begin, const char *const *steps)
 {
-	bool fine = run_one(c, "BEGIN");
+	bool fine = run_one(c, begin);
 	uint64_t connection = c->connects;
 	struct sim_pg_result r;
 
@@ -80,7 +83,7 @@ add_check(struct client *c, struct online *s)
 		c->arena, "ALTER TABLE marks ADD CHECK (mark <> %u)", value),
 	    "COMMIT", NULL};
 
-	if (!run_block(c, steps))
+	if (!run_block(c, "BEGIN", steps))
 		return;
 	s->checked = arena_more(sim_arena(c->run->sim), s->checked,
 	    s->n_checked, &s->cap, sizeof value);
@@ -94,23 +97,32 @@ work(struct client *c)
 	    "UPDATE t SET bulk = bulk + 1 WHERE k % 2 = 0", "SAVEPOINT s",
 	    "UPDATE t SET bulk = -k", "ROLLBACK TO s",
 	    "UPDATE t SET bulk = bulk + 1 WHERE k % 2 = 1", "COMMIT", NULL};
+	static const char *const mark[] = {
+	    "INSERT INTO marks VALUES (0)", "COMMIT", NULL};
 	static const char *const indexing[] = {
 	    "CREATE INDEX CONCURRENTLY IF NOT EXISTS i ON t (single)",
 	    "CREATE INDEX CONCURRENTLY IF NOT EXISTS j ON marks (mark)",
 	    "DROP INDEX CONCURRENTLY IF EXISTS i",
-	    "DROP INDEX CONCURRENTLY IF EXISTS j"};
+	    "DROP INDEX CONCURRENTLY IF EXISTS j",
+	    "REINDEX TABLE CONCURRENTLY t",
+	    "CREATE UNIQUE INDEX CONCURRENTLY IF NOT EXISTS u ON t (k, single)",
+	    "CREATE UNIQUE INDEX CONCURRENTLY IF NOT EXISTS fails ON t ((k / "
+	    "2))"};
 	struct online *s = c->run->state;
 
 	if (c->index == 1) {
-		(void)run_block(c, bulk);
+		(void)run_block(c, "BEGIN", bulk);
 	} else if (c->index == 2 && rng_below(&c->rng, 2)) {
 		add_check(c, s);
 	} else if (c->index == 2) {
-		(void)run_one(c, indexing[rng_below(&c->rng, 4)]);
+		(void)run_one(c, indexing[rng_below(&c->rng,
+				     sizeof indexing / sizeof *indexing)]);
 	} else if (c->index == 3) {
 		(void)run_one(
 		    c, arena_printf(c->arena, "INSERT INTO marks VALUES (%u)",
 			   rng_below(&c->rng, 3) ? 0 : s->forbidden));
+	} else if (!rng_below(&c->rng, 4)) {
+		(void)run_block(c, "BEGIN ATOMIC", mark);
 	} else {
 		s->sent++;
 		if (run_one(

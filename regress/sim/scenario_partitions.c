@@ -77,7 +77,9 @@ insert(struct client *c)
 		row->status = SIM_PG_ERROR;
 		return;
 	}
-	client_expect_fair(c, &r);
+	/* 23514: the key got its partition while the INSERT waited. */
+	if (strcmp(r.sqlstate, "23514") != 0)
+		client_expect_fair(c, &r);
 	row->status = r.status;
 	row->ended = sim_now(c->run->sim);
 }

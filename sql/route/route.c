@@ -309,6 +309,9 @@ sql_route_insert(struct sql_exec *x, const struct sql_change *ch,
 	struct sql_leaf *l;
 
 	TRY(route(x, ch->table, e->next, &l));
+	if (!l->admitted && x->env->may_route)
+		TRY(x->env->may_route(x->env, x->arena, l->root, l->table));
+	l->admitted = true;
 	TRY(check_policies(x, ch, l, a, e, SQL_CHECK_INSERTED));
 	TRY(check_row(x, l, a, e, false));
 	e->key = e->next_key;

@@ -10,6 +10,7 @@ struct sql_leaf {
 	const struct cl_table *root, *table;
 	uint32_t *at; /* by column of root: its index here, or UINT32_MAX */
 	bool has_triggers;
+	bool admitted; /* by sql_env.may_route */
 	struct sql_triggers *on_insert, *on_update, *on_delete;
 	const struct sql_change *update; /* that `change` was made from */
 	struct sql_change change;

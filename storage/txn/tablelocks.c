@@ -349,8 +349,14 @@ note_insert(
 {
 	struct st_table_wait what = {
 	    .table = m->table, .mode = CL_ROW_EXCLUSIVE};
+	enum cl_refusal why = m->wait_us
+				  ? st_barriers_await(n, h, &what,
+					world_mono_us(n->world) + m->wait_us)
+				  : CL_REFUSE_NONE;
 
-	if (find_barriers(n, &h->by, &what, NULL) ||
+	if (why == CL_REFUSE_DEADLOCK)
+		return CL_LOCKS_DEADLOCK;
+	if (why || find_barriers(n, &h->by, &what, NULL) ||
 	    (m->savepoint && m->savepoint <= h->back))
 		return CL_LOCKS_WAITING;
 	if (!st_table_use(h, m->table, CL_ROW_EXCLUSIVE)->requests)

@@ -215,10 +215,7 @@ coerce_unknown(const struct coercion *k, struct expr *e, struct expr **out)
 		return NULL;
 	}
 	err = ex_in(k->arena, k->env, k->type,
-	    k->type == EX_INTERVAL || ex_type_elem(k->type) == EX_INTERVAL
-		? k->typmod
-		: -1,
-	    e->u.con.u.s, &v);
+	    k->type == EX_INTERVAL ? k->typmod : -1, e->u.con.u.s, &v);
 	if (err)
 		return err_at(err, e->position);
 	*out = ex_const(k->arena, v);

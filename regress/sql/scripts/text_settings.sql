@@ -36,3 +36,6 @@ reset quote_all_identifiers;
 -- format_type takes any OID and any modifier.
 select t::regtype, format_type(t, null), format_type(t, -1), format_type(t, 0), format_type(t, 7)
 from unnest('{0,1,23,25,71,143,603,1006,1014,1043,1561,1700,2276}'::oid[]) t order by t::int;
+
+-- The elements of an array literal are read before the modifier applies.
+select '{1,2:30}'::interval hour[], '{1:02.56}'::interval minute to second(1)[], '1'::interval hour;

@@ -176,6 +176,9 @@ ex_check_locale(
 	if (!s.value)
 		return NULL;
 	language = str_of(s.value, strcspn(s.value, "_-.@"));
+	/* This English locale has Danish separators. */
+	if (!strcmp(setting, "lc_numeric") && !strncasecmp(s.value, "en_DK", 5))
+		language = STR("da");
 	for (size_t i = 0; i < sizeof known / sizeof *known; i++)
 		if (strlen(known[i]) == language.len &&
 		    !strncasecmp(language.p, known[i], language.len))

@@ -1,5 +1,7 @@
 /* Completes a statement that writes: WITH queries that nothing has read,
  * foreign keys, AFTER triggers, and the end of its writes. */
+#include "expr/guarded.h"
+#include "expr/numeric/currency.h"
 #include "sql/exec/modify.h"
 #include "sql/exec/nested.h"
 #include "sql/exec/store.h"
@@ -30,15 +32,23 @@ sql_also_reads(const struct sql_exec *x, const struct cl_table *t)
 	       (t->partitioning.strategy || map_get(tables, MAP_KEY(&t->id)));
 }
 
+/* The client's encoding may lack a character, and lc_monetary a format. */
+static bool
+output_may_fail(const struct sql_env *env)
+{
+	return env->client_charset ||
+	       (env->ex->currency && !env->ex->currency->symbol);
+}
+
 /* Anything but a column may fail, or read the table, and so must come before
- * the commit. So must the conversion to the client's encoding. */
+ * the commit. So must output that may fail. */
 static bool
 returns_safely(const struct sql_exec *x, const struct sql_change *ch)
 {
 	for (uint32_t i = 0; i < ch->n_returning; i++) {
 		const struct expr *e = ch->returning[i].expr;
 
-		if (x->env->client_charset ||
+		if (output_may_fail(x->env) ||
 		    (e->node != EX_COLUMN && e->node != EX_CONST))
 			return false;
 	}
@@ -69,12 +79,12 @@ struct statement {
 };
 
 static struct err *
-check_encoding(struct statement *s, const struct val *row)
+check_output(struct statement *s, const struct val *row)
 {
 	const struct sql_env *env = s->node.x->env;
 	struct arena *a = s->node.scratch;
 
-	for (uint32_t i = 0; env->client_charset && i < s->width; i++) {
+	for (uint32_t i = 0; output_may_fail(env) && i < s->width; i++) {
 		struct str sent;
 		struct buf b;
 
@@ -82,9 +92,10 @@ check_encoding(struct statement *s, const struct val *row)
 			continue;
 		arena_reset(a);
 		buf_init(&b, a);
-		ex_out(&b, env->ex, row[i]);
-		TRY(ex_charset_encode(
-		    a, env->client_charset, buf_view(&b), &sent));
+		TRY(ex_output(&b, a, env->ex, row[i], false));
+		if (env->client_charset)
+			TRY(ex_charset_encode(
+			    a, env->client_charset, buf_view(&b), &sent));
 	}
 	return NULL;
 }
@@ -98,7 +109,7 @@ run_root(struct statement *s, struct sql_store *rows)
 		TRY(sql_pull(s->node.left, &row));
 		if (!row)
 			return NULL;
-		TRY(check_encoding(s, row));
+		TRY(check_output(s, row));
 		TRY(sql_store_add(rows, row));
 	}
 }

@@ -202,9 +202,10 @@ get_take(struct get *g, const struct batch *b, const struct cl_rows *in)
 		g->wants[i].done = true;
 		g->left--;
 	}
-	return g->locks && in->unsettled == CL_ROWS_AFTER_BARRIER
-		   ? gw_table_waited(g->src->stmt, g->arena)
-		   : NULL;
+	if (!g->locks || !g->src->barred)
+		return NULL;
+	g->src->barred = false;
+	return gw_table_waited(g->src->stmt, g->arena);
 }
 
 /* The refusal says that the batch's k-th group is led elsewhere. */
@@ -339,6 +340,9 @@ get_answer(struct get *g, struct batch *b)
 	const struct cl_rows *in = b->call.reply;
 
 	get_trace(g, b);
+	/* The table lock may end between a refusal and the next request. */
+	if (g->locks && r == GW_OK && b->call.reply_kind == CL_MSG_ROWS)
+		g->src->barred |= in->unsettled == CL_ROWS_AFTER_BARRIER;
 	if (r == GW_FAILED)
 		return gw_source_failure(g->arena, b->call.failure);
 	if (r == GW_OK && b->call.reply_kind != CL_MSG_ROWS) {

@@ -670,7 +670,7 @@ st_lock_serve(struct st_node *n, struct arena *a, const struct cl_lock *m,
 		return NULL;
 	}
 	e = serve(n, a, h, m, catalog, deadline_us, out);
-	if (h->was_barred && out->n_rows &&
+	if (h->was_barred && m->n_points &&
 	    cl_catalog_cluster(n->catalog.snap)->level >= CL_LEVEL_SAFETY) {
 		out->unsettled = CL_ROWS_AFTER_BARRIER;
 		h->was_barred = false;

@@ -18,7 +18,6 @@
 #include "gateway/session/txn_series.h"
 #include "gateway/session/txn_snapshot.h"
 #include "gateway/txn/commit.h"
-#include "gateway/txn/series_write.h"
 #include "gateway/txn/temp_nested.h"
 #include "sql/access/need.h"
 
@@ -444,9 +443,6 @@ commit_writes(struct gw_session *s, struct gw_portal *p, bool *open)
 	*open = true;
 	if (!s->overlay)
 		return NULL;
-	*open = false;
-	TRY(gw_series_recheck(&p->stmt, a, s->overlay));
-	*open = true;
 	TRY(gw_txn_columns_commit(s, p));
 	TRY(gw_pending_prepare(&p->stmt, a));
 	p->stmt.locks = s->locks;

@@ -10,12 +10,16 @@
 #include "gateway/txn/fence.h"
 #include "gateway/txn/large.h"
 #include "gateway/txn/later_index.h"
+#include "gateway/txn/series_write.h"
 #include "gateway/worker/route.h"
 #include "gateway/worker/stats.h"
 #include "gateway/worker/worker.h"
 #include "sql/constraint/unique.h"
 
 #include <stdlib.h>
+
+/* Validating a sample takes about as long as writing this many bytes. */
+#define SAMPLE_BYTES 100u
 
 /* ---- sharing out ---- */
 
@@ -242,7 +246,11 @@ gw_commit_parts(struct gw_stmt *s, struct arena *parent,
 {
 	struct arena *a = arena_new(parent, "commit");
 
-	*out = (struct gw_commit){.env = env, .rows = v, .view = v};
+	*out = (struct gw_commit){.stmt = s,
+	    .env = env,
+	    .rows = v,
+	    .view = v,
+	    .samples = gw_series_conditional(v)};
 	TRY(gw_chunking_run(s, a, &out->view));
 	out->large = gw_large_needed(s, out->view);
 	if (out->large)
@@ -476,10 +484,22 @@ gw_commit_unknown(struct arena *a, const struct err *e)
 
 /* ---- carrying it out ---- */
 
+/* Runs with all writes prepared, in a snapshot at the commit timestamp. */
+static struct err *
+validate(void *commit, struct arena *a, bool *fine)
+{
+	const struct gw_commit *c = commit;
+
+	*fine = true;
+	if (c->samples)
+		TRY(gw_series_validate(c->stmt, a, c->rows, fine));
+	return *fine && c->reads ? gw_reads_look(c->reads, a, fine) : NULL;
+}
+
 /* Row locks of the transaction are known by its age. */
 struct gw_transact
 gw_commit_transact(const struct gw_stmt *s, struct arena *a,
-    const struct gw_commit *c, const char *unknown_sqlstate)
+    struct gw_commit *c, const char *unknown_sqlstate)
 {
 	struct gw_transact_part *parts =
 	    NEW_N(a, struct gw_transact_part, c->n);
@@ -505,8 +525,9 @@ gw_commit_transact(const struct gw_stmt *s, struct arena *a,
 	    .first = first,
 	    .n_first = n_first,
 	    .look = {gw_fence_look, c->fence},
-	    .look_again = {c->reads ? gw_reads_look : NULL, c->reads},
+	    .look_again = {c->reads || c->samples ? validate : NULL, c},
 	    .looks_at = (c->reads ? gw_reads_bytes(c->reads) : 0) +
+			c->samples * SAMPLE_BYTES +
 			(n_first ? gw_fence_bytes(c->fence) : 0),
 	    .age = s->locks ? gw_rowlocks_age(s->locks) : 0,
 	    .unknown_sqlstate = unknown_sqlstate};

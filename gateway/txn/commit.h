@@ -22,6 +22,7 @@ struct gw_commit_part {
 	bool relies; /* on rows that have to be there */
 };
 struct gw_commit {
+	struct gw_stmt *stmt;
 	const struct sql_env *env;
 	struct gw_overlay_view rows;  /* as the transaction sees them */
 	struct gw_overlay_view view;  /* as they are stored (chunking.h) */
@@ -29,6 +30,7 @@ struct gw_commit {
 	struct gw_commit_part *parts; /* of one group each */
 	size_t n;
 	struct gw_fence *fence;
+	size_t samples; /* that must not replace others (series_write.h) */
 	/* By the caller: what is to be looked at again; or NULL. */
 	struct gw_reads *reads;
 	/* Set by a run without an error that applied nothing, because a table
@@ -47,7 +49,7 @@ struct err *gw_commit_parts(struct gw_stmt *s, struct arena *a,
 struct err *gw_commit_share(struct gw_stmt *s, struct arena *a, size_t first,
     size_t end, struct gw_commit *c);
 struct gw_transact gw_commit_transact(const struct gw_stmt *s, struct arena *a,
-    const struct gw_commit *c, const char *unknown_sqlstate);
+    struct gw_commit *c, const char *unknown_sqlstate);
 
 /* 40001: surely nothing was applied, and another try is worth it. detail may be
  * NULL. */

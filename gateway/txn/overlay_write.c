@@ -669,7 +669,6 @@ apply(struct gw_overlay_source *os, struct arena *a, struct sql_write *w,
 	bool lost = false;
 	struct err *e;
 
-	TRY(gw_series_recheck(os->src.stmt, own, os->overlay));
 	do {
 		e = gw_commit_parts(os->src.stmt, own, os->env,
 		    gw_overlay_now(os->overlay), &c);

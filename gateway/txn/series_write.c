@@ -415,7 +415,8 @@ lost_race(struct gw_stmt *s, struct arena *a)
 	    "sample");
 }
 
-/* Samples that must not replace others are loose rows with a precondition. */
+/* Samples that must not replace others are loose rows with a precondition.
+ * They are tied, so that a non-atomic statement validates them too. */
 static struct err *
 store_if_absent(struct gw_overlay_source *os, struct arena *a,
     struct sql_write *w, size_t n)
@@ -445,6 +446,7 @@ gw_series_write(struct gw_overlay_source *os, struct arena *a,
 			kept[m++] = (struct sql_write){
 			    .kind = w[i].looked ? SQL_INSERT : SQL_UPSERT,
 			    .looked = w[i].looked,
+			    .tied = w[i].looked,
 			    .table = t,
 			    .key = w[i].key,
 			    .vals = w[i].vals};
@@ -460,65 +462,85 @@ gw_series_write(struct gw_overlay_source *os, struct arena *a,
 	return m ? buffer_samples(os, a, kept, keys, m) : NULL;
 }
 
-/* ---- before the commit ---- */
+/* ---- validation ---- */
 
-/* Conditional samples of one table that have yet to be looked up. */
-struct recheck {
-	struct gw_stmt *stmt;
-	struct arena *arena;
-	const struct cl_table *table;
-	struct str keys[FLUSH_WRITES];
-	size_t n;
-	struct err *error;
-};
-
-static struct err *
-look_up(struct recheck *r)
+static bool
+is_conditional(const struct gw_row_change *c)
 {
-	const struct sql_scan_req what = {.table = r->table};
-	struct sql_source *cluster = gw_source_new(r->arena, r->stmt);
-	struct sql_row *rows = NEW_N(r->arena, struct sql_row, r->n);
-	bool *found = NEW_N(r->arena, bool, r->n);
-
-	TRY(cluster->ops->get(
-	    cluster, r->arena, &what, r->keys, r->n, rows, found));
-	while (r->n)
-		if (found[--r->n])
-			return lost_race(r->stmt, r->arena);
-	arena_reset(r->arena);
-	return NULL;
+	return !c->idle && c->cond == GW_IF_STILL_ABSENT &&
+	       ex_is_series(c->table->t);
 }
 
 static void
-recheck_ev(void *arg, const struct gw_row_change *c)
+count_ev(void *arg, const struct gw_row_change *c)
 {
-	struct recheck *r = arg;
+	*(size_t *)arg += is_conditional(c);
+}
 
-	if (r->error || c->idle || c->cond != GW_IF_STILL_ABSENT ||
-	    !c->table->t->series.window_us)
-		return;
-	if (r->n == FLUSH_WRITES || (r->n && r->table != c->table->t))
-		r->error = look_up(r);
-	r->table = c->table->t;
-	if (!r->error)
-		r->keys[r->n++] = c->key;
+size_t
+gw_series_conditional(struct gw_overlay_view v)
+{
+	size_t n = 0;
+
+	if (gw_overlay_size(v) &&
+	    *gw_overlay_ordered(gw_overlay_at(v, 0)->table->owner))
+		gw_overlay_each(v, 0, SIZE_MAX, count_ev, &n);
+	return n;
+}
+
+/* Conditional samples of one table that are looked up together. */
+struct lookup {
+	const struct cl_table *table;
+	struct str keys[CL_RANGES_MAX];
+	size_t n;
+	size_t at; /* the rank of the next change */
+};
+
+static bool
+collect_ev(void *arg, const struct gw_row_change *c)
+{
+	struct lookup *l = arg;
+
+	if (l->n == CL_RANGES_MAX || (l->n && l->table != c->table->t))
+		return false;
+	l->at++;
+	l->table = c->table->t;
+	if (is_conditional(c))
+		l->keys[l->n++] = c->key;
+	return true;
+}
+
+static struct err *
+look_up(struct gw_stmt *s, struct arena *a, struct lookup *l, bool *absent)
+{
+	const struct sql_scan_req what = {
+	    .table = l->table, .in_snapshot = true};
+	struct sql_source *cluster = gw_source_new(a, s);
+	struct sql_row *rows = NEW_N(a, struct sql_row, l->n);
+	bool *found = NEW_N(a, bool, l->n);
+
+	TRY(cluster->ops->get(cluster, a, &what, l->keys, l->n, rows, found));
+	while (l->n)
+		*absent &= !found[--l->n];
+	gw_stmt_progress(s);
+	return NULL;
 }
 
 struct err *
-gw_series_recheck(struct gw_stmt *s, struct arena *a, struct gw_overlay *o)
+gw_series_validate(
+    struct gw_stmt *s, struct arena *a, struct gw_overlay_view v, bool *absent)
 {
-	enum cl_consistency consistency = s->consistency;
-	struct recheck *r;
+	struct lookup *l = NEW(a, struct lookup);
+	struct arena *each = arena_new(a, "samples");
 
-	if (!*gw_overlay_ordered(o))
+	*absent = true;
+	if (mutate("samples_not_validated"))
 		return NULL;
-	r = NEW(a, struct recheck);
-	r->stmt = s;
-	r->arena = arena_new(a, "samples");
-	s->consistency = CL_QUORUM;
-	gw_overlay_each(gw_overlay_now(o), 0, SIZE_MAX, recheck_ev, r);
-	if (!r->error && r->n)
-		r->error = look_up(r);
-	s->consistency = consistency;
-	return r->error;
+	while (*absent && l->at < gw_overlay_size(v)) {
+		gw_overlay_walk(v, l->at, SIZE_MAX, collect_ev, l);
+		if (l->n)
+			TRY(look_up(s, each, l, absent));
+		arena_reset(each);
+	}
+	return NULL;
 }

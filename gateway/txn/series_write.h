@@ -13,9 +13,11 @@ struct err *gw_series_write(struct gw_overlay_source *os, struct arena *a,
     struct sql_write *w, size_t n, bool last);
 /* Writes the buffered samples, if there are any. */
 struct err *gw_series_flush(struct gw_overlay_source *os, struct arena *a);
-/* Right before a commit: 40001 if a sample that must not replace another now
- * would. Its precondition finds a loose row, but no sample in a chunk. */
-struct err *gw_series_recheck(
-    struct gw_stmt *s, struct arena *a, struct gw_overlay *o);
+/* Counts the samples of a write set that must not replace others. */
+size_t gw_series_conditional(struct gw_overlay_view v);
+/* Sets *absent to whether the statement's snapshot has none of them. A commit
+ * must validate that, because a precondition sees no sample in a chunk. */
+struct err *gw_series_validate(
+    struct gw_stmt *s, struct arena *a, struct gw_overlay_view v, bool *absent);
 
 #endif

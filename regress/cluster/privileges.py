@@ -62,11 +62,13 @@ def replacing_samples_needs_the_update_privilege():
         probe.execute("begin; insert into heat values (%d, 5, 2)" % series)
         cluster.query(other % series)
         equal(state(probe, "commit"), "40001")
-    equal(cluster.query("select count(*), max(v) from heat"), [(1203, 1)])
+    probe.execute("set skaidb.statement_atomicity = off")
+    probe.execute(bulk % 5)
+    equal(cluster.query("select count(*), max(v) from heat"), [(1803, 1)])
     cluster.query("grant update on heat to probe", gateway=1)
     wait_for(lambda: state(probe, "insert into heat values (1, 5, 2)") == "00000", 5,
              "the sample is replaced")
-    equal(cluster.query("select count(*), max(v) from heat"), [(1203, 2)])
+    equal(cluster.query("select count(*), max(v) from heat"), [(1803, 2)])
 
 
 @claim

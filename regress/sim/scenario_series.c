@@ -233,3 +233,56 @@ const struct scenario scenario_series = {
     .work = series_work,
     .check = series_check,
 };
+
+/* ---- conditional inserts ---- */
+
+/* One client loads a series after the other in chunks, and the rest insert
+ * samples of the same series if they are absent. In either order the chunk's
+ * value remains. */
+static void
+absent_work(struct client *c)
+{
+	struct model *m = c->run->state;
+	bool loads = c->index == 1, block = !loads && !rng_below(&c->rng, 3);
+	uint32_t first = loads ? 0 : (uint32_t)rng_below(&c->rng, TIMES);
+	uint32_t last = loads ? TIMES - 1 : first;
+	struct sim_pg_result r;
+	uint64_t started;
+
+	if (!client_query(c, &r, &started,
+		"%sINSERT INTO m SELECT s, " EPOCH
+		" + t * interval '1 min', %d "
+		"FROM generate_series(%u, %u) s, generate_series(%u, %u) t%s%s",
+		block ? "BEGIN; " : "", loads, m->n,
+		m->n + (uint32_t)rng_below(&c->rng, SERIES), first, last,
+		loads ? "" : " ON CONFLICT DO NOTHING",
+		block ? "; COMMIT" : ""))
+		return;
+	if (!client_went_well(c, &r) && block)
+		client_leave(c);
+	if (loads)
+		m->n += SERIES;
+}
+
+static void
+absent_check(struct client *c)
+{
+	struct sim_pg_result r;
+
+	if (client_insist(
+		c, &r, "SELECT s FROM m GROUP BY s HAVING min(v) < max(v)") &&
+	    r.n_rows)
+		run_fail(c->run, "a conditional insert replaced a sample");
+}
+
+const struct scenario scenario_absent = {
+    .name = "absent",
+    .claim = "a conditional insert replaces no sample of a concurrent load",
+    .clients = 4,
+    .faults_not = CHAOS_APART | CHAOS_DISK_LOSS,
+    .think_us = 50000,
+    .shape = series_shape,
+    .setup = series_setup,
+    .work = absent_work,
+    .check = absent_check,
+};

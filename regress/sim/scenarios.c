@@ -668,8 +668,9 @@ const struct scenario *const scenarios[] = {&durable, &counter, &race, &reg,
     &scenario_snapshot, &scenario_snapshot_clocks, &scenario_snapshot_takeover,
     &scenario_snapshot_move, &scenario_backup, &scenario_backup_move,
     &scenario_travel, &scenario_snapshot_rules, &scenario_large_values,
-    &scenario_large_values_move, &scenario_series, &scenario_search,
-    &scenario_search_resync, &scenario_poison, &scenario_forward, NULL};
+    &scenario_large_values_move, &scenario_series, &scenario_absent,
+    &scenario_search, &scenario_search_resync, &scenario_poison,
+    &scenario_forward, NULL};
 
 const struct scenario *
 scenario_named(const char *name)

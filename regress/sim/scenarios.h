@@ -60,6 +60,7 @@ extern const struct scenario scenario_search_resync;
 extern const struct scenario scenario_serial;
 extern const struct scenario scenario_serial_open;
 extern const struct scenario scenario_series;
+extern const struct scenario scenario_absent;
 extern const struct scenario scenario_snapshot;
 extern const struct scenario scenario_snapshot_clocks;
 extern const struct scenario scenario_snapshot_move;

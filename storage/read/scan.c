@@ -231,17 +231,15 @@ scan_page(struct st_scan *s, struct st_serving *on, struct cl_page *out)
 }
 
 /* By an index it waits for all of the table, since a row's place in the index
- * may be a new one. So it does for a time-series table, whose chunks have other
- * keys than their samples. */
+ * may be a new one. So it does for an unknown table, which may hold samples. */
 static bool
 wait_for_tables(struct st_scan *s, struct st_serving *on, bool by_index)
 {
 	uint32_t joined = s->program ? s->program->join.table : 0;
 	const struct cl_table *t =
 	    cl_catalog_table(s->node->catalog.snap, s->m->table);
-	bool all = by_index ||
-		   (t ? ex_is_series(t)
-		      : s->m->placement != CL_PLACEMENT_CATALOG && !is_raw(s));
+	bool all = by_index || (!t && s->m->placement != CL_PLACEMENT_CATALOG &&
+				   !is_raw(s));
 
 	return st_scan_wait_for_prepared(s, on, s->m->table, all) &&
 	       (!joined || st_scan_wait_for_prepared(s, on, joined, true));

@@ -5,6 +5,7 @@
  * slots (cluster/shape.h). Their keys are interleaved, so that one walk serves
  * them all and passes over the keys of other slots. */
 #include "base/mutate.h"
+#include "expr/series/layout.h"
 #include "storage/raft/catalog.h"
 #include "storage/read/scan_int.h"
 #include "storage/rows/books.h"
@@ -85,33 +86,103 @@ st_scan_check_owners(const struct st_scan *s, const struct st_serving *on)
 	return CL_REFUSE_NONE;
 }
 
-bool
-st_scan_wait_for_prepared(
-    struct st_scan *s, struct st_serving *on, uint32_t table, bool all)
-{
-	struct st_key_range *r;
+static const struct cl_key_range all_keys;
 
-	if (!st_settle_needed(on))
-		return true;
-	r = NEW_N(s->arena, struct st_key_range, on->n);
+static bool
+wait_for_range(struct st_scan *s, struct st_serving *on, struct arena *a,
+    uint32_t table, struct cl_key_range keys)
+{
+	struct st_key_range *r = NEW_N(a, struct st_key_range, on->n);
+
 	for (uint32_t i = 0; i < s->m->n_slots; i++) {
 		struct cl_span span = cl_range_span(s->m->slots[i].slot);
 		struct buf from, to;
 
-		buf_init(&from, s->arena);
+		buf_init(&from, a);
 		cl_key_prefix(&from, table, span.first);
-		buf_init(&to, s->arena);
+		buf_str(&from, keys.start);
+		buf_init(&to, a);
 		cl_key_prefix(&to, table, span.last);
-		if (!all) {
-			buf_str(&from, s->m->start);
-			buf_str(&to, s->m->end);
-		}
+		buf_str(&to, keys.end);
 		r[i].from = buf_view(&from);
 		r[i].to = s->ranged || to.len > CL_KEY_PREFIX
 			      ? buf_view(&to)
-			      : cl_key_after_prefix(s->arena, buf_view(&to));
+			      : cl_key_after_prefix(a, buf_view(&to));
 	}
 	return st_settle_ranges(on, r);
+}
+
+/* If the scan reads samples by key, returns the ranges of the rows that may
+ * hold them: for each window its chunks, and its loose rows from the first
+ * sample to the last. Otherwise returns NULL. */
+static struct cl_key_range *
+sample_ranges(struct st_scan *s, const struct cl_table *t, uint32_t *n)
+{
+	struct arena *a = s->arena;
+	struct cl_key_range *out =
+	    NEW_N(a, struct cl_key_range, 2 * s->n_among + 1);
+	struct buf window;
+
+	*n = 0;
+	buf_init(&window, a);
+	for (uint32_t i = 0; i < s->n_among; i++) {
+		struct cl_key_range r = s->among[i];
+		struct ex_series_key k;
+
+		if (!str_eq(r.end, cl_key_after(a, r.start)) ||
+		    !ex_series_split(a, t, r.start, &k))
+			return NULL;
+		window.len = 0;
+		buf_str(&window, k.series);
+		ex_series_put_time(
+		    &window, t, ex_series_window(t, k.time).first);
+		if (!*n || !str_eq(out[*n - 2].start, buf_view(&window))) {
+			out[*n].start = arena_str(a, buf_view(&window));
+			out[*n].end = cl_key_after_prefix(a, buf_view(&window));
+			out[*n + 1].start = r.start;
+			*n += 2;
+		}
+		out[*n - 1].end = r.end;
+	}
+	return *n ? out : NULL;
+}
+
+/* Chunks have other keys than their samples, so the scan's bounds do not apply.
+ * Reads by key must still not wait for the whole table: writers that validate
+ * unrelated samples would abort each other. */
+static bool
+wait_for_samples(
+    struct st_scan *s, struct st_serving *on, const struct cl_table *t)
+{
+	uint32_t table = t->id, n;
+	const struct cl_key_range *ranges = sample_ranges(s, t, &n);
+	struct arena *a;
+	bool settled = true;
+
+	if (!ranges)
+		return wait_for_range(s, on, s->arena, table, all_keys);
+	a = arena_new(s->arena, "prepared samples");
+	for (uint32_t i = 0; settled && i < n; i++) {
+		settled = wait_for_range(s, on, a, table, ranges[i]);
+		arena_reset(a);
+	}
+	arena_free(a);
+	return settled;
+}
+
+bool
+st_scan_wait_for_prepared(
+    struct st_scan *s, struct st_serving *on, uint32_t table, bool all)
+{
+	const struct cl_key_range bounds = {s->m->start, s->m->end};
+	const struct cl_table *t;
+
+	if (!st_settle_needed(on))
+		return true;
+	t = cl_catalog_table(s->node->catalog.snap, table);
+	if (!all && ex_is_series(t))
+		return wait_for_samples(s, on, t);
+	return wait_for_range(s, on, s->arena, table, all ? all_keys : bounds);
 }
 
 enum st_index_state

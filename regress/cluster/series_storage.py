@@ -199,7 +199,7 @@ def an_uncommitted_retention_deletes_nothing():
                 "with (series_key = 's')")
     cur.execute("insert into keep values (1, %s)" % START)
     cur.execute("begin; alter table keep set (retention = '1 hour')")
-    cluster.query("vacuum keep")
+    cluster.query("vacuum")  # With a table name it would wait for the lock.
     cur.execute("rollback")
     equal(rows("select count(*) from keep"), [(1,)])
 

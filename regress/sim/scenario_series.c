@@ -194,7 +194,7 @@ series_work(struct client *c)
 	struct sim_pg_result r;
 	uint64_t started;
 
-	if (c->index == 0)
+	if (c->index == 6 && c->run->opts.seed % 2)
 		move_somewhere(c, what, 2);
 	else if (c->index == 1)
 		read_samples(c);

@@ -330,7 +330,8 @@ release(struct gw_inbox *in)
 
 		if (may_be_passed(in, b))
 			break;
-		list_push(&in->batches, list_pop(&in->held));
+		list_del(&b->link);
+		list_push(&in->batches, &b->link);
 		LIST_FOREACH(n, &in->listeners)
 		{
 			struct gw_listener *l =

@@ -1,6 +1,7 @@
 #include "gateway/pgsession/past_access.h"
 
 #include "base/map.h"
+#include "cluster/newcomer.h"
 #include "cluster/oid.h"
 #include "cluster/roles.h"
 #include "cluster/row.h"
@@ -104,7 +105,7 @@ deletes_one_of(const struct written *w, const struct cl_row *version)
 
 	return version->key.len < CL_KEY_PREFIX ||
 	       !cl_row_head(version->value, &h) ||
-	       (h.flags & CL_ROW_TOMBSTONE &&
+	       (h.flags & (CL_ROW_TOMBSTONE | CL_ROW_NEWCOMER) &&
 		   map_get(w->keys, str_skip(version->key, CL_KEY_PREFIX)));
 }
 

@@ -176,5 +176,15 @@ select * from reused as of system time :'before';
 select * from masked as of system time :'before';
 select * from positive as of system time :'before';
 reset role;
+-- The same holds if one transaction deletes the row and reuses its key.
+select pg_sleep(0.05);
+select clock_timestamp() as before, pg_sleep(0.05) \gset
+begin;
+delete from reused where n = 1;
+insert into reused values (1, 'pa_reader', 'another');
+commit;
+set role pa_reader;
+select * from reused as of system time :'before';
+reset role;
 drop owned by pa_reader;
 drop role pa_reader;

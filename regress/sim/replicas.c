@@ -823,7 +823,8 @@ is_member(const struct stones *s, uint32_t table, uint16_t slot)
 	const struct cl_object *o = object_find(s->view, CL_INDEX, table);
 	const struct cl_slot_map *map;
 
-	if (table < CL_ID_FIRST)
+	/* Outcome rows belong to the default placement, not to the catalog. */
+	if (table < CL_ID_FIRST && table != CL_TABLE_OUTCOMES)
 		return votes(s->fleet, s->view, s->node);
 	o = object_find(s->view, CL_TABLE, o ? o->u.index.table : table);
 	o = object_find(s->view, CL_PLACEMENT,

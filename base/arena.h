@@ -5,10 +5,10 @@
  * piece that must outlive its arena is copied up on purpose.  Freeing an arena
  * frees its children first and runs its cleanups in reverse order.
  *
- * Allocation never returns NULL. Inside a guard (base/guard.h), an allocation that
- * fails or exceeds a limit ends the guarded call with 53200. Elsewhere a failure ends
- * the process, so loops that a client can make grow test the limits with
- * arena_check(), one row, node or message at a time.
+ * Allocation never returns NULL. Inside a guard (base/guard.h), an allocation
+ * that fails or exceeds a limit ends the guarded call with 53200. Elsewhere a
+ * failure ends the process, so loops that a client can make grow test the
+ * limits with arena_check(), one row, node or message at a time.
  *
  * An arena belongs to one thread. */
 #ifndef BASE_ARENA_H

@@ -36,6 +36,10 @@ struct sender {
 	bool open;
 	uint64_t begun, ended;    /* from its last GW_MARKER_PROGRESS */
 	struct gw_batch *partial; /* a transaction whose end is to come */
+	bool followed;            /* the inbox knows its open commits */
+	/* The commits up to this number may have been open while the inbox did
+	 * not know of them, and so held nothing back for them. */
+	uint64_t unseen;
 };
 
 struct gw_inbox {
@@ -44,7 +48,8 @@ struct gw_inbox {
 	struct list batches; /* that listeners may read */
 	struct list held;    /* those that follow, in commit order */
 	struct cond released;
-	bool surveyed; /* since it last had no listener */
+	bool surveyed;   /* since it last had no listener */
+	cl_stamp newest; /* of the transactions that have arrived since then */
 	struct list listeners;
 	struct sender *senders;
 	uint32_t n_senders, cap_senders;
@@ -105,8 +110,8 @@ forget_commits(struct sender *s)
 	if (s->partial)
 		arena_free(s->partial->arena);
 	s->partial = NULL;
-	s->open = false;
-	s->ended = s->begun = 0;
+	s->open = s->followed = false;
+	s->ended = s->begun = s->unseen = 0;
 }
 
 /* A worker without listeners does not follow the senders. */
@@ -117,6 +122,7 @@ forget_unreleased(struct gw_inbox *in)
 
 	ASSERT(list_empty(&in->listeners));
 	in->surveyed = false;
+	in->newest = 0;
 	for (uint32_t i = 0; i < in->n_senders; i++)
 		forget_commits(&in->senders[i]);
 	while ((n = list_pop(&in->held)))
@@ -266,6 +272,27 @@ was_concurrent(const struct gw_batch *b, uint64_t sender, uint64_t number)
 	return false;
 }
 
+/* A sender that was outside the roster did not answer the survey. Its next
+ * batch is the first to show the commits that it had announced before. */
+static void
+note_unseen(struct gw_inbox *in, struct sender *s, const struct cl_notify *m)
+{
+	if (in->surveyed && !s->followed && m->sequence > 1 && m->n_items)
+		s->unseen = gw_marker_of(&m->items[m->n_items - 1]).number;
+}
+
+/* Listeners may already have read transactions that committed after `b`. */
+static void
+drop_overtaken(struct gw_inbox *in, const struct gw_batch *b)
+{
+	if (b->stamp >= in->newest || mutate("notify_delivers_overtaken"))
+		return;
+	for (uint32_t i = 0; i < b->n; i++)
+		drop_all(in, &b->items[i],
+		    "The notifications of a gateway that was unreachable "
+		    "arrived too late to be delivered in commit order.");
+}
+
 /* Puts the sender's transaction into commit order. It never passes one that
  * arrived before it was announced, whatever the clocks say. */
 static void
@@ -279,6 +306,9 @@ hold(struct gw_inbox *in, struct sender *s, struct gw_marker commit)
 		return;
 	s->partial = NULL;
 	b->stamp = commit.value;
+	if (commit.number && commit.number <= s->unseen)
+		drop_overtaken(in, b);
+	in->newest = b->stamp > in->newest ? b->stamp : in->newest;
 	b->arrived_us = world_mono_us(in->world);
 	for (uint32_t i = 0; i < in->n_senders; i++) {
 		const struct sender *other = &in->senders[i];
@@ -365,6 +395,7 @@ limit_memory(struct gw_inbox *in)
 static void
 note_progress(struct sender *s, struct gw_marker m)
 {
+	s->followed = true;
 	s->begun = m.number > s->begun ? m.number : s->begun;
 	s->ended = m.value > s->ended ? m.value : s->ended;
 	s->open |= s->ended < s->begun;
@@ -400,6 +431,7 @@ gw_inbox_receive(struct gw_inbox *in, const struct cl_notify *m)
 
 	if (m->sequence <= s->sequence && !mutate("notify_keeps_retries"))
 		return;
+	note_unseen(in, s, m);
 	s->sequence = m->sequence;
 	s->open = m->open;
 	s->heard_us = world_mono_us(in->world);

@@ -245,9 +245,11 @@ gw_outbox_report(struct gw_outbox *o, struct buf *answer)
 {
 	struct gw_marker now = progress(o, false);
 
-	if (now.value == now.number)
+	/* An inbox recognizes a worker's first batch by its number. */
+	if (!o->tickets)
 		return;
 	buf_str(answer, gw_marker_item(answer->arena, now).payload);
 	/* The batch in flight may not reach the worker that asks. */
-	(void)next_ticket(o);
+	if (now.value < now.number)
+		(void)next_ticket(o);
 }

@@ -1,6 +1,7 @@
 /* CREATE TABLE AS and SELECT INTO: the query is bound first, so that it cannot
  * see the new table; then the table is created and filled by one write set. */
 #include "gateway/commands/create.h"
+#include "gateway/ddl/pending_read.h"
 #include "gateway/session/txn_snapshot.h"
 
 /* ---- the query ---- */
@@ -178,6 +179,7 @@ fill(struct gw_portal *p, const struct gw_table_query *q, uint32_t table,
 	struct sql_inserter *inserter;
 	struct err *e;
 
+	TRY(gw_pending_before_read(&p->stmt, p->arena, q->prepared));
 	TRY(gw_txn_snapshot_check(p, q->prepared));
 	p->source = gw_txn_source(p->session, p, true);
 	TRY(open_inserter(p, table, &inserter));

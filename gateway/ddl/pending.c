@@ -223,6 +223,7 @@ gw_pending_cut(struct gw_pending *p, struct arena *a, uint32_t mark)
 		return gw_pending_lost(a);
 	if (mark >= p->n_undo)
 		return NULL;
+	p->drained = NULL; /* writers return to a table whose hold is undone */
 	gw_chore_begin(&chore, p->worker, p->ops, FINISH_US);
 	/* Without time left, this worker's catalog may not show the change. */
 	p->doomed = gw_pending_undo(&chore.stmt, chore.arena, p, mark) ||

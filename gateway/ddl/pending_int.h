@@ -35,6 +35,7 @@ struct gw_pending {
 	struct arena *undo_arena;
 	struct gw_undo *undo;
 	uint32_t n_undo, undo_cap;
+	struct map *drained; /* table ids, from gw_pending_drain; may be NULL */
 };
 
 /* ---- pending.c ---- */

@@ -6,6 +6,7 @@
 #include "gateway/commands/target.h"
 #include "gateway/ddl/checks.h"
 #include "gateway/ddl/pending_int.h"
+#include "gateway/ddl/pending_read.h"
 #include "gateway/define/trigger.h"
 #include "gateway/kv/tablelock.h"
 #include "gateway/partition/partition.h"
@@ -420,5 +421,5 @@ gw_alter_detach(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 	TRY(gw_alter_edit(x, cmd, detach, &d));
 	return cl_id_is_temp(d.table)
 		   ? NULL
-		   : gw_await_writes_of(&x->p->stmt, x->a, ids, n);
+		   : gw_pending_drain(&x->p->stmt, x->a, ids, n);
 }

@@ -1,5 +1,6 @@
 #include "gateway/session/txn_snapshot.h"
 
+#include "gateway/ddl/pending_read.h"
 #include "gateway/pgsession/past_access.h"
 #include "gateway/session/txn_nested.h"
 #include "sql/constraint/vanished.h"
@@ -116,6 +117,7 @@ gw_txn_snapshot(struct gw_session *s, struct gw_portal *p)
 	p->stmt.snapshot = p->snapshot = NULL;
 	if (!is_query(p))
 		return NULL;
+	TRY(gw_pending_before_read(&p->stmt, p->arena, p->plan->prepared));
 	TRY(gw_txn_snapshot_query(s, p));
 	return gw_txn_snapshot_check(p, p->plan->prepared);
 }

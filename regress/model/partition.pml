@@ -21,6 +21,7 @@ byte catalog;
 byte accepted;  /* the lowest schema version whose writes the nodes accept */
 byte rows[2];   /* committed rows of the key, by table */
 byte written;   /* acknowledged inserts */
+bit prepared;   /* a write has passed the version check, and will commit */
 bit committed;  /* the table in which the last committed change put the rows */
 
 inline announce()
@@ -29,6 +30,9 @@ inline announce()
 	skip;
 #else
 	accepted = VERSION(catalog) + 1;
+#endif
+#ifndef PAST_PREPARED
+	!prepared;
 #endif
 }
 
@@ -70,8 +74,9 @@ active proctype writer()
 
 end:	do
 	:: atomic { known < catalog -> known++ }
-	:: atomic {
-		written < WRITES && VERSION(known) >= accepted ->
+	:: atomic { written < WRITES && VERSION(known) >= accepted -> prepared = 1 }
+	   atomic {
+		prepared = 0;
 		rows[HOME(known)]++;
 		written++;
 		assert(rows[committed] == written);

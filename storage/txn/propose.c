@@ -15,6 +15,7 @@
 #include "storage/raft/lease.h"
 #include "storage/raft/link.h"
 #include "storage/runtime/clock.h"
+#include "storage/txn/announce.h"
 #include "storage/txn/blind.h"
 #include "storage/txn/full.h"
 #include "storage/txn/probe.h"
@@ -919,6 +920,7 @@ st_propose(struct st_node *n, struct arena *a, const struct cl_propose *m,
 		return NULL;
 	st_demand_note_writes(p.group, m->writes, m->n_writes);
 	run(&p);
+	st_announce_finish(&p);
 	metric_time(M_NODE_PROPOSE_TIME, world_mono_us(n->world) - from);
 	return NULL;
 }

@@ -31,6 +31,8 @@ extern const struct scenario scenario_failover;
 extern const struct scenario scenario_migration;
 extern const struct scenario scenario_online;
 extern const struct scenario scenario_forward;
+extern const struct scenario scenario_acknowledged;
+extern const struct scenario scenario_witness_crash;
 extern const struct scenario scenario_notify;
 extern const struct scenario scenario_definitions;
 extern const struct scenario scenario_sequence;

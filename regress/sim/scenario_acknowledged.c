@@ -1,0 +1,164 @@
+/* Scripts (script.h) in which a statement begins after a commit was
+ * acknowledged, and reaches only processes that have not learned of it yet. */
+#include "regress/sim/net_sim.h"
+#include "regress/sim/scenarios.h"
+#include "regress/sim/script.h"
+#include "storage/raft/group.h"
+#include "storage/state/txns.h"
+
+#define MS       SCRIPT_MS
+#define AHEAD_MS 420 /* within the allowed skew */
+#define ROUNDS   2u
+#define EPOCH    "timestamptz '2000-01-01 00:00+00'"
+
+static uint32_t
+member_of(const struct script *s, uint32_t node)
+{
+	return st_node_member(s->fleet->nodes[node].node);
+}
+
+/* ---- a sample whose earlier write is unresolved ---- */
+
+static bool
+sample_is_prepared(const struct script *s)
+{
+	const struct st_group *g = script_group(s, SCRIPT_FAST, "samples");
+
+	return g && g->txns && !list_empty(st_txns_parts(g->txns));
+}
+
+/* The coordinator's clock jumps ahead between Prepare and Decide, and its
+ * Resolve waits. The second write is a chunk, so it shares no key with the
+ * prepared row. */
+static void
+overwrite_unresolved(struct script *s)
+{
+	struct script_session *first = script_session(s);
+
+	script_run(s, first,
+	    "BEGIN; UPDATE one SET v = 1 WHERE k = 1; "
+	    "INSERT INTO samples VALUES (1, " EPOCH ", 1)");
+	s->held.from = SCRIPT_FAST;
+	s->held.to[SCRIPT_ONE] = true;
+	script_send(s, first, "COMMIT");
+	script_wait(s, sample_is_prepared, 1000);
+	script_hurry(s, SCRIPT_ONE, AHEAD_MS);
+	script_await(s, first);
+	script_run(s, NULL,
+	    "INSERT INTO samples SELECT 1, " EPOCH " + t * interval '1 s', 2 "
+	    "FROM generate_series(0, 59) t");
+	s->abandoned |= !sample_is_prepared(s);
+	s->held.to[SCRIPT_FAST] = false;
+	script_expect(s,
+	    script_run(s, NULL, "SELECT v FROM samples WHERE ts = " EPOCH), "2",
+	    "a write must replace a sample that was acknowledged before");
+}
+
+/* ---- a partition that the reader's gateway does not know ---- */
+
+/* Separates SCRIPT_FAST and the second gateway from the other nodes. */
+static void
+isolate_reader(struct script *s)
+{
+	const struct fleet *f = s->fleet;
+
+	for (uint32_t i = 0; i < SCRIPT_NODES; i++) {
+		if (i == SCRIPT_FAST)
+			continue;
+		sim_net_block(f->nodes[i].host, f->gateways[1].host, true);
+		sim_net_block(
+		    f->nodes[i].host, f->nodes[SCRIPT_FAST].host, true);
+	}
+}
+
+/* The only node that answers the reader's round has the old catalog, and all
+ * rows of the old partitions. */
+static void
+read_after_attach(struct script *s)
+{
+	static const char count[] = "SELECT count(*) FROM tree";
+	struct script_session *reader = script_session(s);
+	struct script_session *owner = script_session(s);
+
+	owner->client.by_gateway = 1;
+	script_run(s, reader, "DROP TABLE IF EXISTS added");
+	script_create(s, "added", SCRIPT_ONE, 1);
+	script_expect(s, script_run(s, reader, count), "1",
+	    "the second partition is not attached yet");
+	isolate_reader(s);
+	script_run(s, owner,
+	    "ALTER TABLE tree ATTACH PARTITION added FOR VALUES IN (1)");
+	script_send(s, reader, count);
+	/* This is longer than a round waits for unreachable nodes. */
+	client_sleep(s->client, 4000 * MS);
+	sim_net_heal(s->fleet->sim);
+	script_expect(s, script_await(s, reader), "2",
+	    "a read must find the rows of an acknowledged ATTACH");
+}
+
+/* ---- the scenario ---- */
+
+static void
+setup(struct client *c)
+{
+	struct sim_pg_result r;
+	uint32_t fast;
+
+	script_setup(c);
+	fast = member_of(c->run->state, SCRIPT_FAST);
+	client_insist(c, &r,
+	    "CREATE TABLE IF NOT EXISTS samples (s int, ts timestamptz, v int) "
+	    "WITH (series_key = 's', nodes = '%u')",
+	    fast);
+	client_insist(c, &r,
+	    "CREATE TABLE IF NOT EXISTS tree (k int PRIMARY KEY, v int) "
+	    "PARTITION BY LIST (k) WITH (nodes = '%u')",
+	    member_of(c->run->state, SCRIPT_ONE));
+	client_insist(c, &r,
+	    "CREATE TABLE IF NOT EXISTS leaf PARTITION OF tree "
+	    "FOR VALUES IN (0) WITH (nodes = '%u')",
+	    fast);
+	client_insist(
+	    c, &r, "INSERT INTO tree VALUES (0, 0) ON CONFLICT DO NOTHING");
+}
+
+/* A script that never reaches its end checks nothing, so that fails the run. */
+static void
+play(struct client *c, const char *name, void (*script)(struct script *s))
+{
+	for (unsigned i = 0; i < ROUNDS; i++)
+		if (script_play(c, name, script))
+			return;
+	run_fail(c->run, "%s was abandoned in every round", name);
+}
+
+static void
+work(struct client *c)
+{
+	play(c, "overwrite_unresolved", overwrite_unresolved);
+	play(c, "read_after_attach", read_after_attach);
+	while (c->run->phase == RUN_WORK)
+		client_sleep(c, 1000 * MS);
+}
+
+static void
+check(struct client *c)
+{
+	struct sim_pg_result r;
+
+	if (client_insist(c, &r, "SELECT k FROM tree") && r.n_rows != 2)
+		run_fail(
+		    c->run, "two partitions of one row have %u rows", r.n_rows);
+}
+
+const struct scenario scenario_acknowledged = {
+    .name = "acknowledged",
+    .claim = "a statement follows commits that its nodes have not learned of",
+    .clients = 1,
+    .faults_not = CHAOS_ALL,
+    .think_us = MS,
+    .shape = script_shape,
+    .setup = setup,
+    .work = work,
+    .check = check,
+};

@@ -5,7 +5,7 @@
 #include "gateway/worker/stmt.h"
 #include "sql/sql.h"
 
-/* A hold stops new writes, but one that was already under way may still commit.
+/* A hold stops new writes, but an in-flight write may still commit.
  * A migration that copies the table and drops it would lose that write. So
  * before the query takes its snapshot, this waits for such writes to the held
  * tables that it reads. */

@@ -401,6 +401,7 @@ struct cl_sequence {
 	int64_t increment, min, max, start, cache;
 	int64_t first; /* what an absent row stands for: not drawn yet */
 	bool cycle;
+	bool unlogged; /* only recorded: every sequence is durable */
 	bool identity; /* made for an identity column, and part of it */
 	uint32_t table, column; /* OWNED BY; 0: nobody */
 	uint32_t oid;           /* 0: its id (cluster/oid.h) */
@@ -551,6 +552,7 @@ struct cl_type {
 	/* A range's subtype; a domain's base type, NOT NULL and default. */
 	struct cl_column base;
 	struct str multirange; /* of a range: the name of its multirange */
+	uint32_t subtype_diff; /* of a range: the OID of a function, or 0 */
 	uint32_t n_checks;     /* of a domain, by name */
 	const struct cl_check *checks;
 	struct str acl; /* cluster/acl.h; empty: the default privileges */

@@ -124,6 +124,7 @@ void cl_policy_read(struct reader *r, struct cl_object *o);
 bool cl_optional_any(const struct cl_object *o);
 /* Whether the object has a field that needs CL_LEVEL_ROUTINES. */
 bool cl_optional_any_routines(const struct cl_object *o);
+bool cl_optional_any_safety(const struct cl_object *o);
 /* Whether the object has a field that needs CL_LEVEL_CONTENT. */
 bool cl_optional_any_content(const struct cl_object *o);
 /* Whether the object has a field that needs CL_LEVEL_RANGES. */

@@ -937,6 +937,8 @@ cl_object_level(const struct cl_object *o)
 	const struct kind *k = kind_of(o->kind);
 	uint32_t parts = level_of_parts(o);
 
+	if (cl_optional_any_safety(o) || parts >= CL_LEVEL_SAFETY)
+		return CL_LEVEL_SAFETY;
 	if ((k && o->kind >= CL_ROUTINE) || cl_optional_any_routines(o) ||
 	    parts >= CL_LEVEL_ROUTINES)
 		return CL_LEVEL_ROUTINES;

@@ -156,12 +156,16 @@ static const struct field fields[] = {
     [110] = {CL_INDEX, NUMBER, IN_OBJECT(u.index.inherited_from), 0},
     [111] = {CL_FOREIGN, NUMBER, IN_OBJECT(u.foreign.inherited_from), 0},
     [112] = {CHECK, FLAG, offsetof(struct cl_check, inherited), 0},
+    /* From here on, CL_LEVEL_SAFETY. */
+    [113] = {CL_SEQUENCE, FLAG, IN_OBJECT(u.sequence.unlogged), 0},
+    [114] = {CL_TYPE, NUMBER, IN_OBJECT(u.type.subtype_diff), 0},
 };
 
 #define FIRST_ACCESS_TAG   44
 #define FIRST_RANGES_TAG   61
 #define FIRST_CONTENT_TAG  70
 #define FIRST_ROUTINES_TAG 77
+#define FIRST_SAFETY_TAG   113
 
 #define N_TAGS (sizeof fields / sizeof *fields)
 
@@ -274,6 +278,12 @@ bool
 cl_optional_any_routines(const struct cl_object *o)
 {
 	return any_from(o, FIRST_ROUTINES_TAG);
+}
+
+bool
+cl_optional_any_safety(const struct cl_object *o)
+{
+	return any_from(o, FIRST_SAFETY_TAG);
 }
 
 static void

@@ -2,10 +2,10 @@
  * between numbers are beside their arithmetic. */
 #include "expr/array/array.h"
 #include "expr/cast_int.h"
+#include "expr/corrected.h"
 #include "expr/func_int.h"
 #include "expr/record/record.h"
 #include "expr/scalar/oid.h"
-#include "expr/text/retired.h"
 
 BODY(cast_out)
 {

@@ -2,10 +2,9 @@
 #include <openssl/evp.h>
 
 #include "base/guard.h"
-#include "cluster/catalog.h"
+#include "expr/corrected.h"
 #include "expr/func_int.h"
 #include "expr/scalar/crypto.h"
-#include "expr/text/retired.h"
 #include "expr/text/text_int.h"
 
 /* Bytes start .. start + count - 1, counted from 1. */
@@ -274,33 +273,6 @@ BODY(encode_corrected)
 	return NULL;
 }
 
-#define FN_ENCODE           1946
-#define FN_ENCODE_CORRECTED 1900101
-
-void
-ex_correct_call(const struct cl_catalog *catalog, struct expr *e)
-{
-	const struct cl_cluster *cluster;
-	const struct expr *format;
-
-	if (e->node == EX_TYPMOD)
-		e = e->args[0];
-	if (e->node != EX_CALL || !catalog ||
-	    (e->u.func->id != FN_ENCODE && e->u.func->id != EX_FN_CHAR_BPCHAR))
-		return;
-	cluster = cl_catalog_cluster(catalog);
-	if (!cluster || cluster->level < CL_LEVEL_SAFETY)
-		return;
-	if (e->u.func->id == EX_FN_CHAR_BPCHAR) {
-		e->u.func = ex_func(EX_FN_CHAR_BPCHAR_CORRECTED);
-		return;
-	}
-	format = e->args[1];
-	if (format->node != EX_CONST ||
-	    (!format->u.con.null && str_ieq(format->u.con.u.s, STR("base64"))))
-		e->u.func = ex_func(FN_ENCODE_CORRECTED);
-}
-
 static bool
 is_space(char c)
 {
@@ -481,8 +453,8 @@ static const struct ex_func funcs[] = {
     FN(2015, "btrim", bytea_btrim, BYT, BYT, BYT),
     FN(6195, "ltrim", bytea_ltrim, BYT, BYT, BYT),
     FN(6196, "rtrim", bytea_rtrim, BYT, BYT, BYT),
-    FN(FN_ENCODE, "encode", encode, EX_TEXT, BYT, EX_TEXT),
-    FN(FN_ENCODE_CORRECTED, "skaidb_encode", encode_corrected, EX_TEXT, BYT,
+    FN(EX_FN_ENCODE, "encode", encode, EX_TEXT, BYT, EX_TEXT),
+    FN(EX_FN_ENCODE_CORRECTED, "skaidb_encode", encode_corrected, EX_TEXT, BYT,
 	EX_TEXT),
     FN(1947, "decode", decode, BYT, EX_TEXT, EX_TEXT),
     FN(2311, "md5", md5, EX_TEXT, EX_TEXT),

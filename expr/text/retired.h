@@ -12,14 +12,4 @@
  * The two can differ in their results. */
 const struct ex_func *ex_successor(const struct ex_func *f);
 
-/* The cast of "char" to character, and its corrected version. */
-#define EX_FN_CHAR_BPCHAR           860
-#define EX_FN_CHAR_BPCHAR_CORRECTED 1900102
-
-struct cl_catalog;
-/* If e calls a function whose result was corrected at a feature level that the
- * cluster has reached, makes it call the corrected one. The old id keeps its
- * results, because indexes hold them. */
-void ex_correct_call(const struct cl_catalog *catalog, struct expr *e);
-
 #endif

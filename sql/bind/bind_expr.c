@@ -4,8 +4,8 @@
  * that depth costs no C stack; each kind of node then has one function that
  * makes the typed node out of its bound arguments. */
 #include "cluster/level.h"
+#include "expr/corrected.h"
 #include "expr/set.h"
-#include "expr/text/retired.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/trace.h"

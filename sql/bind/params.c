@@ -1,7 +1,7 @@
 /* Types of parameters, and coercions that may settle them. */
+#include "expr/corrected.h"
 #include "expr/domain.h"
 #include "expr/text/collation.h"
-#include "expr/text/retired.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/literal.h"
 #include "sql/routine/literal_input.h"

@@ -2,6 +2,7 @@
  * columns and expressions: then it is every unique index over just these, in
  * any order, that is not partial or whose predicate the target's WHERE
  * implies. */
+#include "expr/corrected.h"
 #include "expr/json/json_func.h"
 #include "expr/text/retired.h"
 #include "sql/bind/privilege.h"

@@ -1,0 +1,46 @@
+#include "expr/corrected.h"
+
+#include "cluster/catalog.h"
+#include "expr/expr.h"
+#include "expr/func.h"
+
+static bool
+may_be_base64(const struct expr *call)
+{
+	const struct expr *format = call->args[1];
+
+	return format->node != EX_CONST ||
+	       (!format->u.con.null &&
+		   str_ieq(format->u.con.u.s, STR("base64")));
+}
+
+static const struct correction {
+	uint32_t old, corrected;
+	uint32_t level;
+	/* Whether the results can differ; NULL: always. Other calls keep the
+	 * old id, so that they still match old indexes. */
+	bool (*affects)(const struct expr *call);
+} corrections[] = {
+    {EX_FN_ENCODE, EX_FN_ENCODE_CORRECTED, CL_LEVEL_SAFETY, may_be_base64},
+    {EX_FN_CHAR_BPCHAR, EX_FN_CHAR_BPCHAR_CORRECTED, CL_LEVEL_SAFETY, NULL},
+};
+
+void
+ex_correct_call(const struct cl_catalog *catalog, struct expr *e)
+{
+	if (e->node == EX_TYPMOD)
+		e = e->args[0];
+	if (e->node != EX_CALL || !catalog)
+		return;
+	for (size_t i = 0; i < sizeof corrections / sizeof *corrections; i++) {
+		const struct correction *c = &corrections[i];
+		const struct cl_cluster *cluster;
+
+		if (e->u.func->id != c->old)
+			continue;
+		cluster = cl_catalog_cluster(catalog);
+		if (cluster && cluster->level >= c->level &&
+		    (!c->affects || c->affects(e)))
+			e->u.func = ex_func(c->corrected);
+	}
+}

@@ -61,16 +61,27 @@ create_role(struct cl_ddl *d, uint32_t id, struct str name, struct str verifier)
 	cl_ddl_create(d, &o);
 }
 
+void
+cl_ddl_create_public(
+    struct cl_ddl *d, uint32_t id, uint32_t database, uint32_t level)
+{
+	struct cl_object o = {.kind = CL_SCHEMA, .id = id};
+
+	o.u.schema = (struct cl_schema){id, database, .name = STR("public")};
+	if (level >= CL_LEVEL_QUERY)
+		o.comment = STR("standard public schema");
+	cl_ddl_create(d, &o);
+}
+
 static void
-create_database(struct cl_ddl *d, const struct cl_database *db, uint32_t public)
+create_database(struct cl_ddl *d, const struct cl_database *db, uint32_t public,
+    uint32_t level)
 {
 	struct cl_object o = {.kind = CL_DATABASE, .id = db->id};
-	struct cl_object s = {.kind = CL_SCHEMA, .id = public};
 
 	o.u.database = *db;
 	cl_ddl_create(d, &o);
-	s.u.schema = (struct cl_schema){public, db->id, .name = STR("public")};
-	cl_ddl_create(d, &s);
+	cl_ddl_create_public(d, public, db->id, level);
 }
 
 void
@@ -89,12 +100,12 @@ cl_catalog_bootstrap(
 	create_database(d,
 	    &(struct cl_database){
 		CL_DB_POSTGRES, CL_ROLE_POSTGRES, .name = STR("postgres")},
-	    CL_SCHEMA_PUBLIC);
+	    CL_SCHEMA_PUBLIC, how->level);
 	if (how->user.len && !str_eq(how->user, STR("postgres"))) {
 		create_role(d, next, how->user, how->verifier);
 		create_database(d,
 		    &(struct cl_database){next + 1, next, .name = how->user},
-		    next + 2);
+		    next + 2, how->level);
 		next += 3;
 	}
 	counter.u.counter =

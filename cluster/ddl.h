@@ -108,4 +108,8 @@ struct cl_bootstrap {
 void cl_catalog_bootstrap(
     struct arena *a, const struct cl_bootstrap *how, struct cl_propose *p);
 
+/* Creates schema public of a new database, in a cluster at `level`. */
+void cl_ddl_create_public(
+    struct cl_ddl *d, uint32_t id, uint32_t database, uint32_t level);
+
 #endif

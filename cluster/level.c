@@ -121,7 +121,12 @@ cl_function_level(uint64_t id)
 	/* The functions of text search that neither take nor return its types.
 	 */
 	static const uint32_t content[] = {3713, 3714, 3715, 3716, 3760, 6184};
+	/* The support functions of ranges. */
+	static const uint32_t safety[] = {
+	    3914, 3915, 3922, 3923, 3924, 3925, 3928, 3929, 3930};
 
+	if (is_listed(safety, sizeof safety / sizeof *safety, id))
+		return CL_LEVEL_SAFETY;
 	if ((id >= CL_CONTENT_FUNCTIONS_FROM &&
 		id <= CL_CONTENT_FUNCTIONS_TO) ||
 	    is_listed(content, sizeof content / sizeof *content, id))

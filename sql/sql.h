@@ -44,6 +44,10 @@ struct sql_env {
 	const struct ex_env *ex;
 	/* What results are converted to; NULL: they stay in UTF-8. */
 	const struct ex_charset *client_charset;
+	/* The result formats as in Bind: none (text), one for all columns, or
+	 * one for each. A nonzero format is binary. */
+	const uint16_t *formats;
+	uint32_t n_formats;
 	/* WHERE CURRENT OF: the primary key of the cursor's current row of t.
 	 * It is called with ex->arg. NULL: there are no cursors. */
 	struct err *(*current_of)(void *arg, struct arena *a,

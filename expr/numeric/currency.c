@@ -64,6 +64,16 @@ ex_currency_skip(const struct ex_currency *c, struct str *s)
 	return false;
 }
 
+void
+ex_out_literal(struct buf *b, const struct ex_env *env, struct val v)
+{
+	struct ex_env readable = env ? *env : ex_env_default;
+
+	if (readable.currency && !readable.currency->symbol)
+		readable.currency = NULL;
+	ex_out(b, &readable, v);
+}
+
 struct err *
 ex_currency_unsupported(struct arena *a, const char *operation)
 {

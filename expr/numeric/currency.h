@@ -20,6 +20,9 @@ extern const struct ex_currency ex_currency_any;
 const struct ex_currency *ex_currency_of(const char *locale);
 /* Skips the symbol of a supported currency, or of C, if *s starts with it. */
 bool ex_currency_skip(const struct ex_currency *c, struct str *s);
+/* As ex_out, for a literal in a printed definition. Under an unsupported locale
+ * money has the format of C: another server could misread a bare number. */
+void ex_out_literal(struct buf *b, const struct ex_env *env, struct val v);
 /* 0A000 for an operation that the session's locale does not support. */
 struct err *ex_currency_unsupported(struct arena *a, const char *operation);
 

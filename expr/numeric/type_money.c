@@ -110,14 +110,19 @@ money_out(struct buf *b, const struct ex_env *env, struct val v)
 	unsigned long long dollars = cents / 100, group = 1;
 	const struct ex_currency *c = currency_of(env);
 
-	/* Messages and printed definitions go on, with the format of C. */
-	if (c && !c->symbol)
+	if (c && !c->symbol) {
 		guard_fail(
 		    ex_currency_unsupported(b->arena, "output of type money"));
+		/* A message must not hide its own error, so it shows the stored
+		 * number and names no currency. */
+		buf_str(b, v.u.i < 0 ? STR("-") : STR(""));
+		buf_printf(b, "%llu.%02llu", dollars, cents % 100);
+		return;
+	}
 	while (dollars / group >= 1000)
 		group *= 1000;
-	buf_printf(b, "%s%s%llu", v.u.i < 0 ? "-" : "",
-	    c && c->symbol ? c->symbol : "$", dollars / group);
+	buf_printf(b, "%s%s%llu", v.u.i < 0 ? "-" : "", c ? c->symbol : "$",
+	    dollars / group);
 	while ((group /= 1000) > 0)
 		buf_printf(b, ",%03llu", dollars / group % 1000);
 	buf_printf(b, ".%02llu", cents % 100);

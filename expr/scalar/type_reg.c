@@ -345,6 +345,15 @@ BODY(format_type)
 		ex_set_str(out, str_c(name));
 		return NULL;
 	}
+	if (typmod >= 0 &&
+	    (oid == EX_INTERVAL || ex_type_elem(oid) == EX_INTERVAL)) {
+		int32_t fields = typmod >> 16, checked;
+
+		if (ex_typmod_in(
+			ctx->arena, ex_type(EX_INTERVAL), &fields, 1, &checked))
+			return ERR(ctx->arena, ERRCODE_INVALID_PARAMETER_VALUE,
+			    "invalid INTERVAL typmod: 0x%x", (unsigned)typmod);
+	}
 	buf_init(&b, ctx->arena);
 	put_type(&b, env_of(ctx), oid, typmod, !args[1].null);
 	ex_set_str(out, b.len ? buf_view(&b) : str_c(oid ? "???" : "-"));

@@ -335,6 +335,28 @@ replica_identity(struct gw_edit *e)
 	return NULL;
 }
 
+/* The sequences that the table owns change with it. */
+static void
+set_unlogged(struct gw_edit *e, bool unlogged)
+{
+	const struct cl_catalog *c = e->ch->catalog;
+	const struct cl_object *o;
+
+	if (e->table->unlogged == unlogged)
+		return;
+	e->table->unlogged = unlogged;
+	if (cl_catalog_cluster(c)->level < CL_LEVEL_SAFETY)
+		return;
+	for (size_t at = 0; (o = cl_each(c, CL_SEQUENCE, &at));) {
+		struct cl_object changed = *o;
+
+		if (o->u.sequence.table != e->table->id || o->unnamed)
+			continue;
+		changed.u.sequence.unlogged = unlogged;
+		cl_ddl_replace(e->ch->ddl, &changed);
+	}
+}
+
 static struct err *
 edit_table(struct gw_edit *e)
 {
@@ -359,7 +381,7 @@ edit_table(struct gw_edit *e)
 			    "because it "
 			    "is temporary",
 			    STR_FMT(e->table->name));
-		e->table->unlogged = cmd->kind == SQL_ALTER_SET_UNLOGGED;
+		set_unlogged(e, cmd->kind == SQL_ALTER_SET_UNLOGGED);
 		return NULL;
 	}
 }

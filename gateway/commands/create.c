@@ -3,6 +3,7 @@
 #include "expr/text/collation.h"
 #include "gateway/routine/as_owner.h"
 #include "gateway/worker/access.h"
+#include "sql/bind/standard_domain.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
 
@@ -112,7 +113,7 @@ gw_may_use_types(
 		const struct cl_object *o = sql_type_object(
 		    p->env.catalog, c->domain ? c->domain : c->type);
 
-		if (o && o->kind == CL_TYPE)
+		if (o && o->kind == CL_TYPE && !sql_standard_domain(c->domain))
 			TRY(gw_may(
 			    &p->stmt, p->arena, CL_TYPE, o->id, CL_USAGE));
 	}

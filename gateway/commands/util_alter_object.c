@@ -218,17 +218,35 @@ gw_util_alter_object(struct gw_session *s, struct gw_portal *p)
 	return alter_object(p, &p->st->stmt->u.alter_object);
 }
 
+static struct err *
+set_sequence_persistence(struct gw_portal *p, const struct sql_alter_table *at)
+{
+	bool unlogged = at->cmds->kind == SQL_ALTER_SET_UNLOGGED;
+	struct gw_sequence_change change = {.unlogged = &unlogged};
+	struct gw_target t;
+
+	TRY(find(p, at->object, &at->table, at->if_exists, &t));
+	if (!t.object ||
+	    cl_catalog_cluster(p->env.catalog)->level < CL_LEVEL_SAFETY)
+		return NULL;
+	change.id = t.object->id;
+	if (cl_id_is_temp(change.id))
+		return ERR(p->arena, ERRCODE_INVALID_TABLE_DEFINITION,
+		    "cannot change logged status of table \"%s\" because it is "
+		    "temporary",
+		    at->table.name);
+	return gw_ddl_alter_sequence(&p->stmt, p->arena, &change);
+}
+
 struct err *
 gw_util_alter_relation(struct gw_session *s, struct gw_portal *p)
 {
 	const struct sql_alter_table *at = &p->st->stmt->u.alter_table;
-	struct gw_target t;
 
-	/* Every sequence is durable, as every table is. */
 	if (at->object == SQL_OBJ_SEQUENCE && at->n_cmds == 1 &&
 	    (at->cmds->kind == SQL_ALTER_SET_LOGGED ||
 		at->cmds->kind == SQL_ALTER_SET_UNLOGGED))
-		return find(p, at->object, &at->table, at->if_exists, &t);
+		return set_sequence_persistence(p, at);
 	if (at->n_cmds != 1 || at->cmds->kind != SQL_ALTER_OWNER)
 		return at->object == SQL_OBJ_INDEX ? gw_util_alter_index(s, p)
 						   : gw_util_alter(s, p);

@@ -1,6 +1,7 @@
 /* CREATE SCHEMA, and the statements inside it. */
 #include "gateway/commands/target.h"
 #include "gateway/session/identity.h"
+#include "gateway/session/settings_info.h"
 #include "gateway/worker/access.h"
 #include "sql/ast/ast_trigger.h"
 #include "sql/parse/lex.h"
@@ -148,6 +149,8 @@ create_elements(struct gw_portal *p, const char *schema, uint32_t owner)
 	struct gw_session *s = p->session;
 	const char *path = arena_strdup(
 	    p->arena, gw_settings_derived(s->settings)->search_path);
+	const char *saved =
+	    gw_setting_save(s->settings, p->arena, "search_path");
 	struct err *e, *restoring;
 
 	p->spent = true;
@@ -157,7 +160,7 @@ create_elements(struct gw_portal *p, const char *schema, uint32_t owner)
 	e = run_elements(p, &p->st->stmt->u.create_schema);
 	gw_identity_act_as(s, 0);
 	restoring = gw_setting_set(
-	    s->settings, p->arena, "search_path", path, GW_SET_LOCAL);
+	    s->settings, p->arena, "search_path", saved, GW_SET_LOCAL);
 	return e ? e : restoring;
 }
 

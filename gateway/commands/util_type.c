@@ -1,11 +1,14 @@
 /* CREATE TYPE, ALTER TYPE, and finding the type that DROP names. */
 #include "expr/enum.h"
+#include "expr/func.h"
 #include "gateway/commands/create.h"
 #include "gateway/ddl/ddl_define.h"
 #include "gateway/worker/access.h"
+#include "sql/bind/standard_domain.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
 #include "sql/parse/lex.h"
+#include "sql/routine/signature.h"
 
 #define LABEL_MAX 63 /* bytes */
 
@@ -160,7 +163,73 @@ multirange_name(struct arena *a, const char *name)
 	return str_c(made);
 }
 
-/* subtype_diff only helps PostgreSQL's GiST indexes, and changes no result. */
+/* The built-in function of PostgreSQL with exactly these two argument types, or
+ * NULL. */
+static const struct ex_func *
+builtin_function(
+    struct arena *a, const struct sql_name *n, const uint32_t types[2])
+{
+	const struct ex_func *f;
+
+	if ((n->schema && strcmp(n->schema, "pg_catalog") != 0) ||
+	    ex_find_func(a, str_c(n->name), types, 2, &f))
+		return NULL;
+	return f->id < CL_ID_FIRST && f->args[0] == types[0] &&
+		       f->args[1] == types[1]
+		   ? f
+		   : NULL;
+}
+
+/* The function is recorded and never called: only GiST indexes would use it. */
+static struct err *
+set_subtype_diff(
+    struct gw_portal *p, const struct sql_option *o, struct cl_type *t)
+{
+	struct arena *a = p->arena;
+	uint32_t type = t->base.domain ? t->base.domain : t->base.type;
+	const uint32_t types[2] = {type, type};
+	const char *text, *dot, *shown = ex_type_format(a, type, -1);
+	struct sql_name name = {0};
+	const struct ex_func *f;
+	uint32_t returns;
+	bool immutable;
+
+	if (!o || cl_catalog_cluster(p->env.catalog)->level < CL_LEVEL_SAFETY)
+		return NULL;
+	TRY(sql_option_text(a, o, &text));
+	dot = strrchr(text, '.');
+	name.name = dot ? dot + 1 : text;
+	if (dot)
+		name.schema = arena_cstr(a, str_of(text, (size_t)(dot - text)));
+	shown = arena_printf(a, "%s(%s, %s)", text, shown, shown);
+	if ((f = builtin_function(a, &name, types))) {
+		t->subtype_diff = f->id;
+		returns = f->ret;
+		immutable = f->volatility == EX_IMMUTABLE;
+	} else if (sql_routine_count(
+		       &p->env, &name, types, 2, &t->subtype_diff)) {
+		const struct cl_routine *r =
+		    &cl_find(p->env.catalog, CL_ROUTINE, t->subtype_diff)
+			 ->u.routine;
+
+		if (name.schema)
+			TRY(gw_may(
+			    &p->stmt, a, CL_SCHEMA, r->schema, CL_USAGE));
+		TRY(gw_may(&p->stmt, a, CL_ROUTINE, r->id, CL_EXECUTE));
+		returns = r->returns;
+		immutable = r->volatility == CL_IMMUTABLE;
+	} else {
+		return ERR(a, ERRCODE_UNDEFINED_FUNCTION,
+		    "function %s does not exist", shown);
+	}
+	if (returns == EX_FLOAT8 && immutable)
+		return NULL;
+	return ERR(a, ERRCODE_INVALID_OBJECT_DEFINITION,
+	    "range subtype diff function %s must %s", shown,
+	    returns == EX_FLOAT8 ? "be immutable"
+				 : "return type double precision");
+}
+
 static struct err *
 range_option(struct arena *a, const struct sql_option *o, struct str schema,
     struct cl_type *t)
@@ -230,6 +299,8 @@ define_range(
 	if (str_eq(t->multirange, t->name))
 		return ERR(a, ERRCODE_DUPLICATE_OBJECT,
 		    "type \"%s\" already exists", ct->name.name);
+	TRY(set_subtype_diff(
+	    p, sql_option_find(&ct->options, "subtype_diff"), t));
 	e = sql_check_ordered(a, t->base.type);
 	return e ? err_hint(e,
 		       "You must specify an operator class for the range type "
@@ -307,6 +378,8 @@ gw_find_own_type(struct gw_portal *p, const struct sql_name *n, bool domain,
 			   : ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE,
 				 "%s is not a domain",
 				 ex_type_format(p->arena, oid, -1));
+	if (sql_standard_domain(oid))
+		*out = NULL;
 	if (!*out || (*out)->kind != CL_TYPE || sql_type_oid(*out) != oid)
 		return not_own_type(p, oid, *out);
 	return gw_must_own(&p->stmt, p->arena, (*out)->u.type.owner, "type",

@@ -123,7 +123,6 @@ decide_database(struct gw_change *ch, void *arg)
 {
 	const struct cl_database *def = arg;
 	struct cl_object db = {.kind = CL_DATABASE};
-	struct cl_object schema = {.kind = CL_SCHEMA};
 
 	if (cl_find_name(ch->catalog, CL_DATABASE, 0, def->name))
 		return ERR(ch->arena, ERRCODE_DUPLICATE_DATABASE,
@@ -131,11 +130,9 @@ decide_database(struct gw_change *ch, void *arg)
 	db.id = cl_ddl_ids(ch->ddl, 2);
 	db.u.database = *def;
 	db.u.database.id = db.id;
-	schema.id = db.id + 1;
-	schema.u.schema =
-	    (struct cl_schema){schema.id, db.id, .name = STR("public")};
 	cl_ddl_create(ch->ddl, &db);
-	cl_ddl_create(ch->ddl, &schema);
+	cl_ddl_create_public(
+	    ch->ddl, db.id + 1, db.id, cl_catalog_cluster(ch->catalog)->level);
 	return NULL;
 }
 

@@ -212,6 +212,7 @@ struct gw_sequence_change {
 	const struct gw_seq_options *options; /* NULL: they stay */
 	uint32_t table, column;               /* of OWNED BY */
 	struct str rename;                    /* empty: keep the name */
+	const bool *unlogged;                 /* NULL: it stays */
 };
 /* 42P01 when it is gone, 42P07 for the new name, 22023 when the options do not
  * fit. */

@@ -125,6 +125,8 @@ decide_alter(struct gw_change *ch, void *arg)
 		    "the sequence was dropped while the statement ran");
 	o = *old;
 	TRY(rename_to(ch, &o.u.sequence, c->rename));
+	if (c->unlogged)
+		o.u.sequence.unlogged = *c->unlogged;
 	if (c->options) {
 		TRY(gw_seq_options_apply(
 		    ch->arena, c->options, false, &o.u.sequence));

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "cluster/oid.h"
+#include "sql/bind/standard_domain.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
@@ -44,7 +45,7 @@ need(struct collector *x, enum cl_kind kind, uint32_t id, bool owned)
 static void
 need_type(struct collector *x, uint32_t oid)
 {
-	if (ex_type_kind(oid) != EX_KIND_BUILTIN)
+	if (ex_type_kind(oid) != EX_KIND_BUILTIN && !sql_standard_domain(oid))
 		add(x, sql_type_object(x->catalog, oid), oid, false);
 }
 
@@ -130,6 +131,8 @@ static void
 add_type(struct collector *x, const struct cl_type *t)
 {
 	need(x, CL_SCHEMA, t->schema, false);
+	if (t->subtype_diff >= CL_ID_FIRST)
+		need(x, CL_ROUTINE, t->subtype_diff, false);
 	need_column_type(x, &t->base);
 	need_default(x, &t->base);
 	add_columns(x, t->fields, t->n_fields);

@@ -3,6 +3,7 @@
 #include "gateway/define/routine.h"
 #include "gateway/kv/tablelock.h"
 #include "gateway/plpgsql/call.h"
+#include "gateway/session/settings_checks.h"
 #include "sql/bind/stored.h"
 #include "sql/parse/lex.h"
 #include "sql/routine/call.h"
@@ -177,6 +178,7 @@ check_body(
 		return gw_pl_check(s, p->arena, f);
 	if (strcmp(wanted, "on") != 0 || f->standard_body)
 		return NULL;
+	TRY(gw_check_body_quotes(s->settings, p->arena, f->body.text));
 	/* The SET clauses may change what the body's names mean. */
 	return in_body(p, f,
 	    f->settings.len ? sql_parse(p->arena, f->body.text, &stmts, &n)

@@ -187,6 +187,25 @@ describe_table(struct gw_fill *f, const struct cl_table *t)
 	gw_set_int(f, "relminmxid", 1);
 }
 
+static char
+persistence(const struct gw_fill *f, const struct gw_pg_class *c)
+{
+	const struct cl_table *t = c->table;
+
+	if (c->schema == CL_SCHEMA_TEMP)
+		return 't';
+	if (c->kind == 'S') {
+		const struct cl_sequence *q = &c->object->u.sequence;
+
+		/* For an identity that differs from its table, pg_dump writes
+		 * an option that the grammar lacks. */
+		if (!q->identity || !gw_session_dumps(f->session))
+			return q->unlogged ? 'u' : 'p';
+		t = cl_catalog_table(f->catalog, q->table);
+	}
+	return t && t->unlogged ? 'u' : 'p';
+}
+
 static struct err *
 emit_class(struct gw_fill *f, const struct gw_pg_class *c)
 {
@@ -209,10 +228,7 @@ emit_class(struct gw_fill *f, const struct gw_pg_class *c)
 	gw_set_int(f, "reltablespace", shared ? TABLESPACE_GLOBAL : 0);
 	gw_set_int(f, "reltuples", c->kind == 'S' ? 1 : -1);
 	gw_set_bool(f, "relisshared", shared);
-	gw_set_char(f, "relpersistence",
-	    c->schema == CL_SCHEMA_TEMP      ? 't'
-	    : c->table && c->table->unlogged ? 'u'
-					     : 'p');
+	gw_set_char(f, "relpersistence", persistence(f, c));
 	gw_set_char(f, "relkind", c->kind);
 	gw_set_int(f, "relnatts", attribute_count(c));
 	gw_set_bool(f, "relhasrules", c->kind == 'v');

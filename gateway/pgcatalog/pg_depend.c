@@ -379,6 +379,8 @@ of_type(struct gw_fill *f, const struct cl_object *o)
 		TRY(depend(f, object(GW_PG_TYPE, multirange), x, INTERNAL));
 		TRY(of_array(f, multirange));
 	}
+	if (t->subtype_diff >= CL_ID_FIRST)
+		TRY(depend(f, x, object(GW_PG_PROC, t->subtype_diff), NORMAL));
 	TRY(on_column_type(f, x, &t->base));
 	TRY(on_default(f, x, &t->base));
 	return of_checks(f, o, t->checks, t->n_checks);

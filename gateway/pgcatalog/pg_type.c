@@ -2,6 +2,7 @@
 #include "expr/scalar/system_types.h"
 #include "gateway/pgcatalog/class.h"
 #include "gateway/pgviews/acl.h"
+#include "sql/bind/standard_domain.h"
 #include "sql/bind/user_type.h"
 #include "sql/constraint/opclass.h"
 
@@ -161,7 +162,8 @@ emit_object(struct gw_fill *f, const struct cl_object *o)
 	    .array = sql_type_oid(o) | EX_USER_ARRAY};
 
 	if (!cl_object_name(o, &r.schema, &r.name) ||
-	    !gw_schema_is_local(f->env, r.schema))
+	    !(gw_schema_is_local(f->env, r.schema) ||
+		sql_standard_domain(r.oid)))
 		return NULL;
 	if (o->kind == CL_TYPE)
 		describe_defined(&o->u.type, &r);
@@ -197,6 +199,8 @@ fill_type(struct gw_fill *f)
 		if (!keyed || s->def->row_type == oid ||
 		    s->def->array_type == oid)
 			TRY(emit_system(f, s));
+	for (size_t i = 0; !keyed && (o = sql_standard_domain_at(i)); i++)
+		TRY(emit_object(f, o));
 	for (size_t i = 0; !keyed && i < sizeof kinds / sizeof *kinds; i++)
 		for (size_t at = 0; (o = cl_each(f->catalog, kinds[i], &at));)
 			TRY(emit_object(f, o));
@@ -252,6 +256,31 @@ emit_range(struct gw_fill *f, uint32_t oid, const struct cl_column *of)
 	return gw_emit(f);
 }
 
+/* The support functions of a built-in range type are named after it. */
+static uint32_t
+support_function(struct arena *a, const struct ex_type *t, const char *suffix)
+{
+	const char *name = arena_printf(a, "%s_%s", t->name, suffix);
+	const struct ex_func *func;
+
+	for (size_t i = 0; (func = ex_func_at(i)); i++)
+		if (strcmp(func->name, name) == 0)
+			return func->id;
+	return 0;
+}
+
+static struct err *
+emit_builtin_range(struct gw_fill *f, const struct ex_type *t)
+{
+	if (gw_wants(f, "rngcanonical"))
+		gw_set_int(f, "rngcanonical",
+		    support_function(f->scratch, t, "canonical"));
+	if (gw_wants(f, "rngsubdiff"))
+		gw_set_int(f, "rngsubdiff",
+		    support_function(f->scratch, t, "subdiff"));
+	return emit_range(f, t->oid, &(struct cl_column){.type = t->elem});
+}
+
 static struct err *
 fill_range(struct gw_fill *f)
 {
@@ -260,10 +289,11 @@ fill_range(struct gw_fill *f)
 
 	for (size_t i = 0; (t = ex_type_at(i)); i++)
 		if (t->tag == CL_TAG_RANGE)
-			TRY(emit_range(
-			    f, t->oid, &(struct cl_column){.type = t->elem}));
-	for (size_t at = 0; (o = next_type(f, CL_RANGE, &at));)
+			TRY(emit_builtin_range(f, t));
+	for (size_t at = 0; (o = next_type(f, CL_RANGE, &at));) {
+		gw_set_int(f, "rngsubdiff", o->u.type.subtype_diff);
 		TRY(emit_range(f, sql_type_oid(o), &o->u.type.base));
+	}
 	return NULL;
 }
 

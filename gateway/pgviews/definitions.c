@@ -381,7 +381,8 @@ print_default(
     const struct sql_print *p, uint32_t id, uint32_t column, struct str *out)
 {
 	const struct cl_table *t = cl_catalog_table(p->env->catalog, id);
-	const struct cl_object *type = cl_find(p->env->catalog, CL_TYPE, id);
+	const struct cl_object *type =
+	    sql_type_object(p->env->catalog, EX_USER_TYPE(EX_KIND_DOMAIN, id));
 	const struct cl_object *view = cl_find(p->env->catalog, CL_VIEW, id);
 	const struct cl_column *c = t ? cl_table_column_id(t, column) : NULL;
 
@@ -474,12 +475,15 @@ BODY(get_expr)
 
 /* ---- views ---- */
 
-/* A second argument that is a number asks for the pretty style. */
+/* A second argument that is a number is a line width, and asks for the pretty
+ * style. */
 BODY(get_viewdef)
 {
 	struct gw_caller call;
 	struct sql_print p = {ctx->arena, &call.env,
 	    n == 2 && (args[1].type != EX_BOOL || args[1].u.b)};
+	int32_t width =
+	    n == 2 && args[1].type == EX_INT4 ? (int32_t)args[1].u.i : 0;
 	uint32_t oid = (uint32_t)args[0].u.i;
 	struct gw_class c;
 
@@ -491,7 +495,7 @@ BODY(get_viewdef)
 		struct cl_view v = sql_matview_as_view(ctx->arena, c.table);
 
 		out->null = false;
-		TRY(sql_print_view(&p, &v, &out->u.s));
+		TRY(sql_print_view_wrapped(&p, &v, width, &out->u.s));
 		if (gw_session_dumps(call.session))
 			out->u.s = gw_dump_query(
 			    ctx->arena, call.env.catalog, c.table, out->u.s);
@@ -501,7 +505,8 @@ BODY(get_viewdef)
 		return NULL;
 	out->null = false;
 	if (!c.system)
-		return sql_print_view(&p, &c.object->u.view, &out->u.s);
+		return sql_print_view_wrapped(
+		    &p, &c.object->u.view, width, &out->u.s);
 	out->u.s =
 	    str_c(arena_printf(ctx->arena, " %s;", c.system->def->query));
 	return NULL;

@@ -108,6 +108,9 @@ fill_column_privileges(struct gw_fill *f)
 	"AND (e.grantee "                                                      \
 	"= 0 OR pg_has_role(e.grantee, 'USAGE') OR pg_has_role(e.grantor, "    \
 	"'USAGE'))"
+#define COLLATIONS                                                             \
+	"SELECT collname, collnamespace, collowner, ARRAY[makeaclitem(0, "     \
+	"collowner, 'USAGE', false)], 'COLLATION' FROM pg_collation"
 #define TYPES(kind, word)                                                      \
 	"SELECT typname, typnamespace, typowner, coalesce(typacl, "            \
 	"acldefault('T', typowner)), '" word "' FROM pg_type WHERE typtype "   \
@@ -199,7 +202,7 @@ static const struct gw_relation relations[] = {
 			  "relname, relnamespace, relowner, coalesce(relacl, "
 			  "acldefault('r', relowner)), 'SEQUENCE' FROM "
 			  "pg_class WHERE "
-			  "relkind = 'S'")},
+			  "relkind = 'S' UNION ALL " COLLATIONS)},
     {.oid = 13459,
 	.schema = INFORMATION,
 	.name = "role_usage_grants",

@@ -2,6 +2,7 @@
  * the cache and puts it back at its end, so a recursive call, or one after the
  * routine was replaced, gets another instance. */
 #include "gateway/plpgsql/frame.h"
+#include "gateway/session/settings_checks.h"
 
 #define IDLE_MAX 256u
 /* The share of a session's memory that idle instances may hold. */
@@ -82,7 +83,9 @@ gw_pl_compile(struct gw_session *s, struct arena *a,
 	in->refs = 1;
 	in->function = sql_pl_function_copy(own, fn);
 	read_options(s, &in->function);
-	e = sql_pl_parse(own, &in->function, &in->program);
+	e = gw_check_body_quotes(s->settings, own, str_c(fn->body));
+	if (!e)
+		e = sql_pl_parse(own, &in->function, &in->program);
 	if (e) {
 		e = err_copy(a, e);
 		arena_free(own);

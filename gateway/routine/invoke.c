@@ -5,6 +5,7 @@
 #include "gateway/routine/invocation.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/settings_identity.h"
+#include "gateway/session/settings_info.h"
 
 struct err *
 gw_results_add(struct gw_results *r, struct arena *a, struct val v)
@@ -99,10 +100,9 @@ apply_settings(struct gw_session *s, struct arena *a, struct str list,
 		    .value = arena_cstr(a, value),
 		    .set = true,
 		    .local = true};
-		const char *now = gw_setting_get(s->settings, set.name);
 
-		*was = (struct saved_setting){
-		    set.name, now ? arena_strdup(a, now) : NULL, *saved};
+		*was = (struct saved_setting){set.name,
+		    gw_setting_save(s->settings, a, set.name), *saved};
 		TRY(gw_session_setting(s, a, &set));
 		*saved = was;
 	}

@@ -2,6 +2,7 @@
  * body, with their plans, for each combination of types that it is called with.
  */
 #include "gateway/routine/invocation.h"
+#include "gateway/session/settings_checks.h"
 
 #define BODIES_MAX 256u
 
@@ -57,7 +58,10 @@ body_new(struct gw_session *s, struct arena *a, const struct cl_routine *r,
 
 	/* The trees point into the text. */
 	b->text = copy.body.text = arena_str(own, r->body.text);
-	e = sql_body_parse(own, &copy, &b->trees, &b->n);
+	e = r->standard_body ? NULL
+			     : gw_check_body_quotes(s->settings, own, b->text);
+	if (!e)
+		e = sql_body_parse(own, &copy, &b->trees, &b->n);
 	if (e) {
 		e = err_copy(a, e);
 		arena_free(own);

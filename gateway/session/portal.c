@@ -231,6 +231,8 @@ set_env(struct gw_session *s, struct gw_portal *p)
 	p->env.may_use_index = may_use_index;
 	p->env.may_use_index_arg = p;
 	p->env.may_route = gw_txn_may_route;
+	p->env.formats = p->formats;
+	p->env.n_formats = p->n_formats;
 }
 
 #define UTILITY_RETRIES    8u

@@ -3,6 +3,7 @@
 #include "gateway/session/identity.h"
 #include "gateway/session/nested.h"
 #include "gateway/session/session_int.h"
+#include "gateway/session/settings_checks.h"
 
 const char *
 gw_session_show(const struct gw_session *s, struct arena *a, const char *name)
@@ -11,6 +12,23 @@ gw_session_show(const struct gw_session *s, struct arena *a, const char *name)
 	if (s->txn == GW_TXN_IDLE && gw_txn_is_property(name))
 		name = arena_printf(a, "default_%s", name);
 	return gw_setting_get(s->settings, name);
+}
+
+/* Earlier releases accepted any name, so stored routines and dumps get only a
+ * warning. A dump turns check_function_bodies off before it names a tablespace.
+ */
+static struct err *
+check_storage(
+    struct gw_session *s, struct arena *a, const char *name, const char *value)
+{
+	struct err *e = value ? gw_check_storage_setting(a, name, value) : NULL;
+
+	if (!e || (!s->nesting.routine && strcmp(gw_setting_get(s->settings,
+						     "check_function_bodies"),
+					      "on") == 0))
+		return e;
+	gw_session_warn(s, a, e->sqlstate, e->message);
+	return NULL;
 }
 
 struct err *
@@ -26,6 +44,7 @@ gw_session_set(struct gw_session *s, struct arena *a, const char *name,
 		    name);
 	if (value && s->txn != GW_TXN_IDLE && gw_txn_is_property(name))
 		return gw_txn_property(s, a, name, value);
+	TRY(check_storage(s, a, name, value));
 	return gw_setting_set(
 	    s->settings, a, name, value, local ? GW_SET_LOCAL : GW_SET_SESSION);
 }

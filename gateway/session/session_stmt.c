@@ -9,6 +9,7 @@
 #include "gateway/session/services.h"
 #include "gateway/session/session_names.h"
 #include "gateway/session/session_prepare.h"
+#include "gateway/session/settings_checks.h"
 #include "gateway/session/txn_deferred.h"
 #include "gateway/session/txn_nested.h"
 #include "gateway/txn/temp_fields.h"
@@ -47,6 +48,7 @@ gw_session_parse(struct gw_session *s, struct arena *a, struct str text,
 	struct parse p = {.text = text};
 	bool idle = !s->running;
 
+	TRY(gw_check_backslash_quote(s->settings, a, text));
 	if (text.len < PARSE_HERE_MAX)
 		return sql_parse(a, text, stmts, n);
 	p.arena = arena_new(NULL, "long statement");

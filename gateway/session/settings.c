@@ -13,6 +13,7 @@
 struct slot_text {
 	char *p;
 	size_t cap;
+	bool set; /* it comes from SET, and not from the default */
 };
 
 struct value {
@@ -23,21 +24,22 @@ struct value {
 	struct slot_text reported; /* last told to the client */
 	const char *source;        /* of `reset`; NULL: the built-in default */
 	bool changed_in_txn;
-	uint64_t noted; /* the mark since which there is a gw_setting_was */
+	uint64_t named_in; /* the last transaction that named this mode, or 0 */
+	uint64_t noted;    /* the mark since which there is a gw_setting_was */
 };
 
 /* What a value was before it first changed after a mark. */
 struct gw_setting_was {
 	const struct gw_setting_was *older;
 	struct value *value;
-	const char *now, *kept;
+	struct slot_text now, kept;
 };
 
 /* What a value was before it first changed in a span. */
 struct gw_span_change {
 	struct gw_span_change *next;
 	struct value *value;
-	const char *now, *kept;
+	struct slot_text now, kept;
 	bool lasting; /* it was set without LOCAL */
 };
 
@@ -47,6 +49,7 @@ struct gw_settings {
 	struct map *custom;   /* "a.b" -> struct value *, lower case names */
 	const char *source;   /* gw_settings_source */
 	bool in_txn;
+	uint64_t txns_ended;
 	bool changed_in_txn; /* any value */
 	bool reported;       /* no text has changed since gw_settings_report */
 	struct arena *notes; /* since the first mark; NULL: there is none */
@@ -73,6 +76,19 @@ put(struct gw_settings *s, struct slot_text *t, const char *text)
 	}
 	memmove(t->p, text, n);
 	s->reported = false;
+}
+
+static void
+copy(struct gw_settings *s, struct slot_text *to, struct slot_text from)
+{
+	put(s, to, from.p);
+	to->set = from.set;
+}
+
+static struct slot_text
+saved(struct arena *a, struct slot_text t)
+{
+	return (struct slot_text){.p = arena_strdup(a, t.p), .set = t.set};
 }
 
 static size_t
@@ -107,6 +123,15 @@ static bool
 on(const struct gw_settings *s, const char *name)
 {
 	return strcmp(now(s, name), "on") == 0;
+}
+
+/* Whether v is a mode of the current transaction. */
+static bool
+is_property(const struct gw_settings *s, const struct value *v)
+{
+	return v == &s->values[find("transaction_isolation")] ||
+	       v == &s->values[find("transaction_read_only")] ||
+	       v == &s->values[find("transaction_deferrable")];
 }
 
 static enum err_severity
@@ -278,8 +303,8 @@ note(struct gw_settings *s, struct value *v)
 	w = NEW(s->notes, struct gw_setting_was);
 	w->older = s->newest;
 	w->value = v;
-	w->now = arena_strdup(s->notes, v->now.p);
-	w->kept = arena_strdup(s->notes, v->kept.p);
+	w->now = saved(s->notes, v->now);
+	w->kept = saved(s->notes, v->kept);
 	s->newest = w;
 	v->noted = s->marks;
 }
@@ -306,29 +331,36 @@ note_in_spans(struct gw_settings *s, struct value *v, bool local)
 			c = NEW(in->arena, struct gw_span_change);
 			*c = (struct gw_span_change){.next = in->changes,
 			    .value = v,
-			    .now = arena_strdup(in->arena, v->now.p),
-			    .kept = arena_strdup(in->arena, v->kept.p)};
+			    .now = saved(in->arena, v->now),
+			    .kept = saved(in->arena, v->kept)};
 			in->changes = c;
 		}
 		c->lasting |= !local;
 	}
 }
 
+/* A NULL text is the default. */
 static void
-change(struct gw_settings *s, struct value *v, const char *text, bool local)
+assign(struct gw_settings *s, struct value *v, const char *text,
+    enum gw_set_scope scope)
 {
+	bool local = scope == GW_SET_LOCAL;
+
 	if (s->in_txn && !v->changed_in_txn) {
-		put(s, &v->before, v->now.p);
-		put(s, &v->kept, v->now.p);
+		copy(s, &v->before, v->now);
+		copy(s, &v->kept, v->now);
 		s->changed_in_txn = v->changed_in_txn = true;
 	}
 	if (s->in_txn) {
 		note(s, v);
 		note_in_spans(s, v, local);
 	}
-	put(s, &v->now, text);
+	put(s, &v->now, text ? text : v->reset.p);
+	v->now.set = text && scope != GW_SET_DEFAULT;
 	if (!local)
-		put(s, &v->kept, text);
+		copy(s, &v->kept, v->now);
+	if (scope == GW_SET_DEFAULT)
+		copy(s, &v->reset, v->now);
 }
 
 static struct str
@@ -383,9 +415,7 @@ set_custom(struct gw_settings *s, struct arena *a, const char *name,
 		put(s, &v->reset, "");
 		map_put(s->custom, key, v);
 	}
-	change(s, v, value ? value : v->reset.p, scope == GW_SET_LOCAL);
-	if (scope == GW_SET_DEFAULT)
-		put(s, &v->reset, v->now.p);
+	assign(s, v, value, scope);
 	return NULL;
 }
 
@@ -401,16 +431,6 @@ names_role(const struct gw_settings *s, size_t i, enum gw_role_setting *which)
 		if (!strcmp(gw_setting_table[i].name, role_settings[*which]))
 			return true;
 	return false;
-}
-
-/* A NULL text is the default. */
-static void
-assign(struct gw_settings *s, struct value *v, const char *text,
-    enum gw_set_scope scope)
-{
-	change(s, v, text ? text : v->reset.p, scope == GW_SET_LOCAL);
-	if (scope == GW_SET_DEFAULT)
-		put(s, &v->reset, v->now.p);
 }
 
 static struct err *
@@ -537,13 +557,13 @@ gw_setting_set(struct gw_settings *s, struct arena *a, const char *name,
 	TRY(check_value(s, a, i, value, &text));
 	/* Every BEGIN sets the transaction's properties, rarely to new values.
 	 */
-	if (scope == GW_SET_LOCAL && strcmp(text, s->values[i].now.p) == 0)
+	if (scope == GW_SET_LOCAL && strcmp(text, s->values[i].now.p) == 0 &&
+	    (s->values[i].now.set == (value != NULL) ||
+		is_property(s, &s->values[i])))
 		return NULL;
-	change(s, &s->values[i], text, scope == GW_SET_LOCAL);
-	if (scope == GW_SET_DEFAULT) {
-		put(s, &s->values[i].reset, text);
+	assign(s, &s->values[i], value ? text : NULL, scope);
+	if (scope == GW_SET_DEFAULT)
 		s->values[i].source = s->source;
-	}
 	derive(s);
 	return NULL;
 }
@@ -561,6 +581,15 @@ void
 gw_settings_source(struct gw_settings *s, const char *source)
 {
 	s->source = source;
+}
+
+void
+gw_setting_note_mode(struct gw_settings *s, const char *name)
+{
+	size_t i = find(name);
+
+	ASSERT(i != SIZE_MAX);
+	s->values[i].named_in = s->txns_ended + 1;
 }
 
 void
@@ -589,7 +618,10 @@ gw_setting_describe(const struct gw_settings *s, struct arena *a, size_t i,
 	out->value = gw_setting_plain(a, d, v->now.p);
 	out->reset = gw_setting_plain(a, d, v->reset.p);
 	out->source = v->source ? v->source : "default";
-	if (strcmp(v->now.p, v->reset.p) != 0)
+	if (is_property(s, v))
+		out->source =
+		    v->named_in > s->txns_ended ? "session" : "override";
+	else if (v->now.set)
 		out->source = "session";
 	return true;
 }
@@ -615,6 +647,14 @@ gw_setting_get(const struct gw_settings *s, const char *name)
 	const struct value *v = value_of(s, name);
 
 	return v ? v->now.p : NULL;
+}
+
+const char *
+gw_setting_save(const struct gw_settings *s, struct arena *a, const char *name)
+{
+	const struct value *v = value_of(s, name);
+
+	return v && v->now.set ? arena_strdup(a, v->now.p) : NULL;
 }
 
 const char *
@@ -651,12 +691,12 @@ gw_settings_reset_all(struct gw_settings *s)
 		/* A running transaction keeps its own properties. */
 		if (!(d->flags & SETTING_READONLY) &&
 		    strncmp(d->name, "transaction_", 12) != 0)
-			change(s, &s->values[i], s->values[i].reset.p, false);
+			assign(s, &s->values[i], NULL, GW_SET_SESSION);
 	}
 	while (map_next(s->custom, &at, &name, &value)) {
 		struct value *v = value;
 
-		change(s, v, v->reset.p, false);
+		assign(s, v, NULL, GW_SET_SESSION);
 	}
 	derive(s);
 }
@@ -673,7 +713,7 @@ static void
 end_value(struct gw_settings *s, struct value *v, bool committed)
 {
 	if (v->changed_in_txn)
-		put(s, &v->now, committed ? v->kept.p : v->before.p);
+		copy(s, &v->now, committed ? v->kept : v->before);
 	v->changed_in_txn = false;
 }
 
@@ -686,6 +726,7 @@ gw_settings_txn_end(struct gw_settings *s, bool committed)
 	bool roles_changed = s->roles[GW_CURRENT_ROLE].changed_in_txn;
 
 	s->in_txn = false;
+	s->txns_ended++;
 	gw_settings_unmark(s);
 	if (!s->changed_in_txn)
 		return;
@@ -716,8 +757,8 @@ gw_settings_back(struct gw_settings *s, const struct gw_setting_was *mark)
 	for (; s->newest != mark; s->newest = s->newest->older) {
 		struct value *v = s->newest->value;
 
-		put(s, &v->now, s->newest->now);
-		put(s, &v->kept, s->newest->kept);
+		copy(s, &v->now, s->newest->now);
+		copy(s, &v->kept, s->newest->kept);
 	}
 	s->marks++;
 	derive(s);
@@ -742,14 +783,6 @@ gw_settings_span_begin(struct gw_settings *s, struct gw_settings_span *span)
 }
 
 /* A block that began in the span goes on, so it keeps its properties. */
-static bool
-is_property(const struct gw_settings *s, const struct value *v)
-{
-	return v == value_of(s, "transaction_isolation") ||
-	       v == value_of(s, "transaction_read_only") ||
-	       v == value_of(s, "transaction_deferrable");
-}
-
 void
 gw_settings_span_undo(struct gw_settings *s)
 {
@@ -760,8 +793,8 @@ gw_settings_span_undo(struct gw_settings *s)
 	for (; c; c = c->next) {
 		if (is_property(s, c->value))
 			continue;
-		put(s, &c->value->now, c->now);
-		put(s, &c->value->kept, c->kept);
+		copy(s, &c->value->now, c->now);
+		copy(s, &c->value->kept, c->kept);
 	}
 	derive(s);
 	if (s->roles[GW_CURRENT_ROLE].changed_in_txn)

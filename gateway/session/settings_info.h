@@ -18,10 +18,17 @@ bool gw_setting_describe(const struct gw_settings *s, struct arena *a, size_t i,
 /* The error that SET would give; a NULL value checks the name only. */
 struct err *gw_setting_validate(const struct gw_settings *s, struct arena *a,
     const char *name, const char *value);
+/* The value with which gw_setting_set restores a parameter and its source: NULL
+ * while the parameter has its default. */
+const char *gw_setting_save(
+    const struct gw_settings *s, struct arena *a, const char *name);
 /* Whether only superusers may set the parameter. */
 bool gw_setting_needs_superuser(struct str name);
 /* Names where the following GW_SET_DEFAULT values come from; a literal. */
 void gw_settings_source(struct gw_settings *s, const char *source);
+/* Records that the client has chosen this mode of the current transaction,
+ * where BEGIN alone only copies the default. */
+void gw_setting_note_mode(struct gw_settings *s, const char *name);
 /* Sets a read-only parameter to what the gateway is configured with. */
 void gw_setting_preset(
     struct gw_settings *s, const char *name, const char *value);

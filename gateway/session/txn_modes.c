@@ -1,6 +1,7 @@
 /* What a transaction is like: its isolation, whether it writes, and what SET
  * says of either. */
 #include "gateway/session/session_int.h"
+#include "gateway/session/settings_info.h"
 
 #include <strings.h>
 
@@ -43,6 +44,7 @@ gw_txn_property(
 	struct err *e;
 
 	TRY(gw_setting_set(s->settings, a, name, value, GW_SET_LOCAL));
+	gw_setting_note_mode(s->settings, name);
 	if (strcasecmp(name, "transaction_deferrable") == 0 ||
 	    strcmp(gw_setting_get(s->settings, name), was) == 0)
 		return NULL;

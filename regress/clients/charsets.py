@@ -73,6 +73,17 @@ def binary_jsonpath_is_converted() -> None:
 
 
 @claim
+def binary_money_needs_no_locale() -> None:
+    c = fresh_table()
+    c.query("set lc_monetary = 'de_DE.UTF-8'")
+    insert = w.parse("insert into coded values (7) returning id, id::money")
+    for formats in (1,), (0, 1):
+        c.send(insert, w.bind([], results=formats), w.execute(), w.SYNC)
+        equal(w.rows(c.until_ready())[0][1], struct.pack("!q", 700))
+        equal(w.tags(c.query("delete from coded")), ["DELETE 1"])
+
+
+@claim
 def bad_bytes_and_missing_characters_are_errors() -> None:
     c = w.Conn(client_encoding="WIN1252")
     equal(state(raw(c, b"select '\x81'")), b"22P05")

@@ -415,6 +415,7 @@ struct sql_sequence {
 	struct sql_name name;
 	bool if_exists; /* CREATE: IF NOT EXISTS */
 	bool temporary;
+	bool unlogged;
 	struct sql_options options;
 };
 

@@ -5,6 +5,7 @@
 
 #include <ctype.h>
 
+#include "sql/bind/standard_domain.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
@@ -62,25 +63,6 @@ sql_type_resolve(struct arena *a, const struct sql_typename *t, uint32_t *type,
 	return e ? err_at(e, n->position) : NULL;
 }
 
-/* The domains of information_schema stand for their base types. */
-static uint32_t
-standard_domain(const struct sql_name *n)
-{
-	static const struct {
-		const char *name;
-		uint32_t type;
-	} domains[] = {{"cardinal_number", EX_INT4},
-	    {"character_data", EX_VARCHAR}, {"sql_identifier", EX_NAME},
-	    {"time_stamp", EX_TIMESTAMPTZ}, {"yes_or_no", EX_VARCHAR}};
-
-	if (!n->schema || strcmp(n->schema, "information_schema") != 0)
-		return 0;
-	for (size_t i = 0; i < sizeof domains / sizeof *domains; i++)
-		if (strcmp(n->name, domains[i].name) == 0)
-			return domains[i].type;
-	return 0;
-}
-
 struct err *
 sql_type_find(struct arena *a, const struct sql_env *env,
     const struct sql_typename *t, struct sql_declared *out)
@@ -91,10 +73,8 @@ sql_type_find(struct arena *a, const struct sql_env *env,
 	struct err *e = NULL;
 	uint32_t oid = 0;
 
-	*out = (struct sql_declared){standard_domain(n), -1, 0};
-	if (out->type && t->dims)
-		out->type = ex_type_array(out->type);
-	if (out->type && !t->n_mods)
+	*out = (struct sql_declared){.typmod = -1};
+	if (sql_standard_domain_find(env, t, out))
 		return NULL;
 	if (!system && !t->of_column && !t->setof)
 		e = sql_user_type_find(a, env, n, &oid);

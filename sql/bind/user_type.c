@@ -3,6 +3,7 @@
 
 #include "expr/domain.h"
 #include "expr/range/range.h"
+#include "sql/bind/standard_domain.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_value.h"
@@ -34,7 +35,9 @@ sql_type_object(const struct cl_catalog *c, uint32_t oid)
 	if (kind == EX_KIND_MULTIRANGE)
 		kind = EX_KIND_RANGE;
 	o = cl_find(c, CL_TYPE, ex_user_type_id(oid));
-	return o && (int)o->u.type.form == (int)kind ? o : NULL;
+	if (!o)
+		return sql_standard_domain(oid);
+	return (int)o->u.type.form == (int)kind ? o : NULL;
 }
 
 struct sql_declared
@@ -137,8 +140,9 @@ shown_name(struct arena *a, const struct cl_catalog *c, uint32_t schema,
 	struct buf b;
 
 	buf_init(&b, a);
-	if (o && !visible) {
-		ex_put_ident(&b, o->u.schema.name);
+	if ((o || schema == SQL_SCHEMA_INFORMATION) && !visible) {
+		ex_put_ident(
+		    &b, o ? o->u.schema.name : sql_schema_name(c, schema));
 		buf_u8(&b, '.');
 	}
 	ex_put_ident(&b, name);

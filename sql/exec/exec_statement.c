@@ -78,6 +78,15 @@ struct statement {
 	struct sql_reader *result; /* NULL before the first pull */
 };
 
+static bool
+is_binary(const struct sql_env *env, uint32_t column)
+{
+	uint32_t i = env->n_formats == 1 ? 0 : column;
+
+	return i < env->n_formats && env->formats[i];
+}
+
+/* Binary output converts the same strings as text does, but has no currency. */
 static struct err *
 check_output(struct statement *s, const struct val *row)
 {
@@ -85,14 +94,17 @@ check_output(struct statement *s, const struct val *row)
 	struct arena *a = s->node.scratch;
 
 	for (uint32_t i = 0; output_may_fail(env) && i < s->width; i++) {
+		struct ex_env ex = *env->ex;
 		struct str sent;
 		struct buf b;
 
 		if (row[i].null)
 			continue;
+		if (is_binary(env, i))
+			ex.currency = NULL;
 		arena_reset(a);
 		buf_init(&b, a);
-		TRY(ex_output(&b, a, env->ex, row[i], false));
+		TRY(ex_output(&b, a, &ex, row[i], false));
 		if (env->client_charset)
 			TRY(ex_charset_encode(
 			    a, env->client_charset, buf_view(&b), &sent));

@@ -877,6 +877,7 @@ create_sequence(struct conv *c, const CreateSeqStmt *q, struct sql_sequence *s)
 	s->name = relation(c, q->sequence);
 	s->if_exists = q->if_not_exists;
 	s->temporary = q->sequence->relpersistence == 't';
+	s->unlogged = q->sequence->relpersistence == 'u';
 	s->options = options(c, q->options);
 }
 

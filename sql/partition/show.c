@@ -1,4 +1,5 @@
 #include "sql/partition/show.h"
+#include "expr/numeric/currency.h"
 
 static void
 put_value(struct buf *b, const struct sql_env *env, struct val v)
@@ -11,7 +12,7 @@ put_value(struct buf *b, const struct sql_env *env, struct val v)
 		return;
 	}
 	buf_init(&text, b->arena);
-	ex_out(&text, env->ex, v);
+	ex_out_literal(&text, env->ex, v);
 	s = buf_cstr(&text);
 	if (s[0] != '-' &&
 	    (v.type == EX_INT4 || (v.type == EX_NUMERIC && strchr(s, '.')))) {

@@ -3,11 +3,12 @@
 
 #include "sql/print/print_int.h"
 
-enum piece_kind { TEXT, PHRASE, BREAK, WRAP, INDENT };
+enum piece_kind { TEXT, PHRASE, ITEM, BREAK, INDENT };
 
 struct sql_piece {
 	enum piece_kind kind;
 	int amount;
+	enum sql_list_place place; /* of an ITEM */
 	struct str text;
 	const struct sql_phrase *phrase;
 };
@@ -97,9 +98,13 @@ sql_phrase_break(struct sql_printer *p, struct sql_phrase *to, int offset)
 }
 
 void
-sql_phrase_wrap(struct sql_printer *p, struct sql_phrase *to, int offset)
+sql_phrase_item(struct sql_printer *p, struct sql_phrase *to,
+    struct sql_phrase *item, enum sql_list_place place)
 {
-	append(p, to, (struct sql_piece){WRAP, .amount = offset});
+	append_text(p, to, place == SQL_FIRST_TARGET ? STR(" ") : STR(", "));
+	append_list(p, to, &item, 1);
+	to->pieces[to->n - 1].kind = ITEM;
+	to->pieces[to->n - 1].place = place;
 }
 
 void
@@ -157,55 +162,92 @@ sql_phrase_enclosed(struct sql_printer *p, struct sql_phrase *x)
 
 #define STEPS_PER_BREATH 65536u
 
+#define ITEM_OFFSET (-4)
+
 struct writer {
 	struct buf out;
+	struct buf moved; /* an item on its way to the next line */
 	int level;
-	int wrap; /* the indentation of a pending wrap, or -1 */
+	int32_t width;
+};
+
+struct frame {
+	const struct sql_phrase *phrase;
+	uint32_t next;
+	int level;
+	/* Where the innermost list item starts. Its place is not decided yet,
+	 * so its first line is measured from here. */
+	size_t start;
+	bool after_tall; /* the last item of this phrase took several lines */
 };
 
 static void
-new_line(struct writer *w, int spaces)
+trim(struct writer *w, const struct frame *in)
 {
-	while (w->out.len && w->out.p[w->out.len - 1] == ' ')
+	while (w->out.len > in->start && w->out.p[w->out.len - 1] == ' ')
 		w->out.len--;
-	buf_printf(&w->out, "\n%*s", spaces, "");
-	w->wrap = -1;
 }
 
 static void
-write_piece(struct writer *w, const struct sql_piece *piece)
+new_line(struct writer *w, const struct frame *in, int offset)
 {
-	int spaces = w->level + piece->amount;
+	int spaces = w->level + offset;
 
 	spaces = spaces < 0 ? 0 : spaces > INDENT_MAX ? INDENT_MAX : spaces;
-	if (piece->kind == INDENT) {
+	trim(w, in);
+	buf_printf(&w->out, "\n%*s", spaces, "");
+}
+
+/* Decides the line of the item that has just been written from `start` on. */
+static void
+place_item(struct writer *w, struct frame *in, size_t start)
+{
+	const struct sql_piece *piece = &in->phrase->pieces[in->next - 1];
+	size_t line = start, end = w->out.len;
+	struct str item;
+
+	if (piece->kind != ITEM || w->width < 0 || start == end)
+		return;
+	while (line > in->start && w->out.p[line - 1] != '\n')
+		line--;
+	w->moved.len = 0;
+	buf_str(&w->moved, str_skip(buf_view(&w->out), start));
+	item = buf_view(&w->moved);
+	w->out.len = start;
+	if (item.p[0] == '\n')
+		trim(w, in);
+	else if ((piece->place != SQL_FIRST_TARGET &&
+		     end - line > (size_t)w->width) ||
+		 (piece->place == SQL_NEXT_TARGET && in->after_tall))
+		new_line(w, in, ITEM_OFFSET);
+	buf_str(&w->out, item);
+	in->after_tall = memchr(item.p + 1, '\n', item.len - 1);
+}
+
+static void
+write_piece(
+    struct writer *w, const struct frame *in, const struct sql_piece *piece)
+{
+	if (piece->kind == INDENT)
 		w->level += piece->amount;
-	} else if (piece->kind == WRAP) {
-		w->wrap = spaces;
-	} else if (piece->kind == BREAK) {
-		new_line(w, spaces);
-	} else {
-		if (w->wrap >= 0)
-			new_line(w, w->wrap);
+	else if (piece->kind == BREAK)
+		new_line(w, in, piece->amount);
+	else
 		buf_str(&w->out, piece->text);
-	}
 }
 
 struct err *
 sql_phrase_text(
     struct sql_printer *p, const struct sql_phrase *x, struct str *out)
 {
-	struct frame {
-		const struct sql_phrase *phrase;
-		uint32_t next;
-		int level;
-	} *stack = NEW(p->arena, struct frame);
-	struct writer w = {.wrap = -1};
+	struct frame *stack = NEW(p->arena, struct frame);
+	struct writer w = {.width = p->width};
 	const struct ex_env *ex = p->session->ex;
 	uint32_t n = 1, cap = 1, steps = 0;
 
 	TRY(p->failure);
 	buf_init(&w.out, p->arena);
+	buf_init(&w.moved, p->arena);
 	for (stack[0].phrase = x; n;) {
 		struct frame *top = &stack[n - 1];
 		const struct sql_piece *piece;
@@ -218,16 +260,21 @@ sql_phrase_text(
 			TRY(ex->breathe(ex->arg, p->arena));
 		if (top->next == top->phrase->n) {
 			w.level = top->phrase->is_query ? top->level : w.level;
-			n--;
+			if (--n)
+				place_item(&w, top - 1, top->start);
 			continue;
 		}
 		piece = &top->phrase->pieces[top->next++];
-		if (piece->kind != PHRASE) {
-			write_piece(&w, piece);
+		if (!piece->phrase) {
+			write_piece(&w, top, piece);
 			continue;
 		}
 		stack = arena_more(p->arena, stack, n, &cap, sizeof *stack);
-		stack[n++] = (struct frame){piece->phrase, 0, w.level};
+		stack[n] = (struct frame){.phrase = piece->phrase,
+		    .level = w.level,
+		    .start =
+			piece->kind == ITEM ? w.out.len : stack[n - 1].start};
+		n++;
 	}
 	*out = buf_view(&w.out);
 	return NULL;

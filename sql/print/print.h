@@ -40,6 +40,10 @@ struct err *sql_print_index_predicate(const struct sql_print *p,
 /* The query of a view, with its final semicolon. */
 struct err *sql_print_view(
     const struct sql_print *p, const struct cl_view *v, struct str *out);
+/* As sql_print_view, but the items of a select list or of FROM share a line up
+ * to `width` bytes. A negative width sets no limit. */
+struct err *sql_print_view_wrapped(const struct sql_print *p,
+    const struct cl_view *v, int32_t width, struct str *out);
 
 /* RETURN ... or BEGIN ATOMIC ... END. */
 struct err *sql_print_body(

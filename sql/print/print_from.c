@@ -177,9 +177,14 @@ sql_print_from(struct sql_printer *p, struct sql_phrase *to,
     const char *keyword, struct sql_from_list from)
 {
 	for (uint32_t i = 0; i < from.n; i++) {
-		sql_phrase_add(p, to, i ? "," : "");
-		sql_phrase_break(p, to, i ? -4 : -5);
-		sql_phrase_add(p, to, "%s%p", i ? "" : keyword,
-		    item(p, from.q, from.items[i], &from.first));
+		struct sql_phrase *x =
+		    item(p, from.q, from.items[i], &from.first);
+
+		if (i) {
+			sql_phrase_item(p, to, x, SQL_NEXT_FROM);
+		} else {
+			sql_phrase_break(p, to, -5);
+			sql_phrase_add(p, to, "%s%p", keyword, x);
+		}
 	}
 }

@@ -80,6 +80,7 @@ struct sql_printer {
 	struct sql_bind bind; /* its environment is that of the stored text */
 	struct sql_trace *trace;
 	bool pretty;
+	int32_t width;                /* see sql_print_view_wrapped */
 	const struct cl_table *table; /* of an expression outside a query */
 	bool of_trigger;              /* its columns are those of OLD and NEW */
 	/* Of a policy: the query over `table`, which subqueries may refer to.
@@ -108,8 +109,10 @@ void sql_phrase_add(
     struct sql_printer *p, struct sql_phrase *to, const char *format, ...);
 /* Starts a new line, indented by the current level plus `offset`. */
 void sql_phrase_break(struct sql_printer *p, struct sql_phrase *to, int offset);
-/* The same, unless what follows starts a new line itself. */
-void sql_phrase_wrap(struct sql_printer *p, struct sql_phrase *to, int offset);
+/* Appends an item of a list, on a new line if it does not fit the width. */
+enum sql_list_place { SQL_FIRST_TARGET, SQL_NEXT_TARGET, SQL_NEXT_FROM };
+void sql_phrase_item(struct sql_printer *p, struct sql_phrase *to,
+    struct sql_phrase *item, enum sql_list_place place);
 void sql_phrase_indent(struct sql_printer *p, struct sql_phrase *to, int by);
 struct err *sql_phrase_text(
     struct sql_printer *p, const struct sql_phrase *x, struct str *out);

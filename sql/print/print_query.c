@@ -141,11 +141,11 @@ add_targets(struct printing *g)
 	for (uint32_t i = 0; i < g->targets.n; i++) {
 		struct sql_phrase *x = g->targets.items[i];
 		const char *name, *implied = x->name;
+		struct sql_phrase *item =
+		    sql_phrase(g->p, SQL_FORM_ATOM, "%p", x);
 
-		sql_phrase_add(g->p, g->out, i ? ", " : " ");
-		if (i)
-			sql_phrase_wrap(g->p, g->out, -4);
-		sql_phrase_add(g->p, g->out, "%p", x);
+		sql_phrase_item(
+		    g->p, g->out, item, i ? SQL_NEXT_TARGET : SQL_FIRST_TARGET);
 		if (i >= g->q->n_visible)
 			continue;
 		name = g->wanted.columns
@@ -154,7 +154,7 @@ add_targets(struct printing *g)
 		if (!implied && g->wanted.anonymous)
 			implied = "?column?";
 		if (!implied || strcmp(implied, name) != 0)
-			sql_phrase_add(g->p, g->out, " AS %i", name);
+			sql_phrase_add(g->p, item, " AS %i", name);
 	}
 }
 

@@ -294,6 +294,13 @@ struct err *
 sql_print_view(
     const struct sql_print *how, const struct cl_view *v, struct str *out)
 {
+	return sql_print_view_wrapped(how, v, 0, out);
+}
+
+struct err *
+sql_print_view_wrapped(const struct sql_print *how, const struct cl_view *v,
+    int32_t width, struct str *out)
+{
 	struct sql_printer p = start(how, &v->definition);
 	const struct sql_select *query = NULL;
 	struct err *e = bind_view(&p, v, &query);
@@ -301,6 +308,7 @@ sql_print_view(
 	if (e)
 		return sql_print_invalid_view(
 		    how, v, finish(how, &p, e, out), out);
+	p.width = width;
 	return finish(how, &p, print_view(&p, v, query, out), out);
 }
 

@@ -1,6 +1,7 @@
 /* Names, constants and casts. */
 #include <ctype.h>
 
+#include "expr/numeric/currency.h"
 #include "sql/print/print_int.h"
 #include "sql/routine/literal_input.h"
 
@@ -70,7 +71,7 @@ normalized(
 	if (type == EX_BOOL)
 		return v.u.b ? "true" : "false";
 	buf_init(&b, p->arena);
-	ex_out(&b, p->session->ex, v);
+	ex_out_literal(&b, p->session->ex, v);
 	return buf_cstr(&b);
 }
 

@@ -57,7 +57,7 @@ select oid, typname, typtype, typcategory, typlen, typbyval, typalign, typelem, 
 from pg_type where typname in ('int8', '_int8', 'name', 'varchar', 'jsonb', 'uuid', 'record', 'pg_class') order by 1;
 
 select classoid::regclass, objsubid, description from pg_description
-where objoid >= 16384 order by description;
+where objoid >= 16384 and objoid <> 'public'::regnamespace order by description;
 
 -- Owned sequences, and what a view reads.
 select objid::regclass::text, refobjid::regclass, refobjsubid, deptype from pg_depend d

@@ -31,6 +31,8 @@ select m from price;
 copy price to stdout;
 update price set id = id + length(m::text);
 insert into price values (5, 1.5) returning m;
+insert into price values (6, 9000.5);
+select pg_get_constraintdef(oid) from pg_constraint where conname = 'price_m_check';
 select id, m::numeric from price order by id;
 set lc_monetary = 'ja_JP.UTF-8';
 select 1::money > 0::money;
@@ -41,3 +43,16 @@ select * from price order by id;
 select '\377'::"char"::char(2);
 set array_nulls = off;
 create view word as select '{NULL}'::text[];
+
+-- Dumps and stored routines may name storage that does not exist.
+create function placed() returns int language sql set default_tablespace = fast as 'select 1';
+select placed();
+set check_function_bodies = off;
+set default_tablespace = fast;
+set default_table_access_method = columnar;
+create table restored (id int primary key);
+
+-- The domains of information_schema are built in.
+drop domain information_schema.yes_or_no;
+alter domain information_schema.cardinal_number set not null;
+revoke usage on domain information_schema.cardinal_number from public;

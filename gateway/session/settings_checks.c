@@ -1,0 +1,116 @@
+#include "gateway/session/settings_checks.h"
+
+#include <strings.h>
+
+#include "sql/parse/lex.h"
+
+/* From this encoding on, a character's second byte can look like a backslash.
+ */
+#define FIRST_CLIENT_ONLY_ENCODING 35
+
+static bool
+allows_backslash_quote(const struct gw_settings *s)
+{
+	const char *mode = gw_setting_get(s, "backslash_quote");
+
+	if (strcmp(mode, "safe_encoding") == 0)
+		return gw_settings_derived(s)->charset->id <
+		       FIRST_CLIENT_ONLY_ENCODING;
+	return strcmp(mode, "on") == 0;
+}
+
+static bool
+escapes_quote(struct str sql, struct sql_token t)
+{
+	if (t.kind != SQL_TOK_LITERAL ||
+	    (sql.p[t.start] != 'E' && sql.p[t.start] != 'e'))
+		return false;
+	for (size_t i = t.start; i + 1 < t.end; i++)
+		if (sql.p[i] == '\\' && sql.p[++i] == '\'')
+			return true;
+	return false;
+}
+
+struct err *
+gw_check_backslash_quote(
+    const struct gw_settings *s, struct arena *a, struct str sql)
+{
+	struct sql_lexer lexer = {sql, 0};
+	struct sql_token t;
+	int32_t position = 1;
+
+	if (!sql.len || !memchr(sql.p, '\\', sql.len) ||
+	    allows_backslash_quote(s))
+		return NULL;
+	do {
+		t = sql_lex_next(&lexer);
+		if (t.kind == SQL_TOK_END)
+			return NULL;
+	} while (!escapes_quote(sql, t));
+	for (size_t i = 0; i < t.start; i++)
+		position += (sql.p[i] & 0xc0) != 0x80;
+	return err_at(
+	    err_hint(ERR(a, "22P06", "unsafe use of \\' in a string literal"),
+		"Use '' to write quotes in strings. \\' is insecure in "
+		"client-only encodings."),
+	    position);
+}
+
+struct err *
+gw_check_body_quotes(
+    const struct gw_settings *s, struct arena *a, struct str body)
+{
+	struct err *e = gw_check_backslash_quote(s, a, body);
+
+	if (e)
+		e->position = 0;
+	return e;
+}
+
+static bool
+is_tablespace(const char *name)
+{
+	return !*name || strcmp(name, "pg_default") == 0 ||
+	       strcmp(name, "pg_global") == 0;
+}
+
+static struct err *
+check_tablespaces(struct arena *a, struct str list)
+{
+	struct sql_lexer lexer = {list, 0};
+
+	for (struct sql_token t;
+	     (t = sql_lex_next(&lexer)).kind != SQL_TOK_END;) {
+		const char *name =
+		    t.kind == SQL_TOK_WORD ||
+			    (t.kind == SQL_TOK_QUOTED && list.p[t.start] == '"')
+			? sql_token_name(a, list, t)
+			: "";
+
+		if (!is_tablespace(name))
+			return ERR(a, ERRCODE_UNDEFINED_OBJECT,
+			    "tablespace \"%s\" does not exist", name);
+	}
+	return NULL;
+}
+
+struct err *
+gw_check_storage_setting(struct arena *a, const char *name, const char *value)
+{
+	const char *kind;
+
+	if (strcasecmp(name, "temp_tablespaces") == 0)
+		return check_tablespaces(a, str_c(value));
+	if (strcasecmp(name, "default_tablespace") == 0 &&
+	    !is_tablespace(value))
+		kind = "Tablespace";
+	else if (strcasecmp(name, "default_table_access_method") == 0 &&
+		 strcmp(value, "heap") != 0)
+		kind = "Table access method";
+	else
+		return NULL;
+	return err_detail(
+	    ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+		"invalid value for parameter \"%s\": \"%s\"", name, value),
+	    "%s \"%s\" does not exist.", kind, value);
+}

@@ -118,6 +118,15 @@ encoded(const struct cl_object *o)
 	return b;
 }
 
+static uint32_t
+level_of(const struct cl_object *o)
+{
+	if ((o->kind == CL_SEQUENCE && o->u.sequence.unlogged) ||
+	    (o->kind == CL_TYPE && o->u.type.subtype_diff))
+		return CL_LEVEL_SAFETY;
+	return CL_LEVEL_QUERY;
+}
+
 static void
 objects_have_their_vectors_and_come_back(void)
 {
@@ -132,7 +141,7 @@ objects_have_their_vectors_and_come_back(void)
 		    arena, s->o.kind, 1, vec_unhex(s->hex), &back));
 		b = encoded(&back);
 		GOLDEN(&b, s->hex);
-		CHECK(cl_object_level(&back) == CL_LEVEL_QUERY);
+		CHECK(cl_object_level(&back) == level_of(&s->o));
 	}
 }
 

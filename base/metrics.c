@@ -4,7 +4,6 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-#include "base/clock.h"
 #include "base/err.h"
 
 /* A histogram has a slot per power of two from 1 us to 2^26 us (67 s), one for
@@ -265,10 +264,10 @@ replaced_object(const struct by_object *x)
 }
 
 void
-metric_note_object(
-    enum metric m, struct str database, struct str schema, struct str name)
+metric_note_object(enum metric m, uint64_t wall_us, struct str database,
+    struct str schema, struct str name)
 {
-	struct by_object x = {m, .seconds = clock_wall_us() / 1000000}, *old;
+	struct by_object x = {m, .seconds = wall_us / 1000000}, *old;
 
 	ASSERT(defs[m].kind == BY_OBJECT);
 	set_label(x.labels[0], database);

@@ -24,11 +24,11 @@ void metric_time(enum metric m, uint64_t us);
 void metric_set_member(enum metric m, uint32_t member, int64_t v);
 /* BY_CLASS: counts one error with this SQLSTATE. */
 void metric_count_sqlstate(enum metric m, const char *sqlstate);
-/* BY_OBJECT: records an event of this table or index now. A metric keeps only
- * the most recent objects. */
+/* BY_OBJECT: records an event of this table or index at that time. A metric
+ * keeps only the most recent objects. */
 #define METRIC_OBJECTS_MAX 16u
-void metric_note_object(
-    enum metric m, struct str database, struct str schema, struct str name);
+void metric_note_object(enum metric m, uint64_t wall_us, struct str database,
+    struct str schema, struct str name);
 /* PEAK: raises the highest value seen. */
 void metric_peak(enum metric m, uint64_t v);
 /* Sum over threads (PEAK: the highest; HISTOGRAM: how many values; BY_MEMBER:

@@ -167,10 +167,10 @@ objects_are_escaped_and_bounded(void)
 	struct buf b;
 
 	for (unsigned i = 0; i <= METRIC_OBJECTS_MAX; i++) {
-		metric_note_object(m, STR("a\"b\\c\nd"), STR("s\xff"),
+		metric_note_object(m, 0, STR("a\"b\\c\nd"), STR("s\xff"),
 		    str_c(arena_printf(a, "%062d\xc3\xa9", 7)));
-		metric_note_object(
-		    m, STR("d"), STR_NONE, str_c(arena_printf(a, "i%u", i)));
+		metric_note_object(m, i * UINT64_C(1000000), STR("d"), STR_NONE,
+		    str_c(arena_printf(a, "i%u", i)));
 	}
 	buf_init(&b, a);
 	metrics_print(&b);
@@ -179,7 +179,7 @@ objects_are_escaped_and_bounded(void)
 	    has(text, "{database=\"a\\\"b\\\\c\\nd\",schema=\"s\",name=\"00"));
 	CHECK(has(text, "0007\"} "));
 	CHECK(!has(text, "name=\"i1\""));
-	CHECK(has(text, "{database=\"d\",schema=\"\",name=\"i2\"} "));
+	CHECK(has(text, "{database=\"d\",schema=\"\",name=\"i2\"} 2\n"));
 	CHECK(has(text, "\nskaidb_node_request_crash_timestamp_seconds 0\n"));
 	arena_free(a);
 }

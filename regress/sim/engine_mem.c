@@ -317,7 +317,8 @@ static const struct kv_ops mem_ops = {
 static void
 attempt(struct mem_kv *kv, struct engine_mem *e, const struct engine_job *job)
 {
-	*kv = (struct mem_kv){.kv.ops = &mem_ops, .disk = e->disk};
+	*kv = (struct mem_kv){
+	    .kv = {.ops = &mem_ops, .world = e->base.world}, .disk = e->disk};
 	job->run(&kv->kv, job->arg);
 	while (kv->cursors)
 		op_close(&kv->cursors->cur);

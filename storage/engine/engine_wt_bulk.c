@@ -84,8 +84,8 @@ begin_load(struct load *l, struct st_wt *e, enum kv_file f)
 	WT_SESSION *s;
 	int r = e->conn->open_session(e->conn, NULL, NULL, &s);
 
-	*l = (struct load){.rising.ops = &rising,
-	    .unordered.ops = &unordered,
+	*l = (struct load){.rising = {.ops = &rising, .world = e->world},
+	    .unordered = {.ops = &unordered, .world = e->world},
 	    .store = e,
 	    .file = f,
 	    .sorter = st_sorter_new(e->conf.dir, SORT_BYTES)};

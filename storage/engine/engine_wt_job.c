@@ -266,6 +266,7 @@ st_wt_session(struct st_wt *e, struct wt_kv *kv, struct arena *a)
 	int r;
 
 	kv->kv.ops = &wt_ops;
+	kv->kv.world = e->world;
 	kv->store = e;
 	kv->arena = a;
 	r = e->conn->open_session(

@@ -28,6 +28,7 @@ struct kv_ops {
 /* Embedded at the start of an engine's own structs. */
 struct kv {
 	const struct kv_ops *ops;
+	struct world *world; /* a job may only read its clocks */
 	bool aborted;
 	bool failed;
 	bool freed; /* see kv_freed */

@@ -7,6 +7,7 @@
 #include "cluster/msg.h"
 #include "cluster/row.h"
 #include "expr/index_libraries.h"
+#include "storage/engine/kv.h"
 #include "storage/rows/chunks.h"
 #include "storage/rows/culprit.h"
 #include "storage/rows/history.h"
@@ -219,8 +220,8 @@ st_index_fail(struct st_indexes *x, struct st_index *i, struct kv *kv,
 	if (!i->faulted)
 		return;
 	metric_inc(M_NODE_INDEX_FAULTS);
-	st_culprit_note(
-	    M_NODE_INDEX_FAULT_TIME, x->catalog, i->table, i->def->name);
+	st_culprit_note(kv->world, M_NODE_INDEX_FAULT_TIME, x->catalog,
+	    i->table, i->def->name);
 	LOG(NULL, LOG_ERROR, "index", "fault",
 	    "index=%u name=\"%.*s\" slot=%u why=\"%.*s\"", i->def->id,
 	    STR_FMT(i->def->name), x->slot, STR_FMT(i->failure));

@@ -390,7 +390,8 @@ st_history_view(
 {
 	struct view *v = NEW(a, struct view);
 
-	*v = (struct view){.base = {.ops = &view_ops, .is_view = true},
+	*v = (struct view){
+	    .base = {.ops = &view_ops, .world = kv->world, .is_view = true},
 	    .below = kv,
 	    .arena = a,
 	    .at = at,

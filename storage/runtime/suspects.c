@@ -28,7 +28,8 @@ st_suspects_note(
 	t = cl_catalog_table(n->catalog.snap, table);
 	name = t ? t->name : STR("");
 	metric_inc(M_NODE_REQUEST_CRASHES);
-	st_culprit_note(M_NODE_REQUEST_CRASH_TIME, n->catalog.snap, t, name);
+	st_culprit_note(
+	    n->world, M_NODE_REQUEST_CRASH_TIME, n->catalog.snap, t, name);
 	LOG(n->world, LOG_ERROR, "serve", "request_crashed",
 	    "table=%u name=\"%.*s\" why=\"%s\"", table, STR_FMT(name),
 	    e->message);

@@ -1,6 +1,7 @@
 #include "gateway/commands/util_lock.h"
 
 #include "cluster/oid.h"
+#include "gateway/ddl/locked_read.h"
 #include "gateway/kv/tablelock.h"
 #include "gateway/session/session_locks.h"
 #include "gateway/worker/access.h"
@@ -103,6 +104,8 @@ lock_target(struct gw_portal *p, const struct cl_object *o)
 	const struct sql_lock *l = &p->st->stmt->u.lock;
 	enum cl_table_mode mode = (enum cl_table_mode)l->mode;
 
+	if (o->kind == CL_TABLE && mode >= CL_SHARE)
+		gw_locked_read_begin(&p->stmt, &o->u.table);
 	if (o->kind == CL_TABLE)
 		return gw_table_lock(
 		    &p->stmt, p->arena, &o->u.table, mode, l->nowait);

@@ -6,6 +6,7 @@
  * and open.  Outside of blocks each statement is a transaction by itself. */
 #include "base/mutate.h"
 #include "gateway/ddl/ddl.h"
+#include "gateway/ddl/locked_read.h"
 #include "gateway/kv/rowlocks.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/nested.h"
@@ -444,8 +445,9 @@ commit_writes(struct gw_session *s, struct gw_portal *p, bool *open)
 	if (!s->overlay)
 		return NULL;
 	TRY(gw_txn_columns_commit(s, p));
-	TRY(gw_pending_prepare(&p->stmt, a));
 	p->stmt.locks = s->locks;
+	TRY(gw_locked_read_validate(&p->stmt, a));
+	TRY(gw_pending_prepare(&p->stmt, a));
 	if (reads && !full) {
 		*open = false;
 		TRY(gw_reads_rely(reads, &p->stmt, a, s->overlay, &look));

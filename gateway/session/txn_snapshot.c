@@ -1,5 +1,6 @@
 #include "gateway/session/txn_snapshot.h"
 
+#include "gateway/ddl/locked_read.h"
 #include "gateway/ddl/pending_read.h"
 #include "gateway/pgsession/past_access.h"
 #include "gateway/session/txn_nested.h"
@@ -101,6 +102,7 @@ gw_txn_snapshot_query(struct gw_session *s, struct gw_portal *p)
 struct err *
 gw_txn_snapshot_check(struct gw_portal *p, const struct sql_prepared *query)
 {
+	TRY(gw_locked_read_note(&p->stmt, p->arena, query));
 	TRY(gw_txn_snapshot_partitions(p, query));
 	return p->snapshot && p->snapshot->past ? gw_past_access_check(p, query)
 						: NULL;

@@ -4,6 +4,7 @@
  * place of a stamp. */
 #include "gateway/txn/rekey.h"
 
+#include "base/mutate.h"
 #include "cluster/newcomer.h"
 #include "expr/outcome_row.h"
 #include "gateway/kv/forward.h"
@@ -149,7 +150,7 @@ flag_newcomer(struct gw_overlay_source *os, const struct sql_write *w)
 		return;
 	c = gw_overlay_get(os->overlay, w->table->id, w->key);
 	if (c && c->value.len && gw_has_level(os->src.stmt, CL_LEVEL_SAFETY))
-		cl_row_set_newcomer(c->value, true);
+		cl_row_set_newcomer(c->value, !mutate("newcomer_unflagged"));
 }
 
 struct err *

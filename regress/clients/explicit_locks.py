@@ -131,6 +131,23 @@ def the_eight_table_lock_modes_conflict_as_documented():
 
 
 @claim
+def a_locked_table_is_discarded_only_if_its_reads_saw_all_rows():
+    table("xl_copy", 3)
+    a = run(session(), "begin isolation level repeatable read", "select 1")
+    run(session(), "insert into xl_copy values (99, 1)")
+    run(a, "lock xl_copy", "table xl_copy", "truncate xl_copy")
+    check(isinstance(Later(a, "commit").end(), errors.SerializationFailure))
+    # A read under a lock that was released does not count.
+    run(a, "begin", "savepoint s", "lock xl_copy", "table xl_copy", "rollback to s")
+    run(session(), "insert into xl_copy values (98, 1)")
+    run(a, "lock xl_copy")
+    equal(one(a, "select count(*) from xl_copy"), 5)
+    # The backfill gives the rows new versions.
+    run(a, "create unique index on xl_copy ((id + n))", "truncate xl_copy", "commit")
+    equal(one(a, "select count(*) from xl_copy"), 0)
+
+
+@claim
 def a_table_lock_waits_for_writers_which_can_finish_their_work():
     table("xl_drain", 40)
     a = run(session(), "begin", "update xl_drain set n = 1 where id = 1")

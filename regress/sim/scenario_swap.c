@@ -1,5 +1,6 @@
 /* A migration renames a table, copies it into a new one and drops it, all in
- * one transaction, beside inserts that span several Raft groups. */
+ * one transaction, beside inserts that span several Raft groups. In
+ * `swap_locked` it copies first, and only LOCK TABLE holds up the inserts. */
 #include <inttypes.h>
 
 #include "regress/sim/scenarios.h"
@@ -77,6 +78,35 @@ work(struct client *c)
 	(c->index == 1 ? migrate : insert)(c);
 }
 
+/* The pause lets faults strike between the copy and the schema change. */
+static void
+migrate_locked(struct client *c)
+{
+	static const char *const swaps[] = {
+	    "DROP TABLE t; ALTER TABLE copy RENAME TO t",
+	    "TRUNCATE t; INSERT INTO t TABLE copy; DROP TABLE copy",
+	    "ALTER TABLE t RENAME TO old; ALTER TABLE copy RENAME TO t"};
+	const char *mode = rng_below(&c->rng, 2) ? "SHARE" : "ACCESS EXCLUSIVE";
+	struct sim_pg_result r;
+	uint64_t started;
+
+	if (client_query(c, &r, &started,
+		"BEGIN; DROP TABLE IF EXISTS old; LOCK t IN %s MODE; "
+		"CREATE TABLE copy (id bigint PRIMARY KEY); "
+		"INSERT INTO copy TABLE t; SELECT pg_sleep(1); %s; COMMIT",
+		mode, swaps[rng_below(&c->rng, 3)]) &&
+	    strcmp(r.sqlstate, "08006") != 0)
+		(void)client_went_well(c, &r);
+	client_leave(c);
+}
+
+static void
+work_locked(struct client *c)
+{
+	client_sleep(c, ROUND_US - sim_now(c->run->sim) % ROUND_US);
+	(c->index == 1 ? migrate_locked : insert)(c);
+}
+
 static void
 check(struct client *c)
 {
@@ -102,6 +132,21 @@ const struct scenario scenario_swap = {
     .shape = shape,
     .setup = setup,
     .work = work,
+    .check = check,
+    .apart = true,
+};
+
+const struct scenario scenario_swap_locked = {
+    .name = "swap_locked",
+    .claim = "a migration under LOCK TABLE copies every acknowledged row",
+    .clients = 5,
+    .faults_not = CHAOS_APART,
+    .faults = CHAOS_BREAK | CHAOS_ONE_WAY | CHAOS_NODE_KILL,
+    .think_us = 1000,
+    .replication = 3,
+    .shape = shape,
+    .setup = setup,
+    .work = work_locked,
     .check = check,
     .apart = true,
 };

@@ -50,6 +50,8 @@ extern const struct scenario scenario_return;
 extern const struct scenario scenario_pages;
 extern const struct scenario scenario_partitions;
 extern const struct scenario scenario_swap;
+extern const struct scenario scenario_swap_locked;
+extern const struct scenario scenario_reuse;
 extern const struct scenario scenario_pushdown;
 extern const struct scenario scenario_poison;
 extern const struct scenario scenario_reinsert;

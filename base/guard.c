@@ -191,6 +191,12 @@ guard_charge(size_t bytes)
 	return f->charged > UNCHARGED_BYTES ? f->guard->arena : NULL;
 }
 
+bool
+guard_has_check(void)
+{
+	return guard_state.top && guard_state.top->guard->check;
+}
+
 /* Only the third tick proves that the fiber has run for a whole period. Code
  * that yields often enough by itself therefore never yields here. */
 bool

@@ -17,6 +17,8 @@ struct arena *guard_charge(size_t bytes);
 /* The same arena in any case. There must be a region. */
 struct arena *guard_error_arena(void);
 _Noreturn void guard_abandon(struct guard_frame *suspended, struct err *e);
+/* Whether there is a region, and its polls run a check. */
+bool guard_has_check(void);
 
 /* Starts the thread that advances guard_ticks. The simulator has none, because
  * its time stands still while code computes. */

@@ -2,12 +2,23 @@
 #include "base/guard.h"
 
 #define LOCAL_BYTES 1024u
+#define COPY_BYTES  (1u << 20)
 
 struct sorting {
 	size_t size;
 	int (*compare)(const void *x, const void *y);
 	char *spare; /* room for half of the items */
 };
+
+static void
+copy(char *to, const char *from, size_t n)
+{
+	for (; n > COPY_BYTES; guard_poll()) {
+		n -= COPY_BYTES;
+		memcpy(to + n, from + n, COPY_BYTES);
+	}
+	memcpy(to, from, n);
+}
 
 static void
 sort_range(const struct sorting *s, char *to, size_t n)
@@ -22,7 +33,7 @@ sort_range(const struct sorting *s, char *to, size_t n)
 	guard_poll();
 	if (s->compare(right - size, right) <= 0)
 		return;
-	memcpy(left, to, half);
+	copy(left, to, half);
 	for (; to < right && right < end; to += size) {
 		char **from = s->compare(left, right) <= 0 ? &left : &right;
 
@@ -30,7 +41,7 @@ sort_range(const struct sorting *s, char *to, size_t n)
 		*from += size;
 		guard_poll();
 	}
-	memcpy(to, left, (size_t)(right - to));
+	copy(to, left, (size_t)(right - to));
 }
 
 void

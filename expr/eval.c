@@ -292,6 +292,8 @@ step_each(const struct ex_ctx *ctx, struct frame *f, struct want *w)
 	*f->out = val_null(EX_BOOL);
 	if (rest->null || (f->binds && settles(f, result)))
 		return NULL;
+	if (f->e->site && ex_in_search(f->e, f->args[0], f->out))
+		return NULL;
 	/* After the first element, `rest` holds the items that are left. */
 	items = f->binds ? cur_of(rest->u.s) : ex_array_open(*rest).items;
 	element->type = ex_type_elem(rest->type);

@@ -1,5 +1,6 @@
 #include "expr/expr.h"
 
+#include "cluster/msg.h"
 #include "expr/expr_int.h"
 
 static struct expr *
@@ -348,9 +349,13 @@ ex_check_node(const struct expr *e)
 }
 
 static bool
-travels(const struct expr *e, int depth, uint32_t *n_nodes)
+travels(const struct expr *e, int depth, uint32_t *n_nodes, size_t *bytes)
 {
-	if (depth > EX_DEPTH_MAX || ++*n_nodes > EX_NODES_MAX ||
+	if (e->node == EX_CONST && !e->u.con.null && ex_type(e->type) &&
+	    val_has_bytes(e->type))
+		*bytes += e->u.con.u.s.len;
+	if (depth > EX_DEPTH_MAX || e->n_args > EX_NODES_MAX ||
+	    *bytes > CL_EXPR_MAX || ++*n_nodes > EX_NODES_MAX ||
 	    e->node == EX_PARAM || !ex_type(e->type))
 		return false;
 	/* void and record are in no row. */
@@ -362,7 +367,7 @@ travels(const struct expr *e, int depth, uint32_t *n_nodes)
 	if (ex_check_node(e))
 		return false;
 	for (uint32_t i = 0; i < e->n_args; i++)
-		if (!travels(e->args[i], depth + 1, n_nodes))
+		if (!travels(e->args[i], depth + 1, n_nodes, bytes))
 			return false;
 	return true;
 }
@@ -371,6 +376,7 @@ bool
 ex_can_travel(const struct expr *e)
 {
 	uint32_t n_nodes = 0;
+	size_t bytes = 0;
 
-	return travels(e, 1, &n_nodes);
+	return travels(e, 1, &n_nodes, &bytes);
 }

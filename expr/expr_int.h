@@ -14,9 +14,10 @@ struct ex_site *ex_site_new(struct arena *a);
 
 /* The site of an EX_IN with many constants, or NULL. */
 struct ex_site *ex_in_prepare(struct arena *a, const struct expr *e);
-/* Looks x, which is not NULL, up in that site; false if e has none. */
+/* Evaluates e for x by the values in its site; false if e has none. */
 bool ex_in_search(const struct expr *e, struct val x, struct val *out);
-/* An EX_ANY_OF or EX_ALL_OF as IN or NOT IN, if it means that; else e. */
+/* An EX_ANY_OF or EX_ALL_OF as IN or NOT IN, if it means that; else e. One with
+ * a very long array gets a site instead. */
 struct expr *ex_in_of_array(struct arena *a, struct expr *e);
 
 /* Whether the last argument of a call is an EX_SPREAD. */

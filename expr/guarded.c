@@ -1,5 +1,7 @@
 #include "expr/guarded.h"
 
+#define MESSAGE_VALUE_MAX (64u << 10)
+
 struct call {
 	const struct ex_ctx *ctx;
 	const struct ex_func *f;
@@ -109,4 +111,26 @@ ex_output(struct buf *b, struct arena *a, const struct ex_env *env,
 	    !v.null && val_has_bytes(v.type) && v.u.s.len >= EX_LONG_VALUE;
 
 	return ex_guarded(a, is_long ? env : NULL, write_value, &o);
+}
+
+void
+ex_out_in_message(struct buf *b, const struct ex_env *env, struct val v)
+{
+	struct arena *own = arena_new(b->arena, "value text");
+	struct buf text;
+	struct output o = {&text, env, &v, false};
+	size_t len = 0;
+	struct err *e;
+
+	buf_init(&text, own);
+	e = ex_guarded(own, NULL, write_value, &o);
+	if (!e)
+		len =
+		    text.len < MESSAGE_VALUE_MAX ? text.len : MESSAGE_VALUE_MAX;
+	while (len && len < text.len && (text.p[len] & 0xc0) == 0x80)
+		len--;
+	buf_put(b, text.p, len);
+	if (e || len < text.len)
+		buf_str(b, STR("..."));
+	arena_free(own);
 }

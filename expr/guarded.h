@@ -41,5 +41,8 @@ struct err *ex_call_stateful(const struct ex_ctx *ctx, const struct ex_func *f,
  * ends with a part of the value. */
 struct err *ex_output(struct buf *b, struct arena *a, const struct ex_env *env,
     struct val v, bool binary);
+/* Appends a value's text to an error message. A very long one, or one for which
+ * memory is lacking, is cut short with "...". */
+void ex_out_in_message(struct buf *b, const struct ex_env *env, struct val v);
 
 #endif

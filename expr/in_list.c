@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "base/guard.h"
+#include "cluster/msg.h"
 #include "expr/array/array.h"
 #include "expr/array/item.h"
 #include "expr/expr_int.h"
@@ -15,6 +16,7 @@ struct sorted {
 	 * copy still has the same list. */
 	uint32_t n_args;
 	const struct expr *first, *last;
+	struct str array; /* instead of those, for ANY and ALL */
 	int (*cmp)(struct val x, struct val y);
 	bool has_null;
 	uint32_t n;
@@ -27,49 +29,121 @@ by_value(const void *x, const void *y)
 	return ex_item_cmp(*(const struct val *)x, *(const struct val *)y);
 }
 
-struct ex_site *
-ex_in_prepare(struct arena *a, const struct expr *e)
+static struct sorted *
+sorted_new(struct arena *a, uint32_t type, uint32_t room)
 {
-	struct ex_site *site;
+	struct sorted *s =
+	    arena_alloc_raw(a, sizeof *s + room * sizeof *s->values);
+
+	*s = (struct sorted){.cmp = ex_type(type)->cmp};
+	return s;
+}
+
+static void
+sorted_add(struct sorted *s, struct val v)
+{
+	guard_poll();
+	if (v.null)
+		s->has_null = true;
+	else
+		s->values[s->n++] = v;
+}
+
+static struct ex_site *
+sorted_end(struct arena *a, struct sorted *s)
+{
+	struct ex_site *site = ex_site_new(a);
+
+	guard_sort(s->values, s->n, sizeof *s->values, by_value);
+	site->state = s;
+	return site;
+}
+
+static struct ex_site *
+sort_list(struct arena *a, const struct expr *e)
+{
 	struct sorted *s;
 
 	if (e->n_args <= SORTED_MIN || !ex_has_order(e->args[0]->type))
 		return NULL;
-	for (uint32_t i = 1; i < e->n_args; i++)
+	for (uint32_t i = 1; i < e->n_args; i++, guard_poll())
 		if (e->args[i]->node != EX_CONST)
 			return NULL;
-	s = arena_alloc(a, sizeof *s + e->n_args * sizeof *s->values);
+	s = sorted_new(a, e->args[0]->type, e->n_args);
 	s->n_args = e->n_args;
 	s->first = e->args[1];
 	s->last = e->args[e->n_args - 1];
-	s->cmp = ex_type(e->args[0]->type)->cmp;
-	for (uint32_t i = 1; i < e->n_args; i++) {
-		if (e->args[i]->u.con.null)
-			s->has_null = true;
-		else
-			s->values[s->n++] = e->args[i]->u.con;
-	}
-	guard_sort(s->values, s->n, sizeof *s->values, by_value);
-	site = ex_site_new(a);
-	site->state = s;
-	return site;
+	for (uint32_t i = 1; i < e->n_args; i++)
+		sorted_add(s, e->args[i]->u.con);
+	return sorted_end(a, s);
+}
+
+struct preparation {
+	struct arena *arena;
+	const struct expr *e;
+	struct ex_site *site;
+};
+
+static struct err *
+prepare(void *arg)
+{
+	struct preparation *p = arg;
+
+	p->site = sort_list(p->arena, p->e);
+	return NULL;
+}
+
+/* Decoding, whose lists are shorter, must not yield. After a cancel or a lack
+ * of memory the list stays unsorted. */
+struct ex_site *
+ex_in_prepare(struct arena *a, const struct expr *e)
+{
+	struct preparation p = {a, e, NULL};
+
+	if (e->n_args <= EX_NODES_MAX)
+		return sort_list(a, e);
+	return guard_run_ambient(a, prepare, &p) ? NULL : p.site;
+}
+
+static const struct sorted *
+sorted_of(const struct expr *e)
+{
+	const struct sorted *s = e->site ? e->site->state : NULL;
+	const struct expr *first = e->args[1];
+
+	if (!s)
+		return NULL;
+	if (e->node == EX_IN)
+		return s->n_args == e->n_args && s->first == first &&
+			       s->last == e->args[e->n_args - 1]
+			   ? s
+			   : NULL;
+	return first->node == EX_CONST && !first->u.con.null &&
+		       first->u.con.u.s.p == s->array.p &&
+		       first->u.con.u.s.len == s->array.len
+		   ? s
+		   : NULL;
 }
 
 bool
 ex_in_search(const struct expr *e, struct val x, struct val *out)
 {
-	const struct sorted *s = e->site ? e->site->state : NULL;
+	const struct sorted *s = e->site ? sorted_of(e) : NULL;
+	bool when_found = e->node != EX_ALL_OF;
 	uint32_t low = 0, high;
 
-	if (!s || s->n_args != e->n_args || s->first != e->args[1] ||
-	    s->last != e->args[e->n_args - 1])
+	if (!s)
 		return false;
+	if (x.null) {
+		*out = val_null(EX_BOOL);
+		return true;
+	}
 	for (high = s->n; low < high;) {
 		uint32_t middle = low + (high - low) / 2;
 		int c = s->cmp(x, s->values[middle]);
 
 		if (c == 0) {
-			*out = val_bool(true);
+			*out = val_bool(when_found);
 			return true;
 		}
 		if (c < 0)
@@ -77,7 +151,7 @@ ex_in_search(const struct expr *e, struct val x, struct val *out)
 		else
 			low = middle + 1;
 	}
-	*out = s->has_null ? val_null(EX_BOOL) : val_bool(false);
+	*out = s->has_null ? val_null(EX_BOOL) : val_bool(!when_found);
 	return true;
 }
 
@@ -133,6 +207,22 @@ unlabelled(struct expr *e)
 	return added ? e->args[0] : e;
 }
 
+/* A list of that length would neither be sent to nodes nor become keys, and
+ * every walk of the tree would visit it. So the test keeps its array. */
+static struct expr *
+with_sorted_array(struct arena *a, struct expr *e, struct ex_array *r)
+{
+	struct sorted *s = sorted_new(a, ex_type_elem(e->args[1]->type), r->n);
+	struct val v;
+
+	s->array = e->args[1]->u.con.u.s;
+	while (ex_array_next(r, &v))
+		sorted_add(s, v);
+	e = arena_dup(a, e, sizeof *e);
+	e->site = sorted_end(a, s);
+	return e;
+}
+
 static struct expr *
 list_of_array(struct arena *a, struct expr *e)
 {
@@ -144,9 +234,11 @@ list_of_array(struct arena *a, struct expr *e)
 	struct val v;
 
 	if (e->args[1]->node != EX_CONST || e->args[1]->u.con.null ||
-	    !tests_equality(e))
+	    !tests_equality(e) || sorted_of(e))
 		return e;
 	r = ex_array_open(e->args[1]->u.con);
+	if (r.n > EX_NODES_MAX && e->args[1]->u.con.u.s.len > CL_EXPR_MAX)
+		return with_sorted_array(a, e, &r);
 	args = NEW_N(a, struct expr *, r.n + 1);
 	args[0] = x;
 	while (ex_array_next(&r, &v) && !arena_check(a)) {

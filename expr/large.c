@@ -3,6 +3,8 @@
 #include <lz4.h>
 #include <xxhash.h>
 
+#include "base/arena_room.h"
+#include "base/guard_offload.h"
 #include "cluster/options.h"
 
 #define LARGE_FORMAT 1
@@ -12,6 +14,8 @@
 #define LZ4_RATIO_MAX  255u
 /* Whether a longer value compresses is judged by so many bytes of it. */
 #define SAMPLE_BYTES (16u << 10)
+/* LZ4 takes up to about 20 ms for a value of this size, and cannot poll. */
+#define OFFLOAD_MIN (4u << 20)
 
 bool
 ex_large_get(struct str bytes, struct ex_large *out)
@@ -92,13 +96,41 @@ ex_large_matches(const struct ex_large *v, struct str value)
 	return other.sum[0] == v->sum[0] && other.sum[1] == v->sum[1];
 }
 
+struct lz4_call {
+	int (*fn)(const char *from, char *to, int len, int room);
+	struct str from;
+	char *to;
+	size_t room;
+	int result;
+};
+
+static void
+call_lz4(void *arg)
+{
+	struct lz4_call *c = arg;
+
+	c->result = c->fn(c->from.p, c->to, (int)c->from.len, (int)c->room);
+}
+
+/* Yields for a long value, unless `a` is NULL. */
+static int
+run_lz4(struct arena *a, struct lz4_call c)
+{
+	if (a && c.room >= OFFLOAD_MIN)
+		guard_offload(a, call_lz4, &c);
+	else
+		call_lz4(&c);
+	return c.result;
+}
+
 /* Less than an eighth is not worth the time of each read. */
 static struct str
 compress(struct arena *a, struct str value)
 {
 	size_t room = value.len - value.len / 8;
 	char *out = arena_alloc_raw(a, room);
-	int n = LZ4_compress_default(value.p, out, (int)value.len, (int)room);
+	int n = run_lz4(
+	    a, (struct lz4_call){LZ4_compress_default, value, out, room, 0});
 
 	return n > 0 ? str_of(out, (size_t)n) : STR_NONE;
 }
@@ -157,11 +189,12 @@ corrupt(struct arena *a)
 }
 
 static bool
-decompress(const struct ex_large *v, struct str stored, char *to)
+decompress(
+    struct arena *a, const struct ex_large *v, struct str stored, char *to)
 {
 	return stored.len == v->stored &&
-	       LZ4_decompress_safe(
-		   stored.p, to, (int)stored.len, (int)v->size) == (int)v->size;
+	       run_lz4(a, (struct lz4_call){LZ4_decompress_safe, stored, to,
+			      v->size, 0}) == (int)v->size;
 }
 
 struct err *
@@ -179,10 +212,11 @@ ex_large_expand(struct arena *a, struct cl_row_col *col)
 		    "If this transaction has updated the value's row, create "
 		    "the foreign key before the update, or in another "
 		    "transaction.");
+	TRY(arena_room(a, v.size));
 	value = arena_alloc_raw(a, v.size);
 	col->tag = v.tag;
 	col->v = str_of(value, v.size);
-	return decompress(&v, v.data, value) ? NULL : corrupt(a);
+	return decompress(NULL, &v, v.data, value) ? NULL : corrupt(a);
 }
 
 static bool
@@ -207,8 +241,8 @@ read_compressed(const struct ex_chunk_reader *r, struct str pk,
 	e = r->read(r->arg, pk, v, &stored, whole);
 	if (e)
 		e = err_copy(out->arena, e);
-	else if (*whole &&
-		 decompress(v, buf_view(&stored), buf_reserve(out, v->size)))
+	else if (*whole && decompress(own, v, buf_view(&stored),
+			       buf_reserve(out, v->size)))
 		out->len += v->size;
 	arena_free(own);
 	return e;
@@ -262,13 +296,16 @@ ex_large_fill(struct arena *a, const struct ex_chunk_reader *r, struct str pk,
 	struct cl_row_col col;
 	struct ex_large v;
 	bool whole = true;
+	size_t size;
 	struct buf b;
 
 	*out = STR_NONE;
 	if (!cl_row_open(row, &it))
 		return corrupt(a);
 	buf_init(&b, a);
-	(void)buf_reserve(&b, ex_large_filled_size(row, ids, n));
+	size = ex_large_filled_size(row, ids, n);
+	TRY(arena_room(a, size));
+	(void)buf_reserve(&b, size);
 	TRY(arena_check(a));
 	buf_put(&b, row.p, CL_ROW_HEADER);
 	b.p[1] &= (uint8_t)~CL_ROW_LARGE;

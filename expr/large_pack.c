@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 
+#include "base/arena_room.h"
 #include "base/mutate.h"
 #include "cluster/msg.h"
 #include "cluster/newcomer.h"
@@ -110,8 +111,10 @@ shrink(struct packer *k, struct cl_row_col *col, size_t goal)
 
 	if (reuse_old(k, col))
 		return NULL;
-	if (storage != 'p' && storage != 'e')
+	if (storage != 'p' && storage != 'e') {
+		TRY(arena_room(k->p->arena, col->v.len));
 		v.data = ex_large_compress(k->p->arena, col->v);
+	}
 	v.compressed = v.data.len > 0;
 	if (v.compressed && rest + v.data.len + VALUE_MIN <= goal) {
 		replace_by(k, col, &v);
@@ -232,6 +235,7 @@ ex_large_pack(const struct ex_packing *p, struct str row, struct str *out)
 	if (k.size > p->row_max)
 		TRY(shrink_to(&k, p->row_max, VALUE_MIN));
 	*out = encode(&k);
-	cl_row_set_newcomer(*out, cl_row_is_newcomer(row));
+	if (!mutate("newcomer_lost_in_packing"))
+		cl_row_set_newcomer(*out, cl_row_is_newcomer(row));
 	return out->len > p->row_max ? too_big(p, out->len) : delete_old(&k);
 }

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/fiber.h"
+#include "base/guard_offload.h"
 #include "base/t/fake_world.h"
 #include "regress/lib/cu.h"
 
@@ -150,6 +151,68 @@ each_fiber_has_its_own_guards(void)
 	fake_stop(&fw);
 }
 
+static atomic_int checks, freed;
+
+static struct err *
+count_and_cancel(void *arg, struct arena *a)
+{
+	(void)arg;
+	checks++;
+	return ERR(a, ERRCODE_QUERY_CANCELED, "cancel");
+}
+
+static void
+await_checks(void *ended)
+{
+	while (checks < 3)
+		usleep(100);
+	count(ended);
+}
+
+static void
+tick_until_abandoned(void *arg, const atomic_bool *abandoned)
+{
+	for ((void)arg; !*abandoned; guard_ticks++)
+		usleep(100);
+}
+
+static void
+note_freed(void *arg)
+{
+	(void)arg;
+	freed++;
+}
+
+static struct err *
+offload_endless_call(void *own)
+{
+	arena_cleanup(own, note_freed, NULL);
+	guard_offload_owned(own, tick_until_abandoned, NULL);
+	return NULL;
+}
+
+/* Neither call can end unless the check runs beside it. */
+static void
+checks_run_beside_an_offloaded_call(void)
+{
+	struct guard g = {
+	    .arena = arena_new(NULL, "test"), .check = count_and_cancel};
+	int ended = 0;
+
+	guard_ticks++;
+	guard_state.ambient = &g;
+	guard_offload(g.arena, await_checks, &ended);
+	guard_state.ambient = NULL;
+	CHECK(ended == 1);
+	for (int i = 0; i < 10; i++)
+		CHECK(err_is(guard_run(&g, offload_endless_call,
+				 arena_new(NULL, "call")),
+		    ERRCODE_QUERY_CANCELED));
+	while (freed < 10)
+		usleep(100);
+	arena_free(g.arena);
+}
+
 static int
 by_first(const void *x, const void *y)
 {
@@ -184,4 +247,6 @@ CU_MAIN("guard",
     {"code_that_waits_is_not_abandoned", code_that_waits_is_not_abandoned},
     {"a_limit_holds_inside_a_call", a_limit_holds_inside_a_call},
     {"each_fiber_has_its_own_guards", each_fiber_has_its_own_guards},
+    {"checks_run_beside_an_offloaded_call",
+	checks_run_beside_an_offloaded_call},
     {"the_sort_is_stable", the_sort_is_stable})

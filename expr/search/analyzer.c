@@ -10,11 +10,14 @@
 
 #include "base/guard.h"
 #include "expr/fts/stem.h"
+#include "expr/search/word_breaks.h"
 
 /* Longer words are only put in lower case, as far as they are ASCII. */
 #define WORD_MAX 255u
 /* Normalization can make 18 characters of one. */
 #define EXPANSION_MAX 18
+/* ICU divides a shorter piece in about 10 ms. */
+#define LONG_PIECE (64u << 10)
 
 /* ---- names ---- */
 
@@ -106,13 +109,21 @@ lower(char c)
 	return (char)(c >= 'A' && c <= 'Z' ? c + 32 : c);
 }
 
+/* Where a loop over the bytes from `at` to `end` has to poll. */
+static size_t
+poll_at(size_t at, size_t end)
+{
+	return end - at > LONG_PIECE ? at + LONG_PIECE : end;
+}
+
 static void
 emit_lowered(struct analysis *x, size_t start, size_t end)
 {
 	char *word = buf_reserve(&x->word, end - start);
 
-	for (size_t i = start; i < end; i++)
-		word[i - start] = lower(x->text.p[i]);
+	for (size_t i = start; i < end; guard_poll())
+		for (size_t stop = poll_at(i, end); i < stop; i++)
+			word[i - start] = lower(x->text.p[i]);
 	emit(x, str_of(word, end - start), start, end);
 }
 
@@ -292,12 +303,41 @@ is_word(struct str s)
 }
 
 static void
+emit_if_word(struct analysis *x, size_t from, size_t to)
+{
+	guard_poll();
+	if (is_word(str_of(x->text.p + from, to - from)))
+		(to - from > WORD_MAX ? emit_lowered : emit_normalized)(
+		    x, from, to);
+}
+
+static void
+divide_long(struct analysis *x, size_t start, size_t end)
+{
+	size_t len = end - start, from = 0;
+	const uint8_t *breaks = ex_word_breaks(x->word.arena, x->breaks,
+	    str_of(x->text.p + start, len), &x->status);
+
+	for (size_t to = 1; to <= len && U_SUCCESS(x->status); to++) {
+		guard_poll();
+		if (to < len && !(breaks[to / 8] >> to % 8 & 1))
+			continue;
+		emit_if_word(x, start + from, start + to);
+		from = to;
+	}
+}
+
+static void
 divide_by_icu(struct analysis *x, size_t start, size_t end)
 {
 	size_t from = start;
 
 	if (!x->breaks)
 		open_icu(x);
+	if (end - start >= LONG_PIECE && U_SUCCESS(x->status)) {
+		divide_long(x, start, end);
+		return;
+	}
 	x->piece = utext_openUTF8(
 	    x->piece, x->text.p + start, (int64_t)(end - start), &x->status);
 	if (U_SUCCESS(x->status))
@@ -306,10 +346,7 @@ divide_by_icu(struct analysis *x, size_t start, size_t end)
 		int32_t next = ubrk_next(x->breaks);
 		size_t to = next == UBRK_DONE ? end : start + (size_t)next;
 
-		guard_poll();
-		if (is_word(str_of(x->text.p + from, to - from)))
-			(to - from > WORD_MAX ? emit_lowered : emit_normalized)(
-			    x, from, to);
+		emit_if_word(x, from, to);
 		from = to;
 	}
 }
@@ -376,9 +413,12 @@ split_words(struct analysis *x, bool by_icu)
 		size_t start = at;
 		unsigned bits = 0;
 
-		guard_poll();
-		while (at < x->text.len && !separates(x->text.p[at]))
-			bits |= (uint8_t)x->text.p[at++];
+		for (size_t stop = at; at == stop && at < x->text.len;) {
+			guard_poll();
+			stop = poll_at(at, x->text.len);
+			while (at < stop && !separates(x->text.p[at]))
+				bits |= (uint8_t)x->text.p[at++];
+		}
 		if (at > start && (by_icu || bits & 0x80))
 			divide_by_icu(x, start, at);
 		else

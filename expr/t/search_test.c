@@ -90,6 +90,28 @@ ascii_gives_the_tokens_of_icu(void)
 	arena_free(a);
 }
 
+/* Both separators have three bytes, but only the spaces end a piece. */
+static void
+a_long_piece_has_the_tokens_of_its_sentences(void)
+{
+	static const char *const words[] = {
+	    "日本語の文章", "ภาษาไทย", "Müller", "3.5"};
+	struct buf whole, pieces;
+
+	begin();
+	buf_init(&whole, a);
+	buf_init(&pieces, a);
+	while (whole.len < 140000) {
+		const char *word = words[draw(4)];
+
+		buf_printf(&whole, "。%s", word);
+		buf_printf(&pieces, "   %s", word);
+	}
+	CHECK(!strcmp(tokens("standard", EX_ANALYZE_TERMS, buf_cstr(&whole)),
+	    tokens("standard", EX_ANALYZE_TERMS, buf_cstr(&pieces))));
+	arena_free(a);
+}
+
 static void
 check_initial(const struct ex_token *t, void *arg)
 {
@@ -340,6 +362,8 @@ index_entries_and_rows_agree(void)
 CU_MAIN("search",
     {"analyzers_have_their_vectors", analyzers_have_their_vectors},
     {"ascii_gives_the_tokens_of_icu", ascii_gives_the_tokens_of_icu},
+    {"a_long_piece_has_the_tokens_of_its_sentences",
+	a_long_piece_has_the_tokens_of_its_sentences},
     {"english_stems_keep_their_first_letter",
 	english_stems_keep_their_first_letter},
     {"terms_are_counted_and_sorted", terms_are_counted_and_sorted},

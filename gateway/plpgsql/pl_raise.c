@@ -1,10 +1,14 @@
 /* RAISE, ASSERT and GET DIAGNOSTICS. */
+#include "base/arena_room.h"
+#include "expr/guarded.h"
 #include "gateway/plpgsql/frame.h"
 #include "gateway/session/txn_nested.h"
 
 #define NO_ACTIVE_HANDLER "0Z002"
 #define RAISE_EXCEPTION   "P0001"
 #define ASSERT_FAILURE    "P0004"
+/* An error is copied outside guards on its way to a handler or the client. */
+#define ERROR_COPIES 4u
 
 /* Where an error keeps an item other than its SQLSTATE. */
 static const char **
@@ -25,6 +29,28 @@ item_of(struct err *e, int item)
 }
 
 static struct err *
+append(struct pl_frame *f, struct buf *text, struct val v, const char *null)
+{
+	if (v.null)
+		buf_str(text, str_c(null));
+	else
+		TRY(ex_output(text, text->arena, gw_pl_settings(f), v, false));
+	return arena_room(text->arena, ERROR_COPIES * text->len);
+}
+
+static struct err *
+text_of(struct pl_frame *f, struct arena *a, struct val v, const char *null,
+    const char **out)
+{
+	struct buf text;
+
+	buf_init(&text, a);
+	TRY(append(f, &text, v, null));
+	*out = buf_cstr(&text);
+	return NULL;
+}
+
+static struct err *
 format(struct pl_frame *f, struct arena *a, const struct pl_stmt *s,
     const char **out)
 {
@@ -41,7 +67,7 @@ format(struct pl_frame *f, struct arena *a, const struct pl_stmt *s,
 			continue;
 		}
 		TRY(gw_pl_eval(f, a, s->args.items[next++], 0, &v));
-		buf_str(&text, str_c(gw_pl_text(f, a, v, "<NULL>")));
+		TRY(append(f, &text, v, "<NULL>"));
 	}
 	*out = buf_cstr(&text);
 	return NULL;
@@ -51,6 +77,8 @@ static struct err *
 evaluate_items(struct pl_frame *f, struct arena *a, const struct pl_stmt *s,
     const char *items[PL_RAISE_OPTIONS])
 {
+	size_t bytes = 0;
+
 	items[PL_SQLSTATE] = s->raise->condition;
 	if (s->raise->format)
 		TRY(format(f, a, s, &items[PL_MESSAGE]));
@@ -64,12 +92,14 @@ evaluate_items(struct pl_frame *f, struct arena *a, const struct pl_stmt *s,
 			    "RAISE option already specified: %s",
 			    sql_pl_raise_options[i]);
 		TRY(gw_pl_eval(f, a, s->raise->options[i], 0, &v));
-		items[i] = gw_pl_text(f, a, v, NULL);
-		if (!items[i])
+		if (v.null)
 			return ERR(a, ERRCODE_NULL_VALUE_NOT_ALLOWED,
 			    "RAISE statement option cannot be null");
+		TRY(text_of(f, a, v, "", &items[i]));
 	}
-	return NULL;
+	for (int i = 0; i < PL_RAISE_OPTIONS; i++)
+		bytes += items[i] ? strlen(items[i]) : 0;
+	return arena_room(a, ERROR_COPIES * bytes);
 }
 
 static struct err *
@@ -119,6 +149,7 @@ struct err *
 gw_pl_assert(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
 {
 	struct val message = val_null(EX_TEXT);
+	const char *text;
 	bool holds;
 
 	if (gw_pl_setting_is(f->session, "plpgsql.check_asserts", "off"))
@@ -128,8 +159,8 @@ gw_pl_assert(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
 		return NULL;
 	if (s->args.n)
 		TRY(gw_pl_eval(f, a, s->args.items[0], 0, &message));
-	return ERR(a, ASSERT_FAILURE, "%s",
-	    gw_pl_text(f, a, message, "assertion failed"));
+	TRY(text_of(f, a, message, "assertion failed", &text));
+	return ERR(a, ASSERT_FAILURE, "%s", text);
 }
 
 static bool

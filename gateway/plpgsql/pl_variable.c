@@ -1,4 +1,5 @@
 /* Variables: their types, and assignment. */
+#include "expr/guarded.h"
 #include "expr/record/record.h"
 #include "gateway/plpgsql/frame.h"
 #include "sql/bind/user_type.h"
@@ -72,7 +73,7 @@ gw_pl_text(struct pl_frame *f, struct arena *a, struct val v, const char *null)
 	if (v.null)
 		return null;
 	buf_init(&text, a);
-	ex_out(&text, gw_pl_settings(f), v);
+	ex_out_in_message(&text, gw_pl_settings(f), v);
 	return buf_cstr(&text);
 }
 

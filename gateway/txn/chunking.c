@@ -41,6 +41,7 @@ write_chunk(void *arg, struct str pk, struct str row)
 {
 	struct chunking *x = arg;
 
+	TRY(gw_stmt_breathe(x->stmt, x->row));
 	return gw_overlay_put(
 	    x->overlay, &(struct gw_row_change){.table = x->changes[0]->table,
 			    .key = pk,

@@ -1,5 +1,6 @@
 #include "gateway/txn/pin.h"
 
+#include "expr/guarded.h"
 #include "expr/table.h"
 #include "gateway/worker/route.h"
 
@@ -32,7 +33,7 @@ pin_text(struct arena *a, const struct sql_env *env, const struct sql_expr *e,
 	if (leaf->kind != SQL_E_PARAM)
 		return sql_deparse(a, e);
 	buf_init(&b, a);
-	ex_out(&b, env->ex, v);
+	ex_out_in_message(&b, env->ex, v);
 	string.u.text = buf_cstr(&b);
 	return sql_deparse(a, &string);
 }

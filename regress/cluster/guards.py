@@ -82,6 +82,34 @@ def a_row_that_repeats_a_value_is_refused_before_it_is_copied():
 
 
 @claim
+def keys_filters_and_messages_that_repeat_a_value_stay_within_the_limit():
+    values = ", ".join(["v"] * 300)
+    cursor = cluster.connect().cursor()
+    cursor.execute("create table k (id text primary key, s text)")
+    cluster.gateways[0].reset_peak()
+    for body, wanted in ((f"perform from k where id in ({values})", "53200"),
+                         (f"perform from k where s in ({values})", "ok"),
+                         (f"raise '{'% ' * 300}', {values}", "53200"),
+                         ("raise using message = v, hint = v, detail = v, table = v",
+                          "53200")):
+        sql = f"do $$ declare v text = repeat('x', 4000000); begin {body}; end $$"
+        equal((body[:40], state(cursor, sql)), (body[:40], wanted))
+    peak = cluster.gateways[0].status_kb("VmHWM") * 1024
+    check(peak < 500 * MB, "the gateway had", peak // MB, "MB")
+
+
+@claim
+def a_very_long_array_is_searched_without_a_list():
+    items = "repeat('a_value_of_twenty_bytes,', 66000) || 'b'"
+    plain = f"string_to_array({items}, ',')"
+    with_null = f"string_to_array({items} || ',-', ',', '-')"
+    equal(cluster.query(f"select s = any({plain}), s <> all({plain}), "
+                        f"s <> all({with_null}) "
+                        "from (values ('b'), ('c'), (null)) v (s)"),
+          [(True, False, False), (False, True, None), (None, None, None)])
+
+
+@claim
 def the_timeout_ends_an_endless_call():
     everywhere("skaidb_fault('spin', n * 3600000)", "57014",
                options="-c statement_timeout=250")

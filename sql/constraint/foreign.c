@@ -6,6 +6,7 @@
 
 #include "base/map.h"
 #include "cluster/key.h"
+#include "expr/guarded.h"
 #include "expr/index.h"
 #include "expr/table.h"
 #include "sql/constraint/vanished.h"
@@ -606,7 +607,7 @@ key_text(struct arena *a, const struct ex_env *ex, const struct cl_table *t,
 	buf_str(&b, STR(")=("));
 	for (uint32_t i = 0; i < n; i++) {
 		buf_str(&b, i ? STR(", ") : STR(""));
-		ex_out(&b, ex, vals[i]);
+		ex_out_in_message(&b, ex, vals[i]);
 	}
 	buf_str(&b, STR(")"));
 	return buf_cstr(&b);

@@ -2,6 +2,7 @@
  * and the rows kept for RETURNING. */
 #include "base/map.h"
 #include "base/spill.h"
+#include "expr/guarded.h"
 #include "expr/index.h"
 #include "expr/large.h"
 #include "expr/record/record.h"
@@ -78,7 +79,7 @@ show_value(struct buf *b, const struct sql_env *env, struct val v)
 		buf_str(b, STR("..."));
 		return;
 	}
-	ex_out(b, env->ex, v);
+	ex_out_in_message(b, env->ex, v);
 	cut = from + SHOWN_MAX;
 	if (b->len <= cut)
 		return;
@@ -210,7 +211,7 @@ sql_duplicate_error(struct arena *a, const struct sql_env *env,
 		buf_str(&names, i ? STR(", ") : STR(""));
 		buf_str(&names, t->columns[col].name);
 		buf_str(&values, i ? STR(", ") : STR(""));
-		ex_out(&values, env->ex, vals[col]);
+		ex_out_in_message(&values, env->ex, vals[col]);
 	}
 	if (sql_may_see(env, t->id, t->pkey, t->n_pkey))
 		err_detail(e, "Key (%s)=(%s) already exists.", buf_cstr(&names),

@@ -1,5 +1,6 @@
 /* Bound expressions as text, the way EXPLAIN shows them. */
 #include "expr/array/syntax.h"
+#include "expr/guarded.h"
 #include "expr/record/record.h"
 #include "sql/exec/exec_int.h"
 #include "sql/exec/explain_search.h"
@@ -47,7 +48,7 @@ show_const(struct buf *b, struct shown *s, struct val v)
 		return;
 	}
 	buf_init(&text, s->arena);
-	ex_out(&text, &ex_env_default, v);
+	ex_out_in_message(&text, &ex_env_default, v);
 	switch (v.type) {
 	case EX_BOOL:
 		buf_str(b, v.u.b ? STR("true") : STR("false"));

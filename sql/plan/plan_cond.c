@@ -129,6 +129,8 @@ note_in(struct sql_key *k, struct sql_conj *conj)
 
 	if (e->node != EX_IN || !(c = key_col(k, e->args[0])))
 		return false;
+	if (e->n_args - 1 > SQL_POINTS_MAX)
+		return false;
 	vs = NEW_N(k->x->arena, struct val, e->n_args);
 	for (uint32_t i = 1; i < e->n_args; i++) {
 		if (e->args[i]->node != EX_CONST)

@@ -4,6 +4,7 @@
  * index that leaves rows out goes before one that does not, and the primary
  * key, which needs no second look-up, before an index. Under ORDER BY ... LIMIT
  * a key in the wanted order may win by cost (plan_page.c). */
+#include "base/guard.h"
 #include "expr/index.h"
 #include "expr/index_libraries.h"
 #include "expr/json/json_func.h"
@@ -288,6 +289,39 @@ sql_choose_key(struct sql_exec *x, struct sql_choice *c)
 	}
 }
 
+struct keying {
+	const struct sql_choice *choice;
+	struct sql_key *key;
+	struct sql_reach *out;
+};
+
+static struct err *
+make_candidates(void *arg)
+{
+	const struct keying *k = arg;
+
+	sql_plan_candidates(k->choice, k->out);
+	return NULL;
+}
+
+static struct err *
+make_keys(void *arg)
+{
+	const struct keying *k = arg;
+
+	if (k->choice)
+		sql_key_places(k->choice->pkey, k->out);
+	sql_key_reach(k->key, k->out);
+	return NULL;
+}
+
+/* Each combination of values gets a copy of them, however long they are. */
+static struct err *
+guarded(struct sql_exec *x, struct err *(*fn)(void *arg), struct keying k)
+{
+	return guard_run(&(struct guard){.arena = x->arena}, fn, &k);
+}
+
 struct err *
 sql_plan_access(struct sql_exec *x, const struct sql_query *q,
     const struct sql_rel *r, struct sql_conj *conjs, uint32_t n,
@@ -301,12 +335,11 @@ sql_plan_access(struct sql_exec *x, const struct sql_query *q,
 	sql_plan_inverted(&c, out);
 	if (!out->inverted && c.best == c.pkey && !c.best->n_arms &&
 	    !sql_key_is_exact(c.best) && !x->env->no_pushdown)
-		sql_plan_candidates(&c, out);
+		TRY(guarded(
+		    x, make_candidates, (struct keying){&c, NULL, out}));
 	if (!out->n_candidates && !out->inverted)
 		TRY(sql_choose_order(x, &c));
-	sql_key_places(c.pkey, out);
-	sql_key_reach(c.best, out);
-	return NULL;
+	return guarded(x, make_keys, (struct keying){&c, c.best, out});
 }
 
 struct err *
@@ -326,7 +359,7 @@ sql_tell_reach(struct sql_exec *x, const struct sql_rel *r,
 	k = key_of_table(x, r);
 	for (uint32_t i = 0; i < n; i++)
 		sql_key_note(k, &own[i]);
-	sql_key_reach(k, &reach);
+	TRY(guarded(x, make_keys, (struct keying){NULL, k, &reach}));
 	if (!reach.empty && reach.points) {
 		what.keys = reach.keys;
 		what.n_keys = reach.n_keys;

@@ -1,6 +1,7 @@
 /* Tuple routing: finds the partition of each new row, fires its BEFORE ROW
  * triggers, and checks the row as a row of that partition. */
 #include "cluster/oid.h"
+#include "expr/guarded.h"
 #include "sql/access/need.h"
 #include "sql/bind/check.h"
 #include "sql/exec/exec_check.h"
@@ -226,7 +227,7 @@ no_partition(struct sql_exec *x, const struct ex_ctx *ctx,
 		if (ex_eval(ctx, key->values[i], &v) || v.null)
 			buf_str(&values, STR("null"));
 		else
-			ex_out(&values, x->env->ex, v);
+			ex_out_in_message(&values, x->env->ex, v);
 	}
 	if (!visible && !sql_may_see(x->env, t->id, NULL, 0))
 		return e;

@@ -406,7 +406,7 @@ struct insert {
 	 * written, or it would meet its own. */
 	bool spools;
 	struct sql_reader *spool;
-	bool begun, done;
+	struct sql_steps steps;
 };
 
 static struct err *
@@ -464,9 +464,10 @@ next_source(struct insert *in, struct val **row)
 }
 
 static struct err *
-insert_begin(struct insert *in)
+insert_begin(struct sql_node *n)
 {
-	in->begun = true;
+	struct insert *in = (struct insert *)(void *)n;
+
 	TRY(sql_batch_begin(&in->batch));
 	if (in->merged)
 		return insert_row(in, NULL);
@@ -474,13 +475,14 @@ insert_begin(struct insert *in)
 }
 
 static struct err *
-insert_step(struct insert *in)
+insert_step(struct sql_node *n)
 {
+	struct insert *in = (struct insert *)(void *)n;
 	struct val *row = NULL;
 
 	if (!in->merged)
 		TRY(next_source(in, &row));
-	in->done = !row;
+	in->steps.ended = !row;
 	if (!row)
 		return sql_batch_flush(&in->batch);
 	TRY(insert_row(in, row));
@@ -492,12 +494,7 @@ insert_next(struct sql_node *n, struct val **row)
 {
 	struct insert *in = (struct insert *)(void *)n;
 
-	*row = NULL;
-	if (!in->begun)
-		TRY(insert_begin(in));
-	while (!in->done && !sql_change_pauses(n->x, &in->batch.returning))
-		TRY(insert_step(in));
-	return sql_next_returned(&in->batch.returning, row);
+	return sql_change_next(n, &in->steps, &in->batch.returning, row);
 }
 
 static bool
@@ -606,6 +603,8 @@ sql_insert_node(
 	in->spools = sql_also_reads(x, ch->table) &&
 		     (!(x->plan->calls_routines || x->plan->effects) ||
 			 (x->src && x->src->bit_by_bit));
+	in->steps =
+	    (struct sql_steps){.begin = insert_begin, .step = insert_step};
 	in->node.changed = &in->batch.done;
 	sql_batch_init(&in->batch, x, ch);
 	TRY(sql_batch_triggers(&in->batch));

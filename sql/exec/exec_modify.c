@@ -57,7 +57,7 @@ struct modify {
 	struct sql_triggers *triggers[N_EVENTS];
 	bool stepwise;    /* see sql_fires_stepwise */
 	bool locks_first; /* BEFORE ROW triggers see the target rows */
-	bool begun, ended;
+	struct sql_steps steps;
 	struct sql_reader *stored; /* of store_input, or NULL */
 };
 
@@ -447,9 +447,10 @@ store_input(struct modify *m, struct sql_reader **out)
 }
 
 static struct err *
-begin(struct modify *m)
+begin(struct sql_node *n)
 {
-	m->begun = true;
+	struct modify *m = (struct modify *)(void *)n;
+
 	for (size_t i = 0; i < N_EVENTS; i++)
 		TRY(sql_fire_before_statement(m->triggers[i]));
 	if (m->ch->table->partitioning.strategy)
@@ -459,15 +460,16 @@ begin(struct modify *m)
 }
 
 static struct err *
-step(struct modify *m)
+step(struct sql_node *n)
 {
+	struct modify *m = (struct modify *)(void *)n;
 	struct val *row;
 
 	TRY(m->stored ? sql_reader_next(m->stored, &row)
 		      : sql_pull(m->node.left, &row));
 	if (row)
 		return add(m, row);
-	m->ended = true;
+	m->steps.ended = true;
 	TRY(flush(m));
 	for (size_t i = N_EVENTS; i-- > 0;)
 		TRY(sql_fire_after_statement(m->triggers[i]));
@@ -479,11 +481,7 @@ modify_next(struct sql_node *n, struct val **row)
 {
 	struct modify *m = (struct modify *)(void *)n;
 
-	if (!m->begun)
-		TRY(begin(m));
-	while (!m->ended && !sql_change_pauses(n->x, &m->returning))
-		TRY(step(m));
-	return sql_next_returned(&m->returning, row);
+	return sql_change_next(n, &m->steps, &m->returning, row);
 }
 
 /* UPDATE OF counts the columns that any of the actions assigns. */
@@ -535,6 +533,7 @@ sql_modify_node(
 	    modify_next);
 
 	*out = &m->node;
+	m->steps = (struct sql_steps){.begin = begin, .step = step};
 	m->node.changed = &m->done;
 	m->ch = ch;
 	m->joining = j;

@@ -65,11 +65,25 @@ sql_change_ends_writes(const struct sql_exec *x)
 	       returns_safely(x, ch);
 }
 
-bool
-sql_change_pauses(const struct sql_exec *x, const struct sql_returning *r)
+static bool
+pauses(const struct sql_exec *x, const struct sql_returning *r)
 {
 	return x->plan->writing_ctes && x->src->stepwise && r->rows &&
 	       sql_reader_position(r->reader) < sql_store_count(r->rows);
+}
+
+struct err *
+sql_change_next(struct sql_node *n, struct sql_steps *s,
+    struct sql_returning *r, struct val **row)
+{
+	*row = NULL;
+	if (!s->begun) {
+		s->begun = true;
+		TRY(s->begin(n));
+	}
+	while (!s->ended && !pauses(n->x, r))
+		TRY(s->step(n));
+	return sql_next_returned(r, row);
 }
 
 struct statement {

@@ -33,7 +33,7 @@ struct update {
 	/* A row that it changes might be met again further on: all are read
 	 * before the first is written. */
 	bool reads_first;
-	bool begun, ended;
+	struct sql_steps steps;
 };
 
 /* ---- one row ---- */
@@ -550,13 +550,15 @@ run_current(struct update *u)
 }
 
 static struct err *
-begin(struct update *u)
+begin(struct sql_node *n)
 {
-	u->begun = true;
+	struct update *u = (struct update *)(void *)n;
+
 	TRY(sql_fire_before_statement(u->triggers));
-	u->ended = u->ch->current_of != NULL;
-	TRY(u->ended ? run_current(u) : update_at_leader(u, &u->ended));
-	if (u->ended)
+	u->steps.ended = u->ch->current_of != NULL;
+	TRY(u->steps.ended ? run_current(u)
+			   : update_at_leader(u, &u->steps.ended));
+	if (u->steps.ended)
 		return sql_fire_after_statement(u->triggers);
 	if (!u->is_delete && !sql_fires_on_rows(u->triggers))
 		sql_scan_carries(u->node.left, u->ch);
@@ -564,14 +566,15 @@ begin(struct update *u)
 }
 
 static struct err *
-step(struct update *u)
+step(struct sql_node *n)
 {
+	struct update *u = (struct update *)(void *)n;
 	struct val *row;
 
 	TRY(sql_pull(u->node.left, &row));
 	if (row)
 		return add(u);
-	u->ended = true;
+	u->steps.ended = true;
 	TRY(flush(u, sql_change_ends_writes(u->node.x)));
 	return sql_fire_after_statement(u->triggers);
 }
@@ -581,12 +584,7 @@ update_next(struct sql_node *n, struct val **row)
 {
 	struct update *u = (struct update *)(void *)n;
 
-	*row = NULL;
-	if (!u->begun)
-		TRY(begin(u));
-	while (!u->ended && !sql_change_pauses(n->x, &u->returning))
-		TRY(step(u));
-	return sql_next_returned(&u->returning, row);
+	return sql_change_next(n, &u->steps, &u->returning, row);
 }
 
 /* NULLs of the columns' types: what the scan does not fill in. */
@@ -619,6 +617,7 @@ sql_update_node(struct sql_exec *x, const struct sql_change *ch, bool is_delete,
 	u->ch = ch = sql_change_under(u->triggers, ch);
 	u->table = ch->table;
 	u->is_delete = is_delete;
+	u->steps = (struct sql_steps){.begin = begin, .step = step};
 	u->node.changed = &u->done;
 	if (ch->query->where)
 		sql_split_and(

@@ -10,6 +10,14 @@
 #include "sql/bind/change.h"
 #include "sql/route/recheck.h"
 
+/* How far the node of a change has come. */
+struct sql_steps {
+	struct err *(*begin)(struct sql_node *n);
+	struct err *(*step)(struct sql_node *n); /* handles one input row */
+	bool begun;
+	bool ended; /* set by either function */
+};
+
 /* ---- exec_statement.c ---- */
 /* Plans a change of any kind. Its node does all its writes at the first pull,
  * and then returns the rows of RETURNING. */
@@ -19,9 +27,10 @@ struct err *sql_change_node(
 bool sql_also_reads(const struct sql_exec *x, const struct cl_table *t);
 /* Whether the statement's only change ends the writes itself. */
 bool sql_change_ends_writes(const struct sql_exec *x);
-/* Whether a change has to return its pending RETURNING rows before it goes on,
- * because the reader of its WITH query could observe the next change. */
-bool sql_change_pauses(const struct sql_exec *x, const struct sql_returning *r);
+/* Runs a change and returns its next RETURNING row. It runs to its end, unless
+ * the reader of its WITH query could observe the next step. */
+struct err *sql_change_next(struct sql_node *n, struct sql_steps *s,
+    struct sql_returning *r, struct val **row);
 /* Returns the node that completes the statement above `root`, if it needs one,
  * or else `root`. */
 struct sql_node *sql_statement_node(struct sql_exec *x, struct sql_node *root);

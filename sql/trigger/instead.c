@@ -13,7 +13,7 @@ struct instead {
 	bool *given; /* INSERT: by column of the view */
 	struct sql_returning returning;
 	uint64_t done;
-	bool begun, ended;
+	struct sql_steps steps;
 };
 
 static struct err *
@@ -68,15 +68,24 @@ change_row(struct instead *in, const struct val *input)
 	return sql_return_row(x, &in->returning, &ctx);
 }
 
+static struct err *
+begin(struct sql_node *n)
+{
+	struct instead *in = (struct instead *)(void *)n;
+
+	return sql_fire_before_statement(in->triggers);
+}
+
 /* The input reads the write buffer as it was at the start, so it does not meet
  * what the triggers write. */
 static struct err *
-step(struct instead *in)
+step(struct sql_node *n)
 {
+	struct instead *in = (struct instead *)(void *)n;
 	struct val *row;
 
 	TRY(sql_pull(in->node.left, &row));
-	in->ended = !row;
+	in->steps.ended = !row;
 	if (!row)
 		return sql_fire_after_statement(in->triggers);
 	arena_reset(in->node.scratch);
@@ -89,13 +98,7 @@ instead_next(struct sql_node *n, struct val **row)
 {
 	struct instead *in = (struct instead *)(void *)n;
 
-	if (!in->begun) {
-		in->begun = true;
-		TRY(sql_fire_before_statement(in->triggers));
-	}
-	while (!in->ended && !sql_change_pauses(n->x, &in->returning))
-		TRY(step(in));
-	return sql_next_returned(&in->returning, row);
+	return sql_change_next(n, &in->steps, &in->returning, row);
 }
 
 struct err *
@@ -113,6 +116,7 @@ sql_instead_node(
 	    instead_next);
 
 	*out = &in->node;
+	in->steps = (struct sql_steps){.begin = begin, .step = step};
 	in->node.changed = &in->done;
 	in->ch = ch;
 	in->width = ch->query->n_visible;

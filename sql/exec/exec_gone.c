@@ -40,7 +40,8 @@ sql_gone_add(
 	struct sql_family *f = x->family;
 
 	append(&f->step, arena_dup(f->arena, g, sizeof *g));
-	f->step.last->position = sql_events_queued(x);
+	f->step.last->first_event = f->step.last->end_event =
+	    f->step.last->position = sql_events_queued(x);
 	f->any_gone = g->tie->released = true;
 	if (!x->firing || g->same_row)
 		return;
@@ -51,7 +52,7 @@ sql_gone_add(
 
 void
 sql_gone_place(struct sql_exec *x, const struct cl_table *t,
-    const struct val *old, bool update, uint64_t position)
+    const struct val *old, bool update, uint64_t first, uint64_t position)
 {
 	struct map *unplaced = x->family ? x->family->unplaced : NULL;
 	struct written row = {(uintptr_t)old, t->id, update};
@@ -62,6 +63,8 @@ sql_gone_place(struct sql_exec *x, const struct cl_table *t,
 	map_del(unplaced, MAP_KEY(&row));
 	do {
 		g->position = position;
+		g->first_event = first;
+		g->end_event = sql_events_queued(x);
 		g = g->later;
 	} while (g && g->same_row);
 }
@@ -208,10 +211,61 @@ enqueue(struct sql_family *f, struct sql_gone *g, uint32_t round)
 		g->tie->round = round;
 }
 
+/* Whether updates cascade from the table to a column with two foreign keys. */
+static bool
+may_move_twice(struct sql_exec *x, struct arena *a, uint32_t table)
+{
+	const struct cl_catalog *c = x->env->catalog;
+	uint32_t *pending = NULL, n = 0, cap = 0;
+	struct map *seen = map_new(a);
+	const struct cl_foreign *f;
+
+	for (;; table = pending[--n]) {
+		for (size_t at = 0; (f = cl_foreign_to(c, table, &at));) {
+			if (f->on_update != CL_CASCADE ||
+			    map_get(seen, MAP_KEY(&f->id)))
+				continue;
+			if (shares_column(c, f))
+				return true;
+			map_put(seen, MAP_KEY(&f->id), seen);
+			pending =
+			    arena_more(a, pending, n, &cap, sizeof *pending);
+			pending[n++] = f->table;
+		}
+		if (!n)
+			return false;
+	}
+}
+
+/* PostgreSQL accepts the step only if each row comes after the row whose key it
+ * takes. Gives the AFTER events that order too, and makes one round of all, so
+ * that actions can alternate with triggers. `older` is the last key of earlier
+ * steps, or NULL. A column that two foreign keys move needs the rounds. */
+static struct err *
+merge_rounds(struct sql_exec *x, struct arena *a, struct sql_gone *older)
+{
+	struct sql_family *f = x->family;
+	struct sql_gone_list *all = &f->rounds[0];
+
+	for (const struct sql_tie *t = f->ties; t; t = t->next)
+		if (t->released && may_move_twice(x, a, t->k->parent->id))
+			return NULL;
+	for (uint32_t i = 1; i < f->n_rounds; i++) {
+		all->last->later = f->rounds[i].first;
+		all->last = f->rounds[i].last;
+	}
+	f->n_rounds = 1;
+	for (struct sql_tie *t = f->ties; t; t = t->next)
+		t->round = 0;
+	return sql_events_reorder(x, a, older ? older->later : all->first);
+}
+
 static struct err *
 end_step(struct sql_exec *x, struct arena *a)
 {
 	struct sql_family *f = x->family;
+	struct sql_gone *older =
+	    f->n_rounds && f->rounds[0].first ? f->rounds[0].last : NULL;
 	struct step s;
 
 	step_init(&s, a, f);
@@ -231,6 +285,8 @@ end_step(struct sql_exec *x, struct arena *a)
 			enqueue(f, g, s.round + (s.cyclic ? 0 : m->after));
 		} while (f->step.first && f->step.first->same_row);
 	}
+	if (f->alternates && f->n_rounds > 1)
+		TRY(merge_rounds(x, a, older));
 	return sql_work_check(x);
 }
 
@@ -311,7 +367,7 @@ sql_gone_take(struct sql_exec *x, struct sql_alike *out)
 	a = arena_new(f->arena, "keys that go");
 	arena_spill(a, x->env->spill);
 	e = end_step(x, a);
-	/* Keys that pass from row to row need an order of their own. */
+	/* Rounds and exchanges have an order of their own. */
 	if (f->n_rounds > 1 || f->n_exchanges)
 		f->alternates = false;
 	while (f->round < f->n_rounds && !f->rounds[f->round].first)

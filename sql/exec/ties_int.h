@@ -44,7 +44,8 @@ struct sql_gone {
 	 * of them have to move at the same time. */
 	uint32_t exchange;
 	uint64_t position; /* AFTER events that come before its action */
-	bool same_row;     /* in a step: as the one before it */
+	uint64_t first_event, end_event; /* the AFTER events of its row */
+	bool same_row;                   /* in a step: as the one before it */
 };
 
 struct sql_gone_list {
@@ -127,13 +128,19 @@ void sql_gone_add(
 /* Sets the position of the keys that were added with the same pointer `old`.
  * Triggers are queued only after a whole batch has been written. */
 void sql_gone_place(struct sql_exec *x, const struct cl_table *t,
-    const struct val *old, bool update, uint64_t position);
+    const struct val *old, bool update, uint64_t first, uint64_t position);
 /* Ends that step, and takes the keys whose turn it is; none: all had theirs.
  * `out` is all zero at first.  0A000 for an exchange that cannot be followed.
  */
 struct err *sql_gone_take(struct sql_exec *x, struct sql_alike *out);
 struct str *sql_gone_keys(
     struct arena *a, const struct sql_gone *g, uint32_t n);
+
+/* ---- trigger/queue.c ---- */
+/* Puts the AFTER events of a step's rows in the order of the list, and updates
+ * the positions. None of these events has fired. `a` is scratch memory. */
+struct err *sql_events_reorder(
+    struct sql_exec *x, struct arena *a, struct sql_gone *list);
 
 /* ---- exec_cascade.c ---- */
 /* Does to the children of keys that were taken together what the foreign key

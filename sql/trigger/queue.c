@@ -53,7 +53,7 @@ queue_all(const struct sql_triggers *ts, const struct sql_armed_list *l,
     struct arena *a, const struct val *old, const struct val *next)
 {
 	struct val old_row, new_row;
-	uint64_t before_actions = sql_events_queued(ts->x);
+	uint64_t first = sql_events_queued(ts->x), before_actions = first;
 	bool made = false, wanted;
 
 	for (uint32_t i = 0; i < l->n; i++) {
@@ -70,7 +70,7 @@ queue_all(const struct sql_triggers *ts, const struct sql_armed_list *l,
 	}
 	if (old)
 		sql_gone_place(
-		    ts->x, ts->table, old, next != NULL, before_actions);
+		    ts->x, ts->table, old, next != NULL, first, before_actions);
 	return NULL;
 }
 
@@ -230,6 +230,59 @@ sql_events_fired(const struct sql_exec *x)
 	return x->firing && x->firing->queue
 		   ? sql_reader_position(x->firing->reader)
 		   : 0;
+}
+
+/* ---- reordering ---- */
+
+/* Appends the entries in [from, end) that have not been copied yet. */
+static struct err *
+copy_entries(struct sql_exec *x, struct sql_store *to, bool *copied,
+    uint64_t from, uint64_t end)
+{
+	for (; from < end; from++) {
+		struct val *entry;
+
+		if (copied[from])
+			continue;
+		copied[from] = true;
+		sql_reader_seek(x->firing->reader, from);
+		TRY(sql_reader_next(x->firing->reader, &entry));
+		TRY(sql_store_add(to, entry));
+		TRY(sql_tick(x));
+	}
+	return NULL;
+}
+
+struct err *
+sql_events_reorder(struct sql_exec *x, struct arena *a, struct sql_gone *list)
+{
+	uint64_t n = sql_events_queued(x), fired = sql_events_fired(x), at = n;
+	struct sql_firing *f = x->firing;
+	struct sql_store *to;
+	bool *copied;
+
+	for (const struct sql_gone *g = list; g; g = g->later)
+		if (g->first_event < at)
+			at = g->first_event;
+	if (at == n)
+		return NULL;
+	ASSERT(at >= fired);
+	to = sql_store_new(sql_temp_of(x), x->work, WIDTH);
+	copied = NEW_N(a, bool, n);
+	TRY(copy_entries(x, to, copied, 0, at));
+	for (struct sql_gone *g = list; g; g = g->later) {
+		if (!g->same_row)
+			at = sql_store_count(to);
+		TRY(copy_entries(x, to, copied, g->first_event, g->end_event));
+		g->position = at + (g->position - g->first_event);
+	}
+	TRY(copy_entries(x, to, copied, 0, n));
+	sql_reader_free(f->reader);
+	sql_store_clear(f->queue);
+	f->queue = to;
+	f->reader = sql_reader_new(to);
+	sql_reader_seek(f->reader, fired);
+	return NULL;
 }
 
 /* ---- reading a transition table ---- */

@@ -63,3 +63,23 @@ create trigger whole after delete on tree referencing old table gone execute fun
 select * from effects('delete from tree where id = 1') with ordinality order by 2;
 create trigger single after delete on tree referencing old table gone for each row execute function list();
 select * from effects('delete from tree where id = 1') with ordinality order by 2;
+-- Each row takes the former key of another, which fixes the order of the rows.
+create table seat (id int primary key);
+create table ticket (seat int primary key references seat on update cascade, was int);
+create table stub (seat int references ticket on update cascade, was int);
+insert into seat values (3), (2), (1), (11), (12), (13);
+insert into ticket select id, id from seat;
+insert into stub table ticket;
+create function moved() returns trigger language plpgsql as $$
+begin
+    insert into log (line) select format('%s %s: %s, %s', tg_name, old,
+        (select array_agg(seat order by was) from ticket), (select array_agg(seat order by was) from stub));
+    return null;
+end $$;
+create trigger of_ticket after update on ticket for each row execute function moved();
+select * from effects('update seat set id = id + 1 where id + 0 < 10') with ordinality order by 2;
+create trigger "Early" after update on seat for each row execute function moved();
+create trigger late after update on seat for each row execute function moved();
+create trigger whole after update on seat execute function moved();
+select * from effects('update seat set id = id + 1 where id + 0 < 10') with ordinality order by 2;
+select * from effects('update seat set id = id - 1 where id + 0 > 10') with ordinality order by 2;

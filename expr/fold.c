@@ -114,8 +114,8 @@ with_site(const struct ex_ctx *ctx, struct expr *e, struct ex_site *site)
 }
 
 /* now() and its like are fixed when the statement starts. */
-static bool
-may_read_settings(const struct ex_func *f)
+bool
+ex_may_read_settings(const struct ex_func *f)
 {
 	return f->volatility == EX_STABLE &&
 	       (f->n_args || f->ret != EX_TIMESTAMPTZ);
@@ -128,7 +128,7 @@ varies(const struct expr *e, bool settings_vary)
 	if (e->node == EX_CALL)
 		return e->u.func->volatility == EX_VOLATILE || e->u.func->set ||
 		       (e->u.func->stored && !e->u.func->early) ||
-		       (settings_vary && may_read_settings(e->u.func));
+		       (settings_vary && ex_may_read_settings(e->u.func));
 	return e->node == EX_COLUMN;
 }
 

@@ -6,5 +6,6 @@
 
 /* Like ex_fold, but keeps the stable calls that may depend on a parameter. */
 struct expr *ex_fold_invariant(const struct ex_ctx *ctx, struct expr *e);
+bool ex_may_read_settings(const struct ex_func *f);
 
 #endif

@@ -4,6 +4,7 @@
 #include "sql/bind/user_type.h"
 #include "sql/exec/explain.h"
 #include "sql/exec/modify.h"
+#include "sql/plan/timing.h"
 #include "sql/routine/call.h"
 #include "sql/routine/effects.h"
 #include "sql/routine/resolve.h"
@@ -188,6 +189,12 @@ note_call_effects(const struct sql_bind *b, struct sql_prepared *p)
 	if (p->calls_routines)
 		plan->effects |=
 		    sql_routine_effects(b->arena, b->env, b->needs);
+	if (sql_parts_share_sequence(b->arena, plan))
+		plan->effects |= SQL_USES_SEQUENCE_STATE;
+	plan->effects &= ~(unsigned)SQL_ROUTINE_DRAWS;
+	if (p->triggers_run_sql && sql_reads_settings(plan) &&
+	    sql_triggers_set_config(b->arena, b->env, b->needs))
+		plan->effects |= SQL_OTHERS_SET_CONFIG;
 	plan->settings_vary = plan->effects & SQL_SETS_CONFIG ||
 			      b->calls_routines || p->triggers_run_sql ||
 			      b->env->for_cursor;
@@ -498,7 +505,8 @@ sql_open(struct arena *a, const struct sql_env *env,
 	c->prepared = p;
 	TRY(sql_exec_new(a, env, p->plan, params, src, &c->exec));
 	e = sql_check_searches(c->exec);
-	if (!e)
+	/* Key ranges take the parameters of the first fetch. */
+	if (!e && (p->writes || !(p->plan->effects & SQL_OTHERS_SET_CONFIG)))
 		e = start(c->exec, p, &c->root);
 	if (e) {
 		e = err_copy(a, e);
@@ -526,7 +534,9 @@ sql_next(struct sql_cursor *c, struct arena *row, struct val **vals)
 		return c->failed;
 	if (c->done)
 		return NULL;
-	e = sql_pull(c->root, vals);
+	e = c->root ? NULL : start(c->exec, c->prepared, &c->root);
+	if (!e)
+		e = sql_pull(c->root, vals);
 	if (e) {
 		c->failed = err_copy(c->arena, e);
 		return c->failed;
@@ -541,7 +551,7 @@ sql_next(struct sql_cursor *c, struct arena *row, struct val **vals)
 uint64_t
 sql_rows(const struct sql_cursor *c)
 {
-	return c->root->changed ? *c->root->changed : c->rows;
+	return c->root && c->root->changed ? *c->root->changed : c->rows;
 }
 
 void

@@ -92,7 +92,7 @@ struct pl_rows {
 	uint64_t processed; /* ROW_COUNT */
 	struct val *using;  /* the parameters of a dynamic statement */
 	/* For a loop: receives the open query if it has more than `batch` rows,
-	 * and computing them has effects. Else NULL. */
+	 * and it matters when they are computed. Else NULL. */
 	struct pl_walk *rest;
 	uint64_t batch;
 };
@@ -267,8 +267,8 @@ struct pl_walk {
 struct err *gw_pl_walk_begin(struct pl_frame *f, struct arena *a,
     const struct pl_stmt *s, struct pl_walk *w);
 /* Makes a suspended query a cursor of the session, until gw_pl_walk_end. */
-void gw_pl_walk_adopt(
-    struct pl_frame *f, struct gw_portal *p, struct pl_walk *w);
+struct err *gw_pl_walk_adopt(struct pl_frame *f, struct arena *a,
+    struct gw_portal *p, struct pl_walk *w);
 /* *vals is NULL after the last row. */
 struct err *gw_pl_walk_next(
     struct pl_walk *w, struct arena *a, struct val **vals);

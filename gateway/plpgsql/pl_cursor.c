@@ -61,6 +61,14 @@ unused_name(struct gw_session *s, struct arena *a)
 }
 
 static struct err *
+check_room(const struct gw_session *s, struct arena *a)
+{
+	if (map_count(s->portals) < GW_PORTALS_MAX)
+		return NULL;
+	return ERR(a, ERRCODE_OUT_OF_MEMORY, "too many portals in one session");
+}
+
+static struct err *
 choose_name(struct pl_frame *f, struct arena *a, const struct pl_var *var,
     struct str *name)
 {
@@ -73,9 +81,7 @@ choose_name(struct pl_frame *f, struct arena *a, const struct pl_var *var,
 	if (!name->p && var->constant)
 		return ERR(a, "22005", "variable \"%s\" is declared CONSTANT",
 		    var->name);
-	if (map_count(s->portals) >= GW_PORTALS_MAX)
-		return ERR(a, ERRCODE_OUT_OF_MEMORY,
-		    "too many portals in one session");
+	TRY(check_room(s, a));
 	if (!name->p)
 		*name = unused_name(s, a);
 	return NULL;
@@ -312,21 +318,30 @@ gw_pl_walk_begin(struct pl_frame *f, struct arena *a, const struct pl_stmt *s,
 	return NULL;
 }
 
-void
-gw_pl_walk_adopt(struct pl_frame *f, struct gw_portal *p, struct pl_walk *w)
+struct err *
+gw_pl_walk_adopt(
+    struct pl_frame *f, struct arena *a, struct gw_portal *p, struct pl_walk *w)
 {
+	TRY(check_room(f->session, a));
 	w->portal = p;
 	w->name = unused_name(f->session, p->arena);
 	map_put(f->session->portals, w->name, p);
 	p->refs += 2; /* the name's and the loop's */
 	p->in_loop = p->is_cursor = true;
+	return NULL;
 }
 
 struct err *
 gw_pl_walk_next(struct pl_walk *w, struct arena *a, struct val **vals)
 {
-	struct err *e = gw_portal_next(w->portal, a, vals);
+	struct gw_portal *p = w->portal;
+	struct err *e;
 
+	if (p->cursor) {
+		gw_portal_load_settings(p);
+		sql_ask(p->cursor, 1);
+	}
+	e = gw_portal_next(p, a, vals);
 	return e ? err_copy(a, e) : NULL;
 }
 

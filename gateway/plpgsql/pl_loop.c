@@ -50,7 +50,7 @@ batch_size(const struct pl_frame *f, uint64_t usual)
 	return routine && routine->may_commit ? 1 : usual;
 }
 
-/* A query without effects is read to its end before the first iteration. */
+/* The query runs to its end at once, unless the loop could notice that. */
 static struct err *
 open_query(struct pl_frame *f, struct arena *a, struct loop *l)
 {

@@ -1,5 +1,6 @@
 /* Runs the SQL statements of a program. */
 #include "gateway/plpgsql/frame.h"
+#include "sql/plan/timing.h"
 #include "sql/routine/call.h"
 
 #define NO_DATA_FOUND "P0002"
@@ -112,19 +113,14 @@ gw_pl_check_writes(
 	    "%s is not allowed in a non-volatile function", verb_of(st));
 }
 
-/* An unordered query that waits for locks takes them together. That happens in
- * key order, which keeps two such loops from deadlocking. */
 static bool
 is_read_in_batches(const struct sql_prepared *pr, const struct pl_rows *rows)
 {
-	const struct sql_select *q;
-
 	if (!rows->rest || pr->writes || pr->utility ||
 	    pr->stmt->kind != SQL_STMT_SELECT)
 		return false;
-	q = pr->stmt->u.select;
-	return pr->calls_volatile || (pr->locks && q->order.n) ||
-	       (q->n_locking && q->locking[0].wait != SQL_LOCK_BLOCK);
+	return pr->calls_volatile || pr->calls_routines || pr->locks ||
+	       sql_reads_settings(pr->plan);
 }
 
 struct err *
@@ -164,6 +160,7 @@ gw_pl_run_statement(struct pl_frame *f, struct arena *a,
 	p->n_params = st->n_given;
 	if (is_read_in_batches(pr, rows)) {
 		limit = rows->batch;
+		p->pauses = true;
 		/* The loop may assign the variables. */
 		p->params = NEW_N(p->arena, struct val, p->n_params + 1);
 		for (uint32_t i = 0; i < p->n_params; i++)
@@ -177,7 +174,7 @@ gw_pl_run_statement(struct pl_frame *f, struct arena *a,
 	else
 		describe(rows, p);
 	if (!e && rows->rest && !p->done)
-		gw_pl_walk_adopt(f, p, rows->rest);
+		e = gw_pl_walk_adopt(f, a, p, rows->rest);
 	gw_portal_free(p);
 	gw_pl_invalidate(f);
 	return e;

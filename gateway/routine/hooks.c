@@ -27,28 +27,40 @@ call_ev(const struct ex_ctx *ctx, const struct val *args, uint32_t n,
 	return gw_invoke(&in, ctx->arena, out);
 }
 
-/* The function runs to its end before its first row is returned. */
 static struct err *
 open_ev(
     const struct ex_ctx *ctx, const struct val *args, uint32_t n, void **state)
 {
 	struct gw_invocation in = invocation_of(ctx, args);
 	struct val unused;
+	struct err *e;
 
 	(void)n;
-	*state = in.results = NEW(ctx->arena, struct gw_results);
+	in.results = NEW(ctx->arena, struct gw_results);
+	*state = arena_dup(ctx->arena, &in, sizeof in);
 	in.results->arena = arena_new(ctx->arena, "function results");
 	arena_spill(in.results->arena, &in.session->w->conf->spill);
-	return gw_invoke(&in, ctx->arena, &unused);
+	e = gw_invoke(&in, ctx->arena, &unused);
+	if (e)
+		gw_sql_body_close(in.results);
+	return e;
 }
 
 static struct err *
 next_ev(const struct ex_ctx *ctx, void *state, struct val *out, bool *done)
 {
 	const struct ex_shape *columns = &ctx->call->u.func->columns;
-	struct gw_results *results = state;
-	const struct gw_set_item *next = results->first;
+	struct gw_invocation *in = state;
+	struct gw_results *results = in->results;
+	const struct gw_set_item *next;
+	struct val unused;
 
+	if (!results->first && results->rest) {
+		arena_reset(results->arena);
+		results->last = NULL;
+		TRY(gw_invoke(in, ctx->arena, &unused));
+	}
+	next = results->first;
 	*done = !next;
 	if (!next)
 		return NULL;
@@ -59,7 +71,15 @@ next_ev(const struct ex_ctx *ctx, void *state, struct val *out, bool *done)
 	return NULL;
 }
 
-static const struct ex_set set_of_results = {open_ev, next_ev, NULL};
+static void
+close_ev(void *state)
+{
+	const struct gw_invocation *in = state;
+
+	gw_sql_body_close(in->results);
+}
+
+static const struct ex_set set_of_results = {open_ev, next_ev, close_ev};
 const struct ex_routines gw_routines = {call_ev, &set_of_results};
 
 struct err *

@@ -14,6 +14,9 @@ struct gw_set_item {
 struct gw_results {
 	struct arena *arena;
 	struct gw_set_item *first, *last;
+	/* The open last query of an SQL function, or NULL. Each further
+	 * gw_invoke adds one row of it. */
+	struct gw_portal *rest;
 };
 
 struct gw_invocation {
@@ -36,5 +39,7 @@ struct err *gw_results_add(struct gw_results *r, struct arena *a, struct val v);
 /* Runs a body in LANGUAGE sql, for gw_invoke. */
 struct err *gw_sql_body_run(
     const struct gw_invocation *in, struct arena *a, struct val *out);
+/* Closes r->rest, if it is open. */
+void gw_sql_body_close(struct gw_results *r);
 
 #endif

@@ -133,6 +133,10 @@ gw_nested_uses_table(struct gw_portal *p, uint32_t table)
 {
 	const struct gw_portal *nested = p->session->nesting.portal;
 
+	for (const struct gw_portal *q = p->session->nesting.suspended; q;
+	     q = q->next_suspended)
+		if (nested->outer && uses_table(q, p->arena, table))
+			return true;
 	for (const struct gw_portal *top = nested->outer; top; top = top->outer)
 		for (const struct gw_portal *q = top; q; q = q->inner)
 			if (!q->done && uses_table(q, p->arena, table))

@@ -190,6 +190,44 @@ check_statement(
 	return NULL;
 }
 
+static struct body *
+body_of_portal(const struct gw_portal *p)
+{
+	return (struct body *)(uintptr_t)p->st->prepare_arg;
+}
+
+static void
+suspend(struct gw_results *r, struct gw_portal *p)
+{
+	struct gw_nesting *n = &p->session->nesting;
+
+	/* ROLLBACK TO asks when a portal's view of the write buffer began. */
+	if (n->routine->reads_as)
+		p->number = n->routine->reads_as->number;
+	body_of_portal(p)->refs++;
+	p->refs++;
+	p->next_suspended = n->suspended;
+	r->rest = n->suspended = p;
+}
+
+void
+gw_sql_body_close(struct gw_results *r)
+{
+	struct gw_portal *p = r->rest, **at;
+	struct body *b;
+
+	if (!p)
+		return;
+	at = &p->session->nesting.suspended;
+	while (*at != p)
+		at = &(*at)->next_suspended;
+	*at = p->next_suspended;
+	r->rest = NULL;
+	b = body_of_portal(p);
+	gw_portal_free(p);
+	body_unref(b);
+}
+
 static struct err *
 run_statement(struct running *r, struct gw_statement *st)
 {
@@ -198,6 +236,7 @@ run_statement(struct running *r, struct gw_statement *st)
 	const struct sql_prepared *pr;
 	struct gw_portal *p;
 	struct err *e;
+	bool one_row;
 
 	TRY(gw_stmt_breathe(s->stmt, r->arena));
 	TRY(gw_statement_plan(s, st, r->arena));
@@ -212,10 +251,14 @@ run_statement(struct running *r, struct gw_statement *st)
 	for (uint32_t i = 0; i < p->n_params; i++)
 		p->params[i] = r->in->args[i];
 	/* A statement that writes runs to its end, however few rows matter. */
-	e = gw_portal_run_nested(s, p,
-	    r->wanted && !r->in->results && !pr->writes && !pr->utility, &sink);
+	one_row = r->wanted && !pr->writes && !pr->utility &&
+		  (!r->in->results || r->in->callable->in_select_list);
+	p->pauses = one_row && r->in->results;
+	e = gw_portal_run_nested(s, p, one_row, &sink);
 	if (e)
 		e = err_copy(r->arena, e);
+	else if (p->pauses && !p->done)
+		suspend(r->in->results, p);
 	gw_portal_free(p);
 	return e;
 }
@@ -247,6 +290,28 @@ check_empty(const struct gw_invocation *in, struct arena *a)
 	return sql_body_prepare(a, &p->env, in->callable, NULL, 0, 0, &none);
 }
 
+static struct err *
+resume(struct running *r)
+{
+	struct gw_portal *p = r->in->results->rest;
+	struct gw_sink sink = {row_ev, r};
+	struct err *e;
+
+	if (p->failed)
+		return ERR(r->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+		    "function \"%.*s\" cannot continue after the changes that "
+		    "it reads were rolled back",
+		    STR_FMT(r->in->routine->name));
+	r->wanted = true;
+	e = gw_portal_run_nested(p->session, p, 1, &sink);
+	if (e)
+		e = in_function(err_copy(r->arena, e), r->in->routine,
+		    body_of_portal(p)->n);
+	if (e || p->done)
+		gw_sql_body_close(r->in->results);
+	return e;
+}
+
 struct err *
 gw_sql_body_run(
     const struct gw_invocation *in, struct arena *a, struct val *out)
@@ -261,6 +326,8 @@ gw_sql_body_run(
 		    a, "42P13", "SQL functions cannot return type trigger");
 	*out = val_null(f->result.type);
 	TRY(gw_nested_enter(in->session, a));
+	if (in->results && in->results->rest)
+		return resume(&r);
 	TRY(in_function(body_of(in->session, a, f, &b), f->routine, 0));
 	outer = b->callable;
 	b->callable = f;

@@ -16,6 +16,7 @@
 #include "gateway/worker/view.h"
 #include "sql/access/need.h"
 #include "sql/constraint/vanished.h"
+#include "sql/plan/timing.h"
 
 struct gw_portal *
 gw_portal_new(struct gw_session *s, struct gw_statement *st)
@@ -350,6 +351,10 @@ gw_portal_open(struct gw_session *s, struct gw_portal *p)
 		return run_utility(s, p);
 	p->source = pr->as_of ? gw_travel_source(s, p)
 			      : gw_txn_source(s, p, pr->writes);
+	/* Access to past rows was checked with the present parameters. */
+	if (p->st->for_cursor ||
+	    (p->pauses && !(p->snapshot && p->snapshot->past)))
+		pr = sql_with_pauses(p->arena, pr);
 	return sql_open(p->arena, &p->env, pr, p->params, p->n_params,
 	    p->source, &p->cursor);
 }
@@ -493,7 +498,7 @@ ask(struct gw_portal *p, uint64_t rows)
 	for (; p->inner; p = p->inner)
 		if (p->inner_limited && (!rows || p->inner_left < rows))
 			rows = p->inner_left;
-	if (p->cursor && p->is_cursor)
+	if (p->cursor && (p->is_cursor || (p->pauses && p->taken)))
 		gw_portal_load_settings(p);
 	if (p->cursor)
 		sql_ask(p->cursor, rows);
@@ -858,6 +863,7 @@ gw_portal_run(
 	*more = false;
 	if (!p->st->stmt || p->done)
 		return NULL;
+	p->pauses |= max_rows > 0;
 	e = run_statement(s, p, &(struct request){.max_rows = max_rows}, more);
 	/* A block that is left is implicit: Sync or the error ends it. */
 	s->nesting.promoted = false;

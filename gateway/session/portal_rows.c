@@ -210,8 +210,10 @@ gw_portal_seek(struct gw_portal *p, uint64_t position)
 		p->position = position;
 		return NULL;
 	}
-	if (p->cursor)
+	if (p->cursor) {
+		gw_portal_load_settings(p);
 		sql_ask(p->cursor, position - p->taken);
+	}
 	row = arena_new(p->arena, "row");
 	p->position = p->taken;
 	do {
@@ -241,6 +243,8 @@ gw_portal_keep(struct gw_session *s, struct gw_portal *p)
 		start_storing(p);
 	row = arena_new(p->arena, "row");
 	gw_session_begin(s, p);
+	gw_portal_load_settings(p);
+	sql_ask(p->cursor, 0);
 	do {
 		arena_reset(row);
 		e = take_row(p, row, &vals);

@@ -149,6 +149,8 @@ struct gw_portal {
 	bool hold;       /* DECLARE ... WITH HOLD: outlives its transaction */
 	bool in_loop;    /* a FOR loop of PL/pgSQL is fetching from it */
 	bool is_cursor;  /* made by DECLARE */
+	bool pauses;     /* other statements may run between its rows */
+	struct gw_portal *next_suspended; /* see gw_nesting.suspended */
 };
 
 /* How far a block's schema changes have come. */
@@ -193,6 +195,8 @@ struct gw_nesting {
 	struct sql_source *own_source;
 	bool promoted; /* the block began for the statement that runs */
 	struct gw_bodies *bodies; /* of SQL functions; NULL before the first */
+	/* The open queries of set-returning SQL functions, newest first. */
+	struct gw_portal *suspended;
 };
 
 struct gw_session {
@@ -222,6 +226,8 @@ struct gw_session {
 
 	uint64_t seed[2]; /* the state of random() after setseed() */
 	struct gw_settings *settings;
+	/* The block's three transaction_* parameters when it began. */
+	char first_properties[3][sizeof "read uncommitted"];
 	bool sets_config; /* outside a block: the statement has changed them */
 	uint64_t uses;    /* how often USE was said */
 	/* The statement being bound reads a relation that shows the catalog. */

@@ -645,6 +645,12 @@ roll_back(struct gw_session *s, struct arena *a, struct gw_savepoint *sp,
 	TRY(gw_txn_schema_cut(s, a, sp->schema));
 	drop_savepoints_from(s, sp->link.next);
 	gw_session_drop_newer(s, keep, sp->portals);
+	/* An older cursor may be reading a function that sees the undone rows.
+	 */
+	for (struct gw_portal *p = s->nesting.suspended; p;
+	     p = p->next_suspended)
+		p->failed |= p->number > sp->portals &&
+			     p->view.root != sp->mark.view.root;
 	gw_overlay_cut(s->overlay, sp->mark);
 	gw_txn_columns_cut(s, sp->columns);
 	sql_deferred_cut(s->deferred, sp->deferred);
@@ -727,9 +733,14 @@ start(struct gw_session *s, struct gw_portal *p, const struct kind *k)
 	s->txn = GW_TXN_BLOCK;
 	s->txn_start_us = p->ex.statement_us;
 	s->txn_stays = false;
-	for (size_t i = 0; i < N_PROPERTIES; i++)
+	for (size_t i = 0; i < N_PROPERTIES; i++) {
+		size_t size = strlen(k->properties[i]) + 1;
+
+		ASSERT(size <= sizeof s->first_properties[i]);
+		memcpy(s->first_properties[i], k->properties[i], size);
 		TRY(gw_setting_set(s->settings, p->arena, properties[i],
 		    k->properties[i], GW_SET_LOCAL));
+	}
 	return NULL;
 }
 
@@ -813,6 +824,22 @@ check_chain(
 				      : "ROLLBACK AND CHAIN");
 }
 
+/* A failure undoes the modes that were set since the last savepoint, or else
+ * since the start. Those of BEGIN are set after the start. */
+static void
+chained_properties(struct gw_session *s, struct arena *a, struct kind *k)
+{
+	bool failed = s->txn == GW_TXN_FAILED;
+
+	if (failed && s->n_savepoints)
+		gw_settings_back(s->settings,
+		    LIST_ENTRY(s->savepoints.prev, struct gw_savepoint, link)
+			->settings);
+	read_properties(s, a, properties, k);
+	for (size_t i = 0; failed && !s->n_savepoints && i < N_PROPERTIES; i++)
+		k->properties[i] = arena_strdup(a, s->first_properties[i]);
+}
+
 static struct err *
 finish(
     struct gw_session *s, struct gw_portal *p, const struct sql_transaction *t)
@@ -854,7 +881,7 @@ finish(
 		p->tag = arena_strdup(p->arena, "ROLLBACK");
 	if (t->chain) {
 		k.pins = s->pins ? gw_pins_copy(p->arena, s->pins) : NULL;
-		read_properties(s, p->arena, properties, &k);
+		chained_properties(s, p->arena, &k);
 	}
 	end_block(s, p, commit && !e);
 	gw_notify_end(s, commit && !e, e);

@@ -189,4 +189,35 @@ def a_concurrent_refresh_fails_after_one_that_its_snapshot_missed() -> None:
     equal(run(c, "table rt_copy"), [[b"2"]])
 
 
+@claim
+def unordered_loops_lock_rows_as_they_go_and_do_not_deadlock() -> None:
+    run(admin, """create table rt_job (id int primary key, n int);
+        insert into rt_job select g, 0 from generate_series(1, 20) g""")
+    loop = """do $$ declare k int; begin
+        for k in select id from rt_job for update loop
+            update rt_job set n = n + 1 where id = k; %s end loop; end $$"""
+    first, others = w.Conn(), [w.Conn() for _ in range(3)]
+    run(first, "begin;" + loop % "exit;")
+    equal(len(run(admin, "select id from rt_job for update skip locked")), 10)
+    for c in others:
+        send(c, loop % "", "Lock")
+    run(first, "rollback")
+    for c in others:
+        check(not w.error(c.until_ready()), "the loop ends")
+    equal(number("select sum(n) from rt_job"), 60)
+
+
+@claim
+def a_suspended_portal_sees_changed_parameters() -> None:
+    c = w.Conn()
+    run(c, "begin; set app.tag = a")
+    c.send(w.parse("select current_setting('app.tag') from rt_counter") +
+           w.bind(portal="p") + w.execute("p", 1) + w.SYNC)
+    equal(w.rows(c.until_ready()), [[b"a"]])
+    run(c, "set app.tag = b")
+    c.send(w.execute("p", 1) + w.SYNC)
+    equal(w.rows(c.until_ready()), [[b"b"]])
+    run(c, "rollback")
+
+
 main()

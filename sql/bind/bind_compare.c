@@ -332,8 +332,8 @@ is_too_large(const struct expr *e, void *left)
 	return e->node == EX_BOUND || --*(uint32_t *)left == 0;
 }
 
-static bool
-is_volatile_subquery(const struct expr *e, void *arg)
+bool
+sql_is_volatile_subquery(const struct expr *e, void *arg)
 {
 	const struct sql_sub *sub = sql_sub_of(e);
 
@@ -349,7 +349,7 @@ renumber_subquery(struct expr *e, void *arg, struct expr **out)
 	struct sql_sub *sub;
 
 	*out = NULL;
-	if (!is_volatile_subquery(e, NULL))
+	if (!sql_is_volatile_subquery(e, NULL))
 		return NULL;
 	sub = arena_dup(b->arena, sql_sub_of(e), sizeof *sub);
 	found->subs = arena_more(b->arena, found->subs, found->n_subs,
@@ -368,7 +368,7 @@ repeat(struct sql_bind *b, struct expr **e)
 {
 	struct sql_rewrite how = {.before = renumber_subquery, .arg = b};
 
-	return sql_expr_any(*e, is_volatile_subquery, NULL)
+	return sql_expr_any(*e, sql_is_volatile_subquery, NULL)
 		   ? sql_expr_rewrite(b->arena, *e, &how, e)
 		   : NULL;
 }
@@ -381,7 +381,7 @@ repeated(struct sql_bind *b, struct sql_shared *shared, struct expr *e)
 {
 	if (!sql_expr_any(e, is_too_large, &(uint32_t){1000}) &&
 	    (sql_expr_volatile(e) ||
-		sql_expr_any(e, is_volatile_subquery, NULL)))
+		sql_expr_any(e, sql_is_volatile_subquery, NULL)))
 		return e;
 	return sql_share(b, shared, e);
 }
@@ -490,7 +490,7 @@ sql_bind_in(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 
 	list[0] = repeated(b, &shared, args[0]);
 	alike = alike && !sql_expr_volatile(list[0]) &&
-		!sql_expr_any(list[0], is_volatile_subquery, NULL);
+		!sql_expr_any(list[0], sql_is_volatile_subquery, NULL);
 	for (uint32_t i = 1; i < n; i++) {
 		TRY(text_beside(c, args[0], &args[i]));
 		if (!alike && sql_expr_any(args[i], is_column, NULL))

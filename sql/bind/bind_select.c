@@ -127,7 +127,6 @@ bind_plain(struct sql_bind *b, struct sql_scope *outer,
 
 	TRY(sql_bind_from(b, &scope, s->from, s->n_from));
 	q->written_where = s->where;
-	q->grouped |= s->group.n > 0;
 	TRY(sql_declare_windows(b, q, s));
 	TRY(sql_bind_targets(&c, &s->targets, &q->outs, &q->n_outs));
 	q->n_visible = q->n_outs;

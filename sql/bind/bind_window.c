@@ -131,63 +131,6 @@ filtered(struct arena *a, struct expr *arg, struct expr *filter)
 	return ex_op(a, EX_CASE, arg->type, arena_dup(a, pair, sizeof pair), 2);
 }
 
-struct layout {
-	struct sql_bind *b;
-	struct sql_windows *w;
-	bool grouped;
-};
-
-/* Keeps the calls that lead to a volatile one, and stores their operands. */
-static struct err *
-store_operand(struct expr *e, void *arg, struct expr **out)
-{
-	struct layout *l = arg;
-	uint32_t i;
-
-	*out = NULL;
-	if (e->node == EX_CONST || e->node == EX_SPREAD ||
-	    ((e->node == EX_CALL || e->node == EX_TYPMOD) &&
-		sql_expr_volatile(e)))
-		return NULL;
-	TRY(add_input(l->b, l->w, e, &i));
-	*out = sql_column_for(l->b->arena, i, e);
-	return NULL;
-}
-
-/* Stores only what the argument reads, so that its branches stay lazy. In a
- * grouped query, a column may be valid only as a part of a grouping expression.
- */
-static struct err *
-store_leaf(struct expr *e, void *arg, struct expr **out)
-{
-	*out = NULL;
-	return e->node == EX_COLUMN || e->node == EX_PARAM
-		   ? store_operand(e, arg, out)
-		   : NULL;
-}
-
-/* A window function evaluates an argument each time that it needs the value.
- * Storing it with the row has the same result, unless it is volatile. */
-static struct err *
-add_argument(struct layout l, const struct sql_agg_call *call, uint32_t i,
-    struct sql_window_call *to)
-{
-	struct sql_rewrite how = {
-	    .before = l.grouped ? store_operand : store_leaf, .arg = &l};
-	struct expr *e = call->args[i], *pair[2];
-
-	if (call->agg->kind == EX_AGG_WINDOW && i != 1 &&
-	    sql_expr_volatile(e) && !(l.grouped && sql_has_subquery(e))) {
-		TRY(sql_expr_rewrite(l.b->arena, e, &how, &to->on_demand[i]));
-		/* The planner finds volatile calls among the inputs. */
-		pair[0] = ex_const(l.b->arena, val_bool(false));
-		pair[1] = e;
-		e = sql_node_of(l.b, EX_CASE, e->type, pair, 2, e->position);
-	}
-	return add_input(
-	    l.b, l.w, filtered(l.b->arena, e, call->filter), &to->inputs[i]);
-}
-
 struct err *
 sql_add_window_call(struct sql_ectx *c, const struct sql_window *over,
     const struct sql_agg_call *call, struct expr **out)
@@ -204,9 +147,9 @@ sql_add_window_call(struct sql_ectx *c, const struct sql_window *over,
 	TRY(find_spec(b, c->scope->query, over, &new.spec));
 	w = c->scope->query->windows;
 	for (uint32_t i = 0; i < call->n_args; i++)
-		TRY(add_argument(
-		    (struct layout){b, w, c->scope->query->grouped}, call, i,
-		    &new));
+		TRY(add_input(b, w,
+		    filtered(b->arena, call->args[i], call->filter),
+		    &new.inputs[i]));
 	if (call->filter)
 		TRY(add_input(b, w, call->filter, &new.inputs[call->n_args]));
 	for (k = 0; k < w->n_calls; k++)
@@ -389,6 +332,63 @@ sql_bind_windows(struct sql_ectx *c, struct sql_query *q)
 
 /* ---- the window row ---- */
 
+struct layout {
+	struct sql_bind *b;
+	struct sql_windows *w;
+};
+
+/* Stores only what an argument reads, so that its branches stay lazy. */
+static struct err *
+store_leaf(struct expr *e, void *arg, struct expr **out)
+{
+	struct layout *l = arg;
+	uint32_t i;
+
+	*out = NULL;
+	if (e->node != EX_COLUMN && e->node != EX_PARAM)
+		return NULL;
+	TRY(add_input(l->b, l->w, e, &i));
+	*out = sql_column_for(l->b->arena, i, e);
+	return NULL;
+}
+
+/* Whether the call needs input i exactly once for each row. */
+static bool
+is_needed_once(
+    const struct sql_windows *w, const struct sql_window_call *c, uint32_t i)
+{
+	const struct sql_window_spec *s = &w->specs[c->spec];
+
+	if (c->agg->kind == EX_AGG_WINDOW)
+		return i == 1;
+	return s->frame.bounds[0] == SQL_BOUND_UNBOUNDED && !s->frame.exclude &&
+	       !(c->has_filter &&
+		   sql_expr_volatile(w->inputs[c->inputs[c->n_args]]));
+}
+
+/* A call evaluates an argument each time that it needs the value. Storing it
+ * with the row has the same result, unless it is volatile. */
+static struct err *
+postpone_arguments(struct layout *l, struct sql_window_call *c)
+{
+	struct sql_rewrite how = {.before = store_leaf, .arg = l};
+
+	for (uint32_t i = 0;
+	     i < c->n_args + c->has_filter && i < EX_AGG_ARGS_MAX; i++) {
+		struct expr *e = l->w->inputs[c->inputs[i]], *pair[2];
+
+		if (!sql_expr_volatile(e) || is_needed_once(l->w, c, i))
+			continue;
+		TRY(sql_expr_rewrite(l->b->arena, e, &how, &c->on_demand[i]));
+		/* The planner finds volatile calls among the inputs. */
+		pair[0] = ex_const(l->b->arena, val_bool(false));
+		pair[1] = e;
+		l->w->inputs[c->inputs[i]] =
+		    sql_node_of(l->b, EX_CASE, e->type, pair, 2, e->position);
+	}
+	return NULL;
+}
+
 /* Columns pass through the window row, and so do set-returning calls that a
  * window sorts by. */
 static struct err *
@@ -426,6 +426,8 @@ sql_settle_windows(struct sql_bind *b, struct sql_query *q)
 
 	if (q->windows && q->windows->n_calls == 0)
 		q->windows = NULL;
+	for (uint32_t i = 0; q->windows && i < q->windows->n_calls; i++)
+		TRY(postpone_arguments(&l, &q->windows->calls[i]));
 	for (int pass = 0; q->windows && pass < 2; pass++)
 		for (uint32_t i = 0; i < q->n_outs; i++)
 			TRY(sql_expr_rewrite(b->arena, q->outs[i].expr,

@@ -375,6 +375,8 @@ struct err *sql_run_subquery(const struct ex_ctx *ctx, const struct val *args,
 /* Returns the subquery that e calls, or NULL. */
 const struct sql_sub *sql_sub_of(const struct expr *e);
 bool sql_has_subquery(const struct expr *e);
+/* A test for sql_expr_any. */
+bool sql_is_volatile_subquery(const struct expr *e, void *arg);
 
 /* ---- pull_up.c, semi_join.c ---- */
 /* Registers a plain query that is completely bound. Never fails. */

@@ -4,6 +4,7 @@
 #include "sql/bind/match.h"
 #include "sql/exec/nested.h"
 #include "sql/exec/row_key.h"
+#include "sql/plan/timing.h"
 #include "sql/routine/effects.h"
 
 #define TICKS 16
@@ -92,9 +93,24 @@ sql_fold(struct sql_exec *x, struct expr *e)
 }
 
 struct expr *
+sql_fold_now(struct sql_exec *x, struct expr *e)
+{
+	return fold(x, e, false);
+}
+
+/* A search query is compiled once. */
+bool
+sql_filters_vary(const struct sql_plan *p)
+{
+	return p->effects & SQL_OTHERS_SET_CONFIG &&
+	       !(p->effects & SQL_SETS_CONFIG) && !p->nested.n_searches;
+}
+
+struct expr *
 sql_fold_condition(struct sql_exec *x, struct expr *e)
 {
-	return fold(x, e, x->plan->effects & SQL_SETS_CONFIG);
+	return fold(x, e,
+	    x->plan->effects & SQL_SETS_CONFIG || sql_filters_vary(x->plan));
 }
 
 /* ---- limits ---- */
@@ -152,7 +168,7 @@ observes_batches(const struct sql_plan *p)
 {
 	if (!p->change && !p->writing_ctes)
 		return false;
-	return p->effects & SQL_TOUCHES_TARGET ||
+	return p->effects & (SQL_TOUCHES_TARGET | SQL_OTHERS_SET_CONFIG) ||
 	       (p->effects & (SQL_SETS_CONFIG | SQL_USES_SEQUENCE_STATE) &&
 		   (p->writing_ctes || p->change->n_returning ||
 		       p->kind != SQL_STMT_INSERT || p->change->n_set));

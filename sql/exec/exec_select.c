@@ -6,6 +6,7 @@
 #include "expr/set.h"
 #include "sql/exec/exec_int.h"
 #include "sql/exec/row_key.h"
+#include "sql/routine/call.h"
 
 /* ---- set-returning functions ---- */
 
@@ -79,6 +80,17 @@ project_set_next(struct sql_node *n, struct val **row)
 	}
 }
 
+static struct expr *
+in_select_list(struct arena *a, const struct expr *call)
+{
+	struct sql_callable *f = arena_dup(a, sql_callable_of(call), sizeof *f);
+	struct expr *e = arena_dup(a, call, sizeof *e);
+
+	f->in_select_list = true;
+	e->u.func = &f->func;
+	return e;
+}
+
 /* Replaces an innermost set-returning call by the column for its value. */
 static struct err *
 take_call(struct expr *e, void *arg, struct expr **out)
@@ -93,7 +105,7 @@ take_call(struct expr *e, void *arg, struct expr **out)
 		if (sql_expr_returns_set(e->args[i]))
 			return NULL;
 	p->calls = arena_more(a, p->calls, p->n, &p->cap, sizeof *p->calls);
-	p->calls[p->n] = e;
+	p->calls[p->n] = e->u.func->stored ? in_select_list(a, e) : e;
 	*out = sql_column_for(a, p->width + p->n++, e);
 	return NULL;
 }

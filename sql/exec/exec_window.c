@@ -17,6 +17,7 @@ struct call {
 	uint64_t buckets_from;
 	struct expr *on_demand[EX_AGG_ARGS_MAX];
 	/* Aggregates: */
+	bool is_volatile; /* so a row cannot be removed */
 	struct ex_agg_ctx ctx;
 	void *state; /* NULL: it has to start over */
 	struct sql_span held;
@@ -83,25 +84,35 @@ read_partition(struct window *w)
 
 /* ---- aggregates ---- */
 
+static inline struct err *
+input_of(struct window *w, const struct call *c, uint32_t i,
+    const struct val *row, struct val *out)
+{
+	struct ex_ctx ctx;
+
+	*out = row[c->bound->inputs[i]];
+	if (i == EX_AGG_ARGS_MAX || !c->on_demand[i])
+		return NULL;
+	ctx = sql_ctx(w->node.x, w->node.scratch, row, w->width);
+	return ex_eval(&ctx, c->on_demand[i], out);
+}
+
 /* Reads the arguments from the next row; *pass is the result of FILTER. */
 static struct err *
 read_args(struct window *w, const struct call *c, struct sql_reader *r,
     struct val *args, bool *pass)
 {
 	const struct sql_window_call *b = c->bound;
-	struct val *row;
+	struct val *row, filter = val_bool(true);
 
 	arena_reset(w->node.scratch);
 	TRY(sql_tick(w->node.x));
 	TRY(sql_reader_next(r, &row));
-	for (uint32_t i = 0; i < b->n_args; i++)
-		args[i] = row[b->inputs[i]];
-	*pass = true;
-	if (b->has_filter) {
-		const struct val *filter = &row[b->inputs[b->n_args]];
-
-		*pass = !filter->null && filter->u.b;
-	}
+	if (b->has_filter)
+		TRY(input_of(w, c, b->n_args, row, &filter));
+	*pass = !filter.null && filter.u.b;
+	for (uint32_t i = 0; *pass && i < b->n_args; i++)
+		TRY(input_of(w, c, i, row, &args[i]));
 	return NULL;
 }
 
@@ -146,7 +157,9 @@ aggregate(struct window *w, struct call *c, struct val *out)
 	    p->n_spans ? p->frame[0] : (struct sql_span){0, 0};
 	struct ex_agg_ctx ctx = c->ctx;
 
-	if (p->n_spans > 1)
+	if (p->n_spans > 1 ||
+	    (c->is_volatile &&
+		(frame.start != c->held.start || w->spec->frame.exclude)))
 		c->state = NULL;
 	*out = c->value;
 	if (c->state && frame.start == c->held.start &&
@@ -349,17 +362,20 @@ start(struct window *w)
 	for (struct call *c = w->calls; c < w->calls + w->n_calls; c++) {
 		c->ahead = sql_reader_new(w->partition.rows);
 		c->value_arena = arena_new(a, "window value");
-		for (uint32_t i = 0; i < c->bound->n_args; i++)
-			if (c->bound->on_demand[i])
-				c->on_demand[i] =
-				    sql_fold(x, c->bound->on_demand[i]);
+		for (uint32_t i = 0; i < EX_AGG_ARGS_MAX; i++) {
+			if (!c->bound->on_demand[i])
+				continue;
+			c->on_demand[i] = sql_fold(x, c->bound->on_demand[i]);
+			c->is_volatile = true;
+		}
 		if (c->bound->agg->kind == EX_AGG_WINDOW)
 			continue;
 		c->behind = sql_reader_new(w->partition.rows);
 		c->ctx = (struct ex_agg_ctx){c->bound->agg, c->bound->type,
 		    arena_new(a, "window aggregate"),
 		    sql_ctx(x, w->node.scratch, NULL, 0)};
-		if (w->spec->frame.bounds[0] != SQL_BOUND_UNBOUNDED)
+		if (w->spec->frame.bounds[0] != SQL_BOUND_UNBOUNDED &&
+		    !c->is_volatile)
 			c->ctx.agg = sql_aggregate_moving(c->ctx.agg);
 	}
 	TRY(sql_work_check(x));

@@ -2,6 +2,7 @@
 
 #include "sql/exec/nested.h"
 #include "sql/plan/plan_int.h"
+#include "sql/plan/timing.h"
 
 /* Reasoning about deeper expressions gives up. */
 #define REASONING_DEPTH_MAX 16
@@ -82,7 +83,7 @@ split(struct sql_exec *x, const struct sql_query *q, struct expr *e,
 			split(x, q, e->args[i], depth + 1, out);
 		return;
 	}
-	e = sql_run_ahead(x, e);
+	e = sql_compute_early(x, q, e);
 	sql_conjs_add(
 	    x, out, (struct sql_conj){.e = e, .rels = sql_rels_of(q, e)});
 }

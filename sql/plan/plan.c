@@ -1,6 +1,7 @@
 /* Plans FROM and WHERE: from the best path to executor nodes. */
 #include "sql/exec/join.h"
 #include "sql/plan/path.h"
+#include "sql/plan/timing.h"
 #include "sql/plan/virtual_key.h"
 
 #define FIRST_BATCH_LIMITED 32u /* outer rows, if the query may stop early */
@@ -332,6 +333,20 @@ try_order(
 	return NULL;
 }
 
+/* A WHERE clause that is false keeps functions and subqueries from running. */
+static bool
+must_stay_unread(const struct sql_query *q, const struct sql_conjs *where)
+{
+	bool never = false;
+
+	for (uint32_t i = 0; i < where->n; i++)
+		never |= sql_is_never_true(where->items[i].e);
+	for (uint32_t i = 0; never && i < q->n_rels; i++)
+		if (q->rels[i]->kind != SQL_REL_TABLE)
+			return true;
+	return false;
+}
+
 struct err *
 sql_plan_from(
     struct sql_exec *x, const struct sql_query *q, struct sql_node **out)
@@ -352,6 +367,8 @@ sql_plan_from(
 	TRY(sql_best_path(&b.p, &part, &path));
 	TRY(try_order(&b, &part, &path));
 	TRY(build(&b, path, out));
+	if (!x->plan->explain && must_stay_unread(q, &part.conjs))
+		*out = sql_limit_node(x, *out, 0, 0, NULL, 0);
 	(*out)->sorted = b.ordered != NULL;
 	return NULL;
 }

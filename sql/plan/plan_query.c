@@ -5,6 +5,8 @@
 #include "sql/bind/match.h"
 #include "sql/exec/modify.h"
 #include "sql/exec/pushdown.h"
+#include "sql/plan/timing.h"
+#include "sql/routine/effects.h"
 
 /* With LIMIT, an output with more calls than this is computed after the sort.
  */
@@ -96,12 +98,16 @@ static struct err *
 plan_group(struct planning *p)
 {
 	const struct sql_query *q = p->q;
+	struct expr *having;
 
 	TRY(sql_plan_groups(p->x, q, &p->node));
 	p->width = q->n_aggs + q->n_groups;
-	if (q->having)
-		p->node = sql_filter_node(
-		    p->x, q, p->node, sql_fold(p->x, q->having), p->width);
+	if (!q->having)
+		return NULL;
+	having = sql_fold(p->x, q->having);
+	p->node = sql_is_never_true(having) && !p->x->plan->explain
+		      ? sql_limit_node(p->x, p->node, 0, 0, NULL, 0)
+		      : sql_filter_node(p->x, q, p->node, having, p->width);
 	return NULL;
 }
 
@@ -413,12 +419,42 @@ plan_order(struct planning *p)
 	project(p, p->late, q->n_outs);
 }
 
+/* A reader that pauses locks a few rows at a time. Shards answer in varying
+ * order, so two such readers would deadlock unless the rows are ordered. `base`
+ * is the node below the select list. */
+static void
+order_locks(struct planning *p, struct sql_node *base)
+{
+	const struct sql_query *q = p->q;
+	unsigned effects = p->x->plan->effects;
+	struct sql_sort_key *keys;
+	uint32_t n = 0;
+
+	if (!(effects & SQL_READER_PAUSES) || q->n_sort)
+		return;
+	keys = NEW_N(p->x->arena, struct sql_sort_key, q->n_rels);
+	for (uint32_t i = 0; i < q->n_rels; i++)
+		if (q->rels[i]->lock && q->rels[i]->lock_wait == SQL_ROW_WAIT)
+			keys[n++].out =
+			    q->n_outs - q->width + q->rels[i]->lock_pos;
+	if (!n || (sql_is_scan(base) && sql_scan_order(base, q)))
+		return;
+	/* A sort would compute all rows before the first is returned. */
+	if (effects & SQL_OTHERS_SET_CONFIG || sql_input_is_volatile(q))
+		return;
+	for (uint32_t i = 0; i < q->n_visible; i++)
+		if (sql_expr_volatile(q->outs[i].expr))
+			return;
+	p->node = sql_sort_node(p->x, p->node, p->width, keys, n, 0);
+}
+
 struct err *
 sql_plan_query(
     struct sql_exec *x, const struct sql_query *q, struct sql_node **out)
 {
 	struct planning p = {
 	    .x = x, .q = q, .count = UINT64_MAX, .sorted = q->n_sort == 0};
+	struct sql_node *base;
 
 	TRY(eval_count(x, q->offset, "OFFSET",
 	    ERRCODE_INVALID_ROW_COUNT_IN_RESULT_OFFSET_CLAUSE, &p.skip));
@@ -426,12 +462,15 @@ sql_plan_query(
 	    ERRCODE_INVALID_ROW_COUNT_IN_LIMIT_CLAUSE, &p.count));
 	TRY(q->grouped ? plan_group(&p) : plan_rows(&p));
 	push_into_scan(&p);
+	base = p.node;
 	if (q->windows)
 		plan_windows(&p);
 	plan_select_list(&p);
 	plan_order(&p);
-	if (q->n_locked)
+	if (q->n_locked) {
+		order_locks(&p, base);
 		p.node = sql_lock_node(x, q, p.node, wanted(&p));
+	}
 	if (q->limit || q->offset)
 		p.node = sql_limit_node(
 		    x, p.node, p.skip, p.count, q->sort, q->n_ties);

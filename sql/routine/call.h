@@ -22,6 +22,7 @@ struct sql_callable {
 	const struct ex_shape *shape;
 	/* The arguments' common collation, which the body's variables take. */
 	uint32_t collation;
+	bool in_select_list; /* its set may be computed row by row */
 };
 
 /* The gateway's part (ex_env.routines). Both get one value for each input

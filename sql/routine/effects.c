@@ -151,6 +151,8 @@ keyword_effects(const char *word, bool first)
 		return ANYTHING;
 	if (first && is_one_of(word, sets))
 		return SQL_SETS_CONFIG;
+	if (strcmp(word, "nextval") == 0)
+		return SQL_ROUTINE_DRAWS;
 	return is_one_of(word, writes) ? SQL_TOUCHES_TARGET
 				       : sql_builtin_effects(word);
 }
@@ -258,6 +260,32 @@ sql_routine_effects(
 }
 
 bool
+sql_triggers_set_config(
+    struct arena *a, const struct sql_env *env, const struct sql_need *needs)
+{
+	struct search s = {.arena = arena_new(a, "effects"), .env = env};
+	const struct cl_trigger *t;
+
+	s.seen = map_new(s.arena);
+	for (const struct sql_need *n = needs; n; n = n->next) {
+		const struct cl_object *o =
+		    cl_find(env->catalog, n->kind, n->id);
+
+		if (!o || n->kind == CL_ROUTINE ||
+		    !(n->privileges & ~CL_SELECT))
+			continue;
+		for (size_t at = 0; (t = cl_trigger_each(
+					 env->catalog, cl_object_oid(o), &at));)
+			if (t->type & CL_TRIGGER_BEFORE || o->kind == CL_VIEW)
+				reach_routine(&s, t->routine);
+	}
+	for (uint32_t i = 0; i < s.n; i++)
+		visit(&s, s.found[i]);
+	arena_free(s.arena);
+	return s.effects & SQL_SETS_CONFIG;
+}
+
+bool
 sql_routine_uses(struct arena *a, const struct sql_env *env, uint32_t routine,
     struct map *tables)
 {
@@ -268,7 +296,7 @@ sql_routine_uses(struct arena *a, const struct sql_env *env, uint32_t routine,
 	reach_routine(&s, routine);
 	for (uint32_t i = 0; i < s.n && !uses; i++) {
 		visit(&s, s.found[i]);
-		uses = s.effects == ANYTHING ||
+		uses = (s.effects & ANYTHING) == ANYTHING ||
 		       map_get(tables, MAP_KEY(&s.found[i]->id));
 	}
 	arena_free(s.arena);

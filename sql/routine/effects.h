@@ -10,7 +10,12 @@ enum sql_effect {
 	SQL_SETS_CONFIG = 1,
 	SQL_USES_SEQUENCE_STATE = 2, /* currval, lastval or setval */
 	/* It writes, or reads a table that the statement writes. */
-	SQL_TOUCHES_TARGET = 4
+	SQL_TOUCHES_TARGET = 4,
+	SQL_ROUTINE_DRAWS = 8, /* a stored routine calls nextval */
+	/* A trigger or the reader may set a parameter that the statement reads.
+	 */
+	SQL_OTHERS_SET_CONFIG = 16,
+	SQL_READER_PAUSES = 32 /* see sql_with_pauses */
 };
 
 /* Both return a set of sql_effect. */
@@ -18,6 +23,9 @@ unsigned sql_builtin_effects(const char *name);
 /* Covers the routines in `needs`, and those in the defaults and constraints of
  * the tables that are written. Their triggers are left to sql/trigger. */
 unsigned sql_routine_effects(
+    struct arena *a, const struct sql_env *env, const struct sql_need *needs);
+/* Whether a trigger that fires between the written rows may set a parameter. */
+bool sql_triggers_set_config(
     struct arena *a, const struct sql_env *env, const struct sql_need *needs);
 /* Whether the routine may read or write one of the tables, a set of ids. */
 struct map;

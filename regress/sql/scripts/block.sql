@@ -119,3 +119,16 @@ commit and chain;
 show transaction_read_only;
 commit;
 show transaction_read_only;
+-- A failure undoes the modes of BEGIN, or those since the last savepoint.
+begin isolation level serializable read only;
+select 1/0;
+commit and chain;
+select current_setting('transaction_isolation'), current_setting('transaction_read_only');
+rollback;
+begin isolation level serializable;
+savepoint p;
+set transaction read only;
+select 1/0;
+rollback and chain;
+select current_setting('transaction_isolation'), current_setting('transaction_read_only');
+rollback;

@@ -113,3 +113,22 @@ commit;
 table me;
 set application_name = four;
 table me;
+-- Grouped windows, moving frames, and WITH queries that are not needed.
+select calls(format('select %s from generate_series(0, 7) g group by g / 2', replace(e, '@', 'nextval(''s'')'))), e
+from unnest(array['lag(case when g / 2 >= 0 then @ end) over ()', 'lag(coalesce(@, sum(g)), 2) over ()',
+    'lead(@ + (select 1)) over ()', 'sum(@) over (rows 1 preceding)',
+    'sum(@) filter (where @ < 0) over ()', 'count(*) filter (where @ > 0) over (rows 2 preceding)',
+    'sum(@) over (rows unbounded preceding exclude current row)']) e;
+select calls('with w as (select nextval(''s'') n) ' || q), q
+from unnest(array['select 1', 'select count(*) from w where false', 'select from w, job where null',
+    'select count(*) from w having false',
+    'select from job where v = -1 and v + 1 = (table w)', 'select from job where id = (table w) limit 0']) q order by q;
+-- The parts of a statement take turns at a sequence.
+create table drawn (id bigint default nextval('s'), v bigint);
+create function draw() returns bigint language plpgsql as 'begin return nextval(''s''); end';
+insert into drawn (v) values (0), (0) returning nextval('s') - id;
+with w as (insert into drawn (v) values (0), (0) returning id) select nextval('s') - id from w limit 1;
+with w as (insert into drawn (v) values (0), (0) returning id) select draw() - id from w;
+with w as (insert into drawn (v) values (0), (0) returning id) insert into drawn (v) table w returning id - v;
+with w as (insert into drawn (v) values (-1), (-1) returning nextval('s')) select 1;
+select max(id) - min(id) from drawn where v = -1;

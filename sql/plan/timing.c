@@ -1,0 +1,289 @@
+#include "sql/plan/timing.h"
+
+#include "base/map.h"
+#include "expr/fold.h"
+#include "sql/bind/change.h"
+#include "sql/exec/nested.h"
+#include "sql/partition/tree.h"
+#include "sql/plan/condition.h"
+#include "sql/plan/plan_int.h"
+#include "sql/routine/effects.h"
+
+/* ---- the expressions of a statement ---- */
+
+struct walk {
+	bool (*test)(const struct expr *e, void *walk);
+	bool found;
+	/* The query, change or RETURNING list that is being visited. */
+	const void *part;
+	struct map *parts; /* by the sequence that they draw from */
+};
+
+static void walk_query(struct walk *w, const struct sql_query *q);
+
+static void
+walk_expr(struct walk *w, const struct expr *e)
+{
+	if (e && !w->found)
+		w->found = sql_expr_any(e, w->test, w);
+}
+
+static void
+walk_list(struct walk *w, struct expr *const *es, uint32_t n)
+{
+	for (uint32_t i = 0; es && i < n; i++)
+		walk_expr(w, es[i]);
+}
+
+static void
+walk_from(struct walk *w, const struct sql_join_node *j)
+{
+	for (; j->kind != SQL_FROM_REL; j = j->left) {
+		walk_expr(w, j->on);
+		walk_from(w, j->right);
+	}
+	walk_expr(w, j->rel->security);
+	for (uint32_t i = 0; i < j->rel->n_calls; i++)
+		walk_expr(w, j->rel->calls[i].call);
+	if (j->rel->kind == SQL_REL_QUERY)
+		walk_query(w, j->rel->query);
+}
+
+static void
+walk_query(struct walk *w, const struct sql_query *q)
+{
+	if (!q || q->absorbed)
+		return;
+	for (uint32_t i = 0; q->outs && i < q->n_outs; i++)
+		walk_expr(w, q->outs[i].expr);
+	walk_expr(w, q->where);
+	walk_expr(w, q->having);
+	walk_expr(w, q->limit);
+	walk_expr(w, q->offset);
+	walk_list(w, q->groups, q->n_groups);
+	for (uint32_t i = 0; i < q->n_aggs; i++) {
+		walk_list(w, q->aggs[i].args, q->aggs[i].n_args);
+		walk_expr(w, q->aggs[i].filter);
+	}
+	if (q->windows)
+		walk_list(w, q->windows->inputs, q->windows->n_inputs);
+	for (uint32_t i = 0; i < q->n_rows; i++)
+		walk_list(w, q->rows[i], q->width);
+	for (uint32_t i = 0; q->setop && i < q->setop->n; i++)
+		walk_query(w, q->setop->branches[i]);
+	if (q->from)
+		walk_from(w, q->from);
+}
+
+static void
+walk_set(struct walk *w, const struct sql_change *ch)
+{
+	for (uint32_t i = 0; ch && i < ch->n_set; i++)
+		walk_expr(w, ch->set[i].expr);
+}
+
+static void
+walk_part(
+    struct walk *w, const struct sql_query *q, const struct sql_change *ch)
+{
+	w->part = ch ? (const void *)ch : q;
+	walk_query(w, ch ? ch->query : q);
+	if (!ch)
+		return;
+	walk_list(w, ch->defaults, ch->table->n_columns);
+	walk_set(w, ch);
+	for (uint32_t i = 0; ch->joining && i < ch->joining->n_actions; i++)
+		walk_set(w, ch->joining->actions[i].change);
+	w->part = ch->returning;
+	for (uint32_t i = 0; i < ch->n_returning; i++)
+		walk_expr(w, ch->returning[i].expr);
+}
+
+static bool
+walk_plan(struct walk *w, const struct sql_plan *p)
+{
+	const struct sql_nested *n = &p->nested;
+
+	walk_part(w, p->query, p->change);
+	for (uint32_t i = 0; i < n->n_ctes; i++)
+		walk_part(w, n->ctes[i]->query, n->ctes[i]->change);
+	for (uint32_t i = 0; i < n->n_subs; i++)
+		if (!n->subs[i]->joined)
+			walk_part(w, n->subs[i]->query, NULL);
+	return w->found;
+}
+
+static bool
+reads_setting(const struct expr *e, void *arg)
+{
+	(void)arg;
+	return e->node == EX_CALL && !sql_sub_of(e) &&
+	       ex_may_read_settings(e->u.func);
+}
+
+bool
+sql_reads_settings(const struct sql_plan *p)
+{
+	return walk_plan(&(struct walk){.test = reads_setting}, p);
+}
+
+static bool
+draws_in_second_part(const struct expr *e, void *arg)
+{
+	struct walk *w = arg;
+	uint32_t id = ex_draws(e);
+	const void *first = id ? map_get(w->parts, MAP_KEY(&id)) : NULL;
+
+	if (id && !first)
+		map_put(w->parts, MAP_KEY(&id), (void *)(uintptr_t)w->part);
+	return first && first != w->part;
+}
+
+bool
+sql_parts_share_sequence(struct arena *a, const struct sql_plan *p)
+{
+	struct walk w = {.test = draws_in_second_part};
+	bool returns = false;
+
+	for (uint32_t i = 0; p->change && i < p->change->n_returning; i++)
+		returns |= sql_expr_volatile(p->change->returning[i].expr);
+	for (uint32_t i = 0; i < p->nested.n_ctes; i++) {
+		const struct sql_change *ch = p->nested.ctes[i]->change;
+
+		returns |= ch && ch->n_returning;
+	}
+	if (!returns)
+		return false;
+	w.parts = map_new(a);
+	return (p->calls_routines && p->effects & SQL_ROUTINE_DRAWS) ||
+	       walk_plan(&w, p);
+}
+
+const struct sql_prepared *
+sql_with_pauses(struct arena *a, const struct sql_prepared *pr)
+{
+	struct sql_prepared *copy;
+
+	if (pr->writes || pr->plan->explain)
+		return pr;
+	copy = arena_dup(a, pr, sizeof *pr);
+	copy->plan = arena_dup(a, pr->plan, sizeof *pr->plan);
+	copy->plan->effects |= SQL_READER_PAUSES;
+	if (sql_reads_settings(pr->plan)) {
+		copy->plan->effects |= SQL_OTHERS_SET_CONFIG;
+		copy->plan->settings_vary = true;
+	}
+	return copy;
+}
+
+/* ---- conditions ---- */
+
+bool
+sql_is_never_true(const struct expr *e)
+{
+	return e->node == EX_CONST && (e->u.con.null || !e->u.con.u.b);
+}
+
+struct operand {
+	struct sql_exec *x;
+	const struct sql_query *q;
+	bool bare; /* it is a column, not an expression over columns */
+};
+
+static bool is_key(struct operand o, const struct expr *e);
+
+static bool
+is_indexed(const struct operand *o, const struct cl_table *t, uint32_t column)
+{
+	const struct cl_index *ix;
+
+	for (size_t at = 0;
+	     (ix = cl_index_each(o->x->env->catalog, t->id, &at));) {
+		for (uint32_t i = 0; i < ix->n_inputs; i++)
+			if (ix->inputs[i] == column)
+				return true;
+		for (uint32_t i = 0; o->bare && i < ix->n_columns; i++)
+			if (ix->columns[i].column == column)
+				return true;
+	}
+	return o->bare && cl_table_in_key(t, column);
+}
+
+/* A condition may move into a subquery and find a key there. Groups and windows
+ * read their input at once, so their outputs count as keys too. */
+static bool
+is_key_output(struct sql_exec *x, const struct sql_query *q, uint32_t column)
+{
+	for (uint32_t i = 0; q->setop && i < q->setop->n; i++)
+		if (is_key_output(x, q->setop->branches[i], column))
+			return true;
+	if (q->kind != SQL_SELECT_PLAIN || column >= q->n_outs)
+		return false;
+	return q->grouped || q->windows ||
+	       is_key((struct operand){.x = x, .q = q}, q->outs[column].expr);
+}
+
+static bool
+is_key_column(const struct expr *e, void *arg)
+{
+	const struct operand *o = arg;
+	const struct sql_rel_col *c;
+	const struct sql_rel *r;
+
+	if (e->node != EX_COLUMN || !sql_query_column(o->q, e->u.col, &r, &c) ||
+	    c == &r->mark)
+		return false;
+	if (r->kind == SQL_REL_TABLE)
+		return is_indexed(o, r->table, c->id) ||
+		       sql_part_key_reads(o->x->arena, r->table, c->name);
+	if (r->kind != SQL_REL_QUERY)
+		return r->virtual != NULL;
+	return is_key_output(o->x, r->query, (uint32_t)(c - r->cols));
+}
+
+static bool
+is_key(struct operand o, const struct expr *e)
+{
+	const struct expr *inner = sql_behind_cast(e);
+
+	o.bare = (inner ? inner : e)->node == EX_COLUMN;
+	return sql_expr_any(e, is_key_column, &o);
+}
+
+static bool
+compares_key(const struct expr *e, void *arg)
+{
+	for (uint32_t i = 0; e->type == EX_BOOL && i < e->n_args; i++)
+		if (e->args[i]->type != EX_BOOL &&
+		    is_key(*(struct operand *)arg, e->args[i]))
+			return true;
+	return false;
+}
+
+static bool
+wants_no_rows(struct sql_exec *x, const struct sql_query *q)
+{
+	const struct expr *n = q->limit ? sql_fold(x, q->limit) : NULL;
+
+	return n && n->node == EX_CONST && !n->u.con.null && !n->u.con.u.i;
+}
+
+/* PostgreSQL computes the bounds of an index scan once, and also a condition
+ * without columns. It computes any other condition for each row. */
+struct expr *
+sql_compute_early(struct sql_exec *x, const struct sql_query *q, struct expr *e)
+{
+	bool varies = sql_filters_vary(x->plan);
+	bool observed = x->plan->nested.n_subs &&
+			sql_expr_any(e, sql_is_volatile_subquery, NULL);
+	struct operand o = {.x = x, .q = q};
+	bool once;
+
+	if (!varies && !observed)
+		return sql_run_ahead(x, e);
+	once = !sql_rels_of(q, e) || sql_expr_any(e, compares_key, &o);
+	if (!observed || (once && !wants_no_rows(x, q)))
+		e = sql_run_ahead(x, e);
+	/* Grouping reads its whole input before the reader can pause. */
+	return varies && (once || q->grouped) ? sql_fold_now(x, e) : e;
+}

@@ -2,8 +2,8 @@
 writable, and reaches the new feature level. See run. Here the previous release is
 that of feature level 2; level8.py tests the one of level 8.
 
-The previous release writes the data when its programs are at hand. Without git
-history they are not, and the test unpacks data directories that it wrote earlier."""
+The previous release writes the data when its programs are at hand. In the sample, and
+without git history, the test unpacks data directories that it wrote earlier."""
 import contextlib
 import os
 import subprocess
@@ -18,7 +18,7 @@ from lib import Cluster, main
 from steps import (FULL, HERE, NEW_LEVEL, answers_as_recorded, pack, psql, recording,
                    restart_with_current_build, roll_under_load, unpacked)
 
-PREVIOUS = os.environ["SKAIDB_PREVIOUS"]
+PREVIOUS = os.environ.get("SKAIDB_PREVIOUS")
 OLD_LEVEL = 2
 NEEDS_NEW_LEVEL = "create table tagged (id int primary key, tags int[])"
 ARCHIVES = {0: HERE / "embedded.tar.xz", 3: HERE / "three-nodes.tar.xz"}
@@ -297,7 +297,7 @@ def choose_claims():
         claim(an_embedded_server_that_was_killed_is_upgraded)
         claim(three_nodes_that_were_stopped_are_upgraded)
         claim(three_nodes_that_were_killed_are_upgraded)
-    else:
+    elif FULL:
         print("not run: upgrades from the previous release's programs, which need "
               "the git history; archived data directories are upgraded instead")
     if FULL or not PREVIOUS:

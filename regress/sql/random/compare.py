@@ -20,8 +20,9 @@ from differences import allowed, sqlstate  # noqa: E402
 from servers import Postgres, Server  # noqa: E402
 from statements import Script  # noqa: E402
 
+FULL = os.environ.get("SKAIDB_FULL") == "1"
 LONG = os.environ.get("SKAIDB_LONG") == "1"
-# Who writes scripts, and how many seeds of each are always tried.
+# The generators, and the number of their fixed seeds. The sample has a quarter.
 FIXED = {statements: 60, cascades: 20, queries: 8}
 FRESH_SECONDS = 600
 SHRINK_SECONDS = 30
@@ -178,7 +179,7 @@ def what_differed_once_agrees():
 @claim
 def fixed_seeds_agree():
     check_seeds((writer, seed) for writer, n in FIXED.items()
-                for seed in range(1, n + 1))
+                for seed in range(1, (n if FULL else n // 4) + 1))
 
 
 def fresh_seeds_agree(seconds=FRESH_SECONDS):
